@@ -29,6 +29,9 @@ const (
 	// what was spent on it, but of statusPause at most. Written one right after the other, the statuses of many rules would
 	// keep the API server from the nodes.
 	share = 10
+	// nodePause is for how long a status stands for each node that it is about, before changes of nodes have it written again:
+	// 15 s for 5,000. In a large fleet something changes all the time, and a status costs the API server as much as many taints.
+	nodePause = 3 * time.Millisecond
 	// retryPause is when rules whose status could not be written are tried again although nothing changed.
 	retryPause = 5 * time.Second
 )
@@ -56,6 +59,8 @@ type Status struct {
 	// untold holds rules as they were before writes that failed, perhaps only in that their answers were lost: what they brought
 	// has not been told.
 	untold map[types.UID]*readinessv1alpha1.NodeReadinessRule
+	// stands has until when the status of a rule stays though nodes change.
+	stands map[types.UID]time.Time
 	// judged is the version of the rules that was judged last.
 	judged int
 	// again is when there is more to do though nothing changes, as found by the present pass; zero for never.
@@ -65,7 +70,7 @@ type Status struct {
 // NewStatus returns a Status with nothing to do yet.
 func NewStatus(cache client.Reader, c client.Client, standings *Standings, queue *events.Queue, log logr.Logger) *Status {
 	return &Status{cache: cache, client: c, standings: standings, events: queue, log: log,
-		wake:    make(chan struct{}, 1),
+		wake: make(chan struct{}, 1), stands: map[types.UID]time.Time{},
 		written: map[types.UID]*readinessv1alpha1.NodeReadinessRule{}, untold: map[types.UID]*readinessv1alpha1.NodeReadinessRule{}}
 }
 
@@ -140,7 +145,7 @@ func (s *Status) pass(ctx context.Context) error {
 			}
 			continue
 		}
-		if all || s.standings.due(rule.UID) || rule.Status.ObservedGeneration != rule.Generation {
+		if all || rule.Status.ObservedGeneration != rule.Generation || s.due(rule.UID, time.Now()) {
 			began := time.Now()
 			faults = append(faults, s.one(ctx, rule, compiled, began))
 			rest(ctx, min(share*time.Since(began), statusPause))
@@ -154,8 +159,21 @@ func (s *Status) pass(ctx context.Context) error {
 	}
 	maps.DeleteFunc(s.written, gone)
 	maps.DeleteFunc(s.untold, gone)
+	maps.DeleteFunc(s.stands, func(uid types.UID, _ time.Time) bool { return gone(uid, nil) })
 	s.standings.keep(func(uid types.UID) bool { return !gone(uid, nil) })
 	return errors.Join(faults...)
+}
+
+// due reports whether a rule is to be judged now on account of its nodes. One whose status still stands is looked at later.
+func (s *Status) due(rule types.UID, now time.Time) bool {
+	if !s.standings.due(rule) {
+		return false
+	}
+	if until := s.stands[rule]; now.Before(until) {
+		s.lookAgain(until)
+		return false
+	}
+	return true
 }
 
 // rest waits, or until the context ends.
@@ -184,6 +202,7 @@ func (s *Status) settle(ctx context.Context, version int) error {
 func (s *Status) one(ctx context.Context, rule *readinessv1alpha1.NodeReadinessRule, rules *compiledRules, now time.Time) error {
 	c := rules.byUID[rule.UID]
 	view := s.standings.view(rule.UID, c.since)
+	delete(s.stands, rule.UID)
 	if !view.complete && rule.Status.ObservedGeneration == rule.Generation {
 		s.standings.again(rule.UID) // what is written is about all nodes; that about some of them would be worse
 		return nil
@@ -213,6 +232,9 @@ func (s *Status) one(ctx context.Context, rule *readinessv1alpha1.NodeReadinessR
 	}
 	s.tellTransitions(rule, updated, now)
 	s.written[rule.UID] = updated
+	if view.complete { // who waits for an edit to take effect is told as soon as it has
+		s.stands[rule.UID] = now.Add(time.Duration(len(view.nodes)) * nodePause)
+	}
 	return nil
 }
 
