@@ -9,10 +9,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"hash/maphash"
 	"net/http"
 	"strings"
 	"sync"
 	"time"
+	"unique"
 
 	"github.com/go-logr/logr"
 	corev1 "k8s.io/api/core/v1"
@@ -58,10 +60,10 @@ type Queue struct {
 	log      logr.Logger
 
 	mu      sync.Mutex
-	waiting []*entry         // guarded by mu
-	same    map[Event]*entry // guarded by mu: those waiting, by what they say
-	dropped int              // guarded by mu
-	serial  uint64           // guarded by mu
+	waiting []*entry          // guarded by mu
+	same    map[uint64]*entry // guarded by mu: those waiting, by their digest
+	dropped int               // guarded by mu
+	serial  uint64            // guarded by mu
 	added   chan struct{}
 }
 
@@ -70,6 +72,8 @@ type entry struct {
 	Event
 	count int32
 	last  time.Time
+	// note keeps Note the one copy of all that wait: the same is said of thousands of nodes at once.
+	note unique.Handle[string]
 }
 
 // what is the event without its time.
@@ -78,19 +82,25 @@ func (e Event) what() Event {
 	return e
 }
 
+// seed is that of digests.
+var seed = maphash.MakeSeed()
+
+// digest stands for what an event says; as a key the event itself would be held twice.
+func (e Event) digest() uint64 { return maphash.Comparable(seed, e.what()) }
+
 // name is that of the API's object: the name of what it is about, cut where needed, and what makes it unique.
 func (e *entry) name(serial uint64) string {
-	unique := fmt.Sprintf(".%x.%x", e.At.UnixNano(), serial)
+	suffix := fmt.Sprintf(".%x.%x", e.At.UnixNano(), serial)
 	about := e.Regarding.Name
-	if room := maxName - len(unique); len(about) > room {
+	if room := maxName - len(suffix); len(about) > room {
 		about = strings.TrimRight(about[:room], "-.") // no part of a name may end in them
 	}
-	return about + unique
+	return about + suffix
 }
 
 // NewQueue returns a queue that writes through c as the given instance of the controller, and waits while busy.
 func NewQueue(c client.Client, instance string, busy func() bool, log logr.Logger) *Queue {
-	return &Queue{client: c, instance: instance, busy: busy, log: log, same: map[Event]*entry{}, added: make(chan struct{}, 1)}
+	return &Queue{client: c, instance: instance, busy: busy, log: log, same: map[uint64]*entry{}, added: make(chan struct{}, 1)}
 }
 
 // Add queues an event. It never blocks.
@@ -105,7 +115,7 @@ func (q *Queue) Add(e Event) {
 func (q *Queue) queue(e Event) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if waits := q.same[e.what()]; waits != nil {
+	if waits := q.same[e.digest()]; waits != nil && waits.what() == e.what() {
 		waits.count, waits.last = waits.count+1, e.At
 		return
 	}
@@ -113,8 +123,9 @@ func (q *Queue) queue(e Event) {
 		q.next()
 		q.dropped++
 	}
-	waits := &entry{Event: e, count: 1, last: e.At}
-	q.waiting, q.same[e.what()] = append(q.waiting, waits), waits
+	waits := &entry{Event: e, count: 1, last: e.At, note: unique.Make(e.Note)}
+	waits.Note = waits.note.Value()
+	q.waiting, q.same[e.digest()] = append(q.waiting, waits), waits
 }
 
 // next takes the oldest entry. The caller holds mu, and has seen that there is one.
@@ -122,7 +133,7 @@ func (q *Queue) next() *entry {
 	e := q.waiting[0]
 	q.waiting[0] = nil
 	q.waiting = q.waiting[1:]
-	delete(q.same, e.what())
+	delete(q.same, e.digest())
 	return e
 }
 

@@ -41,6 +41,28 @@ func TestTrimmedNodesShareNames(t *testing.T) {
 	}
 }
 
+func TestNodesThatAreTaintedAlikeShareTheirTaints(t *testing.T) {
+	tainted := func(key, record string) *corev1.Node {
+		n := trimmed(&corev1.Node{
+			ObjectMeta: metav1.ObjectMeta{Annotations: map[string]string{"fettle.dev/taints": record}},
+			Spec:       corev1.NodeSpec{Taints: append(make([]corev1.Taint, 0, 4), corev1.Taint{Key: key})},
+		})
+		if n.Spec.Taints[0].Key != key || n.Annotations["fettle.dev/taints"] != record {
+			t.Errorf("%s with record %s is trimmed to %v, %v", key, record, n.Spec.Taints, n.Annotations)
+		}
+		return n
+	}
+	a, b := tainted("a", "1"), tainted("a", "1")
+	if &a.Spec.Taints[0] != &b.Spec.Taints[0] {
+		t.Error("two nodes hold the same taints twice")
+	}
+	if cap(a.Spec.Taints) != 1 {
+		t.Error("what is appended for one node would be written over for another")
+	}
+	tainted("a", "2")
+	tainted("b", "2")
+}
+
 // A health gate counts from when a condition changed last.
 func TestTrimmedNodesKnowWhenConditionsChanged(t *testing.T) {
 	at := metav1.Unix(1_800_000_000, 0)

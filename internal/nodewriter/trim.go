@@ -1,7 +1,10 @@
 package nodewriter
 
 import (
+	"maps"
+	"slices"
 	"strings"
+	"sync/atomic"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -60,7 +63,26 @@ func Trim(obj any) (any, error) {
 		}
 		trimmed.Status.Conditions = append(trimmed.Status.Conditions, kept)
 	}
+	shareTaints(trimmed)
 	return trimmed, nil
+}
+
+// lastTainted is the trimmed node with taints that was last unlike the one before it.
+var lastTainted atomic.Pointer[corev1.Node]
+
+// shareTaints has nodes that are tainted alike, one after the other, hold one list and one record of it. So it is when many
+// join or fall ill at once, which is when the cache is at its largest.
+func shareTaints(node *corev1.Node) {
+	if len(node.Spec.Taints) == 0 {
+		return
+	}
+	last := lastTainted.Load()
+	if last != nil && slices.Equal(last.Spec.Taints, node.Spec.Taints) && maps.Equal(last.Annotations, node.Annotations) {
+		node.Spec.Taints, node.Annotations = last.Spec.Taints, last.Annotations
+		return
+	}
+	node.Spec.Taints = slices.Clip(node.Spec.Taints) // who appends to it gets a list of their own
+	lastTainted.Store(node)
 }
 
 func trimAnnotations(all map[string]string) map[string]string {
