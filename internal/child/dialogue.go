@@ -49,10 +49,11 @@ func Talk(s Spec) (*Dialogue, error) {
 
 func (d *Dialogue) listening() []*stream { return []*stream{&d.said.stderr, &d.said.report} }
 
-// Finish kills the command, if it has not ended, and says what became of it. Outcome.Hung means that it lives on, stuck in
+// Finish kills the command and what it started, and says what became of it. Outcome.Hung means that it lives on, stuck in
 // a call to the kernel; Done tells when that is over. Nobody may use In and Out meanwhile, or later.
 func (d *Dialogue) Finish() Outcome {
 	o := Outcome{Exit: -1, Hung: !d.End()}
+	family.endOrphans(orphanGrace)
 	until := time.Now().Add(drain)
 	for _, st := range d.listening() {
 		_ = st.r.SetReadDeadline(until) // pipes have deadlines

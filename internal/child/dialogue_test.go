@@ -5,11 +5,8 @@ import (
 	"errors"
 	"io"
 	"path/filepath"
-	"strings"
 	"syscall"
 	"testing"
-
-	"golang.org/x/sys/unix"
 
 	"github.com/fettle-dev/fettle/internal/child"
 	"github.com/fettle-dev/fettle/test/await"
@@ -79,9 +76,8 @@ func TestADialogueThatIsStuck(t *testing.T) {
 func TestManyDialoguesLeakNothing(t *testing.T) {
 	batch := func() {
 		for range 20 {
-			d := talk(t, "/bin/sh", "-c", "read word; echo $word; sleep 1008")
-			_, err := io.WriteString(d.In, strings.Repeat("x", 100)+"\n")
-			if err != nil && !errors.Is(err, unix.EPIPE) {
+			d := talk(t, "/bin/sh", "-c", "sleep 1008 & setsid -f sleep 1008; echo forked; wait")
+			if _, err := bufio.NewReader(d.Out).ReadString('\n'); err != nil {
 				t.Fatal(err)
 			}
 			d.Finish()
