@@ -353,7 +353,7 @@ func TestCheckWithoutPrivileges(t *testing.T) {
 		t.Fatal(err)
 	}
 	binary := filepath.Join(dir, "nodeagent")
-	build := exec.Command("go", "build", "-o", binary, ".")
+	build := exec.Command("go", "build", "-trimpath", "-tags=grpcnotrace", "-o", binary, ".")
 	build.Env = append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)

@@ -32,7 +32,7 @@ var buildOnce = sync.OnceValues(func() (path string, err error) {
 	}
 	program.Store(folder)
 	path = folder.Join("controller")
-	cmd := exec.CommandContext(context.Background(), "go", "build", "-o", path, "../../cmd/controller")
+	cmd := exec.CommandContext(context.Background(), "go", "build", "-trimpath", "-tags=grpcnotrace", "-o", path, "../../cmd/controller")
 	cmd.Env = append(cmd.Environ(), "CGO_ENABLED=0")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("build the controller: %w\n%s", err, out)

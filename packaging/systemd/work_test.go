@@ -25,7 +25,7 @@ func workshop(t *testing.T) *fixture {
 	bin := t.TempDir()
 	image := filepath.Join(bin, "hello-package.tar")
 	for _, build := range [][]string{
-		{"env", "CGO_ENABLED=0", "go", "build", "-o", bin, "./cmd/nodeagent", "./cmd/fettle-step"},
+		{"env", "CGO_ENABLED=0", "go", "build", "-trimpath", "-tags=grpcnotrace", "-o", bin, "./cmd/nodeagent", "./cmd/fettle-step"},
 		{"make", "--silent", "bin/tools/image"},
 		{"install", "-D", "bin/tools/image", filepath.Join(bin, "tools", "image")},
 		{"bin/tools/image", "--output", image, "--tag", "fettle.dev/examples/hello:1.0.0", "--folder", "examples/hello/package=/skyhook-package"},

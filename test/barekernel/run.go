@@ -52,7 +52,7 @@ func RunOn(t *testing.T, m Machine) {
 	}
 	dir := t.TempDir()
 	program, initrd, console := filepath.Join(dir, "init"), filepath.Join(dir, "initrd"), filepath.Join(dir, "console")
-	build := exec.CommandContext(ctx, "go", "test", "-c", "-ldflags=-s -w", "-o", program, ".") // tests run in the folder of their package
+	build := exec.CommandContext(ctx, "go", "test", "-c", "-trimpath", "-tags=grpcnotrace", "-ldflags=-s -w", "-o", program, ".") // tests run in the folder of their package
 	build.Env = append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("build the tests: %v\n%s", err, out)

@@ -16,7 +16,7 @@ import (
 
 func conformsInRoots(t *testing.T, c conforming) {
 	teller := filepath.Join(t.TempDir(), "teller")
-	build := exec.CommandContext(t.Context(), "go", "build", "-o", teller, "./testdata/teller")
+	build := exec.CommandContext(t.Context(), "go", "build", "-trimpath", "-tags=grpcnotrace", "-o", teller, "./testdata/teller")
 	build.Env = append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)

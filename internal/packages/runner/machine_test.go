@@ -61,7 +61,7 @@ func newHost(t *testing.T, before ...func(*host)) *host {
 		}
 	}
 	program := filepath.Join(h.state, "fettle-step")
-	build := exec.CommandContext(t.Context(), "go", "build", "-o", program, "github.com/fettle-dev/fettle/cmd/fettle-step")
+	build := exec.CommandContext(t.Context(), "go", "build", "-trimpath", "-tags=grpcnotrace", "-o", program, "github.com/fettle-dev/fettle/cmd/fettle-step")
 	build.Env = append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)

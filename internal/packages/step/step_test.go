@@ -221,7 +221,7 @@ func TestOrdersAreValidated(t *testing.T) {
 // The program itself: its exit status is the step's, its verdict is there when it has ended, and killing it leaves none.
 func TestProgram(t *testing.T) {
 	program := filepath.Join(t.TempDir(), "fettle-step")
-	build := exec.CommandContext(t.Context(), "go", "build", "-o", program, "github.com/fettle-dev/fettle/cmd/fettle-step")
+	build := exec.CommandContext(t.Context(), "go", "build", "-trimpath", "-tags=grpcnotrace", "-o", program, "github.com/fettle-dev/fettle/cmd/fettle-step")
 	build.Env = append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)

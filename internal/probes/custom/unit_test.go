@@ -14,7 +14,7 @@ import (
 // Commands run under the agent's unit as shipped, with all that hardens it, on a real systemd machine.
 func TestCommandsUnderTheHardenedUnit(t *testing.T) {
 	binary := filepath.Join(t.TempDir(), "nodeagent")
-	build := exec.CommandContext(t.Context(), "go", "build", "-o", binary, "../../../cmd/nodeagent")
+	build := exec.CommandContext(t.Context(), "go", "build", "-trimpath", "-tags=grpcnotrace", "-o", binary, "../../../cmd/nodeagent")
 	build.Env = append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)

@@ -17,7 +17,7 @@ func TestMachineThatIsAContainer(t *testing.T) {
 	const inside = "FETTLE_TEST_INSIDE_CONTAINER"
 	if os.Getenv(inside) == "" {
 		program := filepath.Join(t.TempDir(), "looks")
-		build := exec.CommandContext(t.Context(), "go", "test", "-c", "-o", program, ".")
+		build := exec.CommandContext(t.Context(), "go", "test", "-c", "-trimpath", "-tags=grpcnotrace", "-o", program, ".")
 		build.Env = append(os.Environ(), "CGO_ENABLED=0")
 		if out, err := build.CombinedOutput(); err != nil {
 			t.Fatalf("%v\n%s", err, out)
