@@ -42,6 +42,7 @@ func TestManifests(t *testing.T) {
 			kubectl(t, append([]string{"apply", "--filename=."}, way.args...)...)
 			kubectl(t, append([]string{"diff", "--filename=."}, way.args...)...) // fails when anything would change
 			t.Run("rights", func(t *testing.T) { testRights(t, c) })
+			t.Run("priority", func(t *testing.T) { testPriority(t, c) })
 			kubectl(t, "delete", "--filename=.", "--wait")
 		})
 	}

@@ -62,7 +62,7 @@ func (g *Ground) prepare(ctx context.Context, root string, manifests []string) (
 		return fmt.Errorf("build the controller: %w\n%s", err, out)
 	}
 	var paths []string
-	for _, name := range append(manifests, filepath.Join("controller", "00-namespaces.yaml"), filepath.Join("controller", "10-rights.yaml")) {
+	for _, name := range append(manifests, "controller/00-namespaces.yaml", "controller/10-rights.yaml", "controller/12-priority.yaml") {
 		paths = append(paths, filepath.Join(root, "deploy", name))
 	}
 	if err := g.Apply(ctx, paths...); err != nil {
