@@ -53,7 +53,8 @@ var forms = sync.OnceValue(func() (f struct{ xid, sxid, fell, found *regexp.Rege
 	f.xid = regexp.MustCompile(`^NVRM: Xid \((?:PCI:)?` + address + `(?: [^)]*)?\): (\d+)(.*)`)
 	f.sxid = regexp.MustCompile(`^nvidia-nvswitch\d+: SXid \(PCI:` + address + `\): (\d+)(.*)`)
 	// Without a code: "NVRM: GPU 0000:05:00.0: GPU has fallen off the bus.", "NVRM: The NVIDIA GPU 0000:05:00.0 … fell off …".
-	f.fell = regexp.MustCompile(`^NVRM: (?:The NVIDIA )?GPU (?:at )?(?:PCI:)?` + address + `.*f[ea]ll(?:en)? off the bus`)
+	// The latter is one message of three lines.
+	f.fell = regexp.MustCompile(`(?s)^NVRM: (?:The NVIDIA )?GPU (?:at )?(?:PCI:)?` + address + `.*f[ea]ll(?:en)? off the bus`)
 	// A device that the kernel finds on the bus is not the one that was there before.
 	f.found = regexp.MustCompile(`^pci ` + address + `: \[10de:`)
 	return f

@@ -35,6 +35,7 @@ func TestParse(t *testing.T) {
 		{"470", "nvidia-nvswitch3: SXid (PCI:0000:c2:00.0): 24007, Fatal, Link 45 sourcequeue", event{ofSwitch: true, address: "0000:c2:00.0", code: 24007, text: ", Fatal, Link 45 sourcequeue"}},
 		{"535", "NVRM: GPU 0000:05:00.0: GPU has fallen off the bus.", event{address: "0000:05:00.0", code: 79}},
 		{"550", "NVRM: The NVIDIA GPU 0000:04:00.0 (PCI ID: 10de:2330) has fallen off the bus and is not responding to commands.", event{address: "0000:04:00.0", code: 79}},
+		{"535, in lines", "NVRM: The NVIDIA GPU 0000:04:00.0\nNVRM: (PCI ID: 10de:2330) installed in this system has\nNVRM: fallen off the bus and is not responding to commands.", event{address: "0000:04:00.0", code: 79}},
 		{"390", "NVRM: GPU at 0000:04:00.0 has fallen off the bus.", event{address: "0000:04:00.0", code: 79}},
 	} {
 		t.Run(tc.driver+"/"+tc.text, func(t *testing.T) {
