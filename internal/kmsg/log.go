@@ -40,6 +40,8 @@ type Log struct {
 	// stirred : who follows has changed since the reader last looked.
 	stirred atomic.Bool
 	lost    atomic.Uint64
+	// behind is how far the clock of the records is behind the monotonic one, in nanoseconds.
+	behind atomic.Int64
 
 	mu        sync.Mutex
 	memory    *memory
@@ -89,8 +91,10 @@ func (l *Log) KeepIn(path, bootID string) {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		l.keepAll()
+		l.memory.behind = time.Duration(l.behind.Load())
 		return l.memory.content()
 	})
+	l.behind.Store(int64(l.memory.behind))
 }
 
 // Follow passes on all records of this boot that are still there, but for those that a follower with this key was told

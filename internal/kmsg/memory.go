@@ -30,12 +30,15 @@ type kept struct {
 type remembered struct {
 	BootID    string          `json:"bootID"`
 	Followers map[string]kept `json:"followers"`
+	// Behind is how far the clock of the records was last seen behind the monotonic one.
+	Behind time.Duration `json:"behind,omitempty"`
 }
 
 // memory is what is kept in a file, by the followers' keys. The zero memory keeps nothing.
 type memory struct {
 	bootID string
 	kept   map[string]kept
+	behind time.Duration
 	later  *statefile.Later // nil: there is no file
 }
 
@@ -48,7 +51,7 @@ func openMemory(path, bootID string, log *slog.Logger, content func() any) *memo
 	var found remembered
 	switch err := statefile.Read(path, memoryFormat, &found); {
 	case err == nil && found.BootID == bootID && found.Followers != nil:
-		m.kept = found.Followers
+		m.kept, m.behind = found.Followers, found.Behind
 	case err != nil && !statefile.Missing(err):
 		log.Warn("what was known of the kernel's log cannot be used; what is left of it is read again", "error", err)
 	}
@@ -82,7 +85,7 @@ func (m *memory) changed() {
 
 // content of the file.
 func (m *memory) content() remembered {
-	return remembered{BootID: m.bootID, Followers: maps.Clone(m.kept)}
+	return remembered{BootID: m.bootID, Followers: maps.Clone(m.kept), Behind: m.behind}
 }
 
 // close saves what is still to be saved.

@@ -29,6 +29,7 @@ type reader struct {
 	expected  uint64        // the number of the record after the newest one
 	at        time.Duration // when that was written
 	replay    bool          // the next record is the oldest there is
+	awaited   bool          // the next record that is new has just been written
 	complain  time.Time     // when the next word about lost records may come
 	unsaid    uint64        // lost records without a word
 }
@@ -56,6 +57,7 @@ func (r *reader) begin(s source) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.source, r.failure, r.numbered = s, nil, s.numbered()
+	r.awaited = false
 	r.stirred.Store(true)
 	if !r.numbered {
 		r.expected = 0
@@ -123,7 +125,7 @@ func (r *reader) read(s source) error {
 			if busy {
 				time.Sleep(gathers)
 			}
-			wait, busy = true, false
+			wait, busy, r.awaited = true, false, true
 		case errors.Is(err, errInterrupted), errors.Is(err, errMalformed):
 		case errors.Is(err, errOverrun): // the number of the next record tells how many
 		default:
@@ -173,6 +175,10 @@ func (r *reader) pass(l line) {
 	}
 	if l.sequence >= r.expected {
 		r.expected, r.at = l.sequence+1, l.at
+		if r.awaited {
+			r.awaited = false
+			r.setClock(l.at)
+		}
 	}
 	var record Record // made for the first who wants it
 	r.matcher.find(l.text, func(by int) {

@@ -12,8 +12,6 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/kmsg"
 	"github.com/fettle-dev/fettle/internal/kmsg/tally"
@@ -159,7 +157,7 @@ func (l *Log) Standing(ctx context.Context) (faults []tally.Fault, lost time.Dur
 			return nil, 0, 0, &r
 		}
 	}
-	now = sinceBoot()
+	now = l.log.Now()
 	faults, lost = l.standing(now)
 	return faults, lost, now, nil
 }
@@ -191,13 +189,6 @@ func (l *Log) forget(f tally.Fault) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.rules[f.Rule].tally.Clear(f.Object)
-}
-
-// sinceBoot is the clock of the kernel's log.
-func sinceBoot() time.Duration {
-	var t unix.Timespec
-	_ = unix.ClockGettime(unix.CLOCK_MONOTONIC, &t) // it cannot fail
-	return time.Duration(t.Nano())
 }
 
 // judge makes a result of faults: the worst reason, all objects that have it, and what the log said first.
