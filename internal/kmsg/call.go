@@ -11,6 +11,8 @@ import (
 const (
 	// askEvery is the time between two looks at what syslog(2) tells. There is nothing to wait for.
 	askEvery = 5 * time.Second
+	// restsFor is how many times as long as it took to ask is waited in a storm, which so takes less than a tenth of a processor.
+	restsFor = 15
 	// maxDump bounds what is asked for at once, in bytes. Of a longer log the newest part comes.
 	maxDump = 512 << 10
 	// Types of syslog(2).
@@ -30,6 +32,7 @@ type call struct {
 	number   uint64 // of the last record given
 	newest   uint64 // of the last record seen
 	every    time.Duration
+	pause    time.Duration // until it asks again, where that is less than every
 	stop     chan struct{}
 	idle     func()       // what is in into is not needed any more
 	free     func() error // into is not
@@ -62,7 +65,7 @@ func openCall() (*call, error) {
 }
 
 func newCall(into []byte, dump func([]byte) (int, error)) *call {
-	return &call{dump: dump, into: into, every: askEvery, stop: make(chan struct{}, 1), idle: func() {}, free: func() error { return nil }, ignorant: true}
+	return &call{dump: dump, into: into, every: askEvery, pause: askEvery, stop: make(chan struct{}, 1), idle: func() {}, free: func() error { return nil }, ignorant: true}
 }
 
 func (c *call) next(wait bool) (line, error) {
@@ -92,7 +95,7 @@ func (c *call) next(wait bool) (line, error) {
 			select {
 			case <-c.stop:
 				return line{}, errInterrupted
-			case <-time.After(c.every):
+			case <-time.After(min(c.pause, c.every)):
 			}
 		}
 		if err := c.ask(); err != nil {
@@ -106,6 +109,7 @@ func (c *call) next(wait bool) (line, error) {
 
 // ask takes a dump and finds what is new in it; after rewind all of it is given once more.
 func (c *call) ask() error {
+	began := time.Now()
 	n, err := c.dump(c.into)
 	if err != nil {
 		return fmt.Errorf("ask for the kernel's log with syslog(2): %w", err)
@@ -130,6 +134,7 @@ func (c *call) ask() error {
 	default:
 		c.newest += added
 	}
+	c.pace(len(fresh), time.Since(began))
 	c.rest = fresh
 	if c.rewound || c.ignorant {
 		c.rest = all
@@ -138,6 +143,15 @@ func (c *call) ask() error {
 	c.ignorant, c.rewound = false, false
 	c.tail = append(c.tail[:0], all[max(0, len(all)-tailSize):]...)
 	return nil
+}
+
+// pace has the next dump taken soon where the log fills fast, before it is overwritten, and ever later where it does not.
+func (c *call) pace(fresh int, took time.Duration) {
+	if c.overrun || !c.ignorant && fresh > len(c.into)/4 {
+		c.pause = max(restsFor*took, gathers)
+	} else {
+		c.pause = min(2*c.pause, askEvery)
+	}
 }
 
 func (c *call) rewind() error {

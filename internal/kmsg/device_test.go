@@ -8,6 +8,7 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -258,4 +259,37 @@ func TestDumps(t *testing.T) {
 	if texts, lost, last := read(); len(texts) == 0 || texts[len(texts)-1] != "line 999 of some length" || lost != 1 || last <= firstNumber+3 {
 		t.Errorf("after a storm: %d texts, %d, %d", len(texts), lost, last)
 	}
+}
+
+// The log holds a tenth of a second of a storm, which begins between two calls and ends a second after the second one.
+func TestTheCallKeepsUpWithAStorm(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const holds, last = 100, int((askEvery + time.Second) / time.Millisecond)
+		record := func(n int) string { return fmt.Sprintf("<4>[1.5] line %06d\n", n) }
+		began := time.Now()
+		var asked []time.Time
+		c := newCall(make([]byte, holds*len(record(0))), func(into []byte) (n int, _ error) {
+			asked = append(asked, time.Now())
+			newest := min(int(time.Since(began).Milliseconds()), last)
+			for i := max(0, newest-holds+1); i <= newest; i++ {
+				n += copy(into[n:], record(i))
+			}
+			return n, nil
+		})
+		time.AfterFunc(time.Minute, c.interrupt)
+		records, overruns := 0, 0
+		for _, err := c.next(true); !errors.Is(err, errInterrupted); _, err = c.next(true) {
+			if err == nil {
+				records++
+			} else {
+				overruns++
+			}
+		}
+		if overruns != 1 || records != holds+1000 {
+			t.Errorf("%d records and %d overruns; nothing is to be lost once the storm was seen", records, overruns)
+		}
+		if apart := asked[len(asked)-1].Sub(asked[len(asked)-2]); apart != askEvery {
+			t.Errorf("after the storm it asks every %s", apart)
+		}
+	})
 }
