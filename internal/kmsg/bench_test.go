@@ -24,7 +24,7 @@ func texts() (all []string) {
 }
 
 // processorTime is what this process has had, in nanoseconds: on a busy machine the wall's clock says little.
-func processorTime(b *testing.B) int64 {
+func processorTime(b testing.TB) int64 {
 	var used unix.Rusage
 	if err := unix.Getrusage(unix.RUSAGE_SELF, &used); err != nil {
 		b.Fatal(err)

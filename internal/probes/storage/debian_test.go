@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"os"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 	"unsafe"
@@ -39,6 +40,7 @@ func TestDevicesOfARealKernel(t *testing.T) {
 	t.Run("raid-arrays", func(t *testing.T) { raidThatLosesADisk(t, root) })
 	t.Run("device-mapper", func(t *testing.T) { volumeThatIsSuspended(t, root) })
 	t.Run("storage-log", func(t *testing.T) { diskThatFails(t, root) })
+	t.Run("storm", func(t *testing.T) { stormThatOverrunsTheLog(t, root) })
 }
 
 func set(t *testing.T, file, text string) {
@@ -207,5 +209,42 @@ func diskThatFails(t *testing.T, root *hostfs.Root) {
 	}
 	if r := until(t, p, kernellog.IOErrors); !strings.HasPrefix(r.Message, "dm-0: the kernel says ") {
 		t.Errorf("%+v", r)
+	}
+}
+
+// stall is a follower that keeps the reader from reading while it does something.
+type stall struct {
+	kmsg.Follower
+	do func()
+}
+
+func (s stall) Take(kmsg.Record) bool { s.do(); return false }
+func (stall) Lost(time.Duration) bool { return false }
+
+// stormThatOverrunsTheLog : the loss is told, and what comes after it is found.
+func stormThatOverrunsTheLog(t *testing.T, root *hostfs.Root) {
+	log := kmsg.New(root, slog.New(slog.DiscardHandler))
+	defer log.Close()
+	p := kernellog.Storage.Build(probes.Env{Host: root, KernelLog: log}, &kernellog.ProcessesOption{FromProcesses: true})
+	p.Run(t.Context())
+	stalled, over := make(chan struct{}), make(chan struct{})
+	goOn := sync.OnceFunc(func() { close(over) })
+	defer goOn()
+	log.Follow("stall", kmsg.Wants{Texts: []string{"a storm begins"}, Processes: true}, stall{do: func() { close(stalled); <-over }})
+	set(t, "/dev/kmsg", "<7>a storm begins\n")
+	<-stalled
+	size, err := unix.Klogctl(unix.SYSLOG_ACTION_SIZE_BUFFER, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	const length = 512
+	for range 2 * size / length {
+		set(t, "/dev/kmsg", "<7>"+strings.Repeat("x", length)+"\n")
+	}
+	set(t, "/dev/kmsg", "<7>XFS (sdb): Filesystem has been shut down due to log error (0x2).\n")
+	goOn()
+	until(t, p, kernellog.FilesystemShutDown)
+	if lost := log.LostRecords(); lost < uint64(size/length) || lost >= uint64(2*size/length) {
+		t.Errorf("%d records are said to be lost, of %d that fill the log twice", lost, 2*size/length)
 	}
 }

@@ -1,0 +1,62 @@
+package main
+
+import (
+	"encoding/binary"
+	"fmt"
+	"os"
+	"strconv"
+	"strings"
+
+	"golang.org/x/sys/unix"
+)
+
+// callCount counts the system calls of this process at the kernel's tracepoint for them: a counter for each thread, which
+// threads inherit that come later. See perf_event_open(2).
+type callCount []int
+
+// countCalls mounts tracefs, which tells the number of the tracepoint. The counters stay open until the process ends.
+func countCalls() (callCount, error) {
+	const tracing = "/sys/kernel/tracing"
+	mounted := unix.Mount("tracefs", tracing, "tracefs", 0, "") // it may be there already
+	text, err := os.ReadFile(tracing + "/events/raw_syscalls/sys_enter/id")
+	if err != nil && mounted != nil {
+		return nil, fmt.Errorf("mount tracefs: %w", mounted)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("find the tracepoint of system calls: %w", err)
+	}
+	id, err := strconv.ParseUint(strings.TrimSpace(string(text)), 10, 64)
+	if err != nil {
+		return nil, err
+	}
+	threads, err := os.ReadDir("/proc/self/task")
+	if err != nil {
+		return nil, err
+	}
+	var c callCount
+	for _, thread := range threads {
+		tid, err := strconv.Atoi(thread.Name())
+		if err != nil {
+			return nil, err
+		}
+		event := unix.PerfEventAttr{Type: unix.PERF_TYPE_TRACEPOINT, Config: id, Bits: unix.PerfBitInherit}
+		fd, err := unix.PerfEventOpen(&event, tid, -1, -1, unix.PERF_FLAG_FD_CLOEXEC)
+		if err != nil {
+			return nil, fmt.Errorf("count system calls: %w", err)
+		}
+		c = append(c, fd)
+	}
+	return c, nil
+}
+
+// read is how many there were. It makes one itself for each counter.
+func (c callCount) read() (calls uint64, err error) {
+	for _, fd := range c {
+		var value [8]byte
+		if _, err := unix.Read(fd, value[:]); err != nil {
+			return 0, fmt.Errorf("read the count of system calls: %w", err)
+		}
+		calls += binary.NativeEndian.Uint64(value[:])
+	}
+	return calls, nil
+}

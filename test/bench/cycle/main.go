@@ -1,0 +1,135 @@
+// Command cycle prints the bytes allocated, the system calls and the processor time of a look of each check of the default
+// profile, of a cycle of them all, and of a minute at their intervals. It judges nothing.
+//
+// It looks at this machine, with 200 mounts and 500 processes more, as the first process of namespaces of its own, with which
+// those end. Needs root; `make bench-probes` starts it so.
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"os/exec"
+	"runtime"
+	"text/tabwriter"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/fettle-dev/fettle/internal/agent"
+	"github.com/fettle-dev/fettle/internal/config"
+	"github.com/fettle-dev/fettle/internal/health"
+	"github.com/fettle-dev/fettle/internal/hostfs"
+	"github.com/fettle-dev/fettle/internal/probes/catalogue"
+	"github.com/fettle-dev/fettle/internal/probes/schedule"
+)
+
+// What the machine has more than by itself.
+const (
+	mounts    = 200
+	processes = 500
+)
+
+func main() {
+	cycles := flag.Int("cycles", 200, "how often each check looks")
+	flag.Parse()
+	runtime.GOMAXPROCS(1) // as the agent
+	if err := run(context.Background(), os.Stdout, max(*cycles, 1)); err != nil {
+		fmt.Fprintln(os.Stderr, "bench:", err)
+		os.Exit(1)
+	}
+}
+
+func run(ctx context.Context, w io.Writer, cycles int) error {
+	if os.Getpid() != 1 {
+		return errors.New("start it by unshare --pid --fork --mount-proc")
+	}
+	if err := fill(ctx); err != nil {
+		return err
+	}
+	host, err := hostfs.Open("/")
+	if err != nil {
+		return err
+	}
+	c, err := config.Parse("", nil, catalogue.Kinds())
+	if err != nil {
+		return err
+	}
+	env, end := agent.Surroundings(host, os.Getenv, slog.Default())
+	defer end()
+	checks, _ := catalogue.Build(c.Checks, env)
+	calls, err := countCalls()
+	if err != nil {
+		return err
+	}
+	t := tabwriter.NewWriter(w, 0, 8, 2, ' ', 0)
+	fmt.Fprintln(t, "\tverdict\tbytes allocated\tsystem calls\tprocessor, µs")
+	var cycle, minute cost
+	for _, check := range checks {
+		first := look(ctx, check) // with what is done once
+		one, err := measure(calls, cycles, func() { look(ctx, check) })
+		if err != nil {
+			return err
+		}
+		cycle, minute = cycle.plus(1, one), minute.plus(1/check.Interval.Minutes(), one)
+		fmt.Fprintf(t, "%s\t%s\t%s\n", check.Name, first.Verdict, one)
+	}
+	fmt.Fprintf(t, "a cycle\t\t%s\na minute\t\t%s\n", cycle, minute)
+	return t.Flush()
+}
+
+func look(ctx context.Context, c schedule.Check) health.Result {
+	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
+	defer cancel()
+	return c.Probe.Run(ctx)
+}
+
+// fill makes the mounts, the first of which holds the others, and the processes.
+func fill(ctx context.Context) error {
+	for i, at := 0, "/mnt"; i < mounts; i, at = i+1, fmt.Sprint("/mnt/", i) {
+		if err := errors.Join(os.MkdirAll(at, 0o755), unix.Mount("bench", at, "tmpfs", 0, "size=64k")); err != nil {
+			return fmt.Errorf("mount %s: %w", at, err)
+		}
+	}
+	return exec.CommandContext(ctx, "sh", "-c", fmt.Sprintf("for i in $(seq %d); do sleep infinity & done", processes)).Run()
+}
+
+// cost is what something takes.
+type cost struct{ bytes, calls, microseconds float64 }
+
+func (c cost) plus(times float64, other cost) cost {
+	return cost{c.bytes + times*other.bytes, c.calls + times*other.calls, c.microseconds + times*other.microseconds}
+}
+
+func (c cost) String() string {
+	return fmt.Sprintf("%.0f\t%.0f\t%.0f", c.bytes, c.calls, c.microseconds)
+}
+
+// measure gives the mean of so many times.
+func measure(calls callCount, times int, do func()) (cost, error) {
+	before, err := spent(calls)
+	if err != nil {
+		return cost{}, err
+	}
+	for range times {
+		do()
+	}
+	after, err := spent(calls)
+	return cost{}.plus(1/float64(times), after.plus(-1, before)), err
+}
+
+// spent is what this process has taken so far.
+func spent(calls callCount) (cost, error) {
+	var memory runtime.MemStats
+	runtime.ReadMemStats(&memory)
+	var used unix.Timespec
+	if err := unix.ClockGettime(unix.CLOCK_PROCESS_CPUTIME_ID, &used); err != nil {
+		return cost{}, err
+	}
+	n, err := calls.read()
+	return cost{float64(memory.TotalAlloc), float64(n), float64(time.Duration(used.Nano()).Microseconds())}, err
+}

@@ -1,0 +1,27 @@
+package main
+
+import (
+	"os"
+	"os/exec"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// The test runs itself once more, as the first process of namespaces of its own.
+func TestACycleIsCounted(t *testing.T) {
+	if os.Getpid() == 1 {
+		if err := run(t.Context(), os.Stdout, 1); err != nil {
+			t.Fatal(err)
+		}
+		return
+	}
+	out, err := exec.Command("unshare", "--pid", "--kill-child", "--mount-proc", os.Args[0], "-test.run="+t.Name()).CombinedOutput()
+	t.Logf("%s", out)
+	if err != nil && (strings.Contains(string(out), "tracefs") || strings.Contains(string(out), "system calls: ")) {
+		t.Skip("this kernel lets nobody count system calls")
+	}
+	if err != nil || !regexp.MustCompile(`\na cycle +\d{5,} +\d{3,} +\d+\n`).Match(out) {
+		t.Errorf("no bytes and system calls of a cycle: %v", err)
+	}
+}
