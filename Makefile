@@ -97,6 +97,10 @@ crash-loop: ## Kill what runs packages at every point of every scenario, and CRA
 	@tools/prepare
 	FETTLE_CRASHES=$(or $(CRASHES),500) go test -count=1 -timeout=6h -run 'TestRunnersThatAreKilled|TestWherever' ./internal/packages/runner
 
+.PHONY: soak
+soak: ## Look for leaks with every kind of check: CYCLES=100000 by a fake clock, then MINUTES=5 by the real one. Needs root.
+	FETTLE_SOAK_CYCLES=$(or $(CYCLES),100000) FETTLE_SOAK_SECONDS=$$((60 * $(or $(MINUTES),5))) go test -count=1 -timeout=6h -v -run TestSoak ./internal/agent
+
 .PHONY: clean
 clean: ## Remove what was built in the checkout. Caches outside it stay.
 	rm -rf bin

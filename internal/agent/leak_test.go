@@ -157,14 +157,9 @@ func TestNothingLeaksOver100000Looks(t *testing.T) {
 
 func fatal(reason string) health.Result { return health.Result{Verdict: health.Fatal, Reason: reason} }
 
-// TestNothingLeaksFromTheChecksThereAre looks at this machine with every kind of check, those with children and
-// connections too, made anew each time as a reload makes them.
-func TestNothingLeaksFromTheChecksThereAre(t *testing.T) {
-	host, err := hostfs.Open("/")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer host.Close()
+// everyKind is a configuration with a check of every kind.
+func everyKind(t *testing.T) config.Config {
+	t.Helper()
 	c, err := config.Parse("test.yaml", []byte(`checks:
 - {name: a-mount, kind: mount, path: /, writeCheck: false}
 - {name: a-command, kind: exec, command: [/bin/true]}
@@ -179,6 +174,18 @@ func TestNothingLeaksFromTheChecksThereAre(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	return c
+}
+
+// TestNothingLeaksFromTheChecksThereAre looks at this machine with every kind of check, those with children and
+// connections too, made anew each time as a reload makes them.
+func TestNothingLeaksFromTheChecksThereAre(t *testing.T) {
+	host, err := hostfs.Open("/")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer host.Close()
+	c := everyKind(t)
 	log := slog.New(slog.DiscardHandler)
 	pass := func() {
 		env, end := Surroundings(host, os.Getenv, log)
