@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/vishvananda/netlink"
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/fettle-dev/fettle/internal/health"
@@ -21,12 +22,14 @@ import (
 // Reasons of service-proxy.
 const (
 	ServiceAddressUnreachable = "ServiceAddressUnreachable"
+	ServiceRouteMissing       = "ServiceRouteMissing"
 	ServiceAddressNotTried    = "ServiceAddressNotTried"
 )
 
 // serviceProxyReasons are API.
 var serviceProxyReasons = reasons.Table{
 	{Name: ServiceAddressUnreachable, Severity: reasons.Fatal, Says: "no TCP connection can be opened to the API server's service address", Do: "see whether kube-proxy (or the plugin that replaces it) runs on this machine, and whether its rules are in place"},
+	{Name: ServiceRouteMissing, Severity: reasons.Fatal, Says: "no route leads to the API server's service address, so that packets do not get as far as the service proxy's rules", Do: "see ip route get ADDRESS; add a default route or one for the service network, or remove the one that refuses it"},
 	{Name: ServiceAddressNotTried, Severity: reasons.Unknown, Says: "the machine could not try to connect, for a reason of its own", Do: "see the message; the machine may be out of files or of local ports"},
 }
 
@@ -59,10 +62,13 @@ func (o ServiceProxyOptions) Validate(fault func(what, allowed string, keys ...s
 // That address exists only where kube-proxy, or what stands in for it, does its work on this machine, so no answer means
 // that services do not work here. The pod must be in the host's network namespace. Every look opens a connection of its
 // own and closes it at once without sending anything; a kept one would outlive a proxy that broke.
+//
+// Where that fails it asks the kernel for the route to the address. Not before: a proxy that translates at the socket, as
+// Cilium's does, works without one.
 var ServiceProxy = probes.Define(probes.Kind{
 	Name:        "service-proxy",
 	Condition:   "fettle.dev/NetworkReady",
-	Description: "Opens a TCP connection to the API server's service address, as pods would.",
+	Description: "Opens a TCP connection to the API server's service address, as pods would, and looks for the route to it where that fails.",
 	Reasons:     serviceProxyReasons,
 	Interval:    30 * time.Second,
 	Timeout:     3 * time.Second,
@@ -100,6 +106,8 @@ func judgeDial(ctx context.Context, address string, err error) health.Result {
 	switch {
 	case errors.Is(ctx.Err(), context.Canceled):
 		return probes.Because(table, ServiceAddressNotTried, "the look at %s was cut short", address)
+	case unrouted(err):
+		return probes.Because(table, ServiceRouteMissing, "no route leads to %s", address)
 	case errors.As(err, &errno) && ours(errno):
 		return probes.Because(table, ServiceAddressNotTried, "connecting to %s failed on this machine: %s", address, errno.Error())
 	case errors.As(err, &lookup):
@@ -111,6 +119,26 @@ func judgeDial(ctx context.Context, address string, err error) health.Result {
 	default:
 		return probes.Because(table, ServiceAddressUnreachable, "no connection to %s", address)
 	}
+}
+
+// unrouted says whether the kernel has no route to the address of a connection that failed, or one that refuses.
+func unrouted(failure error) bool {
+	var dial *net.OpError
+	if !errors.As(failure, &dial) {
+		return false
+	}
+	to, known := dial.Addr.(*net.TCPAddr)
+	if !known {
+		return false
+	}
+	kernel, err := netlink.NewHandle(syscall.NETLINK_ROUTE)
+	if err != nil {
+		return false
+	}
+	defer kernel.Close()
+	_, err = kernel.RouteGet(to.IP)
+	// No route, and those of the types unreachable, prohibit and blackhole; see ip-route(8).
+	return errors.Is(err, syscall.ENETUNREACH) || errors.Is(err, syscall.EHOSTUNREACH) || errors.Is(err, syscall.EACCES) || errors.Is(err, syscall.EINVAL)
 }
 
 // ours says whether a failed call says something of this process or machine rather than of the network.

@@ -1,0 +1,45 @@
+package network
+
+import (
+	"net"
+	"testing"
+
+	"github.com/vishvananda/netlink"
+	"golang.org/x/sys/unix"
+
+	"github.com/fettle-dev/fettle/internal/health"
+	"github.com/fettle-dev/fettle/internal/probes"
+)
+
+func TestTheRouteToTheServiceNetwork(t *testing.T) {
+	for address, cidr := range map[string]string{"10.96.0.1:443": "10.96.0.1/12", "[fd00:96::1]:443": "fd00:96::1/108"} {
+		t.Run(address, func(t *testing.T) {
+			s := newSpace(t)
+			s.up("lo")
+			p := ServiceProxy.Build(probes.Env{Getenv: func(string) string { return "" }}, &ServiceProxyOptions{Address: address})
+			sees := func(when, reason string) {
+				t.Helper()
+				if got := p.Run(t.Context()); got.Reason != reason {
+					t.Errorf("%s: %+v, want %s", when, got, reason)
+				}
+			}
+			sees("without a route", ServiceRouteMissing)
+			_, services, err := net.ParseCIDR(cidr)
+			s.must(err)
+			for name, kind := range map[string]int{"unreachable": unix.RTN_UNREACHABLE, "prohibit": unix.RTN_PROHIBIT, "blackhole": unix.RTN_BLACKHOLE} {
+				route := &netlink.Route{Dst: services, Type: kind}
+				s.must(netlink.RouteAdd(route))
+				sees(name, ServiceRouteMissing)
+				s.must(netlink.RouteDel(route))
+			}
+			s.addAddress("lo", cidr)
+			// The kernel makes the local route of an IPv6 address a moment later.
+			s.must(netlink.RouteReplace(&netlink.Route{Dst: services, Type: unix.RTN_LOCAL, Table: unix.RT_TABLE_LOCAL, Scope: unix.RT_SCOPE_HOST, LinkIndex: s.link("lo").Attrs().Index}))
+			sees("with a route to nobody", ServiceAddressUnreachable)
+			l, err := net.Listen("tcp", address)
+			s.must(err)
+			defer l.Close()
+			sees("with a route and a server", health.ReasonOK)
+		})
+	}
+}
