@@ -170,6 +170,8 @@ func everyKind(t *testing.T) config.Config {
 - {name: a-name, kind: dns, lookup: none.test, server: "127.0.0.1:1"}
 - {name: a-pattern, kind: log-pattern, pattern: no kernel says this}
 - {name: a-network, kind: cni-status}
+- {name: a-disk, kind: nvme-health}
+- {name: a-volume, kind: lvm}
 `), catalogue.Kinds())
 	if err != nil {
 		t.Fatal(err)

@@ -57,6 +57,7 @@ type question struct {
 	path string
 	root string // of Read
 	most int    // of Read
+	name string // of MapperStatus
 }
 
 // call is one that was made of a child.
@@ -100,6 +101,18 @@ func (p *Prober) Read(ctx context.Context, host *hostfs.Root, path string, most 
 		return probes.File{}, fmt.Errorf("read %s: the prober answered something else", path)
 	}
 	return probes.File(*r.File), nil
+}
+
+// NVMeHealth gives the log page of health of an NVMe controller. Errors are those of Statfs.
+func (p *Prober) NVMeHealth(ctx context.Context, device string) ([]byte, error) {
+	r, err := p.ask(ctx, question{op: server.NVMeHealth, path: device})
+	return r.Said, err
+}
+
+// MapperStatus gives type and status of the first target of a device of the device mapper. Errors are those of Statfs.
+func (p *Prober) MapperStatus(ctx context.Context, control, name string) (string, error) {
+	r, err := p.ask(ctx, question{op: server.MapperStatus, path: control, name: name})
+	return string(r.Said), err
 }
 
 func (p *Prober) ask(ctx context.Context, q question) (server.Response, error) {
@@ -146,7 +159,7 @@ func (p *Prober) join(q question) (*call, error) {
 
 func (p *Prober) send(q question, c *call) error {
 	p.lastID++
-	if err := c.of.send(server.Request{ID: p.lastID, Op: q.op, Path: q.path, Root: q.root, Most: q.most}); err != nil {
+	if err := c.of.send(server.Request{ID: p.lastID, Op: q.op, Path: q.path, Root: q.root, Most: q.most, Name: q.name}); err != nil {
 		return fmt.Errorf("ask the prober: %w", err)
 	}
 	c.of.pending[p.lastID] = pending{q, c}

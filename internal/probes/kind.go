@@ -54,6 +54,11 @@ type Files interface {
 	// Read describes what a path of the machine leads to, links followed as the machine follows them, and reads up to most
 	// bytes of a regular file.
 	Read(ctx context.Context, host *hostfs.Root, path string, most int) (File, error)
+	// NVMeHealth gives the log page "SMART / Health Information" of an NVMe controller.
+	NVMeHealth(ctx context.Context, device string) ([]byte, error)
+	// MapperStatus asks the device mapper's control device for the first target of a device: its type and its status, as
+	// dmsetup status words them; empty without a target.
+	MapperStatus(ctx context.Context, control, name string) (string, error)
 }
 
 // File is what Files.Read found. Path is the machine's path to it that holds no links; Content is that of a regular file, as

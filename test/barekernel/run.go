@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -27,6 +28,8 @@ type Machine struct {
 	Files map[string]string
 	// Network : it has an interface eth0, and finds this machine's loopback address at 10.0.2.2, as those of test/vm do.
 	Network bool
+	// Devices are more arguments of QEMU, such as -device and what it is.
+	Devices []string
 }
 
 // Run boots a machine in which the calling test runs again, with these kernel modules and those they need, and fails
@@ -61,13 +64,13 @@ func RunOn(t *testing.T, m Machine) {
 		t.Fatal(err)
 	}
 	name := "-test.run=^" + strings.ReplaceAll(t.Name(), "/", "$/^") + "$"
-	machine, err := process.Start(process.Spec{Command: append([]string{
+	machine, err := process.Start(process.Spec{Command: slices.Concat([]string{
 		"qemu-system-x86_64", "-nodefaults", "-no-user-config", "-display", "none", "-no-reboot",
 		"-accel", cmp.Or(os.Getenv("FETTLE_VM_ACCELERATOR"), "tcg,thread=multi"), "-smp", "2", "-m", "512",
 		"-kernel", kernel, "-initrd", initrd,
 		"-append", "console=ttyS0 quiet panic=-1 mitigations=off no_timer_check -- " + name + " -test.v",
 		"-serial", "file:" + console,
-	}, network...), Log: filepath.Join(dir, "qemu")})
+	}, network, m.Devices), Log: filepath.Join(dir, "qemu")})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -53,6 +53,10 @@ const (
 	// Read describes what a path below Root leads to, links followed as the machine follows them whose root that is, and
 	// reads up to Most bytes of a regular file.
 	Read Op = "read"
+	// NVMeHealth asks an NVMe controller for its log page of health.
+	NVMeHealth Op = "nvmeHealth"
+	// MapperStatus asks the device mapper's control device for type and status of the first target of the device Name.
+	MapperStatus Op = "mapperStatus"
 )
 
 // Request is one call.
@@ -62,6 +66,7 @@ type Request struct {
 	Path string
 	Root string `json:",omitempty"`
 	Most int    `json:",omitempty"`
+	Name string `json:",omitempty"`
 }
 
 // File is what Read found.
@@ -78,6 +83,8 @@ type Response struct {
 	ID     uint64
 	Statfs *unix.Statfs_t `json:",omitempty"`
 	File   *File          `json:",omitempty"`
+	// Said is what a device answered.
+	Said []byte `json:",omitempty"`
 	// Step is what failed, e.g. "sync"; empty: nothing did.
 	Step string `json:",omitempty"`
 	// Errno says why, 0 where Text does.
@@ -140,6 +147,18 @@ func answer(q Request) Response {
 			return failed(q, stepOf(err), err)
 		}
 		return Response{ID: q.ID, File: file}
+	case NVMeHealth:
+		said, err := nvmeHealth(q.Path)
+		if err != nil {
+			return failed(q, "ask", err)
+		}
+		return Response{ID: q.ID, Said: said}
+	case MapperStatus:
+		said, err := mapperStatus(q.Path, q.Name)
+		if err != nil {
+			return failed(q, "ask", err)
+		}
+		return Response{ID: q.ID, Said: said}
 	default:
 		return failed(q, string(q.Op), errors.ErrUnsupported)
 	}

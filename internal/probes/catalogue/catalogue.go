@@ -38,6 +38,7 @@ func Kinds() []probes.Kind {
 		runtime.ContainerRuntime, runtime.RuntimeNetwork, runtime.Kubelet, runtime.Units,
 		self.Config, self.Heartbeat, self.Work,
 		custom.Exec, custom.HTTP, custom.TCP, custom.File, custom.GRPC, custom.DNS, custom.LogPattern, cni.Status,
+		storage.NVMe, storage.LVM,
 	}
 }
 

@@ -18,6 +18,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/hostfs"
 	"github.com/fettle-dev/fettle/internal/kmsg"
+	"github.com/fettle-dev/fettle/internal/prober"
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/probes/kernellog"
 	"github.com/fettle-dev/fettle/test/barekernel"
@@ -26,10 +27,13 @@ import (
 func TestMain(m *testing.M) { barekernel.Main(m) }
 
 // Devices of a real kernel, made of disks in memory: a RAID that loses a disk and gets another, a volume that is suspended, a
-// disk of which every read fails.
+// thin pool that fills, a disk of which every read fails; and NVMe controllers that QEMU emulates.
 func TestDevicesOfARealKernel(t *testing.T) {
 	if !barekernel.Inside() {
-		barekernel.Run(t, "brd", "raid1", "dm-mod")
+		barekernel.RunOn(t, barekernel.Machine{
+			Modules: []string{"brd", "raid1", "dm-mod", "dm-thin-pool"},
+			Devices: []string{"-device", "nvme,serial=well,addr=10", "-device", "nvme,serial=failing,addr=11,smart_critical_warning=4"},
+		})
 		return
 	}
 	root, err := hostfs.Open("/")
@@ -39,6 +43,10 @@ func TestDevicesOfARealKernel(t *testing.T) {
 	defer root.Close()
 	t.Run("raid-arrays", func(t *testing.T) { raidThatLosesADisk(t, root) })
 	t.Run("device-mapper", func(t *testing.T) { volumeThatIsSuspended(t, root) })
+	files := prober.New(slog.New(slog.DiscardHandler))
+	defer files.Close()
+	t.Run("nvme-health", func(t *testing.T) { controllerThatWarns(t, probes.Env{Host: root, Files: files}) })
+	t.Run("lvm", func(t *testing.T) { poolThatFills(t, probes.Env{Host: root, Files: files}) })
 	t.Run("storage-log", func(t *testing.T) { diskThatFails(t, root) })
 	t.Run("storm", func(t *testing.T) { stormThatOverrunsTheLog(t, root) })
 }
@@ -113,6 +121,7 @@ type volume struct {
 
 const (
 	dmDevCreate, dmDevRemove, dmDevSuspend, dmTableLoad = 3, 4, 6, 9
+	dmTargetMessage                                     = 14
 	dmSuspendFlag                                       = 1 << 1
 	dmHeader                                            = 312
 )
@@ -126,7 +135,12 @@ func (v volume) ioctl(command uintptr, flags uint32, table string) {
 	order.PutUint32(buffer[16:], dmHeader)
 	order.PutUint32(buffer[28:], flags)
 	copy(buffer[48:], v.name)
-	if table != "" {
+	if command == dmDevCreate {
+		copy(buffer[176:], "LVM-"+v.name) // the UUID
+	}
+	if command == dmTargetMessage {
+		copy(buffer[dmHeader+8:], table)
+	} else if table != "" {
 		order.PutUint32(buffer[20:], 1)
 		target := buffer[dmHeader:]
 		order.PutUint64(target[8:], 2048) // sectors
@@ -171,6 +185,39 @@ func volumeThatIsSuspended(t *testing.T, root *hostfs.Root) {
 	until(t, l, health.ReasonOK)
 	v.ioctl(dmDevRemove, 0, "")
 	until(t, l, health.ReasonNotApplicable)
+}
+
+func controllerThatWarns(t *testing.T, env probes.Env) {
+	p := NVMe.Build(env, NVMe.NewOptions())
+	if r := until(t, p, NVMeFailing); !strings.HasSuffix(r.Message, " is not reliable any more") || strings.Contains(r.Message, ";") {
+		t.Errorf("%+v", r)
+	}
+	set(t, "/sys/bus/pci/devices/0000:00:11.0/remove", "1")
+	until(t, p, health.ReasonOK)
+	set(t, "/sys/bus/pci/devices/0000:00:10.0/remove", "1")
+	until(t, p, health.ReasonNotApplicable)
+}
+
+// poolThatFills has 16 blocks.
+func poolThatFills(t *testing.T, env probes.Env) {
+	const block = 64 << 10
+	p := LVM.Build(env, LVM.NewOptions())
+	until(t, p, health.ReasonNotApplicable)
+	pool := newVolume(t, "vg-pool", "thin-pool 1:4 1:5 128 0")
+	pool.ioctl(dmTargetMessage, 0, "create_thin 0")
+	thin := newVolume(t, "vg-thin", "thin /dev/dm-0 0")
+	until(t, p, health.ReasonOK)
+	set(t, "/dev/dm-1", strings.Repeat("x", 15*block))
+	if r := until(t, p, PoolLow); r.Message != "vg-pool: less than 10% of the space for data is free" {
+		t.Errorf("%+v", r)
+	}
+	set(t, "/dev/dm-1", strings.Repeat("x", 16*block))
+	until(t, p, PoolFull)
+	thin.ioctl(dmDevRemove, 0, "")
+	pool.ioctl(dmTargetMessage, 0, "delete 0")
+	until(t, p, health.ReasonOK)
+	pool.ioctl(dmDevRemove, 0, "")
+	until(t, p, health.ReasonNotApplicable)
 }
 
 // diskThatFails is told of by the kernel itself, through its log.

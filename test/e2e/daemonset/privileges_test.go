@@ -46,6 +46,7 @@ var proofs = map[string]map[string]proof{
 	"mount":                                    {"/host": all(doesNotStart, given(reason("a-mount", "MountNotCheckable")))},
 	"clock, agent-work":                        {everything: all(not("clock", "unknown"), not("agent-work", "unknown"))},
 	"disks, raid-arrays, device-mapper, iscsi": {"/host": doesNotStart},
+	"nvme-health, lvm":                         {"/host": doesNotStart},
 	"csi-drivers":                              {"/host": doesNotStart, "runAsUser": unknown("csi-drivers")},
 	"process-ids, file-handles, kernel-taints, pressure, memory-errors": {"/host": doesNotStart},
 	"neighbour-table, forwarding, tunnel-mtu":                           {"/host": doesNotStart, "hostNetwork": differs("neighbour-table")},

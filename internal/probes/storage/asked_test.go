@@ -1,0 +1,105 @@
+package storage
+
+import (
+	"context"
+	"io/fs"
+	"testing"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/fettle-dev/fettle/internal/health"
+	"github.com/fettle-dev/fettle/internal/probes"
+)
+
+// device stands in for one that the prober asks.
+type device struct {
+	probes.Files
+	says string
+	err  error
+}
+
+func (d *device) NVMeHealth(context.Context, string) ([]byte, error) { return []byte(d.says), d.err }
+
+func (d *device) MapperStatus(context.Context, string, string) (string, error) { return d.says, d.err }
+
+var refused = &fs.PathError{Op: "ask", Path: "/dev/x", Err: unix.EACCES}
+
+func healthPage(at int, value byte) string {
+	page := make([]byte, nvmePageSize)
+	page[at] = value
+	return string(page)
+}
+
+// saying is what a device says, and what follows from it after those before.
+type saying struct {
+	device
+	verdict         health.Verdict
+	reason, message string
+}
+
+func TestWhatNVMeDisksSay(t *testing.T) {
+	s, d := newSysfs(t), &device{}
+	p := NVMe.Build(probes.Env{Host: s.host, Files: d}, NVMe.NewOptions())
+	s.set("/sys/class/nvme", "nvme1/transport", "tcp")
+	s.sees(p, health.NotApplicable, health.ReasonNotApplicable, "the machine has no NVMe disk")
+	s.set("/sys/class/nvme", "nvme0/transport", "pcie")
+	for _, a := range []saying{
+		{device{says: healthPage(0, 0b1011)}, health.Fatal, NVMeFailing, "nvme0 runs out of spare blocks; nvme0 has become read-only"},
+		{device{says: healthPage(0, 0b10)}, health.Degraded, NVMeTemperature, "nvme0 is too hot or too cold"},
+		{device{says: healthPage(161, 1)}, health.Degraded, NVMeMediaErrors, "nvme0 has had 1 or more media errors"},
+		{device{says: healthPage(5, 95)}, health.Degraded, NVMeWorn, "nvme0 has used 95% of its life or more"},
+		{device{says: "short"}, health.Unknown, NVMeUnreadable, "nvme0 answers with something else than its health"},
+		{device{err: probes.ErrHung}, health.Unknown, NVMeUnreadable, "nvme0 does not answer"},
+		{device{err: refused}, health.Unknown, NVMeUnreadable, "nvme0 cannot be asked: permission denied"},
+		{device{says: healthPage(5, 94)}, health.OK, health.ReasonOK, "the NVMe disks say that they are well"},
+	} {
+		*d = a.device
+		s.sees(p, a.verdict, a.reason, a.message)
+	}
+}
+
+func TestWhatLogicalVolumesSay(t *testing.T) {
+	const well, low = "the logical volumes are whole and have space left", "vg-a: less than 10% of the space for data is free"
+	s, d := newSysfs(t), &device{}
+	p := LVM.Build(probes.Env{Host: s.host, Files: d}, LVM.NewOptions())
+	s.set("/sys/block/dm-1/dm", "uuid", "CRYPT-LUKS2-x", "name", "secret")
+	s.sees(p, health.NotApplicable, health.ReasonNotApplicable, "the machine has no logical volume")
+	s.set("/sys/block/dm-0/dm", "uuid", "LVM-x", "name", "vg-a")
+	for _, a := range []saying{
+		{device{says: "thin-pool 1 5/100 90/100 - rw discard_passdown queue_if_no_space - 1024 "}, health.OK, health.ReasonOK, well},
+		{device{says: "thin-pool 1 5/100 91/100 - rw"}, health.Degraded, PoolLow, low},
+		{device{says: "thin-pool 1 5/100 89/100 - rw"}, health.Degraded, PoolLow, low},
+		{device{says: "thin-pool 1 5/100 87/100 - rw"}, health.OK, health.ReasonOK, well},
+		{device{says: "thin-pool 1 95/100 1/100 - rw"}, health.Degraded, PoolLow, "vg-a: less than 10% of the space for metadata is free"},
+		{device{says: "thin-pool 1 5/100 99/100 - out_of_data_space"}, health.Fatal, PoolFull, "vg-a has no space left for data"},
+		{device{says: "thin-pool 1 5/100 1/100 - ro"}, health.Fatal, PoolFailed, "vg-a is read-only"},
+		{device{says: "thin-pool 1 5/100 1/100 - ro discard_passdown queue_if_no_space needs_check"}, health.Fatal, PoolFailed, "vg-a has metadata that must be checked"},
+		{device{says: "thin-pool Fail"}, health.Fatal, PoolFailed, "vg-a has failed"},
+		{device{says: "thin-pool 1 5/100 x - rw"}, health.Unknown, VolumeUnreadable, "vg-a does not tell its space for data"},
+		{device{says: "raid raid1 2 AD 2048/2048 idle 0 0 -"}, health.Degraded, VolumeDegraded, "vg-a has lost a disk"},
+		{device{says: "raid raid1 2 AA 2048/2048 idle 0 0 -"}, health.OK, health.ReasonOK, well},
+		{device{says: "snapshot Invalid"}, health.Degraded, VolumeDegraded, "vg-a is a snapshot that ran over or failed"},
+		{device{err: probes.ErrHung}, health.Unknown, VolumeUnreadable, "vg-a does not answer"},
+		{device{err: refused}, health.Unknown, VolumeUnreadable, "vg-a cannot be asked: permission denied"},
+		{device{err: unix.ENXIO}, health.OK, health.ReasonOK, well},
+	} {
+		*d = a.device
+		s.sees(p, a.verdict, a.reason, a.message)
+	}
+}
+
+func FuzzWhatDevicesSay(f *testing.F) {
+	for _, says := range []string{"", "thin-pool", "thin-pool 1 5/0 91/100 - rw", "raid raid1 2", healthPage(0, 0xff)} {
+		f.Add(says)
+	}
+	f.Fuzz(func(t *testing.T, says string) {
+		s := newSysfs(t)
+		s.set("/sys", "class/nvme/nvme0/transport", "pcie", "block/dm-0/dm/uuid", "LVM-x", "block/dm-0/dm/name", "vg-a")
+		for _, kind := range []probes.Kind{NVMe, LVM} {
+			r := kind.Build(probes.Env{Host: s.host, Files: &device{says: says}}, kind.NewOptions()).Run(t.Context())
+			if r.Reason == probes.ReasonUndeclared || r.Message == "" {
+				t.Errorf("%s: %+v", kind.Name, r)
+			}
+		}
+	})
+}
