@@ -37,13 +37,16 @@ func newProbesCommand() *cobra.Command {
 		},
 	}, &cobra.Command{
 		Use:   "describe [CHECK ...]",
-		Short: "Prints what checks look at, their options and their reasons, as Markdown",
+		Short: "Prints what checks read, need and cost, their options and their reasons, as Markdown",
 		RunE: func(cmd *cobra.Command, names []string) error {
 			if len(names) == 0 {
 				if err := catalogue.Describe(cmd.OutOrStdout(), catalogue.Kinds()...); err != nil {
 					return err
 				}
-				return catalogue.DescribeCommon(cmd.OutOrStdout())
+				if err := catalogue.DescribeCommon(cmd.OutOrStdout()); err != nil {
+					return err
+				}
+				return catalogue.DescribeLeftOut(cmd.OutOrStdout())
 			}
 			kinds, err := kindsNamed(names)
 			if err != nil {

@@ -11,7 +11,7 @@ import (
 
 // The page is made by `make generate` from the tables; this holds it against them.
 func TestThePageOfChecksIsCurrent(t *testing.T) {
-	page, err := os.ReadFile("../../docs/reference/checks.md")
+	page, err := os.ReadFile("../../docs/reference/probes.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -23,7 +23,7 @@ func TestThePageOfChecksIsCurrent(t *testing.T) {
 		t.Fatalf("exit status %d", code)
 	}
 	if !strings.HasSuffix(string(page), out.String()) {
-		t.Error("docs/reference/checks.md is not what `nodeagent probes describe` prints; run make generate")
+		t.Error("docs/reference/probes.md is not what `nodeagent probes describe` prints; run make generate")
 	}
 }
 

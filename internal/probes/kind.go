@@ -150,6 +150,8 @@ type Kind struct {
 	Condition string
 	// Description is one sentence: what is looked at, where.
 	Description string
+	// Reads says which files, calls and sockets; Needs, which rights and parts of the machine; Costs, what a look takes.
+	Reads, Needs, Costs string
 	// Reasons the probe can give beside those of Common.
 	Reasons reasons.Table
 	// Interval from one look to the next, Timeout of one look; both may be configured.

@@ -39,6 +39,15 @@ func TestKindsAreDeclaredInFull(t *testing.T) {
 		if k.Description == "" || k.Timeout <= 0 || k.Interval <= k.Timeout || k.Thresholds.Failure < 1 || k.Thresholds.Success < 1 {
 			t.Errorf("%s: %+v", k.Name, k)
 		}
+		var described strings.Builder
+		if err := catalogue.Describe(&described, k); err != nil {
+			t.Fatal(err)
+		}
+		for what, text := range map[string]string{"reads": k.Reads, "needs": k.Needs, "costs": k.Costs} {
+			if text == "" || !strings.Contains(described.String(), text) {
+				t.Errorf("it is not described what %s %s", k.Name, what)
+			}
+		}
 		for _, r := range append(slices.Clone(k.Reasons), probes.Common...) {
 			if !regexp.MustCompile(`^[A-Z][A-Za-z]+$`).MatchString(r.Name) || r.Says == "" || r.Do == "" {
 				t.Errorf("%s: %+v", k.Name, r)

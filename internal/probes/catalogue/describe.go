@@ -1,6 +1,7 @@
 package catalogue
 
 import (
+	_ "embed" // for leftOut
 	"fmt"
 	"io"
 	"maps"
@@ -33,6 +34,7 @@ func Describe(w io.Writer, kinds ...probes.Kind) error {
 			p.printf(" On machines of the profile `%s`: `%s`.", name, strings.Trim(k.Profiles[name], "{}"))
 		}
 		p.printf("\n\n")
+		p.printf("- Reads: %s.\n- Needs: %s.\n- Costs: %s.\n\n", k.Reads, k.Needs, k.Costs)
 		p.options(k)
 		p.reasons(k.Reasons)
 	}
@@ -45,6 +47,15 @@ func DescribeCommon(w io.Writer) error {
 	p.printf("## Every check\n\n")
 	p.reasons(probes.Common)
 	return p.err
+}
+
+//go:embed leftout.md
+var leftOut string
+
+// DescribeLeftOut writes what no check looks at, and why.
+func DescribeLeftOut(w io.Writer) error {
+	_, err := io.WriteString(w, leftOut)
+	return err
 }
 
 // printer keeps the first error.

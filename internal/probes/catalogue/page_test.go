@@ -31,7 +31,11 @@ func TestThePageOfChecks(t *testing.T) {
 			t.Errorf("the table lacks the profile %s", name)
 		}
 	}
-	for line := range strings.Lines(string(page)) { // an entry within a table
+	var leftOut strings.Builder
+	if err := catalogue.DescribeLeftOut(&leftOut); err != nil {
+		t.Fatal(err)
+	}
+	for line := range strings.Lines(string(page) + leftOut.String()) { // an entry within a table
 		if _, entry, found := strings.Cut(line, "`{name:"); found {
 			entry, _, _ = strings.Cut(entry, "`")
 			if _, err := config.Parse("docs/checks.md", []byte("checks: [{name:"+entry+"]"), catalogue.Kinds()); err != nil {
