@@ -82,7 +82,7 @@ func New(rules []Rule) *Tally {
 func (t *Tally) Texts() []string {
 	var texts []string
 	for _, r := range t.rules {
-		if len(r.Texts) == 0 {
+		if len(r.Texts) == 0 || r.Ends != nil && len(r.Ends.Texts) == 0 {
 			return nil
 		}
 		texts = append(texts, r.Texts...)

@@ -99,6 +99,9 @@ func TestClear(t *testing.T) {
 }
 
 func TestTexts(t *testing.T) {
+	if got := New([]Rule{{Texts: []string{"failed"}, Ends: &Rule{Pattern: regexp.MustCompile(`(?i)recovered`)}}}).Texts(); got != nil {
+		t.Errorf("an end without a text is not heard of by %q", got)
+	}
 	if got := New(rules()).Texts(); !reflect.DeepEqual(got, []string{"OK", "Oops", "error, dev ", "not responding"}) {
 		t.Errorf("%q", got)
 	}
