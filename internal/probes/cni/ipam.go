@@ -9,6 +9,7 @@ import (
 	"math/big"
 	"net/netip"
 	"path"
+	"slices"
 	"strings"
 	"time"
 
@@ -77,6 +78,8 @@ func (l ipamLook) Run(context.Context) health.Result {
 		return probes.Because(ipamReasons, AddressesUnreadable, "%v", err)
 	case !found:
 		return probes.NotApplicable("no CNI configuration has the plugin host-local")
+	case slices.ContainsFunc(pool.sets, rangeSet.ofTheNode):
+		return probes.NotApplicable("the network %s takes its range from the Node, which the machine does not tell", pool.network)
 	}
 	given, err := l.given(pool)
 	if err != nil {
@@ -216,6 +219,7 @@ func (l ipamLook) given(p pool) ([]int, error) {
 }
 
 func (l ipamLook) judge(p pool, given []int) health.Result {
+	result := probes.OK("the network %s has addresses for more pods", p.network)
 	for i, set := range p.sets {
 		size, err := set.size()
 		if err != nil {
@@ -226,10 +230,10 @@ func (l ipamLook) judge(p pool, given []int) health.Result {
 		}
 		used := new(big.Int).Mul(big.NewInt(int64(given[i])), big.NewInt(100))
 		if l.DegradedPercent > 0 && used.Cmp(new(big.Int).Mul(size, big.NewInt(int64(l.DegradedPercent)))) >= 0 {
-			return probes.Because(ipamReasons, AddressesLow, "%d%% or more of the addresses of %s in %s are given away", l.DegradedPercent, p.network, set)
+			result = probes.Because(ipamReasons, AddressesLow, "%d%% or more of the addresses of %s in %s are given away", l.DegradedPercent, p.network, set)
 		}
 	}
-	return probes.OK("the network %s has addresses for more pods", p.network)
+	return result
 }
 
 func (s rangeSet) String() string {
@@ -238,6 +242,11 @@ func (s rangeSet) String() string {
 		subnets = append(subnets, r.Subnet)
 	}
 	return strings.Join(subnets, ", ")
+}
+
+// ofTheNode : Calico, and Canal with it, put the Node's range in the place of usePodCidr and usePodCidrIPv6.
+func (s rangeSet) ofTheNode() bool {
+	return slices.ContainsFunc(s, func(r addressRange) bool { return strings.HasPrefix(strings.ToLower(r.Subnet), "usepodcidr") })
 }
 
 func (s rangeSet) has(address netip.Addr) bool {

@@ -72,6 +72,22 @@ func TestAddressesOfTwoFamilies(t *testing.T) {
 	m.sees(cni.IPAM, o, health.Fatal, cni.AddressesExhausted, "all addresses of net in 10.1.0.0/24 are given away")
 }
 
+func TestFewAddressesOfOneFamilyDoNotHideNoneOfTheOther(t *testing.T) {
+	m := newMachine(t, "")
+	m.conf("10-net.conf", `{"name": "net", "cniVersion": "1.0.0", "type": "bridge", "ipam": {"type": "host-local", "ranges": [[{"subnet": "10.1.0.0/28"}], [{"subnet": "fd00::/126"}]]}}`)
+	m.give("net", "10.1.0.", 2, 13)
+	m.give("net", "fd00::", 2, 3)
+	m.sees(cni.IPAM, cni.IPAM.NewOptions(), health.Fatal, cni.AddressesExhausted, "all addresses of net in fd00::/126 are given away")
+}
+
+func TestAddressesOfCanal(t *testing.T) {
+	for _, ranges := range []string{`"subnet": "usePodCidr"`, `"ranges": [[{"subnet": "usePodCidrIPv6"}]]`} {
+		m := newMachine(t, "")
+		m.conf("10-canal.conflist", `{"name": "net", "cniVersion": "0.3.1", "plugins": [{"type": "calico", "ipam": {"type": "host-local", `+ranges+`}}]}`)
+		m.sees(cni.IPAM, cni.IPAM.NewOptions(), health.NotApplicable, health.ReasonNotApplicable, "the network net takes its range from the Node, which the machine does not tell")
+	}
+}
+
 func TestAddressesOfOthers(t *testing.T) {
 	for _, fixture := range []string{"calico-3.29", "cilium-1.16", ""} {
 		m := newMachine(t, fixture)
