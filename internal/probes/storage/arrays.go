@@ -67,7 +67,7 @@ func (l arraysLook) Run(context.Context) health.Result {
 			continue // no array any more
 		case err != nil:
 			return probes.Because(arraysReasons, ArrayUnreadable, "%v", err)
-		case a.state == "clear":
+		case a.state == "clear", a.state == "inactive" && l.isContainer(name):
 			continue // a name without an array
 		}
 		arrays++
@@ -78,6 +78,12 @@ func (l arraysLook) Run(context.Context) health.Result {
 		return probes.NotApplicable("the machine has no software RAID")
 	}
 	return found.worst(arraysReasons, "every software RAID has its disks")
+}
+
+// isContainer : it holds the disks of arrays with a firmware's metadata (Intel's, DDF), and is never started itself.
+func (l arraysLook) isContainer(name string) bool {
+	metadata, _ := word(l.host, path.Join(blockPath, name, "md/metadata_version")) // without it it is none
+	return metadata == "external:imsm" || metadata == "external:ddf"
 }
 
 // array is what the kernel shows of one.
@@ -164,6 +170,7 @@ func count(host *hostfs.Root, file string) (int, error) {
 	if err != nil || text == "" { // as of an array that is not put together
 		return 0, err
 	}
+	text, _, _ = strings.Cut(text, " (") // while an array is reshaped, what it was follows
 	n, err := strconv.Atoi(text)
 	if err != nil {
 		return 0, fmt.Errorf("%s: %q is not a number", file, text)

@@ -90,6 +90,12 @@ func TestArrays(t *testing.T) {
 	s.set("sys/block/md127/md", "array_state", "inactive")
 	s.set("sys/block/md0/md", "degraded", "0", "sync_action", "idle")
 	s.sees(p, health.Degraded, ArrayInactive, "md127 is not started")
+	s.set("sys/block/md127/md", "metadata_version", "external:/md126/0") // an array in a container
+	s.sees(p, health.Degraded, ArrayInactive, "md127 is not started")
+	s.set("sys/block/md127/md", "metadata_version", "external:imsm") // a container
+	s.sees(p, health.OK, health.ReasonOK, well)
+	s.set("sys/block/md0/md", "raid_disks", "3 (2)", "sync_action", "reshape")
+	s.sees(p, health.OK, health.ReasonOK, well)
 	s.remove("sys/block/md127")
 	s.sees(p, health.OK, health.ReasonOK, well)
 	s.set("sys/block/md0/md", "degraded", "x")
