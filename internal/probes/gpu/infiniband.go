@@ -30,7 +30,7 @@ const (
 
 // infinibandReasons are API.
 var infinibandReasons = reasons.Table{
-	{Name: InfiniBandPortsMissing, Severity: reasons.Fatal, Says: "fewer InfiniBand or RoCE ports are active, with the required rate, than the configuration requires, for longer than dropAfter", Do: "see ibstat; look at the cable, the transceiver and the switch's port of the ports that the message names, and dmesg for mlx5"},
+	{Name: InfiniBandPortsMissing, Severity: reasons.Fatal, Says: "fewer InfiniBand or RoCE ports are active, with the required rate, than the configuration requires; one that was active counts until it has been down for dropAfter", Do: "see ibstat; look at the cable, the transceiver and the switch's port of the ports that the message names, and dmesg for mlx5"},
 	{Name: InfiniBandPortDown, Severity: reasons.Degraded, Says: "an InfiniBand or RoCE port that was active is not, for longer than dropAfter", Do: "see ibstat; look at the cable, the transceiver and the switch's port, and dmesg for mlx5"},
 	{Name: InfiniBandPortSlow, Severity: reasons.Degraded, Says: "an active port has a lower rate than it had", Do: "see ibstat and the switch's port: a lane may be lost, or the link was trained anew with a lower speed"},
 	{Name: InfiniBandFlapping, Severity: reasons.Degraded, Says: "a port goes down and comes back, flaps times or more within flapWindow", Do: "replace the cable or the transceiver; see the error counters of the switch's port"},
@@ -191,8 +191,6 @@ func gigabits(text string) (int, error) {
 type portsJudge struct {
 	InfiniBandOptions
 	memory map[string]*portMemory
-	// short is since when fewer ports than required were active; zero: they are.
-	short time.Time
 }
 
 type portMemory struct {
@@ -225,10 +223,11 @@ func (j *portsJudge) judge(ports []port, now time.Time) health.Result {
 			flapping = append(flapping, p.name)
 		}
 	}
-	if j.isShort(active, now) {
+	down := j.downs(present, now)
+	if len(j.memory)-len(down) < j.Ports { // a port has time to come back, but none counts before it has been active
 		return probes.Because(infinibandReasons, InfiniBandPortsMissing, "%d of %d ports are active; not: %s", active, j.Ports, orNone(named(inactive)))
 	}
-	switch down := j.downs(present, now); {
+	switch {
 	case len(down) > 0:
 		return probes.Because(infinibandReasons, InfiniBandPortDown, "not active for %s or longer: %s", j.DropAfter, named(down))
 	case len(flapping) > 0:
@@ -260,18 +259,6 @@ func (j *portsJudge) remember(p port, counts bool, now time.Time) *portMemory {
 	}
 	m.Rate = max(m.Rate, p.rate)
 	return m
-}
-
-// isShort says whether too few ports have been active for long.
-func (j *portsJudge) isShort(active int, now time.Time) bool {
-	if active >= j.Ports {
-		j.short = time.Time{}
-		return false
-	}
-	if j.short.IsZero() {
-		j.short = now
-	}
-	return now.Sub(j.short) >= j.DropAfter
 }
 
 // downs are ports that were active and have not been for long, those whose device is gone included.

@@ -61,3 +61,14 @@ func TestInfiniBandPorts(t *testing.T) {
 	w.Remove("/sys/class/infiniband")
 	required.comesTo("all are gone", gpu.InfiniBandPortsMissing, "0 of 2 ports are active; not: none")
 }
+
+func TestRequiredPortsAreNotWellBeforeTheyWereActive(t *testing.T) {
+	w := newWorld(t, fakenvml.NewHost(t))
+	c := build(w, gpu.InfiniBand, func(o *gpu.InfiniBandOptions) { o.Ports = 2 })
+	port(w.Host, "mlx5_0", "4: ACTIVE", "5: LinkUp", "400 Gb/sec (4X NDR)")
+	c.comesTo("at the first look", gpu.InfiniBandPortsMissing, "1 of 2 ports are active")
+	port(w.Host, "mlx5_1", "4: ACTIVE", "5: LinkUp", "400 Gb/sec (4X NDR)")
+	c.comesTo("both are active", "OK", "")
+	port(w.Host, "mlx5_1", "1: DOWN", "2: Polling", "400 Gb/sec (4X NDR)")
+	c.comesTo("one has just gone down", "OK", "")
+}
