@@ -63,6 +63,8 @@ func (o ConfigOptions) Validate(fault func(what, allowed string, keys ...string)
 //
 // A plugin is searched as libcni does: the first regular file of its name in binDirs. A file that cannot be read for
 // want of a right or because of an I/O error makes the check Unknown: it says nothing of the network.
+//
+// Before it finds fault with the usual folders it reads whether containerd has others, as it has with GKE and k3s.
 var Config = probes.Define(probes.Kind{
 	Name:        "cni-config",
 	Condition:   "fettle.dev/NetworkReady",
@@ -74,9 +76,7 @@ var Config = probes.Define(probes.Kind{
 	Interval:    30 * time.Second,
 	Timeout:     5 * time.Second,
 	Thresholds:  health.Thresholds{Failure: 2, Success: 1},
-}, func() ConfigOptions {
-	return ConfigOptions{ConfigDir: "/etc/cni/net.d", BinDirs: []string{"/opt/cni/bin", "/usr/lib/cni"}}
-}, func(env probes.Env, o ConfigOptions) probes.Probe { return look{host: env.Host, ConfigOptions: o} })
+}, usualFolders, func(env probes.Env, o ConfigOptions) probes.Probe { return look{host: env.Host, ConfigOptions: o} })
 
 type look struct {
 	host *hostfs.Root
@@ -84,6 +84,16 @@ type look struct {
 }
 
 func (l look) Run(context.Context) health.Result {
+	r := l.judge()
+	if r.Verdict == health.Fatal {
+		if there, differs := l.asContainerd(); differs {
+			return there.judge()
+		}
+	}
+	return r
+}
+
+func (l look) judge() health.Result {
 	files, err := l.candidates()
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
