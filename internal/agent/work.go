@@ -24,6 +24,7 @@ func (p *parts) newWorker(host *hostfs.Root, is fettlev1alpha1.HostAgent, key *s
 			p.worked.strike()
 		},
 		Reported: func() { p.cluster.worked() },
+		Working:  p.env.NVIDIA.Yield,
 	}
 	if key != nil {
 		o.Key = key

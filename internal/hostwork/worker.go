@@ -35,6 +35,8 @@ type Options struct {
 	Passed []string
 	// LookAgain asks for a look of a check before it is due. It must not block.
 	LookAgain func(check string)
+	// Working is that of runner.Options.
+	Working func(ctx context.Context) (done func())
 	// Changed is told that Work says something else. It must not block.
 	Changed func()
 	Log     *slog.Logger

@@ -26,6 +26,8 @@ type Machine struct {
 	closed     bool
 	// releasedUntil is when samples are taken again.
 	releasedUntil time.Time
+	// yielded counts those for whom no session is held between samples.
+	yielded int
 }
 
 // New looks at nothing yet. getenv reads the agent's environment, which may name the driver's root.

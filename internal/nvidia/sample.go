@@ -244,7 +244,7 @@ func (m *Machine) takeHeld() *session {
 func (m *Machine) hold(s *session) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.closed || time.Now().Before(m.releasedUntil) {
+	if m.closed || m.yielded > 0 || time.Now().Before(m.releasedUntil) {
 		return false
 	}
 	m.held = s
@@ -287,6 +287,33 @@ func (m *Machine) Release(ctx context.Context, span time.Duration) error {
 		return ErrStuck
 	}
 	return nil
+}
+
+// yieldWithin bounds the wait for a sample under way: a driver that hangs must not keep off the work that replaces it.
+const yieldWithin = 10 * time.Second
+
+// Yield gives up the session that is held, and holds none until done is called. Unlike Release it lets samples go on, so that
+// work which has nothing to do with GPUs makes no check unknown.
+func (m *Machine) Yield(ctx context.Context) (done func()) {
+	m.mu.Lock()
+	m.yielded++
+	f := m.flight
+	m.mu.Unlock()
+	if f != nil {
+		select {
+		case <-f.done:
+		case <-ctx.Done():
+		case <-time.After(yieldWithin):
+		}
+	}
+	if s := m.takeHeld(); s != nil {
+		m.endSession(s)
+	}
+	return func() {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		m.yielded--
+	}
 }
 
 // ErrStuck says that a process which has the GPUs open was killed, and does not end.

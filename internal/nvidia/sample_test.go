@@ -275,6 +275,22 @@ func TestReleasedNothingIsOpen(t *testing.T) {
 	}
 }
 
+func TestYieldedNothingIsHeldAndSamplesGoOn(t *testing.T) {
+	w := newWorld(t, 550)
+	w.Add("0.persistence 0")
+	w.fresh()
+	one, other := w.Yield(t.Context()), w.Yield(t.Context())
+	if pids := w.running(); len(pids) > 0 {
+		t.Errorf("running: %v", pids)
+	}
+	for held, done := range []func(){one, other} {
+		done()
+		if r := w.fresh(); r.Trouble != nil || len(w.running()) != held {
+			t.Errorf("%d of 2 are done: %+v, running: %v", held+1, r.Trouble, w.running())
+		}
+	}
+}
+
 func TestClosingCutsASampleShort(t *testing.T) {
 	w := newWorld(t, 550)
 	w.Add("hang nvmlInit_v2")

@@ -57,6 +57,8 @@ type Options struct {
 	Changed func(nodeWright string)
 	// Interrupting is asked before the host is interrupted; nil: nobody is. An error puts that off. It must not take long.
 	Interrupting func(nodeWright string) error
+	// Working is told before a stage or an interrupt is carried out, and what it returns afterwards; nil: nobody is.
+	Working func(ctx context.Context) (done func())
 	// Ended is told how attempts ended; nil: nobody is. It must not block.
 	Ended func(nodeWright string, task stages.Task, result stages.Result)
 	// Reached is told of every point that work comes by; nil outside of tests.
@@ -499,6 +501,9 @@ func (r *Runner) finish(ctx context.Context, w Work, task stages.Task, id taskID
 
 // carryOut runs a stage, or an interrupt.
 func (r *Runner) carryOut(ctx context.Context, w Work, task stages.Task) (stages.Result, Note) {
+	if r.Working != nil {
+		defer r.Working(ctx)()
+	}
 	if task.Members != nil {
 		return r.interrupt(ctx, w, task)
 	}

@@ -1,0 +1,38 @@
+package runner
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/fettle-dev/fettle/internal/packages/image"
+	"github.com/fettle-dev/fettle/internal/packages/stages"
+)
+
+func TestItIsToldWhileAStageIsCarriedOut(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var working, meanwhile atomic.Int32
+		r := idleRunner(t, idleUnits{}, answers(func(*http.Request) (int, string, error) {
+			meanwhile.Store(working.Load())
+			return 0, "", errors.New("no route to host")
+		}))
+		r.Working = func(context.Context) func() {
+			working.Add(1)
+			return func() { working.Add(-1) }
+		}
+		r.Want(Work{
+			NodeWright: "a", UID: "uid", Generation: 1, Admission: "first",
+			Plan:     stages.Plan{Admitted: true, Packages: []stages.Package{{Name: "driver", Version: "1.0.0"}}},
+			Packages: map[string]Package{"driver": {Image: image.Reference{Repository: "registry.test/driver"}}},
+		})
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		if err := r.Start(ctx); err != nil || meanwhile.Load() != 1 || working.Load() != 0 {
+			t.Errorf("told of %d during the stage, of %d after it: %v", meanwhile.Load(), working.Load(), err)
+		}
+	})
+}
