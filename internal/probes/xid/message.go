@@ -50,8 +50,8 @@ func (r Rule) texts() []string {
 var forms = sync.OnceValue(func() (f struct{ xid, sxid, fell, found *regexp.Regexp }) {
 	const address = `([0-9A-Fa-f]+:[0-9A-Fa-f]+:[0-9A-Fa-f]+(?:\.[0-7])?)`
 	// The bus was not named at first, nor the function until drivers of 2019; a GPU that is partitioned names the instance.
-	f.xid = regexp.MustCompile(`^NVRM: Xid \((?:PCI:)?` + address + `(?: [^)]*)?\): (\d+)(.*)`)
-	f.sxid = regexp.MustCompile(`^nvidia-nvswitch\d+: SXid \(PCI:` + address + `\): (\d+)(.*)`)
+	f.xid = regexp.MustCompile(`^NVRM: Xid \((?:PCI:)?` + address + `(?: [^)]*)?\): (\d+)`)
+	f.sxid = regexp.MustCompile(`^nvidia-nvswitch\d+: SXid \(PCI:` + address + `\): (\d+)`)
 	// Without a code: "NVRM: GPU 0000:05:00.0: GPU has fallen off the bus.", "NVRM: The NVIDIA GPU 0000:05:00.0 … fell off …".
 	// The latter is one message of three lines.
 	f.fell = regexp.MustCompile(`(?s)^NVRM: (?:The NVIDIA )?GPU (?:at )?(?:PCI:)?` + address + `.*f[ea]ll(?:en)? off the bus`)
@@ -63,10 +63,10 @@ var forms = sync.OnceValue(func() (f struct{ xid, sxid, fell, found *regexp.Rege
 // parse reads a message of the driver's about a device.
 func parse(text string) (event, bool) {
 	if m := forms().xid.FindStringSubmatch(text); m != nil {
-		return made(false, m[1], m[2], m[3])
+		return made(false, m[1], m[2], text[len(m[0]):])
 	}
 	if m := forms().sxid.FindStringSubmatch(text); m != nil {
-		return made(true, m[1], m[2], m[3])
+		return made(true, m[1], m[2], text[len(m[0]):])
 	}
 	if m := forms().fell.FindStringSubmatch(text); m != nil {
 		return made(false, m[1], strconv.Itoa(fellOff), "")
