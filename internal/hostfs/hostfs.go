@@ -119,28 +119,30 @@ func (r *Root) ReadDir(p string) ([]fs.DirEntry, error) {
 
 // Open opens a file or folder for reading. It does not wait for the other end of a pipe.
 func (r *Root) Open(p string) (*os.File, error) {
-	resolved, err := r.Resolve(p)
-	if err != nil {
-		return nil, err
-	}
-	f, err := r.root.OpenFile(relative(resolved), os.O_RDONLY|syscall.O_NONBLOCK, 0)
-	if err != nil {
-		return nil, named(p, err)
-	}
-	return f, nil
+	return reach(r, p, func(name string) (*os.File, error) { return r.root.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0) })
 }
 
 // Stat describes what the path leads to, links followed.
-func (r *Root) Stat(p string) (fs.FileInfo, error) {
-	resolved, err := r.Resolve(p)
-	if err != nil {
-		return nil, err
+func (r *Root) Stat(p string) (fs.FileInfo, error) { return reach(r, p, r.root.Stat) }
+
+// reach calls a function of os.Root with a host path. That follows links which stay below the root as the machine would, in one
+// walk, and refuses all others; only then does it take Resolve, which walks once for each part of the path.
+func reach[T any](r *Root, p string, call func(name string) (T, error)) (found T, err error) {
+	plain := !strings.Contains(p, "..") // which must not be cleaned away behind a link
+	if plain {
+		found, err = call(relative(p))
 	}
-	st, err := r.root.Lstat(relative(resolved))
-	if err != nil {
-		return nil, named(p, err)
+	if !plain || err != nil && !errors.Is(err, fs.ErrNotExist) {
+		var resolved string
+		if resolved, err = r.Resolve(p); err != nil {
+			return found, err
+		}
+		found, err = call(relative(resolved))
 	}
-	return st, nil
+	if err != nil {
+		return found, named(p, err)
+	}
+	return found, nil
 }
 
 // Resolve follows every symbolic link in a host path as the machine would, and gives the host path without links. Parts
