@@ -236,6 +236,10 @@ func (c *cluster) join(ctx context.Context, candidate kubeclient.Candidate) (why
 		Interval: h.Interval, LeaseDuration: h.LeaseDuration,
 		Progress: c.o.progress, StallAfter: stallAfter,
 		Unheard: s.reporter.Unheard, Reapply: s.reporter.Reapply, Log: c.o.log,
+		Resumed: func() {
+			s.reporter.Wake()
+			s.courier.Wake()
+		},
 		Changed: func(now heartbeat.Status) {
 			c.heartMoved(now)
 			s.courier.Wake()

@@ -40,6 +40,7 @@ func TestOnARealAPIServer(t *testing.T) {
 		"joins once its kubeconfig is repaired":              joinsLater,
 		"follows a kubeconfig that is replaced":              followsTheKubeconfig,
 		"gets past a connection that goes nowhere":           getsPastADeadConnection,
+		"says what it found while a beat was late":           speaksAfterALateBeat,
 		"writes nothing after an outage without news":        writesNothingAfterAnOutage,
 		"writes nothing when it goes to another address":     writesNothingAtAnotherAddress,
 

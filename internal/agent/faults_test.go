@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -48,6 +49,31 @@ func getsPastADeadConnection(t *testing.T, r *rig, node string) {
 		t.Errorf("longest gap between beats was %s, state is %s", longest, p.heartState())
 	}
 	p.say(finding("Broken"))
+	r.awaitSaid(t, node, netBad)
+}
+
+// speaksAfterALateBeat : an agent stops speaking one interval before its lease runs out. After a beat within that interval
+// nobody takes it for silent, so that nobody asks it to say anything again.
+func speaksAfterALateBeat(t *testing.T, r *rig, node string) {
+	r.createNode(t, node)
+	var beating sync.Mutex
+	p := startPart(t, r.agentKubeconfig, node, t.TempDir(), func(o *clusterOptions) {
+		progress := o.progress
+		o.progress = func() uint64 {
+			beating.Lock()
+			defer beating.Unlock()
+			return progress()
+		}
+	})
+	p.say(finding(""))
+	r.awaitSaid(t, node, allWell)
+	func() {
+		beating.Lock()
+		defer beating.Unlock()
+		await.That(t, "the lease is not held", func() bool { return !p.holds() })
+		p.say(finding("Broken"))
+		time.Sleep(1200 * time.Millisecond) // a change waits a second for others
+	}()
 	r.awaitSaid(t, node, netBad)
 }
 

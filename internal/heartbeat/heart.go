@@ -59,6 +59,9 @@ type Options struct {
 	// than LeaseDuration, after a conflict, and when the Lease vanished or the Node is another. Also when nothing is renewed
 	// any more since nothing is heard, so that it is tried from then on. It must not block.
 	Reapply func(why string)
+	// Resumed, if set, is called when Holds is true again after the last beat had grown too old, which it does before the Lease
+	// runs out, and with no change of status. Who waited meanwhile may go on. It must not block.
+	Resumed func()
 	// Changed is called after every change of status. It must not block.
 	Changed func(Status)
 	Log     *slog.Logger
@@ -125,6 +128,11 @@ func (h *Heart) Holds() bool {
 	case IdentityConflict, WaitingForNode, Starting, Unheard:
 		return false
 	}
+	return h.recent(renewed)
+}
+
+// recent reports whether a beat that was stored still lets this process speak.
+func (h *Heart) recent(renewed time.Time) bool {
 	return !renewed.IsZero() && time.Since(renewed) <= min(h.o.LeaseDuration, patience(h.o.LeaseDuration, h.o.Interval))
 }
 
@@ -250,6 +258,9 @@ func (h *Heart) report(s Status, sent time.Time) State {
 	if s.State == Holding && h.why != "" {
 		h.o.Reapply(h.why)
 		h.why = ""
+	}
+	if s.State == Holding && !h.recent(last) && h.o.Resumed != nil {
+		h.o.Resumed()
 	}
 	if s.State == Unheard && before.State != Unheard {
 		h.o.Reapply("it is to be found out when it is heard")

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -359,6 +360,31 @@ func TestAnOutageOfTheAPIServer(t *testing.T) {
 				}
 				b.kill()
 			})
+		})
+	}
+}
+
+// Whoever found the Lease not held waits to be told, however short that was.
+func TestTheEndOfEveryLapseIsTold(t *testing.T) {
+	for lasts := time.Second; lasts < time.Minute; lasts += time.Second {
+		synctest.Test(t, func(t *testing.T) {
+			var waits atomic.Bool
+			api := &memoryAPI{nodeUID: "uid-1"}
+			b := live(t, api, "n_a", "", func(o *Options) { o.Resumed = func() { waits.Store(false) } })
+			time.Sleep(time.Minute)
+			api.change(func() { api.hangs = true })
+			time.AfterFunc(lasts, func() { api.change(func() { api.hangs = false }) })
+			for range 1000 {
+				time.Sleep(100 * time.Millisecond)
+				synctest.Wait()
+				if !b.Holds() {
+					waits.Store(true)
+				}
+			}
+			if waits.Load() {
+				t.Errorf("after an outage of %s nobody is told that the lease is held again", lasts)
+			}
+			b.kill()
 		})
 	}
 }

@@ -117,6 +117,9 @@ func (r *Reporter) SetRuntime(runtime Runtime) { r.inbox.setRuntime(runtime, tim
 // Reapply has the node read, compared and where needed written again, at once.
 func (r *Reporter) Reapply(why string) { r.inbox.reapply(why) }
 
+// Wake has it look whether there is something to do; it is to be called when Lease comes to be Held.
+func (r *Reporter) Wake() { r.inbox.nudge() }
+
 // HostSeen hands over the Host as it was seen; nil says that there is none.
 func (r *Reporter) HostSeen(host *fettlev1alpha1.Host) { r.inbox.hostSeen(host) }
 
