@@ -46,6 +46,9 @@ func (r *Reporter) applyHost(ctx context.Context, now time.Time) error {
 		return nil
 	}
 	if err != nil {
+		if !IsRefusal(err) {
+			r.hostApplied = false // what is there now is not known: the write may have been stored
+		}
 		r.takeInRefusal(err, now)
 		return err
 	}

@@ -225,8 +225,8 @@ func (r *Reporter) takeInHost(host *fettlev1alpha1.Host) {
 	if r.hostApplied && older(host.ResourceVersion, r.hostVersion) {
 		return // a watch that was behind shows what we have written over since
 	}
-	if r.hostApplied && host.Status.Agent == nil {
-		r.hostThere = host.Status // somebody emptied it
+	if r.hostApplied && (host.Status.Agent == nil || host.Status.Agent.ID != r.o.Agent.ID) {
+		r.hostThere = host.Status // somebody emptied it, or another agent held the Lease for a while
 	}
 	if saysUnknown(host) {
 		r.hostThere = host.Status
