@@ -29,7 +29,8 @@ type Runtime struct {
 	Detail string
 }
 
-// HostStatus is what the Host is to say. Times of what did not change are kept from the status that is there.
+// HostStatus is what the Host is to say. A Ready that did not change keeps its time from the status that is there; the
+// times of health are the report's, which has them over a restart too.
 func HostStatus(there fettlev1alpha1.HostStatus, agent fettlev1alpha1.HostAgent, runtime Runtime, r health.Report, now time.Time) fettlev1alpha1.HostStatus {
 	types := conditionTypes(r.Conditions)
 	if len(types) > maxHostConditionTypes {
@@ -38,7 +39,7 @@ func HostStatus(there fettlev1alpha1.HostStatus, agent fettlev1alpha1.HostAgent,
 	return fettlev1alpha1.HostStatus{
 		Conditions:     []metav1.Condition{hostReady(there.Conditions, runtime, now)},
 		Agent:          &agent,
-		Health:         hostHealth(said(there, agent.ID), r, now),
+		Health:         hostHealth(r, now),
 		ConditionTypes: types,
 	}
 }
@@ -69,15 +70,7 @@ var healthWords = map[health.Verdict]string{
 	health.NotApplicable: "Unknown",
 }
 
-// said is what an earlier process said of the machine's health. What this one said, it knows better than the Host.
-func said(there fettlev1alpha1.HostStatus, id string) *fettlev1alpha1.HostHealth {
-	if there.Agent == nil || there.Agent.ID == id {
-		return nil
-	}
-	return there.Health
-}
-
-func hostHealth(earlier *fettlev1alpha1.HostHealth, r health.Report, now time.Time) *fettlev1alpha1.HostHealth {
+func hostHealth(r health.Report, now time.Time) *fettlev1alpha1.HostHealth {
 	h := &fettlev1alpha1.HostHealth{
 		Status: healthWords[r.Summary.Verdict],
 		Reason: r.Summary.Reason,
@@ -86,9 +79,6 @@ func hostHealth(earlier *fettlev1alpha1.HostHealth, r health.Report, now time.Ti
 			OK: int32(r.Counts.OK), Degraded: int32(r.Counts.Degraded), Fatal: int32(r.Counts.Fatal),
 			Unknown: int32(r.Counts.Unknown), NotApplicable: int32(r.Counts.NotApplicable),
 		},
-	}
-	if earlier != nil && earlier.Status == h.Status && earlier.Reason == h.Reason && !earlier.Since.IsZero() {
-		h.Since = earlier.Since
 	}
 	failing := r.Failing()
 	if len(failing) > maxHostChecks {

@@ -64,11 +64,11 @@ func TestHostStatus(t *testing.T) {
 			t.Errorf("Ready is %+v", got)
 		}
 	})
-	t.Run("health keeps its time over a restart that came to the same", func(t *testing.T) {
+	t.Run("health has the time of the report, whoever spoke before", func(t *testing.T) {
 		there := HostStatus(fettlev1alpha1.HostStatus{}, agentOne, reachable, wellReport(before), before)
 		next := agentOne
 		next.ID = "n_2"
-		if got := HostStatus(there, next, reachable, wellReport(now), now).Health.Since; !got.Time.Equal(before) {
+		if got := HostStatus(there, next, reachable, wellReport(before), now).Health.Since; !got.Time.Equal(before) {
 			t.Errorf("healthy since %s, want since before the restart", got)
 		}
 		if got := HostStatus(there, agentOne, reachable, wellReport(now), now).Health.Since; !got.Time.Equal(now) {

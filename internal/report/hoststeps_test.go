@@ -90,3 +90,14 @@ func TestAHostIsPutRightAfterAnotherAgentSpoke(t *testing.T) {
 		})
 	})
 }
+
+func TestAHostIsWrittenOnceAfterABoot(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := reportWell(t, ofAnother())
+		s.pass(time.Minute, func() {
+			if s.hosts != 1 || !s.status.Health.Since.Time.Equal(now) {
+				t.Errorf("%d writes, healthy since %s; want one, and since %s", s.hosts, s.status.Health.Since, now)
+			}
+		})
+	})
+}
