@@ -24,6 +24,8 @@ type subject struct {
 	life  bool
 }
 
+func (s subject) isCheck() bool { return s.topic != "" && !s.life }
+
 // eventBudget bounds how many events are sent. What it does not allow waits.
 type eventBudget struct {
 	all *rate.Limiter

@@ -46,13 +46,13 @@ func (e *Events) pass(ctx context.Context, api EventAPI) time.Duration {
 		err := e.send(ctx, api, o.event, time.Now())
 		switch {
 		case err == nil:
-			e.sent(o)
+			e.sent()
 		case !refusedForGood(err):
 			e.giveBack(o)
 			e.failures++
 			return backoff(e.failures, retryAfter(err), rand.Float64())
 		default:
-			e.drop(o)
+			e.drop()
 			if !e.said {
 				e.said = true
 				e.o.Log.Warn("an event is lost, and others may be: the API server refuses it", "reason", o.event.Reason, "error", err)
@@ -85,41 +85,41 @@ func (e *Events) take(now time.Time) (o occasion, ok bool, wait time.Duration) {
 			o.paid = true
 		}
 		e.waiting = slices.Delete(e.waiting, i, i+1)
+		if o.isCheck() { // what comes while it is under way is a change from this
+			o.before, e.told[o.topic] = e.told[o.topic], o.state
+		}
 		return o, true, 0
 	}
 	return occasion{}, false, wait
 }
 
-// sent notes that a check was told of.
-func (e *Events) sent(o occasion) {
+// sent counts one that was stored.
+func (e *Events) sent() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.counts.Sent++
-	if o.topic != "" && !o.life {
-		e.told[o.topic] = o.state
-	}
 }
 
-// drop notes that it never will be.
-func (e *Events) drop(o occasion) {
+// drop counts one that never will be.
+func (e *Events) drop() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.counts.Dropped++
-	if o.topic != "" && !o.life {
-		e.told[o.topic] = o.state
-	}
 }
 
 // giveBack has it wait again, unless there is something newer on the same subject.
 func (e *Events) giveBack(o occasion) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	for _, newer := range e.waiting {
-		if newer.subject == o.subject {
-			return
-		}
+	if o.isCheck() {
+		e.told[o.topic] = o.before
 	}
-	e.waiting = append([]occasion{o}, e.waiting...)
+	switch newer := slices.IndexFunc(e.waiting, func(w occasion) bool { return w.subject == o.subject }); {
+	case newer < 0:
+		e.waiting = append([]occasion{o}, e.waiting...)
+	case o.isCheck() && alike(o.before, e.waiting[newer].state): // it ends where it began
+		e.forget(o.subject)
+	}
 }
 
 // refusedForGood reports whether the API server gave an answer that will not change.

@@ -56,7 +56,7 @@ type Events struct {
 
 	mu       sync.Mutex
 	budget   eventBudget
-	told     map[string]health.CheckState // where checks stood when they were last told of
+	told     map[string]health.CheckState // where checks stood when they were last told of, or are being
 	waiting  []occasion
 	counts   EventCounts
 	conflict time.Time // when a conflict was last told
@@ -80,6 +80,8 @@ type occasion struct {
 	subject
 	state health.CheckState
 	event kubeclient.Event
+	// before is what was told of the check until this was handed out to be sent.
+	before health.CheckState
 	// paid : the budget has allowed it.
 	paid bool
 }

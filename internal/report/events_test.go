@@ -24,6 +24,7 @@ import (
 type eventStore struct {
 	mu     sync.Mutex
 	fault  error
+	during func() // called while the next event is under way
 	stored []kubeclient.Event
 	counts map[string]int
 }
@@ -31,6 +32,10 @@ type eventStore struct {
 func (s *eventStore) CreateEvent(_ context.Context, e kubeclient.Event) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.during != nil {
+		s.during()
+		s.during = nil
+	}
 	if s.fault != nil {
 		return s.fault
 	}
@@ -237,6 +242,39 @@ func TestWhatWaitsIsSummarised(t *testing.T) {
 				}
 				if c := q.Counts(); c.Dropped != 0 {
 					t.Errorf("counts are %+v", c)
+				}
+			})
+		})
+	}
+}
+
+func TestARecoveryWhileItsFaultIsBeingTold(t *testing.T) {
+	for _, tc := range []struct {
+		name        string
+		fault       error
+		want, again string
+	}{
+		{name: "is told after it", want: "Warning Broken, Normal OK", again: "Warning Broken x2, Normal OK"},
+		{name: "in vain leaves nothing to tell", fault: context.DeadlineExceeded, again: "Warning Broken"},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			tell(t, func(t *testing.T, q *telling) {
+				q.store.during = func() {
+					time.Sleep(time.Second)
+					q.Transition(broken, fine, "c")
+				}
+				q.store.set(tc.fault)
+				q.Transition(fine, broken, "c")
+				time.Sleep(time.Minute)
+				q.store.set(nil)
+				time.Sleep(time.Minute)
+				if got := q.store.say(); got != tc.want {
+					t.Errorf("got %q, want %q", got, tc.want)
+				}
+				q.Transition(fine, broken, "c")
+				synctest.Wait()
+				if got := q.store.say(); got != tc.again {
+					t.Errorf("after the next fault got %q, want %q", got, tc.again)
 				}
 			})
 		})
