@@ -81,10 +81,9 @@ func (r *Renewer) deliver(d delivery) error {
 	d.readAt = now
 	again := r.current != nil && d.text == r.delivered.text
 	r.delivered = d
-	if again {
+	if found := r.recall(); again && !found {
 		return nil
 	}
-	r.recall()
 	chosen := &token{text: d.text, claims: claims, due: Next(now, claims, r.o.Spread())}
 	if r.renewed != nil && !deliveredWins(claims, r.renewed.claims) {
 		chosen = r.renewed

@@ -2,6 +2,7 @@ package credential
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
@@ -42,11 +43,15 @@ type Renewer struct {
 	delivered delivery
 	current   *token // in use; nil: there is none to renew
 	renewed   *token // the newest that was renewed, by this process or one before; nil: none
-	recalled  bool   // whether the state folder was looked into
+	recalled  bool   // whether it is known what the state folder holds
+	unread    bool   // that it could not be read was said
 	status    Status
 	failures  int // renewals that failed in a row
 	retryAt   time.Time
 	complaint string // the failure that was logged last, so that each is said once
+
+	// unkept is a renewed token that the state folder did not take; it belongs to Run alone.
+	unkept string
 }
 
 // token is one with its claims and when it is to be renewed.
@@ -109,6 +114,10 @@ func (r *Renewer) Status() Status {
 // longestSleep is how late a wall clock that was set, or a suspended machine, is noticed.
 const longestSleep = 10 * time.Minute
 
+// keepAgainAfter is the time to the next try after a token could not be kept. The one before it expires long before the next
+// renewal, and an agent that starts with that one is locked out.
+const keepAgainAfter = 30 * time.Second
+
 // Run renews the token in use whenever that is due, until the context ends. It holds up nobody: the token in use stays
 // in use until there is a newer one.
 func (r *Renewer) Run(ctx context.Context, api Requester) {
@@ -121,6 +130,9 @@ func (r *Renewer) Run(ctx context.Context, api Requester) {
 		sleep := longestSleep
 		if any {
 			sleep = min(max(next.Sub(r.o.Now()), time.Millisecond), longestSleep)
+		}
+		if !r.keepAgain() {
+			sleep = min(sleep, keepAgainAfter)
 		}
 		timer := time.NewTimer(sleep)
 		select {
@@ -176,7 +188,9 @@ func (r *Renewer) renew(ctx context.Context, api Requester) {
 		return
 	}
 	r.took(from, got)
+	r.unkept = ""
 	if err := r.keep(got.text); err != nil {
+		r.unkept = got.text
 		r.o.Log.Warn("the agent's new token is in use, but not kept over a restart", "error", err)
 	}
 }
@@ -241,17 +255,28 @@ func (r *Renewer) keep(text string) error {
 	return statefile.Write(r.o.tokenPath(), tokenFormat, keptToken{Token: text})
 }
 
-// recall reads the token that a process before this one kept, once. The caller holds the lock.
-func (r *Renewer) recall() {
-	if r.recalled || r.o.StateDir == "" {
-		return
+// keepAgain tries to keep what could not be, and reports whether nothing is left to keep.
+func (r *Renewer) keepAgain() bool {
+	if r.unkept != "" && r.keep(r.unkept) == nil {
+		r.unkept = ""
+		r.o.Log.Info("the agent's token is kept over a restart again")
 	}
-	r.recalled = true
+	return r.unkept == ""
+}
+
+// recall reads the token that a process before this one kept, until the state folder has answered, and reports whether it
+// found one now. The caller holds the lock.
+func (r *Renewer) recall() (found bool) {
+	if r.recalled || r.renewed != nil || r.o.StateDir == "" {
+		return false
+	}
 	var kept keptToken
 	err := statefile.Read(r.o.tokenPath(), tokenFormat, &kept)
-	if statefile.Missing(err) {
-		return
+	r.recalled = err == nil || statefile.Missing(err) || errors.Is(err, statefile.ErrDamaged)
+	if statefile.Missing(err) || !r.recalled && r.unread {
+		return false
 	}
+	r.unread = !r.recalled
 	var claims Claims
 	if err == nil {
 		claims, err = ReadClaims(strings.TrimSpace(kept.Token))
@@ -261,7 +286,8 @@ func (r *Renewer) recall() {
 	}
 	if err != nil {
 		r.o.Log.Warn("the token that was kept cannot be used; the one that was delivered is", "error", err)
-		return
+		return false
 	}
 	r.renewed = &token{text: kept.Token, claims: claims, due: Next(r.o.Now(), claims, r.o.Spread())}
+	return true
 }

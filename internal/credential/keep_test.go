@@ -1,0 +1,67 @@
+package credential
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	authenticationv1 "k8s.io/api/authentication/v1"
+	"k8s.io/client-go/rest"
+)
+
+// forADay is a token that is issued now.
+func forADay() string {
+	return jwt(fmt.Sprintf(`{"iat":%d,"exp":%d,"kubernetes.io":{"serviceaccount":{"name":"nodeagent"},"node":{"name":"n","uid":"u"}}}`,
+		time.Now().Unix(), time.Now().Add(24*time.Hour).Unix()))
+}
+
+type issuer struct{}
+
+func (issuer) CreateToken(context.Context, string, string, *authenticationv1.TokenRequest) (*authenticationv1.TokenRequest, error) {
+	return &authenticationv1.TokenRequest{Status: authenticationv1.TokenRequestStatus{Token: forADay()}}, nil
+}
+
+// withBrokenFolder has a folder be neither read nor written while f runs.
+func withBrokenFolder(t *testing.T, dir string, f func()) {
+	t.Helper()
+	aside := filepath.Join(t.TempDir(), "aside")
+	if err := errors.Join(os.Rename(dir, aside), os.WriteFile(dir, nil, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	f()
+	synctest.Wait()
+	if err := errors.Join(os.Remove(dir), os.Rename(aside, dir)); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestADiskThatFailsForAWhileLocksNoAgentOut(t *testing.T) {
+	for _, when := range []string{"at the renewal", "at the next start"} {
+		t.Run(when, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				o := Options{StateDir: t.TempDir(), Log: slog.New(slog.DiscardHandler)}
+				delivered := &rest.Config{BearerToken: forADay()}
+				first, next := New(o), New(o)
+				first.Use(delivered)
+				go first.Run(t.Context(), issuer{})
+				if when == "at the renewal" {
+					withBrokenFolder(t, o.StateDir, func() { time.Sleep(25 * time.Hour) })
+					time.Sleep(time.Minute)
+				} else {
+					time.Sleep(25 * time.Hour)
+					withBrokenFolder(t, o.StateDir, func() { next.Use(delivered) })
+				}
+				next.Use(delivered) // as at each try to join
+				if s := next.Status(); s.ExpiresAt.Before(time.Now()) {
+					t.Errorf("the next agent goes by a token that has expired: %+v", s)
+				}
+			})
+		})
+	}
+}
