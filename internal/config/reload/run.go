@@ -60,11 +60,11 @@ func (w *Watcher) follow(ctx context.Context, hup <-chan os.Signal, apply func(c
 		if w.Looking != nil {
 			w.Looking()
 		}
-		w.reload(apply)
+		done := w.reload(apply)
 		if w.Looked != nil {
 			w.Looked()
 		}
 		w.log.Debug("looked at the configuration", "file", w.path, "fault", w.Fault())
-		return true
+		return done
 	})
 }

@@ -40,7 +40,7 @@ type Watcher struct {
 	log   *slog.Logger
 	// Looking and Looked, if set before Run, are called before and after each look at the file, on one goroutine.
 	Looking, Looked func()
-	// lookAgain is the time from look to look where the file cannot be watched.
+	// lookAgain is the time from look to look where the file cannot be watched, and after a reload that is not done.
 	lookAgain time.Duration
 
 	// What is in force. Only the goroutine that reloads touches these after Start.
@@ -52,6 +52,8 @@ type Watcher struct {
 	files []string
 	// kept : the labels are in the state folder as they were seen last.
 	kept bool
+	// unstored : the content in force could not be put there.
+	unstored bool
 	// again asks for another look, for other labels.
 	again chan struct{}
 
@@ -127,13 +129,14 @@ func (w *Watcher) Status() Status {
 	return w.status
 }
 
-// reload reads the files and gives a new valid configuration to apply.
-func (w *Watcher) reload(apply func(config.Config)) {
+// reload reads the files and gives a new valid configuration to apply. It is not done where another try may come to
+// more though no file changes: what could not be read or kept now, perhaps can later.
+func (w *Watcher) reload(apply func(config.Config)) (done bool) {
 	w.keepLabels()
 	content, err := w.read()
 	if err != nil {
 		w.refuse(err)
-		return
+		return errors.Is(err, fs.ErrNotExist) && w.kept
 	}
 	// Also where the content is as it was: the files that it names, and the machine, may be others.
 	next, err := w.parse(content)
@@ -145,9 +148,10 @@ func (w *Watcher) reload(apply func(config.Config)) {
 	}
 	if err != nil {
 		w.refuse(err)
-		return
+		return false // also for a file that it names
 	}
 	w.accept(content, next, left, apply)
+	return w.kept && !w.unstored
 }
 
 // parse makes the configuration of a content, and notes which files it draws on.
@@ -228,9 +232,11 @@ func (w *Watcher) say(fault error) bool {
 
 // store keeps the content for a start with a file that is not valid. An agent works without.
 func (w *Watcher) store(content []byte) {
-	if err := remember(w.config.StateDir, w.path, content); err != nil {
+	err := remember(w.config.StateDir, w.path, content)
+	if err != nil && !w.unstored {
 		w.log.Warn("the configuration is not kept for a later start", "error", err)
 	}
+	w.unstored = err != nil
 }
 
 func blank(content []byte) bool { return len(bytes.TrimSpace(content)) == 0 }
