@@ -118,7 +118,7 @@ func (a asker) rights(ctx context.Context, name string, conditionTypes []string,
 }
 
 func (a asker) node(ctx context.Context, name string) (uid types.UID, registered bool, err error) {
-	raw, err := a.Get().AbsPath("/api/v1/nodes/" + name).MaxRetries(askAgain).Do(ctx).Raw()
+	raw, err := kubeclient.Body(a.Get().AbsPath("/api/v1/nodes/" + name).MaxRetries(askAgain).Do(ctx))
 	if apierrors.IsNotFound(err) {
 		return "", false, nil
 	}
@@ -153,7 +153,7 @@ func (a asker) mayRemoveLease(ctx context.Context, name string) error {
 	if err != nil {
 		return fmt.Errorf("encode a request: %w", err)
 	}
-	raw, err := a.Post().AbsPath(reviewPath).SetHeader("Content-Type", runtime.ContentTypeJSON).Body(text).MaxRetries(askAgain).Do(ctx).Raw()
+	raw, err := kubeclient.Body(a.Post().AbsPath(reviewPath).SetHeader("Content-Type", runtime.ContentTypeJSON).Body(text).MaxRetries(askAgain).Do(ctx))
 	if err != nil {
 		return err
 	}

@@ -24,8 +24,8 @@ func (c *Client) WriteHostWorkStatus(ctx context.Context, name string, uid types
 	}
 	ctx, cancel := c.bounded(ctx)
 	defer cancel()
-	raw, err := once(c.fettle.Patch(types.JSONPatchType)).Resource("hostworks").Name(name).SubResource("status").
-		Param("fieldManager", FieldManager).Body(patch).Do(ctx).Raw()
+	raw, err := Body(once(c.fettle.Patch(types.JSONPatchType)).Resource("hostworks").Name(name).SubResource("status").
+		Param("fieldManager", FieldManager).Body(patch).Do(ctx))
 	var stored metav1.PartialObjectMetadata
 	if err == nil {
 		err = json.Unmarshal(raw, &stored)
@@ -43,7 +43,7 @@ func (c *Client) ConfigMap(ctx context.Context, namespace, name string) (map[str
 	}
 	ctx, cancel := c.bounded(ctx)
 	defer cancel()
-	raw, err := once(c.core.Get()).Namespace(namespace).Resource("configmaps").Name(name).Do(ctx).Raw()
+	raw, err := Body(once(c.core.Get()).Namespace(namespace).Resource("configmaps").Name(name).Do(ctx))
 	if err == nil {
 		err = json.Unmarshal(raw, &found)
 	}
@@ -58,7 +58,7 @@ func (c *Client) NodeMarks(ctx context.Context, name string) (labels, annotation
 	var node metav1.PartialObjectMetadata
 	ctx, cancel := c.bounded(ctx)
 	defer cancel()
-	raw, err := once(c.core.Get()).Resource("nodes").Name(name).Do(ctx).Raw()
+	raw, err := Body(once(c.core.Get()).Resource("nodes").Name(name).Do(ctx))
 	if err == nil {
 		err = json.Unmarshal(raw, &node)
 	}

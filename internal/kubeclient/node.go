@@ -42,7 +42,7 @@ type NodeCondition struct {
 func (c *Client) Node(ctx context.Context, name string) (Node, error) {
 	ctx, cancel := c.bounded(ctx)
 	defer cancel()
-	raw, err := once(c.core.Get()).Resource("nodes").Name(name).Do(ctx).Raw()
+	raw, err := Body(once(c.core.Get()).Resource("nodes").Name(name).Do(ctx))
 	if err != nil {
 		return Node{}, fmt.Errorf("get node %s: %w", name, err)
 	}

@@ -61,7 +61,7 @@ type ApplyOptions struct {
 func (c *Client) ApplyHostStatus(ctx context.Context, name string, body []byte, o ApplyOptions) (resourceVersion string, err error) {
 	var stored metav1.PartialObjectMetadata
 	if err := c.applied(ctx, c.fettle, "hosts", name, body, o, func(r rest.Result) error {
-		raw, err := r.Raw()
+		raw, err := Body(r)
 		if err != nil {
 			return err
 		}
@@ -216,3 +216,12 @@ func byName(name string) string { return fields.OneTermEqualSelector("metadata.n
 
 // once keeps client-go from repeating a call by itself: whoever calls has the better plan.
 func once(r *rest.Request) *rest.Request { return r.MaxRetries(0) }
+
+// Body is what was answered. Its error has the API server's own words, such as those of a policy, which that of
+// rest.Result.Raw has not.
+func Body(r rest.Result) ([]byte, error) {
+	if err := r.Error(); err != nil {
+		return nil, err
+	}
+	return r.Raw()
+}
