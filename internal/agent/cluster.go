@@ -242,6 +242,9 @@ func (c *cluster) join(ctx context.Context, candidate kubeclient.Candidate) (why
 		},
 		Changed: func(now heartbeat.Status) {
 			c.heartMoved(now)
+			if now.Impaired {
+				s.reporter.Wake()
+			}
 			s.courier.Wake()
 		},
 	})

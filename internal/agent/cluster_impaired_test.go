@@ -146,3 +146,19 @@ func getsOverALongOutage(t *testing.T, r *rig, node string) {
 		t.Errorf("writes after the outage: %v", writes)
 	}
 }
+
+// saysItIsImpairedAfterAnOutage : what the agent found of its heartbeat while nothing was answered is said once anything is.
+func saysItIsImpairedAfterAnOutage(t *testing.T, r *rig, node string) {
+	r.createNode(t, node)
+	g, kubeconfig := r.gated(t)
+	p := startPart(t, kubeconfig, node, t.TempDir())
+	p.say(partly([]string{"AgentReady=True/OK"}))
+	r.awaitSaid(t, node, "AgentReady=True/OK")
+
+	g.set(func(*http.Request) *fault { return &fault{delay: time.Hour} })
+	await.That(t, "the lease is lost", func() bool { return !p.holds() })
+	p.say(partly([]string{impairedWord}))
+	await.That(t, "the agent is silent", func() bool { return p.status() == "not published: the lease is not held" })
+	g.set(all(aboutLeases, fault{status: http.StatusForbidden}))
+	r.awaitSaid(t, node, impairedWord)
+}

@@ -55,6 +55,7 @@ func TestOnARealAPIServer(t *testing.T) {
 		"falls silent when it is not heard":            fallsSilentWhenItIsNotHeard,
 		"says that leases are throttled":               saysThatItsHeartIsImpaired(fault{status: http.StatusTooManyRequests, retryAfter: 1}),
 		"says that leases are not answered":            saysThatItsHeartIsImpaired(fault{delay: time.Hour}),
+		"says that leases are refused after an outage": saysItIsImpairedAfterAnOutage,
 		"waits when it is throttled":                   waitsWhenItIsThrottled,
 		"lives with a slow server":                     livesWithASlowServer,
 		"gets over a long outage":                      getsOverALongOutage,

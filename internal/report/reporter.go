@@ -117,7 +117,7 @@ func (r *Reporter) SetRuntime(runtime Runtime) { r.inbox.setRuntime(runtime, tim
 // Reapply has the node read, compared and where needed written again, at once.
 func (r *Reporter) Reapply(why string) { r.inbox.reapply(why) }
 
-// Wake has it look whether there is something to do; it is to be called when Lease comes to be Held.
+// Wake has it look whether there is something to do; it is to be called when Lease comes to be Held or Impaired.
 func (r *Reporter) Wake() { r.inbox.nudge() }
 
 // HostSeen hands over the Host as it was seen; nil says that there is none.
