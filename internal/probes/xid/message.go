@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/fettle-dev/fettle/internal/nvidia"
 )
@@ -60,21 +61,39 @@ var forms = sync.OnceValue(func() (f struct{ xid, sxid, fell, found *regexp.Rege
 	return f
 })
 
+// head is a message up to its code, and what that says.
+type head struct {
+	words string
+	event
+}
+
+// lastHead spares the patterns in a storm, where one device says the same thousands of times a second.
+var lastHead atomic.Pointer[head]
+
 // parse reads a message of the driver's about a device.
 func parse(text string) (event, bool) {
-	if m := forms().xid.FindStringSubmatch(text); m != nil {
-		return made(false, m[1], m[2], text[len(m[0]):])
+	if h := lastHead.Load(); h != nil {
+		if rest, same := strings.CutPrefix(text, h.words); same && strings.HasPrefix(rest, ",") {
+			return h.with(rest), true
+		}
 	}
-	if m := forms().sxid.FindStringSubmatch(text); m != nil {
-		return made(true, m[1], m[2], text[len(m[0]):])
+	for _, form := range []*regexp.Regexp{forms().xid, forms().sxid} {
+		if m := form.FindStringSubmatch(text); m != nil {
+			e, ok := made(form == forms().sxid, m[1], m[2])
+			if !ok {
+				return event{}, false
+			}
+			lastHead.Store(&head{m[0], e})
+			return e.with(text[len(m[0]):]), true
+		}
 	}
 	if m := forms().fell.FindStringSubmatch(text); m != nil {
-		return made(false, m[1], strconv.Itoa(fellOff), "")
+		return made(false, m[1], strconv.Itoa(fellOff))
 	}
 	return event{}, false
 }
 
-func made(ofSwitch bool, address, code, text string) (event, bool) {
+func made(ofSwitch bool, address, code string) (event, bool) {
 	n, err := strconv.Atoi(code)
 	if !strings.Contains(address, ".") {
 		address += ".0"
@@ -83,10 +102,19 @@ func made(ofSwitch bool, address, code, text string) (event, bool) {
 	if err != nil || failed != nil {
 		return event{}, false
 	}
-	if before, now, found := strings.Cut(text, " to 0x"); found && n == recoveryAction && strings.Contains(before, "changed from") {
-		text = now // what the driver wanted before does not matter
+	return event{ofSwitch: ofSwitch, address: at, code: n}, true
+}
+
+// with gives the event with the text that follows its code.
+func (e event) with(text string) event {
+	e.text = text
+	if e.code != recoveryAction {
+		return e
 	}
-	return event{ofSwitch: ofSwitch, address: at, code: n, text: text}, true
+	if before, now, found := strings.Cut(text, " to 0x"); found && strings.Contains(before, "changed from") {
+		e.text = now // what the driver wanted before does not matter
+	}
+	return e
 }
 
 // ended says that faults are past: of which device, of all with an empty address.
