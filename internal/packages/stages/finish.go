@@ -20,6 +20,7 @@ func Begin(plan Plan, host Host, task Task) Host {
 	r, there := next.Record(task.Name, task.Version)
 	if !there {
 		r = Record{Name: task.Name, Version: task.Version, InterruptPending: p.Interrupt != nil, Rerun: p.Rerun.ID}
+		next.replace(r)
 	}
 	if r.Stage != task.Stage {
 		r.Failures, r.Bounds = 0, nil

@@ -72,6 +72,7 @@ func (h *Host) follow(p Package, limits Limits, now time.Time) {
 	if !there {
 		return
 	}
+	h.replace(r) // also where another agent began it
 	was := r
 	switch {
 	case r.Stage == UninstallInterrupt: // too late to keep it: it finishes, and is installed again
@@ -104,7 +105,9 @@ func (h *Host) follow(p Package, limits Limits, now time.Time) {
 // and was never applied, leaves nothing that the new one could build on. An older one is upgraded from wherever it is, also
 // where it failed. What runs for another version is called off, and what was given up is not a failure any more. Source: the
 // specification, "Erroring at apply or upgrade: … change the package's version … every node with the package … to run upgrade".
+// A version that is wanted again after a lower one took its place is upgraded to like one that was never there.
 func (h *Host) forget(p Package) {
+	h.drop(p.Name, func(r Record) bool { return r.Version == p.Version && r.Replaced })
 	h.drop(p.Name, func(r Record) bool {
 		return r.Version != p.Version && (r.leaving() || !r.applied() && compareVersions(r.Version, p.Version) > 0)
 	})
@@ -151,7 +154,7 @@ func (h *Host) leave(p Package, limits Limits, now time.Time) {
 			h.reopen(r, p, limits, now)
 		default:
 			r = r.restart(Uninstall)
-			r.InterruptPending = p.Interrupt != nil
+			r.InterruptPending, r.Replaced = p.Interrupt != nil, false
 			h.put(r)
 		}
 	}

@@ -53,6 +53,8 @@ type Record struct {
 	Bounds *Bounds `json:",omitempty"`
 	// Fresh : a stage was asked for again, so nothing that it or those after it did before counts.
 	Fresh bool
+	// Replaced : a lower version was begun since, so that the host is not as this one left it.
+	Replaced bool `json:",omitempty"`
 	// Epoch counts the times that the record was sent to the beginning of a stage: a task of an earlier one is to be stopped.
 	Epoch int
 	// Rerun is the ID of the last request that was honoured.
@@ -120,6 +122,15 @@ func (h *Host) put(r Record) {
 // drop removes the records of a package that match. The host must be a clone.
 func (h *Host) drop(name string, match func(Record) bool) {
 	h.Records = slices.DeleteFunc(h.Records, func(r Record) bool { return r.Name == name && match(r) })
+}
+
+// replace notes that a version takes the place of the higher ones of its package. The host must be a clone.
+func (h *Host) replace(by Record) {
+	for i, r := range h.Records {
+		if r.Name == by.Name && compareVersions(r.Version, by.Version) > 0 {
+			h.Records[i].Replaced = true
+		}
+	}
 }
 
 // applied reports whether the version's files are on the host as its apply or upgrade stage left them.

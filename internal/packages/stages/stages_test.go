@@ -159,6 +159,28 @@ func TestWhatStaysOnTheHost(t *testing.T) {
 	}
 }
 
+// The record of a version stays when a lower one is applied over it, and does not make it complete when it is wanted again.
+func TestAVersionIsWantedAgainAfterADowngrade(t *testing.T) {
+	one, two := of(pkg{Name: "a", Version: "1.0.0"}), of(pkg{Name: "a", Version: "2.0.0", Interrupt: noop()})
+	high := treated(t, two)
+	_, complete := run(one, high)
+	_, failed := run(one, high, "apply a 1.0.0")
+	for name, h := range map[string]host{
+		"that is complete": complete,
+		"that failed":      failed,
+		"that runs":        stages.Begin(one, high, stages.Next(one, high, noon).Tasks[0]),
+		"of another agent": stages.Follow(one, host{Records: slices.Concat(treated(t, one).Records, high.Records)}, noon),
+	} {
+		ran, h := run(two, h)
+		if got := strings.Join(ran, ", "); got != "upgrade a 2.0.0 1.0.0, config a 2.0.0, noop for a, post-interrupt a 2.0.0" || !cmp.Equal(h, high) {
+			t.Errorf("after one %s: ran %q, and it stands %+v", name, got, h)
+		}
+	}
+	if ran, _ := run(two, stages.Follow(one, high, noon)); len(ran) > 0 {
+		t.Errorf("after one that never began: ran %q", ran)
+	}
+}
+
 // A version whose stage failed is upgraded from, also at apply: whoever changes the version to mend it has upgrade run on every
 // host, as the specification says. One that is newer is installed anew.
 func TestAnotherVersionOfAPackageThatFailed(t *testing.T) {
