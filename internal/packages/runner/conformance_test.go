@@ -359,7 +359,7 @@ func conformsInUninstall(t *testing.T, c conforming) {
 func conformsInInterrupts(t *testing.T, c conforming) {
 	// The unit changes with the package, so a restart shows whether systemd was told to read it anew.
 	unit := "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/sh -c 'echo %s >> /var/lib/skyhook/" + c.name + "/ran'\n"
-	for _, service := range []string{"first", "second"} {
+	for _, service := range []string{"first", "second.of-1.2"} {
 		if err := c.WriteFile(t.Context(), "/etc/systemd/system/"+service+".service", fmt.Sprintf(unit, service+" as it was"), 0o644); err != nil {
 			t.Fatal(err)
 		}
@@ -368,9 +368,9 @@ func conformsInInterrupts(t *testing.T, c conforming) {
 		t.Fatal(err)
 	}
 	file := packageOf{name: "interrupting", modes: all(), files: map[string]string{
-		"root_dir/etc/systemd/system/first.service": fmt.Sprintf(unit, "first anew"), "root_dir/etc/systemd/system/second.service": fmt.Sprintf(unit, "second anew"),
+		"root_dir/etc/systemd/system/first.service": fmt.Sprintf(unit, "first anew"), "root_dir/etc/systemd/system/second.of-1.2.service": fmt.Sprintf(unit, "second anew"),
 	}}.offered(t, c.host)
-	p := c.done(t, single(c.name, file, 1, stages.Package{Name: "interrupting", Interrupt: &stages.Disruption{Type: stages.Service, Services: []string{"second", "first"}}}, runner.Package{}))
+	p := c.done(t, single(c.name, file, 1, stages.Package{Name: "interrupting", Interrupt: &stages.Disruption{Type: stages.Service, Services: []string{"second.of-1.2", "first"}}}, runner.Package{}))
 	equal(t, "in order, between config and post-interrupt", c.said("ran"), []string{
 		"apply", "apply_check", "config", "config_check", "second anew", "first anew", "post_interrupt", "post_interrupt_check",
 	})

@@ -103,14 +103,6 @@ func (s *run) command(ctx context.Context, c interrupts.Command) (stages.Result,
 	return stages.Succeeded, Note{}
 }
 
-// unitName is the full name of a unit that may be given without its suffix, as systemctl takes it.
-func unitName(service string) string {
-	if path.Ext(service) == "" {
-		return service + ".service"
-	}
-	return service
-}
-
 // reboot reboots the host, or finds that it has rebooted. Nothing happens before it can be remembered.
 func (r *Runner) reboot(ctx context.Context, w Work, task stages.Task) (stages.Result, Note) {
 	want := interrupts.Request{

@@ -40,7 +40,7 @@ func (s *run) stands(ctx context.Context, c interrupts.Command) (stages.Result, 
 	if c.Service == "" {
 		return stages.Succeeded, Note{}
 	}
-	now, err := s.stateAtLast(ctx, unitName(c.Service)) // the service may be the bus itself
+	now, err := s.stateAtLast(ctx, c.Service) // the service may be the bus itself
 	if err != nil {
 		return stages.Stopped, note(CalledOff, "")
 	}
@@ -60,7 +60,7 @@ func (s *run) watch(ctx context.Context, commands []interrupts.Command) (stages.
 				continue
 			}
 			watched = true
-			now, err := s.stateAtLast(ctx, unitName(c.Service))
+			now, err := s.stateAtLast(ctx, c.Service)
 			if err != nil {
 				return stages.Stopped, note(CalledOff, "")
 			}
