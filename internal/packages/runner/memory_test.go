@@ -4,7 +4,9 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"sync"
 	"testing"
+	"time"
 
 	"github.com/fettle-dev/fettle/internal/packages/stages"
 )
@@ -58,6 +60,36 @@ func TestSweepWhileOthersBegin(t *testing.T) {
 	close(ended)
 	if err := <-swept; err != nil {
 		t.Error(err)
+	}
+}
+
+// What is stored of one package while a change of another is followed is not lost.
+func TestFollowWhileOthersEnd(t *testing.T) {
+	const rounds = 50
+	r := idleRunner(t, idleUnits{}, nil)
+	store := func(change func(*kept)) {
+		if err := r.memory.change("gpu", func(k kept) kept { change(&k); return k }); err != nil {
+			t.Error(err)
+		}
+	}
+	store(func(k *kept) {
+		k.Host.Records = []stages.Record{{Name: "edited", Version: "1.0.0", Stage: stages.Config}}
+	})
+	var others sync.WaitGroup
+	for i := range rounds {
+		for j := range 2 {
+			others.Go(func() {
+				store(func(k *kept) { k.Host.Records = append(k.Host.Records, stages.Record{Name: fmt.Sprint("other", i, j)}) })
+			})
+		}
+		edited := stages.Package{Name: "edited", Version: "1.0.0", Rerun: stages.Rerun{ID: fmt.Sprint(i), Stage: stages.Config}}
+		if err := r.follow(Work{NodeWright: "gpu", Plan: stages.Plan{Packages: []stages.Package{edited}}}, time.Now()); err != nil {
+			t.Error(err)
+		}
+	}
+	others.Wait()
+	if got := len(r.memory.get("gpu").Host.Records); got != 1+2*rounds {
+		t.Errorf("%d records of %d are left", got, 1+2*rounds)
 	}
 }
 

@@ -401,8 +401,7 @@ func anyAttempt(all map[string]attempt, match func(string, attempt) bool) bool {
 // follow stores what the plan changes.
 func (r *Runner) follow(w Work, now time.Time) error {
 	k := r.memory.get(w.NodeWright)
-	host := stages.Follow(w.Plan, k.on(w.Node), now)
-	if k.UID == w.UID && k.Node == w.Node && reflect.DeepEqual(host, k.Host) {
+	if k.UID == w.UID && k.Node == w.Node && reflect.DeepEqual(stages.Follow(w.Plan, k.on(w.Node), now), k.Host) {
 		return nil
 	}
 	point := Followed
@@ -416,9 +415,8 @@ func (r *Runner) follow(w Work, now time.Time) error {
 				k.Host, k.Adopted = w.adopt(r.Host, r.folders(w))
 				point = Adopted
 			}
-			host = stages.Follow(w.Plan, k.Host, now)
 		}
-		k.Host, k.Node = host, w.Node
+		k.Host, k.Node = stages.Follow(w.Plan, k.on(w.Node), now), w.Node // anew: a task may have ended since the look above
 		return k
 	})
 }
