@@ -1,6 +1,8 @@
 package runner_test
 
 import (
+	"errors"
+	"os"
 	"testing"
 
 	"github.com/fettle-dev/fettle/internal/packages/runner"
@@ -33,4 +35,27 @@ func TestAStageIsGoneOnWithAsItBegan(t *testing.T) {
 	stop()
 	equal(t, "said", c.said("said"), []string{"old old kept-1.0.0-" + uid + "-1"})
 	equal(t, "ran", c.said("ran"), []string{"apply", "apply_check"})
+}
+
+// An agent that starts anew lays out nothing under a step that runs: neither the configuration that the step has worked on,
+// nor another image that the file has by then.
+func TestWhatAStepWorksWithIsLeftAlone(t *testing.T) {
+	c := conforming{newHost(t), "alone"}
+	of := func(image string) string {
+		return packageOf{name: "kept", modes: all(), files: map[string]string{"of": image + "\n"}}.offered(t, c.host)
+	}
+	first, second := of("the first image"), of("the second image")
+	w := single(c.name, first, 1, stages.Package{Name: "kept"}, runner.Package{ConfigMap: map[string]string{
+		"template":        "as planned\n",
+		"config.sh":       "echo filled in > configmaps/template; " + blocked,
+		"config_check.sh": "cat configmaps/template of > $SKYHOOK_ROOT_DIR/said",
+	}})
+	c.held(t, w)
+	if err := errors.Join(os.RemoveAll(first), os.Rename(second, first)); err != nil {
+		t.Fatal(err)
+	}
+	c.offer(t, first)
+	c.letGo(t)
+	c.done(t, w)
+	equal(t, "the check finds", c.said("said"), []string{"filled in", "the first image"})
 }

@@ -48,6 +48,8 @@ type run struct {
 	attempt  attempt
 	// limit bounds what runs, from when it began by the time since the boot; zero is no bound.
 	limit, began time.Duration
+	// resumed : a process before laid the package out for this attempt, in this boot, and its steps may be at work there.
+	resumed bool
 	// ahead : the attempt has come further than any process before brought it.
 	ahead bool
 	// again : it only looks again. What its steps print is in the journal alone, and pushes out no log of what was done.
@@ -149,6 +151,12 @@ func pause(ctx context.Context, d time.Duration) bool {
 }
 
 func (s *run) pull(ctx context.Context) (release func(), err error) {
+	if s.resumed { // a file may have another image by now
+		digest, _ := s.laidBefore(image.Reference{})
+		if release, ok := s.stored(digest); ok {
+			return release, nil
+		}
+	}
 	ref, planned := s.how.Image, s.planned()
 	ref.Version = s.task.Version
 	if !planned { // the digest is that of the plan's version
@@ -259,6 +267,7 @@ func (r *Runner) attempting(w Work, task stages.Task, limit time.Duration) *run 
 	s := &run{Runner: r, work: w, task: task, how: w.Packages[task.Name], limit: limit}
 	if was, there := s.unfinished(); there {
 		s.thaw(was)
+		s.resumed = was.Mode != "" && was.Boot == s.Boot
 	}
 	return s
 }
@@ -312,8 +321,11 @@ func (s *run) remember(a attempt) error {
 	return err
 }
 
-// prepare reads the package and lays it out.
+// prepare reads the package and lays it out, once for an attempt.
 func (s *run) prepare() (stages.Result, Note) {
+	if s.resumed && s.load() == nil {
+		return stages.Succeeded, Note{}
+	}
 	resource := s.work.resource(s.task)
 	if err := resource.Valid(); err != nil {
 		return stages.GaveUp, note(PackageInvalid, "%v", err)
