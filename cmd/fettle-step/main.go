@@ -29,6 +29,8 @@ func run(args []string) int {
 	}
 	stop, cancel := signal.NotifyContext(context.Background(), syscall.SIGTERM, syscall.SIGINT)
 	defer cancel()
+	// A journal that is gone would end this process, and the step with it. Not signal.Ignore: the step would inherit that.
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 	order, err := step.ReadOrder(args[0])
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "fettle-step:", err)

@@ -68,6 +68,7 @@ func TestStepsThatDoNotBehave(t *testing.T) {
 		{name: "ends-by-signal", script: "kill -SEGV $$", reason: runner.StepFailed, message: "ended by signal segmentation fault"},
 		{name: "is-no-program", script: "", how: runner.Package{Env: map[string]string{"STEP": "none"}}, reason: runner.StepFailed, message: "exec format error"},
 		{name: "kills-its-supervisor", script: "kill -9 $PPID; sleep 1000", reason: runner.StepFailed, message: "the supervisor of the step ended as signal"},
+		{name: "stops-the-journal", script: "systemctl stop 'systemd-journald*'; systemctl start systemd-journald; echo it is back"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			c := conforming{h, tc.name}
