@@ -41,6 +41,10 @@ var base = map[string]string{
 	"LANG": "C.UTF-8",
 }
 
+// system are the folders that packages change a host in. Other file systems are not waited for: they may be of pods that are
+// busy, or of a server that is gone.
+var system = []string{"/", "/boot", "/boot/efi", "/etc", "/opt", "/usr", "/usr/local", "/var", "/var/lib"}
+
 // step runs one step, unless a flag says that it ran.
 func (s *run) step(ctx context.Context, mode format.Mode, step format.Step) (stages.Result, Note) {
 	flag := path.Join(s.folders(s.work).Flags(), s.config.Flag(step))
@@ -68,6 +72,9 @@ func (s *run) step(ctx context.Context, mode format.Mode, step format.Step) (sta
 	}
 	unit := s.unit(mode)
 	order := s.order(unit, step, env, append([]string{program}, argv...))
+	if s.conclusive(mode, step) {
+		order.Sync = append([]string{s.Root}, system...)
+	}
 	result, n := s.supervise(ctx, unit, order)
 	if result == stages.Succeeded && !mode.IsCheck() {
 		put := s.files.keep
@@ -83,6 +90,15 @@ func (s *run) step(ctx context.Context, mode format.Mode, step format.Step) (sta
 		n.Message = fmt.Sprintf("step %s of %s: %s", step.Name, mode, n.Message)
 	}
 	return result, n
+}
+
+// conclusive : once the present step has succeeded something is not run again after a power cut, be it the step, by its flag, or
+// the stage that it is the last of. So what was written has to be on the disk by then.
+func (s *run) conclusive(mode format.Mode, step format.Step) bool {
+	if mode.IsCheck() {
+		return !s.again && s.attempt.Step == len(s.config.Steps[mode])-1
+	}
+	return step.Skips(mode, nil)
 }
 
 // environment is the base, or what the image asks for where the step runs in it.

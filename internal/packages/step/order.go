@@ -36,6 +36,9 @@ type Order struct {
 	Output int64 `json:"output"`
 	// Inhibit is why the host must not shut down while the step runs. Empty: it may.
 	Inhibit string `json:"inhibit,omitempty"`
+	// Sync are folders whose file systems have everything on the disk before the command counts as having succeeded. Those that
+	// the host lacks are passed over.
+	Sync []string `json:"sync,omitempty"`
 	// Verdict is the file for it.
 	Verdict string `json:"verdict"`
 }

@@ -85,6 +85,27 @@ func (v *Verdict) run(stop context.Context, o Order, out *output) error {
 	} else {
 		v.Exit, v.Succeeded = status.ExitStatus(), o.succeeds(status.ExitStatus())
 	}
+	if !v.Succeeded {
+		return nil
+	}
+	err = syncFolders(o.Sync)
+	v.Succeeded = err == nil
+	return err
+}
+
+// syncFolders brings the file systems of folders to the disk, each once.
+func syncFolders(all []string) error {
+	synced := map[uint64]bool{}
+	for _, folder := range all {
+		var st syscall.Stat_t
+		if syscall.Stat(folder, &st) != nil || synced[st.Dev] {
+			continue
+		}
+		synced[st.Dev] = true
+		if err := syncFileSystem(folder); err != nil {
+			return fmt.Errorf("write %s to the disk: %w", folder, err)
+		}
+	}
 	return nil
 }
 

@@ -1,0 +1,46 @@
+package runner_test
+
+import (
+	"os/exec"
+	"path/filepath"
+	"testing"
+
+	"github.com/fettle-dev/fettle/internal/packages/format"
+	"github.com/fettle-dev/fettle/internal/packages/runner"
+	"github.com/fettle-dev/fettle/internal/packages/stages"
+)
+
+// What steps wrote is on the disk once they would not be run again. The disk is a file: a copy of it is what a power cut leaves.
+func TestWhatIsNotRunAgainIsOnTheDisk(t *testing.T) {
+	dir := t.TempDir()
+	shell := func(script string) string {
+		cmd := exec.Command("sh", "-ec", script)
+		cmd.Dir = dir
+		out, err := cmd.CombinedOutput()
+		if err != nil {
+			t.Fatalf("%s: %v: %s", script, err, out)
+		}
+		return string(out)
+	}
+	c := conforming{newHost(t, func(h *host) {
+		at := filepath.Join(h.dir, format.DefaultRoot)
+		shell("truncate --size=16M disk; mkfs.ext4 -q disk; mount -o loop disk " + at)
+		t.Cleanup(func() { shell("umount --lazy " + at) })
+	}), "durable"}
+	afterACut := func(name string) string {
+		return shell("cp disk cut; e2fsck -y -E journal_only cut >/dev/null 2>&1 || true; debugfs -R 'cat /durable/" + name + "' cut 2>/dev/null")
+	}
+	modes := checked(all(), "apply", stepOf{args: []string{"once"}, once: true}, stepOf{args: []string{"apply"}})
+	w := single(c.name, packageOf{name: "kept", modes: modes}.offered(t, c.host), 1, stages.Package{Name: "kept"}, runner.Package{ConfigMap: map[string]string{
+		"once.sh": "echo written > $SKYHOOK_ROOT_DIR/once", "apply.sh": blocked, "config.sh": "echo written > $SKYHOOK_ROOT_DIR/config",
+	}})
+	c.held(t, w)
+	if got := afterACut("once"); got != "written\n" {
+		t.Errorf("of a step that has its flag the disk has %q", got)
+	}
+	c.letGo(t)
+	c.done(t, w)
+	if got := afterACut("config"); got != "written\n" {
+		t.Errorf("of a stage that is complete the disk has %q", got)
+	}
+}
