@@ -178,7 +178,36 @@ func (s *run) supervise(ctx context.Context, unit string, order step.Order) (sta
 	}
 	s.forget(ctx, unit)
 	began, _ := order.Begun()
-	return s.noVerdict(ended, began, err)
+	result, n := s.noVerdict(ended, began, err)
+	n.Tail = s.logged(unit)
+	s.reap(order)
+	return result, n
+}
+
+// logged is the end of the log of a step; "" where there is none. Its name is that of the order as it was launched, maybe by a
+// process before.
+func (s *run) logged(unit string) string {
+	order, err := step.ReadOrder(s.stepFile(unit, "order"))
+	if err != nil || order.Log == "" {
+		return ""
+	}
+	log, err := s.Host.Open(order.Log)
+	if err != nil {
+		return ""
+	}
+	defer log.Close()
+	tail, _ := step.LogTail(log) // the journal has it too
+	return tail
+}
+
+// reap removes old logs of a step that has ended.
+func (s *run) reap(order step.Order) {
+	if order.Log == "" {
+		return
+	}
+	if err := s.files.reap(order.Log); err != nil {
+		s.Log.Warn("cannot remove old logs", "log", order.Log, "error", err)
+	}
 }
 
 // noVerdict judges a step by what systemd knows of how its unit ended. began is the run that began the step.
@@ -394,11 +423,7 @@ func (s *run) judge(ctx context.Context, unit string, order step.Order, v step.V
 		return stages.Stopped, note(CalledOff, "")
 	}
 	s.reached(Judged)
-	if order.Log != "" {
-		if err := s.files.reap(order.Log); err != nil {
-			s.Log.Warn("cannot remove old logs", "log", order.Log, "error", err)
-		}
-	}
+	s.reap(order)
 	n := Note{Reason: StepFailed, Tail: v.Tail, At: time.Now()}
 	switch {
 	case v.Succeeded:

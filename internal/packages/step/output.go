@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync"
 	"time"
@@ -140,4 +141,17 @@ func (o *output) close() (tail string, dropped int64, err error) {
 		faults = append(faults, f.Close())
 	}
 	return strings.ToValidUTF8(string(o.tail), "\uFFFD"), o.lost, errors.Join(faults...)
+}
+
+// tags are what the lines of a log begin with.
+var tags = regexp.MustCompile(`(?m)^\[(out|err)\]\S+ `)
+
+// LogTail is the end of what a log has, in place of that of a verdict where the supervisor was killed.
+func LogTail(log *os.File) (string, error) {
+	is, err := log.Stat()
+	if err != nil {
+		return "", err
+	}
+	tail, err := io.ReadAll(io.NewSectionReader(log, max(is.Size()-tailSize, 0), tailSize))
+	return strings.ToValidUTF8(string(tags.ReplaceAll(tail, nil)), "\uFFFD"), err
 }
