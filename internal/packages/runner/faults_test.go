@@ -103,6 +103,12 @@ func TestPackagesThatCannotBeUsed(t *testing.T) {
 		file    func(t *testing.T) string
 		message string
 	}{
+		{name: "no-package", file: func(t *testing.T) string {
+			return layoutOf(t, "", map[string]string{"/.wh.skyhook-package": ""})
+		}, message: "it has no folder /skyhook-package"},
+		{name: "no-folder", file: func(t *testing.T) string {
+			return layoutOf(t, "", map[string]string{"/skyhook-package": "a file"})
+		}, message: "it has no folder /skyhook-package"},
 		{name: "no-config", file: func(t *testing.T) string { return layoutOf(t, "", nil) }, message: "config.json"},
 		{name: "half-a-config", file: func(t *testing.T) string { return layoutOf(t, `{"schema_version": "v1",`, nil) }, message: "/skyhook-package/config.json: not valid JSON: line 1"},
 		{name: "huge-config", file: func(t *testing.T) string { return layoutOf(t, "{"+strings.Repeat(" ", 2<<20)+"}", nil) }, message: "has 2097154 bytes, more than"},

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"path"
 	"slices"
 	"strings"
@@ -329,6 +330,9 @@ func (s *run) prepare() (stages.Result, Note) {
 	resource := s.work.resource(s.task)
 	if err := resource.Valid(); err != nil {
 		return stages.GaveUp, note(PackageInvalid, "%v", err)
+	}
+	if is, err := os.Lstat(path.Join(s.unpacked.Root, format.ImageFolder)); errors.Is(err, os.ErrNotExist) || err == nil && !is.IsDir() {
+		return stages.Failed, note(PackageInvalid, "the image is no package: it has no folder %s", format.ImageFolder)
 	}
 	folder := s.folders(s.work).Copy(resource)
 	if err := s.lay(folder, resource); err != nil {
