@@ -48,6 +48,7 @@ for f in "$SKYHOOK_DIR"/configmaps/service_*.conf; do
 	cp "$f" /etc/systemd/system/$svc.service.d/999-$pkg-tuning.conf
 done
 cp "$SKYHOOK_DIR/configmaps/sysctl.conf" /etc/sysctl.d/999-$pkg-tuning.conf
+sysctl -p /etc/sysctl.d/999-$pkg-tuning.conf
 systemctl daemon-reload
 `,
 	"skyhook_dir/config_check.sh": `#!/bin/sh -e
@@ -75,6 +76,11 @@ func conformsInTuning(t *testing.T, c conforming) {
 	if _, err := c.Exec(t.Context(), "systemctl", "start", "tunable"); err != nil {
 		t.Fatal(err)
 	}
+	// This setting is the machine's own, by its IPC namespace. All others stay read-only.
+	const setting = "/proc/sys/kernel/msgmax"
+	if _, err := c.Exec(t.Context(), "sh", "-ec", "mount --bind $0 $0; mount -o remount,bind,rw $0", setting); err != nil {
+		t.Fatal(err)
+	}
 	modes := map[string][]stepOf{
 		"config": {{path: "config.sh"}}, "config-check": {{path: "config_check.sh"}}, "post-interrupt-check": {{path: "post_check.sh"}},
 		"uninstall": {{path: "uninstall.sh"}}, "uninstall-check": {{path: "uninstall_check.sh"}},
@@ -85,11 +91,14 @@ func conformsInTuning(t *testing.T, c conforming) {
 			Name: "my-tuning", Uninstall: uninstall,
 			ConfigInterrupts: map[string]stages.Disruption{"service_*.conf": {Type: stages.Service, Services: []string{"tunable"}}},
 			Interrupt:        &stages.Disruption{Type: stages.Service, Services: []string{"tunable"}},
-		}, runner.Package{ConfigMap: map[string]string{"sysctl.conf": "vm.swappiness=1\n", "service_tunable.conf": "[Service]\nLimitNOFILE=" + limit + "\n"}})
+		}, runner.Package{ConfigMap: map[string]string{"sysctl.conf": "kernel.msgmax=" + limit + "\n", "service_tunable.conf": "[Service]\nLimitNOFILE=" + limit + "\n"}})
 	}
 	for i, limit := range []string{"2000", "3000"} {
 		if p := c.done(t, work(int64(i)+1, limit, false)); !p.Complete {
 			t.Errorf("%s: %+v", limit, p.Notes)
+		}
+		if is, err := c.Exec(t.Context(), "cat", setting); err != nil || strings.TrimSpace(is) != limit {
+			t.Errorf("the kernel has %q, and was given %s: %v", is, limit, err)
 		}
 	}
 	equal(t, "the service has what it was given", c.said("ran"), []string{"open files 2000, wanted 2000", "open files 3000, wanted 3000"})
