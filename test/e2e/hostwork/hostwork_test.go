@@ -53,14 +53,23 @@ func TestMain(m *testing.M) {
 		}
 		defer func() { _ = dir.Remove() }()
 		programs = dir.Path()
-		build := exec.Command("go", "build", "-trimpath", "-tags=grpcnotrace", "-o", programs+"/", "../../../cmd/nodeagent", "../../../cmd/fettle-step") //nolint:noctx // there is no test yet
-		build.Env = append(os.Environ(), "CGO_ENABLED=0")
-		if out, err := build.CombinedOutput(); err != nil {
-			fmt.Fprintf(os.Stderr, "%v: %s", err, out)
+		if err := build(programs); err != nil {
+			fmt.Fprintln(os.Stderr, err)
 			return 1
 		}
 		return m.Run()
 	}())
+}
+
+// build builds agent and supervisor into a folder.
+func build(dir string, flags ...string) error {
+	args := append([]string{"build", "-trimpath", "-tags=grpcnotrace", "-o", dir + "/"}, flags...)
+	cmd := exec.Command("go", append(args, "../../../cmd/nodeagent", "../../../cmd/fettle-step")...) //nolint:noctx // there may be no test yet
+	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("%w: %s", err, out)
+	}
+	return nil
 }
 
 func newHost(t *testing.T, config string, more ...machines.File) *host {

@@ -1,0 +1,98 @@
+package hostwork_test
+
+import (
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/fettle-dev/fettle/internal/endpoints"
+	"github.com/fettle-dev/fettle/test/await"
+)
+
+const (
+	nextVersion = "v99.0.0"
+	// nextKey is what the next version writes into its files, and this one does not know.
+	nextKey = "OfTheNextVersion"
+)
+
+// buildNext builds agent and supervisor as the next version may be: what they leave for each other, and for who comes after
+// them, has a key more. It gives their folder.
+func buildNext(t *testing.T) string {
+	t.Helper()
+	dir, replace := t.TempDir(), map[string]string{}
+	write := func(name string, content []byte) string {
+		at := filepath.Join(dir, name)
+		if err := os.WriteFile(at, content, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		return at
+	}
+	for file, types := range map[string][]string{
+		"packages/runner/memory.go": {"kept", "attempt"},
+		"packages/runner/frozen.go": {"frozen"},
+		"packages/step/order.go":    {"Order", "Verdict"},
+	} {
+		file = filepath.Join("../../../internal", file)
+		content, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		source := string(content)
+		for _, name := range types {
+			head := "type " + name + " struct {\n"
+			if !strings.Contains(source, head) {
+				t.Fatalf("%s has no type %s", file, name)
+			}
+			source = strings.Replace(source, head, head+nextKey+" bool\n", 1)
+		}
+		replace[file] = write(filepath.Base(file), []byte(source))
+	}
+	overlay, err := json.Marshal(map[string]any{"Replace": replace})
+	if err != nil {
+		t.Fatal(err)
+	}
+	err = build(dir, "-overlay="+write("overlay.json", overlay), "-ldflags=-s -w -X github.com/fettle-dev/fettle/internal/version.linked="+nextVersion)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return dir
+}
+
+// The agent is upgraded while one step runs, and rolled back while another does. Each goes on under the supervisor that began
+// it, and its verdict is taken in by the agent of the other version.
+func TestUpgradeAndRollbackWhileAStepRuns(t *testing.T) {
+	next := buildNext(t)
+	h := newHost(t, "checks:\n- {name: default-route, disabled: true}\n")
+	h.run("mkdir /opt/this /opt/next; cd /usr/bin; cp nodeagent fettle-step /opt/this; umount --lazy nodeagent fettle-step; install /opt/this/* .; systemctl restart " + unit)
+	for _, name := range []string{"nodeagent", "fettle-step"} {
+		if err := h.CopyIn(t.Context(), filepath.Join(next, name), "/opt/next/"+name); err != nil {
+			t.Fatal(err)
+		}
+	}
+	const blocked = "echo $PPID > /run/$1.pid; while [ ! -e /run/$1.go ]; do sleep 0.1; done"
+	h.plan("{type: noop}", map[string]string{"apply.sh": blocked, "config.sh": blocked})
+	for _, change := range []struct{ at, from, to string }{{"apply", "this", "next"}, {"config", "next", "this"}} {
+		pid := "/run/" + change.at + ".pid"
+		await.That(t, "the step runs", func() bool { _, err := h.Exec(t.Context(), "test", "-s", pid); return err == nil })
+		if has := strings.Contains(h.run("cat "+state+"work.json"), nextKey); has != (change.from == "next") {
+			t.Errorf("at %s the state has the key of the next version: %t", change.at, has)
+		}
+		h.run("install /opt/" + change.to + "/* /usr/bin; systemctl restart " + unit)
+		h.until("the step is found again", func(w endpoints.Work) bool { _, p := tuning(w); return p.Stage == change.at && p.Running })
+		h.run("cmp /opt/" + change.to + "/nodeagent /proc/$(systemctl show -P MainPID " + unit + ")/exe")
+		h.run("cmp /opt/" + change.from + "/fettle-step /proc/$(cat " + pid + ")/exe")
+		if copies := strings.Fields(h.run("find /var/lib/fettle -name 'fettle-step-*'")); len(copies) != 1 {
+			t.Errorf("copies of fettle-step: %q", copies)
+		} else {
+			h.run("cmp /opt/" + change.to + "/fettle-step " + copies[0])
+		}
+		h.run("touch /run/" + change.at + ".go")
+	}
+	h.until("the package is done", func(w endpoints.Work) bool { _, p := tuning(w); return p.Done })
+	if got := h.steps(); !slices.Equal(got, all) {
+		t.Errorf("ran %q", got)
+	}
+}
