@@ -55,6 +55,7 @@ func (r *Runner) Recheck(ctx context.Context, nodeWright, name string) (Recheck,
 	if err := s.load(); err != nil {
 		return Recheck{}, err
 	}
+	defer r.sweep(s.task)
 	for _, mode := range modes {
 		result, n := s.recheck(bounded, mode)
 		switch {

@@ -47,6 +47,9 @@ func TestRechecksPushOutNoLogs(t *testing.T) {
 		}
 	}
 	equal(t, "the logs", logs(), before)
+	if left, err := filepath.Glob(filepath.Join(c.state, "steps", "*")); err != nil || len(left) > 0 {
+		t.Errorf("%d orders and verdicts are left: %v", len(left), err)
+	}
 	if now := printed(); now != was+looks {
 		t.Errorf("the journal has the output of %d of %d looks", now-was, looks)
 	}

@@ -480,9 +480,7 @@ func (r *Runner) finish(ctx context.Context, w Work, task stages.Task, id taskID
 			r.tellEnd(w, task, result, note)
 		}
 	}
-	if err := r.memory.sweep(filepath.Join(r.State, stepsFolder)); err != nil {
-		r.Log.Warn("cannot remove what an attempt left behind", "task", task.String(), "error", err)
-	}
+	r.sweep(task)
 	r.reached(Swept)
 	if result == stages.Succeeded {
 		r.collect(w)
@@ -495,6 +493,13 @@ func (r *Runner) finish(ctx context.Context, w Work, task stages.Task, id taskID
 	}
 	r.changed(w)
 	r.poke()
+}
+
+// sweep removes the orders and verdicts that an attempt at a task left.
+func (r *Runner) sweep(task stages.Task) {
+	if err := r.memory.sweep(filepath.Join(r.State, stepsFolder)); err != nil {
+		r.Log.Warn("cannot remove what an attempt left behind", "task", task.String(), "error", err)
+	}
 }
 
 // carryOut runs a stage, or an interrupt.
