@@ -215,8 +215,10 @@ func (s *run) noVerdict(ended systemd.Run, began string, err error) (stages.Resu
 	switch {
 	case began != "" && ended.Invocation != "" && ended.Invocation != began:
 		return stages.Stopped, note(Interrupted, "somebody ended the step and began its unit anew")
-	case ended.Result == "timeout":
+	case ended.Result == "timeout" && s.overdue():
 		return stages.Failed, s.tooLate()
+	case ended.Result == "timeout": // that of its stop
+		return stages.Stopped, note(Interrupted, "somebody stopped it, and it was killed since it did not end in time")
 	case ended.Result == "oom-kill":
 		return stages.Failed, note(OutOfMemory, "the step was killed, since %s", memoryBound(s.how.Resources))
 	case ended.Result == "", ended.Result == "success":
@@ -431,7 +433,7 @@ func (s *run) judge(ctx context.Context, unit string, order step.Order, v step.V
 	case v.Stopped && context.Cause(ctx) == errCalledOff: //nolint:errorlint // it is this very one
 		n.Reason = CalledOff
 		return stages.Stopped, n
-	case v.Stopped && s.limit > 0 && s.Uptime()-s.began >= s.limit:
+	case v.Stopped && s.overdue():
 		late := s.tooLate()
 		n.Reason, n.Message = late.Reason, late.Message
 	case v.Stopped:
@@ -449,6 +451,9 @@ func (s *run) judge(ctx context.Context, unit string, order step.Order, v step.V
 	}
 	return stages.Failed, n
 }
+
+// overdue : the time for what runs is over.
+func (s *run) overdue() bool { return s.limit > 0 && s.Uptime()-s.began >= s.limit }
 
 // tooLate says that the time for what runs is over.
 func (s *run) tooLate() Note {
