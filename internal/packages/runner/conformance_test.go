@@ -90,6 +90,7 @@ func TestConformance(t *testing.T) {
 		{"2.6 flags", conformsInFlags},
 		{"2.6 uninstall", conformsInUninstall},
 		{"2.7 interrupts", conformsInInterrupts},
+		{"2.7 restartAllServices", conformsInRestartingAll},
 		{"2.7 a failing interrupt", conformsInFailingInterrupt},
 		{"3.1 orders", conformsInOrders},
 		{"8 tuning", conformsInTuning},
@@ -386,6 +387,19 @@ func conformsInInterrupts(t *testing.T, c conforming) {
 	}
 	if !p.Complete {
 		t.Errorf("%+v", p)
+	}
+}
+
+func conformsInRestartingAll(t *testing.T, c conforming) {
+	witness := "#!/bin/sh\necho service \"$@\" >> /var/lib/skyhook/" + c.name + "/ran\nexec /usr/sbin/service \"$@\"\n"
+	if err := c.WriteFile(t.Context(), "/usr/local/sbin/service", witness, 0o755); err != nil {
+		t.Fatal(err)
+	}
+	file := packageOf{name: "all", modes: checked(map[string][]stepOf{}, "post-interrupt")}.offered(t, c.host)
+	p := c.done(t, single(c.name, file, 1, stages.Package{Name: "all", Interrupt: &stages.Disruption{Type: stages.RestartAllServices}}, runner.Package{}))
+	equal(t, "ran", c.said("ran"), []string{"service procps force-reload", "post_interrupt", "post_interrupt_check"})
+	if !p.Complete || !exists(c.at("interrupts/flags/"+c.name+"-"+uid+"-1_all_1.0.0/restart_all_services_0.complete")) {
+		t.Errorf("it is not complete, or has no flag: %+v", p.Notes)
 	}
 }
 
