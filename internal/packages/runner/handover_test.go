@@ -1,0 +1,43 @@
+package runner
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+
+	"github.com/fettle-dev/fettle/internal/packages/format"
+	"github.com/fettle-dev/fettle/internal/packages/step"
+)
+
+// An agent of another version finds a step that runs by these names, and reads these keys. Who changes one has steps stopped
+// and run again at every upgrade. Keys may be added.
+func TestAStepThatRunsIsFoundAsBefore(t *testing.T) {
+	m, err := open("testdata")
+	if err != nil {
+		t.Fatal(err)
+	}
+	k := m.get("gpu")
+	a := k.Attempts["tuning"]
+	s := &run{Runner: &Runner{Options: Options{State: "/var/lib/fettle/work"}}, work: Work{NodeWright: "gpu", UID: k.UID}, task: a.Task, attempt: a}
+	for got, want := range map[string]string{
+		s.stepFile(s.unit(format.Config), "verdict"): "/var/lib/fettle/work/steps/fettle-gpu-tuning-config-1-bca42eb755d599ae.service.verdict",
+		s.frozenFile(a): "/var/lib/fettle/work/steps/plan-2eb755d599ae.service.work",
+	} {
+		if got != want {
+			t.Errorf("%s was %s", got, want)
+		}
+	}
+	for into, text := range map[any]string{
+		&step.Verdict{}: `{"id":"a","invocation":"b","began":"2026-11-30T12:00:00Z","ended":"2026-11-30T12:00:01Z","took":1,"exit":-1,
+			"signal":"killed","succeeded":false,"stopped":true,"fault":"c","tail":"d","dropped":1}`,
+		&frozen{}: `{"generation":3,"order":7,"metadata":{"labels.json":"e30="},"package":{"Image":{"Repository":"a","Version":"1.1.4","Digest":""},
+			"File":"/b","Env":{"C":"d"},"ConfigMap":{"e":"f"},"Resources":{"CPURequest":1,"CPULimit":2,"MemoryRequest":3,"MemoryLimit":4},
+			"StageTimeout":5,"GracefulShutdown":6,"Inhibit":true}}`,
+	} {
+		decoder := json.NewDecoder(strings.NewReader(text))
+		decoder.DisallowUnknownFields()
+		if err := decoder.Decode(into); err != nil {
+			t.Errorf("%T: %v", into, err)
+		}
+	}
+}
