@@ -100,7 +100,7 @@ func (r *Rule) current(node *corev1.Node, required readinessv1alpha1.ConditionRe
 		return f
 	}
 	f.shown, f.missing = c.Status, false
-	f.stale = required.MaxAge != nil && history.age(required.Type, now) > required.MaxAge.Duration ||
+	f.stale = required.MaxAge != nil && history.tooOld(required.Type, required.MaxAge.Duration, now) ||
 		r.Regate && history.outlived(required.Type)
 	if !f.stale {
 		f.counts = c.Status

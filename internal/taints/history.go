@@ -44,6 +44,8 @@ type sign struct {
 	at        time.Time // of ours
 	// confirmed is when a live read last showed that there was no newer one.
 	confirmed time.Time
+	// quiet is the greatest age that a look has found. Blindness that comes later does not take it back.
+	quiet time.Duration
 	// before is true from a reboot of the node until the reporter is heard again.
 	before bool
 }
@@ -71,6 +73,12 @@ type hold struct {
 func (h History) Observe(node *corev1.Node, rules *Rules, agent Agent, now time.Time) History {
 	next, _ := h.Hear(node, rules, now)
 	next.agent = agent
+	for conditionType, s := range next.signs { // Hear has made them anew
+		if !next.isAgents(conditionType) {
+			s.quiet = max(s.quiet, next.age(conditionType, now))
+			next.signs[conditionType] = s
+		}
+	}
 	var holds map[holdID]hold
 	for _, rule := range rules.Selecting(node) {
 		if !rule.waits || rule.Completed(node) {
@@ -192,7 +200,8 @@ func firstSign(node *corev1.Node, c *corev1.NodeCondition, now time.Time) time.T
 	return now.Add(-newest.Sub(heartbeat))
 }
 
-// Excuse forgives all silence of up to a time, until which the controller could not have seen a sign of life.
+// Excuse forgives all silence of up to a time, until which the controller could not have seen a sign of life. What was found
+// too old before stays so.
 func (h History) Excuse(until time.Time) History {
 	if until.After(h.blind) {
 		h.blind = until
@@ -251,10 +260,15 @@ func (h History) age(conditionType string, now time.Time) time.Duration {
 	return now.Sub(since)
 }
 
+// tooOld reports whether the reporter of a condition has given no sign of life for longer than a limit.
+func (h History) tooOld(conditionType string, limit time.Duration, now time.Time) bool {
+	return h.age(conditionType, now) > limit || !h.isAgents(conditionType) && h.signs[conditionType].quiet > limit
+}
+
 // expires is when a condition that the node has becomes too old, or zero for one that is already, or is not ageing.
 func (h History) expires(required readinessv1alpha1.ConditionRequirement, node *corev1.Node, now time.Time) time.Time {
 	age := h.age(required.Type, now)
-	if find(node, required.Type) == nil || h.isAgents(required.Type) && h.agent.QuietSince.IsZero() || age > required.MaxAge.Duration {
+	if find(node, required.Type) == nil || h.isAgents(required.Type) && h.agent.QuietSince.IsZero() || h.tooOld(required.Type, required.MaxAge.Duration, now) {
 		return time.Time{}
 	}
 	return now.Add(required.MaxAge.Duration - age + time.Millisecond) // too old is later than exactly then

@@ -390,6 +390,17 @@ func TestSilenceWhileTheControllerIsBlindDoesNotCount(t *testing.T) {
 	})
 }
 
+func TestBlindnessRevivesNoReporter(t *testing.T) {
+	blind := func(w *watched) { w.history = w.history.Excuse(w.now) }
+	follow(t, node(), rule(uidA, "network", ages(time.Minute)), []step{
+		{do: says("True"), due: time.Minute + ms},
+		{after: 61 * time.Second, do: nothing, held: true},
+		{after: time.Hour, do: blind, held: true},
+		{after: time.Second, do: blind, held: true},
+		{after: time.Second, do: heartbeat(noon), due: time.Minute + ms},
+	})
+}
+
 func TestDoubts(t *testing.T) {
 	r := rule(uidA, "network", ages(time.Minute))
 	w := &watched{node: node(has("example.com/Network", "True")), rules: compileAll(r), now: noon}
