@@ -102,6 +102,9 @@ func (r *Rule) current(node *corev1.Node, required readinessv1alpha1.ConditionRe
 	f.shown, f.missing = c.Status, false
 	f.stale = required.MaxAge != nil && history.tooOld(required.Type, required.MaxAge.Duration, now) ||
 		r.Regate && history.outlived(required.Type)
+	if !f.stale && required.MaxAge != nil && c.Status == required.RequiredStatus && history.seemsTooOld(required.Type, required.MaxAge.Duration) {
+		f.stale = ReadRecord(node).Names(r.UID) // it releases no node, and has none held
+	}
 	if !f.stale {
 		f.counts = c.Status
 	}

@@ -46,6 +46,8 @@ type sign struct {
 	confirmed time.Time
 	// quiet is the greatest age that a look has found. Blindness that comes later does not take it back.
 	quiet time.Duration
+	// seemed is how old the heartbeat seemed by our clock at the first look; 0 once the reporter was heard.
+	seemed time.Duration
 	// before is true from a reboot of the node until the reporter is heard again.
 	before bool
 }
@@ -160,10 +162,10 @@ func (h History) Hear(node *corev1.Node, rules *Rules, now time.Time) (next Hist
 		case c == nil:
 			is = sign{}
 		case !known:
-			is = sign{status: c.Status, heartbeat: c.LastHeartbeatTime.Time, at: firstSign(node, c, now), before: rules.rebooted(node)}
+			is = sign{status: c.Status, heartbeat: c.LastHeartbeatTime.Time, at: firstSign(node, c, now), seemed: seemingAge(node, c, now), before: rules.rebooted(node)}
 		case c.Status != was.status || !c.LastHeartbeatTime.Time.Equal(was.heartbeat):
 			is = sign{status: c.Status, heartbeat: c.LastHeartbeatTime.Time, at: now}
-			revived = revived || was.before || limit > 0 && !was.at.IsZero() && now.Sub(was.at) > limit
+			revived = revived || was.before || limit > 0 && !was.at.IsZero() && max(now.Sub(was.at), was.seemed) > limit
 		case rebooted:
 			is.before = true
 		}
@@ -198,6 +200,22 @@ func firstSign(node *corev1.Node, c *corev1.NodeCondition, now time.Time) time.T
 		}
 	}
 	return now.Add(-newest.Sub(heartbeat))
+}
+
+// kubeletPace is the longest time between two heartbeats of a kubelet's conditions: five minutes by default, and its jitter.
+const kubeletPace = 10 * time.Minute
+
+// seemingAge is how old a heartbeat is by our clock; 0 where the heartbeats of the node show that its clock is another. firstSign
+// can be short of the age by the kubelet's pace, and would release what the controller before this one held. Since clocks of two
+// machines are compared here, it may keep a node held until the next heartbeat, and never decides anything else.
+func seemingAge(node *corev1.Node, c *corev1.NodeCondition, now time.Time) time.Duration {
+	recent := func(other corev1.NodeCondition) bool {
+		return now.Sub(other.LastHeartbeatTime.Time).Abs() <= kubeletPace
+	}
+	if c.LastHeartbeatTime.IsZero() || !slices.ContainsFunc(node.Status.Conditions, recent) {
+		return 0
+	}
+	return now.Sub(c.LastHeartbeatTime.Time)
 }
 
 // Excuse forgives all silence of up to a time, until which the controller could not have seen a sign of life. What was found
@@ -263,6 +281,11 @@ func (h History) age(conditionType string, now time.Time) time.Duration {
 // tooOld reports whether the reporter of a condition has given no sign of life for longer than a limit.
 func (h History) tooOld(conditionType string, limit time.Duration, now time.Time) bool {
 	return h.age(conditionType, now) > limit || !h.isAgents(conditionType) && h.signs[conditionType].quiet > limit
+}
+
+// seemsTooOld reports whether a condition seemed older than a limit at the first look, and its reporter has not been heard since.
+func (h History) seemsTooOld(conditionType string, limit time.Duration) bool {
+	return !h.isAgents(conditionType) && h.signs[conditionType].seemed > limit
 }
 
 // expires is when a condition that the node has becomes too old, or zero for one that is already, or is not ageing.

@@ -401,6 +401,41 @@ func TestBlindnessRevivesNoReporter(t *testing.T) {
 	})
 }
 
+// A kubelet renews its heartbeats every five minutes, so that the node's own clock need not show yet what a controller has found.
+func TestARestartRevivesNoReporter(t *testing.T) {
+	const minute = time.Minute
+	fresh, beat := rule(uidA, "network", ages(minute)), both(onlyKubelet(noon), both(says("True"), heartbeat(noon)))
+	t.Run("a node that is held stays so until the reporter is heard", func(t *testing.T) {
+		heard := func(w *watched) {
+			heartbeat(w.now)(w)
+			if _, revived := w.history.Hear(w.node, w.rules, w.now); !revived {
+				t.Error("the heartbeat does not have the node looked at")
+			}
+		}
+		follow(t, node(), fresh, []step{
+			{do: beat, due: minute + ms},
+			{after: 2 * minute, do: nothing, held: true},
+			{after: minute, do: restart, held: true, due: minute + ms},
+			{after: time.Second, do: heard, due: minute + ms},
+		})
+	})
+	t.Run("one whose reporter came back meanwhile is released", func(t *testing.T) {
+		follow(t, node(), fresh, []step{
+			{do: beat, due: minute + ms},
+			{after: 2 * minute, do: nothing, held: true},
+			{after: minute, do: both(heartbeat(noon.Add(3*minute)), restart), due: minute + ms},
+		})
+	})
+	t.Run("a clock that is behind has no node held", func(t *testing.T) {
+		follow(t, node(), fresh, []step{{after: 3 * minute, do: beat, due: minute + ms}})
+	})
+	t.Run("nor one released", func(t *testing.T) {
+		follow(t, node(), rule(uidA, "network", ages(minute), orElse("True")), []step{
+			{after: 3 * minute, do: both(says("False"), heartbeat(noon)), held: true, due: minute + ms},
+		})
+	})
+}
+
 func TestDoubts(t *testing.T) {
 	r := rule(uidA, "network", ages(time.Minute))
 	w := &watched{node: node(has("example.com/Network", "True")), rules: compileAll(r), now: noon}
