@@ -255,7 +255,7 @@ func (r *Rule) due(node *corev1.Node, seen Seen) time.Time {
 		if required.MaxAge != nil {
 			due = sooner(due, seen.History.expires(required, node, seen.Now))
 		}
-		if h, known := seen.History.holds[holdID{r.UID, required.Type}]; known && h.met != h.counts {
+		if h, known := seen.History.holds[r.holdID(required)]; known && h.met != h.counts {
 			due = sooner(due, h.due(required.For))
 		}
 	}

@@ -56,7 +56,7 @@ func (r *Rule) conditionsMet(node *corev1.Node, seen Seen) bool {
 // counts reports whether a requirement counts as met.
 func (r *Rule) counts(node *corev1.Node, required readinessv1alpha1.ConditionRequirement, seen Seen) bool {
 	if required.For != nil {
-		if h, known := seen.History.holds[holdID{r.UID, required.Type}]; known {
+		if h, known := seen.History.holds[r.holdID(required)]; known {
 			return h.counts
 		}
 	}

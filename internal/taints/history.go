@@ -56,6 +56,17 @@ type holdID struct {
 	rule types.UID
 	// conditionType is that of the requirement; a rule has one for each type.
 	conditionType string
+	// What it asks for: what has counted as met tells nothing after an edit of that.
+	required, orElse corev1.ConditionStatus
+	maxAge           time.Duration
+}
+
+func (r *Rule) holdID(required readinessv1alpha1.ConditionRequirement) holdID {
+	id := holdID{rule: r.UID, conditionType: required.Type, required: required.RequiredStatus, orElse: required.DefaultStatus}
+	if required.MaxAge != nil {
+		id.maxAge = required.MaxAge.Duration
+	}
+	return id
 }
 
 // hold is how a requirement with a minimum hold stands.
@@ -90,7 +101,7 @@ func (h History) Observe(node *corev1.Node, rules *Rules, agent Agent, now time.
 			if required.For == nil {
 				continue
 			}
-			id := holdID{rule.UID, required.Type}
+			id := rule.holdID(required)
 			met := rule.met(node, required, next, now)
 			is, known := h.holds[id]
 			if !known || next.node != h.node {

@@ -170,6 +170,18 @@ func TestWaiting(t *testing.T) {
 			{after: 30 * time.Second, do: edited(waits(minute, minute)), due: 30 * time.Second},
 			{after: 30 * time.Second, do: nothing, held: true},
 		}},
+		{name: "what counted before an edit that asks for something else releases no node", rule: twoConditions(slow), steps: []step{
+			{do: both(says("True"), storage("False")), held: true},
+			{do: edited(waits(minute, 2*minute), required("False")), held: true},
+		}},
+		{name: "nor does a default that is taken away", rule: twoConditions(rule(uidA, "network", waits(minute, 0), orElse("True"))), steps: []step{
+			{do: both(onlyKubelet(noon), storage("False")), held: true},
+			{do: edited(waits(minute, 0)), held: true},
+		}},
+		{name: "nor an age that is allowed no more", rule: twoConditions(rule(uidA, "network", waits(minute, 0), ages(time.Hour))), steps: []step{
+			{do: both(says("True"), storage("False")), held: true, due: time.Hour + ms},
+			{after: 2 * minute, do: edited(waits(minute, 0), ages(minute)), held: true},
+		}},
 		{name: "a taint that moves while its removal waits", rule: slow, steps: []step{
 			{do: says("False"), held: true},
 			{do: says("True"), held: true, due: 2 * minute},
