@@ -203,9 +203,13 @@ func (s *Status) one(ctx context.Context, rule *readinessv1alpha1.NodeReadinessR
 	c := rules.byUID[rule.UID]
 	view := s.standings.view(rule.UID, c.since)
 	delete(s.stands, rule.UID)
-	if !view.complete && rule.Status.ObservedGeneration == rule.Generation {
-		s.standings.again(rule.UID) // what is written is about all nodes; that about some of them would be worse
-		return nil
+	if !view.complete {
+		// The nodes that are still to come may change nothing on the rule's roll, or be deleted before their turn.
+		s.standings.again(rule.UID)
+		s.lookAgain(now.Add(statusPause))
+		if rule.Status.ObservedGeneration == rule.Generation {
+			return nil // what is written is about all nodes; that about some of them would be worse
+		}
 	}
 	subject := subject{
 		api: rule, compiled: c.rule, fault: c.fault, yields: rules.yields, view: view, findings: s.findings(rule, rules),

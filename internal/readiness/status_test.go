@@ -10,6 +10,7 @@ import (
 
 	"github.com/go-logr/logr"
 	corev1 "k8s.io/api/core/v1"
+	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/fettle-dev/fettle/internal/events"
@@ -72,4 +73,40 @@ func TestTheStatusOfManyNodesStandsForAWhile(t *testing.T) {
 		c.decide(nil, all...)
 		says("when the edit has reached all nodes", "generation 4, 2000 held")
 	})
+}
+
+// A rule is applied once every node was decided with it. In a large cluster the last of them come after its first status, and need
+// not change anything about the rule.
+func TestARuleBecomesReadyWhateverTheLastNodeIs(t *testing.T) {
+	for name, last := range map[string]func(*cluster){
+		"one that it does not select": func(c *cluster) { c.decide(nil, c.nodes["last"]) },
+		"one that is deleted first":   func(c *cluster) { delete(c.nodes, "last"); c.standings.Forget("last") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := newCluster(t, ruleOf("A"))
+				c.nodes["last"] = nodeNamed("last", "True")
+				c.nodes["last"].Labels["pool"] = "b"
+				c.decide(nil, nodeNamed("first", "True"))
+				s := NewStatus(c, written{c}, c.standings, events.NewQueue(c, "test", func() bool { return false }, logr.Discard()), logr.Discard())
+				pass := func(want string, again bool) {
+					t.Helper()
+					s.again = time.Time{}
+					if err := s.pass(t.Context()); err != nil {
+						t.Fatal(err)
+					}
+					if ready := apimeta.FindStatusCondition(c.rules[0].Status.Conditions, ConditionReady); ready == nil || ready.Reason != want {
+						t.Errorf("Ready: %+v, want %s", ready, want)
+					}
+					if s.again.IsZero() == again {
+						t.Errorf("%s: another pass comes by itself: %v", want, !again)
+					}
+				}
+				pass(ReasonApplying, true)
+				pass(ReasonApplying, true)
+				last(c)
+				pass(ReasonEnforced, false)
+			})
+		})
+	}
 }
