@@ -85,13 +85,22 @@ func (j Judgement) completed() []*taints.Rule {
 func (j Judgement) standings(rules *compiledRules, seen taints.Seen, failed bool) map[types.UID]standing {
 	out := map[types.UID]standing{}
 	for _, rule := range rules.set.Selecting(j.Node) {
-		if c := rules.byUID[rule.UID]; !c.suspended && !c.tried {
+		switch c := rules.byUID[rule.UID]; {
+		case c.tried:
+			out[rule.UID] = j.try(rule, rules.set, c.enforced, seen)
+		case !c.suspended:
 			out[rule.UID] = standing{outcome: j.outcome(rule, j.Decision, seen), failed: failed && j.concerns(rule)}
 		}
 	}
-	for _, c := range rules.tried {
-		if st, concerns := j.try(c.rule, rules.set, c.enforced, seen); concerns {
-			out[c.rule.UID] = st
+	if !rules.tries {
+		return out
+	}
+	for _, owners := range taints.ReadRecord(j.Node) { // a rule in dry run may have taints here from before
+		for _, uid := range owners {
+			_, done := out[uid]
+			if c := rules.byUID[uid]; c.tried && !done {
+				out[uid] = j.try(c.rule, rules.set, c.enforced, seen)
+			}
 		}
 	}
 	return out

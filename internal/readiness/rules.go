@@ -52,8 +52,8 @@ type compiledRules struct {
 	yields string
 	// asked are the condition types that rules require.
 	asked map[string]bool
-	// tried are the rules in dry run.
-	tried []compiledRule
+	// tries is true when a rule is in dry run.
+	tries bool
 	// conflicts are those of the set.
 	conflicts []taints.Conflict
 	// byUID has the rules that exist, those being deleted among them.
@@ -151,7 +151,7 @@ func (r *Rules) Reload(ctx context.Context) (changed bool, err error) {
 		c.enforced = nil
 		if c.tried {
 			c.enforced = is.set.Enforcing(uid)
-			is.tried = append(is.tried, c)
+			is.tries = true
 		}
 		is.byUID[uid] = c
 	}

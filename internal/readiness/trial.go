@@ -22,18 +22,14 @@ type trial struct {
 }
 
 // try finds out how a node would stand with a rule in dry run, by deciding it twice: as things are, and with the rule
-// enforced. concerns is false for a node that the rule neither selects nor has a taint on from before.
-func (j Judgement) try(rule *taints.Rule, is, enforced *taints.Rules, seen taints.Seen) (st standing, concerns bool) {
-	selects := rule.Selects(j.Node)
-	if !selects && !taints.ReadRecord(j.Node).Names(rule.UID) {
-		return standing{}, false
-	}
+// enforced.
+func (j Judgement) try(rule *taints.Rule, is, enforced *taints.Rules, seen taints.Seen) (st standing) {
 	seen.MayHold = nil
 	would := taints.Decide(j.Node, enforced, seen)
 	has := taints.Decide(j.Node, is, seen).Taints
 	st.trial = trial{adds: without(would.Taints, has), removes: without(has, would.Taints)}
-	if !selects {
-		return st, true
+	if !rule.Selects(j.Node) {
+		return st
 	}
 	st.outcome = j.outcome(rule, would, seen)
 	if rule.MaxTainted != nil {
@@ -45,7 +41,7 @@ func (j Judgement) try(rule *taints.Rule, is, enforced *taints.Rules, seen taint
 			st.trial.lacks |= 1 << i
 		}
 	}
-	return st, true
+	return st
 }
 
 // without counts the taints of a that b lacks, by key and effect.

@@ -22,7 +22,9 @@ type History struct {
 	agent Agent
 	// blind is until when the controller could see nothing: silence before that does not count.
 	blind time.Time
-	// signs are by the condition types that rules listen to, as of the last look.
+	// listened are the condition types that rules listened to at the last look; all nodes share it.
+	listened map[string]time.Duration
+	// signs are by those of them that the node has.
 	signs map[string]sign
 	holds map[holdID]hold
 }
@@ -160,18 +162,23 @@ func (h History) Hear(node *corev1.Node, rules *Rules, now time.Time) (next Hist
 	if boot != "" {
 		next.boot = boot
 	}
+	next.listened = rules.heard
 	if len(rules.heard) == 0 {
 		next.signs = nil
 		return next, false
 	}
-	next.signs = make(map[string]sign, len(rules.heard))
-	for conditionType, limit := range rules.heard {
-		c := find(node, conditionType)
-		was, known := h.signs[conditionType]
+	next.signs = map[string]sign{}
+	for i := range node.Status.Conditions {
+		c := &node.Status.Conditions[i]
+		conditionType := string(c.Type)
+		limit, listens := rules.heard[conditionType]
+		if _, twice := next.signs[conditionType]; !listens || twice {
+			continue
+		}
+		_, known := h.listened[conditionType]
+		was := h.signs[conditionType]
 		is := was
 		switch {
-		case c == nil:
-			is = sign{}
 		case !known:
 			is = sign{status: c.Status, heartbeat: c.LastHeartbeatTime.Time, at: firstSign(node, c, now), seemed: seemingAge(node, c, now), before: rules.rebooted(node)}
 		case c.Status != was.status || !c.LastHeartbeatTime.Time.Equal(was.heartbeat):

@@ -448,6 +448,13 @@ func TestARestartRevivesNoReporter(t *testing.T) {
 	})
 }
 
+func TestReportersOfOtherNodesCostANodeNothing(t *testing.T) {
+	rules := compileAll(rule(uidA, "network", ages(time.Minute)), rule(uidB, "gpu", pool("gpu"), needs("example.com/GPU", "True"), ages(time.Minute)))
+	if h, _ := (History{}).Hear(node(has("example.com/Network", "True")), rules, noon); len(h.signs) != 1 {
+		t.Errorf("each heartbeat takes down %d signs for one condition", len(h.signs))
+	}
+}
+
 func TestDoubts(t *testing.T) {
 	r := rule(uidA, "network", ages(time.Minute))
 	w := &watched{node: node(has("example.com/Network", "True")), rules: compileAll(r), now: noon}
