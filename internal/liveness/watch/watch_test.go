@@ -374,6 +374,27 @@ func TestAHostThatGoesIsForgotten(t *testing.T) {
 	})
 }
 
+func TestAnAgentRecreatedUnderItsNameStartsOver(t *testing.T) {
+	inBubble(t, func(r *rig) {
+		r.showHost("a", true)
+		r.show(r.renew("a"))
+		r.pass(2 * time.Minute)
+		r.is("a", liveness.Silent)
+
+		host := reportedHost("a") // the end of the one before was missed, and its lease is still there
+		host.UID = "another"
+		r.hosts.handler.OnAdd(host, false)
+		r.pass(49 * time.Second)
+		if got := r.Verdict("a", host.UID).State; got != liveness.Starting {
+			t.Errorf("within its own grace period it is %s", got)
+		}
+		r.pass(4 * time.Second)
+		if got := r.Verdict("a", host.UID).State; got != liveness.Silent {
+			t.Errorf("after it, it is %s", got)
+		}
+	})
+}
+
 func TestThousandsOfAgentsOneSilence(t *testing.T) {
 	inBubble(t, func(r *rig) {
 		const agents = 3000
