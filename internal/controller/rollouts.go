@@ -16,6 +16,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/hosts"
 	"github.com/fettle-dev/fettle/internal/rollout/conductor"
 	"github.com/fettle-dev/fettle/internal/rollout/takeover"
+	"github.com/fettle-dev/fettle/internal/tolerations"
 )
 
 // addRollouts has a conductor carry NodeWrights out on the nodes. The returned parts are to be given to the manager.
@@ -29,7 +30,7 @@ func (s *setup) addRollouts(ctx context.Context, n *nodes) (*conductor.Conductor
 	c = conductor.New(conductor.Options{
 		Cache: n.cache, Live: n.live, Client: n.client, Namespace: Namespace, PullSecret: s.o.ImagePullSecret,
 		Known: func(ctx context.Context) (bool, error) { return s.servesNodeWrights(ctx, n) }, Node: n.newest, Mark: n.enqueue, Silent: n.silentNow, FleetStop: n.fleetStop,
-		Foreign: foreign.Foreign, Leads: s.leadership.leads, Marks: s.o.marks(), Unready: objects.unready,
+		Foreign: foreign.Foreign, Leads: s.leadership.leads, Marks: s.o.marks(), Comparison: tolerations.Comparison(s.o.TolerationComparison), Unready: objects.unready,
 		Events: n.events, Moved: s.metrics.Moved, Workers: s.o.Concurrency, Log: s.o.Log.WithName("rollouts"),
 	})
 	n.work.want, n.work.stands = c.Want, c.Stands

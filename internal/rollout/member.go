@@ -40,7 +40,7 @@ const (
 // Intolerable is the first taint that keeps a node from being let in, as "key=value:effect"; empty for none. The cordon never
 // does, nor do taints that are Fettle's own, those of its rules and ours: what they keep away is not the work that ends them. A
 // node whose work has begun may be lost for a while.
-func Intolerable(node *corev1.Node, tolerated []corev1.Toleration, begun bool, ours ...corev1.Taint) string {
+func Intolerable(node *corev1.Node, tolerated []corev1.Toleration, comparison tolerations.Comparison, begun bool, ours ...corev1.Taint) string {
 	owned := taints.ReadRecord(node)
 	for _, t := range node.Spec.Taints {
 		switch {
@@ -49,7 +49,7 @@ func Intolerable(node *corev1.Node, tolerated []corev1.Toleration, begun bool, o
 			begun && (t.Key == corev1.TaintNodeNotReady || t.Key == corev1.TaintNodeUnreachable),
 			len(owned[taints.ID{Key: t.Key, Effect: t.Effect}]) > 0,
 			isOne(t, ours),
-			tolerations.Any(tolerated, t, tolerations.WithoutComparison):
+			tolerations.Any(tolerated, t, comparison):
 			continue
 		}
 		if t.Value == "" {

@@ -6,17 +6,21 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/fettle-dev/fettle/internal/rollout"
+	"github.com/fettle-dev/fettle/internal/tolerations"
 )
 
 func TestIntolerable(t *testing.T) {
 	gpu := corev1.Taint{Key: "gpu", Value: "broken", Effect: corev1.TaintEffectNoSchedule}
 	ruled := corev1.Taint{Key: "fettle.dev/gpu", Effect: corev1.TaintEffectNoExecute}
 	required := corev1.Taint{Key: "nodewright.nvidia.com", Value: "runtime-required", Effect: corev1.TaintEffectNoSchedule}
+	rated := corev1.Taint{Key: "rate", Value: "5", Effect: corev1.TaintEffectNoSchedule}
+	above3 := []corev1.Toleration{{Key: "rate", Operator: corev1.TolerationOpGt, Value: "3"}}
 	notReady := corev1.Taint{Key: corev1.TaintNodeNotReady, Effect: corev1.TaintEffectNoExecute}
 	for _, tc := range []struct {
 		name      string
 		taints    []corev1.Taint
 		tolerated []corev1.Toleration
+		compares  tolerations.Comparison
 		begun     bool
 		record    string
 		want      string
@@ -26,6 +30,8 @@ func TestIntolerable(t *testing.T) {
 		{name: "one without a value", taints: []corev1.Taint{ruled}, want: "fettle.dev/gpu:NoExecute"},
 		{name: "the first of several", taints: []corev1.Taint{{Key: "soft", Effect: corev1.TaintEffectPreferNoSchedule}, gpu, ruled}, want: "gpu=broken:NoSchedule"},
 		{name: "one that is tolerated", taints: []corev1.Taint{gpu}, tolerated: []corev1.Toleration{{Key: "gpu", Operator: corev1.TolerationOpExists}}},
+		{name: "one that is tolerated by comparison", taints: []corev1.Taint{rated}, tolerated: above3, compares: tolerations.WithComparison},
+		{name: "… in a cluster without it", taints: []corev1.Taint{rated}, tolerated: above3, want: "rate=5:NoSchedule"},
 		{name: "the cordon", taints: []corev1.Taint{{Key: corev1.TaintNodeUnschedulable, Effect: corev1.TaintEffectNoSchedule}}},
 		{name: "one of a rule", taints: []corev1.Taint{ruled}, record: `[{"key":"fettle.dev/gpu","effect":"NoExecute","rules":["uid"]}]`},
 		{name: "the one that is lifted once the runtime is there", taints: []corev1.Taint{required}},
@@ -36,7 +42,7 @@ func TestIntolerable(t *testing.T) {
 		node := aNode()
 		node.Spec.Taints = tc.taints
 		node.Annotations = map[string]string{"fettle.dev/taints": tc.record}
-		if got := rollout.Intolerable(node, tc.tolerated, tc.begun, required); got != tc.want {
+		if got := rollout.Intolerable(node, tc.tolerated, tc.compares, tc.begun, required); got != tc.want {
 			t.Errorf("%s: %q, want %q", tc.name, got, tc.want)
 		}
 	}

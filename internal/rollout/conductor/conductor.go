@@ -20,6 +20,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/rollout"
 	"github.com/fettle-dev/fettle/internal/rollout/marks"
 	"github.com/fettle-dev/fettle/internal/rollout/summary/publish"
+	"github.com/fettle-dev/fettle/internal/tolerations"
 )
 
 const (
@@ -55,6 +56,8 @@ type Options struct {
 	Mark func(node string)
 	// Marks are the settings of what is written on nodes.
 	Marks marks.Settings
+	// Comparison says whether tolerations with the operators Lt and Gt match in this cluster.
+	Comparison tolerations.Comparison
 	// Foreign is why NodeWrights are not ours to carry out; empty when they are.
 	Foreign func() string
 	// Silent reports whether nobody hears from a node's agent.

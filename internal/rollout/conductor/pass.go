@@ -173,7 +173,7 @@ func (p *pass) counts(w *wright, n *corev1.Node) bool {
 func (p *pass) member(w *wright, r *row, node, compartment int) rollout.Member {
 	s, known := p.board.get(r.node.Name, w.object.Name)
 	r.seat, r.unknown = s, !known || s.of != w || p.board.another(r.node)
-	taint := rollout.Intolerable(r.node, w.object.Spec.AdditionalTolerations, s.standing.Begun(), p.o.Marks.Own()...)
+	taint := rollout.Intolerable(r.node, w.object.Spec.AdditionalTolerations, p.o.Comparison, s.standing.Begun(), p.o.Marks.Own()...)
 	m := rollout.MemberOf(s.standing, node, compartment, r.compartment, taint)
 	if g := s.grant; g != nil && m.State == rollout.Idle {
 		m.State, m.Picked, m.Batch = rollout.Working, g.picked, 0
