@@ -49,7 +49,7 @@ type node struct {
 func (b *bench) makeRules(ctx context.Context) error {
 	for i := range b.rules {
 		rule := &readinessv1alpha1.NodeReadinessRule{
-			ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprintf("rule-%02d", i)},
+			ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprintf("rule-%03d", i)},
 			Spec: readinessv1alpha1.NodeReadinessRuleSpec{
 				NodeSelector:    readinessv1alpha1.NodeSelector{MatchLabels: map[string]readinessv1alpha1.LabelValue{poolLabel: controlled}},
 				Conditions:      []readinessv1alpha1.ConditionRequirement{{Type: conditionType(i), RequiredStatus: corev1.ConditionTrue}},
@@ -62,6 +62,23 @@ func (b *bench) makeRules(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// counted waits until the status of every rule has the nodes as they are: that of many nodes comes seconds after their taints.
+func (b *bench) counted(ctx context.Context) error {
+	return ground.Until(ctx, settleLimit, time.Second, func() string {
+		var rules readinessv1alpha1.NodeReadinessRuleList
+		if err := b.cluster.rules.List(ctx, &rules); err != nil {
+			return err.Error()
+		}
+		for i, rule := range rules.Items { // by name
+			fine := len(slices.DeleteFunc(slices.Clone(b.ours.nodes), func(n *node) bool { return !n.fine[i] }))
+			if is := rule.Status.Nodes; is == nil || int(is.Selected) != len(b.ours.nodes) || int(is.Ready) != fine {
+				return fmt.Sprintf("%s counts %+v, and %d nodes are fine", rule.Name, is, fine)
+			}
+		}
+		return ""
+	}, b.revive)
 }
 
 // loop says who taints the nodes: the controller, or the bare loop that writes each taint right after its condition.
@@ -102,7 +119,7 @@ func (l *loop) turnTaint(ctx context.Context, n *node, rule int) error {
 // require edits a rule to hold nodes whose condition has another status.
 func (b *bench) require(ctx context.Context, rule int, status corev1.ConditionStatus) error {
 	patch := fmt.Sprintf(`[{"op":"replace","path":"/spec/conditions/0/requiredStatus","value":%q}]`, status)
-	edited := &readinessv1alpha1.NodeReadinessRule{ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprintf("rule-%02d", rule)}}
+	edited := &readinessv1alpha1.NodeReadinessRule{ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprintf("rule-%03d", rule)}}
 	if err := b.cluster.rules.Patch(ctx, edited, client.RawPatch(types.JSONPatchType, []byte(patch))); err != nil {
 		return err
 	}

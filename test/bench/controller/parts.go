@@ -211,6 +211,9 @@ func (b *bench) restart(ctx context.Context) error {
 	if err := b.begin(ctx); err != nil {
 		return err
 	}
+	if err := b.counted(ctx); err != nil {
+		return err
+	}
 	b.end()
 	r := newReport(b.out, fmt.Sprintf("restart with %d quiet nodes", b.nodes))
 	defer r.end()
@@ -381,19 +384,28 @@ func (b *bench) changeLeader(ctx context.Context) error {
 		}
 		former := b.running
 		b.running = successor
-		took, err := b.through(ctx, func() error { how.end(former); return nil })
+		successor.Processor()
+		took, since, err := b.through(ctx, func() error { how.end(former); return nil })
 		if err != nil {
 			return err
 		}
 		r := newReport(b.out, fmt.Sprintf("%s under load, %.0f changes a second; a successor stands by", how.name, loadRate))
 		r.latencies(took, nil, "")
+		err = b.usage(r, since, "150")
 		r.end()
+		if err != nil {
+			return err
+		}
 	}
 	return nil
 }
 
 // through runs a steady load, lets something happen in the middle of it, and waits until all is right.
-func (b *bench) through(ctx context.Context, happen func() error) ([]time.Duration, error) {
+func (b *bench) through(ctx context.Context, happen func() error) ([]time.Duration, controlplane.Requests, error) {
+	mark, err := b.cluster.Mark(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
 	happened := make(chan error, 1)
 	go func() {
 		if err := ground.Wait(ctx, b.span/3); err != nil {
@@ -402,18 +414,19 @@ func (b *bench) through(ctx context.Context, happen func() error) ([]time.Durati
 		}
 		happened <- happen()
 	}()
-	_, err := b.ours.steady(ctx, loadRate, b.span, true)
+	_, err = b.ours.steady(ctx, loadRate, b.span, true)
 	if fault := <-happened; fault != nil {
-		return nil, fault
+		return nil, nil, fault
 	}
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	if err := b.settled(ctx); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	took, _ := b.tracker.take()
-	return took, nil
+	since, err := b.requestsSince(ctx, mark)
+	return took, since, err
 }
 
 // restartAPIServer takes the API server away under load and gives it back. A controller that gave up meanwhile is
@@ -426,7 +439,7 @@ func (b *bench) restartAPIServer(ctx context.Context) error {
 	var away time.Duration
 	var back time.Time
 	ended := false
-	took, err := b.through(ctx, func() error {
+	took, since, err := b.through(ctx, func() error {
 		began := time.Now()
 		b.cluster.StopAPIServer()
 		if err := b.cluster.StartAPIServer(ctx); err != nil {
@@ -445,7 +458,7 @@ func (b *bench) restartAPIServer(ctx context.Context) error {
 	r.row("back→all right and the load over, s", seconds(time.Since(back)), "", "", "")
 	r.row("the controller gave up its lease and was started anew", fmt.Sprint(ended), "", "", "")
 	r.latencies(took, nil, "")
-	return nil
+	return b.usage(r, since, "150")
 }
 
 func seconds(d time.Duration) string { return fmt.Sprintf("%.2f", d.Seconds()) }
