@@ -48,8 +48,7 @@ func (a *admission) order() []int {
 func (a *admission) takeStock() {
 	for i := range a.fleet.Nodes {
 		if a.fleet.Nodes[i].Away {
-			a.away[i] = true
-			a.gone++
+			a.miss(i)
 		}
 		if a.fleet.Nodes[i].Taken {
 			a.take(i)
@@ -58,20 +57,28 @@ func (a *admission) takeStock() {
 	for i := range a.fleet.Rollouts {
 		if r := &a.fleet.Rollouts[i]; r.Disrupts {
 			for _, m := range r.Members {
-				if m.State == Working {
+				switch {
+				case m.State == Working:
 					a.take(m.Node)
+				case m.State == Failed && !m.Released: // cordoned or not: once it is mended it goes on, and no budget is asked
+					a.miss(m.Node)
 				}
 			}
 		}
 	}
 }
 
-// take counts a node as taken away by us.
-func (a *admission) take(node int) {
+// miss counts a node as away.
+func (a *admission) miss(node int) {
 	if !a.away[node] {
 		a.away[node] = true
 		a.gone++
 	}
+}
+
+// take counts a node as taken away by us.
+func (a *admission) take(node int) {
+	a.miss(node)
 	a.domains[a.fleet.Nodes[node].Domain]++
 }
 

@@ -114,6 +114,12 @@ func TestAdmit(t *testing.T) {
 		{name: "… and those that no rollout selects any more and that were not let go yet", fleet: fleetOf(3, over("a", 100, 2, 2)),
 			change: func(f *rollout.Fleet) { f.Budget, f.Nodes[2].Taken = &rollout.Budget{Max: 2}, true },
 			admit:  [][]int{{0}}, waits: [][]rollout.Wait{{idle, {Reason: rollout.BudgetSpent}}}},
+		{name: "… and those that failed before they were cordoned, unless they were given back", fleet: fleetOf(4, over("a", 100, 4, 4)),
+			change: func(f *rollout.Fleet) {
+				m := f.Rollouts[0].Members
+				f.Budget, m[0].State, m[1].State, m[1].Released = &rollout.Budget{Max: 2}, rollout.Failed, rollout.Failed, true
+			},
+			admit: [][]int{{2}}, waits: [][]rollout.Wait{{idle, idle, idle, {Reason: rollout.BudgetSpent}}}},
 		{name: "… not for what disrupts nothing", fleet: fleetOf(2, over("a", 100, 2, 2)),
 			change: func(f *rollout.Fleet) {
 				f.Budget, f.Stop = &rollout.Budget{Max: 1}, "Suspended"
