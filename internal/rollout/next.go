@@ -57,7 +57,7 @@ type move struct {
 // move finds the first thing that is to be done.
 func (n *view) move() move {
 	switch {
-	case n.open && n.foreign():
+	case n.open && (n.foreign() || n.outgrown()):
 		return move{phase: n.phase(), act: Close, outcome: fettlev1alpha1.AdmissionWithdrawn}
 	case n.ending():
 		return n.rest(PhaseWorking, Withdrawn, "what runs comes to its end")
@@ -102,6 +102,21 @@ func (n *view) rest(phase Phase, reason, message string) move {
 
 // foreign : what is planned is not wanted any more, or was by another NodeWright of the name.
 func (n *view) foreign() bool { return n.Wanted == nil || n.Wanted.UID != n.Planned.UID }
+
+// outgrown : the node was let in for what interrupts nothing, so that the cluster's budget was not asked, and is to be interrupted
+// now. It has to be let in anew.
+func (n *view) outgrown() bool {
+	return !n.admission.Drained && n.Planned.Revision != n.Wanted.Revision && interrupts(n.Wanted) && !interrupts(n.Planned)
+}
+
+func interrupts(work *fettlev1alpha1.PlannedWork) bool {
+	for i := range work.Packages {
+		if spec := &work.Packages[i].Spec; spec.Interrupt != nil || len(spec.ConfigInterrupts) > 0 {
+			return true
+		}
+	}
+	return false
+}
 
 // ending : the admission was withdrawn, and something disruptive may run that began under it.
 func (n *view) ending() bool {

@@ -13,6 +13,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/rollout"
 	"github.com/fettle-dev/fettle/internal/rollout/summary"
 	"github.com/fettle-dev/fettle/test/await"
 )
@@ -147,4 +148,39 @@ func TestAMalformedStateIsTold(t *testing.T) {
 	await.That(t, "nothing to be told once it is mended", func() bool {
 		return apimeta.FindStatusCondition(w.get(t, "calm").Status.Conditions, summary.NodeStateMalformed) == nil
 	})
+}
+
+// Nodes that were let in for what interrupts nothing are not all taken away when an interrupt is added.
+func TestAnInterruptThatIsAddedAsksTheBudget(t *testing.T) {
+	w := newWorld(t)
+	w.nodes(t, 2)
+	for _, node := range []string{"n0", "n1"} {
+		w.agents.on(t, node, func(_ *fettlev1alpha1.PlannedWork, p *fettlev1alpha1.WorkProgress) {
+			p.Status = nodewrightv1alpha1.StatusInProgress
+		})
+	}
+	w.create(t, nodeWright("calm"), &fettlev1alpha1.FleetPolicy{ObjectMeta: metav1.ObjectMeta{Name: fettlev1alpha1.FleetPolicyName},
+		Spec: fettlev1alpha1.FleetPolicySpec{Disruption: &fettlev1alpha1.DisruptionPolicy{MaxUnavailable: intstr.FromInt32(1)}}})
+	w.lead(t)
+	await.That(t, "both nodes to be let in", func() bool { return w.admissionOf(t, "n0", "calm") != nil && w.admissionOf(t, "n1", "calm") != nil })
+	w.edit(t, "calm", func(nw *nodewrightv1alpha1.NodeWright) { interrupted(&nw.Spec) })
+	await.That(t, "one of them to be drained", func() bool { return w.admissionOf(t, "n0", "calm").Drained != w.admissionOf(t, "n1", "calm").Drained })
+	w.holds(t, "calm", summary.PolicyHolds, "BudgetSpent")
+	w.agents.on(t, "n0", nil)
+	w.agents.on(t, "n1", nil)
+	w.comesTo(t, "calm", nodewrightv1alpha1.StatusComplete, "2/2")
+}
+
+// A node that was let in to be interrupted keeps its admission when another version is wanted before it is drained.
+func TestAnInterruptThatWasThereAsksNoBudgetAgain(t *testing.T) {
+	wanted := revise(compose(nodeWright("loud", interrupted), nil, false))
+	work := &fettlev1alpha1.HostWork{Spec: fettlev1alpha1.HostWorkSpec{Work: []fettlev1alpha1.PlannedWork{*wanted.DeepCopy()}}}
+	planned := &work.Spec.Work[0]
+	planned.Revision, planned.Admission = "before", &fettlev1alpha1.Admission{ID: "a"}
+	if _, err := Trim(work); err != nil {
+		t.Fatal(err)
+	}
+	if next := rollout.Next(rollout.Case{Wanted: &wanted, Planned: planned}); next.Act != rollout.Update {
+		t.Errorf("next is %s %s", next.Act, next.Outcome)
+	}
 }

@@ -20,8 +20,8 @@ import (
 	"github.com/fettle-dev/fettle/internal/nodewriter"
 )
 
-// Trim leaves of a HostWork what decisions are made from: of packages what tells them apart, and nothing that is sealed or
-// adopted. It is a transform of caches. Other objects pass unchanged.
+// Trim leaves of a HostWork what decisions are made from: of packages what tells them apart and their interrupts, and nothing
+// that is sealed or adopted. It is a transform of caches. Other objects pass unchanged.
 func Trim(obj any) (any, error) {
 	work, ok := obj.(*fettlev1alpha1.HostWork)
 	if !ok {
@@ -33,7 +33,7 @@ func Trim(obj any) (any, error) {
 		w.Sealed, w.Adopted = nil, ""
 		for j := range w.Packages {
 			p := &w.Packages[j]
-			p.Spec = nodewrightv1alpha1.Package{Version: p.Spec.Version, Image: p.Spec.Image}
+			p.Spec = nodewrightv1alpha1.Package{Version: p.Spec.Version, Image: p.Spec.Image, Interrupt: p.Spec.Interrupt, ConfigInterrupts: p.Spec.ConfigInterrupts}
 		}
 	}
 	return work, nil
