@@ -168,6 +168,27 @@ spec:
                           description: reason is why it was aborted.
                           maxLength: 64
                           type: string
+                        waitBegan:
+                          description: |-
+                            waitBegan is when protected pods began to be waited for, by the controller's clock. It is there only where that is bounded,
+                            and goes as drainBegan does, and when they have ended.
+                          format: date-time
+                          maxItems: 0
+                          minItems: 1
+                          pattern: ^([1-8][0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])|9[0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?Z)$
+                          type: string
+                        waitTook:
+                          description: waitTook is how long they were waited for before
+                            the node was held last.
+                          maxLength: 32
+                          type: string
+                          x-kubernetes-validations:
+                          - message: waitTook must not be negative
+                            rule: duration(self) >= duration('0s')
+                        waited:
+                          description: 'waited : that wait has come to an end, so
+                            that a cordon which comes after it is due, and stays.'
+                          type: boolean
                       required:
                       - id
                       - notAfter

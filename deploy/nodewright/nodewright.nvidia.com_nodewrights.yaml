@@ -610,6 +610,39 @@ spec:
                     has(self[name].configMap) && (key.contains(''*'') ? self[name].configMap.exists(c,
                     c.matches(''^'' + key.replace(''.'', ''[.]'').replace(''*'', ''.*'')
                     + ''$'')) : key in self[name].configMap)))'
+              podNonInterruptConfig:
+                description: 'podNonInterruptConfig tunes how these pods are waited
+                  for. Unset: behind a cordon, and without end.'
+                properties:
+                  beforeCordon:
+                    description: beforeCordon has the node take new pods, also protected
+                      ones, until the wait is over. It keeps its place in all budgets.
+                    type: boolean
+                  onTimeout:
+                    default: Wait
+                    description: |-
+                      onTimeout is what becomes of a node when timeout has passed. Wait: it has failed, keeps its place, and goes on when the pods
+                      have ended. Abort: it has failed, and is given back: others may take its place. Drain: the pods are protected no longer, and
+                      are drained like all others.
+                    enum:
+                    - Wait
+                    - Abort
+                    - Drain
+                    type: string
+                  timeout:
+                    description: 'timeout bounds the wait on each node. Unset or 0:
+                      there is none. While the node is held, as by a pause, its time
+                      stands still.'
+                    maxLength: 32
+                    type: string
+                    x-kubernetes-validations:
+                    - message: timeout must not be negative
+                      rule: duration(self) >= duration('0s')
+                type: object
+                x-kubernetes-validations:
+                - message: onTimeout has a meaning with a timeout only
+                  rule: '!has(self.onTimeout) || self.onTimeout == ''Wait'' || has(self.timeout)
+                    && duration(self.timeout) > duration(''0s'')'
               podNonInterruptLabels:
                 description: podNonInterruptLabels selects pods that have to leave
                   a node by themselves before it is drained. Empty selects none.

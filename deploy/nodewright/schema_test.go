@@ -116,6 +116,9 @@ func testNodeWrights(t *testing.T, c client.Client) {
 		{name: "an unknown sequencing", change: func(nw *object) { nw.Spec.Sequencing = "some" }, says: `supported values: "node", "all"`},
 		{name: "times of drains", change: drain(0, time.Second)},
 		{name: "a negative timeout of drains", change: drain(-time.Second, 0), says: "timeout must not be negative"},
+		{name: "what becomes of a wait for protected pods that is not bounded", change: func(nw *object) {
+			nw.Spec.PodNonInterruptConfig = &v1alpha1.PodNonInterruptConfig{OnTimeout: v1alpha1.OnTimeoutDrain}
+		}, says: "onTimeout has a meaning with a timeout only"},
 		{name: "what becomes of a drain that is bounded", change: onTimeout(v1alpha1.OnTimeoutDelete, time.Second)},
 		{name: "what becomes of one that is not", change: onTimeout(v1alpha1.OnTimeoutAbort, 0), says: "onTimeout has a meaning with a timeout only"},
 		{name: "what becomes of a drain, in words that nobody knows", change: onTimeout("Hope", time.Second), says: "Unsupported value"},

@@ -58,7 +58,11 @@ func Validate(nw *v1alpha1.NodeWright) field.ErrorList {
 	if d := spec.DrainConfig; d != nil {
 		all = append(all, notNegative(at.Child("drainConfig", "timeout"), d.Timeout)...)
 		all = append(all, notNegative(at.Child("drainConfig", "gracePeriod"), d.GracePeriod)...)
-		all = append(all, onTimeout(at.Child("drainConfig", "onTimeout"), d)...)
+		all = append(all, onTimeout(at.Child("drainConfig", "onTimeout"), d.Timeout, d.OnTimeout, v1alpha1.OnTimeoutDelete)...)
+	}
+	if c := spec.PodNonInterruptConfig; c != nil {
+		all = append(all, notNegative(at.Child("podNonInterruptConfig", "timeout"), c.Timeout)...)
+		all = append(all, onTimeout(at.Child("podNonInterruptConfig", "onTimeout"), c.Timeout, c.OnTimeout, v1alpha1.OnTimeoutDrain)...)
 	}
 	for _, name := range slices.Sorted(maps.Keys(spec.Packages)) {
 		all = append(all, validatePackage(at.Child("packages").Key(name), name, spec.Packages[name], spec.Packages)...)
@@ -223,16 +227,16 @@ func validateResources(at *field.Path, r v1alpha1.PackageResources) field.ErrorL
 	return all
 }
 
-// onTimeout of a drain has a meaning with a timeout only.
-func onTimeout(at *field.Path, d *v1alpha1.DrainConfig) field.ErrorList {
-	switch d.OnTimeout {
+// onTimeout has a meaning with a timeout only. force is what may be asked for beside Wait and Abort.
+func onTimeout(at *field.Path, timeout *metav1.Duration, then, force v1alpha1.OnTimeout) field.ErrorList {
+	switch then {
 	case "", v1alpha1.OnTimeoutWait:
-	case v1alpha1.OnTimeoutAbort, v1alpha1.OnTimeoutDelete:
-		if d.Timeout == nil || d.Timeout.Duration == 0 {
-			return field.ErrorList{field.Invalid(at, d.OnTimeout, "has a meaning with a timeout only")}
+	case v1alpha1.OnTimeoutAbort, force:
+		if timeout == nil || timeout.Duration <= 0 {
+			return field.ErrorList{field.Invalid(at, then, "has a meaning with a timeout only")}
 		}
 	default:
-		return field.ErrorList{field.NotSupported(at, d.OnTimeout, []v1alpha1.OnTimeout{v1alpha1.OnTimeoutWait, v1alpha1.OnTimeoutAbort, v1alpha1.OnTimeoutDelete})}
+		return field.ErrorList{field.NotSupported(at, then, []v1alpha1.OnTimeout{v1alpha1.OnTimeoutWait, v1alpha1.OnTimeoutAbort, force})}
 	}
 	return nil
 }

@@ -68,6 +68,12 @@ func TestValidate(t *testing.T) {
 		{name: "what becomes of a drain that nothing bounds", change: func(nw *object) {
 			nw.Spec.DrainConfig = &v1alpha1.DrainConfig{OnTimeout: v1alpha1.OnTimeoutAbort}
 		}, says: []string{"drainConfig.onTimeout"}},
+		{name: "a wait for protected pods that ends before it begins", change: func(nw *object) {
+			nw.Spec.PodNonInterruptConfig = &v1alpha1.PodNonInterruptConfig{Timeout: lasting(-1), OnTimeout: v1alpha1.OnTimeoutDrain}
+		}, says: []string{"podNonInterruptConfig.timeout", "podNonInterruptConfig.onTimeout"}},
+		{name: "protected pods that are to be deleted", change: func(nw *object) {
+			nw.Spec.PodNonInterruptConfig = &v1alpha1.PodNonInterruptConfig{Timeout: lasting(1), OnTimeout: v1alpha1.OnTimeoutDelete}
+		}, says: []string{"podNonInterruptConfig.onTimeout"}},
 		{name: "what becomes of a drain, in words that nobody knows", change: func(nw *object) {
 			nw.Spec.DrainConfig = &v1alpha1.DrainConfig{Timeout: lasting(1), OnTimeout: "Hope"}
 		}, says: []string{"drainConfig.onTimeout"}},
@@ -135,6 +141,7 @@ func TestWarnings(t *testing.T) {
 		{name: "a loose version", change: of(func(p *pkg) { p.Version = "1.2" }), says: `"1.2" is no strict semantic version`},
 		{name: "an agent image", change: of(func(p *pkg) { p.AgentImageOverride = "x:1" }), says: "agentImageOverride has no effect"},
 		{name: "a budget of nothing", change: func(nw *object) { nw.Spec.InterruptionBudget = &v1alpha1.InterruptionBudget{Percent: new(int32(0))} }, says: "one node at a time is let in all the same"},
+		{name: "a wait for no pod", change: func(nw *object) { nw.Spec.PodNonInterruptConfig = &v1alpha1.PodNonInterruptConfig{} }, says: "no pod is protected"},
 		{name: "a taint without a reason", change: func(nw *object) { nw.Spec.AutoTaintNewNodes = true }, says: "without runtimeRequired"},
 	} {
 		nw := valid()

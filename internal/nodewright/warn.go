@@ -20,6 +20,9 @@ func Warnings(nw *v1alpha1.NodeWright) []string {
 	if spec.AutoTaintNewNodes && !spec.RuntimeRequired {
 		all = append(all, "spec.autoTaintNewNodes has no effect without runtimeRequired")
 	}
+	if spec.PodNonInterruptConfig != nil && isEmpty(spec.PodNonInterruptLabels) {
+		all = append(all, "spec.podNonInterruptConfig has no effect without podNonInterruptLabels: no pod is protected")
+	}
 	all = append(all, PackageWarnings(nw)...)
 	if interrupts(spec) && spec.InterruptionBudget == nil && spec.DeploymentPolicy == "" {
 		all = append(all, "spec has neither interruptionBudget nor deploymentPolicy: all selected nodes are interrupted at once")

@@ -146,6 +146,7 @@ type wrightState struct {
 	selects      [4]bool
 	count        int32
 	strategy     *rollout.Strategy
+	barrier      rollout.Barrier
 	drainTimeout time.Duration
 	onTimeout    nodewrightv1alpha1.OnTimeout
 	// batches, of which revision.

@@ -123,7 +123,7 @@ func (k *controller) step(i, j int) rollout.Step {
 	c := rollout.Case{Now: k.m.now, Node: k.nodes[i].read().object(i), Planned: v.plans[j], Progress: v.progress[j], AgentSilent: k.m.machines[i].silent,
 		DrainTimeout: w.drainTimeout, OnTimeout: w.onTimeout, Gate: &fettlev1alpha1.HealthGate{Soak: &metav1.Duration{Duration: k.m.soak}}}
 	if w.selects[i] {
-		c.Wanted, c.Stop = w.wanted(j), k.stop(i, j)
+		c.Wanted, c.Stop, c.Barrier = w.wanted(j), k.stop(i, j), w.barrier
 	}
 	if c.Planned != nil {
 		if of := c.Planned.Admission.ID + c.Planned.Revision; of != s.of {
@@ -188,6 +188,10 @@ func (k *controller) act(i, j int, next rollout.Step) {
 		is := k.slice(a, true)
 		is.Deletes = s.drain.Deletes + 1
 		s.drain = k.found(s.drain, is)
+	case rollout.SayWaiting:
+		k.amend(i, j, func(a *fettlev1alpha1.Admission) { rollout.StartWait(a, k.m.now) }, false)
+	case rollout.SayWaited:
+		k.amend(i, j, func(a *fettlev1alpha1.Admission) { rollout.EndWait(a, next.Unprotected) }, true)
 	case rollout.SayDraining:
 		k.amend(i, j, func(a *fettlev1alpha1.Admission) { rollout.StartClock(a, k.m.now) }, false)
 	case rollout.SayHeld:

@@ -106,7 +106,7 @@ func drawModel(t *rapid.T) *model {
 	broken := 0
 	for i := range rapid.IntRange(1, 4).Draw(t, "nodes") {
 		s := nodeState{ready: true, gpu: true, boot: 1}
-		a := &machine{m: m, at: i}
+		a := &machine{m: m, at: i, protected: rapid.IntRange(0, 1).Draw(t, "protected")}
 		if rapid.IntRange(0, 3).Draw(t, "is broken") == 0 {
 			a.broken, s.ready = true, false // until it is worked on
 			broken++
@@ -124,6 +124,7 @@ func drawModel(t *rapid.T) *model {
 		if rapid.Bool().Draw(t, "batches") {
 			s.strategy = &rollout.Strategy{Growth: rollout.Fixed, Initial: rapid.IntRange(1, 2).Draw(t, "initial"), Threshold: 100, FailureThreshold: rapid.IntRange(0, 1).Draw(t, "failures"), SafetyLimit: 50}
 		}
+		s.barrier = drawBarrier(t)
 		if rapid.Bool().Draw(t, "drain is bounded") {
 			s.drainTimeout = 5 * time.Minute
 			s.onTimeout = rapid.SampledFrom([]nodewrightv1alpha1.OnTimeout{nodewrightv1alpha1.OnTimeoutWait, nodewrightv1alpha1.OnTimeoutAbort, nodewrightv1alpha1.OnTimeoutDelete}).Draw(t, "on timeout")
@@ -249,7 +250,7 @@ func (m *model) finish(t *rapid.T) {
 	}
 	for j := range m.wrights {
 		m.rewrite(j, func(s *wrightState) {
-			s.paused, s.drainTimeout = false, 0
+			s.paused, s.drainTimeout, s.barrier.Timeout = false, 0, 0
 			if m.gaveBack(j) { // else they are not tried again
 				s.revision++
 			}

@@ -16,7 +16,7 @@ const AdmissionTime = 2 * time.Hour
 func Next(c Case) Step {
 	n := look(c)
 	m := n.move()
-	return Step{Standing: n.tell(m), Act: m.act, Outcome: m.outcome, Again: max(m.again, 0)}
+	return Step{Standing: n.tell(m), Act: m.act, Outcome: m.outcome, Unprotected: n.unprotected(), Again: max(m.again, 0)}
 }
 
 // view is a case, and what follows from it at once.
@@ -83,6 +83,8 @@ func (n *view) move() move {
 		return n.rest(n.phase(), n.Refused, n.RefusedMessage)
 	case n.current && n.heard.NeedsAdmission:
 		return move{phase: n.phase(), act: Replace}
+	case n.current && n.waitedOut() && n.phase() == PhaseProtecting: // nothing is renewed for who has failed
+		return n.protect()
 	case n.untilRenewal() <= 0:
 		return move{phase: n.phase(), act: Renew}
 	case n.needsDrain() && n.current && !n.admission.Drained:
@@ -134,9 +136,9 @@ func (n *view) aborted() bool {
 	return n.admission != nil && n.admission.Outcome == fettlev1alpha1.AdmissionAborted && !n.foreign() && n.Planned.Revision == n.Wanted.Revision
 }
 
-// clockRuns : the time passes that the drain may take.
+// clockRuns : the time passes that the drain may take, or the wait before it.
 func (n *view) clockRuns() bool {
-	return n.admission.DrainBegan != nil && !n.admission.Drained && !n.complete()
+	return (n.admission.DrainBegan != nil || n.admission.WaitBegan != nil) && !n.admission.Drained && !n.complete()
 }
 
 // drainHeld : nothing is drained, for whatever reason that lies elsewhere than in the pods.
@@ -163,7 +165,7 @@ func (n *view) needsDrain() bool { return n.heard != nil && n.heard.NeedsDrain }
 // cordoned : the node is to take no new pods, from when something is to be done that takes it away until the admission is
 // over.
 func (n *view) cordoned() bool {
-	return n.admission != nil && (n.open && (n.needsDrain() || n.admission.Drained) || n.ending())
+	return n.admission != nil && (n.open && (n.needsDrain() && !n.spared() || n.admission.Drained) || n.ending())
 }
 
 // untilRenewal is how long the admission still lasts as it is.
@@ -180,7 +182,7 @@ func (n *view) phase() Phase {
 		return PhaseWorking
 	case !n.needsDrain():
 		return PhaseAdmitted
-	case n.Drain == nil && (n.Protected == nil || n.Protected.Left > 0):
+	case n.protecting():
 		return PhaseProtecting
 	}
 	return PhaseDraining
@@ -190,11 +192,10 @@ func (n *view) phase() Phase {
 func (n *view) drain() move {
 	m := move{phase: n.phase(), act: DrainSlice}
 	switch d := n.Drain; {
-	case d == nil && n.Protected == nil:
-		m.act = LookForProtected
-	case d == nil && n.Protected.Left > 0:
-		m.act, m.again = LookForProtected, n.Protected.Again
-		m.reason, m.message, m.blocked = NonInterruptPodsRunning, n.Protected.Message, n.Protected.Blocked
+	case n.protecting():
+		return n.protect()
+	case n.saysWaiting():
+		m.act = SayWaited
 	case d == nil:
 	case d.Left == 0:
 		m.act = SayDrained

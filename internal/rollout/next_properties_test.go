@@ -54,10 +54,24 @@ func drawCase(t *rapid.T) rollout.Case {
 	if c.Planned != nil && c.Planned.Admission != nil && flag("drain was held") {
 		c.Planned.Admission.DrainTook = &metav1.Duration{Duration: time.Minute}
 	}
+	c.Barrier = drawBarrier(t)
+	if c.Planned != nil && c.Planned.Admission != nil {
+		if c.Planned.Admission.Waited = flag("waited"); flag("wait began") {
+			rollout.StartWait(c.Planned.Admission, epoch)
+		}
+	}
 	if flag("gate") {
 		c.Gate = &fettlev1alpha1.HealthGate{Soak: &metav1.Duration{Duration: time.Minute}}
 	}
 	return c
+}
+
+func drawBarrier(t *rapid.T) rollout.Barrier {
+	b := rollout.Barrier{BeforeCordon: rapid.Bool().Draw(t, "before the cordon")}
+	if rapid.Bool().Draw(t, "wait is bounded") {
+		b.Timeout, b.OnTimeout = 5*time.Minute, rapid.SampledFrom([]nodewrightv1alpha1.OnTimeout{"Wait", "Abort", "Drain"}).Draw(t, "after the wait")
+	}
+	return b
 }
 
 // Whatever the case, these hold.
@@ -76,14 +90,16 @@ func TestWhatIsNextIsSafe(t *testing.T) {
 			say string
 			is  bool
 		}{
-			{"it drains behind a cordon only", s.Standing.Cordoned || s.Act != rollout.LookForProtected && s.Act != rollout.DrainSlice && s.Act != rollout.DeleteSlice && s.Act != rollout.SayDrained},
+			{"it drains behind a cordon only", s.Standing.Cordoned || s.Act != rollout.DrainSlice && s.Act != rollout.DeleteSlice && s.Act != rollout.SayDrained},
+			{"it waits before the cordon only if asked", s.Standing.Cordoned || s.Act != rollout.LookForProtected || c.Barrier.BeforeCordon},
+			{"pods lose their protection only if asked", !s.Unprotected || c.Barrier.OnTimeout == nodewrightv1alpha1.OnTimeoutDrain},
 			{"a node that may be interrupted is cordoned", s.Standing.Cordoned || !a.Drained || a.Outcome != ""},
 			{"nothing is written into a plan that has no open admission", a.Outcome == "" || s.Act == rollout.Rest},
 			{"only what is complete succeeds", s.Outcome != fettlev1alpha1.AdmissionSucceeded || complete},
 			{"only what is wanted succeeds", s.Outcome != fettlev1alpha1.AdmissionSucceeded || c.Wanted != nil && c.Wanted.UID == c.Planned.UID && c.Wanted.Revision == c.Planned.Revision},
 			{"only what was not drained is given back", s.Outcome != fettlev1alpha1.AdmissionAborted || !a.Drained},
 			{"who gave its place back is not cordoned", !s.Standing.Released || s.Standing.State == rollout.Failed && !s.Standing.Cordoned},
-			{"the time of a drain does not begin and stop in turn", s.Act != rollout.SayHeld || sayHeld(c).Act != rollout.SayDraining},
+			{"the time of a drain does not begin and stop in turn", s.Act != rollout.SayHeld || sayHeld(c).Act != rollout.SayDraining && sayHeld(c).Act != rollout.SayWaiting},
 			{"what is complete has nothing to do", s.Standing.State != rollout.Complete || s.Act == rollout.Rest && !s.Standing.Cordoned},
 			{"nothing new is let to happen while it may not", c.Stop == "" || s.Act == rollout.Rest || s.Act == rollout.SayHeld || s.Act == rollout.Update || s.Act == rollout.Close},
 			{"nor while nobody hears from the agent", !c.AgentSilent || s.Act == rollout.Rest || s.Act == rollout.SayHeld || s.Act == rollout.Update || s.Act == rollout.Close},

@@ -88,6 +88,17 @@ func timedOut() rollout.Case {
 	return c
 }
 
+// protects is one whose protected pods are waited for before the cordon, for an hour at most, of which so much has passed.
+func protects(passed time.Duration, then nodewrightv1alpha1.OnTimeout) rollout.Case {
+	c := waitsForDrain()
+	c.Protected = &rollout.DrainProgress{Left: 1, Message: "ml/training", Again: 5 * time.Second}
+	c.Barrier = rollout.Barrier{BeforeCordon: true, Timeout: time.Hour, OnTimeout: then}
+	if passed > 0 {
+		rollout.StartWait(c.Planned.Admission, now.Add(-passed))
+	}
+	return c
+}
+
 // aborted is one that was given back thereupon.
 func aborted() rollout.Case {
 	c := timedOut()
@@ -138,6 +149,31 @@ func TestNext(t *testing.T) {
 		{name: "what needs no drain is done without a cordon", is: admittedCase(), act: rollout.Rest, phase: rollout.PhaseAdmitted, status: "in_progress", again: 70 * time.Minute},
 		{name: "why the agent does not go on is passed on", is: with(admittedCase(), func(c *rollout.Case) { c.Progress.Reason = "ImagePullFailed" }),
 			act: rollout.Rest, phase: rollout.PhaseAdmitted, status: "in_progress", reason: "ImagePullFailed", again: 70 * time.Minute},
+
+		{name: "a wait before the cordon begins with a look", is: with(protects(0, ""), func(c *rollout.Case) { c.Protected = nil }),
+			act: rollout.LookForProtected, phase: rollout.PhaseProtecting, status: "in_progress"},
+		{name: "when a bounded wait began is written down", is: protects(0, ""),
+			act: rollout.SayWaiting, phase: rollout.PhaseProtecting, status: "in_progress", reason: "NonInterruptPodsRunning"},
+		{name: "… it does not end before its time", is: protects(time.Hour-time.Second, "Drain"),
+			act: rollout.LookForProtected, phase: rollout.PhaseProtecting, status: "in_progress", reason: "NonInterruptPodsRunning", again: time.Second},
+		{name: "… which stands still in a pause", is: with(protects(time.Minute, ""), stop(rollout.Paused)), act: rollout.SayHeld, phase: rollout.PhaseProtecting, status: "paused"},
+		{name: "… and goes on from what had passed", is: with(protects(2*time.Hour, ""), func(c *rollout.Case) {
+			rollout.StopClock(c.Planned.Admission, now.Add(-time.Hour-2*time.Second))
+			rollout.StartWait(c.Planned.Admission, now)
+		}), act: rollout.LookForProtected, phase: rollout.PhaseProtecting, status: "in_progress", reason: "NonInterruptPodsRunning", again: 2 * time.Second},
+		{name: "… then the node fails, and is still looked at", is: protects(time.Hour, ""),
+			act: rollout.LookForProtected, phase: rollout.PhaseFailed, status: "erroring", reason: "NonInterruptTimeout", again: 5 * time.Second},
+		{name: "… … also when its admission has grown old", is: with(protects(time.Hour, ""), func(c *rollout.Case) { c.Now = now.Add(8 * time.Hour) }),
+			act: rollout.LookForProtected, phase: rollout.PhaseFailed, status: "erroring", reason: "NonInterruptTimeout", again: 5 * time.Second},
+		{name: "… or is given back", is: protects(time.Hour, "Abort"), act: rollout.Close, outcome: "Aborted", phase: rollout.PhaseFailed, status: "erroring", reason: "NonInterruptTimeout"},
+		{name: "… or waits no longer", is: protects(time.Hour, "Drain"), act: rollout.SayWaited, phase: rollout.PhaseDraining, status: "in_progress"},
+		{name: "… … and is drained behind a cordon", is: with(protects(time.Hour, "Drain"), func(c *rollout.Case) { rollout.EndWait(c.Planned.Admission, true) }),
+			act: rollout.DrainSlice, phase: rollout.PhaseDraining, status: "in_progress", cordoned: true},
+		{name: "the wait is over when the pods have ended, however late", is: with(protects(time.Hour, "Abort"), func(c *rollout.Case) { c.Protected.Left = 0 }),
+			act: rollout.SayWaited, phase: rollout.PhaseDraining, status: "in_progress"},
+		{name: "… one that came just then is waited for behind the cordon", is: with(protects(time.Hour, "Abort"), func(c *rollout.Case) { rollout.EndWait(c.Planned.Admission, false) }),
+			act: rollout.SayWaiting, phase: rollout.PhaseProtecting, status: "in_progress", reason: "NonInterruptPodsRunning", cordoned: true},
+		{name: "no node is cordoned to be let go", is: with(waitsForDrain(), gone), act: rollout.Close, outcome: "Withdrawn", phase: rollout.PhaseProtecting, status: "in_progress"},
 
 		{name: "protected pods are looked for first, behind a cordon", is: waitsForDrain(), act: rollout.LookForProtected, phase: rollout.PhaseProtecting, status: "in_progress", cordoned: true},
 		{name: "… and waited for", is: with(waitsForDrain(), func(c *rollout.Case) { c.Protected = &pods }),

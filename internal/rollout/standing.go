@@ -33,6 +33,8 @@ type Case struct {
 	Drain *DrainProgress
 	// Protected are the pods that have to leave by themselves, nil before they were looked for.
 	Protected *DrainProgress
+	// Barrier is how they are waited for.
+	Barrier Barrier
 	// DrainTimeout bounds the drain; zero: nothing does. OnTimeout is what follows; empty for Wait.
 	DrainTimeout time.Duration
 	OnTimeout    nodewrightv1alpha1.OnTimeout
@@ -113,6 +115,10 @@ const (
 	Rest Act = "Rest"
 	// LookForProtected : list the pods that have to leave by themselves.
 	LookForProtected Act = "LookForProtected"
+	// SayWaiting : write when the wait for them began into the admission: see StartWait.
+	SayWaiting Act = "SayWaiting"
+	// SayWaited : write that it is over: see EndWait.
+	SayWaited Act = "SayWaited"
 	// DrainSlice : have the drain do its next slice.
 	DrainSlice Act = "DrainSlice"
 	// DeleteSlice : as DrainSlice, past PodDisruptionBudgets.
@@ -120,7 +126,7 @@ const (
 	// SayDraining : write when the drain began into its admission, since the time that it may take counts from then: see
 	// StartClock.
 	SayDraining Act = "SayDraining"
-	// SayHeld : write that this time stands still: see StopClock.
+	// SayHeld : write that the times of wait and drain stand still: see StopClock.
 	SayHeld Act = "SayHeld"
 	// SayDrained : write that the node is drained into its admission.
 	SayDrained Act = "SayDrained"
@@ -141,6 +147,8 @@ type Step struct {
 	Act      Act
 	// Outcome that Close writes.
 	Outcome string
+	// Unprotected : protected pods were waited for long enough, and are drained like all others.
+	Unprotected bool
 	// Again is when to look again though nothing happens; zero for never. LookForProtected and DrainSlice are not carried out
 	// before that time has passed since they were last.
 	Again time.Duration

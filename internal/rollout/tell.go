@@ -15,6 +15,8 @@ const (
 	PackageFailed = "PackageFailed"
 	// NonInterruptPodsRunning : pods that are protected have to end by themselves.
 	NonInterruptPodsRunning = "NonInterruptPodsRunning"
+	// NonInterruptTimeout : they have not ended in time.
+	NonInterruptTimeout = "NonInterruptTimeout"
 	// Draining : pods are on their way off the node.
 	Draining = "Draining"
 	// VolumeAttached : the pods have left, and their volumes are not detached yet.

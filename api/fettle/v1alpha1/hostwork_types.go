@@ -191,6 +191,22 @@ type Admission struct {
 	// +optional
 	Before []ConditionBefore `json:"before,omitempty"`
 
+	// waitBegan is when protected pods began to be waited for, by the controller's clock. It is there only where that is bounded,
+	// and goes as drainBegan does, and when they have ended.
+	// +optional
+	WaitBegan *metav1.Time `json:"waitBegan,omitempty"`
+
+	// waitTook is how long they were waited for before the node was held last.
+	// +kubebuilder:validation:Type=string
+	// +kubebuilder:validation:MaxLength=32
+	// +kubebuilder:validation:XValidation:rule="duration(self) >= duration('0s')",message="waitTook must not be negative"
+	// +optional
+	WaitTook *metav1.Duration `json:"waitTook,omitempty"`
+
+	// waited : that wait has come to an end, so that a cordon which comes after it is due, and stays.
+	// +optional
+	Waited bool `json:"waited,omitempty"`
+
 	// drainBegan is when pods began to be taken off the node, by the controller's clock. It is there only where the drain is
 	// bounded and did not end at once, goes while the drain is held, as by a pause, and when it begins anew, with another revision
 	// or id.

@@ -19,6 +19,15 @@ func (in *Admission) DeepCopyInto(out *Admission) {
 		*out = make([]ConditionBefore, len(*in))
 		copy(*out, *in)
 	}
+	if in.WaitBegan != nil {
+		in, out := &in.WaitBegan, &out.WaitBegan
+		*out = (*in).DeepCopy()
+	}
+	if in.WaitTook != nil {
+		in, out := &in.WaitTook, &out.WaitTook
+		*out = new(v1.Duration)
+		**out = **in
+	}
 	if in.DrainBegan != nil {
 		in, out := &in.DrainBegan, &out.DrainBegan
 		*out = (*in).DeepCopy()

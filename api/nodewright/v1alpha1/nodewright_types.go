@@ -69,6 +69,10 @@ type NodeWrightSpec struct {
 	// +optional
 	PodNonInterruptLabels metav1.LabelSelector `json:"podNonInterruptLabels,omitempty"`
 
+	// podNonInterruptConfig tunes how these pods are waited for. Unset: behind a cordon, and without end.
+	// +optional
+	PodNonInterruptConfig *PodNonInterruptConfig `json:"podNonInterruptConfig,omitempty"`
+
 	// drainConfig tunes how nodes are drained before interrupts.
 	// +optional
 	DrainConfig *DrainConfig `json:"drainConfig,omitempty"`
@@ -133,6 +137,28 @@ type DeploymentPolicyOptions struct {
 	ResetBatchStateOnCompletion *bool `json:"resetBatchStateOnCompletion,omitempty"`
 }
 
+// PodNonInterruptConfig tunes the wait for the pods that podNonInterruptLabels protects.
+//
+// +kubebuilder:validation:XValidation:rule="!has(self.onTimeout) || self.onTimeout == 'Wait' || has(self.timeout) && duration(self.timeout) > duration('0s')",message="onTimeout has a meaning with a timeout only"
+type PodNonInterruptConfig struct {
+	// beforeCordon has the node take new pods, also protected ones, until the wait is over. It keeps its place in all budgets.
+	// +optional
+	BeforeCordon bool `json:"beforeCordon,omitempty"`
+	// timeout bounds the wait on each node. Unset or 0: there is none. While the node is held, as by a pause, its time stands still.
+	// +kubebuilder:validation:Type=string
+	// +kubebuilder:validation:MaxLength=32
+	// +kubebuilder:validation:XValidation:rule="duration(self) >= duration('0s')",message="timeout must not be negative"
+	// +optional
+	Timeout *metav1.Duration `json:"timeout,omitempty"`
+	// onTimeout is what becomes of a node when timeout has passed. Wait: it has failed, keeps its place, and goes on when the pods
+	// have ended. Abort: it has failed, and is given back: others may take its place. Drain: the pods are protected no longer, and
+	// are drained like all others.
+	// +kubebuilder:default=Wait
+	// +kubebuilder:validation:Enum=Wait;Abort;Drain
+	// +optional
+	OnTimeout OnTimeout `json:"onTimeout,omitempty"`
+}
+
 // DrainConfig tunes drains.
 //
 // +kubebuilder:validation:XValidation:rule="!has(self.onTimeout) || self.onTimeout == 'Wait' || has(self.timeout) && duration(self.timeout) > duration('0s')",message="onTimeout has a meaning with a timeout only"
@@ -173,7 +199,7 @@ type DrainConfig struct {
 	GracePeriod *metav1.Duration `json:"gracePeriod,omitempty"`
 }
 
-// OnTimeout is what becomes of a node whose drain takes too long.
+// OnTimeout is what becomes of a node whose pods take too long to leave.
 type OnTimeout string
 
 const (
@@ -183,6 +209,8 @@ const (
 	OnTimeoutAbort OnTimeout = "Abort"
 	// OnTimeoutDelete : pods that are left are deleted, past their PodDisruptionBudgets.
 	OnTimeoutDelete OnTimeout = "Delete"
+	// OnTimeoutDrain : pods that were protected are drained like all others.
+	OnTimeoutDrain OnTimeout = "Drain"
 )
 
 // NodeWrightList is a list of NodeWrights.

@@ -167,6 +167,9 @@ spec:
       drained: true
       drainBegan: "2024-01-01T00:00:00Z"
       drainTook: 1m
+      waitBegan: "2024-01-01T00:00:00Z"
+      waitTook: 1m
+      waited: true
       reason: R
       notAfter: "2024-01-01T00:00:00Z"
       compartment: a
@@ -212,6 +215,7 @@ spec:
   podNonInterruptLabels:
     matchLabels: {a: b}
     matchExpressions: [{key: a, operator: In, values: [b]}]
+  podNonInterruptConfig: {beforeCordon: true, timeout: 1m, onTimeout: Drain}
   drainConfig: {disableEviction: true, deleteEmptyDirData: true, force: true, ignoreDaemonSets: true, timeout: 1m, onTimeout: Abort, gracePeriod: 1m}
   additionalTolerations: [{key: a, operator: Equal, value: b, effect: NoExecute, tolerationSeconds: 1}]
   runtimeRequired: true

@@ -44,7 +44,7 @@ func (t *turn) slice(ctx context.Context, w *wright, s *seat, next rollout.Step)
 		case <-ctx.Done():
 			return
 		}
-		protected, drained, err := t.takePods(ctx, w, admission, next.Act)
+		protected, drained, err := t.takePods(ctx, w, admission, next)
 		t.board.with(name, w.object.Name, func(s *seat) {
 			s.looking = false
 			if s.admission != admission || err != nil {
@@ -98,20 +98,20 @@ func (t *turn) mayTake(ctx context.Context, w *wright, admission string) bool {
 
 // takePods says what pods have to leave by themselves, and, once none has, what is left of the others after as many were asked to
 // go as may.
-func (t *turn) takePods(ctx context.Context, w *wright, admission string, act rollout.Act) (protected, drained *rollout.DrainProgress, err error) {
+func (t *turn) takePods(ctx context.Context, w *wright, admission string, next rollout.Step) (protected, drained *rollout.DrainProgress, err error) {
 	protected = &rollout.DrainProgress{}
-	if w.protects != nil && !w.protects.Empty() {
+	if w.protects != nil && !w.protects.Empty() && !next.Unprotected {
 		pods, err := t.drainer.Pods(ctx, t.node.Name)
 		if err != nil {
 			return nil, nil, err
 		}
 		protected = progressOfDrain(drain.Progress{Left: drain.Protected(pods, w.protects), Again: protectedPause})
 	}
-	if protected.Left > 0 || act == rollout.LookForProtected {
+	if protected.Left > 0 || next.Act == rollout.LookForProtected {
 		return protected, nil, nil
 	}
 	config := w.drain
-	config.DisableEviction = config.DisableEviction || act == rollout.DeleteSlice
+	config.DisableEviction = config.DisableEviction || next.Act == rollout.DeleteSlice
 	progress, err := t.drainer.Slice(ctx, t.node.Name, config, func() bool { return t.mayTake(ctx, w, admission) })
 	if err != nil {
 		return nil, nil, err
@@ -150,11 +150,11 @@ func progressOfDrain(p drain.Progress) *rollout.DrainProgress {
 }
 
 // sayDrained writes that the node is drained, after a last look: a pod may have come that was bound before the cordon.
-func (t *turn) sayDrained(ctx context.Context, w *wright, planned *fettlev1alpha1.PlannedWork) error {
+func (t *turn) sayDrained(ctx context.Context, w *wright, planned *fettlev1alpha1.PlannedWork, next rollout.Step) error {
 	if w == nil || t.waits(true) {
 		return nil
 	}
-	protected, drained, err := t.takePods(ctx, w, planned.Admission.ID, rollout.DrainSlice)
+	protected, drained, err := t.takePods(ctx, w, planned.Admission.ID, next)
 	if err != nil {
 		return fmt.Errorf("look once more before node %s is drained: %w", t.node.Name, err)
 	}

@@ -44,6 +44,7 @@ type wright struct {
 
 	selects, protects labels.Selector
 	layout            rollout.Layout
+	barrier           rollout.Barrier
 	drain             drain.Config
 	drainTimeout      time.Duration
 	onTimeout         nodewrightv1alpha1.OnTimeout
@@ -163,7 +164,7 @@ func (c *Conductor) wright(ctx context.Context, nw *nodewrightv1alpha1.NodeWrigh
 		}
 	}
 	w.base = compose(nw, configs, w.leaving)
-	w.breaks = interrupts(nw)
+	w.breaks, w.barrier = interrupts(nw), barrier(nw.Spec.PodNonInterruptConfig)
 	if w.drain, w.drainTimeout = drainConfig(nw.Spec.DrainConfig); nw.Spec.DrainConfig != nil {
 		w.onTimeout = nw.Spec.DrainConfig.OnTimeout
 	}
@@ -257,6 +258,17 @@ func interrupts(nw *nodewrightv1alpha1.NodeWright) bool {
 		}
 	}
 	return false
+}
+
+func barrier(c *nodewrightv1alpha1.PodNonInterruptConfig) rollout.Barrier {
+	if c == nil {
+		return rollout.Barrier{}
+	}
+	b := rollout.Barrier{BeforeCordon: c.BeforeCordon, OnTimeout: c.OnTimeout}
+	if c.Timeout != nil {
+		b.Timeout = c.Timeout.Duration
+	}
+	return b
 }
 
 func drainConfig(d *nodewrightv1alpha1.DrainConfig) (drain.Config, time.Duration) {

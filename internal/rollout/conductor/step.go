@@ -175,7 +175,7 @@ func (t *turn) case_(w *wright, planned *fettlev1alpha1.PlannedWork, progress *f
 	if w == nil {
 		return c
 	}
-	c.DrainTimeout, c.OnTimeout, c.DrainHeld = w.drainTimeout, w.onTimeout, t.o.FleetStop() != ""
+	c.Barrier, c.DrainTimeout, c.OnTimeout, c.DrainHeld = w.barrier, w.drainTimeout, w.onTimeout, t.o.FleetStop() != ""
 	if c.Stop = w.stop(t.node); c.Stop == "" && s.halted(planned) {
 		c.Stop = rollout.Halted
 	}
@@ -287,12 +287,18 @@ func (t *turn) act(ctx context.Context, w *wright, planned *fettlev1alpha1.Plann
 		if w != nil {
 			t.slice(ctx, w, s, next)
 		}
+	case rollout.SayWaiting:
+		t.amend(planned, func(a *fettlev1alpha1.Admission) { rollout.StartWait(a, t.now) })
+	case rollout.SayWaited:
+		if !t.waits(true) { // a cordon may follow
+			t.amend(planned, func(a *fettlev1alpha1.Admission) { rollout.EndWait(a, next.Unprotected) })
+		}
 	case rollout.SayDraining:
 		t.amend(planned, func(a *fettlev1alpha1.Admission) { rollout.StartClock(a, t.now) })
 	case rollout.SayHeld:
 		t.amend(planned, func(a *fettlev1alpha1.Admission) { rollout.StopClock(a, t.now) })
 	case rollout.SayDrained:
-		return t.sayDrained(ctx, w, planned)
+		return t.sayDrained(ctx, w, planned, next)
 	case rollout.Renew, rollout.Replace:
 		t.prolong(w, planned, next.Act)
 	case rollout.Close:

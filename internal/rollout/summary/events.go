@@ -39,7 +39,8 @@ var (
 	gaveUp     = Telling{Reason: "State", Action: "GiveUp", Warning: true, Both: true, Says: "something was given up; the node keeps its cordon and its place"}
 	resumes    = Telling{Reason: "State", Action: "Resume", Says: "what was given up is tried again"}
 	leaves     = Telling{Reason: "State", Action: "Leave", Says: "the NodeWright does not want anything of the node any more"}
-	held       = Telling{Reason: "Drain", Action: rollout.NonInterruptPodsRunning, Warning: true, Says: "the node is cordoned, and is drained once the pods that `podNonInterruptLabels` protects have ended"}
+	held       = Telling{Reason: "Drain", Action: rollout.NonInterruptPodsRunning, Warning: true, Says: "the node is drained once the pods that `podNonInterruptLabels` protects have ended; it is cordoned meanwhile, unless `podNonInterruptConfig.beforeCordon` is set"}
+	waitedOut  = Telling{Reason: rollout.NonInterruptTimeout, Action: "Drain", Warning: true, Both: true, Says: "`podNonInterruptConfig.timeout` has passed, and the node has failed; the note has the pods, and what becomes of the node"}
 	stuck      = Telling{Reason: "Drain", Action: "DrainBlocked", Warning: true, Says: "the drain does not go on by itself; the note has the pods and why. Not told of a budget that lets pods go one after the other"}
 	timedOut   = Telling{Reason: "DrainTimeout", Action: "Drain", Warning: true, Both: true, Says: "`drainConfig.timeout` has passed; the note has the pods, and what becomes of the node"}
 	exhausted  = Telling{Reason: "Interrupt", Action: "RestartLimitExceeded", Warning: true, Both: true, Says: "the interrupt failed as often as it may"}
@@ -50,7 +51,7 @@ var (
 )
 
 // Tellings are all kinds of events on nodes.
-var Tellings = []Telling{begins, interrupts, completes, gaveUp, resumes, leaves, held, stuck, timedOut, exhausted, notPulled, unsealed, tooLarge}
+var Tellings = []Telling{begins, interrupts, completes, gaveUp, resumes, leaves, held, waitedOut, stuck, timedOut, exhausted, notPulled, unsealed, tooLarge}
 
 // Event tells of an obstacle.
 func (o Obstacle) Event() Event {
@@ -66,7 +67,7 @@ func (t Telling) Event(note string) Event {
 }
 
 // verdicts are reasons that have an event of their own.
-var verdicts = map[string]Telling{rollout.DrainTimeout: timedOut, "RestartLimitExceeded": exhausted, "ImagePullFailed": notPulled}
+var verdicts = map[string]Telling{rollout.DrainTimeout: timedOut, rollout.NonInterruptTimeout: waitedOut, "RestartLimitExceeded": exhausted, "ImagePullFailed": notPulled}
 
 // Events tells what happened between two standings of a NodeWright on a node, both of which are known: who begins to look
 // cannot say what happened before. Of a node that is done without trouble there are two, with an interrupt three.

@@ -72,7 +72,7 @@ func (n *Node) keys() []key {
 	add(s.State == rollout.Failed, key{what: failedIn, of: n.Compartment})
 	add(n.Ignored, key{what: ignored})
 	add(n.Taint != "" && s.State == rollout.Idle, key{what: tainted, of: n.Taint})
-	held := s.Reason == rollout.NonInterruptPodsRunning
+	held := s.Reason == rollout.NonInterruptPodsRunning || s.Reason == rollout.NonInterruptTimeout && !s.Released
 	add(held || n.Protected && s.State == rollout.Idle, key{what: protected})
 	add(n.Wait.Reason != "", key{waiting, string(n.Wait.Reason), n.Wait.By})
 	add(n.Obstacle.Reason != "", key{what: obstructed, of: n.Obstacle.Reason})

@@ -22,6 +22,7 @@ spec:
   serial: true
   podNonInterruptLabels:
     matchLabels: {workload: training}
+  podNonInterruptConfig: {beforeCordon: true, timeout: 12h, onTimeout: Abort}
   drainConfig:
     disableEviction: false
     deleteEmptyDirData: true
