@@ -96,6 +96,8 @@ func testRights(t *testing.T, c *controlplane.ControlPlane) {
 		{"patch daemonsets.apps --all-namespaces", false},
 		{"watch daemonsets.apps --all-namespaces", true},
 		{"list controllerrevisions.apps --all-namespaces", true},
+		{"delete controllerrevisions.apps --namespace=fettle-system", true},
+		{"delete controllerrevisions.apps --namespace=kube-system", false},
 		{"list pods --all-namespaces", true},
 		{"delete pods --all-namespaces", true},
 		{"create pods --subresource=eviction --all-namespaces", true},

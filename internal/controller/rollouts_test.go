@@ -4,6 +4,7 @@ import (
 	"context"
 	"testing"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	storagev1 "k8s.io/api/storage/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
@@ -57,6 +58,13 @@ func TestARollout(t *testing.T) {
 	if err := w.Get(t.Context(), client.ObjectKeyFromObject(pod), pod); client.IgnoreNotFound(err) != nil || err == nil {
 		t.Errorf("the node was interrupted under its pods (%v)", err)
 	}
+	w.eventually(t, "its spec is kept", func() (bool, string) {
+		var kept appsv1.ControllerRevisionList
+		if err := w.List(t.Context(), &kept, client.MatchingLabels{nodewrightv1alpha1.Prefix + "name": nw.Name}); err != nil {
+			return false, err.Error()
+		}
+		return len(kept.Items) == 1, "not in one revision"
+	})
 	requests, err := w.Requests()
 	if err != nil {
 		t.Fatal(err)

@@ -106,6 +106,8 @@ type Conductor struct {
 	ended map[types.UID]bool
 	// finalized NodeWrights have the finalizer, whether the scene shows that or not. They belong to the goroutine of the passes.
 	finalized map[types.UID]bool
+	// archived generations of NodeWrights. They belong to the goroutine of the passes.
+	archived map[types.UID]archived
 
 	absent absences
 	guards guards
@@ -128,7 +130,7 @@ func New(o Options) *Conductor {
 		drains:  make(chan struct{}, drainsAtOnce),
 		wakes:   make(chan struct{}, 1),
 		batches: map[types.UID]map[string]rollout.Batches{},
-		ended:   map[types.UID]bool{}, finalized: map[types.UID]bool{},
+		ended:   map[types.UID]bool{}, finalized: map[types.UID]bool{}, archived: map[types.UID]archived{},
 	}
 	c.status = publish.NewQueue(o.Client, o.Cache, o.Live, c.judge, o.Log.WithName("status"))
 	c.status.Tell = o.Events.Add

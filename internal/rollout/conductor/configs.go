@@ -93,14 +93,12 @@ func (c *configs) put(ctx context.Context, nw *nodewrightv1alpha1.NodeWright, pk
 	wanted := &corev1.ConfigMap{
 		ObjectMeta: metav1.ObjectMeta{
 			Namespace: c.namespace, Name: configName(nw.Name, pkg, p.Version),
-			Labels: map[string]string{ConfigLabel: nw.Name[:min(len(nw.Name), 63)]},
+			Labels: labelsOf(nw),
 			Annotations: map[string]string{
 				nodewrightv1alpha1.Prefix + "name": nw.Name, nodewrightv1alpha1.Prefix + "Package.Name": pkg,
 				nodewrightv1alpha1.Prefix + "Package.Version": p.Version,
 			},
-			OwnerReferences: []metav1.OwnerReference{{
-				APIVersion: nodewrightv1alpha1.GroupVersion.String(), Kind: "NodeWright", Name: nw.Name, UID: nw.UID, Controller: new(true),
-			}},
+			OwnerReferences: ownedBy(nw),
 		},
 		Data: maps.Clone(p.ConfigMap),
 	}
@@ -120,6 +118,18 @@ func (c *configs) put(ctx context.Context, nw *nodewrightv1alpha1.NodeWright, pk
 	}
 	c.newest[wanted.Name] = wanted
 	return wanted, nil
+}
+
+// labelsOf are those of what is kept for a NodeWright.
+func labelsOf(nw *nodewrightv1alpha1.NodeWright) map[string]string {
+	return map[string]string{ConfigLabel: nw.Name[:min(len(nw.Name), 63)]}
+}
+
+// ownedBy has an object go with a NodeWright.
+func ownedBy(nw *nodewrightv1alpha1.NodeWright) []metav1.OwnerReference {
+	return []metav1.OwnerReference{{
+		APIVersion: nodewrightv1alpha1.GroupVersion.String(), Kind: "NodeWright", Name: nw.Name, UID: nw.UID, Controller: new(true),
+	}}
 }
 
 // overwrite writes a ConfigMap whatever is there: in our namespace, names of this form are ours. The cache shows none that lacks

@@ -61,6 +61,7 @@ func (c *Conductor) decide(ctx context.Context) error {
 
 // tend does what there is to do about a wright beside letting nodes in, and takes down what is in its way.
 func (p *pass) tend(ctx context.Context, w *wright, rows []row) error {
+	p.archive(ctx, w)
 	kept, keepErr := p.keep(ctx, w, rows)
 	held, holdErr := p.release(ctx, w, rows)
 	p.found(w, slices.Concat(kept, held))
@@ -320,5 +321,6 @@ func (c *Conductor) forgetBatches(s *scene) {
 		there[w.object.UID] = true
 	}
 	maps.DeleteFunc(c.batches, func(uid types.UID, _ map[string]rollout.Batches) bool { return !there[uid] })
+	maps.DeleteFunc(c.archived, func(uid types.UID, _ archived) bool { return !there[uid] })
 	maps.DeleteFunc(c.finalized, func(uid types.UID, _ bool) bool { return !there[uid] })
 }
