@@ -46,6 +46,7 @@ const (
 	Unknown        = "Unknown"
 
 	ForeignController = "ForeignController"
+	ForeignPods       = "ForeignPods"
 	ForeignSchema     = "ForeignSchema"
 
 	BatchesFailed = "BatchesFailed"
@@ -81,6 +82,7 @@ var Conditions = []Condition{
 		{Name: Disabled, Severity: reasons.Degraded, Says: "the annotation disable is `true`", Do: "remove it to go on"},
 		{Name: Unknown, Severity: reasons.Unknown, Says: "nobody knows how the nodes stand", Do: "see the controller's log"},
 		{Name: ForeignController, Severity: reasons.Fatal, Says: "another controller works for the same kinds; nothing is done", Do: "stop it, as the message says"},
+		{Name: ForeignPods, Severity: reasons.Fatal, Says: "pods by which another controller works on hosts have not ended; nothing is done", Do: "let them end, or delete them with their Jobs"},
 		{Name: ForeignSchema, Severity: reasons.Fatal, Says: "the cluster's definition of the kind is another's; nothing is done", Do: "apply ours, as the message says"},
 	}},
 	{Type: Halted, Says: "no other batch follows in a compartment", Event: Halted, Reasons: reasons.Table{

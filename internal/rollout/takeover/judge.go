@@ -11,6 +11,7 @@ import (
 const (
 	ForeignSchema     = "ForeignSchema"
 	ForeignController = "ForeignController"
+	ForeignPods       = "ForeignPods"
 )
 
 // Finding is why NodeWrights are to be left alone; the zero value is that they are not.
@@ -97,4 +98,13 @@ func judgeSchema(definitions []Definition) Finding {
 		}
 	}
 	return Finding{}
+}
+
+// judgePods finds fault with stages that the controller of NodeWright began, and that outlive it.
+func judgePods(pods []string) Finding {
+	if len(pods) == 0 {
+		return Finding{}
+	}
+	return Finding{Reason: ForeignPods, Sure: true, Message: fmt.Sprintf(
+		"pods of the controller of NodeWright have not ended, %d in all, among them %s: let them do their work, and delete those that stay, with their Jobs", len(pods), pods[0])}
 }

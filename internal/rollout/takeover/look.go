@@ -6,6 +6,7 @@ import (
 	"time"
 
 	coordinationv1 "k8s.io/api/coordination/v1"
+	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -44,6 +45,24 @@ func Leases(ctx context.Context, api client.Reader, name string) ([]Lease, error
 			seen.Lasts = time.Duration(*l.Spec.LeaseDurationSeconds) * time.Second
 		}
 		all = append(all, seen)
+	}
+	return all, nil
+}
+
+// stages names the pods by which the controller of NodeWright, of either group, works on hosts, and which have not ended. They all
+// share the host's processes: labels alone, which anybody may give a pod, stop no rollout.
+func stages(ctx context.Context, api client.Reader) ([]string, error) {
+	var all []string
+	for _, prefix := range []string{nodewrightv1alpha1.Prefix, "skyhook.nvidia.com/"} {
+		var list corev1.PodList
+		if err := api.List(ctx, &list, client.HasLabels{prefix + "name", prefix + "package"}); err != nil {
+			return nil, fmt.Errorf("list pods with the label %spackage: %w", prefix, err)
+		}
+		for i := range list.Items {
+			if p := &list.Items[i]; p.Spec.HostPID && p.Status.Phase != corev1.PodSucceeded && p.Status.Phase != corev1.PodFailed {
+				all = append(all, fmt.Sprintf("%s/%s on node %s", p.Namespace, p.Name, p.Spec.NodeName))
+			}
+		}
 	}
 	return all, nil
 }

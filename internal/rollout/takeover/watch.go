@@ -103,6 +103,13 @@ func (w *Watch) Check(ctx context.Context) (stop string, err error) {
 	}
 	history, found := Judge(w.history, known, held, time.Now())
 	w.history = history
+	if found.Reason == "" && w.Foreign() != "" { // only before we take over: to find pods the API server goes through all
+		pods, err := stages(ctx, w.live)
+		if err != nil {
+			return w.Foreign(), err
+		}
+		found = judgePods(pods)
+	}
 	w.found.Store(&found)
 	if found.Reason == w.told || !found.Sure && found.Reason != "" {
 		return found.Message, nil

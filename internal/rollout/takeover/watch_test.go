@@ -48,6 +48,8 @@ func TestWatch(t *testing.T) {
 	kinds := apimeta.NewDefaultRESTMapper(nil)
 	kinds.Add(nodewrightv1alpha1.GroupVersion.WithKind("NodeWright"), apimeta.RESTScopeRoot)
 	kinds.Add(coordinationv1.SchemeGroupVersion.WithKind("Lease"), apimeta.RESTScopeNamespace)
+	kinds.Add(corev1.SchemeGroupVersion.WithKind("Pod"), apimeta.RESTScopeNamespace)
+	kinds.Add(corev1.SchemeGroupVersion.WithKind("ServiceAccount"), apimeta.RESTScopeNamespace)
 	kinds.Add(DefinitionKind, apimeta.RESTScopeRoot)
 	api, err := client.New(asController, client.Options{Scheme: scheme, Mapper: kinds})
 	if err != nil {
@@ -149,6 +151,31 @@ func TestWatch(t *testing.T) {
 			t.Error("the status was written again")
 		}
 		if err := admin.Delete(ctx, lease); err != nil {
+			t.Fatal(err)
+		}
+		check(t, "")
+	})
+	t.Run("a stage that outlives its controller", func(t *testing.T) {
+		stage := &corev1.Pod{
+			ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "stage", Labels: map[string]string{"nodewright.nvidia.com/name": "gpu", "nodewright.nvidia.com/package": "tuning-1.0.0"}},
+			Spec:       corev1.PodSpec{NodeName: "n0", HostPID: true, Containers: []corev1.Container{{Name: "apply", Image: "example.com/agent"}}},
+		}
+		alike := stage.DeepCopy()
+		alike.Name, alike.Spec.HostPID, lease.ResourceVersion = "alike", false, ""
+		for _, o := range []client.Object{&corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "default"}}, lease, stage, alike} {
+			if err := admin.Create(ctx, o); err != nil {
+				t.Fatal(err)
+			}
+		}
+		check(t, "holds Lease")
+		if err := admin.Delete(ctx, lease); err != nil {
+			t.Fatal(err)
+		}
+		check(t, "1 in all, among them default/stage on node n0")
+		check(t, "default/stage")
+		expect(t, "ForeignPods gpu")
+		stage.Status.Phase = corev1.PodSucceeded
+		if err := admin.Status().Update(ctx, stage); err != nil {
 			t.Fatal(err)
 		}
 		check(t, "")
