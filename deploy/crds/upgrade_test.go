@@ -5,11 +5,13 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"k8s.io/client-go/rest"
 	"sigs.k8s.io/yaml"
 
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/controlplane"
 )
 
@@ -33,13 +35,16 @@ func TestUpgrade(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, args := range [][]string{{"create", "--validate=ignore"}, {"replace", "--validate=ignore", "--subresource=status"}} {
+			if args[0] == "replace" && examples[0]["status"] == nil {
+				continue
+			}
 			if _, err := c.Kubectl(ctx, append(args, "--filename="+file)...); err != nil {
 				t.Fatal(err)
 			}
 		}
 	}
 	before := stored(t, c, kinds)
-	if err := c.Apply(ctx, "."); err != nil {
+	if err := c.Apply(ctx, ".", "../nodewright"); err != nil {
 		t.Fatal(err)
 	}
 	for kind, is := range stored(t, c, kinds) {
@@ -47,11 +52,27 @@ func TestUpgrade(t *testing.T) {
 			t.Errorf("a %s became %s; it was %s", kind, is, before[kind])
 		}
 	}
-	if _, err := c.Kubectl(ctx, "patch", "fleetpolicy", "default", "--type=merge", `--patch={"spec":{"disruption":{"maxUnavailable":"10%"},"healthGate":{}}}`); err != nil {
-		t.Fatal(err)
+	// A definition comes into force a moment after it was written.
+	added := []struct{ object, path, value string }{
+		{"fleetpolicy/default", "/spec/disruption", `{"maxUnavailable":"10%"}`},
+		{"fleetpolicy/default", "/spec/healthGate", `{}`},
+		{"nodewright/full", "/spec/podNonInterruptConfig", `{"beforeCordon":true}`},
+		{"hostwork/full", "/spec/work/0/admission/waited", `true`},
+	}
+	for _, a := range added {
+		await.That(t, a.object+" to take "+a.path, func() bool {
+			out, err := c.Kubectl(ctx, "patch", a.object, "--output=json", "--type=json", `--patch=[{"op":"add","path":"`+a.path+`","value":`+a.value+`}]`)
+			return err == nil && strings.Contains(out, `"`+filepath.Base(a.path)+`":`)
+		})
 	}
 	if _, err := c.Kubectl(ctx, "apply", "--server-side", "--filename="+previous); err != nil {
 		t.Fatal(err)
+	}
+	for _, a := range added {
+		await.That(t, a.object+" to lose "+a.path, func() bool {
+			out, err := c.Kubectl(ctx, "get", a.object, "--output=json")
+			return err == nil && !strings.Contains(out, `"`+filepath.Base(a.path)+`":`)
+		})
 	}
 	for kind, is := range stored(t, c, kinds) {
 		if is != before[kind] {
@@ -107,6 +128,9 @@ func stored(t *testing.T, c *controlplane.ControlPlane, kinds map[string]string)
 		back, err := of.write(t.Context(), object, "")
 		if err != nil {
 			t.Errorf("a %s cannot be written back: %v", kind, err)
+			continue
+		}
+		if parts.Status == nil {
 			continue
 		}
 		of.url += "/status"
