@@ -28,7 +28,12 @@ type cluster struct {
 
 func newCluster(t *testing.T) *cluster {
 	t.Helper()
-	plane := controlplane.ForTest(t, controlplane.Options{ControllerManager: true})
+	return clusterOf(t, controlplane.Options{ControllerManager: true})
+}
+
+func clusterOf(t *testing.T, o controlplane.Options) *cluster {
+	t.Helper()
+	plane := controlplane.ForTest(t, o)
 	c, err := client.New(plane.Config(), client.Options{})
 	if err != nil {
 		t.Fatal(err)

@@ -6,6 +6,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
@@ -131,4 +132,25 @@ func TestRebootsArePlanned(t *testing.T) {
 	}
 	w.agents.on(t, "n0", nil)
 	await.That(t, "the absence to end", func() bool { return l.Planned("n0").IsZero() })
+}
+
+// A node that is deleted while it is drained leaves its place to the next, whose cordon is somebody else's and stays.
+func TestANodeIsLostWhileItIsDrained(t *testing.T) {
+	w := newWorld(t)
+	w.nodes(t, 2)
+	w.guarded(t, "vital", "n0")
+	w.create(t, nodeWright("loud", interrupted, atOnce(1)))
+	w.lead(t)
+	w.told(t, "n0", "Drain")
+	if err := w.Patch(t.Context(), w.node(t, "n1"), client.RawPatch(types.MergePatchType, []byte(`{"spec":{"unschedulable":true}}`))); err != nil {
+		t.Fatal(err)
+	}
+	if err := w.Delete(t.Context(), w.node(t, "n0")); err != nil {
+		t.Fatal(err)
+	}
+	w.comesTo(t, "loud", nodewrightv1alpha1.StatusComplete, "1/1")
+	await.That(t, "the next node to be let go", func() bool { return w.node(t, "n1").Annotations[nodewrightv1alpha1.CordonAnnotation("loud")] == "" })
+	if !w.node(t, "n1").Spec.Unschedulable {
+		t.Error("the cordon of others was lifted")
+	}
 }

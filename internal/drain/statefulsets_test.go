@@ -1,0 +1,59 @@
+package drain
+
+import (
+	"testing"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/fettle-dev/fettle/test/await"
+	"github.com/fettle-dev/fettle/test/controlplane"
+)
+
+// The pod of a StatefulSet is never taken by force from a node that is lost while it is drained: it may run there yet. Once it has
+// ended the scheduler puts it elsewhere.
+func TestAStatefulSetOnANodeThatIsLost(t *testing.T) {
+	c := clusterOf(t, controlplane.Options{ControllerManager: true, Scheduler: true})
+	change := func(name, spec, ready string) {
+		t.Helper()
+		n := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}}
+		patch := client.RawPatch(types.MergePatchType, []byte(`{"spec":`+spec+`,"status":{"capacity":{"pods":"10"},"conditions":[{"type":"Ready","status":"`+ready+`"}]}}`))
+		if err := c.Status().Patch(t.Context(), n, patch); err != nil {
+			t.Fatal(err)
+		}
+		if err := c.Patch(t.Context(), n, patch); err != nil {
+			t.Fatal(err)
+		}
+	}
+	scheduled := func(to string) *corev1.Pod {
+		t.Helper()
+		p := &corev1.Pod{}
+		await.That(t, "the pod to be on node "+to, func() bool {
+			return c.Get(t.Context(), client.ObjectKey{Namespace: "work", Name: "db-0"}, p) == nil && p.Spec.NodeName == to
+		})
+		return p
+	}
+	change(node, `{"taints":null}`, "True")
+	labels := map[string]string{"app": "db"}
+	c.create(t, &appsv1.StatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: "work", Name: "db"}, Spec: appsv1.StatefulSetSpec{
+		Selector: &metav1.LabelSelector{MatchLabels: labels},
+		Template: corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels}, Spec: corev1.PodSpec{Containers: []corev1.Container{{Name: "main", Image: "example.com/db"}}}},
+	}})
+	c.ready(t, scheduled(node))
+	for _, ready := range []string{"True", "Unknown", "Unknown"} {
+		change(node, `{"unschedulable":true}`, ready)
+		if progress := c.slice(t, DefaultConfig()); reasons(progress)["db-0"] != Terminating {
+			t.Fatalf("while Ready is %s: %s", ready, progress)
+		}
+	}
+	c.create(t, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "other"}})
+	change("other", `{"taints":null}`, "True")
+	c.end(t.Context(), t)
+	scheduled("other")
+	if progress := c.slice(t, DefaultConfig()); !progress.Drained() {
+		t.Errorf("it is not drained: %s", progress)
+	}
+}
