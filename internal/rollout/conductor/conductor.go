@@ -296,6 +296,7 @@ func (c *Conductor) takeIn(ctx context.Context) error {
 		c.enqueueAll(nodes)
 	}
 	c.forgetBatches(now)
+	c.tallies.retain(now.byName)
 	if was == nil {
 		return nil
 	}

@@ -242,7 +242,7 @@ func TestANodeWrightIsDeleted(t *testing.T) {
 		p.Uninstall = &nodewrightv1alpha1.Uninstall{Enabled: true}
 		spec.Packages["tuning"] = p
 	}))
-	w.lead(t)
+	l := w.lead(t)
 	w.comesTo(t, "loud", nodewrightv1alpha1.StatusComplete, "2/2")
 	w.edit(t, "loud", func(nw *nodewrightv1alpha1.NodeWright) {
 		nw.Annotations = map[string]string{nodewrightv1alpha1.PauseAnnotation: "true"}
@@ -262,4 +262,5 @@ func TestANodeWrightIsDeleted(t *testing.T) {
 			return !told && !node.Spec.Unschedulable && len(w.work(t, n).Spec.Work) == 0
 		})
 	}
+	await.That(t, "metrics to tell nothing of it", func() bool { return len(l.Reports()) == 0 })
 }

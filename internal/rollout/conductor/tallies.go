@@ -1,6 +1,7 @@
 package conductor
 
 import (
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -147,6 +148,13 @@ func (t *tallies) forgotten(node string, nodeWrights []string) (changed []string
 		}
 	}
 	return changed
+}
+
+// retain drops all NodeWrights but those that there are.
+func (t *tallies) retain(there map[string]*wright) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	maps.DeleteFunc(t.all, func(name string, _ *counted) bool { return there[name] == nil })
 }
 
 // each calls do with the name of each wright that is counted.
