@@ -28,6 +28,7 @@ type unasked interface{ Units }
 
 func (idleUnits) UnitsLike(context.Context, string) ([]systemd.Unit, error) { return nil, nil }
 func (idleUnits) ShuttingDown(context.Context) (bool, error)                { return false, nil }
+func (idleUnits) Follow(_ context.Context, _ []string, changed func())      { changed() }
 func (idleUnits) FollowShutdown(ctx context.Context, _ func(bool))          { <-ctx.Done() }
 
 // answers is a registry.

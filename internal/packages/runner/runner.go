@@ -26,6 +26,7 @@ type Units interface {
 	Run(ctx context.Context, name string) (systemd.Run, error)
 	Units(ctx context.Context, names ...string) ([]systemd.Unit, error)
 	UnitsLike(ctx context.Context, pattern string) ([]systemd.Unit, error)
+	Follow(ctx context.Context, units []string, changed func())
 	Stop(ctx context.Context, name string) error
 	Clear(ctx context.Context, name string) error
 	Reboot(ctx context.Context) error

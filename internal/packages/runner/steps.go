@@ -12,8 +12,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/fsnotify/fsnotify"
-
 	"github.com/fettle-dev/fettle/internal/packages/format"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
 	"github.com/fettle-dev/fettle/internal/packages/step"
@@ -26,7 +24,7 @@ const (
 	outputLimit = 16 << 20
 	// defaultGrace is how long a step that is stopped may take where nothing else is said.
 	defaultGrace = 30 * time.Second
-	// pollEvery is how often a unit is looked at whose verdict does not come.
+	// pollEvery is how often systemd is asked again when it did not answer, or when something has yet to end.
 	pollEvery = time.Second
 	// callLimit bounds calls of systemd.
 	callLimit = 30 * time.Second
@@ -345,78 +343,6 @@ func weight(millis int64) uint64 {
 		return 0
 	}
 	return uint64(min(max(millis/10, 1), 10000))
-}
-
-// errNoVerdict says that a unit ended and left no verdict.
-var errNoVerdict = errors.New("the unit has ended")
-
-// await waits for the verdict of a unit. Where it has ended without one it tells what systemd knows of it.
-func (s *run) await(ctx context.Context, unit string, order step.Order) (step.Verdict, systemd.Run, error) {
-	news, end := changes(filepath.Dir(order.Verdict))
-	defer end()
-	poll := time.NewTicker(pollEvery)
-	defer poll.Stop()
-	for {
-		v, err := order.Outcome()
-		if err == nil {
-			return v, systemd.Run{}, nil
-		}
-		if !statefile.Missing(err) {
-			return step.Verdict{}, systemd.Run{}, err
-		}
-		select {
-		case <-ctx.Done():
-			return step.Verdict{}, systemd.Run{}, ctx.Err()
-		case <-news:
-			continue
-		case <-poll.C:
-		}
-		now, err := s.state(ctx, unit)
-		if err != nil || !now.Ended() {
-			continue // the bus may be away for a while; the step does not need it
-		}
-		if v, err := order.Outcome(); err == nil { // it came between the two looks
-			return v, systemd.Run{}, nil
-		}
-		return step.Verdict{}, now, errNoVerdict
-	}
-}
-
-// changes are those in a folder. Where inotify is not to be had, as on a host whose instances are all in use, there are none:
-// who waits for them looks now and then as well.
-func changes(folder string) (events <-chan fsnotify.Event, end func()) {
-	watch, err := fsnotify.NewWatcher()
-	if err != nil {
-		return nil, func() {}
-	}
-	end = func() { _ = watch.Close() }
-	if err := watch.Add(folder); err != nil {
-		end()
-		return nil, func() {}
-	}
-	return watch.Events, end
-}
-
-func (s *run) state(ctx context.Context, unit string) (systemd.Run, error) {
-	ctx, cancel := context.WithTimeout(ctx, callLimit)
-	defer cancel()
-	return s.Units.Run(ctx, unit)
-}
-
-// stateAtLast waits until systemd can be asked. It fails when the context ends.
-func (s *run) stateAtLast(ctx context.Context, unit string) (systemd.Run, error) {
-	for told := false; ; told = true {
-		now, err := s.state(ctx, unit)
-		if err == nil {
-			return now, nil
-		}
-		if !told {
-			s.Log.Warn("cannot ask systemd about a step; asks until it can", "unit", unit, "error", err)
-		}
-		if !pause(ctx, pollEvery) {
-			return systemd.Run{}, ctx.Err()
-		}
-	}
 }
 
 // judge makes a result of a verdict, when nothing of the step is left.
