@@ -22,6 +22,18 @@ const (
 // them, has a key more. It gives their folder.
 func buildNext(t *testing.T) string {
 	t.Helper()
+	const key = nextKey + " bool"
+	return buildWith(t, nextVersion, map[string]map[string]string{
+		"packages/runner/memory.go": {"type kept struct {": key, "type attempt struct {": key},
+		"packages/runner/frozen.go": {"type frozen struct {": key},
+		"packages/step/order.go":    {"type Order struct {": key, "type Verdict struct {": key},
+	})
+}
+
+// buildWith builds agent and supervisor with more in their sources: by file below internal, and by the line that it follows. It
+// gives their folder.
+func buildWith(t *testing.T, version string, more map[string]map[string]string) string {
+	t.Helper()
 	dir, replace := t.TempDir(), map[string]string{}
 	write := func(name string, content []byte) string {
 		at := filepath.Join(dir, name)
@@ -30,23 +42,18 @@ func buildNext(t *testing.T) string {
 		}
 		return at
 	}
-	for file, types := range map[string][]string{
-		"packages/runner/memory.go": {"kept", "attempt"},
-		"packages/runner/frozen.go": {"frozen"},
-		"packages/step/order.go":    {"Order", "Verdict"},
-	} {
+	for file, added := range more {
 		file = filepath.Join("../../../internal", file)
 		content, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)
 		}
 		source := string(content)
-		for _, name := range types {
-			head := "type " + name + " struct {\n"
-			if !strings.Contains(source, head) {
-				t.Fatalf("%s has no type %s", file, name)
+		for line, text := range added {
+			if !strings.Contains(source, line+"\n") {
+				t.Fatalf("%s has no line %q", file, line)
 			}
-			source = strings.Replace(source, head, head+nextKey+" bool\n", 1)
+			source = strings.Replace(source, line+"\n", line+"\n"+text+"\n", 1)
 		}
 		replace[file] = write(filepath.Base(file), []byte(source))
 	}
@@ -54,7 +61,7 @@ func buildNext(t *testing.T) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	err = build(dir, "-overlay="+write("overlay.json", overlay), "-ldflags=-s -w -X github.com/fettle-dev/fettle/internal/version.linked="+nextVersion)
+	err = build(dir, "-overlay="+write("overlay.json", overlay), "-ldflags=-s -w -X github.com/fettle-dev/fettle/internal/version.linked="+version)
 	if err != nil {
 		t.Fatal(err)
 	}

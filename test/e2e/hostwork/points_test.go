@@ -1,0 +1,78 @@
+package hostwork_test
+
+import (
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/fettle-dev/fettle/internal/endpoints"
+	"github.com/fettle-dev/fettle/internal/packages/runner"
+	"github.com/fettle-dev/fettle/internal/probes/catalogue"
+	"github.com/fettle-dev/fettle/test/machines"
+)
+
+const deaths = "/var/lib/deaths"
+
+// mortal has the agent kill itself at each point, once for every number of steps that have run by then.
+var mortal = map[string]map[string]string{"packages/runner/points.go": {
+	"package runner": `import ("fmt"; "os"; "syscall")`,
+	"func (r *Runner) reached(p Point) {": `
+		ran, _ := os.ReadFile("` + ran + `")
+		if os.Mkdir(fmt.Sprintf("` + deaths + `/%s.%d", p, len(ran)), 0o700) == nil {
+			syscall.Kill(os.Getpid(), syscall.SIGKILL)
+			select {}
+		}`,
+}}
+
+// The runner's own tests end it at every point of many scenarios. Here it is the whole agent under its unit, with the ledger and
+// the admissions that it mints.
+func TestAnAgentThatIsKilledAtEveryPointLeavesTheSameHost(t *testing.T) {
+	program := filepath.Join(buildWith(t, "mortal", mortal), "nodeagent")
+	config := "work: {stepProgram: /usr/bin/fettle-step}\nchecks:\n"
+	for _, k := range catalogue.Kinds() { // each start would wait for their first looks
+		if !k.Template {
+			config += "- {name: " + k.Name + ", disabled: true}\n"
+		}
+	}
+	// work has a package with a reboot applied, and gives the files that it left.
+	work := func(prepare string) (h *host, left string) {
+		h = newHost(t, config, machines.File{Path: "/etc/systemd/system/" + unit + ".d/soon.conf", Text: "[Service]\nRestartSec=0\n"})
+		if err := h.CopyIn(t.Context(), program, "/opt/nodeagent"); err != nil {
+			t.Fatal(err)
+		}
+		h.run(prepare + "; sed -i s,/usr/bin/nodeagent,/opt/nodeagent, /etc/systemd/system/" + unit + "; systemctl daemon-reload; systemctl restart " + unit)
+		before, err := h.BootID()
+		if err != nil {
+			t.Fatal(err)
+		}
+		h.plan("{type: reboot}", map[string]string{"config.sh": "true"})
+		after, err := h.AwaitBoot(t.Context(), before)
+		if err != nil {
+			t.Fatal(err)
+		}
+		h.until("the package is done", func(w endpoints.Work) bool { _, p := tuning(w); return p.Done })
+		if again, err := h.BootID(); err != nil || again != after {
+			t.Errorf("rebooted twice: %q %v", again, err)
+		}
+		if got := h.steps(); !slices.Equal(got, all) {
+			t.Errorf("ran %q", got)
+		}
+		return h, h.run("find /var/lib/skyhook -type f | sort")
+	}
+	_, want := work("true")
+	h, got := work("mkdir " + deaths)
+	if got != want {
+		t.Errorf("it left\n%s\nand one that lived\n%s", got, want)
+	}
+	died := strings.Fields(h.run("ls " + deaths + " | cut -d. -f1"))
+	t.Logf("killed %d times", len(died))
+	// No plan is changed, nothing uninstalled, no service restarted. An agent that is killed at the end of a task does not come by
+	// what follows that; and the shutdown may be sooner than the answer that it was asked for.
+	spared := []runner.Point{runner.Followed, runner.Unflagged, runner.Stood, runner.Swept, runner.Collected, runner.Asked}
+	for _, p := range runner.Points {
+		if !slices.Contains(died, string(p)) && !slices.Contains(spared, p) {
+			t.Errorf("it was never killed at %s", p)
+		}
+	}
+}
