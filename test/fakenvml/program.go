@@ -7,8 +7,6 @@ import (
 	"path/filepath"
 	"runtime"
 	"testing"
-
-	"github.com/fettle-dev/fettle/internal/child"
 )
 
 // BuildProgram builds nvmlprobe into a folder, as the Makefile does.
@@ -27,9 +25,6 @@ func BuildProgram(dir string) (string, error) {
 // Main runs the tests of a package whose children are copies of itself, with the real nvmlprobe at the path that program is set to.
 // It is for TestMain and does not return.
 func Main(m *testing.M, program *string) {
-	if err := child.Adopt(); err != nil {
-		panic(err)
-	}
 	os.Exit(func() int {
 		dir, err := os.MkdirTemp("", "fettle-nvmlprobe-")
 		if err != nil {

@@ -3,11 +3,12 @@
 package frozendisk
 
 import (
-	"context"
-	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"testing"
+
+	"golang.org/x/sys/unix"
 )
 
 // New mounts an ext4 file system on a loop device and freezes it until thaw, or until the test ends. It needs root.
@@ -15,12 +16,12 @@ func New(t testing.TB) (dir string, thaw func()) {
 	t.Helper()
 	image, dir := filepath.Join(t.TempDir(), "disk.img"), t.TempDir()
 	for _, argv := range [][]string{{"truncate", "-s", "16M", image}, {"mkfs.ext4", "-q", image}, {"mount", "-o", "loop", image, dir}} {
-		if err := command(argv...); err != nil {
-			t.Fatal(err)
+		if out, err := exec.CommandContext(t.Context(), argv[0], argv[1:]...).CombinedOutput(); err != nil {
+			t.Fatalf("%v: %v\n%s", argv, err, out)
 		}
 	}
 	t.Cleanup(func() {
-		if err := command("umount", "--lazy", dir); err != nil {
+		if err := unix.Unmount(dir, unix.MNT_DETACH); err != nil {
 			t.Error(err)
 		}
 	})
@@ -30,21 +31,27 @@ func New(t testing.TB) (dir string, thaw func()) {
 			return
 		}
 		frozen = false
-		if err := command("fsfreeze", "--unfreeze", dir); err != nil {
+		if err := ioctl(dir, fiThaw); err != nil {
 			t.Error(err)
 		}
 	}
 	t.Cleanup(thaw)
-	if err := command("fsfreeze", "--freeze", dir); err != nil {
+	if err := ioctl(dir, fiFreeze); err != nil {
 		t.Fatal(err)
 	}
 	return dir, thaw
 }
 
-// command is not the test's context's: what is frozen must thaw when the test ends.
-func command(argv ...string) error {
-	if out, err := exec.CommandContext(context.Background(), argv[0], argv[1:]...).CombinedOutput(); err != nil {
-		return fmt.Errorf("%v: %w\n%s", argv, err, out)
+// FIFREEZE and FITHAW of the kernel's linux/fs.h.
+const fiFreeze, fiThaw = 0xc0045877, 0xc0045878
+
+// ioctl stands in place of fsfreeze(8). A test that adopts orphans would take that for one, and kill it, as soon as a command that
+// it has thawed comes to its end.
+func ioctl(dir string, request uint) error {
+	f, err := os.Open(dir)
+	if err != nil {
+		return err
 	}
-	return nil
+	defer f.Close()
+	return os.NewSyscallError("ioctl", unix.IoctlSetInt(int(f.Fd()), request, 0))
 }
