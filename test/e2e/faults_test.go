@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -19,7 +20,6 @@ import (
 
 // TestFaults : what can go wrong between an agent and its API server, one after the other on one machine.
 func TestFaults(t *testing.T) {
-	t.Parallel()
 	ctx := t.Context()
 	s := stack.ForTest(t, stack.Options{Nodes: []string{"one"}})
 	must(t, s.ControlPlane.Apply(ctx, s.Path("deploy/examples")))
@@ -35,18 +35,23 @@ func TestFaults(t *testing.T) {
 	)
 	must(t, stack.Await(ctx, "one to be well", well))
 
-	t.Run("API server five minutes away while the machine breaks: caught up with once it is back", func(t *testing.T) {
-		s.ControlPlane.StopAPIServer()
-		must(t, one.BreakCNI(ctx))
-		must(t, stack.Await(ctx, "the agent to see it", journalSays(one.Machine, "CNIConfigInvalid")))
-		select {
-		case <-time.After(5 * time.Minute): // the time is the thing tested
-		case <-ctx.Done():
-			t.Fatal(ctx.Err())
+	// The five minutes pass while this test waits for its turn: begun only then, they would keep the whole run waiting at its end.
+	s.ControlPlane.StopAPIServer()
+	must(t, one.BreakCNI(ctx))
+	must(t, stack.Await(ctx, "the agent to see it", journalSays(one.Machine, "CNIConfigInvalid")))
+	var outage sync.WaitGroup
+	var caughtUp error
+	outage.Go(func() {
+		time.Sleep(5 * time.Minute) // the time is the thing tested
+		if caughtUp = errors.Join(neverRestarted(one.Machine)(ctx), s.ControlPlane.StartAPIServer(ctx)); caughtUp == nil {
+			caughtUp = stack.Await(ctx, "the taint", broken)
 		}
-		must(t, neverRestarted(one.Machine)(ctx))
-		must(t, s.ControlPlane.StartAPIServer(ctx))
-		must(t, stack.Await(ctx, "the taint", broken))
+	})
+	t.Parallel()
+	outage.Wait()
+
+	t.Run("API server five minutes away while the machine breaks: caught up with once it is back", func(t *testing.T) {
+		must(t, caughtUp)
 		must(t, one.RepairCNI(ctx))
 		must(t, stack.Await(ctx, "one to be well", well))
 	})
