@@ -24,7 +24,7 @@ import (
 )
 
 func main() {
-	collectOften()
+	takeLittle()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	err := run(ctx, os.Args[1:])
 	stop()

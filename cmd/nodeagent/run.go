@@ -15,6 +15,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/config"
 	"github.com/fettle-dev/fettle/internal/config/reload"
 	"github.com/fettle-dev/fettle/internal/probes/catalogue"
+	"github.com/fettle-dev/fettle/internal/resident"
 	"github.com/fettle-dev/fettle/internal/version"
 )
 
@@ -42,7 +43,7 @@ func takeLittle() {
 	}
 	time.AfterFunc(startedAfter, func() {
 		debug.FreeOSMemory()
-		giveBackProgram()
+		resident.GiveBackProgram()
 	})
 }
 

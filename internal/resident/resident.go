@@ -1,4 +1,5 @@
-package main
+// Package resident keeps a program that runs for long from holding memory that only its start needed.
+package resident
 
 import (
 	"encoding/binary"
@@ -9,9 +10,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// giveBackProgram has the kernel unmap the pages of this program's own file. They stay in the page cache, and those that are
-// needed again are mapped again: most of what an agent has touched of its program, it needed for its start.
-func giveBackProgram() {
+// GiveBackProgram has the kernel unmap the pages of this program's own file. They stay in the page cache, and those that are
+// needed again are mapped again: most of what a process has touched of its program, it needed for its start.
+func GiveBackProgram() {
 	self, err := procfs.Self()
 	if err != nil {
 		return // it only costs memory

@@ -1,6 +1,7 @@
-package main
+package resident
 
 import (
+	"flag"
 	"slices"
 	"strings"
 	"testing"
@@ -23,13 +24,11 @@ func TestTheProgramIsGivenBackAndGoesOn(t *testing.T) {
 	}
 	names := func() []string {
 		var all []string
-		for _, c := range newRootCommand().Commands() {
-			all = append(all, c.Name()+": "+strings.ToUpper(c.Short))
-		}
+		flag.VisitAll(func(f *flag.Flag) { all = append(all, f.Name+": "+strings.ToUpper(f.Usage)) })
 		return all
 	}
 	want, before := names(), mapped()
-	giveBackProgram()
+	GiveBackProgram()
 	if after := mapped(); after >= before {
 		t.Errorf("%d KiB of files are mapped, and %d were", after>>10, before>>10)
 	}
