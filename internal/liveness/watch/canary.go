@@ -38,6 +38,8 @@ type canary struct {
 	sent []time.Time
 	// seen is when the newest renewal that was seen had been sent; zero before the first.
 	seen time.Time
+	// behind is when a live read last found a renewal that the watch had not shown; zero for never.
+	behind time.Time
 	// beating is true while a renewal is under way, next when the next is due.
 	beating bool
 	next    time.Time
@@ -67,6 +69,9 @@ func (c *canary) age(now time.Time) time.Duration {
 }
 
 func (c *canary) proven() bool { return !c.seen.IsZero() }
+
+// suspect reports whether the watch was found to be behind, and no renewal that was sent since has come through it.
+func (c *canary) suspect() bool { return c.seen.Before(c.behind) }
 
 // sight says whether the controller sees what changes among the leases, and if not, why.
 func (c *canary) sight(now time.Time) fleet.Sight {

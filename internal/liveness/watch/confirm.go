@@ -59,7 +59,7 @@ func (w *Watch) readLive(ctx context.Context, name string) (*coordinationv1.Leas
 }
 
 // confirmed judges an agent by its lease as the API server has it. An informer that is behind therefore makes no living agent
-// silent: it only costs a live read for each agent and grace period, until the canary finds out.
+// silent; and once it is caught at it nobody is called silent until it has caught up, as the numbers of the fleet come from it.
 func (w *Watch) confirmed(c confirmation, now time.Time) {
 	a := w.agent(c.node)
 	a.confirming = false
@@ -82,6 +82,9 @@ func (w *Watch) confirmed(c confirmation, now time.Time) {
 	}
 	live := a.observation()
 	if c.lease != nil {
+		if progressOf(c.lease) != a.progress {
+			w.canary.behind = now
+		}
 		w.take(a, sighting{node: a.node, lease: c.lease})
 		live.Progress = a.progress
 	}

@@ -66,7 +66,9 @@ func (w *Watch) pass(ctx context.Context, policy fleet.Policy, now time.Time) {
 }
 
 // acts reports whether any silence may be acted on.
-func (w *Watch) acts() bool { return w.state.Verdict.Acts() && w.canary.proven() }
+func (w *Watch) acts() bool {
+	return w.state.Verdict.Acts() && w.canary.proven() && !w.canary.suspect()
+}
 
 func (w *Watch) away(a *agent, now time.Time) bool {
 	return w.Planned != nil && now.Before(w.Planned(a.node))

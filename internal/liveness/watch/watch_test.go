@@ -285,6 +285,30 @@ func TestSilenceIsConfirmedLive(t *testing.T) {
 	})
 }
 
+func TestNobodyIsCalledSilentWhileTheInformerIsSuspect(t *testing.T) {
+	inBubble(t, func(r *rig) {
+		stall := func(yes bool) {
+			r.server.mu.Lock()
+			defer r.server.mu.Unlock()
+			r.server.stalled = yes
+		}
+		for _, node := range []string{"lives", "dies"} {
+			r.showHost(node, true)
+			r.show(r.renew(node))
+			r.pass(3 * time.Second)
+		}
+		r.pass(40 * time.Second)
+		stall(true)
+		r.renew("lives")
+		r.pass(14 * time.Second) // too short for the canary to find out
+		r.is("lives", liveness.Alive)
+		r.is("dies", liveness.Overdue)
+		stall(false)
+		r.pass(8 * time.Second)
+		r.is("dies", liveness.Silent)
+	})
+}
+
 func TestABlindControllerMakesNobodySilent(t *testing.T) {
 	for name, blind := range map[string]func(*rig, bool){
 		"the API server refuses": func(r *rig, yes bool) {
