@@ -54,8 +54,45 @@ type move struct {
 	blocked         []string
 }
 
-// move finds the first thing that is to be done.
+// move finds what is to be done. A node whose drain took too long has failed whatever else is written about it meanwhile.
 func (n *view) move() move {
+	m := n.first()
+	// An agent that is held asks for no drain, and a new leader begins with protected pods.
+	undrained := m.phase == PhaseAdmitted || m.phase == PhaseProtecting || m.phase == PhaseDraining
+	if !undrained || m.act == Close || !n.timedOut() {
+		return m
+	}
+	if m.act == LookForProtected || m.act == DrainSlice || m.act == SayDraining {
+		m.act, m.again = Rest, 0
+	}
+	m.phase, m.reason, m.message = PhaseFailed, DrainTimeout, timeoutWords+resetWords
+	if n.Drain != nil {
+		m.message, m.blocked = m.message+": "+n.Drain.Message, n.Drain.Blocked
+	}
+	return m
+}
+
+// timedOut : the time of the drain is over, with pods left, and the node is kept. Who has not seen the pods goes by a clock that
+// was stopped; while it runs they may have left with nobody there to see it.
+func (n *view) timedOut() bool {
+	if n.DrainTimeout == 0 || n.OnTimeout == nodewrightv1alpha1.OnTimeoutAbort || !n.current || n.Planned.Revision != n.Wanted.Revision {
+		return false
+	}
+	limit, deletes := n.DrainTimeout, 0
+	if n.OnTimeout == nodewrightv1alpha1.OnTimeoutDelete {
+		limit, deletes = 2*limit, leastDeletes
+	}
+	switch {
+	case took(n.admission, n.Now) < limit:
+		return false
+	case n.Drain == nil:
+		return n.admission.DrainBegan == nil
+	}
+	return n.Drain.Left > 0 && n.Drain.Deletes >= deletes
+}
+
+// first finds the first thing that is to be done.
+func (n *view) first() move {
 	switch {
 	case n.open && (n.foreign() || n.outgrown()):
 		return move{phase: n.phase(), act: Close, outcome: fettlev1alpha1.AdmissionWithdrawn}
@@ -227,12 +264,18 @@ func (n *view) bound(m *move) {
 		return
 	}
 	m.phase, m.act, m.reason, m.again = PhaseFailed, Rest, DrainTimeout, 0
-	then := "raise it, or ask for an Operation Reset: "
+	then := resetWords
 	if n.OnTimeout == nodewrightv1alpha1.OnTimeoutAbort {
-		m.act, m.outcome, then = Close, fettlev1alpha1.AdmissionAborted, "the node is given back: "
+		m.act, m.outcome, then = Close, fettlev1alpha1.AdmissionAborted, "the node is given back"
 	}
-	m.message = "pods have not left in the time that drainConfig.timeout gives them; " + then + m.message
+	m.message = timeoutWords + then + ": " + m.message
 }
+
+// timeoutWords say why a drain has failed, and resetWords what to do about a node that is kept then.
+const (
+	timeoutWords = "pods have not left in the time that drainConfig.timeout gives them; "
+	resetWords   = "raise it, or ask for an Operation Reset"
+)
 
 // abortedWords say of a node that was given back what to do.
 const abortedWords = "pods did not leave in time, and the node was given back; ask for an Operation Retry when they can"

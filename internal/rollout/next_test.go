@@ -88,6 +88,10 @@ func timedOut() rollout.Case {
 	return c
 }
 
+func nearlyTimedOut() rollout.Case {
+	return with(timedOut(), func(c *rollout.Case) { c.DrainTimeout += time.Second })
+}
+
 // protects is one whose protected pods are waited for before the cordon, for an hour at most, of which so much has passed.
 func protects(passed time.Duration, then nodewrightv1alpha1.OnTimeout) rollout.Case {
 	c := waitsForDrain()
@@ -213,16 +217,24 @@ func TestNext(t *testing.T) {
 			act: rollout.DeleteSlice, phase: rollout.PhaseDraining, status: "in_progress", reason: "PodDisruptionBudget", cordoned: true, again: 5 * time.Second},
 		{name: "… … then it fails", is: with(timedOut(), func(c *rollout.Case) { c.OnTimeout, c.Now, c.Drain.Deletes = "Delete", now.Add(time.Minute), 2 }),
 			act: rollout.Rest, phase: rollout.PhaseFailed, status: "erroring", reason: "DrainTimeout", cordoned: true},
-		{name: "the time stands still while nothing may start", is: with(timedOut(), stop(rollout.Paused)),
+		{name: "the time stands still while nothing may start", is: with(nearlyTimedOut(), stop(rollout.Paused)),
 			act: rollout.SayHeld, phase: rollout.PhaseDraining, status: "paused", cordoned: true},
-		{name: "… while nobody hears from the agent", is: with(timedOut(), silent),
+		{name: "… while nobody hears from the agent", is: with(nearlyTimedOut(), silent),
 			act: rollout.SayHeld, phase: rollout.PhaseDraining, status: "in_progress", cordoned: true},
-		{name: "… while no node may be drained", is: with(timedOut(), func(c *rollout.Case) { c.DrainHeld = true }),
+		{name: "… while no node may be drained", is: with(nearlyTimedOut(), func(c *rollout.Case) { c.DrainHeld = true }),
 			act: rollout.SayHeld, phase: rollout.PhaseDraining, status: "in_progress", cordoned: true},
 		{name: "… and does not begin then", is: with(timedOut(), func(c *rollout.Case) { c.DrainHeld, c.Planned.Admission.DrainBegan = true, nil }),
 			act: rollout.DrainSlice, phase: rollout.PhaseDraining, status: "in_progress", reason: "PodDisruptionBudget", cordoned: true, again: 5 * time.Second},
 		{name: "… and passes no more once the node is drained", is: with(timedOut(), func(c *rollout.Case) { stop(rollout.Paused)(c); c.Planned.Admission.Drained = true }),
 			act: rollout.Rest, phase: rollout.PhaseWorking, status: "paused", reason: "Paused", cordoned: true},
+		{name: "a drain that took too long has failed also while nothing may start", is: with(timedOut(), stop(rollout.Halted)),
+			act: rollout.SayHeld, phase: rollout.PhaseFailed, status: "erroring", reason: "DrainTimeout", cordoned: true},
+		{name: "… and while its admission is renewed", is: with(timedOut(), func(c *rollout.Case) { c.Planned.Admission.NotAfter = *began(0) }),
+			act: rollout.Renew, phase: rollout.PhaseFailed, status: "erroring", reason: "DrainTimeout", cordoned: true},
+		{name: "… and for a leader who finds its clock stopped", is: with(timedOut(), func(c *rollout.Case) { c.Drain = nil; rollout.StopClock(c.Planned.Admission, now) }),
+			act: rollout.Rest, phase: rollout.PhaseFailed, status: "erroring", reason: "DrainTimeout", cordoned: true},
+		{name: "… but who finds it running looks first", is: with(timedOut(), func(c *rollout.Case) { c.Drain = nil }),
+			act: rollout.LookForProtected, phase: rollout.PhaseProtecting, status: "in_progress", cordoned: true},
 		{name: "a node that was given back has failed, and takes pods", is: aborted(),
 			act: rollout.Rest, phase: rollout.PhaseFailed, status: "erroring", reason: "DrainTimeout"},
 		{name: "… also while the rollout is paused", is: with(aborted(), stop(rollout.Paused)),

@@ -73,12 +73,28 @@ func TestADrainThatTakesTooLong(t *testing.T) {
 		w.nodes(t, 2)
 		pod := w.guarded(t, "vital", "n0")
 		w.create(t, nodeWright("loud", interrupted, atOnce(1), drains(2*time.Second, nodewrightv1alpha1.OnTimeoutWait)))
-		w.lead(t)
+		first := w.lead(t)
 		w.comesTo(t, "loud", nodewrightv1alpha1.StatusErroring, "0/2")
 		w.told(t, "n0", rollout.DrainTimeout)
 		if gone(w, pod) || !w.node(t, "n0").Spec.Unschedulable || w.admissionOf(t, "n1", "loud") != nil {
 			t.Error("the node does not keep its cordon and its place")
 		}
+		first.end()
+		w.edit(t, "loud", func(nw *nodewrightv1alpha1.NodeWright) {
+			nw.Annotations = map[string]string{nodewrightv1alpha1.PauseAnnotation: "true"}
+		})
+		second := w.lead(t)
+		await.That(t, "a leader that may not look at the pods to know that it has failed", func() bool {
+			s, _ := second.board.get("n0", "loud")
+			return s.standing.State == rollout.Failed && s.standing.Reason == rollout.DrainTimeout
+		})
+		if err := w.Delete(t.Context(), pod); err != nil {
+			t.Fatal(err)
+		}
+		w.edit(t, "loud", func(nw *nodewrightv1alpha1.NodeWright) {
+			nw.Annotations, nw.Spec.DrainConfig.Timeout.Duration = nil, time.Hour
+		})
+		w.comesTo(t, "loud", nodewrightv1alpha1.StatusComplete, "2/2")
 	})
 	t.Run("Abort", func(t *testing.T) {
 		w := newWorld(t)
