@@ -61,6 +61,11 @@ func thePlane(t *testing.T) *controlplane.ControlPlane {
 		t.Fatal(err)
 	}
 	started = plane
+	return withKinds(t, plane)
+}
+
+func withKinds(t *testing.T, plane *controlplane.ControlPlane) *controlplane.ControlPlane {
+	t.Helper()
 	if err := plane.Apply(t.Context(), "../../../deploy/crds",
 		"../../../deploy/nodewright/nodewright.nvidia.com_nodewrights.yaml", "../../../deploy/nodewright/nodewright.nvidia.com_deploymentpolicies.yaml"); err != nil {
 		t.Fatal(err)
@@ -82,7 +87,11 @@ type world struct {
 
 func newWorld(t *testing.T) *world {
 	t.Helper()
-	plane := thePlane(t)
+	return worldOf(t, thePlane(t))
+}
+
+func worldOf(t *testing.T, plane *controlplane.ControlPlane) *world {
+	t.Helper()
 	scheme := runtime.NewScheme()
 	for _, add := range []func(*runtime.Scheme) error{clientgoscheme.AddToScheme, fettlev1alpha1.AddToScheme, nodewrightv1alpha1.AddToScheme} {
 		if err := add(scheme); err != nil {
