@@ -1,6 +1,7 @@
 package conductor
 
 import (
+	"maps"
 	"sync"
 	"time"
 
@@ -8,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/rollout"
 	"github.com/fettle-dev/fettle/internal/rollout/summary"
 )
@@ -22,6 +24,8 @@ type board struct {
 	pins map[types.UID]map[pin]string
 	// looked has when a node was looked at last. Guarded by mu.
 	looked map[string]sight
+	// states are the last few that packages were in, each once. Guarded by mu.
+	states []nodewrightv1alpha1.NodeState
 }
 
 // sight of a node: with which version of the scene, and which node it was, as another may take its name.
@@ -115,6 +119,27 @@ func (b *board) with(node, nodeWright string, change func(*seat)) {
 		seats[nodeWright] = &seat{}
 	}
 	change(seats[nodeWright])
+}
+
+// sharedStates bounds the states that shared looks among.
+const sharedStates = 16
+
+// shared gives a state like this one, which other nodes may hold too, so nobody may change it. Most nodes stand alike.
+func (b *board) shared(state nodewrightv1alpha1.NodeState) nodewrightv1alpha1.NodeState {
+	if len(state) == 0 {
+		return state
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, known := range b.states {
+		if maps.Equal(known, state) {
+			return known
+		}
+	}
+	if b.states = append(b.states, state); len(b.states) > sharedStates {
+		b.states = b.states[1:]
+	}
+	return state
 }
 
 // look takes down with which version of the scene a node was looked at.

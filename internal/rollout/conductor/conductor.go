@@ -2,7 +2,6 @@ package conductor
 
 import (
 	"context"
-	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -10,6 +9,7 @@ import (
 	"github.com/go-logr/logr"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
+	toolscache "k8s.io/client-go/tools/cache"
 	"k8s.io/client-go/util/workqueue"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -24,8 +24,9 @@ import (
 )
 
 const (
-	// passPause is the least time between two passes over all nodes.
-	passPause = 250 * time.Millisecond
+	// passPause is the least time between two passes over all nodes. Where there are thousands it is nodePause for each, so that
+	// passes take no greater share of a processor.
+	passPause, nodePause = 250 * time.Millisecond, 100 * time.Microsecond
 	// kindsPause is the time between two looks for the kinds of NodeWrights.
 	kindsPause = 5 * time.Second
 	// foreignPause is the time between two looks whether NodeWrights are ours.
@@ -88,6 +89,9 @@ type Conductor struct {
 	status  *publish.Queue
 	drainer *drain.Drainer
 	queue   workqueue.TypedRateLimitingInterface[string]
+	pace    *pace
+	// store has the Nodes of the cache, once they are followed.
+	store toolscache.Store
 	// drains bounds how many nodes are drained at once; background are those who do.
 	drains     chan struct{}
 	background sync.WaitGroup
@@ -132,6 +136,7 @@ func New(o Options) *Conductor {
 		batches: map[types.UID]map[string]rollout.Batches{},
 		ended:   map[types.UID]bool{}, finalized: map[types.UID]bool{}, archived: map[types.UID]archived{},
 	}
+	c.pace = newPace(o.Workers, c.queue.Add)
 	c.status = publish.NewQueue(o.Client, o.Cache, o.Live, c.judge, o.Log.WithName("status"))
 	c.status.Tell = o.Events.Add
 	return c
@@ -232,8 +237,8 @@ func (c *Conductor) passes(ctx context.Context) {
 		case <-c.wakes:
 		case <-verdict.C:
 			now, again := c.o.FleetStop(), c.o.Leads() && c.lapsed.Swap(false)
-			if again {
-				c.leadAgain(ctx)
+			if again { // what was to stand on a node may not have been written while it was not certain who leads
+				c.enqueueAll()
 			}
 			if now == stop && !again {
 				continue
@@ -245,7 +250,7 @@ func (c *Conductor) passes(ctx context.Context) {
 			c.o.Log.Error(err, "cannot let nodes in; will try again")
 			time.AfterFunc(time.Second, c.wake)
 		}
-		if !sleep(ctx, passPause) {
+		if !sleep(ctx, max(passPause, time.Duration(len(c.store.ListKeys()))*nodePause)) {
 			return
 		}
 	}
@@ -279,10 +284,6 @@ func (c *Conductor) takeIn(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	nodes, err := c.nodes(ctx)
-	if err != nil {
-		return err
-	}
 	was := c.scene.Load()
 	other := was == nil || !sameScene(was, now)
 	if now.version = 1; was != nil {
@@ -293,7 +294,7 @@ func (c *Conductor) takeIn(ctx context.Context) error {
 	}
 	c.scene.Store(now)
 	if other {
-		c.enqueueAll(nodes)
+		c.enqueueAll()
 	}
 	c.forgetBatches(now)
 	c.tallies.retain(now.byName)
@@ -331,28 +332,21 @@ func (c *Conductor) leads() bool {
 	return false
 }
 
-// leadAgain has every node be looked at, since what was to stand there may not have been written while it was not certain who
-// leads.
-func (c *Conductor) leadAgain(ctx context.Context) {
-	nodes, err := c.nodes(ctx)
-	if err != nil && ctx.Err() == nil {
-		c.lapsed.Store(true)
-		c.o.Log.Error(err, "cannot look at all nodes now that it is certain again who leads; will try again")
+// nodes are those of the cache itself: to list them would copy each, several times a second.
+func (c *Conductor) nodes() []*corev1.Node {
+	cached := c.store.List()
+	nodes := make([]*corev1.Node, 0, len(cached))
+	for _, o := range cached {
+		if node, is := o.(*corev1.Node); is {
+			nodes = append(nodes, node)
+		}
 	}
-	c.enqueueAll(nodes)
+	return nodes
 }
 
-func (c *Conductor) nodes(ctx context.Context) ([]corev1.Node, error) {
-	var list corev1.NodeList
-	if err := c.o.Cache.List(ctx, &list, client.UnsafeDisableDeepCopy); err != nil {
-		return nil, fmt.Errorf("list nodes: %w", err)
-	}
-	return list.Items, nil
-}
-
-func (c *Conductor) enqueueAll(nodes []corev1.Node) {
-	for i := range nodes {
-		c.queue.Add(nodes[i].Name)
+func (c *Conductor) enqueueAll() {
+	for _, node := range c.store.ListKeys() {
+		c.queue.Add(node)
 	}
 }
 

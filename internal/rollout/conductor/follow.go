@@ -55,6 +55,21 @@ func (c *Conductor) follow(ctx context.Context) error {
 		}
 		context.AfterFunc(ctx, func() { _ = informer.RemoveEventHandler(registration) }) // it fails once the informer has stopped
 	}
+	return c.findNodes(ctx)
+}
+
+// findNodes finds where the cache keeps Nodes, and waits until all are there or the context ends.
+func (c *Conductor) findNodes(ctx context.Context) error {
+	informer, err := c.o.Cache.GetInformer(ctx, &corev1.Node{})
+	if err != nil {
+		return fmt.Errorf("follow nodes: %w", err)
+	}
+	shared, is := informer.(toolscache.SharedInformer)
+	if !is {
+		return fmt.Errorf("follow nodes: %T has no store", informer)
+	}
+	c.store = shared.GetStore()
+	toolscache.WaitForCacheSync(ctx.Done(), shared.HasSynced)
 	return nil
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/go-logr/logr"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	toolscache "k8s.io/client-go/tools/cache"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -24,10 +25,7 @@ type only struct {
 }
 
 func (o *only) List(_ context.Context, into client.ObjectList, _ ...client.ListOption) error {
-	switch list := into.(type) {
-	case *corev1.NodeList:
-		list.Items = []corev1.Node{*o.node}
-	case *fettlev1alpha1.OperationList:
+	if _, is := into.(*fettlev1alpha1.OperationList); is {
 		o.passes.Add(1)
 	}
 	return nil
@@ -53,6 +51,10 @@ func TestALapseOfLeadershipIsMadeUpFor(t *testing.T) {
 				one := &only{node: &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "n0", UID: "uid-1"}}}
 				c := New(Options{Cache: one, Log: logr.Discard(), Leads: leads.Load, FleetStop: func() string { return "" }, Foreign: func() string { return "" },
 					Unready: func([]fettlev1alpha1.GateObject) []string { return nil }})
+				c.store = toolscache.NewStore(toolscache.MetaNamespaceKeyFunc)
+				if err := c.store.Add(one.node); err != nil {
+					t.Fatal(err)
+				}
 				c.scene.Store(&scene{version: 1})
 				go c.passes(ctx)
 

@@ -38,14 +38,7 @@ type row struct {
 
 // decide looks at all nodes once, and lets in whom it may.
 func (c *Conductor) decide(ctx context.Context) error {
-	nodes, err := c.nodes(ctx)
-	if err != nil {
-		return err
-	}
-	p := &pass{Conductor: c, scene: c.scene.Load(), now: time.Now()}
-	for i := range nodes {
-		p.nodes = append(p.nodes, &nodes[i])
-	}
+	p := &pass{Conductor: c, scene: c.scene.Load(), nodes: c.nodes(), now: time.Now()}
 	waits, err := p.operate(ctx)
 	if waits { // to see when it was handed on
 		time.AfterFunc(operationPause, c.wake)
@@ -70,7 +63,7 @@ func (p *pass) tend(ctx context.Context, w *wright, rows []row) error {
 
 // fill puts together what Admit decides from.
 func (p *pass) fill() {
-	p.fleet = rollout.Fleet{Stop: p.o.FleetStop(), Budget: budget(p.scene.policy, len(p.nodes))}
+	p.fleet = rollout.Fleet{Stop: p.o.FleetStop(), Budget: budget(p.scene.policy, len(p.nodes)), Nodes: make([]rollout.Node, 0, len(p.nodes))}
 	for _, n := range p.nodes {
 		node := rollout.Node{Name: n.Name, Created: n.CreationTimestamp.Time, Away: away(n), Ignored: ignored(n), Taken: p.board.taken(n.Name, p.wants(n))}
 		if p.scene.policy != nil {
@@ -127,17 +120,19 @@ func (p *pass) rollout(w *wright, unready []string) {
 		Name: w.object.Name, Priority: priorityOf(w.object), Everywhere: w.object.Spec.Sequencing == "all",
 		Paused: w.paused, Disabled: w.disabled, Stop: w.stopWords(), Disrupts: w.breaks,
 	}
-	var rows []row
 	var indexes []int
 	var sets []labels.Set
 	for i, n := range p.nodes {
 		if p.counts(w, n) {
-			rows, indexes, sets = append(rows, row{node: n}), append(indexes, i), append(sets, n.Labels)
+			indexes, sets = append(indexes, i), append(sets, n.Labels)
 		}
 	}
+	rows := make([]row, len(indexes))
+	r.Members = make([]rollout.Member, 0, len(indexes))
 	batches := p.batchesOf(w)
 	standings := make([][]rollout.NodeStanding, len(w.layout.Compartments))
 	for i, at := range w.layout.Assign(sets) {
+		rows[i].node = p.nodes[indexes[i]]
 		was, _ := p.board.get(rows[i].node.Name, w.object.Name)
 		at = w.layout.Stays(at, was.standing.Compartment)
 		c := &w.layout.Compartments[at]

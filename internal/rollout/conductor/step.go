@@ -40,6 +40,7 @@ type turn struct {
 
 // step does what there is to do about a node, and says when to look again; zero for when something happens.
 func (c *Conductor) step(ctx context.Context, name string) (time.Duration, error) {
+	defer c.pace.leave(name)
 	if c.o.Foreign() != "" {
 		return foreignPause, nil
 	}
@@ -221,6 +222,7 @@ func left(node *corev1.Node, wanted fettlev1alpha1.PlannedWork, progress *fettle
 // keep takes down how the NodeWright stands, and tells of what has changed.
 func (t *turn) keep(name string, w *wright, planned *fettlev1alpha1.PlannedWork, progress *fettlev1alpha1.WorkProgress, was *seat, next rollout.Step) {
 	s := next.Standing
+	s.Packages = t.board.shared(s.Packages)
 	begun := planned != nil && planned.Admission != nil && progress != nil && progress.AdmissionID == planned.Admission.ID
 	changed := was.of != w || was.begun != begun || !same(was.standing, s)
 	before := *was
@@ -355,7 +357,7 @@ func (t *turn) amend(planned *fettlev1alpha1.PlannedWork, change func(*fettlev1a
 // admit lets the node in, if the last pass granted it.
 func (t *turn) admit(ctx context.Context, w *wright, planned *fettlev1alpha1.PlannedWork, s *seat) error {
 	g := s.grant
-	if g == nil || w == nil || t.waits(w.breaks) {
+	if g == nil || w == nil || t.waits(w.breaks) || !t.pace.enter(t.node.Name) {
 		return nil
 	}
 	if is, err := t.asGranted(ctx, g); err != nil || !is {
