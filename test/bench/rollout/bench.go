@@ -64,9 +64,11 @@ func open(ctx context.Context, out io.Writer, p plan) (b *bench, err error) {
 		return nil, err
 	}
 	log.SetLogger(logr.Discard()) // what the watcher's library has to say
-	// Nodes have no kubelet that renews their lease. The controller manager is to taint cordoned nodes, and nothing else.
+	// Nodes have no kubelet that renews their lease. The controller manager is to taint cordoned nodes, and nothing else. New nodes
+	// come without the taint not-ready: it would take that off ten of them a second, and so set the pace of the rollout.
 	g, err := ground.Start(ctx, controlplane.Options{
 		ControllerManager: true, ExtraControllerManagerArgs: []string{"--node-monitor-grace-period=24h"},
+		ExtraAPIServerArgs: []string{"--disable-admission-plugins=TaintNodesByCondition"},
 	}, "crds", "nodewright")
 	if err != nil {
 		return nil, err
