@@ -178,6 +178,7 @@ func (s *setup) addParts(ctx context.Context) error {
 	}
 	queue := events.NewQueue(c, instance, writer.Busy, s.o.Log.WithName("events"))
 	status := readiness.NewStatus(caches, c, standings, queue, s.o.Log.WithName("status"))
+	status.Busy = writer.Busy
 	if err := s.checkRules(ctx, status); err != nil {
 		return err
 	}

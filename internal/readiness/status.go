@@ -32,6 +32,8 @@ const (
 	// nodePause is for how long a status stands for each node that it is about, before changes of nodes have it written again:
 	// 15 s for 5,000. In a large fleet something changes all the time, and a status costs the API server as much as many taints.
 	nodePause = 3 * time.Millisecond
+	// patience is for how much longer it stands at most while taints are being written.
+	patience = 15 * time.Second
 	// retryPause is when rules whose status could not be written are tried again although nothing changed.
 	retryPause = 5 * time.Second
 )
@@ -44,6 +46,8 @@ const upstreamFinalizer = "readiness.node.x-k8s.io/cleanup-taints"
 type Status struct {
 	// Checks look at the rules themselves, beside those of this package. They must be there before Start.
 	Checks []Check
+	// Busy says that more urgent writes are under way; nil for never. It must be there before Start.
+	Busy func() bool
 
 	cache     client.Reader
 	client    client.Client
@@ -171,6 +175,10 @@ func (s *Status) due(rule types.UID, now time.Time) bool {
 	}
 	if until := s.stands[rule]; now.Before(until) {
 		s.lookAgain(until)
+		return false
+	}
+	if s.Busy != nil && s.Busy() && now.Before(s.stands[rule].Add(patience)) {
+		s.lookAgain(now.Add(statusPause))
 		return false
 	}
 	return true

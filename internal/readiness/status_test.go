@@ -72,6 +72,16 @@ func TestTheStatusOfManyNodesStandsForAWhile(t *testing.T) {
 		says("right after an edit", "generation 4, 1 held")
 		c.decide(nil, all...)
 		says("when the edit has reached all nodes", "generation 4, 2000 held")
+
+		s.Busy = func() bool { return true }
+		c.decide(nil, nodeNamed("0", "False"))
+		time.Sleep(6 * time.Second)
+		says("while taints are written", "generation 4, 2000 held")
+		if s.again.IsZero() {
+			t.Fatal("the change is not looked at again")
+		}
+		time.Sleep(patience)
+		says("when they are written without end", "generation 4, 1999 held")
 	})
 }
 
