@@ -136,6 +136,4 @@ func (p *patch) append(op, path string, value any) {
 }
 
 // escape makes a key a token of a JSON pointer (RFC 6901).
-func escape(key string) string {
-	return strings.NewReplacer("~", "~0", "/", "~1").Replace(key)
-}
+var escape = strings.NewReplacer("~", "~0", "/", "~1").Replace
