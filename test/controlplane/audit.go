@@ -51,7 +51,8 @@ type Mark struct{ offset int64 }
 
 // Mark marks now: RequestsSince gives what is answered after it. Options.Audit must be set.
 func (c *ControlPlane) Mark() (Mark, error) {
-	_, end, err := c.readAudit(Mark{})
+	_, end, err := c.readAudit(Mark{c.marked.Load()})
+	c.marked.Store(end.offset)
 	return end, err
 }
 

@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -64,6 +65,9 @@ type ControlPlane struct {
 	schedulerPort        *port.Port
 
 	etcd, apiServer, controllerManager, scheduler *process.Process
+
+	// marked is the offset of an earlier Mark, up to which the record need not be read for the next.
+	marked atomic.Int64
 }
 
 // startLimit bounds the start of one program. On a busy machine of two cores the API server needs about 20 seconds.
