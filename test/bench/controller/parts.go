@@ -267,9 +267,11 @@ func (b *bench) steadily(ctx context.Context, leases string) error {
 	var ours, theirs []time.Duration
 	changes := b.ours.changes.Load()
 	late := [2]int{}
+	var ratios []float64
 	var since controlplane.Requests
 	processor := 0.0
 	for i := range b.pairs {
+		oursFrom, theirsFrom := len(ours), len(theirs)
 		err := interleaved(i, func() error {
 			if err := b.begin(ctx); err != nil {
 				return err
@@ -299,9 +301,11 @@ func (b *bench) steadily(ctx context.Context, leases string) error {
 		if err != nil {
 			return err
 		}
+		ratios = append(ratios, figures.Quantile(ours[oursFrom:], 99).Seconds()/figures.Quantile(theirs[theirsFrom:], 99).Seconds())
 	}
 	changes = b.ours.changes.Load() - changes
 	r.latencies(ours, theirs, "2.00")
+	r.row("… p99, pair by pair", "", "", fmt.Sprintf("%.2f", ratios), "")
 	r.row("changes", fmt.Sprint(changes), "", "", "")
 	r.row("writes of nodes a change", fmt.Sprintf("%.3f", float64(since.Counts()["patch nodes"])/float64(max(changes, 1))), "1", "", "1")
 	r.row("changes that were late", fmt.Sprint(late[0]), fmt.Sprint(late[1]), "", "")
