@@ -62,7 +62,7 @@ func (n *view) move() move {
 	if !undrained || m.act == Close || !n.timedOut() {
 		return m
 	}
-	if m.act == LookForProtected || m.act == DrainSlice || m.act == SayDraining {
+	if m.act == SayDraining || m.act == DrainSlice && n.Drain != nil { // who has not seen the pods looks once
 		m.act, m.again = Rest, 0
 	}
 	m.phase, m.reason, m.message = PhaseFailed, DrainTimeout, timeoutWords+resetWords
@@ -91,6 +91,11 @@ func (n *view) timedOut() bool {
 	return n.Drain.Left > 0 && n.Drain.Deletes >= deletes
 }
 
+// unseen : the time of the drain ran out before this leader has looked at the pods, which it will as soon as it may.
+func (n *view) unseen() bool {
+	return n.Drain == nil && !n.stopped() && n.DrainTimeout > 0 && took(n.admission, n.Now) >= n.DrainTimeout
+}
+
 // first finds the first thing that is to be done.
 func (n *view) first() move {
 	switch {
@@ -108,7 +113,7 @@ func (n *view) first() move {
 		return move{phase: n.phase(), act: Update}
 	case n.gaveUp():
 		return n.rest(PhaseFailed, cmp.Or(n.heard.Reason, PackageFailed), n.heard.Message)
-	case n.clockRuns() && n.drainHeld():
+	case n.clockRuns() && n.drainHeld() && !n.unseen():
 		return move{phase: n.phase(), act: SayHeld}
 	case n.stopped():
 		return n.rest(n.phase(), string(n.Stop), "")
@@ -202,7 +207,12 @@ func (n *view) needsDrain() bool { return n.heard != nil && n.heard.NeedsDrain }
 // cordoned : the node is to take no new pods, from when something is to be done that takes it away until the admission is
 // over.
 func (n *view) cordoned() bool {
-	return n.admission != nil && (n.open && (n.needsDrain() && !n.spared() || n.admission.Drained) || n.ending())
+	return n.admission != nil && (n.open && (n.needsDrain() && !n.spared() || n.admission.Drained || n.keepsCordon()) || n.ending())
+}
+
+// keepsCordon : the node has the cordon, and its agent has ceased to ask for the drain, as it does while it is held.
+func (n *view) keepsCordon() bool {
+	return n.heard != nil && !n.needsDrain() && n.Node != nil && n.Node.Annotations[nodewrightv1alpha1.CordonAnnotation(n.Planned.NodeWright)] != ""
 }
 
 // untilRenewal is how long the admission still lasts as it is.

@@ -154,6 +154,15 @@ func TestAPausedDrainHasItsTime(t *testing.T) {
 		nw.Annotations = map[string]string{nodewrightv1alpha1.PauseAnnotation: "true"}
 	})
 	await.That(t, "its time to stand still", func() bool { a := w.admissionOf(t, "n0", "loud"); return a.DrainBegan == nil && a.DrainTook != nil })
+	var held rollout.NodeStanding
+	await.That(t, "its agent to ask for no drain any more", func() bool {
+		s, _ := first.board.get("n0", "loud")
+		held = s.standing
+		return held.Phase == rollout.PhaseAdmitted
+	})
+	if !held.Cordoned || !w.node(t, "n0").Spec.Unschedulable {
+		t.Error("the pause has lifted the cordon")
+	}
 	first.end()
 	w.edit(t, "loud", func(nw *nodewrightv1alpha1.NodeWright) { nw.Annotations = nil })
 	w.lead(t)
