@@ -42,8 +42,9 @@ type seat struct {
 	// wait is why it does not go on, as the last pass said. judged : there was one.
 	wait   rollout.Wait
 	judged bool
-	// grant lets the node in, and is still to be written.
-	grant *grant
+	// grant lets the node in, and is still to be written. writing : somebody has set about that.
+	grant   *grant
+	writing bool
 	// begun : the agent has taken note of the admission.
 	begun bool
 	// obstacle keeps its plan from being written.

@@ -1,14 +1,20 @@
 package conductor
 
-import "sync"
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"sync"
+)
 
 // workersPerStart is for how many workers there is one that may write an admission. Some five requests follow from each, so
 // that the others keep up with them.
 const workersPerStart = 8
 
-// pace lets nodes begin a few at a time, in the order in which they ask. Were all of a large batch written at once, each further
-// step of a node would wait behind that step of all others, and nodes would be cordoned for as long as the batch takes. A place is
-// held for one look at a node, so the pace is that at which the API server answers, however long the work takes.
+// pace lets nodes begin a few at a time. Were all of a large batch written at once, each further step of a node would wait behind
+// that step of all others, and nodes would be cordoned for as long as the batch takes. A place is held for one look at a node, so
+// the pace is that at which the API server answers, however long the work takes. Each NodeWright has its line, and the shortest
+// goes first: a repair does not wait behind a fleet.
 //
 // It may be used concurrently.
 type pace struct {
@@ -17,25 +23,29 @@ type pace struct {
 	call func(node string)
 
 	mu sync.Mutex
-	// inside are the nodes that have a place; line has those that wait for one, and waiting the same by name. Guarded by mu.
-	inside, waiting map[string]bool
-	line            []string
+	// inside are the nodes that have a place. Guarded by mu.
+	inside map[string]bool
+	// lines have those that wait for one, by NodeWright, and waiting the same as a set. Guarded by mu.
+	lines   map[string][]string
+	waiting map[asker]bool
 }
 
+type asker struct{ nodeWright, node string }
+
 func newPace(workers int, call func(node string)) *pace {
-	return &pace{places: max(workers/workersPerStart, 1), call: call, inside: map[string]bool{}, waiting: map[string]bool{}}
+	return &pace{places: max(workers/workersPerStart, 1), call: call, inside: map[string]bool{}, lines: map[string][]string{}, waiting: map[asker]bool{}}
 }
 
 // enter reports whether a node may begin now. If not, it is called once it may.
-func (p *pace) enter(node string) bool {
+func (p *pace) enter(nodeWright, node string) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	switch {
-	case p.inside[node], p.waiting[node]:
+	switch who := (asker{nodeWright, node}); {
+	case p.inside[node], p.waiting[who]:
 	case len(p.inside) < p.places:
 		p.inside[node] = true
 	default:
-		p.line, p.waiting[node] = append(p.line, node), true
+		p.lines[nodeWright], p.waiting[who] = append(p.lines[nodeWright], node), true
 	}
 	return p.inside[node]
 }
@@ -44,15 +54,15 @@ func (p *pace) enter(node string) bool {
 func (p *pace) leave(node string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if !p.inside[node] {
-		return
-	}
 	delete(p.inside, node)
-	if len(p.line) == 0 {
-		return
+	for len(p.inside) < p.places && len(p.lines) > 0 {
+		shortest := slices.MinFunc(slices.Sorted(maps.Keys(p.lines)), func(a, b string) int { return cmp.Compare(len(p.lines[a]), len(p.lines[b])) })
+		next := p.lines[shortest][0]
+		if p.lines[shortest] = p.lines[shortest][1:]; len(p.lines[shortest]) == 0 {
+			delete(p.lines, shortest)
+		}
+		delete(p.waiting, asker{shortest, next})
+		p.inside[next] = true
+		p.call(next)
 	}
-	next := p.line[0]
-	p.line, p.inside[next] = p.line[1:], true
-	delete(p.waiting, next)
-	p.call(next)
 }

@@ -10,7 +10,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
-	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/test/await"
 )
 
@@ -18,7 +17,7 @@ func TestPlacesAreHandedOnInOrder(t *testing.T) {
 	var called, entered []string
 	p := newPace(2*workersPerStart, func(node string) { called = append(called, node) })
 	ask := func(nodes ...string) {
-		entered = append(entered, slices.DeleteFunc(nodes, func(node string) bool { return !p.enter(node) })...)
+		entered = append(entered, slices.DeleteFunc(nodes, func(node string) bool { return !p.enter("fleet", node) })...)
 	}
 	ask("a", "b", "c", "d", "c")
 	p.leave("d") // it has none
@@ -28,8 +27,10 @@ func TestPlacesAreHandedOnInOrder(t *testing.T) {
 	ask("d", "e")
 	p.leave("b")
 	p.leave("d")
-	ask("f", "g")
-	if !slices.Equal(called, []string{"c", "d", "e"}) || !slices.Equal(entered, []string{"a", "b", "d", "f"}) {
+	ask("f", "g", "h")
+	p.enter("repair", "z")
+	p.leave("f")
+	if !slices.Equal(called, []string{"c", "d", "e", "z"}) || !slices.Equal(entered, []string{"a", "b", "d", "f"}) {
 		t.Errorf("called %v, and let in %v", called, entered)
 	}
 }
@@ -58,9 +59,7 @@ func TestABatchBeginsAtThePaceOfTheAPIServer(t *testing.T) {
 	nodes := []string{"n0", "n1", "n2", "n3", "n4"}
 	w.nodes(t, len(nodes))
 	for _, node := range nodes {
-		w.agents.on(t, node, func(_ *fettlev1alpha1.PlannedWork, p *fettlev1alpha1.WorkProgress) {
-			p.Status = nodewrightv1alpha1.StatusInProgress
-		})
+		w.agents.on(t, node, stays)
 	}
 	w.create(t, nodeWright("long", interrupted))
 	api := &sluggish{Client: w}

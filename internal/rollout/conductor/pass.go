@@ -44,6 +44,7 @@ func (c *Conductor) decide(ctx context.Context) error {
 		time.AfterFunc(operationPause, c.wake)
 	}
 	p.fill()
+	p.review()
 	decision := rollout.Admit(p.fleet)
 	p.spend(decision)
 	for i, w := range p.scene.wrights {
@@ -162,7 +163,7 @@ func (p *pass) counts(w *wright, n *corev1.Node) bool {
 		return w.wants(n)
 	}
 	s, known := p.board.get(n.Name, w.object.Name)
-	return !known || s.standing.State == rollout.Working
+	return !known || s.standing.State == rollout.Working || s.grant != nil
 }
 
 // member says how a node stands, or is about to.
@@ -194,6 +195,9 @@ func (p *pass) carryOut(ctx context.Context, w *wright, index int, o rollout.Out
 			all = false
 			continue
 		}
+		if r.inLine() && o.Waits[i] == (rollout.Wait{}) {
+			o.Waits[i].Reason = rollout.Turn
+		}
 		news = p.note(w, r, p.fleet.Rollouts[index].Members[i].Taint, o.Waits[i]) || news
 	}
 	if news {
@@ -212,7 +216,7 @@ func (p *pass) carryOut(ctx context.Context, w *wright, index int, o rollout.Out
 			away: p.fleet.Budget != nil && away(r.node)}
 		p.board.with(r.node.Name, w.object.Name, func(s *seat) {
 			if s.of == w && s.grant == nil && s.standing.State == rollout.Idle {
-				s.grant = g
+				s.grant, s.writing = g, false
 			}
 		})
 		p.Enqueue(r.node.Name)

@@ -235,7 +235,7 @@ func (t *turn) keep(name string, w *wright, planned *fettlev1alpha1.PlannedWork,
 		case s.Phase == rollout.PhaseWorking, s.Phase == rollout.PhaseAdmitted:
 			to.settling = time.Time{}
 		}
-		if g := to.grant; g != nil && (g.of != w || s.State != rollout.Idle || next.Act != rollout.Rest) {
+		if g := to.grant; g != nil && (g.of != w || s.State != rollout.Idle || next.Act != rollout.Rest || w.stop(t.node) != "" || t.node.DeletionTimestamp != nil) {
 			to.grant, t.woke = nil, true
 		}
 		if to.grant == nil && next.Act != rollout.Update { // nothing is to be written
@@ -357,7 +357,7 @@ func (t *turn) amend(planned *fettlev1alpha1.PlannedWork, change func(*fettlev1a
 // admit lets the node in, if the last pass granted it.
 func (t *turn) admit(ctx context.Context, w *wright, planned *fettlev1alpha1.PlannedWork, s *seat) error {
 	g := s.grant
-	if g == nil || w == nil || t.waits(w.breaks) || !t.pace.enter(t.node.Name) {
+	if g == nil || w == nil || t.waits(w.breaks) || !t.pace.enter(w.object.Name, t.node.Name) || !t.claim(g) {
 		return nil
 	}
 	if is, err := t.asGranted(ctx, g); err != nil || !is {

@@ -1,0 +1,63 @@
+package conductor
+
+import (
+	"slices"
+
+	"github.com/fettle-dev/fettle/internal/rollout"
+)
+
+// inLine reports whether the node was let in, and nobody has set about writing that.
+func (r *row) inLine() bool {
+	return !r.unknown && r.seat.grant != nil && !r.seat.writing && r.seat.standing.State == rollout.Idle
+}
+
+// review takes back the grants that would not be given now. In a large batch they wait for minutes, in which budgets are spent,
+// gates close and people stop things. A place goes to another node only once its grant is certain not to be written, so this comes
+// before it is decided who else is let in.
+func (p *pass) review() {
+	asked, waiting := p.fleet, false
+	asked.Rollouts = slices.Clone(asked.Rollouts)
+	for i, rows := range p.rows {
+		if !slices.ContainsFunc(rows, func(r row) bool { return r.inLine() }) {
+			continue
+		}
+		members := slices.Clone(asked.Rollouts[i].Members)
+		for j := range rows {
+			if rows[j].inLine() {
+				members[j].State = rollout.Idle
+			}
+		}
+		asked.Rollouts[i].Members, waiting = members, true
+	}
+	if !waiting {
+		return
+	}
+	for i, o := range rollout.Admit(asked).Outcomes {
+		for j := range p.rows[i] {
+			r := &p.rows[i][j]
+			if r.inLine() && (o.Waits[j] != rollout.Wait{} || r.seat.grant.compartment != r.compartment) {
+				p.revoke(p.scene.wrights[i], r, &p.fleet.Rollouts[i].Members[j])
+			}
+		}
+	}
+}
+
+// revoke takes a grant back unless it is being written by now, and has the member stand as it does then.
+func (p *pass) revoke(w *wright, r *row, m *rollout.Member) {
+	p.board.with(r.node.Name, w.object.Name, func(s *seat) {
+		if !s.writing {
+			s.grant = nil
+		}
+	})
+	*m = p.member(w, r, m.Node, m.Compartment)
+}
+
+// claim reports whether a grant still stands, and keeps passes from taking it back from now on.
+func (t *turn) claim(g *grant) (stands bool) {
+	t.board.with(t.node.Name, g.of.object.Name, func(s *seat) {
+		if stands = s.grant == g; stands {
+			s.writing = true
+		}
+	})
+	return stands
+}
