@@ -128,6 +128,8 @@ type result struct {
 	// processor time in seconds, and memory in bytes, of the controller.
 	processor float64
 	now, peak uint64
+	// nodeBefore is the size of the largest Node when it began, in bytes.
+	nodeBefore int
 }
 
 // rollOut has the controller roll out the work, and waits until that is done everywhere.
@@ -140,7 +142,7 @@ func (b *bench) rollOut(ctx context.Context) (result, error) {
 	if err != nil {
 		return result{}, err
 	}
-	r := result{began: time.Now()}
+	r := result{began: time.Now(), nodeBefore: b.watcher.sight().sizes["Node"]}
 	if err := b.begin(ctx); err != nil {
 		return result{}, err
 	}

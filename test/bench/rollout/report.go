@@ -45,6 +45,8 @@ func (b *bench) report(ours, theirs result) error {
 	}{{"NodeWright", 64 << 10}, {"HostWork", 32 << 10}} {
 		row("largest "+kind.name+", bytes", ours.sizes[kind.name], "", kind.budget)
 	}
+	row("largest Node, bytes; before the rollout", fmt.Sprintf("%d; %d", ours.sizes["Node"], ours.nodeBefore), "", "")
+	row("largest Host, bytes", ours.sizes["Host"], "", 16<<10)
 	if err := rows.Flush(); err != nil {
 		return err
 	}

@@ -54,6 +54,7 @@ func (w *watcher) follow(ctx context.Context, config *rest.Config, scheme *runti
 		see    func(object any, gone bool)
 	}{
 		{&corev1.Node{}, w.seeNode},
+		{&fettlev1alpha1.Host{}, w.seeHost},
 		{&fettlev1alpha1.HostWork{}, w.seeWork},
 		{&nodewrightv1alpha1.NodeWright{}, w.seeWright},
 	} {
@@ -84,6 +85,7 @@ func (w *watcher) seeNode(object any, gone bool) {
 	now := time.Now()
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	w.sizes["Node"] = max(w.sizes["Node"], node.Size()) // as it is stored
 	since, was := w.cordoned[node.Name]
 	switch {
 	case node.Spec.Unschedulable && !was:
@@ -93,6 +95,13 @@ func (w *watcher) seeNode(object any, gone bool) {
 		delete(w.cordoned, node.Name)
 		w.cordons, w.lifted = append(w.cordons, now.Sub(since)), now
 	}
+}
+
+func (w *watcher) seeHost(object any, _ bool) {
+	size := sizeOf(object)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.sizes["Host"] = max(w.sizes["Host"], size)
 }
 
 func (w *watcher) seeWork(object any, gone bool) {
