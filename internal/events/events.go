@@ -29,6 +29,8 @@ const (
 	capacity = 10_000
 	// patience is how long an event waits at most for more urgent writes to end.
 	patience = 2 * time.Second
+	// overdue is the age from which it does not wait for them: in a large rollout they go on for a quarter of an hour.
+	overdue = 30 * time.Second
 	// maxNote and maxName are what the API server accepts.
 	maxNote, maxName = 1024, 253
 	// writeTimeout bounds one write.
@@ -152,7 +154,9 @@ func (q *Queue) Start(ctx context.Context) error {
 			}
 			continue
 		}
-		q.giveWay(ctx)
+		if time.Since(e.At) < overdue {
+			q.giveWay(ctx)
+		}
 		if err := q.deliver(ctx, e, serial); err != nil && ctx.Err() == nil {
 			q.log.Error(err, "an event is lost", "reason", e.Reason, "object", e.Regarding.Name)
 		}

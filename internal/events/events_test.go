@@ -64,6 +64,14 @@ func TestEventsGiveWayForAWhile(t *testing.T) {
 		if len(w.notes) != 2 {
 			t.Errorf("an event waits for ever: %v", w.notes)
 		}
+		for i := range 1000 {
+			q.Add(event(fmt.Sprint(i)))
+		}
+		time.Sleep(overdue + patience)
+		synctest.Wait()
+		if len(w.notes) != 1002 {
+			t.Errorf("of a thousand that are overdue %d were written", len(w.notes)-2)
+		}
 		stop()
 		if err := <-done; err != nil {
 			t.Error(err)
