@@ -36,6 +36,8 @@ func rounded(d time.Duration) time.Duration { return d.Round(100 * time.Microsec
 type recorder struct {
 	mu     sync.Mutex
 	series map[string]*samples
+	// seats has for each kind a channel with an element for each write in flight.
+	seats sync.Map
 }
 
 type samples struct {
@@ -45,9 +47,16 @@ type samples struct {
 }
 
 // measure records how long a write took or that it failed. One that is cut off by the end of ctx is not recorded.
+//
+// Of a kind atOnce are in flight, and others wait. Real agents wait in the API server's queues; these are administrators, whom it
+// lets past, so that thousands at once would take it away from everybody else.
 func (r *recorder) measure(ctx context.Context, kind string, write func() error) error {
 	began := time.Now()
+	found, _ := r.seats.LoadOrStore(kind, make(chan struct{}, atOnce))
+	seats := found.(chan struct{})
+	seats <- struct{}{}
 	err := write()
+	<-seats
 	took := time.Since(began)
 	if ctx.Err() != nil {
 		return err
