@@ -45,6 +45,10 @@ func TestNothingIsDisruptedBeforeItMayBe(t *testing.T) {
 	}
 	l.leads.Store(true)
 	w.holds(t, "loud", summary.Blocked, rollout.NonInterruptPodsRunning)
+	await.That(t, "the node itself to wait", func() bool { // Blocked names it before its turn, too
+		s, _ := l.board.get("n0", "loud")
+		return s.standing.Reason == rollout.NonInterruptPodsRunning
+	})
 	if n := w.node(t, "n0"); !n.Spec.Unschedulable {
 		t.Error("the node takes new pods while protected ones are waited for")
 	}
