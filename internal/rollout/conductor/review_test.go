@@ -24,7 +24,9 @@ func TestWhoWaitsInLineIsJudgedAgain(t *testing.T) {
 	waits := func(node string, why rollout.Reason) {
 		t.Helper()
 		await.That(t, node+" to wait for "+string(why), func() bool {
-			l.Wake()
+			if why == rollout.Turn { // it is told by the pass that the node before it would cause
+				l.Wake()
+			}
 			s, _ := l.board.get(node, "loud")
 			return s.wait.Reason == why && (s.grant != nil) == (why == rollout.Turn)
 		})
