@@ -96,6 +96,7 @@ linters:
             - "**/internal/sealing/*.go"
             - "**/internal/statefile/*.go"
             - "**/internal/systemd/*.go"
+            - "**/internal/resident/*.go"
             - "**/internal/unixgrpc/*.go"
             - "!$test"
           deny:
