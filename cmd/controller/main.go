@@ -91,7 +91,7 @@ func newFlags() *flags {
 	f.set.DurationVar(&o.HostStartupGracePeriod, "host-startup-grace-period", o.HostStartupGracePeriod, "how long an agent that never reported may take to appear on a node")
 	f.set.Float32Var(&o.QPS, "kube-api-qps", o.QPS, "requests a second to the API server at most; negative for no limit")
 	f.set.BoolVar(&o.TolerationComparison, "toleration-comparison", o.TolerationComparison, "tolerations with the operators Lt and Gt match: the API server has the feature gate TaintTolerationComparisonOperators")
-	f.set.IntVar(&o.Concurrency, "concurrency", o.Concurrency, "nodes written at once; an eighth as many are let into rollouts at once")
+	f.set.IntVar(&o.Concurrency, "concurrency", o.Concurrency, "nodes written at once; it sets how fast a batch of a rollout begins, not how large it is")
 	f.set.StringSliceVar(&o.StatusHintPrefixes, "status-hint-prefixes", o.StatusHintPrefixes, "prefixes of the annotations <prefix>/status-hint that are read from objects that rules require")
 	f.set.StringVar(&o.ImagePullSecret, "image-pull-secret", o.ImagePullSecret, "Secret in the controller's namespace with the credentials that hosts pull packages with; the controller needs the right to read it, see deploy/sealed-values")
 	f.set.BoolVar(&o.NodeMirror, "node-mirror", o.NodeMirror, "tell on nodes, in annotations and labels, how the work of NodeWrights goes there")

@@ -1,7 +1,9 @@
 // Package events tells people what was done to their objects, as events.k8s.io/v1 Events.
 //
-// An event is never worth delaying what it is about: events wait in a queue while more urgent writes are under way. Those
-// that say the same become one with a count while they wait, and when the queue is full the oldest are dropped and counted. An
+// An event is never worth delaying what it is about: events wait in a queue while more urgent writes are under way, until
+// they are overdue.
+//
+// Those that say the same become one with a count while they wait, and when the queue is full the oldest are dropped and counted. An
 // API server that is away or overloaded for a while loses none: the event is tried again, and the others wait.
 package events
 
