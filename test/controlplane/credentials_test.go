@@ -1,6 +1,7 @@
 package controlplane_test
 
 import (
+	"context"
 	"strings"
 	"testing"
 
@@ -120,6 +121,10 @@ func TestCredentials(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		await(t, "the API server's cache of Secrets to have the token", func(context.Context) bool {
+			_, err := clients.ServerVersion()
+			return !apierrors.IsUnauthorized(err)
+		})
 		if who := whoAmI(t, clients); who.Username != "system:bootstrap:abcdef" {
 			t.Errorf("user %q", who.Username)
 		}
