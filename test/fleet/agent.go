@@ -28,14 +28,17 @@ type agent struct {
 	wake  chan struct{} // renew now
 	work  *worker       // nil where no work is done
 
-	mu         sync.Mutex // held over writes: an agent writes one thing after the other
+	// beating is held over a renewal, which as in a real agent keeps no other write waiting. It is taken before mu.
+	beating sync.Mutex
+	lease   *coordinationv1.Lease
+
+	mu         sync.Mutex // held over all other writes, which come one after the other
 	started    time.Time
 	uid        types.UID
-	lease      *coordinationv1.Lease
 	conditions []said
 	unsaid     bool // the conditions changed in silence
-	silent     bool
-	down       bool // the host is rebooting
+	silent     bool // changed with both locks held, so either will do to read it
+	down       bool // the host is rebooting; likewise
 	boots      int
 	host       *fettlev1alpha1.Host // as last seen
 }
@@ -59,9 +62,8 @@ func newAgent(f *Fleet, i int) *agent {
 }
 
 // join makes the Node, says the conditions and takes the Lease. A Node that exists is taken as it is.
+// Nothing else of the agent runs yet.
 func (a *agent) join(ctx context.Context) error {
-	a.mu.Lock()
-	defer a.mu.Unlock()
 	nodes := a.fleet.clients.CoreV1().Nodes()
 	node, err := nodes.Create(ctx, a.node(), metav1.CreateOptions{})
 	if apierrors.IsAlreadyExists(err) {
@@ -117,22 +119,22 @@ func (a *agent) beat(ctx context.Context) {
 		case <-next.C:
 			next.Reset(interval)
 		}
+		if !a.fleet.resting.Load() {
+			_ = a.renew(ctx) // counted; the next one is due soon
+		}
 		a.mu.Lock()
-		if !a.isMute() {
-			if !a.fleet.resting.Load() {
-				_ = a.renew(ctx) // counted; the next one is due soon
-			}
-			if a.unsaid {
-				_ = a.say(ctx)
-			}
+		if a.unsaid && !a.isMute() {
+			_ = a.say(ctx)
 		}
 		a.mu.Unlock()
 	}
 }
 
-// renew makes or renews the Lease. a.mu is held, as in everything below that writes.
+// renew makes or renews the Lease, unless the agent is mute.
 func (a *agent) renew(ctx context.Context) error {
-	if a.fleet.opts.NoLeases {
+	a.beating.Lock()
+	defer a.beating.Unlock()
+	if a.fleet.opts.NoLeases || a.isMute() {
 		return nil
 	}
 	leases := a.fleet.clients.CoordinationV1().Leases(fettlev1alpha1.LeaseNamespace)
@@ -173,6 +175,8 @@ func (a *agent) renewed(lease *coordinationv1.Lease) *coordinationv1.Lease {
 func (a *agent) isMute() bool { return a.silent || a.down }
 
 func (a *agent) setSilent(silent bool) {
+	a.beating.Lock()
+	defer a.beating.Unlock()
 	a.mu.Lock()
 	a.silent = silent
 	a.mu.Unlock()
@@ -213,7 +217,7 @@ func (a *agent) set(condition Condition) {
 	}
 }
 
-// say writes everything: the Node first, then the Host.
+// say writes everything: the Node first, then the Host. a.mu is held.
 func (a *agent) say(ctx context.Context) error {
 	err := a.applyConditions(ctx)
 	if err == nil && a.host != nil {

@@ -44,6 +44,7 @@ func (a *agent) reboot(ctx context.Context, away time.Duration) {
 	a.mu.Unlock()
 	persist(ctx, func() error { return a.kubeletSays(ctx, corev1.ConditionTrue, "KubeletReady", "") })
 	a.setDown(false)
+	persist(ctx, func() error { return a.renew(ctx) })
 	persist(ctx, func() error {
 		a.mu.Lock()
 		defer a.mu.Unlock()
@@ -51,14 +52,13 @@ func (a *agent) reboot(ctx context.Context, away time.Duration) {
 			a.unsaid = true
 			return nil
 		}
-		if err := a.renew(ctx); err != nil {
-			return err
-		}
 		return a.say(ctx)
 	})
 }
 
 func (a *agent) setDown(down bool) {
+	a.beating.Lock()
+	defer a.beating.Unlock()
 	a.mu.Lock()
 	a.down = down
 	a.mu.Unlock()

@@ -122,13 +122,19 @@ func Start(ctx context.Context, config *rest.Config, opts Options) (*Fleet, erro
 		f.agents = append(f.agents, a)
 		f.byName[a.name] = a
 	}
-	if err := f.Each(func(i int) error { return f.agents[i].join(ctx) }); err != nil {
-		return nil, fmt.Errorf("start a fleet: %w", err)
-	}
 	running, stop := context.WithCancel(context.WithoutCancel(ctx))
 	f.stop = stop
-	for _, a := range f.agents {
-		f.running.Go(func() { a.beat(running) })
+	err = f.Each(func(i int) error {
+		if err := f.agents[i].join(ctx); err != nil {
+			return err
+		}
+		f.running.Go(func() { f.agents[i].beat(running) }) // at once: thousands take longer to join than a lease lasts
+		return nil
+	})
+	if err != nil {
+		stop()
+		f.running.Wait()
+		return nil, fmt.Errorf("start a fleet: %w", err)
 	}
 	if f.hosts != nil {
 		f.running.Go(func() { f.watchHosts(running) })
