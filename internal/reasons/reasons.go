@@ -4,7 +4,10 @@
 // that uses it, documented from there, and never renamed. The package knows nothing of what the reasons are about.
 package reasons
 
-import "fmt"
+import (
+	"fmt"
+	"regexp"
+)
 
 // Severity says how bad a reason is.
 type Severity string
@@ -31,6 +34,14 @@ type Reason struct {
 	// Do is what a person can do about it.
 	Do string
 }
+
+// maxName is the length of the longest name, in bytes.
+const maxName = 63
+
+var upperCamelCase = regexp.MustCompile(`^[A-Z][A-Za-z0-9]*$`)
+
+// IsName reports whether a reason may be called so.
+func IsName(name string) bool { return len(name) <= maxName && upperCamelCase.MatchString(name) }
 
 // Table is all reasons of one check or one part.
 type Table []Reason

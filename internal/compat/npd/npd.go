@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"strings"
 	"time"
+
+	"github.com/fettle-dev/fettle/internal/reasons"
 )
 
 // Check is an entry of the agent's list of checks, as its keys and values.
@@ -86,7 +88,7 @@ func Translate(content []byte) ([]Check, error) {
 		if err != nil {
 			return nil, fmt.Errorf("rules[%d]: %w", i, err)
 		}
-		if reasonForm.MatchString(r.Reason) {
+		if reasons.IsName(r.Reason) {
 			settings["reason"] = r.Reason
 		}
 		settings["failureThreshold"], settings["successThreshold"] = 1, 1
@@ -163,9 +165,6 @@ func duration(text string, otherwise time.Duration) (time.Duration, error) {
 	}
 	return d, err
 }
-
-// reasonForm is that of the agent's reasons.
-var reasonForm = regexp.MustCompile(`^[A-Z][A-Za-z0-9]{0,62}$`)
 
 // maxName bounds the name of a check, less room for a number.
 const maxName = 60

@@ -34,14 +34,12 @@ func (p Pattern) compile() *regexp.Regexp { return regexp.MustCompile(string(p))
 // Reason is a name that the user gives to what a check finds.
 type Reason string
 
-var reasonForm = regexp.MustCompile(`^[A-Z][A-Za-z0-9]{0,62}$`)
-
 // UnmarshalText takes a name in the form that conditions want, which means nothing else yet.
 func (r *Reason) UnmarshalText(text []byte) error {
 	name := string(text)
 	switch {
 	case name == "":
-	case !reasonForm.MatchString(name):
+	case !reasons.IsName(name):
 		return fmt.Errorf("is not a reason")
 	case probes.Common.Has(name), name == health.ReasonOK, name == health.ReasonNotApplicable, name == health.ReasonFlapping, name == health.ReasonStale, name == health.ReasonPrerequisite:
 		return fmt.Errorf("is a reason with a meaning of its own")

@@ -53,8 +53,11 @@ type UnitsOptions struct {
 	FailedUnits      bool          `key:"failedUnits" doc:"degraded when any other unit of the machine has failed, as systemctl --failed lists them"`
 }
 
+// maxUnitName is the length of the longest name, in bytes. Source: systemd.unit(5).
+const maxUnitName = 255
+
 // unitName is what systemd takes as a name of a unit, with the type.
-var unitName = regexp.MustCompile(`^[a-zA-Z0-9:_.\\@-]{1,240}\.(service|socket|target|device|mount|automount|swap|timer|path|slice|scope)$`)
+var unitName = regexp.MustCompile(`^[a-zA-Z0-9:_.\\@-]+\.(service|socket|target|device|mount|automount|swap|timer|path|slice|scope)$`)
 
 // Validate reports names that no unit can have, and those that are there twice.
 func (o UnitsOptions) Validate(fault func(what, allowed string, keys ...string)) {
@@ -66,7 +69,7 @@ func (o UnitsOptions) Validate(fault func(what, allowed string, keys ...string))
 	}{{"units", o.Units}, {"installedUnits", o.InstalledUnits}, {"optionalUnits", o.OptionalUnits}} {
 		for i, name := range list.names {
 			at := place{list: list.key, item: fmt.Sprintf("%s[%d]", list.key, i)}
-			if !unitName.MatchString(name) || strings.Contains(name, "@.") {
+			if !unitName.MatchString(name) || len(name) > maxUnitName || strings.Contains(name, "@.") {
 				fault(fmt.Sprintf("%q is not the name of a unit", name), "a name with its type, e.g. kubelet.service or getty@tty1.service", at.item)
 			}
 			// One of the defaults of installedUnits may be listed elsewhere: the other list says more.
