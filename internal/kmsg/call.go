@@ -176,8 +176,8 @@ func (c *call) Close() error {
 // parseDump takes a line apart as syslog(2) gives it: <PRIORITY>[ SECONDS.MICROSECONDS] TEXT. Further lines of a message
 // have the same beginning. The time is left out where printk.time is off.
 func parseDump(raw []byte) (line, error) {
-	digits, rest, found := bytes.Cut(raw, []byte{'>'})
-	n, ok := number(bytes.TrimPrefix(digits, []byte{'<'}))
+	n, rest, ok := number(bytes.TrimPrefix(raw, []byte{'<'}))
+	rest, found := bytes.CutPrefix(rest, []byte{'>'})
 	if !found || !ok || n > maxPriority || raw[0] != '<' {
 		return line{}, fmt.Errorf("%w: it begins with no priority", errMalformed)
 	}

@@ -5,6 +5,9 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/fettle-dev/fettle/internal/hostfs"
 )
@@ -65,11 +68,22 @@ func (s *stormSource) next(wait bool) (line, error) {
 		return line{}, errNone
 	}
 	if _, err := s.source.next(false); errors.Is(err, errNone) {
-		_ = s.source.rewind()
+		s.again()
 	}
 	s.given++
 	return line{sequence: s.given, at: at, priority: 4, text: s.text(s.given)}, nil
 }
+
+// again reads the machine's log from its beginning. A real storm needs no such call, so it is kept from waking the scheduler.
+func (s *stormSource) again() {
+	if d, is := s.source.(*device); is {
+		_ = d.raw.Control(seekStart)
+	} else {
+		_ = s.source.rewind()
+	}
+}
+
+func seekStart(fd uintptr) { _, _, _ = unix.RawSyscall(unix.SYS_LSEEK, fd, 0, unix.SEEK_SET) }
 
 func (s *stormSource) rewind() error { return nil }
 func (s *stormSource) interrupt()    { signal(s.stop) }
@@ -79,4 +93,23 @@ func signal(c chan struct{}) {
 	case c <- struct{}{}:
 	default:
 	}
+}
+
+// BareStorm gives the share of a processor that it takes to read records at a rate, and do nothing with them.
+func BareStorm(t testing.TB, records, perSecond int) float64 {
+	fd, err := unix.Open(devicePath, unix.O_RDONLY|unix.O_NONBLOCK, 0)
+	if err != nil {
+		t.Skip("this machine has no log that tests may read: ", err)
+	}
+	defer unix.Close(fd)
+	var buffer [8 << 10]byte
+	used, began := processorTime(t), time.Now()
+	for n := 0; n < records; time.Sleep(gathers) {
+		for due := min(int(time.Since(began).Seconds()*float64(perSecond)), records); n < due; n++ {
+			if _, _, failed := unix.RawSyscall(unix.SYS_READ, uintptr(fd), uintptr(unsafe.Pointer(&buffer)), uintptr(len(buffer))); failed != 0 {
+				seekStart(uintptr(fd))
+			}
+		}
+	}
+	return time.Duration(processorTime(t)-used).Seconds() * float64(perSecond) / float64(records)
 }

@@ -8,14 +8,17 @@ import (
 const (
 	// shortest is the length in bytes below which a text is no filter: every record is looked at for it.
 	shortest = 4
-	buckets  = 1 << 10
+	// hashes is how many values hash has, and buckets in how many lists texts are kept.
+	hashes, buckets = 1 << 14, 1 << 8
 )
 
 // matcher finds which followers want a record: those one of whose texts it holds. It looks at each place of a record once,
 // however many texts there are.
 type matcher struct {
-	table [buckets][]wanted
-	all   []int // want every record
+	// begins has the hashes of all texts. It is sparse, so that nearly all places of a record are passed over by it alone.
+	begins [hashes]bool
+	table  [buckets][]wanted
+	all    []int // want every record
 }
 
 type wanted struct {
@@ -29,7 +32,9 @@ func (m *matcher) add(text string, by int) {
 		m.all = append(m.all, by)
 		return
 	}
-	in := &m.table[bucket([]byte(text))]
+	h := hash([]byte(text))
+	m.begins[h] = true
+	in := &m.table[h%buckets]
 	for i := range *in {
 		if w := &(*in)[i]; string(w.text) == text {
 			w.by = append(w.by, by)
@@ -39,9 +44,20 @@ func (m *matcher) add(text string, by int) {
 	*in = append(*in, wanted{text: []byte(text), by: []int{by}})
 }
 
-// bucket is decided by the first bytes of a text.
-func bucket(text []byte) uint32 {
-	return binary.NativeEndian.Uint32(text) * 0x9E3779B1 >> 22
+// hash is decided by the first bytes of a text.
+func hash(text []byte) uint32 {
+	return binary.NativeEndian.Uint32(text) * 0x9E3779B1 >> 18
+}
+
+// skip goes on to the first place where a text may begin.
+func (m *matcher) skip(text []byte) []byte {
+	for len(text) > 2*shortest && !m.begins[hash(text)] && !m.begins[hash(text[1:])] && !m.begins[hash(text[2:])] && !m.begins[hash(text[3:])] {
+		text = text[4:]
+	}
+	for len(text) >= shortest && !m.begins[hash(text)] {
+		text = text[1:]
+	}
+	return text
 }
 
 // find calls each follower's number, possibly more than once.
@@ -49,9 +65,10 @@ func (m *matcher) find(text []byte, found func(by int)) {
 	for _, by := range m.all {
 		found(by)
 	}
-	for ; len(text) >= shortest; text = text[1:] {
-		for _, w := range m.table[bucket(text)] {
-			if bytes.HasPrefix(text, w.text) {
+	for text = m.skip(text); len(text) >= shortest; text = m.skip(text[1:]) {
+		for _, w := range m.table[hash(text)%buckets] {
+			// Dozens begin alike, as the codes of a GPU do; their ends tell most of them apart.
+			if last := len(w.text) - 1; last < len(text) && text[last] == w.text[last] && bytes.HasPrefix(text, w.text) {
 				for _, by := range w.by {
 					found(by)
 				}

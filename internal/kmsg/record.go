@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strconv"
 	"time"
+	"unsafe"
 )
 
 // Record is one message of the kernel's log.
@@ -19,6 +20,7 @@ type Record struct {
 	// FromProcess : a process wrote it to the log, not the kernel.
 	FromProcess bool
 	// Text of the message, without its continuation in key=value lines. A message of several lines has them all.
+	// It lies in the reader's buffer, so that a storm makes no garbage: what is kept of it beyond Take must be cloned.
 	Text string
 }
 
@@ -38,38 +40,30 @@ var errMalformed = errors.New("not a record of the kernel's log")
 //
 // The text stays where it is; it is escaped.
 func parseDevice(raw []byte) (line, error) {
-	head, body, found := bytes.Cut(raw, []byte{';'})
-	if !found {
-		return line{}, fmt.Errorf("%w: it has no semicolon", errMalformed)
-	}
-	var l line
-	for i := range 3 {
-		field, rest, more := bytes.Cut(head, []byte{','})
-		if !more && i < 2 {
-			return line{}, fmt.Errorf("%w: %d fields", errMalformed, i+1)
-		}
-		n, ok := number(field)
-		if !ok {
+	var fields [3]uint64
+	for i := range fields {
+		n, rest, ok := number(raw)
+		if !ok || len(rest) == 0 || rest[0] != ',' && (rest[0] != ';' || i < 2) {
 			return line{}, fmt.Errorf("%w: field %d is no number", errMalformed, i+1)
 		}
-		switch i {
-		case 0:
-			if n > maxPriority {
-				return line{}, fmt.Errorf("%w: the priority is too large", errMalformed)
-			}
-			l.priority = int(n)
-		case 1:
-			l.sequence = n
-		case 2:
-			if n > maxMicroseconds {
-				return line{}, fmt.Errorf("%w: the time is too large", errMalformed)
-			}
-			l.at = time.Duration(n) * time.Microsecond
+		if fields[i], raw = n, rest; i < 2 {
+			raw = rest[1:]
 		}
-		head = rest
 	}
-	l.text, _, _ = bytes.Cut(body, []byte{'\n'})
-	return l, nil
+	priority, sequence, microseconds, begins := fields[0], fields[1], fields[2], bytes.IndexByte(raw, ';')
+	switch {
+	case begins < 0:
+		return line{}, fmt.Errorf("%w: it has no semicolon", errMalformed)
+	case priority > maxPriority:
+		return line{}, fmt.Errorf("%w: the priority is too large", errMalformed)
+	case microseconds > maxMicroseconds:
+		return line{}, fmt.Errorf("%w: the time is too large", errMalformed)
+	}
+	text := raw[begins+1:]
+	if ends := bytes.IndexByte(text, '\n'); ends >= 0 {
+		text = text[:ends]
+	}
+	return line{sequence: sequence, at: time.Duration(microseconds) * time.Microsecond, priority: int(priority), text: text}, nil
 }
 
 const (
@@ -79,18 +73,13 @@ const (
 	maxMicroseconds = 1<<63/1000 - 1
 )
 
-// number is strconv.ParseUint for what lies in a buffer.
-func number(digits []byte) (n uint64, ok bool) {
-	if len(digits) == 0 || len(digits) > 19 {
-		return 0, false
+// number reads the digits that a text begins with: at least one, and no more than always fit.
+func number(text []byte) (n uint64, rest []byte, ok bool) {
+	digits := 0
+	for ; digits < len(text) && text[digits]-'0' <= 9; digits++ {
+		n = n*10 + uint64(text[digits]-'0')
 	}
-	for _, d := range digits {
-		if d < '0' || d > '9' {
-			return 0, false
-		}
-		n = n*10 + uint64(d-'0')
-	}
-	return n, true
+	return n, text[digits:], digits > 0 && digits <= 19
 }
 
 // fromProcess : the facility is not the kernel's, which nothing else can write with.
@@ -101,9 +90,10 @@ func (l line) record() Record {
 }
 
 // unescape undoes what the kernel does to bytes that are not printable, and to backslashes: \x and two hexadecimal digits.
+// A text without any is not copied.
 func unescape(text []byte) string {
-	if !bytes.Contains(text, []byte(`\x`)) {
-		return string(text)
+	if bytes.IndexByte(text, '\\') < 0 {
+		return unsafe.String(unsafe.SliceData(text), len(text))
 	}
 	plain := make([]byte, 0, len(text))
 	for i := 0; i < len(text); i++ {

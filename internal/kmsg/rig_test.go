@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"os"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -130,7 +131,7 @@ func newNotes() *notes { return &notes{told: make(chan struct{}, 1)} }
 func (n *notes) Take(r Record) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.texts = append(n.texts, r.Text)
+	n.texts = append(n.texts, strings.Clone(r.Text))
 	n.nudge()
 	return !n.deaf
 }

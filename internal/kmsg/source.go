@@ -7,6 +7,7 @@ import (
 	"os"
 	"syscall"
 	"time"
+	"unsafe"
 
 	"golang.org/x/sys/unix"
 
@@ -76,8 +77,8 @@ type device struct {
 	// try reads once, for next, which says whether to wait. It is made once, as every record needs it.
 	try    func(fd uintptr) (done bool)
 	wait   bool
-	n      int
-	failed error
+	n      uintptr
+	failed unix.Errno
 }
 
 func openDevice(file *os.File) (*device, error) {
@@ -88,8 +89,9 @@ func openDevice(file *os.File) (*device, error) {
 	}
 	d := &device{file: file, raw: raw}
 	d.try = func(fd uintptr) bool {
-		d.n, d.failed = unix.Read(int(fd), d.buffer[:])
-		return !d.wait || !errors.Is(d.failed, unix.EAGAIN)
+		// The file does not block, so the scheduler need not know of the call: in a storm that keeps its monitor thread awake.
+		d.n, _, d.failed = unix.RawSyscall(unix.SYS_READ, fd, uintptr(unsafe.Pointer(&d.buffer)), uintptr(len(d.buffer)))
+		return !d.wait || d.failed != unix.EAGAIN
 	}
 	return d, nil
 }
@@ -104,11 +106,11 @@ func (d *device) next(wait bool) (line, error) {
 		return line{}, errInterrupted
 	case err != nil:
 		return line{}, fmt.Errorf("read %s: %w", devicePath, err)
-	case errors.Is(failed, unix.EAGAIN), errors.Is(failed, unix.EINTR):
+	case failed == unix.EAGAIN, failed == unix.EINTR:
 		return line{}, errNone
-	case errors.Is(failed, unix.EPIPE), errors.Is(failed, unix.EINVAL): // overwritten; larger than the buffer, and passed over
+	case failed == unix.EPIPE, failed == unix.EINVAL: // overwritten; larger than the buffer, and passed over
 		return line{}, errOverrun
-	case failed != nil:
+	case failed != 0:
 		return line{}, fmt.Errorf("read %s: %w", devicePath, failed)
 	case d.n == 0:
 		return line{}, fmt.Errorf("read %s: it ended", devicePath)

@@ -16,18 +16,19 @@ import (
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/probes/kernellog"
 	"github.com/fettle-dev/fettle/internal/probes/xid"
+	"github.com/fettle-dev/fettle/test/bench/figures"
 	"github.com/fettle-dev/fettle/test/fakenvml"
 )
 
 // perSecond is the rate of a storm that may take a tenth of a processor.
 const perSecond = 50_000
 
-// storms are what logs are flooded with; # stands for the number of the record.
+// storms are what logs are flooded with; # stands for the number of the record, and @ for that of one of eight devices.
 var storms = []struct{ name, text string }{
 	{"packets", "IN=eth0 OUT= SRC=192.0.2.1 DST=192.0.2.2 LEN=60 TOS=0x00 PREC=0x00 TTL=64 ID=# DF PROTO=TCP SPT=4711 DPT=443 SYN"},
-	{"errors of a disk", "I/O error, dev sda, sector # op 0x0:(READ) flags 0x0 phys_seg 1 prio class 2"},
+	{"errors of eight disks", "I/O error, dev nvme@n1, sector # op 0x0:(READ) flags 0x0 phys_seg 1 prio class 2"},
 	{"errors of ever other disks", "I/O error, dev dm-#, sector 8 op 0x0:(READ) flags 0x0 phys_seg 1 prio class 2"},
-	{"errors of a program on a GPU", "NVRM: Xid (PCI:0000:05:00): 13, pid=#, name=python, Graphics SM Warp Exception on (GPC 0, TPC 1, SM 0): Out Of Range Address"},
+	{"errors of a program on eight GPUs", "NVRM: Xid (PCI:0000:0@:00): 13, pid=#, name=python, Graphics SM Warp Exception on (GPC 0, TPC 1, SM 0): Out Of Range Address"},
 }
 
 // needles are said once each, in the middle of a storm.
@@ -45,12 +46,15 @@ var needles = []struct {
 // took, and the bytes that are kept afterwards.
 func weather(t testing.TB, text string, records int) (share float64, kept int64) {
 	before, after, _ := strings.Cut(text, "#")
-	buffer := make([]byte, 0, 256)
+	buffer, device := append(make([]byte, 0, 256), before...), strings.Index(before, "@")
 	log, rage := kmsg.NewStorm(t, records, perSecond, func(n uint64) []byte {
 		if i := int(n) - records/2; i >= 0 && i < len(needles) {
 			return []byte(needles[i].text)
 		}
-		return append(strconv.AppendUint(append(buffer, before...), n, 10), after...)
+		if device >= 0 {
+			buffer[device] = '0' + byte(n%8)
+		}
+		return append(strconv.AppendUint(buffer, n, 10), after...)
 	})
 	log.KeepIn(filepath.Join(t.TempDir(), "kernel-log.json"), "this boot")
 	defer log.Close()
@@ -103,13 +107,20 @@ func TestAStormHidesNoFaultAndLeavesLittle(t *testing.T) {
 	}
 }
 
-// BenchmarkStorm is five seconds of each storm. The budget is 10 % of a processor.
+// BenchmarkStorm gives the medians of five times two seconds of each storm, in turn with a bare loop that only reads as many
+// records. The budget is 10 % of a processor.
 func BenchmarkStorm(b *testing.B) {
 	for _, s := range storms {
 		b.Run(s.name, func(b *testing.B) {
-			share, kept := weather(b, s.text, b.N*5*perSecond)
+			var ours, bare []float64
+			var kept int64
+			for range 5 * b.N {
+				share, left := weather(b, s.text, 2*perSecond)
+				ours, bare, kept = append(ours, share), append(bare, kmsg.BareStorm(b, 2*perSecond, perSecond)), max(kept, left)
+			}
 			b.ReportMetric(0, "ns/op")
-			b.ReportMetric(100*share, "%-of-a-processor")
+			b.ReportMetric(100*figures.Median(ours), "%-of-a-processor")
+			b.ReportMetric(100*figures.Median(bare), "%-by-a-bare-loop")
 			b.ReportMetric(float64(kept), "B-kept")
 		})
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/fettle-dev/fettle/internal/kmsg"
+	"github.com/fettle-dev/fettle/internal/kmsg/form"
 )
 
 const (
@@ -31,18 +32,33 @@ type Rule struct {
 	// Texts are those of which a message must have one before Pattern is tried. Empty: Pattern is tried on every message.
 	Texts []string
 	// Pattern must match; nil: the text is enough. Its group "object", if there is one, names what is at fault.
-	Pattern *regexp.Regexp
+	Pattern *Pattern
 	// Match, where it is set, stands in place of Pattern: it says whether a message is one of the rule's, and what of.
 	Match func(text string) (object string, ok bool)
 	// Key tells apart what Match and that of Ends do.
 	Key string
 	// Except : messages that match are none of this rule. Nil: none.
-	Except *regexp.Regexp
+	Except *Pattern
 	// Count of messages of one object Within which it is a fault. Within zero: for as long as the machine is up.
 	Count  int
 	Within time.Duration
 	// Ends says that the object is well again; its group "object" names which, without one all are. Nil: only time does.
 	Ends *Rule
+}
+
+// Pattern is a form of messages that tells what they are about.
+type Pattern = form.Form[string]
+
+// NewPattern makes one of a regular expression, which must be valid. It tells the first group "object" that is not empty.
+func NewPattern(source string) *Pattern {
+	return form.New(source, func(re *regexp.Regexp, groups []string) (string, bool) {
+		for i, name := range re.SubexpNames() {
+			if name == "object" && groups[i] != "" {
+				return groups[i], true
+			}
+		}
+		return "", true
+	})
 }
 
 // Fault is one that stands.
@@ -96,7 +112,8 @@ func (t *Tally) Texts() []string {
 
 // Take counts a message, and says whether it was one that counts.
 func (t *Tally) Take(r kmsg.Record) (counted bool) {
-	for i, rule := range t.rules {
+	for i := range t.rules {
+		rule := &t.rules[i]
 		if object, ok := rule.match(r.Text); ok {
 			t.add(i, object, r)
 			counted = true
@@ -113,18 +130,11 @@ func (t *Tally) Take(r kmsg.Record) (counted bool) {
 
 // Definition is all that decides what the rule counts, as text: what was counted by one with the same can be counted on.
 func (r *Rule) Definition() string {
-	d := fmt.Sprintf("%q %q %q %q %d %d %q", r.Reason, r.Texts, source(r.Pattern), source(r.Except), r.count(), r.Within, r.Key)
+	d := fmt.Sprintf("%q %q %q %q %d %d %q", r.Reason, r.Texts, r.Pattern, r.Except, r.count(), r.Within, r.Key)
 	if r.Ends != nil {
 		d += " ends " + r.Ends.Definition()
 	}
 	return d
-}
-
-func source(pattern *regexp.Regexp) string {
-	if pattern == nil {
-		return ""
-	}
-	return pattern.String()
 }
 
 // match says whether a message is one of the rule's, and what of.
@@ -132,8 +142,10 @@ func (r *Rule) match(text string) (object string, ok bool) {
 	if len(r.Texts) > 0 && !slices.ContainsFunc(r.Texts, func(t string) bool { return strings.Contains(text, t) }) {
 		return "", false
 	}
-	if r.Except != nil && r.Except.MatchString(text) {
-		return "", false
+	if r.Except != nil {
+		if _, is := r.Except.Read(text); is {
+			return "", false
+		}
 	}
 	if r.Match != nil {
 		return r.Match(text)
@@ -141,16 +153,7 @@ func (r *Rule) match(text string) (object string, ok bool) {
 	if r.Pattern == nil {
 		return "", true
 	}
-	groups := r.Pattern.FindStringSubmatch(text)
-	if groups == nil {
-		return "", false
-	}
-	for i, name := range r.Pattern.SubexpNames() {
-		if name == "object" && object == "" {
-			object = groups[i]
-		}
-	}
-	return object, true
+	return r.Pattern.Read(text)
 }
 
 func (t *Tally) add(rule int, object string, r kmsg.Record) {
@@ -161,10 +164,10 @@ func (t *Tally) add(rule int, object string, r kmsg.Record) {
 			delete(counts, quietest(counts))
 		}
 		c = &count{}
-		counts[object] = c
+		counts[strings.Clone(object)] = c
 	}
 	if within := t.rules[rule].Within; len(c.Times) == 0 || within > 0 && r.At-c.Times[len(c.Times)-1] > within {
-		c.Text = shortened(r.Text)
+		c.Text = strings.Clone(shortened(r.Text))
 	}
 	c.Times = append(c.Times, r.At)
 	if over := len(c.Times) - t.rules[rule].count(); over > 0 {

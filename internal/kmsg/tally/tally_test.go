@@ -3,9 +3,10 @@ package tally
 import (
 	"fmt"
 	"reflect"
-	"regexp"
+	"slices"
 	"testing"
 	"time"
+	"unsafe"
 
 	"pgregory.net/rapid"
 
@@ -15,11 +16,11 @@ import (
 // rules: three errors of a disk within ten minutes; a crash, once and for all; a server that is silent until it answers.
 func rules() []Rule {
 	return []Rule{
-		{Reason: "Errors", Texts: []string{"error, dev "}, Pattern: regexp.MustCompile(`dev (?P<object>\w+)`), Except: regexp.MustCompile(`dev fd`), Count: 3, Within: 10 * time.Minute},
+		{Reason: "Errors", Texts: []string{"error, dev "}, Pattern: NewPattern(`dev (?P<object>\w+)`), Except: NewPattern(`dev fd`), Count: 3, Within: 10 * time.Minute},
 		{Reason: "Crash", Texts: []string{"Oops"}},
 		{
-			Reason: "Silent", Texts: []string{"not responding"}, Pattern: regexp.MustCompile(`server (?P<object>\S+) not`), Within: time.Hour,
-			Ends: &Rule{Texts: []string{"OK"}, Pattern: regexp.MustCompile(`server (?P<object>\S+) OK`)},
+			Reason: "Silent", Texts: []string{"not responding"}, Pattern: NewPattern(`server (?P<object>\S+) not`), Within: time.Hour,
+			Ends: &Rule{Texts: []string{"OK"}, Pattern: NewPattern(`server (?P<object>\S+) OK`)},
 		},
 	}
 }
@@ -99,13 +100,13 @@ func TestClear(t *testing.T) {
 }
 
 func TestTexts(t *testing.T) {
-	if got := New([]Rule{{Texts: []string{"failed"}, Ends: &Rule{Pattern: regexp.MustCompile(`(?i)recovered`)}}}).Texts(); got != nil {
+	if got := New([]Rule{{Texts: []string{"failed"}, Ends: &Rule{Pattern: NewPattern(`(?i)recovered`)}}}).Texts(); got != nil {
 		t.Errorf("an end without a text is not heard of by %q", got)
 	}
 	if got := New(rules()).Texts(); !reflect.DeepEqual(got, []string{"OK", "Oops", "error, dev ", "not responding"}) {
 		t.Errorf("%q", got)
 	}
-	if got := New(append(rules(), Rule{Pattern: regexp.MustCompile("x")})).Texts(); got != nil {
+	if got := New(append(rules(), Rule{Pattern: NewPattern("x")})).Texts(); got != nil {
 		t.Errorf("%q", got)
 	}
 }
@@ -173,4 +174,21 @@ func FuzzRecall(f *testing.F) {
 			t.Error(err)
 		}
 	})
+}
+
+// The reader writes each record over the one before.
+func TestNothingIsKeptOfTheReadersBuffer(t *testing.T) {
+	counts := New([]Rule{{Pattern: NewPattern(`^(?P<object>\w+) failed`)}})
+	buffer := []byte("sda failed once more")
+	for _, disk := range []string{"sda", "sdb", "sdc"} {
+		copy(buffer, disk)
+		for range 100 {
+			counts.Take(kmsg.Record{Text: unsafe.String(&buffer[0], len(buffer))})
+		}
+	}
+	clear(buffer)
+	want := []Fault{{Object: "sda", Text: "sda failed once more"}, {Object: "sdb", Text: "sdb failed once more"}, {Object: "sdc", Text: "sdc failed once more"}}
+	if got := counts.Standing(0); !slices.Equal(got, want) {
+		t.Errorf("%+v", got)
+	}
 }

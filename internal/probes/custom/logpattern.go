@@ -49,20 +49,24 @@ func (o LogPatternOptions) Validate(fault func(what, allowed string, keys ...str
 func (o LogPatternOptions) OwnReasons() reasons.Table { return o.Reason.declared() }
 
 func (o LogPatternOptions) rule() tally.Rule {
-	r := tally.Rule{Reason: LogMatched, Pattern: o.Pattern.compile(), Count: o.Count, Within: o.Within}
+	r := tally.Rule{Reason: LogMatched, Pattern: tally.NewPattern(string(o.Pattern)), Count: o.Count, Within: o.Within}
 	r.Texts = literal(r.Pattern.String())
 	if o.Except != "" {
-		r.Except = o.Except.compile()
+		r.Except = tally.NewPattern(string(o.Except))
 	}
 	if o.Ends != "" {
-		r.Ends = &tally.Rule{Pattern: o.Ends.compile(), Texts: literal(string(o.Ends))}
+		r.Ends = &tally.Rule{Pattern: tally.NewPattern(string(o.Ends)), Texts: literal(string(o.Ends))}
 	}
 	return r
 }
 
 // literal is the plain text that every match of a pattern has, where it begins with one; nil: it does not.
 func literal(pattern string) []string {
-	plain, _ := regexp.MustCompile(strings.TrimPrefix(pattern, "^")).LiteralPrefix()
+	unanchored, err := regexp.Compile(strings.TrimPrefix(pattern, "^"))
+	if err != nil { // the anchor was repeated, as in ^*error
+		return nil
+	}
+	plain, _ := unanchored.LiteralPrefix()
 	if strings.ContainsFunc(plain, func(r rune) bool { return r < ' ' || r == '\\' || r > '~' }) || len(plain) < shortestLiteral {
 		return nil
 	}

@@ -2,7 +2,6 @@ package kernellog
 
 import (
 	"context"
-	"regexp"
 	"slices"
 	"time"
 
@@ -42,10 +41,10 @@ var kernelReasons = reasons.Table{
 }
 
 // criticalHung matches the names of tasks, as the kernel cuts them off, without which a node runs no pods.
-var criticalHung = regexp.MustCompile(`^INFO: task (?P<object>kubelet|containerd|containerd-shim|dockerd|crio|conmon|runc|systemd|nvidia-[^:]*|nv_queue):\d+ blocked .*for more than`)
+var criticalHung = tally.NewPattern(`^INFO: task (?P<object>kubelet|containerd|containerd-shim|dockerd|crio|conmon|runc|systemd|nvidia-[^:]*|nv_queue):\d+ blocked .*for more than`)
 
 // hung : of a name such as kworker/u8:3 what comes before the slash is the object.
-var hung = regexp.MustCompile(`^INFO: task (?P<object>[^/:]+)(?:[/:].*)?:\d+ blocked .*for more than`)
+var hung = tally.NewPattern(`^INFO: task (?P<object>[^/:]+)(?:[/:].*)?:\d+ blocked .*for more than`)
 
 // hungWithin is some multiple of the two minutes after which the kernel says again that a task hangs. It does so ten times.
 const hungWithin = 10 * time.Minute
@@ -53,7 +52,7 @@ const hungWithin = 10 * time.Minute
 // oops matches what the kernel says of a fault of its own, from the first word on: what it says of others begins with their
 // names, which anybody chooses. What such a name could have in it is told apart by what follows: nothing, or the kernel's
 // features in capitals, before which there is as much space as the architecture likes.
-var oops = regexp.MustCompile(`^(?:` +
+var oops = tally.NewPattern(`^(?:` +
 	`BUG: [Uu]nable to handle |BUG: [Kk]ernel NULL pointer dereference|Unable to handle kernel |kernel BUG at .*(?::\d+!|info unavailable\])$|` +
 	// x86, from 6.10 on with Oops before all of them; s390; POWER; ARM.
 	`(?:Oops|(?:Oops: )?(?:general protection fault|invalid opcode|divide error|double fault|stack segment|segment not present|invalid TSS|int3|control protection fault|kernel stack overflow|Oops)\b.*): [0-9a-f]{4}(?: ilc:\d)? ` + dieCount + `|` +
@@ -77,29 +76,29 @@ var kernelRules = []tally.Rule{
 	{Reason: TaskHung, Texts: []string{"INFO: task "}, Pattern: hung, Except: criticalHung, Within: hungWithin},
 	{
 		Reason: Lockup, Texts: []string{"BUG: soft lockup - CPU#", "detected hard LOCKUP on cpu"},
-		Pattern: regexp.MustCompile(`^(?:(?:NMI )?watchdog: )?(?:CPU\d+: )?(?:BUG: soft lockup - CPU#\d|Watchdog detected hard LOCKUP on cpu \d)`),
+		Pattern: tally.NewPattern(`^(?:(?:NMI )?watchdog: )?(?:CPU\d+: )?(?:BUG: soft lockup - CPU#\d|Watchdog detected hard LOCKUP on cpu \d)`),
 		Within:  30 * time.Minute,
 	},
 	{
 		Reason: RCUStall, Texts: []string{"self-detected stall on CPU", "detected stalls on CPUs", "detected expedited stalls on CPUs"},
-		Pattern: regexp.MustCompile(`^(?:rcu: )?INFO: \w+ (?:self-detected stall on CPU|detected (?:expedited )?stalls on CPUs)`),
+		Pattern: tally.NewPattern(`^(?:rcu: )?INFO: \w+ (?:self-detected stall on CPU|detected (?:expedited )?stalls on CPUs)`),
 		Within:  30 * time.Minute,
 	},
 	// What a control group's limit kills is worded "Memory cgroup out of memory".
 	{
 		Reason: OutOfMemory, Texts: []string{"Out of memory: Kill", "Out of memory (oom_kill_allocating_task): Kill"},
-		Pattern: regexp.MustCompile(`^Out of memory(?: \(oom_kill_allocating_task\))?: Kill(?:ed)? process \d`),
+		Pattern: tally.NewPattern(`^Out of memory(?: \(oom_kill_allocating_task\))?: Kill(?:ed)? process \d`),
 		Count:   3, Within: 10 * time.Minute,
 	},
 	{
 		Reason: HardwareError, Texts: []string{"Machine Check Exception", "Uncorrected hardware memory error", "event severity: fatal", "event severity: recoverable", "Memory failure: "},
-		Pattern: regexp.MustCompile(`^(?:(?:mce: )?(?:\{\d+\})?\[Hardware Error\]: |mce: Uncorrected|Uncorrected|Memory failure: 0x)`),
+		Pattern: tally.NewPattern(`^(?:(?:mce: )?(?:\{\d+\})?\[Hardware Error\]: |mce: Uncorrected|Uncorrected|Memory failure: 0x)`),
 		Within:  24 * time.Hour,
 	},
-	{Reason: PagesBad, Texts: []string{"BUG: Bad page state", "BUG: Bad page map"}, Pattern: regexp.MustCompile(`^BUG: Bad page (?:state|map) in process `)},
+	{Reason: PagesBad, Texts: []string{"BUG: Bad page state", "BUG: Bad page map"}, Pattern: tally.NewPattern(`^BUG: Bad page (?:state|map) in process `)},
 	{
-		Reason: Overheated, Texts: []string{"temperature above threshold", "temperature is above threshold"}, Pattern: regexp.MustCompile(`^(?:mce: )?CPU\d+: (?:Core|Package) temperature (?:is )?above`), Within: 10 * time.Minute,
-		Ends: &tally.Rule{Texts: []string{"temperature/speed normal"}, Pattern: regexp.MustCompile(`^(?:mce: )?CPU\d+: (?:Core|Package) temperature/speed`)},
+		Reason: Overheated, Texts: []string{"temperature above threshold", "temperature is above threshold"}, Pattern: tally.NewPattern(`^(?:mce: )?CPU\d+: (?:Core|Package) temperature (?:is )?above`), Within: 10 * time.Minute,
+		Ends: &tally.Rule{Texts: []string{"temperature/speed normal"}, Pattern: tally.NewPattern(`^(?:mce: )?CPU\d+: (?:Core|Package) temperature/speed`)},
 	},
 }
 

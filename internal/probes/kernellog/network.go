@@ -1,7 +1,6 @@
 package kernellog
 
 import (
-	"regexp"
 	"time"
 
 	"github.com/fettle-dev/fettle/internal/health"
@@ -33,19 +32,19 @@ var networkReasons = reasons.Table{
 var networkRules = []tally.Rule{
 	{
 		Reason: NICFailed, Texts: []string{"device's health compromised", "health recovery flow aborted", "assert_exit_ptr", "Firmware halted", "PCIe link lost, device now detached", "Adapter removed", "FW non-fatal reset event received"},
-		Pattern: regexp.MustCompile(`^(?P<object>(?:mlx5_core|bnxt_en|igb|igc|ixgbe|ice|i40e|ena|qede?) [0-9a-f:.]+[0-9a-f])`),
+		Pattern: tally.NewPattern(`^(?P<object>(?:mlx5_core|bnxt_en|igb|igc|ixgbe|ice|i40e|ena|qede?) [0-9a-f:.]+[0-9a-f])`),
 		Within:  time.Hour,
 	},
-	{Reason: NICHot, Texts: []string{"High Temperature", "High temperature on sensors"}, Pattern: regexp.MustCompile(`^(?P<object>mlx5_core [0-9a-f:.]+[0-9a-f])`), Within: time.Hour},
-	{Reason: NICPower, Texts: []string{"Detected insufficient power on the PCIe slot"}, Pattern: regexp.MustCompile(`^(?P<object>mlx5_core [0-9a-f:.]+[0-9a-f])`)},
+	{Reason: NICHot, Texts: []string{"High Temperature", "High temperature on sensors"}, Pattern: tally.NewPattern(`^(?P<object>mlx5_core [0-9a-f:.]+[0-9a-f])`), Within: time.Hour},
+	{Reason: NICPower, Texts: []string{"Detected insufficient power on the PCIe slot"}, Pattern: tally.NewPattern(`^(?P<object>mlx5_core [0-9a-f:.]+[0-9a-f])`)},
 	{
 		// "NETDEV WATCHDOG: eth0 (driver): transmit queue 0 timed out"; since 6.6 the driver and the interface come first.
 		Reason: TransmitHung, Texts: []string{"NETDEV WATCHDOG: "},
-		Pattern: regexp.MustCompile(`^(?:NETDEV WATCHDOG: (?P<object>\S+) \(|(?:[\w-]+ \S*[^\s:] )?(?P<object>[^\s:]+)(?: \([^)]*\))?: NETDEV WATCHDOG: )`),
+		Pattern: tally.NewPattern(`^(?:NETDEV WATCHDOG: (?P<object>\S+) \(|(?:[\w-]+ \S*[^\s:] )?(?P<object>[^\s:]+)(?: \([^)]*\))?: NETDEV WATCHDOG: )`),
 		Within:  30 * time.Minute,
 	},
 	{
-		Reason: NamespaceStuck, Texts: []string{"unregister_netdevice: waiting for "}, Pattern: regexp.MustCompile(`^unregister_netdevice: waiting for (?P<object>\S+) to become free`),
+		Reason: NamespaceStuck, Texts: []string{"unregister_netdevice: waiting for "}, Pattern: tally.NewPattern(`^unregister_netdevice: waiting for (?P<object>\S+) to become free`),
 		Count: 3, Within: 10 * time.Minute,
 	},
 }

@@ -222,7 +222,7 @@ func TestEveryRuleHasAWording(t *testing.T) {
 // What a rule has counted is kept under a key of its own, so that it is counted on whatever becomes of others.
 func TestAKeyIsOfOneRule(t *testing.T) {
 	rules := func(within time.Duration, more ...tally.Rule) []tally.Rule {
-		return append(more, tally.Rule{Reason: "A", Texts: []string{"aaaa"}, Pattern: regexp.MustCompile("a"), Ends: &tally.Rule{Texts: []string{"well"}}}, tally.Rule{Reason: "B", Texts: []string{"bbbb"}, Within: within})
+		return append(more, tally.Rule{Reason: "A", Texts: []string{"aaaa"}, Pattern: tally.NewPattern("a"), Ends: &tally.Rule{Texts: []string{"well"}}}, tally.Rule{Reason: "B", Texts: []string{"bbbb"}, Within: within})
 	}
 	was := NewLog(nil, "kind", rules(time.Hour), false)
 	a, b := was.rules[0].key, was.rules[1].key
@@ -385,4 +385,17 @@ func FuzzRules(f *testing.F) {
 			}
 		}
 	})
+}
+
+// Patterns are compiled when they are first needed, which must not be when a wrong one is found out.
+func TestEveryPatternCompiles(t *testing.T) {
+	for _, first := range slices.Concat(kernelRules, networkRules, storageRules) {
+		for r := &first; r != nil; r = r.Ends {
+			for _, p := range []*tally.Pattern{r.Pattern, r.Except} {
+				if _, err := regexp.Compile(p.String()); err != nil {
+					t.Errorf("%s: %v", first.Reason, err)
+				}
+			}
+		}
+	}
 }

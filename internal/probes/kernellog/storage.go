@@ -3,7 +3,6 @@ package kernellog
 import (
 	"errors"
 	"io/fs"
-	"regexp"
 	"strings"
 	"time"
 
@@ -37,43 +36,46 @@ var storageReasons = reasons.Table{
 	UnreadableReason,
 }
 
+// ioErrorOf is what comes before the name of a device that failed.
+const ioErrorOf = `^(?:\w+: )?(?:(?:I/O|critical \w+) error, dev |Buffer I/O error on dev(?:ice)? )`
+
 // storageRules : see kernelRules.
 var storageRules = []tally.Rule{
 	{
 		Reason: FilesystemShutDown, Texts: []string{"Filesystem has been shut down", "Shutting down filesystem", "User initiated shutdown received", "forced readonly"},
-		Pattern: regexp.MustCompile(`^(?:XFS \((?P<object>[^)]+)\)|BTRFS.*\(device (?P<object>[^): ]+))`),
-		Ends:    &tally.Rule{Texts: []string{"Mounting V", "Unmounting Filesystem", "first mount of filesystem", "disk space caching is enabled"}, Pattern: regexp.MustCompile(`^(?:XFS \((?P<object>[^)]+)\)|BTRFS info \(device (?P<object>[^): ]+))`)},
+		Pattern: tally.NewPattern(`^(?:XFS \((?P<object>[^)]+)\)|BTRFS.*\(device (?P<object>[^): ]+))`),
+		Ends:    &tally.Rule{Texts: []string{"Mounting V", "Unmounting Filesystem", "first mount of filesystem", "disk space caching is enabled"}, Pattern: tally.NewPattern(`^(?:XFS \((?P<object>[^)]+)\)|BTRFS info \(device (?P<object>[^): ]+))`)},
 	},
 	{
 		Reason: DeviceLost, Texts: []string{"Removing after probe failure", "Disabling device after reset failure", "rejecting I/O to offline device", "rejecting I/O to dead device", "Device not ready; aborting reset"},
-		Pattern: regexp.MustCompile(`^(?:nvme (?P<object>nvme\d+)|(?:sd|scsi) (?P<object>\d+(?::\d+)+)): `),
+		Pattern: tally.NewPattern(`^(?:nvme (?P<object>nvme\d+)|(?:sd|scsi) (?P<object>\d+(?::\d+)+)): `),
 	},
 	{
 		Reason: FilesystemDamaged, Texts: []string{"EXT4-fs error (device ", "EXT3-fs error (device ", "EXT2-fs error (device ", "Corruption detected", "Metadata corruption detected", "metadata I/O error", "Metadata CRC error detected", "BTRFS error (device ", "BTRFS critical (device "},
-		Pattern: regexp.MustCompile(`^(?:EXT[234]-fs error \(device (?P<object>[^)]+)\)|XFS \((?P<object>[^)]+)\)|BTRFS (?:error|critical) \(device (?P<object>[^): ]+))`),
+		Pattern: tally.NewPattern(`^(?:EXT[234]-fs error \(device (?P<object>[^)]+)\)|XFS \((?P<object>[^)]+)\)|BTRFS (?:error|critical) \(device (?P<object>[^): ]+))`),
 		Within:  time.Hour,
 	},
 	{
 		Reason: IOErrors, Texts: []string{"I/O error, dev ", "critical medium error, dev ", "critical target error, dev ", "Buffer I/O error on dev"},
-		Pattern: regexp.MustCompile(`^(?:\w+: )?(?:(?:I/O|critical \w+) error, dev |Buffer I/O error on dev(?:ice)? )(?P<object>[\w!-]+)`),
+		Pattern: tally.NewPattern(ioErrorOf + `(?P<object>[\w!-]+)`),
 		// What has no medium in it fails at every look.
-		Except: regexp.MustCompile(`dev(?:ice)? (?:fd|sr)\d`),
+		Except: tally.NewPattern(ioErrorOf + `(?:fd|sr)\d`),
 		Count:  3, Within: 10 * time.Minute,
 	},
 	{
 		Reason: DeviceResets, Texts: []string{", reset controller", "controller is down; will reset", ", completion polled", "hard resetting link", "attempting task abort", "Power-on or device reset occurred"},
-		Pattern: regexp.MustCompile(`^(?:nvme (?P<object>nvme\d+): |(?P<object>ata\d+)[.\d]*: |(?:sd|scsi) (?P<object>\d+(?::\d+)+): )`),
+		Pattern: tally.NewPattern(`^(?:nvme (?P<object>nvme\d+): |(?P<object>ata\d+)[.\d]*: |(?:sd|scsi) (?P<object>\d+(?::\d+)+): )`),
 		Count:   3, Within: 30 * time.Minute,
 	},
 	{
-		Reason: PathFailed, Texts: []string{"Failing path "}, Pattern: regexp.MustCompile(`^device-mapper: multipath: (?:\d+:\d+: )?Failing path (?P<object>\d+:\d+)`),
-		Ends: &tally.Rule{Texts: []string{"Reinstating path "}, Pattern: regexp.MustCompile(`^device-mapper: multipath: (?:\d+:\d+: )?Reinstating path (?P<object>\d+:\d+)`)},
+		Reason: PathFailed, Texts: []string{"Failing path "}, Pattern: tally.NewPattern(`^device-mapper: multipath: (?:\d+:\d+: )?Failing path (?P<object>\d+:\d+)`),
+		Ends: &tally.Rule{Texts: []string{"Reinstating path "}, Pattern: tally.NewPattern(`^device-mapper: multipath: (?:\d+:\d+: )?Reinstating path (?P<object>\d+:\d+)`)},
 	},
 	{
 		Reason: ServerSilent, Texts: []string{" not responding, still trying", " not responding, timed out", " has not responded in "},
-		Pattern: regexp.MustCompile(`^(?:nfs: server (?P<object>\S+) not responding|(?:CIFS|CIFS VFS): .*\\\\(?P<object>[^\\ ]+) has not responded)`),
+		Pattern: tally.NewPattern(`^(?:nfs: server (?P<object>\S+) not responding|(?:CIFS|CIFS VFS): .*\\\\(?P<object>[^\\ ]+) has not responded)`),
 		Within:  10 * time.Minute,
-		Ends:    &tally.Rule{Texts: []string{"nfs: server "}, Pattern: regexp.MustCompile(`^nfs: server (?P<object>\S+) OK`)},
+		Ends:    &tally.Rule{Texts: []string{"nfs: server "}, Pattern: tally.NewPattern(`^nfs: server (?P<object>\S+) OK`)},
 	},
 }
 

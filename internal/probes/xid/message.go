@@ -5,9 +5,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
-	"sync/atomic"
 
+	"github.com/fettle-dev/fettle/internal/kmsg/form"
 	"github.com/fettle-dev/fettle/internal/nvidia"
 )
 
@@ -47,50 +46,47 @@ func (r Rule) texts() []string {
 	return texts
 }
 
-// forms are those of messages. They are compiled at the first, which most machines never have.
-var forms = sync.OnceValue(func() (f struct{ xid, sxid, fell, found *regexp.Regexp }) {
-	const address = `([0-9A-Fa-f]+:[0-9A-Fa-f]+:[0-9A-Fa-f]+(?:\.[0-7])?)`
-	// The bus was not named at first, nor the function until drivers of 2019; a GPU that is partitioned names the instance.
-	f.xid = regexp.MustCompile(`^NVRM: Xid \((?:PCI:)?` + address + `(?: [^)]*)?\): (\d+)`)
-	f.sxid = regexp.MustCompile(`^nvidia-nvswitch\d+: SXid \(PCI:` + address + `\): (\d+)`)
-	// Without a code: "NVRM: GPU 0000:05:00.0: GPU has fallen off the bus.", "NVRM: The NVIDIA GPU 0000:05:00.0 … fell off …".
-	// The latter is one message of three lines.
-	f.fell = regexp.MustCompile(`(?s)^NVRM: (?:The NVIDIA )?GPU (?:at )?(?:PCI:)?` + address + `.*f[ea]ll(?:en)? off the bus`)
-	// A device that the kernel finds on the bus is not the one that was there before.
-	f.found = regexp.MustCompile(`^pci ` + address + `: \[10de:`)
-	return f
-})
+const pciAddress = `([0-9A-Fa-f]+:[0-9A-Fa-f]+:[0-9A-Fa-f]+(?:\.[0-7])?)`
 
-// head is a message up to its code, and what that says.
+// head is a message up to its code: what that says, and its length in bytes.
 type head struct {
-	words string
 	event
+	length int
 }
 
-// lastHead spares the patterns in a storm, where one device says the same thousands of times a second.
-var lastHead atomic.Pointer[head]
+// Forms of messages.
+var (
+	withCode = []*form.Form[head]{
+		// The bus was not named at first, nor the function until drivers of 2019; a GPU that is partitioned names the instance.
+		headForm(false, `^NVRM: Xid \((?:PCI:)?`+pciAddress+`(?: [^)]*)?\): (\d+)`),
+		headForm(true, `^nvidia-nvswitch\d+: SXid \(PCI:`+pciAddress+`\): (\d+)`),
+	}
+	// Without a code: "NVRM: GPU 0000:05:00.0: GPU has fallen off the bus.", "NVRM: The NVIDIA GPU 0000:05:00.0 … fell off …".
+	// The latter is one message of three lines.
+	fellOffBus = form.New(`(?s)^NVRM: (?:The NVIDIA )?GPU (?:at )?(?:PCI:)?`+pciAddress+`.*?f[ea]ll(?:en)? off the bus`,
+		func(_ *regexp.Regexp, m []string) (event, bool) { return made(false, m[1], strconv.Itoa(fellOff)) })
+	// A device that the kernel finds on the bus is not the one that was there before.
+	foundOnBus = form.New(`^pci `+pciAddress+`: \[10de:`, func(_ *regexp.Regexp, m []string) (string, bool) {
+		at, err := nvidia.ParseAddress(m[1])
+		return at, err == nil
+	})
+)
+
+func headForm(ofSwitch bool, source string) *form.Form[head] {
+	return form.New(source, func(_ *regexp.Regexp, m []string) (head, bool) {
+		e, ok := made(ofSwitch, m[1], m[2])
+		return head{e, len(m[0])}, ok
+	})
+}
 
 // parse reads a message of the driver's about a device.
 func parse(text string) (event, bool) {
-	if h := lastHead.Load(); h != nil {
-		if rest, same := strings.CutPrefix(text, h.words); same && strings.HasPrefix(rest, ",") {
-			return h.with(rest), true
+	for _, f := range withCode {
+		if h, is := f.Read(text); is {
+			return h.with(text[h.length:]), true
 		}
 	}
-	for _, form := range []*regexp.Regexp{forms().xid, forms().sxid} {
-		if m := form.FindStringSubmatch(text); m != nil {
-			e, ok := made(form == forms().sxid, m[1], m[2])
-			if !ok {
-				return event{}, false
-			}
-			lastHead.Store(&head{m[0], e})
-			return e.with(text[len(m[0]):]), true
-		}
-	}
-	if m := forms().fell.FindStringSubmatch(text); m != nil {
-		return made(false, m[1], strconv.Itoa(fellOff))
-	}
-	return event{}, false
+	return fellOffBus.Read(text)
 }
 
 func made(ofSwitch bool, address, code string) (event, bool) {
@@ -122,9 +118,8 @@ func ended(text string) (address string, ok bool) {
 	if strings.HasPrefix(text, "NVRM: loading NVIDIA UNIX") {
 		return "", true
 	}
-	if m := forms().found.FindStringSubmatch(text); m != nil {
-		at, err := nvidia.ParseAddress(m[1])
-		return at, err == nil
+	if at, is := foundOnBus.Read(text); is {
+		return at, true
 	}
 	if e, is := parse(text); is && e.code == recoveryAction && strings.Contains(e.text, "(None)") {
 		return e.address, true

@@ -107,12 +107,17 @@ func (p policy) split() policy {
 
 // holds says whether a rule holds for an event: its own codes count before those of rules that name none.
 func (p policy) holds(rule int, e event) bool {
-	r := p[rule]
+	r := &p[rule]
 	if r.Switch != e.ofSwitch || !strings.Contains(e.text, r.Text) {
 		return false
 	}
 	if slices.Contains(r.Codes, e.code) {
 		return true
 	}
-	return len(r.Codes) == 0 && !slices.ContainsFunc(p, func(o Rule) bool { return o.Switch == e.ofSwitch && slices.Contains(o.Codes, e.code) })
+	for i := range p {
+		if p[i].Switch == e.ofSwitch && slices.Contains(p[i].Codes, e.code) {
+			return false
+		}
+	}
+	return len(r.Codes) == 0
 }
