@@ -280,7 +280,12 @@ func (p *part) count(i int, m *Member, ignored, free bool) {
 
 // present reports whether a member was let in with the present batch. API servers keep times in seconds.
 func (p *part) present(m *Member) bool {
-	return p.of.Strategy != nil && m.Batch == p.batches.Number+1 && !m.Picked.Before(p.batches.Began.Truncate(time.Second))
+	return p.of.Strategy != nil && p.batches.Present(m)
+}
+
+// Present reports whether a member was let in with the batch that has not been judged yet.
+func (b Batches) Present(m *Member) bool {
+	return m.Batch == b.Number+1 && !m.Picked.Before(b.Began.Truncate(time.Second))
 }
 
 // evaluate closes the present batch if all of its members have ended, but for those that are held.

@@ -101,6 +101,8 @@ type Conductor struct {
 	changed atomic.Bool
 	// lapsed : something was left undone since it was not certain who leads.
 	lapsed atomic.Bool
+	// unreviewed : a pass has met a grant that it could not take back, since it was being written.
+	unreviewed atomic.Bool
 	// foreign : NodeWrights were not ours at the last pass. It belongs to the goroutine of the passes.
 	foreign bool
 	wakes   chan struct{}

@@ -3,8 +3,10 @@ package conductor
 import (
 	"context"
 	"slices"
+	"strconv"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -70,4 +72,27 @@ func TestABatchBeginsAtThePaceOfTheAPIServer(t *testing.T) {
 	if api.crowded.Load() {
 		t.Error("of four workers more than one wrote admissions")
 	}
+}
+
+func TestSlowAgentsSlowThePaceAndDeadOnesDoNotStopIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		called := make(chan string, 2)
+		p := newPace(workersPerStart, func(node string) { called <- node })
+		for i := range maxUnanswered {
+			p.sent("fleet", strconv.Itoa(i))
+		}
+		if p.enter("fleet", "a") || p.enter("fleet", "b") {
+			t.Fatal("more are let in though no agent has answered")
+		}
+		began := time.Now()
+		p.answered("fleet", "0")
+		if node := <-called; node != "a" || time.Since(began) != 0 {
+			t.Errorf("%s is called %s after an answer", node, time.Since(began))
+		}
+		p.sent("fleet", "a")
+		p.leave("a")
+		if node := <-called; node != "b" || time.Since(began) != answerTime {
+			t.Errorf("without an answer %s is called after %s", node, time.Since(began))
+		}
+	})
 }

@@ -173,6 +173,9 @@ func (p *pass) member(w *wright, r *row, node, compartment int) rollout.Member {
 	taint := rollout.Intolerable(r.node, w.object.Spec.AdditionalTolerations, p.o.Comparison, s.standing.Begun(), p.o.Marks.Own()...)
 	m := rollout.MemberOf(s.standing, node, compartment, r.compartment, taint)
 	if g := s.grant; g != nil && m.State == rollout.Idle {
+		if s.writing {
+			p.unreviewed.Store(true)
+		}
 		m.State, m.Picked, m.Batch = rollout.Working, g.picked, 0
 		if g.compartment == r.compartment {
 			m.Batch = int(g.batch)
@@ -195,7 +198,7 @@ func (p *pass) carryOut(ctx context.Context, w *wright, index int, o rollout.Out
 			all = false
 			continue
 		}
-		if r.inLine() && o.Waits[i] == (rollout.Wait{}) {
+		if r.inLine() && r.seat.obstacle.Reason == "" && o.Waits[i] == (rollout.Wait{}) {
 			o.Waits[i].Reason = rollout.Turn
 		}
 		news = p.note(w, r, p.fleet.Rollouts[index].Members[i].Taint, o.Waits[i]) || news

@@ -22,9 +22,12 @@ func (p *pass) review() {
 			continue
 		}
 		members := slices.Clone(asked.Rollouts[i].Members)
+		gated := gatedBatches(&asked.Rollouts[i], rows)
 		for j := range rows {
-			if rows[j].inLine() {
-				members[j].State = rollout.Idle
+			if m := &members[j]; rows[j].inLine() {
+				if m.State = rollout.Idle; gated[m.Compartment] {
+					m.Batch = 0
+				}
 			}
 		}
 		asked.Rollouts[i].Members, waiting = members, true
@@ -42,6 +45,21 @@ func (p *pass) review() {
 	}
 }
 
+// gatedBatches says of each compartment whether its gate is closed while no node of its present batch has begun: the batch is then
+// still before the gate.
+func gatedBatches(r *rollout.Rollout, rows []row) []bool {
+	gated := make([]bool, len(r.Compartments))
+	for i := range gated {
+		gated[i] = r.Compartments[i].Gate != ""
+	}
+	for i := range rows {
+		if m := &r.Members[i]; !rows[i].inLine() && r.Compartments[m.Compartment].Batches.Present(m) {
+			gated[m.Compartment] = false
+		}
+	}
+	return gated
+}
+
 // revoke takes a grant back unless it is being written by now, and has the member stand as it does then.
 func (p *pass) revoke(w *wright, r *row, m *rollout.Member) {
 	p.board.with(r.node.Name, w.object.Name, func(s *seat) {
@@ -55,9 +73,26 @@ func (p *pass) revoke(w *wright, r *row, m *rollout.Member) {
 // claim reports whether a grant still stands, and keeps passes from taking it back from now on.
 func (t *turn) claim(g *grant) (stands bool) {
 	t.board.with(t.node.Name, g.of.object.Name, func(s *seat) {
-		if stands = s.grant == g; stands {
-			s.writing = true
+		if stands = s.grant == g; stands && !s.writing {
+			s.writing, t.claimed = true, append(t.claimed, g.of.object.Name)
 		}
 	})
 	return stands
+}
+
+// tried takes down that the grants among edits may be written by now, whatever the answer was.
+func (t *turn) tried(edits []edit) {
+	t.claimed = slices.DeleteFunc(t.claimed, func(name string) bool {
+		return slices.ContainsFunc(edits, func(e edit) bool { return e.nodeWright == name })
+	})
+}
+
+// unclaim leaves the grants that could not be written to the passes again: a Secret may be missing for days.
+func (t *turn) unclaim() {
+	for _, name := range t.claimed {
+		t.board.with(t.node.Name, name, func(s *seat) { s.writing = false })
+		if t.unreviewed.Swap(false) {
+			t.wake()
+		}
+	}
 }

@@ -1,15 +1,23 @@
 package conductor
 
 import (
+	"context"
+	"errors"
+	"sync/atomic"
 	"testing"
 
+	"github.com/go-logr/logr"
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/intstr"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/rollout"
+	"github.com/fettle-dev/fettle/internal/rollout/summary"
 	"github.com/fettle-dev/fettle/test/await"
 )
 
@@ -72,4 +80,59 @@ func TestWhoWaitsInLineIsJudgedAgain(t *testing.T) {
 func spent(l *leader, node string) bool {
 	s, _ := l.board.get(node, "loud")
 	return s.grant == nil && s.wait.Reason == rollout.BudgetSpent
+}
+
+// denying lets no HostWork be made.
+type denying struct{ client.Client }
+
+func (d denying) Create(ctx context.Context, o client.Object, options ...client.CreateOption) error {
+	if _, is := o.(*fettlev1alpha1.HostWork); is {
+		return apierrors.NewForbidden(schema.GroupResource{Resource: "hostworks"}, o.GetName(), errors.New("a change freeze"))
+	}
+	return d.Client.Create(ctx, o, options...)
+}
+
+// A batch of which nothing could be written has not begun: a gate that closes meanwhile holds it.
+func TestWhoseAdmissionCannotBeWrittenIsJudgedAgain(t *testing.T) {
+	for reason, obstacle := range map[string]func(*Options){
+		summary.Unsealed: func(o *Options) { o.PullSecret = "missing" },
+		summary.Denied:   func(o *Options) { o.Client = denying{o.Client} },
+	} {
+		t.Run(reason, func(t *testing.T) {
+			w := newWorld(t)
+			w.nodes(t, 1)
+			w.create(t, batched("careful"), nodeWright("loud", interrupted, by("careful")))
+			var unready atomic.Pointer[[]string]
+			unready.Store(&[]string{})
+			l := w.lead(t, obstacle, func(o *Options) {
+				o.Unready = func([]fettlev1alpha1.GateObject) []string { return *unready.Load() }
+			})
+			w.holds(t, "loud", summary.Blocked, reason)
+			unready.Store(&[]string{"Deployment router"})
+			l.Wake()
+			await.That(t, "its grant to be taken back", func() bool {
+				s, _ := l.board.get("n0", "loud")
+				return s.grant == nil && s.wait.Reason == rollout.GateClosed && s.obstacle.Reason == ""
+			})
+		})
+	}
+}
+
+// An admission is written, and then again as if the answer had been lost and the cache were behind.
+func TestALostAnswerFreesNoPlace(t *testing.T) {
+	w := newWorld(t)
+	w.nodes(t, 1)
+	c := New(Options{Live: w, Client: w, Log: logr.Discard()})
+	t.Cleanup(c.queue.ShutDown)
+	c.board.with("n0", "loud", func(s *seat) { s.grant = &grant{id: "a1"} })
+	for range 2 {
+		plan := &fettlev1alpha1.PlannedWork{NodeWright: "loud", UID: "uid", Revision: "r", Admission: &fettlev1alpha1.Admission{ID: "a1", NotAfter: metav1.Now(), Picked: metav1.Now()}}
+		is := &turn{Conductor: c, scene: &scene{}, node: w.node(t, "n0")}
+		if err := is.put(t.Context(), []edit{{nodeWright: "loud", put: plan, admits: true}}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if s, _ := c.board.get("n0", "loud"); s.grant == nil {
+		t.Error("its place is free for another, though it is let in")
+	}
 }

@@ -7,11 +7,9 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/uuid"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -21,7 +19,6 @@ import (
 	"github.com/fettle-dev/fettle/internal/rollout"
 	"github.com/fettle-dev/fettle/internal/rollout/marks"
 	"github.com/fettle-dev/fettle/internal/rollout/summary"
-	"github.com/fettle-dev/fettle/internal/rollout/summary/publish"
 )
 
 // turn is one look at one node.
@@ -32,6 +29,8 @@ type turn struct {
 	work  *fettlev1alpha1.HostWork
 	now   time.Time
 	edits []edit
+	// claimed are the NodeWrights whose grants were claimed in this turn, while they are certain not to be written.
+	claimed []string
 	// again is when to look again though nothing happens; zero for never.
 	again time.Duration
 	// mark : something else is to stand on the node. woke : somebody else may be let in.
@@ -79,6 +78,7 @@ func (c *Conductor) step(ctx context.Context, name string) (time.Duration, error
 		c.wake()
 	}
 	faults = append(faults, t.write(ctx)) // it may want to look again
+	t.unclaim()
 	return t.again, errors.Join(faults...)
 }
 
@@ -224,6 +224,9 @@ func (t *turn) keep(name string, w *wright, planned *fettlev1alpha1.PlannedWork,
 	s := next.Standing
 	s.Packages = t.board.shared(s.Packages)
 	begun := planned != nil && planned.Admission != nil && progress != nil && progress.AdmissionID == planned.Admission.ID
+	if begun || s.State != rollout.Working || t.o.Silent(t.node) {
+		t.pace.answered(name, t.node.Name)
+	}
 	changed := was.of != w || was.begun != begun || !same(was.standing, s)
 	before := *was
 	t.board.with(t.node.Name, name, func(to *seat) {
@@ -372,7 +375,7 @@ func (t *turn) admit(ctx context.Context, w *wright, planned *fettlev1alpha1.Pla
 		ID: g.id, NotAfter: notAfter(t.now), Compartment: g.compartment, Batch: g.batch, Picked: metav1.NewTime(g.picked),
 		Before: rollout.Before(t.node, t.scene.gate),
 	}
-	t.edits = append(t.edits, edit{nodeWright: work.NodeWright, put: &work, at: t.scene.place(t.work, w)})
+	t.edits = append(t.edits, edit{nodeWright: work.NodeWright, put: &work, at: t.scene.place(t.work, w), admits: true})
 	return nil
 }
 
@@ -405,120 +408,4 @@ func (t *turn) update(w *wright, planned *fettlev1alpha1.PlannedWork, s *seat) {
 	work.Admission, work.Hold, work.NodeOrder = planned.Admission.DeepCopy(), string(hold), planned.NodeOrder
 	rollout.ClearClock(work.Admission) // of another revision a drain begins anew
 	t.edits = append(t.edits, edit{nodeWright: work.NodeWright, put: &work, at: t.scene.place(t.work, w)})
-}
-
-// write writes the plans that are to be others: all at once, or one by one if they are too large together, so that a plan for
-// which there is no room keeps nothing else from being written.
-func (t *turn) write(ctx context.Context) error {
-	if len(t.edits) == 0 {
-		return nil
-	}
-	if !t.leads() {
-		t.lookAgain(notLeading)
-		return nil
-	}
-	t.seals(ctx)
-	if len(t.edits) == 0 {
-		return nil
-	}
-	if err := t.put(ctx, t.edits); !noRoom(err) {
-		return err
-	}
-	var faults []error
-	for i := range t.edits {
-		err := t.put(ctx, t.edits[i:i+1])
-		if e := &t.edits[i]; e.put != nil && noRoom(err) {
-			// The message is the same each time: that of who refused may have sizes.
-			t.obstructed(e.nodeWright, summary.Obstacle{Reason: summary.TooLarge, Message: "with the plan the object with all plans of the node is larger than the API server takes"})
-			continue
-		}
-		faults = append(faults, err)
-	}
-	return errors.Join(faults...)
-}
-
-// put writes some of the edits, all at once.
-func (t *turn) put(ctx context.Context, edits []edit) error {
-	work, err := t.works.write(ctx, t.node, t.work, edits)
-	switch {
-	case errors.Is(err, errOvertaken):
-		t.refuse(edits)
-	case err != nil:
-		return err
-	default:
-		t.work = work
-		for i := range edits {
-			if edits[i].put != nil {
-				t.obstructed(edits[i].nodeWright, summary.Obstacle{})
-			}
-		}
-	}
-	t.Enqueue(t.node.Name)
-	return nil
-}
-
-// noRoom reports whether an object was not written since it would be too large. For a request of more than 3 MiB the API server
-// has a reason; what etcd refuses, or its client does not even send, comes as an internal error that only its words tell apart.
-func noRoom(err error) bool {
-	return err != nil && (apierrors.IsRequestEntityTooLargeError(err) ||
-		strings.Contains(err.Error(), "etcdserver: request is too large") || strings.Contains(err.Error(), "message larger than max"))
-}
-
-// obstaclePause is the time between two tries to write what could not be written: Secrets are not watched.
-const obstaclePause = 5 * time.Second
-
-// maxSealed bounds a plan with all values sealed into it, in bytes of JSON. etcd takes objects of 1.5 MiB.
-const maxSealed = 512 << 10
-
-// seals seals what is to be written. What cannot be is left out, and told: it keeps nothing else from being written. That
-// nothing is in the way any more is known only once the plan was written.
-func (t *turn) seals(ctx context.Context) {
-	t.edits = slices.DeleteFunc(t.edits, func(e edit) bool {
-		if e.put == nil {
-			return false
-		}
-		obstacle := summary.Obstacle{}
-		if err := t.seal(ctx, e.put); err != nil {
-			obstacle = summary.Obstacle{Reason: summary.Unsealed, Message: err.Error()}
-		} else if size := len(encoded(e.put)); size > maxSealed {
-			obstacle = summary.Obstacle{Reason: summary.TooLarge, Message: fmt.Sprintf("the plan takes %d bytes of at most %d with the values that are sealed into it", size, maxSealed)}
-		}
-		if obstacle.Reason == "" {
-			return false
-		}
-		t.obstructed(e.nodeWright, obstacle)
-		return true
-	})
-}
-
-// obstructed takes down why a plan cannot be written though the node's turn has come, or that it can, and tells it once.
-func (t *turn) obstructed(name string, is summary.Obstacle) {
-	if is.Reason != "" {
-		t.lookAgain(obstaclePause)
-	}
-	news := false
-	t.board.with(t.node.Name, name, func(s *seat) {
-		news = s.obstacle != is
-		s.obstacle = is
-	})
-	w := t.scene.byName[name]
-	if !news || w == nil {
-		return
-	}
-	t.tally(w, name, t.node)
-	if is.Reason == "" {
-		return
-	}
-	t.o.Log.Info("a plan cannot be written", "node", t.node.Name, "nodeWright", name, "reason", is.Reason, "message", is.Message)
-	for _, told := range publish.OnNode(is.Event(), t.node, name, w.object.UID, t.now) {
-		t.o.Events.Add(told)
-	}
-}
-
-// refuse takes back what was granted and could not be written.
-func (t *turn) refuse(edits []edit) {
-	for i := range edits {
-		t.board.with(t.node.Name, edits[i].nodeWright, func(s *seat) { s.grant = nil })
-	}
-	t.wake()
 }

@@ -133,6 +133,8 @@ type edit struct {
 	// put is the new plan, whole, at its place in the order of the plans; nil to leave it as it is.
 	put *fettlev1alpha1.PlannedWork
 	at  int
+	// admits : put has the admission of a grant.
+	admits bool
 	// admission and hold replace those of the plan; nil to leave them.
 	admission *fettlev1alpha1.Admission
 	hold      *string

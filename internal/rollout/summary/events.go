@@ -47,16 +47,20 @@ var (
 	notPulled  = Telling{Reason: "ImagePullFailed", Action: "Apply", Warning: true, Both: true, Says: "the image of a package cannot be had"}
 	// unsealed and tooLarge are not told by Events: nothing stands otherwise.
 	unsealed = Telling{Reason: "Apply", Action: "HandOver", Warning: true, Both: true, Says: "the turn of the node has come, and a value that a package takes from a Secret or ConfigMap, or the pull credentials, cannot be handed over; the note says why"}
+	denied   = Telling{Reason: "Apply", Action: Denied, Warning: true, Both: true, Says: "the turn of the node has come, and the API server does not let its plan be written"}
 	tooLarge = Telling{Reason: "Apply", Action: TooLarge, Warning: true, Both: true, Says: "the turn of the node has come, and its plan with all values sealed into it does not fit into one object"}
 )
 
 // Tellings are all kinds of events on nodes.
-var Tellings = []Telling{begins, interrupts, completes, gaveUp, resumes, leaves, held, waitedOut, stuck, timedOut, exhausted, notPulled, unsealed, tooLarge}
+var Tellings = []Telling{begins, interrupts, completes, gaveUp, resumes, leaves, held, waitedOut, stuck, timedOut, exhausted, notPulled, unsealed, tooLarge, denied}
 
 // Event tells of an obstacle.
 func (o Obstacle) Event() Event {
-	if o.Reason == TooLarge {
+	switch o.Reason {
+	case TooLarge:
 		return tooLarge.Event(o.Message)
+	case Denied:
+		return denied.Event(o.Message)
 	}
 	return unsealed.Event(o.Message)
 }

@@ -60,6 +60,8 @@ const (
 
 	Invalid  = "Invalid"
 	TooLarge = "TooLarge"
+	// Denied : the API server does not let the controller write a plan.
+	Denied = "Denied"
 
 	UninstallPodFailing          = "UninstallPodFailing"
 	ParseError                   = "ParseError"
@@ -93,6 +95,7 @@ var Conditions = []Condition{
 		{Name: rollout.NonInterruptPodsRunning, Severity: reasons.Degraded, Says: "pods that `podNonInterruptLabels` protects run on these nodes, which cannot be drained before they end", Do: "let them end, or end them"},
 		{Name: Unsealed, Severity: reasons.Fatal, Says: "the turn of these nodes has come, and a value that a package takes from a Secret or ConfigMap, or the pull credentials, cannot be handed over", Do: "see the message: make the object, or see why the agent has not told its key"},
 		{Name: TooLarge, Severity: reasons.Fatal, Says: "the turn of these nodes has come, and the plan with all values sealed into it does not fit into one object", Do: "make the values smaller"},
+		{Name: Denied, Severity: reasons.Fatal, Says: "the turn of these nodes has come, and the API server does not let the controller write their HostWork", Do: "see the controller's log for the right that it lacks, or the policy or webhook that denies it"},
 		{Name: rollout.MultipleCauses, Severity: reasons.Fatal, Says: "several of these", Do: "see the message"},
 	}},
 	{Type: DrainBlocked, Says: "a drain does not go on by itself", Reasons: reasons.Table{

@@ -31,7 +31,7 @@ type Node struct {
 	Malformed bool
 }
 
-// Obstacle is why a plan cannot be written: Unsealed or TooLarge, and in words.
+// Obstacle is why a plan cannot be written: Unsealed, TooLarge or Denied, and in words.
 type Obstacle struct{ Reason, Message string }
 
 // Status of the node, as people see it.
