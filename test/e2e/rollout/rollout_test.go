@@ -32,6 +32,7 @@ func TestRollouts(t *testing.T) {
 		}
 	}
 	part("a service is restarted, node by node", restartsAService)
+	part("a service is restarted, while agents and controller are killed", restartsUnderKills)
 	part("machines are rebooted once each, while agents and controller are killed", rebootsUnderKills)
 	part("a machine that is not as well as before halts it, until somebody goes on", haltsAndGoesOn)
 }
@@ -63,31 +64,48 @@ func rounds(t *testing.T) int {
 
 // rebootsUnderKills : whoever is killed, and when, each machine is rebooted once and runs each step once.
 func rebootsUnderKills(t *testing.T, f *fleet) {
+	for round := range rounds(t) {
+		underKills(t, f, fmt.Sprintf("reboot-%d", round), nodewrightv1alpha1.Interrupt{Type: nodewrightv1alpha1.InterruptReboot}, 1)
+	}
+}
+
+func restartsUnderKills(t *testing.T, f *fleet) {
+	for _, n := range f.names {
+		f.run(t, n, ": > "+restarted)
+	}
+	underKills(t, f, "restart", nodewrightv1alpha1.Interrupt{Type: nodewrightv1alpha1.InterruptService, Services: []string{witness}}, 0)
+	for _, n := range f.names {
+		if f.run(t, n, "cat "+restarted) == "" {
+			t.Errorf("on %s the service was not restarted", n)
+		}
+	}
+}
+
+// underKills rolls a package out while agents and controller are killed at random: node by node, each step once.
+func underKills(t *testing.T, f *fleet, name string, interrupt nodewrightv1alpha1.Interrupt, reboots int) {
 	seed := uint64(time.Now().UnixNano())
 	t.Logf("seed %d", seed)
 	random := rand.New(rand.NewPCG(seed, 0))
-	for round := range rounds(t) {
-		nodes, name, killed := f.watchNodes(t), fmt.Sprintf("reboot-%d", round), 0
-		f.roll(t, name, nodewrightv1alpha1.Interrupt{Type: nodewrightv1alpha1.InterruptReboot}, map[string]string{"config.sh": "sleep 1"})
-		complete := f.complete(name)
-		must(t, stack.AwaitWithin(t.Context(), 10*time.Minute, "all nodes to be complete", func(ctx context.Context) error {
-			err := complete(ctx)
-			if err == nil || killed == maxKills {
-				return err
-			}
-			time.Sleep(time.Duration(random.Int64N(int64(3 * time.Second)))) // the moment is the thing varied
-			killed++
-			if who := random.IntN(2 * len(f.names)); who < len(f.names) {
-				_ = f.Node(f.names[who]).KillAgent(ctx) // nobody is killed on a machine that is down
-				return err
-			}
-			f.KillController()
-			return errors.Join(err, f.StartController())
-		}))
-		t.Logf("round %d: %d kills", round, killed)
-		nodes.nodeByNode(t, f.names, 1)
-		f.ranOnce(t, f.names...)
-	}
+	nodes, killed := f.watchNodes(t), 0
+	f.roll(t, name, interrupt, map[string]string{"config.sh": "sleep 1"})
+	complete := f.complete(name)
+	must(t, stack.AwaitWithin(t.Context(), 10*time.Minute, "all nodes to be complete", func(ctx context.Context) error {
+		err := complete(ctx)
+		if err == nil || killed == maxKills {
+			return err
+		}
+		time.Sleep(time.Duration(random.Int64N(int64(3 * time.Second)))) // the moment is the thing varied
+		killed++
+		if who := random.IntN(2 * len(f.names)); who < len(f.names) {
+			_ = f.Node(f.names[who]).KillAgent(ctx) // nobody is killed on a machine that is down
+			return err
+		}
+		f.KillController()
+		return errors.Join(err, f.StartController())
+	}))
+	t.Logf("%s: %d kills", name, killed)
+	nodes.nodeByNode(t, f.names, reboots)
+	f.ranOnce(t, f.names...)
 }
 
 func haltsAndGoesOn(t *testing.T, f *fleet) {
