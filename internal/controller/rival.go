@@ -36,6 +36,8 @@ const rivalPause = 5 * time.Second
 // none, and is known by what it writes into the status of rules.
 type rival struct {
 	leases, rules client.Reader
+	// synced waits until the leases can be read; false: the context ended first.
+	synced func(context.Context) bool
 	// yield has nothing changed on account of any rule for a reason, or begins again when that is empty.
 	yield func(ctx context.Context, why string)
 	log   logr.Logger
@@ -52,6 +54,9 @@ func (r *rival) NeedLeaderElection() bool { return true }
 
 // Start looks until the context ends.
 func (r *rival) Start(ctx context.Context) error {
+	if !r.synced(ctx) {
+		return nil
+	}
 	for {
 		if err := r.look(ctx, time.Now()); err != nil && ctx.Err() == nil {
 			r.log.Error(err, "cannot find out whether the node readiness controller runs, too; what was found before counts")

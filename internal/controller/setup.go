@@ -209,7 +209,7 @@ func (s *setup) addParts(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	other := &rival{leases: leases, rules: caches, yield: n.yieldRules, log: s.o.Log.WithName("rival")}
+	other := &rival{leases: leases, synced: leases.WaitForCacheSync, rules: caches, yield: n.yieldRules, log: s.o.Log.WithName("rival")}
 	for _, part := range []manager.Runnable{n.agents, policy, status, queue, foreign, rollouts, leases, other} {
 		if err := s.mgr.Add(part); err != nil {
 			return err
