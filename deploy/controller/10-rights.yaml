@@ -150,7 +150,7 @@ roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: controller}
 subjects:
   - {kind: ServiceAccount, name: controller, namespace: fettle-system}
 ---
-# Its own leader lease, the events about who leads, and the configurations of packages.
+# Its own leader lease, and the configurations of packages.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -165,9 +165,6 @@ rules:
     resources: [leases]
     resourceNames: [fettle-controller]
     verbs: [get, update]
-  - apiGroups: ["", events.k8s.io]
-    resources: [events]
-    verbs: [create, patch]
   # What packages are configured with.
   - apiGroups: [""]
     resources: [configmaps]

@@ -192,9 +192,7 @@ func TestKilledAtAnyMoment(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, r := range writesOf(requests) {
-			if r.Resource != "events" || r.Namespace != Namespace { // that says who leads
-				t.Errorf("written: %s %s", r.What(), r.Name)
-			}
+			t.Errorf("written: %s %s", r.What(), r.Name)
 		}
 	})
 }

@@ -6,10 +6,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/client-go/kubernetes"
-	typedcorev1 "k8s.io/client-go/kubernetes/typed/core/v1"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/events"
 	"k8s.io/client-go/tools/leaderelection/resourcelock"
@@ -28,15 +24,11 @@ type leadership struct {
 }
 
 // newLeadership makes the leader lease's lock, which tells when it was renewed.
-func newLeadership(cfg *rest.Config, scheme *runtime.Scheme, o Options) (*leadership, error) {
+func newLeadership(cfg *rest.Config, o Options) (*leadership, error) {
 	if !o.LeaderElect {
 		return &leadership{}, nil
 	}
-	clients, err := kubernetes.NewForConfig(rest.CopyConfig(cfg))
-	if err != nil {
-		return nil, fmt.Errorf("make a client for the leader lease: %w", err)
-	}
-	lock, err := leaderelection.NewResourceLock(rest.CopyConfig(cfg), leaderEvents{clients, scheme}, leaderelection.Options{
+	lock, err := leaderelection.NewResourceLock(rest.CopyConfig(cfg), noEvents{}, leaderelection.Options{
 		LeaderElection: true, LeaderElectionID: LeaderLease, LeaderElectionNamespace: o.LeaderElectionNamespace, RenewDeadline: o.LeaderRenewDeadline,
 	})
 	if err != nil {
@@ -78,20 +70,11 @@ func (l *leadership) note(record resourcelock.LeaderElectionRecord, write func()
 	return err
 }
 
-// leaderEvents tells who leads.
-type leaderEvents struct {
-	clients kubernetes.Interface
-	scheme  *runtime.Scheme
-}
+// noEvents has no event tell who leads: the Lease and the log do, and a restart is to write nothing else.
+type noEvents struct{}
 
 // GetEventRecorderFor implements recorder.Provider.
-func (l leaderEvents) GetEventRecorderFor(name string) record.EventRecorder {
-	broadcaster := record.NewBroadcaster()
-	broadcaster.StartRecordingToSink(&typedcorev1.EventSinkImpl{Interface: l.clients.CoreV1().Events("")})
-	return broadcaster.NewRecorder(l.scheme, corev1.EventSource{Component: name})
-}
+func (noEvents) GetEventRecorderFor(string) record.EventRecorder { return nil }
 
 // GetEventRecorder implements recorder.Provider.
-func (l leaderEvents) GetEventRecorder(name string) events.EventRecorder {
-	return events.NewBroadcaster(&events.EventSinkImpl{Interface: l.clients.EventsV1()}).NewRecorder(l.scheme, name)
-}
+func (noEvents) GetEventRecorder(string) events.EventRecorder { return nil }

@@ -95,7 +95,7 @@ func newManager(cfg *rest.Config, o Options) (manager.Manager, *leadership, erro
 	if err != nil {
 		return nil, nil, err
 	}
-	leads, err := newLeadership(cfg, scheme, o)
+	leads, err := newLeadership(cfg, o)
 	if err != nil {
 		return nil, nil, err
 	}
