@@ -125,8 +125,9 @@ func Decide(node *corev1.Node, rules *Rules, seen Seen) Decision {
 
 // collect asks every live rule that selects the node.
 func collect(node *corev1.Node, rules *Rules, seen Seen) said {
-	says := said{claims: map[ID]claim{}}
-	for _, rule := range rules.Selecting(node) {
+	selecting := rules.Selecting(node)
+	says := said{claims: make(map[ID]claim, len(selecting))}
+	for _, rule := range selecting {
 		says.due = sooner(says.due, rule.due(node, seen))
 		if rule.Frozen {
 			continue
