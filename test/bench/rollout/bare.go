@@ -26,7 +26,10 @@ func (b *bench) bareLoop(ctx context.Context) (result, error) {
 	b.running = nil
 	b.fleet.StopWork()
 	like := b.watcher.example()
-	if err := b.api.DeleteAllOf(ctx, &fettlev1alpha1.HostWork{}); err != nil {
+	err := b.fleet.Each(func(i int) error { // one request for thousands takes longer than the API server allows
+		return b.api.Delete(ctx, &fettlev1alpha1.HostWork{ObjectMeta: metav1.ObjectMeta{Name: b.fleet.Name(i)}})
+	})
+	if err != nil {
 		return result{}, err
 	}
 	var nodes corev1.NodeList
