@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"runtime"
+	"slices"
 	"time"
 
 	"github.com/fettle-dev/fettle/test/bench/ground"
@@ -41,45 +42,56 @@ type bench struct {
 // part is one thing that is measured. Later parts find the nodes and the controller as earlier ones left them.
 type part struct {
 	name string
-	// always: later parts need what it does.
-	always bool
-	run    func(*bench, context.Context) error
+	run  func(*bench, context.Context) error
 }
 
-var parts = []part{
-	{"join", true, (*bench).joinFirst},
-	{"burst", false, (*bench).allAtOnce},
-	{"edit", false, (*bench).editRule},
-	{"joinall", true, (*bench).joinRest},
-	{"restart", false, (*bench).restart},
-	{"steady", false, (*bench).steadyWithoutLeases},
-	{"leases", false, (*bench).steadyWithLeases},
-	{"flapping", false, (*bench).flap},
-	{"leader", false, (*bench).changeLeader},
-	{"apiserver", false, (*bench).restartAPIServer},
-}
+// series are the parts, by the cluster that they share. The first of each has the nodes join, so the others need it.
+var series = [][]part{{
+	{"join", (*bench).joinSome},
+	{"burst", (*bench).allAtOnce},
+	{"edit", (*bench).editRule},
+}, {
+	{"joinall", (*bench).joinAll},
+	{"restart", (*bench).restart},
+	{"leases", (*bench).steadyWithLeases},
+	{"steady", (*bench).steadyWithoutLeases},
+	{"flapping", (*bench).flap},
+	{"leader", (*bench).changeLeader},
+	{"apiserver", (*bench).restartAPIServer},
+}}
 
 func partNames() []string {
 	var names []string
-	for _, p := range parts {
+	for _, p := range slices.Concat(series...) {
 		names = append(names, p.name)
 	}
 	return names
 }
 
 // run measures the parts chosen, and those that they need.
-func run(ctx context.Context, out io.Writer, s sizes, choose func(string) bool) (err error) {
+func run(ctx context.Context, out io.Writer, s sizes, choose func(string) bool) error {
+	fmt.Fprintf(out, "%d nodes, %d rules, on %d processors that the API server, etcd, the simulated agents and this program share; %d writes in flight\n",
+		s.nodes, s.rules, runtime.NumCPU(), ground.Workers)
+	for _, parts := range series {
+		chosen := slices.DeleteFunc(slices.Clone(parts[1:]), func(p part) bool { return !choose(p.name) })
+		if len(chosen) == 0 && !choose(parts[0].name) {
+			continue
+		}
+		if err := runSeries(ctx, out, s, slices.Concat(parts[:1], chosen)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// runSeries measures parts in a cluster of their own.
+func runSeries(ctx context.Context, out io.Writer, s sizes, parts []part) (err error) {
 	b, stop, err := open(ctx, out, s)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, stop()) }()
-	fmt.Fprintf(out, "%d nodes, %d rules, on %d processors that the API server, etcd, the simulated agents and this program share; %d writes in flight\n",
-		s.nodes, s.rules, runtime.NumCPU(), ground.Workers)
 	for _, p := range parts {
-		if !p.always && !choose(p.name) {
-			continue
-		}
 		if err := p.run(b, ctx); err != nil {
 			return fmt.Errorf("%s: %w", p.name, err)
 		}

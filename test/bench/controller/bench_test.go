@@ -52,7 +52,7 @@ func TestSmallRun(t *testing.T) {
 		}
 	}
 
-	joined, _ := measure((*bench).joinFirst)
+	joined, _ := measure((*bench).joinSome)
 	// A node gets all taints in one write and loses them in another; a reporter that is quick saves both.
 	nodeWrites("join", joined, 0, 2*12)
 	if got := joined.Counts()["create hosts"]; got < 12 { // of the nodes of the bare loop, some may come when we are gone
@@ -65,13 +65,12 @@ func TestSmallRun(t *testing.T) {
 	edited, _ := measure((*bench).editRule)
 	nodeWrites("edit of a rule there and back", edited, 2*12, 2*12)
 
-	rest, _ := measure((*bench).joinRest)
+	rest, _ := measure((*bench).joinAll)
 	nodeWrites("join of the rest", rest, 0, 2*12)
 
 	restarted, _ := measure((*bench).restart)
 	for _, r := range restarted.Writes() {
-		leadership := r.Resource == "leases" || r.Resource == "events" && r.Namespace == namespace
-		if !leadership {
+		if r.Resource != "leases" {
 			t.Errorf("a restart wrote: %s %s", r.What(), r.Name)
 		}
 	}

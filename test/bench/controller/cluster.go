@@ -12,10 +12,7 @@ import (
 	"github.com/fettle-dev/fettle/test/controlplane"
 )
 
-const (
-	namespace      = ground.Namespace
-	controllerUser = ground.User
-)
+const controllerUser = ground.User
 
 // cluster is what the bench stands on, and who writes its rules.
 type cluster struct {

@@ -12,31 +12,33 @@ import (
 	"github.com/fettle-dev/fettle/test/controlplane"
 )
 
-func (b *bench) joinFirst(ctx context.Context) error {
-	if err := b.begin(ctx); err != nil {
-		return err
-	}
-	if err := b.joinAll(ctx, "a-", b.burst, "60"); err != nil {
+func (b *bench) joinSome(ctx context.Context) error {
+	if err := b.joinAtOnce(ctx, "a-", b.burst, "60"); err != nil {
 		return err
 	}
 	b.restLeases(true)
 	b.end()
+	return b.joinBare(ctx)
+}
+
+func (b *bench) joinAll(ctx context.Context) error {
+	return b.joinAtOnce(ctx, "b-", b.nodes-len(b.ours.nodes), "150")
+}
+
+// joinBare adds the nodes of the bare loop, unless they are there.
+func (b *bench) joinBare(ctx context.Context) error {
+	if len(b.theirs.nodes) > 0 {
+		return nil
+	}
 	return b.join(ctx, b.theirs, "bare-", bare, b.burst)
 }
 
-func (b *bench) joinRest(ctx context.Context) error {
-	if b.nodes == b.burst {
-		return b.begin(ctx)
-	}
+// joinAtOnce lets nodes join in a burst: each is created, and some time later its agent and a reporter say that all is fine.
+func (b *bench) joinAtOnce(ctx context.Context, prefix string, count int, budget string) error {
 	if err := b.begin(ctx); err != nil {
 		return err
 	}
-	return b.joinAll(ctx, "b-", b.nodes-b.burst, "150")
-}
-
-// joinAll lets nodes join in a burst: each is created, and some time later its agent and a reporter say that all is fine.
-func (b *bench) joinAll(ctx context.Context, prefix string, count int, budget string) error {
-	r := newReport(b.out, fmt.Sprintf("%d nodes join in a burst, %d in all", count, count+len(b.ours.nodes)))
+	r := newReport(b.out, fmt.Sprintf("%d nodes join in a burst", count))
 	defer r.end()
 	mark, err := b.cluster.Mark(ctx)
 	if err != nil {
@@ -114,8 +116,9 @@ func (b *bench) allAtOnce(ctx context.Context) error {
 			if err != nil {
 				return err
 			}
-			r.requests = since
-			r.row("processor, one pair, s", fmt.Sprintf("%.2f", b.running.Processor()), "", "", "")
+			if err := b.usage(r, since, ""); err != nil { // of one pair, with the nodes of the bare loop
+				return err
+			}
 		}
 		b.end()
 		return nil
@@ -137,7 +140,7 @@ func (b *bench) allAtOnce(ctx context.Context) error {
 		ratios = append(ratios, ours[i]/theirs[i])
 	}
 	r.row("all taints are right, s", fmt.Sprintf("%.2f", figures.Median(ours)), fmt.Sprintf("%.2f", figures.Median(theirs)), fmt.Sprintf("%.2f", figures.Median(ratios)), "1.30")
-	r.latencies(tookOurs, tookTheirs, "")
+	r.latencies(tookOurs, tookTheirs)
 	return nil
 }
 
@@ -206,8 +209,9 @@ func interleaved(i int, first, second func() error) error {
 }
 
 // restart stops the controller and starts it again while nothing changes.
+// The agents renew their leases: a fleet that falls silent is not quiet, and there would be a verdict to tell.
 func (b *bench) restart(ctx context.Context) error {
-	b.restLeases(true)
+	b.restLeases(false)
 	if err := b.begin(ctx); err != nil {
 		return err
 	}
@@ -239,96 +243,9 @@ func (b *bench) restart(ctx context.Context) error {
 	return b.usage(r, since, "150")
 }
 
-func (b *bench) steadyWithoutLeases(ctx context.Context) error {
-	b.restLeases(true)
-	return b.steadily(ctx, "no leases")
-}
-
-func (b *bench) steadyWithLeases(ctx context.Context) error {
-	b.restLeases(false)
-	defer b.restLeases(true)
-	return b.steadily(ctx, fmt.Sprintf("%d leases every 10 s", b.nodes))
-}
-
-// steadily changes conditions at half the rate that the bare loop can sustain.
-func (b *bench) steadily(ctx context.Context, leases string) error {
-	b.end()
-	most, err := b.theirs.flatOut(ctx, b.span/2)
-	if err != nil {
-		return err
-	}
-	if err := b.settled(ctx); err != nil {
-		return err
-	}
-	b.tracker.take()
-	rate := most / 2
-	r := newReport(b.out, fmt.Sprintf("%d nodes × %d rules, %s; %.0f changes a second, half of what the bare loop can", b.nodes, b.rules, leases, rate))
-	defer r.end()
-	var ours, theirs []time.Duration
-	changes := b.ours.changes.Load()
-	late := [2]int{}
-	var ratios []float64
-	var since controlplane.Requests
-	processor := 0.0
-	for i := range b.pairs {
-		oursFrom, theirsFrom := len(ours), len(theirs)
-		err := interleaved(i, func() error {
-			if err := b.begin(ctx); err != nil {
-				return err
-			}
-			mark, err := b.cluster.Mark(ctx)
-			if err != nil {
-				return err
-			}
-			took, overdue, err := b.load(ctx, b.ours, rate)
-			if err != nil {
-				return err
-			}
-			ours, late[0] = append(ours, took...), late[0]+overdue
-			part, err := b.requestsSince(ctx, mark)
-			if err != nil {
-				return err
-			}
-			since = append(since, part...)
-			processor += b.running.Processor()
-			b.end()
-			return nil
-		}, func() error {
-			took, overdue, err := b.load(ctx, b.theirs, rate)
-			theirs, late[1] = append(theirs, took...), late[1]+overdue
-			return err
-		})
-		if err != nil {
-			return err
-		}
-		ratios = append(ratios, figures.Quantile(ours[oursFrom:], 99).Seconds()/figures.Quantile(theirs[theirsFrom:], 99).Seconds())
-	}
-	changes = b.ours.changes.Load() - changes
-	r.latencies(ours, theirs, "2.00")
-	r.row("… p99, pair by pair", "", "", fmt.Sprintf("%.2f", ratios), "")
-	r.row("changes", fmt.Sprint(changes), "", "", "")
-	r.row("writes of nodes a change", fmt.Sprintf("%.3f", float64(since.Counts()["patch nodes"])/float64(max(changes, 1))), "1", "", "1")
-	r.row("changes that were late", fmt.Sprint(late[0]), fmt.Sprint(late[1]), "", "")
-	r.row("processor, ms a change", fmt.Sprintf("%.2f", 1000*processor/float64(max(changes, 1))), "", "", "")
-	r.requests = since
-	return nil
-}
-
-// load runs a steady load to its end.
-func (b *bench) load(ctx context.Context, l *loop, rate float64) ([]time.Duration, int, error) {
-	late, err := l.steady(ctx, rate, b.span, false)
-	if err != nil {
-		return nil, late, err
-	}
-	if err := b.settled(ctx); err != nil {
-		return nil, late, err
-	}
-	took, _ := b.tracker.take()
-	return took, late, nil
-}
-
 // flap lets all conditions of some nodes change as fast as they can be written.
 func (b *bench) flap(ctx context.Context) error {
+	b.restLeases(true)
 	if err := b.begin(ctx); err != nil {
 		return err
 	}
@@ -360,7 +277,7 @@ func (b *bench) flap(ctx context.Context) error {
 	b.ours.changes.Add(changes)
 	r.row("changes a second", fmt.Sprintf("%.0f", rate), "", "", "")
 	r.row("right after the last change, s", seconds(behind), "", "", "")
-	r.latencies(took, nil, "")
+	r.latencies(took, nil)
 	r.row("changes back before the taint came", fmt.Sprint(overtaken), "", "", "")
 	r.row("writes of nodes a change", fmt.Sprintf("%.3f", float64(since.Counts()["patch nodes"])/float64(max(changes, 1))), "", "", "1")
 	return b.usage(r, since, "150")
@@ -371,6 +288,7 @@ const loadRate = 30.0
 
 // changeLeader lets a second controller take over under load, once in a rollout and once after a kill.
 func (b *bench) changeLeader(ctx context.Context) error {
+	b.restLeases(true)
 	for _, how := range []struct {
 		name string
 		end  func(*ground.Controller)
@@ -394,7 +312,7 @@ func (b *bench) changeLeader(ctx context.Context) error {
 			return err
 		}
 		r := newReport(b.out, fmt.Sprintf("%s under load, %.0f changes a second; a successor stands by", how.name, loadRate))
-		r.latencies(took, nil, "")
+		r.latencies(took, nil)
 		err = b.usage(r, since, "150")
 		r.end()
 		if err != nil {
@@ -436,6 +354,7 @@ func (b *bench) through(ctx context.Context, happen func() error) ([]time.Durati
 // restartAPIServer takes the API server away under load and gives it back. A controller that gave up meanwhile is
 // started again, as a kubelet would.
 func (b *bench) restartAPIServer(ctx context.Context) error {
+	b.restLeases(true)
 	if err := b.begin(ctx); err != nil {
 		return err
 	}
@@ -461,7 +380,7 @@ func (b *bench) restartAPIServer(ctx context.Context) error {
 	r.row("away, s", seconds(away), "", "", "")
 	r.row("back→all right and the load over, s", seconds(time.Since(back)), "", "", "")
 	r.row("the controller gave up its lease and was started anew", fmt.Sprint(ended), "", "", "")
-	r.latencies(took, nil, "")
+	r.latencies(took, nil)
 	return b.usage(r, since, "150")
 }
 

@@ -41,18 +41,15 @@ func (r *report) end() {
 }
 
 // latencies prints the distribution of times from a condition to its taint, as one watch shows both.
-func (r *report) latencies(ours, theirs []time.Duration, budget string) {
+func (r *report) latencies(ours, theirs []time.Duration) {
 	a, b := distribution(ours), distribution(theirs)
 	for i, name := range []string{"p50", "p99", "max"} {
-		ratio, limit, bare := "", "", ""
+		ratio, bare := "", ""
 		if len(theirs) > 0 {
 			bare = millis(b[i])
 			ratio = fmt.Sprintf("%.2f", a[i].Seconds()/b[i].Seconds())
 		}
-		if name == "p99" {
-			limit = budget
-		}
-		r.row("condition→taint "+name+", ms", millis(a[i]), bare, ratio, limit)
+		r.row("condition→taint "+name+", ms", millis(a[i]), bare, ratio, "")
 	}
 }
 

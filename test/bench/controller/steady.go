@@ -1,0 +1,122 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/fettle-dev/fettle/test/bench/figures"
+	"github.com/fettle-dev/fettle/test/controlplane"
+)
+
+// steadyPairs is how many times as many pairs a steady load has as other parts. One stall of the machine makes the p99 of the loop
+// that it meets, and a shared one stalls every minute or two: the median needs many pairs, of which most meet none.
+const steadyPairs = 3
+
+func (b *bench) steadyWithoutLeases(ctx context.Context) error {
+	b.restLeases(true)
+	return b.steadily(ctx, "no leases")
+}
+
+func (b *bench) steadyWithLeases(ctx context.Context) error {
+	b.restLeases(false)
+	return b.steadily(ctx, fmt.Sprintf("%d leases every 10 s", b.nodes))
+}
+
+// spans are what one loop came to under a steady load.
+type spans struct {
+	took []time.Duration
+	// p99 of each span, in milliseconds.
+	p99           []float64
+	changes, late int
+
+	// Of the controller alone: its requests, processor time in seconds, and peak of memory in bytes.
+	requests  controlplane.Requests
+	processor float64
+	peak      uint64
+}
+
+// steadily changes conditions at half the rate that the bare loop can sustain.
+func (b *bench) steadily(ctx context.Context, leases string) error {
+	b.end()
+	if err := b.joinBare(ctx); err != nil {
+		return err
+	}
+	most, err := b.theirs.flatOut(ctx, b.span/2)
+	if err != nil {
+		return err
+	}
+	if err := b.settled(ctx); err != nil {
+		return err
+	}
+	rate := most / 2
+	r := newReport(b.out, fmt.Sprintf("%d nodes × %d rules, %s; %.0f changes a second, half of what the bare loop can", b.nodes, b.rules, leases, rate))
+	defer r.end()
+	var ours, theirs spans
+	var ratios []float64
+	for i := range steadyPairs * b.pairs {
+		err := interleaved(i,
+			func() error { return b.loadController(ctx, rate, &ours) },
+			func() error { b.end(); return b.load(ctx, b.theirs, rate, &theirs) })
+		if err != nil {
+			return err
+		}
+		ratios = append(ratios, ours.p99[i]/theirs.p99[i])
+	}
+	changes := float64(max(ours.changes, 1))
+	r.latencies(ours.took, theirs.took)
+	r.row("… p99, pair by pair", fmt.Sprintf("%.0f", ours.p99), fmt.Sprintf("%.0f", theirs.p99), "", "")
+	r.row("… p99, median of the pairs", "", "", fmt.Sprintf("%.2f", figures.Median(ratios)), "2.00")
+	r.row("changes", fmt.Sprint(ours.changes), fmt.Sprint(theirs.changes), "", "")
+	r.row("writes of nodes a change", fmt.Sprintf("%.3f", float64(ours.requests.Counts()["patch nodes"])/changes), "1", "", "1")
+	r.row("changes that were late", fmt.Sprint(ours.late), fmt.Sprint(theirs.late), "", "")
+	r.row("processor, ms a change", fmt.Sprintf("%.2f", 1000*ours.processor/changes), "", "", "")
+	r.row("resident at its peak, MiB", figures.MiB(ours.peak), "", "", "150")
+	r.requests = ours.requests
+	return nil
+}
+
+// loadController measures a span of the controller. One that has to be started runs a span before that: for so long the API
+// server's heap grows from having listed everything for it.
+func (b *bench) loadController(ctx context.Context, rate float64, into *spans) error {
+	if b.running == nil {
+		if err := b.begin(ctx); err != nil {
+			return err
+		}
+		if err := b.load(ctx, b.ours, rate, &spans{}); err != nil {
+			return err
+		}
+	}
+	b.running.Processor()
+	mark, err := b.cluster.Mark(ctx)
+	if err != nil {
+		return err
+	}
+	if err := b.load(ctx, b.ours, rate, into); err != nil {
+		return err
+	}
+	into.processor += b.running.Processor()
+	_, peak, err := b.running.Memory()
+	if err != nil {
+		return err
+	}
+	since, err := b.requestsSince(ctx, mark)
+	into.requests, into.peak = append(into.requests, since...), max(into.peak, peak)
+	return err
+}
+
+// load runs a span of steady load to its end.
+func (b *bench) load(ctx context.Context, l *loop, rate float64, into *spans) error {
+	before := l.changes.Load()
+	late, err := l.steady(ctx, rate, b.span, false)
+	if err != nil {
+		return err
+	}
+	if err := b.settled(ctx); err != nil {
+		return err
+	}
+	took, _ := b.tracker.take()
+	into.took, into.p99 = append(into.took, took...), append(into.p99, 1000*figures.Quantile(took, 99).Seconds())
+	into.changes, into.late = into.changes+int(l.changes.Load()-before), into.late+late
+	return nil
+}
