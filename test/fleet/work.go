@@ -99,7 +99,7 @@ func (w *worker) turn(ctx context.Context) time.Time {
 		next = earliest(next, d.due, d.choice.Wake())
 	}
 	if d := w.rebooting(); d != nil && !w.urgent { // else what is told of it comes first
-		w.agent.reboot(ctx, time.Until(d.due))
+		w.agent.reboot(ctx, time.Until(d.jobs[slices.IndexFunc(d.jobs, job.reboots)].due))
 		d.come(w.agent.bootID(), w.outcome, time.Now())
 		return time.Now()
 	}
