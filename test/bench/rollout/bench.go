@@ -134,6 +134,9 @@ type result struct {
 
 // rollOut has the controller roll out the work, and waits until that is done everywhere.
 func (b *bench) rollOut(ctx context.Context) (result, error) {
+	if err := b.joined(ctx); err != nil {
+		return result{}, err
+	}
 	if err := b.quiet(ctx); err != nil {
 		return result{}, err
 	}
@@ -159,6 +162,11 @@ func (b *bench) rollOut(ctx context.Context) (result, error) {
 	}
 	r.requests, err = b.ground.RequestsSince(ctx, mark)
 	return r, err
+}
+
+// joined waits until every agent has reported to its Host, so that those writes are not taken for the rollout's.
+func (b *bench) joined(ctx context.Context) error {
+	return b.until(ctx, func(sight) bool { return b.watcher.agents() == b.nodes })
 }
 
 // begin makes the objects from which a rollout follows.

@@ -37,10 +37,12 @@ type watcher struct {
 	wright        *nodewrightv1alpha1.NodeWright
 	// sizes have the most bytes that any version of an object had, by kind.
 	sizes map[string]int
+	// reported are the Hosts that have heard of their agents.
+	reported map[string]bool
 }
 
 func newWatcher() *watcher {
-	return &watcher{cordoned: map[string]time.Time{}, works: map[string]*fettlev1alpha1.HostWork{}, sizes: map[string]int{}}
+	return &watcher{reported: map[string]bool{}, cordoned: map[string]time.Time{}, works: map[string]*fettlev1alpha1.HostWork{}, sizes: map[string]int{}}
 }
 
 // follow watches until ctx ends; it returns once it has seen what there is.
@@ -102,6 +104,16 @@ func (w *watcher) seeHost(object any, _ bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.sizes["Host"] = max(w.sizes["Host"], size)
+	if host, is := object.(*fettlev1alpha1.Host); is && host.Status.Agent != nil {
+		w.reported[host.Name] = true
+	}
+}
+
+// agents counts those that have reported to their Hosts.
+func (w *watcher) agents() int {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return len(w.reported)
 }
 
 func (w *watcher) seeWork(object any, gone bool) {
