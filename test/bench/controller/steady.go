@@ -42,14 +42,18 @@ func (b *bench) steadily(ctx context.Context, leases string) error {
 	if err := b.joinBare(ctx); err != nil {
 		return err
 	}
-	most, err := b.theirs.flatOut(ctx, b.span/2)
-	if err != nil {
-		return err
+	var rates []float64
+	for range b.pairs { // a stall in a single one would make the load an easy one
+		most, err := b.theirs.flatOut(ctx, b.span/2)
+		if err != nil {
+			return err
+		}
+		rates = append(rates, most)
 	}
 	if err := b.settled(ctx); err != nil {
 		return err
 	}
-	rate := most / 2
+	rate := figures.Median(rates) / 2
 	r := newReport(b.out, fmt.Sprintf("%d nodes × %d rules, %s; %.0f changes a second, half of what the bare loop can", b.nodes, b.rules, leases, rate))
 	defer r.end()
 	var ours, theirs spans
