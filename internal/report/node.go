@@ -26,6 +26,8 @@ type wish struct {
 	held []string
 	// overdue : pending types were waited for long enough.
 	overdue bool
+	// rebooted : what stands on the node of pending types was said before the machine booted.
+	rebooted bool
 }
 
 // conditions are all of ours as they are written at now to a node that has others; copied says that some are there
@@ -45,15 +47,24 @@ func (w wish) conditions(there []kubeclient.NodeCondition, now time.Time) (all [
 	return all, copied
 }
 
-// kept is a condition that stays. What the controller said of a silent agent stays Unknown too, but once the wait is over
-// it no longer says that the agent is silent: the controller would ask the agent to report again, and again.
+// kept is a condition of a pending type as it is written.
 func (w wish) kept(c kubeclient.NodeCondition, now time.Time) kubeclient.NodeCondition {
-	if !w.overdue || !silenced(c) {
+	if !w.retracts(c) {
 		return c
 	}
 	c.Reason, c.Message = health.ReasonPending, "the agent is alive, and has not come to a verdict yet"
 	c.LastHeartbeatTime = metav1.NewTime(now.UTC().Truncate(time.Second))
+	if c.Status != string(health.StatusUnknown) {
+		c.Status, c.LastTransitionTime = string(health.StatusUnknown), c.LastHeartbeatTime
+	}
 	return c
+}
+
+// retracts reports whether a condition of a pending type must not stay once the wait is over. Not that the agent is silent: the
+// controller would ask it to report again, and again. Nor that the machine was well before it booted: the Host is about to name
+// the new boot, and so to vouch for it.
+func (w wish) retracts(c kubeclient.NodeCondition) bool {
+	return w.overdue && (silenced(c) || w.rebooted && c.Status == string(health.StatusTrue))
 }
 
 func silenced(c kubeclient.NodeCondition) bool { return c.Reason == fettlev1alpha1.ReasonAgentSilent }
@@ -72,7 +83,7 @@ func (w wish) types(there []kubeclient.NodeCondition) []string {
 
 // met reports whether a node's conditions say what is wished, and how long a message alone may wait; 0: there is none.
 func (w wish) met(there []kubeclient.NodeCondition, written messages, now time.Time) (met bool, wait time.Duration) {
-	if w.overdue && slices.ContainsFunc(w.pending, func(name string) bool { c, ok := find(there, name); return ok && silenced(c) }) {
+	if slices.ContainsFunc(w.pending, func(name string) bool { c, ok := find(there, name); return ok && w.retracts(c) }) {
 		return false, 0
 	}
 	met = true

@@ -139,6 +139,33 @@ func TestWishConditions(t *testing.T) {
 	})
 }
 
+// The Host is about to name the new boot, and a rollout would take what stands on the node for the machine's health.
+func TestWhatWasWellBeforeABootIsNotKeptPastTheWait(t *testing.T) {
+	for _, tc := range []struct {
+		name              string
+		was               string
+		rebooted, overdue bool
+		want              string
+	}{
+		{name: "well, while it is waited for", was: "True", rebooted: true, want: "True"},
+		{name: "well, after the wait", was: "True", rebooted: true, overdue: true, want: "Unknown"},
+		{name: "well in this boot", was: "True", overdue: true, want: "True"},
+		{name: "unwell", was: "False", rebooted: true, overdue: true, want: "False"},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			w := wish{pending: []string{"p"}, rebooted: tc.rebooted, overdue: tc.overdue}
+			there := []kubeclient.NodeCondition{on("p", tc.was, "AsFound", before)}
+			got, _ := w.conditions(there, now)
+			if met, _ := w.met(there, nil, now); got[0].Status != tc.want || met != (tc.was == tc.want) {
+				t.Errorf("got %+v, met %v", got, met)
+			}
+			if met, _ := w.met(got, nil, now); !met {
+				t.Errorf("%+v is written again", got)
+			}
+		})
+	}
+}
+
 func TestMessagesWrote(t *testing.T) {
 	c := func(name, message string) kubeclient.NodeCondition {
 		return kubeclient.NodeCondition{Type: name, Status: "True", Message: message}

@@ -293,7 +293,8 @@ func tellsOfSilence(report health.Report) bool {
 func (r *Reporter) wish(now time.Time) wish {
 	overdue, _ := r.overdue(now)
 	decided, pending := r.refusals.without(r.report)
-	return wish{decided: decided, pending: pending, held: r.refusals.held(), overdue: overdue}
+	rebooted := r.hostThere.Agent != nil && r.hostThere.Agent.BootID != r.o.Agent.BootID
+	return wish{decided: decided, pending: pending, held: r.refusals.held(), overdue: overdue, rebooted: rebooted}
 }
 
 // facts are what the next step is decided on; wait is how long they stay as they are though nothing happens, 0 for ever.
