@@ -127,9 +127,7 @@ func (n *nodes) agentOf(node *corev1.Node, host *fettlev1alpha1.Host) taints.Age
 	if verdict := n.agents.Verdict(node.Name, host.UID); verdict.State.Quiet() && n.agents.Fleet().Verdict.Acts() {
 		agent.QuietSince = verdict.Since
 	}
-	if host.Status.Agent != nil {
-		agent.BootID = host.Status.Agent.BootID
-	}
+	agent.BootID = hosts.BootID(host)
 	for _, name := range host.Status.ConditionTypes {
 		if !strings.HasPrefix(name, fettlev1alpha1.ConditionPrefix) {
 			agent.Types = append(agent.Types, name)

@@ -33,7 +33,7 @@ func (s *setup) addRollouts(ctx context.Context, n *nodes) (*conductor.Conductor
 		Foreign: foreign.Foreign, Leads: s.leadership.leads, Marks: s.o.marks(), Comparison: tolerations.Comparison(s.o.TolerationComparison), Unready: objects.unready,
 		Events: n.events, Moved: s.metrics.Moved, Workers: s.o.Concurrency, Log: s.o.Log.WithName("rollouts"),
 	})
-	n.work.want, n.work.stands = c.Want, c.Stands
+	n.work.want, n.work.stands, n.work.away = c.Want, c.Stands, c.Planned
 	return c, foreign, nil
 }
 

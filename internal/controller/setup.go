@@ -196,7 +196,7 @@ func (s *setup) addParts(ctx context.Context) error {
 	}
 	n.agents = watch.New(watch.Options{
 		Leases: informers[1], Hosts: informers[2], Live: s.mgr.GetAPIReader(), Client: c, Limits: s.o.limits(),
-		Planned: func(node string) time.Time { return rollouts.Planned(node) },
+		Planned: rollouts.Planned,
 		Changed: func(node string) { n.enqueue(node); rollouts.Enqueue(node) }, Log: s.o.Log.WithName("liveness"),
 	})
 	memory.Blind = n.agents.Blind

@@ -40,7 +40,7 @@ func (b *boots) observe(node *corev1.Node, host *fettlev1alpha1.Host, process wa
 	if before.uid != node.UID {
 		before = bootsOf{uid: node.UID}
 	}
-	after := liveness.ObserveBoots(before.Boots, node.Status.NodeInfo.BootID, agentBoot(host), lifeOf(host.Status.Agent, process, now), now)
+	after := liveness.ObserveBoots(before.Boots, node.Status.NodeInfo.BootID, hosts.BootID(host), lifeOf(host.Status.Agent, process, now), now)
 	if b.byNode == nil {
 		b.byNode = map[string]bootsOf{}
 	}
@@ -69,24 +69,23 @@ func (b *boots) forget(node string) {
 	delete(b.byNode, node)
 }
 
-func agentBoot(host *fettlev1alpha1.Host) string {
-	if host.Status.Agent == nil {
-		return ""
-	}
-	return host.Status.Agent.BootID
-}
-
 // rebooted makes what the agent said before the boot Unknown. It looks live first: what is cached of Node and Host comes
 // through two watches, and the agent may have spoken.
+//
+// A node that a rollout has cordoned and rebooted is spared that while it may be away: it takes no pods until its agent has
+// reported anyway.
 func (n *nodes) rebooted(ctx context.Context, node *corev1.Node, host *fettlev1alpha1.Host, since time.Time) (*corev1.Node, say, error) {
 	if !has(node, host, speaks) && hosts.IsUnknown(host) {
 		return node, say{}, nil
+	}
+	if left := time.Until(n.work.away(node.Name)); left > 0 && node.Spec.Unschedulable {
+		return node, say{again: left}, nil
 	}
 	liveNode, liveHost, err := n.readLive(ctx, node.Name)
 	if err != nil {
 		return node, say{}, client.IgnoreNotFound(err)
 	}
-	if !hosts.Of(liveHost, liveNode) || agentBoot(liveHost) != agentBoot(host) {
+	if !hosts.Of(liveHost, liveNode) || hosts.BootID(liveHost) != hosts.BootID(host) {
 		return node, say{again: overtakenPause}, nil
 	}
 	return n.silent(ctx, liveNode, liveHost, silence{

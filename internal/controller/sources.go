@@ -145,14 +145,6 @@ func hostMatters(before, after *fettlev1alpha1.Host) bool {
 	return before.UID != after.UID ||
 		before.Spec != after.Spec ||
 		hosts.IsUnknown(before) != hosts.IsUnknown(after) ||
-		bootOf(before) != bootOf(after) ||
+		hosts.BootID(before) != hosts.BootID(after) ||
 		!slices.Equal(before.Status.ConditionTypes, after.Status.ConditionTypes)
-}
-
-// bootOf is the boot that the Host's agent reported from last.
-func bootOf(host *fettlev1alpha1.Host) string {
-	if host.Status.Agent == nil {
-		return ""
-	}
-	return host.Status.Agent.BootID
 }

@@ -22,6 +22,8 @@ type work struct {
 	want func(node *corev1.Node) marks.Want
 	// stands is called with a node once what want gave has been written on it.
 	stands func(*corev1.Node)
+	// away gives until when a node may be away for a reboot that it was let make; zero for not.
+	away func(node string) time.Time
 }
 
 // decide says what has to change on a node that has the taints that the rules have decided on.

@@ -35,6 +35,14 @@ func Of(host *fettlev1alpha1.Host, node *corev1.Node) bool {
 	return host != nil && host.Spec.NodeUID == node.UID
 }
 
+// BootID is that of the boot which the Host's agent reported from last; empty if it never did.
+func BootID(host *fettlev1alpha1.Host) string {
+	if host.Status.Agent == nil {
+		return ""
+	}
+	return host.Status.Agent.BootID
+}
+
 // Ensure makes the Node's Host when there is none, and removes one of a Node that had the name before: the next call
 // makes the new one. host is the Host as cached, or nil.
 func Ensure(ctx context.Context, c client.Client, node *corev1.Node, host *fettlev1alpha1.Host) error {

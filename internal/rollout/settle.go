@@ -85,9 +85,12 @@ func (n *view) unwell() (why string, since time.Time) {
 	if n.AgentSilent {
 		all = append(all, "nobody hears from the node's agent")
 	}
-	if i := n.heard.Interrupt; i != nil && i.Type == nodewrightv1alpha1.InterruptReboot && i.State == stateComplete && i.BootIDBefore != "" {
-		if now := n.Node.Status.NodeInfo.BootID; now == "" || now == i.BootIDBefore {
+	if Rebooted(n.heard) {
+		if now := n.Node.Status.NodeInfo.BootID; now == "" || now == n.heard.Interrupt.BootIDBefore {
 			all = append(all, "its kubelet has not told of another boot yet")
+		}
+		if n.Unreported {
+			all = append(all, "its agent has not told how it is since the boot")
 		}
 	}
 	for _, e := range n.expected() {
@@ -100,6 +103,15 @@ func (n *view) unwell() (why string, since time.Time) {
 		}
 	}
 	return strings.Join(all, "; "), since
+}
+
+// Rebooted reports whether the agent says that its host has come back from a reboot. progress may be nil.
+func Rebooted(progress *fettlev1alpha1.WorkProgress) bool {
+	if progress == nil {
+		return false
+	}
+	i := progress.Interrupt
+	return i != nil && i.Type == nodewrightv1alpha1.InterruptReboot && i.State == stateComplete && i.BootIDBefore != ""
 }
 
 const stateComplete nodewrightv1alpha1.State = "complete"

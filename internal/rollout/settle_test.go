@@ -104,6 +104,7 @@ func TestHealthIsHeldAgainstWhatItWas(t *testing.T) {
 		{name: "a reboot of which the kubelet has not told", change: func(c *rollout.Case) { rebooted(c, "boot-1") }},
 		{name: "a kubelet that tells of no boot at all", change: func(c *rollout.Case) { rebooted(c, "") }},
 		{name: "a reboot of which it has", change: func(c *rollout.Case) { rebooted(c, "boot-2") }, well: true},
+		{name: "… and after which the agent has not told how the node is", change: func(c *rollout.Case) { rebooted(c, "boot-2"); c.Unreported = true }},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			c := done()

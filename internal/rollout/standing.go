@@ -24,6 +24,9 @@ type Case struct {
 	Progress *fettlev1alpha1.WorkProgress
 	// AgentSilent : nobody hears from the node's agent.
 	AgentSilent bool
+	// Unreported : the agent tells of its work from a boot of whose health it has not told yet. Its conditions on the node are
+	// about a machine that was.
+	Unreported bool
 	// Refused and RefusedMessage say why the agent does nothing of the whole plan, as HostWork.status has them; empty while it does.
 	Refused, RefusedMessage string
 	// Settling is when the work was first seen to be complete, by the clock of Now; zero when nobody remembers.

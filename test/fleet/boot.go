@@ -26,23 +26,25 @@ func (a *agent) nodeUID() types.UID {
 	return a.uid
 }
 
-// reboot has the host go away for a time, unless ctx ends before. Its kubelet says so as it goes, and reports the next boot as
-// it comes; its agent says nothing meanwhile, and everything afterwards.
+// reboot has the host go away for a time, unless ctx ends before. Its kubelet says so as it goes, and reports the next boot
+// when four fifths of the time are over, as one does that has to start the agent's pod; its agent says nothing meanwhile, and
+// everything afterwards.
 func (a *agent) reboot(ctx context.Context, away time.Duration) {
 	a.setDown(true)
 	persist(ctx, func() error {
 		return a.kubeletSays(ctx, corev1.ConditionFalse, "KubeletNotReady", "node is shutting down")
 	})
-	select {
-	case <-ctx.Done():
+	if !sleep(ctx, away-away/5) {
 		return
-	case <-time.After(away):
 	}
 	a.mu.Lock()
 	a.boots++
 	a.started = time.Now()
 	a.mu.Unlock()
 	persist(ctx, func() error { return a.kubeletSays(ctx, corev1.ConditionTrue, "KubeletReady", "") })
+	if !sleep(ctx, away/5) {
+		return
+	}
 	a.setDown(false)
 	persist(ctx, func() error { return a.renew(ctx) })
 	persist(ctx, func() error {
@@ -88,10 +90,18 @@ func (a *agent) kubeletSays(ctx context.Context, ready corev1.ConditionStatus, r
 // persist tries until it has worked, or ctx ends.
 func persist(ctx context.Context, try func() error) {
 	for try() != nil {
-		select {
-		case <-ctx.Done():
+		if !sleep(ctx, tryAgain) {
 			return
-		case <-time.After(tryAgain):
 		}
+	}
+}
+
+// sleep is false when ctx ended first.
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(d):
+		return true
 	}
 }

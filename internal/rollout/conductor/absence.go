@@ -1,10 +1,18 @@
 package conductor
 
 import (
+	"context"
+	"fmt"
 	"sync"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/hosts"
+	"github.com/fettle-dev/fettle/internal/rollout"
 )
 
 // rebootTime is how long a node may be away for a reboot.
@@ -39,15 +47,18 @@ func (a *absences) get(node string) time.Time {
 // Planned is until when a node is away since it was let reboot; zero for not.
 func (c *Conductor) Planned(node string) time.Time { return c.absent.get(node) }
 
-// plan takes down until when a node is away. What was found once is not prolonged by looking again.
-func (c *Conductor) plan(node string, until time.Time) {
-	if was := c.absent.get(node); !was.IsZero() && !until.IsZero() && was.Before(until) {
-		return
+// plan takes down until when a node is away, and reports whether that has just ended. What was found once is not prolonged by
+// looking again.
+func (c *Conductor) plan(node string, until time.Time) (ended bool) {
+	was := c.absent.get(node)
+	if was.IsZero() || until.Before(was) {
+		c.absent.set(node, until)
 	}
-	c.absent.set(node, until)
+	return !was.IsZero() && until.IsZero()
 }
 
-// absence is until when the node may be away for a reboot that its agent has begun under an open admission.
+// absence is until when the node may be away for a reboot that its agent has begun under an open admission. It is back once the
+// agent has told how it is.
 func (t *turn) absence() time.Time {
 	var until time.Time
 	if t.work == nil {
@@ -60,7 +71,8 @@ func (t *turn) absence() time.Time {
 			continue
 		}
 		interrupt := progress.Interrupt
-		if interrupt.Type != nodewrightv1alpha1.InterruptReboot || interrupt.State != "in_progress" || interrupt.AdmissionID != planned.Admission.ID {
+		away := interrupt.Type == nodewrightv1alpha1.InterruptReboot && interrupt.State == "in_progress" || rollout.Rebooted(progress) && t.unreported
+		if !away || interrupt.AdmissionID != planned.Admission.ID {
 			continue
 		}
 		end := t.now.Add(rebootTime)
@@ -72,4 +84,27 @@ func (t *turn) absence() time.Time {
 		}
 	}
 	return until
+}
+
+// unreported reports whether the node's agent tells of its work from another boot than it last told its Host of.
+func (c *Conductor) unreported(ctx context.Context, node *corev1.Node, work *fettlev1alpha1.HostWork) (bool, error) {
+	if work == nil || work.Status.BootID == "" {
+		return false, nil
+	}
+	host := &fettlev1alpha1.Host{}
+	if err := c.o.Cache.Get(ctx, client.ObjectKey{Name: node.Name}, host); err != nil {
+		return false, client.IgnoreNotFound(err)
+	}
+	boot := hosts.BootID(host)
+	return hosts.Of(host, node) && boot != "" && boot != work.Status.BootID, nil
+}
+
+// behind reports whether the node has changed since it was as the turn has it. An agent tells its Node how it is before it tells
+// its Host, but the two come through different watches.
+func (t *turn) behind(ctx context.Context) (bool, error) {
+	live := &corev1.Node{}
+	if err := t.o.Live.Get(ctx, client.ObjectKeyFromObject(t.node), live); err != nil {
+		return false, fmt.Errorf("read node %s after its reboot: %w", t.node.Name, err)
+	}
+	return live.ResourceVersion != t.node.ResourceVersion, nil
 }

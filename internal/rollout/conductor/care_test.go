@@ -1,6 +1,8 @@
 package conductor
 
 import (
+	"context"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -136,6 +138,42 @@ func TestRebootsArePlanned(t *testing.T) {
 	}
 	w.agents.on(t, "n0", nil)
 	await.That(t, "the absence to end", func() bool { return l.Planned("n0").IsZero() })
+}
+
+// What an agent says of its node after a reboot may reach the cache later than the end of its work.
+func TestARebootedNodeIsJudgedByWhatItSaysNow(t *testing.T) {
+	w := newWorld(t)
+	w.nodes(t, 1)
+	w.agents.on(t, "n0", func(_ *fettlev1alpha1.PlannedWork, p *fettlev1alpha1.WorkProgress) {
+		if p.Interrupt != nil {
+			p.Interrupt.Type, p.Interrupt.BootIDBefore = nodewrightv1alpha1.InterruptReboot, "boot-1"
+		}
+	})
+	w.create(t, nodeWright("loud", interrupted))
+	var stale atomic.Pointer[corev1.Node]
+	var looks atomic.Int32
+	l := w.lead(t, func(o *Options) {
+		live := o.Node
+		o.Node = func(ctx context.Context, name string) (*corev1.Node, error) {
+			if n := stale.Load(); n != nil {
+				looks.Add(1)
+				return n, nil
+			}
+			return live(ctx, name)
+		}
+	})
+	await.That(t, "the work to be done", func() bool {
+		return rollout.Rebooted(progressOf(w.work(t, "n0"), "loud")) && w.node(t, "n0").Spec.Unschedulable
+	})
+	well := w.node(t, "n0")
+	well.Status.NodeInfo.BootID = "boot-2"
+	w.condition(t, "n0", "Ready", "False")
+	stale.Store(well)
+	l.Enqueue("n0")
+	await.That(t, "it to be looked at again and again", func() bool { return looks.Load() > 2 || w.admissionOf(t, "n0", "loud").Outcome != "" })
+	if outcome := w.admissionOf(t, "n0", "loud").Outcome; outcome != "" {
+		t.Errorf("its admission has the outcome %s", outcome)
+	}
 }
 
 // A node that is deleted while it is drained leaves its place to the next, whose cordon is somebody else's and stays.

@@ -13,6 +13,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/hosts"
 )
 
 type fettleWork = fettlev1alpha1.HostWork
@@ -37,6 +38,10 @@ func (c *Conductor) follow(ctx context.Context) error {
 			AddFunc:    func(o any) { c.Enqueue(nameOf(o)); c.wake() },
 			UpdateFunc: func(was, is any) { c.nodeChanged(was, is) },
 			DeleteFunc: func(o any) { c.Enqueue(nameOf(o)); c.wake() },
+		}},
+		{&fettlev1alpha1.Host{}, toolscache.ResourceEventHandlerFuncs{
+			UpdateFunc: func(was, is any) { c.hostChanged(was, is) },
+			DeleteFunc: func(o any) { c.Enqueue(nameOf(o)) },
 		}},
 		{&nodewrightv1alpha1.NodeWright{}, c.whenever()},
 		{&nodewrightv1alpha1.DeploymentPolicy{}, c.whenever()},
@@ -103,6 +108,15 @@ func (c *Conductor) nodeChanged(before, after any) {
 		c.wake()
 	}
 	if seen || was.Status.NodeInfo.BootID != is.Status.NodeInfo.BootID || !equality.Semantic.DeepEqual(was.Annotations, is.Annotations) || !sameConditions(was, is) {
+		c.Enqueue(is.Name)
+	}
+}
+
+// hostChanged has a node be looked at whose agent has told how it is after a boot.
+func (c *Conductor) hostChanged(before, after any) {
+	was, one := before.(*fettlev1alpha1.Host)
+	is, other := after.(*fettlev1alpha1.Host)
+	if one && other && hosts.BootID(was) != "" && hosts.BootID(was) != hosts.BootID(is) {
 		c.Enqueue(is.Name)
 	}
 }

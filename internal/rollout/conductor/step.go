@@ -29,6 +29,8 @@ type turn struct {
 	work  *fettlev1alpha1.HostWork
 	now   time.Time
 	edits []edit
+	// unreported : see rollout.Case.
+	unreported bool
 	// claimed are the NodeWrights whose grants were claimed in this turn, while they are certain not to be written.
 	claimed []string
 	// again is when to look again though nothing happens; zero for never.
@@ -64,14 +66,17 @@ func (c *Conductor) step(ctx context.Context, name string) (time.Duration, error
 		}
 		work = nil
 	}
-	t := &turn{Conductor: c, scene: c.scene.Load(), node: node, work: work, now: time.Now()}
+	unreported, err := c.unreported(ctx, node, work)
+	if err != nil {
+		return 0, err
+	}
+	t := &turn{Conductor: c, scene: c.scene.Load(), node: node, work: work, unreported: unreported, now: time.Now()}
 	var faults []error
 	for _, nw := range t.concerned() {
 		faults = append(faults, t.one(ctx, nw))
 	}
 	c.board.look(node, t.scene.version)
-	c.plan(name, t.absence())
-	if t.mark || !marks.Decide(node, c.Want(node), c.o.Marks).Empty() { // the writer may have asked while nobody knew
+	if back := c.plan(name, t.absence()); back || t.mark || !marks.Decide(node, c.Want(node), c.o.Marks).Empty() { // the writer may have asked while nobody knew
 		c.o.Mark(name)
 	}
 	if t.woke {
@@ -167,7 +172,7 @@ func (t *turn) leave(name string, planned *fettlev1alpha1.PlannedWork) bool {
 // case_ puts together what Next decides from.
 func (t *turn) case_(w *wright, planned *fettlev1alpha1.PlannedWork, progress *fettlev1alpha1.WorkProgress, s *seat) rollout.Case {
 	c := rollout.Case{
-		Now: t.now, Node: t.node, Planned: planned, Progress: progress, AgentSilent: t.o.Silent(t.node),
+		Now: t.now, Node: t.node, Planned: planned, Progress: progress, AgentSilent: t.o.Silent(t.node), Unreported: t.unreported,
 		Settling: s.settling, Drain: s.drain, Protected: s.protected, Gate: t.scene.gate,
 	}
 	if t.work != nil {
@@ -307,14 +312,26 @@ func (t *turn) act(ctx context.Context, w *wright, planned *fettlev1alpha1.Plann
 	case rollout.Renew, rollout.Replace:
 		t.prolong(w, planned, next.Act)
 	case rollout.Close:
-		t.amend(planned, func(a *fettlev1alpha1.Admission) {
-			if a.Outcome = next.Outcome; a.Outcome == fettlev1alpha1.AdmissionAborted {
-				a.Reason = next.Standing.Reason
-			}
-		})
+		return t.close(ctx, planned, next)
 	case rollout.Update:
 		t.update(w, planned, s)
 	}
+	return nil
+}
+
+// close writes the outcome of an admission. A node that was rebooted is called well only by what it says now.
+func (t *turn) close(ctx context.Context, planned *fettlev1alpha1.PlannedWork, next rollout.Step) error {
+	if next.Outcome == fettlev1alpha1.AdmissionSucceeded && rollout.Rebooted(progressOf(t.work, planned.NodeWright)) {
+		if behind, err := t.behind(ctx); behind || err != nil {
+			t.lookAgain(behindPause)
+			return err
+		}
+	}
+	t.amend(planned, func(a *fettlev1alpha1.Admission) {
+		if a.Outcome = next.Outcome; a.Outcome == fettlev1alpha1.AdmissionAborted {
+			a.Reason = next.Standing.Reason
+		}
+	})
 	return nil
 }
 

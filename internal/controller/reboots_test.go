@@ -1,0 +1,108 @@
+package controller
+
+import (
+	"strings"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+)
+
+// TestARebootOfARollout has kubelets come back before their agents have looked at the machines.
+func TestARebootOfARollout(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	if err := w.ControlPlane.Apply(t.Context(), "../../deploy/nodewright/nodewright.nvidia.com_nodewrights.yaml", "../../deploy/nodewright/nodewright.nvidia.com_deploymentpolicies.yaml"); err != nil {
+		t.Fatal(err)
+	}
+	w.run(t, livenessOptions(t))
+	outer := t
+
+	t.Run("the node stays cordoned until its agent has reported, and nothing else is written about that", func(t *testing.T) {
+		a, versions := w.rebootedByRollout(outer, "reports")
+		a.boot = "boot-2"
+		a.say(t)
+		for _, seen := range until(t, versions, "it takes pods", func(n *corev1.Node) bool { return !n.Spec.Unschedulable }) {
+			if c := conditionOf(seen, fettlev1alpha1.ConditionHealthy); c.Status != corev1.ConditionTrue {
+				t.Errorf("the node said %v", c)
+			}
+		}
+	})
+	t.Run("a node that is given up is Unknown before it takes pods", func(t *testing.T) {
+		a, versions := w.rebootedByRollout(outer, "deselected")
+		w.patch(t, a.node, `{"metadata":{"labels":{"rollout":null}}}`)
+		w.saysUnknown(t, a.node)
+		w.progress(t, a.node.Name, "boot-2", func(_ *fettlev1alpha1.Admission, p *fettlev1alpha1.WorkProgress) bool { p.Ended = true; return true })
+		seen := until(t, versions, "it takes pods", func(n *corev1.Node) bool { return !n.Spec.Unschedulable })
+		if c := conditionOf(seen[len(seen)-1], fettlev1alpha1.ConditionHealthy); c.Reason != fettlev1alpha1.ReasonAgentSilent {
+			t.Errorf("the node took pods and said %v", c)
+		}
+	})
+}
+
+// rebootedByRollout has a NodeWright of the name reboot a new node of that name, up to where all work is done, the kubelet has told of
+// the boot, and the node waits for its agent to tell how it is. It gives the versions of the node from its cordon on.
+func (w *world) rebootedByRollout(t *testing.T, name string) (*agent, <-chan *corev1.Node) {
+	t.Helper()
+	n := w.labelled(t, name, map[string]string{"rollout": name})
+	w.boot(t, n, "boot-1")
+	w.condition(t, name, "Ready", "True")
+	a := &agent{w: w, node: n, boot: "boot-1", lease: 1, id: "test"}
+	a.begin(t)
+	nw := &nodewrightv1alpha1.NodeWright{ObjectMeta: metav1.ObjectMeta{Name: name}}
+	nw.Spec.NodeSelectors.MatchLabels = map[string]string{"rollout": name}
+	nw.Spec.Packages = map[string]nodewrightv1alpha1.Package{"driver": {Version: "1.0.0", Image: "example.com/driver",
+		Interrupt: &nodewrightv1alpha1.Interrupt{Type: nodewrightv1alpha1.InterruptReboot}}}
+	if err := w.Create(t.Context(), nw); err != nil {
+		t.Fatal(err)
+	}
+	w.progress(t, name, "boot-1", func(_ *fettlev1alpha1.Admission, p *fettlev1alpha1.WorkProgress) bool {
+		p.Status, p.NeedsDrain = nodewrightv1alpha1.StatusInProgress, true
+		return true
+	})
+	w.progress(t, name, "boot-1", func(under *fettlev1alpha1.Admission, p *fettlev1alpha1.WorkProgress) bool {
+		p.Interrupt = &fettlev1alpha1.InterruptProgress{AdmissionID: under.ID, Type: nodewrightv1alpha1.InterruptReboot, State: "in_progress", BootIDBefore: "boot-1"}
+		return under.Drained
+	})
+	versions := w.versions(t, name)
+	w.quiet(t)
+	w.boot(t, n, "boot-2")
+	w.progress(t, name, "boot-2", func(_ *fettlev1alpha1.Admission, p *fettlev1alpha1.WorkProgress) bool {
+		p.Status, p.Interrupt.State = nodewrightv1alpha1.StatusComplete, "complete"
+		return true
+	})
+	w.quiet(t)
+	if err := w.Get(t.Context(), client.ObjectKeyFromObject(nw), nw); err != nil {
+		t.Fatal(err)
+	}
+	if !w.getNode(t, name).Spec.Unschedulable || !strings.HasPrefix(nw.Status.CompleteNodes, "0/") {
+		t.Fatalf("the node was let go by what was said of it before its boot: %+v", nw.Status)
+	}
+	return a, versions
+}
+
+// progress has the agent of a node tell of its only work from a boot, once change says that it is time.
+func (w *world) progress(t *testing.T, node, boot string, change func(*fettlev1alpha1.Admission, *fettlev1alpha1.WorkProgress) bool) {
+	t.Helper()
+	w.eventually(t, "the agent of "+node+" tells of its work", func() (bool, string) {
+		work := &fettlev1alpha1.HostWork{}
+		if err := w.Get(t.Context(), client.ObjectKey{Name: node}, work); err != nil {
+			return false, err.Error()
+		}
+		p := work.Spec.Work[0]
+		if len(work.Status.Work) == 0 {
+			work.Status.Work = []fettlev1alpha1.WorkProgress{{NodeWright: p.NodeWright, UID: p.UID, Revision: p.Revision, AdmissionID: p.Admission.ID}}
+		}
+		if work.Status.BootID = boot; !change(p.Admission, &work.Status.Work[0]) {
+			return false, "it is not time"
+		}
+		if err := w.Status().Update(t.Context(), work); err != nil {
+			return false, err.Error()
+		}
+		return true, ""
+	})
+}
