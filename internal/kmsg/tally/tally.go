@@ -7,6 +7,7 @@ package tally
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -17,8 +18,14 @@ import (
 )
 
 const (
-	// maxObjects bounds the objects of one rule that are counted; of more, the one that was heard of longest ago goes.
+	// maxObjects bounds the objects of one rule that are counted each by itself.
 	maxObjects = 32
+	// Others is the object as which further ones are counted together, where one message is no fault yet: else a hundred disks
+	// that fail in turn would each be forgotten before its second error.
+	Others = "…"
+	// crowdedPause is for how long a rule that had no room for an object passes messages over. Whichever they name, it cannot
+	// keep them apart, and in a storm each would take a regular expression.
+	crowdedPause = time.Millisecond
 	// MaxCount bounds what a rule may ask for: so many times are remembered of each object.
 	MaxCount = 1000
 	// maxText bounds the text that is remembered of a fault, in bytes.
@@ -77,6 +84,8 @@ type Fault struct {
 type Tally struct {
 	rules  []Rule
 	counts []map[string]*count // by rule, by object
+	// crowded is until when messages are passed over, by rule.
+	crowded []time.Duration
 }
 
 // count is what is known of one object. Times are of the last messages, at most as many as the rule asks for.
@@ -87,7 +96,7 @@ type count struct {
 
 // New counts by rules. Those without a count ask for one message.
 func New(rules []Rule) *Tally {
-	t := &Tally{rules: rules, counts: make([]map[string]*count, len(rules))}
+	t := &Tally{rules: rules, counts: make([]map[string]*count, len(rules)), crowded: make([]time.Duration, len(rules))}
 	for i := range t.counts {
 		t.counts[i] = map[string]*count{}
 	}
@@ -114,11 +123,13 @@ func (t *Tally) Texts() []string {
 func (t *Tally) Take(r kmsg.Record) (counted bool) {
 	for i := range t.rules {
 		rule := &t.rules[i]
-		if object, ok := rule.match(r.Text); ok {
-			t.add(i, object, r)
-			counted = true
+		if r.At >= t.crowded[i] || r.At == 0 { // 0: it tells no time
+			if object, ok := rule.match(r.Text); ok {
+				t.add(i, object, r)
+				counted = true
+			}
 		}
-		if rule.Ends == nil {
+		if rule.Ends == nil || len(t.counts[i]) == 0 {
 			continue
 		}
 		if object, ok := rule.Ends.match(r.Text); ok && t.end(i, object) {
@@ -159,10 +170,11 @@ func (r *Rule) match(text string) (object string, ok bool) {
 func (t *Tally) add(rule int, object string, r kmsg.Record) {
 	counts := t.counts[rule]
 	c := counts[object]
+	if c == nil && len(counts) >= maxObjects {
+		object = t.makeRoom(rule, object, r.At)
+		c = counts[object]
+	}
 	if c == nil {
-		if len(counts) >= maxObjects {
-			delete(counts, quietest(counts))
-		}
 		c = &count{}
 		counts[strings.Clone(object)] = c
 	}
@@ -173,6 +185,25 @@ func (t *Tally) add(rule int, object string, r kmsg.Record) {
 	if over := len(c.Times) - t.rules[rule].count(); over > 0 {
 		c.Times = slices.Delete(c.Times, 0, over)
 	}
+}
+
+// makeRoom says as what a further object is counted. Those whose time is past give their places up, and so does the one that was
+// heard of longest ago where the new one is a fault at once.
+func (t *Tally) makeRoom(rule int, object string, now time.Duration) string {
+	r, counts := &t.rules[rule], t.counts[rule]
+	maps.DeleteFunc(counts, func(_ string, c *count) bool { return r.Within > 0 && now-c.last() > r.Within })
+	switch {
+	case len(counts) < maxObjects:
+		return object
+	case r.count() == 1:
+		delete(counts, quietest(counts))
+		t.crowded[rule] = now + crowdedPause
+		return object
+	}
+	if others := counts[Others]; others != nil && len(others.Times) == r.count() {
+		t.crowded[rule] = now + crowdedPause
+	}
+	return Others
 }
 
 func (r *Rule) count() int { return max(r.Count, 1) }
@@ -256,7 +287,7 @@ func (t *Tally) Recall(kept json.RawMessage) error {
 	}
 	for i, counts := range all {
 		for object, c := range counts {
-			if c != nil && len(t.counts[i]) < maxObjects && len(c.Times) <= t.rules[i].count() {
+			if c != nil && len(t.counts[i]) <= maxObjects && len(c.Times) <= t.rules[i].count() {
 				t.counts[i][object] = c
 			}
 		}

@@ -138,6 +138,49 @@ func TestWhatIsKeptIsBoundedAndEnough(t *testing.T) {
 	})
 }
 
+func TestManyObjects(t *testing.T) {
+	say := func(tally *Tally, at time.Duration, disk any) {
+		tally.Take(kmsg.Record{At: at, Text: fmt.Sprint("error, dev sd", disk)})
+	}
+	stands := func(tally *Tally, at time.Duration, object string) bool {
+		return slices.ContainsFunc(tally.Standing(at), func(f Fault) bool { return f.Object == object })
+	}
+	t.Run("disks that fail in turn are at fault, however many they are", func(t *testing.T) {
+		tally := New(rules())
+		for n := range 600 {
+			say(tally, time.Duration(n+1)*10*time.Millisecond, n%200)
+		}
+		if !stands(tally, time.Minute, "sd0") || !stands(tally, time.Minute, Others) {
+			t.Errorf("%+v", tally.Standing(time.Minute))
+		}
+	})
+	t.Run("a fault outlasts a storm of others, which is not read whole", func(t *testing.T) {
+		read := 0
+		tally := New([]Rule{{Count: 3, Within: time.Minute, Match: func(text string) (string, bool) { read++; return text[len("error, dev "):], true }}})
+		for range 3 {
+			say(tally, time.Second, "a")
+		}
+		for n := range 50_000 {
+			say(tally, time.Second+time.Duration(n)*20*time.Microsecond, n)
+		}
+		if !stands(tally, 2*time.Second, "sda") || read > 1100 {
+			t.Errorf("%d messages were read: %+v", read, tally.Standing(2*time.Second))
+		}
+	})
+	t.Run("places are given up when their time is past", func(t *testing.T) {
+		tally := New(rules())
+		for n := range 2 * maxObjects {
+			say(tally, time.Second, n)
+		}
+		for range 3 {
+			say(tally, time.Hour, "a")
+		}
+		if got := tally.Standing(time.Hour); len(got) != 1 || got[0].Object != "sda" {
+			t.Errorf("%+v", got)
+		}
+	})
+}
+
 func TestWhatCannotBeRecalled(t *testing.T) {
 	for _, kept := range []string{"", "{}", "[]", `[{}]`, `[{},{},{"a":{"times":"x"}}]`} {
 		if err := New(rules()).Recall([]byte(kept)); err == nil {
@@ -167,7 +210,7 @@ func FuzzRecall(f *testing.F) {
 			return
 		}
 		tally.Take(kmsg.Record{At: 10, Text: "Oops"})
-		if n := len(tally.Standing(10)); n == 0 || n > 3*maxObjects {
+		if n := len(tally.Standing(10)); n == 0 || n > 3*(maxObjects+1) {
 			t.Errorf("%d faults", n)
 		}
 		if _, err := tally.Remember(); err != nil {
