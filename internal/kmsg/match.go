@@ -13,12 +13,12 @@ const (
 )
 
 // matcher finds which followers want a record: those one of whose texts it holds. It looks at each place of a record once,
-// however many texts there are.
+// however many texts there are. Texts are found by their ends, since dozens begin alike, as the codes of a GPU do.
 type matcher struct {
-	// begins has the hashes of all texts. It is sparse, so that nearly all places of a record are passed over by it alone.
-	begins [hashes]bool
-	table  [buckets][]wanted
-	all    []int // want every record
+	// ends has the hashes of all texts. It is sparse, so that nearly all places of a record are passed over by it alone.
+	ends  [hashes]bool
+	table [buckets][]wanted
+	all   []int // want every record
 }
 
 type wanted struct {
@@ -32,8 +32,8 @@ func (m *matcher) add(text string, by int) {
 		m.all = append(m.all, by)
 		return
 	}
-	h := hash([]byte(text))
-	m.begins[h] = true
+	h := hash([]byte(text[len(text)-shortest:]))
+	m.ends[h] = true
 	in := &m.table[h%buckets]
 	for i := range *in {
 		if w := &(*in)[i]; string(w.text) == text {
@@ -49,12 +49,12 @@ func hash(text []byte) uint32 {
 	return binary.NativeEndian.Uint32(text) * 0x9E3779B1 >> 18
 }
 
-// skip goes on to the first place where a text may begin.
+// skip goes on to the first place where the last bytes of a text may stand.
 func (m *matcher) skip(text []byte) []byte {
-	for len(text) > 2*shortest && !m.begins[hash(text)] && !m.begins[hash(text[1:])] && !m.begins[hash(text[2:])] && !m.begins[hash(text[3:])] {
+	for len(text) > 2*shortest && !m.ends[hash(text)] && !m.ends[hash(text[1:])] && !m.ends[hash(text[2:])] && !m.ends[hash(text[3:])] {
 		text = text[4:]
 	}
-	for len(text) >= shortest && !m.begins[hash(text)] {
+	for len(text) >= shortest && !m.ends[hash(text)] {
 		text = text[1:]
 	}
 	return text
@@ -65,10 +65,9 @@ func (m *matcher) find(text []byte, found func(by int)) {
 	for _, by := range m.all {
 		found(by)
 	}
-	for text = m.skip(text); len(text) >= shortest; text = m.skip(text[1:]) {
-		for _, w := range m.table[hash(text)%buckets] {
-			// Dozens begin alike, as the codes of a GPU do; their ends tell most of them apart.
-			if last := len(w.text) - 1; last < len(text) && text[last] == w.text[last] && bytes.HasPrefix(text, w.text) {
+	for rest := m.skip(text); len(rest) >= shortest; rest = m.skip(rest[1:]) {
+		for _, w := range m.table[hash(rest)%buckets] {
+			if bytes.HasSuffix(text[:len(text)-len(rest)+shortest], w.text) {
 				for _, by := range w.by {
 					found(by)
 				}

@@ -1,6 +1,7 @@
 package kmsg
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -68,17 +69,23 @@ func open(host *hostfs.Root) (source, error) {
 	return nil, fmt.Errorf("%w, and %w", err, failed)
 }
 
-// device is /dev/kmsg. Each read of it gives one record.
+// maxRecord is what the kernel writes at most, in bytes (CONSOLE_EXT_LOG_MAX).
+const maxRecord = 8 << 10
+
+// device is /dev/kmsg. Each read of it gives one record. What is there is read in a row before any of it is given: in turn with
+// the kernel's code, which takes the processor's caches, ours costs half as much again.
 type device struct {
 	file *os.File
 	raw  syscall.RawConn
-	// buffer holds what the kernel writes at most (CONSOLE_EXT_LOG_MAX).
-	buffer [8 << 10]byte
-	// try reads once, for next, which says whether to wait. It is made once, as every record needs it.
-	try    func(fd uintptr) (done bool)
-	wait   bool
-	n      uintptr
-	failed unix.Errno
+	// buffer holds the records that were read last, and records[given:] are those of them that are still to be given.
+	buffer  [2 * maxRecord]byte
+	records [][]byte
+	given   int
+	// ended is what came after them; nil for nothing yet.
+	ended error
+	// try is fill, made once, and wait whether it is to be called again while there is no record.
+	try  func(fd uintptr) (done bool)
+	wait bool
 }
 
 func openDevice(file *os.File) (*device, error) {
@@ -88,37 +95,53 @@ func openDevice(file *os.File) (*device, error) {
 		return nil, fmt.Errorf("read %s: %w", devicePath, err)
 	}
 	d := &device{file: file, raw: raw}
-	d.try = func(fd uintptr) bool {
-		// The file does not block, so the scheduler need not know of the call: in a storm that keeps its monitor thread awake.
-		d.n, _, d.failed = unix.RawSyscall(unix.SYS_READ, fd, uintptr(unsafe.Pointer(&d.buffer)), uintptr(len(d.buffer)))
-		return !d.wait || d.failed != unix.EAGAIN
-	}
+	d.try = d.fill
 	return d, nil
 }
 
-func (d *device) next(wait bool) (line, error) {
-	d.wait = wait
-	err := d.raw.Read(d.try)
-	failed := d.failed
-	switch {
-	case errors.Is(err, os.ErrDeadlineExceeded):
-		_ = d.file.SetReadDeadline(time.Time{}) // failing, the next read says why
-		return line{}, errInterrupted
-	case err != nil:
-		return line{}, fmt.Errorf("read %s: %w", devicePath, err)
-	case failed == unix.EAGAIN, failed == unix.EINTR:
-		return line{}, errNone
-	case failed == unix.EPIPE, failed == unix.EINVAL: // overwritten; larger than the buffer, and passed over
-		return line{}, errOverrun
-	case failed != 0:
-		return line{}, fmt.Errorf("read %s: %w", devicePath, failed)
-	case d.n == 0:
-		return line{}, fmt.Errorf("read %s: it ended", devicePath)
+// fill reads records while there are any, and there is room for the largest.
+func (d *device) fill(fd uintptr) (done bool) {
+	for free := d.buffer[:]; len(free) >= maxRecord && d.ended == nil; {
+		// The file does not block, so the scheduler need not know of the call: in a storm that keeps its monitor thread awake.
+		n, _, failed := unix.RawSyscall(unix.SYS_READ, fd, uintptr(unsafe.Pointer(&free[0])), maxRecord)
+		switch {
+		case failed == unix.EAGAIN, failed == unix.EINTR:
+			return len(d.records) > 0 || !d.wait || failed == unix.EINTR
+		case failed == unix.EPIPE, failed == unix.EINVAL: // overwritten; larger than the buffer, and passed over
+			d.ended = errOverrun
+		case failed != 0:
+			d.ended = fmt.Errorf("read %s: %w", devicePath, failed)
+		case n == 0:
+			d.ended = fmt.Errorf("read %s: it ended", devicePath)
+		default:
+			d.records, free = append(d.records, free[:n]), free[n:]
+		}
 	}
-	return parseDevice(d.buffer[:d.n])
+	return true
+}
+
+func (d *device) next(wait bool) (line, error) {
+	if d.given == len(d.records) && d.ended == nil {
+		d.records, d.given, d.wait = d.records[:0], 0, wait
+		switch err := d.raw.Read(d.try); {
+		case errors.Is(err, os.ErrDeadlineExceeded):
+			_ = d.file.SetReadDeadline(time.Time{}) // failing, the next read says why
+			return line{}, errInterrupted
+		case err != nil:
+			return line{}, fmt.Errorf("read %s: %w", devicePath, err)
+		}
+	}
+	if d.given < len(d.records) {
+		d.given++
+		return parseDevice(d.records[d.given-1])
+	}
+	ended := cmp.Or(d.ended, errNone)
+	d.ended = nil
+	return line{}, ended
 }
 
 func (d *device) rewind() error {
+	d.given, d.ended = len(d.records), nil
 	var failed error
 	err := d.raw.Control(func(fd uintptr) { _, failed = unix.Seek(int(fd), 0, unix.SEEK_SET) })
 	if err = errors.Join(err, failed); err != nil {

@@ -114,10 +114,13 @@ func (p policy) holds(rule int, e event) bool {
 	if slices.Contains(r.Codes, e.code) {
 		return true
 	}
+	if len(r.Codes) > 0 {
+		return false
+	}
 	for i := range p {
 		if p[i].Switch == e.ofSwitch && slices.Contains(p[i].Codes, e.code) {
 			return false
 		}
 	}
-	return len(r.Codes) == 0
+	return true
 }
