@@ -3,6 +3,7 @@ package kernellog
 import (
 	"errors"
 	"io/fs"
+	"slices"
 	"strings"
 	"time"
 
@@ -27,7 +28,7 @@ const (
 // storageReasons are API.
 var storageReasons = reasons.Table{
 	{Name: FilesystemShutDown, Severity: reasons.Fatal, Says: "a file system gave up on itself after an error, and takes no calls until it is mounted anew", Do: "look for the errors of its device before it in the kernel's log; unmount, check and mount it again"},
-	{Name: DeviceLost, Severity: reasons.Fatal, Says: "the kernel gave up on a disk", Do: "see whether the disk is still there (lsblk, nvme list); replace it, or have the machine looked at. The fault ends when the disk works again, or the machine was booted anew"},
+	{Name: DeviceLost, Severity: reasons.Fatal, Says: "the kernel gave up on a disk", Do: "see whether the disk is still there (lsblk, nvme list); replace it, or have the machine looked at. The fault ends when the disk works again, a SCSI disk was removed, or the machine was booted anew"},
 	{Name: FilesystemDamaged, Severity: reasons.Degraded, Says: "a file system found its own structures damaged", Do: "unmount and check it (fsck, xfs_repair, btrfs check); look for errors of its device"},
 	{Name: IOErrors, Severity: reasons.Degraded, Says: "reading from or writing to a device failed several times", Do: "see the device's own health (smartctl, nvme smart-log), its cables and its path; replace it before it fails"},
 	{Name: DeviceResets, Severity: reasons.Degraded, Says: "a disk or its controller did not answer in time and was reset, several times", Do: "see the device's own health, its cables, its firmware and its path"},
@@ -81,9 +82,11 @@ var storageRules = []tally.Rule{
 
 // Storage is the check "storage-log": did the kernel say that disks or file systems fail?
 //
-// It follows the kernel's log as kernel-log does. That a disk was lost stands until the machine's /sys shows that the disk
-// works, and that a path failed until it is gone, or the kernel says that it is in use again. Whether a file system is read-only now, and a disk there, other checks
-// tell from what the machine shows; this one tells what led to it, and what is about to.
+// It follows the kernel's log as kernel-log does. That a file system was shut down stands until it is unmounted. That a disk
+// was lost stands until the machine's /sys shows that it works; of SCSI also that it is gone, as a volume is that was
+// detached, or that it is one path of a multipath device. That a path failed stands until it is gone, or the kernel says that
+// it is in use again. Whether a file system is read-only now, and a disk there, other checks tell from what the machine
+// shows; this one tells what led to it, and what is about to.
 var Storage = probes.Define(probes.Kind{
 	Name:        "storage-log",
 	Condition:   "fettle.dev/StorageReady",
@@ -112,11 +115,53 @@ func past(host *hostfs.Root, f tally.Fault) bool {
 	case reason == DeviceLost && strings.HasPrefix(f.Object, "nvme"):
 		return state("/sys/class/nvme/"+f.Object+"/state") == "live"
 	case reason == DeviceLost:
-		return state("/sys/class/scsi_device/"+f.Object+"/device/state") == "running"
+		device := scsiDevices + "/" + f.Object + "/device"
+		return state(device+"/state") == "running" || gone(host, scsiDevices, f.Object) || isPath(host, device)
 	case reason == PathFailed:
-		_, unseen := host.Stat("/sys/dev/block")
-		_, err := host.Stat("/sys/dev/block/" + f.Object)
-		return unseen == nil && errors.Is(err, fs.ErrNotExist)
+		return gone(host, "/sys/dev/block", f.Object)
+	case reason == FilesystemShutDown && strings.HasPrefix(f.Text, "XFS"):
+		return gone(host, "/sys/fs", "xfs/"+f.Object)
+	case reason == FilesystemShutDown:
+		return btrfsUnmounted(host, f.Object)
 	}
 	return false
+}
+
+const scsiDevices = "/sys/class/scsi_device"
+
+// gone says whether a folder can be seen, and something is not in it.
+func gone(host *hostfs.Root, folder, name string) bool {
+	_, unseen := host.Stat(folder)
+	_, err := host.Stat(folder + "/" + name)
+	return unseen == nil && errors.Is(err, fs.ErrNotExist)
+}
+
+// isPath says whether a SCSI device is a path of a multipath device. Whether that has others left, device-mapper tells.
+func isPath(host *hostfs.Root, device string) bool {
+	disks, _ := host.ReadDir(device + "/block") // without one it is none
+	for _, disk := range disks {
+		holders, _ := host.ReadDir("/sys/block/" + disk.Name() + "/holders")
+		for _, h := range holders {
+			if uuid, _ := host.ReadFile("/sys/block/" + h.Name() + "/dm/uuid"); strings.HasPrefix(string(uuid), "mpath-") {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// btrfsUnmounted says whether no Btrfs has the device. Unlike a mount table, /sys/fs knows the mounts of all namespaces.
+func btrfsUnmounted(host *hostfs.Root, device string) bool {
+	mounted, err := host.ReadDir("/sys/fs/btrfs")
+	if err != nil {
+		return gone(host, "/sys/fs", "btrfs")
+	}
+	for _, m := range mounted {
+		// They are listed and not followed: the link of a device that is gone leads nowhere.
+		devices, err := host.ReadDir("/sys/fs/btrfs/" + m.Name() + "/devices")
+		if err != nil && !errors.Is(err, fs.ErrNotExist) || slices.ContainsFunc(devices, func(d fs.DirEntry) bool { return d.Name() == device }) {
+			return false
+		}
+	}
+	return true
 }

@@ -288,9 +288,9 @@ func stormThatOverrunsTheLog(t *testing.T, root *hostfs.Root) {
 	for range 2 * size / length {
 		set(t, "/dev/kmsg", "<7>"+strings.Repeat("x", length)+"\n")
 	}
-	set(t, "/dev/kmsg", "<7>XFS (sdb): Filesystem has been shut down due to log error (0x2).\n")
+	set(t, "/dev/kmsg", "<7>nvme nvme9: Disabling device after reset failure: -19\n")
 	goOn()
-	until(t, p, kernellog.FilesystemShutDown)
+	until(t, p, kernellog.DeviceLost)
 	if lost := log.LostRecords(); lost < uint64(size/length) || lost >= uint64(2*size/length) {
 		t.Errorf("%d records are said to be lost, of %d that fill the log twice", lost, 2*size/length)
 	}

@@ -1,0 +1,65 @@
+package kernellog
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/fettle-dev/fettle/internal/hostfs"
+	"github.com/fettle-dev/fettle/internal/kmsg"
+)
+
+// machineWith is a machine that has these files.
+func machineWith(t *testing.T, files map[string]string) *hostfs.Root {
+	t.Helper()
+	dir := t.TempDir()
+	for file, content := range files {
+		file = filepath.Join(dir, file)
+		if err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o755), os.WriteFile(file, []byte(content), 0o644)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	host, err := hostfs.Open(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = host.Close() })
+	return host
+}
+
+func TestTroubleWithAVolumeEndsWithTheVolume(t *testing.T) {
+	const (
+		xfs     = "XFS (sdb): Filesystem has been shut down due to log error (0x2)."
+		btrfs   = "BTRFS info (device sdb state EA): forced readonly"
+		offline = "sd 7:0:0:1: rejecting I/O to offline device"
+		device  = "sys/class/scsi_device/7:0:0:1/device/"
+	)
+	heldBy := func(uuid string) map[string]string {
+		return map[string]string{device + "state": "offline\n", device + "block/sdb/dev": "", "sys/block/sdb/holders/dm-3": "", "sys/block/dm-3/dm/uuid": uuid}
+	}
+	for _, tc := range []struct {
+		name, said string
+		files      map[string]string
+		over       bool
+	}{
+		{name: "XFS is still mounted", said: xfs, files: map[string]string{"sys/fs/xfs/sdb/stats/stats": ""}},
+		{name: "XFS was shut down by its unmount", said: xfs, files: map[string]string{"sys/fs/xfs/sda/stats/stats": ""}, over: true},
+		{name: "XFS, and /sys is not seen", said: xfs},
+		{name: "Btrfs is still mounted", said: btrfs, files: map[string]string{"sys/fs/btrfs/7d2b/devices/sdb": ""}},
+		{name: "Btrfs was unmounted", said: btrfs, files: map[string]string{"sys/fs/btrfs/1c3e/devices/sda": "", "sys/fs/btrfs/features/raid56": ""}, over: true},
+		{name: "Btrfs was unloaded", said: btrfs, files: map[string]string{"sys/fs/ext4/sda/errors_count": ""}, over: true},
+		{name: "Btrfs, and /sys is not seen", said: btrfs},
+		{name: "a disk was detached", said: offline, files: map[string]string{"sys/class/scsi_device/0:0:0:0/device/state": "running\n"}, over: true},
+		{name: "it is one path of a multipath device", said: offline, files: heldBy("mpath-3600a\n"), over: true},
+		{name: "it holds a logical volume", said: offline, files: heldBy("LVM-x\n")},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			log := NewLog(nil, "test", storageRules, false)
+			log.take(kmsg.Record{Text: tc.said})
+			if over := past(machineWith(t, tc.files), log.stands(0)[0]); over != tc.over {
+				t.Errorf("over: %t", over)
+			}
+		})
+	}
+}
