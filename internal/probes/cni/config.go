@@ -64,7 +64,7 @@ func (o ConfigOptions) Validate(fault func(what, allowed string, keys ...string)
 // A plugin is searched as libcni does: the first regular file of its name in binDirs. A file that cannot be read for
 // want of a right or because of an I/O error makes the check Unknown: it says nothing of the network.
 //
-// Before it finds fault with the usual folders it reads whether containerd has others, as it has with GKE and k3s.
+// Folders that containerd's configuration names, as with GKE, k3s and Debian, stand in place of the usual ones.
 var Config = probes.Define(probes.Kind{
 	Name:        "cni-config",
 	Condition:   "fettle.dev/NetworkReady",
@@ -83,15 +83,7 @@ type look struct {
 	ConfigOptions
 }
 
-func (l look) Run(context.Context) health.Result {
-	r := l.judge()
-	if r.Verdict == health.Fatal {
-		if there, differs := l.asContainerd(); differs {
-			return there.judge()
-		}
-	}
-	return r
-}
+func (l look) Run(context.Context) health.Result { return l.asContainerd().judge() }
 
 func (l look) judge() health.Result {
 	files, err := l.candidates()

@@ -27,6 +27,39 @@ func TestTheFoldersOfContainerd(t *testing.T) {
 	}
 }
 
+func TestTheUsualFoldersCountOnlyWhereTheRuntimeUsesThem(t *testing.T) {
+	const (
+		own, k3s = "/etc/containerd/config.toml", "/var/lib/rancher/k3s/agent/etc/containerd/config.toml"
+		debian   = `bin_dir = "/usr/lib/cni"`
+		moved    = `conf_dir = "/srv/net.d"`
+	)
+	for _, tc := range []struct {
+		name, file, says string
+		sockets          []string
+		want             string
+	}{
+		{name: "the plugin is in the other usual folder", file: own, says: debian, want: cni.PluginMissing},
+		{name: "an old file is in the usual folder", file: own, says: moved, sockets: []string{"containerd/containerd.sock"}, want: cni.ConfigMissing},
+		{name: "a list of several lines", file: own, says: "bin_dirs = ['/srv/bin',\n  '/opt/cni/bin',\n]\n", want: health.ReasonOK},
+		{name: "what follows a list", file: own, says: "bin_dirs = [\n  '/srv/bin',\n]\npath = '/opt/cni/bin'\n", want: cni.PluginMissing},
+		{name: "CRI-O runs the pods", file: own, says: debian, sockets: []string{"crio/crio.sock", "containerd/containerd.sock"}, want: health.ReasonOK},
+		{name: "k3s ran here once", file: k3s, says: moved, sockets: []string{"containerd/containerd.sock"}, want: health.ReasonOK},
+		{name: "k3s runs beside Docker", file: k3s, says: moved, sockets: []string{"k3s/containerd/containerd.sock", "containerd/containerd.sock"}, want: cni.ConfigMissing},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			m := newMachine(t, "", "own")
+			m.conf("10-net.conf", `{"name": "net", "cniVersion": "1.0.0", "type": "own"}`)
+			m.write(tc.file, tc.says, 0o644)
+			for _, socket := range tc.sockets {
+				m.write("/run/"+socket, "", 0o600)
+			}
+			if r := m.run(cni.Config, cni.Config.NewOptions()); r.Reason != tc.want {
+				t.Errorf("%+v, want %s", r, tc.want)
+			}
+		})
+	}
+}
+
 func FuzzContainerdConfiguration(f *testing.F) {
 	f.Add("conf_dir = '/'\nbin_dirs = [\"/a\", '")
 	f.Fuzz(func(t *testing.T, says string) {
