@@ -36,6 +36,10 @@ func (r *reading) fields() {
 			r.take(f.FieldId, valueOf(f))
 		case wire.GPUIsLost, wire.ResetRequired:
 			r.fail("nvmlDeviceGetFieldValues", code)
+		case wire.Timeout, wire.Unknown:
+			if f.FieldId == nvml.FI_DEV_GET_GPU_RECOVERY_ACTION { // or it would pass for a GPU that needs nothing
+				r.fail("nvmlDeviceGetFieldValues", code)
+			}
 		}
 	}
 }

@@ -119,6 +119,19 @@ func TestEveryCallMayFail(t *testing.T) {
 	}
 }
 
+func TestARecoveryActionThatCannotBeReadIsAFailure(t *testing.T) {
+	s := complete(dgxh100.New())
+	s.Devices[0].(*server.Device).GetFieldValuesFunc = func(asked []nvml.FieldValue) nvml.Return {
+		for i := range asked {
+			asked[i].NvmlReturn = uint32(nvml.ERROR_TIMEOUT)
+		}
+		return nvml.SUCCESS
+	}
+	if sample, _ := sampleOf(s); !slices.Equal(sample.Devices[0].Failures, []wire.Failure{{Call: "nvmlDeviceGetFieldValues", Code: wire.Timeout}}) {
+		t.Errorf("%+v", sample.Devices[0].Failures)
+	}
+}
+
 func TestSessionsBeginAgainAfterAFailure(t *testing.T) {
 	s := complete(dgxh100.New())
 	inits := 0

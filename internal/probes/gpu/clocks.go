@@ -59,7 +59,7 @@ func (l *clocksLook) Run(ctx context.Context) health.Result {
 	if instead != nil {
 		return *instead
 	}
-	return l.judge(sample.Devices, time.Now())
+	return ifAnswered(l.judge(sample.Devices, time.Now()), sample.Devices, "nvmlDeviceGetCurrentClocks")
 }
 
 // clocksJudge remembers the looks at each GPU within the window, by address.

@@ -181,7 +181,7 @@ func (l pluginLook) allocatable(ctx context.Context, devices []nvml.Device) heal
 	})
 	switch {
 	case err == nil:
-		return judgeAllocatable(countAllocatable(answer), devices)
+		return ifAnswered(judgeAllocatable(countAllocatable(answer), devices), devices, partitionCalls...)
 	case errors.Is(connecting, fs.ErrNotExist), status.Code(err) == codes.Unimplemented:
 		return probes.OK("the device plugin listens; the kubelet does not tell what it has to give")
 	case connecting != nil:

@@ -82,7 +82,7 @@ func (l fabricLook) Run(ctx context.Context) health.Result {
 			return probes.Because(fabricReasons, FabricUnitsUnasked, "%v", err)
 		}
 	}
-	return judgeFabric(sample.Devices, len(found.Switches) > 0, units)
+	return ifAnswered(judgeFabric(sample.Devices, len(found.Switches) > 0, units), sample.Devices, "nvmlDeviceGetGpuFabricInfo")
 }
 
 func judgeFabric(devices []nvml.Device, switched bool, units []systemd.Unit) health.Result {

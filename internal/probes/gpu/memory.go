@@ -2,6 +2,7 @@ package gpu
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/fettle-dev/fettle/internal/baselines"
@@ -41,7 +42,8 @@ type MemoryOptions struct {
 //
 // It reads from NVML whether a row waits to be replaced by a spare one or could not be (Ampere and newer), whether pages wait
 // to be retired (older GPUs), and how many errors could not be corrected since the driver was loaded and over the GPU's
-// life. Errors that were there when the agent first looked since the machine was booted are old ones.
+// life. Errors that were there when the agent first looked since the machine was booted are old ones. A GPU that said
+// that a row could not be replaced is taken at its word until it says otherwise, or the machine was booted anew.
 var Memory = probes.Define(probes.Kind{
 	Name:        "gpu-memory",
 	Condition:   condition,
@@ -57,11 +59,15 @@ var Memory = probes.Define(probes.Kind{
 }, func() MemoryOptions { return MemoryOptions{ECCWindow: time.Hour} }, func(env probes.Env, o MemoryOptions) probes.Probe {
 	l := &memoryLook{machine: env.NVIDIA, baselines: env.Baselines, memoryJudge: memoryJudge{MemoryOptions: o, errors: map[string]eccErrors{}}}
 	l.baselines.Recall(memoryBaseline, &l.errors)
+	l.baselines.Recall(rowsBaseline, &l.remapFailed)
 	return l
 })
 
-// memoryBaseline is where the errors are kept.
-const memoryBaseline = "gpu-memory"
+// Where the errors are kept, and the GPUs with a row that could not be replaced.
+const (
+	memoryBaseline = "gpu-memory"
+	rowsBaseline   = "gpu-memory/rows"
+)
 
 type memoryLook struct {
 	machine   *nvidia.Machine
@@ -74,14 +80,18 @@ func (l *memoryLook) Run(ctx context.Context) health.Result {
 	if instead != nil {
 		return *instead
 	}
-	defer func() { l.baselines.Keep(memoryBaseline, l.errors) }()
-	return l.judge(sample.Devices, time.Now())
+	r := l.judge(sample.Devices, time.Now())
+	l.baselines.Keep(memoryBaseline, l.errors)
+	l.baselines.Keep(rowsBaseline, l.remapFailed)
+	return ifAnswered(r, sample.Devices, "nvmlDeviceGetRemappedRows", "nvmlDeviceGetRetiredPages", "nvmlDeviceGetEccMode", "nvmlDeviceGetTotalEccErrors")
 }
 
 // memoryJudge remembers how many errors each GPU had.
 type memoryJudge struct {
 	MemoryOptions
 	errors map[string]eccErrors // by address
+	// remapFailed are the GPUs whose last word was that a row could not be replaced.
+	remapFailed []string
 }
 
 type eccErrors struct {
@@ -97,6 +107,12 @@ func (j *memoryJudge) judge(devices []nvml.Device, now time.Time) health.Result 
 			broken[reason] = append(broken[reason], d.PCI)
 		}
 	}
+	for _, address := range j.remapFailed {
+		if !slices.ContainsFunc(devices, func(d nvml.Device) bool { return d.PCI == address && d.RemappedRows != nil }) {
+			broken[RowRemapFailed] = append(broken[RowRemapFailed], address)
+		}
+	}
+	j.remapFailed = broken[RowRemapFailed]
 	for _, r := range memoryReasons {
 		if list := broken[r.Name]; len(list) > 0 {
 			return probes.Because(memoryReasons, r.Name, "GPU %s", named(list))

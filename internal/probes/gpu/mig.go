@@ -97,7 +97,7 @@ func (l migLook) Run(ctx context.Context) health.Result {
 	if instead != nil {
 		return *instead
 	}
-	return l.judge(sample.Devices)
+	return ifAnswered(l.judge(sample.Devices), sample.Devices, partitionCalls...)
 }
 
 func (o MIGOptions) judge(devices []nvml.Device) health.Result {

@@ -80,8 +80,10 @@ func (l *nvlinkLook) Run(ctx context.Context) health.Result {
 		return *instead
 	}
 	defer func() { l.baselines.Keep(nvlinkBaseline, l.nvlinkSeen) }()
-	return l.judge(sample.Devices, len(found.Switches) > 0, time.Now())
+	return ifAnswered(l.judge(sample.Devices, len(found.Switches) > 0, time.Now()), sample.Devices, callLinkState, callMIGMode, callFields)
 }
+
+const callLinkState = "nvmlDeviceGetNvLinkState"
 
 type nvlinkJudge struct {
 	NVLinkOptions
@@ -103,7 +105,7 @@ func (j *nvlinkJudge) judge(devices []nvml.Device, switched bool, now time.Time)
 	var down, recovering, failing []string
 	linked := 0
 	for _, d := range devices {
-		if len(d.Links) == 0 || d.MIG != nil && d.MIG.Enabled {
+		if len(d.Links) == 0 || d.MIG != nil && d.MIG.Enabled || failure(d, callLinkState, callMIGMode) != nil {
 			continue
 		}
 		linked++

@@ -1,6 +1,7 @@
 package gpu_test
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -117,6 +118,34 @@ func TestWhatNVMLTells(t *testing.T) {
 		c.comesTo(tc.name, tc.reason, tc.message)
 		a.healthy()
 		c.comesTo("after that "+tc.name, "OK", "")
+	}
+}
+
+func TestACallThatFailsMakesNoGPUWell(t *testing.T) {
+	a := newAsked(t, 565)
+	a.Write("/proc/1/stat", "1 (systemd) S 0 1 1 0 -1 4194560 1 1 1 1 1 1 1 1 20 0 1 0 4 1 1\n")
+	for _, tc := range []struct {
+		kind   probes.Kind
+		breaks []string
+		reason string
+	}{
+		{gpu.Memory, []string{"7.nvmlDeviceGetRemappedRows 999"}, gpu.GPUNotSampled},
+		{gpu.Memory, []string{"7.nvmlDeviceGetRemappedRows 3"}, "OK"},
+		{gpu.Memory, []string{"7.nvmlDeviceGetMigMode 999"}, "OK"},
+		{gpu.Recovery, []string{"4.field.230 2", "4.nvmlDeviceGetFieldValues 10"}, gpu.GPUNotSampled},
+		{gpu.Recovery, []string{"4.field.230 2", "4.nvmlDeviceGetUUID 15"}, gpu.GPUNotSampled},
+		{gpu.Recovery, []string{"4.field.230 2", "5.nvmlDeviceGetFieldValues 10"}, gpu.GPUNeedsReboot},
+		{gpu.Fabric, []string{"0.nvmlDeviceGetGpuFabricInfoV 999"}, gpu.GPUNotSampled},
+		{gpu.NVLink, []string{"0.nvmlDeviceGetNvLinkState 999"}, gpu.GPUNotSampled},
+		{gpu.Clocks, []string{"0.nvmlDeviceGetCurrentClocksEventReasons 999"}, gpu.GPUNotSampled},
+		{gpu.Temperature, []string{"0.nvmlDeviceGetTemperature 999"}, gpu.GPUNotSampled},
+		{gpu.Temperature, []string{"0.nvmlDeviceGetMarginTemperature 999"}, "OK"},
+		{gpu.MIG, []string{"0.nvmlDeviceGetMigMode 999"}, gpu.GPUNotSampled},
+		{gpu.Processes, []string{"0.nvmlDeviceGetComputeRunningProcesses_v3 999"}, gpu.GPUNotSampled},
+	} {
+		a.healthy(tc.breaks...)
+		c := &check{t: t, Probe: tc.kind.Build(a.env, tc.kind.NewOptions())}
+		c.comesTo(fmt.Sprint(tc.kind.Name, tc.breaks), tc.reason, "")
 	}
 }
 

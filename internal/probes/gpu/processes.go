@@ -91,7 +91,7 @@ func (l *processesLook) Run(ctx context.Context) health.Result {
 	if err != nil {
 		return probes.Because(processesReasons, ProcessesUnreadable, "%v", err)
 	}
-	return l.judge(tasks, time.Now())
+	return ifAnswered(l.judge(tasks, time.Now()), sample.Devices, "nvmlDeviceGetComputeRunningProcesses")
 }
 
 // judge remembers the threads that are in state D, and tells of those that have been for long.

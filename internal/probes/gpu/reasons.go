@@ -32,7 +32,7 @@ var (
 	gpuMissing      = reasons.Reason{Name: GPUMissing, Severity: reasons.Fatal, Says: "a GPU that the machine has, or should have, is not there", Do: "see dmesg for what became of the PCI address that the message names, power the machine off and on, and have the GPU and its slot looked at if it stays away"}
 	gpuLost         = reasons.Reason{Name: GPULost, Severity: reasons.Fatal, Says: "the driver has lost a GPU: it fell off the bus or does not answer", Do: "drain the machine and reboot it, or power it off and on; see dmesg for Xid 79 and what came before it. Have the GPU looked at if it happens again"}
 	gpuNeedsReset   = reasons.Reason{Name: GPUNeedsReset, Severity: reasons.Fatal, Says: "a GPU says that it must be reset before it works again", Do: "stop what runs on the GPU that the message names, and reset it: nvidia-smi --gpu-reset -i ADDRESS; reboot the machine if that fails"}
-	gpuNotSampled   = reasons.Reason{Name: GPUNotSampled, Severity: reasons.Unknown, Says: "NVML told nothing of the GPUs", Do: "see what the check gpu-nvml finds"}
+	gpuNotSampled   = reasons.Reason{Name: GPUNotSampled, Severity: reasons.Unknown, Says: "NVML told nothing of the GPUs, or of one not what the check goes by", Do: "see what the checks gpu-nvml and gpu-devices find"}
 )
 
 // inventory looks at the bus. Where there is nothing for a check to look at, or it cannot be seen, instead is its result.
@@ -73,6 +73,40 @@ func sampled(ctx context.Context, machine *nvidia.Machine) (sample nvml.Sample, 
 		return sample, &r
 	}
 	return reading.Sample, nil
+}
+
+// Calls that several checks go by. A name stands for all that begin with it.
+const (
+	callFields  = "nvmlDeviceGetFieldValues"
+	callMIGMode = "nvmlDeviceGetMigMode"
+)
+
+// partitionCalls tell how a GPU is partitioned.
+var partitionCalls = []string{callMIGMode, "nvmlDeviceGetMaxMigDeviceCount", "nvmlDeviceGetMigDeviceHandleByIndex"}
+
+// failure is that of one of these calls, or the GPU's loss, after which none is made; nil: there is none.
+func failure(d nvml.Device, calls ...string) *nvml.Failure {
+	for i, f := range d.Failures {
+		if f.Code == nvml.GPUIsLost || slices.ContainsFunc(calls, func(call string) bool { return strings.HasPrefix(f.Call, call) }) {
+			return &d.Failures[i]
+		}
+	}
+	return nil
+}
+
+// ifAnswered is a result that goes by these calls, or Unknown where one failed: a GPU that does not answer is not well for
+// that. What is fatal stands, since no answer could make it better.
+func ifAnswered(r health.Result, devices []nvml.Device, calls ...string) health.Result {
+	var silent []string
+	for _, d := range devices {
+		if f := failure(d, calls...); f != nil {
+			silent = append(silent, d.PCI+" ("+f.Call+" says: "+f.Code.String()+")")
+		}
+	}
+	if len(silent) == 0 || r.Verdict == health.Fatal {
+		return r
+	}
+	return probes.Because(reasons.Table{gpuNotSampled}, GPUNotSampled, "a call fails: GPU %s", named(silent))
 }
 
 // addresses are those of devices, in their order.

@@ -53,7 +53,7 @@ func (l recoveryLook) Run(ctx context.Context) health.Result {
 	if instead != nil {
 		return *instead
 	}
-	return judgeRecovery(sample.Devices)
+	return ifAnswered(judgeRecovery(sample.Devices), sample.Devices, callFields)
 }
 
 // reasonOfRecovery is the reason of each action.

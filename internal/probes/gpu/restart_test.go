@@ -76,3 +76,18 @@ func TestWhatNVMLToldIsKnownAfterARestart(t *testing.T) {
 	a.restarted(file, "two")
 	looks("another boot", "OK", "OK")
 }
+
+func TestARowThatCouldNotBeReplacedStandsWhileItsGPUIsSilent(t *testing.T) {
+	a, file := newAsked(t, 565), filepath.Join(t.TempDir(), "baselines.json")
+	looks := func(boot, scenario, reason string) {
+		t.Helper()
+		a.restarted(file, boot)
+		a.healthy(scenario)
+		build[gpu.MemoryOptions](a.world, gpu.Memory, nil).comesTo(scenario, reason, "0000:df:00.0")
+	}
+	looks("one", "7.remap.failed 1", gpu.RowRemapFailed)
+	looks("one", "7.nvmlDeviceGetRemappedRows 999", gpu.RowRemapFailed)
+	looks("one", "7.* 15", gpu.RowRemapFailed)
+	looks("two", "7.nvmlDeviceGetRemappedRows 999", gpu.GPUNotSampled)
+	a.env.Baselines.Close()
+}

@@ -2,6 +2,7 @@ package gpu
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/fettle-dev/fettle/internal/health"
@@ -56,7 +57,9 @@ func (l *temperatureLook) Run(ctx context.Context) health.Result {
 	if instead != nil {
 		return *instead
 	}
-	return l.judge(sample.Devices)
+	// There are two ways to tell how hot a GPU is, and one is enough.
+	untold := slices.DeleteFunc(slices.Clone(sample.Devices), func(d nvml.Device) bool { _, told := degreesLeft(d.Temperature)["GPU"]; return told })
+	return ifAnswered(l.judge(sample.Devices), untold, "nvmlDeviceGetTemperature", "nvmlDeviceGetMarginTemperature", callFields)
 }
 
 // temperatureJudge remembers what was too hot, by address and part.
