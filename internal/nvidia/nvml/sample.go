@@ -58,6 +58,8 @@ type Device struct {
 
 	// Links say of each NVLink whether it is active, in their order; empty: the GPU has none.
 	Links []bool `json:"links,omitempty"`
+	// LinksUntold is how many of Links are not active since the driver does not support them, though it does a later one.
+	LinksUntold int `json:"linksUntold,omitempty"`
 	// LinkErrors are counters since the driver was loaded, of all links together.
 	LinkErrors *LinkErrors `json:"linkErrors,omitempty"`
 	Fabric     *Fabric     `json:"fabric,omitempty"`

@@ -61,21 +61,25 @@ func (r *reading) uncorrected(since nvml.EccCounterType) *uint64 {
 	return nil
 }
 
-// links asks for one link after the other, until there are no more.
+// links asks for one link after the other, until there are no more. One that is not supported hides no later one.
 func (r *reading) links() {
 	for link := range nvml.NVLINK_MAX_LINKS {
 		var state nvml.EnableState
-		var code wire.Code
-		if !r.try(func() (ret nvml.Return) {
-			if state, ret = r.handle.GetNvLinkState(link); ret == nvml.ERROR_INVALID_ARGUMENT {
-				ret = nvml.ERROR_NOT_SUPPORTED // there is no such link
+		var said nvml.Return
+		answered := r.try(func() nvml.Return {
+			if state, said = r.handle.GetNvLinkState(link); said == nvml.ERROR_INVALID_ARGUMENT {
+				return nvml.ERROR_NOT_SUPPORTED // there is no such link
 			}
-			code = wire.Code(ret)
-			return ret
-		}, "nvmlDeviceGetNvLinkState") || code != wire.Success {
+			return said
+		}, "nvmlDeviceGetNvLinkState")
+		switch {
+		case answered:
+			untold := link - len(r.Links)
+			r.LinksUntold += untold
+			r.Links = append(append(r.Links, make([]bool, untold)...), state == nvml.FEATURE_ENABLED)
+		case said != nvml.ERROR_NOT_SUPPORTED:
 			return
 		}
-		r.Links = append(r.Links, state == nvml.FEATURE_ENABLED)
 	}
 }
 

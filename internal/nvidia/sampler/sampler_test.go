@@ -132,6 +132,20 @@ func TestARecoveryActionThatCannotBeReadIsAFailure(t *testing.T) {
 	}
 }
 
+func TestALinkThatIsNotSupportedHidesNoOther(t *testing.T) {
+	s := complete(dgxh100.New())
+	s.Devices[0].(*server.Device).GetNvLinkStateFunc = func(link int) (nvml.EnableState, nvml.Return) {
+		if link == 1 || link == 3 {
+			return nvml.FEATURE_ENABLED, nvml.SUCCESS
+		}
+		return 0, nvml.ERROR_NOT_SUPPORTED
+	}
+	sample, _ := sampleOf(s)
+	if d := sample.Devices[0]; !slices.Equal(d.Links, []bool{false, true, false, true}) || d.LinksUntold != 2 {
+		t.Errorf("%v, of which %d are untold", d.Links, d.LinksUntold)
+	}
+}
+
 func TestSessionsBeginAgainAfterAFailure(t *testing.T) {
 	s := complete(dgxh100.New())
 	inits := 0

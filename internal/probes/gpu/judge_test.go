@@ -71,6 +71,26 @@ func TestLinksThatWereNeverActiveAreNotMissed(t *testing.T) {
 	is(t, "configured", look(nvml.Device{Links: []bool{true, true, false, false}}, false), NVLinkReduced, "has 2 of 3")
 }
 
+func TestLinksThatAGPUDoesNotTellOfAreMissed(t *testing.T) {
+	gpu := func(links ...bool) nvml.Device { return nvml.Device{PCI: card, Name: "H100", Links: links} }
+	first := func(o NVLinkOptions, switched bool, devices ...nvml.Device) health.Result {
+		return newNVLinkJudge(o).judge(devices, switched, start)
+	}
+	whole := gpu(true, true, true)
+	whole.PCI = "0000:18:00.0"
+	is(t, "none of those configured", first(NVLinkOptions{Links: 3}, false, gpu(), whole), NVLinkReduced, card+" has 0 of 3 (not 0 1 2)")
+	is(t, "fewer than the others on the switches", first(NVLinkOptions{}, true, gpu(true), whole), NVLinkDown, card+" has 1 of 3 (not 1 2)")
+	is(t, "without switches the others say nothing", first(NVLinkOptions{}, false, gpu(), whole), "OK", "")
+	is(t, "nor do those of another model", first(NVLinkOptions{}, true, nvml.Device{PCI: card, Name: "T400"}, whole), "OK", "")
+	is(t, "a model that leaves one out", first(NVLinkOptions{}, true, nvml.Device{PCI: card, Links: []bool{false, true}, LinksUntold: 1}), "OK", "")
+	for switched, reason := range map[bool]string{true: NVLinkDown, false: NVLinkReduced} {
+		j := newNVLinkJudge(NVLinkOptions{})
+		is(t, "two", j.judge([]nvml.Device{gpu(true, true)}, switched, start), "OK", "")
+		is(t, "fewer than before", j.judge([]nvml.Device{gpu(true)}, switched, start), reason, "has 1 of 2 (not 1)")
+		is(t, "none any more", j.judge([]nvml.Device{gpu()}, switched, start), reason, "has 0 of 2")
+	}
+}
+
 func TestClocksAreJudgedOverAWindow(t *testing.T) {
 	j := clocksJudge{ClocksOptions: ClocksOptions{Window: 10 * time.Minute, Percent: 30}, looks: map[string][]clockLook{}}
 	now := start

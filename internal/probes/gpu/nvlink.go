@@ -105,20 +105,21 @@ func (j *nvlinkJudge) judge(devices []nvml.Device, switched bool, now time.Time)
 	var down, recovering, failing []string
 	linked := 0
 	for _, d := range devices {
-		if len(d.Links) == 0 || d.MIG != nil && d.MIG.Enabled || failure(d, callLinkState, callMIGMode) != nil {
+		wanted := j.wanted(d, devices, switched)
+		if len(d.Links) == 0 && wanted == 0 || d.MIG != nil && d.MIG.Enabled || failure(d, callLinkState, callMIGMode) != nil {
 			continue
 		}
 		linked++
 		active, inactive := 0, []int{}
-		for i, up := range d.Links {
-			if up {
+		for i := range max(len(d.Links), wanted) {
+			if i < len(d.Links) && d.Links[i] {
 				active++
 			} else {
 				inactive = append(inactive, i)
 			}
 		}
 		j.Most[d.PCI] = max(j.Most[d.PCI], active)
-		if wanted := j.wanted(d, switched); active < wanted {
+		if active < wanted {
 			down = append(down, fmt.Sprintf("%s has %d of %d (not %s)", d.PCI, active, wanted, joined(inactive)))
 		}
 		if d.LinkErrors == nil {
@@ -146,14 +147,17 @@ func (j *nvlinkJudge) judge(devices []nvml.Device, switched bool, now time.Time)
 	return probes.OK("the NVLinks are active")
 }
 
-// wanted is how many links of a GPU must be active. Without switches some may lead nowhere.
-func (j *nvlinkJudge) wanted(d nvml.Device, switched bool) int {
-	switch {
-	case j.Links > 0:
+// wanted is how many links of a GPU must be active. Without switches some may lead nowhere. With them a GPU has as many as
+// the others of its model, also where it tells of fewer.
+func (j *nvlinkJudge) wanted(d nvml.Device, all []nvml.Device, switched bool) int {
+	if j.Links > 0 {
 		return j.Links
-	case switched:
-		return len(d.Links)
-	default:
-		return j.Most[d.PCI]
 	}
+	wanted := j.Most[d.PCI]
+	for _, other := range all {
+		if switched && other.Name == d.Name {
+			wanted = max(wanted, len(other.Links)-other.LinksUntold)
+		}
+	}
+	return wanted
 }
