@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/fettle-dev/fettle/internal/health"
-	"github.com/fettle-dev/fettle/internal/nvidia"
 	"github.com/fettle-dev/fettle/internal/nvidia/nvml"
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/reasons"
@@ -46,16 +45,16 @@ var Clocks = probes.Define(probes.Kind{
 	Thresholds:  health.Thresholds{Failure: 1, Success: 1},
 	DependsOn:   []string{checkNVML},
 }, func() ClocksOptions { return ClocksOptions{Window: 10 * time.Minute, Percent: 30} }, func(env probes.Env, o ClocksOptions) probes.Probe {
-	return &clocksLook{machine: env.NVIDIA, clocksJudge: clocksJudge{ClocksOptions: o, looks: map[string][]clockLook{}}}
+	return &clocksLook{samples: &samples{machine: env.NVIDIA}, clocksJudge: clocksJudge{ClocksOptions: o, looks: map[string][]clockLook{}}}
 })
 
 type clocksLook struct {
-	machine *nvidia.Machine
+	*samples
 	clocksJudge
 }
 
 func (l *clocksLook) Run(ctx context.Context) health.Result {
-	sample, instead := sampled(ctx, l.machine)
+	sample, instead := l.sampled(ctx)
 	if instead != nil {
 		return *instead
 	}

@@ -19,7 +19,6 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/hostfs"
-	"github.com/fettle-dev/fettle/internal/nvidia"
 	"github.com/fettle-dev/fettle/internal/nvidia/nvml"
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/reasons"
@@ -84,11 +83,11 @@ var DevicePlugin = probes.Define(probes.Kind{
 	Thresholds:  health.Thresholds{Failure: 5, Success: 2},
 	DependsOn:   []string{checkNVML, "kubelet"},
 }, func() PluginOptions { return PluginOptions{Sockets: []string{"nvidia*"}} }, func(env probes.Env, o PluginOptions) probes.Probe {
-	return pluginLook{machine: env.NVIDIA, host: env.Host, sockets: env.Sockets, PluginOptions: o}
+	return pluginLook{samples: &samples{machine: env.NVIDIA}, host: env.Host, sockets: env.Sockets, PluginOptions: o}
 })
 
 type pluginLook struct {
-	machine *nvidia.Machine
+	*samples
 	host    *hostfs.Root
 	sockets *unixgrpc.Connections
 	PluginOptions
@@ -109,7 +108,7 @@ func (l pluginLook) Run(ctx context.Context) health.Result {
 	case len(down) > 0:
 		return probes.Because(pluginReasons, DevicePluginDown, "nobody listens on %s", named(down))
 	}
-	sample, instead := sampled(ctx, l.machine)
+	sample, instead := l.sampled(ctx)
 	if instead != nil {
 		return *instead
 	}

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/fettle-dev/fettle/internal/health"
-	"github.com/fettle-dev/fettle/internal/nvidia"
 	"github.com/fettle-dev/fettle/internal/nvidia/nvml"
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/reasons"
@@ -42,19 +41,19 @@ var Devices = probes.Define(probes.Kind{
 	Timeout:     patience,
 	Thresholds:  health.Thresholds{Failure: 2, Success: 3},
 	DependsOn:   []string{checkNVML},
-}, func() NoOptions { return NoOptions{} }, func(env probes.Env, _ NoOptions) probes.Probe { return devicesLook{env.NVIDIA} })
+}, func() NoOptions { return NoOptions{} }, func(env probes.Env, _ NoOptions) probes.Probe { return devicesLook{&samples{machine: env.NVIDIA}} })
 
 // NoOptions : there is nothing to configure.
 type NoOptions struct{}
 
-type devicesLook struct{ machine *nvidia.Machine }
+type devicesLook struct{ *samples }
 
 func (l devicesLook) Run(ctx context.Context) health.Result {
 	found, instead := inventory(l.machine)
 	if instead != nil {
 		return *instead
 	}
-	sample, instead := sampled(ctx, l.machine)
+	sample, instead := l.sampled(ctx)
 	if instead != nil {
 		return *instead
 	}

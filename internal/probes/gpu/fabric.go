@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/fettle-dev/fettle/internal/health"
-	"github.com/fettle-dev/fettle/internal/nvidia"
 	"github.com/fettle-dev/fettle/internal/nvidia/nvml"
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/reasons"
@@ -58,11 +57,11 @@ var Fabric = probes.Define(probes.Kind{
 	Thresholds:  health.Thresholds{Failure: 3, Success: 2},
 	DependsOn:   []string{checkNVML},
 }, func() NoOptions { return NoOptions{} }, func(env probes.Env, _ NoOptions) probes.Probe {
-	return fabricLook{machine: env.NVIDIA, systemd: env.Systemd}
+	return fabricLook{samples: &samples{machine: env.NVIDIA}, systemd: env.Systemd}
 })
 
 type fabricLook struct {
-	machine *nvidia.Machine
+	*samples
 	systemd *systemd.Bus
 }
 
@@ -71,7 +70,7 @@ func (l fabricLook) Run(ctx context.Context) health.Result {
 	if instead != nil {
 		return *instead
 	}
-	sample, instead := sampled(ctx, l.machine)
+	sample, instead := l.sampled(ctx)
 	if instead != nil {
 		return *instead
 	}

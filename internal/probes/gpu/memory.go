@@ -7,7 +7,6 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/baselines"
 	"github.com/fettle-dev/fettle/internal/health"
-	"github.com/fettle-dev/fettle/internal/nvidia"
 	"github.com/fettle-dev/fettle/internal/nvidia/nvml"
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/reasons"
@@ -57,7 +56,7 @@ var Memory = probes.Define(probes.Kind{
 	Thresholds:  health.Thresholds{Failure: 1, Success: 1},
 	DependsOn:   []string{checkNVML},
 }, func() MemoryOptions { return MemoryOptions{ECCWindow: time.Hour} }, func(env probes.Env, o MemoryOptions) probes.Probe {
-	l := &memoryLook{machine: env.NVIDIA, baselines: env.Baselines, memoryJudge: memoryJudge{MemoryOptions: o, errors: map[string]eccErrors{}}}
+	l := &memoryLook{samples: &samples{machine: env.NVIDIA}, baselines: env.Baselines, memoryJudge: memoryJudge{MemoryOptions: o, errors: map[string]eccErrors{}}}
 	l.baselines.Recall(memoryBaseline, &l.errors)
 	l.baselines.Recall(rowsBaseline, &l.remapFailed)
 	return l
@@ -70,13 +69,13 @@ const (
 )
 
 type memoryLook struct {
-	machine   *nvidia.Machine
+	*samples
 	baselines *baselines.Store
 	memoryJudge
 }
 
 func (l *memoryLook) Run(ctx context.Context) health.Result {
-	sample, instead := sampled(ctx, l.machine)
+	sample, instead := l.sampled(ctx)
 	if instead != nil {
 		return *instead
 	}

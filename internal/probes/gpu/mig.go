@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/fettle-dev/fettle/internal/health"
-	"github.com/fettle-dev/fettle/internal/nvidia"
 	"github.com/fettle-dev/fettle/internal/nvidia/nvml"
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/reasons"
@@ -84,16 +83,16 @@ var MIG = probes.Define(probes.Kind{
 	Thresholds:  health.Thresholds{Failure: 2, Success: 1},
 	DependsOn:   []string{checkNVML},
 }, func() MIGOptions { return MIGOptions{Mode: "any"} }, func(env probes.Env, o MIGOptions) probes.Probe {
-	return migLook{machine: env.NVIDIA, MIGOptions: o}
+	return migLook{samples: &samples{machine: env.NVIDIA}, MIGOptions: o}
 })
 
 type migLook struct {
-	machine *nvidia.Machine
+	*samples
 	MIGOptions
 }
 
 func (l migLook) Run(ctx context.Context) health.Result {
-	sample, instead := sampled(ctx, l.machine)
+	sample, instead := l.sampled(ctx)
 	if instead != nil {
 		return *instead
 	}

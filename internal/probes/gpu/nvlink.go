@@ -7,7 +7,6 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/baselines"
 	"github.com/fettle-dev/fettle/internal/health"
-	"github.com/fettle-dev/fettle/internal/nvidia"
 	"github.com/fettle-dev/fettle/internal/nvidia/nvml"
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/reasons"
@@ -56,7 +55,7 @@ var NVLink = probes.Define(probes.Kind{
 	Thresholds:  health.Thresholds{Failure: 3, Success: 3},
 	DependsOn:   []string{checkNVML},
 }, func() NVLinkOptions { return NVLinkOptions{Recoveries: 10, Window: time.Hour} }, func(env probes.Env, o NVLinkOptions) probes.Probe {
-	l := &nvlinkLook{machine: env.NVIDIA, baselines: env.Baselines, nvlinkJudge: newNVLinkJudge(o)}
+	l := &nvlinkLook{samples: &samples{machine: env.NVIDIA}, baselines: env.Baselines, nvlinkJudge: newNVLinkJudge(o)}
 	l.baselines.Recall(nvlinkBaseline, &l.nvlinkSeen)
 	return l
 })
@@ -65,7 +64,7 @@ var NVLink = probes.Define(probes.Kind{
 const nvlinkBaseline = "gpu-nvlink"
 
 type nvlinkLook struct {
-	machine   *nvidia.Machine
+	*samples
 	baselines *baselines.Store
 	*nvlinkJudge
 }
@@ -75,7 +74,7 @@ func (l *nvlinkLook) Run(ctx context.Context) health.Result {
 	if instead != nil {
 		return *instead
 	}
-	sample, instead := sampled(ctx, l.machine)
+	sample, instead := l.sampled(ctx)
 	if instead != nil {
 		return *instead
 	}

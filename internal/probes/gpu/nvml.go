@@ -90,11 +90,11 @@ var NVML = probes.Define(probes.Kind{
 	if env.NVIDIA != nil {
 		env.NVIDIA.Configure(nvidia.Settings{Library: o.Library, Program: o.Program, KillAfter: o.KillAfter})
 	}
-	return nvmlLook{machine: env.NVIDIA, NVMLOptions: o}
+	return nvmlLook{samples: &samples{machine: env.NVIDIA}, NVMLOptions: o}
 })
 
 type nvmlLook struct {
-	machine *nvidia.Machine
+	*samples
 	NVMLOptions
 }
 
@@ -105,7 +105,7 @@ func (l nvmlLook) Run(ctx context.Context) health.Result {
 	if _, instead := inventory(l.machine); instead != nil {
 		return *instead
 	}
-	r := l.machine.Sample(ctx, freshness)
+	r := l.next(ctx, freshness)
 	switch {
 	case r.Trouble != nil:
 		return judgeTrouble(*r.Trouble)

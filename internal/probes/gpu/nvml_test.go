@@ -149,6 +149,20 @@ func TestACallThatFailsMakesNoGPUWell(t *testing.T) {
 	}
 }
 
+// Thresholds count looks, and one bad sample must not pass for several.
+func TestNoSampleIsJudgedTwice(t *testing.T) {
+	a := newAsked(t, 550)
+	nvml, devices := a.nvml(time.Minute), build[gpu.NoOptions](a.world, gpu.Devices, nil)
+	a.healthy("nvmlInit_v2 999")
+	a.Set(fakenvml.Healthy(fakenvml.EightGPUs...)...)
+	nvml.comesTo("the bad sample", gpu.NVMLFailed, "")
+	devices.comesTo("which checks share", gpu.GPUNotSampled, "")
+	devices.comesTo("the next look", "OK", "")
+	a.Set("nvmlInit_v2 999")
+	nvml.comesTo("whose sample is shared too", "OK", "")
+	nvml.comesTo("once", gpu.NVMLFailed, "")
+}
+
 func TestErrorsInMemoryAreTold(t *testing.T) {
 	a := newAsked(t, 550)
 	c := build[gpu.MemoryOptions](a.world, gpu.Memory, nil)

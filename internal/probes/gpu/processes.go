@@ -15,7 +15,6 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/hostfs"
-	"github.com/fettle-dev/fettle/internal/nvidia"
 	"github.com/fettle-dev/fettle/internal/nvidia/nvml"
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/reasons"
@@ -57,12 +56,12 @@ var Processes = probes.Define(probes.Kind{
 	Thresholds:  health.Thresholds{Failure: 1, Success: 2},
 	DependsOn:   []string{checkNVML},
 }, func() ProcessesOptions { return ProcessesOptions{StuckAfter: 5 * time.Minute} }, func(env probes.Env, o ProcessesOptions) probes.Probe {
-	return &processesLook{machine: env.NVIDIA, host: env.Host, ProcessesOptions: o}
+	return &processesLook{samples: &samples{machine: env.NVIDIA}, host: env.Host, ProcessesOptions: o}
 })
 
 type processesLook struct {
-	machine *nvidia.Machine
-	host    *hostfs.Root
+	*samples
+	host *hostfs.Root
 	ProcessesOptions
 	// blocked are the threads that were in state D at every look since.
 	blocked map[thread]time.Time
@@ -83,7 +82,7 @@ type task struct {
 }
 
 func (l *processesLook) Run(ctx context.Context) health.Result {
-	sample, instead := sampled(ctx, l.machine)
+	sample, instead := l.sampled(ctx)
 	if instead != nil {
 		return *instead
 	}

@@ -62,12 +62,26 @@ const patience = 20 * time.Second
 // maxAge is how old a sample may be for a check of single GPUs. Check gpu-nvml takes a new one every 30 seconds.
 const maxAge = 40 * time.Second
 
+// samples are those that one check judges.
+type samples struct {
+	machine *nvidia.Machine
+	judged  time.Time // when the last one was taken
+}
+
+// next gives a reading of at most that age which the check has not judged yet: its thresholds count looks, and one sample
+// must not pass for several.
+func (s *samples) next(ctx context.Context, age time.Duration) nvidia.Reading {
+	r := s.machine.Sample(ctx, min(age, time.Since(s.judged)))
+	s.judged = r.At
+	return r
+}
+
 // sampled looks at the bus and gives what NVML tells of the GPUs. instead is the result where it tells nothing.
-func sampled(ctx context.Context, machine *nvidia.Machine) (sample nvml.Sample, instead *health.Result) {
-	if _, instead := inventory(machine); instead != nil {
+func (s *samples) sampled(ctx context.Context) (sample nvml.Sample, instead *health.Result) {
+	if _, instead := inventory(s.machine); instead != nil {
 		return sample, instead
 	}
-	reading := machine.Sample(ctx, maxAge)
+	reading := s.next(ctx, maxAge)
 	if reading.Trouble != nil || reading.Sample.Failed != nil {
 		r := probes.Because(reasons.Table{gpuNotSampled}, GPUNotSampled, "NVML told nothing of the GPUs")
 		return sample, &r

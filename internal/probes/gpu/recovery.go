@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/fettle-dev/fettle/internal/health"
-	"github.com/fettle-dev/fettle/internal/nvidia"
 	"github.com/fettle-dev/fettle/internal/nvidia/nvml"
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/reasons"
@@ -44,12 +43,12 @@ var Recovery = probes.Define(probes.Kind{
 	Timeout:     patience,
 	Thresholds:  health.Thresholds{Failure: 1, Success: 2},
 	DependsOn:   []string{checkNVML},
-}, func() NoOptions { return NoOptions{} }, func(env probes.Env, _ NoOptions) probes.Probe { return recoveryLook{env.NVIDIA} })
+}, func() NoOptions { return NoOptions{} }, func(env probes.Env, _ NoOptions) probes.Probe { return recoveryLook{&samples{machine: env.NVIDIA}} })
 
-type recoveryLook struct{ machine *nvidia.Machine }
+type recoveryLook struct{ *samples }
 
 func (l recoveryLook) Run(ctx context.Context) health.Result {
-	sample, instead := sampled(ctx, l.machine)
+	sample, instead := l.sampled(ctx)
 	if instead != nil {
 		return *instead
 	}

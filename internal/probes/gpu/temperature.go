@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/fettle-dev/fettle/internal/health"
-	"github.com/fettle-dev/fettle/internal/nvidia"
 	"github.com/fettle-dev/fettle/internal/nvidia/nvml"
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/reasons"
@@ -44,16 +43,16 @@ var Temperature = probes.Define(probes.Kind{
 	Thresholds:  health.Thresholds{Failure: 3, Success: 3},
 	DependsOn:   []string{checkNVML},
 }, func() TemperatureOptions { return TemperatureOptions{Clear: 3} }, func(env probes.Env, o TemperatureOptions) probes.Probe {
-	return &temperatureLook{machine: env.NVIDIA, temperatureJudge: temperatureJudge{TemperatureOptions: o, hot: map[string]bool{}}}
+	return &temperatureLook{samples: &samples{machine: env.NVIDIA}, temperatureJudge: temperatureJudge{TemperatureOptions: o, hot: map[string]bool{}}}
 })
 
 type temperatureLook struct {
-	machine *nvidia.Machine
+	*samples
 	temperatureJudge
 }
 
 func (l *temperatureLook) Run(ctx context.Context) health.Result {
-	sample, instead := sampled(ctx, l.machine)
+	sample, instead := l.sampled(ctx)
 	if instead != nil {
 		return *instead
 	}
