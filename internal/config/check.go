@@ -31,7 +31,7 @@ type CheckSettings struct {
 	Disabled         bool            `key:"disabled" doc:"the check is not looked at and feeds no condition"`
 	DryRun           bool            `key:"dryRun" doc:"the check is looked at and shown, and feeds no condition"`
 	Severity         health.Severity `key:"severity" doc:"the worst that the check counts as: fatal makes its condition False, degraded leaves it True with the check's reason, info is only shown" oneof:"fatal,degraded,info"`
-	Interval         time.Duration   `key:"interval" doc:"time from look to look" min:"1s" max:"24h" default:"that of the kind"`
+	Interval         time.Duration   `key:"interval" doc:"time from look to look; until looks in a row have met a threshold they are a second apart, or as the kind says" min:"1s" max:"24h" default:"that of the kind"`
 	Timeout          time.Duration   `key:"timeout" doc:"deadline of one look" min:"10ms" default:"that of the kind"`
 	FailureThreshold int             `key:"failureThreshold" doc:"looks in a row, other than ok, after which the check is not well" min:"1" max:"10" default:"that of the kind"`
 	SuccessThreshold int             `key:"successThreshold" doc:"ok looks in a row after which the check is well again" min:"1" max:"10" default:"that of the kind"`

@@ -157,6 +157,9 @@ type Kind struct {
 	// Interval from one look to the next, Timeout of one look; both may be configured.
 	Interval, Timeout time.Duration
 	Thresholds        health.Thresholds
+	// BadApart is the time between the bad looks that it takes to believe that what was well is not, for a thing that is away
+	// for a while when it is started anew; never more than the interval. Zero: a second.
+	BadApart time.Duration
 	// Template : there is no such check by itself. Each entry of the configuration that names this kind makes one, with a
 	// name of its own, e.g. an "exec" named "raid-state".
 	Template bool

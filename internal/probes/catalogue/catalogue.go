@@ -57,7 +57,7 @@ func Build(checks []config.Check, env probes.Env) ([]schedule.Check, []health.Ch
 		definition := definitionOf(c)
 		looks = append(looks, schedule.Check{
 			Name: c.Settings.Name, Probe: c.Kind.Build(env, c.Options), Definition: definition,
-			Interval: c.Settings.Interval, Timeout: c.Settings.Timeout,
+			Interval: c.Settings.Interval, Timeout: c.Settings.Timeout, BadApart: c.Kind.BadApart,
 		})
 		state := stateOf(c.Settings, disabled)
 		state.Definition = definition

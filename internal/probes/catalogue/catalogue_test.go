@@ -95,6 +95,24 @@ func TestProfilesCanBeRead(t *testing.T) {
 	}
 }
 
+// systemd starts a kubelet anew after 10 s and containerd after 5 s; a pod takes longer.
+func TestARestartIsNoFault(t *testing.T) {
+	c, err := config.Parse("", nil, catalogue.Kinds())
+	if err != nil {
+		t.Fatal(err)
+	}
+	away := map[string]time.Duration{
+		"kubelet": 15 * time.Second, "container-runtime": 15 * time.Second, "runtime-network": 15 * time.Second,
+		"csi-drivers": 45 * time.Second, "gpu-device-plugin": 2 * time.Minute,
+	}
+	looks, checks := catalogue.Build(c.Checks, probes.Env{Getenv: os.Getenv})
+	for i, l := range looks {
+		if borne := time.Duration(checks[i].Thresholds.Failure-1) * min(l.BadApart, l.Interval); borne < away[l.Name] {
+			t.Errorf("%s bears %s", l.Name, borne)
+		}
+	}
+}
+
 func TestKindsDependOnChecksThatExist(t *testing.T) {
 	for _, k := range catalogue.Kinds() {
 		for _, on := range k.DependsOn {

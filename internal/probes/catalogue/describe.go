@@ -24,6 +24,9 @@ func Describe(w io.Writer, kinds ...probes.Kind) error {
 		}
 		p.printf("Condition `%s`. Looks every %s, each for at most %s; %d bad looks in a row make it bad, %d good ones make it good again.",
 			k.Condition, k.Interval, k.Timeout, k.Thresholds.Failure, k.Thresholds.Success)
+		if k.BadApart > 0 {
+			p.printf(" After it was well the bad looks are %s apart, so that a restart is no fault.", k.BadApart)
+		}
 		if k.Clearing == health.ClearByReboot {
 			p.printf(" What is fatal stays so until the machine was rebooted.")
 		}

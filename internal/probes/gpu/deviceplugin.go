@@ -81,6 +81,7 @@ var DevicePlugin = probes.Define(probes.Kind{
 	Interval:    60 * time.Second,
 	Timeout:     patience,
 	Thresholds:  health.Thresholds{Failure: 5, Success: 2},
+	BadApart:    60 * time.Second,
 	DependsOn:   []string{checkNVML, "kubelet"},
 }, func() PluginOptions { return PluginOptions{Sockets: []string{"nvidia*"}} }, func(env probes.Env, o PluginOptions) probes.Probe {
 	return pluginLook{samples: &samples{machine: env.NVIDIA}, host: env.Host, sockets: env.Sockets, PluginOptions: o}

@@ -74,6 +74,7 @@ var ContainerRuntime = probes.Define(probes.Kind{
 	Interval:    30 * time.Second,
 	Timeout:     5 * time.Second,
 	Thresholds:  health.Thresholds{Failure: 3, Success: 2},
+	BadApart:    10 * time.Second,
 }, func() ContainerRuntimeOptions { return ContainerRuntimeOptions{} }, func(env probes.Env, o ContainerRuntimeOptions) probes.Probe {
 	return runtimeLook{cri: NewCRI(env.Host, env.Sockets, o.Endpoint), required: o.Required}
 })

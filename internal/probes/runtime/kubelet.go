@@ -72,6 +72,7 @@ var Kubelet = probes.Define(probes.Kind{
 	Interval:    15 * time.Second,
 	Timeout:     3 * time.Second,
 	Thresholds:  health.Thresholds{Failure: 3, Success: 2},
+	BadApart:    10 * time.Second,
 }, func() KubeletOptions { return KubeletOptions{} }, func(env probes.Env, o KubeletOptions) probes.Probe {
 	return kubeletLook{host: env.Host, KubeletOptions: o, client: http.Client{
 		Transport:     &http.Transport{DisableKeepAlives: true, DisableCompression: true, MaxResponseHeaderBytes: 16 << 10},

@@ -51,6 +51,7 @@ var RuntimeNetwork = probes.Define(probes.Kind{
 	Interval:    30 * time.Second,
 	Timeout:     5 * time.Second,
 	Thresholds:  health.Thresholds{Failure: 3, Success: 2},
+	BadApart:    10 * time.Second,
 	DependsOn:   []string{"container-runtime"},
 }, func() RuntimeNetworkOptions { return RuntimeNetworkOptions{} }, func(env probes.Env, o RuntimeNetworkOptions) probes.Probe {
 	cri := NewCRI(env.Host, env.Sockets, o.Endpoint)

@@ -21,6 +21,8 @@ type Check struct {
 	Definition string
 	// Interval from look to look, Timeout of one look.
 	Interval, Timeout time.Duration
+	// BadApart : see probes.Kind.
+	BadApart time.Duration
 }
 
 // Outcome is what one look of one check came to.

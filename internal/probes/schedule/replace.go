@@ -109,7 +109,7 @@ func (s *Scheduler) Reseed(seed string) {
 func (p *plan) rephase(seed string, now time.Time) {
 	p.phase = spread(seed+"/phase/"+p.Name, p.Interval)
 	due := p.due
-	p.plan(now, false)
+	p.plan(now, false, 0)
 	p.due = earlier(p.due, due) // what was due sooner, as an early look, is
 }
 

@@ -65,6 +65,7 @@ type plan struct {
 	hung     bool      // that look was reported as timed out
 	cancel   context.CancelFunc
 	early    int  // early looks in a row
+	well     bool // the last look that left the check settled found that the thing works
 	gone     bool // it is not to be looked at any more
 
 	asked   atomic.Bool        // an early look is asked for; any goroutine sets it
@@ -183,7 +184,7 @@ func (s *Scheduler) noticeGap(e *ending, now time.Time) {
 	}
 	s.log.Warn("the agent did not run for a while; everything is looked at again", "gap", gap.Round(time.Second).String())
 	for _, p := range s.plans {
-		p.early, p.due = 0, now
+		p.early, p.well, p.due = 0, false, now
 		p.hung, p.deadline = p.running, time.Time{} // the result of what still runs is dropped when it comes
 	}
 	if e != nil {
@@ -207,7 +208,7 @@ func (s *Scheduler) advance(ctx context.Context, p *plan, now time.Time) time.Ti
 			s.log.Warn("check hangs", "check", p.Name, "timeout", p.Timeout)
 		}
 		p.hung, p.deadline = p.running, time.Time{}
-		p.plan(now, s.tell(p, p.timedOut(), p.patience(), now))
+		s.tell(p, p.timedOut(), p.patience(), now)
 	}
 	// A look that hangs is not joined by a second one, also where it is one of a check of that name which is gone. The
 	// time that one would have had passes all the same, so that what is said of the check keeps following its thresholds.
@@ -234,12 +235,19 @@ func earlier(a, b time.Time) time.Time {
 	return a
 }
 
-// tell passes a result on.
-func (s *Scheduler) tell(p *plan, r health.Result, took time.Duration, now time.Time) (unsettled bool) {
+// tell passes a result on, and plans the next look.
+func (s *Scheduler) tell(p *plan, r health.Result, took time.Duration, now time.Time) {
 	if s.Looked != nil {
 		s.Looked(p.Name, took, r)
 	}
-	return s.observe(p.Name, r, now)
+	unsettled, soon := s.observe(p.Name, r, now), relookAfter
+	switch {
+	case !unsettled:
+		p.well = r.Verdict == health.OK || r.Verdict == health.Degraded
+	case p.well && r.Verdict != health.OK:
+		soon = max(soon, p.BadApart)
+	}
+	p.plan(now, unsettled, soon)
 }
 
 func (s *Scheduler) start(ctx context.Context, p *plan, now time.Time) {
@@ -276,15 +284,15 @@ func (s *Scheduler) end(ctx context.Context, e ending) {
 	}
 	p.deadline = time.Time{}
 	if ctx.Err() == nil {
-		p.plan(now, s.tell(p, e.result, e.took, now))
+		s.tell(p, e.result, e.took, now)
 	}
 }
 
-// plan sets the time of the next look.
-func (p *plan) plan(now time.Time, unsettled bool) {
+// plan sets the time of the next look: soon, where the check is unsettled.
+func (p *plan) plan(now time.Time, unsettled bool, soon time.Duration) {
 	if unsettled && p.early < relooks {
 		p.early++
-		p.due = now.Add(min(relookAfter, p.Interval))
+		p.due = now.Add(min(soon, p.Interval))
 		return
 	}
 	if !unsettled {

@@ -134,6 +134,37 @@ func TestUnsettledCheckIsLookedAtAgainAfterASecond(t *testing.T) {
 	})
 }
 
+func TestOnlyBadLooksOfWhatWasWellAreFurtherApart(t *testing.T) {
+	const s = time.Second
+	bad := health.Result{Verdict: health.Fatal, Reason: "Down"}
+	for _, tc := range []struct {
+		name     string
+		interval time.Duration
+		looks    []health.Result
+		last     time.Duration // between the last two
+	}{
+		{"it was well", 30 * s, []health.Result{ok, ok, bad, bad, bad}, 10 * s},
+		{"no further than the interval", 3 * s, []health.Result{ok, ok, bad, bad}, 3 * s},
+		{"it is bad from the start", 30 * s, []health.Result{bad, bad, bad}, s},
+		{"it gets well again", 30 * s, []health.Result{ok, ok, bad, bad, bad, ok, ok}, s},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var state health.State
+			d := &diary{unsettled: func(seen sighting) bool {
+				state = health.Step(state, seen.Result, health.Thresholds{Failure: 3, Success: 2}, time.Now())
+				return state.Unsettled()
+			}}
+			looks := 0
+			c := check("a", func(context.Context) health.Result { looks++; return tc.looks[min(looks, len(tc.looks))-1] })
+			c.Interval, c.BadApart = tc.interval, 10*s
+			runFor(t, d, 3*time.Minute, c)
+			if n := len(tc.looks); d.seen[n-1].at-d.seen[n-2].at != tc.last {
+				t.Errorf("%s: %+v", tc.name, d.seen[:n])
+			}
+		})
+	}
+}
+
 func TestCheckThatNeverSettlesFallsBackToItsInterval(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := &diary{unsettled: func(sighting) bool { return true }}

@@ -64,6 +64,7 @@ var CSI = probes.Define(probes.Kind{
 	Interval:    60 * time.Second,
 	Timeout:     5 * time.Second,
 	Thresholds:  health.Thresholds{Failure: 3, Success: 2},
+	BadApart:    30 * time.Second,
 }, func() CSIOptions { return CSIOptions{Registry: "/var/lib/kubelet/plugins_registry"} }, func(env probes.Env, o CSIOptions) probes.Probe {
 	return &csiLook{host: env.Host, sockets: env.Sockets, CSIOptions: o, known: map[string]registration{}}
 })
