@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/fettle-dev/fettle/internal/baselines"
@@ -118,7 +119,7 @@ type port struct {
 	active bool
 	// physical is the state of the link below, e.g. "LinkUp", "Polling", "Disabled".
 	physical string
-	rate     int // Gb/s
+	rate     int // Gb/s; 0 where it is not active
 }
 
 func (l *infinibandLook) read() ([]port, error) {
@@ -131,19 +132,31 @@ func (l *infinibandLook) read() ([]port, error) {
 		if l.ignores(d.Name()) {
 			continue
 		}
-		folder := path.Join(infinibandClass, d.Name(), "ports")
-		numbers, err := l.host.ReadDir(folder)
+		own, err := l.readDevice(d.Name())
+		switch {
+		case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ENODEV): // it went away meanwhile
+		case err != nil:
+			return nil, err
+		}
+		ports = append(ports, own...)
+	}
+	return ports, nil
+}
+
+func (l *infinibandLook) readDevice(device string) ([]port, error) {
+	folder := path.Join(infinibandClass, device, "ports")
+	numbers, err := l.host.ReadDir(folder)
+	if err != nil {
+		return nil, err
+	}
+	var ports []port
+	for _, n := range numbers {
+		p, err := l.readPort(path.Join(folder, n.Name()))
 		if err != nil {
 			return nil, err
 		}
-		for _, n := range numbers {
-			p, err := l.readPort(path.Join(folder, n.Name()))
-			if err != nil {
-				return nil, err
-			}
-			p.name = d.Name() + "/" + n.Name()
-			ports = append(ports, p)
-		}
+		p.name = device + "/" + n.Name()
+		ports = append(ports, p)
 	}
 	return ports, nil
 }
@@ -158,12 +171,15 @@ func (l *infinibandLook) readPort(folder string) (port, error) {
 	if err != nil {
 		return p, err
 	}
+	p.active = wordOfState(state) == "ACTIVE"
+	p.physical = wordOfState(physical)
+	if !p.active {
+		return p, nil // without a link the kernel may answer EINVAL for the rate
+	}
 	rate, err := l.host.ReadFile(folder + "/rate")
 	if err != nil {
 		return p, err
 	}
-	p.active = wordOfState(state) == "ACTIVE"
-	p.physical = wordOfState(physical)
 	p.rate, err = gigabits(string(rate))
 	if err != nil {
 		return p, fmt.Errorf("%s/rate: %w", folder, err)

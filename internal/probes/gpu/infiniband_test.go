@@ -72,3 +72,15 @@ func TestRequiredPortsAreNotWellBeforeTheyWereActive(t *testing.T) {
 	port(w.Host, "mlx5_1", "1: DOWN", "2: Polling", "400 Gb/sec (4X NDR)")
 	c.comesTo("one has just gone down", "OK", "")
 }
+
+func TestOnePortHidesNoOther(t *testing.T) {
+	w := newWorld(t, fakenvml.NewHost(t))
+	c := build(w, gpu.InfiniBand, func(o *gpu.InfiniBandOptions) { o.Ports, o.DropAfter = 1, 0 })
+	port(w.Host, "mlx5_0", "4: ACTIVE", "5: LinkUp", "400 Gb/sec (4X NDR)")
+	port(w.Host, "mlx5_1", "1: DOWN", "3: Disabled", "")
+	w.Remove("/sys/class/infiniband/mlx5_1/ports/1/rate")
+	w.Write("/sys/class/infiniband/mlx5_1/ports/1/rate/unreadable", "")
+	c.comesTo("a port without a cable tells no rate", "OK", "")
+	w.Remove("/sys/class/infiniband/mlx5_1/ports")
+	c.comesTo("a device goes away while it is read", "OK", "")
+}
