@@ -51,6 +51,8 @@ type Rule struct {
 	Within time.Duration
 	// Ends says that the object is well again; its group "object" names which, without one all are. Nil: only time does.
 	Ends *Rule
+	// Mended is as Ends, for what whoever mended the object writes to the log; see TakeMended. It must have Texts.
+	Mended *Rule
 }
 
 // Pattern is a form of messages that tells what they are about.
@@ -114,6 +116,9 @@ func (t *Tally) Texts() []string {
 		if r.Ends != nil {
 			texts = append(texts, r.Ends.Texts...)
 		}
+		if r.Mended != nil {
+			texts = append(texts, r.Mended.Texts...)
+		}
 	}
 	slices.Sort(texts)
 	return slices.Compact(texts)
@@ -137,6 +142,18 @@ func (t *Tally) Take(r kmsg.Record) (counted bool) {
 		}
 	}
 	return counted
+}
+
+// TakeMended takes in a message of a process's, which can end a fault and makes none, and says whether it ended one.
+func (t *Tally) TakeMended(r kmsg.Record) (ended bool) {
+	for i := range t.rules {
+		if mended := t.rules[i].Mended; mended != nil {
+			if object, ok := mended.match(r.Text); ok && t.end(i, object) {
+				ended = true
+			}
+		}
+	}
+	return ended
 }
 
 // Definition is all that decides what the rule counts, as text: what was counted by one with the same can be counted on.

@@ -47,8 +47,9 @@ type Log struct {
 // counting is one rule. It is under the lock of Log.
 type counting struct {
 	*Log
-	key   string
-	tally *tally.Tally
+	key      string
+	tally    *tally.Tally
+	mendable bool // processes may end its faults
 }
 
 // NewLog follows a log by the rules of a kind of check. What a rule has counted is kept over a restart of the agent, and over
@@ -57,7 +58,7 @@ func NewLog(log *kmsg.Log, kind string, rules []tally.Rule, processes bool) *Log
 	l := &Log{log: log, processes: processes}
 	for _, r := range rules {
 		sum := sha256.Sum256(fmt.Appendf(nil, "%s %t", r.Definition(), processes))
-		l.rules = append(l.rules, &counting{Log: l, key: kind + "/" + hex.EncodeToString(sum[:8]), tally: tally.New([]tally.Rule{r})})
+		l.rules = append(l.rules, &counting{Log: l, key: kind + "/" + hex.EncodeToString(sum[:8]), tally: tally.New([]tally.Rule{r}), mendable: r.Mended != nil})
 	}
 	return l
 }
@@ -66,7 +67,7 @@ func NewLog(log *kmsg.Log, kind string, rules []tally.Rule, processes bool) *Log
 func (c *counting) Take(r kmsg.Record) (changed bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	changed = c.tally.Take(r)
+	changed = r.FromProcess && c.tally.TakeMended(r) || (!r.FromProcess || c.processes) && c.tally.Take(r)
 	if changed && c.look != nil {
 		c.look()
 	}
@@ -116,7 +117,7 @@ func (l *Log) follow() []*kmsg.Following {
 	defer l.joining.Unlock()
 	if l.following == nil && !l.left {
 		for _, c := range l.rules {
-			l.following = append(l.following, l.log.Follow(c.key, kmsg.Wants{Texts: c.tally.Texts(), Processes: l.processes}, c))
+			l.following = append(l.following, l.log.Follow(c.key, kmsg.Wants{Texts: c.tally.Texts(), Processes: l.processes || c.mendable}, c))
 		}
 	}
 	return l.following

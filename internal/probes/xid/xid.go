@@ -29,9 +29,9 @@ const (
 // xidReasons are API.
 var xidReasons = reasons.Table{
 	{Name: RebootRequired, Severity: reasons.Fatal, Says: "a GPU or an NVSwitch failed in a way that takes a reboot, as its driver says in the kernel's log", Do: "drain the machine and power it off and on; have it looked at if it happens again"},
-	{Name: ResetRequired, Severity: reasons.Fatal, Says: "a GPU or an NVSwitch failed in a way that takes a reset, as its driver says in the kernel's log", Do: "drain the machine and reset the GPU (nvidia-smi --gpu-reset -i ADDRESS; of NVSwitches, all GPUs together), or reboot"},
+	{Name: ResetRequired, Severity: reasons.Fatal, Says: "a GPU or an NVSwitch failed in a way that takes a reset, as its driver says in the kernel's log", Do: "drain the machine and reset the GPU (nvidia-smi --gpu-reset -i ADDRESS; of NVSwitches, all GPUs together), or reboot. " + recordReset},
 	{Name: Fatal, Severity: reasons.Fatal, Says: "a GPU or an NVSwitch failed in a way that neither a reset nor a reboot mends, as its driver says in the kernel's log", Do: "see the message; have the machine looked at"},
-	{Name: ResetAdvised, Severity: reasons.Degraded, Says: "a GPU or an NVSwitch works, and is to be reset when it suits", Do: "drain the machine when it suits and reset the GPU, or reboot"},
+	{Name: ResetAdvised, Severity: reasons.Degraded, Says: "a GPU or an NVSwitch works, and is to be reset when it suits", Do: "drain the machine when it suits and reset the GPU, or reboot. " + recordReset},
 	{Name: ContactSupport, Severity: reasons.Degraded, Says: "a GPU or an NVSwitch reported an error of its own", Do: "see the message; report it to NVIDIA with the output of nvidia-bug-report.sh if it happens again"},
 	{Name: ApplicationFault, Severity: reasons.Degraded, Says: "programs run into errors on a GPU, by faults of their own or after a memory error that was contained", Do: "see the pods that use the GPU; if the same happens with others, test the GPU (dcgmi diag -r 3)"},
 	{Name: NotJudged, Severity: reasons.Unknown, Says: "it could not be seen whether the machine has GPUs", Do: "see the message; the agent needs the machine's /sys"},
@@ -49,7 +49,7 @@ type Options struct {
 //
 // It follows the log as kernel-log does, and counts by PCI address. A fault stands until the time that its rule gives is
 // past, the machine was booted anew, the driver was loaded anew, the device was found on the bus anew, or the driver says
-// with Xid 154 that nothing more is to be done.
+// with Xid 154 that nothing more is to be done. One that asks for a reset also ends with the record of one, see resetRecord.
 var Xid = probes.Define(probes.Kind{
 	Name:        "gpu-xid",
 	Condition:   "fettle.dev/GPUReady",
@@ -136,7 +136,7 @@ func (p policy) rules() []tally.Rule {
 	rules := make([]tally.Rule, len(p))
 	for i, r := range p {
 		rules[i] = tally.Rule{
-			Reason: r.reason(), Texts: r.texts(), Count: r.Count, Within: r.Within, Key: p.key(i),
+			Reason: r.reason(), Texts: r.texts(), Count: r.Count, Within: r.Within, Key: p.key(i), Mended: r.mended(),
 			Match: func(text string) (string, bool) {
 				e, is := parse(text)
 				return e.address, is && r.Severity != info && p.holds(i, e)

@@ -307,6 +307,26 @@ func TestAFaultComesAndGoesInTheMachinesLog(t *testing.T) {
 	see("well again", func(r health.Result) bool { return !named(r) })
 }
 
+func TestARecordOfAResetEndsWhatAskedForOne(t *testing.T) {
+	p := shippedPolicy(t)
+	const ofSwitch = "nvidia-nvswitch3: SXid (PCI:0000:c2:00.0): 24007, Fatal, Link 45 sourcequeue"
+	for _, tc := range []struct{ name, fault, record, reason string }{
+		{"of the GPU", xid(48, "x"), "fettle: GPU reset: 0000:05:00.0", health.ReasonOK},
+		{"as nvidia-smi names it", xid(74, "x"), "fettle: GPU reset: 00000000:05:00.0", health.ReasonOK},
+		{"of all", ofSwitch, "fettle: GPU reset: all", health.ReasonOK},
+		{"of another GPU", xid(48, "x"), "fettle: GPU reset: 0000:06:00.0", ResetRequired},
+		{"of nothing", xid(48, "x"), "fettle: GPU reset: ", ResetRequired},
+		{"quoted", xid(48, "x"), "sudo[7]: fettle: GPU reset: all", ResetRequired},
+		{"it takes a reboot", xid(79, "x"), "fettle: GPU reset: all", RebootRequired},
+	} {
+		_, counts := counted(p, tc.fault)
+		counts.TakeMended(kmsg.Record{Text: tc.record, FromProcess: true})
+		if r := p.judge(counts.Standing(time.Second)); r.Reason != tc.reason {
+			t.Errorf("%s: %+v", tc.name, r)
+		}
+	}
+}
+
 func FuzzMessages(f *testing.F) {
 	for _, text := range []string{xid(79, "x"), xid(154, "(None)"), "NVRM: GPU 0000:05:00.0: GPU has fallen off the bus.", "pci 0000:05:00.0: [10de:2330] type", "nvidia-nvswitch3: SXid (PCI:0000:c2:00.0): 24007, Fatal"} {
 		f.Add(text)

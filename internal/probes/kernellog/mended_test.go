@@ -1,0 +1,50 @@
+package kernellog
+
+import (
+	"fmt"
+	"log/slog"
+	"os"
+	"testing"
+	"time"
+
+	"github.com/fettle-dev/fettle/internal/hostfs"
+	"github.com/fettle-dev/fettle/internal/kmsg"
+	"github.com/fettle-dev/fettle/internal/kmsg/tally"
+	"github.com/fettle-dev/fettle/test/await"
+)
+
+// In the machine's own log a process can say that something was mended, and nothing else.
+func TestAProcessOnlyMends(t *testing.T) {
+	device, err := os.OpenFile("/dev/kmsg", os.O_WRONLY, 0)
+	if err != nil {
+		t.Skip("this machine has no log that tests may write to: ", err)
+	}
+	defer device.Close()
+	host, err := hostfs.Open("/")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer host.Close()
+	machine := kmsg.New(host, slog.New(slog.DiscardHandler))
+	defer machine.Close()
+	mark := fmt.Sprintf("fettle mends %d %d: ", os.Getpid(), time.Now().UnixNano())
+	rule := func(word string) *tally.Rule {
+		return &tally.Rule{Texts: []string{mark + word}, Pattern: tally.NewPattern(word + ` (?P<object>\w+)`)}
+	}
+	broken := rule("broken")
+	broken.Ends, broken.Mended = rule("well"), rule("mended")
+	log := NewLog(machine, "test", []tally.Rule{*broken}, false)
+	log.take(kmsg.Record{Text: mark + "broken one"})
+	log.take(kmsg.Record{Text: mark + "broken two"})
+	for _, text := range []string{"broken three", "well two", "mended one"} {
+		fmt.Fprintf(device, "%s%s\n", mark, text)
+	}
+	var faults []tally.Fault
+	await.That(t, "one is mended", func() bool {
+		faults, _, _, _ = log.Standing(t.Context())
+		return len(faults) == 0 || faults[0].Object != "one"
+	})
+	if len(faults) != 1 || faults[0].Object != "two" {
+		t.Errorf("%+v", faults)
+	}
+}
