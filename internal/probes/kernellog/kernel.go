@@ -1,6 +1,7 @@
 package kernellog
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -46,7 +47,8 @@ var criticalHung = tally.NewPattern(`^INFO: task (?P<object>kubelet|containerd|c
 // hung : of a name such as kworker/u8:3 what comes before the slash is the object.
 var hung = tally.NewPattern(`^INFO: task (?P<object>[^/:]+)(?:[/:].*)?:\d+ blocked .*for more than`)
 
-// hungWithin is some multiple of the two minutes after which the kernel says again that a task hangs. It does so ten times.
+// hungWithin is some multiple of the two minutes after which the kernel says again that a task hangs. It does so ten times
+// in all (kernel.hung_task_warnings); see hungOn for what comes then.
 const hungWithin = 10 * time.Minute
 
 // oops matches what the kernel says of a fault of its own, from the first word on: what it says of others begins with their
@@ -110,13 +112,13 @@ type ProcessesOption struct {
 // Kernel is the check "kernel-log": did the kernel say that it is not well?
 //
 // It follows the kernel's log from the machine's start, as far back as it is kept; see package kmsg for how. A fault
-// stands until its messages have stopped for the time that its rule says, an oops until the machine was booted anew. What
-// was counted is kept over a restart of the agent.
+// stands until its messages have stopped for the time that its rule says, a hung task for as long as it waits, an oops
+// until the machine was booted anew. What was counted is kept over a restart of the agent.
 var Kernel = probes.Define(probes.Kind{
 	Name:        "kernel-log",
 	Condition:   "fettle.dev/KernelReady",
 	Description: "Follows the kernel's log for oopses, lockups, hung tasks, want of memory and failing hardware.",
-	Reads:       "/dev/kmsg, or syslog(2) where that is closed",
+	Reads:       "/dev/kmsg, or syslog(2) where that is closed; the state below /proc of a task that was said to hang",
 	Needs:       "CAP_SYSLOG",
 	Costs:       "a search of each record, by one reader for all checks",
 	Reasons:     kernelReasons,
@@ -124,9 +126,10 @@ var Kernel = probes.Define(probes.Kind{
 	Timeout:     10 * time.Second,
 	Thresholds:  health.Thresholds{Failure: 1, Success: 1},
 }, func() ProcessesOption { return ProcessesOption{} }, func(env probes.Env, o ProcessesOption) probes.Probe {
+	log := NewLog(env.KernelLog, "kernel-log", kernelRules, o.FromProcesses)
 	return builtIn{
-		Log:   NewLog(env.KernelLog, "kernel-log", kernelRules, o.FromProcesses),
-		table: kernelReasons, rules: kernelRules, overrun: Overrun,
+		Log: log, table: kernelReasons, rules: kernelRules, overrun: Overrun,
+		lasting: func(now time.Duration) []tally.Fault { return hungOn(log, env.Host, now) },
 	}
 })
 
@@ -138,6 +141,8 @@ type builtIn struct {
 	overrun string // the reason of lost records; empty: it is another check that says so
 	// past says of a fault that stands whether it is known otherwise that it is over; nil: of none.
 	past func(tally.Fault) bool
+	// lasting gives the faults whose time is over, and of which it is known otherwise that they go on; nil: there are none.
+	lasting func(now time.Duration) []tally.Fault
 }
 
 // overrunShown is how long it is said that records were lost.
@@ -155,6 +160,13 @@ func (b builtIn) Run(ctx context.Context) health.Result {
 				b.Ended(f)
 			}
 			return over
+		})
+	}
+	if b.lasting != nil {
+		faults = append(faults, b.lasting(now)...)
+		// In one order, so that the message stays as it is when a fault's time is over.
+		slices.SortFunc(faults, func(a, b tally.Fault) int {
+			return cmp.Or(cmp.Compare(a.Rule, b.Rule), cmp.Compare(a.Object, b.Object))
 		})
 	}
 	if r, bad := judge(b.table, b.rules, faults); bad {

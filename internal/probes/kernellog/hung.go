@@ -1,0 +1,42 @@
+package kernellog
+
+import (
+	"strings"
+	"time"
+
+	"github.com/fettle-dev/fettle/internal/hostfs"
+	"github.com/fettle-dev/fettle/internal/kmsg/tally"
+)
+
+// hungTask tells the name and the number of a task that hangs.
+var hungTask = tally.NewPattern(`^INFO: task (?P<object>.+:\d+) blocked `)
+
+// hungOn gives the hung tasks of which the kernel says no more, and which still wait. The others are let go, so that one which
+// waits for a moment some other day is not taken for hung.
+func hungOn(log *Log, host *hostfs.Root, now time.Duration) (lasting []tally.Fault) {
+	ever, _ := log.standing(0)
+	for _, f := range ever {
+		switch reason := kernelRules[f.Rule].Reason; {
+		case reason != CriticalTaskHung && reason != TaskHung, now-f.Last <= hungWithin:
+		case waits(host, f.Text):
+			lasting = append(lasting, f)
+		default:
+			log.Ended(f)
+		}
+	}
+	return lasting
+}
+
+// waits says whether the task that a message names is in state D. Threads have a folder in /proc too, which is not listed.
+func waits(host *hostfs.Root, message string) bool {
+	task, ok := hungTask.Read(message)
+	if !ok {
+		return false
+	}
+	colon := strings.LastIndexByte(task, ':')
+	name, id := task[:colon], task[colon+1:]
+	content, _ := host.ReadFile("/proc/" + id + "/stat") // one that cannot be seen is not known to wait
+	// proc_pid_stat(5): the name may be longer there than in the log, and hold anything.
+	stat, named := strings.CutPrefix(string(content), id+" ("+name)
+	return named && strings.HasPrefix(stat[strings.LastIndexByte(stat, ')')+1:], " D ")
+}

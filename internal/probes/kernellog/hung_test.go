@@ -1,0 +1,35 @@
+package kernellog
+
+import (
+	"testing"
+	"time"
+
+	"github.com/fettle-dev/fettle/internal/kmsg"
+)
+
+func TestATaskHangsForAsLongAsItWaits(t *testing.T) {
+	for _, tc := range []struct {
+		name, task, stat string
+		want             bool
+	}{
+		{"it still waits", "kubelet:812", "812 (kubelet) D 1 812", true},
+		{"a worker, whose name says what it does", "kworker/u8:3:812", "812 (kworker/u8:3+flush-8:0) D 2 0", true},
+		{"it went on", "kubelet:812", "812 (kubelet) S 1 812", false},
+		{"it is gone", "kubelet:811", "812 (kubelet) D 1 812", false},
+		{"another has its number", "kubelet:812", "812 (dd) D 1 812", false},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			host, log := machineWith(t, map[string]string{"proc/812/stat": tc.stat}), NewLog(nil, "test", kernelRules, false)
+			log.take(kmsg.Record{Text: "INFO: task " + tc.task + " blocked for more than 120 seconds."})
+			if got := hungOn(log, host, hungWithin); len(got) > 0 || len(log.stands(hungWithin)) != 1 {
+				t.Errorf("within its time it stands by itself: %+v", got)
+			}
+			if got := hungOn(log, host, 24*time.Hour); (len(got) == 1) != tc.want {
+				t.Errorf("a day later: %+v", got)
+			}
+			if kept := log.stands(0); (len(kept) == 1) != tc.want {
+				t.Errorf("kept: %+v", kept)
+			}
+		})
+	}
+}
