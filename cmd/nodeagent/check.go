@@ -125,6 +125,7 @@ func lookOnce(ctx context.Context, c config.Config, log *slog.Logger) (pass, err
 	}
 	defer func() { _ = host.Close() }() // nothing was written through it
 	env, end := agent.Surroundings(host, os.Getenv, log)
+	env.NodeName = nodeName(c)
 	defer end()
 	looks, checks := catalogue.Build(c.Checks, env)
 	for i := range checks {

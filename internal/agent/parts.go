@@ -51,6 +51,7 @@ func assemble(o Options, host *hostfs.Root, stateDir string, self fettlev1alpha1
 		board:  endpoints.NewBoard(),
 	}
 	p.env, p.endEnv = Surroundings(host, o.Getenv, o.Log)
+	p.env.NodeName = o.NodeName
 	if stateDir != "" {
 		p.env.KernelLog.KeepIn(filepath.Join(stateDir, "kernel-log.json"), self.BootID)
 		p.env.Baselines = baselines.Open(filepath.Join(stateDir, "baselines.json"), self.BootID, o.Log)

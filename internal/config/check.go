@@ -40,6 +40,9 @@ type CheckSettings struct {
 	StaleAfter       time.Duration   `key:"staleAfter" doc:"how long a verdict stands without a look that came to an end; 0s: for ever" min:"0s" max:"168h" default:"three intervals and a timeout"`
 	Clearing         health.Clearing `key:"clearing" doc:"what makes a fatal check well again: good looks, or good looks after a reboot; a check with other options starts afresh, and what it had latched is told as lost" oneof:"looks,reboot" default:"that of the kind"`
 	DependsOn        []string        `key:"dependsOn" doc:"checks without which this one says nothing: while one of them is fatal or unknown, this one is no fault of its own" default:"those of the kind"`
+
+	// overruns : a look may take longer than the interval, as node-problem-detector allows; the next one waits for it.
+	overruns bool
 }
 
 // Flapping : Changes changes of verdict, or of reason while the verdict stands, within Within.
@@ -91,7 +94,7 @@ func within(domain, of string) bool { return domain == of || strings.HasSuffix(d
 
 // Validate reports what the values say only together.
 func (c CheckSettings) Validate(fault func(what, allowed string, keys ...string)) {
-	if c.Timeout >= c.Interval {
+	if c.Timeout >= c.Interval && !c.overruns {
 		fault(fmt.Sprintf("the timeout %s is not shorter than the interval %s", c.Timeout, c.Interval), "interval > timeout", "timeout", "interval")
 	}
 	if least := c.Interval + c.Timeout; c.StaleAfter != 0 && c.StaleAfter < least {

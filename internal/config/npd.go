@@ -49,6 +49,6 @@ func (e *entries) mergeTranslated(check npd.Check, path string) {
 	before := len(e.config.Checks)
 	e.merge(&entry, path)
 	for i := before; i < len(e.config.Checks); i++ {
-		e.config.Checks[i].Translated = true
+		e.config.Checks[i].Translated, e.config.Checks[i].Settings.overruns = true, true
 	}
 }

@@ -53,6 +53,21 @@ func TestFilesOfNodeProblemDetectorMakeChecks(t *testing.T) {
 	}
 }
 
+func TestAPluginKeepsItsIntervalBesideALongTimeout(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "health-checker-kubelet.json")
+	content := `{"plugin": "custom", "pluginConfig": {"invoke_interval": "10s", "timeout": "3m"}, "rules": [{"type": "permanent", "path": "/x"}]}`
+	if err := os.WriteFile(file, []byte(content), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	c, err := config.Parse("nodeagent.yaml", []byte("npdConfigs: ["+file+"]\n"), npdKinds)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if s := c.Checks[0].Settings; s.Interval != 10*time.Second || s.Timeout != 3*time.Minute {
+		t.Errorf("%+v", s)
+	}
+}
+
 func TestFaultsOfFilesOfNodeProblemDetectorNameThem(t *testing.T) {
 	dir := t.TempDir()
 	broken := filepath.Join(dir, "broken.json")

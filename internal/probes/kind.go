@@ -78,6 +78,8 @@ var ErrHung = errors.New("the call does not return")
 type Env struct {
 	// Host is the machine's file system.
 	Host *hostfs.Root
+	// NodeName is the name of the machine's Node.
+	NodeName string
 	// Getenv reads the agent's environment.
 	Getenv func(name string) string
 	// Files makes file calls that can hang.

@@ -145,9 +145,6 @@ func command(f file, r rule) (map[string]any, error) {
 		}
 	}
 	interval = max(interval, time.Second)
-	if timeout >= interval {
-		interval = timeout + time.Second // the monitor would run the next one beside it
-	}
 	run := r.Path
 	if !path.IsAbs(run) {
 		run = path.Join("/", run)

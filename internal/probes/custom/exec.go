@@ -44,7 +44,7 @@ var execReasons = reasons.Table{
 // ExecOptions configure an exec check.
 type ExecOptions struct {
 	Command []string `key:"command" doc:"the command and its arguments; no shell reads them. A command without a slash is looked for in PATH"`
-	Env     []string `key:"env" doc:"NAME=value entries of its environment; besides there are only PATH, HOME and LANG" secret:"true"`
+	Env     []string `key:"env" doc:"NAME=value entries of its environment; besides there are only PATH, HOME, LANG and NODE_NAME" secret:"true"`
 	Dir     string   `key:"dir" doc:"the folder it runs in" is:"abspath"`
 	Reason  Reason   `key:"reason" doc:"a name of your own for what exit status 1 means; empty: ExecFailed"`
 }
@@ -98,7 +98,10 @@ var Exec = probes.Define(probes.Kind{
 	Timeout:     10 * time.Second,
 	Thresholds:  health.Thresholds{Failure: 3, Success: 1},
 	Template:    true,
-}, func() ExecOptions { return ExecOptions{Dir: "/"} }, func(_ probes.Env, o ExecOptions) probes.Probe { return execLook{o} })
+}, func() ExecOptions { return ExecOptions{Dir: "/"} }, func(env probes.Env, o ExecOptions) probes.Probe {
+	o.Env = append([]string{"NODE_NAME=" + env.NodeName}, o.Env...) // of two the later counts
+	return execLook{o}
+})
 
 type execLook struct{ ExecOptions }
 

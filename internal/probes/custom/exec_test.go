@@ -162,3 +162,13 @@ func TestCommandThatTheKernelKillsForMemory(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 }
+
+func TestACommandIsToldItsNode(t *testing.T) {
+	for want, env := range map[string][]string{"rack1-a": nil, "own": {"NODE_NAME=own"}} {
+		o := custom.Exec.NewOptions().(*custom.ExecOptions)
+		o.Command, o.Env = []string{"sh", "-c", "echo $NODE_NAME"}, env
+		if r := custom.Exec.Build(probes.Env{NodeName: "rack1-a"}, o).Run(t.Context()); r.Message != want {
+			t.Errorf("%+v, want %s", r, want)
+		}
+	}
+}
