@@ -40,7 +40,8 @@ type Rule struct {
 	Texts []string
 	// Pattern must match; nil: the text is enough. Its group "object", if there is one, names what is at fault.
 	Pattern *Pattern
-	// Match, where it is set, stands in place of Pattern: it says whether a message is one of the rule's, and what of.
+	// Match, where it is set, alone says whether a message is one of the rule's, and what of. Texts then only tell the log which
+	// messages are wanted.
 	Match func(text string) (object string, ok bool)
 	// Key tells apart what Match and that of Ends do.
 	Key string
@@ -167,6 +168,9 @@ func (r *Rule) Definition() string {
 
 // match says whether a message is one of the rule's, and what of.
 func (r *Rule) match(text string) (object string, ok bool) {
+	if r.Match != nil {
+		return r.Match(text)
+	}
 	if len(r.Texts) > 0 && !slices.ContainsFunc(r.Texts, func(t string) bool { return strings.Contains(text, t) }) {
 		return "", false
 	}
@@ -174,9 +178,6 @@ func (r *Rule) match(text string) (object string, ok bool) {
 		if _, is := r.Except.Read(text); is {
 			return "", false
 		}
-	}
-	if r.Match != nil {
-		return r.Match(text)
 	}
 	if r.Pattern == nil {
 		return "", true

@@ -113,16 +113,13 @@ func (e event) with(text string) event {
 	return e
 }
 
-// ended says that faults are past: of which device, of all with an empty address.
-func ended(text string) (address string, ok bool) {
+// asksForNothing reports whether the text of Xid 154 says that nothing more is to be done.
+func (e event) asksForNothing() bool { return strings.Contains(e.text, "(None)") }
+
+// renewed says that a device was found anew, or with an empty address that the driver of all was loaded anew.
+func renewed(text string) (address string, ok bool) {
 	if strings.HasPrefix(text, "NVRM: loading NVIDIA UNIX") {
 		return "", true
 	}
-	if at, is := foundOnBus.Read(text); is {
-		return at, true
-	}
-	if e, is := parse(text); is && e.code == recoveryAction && strings.Contains(e.text, "(None)") {
-		return e.address, true
-	}
-	return "", false
+	return foundOnBus.Read(text)
 }

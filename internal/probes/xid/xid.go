@@ -142,11 +142,11 @@ func (p policy) rules() []tally.Rule {
 				return e.address, is && r.Severity != info && p.holds(i, e)
 			},
 			Ends: &tally.Rule{Match: func(text string) (string, bool) {
-				if at, ok := ended(text); ok {
-					return at, true
-				}
 				e, is := parse(text)
-				return e.address, is && e.code == recoveryAction && slices.Contains(r.Codes, recoveryAction) && !p.holds(i, e)
+				if !is {
+					return renewed(text)
+				}
+				return e.address, e.code == recoveryAction && (e.asksForNothing() || slices.Contains(r.Codes, recoveryAction) && !p.holds(i, e))
 			}, Texts: endTexts},
 		}
 	}
