@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/events"
 	"k8s.io/client-go/tools/leaderelection/resourcelock"
@@ -21,6 +22,8 @@ type leadership struct {
 	lasts time.Duration
 	// renewed is when the renewal began that succeeded last; nil for none.
 	renewed atomic.Pointer[time.Time]
+	// waited is when this replica last had to wait for the API server; nil for never.
+	waited atomic.Pointer[time.Time]
 }
 
 // newLeadership makes the leader lease's lock, which tells when it was renewed.
@@ -44,6 +47,27 @@ func (l *leadership) leads() bool {
 	}
 	renewed := l.renewed.Load()
 	return renewed != nil && time.Since(*renewed) < l.lasts
+}
+
+// unreached is when this replica last had to wait for the API server; zero for never. An outage ends the leader, so that it is
+// often the next one alone that knows how long it lasted.
+func (l *leadership) unreached() time.Time {
+	if waited := l.waited.Load(); waited != nil {
+		return *waited
+	}
+	return time.Time{}
+}
+
+// waits takes down that the API server did not give what was asked for just now.
+func (l *leadership) waits() { l.waited.Store(new(time.Now())) }
+
+// Get implements resourcelock.Interface.
+func (l *leadership) Get(ctx context.Context) (*resourcelock.LeaderElectionRecord, []byte, error) {
+	record, raw, err := l.Interface.Get(ctx)
+	if err != nil && !apierrors.IsNotFound(err) {
+		l.waits()
+	}
+	return record, raw, err
 }
 
 // Create implements resourcelock.Interface.

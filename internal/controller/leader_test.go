@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/tools/leaderelection/resourcelock"
 )
 
@@ -18,6 +20,19 @@ type lock struct {
 func (l *lock) Identity() string                                                { return "us" }
 func (l *lock) Create(context.Context, resourcelock.LeaderElectionRecord) error { return l.fault }
 func (l *lock) Update(context.Context, resourcelock.LeaderElectionRecord) error { return l.fault }
+
+func (l *lock) Get(context.Context) (*resourcelock.LeaderElectionRecord, []byte, error) {
+	return nil, nil, l.fault
+}
+
+func TestAReplicaKnowsWhenItHadToWaitForTheAPIServer(t *testing.T) {
+	for fault, waited := range map[error]bool{nil: false, apierrors.NewNotFound(schema.GroupResource{}, LeaderLease): false, errors.New("away"): true} {
+		l := &leadership{Interface: &lock{fault: fault}}
+		if _, _, err := l.Get(t.Context()); !errors.Is(err, fault) || l.unreached().IsZero() == waited {
+			t.Errorf("%v: it answers %v, and waited at %s", fault, err, l.unreached())
+		}
+	}
+}
 
 // Who has not renewed the lease for as long as another may take it does not lead for certain.
 func TestLeadership(t *testing.T) {

@@ -8,11 +8,13 @@ import (
 	"testing"
 	"time"
 
+	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/test/relay"
 )
 
@@ -41,6 +43,21 @@ func (w *world) reporter(t *testing.T, node, conditionType string) (stop func())
 	return stop
 }
 
+// afterAnOutage leaves what a controller finds that begins after one: a canary from before it, and a node whose kubelet has posted
+// since, and whose reporter has not yet.
+func (w *world) afterAnOutage(t *testing.T, node string, lasted time.Duration) {
+	t.Helper()
+	now := time.Now().UTC()
+	w.patch(t, w.node(t, node, node), fmt.Sprintf(`{"status":{"conditions":[{"type":%q,"status":"True","lastHeartbeatTime":%q},{"type":"Ready","status":"True","lastHeartbeatTime":%q}]}}`,
+		network, now.Add(-lasted).Format(time.RFC3339), now.Format(time.RFC3339)), "status")
+	if err := w.Create(t.Context(), &coordinationv1.Lease{
+		ObjectMeta: metav1.ObjectMeta{Namespace: fettlev1alpha1.LeaseNamespace, Name: fettlev1alpha1.CanaryLease},
+		Spec:       coordinationv1.LeaseSpec{RenewTime: &metav1.MicroTime{Time: now.Add(-lasted)}},
+	}); err != nil {
+		t.Fatal(err)
+	}
+}
+
 // TestAnAPIServerOutOfReachAgesNoCondition takes the API server away from the controller for longer than conditions may be old,
 // though not for so long that it calls itself blind.
 func TestAnAPIServerOutOfReachAgesNoCondition(t *testing.T) {
@@ -50,7 +67,18 @@ func TestAnAPIServerOutOfReachAgesNoCondition(t *testing.T) {
 	cfg := w.controllerConfig(t)
 	between := relay.ForTest(t, strings.TrimPrefix(cfg.Host, "https://"))
 	cfg.Host = "https://" + between.Address()
+	w.afterAnOutage(t, "slow", 20*time.Minute)
+	w.rule(t, "slow", "slow", maxAge(15*time.Minute))
 	runAs(t, cfg, testOptions(t))
+	t.Run("it was before the controller began", func(t *testing.T) {
+		w.eventually(t, "the node is judged", func() (bool, string) {
+			counts := w.getRule(t, "slow").Status.Nodes
+			return counts != nil && counts.Selected == 1, fmt.Sprint(counts)
+		})
+		if got := taintsOf(w.getNode(t, "slow")); got != "" {
+			t.Errorf("held with %s: its reporter had no time to say anything", got)
+		}
+	})
 
 	held := func(node string) string { return "r.example.com/" + node + "=pending:NoSchedule" }
 	for _, node := range []string{"beating", "dying"} {

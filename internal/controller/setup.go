@@ -90,6 +90,7 @@ func (s *setup) await(ctx context.Context, complaint string, look func(context.C
 		if err == nil {
 			return true
 		}
+		s.leadership.waits()
 		if ctx.Err() == nil && time.Since(complained) >= complainPause {
 			s.o.Log.Error(err, complaint+"; will keep looking")
 			complained = time.Now()
@@ -196,7 +197,7 @@ func (s *setup) addParts(ctx context.Context) error {
 	}
 	n.agents = watch.New(watch.Options{
 		Leases: informers[1], Hosts: informers[2], Live: s.mgr.GetAPIReader(), Client: c, Limits: s.o.limits(),
-		Planned: rollouts.Planned,
+		Planned: rollouts.Planned, Unreached: s.leadership.unreached,
 		Changed: func(node string) { n.enqueue(node); rollouts.Enqueue(node) }, Log: s.o.Log.WithName("liveness"),
 	})
 	memory.Blind = n.agents.Blind

@@ -37,7 +37,7 @@ type (
 // start adds the reconciler to the manager, with everything that makes it look at a node.
 func (n *nodes) start(mgr manager.Manager, concurrency int) error {
 	c, err := controller.New("nodes", mgr, controller.Options{
-		Reconciler:              n,
+		Reconciler:              reconcile.Func(n.afterTakeOver),
 		MaxConcurrentReconciles: concurrency,
 		RateLimiter:             workqueue.NewTypedItemExponentialFailureRateLimiter[reconcile.Request](firstRetry, lastRetry),
 		NewQueue: func(name string, limiter workqueue.TypedRateLimiter[reconcile.Request]) queueOf {
@@ -69,6 +69,16 @@ func (n *nodes) start(mgr manager.Manager, concurrency int) error {
 		}
 	}
 	return nil
+}
+
+// afterTakeOver looks at no node before it is known until when nothing could be seen: what a look finds too old stays so.
+func (n *nodes) afterTakeOver(ctx context.Context, request reconcile.Request) (reconcile.Result, error) {
+	select {
+	case <-n.agents.TookOver():
+		return n.Reconcile(ctx, request)
+	case <-ctx.Done():
+		return reconcile.Result{}, nil
+	}
 }
 
 // newFirst adds a node that something happened to, and one that is new before all others.

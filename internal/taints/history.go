@@ -48,7 +48,8 @@ type sign struct {
 	confirmed time.Time
 	// quiet is the greatest age that a look has found. Blindness that comes later does not take it back.
 	quiet time.Duration
-	// seemed is how old the heartbeat seemed by our clock at the first look; 0 once the reporter was heard.
+	// seemed is how old the heartbeat seemed at the first look, by our clock or the node's and whatever is excused; 0 once the
+	// reporter was heard.
 	seemed time.Duration
 	// before is true from a reboot of the node until the reporter is heard again.
 	before bool
@@ -180,7 +181,8 @@ func (h History) Hear(node *corev1.Node, rules *Rules, now time.Time) (next Hist
 		is := was
 		switch {
 		case !known:
-			is = sign{status: c.Status, heartbeat: c.LastHeartbeatTime.Time, at: firstSign(node, c, now), seemed: seemingAge(node, c, now), before: rules.rebooted(node)}
+			is = sign{status: c.Status, heartbeat: c.LastHeartbeatTime.Time, at: firstSign(node, c, now), before: rules.rebooted(node)}
+			is.seemed = max(seemingAge(node, c, now), now.Sub(is.at))
 		case c.Status != was.status || !c.LastHeartbeatTime.Time.Equal(was.heartbeat):
 			is = sign{status: c.Status, heartbeat: c.LastHeartbeatTime.Time, at: now}
 			revived = revived || was.before || limit > 0 && !was.at.IsZero() && max(now.Sub(was.at), was.seemed) > limit

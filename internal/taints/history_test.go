@@ -438,6 +438,18 @@ func TestARestartRevivesNoReporter(t *testing.T) {
 			{after: minute, do: both(heartbeat(noon.Add(3*minute)), restart), due: minute + ms},
 		})
 	})
+	t.Run("an outage before the restart has no node held, and none released", func(t *testing.T) {
+		back := both(restart, func(w *watched) {
+			w.history, _ = w.history.Hear(w.node, w.rules, w.now)
+			w.history = w.history.Excuse(w.now)
+		})
+		follow(t, node(), fresh, []step{
+			{do: beat, due: minute + ms},
+			{after: time.Hour, do: both(onlyKubelet(noon.Add(time.Hour)), both(says("True"), both(heartbeat(noon), back))), due: minute + ms},
+			{after: 2 * minute, do: nothing, held: true},
+			{after: time.Hour, do: back, held: true, due: minute + ms}, // before the kubelet is back
+		})
+	})
 	t.Run("a clock that is behind has no node held", func(t *testing.T) {
 		follow(t, node(), fresh, []step{{after: 3 * minute, do: beat, due: minute + ms}})
 	})

@@ -21,11 +21,19 @@ import (
 // A leader that is replaced more often than agents may be silent would never find one dead, if each began to count anew. So
 // the canary carries what its leader has counted of the few agents that missed a beat, and the next leader goes on from there.
 
-// checkpointAnnotation is on the canary lease, and absent while every agent beats.
+// checkpointAnnotation is on the canary lease, and absent while all has been well for a while.
 const checkpointAnnotation = "fettle.dev/silence-checkpoint"
 
 // mostLate bounds the agents in a checkpoint, and so its size: 32 KiB at most. Those that are silent longest come first.
 const mostLate = 256
+
+const (
+	// longestGap is the longest time between two leaders that is taken for a restart. In a longer one the API server may have been
+	// away with nobody there to notice.
+	longestGap = time.Minute
+	// blindFor is how long leaders tell one another of blindness: every reporter that lives has been heard by then.
+	blindFor = time.Hour
+)
 
 // checkpoint is what one leader leaves for the next.
 type checkpoint struct {
@@ -36,6 +44,8 @@ type checkpoint struct {
 	Spent []spent `json:"spent,omitempty"`
 	// Closed is how long ago a leader did not know what had been acted on, within the window; absent for never.
 	Closed *metav1.Duration `json:"closed,omitempty"`
+	// Blind is how long ago a leader last could see nothing; absent for never, or long ago.
+	Blind  *metav1.Duration `json:"blind,omitempty"`
 	Agents []late           `json:"agents,omitempty"`
 }
 
@@ -77,6 +87,9 @@ func (w *Watch) checkpoint(policy fleet.Policy, now time.Time) checkpoint {
 	if age, closed := w.state.Closed(now, window); closed {
 		c.Closed = &metav1.Duration{Duration: age.Truncate(time.Millisecond)}
 	}
+	if age := now.Sub(w.Blind()); age < blindFor {
+		c.Blind = &metav1.Duration{Duration: age.Truncate(time.Millisecond)}
+	}
 	if w.state.Computed == fleet.Blind {
 		return c
 	}
@@ -103,7 +116,7 @@ func (w *Watch) checkpoint(policy fleet.Policy, now time.Time) checkpoint {
 
 // encode gives the text of the annotation; none for a checkpoint that says nothing.
 func (c checkpoint) encode() (string, error) {
-	if c.Verdict == "" && len(c.Spent) == 0 && c.Closed == nil && len(c.Agents) == 0 {
+	if c.Verdict == "" && len(c.Spent) == 0 && c.Closed == nil && c.Blind == nil && len(c.Agents) == 0 {
 		return "", nil
 	}
 	encoded, err := json.Marshal(c)
@@ -113,8 +126,18 @@ func (c checkpoint) encode() (string, error) {
 // takeOver goes on where another leader left off. Without its checkpoint all timers start anew, and no silence is acted on for
 // a window: slower, never wrong.
 func (w *Watch) takeOver(ctx context.Context) {
+	left, renewed, err := w.readCheckpoint(ctx)
 	now := time.Now()
-	left, err := w.readCheckpoint(ctx)
+	if w.Unreached != nil {
+		w.wasBlind(w.Unreached())
+	}
+	if left.Blind != nil {
+		w.wasBlind(now.Add(-left.Blind.Duration))
+	}
+	// Clocks of two controllers are compared here. If they differ, reporters get more time once.
+	if err != nil || renewed != nil && now.Sub(renewed.Time).Abs() > longestGap {
+		w.wasBlind(now)
+	}
 	if err != nil {
 		w.Log.Error(err, "cannot read what the leader before this one left; all silences are timed anew, and none is acted on for a window")
 		w.state = w.state.Close(now)
@@ -136,17 +159,28 @@ func (w *Watch) takeOver(ctx context.Context) {
 	}
 }
 
-func (w *Watch) readCheckpoint(ctx context.Context) (checkpoint, error) {
-	var c checkpoint
+// wasBlind takes down that nothing could be seen until then.
+func (w *Watch) wasBlind(until time.Time) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if until.After(w.blind) {
+		w.blind = until
+	}
+}
+
+// readCheckpoint gives what the leader before this one left, and when by its own clock; nil where there was none.
+func (w *Watch) readCheckpoint(ctx context.Context) (c checkpoint, renewed *metav1.MicroTime, _ error) {
 	lease, err := w.readLive(ctx, fettlev1alpha1.CanaryLease)
 	if err != nil {
-		return c, fmt.Errorf("read lease %s: %w", fettlev1alpha1.CanaryLease, err)
+		return c, nil, fmt.Errorf("read lease %s: %w", fettlev1alpha1.CanaryLease, err)
 	}
-	if lease == nil || lease.Annotations[checkpointAnnotation] == "" {
-		return c, nil
+	if lease == nil {
+		return c, nil, nil
 	}
-	if err := json.Unmarshal([]byte(lease.Annotations[checkpointAnnotation]), &c); err != nil {
-		return checkpoint{}, fmt.Errorf("read annotation %s of lease %s: %w", checkpointAnnotation, fettlev1alpha1.CanaryLease, err)
+	if text := lease.Annotations[checkpointAnnotation]; text != "" {
+		if err := json.Unmarshal([]byte(text), &c); err != nil {
+			return checkpoint{}, nil, fmt.Errorf("read annotation %s of lease %s: %w", checkpointAnnotation, fettlev1alpha1.CanaryLease, err)
+		}
 	}
-	return c, nil
+	return c, lease.Spec.RenewTime, nil
 }

@@ -28,7 +28,7 @@ type Informer interface {
 	RemoveEventHandler(cache.ResourceEventHandlerRegistration) error
 }
 
-// Options of a Watch. All but Planned are required.
+// Options of a Watch. All but Planned and Unreached are required.
 type Options struct {
 	// Leases and Hosts are informers of those types; Leases of the namespace fettle-node-lease alone.
 	Leases, Hosts Informer
@@ -40,6 +40,8 @@ type Options struct {
 	// Planned gives until when a node is away on purpose, as for a reboot that the controller has let it make; the zero time
 	// for not. nil plans nothing. It must not block.
 	Planned func(node string) time.Time
+	// Unreached gives when this process last had to wait for the API server, before it led; the zero time, or nil, for never.
+	Unreached func() time.Time
 	// Changed is called with a node's name when the verdict on its agent has changed. It must not block.
 	Changed func(node string)
 	Log     logr.Logger
@@ -52,6 +54,7 @@ type Watch struct {
 	confirms  chan confirmation
 	beats     chan beat
 	slots     chan struct{}
+	tookOver  chan struct{}
 
 	// The following belong to the goroutine of Start.
 	agents  map[string]*agent // by node
@@ -71,7 +74,7 @@ type Watch struct {
 	verdicts map[string]told
 	// report on the fleet. Guarded by mu.
 	report fleet.Report
-	// blind is when a pass last found that nothing could be seen, or doubted it. Guarded by mu.
+	// blind is when a pass last found that nothing could be seen, or doubted it, under this leader or before. Guarded by mu.
 	blind time.Time
 }
 
@@ -99,6 +102,7 @@ func New(o Options) *Watch {
 		confirms:  make(chan confirmation),
 		beats:     make(chan beat),
 		slots:     make(chan struct{}, confirmers),
+		tookOver:  make(chan struct{}),
 		agents:    map[string]*agent{},
 		warned:    map[time.Duration]bool{},
 		verdicts:  map[string]told{},
@@ -151,6 +155,9 @@ func (w *Watch) Blind() time.Time {
 	return w.blind
 }
 
+// TookOver is closed once Blind knows of the time before this controller led, which takes one live read.
+func (w *Watch) TookOver() <-chan struct{} { return w.tookOver }
+
 // Fleet returns the verdict on the fleet, as of the last pass. Before the first it is Blind.
 func (w *Watch) Fleet() fleet.Report {
 	w.mu.RLock()
@@ -166,6 +173,7 @@ func (w *Watch) Start(ctx context.Context) error {
 	began := time.Now()
 	w.canary = newCanary(began, w.Limits.Grace)
 	w.takeOver(ctx)
+	close(w.tookOver)
 	leases, stopLeases, err := w.follow(ctx, w.Leases, leaseSighting)
 	if err != nil {
 		return fmt.Errorf("follow leases: %w", err)

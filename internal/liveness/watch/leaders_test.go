@@ -1,0 +1,57 @@
+package watch
+
+import (
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+)
+
+func TestALeaderKnowsOfBlindnessBeforeIt(t *testing.T) {
+	for _, tc := range []struct {
+		name string
+		// gap is the time between two leaders, waited whether the second had to wait for the API server until it led, and
+		// fault that of its first read.
+		gap    time.Duration
+		waited bool
+		fault  error
+		blind  bool
+	}{
+		{name: "a restart is none", gap: 30 * time.Second},
+		{name: "a long time without a leader may have been an outage", gap: 20 * time.Minute, blind: true},
+		{name: "a short one was, if the leader had to wait for the API server", gap: 30 * time.Second, waited: true, blind: true},
+		{name: "and may have been, if it cannot read the canary", fault: errors.New("connection refused"), blind: true},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := newServer()
+				lead(t, s, func(r *rig) { r.pass(20 * time.Second) })
+				time.Sleep(tc.gap)
+				back := time.Now()
+				s.fault = tc.fault
+				knows := func(r *rig) {
+					<-r.TookOver()
+					if blind := r.Blind(); tc.blind && (blind.Before(back) || blind.After(back.Add(20*time.Second))) || !tc.blind && !blind.IsZero() {
+						t.Errorf("blind until %s, and the gap ended at %s", blind, back)
+					}
+					r.fail(nil)
+					r.pass(20 * time.Second)
+				}
+				lead(t, s, knows, func(o *Options) {
+					if tc.waited {
+						o.Unreached = func() time.Time { return back }
+					}
+				})
+				for range 2 { // those after it know, too, and forgive nothing more
+					lead(t, s, knows)
+				}
+				lead(t, s, func(r *rig) { r.pass(blindFor) })
+				if left := s.leases[fettlev1alpha1.CanaryLease].Annotations[checkpointAnnotation]; left != "" {
+					t.Errorf("a checkpoint long after: %s", left)
+				}
+			})
+		})
+	}
+}
