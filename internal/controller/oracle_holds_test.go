@@ -31,9 +31,9 @@ func asksForHold(r *rule) bool {
 }
 
 func hasTaintOf(s nodeState, r *rule) bool {
-	held := taintsHeld(r)
+	named := taintsNamed(r)
 	for id := range s.taints {
-		if _, names := held[id]; names || s.owners[id][string(r.UID)] {
+		if named[id] || s.owners[id][string(r.UID)] {
 			return true
 		}
 	}

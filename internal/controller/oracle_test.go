@@ -183,6 +183,15 @@ func taintsHeld(r *rule) map[string]string {
 	return held
 }
 
+// taintsNamed gives the taints of a rule as they are held and as they are declared, by key:effect.
+func taintsNamed(r *rule) map[string]bool {
+	named := keysOf(taintsHeld(r))
+	for _, t := range append([]readinessv1alpha1.TaintSpec{r.Spec.Taint}, r.Spec.Taints...) {
+		named[t.Key+":"+string(t.Effect)] = true
+	}
+	return named
+}
+
 // look is what rules see in a view of a node. Many views look alike.
 type look struct {
 	boot string
@@ -238,11 +247,11 @@ func outcome(s nodeState, l look, rules ruleSet, spared map[string]bool) nodeSta
 		if completed || !fulfilled && spared[uid] {
 			continue
 		}
+		maps.Copy(let, taintsNamed(r)) // all that nobody holds
+		if fulfilled {
+			continue
+		}
 		for id, value := range taintsHeld(r) {
-			if fulfilled {
-				let[id] = true
-				continue
-			}
 			if holders[id] == nil {
 				held[id], holders[id] = value, map[string]bool{}
 			}

@@ -56,7 +56,7 @@ type Change struct {
 // claim is what the live rules that select a node say about one taint.
 type claim struct {
 	holding   []*Rule // not fulfilled; by name
-	releasing []*Rule // fulfilled
+	releasing []*Rule // fulfilled, or holding it with another effect
 }
 
 // said is what the rules that select a node say together.
@@ -164,8 +164,18 @@ func collect(node *corev1.Node, rules *Rules, seen Seen) said {
 			}
 			says.claims[t.ID] = c
 		}
+		for _, id := range rule.withheld {
+			says.release(id, rule)
+		}
 	}
 	return says
+}
+
+// release has a rule let a taint go.
+func (s said) release(id ID, rule *Rule) {
+	c := s.claims[id]
+	c.releasing = append(c.releasing, rule)
+	s.claims[id] = c
 }
 
 // fit leaves out the claims that hold taints for which the record has no room, and gives the rules that make them. What is recorded

@@ -81,6 +81,27 @@ func TestDecideBeyondUpstream(t *testing.T) {
 			taints: []string{pending}, changes: map[ID]Action{{networkKey, "NoExecute"}: Removed, {networkKey, ns}: Added},
 		},
 		{
+			name: "an eviction that somebody else began gives way to NoSchedule in one write", node: node(unready, tainted(networkKey+"=pending:NoExecute")),
+			rules:  []*apiRule{rule(uidA, "network", effect("NoExecute"))},
+			taints: []string{pending}, changes: map[ID]Action{{networkKey, "NoExecute"}: Removed, {networkKey, ns}: Added},
+		},
+		{
+			name: "also at the bound, since the node is held already", node: node(unready, tainted(networkKey+"=pending:NoExecute"), judged(uidA)), seen: atBound,
+			rules:  []*apiRule{rule(uidA, "network", effect("NoExecute"), atMost("1"))},
+			taints: []string{pending}, changes: map[ID]Action{{networkKey, "NoExecute"}: Removed, {networkKey, ns}: Added},
+		},
+		{
+			name: "it ends on a node that is ready", node: node(ready, tainted(networkKey+"=pending:NoExecute")),
+			rules: []*apiRule{rule(uidA, "network", effect("NoExecute"))}, changes: map[ID]Action{{networkKey, "NoExecute"}: Removed},
+		},
+		{
+			name: "one that another rule holds stays", node: node(ready, tainted(networkKey+"=pending:NoExecute"), owns(networkKey, "NoExecute", uidB)),
+			rules: []*apiRule{
+				rule(uidA, "network", effect("NoExecute")), rule(uidB, "storage", needs("example.com/Storage", "True"), effect("NoExecute"), allowEviction),
+			},
+			nothing: true,
+		},
+		{
 			name: "two effects that become one are one taint, with the first value", node: node(unready),
 			rules:  []*apiRule{rule(uidA, "network", effect("NoExecute"), also(networkKey+"=other:NoSchedule"))},
 			taints: []string{pending}, changes: map[ID]Action{{networkKey, ns}: Added},

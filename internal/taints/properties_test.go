@@ -177,6 +177,9 @@ func TestDecideNeverTouchesForeignTaints(t *testing.T) {
 				for _, taint := range rule.Taints {
 					ours[taint.ID] = true
 				}
+				for _, id := range rule.withheld {
+					ours[id] = true
+				}
 			}
 		}
 		foreign := func(n *corev1.Node) []corev1.Taint {

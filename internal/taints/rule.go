@@ -55,6 +55,9 @@ type Rule struct {
 	Frozen bool
 
 	selector labels.Selector
+	// withheld are the taints with effect NoExecute that are held as NoSchedule. The rule never puts them on, and takes them off
+	// where the kubelet or the node readiness controller did: nobody else would.
+	withheld []ID
 	// markerKey is the Node annotation of its bootstrap marker; oldMarkerKey is where early versions of the node readiness
 	// controller had it, with any value.
 	markerKey, oldMarkerKey string
@@ -78,7 +81,6 @@ func Compile(rule *readinessv1alpha1.NodeReadinessRule) (*Rule, error) {
 		Objects:       slices.Clone(spec.Objects),
 		BootstrapOnly: spec.EnforcementMode == readinessv1alpha1.EnforcementModeBootstrapOnly,
 		Regate:        spec.RegateOnReboot,
-		Taints:        compileTaints(spec),
 		MaxTainted:    spec.MaxTainted,
 		TaintNewNodes: spec.TaintNewNodes,
 		Frozen:        spec.DryRun || spec.Suspend,
@@ -87,6 +89,7 @@ func Compile(rule *readinessv1alpha1.NodeReadinessRule) (*Rule, error) {
 		markerKey:     readinessv1alpha1.BootstrapMarkerPrefix + string(rule.UID),
 		oldMarkerKey:  readinessv1alpha1.BootstrapMarkerPrefix + rule.Name,
 	}
+	compiled.Taints, compiled.withheld = compileTaints(spec)
 	for _, required := range spec.Conditions {
 		if required.For != nil {
 			compiled.waits = true
@@ -114,18 +117,20 @@ func since(rule *readinessv1alpha1.NodeReadinessRule) *metav1.Time {
 	return &last
 }
 
-func compileTaints(spec readinessv1alpha1.NodeReadinessRuleSpec) []Taint {
-	var out []Taint
+func compileTaints(spec readinessv1alpha1.NodeReadinessRuleSpec) (held []Taint, withheld []ID) {
 	for _, t := range append([]readinessv1alpha1.TaintSpec{spec.Taint}, spec.Taints...) {
 		taint := Taint{ID: ID{Key: t.Key, Effect: t.Effect}, Value: t.Value}
 		if taint.Effect == corev1.TaintEffectNoExecute && !spec.AllowEviction {
+			if !slices.Contains(withheld, taint.ID) {
+				withheld = append(withheld, taint.ID)
+			}
 			taint.Effect = corev1.TaintEffectNoSchedule
 		}
-		if !slices.ContainsFunc(out, func(o Taint) bool { return o.ID == taint.ID }) {
-			out = append(out, taint)
+		if !slices.ContainsFunc(held, func(o Taint) bool { return o.ID == taint.ID }) {
+			held = append(held, taint)
 		}
 	}
-	return out
+	return held, withheld
 }
 
 func compileSelector(from readinessv1alpha1.NodeSelector) (labels.Selector, error) {
@@ -166,8 +171,16 @@ func (r *Rule) holds(node *corev1.Node) bool {
 	if record.Names(r.UID) {
 		return true
 	}
-	owned := slices.ContainsFunc(r.Taints, func(t Taint) bool { return len(record[t.ID]) > 0 })
-	return !owned && r.Tainted(node)
+	return !slices.ContainsFunc(r.Taints, func(t Taint) bool { return !r.findsUnowned(node, record, t) })
+}
+
+// findsUnowned reports whether one of the rule's taints is on the node and is nobody's, as it is held or as it is declared.
+func (r *Rule) findsUnowned(node *corev1.Node, record Record, t Taint) bool {
+	return slices.ContainsFunc(node.Spec.Taints, func(on corev1.Taint) bool {
+		id := idOf(on)
+		declared := id.Key == t.Key && t.Effect == corev1.TaintEffectNoSchedule && slices.Contains(r.withheld, id)
+		return (id == t.ID || declared) && len(record[id]) == 0
+	})
 }
 
 // knows reports whether the rule has judged the node before; one that was rebooted and has to pass again is new to it.
