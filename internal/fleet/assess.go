@@ -154,7 +154,10 @@ func Assess(prev State, seen Observation, now time.Time, policy Policy) (next St
 			next.Allowance = max(left, seen.Waiting)
 		}
 	}
-	if _, closed := next.Closed(now, limits.Window); closed || !next.Verdict.Acts() || !seen.Sight.Proven {
+	// A new leader goes on with the timers of some agents, and starts those of the others. The first must not be acted on before
+	// the others can show that the fleet has stopped.
+	unsure := !overridden && limits.suspends(seen.Stale+seen.Unheard+next.New(), everyone)
+	if _, closed := next.Closed(now, limits.Window); closed || unsure || !next.Verdict.Acts() || !seen.Sight.Proven {
 		next.Allowance = 0
 	}
 	if next.Verdict != prev.Verdict {

@@ -105,6 +105,8 @@ type Observation struct {
 	Stale int
 	// Waiting agents among the stale ones are past their grace period: their silence would be acted on now.
 	Waiting int
+	// Unheard agents are not stale, and have not been heard by this controller either: they may have stopped before it began.
+	Unheard int
 
 	Sight Sight
 }

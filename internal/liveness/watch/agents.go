@@ -48,6 +48,9 @@ func (a *agent) absent() bool { return !a.history.Heard && !a.history.Reported }
 // expected reports whether the agent should be heard. Others tell nothing about the fleet.
 func (a *agent) expected() bool { return !a.absent() && !a.known && !a.acted }
 
+// unheard reports whether the agent was never heard, or only by a leader before this one.
+func (a *agent) unheard() bool { return !a.history.Heard || a.history.LastChange.Before(a.met) }
+
 func (a *agent) unchangedFor(now time.Time) time.Duration { return now.Sub(a.history.LastChange) }
 
 // stale reports whether the agent has let its lease run out. One without a lease is given as much of the grace period as a

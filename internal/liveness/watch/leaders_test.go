@@ -7,6 +7,7 @@ import (
 	"time"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/fleet"
 )
 
 func TestALeaderKnowsOfBlindnessBeforeIt(t *testing.T) {
@@ -51,6 +52,35 @@ func TestALeaderKnowsOfBlindnessBeforeIt(t *testing.T) {
 				if left := s.leases[fettlev1alpha1.CanaryLease].Annotations[checkpointAnnotation]; left != "" {
 					t.Errorf("a checkpoint long after: %s", left)
 				}
+			})
+		})
+	}
+}
+
+// The checkpoint has some of the agents only: those that have missed a beat, as far as there is room.
+func TestALeaderThatTakesOverEarlyInAMassSilenceActsOnNone(t *testing.T) {
+	for _, tc := range []struct {
+		name   string
+		agents int
+		after  time.Duration
+	}{
+		{"when few have missed a beat", 100, 7 * time.Second},
+		{"when more have than there is room for", 1000, 25 * time.Second},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := newServer()
+				lead(t, s, func(r *rig) {
+					r.populate(tc.agents)
+					r.live(25*time.Second, between(0, tc.agents)...)
+					r.live(tc.after)
+				})
+				lead(t, s, func(r *rig) {
+					r.again(tc.agents)
+					r.live(time.Minute)
+					r.verdict(fleet.Suspended, fleet.ReasonManyStale)
+					r.silences(0)
+				})
 			})
 		})
 	}

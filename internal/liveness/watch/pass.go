@@ -40,6 +40,8 @@ func (w *Watch) pass(ctx context.Context, policy fleet.Policy, now time.Time) {
 			seen.Agents++
 			if a.stale(now, w.Limits) {
 				seen.Stale++
+			} else if a.unheard() {
+				seen.Unheard++
 			}
 			if due {
 				waiting = append(waiting, a)
