@@ -42,8 +42,10 @@ func (a *agent) process(limits liveness.Limits) Process {
 // release takes back that the agent's silence is acted on.
 func (a *agent) release() { a.acted, a.unrecorded = false, false }
 
-// absent reports whether no agent ever appeared.
-func (a *agent) absent() bool { return !a.history.Heard && !a.history.Reported }
+// absent reports whether no agent ever appeared. A lease shows that one did, though its Host was made anew and knows nothing of it.
+func (a *agent) absent() bool {
+	return !a.history.Heard && !a.history.Reported && a.history.Progress == liveness.Progress{}
+}
 
 // expected reports whether the agent should be heard. Others tell nothing about the fleet.
 func (a *agent) expected() bool { return !a.absent() && !a.known && !a.acted }

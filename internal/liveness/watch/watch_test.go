@@ -468,3 +468,20 @@ func TestProcess(t *testing.T) {
 		}
 	})
 }
+
+// A Host that is made anew says nothing of an agent, while its node still has all that the agent said.
+func TestHostsMadeAnewLiftNoSuspension(t *testing.T) {
+	inBubble(t, func(r *rig) {
+		r.populate(100)
+		r.live(2 * time.Minute)
+		for i := range 100 {
+			r.hosts.handler.OnDelete(reportedHost(name(i)))
+			r.showHost(name(i), false)
+		}
+		r.live(5 * time.Minute)
+		r.verdict(fleet.Suspended, fleet.ReasonManyStale)
+		if counts := r.Counts(); counts[liveness.Overdue] != 100 {
+			t.Errorf("silences are acted on: %v", counts)
+		}
+	})
+}
