@@ -94,7 +94,8 @@ func (w *Watch) checkpoint(policy fleet.Policy, now time.Time) checkpoint {
 		return c
 	}
 	for _, a := range w.agents {
-		if a.host == "" || !a.expected() && !a.unrecorded || !a.late(now, w.Limits) {
+		// One that is away on purpose is left out: the next leader may judge before it knows that.
+		if a.host == "" || !a.expected() && !a.unrecorded || !a.late(now, w.Limits) || w.away(a, now) {
 			continue
 		}
 		c.Agents = append(c.Agents, late{

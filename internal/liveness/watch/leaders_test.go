@@ -85,3 +85,21 @@ func TestALeaderThatTakesOverEarlyInAMassSilenceActsOnNone(t *testing.T) {
 		})
 	}
 }
+
+// A new leader may judge before it is told who is away.
+func TestAPlannedAbsenceIsNotHandedOnAsSilence(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, until := newServer(), time.Now().Add(time.Hour)
+		lead(t, s, func(r *rig) {
+			r.populate(10)
+			r.live(2*time.Minute, between(1, 10)...)
+		}, func(o *Options) {
+			o.Planned = func(node string) time.Time { return map[string]time.Time{name(0): until}[node] }
+		})
+		lead(t, s, func(r *rig) {
+			r.again(10)
+			r.live(30*time.Second, between(1, 10)...)
+			r.silences(0)
+		})
+	})
+}
