@@ -38,10 +38,10 @@ type Spent struct {
 	Silences int
 }
 
-// Resume is the state of a controller that takes over from one that left this computed verdict, which had been graver than
-// needed for so long, and had acted on so many silences. Durations of two processes add; their clocks are never compared.
-func Resume(computed Verdict, calm time.Duration, spent []Spent, now time.Time) State {
-	s := State{Verdict: computed, Computed: computed, Since: now}
+// Resume is the state of a controller that takes over from one that left this computed verdict for this reason, which had been
+// graver than needed for so long, and had acted on so many silences. Durations of two processes add; their clocks are never compared.
+func Resume(computed Verdict, reason string, calm time.Duration, spent []Spent, now time.Time) State {
+	s := State{Verdict: computed, Computed: computed, Since: now, Reason: reason, Message: "the controller before this one had come to this verdict"}
 	if calm > 0 {
 		s.calm = now.Add(-calm)
 	}
@@ -140,9 +140,6 @@ func Assess(prev State, seen Observation, now time.Time, policy Policy) (next St
 	case now.Sub(prev.calm) >= limits.Cooldown:
 		next.Computed, next.calm = needed, time.Time{}
 		next.Reason, next.Message = reason, message
-	}
-	if next.Reason == "" { // resumed, and calm since
-		next.Reason, next.Message = ReasonAgentsHeard, "the controller before this one had come to this verdict"
 	}
 
 	next.Verdict = next.Computed

@@ -90,7 +90,7 @@ func TestSpentIsWhatIsActedOnOrAboutToBe(t *testing.T) {
 	if want := []Spent{{20 * time.Second, 2}, {0, 2}}; !slices.Equal(got, want) {
 		t.Errorf("%v, want %v", got, want)
 	}
-	if resumed := Resume(Normal, 0, got, start); resumed.New() != 4 || s.New() != 4 {
+	if resumed := Resume(Normal, ReasonAgentsHeard, 0, got, start); resumed.New() != 4 || s.New() != 4 {
 		t.Errorf("%d before, %d after", s.New(), resumed.New())
 	}
 }
@@ -122,11 +122,11 @@ func TestAClosedWindowIsAsLongAsTheWindowIsNow(t *testing.T) {
 }
 
 func TestResume(t *testing.T) {
-	s := Resume(Suspended, time.Minute, nil, start)
+	s := Resume(Suspended, ReasonManyStale, time.Minute, nil, start)
 	calm := Observation{Agents: 100, Sight: clear}
 	policy := Policy{Limits: DefaultLimits()}
 	s, _ = Assess(s, calm, start.Add(59*time.Second), policy)
-	if s.Verdict != Suspended || !Reasons.Has(s.Reason) {
+	if s.Verdict != Suspended || s.Reason != ReasonManyStale {
 		t.Errorf("after 119 s of calm under two leaders: %+v", s)
 	}
 	s, forgive := Assess(s, calm, start.Add(time.Minute), policy)
@@ -181,7 +181,7 @@ func TestNoMoreThanTheLimitInAnyWindow(t *testing.T) {
 				if len(spent) > grains+2 {
 					t.Fatalf("%d entries to remember", len(spent))
 				}
-				s = Resume(s.Computed, s.Calm(now), spent, now)
+				s = Resume(s.Computed, s.Reason, s.Calm(now), spent, now)
 			}
 			seen := storms(t, agents)
 			s, _ = Assess(s, seen, now, Policy{Limits: limits})

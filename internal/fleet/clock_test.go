@@ -23,7 +23,7 @@ func TestAClockThatIsSetChangesNoVerdict(t *testing.T) {
 			now := wallclock.Set(at, set)
 			if rapid.IntRange(0, 9).Draw(t, "another leader") == 0 {
 				verdict, calm := straight.Computed, straight.Calm(at)
-				straight, jumping = Resume(verdict, calm, straight.Spent(at, policy.Limits.Window), at), Resume(verdict, calm, jumping.Spent(now, policy.Limits.Window), now)
+				straight, jumping = Resume(verdict, ReasonManyStale, calm, straight.Spent(at, policy.Limits.Window), at), Resume(verdict, ReasonManyStale, calm, jumping.Spent(now, policy.Limits.Window), now)
 			}
 			stale := rapid.IntRange(0, 40).Draw(t, "stale")
 			seen := Observation{Agents: 100, Stale: stale, Waiting: rapid.IntRange(0, stale).Draw(t, "waiting"), Sight: clear}

@@ -37,8 +37,9 @@ const (
 
 // checkpoint is what one leader leaves for the next.
 type checkpoint struct {
-	// Verdict on the fleet as computed; and for how long a milder one has been right.
+	// Verdict on the fleet as computed, and why; and for how long a milder one has been right.
 	Verdict fleet.Verdict   `json:"verdict,omitempty"`
+	Reason  string          `json:"reason,omitempty"`
 	Calm    metav1.Duration `json:"calm,omitzero"`
 	// Spent are the silences acted on within the window, and those that are about to be.
 	Spent []spent `json:"spent,omitempty"`
@@ -78,7 +79,7 @@ func digest(p liveness.Progress) string {
 func (w *Watch) checkpoint(policy fleet.Policy, now time.Time) checkpoint {
 	var c checkpoint
 	if !w.state.Computed.Acts() {
-		c.Verdict, c.Calm.Duration = w.state.Computed, w.state.Calm(now).Truncate(time.Millisecond)
+		c.Verdict, c.Reason, c.Calm.Duration = w.state.Computed, w.state.Reason, w.state.Calm(now).Truncate(time.Millisecond)
 	}
 	window := policy.Limits.Window
 	for _, of := range w.state.Spent(now, window) {
@@ -149,7 +150,7 @@ func (w *Watch) takeOver(ctx context.Context) {
 		for _, of := range left.Spent {
 			before = append(before, fleet.Spent{Age: of.Age.Duration, Silences: of.Silences})
 		}
-		w.state = fleet.Resume(left.Verdict, left.Calm.Duration, before, now)
+		w.state = fleet.Resume(left.Verdict, left.Reason, left.Calm.Duration, before, now)
 	}
 	if left.Closed != nil {
 		w.state = w.state.Close(now.Add(-left.Closed.Duration))

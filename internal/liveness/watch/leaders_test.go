@@ -103,3 +103,26 @@ func TestAPlannedAbsenceIsNotHandedOnAsSilence(t *testing.T) {
 		})
 	})
 }
+
+func TestAVerdictKeepsItsReasonOverLeaders(t *testing.T) {
+	for reason, stalled := range map[string]bool{fleet.ReasonManyStale: false, fleet.ReasonWatchStalled: true} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newServer()
+			s.stalled = stalled
+			var left fleet.Verdict
+			lead(t, s, func(r *rig) {
+				r.populate(1000)
+				r.live(time.Minute)
+				left = r.Fleet().Verdict
+			})
+			s.stalled = false
+			for range 2 {
+				lead(t, s, func(r *rig) {
+					r.again(1000)
+					r.live(10 * time.Second)
+					r.verdict(left, reason)
+				})
+			}
+		})
+	}
+}
