@@ -235,8 +235,12 @@ func outcome(s nodeState, l look, rules ruleSet, spared map[string]bool) nodeSta
 		return frozen(r) || l.awaiting && len(r.Spec.Objects) > 0 && l.conditions[string(r.UID)] && !s.completed(r, l.boot)
 	}
 	held, holders, let := map[string]string{}, map[string]map[string]bool{}, map[string]bool{}
+	awaited := map[string]bool{}
 	for _, r := range rules { // by name: the first that holds gives the value
 		uid := string(r.UID)
+		if silent(r) && !frozen(r) && l.selected[uid] {
+			maps.Copy(awaited, taintsNamed(r))
+		}
 		if silent(r) || !l.selected[uid] {
 			continue
 		}
@@ -279,6 +283,7 @@ func outcome(s nodeState, l look, rules ruleSet, spared map[string]bool) nodeSta
 			delete(next.owners, id)
 		case len(kept) > 0:
 			next.owners[id] = kept
+		case awaited[id]:
 		default:
 			delete(next.taints, id)
 			delete(next.owners, id)

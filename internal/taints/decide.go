@@ -57,6 +57,7 @@ type Change struct {
 type claim struct {
 	holding   []*Rule // not fulfilled; by name
 	releasing []*Rule // fulfilled, or holding it with another effect
+	awaited   bool    // by a rule of which nobody can say yet whether it is fulfilled
 }
 
 // said is what the rules that select a node say together.
@@ -84,13 +85,24 @@ func (s said) keepers(owners []types.UID, rules *Rules) []types.UID {
 	return kept
 }
 
+// staying are the owners that a taint keeps beside the rules that hold it. One that a rule awaits stays whose it is: at birth, a
+// taint of several rules is recorded for one of them alone.
+func (s said) staying(id ID, owners []types.UID, rules *Rules) []types.UID {
+	kept := s.keepers(owners, rules)
+	if c := s.claims[id]; c.awaited && len(c.holding) == 0 && len(kept) == 0 {
+		return owners
+	}
+	return kept
+}
+
 // Decide computes the taints, the ownership record and the markers that the rules want on a node. It reads the node's
 // labels, annotations, taints, conditions and boot ID, and what was seen of it.
 //
 // A taint that a live rule names and whose rule selects the node is there if any such rule is not fulfilled: where rules
 // disagree, holding wins, and the value is that of the first rule by name of those that hold. Else it is absent. A rule at
 // its bound of nodes says nothing about further ones. A taint that the record knows and no live rule of the node names any
-// more is removed, unless a frozen rule owns it, or one that waits for the first look at an object. Every other taint is foreign and stays as it is.
+// more is removed, unless a frozen rule owns it. None is removed that a rule owns or names which waits for the first look at an
+// object. Every other taint is foreign and stays as it is.
 func Decide(node *corev1.Node, rules *Rules, seen Seen) Decision {
 	says := collect(node, rules, seen)
 	was := ReadRecord(node)
@@ -100,7 +112,7 @@ func Decide(node *corev1.Node, rules *Rules, seen Seen) Decision {
 
 	for _, id := range union(says.claims, was) {
 		c := says.claims[id]
-		kept := says.keepers(was[id], rules)
+		kept := says.staying(id, was[id], rules)
 		at := slices.IndexFunc(next.Taints, func(t corev1.Taint) bool { return idOf(t) == id })
 		switch {
 		case len(c.holding) > 0:
@@ -109,6 +121,7 @@ func Decide(node *corev1.Node, rules *Rules, seen Seen) Decision {
 		case at < 0: // gone, and nobody wants it
 		case len(kept) > 0:
 			record[id] = kept
+		case c.awaited: // nobody's yet
 		default:
 			next.Taints = slices.Delete(next.Taints, at, at+1)
 			next.TaintsChanged = true
@@ -135,7 +148,7 @@ func collect(node *corev1.Node, rules *Rules, seen Seen) said {
 		open := rule.open(node, seen)
 		says.open = says.open || open
 		if open && !seen.New {
-			says.awaiting = append(says.awaiting, rule.UID)
+			says.await(rule)
 			continue
 		}
 		if rule.remembers {
@@ -171,6 +184,20 @@ func collect(node *corev1.Node, rules *Rules, seen Seen) said {
 	return says
 }
 
+// await has a rule leave the node as it is, and so do the others with the taints that it names.
+func (s *said) await(rule *Rule) {
+	s.awaiting = append(s.awaiting, rule.UID)
+	ids := slices.Clone(rule.withheld)
+	for _, t := range rule.Taints {
+		ids = append(ids, t.ID)
+	}
+	for _, id := range ids {
+		c := s.claims[id]
+		c.awaited = true
+		s.claims[id] = c
+	}
+}
+
 // release has a rule let a taint go.
 func (s said) release(id ID, rule *Rule) {
 	c := s.claims[id]
@@ -183,7 +210,7 @@ func (s said) release(id ID, rule *Rule) {
 func (s said) fit(was Record, rules *Rules) (left []types.UID) {
 	size := 0
 	for id, owners := range was {
-		if n := len(s.claims[id].holding) + len(s.keepers(owners, rules)); n > 0 {
+		if n := len(s.claims[id].holding) + len(s.staying(id, owners, rules)); n > 0 {
 			size += entrySize(id, n)
 		}
 	}
