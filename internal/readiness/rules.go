@@ -66,6 +66,8 @@ type compiledRule struct {
 	since     int
 	deleting  bool
 	suspended bool
+	// leaving is true for a rule that is being deleted and has the finalizer of the node readiness controller.
+	leaving bool
 	// tried is true for a rule in dry run, and enforced are all rules with this one enforced.
 	tried    bool
 	enforced *taints.Rules
@@ -122,12 +124,14 @@ func (r *Rules) Reload(ctx context.Context) (changed bool, err error) {
 		yields = *why
 	}
 	is := &compiledRules{version: was.version + 1, yields: yields, asked: map[string]bool{}, byUID: make(map[types.UID]compiledRule, len(list.Items))}
-	var live []*taints.Rule
+	var live, leaving []*taints.Rule
 	for i := range list.Items {
 		api := &list.Items[i]
 		c, known := was.byUID[api.UID]
-		if !known || c.generation != api.Generation || c.deleting != (api.DeletionTimestamp != nil) || yields != was.yields {
-			c = compiledRule{generation: api.Generation, since: is.version, deleting: api.DeletionTimestamp != nil, suspended: api.Spec.Suspend}
+		deleting := api.DeletionTimestamp != nil
+		leaves := deleting && slices.Contains(api.Finalizers, upstreamFinalizer)
+		if !known || c.generation != api.Generation || c.deleting != deleting || c.leaving != leaves || yields != was.yields {
+			c = compiledRule{generation: api.Generation, since: is.version, deleting: deleting, leaving: leaves, suspended: api.Spec.Suspend}
 			c.rule, c.fault = taints.Compile(api)
 			c.rule.Frozen = c.rule.Frozen || yields != ""
 			c.tried = api.Spec.DryRun && !c.suspended && !c.deleting && c.fault == nil
@@ -137,6 +141,9 @@ func (r *Rules) Reload(ctx context.Context) (changed bool, err error) {
 		if !c.deleting || yields != "" { // what one that is being deleted holds is left alone, too
 			live = append(live, c.rule)
 		}
+		if c.leaving {
+			leaving = append(leaving, c.rule)
+		}
 		for _, required := range api.Spec.Conditions {
 			is.asked[required.Type] = true
 		}
@@ -145,7 +152,7 @@ func (r *Rules) Reload(ctx context.Context) (changed bool, err error) {
 		return false, nil
 	}
 	r.memory.require(list.Items)
-	is.set = taints.NewRules(live...)
+	is.set = taints.NewRules(live...).Leaving(leaving)
 	is.conflicts = is.set.Conflicts()
 	for uid, c := range is.byUID {
 		c.enforced = nil

@@ -145,7 +145,7 @@ func (s *Status) pass(ctx context.Context) error {
 		}
 		if c.deleting {
 			if compiled.yields == "" { // the finalizer is that of the controller that we yield to
-				faults = append(faults, s.release(ctx, rule, time.Now()))
+				faults = append(faults, s.release(ctx, rule, c.rule, time.Now()))
 			}
 			continue
 		}
@@ -289,7 +289,7 @@ func (s *Status) lookAgain(at time.Time) {
 }
 
 // release removes the upstream finalizer of a rule that is being deleted once no node has a taint on its account.
-func (s *Status) release(ctx context.Context, rule *readinessv1alpha1.NodeReadinessRule, now time.Time) error {
+func (s *Status) release(ctx context.Context, rule *readinessv1alpha1.NodeReadinessRule, compiled *taints.Rule, now time.Time) error {
 	if !controllerutil.ContainsFinalizer(rule, upstreamFinalizer) {
 		return nil
 	}
@@ -298,7 +298,7 @@ func (s *Status) release(ctx context.Context, rule *readinessv1alpha1.NodeReadin
 		return err
 	}
 	for _, node := range nodes {
-		if taints.ReadRecord(node).Names(rule.UID) {
+		if taints.ReadRecord(node).Names(rule.UID) || len(compiled.Leftovers(node)) > 0 {
 			s.lookAgain(now.Add(statusPause))
 			return nil
 		}

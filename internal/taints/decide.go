@@ -181,6 +181,11 @@ func collect(node *corev1.Node, rules *Rules, seen Seen) said {
 			says.release(id, rule)
 		}
 	}
+	for _, rule := range rules.leaving {
+		for _, id := range rule.Leftovers(node) {
+			says.release(id, rule)
+		}
+	}
 	return says
 }
 

@@ -183,6 +183,23 @@ func (r *Rule) findsUnowned(node *corev1.Node, record Record, t Taint) bool {
 	})
 }
 
+// Leftovers are the taints that the rule names on a node that it selects, and that are recorded for no rule. A frozen rule has none.
+func (r *Rule) Leftovers(node *corev1.Node) []ID {
+	if r.Frozen || !r.Selects(node) {
+		return nil
+	}
+	var left []ID
+	record := ReadRecord(node)
+	for _, on := range node.Spec.Taints {
+		id := idOf(on)
+		names := slices.Contains(r.withheld, id) || slices.ContainsFunc(r.Taints, func(t Taint) bool { return t.ID == id })
+		if names && len(record[id]) == 0 {
+			left = append(left, id)
+		}
+	}
+	return left
+}
+
 // knows reports whether the rule has judged the node before; one that was rebooted and has to pass again is new to it.
 // Rules that treat such nodes like any other know all.
 func (r *Rule) knows(node *corev1.Node) bool {

@@ -15,6 +15,8 @@ type Rules struct {
 	byName []*Rule
 	byUID  map[types.UID]*Rule
 	index  index
+	// leaving are rules that are being deleted and may have taints that no record tells of; see Leaving.
+	leaving []*Rule
 	// heard are the condition types whose reporters have to be listened to, with the shortest maxAge asked of each; 0 for
 	// none.
 	heard map[string]time.Duration
@@ -76,5 +78,13 @@ func (s *Rules) Enforcing(uid types.UID) *Rules {
 			rules[i] = &live
 		}
 	}
-	return NewRules(rules...)
+	return NewRules(rules...).Leaving(s.leaving)
+}
+
+// Leaving returns the same set with rules that are being deleted and that the node readiness controller has enforced, which keeps no
+// record. They are not in the set, and let their taints go on the nodes that they select, as that controller would have them.
+func (s *Rules) Leaving(rules []*Rule) *Rules {
+	with := *s
+	with.leaving = rules
+	return &with
 }
