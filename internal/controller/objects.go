@@ -21,10 +21,8 @@ func (s *setup) watchObjects(ctx context.Context, n *nodes) error {
 		Config: s.mgr.GetConfig(), HTTPClient: s.mgr.GetHTTPClient(),
 		Analyzer:   objectstatus.KStatus{AnnotationPrefixes: s.o.StatusHintPrefixes},
 		Comparison: tolerations.Comparison(s.o.TolerationComparison),
-		NodeChanged: func(node string) {
-			n.enqueue(node)
-			n.status.WakeAll()
-		},
+		// The look at the node tells the status of its rules, at the pace of all that nodes change.
+		NodeChanged: n.enqueue,
 		RulesChanged: func(rules []types.UID) {
 			n.enqueueSelected(ctx, rules)
 			n.status.WakeAll()
