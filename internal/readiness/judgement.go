@@ -81,7 +81,7 @@ func (j Judgement) completed() []*taints.Rule {
 }
 
 // standings say how the node stands with every rule that selects it, but for suspended ones, about which nothing is
-// computed.
+// computed; and with those that would let it go, were they enforced or could it be written.
 func (j Judgement) standings(rules *compiledRules, seen taints.Seen, failed bool) map[types.UID]standing {
 	out := map[types.UID]standing{}
 	for _, rule := range rules.set.Selecting(j.Node) {
@@ -92,14 +92,18 @@ func (j Judgement) standings(rules *compiledRules, seen taints.Seen, failed bool
 			out[rule.UID] = standing{outcome: j.outcome(rule, j.Decision, seen), failed: failed && j.concerns(rule)}
 		}
 	}
-	if !rules.tries {
+	if !rules.tries && j.Fault == nil {
 		return out
 	}
-	for _, owners := range taints.ReadRecord(j.Node) { // a rule in dry run may have taints here from before
+	for _, owners := range taints.ReadRecord(j.Node) { // a rule may have taints here from before
 		for _, uid := range owners {
 			_, done := out[uid]
-			if c := rules.byUID[uid]; c.tried && !done {
+			switch c, live := rules.byUID[uid], rules.set.Get(uid); {
+			case done:
+			case c.tried:
 				out[uid] = j.try(c.rule, rules.set, c.enforced, seen)
+			case j.Fault != nil && live != nil && !live.Frozen:
+				out[uid] = standing{outcome: left, failed: true}
 			}
 		}
 	}

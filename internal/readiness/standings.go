@@ -68,7 +68,7 @@ type standing struct {
 type outcome uint8
 
 const (
-	// left : the node is not selected, but has taints on account of the rule, which is in dry run, from before.
+	// left : the node is not selected, but has taints on account of the rule from before: that is in dry run, or the write failed.
 	left outcome = iota
 	ready
 	held
@@ -234,6 +234,9 @@ func (r *roll) remove(node string) (changed bool) {
 }
 
 func (r *roll) count(st standing, by int32) {
+	if st.failed {
+		r.counts.Failed += by
+	}
 	switch st.outcome {
 	case left:
 		return
@@ -247,9 +250,6 @@ func (r *roll) count(st standing, by int32) {
 		r.awaiting += by
 	}
 	r.counts.Selected += by
-	if st.failed {
-		r.counts.Failed += by
-	}
 }
 
 // entry is one node of a view.

@@ -116,6 +116,9 @@ func (c *cluster) counted(r *apiRule, failing map[string]bool) (counts readiness
 	rule := set.Get(r.UID)
 	for _, n := range c.nodes {
 		if !rule.Selects(n) {
+			if failing[n.Name] && !r.Spec.DryRun && taints.ReadRecord(n).Names(r.UID) {
+				counts.Failed++
+			}
 			continue
 		}
 		counts.Selected++
@@ -134,6 +137,21 @@ func (c *cluster) counted(r *apiRule, failing map[string]bool) (counts readiness
 		}
 	}
 	return counts
+}
+
+func TestARuleIsNotEnforcedWhileANodeThatItLeftKeepsItsTaint(t *testing.T) {
+	r := ruleOf("A")
+	c := newCluster(t, r)
+	c.decide(nil, nodeNamed("n", "False"))
+	c.nodes["n"].Labels["pool"] = "b"
+	c.decide(errors.New("refused"), c.nodes["n"])
+	if s := c.status(r); s.Conditions[0].Reason != ReasonWritesFailing || len(s.FailedNodes) != 1 || *s.Nodes != (readinessv1alpha1.NodeCounts{Failed: 1}) {
+		t.Errorf("while the write fails: %+v, %+v", s, s.Nodes)
+	}
+	c.decide(nil, c.nodes["n"])
+	if s := c.status(r); s.Conditions[0].Reason != ReasonEnforced || len(s.AppliedNodes) != 0 || *s.Nodes != (readinessv1alpha1.NodeCounts{}) {
+		t.Errorf("after it: %+v, %+v", s, s.Nodes)
+	}
 }
 
 func TestNothingIsSaidOfARuleBeforeEveryNodeWasDecidedWithIt(t *testing.T) {
