@@ -70,12 +70,13 @@ func isOne(t corev1.Taint, of []corev1.Taint) bool {
 }
 
 // GateOf is why the next batch of a compartment may not begin: nodes of the last one that still have to prove healthy, and
-// objects that are not ready. Empty: it may. Where there are no batches, who has to prove healthy keeps but his own slot.
+// objects that are not ready. Empty: it may. Where there are no batches, who has to prove healthy keeps but his own slot. An
+// ignored node proves nothing, and keeps nothing closed.
 func GateOf(c *Compartment, nodes []NodeStanding, unready []string) string {
 	const shown = 3
 	var settling []string
 	for i := range nodes {
-		if s := &nodes[i]; c.Strategy != nil && s.Phase == PhaseSettling {
+		if s := &nodes[i]; c.Strategy != nil && s.Phase == PhaseSettling && s.Reason != string(Ignored) {
 			settling = append(settling, s.Node)
 		}
 	}

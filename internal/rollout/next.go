@@ -91,10 +91,10 @@ func (n *view) first() move {
 		return n.rest(PhaseFailed, cmp.Or(n.heard.Reason, PackageFailed), n.heard.Message)
 	case n.clockRuns() && n.drainHeld() && !n.unseen():
 		return move{phase: n.phase(), act: SayHeld}
+	case n.complete():
+		return n.settleOrStay()
 	case n.stopped():
 		return n.rest(n.phase(), string(n.Stop), "")
-	case n.complete():
-		return n.settle()
 	case n.AgentSilent:
 		return n.rest(n.phase(), AgentSilent, "nobody hears from the node's agent")
 	case n.Refused != "":

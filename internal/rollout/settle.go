@@ -48,6 +48,15 @@ func (n *view) settle() move {
 	return m
 }
 
+// settleOrStay settles a node, but lets none go while nothing may start. One that has failed has all the same.
+func (n *view) settleOrStay() move {
+	m := n.settle()
+	if n.stopped() && m.phase != PhaseFailed {
+		m.act, m.outcome, m.reason, m.message = Rest, "", string(n.Stop), ""
+	}
+	return m
+}
+
 // times of the health gate.
 func (n *view) times() (soak, timeout time.Duration) {
 	timeout = settleTime

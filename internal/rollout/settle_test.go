@@ -220,3 +220,15 @@ func TestBefore(t *testing.T) {
 		}
 	}
 }
+
+func TestAnIgnoredNodeKeepsNoGateClosed(t *testing.T) {
+	for after, want := range map[time.Duration]rollout.Phase{0: rollout.PhaseSettling, time.Hour: rollout.PhaseFailed} {
+		c := with(done(), gate())
+		is(&c, "fettle.dev/GPUReady", "False")
+		c.Now, c.Stop, c.Planned.Hold = now.Add(after), rollout.Ignored, string(rollout.Ignored)
+		s := rollout.Next(c).Standing
+		if closed := rollout.GateOf(&rollout.Compartment{Strategy: &rollout.Strategy{}}, []rollout.NodeStanding{s}, nil); s.Phase != want || closed != "" {
+			t.Errorf("after %s it is %s, want %s; the gate is closed by %q", after, s.Phase, want, closed)
+		}
+	}
+}
