@@ -32,6 +32,12 @@ func (n *view) unprotected() bool {
 	return n.waitedOut() && n.Barrier.OnTimeout == nodewrightv1alpha1.OnTimeoutDrain
 }
 
+// waitedInVain : or they were still there at the last look, and the node is kept.
+func (n *view) waitedInVain() bool {
+	return n.waitedOut() && n.protecting() && n.Protected != nil && n.Barrier.OnTimeout != nodewrightv1alpha1.OnTimeoutAbort &&
+		n.current && n.Planned.Revision == n.Wanted.Revision
+}
+
 // spared : the node still takes pods though it has to be drained. None is cordoned only to have its work withdrawn.
 func (n *view) spared() bool {
 	if n.foreign() {

@@ -54,12 +54,37 @@ type move struct {
 	blocked         []string
 }
 
-// move finds what is to be done. A node whose drain took too long has failed whatever else is written about it meanwhile.
+// move finds what is to be done. That a node is held, or is not any more, comes before all that is done under its admission, and
+// changes nothing about whether it has failed.
 func (n *view) move() move {
-	m := n.first()
+	m := n.overdue(n.first())
+	if n.open && m.outcome != fettlev1alpha1.AdmissionWithdrawn && n.Planned.Hold != string(n.Stop) {
+		return m.after(Update)
+	}
+	return m
+}
+
+// after gives the move for as long as something else has to be written first.
+func (m move) after(act Act) move {
+	if m.phase != PhaseFailed {
+		return move{phase: m.phase, act: act}
+	}
+	m.act, m.outcome, m.again = act, "", 0
+	return m
+}
+
+// overdue has a node fail whose pods took too long, whatever else is written about it meanwhile.
+func (n *view) overdue(m move) move {
 	// An agent that is held asks for no drain, and a new leader begins with protected pods.
 	undrained := m.phase == PhaseAdmitted || m.phase == PhaseProtecting || m.phase == PhaseDraining
-	if !undrained || m.act == Close || !n.timedOut() {
+	switch {
+	case !undrained || m.act == Close:
+		return m
+	case n.waitedInVain():
+		failed := n.protect()
+		failed.act, failed.again = m.act, m.again
+		return failed
+	case !n.timedOut():
 		return m
 	}
 	if m.act == SayDraining || m.act == DrainSlice && n.Drain != nil { // who has not seen the pods looks once
@@ -85,7 +110,7 @@ func (n *view) first() move {
 		return n.rest(PhaseFailed, cmp.Or(n.admission.Reason, DrainTimeout), abortedWords)
 	case !n.open:
 		return n.rest(PhaseIdle, string(n.Stop), "")
-	case n.Planned.Revision != n.Wanted.Revision, n.Planned.Hold != string(n.Stop):
+	case n.Planned.Revision != n.Wanted.Revision:
 		return move{phase: n.phase(), act: Update}
 	case n.gaveUp():
 		return n.rest(PhaseFailed, cmp.Or(n.heard.Reason, PackageFailed), n.heard.Message)

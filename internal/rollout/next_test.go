@@ -367,6 +367,25 @@ func TestWhatFailedAndRunsAgainIsWorkedOnAgain(t *testing.T) {
 	}
 }
 
+// Else events would tell that it is tried again, and that it has failed once more.
+func TestWhatFailedStaysSoThroughAPause(t *testing.T) {
+	unwell := with(done(), gate())
+	is(&unwell, "fettle.dev/GPUReady", "False")
+	unwell.Now = now.Add(time.Hour)
+	for reason, c := range map[string]rollout.Case{
+		"RestartLimitExceeded": erroring(drained(), "RestartLimitExceeded"), rollout.HealthNotRestored: unwell,
+		rollout.DrainTimeout: timedOut(), rollout.NonInterruptTimeout: protects(time.Hour, ""),
+	} {
+		for _, step := range []struct{ stop, hold rollout.Reason }{{rollout.Paused, ""}, {rollout.Paused, rollout.Paused}, {"", rollout.Paused}, {"", ""}} {
+			c.Stop, c.Planned.Hold = step.stop, string(step.hold)
+			s := rollout.Next(c)
+			if s.Standing.State != rollout.Failed || s.Standing.Reason != reason || (s.Act == rollout.Update) != (step.stop != step.hold) {
+				t.Errorf("%s, %+v: it is %s for %q, and next is %s", reason, step, s.Standing.Phase, s.Standing.Reason, s.Act)
+			}
+		}
+	}
+}
+
 func TestADrainThatIsBlockedSaysOnWhatAccount(t *testing.T) {
 	c := waitsForDrain()
 	c.Drain = &rollout.DrainProgress{Left: 2, Blocked: []string{"EmptyDirData", "UnmanagedPod"}, Message: "web/a, web/b"}
