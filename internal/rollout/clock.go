@@ -44,6 +44,12 @@ func ClearClock(a *fettlev1alpha1.Admission) {
 	a.WaitBegan, a.WaitTook, a.DrainBegan, a.DrainTook = nil, nil, nil, nil
 }
 
+// Undrain writes that pods may have come to a node that was drained. Wait and drain begin anew, both behind the cordon.
+func Undrain(a *fettlev1alpha1.Admission) {
+	a.Drained, a.Waited = false, true
+	ClearClock(a)
+}
+
 // took is how long a drain has taken so far.
 func took(a *fettlev1alpha1.Admission, now time.Time) time.Duration {
 	return passed(a.DrainTook, a.DrainBegan, now)

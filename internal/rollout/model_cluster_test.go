@@ -109,6 +109,12 @@ func (s nodeState) away() bool { return !s.ready || s.unschedulable }
 func (s nodeState) object(i int) *corev1.Node {
 	status := map[bool]corev1.ConditionStatus{true: corev1.ConditionTrue, false: corev1.ConditionFalse}
 	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprintf("n%d", i)}}
+	node.Spec.Unschedulable, node.Annotations = s.unschedulable, map[string]string{}
+	for j, marked := range s.marks {
+		if marked {
+			node.Annotations[nodewrightv1alpha1.CordonAnnotation(fmt.Sprintf("w%d", j))] = "true"
+		}
+	}
 	node.Status.NodeInfo.BootID = bootID(s.boot)
 	node.Status.Conditions = []corev1.NodeCondition{{Type: corev1.NodeReady, Status: status[s.ready]}, {Type: "fettle.dev/GPUReady", Status: status[s.gpu]}}
 	return node

@@ -154,7 +154,11 @@ func (k *controller) mark(i int) bool {
 	want := is
 	want.marks = [2]bool{}
 	for j := range k.wrights {
-		want.marks[j] = k.step(i, j).Standing.Cordoned
+		s := k.step(i, j).Standing
+		if s.Drained && !is.unschedulable {
+			return false
+		}
+		want.marks[j] = s.Cordoned
 	}
 	switch cordon := want.marks != [2]bool{}; {
 	case cordon && !is.unschedulable:
@@ -171,7 +175,7 @@ func (k *controller) mark(i int) bool {
 
 func (k *controller) act(i, j int, next rollout.Step) {
 	is, s, a := k.nodes[i].read(), k.seat(i, j), k.m.machines[i]
-	if next.Standing.Cordoned && (!is.unschedulable || !is.marks[j]) {
+	if next.Standing.Cordoned && (!is.unschedulable || !is.marks[j]) && next.Act != rollout.SayUndrained {
 		return
 	}
 	switch next.Act {
@@ -202,6 +206,9 @@ func (k *controller) act(i, j int, next rollout.Step) {
 			return
 		}
 		k.amend(i, j, func(a *fettlev1alpha1.Admission) { a.Drained = true }, true)
+	case rollout.SayUndrained:
+		s.drain, s.protected = nil, nil
+		k.amend(i, j, rollout.Undrain, false)
 	case rollout.Renew:
 		k.amend(i, j, func(a *fettlev1alpha1.Admission) { a.NotAfter = k.notAfter() }, false)
 	case rollout.Replace:

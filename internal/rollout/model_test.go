@@ -67,6 +67,7 @@ var events = []event{
 			}
 		})
 	}},
+	{"somebody lifts our cordon, and a pod comes", 2, (*model).uncordon},
 	{"somebody wants a node left alone, or not any more", 1, func(m *model, t *rapid.T) { m.edit(m.node(t), func(s *nodeState) { s.ignored = !s.ignored }) }},
 	{"a node is lost, or back", 1, func(m *model, t *rapid.T) { m.edit(m.node(t), func(s *nodeState) { s.ready = !s.ready }) }},
 	{"a GPU fails, or is repaired", 1, func(m *model, t *rapid.T) { m.edit(m.node(t), func(s *nodeState) { s.gpu = !s.gpu }) }},
@@ -76,6 +77,23 @@ var events = []event{
 		i := m.node(t)
 		m.rewrite(m.wright(t), func(s *wrightState) { s.selects[i] = !s.selects[i] })
 	}},
+}
+
+// uncordon lifts our cordon of a node where nothing runs. What begins before controller and agent hear of it is nobody's to prevent.
+func (m *model) uncordon(t *rapid.T) {
+	i := m.node(t)
+	a := m.machines[i]
+	if !m.nodes[i].live().ours || a.running != nil {
+		return
+	}
+	m.edit(i, func(s *nodeState) { s.unschedulable = false })
+	a.pods++
+	m.controller.nodes[i].now()
+	m.controller.works[i].now()
+	for range 2 {
+		m.controller.look(i)
+	}
+	a.view.now()
 }
 
 var lots = func() (all []int) {

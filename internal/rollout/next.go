@@ -54,11 +54,14 @@ type move struct {
 	blocked         []string
 }
 
-// move finds what is to be done. That a node is held, or is not any more, comes before all that is done under its admission, and
-// changes nothing about whether it has failed.
+// move finds what is to be done. That a node is drained no more, and whether it is held, is written before anything is done under
+// its admission, and changes nothing about whether it has failed.
 func (n *view) move() move {
 	m := n.overdue(n.first())
-	if n.open && m.outcome != fettlev1alpha1.AdmissionWithdrawn && n.Planned.Hold != string(n.Stop) {
+	switch {
+	case n.drained() && n.Node != nil && !n.Node.Spec.Unschedulable:
+		return m.after(SayUndrained)
+	case n.open && m.outcome != fettlev1alpha1.AdmissionWithdrawn && n.Planned.Hold != string(n.Stop):
 		return m.after(Update)
 	}
 	return m
@@ -165,7 +168,16 @@ func interrupts(work *fettlev1alpha1.PlannedWork) bool {
 
 // ending : the admission was withdrawn, and something disruptive may run that began under it.
 func (n *view) ending() bool {
-	return n.admission != nil && n.admission.Outcome == fettlev1alpha1.AdmissionWithdrawn && n.admission.Drained && (n.heard == nil || !n.heard.Ended)
+	return n.admission != nil && n.admission.Outcome == fettlev1alpha1.AdmissionWithdrawn && (n.admission.Drained || n.interrupting()) &&
+		(n.heard == nil || !n.heard.Ended)
+}
+
+// drained : the agent may interrupt the node.
+func (n *view) drained() bool { return n.open && n.admission.Drained }
+
+// interrupting : it has begun to. That comes to its end though the node is drained no more.
+func (n *view) interrupting() bool {
+	return n.heard != nil && n.heard.Interrupt != nil && n.heard.Interrupt.State == stateInProgress
 }
 
 // succeeded : what is wanted was done, and the node was well afterwards.

@@ -20,6 +20,7 @@ func drawCase(t *rapid.T) rollout.Case {
 	c := rollout.Case{Now: epoch.Add(time.Duration(rapid.IntRange(0, 300).Draw(t, "minutes")) * time.Minute), Node: aNode(), AgentSilent: flag("silent"),
 		Stop: rollout.Reason(one("stop", "", "", "Paused", "Ignored", "Halted")), Refused: one("refused", "", "", "StateLost")}
 	is(&c, "Ready", one("ready", "True", "False", "Unknown"))
+	c.Node.Spec.Unschedulable = flag("cordoned")
 	if flag("wanted") {
 		c.Wanted = work(one("wanted revision", "r1", "r2"))
 		c.Wanted.UID = types.UID(one("wanted uid", "uid-1", "uid-1", "uid-2"))
@@ -86,6 +87,7 @@ func TestWhatIsNextIsSafe(t *testing.T) {
 		}
 		complete := c.Progress != nil && c.Planned != nil && c.Progress.UID == c.Planned.UID && c.Progress.AdmissionID == a.ID &&
 			c.Progress.Revision == c.Planned.Revision && c.Progress.Status == nodewrightv1alpha1.StatusComplete
+		nothingNew := s.Act == rollout.Rest || s.Act == rollout.SayHeld || s.Act == rollout.SayUndrained || s.Act == rollout.Update || s.Act == rollout.Close
 		for _, must := range []struct {
 			say string
 			is  bool
@@ -94,6 +96,7 @@ func TestWhatIsNextIsSafe(t *testing.T) {
 			{"it waits before the cordon only if asked", s.Standing.Cordoned || s.Act != rollout.LookForProtected || c.Barrier.BeforeCordon},
 			{"pods lose their protection only if asked", !s.Unprotected || c.Barrier.OnTimeout == nodewrightv1alpha1.OnTimeoutDrain},
 			{"a node that may be interrupted is cordoned", s.Standing.Cordoned || !a.Drained || a.Outcome != ""},
+			{"… and may be no more once it takes pods", (s.Act == rollout.SayUndrained) == (a.Drained && a.Outcome == "" && !c.Node.Spec.Unschedulable)},
 			{"nothing is written into a plan that has no open admission", a.Outcome == "" || s.Act == rollout.Rest},
 			{"only what is complete succeeds", s.Outcome != fettlev1alpha1.AdmissionSucceeded || complete},
 			{"only what is wanted succeeds", s.Outcome != fettlev1alpha1.AdmissionSucceeded || c.Wanted != nil && c.Wanted.UID == c.Planned.UID && c.Wanted.Revision == c.Planned.Revision},
@@ -101,8 +104,8 @@ func TestWhatIsNextIsSafe(t *testing.T) {
 			{"who gave its place back is not cordoned", !s.Standing.Released || s.Standing.State == rollout.Failed && !s.Standing.Cordoned},
 			{"the time of a drain does not begin and stop in turn", s.Act != rollout.SayHeld || sayHeld(c).Act != rollout.SayDraining && sayHeld(c).Act != rollout.SayWaiting},
 			{"what is complete has nothing to do", s.Standing.State != rollout.Complete || s.Act == rollout.Rest && !s.Standing.Cordoned},
-			{"nothing new is let to happen while it may not", c.Stop == "" || s.Act == rollout.Rest || s.Act == rollout.SayHeld || s.Act == rollout.Update || s.Act == rollout.Close},
-			{"nor while nobody hears from the agent", !c.AgentSilent || s.Act == rollout.Rest || s.Act == rollout.SayHeld || s.Act == rollout.Update || s.Act == rollout.Close},
+			{"nothing new is let to happen while it may not", c.Stop == "" || nothingNew},
+			{"nor while nobody hears from the agent", !c.AgentSilent || nothingNew},
 			{"an open admission keeps its place", a.Outcome != "" || s.Standing.State == rollout.Working || s.Standing.State == rollout.Failed},
 			{"who closes says how", (s.Act == rollout.Close) == (s.Outcome != "")},
 			{"who failed says why", s.Standing.State != rollout.Failed || s.Standing.Reason != "" && s.Standing.Status != nodewrightv1alpha1.StatusComplete},

@@ -57,7 +57,7 @@ func waitsForDrain() rollout.Case {
 // drained is one where they have.
 func drained() rollout.Case {
 	c := admittedCase()
-	c.Planned.Admission.Drained = true
+	c.Planned.Admission.Drained, c.Node.Spec.Unschedulable = true, true
 	return c
 }
 
@@ -225,7 +225,10 @@ func TestNext(t *testing.T) {
 			act: rollout.SayHeld, phase: rollout.PhaseDraining, status: "in_progress", cordoned: true},
 		{name: "… and does not begin then", is: with(timedOut(), func(c *rollout.Case) { c.DrainHeld, c.Planned.Admission.DrainBegan = true, nil }),
 			act: rollout.DrainSlice, phase: rollout.PhaseDraining, status: "in_progress", reason: "PodDisruptionBudget", cordoned: true, again: 5 * time.Second},
-		{name: "… and passes no more once the node is drained", is: with(timedOut(), func(c *rollout.Case) { stop(rollout.Paused)(c); c.Planned.Admission.Drained = true }),
+		{name: "… and passes no more once the node is drained", is: with(timedOut(), func(c *rollout.Case) {
+			stop(rollout.Paused)(c)
+			c.Planned.Admission.Drained, c.Node.Spec.Unschedulable = true, true
+		}),
 			act: rollout.Rest, phase: rollout.PhaseWorking, status: "paused", reason: "Paused", cordoned: true},
 		{name: "a drain that took too long has failed also while nothing may start", is: with(timedOut(), stop(rollout.Halted)),
 			act: rollout.SayHeld, phase: rollout.PhaseFailed, status: "erroring", reason: "DrainTimeout", cordoned: true},
@@ -383,6 +386,41 @@ func TestWhatFailedStaysSoThroughAPause(t *testing.T) {
 				t.Errorf("%s, %+v: it is %s for %q, and next is %s", reason, step, s.Standing.Phase, s.Standing.Reason, s.Act)
 			}
 		}
+	}
+}
+
+func TestANodeWhoseCordonWasLiftedIsDrainedNoMore(t *testing.T) {
+	unwell := with(done(), func(c *rollout.Case) { is(c, "Ready", "False") })
+	rebooting := with(drained(), func(c *rollout.Case) {
+		c.Progress.Interrupt = &fettlev1alpha1.InterruptProgress{Type: nodewrightv1alpha1.InterruptReboot, State: "in_progress"}
+	})
+	for _, tc := range []struct {
+		name string
+		is   rollout.Case
+		// then is what is next once that is written.
+		then  rollout.Act
+		phase rollout.Phase
+	}{
+		{"it has failed", erroring(drained(), "PackageFailed"), rollout.Rest, rollout.PhaseFailed},
+		{"… and is to be tried again", with(erroring(drained(), "PackageFailed"), func(c *rollout.Case) { c.Wanted = work("r2") }), rollout.Update, rollout.PhaseAdmitted},
+		{"it was paused, and is to go on", with(drained(), func(c *rollout.Case) { c.Planned.Hold = "Paused" }), rollout.Update, rollout.PhaseAdmitted},
+		{"its agent has more to do", with(drained(), func(c *rollout.Case) { c.Progress.NeedsDrain, c.Barrier.BeforeCordon = true, true }), rollout.LookForProtected, rollout.PhaseProtecting},
+		{"it has to be ready again", unwell, rollout.Rest, rollout.PhaseSettling},
+		{"its interrupt runs", rebooting, rollout.Rest, rollout.PhaseAdmitted},
+	} {
+		c := tc.is
+		c.Node.Spec.Unschedulable, c.Node.Annotations = false, map[string]string{nodewrightv1alpha1.CordonAnnotation("tuning"): "true"}
+		if s := rollout.Next(c); s.Act != rollout.SayUndrained || !s.Standing.Drained {
+			t.Errorf("%s: next is %s", tc.name, s.Act)
+		}
+		rollout.Undrain(c.Planned.Admission)
+		if s := rollout.Next(c); s.Act != tc.then || s.Standing.Phase != tc.phase || !s.Standing.Cordoned || s.Standing.Drained {
+			t.Errorf("%s: then it is %+v", tc.name, s)
+		}
+	}
+	rebooting.Wanted, rebooting.Planned.Admission.Outcome = nil, fettlev1alpha1.AdmissionWithdrawn
+	if !rollout.Next(rebooting).Standing.Cordoned {
+		t.Error("it is let go while its interrupt runs")
 	}
 }
 

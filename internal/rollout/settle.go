@@ -152,11 +152,11 @@ func (n *view) expected() []expectation {
 	return all
 }
 
-// counts reports whether a condition that was there before counts: always that the node is ready if it was drained, and what the
-// gate says.
+// counts reports whether a condition that was there before counts: always that the node is ready if it was drained, or is
+// to be again, and what the gate says.
 func (n *view) counts(kind string) bool {
 	if n.Gate == nil {
-		return kind == string(corev1.NodeReady) && n.admission.Drained
+		return kind == string(corev1.NodeReady) && (n.admission.Drained || n.admission.Waited)
 	}
 	return gated(n.Gate, kind)
 }

@@ -76,6 +76,9 @@ type NodeStanding struct {
 	Reason, Message string
 	// Cordoned : the node is to take no new pods on account of the NodeWright.
 	Cordoned bool
+	// Drained : its admission lets it be interrupted. It is not to be cordoned anew before that is taken back: nothing else would
+	// tell that pods may have come.
+	Drained bool
 	// Released : it has failed, and gave its place back.
 	Released bool
 	// Blocked are the reasons why a drain does not go on until somebody does something.
@@ -112,7 +115,7 @@ const (
 // Act is what to do next about a node.
 type Act string
 
-// Acts. What a NodeStanding says about the cordon is to be true before an act is carried out.
+// Acts. What a NodeStanding says about the cordon is to be true before an act is carried out, but for SayUndrained.
 const (
 	// Rest : nothing, until something changes or Again has passed.
 	Rest Act = "Rest"
@@ -133,6 +136,8 @@ const (
 	SayHeld Act = "SayHeld"
 	// SayDrained : write that the node is drained into its admission.
 	SayDrained Act = "SayDrained"
+	// SayUndrained : somebody lifted the cordon of a drained node; write that: see Undrain.
+	SayUndrained Act = "SayUndrained"
 	// Renew : the admission has become, or is about to become, too old; write a later notAfter.
 	Renew Act = "Renew"
 	// Replace : the host was rebooted under the admission, and needs another; write a new one, with drained as it is.

@@ -38,7 +38,7 @@ var states = map[Phase]State{PhaseIdle: Idle, PhaseFailed: Failed, PhaseComplete
 
 // tell says how the node stands.
 func (n *view) tell(m move) NodeStanding {
-	s := NodeStanding{Phase: m.phase, State: Working, Reason: m.reason, Message: m.message, Blocked: m.blocked, Cordoned: n.cordoned()}
+	s := NodeStanding{Phase: m.phase, State: Working, Reason: m.reason, Message: m.message, Blocked: m.blocked, Cordoned: n.cordoned(), Drained: n.drained()}
 	if state, ends := states[m.phase]; ends {
 		s.State = state
 	}

@@ -162,3 +162,29 @@ func TestVolumesAreWaitedForButNotForEver(t *testing.T) {
 	l.board.with("n0", "loud", func(s *seat) { s.detaching = s.detaching.Add(-detachTime) })
 	w.comesTo(t, "loud", nodewrightv1alpha1.StatusComplete, "1/1")
 }
+
+// Pods that came while somebody had lifted the cordon have to leave like those before them.
+func TestANodeThatWasUncordonedIsDrainedAgain(t *testing.T) {
+	w := newWorld(t)
+	w.nodes(t, 1)
+	w.agents.on(t, "n0", stays)
+	w.create(t, nodeWright("loud", interrupted))
+	w.lead(t)
+	drained := func() bool { a := w.admissionOf(t, "n0", "loud"); return a != nil && a.Drained }
+	await.That(t, "the agent to know that the node is drained", func() bool {
+		p := progressOf(w.work(t, "n0"), "loud")
+		return p != nil && p.Interrupt != nil
+	})
+	late := w.pod(t, "late", "n0")
+	await.That(t, "the cordon to be lifted", func() bool {
+		n := w.node(t, "n0")
+		n.Spec.Unschedulable = false
+		return w.Update(t.Context(), n) == nil
+	})
+	await.That(t, "the node to be drained again", func() bool {
+		return w.Get(t.Context(), client.ObjectKeyFromObject(late), late) != nil && drained() && w.node(t, "n0").Spec.Unschedulable
+	})
+	w.agents.mu.Lock()
+	defer w.agents.mu.Unlock()
+	w.agents.violations = nil // they may have seen the cordon that this test lifted
+}

@@ -8,7 +8,8 @@ import (
 )
 
 // Want is what is to stand on a node on account of NodeWrights. While that is not known as people want it now, or another may
-// lead, the node is to stay as it is; so is one that took the name of a node which is gone, until it was looked at.
+// lead, the node is to stay as it is; so is one that took the name of a node which is gone, until it was looked at, and one
+// that takes pods though its admission says that it is drained, until that says so no more.
 func (c *Conductor) Want(node *corev1.Node) marks.Want {
 	s := c.scene.Load()
 	if s == nil || !c.leads() {
@@ -21,6 +22,9 @@ func (c *Conductor) Want(node *corev1.Node) marks.Want {
 	}
 	var want marks.Want
 	for name, seat := range c.board.nodes[node.Name] {
+		if seat.standing.Drained && !node.Spec.Unschedulable {
+			return marks.Want{}
+		}
 		if seat.of == nil && seat.standing.Phase == rollout.PhaseComplete {
 			want.Gone = append(want.Gone, name)
 			continue

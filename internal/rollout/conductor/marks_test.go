@@ -22,6 +22,9 @@ func TestWant(t *testing.T) {
 		{"another may lead", func(c *Conductor) { c.o.Leads = func() bool { return false } }, false},
 		{"people want something else by now", func(c *Conductor) { c.scene.Store(&scene{version: 2}) }, false},
 		{"what is known is of a node that had the name before", func(c *Conductor) { c.board.look(node("uid-0"), 1) }, false},
+		{"its admission still says that it is drained", func(c *Conductor) {
+			c.board.with("n0", "loud", func(s *seat) { s.standing.Drained = true })
+		}, false},
 		{"nobody has looked at what people want", func(c *Conductor) { c.scene.Store(nil) }, false},
 	} {
 		t.Run(tc.name, func(t *testing.T) {

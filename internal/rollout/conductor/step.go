@@ -261,8 +261,8 @@ func (t *turn) keep(name string, w *wright, planned *fettlev1alpha1.PlannedWork,
 
 func same(a, b rollout.NodeStanding) bool {
 	return a.State == b.State && a.Phase == b.Phase && a.Status == b.Status && a.Reason == b.Reason && a.Message == b.Message &&
-		a.Cordoned == b.Cordoned && a.Released == b.Released && a.Compartment == b.Compartment && a.Batch == b.Batch && a.Picked.Equal(b.Picked) &&
-		slices.Equal(a.Blocked, b.Blocked) && maps.Equal(a.Packages, b.Packages)
+		a.Cordoned == b.Cordoned && a.Drained == b.Drained && a.Released == b.Released && a.Compartment == b.Compartment && a.Batch == b.Batch &&
+		a.Picked.Equal(b.Picked) && slices.Equal(a.Blocked, b.Blocked) && maps.Equal(a.Packages, b.Packages)
 }
 
 // unanswered leaves of what was asked for what is not in the plan yet.
@@ -284,7 +284,7 @@ func unanswered(asked map[string]request, planned *fettlev1alpha1.PlannedWork) m
 // act begins what is to be done next.
 func (t *turn) act(ctx context.Context, w *wright, planned *fettlev1alpha1.PlannedWork, s *seat, next rollout.Step) error {
 	name := next.Standing.NodeWright
-	if next.Standing.Cordoned && !marks.Cordoned(t.node, name) {
+	if next.Standing.Cordoned && !marks.Cordoned(t.node, name) && next.Act != rollout.SayUndrained {
 		t.mark = true // the node comes back here once it is
 		t.lookAgain(next.Again)
 		return nil
@@ -309,6 +309,9 @@ func (t *turn) act(ctx context.Context, w *wright, planned *fettlev1alpha1.Plann
 		t.amend(planned, func(a *fettlev1alpha1.Admission) { rollout.StopClock(a, t.now) })
 	case rollout.SayDrained:
 		return t.sayDrained(ctx, w, planned, next)
+	case rollout.SayUndrained:
+		t.board.with(t.node.Name, name, func(s *seat) { s.drain, s.protected, s.detaching = nil, nil, time.Time{} })
+		t.amend(planned, rollout.Undrain)
 	case rollout.Renew, rollout.Replace:
 		t.prolong(w, planned, next.Act)
 	case rollout.Close:
