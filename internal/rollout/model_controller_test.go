@@ -111,6 +111,8 @@ func (k *controller) stop(i, j int) rollout.Reason {
 		return rollout.Paused
 	case k.nodes[i].read().ignored:
 		return rollout.Ignored
+	case j > 0 && k.wrights[0].read().paused && k.wrights[0].read().selects[i]:
+		return rollout.Paused
 	case w.batches.Stopped:
 		return rollout.Halted
 	}

@@ -87,13 +87,14 @@ func (t *turn) mayTake(ctx context.Context, w *wright, admission string) bool {
 		return false
 	}
 	name := w.object.Name
-	is := t.Conductor.scene.Load().byName[name]
+	scene := t.Conductor.scene.Load()
+	is := scene.byName[name]
 	node, err := t.o.Node(ctx, t.node.Name)
 	if err != nil || node == nil || node.UID != t.node.UID || is == nil || is.object.UID != w.object.UID {
 		return false
 	}
 	s, _ := t.board.get(node.Name, name)
-	return marks.Cordoned(node, name) && is.wants(node) && is.stop(node) == "" && s.admission == admission && s.wait.Reason != rollout.Halted
+	return marks.Cordoned(node, name) && is.wants(node) && scene.stop(is, node) == "" && s.admission == admission && s.wait.Reason != rollout.Halted
 }
 
 // takePods says what pods have to leave by themselves, and, once none has, what is left of the others after as many were asked to

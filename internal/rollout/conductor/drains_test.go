@@ -94,6 +94,7 @@ func TestMayTake(t *testing.T) {
 		{"another leads", func(c *is) { c.leads = false }, false},
 		{"nothing may be disrupted any more", func(c *is) { c.stop = "Suspended" }, false},
 		{"the rollout is paused", func(c *is) { c.Conductor.scene.Load().byName["loud"].paused = true }, false},
+		{"so is one before it", func(c *is) { c.Conductor.scene.Load().wrights = []*wright{paused("early")} }, false},
 		{"it is gone", func(c *is) { delete(c.Conductor.scene.Load().byName, "loud") }, false},
 		{"it is halted", func(c *is) {
 			c.board.with("n0", "loud", func(s *seat) { s.wait.Reason = rollout.Halted })

@@ -98,8 +98,9 @@ func priorityOf(nw *nodewrightv1alpha1.NodeWright) int32 {
 // wants reports whether the wright wants anything of the node.
 func (w *wright) wants(node *corev1.Node) bool { return w.selects.Matches(labels.Set(node.Labels)) }
 
-// stop is why nothing new may start on a node on account of the wright, apart from its batches.
-func (w *wright) stop(node *corev1.Node) rollout.Reason {
+// stop is why people want nothing new of a wright to start on a node. Source: spec/nodewright, of pause: "Nothing after it in
+// priority order proceeds on that node either".
+func (s *scene) stop(w *wright, node *corev1.Node) rollout.Reason {
 	switch {
 	case w.disabled:
 		return rollout.Disabled
@@ -107,6 +108,8 @@ func (w *wright) stop(node *corev1.Node) rollout.Reason {
 		return rollout.Paused
 	case ignored(node):
 		return rollout.Ignored
+	case slices.ContainsFunc(s.wrights, func(o *wright) bool { return o.paused && !o.disabled && o.before(w) && o.wants(node) }):
+		return rollout.Paused
 	}
 	return ""
 }

@@ -4,10 +4,12 @@ import (
 	"strings"
 	"testing"
 
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/rollout"
 )
 
 // What came while no webhook was there to refuse it lets no node in, and puts no pod at risk.
@@ -43,6 +45,33 @@ func TestWhatIsInvalidIsNotActedOn(t *testing.T) {
 		}
 		if got := w.protects != nil && !w.protects.Empty() && w.protects.Matches(labels.Set{"a": "b"}); got != tc.protects {
 			t.Errorf("%s: every pod is protected: %v", tc.name, got)
+		}
+	}
+}
+
+// paused selects every node.
+func paused(name string) *wright {
+	return &wright{object: nodeWright(name), selects: labels.Everything(), paused: true}
+}
+
+func TestAPauseHoldsWhatComesAfterItOnANode(t *testing.T) {
+	disabled, elsewhere := paused("early"), paused("early")
+	disabled.disabled, elsewhere.selects = true, labels.Nothing()
+	for _, tc := range []struct {
+		name  string
+		other *wright
+		want  rollout.Reason
+	}{
+		{"one before it is paused", paused("early"), rollout.Paused},
+		{"… and is skipped", disabled, ""},
+		{"… and does not select the node", elsewhere, ""},
+		{"one after it is", paused("next"), ""},
+	} {
+		w := &wright{object: nodeWright("loud"), selects: labels.Everything()}
+		c := &Conductor{board: newBoard(), o: Options{Silent: func(*corev1.Node) bool { return false }, FleetStop: func() string { return "" }}}
+		is := &turn{Conductor: c, scene: &scene{wrights: []*wright{tc.other, w}}, node: &corev1.Node{}}
+		if got := is.case_(w, nil, nil, &seat{}).Stop; got != tc.want {
+			t.Errorf("%s: it stops for %q, want %q", tc.name, got, tc.want)
 		}
 	}
 }

@@ -182,7 +182,7 @@ func (t *turn) case_(w *wright, planned *fettlev1alpha1.PlannedWork, progress *f
 		return c
 	}
 	c.Barrier, c.DrainTimeout, c.OnTimeout, c.DrainHeld = w.barrier, w.drainTimeout, w.onTimeout, t.o.FleetStop() != ""
-	if c.Stop = w.stop(t.node); c.Stop == "" && s.halted(planned) {
+	if c.Stop = t.scene.stop(w, t.node); c.Stop == "" && s.halted(planned) {
 		c.Stop = rollout.Halted
 	}
 	if wanted := personal(w.base, ofSame(planned, w), t.board.pinsOf(w.object.UID), s.asked); !w.leaving || remains(wanted, progress) || left(t.node, wanted, progress) {
@@ -243,7 +243,7 @@ func (t *turn) keep(name string, w *wright, planned *fettlev1alpha1.PlannedWork,
 		case s.Phase == rollout.PhaseWorking, s.Phase == rollout.PhaseAdmitted:
 			to.settling = time.Time{}
 		}
-		if g := to.grant; g != nil && (g.of != w || s.State != rollout.Idle || next.Act != rollout.Rest || w.stop(t.node) != "" || t.node.DeletionTimestamp != nil) {
+		if g := to.grant; g != nil && (g.of != w || s.State != rollout.Idle || next.Act != rollout.Rest || t.scene.stop(w, t.node) != "" || t.node.DeletionTimestamp != nil) {
 			to.grant, t.woke = nil, true
 		}
 		if to.grant == nil && next.Act != rollout.Update { // nothing is to be written
@@ -387,7 +387,7 @@ func (t *turn) admit(ctx context.Context, w *wright, planned *fettlev1alpha1.Pla
 		return err
 	}
 	work := personal(w.base, ofSame(planned, w), t.board.pinsOf(w.object.UID), s.asked)
-	work.Hold, work.NodeOrder = string(w.stop(t.node)), g.order
+	work.Hold, work.NodeOrder = string(t.scene.stop(w, t.node)), g.order
 	if planned == nil && progressOf(t.work, work.NodeWright) == nil {
 		work.Adopted = marks.Adoptable(t.node, work.NodeWright)
 	}
