@@ -115,6 +115,8 @@ func (a *admission) rollout(r *Rollout) Outcome {
 		p.count(i, m, a.fleet.Nodes[m.Node].Ignored, o.Waits[i] == Wait{})
 	}
 	for i := range parts {
+		parts[i].standing.Ceiling = Ceiling(parts[i].standing.Nodes, parts[i].of.Count, parts[i].of.Percent)
+		a.letBack(r, &parts[i], &o)
 		parts[i].evaluate()
 		a.fill(r, &parts[i], &o)
 		o.Batches[i] = parts[i].batches
@@ -169,6 +171,18 @@ func (a *admission) bar(r *Rollout) {
 		if r.Everywhere && a.everywhere == (Wait{}) {
 			a.everywhere = by
 		}
+	}
+}
+
+// letBack lets members go on that were held, as many as there is room for: an ignored one gave its slot away.
+func (a *admission) letBack(r *Rollout, p *part, o *Outcome) {
+	a.sort(r, p.returning)
+	for _, i := range p.returning {
+		if p.room() == 0 {
+			o.Waits[i] = Wait{Reason: PlaceTaken}
+			continue
+		}
+		p.working++
 	}
 }
 
@@ -242,8 +256,8 @@ type part struct {
 	working, lost, resuming int
 	// succeeded and failed members of the present batch.
 	succeeded, failed int
-	// ready are members that may be let in.
-	ready []int
+	// ready are members that may be let in, and returning those that were held and may go on.
+	ready, returning []int
 }
 
 // count takes a member into account. free says that nothing holds it.
@@ -265,7 +279,9 @@ func (p *part) count(i int, m *Member, ignored, free bool) {
 			p.lost++
 		}
 	case Working:
-		if !ignored {
+		if free && m.Held {
+			p.returning = append(p.returning, i)
+		} else if !ignored {
 			p.working++
 		}
 	case Idle:
@@ -293,7 +309,6 @@ func (p *part) evaluate() {
 	if p.of.Strategy != nil && !p.of.Frozen && p.working == 0 && p.resuming == 0 && p.of.Gate == "" {
 		p.batches = p.of.Strategy.Evaluate(p.batches, p.succeeded, p.failed)
 	}
-	p.standing.Ceiling = Ceiling(p.standing.Nodes, p.of.Count, p.of.Percent)
 }
 
 // slots says how many members may be let in that were not yet, and why no more.

@@ -78,6 +78,18 @@ func TestAdmit(t *testing.T) {
 		{name: "an ignored node holds no slot, and its work is held", fleet: fleetOf(3, over("a", 200, 3, 1)),
 			change: func(f *rollout.Fleet) { f.Nodes[0].Ignored = true; f.Rollouts[0].Members[0].State = rollout.Working },
 			admit:  [][]int{{1}}, waits: [][]rollout.Wait{{{Reason: rollout.Ignored}, idle, turn}}},
+		{name: "… it goes on only when there is a slot for it again", fleet: fleetOf(3, over("a", 200, 3, 1)),
+			change: func(f *rollout.Fleet) {
+				m := f.Rollouts[0].Members
+				m[0].State, m[0].Held, m[1].State = rollout.Working, true, rollout.Working
+			},
+			admit: [][]int{{}}, waits: [][]rollout.Wait{{{Reason: rollout.PlaceTaken}, idle, turn}}},
+		{name: "… and then before any other", fleet: fleetOf(3, over("a", 200, 3, 1)),
+			change: func(f *rollout.Fleet) {
+				m := f.Rollouts[0].Members
+				m[2].State, m[2].Held, m[1].State = rollout.Working, true, rollout.Complete
+			},
+			admit: [][]int{{}}, waits: [][]rollout.Wait{{turn, idle, idle}}},
 		{name: "a taint that is not tolerated", fleet: fleetOf(2, over("a", 200, 2, 2)),
 			change: func(f *rollout.Fleet) { f.Rollouts[0].Members[0].Taint = "gpu=broken:NoSchedule" },
 			admit:  [][]int{{1}}, waits: [][]rollout.Wait{{{Reason: rollout.TaintNotTolerable, By: "gpu=broken:NoSchedule"}, idle}}},

@@ -84,6 +84,8 @@ type Member struct {
 	Batch int
 	// Released : it has failed, and takes no place any more.
 	Released bool
+	// Held : it was let in, and stands still. It may have lost its place meanwhile.
+	Held bool
 	// Taint that keeps it from being let in, as nothing tolerates it; empty for none.
 	Taint string
 }
@@ -170,6 +172,13 @@ const (
 	OtherDomain Reason = "OtherDomain"
 	// FailedFirst : all slots of its compartment are held by nodes that failed, until somebody takes care of them.
 	FailedFirst Reason = "FailedFirst"
+	// PlaceTaken : it was held, and others of its compartment have all slots by now.
+	PlaceTaken Reason = "PlaceTaken"
 	// Turn : its turn has not come: others of its compartment are worked on.
 	Turn Reason = "Turn"
 )
+
+// Holds reports whether the reason is one for which a node stands still that was let in.
+func (r Reason) Holds() bool {
+	return r == Disabled || r == Paused || r == Ignored || r == Halted || r == PlaceTaken
+}

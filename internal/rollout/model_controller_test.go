@@ -29,6 +29,7 @@ type seat struct {
 	grant            *fettlev1alpha1.Admission
 	away             bool
 	wait             rollout.Wait
+	judged           bool
 	settling         time.Time
 	drain, protected *rollout.DrainProgress
 	of               string
@@ -113,8 +114,20 @@ func (k *controller) stop(i, j int) rollout.Reason {
 		return rollout.Ignored
 	case j > 0 && k.wrights[0].read().paused && k.wrights[0].read().selects[i]:
 		return rollout.Paused
-	case w.batches.Stopped:
-		return rollout.Halted
+	}
+	if p := k.works[i].read().plans[j]; p == nil || p.Admission.Outcome != "" {
+		return ""
+	}
+	return k.held(i, j)
+}
+
+// held is why a node stands still, as the last pass said, or else its plan.
+func (k *controller) held(i, j int) rollout.Reason {
+	switch s, p := k.seat(i, j), k.works[i].read().plans[j]; {
+	case !s.judged && p != nil:
+		return rollout.Reason(p.Hold)
+	case s.wait.Reason.Holds():
+		return s.wait.Reason
 	}
 	return ""
 }
@@ -308,7 +321,11 @@ func (k *controller) pass(t *rapid.T) {
 			continue
 		}
 		for at, wait := range o.Waits {
-			k.seat(of[j][at], j).wait = wait
+			i := of[j][at]
+			was, s := k.held(i, j), k.seat(i, j)
+			if s.wait, s.judged = wait, true; k.held(i, j) != was {
+				k.m.moves++
+			}
 		}
 		for _, in := range o.Admitted {
 			i := of[j][in.Member]
@@ -361,6 +378,7 @@ func (k *controller) rollout(j int, of *[]int) rollout.Rollout {
 		}
 		s := k.step(i, j).Standing
 		m := rollout.MemberOf(s, i, 0, "c", "")
+		m.Held = k.held(i, j) != ""
 		if g := k.seat(i, j).grant; g != nil && m.State == rollout.Idle {
 			m.State, m.Batch, m.Picked = rollout.Working, int(g.Batch), g.Picked.Time
 		}

@@ -211,8 +211,10 @@ func (n *view) gaveUp() bool {
 	return n.current && n.heard.Status == nodewrightv1alpha1.StatusErroring
 }
 
-// stopped : nothing new may start. Who has done all may prove healthy though the rollout was halted on account of others.
-func (n *view) stopped() bool { return n.Stop != "" && (n.Stop != Halted || !n.complete()) }
+// stopped : nothing new may start. Who has done all may prove healthy though it is held on account of other nodes.
+func (n *view) stopped() bool {
+	return n.Stop != "" && (n.Stop != Halted && n.Stop != PlaceTaken || !n.complete())
+}
 
 // needsDrain : the agent waits until pods have left the node, or did when it was last heard.
 func (n *view) needsDrain() bool { return n.heard != nil && n.heard.NeedsDrain }

@@ -287,6 +287,8 @@ func TestNext(t *testing.T) {
 			act: rollout.Rest, phase: rollout.PhaseSettling, status: "blocked", reason: "Ignored", cordoned: true},
 		{name: "a halt on account of others holds no node that is done", is: with(done(), stop(rollout.Halted)),
 			act: rollout.Close, outcome: "Succeeded", phase: rollout.PhaseSettling, status: "in_progress", cordoned: true},
+		{name: "… nor does the want of a place", is: with(done(), stop(rollout.PlaceTaken)),
+			act: rollout.Close, outcome: "Succeeded", phase: rollout.PhaseSettling, status: "in_progress", cordoned: true},
 		{name: "… but those that are not", is: with(drained(), stop(rollout.Halted)), act: rollout.Rest, phase: rollout.PhaseWorking, status: "waiting", reason: "Halted", cordoned: true},
 
 		{name: "a node that is done and as well as before", is: done(), act: rollout.Close, outcome: "Succeeded", phase: rollout.PhaseSettling, status: "in_progress", cordoned: true},
@@ -442,7 +444,7 @@ func TestAStandingThatWaits(t *testing.T) {
 		t.Errorf("what is complete waits: %+v", s)
 	}
 	for _, reason := range []rollout.Reason{rollout.Disabled, rollout.Paused, rollout.Ignored, rollout.NotPossible, rollout.TaintNotTolerable, rollout.Halted,
-		rollout.Earlier, rollout.FleetStopped, rollout.GateClosed, rollout.BudgetSpent, rollout.OtherDomain, rollout.FailedFirst, rollout.Turn} {
+		rollout.Earlier, rollout.FleetStopped, rollout.GateClosed, rollout.BudgetSpent, rollout.OtherDomain, rollout.FailedFirst, rollout.PlaceTaken, rollout.Turn} {
 		if (rollout.Wait{Reason: reason}).Message() == "" {
 			t.Errorf("nobody says what %s is", reason)
 		}

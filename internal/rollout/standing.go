@@ -16,7 +16,7 @@ type Case struct {
 	Node *corev1.Node
 	// Wanted is what the NodeWright wants of the node now; nil when it does not select the node or is gone.
 	Wanted *fettlev1alpha1.PlannedWork
-	// Stop says why nothing new may start: Paused, Disabled, Ignored, Halted; empty when nothing speaks against it.
+	// Stop says why nothing new may start: a Reason that Holds; empty when nothing speaks against it.
 	Stop Reason
 	// Planned is what the node's HostWork has in spec, Progress what it has in status; nil for nothing. Of another uid than
 	// Wanted they are of another NodeWright of the name.

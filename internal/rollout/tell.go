@@ -120,6 +120,7 @@ var words = map[Reason]string{
 	BudgetSpent:       "as many nodes are away as the FleetPolicy allows",
 	OtherDomain:       "nodes are worked on in another domain:",
 	FailedFirst:       "nodes that failed keep all places of its compartment until they are taken care of, or labelled to be ignored",
+	PlaceTaken:        "it was held, and goes on when its compartment has a place for it again",
 	Turn:              "other nodes of its compartment come first",
 }
 

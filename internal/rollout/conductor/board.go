@@ -42,6 +42,8 @@ type seat struct {
 	// wait is why it does not go on, as the last pass said. judged : there was one.
 	wait   rollout.Wait
 	judged bool
+	// hold is that of its plan.
+	hold rollout.Reason
 	// grant lets the node in, and is still to be written. writing : somebody has set about that.
 	grant   *grant
 	writing bool
@@ -84,19 +86,23 @@ type memory struct {
 	looking bool
 }
 
-// halted reports whether the rollout stands still there. Before this leader has judged what the one before wrote counts.
-func (s *seat) halted(planned *fettlev1alpha1.PlannedWork) bool {
-	if !s.judged {
-		return planned != nil && planned.Hold == string(rollout.Halted)
+// held is why the node stands still as far as passes know; empty if it does not. Only a pass lets it go on, since its place may be
+// another's by then. Before this leader has judged what the one before wrote counts.
+func (s *seat) held() rollout.Reason {
+	switch {
+	case !s.judged:
+		return s.hold
+	case s.wait.Reason.Holds():
+		return s.wait.Reason
 	}
-	return s.wait.Reason == rollout.Halted
+	return ""
 }
 
 // of another admission or revision nothing is remembered.
 func (s *seat) remember(planned *fettlev1alpha1.PlannedWork) {
 	var admission, revision string
-	if planned != nil && planned.Admission != nil {
-		admission, revision = planned.Admission.ID, planned.Revision
+	if s.hold = ""; planned != nil && planned.Admission != nil {
+		admission, revision, s.hold = planned.Admission.ID, planned.Revision, rollout.Reason(planned.Hold)
 	}
 	if s.admission != admission || s.revision != revision {
 		s.memory = memory{admission: admission, revision: revision, looking: s.looking}

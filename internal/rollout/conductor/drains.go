@@ -94,7 +94,7 @@ func (t *turn) mayTake(ctx context.Context, w *wright, admission string) bool {
 		return false
 	}
 	s, _ := t.board.get(node.Name, name)
-	return marks.Cordoned(node, name) && is.wants(node) && scene.stop(is, node) == "" && s.admission == admission && s.wait.Reason != rollout.Halted
+	return marks.Cordoned(node, name) && is.wants(node) && scene.stop(is, node) == "" && s.admission == admission && s.held() == ""
 }
 
 // takePods says what pods have to leave by themselves, and, once none has, what is left of the others after as many were asked to

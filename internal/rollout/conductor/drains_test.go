@@ -97,7 +97,7 @@ func TestMayTake(t *testing.T) {
 		{"so is one before it", func(c *is) { c.Conductor.scene.Load().wrights = []*wright{paused("early")} }, false},
 		{"it is gone", func(c *is) { delete(c.Conductor.scene.Load().byName, "loud") }, false},
 		{"it is halted", func(c *is) {
-			c.board.with("n0", "loud", func(s *seat) { s.wait.Reason = rollout.Halted })
+			c.board.with("n0", "loud", func(s *seat) { s.judged, s.wait.Reason = true, rollout.Halted })
 		}, false},
 		{"the admission is another", func(c *is) {
 			c.board.with("n0", "loud", func(s *seat) { s.admission = "a2" })

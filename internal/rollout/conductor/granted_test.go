@@ -76,7 +76,9 @@ func TestWorkThatNobodyWantsAnyMoreIsOnTheBoard(t *testing.T) {
 
 // A rollout that was halted stays so while the next leader has not judged yet.
 func TestWhatWasHaltedStaysSo(t *testing.T) {
-	plan := func(hold string) *fettlev1alpha1.PlannedWork { return &fettlev1alpha1.PlannedWork{Hold: hold} }
+	plan := func(hold string) *fettlev1alpha1.PlannedWork {
+		return &fettlev1alpha1.PlannedWork{Hold: hold, Admission: &fettlev1alpha1.Admission{}}
+	}
 	halted := rollout.Wait{Reason: rollout.Halted}
 	for _, tc := range []struct {
 		name    string
@@ -90,7 +92,8 @@ func TestWhatWasHaltedStaysSo(t *testing.T) {
 		{"it is judged that it is", seat{judged: true, wait: halted}, plan(""), true},
 		{"it is judged that it goes on", seat{judged: true}, plan("Halted"), false},
 	} {
-		if got := tc.seat.halted(tc.planned); got != tc.want {
+		tc.seat.remember(tc.planned)
+		if got := tc.seat.held() == rollout.Halted; got != tc.want {
 			t.Errorf("%s: halted is %v", tc.name, got)
 		}
 	}

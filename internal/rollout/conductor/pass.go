@@ -181,8 +181,8 @@ func (p *pass) member(w *wright, r *row, node, compartment int) rollout.Member {
 			m.Batch = int(g.batch)
 		}
 	}
-	if r.unknown {
-		m.State = rollout.Working
+	if m.Held = s.held() != ""; r.unknown {
+		m.State, m.Held = rollout.Working, false
 		p.Enqueue(r.node.Name)
 	}
 	return m
@@ -250,8 +250,13 @@ func (p *pass) picked(w *wright, compartment string) time.Time {
 // note takes down why a node waits, and reports whether there is anything new to tell.
 func (p *pass) note(w *wright, r *row, taint string, wait rollout.Wait) bool {
 	if !r.seat.judged || r.seat.wait != wait {
-		p.board.with(r.node.Name, w.object.Name, func(s *seat) { s.wait, s.judged = wait, true })
-		if !r.seat.judged && r.seat.standing.State == rollout.Working || (r.seat.wait.Reason == rollout.Halted) != (wait.Reason == rollout.Halted) {
+		other := false
+		p.board.with(r.node.Name, w.object.Name, func(s *seat) {
+			was := s.held()
+			s.wait, s.judged = wait, true
+			other = s.held() != was
+		})
+		if other || !r.seat.judged && r.seat.standing.State == rollout.Working {
 			p.Enqueue(r.node.Name)
 		}
 	}

@@ -14,6 +14,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/rollout"
 	"github.com/fettle-dev/fettle/internal/rollout/summary"
 	"github.com/fettle-dev/fettle/test/await"
 )
@@ -263,4 +264,29 @@ func TestANodeWrightIsDeleted(t *testing.T) {
 		})
 	}
 	await.That(t, "metrics to tell nothing of it", func() bool { return len(l.Reports()) == 0 })
+}
+
+// A node that was ignored has given its place away, and waits until it has one again.
+func TestANodeThatIsIgnoredNoMoreWaitsForAPlace(t *testing.T) {
+	w := newWorld(t)
+	w.nodes(t, 2)
+	w.agents.on(t, "n0", stays)
+	w.agents.on(t, "n1", stays)
+	w.create(t, nodeWright("calm", atOnce(1)))
+	w.lead(t)
+	ignore := func(value string) {
+		t.Helper()
+		await.That(t, "the label to be set", func() bool {
+			n := w.node(t, "n0")
+			n.Labels[nodewrightv1alpha1.IgnoreLabel] = value
+			return w.Update(t.Context(), n) == nil
+		})
+	}
+	await.That(t, "the first to be let in", func() bool { return w.admissionOf(t, "n0", "calm") != nil })
+	ignore("true")
+	await.That(t, "the second to be let in", func() bool { return w.admissionOf(t, "n1", "calm") != nil })
+	ignore("false")
+	await.That(t, "the first to wait for it", func() bool { return plannedOf(w.work(t, "n0"), "calm").Hold == string(rollout.PlaceTaken) })
+	w.agents.on(t, "n1", nil)
+	await.That(t, "the first to go on", func() bool { return plannedOf(w.work(t, "n0"), "calm").Hold == "" })
 }

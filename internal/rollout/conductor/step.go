@@ -182,13 +182,18 @@ func (t *turn) case_(w *wright, planned *fettlev1alpha1.PlannedWork, progress *f
 		return c
 	}
 	c.Barrier, c.DrainTimeout, c.OnTimeout, c.DrainHeld = w.barrier, w.drainTimeout, w.onTimeout, t.o.FleetStop() != ""
-	if c.Stop = t.scene.stop(w, t.node); c.Stop == "" && s.halted(planned) {
-		c.Stop = rollout.Halted
+	if c.Stop = t.scene.stop(w, t.node); c.Stop == "" && open(planned) {
+		c.Stop = s.held()
 	}
 	if wanted := personal(w.base, ofSame(planned, w), t.board.pinsOf(w.object.UID), s.asked); !w.leaving || remains(wanted, progress) || left(t.node, wanted, progress) {
 		c.Wanted = &wanted
 	}
 	return c
+}
+
+// open reports whether a plan has an admission without an outcome.
+func open(planned *fettlev1alpha1.PlannedWork) bool {
+	return planned != nil && planned.Admission != nil && planned.Admission.Outcome == ""
 }
 
 // ofSame gives what is planned, unless it is of another NodeWright of the name.

@@ -68,7 +68,7 @@ func (c *Conductor) tally(w *wright, name string, node *corev1.Node) {
 	if n.Compartment == "" {
 		n.Compartment = s.standing.Compartment
 	}
-	if s.standing.State != rollout.Idle && s.wait.Reason != rollout.Halted {
+	if s.standing.State != rollout.Idle && s.held() == "" {
 		n.Wait = rollout.Wait{}
 	}
 	if t.nodes.Set(n) {

@@ -144,7 +144,7 @@ func (t *turn) obstructed(name string, is summary.Obstacle) {
 // perhaps ours of a write whose answer was lost, the grant keeps the node's place until the next look finds it worked on.
 func (t *turn) refuse(edits []edit, now *fettlev1alpha1.HostWork) {
 	for i := range edits {
-		if p := plannedOf(now, edits[i].nodeWright); p != nil && p.Admission != nil && p.Admission.Outcome == "" {
+		if open(plannedOf(now, edits[i].nodeWright)) {
 			continue
 		}
 		t.board.with(t.node.Name, edits[i].nodeWright, func(s *seat) { s.grant = nil })
