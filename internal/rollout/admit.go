@@ -139,7 +139,7 @@ func (a *admission) held(r *Rollout, p *part, m *Member) Wait {
 		return Wait{Reason: Paused}
 	case ignored:
 		return Wait{Reason: Ignored}
-	case p.batches.Stopped:
+	case p.batches.Stopped && (m.State != Working || m.Held): // who else works in a halt had failed, and is being mended
 		return Wait{Reason: Halted}
 	case m.State == Working:
 		return Wait{}

@@ -258,3 +258,15 @@ func TestABatchThatFailsHalts(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 }
+
+func TestAHaltLetsWhatFailedBeMended(t *testing.T) {
+	r := over("a", 200, 3, 3)
+	s := strategy(rollout.Fixed, 2, 0)
+	r.Compartments[0].Strategy, r.Compartments[0].Batches = &s, rollout.Batches{Number: 1, Stopped: true}
+	r.Members[0] = rollout.Member{Node: 0, State: rollout.Working, Batch: 1, Picked: epoch}
+	r.Members[1] = rollout.Member{Node: 1, State: rollout.Working, Batch: 1, Picked: epoch, Held: true}
+	got := rollout.Admit(fleetOf(3, r)).Outcomes[0]
+	if len(got.Admitted) != 0 || got.Waits[0].Reason != "" || got.Waits[1].Reason != rollout.Halted || got.Waits[2].Reason != rollout.Halted {
+		t.Errorf("%+v", got)
+	}
+}

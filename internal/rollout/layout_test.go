@@ -42,7 +42,7 @@ func TestWithoutAPolicyBatchesStayAsTheyAre(t *testing.T) {
 	d := rollout.Admit(rollout.Fleet{
 		Nodes: []rollout.Node{{Name: "n0"}, {Name: "n1"}, {Name: "n2"}},
 		Rollouts: []rollout.Rollout{{Name: "calm", Stop: "there is no DeploymentPolicy careful", Compartments: l.Compartments, Members: []rollout.Member{
-			{Node: 0, Compartment: 0, State: rollout.Working, Batch: 1, Picked: time.Unix(1, 0)},
+			{Node: 0, Compartment: 0, State: rollout.Working, Held: true, Batch: 1, Picked: time.Unix(1, 0)},
 			{Node: 1, Compartment: 1, State: rollout.Failed, Batch: 2, Picked: time.Unix(1, 0)},
 			{Node: 2, Compartment: 2},
 		}}},

@@ -147,7 +147,7 @@ func (p *pass) rollout(w *wright, unready []string) {
 	for i := range w.layout.Compartments {
 		c := w.layout.Compartments[i]
 		if c.Batches = batches[c.Name]; c.Strategy != nil {
-			c.Batches = c.Batches.Of(w.packages, w.resets, p.now)
+			c.Batches = c.Batches.Of(w.packages, w.resets || w.leaving, p.now)
 		}
 		c.Gate = rollout.GateOf(&c, standings[i], unready)
 		r.Compartments = append(r.Compartments, c)

@@ -93,6 +93,7 @@ func TestARolloutIsHaltedAndGoesOn(t *testing.T) {
 		t.Error("a node was let in though the rollout is halted")
 	}
 	w.operation(t, fettlev1alpha1.OperationSpec{Action: fettlev1alpha1.ActionRetry, NodeWright: "calm", Package: "tuning"})
+	w.comesTo(t, "calm", nodewrightv1alpha1.StatusWaiting, "2/3")
 	w.operation(t, fettlev1alpha1.OperationSpec{Action: fettlev1alpha1.ActionResetBatches, NodeWright: "calm"})
 	w.comesTo(t, "calm", nodewrightv1alpha1.StatusComplete, "3/3")
 
@@ -289,4 +290,30 @@ func TestANodeThatIsIgnoredNoMoreWaitsForAPlace(t *testing.T) {
 	await.That(t, "the first to wait for it", func() bool { return plannedOf(w.work(t, "n0"), "calm").Hold == string(rollout.PlaceTaken) })
 	w.agents.on(t, "n1", nil)
 	await.That(t, "the first to go on", func() bool { return plannedOf(w.work(t, "n0"), "calm").Hold == "" })
+}
+
+// A halt keeps no NodeWright from being deleted, also where batches are never counted anew otherwise.
+func TestAHaltedNodeWrightIsDeleted(t *testing.T) {
+	w := newWorld(t)
+	w.nodes(t, 2)
+	w.agents.on(t, "n1", func(planned *fettlev1alpha1.PlannedWork, p *fettlev1alpha1.WorkProgress) {
+		if planned.Packages[0].Desired == fettlev1alpha1.DesiredApplied {
+			erroring(planned, p)
+		}
+	})
+	policy := batched("careful")
+	policy.Spec.ResetBatchStateOnCompletion = new(false)
+	w.create(t, policy, nodeWright("calm", by("careful"), func(spec *nodewrightv1alpha1.NodeWrightSpec) {
+		p := spec.Packages["tuning"]
+		p.Uninstall = &nodewrightv1alpha1.Uninstall{Enabled: true}
+		spec.Packages["tuning"] = p
+	}))
+	w.lead(t)
+	w.holds(t, "calm", summary.Halted, summary.BatchesFailed)
+	if err := w.Delete(t.Context(), w.get(t, "calm")); err != nil {
+		t.Fatal(err)
+	}
+	await.That(t, "it to be gone", func() bool {
+		return apierrors.IsNotFound(w.Get(t.Context(), client.ObjectKey{Name: "calm"}, &nodewrightv1alpha1.NodeWright{}))
+	})
 }

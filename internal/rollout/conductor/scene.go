@@ -173,6 +173,9 @@ func (c *Conductor) wright(ctx context.Context, nw *nodewrightv1alpha1.NodeWrigh
 	}
 	w.packages, w.resets = packagesOf(nw), resets(nw, policy)
 	w.read(policy)
+	if w.leaving { // what came of installing says nothing of uninstalling, and a halt would keep it for good
+		w.packages += "-leaving"
+	}
 	if w.withoutPolicy(policy) { // what is recorded of it stays
 		w.layout, w.resets = rollout.LayRecorded(slices.Collect(maps.Keys(c.batchesOf(w)))), false
 	}
