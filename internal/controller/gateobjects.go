@@ -2,7 +2,6 @@ package controller
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
@@ -12,6 +11,7 @@ import (
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/gates"
 	"github.com/fettle-dev/fettle/internal/objectstatus"
+	"github.com/fettle-dev/fettle/internal/rollout"
 	"github.com/fettle-dev/fettle/internal/tolerations"
 )
 
@@ -36,8 +36,8 @@ func (s *setup) newGateObjects(ctx context.Context, changed func()) (*gateObject
 	return &gateObjects{gates: watched}, nil
 }
 
-// unready says which of the objects are not ready, and why. It watches these from then on, and no others. It is called from one
-// goroutine at a time.
+// unready says of each object why it is not ready; empty if it is. It watches these from then on, and no others. It is called from
+// one goroutine at a time.
 func (g *gateObjects) unready(objects []fettlev1alpha1.GateObject) []string {
 	required := make([]readinessv1alpha1.ObjectRequirement, len(objects))
 	for i, o := range objects {
@@ -49,15 +49,15 @@ func (g *gateObjects) unready(objects []fettlev1alpha1.GateObject) []string {
 		g.gates.Require([]readinessv1alpha1.NodeReadinessRule{rule})
 		g.of = slices.Clone(objects)
 	}
-	var unready []string
+	why := make([]string, len(required))
 	for i := range required {
-		switch ready, message := g.gates.Verdict(&corev1.Node{}, required[i]); {
-		case ready == corev1.ConditionTrue:
-		case message == "":
-			unready = append(unready, fmt.Sprintf("%s %s has not been looked at yet", objects[i].Kind, objects[i].Name))
+		switch ready, message := g.gates.Verdict(&corev1.Node{}, required[i]); ready {
+		case corev1.ConditionTrue:
+		case "":
+			why[i] = rollout.NotRead
 		default:
-			unready = append(unready, message)
+			why[i] = message
 		}
 	}
-	return unready
+	return why
 }

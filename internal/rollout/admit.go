@@ -117,7 +117,9 @@ func (a *admission) rollout(r *Rollout) Outcome {
 	for i := range parts {
 		parts[i].standing.Ceiling = Ceiling(parts[i].standing.Nodes, parts[i].of.Count, parts[i].of.Percent)
 		a.letBack(r, &parts[i], &o)
-		parts[i].evaluate()
+		if parts[i].evaluate() {
+			o.Gated = append(o.Gated, i)
+		}
 		a.fill(r, &parts[i], &o)
 		o.Batches[i] = parts[i].batches
 	}
@@ -186,8 +188,8 @@ func (a *admission) letBack(r *Rollout, p *part, o *Outcome) {
 	}
 }
 
-// fill lets members of a compartment in, as many as may be. A closed gate keeps no node out that is away: the gate may be closed
-// on account of what is wrong there.
+// fill lets members of a compartment in, as many as may be. A closed gate keeps no node out that is away, or that we have
+// tainted: the gate may be closed on account of what is wrong there.
 func (a *admission) fill(r *Rollout, p *part, o *Outcome) {
 	slots, closed := p.slots()
 	room := p.room()
@@ -195,7 +197,7 @@ func (a *admission) fill(r *Rollout, p *part, o *Outcome) {
 	for _, i := range p.ready {
 		m := &r.Members[i]
 		again := p.present(m)
-		if !again && p.of.Gate != "" && !a.fleet.Nodes[m.Node].Away {
+		if n := &a.fleet.Nodes[m.Node]; !again && p.of.Gate != "" && !n.Away && !n.Tainted {
 			o.Waits[i] = Wait{GateClosed, p.of.Gate}
 			continue
 		}
@@ -304,11 +306,21 @@ func (b Batches) Present(m *Member) bool {
 	return m.Batch == b.Number+1 && !m.Picked.Before(b.Began.Truncate(time.Second))
 }
 
-// evaluate closes the present batch if all of its members have ended, but for those that are held.
-func (p *part) evaluate() {
-	if p.of.Strategy != nil && !p.of.Frozen && p.working == 0 && p.resuming == 0 && p.of.Gate == "" {
-		p.batches = p.of.Strategy.Evaluate(p.batches, p.succeeded, p.failed)
+// evaluate closes the present batch if all of its members have ended, but for those that are held. It succeeds only through an
+// open gate, and fails as a whole if that stays closed for too long. gated says that the gate is in its way.
+func (p *part) evaluate() (gated bool) {
+	size := p.succeeded + p.failed
+	if p.of.Strategy == nil || p.of.Frozen || p.working > 0 || p.resuming > 0 || size == 0 {
+		return false
 	}
+	if next := p.of.Strategy.Evaluate(p.batches, p.succeeded, p.failed); next.Failed || p.of.Gate == "" {
+		p.batches = next
+		return false
+	}
+	if p.of.Overdue {
+		p.batches = p.of.Strategy.Evaluate(p.batches, 0, size)
+	}
+	return true
 }
 
 // slots says how many members may be let in that were not yet, and why no more.

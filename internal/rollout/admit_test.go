@@ -158,6 +158,9 @@ func TestAdmit(t *testing.T) {
 				f.Rollouts[0].Compartments[0].Gate, f.Nodes[1].Away = "n1 is not healthy", true
 			},
 			admit: [][]int{{1}}, waits: [][]rollout.Wait{{{Reason: rollout.GateClosed, By: "n1 is not healthy"}, idle}}},
+		{name: "… and for what we have tainted", fleet: fleetOf(2, over("a", 100, 2, 1)),
+			change: func(f *rollout.Fleet) { f.Rollouts[0].Compartments[0].Gate, f.Nodes[1].Tainted = "no router", true },
+			admit:  [][]int{{1}}, waits: [][]rollout.Wait{{{Reason: rollout.GateClosed, By: "no router"}, idle}}},
 		{name: "who was let in before batches were counted anew belongs to none of them", fleet: fleetOf(2, over("a", 100, 2, 1)),
 			change: func(f *rollout.Fleet) {
 				s := strategy(rollout.Fixed, 1, 1)
@@ -268,5 +271,30 @@ func TestAHaltLetsWhatFailedBeMended(t *testing.T) {
 	got := rollout.Admit(fleetOf(3, r)).Outcomes[0]
 	if len(got.Admitted) != 0 || got.Waits[0].Reason != "" || got.Waits[1].Reason != rollout.Halted || got.Waits[2].Reason != rollout.Halted {
 		t.Errorf("%+v", got)
+	}
+}
+
+func TestABatchBehindAClosedGate(t *testing.T) {
+	for _, tc := range []struct {
+		name           string
+		state          rollout.State
+		overdue        bool
+		gated, stopped bool
+	}{
+		{name: "one that succeeded waits", state: rollout.Complete, gated: true},
+		{name: "… and fails when the time is over", state: rollout.Complete, overdue: true, gated: true, stopped: true},
+		{name: "one that failed has failed at once", state: rollout.Failed, stopped: true},
+		{name: "no time runs for one that has not ended", state: rollout.Working, overdue: true},
+	} {
+		r := over("a", 200, 2, 2)
+		s := strategy(rollout.Fixed, 1, 0)
+		s.FailureThreshold = 1
+		r.Compartments[0].Strategy, r.Compartments[0].Gate, r.Compartments[0].Overdue = &s, "no router", tc.overdue
+		r.Members[0] = rollout.Member{Node: 0, State: tc.state, Batch: 1, Picked: epoch}
+		f := fleetOf(2, r)
+		f.Nodes[1].Away = tc.stopped // no gate keeps it out, but a halt does
+		if got := rollout.Admit(f).Outcomes[0]; len(got.Admitted) > 0 || got.Batches[0].Stopped != tc.stopped || len(got.Gated) > 0 != tc.gated {
+			t.Errorf("%s: %+v", tc.name, got)
+		}
 	}
 }

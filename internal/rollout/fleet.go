@@ -25,6 +25,8 @@ type Node struct {
 	// Taken : it is under an admission of a NodeWright that does not select it any more, so that it is no member. Until that is
 	// withdrawn the NodeWright may select it again.
 	Taken bool
+	// Tainted : a taint of Fettle's own keeps pods off it.
+	Tainted bool
 	// Ignored : people want it left alone.
 	Ignored bool
 	// Domain is where it is, for a budget that is spent in one domain at a time.
@@ -71,6 +73,8 @@ type Compartment struct {
 	// Gate is why the next batch may not begin though the last has ended, e.g. a health gate that has not passed yet; empty
 	// when it may.
 	Gate string
+	// Overdue : the last batch has waited for the gate as long as it may.
+	Overdue bool
 }
 
 // Member is how a node stands with a rollout.
@@ -129,6 +133,8 @@ type Outcome struct {
 	Admitted []Admitted
 	// Batches of the compartments, with those evaluated that have ended.
 	Batches []Batches
+	// Gated are indexes of compartments whose batch has ended, and would have succeeded but for the gate.
+	Gated []int
 	// Waits has for each member why it does not go on; the zero Wait if it does, or is complete or failed.
 	Waits []Wait
 }

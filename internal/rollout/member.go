@@ -2,6 +2,7 @@ package rollout
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -60,6 +61,13 @@ func Intolerable(node *corev1.Node, tolerated []corev1.Toleration, comparison to
 	return ""
 }
 
+// Tainted reports whether a taint keeps pods off a node that is Fettle's own: one of its rules, or of ours.
+func Tainted(node *corev1.Node, ours ...corev1.Taint) bool {
+	return slices.ContainsFunc(node.Spec.Taints, func(t corev1.Taint) bool {
+		return t.Effect != corev1.TaintEffectPreferNoSchedule && (isOne(t, ours) || len(taints.ReadRecord(node)[taints.ID{Key: t.Key, Effect: t.Effect}]) > 0)
+	})
+}
+
 func isOne(t corev1.Taint, of []corev1.Taint) bool {
 	for i := range of {
 		if of[i].MatchTaint(&t) {
@@ -70,7 +78,7 @@ func isOne(t corev1.Taint, of []corev1.Taint) bool {
 }
 
 // GateOf is why the next batch of a compartment may not begin: nodes of the last one that still have to prove healthy, and
-// objects that are not ready. Empty: it may. Where there are no batches, who has to prove healthy keeps but his own slot. An
+// objects that are ready no more. Empty: it may. Where there are no batches, who has to prove healthy keeps but his own slot. An
 // ignored node proves nothing, and keeps nothing closed.
 func GateOf(c *Compartment, nodes []NodeStanding, unready []string) string {
 	const shown = 3

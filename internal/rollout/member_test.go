@@ -48,6 +48,22 @@ func TestIntolerable(t *testing.T) {
 	}
 }
 
+func TestTainted(t *testing.T) {
+	required := corev1.Taint{Key: "nodewright.nvidia.com", Value: "runtime-required", Effect: corev1.TaintEffectNoSchedule}
+	for taint, want := range map[corev1.Taint]bool{
+		required: true,
+		{Key: "fettle.dev/gpu", Effect: corev1.TaintEffectNoExecute}: true,
+		{Key: "gpu", Effect: corev1.TaintEffectNoSchedule}:           false,
+	} {
+		node := aNode()
+		node.Spec.Taints = []corev1.Taint{taint}
+		node.Annotations = map[string]string{"fettle.dev/taints": `[{"key":"fettle.dev/gpu","effect":"NoExecute","rules":["uid"]}]`}
+		if got := rollout.Tainted(node, required); got != want {
+			t.Errorf("with %s: %v", taint.Key, got)
+		}
+	}
+}
+
 func TestMemberOf(t *testing.T) {
 	s := rollout.Next(drained()).Standing
 	if m := rollout.MemberOf(s, 3, 1, "gpus", "taint"); m != (rollout.Member{Node: 3, Compartment: 1, State: rollout.Working, Picked: epoch, Batch: 2, Taint: "taint"}) {

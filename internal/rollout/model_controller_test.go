@@ -19,6 +19,8 @@ type controller struct {
 	works   []*cached[workState]
 	wrights []*cached[wrightState]
 	seats   map[[2]int]*seat
+	// gated is since when the batch of a NodeWright waits for its gate.
+	gated [2]time.Time
 	// former : another one leads by now. What this one writes arrives late.
 	former bool
 }
@@ -239,6 +241,7 @@ func (k *controller) act(i, j int, next rollout.Step) {
 		w.Admission, w.Hold = v.plans[j].Admission.DeepCopy(), string(k.stop(i, j))
 		if w.Revision != v.plans[j].Revision {
 			rollout.ClearClock(w.Admission)
+			k.unready().Remember(w.Admission)
 		}
 		v.plans[j] = w
 		put(k, k.works[i], v, false)
@@ -295,6 +298,7 @@ func (k *controller) admit(i, j int) {
 	w := k.wrights[j].read().wanted(j)
 	w.Admission, w.Hold = s.grant, string(k.stop(i, j))
 	w.Admission.Before = rollout.Before(k.nodes[i].read().object(i), &fettlev1alpha1.HealthGate{})
+	k.unready().Remember(w.Admission)
 	v.plans[j] = w
 	a := k.m.machines[i]
 	if put(k, k.works[i], v, true) {
@@ -317,6 +321,11 @@ func (k *controller) pass(t *rapid.T) {
 	}
 	d := rollout.Admit(f)
 	for j, o := range d.Outcomes {
+		if len(o.Gated) == 0 {
+			k.gated[j] = time.Time{}
+		} else if k.gated[j].IsZero() {
+			k.gated[j] = k.m.now
+		}
 		if !k.record(j, o) {
 			continue
 		}
@@ -371,7 +380,7 @@ func (k *controller) rollout(j int, of *[]int) rollout.Rollout {
 	r := rollout.Rollout{Name: fmt.Sprintf("w%d", j), Priority: int32(j), Everywhere: w.everywhere, Paused: w.paused, Disrupts: w.kind != quiet,
 		Compartments: []rollout.Compartment{{Name: "c", Count: &w.count, Strategy: w.strategy, Batches: k.batches(j)}}}
 	var standings []rollout.NodeStanding
-	var unready []string
+	var letIn []*rollout.NodeStanding
 	for i := range k.nodes {
 		if !w.selects[i] {
 			continue
@@ -385,12 +394,23 @@ func (k *controller) rollout(j int, of *[]int) rollout.Rollout {
 		r.Members = append(r.Members, m)
 		*of = append(*of, i)
 		standings = append(standings, s)
-		if k.m.gated && !k.nodes[i].read().ready { // a DaemonSet, say
-			unready = append(unready, "DaemonSet")
+		if !s.Picked.IsZero() && !s.Picked.Before(r.Compartments[0].Batches.Began) {
+			letIn = append(letIn, &s)
 		}
 	}
-	r.Compartments[0].Gate = rollout.GateOf(&r.Compartments[0], standings, unready)
+	r.Compartments[0].Gate = rollout.GateOf(&r.Compartments[0], standings, k.unready().Worse(letIn))
+	r.Compartments[0].Overdue = !k.gated[j].IsZero() && k.m.now.Sub(k.gated[j]) >= rollout.GateTime(nil)
 	return r
+}
+
+// unready is a DaemonSet that is ready when all nodes are.
+func (k *controller) unready() rollout.Unready {
+	for _, n := range k.nodes {
+		if k.m.gated && !n.read().ready {
+			return rollout.Unready{"DaemonSet": "a node is not ready"}
+		}
+	}
+	return nil
 }
 
 // batches of a NodeWright are counted anew with each revision.

@@ -59,17 +59,18 @@ func (n *view) settleOrStay() move {
 
 // times of the health gate.
 func (n *view) times() (soak, timeout time.Duration) {
-	timeout = settleTime
-	if n.Gate == nil {
-		return 0, timeout
-	}
-	if n.Gate.Soak != nil {
+	if n.Gate != nil && n.Gate.Soak != nil {
 		soak = n.Gate.Soak.Duration
 	}
-	if n.Gate.Timeout != nil {
-		timeout = n.Gate.Timeout.Duration
+	return soak, GateTime(n.Gate)
+}
+
+// GateTime is how long a node has to become well after its work, and objects to become ready after a batch. gate may be nil.
+func GateTime(gate *fettlev1alpha1.HealthGate) time.Duration {
+	if gate == nil || gate.Timeout == nil {
+		return settleTime
 	}
-	return soak, timeout
+	return gate.Timeout.Duration
 }
 
 // settling is since when the node has had the time to prove healthy. Where nobody remembers, the host's clock is believed as

@@ -87,6 +87,8 @@ type NodeStanding struct {
 	Compartment string
 	Batch       int
 	Picked      time.Time
+	// UnreadyBefore names the objects of the health gate that were not ready then.
+	UnreadyBefore []string
 }
 
 // Phase is how far a node has come with a NodeWright.

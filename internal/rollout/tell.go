@@ -55,6 +55,7 @@ func (n *view) tell(m move) NodeStanding {
 	s.Packages = n.packages()
 	if a := n.admission; a != nil && s.State != Idle && !n.foreign() {
 		s.Compartment, s.Batch, s.Picked = a.Compartment, int(a.Batch), a.Picked.Time
+		s.UnreadyBefore = unreadyBefore(a)
 	}
 	return s
 }

@@ -65,7 +65,8 @@ type Options struct {
 	Silent func(*corev1.Node) bool
 	// FleetStop is why no node may be disrupted at all; empty when any may.
 	FleetStop func() string
-	// Unready says which objects of the health gate are not ready. It is called from one goroutine at a time.
+	// Unready says of each object of the health gate why it is not ready: empty if it is, or rollout.NotRead. It is called from one
+	// goroutine at a time.
 	Unready func([]fettlev1alpha1.GateObject) []string
 	// Leads reports whether this replica is certain to lead. Without that it disrupts nothing.
 	Leads func() bool
@@ -114,6 +115,12 @@ type Conductor struct {
 	finalized map[types.UID]bool
 	// archived generations of NodeWrights. They belong to the goroutine of the passes.
 	archived map[types.UID]archived
+
+	// gated has since when batches wait for their gates, and overdue wakes for the first. They belong to the goroutine of the passes.
+	gated   map[gatedBatch]time.Time
+	overdue *time.Timer
+	// objects is what unready tells.
+	objects atomic.Pointer[rollout.Unready]
 
 	absent absences
 	guards guards

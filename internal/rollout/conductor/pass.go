@@ -24,6 +24,8 @@ type pass struct {
 	fleet rollout.Fleet
 	// rows has of each wright the nodes that it selects, as in Fleet.
 	rows [][]row
+	// owed tells of each wright which objects a batch of it has left unready.
+	owed [][]string
 	now  time.Time
 }
 
@@ -47,6 +49,7 @@ func (c *Conductor) decide(ctx context.Context) error {
 	p.review()
 	decision := rollout.Admit(p.fleet)
 	p.spend(decision)
+	p.timeGates(decision)
 	for i, w := range p.scene.wrights {
 		err = errors.Join(err, p.carryOut(ctx, w, i, decision.Outcomes[i]), p.tend(ctx, w, p.rows[i]))
 	}
@@ -64,21 +67,18 @@ func (p *pass) tend(ctx context.Context, w *wright, rows []row) error {
 
 // fill puts together what Admit decides from.
 func (p *pass) fill() {
+	p.lookAtObjects()
 	p.fleet = rollout.Fleet{Stop: p.o.FleetStop(), Budget: budget(p.scene.policy, len(p.nodes)), Nodes: make([]rollout.Node, 0, len(p.nodes))}
 	for _, n := range p.nodes {
 		node := rollout.Node{Name: n.Name, Created: n.CreationTimestamp.Time, Away: away(n), Ignored: ignored(n), Taken: p.board.taken(n.Name, p.wants(n))}
+		node.Tainted = len(p.unready()) > 0 && rollout.Tainted(n, p.o.Marks.Own()...) // only then does it count
 		if p.scene.policy != nil {
 			node.Domain = n.Labels[p.scene.policy.TopologyKey]
 		}
 		p.fleet.Nodes = append(p.fleet.Nodes, node)
 	}
-	var objects []fettlev1alpha1.GateObject
-	if p.scene.gate != nil {
-		objects = p.scene.gate.Objects
-	}
-	unready := p.o.Unready(objects)
 	for _, w := range p.scene.wrights {
-		p.rollout(w, unready)
+		p.rollout(w)
 	}
 }
 
@@ -116,7 +116,7 @@ func budget(policy *fettlev1alpha1.DisruptionPolicy, nodes int) *rollout.Budget 
 }
 
 // rollout adds a wright with the nodes that it selects.
-func (p *pass) rollout(w *wright, unready []string) {
+func (p *pass) rollout(w *wright) {
 	r := rollout.Rollout{
 		Name: w.object.Name, Priority: priorityOf(w.object), Everywhere: w.object.Spec.Sequencing == "all",
 		Paused: w.paused, Disabled: w.disabled, Stop: w.stopWords(), Disrupts: w.breaks,
@@ -131,27 +131,22 @@ func (p *pass) rollout(w *wright, unready []string) {
 	rows := make([]row, len(indexes))
 	r.Members = make([]rollout.Member, 0, len(indexes))
 	batches := p.batchesOf(w)
-	standings := make([][]rollout.NodeStanding, len(w.layout.Compartments))
 	for i, at := range w.layout.Assign(sets) {
 		rows[i].node = p.nodes[indexes[i]]
 		was, _ := p.board.get(rows[i].node.Name, w.object.Name)
 		at = w.layout.Stays(at, was.standing.Compartment)
 		c := &w.layout.Compartments[at]
 		rows[i].compartment = c.Name
-		m := p.member(w, &rows[i], indexes[i], at)
-		r.Members = append(r.Members, m)
-		if rows[i].seat.standing.Phase == rollout.PhaseSettling {
-			standings[at] = append(standings[at], rows[i].seat.standing)
-		}
+		r.Members = append(r.Members, p.member(w, &rows[i], indexes[i], at))
 	}
 	for i := range w.layout.Compartments {
 		c := w.layout.Compartments[i]
 		if c.Batches = batches[c.Name]; c.Strategy != nil {
 			c.Batches = c.Batches.Of(w.packages, w.resets || w.leaving, p.now)
 		}
-		c.Gate = rollout.GateOf(&c, standings[i], unready)
 		r.Compartments = append(r.Compartments, c)
 	}
+	p.gate(w, &r, rows)
 	p.fleet.Rollouts = append(p.fleet.Rollouts, r)
 	p.rows = append(p.rows, rows)
 }
@@ -191,7 +186,7 @@ func (p *pass) member(w *wright, r *row, node, compartment int) rollout.Member {
 // carryOut records where the batches stand, lets nodes in, and takes down why others wait.
 func (p *pass) carryOut(ctx context.Context, w *wright, index int, o rollout.Outcome) error {
 	recorded, err := p.record(ctx, w, p.fleet.Rollouts[index].Compartments, p.fleet.Rollouts[index].Members, o.Batches)
-	news, all := false, true
+	news, all := p.owe(w, p.owed[index]), true
 	for i := range p.rows[index] {
 		r := &p.rows[index][i]
 		if r.unknown {
@@ -275,7 +270,7 @@ func (p *pass) record(ctx context.Context, w *wright, compartments []rollout.Com
 			continue
 		}
 		b := batches[i]
-		if w.resets && !b.Fresh() && over(members, i) {
+		if w.resets && !b.Fresh() && c.Gate == "" && over(members, i) {
 			b = b.Anew(p.now)
 		}
 		if b != p.batchesOf(w)[c.Name] {

@@ -3,8 +3,8 @@ package conductor
 import (
 	"context"
 	"errors"
-	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/go-logr/logr"
 	corev1 "k8s.io/api/core/v1"
@@ -100,15 +100,22 @@ func TestWhoseAdmissionCannotBeWrittenIsJudgedAgain(t *testing.T) {
 	} {
 		t.Run(reason, func(t *testing.T) {
 			w := newWorld(t)
-			w.nodes(t, 1)
-			w.create(t, batched("careful"), nodeWright("loud", interrupted, by("careful")))
-			var unready atomic.Pointer[[]string]
-			unready.Store(&[]string{})
-			l := w.lead(t, obstacle, func(o *Options) {
-				o.Unready = func([]fettlev1alpha1.GateObject) []string { return *unready.Load() }
-			})
+			w.nodes(t, 2, func(i int, n *corev1.Node) { n.Labels["pool"] = []string{"b", "a"}[i] })
+			policy := batched("careful")
+			policy.Spec.ResetBatchStateOnCompletion = new(false)
+			w.create(t, gateOfRouter(time.Hour), policy, nodeWright("loud", interrupted, by("careful")))
+			l := w.lead(t)
+			w.comesTo(t, "loud", nodewrightv1alpha1.StatusComplete, "1/1")
+			l.end()
+			n := w.node(t, "n0")
+			n.Labels["pool"] = "a"
+			if err := w.Update(t.Context(), n); err != nil {
+				t.Fatal(err)
+			}
+			var router router
+			l = w.lead(t, obstacle, router.watched)
 			w.holds(t, "loud", summary.Blocked, reason)
-			unready.Store(&[]string{"Deployment router"})
+			router.down.Store(true)
 			l.Wake()
 			await.That(t, "its grant to be taken back", func() bool {
 				s, _ := l.board.get("n0", "loud")

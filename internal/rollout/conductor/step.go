@@ -267,7 +267,7 @@ func (t *turn) keep(name string, w *wright, planned *fettlev1alpha1.PlannedWork,
 func same(a, b rollout.NodeStanding) bool {
 	return a.State == b.State && a.Phase == b.Phase && a.Status == b.Status && a.Reason == b.Reason && a.Message == b.Message &&
 		a.Cordoned == b.Cordoned && a.Drained == b.Drained && a.Released == b.Released && a.Compartment == b.Compartment && a.Batch == b.Batch &&
-		a.Picked.Equal(b.Picked) && slices.Equal(a.Blocked, b.Blocked) && maps.Equal(a.Packages, b.Packages)
+		a.Picked.Equal(b.Picked) && slices.Equal(a.Blocked, b.Blocked) && slices.Equal(a.UnreadyBefore, b.UnreadyBefore) && maps.Equal(a.Packages, b.Packages)
 }
 
 // unanswered leaves of what was asked for what is not in the plan yet.
@@ -400,6 +400,7 @@ func (t *turn) admit(ctx context.Context, w *wright, planned *fettlev1alpha1.Pla
 		ID: g.id, NotAfter: notAfter(t.now), Compartment: g.compartment, Batch: g.batch, Picked: metav1.NewTime(g.picked),
 		Before: rollout.Before(t.node, t.scene.gate),
 	}
+	t.unready().Remember(work.Admission)
 	t.edits = append(t.edits, edit{nodeWright: work.NodeWright, put: &work, at: t.scene.place(t.work, w), admits: true})
 	return nil
 }
@@ -431,6 +432,9 @@ func (t *turn) update(w *wright, planned *fettlev1alpha1.PlannedWork, s *seat) {
 		return
 	}
 	work.Admission, work.Hold, work.NodeOrder = planned.Admission.DeepCopy(), string(hold), planned.NodeOrder
-	rollout.ClearClock(work.Admission) // of another revision a drain begins anew
+	rollout.ClearClock(work.Admission)         // of another revision a drain begins anew
+	if work.Generation != planned.Generation { // the edit may be what mends them
+		t.unready().Remember(work.Admission)
+	}
 	t.edits = append(t.edits, edit{nodeWright: work.NodeWright, put: &work, at: t.scene.place(t.work, w)})
 }

@@ -29,6 +29,8 @@ type counted struct {
 	settled *wright
 	// notes are what passes found out about the wright.
 	notes []summary.Note
+	// unready : see summary.Whole.
+	unready []string
 }
 
 // of gives what is counted of a wright; mu is held.
@@ -97,6 +99,16 @@ func (p *pass) found(w *wright, notes []summary.Note) {
 	}
 }
 
+// owe takes down which objects a batch of a wright has left unready, and reports whether that is news.
+func (p *pass) owe(w *wright, unready []string) bool {
+	p.tallies.mu.Lock()
+	defer p.tallies.mu.Unlock()
+	t := p.tallies.of(w)
+	news := !slices.Equal(t.unready, unready)
+	t.unready = unready
+	return news
+}
+
 // settle says that every node was looked at with a wright.
 func (c *Conductor) settle(w *wright) {
 	c.tallies.mu.Lock()
@@ -122,7 +134,7 @@ func (c *Conductor) Reports() []summary.Report {
 
 // whole is what is known of the wright beside its nodes.
 func (t *counted) whole() summary.Whole {
-	return summary.Whole{Compartments: t.of.layout.Compartments, Notes: slices.Concat(t.of.faults, t.notes)}
+	return summary.Whole{Compartments: t.of.layout.Compartments, Notes: slices.Concat(t.of.faults, t.notes), Unready: t.unready}
 }
 
 // count counts a node with what only a look at all nodes can tell, and reports whether that is news.

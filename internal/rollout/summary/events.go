@@ -84,11 +84,7 @@ func Events(was, is rollout.NodeStanding) []Event {
 	why := strings.TrimPrefix(is.Reason+": "+is.Message, ": ")
 	switch {
 	case open(is) && !open(was):
-		if is.Batch > 0 {
-			tell(begins, "let in with batch %d of compartment %s", is.Batch, is.Compartment)
-		} else {
-			tell(begins, "let in")
-		}
+		tell(begins, "%s", letIn(is))
 	case is.State == rollout.Complete && open(was):
 		tell(completes, "complete")
 	case is.State == rollout.Idle && open(was):
@@ -113,6 +109,18 @@ func Events(was, is rollout.NodeStanding) []Event {
 		tell(gaveUp, "%s", why)
 	}
 	return events
+}
+
+// letIn says with what a node was let in.
+func letIn(s rollout.NodeStanding) string {
+	words := "let in"
+	if s.Batch > 0 {
+		words += fmt.Sprintf(" with batch %d of compartment %s", s.Batch, s.Compartment)
+	}
+	if len(s.UnreadyBefore) > 0 {
+		words += "; not ready before its work: " + short(strings.Join(s.UnreadyBefore, ", "))
+	}
+	return words
 }
 
 // lasting are the reasons for which a drain does not go on by itself. A budget that lets pods go one after the other comes and

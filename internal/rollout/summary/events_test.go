@@ -51,6 +51,8 @@ func TestEvents(t *testing.T) {
 	}{
 		{"let in", idle, admitted, []string{"Apply Begin: NodeWright nw: let in with batch 2 of compartment c"}},
 		{"let in without batches", idle, standing(rollout.Working, rollout.PhaseAdmitted), []string{"Apply Begin: NodeWright nw: let in"}},
+		{"let in while an object is not ready", idle, standing(rollout.Working, rollout.PhaseAdmitted, func(s *rollout.NodeStanding) { s.UnreadyBefore = []string{"Deployment a/b"} }),
+			[]string{"Apply Begin: NodeWright nw: let in; not ready before its work: Deployment a/b"}},
 		{"let in anew after it was complete", complete, admitted, []string{"Apply Begin: NodeWright nw: let in with batch 2 of compartment c"}},
 		{"drained", admitted, works, nil},
 		{"a stage ends", standing(rollout.Working, rollout.PhaseWorking, at("apply", "in_progress")), standing(rollout.Working, rollout.PhaseWorking, at("config", "in_progress")), nil},

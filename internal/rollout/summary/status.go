@@ -20,6 +20,8 @@ type Whole struct {
 	Compartments []rollout.Compartment
 	// Notes are conditions that do not follow from its nodes. One of type Ready tells why nothing is done at all.
 	Notes []Note
+	// Unready tells of objects of the health gate that a batch has left unready. Until they are ready the rollout is not complete.
+	Unready []string
 }
 
 // Note is a condition that is True, or a reason for which Ready is False.
@@ -56,9 +58,12 @@ func sum(nw *nodewrightv1alpha1.NodeWright, t *Tally, w Whole) nodewrightv1alpha
 		return nodewrightv1alpha1.StatusPaused
 	}
 	for _, r := range readiness {
-		if t.total(r.status) > 0 {
+		if t.total(r.status) > 0 && r.status != nodewrightv1alpha1.StatusComplete {
 			return r.status
 		}
+	}
+	if len(w.Unready) > 0 {
+		return nodewrightv1alpha1.StatusWaiting
 	}
 	return nodewrightv1alpha1.StatusComplete
 }
@@ -272,11 +277,21 @@ func (v *view) halted() []Note {
 		if c.Strategy == nil || !b.Stopped {
 			continue
 		}
+		failed := v.t.with(failedIn, c.Name)
+		why := v.why(failed)
+		if len(failed) == 0 && len(v.w.Unready) > 0 {
+			why = short(v.gate())
+		}
 		message := fmt.Sprintf("compartment %s: %d batches in a row failed: %s. Mend the cause; to go on with the first batch create an Operation with action ResetBatches for NodeWright %s",
-			c.Name, b.FailuresInARow, v.why(v.t.with(failedIn, c.Name)), v.nw.Name)
+			c.Name, b.FailuresInARow, why, v.nw.Name)
 		notes = append(notes, Note{Reason: BatchesFailed, Message: message})
 	}
 	return notes
+}
+
+// gate tells of the objects that a batch has left unready.
+func (v *view) gate() string {
+	return rollout.Wait{Reason: rollout.GateClosed, By: rollout.GateOf(&rollout.Compartment{}, nil, v.w.Unready)}.Message()
 }
 
 // why gives the first of the nodes with what is in their way.
@@ -367,6 +382,9 @@ func (v *view) drainBlocked() []Note {
 }
 
 func (v *view) policyHolds() []Note {
+	if len(v.w.Unready) > 0 && v.t.total(nodewrightv1alpha1.StatusComplete) == len(v.t.nodes) { // no node is left to wait for it
+		return []Note{{Reason: string(rollout.GateClosed), Message: v.gate()}}
+	}
 	var notes []Note
 	for _, k := range v.t.groups.sorts(waiting) {
 		if wait := (rollout.Wait{Reason: rollout.Reason(k.of), By: k.by}); reasonsOf(PolicyHolds).Has(k.of) {
