@@ -30,6 +30,8 @@ type admission struct {
 	away    []bool
 	gone    int
 	domains map[string]int
+	// controlPlane are the nodes of the control plane that we took away, or that failed at it.
+	controlPlane []int
 }
 
 func (a *admission) order() []int {
@@ -61,7 +63,7 @@ func (a *admission) takeStock() {
 				case m.State == Working:
 					a.take(m.Node)
 				case m.State == Failed && !m.Released: // cordoned or not: once it is mended it goes on, and no budget is asked
-					a.miss(m.Node)
+					a.occupy(m.Node)
 				}
 			}
 		}
@@ -76,14 +78,26 @@ func (a *admission) miss(node int) {
 	}
 }
 
-// take counts a node as taken away by us.
-func (a *admission) take(node int) {
+// occupy counts a node as away on our account.
+func (a *admission) occupy(node int) {
 	a.miss(node)
+	if a.fleet.Nodes[node].ControlPlane {
+		a.controlPlane = append(a.controlPlane, node)
+	}
+}
+
+// take counts a node as one that we are at work on, in its domain.
+func (a *admission) take(node int) {
+	a.occupy(node)
 	a.domains[a.fleet.Nodes[node].Domain]++
 }
 
-// budget says why one node more may not be disrupted; the zero Wait if it may.
+// budget says why one node more may not be disrupted; the zero Wait if it may. Nodes of the control plane go one at a time,
+// cordoned or not: their etcd votes all the same.
 func (a *admission) budget(node int) Wait {
+	if a.fleet.Nodes[node].ControlPlane && len(a.controlPlane) > 0 && !slices.Contains(a.controlPlane, node) {
+		return Wait{ControlPlaneBusy, a.fleet.Nodes[a.controlPlane[0]].Name}
+	}
 	b := a.fleet.Budget
 	if b == nil || a.away[node] {
 		return Wait{}

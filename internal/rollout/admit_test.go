@@ -147,6 +147,21 @@ func TestAdmit(t *testing.T) {
 				f.Nodes[3].Away = true // it costs nothing, and to work on it makes its domain the one
 			},
 			admit: [][]int{{3, 1}}, waits: [][]rollout.Wait{{{rollout.OtherDomain, "z2"}, idle, {rollout.OtherDomain, "z2"}, idle}}},
+		{name: "one node of the control plane at a time, cordoned or not", fleet: fleetOf(3, over("a", 100, 3, 3)),
+			change: func(f *rollout.Fleet) {
+				f.Nodes[0].ControlPlane, f.Nodes[0].Away, f.Nodes[1].ControlPlane, f.Nodes[1].Away = true, true, true, true
+			},
+			admit: [][]int{{0, 2}}, waits: [][]rollout.Wait{{idle, {rollout.ControlPlaneBusy, "n0"}, idle}}},
+		{name: "… and after one has failed, by any rollout, no other than that", fleet: fleetOf(2, over("a", 100, 2, 2), over("b", 200, 1, 1)),
+			change: func(f *rollout.Fleet) {
+				f.Nodes[0].ControlPlane, f.Nodes[1].ControlPlane, f.Rollouts[1].Members[0].State = true, true, rollout.Failed
+			},
+			admit: [][]int{{0}, {}}, waits: [][]rollout.Wait{{idle, {rollout.ControlPlaneBusy, "n0"}}, {idle}}},
+		{name: "… unless nothing is disrupted", fleet: fleetOf(2, over("a", 100, 2, 2)),
+			change: func(f *rollout.Fleet) {
+				f.Nodes[0].ControlPlane, f.Nodes[1].ControlPlane, f.Rollouts[0].Disrupts = true, true, false
+			},
+			admit: [][]int{{0, 1}}, waits: [][]rollout.Wait{{idle, idle}}},
 		{name: "nothing is disrupted while agents are not heard", fleet: fleetOf(1, over("a", 100, 1, 1)),
 			change: func(f *rollout.Fleet) { f.Stop = "Suspended" },
 			admit:  [][]int{{}}, waits: [][]rollout.Wait{{{rollout.FleetStopped, "Suspended"}}}},

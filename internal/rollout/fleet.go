@@ -29,6 +29,8 @@ type Node struct {
 	Tainted bool
 	// Ignored : people want it left alone.
 	Ignored bool
+	// ControlPlane : it runs a part of the control plane.
+	ControlPlane bool
 	// Domain is where it is, for a budget that is spent in one domain at a time.
 	Domain string
 }
@@ -176,6 +178,8 @@ const (
 	BudgetSpent Reason = "BudgetSpent"
 	// OtherDomain : nodes of another domain are away.
 	OtherDomain Reason = "OtherDomain"
+	// ControlPlaneBusy : another node of the control plane is being disrupted.
+	ControlPlaneBusy Reason = "ControlPlaneBusy"
 	// FailedFirst : all slots of its compartment are held by nodes that failed, until somebody takes care of them.
 	FailedFirst Reason = "FailedFirst"
 	// PlaceTaken : it was held, and others of its compartment have all slots by now.

@@ -444,7 +444,7 @@ func TestAStandingThatWaits(t *testing.T) {
 		t.Errorf("what is complete waits: %+v", s)
 	}
 	for _, reason := range []rollout.Reason{rollout.Disabled, rollout.Paused, rollout.Ignored, rollout.NotPossible, rollout.TaintNotTolerable, rollout.Halted,
-		rollout.Earlier, rollout.FleetStopped, rollout.GateClosed, rollout.BudgetSpent, rollout.OtherDomain, rollout.FailedFirst, rollout.PlaceTaken, rollout.Turn} {
+		rollout.Earlier, rollout.FleetStopped, rollout.GateClosed, rollout.BudgetSpent, rollout.OtherDomain, rollout.ControlPlaneBusy, rollout.FailedFirst, rollout.PlaceTaken, rollout.Turn} {
 		if (rollout.Wait{Reason: reason}).Message() == "" {
 			t.Errorf("nobody says what %s is", reason)
 		}

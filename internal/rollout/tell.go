@@ -120,6 +120,7 @@ var words = map[Reason]string{
 	GateClosed:        "the health gate is closed:",
 	BudgetSpent:       "as many nodes are away as the FleetPolicy allows",
 	OtherDomain:       "nodes are worked on in another domain:",
+	ControlPlaneBusy:  "nodes of the control plane are interrupted one at a time, and this one is not done:",
 	FailedFirst:       "nodes that failed keep all places of its compartment until they are taken care of, or labelled to be ignored",
 	PlaceTaken:        "it was held, and goes on when its compartment has a place for it again",
 	Turn:              "other nodes of its compartment come first",

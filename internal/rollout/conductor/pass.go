@@ -65,12 +65,16 @@ func (p *pass) tend(ctx context.Context, w *wright, rows []row) error {
 	return errors.Join(keepErr, holdErr)
 }
 
+// controlPlaneLabel is on the nodes that run the control plane, with any value.
+const controlPlaneLabel = "node-role.kubernetes.io/control-plane"
+
 // fill puts together what Admit decides from.
 func (p *pass) fill() {
 	p.lookAtObjects()
 	p.fleet = rollout.Fleet{Stop: p.o.FleetStop(), Budget: budget(p.scene.policy, len(p.nodes)), Nodes: make([]rollout.Node, 0, len(p.nodes))}
 	for _, n := range p.nodes {
 		node := rollout.Node{Name: n.Name, Created: n.CreationTimestamp.Time, Away: away(n), Ignored: ignored(n), Taken: p.board.taken(n.Name, p.wants(n))}
+		_, node.ControlPlane = n.Labels[controlPlaneLabel]
 		node.Tainted = len(p.unready()) > 0 && rollout.Tainted(n, p.o.Marks.Own()...) // only then does it count
 		if p.scene.policy != nil {
 			node.Domain = n.Labels[p.scene.policy.TopologyKey]

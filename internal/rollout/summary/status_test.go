@@ -318,7 +318,7 @@ func TestEveryReasonOfADrainIsInTheTable(t *testing.T) {
 			t.Errorf("%s is not in the table", r)
 		}
 	}
-	for _, r := range []rollout.Reason{rollout.FleetStopped, rollout.GateClosed, rollout.BudgetSpent, rollout.OtherDomain} {
+	for _, r := range []rollout.Reason{rollout.FleetStopped, rollout.GateClosed, rollout.BudgetSpent, rollout.OtherDomain, rollout.ControlPlaneBusy} {
 		if !reasonsOf(PolicyHolds).Has(string(r)) {
 			t.Errorf("%s is not in the table", r)
 		}

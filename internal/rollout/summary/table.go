@@ -112,6 +112,7 @@ var Conditions = []Condition{
 		{Name: string(rollout.GateClosed), Severity: reasons.Degraded, Says: "what was worked on has to prove healthy before the next batch begins", Do: "see the message"},
 		{Name: string(rollout.BudgetSpent), Severity: reasons.Degraded, Says: "as many nodes are away, for whatever reason, as `disruption.maxUnavailable` of the FleetPolicy allows", Do: "bring nodes back that are not ready or cordoned, or raise it"},
 		{Name: string(rollout.OtherDomain), Severity: reasons.Degraded, Says: "nodes of another domain are away, and `disruption.topologyKey` of the FleetPolicy allows one at a time", Do: "wait"},
+		{Name: string(rollout.ControlPlaneBusy), Severity: reasons.Degraded, Says: "nodes of the control plane are interrupted one at a time, and one is worked on or has failed", Do: "wait, or mend the node that the message names"},
 		{Name: rollout.MultipleCauses, Severity: reasons.Degraded, Says: "several of these, on different nodes", Do: "see the message"},
 	}},
 	{Type: ConfigHeld, Says: "a change of a configMap is not in force yet", Reasons: reasons.Table{
