@@ -301,6 +301,7 @@ func (c *Conductor) recordBatches(ctx context.Context, w *wright, changed map[st
 	if err := c.status.RecordBatches(ctx, w.object.Name, w.object.UID, changed); err != nil {
 		return false, err
 	}
+	c.status.Wake(w.object.Name) // a halt after the last batch changes nothing about any node
 	known := maps.Clone(c.batchesOf(w))
 	maps.Copy(known, changed)
 	c.batches[w.object.UID] = known
