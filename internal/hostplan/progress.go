@@ -74,7 +74,22 @@ func (w Order) progressOf(n NodeWright, p runner.Progress) fettlev1alpha1.WorkPr
 	}
 	said.NeedsDrain = waits(stages.NotDrained) && !w.Planned.Admission.Drained
 	said.NeedsAdmission = waits(stages.AdmissionUsed) || n.Reason == AdmissionUsed
+	said.Ended = w.withdrawn() && len(p.Running) == 0 && !underWay(p.Host.Interruption, said.Interrupt)
 	return said
+}
+
+// withdrawn : the controller keeps the node cordoned until it hears that nothing runs. After other outcomes it does not wait, and
+// to tell would cost a write.
+func (w Order) withdrawn() bool {
+	return w.Planned.Admission != nil && w.Planned.Admission.Outcome == fettlev1alpha1.AdmissionWithdrawn
+}
+
+// underWay : an interrupt runs, or a reboot was asked for that cannot be recalled. One that waits to be tried again does not.
+func underWay(i *stages.Interruption, said *fettlev1alpha1.InterruptProgress) bool {
+	if i != nil {
+		return i.Running
+	}
+	return said != nil && said.State == v1alpha1.State(stages.InProgress)
 }
 
 // statusOf gives the status in the words of a node's, and why it does not go on.
@@ -241,7 +256,7 @@ func Urgent(was, is fettlev1alpha1.HostWorkStatus) bool {
 			return p.Interrupt != nil && p.Interrupt.State == v1alpha1.State(stages.InProgress)
 		}
 		switch {
-		case w.UID != before.UID, w.Revision != before.Revision, w.AdmissionID != before.AdmissionID, w.Status != before.Status,
+		case w.UID != before.UID, w.Revision != before.Revision, w.AdmissionID != before.AdmissionID, w.Status != before.Status, w.Ended != before.Ended,
 			w.NeedsDrain && !before.NeedsDrain, w.NeedsAdmission && !before.NeedsAdmission, interrupting(w) && !interrupting(before):
 			return true
 		}

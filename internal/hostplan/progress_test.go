@@ -188,3 +188,30 @@ func TestStatusIsBounded(t *testing.T) {
 		t.Errorf("%d %d %d", len(w.Message), len(w.Packages), len(w.Packages[0].Message))
 	}
 }
+
+// The controller waits for that before it lifts the cordon.
+func TestWorkThatWasWithdrawnSaysWhenItHasEnded(t *testing.T) {
+	outcome := func(is string) func(*fettlev1alpha1.PlannedWork) {
+		return func(p *fettlev1alpha1.PlannedWork) { p.Admission.Outcome = is }
+	}
+	for _, tc := range []struct {
+		name     string
+		outcome  string
+		progress runner.Progress
+		want     bool
+	}{
+		{"it is open", "", runner.Progress{}, false},
+		{"nothing runs", fettlev1alpha1.AdmissionWithdrawn, runner.Progress{}, true},
+		{"a step runs", fettlev1alpha1.AdmissionWithdrawn, runner.Progress{Running: []stages.Task{{Name: "tuning"}}}, false},
+		{"an interrupt runs", fettlev1alpha1.AdmissionWithdrawn, runner.Progress{Host: stages.Host{Interruption: &stages.Interruption{Running: true}}}, false},
+		{"one has failed", fettlev1alpha1.AdmissionWithdrawn, runner.Progress{Host: stages.Host{Interruption: &stages.Interruption{Failures: 1}}}, true},
+		{"a reboot was asked for", fettlev1alpha1.AdmissionWithdrawn, runner.Progress{Reboot: interrupts.Reboot{ID: "r1", Admission: "one"}}, false},
+	} {
+		is := said(hostplan.Orders{}.Take(delivery(ordered("a", outcome(tc.outcome)))).Advance(nil), tc.progress, fettlev1alpha1.HostWorkStatus{}, 0)
+		was := *is.DeepCopy()
+		was.Work[0].Ended = false
+		if is.Work[0].Ended != tc.want || hostplan.Urgent(was, is) != tc.want {
+			t.Errorf("%s: ended is %v, and urgent %v", tc.name, is.Work[0].Ended, hostplan.Urgent(was, is))
+		}
+	}
+}
