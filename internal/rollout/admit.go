@@ -98,8 +98,8 @@ func (a *admission) budget(node int) Wait {
 	if a.fleet.Nodes[node].ControlPlane && len(a.controlPlane) > 0 && !slices.Contains(a.controlPlane, node) {
 		return Wait{ControlPlaneBusy, a.fleet.Nodes[a.controlPlane[0]].Name}
 	}
-	b := a.fleet.Budget
-	if b == nil || a.away[node] {
+	b, n := a.fleet.Budget, &a.fleet.Nodes[node]
+	if b == nil || a.away[node] && (n.Away || !n.Taken) { // what has taken it may disrupt nothing, and have asked no budget
 		return Wait{}
 	}
 	if a.gone >= max(b.Max, 1) {

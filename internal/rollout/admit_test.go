@@ -126,6 +126,11 @@ func TestAdmit(t *testing.T) {
 		{name: "… and those that no rollout selects any more and that were not let go yet", fleet: fleetOf(3, over("a", 100, 2, 2)),
 			change: func(f *rollout.Fleet) { f.Budget, f.Nodes[2].Taken = &rollout.Budget{Max: 2}, true },
 			admit:  [][]int{{0}}, waits: [][]rollout.Wait{{idle, {Reason: rollout.BudgetSpent}}}},
+		{name: "… which are not free for that", fleet: fleetOf(2, over("a", 100, 2, 2)),
+			change: func(f *rollout.Fleet) {
+				f.Budget, f.Nodes[1].Taken, f.Rollouts[0].Members[0].State = &rollout.Budget{Max: 1}, true, rollout.Working
+			},
+			admit: [][]int{{}}, waits: [][]rollout.Wait{{idle, {Reason: rollout.BudgetSpent}}}},
 		{name: "… and those that failed before they were cordoned, unless they were given back", fleet: fleetOf(4, over("a", 100, 4, 4)),
 			change: func(f *rollout.Fleet) {
 				m := f.Rollouts[0].Members
