@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 
+	"k8s.io/apimachinery/pkg/util/validation"
+
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/hostplan"
@@ -137,17 +139,21 @@ func packageOf(work *fettlev1alpha1.PlannedWork, name string) *fettlev1alpha1.Pl
 // configName is the name of the ConfigMap that holds a package's configuration.
 func configName(nodeWright, pkg, version string) string {
 	name := strings.ToLower(nodeWright + "-" + pkg + "-" + version)
+	if len(validation.IsDNS1123Subdomain(name)) == 0 {
+		return name
+	}
 	safe := strings.Map(func(r rune) rune {
 		if r >= 'a' && r <= 'z' || r >= '0' && r <= '9' || r == '-' || r == '.' {
 			return r
 		}
 		return '-'
 	}, name)
-	if safe == name && len(name) <= maxName {
-		return name
-	}
 	sum := sha256.Sum256([]byte(name))
-	return strings.TrimRight(safe[:min(len(safe), maxName-9)], "-.") + "-" + hex.EncodeToString(sum[:4])
+	safe = strings.TrimRight(safe[:min(len(safe), maxName-9)], "-.") + "-" + hex.EncodeToString(sum[:4])
+	if len(validation.IsDNS1123Subdomain(safe)) > 0 { // a dot stands beside a dash, or another dot
+		return strings.ReplaceAll(safe, ".", "-")
+	}
+	return safe
 }
 
 // maxName is how long names of objects may be.

@@ -90,12 +90,14 @@ func TestConfigName(t *testing.T) {
 		t.Error(got)
 	}
 	seen := map[string]bool{}
-	for _, version := range []string{"1.0.0+a", "1.0.0-a", strings.Repeat("1", 120) + ".0.0", strings.Repeat("1", 121) + ".0.0"} {
-		name := configName(strings.Repeat("n", 240), "p", version)
-		if faults := validation.IsDNS1123Subdomain(name); len(faults) > 0 || seen[name] {
-			t.Errorf("%s: %v", name, faults)
+	for _, version := range []string{"1.0.0+a", "1.0.0-a", "1.0.0-rc-", "1.0.0-rc-.1", "1.0.0-rc.-1", strings.Repeat("1", 120) + ".0.0", strings.Repeat("1", 121) + ".0.0"} {
+		for _, nodeWright := range []string{"n", strings.Repeat("n", 240)} {
+			name := configName(nodeWright, "p", version)
+			if faults := validation.IsDNS1123Subdomain(name); len(faults) > 0 || seen[name] {
+				t.Errorf("%s: %v", name, faults)
+			}
+			seen[name] = true
 		}
-		seen[name] = true
 	}
 }
 
