@@ -2,6 +2,7 @@ package nodewright
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -14,11 +15,23 @@ import (
 // of it, such as nodeState_<name>, whose part after the prefix has 63 at most.
 const longestInCluster = 53
 
+// largestConfig is what the values of a ConfigMap may take together, in bytes. Source: ValidateConfigMap of Kubernetes.
+const largestConfig = 1 << 20
+
 // ValidateInCluster reports everything that is wrong with a NodeWright for a cluster, by the paths of its fields.
 func ValidateInCluster(nw *v1alpha1.NodeWright) field.ErrorList {
 	var all field.ErrorList
 	if len(nw.Name) > longestInCluster {
 		all = append(all, field.TooLong(field.NewPath("metadata", "name"), nw.Name, longestInCluster))
+	}
+	for _, name := range slices.Sorted(maps.Keys(nw.Spec.Packages)) {
+		size := 0
+		for _, value := range nw.Spec.Packages[name].ConfigMap {
+			size += len(value)
+		}
+		if size > largestConfig {
+			all = append(all, field.TooLong(field.NewPath("spec", "packages").Key(name).Child("configMap"), "", largestConfig))
+		}
 	}
 	return append(all, Validate(nw)...)
 }

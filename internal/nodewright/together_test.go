@@ -80,6 +80,15 @@ func TestValidateInCluster(t *testing.T) {
 	expect(t, nodewright.ValidateInCluster(nw).ToAggregate(), "metadata.name: Too long", "spec.priority")
 }
 
+func TestAConfigMapHasToFitIntoACluster(t *testing.T) {
+	nw := valid()
+	nw.Spec.Packages["tuning"].ConfigMap["more"] = strings.Repeat("x", 1<<20-1)
+	expect(t, nodewright.ValidateInCluster(nw).ToAggregate())
+	nw.Spec.Packages["tuning"].ConfigMap["more"] += "x"
+	expect(t, nodewright.ValidateInCluster(nw).ToAggregate(), "spec.packages[tuning].configMap: Too long")
+	expect(t, nodewright.Validate(nw).ToAggregate())
+}
+
 func TestUpdateWarnings(t *testing.T) {
 	uninstall := func(u *v1alpha1.Uninstall) *object {
 		nw := valid()
