@@ -133,7 +133,6 @@ func New(o Options) *Conductor {
 	c := &Conductor{
 		o:       o,
 		works:   &works{cache: o.Cache, live: o.Live, client: o.Client, newest: map[string]*fettleWork{}},
-		configs: &configs{cache: o.Cache, live: o.Live, client: o.Client, namespace: o.Namespace, newest: map[string]*corev1.ConfigMap{}},
 		board:   newBoard(),
 		tallies: &tallies{all: map[string]*counted{}},
 		drainer: &drain.Drainer{Live: o.Live, Cache: o.Cache, Client: o.Client},
@@ -145,6 +144,8 @@ func New(o Options) *Conductor {
 		batches: map[types.UID]map[string]rollout.Batches{},
 		ended:   map[types.UID]bool{}, finalized: map[types.UID]bool{}, archived: map[types.UID]archived{},
 	}
+	c.configs = &configs{cache: o.Cache, live: o.Live, client: o.Client, namespace: o.Namespace,
+		newest: map[string]*corev1.ConfigMap{}, refused: map[string]refusal{}, again: c.people, log: o.Log}
 	c.pace = newPace(o.Workers, c.queue.Add)
 	c.status = publish.NewQueue(o.Client, o.Cache, o.Live, c.judge, o.Log.WithName("status"))
 	c.status.Tell = o.Events.Add

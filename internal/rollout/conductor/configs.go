@@ -1,11 +1,14 @@
 package conductor
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
+	"github.com/go-logr/logr"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -15,10 +18,14 @@ import (
 
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/nodewriter"
+	"github.com/fettle-dev/fettle/internal/rollout/summary"
 )
 
 // ConfigLabel is on the ConfigMaps that hold configurations in force, with the name of the NodeWright, cut to what fits.
 const ConfigLabel = nodewrightv1alpha1.Prefix + "name"
+
+// packageAnnotation on such a ConfigMap has the name of the package.
+const packageAnnotation = nodewrightv1alpha1.Prefix + "Package.Name"
 
 // Configs selects these ConfigMaps.
 var Configs = selectConfigs()
@@ -40,32 +47,94 @@ type configs struct {
 	namespace string
 	// newest holds ConfigMaps as our last write left them, by name, until the cache has caught up.
 	newest map[string]*corev1.ConfigMap
+	// refused has the writes that failed a moment ago, by name: each try may keep a pass waiting.
+	refused map[string]refusal
+	// again has everything be looked at anew.
+	again func()
+	log   logr.Logger
 }
 
-// inForce gives the configurations in force of a NodeWright's packages, by name, and the packages of which another is wanted.
-// What has no configuration yet gets the wanted one.
-func (c *configs) inForce(ctx context.Context, nw *nodewrightv1alpha1.NodeWright) (inForce map[string]map[string]string, held []string, err error) {
-	inForce = map[string]map[string]string{}
+// refusal says why a ConfigMap was not written, and until when that is not tried again.
+type refusal struct {
+	why   string
+	until time.Time
+}
+
+// configured is how the packages of a NodeWright are configured.
+type configured struct {
+	// inForce are the configurations in force, by package.
+	inForce map[string]map[string]string
+	// held are the packages of which another is wanted.
+	held []string
+	// faults say which configurations are in no ConfigMap. They are planned all the same, since a package must not run without:
+	// an agent that misses one brings to its end what runs, and begins nothing.
+	faults []summary.Note
+}
+
+// of finds out how the packages of a NodeWright are configured. What is wrong with this NodeWright alone is no error, so that it
+// stops no other.
+func (c *configs) of(ctx context.Context, nw *nodewrightv1alpha1.NodeWright) (configured, error) {
+	all := configured{inForce: map[string]map[string]string{}}
 	for _, name := range slices.Sorted(maps.Keys(nw.Spec.Packages)) {
-		p := nw.Spec.Packages[name]
-		if len(p.ConfigMap) == 0 {
+		if len(nw.Spec.Packages[name].ConfigMap) == 0 {
 			continue
 		}
-		is, err := c.get(ctx, configName(nw.Name, name, p.Version))
+		data, fault, err := c.inForce(ctx, nw, name)
 		if err != nil {
-			return nil, nil, err
+			return configured{}, err
 		}
-		if is == nil || !metav1.IsControlledBy(is, nw) {
-			if is, err = c.put(ctx, nw, name, is); err != nil {
-				return nil, nil, err
-			}
+		all.inForce[name] = data
+		if !maps.Equal(data, nw.Spec.Packages[name].ConfigMap) {
+			all.held = append(all.held, name)
 		}
-		inForce[name] = is.Data
-		if !maps.Equal(is.Data, p.ConfigMap) {
-			held = append(held, name)
+		if fault.Reason != "" {
+			fault.Type, fault.Message = summary.NotPossible, fmt.Sprintf("package %s: %s", name, fault.Message)
+			all.faults = append(all.faults, fault)
 		}
 	}
-	return inForce, held, nil
+	return all, nil
+}
+
+// inForce gives the configuration in force of a package. What has none yet gets the wanted one.
+func (c *configs) inForce(ctx context.Context, nw *nodewrightv1alpha1.NodeWright, pkg string) (data map[string]string, fault summary.Note, err error) {
+	p := nw.Spec.Packages[pkg]
+	is, err := c.get(ctx, configName(nw.Name, pkg, p.Version))
+	if err != nil {
+		return nil, fault, err
+	}
+	taken, err := c.taken(ctx, nw, pkg, is)
+	switch {
+	case err != nil:
+		return nil, fault, err
+	case taken != "":
+		return p.ConfigMap, summary.Note{Reason: summary.ConfigNameTaken, Message: taken}, nil
+	case is != nil && metav1.IsControlledBy(is, nw):
+		return is.Data, fault, nil
+	}
+	if why := c.put(ctx, nw, pkg, is); why != "" {
+		fault = summary.Note{Reason: summary.ConfigNotWritten, Message: why}
+	}
+	return p.ConfigMap, fault, nil
+}
+
+// taken says which other package has a ConfigMap and still goes by its name, as nvidia-tuning of gpu and tuning of gpu-nvidia
+// do; empty for none. is may be nil.
+func (c *configs) taken(ctx context.Context, nw *nodewrightv1alpha1.NodeWright, pkg string, is *corev1.ConfigMap) (string, error) {
+	if is == nil {
+		return "", nil
+	}
+	owner, other := metav1.GetControllerOf(is), is.Annotations[packageAnnotation]
+	if owner == nil || owner.Name == nw.Name && other == pkg {
+		return "", nil
+	}
+	of := &nodewrightv1alpha1.NodeWright{}
+	if err := c.cache.Get(ctx, client.ObjectKey{Name: owner.Name}, of); client.IgnoreNotFound(err) != nil {
+		return "", fmt.Errorf("get NodeWright %s: %w", owner.Name, err)
+	}
+	if p, there := of.Spec.Packages[other]; !there || of.UID != owner.UID || configName(of.Name, other, p.Version) != is.Name {
+		return "", nil
+	}
+	return fmt.Sprintf("ConfigMap %s/%s is that of package %s of NodeWright %s", is.Namespace, is.Name, other, of.Name), nil
 }
 
 // get is the ConfigMap of a name as new as it is known; nil for none.
@@ -87,15 +156,37 @@ func (c *configs) get(ctx context.Context, name string) (*corev1.ConfigMap, erro
 	return cached, nil
 }
 
-// put brings the wanted configuration of a package into force. was is what is in force; nil for nothing.
-func (c *configs) put(ctx context.Context, nw *nodewrightv1alpha1.NodeWright, pkg string, was *corev1.ConfigMap) (*corev1.ConfigMap, error) {
+// put brings the wanted configuration of a package into force, or says why not and sees to another try. was is what is in force;
+// nil for nothing.
+func (c *configs) put(ctx context.Context, nw *nodewrightv1alpha1.NodeWright, pkg string, was *corev1.ConfigMap) (why string) {
+	name := configName(nw.Name, pkg, nw.Spec.Packages[pkg].Version)
+	maps.DeleteFunc(c.refused, func(_ string, r refusal) bool { return !time.Now().Before(r.until) })
+	if r, is := c.refused[name]; is {
+		return r.why
+	}
+	err := c.write(ctx, nw, pkg, was)
+	if err == nil {
+		return ""
+	}
+	if ctx.Err() == nil {
+		c.log.Error(err, "cannot write a ConfigMap; will try again", "nodeWright", nw.Name, "configMap", name)
+	}
+	// The words are the same each time: those of who refused may have numbers.
+	why = fmt.Sprintf("ConfigMap %s/%s cannot be written (%s)", c.namespace, name, cmp.Or(apierrors.ReasonForError(err), "no answer"))
+	c.refused[name] = refusal{why: why, until: time.Now().Add(obstaclePause)}
+	time.AfterFunc(obstaclePause, c.again)
+	return why
+}
+
+// write writes the ConfigMap of a package as it is wanted.
+func (c *configs) write(ctx context.Context, nw *nodewrightv1alpha1.NodeWright, pkg string, was *corev1.ConfigMap) error {
 	p := nw.Spec.Packages[pkg]
 	wanted := &corev1.ConfigMap{
 		ObjectMeta: metav1.ObjectMeta{
 			Namespace: c.namespace, Name: configName(nw.Name, pkg, p.Version),
 			Labels: labelsOf(nw),
 			Annotations: map[string]string{
-				nodewrightv1alpha1.Prefix + "name": nw.Name, nodewrightv1alpha1.Prefix + "Package.Name": pkg,
+				nodewrightv1alpha1.Prefix + "name": nw.Name, packageAnnotation: pkg,
 				nodewrightv1alpha1.Prefix + "Package.Version": p.Version,
 			},
 			OwnerReferences: ownedBy(nw),
@@ -113,11 +204,10 @@ func (c *configs) put(ctx context.Context, nw *nodewrightv1alpha1.NodeWright, pk
 		delete(c.newest, wanted.Name)
 		err = c.overwrite(ctx, wanted)
 	}
-	if err != nil {
-		return nil, fmt.Errorf("write ConfigMap %s/%s: %w", wanted.Namespace, wanted.Name, err)
+	if err == nil {
+		c.newest[wanted.Name] = wanted
 	}
-	c.newest[wanted.Name] = wanted
-	return wanted, nil
+	return err
 }
 
 // labelsOf are those of what is kept for a NodeWright.

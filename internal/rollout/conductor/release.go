@@ -25,8 +25,9 @@ func (p *pass) release(ctx context.Context, w *wright, rows []row) ([]summary.No
 		if err != nil {
 			return notes, err
 		}
-		if _, err := p.configs.put(ctx, w.object, pkg, is); err != nil {
-			return notes, err
+		if why := p.configs.put(ctx, w.object, pkg, is); why != "" {
+			notes = append(notes, heldNote(pkg, summary.ConfigNotWritten, why))
+			continue
 		}
 		p.o.Log.Info("a configuration comes into force", "nodeWright", w.object.Name, "package", pkg)
 		p.people()
@@ -38,11 +39,8 @@ func (p *pass) release(ctx context.Context, w *wright, rows []row) ([]summary.No
 // every node has finished the package, or has failed at a stage that takes the configuration in; and while no node has begun
 // with it. Source: spec/nodewright, "When a configMap change applies".
 func (p *pass) heldBy(w *wright, pkg string, rows []row) summary.Note {
-	note := func(reason, message string) summary.Note {
-		return summary.Note{Type: summary.ConfigHeld, Reason: reason, Message: fmt.Sprintf("package %s: %s", pkg, message)}
-	}
 	if w.paused {
-		return note(summary.Paused, "the NodeWright is paused")
+		return heldNote(pkg, summary.Paused, "the NodeWright is paused")
 	}
 	key := pkg + "|" + w.object.Spec.Packages[pkg].Version
 	var unfinished []string
@@ -52,7 +50,7 @@ func (p *pass) heldBy(w *wright, pkg string, rows []row) summary.Note {
 		begun = begun || there || rows[i].seat.begun && rows[i].seat.standing.Phase != "Complete"
 		switch {
 		case there && (is.Stage == "uninstall" || is.Stage == "uninstall-interrupt"):
-			return note(summary.BeingUninstalled, "it is being uninstalled on "+rows[i].node.Name)
+			return heldNote(pkg, summary.BeingUninstalled, "it is being uninstalled on "+rows[i].node.Name)
 		case there && is.State == "erroring" && takesConfig(is.Stage):
 			failed = true
 		case rows[i].unknown || !there || !finished(is):
@@ -67,7 +65,11 @@ func (p *pass) heldBy(w *wright, pkg string, rows []row) summary.Note {
 	if more := len(unfinished) - most; more > 0 {
 		words += ", …"
 	}
-	return note(summary.NodesNotFinished, "nodes have not finished it with the configMap that is in force: "+words)
+	return heldNote(pkg, summary.NodesNotFinished, "nodes have not finished it with the configMap that is in force: "+words)
+}
+
+func heldNote(pkg, reason, message string) summary.Note {
+	return summary.Note{Type: summary.ConfigHeld, Reason: reason, Message: fmt.Sprintf("package %s: %s", pkg, message)}
 }
 
 // takesConfig reports whether a package that failed at a stage begins again with its configuration.

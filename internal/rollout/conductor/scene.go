@@ -145,15 +145,15 @@ func (c *Conductor) look(ctx context.Context) (*scene, error) {
 
 // wright makes of a NodeWright what is in force of it.
 func (c *Conductor) wright(ctx context.Context, nw *nodewrightv1alpha1.NodeWright, was *scene) (*wright, error) {
-	configs, held, err := c.configs.inForce(ctx, nw)
+	configs, err := c.configs.of(ctx, nw)
 	if err != nil {
 		return nil, err
 	}
-	w := &wright{object: nw, held: held, leaving: nw.DeletionTimestamp != nil}
+	w := &wright{object: nw, held: configs.held, leaving: nw.DeletionTimestamp != nil}
 	w.paused = nw.Annotations[nodewrightv1alpha1.PauseAnnotation] == "true"
 	w.disabled = nw.Annotations[nodewrightv1alpha1.DisableAnnotation] == "true"
 	w.versions = versions{uid: nw.UID, generation: nw.Generation, paused: w.paused, disabled: w.disabled, leaving: w.leaving,
-		configs: string(encoded(configs)) + string(encoded(held)), annotations: string(encoded(nw.Annotations))}
+		configs: string(encoded([]any{configs.inForce, configs.held, configs.faults})), annotations: string(encoded(nw.Annotations))}
 	policy, err := c.policyOf(ctx, nw)
 	if err != nil {
 		return nil, err
@@ -166,13 +166,14 @@ func (c *Conductor) wright(ctx context.Context, nw *nodewrightv1alpha1.NodeWrigh
 			return old, nil
 		}
 	}
-	w.base = compose(nw, configs, w.leaving)
+	w.base = compose(nw, configs.inForce, w.leaving)
 	w.breaks, w.barrier = interrupts(nw), barrier(nw.Spec.PodNonInterruptConfig)
 	if w.drain, w.drainTimeout = drainConfig(nw.Spec.DrainConfig); nw.Spec.DrainConfig != nil {
 		w.onTimeout = nw.Spec.DrainConfig.OnTimeout
 	}
 	w.packages, w.resets = packagesOf(nw), resets(nw, policy)
 	w.read(policy)
+	w.faults = append(w.faults, configs.faults...)
 	if w.leaving { // what came of installing says nothing of uninstalling, and a halt would keep it for good
 		w.packages += "-leaving"
 	}

@@ -56,6 +56,9 @@ const (
 	NodesNotFinished = "NodesNotFinished"
 	BeingUninstalled = "BeingUninstalled"
 
+	ConfigNotWritten = "ConfigNotWritten"
+	ConfigNameTaken  = "ConfigNameTaken"
+
 	Unsealed = "Unsealed"
 
 	Invalid  = "Invalid"
@@ -71,6 +74,8 @@ const (
 )
 
 const podDisruptionBudget = "PodDisruptionBudget"
+
+const mendConfigWrite = "see the controller's log for what is wrong with it, or the quota, policy or webhook that denies it; it is tried again every five seconds"
 
 // Conditions are all that a NodeWright may have, in the order in which they are shown.
 var Conditions = []Condition{
@@ -119,11 +124,14 @@ var Conditions = []Condition{
 		{Name: NodesNotFinished, Severity: reasons.Info, Says: "every node has to finish with the configMap that is in force, or fail with it at config or later", Do: "wait; where the package fails at apply or upgrade, give it another version"},
 		{Name: Paused, Severity: reasons.Info, Says: "the NodeWright is paused", Do: "remove the annotation"},
 		{Name: BeingUninstalled, Severity: reasons.Info, Says: "the package is being uninstalled", Do: "wait, or take the uninstall back"},
+		{Name: ConfigNotWritten, Severity: reasons.Fatal, Says: "its time has come, and the ConfigMap of the package cannot be written", Do: mendConfigWrite},
 		{Name: rollout.MultipleCauses, Severity: reasons.Info, Says: "several of these, for different packages", Do: "see the message"},
 	}},
 	{Type: NotPossible, Says: "it cannot be carried out as it is; no node is let in", Event: NotPossible, Reasons: reasons.Table{
 		{Name: Invalid, Severity: reasons.Fatal, Says: "something in it makes no sense, or contradicts its DeploymentPolicy", Do: "change what the message says"},
 		{Name: TooLarge, Severity: reasons.Fatal, Says: "the plan of a node would be larger than 32 KiB", Do: "split it into several NodeWrights"},
+		{Name: ConfigNotWritten, Severity: reasons.Fatal, Says: "the ConfigMap of a package cannot be written", Do: mendConfigWrite},
+		{Name: ConfigNameTaken, Severity: reasons.Fatal, Says: "the ConfigMap of a package, `<nodewright>-<package>-<version>`, would have the name of that of another", Do: "give the package or the NodeWright another name"},
 		{Name: rollout.MultipleCauses, Severity: reasons.Fatal, Says: "several of these", Do: "see the message"},
 	}},
 	{Type: DeploymentPolicyNotFound, Says: "its DeploymentPolicy does not exist; no node is let in", Event: DeploymentPolicyNotFound, Reasons: same(DeploymentPolicyNotFound, reasons.Fatal,

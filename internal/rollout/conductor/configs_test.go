@@ -1,0 +1,96 @@
+package conductor
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/rollout/summary"
+)
+
+// configuring has the NodeWright consist of one package with a configuration; with none for an empty value.
+func configuring(pkg, value string) func(*nodewrightv1alpha1.NodeWrightSpec) {
+	return func(spec *nodewrightv1alpha1.NodeWrightSpec) {
+		p := nodewrightv1alpha1.Package{Version: "1.0.0", Image: "example.com/tuning"}
+		if value != "" {
+			p.ConfigMap = map[string]string{"a.conf": value}
+		}
+		spec.Packages = map[string]nodewrightv1alpha1.Package{pkg: p}
+	}
+}
+
+// quota refuses to write ConfigMaps while it is spent.
+type quota struct {
+	client.Client
+	spent atomic.Bool
+}
+
+func (q *quota) refuses(o client.Object) error {
+	if _, is := o.(*corev1.ConfigMap); is && q.spent.Load() {
+		return apierrors.NewForbidden(corev1.Resource("configmaps"), o.GetName(), errors.New("exceeded quota"))
+	}
+	return nil
+}
+
+func (q *quota) Create(ctx context.Context, o client.Object, options ...client.CreateOption) error {
+	if err := q.refuses(o); err != nil {
+		return err
+	}
+	return q.Client.Create(ctx, o, options...)
+}
+
+func (q *quota) Update(ctx context.Context, o client.Object, options ...client.UpdateOption) error {
+	if err := q.refuses(o); err != nil {
+		return err
+	}
+	return q.Client.Update(ctx, o, options...)
+}
+
+// A ConfigMap that cannot be written stops its own NodeWright, until it can, and no other.
+func TestAConfigMapThatCannotBeWrittenStopsNoOther(t *testing.T) {
+	w := newWorld(t)
+	w.nodes(t, 1)
+	q := &quota{Client: w}
+	q.spent.Store(true)
+	w.create(t, nodeWright("calm"), nodeWright("set", configuring("tuning", "1")))
+	w.lead(t, func(o *Options) { o.Client = q })
+	w.holds(t, "set", summary.NotPossible, summary.ConfigNotWritten)
+	w.comesTo(t, "calm", nodewrightv1alpha1.StatusComplete, "1/1")
+	if w.admissionOf(t, "n0", "set") != nil {
+		t.Error("a node was let in without the configuration")
+	}
+	q.spent.Store(false)
+	w.comesTo(t, "set", nodewrightv1alpha1.StatusComplete, "1/1")
+
+	q.spent.Store(true)
+	w.edit(t, "set", func(nw *nodewrightv1alpha1.NodeWright) { configuring("tuning", "2")(&nw.Spec) })
+	w.holds(t, "set", summary.ConfigHeld, summary.ConfigNotWritten)
+}
+
+// Of two packages whose ConfigMaps would have one name the first keeps it, for as long as it goes by that name.
+func TestTwoPackagesDoNotShareAConfigMap(t *testing.T) {
+	w := newWorld(t)
+	w.nodes(t, 1)
+	is := func(want string) {
+		t.Helper()
+		c := &corev1.ConfigMap{}
+		if err := w.Get(t.Context(), client.ObjectKey{Namespace: namespace, Name: "gpu-nvidia-tuning-1.0.0"}, c); err != nil || c.Data["a.conf"] != want {
+			t.Errorf("the ConfigMap has %v, want %s: %v", c.Data, want, err)
+		}
+	}
+	w.create(t, nodeWright("gpu", configuring("nvidia-tuning", "first")))
+	w.lead(t)
+	w.comesTo(t, "gpu", nodewrightv1alpha1.StatusComplete, "1/1")
+	w.create(t, nodeWright("gpu-nvidia", configuring("tuning", "second")))
+	w.holds(t, "gpu-nvidia", summary.NotPossible, summary.ConfigNameTaken)
+	is("first")
+	w.edit(t, "gpu", func(nw *nodewrightv1alpha1.NodeWright) { configuring("other", "first")(&nw.Spec) })
+	w.comesTo(t, "gpu-nvidia", nodewrightv1alpha1.StatusComplete, "1/1")
+	is("second")
+}
