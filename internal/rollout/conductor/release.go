@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/rollout"
 	"github.com/fettle-dev/fettle/internal/rollout/summary"
 )
 
@@ -36,8 +37,9 @@ func (p *pass) release(ctx context.Context, w *wright, rows []row) ([]summary.No
 }
 
 // heldBy says why the wanted configuration of a package cannot come into force yet; the zero Note if it can. It can once
-// every node has finished the package, or has failed at a stage that takes the configuration in; and while no node has begun
-// with it. Source: spec/nodewright, "When a configMap change applies".
+// every node has finished the package, or one has failed at a stage that takes the configuration in; and while no node has begun
+// with it. Source: spec/nodewright, "When a configMap change applies". A node that is not healthy with it has failed, too: else
+// all others would have to run what broke it before that can be corrected.
 func (p *pass) heldBy(w *wright, pkg string, rows []row) summary.Note {
 	if w.paused {
 		return heldNote(pkg, summary.Paused, "the NodeWright is paused")
@@ -51,7 +53,7 @@ func (p *pass) heldBy(w *wright, pkg string, rows []row) summary.Note {
 		switch {
 		case there && (is.Stage == "uninstall" || is.Stage == "uninstall-interrupt"):
 			return heldNote(pkg, summary.BeingUninstalled, "it is being uninstalled on "+rows[i].node.Name)
-		case there && is.State == "erroring" && takesConfig(is.Stage):
+		case there && is.State == "erroring" && takesConfig(is.Stage), there && rows[i].seat.standing.Reason == rollout.HealthNotRestored:
 			failed = true
 		case rows[i].unknown || !there || !finished(is):
 			unfinished = append(unfinished, rows[i].node.Name)

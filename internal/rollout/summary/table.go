@@ -121,7 +121,7 @@ var Conditions = []Condition{
 		{Name: rollout.MultipleCauses, Severity: reasons.Degraded, Says: "several of these, on different nodes", Do: "see the message"},
 	}},
 	{Type: ConfigHeld, Says: "a change of a configMap is not in force yet", Reasons: reasons.Table{
-		{Name: NodesNotFinished, Severity: reasons.Info, Says: "every node has to finish with the configMap that is in force, or fail with it at config or later", Do: "wait; where the package fails at apply or upgrade, give it another version"},
+		{Name: NodesNotFinished, Severity: reasons.Info, Says: "every node has to finish with the configMap that is in force, unless one fails with it, at config or later or at its health gate", Do: "wait; where the package fails at apply or upgrade, give it another version"},
 		{Name: Paused, Severity: reasons.Info, Says: "the NodeWright is paused", Do: "remove the annotation"},
 		{Name: BeingUninstalled, Severity: reasons.Info, Says: "the package is being uninstalled", Do: "wait, or take the uninstall back"},
 		{Name: ConfigNotWritten, Severity: reasons.Fatal, Says: "its time has come, and the ConfigMap of the package cannot be written", Do: mendConfigWrite},
