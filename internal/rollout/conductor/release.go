@@ -49,7 +49,8 @@ func (p *pass) heldBy(w *wright, pkg string, rows []row) summary.Note {
 	begun, failed := false, false
 	for i := range rows {
 		is, there := rows[i].seat.standing.Packages[key]
-		begun = begun || there || rows[i].seat.begun && rows[i].seat.standing.Phase != "Complete"
+		unseen := rows[i].seat.of == nil // as all are to a new leader
+		begun = begun || there || unseen || rows[i].seat.begun && rows[i].seat.standing.Phase != "Complete"
 		switch {
 		case there && (is.Stage == "uninstall" || is.Stage == "uninstall-interrupt"):
 			return heldNote(pkg, summary.BeingUninstalled, "it is being uninstalled on "+rows[i].node.Name)

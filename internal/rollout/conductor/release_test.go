@@ -23,6 +23,7 @@ func TestWhatHoldsAConfiguration(t *testing.T) {
 		want string
 	}{
 		{"no node has begun", []row{waits}, ""},
+		{"a new leader has not looked yet", []row{{node: &corev1.Node{}, unknown: true}}, summary.NodesNotFinished},
 		{"all have finished", []row{at("config", "complete", "")}, ""},
 		{"one has finished", []row{at("config", "complete", ""), waits}, summary.NodesNotFinished},
 		{"one has failed at apply", []row{at("apply", "erroring", ""), waits}, summary.NodesNotFinished},
