@@ -1,7 +1,9 @@
 package conductor
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -33,30 +35,40 @@ func (p *pass) operate(ctx context.Context) (waits bool, err error) {
 	if err := p.o.Cache.List(ctx, &list, client.UnsafeDisableDeepCopy); err != nil {
 		return false, fmt.Errorf("list Operations: %w", err)
 	}
-	there := map[types.UID]bool{}
+	all := asking{made: map[string]time.Time{}, of: map[seatKey]map[string]request{}}
+	var ops []*fettlev1alpha1.Operation
 	for i := range list.Items {
-		op := &list.Items[i]
-		there[op.UID] = true
+		ops = append(ops, &list.Items[i])
+		all.made[string(list.Items[i].UID)] = list.Items[i].CreationTimestamp.Time
+	}
+	slices.SortFunc(ops, func(a, b *fettlev1alpha1.Operation) int {
+		return cmp.Or(a.CreationTimestamp.Compare(b.CreationTimestamp.Time), cmp.Compare(a.Name, b.Name))
+	})
+	var faults []error // one that fails keeps no other waiting
+	for _, op := range ops {
 		switch {
 		case op.DeletionTimestamp != nil || p.ended[op.UID]:
 		case op.Status.Phase == "":
-			done, err := p.ask(ctx, op)
-			if err != nil {
-				return false, err
-			}
-			waits = waits || !done
+			done, err := p.ask(ctx, op, all)
+			waits, faults = waits || !done && err == nil, append(faults, err)
 		case op.Status.Ended != nil && p.now.Sub(op.Status.Ended.Time) > operationKept:
 			if err := p.o.Client.Delete(ctx, op, client.Preconditions{UID: &op.UID}); client.IgnoreNotFound(err) != nil {
-				return false, fmt.Errorf("remove Operation %s: %w", op.Name, err)
+				faults = append(faults, fmt.Errorf("remove Operation %s: %w", op.Name, err))
 			}
 		}
 	}
-	maps.DeleteFunc(p.ended, func(uid types.UID, _ bool) bool { return !there[uid] })
-	return waits, nil
+	for _, node := range p.board.ask(all.of) {
+		p.Enqueue(node)
+	}
+	maps.DeleteFunc(p.ended, func(uid types.UID, _ bool) bool {
+		_, there := all.made[string(uid)]
+		return !there
+	})
+	return waits, errors.Join(faults...)
 }
 
 // ask hands an Operation on, and reports whether that is done.
-func (p *pass) ask(ctx context.Context, op *fettlev1alpha1.Operation) (done bool, err error) {
+func (p *pass) ask(ctx context.Context, op *fettlev1alpha1.Operation, all asking) (done bool, err error) {
 	w := p.scene.byName[op.Spec.NodeWright]
 	switch {
 	case w == nil:
@@ -74,7 +86,7 @@ func (p *pass) ask(ctx context.Context, op *fettlev1alpha1.Operation) (done bool
 	}
 	handed, left := 0, 0
 	for _, node := range nodes {
-		is, err := p.handOn(ctx, op, w, node, asked)
+		is, err := p.handOn(ctx, op, w, node, asked, all)
 		if err != nil {
 			return false, err
 		}
@@ -142,46 +154,26 @@ const (
 )
 
 // handOn has a node's plan say what is asked for, once the node is let in, or at once if it was.
-func (p *pass) handOn(ctx context.Context, op *fettlev1alpha1.Operation, w *wright, node string, asked map[string]request) (handed, error) {
+func (p *pass) handOn(ctx context.Context, op *fettlev1alpha1.Operation, w *wright, node string, asked map[string]request, all asking) (handed, error) {
 	work, err := p.works.latest(ctx, node)
 	if err != nil {
 		return handing, err
 	}
-	planned := plannedOf(work, w.object.Name)
-	if planned = ofSame(planned, w); planned == nil || planned.Admission == nil || planned.Admission.Picked.After(op.CreationTimestamp.Add(slack)) && !says(planned, asked) {
+	planned := ofSame(plannedOf(work, w.object.Name), w)
+	if planned == nil || planned.Admission == nil {
 		return notBegun, nil
 	}
-	if says(planned, asked) {
+	open := all.open(asked, planned)
+	s, _ := p.board.get(node, w.object.Name)
+	switch {
+	case len(open) == 0:
 		return handedOn, nil
-	}
-	if s, _ := p.board.get(node, w.object.Name); op.Spec.Action == fettlev1alpha1.ActionRetry && s.standing.State != rollout.Failed && planned.Admission.Outcome != fettlev1alpha1.AdmissionAborted {
-		p.board.with(node, w.object.Name, func(s *seat) { s.asked = nil })
+	case planned.Admission.Picked.After(op.CreationTimestamp.Add(slack)),
+		op.Spec.Action == fettlev1alpha1.ActionRetry && s.standing.State != rollout.Failed && planned.Admission.Outcome != fettlev1alpha1.AdmissionAborted:
 		return notBegun, nil
 	}
-	p.board.with(node, w.object.Name, func(s *seat) {
-		merged := map[string]request{}
-		for name, r := range s.asked {
-			merged[name] = r
-		}
-		for name, r := range asked {
-			was := merged[name]
-			if r.rerun != nil {
-				was.rerun = r.rerun
-			}
-			if r.retry != "" {
-				was.retry = r.retry
-			}
-			merged[name] = was
-		}
-		s.asked = merged
-	})
-	p.Enqueue(node)
+	all.add(seatKey{node, w.object.Name}, open)
 	return handing, nil
-}
-
-// says reports whether a plan says all that is asked for of packages that it has.
-func says(planned *fettlev1alpha1.PlannedWork, asked map[string]request) bool {
-	return len(unanswered(asked, planned)) == 0
 }
 
 // resetBatches begins a wright's batches anew, and lets go on what was halted. It reports whether that is done.
