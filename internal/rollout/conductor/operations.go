@@ -168,6 +168,8 @@ func (p *pass) handOn(ctx context.Context, op *fettlev1alpha1.Operation, w *wrig
 	switch {
 	case len(open) == 0:
 		return handedOn, nil
+	case s.of == nil: // a new leader does not know yet whether it has failed
+		return handing, nil
 	case planned.Admission.Picked.After(op.CreationTimestamp.Add(slack)),
 		op.Spec.Action == fettlev1alpha1.ActionRetry && s.standing.State != rollout.Failed && planned.Admission.Outcome != fettlev1alpha1.AdmissionAborted:
 		return notBegun, nil

@@ -110,6 +110,17 @@ func TestAnOperationThatIsDeletedAsksNoMore(t *testing.T) {
 	}
 }
 
+func TestARetryWaitsUntilItIsKnownWhoHasFailed(t *testing.T) {
+	d := newDesk()
+	d.p.board = newBoard()
+	op := rerunAt("a", 1, "")
+	op.Spec.Action = fettlev1alpha1.ActionRetry
+	d.ops = append(d.ops, op)
+	if waits, err := d.p.operate(t.Context()); !waits || err != nil {
+		t.Errorf("it waits: %v, %v", waits, err)
+	}
+}
+
 // Reset has all packages begin at apply, and gives a drain that took too long its time anew.
 func TestResetBeginsADrainAnew(t *testing.T) {
 	w := newWorld(t)
