@@ -99,11 +99,15 @@ func validatePackage(at *field.Path, name string, p v1alpha1.Package, others map
 	}
 	for _, dependency := range slices.Sorted(maps.Keys(p.DependsOn)) {
 		at := at.Child("dependsOn").Key(dependency)
-		if p.DependsOn[dependency] == "" {
+		version := string(p.DependsOn[dependency])
+		if version == "" {
 			all = append(all, field.Required(at, "the version"))
 		}
-		if _, there := others[dependency]; !there {
+		switch other, there := others[dependency]; {
+		case !there:
 			all = append(all, field.NotFound(at, dependency))
+		case version != "" && version != other.Version: // it would be waited for without end
+			all = append(all, field.Invalid(at, version, fmt.Sprintf("must be the version of package %s, %s", dependency, other.Version)))
 		}
 	}
 	all = append(all, validateConfig(at, p)...)
