@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"k8s.io/client-go/util/retry"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -12,6 +13,7 @@ import (
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/nodewriter"
 	"github.com/fettle-dev/fettle/internal/rollout"
+	"github.com/fettle-dev/fettle/internal/rollout/marks"
 	"github.com/fettle-dev/fettle/internal/rollout/summary"
 )
 
@@ -40,6 +42,9 @@ func (p *pass) keep(ctx context.Context, w *wright, rows []row) ([]summary.Note,
 	case unread >= 0 && len(w.base.Packages) > 0:
 		return blocked(summary.MalformedNodeState, "which ones cannot be read from the annotation nodeState of node "+rows[unread].node.Name), nil
 	case !pending && !p.leads():
+		return nil, nil
+	case !pending && slices.ContainsFunc(rows, func(r row) bool { return marks.Cordoned(r.node, w.object.Name) }):
+		time.AfterFunc(behindPause, p.wake) // nothing else does where the node stays cordoned for others
 		return nil, nil
 	case !pending:
 		return nil, p.finalizer(ctx, w, false)

@@ -157,10 +157,10 @@ func (t *turn) one(ctx context.Context, name string) error {
 func (t *turn) leave(name string, planned *fettlev1alpha1.PlannedWork) bool {
 	exists := t.scene.byName[name] != nil
 	switch {
+	case !t.clean(name): // first: without the plan the next leader would not know whose marks these are
+		t.mark = true
 	case planned != nil && !exists:
 		t.edits = append(t.edits, edit{nodeWright: name, drop: true})
-	case !t.clean(name):
-		t.mark = true
 	case planned == nil:
 		t.board.drop(t.node.Name, name)
 	default:
