@@ -16,6 +16,7 @@ import (
 	"k8s.io/apimachinery/pkg/selection"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/nodewriter"
 	"github.com/fettle-dev/fettle/internal/rollout/summary"
@@ -76,14 +77,13 @@ type configured struct {
 func (c *configs) of(ctx context.Context, nw *nodewrightv1alpha1.NodeWright) (configured, error) {
 	all := configured{inForce: map[string]map[string]string{}}
 	for _, name := range slices.Sorted(maps.Keys(nw.Spec.Packages)) {
-		if len(nw.Spec.Packages[name].ConfigMap) == 0 {
-			continue
-		}
 		data, fault, err := c.inForce(ctx, nw, name)
 		if err != nil {
 			return configured{}, err
 		}
-		all.inForce[name] = data
+		if len(data) > 0 {
+			all.inForce[name] = data
+		}
 		if !maps.Equal(data, nw.Spec.Packages[name].ConfigMap) {
 			all.held = append(all.held, name)
 		}
@@ -95,7 +95,8 @@ func (c *configs) of(ctx context.Context, nw *nodewrightv1alpha1.NodeWright) (co
 	return all, nil
 }
 
-// inForce gives the configuration in force of a package. What has none yet gets the wanted one.
+// inForce gives the configuration in force of a package. What has none yet gets the wanted one, unless nodes have it without:
+// the first key is a change like any other, and so is taking the last away.
 func (c *configs) inForce(ctx context.Context, nw *nodewrightv1alpha1.NodeWright, pkg string) (data map[string]string, fault summary.Note, err error) {
 	p := nw.Spec.Packages[pkg]
 	is, err := c.get(ctx, configName(nw.Name, pkg, p.Version))
@@ -106,15 +107,38 @@ func (c *configs) inForce(ctx context.Context, nw *nodewrightv1alpha1.NodeWright
 	switch {
 	case err != nil:
 		return nil, fault, err
+	case taken == "" && is != nil && metav1.IsControlledBy(is, nw):
+		return is.Data, fault, nil
+	case len(p.ConfigMap) == 0:
+		return nil, fault, nil
 	case taken != "":
 		return p.ConfigMap, summary.Note{Reason: summary.ConfigNameTaken, Message: taken}, nil
-	case is != nil && metav1.IsControlledBy(is, nw):
-		return is.Data, fault, nil
+	}
+	if without, err := c.plannedWithout(ctx, nw, pkg); without || err != nil {
+		return nil, fault, err
 	}
 	if why := c.put(ctx, nw, pkg, is); why != "" {
 		fault = summary.Note{Reason: summary.ConfigNotWritten, Message: why}
 	}
 	return p.ConfigMap, fault, nil
+}
+
+// plannedWithout reports whether a package is planned for nodes in its version, and for none of them with a configuration.
+func (c *configs) plannedWithout(ctx context.Context, nw *nodewrightv1alpha1.NodeWright, pkg string) (without bool, err error) {
+	var works fettlev1alpha1.HostWorkList
+	if err := c.cache.List(ctx, &works, client.UnsafeDisableDeepCopy); err != nil {
+		return false, fmt.Errorf("list hostworks: %w", err)
+	}
+	for i := range works.Items {
+		planned := plannedOf(&works.Items[i], nw.Name)
+		if p := packageOf(planned, pkg); p != nil && planned.UID == nw.UID && p.Spec.Version == nw.Spec.Packages[pkg].Version {
+			if p.Config != nil {
+				return false, nil
+			}
+			without = true
+		}
+	}
+	return without, nil
 }
 
 // taken says which other package has a ConfigMap and still goes by its name, as nvidia-tuning of gpu and tuning of gpu-nvidia

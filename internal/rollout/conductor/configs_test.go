@@ -10,8 +10,10 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/rollout/summary"
+	"github.com/fettle-dev/fettle/test/await"
 )
 
 // configuring has the NodeWright consist of one package with a configuration; with none for an empty value.
@@ -93,4 +95,34 @@ func TestTwoPackagesDoNotShareAConfigMap(t *testing.T) {
 	w.edit(t, "gpu", func(nw *nodewrightv1alpha1.NodeWright) { configuring("other", "first")(&nw.Spec) })
 	w.comesTo(t, "gpu-nvidia", nodewrightv1alpha1.StatusComplete, "1/1")
 	is("second")
+}
+
+// To give a package its first key, or to take its last away, waits for the nodes as every change of a configuration does.
+func TestTheFirstKeyAndTheLastAreHeld(t *testing.T) {
+	for _, tc := range []struct{ name, was, is string }{{"the first", "", "1"}, {"the last", "1", ""}} {
+		t.Run(tc.name, func(t *testing.T) {
+			w := newWorld(t)
+			w.nodes(t, 1)
+			w.agents.on(t, "n0", func(_ *fettlev1alpha1.PlannedWork, p *fettlev1alpha1.WorkProgress) {
+				p.Status = nodewrightv1alpha1.StatusInProgress
+				for i := range p.Packages {
+					p.Packages[i].Stage, p.Packages[i].State = "apply", "in_progress"
+				}
+			})
+			planned := func(value string) bool {
+				p := packageOf(plannedOf(w.work(t, "n0"), "calm"), "tuning")
+				return p != nil && (p.Config != nil) == (value != "")
+			}
+			w.create(t, nodeWright("calm", configuring("tuning", tc.was)))
+			w.lead(t)
+			w.holds(t, "calm", summary.ApplyPackage, summary.ApplyPackage)
+			w.edit(t, "calm", func(nw *nodewrightv1alpha1.NodeWright) { configuring("tuning", tc.is)(&nw.Spec) })
+			w.holds(t, "calm", summary.ConfigHeld, summary.NodesNotFinished)
+			if !planned(tc.was) {
+				t.Error("the change is planned for a node that works with what was before")
+			}
+			w.agents.on(t, "n0", nil)
+			await.That(t, "the change to be planned", func() bool { return planned(tc.is) })
+		})
+	}
 }
