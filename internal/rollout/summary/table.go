@@ -98,7 +98,7 @@ var Conditions = []Condition{
 	{Type: Blocked, Says: "nodes wait for somebody to do something", Reasons: reasons.Table{
 		{Name: DependencyUninstalled, Severity: reasons.Fatal, Says: "a package depends on one that is being uninstalled, or was", Do: "take the dependency away, or the uninstall back"},
 		{Name: rollout.NonInterruptPodsRunning, Severity: reasons.Degraded, Says: "pods that `podNonInterruptLabels` protects run on these nodes, which cannot be drained before they end", Do: "let them end, or end them"},
-		{Name: Unsealed, Severity: reasons.Fatal, Says: "the turn of these nodes has come, and a value that a package takes from a Secret or ConfigMap, or the pull credentials, cannot be handed over", Do: "see the message: make the object, or see why the agent has not told its key"},
+		{Name: Unsealed, Severity: reasons.Fatal, Says: "the turn of these nodes has come, and a value that a package takes from a Secret or ConfigMap, or the pull credentials, cannot be handed over", Do: "see the message: apply `deploy/sealed-values` if the controller may not read the object, make the object, or see why the agent has not told its key"},
 		{Name: TooLarge, Severity: reasons.Fatal, Says: "the turn of these nodes has come, and the plan with all values sealed into it does not fit into one object", Do: "make the values smaller"},
 		{Name: Denied, Severity: reasons.Fatal, Says: "the turn of these nodes has come, and the API server does not let the controller write their HostWork", Do: "see the controller's log for the right that it lacks, or the policy or webhook that denies it"},
 		{Name: rollout.MultipleCauses, Severity: reasons.Fatal, Says: "several of these", Do: "see the message"},
@@ -129,7 +129,7 @@ var Conditions = []Condition{
 	}},
 	{Type: NotPossible, Says: "it cannot be carried out as it is; no node is let in", Event: NotPossible, Reasons: reasons.Table{
 		{Name: Invalid, Severity: reasons.Fatal, Says: "something in it makes no sense, or contradicts its DeploymentPolicy", Do: "change what the message says"},
-		{Name: TooLarge, Severity: reasons.Fatal, Says: "the plan of a node would be larger than 32 KiB", Do: "split it into several NodeWrights"},
+		{Name: TooLarge, Severity: reasons.Fatal, Says: "its plan for a node would be larger than 24 KiB", Do: "split it into several NodeWrights"},
 		{Name: ConfigNotWritten, Severity: reasons.Fatal, Says: "the ConfigMap of a package cannot be written", Do: mendConfigWrite},
 		{Name: ConfigNameTaken, Severity: reasons.Fatal, Says: "the ConfigMap of a package, `<nodewright>-<package>-<version>`, would have the name of that of another", Do: "give the package or the NodeWright another name"},
 		{Name: rollout.MultipleCauses, Severity: reasons.Fatal, Says: "several of these", Do: "see the message"},
