@@ -31,6 +31,9 @@ const (
 	capacity = 10_000
 	// patience is how long an event waits at most for more urgent writes to end.
 	patience = 2 * time.Second
+	// gapPause is the time between two looks whether they have. It is shorter than a write takes: else events would fall behind
+	// under a load that leaves room for them, and be overdue when it does not.
+	gapPause = 4 * time.Millisecond
 	// overdue is the age from which it does not wait for them: in a large rollout they go on for a quarter of an hour.
 	overdue = 30 * time.Second
 	// maxNote and maxName are what the API server accepts.
@@ -190,7 +193,7 @@ func (q *Queue) giveWay(ctx context.Context) {
 			return
 		case <-over:
 			return
-		case <-time.After(20 * time.Millisecond):
+		case <-time.After(gapPause):
 		}
 	}
 }
