@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
@@ -35,6 +36,7 @@ func TestRollouts(t *testing.T) {
 	part("a service is restarted, while agents and controller are killed", restartsUnderKills)
 	part("machines are rebooted once each, while agents and controller are killed", rebootsUnderKills)
 	part("a machine that is not as well as before halts it, until somebody goes on", haltsAndGoesOn)
+	part("a NodeWright that is deleted gives its node back once what runs there has ended", givesTheNodeBack)
 }
 
 func restartsAService(t *testing.T, f *fleet) {
@@ -158,5 +160,30 @@ until grep -q CNIConfigInvalid /run/fettle/status.json; do sleep 0.1; done`,
 		return c.Type == "Halted" && c.Status == metav1.ConditionTrue
 	}) {
 		t.Errorf("it says that it is halted: %+v, error %v", nw.Status.Conditions, err)
+	}
+}
+
+func givesTheNodeBack(t *testing.T, f *fleet) {
+	ctx, first := t.Context(), f.names[0]
+	f.roll(t, "regretted", nodewrightv1alpha1.Interrupt{Type: nodewrightv1alpha1.InterruptService, Services: []string{witness}}, map[string]string{
+		"config.sh": "touch /run/step-waits; until [ -e /run/step-may-end ]; do sleep 0.1; done",
+	})
+	must(t, stack.Await(ctx, "the step to run", func(ctx context.Context) error {
+		_, err := f.Node(first).Machine.Exec(ctx, "test", "-e", "/run/step-waits")
+		return err
+	}))
+	restarts := f.run(t, first, "cat "+restarted)
+	must(t, f.Client.Delete(ctx, &nodewrightv1alpha1.NodeWright{ObjectMeta: metav1.ObjectMeta{Name: "regretted"}}))
+	must(t, stack.Holds(ctx, 5*time.Second, f.TakesPods(first, false)))
+
+	f.run(t, first, "touch /run/step-may-end")
+	must(t, stack.Await(ctx, "the node to be given back", stack.All(f.TakesPods(first, true), func(ctx context.Context) error {
+		if _, err := f.nodeWright(ctx, "regretted"); !apierrors.IsNotFound(err) {
+			return errors.Join(errors.New("the NodeWright is not gone"), err)
+		}
+		return nil
+	})))
+	if now := f.run(t, first, "cat "+restarted); now != restarts {
+		t.Error("the service was restarted for a NodeWright that was deleted")
 	}
 }
