@@ -127,7 +127,12 @@ func TestTheAPIServerAsks(t *testing.T) {
 		})
 	})
 	t.Run("a policy in use is changed", func(t *testing.T) {
-		must(t, admin.Patch(ctx, policy, client.RawPatch(types.MergePatchType, []byte(`{"spec":{"default":{"budget":{"count":3}}}}`))))
+		var err error
+		await.That(t, "the API server to see that the bundle is back", func() bool {
+			err = admin.Patch(ctx, policy, client.RawPatch(types.MergePatchType, []byte(`{"spec":{"default":{"budget":{"count":3}}}}`)))
+			return refusal(err, "failed calling webhook") != nil
+		})
+		must(t, err)
 	})
 
 	stop()
