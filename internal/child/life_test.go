@@ -98,10 +98,11 @@ func TestManyCommandsLeakNothing(t *testing.T) {
 	before := counted(t)
 	batch(*runs)
 	awaitNone(t, "sleep\x001006")
+	await.Goroutines(t, before.goroutines)
 	after := counted(t)
 	t.Logf("before %+v, after %d commands %+v", before, *runs, after)
 	// Threads are never given back, and how many it takes at once is chance; 4 workers need 8 at most.
-	if after.goroutines > before.goroutines || after.files > before.files || after.children > 0 || after.threads > before.threads+16 {
+	if after.files > before.files || after.children > 0 || after.threads > before.threads+16 {
 		t.Errorf("before %+v, after %+v", before, after)
 	}
 }

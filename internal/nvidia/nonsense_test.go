@@ -9,6 +9,7 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/hostfs"
 	"github.com/fettle-dev/fettle/internal/nvidia"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/fakenvml"
 )
 
@@ -73,9 +74,10 @@ func TestManySamplesLeakNothing(t *testing.T) {
 	batch()
 	goroutines, open := runtime.NumGoroutine(), files()
 	batch()
-	if g, o := runtime.NumGoroutine(), files(); g > goroutines || o > open {
-		t.Errorf("%d goroutines and %d files before, %d and %d after", goroutines, open, g, o)
+	if now := files(); now > open {
+		t.Errorf("%d files before, %d after", open, now)
 	}
+	await.Goroutines(t, goroutines)
 	if pids := w.running(); len(pids) > 0 {
 		t.Errorf("running: %v", pids)
 	}

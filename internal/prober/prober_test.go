@@ -478,8 +478,9 @@ func TestManyCallsLeakNothing(t *testing.T) {
 	threads := numbers(t, child, "Threads")
 	batch(8000)
 	t.Logf("child: %d KiB resident, %d KiB of it anonymous, %d threads", numbers(t, child, "VmRSS"), numbers(t, child, "RssAnon"), numbers(t, child, "Threads"))
-	if now := runtime.NumGoroutine(); now > before || p.ChildPID() != child || p.Open() != 0 {
-		t.Errorf("%d goroutines, before %d; child %d, before %d; %d calls open", now, before, p.ChildPID(), child, p.Open())
+	await.Goroutines(t, before)
+	if p.ChildPID() != child || p.Open() != 0 {
+		t.Errorf("child %d, before %d; %d calls open", p.ChildPID(), child, p.Open())
 	}
 	if now := numbers(t, child, "Threads"); now > threads+16 {
 		t.Errorf("%d threads in the child, before %d", now, threads)

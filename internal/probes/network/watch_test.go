@@ -13,6 +13,8 @@ import (
 
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
+
+	"github.com/fettle-dev/fettle/test/await"
 )
 
 func nothing() *interest { return &interest{} }
@@ -152,11 +154,7 @@ func TestSubscriptionsEndWithTheirContext(t *testing.T) {
 	if now := open(t); now > files {
 		t.Errorf("%d files are open, %d were", now, files)
 	}
-	for deadline := time.Now().Add(patience); runtime.NumGoroutine() > goroutines; time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("%d goroutines run, %d did", runtime.NumGoroutine(), goroutines)
-		}
-	}
+	await.Goroutines(t, goroutines)
 }
 
 // open counts netlink sockets among this process's files.

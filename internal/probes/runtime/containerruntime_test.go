@@ -22,6 +22,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/probes/runtime"
 	"github.com/fettle-dev/fettle/internal/unixgrpc"
+	"github.com/fettle-dev/fettle/test/await"
 )
 
 const containerdSocket = "/run/containerd/containerd.sock"
@@ -224,7 +225,7 @@ func TestLooksLeaveNothingBehind(t *testing.T) {
 	for range 200 {
 		look(t, p, patience)
 	}
-	awaitGoroutines(t, kept)
+	await.Goroutines(t, kept)
 	stop()
 	look(t, p, patience)
 	look(t, p, patience)
@@ -232,7 +233,7 @@ func TestLooksLeaveNothingBehind(t *testing.T) {
 	for range 200 {
 		expect(t, look(t, p, patience), health.Fatal, runtime.RuntimeUnreachable, containerdSocket+" does not exist")
 	}
-	awaitGoroutines(t, failed)
+	await.Goroutines(t, failed)
 }
 
 // Checks are made anew at each change of the configuration, and nobody tells the old ones. The connection is not theirs.
@@ -244,17 +245,7 @@ func TestChecksThatAreMadeAnewLeaveNothingBehind(t *testing.T) {
 	for range 50 {
 		expect(t, look(t, containerRuntime(h, nil), patience), health.OK, health.ReasonOK, "containerd v1.7.27 is ready")
 	}
-	awaitGoroutines(t, before)
-}
-
-func awaitGoroutines(t *testing.T, most int) {
-	t.Helper()
-	for deadline := time.Now().Add(time.Minute); gort.NumGoroutine() > most; time.Sleep(10 * time.Millisecond) {
-		gort.GC() // what nobody holds any more is closed
-		if time.Now().After(deadline) {
-			t.Fatalf("%d goroutines, at most %d were expected", gort.NumGoroutine(), most)
-		}
-	}
+	await.Goroutines(t, before)
 }
 
 func TestWhereTheRuntimeIsFound(t *testing.T) {

@@ -459,6 +459,7 @@ func TestManyHungLooksCostOneGoroutineEach(t *testing.T) {
 			}
 			progress = r.Progress()
 		}
+		synctest.Wait()
 		// One each for the looks, one for Run, and one that the runtime may just be ending.
 		if got := runtime.NumGoroutine() - before; got > 30+2 {
 			t.Errorf("%d goroutines for 30 looks that hang", got)
