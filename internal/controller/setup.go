@@ -198,6 +198,7 @@ func (s *setup) addParts(ctx context.Context) error {
 	n.agents = watch.New(watch.Options{
 		Leases: informers[1], Hosts: informers[2], Live: s.mgr.GetAPIReader(), Client: c, Limits: s.o.limits(),
 		Planned: rollouts.Planned, Unreached: s.leadership.unreached,
+		Speaks:  func(node string) bool { return !informers[0].HasSynced() || n.agentSpeaks(ctx, node) },
 		Changed: func(node string) { n.enqueue(node); rollouts.Enqueue(node) }, Log: s.o.Log.WithName("liveness"),
 	})
 	memory.Blind = n.agents.Blind

@@ -130,6 +130,12 @@ func has(node *corev1.Node, host *fettlev1alpha1.Host, like func(corev1.NodeCond
 	})
 }
 
+// agentSpeaks reports whether a silence of its agent would change conditions of the node, as the cache has it.
+func (n *nodes) agentSpeaks(ctx context.Context, name string) bool {
+	node := &corev1.Node{}
+	return n.cache.Get(ctx, client.ObjectKey{Name: name}, node) == nil && has(node, &fettlev1alpha1.Host{}, speaks)
+}
+
 func silenced(c corev1.NodeCondition) bool { return c.Reason == fettlev1alpha1.ReasonAgentSilent }
 func speaks(c corev1.NodeCondition) bool   { return !silenced(c) }
 

@@ -273,6 +273,27 @@ func TestLeaseNamespaceGone(t *testing.T) {
 	}
 }
 
+// So a cluster is where Fettle was removed without letting the agents withdraw, and the controller is installed again before them.
+func TestNodesWithNothingButConditionsOfTheirAgentsSuspend(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	var gone []*agent
+	for i := range 4 {
+		n := w.node(t, fmt.Sprint("left-", i), "left")
+		w.condition(t, n.Name, fettlev1alpha1.ConditionHealthy, corev1.ConditionTrue)
+		gone = append(gone, &agent{node: n})
+	}
+	w.makePolicy(t)
+	w.run(t, fleetOptions(t))
+	await.That(t, "all four are past their grace, and wait", func() bool {
+		status := w.policy(t).Status
+		return status.Agents != nil && status.Agents.Waiting == 4 && status.Verdict == string(fleet.Suspended)
+	})
+	if n := w.unknown(t, gone); n > 0 {
+		t.Errorf("%d nodes say that their agent is silent", n)
+	}
+}
+
 // TestAPIServerAway takes the API server away for longer than an agent may be silent.
 func TestAPIServerAway(t *testing.T) {
 	t.Parallel()

@@ -23,6 +23,8 @@ type agent struct {
 	saidOf        Process
 	// known is true while the silence is one that the cluster was told of before this controller looked.
 	known bool
+	// speaks is true where conditions on the Node are all that is left of the agent: its lease and its Host were both deleted.
+	speaks bool
 	// acted is true while the agent's silence is acted on, and unrecorded until that is on the canary: what the next leader would
 	// not know of counts for nobody.
 	acted, unrecorded bool
@@ -42,8 +44,12 @@ func (a *agent) process(limits liveness.Limits) Process {
 // release takes back that the agent's silence is acted on.
 func (a *agent) release() { a.acted, a.unrecorded = false, false }
 
-// absent reports whether no agent ever appeared. A lease shows that one did, though its Host was made anew and knows nothing of it.
-func (a *agent) absent() bool {
+// absent reports whether no agent ever appeared. A lease shows that one did, though its Host was made anew and knows nothing of it,
+// and so do its conditions.
+func (a *agent) absent() bool { return a.traceless() && !a.speaks }
+
+// traceless reports whether neither a lease nor the Host tells of an agent.
+func (a *agent) traceless() bool {
 	return !a.history.Heard && !a.history.Reported && a.history.Progress == liveness.Progress{}
 }
 

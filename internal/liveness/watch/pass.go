@@ -22,6 +22,9 @@ func (w *Watch) pass(ctx context.Context, policy fleet.Policy, now time.Time) {
 			continue
 		}
 		w.look(a, now)
+		if a.traceless() && !a.acted && w.Speaks != nil {
+			a.speaks = w.Speaks(a.node)
+		}
 		due := a.verdict.State.Quiet() && !a.acted
 		switch {
 		case w.away(a, now):

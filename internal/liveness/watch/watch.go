@@ -28,7 +28,7 @@ type Informer interface {
 	RemoveEventHandler(cache.ResourceEventHandlerRegistration) error
 }
 
-// Options of a Watch. All but Planned and Unreached are required.
+// Options of a Watch. All but Planned, Speaks and Unreached are required.
 type Options struct {
 	// Leases and Hosts are informers of those types; Leases of the namespace fettle-node-lease alone.
 	Leases, Hosts Informer
@@ -40,6 +40,9 @@ type Options struct {
 	// Planned gives until when a node is away on purpose, as for a reboot that the controller has let it make; the zero time
 	// for not. nil plans nothing. It must not block.
 	Planned func(node string) time.Time
+	// Speaks reports whether a Node has conditions of an agent's that a silence would make Unknown. It is asked of nodes that show no
+	// other trace of one. nil knows of none. It must not block.
+	Speaks func(node string) bool
 	// Unreached gives when this process last had to wait for the API server, before it led; the zero time, or nil, for never.
 	Unreached func() time.Time
 	// Changed is called with a node's name when the verdict on its agent has changed. It must not block.
@@ -269,7 +272,7 @@ func (w *Watch) meet(a *agent, host *fettlev1alpha1.Host, now time.Time) {
 	if uid != a.host {
 		a.release()
 		a.history, a.said = liveness.History{}, liveness.Verdict{}
-		a.met = now
+		a.met, a.speaks = now, false
 		a.known = hosts.IsUnknown(host)
 		if before, ok := w.resumed[uid]; ok && before.Said == digest(a.progress) {
 			a.history = liveness.Resume(uid, a.progress, before.Stale.Duration, now)

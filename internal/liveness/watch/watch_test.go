@@ -485,3 +485,33 @@ func TestHostsMadeAnewLiftNoSuspension(t *testing.T) {
 		}
 	})
 }
+
+// Neither does it where the leases are gone as well, and a new leader has nothing to go by but the nodes.
+func TestConditionsOnNodesAreATraceOfAgents(t *testing.T) {
+	for _, tc := range []struct {
+		name     string
+		speaking int // of 100 nodes
+		verdict  fleet.Verdict
+		reason   string
+		overdue  int
+	}{
+		{"there never were agents", 0, fleet.Normal, fleet.ReasonAgentsHeard, 0},
+		{"there was one", 1, fleet.Normal, fleet.ReasonAgentsHeard, 0},
+		{"there was one on each node", 100, fleet.Suspended, fleet.ReasonManyStale, 100},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				lead(t, newServer(), func(r *rig) {
+					for i := range 100 {
+						r.showHost(name(i), false)
+					}
+					r.live(5 * time.Minute)
+					r.verdict(tc.verdict, tc.reason)
+					if counts := r.Counts(); counts[liveness.Overdue] != tc.overdue || counts[liveness.NeverReported] != 100-tc.overdue {
+						t.Errorf("%v, want %d overdue and the others never reported", counts, tc.overdue)
+					}
+				}, func(o *Options) { o.Speaks = func(node string) bool { return node < name(tc.speaking) } })
+			})
+		})
+	}
+}
