@@ -5,15 +5,30 @@ import "testing"
 func TestAMessageIsNotTakenForTheOneBeforeIt(t *testing.T) {
 	for _, tc := range []struct {
 		text string
-		want event
+		want flat
 	}{
-		{"NVRM: Xid (PCI:0000:05:00): 13, a", event{address: "0000:05:00.0", code: 13, text: ", a"}},
-		{"NVRM: Xid (PCI:0000:05:00): 13, b", event{address: "0000:05:00.0", code: 13, text: ", b"}},
-		{"NVRM: Xid (PCI:0000:05:00): 137, b", event{address: "0000:05:00.0", code: 137, text: ", b"}},
-		{"NVRM: Xid (PCI:0000:06:00): 137, b", event{address: "0000:06:00.0", code: 137, text: ", b"}},
+		{"NVRM: Xid (PCI:0000:05:00): 13, a", flat{address: "0000:05:00.0", code: 13, text: ", a"}},
+		{"NVRM: Xid (PCI:0000:05:00): 13, b", flat{address: "0000:05:00.0", code: 13, text: ", b"}},
+		{"NVRM: Xid (PCI:0000:05:00): 137, b", flat{address: "0000:05:00.0", code: 137, text: ", b"}},
+		{"NVRM: Xid (PCI:0000:06:00): 137, b", flat{address: "0000:06:00.0", code: 137, text: ", b"}},
 	} {
-		if got, ok := parse(tc.text); !ok || got != tc.want {
+		if got, ok := parseFlat(tc.text); !ok || got != tc.want {
 			t.Errorf("%s: %+v, %t", tc.text, got, ok)
 		}
 	}
+}
+
+// flat is an event that can be compared.
+type flat struct {
+	ofSwitch      bool
+	address, text string
+	code          int
+}
+
+func parseFlat(text string) (flat, bool) {
+	e, ok := parse(text)
+	if !ok {
+		return flat{}, false
+	}
+	return flat{ofSwitch: e.ofSwitch, address: e.address, text: e.text, code: e.code}, true
 }

@@ -12,12 +12,19 @@ import (
 
 // event is what the driver said of a device.
 type event struct {
+	*head
+	// text after the code.
+	text string
+}
+
+// head is what a message says up to its code. The messages of a storm share it, and it is never changed.
+type head struct {
 	ofSwitch bool
 	// address of the device, as sysfs writes it.
 	address string
 	code    int
-	// text after the code.
-	text string
+	// length is that of the message up to here, in bytes.
+	length int
 }
 
 const (
@@ -48,15 +55,9 @@ func (r Rule) texts() []string {
 
 const pciAddress = `([0-9A-Fa-f]+:[0-9A-Fa-f]+:[0-9A-Fa-f]+(?:\.[0-7])?)`
 
-// head is a message up to its code: what that says, and its length in bytes.
-type head struct {
-	event
-	length int
-}
-
 // Forms of messages.
 var (
-	withCode = []*form.Form[head]{
+	withCode = []*form.Form[*head]{
 		// The bus was not named at first, nor the function until drivers of 2019; a GPU that is partitioned names the instance.
 		headForm(false, `^NVRM: Xid \((?:PCI:)?`+pciAddress+`(?: [^)]*)?\): (\d+)`),
 		headForm(true, `^nvidia-nvswitch\d+: SXid \(PCI:`+pciAddress+`\): (\d+)`),
@@ -64,7 +65,7 @@ var (
 	// Without a code: "NVRM: GPU 0000:05:00.0: GPU has fallen off the bus.", "NVRM: The NVIDIA GPU 0000:05:00.0 … fell off …".
 	// The latter is one message of three lines.
 	fellOffBus = form.New(`(?s)^NVRM: (?:The NVIDIA )?GPU (?:at )?(?:PCI:)?`+pciAddress+`.*?f[ea]ll(?:en)? off the bus`,
-		func(_ *regexp.Regexp, m []string) (event, bool) { return made(false, m[1], strconv.Itoa(fellOff)) })
+		func(_ *regexp.Regexp, m []string) (*head, bool) { return made(false, m[0], m[1], strconv.Itoa(fellOff)) })
 	// A device that the kernel finds on the bus is not the one that was there before.
 	foundOnBus = form.New(`^pci `+pciAddress+`: \[10de:`, func(_ *regexp.Regexp, m []string) (string, bool) {
 		at, err := nvidia.ParseAddress(m[1])
@@ -72,11 +73,8 @@ var (
 	})
 )
 
-func headForm(ofSwitch bool, source string) *form.Form[head] {
-	return form.New(source, func(_ *regexp.Regexp, m []string) (head, bool) {
-		e, ok := made(ofSwitch, m[1], m[2])
-		return head{e, len(m[0])}, ok
-	})
+func headForm(ofSwitch bool, source string) *form.Form[*head] {
+	return form.New(source, func(_ *regexp.Regexp, m []string) (*head, bool) { return made(ofSwitch, m[0], m[1], m[2]) })
 }
 
 // parse reads a message of the driver's about a device.
@@ -86,31 +84,30 @@ func parse(text string) (event, bool) {
 			return h.with(text[h.length:]), true
 		}
 	}
-	return fellOffBus.Read(text)
+	h, is := fellOffBus.Read(text)
+	return event{head: h}, is
 }
 
-func made(ofSwitch bool, address, code string) (event, bool) {
+func made(ofSwitch bool, whole, address, code string) (*head, bool) {
 	n, err := strconv.Atoi(code)
 	if !strings.Contains(address, ".") {
 		address += ".0"
 	}
 	at, failed := nvidia.ParseAddress(address)
 	if err != nil || failed != nil {
-		return event{}, false
+		return nil, false
 	}
-	return event{ofSwitch: ofSwitch, address: at, code: n}, true
+	return &head{ofSwitch: ofSwitch, address: at, code: n, length: len(whole)}, true
 }
 
 // with gives the event with the text that follows its code.
-func (e event) with(text string) event {
-	e.text = text
-	if e.code != recoveryAction {
-		return e
+func (h *head) with(text string) event {
+	if h.code == recoveryAction {
+		if before, now, found := strings.Cut(text, " to 0x"); found && strings.Contains(before, "changed from") {
+			text = now // what the driver wanted before does not matter
+		}
 	}
-	if before, now, found := strings.Cut(text, " to 0x"); found && strings.Contains(before, "changed from") {
-		e.text = now // what the driver wanted before does not matter
-	}
-	return e
+	return event{h, text}
 }
 
 // asksForNothing reports whether the text of Xid 154 says that nothing more is to be done.

@@ -139,7 +139,10 @@ func (p policy) rules() []tally.Rule {
 			Reason: r.reason(), Texts: r.texts(), Count: r.Count, Within: r.Within, Key: p.key(i), Mended: r.mended(),
 			Match: func(text string) (string, bool) {
 				e, is := parse(text)
-				return e.address, is && r.Severity != info && p.holds(i, e)
+				if !is {
+					return "", false
+				}
+				return e.address, r.Severity != info && p.holds(i, e)
 			},
 			Ends: &tally.Rule{Match: func(text string) (string, bool) {
 				e, is := parse(text)

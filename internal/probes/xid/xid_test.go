@@ -23,23 +23,23 @@ import (
 func TestParse(t *testing.T) {
 	for _, tc := range []struct {
 		driver, text string
-		want         event
+		want         flat
 	}{
-		{"of 2012", "NVRM: Xid (0000:03:00): 6, PE0005", event{address: "0000:03:00.0", code: 6, text: ", PE0005"}},
-		{"of 2016", "NVRM: Xid (PCI:0000:03:00): 14, Channel 00000001", event{address: "0000:03:00.0", code: 14, text: ", Channel 00000001"}},
-		{"470", "NVRM: Xid (PCI:0000:05:00): 79, pid='<unknown>', name=<unknown>, GPU has fallen off the bus.", event{address: "0000:05:00.0", code: 79, text: ", pid='<unknown>', name=<unknown>, GPU has fallen off the bus."}},
-		{"535", "NVRM: Xid (PCI:0000:9B:00): 31, pid=1234, name=python, Ch 00000008, intr 00000000.", event{address: "0000:9b:00.0", code: 31, text: ", pid=1234, name=python, Ch 00000008, intr 00000000."}},
-		{"535, partitioned", "NVRM: Xid (PCI:0000:b7:00 GPU-I:05): 13, pid=1, name=x, Graphics SM Warp Exception", event{address: "0000:b7:00.0", code: 13, text: ", pid=1, name=x, Graphics SM Warp Exception"}},
-		{"580", "NVRM: Xid (PCI:00000018:01:00.0): 149, NETIR_LINK_EVT Fatal XC1 i0 Link 08", event{address: "0018:01:00.0", code: 149, text: ", NETIR_LINK_EVT Fatal XC1 i0 Link 08"}},
-		{"565", "NVRM: Xid (PCI:0000:9b:00): 154, GPU recovery action changed from 0x0 (None) to 0x1 (GPU Reset Required)", event{address: "0000:9b:00.0", code: 154, text: "1 (GPU Reset Required)"}},
-		{"470", "nvidia-nvswitch3: SXid (PCI:0000:c2:00.0): 24007, Fatal, Link 45 sourcequeue", event{ofSwitch: true, address: "0000:c2:00.0", code: 24007, text: ", Fatal, Link 45 sourcequeue"}},
-		{"535", "NVRM: GPU 0000:05:00.0: GPU has fallen off the bus.", event{address: "0000:05:00.0", code: 79}},
-		{"550", "NVRM: The NVIDIA GPU 0000:04:00.0 (PCI ID: 10de:2330) has fallen off the bus and is not responding to commands.", event{address: "0000:04:00.0", code: 79}},
-		{"535, in lines", "NVRM: The NVIDIA GPU 0000:04:00.0\nNVRM: (PCI ID: 10de:2330) installed in this system has\nNVRM: fallen off the bus and is not responding to commands.", event{address: "0000:04:00.0", code: 79}},
-		{"390", "NVRM: GPU at 0000:04:00.0 has fallen off the bus.", event{address: "0000:04:00.0", code: 79}},
+		{"of 2012", "NVRM: Xid (0000:03:00): 6, PE0005", flat{address: "0000:03:00.0", code: 6, text: ", PE0005"}},
+		{"of 2016", "NVRM: Xid (PCI:0000:03:00): 14, Channel 00000001", flat{address: "0000:03:00.0", code: 14, text: ", Channel 00000001"}},
+		{"470", "NVRM: Xid (PCI:0000:05:00): 79, pid='<unknown>', name=<unknown>, GPU has fallen off the bus.", flat{address: "0000:05:00.0", code: 79, text: ", pid='<unknown>', name=<unknown>, GPU has fallen off the bus."}},
+		{"535", "NVRM: Xid (PCI:0000:9B:00): 31, pid=1234, name=python, Ch 00000008, intr 00000000.", flat{address: "0000:9b:00.0", code: 31, text: ", pid=1234, name=python, Ch 00000008, intr 00000000."}},
+		{"535, partitioned", "NVRM: Xid (PCI:0000:b7:00 GPU-I:05): 13, pid=1, name=x, Graphics SM Warp Exception", flat{address: "0000:b7:00.0", code: 13, text: ", pid=1, name=x, Graphics SM Warp Exception"}},
+		{"580", "NVRM: Xid (PCI:00000018:01:00.0): 149, NETIR_LINK_EVT Fatal XC1 i0 Link 08", flat{address: "0018:01:00.0", code: 149, text: ", NETIR_LINK_EVT Fatal XC1 i0 Link 08"}},
+		{"565", "NVRM: Xid (PCI:0000:9b:00): 154, GPU recovery action changed from 0x0 (None) to 0x1 (GPU Reset Required)", flat{address: "0000:9b:00.0", code: 154, text: "1 (GPU Reset Required)"}},
+		{"470", "nvidia-nvswitch3: SXid (PCI:0000:c2:00.0): 24007, Fatal, Link 45 sourcequeue", flat{ofSwitch: true, address: "0000:c2:00.0", code: 24007, text: ", Fatal, Link 45 sourcequeue"}},
+		{"535", "NVRM: GPU 0000:05:00.0: GPU has fallen off the bus.", flat{address: "0000:05:00.0", code: 79}},
+		{"550", "NVRM: The NVIDIA GPU 0000:04:00.0 (PCI ID: 10de:2330) has fallen off the bus and is not responding to commands.", flat{address: "0000:04:00.0", code: 79}},
+		{"535, in lines", "NVRM: The NVIDIA GPU 0000:04:00.0\nNVRM: (PCI ID: 10de:2330) installed in this system has\nNVRM: fallen off the bus and is not responding to commands.", flat{address: "0000:04:00.0", code: 79}},
+		{"390", "NVRM: GPU at 0000:04:00.0 has fallen off the bus.", flat{address: "0000:04:00.0", code: 79}},
 	} {
 		t.Run(tc.driver+"/"+tc.text, func(t *testing.T) {
-			if got, ok := parse(tc.text); !ok || got != tc.want {
+			if got, ok := parseFlat(tc.text); !ok || got != tc.want {
 				t.Errorf("%+v, %t", got, ok)
 			}
 			if !slices.ContainsFunc(Rule{Switch: tc.want.ofSwitch, Codes: []int{tc.want.code}}.texts(), func(text string) bool { return strings.Contains(tc.text, text) }) {
