@@ -14,8 +14,9 @@ import (
 )
 
 const (
-	// noticeEvery is how often the service manager's view is brought up to date, and the watchdog considered.
-	noticeEvery = time.Second
+	// noticeEvery is how often the service manager's view is brought up to date, and the watchdog considered, while the agent starts
+	// or where the watchdog is short; noticeLater is how often otherwise.
+	noticeEvery, noticeLater = time.Second, 5 * time.Second
 	// readyAtLatest : an agent whose checks take longer to be decided than this is up all the same.
 	readyAtLatest = 30 * time.Second
 )
@@ -62,7 +63,7 @@ func (n *notifier) run(ctx context.Context) {
 		progress = n.progress()
 		fed      = started
 	)
-	for pause(ctx, noticeEvery) {
+	for pause(ctx, n.between(patience)) {
 		var lines []string
 		report := n.latest()
 		now := n.progress()
@@ -87,6 +88,14 @@ func (n *notifier) run(ctx context.Context) {
 		}
 	}
 	_, _ = daemon.SdNotify(false, daemon.SdNotifyStopping)
+}
+
+// between is the time to the next notice, with a watchdog of that patience; 0 for none.
+func (n *notifier) between(patience time.Duration) time.Duration {
+	if n.isReady() && (patience == 0 || patience/4 >= noticeLater) {
+		return noticeLater
+	}
+	return noticeEvery
 }
 
 func (n *notifier) isReady() bool {

@@ -10,7 +10,7 @@ import (
 
 const (
 	// watchEvery is how often the watchdog looks.
-	watchEvery = time.Second
+	watchEvery = 10 * time.Second
 	// stalledAtMost is how long an agent lives on whose checks make no progress. It is behind the minute of the unit's
 	// watchdog: there systemd ends it first, in a pod nothing else does.
 	stalledAtMost = 2 * time.Minute

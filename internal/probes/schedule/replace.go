@@ -107,7 +107,7 @@ func (s *Scheduler) Reseed(seed string) {
 
 // rephase puts a check on the grid of a seed and of its interval.
 func (p *plan) rephase(seed string, now time.Time) {
-	p.phase = spread(seed+"/phase/"+p.Name, p.Interval)
+	p.phase = phaseOf(seed, p.Check)
 	due := p.due
 	p.plan(now, false, 0)
 	p.due = earlier(p.due, due) // what was due sooner, as an early look, is

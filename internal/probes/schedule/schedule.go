@@ -96,8 +96,18 @@ func (s *Scheduler) newPlan(c Check) *plan {
 	return &plan{
 		Check: c,
 		first: spread(s.seed+"/first/"+c.Name, min(firstLooksWithin, c.Interval/10)),
-		phase: spread(s.seed+"/phase/"+c.Name, c.Interval),
+		phase: phaseOf(s.seed, c),
 	}
+}
+
+// phaseOf is the time from a check's start to the grid of its regular looks. Where the interval leaves a choice the checks of a
+// machine are whole ticks apart, so that a look takes the place of a tick: to wake a process costs more than most looks do.
+func phaseOf(seed string, c Check) time.Duration {
+	phase := spread(seed+"/phase/"+c.Name, c.Interval)
+	if c.Interval < 10*tick {
+		return phase
+	}
+	return (phase.Truncate(tick) + spread(seed+"/phase", tick)) % c.Interval
 }
 
 // spread picks a duration in [0, within) from a seed.

@@ -118,6 +118,26 @@ func TestMachinesDoNotLookInStep(t *testing.T) {
 	})
 }
 
+func TestChecksOfAMachineShareWakeUps(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var checks []schedule.Check
+		for i := range 50 {
+			checks = append(checks, check(fmt.Sprint("check-", i), well))
+		}
+		r := run(t, checks...)
+		time.Sleep(5 * time.Minute)
+		r.stop()
+		within, seconds := map[time.Duration]bool{}, map[time.Duration]bool{}
+		for _, c := range checks {
+			at := r.of(c.Name)[2].at
+			within[at%time.Second], seconds[at.Truncate(time.Second)] = true, true
+		}
+		if len(within) != 1 || len(seconds) < 15 {
+			t.Errorf("50 checks look at %d places within a second, want 1, and in %d seconds, want many", len(within), len(seconds))
+		}
+	})
+}
+
 func TestUnsettledCheckIsLookedAtAgainAfterASecond(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := &diary{}
