@@ -28,9 +28,21 @@ func GiveBackProgram() {
 	constant := isPositioned()
 	for _, m := range maps {
 		if m.Pathname == program && !m.Perms.Write && (m.Perms.Execute || constant) {
-			_, _, _ = unix.Syscall(unix.SYS_MADVISE, m.StartAddr, m.EndAddr-m.StartAddr, unix.MADV_DONTNEED)
+			giveBack(m.StartAddr, m.EndAddr)
 		}
 	}
+}
+
+// piece is how much the kernel maps around a fault by default (fault_around_bytes).
+const piece = 64 << 10
+
+// giveBack unmaps a range of a file. The page cache may hold the file in folios of up to 2 MiB, each of which is mapped and kept
+// as a whole for one function in it. To call a part of a folio cold splits it (madvise(2), MADV_COLD); nothing is read or dropped.
+func giveBack(start, end uintptr) {
+	for at := start; at < end; at += piece {
+		_, _, _ = unix.Syscall(unix.SYS_MADVISE, at, min(piece, end-at), unix.MADV_COLD) // it only costs memory
+	}
+	_, _, _ = unix.Syscall(unix.SYS_MADVISE, start, end-start, unix.MADV_DONTNEED)
 }
 
 // isPositioned reports whether the program was linked to fixed addresses. Of one that was not, pages that are only read differ
