@@ -366,101 +366,76 @@ spec:
                               env:
                                 description: env of the package's steps.
                                 items:
-                                  description: EnvVar represents an environment variable
-                                    present in a Container.
+                                  description: EnvVar is a variable in the environment
+                                    of a package's steps, written as that of a container.
                                   properties:
                                     name:
-                                      description: |-
-                                        Name of the environment variable.
-                                        May consist of any printable ASCII characters except '='.
+                                      description: name of the variable.
                                       type: string
                                     value:
-                                      description: |-
-                                        Variable references $(VAR_NAME) are expanded
-                                        using the previously defined environment variables in the container and
-                                        any service environment variables. If a variable cannot be resolved,
-                                        the reference in the input string will be unchanged. Double $$ are reduced
-                                        to a single $, which allows for escaping the $(VAR_NAME) syntax: i.e.
-                                        "$$(VAR_NAME)" will produce the string literal "$(VAR_NAME)".
-                                        Escaped references will never be expanded, regardless of whether the variable
-                                        exists or not.
-                                        Defaults to "".
+                                      description: value of the variable. $(NAME)
+                                        in it stands for a variable that comes before,
+                                        and $$ for a $.
                                       type: string
                                     valueFrom:
-                                      description: Source for the environment variable's
-                                        value. Cannot be used if value is not empty.
+                                      description: valueFrom is where the value is
+                                        taken from; it excludes value.
                                       properties:
                                         configMapKeyRef:
-                                          description: Selects a key of a ConfigMap.
+                                          description: configMapKeyRef is a key of
+                                            a ConfigMap in the controller's namespace.
                                           properties:
                                             key:
-                                              description: The key to select.
+                                              description: key in it.
                                               type: string
                                             name:
                                               default: ""
-                                              description: |-
-                                                Name of the referent.
-                                                This field is effectively required, but due to backwards compatibility is
-                                                allowed to be empty. Instances of this type with an empty value here are
-                                                almost certainly wrong.
-                                                More info: https://kubernetes.io/docs/concepts/overview/working-with-objects/names/#names
+                                              description: name of the object.
                                               type: string
                                             optional:
-                                              description: Specify whether the ConfigMap
-                                                or its key must be defined
+                                              description: optional leaves the variable
+                                                out where the object or the key is
+                                                missing; else that is an error.
                                               type: boolean
                                           required:
                                           - key
                                           type: object
                                           x-kubernetes-map-type: atomic
                                         fieldRef:
-                                          description: |-
-                                            Selects a field of the pod: supports metadata.name, metadata.namespace, `metadata.labels['<KEY>']`, `metadata.annotations['<KEY>']`,
-                                            spec.nodeName, spec.serviceAccountName, status.hostIP, status.podIP, status.podIPs.
+                                          description: 'fieldRef is a field of a pod.
+                                            Steps run in none: a host has spec.nodeName
+                                            alone.'
                                           properties:
                                             apiVersion:
-                                              description: Version of the schema the
-                                                FieldPath is written in terms of,
-                                                defaults to "v1".
+                                              description: apiVersion that the path
+                                                is of.
                                               type: string
                                             fieldPath:
-                                              description: Path of the field to select
-                                                in the specified API version.
+                                              description: fieldPath of the field,
+                                                as spec.nodeName.
                                               type: string
                                           required:
                                           - fieldPath
                                           type: object
                                           x-kubernetes-map-type: atomic
                                         fileKeyRef:
-                                          description: |-
-                                            FileKeyRef selects a key of the env file.
-                                            Requires the EnvFiles feature gate to be enabled.
+                                          description: fileKeyRef is a key of a file
+                                            in a pod's volume. Steps have none, so
+                                            it has no value.
                                           properties:
                                             key:
-                                              description: |-
-                                                The key within the env file. An invalid key will prevent the pod from starting.
-                                                The keys defined within a source may consist of any printable ASCII characters except '='.
-                                                During Alpha stage of the EnvFiles feature gate, the key size is limited to 128 characters.
+                                              description: key in the file.
                                               type: string
                                             optional:
                                               default: false
-                                              description: |-
-                                                Specify whether the file or its key must be defined. If the file or key
-                                                does not exist, then the env var is not published.
-                                                If optional is set to true and the specified key does not exist,
-                                                the environment variable will not be set in the Pod's containers.
-
-                                                If optional is set to false and the specified key does not exist,
-                                                an error will be returned during Pod creation.
+                                              description: optional says that the
+                                                file or the key may be missing.
                                               type: boolean
                                             path:
-                                              description: |-
-                                                The path within the volume from which to select the file.
-                                                Must be relative and may not contain the '..' path or start with '..'.
+                                              description: path of the file in it.
                                               type: string
                                             volumeName:
-                                              description: The name of the volume
-                                                mount containing the env file.
+                                              description: volumeName of the volume.
                                               type: string
                                           required:
                                           - key
@@ -469,53 +444,46 @@ spec:
                                           type: object
                                           x-kubernetes-map-type: atomic
                                         resourceFieldRef:
-                                          description: |-
-                                            Selects a resource of the container: only resources limits and requests
-                                            (limits.cpu, limits.memory, limits.ephemeral-storage, requests.cpu, requests.memory and requests.ephemeral-storage) are currently supported.
+                                          description: resourceFieldRef is a resource
+                                            of a container. Steps run in none, so
+                                            it has no value.
                                           properties:
                                             containerName:
-                                              description: 'Container name: required
-                                                for volumes, optional for env vars'
+                                              description: containerName of the container.
                                               type: string
                                             divisor:
                                               anyOf:
                                               - type: integer
                                               - type: string
-                                              description: Specifies the output format
-                                                of the exposed resources, defaults
-                                                to "1"
+                                              description: divisor is the unit of
+                                                the value.
                                               maxLength: 64
                                               pattern: ^[+-]?([0-9]+(\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]{1,2})?$
                                               x-kubernetes-int-or-string: true
                                             resource:
-                                              description: 'Required: resource to
-                                                select'
+                                              description: resource of it, as limits.cpu.
                                               type: string
                                           required:
                                           - resource
                                           type: object
                                           x-kubernetes-map-type: atomic
                                         secretKeyRef:
-                                          description: Selects a key of a secret in
-                                            the pod's namespace
+                                          description: secretKeyRef is a key of a
+                                            Secret in the controller's namespace.
+                                            Its value is sealed to the agent of each
+                                            node.
                                           properties:
                                             key:
-                                              description: The key of the secret to
-                                                select from.  Must be a valid secret
-                                                key.
+                                              description: key in it.
                                               type: string
                                             name:
                                               default: ""
-                                              description: |-
-                                                Name of the referent.
-                                                This field is effectively required, but due to backwards compatibility is
-                                                allowed to be empty. Instances of this type with an empty value here are
-                                                almost certainly wrong.
-                                                More info: https://kubernetes.io/docs/concepts/overview/working-with-objects/names/#names
+                                              description: name of the object.
                                               type: string
                                             optional:
-                                              description: Specify whether the Secret
-                                                or its key must be defined
+                                              description: optional leaves the variable
+                                                out where the object or the key is
+                                                missing; else that is an error.
                                               type: boolean
                                           required:
                                           - key

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -160,9 +159,9 @@ func testNodeWrights(t *testing.T, c client.Client) {
 		{name: "an uninstall", change: of(func(p *pkg) { p.Uninstall = &v1alpha1.Uninstall{Enabled: true, Apply: true} })},
 		{name: "an uninstall that is not enabled", change: of(func(p *pkg) { p.Uninstall = &v1alpha1.Uninstall{Apply: true} }), says: "uninstall.apply needs uninstall.enabled"},
 		{name: "tolerations and variables", change: func(nw *object) {
-			nw.Spec.AdditionalTolerations = []corev1.Toleration{{Key: "nvidia.com/gpu", Operator: "Exists", TolerationSeconds: new(int64(5))}}
+			nw.Spec.AdditionalTolerations = []v1alpha1.Toleration{{Key: "nvidia.com/gpu", Operator: "Exists", TolerationSeconds: new(int64(5))}}
 			of(func(p *pkg) {
-				p.Env = []corev1.EnvVar{{Name: "A", ValueFrom: &corev1.EnvVarSource{SecretKeyRef: &corev1.SecretKeySelector{LocalObjectReference: corev1.LocalObjectReference{Name: "s"}, Key: "k"}}}}
+				p.Env = []v1alpha1.EnvVar{{Name: "A", ValueFrom: &v1alpha1.EnvVarSource{SecretKeyRef: &v1alpha1.KeySelector{Name: "s", Key: "k"}}}}
 			})(nw)
 		}},
 	} {

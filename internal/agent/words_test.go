@@ -94,8 +94,8 @@ func TestLogFormat(t *testing.T) {
 }
 
 // What is linked is resident: typed clientsets and informers cost an agent twice its memory. The linters look at imports
-// of the agent's own packages; this looks at all that comes along. The types of k8s.io/api/core/v1 come with NodeWrights,
-// whose env and tolerations they are; clients and informers for them must not.
+// of the agent's own packages; this looks at all that comes along. One type of k8s.io/api/core/v1 brings all
+// the others, since the package registers them.
 func TestTheAgentLinksNoClientsets(t *testing.T) {
 	out, err := exec.CommandContext(t.Context(), "go", "list", "-deps", "../../cmd/nodeagent").Output()
 	if err != nil {
@@ -108,7 +108,7 @@ func TestTheAgentLinksNoClientsets(t *testing.T) {
 	for _, pkg := range linked {
 		for _, forbidden := range []string{
 			"k8s.io/client-go/kubernetes", "k8s.io/client-go/informers", "k8s.io/client-go/tools/cache", "k8s.io/client-go/dynamic",
-			"sigs.k8s.io/controller-runtime",
+			"sigs.k8s.io/controller-runtime", "k8s.io/api/core/v1",
 		} {
 			if pkg == forbidden || strings.HasPrefix(pkg, forbidden+"/") {
 				t.Errorf("the agent links %s", pkg)

@@ -35,7 +35,7 @@ func TestTheObjectsOfTheHealthGateAreWatched(t *testing.T) {
 	policy.Spec.HealthGate = &fettlev1alpha1.HealthGate{Objects: []fettlev1alpha1.GateObject{{APIVersion: "v1", Kind: "ConfigMap", Namespace: Namespace, Name: "router"}}}
 	nw := &nodewrightv1alpha1.NodeWright{ObjectMeta: metav1.ObjectMeta{Name: "tuning"}}
 	nw.Spec.Packages = map[string]nodewrightv1alpha1.Package{"sysctl": {Version: "1.0.0", Image: "example.com/sysctl"}}
-	nw.Spec.AdditionalTolerations = []corev1.Toleration{{Key: corev1.TaintNodeNotReady, Operator: corev1.TolerationOpExists}} // nobody lifts it here
+	nw.Spec.AdditionalTolerations = []nodewrightv1alpha1.Toleration{{Key: corev1.TaintNodeNotReady, Operator: "Exists"}} // nobody lifts it here
 	nw.Spec.InterruptionBudget = &nodewrightv1alpha1.InterruptionBudget{Count: new(int32(1))}
 	w.node(t, "a", "gpu")
 	w.node(t, "b", "gpu")

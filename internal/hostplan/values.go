@@ -5,8 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	corev1 "k8s.io/api/core/v1"
-
+	"github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/sealing"
 )
 
@@ -58,7 +57,7 @@ func (s Sealed) PullSecret(uid string) (content []byte, there bool, err error) {
 }
 
 // environment is the env of a package, as a kubelet would hand it to a container.
-func (c *compiler) environment(uid, pkg string, vars []corev1.EnvVar) (map[string]string, error) {
+func (c *compiler) environment(uid, pkg string, vars []v1alpha1.EnvVar) (map[string]string, error) {
 	env := map[string]string{}
 	for _, v := range vars {
 		if v.ValueFrom == nil {
@@ -76,7 +75,7 @@ func (c *compiler) environment(uid, pkg string, vars []corev1.EnvVar) (map[strin
 	return env, nil
 }
 
-func (c *compiler) valueFrom(uid, pkg string, v corev1.EnvVar) (value string, there bool, err error) {
+func (c *compiler) valueFrom(uid, pkg string, v v1alpha1.EnvVar) (value string, there bool, err error) {
 	if from := v.ValueFrom.FieldRef; from != nil && from.FieldPath == nodeNameField {
 		return c.facts.Node, true, nil
 	}
@@ -98,7 +97,7 @@ func (c *compiler) valueFrom(uid, pkg string, v corev1.EnvVar) (value string, th
 const nodeNameField = "spec.nodeName"
 
 // NoValue says why a variable has no value on a host without a cluster; empty when it has one.
-func NoValue(v corev1.EnvVar) string {
+func NoValue(v v1alpha1.EnvVar) string {
 	switch from := v.ValueFrom; {
 	case from == nil, isOptional(from):
 		return ""
@@ -112,7 +111,7 @@ func NoValue(v corev1.EnvVar) string {
 	return "there is no pod or volume to take it from; write it into value"
 }
 
-func isOptional(from *corev1.EnvVarSource) bool {
+func isOptional(from *v1alpha1.EnvVarSource) bool {
 	return from.SecretKeyRef != nil && from.SecretKeyRef.Optional != nil && *from.SecretKeyRef.Optional ||
 		from.ConfigMapKeyRef != nil && from.ConfigMapKeyRef.Optional != nil && *from.ConfigMapKeyRef.Optional
 }

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
-	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -62,7 +61,7 @@ func TestWorkOfAPackageThatSaysEverything(t *testing.T) {
 		p.DependsOn = map[string]v1alpha1.PackageVersion{"base": "2.0.0"}
 		p.ConfigMap = map[string]string{"a.conf": "1", "b.conf": "1", "c.conf": "2"}
 		p.ConfigInterrupts = map[string]v1alpha1.Interrupt{"a.*": {Type: v1alpha1.InterruptReboot}}
-		p.Env = []corev1.EnvVar{{Name: "A", Value: "1"}}
+		p.Env = []v1alpha1.EnvVar{{Name: "A", Value: "1"}}
 		p.Resources = &v1alpha1.PackageResources{CPURequest: new(resource.MustParse("100m")), CPULimit: new(resource.MustParse("1.5")),
 			MemoryRequest: new(resource.MustParse("128Mi")), MemoryLimit: new(resource.MustParse("1G"))}
 		p.GracefulShutdown, p.StageTimeout = lasting(5*time.Minute), lasting(0)
@@ -128,25 +127,25 @@ func TestMetadata(t *testing.T) {
 	}
 }
 
-func secret(optional bool) *corev1.EnvVarSource {
-	return &corev1.EnvVarSource{SecretKeyRef: &corev1.SecretKeySelector{Key: "k", Optional: &optional}}
+func secret(optional bool) *v1alpha1.EnvVarSource {
+	return &v1alpha1.EnvVarSource{SecretKeyRef: &v1alpha1.KeySelector{Key: "k", Optional: &optional}}
 }
 
 func TestEnvironment(t *testing.T) {
 	for _, tc := range []struct {
 		name string
-		env  []corev1.EnvVar
+		env  []v1alpha1.EnvVar
 		want map[string]string
 		says string // why it is refused
 	}{
-		{name: "later ones win", env: []corev1.EnvVar{{Name: "A", Value: "1"}, {Name: "A", Value: "2"}}, want: map[string]string{"A": "2"}},
-		{name: "one that names another before it", env: []corev1.EnvVar{{Name: "A", Value: "1"}, {Name: "B", Value: "<$(A)>"}}, want: map[string]string{"A": "1", "B": "<1>"}},
-		{name: "one that names another after it", env: []corev1.EnvVar{{Name: "B", Value: "$(A)"}, {Name: "A", Value: "1"}}, want: map[string]string{"A": "1", "B": "$(A)"}},
-		{name: "dollars", env: []corev1.EnvVar{{Name: "A", Value: "1"}, {Name: "B", Value: "$$(A) $A $(A $$ 5$"}}, want: map[string]string{"A": "1", "B": "$(A) $A $(A $ 5$"}},
-		{name: "the name of the node", env: []corev1.EnvVar{{Name: "A", ValueFrom: &corev1.EnvVarSource{FieldRef: &corev1.ObjectFieldSelector{FieldPath: "spec.nodeName"}}}}, want: map[string]string{"A": "rack1-a"}},
-		{name: "a secret that may be missing", env: []corev1.EnvVar{{Name: "A", ValueFrom: secret(true)}}, want: map[string]string{}},
-		{name: "a secret", env: []corev1.EnvVar{{Name: "A", ValueFrom: secret(false)}}, says: "package tuning: env A: without a cluster there are no Secrets"},
-		{name: "another field", env: []corev1.EnvVar{{Name: "A", ValueFrom: &corev1.EnvVarSource{FieldRef: &corev1.ObjectFieldSelector{FieldPath: "status.podIP"}}}}, says: `there is no pod that has a field "status.podIP"`},
+		{name: "later ones win", env: []v1alpha1.EnvVar{{Name: "A", Value: "1"}, {Name: "A", Value: "2"}}, want: map[string]string{"A": "2"}},
+		{name: "one that names another before it", env: []v1alpha1.EnvVar{{Name: "A", Value: "1"}, {Name: "B", Value: "<$(A)>"}}, want: map[string]string{"A": "1", "B": "<1>"}},
+		{name: "one that names another after it", env: []v1alpha1.EnvVar{{Name: "B", Value: "$(A)"}, {Name: "A", Value: "1"}}, want: map[string]string{"A": "1", "B": "$(A)"}},
+		{name: "dollars", env: []v1alpha1.EnvVar{{Name: "A", Value: "1"}, {Name: "B", Value: "$$(A) $A $(A $$ 5$"}}, want: map[string]string{"A": "1", "B": "$(A) $A $(A $ 5$"}},
+		{name: "the name of the node", env: []v1alpha1.EnvVar{{Name: "A", ValueFrom: &v1alpha1.EnvVarSource{FieldRef: &v1alpha1.ObjectFieldSelector{FieldPath: "spec.nodeName"}}}}, want: map[string]string{"A": "rack1-a"}},
+		{name: "a secret that may be missing", env: []v1alpha1.EnvVar{{Name: "A", ValueFrom: secret(true)}}, want: map[string]string{}},
+		{name: "a secret", env: []v1alpha1.EnvVar{{Name: "A", ValueFrom: secret(false)}}, says: "package tuning: env A: without a cluster there are no Secrets"},
+		{name: "another field", env: []v1alpha1.EnvVar{{Name: "A", ValueFrom: &v1alpha1.EnvVarSource{FieldRef: &v1alpha1.ObjectFieldSelector{FieldPath: "status.podIP"}}}}, says: `there is no pod that has a field "status.podIP"`},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			n := compiled(t, entry("a", 0, packaged(func(p *v1alpha1.Package) { p.Env = tc.env })), hostplan.DefaultOptions())
@@ -166,7 +165,7 @@ func TestSealedValuesAreOpened(t *testing.T) {
 		t.Fatal(err)
 	}
 	e := entry("a", 0, packaged(func(p *v1alpha1.Package) {
-		p.Env = []corev1.EnvVar{{Name: "TOKEN", ValueFrom: secret(false)}, {Name: "URL", Value: "https://$(TOKEN)@registry.example"}}
+		p.Env = []v1alpha1.EnvVar{{Name: "TOKEN", ValueFrom: secret(false)}, {Name: "URL", Value: "https://$(TOKEN)@registry.example"}}
 	}))
 	place := sealing.Binding{NodeUID: "node", Work: e.UID, Name: hostplan.ValueName("tuning", "TOKEN")}
 	text, err := sealing.Seal(key.PublicKey(), []byte("s3cr3t"), place)
@@ -193,7 +192,7 @@ func TestSealedValuesAreOpened(t *testing.T) {
 
 // What is refused may hold up others, and is no work for the runner: what was wanted of it before stays wanted.
 func TestWhatIsRefusedIsNoWork(t *testing.T) {
-	bad := entry("a", 1, packaged(func(p *v1alpha1.Package) { p.Env = []corev1.EnvVar{{Name: "A", ValueFrom: secret(false)}} }))
+	bad := entry("a", 1, packaged(func(p *v1alpha1.Package) { p.Env = []v1alpha1.EnvVar{{Name: "A", ValueFrom: secret(false)}} }))
 	plan := hostplan.Compile([]hostplan.Entry{bad, entry("b", 2)}, hostplan.Facts{}, hostplan.DefaultOptions(), nil, start)
 	if works := plan.Works(); len(works) != 1 || works[0].NodeWright != "b" || works[0].Plan.Admitted || plan.NodeWrights[1].After != "a" {
 		t.Errorf("%+v", plan)

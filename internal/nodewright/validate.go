@@ -9,7 +9,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/Masterminds/semver/v3"
-	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/validation"
@@ -168,7 +167,7 @@ func validateConfig(at *field.Path, p v1alpha1.Package) field.ErrorList {
 }
 
 // validateEnv holds variables against what an API server takes in a container.
-func validateEnv(at *field.Path, env []corev1.EnvVar) field.ErrorList {
+func validateEnv(at *field.Path, env []v1alpha1.EnvVar) field.ErrorList {
 	var all field.ErrorList
 	for i, v := range env {
 		at := at.Index(i)
@@ -197,7 +196,7 @@ func validateEnv(at *field.Path, env []corev1.EnvVar) field.ErrorList {
 }
 
 // sources is how many a variable names.
-func sources(from corev1.EnvVarSource) int {
+func sources(from v1alpha1.EnvVarSource) int {
 	n := 0
 	for _, is := range []bool{from.FieldRef != nil, from.ResourceFieldRef != nil, from.ConfigMapKeyRef != nil, from.SecretKeyRef != nil, from.FileKeyRef != nil} {
 		if is {

@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -98,10 +97,10 @@ func TestValidate(t *testing.T) {
 		{name: "a pattern that matches", change: of(func(p *pkg) { p.ConfigInterrupts = map[string]v1alpha1.Interrupt{"*.conf": {Type: "noop"}} })},
 		{name: "a pattern that matches nothing", change: of(func(p *pkg) { p.ConfigInterrupts = map[string]v1alpha1.Interrupt{"*.cfg": {Type: "noop"}} }), says: []string{"configInterrupts[*.cfg]: Invalid value", "matches no key"}},
 		{name: "variables", change: of(func(p *pkg) {
-			p.Env = []corev1.EnvVar{{Name: "A", Value: "1"}, {Name: "b.c-d", ValueFrom: &corev1.EnvVarSource{FieldRef: &corev1.ObjectFieldSelector{FieldPath: "spec.nodeName"}}}}
+			p.Env = []v1alpha1.EnvVar{{Name: "A", Value: "1"}, {Name: "b.c-d", ValueFrom: &v1alpha1.EnvVarSource{FieldRef: &v1alpha1.ObjectFieldSelector{FieldPath: "spec.nodeName"}}}}
 		})},
 		{name: "variables that are none", change: of(func(p *pkg) {
-			p.Env = []corev1.EnvVar{{Value: "1"}, {Name: "A=B"}, {Name: "C", Value: "\x00"}, {Name: "D", Value: "1", ValueFrom: &corev1.EnvVarSource{}}}
+			p.Env = []v1alpha1.EnvVar{{Value: "1"}, {Name: "A=B"}, {Name: "C", Value: "\x00"}, {Name: "D", Value: "1", ValueFrom: &v1alpha1.EnvVarSource{}}}
 		}), says: []string{"env[0].name: Required", "env[1].name: Invalid value: \"A=B\"", "env[2].value", "env[3].valueFrom: Invalid value: \"\": excludes value", "exactly one source, not 0"}},
 		{name: "some resources", change: of(func(p *pkg) { p.Resources = &v1alpha1.PackageResources{CPULimit: quantity("1")} }), says: []string{"cpuRequest: Required", "memoryLimit: Required"}},
 		{name: "limits below requests", change: of(func(p *pkg) {

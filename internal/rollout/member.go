@@ -41,7 +41,7 @@ const (
 // Intolerable is the first taint that keeps a node from being let in, as "key=value:effect"; empty for none. The cordon never
 // does, nor do taints that are Fettle's own, those of its rules and ours: what they keep away is not the work that ends them. A
 // node whose work has begun may be lost for a while.
-func Intolerable(node *corev1.Node, tolerated []corev1.Toleration, comparison tolerations.Comparison, begun bool, ours ...corev1.Taint) string {
+func Intolerable(node *corev1.Node, tolerated []nodewrightv1alpha1.Toleration, comparison tolerations.Comparison, begun bool, ours ...corev1.Taint) string {
 	owned := taints.ReadRecord(node)
 	for _, t := range node.Spec.Taints {
 		switch {
@@ -50,7 +50,7 @@ func Intolerable(node *corev1.Node, tolerated []corev1.Toleration, comparison to
 			begun && (t.Key == corev1.TaintNodeNotReady || t.Key == corev1.TaintNodeUnreachable),
 			len(owned[taints.ID{Key: t.Key, Effect: t.Effect}]) > 0,
 			isOne(t, ours),
-			tolerations.Any(tolerated, t, comparison):
+			slices.ContainsFunc(tolerated, func(by nodewrightv1alpha1.Toleration) bool { return tolerations.Tolerates(asOfAPod(by), t, comparison) }):
 			continue
 		}
 		if t.Value == "" {
@@ -99,4 +99,8 @@ func GateOf(c *Compartment, nodes []NodeStanding, unready []string) string {
 		why = append(why, "not ready: "+strings.Join(unready, ", "))
 	}
 	return strings.Join(why, "; ")
+}
+
+func asOfAPod(t nodewrightv1alpha1.Toleration) corev1.Toleration {
+	return corev1.Toleration{Key: t.Key, Operator: corev1.TolerationOperator(t.Operator), Value: t.Value, Effect: corev1.TaintEffect(t.Effect)}
 }

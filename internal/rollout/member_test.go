@@ -5,6 +5,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/rollout"
 	"github.com/fettle-dev/fettle/internal/tolerations"
 )
@@ -14,12 +15,12 @@ func TestIntolerable(t *testing.T) {
 	ruled := corev1.Taint{Key: "fettle.dev/gpu", Effect: corev1.TaintEffectNoExecute}
 	required := corev1.Taint{Key: "nodewright.nvidia.com", Value: "runtime-required", Effect: corev1.TaintEffectNoSchedule}
 	rated := corev1.Taint{Key: "rate", Value: "5", Effect: corev1.TaintEffectNoSchedule}
-	above3 := []corev1.Toleration{{Key: "rate", Operator: corev1.TolerationOpGt, Value: "3"}}
+	above3 := []nodewrightv1alpha1.Toleration{{Key: "rate", Operator: "Gt", Value: "3"}}
 	notReady := corev1.Taint{Key: corev1.TaintNodeNotReady, Effect: corev1.TaintEffectNoExecute}
 	for _, tc := range []struct {
 		name      string
 		taints    []corev1.Taint
-		tolerated []corev1.Toleration
+		tolerated []nodewrightv1alpha1.Toleration
 		compares  tolerations.Comparison
 		begun     bool
 		record    string
@@ -29,7 +30,7 @@ func TestIntolerable(t *testing.T) {
 		{name: "one of others", taints: []corev1.Taint{gpu}, want: "gpu=broken:NoSchedule"},
 		{name: "one without a value", taints: []corev1.Taint{ruled}, want: "fettle.dev/gpu:NoExecute"},
 		{name: "the first of several", taints: []corev1.Taint{{Key: "soft", Effect: corev1.TaintEffectPreferNoSchedule}, gpu, ruled}, want: "gpu=broken:NoSchedule"},
-		{name: "one that is tolerated", taints: []corev1.Taint{gpu}, tolerated: []corev1.Toleration{{Key: "gpu", Operator: corev1.TolerationOpExists}}},
+		{name: "one that is tolerated", taints: []corev1.Taint{gpu}, tolerated: []nodewrightv1alpha1.Toleration{{Key: "gpu", Operator: "Exists"}}},
 		{name: "one that is tolerated by comparison", taints: []corev1.Taint{rated}, tolerated: above3, compares: tolerations.WithComparison},
 		{name: "… in a cluster without it", taints: []corev1.Taint{rated}, tolerated: above3, want: "rate=5:NoSchedule"},
 		{name: "the cordon", taints: []corev1.Taint{{Key: corev1.TaintNodeUnschedulable, Effect: corev1.TaintEffectNoSchedule}}},

@@ -1,7 +1,6 @@
 package v1alpha1
 
 import (
-	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
@@ -81,7 +80,7 @@ type NodeWrightSpec struct {
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=64
 	// +optional
-	AdditionalTolerations []corev1.Toleration `json:"additionalTolerations,omitempty"`
+	AdditionalTolerations []Toleration `json:"additionalTolerations,omitempty"`
 
 	// runtimeRequired keeps workloads off a node, by the taint it joined with, until this is complete there.
 	// +optional

@@ -10,6 +10,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/hostplan"
 	"github.com/fettle-dev/fettle/internal/sealing"
 )
@@ -57,7 +58,7 @@ type sealer struct {
 
 // value is that of a variable, if it comes from an object of the namespace. there is false for all others, and for one that is
 // optional and missing.
-func (s *sealer) value(ctx context.Context, v corev1.EnvVar) (value []byte, there bool, err error) {
+func (s *sealer) value(ctx context.Context, v nodewrightv1alpha1.EnvVar) (value []byte, there bool, err error) {
 	var optional *bool
 	switch from := v.ValueFrom; {
 	case from == nil:

@@ -31,12 +31,12 @@ func TestSecretsAreSealed(t *testing.T) {
 	node := w.node(t, "n0")
 	host := &fettlev1alpha1.Host{ObjectMeta: metav1.ObjectMeta{Name: "n0"}, Spec: fettlev1alpha1.HostSpec{NodeUID: node.UID}}
 	w.create(t, host)
-	refer := func(key string, optional bool) *corev1.EnvVarSource {
-		return &corev1.EnvVarSource{SecretKeyRef: &corev1.SecretKeySelector{LocalObjectReference: corev1.LocalObjectReference{Name: "token"}, Key: key, Optional: &optional}}
+	refer := func(key string, optional bool) *nodewrightv1alpha1.EnvVarSource {
+		return &nodewrightv1alpha1.EnvVarSource{SecretKeyRef: &nodewrightv1alpha1.KeySelector{Name: "token", Key: key, Optional: &optional}}
 	}
 	w.create(t, nodeWright("calm", func(spec *nodewrightv1alpha1.NodeWrightSpec) {
 		p := spec.Packages["tuning"]
-		p.Env = []corev1.EnvVar{{Name: "TOKEN", ValueFrom: refer("value", false)}, {Name: "OTHER", ValueFrom: refer("absent", true)}}
+		p.Env = []nodewrightv1alpha1.EnvVar{{Name: "TOKEN", ValueFrom: refer("value", false)}, {Name: "OTHER", ValueFrom: refer("absent", true)}}
 		spec.Packages["tuning"] = p
 	}))
 	w.lead(t, func(o *Options) { o.PullSecret = "pull" })
@@ -91,7 +91,7 @@ func (nothing) Get(_ context.Context, key client.ObjectKey, _ client.Object, _ .
 // What cannot be written of one NodeWright keeps nothing else from being written on the node, and is taken down.
 func TestOnlyWhatCannotBeWrittenIsLeftOut(t *testing.T) {
 	unsealed := &fettlev1alpha1.PlannedWork{NodeWright: "secret", Packages: []fettlev1alpha1.PlannedPackage{{Name: "tuning", Spec: nodewrightv1alpha1.Package{
-		Env: []corev1.EnvVar{{Name: "TOKEN", ValueFrom: &corev1.EnvVarSource{SecretKeyRef: &corev1.SecretKeySelector{Key: "value"}}}}}}}}
+		Env: []nodewrightv1alpha1.EnvVar{{Name: "TOKEN", ValueFrom: &nodewrightv1alpha1.EnvVarSource{SecretKeyRef: &nodewrightv1alpha1.KeySelector{Key: "value"}}}}}}}}
 	large := &fettlev1alpha1.PlannedWork{NodeWright: "large", Sealed: map[string]string{"tuning/TOKEN": strings.Repeat("x", maxSealed)}}
 	turn := &turn{Conductor: &Conductor{board: newBoard(), o: Options{Live: nothing{}}}, scene: &scene{}, node: &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "n0"}}}
 	turn.edits = []edit{{nodeWright: "secret", put: unsealed}, {nodeWright: "large", put: large}, {nodeWright: "calm", admission: &fettlev1alpha1.Admission{}}}

@@ -120,7 +120,7 @@ func (m *member) planned(revision, admission string, interrupt v1alpha1.Interrup
 	return fettlev1alpha1.PlannedWork{
 		NodeWright: "gpu", UID: "0b1f8a52-6a0d-4d1c-9f5e-5d1c2a3e7f10", Generation: 1, Revision: revision,
 		Packages: []fettlev1alpha1.PlannedPackage{{Name: "tuning", Desired: fettlev1alpha1.DesiredApplied,
-			Spec: v1alpha1.Package{Version: "1.1.1", Image: m.image, Interrupt: &interrupt, Env: []corev1.EnvVar{{Name: "RACK", Value: "a3"}}}}},
+			Spec: v1alpha1.Package{Version: "1.1.1", Image: m.image, Interrupt: &interrupt, Env: []v1alpha1.EnvVar{{Name: "RACK", Value: "a3"}}}}},
 		Admission: &fettlev1alpha1.Admission{ID: admission, NotAfter: metav1.NewTime(time.Now().Add(time.Hour))},
 	}
 }
