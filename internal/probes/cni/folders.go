@@ -56,14 +56,17 @@ func (l look) runsAnotherThan(own string) bool {
 	return false
 }
 
-// foldersOf are the paths that these keys have in TOML; only containerd's section of CNI has such keys.
+// foldersOf are the paths that these keys have in TOML, but for tables other than that of CNI: verifiers of images have a bin_dir too.
 func foldersOf(content string, keys ...string) (dirs []string) {
-	inList := false
+	inList, ofCNI := false, true
 	for line := range strings.Lines(content) {
 		value, _, _ := strings.Cut(line, "#")
 		if !inList {
+			if strings.HasPrefix(strings.TrimSpace(value), "[") {
+				ofCNI = strings.Contains(value, "cni")
+			}
 			var key string
-			if key, value, _ = strings.Cut(value, "="); !slices.Contains(keys, strings.TrimSpace(key)) {
+			if key, value, _ = strings.Cut(value, "="); !ofCNI || !slices.Contains(keys, strings.TrimSpace(key)) {
 				continue
 			}
 		}

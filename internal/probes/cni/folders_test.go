@@ -42,6 +42,8 @@ func TestTheUsualFoldersCountOnlyWhereTheRuntimeUsesThem(t *testing.T) {
 		{name: "an old file is in the usual folder", file: own, says: moved, sockets: []string{"containerd/containerd.sock"}, want: cni.ConfigMissing},
 		{name: "a list of several lines", file: own, says: "bin_dirs = ['/srv/bin',\n  '/opt/cni/bin',\n]\n", want: health.ReasonOK},
 		{name: "what follows a list", file: own, says: "bin_dirs = [\n  '/srv/bin',\n]\npath = '/opt/cni/bin'\n", want: cni.PluginMissing},
+		{name: "a folder of another table", file: own, says: "[plugins.\"io.containerd.image-verifier.v1.bindir\"]\n  bin_dir = '/srv/bin'\n", want: health.ReasonOK},
+		{name: "the table of CNI after another", file: own, says: "[grpc]\n  [plugins.\"io.containerd.grpc.v1.cri\".cni]\n" + debian, want: cni.PluginMissing},
 		{name: "CRI-O runs the pods", file: own, says: debian, sockets: []string{"crio/crio.sock", "containerd/containerd.sock"}, want: health.ReasonOK},
 		{name: "k3s ran here once", file: k3s, says: moved, sockets: []string{"containerd/containerd.sock"}, want: health.ReasonOK},
 		{name: "k3s runs beside Docker", file: k3s, says: moved, sockets: []string{"k3s/containerd/containerd.sock", "containerd/containerd.sock"}, want: cni.ConfigMissing},
@@ -58,6 +60,16 @@ func TestTheUsualFoldersCountOnlyWhereTheRuntimeUsesThem(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestAllChecksOfCNIGoByTheFoldersOfContainerd(t *testing.T) {
+	m := newMachine(t, "")
+	m.write("/etc/containerd/config.toml", `conf_dir = "/srv/net.d"`, 0o644)
+	m.write("/srv/net.d/10-net.conf", `{"name": "net", "cniVersion": "1.0.0", "type": "bridge", "ipam": {"type": "host-local", "subnet": "10.1.0.0/24"}}`, 0o644)
+	m.write("/proc/sys/net/ipv4/ip_forward", "0\n", 0o644)
+	m.sees(cni.Forwarding, cni.Forwarding.NewOptions(), health.Degraded, cni.ForwardingOff, "net.ipv4.ip_forward is 0")
+	m.sees(cni.IPAM, cni.IPAM.NewOptions(), health.OK, health.ReasonOK, "the network net has addresses for more pods")
+	m.sees(cni.Status, cni.Status.NewOptions(), health.NotApplicable, health.ReasonNotApplicable, `the network "net" is of CNI 1.0.0, which knows no status`)
 }
 
 func FuzzContainerdConfiguration(f *testing.F) {
