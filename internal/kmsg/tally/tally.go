@@ -50,6 +50,8 @@ type Rule struct {
 	// Count of messages of one object Within which it is a fault. Within zero: for as long as the machine is up.
 	Count  int
 	Within time.Duration
+	// Recalls is how many of an object's last messages are kept beside the first, where they say more than it does.
+	Recalls int
 	// Ends says that the object is well again; its group "object" names which, without one all are. Nil: only time does.
 	Ends *Rule
 	// Mended is as Ends, for what whoever mended the object writes to the log; see TakeMended. It must have Texts.
@@ -79,6 +81,8 @@ type Fault struct {
 	Object string
 	// Text is the first message of those that make it one.
 	Text string
+	// Recent are the last messages, as many as the rule recalls.
+	Recent []string
 	// Last is when the last message came.
 	Last time.Duration
 }
@@ -93,8 +97,9 @@ type Tally struct {
 
 // count is what is known of one object. Times are of the last messages, at most as many as the rule asks for.
 type count struct {
-	Times []time.Duration `json:"times"`
-	Text  string          `json:"text,omitempty"`
+	Times  []time.Duration `json:"times"`
+	Text   string          `json:"text,omitempty"`
+	Recent []string        `json:"recent,omitempty"`
 }
 
 // New counts by rules. Those without a count ask for one message.
@@ -199,6 +204,9 @@ func (t *Tally) add(rule int, object string, r kmsg.Record) {
 	if within := t.rules[rule].Within; len(c.Times) == 0 || within > 0 && r.At-c.Times[len(c.Times)-1] > within {
 		c.Text = strings.Clone(shortened(r.Text))
 	}
+	if recalls := t.rules[rule].Recalls; recalls > 0 && !slices.Contains(c.Recent, r.Text) {
+		c.Recent = append(c.Recent[max(len(c.Recent)+1-recalls, 0):], strings.Clone(shortened(r.Text)))
+	}
 	c.Times = append(c.Times, r.At)
 	if over := len(c.Times) - t.rules[rule].count(); over > 0 {
 		c.Times = slices.Delete(c.Times, 0, over)
@@ -280,7 +288,7 @@ func (t *Tally) Standing(now time.Duration) []Fault {
 			if len(c.Times) < rule.count() || rule.Within > 0 && now-c.Times[0] > rule.Within {
 				continue
 			}
-			faults = append(faults, Fault{Rule: i, Object: object, Text: c.Text, Last: c.last()})
+			faults = append(faults, Fault{Rule: i, Object: object, Text: c.Text, Recent: slices.Clone(c.Recent), Last: c.last()})
 		}
 		slices.SortFunc(faults[at:], func(a, b Fault) int { return strings.Compare(a.Object, b.Object) })
 	}

@@ -231,7 +231,7 @@ func TestNothingIsKeptOfTheReadersBuffer(t *testing.T) {
 	}
 	clear(buffer)
 	want := []Fault{{Object: "sda", Text: "sda failed once more"}, {Object: "sdb", Text: "sdb failed once more"}, {Object: "sdc", Text: "sdc failed once more"}}
-	if got := counts.Standing(0); !slices.Equal(got, want) {
+	if got := counts.Standing(0); !reflect.DeepEqual(got, want) {
 		t.Errorf("%+v", got)
 	}
 }

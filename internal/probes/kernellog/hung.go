@@ -1,6 +1,7 @@
 package kernellog
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -18,7 +19,7 @@ func hungOn(log *Log, host *hostfs.Root, now time.Duration) (lasting []tally.Fau
 	for _, f := range ever {
 		switch reason := kernelRules[f.Rule].Reason; {
 		case reason != CriticalTaskHung && reason != TaskHung, now-f.Last <= hungWithin:
-		case waits(host, f.Text):
+		case waits(host, f.Text), slices.ContainsFunc(f.Recent, func(text string) bool { return waits(host, text) }):
 			lasting = append(lasting, f)
 		default:
 			log.Ended(f)

@@ -1,6 +1,7 @@
 package kernellog
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -32,4 +33,27 @@ func TestATaskHangsForAsLongAsItWaits(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestAnyTaskOfANameMayBeTheOneThatStillWaits(t *testing.T) {
+	for _, id := range []string{"100", "200", "300"} {
+		host, log := machineWith(t, map[string]string{"proc/" + id + "/stat": id + " (runc) D 1"}), NewLog(nil, "test", kernelRules, false)
+		for _, said := range []string{"100", "200", "300"} {
+			log.take(kmsg.Record{Text: "INFO: task runc:" + said + " blocked for more than 120 seconds."})
+		}
+		if got := hungOn(log, host, 24*time.Hour); len(got) != 1 {
+			t.Errorf("task %s still waits: %+v", id, got)
+		}
+	}
+}
+
+func FuzzTaskThatWaits(f *testing.F) {
+	f.Add("kworker/u8:3:812", "812 (kworker/u8:3+a) b) D 2 0")
+	f.Add("a:812", "812 (a")
+	f.Fuzz(func(t *testing.T, task, stat string) {
+		host := machineWith(t, map[string]string{"proc/812/stat": stat})
+		if waits(host, "INFO: task "+task+" blocked for more than 120 seconds.") && !strings.Contains(stat, " D ") {
+			t.Errorf("%q waits by %q", task, stat)
+		}
+	})
 }

@@ -51,6 +51,9 @@ var hung = tally.NewPattern(`^INFO: task (?P<object>[^/:]+)(?:[/:].*)?:\d+ block
 // in all (kernel.hung_task_warnings); see hungOn for what comes then.
 const hungWithin = 10 * time.Minute
 
+// hungWarnings is that number. Tasks of one name are one fault, and any of them may be the one that still waits.
+const hungWarnings = 10
+
 // oops matches what the kernel says of a fault of its own, from the first word on: what it says of others begins with their
 // names, which anybody chooses. What such a name could have in it is told apart by what follows: nothing, or the kernel's
 // features in capitals, before which there is as much space as the architecture likes.
@@ -74,8 +77,8 @@ var kernelRules = []tally.Rule{
 		},
 		Pattern: oops,
 	},
-	{Reason: CriticalTaskHung, Texts: []string{"INFO: task "}, Pattern: criticalHung, Within: hungWithin},
-	{Reason: TaskHung, Texts: []string{"INFO: task "}, Pattern: hung, Except: criticalHung, Within: hungWithin},
+	{Reason: CriticalTaskHung, Texts: []string{"INFO: task "}, Pattern: criticalHung, Within: hungWithin, Recalls: hungWarnings},
+	{Reason: TaskHung, Texts: []string{"INFO: task "}, Pattern: hung, Except: criticalHung, Within: hungWithin, Recalls: hungWarnings},
 	{
 		Reason: Lockup, Texts: []string{"BUG: soft lockup - CPU#", "detected hard LOCKUP on cpu"},
 		Pattern: tally.NewPattern(`^(?:(?:NMI )?watchdog: )?(?:CPU\d+: )?(?:BUG: soft lockup - CPU#\d|Watchdog detected hard LOCKUP on cpu \d)`),

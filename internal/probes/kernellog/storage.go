@@ -64,7 +64,8 @@ var storageRules = []tally.Rule{
 		Count:  3, Within: 10 * time.Minute,
 	},
 	{
-		Reason: DeviceResets, Texts: []string{", reset controller", "controller is down; will reset", ", completion polled", "hard resetting link", "attempting task abort", "Power-on or device reset occurred"},
+		// Not "Power-on or device reset occurred": that is said of every SCSI device and path that is attached.
+		Reason: DeviceResets, Texts: []string{", reset controller", "controller is down; will reset", ", completion polled", "hard resetting link", "attempting task abort"},
 		Pattern: tally.NewPattern(`^(?:nvme (?P<object>nvme\d+): |(?P<object>ata\d+)[.\d]*: |(?:sd|scsi) (?P<object>\d+(?::\d+)+): )`),
 		Count:   3, Within: 30 * time.Minute,
 	},

@@ -2,6 +2,7 @@ package kernellog
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
@@ -61,5 +62,15 @@ func TestTroubleWithAVolumeEndsWithTheVolume(t *testing.T) {
 				t.Errorf("over: %t", over)
 			}
 		})
+	}
+}
+
+func TestManyDisksThatAreAttachedAreNoFault(t *testing.T) {
+	log := NewLog(nil, "test", storageRules, false)
+	for target := range 60 {
+		log.take(kmsg.Record{Text: fmt.Sprintf("sd 0:0:%d:0: Power-on or device reset occurred", target)})
+	}
+	if faults := log.stands(0); len(faults) > 0 {
+		t.Errorf("%+v", faults)
 	}
 }

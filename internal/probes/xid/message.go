@@ -65,7 +65,9 @@ var (
 	// Without a code: "NVRM: GPU 0000:05:00.0: GPU has fallen off the bus.", "NVRM: The NVIDIA GPU 0000:05:00.0 … fell off …".
 	// The latter is one message of three lines.
 	fellOffBus = form.New(`(?s)^NVRM: (?:The NVIDIA )?GPU (?:at )?(?:PCI:)?`+pciAddress+`.*?f[ea]ll(?:en)? off the bus`,
-		func(_ *regexp.Regexp, m []string) (*head, bool) { return made(false, m[0], m[1], strconv.Itoa(fellOff)) })
+		func(_ *regexp.Regexp, m []string) (*head, bool) {
+			return made(false, m[0], m[1], strconv.Itoa(fellOff))
+		})
 	// A device that the kernel finds on the bus is not the one that was there before.
 	foundOnBus = form.New(`^pci `+pciAddress+`: \[10de:`, func(_ *regexp.Regexp, m []string) (string, bool) {
 		at, err := nvidia.ParseAddress(m[1])

@@ -339,3 +339,13 @@ func FuzzMessages(f *testing.F) {
 		}
 	})
 }
+
+func FuzzRecordOfAReset(f *testing.F) {
+	f.Add("all")
+	f.Add("0000:05:00.0")
+	f.Fuzz(func(t *testing.T, device string) {
+		if address, is := wasReset(resetRecord + device); is && address == "" && strings.TrimSpace(device) != "all" {
+			t.Errorf("%q ends the faults of all GPUs", device)
+		}
+	})
+}
