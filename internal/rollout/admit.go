@@ -10,7 +10,7 @@ import (
 // record it before acting on it. Rollouts that come first choose first; among nodes, those that were let in before, then
 // those that are away anyhow, so that what is broken can be repaired, then the oldest.
 func Admit(f Fleet) Decision {
-	a := admission{fleet: &f, barred: make([]Wait, len(f.Nodes)), away: make([]bool, len(f.Nodes)), domains: map[string]int{}}
+	a := admission{fleet: &f, barred: make([]Wait, len(f.Nodes)), away: make([]bool, len(f.Nodes)), ours: make([]bool, len(f.Nodes)), domains: map[string]int{}}
 	a.takeStock()
 	d := Decision{Outcomes: make([]Outcome, len(f.Rollouts))}
 	for _, i := range a.order() {
@@ -30,6 +30,8 @@ type admission struct {
 	away    []bool
 	gone    int
 	domains map[string]int
+	// ours are the nodes that a rollout which disrupts is known to have been let onto, so that the budgets were asked.
+	ours []bool
 	// controlPlane are the nodes of the control plane that we took away, or that failed at it.
 	controlPlane []int
 }
@@ -62,8 +64,10 @@ func (a *admission) takeStock() {
 				switch {
 				case m.State == Working:
 					a.take(m.Node)
+					a.ours[m.Node] = a.ours[m.Node] || !m.Unknown
 				case m.State == Failed && !m.Released: // cordoned or not: once it is mended it goes on, and no budget is asked
 					a.occupy(m.Node)
+					a.ours[m.Node] = true
 				}
 			}
 		}
@@ -93,13 +97,19 @@ func (a *admission) take(node int) {
 }
 
 // budget says why one node more may not be disrupted; the zero Wait if it may. Nodes of the control plane go one at a time,
-// cordoned or not: their etcd votes all the same.
+// cordoned or not: their etcd votes all the same. A node that counts only since it may be disrupted, as one that is Taken or
+// Unknown, is not free for that.
 func (a *admission) budget(node int) Wait {
-	if a.fleet.Nodes[node].ControlPlane && len(a.controlPlane) > 0 && !slices.Contains(a.controlPlane, node) {
-		return Wait{ControlPlaneBusy, a.fleet.Nodes[a.controlPlane[0]].Name}
+	if a.ours[node] {
+		return Wait{}
 	}
 	b, n := a.fleet.Budget, &a.fleet.Nodes[node]
-	if b == nil || a.away[node] && (n.Away || !n.Taken) { // what has taken it may disrupt nothing, and have asked no budget
+	if n.ControlPlane {
+		if i := slices.IndexFunc(a.controlPlane, func(other int) bool { return other != node }); i >= 0 {
+			return Wait{ControlPlaneBusy, a.fleet.Nodes[a.controlPlane[i]].Name}
+		}
+	}
+	if b == nil || n.Away {
 		return Wait{}
 	}
 	if a.gone >= max(b.Max, 1) {
@@ -190,7 +200,8 @@ func (a *admission) bar(r *Rollout) {
 	}
 }
 
-// letBack lets members go on that were held, as many as there is room for: an ignored one gave its slot away.
+// letBack lets members go on that were held, as many as there is room for: an ignored one gave its slot away. So did one that
+// has failed, which would go on as soon as it is mended: it is held while others work in its place.
 func (a *admission) letBack(r *Rollout, p *part, o *Outcome) {
 	a.sort(r, p.returning)
 	for _, i := range p.returning {
@@ -199,6 +210,11 @@ func (a *admission) letBack(r *Rollout, p *part, o *Outcome) {
 			continue
 		}
 		p.working++
+	}
+	if p.working > 0 && p.working+len(p.lost) > p.standing.Ceiling {
+		for _, i := range p.lost {
+			o.Waits[i] = Wait{Reason: PlaceTaken}
+		}
 	}
 }
 
@@ -229,6 +245,7 @@ func (a *admission) fill(r *Rollout, p *part, o *Outcome) {
 				continue
 			}
 			a.take(m.Node)
+			a.ours[m.Node] = true
 		}
 		if room--; !again {
 			slots--
@@ -267,9 +284,10 @@ type part struct {
 	of       *Compartment
 	batches  Batches
 	standing Standing
-	// working members hold a slot each, and so do lost ones, which failed and which nobody has taken care of yet. resuming ones
-	// were let in with the present batch, and are to be let in again.
-	working, lost, resuming int
+	// working members hold a slot each. resuming ones were let in with the present batch, and are to be let in again.
+	working, resuming int
+	// lost are the members that failed and that nobody has taken care of yet. They hold a slot each, too.
+	lost []int
 	// succeeded and failed members of the present batch.
 	succeeded, failed int
 	// ready are members that may be let in, and returning those that were held and may go on.
@@ -292,7 +310,7 @@ func (p *part) count(i int, m *Member, ignored, free bool) {
 			p.failed++
 		}
 		if !ignored && !m.Released {
-			p.lost++
+			p.lost = append(p.lost, i)
 		}
 	case Working:
 		if free && m.Held {
@@ -351,11 +369,11 @@ func (p *part) slots() (int, Wait) {
 }
 
 // room is how many members more may be worked on at once.
-func (p *part) room() int { return max(p.standing.Ceiling-p.working-p.lost, 0) }
+func (p *part) room() int { return max(p.standing.Ceiling-p.working-len(p.lost), 0) }
 
 // turn is why a member waits for others of its compartment.
 func (p *part) turn() Wait {
-	if p.lost > 0 && p.lost >= p.standing.Ceiling {
+	if len(p.lost) > 0 && len(p.lost) >= p.standing.Ceiling {
 		return Wait{Reason: FailedFirst}
 	}
 	return Wait{Reason: Turn}

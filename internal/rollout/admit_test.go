@@ -28,6 +28,13 @@ func over(name string, priority int32, nodes int, count int32) rollout.Rollout {
 	return r
 }
 
+// justEdited has a rollout stand as it does until its nodes were looked at.
+func justEdited(r *rollout.Rollout) {
+	for i := range r.Members {
+		r.Members[i].State, r.Members[i].Unknown = rollout.Working, true
+	}
+}
+
 func admitted(o rollout.Outcome) []int {
 	nodes := []int{}
 	for _, a := range o.Admitted {
@@ -64,6 +71,16 @@ func TestAdmit(t *testing.T) {
 		{name: "… unless it is ignored", fleet: fleetOf(2, over("a", 200, 2, 1)),
 			change: func(f *rollout.Fleet) { f.Rollouts[0].Members[0].State = rollout.Failed; f.Nodes[0].Ignored = true },
 			admit:  [][]int{{1}}, waits: [][]rollout.Wait{{idle, idle}}},
+		{name: "… after which it is held while another has its place", fleet: fleetOf(2, over("a", 200, 2, 1)),
+			change: func(f *rollout.Fleet) {
+				f.Rollouts[0].Members[0].State, f.Rollouts[0].Members[1].State = rollout.Failed, rollout.Working
+			},
+			admit: [][]int{{}}, waits: [][]rollout.Wait{{{Reason: rollout.PlaceTaken}, idle}}},
+		{name: "… but not by another that has failed", fleet: fleetOf(2, over("a", 200, 2, 1)),
+			change: func(f *rollout.Fleet) {
+				f.Rollouts[0].Members[0].State, f.Rollouts[0].Members[1].State = rollout.Failed, rollout.Failed
+			},
+			admit: [][]int{{}}, waits: [][]rollout.Wait{{idle, idle}}},
 		{name: "… or gave its place back", fleet: fleetOf(2, over("a", 200, 2, 1)),
 			change: func(f *rollout.Fleet) {
 				f.Rollouts[0].Members[0].State, f.Rollouts[0].Members[0].Released = rollout.Failed, true
@@ -131,6 +148,9 @@ func TestAdmit(t *testing.T) {
 				f.Budget, f.Nodes[1].Taken, f.Rollouts[0].Members[0].State = &rollout.Budget{Max: 1}, true, rollout.Working
 			},
 			admit: [][]int{{}}, waits: [][]rollout.Wait{{idle, {Reason: rollout.BudgetSpent}}}},
+		{name: "… nor are those of which it is not known how a later rollout stands", fleet: fleetOf(2, over("a", 100, 2, 2), over("b", 200, 2, 2)),
+			change: func(f *rollout.Fleet) { f.Budget = &rollout.Budget{Max: 1}; justEdited(&f.Rollouts[1]) },
+			admit:  [][]int{{}, {}}, waits: [][]rollout.Wait{{{Reason: rollout.BudgetSpent}, {Reason: rollout.BudgetSpent}}, {idle, idle}}},
 		{name: "… and those that failed before they were cordoned, unless they were given back", fleet: fleetOf(4, over("a", 100, 4, 4)),
 			change: func(f *rollout.Fleet) {
 				m := f.Rollouts[0].Members
@@ -162,6 +182,18 @@ func TestAdmit(t *testing.T) {
 				f.Nodes[0].ControlPlane, f.Nodes[1].ControlPlane, f.Rollouts[1].Members[0].State = true, true, rollout.Failed
 			},
 			admit: [][]int{{0}, {}}, waits: [][]rollout.Wait{{idle, {rollout.ControlPlaneBusy, "n0"}}, {idle}}},
+		{name: "… nor all of them since a later rollout may be on them", fleet: fleetOf(2, over("a", 100, 2, 2), over("b", 200, 2, 2)),
+			change: func(f *rollout.Fleet) {
+				f.Nodes[0].ControlPlane, f.Nodes[1].ControlPlane = true, true
+				justEdited(&f.Rollouts[1])
+			},
+			admit: [][]int{{}, {}}, waits: [][]rollout.Wait{{{rollout.ControlPlaneBusy, "n1"}, {rollout.ControlPlaneBusy, "n0"}}, {idle, idle}}},
+		{name: "… nor a second since a rollout has not let it go yet", fleet: fleetOf(2, over("a", 100, 2, 2)),
+			change: func(f *rollout.Fleet) {
+				f.Nodes[0].ControlPlane, f.Nodes[1].ControlPlane, f.Nodes[1].Taken = true, true, true
+				f.Rollouts[0].Members[0].State = rollout.Working
+			},
+			admit: [][]int{{}}, waits: [][]rollout.Wait{{idle, {rollout.ControlPlaneBusy, "n0"}}}},
 		{name: "… unless nothing is disrupted", fleet: fleetOf(2, over("a", 100, 2, 2)),
 			change: func(f *rollout.Fleet) {
 				f.Nodes[0].ControlPlane, f.Nodes[1].ControlPlane, f.Rollouts[0].Disrupts = true, true, false

@@ -92,6 +92,8 @@ type Member struct {
 	Released bool
 	// Held : it was let in, and stands still. It may have lost its place meanwhile.
 	Held bool
+	// Unknown : it was not looked at since the rollout changed. Its State is Working, so that it holds a place in case it is.
+	Unknown bool
 	// Taint that keeps it from being let in, as nothing tolerates it; empty for none.
 	Taint string
 }

@@ -155,6 +155,8 @@ func (t *turn) sayDrained(ctx context.Context, w *wright, planned *fettlev1alpha
 	if w == nil || t.waits(true) {
 		return nil
 	}
+	// From this look on a cordon that is lifted must be noticed, not put back. The next turn takes down what came of it.
+	t.board.with(t.node.Name, w.object.Name, func(s *seat) { s.standing.Drained = true })
 	protected, drained, err := t.takePods(ctx, w, planned.Admission.ID, next)
 	if err != nil {
 		return fmt.Errorf("look once more before node %s is drained: %w", t.node.Name, err)

@@ -181,7 +181,7 @@ func (p *pass) member(w *wright, r *row, node, compartment int) rollout.Member {
 		}
 	}
 	if m.Held = s.held() != ""; r.unknown {
-		m.State, m.Held = rollout.Working, false
+		m.State, m.Held, m.Unknown = rollout.Working, false, true
 		p.Enqueue(r.node.Name)
 	}
 	return m
