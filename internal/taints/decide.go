@@ -234,8 +234,18 @@ func (s said) fit(was Record, rules *Rules) (left []types.UID) {
 			}
 		}
 		delete(s.claims, id)
+		s.keepWithheld(id.Key, holding, was)
 	}
 	return left
+}
+
+// keepWithheld lets a taint with NoExecute stay whose place these rules cannot take: else nothing would hold the node.
+func (s said) keepWithheld(key string, holding []*Rule, was Record) {
+	id := ID{Key: key, Effect: corev1.TaintEffectNoExecute}
+	withheld := slices.ContainsFunc(holding, func(r *Rule) bool { return slices.Contains(r.withheld, id) })
+	if _, recorded := was[id]; withheld && !recorded && len(s.claims[id].holding) == 0 {
+		delete(s.claims, id)
+	}
 }
 
 // hold makes sure that the taint is there, with the value of the first rule by name.

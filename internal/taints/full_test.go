@@ -70,6 +70,17 @@ func TestMoreTaintsThanTheRecordTakes(t *testing.T) {
 	}
 }
 
+func TestATaintThatEvictsStaysWhereThereIsNoRoomForTheOneInItsPlace(t *testing.T) {
+	rules := hundredRules(func(r *apiRule) { r.Spec.Taint.Effect = corev1.TaintEffectNoExecute })
+	for i, want := range map[int]corev1.TaintEffect{0: corev1.TaintEffectNoSchedule, 99: corev1.TaintEffectNoExecute} {
+		n := node(tainted(longKey(i, 0) + "=kubelet:NoExecute"))
+		all := carryOut(n, Decide(n, rules, Seen{Now: noon})).Spec.Taints
+		if got := slices.DeleteFunc(all, func(taint corev1.Taint) bool { return taint.Key != longKey(i, 0) }); len(got) != 1 || got[0].Effect != want {
+			t.Errorf("rule %d has %v, want %s", i, got, want)
+		}
+	}
+}
+
 func TestMoreTaintsThanABirthTakes(t *testing.T) {
 	n := carryOut(node(), AtBirth(node(), hundredRules(func(r *apiRule) { r.Spec.TaintNewNodes = true })))
 	if size := len(n.Annotations[RecordAnnotation]); size > MaxBirthRecord || size < MaxBirthRecord/2 {
