@@ -20,7 +20,7 @@ import (
 // cluster knows what a NodeWright is.
 func TestARollout(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
+	w := newWorld(t, withoutKubelets)
 	w.node(t, "a", "gpu")
 	o := testOptions(t)
 	o.LeaderElect = true
