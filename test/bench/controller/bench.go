@@ -53,8 +53,9 @@ var series = [][]part{{
 }, {
 	{"joinall", (*bench).joinAll},
 	{"restart", (*bench).restart},
-	{"leases", (*bench).steadyWithLeases},
+	// In this order: after minutes of leases the bare loop is slower for a while, and half of its rate would be too light a load.
 	{"steady", (*bench).steadyWithoutLeases},
+	{"leases", (*bench).steadyWithLeases},
 	{"flapping", (*bench).flap},
 	{"leader", (*bench).changeLeader},
 	{"apiserver", (*bench).restartAPIServer},

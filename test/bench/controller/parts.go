@@ -225,21 +225,27 @@ func (b *bench) restart(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if b.running, err = b.cluster.Controller(ctx); err != nil {
-		return err
-	}
-	if err := b.cluster.Leads(ctx); err != nil {
-		return err
-	}
-	if err := ground.Wait(ctx, b.span); err != nil {
-		return err
+	var ready []float64
+	for range b.pairs {
+		b.end()
+		if b.running, err = b.cluster.Controller(ctx); err != nil {
+			return err
+		}
+		if err := b.cluster.Leads(ctx); err != nil {
+			return err
+		}
+		if err := ground.Wait(ctx, b.span); err != nil {
+			return err
+		}
+		ready = append(ready, b.running.Ready.Seconds())
 	}
 	since, err := b.requestsSince(ctx, mark)
 	if err != nil {
 		return err
 	}
-	r.row("ready, s", seconds(b.running.Ready), "", "", "5")
-	r.row(fmt.Sprintf("writes in the first %s", b.span), requests(since.Writes()), "", "", "leases alone")
+	r.row("ready, s", fmt.Sprintf("%.2f", figures.Median(ready)), "", "", "5")
+	r.row("… each time", fmt.Sprintf("%.2f", ready), "", "", "")
+	r.row(fmt.Sprintf("writes in the first %s of each", b.span), requests(since.Writes()), "", "", "leases alone")
 	return b.usage(r, since, "150")
 }
 
