@@ -69,7 +69,7 @@ var Config = probes.Define(probes.Kind{
 	Name:        "cni-config",
 	Condition:   "fettle.dev/NetworkReady",
 	Description: "Parses the CNI configuration that the container runtime would take, and looks for the plugin binaries it names.",
-	Reads:       "the first configuration in configDir, and the modes of its plugins in binDirs",
+	Reads:       "containerd's config.toml, the first configuration in configDir, and the modes of its plugins in binDirs",
 	Needs:       "root, where those are root's alone",
 	Costs:       "a listing and a few small files",
 	Reasons:     configReasons,

@@ -3,7 +3,8 @@ package cni
 import (
 	"path"
 	"slices"
-	"strings"
+
+	"github.com/pelletier/go-toml/v2"
 )
 
 func usualFolders() ConfigOptions {
@@ -33,12 +34,12 @@ func (l look) asContainerd() look {
 		if err != nil || l.runsAnotherThan(config.socket) {
 			continue
 		}
-		text := string(content)
-		if dirs := foldersOf(text, "conf_dir"); len(dirs) > 0 && l.ConfigDir == usual.ConfigDir {
-			l.ConfigDir = dirs[0]
+		named := foldersOf(content)
+		if named.ConfigDir != "" && l.ConfigDir == usual.ConfigDir {
+			l.ConfigDir = named.ConfigDir
 		}
-		if dirs := foldersOf(text, "bin_dir", "bin_dirs"); len(dirs) > 0 && slices.Equal(l.BinDirs, usual.BinDirs) {
-			l.BinDirs = dirs
+		if len(named.BinDirs) > 0 && slices.Equal(l.BinDirs, usual.BinDirs) {
+			l.BinDirs = named.BinDirs
 		}
 		break
 	}
@@ -56,26 +57,38 @@ func (l look) runsAnotherThan(own string) bool {
 	return false
 }
 
-// foldersOf are the paths that these keys have in TOML, but for tables other than that of CNI: verifiers of images have a bin_dir too.
-func foldersOf(content string, keys ...string) (dirs []string) {
-	inList, ofCNI := false, true
-	for line := range strings.Lines(content) {
-		value, _, _ := strings.Cut(line, "#")
-		if !inList {
-			if strings.HasPrefix(strings.TrimSpace(value), "[") {
-				ofCNI = strings.Contains(value, "cni")
-			}
-			var key string
-			if key, value, _ = strings.Cut(value, "="); !ofCNI || !slices.Contains(keys, strings.TrimSpace(key)) {
-				continue
-			}
+// cniTable is what containerd's configuration says of CNI (containerd's docs/cri/config.md).
+type cniTable struct {
+	ConfDir string   `toml:"conf_dir"`
+	BinDir  string   `toml:"bin_dir"`
+	BinDirs []string `toml:"bin_dirs"`
+}
+
+// foldersOf gives the folders that a configuration of containerd names; none where containerd itself would refuse it.
+func foldersOf(content []byte) (named ConfigOptions) {
+	type plugin struct{ CNI cniTable }
+	var config struct {
+		Plugins struct { // by the version of the format
+			V1 plugin `toml:"cri"`
+			V2 plugin `toml:"io.containerd.grpc.v1.cri"`
+			V3 plugin `toml:"io.containerd.cri.v1.runtime"`
 		}
-		inList = (inList || strings.Contains(value, "[")) && !strings.Contains(value, "]")
-		for text := range strings.FieldsFuncSeq(value, func(r rune) bool { return r == '"' || r == '\'' }) {
-			if path.IsAbs(text) {
-				dirs = append(dirs, path.Clean(text))
+	}
+	if toml.Unmarshal(content, &config) != nil {
+		return named
+	}
+	for _, table := range []cniTable{config.Plugins.V3.CNI, config.Plugins.V2.CNI, config.Plugins.V1.CNI} {
+		if named.ConfigDir == "" && path.IsAbs(table.ConfDir) {
+			named.ConfigDir = path.Clean(table.ConfDir)
+		}
+		if len(named.BinDirs) > 0 {
+			continue
+		}
+		for _, dir := range append(table.BinDirs, table.BinDir) {
+			if path.IsAbs(dir) {
+				named.BinDirs = append(named.BinDirs, path.Clean(dir))
 			}
 		}
 	}
-	return dirs
+	return named
 }

@@ -8,11 +8,20 @@ import (
 	"github.com/fettle-dev/fettle/internal/probes/cni"
 )
 
+// The table of CNI in the three versions of containerd's configuration.
+const (
+	tableV1 = "[plugins.cri.cni]\n"
+	tableV2 = "version = 2\n[plugins.\"io.containerd.grpc.v1.cri\".cni]\n"
+	tableV3 = "version = 3\n[plugins.'io.containerd.cri.v1.runtime'.cni]\n"
+)
+
 func TestTheFoldersOfContainerd(t *testing.T) {
 	for _, tc := range []struct{ name, file, says, configDir string }{
-		{"GKE", "/etc/containerd/config.toml", "  bin_dir = \"/srv/bin\" # \"/old\"\n  conf_dir = \"/etc/cni/net.d\"\n", "/etc/cni/net.d"},
-		{"containerd 2.1", "/etc/containerd/config.toml", "cni_conf_dir = '/other'\nbin_dir = ''\nbin_dirs = ['/srv/bin']\n", "/etc/cni/net.d"},
-		{"k3s", "/var/lib/rancher/k3s/agent/etc/containerd/config.toml", "bin_dir = \"/srv/bin\"\nconf_dir = \"/srv/net.d\"\n", "/srv/net.d"},
+		{"GKE", "/etc/containerd/config.toml", tableV2 + "  bin_dir = \"/srv/bin\" # \"/old\"\n  conf_dir = \"/etc/cni/net.d\"\n", "/etc/cni/net.d"},
+		{"containerd 2.1", "/etc/containerd/config.toml", tableV3 + "cni_conf_dir = '/other'\nbin_dir = ''\nbin_dirs = ['/srv/bin']\n", "/etc/cni/net.d"},
+		{"k3s", "/var/lib/rancher/k3s/agent/etc/containerd/config.toml", tableV1 + "bin_dir = \"/srv/bin\"\nconf_dir = \"/srv/net.d\"\n", "/srv/net.d"},
+		{"an inline table", "/etc/containerd/config.toml", "[plugins.cri]\ncni = {bin_dir = '/srv/bin', conf_dir = '/srv/net#d'}\n", "/srv/net#d"},
+		{"dotted keys", "/etc/containerd/config.toml", "plugins.'io.containerd.grpc.v1.cri'.cni.bin_dir = '/srv/bin/'\n", "/etc/cni/net.d"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			m, o, file := newMachine(t, ""), cni.Config.NewOptions().(*cni.ConfigOptions), tc.configDir+"/10-net.conf"
@@ -30,8 +39,8 @@ func TestTheFoldersOfContainerd(t *testing.T) {
 func TestTheUsualFoldersCountOnlyWhereTheRuntimeUsesThem(t *testing.T) {
 	const (
 		own, k3s = "/etc/containerd/config.toml", "/var/lib/rancher/k3s/agent/etc/containerd/config.toml"
-		debian   = `bin_dir = "/usr/lib/cni"`
-		moved    = `conf_dir = "/srv/net.d"`
+		debian   = tableV2 + `bin_dir = "/usr/lib/cni"`
+		moved    = tableV2 + `conf_dir = "/srv/net.d"`
 	)
 	for _, tc := range []struct {
 		name, file, says string
@@ -40,10 +49,11 @@ func TestTheUsualFoldersCountOnlyWhereTheRuntimeUsesThem(t *testing.T) {
 	}{
 		{name: "the plugin is in the other usual folder", file: own, says: debian, want: cni.PluginMissing},
 		{name: "an old file is in the usual folder", file: own, says: moved, sockets: []string{"containerd/containerd.sock"}, want: cni.ConfigMissing},
-		{name: "a list of several lines", file: own, says: "bin_dirs = ['/srv/bin',\n  '/opt/cni/bin',\n]\n", want: health.ReasonOK},
-		{name: "what follows a list", file: own, says: "bin_dirs = [\n  '/srv/bin',\n]\npath = '/opt/cni/bin'\n", want: cni.PluginMissing},
+		{name: "a list of several lines", file: own, says: tableV3 + "bin_dirs = ['/srv/bin',\n  '/opt/cni/bin',\n]\n", want: health.ReasonOK},
+		{name: "what follows a list", file: own, says: tableV3 + "bin_dirs = [\n  '/srv/bin',\n]\npath = '/opt/cni/bin'\n", want: cni.PluginMissing},
 		{name: "a folder of another table", file: own, says: "[plugins.\"io.containerd.image-verifier.v1.bindir\"]\n  bin_dir = '/srv/bin'\n", want: health.ReasonOK},
-		{name: "the table of CNI after another", file: own, says: "[grpc]\n  [plugins.\"io.containerd.grpc.v1.cri\".cni]\n" + debian, want: cni.PluginMissing},
+		{name: "a runtime that is named like CNI", file: own, says: "[plugins.cri.containerd.runtimes.cni]\nbin_dir = '/srv/bin'\n", want: health.ReasonOK},
+		{name: "it is no TOML", file: own, says: debian + "\n[", want: health.ReasonOK},
 		{name: "CRI-O runs the pods", file: own, says: debian, sockets: []string{"crio/crio.sock", "containerd/containerd.sock"}, want: health.ReasonOK},
 		{name: "k3s ran here once", file: k3s, says: moved, sockets: []string{"containerd/containerd.sock"}, want: health.ReasonOK},
 		{name: "k3s runs beside Docker", file: k3s, says: moved, sockets: []string{"k3s/containerd/containerd.sock", "containerd/containerd.sock"}, want: cni.ConfigMissing},
@@ -64,7 +74,7 @@ func TestTheUsualFoldersCountOnlyWhereTheRuntimeUsesThem(t *testing.T) {
 
 func TestAllChecksOfCNIGoByTheFoldersOfContainerd(t *testing.T) {
 	m := newMachine(t, "")
-	m.write("/etc/containerd/config.toml", `conf_dir = "/srv/net.d"`, 0o644)
+	m.write("/etc/containerd/config.toml", tableV2+`conf_dir = "/srv/net.d"`, 0o644)
 	m.write("/srv/net.d/10-net.conf", `{"name": "net", "cniVersion": "1.0.0", "type": "bridge", "ipam": {"type": "host-local", "subnet": "10.1.0.0/24"}}`, 0o644)
 	m.write("/proc/sys/net/ipv4/ip_forward", "0\n", 0o644)
 	m.sees(cni.Forwarding, cni.Forwarding.NewOptions(), health.Degraded, cni.ForwardingOff, "net.ipv4.ip_forward is 0")
@@ -73,7 +83,7 @@ func TestAllChecksOfCNIGoByTheFoldersOfContainerd(t *testing.T) {
 }
 
 func FuzzContainerdConfiguration(f *testing.F) {
-	f.Add("conf_dir = '/'\nbin_dirs = [\"/a\", '")
+	f.Add(tableV3 + "conf_dir = '/'\nbin_dirs = [\"/a\", '']")
 	f.Fuzz(func(t *testing.T, says string) {
 		m := newMachine(t, "")
 		m.write("/etc/containerd/config.toml", says, 0o644)

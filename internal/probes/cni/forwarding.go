@@ -47,7 +47,7 @@ var Forwarding = probes.Define(probes.Kind{
 	Name:        "forwarding",
 	Condition:   "fettle.dev/NetworkReady",
 	Description: "Looks whether the kernel is set to pass packets of pods on.",
-	Reads:       "ip_forward, forwarding of IPv6 and bridge-nf-call-iptables below /proc/sys/net",
+	Reads:       "containerd's config.toml, the CNI configuration, and ip_forward, forwarding of IPv6 and bridge-nf-call-iptables below /proc/sys/net",
 	Needs:       "the machine's network namespace",
 	Costs:       "a listing and a few small files",
 	Reasons:     forwardingReasons,

@@ -52,7 +52,7 @@ var IPAM = probes.Define(probes.Kind{
 	Name:        "cni-addresses",
 	Condition:   "fettle.dev/NetworkReady",
 	Description: "Compares the number of addresses that the CNI plugin host-local has given to pods with how many there are.",
-	Reads:       "the CNI configuration, /run/flannel/subnet.env and the network's folder in dataDir",
+	Reads:       "containerd's config.toml, the CNI configuration, /run/flannel/subnet.env and the network's folder in dataDir",
 	Needs:       "root, where those are root's alone",
 	Costs:       "a few small files, and a listing with an entry for each pod",
 	Reasons:     ipamReasons,

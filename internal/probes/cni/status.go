@@ -54,7 +54,7 @@ var Status = probes.Define(probes.Kind{
 	Name:        "cni-status",
 	Condition:   "fettle.dev/NetworkReady",
 	Description: "Asks the network plugins whether they can start pods, by the command STATUS of CNI 1.1.",
-	Reads:       "the CNI configuration, and what its plugins answer",
+	Reads:       "containerd's config.toml, the CNI configuration, and what its plugins answer",
 	Needs:       "root, and plugins that can run where the agent does",
 	Costs:       "a process for each plugin",
 	Reasons:     statusReasons,
