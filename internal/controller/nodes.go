@@ -43,6 +43,7 @@ type nodes struct {
 	spells    spells
 	boots     boots
 	arrivals  arrivals
+	maker     hosts.Maker
 	metrics   *metrics.Metrics
 	grace     time.Duration
 	log       logr.Logger
@@ -70,11 +71,11 @@ func (n *nodes) Reconcile(ctx context.Context, request reconcile.Request) (recon
 	if !spoke && writeErr == nil { // a node's status is written once each time; what was written has us look again
 		workErr = n.condition(ctx, node, work)
 	}
-	hostErr := n.tendHost(ctx, node, host, spell)
+	hostDue, hostErr := n.tendHost(ctx, node, host, spell)
 	if overtaken(silenceErr) || overtaken(workErr) || overtaken(hostErr) {
 		return reconcile.Result{RequeueAfter: overtakenPause}, writeErr
 	}
-	return reconcile.Result{RequeueAfter: earlier(spell.again, due)}, errors.Join(silenceErr, writeErr, workErr, hostErr)
+	return reconcile.Result{RequeueAfter: earlier(spell.again, earlier(due, hostDue))}, errors.Join(silenceErr, writeErr, workErr, hostErr)
 }
 
 // earlier gives the shorter of two waits, of which those of 0 never end.
@@ -112,6 +113,7 @@ func (n *nodes) forget(name string) {
 	n.writer.Forget(name)
 	n.spells.end(name)
 	n.boots.forget(name)
+	n.maker.Forget(name)
 	if n.standings.Forget(name) {
 		n.status.Wake()
 	}
@@ -214,20 +216,18 @@ func concerned(node *corev1.Node, decision taints.Decision, rules *taints.Rules)
 	return uids
 }
 
-// tendHost makes the Host, or says on it what is known of its agent; the Node has been told before.
-func (n *nodes) tendHost(ctx context.Context, node *corev1.Node, host *fettlev1alpha1.Host, s say) error {
+// tendHost makes the Host, or says on it what is known of its agent; the Node has been told before. again is when to look at
+// the node again though nothing happens; 0 for never.
+func (n *nodes) tendHost(ctx context.Context, node *corev1.Node, host *fettlev1alpha1.Host, s say) (again time.Duration, err error) {
 	if node.DeletionTimestamp != nil {
-		return nil
+		return 0, nil
 	}
-	if !hosts.Of(host, node) {
-		return hosts.Ensure(ctx, n.client, node, host)
-	}
-	if s.hostReason == "" {
-		return nil
+	if again, err = n.maker.Ensure(ctx, n.client, node, host, time.Now()); !hosts.Of(host, node) || s.hostReason == "" {
+		return again, err
 	}
 	if err := hosts.SetUnknown(ctx, n.client, host, s.hostReason, s.hostMessage, time.Now()); err != nil {
-		return client.IgnoreNotFound(err)
+		return 0, client.IgnoreNotFound(err)
 	}
 	n.spells.toldHost(node.Name)
-	return nil
+	return 0, nil
 }

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -41,32 +40,6 @@ func BootID(host *fettlev1alpha1.Host) string {
 		return ""
 	}
 	return host.Status.Agent.BootID
-}
-
-// Ensure makes the Node's Host when there is none, and removes one of a Node that had the name before: the next call
-// makes the new one. host is the Host as cached, or nil.
-func Ensure(ctx context.Context, c client.Client, node *corev1.Node, host *fettlev1alpha1.Host) error {
-	switch {
-	case Of(host, node):
-		return nil
-	case host != nil:
-		exactly := client.Preconditions{UID: &host.UID}
-		if err := c.Delete(ctx, host, exactly); err != nil && !apierrors.IsNotFound(err) && !apierrors.IsConflict(err) {
-			return fmt.Errorf("delete host %s of an older node: %w", host.Name, err)
-		}
-		return nil
-	}
-	err := c.Create(ctx, &fettlev1alpha1.Host{
-		ObjectMeta: metav1.ObjectMeta{
-			Name:            node.Name,
-			OwnerReferences: []metav1.OwnerReference{{APIVersion: "v1", Kind: "Node", Name: node.Name, UID: node.UID}},
-		},
-		Spec: fettlev1alpha1.HostSpec{NodeUID: node.UID},
-	})
-	if err != nil && !apierrors.IsAlreadyExists(err) { // then the cache is behind
-		return fmt.Errorf("create host %s: %w", node.Name, err)
-	}
-	return nil
 }
 
 // IsUnknown reports whether the Host says already that nothing is known of its agent.
