@@ -102,3 +102,26 @@ func TestAnObjectAPIThatHangs(t *testing.T) {
 	}
 	until(t, versions, "the wait for the object ends, and it is not ready", taintedWith(waits))
 }
+
+// TestAnObjectAPIThatBreaks : what was read counts no more, although the API server only says that it has too many requests.
+func TestAnObjectAPIThatBreaks(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	if err := w.ControlPlane.Apply(t.Context(), "../../deploy/controller/15-objects.yaml"); err != nil {
+		t.Fatal(err)
+	}
+	convert := func(how string) {
+		w.kubectl(t, "patch", "crd", "licenses.example.com", "--type=json", `--patch=[{"op":"replace","path":"/spec/conversion","value":`+how+`}]`)
+	}
+	w.hangingKind(t)
+	convert(`{"strategy":"None"}`)
+	w.run(t, testOptions(t))
+	w.node(t, "a", "breaks")
+	w.rule(t, "breaks", "breaks", requires(readinessv1alpha1.ObjectRequirement{
+		Name: "license", Object: &readinessv1alpha1.ReadyObject{APIVersion: "example.com/v2", Kind: "License", Name: "a"},
+	}))
+	w.status(t, "breaks", "True", readiness.ReasonEnforced, readinessv1alpha1.NodeCounts{Selected: 1, Ready: 1})
+	versions := w.versions(t, "a")
+	convert(`{"strategy":"Webhook","webhook":{"conversionReviewVersions":["v1"],"clientConfig":{"url":"https://127.0.0.1:1"}}}`)
+	until(t, versions, "the node is held", taintedWith("r.example.com/breaks"))
+}

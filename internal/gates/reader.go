@@ -1,6 +1,7 @@
 package gates
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -31,6 +32,9 @@ type reader struct {
 }
 
 func newReader(cfg *rest.Config, httpClient *http.Client) (*reader, error) {
+	own := *httpClient
+	own.Transport = answeredOnce{cmp.Or(own.Transport, http.DefaultTransport)}
+	httpClient = &own
 	r := &reader{cfg: cfg, http: httpClient}
 	var err error
 	if r.discovery, err = discovery.NewDiscoveryClientForConfigAndClient(cfg, httpClient); err != nil {
@@ -48,6 +52,19 @@ func newReader(cfg *rest.Config, httpClient *http.Client) (*reader, error) {
 	mapper.Add(appsv1.SchemeGroupVersion.WithKind("ControllerRevision"), apimeta.RESTScopeNamespace)
 	r.workloads, err = client.NewWithWatch(cfg, client.Options{HTTPClient: httpClient, Scheme: scheme, Mapper: mapper})
 	return r, err
+}
+
+// answeredOnce keeps client-go from asking again by itself, ten times and for minutes, when it is told to come back later: a feed
+// has pauses of its own, and has to know that it is refused.
+type answeredOnce struct{ http.RoundTripper }
+
+// RoundTrip implements http.RoundTripper.
+func (a answeredOnce) RoundTrip(r *http.Request) (*http.Response, error) {
+	answer, err := a.RoundTripper.RoundTrip(r)
+	if err == nil {
+		answer.Header.Del("Retry-After")
+	}
+	return answer, err
 }
 
 // kind is a kind as the cluster has it.
@@ -120,7 +137,12 @@ func listWatch(c client.WithWatch, list func() client.ObjectList, selection clie
 			return l, c.List(ctx, l, with(o))
 		},
 		WatchFuncWithContext: func(ctx context.Context, o metav1.ListOptions) (watch.Interface, error) {
-			return c.Watch(ctx, list(), with(o))
+			w, err := c.Watch(ctx, list(), with(o))
+			if apierrors.IsTooManyRequests(err) {
+				// So the API server answers for as long as it cannot read a kind. A reflector would try on and tell nobody.
+				return nil, fmt.Errorf("%w%s", errUnusable, err.Error())
+			}
+			return w, err
 		},
 	}
 }
