@@ -57,3 +57,34 @@ metadata:
 spec:
   policyName: noderecords.fettle.dev
   validationActions: [Deny]
+---
+# While the node readiness controller or that of NodeWright renews its leader lease, in whatever namespace, the controller leaves
+# rules or NodeWrights to it. Whoever may edit a namespace may write Leases there, and so could stop us for the whole cluster.
+# Therefore Leases of these two names are for those alone who may patch nodes, as both controllers may.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: foreign-leases.fettle.dev
+  labels: {app.kubernetes.io/name: controller, app.kubernetes.io/part-of: fettle}
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [coordination.k8s.io]
+        apiVersions: [v1]
+        resources: [leases]
+        resourceNames: [ba65f13e.readiness.node.x-k8s.io, 3c22c1ae.nvidia.com]
+        operations: [CREATE, UPDATE]
+  validations:
+    - expression: authorizer.group('').resource('nodes').check('patch').allowed()
+      reason: Forbidden
+      message: a Lease of this name has Fettle leave the nodes to another controller, and is for those who may patch nodes
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: foreign-leases.fettle.dev
+  labels: {app.kubernetes.io/name: controller, app.kubernetes.io/part-of: fettle}
+spec:
+  policyName: foreign-leases.fettle.dev
+  validationActions: [Deny]

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -16,6 +17,7 @@ import (
 
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/rollout/marks"
+	"github.com/fettle-dev/fettle/internal/rollout/takeover"
 	"github.com/fettle-dev/fettle/internal/taints"
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/controlplane"
@@ -137,6 +139,43 @@ func TestNodeRecords(t *testing.T) {
 	t.Run("at a node's creation", func(t *testing.T) { testBirth(t, c) })
 	t.Run("new nodes are held at admission", func(t *testing.T) { testNewNodes(t, c) })
 	t.Run("the API server finds no fault in the expressions", func(t *testing.T) { testTypes(t, c) })
+}
+
+// TestForeignLeases : who may write Leases in a namespace cannot pass for a controller that ours yields to.
+func TestForeignLeases(t *testing.T) {
+	const tenant, readinessLease = "tenant", "ba65f13e.readiness.node.x-k8s.io"
+	c := newCluster(t)
+	for _, args := range [][]string{
+		{"role", "leases", "--verb=create,update", "--resource=leases"},
+		{"rolebinding", "leases", "--role=leases", "--user=" + tenant, "--user=" + editor},
+	} {
+		_, err := c.Kubectl(t.Context(), append([]string{"create"}, args...)...)
+		c.must(t, err)
+	}
+	config := rest.CopyConfig(c.Config())
+	config.Impersonate.UserName = tenant
+	clients, err := kubernetes.NewForConfig(config)
+	c.must(t, err)
+	tenants, editors := clients.CoordinationV1().Leases("default"), c.by[editor].CoordinationV1().Leases("default")
+	create := func(name string) error {
+		_, err := tenants.Create(t.Context(), &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Name: name}}, metav1.CreateOptions{DryRun: []string{metav1.DryRunAll}})
+		return err
+	}
+	byPolicy := func(err error) bool {
+		return apierrors.IsForbidden(err) && strings.Contains(err.Error(), "ValidatingAdmissionPolicy 'foreign-leases.fettle.dev'")
+	}
+	await.That(t, "the tenant may make other leases", func() bool { return create("own") == nil })
+	for _, name := range []string{readinessLease, takeover.LeaseName} {
+		await.That(t, "it may not make "+name, func() bool { return byPolicy(create(name)) })
+		lease, err := editors.Create(t.Context(), &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Name: name}}, metav1.CreateOptions{})
+		c.must(t, err)
+		lease.Spec.HolderIdentity = new("pod-1")
+		if _, err := tenants.Update(t.Context(), lease, metav1.UpdateOptions{}); !byPolicy(err) {
+			t.Errorf("the tenant renews %s: %v", name, err)
+		}
+		_, err = editors.Update(t.Context(), lease, metav1.UpdateOptions{})
+		c.must(t, err)
+	}
 }
 
 func testChanges(t *testing.T, c *cluster) {

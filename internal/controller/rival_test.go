@@ -22,6 +22,7 @@ import (
 type leaseLister struct {
 	client.Reader
 	version int
+	seconds *int32 // that the lease says it lasts
 	rules   []rule
 }
 
@@ -34,7 +35,7 @@ func (l *leaseLister) List(_ context.Context, list client.ObjectList, _ ...clien
 		return nil
 	}
 	lease := coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Namespace: "nrr-system", Name: rivalLease, ResourceVersion: fmt.Sprint(l.version)}}
-	lease.Spec.HolderIdentity = new("pod-1")
+	lease.Spec.HolderIdentity, lease.Spec.LeaseDurationSeconds = new("pod-1"), l.seconds
 	list.(*coordinationv1.LeaseList).Items = []coordinationv1.Lease{lease}
 	return nil
 }
@@ -65,6 +66,12 @@ func TestRulesAreLeftToAnotherControllerWhileItLives(t *testing.T) {
 	look(3, 31*time.Second)
 	if !slices.Equal(yields[1:], []string{""}) {
 		t.Errorf("a lease that is renewed no more: %q", yields)
+	}
+	api.seconds = new(int32(2_000_000_000))
+	look(4, 5*time.Second)
+	look(4, 10*time.Minute+time.Second)
+	if len(yields) != 4 || yields[3] != "" {
+		t.Errorf("one that says that it lasts for decades: %q", yields)
 	}
 }
 

@@ -28,6 +28,9 @@ var definitions = []string{"nodewrights." + nodewrightv1alpha1.GroupVersion.Grou
 // defaultLease is how long a lease lasts that does not say so.
 const defaultLease = 15 * time.Second
 
+// longestLease bounds what a lease says of itself: one that was left behind must not stop us for good.
+const longestLease = 5 * time.Minute
+
 // Leases lists those of a name, in whatever namespace their controller is installed.
 func Leases(ctx context.Context, api client.Reader, name string) ([]Lease, error) {
 	var list coordinationv1.LeaseList
@@ -42,7 +45,7 @@ func Leases(ctx context.Context, api client.Reader, name string) ([]Lease, error
 			seen.Holder = *l.Spec.HolderIdentity
 		}
 		if l.Spec.LeaseDurationSeconds != nil {
-			seen.Lasts = time.Duration(*l.Spec.LeaseDurationSeconds) * time.Second
+			seen.Lasts = min(time.Duration(*l.Spec.LeaseDurationSeconds)*time.Second, longestLease)
 		}
 		all = append(all, seen)
 	}
