@@ -41,7 +41,7 @@ func (s subject) judge(now time.Time) readinessv1alpha1.NodeReadinessRuleStatus 
 		ObservedGeneration: s.api.Generation,
 		Conditions:         s.conditions(now),
 	}
-	if s.api.Spec.Suspend || s.fault != nil {
+	if s.api.Spec.Suspend || s.fault != nil || s.yields != "" { // counts would tell of taints that nobody writes
 		return status
 	}
 	counts, space := s.view.counts, boundsFor(s.api.Spec)

@@ -27,6 +27,9 @@ func TestRulesThatYield(t *testing.T) {
 	}
 	subject := c.subject(rule)
 	subject.yields = c.compiled.current.Load().yields
+	if counts := subject.judge(c.now).Nodes; counts != nil {
+		t.Errorf("it counts what it does not write: %+v", *counts)
+	}
 	if ready := apimeta.FindStatusCondition(subject.judge(c.now).Conditions, ConditionReady); ready == nil || ready.Reason != ReasonForeignController || ready.Message != "somebody else has them" {
 		t.Errorf("Ready: %+v", ready)
 	}
