@@ -86,6 +86,14 @@ type pod struct {
 	ready, deleting  bool
 	// turned is when it became ready, or no longer is, by its kubelet's clock; zero for unknown.
 	turned time.Time
+	// created is by the API server's clock.
+	created time.Time
+}
+
+// predates reports whether all that is known of a pod is from before the node was made: it is about another of that name, whose pods
+// stay for a while. A kubelet that takes such a pod over says anew that it is ready.
+func (p pod) predates(node *corev1.Node) bool {
+	return p.created.Before(node.CreationTimestamp.Time) && p.turned.Before(node.CreationTimestamp.Time)
 }
 
 // podsOf keeps those of one DaemonSet that are on a node.
@@ -100,6 +108,7 @@ func podsOf(owner types.UID) func(metav1.Object) (pod, bool) {
 			node:     p.Spec.NodeName,
 			hash:     p.Labels[appsv1.ControllerRevisionHashLabelKey],
 			deleting: p.DeletionTimestamp != nil,
+			created:  p.CreationTimestamp.Time,
 		}
 		if i := slices.IndexFunc(p.Status.Conditions, func(c corev1.PodCondition) bool { return c.Type == corev1.PodReady }); i >= 0 {
 			kept.ready, kept.turned = p.Status.Conditions[i].Status == corev1.ConditionTrue, p.Status.Conditions[i].LastTransitionTime.Time
@@ -139,13 +148,15 @@ func judge(title string, d daemonSet, current revision, pods []pod, available fu
 	case len(pods) == 0:
 		return no("%s has no pod on the node: %s", title, absent(d, node, comparison))
 	}
-	var old, young, notReady pod
+	var old, young, notReady, left pod
 	for _, p := range pods {
 		switch {
 		case p.hash != current.hash:
 			old = p
 		case !p.ready || p.deleting:
 			notReady = p
+		case p.predates(node):
+			left = p
 		case available(p):
 			return yes
 		default:
@@ -159,6 +170,8 @@ func judge(title string, d daemonSet, current revision, pods []pod, available fu
 		return no("%s: pod %s is being deleted", title, notReady.name)
 	case notReady.name != "":
 		return no("%s: pod %s is not ready", title, notReady.name)
+	case left.name != "":
+		return no("%s: pod %s became ready on an earlier node of this name; delete it if it stays", title, left.name)
 	case d.onDelete:
 		return no("%s: pod %s is of an older revision, and with updateStrategy OnDelete stays so until it is deleted", title, old.name)
 	}

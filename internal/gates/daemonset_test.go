@@ -22,8 +22,12 @@ func TestJudgeDaemonSet(t *testing.T) {
 	rated := corev1.Taint{Key: "sla.example.com/rate", Value: "5", Effect: "NoSchedule"}
 	above3 := corev1.PodSpec{Tolerations: []corev1.Toleration{{Key: "sla.example.com/rate", Operator: corev1.TolerationOpGt, Value: "3", Effect: "NoSchedule"}}}
 
+	joined := time.Date(2026, 5, 1, 12, 0, 0, 0, time.UTC)
+	before := joined.Add(-time.Second)
+
 	for _, tc := range []struct {
 		name   string
+		joined time.Time // the node
 		set    daemonSet // at generation 2, and observed so, unless it says otherwise
 		no     bool      // the DaemonSet has no revision yet
 		pods   []pod
@@ -40,6 +44,12 @@ func TestJudgeDaemonSet(t *testing.T) {
 			want: "False", says: "pod young is ready, and has to stay so for the DaemonSet's minReadySeconds, 1m0s",
 		},
 		{name: "one of two has been ready for long enough", pods: []pod{{name: "young", hash: "new", ready: true}, {name: "a", hash: "new", ready: true}}, want: "True"},
+		{
+			name: "it became ready on an earlier node of the name", joined: joined, pods: []pod{{name: "a", hash: "new", ready: true, created: before, turned: before}},
+			want: "False", says: "pod a became ready on an earlier node of this name",
+		},
+		{name: "the new node's kubelet took it over", joined: joined, pods: []pod{{name: "a", hash: "new", ready: true, created: before, turned: joined}}, want: "True"},
+		{name: "it is the node's own, whose clock is behind", joined: joined, pods: []pod{{name: "a", hash: "new", ready: true, created: joined, turned: before}}, want: "True"},
 		{name: "it is not ready", pods: []pod{{name: "a", hash: "new"}}, want: "False", says: "pod a is not ready"},
 		{name: "it is ready and on its way out", pods: []pod{{name: "a", hash: "new", ready: true, deleting: true}}, want: "False", says: "pod a is being deleted"},
 		{name: "it is of an older revision", pods: []pod{{name: "a", hash: "old", ready: true}}, want: "False", says: "pod a is of an older revision"},
@@ -80,7 +90,7 @@ func TestJudgeDaemonSet(t *testing.T) {
 			if tc.no {
 				current = revision{}
 			}
-			node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "n", Labels: tc.labels}, Spec: corev1.NodeSpec{Taints: tc.taints}}
+			node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "n", Labels: tc.labels, CreationTimestamp: metav1.Time{Time: tc.joined}}, Spec: corev1.NodeSpec{Taints: tc.taints}}
 			available := func(p pod) bool { return !strings.HasPrefix(p.name, "young") }
 			got := judge("DaemonSet a/b", tc.set, current, tc.pods, available, node, tc.compares)
 			if got.ready != tc.want || !strings.Contains(got.message, tc.says) || (got.message == "") != (got.ready == "True") {
