@@ -2,6 +2,7 @@ package taints
 
 import (
 	"maps"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -225,17 +226,27 @@ func firstSign(node *corev1.Node, c *corev1.NodeCondition, now time.Time) time.T
 // kubeletPace is the longest time between two heartbeats of a kubelet's conditions: five minutes by default, and its jitter.
 const kubeletPace = 10 * time.Minute
 
-// seemingAge is how old a heartbeat is by our clock; 0 where the heartbeats of the node show that its clock is another. firstSign
-// can be short of the age by the kubelet's pace, and would release what the controller before this one held. Since clocks of two
-// machines are compared here, it may keep a node held until the next heartbeat, and never decides anything else.
+// ageless is the seeming age of what may be of any age.
+const ageless = time.Duration(math.MaxInt64)
+
+// seemingAge is how old the last sign of a reporter is by our clock: its heartbeat, or else its change of status. It is ageless where
+// the heartbeats of the node show that its clock is another, and 0 for a condition without times. firstSign can be short of the age
+// by the kubelet's pace, and would release what the controller before this one held. Since clocks of two machines are compared here,
+// it may keep a node held until the next sign, and never decides anything else.
 func seemingAge(node *corev1.Node, c *corev1.NodeCondition, now time.Time) time.Duration {
-	recent := func(other corev1.NodeCondition) bool {
-		return now.Sub(other.LastHeartbeatTime.Time).Abs() <= kubeletPace
+	last := c.LastHeartbeatTime.Time
+	if last.IsZero() {
+		last = c.LastTransitionTime.Time
 	}
-	if c.LastHeartbeatTime.IsZero() || !slices.ContainsFunc(node.Status.Conditions, recent) {
+	recent := func(t time.Time) bool { return now.Sub(t).Abs() <= kubeletPace }
+	beats := func(other corev1.NodeCondition) bool { return recent(other.LastHeartbeatTime.Time) }
+	switch {
+	case last.IsZero():
 		return 0
+	case recent(last), last.Before(now) && slices.ContainsFunc(node.Status.Conditions, beats):
+		return now.Sub(last)
 	}
-	return now.Sub(c.LastHeartbeatTime.Time)
+	return ageless
 }
 
 // Excuse forgives all silence of up to a time, until which the controller could not have seen a sign of life. What was found

@@ -431,6 +431,22 @@ func TestARestartRevivesNoReporter(t *testing.T) {
 			{after: time.Second, do: heard, due: minute + ms},
 		})
 	})
+	changed := func(w *watched) { w.node.Status.Conditions[0].LastTransitionTime.Time = noon }
+	for name, last := range map[string]func(*watched){
+		"also where its clock is ahead":      both(says("True"), heartbeat(noon.Add(time.Hour))),
+		"or behind":                          both(says("True"), heartbeat(noon.Add(-time.Hour))),
+		"or that of the reporter alone":      both(beat, heartbeat(noon.Add(time.Hour))),
+		"or the reporter sends no heartbeat": both(says("True"), changed),
+	} {
+		t.Run(name, func(t *testing.T) {
+			follow(t, node(), fresh, []step{
+				{do: last, due: minute + ms},
+				{after: 2 * minute, do: nothing, held: true},
+				{after: minute, do: restart, held: true, due: minute + ms},
+				{after: time.Second, do: heartbeat(noon.Add(2 * time.Hour)), due: minute + ms},
+			})
+		})
+	}
 	t.Run("one whose reporter came back meanwhile is released", func(t *testing.T) {
 		follow(t, node(), fresh, []step{
 			{do: beat, due: minute + ms},
