@@ -182,8 +182,8 @@ spec:
                 description: |-
                   maxTainted bounds how many nodes the rule may hold at once, as a number or a percentage of the nodes it selects,
                   rounded up: a guard against a reporter that is wrong everywhere at once. Further nodes are left as they are, and
-                  counted. Nodes that are new, made after the rule was last changed and not judged by it before, are held in any case.
-                  Unset: no bound.
+                  counted. Nodes that are new, made after the rule was last changed and not judged by it before, are held in any case,
+                  and so are those that have to pass again by regateOnReboot. Unset: no bound.
                 maximum: 2147483647
                 minimum: -2147483648
                 x-kubernetes-int-or-string: true

@@ -287,7 +287,8 @@ func (d *Decision) annotate(node *corev1.Node, record Record, says said, rules *
 		}
 	}
 	keep(RecordAnnotation, record.encode())
-	keep(JudgedAnnotation, encodeJudged(append(says.judged, says.keepers(readJudged(node), rules)...)))
+	judges := readJudged(node)
+	keep(JudgedAnnotation, encodeJudged(slices.Concat(says.judged, says.keepers(judges, rules), bounded(judges, rules))))
 	for _, rule := range says.marking {
 		rule.mark(node, slices.Contains(says.passed, rule), set)
 	}
@@ -321,6 +322,15 @@ func sooner(a, b time.Time) time.Time {
 		return b
 	}
 	return a
+}
+
+// bounded are those of the rules that have maxTainted. They remember a node that they do not select any more: else a label that goes
+// and comes back would make a fleet new, and have it held past the bound.
+func bounded(uids []types.UID, rules *Rules) []types.UID {
+	return slices.DeleteFunc(slices.Clone(uids), func(uid types.UID) bool {
+		rule := rules.Get(uid)
+		return rule == nil || rule.MaxTainted == nil
+	})
 }
 
 func frozenOwners(owners []types.UID, rules *Rules) []types.UID {

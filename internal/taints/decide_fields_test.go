@@ -140,8 +140,11 @@ func TestDecideBeyondUpstream(t *testing.T) {
 			rules: []*apiRule{rule(uidA, "network", atMost("1"))}, taints: []string{pending}, changes: map[ID]Action{{networkKey, ns}: Adopted},
 		},
 		{
-			name: "what judged a node and does not select it any more forgets it", node: node(unready, judged(uidA)),
-			rules: []*apiRule{rule(uidA, "network", atMost("1"), pool("control"))}, check: judgedBy(),
+			name: "a bounded rule remembers a node that it does not select any more", node: node(unready, judged(uidA)),
+			rules: []*apiRule{rule(uidA, "network", atMost("1"), pool("control"))}, nothing: true,
+		},
+		{
+			name: "a rule that has no bound any more forgets it", node: node(ready, judged(uidA)), rules: []*apiRule{rule(uidA, "network")}, check: judgedBy(),
 		},
 		{
 			name: "a deleted rule forgets the nodes that it judged", node: node(unready, judged(uidA)), check: judgedBy(),
