@@ -9,7 +9,9 @@ import (
 	"github.com/go-logr/logr"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	utilnet "k8s.io/apimachinery/pkg/util/net"
 	"k8s.io/apimachinery/pkg/util/wait"
+	"k8s.io/apimachinery/pkg/watch"
 	"k8s.io/client-go/tools/cache"
 )
 
@@ -94,7 +96,7 @@ func (f *feed[V]) overdue() {
 
 // follow lists and watches until the context ends or the resource is gone.
 func (f *feed[V]) follow(ctx context.Context, from cache.ListerWatcher) error {
-	reflector := cache.NewReflectorWithOptions(from, nil, f, cache.ReflectorOptions{Logger: &f.log})
+	reflector := cache.NewReflectorWithOptions(f.hearing(from), nil, f, cache.ReflectorOptions{Logger: &f.log})
 	pauses := newPauses()
 	for ctx.Err() == nil {
 		began := time.Now()
@@ -109,6 +111,25 @@ func (f *feed[V]) follow(ctx context.Context, from cache.ListerWatcher) error {
 		pause(ctx, pauses.Step())
 	}
 	return nil
+}
+
+// hearing lets the feed know of the two errors after which a reflector tries again and tells nobody: a refused connection, and too
+// many requests, which is what the API server says for as long as it cannot read a kind.
+func (f *feed[V]) hearing(from cache.ListerWatcher) cache.ListerWatcher {
+	inner := cache.ToListerWatcherWithContext(from)
+	return &cache.ListWatch{
+		ListWithContextFunc: inner.ListWithContext,
+		WatchFuncWithContext: func(ctx context.Context, o metav1.ListOptions) (watch.Interface, error) {
+			w, err := inner.WatchWithContext(ctx, o)
+			switch {
+			case apierrors.IsTooManyRequests(err):
+				return nil, fmt.Errorf("%w%s", errUnusable, err.Error())
+			case utilnet.IsConnectionRefused(err):
+				f.failed(ctx, err)
+			}
+			return w, err
+		},
+	}
 }
 
 func newPauses() wait.Backoff {
@@ -135,8 +156,8 @@ func (f *feed[V]) failed(ctx context.Context, err error) {
 			f.refusal = err.Error()
 		case !f.read:
 			f.fault = err.Error()
-		case !answered(err):
-			return
+		case !answered(err): // errors before and after an outage are not one that lasts
+			f.failingSince = time.Time{}
 		case f.failingSince.IsZero():
 			f.failingSince = time.Now()
 		case time.Since(f.failingSince) >= endurance:

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -55,11 +56,11 @@ func (s *server) find(context.Context) (cache.ListerWatcher, error) {
 		WatchFuncWithContext: func(_ context.Context, o metav1.ListOptions) (watch.Interface, error) {
 			s.mu.Lock()
 			defer s.mu.Unlock()
-			if o.SendInitialEvents != nil {
-				return nil, errors.New("this server has no streaming lists")
-			}
 			if s.fault != nil {
 				return nil, s.fault
+			}
+			if o.SendInitialEvents != nil {
+				return nil, errors.New("this server has no streaming lists")
 			}
 			w := watch.NewFake()
 			s.watches = append(s.watches, w)
@@ -132,6 +133,26 @@ func (f *feed[V]) state() feedState {
 	return f.feedState
 }
 
+var tooMany = apierrors.NewTooManyRequests("storage is (re)initializing", 1)
+
+// TestErrorsAroundAnOutage runs in fake time: a server that refuses as it goes and as it comes back has not refused all the while.
+func TestErrorsAroundAnOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &server{names: []string{"a"}}
+		f, told := following(t, s)
+		for _, step := range []struct {
+			fault error
+			lasts time.Duration
+		}{{tooMany, 5 * time.Second}, {syscall.ECONNREFUSED, 40 * time.Second}, {tooMany, endurance - time.Second}, {nil, 2 * time.Minute}} {
+			s.answer(step.fault)
+			time.Sleep(step.lasts)
+		}
+		if got := f.state(); got != (feedState{read: true}) || told.times() != 1 {
+			t.Errorf("%+v, and rules were told of %d times", got, told.times())
+		}
+	})
+}
+
 // TestFaults runs in fake time: what an error of the API server does to what is known.
 func TestFaults(t *testing.T) {
 	forbidden := apierrors.NewForbidden(schema.GroupResource{Resource: "configmaps"}, "", errors.New("no right"))
@@ -154,6 +175,7 @@ func TestFaults(t *testing.T) {
 		{name: "what was known stands for a while when the right is taken away, and no longer", fault: forbidden, later: true},
 		{name: "what was known stands for a while when the server fails, and no longer", fault: broken, later: true},
 		{name: "what was known stands for a while when the kind is gone, and no longer", fault: notFound, later: true},
+		{name: "what was known stands for a while when the server has too many requests, and no longer", fault: tooMany, later: true},
 		{name: "what was known stands while the server does not answer", fault: unreachable},
 	} {
 		t.Run(tc.name, func(t *testing.T) {

@@ -137,12 +137,7 @@ func listWatch(c client.WithWatch, list func() client.ObjectList, selection clie
 			return l, c.List(ctx, l, with(o))
 		},
 		WatchFuncWithContext: func(ctx context.Context, o metav1.ListOptions) (watch.Interface, error) {
-			w, err := c.Watch(ctx, list(), with(o))
-			if apierrors.IsTooManyRequests(err) {
-				// So the API server answers for as long as it cannot read a kind. A reflector would try on and tell nobody.
-				return nil, fmt.Errorf("%w%s", errUnusable, err.Error())
-			}
-			return w, err
+			return c.Watch(ctx, list(), with(o))
 		},
 	}
 }
