@@ -240,9 +240,12 @@ func seemingAge(node *corev1.Node, c *corev1.NodeCondition, now time.Time) time.
 	}
 	recent := func(t time.Time) bool { return now.Sub(t).Abs() <= kubeletPace }
 	beats := func(other corev1.NodeCondition) bool { return recent(other.LastHeartbeatTime.Time) }
+	ahead := func(other corev1.NodeCondition) bool { return other.LastHeartbeatTime.Sub(now) > kubeletPace }
 	switch {
 	case last.IsZero():
 		return 0
+	case slices.ContainsFunc(node.Status.Conditions, ahead):
+		return ageless
 	case recent(last), last.Before(now) && slices.ContainsFunc(node.Status.Conditions, beats):
 		return now.Sub(last)
 	}

@@ -434,6 +434,7 @@ func TestARestartRevivesNoReporter(t *testing.T) {
 	changed := func(w *watched) { w.node.Status.Conditions[0].LastTransitionTime.Time = noon }
 	for name, last := range map[string]func(*watched){
 		"also where its clock is ahead":      both(says("True"), heartbeat(noon.Add(time.Hour))),
+		"by about as long as it is dead":     both(onlyKubelet(noon.Add(time.Hour)), both(says("True"), heartbeat(noon.Add(3*minute)))),
 		"or behind":                          both(says("True"), heartbeat(noon.Add(-time.Hour))),
 		"or that of the reporter alone":      both(beat, heartbeat(noon.Add(time.Hour))),
 		"or the reporter sends no heartbeat": both(says("True"), changed),
