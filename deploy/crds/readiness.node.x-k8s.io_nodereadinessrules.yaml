@@ -798,7 +798,7 @@ spec:
                 x-kubernetes-list-type: atomic
               nodes:
                 description: nodes counts the selected nodes. Absent while the rule
-                  is suspended.
+                  is suspended or left to another controller.
                 properties:
                   failed:
                     description: failed nodes could not be written to.

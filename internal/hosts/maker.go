@@ -16,7 +16,7 @@ import (
 )
 
 // cacheLag is for how long a Host that was made is taken to be on its way to the cache. One that is deleted at once may never
-// show there, and is made again after that.
+// show there, and is made again at a look after that.
 const cacheLag = 5 * time.Second
 
 // Maker makes Hosts, each once, though a node that joins is looked at several times before a cache shows its Host. The zero Maker

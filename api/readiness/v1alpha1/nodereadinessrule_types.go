@@ -334,7 +334,7 @@ type NodeReadinessRuleStatus struct {
 	// +optional
 	UnseenConditionTypes []string `json:"unseenConditionTypes,omitempty"`
 
-	// nodes counts the selected nodes. Absent while the rule is suspended.
+	// nodes counts the selected nodes. Absent while the rule is suspended or left to another controller.
 	// +optional
 	Nodes *NodeCounts `json:"nodes,omitempty"`
 
