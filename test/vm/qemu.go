@@ -17,6 +17,8 @@ func (v *VM) qemuCommand() []string {
 		"root=/dev/vda", "rw", "console=ttyS0", "net.ifnames=0", "systemd.hostname=" + v.opts.Name,
 		"mitigations=off", // they protect from nobody here and are emulated too
 		"panic=-1",        // a kernel panic resets the machine
+		// The host chose the kubelet's port among its ephemeral ones, which the guest hands out as well, e.g. to containerd.
+		"sysctl.net.ipv4.ip_local_reserved_ports=" + v.kubeletPort.String(),
 	}
 	return []string{
 		"qemu-system-x86_64", "-name", v.opts.Name, "-nodefaults", "-no-user-config", "-display", "none",

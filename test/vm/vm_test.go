@@ -43,6 +43,7 @@ func TestMachine(t *testing.T) {
 		}
 	}
 	part("commands in the guest", testExec)
+	part("the kubelet's port is given to nobody else", testKubeletPort)
 	part("the DaemonSet's pod runs", testPodRuns)
 	part("kubectl logs and exec", testLogsAndExec)
 	part("the service address answers while kube-proxy works", testServiceProxy)
@@ -88,6 +89,13 @@ func testExec(t *testing.T, _ *controlplane.ControlPlane, v *VM) {
 		_, err := v.Exec(ctx, "pgrep", "--exact", "--full", "sleep 123456")
 		return errors.As(err, &failed) && failed.Code == 1, err
 	})
+}
+
+func testKubeletPort(t *testing.T, _ *controlplane.ControlPlane, v *VM) {
+	reserved, err := v.Exec(t.Context(), "cat", "/proc/sys/net/ipv4/ip_local_reserved_ports")
+	if err != nil || strings.TrimSpace(reserved) != v.kubeletPort.String() {
+		t.Errorf("reserved are %q, error %v; want %s", reserved, err, v.kubeletPort)
+	}
 }
 
 func testPodRuns(t *testing.T, c *controlplane.ControlPlane, v *VM) {
