@@ -5,26 +5,35 @@ SHELL := /bin/bash
 
 VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo unknown)
 LDFLAGS := -s -w -X github.com/fettle-dev/fettle/internal/version.linked=$(VERSION)
-# grpcnotrace leaves out gRPC's request tracing, which costs 4 MB and keeps the linker from dropping unused methods.
-GOBUILD := CGO_ENABLED=0 go build -trimpath -tags=grpcnotrace -ldflags='$(LDFLAGS)'
-# The only program that is not static. A linker that binds everything at the start (-z now), as hardened ones do, would end
-# it there: symbols of NVIDIA's library come later.
-NVMLPROBE := CGO_ENABLED=1 CGO_CFLAGS=-Wno-deprecated-declarations go build -trimpath -ldflags='-s -w -extldflags=-Wl,-z,lazy'
+# Every go command below gets the same flags, so dependencies are compiled once, and once more for the race detector.
+# test/programs repeats them. grpcnotrace leaves out gRPC's request tracing, which costs 4 MB and keeps the linker from
+# dropping unused methods.
+BUILD_FLAGS := -trimpath -tags=grpcnotrace
+export GOFLAGS := $(strip $(filter-out $(BUILD_FLAGS),$(shell go env GOFLAGS)) $(BUILD_FLAGS))
+export CGO_ENABLED := 0
 PROGRAMS := nodeagent fettle-step controller
 
 .PHONY: help
 help: ## List the targets.
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 .PHONY: build
-build: ## Build the programs into bin/. Needs Go, and a C compiler for the one that asks NVIDIA's library.
-	$(GOBUILD) -o bin/ $(PROGRAMS:%=./cmd/%)
-	@if command -v $(CC) >/dev/null; then $(NVMLPROBE) -o bin/ ./cmd/nvmlprobe; \
+build: $(PROGRAMS:%=bin/%) ## Build the programs into bin/. Needs Go, and a C compiler for the one that asks NVIDIA's library.
+	@if command -v $(CC) >/dev/null; then $(MAKE) --no-print-directory bin/nvmlprobe; \
 	else rm -f bin/nvmlprobe; echo "there is no C compiler ($(CC)): nvmlprobe is left out, and NVIDIA GPUs are looked at without NVML"; fi
+
+# go decides whether these are up to date.
+.PHONY: $(PROGRAMS:%=bin/%) bin/nvmlprobe
+$(PROGRAMS:%=bin/%):
+	go build -ldflags='$(LDFLAGS)' -o bin/ ./cmd/$(@F)
+# The only binary that is not static. It needs lazy binding because NVIDIA's library is loaded later, and hardened linkers
+# default to -z now.
+bin/nvmlprobe:
+	CGO_ENABLED=1 CGO_CFLAGS=-Wno-deprecated-declarations go build -ldflags='-s -w -extldflags=-Wl,-z,lazy' -o bin/ ./cmd/nvmlprobe
 
 .PHONY: run
 run: ## Build, then check this machine once with bin/nodeagent check.
-	@$(GOBUILD) -o bin/ ./cmd/nodeagent
+	@$(MAKE) --silent bin/nodeagent
 	@bin/nodeagent check
 
 .PHONY: image
@@ -53,21 +62,23 @@ generate: bin/tools/controller-gen bin/tools/decodable ## Generate deep copies, 
 	bin/tools/controller-gen crd paths=./api/nodewright/... output:crd:dir=deploy/nodewright
 	bin/tools/decodable deploy/crds
 	bin/tools/decodable deploy/nodewright
-	go build -o bin/ ./cmd/nodeagent
+	$(MAKE) --no-print-directory bin/nodeagent
 	tools/generate-pages bin/nodeagent docs/reference
 
 .PHONY: generate-check
-generate-check: bin/tools/controller-gen bin/tools/decodable ## Fail when generated files are not current.
+generate-check: bin/nodeagent bin/tools/controller-gen bin/tools/decodable ## Fail when generated files are not current.
 	tools/generate-check
 
+# The linters need cgo to see every package. With -race they reuse what the tests compile.
+LINT_ENV := CGO_ENABLED=1 GOFLAGS='$(GOFLAGS) -race'
 .PHONY: lint
-lint: bin/tools/golangci-lint ## Run the linters of tools/golangci.yml.
-	bin/tools/golangci-lint run --config tools/golangci.yml ./...
+lint: bin/tools/golangci-lint ## Run go vet and the linters of tools/golangci.yml.
+	$(LINT_ENV) go vet ./...
+	$(LINT_ENV) bin/tools/golangci-lint run --config tools/golangci.yml ./...
+	go vet -C tools ./...
+	cd tools && ../bin/tools/golangci-lint run --config golangci.yml ./...
 
-.PHONY: test
-test: build lint generate-check controlplane bin/tools/testrun image ## Install what is needed (root, Debian), then run everything. FETTLE_LEAVE_OUT="vm e2e" leaves levels out.
-	tools/prepare
-	bin/tools/testrun
+include tools/test.mk
 
 .PHONY: bench-agent
 bench-agent: build controlplane ## Measure what the agent takes, beside an idle program with the same libraries. Needs root on Debian; MINUTES=3.
@@ -96,7 +107,7 @@ bench-steps: build ## Measure what the machinery of packages takes, beside bare 
 .PHONY: crash-loop
 crash-loop: ## Kill what runs packages at every point of every scenario, and CRASHES=500 times at random. Needs root on Debian.
 	@tools/prepare
-	FETTLE_CRASHES=$(or $(CRASHES),500) go test -count=1 -timeout=6h -run 'TestRunnersThatAreKilled|TestWherever' ./internal/packages/runner
+	FETTLE_TEST_TIER=full FETTLE_CRASHES=$(or $(CRASHES),500) go test -count=1 -timeout=6h -run 'TestRunnersThatAreKilled|TestWherever' ./internal/packages/runner
 
 .PHONY: soak
 soak: ## Look for leaks with every kind of check: CYCLES=100000 by a fake clock, then MINUTES=5 by the real one. Needs root.
@@ -111,10 +122,9 @@ bin/tools/controller-gen: tools/go.mod tools/go.sum
 	go build -C tools -o ../bin/tools/ sigs.k8s.io/controller-tools/cmd/controller-gen
 bin/tools/golangci-lint: tools/go.mod tools/go.sum
 	go build -C tools -o ../bin/tools/ github.com/golangci/golangci-lint/v2/cmd/golangci-lint
+bin/tools/gotestsum: tools/go.mod tools/go.sum
+	go build -C tools -o ../bin/tools/ gotest.tools/gotestsum
 bin/tools/decodable: $(wildcard tools/decodable/*.go) tools/go.mod
 	go build -C tools -o ../bin/tools/ ./decodable
-
-bin/tools/testrun: $(wildcard tools/testrun/*.go) tools/go.mod
-	go build -C tools -o ../bin/tools/ ./testrun
 bin/tools/image: $(wildcard tools/image/*.go) tools/go.mod
 	go build -C tools -o ../bin/tools/ ./image

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/fettle-dev/fettle/internal/endpoints"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // gpu is the manifest of one NodeWright.
@@ -34,9 +35,7 @@ type hostPlan struct {
 // agent.
 func plans(t *testing.T, files map[string]string, says ...endpoints.Work) *hostPlan {
 	t.Helper()
-	if os.Geteuid() != 0 {
-		t.Skip("only root may change a plan")
-	}
+	tier.Root(t)
 	dir := t.TempDir()
 	p := &hostPlan{dir: filepath.Join(dir, "plan.d"), file: filepath.Join(dir, "given.yaml")}
 	p.write(t, p.file, gpu)

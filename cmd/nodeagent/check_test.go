@@ -19,6 +19,8 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/fettle-dev/fettle/internal/probes/catalogue"
+	"github.com/fettle-dev/fettle/test/programs"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // run executes the command line as the process would.
@@ -345,19 +347,12 @@ func TestVersion(t *testing.T) {
 
 // The binary itself, as somebody without privileges: it says what it could not read, and ends with that status.
 func TestCheckWithoutPrivileges(t *testing.T) {
-	if os.Geteuid() != 0 {
-		t.Fatal("this test gives up root's privileges and must start with them")
-	}
+	tier.Root(t) // to drop privileges
 	dir := t.TempDir()
 	if err := os.Chmod(filepath.Dir(dir), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	binary := filepath.Join(dir, "nodeagent")
-	build := exec.Command("go", "build", "-trimpath", "-tags=grpcnotrace", "-o", binary, ".")
-	build.Env = append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
+	binary := programs.Copy(t, "nodeagent", dir)
 	root, config := hostRoot(t, bridge(t)), configFile(t, "")
 	check := func() (string, int) {
 		cmd := exec.CommandContext(t.Context(), binary, "check", "--host-root", root, "--config", config)

@@ -11,16 +11,14 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/probes/catalogue"
 	"github.com/fettle-dev/fettle/test/fakenvml"
+	"github.com/fettle-dev/fettle/test/programs"
 )
 
 var regexpBlanks = regexp.MustCompile(` +`)
 
 // A machine with eight GPUs and a library that answers, as somebody who types `nodeagent check` sees it.
 func TestCheckOfAMachineWithGPUs(t *testing.T) {
-	program, err := fakenvml.BuildProgram(t.TempDir())
-	if err != nil {
-		t.Fatal(err)
-	}
+	program := programs.Path(t, "nvmlprobe")
 	host, library := fakenvml.NewDGX(t, "550.54.15"), fakenvml.NewLibrary(t, 550)
 	host.Write("/proc/1/stat", "1 (systemd) S 0 1 1 0 -1 4194560 1 1 1 1 1 1 1 1 20 0 1 0 4 1 1\n")
 	file := filepath.Join(t.TempDir(), "nodeagent.yaml")

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/fettle-dev/fettle/internal/packages/logs"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // printed are log files of before any journal, of a package that no journal has.
@@ -36,9 +37,7 @@ func printed(t *testing.T) (flags []string) {
 }
 
 func TestLogs(t *testing.T) {
-	if os.Geteuid() != 0 {
-		t.Skip("the journal is for root")
-	}
+	tier.Root(t)
 	flags := printed(t)
 	for _, tc := range []struct {
 		args   []string

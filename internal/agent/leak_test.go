@@ -20,6 +20,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/probes/catalogue"
 	"github.com/fettle-dev/fettle/internal/probes/schedule"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // holdings are what a process may leak.
@@ -70,9 +71,10 @@ func awaitNoMore(t *testing.T, before holdings) {
 	t.Fatalf("before %+v, after %+v\n%s", before, now, buffer[:runtime.Stack(buffer, true)])
 }
 
-// TestNothingLeaksOver100000Looks runs checks of every temper, and replaces some of them all the while.
-func TestNothingLeaksOver100000Looks(t *testing.T) {
-	const looks = 100_000
+// TestNothingLeaksOverManyCheckRuns runs checks of every temper, and replaces some of them all the while.
+func TestNothingLeaksOverManyCheckRuns(t *testing.T) {
+	tier.Integration(t)
+	looks := tier.Scale[int64](5_000, 100_000)
 	log := slog.New(slog.DiscardHandler)
 	stateDir := t.TempDir()
 	kept, remembered := openMemory(stateDir, log)
@@ -182,6 +184,7 @@ func everyKind(t *testing.T) config.Config {
 // TestNothingLeaksFromTheChecksThereAre looks at this machine with every kind of check, those with children and
 // connections too, made anew each time as a reload makes them.
 func TestNothingLeaksFromTheChecksThereAre(t *testing.T) {
+	tier.Integration(t)
 	host, err := hostfs.Open("/")
 	if err != nil {
 		t.Fatal(err)
@@ -200,7 +203,7 @@ func TestNothingLeaksFromTheChecksThereAre(t *testing.T) {
 		pass()
 	}
 	before := held(t)
-	for range 30 {
+	for range tier.Scale(10, 30) {
 		pass()
 	}
 	awaitNoMore(t, before)

@@ -16,12 +16,15 @@ import (
 	"github.com/fettle-dev/fettle/internal/kubeclient"
 	"github.com/fettle-dev/fettle/internal/probes/catalogue"
 	"github.com/fettle-dev/fettle/test/await"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // TestNothingLeaksFromTheWholeAgent runs agents with commands that fork, flood and hang, with the prober and with people who
 // ask, for thousands of looks, and starts and ends them again and again.
 func TestNothingLeaksFromTheWholeAgent(t *testing.T) {
-	const agents, looksEach, askers = 10, 300, 4
+	tier.Integration(t)
+	const askers = 4
+	agents, looksEach := tier.Scale(3, 10), tier.Scale[int64](30, 300)
 	c, err := config.Parse("test.yaml", []byte(`checks:
 - {name: ends, kind: exec, command: [/bin/true]}
 - {name: forks, kind: exec, command: [/bin/sh, -c, "sleep 1009 & setsid -f sleep 1009; exit 1"]}
@@ -84,7 +87,7 @@ func TestNothingLeaksFromTheWholeAgent(t *testing.T) {
 
 // TestNothingLeaksFromSessions joins a real API server and leaves it again and again, in the middle of whatever it does.
 func TestNothingLeaksFromSessions(t *testing.T) {
-	const sessions = 300
+	sessions := tier.Scale(50, 300)
 	r := newRig(t)
 	r.createHost(t, "n", r.createNode(t, "n").UID)
 	source := kubeclient.Source{Kubeconfig: r.agentKubeconfig}

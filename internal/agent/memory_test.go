@@ -20,6 +20,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/statefile"
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/lines"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // latchedAt is what an agent remembers whose check "a" was latched for the n-th reason.
@@ -156,6 +157,7 @@ func write(t *testing.T, path, content string) {
 
 // A folder that cannot be written to is said once, costs nothing else, and once it can be written to everything is kept.
 func TestMemoryWorksOnWithoutADiskToWriteTo(t *testing.T) {
+	tier.Root(t)
 	for _, tc := range []struct {
 		name        string
 		spoil, mend func(t *testing.T, dir string)

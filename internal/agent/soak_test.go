@@ -22,6 +22,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/probes/catalogue"
 	"github.com/fettle-dev/fettle/test/await"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // The soak tests compare while the checks live, so that they see what these gather and give back at their end. They are short
@@ -66,6 +67,7 @@ func (h holdings) withSome() holdings {
 // TestSoakByAFakeClock has every kind of check look at this machine once a minute, by a clock of scheduler and engine that
 // skips the time between looks.
 func TestSoakByAFakeClock(t *testing.T) {
+	tier.Integration(t)
 	cycles := soakFor(t, "FETTLE_SOAK_CYCLES", "20")
 	host, err := hostfs.Open("/")
 	if err != nil {
@@ -114,6 +116,7 @@ func TestSoakByAFakeClock(t *testing.T) {
 
 // TestSoakByTheRealClock runs a whole agent, in which every kind of check looks four times a second.
 func TestSoakByTheRealClock(t *testing.T) {
+	tier.Integration(t)
 	span := time.Duration(soakFor(t, "FETTLE_SOAK_SECONDS", "2")) * time.Second
 	c := everyKind(t)
 	for i := range c.Checks {

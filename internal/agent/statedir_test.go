@@ -19,6 +19,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/probes/catalogue"
 	"github.com/fettle-dev/fettle/internal/sealing"
 	"github.com/fettle-dev/fettle/test/await"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // lone is an agent without a cluster and with one check, whose fault stays until a reboot; it finds one while the file
@@ -74,6 +75,7 @@ func (l lone) live(t *testing.T, log *slog.Logger, want string) {
 // TestAStateFolderThatTurnedReadOnly : what it holds counts for an agent that is started then, the latched fault and the key
 // for sealed values, and it is said that nothing is added to it.
 func TestAStateFolderThatTurnedReadOnly(t *testing.T) {
+	tier.Root(t)
 	dir := t.TempDir()
 	if err := unix.Mount("tmpfs", dir, "tmpfs", 0, "size=64k"); err != nil {
 		t.Fatalf("a file system of its own, which takes root: %v", err)
@@ -108,6 +110,7 @@ func TestAStateFolderThatTurnedReadOnly(t *testing.T) {
 
 // TestAStateFolderThatHangs : an agent starts from what it holds, tells of what it finds, and ends.
 func TestAStateFolderThatHangs(t *testing.T) {
+	tier.Root(t)
 	image, dir := filepath.Join(t.TempDir(), "image"), t.TempDir()
 	write(t, image, "")
 	if err := os.Truncate(image, 16<<20); err != nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/hostfs"
 	"github.com/fettle-dev/fettle/internal/sealing"
 	"github.com/fettle-dev/fettle/internal/statefile"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 func TestWhoseStateItIs(t *testing.T) {
@@ -134,6 +135,7 @@ func TestAnAgentWithACopyOfAnothersState(t *testing.T) {
 
 // A copy that cannot be changed is not used at all.
 func TestACopyThatCannotBeChangedIsNotUsed(t *testing.T) {
+	tier.Root(t)
 	dir := t.TempDir()
 	if err := unix.Mount("tmpfs", dir, "tmpfs", 0, "size=64k"); err != nil {
 		t.Fatalf("a file system of its own, which takes root: %v", err)

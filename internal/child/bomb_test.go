@@ -18,6 +18,7 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/child"
 	"github.com/fettle-dev/fettle/test/await"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 const (
@@ -110,6 +111,7 @@ func blocked() (n int) {
 
 // TestAnAgentLivesThroughCommandsThatForkWithoutEnd : there is no room for a thread more, and the agent needs some.
 func TestAnAgentLivesThroughCommandsThatForkWithoutEnd(t *testing.T) {
+	tier.Root(t)
 	for _, tc := range []struct {
 		name, script string // $0 is its file
 		// grouped : it cannot be told from its command, and goes on until that ends. Another may be at an end at that of any

@@ -14,6 +14,7 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/child"
 	"github.com/fettle-dev/fettle/test/await"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 func itoa(n int) string { return strconv.Itoa(n) }
@@ -77,6 +78,7 @@ func counted(t *testing.T) count {
 }
 
 func TestManyCommandsLeakNothing(t *testing.T) {
+	tier.Integration(t)
 	scripts := []string{"echo fine", "exit 1", "kill -9 $$", "sleep 1005 & exit 0", "setsid -f sleep 1006", "exec yes"}
 	batch := func(n int) {
 		done := make(chan struct{})

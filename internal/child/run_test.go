@@ -18,6 +18,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/child"
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/frozendisk"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // long is a deadline that no test is meant to reach.
@@ -87,6 +88,7 @@ func TestEnvironmentAndFolderOfACommand(t *testing.T) {
 }
 
 func TestCommandsThatCannotBeExecuted(t *testing.T) {
+	tier.Root(t)
 	dir := t.TempDir()
 	file := func(name, content string, mode os.FileMode) string {
 		path := filepath.Join(dir, name)
@@ -329,6 +331,7 @@ func TestExecutionThatHangsHoldsUpNoOther(t *testing.T) {
 // deadMount is a FUSE mount without a server.
 func deadMount(t *testing.T) string {
 	t.Helper()
+	tier.Root(t)
 	dev, err := os.OpenFile("/dev/fuse", os.O_RDWR, 0)
 	if err != nil {
 		t.Fatal(err)

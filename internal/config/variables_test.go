@@ -1,6 +1,7 @@
 package config
 
 import (
+	"bytes"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -124,7 +125,7 @@ func TestAVariableThatMeansTwoKeysIsRefusedWhenItIsSet(t *testing.T) {
 
 // Tests, tools and benchmarks of this repository read variables of their own, which agents that they start inherit.
 func TestVariablesOfTheRepositoryAreNoFaults(t *testing.T) {
-	read := regexp.MustCompile(`(?:Getenv|LookupEnv)\("(FETTLE_[A-Z_]+)"\)`)
+	read := regexp.MustCompile(`(?:Getenv\(|LookupEnv\(|Rounds\(t, )"(FETTLE_[A-Z_]+)"\)`)
 	found := 0
 	err := filepath.WalkDir("../..", func(path string, e fs.DirEntry, err error) error {
 		if err != nil || e.IsDir() || !strings.HasSuffix(path, ".go") {
@@ -133,6 +134,9 @@ func TestVariablesOfTheRepositoryAreNoFaults(t *testing.T) {
 		content, err := os.ReadFile(path)
 		if err != nil {
 			return err
+		}
+		if !bytes.Contains(content, []byte(`"FETTLE_`)) { // much faster than the regular expression
+			return nil
 		}
 		for _, m := range read.FindAllStringSubmatch(string(content), -1) {
 			found++

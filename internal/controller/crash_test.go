@@ -1,14 +1,10 @@
 package controller
 
 import (
-	"context"
 	"fmt"
 	"math/rand/v2"
-	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -19,44 +15,8 @@ import (
 	"github.com/fettle-dev/fettle/internal/taints"
 	"github.com/fettle-dev/fettle/test/controlplane"
 	"github.com/fettle-dev/fettle/test/process"
-	"github.com/fettle-dev/fettle/test/scratch"
+	"github.com/fettle-dev/fettle/test/programs"
 )
-
-// program is the folder that the real program is built in, once for all tests.
-var program atomic.Pointer[scratch.Folder]
-
-var buildOnce = sync.OnceValues(func() (path string, err error) {
-	folder, err := scratch.New("controller")
-	if err != nil {
-		return "", err
-	}
-	program.Store(folder)
-	path = folder.Join("controller")
-	cmd := exec.CommandContext(context.Background(), "go", "build", "-trimpath", "-tags=grpcnotrace", "-o", path, "../../cmd/controller")
-	cmd.Env = append(cmd.Environ(), "CGO_ENABLED=0")
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("build the controller: %w\n%s", err, out)
-	}
-	return path, nil
-})
-
-// build makes the real program.
-func build(t *testing.T) string {
-	t.Helper()
-	path, err := buildOnce()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return path
-}
-
-// removeProgram removes what build made, if it was asked to.
-func removeProgram() error {
-	if folder := program.Load(); folder != nil {
-		return folder.Remove()
-	}
-	return nil
-}
 
 // start runs the real program as the controller's ServiceAccount.
 func (w *world) start(t *testing.T, program string, args ...string) *process.Process {
@@ -78,7 +38,7 @@ func TestKilledAtAnyMoment(t *testing.T) {
 	t.Parallel()
 	const nodes, kills = 20, 12
 	w := newWorld(t)
-	program := build(t)
+	program := programs.Path(t, "controller")
 	foreign := corev1.Taint{Key: "foreign.example.com/a", Value: "x", Effect: "NoSchedule"}
 	for i := range nodes {
 		w.node(t, fmt.Sprintf("n%02d", i), "crash", foreign)

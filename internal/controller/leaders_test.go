@@ -20,6 +20,7 @@ import (
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/test/controlplane"
 	"github.com/fettle-dev/fettle/test/process"
+	"github.com/fettle-dev/fettle/test/programs"
 )
 
 // TestLeadersComeAndGoInARollout has two of the real program roll out, of which the leader is killed or paused in the middle, and
@@ -34,7 +35,7 @@ func TestLeadersComeAndGoInARollout(t *testing.T) {
 	if err := w.ControlPlane.Apply(t.Context(), "../../deploy/nodewright/nodewright.nvidia.com_nodewrights.yaml", "../../deploy/nodewright/nodewright.nvidia.com_deploymentpolicies.yaml"); err != nil {
 		t.Fatal(err)
 	}
-	program := build(t)
+	program := programs.Path(t, "controller")
 	for i := range nodes {
 		name := fmt.Sprintf("n%02d", i)
 		w.node(t, name, "gpu")

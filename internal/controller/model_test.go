@@ -23,6 +23,7 @@ import (
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/process"
+	"github.com/fettle-dev/fettle/test/programs"
 )
 
 // The world of the model is small, so that rules collide.
@@ -51,7 +52,7 @@ func TestModel(t *testing.T) {
 	seed, bursts := fromEnvironment(t, "FETTLE_MODEL_SEED", rand.Uint64()), fromEnvironment(t, "FETTLE_MODEL_BURSTS", 6)
 	t.Logf("FETTLE_MODEL_SEED=%d", seed)
 	w := newWorld(t)
-	m := &model{world: w, t: t, rand: rand.New(rand.NewPCG(seed, seed)), program: build(t), nodes: map[string]*believer{}, names: map[string]string{}, gates: map[bool]bool{false: true}}
+	m := &model{world: w, t: t, rand: rand.New(rand.NewPCG(seed, seed)), program: programs.Path(t, "controller"), nodes: map[string]*believer{}, names: map[string]string{}, gates: map[bool]bool{false: true}}
 	m.prepare()
 	m.running = m.replica()
 	for i := range bursts {

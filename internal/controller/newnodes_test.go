@@ -23,6 +23,7 @@ import (
 	"github.com/fettle-dev/fettle/test/controlplane"
 	"github.com/fettle-dev/fettle/test/kubelet"
 	"github.com/fettle-dev/fettle/test/port"
+	"github.com/fettle-dev/fettle/test/programs"
 )
 
 func taintNewNodes(r *rule) { r.Spec.TaintNewNodes = true }
@@ -79,7 +80,7 @@ func TestNewNodesByWebhook(t *testing.T) {
 	// The machine of this test may be busy, and the API server does not wait for long by itself.
 	w.patchWebhook(t, `[{"op":"replace","path":"/webhooks/0/timeoutSeconds","value":30}]`)
 	address := w.serveAt(t)
-	program := build(t)
+	program := programs.Path(t, "controller")
 	first := w.start(t, program, "--leader-elect", "--webhook-bind-address="+address)
 	await.That(t, "the webhook answers", func() bool {
 		return taintedWith("r.example.com/probe")(w.birth(t, "probe", "probe", client.DryRunAll))

@@ -19,12 +19,15 @@ import (
 	"github.com/fettle-dev/fettle/test/controlplane"
 	"github.com/fettle-dev/fettle/test/port"
 	"github.com/fettle-dev/fettle/test/process"
+	"github.com/fettle-dev/fettle/test/programs"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // TestStart starts the real program before anything that it needs is there.
 func TestStart(t *testing.T) {
+	tier.Integration(t)
 	t.Parallel()
-	program := build(t)
+	program := programs.Path(t, "controller")
 	t.Run("without a kubeconfig it says which, and ends", func(t *testing.T) {
 		cmd := exec.CommandContext(t.Context(), program, "--kubeconfig=/nonexistent/kubeconfig")
 		out, err := cmd.CombinedOutput()

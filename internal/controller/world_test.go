@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -24,6 +23,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/controlplane"
 )
 
@@ -36,12 +36,7 @@ func TestMain(m *testing.M) {
 	if err := flag.Set("test.parallel", sideBySide); err != nil {
 		panic(err)
 	}
-	code := m.Run()
-	if err := removeProgram(); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		code = 1
-	}
-	os.Exit(code)
+	planes.Main(m)
 }
 
 // controllerUser is who the controller is to the API server.
@@ -55,17 +50,33 @@ type world struct {
 	asController string // kubeconfig
 }
 
-func newWorld(t testing.TB, changes ...func(*controlplane.Options)) *world {
+var planes = &controlplane.Pool{
+	Options: controlplane.Options{ControllerManager: true, Audit: true},
+	Manifests: []string{
+		"../../deploy/crds", "../../deploy/controller/00-namespaces.yaml", "../../deploy/controller/10-rights.yaml", "../../deploy/controller/16-policies.yaml",
+	},
+}
+
+// planeWith returns a control plane from the pool, or a new one if the test changes its options.
+func planeWith(t testing.TB, changes []func(*controlplane.Options)) *controlplane.ControlPlane {
 	t.Helper()
-	options := controlplane.Options{ControllerManager: true, Audit: true}
+	if len(changes) == 0 {
+		return planes.ForTest(t)
+	}
+	options := planes.Options
 	for _, change := range changes {
 		change(&options)
 	}
 	c := controlplane.ForTest(t, options)
-	if err := c.Apply(t.Context(), "../../deploy/crds", "../../deploy/controller/00-namespaces.yaml", "../../deploy/controller/10-rights.yaml",
-		"../../deploy/controller/16-policies.yaml"); err != nil {
+	if err := c.Apply(t.Context(), planes.Manifests...); err != nil {
 		t.Fatal(err)
 	}
+	return c
+}
+
+func newWorld(t testing.TB, changes ...func(*controlplane.Options)) *world {
+	t.Helper()
+	c := planeWith(t, changes)
 	scheme, err := newScheme()
 	if err != nil {
 		t.Fatal(err)
@@ -224,16 +235,16 @@ const patience = 4 * time.Minute
 // eventually looks until it holds, and fails with what was seen last when it does not.
 func (w *world) eventually(t testing.TB, what string, look func() (holds bool, seen string)) {
 	t.Helper()
-	deadline := time.Now().Add(patience)
+	start := time.Now()
 	for {
 		holds, seen := look()
 		if holds {
 			return
 		}
-		if time.Now().After(deadline) {
+		if time.Since(start) > patience {
 			t.Fatalf("did not come about within %s: %s; seen last: %s", patience, what, seen)
 		}
-		time.Sleep(20 * time.Millisecond)
+		time.Sleep(await.Interval(start))
 	}
 }
 

@@ -31,6 +31,12 @@ import (
 	"github.com/fettle-dev/fettle/test/lines"
 )
 
+var planes = &controlplane.Pool{Manifests: []string{
+	"../../deploy/crds", "../../deploy/daemonset/00-namespaces.yaml", "../../deploy/daemonset/10-rights.yaml", "../../deploy/daemonset/15-policies.yaml",
+}}
+
+func TestMain(m *testing.M) { planes.Main(m) }
+
 // world is a control plane with Fettle's rights and policies and one node, bare.
 type world struct {
 	*controlplane.ControlPlane
@@ -41,9 +47,7 @@ type world struct {
 
 func newWorld(t *testing.T) *world {
 	t.Helper()
-	c := controlplane.ForTest(t, controlplane.Options{})
-	manifests := "../../deploy/daemonset/"
-	must(t, c.Apply(t.Context(), "../../deploy/crds", manifests+"00-namespaces.yaml", manifests+"10-rights.yaml", manifests+"15-policies.yaml"))
+	c := planes.ForTest(t)
 	admin, err := kubernetes.NewForConfig(c.Config())
 	must(t, err)
 	node, err := admin.CoreV1().Nodes().Create(t.Context(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "bare"}}, metav1.CreateOptions{})

@@ -13,6 +13,7 @@ import (
 
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/port"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 func TestTheSocketAnswers(t *testing.T) {
@@ -243,6 +244,7 @@ func TestLargeHeadersAreRefused(t *testing.T) {
 }
 
 func TestASocketWhoseNameIsTakenAwayIsMadeAnew(t *testing.T) {
+	tier.Integration(t)
 	path := socketPath(t)
 	started(t, Options{Socket: path})
 	await.That(t, "the socket", func() bool { _, err := os.Lstat(path); return err == nil })
@@ -256,6 +258,7 @@ func TestASocketWhoseNameIsTakenAwayIsMadeAnew(t *testing.T) {
 }
 
 func TestWhoDoesNotHoldTheSocketDoesNotWriteTheFile(t *testing.T) {
+	tier.Integration(t)
 	path := socketPath(t)
 	listener, err := listenSocket(t.Context(), path)
 	if err != nil {

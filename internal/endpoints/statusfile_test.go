@@ -13,6 +13,7 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/test/await"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 func TestTheStatusFileFollowsAndEverybodyMayReadIt(t *testing.T) {
@@ -74,6 +75,7 @@ func TestLooksAloneAreNothingNew(t *testing.T) {
 }
 
 func TestAFullDiskCostsALineAndIsMadeUpFor(t *testing.T) {
+	tier.Root(t)
 	dir := tmpfs(t, "64k")
 	path := filepath.Join(dir, "status.json")
 	if err := os.WriteFile(filepath.Join(dir, "fill"), bytes.Repeat([]byte("x"), 64<<10), 0o600); err != nil {
@@ -96,6 +98,7 @@ func TestAFullDiskCostsALineAndIsMadeUpFor(t *testing.T) {
 }
 
 func TestAReadOnlyFileSystemCostsALine(t *testing.T) {
+	tier.Root(t)
 	dir := tmpfs(t, "64k")
 	if err := syscall.Mount("", dir, "", syscall.MS_REMOUNT|syscall.MS_RDONLY, ""); err != nil {
 		t.Fatal(err)

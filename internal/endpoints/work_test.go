@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/fettle-dev/fettle/test/scratch"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // workshop is a Worker that remembers what it was asked for.
@@ -184,9 +185,7 @@ func TestNoWorkIsDoneWithoutAWorker(t *testing.T) {
 
 // The mode of the socket keeps others out; should somebody open it, they may ask but not request.
 func TestOnlyRootMayRequest(t *testing.T) {
-	if os.Geteuid() != 0 {
-		t.Skip("another user can be tried by root alone")
-	}
+	tier.Root(t)
 	open, err := scratch.New("open-socket") // in which others may look, as they may not where tests have theirs
 	if err != nil {
 		t.Fatal(err)

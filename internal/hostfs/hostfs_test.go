@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/fettle-dev/fettle/internal/hostfs"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // tree makes a host root below a folder that holds a secret, and returns it opened. A value "-> x" makes a link to x.
@@ -165,6 +166,7 @@ func TestReadFileRefusesWhatIsNoFile(t *testing.T) {
 }
 
 func TestWithoutTheRightToRead(t *testing.T) {
+	tier.Root(t)
 	host, dir := tree(t, map[string]string{"closed/file": "x", "file": "x"})
 	must(t, os.Chmod(filepath.Join(dir, "closed"), 0))
 	must(t, os.Chmod(filepath.Join(dir, "file"), 0))

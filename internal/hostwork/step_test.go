@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/fettle-dev/fettle/internal/hostfs"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 func TestTheProgramIsCopiedWholeOrNotAtAll(t *testing.T) {
@@ -75,6 +76,7 @@ func TestTheProgramIsCopiedWholeOrNotAtAll(t *testing.T) {
 }
 
 func TestWhatKeepsAProgramFromBeingExecutedIsNamed(t *testing.T) {
+	tier.Root(t)
 	dir := t.TempDir()
 	host, err := hostfs.Open(dir)
 	if err != nil {

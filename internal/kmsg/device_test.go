@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/fettle-dev/fettle/internal/hostfs"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 func send(t testing.TB, fd int, record string) {
@@ -36,6 +37,7 @@ func (unseekable) rewind() error { return nil }
 
 // The machine's own log, as far as tests may write to it: what they write comes from a process.
 func TestTheMachinesOwnLog(t *testing.T) {
+	tier.Root(t)
 	host, err := hostfs.Open("/")
 	if err != nil {
 		t.Fatal(err)
@@ -81,6 +83,7 @@ func TestTheMachinesOwnLog(t *testing.T) {
 
 // The same log by the call that a container may use.
 func TestTheMachinesOwnLogByCall(t *testing.T) {
+	tier.Root(t)
 	device, err := os.OpenFile("/dev/kmsg", os.O_WRONLY, 0)
 	if err != nil {
 		t.Skip("this machine has no log that tests may write to: ", err)
@@ -115,6 +118,7 @@ func TestTheMachinesOwnLogByCall(t *testing.T) {
 
 // Who may not open the device asks with the call, as in a container that has the one capability.
 func TestTheCallStandsInForADeviceThatIsClosed(t *testing.T) {
+	tier.Root(t)
 	dir := t.TempDir()
 	if err := os.Mkdir(dir+"/dev", 0o755); err != nil {
 		t.Fatal(err)

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/fettle-dev/fettle/internal/hostfs"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // ProcessorTime is for tests that have checks follow the log, which this package cannot import.
@@ -28,6 +29,7 @@ type stormSource struct {
 
 // NewStorm makes such a log. rage lets the records come, and returns when the last was passed on.
 func NewStorm(t testing.TB, records, perSecond int, text func(n uint64) []byte) (l *Log, rage func()) {
+	tier.Root(t)
 	host, err := hostfs.Open("/")
 	if err != nil {
 		t.Fatal(err)
@@ -97,6 +99,7 @@ func signal(c chan struct{}) {
 
 // BareStorm gives the share of a processor that it takes to read records at a rate, and do nothing with them.
 func BareStorm(t testing.TB, records, perSecond int) float64 {
+	tier.Root(t)
 	fd, err := unix.Open(devicePath, unix.O_RDONLY|unix.O_NONBLOCK, 0)
 	if err != nil {
 		t.Skip("this machine has no log that tests may read: ", err)

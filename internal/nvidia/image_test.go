@@ -10,10 +10,12 @@ import (
 	"testing"
 
 	"github.com/fettle-dev/fettle/test/fakenvml"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // What the image gets beside the agent is enough for nvmlprobe to load a library and ask it.
 func TestNvmlprobeRunsOnTheFilesOfItsImage(t *testing.T) {
+	tier.Root(t)
 	flags, err := exec.Command("../../tools/nvmlprobe-files", program).Output()
 	if err != nil {
 		t.Fatal(err)

@@ -11,6 +11,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/nvidia"
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/fakenvml"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // script makes a program that stands in for nvmlprobe.
@@ -25,6 +26,7 @@ func script(t *testing.T, text string) string {
 
 // Whatever the child writes, the agent comes to no harm.
 func TestProgramsThatWriteNonsense(t *testing.T) {
+	tier.Integration(t)
 	w := newWorld(t, 550)
 	for _, tc := range []struct {
 		name, text string

@@ -15,6 +15,7 @@ import (
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/fakenvml"
 	"github.com/fettle-dev/fettle/test/frozendisk"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 func TestASampleOfEightGPUs(t *testing.T) {
@@ -148,6 +149,7 @@ func TestACrashNamesItsStep(t *testing.T) {
 }
 
 func TestACallThatHangsIsKilledAndNamed(t *testing.T) {
+	tier.Integration(t)
 	w := newWorld(t, 550)
 	w.Add("hang 3.nvmlDeviceGetTotalEccErrors")
 	w.configure(nvidia.Settings{KillAfter: 10 * time.Second})

@@ -23,6 +23,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/prober"
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/test/await"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 const (
@@ -71,6 +72,7 @@ func command(t *testing.T, name string, args ...string) {
 // newDisk is an ext4 file system on a loop device.
 func newDisk(t *testing.T) (dir string) {
 	t.Helper()
+	tier.Root(t)
 	image, dir := filepath.Join(t.TempDir(), "disk.img"), t.TempDir()
 	command(t, "truncate", "-s", "16M", image)
 	command(t, "mkfs.ext4", "-q", "-m", "0", image)
@@ -101,6 +103,7 @@ func freeze(t *testing.T, dir string) (thaw func()) {
 // deadMount is a FUSE mount whose server never answers, until revive ends all calls.
 func deadMount(t *testing.T) (dir string, revive func()) {
 	t.Helper()
+	tier.Root(t)
 	dev, err := os.OpenFile("/dev/fuse", os.O_RDWR, 0)
 	if err != nil {
 		t.Fatal(err)

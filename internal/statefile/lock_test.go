@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/fettle-dev/fettle/internal/statefile"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 func TestALinkToAFolderThatIsNotThereIsNamed(t *testing.T) {
@@ -95,6 +96,7 @@ func TestLockAsFoundMakesNothing(t *testing.T) {
 // A folder that turned read-only is held as any other: what it holds counts, and two processes must not use it. Nor need it
 // have a lock file, which cannot be made there.
 func TestAFolderThatTurnedReadOnlyIsHeld(t *testing.T) {
+	tier.Root(t)
 	dir := t.TempDir()
 	mountTmpfs(t, dir)
 	must(t, syscall.Mount("", dir, "", syscall.MS_REMOUNT|syscall.MS_RDONLY, "")) // before there is a lock file

@@ -12,6 +12,7 @@ import (
 
 	"github.com/fettle-dev/fettle/test/machines"
 	"github.com/fettle-dev/fettle/test/port"
+	"github.com/fettle-dev/fettle/test/programs"
 )
 
 // brokenCNI is a file that the check of the CNI configuration calls broken wherever it lies.
@@ -34,7 +35,7 @@ func alone(t *testing.T) (f *fixture, url string) {
 	t.Cleanup(p.Release)
 	f = &fixture{Machine: machines.ForTest(t, machines.Options{
 		Name:  "alone",
-		Binds: []machines.Bind{{Source: built(t), Target: "/usr/bin/nodeagent"}},
+		Binds: []machines.Bind{{Source: programs.Path(t, "nodeagent"), Target: "/usr/bin/nodeagent"}},
 		Files: []machines.File{
 			{Path: "/etc/systemd/system/nodeagent.service", Text: read(t, "nodeagent.service")},
 			{Path: "/etc/systemd/system/" + needed, Text: "[Service]\nExecStart=/bin/sleep infinity\n"},
@@ -129,6 +130,7 @@ const (
 )
 
 func TestAMachineAlone(t *testing.T) {
+	t.Parallel()
 	f, url := alone(t)
 
 	t.Run("status says who, how and what else", func(t *testing.T) {
@@ -332,6 +334,7 @@ func TestAMachineAlone(t *testing.T) {
 const mostExposure = "41"
 
 func TestTheUnitIsHardened(t *testing.T) {
+	t.Parallel()
 	m := machines.ForTest(t, machines.Options{
 		Name: "hardened",
 		Files: []machines.File{

@@ -7,15 +7,14 @@ import (
 
 	"github.com/fettle-dev/fettle/test/fakenvml"
 	"github.com/fettle-dev/fettle/test/machines"
+	"github.com/fettle-dev/fettle/test/programs"
 )
 
 // What the unit forbids the agent is forbidden to nvmlprobe, too: it must be able to load a library and ask it all the same.
 func TestNVMLIsAskedFromTheUnitAsShipped(t *testing.T) {
+	t.Parallel()
 	const library = "/usr/lib64/libnvidia-ml.so.1"
-	program, err := fakenvml.BuildProgram(t.TempDir())
-	if err != nil {
-		t.Fatal(err)
-	}
+	program := programs.Path(t, "nvmlprobe")
 	// The machine of the test has no GPU; the agent is told that its root is a folder where one is to be seen.
 	host := fakenvml.NewDGX(t, "550.54.15")
 	host.Write(library, "")
@@ -27,7 +26,7 @@ func TestNVMLIsAskedFromTheUnitAsShipped(t *testing.T) {
 	f := &fixture{Machine: machines.ForTest(t, machines.Options{
 		Name: "gpus",
 		Binds: []machines.Bind{
-			{Source: built(t), Target: "/usr/bin/nodeagent"}, {Source: program, Target: "/usr/bin/nvmlprobe"}, {Source: host.Dir, Target: "/srv/host"},
+			{Source: programs.Path(t, "nodeagent"), Target: "/usr/bin/nodeagent"}, {Source: program, Target: "/usr/bin/nvmlprobe"}, {Source: host.Dir, Target: "/srv/host"},
 		},
 		Files: []machines.File{
 			{Path: "/etc/systemd/system/nodeagent.service", Text: read(t, "nodeagent.service")},

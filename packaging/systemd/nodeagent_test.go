@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -20,6 +19,7 @@ import (
 	"github.com/fettle-dev/fettle/test/controlplane"
 	"github.com/fettle-dev/fettle/test/machines"
 	"github.com/fettle-dev/fettle/test/port"
+	"github.com/fettle-dev/fettle/test/programs"
 )
 
 const node = "machine-a"
@@ -66,7 +66,7 @@ func install(t *testing.T) *fixture {
 	kubeconfig := f.join(t, node)
 	f.Machine = machines.ForTest(t, machines.Options{
 		Name:  node,
-		Binds: []machines.Bind{{Source: built(t), Target: "/usr/bin/nodeagent"}},
+		Binds: []machines.Bind{{Source: programs.Path(t, "nodeagent"), Target: "/usr/bin/nodeagent"}},
 		Files: []machines.File{
 			{Path: "/etc/systemd/system/nodeagent.service", Text: read(t, "nodeagent.service")},
 			{Path: "/etc/fettle/kubeconfig", Text: read(t, kubeconfig), Mode: 0o600},
@@ -78,24 +78,8 @@ func install(t *testing.T) *fixture {
 	return f
 }
 
-// built is the agent's binary.
-func built(t *testing.T) string { return program(t, "nodeagent") }
-
-// builtStep is that of the supervisor of steps.
-func builtStep(t *testing.T) string { return program(t, "fettle-step") }
-
-func program(t *testing.T, name string) string {
-	t.Helper()
-	binary := filepath.Join(t.TempDir(), name)
-	build := exec.CommandContext(t.Context(), "go", "build", "-trimpath", "-tags=grpcnotrace", "-o", binary, "../../cmd/"+name)
-	build.Env = append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
-	return binary
-}
-
 func TestTheUnitAsShipped(t *testing.T) {
+	t.Parallel()
 	f := install(t)
 	if out, err := f.Exec(t.Context(), "systemd-analyze", "verify", "/etc/systemd/system/nodeagent.service"); err != nil || strings.TrimSpace(out) != "" {
 		t.Errorf("systemd-analyze verify: %v\n%s", err, out)

@@ -17,6 +17,7 @@ import (
 // TestThePagesOfPackages makes the package of the guide, has it carried out, changed and removed, on a machine with an
 // agent; and has the plan of the guide to interrupts be what that shows.
 func TestThePagesOfPackages(t *testing.T) {
+	t.Parallel()
 	f := workshop(t)
 	f.exec(t, "sh", "-c", "cd "+checkout+"; install -m 0755 bin/nodeagent bin/fettle-step /usr/bin/; install -m 0644 packaging/systemd/nodeagent.service /etc/systemd/system/; install -d /etc/fettle")
 	f.exec(t, "systemctl", "start", "nodeagent.service")

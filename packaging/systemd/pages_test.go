@@ -10,6 +10,7 @@ import (
 
 	"github.com/fettle-dev/fettle/test/machines"
 	"github.com/fettle-dev/fettle/test/port"
+	"github.com/fettle-dev/fettle/test/programs"
 )
 
 // checkout is where a reader of the pages has one, with what `make build` makes.
@@ -22,8 +23,8 @@ func checkoutFor(t *testing.T) []machines.Bind {
 		t.Fatal(err)
 	}
 	return []machines.Bind{
-		{Source: built(t), Target: checkout + "/bin/nodeagent"},
-		{Source: builtStep(t), Target: checkout + "/bin/fettle-step"},
+		{Source: programs.Path(t, "nodeagent"), Target: checkout + "/bin/nodeagent"},
+		{Source: programs.Path(t, "fettle-step"), Target: checkout + "/bin/fettle-step"},
 		{Source: unit, Target: checkout + "/packaging/systemd/nodeagent.service"},
 	}
 }
@@ -133,6 +134,7 @@ exec /srv/usr/lib*/ld-linux-*.so.* --library-path "/srv/usr/lib/$(uname -m)-linu
 `
 
 func TestThePagesForAMachineAlone(t *testing.T) {
+	t.Parallel()
 	p, err := port.Reserve(port.ReuseAddress)
 	if err != nil {
 		t.Fatal(err)
@@ -162,6 +164,7 @@ func TestThePagesForAMachineAlone(t *testing.T) {
 }
 
 func TestThePageForAMachineInACluster(t *testing.T) {
+	t.Parallel()
 	const node = "gpu-17"
 	f := &fixture{}
 	kubeconfig := f.join(t, node)

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/fettle-dev/fettle/test/machines"
+	"github.com/fettle-dev/fettle/test/programs"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // example is the manifest of the example's package, in the checkout.
@@ -18,16 +20,17 @@ const example = "examples/hello/nodewright.yaml"
 // workshop is a machine with a checkout in which `make build example` has run, and no agent installed yet.
 func workshop(t *testing.T) *fixture {
 	t.Helper()
+	tier.Root(t)
 	root, err := filepath.Abs("../..")
 	if err != nil {
 		t.Fatal(err)
 	}
 	bin := t.TempDir()
+	for _, name := range []string{"nodeagent", "fettle-step", "tools/image"} {
+		programs.Copy(t, name, bin)
+	}
 	image := filepath.Join(bin, "hello-package.tar")
 	for _, build := range [][]string{
-		{"env", "CGO_ENABLED=0", "go", "build", "-trimpath", "-tags=grpcnotrace", "-o", bin, "./cmd/nodeagent", "./cmd/fettle-step"},
-		{"make", "--silent", "bin/tools/image"},
-		{"install", "-D", "bin/tools/image", filepath.Join(bin, "tools", "image")},
 		{"bin/tools/image", "--output", image, "--tag", "fettle.dev/examples/hello:1.0.0", "--folder", "examples/hello/package=/skyhook-package"},
 		{"bin/tools/image", "--output", filepath.Join(bin, "slow-package.tar"), "--tag", "fettle.dev/slow:1.0.0", "--folder", slowPackage(t) + "=/skyhook-package"},
 	} {
@@ -111,6 +114,7 @@ func (f *fixture) greets(t *testing.T, want string) {
 
 // TestWorkWithoutAnAgent is the reader of the README: one command does the work, and another takes it back.
 func TestWorkWithoutAnAgent(t *testing.T) {
+	t.Parallel()
 	f := workshop(t)
 	for _, command := range []string{"rerun hello --stage=config", "retry hello", "recheck", "recover"} {
 		f.refuses(t, "bin/nodeagent "+command, "2", "no agent runs on this machine", "systemctl start nodeagent")
@@ -154,6 +158,7 @@ func TestWorkWithoutAnAgent(t *testing.T) {
 
 // TestARebootWithoutAnAgent : the command ends with the machine, and goes on where it was when it is run again.
 func TestARebootWithoutAnAgent(t *testing.T) {
+	t.Parallel()
 	f := workshop(t)
 	before, err := f.BootID()
 	if err != nil {
@@ -182,6 +187,7 @@ func TestARebootWithoutAnAgent(t *testing.T) {
 
 // TestWorkGoesOnWithoutWhoWaits ends who waits for a step, and the agent, while the step runs.
 func TestWorkGoesOnWithoutWhoWaits(t *testing.T) {
+	t.Parallel()
 	f := workshop(t)
 	const printed = "/run/waiter.out"
 	f.edit(t, "/root/slow.yaml", slow)
@@ -248,6 +254,7 @@ func TestWorkGoesOnWithoutWhoWaits(t *testing.T) {
 
 // TestThePageOfWork follows it, with an agent as it is installed by the other page.
 func TestThePageOfWork(t *testing.T) {
+	t.Parallel()
 	f := workshop(t)
 	f.exec(t, "sh", "-c", "cd "+checkout+"; install -m 0755 bin/nodeagent bin/fettle-step /usr/bin/; install -m 0644 packaging/systemd/nodeagent.service /etc/systemd/system/; install -d /etc/fettle")
 	f.edit(t, "/etc/fettle/nodeagent.yaml", "work: {defaults: {retries: 0}}\n")

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -12,6 +11,8 @@ import (
 	"time"
 
 	"github.com/fettle-dev/fettle/test/process"
+	"github.com/fettle-dev/fettle/test/programs"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // limit bounds one run. It takes some ten seconds on an idle machine.
@@ -42,6 +43,7 @@ func Run(t *testing.T, modules ...string) {
 // RunOn is Run on a machine that has more.
 func RunOn(t *testing.T, m Machine) {
 	t.Helper()
+	tier.Root(t)
 	ctx, cancel := context.WithTimeout(t.Context(), limit)
 	defer cancel()
 	var network []string
@@ -55,10 +57,9 @@ func RunOn(t *testing.T, m Machine) {
 	}
 	dir := t.TempDir()
 	program, initrd, console := filepath.Join(dir, "init"), filepath.Join(dir, "initrd"), filepath.Join(dir, "console")
-	build := exec.CommandContext(ctx, "go", "test", "-c", "-trimpath", "-tags=grpcnotrace", "-ldflags=-s -w", "-o", program, ".") // tests run in the folder of their package
-	build.Env = append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("build the tests: %v\n%s", err, out)
+	// Tests run in the directory of their package.
+	if err := programs.Go(ctx, "", "test", "-c", "-vet=off", "-o", program, "."); err != nil {
+		t.Fatal(err)
 	}
 	if err := writeInitrd(initrd, program, found, m.Files); err != nil {
 		t.Fatal(err)

@@ -57,7 +57,7 @@ func (c *ControlPlane) Mark() (Mark, error) {
 }
 
 // Requests are all requests answered until now, the control plane's own among them.
-func (c *ControlPlane) Requests() (Requests, error) { return c.RequestsSince(Mark{}) }
+func (c *ControlPlane) Requests() (Requests, error) { return c.RequestsSince(c.origin) }
 
 // RequestsSince are the requests answered after the mark.
 func (c *ControlPlane) RequestsSince(since Mark) (Requests, error) {

@@ -10,9 +10,11 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/fettle-dev/fettle/test/controlplane"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 func TestRequestsAreCountedExactly(t *testing.T) {
+	tier.Full(t)
 	c := controlplane.ForTest(t, controlplane.Options{Audit: true})
 	path, err := c.KubeconfigFor("counted", "system:masters")
 	if err != nil {
@@ -78,6 +80,7 @@ func TestRequestsAreCountedExactly(t *testing.T) {
 }
 
 func TestRequestsNeedAudit(t *testing.T) {
+	tier.Full(t)
 	c := controlplane.ForTest(t, controlplane.Options{})
 	if _, err := c.Mark(); err == nil {
 		t.Error("counted requests that nobody recorded")

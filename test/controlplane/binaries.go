@@ -13,8 +13,8 @@ import (
 	"github.com/fettle-dev/fettle/test/cache"
 )
 
-// programs are the programs and the packages they are built from, all of the module in binaries/.
-var programs = []struct{ name, pkg string }{
+// components are the programs and the packages they are built from, all of the module in binaries/.
+var components = []struct{ name, pkg string }{
 	{"etcd", "go.etcd.io/etcd/server/v3"},
 	{"kube-apiserver", "k8s.io/kubernetes/cmd/kube-apiserver"},
 	{"kube-controller-manager", "k8s.io/kubernetes/cmd/kube-controller-manager"},
@@ -39,7 +39,7 @@ func Binaries(ctx context.Context, log io.Writer) (string, error) {
 	}
 	return cache.Get(ctx, "controlplane", key, func(ctx context.Context, dir string) error {
 		_, _ = fmt.Fprintf(log, "building etcd and the Kubernetes programs, %s (once; about 11 minutes on two cores)\n", key)
-		for _, program := range programs {
+		for _, program := range components {
 			_, _ = fmt.Fprintf(log, "  %s\n", program.name)
 			cmd := exec.CommandContext(ctx, "go", "build", "-trimpath", "-ldflags=-s -w", "-o", filepath.Join(dir, program.name), program.pkg)
 			cmd.Dir, cmd.Stdout, cmd.Stderr = module, log, log

@@ -19,6 +19,7 @@ import (
 	"github.com/fettle-dev/fettle/test/port"
 	"github.com/fettle-dev/fettle/test/process"
 	"github.com/fettle-dev/fettle/test/scratch"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // Options say what a control plane consists of. The zero value is etcd and the API server.
@@ -68,6 +69,8 @@ type ControlPlane struct {
 
 	// marked is the offset of an earlier Mark, up to which the record need not be read for the next.
 	marked atomic.Int64
+	// origin is where Requests starts. A Pool moves it past the requests of earlier tests.
+	origin Mark
 }
 
 // startLimit bounds the start of one program. On a busy machine of two cores the API server needs about 20 seconds.
@@ -77,6 +80,7 @@ const startLimit = 5 * time.Minute
 // test. Programs that are not in the cache yet are built first, see Binaries.
 func ForTest(t testing.TB, opts Options) *ControlPlane {
 	t.Helper()
+	tier.Integration(t)
 	c, err := Start(t.Context(), opts)
 	if err != nil {
 		t.Fatal(err)
@@ -246,7 +250,7 @@ func (c *ControlPlane) url() string { return urlOf(c.port) }
 func urlOf(p *port.Port) string { return "https://" + net.JoinHostPort("127.0.0.1", p.String()) }
 
 // awaitOK waits until the address answers 200. It gives up when one of the programs ends that the answer depends on.
-func (c *ControlPlane) awaitOK(ctx context.Context, url string, programs ...*process.Process) error {
+func (c *ControlPlane) awaitOK(ctx context.Context, url string, needed ...*process.Process) error {
 	ctx, cancel := context.WithTimeout(ctx, startLimit)
 	defer cancel()
 	client, err := rest.HTTPClientFor(c.config)
@@ -260,14 +264,14 @@ func (c *ControlPlane) awaitOK(ctx context.Context, url string, programs ...*pro
 		if last == nil {
 			return nil
 		}
-		for _, p := range programs {
+		for _, p := range needed {
 			if failure := p.Failure(); failure != nil {
 				return fmt.Errorf("wait for %s: %w", url, failure)
 			}
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("wait for %s: %w; last answer: %w\n%s", url, ctx.Err(), last, programs[0].LogTail())
+			return fmt.Errorf("wait for %s: %w; last answer: %w\n%s", url, ctx.Err(), last, needed[0].LogTail())
 		case <-tick.C:
 		}
 	}

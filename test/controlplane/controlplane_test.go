@@ -10,9 +10,11 @@ import (
 	"k8s.io/client-go/kubernetes"
 
 	"github.com/fettle-dev/fettle/test/controlplane"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 func TestWholeControlPlaneStarts(t *testing.T) {
+	tier.Full(t)
 	began := time.Now()
 	c := controlplane.ForTest(t, controlplane.Options{ControllerManager: true, Scheduler: true})
 	t.Logf("ready after %v", time.Since(began).Round(10*time.Millisecond))

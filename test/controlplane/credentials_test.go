@@ -14,10 +14,12 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 
 	"github.com/fettle-dev/fettle/test/controlplane"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // One control plane serves all credentials tests: none of them changes what another reads.
 func TestCredentials(t *testing.T) {
+	tier.Full(t)
 	c := controlplane.ForTest(t, controlplane.Options{HostAliases: map[string]string{"machine-1": "127.0.0.1"}})
 	admin := clientset(t, c)
 	own, err := admin.CoreV1().Nodes().Create(t.Context(), node("machine-1"), metav1.CreateOptions{})

@@ -9,9 +9,11 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/fettle-dev/fettle/test/controlplane"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 func TestAPIServerRestartKeepsDataAndPort(t *testing.T) {
+	tier.Full(t)
 	c := controlplane.ForTest(t, controlplane.Options{})
 	clients := clientset(t, c)
 	if _, err := clients.CoreV1().Nodes().Create(t.Context(), node("kept"), metav1.CreateOptions{}); err != nil {
@@ -40,6 +42,7 @@ func TestAPIServerRestartKeepsDataAndPort(t *testing.T) {
 }
 
 func TestControlPlanesRunSideBySide(t *testing.T) {
+	tier.Full(t)
 	a := controlplane.ForTest(t, controlplane.Options{})
 	b := controlplane.ForTest(t, controlplane.Options{})
 	if _, err := clientset(t, a).CoreV1().Nodes().Create(t.Context(), node("only-in-a"), metav1.CreateOptions{}); err != nil {
@@ -55,6 +58,7 @@ func TestControlPlanesRunSideBySide(t *testing.T) {
 }
 
 func TestStartSaysWhatWentWrong(t *testing.T) {
+	tier.Full(t)
 	_, err := controlplane.Start(t.Context(), controlplane.Options{ExtraAPIServerArgs: []string{"--no-such-flag"}})
 	if err == nil {
 		t.Fatal("the API server started with a flag that does not exist")

@@ -14,11 +14,13 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/fettle-dev/fettle/test/controlplane"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // The API server must find a kubelet by the name of its node and prove who it is. What answers here is a TLS server
 // that demands a client certificate of the cluster CA, as a kubelet does.
 func TestAPIServerReachesKubeletByNodeName(t *testing.T) {
+	tier.Full(t)
 	c := controlplane.ForTest(t, controlplane.Options{HostAliases: map[string]string{"machine-1": "127.0.0.1"}})
 	pool := x509.NewCertPool()
 	text, err := os.ReadFile(c.CAFile())

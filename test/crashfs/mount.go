@@ -11,6 +11,8 @@ import (
 
 	"github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
+
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // Folder is a mounted file system.
@@ -28,6 +30,7 @@ type Folder struct {
 // Mount mounts a file system for the time of a test.
 func Mount(t testing.TB) *Folder {
 	t.Helper()
+	tier.Root(t)
 	f := &Folder{Path: t.TempDir(), live: newDisk(), last: root}
 	server, err := fs.Mount(f.Path, &node{folder: f, of: root}, &fs.Options{MountOptions: fuse.MountOptions{FsName: "crashfs", Name: "crashfs", DirectMount: true, AllowOther: true}})
 	if err != nil {

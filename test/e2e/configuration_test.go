@@ -10,7 +10,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
@@ -18,81 +17,102 @@ import (
 
 const agentReady = "fettle.dev/AgentReady"
 
-// TestConfigurationIsReloaded edits the configuration of an agent that runs, well and badly.
+// editedNode is a healthy node whose agent configuration a test edits.
+type editedNode struct {
+	*stack.Node
+	t *testing.T
+	// good is the configuration that the agent started with.
+	good string
+	// healthy checks that the agent reports a valid configuration and a working network.
+	healthy func(context.Context) error
+}
+
+func newEditedNode(t *testing.T) (*stack.Stack, *editedNode) {
+	t.Helper()
+	s, n := healthyNode(t)
+	good, err := n.Machine.ReadFile(t.Context(), stack.AgentConfigPath)
+	must(t, err)
+	healthy := stack.All(s.Says(n.Name, agentReady, corev1.ConditionTrue, "OK"), networkHealthy(s, n))
+	must(t, stack.Await(t.Context(), "the agent to be ready", healthy))
+	must(t, configurationValid(n, true)(t.Context()))
+	return s, &editedNode{Node: n, t: t, good: good, healthy: healthy}
+}
+
+func (n *editedNode) edit(text string) {
+	n.t.Helper()
+	must(n.t, n.Machine.WriteFile(n.t.Context(), stack.AgentConfigPath, text, 0o644))
+}
+
+// TestConfigurationIsReloaded makes valid and invalid edits to the configuration of a running agent.
 func TestConfigurationIsReloaded(t *testing.T) {
 	t.Parallel()
-	ctx := t.Context()
-	s := stack.ForTest(t, stack.Options{Nodes: []string{"one"}})
-	one := s.Node("one")
-	good, err := one.Machine.ReadFile(ctx, stack.AgentConfigPath)
-	must(t, err)
-	edit := func(text string) {
-		t.Helper()
-		must(t, one.Machine.WriteFile(ctx, stack.AgentConfigPath, text, 0o644))
-	}
-	valid := s.Says("one", agentReady, corev1.ConditionTrue, "OK")
-	well := stack.All(valid,
-		s.Says("one", fettlev1alpha1.ConditionNetworkReady, corev1.ConditionTrue, "OK"),
-		s.HostReady("one", metav1.ConditionTrue, fettlev1alpha1.ReasonHeartbeatReceived),
-	)
-	must(t, stack.Await(ctx, "one to be well", well))
-	must(t, configurationValid(one, true)(ctx))
-
 	t.Run("a check of one's own appears as a condition, and goes with its entry", func(t *testing.T) {
-		edit(good + "- name: marker\n  kind: file\n  condition: fettle.dev/RackReady\n  path: /etc/marker\n  interval: 1s\n  timeout: 500ms\n")
-		must(t, stack.Await(ctx, "the new condition", s.Says("one", "fettle.dev/RackReady", corev1.ConditionFalse, "FileMissing")))
+		t.Parallel()
+		ctx := t.Context()
+		s, one := newEditedNode(t)
+		one.edit(one.good + "checks:\n- name: marker\n  kind: file\n  condition: fettle.dev/RackReady\n  path: /etc/marker\n  interval: 1s\n  timeout: 500ms\n")
+		must(t, stack.Await(ctx, "the new condition", s.Says(one.Name, "fettle.dev/RackReady", corev1.ConditionFalse, "FileMissing")))
 		must(t, one.Machine.WriteFile(ctx, "/etc/marker", "", 0o644))
-		must(t, stack.Await(ctx, "the new condition to be well", s.Says("one", "fettle.dev/RackReady", corev1.ConditionTrue, "OK")))
-		edit(good)
-		must(t, stack.Await(ctx, "the condition to go", lacks(s, "one", "fettle.dev/RackReady")))
-		must(t, well(ctx))
+		must(t, stack.Await(ctx, "the new condition to be well", s.Says(one.Name, "fettle.dev/RackReady", corev1.ConditionTrue, "OK")))
+		one.edit(one.good)
+		must(t, stack.Await(ctx, "the condition to go", lacks(s, one.Name, "fettle.dev/RackReady")))
+		must(t, one.healthy(ctx))
 	})
 
 	t.Run("a wrong one is named and changes nothing, also over a restart", func(t *testing.T) {
+		t.Parallel()
+		ctx := t.Context()
+		s, one := newEditedNode(t)
 		cursor := journalCursor(t, one.Machine)
-		edit(strings.Replace(good, "interval: 1s", "interval: often", 1))
-		must(t, stack.Await(ctx, "the fault to be told", s.Says("one", agentReady, corev1.ConditionTrue, "ConfigurationInvalid")))
-		must(t, stack.Await(ctx, "the metric to tell of the fault", configurationValid(one, false)))
+		one.edit(one.good + "checks:\n- name: cni-config\n  interval: often\n")
+		must(t, stack.Await(ctx, "the fault to be told", s.Says(one.Name, agentReady, corev1.ConditionTrue, "ConfigurationInvalid")))
+		must(t, stack.Await(ctx, "the metric to tell of the fault", configurationValid(one.Node, false)))
 		must(t, stack.Await(ctx, "the journal to name the place", journalSays(one.Machine, stack.AgentConfigPath+":5", cursor)))
 		must(t, one.BreakCNI(ctx))
-		must(t, stack.Await(ctx, "the checks to go on", s.Says("one", fettlev1alpha1.ConditionNetworkReady, corev1.ConditionFalse, "CNIConfigInvalid")))
+		must(t, stack.Await(ctx, "the checks to go on", s.Says(one.Name, fettlev1alpha1.ConditionNetworkReady, corev1.ConditionFalse, "CNIConfigInvalid")))
 		must(t, one.StopAgent(ctx))
 		must(t, one.StartAgent(ctx))
 		must(t, one.RepairCNI(ctx))
-		must(t, stack.Await(ctx, "the last good one to be in force", s.Says("one", fettlev1alpha1.ConditionNetworkReady, corev1.ConditionTrue, "OK")))
-		must(t, stack.Await(ctx, "the fault to be told", s.Says("one", agentReady, corev1.ConditionTrue, "ConfigurationInvalid")))
-		must(t, configurationValid(one, false)(ctx))
+		must(t, stack.Await(ctx, "the last good one to be in force", s.Says(one.Name, fettlev1alpha1.ConditionNetworkReady, corev1.ConditionTrue, "OK")))
+		must(t, stack.Await(ctx, "the fault to be told", s.Says(one.Name, agentReady, corev1.ConditionTrue, "ConfigurationInvalid")))
+		must(t, configurationValid(one.Node, false)(ctx))
 		must(t, neverRestarted(one.Machine)(ctx))
-		edit(good)
-		must(t, stack.Await(ctx, "one to be well", well))
-		must(t, stack.Await(ctx, "the metric to tell that the fault is gone", configurationValid(one, true)))
+		one.edit(one.good)
+		must(t, stack.Await(ctx, "one to be well", one.healthy))
+		must(t, stack.Await(ctx, "the metric to tell that the fault is gone", configurationValid(one.Node, true)))
 	})
 
 	t.Run("systemctl reload refuses a wrong one and takes a right one", func(t *testing.T) {
-		edit(good + "surprise: true\n")
+		t.Parallel()
+		ctx := t.Context()
+		_, one := newEditedNode(t)
+		one.edit(one.good + "surprise: true\n")
 		if out, err := one.Machine.Exec(ctx, "systemctl", "reload", stack.AgentUnit); err == nil {
 			t.Errorf("a wrong configuration was reloaded: %s", out)
 		}
-		before := configurationGeneration(t, one)
-		edit(good + "- name: spare\n  kind: mount\n  path: /\n  disabled: true\n")
-		_, err = one.Machine.Exec(ctx, "systemctl", "reload", stack.AgentUnit)
+		before := configurationGeneration(t, one.Node)
+		one.edit(one.good + "checks:\n- name: spare\n  kind: mount\n  path: /\n  disabled: true\n")
+		_, err := one.Machine.Exec(ctx, "systemctl", "reload", stack.AgentUnit)
 		must(t, err)
 		must(t, stack.Await(ctx, "another generation", func(context.Context) error {
-			if now := configurationGeneration(t, one); now == before {
+			if now := configurationGeneration(t, one.Node); now == before {
 				return errors.New("the configuration in force is still " + now)
 			}
 			return nil
 		}))
-		edit(good)
-		must(t, stack.Await(ctx, "one to be well", well))
+		one.edit(one.good)
+		must(t, stack.Await(ctx, "one to be well", one.healthy))
 	})
 
 	t.Run("gone, and back", func(t *testing.T) {
+		t.Parallel()
+		ctx := t.Context()
+		s, one := newEditedNode(t)
 		must(t, one.Machine.RemoveFile(ctx, stack.AgentConfigPath))
-		must(t, stack.Await(ctx, "the fault to be told", s.Says("one", agentReady, corev1.ConditionTrue, "ConfigurationInvalid")))
-		must(t, stack.Holds(ctx, 3*time.Second, s.Says("one", fettlev1alpha1.ConditionNetworkReady, corev1.ConditionTrue, "OK")))
-		edit(good)
-		must(t, stack.Await(ctx, "one to be well", well))
+		must(t, stack.Await(ctx, "the fault to be told", s.Says(one.Name, agentReady, corev1.ConditionTrue, "ConfigurationInvalid")))
+		must(t, stack.Holds(ctx, 3*time.Second, s.Says(one.Name, fettlev1alpha1.ConditionNetworkReady, corev1.ConditionTrue, "OK")))
+		one.edit(one.good)
+		must(t, stack.Await(ctx, "one to be well", one.healthy))
 	})
 }
 

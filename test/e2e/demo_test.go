@@ -10,16 +10,22 @@ import (
 	"testing"
 
 	"github.com/fettle-dev/fettle/test/controlplane"
+	"github.com/fettle-dev/fettle/test/programs"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // TestDemo runs `make demo` to its end, and once more until Ctrl-C in the middle of it.
 func TestDemo(t *testing.T) {
+	t.Parallel()
+	tier.Root(t)
 	t.Run("tells its story", func(t *testing.T) {
+		t.Parallel()
 		dir := folder(t)
 		out, code := demo(t, dir, "")
 		if code != 0 {
 			t.Fatalf("exit status %d\n%s", code, out)
 		}
+		t.Log(out)
 		rest := out
 		for _, step := range []string{
 			"all machines are well", "breaking /etc/cni/net.d/10-bridge.conflist on rack1-b", "CNIConfigInvalid", "readiness.k8s.io/network:NoSchedule",
@@ -39,6 +45,8 @@ func TestDemo(t *testing.T) {
 	})
 
 	t.Run("cleans up after Ctrl-C", func(t *testing.T) {
+		tier.Full(t)
+		t.Parallel()
 		dir := folder(t)
 		out, code := demo(t, dir, "breaking /etc/cni/net.d/10-bridge.conflist")
 		if code == 0 || !strings.Contains(out, "everything is cleaned up") {
@@ -66,7 +74,7 @@ func demo(t *testing.T, dir, stopAt string) (out string, code int) {
 	must(t, err)
 	cmd := exec.CommandContext(t.Context(), "make", "demo")
 	cmd.Dir = root
-	cmd.Env = append(os.Environ(), "TMPDIR="+dir)
+	cmd.Env = append(programs.WithoutMake(os.Environ()), "TMPDIR="+dir)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	read, write, err := os.Pipe()
 	must(t, err)

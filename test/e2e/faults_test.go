@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -16,47 +15,31 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
 	"github.com/fettle-dev/fettle/test/machines"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
-// TestFaults : what can go wrong between an agent and its API server, one after the other on one machine.
-func TestFaults(t *testing.T) {
+// TestAPIServerOutage checks that the agent keeps running its checks without an API server and catches up afterwards.
+func TestAPIServerOutage(t *testing.T) {
+	t.Parallel()
 	ctx := t.Context()
 	s := stack.ForTest(t, stack.Options{Nodes: []string{"one"}})
 	must(t, s.ControlPlane.Apply(ctx, s.Path("deploy/examples")))
 	one := s.Node("one")
-	well := stack.All(
-		s.Says("one", fettlev1alpha1.ConditionNetworkReady, corev1.ConditionTrue, "OK"),
-		s.HostReady("one", metav1.ConditionTrue, fettlev1alpha1.ReasonHeartbeatReceived),
-		s.Tainted("one", networkTaint, false),
-	)
-	broken := stack.All(
-		s.Says("one", fettlev1alpha1.ConditionNetworkReady, corev1.ConditionFalse, "CNIConfigInvalid"),
-		s.Tainted("one", networkTaint, true),
-	)
-	must(t, stack.Await(ctx, "one to be well", well))
+	must(t, stack.Await(ctx, "the node to be healthy", networkHealthy(s, one)))
 
-	// The five minutes pass while this test waits for its turn: begun only then, they would keep the whole run waiting at its end.
-	s.ControlPlane.StopAPIServer()
-	must(t, one.BreakCNI(ctx))
-	must(t, stack.Await(ctx, "the agent to see it", journalSays(one.Machine, "CNIConfigInvalid")))
-	var outage sync.WaitGroup
-	var caughtUp error
-	outage.Go(func() {
-		time.Sleep(5 * time.Minute) // the time is the thing tested
-		if caughtUp = errors.Join(neverRestarted(one.Machine)(ctx), s.ControlPlane.StartAPIServer(ctx)); caughtUp == nil {
-			caughtUp = stack.Await(ctx, "the taint", broken)
-		}
-	})
-	t.Parallel()
-	outage.Wait()
-
-	t.Run("API server five minutes away while the machine breaks: caught up with once it is back", func(t *testing.T) {
-		must(t, caughtUp)
+	t.Run("the node breaks during the outage", func(t *testing.T) {
+		s.ControlPlane.StopAPIServer()
+		must(t, one.BreakCNI(ctx))
+		must(t, stack.Await(ctx, "the agent to see it", journalSays(one.Machine, "CNIConfigInvalid")))
+		time.Sleep(tier.Scale(15*time.Second, 5*time.Minute)) // the length of the outage is the subject
+		must(t, neverRestarted(one.Machine)(ctx))
+		must(t, s.ControlPlane.StartAPIServer(ctx))
+		must(t, stack.Await(ctx, "the taint", networkBroken(s, one)))
 		must(t, one.RepairCNI(ctx))
-		must(t, stack.Await(ctx, "one to be well", well))
+		must(t, stack.Await(ctx, "the node to be healthy", networkHealthy(s, one)))
 	})
 
-	t.Run("API server away when the agent starts: it checks, and joins later", func(t *testing.T) {
+	t.Run("the agent starts during the outage", func(t *testing.T) {
 		must(t, one.StopAgent(ctx))
 		s.ControlPlane.StopAPIServer()
 		must(t, one.BreakCNI(ctx))
@@ -64,71 +47,77 @@ func TestFaults(t *testing.T) {
 		must(t, one.StartAgent(ctx))
 		must(t, stack.Await(ctx, "the agent to see it", journalSays(one.Machine, "CNIConfigInvalid", cursor)))
 		must(t, s.ControlPlane.StartAPIServer(ctx))
-		must(t, stack.Await(ctx, "the taint", broken))
+		must(t, stack.Await(ctx, "the taint", networkBroken(s, one)))
 		must(t, one.RepairCNI(ctx))
-		must(t, stack.Await(ctx, "one to be well", well))
+		must(t, stack.Await(ctx, "the node to be healthy", networkHealthy(s, one)))
 	})
+}
 
-	for _, tc := range []struct {
-		name string
-		make func() error
-	}{
-		{"kubeconfig missing", func() error { return one.Machine.RemoveFile(ctx, stack.KubeconfigPath) }},
-		{"kubeconfig is a folder", func() error {
-			_, err := one.Machine.Exec(ctx, "sh", "-c", "rm -f "+stack.KubeconfigPath+" && mkdir "+stack.KubeconfigPath)
-			return err
-		}},
-		{"kubeconfig is no YAML", func() error { return one.Machine.WriteFile(ctx, stack.KubeconfigPath, "{", 0o600) }},
+// TestUnusableKubeconfig checks that the agent names the file, keeps running its checks, and joins once the file is fixed.
+func TestUnusableKubeconfig(t *testing.T) {
+	t.Parallel()
+	for name, damage := range map[string]string{
+		"missing":     "rm " + stack.KubeconfigPath,
+		"a directory": "rm " + stack.KubeconfigPath + " && mkdir " + stack.KubeconfigPath,
+		"not YAML":    "printf '{' > " + stack.KubeconfigPath,
 	} {
-		t.Run(tc.name+": the agent says so, checks on, and joins once it is good", func(t *testing.T) {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			ctx := t.Context()
+			s, one := healthyNode(t)
 			good, err := one.Machine.ReadFile(ctx, stack.KubeconfigPath)
 			must(t, err)
 			must(t, one.StopAgent(ctx))
-			must(t, tc.make())
+			_, err = one.Machine.Exec(ctx, "sh", "-c", damage)
+			must(t, err)
 			cursor := journalCursor(t, one.Machine)
 			must(t, one.BreakCNI(ctx))
 			must(t, one.StartAgent(ctx))
 			must(t, stack.Await(ctx, "the agent to name the file", journalSays(one.Machine, stack.KubeconfigPath, cursor)))
-			must(t, stack.Await(ctx, "the agent to look all the same", journalSays(one.Machine, "CNIConfigInvalid", cursor)))
+			must(t, stack.Await(ctx, "the checks to run", journalSays(one.Machine, "CNIConfigInvalid", cursor)))
 			_, err = one.Machine.Exec(ctx, "rm", "-rf", stack.KubeconfigPath)
 			must(t, err)
 			must(t, one.Machine.WriteFile(ctx, stack.KubeconfigPath, good, 0o600))
-			must(t, stack.Await(ctx, "the taint", broken))
+			must(t, stack.Await(ctx, "the taint", networkBroken(s, one)))
 			must(t, neverRestarted(one.Machine)(ctx))
 			must(t, one.RepairCNI(ctx))
-			must(t, stack.Await(ctx, "one to be well", well))
+			must(t, stack.Await(ctx, "the node to be healthy", networkHealthy(s, one)))
 		})
 	}
+}
 
-	t.Run("node deleted and recreated: reported and judged anew", func(t *testing.T) {
-		must(t, one.BreakCNI(ctx))
-		must(t, stack.Await(ctx, "the taint", broken))
-		old, err := s.GetNode(ctx, "one")
-		must(t, err)
-		must(t, one.StopKubelet())
-		must(t, s.Client.Delete(ctx, old))
-		must(t, stack.Await(ctx, "the host to go", func(ctx context.Context) error {
-			_, err := s.GetHost(ctx, "one")
-			if err == nil {
-				return errors.New("host one is still there")
-			}
-			return client.IgnoreNotFound(err)
-		}))
-		must(t, one.StartKubelet(t.Context()))
-		node, err := one.Join(ctx)
-		must(t, err)
-		if node.UID == old.UID {
-			t.Fatal("the node was not recreated")
+// TestRecreatedNode checks that a Node that is deleted and created again gets its conditions and taints again.
+func TestRecreatedNode(t *testing.T) {
+	t.Parallel()
+	ctx := t.Context()
+	s, one := healthyNode(t)
+	must(t, one.BreakCNI(ctx))
+	must(t, stack.Await(ctx, "the taint", networkBroken(s, one)))
+	old, err := s.GetNode(ctx, one.Name)
+	must(t, err)
+	must(t, one.StopKubelet())
+	must(t, s.Client.Delete(ctx, old))
+	must(t, stack.Await(ctx, "the host to go", func(ctx context.Context) error {
+		_, err := s.GetHost(ctx, one.Name)
+		if err == nil {
+			return errors.New("the Host is still there")
 		}
-		// The old token died with the node it was bound to.
-		kubeconfig, err := one.NewKubeconfig(ctx, node)
-		must(t, err)
-		must(t, one.Machine.WriteFile(ctx, stack.KubeconfigPath, kubeconfig, 0o600))
-		must(t, stack.Await(ctx, "the taint on the new node", broken))
-		must(t, one.RepairCNI(ctx))
-		must(t, stack.Await(ctx, "one to be well", well))
-		must(t, neverRestarted(one.Machine)(ctx))
-	})
+		return client.IgnoreNotFound(err)
+	}))
+	must(t, one.StartKubelet(t.Context()))
+	node, err := one.Join(ctx)
+	must(t, err)
+	if node.UID == old.UID {
+		t.Fatal("the node was not recreated")
+	}
+	// The old token died with the node it was bound to.
+	kubeconfig, err := one.NewKubeconfig(ctx, node)
+	must(t, err)
+	must(t, one.Machine.WriteFile(ctx, stack.KubeconfigPath, kubeconfig, 0o600))
+	must(t, stack.Await(ctx, "the taint on the new node", networkBroken(s, one)))
+	must(t, one.RepairCNI(ctx))
+	must(t, stack.Await(ctx, "the node to be healthy", networkHealthy(s, one)))
+	must(t, neverRestarted(one.Machine)(ctx))
 }
 
 // TestAgentBeforeNode : an agent whose Node is not there yet keeps looking, and reports once it is there and the agent was
@@ -136,12 +125,10 @@ func TestFaults(t *testing.T) {
 func TestAgentBeforeNode(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
-	s := stack.ForTest(t, stack.Options{Nodes: []string{"one"}})
-	one := s.Node("one")
-	must(t, stack.Await(ctx, "one to be well", s.Says("one", fettlev1alpha1.ConditionNetworkReady, corev1.ConditionTrue, "OK")))
+	s, one := healthyNode(t)
 	must(t, one.StopAgent(ctx))
 	must(t, one.StopKubelet())
-	node, err := s.GetNode(ctx, "one")
+	node, err := s.GetNode(ctx, one.Name)
 	must(t, err)
 	must(t, s.Client.Delete(ctx, node))
 
@@ -159,8 +146,8 @@ func TestAgentBeforeNode(t *testing.T) {
 	must(t, err)
 	must(t, one.Machine.WriteFile(ctx, stack.KubeconfigPath, kubeconfig, 0o600))
 	must(t, stack.Await(ctx, "the report", stack.All(
-		s.Says("one", fettlev1alpha1.ConditionNetworkReady, corev1.ConditionTrue, "OK"),
-		s.HostReady("one", metav1.ConditionTrue, fettlev1alpha1.ReasonHeartbeatReceived),
+		s.Says(one.Name, fettlev1alpha1.ConditionNetworkReady, corev1.ConditionTrue, "OK"),
+		s.HostReady(one.Name, metav1.ConditionTrue, fettlev1alpha1.ReasonHeartbeatReceived),
 	)))
 	must(t, neverRestarted(one.Machine)(ctx))
 }

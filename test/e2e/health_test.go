@@ -13,24 +13,11 @@ import (
 	"github.com/fettle-dev/fettle/test/e2e/stack"
 )
 
-// Taints of the example rules.
-const (
-	networkTaint = "readiness.k8s.io/network"
-	storageTaint = "readiness.k8s.io/storage"
-)
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // TestFromCheckToTaint follows one broken network configuration all the way, there and back, and one agent into silence.
 func TestFromCheckToTaint(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
-	s := stack.ForTest(t, stack.Options{Nodes: []string{"one", "two"}, ControllerArgs: []string{"--host-lifecycle-grace-period=50s"}})
+	s := stack.ForTest(t, stack.Options{Nodes: []string{"one", "two"}})
 	must(t, s.ControlPlane.Apply(ctx, s.Path("deploy/examples")))
 	one := s.Node("one")
 

@@ -4,8 +4,6 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"os"
-	"strconv"
 	"testing"
 	"time"
 
@@ -14,78 +12,98 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
-// kills is the number of rounds: FETTLE_KILLS, default 50.
-func kills(t *testing.T) int {
-	text := os.Getenv("FETTLE_KILLS")
-	if text == "" {
-		return 50
-	}
-	n, err := strconv.Atoi(text)
-	if err != nil || n < 1 {
-		t.Fatalf("FETTLE_KILLS=%q: want a number of rounds", text)
-	}
-	return n
-}
+// roundsPerNode keeps a node's checks below the six changes at which they count as flapping.
+const roundsPerNode = 4
 
-// TestKillAtAnyMoment breaks or repairs a machine and kills the agent, the controller or both at a random moment around
-// it. Once they are back, conditions and taints must be those of the machine as it is.
+// TestKillAtAnyMoment breaks or repairs a node and kills the agent, the controller or both at a random moment. Once they
+// have restarted, the conditions and taints must match the node. FETTLE_KILLS sets the number of rounds.
 func TestKillAtAnyMoment(t *testing.T) {
 	t.Parallel()
-	ctx := t.Context()
-	s := stack.ForTest(t, stack.Options{
-		Nodes: []string{"one", "two"},
-		// A killed leader's lease would have to run out at every round; TestKilledLeaderIsSucceeded is about that.
-		ControllerArgs: []string{"--leader-elect=false"},
-	})
-	must(t, s.ControlPlane.Apply(ctx, s.Path("deploy/examples")))
-	right := func(broken bool) func(context.Context) error {
-		status, reason := corev1.ConditionTrue, "OK"
-		if broken {
-			status, reason = corev1.ConditionFalse, "CNIConfigInvalid"
-		}
-		return stack.All(
-			s.Says("one", fettlev1alpha1.ConditionNetworkReady, status, reason),
-			s.Says("one", fettlev1alpha1.ConditionHealthy, status, reason),
-			s.Says("one", fettlev1alpha1.ConditionStorageReady, corev1.ConditionTrue, "OK"),
-			s.Tainted("one", networkTaint, broken),
-			s.Tainted("one", storageTaint, false),
-			s.HostReady("one", metav1.ConditionTrue, fettlev1alpha1.ReasonHeartbeatReceived),
-			s.Says("two", fettlev1alpha1.ConditionNetworkReady, corev1.ConditionTrue, "OK"),
-			s.Tainted("two", networkTaint, false),
-		)
-	}
-	must(t, stack.Await(ctx, "all to be well", right(false)))
-
 	seed := uint64(time.Now().UnixNano())
-	t.Logf("seed %d", seed)
-	random := rand.New(rand.NewPCG(seed, 0))
-	one, broken := s.Node("one"), false
-	for round := range kills(t) {
-		who := []string{"agent", "controller", "both"}[random.IntN(3)]
-		wait := time.Duration(random.Int64N(int64(2500 * time.Millisecond)))
-		if broken = !broken; broken {
-			must(t, one.BreakCNI(ctx))
-		} else {
-			must(t, one.RepairCNI(ctx))
-		}
-		time.Sleep(wait) // the moment is the thing varied
-		if who != "controller" {
-			must(t, one.KillAgent(ctx))
-		}
-		if who != "agent" {
-			s.KillController()
-			must(t, s.StartController())
-		}
-		what := fmt.Sprintf("round %d: %s killed %s after broken=%t", round, who, wait, broken)
-		if err := stack.Await(ctx, what, right(broken)); err != nil {
-			t.Fatal(err)
-		}
-		if err := stack.Holds(ctx, 500*time.Millisecond, right(broken)); err != nil {
-			t.Fatalf("%s: right once, then not: %v", what, err)
-		}
+	rounds := tier.Rounds(t, "FETTLE_KILLS", roundsPerNode, 50)
+	for first := 0; first < rounds; first += roundsPerNode {
+		t.Run(fmt.Sprintf("from round %d", first), func(t *testing.T) {
+			t.Parallel()
+			s := stack.ForTest(t, stack.Options{
+				Nodes: []string{"one", "bystander"},
+				// With an election, most kills would hit a controller that is still waiting for the Lease of the previous one.
+				// TestKilledLeaderIsSucceeded covers that case.
+				ControllerArgs: []string{"--leader-elect=false"},
+			})
+			must(t, s.ControlPlane.Apply(t.Context(), s.Path("deploy/examples")))
+			n := s.Node("one")
+			must(t, stack.Await(t.Context(), "both nodes to be healthy", matches(s, n, false)))
+			t.Logf("seed %d", seed)
+			random := rand.New(rand.NewPCG(seed, uint64(first)))
+			for round := first; round < min(first+roundsPerNode, rounds); round++ {
+				killRound(t, s, n, random, round)
+			}
+		})
 	}
+}
+
+// killRound breaks the node in even rounds and repairs it in odd ones. Any three rounds in a row have all three kinds of kill.
+func killRound(t *testing.T, s *stack.Stack, n *stack.Node, random *rand.Rand, round int) {
+	t.Helper()
+	ctx := t.Context()
+	broken, who := round%2 == 0, []string{"agent", "controller", "both"}[round%3]
+	if broken {
+		must(t, n.BreakCNI(ctx))
+	} else {
+		must(t, n.RepairCNI(ctx))
+	}
+	// The check runs every 30 seconds, so a delay from here would seldom hit the time in which the result is published.
+	since := "the change"
+	if random.IntN(3) > 0 {
+		since = "the agent noticed the change"
+		awaitLocalStatus(t, n, broken)
+	}
+	delay := time.Duration(random.Int64N(int64(1500 * time.Millisecond)))
+	time.Sleep(delay) // the moment of the kill is the subject
+	if who != "controller" {
+		must(t, n.KillAgent(ctx))
+	}
+	if who != "agent" {
+		s.KillController()
+		must(t, s.StartController())
+	}
+	what := fmt.Sprintf("round %d (broken: %t): %s killed %s after %s", round, broken, who, delay, since)
+	must(t, stack.Await(ctx, what, matches(s, n, broken)))
+	if err := stack.Holds(ctx, 500*time.Millisecond, matches(s, n, broken)); err != nil {
+		t.Fatalf("%s: the result was right and then changed: %v", what, err)
+	}
+}
+
+// awaitLocalStatus waits until the agent's status file shows the broken CNI configuration, or no longer shows it. It polls
+// inside the machine, which is more prompt than stack.Await.
+func awaitLocalStatus(t *testing.T, n *stack.Node, broken bool) {
+	t.Helper()
+	loop := "while"
+	if broken {
+		loop = "until"
+	}
+	_, err := n.Machine.Exec(t.Context(), "timeout", "3m", "sh", "-c", loop+" grep -q CNIConfigInvalid /run/fettle/status.json; do sleep 0.1; done")
+	must(t, err)
+}
+
+// matches checks that the conditions and taints of n are those of a broken or a healthy node, and that the bystander is healthy.
+func matches(s *stack.Stack, n *stack.Node, broken bool) func(context.Context) error {
+	status, reason := corev1.ConditionTrue, "OK"
+	if broken {
+		status, reason = corev1.ConditionFalse, "CNIConfigInvalid"
+	}
+	return stack.All(
+		s.Says(n.Name, fettlev1alpha1.ConditionNetworkReady, status, reason),
+		s.Says(n.Name, fettlev1alpha1.ConditionHealthy, status, reason),
+		s.Says(n.Name, fettlev1alpha1.ConditionStorageReady, corev1.ConditionTrue, "OK"),
+		s.Tainted(n.Name, networkTaint, broken),
+		s.Tainted(n.Name, storageTaint, false),
+		s.HostReady(n.Name, metav1.ConditionTrue, fettlev1alpha1.ReasonHeartbeatReceived),
+		networkHealthy(s, s.Node("bystander")),
+	)
 }
 
 // TestKilledLeaderIsSucceeded : a controller killed while it leads is succeeded once its lease ran out.

@@ -17,16 +17,13 @@ import (
 func TestPublicKey(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
-	s := stack.ForTest(t, stack.Options{
-		Nodes: []string{"one"}, AgentConfig: "heartbeat: {interval: 1s, leaseDuration: 4s, statusTimeout: 500ms}\n" + stack.DefaultAgentConfig,
-	})
-	one := s.Node("one")
+	s, one := healthyNode(t)
 	var last fettlev1alpha1.HostAgent
 	// published is what the next agent publishes.
 	published := func(when string) string {
 		t.Helper()
 		must(t, stack.Await(ctx, "an agent to report "+when, func(ctx context.Context) error {
-			host, err := s.GetHost(ctx, "one")
+			host, err := s.GetHost(ctx, one.Name)
 			if err != nil {
 				return err
 			}

@@ -12,11 +12,15 @@ import (
 
 	"github.com/fettle-dev/fettle/test/controlplane"
 	"github.com/fettle-dev/fettle/test/machines"
+	"github.com/fettle-dev/fettle/test/programs"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // TestReadme runs every command of the README, in its order, in a fresh clone, against a real API server; those that change
 // the reader's host on a machine.
 func TestReadme(t *testing.T) {
+	t.Parallel()
+	tier.Root(t)
 	root, err := controlplane.RepoRoot()
 	must(t, err)
 	text, err := os.ReadFile(filepath.Join(root, "README.md"))
@@ -134,6 +138,7 @@ func prints(t *testing.T, out string, shown []string) {
 
 // TestThePageOnDaemonSets runs its commands, in their order; what they do on a machine, test/e2e/daemonset looks at.
 func TestThePageOnDaemonSets(t *testing.T) {
+	t.Parallel()
 	root, err := controlplane.RepoRoot()
 	must(t, err)
 	text, err := os.ReadFile(filepath.Join(root, "docs/daemonset.md"))
@@ -186,9 +191,7 @@ func shell(ctx context.Context, c *controlplane.ControlPlane, dir, command strin
 	cmd := exec.CommandContext(ctx, "bash", "-euc", command)
 	cmd.Dir = dir
 	// A reader's make is not called by another one, as this test's may be.
-	cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool {
-		return strings.HasPrefix(v, "MAKEFLAGS=") || strings.HasPrefix(v, "MAKELEVEL=") || strings.HasPrefix(v, "MFLAGS=")
-	})
+	cmd.Env = programs.WithoutMake(os.Environ())
 	cmd.Env = append(cmd.Env, "KUBECONFIG="+c.Kubeconfig(), "PATH="+c.BinDir()+":"+os.Getenv("PATH"))
 	out, err := cmd.CombinedOutput()
 	return string(out), err

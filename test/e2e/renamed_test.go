@@ -16,6 +16,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/test/controlplane"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
 )
 
@@ -25,13 +26,7 @@ import (
 func TestRenamedNode(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
-	config := func(node string) string {
-		return "nodeName: " + node + "\nkubeconfig: " + stack.KubeconfigPath +
-			"\nheartbeat: {interval: 1s, leaseDuration: 4s, statusTimeout: 500ms}\n" + stack.DefaultAgentConfig
-	}
-	_, settings, _ := strings.Cut(config("one"), stack.KubeconfigPath+"\n")
-	s := stack.ForTest(t, stack.Options{Nodes: []string{"one"}, AgentConfig: settings, Audit: true})
-	one := s.Node("one")
+	s := stack.ForTest(t, stack.Options{Audit: true})
 	well := func(node string) func(context.Context) error {
 		return stack.All(
 			s.Says(node, fettlev1alpha1.ConditionNetworkReady, corev1.ConditionTrue, "OK"),
@@ -39,51 +34,60 @@ func TestRenamedNode(t *testing.T) {
 			s.HostReady(node, metav1.ConditionTrue, fettlev1alpha1.ReasonHeartbeatReceived),
 		)
 	}
-	configure := func(node string) {
+	configure := func(t *testing.T, one *stack.Node, node string) {
 		t.Helper()
-		must(t, one.Machine.WriteFile(ctx, stack.AgentConfigPath, config(node), 0o644))
+		must(t, one.Machine.WriteFile(ctx, stack.AgentConfigPath, "nodeName: "+node+"\nkubeconfig: "+stack.KubeconfigPath+"\n", 0o644))
 		_, err := one.Machine.Exec(ctx, "systemctl", "restart", stack.AgentUnit)
 		must(t, err)
 	}
-	deliver := func(node *corev1.Node) {
+	deliver := func(t *testing.T, one *stack.Node, node *corev1.Node) {
 		t.Helper()
 		kubeconfig, err := one.NewKubeconfig(ctx, node)
 		must(t, err)
 		must(t, one.Machine.WriteFile(ctx, stack.KubeconfigPath, kubeconfig, 0o600))
 	}
-	must(t, stack.Await(ctx, "one to be well", well("one")))
+	// Each case has a new node, and they run in turn because writesNothing counts the requests of all agents.
+	start := func(t *testing.T) (*stack.Node, string) {
+		t.Helper()
+		n := s.NodeForTest(t, stack.NodeOptions{})
+		must(t, stack.Await(ctx, "the node to be healthy", well(n.Name)))
+		return n, n.Name
+	}
 	two := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "two"}}
 	must(t, s.Client.Create(ctx, two))
 
 	t.Run("the configuration names another node than the token", func(t *testing.T) {
-		configure("two")
-		must(t, stack.Await(ctx, "the fault to be told", saysForeign(one, "one", "two")))
+		one, name := start(t)
+		configure(t, one, "two")
+		must(t, stack.Await(ctx, "the fault to be told", saysForeign(one, name, "two")))
 		writesNothing(t, s)
 		out, err := one.Machine.Exec(ctx, "nodeagent", "preflight", "--config="+stack.AgentConfigPath)
-		if err == nil || !strings.Contains(out, "bound to node one and the agent speaks for node two") {
+		if err == nil || !strings.Contains(out, "bound to node "+name+" and the agent speaks for node two") {
 			t.Errorf("preflight (%v) does not say so:\n%s", err, out)
 		}
 		must(t, neverRestarted(one.Machine)(ctx))
-		configure("one")
-		must(t, stack.Await(ctx, "one to be well", well("one")))
+		configure(t, one, name)
+		must(t, stack.Await(ctx, "one to be well", well(name)))
 		must(t, untouched(s, "two")(ctx))
 	})
 
 	t.Run("the token is that of another machine", func(t *testing.T) {
-		deliver(two)
-		must(t, stack.Await(ctx, "the fault to be told", saysForeign(one, "two", "one")))
+		one, name := start(t)
+		deliver(t, one, two)
+		must(t, stack.Await(ctx, "the fault to be told", saysForeign(one, "two", name)))
 		writesNothing(t, s)
-		node, err := s.GetNode(ctx, "one")
+		node, err := s.GetNode(ctx, name)
 		must(t, err)
-		deliver(node)
-		must(t, stack.Await(ctx, "one to be well", well("one")))
+		deliver(t, one, node)
+		must(t, stack.Await(ctx, "one to be well", well(name)))
 		must(t, neverRestarted(one.Machine)(ctx))
 		must(t, untouched(s, "two")(ctx))
 	})
 
 	t.Run("the Node is renamed", func(t *testing.T) {
+		one, name := start(t)
 		must(t, one.StopKubelet())
-		old, err := s.GetNode(ctx, "one")
+		old, err := s.GetNode(ctx, name)
 		must(t, err)
 		must(t, s.Client.Delete(ctx, old))
 		must(t, stack.Await(ctx, "the token to be refused", statusSays(one, "the API server refuses the agent's token")))
@@ -91,15 +95,15 @@ func TestRenamedNode(t *testing.T) {
 		must(t, one.StartKubelet(t.Context()))
 		three, err := one.Join(ctx)
 		must(t, err)
-		deliver(three)
-		must(t, stack.Await(ctx, "the fault to be told", saysForeign(one, "three", "one")))
-		must(t, stack.Await(ctx, "the old node's lease and host to go", gone(s, "one")))
+		deliver(t, one, three)
+		must(t, stack.Await(ctx, "the fault to be told", saysForeign(one, "three", name)))
+		must(t, stack.Await(ctx, "the old node's lease and host to go", gone(s, name)))
 		writesNothing(t, s)
 		must(t, neverRestarted(one.Machine)(ctx))
-		configure("three")
+		configure(t, one, "three")
 		must(t, stack.Await(ctx, "three to be well", well("three")))
 		must(t, neverRestarted(one.Machine)(ctx))
-		must(t, stack.All(gone(s, "one"), untouched(s, "two"))(ctx))
+		must(t, stack.All(gone(s, name), untouched(s, "two"))(ctx))
 	})
 }
 
@@ -134,24 +138,20 @@ func writesNothing(t *testing.T, s *stack.Stack) {
 	t.Helper()
 	mark, err := s.ControlPlane.Mark()
 	must(t, err)
-	select {
-	case <-time.After(6 * time.Second): // how long it is watched
-	case <-t.Context().Done():
-	}
-	requests, err := s.ControlPlane.RequestsSince(mark)
-	must(t, err)
-	asked := 0
-	for _, r := range requests {
-		if r.User != "system:serviceaccount:fettle-system:nodeagent" {
-			continue
+	start := time.Now()
+	var requests controlplane.Requests
+	must(t, stack.Await(t.Context(), "the agent to keep trying", func(context.Context) error {
+		all, err := s.ControlPlane.RequestsSince(mark)
+		requests = all.By("system:serviceaccount:fettle-system:nodeagent")
+		if err == nil && (len(requests) == 0 || time.Since(start) < 15*time.Second) { // longer than the heartbeat interval
+			err = fmt.Errorf("%d requests in %s", len(requests), time.Since(start))
 		}
-		asked++
+		return err
+	}))
+	for _, r := range requests {
 		if r.Verb != "get" && r.Verb != "list" && r.Verb != "watch" && r.Code < 300 {
 			t.Errorf("the API server took %s of %s %s", r.Verb, r.Resource, r.Name)
 		}
-	}
-	if asked == 0 {
-		t.Error("the agent asked the API server for nothing: it has given up")
 	}
 }
 

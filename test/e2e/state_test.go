@@ -7,10 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-
-	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
 )
 
@@ -20,29 +16,6 @@ const stateDir = "/var/lib/fettle"
 // also after it was killed.
 func TestStateFolder(t *testing.T) {
 	t.Parallel()
-	ctx := t.Context()
-	// An agent that does not know its predecessor waits for three beats to be missed.
-	s := stack.ForTest(t, stack.Options{
-		Nodes: []string{"one"}, AgentConfig: "heartbeat: {interval: 1s, leaseDuration: 4s, statusTimeout: 500ms}\n" + stack.DefaultAgentConfig,
-	})
-	must(t, s.ControlPlane.Apply(ctx, s.Path("deploy/examples")))
-	one := s.Node("one")
-	run := func(script string) {
-		t.Helper()
-		_, err := one.Machine.Exec(ctx, "sh", "-ec", script)
-		must(t, err)
-	}
-	well := stack.All(
-		s.Says("one", fettlev1alpha1.ConditionNetworkReady, corev1.ConditionTrue, "OK"),
-		s.HostReady("one", metav1.ConditionTrue, fettlev1alpha1.ReasonHeartbeatReceived),
-		s.Tainted("one", networkTaint, false),
-	)
-	broken := stack.All(
-		s.Says("one", fettlev1alpha1.ConditionNetworkReady, corev1.ConditionFalse, "CNIConfigInvalid"),
-		s.Tainted("one", networkTaint, true),
-	)
-	must(t, stack.Await(ctx, "one to be well", well))
-
 	for _, tc := range []struct{ name, harm, repair string }{
 		{
 			name:   "full",
@@ -72,6 +45,15 @@ func TestStateFolder(t *testing.T) {
 		{name: "gone", harm: "rm -rf " + stateDir + "/*", repair: "true"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
+			t.Parallel()
+			ctx := t.Context()
+			s, one := healthyNode(t)
+			well, broken := networkHealthy(s, one), networkBroken(s, one)
+			run := func(script string) {
+				t.Helper()
+				_, err := one.Machine.Exec(ctx, "sh", "-ec", script)
+				must(t, err)
+			}
 			must(t, one.StopAgent(ctx))
 			run(tc.harm)
 			must(t, one.BreakCNI(ctx))

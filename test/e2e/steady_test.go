@@ -17,6 +17,7 @@ import (
 
 // TestSteadyStateWritesLeasesOnly counts what agents and controller ask of the API server while nothing happens.
 func TestSteadyStateWritesLeasesOnly(t *testing.T) {
+	t.Parallel()
 	const watched = time.Minute
 	ctx := t.Context()
 	nodes := []string{"one", "two", "three"}

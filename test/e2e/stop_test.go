@@ -24,13 +24,8 @@ import (
 )
 
 // stopConfig has a command that ignores SIGTERM, as do what it starts in its group and what flees from it; a write check
-// whose mount is frozen; a check that only a reboot clears; and one that changes.
-const stopConfig = `heartbeat: {interval: 2s, leaseDuration: 8s, statusTimeout: 1s}
-checks:
-- name: cni-config
-  interval: 1s
-  timeout: 900ms
-  failureThreshold: 1
+// whose mount is frozen; and a check that only a reboot clears.
+const stopConfig = `checks:
 - name: stubborn
   kind: exec
   command: [/bin/sh, -c, "trap '' TERM; sleep 100001 & setsid -f sleep 100002; touch /run/stubborn; sleep 100003"]
@@ -56,14 +51,15 @@ checks:
 
 // TestSIGTERMInMidCycle stops the unit while everything hangs that can, and what is known of the checks is not on disk yet.
 func TestSIGTERMInMidCycle(t *testing.T) {
+	t.Parallel()
 	ctx := t.Context()
+	s := sharedStack(t)
 	scratch, freeze, thaw := freezableDisk(t)
-	s := stack.ForTest(t, stack.Options{
-		Nodes: []string{"one"}, AgentConfig: stopConfig,
-		Binds: []machines.Bind{{Source: scratch, Target: "/scratch", Writable: true}},
+	one := s.NodeForTest(t, stack.NodeOptions{
+		AgentConfig: stopConfig,
+		Binds:       []machines.Bind{{Source: scratch, Target: "/scratch", Writable: true}},
 	})
 	t.Cleanup(thaw) // before the machine is removed, which waits for its processes
-	one := s.Node("one")
 	run := func(script string) string {
 		t.Helper()
 		out, err := one.Machine.Exec(ctx, "sh", "-ec", script)
@@ -71,14 +67,14 @@ func TestSIGTERMInMidCycle(t *testing.T) {
 		return strings.TrimSpace(out)
 	}
 	path := relayed(t, s, one)
-	broken := s.Says("one", fettlev1alpha1.ConditionNetworkReady, corev1.ConditionFalse, "CNIConfigInvalid")
-	latched := s.Says("one", "fettle.dev/RelicReady", corev1.ConditionFalse, "FileMissing")
+	broken := s.Says(one.Name, fettlev1alpha1.ConditionNetworkReady, corev1.ConditionFalse, "CNIConfigInvalid")
+	latched := s.Says(one.Name, "fettle.dev/RelicReady", corev1.ConditionFalse, "FileMissing")
 
 	must(t, one.StopAgent(ctx))
 	freeze()
 	run("rm -f /run/stubborn; systemctl start --no-block " + stack.AgentUnit)
 	must(t, stack.Await(ctx, "the machine to be reported on", stack.All(latched,
-		s.Says("one", fettlev1alpha1.ConditionNetworkReady, corev1.ConditionTrue, ""))))
+		s.Says(one.Name, fettlev1alpha1.ConditionNetworkReady, corev1.ConditionTrue, ""))))
 	must(t, stack.Await(ctx, "the command and the write check to hang", func(ctx context.Context) error {
 		_, err := one.Machine.ReadFile(ctx, "/run/stubborn")
 		if all := processes(t, one); err == nil && !strings.Contains(all, "D fettle-prober") {
@@ -136,12 +132,12 @@ func TestSIGTERMInMidCycle(t *testing.T) {
 		path.Cut(false)
 		run("rm -f /run/stubborn; systemctl start --no-block " + stack.AgentUnit)
 		must(t, one.RepairCNI(ctx))
-		must(t, stack.Await(ctx, "the network to be well", s.Says("one", fettlev1alpha1.ConditionNetworkReady, corev1.ConditionTrue, "OK")))
-		must(t, stack.Await(ctx, "the write check to succeed", s.Says("one", "fettle.dev/ScratchReady", corev1.ConditionTrue, "OK")))
+		must(t, stack.Await(ctx, "the network to be well", s.Says(one.Name, fettlev1alpha1.ConditionNetworkReady, corev1.ConditionTrue, "OK")))
+		must(t, stack.Await(ctx, "the write check to succeed", s.Says(one.Name, "fettle.dev/ScratchReady", corev1.ConditionTrue, "OK")))
 		must(t, stack.Holds(ctx, 3*time.Second, latched))
 		_, err := one.Machine.Reboot(ctx)
 		must(t, err)
-		must(t, stack.Await(ctx, "the relic to be well after a reboot", s.Says("one", "fettle.dev/RelicReady", corev1.ConditionTrue, "OK")))
+		must(t, stack.Await(ctx, "the relic to be well after a reboot", s.Says(one.Name, "fettle.dev/RelicReady", corev1.ConditionTrue, "OK")))
 	})
 }
 

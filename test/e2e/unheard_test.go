@@ -22,7 +22,7 @@ func TestUnheardAgent(t *testing.T) {
 	ctx := t.Context()
 	s := stack.ForTest(t, stack.Options{
 		Nodes: []string{"one"}, ControllerArgs: []string{"--host-lifecycle-grace-period=10s"},
-		AgentConfig: "heartbeat: {interval: 1s, leaseDuration: 4s, statusTimeout: 500ms, unheardAfter: 10s}\n" + stack.DefaultAgentConfig,
+		AgentConfig: "heartbeat: {interval: 1s, leaseDuration: 4s, statusTimeout: 500ms, unheardAfter: 10s}\n",
 	})
 	one := s.Node("one")
 	must(t, s.ControlPlane.Apply(ctx, s.Path("deploy/examples")))

@@ -14,9 +14,11 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/test/controlplane"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 func TestFleetWritesWhatAgentsWrite(t *testing.T) {
+	tier.Full(t)
 	c := controlplane.ForTest(t, controlplane.Options{Audit: true})
 	clients, err := kubernetes.NewForConfig(c.Config())
 	if err != nil {
@@ -60,6 +62,7 @@ func TestFleetWritesWhatAgentsWrite(t *testing.T) {
 }
 
 func TestSilentAgentStopsAndCatchesUp(t *testing.T) {
+	tier.Full(t)
 	c := controlplane.ForTest(t, controlplane.Options{})
 	clients, err := kubernetes.NewForConfig(c.Config())
 	if err != nil {
@@ -103,6 +106,7 @@ func TestSilentAgentStopsAndCatchesUp(t *testing.T) {
 
 // What the controller will do: make a Host, and call it Unknown.
 func TestAgentAnswersItsHost(t *testing.T) {
+	tier.Full(t)
 	c := controlplane.ForTest(t, controlplane.Options{})
 	root, err := controlplane.RepoRoot()
 	if err != nil {

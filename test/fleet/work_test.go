@@ -17,6 +17,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/packages/stages"
 	"github.com/fettle-dev/fettle/test/controlplane"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // player plays the controller by hand.
@@ -123,6 +124,7 @@ func isComplete(w fettlev1alpha1.WorkProgress) bool {
 func needsDrain(w fettlev1alpha1.WorkProgress) bool { return w.NeedsDrain }
 
 func TestAgentsCarryOutTheirWork(t *testing.T) {
+	tier.Full(t)
 	const fails, reboots = 1, 2
 	var failed atomic.Bool
 	p := newPlayer(t, 3, &fleet.Work{

@@ -9,11 +9,14 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // New mounts an ext4 file system on a loop device and freezes it until thaw, or until the test ends. It needs root.
 func New(t testing.TB) (dir string, thaw func()) {
 	t.Helper()
+	tier.Root(t)
 	image, dir := filepath.Join(t.TempDir(), "disk.img"), t.TempDir()
 	for _, argv := range [][]string{{"truncate", "-s", "16M", image}, {"mkfs.ext4", "-q", image}, {"mount", "-o", "loop", image, dir}} {
 		if out, err := exec.CommandContext(t.Context(), argv[0], argv[1:]...).CombinedOutput(); err != nil {

@@ -14,9 +14,11 @@ import (
 	"github.com/fettle-dev/fettle/test/controlplane"
 	"github.com/fettle-dev/fettle/test/kubelet"
 	"github.com/fettle-dev/fettle/test/machines"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 func TestNodeFollowsItsMachine(t *testing.T) {
+	tier.Full(t)
 	c := controlplane.ForTest(t, controlplane.Options{Audit: true})
 	clients, err := kubernetes.NewForConfig(c.Config())
 	if err != nil {
@@ -88,6 +90,7 @@ func TestNodeFollowsItsMachine(t *testing.T) {
 }
 
 func TestNodeOfAMachineThatIsDownGoesSilent(t *testing.T) {
+	tier.Full(t)
 	c := controlplane.ForTest(t, controlplane.Options{
 		ControllerManager: true, ExtraControllerManagerArgs: []string{"--node-monitor-grace-period=15s"},
 	})

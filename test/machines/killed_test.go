@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/fettle-dev/fettle/test/machines"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // ownerVariable makes this test program one that boots a machine, says so and waits to be killed.
@@ -31,6 +32,7 @@ func TestMain(m *testing.M) {
 }
 
 func TestNothingOutlivesAKilledTest(t *testing.T) {
+	tier.Full(t)
 	t.Setenv("TMPDIR", t.TempDir())
 	owner := exec.Command(os.Args[0])
 	owner.Env = append(os.Environ(), ownerVariable+"=1")

@@ -17,6 +17,7 @@ import (
 
 	"github.com/fettle-dev/fettle/test/process"
 	"github.com/fettle-dev/fettle/test/scratch"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // Options describe a machine.
@@ -68,6 +69,7 @@ const groupPrefix = "fettle-machine-"
 // end of the machine's journal is logged.
 func ForTest(t testing.TB, opts Options) *Machine {
 	t.Helper()
+	tier.Root(t)
 	m, err := Boot(t.Context(), opts)
 	if err != nil {
 		t.Fatal(err)

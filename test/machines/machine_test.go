@@ -10,9 +10,11 @@ import (
 	"time"
 
 	"github.com/fettle-dev/fettle/test/machines"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 func TestMachineRebootsForReal(t *testing.T) {
+	tier.Full(t)
 	began := time.Now()
 	m := machines.ForTest(t, machines.Options{
 		Name:  "machine-1",
@@ -59,6 +61,7 @@ func TestMachineRebootsForReal(t *testing.T) {
 }
 
 func TestUnitRunsAndItsJournalIsRead(t *testing.T) {
+	tier.Full(t)
 	m := machines.ForTest(t, machines.Options{})
 	if _, err := m.Exec(t.Context(), "systemd-run", "--wait", "--unit=example", "sh", "-c", "echo said by the unit; exit 7"); err == nil {
 		t.Error("a unit that ends with 7 succeeded")
@@ -69,6 +72,7 @@ func TestUnitRunsAndItsJournalIsRead(t *testing.T) {
 }
 
 func TestPowerCutAndPowerOff(t *testing.T) {
+	tier.Full(t)
 	m := machines.ForTest(t, machines.Options{})
 	first, err := m.BootID()
 	if err != nil {
@@ -106,6 +110,7 @@ func TestPowerCutAndPowerOff(t *testing.T) {
 
 // The API server of a test listens on the loopback of the test machine alone.
 func TestMachineReachesTheTestsLoopback(t *testing.T) {
+	tier.Full(t)
 	m := machines.ForTest(t, machines.Options{})
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -122,6 +127,7 @@ func TestMachineReachesTheTestsLoopback(t *testing.T) {
 }
 
 func TestBindsAndFiles(t *testing.T) {
+	tier.Full(t)
 	dir := t.TempDir()
 	program := filepath.Join(dir, "program")
 	if err := os.WriteFile(program, []byte("#!/bin/sh\necho ran $1\n"), 0o755); err != nil {
@@ -166,6 +172,7 @@ func TestBindsAndFiles(t *testing.T) {
 }
 
 func TestMachinesDoNotTouchEachOther(t *testing.T) {
+	tier.Full(t)
 	const count = 3
 	all := make([]*machines.Machine, count)
 	var booting sync.WaitGroup

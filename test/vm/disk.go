@@ -36,8 +36,8 @@ var packages = []string{
 	"containerd", "runc", "containernetworking-plugins", "iptables", "nftables", "conntrack", "ipset",
 }
 
-// programs of the control plane's folder that run in the guest.
-var programs = []string{"kubelet", "kube-proxy"}
+// nodeBinaries of the control plane's folder that run in the guest.
+var nodeBinaries = []string{"kubelet", "kube-proxy"}
 
 // finish is run in the new root. Names and versions of what is installed stay (dpkg), its documentation goes.
 const finish = `
@@ -78,7 +78,7 @@ func diskIn(dir string) disk {
 
 // diskKey names the versions and, by a hash, everything else the disk is made from.
 func diskKey(binaries string) (string, error) {
-	recipe := fmt.Sprintln(suite, packages, programs, finish, diskSize)
+	recipe := fmt.Sprintln(suite, packages, nodeBinaries, finish, diskSize)
 	err := fs.WalkDir(guestFiles, "guest", func(path string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
 			return err
@@ -107,7 +107,7 @@ func buildDisk(ctx context.Context, dir, binaries string) error {
 	if err := layOver(guest, root); err != nil {
 		return err
 	}
-	for _, name := range programs {
+	for _, name := range nodeBinaries {
 		if err := command(ctx, "install", filepath.Join(binaries, name), filepath.Join(root, "usr/local/bin", name)); err != nil {
 			return err
 		}

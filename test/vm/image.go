@@ -3,13 +3,11 @@ package vm
 import (
 	"context"
 	"errors"
-	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 
-	"github.com/fettle-dev/fettle/test/controlplane"
+	"github.com/fettle-dev/fettle/test/programs"
 )
 
 // sandboxTag is the image of pods' sandboxes in guest/etc/containerd/config.toml.
@@ -26,12 +24,12 @@ type Program struct {
 // Image builds a program statically and packs it. It returns the path of the tarball, which lies in dir, for
 // Options.Images.
 func Image(ctx context.Context, dir string, program Program) (string, error) {
-	checkout, err := controlplane.RepoRoot()
+	checkout, err := programs.RepoRoot()
 	if err != nil {
 		return "", err
 	}
 	binary := filepath.Join(dir, program.fileName())
-	if err := goCommand(ctx, checkout, "build", "-trimpath", "-ldflags=-s -w", "-o", binary, program.Package); err != nil {
+	if err := programs.Go(ctx, checkout, "build", "-o", binary, program.Package); err != nil {
 		return "", err
 	}
 	tarball, err := Pack(ctx, dir, binary, program)
@@ -41,23 +39,13 @@ func Image(ctx context.Context, dir string, program Program) (string, error) {
 // Pack puts a static binary that is built already into an image of its own, as `make image` does. It returns the path
 // of the tarball, which lies in dir, for Options.Images.
 func Pack(ctx context.Context, dir, binary string, program Program) (string, error) {
-	checkout, err := controlplane.RepoRoot()
+	tool, err := programs.Find("tools/image")
 	if err != nil {
 		return "", err
 	}
 	tarball := filepath.Join(dir, program.fileName()+".tar")
-	return tarball, goCommand(ctx, filepath.Join(checkout, "tools"), "run", "./image",
+	return tarball, command(ctx, tool,
 		"--output", tarball, "--tag", program.Tag, "--file", binary+"="+program.Path, "--entrypoint", program.Path, "--user", program.User)
 }
 
 func (p Program) fileName() string { return strings.NewReplacer("/", "-", ":", "-").Replace(p.Tag) }
-
-func goCommand(ctx context.Context, dir string, args ...string) error {
-	cmd := exec.CommandContext(ctx, "go", args...)
-	cmd.Dir = dir
-	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
-	if printed, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("go %s in %s: %w\n%s", args[0], dir, err, printed)
-	}
-	return nil
-}

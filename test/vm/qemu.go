@@ -21,6 +21,8 @@ func (v *VM) qemuCommand() []string {
 		"sysctl.net.ipv4.ip_local_reserved_ports=" + v.kubeletPort.String(),
 	}
 	return []string{
+		// The guest's timeouts run in real time. Without priority, the tests that run beside it would starve it.
+		"nice", "-n", "-15",
 		"qemu-system-x86_64", "-name", v.opts.Name, "-nodefaults", "-no-user-config", "-display", "none",
 		"-accel", accelerator, "-smp", strconv.Itoa(v.opts.CPUs), "-m", strconv.Itoa(v.opts.MemoryMiB),
 		"-kernel", v.disk.kernel, "-initrd", v.disk.initrd, "-append", strings.Join(kernel, " "),

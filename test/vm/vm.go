@@ -12,6 +12,7 @@ import (
 	"github.com/fettle-dev/fettle/test/port"
 	"github.com/fettle-dev/fettle/test/process"
 	"github.com/fettle-dev/fettle/test/scratch"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // Options say what a machine is made of.
@@ -33,7 +34,8 @@ type Options struct {
 	// Files are written into the guest before containerd, kubelet and kube-proxy start.
 	Files []File
 
-	// CPUs and MemoryMiB are what the guest sees; default 2 and 2048.
+	// CPUs and MemoryMiB are what the guest sees; default 1 and 2048. Emulating a second CPU costs more than it
+	// gains on a busy host, because one CPU spins while the other is not scheduled.
 	CPUs, MemoryMiB int
 }
 
@@ -67,6 +69,7 @@ const (
 // end of the test. A test that failed gets the ends of console and journal in its log.
 func ForTest(t testing.TB, opts Options) *VM {
 	t.Helper()
+	tier.Root(t)
 	start := time.Now()
 	took := func(what string) {
 		t.Logf("%s: %s", what, time.Since(start).Round(time.Second))
@@ -105,7 +108,7 @@ func New(ctx context.Context, opts Options) (*VM, error) {
 		opts.Name = "vm1"
 	}
 	if opts.CPUs == 0 {
-		opts.CPUs = 2
+		opts.CPUs = 1
 	}
 	if opts.MemoryMiB == 0 {
 		opts.MemoryMiB = 2048

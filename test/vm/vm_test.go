@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/fettle-dev/fettle/test/controlplane"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // agentPod selects the DaemonSet's pod; workloadPath is where its image has the program, as the agent's image has it.
@@ -22,6 +23,7 @@ const (
 
 // TestMachine shares one machine, and goes on with it from part to part: booting is slow.
 func TestMachine(t *testing.T) {
+	tier.Full(t)
 	checkout, err := controlplane.RepoRoot()
 	if err != nil {
 		t.Fatal(err)

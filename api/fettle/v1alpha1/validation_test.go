@@ -15,17 +15,14 @@ import (
 	"github.com/fettle-dev/fettle/test/controlplane"
 )
 
+var planes = &controlplane.Pool{Manifests: []string{"../../../deploy/crds"}}
+
+func TestMain(m *testing.M) { planes.Main(m) }
+
 // newClient gives an administrator of a cluster that knows the kinds.
 func newClient(t *testing.T) client.Client {
 	t.Helper()
-	cp := controlplane.ForTest(t, controlplane.Options{})
-	root, err := controlplane.RepoRoot()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := cp.Apply(t.Context(), root+"/deploy/crds"); err != nil {
-		t.Fatal(err)
-	}
+	cp := planes.ForTest(t)
 	scheme := runtime.NewScheme()
 	if err := v1alpha1.AddToScheme(scheme); err != nil {
 		t.Fatal(err)

@@ -11,10 +11,13 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // A folder that may be searched but not listed cannot be watched.
 func TestWithoutWatchesTheFileIsReadFromTimeToTime(t *testing.T) {
+	tier.Root(t)
 	dir := t.TempDir()
 	path := filepath.Join(dir, "nodeagent.yaml")
 	put(t, path, level("warn"))

@@ -14,6 +14,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/config/strict"
 	"github.com/fettle-dev/fettle/internal/pathwatch"
 	"github.com/fettle-dev/fettle/test/configmap"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 func TestAChangedFileIsApplied(t *testing.T) {
@@ -227,6 +228,7 @@ func TestAnotherFaultHidesNoRestartThatIsNeeded(t *testing.T) {
 
 // A mount over the file is a change of which no watch tells.
 func TestSIGHUP(t *testing.T) {
+	tier.Root(t)
 	path, other := filepath.Join(t.TempDir(), "nodeagent.yaml"), filepath.Join(t.TempDir(), "other.yaml")
 	put(t, path, level("warn"))
 	put(t, other, level("debug"))

@@ -16,6 +16,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/hostplan/folder"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
 	"github.com/fettle-dev/fettle/test/lines"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // rig is a plan folder, a state folder, and what became of the work.
@@ -189,6 +190,7 @@ func TestAFolderThatCannotBeReadChangesNothing(t *testing.T) {
 
 // Who can write a manifest can run commands as root.
 func TestOnlyFilesThatNobodyElseCanHaveWrittenAreTaken(t *testing.T) {
+	tier.Root(t)
 	r := newRig(t)
 	for _, name := range []string{"a", "b", "c", "d"} {
 		r.put(name+".yaml", manifest(name, "1.0.0"))

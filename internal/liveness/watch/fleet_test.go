@@ -18,6 +18,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/fleet"
 	"github.com/fettle-dev/fettle/internal/liveness"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 func name(i int) string { return fmt.Sprintf("n%04d", i) }
@@ -73,6 +74,7 @@ func (r *rig) silences(want int) {
 }
 
 func TestMostOfTheFleetStopsAndReturns(t *testing.T) {
+	tier.Integration(t)
 	for _, tc := range []struct {
 		name        string
 		agents, die int
@@ -348,6 +350,7 @@ func TestOverride(t *testing.T) {
 }
 
 func TestLeaders(t *testing.T) {
+	tier.Integration(t)
 	t.Run("one that takes over a second before the grace period ends goes on from there", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			s := newServer()
@@ -582,6 +585,7 @@ func TestASilenceIsToldOnceTheCanaryHasIt(t *testing.T) {
 
 // One agent writes into its lease what it likes: it alone is the worse for it.
 func TestALeaseOfAnySizeCostsOthersNothing(t *testing.T) {
+	tier.Integration(t)
 	inBubble(t, func(r *rig) {
 		r.populate(100)
 		for i := range 5000 {

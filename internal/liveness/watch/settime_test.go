@@ -10,6 +10,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/liveness"
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/barekernel"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 func TestMain(m *testing.M) { barekernel.Main(m) }
@@ -18,6 +19,7 @@ func TestMain(m *testing.M) { barekernel.Main(m) }
 // when one has stopped it takes as long as it should, and that it has is found out.
 func TestTheClockOfTheMachineIsSet(t *testing.T) {
 	if !barekernel.Inside() {
+		tier.Full(t)
 		barekernel.Run(t)
 		return
 	}

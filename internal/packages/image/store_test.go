@@ -16,6 +16,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/remote"
 
 	"github.com/fettle-dev/fettle/internal/packages/image"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 func remoteWrite(at name.Reference, content v1.Image) error { return remote.Write(at, content) }
@@ -120,6 +121,7 @@ func TestGetTakesNoPaths(t *testing.T) {
 // A disk that fills up while an image is unpacked: what was there stays, nothing is left of the new one, and it is unpacked
 // when there is room.
 func TestADiskThatFillsUpWhileUnpacking(t *testing.T) {
+	tier.Root(t)
 	dir := t.TempDir()
 	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=8m"); err != nil {
 		t.Fatalf("a file system of its own, which takes root: %v", err)

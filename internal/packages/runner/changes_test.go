@@ -53,6 +53,7 @@ func ended(stage stages.Stage, state stages.State) func(runner.Progress) bool {
 // What a change of the plan does to a stage that runs, and what comes after. A reboot that was asked for already is in
 // TestAnAdmissionIsForOneReboot, and a restart of services that is cut short in TestAnInterruptThatIsCutShortRunsAgain.
 func TestChangesOfWorkInFlight(t *testing.T) {
+	t.Parallel()
 	h := newHost(t)
 	noop := &stages.Disruption{Type: stages.Noop}
 	held := func(_ conforming, _ *testing.T, w *runner.Work) { w.Plan.Hold = true }
@@ -141,6 +142,7 @@ func (c conforming) tick(t *testing.T, r *runner.Runner) {
 
 // A restart of services that another configuration cuts short has not completed: it runs again after config.
 func TestAnInterruptThatIsCutShortRunsAgain(t *testing.T) {
+	t.Parallel()
 	c := conforming{newHost(t), "short"}
 	unit := "[Service]\nType=oneshot\nExecStart=/bin/sh -c 'echo begun >> /var/lib/skyhook/begun; while [ ! -e /var/lib/skyhook/go ]; do sleep 0.05; done; echo restarted >> /var/lib/skyhook/short/ran'\n"
 	if err := c.WriteFile(t.Context(), "/etc/systemd/system/slow.service", unit, 0o644); err != nil {

@@ -26,6 +26,7 @@ func names(t *testing.T, folder string) (found []string) {
 // Of each package the host keeps the folder that it was laid out in last, the flags of its interrupts, and its image; of one
 // that was uninstalled, nothing of these.
 func TestWhatNobodyNeedsIsRemoved(t *testing.T) {
+	t.Parallel()
 	h := newHost(t)
 	c := conforming{h, "kept"}
 	modes := checked(all(), "upgrade")

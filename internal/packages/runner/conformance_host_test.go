@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -12,14 +11,13 @@ import (
 	"github.com/fettle-dev/fettle/internal/packages/format"
 	"github.com/fettle-dev/fettle/internal/packages/runner"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
+	"github.com/fettle-dev/fettle/test/programs"
 )
 
 func conformsInRoots(t *testing.T, c conforming) {
 	teller := filepath.Join(t.TempDir(), "teller")
-	build := exec.CommandContext(t.Context(), "go", "build", "-trimpath", "-tags=grpcnotrace", "-o", teller, "./testdata/teller")
-	build.Env = append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
+	if err := programs.Go(t.Context(), "", "build", "-o", teller, "./testdata/teller"); err != nil {
+		t.Fatal(err)
 	}
 	program, err := os.ReadFile(teller)
 	if err != nil {

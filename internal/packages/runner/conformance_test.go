@@ -73,6 +73,7 @@ func equal(t *testing.T, what string, got, want []string) {
 // The contract that packages are written against, on a machine. The names of the tests begin with the section of the
 // contract that each is about: 2 is the package format and what an agent does with it, A has exact formats.
 func TestConformance(t *testing.T) {
+	t.Parallel()
 	h := newHost(t)
 	for _, tc := range []struct {
 		name string

@@ -26,6 +26,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/packages/stages"
 	"github.com/fettle-dev/fettle/internal/systemd"
 	"github.com/fettle-dev/fettle/test/await"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // asProcess is the variable that makes the test's program a runner, of what it holds as JSON.
@@ -129,23 +130,16 @@ func appendLine(file, line string) {
 	}
 }
 
-// crashes is how often runners are killed: FETTLE_CRASHES, or what there is time for each time.
+// crashes returns how many runners are killed at random moments. FETTLE_CRASHES overrides it.
 func crashes(t *testing.T) int {
 	t.Helper()
-	text := os.Getenv("FETTLE_CRASHES")
-	if text == "" {
-		return 50
-	}
-	n, err := strconv.Atoi(text)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return n
+	return tier.Rounds(t, "FETTLE_CRASHES", 10, 50)
 }
 
 // A runner that is killed at any time, again and again, comes to what one comes to that is not: every step has run once,
 // since those that ran when it was killed went on.
 func TestRunnersThatAreKilledRunEveryStepOnce(t *testing.T) {
+	t.Parallel()
 	h := newHost(t)
 	file := h.offer(t, scripts(t, "1.1.1"))
 	want := []string{"apply", "apply_check", "config", "config_check", "post_interrupt", "post_interrupt_check"}

@@ -12,6 +12,7 @@ import (
 
 // What steps wrote is on the disk once they would not be run again. The disk is a file: a copy of it is what a power cut leaves.
 func TestWhatIsNotRunAgainIsOnTheDisk(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	shell := func(script string) string {
 		cmd := exec.Command("sh", "-ec", script)

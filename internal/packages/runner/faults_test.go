@@ -29,6 +29,7 @@ import (
 
 // Steps that do not behave, and what is said of them.
 func TestStepsThatDoNotBehave(t *testing.T) {
+	t.Parallel()
 	h := newHost(t)
 	for _, tc := range []struct {
 		name, script string
@@ -96,6 +97,7 @@ func TestStepsThatDoNotBehave(t *testing.T) {
 
 // Packages that cannot be used, and what is said of them. Nothing of them is run.
 func TestPackagesThatCannotBeUsed(t *testing.T) {
+	t.Parallel()
 	h := newHost(t)
 	good := checked(map[string][]stepOf{}, "apply")
 	for _, tc := range []struct {
@@ -137,6 +139,7 @@ func TestPackagesThatCannotBeUsed(t *testing.T) {
 
 // A registry that refuses is no failure of the package: it is said, tried again, and goes on when it can.
 func TestARegistryThatRefusesIsTriedAgain(t *testing.T) {
+	t.Parallel()
 	h := newHost(t)
 	c := conforming{h, "pulled"}
 	var open atomic.Bool
@@ -201,6 +204,7 @@ func push(t *testing.T, file, reference string) {
 
 // A root that cannot be written stops only packages that bring something for it. The folders of packages are elsewhere then.
 func TestARootThatIsReadOnly(t *testing.T) {
+	t.Parallel()
 	h := newHost(t)
 	// Nothing may be open for writing; the journal is the only one that has something.
 	if _, err := h.Exec(t.Context(), "sh", "-c", "journalctl --relinquish-var && mount -o remount,bind,ro /"); err != nil {
@@ -232,6 +236,7 @@ func TestARootThatIsReadOnly(t *testing.T) {
 
 // While what is done cannot be remembered nothing new begins; when it can again the work goes on, and nothing is lost.
 func TestADiskThatIsFullOfOtherThings(t *testing.T) {
+	t.Parallel()
 	var small string
 	h := newHost(t, func(h *host) {
 		small = filepath.Join(h.state, "small")
@@ -278,6 +283,7 @@ func TestADiskThatIsFullOfOtherThings(t *testing.T) {
 // The bus goes away and comes back while steps run, and by the very interrupt of a package: nothing fails for it, and nothing
 // runs twice.
 func TestABusThatIsRestarted(t *testing.T) {
+	t.Parallel()
 	h := newHost(t)
 	c := conforming{h, "bus"}
 	restart := "systemctl restart dbus.service dbus.socket"

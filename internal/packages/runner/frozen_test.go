@@ -13,6 +13,7 @@ import (
 // A stage that runs comes to its end as it began, also where the agent starts anew in its midst and the plan, which is held,
 // has another version by then.
 func TestAStageIsGoneOnWithAsItBegan(t *testing.T) {
+	t.Parallel()
 	c := conforming{newHost(t), "frozen"}
 	of := func(version, value string, generation int64) runner.Work {
 		file := packageOf{name: "kept", version: version, modes: all()}.offered(t, c.host)
@@ -40,6 +41,7 @@ func TestAStageIsGoneOnWithAsItBegan(t *testing.T) {
 // An agent that starts anew lays out nothing under a step that runs: neither the configuration that the step has worked on,
 // nor another image that the file has by then.
 func TestWhatAStepWorksWithIsLeftAlone(t *testing.T) {
+	t.Parallel()
 	c := conforming{newHost(t), "alone"}
 	of := func(image string) string {
 		return packageOf{name: "kept", modes: all(), files: map[string]string{"of": image + "\n"}}.offered(t, c.host)

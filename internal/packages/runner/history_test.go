@@ -16,6 +16,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/hostfs"
 	"github.com/fettle-dev/fettle/internal/packages/format"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // recording gives a stage that is about to write its history, and the history's file.
@@ -63,6 +64,7 @@ func TestSeveralRecordAtOnce(t *testing.T) {
 
 // Only where there is no history does a new one begin.
 func TestAHistoryThatCannotBeRead(t *testing.T) {
+	tier.Root(t)
 	t.Run("none", func(t *testing.T) {
 		s, _ := recording(t)
 		if h, err := s.history(); err != nil || h.Previous() != format.Unknown {

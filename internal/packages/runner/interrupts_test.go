@@ -12,6 +12,7 @@ import (
 
 // An interrupt has one deadline, whatever tries it has left, and is never without one.
 func TestAnInterruptIsBounded(t *testing.T) {
+	t.Parallel()
 	h := newHost(t)
 	if err := h.WriteFile(t.Context(), "/etc/systemd/system/hangs.service", "[Service]\nType=oneshot\nExecStart=/bin/sleep 1000\n", 0o644); err != nil {
 		t.Fatal(err)

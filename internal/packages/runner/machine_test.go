@@ -30,6 +30,8 @@ import (
 	"github.com/fettle-dev/fettle/internal/systemd"
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/machines"
+	"github.com/fettle-dev/fettle/test/programs"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // host is a machine that runs systemd, with what a runner needs of it within reach of this process: its bus, and the
@@ -48,6 +50,7 @@ type host struct {
 // newHost boots a machine. before prepares its folders.
 func newHost(t *testing.T, before ...func(*host)) *host {
 	t.Helper()
+	tier.Root(t)
 	dir := t.TempDir()
 	h := &host{dir: filepath.Join(dir, "host"), state: filepath.Join(dir, "state"), images: filepath.Join(dir, "state", "images"), root: format.DefaultRoot, logs: format.DefaultLogs}
 	h.memory = h.state
@@ -60,12 +63,7 @@ func newHost(t *testing.T, before ...func(*host)) *host {
 			t.Fatal(err)
 		}
 	}
-	program := filepath.Join(h.state, "fettle-step")
-	build := exec.CommandContext(t.Context(), "go", "build", "-trimpath", "-tags=grpcnotrace", "-o", program, "github.com/fettle-dev/fettle/cmd/fettle-step")
-	build.Env = append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
+	programs.Copy(t, "fettle-step", h.state)
 	for _, prepare := range before {
 		prepare(h)
 	}
@@ -238,6 +236,7 @@ func complete(t *testing.T, r *runner.Runner) {
 }
 
 func TestOnAMachine(t *testing.T) {
+	t.Parallel()
 	h := newHost(t)
 	file := h.offer(t, scripts(t, "1.1.1"))
 	all := func() []string {

@@ -19,6 +19,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/packages/format"
 	"github.com/fettle-dev/fettle/internal/packages/runner"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // scenario is work to be done on a host, in one or several turns.
@@ -299,6 +300,7 @@ func thorough(t *testing.T) bool {
 // A process dies at every point between two durable acts, and the next brings the host to where it had been without. Every
 // step has run once: those that ran when it died went on.
 func TestWhereverAProcessDiesTheNextGoesOn(t *testing.T) {
+	tier.Full(t)
 	t.Parallel()
 	h := newHost(t)
 	reached := map[string]bool{}
@@ -345,6 +347,7 @@ func (h *host) undisturbed(t *testing.T, s scenario) (left map[string]string, pl
 // The machine loses its power at every such point. Attempts that were under way begin anew, those that were over do not,
 // and what is on the host in the end is the same. That what was written is on the disk is another test's matter.
 func TestWhereverThePowerIsCutTheHostIsBroughtToTheSame(t *testing.T) {
+	tier.Full(t)
 	t.Parallel()
 	h := newHost(t)
 	reached := map[string]bool{}

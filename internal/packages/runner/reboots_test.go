@@ -39,6 +39,7 @@ func awaits(t *testing.T, r *runner.Runner, nodeWright, pkg string, reason stage
 
 // However much asks for a reboot: one admission comes to one.
 func TestAnAdmissionIsForOneReboot(t *testing.T) {
+	t.Parallel()
 	h := newHost(t)
 	reboot := &stages.Disruption{Type: stages.Reboot}
 	file := packageOf{name: "one", modes: all()}.offered(t, h)

@@ -14,6 +14,7 @@ import (
 
 // The logs of what was done to the host stay, however often the host is looked at again; what a look prints is in the journal.
 func TestRechecksPushOutNoLogs(t *testing.T) {
+	t.Parallel()
 	c := conforming{newHost(t), "looked-at"}
 	file := packageOf{name: "tuning", modes: all()}.offered(t, c.host)
 	r, stop := c.start(t, single(c.name, file, 1, stages.Package{Name: "tuning"}, runner.Package{ConfigMap: map[string]string{"config_check.sh": "echo looked"}}))

@@ -56,6 +56,7 @@ func (c conforming) goOn(t *testing.T, r *runner.Runner) {
 
 // The resources of a package are those of the services that run its steps, which end as a whole where memory is short.
 func TestResourcesAreTheServices(t *testing.T) {
+	t.Parallel()
 	h := newHost(t)
 	for _, tc := range []struct {
 		name string
@@ -88,6 +89,7 @@ func TestResourcesAreTheServices(t *testing.T) {
 
 // A step that must not be interrupted holds locks that refuse and delay a shutdown while it runs, and none after.
 func TestAStepHoldsOffShutdowns(t *testing.T) {
+	t.Parallel()
 	h := newHost(t)
 	locks := func() string {
 		out, err := h.Exec(t.Context(), "systemd-inhibit", "--list", "--no-legend")
@@ -120,6 +122,7 @@ func TestAStepHoldsOffShutdowns(t *testing.T) {
 // A unit that an administrator begins anew does not run its step a second time, and the step is run again by the next attempt,
 // never beside the first.
 func TestAStepWhoseUnitIsRestarted(t *testing.T) {
+	t.Parallel()
 	h := newHost(t)
 	for name, kill := range map[string]string{"restarted": "", "killed-and-restarted": "systemctl kill --kill-whom=all --signal=KILL "} {
 		t.Run(name, func(t *testing.T) {
@@ -145,6 +148,7 @@ func TestAStepWhoseUnitIsRestarted(t *testing.T) {
 
 // A step that an administrator stops runs again, later each time, and that is said. It counts against no retries.
 func TestAStepThatIsStopped(t *testing.T) {
+	t.Parallel()
 	h := newHost(t)
 	c := conforming{h, "stopped"}
 	r, stop, unit := c.running(t, c.blocking(t, runner.Package{}))
@@ -198,6 +202,7 @@ func (u unsure) Launch(ctx context.Context, s systemd.Service) ([]string, error)
 
 // A step of which it is not known whether it was launched runs once, and no attempt is spent.
 func TestALaunchWhoseOutcomeIsNotKnown(t *testing.T) {
+	t.Parallel()
 	h := newHost(t)
 	for name, err := range map[string]error{"lost": systemd.ErrOutcomeUnknown, "late": context.DeadlineExceeded} {
 		t.Run(name, func(t *testing.T) {
@@ -217,6 +222,7 @@ func TestALaunchWhoseOutcomeIsNotKnown(t *testing.T) {
 
 // A step that is called off while it is launched is stopped before another begins.
 func TestAStepThatIsCalledOffWhileItIsLaunched(t *testing.T) {
+	t.Parallel()
 	h := newHost(t)
 	c := conforming{h, "called-off"}
 	w := c.blocking(t, runner.Package{})
@@ -254,6 +260,7 @@ func (u unsureWhile) Launch(ctx context.Context, s systemd.Service) ([]string, e
 
 // The bus is away when a step ends. No attempt is spent for it, and nothing runs twice.
 func TestABusThatIsAway(t *testing.T) {
+	t.Parallel()
 	h := newHost(t)
 	c := conforming{h, "away"}
 	bus := func(does string) {
@@ -278,6 +285,7 @@ func TestABusThatIsAway(t *testing.T) {
 // While the host goes down no step begins, and none fails for it. The work goes on after the boot, or when the shutdown is
 // called off.
 func TestNoStepBeginsWhileTheHostGoesDown(t *testing.T) {
+	t.Parallel()
 	h := newHost(t)
 	if out, err := h.Exec(t.Context(), "sh", "-c", "mkdir -p /etc/systemd/logind.conf.d && printf '[Login]\\nInhibitDelayMaxSec=1h\\n' > /etc/systemd/logind.conf.d/delay.conf && systemctl restart systemd-logind"+
 		" && systemd-run --unit=holder systemd-inhibit --mode=delay --what=shutdown sleep infinity"); err != nil {
@@ -319,6 +327,7 @@ func TestNoStepBeginsWhileTheHostGoesDown(t *testing.T) {
 
 // What a step leaves behind has ended before the next begins, however long it may take to.
 func TestNoStepBeginsBesideWhatTheOneBeforeLeft(t *testing.T) {
+	t.Parallel()
 	h := newHost(t)
 	c := conforming{h, "leaves"}
 	how := runner.Package{GracefulShutdown: 35 * time.Second, ConfigMap: map[string]string{

@@ -17,6 +17,7 @@ import (
 // Packages that do not depend on each other run at once, and share the NodeWright's flags, histories and folders: none of
 // them fails for another's sake, and what each writes down is there in the end.
 func TestSeveralPackagesAtOnce(t *testing.T) {
+	t.Parallel()
 	c := conforming{newHost(t), "several"}
 	const packages = 8
 	p := packageOf{name: "twins", modes: all(), files: map[string]string{"root_dir/etc/twins": "were here"}}

@@ -15,6 +15,7 @@ import (
 
 // The version that is on the host is uninstalled by its own steps, whatever image the plan names for another version.
 func TestAnotherVersionThanThePlansIsUninstalled(t *testing.T) {
+	t.Parallel()
 	h := newHost(t)
 	installed := func(t *testing.T, name string) (c conforming, next runner.Work) {
 		t.Helper()

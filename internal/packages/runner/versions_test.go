@@ -34,6 +34,7 @@ func (c conforming) letGo(t *testing.T) {
 // What the agent remembers while a step runs is read by the next version of it, and by the one before: what that does not
 // know it passes over. The step is waited for in either case, and not run again.
 func TestAgentsOfOtherVersionsGoOn(t *testing.T) {
+	t.Parallel()
 	h := newHost(t)
 	for name, change := range map[string]func(map[string]any){
 		"upgraded": func(map[string]any) {},
@@ -146,6 +147,7 @@ func TestWhatWasRememberedIsLost(t *testing.T) {
 // A step that runs and of which nothing is known any more is stopped before another begins; so is one of a version that is
 // not wanted any more when an agent comes back.
 func TestStepsThatNobodyKnowsAreStoppedFirst(t *testing.T) {
+	t.Parallel()
 	h := newHost(t)
 	trapped := "trap 'sleep 0.5; echo stopped >> $SKYHOOK_ROOT_DIR/ran; exit 1' TERM; " + blocked
 	for name, change := range map[string]func(t *testing.T, w *runner.Work, next string){

@@ -16,6 +16,8 @@ import (
 	"github.com/fettle-dev/fettle/internal/packages/step"
 	"github.com/fettle-dev/fettle/internal/statefile"
 	"github.com/fettle-dev/fettle/test/await"
+	"github.com/fettle-dev/fettle/test/programs"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 func shell(t *testing.T, script string) step.Order {
@@ -147,6 +149,7 @@ func TestWhoStopsItWaitsForIt(t *testing.T) {
 }
 
 func TestTheImageIsTheRootAndTheHostUnderIt(t *testing.T) {
+	tier.Root(t)
 	// Any root with a shell will do for an image: a copy of the shell and what it needs.
 	root := t.TempDir()
 	libs, err := exec.CommandContext(t.Context(), "sh", "-c", `
@@ -220,12 +223,7 @@ func TestOrdersAreValidated(t *testing.T) {
 
 // The program itself: its exit status is the step's, its verdict is there when it has ended, and killing it leaves none.
 func TestProgram(t *testing.T) {
-	program := filepath.Join(t.TempDir(), "fettle-step")
-	build := exec.CommandContext(t.Context(), "go", "build", "-trimpath", "-tags=grpcnotrace", "-o", program, "github.com/fettle-dev/fettle/cmd/fettle-step")
-	build.Env = append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
+	program := programs.Path(t, "fettle-step")
 	order := func(script string) (path string, o step.Order) {
 		o = shell(t, script)
 		path = filepath.Join(o.Dir, "order")

@@ -12,6 +12,7 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/hostfs"
 	"github.com/fettle-dev/fettle/internal/packages/step"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // grow makes what a tree has, by path: "-> x" is a link, a path that ends in "/" a folder whose content is its mode in letters
@@ -73,6 +74,7 @@ func hasMode(t *testing.T, root, name string, want os.FileMode) {
 }
 
 func TestATreeIsLaidOverARoot(t *testing.T) {
+	tier.Root(t)
 	tree := grow(t, map[string]string{
 		"bin/tool": "a tool", "sbin/admin": "an admin's tool", "tmp/left": "x", "root/.profile": "p", "new/deep/file": "new",
 		"etc/linked.conf": "-> ../shared/conf", "shared/conf": "shared", "folder": "-> shared", "etc/resolv.conf": "nameserver", "etc/mode": "m",

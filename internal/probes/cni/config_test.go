@@ -15,6 +15,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/hostfs"
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/probes/cni"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // machine is a root file system under construction.
@@ -286,6 +287,7 @@ func TestOptionsSayWhereToLook(t *testing.T) {
 
 // What cannot be read says nothing of the network.
 func TestWithoutTheRightToReadItIsUnknown(t *testing.T) {
+	tier.Root(t)
 	for _, tc := range []struct {
 		name           string
 		close          func(machine)

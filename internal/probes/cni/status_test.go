@@ -14,6 +14,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/probes/cni"
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/frozendisk"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 func TestMain(m *testing.M) {
@@ -59,6 +60,7 @@ func TestStatus(t *testing.T) {
 
 // One that does not answer in time is killed, and costs the others nothing.
 func TestAPluginThatHangs(t *testing.T) {
+	tier.Integration(t)
 	m := newMachine(t, "")
 	m.conf("10-net.conflist", `{"name": "podnet", "cniVersion": "1.1.0", "plugins": [{"type": "bridge"}, {"type": "tuning"}]}`)
 	m.plugin("bridge", "exec sleep 1000")

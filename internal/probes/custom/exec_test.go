@@ -17,6 +17,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/probes/custom"
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/frozendisk"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // long is a deadline that no test is meant to reach.
@@ -144,6 +145,7 @@ func TestCommandThatHangsHoldsUpNoOther(t *testing.T) {
 
 // The command moves into a memory cgroup of its own that gives it 16 MiB, and takes more.
 func TestCommandThatTheKernelKillsForMemory(t *testing.T) {
+	tier.Root(t)
 	group, limit := "/sys/fs/cgroup/memory/fettle-test-"+fmt.Sprint(os.Getpid()), "memory.limit_in_bytes"
 	if _, err := os.Stat("/sys/fs/cgroup/memory"); err != nil {
 		group, limit = "/sys/fs/cgroup/fettle-test-"+fmt.Sprint(os.Getpid()), "memory.max"

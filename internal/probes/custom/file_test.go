@@ -13,6 +13,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/probes/custom"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 func TestFiles(t *testing.T) {
@@ -124,6 +125,7 @@ func unanswered(reason, message string) health.Result {
 // deadMount is a FUSE mount whose server never answers.
 func deadMount(t *testing.T) string {
 	t.Helper()
+	tier.Root(t)
 	dev, err := os.OpenFile("/dev/fuse", os.O_RDWR, 0)
 	if err != nil {
 		t.Fatal(err)

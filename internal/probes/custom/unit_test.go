@@ -3,22 +3,18 @@ package custom_test
 import (
 	"encoding/json"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/fettle-dev/fettle/test/machines"
+	"github.com/fettle-dev/fettle/test/programs"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // Commands run under the agent's unit as shipped, with all that hardens it, on a real systemd machine.
 func TestCommandsUnderTheHardenedUnit(t *testing.T) {
-	binary := filepath.Join(t.TempDir(), "nodeagent")
-	build := exec.CommandContext(t.Context(), "go", "build", "-trimpath", "-tags=grpcnotrace", "-o", binary, "../../../cmd/nodeagent")
-	build.Env = append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
+	tier.Root(t)
+	binary := programs.Path(t, "nodeagent")
 	unit, err := os.ReadFile("../../../packaging/systemd/nodeagent.service")
 	if err != nil {
 		t.Fatal(err)

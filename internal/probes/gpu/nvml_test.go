@@ -15,6 +15,7 @@ import (
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/fakenvml"
 	"github.com/fettle-dev/fettle/test/machines"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // asked is a world whose driver answers.
@@ -212,6 +213,7 @@ func TestWhyNVMLDoesNotAnswer(t *testing.T) {
 }
 
 func TestADriverThatHangs(t *testing.T) {
+	tier.Integration(t)
 	a := newAsked(t, 550)
 	c := a.nvml(10 * time.Second)
 	a.healthy("hang 5.nvmlDeviceGetPersistenceMode")

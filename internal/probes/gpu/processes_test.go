@@ -15,10 +15,12 @@ import (
 	"github.com/fettle-dev/fettle/internal/probes/gpu"
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/frozendisk"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // A program of the driver's, and one that computes, are really stuck: they open files of a frozen disk.
 func TestProcessesThatAreStuck(t *testing.T) {
+	tier.Root(t)
 	a := newAsked(t, 550)
 	bindProc(t, filepath.Join(a.Dir, "proc"))
 	disk, thaw := frozendisk.New(t)

@@ -2,7 +2,6 @@ package kernel
 
 import (
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -10,17 +9,18 @@ import (
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/test/machines"
+	"github.com/fettle-dev/fettle/test/programs"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // A machine of systemd-nspawn is not allowed to ask for its clock, and all else is the kernel's.
 func TestMachineThatIsAContainer(t *testing.T) {
 	const inside = "FETTLE_TEST_INSIDE_CONTAINER"
 	if os.Getenv(inside) == "" {
+		tier.Root(t)
 		program := filepath.Join(t.TempDir(), "looks")
-		build := exec.CommandContext(t.Context(), "go", "test", "-c", "-trimpath", "-tags=grpcnotrace", "-o", program, ".")
-		build.Env = append(os.Environ(), "CGO_ENABLED=0")
-		if out, err := build.CombinedOutput(); err != nil {
-			t.Fatalf("%v\n%s", err, out)
+		if err := programs.Go(t.Context(), "", "test", "-c", "-vet=off", "-o", program, "."); err != nil {
+			t.Fatal(err)
 		}
 		m := machines.ForTest(t, machines.Options{Binds: []machines.Bind{{Source: program, Target: "/usr/bin/looks"}}})
 		out, err := m.Exec(t.Context(), "systemd-run", "--pipe", "--wait", "--quiet", "--setenv="+inside+"=1", "/usr/bin/looks", "-test.run=^"+t.Name()+"$", "-test.v")

@@ -14,6 +14,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/hostfs"
 	"github.com/fettle-dev/fettle/internal/probes"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 func write(t testing.TB, dir, path, text string) {
@@ -159,6 +160,7 @@ func TestDroppedPackets(t *testing.T) {
 
 // Connections are made in a network namespace of the test's own until they are 2% of what the kernel allows.
 func TestConnectionsFillTheTable(t *testing.T) {
+	tier.Root(t)
 	runtime.LockOSThread() // and never unlocked: the thread is in the namespace
 	ns, err := netns.New()
 	if err != nil {

@@ -11,10 +11,12 @@ import (
 	"github.com/fettle-dev/fettle/internal/kmsg"
 	"github.com/fettle-dev/fettle/internal/kmsg/tally"
 	"github.com/fettle-dev/fettle/test/await"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // In the machine's own log a process can say that something was mended, and nothing else.
 func TestAProcessOnlyMends(t *testing.T) {
+	tier.Root(t)
 	device, err := os.OpenFile("/dev/kmsg", os.O_WRONLY, 0)
 	if err != nil {
 		t.Skip("this machine has no log that tests may write to: ", err)

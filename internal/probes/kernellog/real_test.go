@@ -16,11 +16,13 @@ import (
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/probes/custom"
 	"github.com/fettle-dev/fettle/internal/probes/kernellog"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // machineLog is the log of the machine that tests run on, which they may write to; and what writes to it.
 func machineLog(t *testing.T) (probes.Env, func(text string)) {
 	t.Helper()
+	tier.Root(t)
 	host, err := hostfs.Open("/")
 	if err != nil {
 		t.Fatal(err)

@@ -15,6 +15,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/hostfs"
 	"github.com/fettle-dev/fettle/internal/probes"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // patience bounds what a test waits for; it says nothing of how long things take.
@@ -28,6 +29,7 @@ type space struct {
 
 func newSpace(t *testing.T) space {
 	t.Helper()
+	tier.Root(t)
 	runtime.LockOSThread() // and never unlocked: the thread must not be used again
 	ns, err := netns.New()
 	if err != nil {

@@ -13,6 +13,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/probes/runtime"
 	"github.com/fettle-dev/fettle/test/process"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // containerd is the real one, with folders and a socket of its own.
@@ -80,6 +81,7 @@ func (c *containerd) lookShort(p probes.Probe) health.Result {
 }
 
 func TestRealContainerd(t *testing.T) {
+	tier.Root(t)
 	c := startContainerd(t)
 	runs := containerRuntime(c.host, nil)
 	network := build[runtime.RuntimeNetworkOptions](c.host, runtime.RuntimeNetwork, nil)
@@ -113,6 +115,7 @@ func TestRealContainerd(t *testing.T) {
 
 // The plugin that speaks CRI can be missing from a containerd that runs: disabled, or it failed to load.
 func TestRealContainerdWithoutItsCRIPlugin(t *testing.T) {
+	tier.Root(t)
 	c := startContainerd(t)
 	c.awaitReason(containerRuntime(c.host, nil), health.ReasonOK)
 	c.running.Kill()

@@ -23,6 +23,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/probes/runtime"
 	"github.com/fettle-dev/fettle/internal/unixgrpc"
 	"github.com/fettle-dev/fettle/test/await"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 const containerdSocket = "/run/containerd/containerd.sock"
@@ -346,6 +347,7 @@ func TestSocketThatMayNotBeOpened(t *testing.T) {
 		fmt.Printf("%s|%s|%s\n", got.Verdict, got.Reason, got.Message)
 		return
 	}
+	tier.Root(t)
 	h := newHost(t)
 	h.serve(containerdSocket, fixture(t, "containerd-1.7-ready"))
 	if err := os.Chmod(h.path(containerdSocket), 0o660); err != nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/hostfs"
 	"github.com/fettle-dev/fettle/internal/probes"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // sysfs is a machine of which only files of sysfs are there.
@@ -213,6 +214,7 @@ func TestDisks(t *testing.T) {
 
 // A disk of the machine that tests run on is there.
 func TestARequiredDiskIsThere(t *testing.T) {
+	tier.Root(t)
 	root, err := hostfs.Open("/")
 	if err != nil {
 		t.Fatal(err)

@@ -19,6 +19,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/probes/storage"
 	"github.com/fettle-dev/fettle/test/await"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // long is a deadline that no test is meant to reach.
@@ -112,6 +113,7 @@ func TestFrozenMount(t *testing.T) {
 }
 
 func TestMountWithoutAServer(t *testing.T) {
+	tier.Root(t)
 	dev, err := os.OpenFile("/dev/fuse", os.O_RDWR, 0)
 	if err != nil {
 		t.Fatal(err)
@@ -140,6 +142,7 @@ func newRoot(t *testing.T) string {
 }
 
 func TestMountSeenFromAContainer(t *testing.T) {
+	tier.Root(t)
 	root, d := newRoot(t), newDisk(t)
 	inside := filepath.Join(root, "data")
 	if err := os.Mkdir(inside, 0o755); err != nil {
@@ -167,6 +170,7 @@ func fsProbe(t *testing.T, root string, fstab string) probes.Probe {
 }
 
 func TestFilesystemsOnRealDisks(t *testing.T) {
+	tier.Root(t)
 	root := newRoot(t)
 	disks := map[string]disk{}
 	for _, name := range []string{"a", "b"} {
@@ -219,6 +223,7 @@ func TestFilesystemsOnRealDisks(t *testing.T) {
 }
 
 func TestChangesOfMountsAreNoticedByAllWhoWatch(t *testing.T) {
+	tier.Root(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	var mu sync.Mutex

@@ -17,6 +17,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/hostfs"
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/probes/storage"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // disk is an ext4 file system of 64 MiB on a loop device, mounted.
@@ -29,9 +30,7 @@ type disk struct {
 // newDisk needs root. Whatever happens in the test, the file system is unmounted and the loop device freed with it.
 func newDisk(t *testing.T, mkfs ...string) disk {
 	t.Helper()
-	if os.Geteuid() != 0 {
-		t.Fatal("this test mounts a loop device and must run as root")
-	}
+	tier.Root(t)
 	image := filepath.Join(t.TempDir(), "disk.img")
 	if err := os.WriteFile(image, nil, 0o600); err != nil {
 		t.Fatal(err)

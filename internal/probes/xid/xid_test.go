@@ -18,6 +18,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/kmsg/tally"
 	"github.com/fettle-dev/fettle/internal/nvidia"
 	"github.com/fettle-dev/fettle/internal/probes"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 func TestParse(t *testing.T) {
@@ -269,6 +270,7 @@ func TestAMachineThatHadAGPUBeforeTheAgentWasStarted(t *testing.T) {
 
 // The driver's words come through the log of the machine that tests run on, as a process writes them.
 func TestAFaultComesAndGoesInTheMachinesLog(t *testing.T) {
+	tier.Root(t)
 	env, _ := gpuMachine(t, "0x10de")
 	root, err := hostfs.Open("/")
 	if err != nil {

@@ -32,6 +32,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/rollout/marks"
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/controlplane"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 const namespace = "fettle-system"
@@ -53,6 +54,7 @@ var started *controlplane.ControlPlane
 
 func thePlane(t *testing.T) *controlplane.ControlPlane {
 	t.Helper()
+	tier.Integration(t)
 	if started != nil {
 		return started
 	}

@@ -21,6 +21,7 @@ import (
 
 	"github.com/fettle-dev/fettle/test/e2e/stack"
 	"github.com/fettle-dev/fettle/test/machines"
+	"github.com/fettle-dev/fettle/test/programs"
 )
 
 const (
@@ -47,7 +48,7 @@ func run(ctx context.Context, w io.Writer, span time.Duration) (err error) {
 		return err
 	}
 	defer func() { _ = os.RemoveAll(scratch) }() // what stays behind is in the temporary folder
-	s, err := stack.Start(ctx, stack.Options{Nodes: []string{machine}, AgentConfig: "# the defaults\n"})
+	s, err := stack.Start(ctx, stack.Options{Nodes: []string{machine}})
 	if err != nil {
 		return err
 	}
@@ -105,11 +106,8 @@ func run(ctx context.Context, w io.Writer, span time.Duration) (err error) {
 // startIdle builds the reference program and starts it as a unit.
 func startIdle(ctx context.Context, s *stack.Stack, scratch string) error {
 	binary := filepath.Join(scratch, "idle")
-	build := exec.CommandContext(ctx, "go", "build", "-trimpath", "-tags=grpcnotrace", "-ldflags=-s -w", "-o", binary, "./test/bench/idle")
-	build.Dir = s.Path(".")
-	build.Env = append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := build.CombinedOutput(); err != nil {
-		return fmt.Errorf("build the idle program: %w\n%s", err, out)
+	if err := programs.Go(ctx, s.Path("."), "build", "-o", binary, "./test/bench/idle"); err != nil {
+		return err
 	}
 	m := s.Node(machine).Machine
 	if err := m.CopyIn(ctx, binary, "/usr/bin/idle"); err != nil {

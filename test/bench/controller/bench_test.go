@@ -7,11 +7,13 @@ import (
 	"time"
 
 	"github.com/fettle-dev/fettle/test/controlplane"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // TestSmallRun runs parts of the benchmark at a small size and asserts what holds at any speed: every taint is right in the
 // end, a change costs one write of its node at most, and a restart changes nothing. What it measures says nothing.
 func TestSmallRun(t *testing.T) {
+	tier.Full(t)
 	var out strings.Builder
 	b, stop, err := open(t.Context(), &out, sizes{nodes: 24, burst: 12, flapping: 6, rules: 4, pairs: 1, span: time.Second})
 	if err != nil {

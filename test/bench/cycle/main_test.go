@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // The test runs itself once more, as the first process of namespaces of its own.
@@ -16,6 +18,7 @@ func TestACycleIsCounted(t *testing.T) {
 		}
 		return
 	}
+	tier.Full(t)
 	out, err := exec.Command("unshare", "--pid", "--kill-child", "--mount-proc", os.Args[0], "-test.run="+t.Name()).CombinedOutput()
 	t.Logf("%s", out)
 	if err != nil && (strings.Contains(string(out), "tracefs") || strings.Contains(string(out), "system calls: ")) {

@@ -5,9 +5,6 @@ package ground
 import (
 	"context"
 	"errors"
-	"fmt"
-	"os"
-	"os/exec"
 	"path/filepath"
 	"time"
 
@@ -16,6 +13,7 @@ import (
 	"k8s.io/client-go/kubernetes"
 
 	"github.com/fettle-dev/fettle/test/controlplane"
+	"github.com/fettle-dev/fettle/test/programs"
 )
 
 const (
@@ -48,7 +46,7 @@ func Start(ctx context.Context, opts controlplane.Options, manifests ...string) 
 	if err != nil {
 		return nil, err
 	}
-	g := &Ground{ControlPlane: plane, program: filepath.Join(plane.Dir(), "controller")}
+	g := &Ground{ControlPlane: plane}
 	if err := g.prepare(ctx, root, manifests); err != nil {
 		return nil, errors.Join(err, plane.Stop())
 	}
@@ -56,10 +54,8 @@ func Start(ctx context.Context, opts controlplane.Options, manifests ...string) 
 }
 
 func (g *Ground) prepare(ctx context.Context, root string, manifests []string) (err error) {
-	build := exec.CommandContext(ctx, "go", "build", "-trimpath", "-tags=grpcnotrace", "-ldflags=-s -w", "-o", g.program, "./cmd/controller")
-	build.Dir, build.Env = root, append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := build.CombinedOutput(); err != nil {
-		return fmt.Errorf("build the controller: %w\n%s", err, out)
+	if g.program, err = programs.Find("controller"); err != nil {
+		return err
 	}
 	var paths []string
 	for _, name := range append(manifests, "controller/00-namespaces.yaml", "controller/10-rights.yaml", "controller/12-priority.yaml") {

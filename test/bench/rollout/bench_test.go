@@ -12,12 +12,14 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // TestSmallRollout rolls out to some nodes and asserts what holds at any speed: as somebody sees it who watches the nodes, no
 // more are cordoned at once than may be worked on, beside the one that failed; that one stops nobody else; the others cost no
 // more writes than they may; and all come to their end. What it measures says nothing.
 func TestSmallRollout(t *testing.T) {
+	tier.Full(t)
 	const (
 		nodes, ceiling = 60, 12
 		broken         = 7

@@ -25,6 +25,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/probes/catalogue"
 	"github.com/fettle-dev/fettle/test/barekernel"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 func TestMain(m *testing.M) { barekernel.Main(m) }
@@ -123,6 +124,7 @@ func TestAClockThatIsSetChangesNothing(t *testing.T) {
 
 // machine gives the test a machine with an agent that may join a cluster, whose controller notices who falls silent.
 func machine(t *testing.T) {
+	tier.Full(t)
 	ctx := t.Context()
 	s := stack.ForTest(t, stack.Options{ControllerArgs: []string{"--host-lifecycle-grace-period=75s"}})
 	joined := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: node}}

@@ -13,33 +13,41 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 const cniConfigPath = "/etc/cni/net.d/10-bridge.conflist"
 
-// TestShippedProduct goes on with one machine from part to part: booting is slow.
+// TestShippedProduct runs all its parts on one VM, because booting is slow. The usual tier makes one pass from installation
+// to removal with the default configuration. The full tier injects more faults before the removal.
 func TestShippedProduct(t *testing.T) {
 	w := startWorld(t)
 	part := func(name string, test func(*testing.T, *world)) {
 		if !t.Run(name, func(t *testing.T) { test(t, w) }) {
-			t.FailNow() // the parts after it stand on it
+			t.FailNow() // later parts depend on this one
 		}
+	}
+	fullPart := func(name string, test func(*testing.T, *world)) {
+		part(name, func(t *testing.T, w *world) { tier.Full(t); test(t, w) })
 	}
 	part("the DaemonSet's pod runs as its manifest says", runsAsManifested)
 	part("it reports, and the controller's pods take the taints of bootstrap away", reportsAndIsReleased)
 	must(t, w.StartController())
 	part("a package keeps to its bounds and reboots the machine once", packageWithReboot)
 	part("a broken network configuration taints the machine until it is repaired", brokenNetworkConfiguration)
-	part("a broken service proxy is reported and is not silence", brokenServiceProxy)
 	part("the pod starts a unit on the machine", startsAUnit)
-	part("a reboot: nobody speaks for the machine before the new agent has looked", reboot)
-	part("kill -9 of the agent: another takes over and nothing is wrong meanwhile", killedAgent)
-	part("the machine's clock jumps ahead and back: the agent stays alive and right", clockJumps)
-	part("the agent is asked in its pod, and its configuration edited in its ConfigMap", askedAndConfigured)
-	part("the node deleted while its kubelet is down for a moment", func(t *testing.T, w *world) { deletedNode(t, w, false) })
-	part("the node deleted while its kubelet is down for longer than its pods are kept", func(t *testing.T, w *world) { deletedNode(t, w, true) })
-	part("a command that takes all memory is killed", glutton)
-	part("each privilege that is missing is missed as documented", privileges)
+	if tier.IsFull() {
+		w.configure(t, "") // turns off flap detection for the heartbeat, which the next parts break repeatedly
+	}
+	fullPart("a broken service proxy is reported and is not silence", brokenServiceProxy)
+	fullPart("a reboot: nobody speaks for the machine before the new agent has looked", reboot)
+	fullPart("kill -9 of the agent: another takes over and nothing is wrong meanwhile", killedAgent)
+	fullPart("the machine's clock jumps ahead and back: the agent stays alive and right", clockJumps)
+	fullPart("the agent is asked in its pod, and its configuration edited in its ConfigMap", askedAndConfigured)
+	fullPart("the node deleted while its kubelet is down for a moment", func(t *testing.T, w *world) { deletedNode(t, w, false) })
+	fullPart("the node deleted while its kubelet is down for longer than its pods are kept", func(t *testing.T, w *world) { deletedNode(t, w, true) })
+	fullPart("a command that takes all memory is killed", glutton)
+	fullPart("each privilege that is missing is missed as documented", privileges)
 	part("its removal leaves nothing of it on the node", removal)
 }
 

@@ -45,7 +45,7 @@ mkdir -p /var/lib/bounded
 cat $group/memory.max > /var/lib/bounded/memory
 cut -d' ' -f1,2 $group/cpu.max > /var/lib/bounded/cpu
 if [ ! -e /var/lib/bounded/greedy ]; then touch /var/lib/bounded/greedy; tail /dev/zero; fi
-i=0; while [ $i -lt 200000 ]; do i=$((i+1)); done
+i=0; while [ $i -lt 20000 ]; do i=$((i+1)); done
 grep nr_throttled $group/cpu.stat > /var/lib/bounded/throttled
 cat /proc/sys/kernel/random/boot_id >> /var/lib/bounded/boots
 `

@@ -9,19 +9,15 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fettle-dev/fettle/test/controlplane"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/programs"
+	"github.com/fettle-dev/fettle/test/tier"
 	"github.com/fettle-dev/fettle/test/vm"
 )
 
 // unitConfig has a command that takes all the memory there is, a write check of a file system that is frozen later, one
 // that goes on meanwhile, and a pattern of what the kernel says when it is asked for help.
 const unitConfig = `checks:
-- name: cni-config
-  interval: 1s
-  timeout: 900ms
-  failureThreshold: 1
-  flapping: {changes: 0}
 - name: glutton
   kind: exec
   command: [/usr/bin/tail, /dev/zero]
@@ -44,6 +40,7 @@ const unitConfig = `checks:
 // TestUnitOnARealKernel runs the shipped unit where control groups are of version 2, which lets systemd bound memory and
 // wait for every process of a unit. Machines of test/machines, which are containers, may not.
 func TestUnitOnARealKernel(t *testing.T) {
+	tier.Full(t)
 	u := startUnit(t)
 	t.Run("the kernel's log is read", u.kernelLog)
 	t.Run("a command that takes all memory is killed alone", u.glutton)
@@ -56,7 +53,8 @@ type unit struct{ vm *vm.VM }
 
 func startUnit(t *testing.T) *unit {
 	t.Helper()
-	root, err := controlplane.RepoRoot()
+	must(t, programs.Make("bin/nodeagent"))
+	root, err := programs.RepoRoot()
 	must(t, err)
 	load := func(path string) []byte {
 		content, err := os.ReadFile(root + "/" + path)

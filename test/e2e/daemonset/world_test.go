@@ -18,6 +18,8 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/programs"
+	"github.com/fettle-dev/fettle/test/tier"
 	"github.com/fettle-dev/fettle/test/vm"
 )
 
@@ -54,6 +56,7 @@ type world struct {
 // startWorld ends with a machine that is registered and Ready, with the taints of the example rules, and is no worker yet.
 func startWorld(t *testing.T) *world {
 	s := stack.ForTest(t, stack.Options{Scheduler: true, HostAliases: map[string]string{nodeName: "127.0.0.1"}, NoController: true})
+	must(t, programs.Make("image"))
 	images := []string{s.Path("bin/nodeagent-image.tar"), s.Path("bin/controller-image.tar")}
 	for _, folder := range []string{"deploy/crds", "deploy/daemonset", "deploy/controller", "deploy/examples"} {
 		must(t, s.ControlPlane.Apply(t.Context(), s.Path(folder)))
@@ -62,12 +65,11 @@ func startWorld(t *testing.T) *world {
 		return corev1.Taint{Key: key, Value: "pending", Effect: corev1.TaintEffectNoSchedule}
 	}
 	w := &world{Stack: s}
-	w.configure(t, "")
 	w.vm = vm.ForTest(t, vm.Options{
 		Name: nodeName, ControlPlane: s.ControlPlane, Images: images,
 		Kubelet: map[string]any{
 			"registerWithTaints":   []corev1.Taint{taint(networkTaint), taint(storageTaint)},
-			"singleProcessOOMKill": true, // see glutton
+			"singleProcessOOMKill": tier.IsFull(), // see glutton; false is the kubelet's default
 		},
 	})
 	t.Cleanup(func() {

@@ -165,6 +165,7 @@ func (m *member) exists(path string) bool {
 }
 
 func TestWorkInACluster(t *testing.T) {
+	t.Parallel()
 	m := newMember(t)
 	m.run("printf '[Service]\\nType=oneshot\\nRemainAfterExit=yes\\nExecStart=/bin/sh -c \"echo x >> /var/lib/restarts\"\\n' > /etc/systemd/system/served.service; systemctl daemon-reload; systemctl start served")
 	service := v1alpha1.Interrupt{Type: v1alpha1.InterruptService, Services: []string{"served"}}

@@ -16,6 +16,7 @@ func (h *host) fails(script string) string {
 }
 
 func TestWhatKeepsWorkFromBeingDone(t *testing.T) {
+	t.Parallel()
 	h := newHost(t, `work: {stepFolder: /run/steps}
 checks:
 - {name: default-route, disabled: true}
@@ -154,6 +155,7 @@ checks:
 // In a container the kernel's boot ID, which is all that the unit as shipped sees here, stays the same: a reboot cannot be proven,
 // and asking for it again would have the machine reboot for ever.
 func TestAMachineWhoseKernelStaysIsRebootedOnce(t *testing.T) {
+	t.Parallel()
 	h := newHost(t, "checks:\n- {name: default-route, disabled: true}\n")
 	h.run("rm /etc/systemd/system/" + unit + ".d/test.conf; systemctl daemon-reload; systemctl restart " + unit)
 	before, err := h.BootID()

@@ -5,8 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -15,7 +13,8 @@ import (
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/machines"
 	"github.com/fettle-dev/fettle/test/packages"
-	"github.com/fettle-dev/fettle/test/scratch"
+	"github.com/fettle-dev/fettle/test/programs"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 const (
@@ -41,39 +40,9 @@ const curl = `#!/bin/sh
 exec /srv/usr/lib*/ld-linux-*.so.* --library-path "/srv/usr/lib/$(uname -m)-linux-gnu" /srv/usr/bin/curl "$@"
 `
 
-// programs are built once.
-var programs string
-
-func TestMain(m *testing.M) {
-	os.Exit(func() int {
-		dir, err := scratch.New("hostwork")
-		if err != nil {
-			fmt.Fprintln(os.Stderr, err)
-			return 1
-		}
-		defer func() { _ = dir.Remove() }()
-		programs = dir.Path()
-		if err := build(programs); err != nil {
-			fmt.Fprintln(os.Stderr, err)
-			return 1
-		}
-		return m.Run()
-	}())
-}
-
-// build builds agent and supervisor into a folder.
-func build(dir string, flags ...string) error {
-	args := append([]string{"build", "-trimpath", "-tags=grpcnotrace", "-o", dir + "/"}, flags...)
-	cmd := exec.Command("go", append(args, "../../../cmd/nodeagent", "../../../cmd/fettle-step")...) //nolint:noctx // there may be no test yet
-	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("%w: %s", err, out)
-	}
-	return nil
-}
-
 func newHost(t *testing.T, config string, more ...machines.File) *host {
 	t.Helper()
+	tier.Root(t)
 	shipped, err := os.ReadFile("../../../packaging/systemd/" + unit)
 	if err != nil {
 		t.Fatal(err)
@@ -81,8 +50,8 @@ func newHost(t *testing.T, config string, more ...machines.File) *host {
 	h := &host{t: t, Machine: machines.ForTest(t, machines.Options{
 		Name: "worked",
 		Binds: []machines.Bind{
-			{Source: filepath.Join(programs, "nodeagent"), Target: "/usr/bin/nodeagent"},
-			{Source: filepath.Join(programs, "fettle-step"), Target: "/usr/bin/fettle-step"},
+			{Source: programs.Path(t, "nodeagent"), Target: "/usr/bin/nodeagent"},
+			{Source: programs.Path(t, "fettle-step"), Target: "/usr/bin/fettle-step"},
 			{Source: packages.Scripts(t, "1.1.1", ran), Target: "/images/scripts"},
 			{Source: "/usr", Target: "/srv/usr"},
 		},
@@ -190,6 +159,7 @@ func (h *host) steps() []string {
 }
 
 func TestWorkWithoutACluster(t *testing.T) {
+	t.Parallel()
 	h := newHost(t, "checks:\n- {name: default-route, disabled: true}\n")
 	h.until("there is nothing to do", func(w endpoints.Work) bool { return w.State == endpoints.WorkIdle })
 

@@ -10,6 +10,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/packages/runner"
 	"github.com/fettle-dev/fettle/internal/probes/catalogue"
 	"github.com/fettle-dev/fettle/test/machines"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 const deaths = "/var/lib/deaths"
@@ -28,6 +29,8 @@ var mortal = map[string]map[string]string{"packages/runner/points.go": {
 // The runner's own tests end it at every point of many scenarios. Here it is the whole agent under its unit, with the ledger and
 // the admissions that it mints.
 func TestAnAgentThatIsKilledAtEveryPointLeavesTheSameHost(t *testing.T) {
+	tier.Full(t)
+	t.Parallel()
 	program := filepath.Join(buildWith(t, "mortal", mortal), "nodeagent")
 	config := "work: {stepProgram: /usr/bin/fettle-step}\nchecks:\n"
 	for _, k := range catalogue.Kinds() { // each start would wait for their first looks

@@ -11,6 +11,7 @@ import (
 // each step does by itself, also without the agent. The agent does so from its unit, as shipped. A shutdown that is asked for all the
 // same waits for the step that runs, and for nothing after it.
 func TestAStageHoldsOffShutdowns(t *testing.T) {
+	t.Parallel()
 	h := newHost(t, "checks:\n- {name: default-route, disabled: true}\n")
 	h.run("mkdir -p /etc/systemd/logind.conf.d; printf '[Login]\\nInhibitDelayMaxSec=1h\\n' > /etc/systemd/logind.conf.d/delay.conf; systemctl restart systemd-logind")
 	before, err := h.BootID()

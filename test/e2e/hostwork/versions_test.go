@@ -10,6 +10,8 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/endpoints"
 	"github.com/fettle-dev/fettle/test/await"
+	"github.com/fettle-dev/fettle/test/programs"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 const (
@@ -34,6 +36,7 @@ func buildNext(t *testing.T) string {
 // gives their folder.
 func buildWith(t *testing.T, version string, more map[string]map[string]string) string {
 	t.Helper()
+	tier.Root(t)
 	dir, replace := t.TempDir(), map[string]string{}
 	write := func(name string, content []byte) string {
 		at := filepath.Join(dir, name)
@@ -61,7 +64,8 @@ func buildWith(t *testing.T, version string, more map[string]map[string]string) 
 	if err != nil {
 		t.Fatal(err)
 	}
-	err = build(dir, "-overlay="+write("overlay.json", overlay), "-ldflags=-s -w -X github.com/fettle-dev/fettle/internal/version.linked="+version)
+	err = programs.Go(t.Context(), "", "build", "-o", dir+"/", "-overlay="+write("overlay.json", overlay),
+		"-ldflags=-s -w -X github.com/fettle-dev/fettle/internal/version.linked="+version, "../../../cmd/nodeagent", "../../../cmd/fettle-step")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -71,6 +75,7 @@ func buildWith(t *testing.T, version string, more map[string]map[string]string) 
 // The agent is upgraded while one step runs, and rolled back while another does. Each goes on under the supervisor that began
 // it, and its verdict is taken in by the agent of the other version.
 func TestUpgradeAndRollbackWhileAStepRuns(t *testing.T) {
+	t.Parallel()
 	next := buildNext(t)
 	h := newHost(t, "checks:\n- {name: default-route, disabled: true}\n")
 	h.run("mkdir /opt/this /opt/next; cd /usr/bin; cp nodeagent fettle-step /opt/this; umount --lazy nodeagent fettle-step; install /opt/this/* .; systemctl restart " + unit)

@@ -1,14 +1,11 @@
 package rollout
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -19,6 +16,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // TestRollouts goes on with three machines from rollout to rollout.
@@ -55,18 +53,9 @@ func restartsAService(t *testing.T, f *fleet) {
 // maxKills in a round, after which it is left to end.
 const maxKills = 15
 
-// rounds of rollouts under kills: FETTLE_KILLS, default 2.
-func rounds(t *testing.T) int {
-	n, err := strconv.Atoi(cmp.Or(os.Getenv("FETTLE_KILLS"), "2"))
-	if err != nil || n < 1 {
-		t.Fatalf("FETTLE_KILLS=%q: want a number of rounds", os.Getenv("FETTLE_KILLS"))
-	}
-	return n
-}
-
 // rebootsUnderKills : whoever is killed, and when, each machine is rebooted once and runs each step once.
 func rebootsUnderKills(t *testing.T, f *fleet) {
-	for round := range rounds(t) {
+	for round := range tier.Rounds(t, "FETTLE_KILLS", 1, 2) {
 		underKills(t, f, fmt.Sprintf("reboot-%d", round), nodewrightv1alpha1.Interrupt{Type: nodewrightv1alpha1.InterruptReboot}, 1)
 	}
 }

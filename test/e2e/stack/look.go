@@ -12,6 +12,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/test/await"
 )
 
 // awaitLimit is far beyond what anything here takes; it only ends a test that would wait for ever.
@@ -26,8 +27,7 @@ func Await(ctx context.Context, what string, look func(context.Context) error) e
 func AwaitWithin(ctx context.Context, limit time.Duration, what string, look func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	tick := time.NewTicker(100 * time.Millisecond)
-	defer tick.Stop()
+	start := time.Now()
 	var last error
 	for {
 		err := look(ctx)
@@ -40,7 +40,7 @@ func AwaitWithin(ctx context.Context, limit time.Duration, what string, look fun
 		select {
 		case <-ctx.Done():
 			return fmt.Errorf("wait for %s: %w: %w", what, ctx.Err(), last)
-		case <-tick.C:
+		case <-time.After(max(await.Interval(start), 100*time.Millisecond)):
 		}
 	}
 }
@@ -49,7 +49,7 @@ func AwaitWithin(ctx context.Context, limit time.Duration, what string, look fun
 func Holds(ctx context.Context, during time.Duration, look func(context.Context) error) error {
 	end := time.NewTimer(during)
 	defer end.Stop()
-	tick := time.NewTicker(100 * time.Millisecond)
+	tick := time.NewTicker(250 * time.Millisecond)
 	defer tick.Stop()
 	for {
 		if err := look(ctx); err != nil {

@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"testing"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/tools/clientcmd"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -62,9 +64,45 @@ type Node struct {
 	kubelet chan error
 }
 
+// NodeOptions describe one node of a stack.
+type NodeOptions struct {
+	// Name is the name of the host and of the Node. If it is empty, NodeForTest chooses one that is unique.
+	Name string
+	// AgentConfig is added to the agent's nodeagent.yaml. Empty selects the shipped defaults.
+	AgentConfig string
+	// Binds appear in the machine.
+	Binds []machines.Bind
+}
+
+// NodeForTest adds a node to a running stack and removes its machine and its Node at the end of the test. Parallel tests
+// may call it on the same stack. The node is not listed in Nodes.
+func (s *Stack) NodeForTest(t testing.TB, opts NodeOptions) *Node {
+	t.Helper()
+	if opts.Name == "" {
+		opts.Name = fmt.Sprintf("node-%d", s.added.Add(1))
+	}
+	n, err := s.startNode(t.Context(), t.Context(), opts)
+	t.Cleanup(func() {
+		ctx := context.WithoutCancel(t.Context())
+		if t.Failed() {
+			t.Log(s.controllerLog() + n.lastWords(ctx))
+		}
+		stopped := n.stop()
+		deleted := s.Client.Delete(ctx, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: n.Name}})
+		if err := errors.Join(stopped, client.IgnoreNotFound(deleted)); err != nil {
+			t.Error(err)
+		}
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return n
+}
+
 // startNode boots the machine with the shipped unit, registers its Node, and starts the agent. ctx is that of the whole
 // stack, starting bounds the start.
-func (s *Stack) startNode(ctx, starting context.Context, name string) (*Node, error) {
+func (s *Stack) startNode(ctx, starting context.Context, opts NodeOptions) (*Node, error) {
+	name := opts.Name
 	n := &Node{Name: name, stack: s}
 	unit, err := os.ReadFile(s.Path("packaging/systemd/nodeagent.service"))
 	if err != nil {
@@ -79,9 +117,9 @@ func (s *Stack) startNode(ctx, starting context.Context, name string) (*Node, er
 			{Source: s.Program("nodeagent"), Target: "/usr/bin/nodeagent"},
 			{Source: s.Program("fettle-step"), Target: "/usr/bin/fettle-step"},
 			{Source: debianPlugins, Target: "/opt/cni/bin"},
-		}, s.opts.Binds...),
+		}, opts.Binds...),
 		Files: []machines.File{
-			{Path: AgentConfigPath, Text: "nodeName: " + name + "\nkubeconfig: " + KubeconfigPath + "\n" + s.opts.AgentConfig},
+			{Path: AgentConfigPath, Text: "nodeName: " + name + "\nkubeconfig: " + KubeconfigPath + "\n" + opts.AgentConfig},
 			{Path: "/etc/fettle/nodeagent.env", Text: environment},
 			{Path: CNIConfigPath, Text: CNIConfig},
 		},

@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"golang.org/x/sync/errgroup"
@@ -22,6 +22,8 @@ import (
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
 	"github.com/fettle-dev/fettle/test/controlplane"
 	"github.com/fettle-dev/fettle/test/machines"
+	"github.com/fettle-dev/fettle/test/programs"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // Options say what a stack consists of.
@@ -35,31 +37,14 @@ type Options struct {
 	HostAliases map[string]string
 	// Binds appear in every machine.
 	Binds []machines.Bind
-	// AgentConfig is every agent's nodeagent.yaml; default DefaultAgentConfig.
+	// AgentConfig is added to the nodeagent.yaml of the Nodes. Leave it empty, which selects the shipped defaults, unless a
+	// setting is the subject of the test.
 	AgentConfig string
 	// ControllerArgs come after the flags that point the controller at the API server.
 	ControllerArgs []string
 	// NoController leaves it to the caller to start the controller.
 	NoController bool
 }
-
-// DefaultAgentConfig looks often, so that tests and the demo need not wait long, and believes what they break and repair
-// again and again: the network, the agent's configuration and its rights.
-const DefaultAgentConfig = `checks:
-- name: cni-config
-  interval: 1s
-  timeout: 900ms
-  flapping: {changes: 0}
-- name: cni-addresses # applies while the configuration can be read
-  flapping: {changes: 0}
-- name: root-filesystem
-  interval: 2s
-  timeout: 1s
-- name: agent-config
-  flapping: {changes: 0}
-- name: agent-heartbeat
-  flapping: {changes: 0}
-`
 
 // Stack is a running product.
 type Stack struct {
@@ -72,6 +57,8 @@ type Stack struct {
 
 	opts Options
 	root string // of the checkout
+	// added counts the nodes that NodeForTest has named.
+	added atomic.Int64
 
 	mu         sync.Mutex
 	controller *controllerProcess
@@ -81,6 +68,7 @@ type Stack struct {
 // agents said is logged.
 func ForTest(t testing.TB, opts Options) *Stack {
 	t.Helper()
+	tier.Root(t)
 	s, err := Start(t.Context(), opts)
 	if err != nil {
 		t.Fatal(err)
@@ -98,9 +86,6 @@ func ForTest(t testing.TB, opts Options) *Stack {
 
 // Start starts everything and waits until every agent has reported. The caller must Stop it.
 func Start(ctx context.Context, opts Options) (_ *Stack, err error) {
-	if opts.AgentConfig == "" {
-		opts.AgentConfig = DefaultAgentConfig
-	}
 	s := &Stack{opts: opts}
 	defer func() {
 		if err != nil {
@@ -111,8 +96,8 @@ func Start(ctx context.Context, opts Options) (_ *Stack, err error) {
 		return nil, err
 	}
 	for _, program := range []string{"nodeagent", "fettle-step", "controller"} {
-		if _, err := os.Stat(s.Program(program)); err != nil {
-			return nil, fmt.Errorf("%w; run 'make build' first", err)
+		if _, err := programs.Find(program); err != nil {
+			return nil, err
 		}
 	}
 	if s.ControlPlane, err = controlplane.Start(ctx, controlplane.Options{
@@ -138,7 +123,7 @@ func Start(ctx context.Context, opts Options) (_ *Stack, err error) {
 	s.Nodes = make([]*Node, len(opts.Nodes))
 	for i, name := range opts.Nodes {
 		group.Go(func() (err error) {
-			s.Nodes[i], err = s.startNode(ctx, groupCtx, name)
+			s.Nodes[i], err = s.startNode(ctx, groupCtx, NodeOptions{Name: name, AgentConfig: opts.AgentConfig, Binds: opts.Binds})
 			return err
 		})
 	}
@@ -172,7 +157,7 @@ func (s *Stack) install(ctx context.Context) error {
 // Path is the absolute path of a file of the checkout.
 func (s *Stack) Path(name string) string { return filepath.Join(s.root, name) }
 
-// Program is the path of a program that `make build` built.
+// Program is the path of a shipped binary in bin/. Start has brought it up to date.
 func (s *Stack) Program(name string) string { return s.Path("bin/" + name) }
 
 // Node returns the node of that name.
@@ -202,16 +187,20 @@ func (s *Stack) Stop() error {
 
 // LastWords is the end of what the controller and the agents said.
 func (s *Stack) LastWords(ctx context.Context) string {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	text := ""
-	if s.controller != nil {
-		text += "controller:\n" + s.controller.logTail() + "\n"
-	}
+	text := s.controllerLog()
 	for _, n := range s.Nodes {
 		if n != nil {
 			text += n.lastWords(ctx)
 		}
 	}
 	return text
+}
+
+func (s *Stack) controllerLog() string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.controller == nil {
+		return ""
+	}
+	return "controller:\n" + s.controller.logTail() + "\n"
 }

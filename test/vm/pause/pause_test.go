@@ -12,12 +12,15 @@ import (
 	"time"
 
 	"github.com/fettle-dev/fettle/test/process"
+	"github.com/fettle-dev/fettle/test/programs"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 func TestReapsOrphansAsFirstProcessAndEndsWhenTold(t *testing.T) {
+	tier.Root(t)
 	binary := filepath.Join(t.TempDir(), "pause")
-	if out, err := exec.Command("go", "build", "-o", binary, ".").CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
+	if err := programs.Go(t.Context(), "", "build", "-o", binary, "."); err != nil {
+		t.Fatal(err)
 	}
 	// unshare forks the program as PID 1 of a new namespace and passes on its exit status.
 	outer, err := process.Start(process.Spec{Command: []string{"unshare", "--pid", "--fork", "--kill-child", binary}})

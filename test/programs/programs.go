@@ -1,0 +1,120 @@
+// Package programs provides the binaries that tests run. The shipped ones come from the Makefile, so tests run what users
+// get, and every package of a test run shares one copy in bin/.
+//
+// It must not import the product.
+package programs
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+)
+
+// made maps a make target to the function that makes it once.
+var made sync.Map
+
+// Make brings a make target up to date, once per process.
+func Make(target string) error {
+	once, _ := made.LoadOrStore(target, sync.OnceValue(func() error { return runMake(target) }))
+	return once.(func() error)()
+}
+
+func runMake(target string) error {
+	root, err := RepoRoot()
+	if err != nil {
+		return err
+	}
+	// The lock keeps the test processes of several packages from writing the same binary at once.
+	lock, err := os.Open(filepath.Join(root, "Makefile"))
+	if err != nil {
+		return fmt.Errorf("make %s: %w", target, err)
+	}
+	defer lock.Close()
+	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX); err != nil {
+		return fmt.Errorf("make %s: lock the Makefile: %w", target, err)
+	}
+	cmd := exec.Command("make", "--silent", target) //nolint:noctx // other tests share the result, so no test may cancel it
+	cmd.Dir, cmd.Env = root, WithoutMake(os.Environ())
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("make %s: %w\n%s", target, err, out)
+	}
+	return nil
+}
+
+// WithoutMake removes from an environment the options that a calling make passes to the makes below it.
+func WithoutMake(env []string) []string {
+	return slices.DeleteFunc(env, func(variable string) bool {
+		name, _, _ := strings.Cut(variable, "=")
+		return name == "MAKEFLAGS" || name == "MAKELEVEL" || name == "MFLAGS"
+	})
+}
+
+// Find returns the absolute path of bin/<name>, for example "nodeagent" or "tools/image", and builds it first if it is
+// out of date. The caller must not change the file.
+func Find(name string) (string, error) {
+	root, err := RepoRoot()
+	if err != nil {
+		return "", err
+	}
+	return filepath.Join(root, "bin", name), Make("bin/" + name)
+}
+
+// Path is Find for a test.
+func Path(t testing.TB, name string) string {
+	t.Helper()
+	path, err := Find(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+// Copy copies bin/<name> into dir and returns the path of the copy.
+func Copy(t testing.TB, name, dir string) string {
+	t.Helper()
+	to := filepath.Join(dir, name)
+	// A separate process writes the file. If this one did, a child that another test forks meanwhile would inherit the
+	// descriptor, and executing the copy would fail with ETXTBSY.
+	if out, err := exec.CommandContext(t.Context(), "install", "-D", Path(t, name), to).CombinedOutput(); err != nil {
+		t.Fatalf("copy %s: %v\n%s", name, err, out)
+	}
+	return to
+}
+
+// Go runs `go <verb> <args>` in dir ("" is the working directory) with the flags of the shipped binaries, so that it reuses
+// their compiled dependencies. Use it for binaries that are not shipped. The result is static.
+func Go(ctx context.Context, dir, verb string, args ...string) error {
+	cmd := exec.CommandContext(ctx, "go", append([]string{verb, "-trimpath", "-tags=grpcnotrace", "-ldflags=-s -w"}, args...)...)
+	cmd.Dir, cmd.Env = dir, append(os.Environ(), "CGO_ENABLED=0")
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("go %s %s: %w\n%s", verb, strings.Join(args, " "), err, out)
+	}
+	return nil
+}
+
+var moduleLine = regexp.MustCompile(`(?m)^module github\.com/fettle-dev/fettle$`)
+
+// RepoRoot returns the absolute path of the checkout that contains the working directory.
+func RepoRoot() (string, error) {
+	start, err := os.Getwd()
+	if err != nil {
+		return "", fmt.Errorf("find the checkout: %w", err)
+	}
+	for dir := start; ; dir = filepath.Dir(dir) {
+		text, err := os.ReadFile(filepath.Join(dir, "go.mod"))
+		if err == nil && moduleLine.Match(text) {
+			return dir, nil
+		}
+		if dir == filepath.Dir(dir) {
+			return "", fmt.Errorf("find the checkout: no go.mod of github.com/fettle-dev/fettle in %s or above; run it inside the checkout", start)
+		}
+	}
+}

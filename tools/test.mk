@@ -1,0 +1,68 @@
+# The test tiers, which CONTRIBUTING.md describes. The Makefile includes this file.
+
+# A tier is a choice of tests. A level is a group of packages. Two levels run at a time, in this order: the VM needs a whole
+# CPU, and the end-to-end tests beside it mostly wait. More at once would not be faster on two cores, because every idle
+# control plane costs CPU time too.
+LEVELS := vm e2e unit ladder tools
+SELECTED := $(filter-out $(FETTLE_LEAVE_OUT),$(LEVELS))
+UNKNOWN := $(filter-out $(LEVELS),$(FETTLE_LEAVE_OUT))
+
+RESULTS := bin/test-results
+TIMEOUT := 40m
+# gotestsum runs `go test` and records the events of one level. tools/test-report prints the summary of all levels.
+# make lint runs go vet, and -count=1 turns off the cache of results, which does not know about binaries and machines.
+gotestsum = $(CURDIR)/bin/tools/gotestsum --format=pkgname --format-icons=text --format-hide-empty-pkg --hide-summary=all \
+	--jsonfile=$(CURDIR)/$(RESULTS)/$(1).json -- -count=1 -vet=off -timeout=$(TIMEOUT)
+# Without this, every process that has the race detector sleeps for a second before it exits.
+export GORACE ?= atexit_sleep_ms=0
+
+.PHONY: test-short
+test-short: bin/tools/gotestsum ## Run the tests that need no root and no servers, with the race detector.
+	@rm -rf $(RESULTS); mkdir -p $(RESULTS); status=0; \
+	CGO_ENABLED=1 $(call gotestsum,short) -race -short -p=4 ./... || status=$$?; \
+	tools/test-report --hide-skipped $(RESULTS)/short.json; exit $$status
+
+.PHONY: test
+test: check-leave-out prepare build lint generate-check controlplane image bin/tools/gotestsum ## Install what is needed (root, Debian) and run what CI runs. FETTLE_LEAVE_OUT="vm e2e" leaves levels out.
+	@rm -rf $(RESULTS)
+	@status=0; \
+	$(MAKE) --no-print-directory --keep-going --jobs=2 $(SELECTED:%=level-%) || status=$$?; \
+	tools/test-report --left-out='$(FETTLE_LEAVE_OUT)' $(SELECTED:%=$(RESULTS)/%.json); exit $$status
+
+.PHONY: test-full
+test-full: ## Like test, plus long kill loops, power cuts, real-time outages, all VM tests and the tests of the fixtures.
+	@FETTLE_TEST_TIER=full $(MAKE) --no-print-directory test TIMEOUT=90m
+
+.PHONY: check-leave-out
+check-leave-out:
+	$(if $(UNKNOWN),$(error FETTLE_LEAVE_OUT: no level "$(UNKNOWN)"; the levels are: $(LEVELS)))
+	$(if $(SELECTED),,$(error FETTLE_LEAVE_OUT leaves out every level))
+
+.PHONY: prepare
+prepare:
+	tools/prepare
+
+.PHONY: $(LEVELS:%=level-%)
+$(LEVELS:%=level-%): bin/tools/gotestsum | $(RESULTS)
+$(RESULTS):
+	@mkdir -p $@
+
+# packages lists the packages that match the patterns $(1) and none of the patterns $(2).
+packages = $(filter-out $(shell go list $(2)),$(shell go list $(1)))
+VM := ./test/vm/... ./test/e2e/daemonset/...
+E2E := ./test/e2e/...
+UNIT := ./api/... ./cmd/... ./internal/...
+# go test starts packages in the order given. These would otherwise run alone at the end.
+UNIT_SLOWEST := ./internal/controller ./internal/agent ./internal/packages/runner ./internal/rollout/conductor
+
+level-vm:
+	@$(call gotestsum,vm) -p=1 $(VM)
+level-e2e:
+	@$(call gotestsum,e2e) -p=2 -parallel=8 $(call packages,$(E2E),$(VM))
+level-unit:
+	@CGO_ENABLED=1 $(call gotestsum,unit) -race -p=4 -parallel=4 $(UNIT_SLOWEST) $(UNIT)
+# Every package that no other level has, so a new directory cannot be missed.
+level-ladder:
+	@$(call gotestsum,ladder) -p=1 -parallel=3 $(call packages,./...,$(VM) $(E2E) $(UNIT))
+level-tools:
+	@cd tools && $(call gotestsum,tools) ./...
