@@ -13,6 +13,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/fettle-dev/fettle/internal/config/strict"
+	"github.com/fettle-dev/fettle/test/property"
 )
 
 func explain(t *testing.T, file string, environ []string, args ...string) (Effective, string) {
@@ -110,7 +111,7 @@ func TestPrintAsJSON(t *testing.T) {
 func TestWhatIsPrintedGivesTheSameConfiguration(t *testing.T) {
 	const odd = "null|~|yes|on|0x1|1e3|2030-01-01|# a|a # b|a: b|- a|[a|{a}|'|\"|%a|@a|`a|!a|&a|*a|>|\\||?| a|a |\ta|a\nb|a\n|\r|\u2028|\u0085|\u00a0|\ufeff|\x01|é|界|:|,|a,b|true|.inf|<<|=|---|..."
 	texts := rapid.OneOf(rapid.SampledFrom(strings.Split(odd, "|")), rapid.String())
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		c := Default(testKinds)
 		raid := newCheck(testKinds[2], "raid")
 		c.Checks = append(c.Checks, raid)

@@ -9,6 +9,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/liveness"
 	"github.com/fettle-dev/fettle/internal/liveness/watch"
+	"github.com/fettle-dev/fettle/test/property"
 	"github.com/fettle-dev/fettle/test/wallclock"
 )
 
@@ -104,7 +105,7 @@ func TestSpells(t *testing.T) {
 // Somebody may set the controller's clock at any time, by any amount.
 func TestAClockThatIsSetChangesNoWait(t *testing.T) {
 	began := time.Now()
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		var straight, jumping spells
 		at, set := began, time.Duration(0)
 		since, jumped := at, at

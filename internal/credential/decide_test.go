@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	"github.com/fettle-dev/fettle/test/property"
 )
 
 var issued = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
@@ -44,7 +46,7 @@ func TestNext(t *testing.T) {
 }
 
 func TestATokenIsRenewedBeforeItExpiresAndNotOverAndOver(t *testing.T) {
-	rapid.Check(t, func(r *rapid.T) {
+	property.Check(t, func(r *rapid.T) {
 		life := time.Duration(rapid.Int64Range(int64(shortestLife), int64(400*24*time.Hour)).Draw(r, "life"))
 		age := time.Duration(rapid.Int64Range(0, int64(life)-1).Draw(r, "age"))
 		spread := rapid.Float64Range(0, 0.999).Draw(r, "spread")

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	"github.com/fettle-dev/fettle/test/property"
 )
 
 var start = time.Date(2026, 5, 1, 12, 0, 0, 0, time.UTC)
@@ -168,7 +170,7 @@ func someLimits(t *rapid.T) Limits {
 
 // Whatever happens, and whoever leads, in no window are more silences acted on than its limit allows, and none while that is stopped.
 func TestNoMoreThanTheLimitInAnyWindow(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		limits := someLimits(t)
 		agents := rapid.IntRange(1, 300).Draw(t, "agents")
 		var s State
@@ -212,7 +214,7 @@ func TestNoMoreThanTheLimitInAnyWindow(t *testing.T) {
 
 // Whatever happened before, a fleet that is seen and heard is Normal again after the window and the cooldown.
 func TestEveryVerdictIsLeft(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		policy := Policy{Limits: someLimits(t)}
 		if rapid.Bool().Draw(t, "overridden") {
 			policy.Override = Override{Verdict: Suspended, Until: start.Add(5 * time.Minute)}
@@ -247,7 +249,7 @@ func TestEveryVerdictIsLeft(t *testing.T) {
 
 // Judging the same twice changes nothing.
 func TestAssessIsIdempotent(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		policy := Policy{Limits: someLimits(t)}
 		var s State
 		now := start

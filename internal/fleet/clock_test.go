@@ -6,6 +6,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/fettle-dev/fettle/test/property"
 	"github.com/fettle-dev/fettle/test/wallclock"
 )
 
@@ -13,7 +14,7 @@ import (
 // long as they should. Only an override ends by the clock that people go by.
 func TestAClockThatIsSetChangesNoVerdict(t *testing.T) {
 	began := time.Now()
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		var straight, jumping State
 		policy := Policy{Limits: DefaultLimits()}
 		at, set := began, time.Duration(0)

@@ -16,12 +16,13 @@ import (
 	"pgregory.net/rapid"
 
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
+	"github.com/fettle-dev/fettle/test/property"
 )
 
 // TestPodsByNode: whatever comes, changes, moves, goes and is listed anew, the pods of a node are those that are there.
 func TestPodsByNode(t *testing.T) {
 	ours := []metav1.OwnerReference{{UID: "set", Controller: new(true)}}
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		g := newDaemonSetGate(readinessv1alpha1.DaemonSetOnNode{Namespace: "a", Name: "b"}, Options{
 			NodeChanged: func(string) {}, RulesChanged: func([]types.UID) {}, Reworded: func() {},
 		}, nil)

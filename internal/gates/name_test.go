@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/fettle-dev/fettle/test/property"
 )
 
 func TestNameTemplate(t *testing.T) {
@@ -35,7 +37,7 @@ func TestNameTemplate(t *testing.T) {
 
 // TestNameTemplateThereAndBack: the object of a node is the object of that node.
 func TestNameTemplateThereAndBack(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		template := rapid.StringMatching(`[ab.-]{0,3}(\$\(NODE_NAME\)[ab.-]{0,3}){1,3}`).Draw(t, "template")
 		node := rapid.StringMatching(`[ab.-]{1,4}`).Draw(t, "node")
 		name := nameTemplate(template)

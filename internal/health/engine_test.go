@@ -12,6 +12,7 @@ import (
 
 	"github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/health"
+	"github.com/fettle-dev/fettle/test/property"
 )
 
 func TestAggregateTypeIsTheOneOfTheAPI(t *testing.T) {
@@ -151,7 +152,7 @@ func TestObserveSaysWhetherTheReportChanged(t *testing.T) {
 }
 
 func TestReportIsAFunctionOfTheStates(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		limits := health.Thresholds{Failure: rapid.IntRange(1, 3).Draw(t, "failure"), Success: rapid.IntRange(1, 3).Draw(t, "success")}
 		names := []string{"a", "b", "c"}
 		var checks []health.Check
@@ -210,7 +211,7 @@ func TestNormalise(t *testing.T) {
 			}
 		})
 	}
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		in := rapid.String().Draw(t, "text") + strings.Repeat(rapid.StringN(1, 3, -1).Draw(t, "piece"), rapid.IntRange(0, 1200).Draw(t, "times"))
 		got := health.Normalise(in)
 		if len(got) > health.MaxMessage || !utf8.ValidString(got) || strings.ContainsAny(got, "\n\t") {

@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/fettle-dev/fettle/internal/health"
+	"github.com/fettle-dev/fettle/test/property"
 )
 
 // crowd is what a Node says of several checks that share conditions and depend on each other, through looks, ticks,
@@ -239,7 +240,7 @@ func (c *crowd) live(t *rapid.T) {
 // to, so each such reload may flip a condition once, and what it does to what was counted is bounded by nothing. Between
 // two of them the bound holds anew, whatever was before.
 func TestNoLifeFlipsAConditionOfManyChecksMoreOftenThanTheirRulesAllow(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		c := newCrowd(drawCrowd(t))
 		for range rapid.IntRange(1, 200).Draw(t, "events") {
 			before := map[string]int{}
@@ -309,7 +310,7 @@ func TestTheBoundOfFlipsOfManyChecksIsReached(t *testing.T) {
 
 // Where the clock is set between two processes of a boot, nothing that is said depends on it but the times themselves.
 func TestAClockThatIsSetBetweenRestartsChangesNothing(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		checks := drawCrowd(t)
 		right, wrong := newCrowd(checks), newCrowd(checks)
 		for range rapid.IntRange(1, 60).Draw(t, "events") {

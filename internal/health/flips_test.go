@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/fettle-dev/fettle/internal/health"
+	"github.com/fettle-dev/fettle/test/property"
 )
 
 // flipping is what a Node says of one check through looks, ticks, waits, restarts, reboots, freezes and
@@ -134,7 +135,7 @@ func (f *flipping) live(t *rapid.T, hold time.Duration) {
 func mostFlips(changes int) int { return changes + changes%2 }
 
 func TestNoLifeFlipsAConditionMoreOftenThanItsRulesAllow(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		hold := time.Duration(rapid.SampledFrom([]int{0, 0, 1, 10, 60, 300}).Draw(t, "hold")) * time.Second
 		rule := health.Flapping{Changes: rapid.IntRange(3, 7).Draw(t, "changes"), Within: time.Duration(rapid.IntRange(10, 600).Draw(t, "within")) * time.Second}
 		f := newFlipping(health.Check{Thresholds: once, MinHold: hold, Flapping: rule})

@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/fettle-dev/fettle/internal/health"
+	"github.com/fettle-dev/fettle/test/property"
 )
 
 // life is an engine through looks, ticks, restarts, reboots, freezes and reconfigurations, whatever the order.
@@ -306,7 +307,7 @@ func (l *life) needs(index map[string]int, name, other string) bool {
 }
 
 func TestNoLifeOfAnEngineBreaksItsRules(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		l := newLife(drawChecks(t))
 		for range rapid.IntRange(1, 60).Draw(t, "events") {
 			l.event(t)
@@ -322,7 +323,7 @@ func TestNoLifeOfAnEngineBreaksItsRules(t *testing.T) {
 
 // What runs dry changes nothing that is said, whatever it finds.
 func TestNoDryRunChangesWhatIsSaid(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		checks := drawChecks(t)
 		dry := health.Check{Name: "dry", Condition: "x/A", Thresholds: once, DryRun: true, MinHold: time.Minute, Clearing: health.ClearByReboot}
 		with, without := health.NewEngine(append(slices.Clone(checks), dry)), health.NewEngine(checks)

@@ -8,6 +8,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/fettle-dev/fettle/internal/health"
+	"github.com/fettle-dev/fettle/test/property"
 )
 
 func TestAReasonThatGoesToAndFroIsHeldStill(t *testing.T) {
@@ -70,7 +71,7 @@ func TestAReasonThatGoesToAndFroIsHeldStill(t *testing.T) {
 
 // As often as makes it flap; before the first of them may come the one that ended the flapping before.
 func TestNoLifeChangesAReasonMoreOftenThanTheRuleAllows(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		rule := health.Flapping{Changes: rapid.IntRange(3, 6).Draw(t, "changes"), Within: time.Minute}
 		most := rule.Changes + 1
 		engine := health.NewEngine([]health.Check{{Name: "a", Condition: "x/A", Thresholds: once, Flapping: rule}})

@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/fettle-dev/fettle/internal/health"
+	"github.com/fettle-dev/fettle/test/property"
 )
 
 func TestWording(t *testing.T) {
@@ -90,7 +91,7 @@ func drawTemplate(t *rapid.T) (template string, places int) {
 // Whatever the numbers are, a message whose numbers are others at each look is renewed no more often than they can double
 // or halve, and only the first time while they keep within a factor of two.
 func TestNumbersThatNeverStandStillAreSaidSeldom(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		template, places := drawTemplate(t)
 		low := rapid.IntRange(1, 1_000_000).Draw(t, "low")
 		high := low * rapid.SampledFrom([]int{2, 2, 3, 10, 1000}).Draw(t, "factor")
@@ -143,7 +144,7 @@ func TestNumbersThatNeverStandStillAreSaidSeldom(t *testing.T) {
 // A fault that has become another in size is not shown as it was: what is said is never far from what was last seen for a
 // while, and other words are said at once.
 func TestNoMessageIsHeldForEver(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		template, places := drawTemplate(t)
 		draw := func() string {
 			numbers := make([]any, places)

@@ -8,6 +8,8 @@ import (
 	coordinationv1 "k8s.io/api/coordination/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"pgregory.net/rapid"
+
+	"github.com/fettle-dev/fettle/test/property"
 )
 
 var start = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
@@ -98,7 +100,7 @@ func TestPatienceWithAForeignHolder(t *testing.T) {
 // Whatever the clocks of holders say and however looks are spaced, a lease is taken from a foreign holder only when it
 // stood still for three of its intervals, which is its duration less one.
 func TestALivingHolderIsNeverRobbed(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		now, renewed := start, start
 		lastChange := now
 		var seen Sighting

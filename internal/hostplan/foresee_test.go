@@ -11,6 +11,7 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/hostplan"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
+	"github.com/fettle-dev/fettle/test/property"
 )
 
 // rounds are shown as "stage name + stage name, …".
@@ -86,7 +87,7 @@ func TestForesee(t *testing.T) {
 // interrupts too it depends on the order which of them share one, so that they are left out.
 func TestWhatIsForetoldHappens(t *testing.T) {
 	kinds := []*stages.Disruption{nil, {Type: stages.Noop}, {Type: stages.Service, Services: []string{"x"}}, {Type: stages.Reboot}}
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		var before, after []stages.Package
 		for _, name := range []string{"a", "b", "c", "d"}[:rapid.IntRange(0, 4).Draw(t, "packages")] {
 			p := stages.Package{Name: name, Version: rapid.SampledFrom([]string{"1.0.0", "2.0.0"}).Draw(t, "version"), Interrupt: rapid.SampledFrom(kinds).Draw(t, "interrupt"), Config: map[string]string{"key": "1"}}

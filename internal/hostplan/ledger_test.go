@@ -14,6 +14,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/hostplan"
 	"github.com/fettle-dev/fettle/internal/interrupts"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
+	"github.com/fettle-dev/fettle/test/property"
 )
 
 // object of one package with a version.
@@ -196,7 +197,7 @@ func TestTakeHolds(t *testing.T) {
 	for _, name := range []string{"a", "b"} {
 		on[name] = hostplan.Progress{Host: stages.Host{Records: []stages.Record{{Name: "other"}}}}
 	}
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		l := hostplan.Ledger{}
 		for range rapid.IntRange(1, 10).Draw(t, "looks") {
 			var look []hostplan.Source

@@ -17,6 +17,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/hostplan"
 	"github.com/fettle-dev/fettle/internal/interrupts"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
+	"github.com/fettle-dev/fettle/test/property"
 )
 
 const node = types.UID("node-1")
@@ -270,7 +271,7 @@ func TestConfigHash(t *testing.T) {
 // Whatever is delivered in whatever order: nothing that ends in an interrupt begins but under an admission that is open, drained,
 // not over and not used up; nothing at all begins of what is held; and orders are the same after they were written down.
 func TestOrdersHold(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		var o hostplan.Orders
 		now := start
 		host := map[string]hostplan.Progress{}

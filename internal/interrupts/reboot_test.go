@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/fettle-dev/fettle/internal/interrupts"
+	"github.com/fettle-dev/fettle/test/property"
 )
 
 func TestNext(t *testing.T) {
@@ -105,7 +106,7 @@ func TestAnAdmissionIsUsedForOneReboot(t *testing.T) {
 // Wherever the process dies, whatever logind does and whoever else reboots the host: one request comes to at most one
 // reboot that we asked for, and it ends.
 func TestOneRequestIsOneReboot(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		host := interrupts.Host{BootID: "0"}
 		var stored interrupts.Reboot
 		boots, ours := 0, 0

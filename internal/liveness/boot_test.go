@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	"github.com/fettle-dev/fettle/test/property"
 )
 
 func TestObserveBoots(t *testing.T) {
@@ -54,7 +56,7 @@ func TestObserveBoots(t *testing.T) {
 // Whatever the order in which boots of a machine are told by its kubelet and by its agent: when both tell of the last one, the
 // agent has spoken; and while the agent tells of a later boot than its kubelet, it has, too.
 func TestAnAgentThatSpeaksHasSpoken(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		boot := func(n int) string { return string(rune('a' + n)) }
 		var b Boots
 		node, agent := 0, 0

@@ -6,13 +6,14 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/fettle-dev/fettle/test/property"
 	"github.com/fettle-dev/fettle/test/wallclock"
 )
 
 // Somebody may set the controller's clock at any time, by any amount: what is known of an agent, and since when, stays the same.
 func TestAClockThatIsSetChangesNoVerdict(t *testing.T) {
 	began := time.Now()
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		var straight, jumping History
 		var boots, jumpingBoots Boots
 		progress := rapid.SampledFrom([]string{"", "1", "2", "3"})

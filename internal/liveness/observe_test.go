@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	"github.com/fettle-dev/fettle/test/property"
 )
 
 var (
@@ -123,7 +125,7 @@ func TestResume(t *testing.T) {
 // Whatever is seen between, and however often: an agent that makes progress within every grace period is never silent,
 // and one that makes none is, as soon as the grace period is over.
 func TestOnlySilenceMakesSilent(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		var h History
 		now, beats := start, 0
 		seen := func() Observation { return Observation{UID: "u1", Progress: beat(fmt.Sprint(beats)), Reported: true} }

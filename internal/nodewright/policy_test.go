@@ -9,6 +9,7 @@ import (
 
 	"github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/nodewright"
+	"github.com/fettle-dev/fettle/test/property"
 )
 
 type policy = v1alpha1.DeploymentPolicy
@@ -97,7 +98,7 @@ func expect(t *testing.T, err error, says ...string) {
 
 // However a selector is written, and in whatever order, a second compartment with it is found.
 func TestSelectorsInAnyOrder(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		labels := rapid.MapOfN(rapid.SampledFrom([]string{"a", "b", "c"}), rapid.SampledFrom([]string{"x", "y"}), 0, 3).Draw(t, "labels")
 		inWords := metav1.LabelSelector{}
 		for _, key := range rapid.Permutation([]string{"a", "b", "c"}).Draw(t, "order") {

@@ -10,6 +10,8 @@ import (
 	kstatus "sigs.k8s.io/cli-utils/pkg/kstatus/status"
 
 	"pgregory.net/rapid"
+
+	"github.com/fettle-dev/fettle/test/property"
 )
 
 func equalJSON(a, b map[string]any) bool { return reflect.DeepEqual(a, b) }
@@ -190,7 +192,7 @@ func drawHints(t *rapid.T) Hints {
 
 // TestHintsOnlyTighten: with hints an object is current only if it is without them, and each hint more leaves fewer.
 func TestHintsOnlyTighten(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		o, some, more := drawObject(t), drawHints(t), drawHints(t)
 		vanilla, err := kstatus.Compute(o)
 		if err != nil {
@@ -212,7 +214,7 @@ func TestHintsOnlyTighten(t *testing.T) {
 // TestHintsAreWhatTheObjectLacks: a hint does the same as writing into a copy of the object what a careful controller would
 // have written there, and asking kstatus. This is how the spec tells it.
 func TestHintsAreWhatTheObjectLacks(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		o, hints := drawObject(t), drawHints(t)
 		careful := o.DeepCopy()
 		status, _ := careful.Object["status"].(map[string]any)

@@ -16,12 +16,13 @@ import (
 
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/taints"
+	"github.com/fettle-dev/fettle/test/property"
 )
 
 // TestCountsAreThoseOfALookAtAllNodes lets nodes and rules come, change and go in any order, with writes that fail, and
 // counts anew from what the nodes show in the end.
 func TestCountsAreThoseOfALookAtAllNodes(t *testing.T) {
-	rapid.Check(t, func(rt *rapid.T) {
+	property.Check(t, func(rt *rapid.T) {
 		c := newCluster(t)
 		failing, made := map[string]bool{}, 0
 		decideAll := func() {

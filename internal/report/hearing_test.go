@@ -16,6 +16,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/kubeclient"
+	"github.com/fettle-dev/fettle/test/property"
 )
 
 func TestHearing(t *testing.T) {
@@ -59,7 +60,7 @@ func TestHearing(t *testing.T) {
 // Whoever is refused all the time is unheard in the end.
 func TestOnlyRefusalsMakeAnAgentUnheard(t *testing.T) {
 	const limit = 5 * time.Minute
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		var h hearing
 		at, heardAt, refused := now, now, time.Duration(0)
 		before := unanswered

@@ -8,6 +8,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/fettle-dev/fettle/internal/rollout"
+	"github.com/fettle-dev/fettle/test/property"
 )
 
 func strategy(growth rollout.Growth, initial, step int) rollout.Strategy {
@@ -137,7 +138,7 @@ func TestCeiling(t *testing.T) {
 
 // Whatever the strategy, no batch exceeds its budget, and a rollout ends: with every node, or stopped.
 func TestRolloutsKeepToTheirBudgetAndEnd(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		s := rollout.Strategy{
 			Growth:  rapid.SampledFrom([]rollout.Growth{rollout.Fixed, rollout.Linear, rollout.Exponential}).Draw(t, "growth"),
 			Initial: rapid.IntRange(1, 20).Draw(t, "initial"), Step: rapid.IntRange(2, 5).Draw(t, "step"),

@@ -8,6 +8,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/fettle-dev/fettle/internal/rollout"
+	"github.com/fettle-dev/fettle/test/property"
 )
 
 // life drives rollouts over a fleet by what Admit decides, while nodes end, break, come back and are ignored at random.
@@ -159,7 +160,7 @@ func (l *life) end(t *rapid.T, mayFail bool) {
 
 // Whatever happens, no budget is passed, every node that does not go on says why, and in the end all is done.
 func TestLives(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		l := drawLife(t)
 		for range rapid.IntRange(0, 30).Draw(t, "steps") {
 			l.now = l.now.Add(time.Minute)

@@ -10,6 +10,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/rollout"
+	"github.com/fettle-dev/fettle/test/property"
 )
 
 // The model is a small cluster with everything that can happen to it: machines with agents that see their plans late, a
@@ -106,7 +107,7 @@ var lots = func() (all []int) {
 }()
 
 func TestWhateverHappensToARollout(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		m := drawModel(t)
 		for range rapid.IntRange(0, 200).Draw(t, "events") {
 			e := events[rapid.SampledFrom(lots).Draw(t, "event")]
@@ -254,7 +255,8 @@ func (m *model) finish(t *rapid.T) {
 	for i, a := range m.machines {
 		selected := false
 		for j := range m.wrights {
-			selected = selected || m.wrights[j].live().selects[i]
+			// A broken node closes the gate of the first NodeWright, and the second waits for the first.
+			selected = selected || m.wrights[j].live().selects[i] && (j == 0 || !m.gated)
 		}
 		a.silent, a.stuck, a.protected = false, false, 0
 		a.broken = a.broken && selected // else nothing would repair it

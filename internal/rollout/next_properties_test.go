@@ -11,6 +11,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/rollout"
+	"github.com/fettle-dev/fettle/test/property"
 )
 
 // drawCase gives any case, also those that nobody should come to.
@@ -77,7 +78,7 @@ func drawBarrier(t *rapid.T) rollout.Barrier {
 
 // Whatever the case, these hold.
 func TestWhatIsNextIsSafe(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		c := drawCase(t)
 		before := *c.Node.DeepCopy()
 		s := rollout.Next(c)

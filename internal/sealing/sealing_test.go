@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/fettle-dev/fettle/internal/statefile"
+	"github.com/fettle-dev/fettle/test/property"
 )
 
 var place = Binding{NodeUID: "5f1c", Work: "gpu-driver", Name: "PULL_TOKEN"}
@@ -64,7 +65,7 @@ func TestASealedValueOpensAtItsPlaceAlone(t *testing.T) {
 
 func TestWhateverIsSealedOpens(t *testing.T) {
 	key := newKey(t)
-	rapid.Check(t, func(r *rapid.T) {
+	property.Check(t, func(r *rapid.T) {
 		text := func(name string) string { return rapid.String().Draw(r, name) }
 		plaintext, at := rapid.SliceOf(rapid.Byte()).Draw(r, "plaintext"), Binding{text("node"), text("work"), text("name")}
 		sealed, err := Seal(key.PublicKey(), plaintext, at)

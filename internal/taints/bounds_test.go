@@ -12,6 +12,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"pgregory.net/rapid"
+
+	"github.com/fettle-dev/fettle/test/property"
 )
 
 // fleet is nodes under one bounded rule, as a controller keeps them.
@@ -297,7 +299,7 @@ func TestBoundsKeepPlacesOverAChangeOfRules(t *testing.T) {
 // Whatever happens, in whatever order nodes are looked at: what is held stays held while it has to be; the bound is
 // exceeded by new nodes alone; and nobody is spared while there is room.
 func TestBoundsHoldWhatTheyMay(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		name := rapid.SampledFrom([]string{"a", "b", "c", "d", "e", "f"})
 		status := rapid.SampledFrom([]corev1.ConditionStatus{"True", "False"})
 		limit := rapid.IntRange(0, 4).Draw(t, "bound")

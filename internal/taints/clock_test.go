@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"pgregory.net/rapid"
 
+	"github.com/fettle-dev/fettle/test/property"
 	"github.com/fettle-dev/fettle/test/wallclock"
 )
 
@@ -16,7 +17,7 @@ import (
 // controller looks again when it should.
 func TestAClockThatIsSetChangesNoDecision(t *testing.T) {
 	began := time.Now()
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		some := time.Duration(rapid.IntRange(1, 60).Draw(t, "lasts")) * time.Second
 		r := rule(uidA, "network", waits(some, rapid.SampledFrom([]time.Duration{0, some}).Draw(t, "removing")))
 		if rapid.Bool().Draw(t, "ages") {

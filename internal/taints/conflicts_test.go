@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
+	"github.com/fettle-dev/fettle/test/property"
 )
 
 type requirement = readinessv1alpha1.NodeSelectorRequirement
@@ -92,7 +93,7 @@ var someSelector = rapid.SliceOfN(rapid.SampledFrom([]string{
 // Two labels with three values each, or absent, are all the nodes there are, but that "d" stands for any other value.
 func TestOverlapsIsWhetherSomeNodeIsSelectedByBoth(t *testing.T) {
 	values := []string{"", "a", "b", "c", "d"}
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		a, b := rule(uidA, "a", selecting(someSelector.Draw(t, "a")...)), rule(uidB, "b", selecting(someSelector.Draw(t, "b")...))
 		rules := compileAll(a, b).All()
 		some := false
@@ -154,7 +155,7 @@ func TestConflicts(t *testing.T) {
 
 // The index finds every rule that selects a node, and only those are returned.
 func TestSelectingIsEveryRuleThatSelects(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		var rules []*apiRule
 		for i := range rapid.IntRange(0, 8).Draw(t, "rules") {
 			r := rule(ruleUID(i), fmt.Sprintf("rule-%d", i), selecting(someSelector.Draw(t, "selector")...))

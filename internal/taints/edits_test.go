@@ -10,12 +10,13 @@ import (
 	"pgregory.net/rapid"
 
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
+	"github.com/fettle-dev/fettle/test/property"
 )
 
 // TestEditsOpenNoWindow: a node that is held, and that fulfils no version of a rule, is held by every version of it: whatever
 // of its conditions, waits, ages, bound and taint is edited, in any order and at any time, with restarts in between.
 func TestEditsOpenNoWindow(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		short := func(name string) *metav1.Duration {
 			if seconds := rapid.IntRange(0, 60).Draw(t, name); seconds > 0 {
 				return &metav1.Duration{Duration: time.Duration(seconds) * time.Second}

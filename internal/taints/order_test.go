@@ -10,6 +10,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"pgregory.net/rapid"
+
+	"github.com/fettle-dev/fettle/test/property"
 )
 
 // fleetOf is a small fleet under rules with for, maxAge and maxTainted, as one controller brings it to where it should be.
@@ -101,7 +103,7 @@ func (f *fleetOf) owners() (byNode map[string]string, held map[string]int) {
 // Conditions, labels and reporters change in any order, at any time, seen or not seen in between, with restarts: in the end every
 // node is as the last of it wants, and a bounded rule holds as many nodes as it may.
 func TestTheOrderOfEventsDoesNotMatter(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		short := func(name string) time.Duration {
 			return time.Duration(rapid.IntRange(0, 90).Draw(t, name)) * time.Second
 		}

@@ -13,6 +13,7 @@ import (
 	"pgregory.net/rapid"
 
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
+	"github.com/fettle-dev/fettle/test/property"
 )
 
 // The generated world is small, so that rules collide: four keys, three effects, three condition types, two pools. Nodes
@@ -138,7 +139,7 @@ func drawNode(t *rapid.T) *corev1.Node {
 }
 
 func TestDecideConvergesInOneWriteFromAnyState(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		n, rules := drawNode(t), compileAll(drawRules(t)...)
 		seen := drawSeen(t, n, rules)
 		decision := Decide(n, rules, seen)
@@ -163,7 +164,7 @@ func TestDecideConvergesInOneWriteFromAnyState(t *testing.T) {
 }
 
 func TestDecideNeverTouchesForeignTaints(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		n, rules := drawNode(t), compileAll(drawRules(t)...)
 		ours := map[ID]bool{}
 		for id := range ReadRecord(n) {
@@ -206,7 +207,7 @@ func movedMarker(key string, rules *Rules) bool {
 }
 
 func TestDecideFreezesWhatFrozenRulesOwn(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		n, rules := drawNode(t), compileAll(drawRules(t)...)
 		after := carryOut(n, Decide(n, rules, drawSeen(t, n, rules)))
 		for id, owners := range ReadRecord(n) {
@@ -224,7 +225,7 @@ func TestDecideFreezesWhatFrozenRulesOwn(t *testing.T) {
 // A controller may see every change of conditions, labels and rules, or only the last; it may be killed after any write.
 // Since a decision is one write, a crash is only a longer gap. The outcome is the same.
 func TestDecideDependsOnWhatHoldsNotOnWhatWasSeen(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		continuous := func() *Rules {
 			var rules []*apiRule
 			for i := range rapid.IntRange(0, 4).Draw(t, "rules") {
@@ -266,7 +267,7 @@ func TestDecideDependsOnWhatHoldsNotOnWhatWasSeen(t *testing.T) {
 // Waiting delays and never decides: whatever was seen, and however often the controller was restarted meanwhile, once
 // nothing changes any more the node comes to be as without it, by the times at which the controller asks to look again.
 func TestWaitingOnlyDelays(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		var slow, fast []*apiRule
 		for i := range rapid.IntRange(1, 4).Draw(t, "rules") {
 			r := rule(ruleUID(i), fmt.Sprintf("rule-%d", i), taintKey(someKey.Draw(t, "key")), needs(someType.Draw(t, "type"), someStatus.Draw(t, "required")))
@@ -309,7 +310,7 @@ func TestWaitingOnlyDelays(t *testing.T) {
 // restarted: the kubelet of the same node shows that time passes, by a clock that may be hours slow. By such a clock alone a
 // controller that starts releases no node.
 func TestAgeIsThatOfTheLastSignOfLife(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		const limit = 30 * time.Second
 		slow := time.Duration(rapid.SampledFrom([]int{0, 1, 7}).Draw(t, "hours slow")) * time.Hour
 		w := &watched{node: node(), rules: compileAll(rule(uidA, "network", ages(limit))), now: noon.Truncate(time.Second)}
@@ -336,7 +337,7 @@ func TestAgeIsThatOfTheLastSignOfLife(t *testing.T) {
 }
 
 func TestDecideDoesNotDependOnTheOrderOfRules(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		n, rules := drawNode(t), drawRules(t)
 		shuffled := rapid.Permutation(rules).Draw(t, "shuffled")
 		seen := drawSeen(t, n, compileAll(rules...))

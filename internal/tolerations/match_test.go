@@ -7,6 +7,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	corev1helpers "k8s.io/component-helpers/scheduling/corev1"
 	"pgregory.net/rapid"
+
+	"github.com/fettle-dev/fettle/test/property"
 )
 
 func TestTolerates(t *testing.T) {
@@ -78,7 +80,7 @@ func drawToleration(t *rapid.T) corev1.Toleration {
 // TestMatchesAsKubernetesDoes compares with the functions that the scheduler and the eviction controller call.
 func TestMatchesAsKubernetesDoes(t *testing.T) {
 	quiet := logr.Discard() // it would log every value that is no number
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		taints := rapid.SliceOfN(rapid.Custom(drawTaint), 0, 4).Draw(t, "taints")
 		tolerations := rapid.SliceOfN(rapid.Custom(drawToleration), 0, 4).Draw(t, "tolerations")
 		gate := rapid.Bool().Draw(t, "gate")

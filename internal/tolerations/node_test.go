@@ -9,6 +9,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	corev1helpers "k8s.io/component-helpers/scheduling/corev1"
 	"pgregory.net/rapid"
+
+	"github.com/fettle-dev/fettle/test/property"
 )
 
 func TestStaying(t *testing.T) {
@@ -53,7 +55,7 @@ func TestStaying(t *testing.T) {
 func TestStaysAsKubernetesSays(t *testing.T) {
 	quiet := logr.Discard()
 	noExecute := func(taint *corev1.Taint) bool { return taint.Effect == corev1.TaintEffectNoExecute }
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		taints := rapid.SliceOfN(rapid.Custom(drawTaint), 0, 4).Draw(t, "taints")
 		tolerations := rapid.SliceOfN(rapid.Custom(drawToleration), 0, 4).Draw(t, "tolerations")
 		gate := rapid.Bool().Draw(t, "gate")

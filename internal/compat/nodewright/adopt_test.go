@@ -12,6 +12,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/compat/nodewright"
 	"github.com/fettle-dev/fettle/internal/packages/format"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
+	"github.com/fettle-dev/fettle/test/property"
 )
 
 const uid = "f5a1d42e-74e5-4606-8bbc-b504fbe0074d"
@@ -228,7 +229,7 @@ func TestADamagedAnnotationIsNotBuiltUpon(t *testing.T) {
 
 // Whatever an annotation says of a plan: it is never sooner done than said, and work on it always ends.
 func TestWhatIsAdoptedIsBroughtToItsEnd(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		pl := plan(func(p *stages.Package) {
 			if rapid.Bool().Draw(t, "interrupt") {
 				reboots(p)

@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/fettle-dev/fettle/internal/config/strict"
+	"github.com/fettle-dev/fettle/test/property"
 )
 
 type settings struct {
@@ -156,7 +157,7 @@ func TestFaults(t *testing.T) {
 }
 
 func TestEveryFaultOfAFileHasItsLine(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		keys := rapid.SliceOfNDistinct(rapid.SampledFrom([]string{"one", "two", "three", "four", "five", "six"}), 1, 6, rapid.ID).Draw(t, "keys")
 		_, err := decode(strings.Join(keys, ": x\n") + ": x\n")
 		var faults strict.Faults

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/fettle-dev/fettle/test/property"
 )
 
 func joined(most int, parts ...string) *rapid.Generator[string] {
@@ -17,7 +19,7 @@ func joined(most int, parts ...string) *rapid.Generator[string] {
 func TestWhatIsRememberedChangesNoAnswer(t *testing.T) {
 	sources := joined(5, "^", "$", `\b`, "a", "b", "(a+)", "(b*?)", "(.*)", "(a|ab)", "(?:b{4})?", `(\S)`, "é", "|")
 	texts := joined(6, "a", "a", "b", "bbb", " ", "\n", "\xc3", "\xa9")
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		source, begins := sources.Draw(t, "expression"), texts.Draw(t, "head")
 		f, plain := New(source, func(_ *regexp.Regexp, groups []string) ([]string, bool) { return groups, true }), regexp.MustCompile(source)
 		for _, rest := range rapid.SliceOfN(texts, 20, 20).Draw(t, "rests") {

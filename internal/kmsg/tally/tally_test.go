@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/fettle-dev/fettle/internal/kmsg"
+	"github.com/fettle-dev/fettle/test/property"
 )
 
 // rules: three errors of a disk within ten minutes; a crash, once and for all; a server that is silent until it answers.
@@ -113,7 +114,7 @@ func TestTexts(t *testing.T) {
 
 // However much comes, little is kept; and what is kept over a restart is all that counts.
 func TestWhatIsKeptIsBoundedAndEnough(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		tally, now := New(rules()), time.Duration(0)
 		for range rapid.IntRange(0, 300).Draw(t, "messages") {
 			now += time.Duration(rapid.IntRange(0, 60).Draw(t, "seconds")) * time.Second

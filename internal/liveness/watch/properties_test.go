@@ -13,6 +13,7 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/fleet"
 	"github.com/fettle-dev/fettle/internal/liveness"
+	"github.com/fettle-dev/fettle/test/property"
 )
 
 // weather is what a fleet goes through in one stretch of time.
@@ -30,7 +31,7 @@ type weather struct {
 // when all is well again the fleet is Normal and every agent alive.
 func TestWhateverTheWeather(t *testing.T) {
 	const agents = 12
-	rapid.Check(t, func(rt *rapid.T) {
+	property.Check(t, func(rt *rapid.T) {
 		var forecast []weather
 		for range rapid.IntRange(1, 6).Draw(rt, "stretches") {
 			forecast = append(forecast, weather{

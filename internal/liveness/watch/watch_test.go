@@ -170,6 +170,7 @@ func lead(t *testing.T, s *server, test func(*rig), changes ...func(*Options)) {
 
 func (r *rig) lead(test func(*rig), changes ...func(*Options)) {
 	t, s := r.T, r.server
+	last := map[string]liveness.State{}
 	o := Options{
 		Leases: &r.leases, Hosts: &r.hosts, Live: s, Client: s,
 		Limits: liveness.Limits{Grace: 50 * time.Second, StartupGrace: 2 * time.Minute},
@@ -178,9 +179,11 @@ func (r *rig) lead(test func(*rig), changes ...func(*Options)) {
 			defer r.mu.Unlock()
 			state := r.Watch.Verdict(node, types.UID("host-"+node)).State
 			r.changes = append(r.changes, node+" "+string(state))
-			if state == liveness.Silent {
+			// Changed is called again for silent agents when a suspension ends. That is not a new silence.
+			if state == liveness.Silent && last[node] != state {
 				r.silent = append(r.silent, time.Now())
 			}
+			last[node] = state
 		},
 		Log: logr.Discard(),
 	}

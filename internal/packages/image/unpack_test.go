@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/fettle-dev/fettle/internal/packages/image"
+	"github.com/fettle-dev/fettle/test/property"
 )
 
 func TestUnpack(t *testing.T) {
@@ -123,7 +124,7 @@ func TestHostileImages(t *testing.T) {
 
 // Whatever entries an archive has, in whatever order, nothing appears outside of the folder.
 func TestNothingLeavesTheFolder(t *testing.T) {
-	rapid.Check(t, func(r *rapid.T) {
+	property.Check(t, func(r *rapid.T) {
 		names := rapid.SampledFrom([]string{"a", "b", "a/b", "a/b/c", "/a", "../a", "a/../../b", "b/canary", "a/canary", "canary", ".wh.a", "a/.wh.b", "b/.wh.canary", ".wh..wh..opq", "a/.wh..wh..opq", ".wh..", "a/"})
 		targets := rapid.SampledFrom([]string{"..", "../..", "../../..", "../../canary", "/", "/tmp", "a", "b", ".", "a/b", "../../../canary"})
 		var entries []entry

@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/fettle-dev/fettle/internal/packages/stages"
+	"github.com/fettle-dev/fettle/test/property"
 )
 
 var names = []string{"a", "b", "c", "d"}
@@ -166,7 +167,7 @@ func (m *machine) settle() (ran []string) {
 
 // Whatever is edited, fails, or is cut short on the way: it ends, with everything done that can be.
 func TestEverythingEndsWhateverHappens(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		m := &machine{T: t, plan: anyPlan(t), now: noon}
 		for range rapid.IntRange(0, 40).Draw(t, "events") {
 			choice := m.choose()
@@ -206,7 +207,7 @@ func TestEverythingEndsWhateverHappens(t *testing.T) {
 
 // A plan that stays the same runs every stage once, and comes to the same however often the process dies.
 func TestCrashesChangeNothing(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		p := anyPlan(t)
 		plain := &machine{T: t, plan: p, now: noon}
 		ran := plain.settle()

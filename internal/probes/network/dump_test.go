@@ -13,6 +13,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/fettle-dev/fettle/test/await"
+	"github.com/fettle-dev/fettle/test/property"
 )
 
 // The library reads the same routes in its own way.
@@ -86,7 +87,7 @@ func TestDumpOfWhatTheKernelRefuses(t *testing.T) {
 
 // Whatever comes, nothing is read beyond its end.
 func TestMessagesThatAreNone(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		datagram := rapid.SliceOf(rapid.Byte()).Draw(t, "datagram")
 		if len(datagram) > 4 && rapid.Bool().Draw(t, "of this length") {
 			datagram[0], datagram[1], datagram[2], datagram[3] = byte(len(datagram)), 0, 0, 0

@@ -8,6 +8,7 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/systemd"
+	"github.com/fettle-dev/fettle/test/property"
 )
 
 var start = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
@@ -156,7 +157,7 @@ func TestRestartsCanBeLeftUncounted(t *testing.T) {
 
 // Whatever the looks, what is remembered tells whether there were limit restarts within the window, and is bounded.
 func TestRestartsProperty(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		limit := rapid.IntRange(1, 8).Draw(t, "limit")
 		const window = time.Minute
 		var r restarts

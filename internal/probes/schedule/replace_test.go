@@ -19,6 +19,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/probes/schedule"
+	"github.com/fettle-dev/fettle/test/property"
 )
 
 // running is a scheduler that runs in a bubble of synctest.
@@ -189,7 +190,7 @@ func TestAHungLookIsNeverDoubledByReplacing(t *testing.T) {
 
 // Whatever is replaced when, each name has one look at a time, and only checks that are configured are reported.
 func TestReplaceProperties(t *testing.T) {
-	rapid.Check(t, func(rt *rapid.T) {
+	property.Check(t, func(rt *rapid.T) {
 		type change struct {
 			after time.Duration
 			names []string

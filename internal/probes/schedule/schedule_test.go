@@ -17,6 +17,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/probes/schedule"
+	"github.com/fettle-dev/fettle/test/property"
 )
 
 var ok = probes.OK("well")
@@ -438,7 +439,7 @@ func TestOnce(t *testing.T) {
 // Whatever looks take and say, no check is looked at twice at a time, and none is forgotten.
 func TestScheduleProperties(t *testing.T) {
 	const length = 2 * time.Minute
-	rapid.Check(t, func(rt *rapid.T) {
+	property.Check(t, func(rt *rapid.T) {
 		type behaviour struct {
 			Takes     []int // milliseconds, look after look
 			Interval  int   // seconds

@@ -7,6 +7,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/fettle-dev/fettle/internal/health"
+	"github.com/fettle-dev/fettle/test/property"
 )
 
 func TestUsageFrom(t *testing.T) {
@@ -68,7 +69,7 @@ func TestBoundsJudge(t *testing.T) {
 }
 
 func TestBoundsProperties(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		b := bounds{{level: fatal, percent: 2}, {level: degraded, percent: 10}}
 		total := rapid.Uint64Range(1, 1<<50).Draw(t, "total")
 		free := rapid.Uint64Range(0, total).Draw(t, "free")

@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/test/property"
 )
 
 var statuses = []nodewrightv1alpha1.Status{
@@ -69,7 +70,7 @@ func drawNode(t *rapid.T) *corev1.Node {
 }
 
 func TestOnceCarriedOutThereIsNothingToDo(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		n, want, s := drawNode(t), drawWant(t), Settings{Mirror: rapid.Bool().Draw(t, "mirror"), Runtime: runtime, Version: "v1"}
 		was := n.DeepCopy()
 		got, d := settle(t, n, want, s)
@@ -90,7 +91,7 @@ func TestOnceCarriedOutThereIsNothingToDo(t *testing.T) {
 }
 
 func TestOrderOfNodeWrightsIsIrrelevant(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		n, want := drawNode(t), drawWant(t)
 		shuffled := Want{Of: slices.Clone(want.Of), Gone: slices.Clone(want.Gone)}
 		order := rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 0))
@@ -113,7 +114,7 @@ func conditionsOf(n *corev1.Node) map[string]string {
 // A cordon is somebody's whenever they cordon a node that takes pods, and when the node was left cordoned for them. What
 // NodeWrights want, and who does what, comes in any order; the node is looked at after each.
 func TestSomebodysCordonIsNeverLifted(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		n := node(map[string]string{}, runtime)
 		theirs, before := false, false
 		if n.Spec.Unschedulable = rapid.Bool().Draw(t, "cordoned before"); n.Spec.Unschedulable {

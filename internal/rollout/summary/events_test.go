@@ -11,6 +11,7 @@ import (
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/drain"
 	"github.com/fettle-dev/fettle/internal/rollout"
+	"github.com/fettle-dev/fettle/test/property"
 )
 
 func standing(state rollout.State, phase rollout.Phase, change ...func(*rollout.NodeStanding)) rollout.NodeStanding {
@@ -110,7 +111,7 @@ func TestANormalNodeIsToldInThreeEvents(t *testing.T) {
 		standing(rollout.Working, rollout.PhaseWorking, at("interrupt", "in_progress")), standing(rollout.Working, rollout.PhaseWorking, at("post-interrupt", "in_progress")),
 		standing(rollout.Working, rollout.PhaseSettling, at("post-interrupt", "complete"), why("AwaitsHealth", "")), complete,
 	}
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		count, was := 0, path[0]
 		for i, is := range path[1:] {
 			if i < len(path)-2 && rapid.Bool().Draw(t, "missed") {
@@ -147,7 +148,7 @@ func TestEventsAreThoseOfTheTable(t *testing.T) {
 		at(rapid.SampledFrom([]nodewrightv1alpha1.Stage{"apply", "interrupt"}).Draw(t, "stage"), "in_progress")(&s)
 		return s
 	}
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		was, is := draw(t), draw(t)
 		for _, e := range Events(was, is) {
 			known := slices.ContainsFunc(Tellings, func(kind Telling) bool {

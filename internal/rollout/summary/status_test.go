@@ -14,6 +14,7 @@ import (
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/drain"
 	"github.com/fettle-dev/fettle/internal/rollout"
+	"github.com/fettle-dev/fettle/test/property"
 )
 
 func nodeWright() *nodewrightv1alpha1.NodeWright {
@@ -222,7 +223,7 @@ func TestNumbers(t *testing.T) {
 
 // What is recorded of batches comes back whole, over any other status in between, as does what is not touched.
 func TestBatchesAreRemembered(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		draw := func(name string) rollout.Batches {
 			return rollout.Batches{Number: rapid.IntRange(0, 99).Draw(t, name), Size: rapid.IntRange(0, 99).Draw(t, name), Failed: rapid.Bool().Draw(t, name),
 				FailuresInARow: rapid.IntRange(0, 9).Draw(t, name), Stopped: rapid.Bool().Draw(t, name), Began: epoch}

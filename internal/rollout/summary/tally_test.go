@@ -10,6 +10,7 @@ import (
 
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/rollout"
+	"github.com/fettle-dev/fettle/test/property"
 )
 
 var epoch = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
@@ -131,7 +132,7 @@ func drawNode(t *rapid.T) Node {
 // Whatever nodes went through, a status is the same as if they had always been as they are.
 func TestATallyForgetsWhatWas(t *testing.T) {
 	nw, whole := nodeWright(), Whole{Compartments: []rollout.Compartment{{Name: "a"}, {Name: "b"}}}
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		tally, now := NewTally(), map[string]Node{}
 		for range rapid.IntRange(0, 60).Draw(t, "changes") {
 			n := drawNode(t)

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	"github.com/fettle-dev/fettle/test/property"
 )
 
 var noon = time.Date(2026, 5, 1, 12, 0, 0, 0, time.UTC)
@@ -87,7 +89,7 @@ func TestJudgeLeases(t *testing.T) {
 // However often is looked, and whatever the pace: nothing is done while the other renews its lease in time, and after its
 // end nothing keeps from acting for longer than two durations.
 func TestNeverTwoAndNeverNone(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		var history History
 		now, renewed, version := noon, noon, 0
 		died := noon.Add(time.Duration(rapid.IntRange(0, 300).Draw(t, "lives, s")) * time.Second)

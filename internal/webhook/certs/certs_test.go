@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	"github.com/fettle-dev/fettle/test/property"
 )
 
 var noon = time.Date(2026, 5, 1, 12, 0, 0, 0, time.UTC)
@@ -99,7 +101,7 @@ func TestABrokenSecretIsRefused(t *testing.T) {
 func TestServedCertificatesAreAlwaysTrusted(t *testing.T) {
 	l := DefaultLifetimes()
 	const lag = 7 * 24 * time.Hour // far more than anything lags
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		now := noon
 		leader, _ := renewed(t, Authorities{}, now, l)
 		server := leader.Bundle()
