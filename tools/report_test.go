@@ -34,6 +34,10 @@ func TestReport(t *testing.T) {
 	}
 	good := events(t, "good", `func TestGood(t *testing.T) { t.Log("\"Action\":\"fail\"") }
 		func TestSkipped(t *testing.T) { t.Skip("needs a GPU") }`)
+	cutOff := filepath.Join(t.TempDir(), "cut.json")
+	if err := os.WriteFile(cutOff, []byte(`{"Action":"start","Package":"example.com/cut"}`+"\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
 	for _, tc := range []struct {
 		name  string
 		args  []string
@@ -56,6 +60,16 @@ func TestReport(t *testing.T) {
 			name: "a package that does not compile fails", fails: true,
 			args: []string{good, events(t, "broken", "func TestBroken(t *testing.T) { missing() }")},
 			want: []string{"undefined: missing", "FAIL example.com/broken\n"},
+			last: "1 passed, 1 failed, 1 skipped",
+		},
+		{
+			name: "a run that was cut off fails", fails: true, args: []string{good, cutOff},
+			want: []string{"FAIL example.com/cut did not finish"},
+			last: "1 passed, 1 failed, 1 skipped",
+		},
+		{
+			name: "a level without a file fails", fails: true, args: []string{good, filepath.Join(t.TempDir(), "missing.json")},
+			want: []string{"FAIL level missing ran no test"},
 			last: "1 passed, 1 failed, 1 skipped",
 		},
 		{

@@ -11,7 +11,7 @@ RESULTS := bin/test-results
 TIMEOUT := 40m
 # gotestsum runs `go test` and records the events of one level. tools/test-report prints the summary of all levels.
 # make lint runs go vet, and -count=1 turns off the cache of results, which does not know about binaries and machines.
-gotestsum = $(CURDIR)/bin/tools/gotestsum --format=pkgname --format-icons=text --format-hide-empty-pkg --hide-summary=all \
+gotestsum = $(CURDIR)/bin/tools/gotestsum --format=pkgname --format-icons=text --format-hide-empty-pkg --hide-summary=skipped \
 	--jsonfile=$(CURDIR)/$(RESULTS)/$(1).json -- -count=1 -vet=off -timeout=$(TIMEOUT)
 # Without this, every process that has the race detector sleeps for a second before it exits.
 export GORACE ?= atexit_sleep_ms=0
@@ -22,11 +22,13 @@ test-short: bin/tools/gotestsum ## Run the tests that need no root and no server
 	CGO_ENABLED=1 $(call gotestsum,short) -race -short -p=4 ./... || status=$$?; \
 	tools/test-report --hide-skipped $(RESULTS)/short.json; exit $$status
 
+# chown returns bin/ to the owner of the checkout, who may have used sudo.
 .PHONY: test
 test: check-leave-out prepare build lint generate-check controlplane image bin/tools/gotestsum ## Install what is needed (root, Debian) and run what CI runs. FETTLE_LEAVE_OUT="vm e2e" leaves levels out.
 	@rm -rf $(RESULTS)
 	@status=0; \
 	$(MAKE) --no-print-directory --keep-going --jobs=2 $(SELECTED:%=level-%) || status=$$?; \
+	chown -R --reference=. bin; \
 	tools/test-report --left-out='$(FETTLE_LEAVE_OUT)' $(SELECTED:%=$(RESULTS)/%.json); exit $$status
 
 .PHONY: test-full

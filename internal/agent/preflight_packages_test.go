@@ -7,10 +7,12 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/config"
 	"github.com/fettle-dev/fettle/internal/hostfs"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // What preflight tries for packages leaves nothing behind, and says which folder cannot be written.
 func TestPreflightOfPackages(t *testing.T) {
+	tier.Root(t)
 	dir := t.TempDir()
 	host, err := hostfs.Open(dir)
 	if err != nil {

@@ -125,7 +125,7 @@ func TestAVariableThatMeansTwoKeysIsRefusedWhenItIsSet(t *testing.T) {
 
 // Tests, tools and benchmarks of this repository read variables of their own, which agents that they start inherit.
 func TestVariablesOfTheRepositoryAreNoFaults(t *testing.T) {
-	read := regexp.MustCompile(`(?:Getenv\(|LookupEnv\(|Rounds\(t, )"(FETTLE_[A-Z_]+)"\)`)
+	read := regexp.MustCompile(`(?:Getenv\(|LookupEnv\(|Rounds\(t, )"(FETTLE_[A-Z_]+)"[,)]`)
 	found := 0
 	err := filepath.WalkDir("../..", func(path string, e fs.DirEntry, err error) error {
 		if err != nil || e.IsDir() || !strings.HasSuffix(path, ".go") {

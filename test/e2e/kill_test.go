@@ -27,12 +27,7 @@ func TestKillAtAnyMoment(t *testing.T) {
 	for first := 0; first < rounds; first += roundsPerNode {
 		t.Run(fmt.Sprintf("from round %d", first), func(t *testing.T) {
 			t.Parallel()
-			s := stack.ForTest(t, stack.Options{
-				Nodes: []string{"one", "bystander"},
-				// With an election, most kills would hit a controller that is still waiting for the Lease of the previous one.
-				// TestKilledLeaderIsSucceeded covers that case.
-				ControllerArgs: []string{"--leader-elect=false"},
-			})
+			s := stack.ForTest(t, stack.Options{Nodes: []string{"one", "bystander"}})
 			must(t, s.ControlPlane.Apply(t.Context(), s.Path("deploy/examples")))
 			n := s.Node("one")
 			must(t, stack.Await(t.Context(), "both nodes to be healthy", matches(s, n, false)))
@@ -67,8 +62,7 @@ func killRound(t *testing.T, s *stack.Stack, n *stack.Node, random *rand.Rand, r
 		must(t, n.KillAgent(ctx))
 	}
 	if who != "agent" {
-		s.KillController()
-		must(t, s.StartController())
+		must(t, s.ReplaceController())
 	}
 	what := fmt.Sprintf("round %d (broken: %t): %s killed %s after %s", round, broken, who, delay, since)
 	must(t, stack.Await(ctx, what, matches(s, n, broken)))

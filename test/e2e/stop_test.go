@@ -89,11 +89,11 @@ func TestSIGTERMInMidCycle(t *testing.T) {
 	must(t, one.BreakCNI(ctx))
 	must(t, stack.Await(ctx, "the failed save", journalSays(one.Machine, "cannot be kept over a restart")))
 	must(t, stack.Await(ctx, "the change to be published", broken))
-	run("rm --recursive " + inTheWay)
 	path.SwallowAll()
 	must(t, stack.Await(ctx, "calls to hang", journalSays(one.Machine, "context deadline exceeded")))
 
 	pid := run("systemctl show --property=MainPID --value " + stack.AgentUnit)
+	run("rm --recursive " + inTheWay)
 	must(t, one.StopAgent(ctx))
 	// Code 1 is CLD_EXITED: it ended by itself.
 	ended := run("systemctl show --property=Result,ExecMainPID,ExecMainCode,ExecMainStatus,ActiveState " + stack.AgentUnit)

@@ -36,6 +36,9 @@ func Root(t testing.TB) {
 // Full skips the test unless the full tier is selected.
 func Full(t testing.TB) {
 	t.Helper()
+	if value := os.Getenv(Variable); value != "" && value != "full" {
+		t.Fatalf(`%s=%q: must be "full" or empty`, Variable, value)
+	}
 	if !IsFull() {
 		t.Skip("only in the full tier; run it with: make test-full")
 	}

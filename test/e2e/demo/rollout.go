@@ -42,20 +42,17 @@ func rollOut(ctx context.Context, s *stack.Stack) (steps []step, stop func(), er
 		stop()
 		return nil, nil, err
 	}
+	first, second, third := nodes[0], nodes[1], nodes[2]
 	begin := func(ctx context.Context) error {
+		if err := second.BreakCNIAtShutdown(ctx); err != nil {
+			return err
+		}
 		for _, object := range manifests(registry) {
 			if err := s.Client.Create(ctx, object); err != nil {
 				return fmt.Errorf("begin the rollout: %w", err)
 			}
 		}
 		return nil
-	}
-	first, second, third := nodes[0], nodes[1], nodes[2]
-	harm := func(ctx context.Context) error {
-		if err := stack.Await(ctx, second.Name+" to be worked on", s.TakesPods(second.Name, false)); err != nil {
-			return err
-		}
-		return stack.Await(ctx, second.Name+" to be broken", second.BreakCNI) // while it is down it cannot be
 	}
 	goOn := func(ctx context.Context) error {
 		return s.Client.Create(ctx, &fettlev1alpha1.Operation{
@@ -66,7 +63,7 @@ func rollOut(ctx context.Context, s *stack.Stack) (steps []step, stop func(), er
 	return []step{
 		{say: "rolling out package hello, which wants a reboot, one machine at a time", do: begin,
 			see: first.Name + " was cordoned, rebooted and found as well as before", is: stack.All(isComplete(s, first), s.TakesPods(first.Name, true)), quick: true},
-		{say: "breaking " + stack.CNIConfigPath + " on " + second.Name + " while it is worked on", do: harm,
+		{say: "breaking " + stack.CNIConfigPath + " on " + second.Name + " while it is worked on",
 			see: second.Name + " is not as well as before and stays cordoned; the rollout is halted before " + third.Name, is: isHalted(s)},
 		{say: "repairing it", do: second.RepairCNI, see: second.Name + " takes pods again", is: s.TakesPods(second.Name, true)},
 		{say: "having the rollout go on, with an Operation ResetBatches", do: goOn,

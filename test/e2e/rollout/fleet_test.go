@@ -60,8 +60,7 @@ func newFleet(t *testing.T, names ...string) *fleet {
 	must(t, err)
 	must(t, images.Push(ctx, "scripts", version, image))
 
-	// A leader's lease would have to run out whenever it is killed.
-	f := &fleet{Stack: stack.ForTest(t, stack.Options{Nodes: names, ControllerArgs: []string{"--leader-elect=false"}}), images: images}
+	f := &fleet{Stack: stack.ForTest(t, stack.Options{Nodes: names}), images: images}
 	nodes, err := f.ByAge(ctx)
 	must(t, err)
 	for _, n := range nodes {

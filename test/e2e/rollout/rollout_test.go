@@ -33,6 +33,8 @@ func TestRollouts(t *testing.T) {
 	part("a service is restarted, node by node", restartsAService)
 	part("a service is restarted, while agents and controller are killed", restartsUnderKills)
 	part("machines are rebooted once each, while agents and controller are killed", rebootsUnderKills)
+	f.KillController()
+	must(t, f.StartController()) // with leader election again
 	part("a machine that is not as well as before halts it, until somebody goes on", haltsAndGoesOn)
 	part("a NodeWright that is deleted gives its node back once what runs there has ended", givesTheNodeBack)
 }
@@ -91,8 +93,7 @@ func underKills(t *testing.T, f *fleet, name string, interrupt nodewrightv1alpha
 			_ = f.Node(f.names[who]).KillAgent(ctx) // nobody is killed on a machine that is down
 			return err
 		}
-		f.KillController()
-		return errors.Join(err, f.StartController())
+		return errors.Join(err, f.ReplaceController())
 	}))
 	t.Logf("%s: %d kills", name, killed)
 	nodes.nodeByNode(t, f.names, reboots)
@@ -109,6 +110,8 @@ func haltsAndGoesOn(t *testing.T, f *fleet) {
 		}},
 	}))
 	nodes := f.watchNodes(t)
+	// The step waits until the agent has reported the fault. The health gate does not yet wait for checks that start after the
+	// work, so it would miss a fault that is reported later.
 	f.roll(t, "harm", nodewrightv1alpha1.Interrupt{Type: nodewrightv1alpha1.InterruptService, Services: []string{witness}}, map[string]string{
 		"config.sh": `[ $(cat /etc/hostname) = ` + bad + ` ] || exit 0
 echo '{' > ` + stack.CNIConfigPath + `

@@ -3,6 +3,7 @@ package stack
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"time"
 
@@ -22,8 +23,8 @@ type controllerProcess struct {
 // restartDelay is between an end and the next start.
 const restartDelay = time.Second
 
-// StartController starts the controller with the identity its manifests give it.
-func (s *Stack) StartController() error {
+// StartController starts the controller with the identity its manifests give it. extraArgs come after Options.ControllerArgs.
+func (s *Stack) StartController(extraArgs ...string) error {
 	kubeconfig, err := s.ControlPlane.KubeconfigFor("system:serviceaccount:fettle-system:controller", "system:serviceaccounts", "system:serviceaccounts:fettle-system")
 	if err != nil {
 		return err
@@ -33,7 +34,7 @@ func (s *Stack) StartController() error {
 		"--metrics-bind-address=0", "--health-probe-bind-address=0",
 	}
 	c := &controllerProcess{
-		spec: process.Spec{Command: append(args, s.opts.ControllerArgs...), Log: filepath.Join(s.ControlPlane.Dir(), "controller.log"), Env: os.Environ()},
+		spec: process.Spec{Command: slices.Concat(args, s.opts.ControllerArgs, extraArgs), Log: filepath.Join(s.ControlPlane.Dir(), "controller.log"), Env: os.Environ()},
 		over: make(chan struct{}),
 	}
 	if err := c.start(); err != nil {
@@ -44,6 +45,13 @@ func (s *Stack) StartController() error {
 	defer s.mu.Unlock()
 	s.controller = c
 	return nil
+}
+
+// ReplaceController kills the controller and starts another without leader election. Kill loops use it: with an election, most
+// kills would hit a controller that is still waiting for the Lease of the previous one.
+func (s *Stack) ReplaceController() error {
+	s.KillController()
+	return s.StartController("--leader-elect=false")
 }
 
 // KillController kills the controller with SIGKILL.

@@ -49,7 +49,7 @@ func AwaitWithin(ctx context.Context, limit time.Duration, what string, look fun
 func Holds(ctx context.Context, during time.Duration, look func(context.Context) error) error {
 	end := time.NewTimer(during)
 	defer end.Stop()
-	tick := time.NewTicker(250 * time.Millisecond)
+	tick := time.NewTicker(100 * time.Millisecond)
 	defer tick.Stop()
 	for {
 		if err := look(ctx); err != nil {

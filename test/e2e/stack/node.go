@@ -223,6 +223,13 @@ func (n *Node) BreakCNI(ctx context.Context) error {
 	return n.Machine.WriteFile(ctx, CNIConfigPath, "{", 0o644)
 }
 
+// BreakCNIAtShutdown does what BreakCNI does when the machine next shuts down, so that the fault is there when it has rebooted.
+func (n *Node) BreakCNIAtShutdown(ctx context.Context) error {
+	_, err := n.Machine.Exec(ctx, "systemd-run", "--quiet", "--service-type=oneshot", "--remain-after-exit",
+		`--property=ExecStop=/bin/sh -c "printf { > `+CNIConfigPath+`"`, "/bin/true")
+	return err
+}
+
 // RepairCNI puts it back.
 func (n *Node) RepairCNI(ctx context.Context) error {
 	return n.Machine.WriteFile(ctx, CNIConfigPath, CNIConfig, 0o644)
