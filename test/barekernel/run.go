@@ -66,6 +66,7 @@ func RunOn(t *testing.T, m Machine) {
 	}
 	name := "-test.run=^" + strings.ReplaceAll(t.Name(), "/", "$/^") + "$"
 	machine, err := process.Start(process.Spec{Command: slices.Concat([]string{
+		"nice", "-n", "-10", // like the VM of test/vm, the guest would be starved by the tests that run beside it
 		"qemu-system-x86_64", "-nodefaults", "-no-user-config", "-display", "none", "-no-reboot",
 		"-accel", cmp.Or(os.Getenv("FETTLE_VM_ACCELERATOR"), "tcg,thread=multi"), "-smp", "2", "-m", "512",
 		"-kernel", kernel, "-initrd", initrd,
