@@ -368,6 +368,8 @@ func (m *model) handOver() bool {
 	time.Sleep(time.Duration(m.rand.IntN(1500)) * time.Millisecond) // it may have begun to stand by, or not
 	how := "is asked to end"
 	if m.chance(50) {
+		// A replica that has just started has no signal handler yet. It logs only after it has installed one.
+		await.That(m.t, "the leader has started", func() bool { return m.running.LogTail() != "" })
 		m.running.Signal(syscall.SIGTERM)
 		if code := m.running.ExitCode(); code != 0 {
 			m.must(fmt.Errorf("the leader ended with status %d: %s", code, m.running.LogTail()))

@@ -21,6 +21,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/layout"
 	"github.com/google/go-containerregistry/pkg/v1/mutate"
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
+	"golang.org/x/sys/unix"
 
 	"github.com/fettle-dev/fettle/internal/hostfs"
 	"github.com/fettle-dev/fettle/internal/packages/format"
@@ -52,6 +53,15 @@ func newHost(t *testing.T, before ...func(*host)) *host {
 	t.Helper()
 	tier.Root(t)
 	dir := t.TempDir()
+	// The runner syncs often and limits how long that may take. On the disk that all tests share, a sync can take longer.
+	if err := unix.Mount("tmpfs", dir, "tmpfs", 0, "mode=0755"); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := unix.Unmount(dir, unix.MNT_DETACH); err != nil {
+			t.Error(err)
+		}
+	})
 	h := &host{dir: filepath.Join(dir, "host"), state: filepath.Join(dir, "state"), images: filepath.Join(dir, "state", "images"), root: format.DefaultRoot, logs: format.DefaultLogs}
 	h.memory = h.state
 	binds := []machines.Bind{{Source: h.state, Writable: true}, {Source: filepath.Join(dir, "bus"), Target: "/bus", Writable: true}}

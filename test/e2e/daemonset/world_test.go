@@ -67,6 +67,8 @@ func startWorld(t *testing.T) *world {
 	w := &world{Stack: s}
 	w.vm = vm.ForTest(t, vm.Options{
 		Name: nodeName, ControlPlane: s.ControlPlane, Images: images,
+		// On one emulated CPU, an agent that restarts during a fault can miss the timeouts of its checks.
+		CPUs: tier.Scale(1, 2),
 		Kubelet: map[string]any{
 			"registerWithTaints":   []corev1.Taint{taint(networkTaint), taint(storageTaint)},
 			"singleProcessOOMKill": tier.IsFull(), // see glutton; false is the kubelet's default
