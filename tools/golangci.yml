@@ -83,6 +83,7 @@ linters:
             - "**/internal/endpoints/*.go"
             - "**/internal/heartbeat/*.go"
             - "**/internal/hostfs/*.go"
+            - "**/internal/hostlayout/*.go"
             - "**/internal/hostplan/**/*.go"
             - "**/internal/hostwork/**/*.go"
             - "**/internal/interrupts/*.go"

@@ -34,6 +34,8 @@ type Work struct {
 type Images struct {
 	Mirrors         []Mirror     `key:"mirrors" doc:"registries that are asked first, in their order"`
 	CredentialsFile string       `key:"credentialsFile" doc:"file of pull credentials, of the form of ~/.docker/config.json; it is read at every pull" is:"abspath"`
+	CAFile          string       `key:"caFile" doc:"PEM file on the host with CA certificates of registries, trusted in addition to the host's; it is read at every pull" is:"abspath"`
+	IgnoreNode      bool         `key:"ignoreNodeSettings" doc:"do not use containerd's hosts.toml, the node's Docker credentials or the kubelet's credential provider plugins"`
 	MaxSize         probes.Bytes `key:"maxSize" doc:"largest sum of an image's files, unpacked"`
 	MaxEntries      int          `key:"maxEntries" doc:"most files and folders of an image" min:"1"`
 	Reserve         probes.Bytes `key:"reserve" doc:"what has to stay free on the file system of the state folder"`

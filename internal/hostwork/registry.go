@@ -8,11 +8,12 @@ import (
 	"github.com/fettle-dev/fettle/internal/config"
 	"github.com/fettle-dev/fettle/internal/hostfs"
 	"github.com/fettle-dev/fettle/internal/packages/image"
+	"github.com/fettle-dev/fettle/internal/packages/image/nodeconfig"
 )
 
 // registry is where the configuration says that images come from. Credentials that a cluster hands over come first.
 func registry(c config.Images, host *hostfs.Root, version string, ordered *orders) image.Registry {
-	r := image.Registry{Agent: "fettle-nodeagent/" + version}
+	r := image.Registry{Agent: "fettle-nodeagent/" + version, Node: nodeconfig.Node{Host: host, CAFile: c.CAFile, TrustOnly: c.IgnoreNode}}
 	for _, m := range c.Mirrors {
 		r.Mirrors = append(r.Mirrors, image.Mirror{Registry: m.Registry, Endpoint: m.Endpoint})
 	}

@@ -1,62 +1,109 @@
 package image
 
 import (
+	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"net"
+	"path"
 	"slices"
 	"strings"
 
 	"github.com/google/go-containerregistry/pkg/authn"
+	"github.com/google/go-containerregistry/pkg/name"
 )
 
-// Credentials of registries. The zero value has none.
+// Credentials holds the credentials of registries. The zero value has none.
 type Credentials struct {
-	entries []entry
+	entries []entry // the most specific first
 }
 
-// entry is for a registry, or for the repositories below a path in it.
 type entry struct {
-	at   string
+	key  string
 	auth authn.AuthConfig
 }
 
-// ReadCredentials reads the form of ~/.docker/config.json, which pull secrets have too. An error does not show them.
+// ReadCredentials reads the format of ~/.docker/config.json, which pull secrets have too. Its errors never contain a secret.
 func ReadCredentials(content []byte) (Credentials, error) {
 	var file struct {
 		Auths map[string]json.RawMessage `json:"auths"`
 	}
 	if json.Unmarshal(content, &file) != nil {
-		return Credentials{}, fmt.Errorf("read pull credentials: not of the form {\"auths\": {…}}")
+		return Credentials{}, errors.New(`read pull credentials: not of the form {"auths": {…}}`)
 	}
-	var c Credentials
-	for at, raw := range file.Auths {
-		e := entry{at: bare(at)}
-		if json.Unmarshal(raw, &e.auth) != nil {
-			return Credentials{}, fmt.Errorf("read pull credentials: those of %s are malformed", at)
+	auths := map[string]authn.AuthConfig{}
+	for key, raw := range file.Auths {
+		var auth authn.AuthConfig
+		if json.Unmarshal(raw, &auth) != nil {
+			return Credentials{}, fmt.Errorf("read pull credentials: those of %s are malformed", key)
 		}
-		c.entries = append(c.entries, e)
+		auths[key] = auth
 	}
-	slices.SortFunc(c.entries, func(a, b entry) int { return len(b.at) - len(a.at) })
-	return c, nil
+	return NewCredentials(auths), nil
 }
 
-// bare leaves of an address what repositories' names begin with.
-func bare(at string) string {
-	at = strings.TrimPrefix(strings.TrimPrefix(at, "https://"), "http://")
-	at = strings.TrimSuffix(at, "/")
-	if host, path, _ := strings.Cut(at, "/"); path == "v1" || path == "v2" {
-		return host
+// NewCredentials returns the credentials in auths, whose keys are patterns for Matches.
+func NewCredentials(auths map[string]authn.AuthConfig) Credentials {
+	var c Credentials
+	for key, auth := range auths {
+		c.entries = append(c.entries, entry{key: key, auth: auth})
 	}
-	return at
+	// In reverse order a longer path precedes its prefix, and a name precedes a wildcard.
+	slices.SortFunc(c.entries, func(a, b entry) int {
+		return cmp.Or(strings.Compare(normalizeKey(b.key), normalizeKey(a.key)), strings.Compare(a.key, b.key))
+	})
+	return c
 }
 
-// Resolve finds the credentials for a repository: the longest address that its name begins with. It makes Credentials an
-// authn.Keychain.
+// Resolve returns the most specific credentials that match a repository. It implements authn.Keychain.
 func (c Credentials) Resolve(target authn.Resource) (authn.Authenticator, error) {
 	for _, e := range c.entries {
-		if rest, ok := strings.CutPrefix(target.String(), e.at); ok && (rest == "" || rest[0] == '/') {
+		if Matches(e.key, target.String()) {
 			return authn.FromConfig(e.auth), nil
 		}
 	}
 	return authn.Anonymous, nil
+}
+
+// Matches reports whether a key of a pull secret matches a full repository name. As in the kubelet, each label of the host name may
+// be a glob, the ports must be equal, and the key's path is a prefix. Unlike in the kubelet, the prefix must end at a slash, so
+// that the credentials of example.com/team are not used for example.com/team2.
+func Matches(key, repository string) bool {
+	keyAddress, keyPath, _ := strings.Cut(normalizeKey(key), "/")
+	address, repositoryPath, _ := strings.Cut(repository, "/")
+	keyLabels, keyPort := splitAddress(keyAddress)
+	labels, port := splitAddress(Namespace(address))
+	labelMatches := func(pattern, label string) bool {
+		matches, _ := path.Match(pattern, label) // an invalid pattern matches nothing
+		return matches
+	}
+	return keyPort == port && slices.EqualFunc(keyLabels, labels, labelMatches) &&
+		(keyPath == "" || strings.HasPrefix(repositoryPath+"/", keyPath+"/"))
+}
+
+// normalizeKey removes the scheme and the API version from a key, and gives Docker Hub one name.
+func normalizeKey(key string) string {
+	key = strings.TrimPrefix(strings.TrimPrefix(key, "https://"), "http://")
+	address, rest, _ := strings.Cut(key, "/")
+	if version, below, _ := strings.Cut(rest, "/"); version == "v1" || version == "v2" {
+		rest = below
+	}
+	return strings.TrimSuffix(Namespace(address)+"/"+rest, "/")
+}
+
+func splitAddress(address string) (labels []string, port string) {
+	host, port, err := net.SplitHostPort(address)
+	if err != nil {
+		host = strings.Trim(address, "[]")
+	}
+	return strings.Split(strings.ToLower(host), "."), port
+}
+
+// Namespace returns the name by which Kubernetes and containerd know a registry. Only Docker Hub has several.
+func Namespace(registry string) string {
+	if registry == name.DefaultRegistry || registry == "registry-1.docker.io" {
+		return "docker.io"
+	}
+	return registry
 }

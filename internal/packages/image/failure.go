@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/google/go-containerregistry/pkg/v1/remote/transport"
 
@@ -24,6 +25,8 @@ type Failure struct {
 	// Image that was wanted.
 	Image string
 	Err   error
+	// RetryAfter is how long the registry asked to be left alone. It is zero if the registry did not ask.
+	RetryAfter time.Duration
 }
 
 func (f *Failure) Error() string { return fmt.Sprintf("image %s: %v", f.Image, f.Err) }
@@ -78,7 +81,11 @@ func failure(image string, err error) error {
 	if errors.Is(err, context.Canceled) {
 		return err
 	}
-	return &Failure{Reason: reasonOf(err), Image: image, Err: err}
+	f := &Failure{Reason: reasonOf(err), Image: image, Err: err}
+	if busy, ok := errors.AsType[*busyError](err); ok {
+		f.Reason, f.RetryAfter = Unreachable, busy.retryAfter
+	}
+	return f
 }
 
 func reasonOf(err error) string {

@@ -2,16 +2,20 @@ package image
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
 	"runtime"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/google/go-containerregistry/pkg/authn"
 	"github.com/google/go-containerregistry/pkg/name"
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/remote"
+	"github.com/google/go-containerregistry/pkg/v1/remote/transport"
 )
 
 // Registry is where images come from.
@@ -19,6 +23,8 @@ type Registry struct {
 	Mirrors []Mirror
 	// Credentials gives those of registries, e.g. Credentials; nil: there are none.
 	Credentials authn.Keychain
+	// Node provides the node's trust store, mirrors and credentials. Nil uses only the trust store of this process.
+	Node Node
 	// Transport makes the requests; nil for the usual one.
 	Transport http.RoundTripper
 	// Patience is how long a registry may send nothing before it is given up; zero for DefaultPatience.
@@ -42,49 +48,91 @@ type Image struct {
 // Platform is the kind of machine that images are for.
 var Platform = v1.Platform{OS: "linux", Architecture: runtime.GOARCH}
 
-// Find asks the mirrors and the registry for an image. Only its manifest is read.
+// Find reads the manifest of an image from the first mirror or registry that has it.
 func (r Registry) Find(ctx context.Context, ref Reference) (*Image, error) {
-	places, err := ref.places(r.Mirrors)
+	endpoints, err := r.endpoints(ref)
 	if err != nil {
 		return nil, failure(ref.String(), err)
 	}
 	var tried []error
-	for _, at := range places {
-		found, err := r.at(ctx, at)
+	for _, e := range endpoints {
+		found, err := r.findAt(ctx, e)
 		if err == nil {
 			found.Name = ref.String()
 			return found, nil
 		}
-		if len(places) > 1 {
-			err = fmt.Errorf("at %s: %w", at.Context().RegistryStr(), err)
+		if len(endpoints) > 1 {
+			err = fmt.Errorf("at %s: %w", e.ref.Context().RegistryStr(), err)
 		}
 		tried = append(tried, err)
 		if ctx.Err() != nil {
 			break
 		}
 	}
-	// The registry itself, asked last, decides on the reason.
-	return nil, failure(ref.String(), last(tried))
+	return nil, failure(ref.String(), combine(tried))
 }
 
-// last keeps the reason of the last error and the words of all.
-func last(tried []error) error {
-	return &several{text: errors.Join(tried...).Error(), end: tried[len(tried)-1]}
-}
-
-type several struct {
-	text string
-	end  error
-}
-
-func (s *several) Error() string { return s.text }
-func (s *several) Unwrap() error { return s.end }
-
-func (r Registry) at(ctx context.Context, ref name.Reference) (*Image, error) {
-	options := []remote.Option{remote.WithContext(ctx), remote.WithPlatform(Platform), remote.WithTransport(r.transport())}
-	if r.Credentials != nil {
-		options = append(options, remote.WithAuthFromKeychain(r.Credentials))
+// combine returns an error with the text of all attempts. The last attempt decides the reason, unless an earlier one met a busy
+// server: that server may have the image, so the image is not at fault.
+func combine(attempts []error) error {
+	deciding := attempts[len(attempts)-1]
+	for _, err := range attempts {
+		if _, busy := errors.AsType[*busyError](err); busy {
+			deciding = err
+		}
 	}
+	return &combined{text: errors.Join(attempts...).Error(), deciding: deciding}
+}
+
+type combined struct {
+	text     string
+	deciding error
+}
+
+func (c *combined) Error() string { return c.text }
+func (c *combined) Unwrap() error { return c.deciding }
+
+// findAt tries the configured credentials, or none, and then those of the node. So a public image needs no plugin, and expired
+// credentials on the node do not block it.
+func (r Registry) findAt(ctx context.Context, e endpoint) (*Image, error) {
+	roundTripper, err := r.transport(e)
+	if err != nil {
+		return nil, err
+	}
+	auth := authn.Anonymous
+	if r.Credentials != nil {
+		if auth, err = authn.Resolve(ctx, r.Credentials, e.ref.Context()); err != nil {
+			return nil, err
+		}
+	}
+	found, err := r.get(ctx, e.ref, roundTripper, auth)
+	if r.Node == nil || !credentialsMayHelp(err) {
+		return found, err
+	}
+	others, lookupErr := r.Node.Credentials(ctx, e.ref.Context())
+	for _, auth := range others {
+		if found, err = r.get(ctx, e.ref, roundTripper, auth); !credentialsMayHelp(err) {
+			return found, err
+		}
+	}
+	if lookupErr != nil {
+		return nil, combine([]error{lookupErr, err})
+	}
+	return nil, err
+}
+
+// credentialsMayHelp reports whether a request might succeed with other credentials. Some registries hide private images
+// behind 404, and some limit the rate of anonymous requests.
+func credentialsMayHelp(err error) bool {
+	if busy, ok := errors.AsType[*busyError](err); ok {
+		return busy.code == http.StatusTooManyRequests
+	}
+	response, ok := errors.AsType[*transport.Error](err)
+	return ok && slices.Contains([]int{http.StatusUnauthorized, http.StatusForbidden, http.StatusNotFound}, response.StatusCode)
+}
+
+func (r Registry) get(ctx context.Context, ref name.Reference, roundTripper http.RoundTripper, auth authn.Authenticator) (*Image, error) {
+	options := []remote.Option{remote.WithContext(ctx), remote.WithPlatform(Platform), remote.WithTransport(roundTripper), remote.WithAuth(auth)}
 	if r.Agent != "" {
 		options = append(options, remote.WithUserAgent(r.Agent))
 	}
@@ -92,9 +140,15 @@ func (r Registry) at(ctx context.Context, ref name.Reference) (*Image, error) {
 	if err != nil {
 		return nil, err
 	}
-	content, err := found.Image()
+	content, err := found.Image() // for an index, this requests the manifest of our platform
 	if err != nil {
-		return nil, faultf(NotFound, "no image for %s: %w", Platform, err)
+		if strings.HasPrefix(err.Error(), "no child with platform") || errors.Is(err, remote.ErrSchema1) { // the library has no type for the first
+			return nil, faultf(NotFound, "no image for %s: %w", Platform, err)
+		}
+		if _, invalid := errors.AsType[*json.SyntaxError](err); invalid {
+			return nil, faultf(Malformed, "index: %w", err)
+		}
+		return nil, err
 	}
 	return newImage(found.Digest, content)
 }

@@ -1,9 +1,6 @@
 package image
 
 import (
-	"fmt"
-	"strings"
-
 	"github.com/google/go-containerregistry/pkg/name"
 )
 
@@ -25,10 +22,7 @@ func (r Reference) String() string {
 }
 
 func (r Reference) parse() (name.Reference, error) {
-	ref, err := name.ParseReference(r.String(), name.StrictValidation)
-	if err != nil && r.Digest == "" { // a repository without a registry is one of the default registry
-		ref, err = name.ParseReference(r.String(), name.WeakValidation)
-	}
+	ref, err := name.ParseReference(r.String()) // a name without a registry is one of Docker Hub
 	if err != nil {
 		return nil, faultf(NotFound, "not the name of an image: %w", err)
 	}
@@ -41,25 +35,4 @@ type Mirror struct {
 	Registry string
 	// Endpoint takes the registry's place in names, e.g. mirror.example.com:5000 or mirror.example.com/ghcr.
 	Endpoint string
-}
-
-// places gives the references to try in turn: those of mirrors, then the image's own.
-func (r Reference) places(mirrors []Mirror) ([]name.Reference, error) {
-	own, err := r.parse()
-	if err != nil {
-		return nil, err
-	}
-	var all []name.Reference
-	for _, m := range mirrors {
-		if m.Registry != "" && m.Registry != own.Context().RegistryStr() {
-			continue
-		}
-		there := Reference{Repository: strings.TrimSuffix(m.Endpoint, "/") + "/" + own.Context().RepositoryStr(), Version: r.Version, Digest: r.Digest}
-		ref, err := there.parse()
-		if err != nil {
-			return nil, fmt.Errorf("mirror %s: %w", m.Endpoint, err)
-		}
-		all = append(all, ref)
-	}
-	return append(all, own), nil
 }

@@ -7,8 +7,6 @@ import (
 	"net/http"
 	"sync/atomic"
 	"time"
-
-	"github.com/google/go-containerregistry/pkg/v1/remote"
 )
 
 // DefaultPatience is how long a registry may send nothing.
@@ -19,17 +17,6 @@ const DefaultPatience = time.Minute
 type impatient struct {
 	next     http.RoundTripper
 	patience time.Duration
-}
-
-func (r Registry) transport() http.RoundTripper {
-	t := impatient{next: r.Transport, patience: r.Patience}
-	if t.next == nil {
-		t.next = remote.DefaultTransport
-	}
-	if t.patience <= 0 {
-		t.patience = DefaultPatience
-	}
-	return t
 }
 
 // RoundTrip makes a request. See http.RoundTripper.

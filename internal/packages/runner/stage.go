@@ -129,13 +129,15 @@ func (s *run) bring(ctx context.Context) (release func(), err error) {
 			return release, nil
 		}
 		var f *image.Failure
+		var retryAfter time.Duration
 		if errors.As(err, &f) {
 			if f.OfImage() {
 				return func() {}, f
 			}
+			retryAfter = f.RetryAfter
 			s.tell(Note{Reason: f.Reason, Message: f.Error(), At: time.Now()})
 		}
-		if !pause(ctx, wait) {
+		if !pause(ctx, max(wait, retryAfter)) {
 			return func() {}, context.Cause(ctx)
 		}
 	}

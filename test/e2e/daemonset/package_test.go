@@ -2,10 +2,12 @@ package daemonset
 
 import (
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"fmt"
 	"io"
 	"log"
+	"net"
 	"net/http/httptest"
 	"os"
 	"os/exec"
@@ -18,6 +20,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/remote"
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/client-go/util/cert"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
@@ -110,7 +113,8 @@ func node(n *corev1.Node, condition string) corev1.ConditionStatus {
 	return ""
 }
 
-// serveLimits serves the package's image on loopback, which the machine reaches as 10.0.2.2.
+// serveLimits serves the package's image on loopback, which the machine reaches as 10.0.2.2. The registry has TLS with a
+// private CA that only the machine's trust store has.
 func (w *world) serveLimits(t *testing.T) (port string) {
 	t.Helper()
 	folder := t.TempDir()
@@ -132,13 +136,21 @@ func (w *world) serveLimits(t *testing.T) (port string) {
 	if out, err := exec.CommandContext(t.Context(), w.Path("bin/tools/image"), "--output", archive, "--tag", "fettle.dev/limits:1.0.0", "--folder", folder+"=/skyhook-package").CombinedOutput(); err != nil {
 		t.Fatalf("make the package's image: %v\n%s", err, out)
 	}
-	server := httptest.NewServer(registry.New(registry.Logger(log.New(io.Discard, "", 0))))
+	certificate, key, err := cert.GenerateSelfSignedCertKey("10.0.2.2", []net.IP{net.IPv4(127, 0, 0, 1)}, nil)
+	must(t, err)
+	pair, err := tls.X509KeyPair(certificate, key)
+	must(t, err)
+	server := httptest.NewUnstartedServer(registry.New(registry.Logger(log.New(io.Discard, "", 0))))
+	server.TLS = &tls.Config{Certificates: []tls.Certificate{pair}}
+	server.StartTLS()
 	t.Cleanup(server.Close)
+	const trustStore = "/etc/ssl/certs/ca-certificates.crt"
+	w.guest(t, "sh", "-c", `printf %s "$1" >> `+trustStore, "sh", string(certificate))
 	port = server.URL[strings.LastIndex(server.URL, ":")+1:]
 	image, err := tarball.ImageFromPath(archive, nil)
 	must(t, err)
 	at, err := name.ParseReference("127.0.0.1:" + port + "/limits:1.0.0")
 	must(t, err)
-	must(t, remote.Write(at, image, remote.WithContext(t.Context())))
+	must(t, remote.Write(at, image, remote.WithContext(t.Context()), remote.WithTransport(server.Client().Transport)))
 	return port
 }

@@ -1,0 +1,78 @@
+package hostlayout_test
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/fettle-dev/fettle/internal/hostfs"
+	"github.com/fettle-dev/fettle/internal/hostlayout"
+)
+
+func hostWith(t *testing.T, files map[string]string) *hostfs.Root {
+	t.Helper()
+	host, err := hostfs.Open(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { host.Close() })
+	for file, content := range files {
+		if err := os.MkdirAll(filepath.Dir(host.Path(file)), 0o755); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(host.Path(file), []byte(content), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return host
+}
+
+func TestContainerdImports(t *testing.T) {
+	const cri = "[plugins.'io.containerd.grpc.v1.cri'"
+	got := hostlayout.ReadContainerd(hostWith(t, map[string]string{
+		"/etc/containerd/config.toml":      "imports = ['/etc/containerd/conf.d/*.toml', 'missing.toml']\n" + cri + ".cni]\nconf_dir = '/main/net.d'\nbin_dir = '/main/bin'",
+		"/etc/containerd/conf.d/10.toml":   cri + ".cni]\nbin_dir = '/first/bin'",
+		"/etc/containerd/conf.d/20.toml":   "imports = ['../registry.toml', '../config.toml']\n" + cri + ".cni]\nbin_dir = '/second/bin'",
+		"/etc/containerd/conf.d/30.toml":   "not TOML",
+		"/etc/containerd/conf.d/40.backup": cri + ".cni]\nbin_dir = '/backup/bin'",
+		"/etc/containerd/registry.toml":    cri + ".registry]\nconfig_path = '/a:/b/'",
+	}))
+	want := hostlayout.Containerd{CNIConfigDir: "/main/net.d", CNIBinDirs: []string{"/second/bin"}, RegistryDirs: []string{"/a", "/b"}}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
+	}
+}
+
+func TestKubeletFlags(t *testing.T) {
+	const (
+		flags  = "kubelet\x00--root-dir=/old\x00--root-dir\x00/data/\x00--image-credential-provider-config=/c.yaml\x00--image-credential-provider-bin-dir=/bin\x00"
+		onHost = "Name:\tkubelet\nUmask:\t0022\nUid:\t0\t0\t0\t0\nNSpid:\t7\nNSpgid:\t7\n"
+	)
+	defaults := hostlayout.Kubelet{RootDir: "/var/lib/kubelet"}
+	for _, tc := range []struct {
+		name, status, cmdline string
+		want                  hostlayout.Kubelet
+	}{
+		{"the host's kubelet", onHost, flags, hostlayout.Kubelet{RootDir: "/data", ProviderConfig: "/c.yaml", ProviderDir: "/bin"}},
+		{"a relative path and a flag without a value", onHost, "kubelet\x00--root-dir=data\x00--image-credential-provider-config", defaults},
+		{"a process in a pod", "Name:\tkubelet\nUid:\t0\t0\t0\t0\nNSpid:\t7\t1\n", flags, defaults},
+		{"a process of a user", "Name:\tkubelet\nUid:\t1000\t0\t0\t0\nNSpid:\t7\n", flags, defaults},
+		{"another program", "Name:\tkubelet-wrapper\nUid:\t0\t0\t0\t0\nNSpid:\t7\n", flags, defaults},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			if got := hostlayout.ReadKubelet(hostWith(t, map[string]string{"/proc/7/status": tc.status, "/proc/7/cmdline": tc.cmdline})); got != tc.want {
+				t.Errorf("got %+v, want %+v", got, tc.want)
+			}
+		})
+	}
+}
+
+func TestK3sHasItsOwnProviderPaths(t *testing.T) {
+	const config = "/var/lib/rancher/credentialprovider/config.yaml"
+	got := hostlayout.ReadKubelet(hostWith(t, map[string]string{config: ""}))
+	if got.ProviderConfig != config || got.ProviderDir != "/var/lib/rancher/credentialprovider/bin" {
+		t.Errorf("got %+v", got)
+	}
+}

@@ -1,0 +1,54 @@
+package nodeconfig
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path"
+
+	"github.com/google/go-containerregistry/pkg/authn"
+	"github.com/google/go-containerregistry/pkg/name"
+
+	"github.com/fettle-dev/fettle/internal/hostlayout"
+	"github.com/fettle-dev/fettle/internal/packages/image"
+)
+
+// Credentials returns what the kubelet would try for a repository: the entries of Docker's config.json, then those of its
+// credential provider plugins. A source that fails does not hide the others; its error is returned with them.
+func (n Node) Credentials(ctx context.Context, repository name.Repository) ([]authn.Authenticator, error) {
+	if n.TrustOnly {
+		return nil, nil
+	}
+	kubelet := hostlayout.ReadKubelet(n.Host)
+	fromFiles, filesErr := n.dockerCredentials(kubelet.RootDir)
+	fromPlugins, pluginsErr := n.pluginCredentials(ctx, kubelet, repository)
+	var found []authn.Authenticator
+	for _, credentials := range append(fromFiles, fromPlugins...) {
+		if auth, err := credentials.Resolve(repository); err == nil && auth != authn.Anonymous {
+			found = append(found, auth)
+		}
+	}
+	return found, errors.Join(filesErr, pluginsErr)
+}
+
+func (n Node) dockerCredentials(kubeletRoot string) (all []image.Credentials, errs error) {
+	for _, dir := range []string{kubeletRoot, "/root/.docker", "/.docker"} {
+		file := path.Join(dir, "config.json")
+		content, err := n.Host.ReadFile(file)
+		if errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		if err != nil {
+			errs = errors.Join(errs, err)
+			continue
+		}
+		credentials, err := image.ReadCredentials(trimBOM(content))
+		if err != nil {
+			errs = errors.Join(errs, fmt.Errorf("%s: %w", file, err))
+			continue
+		}
+		all = append(all, credentials)
+	}
+	return all, errs
+}
