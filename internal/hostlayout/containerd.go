@@ -12,15 +12,15 @@ import (
 
 // Containerd holds the settings of containerd that Fettle uses. All paths are absolute.
 type Containerd struct {
-	// CNIConfigDir and CNIBinDirs are empty if the configuration does not set them.
-	CNIConfigDir string
-	CNIBinDirs   []string
+	CNI CNIDirs
+	// Root holds the images. It is empty if the configuration does not set it.
+	Root string
 	// RegistryDirs hold a subdirectory with a hosts.toml for each registry.
 	RegistryDirs []string
 }
 
-// maxContainerdFiles limits how many files ReadContainerd reads, imports included.
-const maxContainerdFiles = 64
+// maxConfigFiles limits how many files of one configuration are read, imports included.
+const maxConfigFiles = 64
 
 // ReadContainerd reads the configuration of the containerd that runs the host's pods, with its imports. A setting in a later
 // file replaces one in an earlier file. It ignores files that are missing or invalid, and those of a containerd that does not
@@ -28,38 +28,23 @@ const maxContainerdFiles = 64
 func ReadContainerd(host *hostfs.Root) Containerd {
 	c := Containerd{RegistryDirs: slices.Clone(defaultRegistryDirs)}
 	var files []string
+	socket := RuntimeSocket(host)
 	for _, config := range containerdConfigs {
-		if _, err := host.Stat(config.file); err == nil && !runsAnotherThan(host, config.socket) {
+		if _, err := host.Stat(config.file); err == nil && (socket == "" || socket == config.socket) {
 			files = []string{config.file}
 			break
 		}
 	}
-	for i := 0; i < min(len(files), maxContainerdFiles); i++ {
+	for i := 0; i < min(len(files), maxConfigFiles); i++ {
 		var file containerdFile
 		content, err := host.ReadFile(files[i])
 		if err != nil || toml.Unmarshal(content, &file) != nil {
 			continue
 		}
 		file.applyTo(&c)
-		for _, pattern := range file.Imports {
-			for _, imported := range glob(host, path.Dir(files[i]), pattern) {
-				if !slices.Contains(files, imported) {
-					files = append(files, imported)
-				}
-			}
-		}
+		files = appendMatches(files, host, path.Dir(files[i]), file.Imports)
 	}
 	return c
-}
-
-// runsAnotherThan reports whether another runtime than the one with this socket runs the pods.
-func runsAnotherThan(host *hostfs.Root, own string) bool {
-	for _, socket := range runtimeSockets {
-		if _, err := host.Stat(socket); err == nil {
-			return socket != own
-		}
-	}
-	return false
 }
 
 // glob returns the files that match a pattern, sorted. A relative pattern starts at dir. Only its last element may have wildcards.
@@ -79,6 +64,7 @@ func glob(host *hostfs.Root, dir, pattern string) (files []string) {
 // containerdFile is one config.toml. The name of the CRI plugin depends on the version of the format.
 type containerdFile struct {
 	Imports []string
+	Root    string
 	Plugins struct {
 		V1        criPlugin `toml:"cri"`
 		V2        criPlugin `toml:"io.containerd.grpc.v1.cri"`
@@ -99,13 +85,11 @@ type criPlugin struct {
 }
 
 func (f containerdFile) applyTo(c *Containerd) {
+	if path.IsAbs(f.Root) {
+		c.Root = path.Clean(f.Root)
+	}
 	for _, plugin := range []criPlugin{f.Plugins.V1, f.Plugins.V2, f.Plugins.V3Runtime, f.Plugins.V3Images} {
-		if path.IsAbs(plugin.CNI.ConfDir) {
-			c.CNIConfigDir = path.Clean(plugin.CNI.ConfDir)
-		}
-		if dirs := absolute(append(plugin.CNI.BinDirs, plugin.CNI.BinDir)); len(dirs) > 0 {
-			c.CNIBinDirs = dirs
-		}
+		c.CNI.override(plugin.CNI.ConfDir, append(plugin.CNI.BinDirs, plugin.CNI.BinDir))
 		if dirs := absolute(strings.Split(plugin.Registry.ConfigPath, ":")); len(dirs) > 0 {
 			c.RegistryDirs = dirs
 		}

@@ -1,8 +1,10 @@
 package hostlayout_test
 
 import (
+	"maps"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -39,7 +41,7 @@ func TestContainerdImports(t *testing.T) {
 		"/etc/containerd/conf.d/40.backup": cri + ".cni]\nbin_dir = '/backup/bin'",
 		"/etc/containerd/registry.toml":    cri + ".registry]\nconfig_path = '/a:/b/'",
 	}))
-	want := hostlayout.Containerd{CNIConfigDir: "/main/net.d", CNIBinDirs: []string{"/second/bin"}, RegistryDirs: []string{"/a", "/b"}}
+	want := hostlayout.Containerd{CNI: hostlayout.CNIDirs{ConfigDir: "/main/net.d", BinDirs: []string{"/second/bin"}}, RegistryDirs: []string{"/a", "/b"}}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
@@ -62,7 +64,7 @@ func TestKubeletFlags(t *testing.T) {
 		{"another program", "Name:\tkubelet-wrapper\nUid:\t0\t0\t0\t0\nNSpid:\t7\n", flags, defaults},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			if got := hostlayout.ReadKubelet(hostWith(t, map[string]string{"/proc/7/status": tc.status, "/proc/7/cmdline": tc.cmdline})); got != tc.want {
+			if got := hostlayout.ReadKubelet(hostWith(t, map[string]string{"/proc/7/comm": strings.Fields(tc.status)[1] + "\n", "/proc/7/status": tc.status, "/proc/7/cmdline": tc.cmdline})); got != tc.want {
 				t.Errorf("got %+v, want %+v", got, tc.want)
 			}
 		})
@@ -74,5 +76,42 @@ func TestK3sHasItsOwnProviderPaths(t *testing.T) {
 	got := hostlayout.ReadKubelet(hostWith(t, map[string]string{config: ""}))
 	if got.ProviderConfig != config || got.ProviderDir != "/var/lib/rancher/credentialprovider/bin" {
 		t.Errorf("got %+v", got)
+	}
+}
+
+func TestCNIDirsFollowTheRuntimeThatRunsThePods(t *testing.T) {
+	const containerd = "[plugins.cri.cni]\nconf_dir = "
+	files := map[string]string{
+		"/etc/containerd/config.toml":                     containerd + "'/containerd'",
+		"/etc/k0s/containerd.toml":                        containerd + "'/k0s'",
+		"/var/snap/microk8s/current/args/containerd.toml": containerd + "'/microk8s'",
+		"/etc/crio/crio.conf":                             "[crio.network]\nnetwork_dir = '/old'",
+		"/etc/crio/crio.conf.d/00-default":                "[crio.network]\nnetwork_dir = '/crio/'",
+		"/run/containerd/containerd.sock":                 "", // Docker's, where there is another
+	}
+	for socket, want := range map[string]string{
+		"/run/containerd/containerd.sock": "/containerd", "/run/k0s/containerd.sock": "/k0s",
+		"/var/snap/microk8s/common/run/containerd.sock": "/microk8s", "/run/crio/crio.sock": "/crio",
+	} {
+		tree := maps.Clone(files)
+		tree[socket] = ""
+		host := hostWith(t, tree)
+		if got := hostlayout.RuntimeSocket(host); got != socket {
+			t.Errorf("socket %s, want %s", got, socket)
+		}
+		if got := hostlayout.ReadCNIDirs(host).ConfigDir; got != want {
+			t.Errorf("with %s: directory %q, want %s", socket, got, want)
+		}
+	}
+}
+
+func TestLibraryDirs(t *testing.T) {
+	got := hostlayout.LibraryDirs(hostWith(t, map[string]string{
+		"/etc/ld.so.conf":          "# /commented\n/first\r\ninclude ld.so.conf.d/*.conf\n",
+		"/etc/ld.so.conf.d/a.conf": "/usr/lib/nvidia/tesla/ # driver\nrelative\ninclude /etc/ld.so.conf\n",
+		"/etc/ld.so.conf.d/a.bak":  "/backup\n",
+	}))
+	if diff := cmp.Diff([]string{"/first", "/usr/lib/nvidia/tesla"}, got); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
 	}
 }

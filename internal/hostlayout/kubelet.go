@@ -2,9 +2,13 @@ package hostlayout
 
 import (
 	"cmp"
+	"errors"
+	"io/fs"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/fettle-dev/fettle/internal/hostfs"
 )
@@ -20,11 +24,11 @@ type Kubelet struct {
 
 // ReadKubelet reads the command line of the running kubelet. It returns the defaults if no kubelet is running.
 func ReadKubelet(host *hostfs.Root) Kubelet {
-	args := kubeletArgs(host)
+	flags := KubeletFlags(host)
 	k := Kubelet{
-		RootDir:        cmp.Or(pathFlag(args, "root-dir"), defaultKubeletRoot),
-		ProviderConfig: pathFlag(args, "image-credential-provider-config"),
-		ProviderDir:    pathFlag(args, "image-credential-provider-bin-dir"),
+		RootDir:        cmp.Or(cleanAbsolute(flags["root-dir"]), defaultKubeletRoot),
+		ProviderConfig: cleanAbsolute(flags["image-credential-provider-config"]),
+		ProviderDir:    cleanAbsolute(flags["image-credential-provider-bin-dir"]),
 	}
 	if k.ProviderConfig != "" && k.ProviderDir != "" {
 		return k
@@ -35,38 +39,82 @@ func ReadKubelet(host *hostfs.Root) Kubelet {
 	return Kubelet{RootDir: k.RootDir}
 }
 
-// hostKubelet matches the status file of a process named kubelet that runs as root in the host's PID namespace. Any pod or user
-// can give a process that name, and the kubelet's flags select binaries that the agent runs.
-var hostKubelet = regexp.MustCompile(`(?ms)\AName:\tkubelet$.*^Uid:\t0\t0\t.*^NSpid:\t\d+$`)
+// podVolume matches the mount points of volumes below any root directory of the kubelet.
+var podVolume = regexp.MustCompile(`/pods/[^/]+/(volumes|volume-subpaths|volumeDevices)/|/plugins/kubernetes\.io/`)
 
-func kubeletArgs(host *hostfs.Root) []string {
+// IsPodVolume reports whether a mount point is one at which the kubelet or a CSI driver mounts a pod's volume.
+func IsPodVolume(mountpoint string) bool { return podVolume.MatchString(mountpoint) }
+
+// lastKubelet is the directory in /proc where the kubelet was last found. It is only a hint, which saves listing all processes.
+var lastKubelet atomic.Value
+
+// KubeletFlags returns the flags of the running kubelet, by their names without dashes. It returns nil if no kubelet is running.
+func KubeletFlags(host *hostfs.Root) map[string]string {
+	if dir, ok := lastKubelet.Load().(string); ok {
+		if flags, found := flagsOfProcess(host, dir); found {
+			return flags
+		}
+	}
 	entries, _ := host.ReadDir("/proc") // without /proc there is no kubelet to find
 	for _, entry := range entries {
 		if entry.Name()[0] < '0' || entry.Name()[0] > '9' {
 			continue
 		}
-		status, err := host.ReadFile(path.Join("/proc", entry.Name(), "status"))
-		if err != nil || !hostKubelet.Match(status) {
-			continue
-		}
-		if cmdline, err := host.ReadFile(path.Join("/proc", entry.Name(), "cmdline")); err == nil {
-			return strings.Split(string(cmdline), "\x00")
+		dir := path.Join("/proc", entry.Name())
+		if flags, found := flagsOfProcess(host, dir); found {
+			lastKubelet.Store(dir)
+			return flags
 		}
 	}
 	return nil
 }
 
-// pathFlag returns the last value of a flag, or "" if the flag is missing or its value is not an absolute path.
-func pathFlag(args []string, flag string) (value string) {
+// rootOnHost matches the status of a process that runs as root in the host's PID namespace.
+var rootOnHost = regexp.MustCompile(`(?ms)^Uid:\t0\t0\t.*^NSpid:\t\d+$`)
+
+func flagsOfProcess(host *hostfs.Root, dir string) (flags map[string]string, isKubelet bool) {
+	comm, _ := host.ReadFile(dir + "/comm") // the process may have exited
+	name := strings.TrimSpace(string(comm))
+	if name != "kubelet" && !slices.Contains(embeddedKubelets, name) {
+		return nil, false
+	}
+	cmdline, err := host.ReadFile(dir + "/cmdline")
+	if err != nil {
+		return nil, false
+	}
+	// Any pod or user can give a process this name, and the kubelet's flags select binaries that the agent runs. A host
+	// tree that is not a live /proc may have no status files.
+	status, err := host.ReadFile(dir + "/status")
+	if _, exists := host.Stat(dir); !rootOnHost.Match(status) && (!errors.Is(err, fs.ErrNotExist) || exists != nil) {
+		return nil, false
+	}
+	if name != "kubelet" {
+		return nil, true
+	}
+	return ParseFlags(strings.Split(string(cmdline), "\x00")), true
+}
+
+// ParseFlags returns the values of --name=value and --name value in a command line. The last value of a flag counts.
+func ParseFlags(args []string) map[string]string {
+	flags := map[string]string{}
 	for i, arg := range args {
-		if rest, ok := strings.CutPrefix(arg, "--"+flag+"="); ok {
-			value = rest
-		} else if arg == "--"+flag && i+1 < len(args) {
+		name, isFlag := strings.CutPrefix(arg, "--")
+		if !isFlag {
+			continue
+		}
+		name, value, joined := strings.Cut(name, "=")
+		if !joined && i+1 < len(args) {
 			value = args[i+1]
 		}
+		flags[name] = strings.Trim(value, `"'`)
 	}
-	if !path.IsAbs(value) {
+	return flags
+}
+
+// cleanAbsolute returns "" for a path that is not absolute.
+func cleanAbsolute(p string) string {
+	if !path.IsAbs(p) {
 		return ""
 	}
-	return path.Clean(value)
+	return path.Clean(p)
 }

@@ -4,24 +4,44 @@ package hostlayout
 const (
 	containerdSocket = "/run/containerd/containerd.sock"
 	rancherSocket    = "/run/k3s/containerd/containerd.sock"
+	k0sSocket        = "/run/k0s/containerd.sock"
+	microK8sSocket   = "/var/snap/microk8s/common/run/containerd.sock"
 	crioSocket       = "/run/crio/crio.sock"
 	dockerSocket     = "/run/cri-dockerd.sock"
 )
 
 // runtimeSockets are in order of precedence. The host's own containerd is last, because Docker runs it beside any other runtime.
-var runtimeSockets = []string{rancherSocket, crioSocket, dockerSocket, containerdSocket}
+var runtimeSockets = []string{rancherSocket, k0sSocket, microK8sSocket, crioSocket, dockerSocket, containerdSocket}
 
-// containerdConfigs are in order of precedence. k3s and RKE2 run their own containerd, even beside another.
+// containerdConfigs are in order of precedence. k3s, RKE2, k0s and MicroK8s run their own containerd, even beside another.
 var containerdConfigs = []struct{ file, socket string }{
 	{"/var/lib/rancher/k3s/agent/etc/containerd/config.toml", rancherSocket},
 	{"/var/lib/rancher/rke2/agent/etc/containerd/config.toml", rancherSocket},
+	{"/etc/k0s/containerd.toml", k0sSocket},
+	{"/var/snap/microk8s/current/args/containerd.toml", microK8sSocket},
+	{"/etc/cri/containerd.toml", containerdSocket}, // Talos
 	{"/etc/containerd/config.toml", containerdSocket},
 }
+
+const (
+	crioConfig  = "/etc/crio/crio.conf"
+	crioDropIns = "/etc/crio/crio.conf.d"
+)
+
+// defaultImageDirs are where runtimes keep images: containerd, CRI-O, k3s and RKE2, k0s, MicroK8s.
+var defaultImageDirs = []string{
+	"/var/lib/containerd", "/var/lib/containers/storage", "/var/lib/rancher", "/var/lib/k0s", "/var/snap/microk8s/common",
+}
+
+const podLogDir = "/var/log/pods"
+
+// embeddedKubelets are the names of processes that contain a kubelet and do not show its flags.
+var embeddedKubelets = []string{"k3s-server", "k3s-agent", "kubelite"}
 
 // defaultRegistryDirs are where containerd 2 searches for hosts.toml when its configuration has no config_path.
 var defaultRegistryDirs = []string{"/etc/containerd/certs.d", "/etc/docker/certs.d"}
 
-// defaultKubeletRoot is the default of the kubelet's --root-dir.
+// defaultKubeletRoot is the default of the kubelet's --root-dir. Every kubelet creates it, even one with another root.
 const defaultKubeletRoot = "/var/lib/kubelet"
 
 // k3s runs the kubelet inside its own process, so no command line shows these.
@@ -39,4 +59,9 @@ func TrustStores() []string {
 		"/etc/ssl/ca-bundle.pem",                            // SUSE
 		"/etc/ssl/cert.pem",                                 // Alpine
 	}
+}
+
+// dbusFiles show that the system bus is running or installed.
+var dbusFiles = []string{
+	"/run/dbus/system_bus_socket", "/usr/lib/systemd/system/dbus.socket", "/lib/systemd/system/dbus.socket", "/etc/systemd/system/dbus.socket",
 }

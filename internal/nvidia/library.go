@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+
+	"github.com/fettle-dev/fettle/internal/hostlayout"
 )
 
 // libraryName is how programs know the library: the link that its package and ldconfig make.
@@ -64,6 +66,9 @@ func (m *Machine) Libraries() []Library {
 				add(m.onHost(path.Join(root, folder, libraryName)))
 			}
 		}
+	}
+	for _, dir := range hostlayout.LibraryDirs(m.host) {
+		add(m.onHost(path.Join(dir, libraryName)))
 	}
 	for _, root := range []string{m.getenv(ownRootVariables[0]), m.getenv(ownRootVariables[1]), ownRoot} {
 		for _, folder := range libraryFolders {

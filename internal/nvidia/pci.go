@@ -43,7 +43,7 @@ func (d PCIDevice) PassedOn() bool { return slices.Contains(passing, d.Driver) }
 
 // Inventory is what of NVIDIA is on the bus, sorted by address.
 type Inventory struct {
-	// GPUs but for those that are passed on.
+	// GPUs but for those that are passed on or only drive a display.
 	GPUs []PCIDevice
 	// PassedOn to virtual machines.
 	PassedOn []PCIDevice
@@ -57,6 +57,8 @@ type identity int
 const (
 	foreign identity = iota
 	gpu
+	// vga is a GPU that can drive a display. Many of them compute too.
+	vga
 	nvswitch
 )
 
@@ -75,6 +77,7 @@ func (m *Machine) Inventory() (Inventory, error) {
 		return Inventory{}, err
 	}
 	var found Inventory
+	hasComputeGPU := slices.Contains(slices.Collect(maps.Values(identities)), gpu)
 	for _, address := range slices.Sorted(maps.Keys(identities)) {
 		what := identities[address]
 		if what == foreign {
@@ -90,6 +93,8 @@ func (m *Machine) Inventory() (Inventory, error) {
 			found.Switches = append(found.Switches, d)
 		case d.PassedOn():
 			found.PassedOn = append(found.PassedOn, d)
+		case what == vga && d.Driver != "nvidia" && (d.Driver != "" || hasComputeGPU):
+			// It drives the console: another driver has it, or it is left unused beside data center GPUs.
 		default:
 			found.GPUs = append(found.GPUs, d)
 		}
@@ -138,6 +143,9 @@ func (m *Machine) identityOf(address string) (identity, error) {
 	case classVGA, class3D:
 		if m.exists(at + "/" + hiddenVirtual) {
 			return foreign, nil
+		}
+		if strings.HasPrefix(class, classVGA) {
+			return vga, nil
 		}
 		return gpu, nil
 	case classBridge:

@@ -64,12 +64,12 @@ func (o ConfigOptions) Validate(fault func(what, allowed string, keys ...string)
 // A plugin is searched as libcni does: the first regular file of its name in binDirs. A file that cannot be read for
 // want of a right or because of an I/O error makes the check Unknown: it says nothing of the network.
 //
-// Folders that containerd's configuration names, as with GKE, k3s and Debian, stand in place of the usual ones.
+// Directories in the configuration of containerd or CRI-O replace the default ones.
 var Config = probes.Define(probes.Kind{
 	Name:        "cni-config",
 	Condition:   "fettle.dev/NetworkReady",
 	Description: "Parses the CNI configuration that the container runtime would take, and looks for the plugin binaries it names.",
-	Reads:       "containerd's config.toml, the first configuration in configDir, and the modes of its plugins in binDirs",
+	Reads:       "the configuration of containerd or CRI-O, the first configuration in configDir, and the modes of its plugins in binDirs",
 	Needs:       "root, where those are root's alone",
 	Costs:       "a listing and a few small files",
 	Reasons:     configReasons,
@@ -83,7 +83,7 @@ type look struct {
 	ConfigOptions
 }
 
-func (l look) Run(context.Context) health.Result { return l.asContainerd().judge() }
+func (l look) Run(context.Context) health.Result { return l.withRuntimeDirs().judge() }
 
 func (l look) judge() health.Result {
 	files, err := l.candidates()

@@ -10,14 +10,14 @@ func usualFolders() ConfigOptions {
 	return ConfigOptions{ConfigDir: "/etc/cni/net.d", BinDirs: []string{"/opt/cni/bin", "/usr/lib/cni"}}
 }
 
-// asContainerd replaces the default directories with those in containerd's configuration. It keeps directories that the user set.
-func (l look) asContainerd() look {
-	usual, containerd := usualFolders(), hostlayout.ReadContainerd(l.host)
-	if containerd.CNIConfigDir != "" && l.ConfigDir == usual.ConfigDir {
-		l.ConfigDir = containerd.CNIConfigDir
+// withRuntimeDirs replaces the default directories with those in the runtime's configuration. It keeps directories that the user set.
+func (l look) withRuntimeDirs() look {
+	usual, configured := usualFolders(), hostlayout.ReadCNIDirs(l.host)
+	if configured.ConfigDir != "" && l.ConfigDir == usual.ConfigDir {
+		l.ConfigDir = configured.ConfigDir
 	}
-	if len(containerd.CNIBinDirs) > 0 && slices.Equal(l.BinDirs, usual.BinDirs) {
-		l.BinDirs = containerd.CNIBinDirs
+	if len(configured.BinDirs) > 0 && slices.Equal(l.BinDirs, usual.BinDirs) {
+		l.BinDirs = configured.BinDirs
 	}
 	return l
 }

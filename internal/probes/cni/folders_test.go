@@ -92,3 +92,13 @@ func FuzzContainerdConfiguration(f *testing.F) {
 		}
 	})
 }
+
+func TestABuiltInIPAMNeedsNoBinary(t *testing.T) {
+	m := newMachine(t, "", "azure-vnet", "bridge")
+	for plugin, want := range map[string]string{"azure-vnet": health.ReasonOK, "bridge": cni.PluginMissing} {
+		m.conf("10-net.conf", `{"name": "net", "cniVersion": "1.0.0", "type": "`+plugin+`", "ipam": {"type": "azure-cns"}}`)
+		if r := m.run(cni.Config, cni.Config.NewOptions()); r.Reason != want {
+			t.Errorf("%s: %+v, want %s", plugin, r, want)
+		}
+	}
+}

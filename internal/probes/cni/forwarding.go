@@ -67,7 +67,7 @@ func (l forwardingLook) Run(context.Context) health.Result {
 	if _, err := l.host.Stat(kubeletDir); missing(err) {
 		return probes.NotApplicable("no kubelet has run here: %s does not exist", kubeletDir)
 	}
-	files, err := look{host: l.host, ConfigOptions: ConfigOptions{ConfigDir: l.ConfigDir}}.asContainerd().candidates()
+	files, err := look{host: l.host, ConfigOptions: ConfigOptions{ConfigDir: l.ConfigDir}}.withRuntimeDirs().candidates()
 	switch {
 	case missing(err), err == nil && len(files) == 0:
 		return probes.NotApplicable("there is no CNI configuration")

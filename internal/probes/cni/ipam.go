@@ -107,7 +107,7 @@ type addressRange struct {
 
 // pool finds it in the configuration that the runtime takes. One that is not valid is cni-config's to tell of.
 func (l ipamLook) pool() (p pool, found bool, err error) {
-	config := look{host: l.host, ConfigOptions: ConfigOptions{ConfigDir: l.ConfigDir}}.asContainerd()
+	config := look{host: l.host, ConfigOptions: ConfigOptions{ConfigDir: l.ConfigDir}}.withRuntimeDirs()
 	files, err := config.candidates()
 	if missing(err) || err == nil && len(files) == 0 {
 		return pool{}, false, nil

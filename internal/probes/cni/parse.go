@@ -106,7 +106,10 @@ func binaries(p *libcni.PluginConfig) ([]string, error) {
 	}
 	// A delegate of another shape is between the plugin and its authors.
 	_ = json.Unmarshal(p.Bytes, &delegating)
-	needed := []string{p.Network.Type, p.Network.IPAM.Type, delegating.Delegate.Type}
+	needed := []string{p.Network.Type, delegating.Delegate.Type}
+	if builtInIPAM[p.Network.Type] != p.Network.IPAM.Type {
+		needed = append(needed, p.Network.IPAM.Type)
+	}
 	if p.Network.Type == "flannel" {
 		// The flannel plugin sets up nothing itself. Where nothing else is configured it calls bridge with host-local.
 		needed = append(needed, fallback(delegating.Delegate.Type, "bridge"), fallback(p.Network.IPAM.Type, "host-local"))
@@ -130,3 +133,6 @@ func fallback(configured, otherwise string) string {
 	}
 	return otherwise
 }
+
+// builtInIPAM maps a plugin to the IPAM type that it handles itself, without a binary of that name.
+var builtInIPAM = map[string]string{"azure-vnet": "azure-cns", "antrea": "antrea"}

@@ -72,7 +72,7 @@ var Status = probes.Define(probes.Kind{
 type statusLook struct{ look }
 
 func (l statusLook) Run(ctx context.Context) health.Result {
-	l.look = l.asContainerd()
+	l.look = l.withRuntimeDirs()
 	list, result := l.list()
 	if result != nil {
 		return *result

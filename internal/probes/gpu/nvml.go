@@ -2,7 +2,9 @@ package gpu
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path"
 	"strings"
@@ -67,7 +69,7 @@ func (o NVMLOptions) Validate(fault func(what, allowed string, keys ...string)) 
 //
 // The library is called by the program nvmlprobe, a child, never by the agent. It is looked for in the driver's roots: what
 // NVIDIA_DRIVER_ROOT names, /run/nvidia/driver (the GPU Operator), /home/kubernetes/bin/nvidia (GKE) and the machine's own,
-// each in usr/lib64, usr/lib/ARCH-linux-gnu, lib64 and lib/ARCH-linux-gnu; in a container also below what
+// each in usr/lib64, usr/lib/ARCH-linux-gnu, lib64 and lib/ARCH-linux-gnu; in the directories of the host's ld.so.conf; in a container also below what
 // CONTAINER_DRIVER_ROOT or DRIVER_ROOT_CTR_PATH names and /driver-root; and then by the dynamic linker. Of several the one
 // of the kernel module's version is taken.
 //
@@ -176,13 +178,17 @@ func (l nvmlLook) judgeFailure(r nvidia.Reading) health.Result {
 	case nvml.LibRMVersionMismatch:
 		return because(DriverLibraryMismatch, "the kernel module is of version %s, the library %s", orUnknown(r.Driver), orUnknown(r.Library.Version))
 	case nvml.DriverNotLoaded:
-		if out := l.outOfReach(); out != "" {
-			return because(NVMLOutOfReach, "%s", out)
+		if err := l.controlError(); err != nil {
+			return because(NVMLOutOfReach, "%s", cannotOpen(err))
 		}
 		return because(DriverNotLoaded, "%s says: %s", f.Call, f.Code)
 	}
 	if reason, known := byCode[f.Code]; known {
 		return because(reason, "%s says: %s", f.Call, f.Code)
+	}
+	// NVML returns "unknown error" when the device cgroup denies the control node.
+	if err := l.controlError(); errors.Is(err, fs.ErrPermission) {
+		return because(NVMLOutOfReach, "%s", cannotOpen(err))
 	}
 	return because(NVMLFailed, "%s says: %s", f.Call, f.Code)
 }
@@ -190,17 +196,22 @@ func (l nvmlLook) judgeFailure(r nvidia.Reading) health.Result {
 // controlNode is where NVML finds the driver, in the file system of the process that asks.
 const controlNode = "/dev/nvidiactl"
 
-// outOfReach says why NVML may take a driver that is loaded for one that is not; empty: nothing speaks for it.
-func (l nvmlLook) outOfReach() string {
-	state, err := l.machine.Module("nvidia")
-	if err != nil || state != nvidia.ModuleLive {
-		return ""
+// openControlNode is a variable so that tests can simulate a device cgroup.
+var openControlNode = func() (*os.File, error) { return os.Open(controlNode) }
+
+// controlError returns the error of opening the control node while the kernel module is loaded.
+func (l nvmlLook) controlError() error {
+	if state, _ := l.machine.Module("nvidia"); state != nvidia.ModuleLive { // gpu-driver reports why
+		return nil
 	}
-	f, err := os.Open(controlNode)
-	if err == nil {
-		f.Close()
-		return ""
+	f, err := openControlNode()
+	if err != nil {
+		return err
 	}
+	return f.Close()
+}
+
+func cannotOpen(err error) string {
 	return fmt.Sprintf("the kernel module is loaded, and the agent cannot open %s: %v", controlNode, errorAlone(err))
 }
 

@@ -212,6 +212,14 @@ func TestWhyNVMLDoesNotAnswer(t *testing.T) {
 	c.comesTo("no longer released", "OK", "")
 }
 
+func TestADeniedControlNodeIsNotAGPUFault(t *testing.T) {
+	gpu.DenyControlNode(t)
+	a := newAsked(t, 550)
+	c := a.nvml(time.Minute)
+	a.healthy("nvmlInit_v2 999")
+	c.comesTo("denied", gpu.NVMLOutOfReach, "operation not permitted")
+}
+
 func TestADriverThatHangs(t *testing.T) {
 	tier.Integration(t)
 	a := newAsked(t, 550)
@@ -226,9 +234,10 @@ func TestADriverThatHangs(t *testing.T) {
 func TestTheLibraryIsFound(t *testing.T) {
 	for _, at := range []string{
 		"/usr/lib64", "/usr/lib/x86_64-linux-gnu", "/usr/lib/aarch64-linux-gnu", "/lib64", "/home/kubernetes/bin/nvidia/lib64",
-		"/run/nvidia/driver/usr/lib/x86_64-linux-gnu", "/run/nvidia/driver/usr/lib64",
+		"/run/nvidia/driver/usr/lib/x86_64-linux-gnu", "/run/nvidia/driver/usr/lib64", "/usr/lib/nvidia/tesla",
 	} {
 		host := fakenvml.NewDGX(t, "550.54.15")
+		host.Write("/etc/ld.so.conf", "/usr/lib/nvidia/tesla\n")
 		w := newWorld(t, host)
 		for _, other := range []string{"/usr/lib64", "/run/nvidia/driver/usr/lib/x86_64-linux-gnu"} {
 			if other != at { // of another driver

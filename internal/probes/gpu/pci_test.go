@@ -125,3 +125,23 @@ func TestPCIOptionsAreStrict(t *testing.T) {
 		t.Errorf("%q", faults)
 	}
 }
+
+func TestADisplayGPUNeedsNoDriver(t *testing.T) {
+	for _, tc := range []struct {
+		name, class, driver string
+		besideComputeGPUs   bool
+		want                string
+	}{
+		{"a console card on nouveau", "0x030000", "nouveau", false, "NotApplicable"},
+		{"an unused console card beside data center GPUs", "0x030000", "", true, "OK"},
+		{"a workstation GPU without a driver", "0x030000", "", false, gpu.DriverNotLoaded},
+		{"a data center GPU on nouveau", "0x030200", "nouveau", false, gpu.DriverNotLoaded},
+	} {
+		host := fakenvml.NewHost(t)
+		if tc.besideComputeGPUs {
+			host = fakenvml.NewDGX(t, "550.54.15")
+		}
+		host.AddPCI("0000:01:00.0", "0x10de", tc.class, tc.driver)
+		build[gpu.DriverOptions](newWorld(t, host), gpu.Driver, nil).comesTo(tc.name, tc.want, "")
+	}
+}

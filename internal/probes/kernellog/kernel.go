@@ -144,6 +144,8 @@ type builtIn struct {
 	overrun string // the reason of lost records; empty: it is another check that says so
 	// past says of a fault that stands whether it is known otherwise that it is over; nil: of none.
 	past func(tally.Fault) bool
+	// reclassify returns the index of the rule that a fault is reported under. Nil keeps the rule that matched.
+	reclassify func(tally.Fault) int
 	// lasting gives the faults whose time is over, and of which it is known otherwise that they go on; nil: there are none.
 	lasting func(now time.Duration) []tally.Fault
 }
@@ -164,6 +166,11 @@ func (b builtIn) Run(ctx context.Context) health.Result {
 			}
 			return over
 		})
+	}
+	if b.reclassify != nil {
+		for i := range faults {
+			faults[i].Rule = b.reclassify(faults[i])
+		}
 	}
 	if b.lasting != nil {
 		faults = append(faults, b.lasting(now)...)

@@ -23,12 +23,14 @@ const (
 	DeviceResets       = "StorageDeviceResets"
 	ServerSilent       = "FileServerSilent"
 	PathFailed         = "MultipathPathFailed"
+	VolumeFailed       = "VolumeFailed"
 )
 
 // storageReasons are API.
 var storageReasons = reasons.Table{
 	{Name: FilesystemShutDown, Severity: reasons.Fatal, Says: "a file system gave up on itself after an error, and takes no calls until it is mounted anew", Do: "look for the errors of its device before it in the kernel's log; unmount, check and mount it again"},
 	{Name: DeviceLost, Severity: reasons.Fatal, Says: "the kernel gave up on a disk", Do: "see whether the disk is still there (lsblk, nvme list); replace it, or have the machine looked at. The fault ends when the disk works again, a SCSI disk was removed, or the machine was booted anew"},
+	{Name: VolumeFailed, Severity: reasons.Degraded, Says: "a disk was lost or a filesystem shut down, but it holds only the volumes of pods or is not mounted", Do: "find the pod that uses the device (lsblk, findmnt) and check its volume; other pods are not affected"},
 	{Name: FilesystemDamaged, Severity: reasons.Degraded, Says: "a file system found its own structures damaged", Do: "unmount and check it (fsck, xfs_repair, btrfs check); look for errors of its device"},
 	{Name: IOErrors, Severity: reasons.Degraded, Says: "reading from or writing to a device failed several times", Do: "see the device's own health (smartctl, nvme smart-log), its cables and its path; replace it before it fails"},
 	{Name: DeviceResets, Severity: reasons.Degraded, Says: "a disk or its controller did not answer in time and was reset, several times", Do: "see the device's own health, its cables, its firmware and its path"},
@@ -88,6 +90,8 @@ var storageRules = []tally.Rule{
 // detached, or that it is one path of a multipath device. That a path failed stands until it is gone, or the kernel says that
 // it is in use again. Whether a file system is read-only now, and a disk there, other checks tell from what the machine
 // shows; this one tells what led to it, and what is about to.
+//
+// A lost disk or a filesystem that shut down is only degraded if nothing but the volumes of pods is mounted from it.
 var Storage = probes.Define(probes.Kind{
 	Name:        "storage-log",
 	Condition:   "fettle.dev/StorageReady",
@@ -102,7 +106,14 @@ var Storage = probes.Define(probes.Kind{
 }, func() ProcessesOption { return ProcessesOption{} }, func(env probes.Env, o ProcessesOption) probes.Probe {
 	return builtIn{
 		Log:   NewLog(env.KernelLog, "storage-log", storageRules, o.FromProcesses),
-		table: storageReasons, rules: storageRules, past: func(f tally.Fault) bool { return past(env.Host, f) },
+		table: storageReasons, rules: append(slices.Clone(storageRules), tally.Rule{Reason: VolumeFailed}),
+		past: func(f tally.Fault) bool { return past(env.Host, f) },
+		reclassify: func(f tally.Fault) int {
+			if reason := storageRules[f.Rule].Reason; (reason == DeviceLost || reason == FilesystemShutDown) && sparesTheNode(env.Host, reason, f.Object) {
+				return len(storageRules)
+			}
+			return f.Rule
+		},
 	}
 })
 

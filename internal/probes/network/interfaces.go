@@ -64,8 +64,8 @@ func (o InterfacesOptions) Validate(fault func(what, allowed string, keys ...str
 //
 // Of several interfaces with a default route one that works is enough, the others make the check Degraded.
 //
-// An interface may be without an address of its own where the loopback has one for it, as on machines that speak BGP over
-// unnumbered links.
+// An interface may be without an address of its own if the loopback or a dummy interface has one, or if its default route has a
+// source address. Hosts with BGP over unnumbered links are set up like that.
 var Interfaces = probes.Define(probes.Kind{
 	Name:        "interfaces",
 	Condition:   "fettle.dev/NetworkReady",
@@ -100,6 +100,9 @@ func (l *interfacesLook) Run(context.Context) health.Result {
 	})
 	if err != nil {
 		return probes.Because(interfacesReasons, InterfacesUnreadable, "%v", err)
+	}
+	for i := range links {
+		links[i].borrowsAddress = slices.ContainsFunc(routes, func(r defaultRoute) bool { return r.link == links[i].index && r.hasSource })
 	}
 	l.uplinks = uplinks(l.uplinks, links, routes)
 	l.looks.Store(l.interest(links, l.uplinks))
@@ -261,16 +264,16 @@ func (o InterfacesOptions) judgeLink(links []link, l link) []fault {
 	if reason, words := l.works(); reason != "" {
 		return []fault{{reason, words}}
 	}
-	addressed := l.global() || (len(l.addresses) > 0 && unnumbered(links))
+	addressed := l.global() || l.borrowsAddress || (len(l.addresses) > 0 && unnumbered(links))
 	if o.Addresses && l.master == 0 && !l.loopback && !addressed {
 		return []fault{{InterfaceNoAddress, l.name + " has no address"}}
 	}
 	return nil
 }
 
-// unnumbered says whether the loopback has an address for interfaces that have none of their own.
+// unnumbered reports whether the loopback or a dummy interface has an address for interfaces that have none of their own.
 func unnumbered(links []link) bool {
-	return slices.ContainsFunc(links, func(l link) bool { return l.loopback && l.global() })
+	return slices.ContainsFunc(links, func(l link) bool { return (l.loopback || l.kind == "dummy" && l.up) && l.global() })
 }
 
 // judgeBonds looks at every bond that is needed, also one that a needed VLAN or bridge rests on.

@@ -1,6 +1,8 @@
 package network
 
 import (
+	"net"
+	"net/netip"
 	"testing"
 
 	"github.com/vishvananda/netlink"
@@ -122,4 +124,29 @@ func TestUnnumberedInterface(t *testing.T) {
 	s.addAddress("up0", "fe80::9/64")
 	s.addAddress("lo", "10.99.0.1/32")
 	f.await(health.OK, health.ReasonOK, "in operation: the loopback, up0")
+}
+
+func TestAnUplinkMayUseTheSourceAddressOfItsRoute(t *testing.T) {
+	s := newSpace(t)
+	s.up("lo")
+	s.cable("up0", "far0")
+	s.cable("node0", "far1")
+	s.addAddress("node0", "10.99.0.1/32")
+	route := &netlink.Route{LinkIndex: s.link("up0").Attrs().Index, Dst: &net.IPNet{IP: net.IPv4zero, Mask: net.CIDRMask(0, 32)}}
+	s.must(netlink.RouteAdd(route))
+	f := s.follow(interfaces(asShipped))
+	f.await(health.Fatal, InterfaceNoAddress, "up0 has no address")
+	route.Src = net.IPv4(10, 99, 0, 1)
+	s.must(netlink.RouteReplace(route))
+	f.await(health.OK, health.ReasonOK, "in operation: the loopback, up0")
+}
+
+func TestTheNodeAddressMayBeOnADummyInterface(t *testing.T) {
+	uplink := link{name: "up0", up: true, carrier: true, addresses: []netip.Prefix{netip.MustParsePrefix("fe80::2/64")}}
+	for up, wantFaults := range map[bool]int{true: 0, false: 1} { // kube-ipvs0 is down, and its addresses are those of services
+		dummy := link{name: "dummy0", kind: "dummy", up: up, addresses: []netip.Prefix{netip.MustParsePrefix("10.0.0.7/32")}}
+		if faults := asShipped.judgeLink([]link{uplink, dummy}, uplink); len(faults) != wantFaults {
+			t.Errorf("dummy up: %t, faults %v", up, faults)
+		}
+	}
 }

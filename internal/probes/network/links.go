@@ -29,6 +29,8 @@ type link struct {
 	oper netlink.LinkOperState
 	// memberDown : the bond that it is a member of does not use it.
 	memberDown bool
+	// borrowsAddress is set if a default route through the interface has a source address, which may be on any interface.
+	borrowsAddress bool
 	// addresses that the kernel would use.
 	addresses []netip.Prefix
 }

@@ -31,6 +31,8 @@ type defaultRoute struct {
 	link int
 	// gateway is not valid for a route to a point-to-point interface.
 	gateway netip.Addr
+	// hasSource is set if the route has a preferred source address.
+	hasSource bool
 	// dead : the kernel does not use it, since its interface is down or has no carrier.
 	dead bool
 }
@@ -71,6 +73,8 @@ func defaultRoutesFrom(message []byte) []defaultRoute {
 			only.link = indexFrom(value)
 		case unix.RTA_GATEWAY, unix.RTA_VIA:
 			only.gateway = gatewayFrom(kind, value)
+		case unix.RTA_PREFSRC:
+			only.hasSource = true
 		case unix.RTA_MULTIPATH:
 			several = hops(only, value)
 		}

@@ -35,7 +35,7 @@ var containerRuntimeReasons = reasons.Table{
 
 // ContainerRuntimeOptions configure container-runtime.
 type ContainerRuntimeOptions struct {
-	Endpoint string `key:"endpoint" doc:"where the runtime listens, e.g. unix:///run/containerd/containerd.sock; empty: as the kubelet is set to use, else where containerd, CRI-O, cri-dockerd or k3s listen"`
+	Endpoint string `key:"endpoint" doc:"where the runtime listens, e.g. unix:///run/containerd/containerd.sock; empty: as the kubelet is set to use, else where containerd, CRI-O, cri-dockerd, k3s, k0s or MicroK8s listen"`
 	Required bool   `key:"required" doc:"a machine without a container runtime is at fault; otherwise the check does not apply to it, unless a kubelet has run there"`
 }
 

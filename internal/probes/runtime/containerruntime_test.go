@@ -265,6 +265,22 @@ func TestWhereTheRuntimeIsFound(t *testing.T) {
 		{name: "CRI-O", serving: "/run/crio/crio.sock", want: health.ReasonOK},
 		{name: "cri-dockerd", serving: "/run/cri-dockerd.sock", want: health.ReasonOK},
 		{name: "k3s", serving: "/run/k3s/containerd/containerd.sock", want: health.ReasonOK},
+		{name: "k0s", serving: "/run/k0s/containerd.sock", want: health.ReasonOK},
+		{name: "k3s beside Docker", serving: "/run/k3s/containerd/containerd.sock", files: map[string]string{containerdSocket: ""}, want: health.ReasonOK},
+		{
+			name: "the flag of the running kubelet wins over old files", serving: other, want: health.ReasonOK,
+			files: map[string]string{
+				"/var/lib/kubelet/kubeadm-flags.env": "KUBELET_KUBEADM_ARGS=--container-runtime-endpoint=unix:///run/gone.sock\n",
+				"/proc/9/comm":                       "kubelet\n", "/proc/9/cmdline": "kubelet\x00--container-runtime-endpoint=unix://" + other + "\x00",
+			},
+		},
+		{
+			name: "the file that the running kubelet names", serving: other, want: health.ReasonOK,
+			files: map[string]string{
+				"/var/lib/kubelet/pki/kubelet.crt": "", "/etc/kubernetes/kubelet/config.json": `{"containerRuntimeEndpoint": "unix://` + other + `"}`,
+				"/proc/9/comm": "kubelet\n", "/proc/9/cmdline": "kubelet\x00--config\x00/etc/kubernetes/kubelet/config.json\x00",
+			},
+		},
 		{name: "an unknown place that is configured", serving: other, set: at(other), want: health.ReasonOK},
 		{
 			name: "as the kubelet's configuration says", serving: other, want: health.ReasonOK,

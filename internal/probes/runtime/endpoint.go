@@ -1,20 +1,13 @@
 package runtime
 
 import (
-	"errors"
 	"fmt"
-	"io/fs"
 	"path"
 	"strings"
 
 	"github.com/fettle-dev/fettle/internal/hostfs"
+	"github.com/fettle-dev/fettle/internal/hostlayout"
 )
-
-// knownSockets are where runtimes listen unless told otherwise, in the order in which they are tried: containerd, CRI-O,
-// cri-dockerd, and the containerd of k3s and RKE2.
-var knownSockets = []string{
-	"/run/containerd/containerd.sock", "/run/crio/crio.sock", "/run/cri-dockerd.sock", "/run/k3s/containerd/containerd.sock",
-}
 
 // endpoint is where a machine's container runtime is.
 type endpoint struct {
@@ -39,14 +32,7 @@ func locate(host *hostfs.Root, configured string) (endpoint, error) {
 		return endpoint{socket: socket, expected: true}, err
 	}
 	_, err := host.Stat(kubeletDir)
-	at := endpoint{expected: err == nil}
-	for _, socket := range knownSockets {
-		if _, err := host.Stat(socket); err == nil || !errors.Is(err, fs.ErrNotExist) {
-			at.socket = socket // one that may not be looked at is there: connecting says more
-			break
-		}
-	}
-	return at, nil
+	return endpoint{socket: hostlayout.RuntimeSocket(host), expected: err == nil}, nil
 }
 
 // socketOf gives the host path of a unix:// endpoint. A path alone means the same, as it does to the kubelet.

@@ -1,12 +1,15 @@
 package runtime
 
 import (
+	"cmp"
+	"maps"
 	"strconv"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
 
 	"github.com/fettle-dev/fettle/internal/hostfs"
+	"github.com/fettle-dev/fettle/internal/hostlayout"
 )
 
 // kubeletDir exists where a kubelet has ever run.
@@ -28,12 +31,21 @@ type kubeletSettings struct {
 
 // readKubeletSettings reads what the kubelet of this machine is set to. A file that is not there, cannot be read or does
 // not parse sets nothing: it is the kubelet's to complain of it. Flags win over the file, as they do in the kubelet.
+// The flags are those of the running kubelet, or those in kubeadm's files if none is running.
 func readKubeletSettings(host *hostfs.Root) kubeletSettings {
 	var s kubeletSettings
-	if content, err := host.ReadFile(kubeletConfigFile); err == nil {
+	if _, err := host.Stat(kubeletDir); err != nil {
+		return s
+	}
+	running := hostlayout.KubeletFlags(host)
+	if content, err := host.ReadFile(cmp.Or(running["config"], kubeletConfigFile)); err == nil {
 		if yaml.Unmarshal(content, &s) != nil {
 			s = kubeletSettings{}
 		}
+	}
+	if running != nil {
+		s.override(running)
+		return s
 	}
 	for _, file := range kubeletFlagFiles {
 		if content, err := host.ReadFile(file); err == nil {
@@ -66,18 +78,7 @@ func flagsOf(envFile string) map[string]string {
 		if !assigns || strings.HasPrefix(strings.TrimSpace(line), "#") {
 			continue
 		}
-		words := strings.Fields(strings.Trim(value, `"'`))
-		for i, word := range words {
-			name, isFlag := strings.CutPrefix(word, "--")
-			if !isFlag {
-				continue
-			}
-			name, set, joined := strings.Cut(name, "=")
-			if !joined && i+1 < len(words) {
-				set = words[i+1]
-			}
-			flags[name] = strings.Trim(set, `"'`)
-		}
+		maps.Copy(flags, hostlayout.ParseFlags(strings.Fields(strings.Trim(value, `"'`))))
 	}
 	return flags
 }

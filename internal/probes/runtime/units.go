@@ -2,13 +2,17 @@ package runtime
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/fettle-dev/fettle/internal/health"
+	"github.com/fettle-dev/fettle/internal/hostfs"
+	"github.com/fettle-dev/fettle/internal/hostlayout"
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/profile"
 	"github.com/fettle-dev/fettle/internal/reasons"
@@ -115,10 +119,11 @@ var Units = probes.Define(probes.Kind{
 		StuckAfter: 90 * time.Second,
 	}
 }, func(env probes.Env, o UnitsOptions) probes.Probe {
-	return &unitsLook{bus: env.Systemd, judge: newUnitsJudge(o)}
+	return &unitsLook{host: env.Host, bus: env.Systemd, judge: newUnitsJudge(o)}
 })
 
 type unitsLook struct {
+	host  *hostfs.Root
 	bus   *systemd.Bus
 	judge *unitsJudge
 }
@@ -137,6 +142,9 @@ func (l *unitsLook) Run(ctx context.Context) health.Result {
 		return probes.NotApplicable("this machine has no systemd")
 	}
 	seen, err := l.read(ctx)
+	if errors.Is(err, fs.ErrNotExist) && len(l.judge.Units) == 0 && l.host != nil && !hostlayout.HasDBus(l.host) {
+		return probes.NotApplicable("D-Bus is not installed, so systemd cannot be queried")
+	}
 	if err != nil {
 		return probes.Because(unitReasons, UnitsNotAsked, "%v", err)
 	}
@@ -158,6 +166,8 @@ type unitState struct {
 	enabled string
 	// endedWell : a oneshot service, inactive, that ran in this boot and whose last run succeeded.
 	endedWell bool
+	// skipped is set for an inactive unit that systemd did not start because one of its conditions was false.
+	skipped bool
 	// result says how a service that failed did: exit-code, signal, timeout, oom-kill, …
 	result string
 }
@@ -208,6 +218,7 @@ func (l *unitsLook) readMore(ctx context.Context, u systemd.Unit) (unitState, er
 		}
 	case "inactive":
 		state.enabled = read[string](&properties, systemd.OfUnit, "UnitFileState")
+		state.skipped = !read[bool](&properties, systemd.OfUnit, "ConditionResult") && read[uint64](&properties, systemd.OfUnit, "ConditionTimestamp") > 0
 		if isService && read[string](&properties, systemd.OfService, "Type") == "oneshot" {
 			state.endedWell = read[string](&properties, systemd.OfService, "Result") == "success" &&
 				read[uint64](&properties, systemd.OfService, "ExecMainExitTimestamp") > 0

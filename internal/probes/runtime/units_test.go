@@ -83,6 +83,16 @@ func TestUnitsOfARealMachine(t *testing.T) {
 	m := bootMachine(t)
 	well := "nothing is wrong with "
 
+	t.Run("skipped by its condition", func(t *testing.T) {
+		m := machine{m.Machine, t, m.bus}
+		p := m.units(func(o *runtime.UnitsOptions) { o.InstalledUnits = []string{"skipped.service"} })
+		m.install("skipped.service", "[Unit]\nConditionPathExists=/missing\n"+sleeps)
+		m.run("systemctl", "enable", "skipped.service")
+		expect(t, look(t, p, patience), health.Fatal, runtime.UnitNotActive, "skipped.service is inactive (dead)")
+		m.run("systemctl", "start", "skipped.service")
+		m.awaitReason(p, health.ReasonNotApplicable)
+	})
+
 	t.Run("installed and enabled", func(t *testing.T) {
 		m := machine{m.Machine, t, m.bus}
 		p := m.units(nil)
@@ -235,4 +245,25 @@ func TestUnitsOfAMachineWithoutSystemd(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
 	defer cancel()
 	p.(probes.Watcher).Watch(ctx, func() { t.Error("a look was asked for") })
+}
+
+func TestUnitsOfAHostWithoutDBus(t *testing.T) {
+	h := newHost(t)
+	bus := systemd.NewBus(h.path("/run/dbus/system_bus_socket"))
+	t.Cleanup(bus.Close)
+	verdict := func(required ...string) health.Verdict {
+		o := runtime.Units.NewOptions().(*runtime.UnitsOptions)
+		o.Units = required
+		return look(t, runtime.Units.Build(probes.Env{Host: h.root, Systemd: bus}, o), patience).Verdict
+	}
+	if got := verdict(); got != health.NotApplicable {
+		t.Errorf("D-Bus is not installed: %s", got)
+	}
+	if got := verdict("needed.service"); got != health.Unknown {
+		t.Errorf("the configuration requires a unit: %s", got)
+	}
+	h.write("/usr/lib/systemd/system/dbus.socket", "")
+	if got := verdict(); got != health.Unknown {
+		t.Errorf("D-Bus is installed and down: %s", got)
+	}
 }

@@ -99,7 +99,7 @@ func leftOut(u unitState) bool {
 		return true
 	}
 	started := u.Active != "inactive" || u.Queued
-	return !started && !strings.HasPrefix(u.enabled, "enabled")
+	return !started && (u.skipped || !strings.HasPrefix(u.enabled, "enabled"))
 }
 
 func (j *unitsJudge) judgeUnit(u unitState, now time.Time) (found []finding) {

@@ -290,7 +290,7 @@ func stormThatOverrunsTheLog(t *testing.T, root *hostfs.Root) {
 	}
 	set(t, "/dev/kmsg", "<7>nvme nvme9: Disabling device after reset failure: -19\n")
 	goOn()
-	until(t, p, kernellog.DeviceLost)
+	until(t, p, kernellog.VolumeFailed) // nothing is mounted from nvme9
 	if lost := log.LostRecords(); lost < uint64(size/length) || lost >= uint64(2*size/length) {
 		t.Errorf("%d records are said to be lost, of %d that fill the log twice", lost, 2*size/length)
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/hostfs"
+	"github.com/fettle-dev/fettle/internal/hostlayout"
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/reasons"
 )
@@ -32,7 +33,7 @@ type FSOptions struct {
 // It reads the mount table and fstab, and touches no mount. A kernel that gives up on a file system after an error marks
 // it read-only, "emergency_ro" or "shutdown" as a whole, while the mount keeps "rw"; that tells it from one that somebody
 // mounted read-only. It also looks at those that are "ro" against what fstab says. Of all mounts of one file system the
-// first is named. The root file system has a check of its own.
+// first is named. The root file system has a check of its own. The volumes of pods are not checked.
 var Filesystems = probes.Define(probes.Kind{
 	Name:        "filesystems",
 	Condition:   "fettle.dev/StorageReady",
@@ -92,6 +93,9 @@ func (l fsLook) readOnly(t table, entries []fstabEntry) string {
 	}
 	for _, m := range t.mounts {
 		if seen[deviceOf(m)] || slices.Contains(l.Ignore, m.Mountpoint) || !slices.Contains(onDisk, m.FSType) && !slices.Contains(overNetwork, m.FSType) {
+			continue
+		}
+		if hostlayout.IsPodVolume(m.Mountpoint) { // other pods can still run
 			continue
 		}
 		if option := broken(m, entries); option != "" {

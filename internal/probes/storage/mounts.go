@@ -20,6 +20,9 @@ type mount struct {
 	fsType string
 	// readOnly is the mount option that says that nothing can be written, "" when none does.
 	readOnly string
+	// writableMount is set if the mount has the option rw, whatever became of its filesystem.
+	writableMount bool
+	device        uint64
 }
 
 // initialPIDNamespace is the inode of the first PID namespace, PROC_PID_INIT_INO in the kernel's proc_ns.h.
@@ -86,11 +89,13 @@ func (v view) find(device uint64) (mount, error) {
 	if !v.own {
 		options = append(options, strings.Split(at.Options, ",")...)
 	}
-	m := mount{fsType: at.FSType}
+	m := mount{fsType: at.FSType, device: device, writableMount: slices.Contains(strings.Split(at.Options, ","), "rw")}
 	for _, o := range options {
 		if slices.Contains(writesNothing, o) {
 			m.readOnly = o
-			break
+			if o != "ro" { // the kernel's own reasons come first
+				break
+			}
 		}
 	}
 	return m, nil

@@ -32,7 +32,7 @@ func TestViewFind(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			v := view{path: tc.path, own: tc.own, read: func() ([]byte, error) { return os.ReadFile("testdata/" + tc.fixture) }}
 			got, err := v.find(unix.Mkdev(tc.major, tc.minor))
-			if got != tc.want || (err != nil) != tc.err {
+			if got.fsType != tc.want.fsType || got.readOnly != tc.want.readOnly || (err != nil) != tc.err {
 				t.Errorf("%+v, %v; want %+v", got, err, tc.want)
 			}
 		})

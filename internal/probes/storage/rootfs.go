@@ -1,13 +1,16 @@
 package storage
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"io/fs"
 	"slices"
 	"time"
 
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/hostfs"
+	"github.com/fettle-dev/fettle/internal/hostlayout"
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/reasons"
 )
@@ -30,11 +33,14 @@ type RootOptions struct {
 // the option "ro" the check knows "emergency_ro" and "shutdown", which newer kernels show for an ext4 that stopped
 // taking writes after an error (they leave "ro" out).
 //
-// File systems that cannot be written by their nature (squashfs, erofs, iso9660 and the like) are not judged.
+// File systems that cannot be written by their nature (squashfs, erofs, iso9660 and the like) are not checked, and neither is a root
+// that is read-only by design.
+//
+// With the default path, the check also covers space and inodes on the filesystems that hold kubelet, image and log data.
 var RootFilesystem = probes.Define(probes.Kind{
 	Name:        "root-filesystem",
 	Condition:   "fettle.dev/StorageReady",
-	Description: "Looks whether the root file system is writable and has space and inodes left.",
+	Description: "Checks that the root filesystem is writable, unless it is read-only by design. Checks space and inodes there and on the filesystems that hold kubelet, image and log data.",
 	Reads:       "the mount table, and statfs(2)",
 	Needs:       "the machine's root and /proc",
 	Costs:       "the mount table; the prober child where the file system depends on a server",
@@ -48,7 +54,7 @@ var RootFilesystem = probes.Define(probes.Kind{
 		FillOptions: defaultFill,
 	}
 }, func(env probes.Env, o RootOptions) probes.Probe {
-	return &rootLook{host: env.Host, files: env.Files, RootOptions: o}
+	return &rootLook{host: env.Host, files: env.Files, RootOptions: o, dataFill: map[string]*fill{}}
 })
 
 // rootLook remembers how bad space and inodes were, for the margin above a bound that clearing takes.
@@ -57,34 +63,87 @@ type rootLook struct {
 	files probes.Files
 	RootOptions
 	fill
+	// dataFill is the state of the data filesystems, by the first directory on each.
+	dataFill map[string]*fill
 }
 
 func (l *rootLook) Run(ctx context.Context) health.Result {
-	path, err := l.host.Resolve(l.Path)
+	path, at, err := l.locate(l.Path)
 	if err != nil {
 		return probes.Because(rootReasons, Unreadable, "%v", err)
 	}
-	at, err := mountOf(l.host, path)
-	if err != nil {
-		return probes.Because(rootReasons, Unreadable, "%v", err)
+	result := l.checkRoot(ctx, path, at)
+	if l.Path != "/" {
+		return result
 	}
-	if slices.Contains(neverWritable, at.fsType) {
-		return probes.NotApplicable("%s is on %s, which is never written", l.Path, at.fsType)
-	}
-	if at.readOnly != "" {
-		if l.ExpectReadOnly {
-			return probes.OK("%s is read-only, as expected", l.Path)
+	seen := []uint64{at.device}
+	for _, dir := range hostlayout.DataDirs(l.host) {
+		path, at, err := l.locate(dir)
+		if errors.Is(err, fs.ErrNotExist) || err == nil && (slices.Contains(seen, at.device) || at.readOnly != "") {
+			continue // the check "filesystems" reports one that is read-only
 		}
-		return probes.Because(rootReasons, ReadOnly, "%s is mounted with the option %s", l.Path, at.readOnly)
+		data := probes.Because(rootReasons, Unreadable, "%v", err)
+		if err == nil {
+			seen = append(seen, at.device)
+			l.dataFill[dir] = cmp.Or(l.dataFill[dir], &fill{})
+			data = l.checkFill(ctx, dir, path, at, l.dataFill[dir])
+		}
+		if slices.Index(bySeverity, data.Verdict) > slices.Index(bySeverity, result.Verdict) {
+			result = data
+		}
 	}
+	return result
+}
+
+var bySeverity = []health.Verdict{health.NotApplicable, health.OK, health.Degraded, health.Unknown, health.Fatal}
+
+// locate resolves a host path and finds its mount.
+func (l *rootLook) locate(name string) (path string, at mount, err error) {
+	if path, err = l.host.Resolve(name); err == nil {
+		at, err = mountOf(l.host, path)
+	}
+	return path, at, err
+}
+
+func (l *rootLook) checkRoot(ctx context.Context, path string, at mount) health.Result {
+	switch {
+	case slices.Contains(neverWritable, at.fsType):
+		return probes.NotApplicable("%s is on %s, which is never written", l.Path, at.fsType)
+	case at.readOnly == "":
+		return l.checkFill(ctx, l.Path, path, at, &l.fill)
+	case l.ExpectReadOnly:
+		return probes.OK("%s is read-only, as expected", l.Path)
+	case l.readOnlyByDesign(at):
+		return probes.OK("%s is read-only by design", l.Path)
+	}
+	return probes.Because(rootReasons, ReadOnly, "%s is mounted with the option %s", l.Path, at.readOnly)
+}
+
+// readOnlyByDesign reports whether the root was mounted read-only on purpose, as on Container-Optimized OS. After an error the
+// kernel changes only the filesystem's options, not the mount's. A host that is designed for it keeps its state on another
+// filesystem, and its fstab does not ask for a writable root.
+func (l *rootLook) readOnlyByDesign(root mount) bool {
+	if l.Path != "/" || root.readOnly != "ro" || root.writableMount {
+		return false
+	}
+	fstab, _ := l.host.ReadFile("/etc/fstab") // such hosts often have none
+	if slices.ContainsFunc(parseFstab(string(fstab)), func(e fstabEntry) bool { return e.mountpoint == "/" && !e.has("ro") }) {
+		return false
+	}
+	_, state, err := l.locate("/var/lib")
+	return err == nil && state.device != root.device && state.readOnly == ""
+}
+
+// checkFill checks space and inodes. name is what the message calls the resolved path.
+func (l *rootLook) checkFill(ctx context.Context, name, path string, at mount, previous *fill) health.Result {
 	used, err := l.usage(ctx, at.fsType, l.host.Path(path))
 	switch {
 	case errors.Is(err, probes.ErrHung):
-		return probes.Because(rootReasons, Hung, "statfs %s does not return", l.Path)
+		return probes.Because(rootReasons, Hung, "statfs %s does not return", name)
 	case err != nil:
-		return probes.Because(rootReasons, Unreadable, "statfs %s: %v", l.Path, cause(err))
+		return probes.Because(rootReasons, Unreadable, "statfs %s: %v", name, cause(err))
 	}
-	return l.judge(used)
+	return l.judgeFill(name, previous, used)
 }
 
 // usage asks a disk of the machine itself, and a file system that depends on something else in the prober child. So an
@@ -100,9 +159,9 @@ func (l *rootLook) usage(ctx context.Context, fsType, path string) (usage, error
 // neverWritable are file systems that no error made read-only and that are always full.
 var neverWritable = []string{"squashfs", "erofs", "iso9660", "cramfs", "romfs", "udf"}
 
-func (l *rootLook) judge(u usage) health.Result {
-	if reason, what := l.fill.judge(l.FillOptions, u); reason != "" {
-		return probes.Because(rootReasons, reason, "%s: %s", l.Path, what)
+func (l *rootLook) judgeFill(name string, previous *fill, u usage) health.Result {
+	if reason, what := previous.judge(l.FillOptions, u); reason != "" {
+		return probes.Because(rootReasons, reason, "%s: %s", name, what)
 	}
-	return probes.OK("%s is writable and has space and inodes left", l.Path)
+	return probes.OK("%s is writable and has space and inodes left", name)
 }

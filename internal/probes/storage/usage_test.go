@@ -104,13 +104,13 @@ func TestJudgeNamesTheWorstWithoutFigures(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			options := RootFilesystem.NewOptions().(*RootOptions)
 			l := rootLook{RootOptions: *options}
-			if got, want := l.judge(tc.u), (health.Result{Verdict: tc.verdict, Reason: tc.reason, Message: tc.message}); got != want {
+			if got, want := l.judgeFill(l.Path, &l.fill, tc.u), (health.Result{Verdict: tc.verdict, Reason: tc.reason, Message: tc.message}); got != want {
 				t.Errorf("%+v, want %+v", got, want)
 			}
 		})
 	}
 	l := rootLook{RootOptions: RootOptions{Path: "/data", FillOptions: FillOptions{SpaceFatalBytes: 20 << 30, SpaceFatalPercent: 1}}}
-	if got := l.judge(usage{space: amount{free: gib, total: 1000 * gib}}).Message; got != "/data: less than 1% or 20Gi of space is free" {
+	if got := l.judgeFill(l.Path, &l.fill, usage{space: amount{free: gib, total: 1000 * gib}}).Message; got != "/data: less than 1% or 20Gi of space is free" {
 		t.Errorf("%q", got)
 	}
 }

@@ -31,6 +31,7 @@ const plugin = "/opt/providers/cloud"
 // runKubelet gives the node a kubelet with one plugin for a registry. The plugin is a shell script.
 func (n *node) runKubelet(registry, script string) {
 	n.t.Helper()
+	n.write("/proc/812/comm", "kubelet\n")
 	n.write("/proc/812/status", "Name:\tkubelet\nUid:\t0\t0\t0\t0\nNSpid:\t812\n")
 	n.write("/proc/812/cmdline", "/usr/bin/kubelet\x00--root-dir=/data/kubelet\x00--image-credential-provider-config\x00/etc/providers.yaml\x00--image-credential-provider-bin-dir=/opt/providers\x00")
 	n.write("/etc/providers.yaml", fmt.Sprintf(`apiVersion: kubelet.config.k8s.io/v1

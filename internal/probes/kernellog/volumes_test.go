@@ -1,0 +1,53 @@
+package kernellog
+
+import (
+	"maps"
+	"testing"
+)
+
+func TestWhichFailedDevicesSpareTheNode(t *testing.T) {
+	const (
+		root   = "1 0 8:1 / / rw - ext4 /dev/sda1 rw\n"
+		volume = "/var/lib/kubelet/plugins/kubernetes.io/csi/a.example.com/1/globalmount"
+	)
+	sys := map[string]string{
+		"sys/class/scsi_device/2:0:0:1/device/block/sdb/dev": "8:16\n",
+		"sys/class/block/sdb/dev":                            "8:16\n",
+		"sys/class/block/sdb/sdb1/dev":                       "8:17\n",
+		"sys/class/block/sdb1/holders/dm-3":                  "",
+		"sys/class/block/dm-3/dev":                           "253:3\n",
+		"sys/class/block/dm-3/dm/name":                       "vg-data\n",
+		"sys/class/nvme/nvme1/nvme7c1n1/size":                "",
+	}
+	mounted := func(number, at, source string) string {
+		return "2 1 " + number + " / " + at + " rw - xfs " + source + " rw\n"
+	}
+	for _, tc := range []struct {
+		name, reason, object, mounts string
+		spares                       bool
+	}{
+		{"a pod's disk", DeviceLost, "2:0:0:1", root + mounted("8:16", volume, "/dev/longhorn/pvc"), true},
+		{"a pod's filesystem", FilesystemShutDown, "sdb", root + mounted("8:16", volume, "/dev/sdb"), true},
+		{"a disk with nothing mounted", DeviceLost, "2:0:0:1", root, true},
+		{"a detached NVMe volume", DeviceLost, "nvme2", root + mounted("259:9", "/var", "/dev/nvme20n1"), true},
+		{"a disk under the node's LVM volume", DeviceLost, "2:0:0:1", root + mounted("253:3", "/var", "/dev/vg/data"), false},
+		{"a disk under the node's Btrfs", DeviceLost, "2:0:0:1", root + mounted("0:40", "/var", "/dev/mapper/vg-data"), false},
+		{"the node's NVMe disk, which is gone", DeviceLost, "nvme2", root + mounted("259:4", "/var/lib/containerd", "/dev/nvme2n1p1"), false},
+		{"the node's NVMe disk with native multipath", DeviceLost, "nvme1", root + mounted("259:4", "/var", "/dev/nvme7n1"), false},
+		{"a host disk that a local volume also uses", FilesystemShutDown, "sdb", root + mounted("8:16", "/data", "/dev/sdb") + mounted("8:16", volume, "/dev/sdb"), false},
+		{"a filesystem that is not in the table", FilesystemShutDown, "sdc", root, false},
+		{"a SCSI device that is not in /sys", DeviceLost, "9:0:0:0", root, false},
+		{"no mount table", DeviceLost, "nvme1", "", false},
+		{"no mount table, and the controller is gone", DeviceLost, "nvme2", "", true},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			files := maps.Clone(sys)
+			if tc.mounts != "" {
+				files["proc/1/mountinfo"] = tc.mounts
+			}
+			if got := sparesTheNode(machineWith(t, files), tc.reason, tc.object); got != tc.spares {
+				t.Errorf("got %t, want %t", got, tc.spares)
+			}
+		})
+	}
+}

@@ -1,0 +1,114 @@
+package storage_test
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/fettle-dev/fettle/internal/health"
+	"github.com/fettle-dev/fettle/internal/probes/storage"
+	"github.com/fettle-dev/fettle/test/tier"
+)
+
+// layout is a host tree with a mount table of the test's choice.
+type layout struct {
+	t           *testing.T
+	root, table string
+}
+
+func (l *layout) write(file, content string) {
+	l.t.Helper()
+	file = filepath.Join(l.root, file)
+	if err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o755), os.WriteFile(file, []byte(content), 0o600)); err != nil {
+		l.t.Fatal(err)
+	}
+}
+
+// mount adds a mount to the table. Except for the root, it is a real filesystem of 1 MiB.
+func (l *layout) mount(at, mountOptions, fsOptions string) {
+	l.t.Helper()
+	dir := filepath.Join(l.root, at)
+	if at != "/" {
+		if err := errors.Join(os.MkdirAll(dir, 0o755), unix.Mount("tmpfs", dir, "tmpfs", 0, "size=1m")); err != nil {
+			l.t.Fatal(err)
+		}
+		l.t.Cleanup(func() { unmount(l.t, dir) })
+	}
+	var st unix.Stat_t
+	if err := unix.Stat(dir, &st); err != nil {
+		l.t.Fatal(err)
+	}
+	l.table += fmt.Sprintf("28 1 %d:%d / %s %s - ext4 /dev/sda1 %s\n", unix.Major(st.Dev), unix.Minor(st.Dev), at, mountOptions, fsOptions)
+	l.write("/proc/1/mountinfo", l.table)
+}
+
+func TestWhenAReadOnlyRootIsAFault(t *testing.T) {
+	tier.Root(t)
+	for _, tc := range []struct {
+		name, mount, filesystem, fstab string
+		separateVar                    bool
+		want                           health.Verdict
+	}{
+		{"an image-based OS", "ro", "ro", "", true, health.OK},
+		{"fstab asks for it", "ro", "ro", "UUID=a / ext4 ro 0 1", true, health.OK},
+		{"fstab asks for a writable root", "ro", "ro", "UUID=a / ext4 defaults 0 1", true, health.Fatal},
+		{"the host's state is on the root", "ro", "ro", "", false, health.Fatal},
+		{"the kernel remounted it", "rw", "ro", "", true, health.Fatal},
+		{"the kernel shut it down", "ro", "ro,shutdown", "", true, health.Fatal},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			l := &layout{t: t, root: t.TempDir()}
+			l.mount("/", tc.mount, tc.filesystem)
+			if tc.separateVar {
+				l.mount("/var", "rw", "rw")
+			}
+			l.write("/var/lib/kubelet/state", "")
+			l.write("/etc/fstab", tc.fstab)
+			if got := probe(t, l.root, nil)(); got.Verdict != tc.want {
+				t.Errorf("%+v, want %s", got, tc.want)
+			}
+		})
+	}
+}
+
+func TestAFullDataFilesystemIsReported(t *testing.T) {
+	tier.Root(t)
+	for _, dir := range []string{"/var/lib/kubelet", "/var/log/pods", "/data/containerd"} {
+		t.Run(dir, func(t *testing.T) {
+			l := &layout{t: t, root: t.TempDir()}
+			l.mount("/", "ro", "ro")
+			l.mount(dir, "rw", "rw")
+			l.write("/var/lib/kubelet/state", "")
+			l.write("/etc/containerd/config.toml", "root = '/data/containerd'")
+			check := probe(t, l.root, func(o *storage.RootOptions) { o.ExpectReadOnly = true })
+			expect(t, "empty", check(), health.OK, health.ReasonOK)
+			l.write(dir+"/ballast", strings.Repeat("x", 1020<<10))
+			got := check()
+			expect(t, "full", got, health.Fatal, storage.SpaceExhausted)
+			if !strings.HasPrefix(got.Message, dir+": ") {
+				t.Errorf("the message does not name the directory: %s", got.Message)
+			}
+		})
+	}
+}
+
+func TestAReadOnlyPodVolumeIsNotAFault(t *testing.T) {
+	tier.Root(t)
+	for dir, want := range map[string]health.Verdict{
+		"/var/lib/kubelet/plugins/kubernetes.io/csi/a.example.com/1/globalmount": health.OK,
+		"/var/lib/k0s/kubelet/pods/1/volumes/kubernetes.io~csi/pvc/mount":        health.OK,
+		"/var/lib/kubelet": health.Fatal,
+	} {
+		l := &layout{t: t, root: t.TempDir()}
+		l.mount("/", "rw", "rw")
+		l.mount(dir, "rw", "ro")
+		if got := within(t, long, fsProbe(t, l.root, "")); got.Verdict != want {
+			t.Errorf("%s: %+v, want %s", dir, got, want)
+		}
+	}
+}
