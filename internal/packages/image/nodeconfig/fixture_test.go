@@ -14,8 +14,11 @@ import (
 
 	"github.com/google/go-containerregistry/pkg/name"
 	"github.com/google/go-containerregistry/pkg/registry"
-	"github.com/google/go-containerregistry/pkg/v1/random"
+	"github.com/google/go-containerregistry/pkg/v1/empty"
+	"github.com/google/go-containerregistry/pkg/v1/mutate"
 	"github.com/google/go-containerregistry/pkg/v1/remote"
+	"github.com/google/go-containerregistry/pkg/v1/static"
+	"github.com/google/go-containerregistry/pkg/v1/types"
 
 	"github.com/fettle-dev/fettle/internal/hostfs"
 	"github.com/fettle-dev/fettle/internal/packages/image"
@@ -107,7 +110,8 @@ func newServer(t *testing.T, o serverOptions) *server {
 	if o.repository == "" {
 		o.repository = "org/package"
 	}
-	content, err := random.Image(10, 1)
+	// The layer is an empty archive, which any user can unpack.
+	content, err := mutate.AppendLayers(empty.Image, static.NewLayer(make([]byte, 1024), types.DockerUncompressedLayer))
 	must(t, err)
 	digest, err := content.Digest()
 	must(t, err)
