@@ -74,7 +74,7 @@ func awaitNoMore(t *testing.T, before holdings) {
 // TestNothingLeaksOverManyCheckRuns runs checks of every temper, and replaces some of them all the while.
 func TestNothingLeaksOverManyCheckRuns(t *testing.T) {
 	tier.Integration(t)
-	looks := tier.Scale[int64](5_000, 100_000)
+	runs := tier.Scale[int64](5_000, 100_000)
 	log := slog.New(slog.DiscardHandler)
 	stateDir := t.TempDir()
 	kept, remembered := openMemory(stateDir, log)
@@ -125,7 +125,7 @@ func TestNothingLeaksOverManyCheckRuns(t *testing.T) {
 	})
 	enough := make(chan struct{})
 	d.scheduler.Looked = func(string, time.Duration, health.Result) {
-		if done.Add(1) == looks {
+		if done.Add(1) == runs {
 			close(enough)
 		}
 	}
@@ -150,7 +150,7 @@ func TestNothingLeaksOverManyCheckRuns(t *testing.T) {
 	parts.Wait()
 	d.end()
 	endKeeping()
-	t.Logf("%d looks, %d of them with a command, %d generations of checks", done.Load(), commands.Load(), generations)
+	t.Logf("%d check runs, %d of them with a command, %d generations of checks", done.Load(), commands.Load(), generations)
 	if generations < 10 || commands.Load() < 100 {
 		t.Errorf("only %d generations of checks, and %d commands", generations, commands.Load())
 	}

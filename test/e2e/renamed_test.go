@@ -59,7 +59,7 @@ func TestRenamedNode(t *testing.T) {
 	t.Run("the configuration names another node than the token", func(t *testing.T) {
 		one, name := start(t)
 		configure(t, one, "two")
-		must(t, stack.Await(ctx, "the fault to be told", saysForeign(one, name, "two")))
+		must(t, stack.Await(ctx, "the fault to be reported", saysForeign(one, name, "two")))
 		writesNothing(t, s)
 		out, err := one.Machine.Exec(ctx, "nodeagent", "preflight", "--config="+stack.AgentConfigPath)
 		if err == nil || !strings.Contains(out, "bound to node "+name+" and the agent speaks for node two") {
@@ -74,7 +74,7 @@ func TestRenamedNode(t *testing.T) {
 	t.Run("the token is that of another machine", func(t *testing.T) {
 		one, name := start(t)
 		deliver(t, one, two)
-		must(t, stack.Await(ctx, "the fault to be told", saysForeign(one, "two", name)))
+		must(t, stack.Await(ctx, "the fault to be reported", saysForeign(one, "two", name)))
 		writesNothing(t, s)
 		node, err := s.GetNode(ctx, name)
 		must(t, err)
@@ -96,7 +96,7 @@ func TestRenamedNode(t *testing.T) {
 		three, err := one.Join(ctx)
 		must(t, err)
 		deliver(t, one, three)
-		must(t, stack.Await(ctx, "the fault to be told", saysForeign(one, "three", name)))
+		must(t, stack.Await(ctx, "the fault to be reported", saysForeign(one, "three", name)))
 		must(t, stack.Await(ctx, "the old node's lease and host to go", gone(s, name)))
 		writesNothing(t, s)
 		must(t, neverRestarted(one.Machine)(ctx))

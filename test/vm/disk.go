@@ -36,7 +36,7 @@ var packages = []string{
 	"containerd", "runc", "containernetworking-plugins", "iptables", "nftables", "conntrack", "ipset",
 }
 
-// nodeBinaries of the control plane's folder that run in the guest.
+// nodeBinaries are the Kubernetes binaries that run in the guest.
 var nodeBinaries = []string{"kubelet", "kube-proxy"}
 
 // finish is run in the new root. Names and versions of what is installed stay (dpkg), its documentation goes.

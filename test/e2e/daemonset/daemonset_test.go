@@ -40,7 +40,7 @@ func TestShippedProduct(t *testing.T) {
 		w.configure(t, "") // turns off flap detection for the heartbeat, which the next parts break repeatedly
 	}
 	fullPart("a broken service proxy is reported and is not silence", brokenServiceProxy)
-	fullPart("a reboot: nobody speaks for the machine before the new agent has looked", reboot)
+	fullPart("a reboot: no condition becomes True before the new agent has run its checks", reboot)
 	fullPart("kill -9 of the agent: another takes over and nothing is wrong meanwhile", killedAgent)
 	fullPart("the machine's clock jumps ahead and back: the agent stays alive and right", clockJumps)
 	fullPart("the agent is asked in its pod, and its configuration edited in its ConfigMap", askedAndConfigured)

@@ -73,7 +73,7 @@ func askedAndConfigured(t *testing.T, w *world) {
 		w.Says(nodeName, "fettle.dev/KernelReady", corev1.ConditionTrue, "OK"),
 	))
 	w.configure(t, "checks:\n- name: clock\n  severity: loud\n")
-	w.await(t, "the fault to be told", w.Says(nodeName, "fettle.dev/AgentReady", corev1.ConditionTrue, "ConfigurationInvalid"))
+	w.await(t, "the fault to be reported", w.Says(nodeName, "fettle.dev/AgentReady", corev1.ConditionTrue, "ConfigurationInvalid"))
 	if message := stack.FindCondition(w.node(t), "fettle.dev/AgentReady").Message; !strings.Contains(message, "/etc/fettle/nodeagent.yaml:3: checks[clock].severity") {
 		t.Errorf("the message does not name the place: %s", message)
 	}
