@@ -124,6 +124,9 @@ func (s *checkTracker) currentResult(c *Check, bootID string) (Result, bool) {
 
 // dampenVerdict holds a flapping check at its worst verdict since the first counted change, until there is no change
 // for a full flapping window.
+//
+// Timeouts are neither counted nor held. They usually mean that the host was busy, and a few load spikes must not keep
+// a healthy node tainted for the whole window.
 func (s *checkTracker) dampenVerdict(c *Check, found Result, at time.Time) Result {
 	before := s.found
 	s.found = Finding{Verdict: found.Verdict, Reason: found.Reason}
@@ -131,7 +134,7 @@ func (s *checkTracker) dampenVerdict(c *Check, found Result, at time.Time) Resul
 		s.changes, s.worst = nil, Result{}
 		return found
 	}
-	if before.Verdict != "" && before.Verdict != found.Verdict {
+	if before.Verdict != "" && before.Verdict != found.Verdict && !before.timedOut() && !s.found.timedOut() {
 		s.changes = append(s.changes, Change{At: at, From: before})
 	}
 	old := max(len(s.changes)-c.Flapping.Changes, 0)
@@ -156,15 +159,20 @@ func (s *checkTracker) dampenVerdict(c *Check, found Result, at time.Time) Resul
 		return found
 	}
 	s.wakeAt(s.changes[len(s.changes)-1].At.Add(c.Flapping.Within))
+	if s.found.timedOut() && badness(found.Verdict) > badness(s.worst.Verdict) {
+		return found
+	}
 	return c.Severity.cap(s.worst)
 }
 
 func (s *checkTracker) flaps() bool { return s.worst.Verdict != "" }
 
+func (f Finding) timedOut() bool { return f.Reason == ReasonTimeout }
+
 // worse returns the result at which to hold a flapping check, given the result held so far and a new finding. worst has
 // an empty verdict if the check was not held.
 func (f Flapping) worse(worst Result, found Finding) Result {
-	if worst.Verdict != "" && badness(found.Verdict) <= badness(worst.Verdict) {
+	if worst.Verdict != "" && (found.timedOut() || badness(found.Verdict) <= badness(worst.Verdict)) {
 		return worst
 	}
 	return Result{
