@@ -8,9 +8,6 @@ import (
 // Prefix of the labels, annotations and conditions of this group.
 const Prefix = "nodewright.nvidia.com/"
 
-// LegacyNodeStatePrefix starts the Node annotation in which the Skyhook operator recorded package states. The name of the Skyhook follows.
-const LegacyNodeStatePrefix = "skyhook.nvidia.com/nodeState_"
-
 const (
 	// SchemaAnnotation marks the CRDs of this group as Fettle's. Its value is Schema. A kubebuilder marker on the types sets it.
 	SchemaAnnotation = "fettle.dev/schema"
@@ -27,6 +24,14 @@ const (
 	DisableAnnotation = Prefix + "disable"
 	// IgnoreLabel with exactly the value "true" excludes a Node from all work.
 	IgnoreLabel = Prefix + "ignore"
+	// StatusLabel on a Node has its Status over all NodeWrights that select it.
+	StatusLabel = Prefix + "status"
+	// BootstrappedLabel with the value "true" marks a Node whose StatusLabel has been complete. It is never removed.
+	BootstrappedLabel = Prefix + "bootstrapped"
+	// BootstrappedAtAnnotation is the time at which a Node got BootstrappedLabel, in the format of RFC 3339.
+	BootstrappedAtAnnotation = Prefix + "bootstrappedAt"
+	// MirroredFromAnnotation on an object that was imported from LegacyGroup has the name of its source.
+	MirroredFromAnnotation = Prefix + "mirrored-from"
 )
 
 // maxKeyed is the maximum length of a name in the keys below. Kubernetes allows 63 characters after the prefix.
