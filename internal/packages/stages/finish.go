@@ -9,18 +9,24 @@ import (
 // Start records that a task is running. The caller must store the result durably before it starts the task.
 func Start(plan Plan, host Host, task Task) Host {
 	next := host.clone()
+	next.start(plan, task)
+	return next
+}
+
+// start is Start for a host that is a clone.
+func (h *Host) start(plan Plan, task Task) {
 	p := plan.find(task.Name)
 	if p == nil {
-		return next
+		return
 	}
 	if task.isInterrupt() {
-		next.startInterrupt(plan, task)
-		return next
+		h.startInterrupt(plan, task)
+		return
 	}
-	r, exists := next.Record(task.Name, task.Version)
+	r, exists := h.Record(task.Name, task.Version)
 	if !exists {
 		r = Record{Name: task.Name, Version: task.Version, InterruptPending: p.Interrupt != nil, Rerun: p.Rerun.ID, Fresh: task.Fresh}
-		next.markReplaced(r)
+		h.markReplaced(r)
 	}
 	if r.Stage != task.Stage {
 		r.Failures, r.Bounds = 0, nil
@@ -35,8 +41,7 @@ func Start(plan Plan, host Host, task Task) Host {
 		}
 		r.Config, r.Configured = maps.Clone(p.Config), true
 	}
-	next.put(r)
-	return next
+	h.put(r)
 }
 
 func (h *Host) startInterrupt(plan Plan, task Task) {
@@ -102,23 +107,29 @@ const (
 // Finish records the result of a task. It ignores a task that was canceled in the meantime.
 func Finish(plan Plan, host Host, task Task, result Result, now time.Time) Host {
 	next := host.clone()
+	next.finish(plan, task, result, now)
+	return next
+}
+
+// finish is Finish for a host that is a clone.
+func (h *Host) finish(plan Plan, task Task, result Result, now time.Time) {
 	p := plan.find(task.Name)
 	if p == nil {
 		p = &Package{Name: task.Name, Version: task.Version}
 	}
 	if task.isInterrupt() {
-		next.finishInterrupt(plan, task, result, now)
-		return next
+		h.finishInterrupt(plan, task, result, now)
+		return
 	}
-	r, exists := next.Record(task.Name, task.Version)
+	r, exists := h.Record(task.Name, task.Version)
 	if !exists || !r.Running || r.Epoch != task.Epoch || r.Stage != task.Stage {
-		return next
+		return
 	}
 	r.Running = false
 	switch result {
 	case Succeeded:
-		next.complete(*p, r)
-		return next
+		h.complete(*p, r)
+		return
 	case Stopped:
 	case Failed, FailedPermanently:
 		r.Failures, r.LastFailure = r.Failures+1, now
@@ -126,8 +137,7 @@ func Finish(plan Plan, host Host, task Task, result Result, now time.Time) Host 
 			r.State = Erroring
 		}
 	}
-	next.put(r)
-	return next
+	h.put(r)
 }
 
 // complete records that a stage succeeded.
@@ -216,8 +226,8 @@ func (h *Host) finishInterrupt(plan Plan, task Task, result Result, now time.Tim
 		i.Failed = result == FailedPermanently || i.Bounds.limitsOr(plan.Limits).exhausted(i.Failures)
 	case Stopped:
 	}
-	for _, r := range slices.Clone(h.Records) {
-		if !slices.Contains(i.Members, r.Name) || !r.atInterruptStage() || r.State == Complete || r.Epoch != i.Epochs[r.Name] {
+	for _, r := range h.memberRecords(i.Members) {
+		if !r.atInterruptStage() || r.State == Complete || r.Epoch != i.Epochs[r.Name] {
 			continue
 		}
 		r.Running = false
@@ -233,4 +243,13 @@ func (h *Host) finishInterrupt(plan Plan, task Task, result Result, now time.Tim
 		}
 		h.put(r)
 	}
+}
+
+// memberRecords returns a copy of the records of the named packages.
+func (h Host) memberRecords(members []string) []Record {
+	var all []Record
+	for _, name := range members {
+		all = append(all, h.RecordsOf(name)...)
+	}
+	return all
 }

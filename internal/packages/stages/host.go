@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"sort"
 	"time"
 )
 
@@ -101,10 +102,25 @@ func (h Host) clone() Host {
 	return h
 }
 
+// span returns the range of Records that belongs to a package.
+func (h Host) span(name string) (from, to int) {
+	from = sort.Search(len(h.Records), func(i int) bool { return h.Records[i].Name >= name })
+	for to = from; to < len(h.Records) && h.Records[to].Name == name; {
+		to++
+	}
+	return from, to
+}
+
+// RecordsOf returns the records of all versions of a package. The result shares memory with Records.
+func (h Host) RecordsOf(name string) []Record {
+	from, to := h.span(name)
+	return h.Records[from:to:to]
+}
+
 // Record returns the record of a version of a package.
 func (h Host) Record(name, version string) (Record, bool) {
-	for _, r := range h.Records {
-		if r.Name == name && r.Version == version {
+	for _, r := range h.RecordsOf(name) {
+		if r.Version == version {
 			return r, true
 		}
 	}
@@ -125,14 +141,17 @@ func (h *Host) put(r Record) {
 
 // drop removes the matching records of a package. The host must be a clone.
 func (h *Host) drop(name string, match func(Record) bool) {
-	h.Records = slices.DeleteFunc(h.Records, func(r Record) bool { return r.Name == name && match(r) })
+	from, to := h.span(name)
+	kept := slices.DeleteFunc(h.Records[from:to], match)
+	h.Records = slices.Delete(h.Records, from+len(kept), to)
 }
 
 // markReplaced sets Replaced on all higher versions of the record's package. The host must be a clone.
 func (h *Host) markReplaced(by Record) {
-	for i, r := range h.Records {
-		if r.Name == by.Name && compareVersions(r.Version, by.Version) > 0 {
-			h.Records[i].Replaced = true
+	records := h.RecordsOf(by.Name)
+	for i, r := range records {
+		if r.Version != by.Version && compareVersions(r.Version, by.Version) > 0 {
+			records[i].Replaced = true
 		}
 	}
 }

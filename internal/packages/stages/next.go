@@ -106,8 +106,31 @@ type position struct {
 }
 
 // Next decides which tasks may run. The host must already be reconciled with the plan.
-func Next(plan Plan, host Host, now time.Time) Decision {
-	c := &scheduler{plan: plan, host: host, now: now}
+func Next(plan Plan, host Host, now time.Time) Decision { return newGraph(plan).next(plan, host, now) }
+
+// graph indexes the packages of a plan and their dependencies.
+type graph struct {
+	packages map[string]Package
+	// dependents lists, by package, the sorted names of the packages that depend on it.
+	dependents map[string][]string
+}
+
+func newGraph(plan Plan) graph {
+	g := graph{packages: make(map[string]Package, len(plan.Packages)), dependents: map[string][]string{}}
+	for _, p := range plan.Packages {
+		g.packages[p.Name] = p
+	}
+	for _, name := range sortedKeys(g.packages) {
+		for on := range g.packages[name].DependsOn {
+			g.dependents[on] = append(g.dependents[on], name)
+		}
+	}
+	return g
+}
+
+// next is Next for a plan that has all or some of the graph's packages.
+func (g graph) next(plan Plan, host Host, now time.Time) Decision {
+	c := &scheduler{graph: g, plan: plan, host: host, now: now, all: make([]position, 0, len(plan.Packages))}
 	for _, p := range plan.Packages {
 		c.all = append(c.all, locate(p, host))
 	}
@@ -212,9 +235,10 @@ func (pos position) atInterrupt() bool {
 // newest returns the matching record of a package with the highest version, or nil.
 func (h Host) newest(name string, match func(Record) bool) *Record {
 	var found *Record
-	for i, r := range h.Records {
-		if r.Name == name && match(r) && (found == nil || compareVersions(r.Version, found.Version) > 0) {
-			found = &h.Records[i]
+	records := h.RecordsOf(name)
+	for i, r := range records {
+		if match(r) && (found == nil || compareVersions(r.Version, found.Version) > 0) {
+			found = &records[i]
 		}
 	}
 	return found
@@ -222,6 +246,7 @@ func (h Host) newest(name string, match func(Record) bool) *Record {
 
 // scheduler builds a Decision. It processes the packages in name order.
 type scheduler struct {
+	graph
 	plan  Plan
 	host  Host
 	now   time.Time
@@ -257,8 +282,8 @@ func (c *scheduler) resumeRunning() {
 			continue
 		}
 		// While the plan is paused, a running task finishes even if the plan has changed to another version.
-		for _, r := range c.host.Records {
-			if c.plan.Hold && r.Name == pos.Name && r.Running && !r.atInterruptStage() {
+		for _, r := range c.host.RecordsOf(pos.Name) {
+			if c.plan.Hold && r.Running && !r.atInterruptStage() {
 				c.tasks = append(c.tasks, c.task(position{Package: pos.Package, record: r, stage: r.Stage}))
 			}
 		}
@@ -298,19 +323,18 @@ func (c *scheduler) sharesFailedInterrupt(pos position) bool {
 // blockedBy returns the package that must finish first, if any.
 func (c *scheduler) blockedBy(pos position) (on string, reason Reason) {
 	if pos.record.uninstalling() {
-		for _, other := range c.all {
-			if _, depends := other.DependsOn[pos.Name]; depends && other.exists && other.record.uninstalling() {
-				return other.Name, DependentInstalled
+		for _, name := range c.dependents[pos.Name] {
+			if other := locate(c.packages[name], c.host); other.exists && other.record.uninstalling() {
+				return name, DependentInstalled
 			}
 		}
 		return "", ""
 	}
 	for _, name := range sortedKeys(pos.DependsOn) {
-		i := slices.IndexFunc(c.all, func(o position) bool { return o.Name == name })
-		switch {
-		case i >= 0 && c.all[i].Uninstall:
+		switch other, planned := c.packages[name]; {
+		case other.Uninstall:
 			return name, DependencyUninstalled
-		case i < 0, c.all[i].Version != pos.DependsOn[name], !c.all[i].done():
+		case !planned, other.Version != pos.DependsOn[name], !locate(other, c.host).done():
 			return name, DependencyIncomplete
 		}
 	}

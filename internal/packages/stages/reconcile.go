@@ -12,18 +12,23 @@ import (
 func Reconcile(plan Plan, host Host, now time.Time) Host {
 	next := host.clone()
 	next.clampFailureTimes(now)
-	for _, p := range plan.Packages {
-		if !next.runsWhilePaused(plan, p.Name) {
-			next.reconcilePackage(p, plan.Limits, now)
-		}
-	}
-	next.cancelStaleInterruption(plan)
-	for _, p := range plan.Packages {
-		if !next.runsWhilePaused(plan, p.Name) {
-			next.skipRemovedInterrupt(p)
-		}
-	}
+	next.reconcile(plan, now)
 	return next
+}
+
+// reconcile is Reconcile for a host that is a clone and has no failure times in the future.
+func (h *Host) reconcile(plan Plan, now time.Time) {
+	for _, p := range plan.Packages {
+		if !h.runsWhilePaused(plan, p.Name) {
+			h.reconcilePackage(p, plan.Limits, now)
+		}
+	}
+	h.cancelStaleInterruption(plan)
+	for _, p := range plan.Packages {
+		if !h.runsWhilePaused(plan, p.Name) {
+			h.skipRemovedInterrupt(p)
+		}
+	}
 }
 
 // CancelRunning resets every running task to the start of its stage, where it waits until it may start again. An
@@ -46,7 +51,7 @@ func CancelRunning(host Host) Host {
 // unchanged, and edits of the plan are deferred.
 func (h *Host) runsWhilePaused(plan Plan, name string) bool {
 	interrupting := h.Interruption != nil && h.Interruption.Running && slices.Contains(h.Interruption.Members, name)
-	return plan.Hold && (interrupting || slices.ContainsFunc(h.Records, func(r Record) bool { return r.Name == name && r.Running }))
+	return plan.Hold && (interrupting || slices.ContainsFunc(h.RecordsOf(name), func(r Record) bool { return r.Running }))
 }
 
 // clampFailureTimes moves failure times that are in the future to now. Otherwise, after the clock is set back, a retry
@@ -112,8 +117,8 @@ func (h *Host) retireOtherVersions(p Package) {
 		h.invalidate(p)
 	}
 	h.drop(p.Name, func(r Record) bool { return r.Version != p.Version && (r.uninstalling() || unfinishedUpgrade(r)) })
-	for _, r := range slices.Clone(h.Records) {
-		if r.Name == p.Name && r.Version != p.Version && (r.Running || r.State == Erroring) {
+	for _, r := range slices.Clone(h.RecordsOf(p.Name)) {
+		if r.Version != p.Version && (r.Running || r.State == Erroring) {
 			h.put(r.restart(r.Stage))
 		}
 	}
@@ -122,9 +127,9 @@ func (h *Host) retireOtherVersions(p Package) {
 // invalidate makes sure that no version of a package counts as installed, because an attempt at another may have undone any part
 // of it.
 func (h *Host) invalidate(p Package) {
-	for _, r := range slices.Clone(h.Records) {
+	for _, r := range slices.Clone(h.RecordsOf(p.Name)) {
 		switch {
-		case r.Name != p.Name, r.uninstalling():
+		case r.uninstalling():
 		case compareVersions(r.Version, p.Version) > 0:
 			r.Replaced = true
 			h.put(r)
@@ -163,16 +168,14 @@ func (h *Host) retryFailed(r Record, p Package, limits Limits, now time.Time) {
 
 // startUninstall moves every version of the package on the host to the uninstall stage.
 func (h *Host) startUninstall(p Package, limits Limits, now time.Time) {
-	for _, r := range slices.Clone(h.Records) {
-		switch {
-		case r.Name != p.Name:
-		case r.uninstalling():
+	for _, r := range slices.Clone(h.RecordsOf(p.Name)) {
+		if r.uninstalling() {
 			h.retryFailed(r, p, limits, now)
-		default:
-			r = r.restart(Uninstall)
-			r.InterruptPending, r.Replaced = p.Interrupt != nil, false
-			h.put(r)
+			continue
 		}
+		r = r.restart(Uninstall)
+		r.InterruptPending, r.Replaced = p.Interrupt != nil, false
+		h.put(r)
 	}
 }
 
@@ -204,8 +207,8 @@ func (h *Host) awaitsInterruption(plan Plan, name string) bool {
 			want = Erroring
 		}
 	}
-	return slices.ContainsFunc(h.Records, func(r Record) bool {
-		return r.Name == name && (r.Version == p.Version || r.uninstalling()) && r.atInterruptStage() && r.State == want && r.Epoch == h.Interruption.Epochs[name]
+	return slices.ContainsFunc(h.RecordsOf(name), func(r Record) bool {
+		return (r.Version == p.Version || r.uninstalling()) && r.atInterruptStage() && r.State == want && r.Epoch == h.Interruption.Epochs[name]
 	})
 }
 

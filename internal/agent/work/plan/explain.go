@@ -8,15 +8,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/packages/stages"
 )
 
-// explain returns the tasks as steps, each with the reason why it runs.
-func explain(plan stages.Plan, host stages.Host, tasks []stages.Task) []Step {
-	steps := make([]Step, len(tasks))
-	for i, task := range tasks {
-		steps[i] = Step{Task: task, Why: explainTask(plan, host, task)}
-	}
-	return steps
-}
-
+// explainTask returns why a task runs.
 func explainTask(plan stages.Plan, host stages.Host, task stages.Task) string {
 	if len(task.Members) > 0 {
 		return explainInterrupt(plan, host, task)
@@ -59,8 +51,8 @@ func previousStage(r stages.Record) stages.Stage {
 }
 
 func explainApply(host stages.Host, task stages.Task) string {
-	for _, r := range host.Records {
-		if r.Name == task.Name && r.Version != task.Version {
+	for _, r := range host.RecordsOf(task.Name) {
+		if r.Version != task.Version {
 			return fmt.Sprintf("downgrade from %s, whose changes remain on the host", r.Version)
 		}
 	}
@@ -100,8 +92,8 @@ func recordOf(host stages.Host, p stages.Package) stages.Record {
 	if r, exists := host.Record(p.Name, p.Version); exists {
 		return r
 	}
-	for _, r := range host.Records {
-		if r.Name == p.Name && (r.Stage == stages.Uninstall || r.Stage == stages.UninstallInterrupt) {
+	for _, r := range host.RecordsOf(p.Name) {
+		if r.Stage == stages.Uninstall || r.Stage == stages.UninstallInterrupt {
 			return r
 		}
 	}

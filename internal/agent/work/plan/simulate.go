@@ -1,7 +1,6 @@
 package plan
 
 import (
-	"slices"
 	"time"
 
 	"github.com/fettle-dev/fettle/internal/packages/stages"
@@ -23,38 +22,14 @@ type Step struct {
 	Why  string
 }
 
-// maxRounds limits a simulation. A package needs at most seven rounds, and seven more for an update.
-const maxRounds = 1000
-
 // Simulate predicts what the stage machine would do with a plan. It skips over the backoff after failures.
 func Simulate(plan stages.Plan, host stages.Host, now time.Time) Forecast {
-	f := Forecast{End: stages.Reconcile(plan, host, now)}
-	for range maxRounds {
-		choice := stages.Next(plan, f.End, now)
-		f.Waits = choice.Waits
-		if len(choice.Tasks) == 0 {
-			later, ok := nextBackoffEnd(choice.Waits)
-			if !ok || !later.After(now) {
-				return f
-			}
-			now = later
-			continue
+	var f Forecast
+	f.End, f.Waits = stages.Simulate(plan, host, now, func(round int, task stages.Task, plan stages.Plan, host stages.Host) {
+		if round == len(f.Rounds) {
+			f.Rounds = append(f.Rounds, nil)
 		}
-		f.Rounds = append(f.Rounds, explain(plan, f.End, choice.Tasks))
-		for _, task := range choice.Tasks {
-			f.End = stages.Start(plan, f.End, task)
-		}
-		for _, task := range choice.Tasks {
-			f.End = stages.Finish(plan, f.End, task, stages.Succeeded, now)
-		}
-		f.End = stages.Reconcile(plan, f.End, now)
-	}
+		f.Rounds[round] = append(f.Rounds[round], Step{Task: task, Why: explainTask(plan, host, task)})
+	})
 	return f
-}
-
-// nextBackoffEnd returns when the earliest backoff ends, and false if no package is in backoff.
-func nextBackoffEnd(waits []stages.Wait) (time.Time, bool) {
-	backoffs := slices.DeleteFunc(slices.Clone(waits), func(w stages.Wait) bool { return w.Reason != stages.BackingOff })
-	end := stages.Decision{Waits: backoffs}.NextWakeup()
-	return end, !end.IsZero()
 }
