@@ -264,6 +264,7 @@ func (p *localPlan) submit(cmd *cobra.Command, r *request, targets []target, don
 			return errors.New(why)
 		}
 	}
+	r.warnDeferred(cmd, work, targets)
 	if !r.wait {
 		_, err := fmt.Fprintln(cmd.OutOrStdout(), "The agent is applying the plan. To see the progress, run: nodeagent status")
 		return err

@@ -42,6 +42,26 @@ func (r *request) nodeWrightFlag(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&r.about.NodeWright, "nodewright", "", "NodeWright of the package; required if several have a package of that name")
 }
 
+func (r *request) currentConfigFlag(cmd *cobra.Command) {
+	cmd.Flags().BoolVar(&r.about.CurrentConfig, "current-config", false, "use the configMap in the manifest, even if its change is deferred")
+}
+
+// warnDeferred prints why the configMap of a target is deferred, unless --wait is about to show it.
+func (r *request) warnDeferred(cmd *cobra.Command, w server.Work, targets []target) {
+	forEachTargetPackage(w, targets, func(_ server.NodeWright, p server.Package) {
+		if p.Held != "" && !r.wait {
+			fmt.Fprintf(cmd.ErrOrStderr(), "nodeagent: package %s: %s\n", p.Name, p.Held)
+		}
+	})
+}
+
+// followPackage reports a deferred configMap of the requested package, and waits for the package if --wait is set.
+func (r *request) followPackage(cmd *cobra.Command, w server.Work) error {
+	targets := []target{{r.owner(w), r.about.Package}}
+	r.warnDeferred(cmd, w, targets)
+	return r.follow(cmd, targets, fmt.Sprintf("package %s is complete", r.about.Package))
+}
+
 // send sends the request to the agent.
 func (r *request) send(ctx context.Context, what string) (server.Work, error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
@@ -124,11 +144,12 @@ failed; 2 the request was rejected; 130 the wait was interrupted, which does not
 				return err
 			}
 			fmt.Fprintf(cmd.OutOrStdout(), "package %s: rerunning stage %s\n", r.about.Package, r.about.Stage)
-			return r.follow(cmd, []target{{r.owner(work), r.about.Package}}, fmt.Sprintf("package %s is complete", r.about.Package))
+			return r.followPackage(cmd, work)
 		},
 	}
 	r.addFlags(cmd, "the package is complete")
 	r.nodeWrightFlag(cmd)
+	r.currentConfigFlag(cmd)
 	cmd.Flags().StringVar(&r.about.Stage, "stage", "", "first stage to run: "+strings.Join(rerunStages, ", "))
 	return cmd
 }
@@ -141,6 +162,9 @@ func newRetryCommand() *cobra.Command {
 		Long: `Make the running agent retry the stage at which a package has used up its retries. Earlier stages do not run
 again. This is the only way to recover from a failed uninstall-interrupt.
 
+An edit of the configMap is deferred while apply, upgrade or uninstall fails, so the retry uses the old one. To
+run a corrected script, apply the manifest and then retry with --current-config.
+
 Exit status: the same as for rerun.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -150,11 +174,12 @@ Exit status: the same as for rerun.`,
 				return err
 			}
 			fmt.Fprintf(cmd.OutOrStdout(), "retrying package %s\n", r.about.Package)
-			return r.follow(cmd, []target{{r.owner(work), r.about.Package}}, fmt.Sprintf("package %s is complete", r.about.Package))
+			return r.followPackage(cmd, work)
 		},
 	}
 	r.addFlags(cmd, "the package is complete")
 	r.nodeWrightFlag(cmd)
+	r.currentConfigFlag(cmd)
 	return cmd
 }
 

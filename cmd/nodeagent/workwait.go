@@ -128,7 +128,11 @@ func describeFailure(p server.Package) string {
 	if tail := strings.TrimRight(p.Tail, "\n"); tail != "" {
 		text += "\nlast output:\n" + indented(tail)
 	}
-	return text + "\nfull output: nodeagent logs " + p.Name
+	text += "\nfull output: nodeagent logs " + p.Name
+	if p.Held != "" {
+		text += "\n" + p.Held
+	}
+	return text
 }
 
 const (

@@ -31,6 +31,7 @@ type Operation struct {
 // +kubebuilder:validation:XValidation:rule="self.action in ['Rerun', 'Retry'] == has(self.package)",message="package is required for Rerun and Retry, and forbidden for other actions"
 // +kubebuilder:validation:XValidation:rule="(self.action == 'Rerun') == has(self.stage)",message="stage is required for Rerun, and forbidden for other actions"
 // +kubebuilder:validation:XValidation:rule="self.action != 'ResetBatches' || !has(self.nodes)",message="ResetBatches applies to all nodes and cannot select any"
+// +kubebuilder:validation:XValidation:rule="self.action in ['Rerun', 'Retry'] || !has(self.currentConfig) || !self.currentConfig",message="currentConfig is only for Rerun and Retry"
 type OperationSpec struct {
 	// action is what to do. Rerun runs a stage and all later stages again. Retry retries a failed stage. Reset restarts all work on
 	// the nodes. ResetBatches retries the failed nodes and restarts with the first batch, which resumes a halted rollout.
@@ -52,6 +53,11 @@ type OperationSpec struct {
 	// +kubebuilder:validation:XValidation:rule="self in ['apply', 'config', 'interrupt', 'post-interrupt']",message="apply, config, interrupt and post-interrupt can be run again, other stages cannot"
 	// +optional
 	Stage nodewrightv1alpha1.Stage `json:"stage,omitempty"`
+
+	// currentConfig, for Rerun and Retry, first activates a deferred change of the package's configMap. The configMap is
+	// shared, so the change then rolls out to all nodes.
+	// +optional
+	CurrentConfig bool `json:"currentConfig,omitempty"`
 
 	// nodes are node names. The default is all nodes that the NodeWright selects.
 	// +listType=set

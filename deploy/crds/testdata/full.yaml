@@ -117,6 +117,7 @@ spec:
   nodeWright: a
   package: a
   stage: config
+  currentConfig: true
   nodes: [a]
 status: {phase: Done, message: m, bootIDs: {a: b}, ended: "2024-01-01T00:00:00Z"}
 ---

@@ -146,6 +146,8 @@ type WorkRequest struct {
 	Package    string `json:"package,omitempty"`
 	// Stage is the stage to rerun: apply, config, interrupt or post-interrupt.
 	Stage string `json:"stage,omitempty"`
+	// CurrentConfig makes a retry or rerun use the configMap in the manifest, even if its change is deferred.
+	CurrentConfig bool `json:"currentConfig,omitempty"`
 }
 
 // withoutTails returns a copy without step output.

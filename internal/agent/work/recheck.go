@@ -7,6 +7,7 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/agent/server"
 	"github.com/fettle-dev/fettle/internal/agent/work/plan"
+	"github.com/fettle-dev/fettle/internal/agent/work/plandir"
 	"github.com/fettle-dev/fettle/internal/packages/format"
 	"github.com/fettle-dev/fettle/internal/packages/runner"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
@@ -173,7 +174,7 @@ func (w *Worker) reapply(nodeWright, name string, failed format.Mode) {
 	stage := map[format.Mode]stages.Stage{
 		format.Apply.Check(): stages.Apply, format.Config.Check(): stages.Config, format.PostInterrupt.Check(): stages.PostInterrupt,
 	}[failed]
-	if err := w.env.planDir.Rerun(nodeWright, name, stage); err != nil {
+	if err := w.env.planDir.Rerun(plandir.Target{NodeWright: nodeWright, Package: name}, stage); err != nil {
 		w.o.Log.Warn("cannot reapply drifted package", "nodewright", nodeWright, "package", name, "error", err)
 		return
 	}

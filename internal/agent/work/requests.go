@@ -9,6 +9,7 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/agent/server"
 	"github.com/fettle-dev/fettle/internal/agent/work/plan"
+	"github.com/fettle-dev/fettle/internal/agent/work/plandir"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
 )
 
@@ -107,11 +108,11 @@ func (w *Worker) Rerun(ctx context.Context, r server.WorkRequest) error {
 		case !exists || !record.Reached(stage):
 			return reject(http.StatusConflict, "package %s %s has not reached stage %s yet; the stage will run without a rerun", p.Name, p.Version, stage)
 		}
-		return w.env.planDir.Rerun(n.Name, p.Name, stage)
+		return w.env.planDir.Rerun(plandir.Target{NodeWright: n.Name, Package: p.Name, CurrentConfig: r.CurrentConfig}, stage)
 	})
 }
 
-// Retry retries a stage that has used up its retries.
+// Retry retries a stage that has used up its retries. With the current configuration, it also ends a backoff.
 func (w *Worker) Retry(ctx context.Context, r server.WorkRequest) error {
 	return w.runRequest(ctx, func() error {
 		if err := w.requireStandalone(); err != nil {
@@ -121,12 +122,22 @@ func (w *Worker) Retry(ctx context.Context, r server.WorkRequest) error {
 		if err != nil {
 			return err
 		}
-		host := w.env.runner.Progress(n.Name).Host
-		if !slices.ContainsFunc(host.Records, func(r stages.Record) bool { return r.Name == p.Name && r.State == stages.Erroring }) {
-			return reject(http.StatusConflict, "package %s has no stage that failed permanently", p.Name)
+		switch record, failed := plan.FailedRecord(w.env.runner.Progress(n.Name).Host, p.Name); {
+		case !failed, record.State != stages.Erroring && !r.CurrentConfig:
+			return reject(http.StatusConflict, "package %s has no stage that failed permanently%s", p.Name, deferralHint(n, p.Name))
+		case record.Running:
+			return reject(http.StatusConflict, "stage %s of package %s is running; repeat the command when this attempt has ended", record.Stage, p.Name)
 		}
-		return w.env.planDir.Retry(n.Name, p.Name)
+		return w.env.planDir.Retry(plandir.Target{NodeWright: n.Name, Package: p.Name, CurrentConfig: r.CurrentConfig})
 	})
+}
+
+// deferralHint returns an error suffix if the configuration of a package is deferred, or "".
+func deferralHint(n plan.NodeWright, pkg string) string {
+	if why := n.Held[pkg]; why != "" {
+		return "; " + why
+	}
+	return ""
 }
 
 // Recheck runs the check steps of complete packages again.

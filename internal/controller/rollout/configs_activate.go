@@ -23,18 +23,28 @@ func (p *pass) activateConfigs(ctx context.Context, w *compiledNodeWright, rows 
 			notes = append(notes, note)
 			continue
 		}
-		current, err := p.configs.get(ctx, configName(w.object.Name, pkg, w.object.Spec.Packages[pkg].Version))
+		why, err := p.activateConfig(ctx, w, pkg)
 		if err != nil {
 			return notes, err
 		}
-		if why := p.configs.activate(ctx, w.object, pkg, current); why != "" {
+		if why != "" {
 			notes = append(notes, deferredNote(pkg, status.ConfigNotWritten, why))
-			continue
 		}
+	}
+	return notes, nil
+}
+
+// activateConfig makes the desired config of a package the active one. why is set if the write failed.
+func (p *pass) activateConfig(ctx context.Context, w *compiledNodeWright, pkg string) (why string, err error) {
+	current, err := p.configs.get(ctx, configName(w.object.Name, pkg, w.object.Spec.Packages[pkg].Version))
+	if err != nil {
+		return "", err
+	}
+	if why = p.configs.activate(ctx, w.object, pkg, current); why == "" {
 		p.o.Log.Info("activated package config", "nodeWright", w.object.Name, "package", pkg)
 		p.invalidateSnapshot()
 	}
-	return notes, nil
+	return why, nil
 }
 
 // deferralReason returns why the desired config of a package cannot be activated yet, or the zero Note if it can. It
@@ -47,14 +57,18 @@ func (p *pass) deferralReason(w *compiledNodeWright, pkg string, rows []nodeRow)
 	}
 	key := pkg + "|" + w.object.Spec.Packages[pkg].Version
 	var unfinished []string
-	started, failed := false, false
+	started, failed, hint := false, false, ""
 	for i := range rows {
 		current, found := rows[i].entry.observed.Packages[key]
 		unseen := rows[i].entry.compiled == nil // true for all nodes after a leader change
 		started = started || found || unseen || rows[i].entry.acknowledged && rows[i].entry.observed.Phase != "Complete"
+		if found && current.State == "erroring" {
+			hint = fmt.Sprintf("; stage %s failed on node %s: to retry it with the new configMap, create an Operation with action: Retry, package: %s and currentConfig: true",
+				current.Stage, rows[i].node.Name, pkg)
+		}
 		switch {
 		case found && (current.Stage == "uninstall" || current.Stage == "uninstall-interrupt"):
-			return deferredNote(pkg, status.BeingUninstalled, "it is being uninstalled on node "+rows[i].node.Name)
+			return deferredNote(pkg, status.BeingUninstalled, "it is being uninstalled on node "+rows[i].node.Name+hint)
 		case found && current.State == "erroring" && takesConfig(current.Stage), found && rows[i].entry.observed.Reason == planner.HealthNotRestored,
 			!found && rows[i].entry.observed.Reason == nodewright.PackageInvalid: // a file may be missing from its configMap
 			failed = true
@@ -70,7 +84,7 @@ func (p *pass) deferralReason(w *compiledNodeWright, pkg string, rows []nodeRow)
 	if more := len(unfinished) - most; more > 0 {
 		list += ", …"
 	}
-	return deferredNote(pkg, status.NodesNotFinished, "waiting for nodes to finish with the current configMap: "+list)
+	return deferredNote(pkg, status.NodesNotFinished, "waiting for nodes to finish with the current configMap: "+list+hint)
 }
 
 func deferredNote(pkg, reason, message string) status.Note {

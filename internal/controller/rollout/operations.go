@@ -85,11 +85,29 @@ func (p *pass) processOperation(ctx context.Context, op *fettlev1alpha1.Operatio
 	if len(unknown) > 0 {
 		return true, p.finishOperation(ctx, op, fettlev1alpha1.OperationFailed, fmt.Sprintf("these nodes do not exist or are not selected by NodeWright %s: %v", w.object.Name, unknown[:min(len(unknown), 10)]))
 	}
+	deferred := slices.Contains(w.deferredConfigs, op.Spec.Package)
+	if deferred && op.Spec.CurrentConfig { // the request follows in a later pass, so that no node runs it with the old config
+		return false, p.activateOnRequest(ctx, op, w, nodes)
+	}
 	delivered, waiting, err := p.deliverAll(ctx, op, w, nodes, requested, all)
 	if err != nil || len(waiting) > 0 {
 		return false, errors.Join(err, p.reportWaiting(ctx, op, w, waiting))
 	}
-	return true, p.finishOperation(ctx, op, fettlev1alpha1.OperationDone, fmt.Sprintf("delivered to %d of %d nodes; any others have nothing to repeat", delivered, len(nodes)))
+	message := fmt.Sprintf("delivered to %d of %d nodes; any others have nothing to repeat", delivered, len(nodes))
+	if deferred {
+		message += "; the new configMap is deferred and was not used: to use it, create the Operation again with currentConfig: true"
+	}
+	return true, p.finishOperation(ctx, op, fettlev1alpha1.OperationDone, message)
+}
+
+// activateOnRequest activates the deferred config of an Operation's package. It waits while the NodeWright is paused or
+// invalid.
+func (p *pass) activateOnRequest(ctx context.Context, op *fettlev1alpha1.Operation, w *compiledNodeWright, nodes []string) error {
+	if w.paused || w.invalid || !p.isLeader() {
+		return p.reportWaiting(ctx, op, w, nodes)
+	}
+	_, err := p.activateConfig(ctx, w, op.Spec.Package) // a failed write is retried
+	return err
 }
 
 // deliverAll passes the requests to the nodes. It returns how many have received them, and the nodes that still have
@@ -181,11 +199,22 @@ func (p *pass) deliver(ctx context.Context, op *fettlev1alpha1.Operation, w *com
 		return deliveryPending, nil
 	case planned.Admission.Picked.After(op.CreationTimestamp.Add(admissionSlack)),
 		op.Spec.Action == fettlev1alpha1.ActionResetBatches && !retriable(s.observed),
-		op.Spec.Action == fettlev1alpha1.ActionRetry && s.observed.State != planner.Failed && planned.Admission.Outcome != fettlev1alpha1.AdmissionAborted:
+		op.Spec.Action == fettlev1alpha1.ActionRetry && s.observed.State != planner.Failed && planned.Admission.Outcome != fettlev1alpha1.AdmissionAborted && !isFailing(s.observed, op):
 		return deliveryNotNeeded, nil
 	}
 	all.add(entryKey{node, w.object.Name}, unapplied)
 	return deliveryPending, nil
+}
+
+// isFailing reports whether an Operation with currentConfig finds its package failing on a node. The state of the node
+// does not show that, because the new config is a new revision of its plan.
+func isFailing(s planner.NodeSummary, op *fettlev1alpha1.Operation) bool {
+	for _, p := range s.Packages {
+		if op.Spec.CurrentConfig && p.Name == op.Spec.Package && (p.State == "erroring" || p.Restarts > 0) {
+			return true
+		}
+	}
+	return false
 }
 
 // retriable reports whether a node has failed, keeps its slot, and could succeed with another try.

@@ -71,6 +71,11 @@ spec:
                 - Reset
                 - ResetBatches
                 type: string
+              currentConfig:
+                description: |-
+                  currentConfig, for Rerun and Retry, first activates a deferred change of the package's configMap. The configMap is
+                  shared, so the change then rolls out to all nodes.
+                type: boolean
               nodeWright:
                 description: nodeWright is the name of the NodeWright.
                 maxLength: 253
@@ -119,6 +124,9 @@ spec:
               rule: (self.action == 'Rerun') == has(self.stage)
             - message: ResetBatches applies to all nodes and cannot select any
               rule: self.action != 'ResetBatches' || !has(self.nodes)
+            - message: currentConfig is only for Rerun and Retry
+              rule: self.action in ['Rerun', 'Retry'] || !has(self.currentConfig)
+                || !self.currentConfig
           status:
             description: OperationStatus is the result of the request.
             properties:

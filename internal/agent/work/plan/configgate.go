@@ -10,7 +10,7 @@ import (
 )
 
 // A package step leaves the host in a known state only if it runs to its end. A new configuration is therefore deferred
-// until the package has completed or failed with the current one.
+// until the package has completed or failed with the current one, or until the user requests it.
 
 // deferConfigs keeps the configuration from before for each package that has the same version and may not be
 // reconfigured yet.
@@ -56,8 +56,8 @@ func gateOpen(nw *v1alpha1.NodeWright, name, version string, host stages.Host) b
 
 // isUninstalling reports whether any version of the package is being uninstalled.
 func isUninstalling(host stages.Host, name string) bool {
-	return slices.ContainsFunc(host.Records, func(r stages.Record) bool {
-		return r.Name == name && (r.Stage == stages.Uninstall || r.Stage == stages.UninstallInterrupt)
+	return slices.ContainsFunc(host.RecordsOf(name), func(r stages.Record) bool {
+		return r.Stage == stages.Uninstall || r.Stage == stages.UninstallInterrupt
 	})
 }
 
@@ -74,14 +74,25 @@ func (e Entry) deferralMessages(p Progress) map[string]string {
 }
 
 func (e Entry) deferralMessage(name string, host stages.Host) string {
-	r, _ := host.Record(name, e.Object.Spec.Packages[name].Version)
+	failed, hasFailed := FailedRecord(host, name)
 	switch {
 	case isTrue(e.Object.Annotations, v1alpha1.PauseAnnotation):
 		return "the new configMap is deferred while the NodeWright is paused"
+	case hasFailed:
+		return fmt.Sprintf("the new configMap is deferred, so stage %s is retried with the old one; to retry with the new one, run: "+
+			"nodeagent retry %s --nodewright %s --current-config", failed.Stage, name, e.Object.Name)
 	case isUninstalling(host, name):
 		return "the new configMap is deferred until the package is uninstalled"
-	case r.State == stages.Erroring:
-		return fmt.Sprintf("the new configMap is deferred because stage %s failed and is retried with the old one; change the version to apply it", r.Stage)
 	}
 	return "the new configMap is deferred until the package completes, or fails at config or later"
+}
+
+// FailedRecord returns the version of a package whose last attempt failed, whether or not it has retries left.
+func FailedRecord(host stages.Host, name string) (stages.Record, bool) {
+	for _, r := range host.RecordsOf(name) {
+		if r.Failures > 0 || r.State == stages.Erroring {
+			return r, true
+		}
+	}
+	return stages.Record{}, false
 }

@@ -57,7 +57,9 @@ func TestConfigChangeIsDeferredUntilSafe(t *testing.T) {
 		{name: "config failed permanently", progress: at(stages.Config, stages.Erroring, failed)},
 		{name: "interrupt failed permanently", progress: at(stages.Interrupt, stages.Erroring, failed)},
 		{name: "post-interrupt failed permanently", progress: at(stages.PostInterrupt, stages.Erroring, failed)},
-		{name: "apply failed permanently", progress: at(stages.Apply, stages.Erroring, failed), held: "because stage apply failed and is retried with the old one; change the version to apply it"},
+		{name: "apply failed permanently", progress: at(stages.Apply, stages.Erroring, failed), held: "stage apply is retried with the old one; to retry with the new one, run: nodeagent retry tuning --nodewright a --current-config"},
+		{name: "apply failed once", progress: at(stages.Apply, stages.InProgress, failed), held: "--current-config"},
+		{name: "uninstall failed", progress: at(stages.Uninstall, stages.Erroring, failed), held: "--current-config"},
 		{name: "apply failed permanently, new version", progress: at(stages.Apply, stages.Erroring, failed), edit: newer},
 		{name: "during config, new version", progress: at(stages.Config, stages.InProgress, runs), edit: newer},
 		{name: "during uninstall", progress: at(stages.Uninstall, stages.InProgress, runs), held: "until the package is uninstalled"},
@@ -131,5 +133,21 @@ func TestDeferredConfigBecomesActive(t *testing.T) {
 	l, _ = l.Update([]plan.Source{file("a.yaml", configured("3"))}, running)
 	if len(l["a"].Held) > 0 {
 		t.Errorf("got %+v", l["a"].Held)
+	}
+}
+
+func TestActivatedConfigStaysActive(t *testing.T) {
+	failed := map[string]plan.Progress{"a": at(stages.Apply, stages.Erroring)}
+	l, _ := plan.Store{}.Update([]plan.Source{file("a.yaml", configured("1"))}, nil)
+	l, _ = l.Update([]plan.Source{file("a.yaml", configured("2"))}, failed)
+	next := l.ActivateConfig("a", "tuning")
+	if len(l["a"].Held) != 1 {
+		t.Error("ActivateConfig modified its receiver")
+	}
+	next, _ = next.Update([]plan.Source{file("a.yaml", configured("2"))}, failed)
+	next, _ = next.Advance(failed, func() string { return "id" })
+	n := plan.Compile(next.Entries(), plan.Facts{}, plan.DefaultOptions(), failed, start).NodeWrights[0]
+	if got := n.Work.Packages["tuning"].ConfigMap["key"]; got != "2" || len(n.Held) > 0 {
+		t.Errorf("got active value %s, deferred %v", got, n.Held)
 	}
 }

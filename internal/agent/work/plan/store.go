@@ -167,7 +167,7 @@ func (t *storeUpdate) keptOf(file string) []string {
 
 // has reports whether any version of a package is on the host.
 func (p Progress) has(name string) bool {
-	return slices.ContainsFunc(p.Host.Records, func(r stages.Record) bool { return r.Name == name })
+	return len(p.Host.RecordsOf(name)) > 0
 }
 
 // specHash returns a hash that changes with the spec.
@@ -215,6 +215,19 @@ func (l Store) UpdateRequest(nodeWright, pkg string, change func(Request) Reques
 	next := maps.Clone(l)
 	next[nodeWright] = e
 	return next, nil
+}
+
+// ActivateConfig returns the store with the deferred configuration of a package active, if it has one.
+func (l Store) ActivateConfig(nodeWright, pkg string) Store {
+	e := l[nodeWright]
+	if _, deferred := e.Held[pkg]; !deferred {
+		return l
+	}
+	e.Held = maps.Clone(e.Held)
+	delete(e.Held, pkg)
+	next := maps.Clone(l)
+	next[nodeWright] = e
+	return next
 }
 
 // Entries returns all entries, sorted by name.

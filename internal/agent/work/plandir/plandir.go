@@ -179,28 +179,38 @@ func (f *Directory) Warnings() []string {
 	return f.warnings
 }
 
+// Target is the package that a request applies to.
+type Target struct {
+	NodeWright, Package string
+	// CurrentConfig activates a deferred configuration together with the request.
+	CurrentConfig bool
+}
+
 // Rerun stores a request to run a stage of a package again, and all later stages.
-func (f *Directory) Rerun(nodeWright, pkg string, stage stages.Stage) error {
-	return f.updateRequest(nodeWright, pkg, func(r plan.Request) plan.Request {
+func (f *Directory) Rerun(t Target, stage stages.Stage) error {
+	return f.updateRequest(t, func(r plan.Request) plan.Request {
 		r.Rerun = stages.Rerun{ID: uuid.NewString(), Stage: stage}
 		return r
 	})
 }
 
-// Retry stores a request to retry a stage that failed permanently.
-func (f *Directory) Retry(nodeWright, pkg string) error {
-	return f.updateRequest(nodeWright, pkg, func(r plan.Request) plan.Request {
+// Retry stores a request to retry a stage that failed.
+func (f *Directory) Retry(t Target) error {
+	return f.updateRequest(t, func(r plan.Request) plan.Request {
 		r.Retry = uuid.NewString()
 		return r
 	})
 }
 
-func (f *Directory) updateRequest(nodeWright, pkg string, change func(plan.Request) plan.Request) error {
+func (f *Directory) updateRequest(t Target, change func(plan.Request) plan.Request) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	next, err := f.active.UpdateRequest(nodeWright, pkg, change)
+	next, err := f.active.UpdateRequest(t.NodeWright, t.Package, change)
 	if err != nil {
 		return err
+	}
+	if t.CurrentConfig {
+		next = next.ActivateConfig(t.NodeWright, t.Package)
 	}
 	_, err = f.save(next)
 	return err

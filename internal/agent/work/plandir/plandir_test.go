@@ -251,14 +251,14 @@ func TestRequestsSurviveRestart(t *testing.T) {
 	r := newFixture(t)
 	r.put("a.yaml", manifest("a", "1.0.0"))
 	f := r.openAndReload()
-	must(t, f.Rerun("a", "tuning", stages.Config))
-	must(t, f.Retry("a", "tuning"))
+	must(t, f.Rerun(plandir.Target{NodeWright: "a", Package: "tuning"}, stages.Config))
+	must(t, f.Retry(plandir.Target{NodeWright: "a", Package: "tuning"}))
 	p, err := r.open().Plan(plan.Facts{}, plan.DefaultOptions())
 	must(t, err)
 	if got := p.NodeWrights[0].Work.Plan.Packages[0]; got.Rerun.ID == "" || got.Rerun.Stage != stages.Config || got.Reopen == "" {
 		t.Errorf("got %+v", got)
 	}
-	if err := f.Retry("a", "tunning"); err == nil {
+	if err := f.Retry(plandir.Target{NodeWright: "a", Package: "tunning"}); err == nil {
 		t.Error("Retry accepted an unknown package")
 	}
 }
