@@ -213,6 +213,7 @@ func TestEveryScalarHasAVariableAndAFlag(t *testing.T) {
 		"work.images.reserve": "2Gi", "work.defaults.stageTimeout": "2h", "work.defaults.retries": "5", "work.defaults.failedTTL": "3h", "work.defaults.gracefulShutdown": "4s",
 		"work.defaults.cpuRequest": "100m", "work.defaults.cpuLimit": "2", "work.defaults.memoryRequest": "64Mi", "work.defaults.memoryLimit": "1Gi", "work.recheck.interval": "1h",
 		"work.recheck.reapply": "true", "work.healthLimit": "1m", "work.ignoreInhibitors": "true", "work.images.caFile": "/a", "work.images.ignoreNodeSettings": "true",
+		"work.reapplyOnReboot": "true",
 	}
 	names := map[string][2]string{
 		"nodeName": {"FETTLE_NODE_NAME", "node-name"}, "kubeconfig": {"FETTLE_KUBECONFIG", "kubeconfig"}, "stateDir": {"FETTLE_STATE_DIR", "state-dir"}, "hostRoot": {"FETTLE_HOST_ROOT", "host-root"}, "profile": {"FETTLE_PROFILE", "profile"},
@@ -245,6 +246,7 @@ func TestEveryScalarHasAVariableAndAFlag(t *testing.T) {
 		"work.defaults.memoryLimit":      {"FETTLE_WORK_DEFAULTS_MEMORY_LIMIT", "work-defaults-memory-limit"},
 		"work.recheck.interval":          {"FETTLE_WORK_RECHECK_INTERVAL", "work-recheck-interval"},
 		"work.recheck.reapply":           {"FETTLE_WORK_RECHECK_REAPPLY", "work-recheck-reapply"},
+		"work.reapplyOnReboot":           {"FETTLE_WORK_REAPPLY_ON_REBOOT", "work-reapply-on-reboot"},
 		"work.ignoreInhibitors":          {"FETTLE_WORK_IGNORE_INHIBITORS", "work-ignore-inhibitors"},
 		"work.healthLimit":               {"FETTLE_WORK_HEALTH_LIMIT", "work-health-limit"},
 	}

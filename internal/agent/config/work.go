@@ -30,6 +30,7 @@ type Work struct {
 	HealthIgnore []string      `key:"healthIgnore" doc:"checks that healthLimit does not wait for"`
 
 	IgnoreInhibitors bool `key:"ignoreInhibitors" doc:"request a reboot even while another program blocks shutdowns; systemd 257 and newer reject such a request" restart:"true"`
+	ReapplyOnReboot  bool `key:"reapplyOnReboot" doc:"apply all packages again, including their interrupts, after a reboot that no package requested (NodeWright's REAPPLY_ON_REBOOT)" restart:"true"`
 
 	// StepDirIsDefault is true if the user did not set work.stepFolder.
 	StepDirIsDefault bool

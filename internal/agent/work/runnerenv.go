@@ -196,7 +196,7 @@ func (s *runnerEnv) openRunner() error {
 		Host: o.Host, Units: o.Systemd, StateDir: o.Config.StateDir, Root: o.Config.PackageRoot, Logs: o.Config.LogRoot,
 		Registry: newRegistry(o.Config.Images, o.Host, o.Version, s.cache), Boot: o.Boot, Uptime: uptime, Log: o.Log,
 		OnChange: func(string) { s.w.trigger() }, BeforeInterrupt: s.w.beforeInterrupt, OnTaskEnd: s.w.counts.record, OnTaskStart: o.OnTaskStart,
-		IgnoreInhibitors: o.Config.IgnoreInhibitors,
+		IgnoreInhibitors: o.Config.IgnoreInhibitors, ReapplyOnReboot: o.Config.ReapplyOnReboot,
 	})
 	if err != nil {
 		return err

@@ -91,7 +91,7 @@ func TestPlanChangesWhileStageRuns(t *testing.T) {
 			ran: "apply apply_check"},
 		{name: "the agent restarts at config", at: "config", edit: func(fixture, *testing.T, *runner.Work) {}, restartAgent: true, until: isComplete, ran: "apply apply_check config config_check"},
 		{name: "the object is recreated at config", at: "config", edit: func(_ fixture, _ *testing.T, w *runner.Work) { w.UID = "0e6a3c0c-7f0d-4b5e-9a55-0d6d9a4f5d11" }, stopped: true, until: isComplete,
-			ran: "apply apply_check config apply apply_check config config_check"},
+			ran: "apply apply_check config config config_check"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			tc.check(t, fixture{h, strings.ReplaceAll(strings.ReplaceAll(tc.name, ",", ""), " ", "-")})

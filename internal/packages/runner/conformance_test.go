@@ -2,6 +2,7 @@ package runner_test
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -319,7 +320,10 @@ func conformsInFlags(t *testing.T, c fixture) {
 	file := testPackage{name: "flagged", modes: modes}.build(t, c.host)
 	work := func(generation int64, env map[string]string) runner.Work {
 		w := singlePackageWork(c.name, file, generation, stages.Package{Name: "flagged", Interrupt: &stages.Disruption{Type: stages.Noop}}, runner.Package{Env: env})
-		w.UID = fmt.Sprintf("%08d-0000-0000-0000-000000000000", generation) // a new object, so that all stages run again
+		// Without its state, the runner runs all stages again.
+		if err := os.Remove(filepath.Join(c.state, runner.StateFile)); err != nil && !errors.Is(err, os.ErrNotExist) {
+			t.Fatal(err)
+		}
 		return w
 	}
 	every := []string{"apply", "apply-check", "config", "config-check", "post-interrupt", "post-interrupt-check"}

@@ -84,7 +84,7 @@ func (h hostFiles) remove(p string) error {
 // writes the configuration and node metadata at every stage. Files that steps wrote there are kept. Configuration files
 // that are no longer in the plan are removed.
 func (s *execution) writePackageDir(dir string, resource format.Resource) error {
-	if err := s.storeCopy(packageCopy{Resource: resource, Digest: s.unpacked.Digest, Pinned: s.unpacked.Pinned}); err != nil {
+	if err := s.storeCopy(packageCopy{Resource: resource, Digest: s.unpacked.Digest, Pinned: s.unpacked.Pinned, Repository: s.work.Packages[s.task.Name].Image.Repository}); err != nil {
 		return err
 	}
 	digest, oldKeys, err := s.files.readCopyMarker(dir)

@@ -56,6 +56,8 @@ type Options struct {
 	Userspace string
 	// IgnoreInhibitors requests a reboot even while another program blocks shutdowns.
 	IgnoreInhibitors bool
+	// ReapplyOnReboot applies all packages again after a reboot that the runner did not request.
+	ReapplyOnReboot bool
 	// ServiceWatch is how long restarted services are monitored. Zero means 3 s.
 	ServiceWatch time.Duration
 	// OnChange is called whenever the progress of a NodeWright may have changed. It must not block.
@@ -130,6 +132,11 @@ func New(o Options) (*Runner, error) {
 	if err != nil {
 		return nil, err
 	}
+	if o.ReapplyOnReboot {
+		for _, name := range m.reapplyAfterReboot(o.Boot) {
+			o.Log.Info("reapplying packages after a reboot", "nodewright", name)
+		}
+	}
 	if err := m.removeStaleStepFiles(filepath.Join(o.StateDir, stepsDir)); err != nil {
 		o.Log.Warn("cannot remove stale step files", "error", err)
 	}
@@ -183,7 +190,7 @@ func (p Progress) Since(name, version string) time.Time {
 // Progress returns the progress of a NodeWright.
 func (r *Runner) Progress(nodeWright string) Progress {
 	w, k := r.work(nodeWright), r.store.get(nodeWright)
-	if k.UID != w.UID { // nothing has started for this object yet
+	if k = k.inheritedBy(w); w.UID == "" { // SetWork was not called yet
 		k = nodeWrightState{}
 	}
 	host, _ := k.current(w, r.Boot, time.Now())
@@ -443,10 +450,10 @@ func (r *Runner) applyPlan(w Work, now time.Time) error {
 	defer func() { r.reached(point) }()
 	var rebooted []stages.Task
 	err := r.store.update(w.NodeWright, func(k nodeWrightState) nodeWrightState {
-		if k.UID != w.UID { // a new object with the same name does not inherit the old state
+		if k.UID != w.UID {
 			known := k.UID != ""
 			r.orphans.requestScan()
-			k = nodeWrightState{UID: w.UID, Attempts: map[string]attempt{}, Notes: map[string]Note{}}
+			k = k.inheritedBy(w)
 			if !known && w.Adopt != nil {
 				k.Host, k.Adopted = w.adopt(r.Host, r.dirs(w))
 				point = Adopted

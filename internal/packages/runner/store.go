@@ -71,6 +71,8 @@ type packageCopy struct {
 	Digest   string          `json:"digest"`
 	// Pinned is the value of image.Image.Pinned.
 	Pinned string `json:"pinned,omitempty"`
+	// Repository is the repository of the image. It is empty in files of older agents.
+	Repository string `json:"repository,omitempty"`
 }
 
 // Note describes the latest attempt at a stage.
