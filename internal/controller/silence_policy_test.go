@@ -238,6 +238,9 @@ func TestFleet(t *testing.T) {
 		w.waitForFleetVerdict(t, breaker.Normal, breaker.ReasonAgentsHeard)
 	})
 	t.Run("a stable fleet causes no writes to the policy", func(t *testing.T) {
+		await.That(t, "the last change of the counts, which is delayed, is written", func() bool {
+			return *w.getPolicy(t).Status.Agents == fettlev1alpha1.FleetAgents{Expected: int32(len(agents))}
+		})
 		if writes := w.writesDuring(t, 20*time.Second); len(writes) > 0 {
 			t.Errorf("unexpected writes:\n%s", writes)
 		}
