@@ -133,5 +133,6 @@ bin/tools/apiref: $(wildcard tools/apiref/*.go) tools/go.mod
 	go build -C tools -o ../bin/tools/ ./apiref
 bin/tools/decodable: $(wildcard tools/decodable/*.go) tools/go.mod
 	go build -C tools -o ../bin/tools/ ./decodable
-bin/tools/image: $(wildcard tools/image/*.go) tools/go.mod
-	go build -C tools -o ../bin/tools/ ./image
+# The image tool is in the main module, because it shares its builder with nodeagent.
+bin/tools/image: $(wildcard packaging/image/*.go internal/imagebuild/*.go) go.mod
+	go build -o bin/tools/ ./packaging/image

@@ -11,5 +11,5 @@
 // other. Commands run through the QEMU guest agent, which needs no network.
 //
 // The package requires root and the binaries in debianPackages. The guest cannot pull images. They are built by
-// tools/image (see Image) and imported before the kubelet starts.
+// bin/tools/image (see Image) and imported before the kubelet starts.
 package vm

@@ -104,7 +104,7 @@ func TestImageMatchesFlags(t *testing.T) {
 	}
 	var entries []string
 	for _, header := range layer(t, read) {
-		if header.Uid != 0 || header.Gid != 0 || !header.ModTime.Equal(epoch) || header.Mode != 0o755 {
+		if header.Uid != 0 || header.Gid != 0 || header.ModTime.Unix() != 0 || header.Mode != 0o755 {
 			t.Errorf("%s: owner %d:%d, date %s, mode %o", header.Name, header.Uid, header.Gid, header.ModTime, header.Mode)
 		}
 		entries = append(entries, header.Name)
@@ -139,26 +139,25 @@ func layer(t *testing.T, image v1.Image) []*tar.Header {
 	}
 }
 
-func TestImageFromDirectory(t *testing.T) {
+func TestModesEmptyDirectoriesAndLinksAreKept(t *testing.T) {
 	dir, output := t.TempDir(), filepath.Join(t.TempDir(), "image.tar")
-	if err := os.MkdirAll(filepath.Join(dir, "steps"), 0o755); err != nil {
+	if err := errors.Join(
+		os.Mkdir(filepath.Join(dir, "empty"), 0o700), os.Mkdir(filepath.Join(dir, "steps"), 0o700), os.Symlink("steps", filepath.Join(dir, "link")),
+		os.WriteFile(filepath.Join(dir, "key"), nil, 0o600), os.WriteFile(filepath.Join(dir, "steps/apply.sh"), nil, 0o700),
+	); err != nil {
 		t.Fatal(err)
 	}
-	for name, mode := range map[string]os.FileMode{"config.json": 0o600, "steps/apply.sh": 0o700} {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte("x"), mode); err != nil {
-			t.Fatal(err)
-		}
-	}
-	image(t, "--output", output, "--tag", "fettle.dev/hello:1.0.0", "--folder", dir+"=/skyhook-package")
+	image(t, "--output", output, "--tag", "fettle.dev/hello:1.0.0", "--folder", dir+"=/p", "--file", dir+"/key=/etc/key")
 	read, err := tarball.ImageFromPath(output, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	var entries []string
 	for _, header := range layer(t, read) {
-		entries = append(entries, fmt.Sprintf("%s %o", header.Name, header.Mode))
+		entries = append(entries, strings.TrimSpace(fmt.Sprintf("%s %o %s", header.Name, header.Mode, header.Linkname)))
 	}
-	if want := []string{"skyhook-package/ 755", "skyhook-package/config.json 644", "skyhook-package/steps/ 755", "skyhook-package/steps/apply.sh 755"}; !slices.Equal(entries, want) {
+	want := []string{"etc/ 755", "etc/key 600", "p/ 755", "p/empty/ 700", "p/key 600", "p/link 777 steps", "p/steps/ 700", "p/steps/apply.sh 700"}
+	if !slices.Equal(entries, want) {
 		t.Errorf("got layer entries %q, want %q", entries, want)
 	}
 }
