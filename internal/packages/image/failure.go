@@ -37,7 +37,7 @@ func (f *Failure) Unwrap() error { return f.Err }
 func (f *Failure) CausedByImage() bool { return slices.Contains(imageReasons, f.Reason) }
 
 // imageReasons are the reasons that only the image can cause.
-var imageReasons = []string{NotFound, WrongDigest, Malformed, TooLarge}
+var imageReasons = []string{NotFound, WrongDigest, Malformed, TooLarge, ArtifactRejected}
 
 // Reasons of a Failure.
 const (
@@ -49,6 +49,8 @@ const (
 	TooLarge     = "ImageTooLarge"
 	NoSpace      = "DiskFull"
 	NotStored    = "ImageNotStored"
+	// ArtifactRejected has the name of NodeWright's condition for the same fault.
+	ArtifactRejected = "PackageArtifactRejected"
 )
 
 // Reasons describes the reasons of a Failure.
@@ -59,6 +61,7 @@ var Reasons = reasons.Table{
 	{Name: WrongDigest, Severity: reasons.Degraded, Description: "the image's content does not match its digest", Action: "check that nothing modifies the registry's responses, and that containerSHA matches the image"},
 	{Name: Malformed, Severity: reasons.Degraded, Description: "the image is invalid and cannot be unpacked", Action: "fix the problem in the message and rebuild the package"},
 	{Name: TooLarge, Severity: reasons.Degraded, Description: "the image exceeds the limit on bytes or entries", Action: "make the image smaller, or raise the limit"},
+	{Name: ArtifactRejected, Severity: reasons.Degraded, Description: "the package artifact breaks a rule of its format, or uses a feature that is not supported", Action: "fix the problem in the message and publish the artifact again"},
 	{Name: NoSpace, Severity: reasons.Degraded, Description: "the disk is too full for the image", Action: "free space on the file system of the image store"},
 	{Name: NotStored, Severity: reasons.Degraded, Description: "the image store cannot be written", Action: "check that the file system of the image store is mounted and writable"},
 }

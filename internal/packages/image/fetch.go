@@ -17,6 +17,8 @@ import (
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/remote"
 	"github.com/google/go-containerregistry/pkg/v1/remote/transport"
+
+	"github.com/fettle-dev/fettle/internal/packages/artifact"
 )
 
 // Registry holds the settings for pulling images from registries.
@@ -44,6 +46,8 @@ type Image struct {
 	Digest v1.Hash
 
 	content v1.Image
+	// artifact is the manifest of a package artifact. It is nil for a container image.
+	artifact *v1.Manifest
 	// fallback finds the same image at the endpoints that were not tried yet. It is nil if there are none.
 	fallback func(context.Context) (*Image, error)
 }
@@ -167,6 +171,11 @@ func (r Registry) get(ctx context.Context, ref name.Reference, roundTripper http
 	if err != nil {
 		return nil, err
 	}
+	if found.MediaType.IsIndex() {
+		if _, err := classify(found.Manifest, found.MediaType); err != nil {
+			return nil, err
+		}
+	}
 	content, err := found.Image() // for an index, this requests the manifest for Platform
 	if err != nil {
 		if strings.HasPrefix(err.Error(), "no child with platform") || errors.Is(err, remote.ErrSchema1) { // the library has no type for the first
@@ -185,5 +194,17 @@ func newImage(pinned v1.Hash, content v1.Image) (*Image, error) {
 	if err != nil {
 		return nil, reasonErrorf(Malformed, "read manifest: %w", err)
 	}
-	return &Image{Pinned: pinned.String(), Digest: digest, content: content}, nil
+	raw, rawErr := content.RawManifest()
+	mediaType, typeErr := content.MediaType()
+	if err := errors.Join(rawErr, typeErr); err != nil {
+		return nil, reasonErrorf(Malformed, "read manifest: %w", err)
+	}
+	found := &Image{Pinned: pinned.String(), Digest: digest, content: content}
+	if found.artifact, err = classify(raw, mediaType); err != nil {
+		return nil, err
+	}
+	if found.artifact != nil && pinned != digest {
+		return nil, rejectArtifact(artifact.ErrIndex)
+	}
+	return found, nil
 }

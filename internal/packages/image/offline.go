@@ -7,7 +7,6 @@ import (
 
 	"github.com/google/go-containerregistry/pkg/name"
 	v1 "github.com/google/go-containerregistry/pkg/v1"
-	"github.com/google/go-containerregistry/pkg/v1/layout"
 	"github.com/google/go-containerregistry/pkg/v1/partial"
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
 )
@@ -15,25 +14,21 @@ import (
 // refName is the annotation of an OCI layout's index that names a manifest.
 const refName = "org.opencontainers.image.ref.name"
 
-// FromFile finds an image in an OCI layout directory or in an archive written by docker save. It selects the manifest
-// with the reference's digest, or else the one named after the version or the full reference. Failing that, it accepts
-// the file's only image if that has no name.
+// FromFile finds an image in an OCI layout, a tar archive of one, or an archive written by docker save. It selects the
+// manifest with the reference's digest, or else the one named after the version or the full reference. Failing
+// that, it accepts the file's only image if that has no name.
 func FromFile(path string, ref Reference) (*Image, error) { return fromFile(path, ref, false) }
 
 // NamedInFile is like FromFile, but does not fall back to an unnamed image.
 func NamedInFile(path string, ref Reference) (*Image, error) { return fromFile(path, ref, true) }
 
 func fromFile(path string, ref Reference, named bool) (*Image, error) {
-	info, err := os.Stat(path)
-	if err != nil {
-		return nil, newFailure(ref.String(), reasonError{NotFound, err})
-	}
 	var found *Image
+	files, err := openLayout(path)
 	switch {
-	case info.IsDir():
-		found, err = fromLayout(path, ref, named)
-	case !info.Mode().IsRegular(): // reading a pipe may block forever
-		err = reasonErrorf(Malformed, "not a directory or a regular file")
+	case err != nil:
+	case files != nil:
+		found, err = fromLayout(files, ref, named)
 	default:
 		found, err = fromArchive(path, ref, named)
 	}
@@ -44,14 +39,38 @@ func fromFile(path string, ref Reference, named bool) (*Image, error) {
 	return found, nil
 }
 
-func fromLayout(path string, ref Reference, named bool) (*Image, error) {
-	index, err := layout.ImageIndexFromPath(path)
+// openLayout returns the files of an OCI layout, or nil for a file that is to be read as a Docker archive. Newer versions of
+// Docker write both formats into one archive. It counts as a Docker archive, which determines its digest.
+func openLayout(path string) (layoutFiles, error) {
+	info, err := os.Stat(path)
+	switch {
+	case err != nil:
+		return nil, reasonError{NotFound, err}
+	case info.IsDir():
+		return inDirectory(path), nil
+	case !info.Mode().IsRegular(): // reading a pipe may block forever
+		return nil, reasonErrorf(Malformed, "not a directory or a regular file")
+	}
+	if files := inArchive(path); files.has(layoutIndexFile) && !files.has("manifest.json") {
+		return files, nil
+	}
+	return nil, nil
+}
+
+// IsLayout reports whether dir is the directory of an OCI layout.
+func IsLayout(dir string) bool {
+	files := inDirectory(dir)
+	return files.has("oci-layout") && files.has(layoutIndexFile)
+}
+
+func fromLayout(files layoutFiles, ref Reference, named bool) (*Image, error) {
+	index, err := files.index()
 	if err != nil {
-		return nil, reasonErrorf(Malformed, "not an OCI layout: %w", err)
+		return nil, err
 	}
 	manifest, err := index.IndexManifest()
 	if err != nil {
-		return nil, reasonErrorf(Malformed, "not an OCI layout: %w", err)
+		return nil, err
 	}
 	at, err := selectManifest(manifest.Manifests, ref, named)
 	if err != nil {
@@ -65,33 +84,35 @@ func fromLayout(path string, ref Reference, named bool) (*Image, error) {
 }
 
 func selectManifest(from []v1.Descriptor, ref Reference, named bool) (v1.Descriptor, error) {
+	var names []string
 	for _, d := range from {
 		switch as := d.Annotations[refName]; {
 		case ref.Digest != "" && d.Digest.String() == ref.Digest,
 			ref.Digest == "" && as != "" && (as == ref.Version || as == ref.String()):
 			return d, nil
+		case as != "":
+			names = append(names, as)
 		}
 	}
 	if !named && len(from) == 1 && ref.Digest == "" && from[0].Annotations[refName] == "" {
 		return from[0], nil
 	}
-	return v1.Descriptor{}, reasonErrorf(NotFound, "no image %s among %d manifests", ref, len(from))
+	return v1.Descriptor{}, reasonErrorf(NotFound, "no image %s among %d manifests with names %q", ref, len(from), names)
 }
 
-// image resolves a descriptor to the image for this platform. It verifies the digest of every manifest that it reads.
-func image(index v1.ImageIndex, at v1.Descriptor) (v1.Image, error) {
+// image resolves a descriptor to the image for this platform.
+func image(index *layoutManifest, at v1.Descriptor) (v1.Image, error) {
 	if at.MediaType.IsImage() {
-		content, err := index.Image(at.Digest)
-		if err != nil {
-			return nil, reasonErrorf(Malformed, "read image: %w", err)
-		}
-		return content, verifyManifest(at.Digest, content)
+		return index.Image(at.Digest)
 	}
-	inner, err := index.ImageIndex(at.Digest)
+	inner, err := index.child(at.Digest)
 	if err != nil {
-		return nil, reasonErrorf(Malformed, "read index: %w", err)
+		return nil, err
 	}
-	if err := verifyManifest(at.Digest, inner); err != nil {
+	if !at.MediaType.IsIndex() {
+		return nil, reasonErrorf(Malformed, "media type %.200q is neither an image nor an index", at.MediaType)
+	}
+	if _, err := classify(inner.raw, at.MediaType); err != nil {
 		return nil, err
 	}
 	matching, err := partial.FindManifests(inner, func(d v1.Descriptor) bool {
@@ -104,19 +125,6 @@ func image(index v1.ImageIndex, at v1.Descriptor) (v1.Image, error) {
 		return nil, reasonErrorf(NotFound, "no image for %s", Platform)
 	}
 	return image(inner, matching[0])
-}
-
-// verifyManifest returns an error if a manifest does not match its digest. The library does not verify the content of a
-// layout.
-func verifyManifest(digest v1.Hash, manifest partial.WithRawManifest) error {
-	raw, err := manifest.RawManifest()
-	if err != nil {
-		return reasonErrorf(Malformed, "read manifest: %w", err)
-	}
-	if got := digestOf(raw); got != digest.String() {
-		return reasonErrorf(WrongDigest, "manifest has digest %s, expected %s", got, digest)
-	}
-	return nil
 }
 
 func fromArchive(path string, ref Reference, named bool) (*Image, error) {

@@ -51,9 +51,10 @@ const (
 
 // imageMetadata is stored with an unpacked image. Its file is written last.
 type imageMetadata struct {
-	Name   string   `json:"name"`
-	Pinned string   `json:"pinned"`
-	Env    []string `json:"env,omitempty"`
+	Name        string   `json:"name"`
+	Pinned      string   `json:"pinned"`
+	Env         []string `json:"env,omitempty"`
+	NoUninstall bool     `json:"noUninstall,omitempty"`
 }
 
 // Unpacked is an image on the host.
@@ -64,6 +65,8 @@ type Unpacked struct {
 	Pinned, Digest string
 	// Env is the environment from the image's configuration, as NAME=value.
 	Env []string
+	// NoUninstall is true for an artifact that declares its uninstall unsupported.
+	NoUninstall bool
 }
 
 // Open opens a store and removes temporary files left by a crashed process.
@@ -105,7 +108,7 @@ func (s *Store) Get(digest string) (*Unpacked, bool) {
 	if err != nil || json.Unmarshal(content, &a) != nil {
 		return nil, false
 	}
-	return &Unpacked{Root: filepath.Join(s.imagePath(digest), rootDir), Pinned: a.Pinned, Digest: digest, Env: a.Env}, true
+	return &Unpacked{Root: filepath.Join(s.imagePath(digest), rootDir), Pinned: a.Pinned, Digest: digest, Env: a.Env, NoUninstall: a.NoUninstall}, true
 }
 
 // lockDigest waits until no other goroutine is unpacking the digest, and locks it until release is called.
@@ -176,29 +179,43 @@ func (s *Store) unpackFromAny(ctx context.Context, image *Image) error {
 }
 
 func (s *Store) unpack(ctx context.Context, image *Image) error {
-	layers, env, err := image.layers()
-	if err != nil {
-		return err
-	}
-	if err := s.checkSize(layers); err != nil {
-		return err
-	}
 	dir, err := os.MkdirTemp(filepath.Join(s.dir, stagingDir), "")
 	if err != nil {
 		return reasonError{NotStored, err}
 	}
 	defer func() { _ = os.RemoveAll(dir) }() // a no-op after commit; on failure, the next Open retries
-	u, err := newUnpacker(filepath.Join(dir, rootDir), s.limits)
+	unpackInto := s.unpackImage
+	if image.artifact != nil {
+		unpackInto = s.unpackArtifact
+	}
+	a, err := unpackInto(ctx, image, filepath.Join(dir, rootDir))
 	if err != nil {
 		return err
+	}
+	a.Name, a.Pinned = image.Name, image.Pinned
+	return s.commit(dir, image, a)
+}
+
+// unpackImage unpacks the layers of a container image into the new directory root.
+func (s *Store) unpackImage(ctx context.Context, image *Image, root string) (imageMetadata, error) {
+	layers, env, err := image.layers()
+	if err != nil {
+		return imageMetadata{}, err
+	}
+	if err := s.checkSize(layers); err != nil {
+		return imageMetadata{}, err
+	}
+	u, err := newUnpacker(root, s.limits)
+	if err != nil {
+		return imageMetadata{}, err
 	}
 	defer u.close()
 	for i, l := range layers {
 		if err := u.unpackLayer(ctx, l, i > 0); err != nil {
-			return fmt.Errorf("layer %d of %d: %w", i+1, len(layers), err)
+			return imageMetadata{}, fmt.Errorf("layer %d of %d: %w", i+1, len(layers), err)
 		}
 	}
-	return s.commit(dir, image, imageMetadata{Name: image.Name, Pinned: image.Pinned, Env: env})
+	return imageMetadata{Env: env}, nil
 }
 
 // commit syncs an unpacked image to disk and then moves it into the store.
@@ -247,6 +264,10 @@ func (s *Store) checkSize(layers []layer) error {
 		}
 		compressed += max(size, 0)
 	}
+	return s.checkCompressedSize(compressed)
+}
+
+func (s *Store) checkCompressedSize(compressed int64) error {
 	if compressed > s.limits.Bytes {
 		return reasonErrorf(TooLarge, "compressed size is %d bytes, the limit is %d", compressed, s.limits.Bytes)
 	}

@@ -79,12 +79,20 @@ func (u *unpacker) unpackLayer(ctx context.Context, l layer, above bool) error {
 	if u.written = nil; above {
 		u.written = map[uint64]struct{}{}
 	}
+	if err := u.forEachEntry(ctx, in, u.unpackEntry); err != nil {
+		return err
+	}
+	return in.verify()
+}
+
+// forEachEntry calls unpack for each entry of a tar archive, up to the limit on entries.
+func (u *unpacker) forEachEntry(ctx context.Context, in io.Reader, unpack func(context.Context, *tar.Header, io.Reader) error) error {
 	archive := tar.NewReader(in)
 	for {
 		header, err := archive.Next()
 		switch {
 		case errors.Is(err, io.EOF):
-			return in.verify()
+			return nil
 		case err != nil:
 			return err
 		case ctx.Err() != nil:
@@ -93,7 +101,7 @@ func (u *unpacker) unpackLayer(ctx context.Context, l layer, above bool) error {
 		if u.entries++; u.entries > u.limits.Entries {
 			return reasonErrorf(TooLarge, "the image has more than %d entries", u.limits.Entries)
 		}
-		if err := u.unpackEntry(ctx, header, archive); err != nil {
+		if err := unpack(ctx, header, archive); err != nil {
 			return fmt.Errorf("entry %.200q: %w", header.Name, err)
 		}
 	}

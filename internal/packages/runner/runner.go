@@ -194,9 +194,10 @@ func (r *Runner) Progress(nodeWright string) Progress {
 		k = nodeWrightState{}
 	}
 	host, _ := k.current(w, r.Boot, time.Now())
+	host, notes := r.reportUnsupportedUninstalls(w, k, host)
 	decision := stages.Next(w.plan(k.Reboot), host, time.Now())
 	return Progress{
-		Host: host, Waits: slices.Concat(decision.Waits, r.stopWaits(nodeWright, host), r.gateWaits(nodeWright, decision)), Notes: maps.Clone(k.Notes), Adopted: k.Adopted,
+		Host: host, Waits: slices.Concat(decision.Waits, r.stopWaits(nodeWright, host), r.gateWaits(nodeWright, decision)), Notes: notes, Adopted: k.Adopted,
 		Running: r.runningTasks(nodeWright), Reboot: k.Reboot, Complete: stages.IsComplete(w.Plan, host), ShuttingDown: r.isShuttingDown(), copies: k.Copies, transitions: k.TransitionTimes,
 		Pulls: r.prefetches.pending(w, host, decision),
 	}
@@ -312,7 +313,7 @@ func (r *Runner) reconcile(ctx context.Context) (again time.Duration, err error)
 	runningIDs := r.runningIDs() // read before the state: a task that finishes in between counts as running, and triggers the next pass
 	var all []scheduledWork
 	for _, name := range slices.Sorted(maps.Keys(works)) {
-		w, now := works[name], time.Now()
+		w, now := r.withoutUnsupportedUninstalls(works[name]), time.Now()
 		if err := r.applyPlan(w, now); err != nil {
 			return storeRetryInterval, err
 		}

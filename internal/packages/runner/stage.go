@@ -88,6 +88,9 @@ func (s *execution) runStage(ctx context.Context) (stages.Result, Note) {
 	case err != nil:
 		return stages.Stopped, note(CalledOff, "%v", err)
 	}
+	if n, rejected := s.rejectsUninstall(); rejected {
+		return stages.FailedPermanently, n
+	}
 	s.reached(Pulled)
 	if !s.awaitGate(ctx) {
 		return stages.Stopped, note(CalledOff, "%v", context.Cause(ctx))

@@ -41,6 +41,9 @@ func validate(content []byte, stage stages.Stage, exists func(string) bool) (*fo
 
 // validateImage checks the package in the image store, without changing the host.
 func (s *execution) validateImage() error {
+	if n, rejected := s.rejectsUninstall(); rejected {
+		return errors.New(n.Message)
+	}
 	if err := hasPackage(s.unpacked); err != nil {
 		return err
 	}
