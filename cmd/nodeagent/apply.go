@@ -37,8 +37,9 @@ result, run: nodeagent plan -f FILE
 With --wait, the command shows the progress until the work is complete, and does the work itself if no agent
 runs. Without --wait, the work starts when an agent runs.
 
-To use an image that is in no registry, pass a "docker save" archive with --image PACKAGE=FILE. The agent
-keeps a copy while the plan needs it.
+To use an image that is in no registry, pass --image PACKAGE=PATH with a package directory, an archive or an
+OCI layout. The agent keeps a copy while the plan needs it. If the files in a package directory have changed since
+the last apply, the package runs again from stage apply, including its interrupt.
 
 Exit status: 0 the plan was updated and, with --wait, the work is complete; 1 with --wait, the work failed; 2
 the plan does not match the file; 130 the wait was interrupted, which does not stop running steps.`,
@@ -62,7 +63,7 @@ the plan does not match the file; 130 the wait was interrupted, which does not s
 	}
 	a.addFlags(cmd, "the work is complete")
 	cmd.Flags().StringVarP(&a.file, "filename", "f", "", "file with NodeWright manifests, or - for standard input")
-	cmd.Flags().StringToStringVar(&a.images, "image", nil, "image archive of a package, as PACKAGE=FILE; can be repeated")
+	cmd.Flags().StringToStringVar(&a.images, "image", nil, "directory, archive or OCI layout of a package, as PACKAGE=PATH; can be repeated")
 	config.AddFlags(cmd.Flags(), planKeys...)
 	return cmd
 }
@@ -112,11 +113,11 @@ func documentsWith(documents []edit.Document, pkg string) []int {
 
 func (a *applyCommand) run(cmd *cobra.Command, documents []edit.Document) error {
 	for _, pkg := range slices.Sorted(maps.Keys(a.images)) {
-		kept, err := a.plan.storeImage(a.images[pkg])
+		at := documentsWith(documents, pkg)[0]
+		kept, err := a.plan.storeImage(cmd, a.images[pkg], documents[at], pkg)
 		if err != nil {
 			return fmt.Errorf("flag --image: %w", err)
 		}
-		at := documentsWith(documents, pkg)[0]
 		if documents[at], err = documents[at].WithImageFile(pkg, kept); err != nil {
 			return err
 		}

@@ -3,11 +3,8 @@ package main
 import (
 	"bytes"
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -23,7 +20,6 @@ import (
 	"github.com/fettle-dev/fettle/internal/agent/work/plandir"
 	"github.com/fettle-dev/fettle/internal/agent/work/plandir/edit"
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
-	"github.com/fettle-dev/fettle/internal/statefile"
 )
 
 // localPlan gives commands access to the plan directory of this host.
@@ -112,37 +108,6 @@ func (p *localPlan) rejection(w server.Work, nodeWright string) string {
 		}
 	}
 	return ""
-}
-
-// imageFilesDir, in the work state directory, contains the image archives that the plan uses.
-const imageFilesDir = "image-files"
-
-// storeImage copies an archive into imageFilesDir under a name derived from its content, and returns the new path.
-func (p *localPlan) storeImage(file string) (string, error) {
-	from, err := os.Open(file)
-	if err != nil {
-		return "", err
-	}
-	defer from.Close()
-	if info, err := from.Stat(); err != nil || !info.Mode().IsRegular() {
-		return "", errors.Join(fmt.Errorf("%s is not an archive: not a regular file", file), err)
-	}
-	dir := filepath.Join(p.config.Work.StateDir, imageFilesDir)
-	if err := statefile.MkdirAll(dir, 0o700); err != nil {
-		return "", err
-	}
-	to, err := os.CreateTemp(dir, ".copy-*")
-	if err != nil {
-		return "", err
-	}
-	defer func() { _ = os.Remove(to.Name()) }() // already renamed on success
-	sum := sha256.New()
-	_, err = io.Copy(io.MultiWriter(to, sum), from)
-	if err := errors.Join(err, to.Sync(), to.Close()); err != nil {
-		return "", fmt.Errorf("copy %s: %w", file, err)
-	}
-	kept := filepath.Join(dir, hex.EncodeToString(sum.Sum(nil)[:16])+".tar")
-	return kept, os.Rename(to.Name(), kept)
 }
 
 // pruneImages removes the archives that no manifest references.

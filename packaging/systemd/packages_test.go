@@ -14,7 +14,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/packages/format"
 )
 
-// TestPackageGuides follows docs/guides/writing-packages.md to build, apply, change and uninstall a package on a machine with an
+// TestPackageGuides follows docs/guides/writing-packages.md to create, apply, change and uninstall a package on a machine with an
 // agent. It also checks the plan that docs/guides/interrupts.md shows.
 func TestPackageGuides(t *testing.T) {
 	t.Parallel()
@@ -25,6 +25,7 @@ func TestPackageGuides(t *testing.T) {
 	for _, heading := range []string{"Create the package", "Apply the package", "Update the package"} {
 		f.follow(t, page, heading)
 	}
+	t.Run("the scaffold runs as it is, and files keep their modes", f.runsScaffold)
 	t.Run("a configuration change is deferred while its NodeWright is paused", f.defersConfigWhilePaused)
 	f.follow(t, page, "Uninstall the package")
 
@@ -39,10 +40,23 @@ func TestPackageGuides(t *testing.T) {
 	})
 }
 
+func (f *fixture) runsScaffold(t *testing.T) {
+	const apply = "nodeagent apply -f nodewright.yaml --image fresh=. --wait\n"
+	out := f.exec(t, "sh", "-euc", `mkdir /srv/fresh; cd /srv/fresh; nodeagent package init
+		`+apply+`grep Hello /var/lib/example-fresh/message
+		install -D -m 600 /dev/null root_dir/opt/key; mkdir -m 700 root_dir/opt/empty; mkdir -m 750 empty; ln -s skyhook_dir link
+		echo 'stat --format="%A %N" empty link > /run/listed' >> skyhook_dir/apply.sh
+		`+apply+`cat /run/listed; stat --format="%A %n" /opt/key /opt/empty
+		rm root_dir/opt/key /opt/key
+		`+apply+`test ! -e /opt/key
+		nodeagent uninstall fresh --wait; test ! -e /var/lib/example-fresh`)
+	containsAll(t, out, "Hello from fresh", "drwxr-x--- 'empty'", "'link' -> 'skyhook_dir'", "-rw------- /opt/key", "drwx------ /opt/empty")
+}
+
 func (f *fixture) defersConfigWhilePaused(t *testing.T) {
-	const apply = `nodeagent apply -f - --image greeter=/srv/greeter/greeter.tar < `
-	f.exec(t, "sh", "-euc", `cd /srv/greeter
-		sed 's/evening/night/' nodewright.yaml > resumed.yaml
+	const apply = `nodeagent apply -f - --image greeter=/srv/greeter < `
+	f.exec(t, "sh", "-euc", `cd /srv
+		sed 's/evening/night/' greeter/nodewright.yaml > resumed.yaml
 		sed 's/^metadata:/&\n  annotations: {nodewright.nvidia.com\/pause: "true"}/' resumed.yaml > paused.yaml
 		`+apply+`paused.yaml`)
 	f.await(t, "the change is deferred", func(ctx context.Context) bool {
@@ -53,7 +67,7 @@ func (f *fixture) defersConfigWhilePaused(t *testing.T) {
 		t.Errorf("the applied greeting is %q", got)
 	}
 	containsAll(t, f.exec(t, "nodeagent", "plan"), "greeter: greeter: the new configMap is deferred while the NodeWright is paused", "Paused")
-	f.exec(t, "sh", "-euc", strings.Replace(apply, " -f -", " --wait -f -", 1)+"/srv/greeter/resumed.yaml")
+	f.exec(t, "sh", "-euc", strings.Replace(apply, " -f -", " --wait -f -", 1)+"/srv/resumed.yaml")
 	if got := f.exec(t, "cat", "/run/greeting"); !strings.Contains(got, "night") {
 		t.Errorf("the applied greeting is %q", got)
 	}

@@ -137,7 +137,7 @@ func (t *storeUpdate) updateEntry(name string, in []Source) {
 		next.Generation++
 	}
 	next.Object = nw
-	t.next[name] = next.deferConfigs(prev, t.progress[name])
+	t.next[name] = next.deferConfigs(prev, t.progress[name]).rerunEditedDirectories(prev)
 }
 
 // keepMissing carries over the entries that are in no valid file.
