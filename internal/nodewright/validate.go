@@ -164,7 +164,8 @@ func validateServices(at *field.Path, services []string) field.ErrorList {
 
 func validateConfig(at *field.Path, p v1alpha1.Package) field.ErrorList {
 	var all field.ErrorList
-	for _, key := range slices.Sorted(maps.Keys(p.ConfigMap)) {
+	keys := slices.Sorted(maps.Keys(p.ConfigMap))
+	for _, key := range keys {
 		for _, msg := range validation.IsConfigMapKey(key) {
 			all = append(all, field.Invalid(at.Child("configMap").Key(key), key, msg))
 		}
@@ -175,7 +176,7 @@ func validateConfig(at *field.Path, p v1alpha1.Package) field.ErrorList {
 	for _, pattern := range slices.Sorted(maps.Keys(p.ConfigInterrupts)) {
 		at := at.Child("configInterrupts").Key(pattern)
 		all = append(all, validateInterrupt(at, p.ConfigInterrupts[pattern])...)
-		if !slices.ContainsFunc(slices.Collect(maps.Keys(p.ConfigMap)), func(key string) bool { return stages.MatchKey(pattern, key) }) {
+		if !slices.ContainsFunc(keys, func(key string) bool { return stages.MatchKey(pattern, key) }) {
 			all = append(all, field.Invalid(at, pattern, "matches no key of configMap"))
 		}
 	}
@@ -261,6 +262,9 @@ func validateOnTimeout(at *field.Path, timeout *metav1.Duration, then, force v1a
 	return nil
 }
 
+// maxCycles limits the reported cycles, because each can name every package.
+const maxCycles = 10
+
 // validateNoCycles reports each dependency cycle once.
 func validateNoCycles(at *field.Path, packages map[string]v1alpha1.Package) field.ErrorList {
 	var all field.ErrorList
@@ -273,6 +277,9 @@ func validateNoCycles(at *field.Path, packages map[string]v1alpha1.Package) fiel
 		case done:
 			return
 		case visiting:
+			if len(all) == maxCycles {
+				return
+			}
 			cycle := append(slices.Clone(trail[slices.Index(trail, name):]), name)
 			all = append(all, field.Invalid(at.Key(name).Child("dependsOn"), strings.Join(cycle, " → "), "dependencies must not form a cycle"))
 			return

@@ -3,6 +3,7 @@ package nodewright
 import (
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 
 	"github.com/Masterminds/semver/v3"
@@ -73,6 +74,27 @@ func PackageWarnings(nw *v1alpha1.NodeWright) []string {
 			if d.Type == v1alpha1.InterruptService && len(d.Services) == 0 {
 				all = append(all, at+" restarts no service, because services is empty")
 			}
+		}
+	}
+	return all
+}
+
+// clusterReference matches an escaped dollar sign, or a reference to a variable that the kubelet gives to every pod.
+var clusterReference = regexp.MustCompile(`\$\$|\$\((KUBERNETES_SERVICE_(?:HOST|PORT))\)`)
+
+// StandaloneWarnings returns the warnings that apply only on a host without a cluster.
+func StandaloneWarnings(nw *v1alpha1.NodeWright) []string {
+	var all []string
+	for _, name := range slices.Sorted(maps.Keys(nw.Spec.Packages)) {
+		known := map[string]bool{} // defined by an earlier entry, or already reported
+		for i, v := range nw.Spec.Packages[name].Env {
+			for _, match := range clusterReference.FindAllStringSubmatch(v.Value, -1) {
+				if variable := match[1]; variable != "" && !known[variable] {
+					known[variable] = true
+					all = append(all, fmt.Sprintf("spec.packages[%s].env[%d].value uses $(%s), which has no value on a host without a cluster; define it earlier in env", name, i, variable))
+				}
+			}
+			known[v.Name] = true
 		}
 	}
 	return all

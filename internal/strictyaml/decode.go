@@ -1,15 +1,9 @@
 package strictyaml
 
 import (
-	"bytes"
-	"errors"
 	"fmt"
-	"io"
-	"iter"
 	"maps"
-	"math"
 	"reflect"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -19,11 +13,18 @@ import (
 
 // Decoder decodes one file and collects its validation errors.
 type Decoder struct {
+	// Kubectl selects kubectl's reading where it differs from YAML 1.2: 010 is 8, and a merge key overrides the keys
+	// before it.
+	Kubectl bool
+
 	file      string
 	inline    bool // the input is not a file, so locations have no line number
 	errs      Errors
 	omitted   int                 // number of errors beyond maxErrors
 	locations map[string]location // where each value was set, by key path
+	warnings  []string
+	// notJSON is the syntax error of a .json file that was read as YAML instead. It can explain other errors.
+	notJSON error
 	rejectedKeys
 }
 
@@ -37,106 +38,8 @@ func NewDecoder(file string) *Decoder {
 func (d *Decoder) Copy() *Decoder {
 	c := *d
 	c.errs, c.locations, c.rejectedKeys = slices.Clone(d.errs), maps.Clone(d.locations), d.cloneRejected()
+	c.warnings = slices.Clone(d.warnings)
 	return &c
-}
-
-// Document parses a file with a single YAML document and returns its root mapping. It returns nil if the document is
-// empty or invalid.
-func (d *Decoder) Document(content []byte) *yaml.Node {
-	documents, ok := d.parse(content, 2)
-	if !ok || len(documents) == 0 {
-		return nil
-	}
-	if len(documents) > 1 {
-		d.addError(d.at(documents[1].Line), "", "unexpected second YAML document", "one document")
-	}
-	return d.root(documents[0])
-}
-
-// Documents parses all YAML documents of a file and returns their root mappings. It skips empty documents.
-func (d *Decoder) Documents(content []byte) []*yaml.Node {
-	documents, _ := d.parse(content, math.MaxInt)
-	var roots []*yaml.Node
-	for _, document := range documents {
-		if root := d.root(document); root != nil {
-			roots = append(roots, root)
-		}
-	}
-	return roots
-}
-
-// parse reads at most maximum documents. On a syntax error, it records the error and returns false.
-func (d *Decoder) parse(content []byte, maximum int) (documents []*yaml.Node, ok bool) {
-	for document, err := range RawDocuments(content) {
-		if err != nil {
-			d.addSyntaxError(err)
-			return documents, false
-		}
-		if documents = append(documents, document); len(documents) == maximum {
-			break
-		}
-	}
-	return documents, true
-}
-
-// RawDocuments iterates over all YAML documents of a file without validating them. It keeps comments and empty
-// documents. Each result is a yaml.DocumentNode with one child. The iteration stops at the first error.
-func RawDocuments(content []byte) iter.Seq2[*yaml.Node, error] {
-	return func(yield func(*yaml.Node, error) bool) {
-		for reader := yaml.NewDecoder(bytes.NewReader(content)); ; {
-			var document yaml.Node
-			err := reader.Decode(&document)
-			switch {
-			case errors.Is(err, io.EOF):
-				return
-			case err != nil:
-				yield(nil, err)
-				return
-			case !yield(&document, nil):
-				return
-			}
-		}
-	}
-}
-
-// root returns the content of a document, or nil if that is not a mapping.
-func (d *Decoder) root(document *yaml.Node) *yaml.Node {
-	root := document.Content[0]
-	if root.ShortTag() == "!!null" {
-		return nil
-	}
-	d.rejectUnsupported(root)
-	if root.Kind != yaml.MappingNode {
-		d.addError(d.at(root.Line), "", "the file contains "+describe(root), "a mapping of keys to values")
-		return nil
-	}
-	return root
-}
-
-var syntaxLine = regexp.MustCompile(`^line (\d+): `)
-
-func (d *Decoder) addSyntaxError(err error) {
-	text, at := strings.TrimPrefix(err.Error(), "yaml: "), location{where: d.file}
-	if m := syntaxLine.FindStringSubmatch(text); m != nil {
-		line, _ := strconv.Atoi(m[1])
-		text, at = strings.TrimPrefix(text, m[0]), d.at(line)
-	}
-	d.addError(at, "", "not valid YAML: "+text, "")
-}
-
-// rejectUnsupported records an error for each alias, anchor and tag in n.
-func (d *Decoder) rejectUnsupported(n *yaml.Node) {
-	switch {
-	case n.Kind == yaml.AliasNode:
-		d.addError(d.at(n.Line), "", fmt.Sprintf("alias *%s: aliases are not supported", n.Value), "a literal value")
-	case n.Anchor != "":
-		d.addError(d.at(n.Line), "", fmt.Sprintf("anchor &%s: anchors are not supported", n.Anchor), "a plain value")
-	case n.Style&yaml.TaggedStyle != 0:
-		d.addError(d.at(n.Line), "", fmt.Sprintf("tag %s: tags are not supported", quote(n.Tag)), "a plain value")
-	}
-	for _, child := range n.Content {
-		d.rejectUnsupported(child)
-	}
 }
 
 // Target receives keys of a mapping.
@@ -249,7 +152,7 @@ func (d *Decoder) Items(n *yaml.Node, path string) []*yaml.Node { return d.items
 // items is Items for a field that may be secret.
 func (d *Decoder) items(n *yaml.Node, path string, tag reflect.StructTag) []*yaml.Node {
 	switch {
-	case n == nil, n.Kind == yaml.ScalarNode && n.ShortTag() == "!!null", n.Kind == yaml.AliasNode:
+	case n == nil, n.Kind == yaml.ScalarNode && n.ShortTag() == "!!null":
 		return nil
 	case n.Kind != yaml.SequenceNode:
 		d.rejectNode(n, path, "got "+describeRedacted(n, tag), "a list")
@@ -263,7 +166,7 @@ func (d *Decoder) IsMapping(n *yaml.Node, path string) bool { return d.isMapping
 
 // isMapping is IsMapping for a field that may be secret.
 func (d *Decoder) isMapping(n *yaml.Node, path string, tag reflect.StructTag) bool {
-	if n.Kind != yaml.MappingNode && n.Kind != yaml.AliasNode {
+	if n.Kind != yaml.MappingNode {
 		d.rejectNode(n, path, "got "+describeRedacted(n, tag), "a mapping of keys to values")
 	}
 	return n.Kind == yaml.MappingNode
@@ -291,7 +194,7 @@ func (d *Decoder) Scalar(n *yaml.Node, path string, pointer any) bool {
 
 // Secret is like Scalar, but errors never include the value.
 func (d *Decoder) Secret(n *yaml.Node, path string, pointer any) bool {
-	return d.decodeScalar(n, path, pointer, `secret:"true"`)
+	return d.decodeScalar(n, path, pointer, secretTag)
 }
 
 func (d *Decoder) decodeScalar(n *yaml.Node, path string, pointer any, tag reflect.StructTag) bool {
@@ -302,8 +205,6 @@ func (d *Decoder) decodeScalar(n *yaml.Node, path string, pointer any, tag refle
 
 func (d *Decoder) value(n *yaml.Node, path string, into reflect.Value, tag reflect.StructTag) {
 	switch {
-	case n.Kind == yaml.AliasNode: // already reported by rejectUnsupported
-		d.rejectKey(path)
 	case isList(into):
 		items := d.items(n, path, tag)
 		list := reflect.MakeSlice(into.Type(), len(items), len(items))
@@ -331,11 +232,10 @@ func (d *Decoder) value(n *yaml.Node, path string, into reflect.Value, tag refle
 func (d *Decoder) scalar(n *yaml.Node, path string, into reflect.Value, tag reflect.StructTag, assign func(reflect.Value, reflect.StructTag, string) string) {
 	var problem string
 	switch {
-	case n.Kind == yaml.AliasNode: // already reported by rejectUnsupported
-		d.rejectKey(path)
 	case n.Kind != yaml.ScalarNode:
 		problem = "got " + describe(n)
 	default:
+		n = d.canonical(n, into)
 		if problem = checkType(n, into); problem == "" {
 			problem = assign(into, tag, n.Value)
 		}
@@ -384,8 +284,6 @@ func describe(n *yaml.Node) string {
 		return "a mapping"
 	case yaml.SequenceNode:
 		return "a list"
-	case yaml.AliasNode:
-		return "an alias"
 	}
 	switch n.ShortTag() {
 	case "!!null":
@@ -394,8 +292,6 @@ func describe(n *yaml.Node) string {
 		return "the number " + quote(n.Value)
 	case "!!bool":
 		return "the boolean " + quote(n.Value)
-	case "!!timestamp":
-		return "the date " + quote(n.Value)
 	default:
 		return "the string " + quote(n.Value)
 	}

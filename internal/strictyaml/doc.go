@@ -1,6 +1,8 @@
 // Package strictyaml decodes YAML into structs. It rejects anything that it does not recognize, and reports each error
 // with its location.
 //
+// It reads the syntax that kubectl reads: YAML with aliases, merge keys and tags, and JSON, in UTF-8 or UTF-16.
+//
 // Struct fields use these tags:
 //
 //	key      the YAML key; a field without it is not decoded

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"go.yaml.in/yaml/v3"
 )
 
 // Error is one validation error in a configuration.
@@ -69,6 +71,14 @@ func (d *Decoder) addError(at location, key, problem, allowed string) {
 	d.errs = append(d.errs, Error{Where: at.where, Key: key, Problem: problem, Allowed: allowed, line: at.line})
 }
 
+// Warn records a warning about node n.
+func (d *Decoder) Warn(n *yaml.Node, what string) {
+	d.warnings = append(d.warnings, d.at(n.Line).where+": "+what)
+}
+
+// Warnings returns the warnings found so far, each with its location.
+func (d *Decoder) Warnings() []string { return d.warnings }
+
 // Count returns the number of errors found so far.
 func (d *Decoder) Count() int { return len(d.errs) + d.omitted }
 
@@ -87,6 +97,9 @@ func (d *Decoder) Err() error {
 	slices.SortStableFunc(errs, func(a, b Error) int {
 		return cmp.Compare(uint(a.line-1), uint(b.line-1)) // errors without a line sort last
 	})
+	if d.notJSON != nil {
+		errs = append(errs, Error{Where: d.file, Problem: "not valid JSON: " + d.notJSON.Error()})
+	}
 	if d.omitted > 0 {
 		errs = append(errs, Error{Where: d.file, Problem: fmt.Sprintf("and %d more errors", d.omitted)})
 	}

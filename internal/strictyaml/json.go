@@ -5,76 +5,97 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"strconv"
-	"unicode/utf16"
-	"unicode/utf8"
+	"io"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/fettle-dev/fettle/internal/text"
 )
 
-// JSON parses a JSON file and returns its root object. It returns nil if the root is null or invalid.
+// JSON parses a file that must be one JSON value, and returns its root object. It returns nil if the root is null or
+// invalid.
 func (d *Decoder) JSON(content []byte) *yaml.Node {
-	if err := checkJSONSyntax(content); err != nil {
-		d.AddErrorFrom(d.file, err.Error(), "JSON")
+	if err := UnmarshalJSON(content, new(json.RawMessage)); err != nil {
+		d.AddErrorFrom(d.file, "not valid JSON: "+err.Error(), "JSON")
 		return nil
 	}
-	return d.Document(jsonToYAML(content))
+	return d.Document(content)
 }
 
-// checkJSONSyntax returns an error with the line number if content is not valid JSON.
-func checkJSONSyntax(content []byte) error {
-	var any json.RawMessage
-	err := json.Unmarshal(content, &any)
-	var at *json.SyntaxError
-	if errors.As(err, &at) {
-		line := 1 + bytes.Count(content[:min(int(at.Offset), len(content))], []byte("\n"))
-		return fmt.Errorf("not valid JSON: line %d: %w", line, err)
+// UnmarshalJSON is like json.Unmarshal for the content of a file. It accepts a byte order mark and UTF-16, and its
+// errors have a line number.
+func UnmarshalJSON(content []byte, into any) error {
+	content = text.ToUTF8(content)
+	return withLine(content, json.Unmarshal(content, into))
+}
+
+// withLine adds the line number to an error of encoding/json.
+func withLine(content []byte, err error) error {
+	offset := int64(len(content))
+	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
+		offset = min(offset, syntax.Offset)
+	} else if mismatch, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
+		offset = min(offset, mismatch.Offset)
+	} else if err == nil {
+		return nil
 	}
-	return err
+	return fmt.Errorf("line %d: %w", 1+bytes.Count(content[:offset], []byte("\n")), err)
 }
 
-// jsonToYAML rewrites valid JSON so that a YAML parser reads the same values on the same lines. YAML does not accept
-// tabs between values, unprintable characters, escaped slashes or surrogate pairs.
-func jsonToYAML(content []byte) []byte {
-	out := make([]byte, 0, len(content))
-	for len(content) > 0 {
-		switch r, size := utf8.DecodeRune(content); {
-		case r == '\t':
-			out, content = append(out, ' '), content[1:]
-		case r == '\\':
-			written, read := convertEscape(content)
-			out, content = append(out, written...), content[read:]
-		case r >= 0x7f && r < 0xa0, r == '\uFEFF', r == 0xFFFE, r == 0xFFFF:
-			out, content = fmt.Appendf(out, `\u%04x`, r), content[size:]
-		default:
-			out, content = append(out, content[:size]...), content[size:]
+// jsonDocuments reads the JSON values at the start of content, and returns them with the number of bytes that they take.
+// The error is about the bytes after them. A YAML parser cannot do this: it rejects tabs between values, some escape
+// sequences, long keys, and values that follow each other without a separator.
+func jsonDocuments(content []byte) (documents []*yaml.Node, size int, err error) {
+	values := json.NewDecoder(bytes.NewReader(content))
+	r := jsonReader{tokens: json.NewDecoder(bytes.NewReader(content)), content: content, line: 1}
+	r.tokens.UseNumber()
+	for {
+		// Decode validates the value and limits its depth, which Token does not.
+		if err := values.Decode(new(json.RawMessage)); errors.Is(err, io.EOF) {
+			return documents, len(content), nil
+		} else if err != nil {
+			return documents, size, withLine(content, err)
 		}
+		root := r.value()
+		documents = append(documents, &yaml.Node{Kind: yaml.DocumentNode, Line: root.Line, Content: []*yaml.Node{root}})
+		size = int(values.InputOffset())
 	}
-	return out
 }
 
-// convertEscape converts the escape sequence at the start of content. It returns the YAML form and the number of bytes
-// consumed.
-func convertEscape(content []byte) (written []byte, read int) {
-	first, ok := parseUnicodeEscape(content)
-	switch second, pair := parseUnicodeEscape(content[min(6, len(content)):]); {
-	case content[1] == '/':
-		return content[1:2], 2
-	case !ok:
-		return content[:2], 2
-	case !utf16.IsSurrogate(first):
-		return content[:6], 6
-	case pair && utf16.DecodeRune(first, second) != utf8.RuneError:
-		return utf8.AppendRune(nil, utf16.DecodeRune(first, second)), 12
-	}
-	return utf8.AppendRune(nil, utf8.RuneError), 6 // encoding/json decodes an unpaired surrogate in the same way
+// jsonReader converts valid JSON to nodes.
+type jsonReader struct {
+	tokens  *json.Decoder
+	content []byte
+	// line is the number of the line that contains offset.
+	line, offset int
 }
 
-// parseUnicodeEscape parses an escape sequence of the form \uXXXX.
-func parseUnicodeEscape(content []byte) (rune, bool) {
-	if len(content) < 6 || content[0] != '\\' || content[1] != 'u' {
-		return 0, false
+func (r *jsonReader) token() json.Token {
+	token, _ := r.tokens.Token() // the value is known to be valid
+	end := int(r.tokens.InputOffset())
+	r.line += bytes.Count(r.content[r.offset:end], []byte("\n"))
+	r.offset = end
+	return token
+}
+
+func (r *jsonReader) value() *yaml.Node {
+	token := r.token()
+	n := &yaml.Node{Kind: yaml.ScalarNode, Line: r.line}
+	switch token := token.(type) {
+	case json.Delim:
+		if n.Kind = yaml.MappingNode; token == '[' {
+			n.Kind = yaml.SequenceNode
+		}
+		for r.tokens.More() {
+			n.Content = append(n.Content, r.value())
+		}
+		r.token()
+	case string:
+		n.Value, n.Style = token, yaml.DoubleQuotedStyle
+	case nil:
+		n.Value = "null"
+	default:
+		n.Value = fmt.Sprint(token)
 	}
-	r, err := strconv.ParseUint(string(content[2:6]), 16, 16)
-	return rune(r), err == nil
+	return n
 }

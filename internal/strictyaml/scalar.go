@@ -25,8 +25,44 @@ func isStruct(v reflect.Value) bool { return v.Kind() == reflect.Struct && !isTe
 
 func isList(v reflect.Value) bool { return v.Kind() == reflect.Slice && !isText(v) }
 
-// needsQuotes starts the message for a number, boolean or date in a string field.
+// needsQuotes starts the message for a number or boolean in a string field.
 const needsQuotes = "must be a string; write "
+
+// booleans holds the spellings of YAML 1.1, which kubectl reads.
+var booleans = map[string]bool{
+	"true": true, "True": true, "TRUE": true, "yes": true, "Yes": true, "YES": true, "y": true, "Y": true, "on": true, "On": true, "ON": true,
+	"false": false, "False": false, "FALSE": false, "no": false, "No": false, "NO": false, "n": false, "N": false, "off": false, "Off": false, "OFF": false,
+}
+
+// Boolean returns the value of a scalar that kubectl reads as a boolean. That includes yes, no, on and off without quotes.
+func Boolean(n *yaml.Node) (value, ok bool) {
+	value, ok = booleans[n.Value]
+	return value, ok && n.Kind == yaml.ScalarNode && n.Style == 0
+}
+
+// Number returns the value of a scalar that kubectl reads as a number, such as 0x10, 1_000 or 1e3.
+func Number(n *yaml.Node) (value float64, ok bool) {
+	tag := n.ShortTag()
+	ok = (tag == "!!int" || tag == "!!float") && n.Decode(&value) == nil
+	return value, ok
+}
+
+// canonical returns a scalar in the spelling that parse accepts for a boolean or integer field, or else n itself.
+func (d *Decoder) canonical(n *yaml.Node, into reflect.Value) *yaml.Node {
+	if value, ok := Boolean(n); ok && into.Kind() == reflect.Bool {
+		return &yaml.Node{Kind: yaml.ScalarNode, Line: n.Line, Value: strconv.FormatBool(value)}
+	}
+	if into.Kind() != reflect.Int || isText(into) {
+		return n
+	}
+	if _, err := strconv.Atoi(n.Value); err == nil && !d.Kubectl && n.ShortTag() == "!!int" {
+		return n
+	}
+	if value, ok := Number(n); ok && value == float64(int32(value)) {
+		return &yaml.Node{Kind: yaml.ScalarNode, Line: n.Line, Value: strconv.Itoa(int(value))}
+	}
+	return n
+}
 
 // checkType describes the problem if the YAML type of a scalar does not match the field. Otherwise it returns "".
 func checkType(n *yaml.Node, into reflect.Value) string {
@@ -53,6 +89,9 @@ func checkType(n *yaml.Node, into reflect.Value) string {
 	}
 	return ""
 }
+
+// secretTag marks a field as secret.
+const secretTag = `secret:"true"`
 
 // isSecret reports whether the value must be hidden in errors and in printed configurations.
 func isSecret(tag reflect.StructTag) bool { return tag.Get("secret") == "true" }

@@ -102,8 +102,6 @@ func TestErrorMessages(t *testing.T) {
 			`f.yaml:2: name: duplicate key; first set on line 1`}},
 		{name: "number instead of a string", content: "name: 7\n", want: []string{
 			`f.yaml:1: name: must be a string; write "7" in quotes (allowed: a string)`}},
-		{name: "date instead of a string", content: "name: 2030-01-01\n", want: []string{
-			`f.yaml:1: name: must be a string; write "2030-01-01" in quotes (allowed: a string)`}},
 		{name: "mapping instead of a string", content: "name: {a: b}\n", want: []string{`f.yaml:1: name: got a mapping (allowed: a string)`}},
 		{name: "null instead of a string", content: "name:\n", want: []string{`f.yaml:1: name: has no value (allowed: a string)`}},
 		{name: "a duration without a unit", content: "every: 30\n", want: []string{
@@ -116,7 +114,7 @@ func TestErrorMessages(t *testing.T) {
 		{name: "integer overflow", content: "count: 99999999999999999999\n", want: []string{`f.yaml:1: count: got the number "99999999999999999999" (allowed: an integer, from 1 to 10)`}},
 		{name: "a fraction", content: "count: 1.5\n", want: []string{`f.yaml:1: count: got the number "1.5" (allowed: an integer, from 1 to 10)`}},
 		{name: "a number in quotes", content: "count: '3'\n", want: []string{`f.yaml:1: count: got the string "3" (allowed: an integer, from 1 to 10)`}},
-		{name: "yes instead of true", content: "on: yes\n", want: []string{`f.yaml:1: on: got the string "yes" (allowed: true or false)`}},
+		{name: "a boolean in quotes", content: "on: 'yes'\n", want: []string{`f.yaml:1: on: got the string "yes" (allowed: true or false)`}},
 		{name: "value not in the enum", content: "colour: blue\n", want: []string{`f.yaml:1: colour: "blue" is not one of the allowed values (allowed: red, green)`}},
 		{name: "a relative path", content: "dir: var/lib\n", want: []string{`f.yaml:1: dir: "var/lib" is not an absolute path (allowed: an absolute path without "..")`}},
 		{name: "path with .. in a list", content: "dirs:\n- /a\n- /a/../b\n", want: []string{`f.yaml:3: dirs[1]: "/a/../b" is not an absolute path (allowed: an absolute path without "..")`}},
@@ -131,10 +129,8 @@ func TestErrorMessages(t *testing.T) {
 		{name: "not YAML", content: "name: a\n  b: [\n", want: []string{`f.yaml:2: not valid YAML: mapping values are not allowed in this context`}},
 		{name: "binary", content: "\x00\x01", want: []string{`f.yaml: not valid YAML: control characters are not allowed`}},
 		{name: "a list as a key", content: "? [a, b]\n: c\n", want: []string{`f.yaml:1: invalid key: got a list (allowed: a string)`}},
-		{name: "an anchor and its alias", content: "name: &n a\ndir: *n\n", want: []string{
-			`f.yaml:1: anchor &n: anchors are not supported (allowed: a plain value)`, `f.yaml:2: alias *n: aliases are not supported (allowed: a literal value)`}},
-		{name: "a merge key", content: "<<: {name: a}\n", want: []string{`f.yaml:1: <<: unknown key "<<" (allowed: name, every, count, on, colour, dir, dirs, nested)`}},
-		{name: "a tag", content: "name: !!str 7\n", want: []string{`f.yaml:1: tag "!!str": tags are not supported (allowed: a plain value)`}},
+		{name: "an alias of a wrong value", content: "name: &n a\ndir: *n\n", want: []string{`f.yaml:2: dir: "a" is not an absolute path (allowed: an absolute path without "..")`}},
+		{name: "a duplicate beside a merge key", content: "<<: {name: a}\nname: b\nname: c\n", want: []string{`f.yaml:3: name: duplicate key; first set on line 2`}},
 		{name: "a key with line breaks stays on one line", content: "\"a\\nb\": 1\n", want: []string{
 			`f.yaml:1: "a\nb": unknown key "a\nb" (allowed: name, every, count, on, colour, dir, dirs, nested)`}},
 		{name: "multiple errors are sorted by line", content: "nested: 1\nname: 2\ncount: 0\nfoo: 1\n", want: []string{
@@ -174,7 +170,7 @@ func TestEveryErrorHasLineNumber(t *testing.T) {
 
 func TestDecoderCopiesAreIndependent(t *testing.T) {
 	read := strictyaml.NewDecoder("f.yaml")
-	root := read.Document([]byte("name: !!str a\nodd: 1\n"))
+	root := read.Document([]byte("name: !!int a\nodd: 1\n"))
 	first, second := read.Copy(), read.Copy()
 	first.Mapping(root, "", strictyaml.Key("name"))
 	second.SetLocation(root, "place")

@@ -28,10 +28,10 @@ log:
 log:                          # ! log: duplicate key; first set on line 9
   level: quiet                # ! log.level: "quiet" is not one of the allowed values
 endpoints:
-  socket: &here run/s         # ! : anchor &here: anchors are not supported ! endpoints.socket: "run/s" is not an absolute path
-  statusFile: *here           # ! : alias *here: aliases are not supported
+  socket: &here run/s         # ! endpoints.socket: "run/s" is not an absolute path
+  statusFile: *here           # ! endpoints.statusFile: "run/s" is not an absolute path
   metricsAddress: localhost:80 # ! endpoints.metricsAddress: "localhost" is not an IP address
-  allowRemote: !!bool "yes"   # ! : tag "!!bool": tags are not supported ! endpoints.allowRemote: "yes" is not a boolean
+  allowRemote: !!bool "maybe" # ! : the value does not match its tag !!bool ! endpoints.allowRemote: got the string "maybe"
 checks:
 - name: disc                  # ! checks[0].name: unknown check "disc"
   interval: 10ms              # ! checks[0].interval: "10ms" is too small

@@ -108,6 +108,11 @@ func TestNodeWrightValidation(t *testing.T) {
 	const gone = "spec.packages[tuning]: Forbidden"
 	now := metav1.Now()
 	invalid := func(nw *nodewrightv1alpha1.NodeWright) { nw.Spec.Priority = -1 }
+	restartsPattern := func(nw *nodewrightv1alpha1.NodeWright) {
+		p := nw.Spec.Packages["tuning"]
+		p.Interrupt = &nodewrightv1alpha1.Interrupt{Type: nodewrightv1alpha1.InterruptService, Services: []string{"contianerd*"}}
+		nw.Spec.Packages["tuning"] = p
+	}
 	for _, tc := range []struct {
 		name    string
 		was, is *nodewrightv1alpha1.NodeWright // was is nil for a create
@@ -118,6 +123,10 @@ func TestNodeWrightValidation(t *testing.T) {
 		{name: "valid create", is: aNodeWright()},
 		{name: "invalid create", is: aNodeWright(invalid), wantErr: "spec.priority: Invalid value: -1"},
 		{name: "create with a warning", is: aNodeWright(func(nw *nodewrightv1alpha1.NodeWright) { nw.Spec.NodeSelectors = metav1.LabelSelector{} }), warns: "every node of the cluster"},
+		{name: "a pattern as a service", is: aNodeWright(restartsPattern), wantErr: "must be the name of one systemd unit"},
+		{name: "update of a stored pattern's NodeWright", was: aNodeWright(restartsPattern), is: aNodeWright(restartsPattern, func(nw *nodewrightv1alpha1.NodeWright) {
+			nw.Spec.InterruptionBudget = &nodewrightv1alpha1.InterruptionBudget{Count: new(int32(1))}
+		})},
 		{name: "existing policy", is: aNodeWright(withPolicy("p")), cluster: cluster{policies: []string{"p"}}},
 		{name: "missing policy", is: aNodeWright(withPolicy("p")), wantErr: `spec.deploymentPolicy: Not found: "p"`},
 		{name: "policy deleted after creation", was: aNodeWright(withPolicy("p")), is: aNodeWright(withPolicy("p"), func(nw *nodewrightv1alpha1.NodeWright) { nw.Spec.Serial = true }), warns: "DeploymentPolicy p no longer exists"},

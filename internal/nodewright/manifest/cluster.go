@@ -18,7 +18,9 @@ import (
 // DecodeForCluster decodes a file as an API server with the webhook would. It includes DeploymentPolicies and skips
 // other kinds. The error is a strictyaml.Errors.
 func DecodeForCluster(file string, content []byte) (Content, error) {
-	return decode(file, content, true)
+	d := newDecoder(file)
+	d.cluster = true
+	return d.decode(content)
 }
 
 // validateForCluster returns all errors of a NodeWright for use in a cluster.
@@ -40,7 +42,7 @@ func validateName(name string) field.ErrorList {
 
 // policy decodes a DeploymentPolicy and validates it as an API server would.
 func (d *decoder) policy(root *yaml.Node, at string) {
-	w := &walker{Decoder: d.Decoder, nodes: map[string]*yaml.Node{}}
+	w := d.newWalker()
 	p := &v1alpha1.DeploymentPolicy{}
 	metadata, spec := strictyaml.Key("metadata"), strictyaml.Key("spec")
 	d.Mapping(root, at, strictyaml.Key("apiVersion"), strictyaml.Key("kind"), metadata, spec, strictyaml.Key("status"))
@@ -69,7 +71,7 @@ var positiveFields = []string{".initialBatch", ".batchThreshold", ".safetyLimit"
 
 func (d *decoder) rejectZeros(w *walker) {
 	for path, n := range w.nodes {
-		if n.Kind == yaml.ScalarNode && n.Value == "0" && slices.ContainsFunc(positiveFields, func(name string) bool { return strings.HasSuffix(path, name) }) {
+		if value, ok := strictyaml.Number(n); ok && value == 0 && slices.ContainsFunc(positiveFields, func(name string) bool { return strings.HasSuffix(path, name) }) {
 			d.AddError(n, path, "is 0", "at least 1, or not set")
 		}
 	}
@@ -79,7 +81,7 @@ func (d *decoder) rejectZeros(w *walker) {
 func (d *decoder) warnAll(w *walker, root *yaml.Node, at string, warnings []string) {
 	for _, warning := range warnings {
 		path, _, _ := strings.Cut(warning, " ")
-		d.warn(w.nearest(root, prefix(at)+path), warning)
+		d.Warn(w.nearest(root, prefix(at)+path), warning)
 	}
 }
 

@@ -1,6 +1,8 @@
 package manifest
 
 import (
+	"bytes"
+	"cmp"
 	"fmt"
 	"path"
 	"slices"
@@ -13,17 +15,23 @@ import (
 	"github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/nodewright"
 	"github.com/fettle-dev/fettle/internal/strictyaml"
+	"github.com/fettle-dev/fettle/internal/text"
 )
 
 // MaxFile is the maximum size of a manifest file, in bytes.
 const MaxFile = 1 << 20
+
+// HasExtension reports whether a file in a directory counts as a manifest by its name.
+func HasExtension(name string) bool {
+	return slices.Contains([]string{".yaml", ".yml", ".json"}, path.Ext(name))
+}
 
 // Content is the decoded content of a file.
 type Content struct {
 	Objects []*v1alpha1.NodeWright
 	// Policies is set only by DecodeForCluster.
 	Policies []*v1alpha1.DeploymentPolicy
-	// Warnings describe the skipped parts of the file. For a cluster, they also cover probable mistakes.
+	// Warnings describe the skipped parts of the file, and probable mistakes.
 	Warnings []string
 
 	// locations holds the position of each object and policy, in the format of strictyaml.Error.Where. policyRefs holds
@@ -32,44 +40,62 @@ type Content struct {
 }
 
 // Decode decodes a file for a host without a cluster. The error is a strictyaml.Errors.
-func Decode(file string, content []byte) (Content, error) { return decode(file, content, false) }
+func Decode(file string, content []byte) (Content, error) { return newDecoder(file).decode(content) }
 
-func decode(file string, content []byte, cluster bool) (Content, error) {
-	d := &decoder{Decoder: strictyaml.NewDecoder(file), file: file, cluster: cluster, out: Content{locations: map[any]string{}, policyRefs: map[any]string{}}}
-	if len(content) > MaxFile {
-		d.AddErrorFrom(file, fmt.Sprintf("has %d bytes", len(content)), fmt.Sprintf("at most %d", MaxFile))
-		return Content{}, d.Err()
-	}
-	for _, root := range d.roots(content) {
-		d.object(root, "")
-	}
-	d.rejectDuplicates()
-	if err := d.Err(); err != nil {
-		return Content{}, err
-	}
-	return d.out, nil
+// DecodeUnterminated is like Decode, but adds no newline to a last line that has none. A block scalar that ends there
+// is one byte shorter than for kubectl. Stored plans can hold a file in this reading.
+func DecodeUnterminated(file string, content []byte) (Content, error) {
+	d := newDecoder(file)
+	d.unterminated = true
+	return d.decode(content)
+}
+
+// Parse returns the documents of a file as Decode sees them, without validating the objects. See
+// strictyaml.Decoder.Documents for their form.
+func Parse(file string, content []byte) ([]*yaml.Node, error) {
+	d := newDecoder(file)
+	documents := d.documents(content)
+	return documents, d.Err()
 }
 
 // decoder decodes the documents of a file.
 type decoder struct {
 	*strictyaml.Decoder
 	file string
-	// cluster is true if the file is decoded for a cluster.
-	cluster bool
-	out     Content
-	// nameNodes holds the YAML node of each object's name.
-	nameNodes []*yaml.Node
+	// cluster is true if the file is decoded for a cluster. For unterminated, see DecodeUnterminated.
+	cluster, unterminated bool
+	out                   Content
+	// nameLines holds the line on which each NodeWright is named.
+	nameLines map[string]int
 }
 
-// roots returns the root node of each document. A JSON file has one.
-func (d *decoder) roots(content []byte) []*yaml.Node {
-	if path.Ext(d.file) != ".json" {
-		return d.Documents(content)
+func newDecoder(file string) *decoder {
+	d := &decoder{Decoder: strictyaml.NewDecoder(file), file: file, nameLines: map[string]int{}}
+	d.Kubectl, d.out = true, Content{locations: map[any]string{}, policyRefs: map[any]string{}}
+	return d
+}
+
+func (d *decoder) decode(content []byte) (Content, error) {
+	for _, document := range d.documents(content) {
+		d.object(document.Content[0], "", kind{})
 	}
-	if root := d.JSON(content); root != nil {
-		return []*yaml.Node{root}
+	if err := d.Err(); err != nil {
+		return Content{}, err
 	}
-	return nil
+	d.out.Warnings = d.Warnings()
+	return d.out, nil
+}
+
+func (d *decoder) documents(content []byte) []*yaml.Node {
+	if len(content) > MaxFile {
+		d.AddErrorFrom(d.file, "is too large; split it into several files", fmt.Sprintf("at most %d bytes", MaxFile))
+		return nil
+	}
+	content = text.ToUTF8(content)
+	if !d.unterminated && !bytes.HasSuffix(content, []byte("\n")) {
+		content = append(slices.Clip(content), '\n')
+	}
+	return d.Documents(content)
 }
 
 // The accepted API groups. Both use the same field names.
@@ -110,26 +136,41 @@ var kinds = map[kind]kindClass{
 
 const allowedKinds = "apiVersion " + group + "/v1alpha1 and kind NodeWright"
 
-// object decodes a document or a list item.
-func (d *decoder) object(root *yaml.Node, at string) {
-	k := d.kind(root, at)
+// item returns the kind of the items of a list, or the zero kind if they can have any.
+func (k kind) item() kind {
+	if name := strings.TrimSuffix(k.Kind, "List"); name != "" {
+		return kind{k.APIVersion, name}
+	}
+	return kind{}
+}
+
+// isForeign reports whether k belongs to another API, and is not a mistyped NodeWright.
+func (k kind) isForeign() bool {
+	apiGroup, _, _ := strings.Cut(k.APIVersion, "/")
+	return k.APIVersion != "" && k.Kind != "" && apiGroup != group && apiGroup != legacy &&
+		!slices.Contains([]string{"nodewright", "skyhook", ""}, strings.TrimSuffix(strings.ToLower(k.Kind), "list"))
+}
+
+// object decodes a document or a list item. implied is its kind if it declares none, as in a list from an API server.
+func (d *decoder) object(root *yaml.Node, at string, implied kind) {
+	k := cmp.Or(d.kind(root, at), implied)
 	switch is := kinds[k]; {
 	case is == isNodeWright:
 		d.nodeWright(root, at)
 	case is == isList || is == isPolicyList && d.cluster:
 		items := strictyaml.Key("items")
 		d.Mapping(root, at, strictyaml.Key("apiVersion"), strictyaml.Key("kind"), strictyaml.Key("metadata"), items)
-		for i, item := range d.Items(items.Node(), at+".items") {
+		for i, item := range d.Items(items.Node(), prefix(at)+"items") {
 			if at := fmt.Sprintf("%sitems[%d]", prefix(at), i); d.IsMapping(item, at) {
-				d.object(item, at)
+				d.object(item, at, k.item())
 			}
 		}
 	case is == isPolicy && d.cluster:
 		d.policy(root, at)
 	case is == isPolicy || is == isPolicyList:
-		d.warn(root, fmt.Sprintf("%s is skipped: it has no effect on a host without a cluster", k.Kind))
-	case d.cluster && k.APIVersion != "" && k.Kind != "":
-		d.warn(root, fmt.Sprintf("%s of %s is skipped", k.Kind, k.APIVersion))
+		d.Warn(root, fmt.Sprintf("%s is skipped: it has no effect on a host without a cluster", k.Kind))
+	case k.isForeign():
+		d.Warn(root, fmt.Sprintf("%s of %s is skipped", k.Kind, k.APIVersion))
 	default:
 		what := fmt.Sprintf("has apiVersion %q and kind %q", k.APIVersion, k.Kind)
 		if k == (kind{}) {
@@ -141,10 +182,6 @@ func (d *decoder) object(root *yaml.Node, at string) {
 
 // location returns the position of a node, in the format of strictyaml.Error.Where.
 func (d *decoder) location(n *yaml.Node) string { return fmt.Sprintf("%s:%d", d.file, n.Line) }
-
-func (d *decoder) warn(n *yaml.Node, what string) {
-	d.out.Warnings = append(d.out.Warnings, d.location(n)+": "+what)
-}
 
 func prefix(at string) string {
 	if at == "" {
@@ -168,7 +205,7 @@ func (d *decoder) kind(root *yaml.Node, at string) (k kind) {
 
 // nodeWright decodes a NodeWright and validates it as an API server would.
 func (d *decoder) nodeWright(root *yaml.Node, at string) {
-	w := &walker{Decoder: d.Decoder, nodes: map[string]*yaml.Node{}}
+	w := d.newWalker()
 	nw := &v1alpha1.NodeWright{}
 	status := strictyaml.Key("status")
 	metadata, spec := strictyaml.Key("metadata"), strictyaml.Key("spec")
@@ -199,11 +236,14 @@ func (d *decoder) nodeWright(root *yaml.Node, at string) {
 	if d.cluster {
 		d.out.policyRefs[nw] = d.location(w.nearest(root, prefix(at)+"spec.deploymentPolicy"))
 		d.warnAll(w, root, at, nodewright.Warnings(nw))
+	} else {
+		d.warnAll(w, root, at, nodewright.StandaloneWarnings(nw))
 	}
-	d.nameNodes = append(d.nameNodes, w.nodes[prefix(at)+"metadata.name"])
+	d.rejectDuplicate(nw.Name, w.nodes[prefix(at)+"metadata.name"])
 }
 
-// renameLegacyAnnotations moves annotations from the legacy group to the current one.
+// renameLegacyAnnotations moves annotations from the legacy group to the current one. If both are set, "true" wins,
+// so that either one pauses. Otherwise the current one wins.
 func renameLegacyAnnotations(annotations map[string]string) map[string]string {
 	if annotations == nil {
 		return nil
@@ -213,19 +253,23 @@ func renameLegacyAnnotations(annotations map[string]string) map[string]string {
 		if name, older := strings.CutPrefix(key, legacy+"/"); older {
 			key = group + "/" + name
 		}
-		out[key] = value
+		if _, both := out[key]; !both || value == "true" || out[key] != "true" && value == annotations[key] {
+			out[key] = value
+		}
 	}
 	return out
 }
 
-// rejectDuplicates reports NodeWrights that occur twice in the file.
-func (d *decoder) rejectDuplicates() {
-	for i, nw := range d.out.Objects {
-		first := slices.IndexFunc(d.out.Objects, func(o *v1alpha1.NodeWright) bool { return o.Name == nw.Name })
-		if first < i && d.nameNodes[i] != nil {
-			d.AddError(d.nameNodes[i], "metadata.name", fmt.Sprintf("NodeWright %s is already defined at line %d", nw.Name, d.nameNodes[first].Line), "")
-		}
+// rejectDuplicate reports a NodeWright that occurs twice in the file. n is the node of its name, or nil.
+func (d *decoder) rejectDuplicate(name string, n *yaml.Node) {
+	if n == nil {
+		return
 	}
+	if first, twice := d.nameLines[name]; twice {
+		d.AddError(n, "metadata.name", fmt.Sprintf("NodeWright %s is already defined at line %d", name, first), "")
+		return
+	}
+	d.nameLines[name] = n.Line
 }
 
 // reportInvalid reports a validation error at the nearest node that exists in the file.
@@ -236,17 +280,10 @@ func (w *walker) reportInvalid(root *yaml.Node, at string, f *field.Error) {
 
 // nearest returns the node at path, or its closest ancestor that exists in the file.
 func (w *walker) nearest(root *yaml.Node, path string) *yaml.Node {
-	nearest, longest := root, 0
-	for known, n := range w.nodes {
-		if within(path, known) && len(known) > longest {
-			longest, nearest = len(known), n
+	for ; path != ""; path = path[:max(0, strings.LastIndexAny(path, ".["))] {
+		if n := w.nodes[path]; n != nil {
+			return n
 		}
 	}
-	return nearest
-}
-
-// within reports whether path is outer or a descendant of it.
-func within(path, outer string) bool {
-	rest, ok := strings.CutPrefix(path, outer)
-	return ok && (rest == "" || rest[0] == '.' || rest[0] == '[')
+	return root
 }

@@ -1,9 +1,12 @@
 package manifest_test
 
 import (
+	"bytes"
+	"encoding/json"
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -39,6 +42,8 @@ func TestDecode(t *testing.T) {
 		{name: "a list", content: "apiVersion: v1\nkind: List\nmetadata: {resourceVersion: ''}\nitems:\n- {apiVersion: nodewright.nvidia.com/v1alpha1, kind: NodeWright, metadata: {name: a}}\n- {apiVersion: nodewright.nvidia.com/v1alpha1, kind: NodeWright, metadata: {name: b}}\n", want: []string{"a", "b"}},
 		{name: "legacy group", content: "apiVersion: skyhook.nvidia.com/v1alpha1\nkind: Skyhook\nmetadata: {name: a}\n", want: []string{"a"}},
 		{name: "a policy", content: "apiVersion: nodewright.nvidia.com/v1alpha1\nkind: DeploymentPolicy\nmetadata: {name: a}\nspec: {anything: 1}\n", warns: "f.yaml:1: DeploymentPolicy is skipped: it has no effect on a host without a cluster"},
+		{name: "another kind", content: "apiVersion: v1\nkind: ConfigMap\n---\n" + named, want: []string{"a"}, warns: "f.yaml:1: ConfigMap of v1 is skipped"},
+		{name: "items without a kind", content: "apiVersion: nodewright.nvidia.com/v1alpha1\nkind: NodeWrightList\nitems: [{metadata: {name: a}}]\n", want: []string{"a"}},
 		{name: "fields added by an API server", content: named + "  \nstatus: {status: complete, nodeState: {n: {}}}\n", want: []string{"a"}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
@@ -90,17 +95,16 @@ func TestDecodeRejects(t *testing.T) {
 			wantText: []string{`f.yaml:6: metadata.annotations[fettle.dev/inhibit-shutdown.tuning]: Unsupported value: "yes": supported values: "true", "false"`}},
 		{name: "interrupt for a missing key", content: tuning("      configMap:", "        a.conf: x", "      configInterrupts:", "        \"*.cnf\": {type: reboot}"), wantText: []string{"f.yaml:12: spec.packages[tuning].configInterrupts[*.cnf]: Invalid value: \"*.cnf\": matches no key of configMap"}},
 		{name: "a cycle", content: tuning("      dependsOn: {tuning: 1.2.3}"), wantText: []string{`f.yaml:9: spec.packages[tuning].dependsOn: Invalid value: "tuning → tuning"`}},
-		{name: "another kind", content: "apiVersion: v1\nkind: ConfigMap\n", wantText: []string{`f.yaml:1: has apiVersion "v1" and kind "ConfigMap" (allowed: apiVersion nodewright.nvidia.com/v1alpha1 and kind NodeWright)`}},
+		{name: "a mistyped kind", content: "apiVersion: nodewright.nvidia.com/v1alpha1\nkind: NodeWrite\n", wantText: []string{`f.yaml:1: has apiVersion "nodewright.nvidia.com/v1alpha1" and kind "NodeWrite" (allowed: apiVersion nodewright.nvidia.com/v1alpha1 and kind NodeWright)`}},
 		{name: "no kind", content: "a: b\n", wantText: []string{"f.yaml:1: has no apiVersion and no kind"}},
 		{name: "another version", content: "apiVersion: nodewright.nvidia.com/v1\nkind: NodeWright\n", wantText: []string{`f.yaml:1: has apiVersion "nodewright.nvidia.com/v1"`}},
 		{name: "decode error in a list", content: "apiVersion: v1\nkind: List\nitems:\n- apiVersion: nodewright.nvidia.com/v1alpha1\n  kind: NodeWright\n  metadata: {name: a}\n  spec: {seriel: true}\n", wantText: []string{`f.yaml:7: items[0].spec.seriel: unknown key "seriel"; did you mean "serial"?`}},
 		{name: "validation error in a list", content: "apiVersion: v1\nkind: List\nitems:\n- apiVersion: nodewright.nvidia.com/v1alpha1\n  kind: NodeWright\n  metadata: {name: a}\n  spec: {interruptionBudget: {percent: 101}}\n", wantText: []string{"f.yaml:7: items[0].spec.interruptionBudget.percent: Invalid value: 101"}},
 		{name: "not a mapping", content: "- a\n", wantText: []string{"f.yaml:1: the file contains a list (allowed: a mapping of keys to values)"}},
 		{name: "duplicate NodeWright", content: named + "---\n" + named, wantText: []string{"f.yaml:7: metadata.name: NodeWright a is already defined at line 3"}},
-		{name: "an alias", content: named + "spec: &s {serial: true}\n", wantText: []string{"f.yaml:4: anchor &s: anchors are not supported"}},
 		{name: "invalid YAML", content: named + "spec: {\n", wantText: []string{"f.yaml:4: not valid YAML: did not find expected node content"}},
 		{name: "invalid YAML in a later document", content: named + "---\na: [\n", wantText: []string{"not valid YAML"}},
-		{name: "file too large", content: "#" + strings.Repeat("x", manifest.MaxFile), wantText: []string{"f.yaml: has 1048577 bytes (allowed: at most 1048576)"}},
+		{name: "file too large", content: "#" + strings.Repeat("x", manifest.MaxFile), wantText: []string{"f.yaml: is too large; split it into several files (allowed: at most 1048576 bytes)"}},
 		{name: "several errors", content: named + "spec:\n  seriel: true\n  priority: x\n", wantText: []string{"f.yaml:5: spec.seriel: unknown key", "f.yaml:6: spec.priority: got the string"}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
@@ -182,6 +186,17 @@ func TestLegacyAnnotationsAreRenamed(t *testing.T) {
 	}
 }
 
+func TestEitherPauseAnnotationPauses(t *testing.T) {
+	for _, values := range [][2]string{{"true", "false"}, {"false", "true"}} {
+		content := head + "metadata: {name: a, annotations: {skyhook.nvidia.com/pause: '" + values[0] + "', nodewright.nvidia.com/pause: '" + values[1] + "'}}\n"
+		for range 20 { // the order of a map is random
+			if got, err := manifest.Decode("f.yaml", []byte(content)); err != nil || got.Objects[0].Annotations[v1alpha1.PauseAnnotation] != "true" {
+				t.Fatalf("%q: %+v, %v", values, got.Objects, err)
+			}
+		}
+	}
+}
+
 // Any input is either decoded or rejected. Decoded objects are valid and match the result of the API machinery, and
 // each error has a location and a single-line key.
 func FuzzDecode(f *testing.F) {
@@ -196,7 +211,7 @@ func FuzzDecode(f *testing.F) {
 		}
 		f.Add(content)
 	}
-	for _, seed := range []string{"", named, tuning("      env: [{name: A, value: b}]"), "{\"apiVersion\": \"nodewright.nvidia.com/v1alpha1\",\n\t\"kind\": \"NodeWright\", \"metadata\": {\"name\": \"a\"}}",
+	for _, seed := range []string{"", named, tuning("      configMap: &c {a: !!str 1}", "    other: {<<: {image: x, version: 1.0.0}, configMap: *c}"), tuning("      env: [{name: A, value: b}]"), "{\"apiVersion\": \"nodewright.nvidia.com/v1alpha1\",\n\t\"kind\": \"NodeWright\", \"metadata\": {\"name\": \"a\"}}",
 		named + "spec: {packages: {tuning: {version: \"1\", image: x, stageTimeout: 1s, resources: {cpuLimit: 1e3, cpuRequest: 1, memoryLimit: 1Gi, memoryRequest: 1M}}}}\n"} {
 		f.Add([]byte(seed))
 	}
@@ -220,7 +235,8 @@ func FuzzDecode(f *testing.F) {
 			}
 		}
 		var want v1alpha1.NodeWright
-		if len(got.Objects) == 1 && yaml.UnmarshalStrict(content, &want) == nil && want.Kind == "NodeWright" {
+		converted, err := yaml.YAMLToJSON(append(bytes.TrimSuffix(slices.Clip(content), []byte("\n")), '\n')) // kubectl ends the last line
+		if len(got.Objects) == 1 && len(got.Warnings) == 0 && err == nil && json.Unmarshal(converted, &want) == nil && want.Kind == "NodeWright" {
 			assertSameSpec(t, got.Objects[0], &want)
 		}
 	})

@@ -6,6 +6,7 @@ import (
 	"math"
 	"reflect"
 	"regexp"
+	"strconv"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -20,6 +21,12 @@ type walker struct {
 	*strictyaml.Decoder
 	// nodes maps each visited path to its node.
 	nodes map[string]*yaml.Node
+	// cluster is true if an API server will validate what kubectl makes of the nodes.
+	cluster bool
+}
+
+func (d *decoder) newWalker() *walker {
+	return &walker{Decoder: d.Decoder, nodes: map[string]*yaml.Node{}, cluster: d.cluster}
 }
 
 var (
@@ -41,9 +48,11 @@ func (w *walker) decode(n *yaml.Node, path string, pointer any) {
 
 func (w *walker) value(n *yaml.Node, path string, into reflect.Value) {
 	w.nodes[path] = n
+	if w.cluster {
+		w.checkSchemaLimit(n, path)
+	}
 	switch {
-	case n.Kind == yaml.AliasNode: // already reported when the document was parsed
-	case n.Kind == yaml.ScalarNode && n.ShortTag() == "!!null" && into.Kind() != reflect.String:
+	case isNull(n): // an API server treats the field as unset
 	case into.Kind() == reflect.Pointer:
 		created := reflect.New(into.Type().Elem())
 		w.value(n, path, created.Elem())
@@ -58,7 +67,11 @@ func (w *walker) value(n *yaml.Node, path string, into reflect.Value) {
 		items := w.Items(n, path)
 		list := reflect.MakeSlice(into.Type(), len(items), len(items))
 		for i, item := range items {
-			w.value(item, fmt.Sprintf("%s[%d]", path, i), list.Index(i))
+			at := fmt.Sprintf("%s[%d]", path, i)
+			if isNull(item) && list.Index(i).Kind() == reflect.String {
+				w.AddError(item, at, "has no value", "a string")
+			}
+			w.value(item, at, list.Index(i))
 		}
 		into.Set(list)
 	default:
@@ -66,8 +79,17 @@ func (w *walker) value(n *yaml.Node, path string, into reflect.Value) {
 	}
 }
 
+func isNull(n *yaml.Node) bool { return n.ShortTag() == "!!null" }
+
+// hugeExponent matches a quantity that would take minutes to parse or to compare.
+var hugeExponent = regexp.MustCompile(`^\s*[-+]?[0-9.]*[eE][-+]?0*[1-9][0-9]{2,}\s*$`)
+
 // unmarshal decodes a value with the type's UnmarshalJSON method.
 func (w *walker) unmarshal(n *yaml.Node, path string, into reflect.Value) {
+	if hugeExponent.MatchString(n.Value) {
+		w.AddError(n, path, "is out of range", allowedFormats[into.Type()])
+		return
+	}
 	raw, err := json.Marshal(toJSONValue(n))
 	if err == nil {
 		err = into.Addr().Interface().(json.Unmarshaler).UnmarshalJSON(raw)
@@ -77,7 +99,7 @@ func (w *walker) unmarshal(n *yaml.Node, path string, into reflect.Value) {
 	}
 }
 
-// toJSONValue converts a node to a value for encoding/json. Numbers keep their original text.
+// toJSONValue converts a node to a value for encoding/json. Decimal numbers keep their original text.
 func toJSONValue(n *yaml.Node) any {
 	switch n.Kind {
 	case yaml.MappingNode:
@@ -98,6 +120,11 @@ func toJSONValue(n *yaml.Node) any {
 		return nil
 	case "!!bool":
 		return strings.EqualFold(n.Value, "true")
+	}
+	if number, ok := strictyaml.Number(n); ok {
+		if decimal, err := strconv.ParseFloat(n.Value, 64); err != nil || decimal != number || strings.Contains(n.Value, "_") {
+			return number
+		}
 	}
 	return n.Value
 }
@@ -130,8 +157,8 @@ func (w *walker) decodeMap(n *yaml.Node, path string, into reflect.Value) {
 	created := reflect.MakeMap(into.Type())
 	lines := map[string]int{}
 	for i := 0; i+1 < len(n.Content); i += 2 {
-		var key string
-		if !w.Scalar(n.Content[i], path, &key) {
+		key, ok := w.key(n.Content[i], path)
+		if !ok {
 			continue
 		}
 		at := path + "[" + key + "]"
@@ -140,6 +167,10 @@ func (w *walker) decodeMap(n *yaml.Node, path string, into reflect.Value) {
 			continue
 		}
 		lines[key] = n.Content[i].Line
+		if isNull(n.Content[i+1]) && !metadataMap.MatchString(path) {
+			w.Warn(n.Content[i], at+" has no value and is ignored, as by an API server")
+			continue
+		}
 		value := reflect.New(into.Type().Elem()).Elem()
 		w.value(n.Content[i+1], at, value)
 		created.SetMapIndex(reflect.ValueOf(key).Convert(into.Type().Key()), value)
@@ -147,9 +178,40 @@ func (w *walker) decodeMap(n *yaml.Node, path string, into reflect.Value) {
 	into.Set(created)
 }
 
+// metadataMap matches the paths of the maps in which an API server keeps a key without a value.
+var metadataMap = regexp.MustCompile(`(^|\.)metadata\.(labels|annotations)$`)
+
+// key returns a key of a map. Like kubectl, it turns a number or a boolean into a string.
+func (w *walker) key(n *yaml.Node, path string) (key string, ok bool) {
+	if number, ok := strictyaml.Number(n); ok {
+		var integer int64
+		if key = strconv.FormatFloat(number, 'g', -1, 32); n.ShortTag() == "!!int" && n.Decode(&integer) == nil {
+			key = strconv.FormatInt(integer, 10)
+		}
+		if key != n.Value {
+			w.Warn(n, fmt.Sprintf("%s has the key %s, which is read as %q; write it in quotes", path, n.Value, key))
+		}
+		return key, true
+	}
+	if value, ok := strictyaml.Boolean(n); ok {
+		if key = strconv.FormatBool(value); key != n.Value {
+			w.Warn(n, fmt.Sprintf("%s has the key %s, which kubectl reads as %q; write it in quotes", path, n.Value, key))
+		}
+		if w.cluster || n.ShortTag() == "!!bool" { // on a host, on and y must stay the file names that they have been
+			return key, true
+		}
+	}
+	ok = w.Scalar(n, path, &key)
+	return key, ok
+}
+
 func (w *walker) scalar(n *yaml.Node, path string, into reflect.Value) {
 	switch into.Kind() {
 	case reflect.String:
+		if _, ok := strictyaml.Boolean(n); ok && w.cluster {
+			w.AddError(n, path, "must be a string, but kubectl reads a boolean; write the value in quotes", "a string")
+			return
+		}
 		var text string
 		read := w.Scalar
 		if secretPath.MatchString(path) {

@@ -1,7 +1,6 @@
 package npd
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"path"
@@ -10,6 +9,7 @@ import (
 	"time"
 
 	"github.com/fettle-dev/fettle/internal/reasons"
+	"github.com/fettle-dev/fettle/internal/strictyaml"
 )
 
 // Check is an entry for the agent's list of checks.
@@ -60,7 +60,7 @@ const (
 // reason. If a rule cannot be translated, Translate returns no checks and an error that names the rule.
 func Translate(content []byte) ([]Check, error) {
 	var f file
-	if err := json.Unmarshal(content, &f); err != nil {
+	if err := strictyaml.UnmarshalJSON(content, &f); err != nil {
 		return nil, fmt.Errorf("invalid node-problem-detector JSON: %w", err)
 	}
 	var translate func(file, rule) (map[string]any, error)

@@ -96,3 +96,15 @@ func FuzzTranslate(f *testing.F) {
 		}
 	})
 }
+
+func TestFilesFromWindows(t *testing.T) {
+	const content = "{\"plugin\": \"kmsg\",\r\n\"rules\": [{\"type\": \"permanent\", \"pattern\": \"a\"}]}\r\n"
+	for _, saved := range []string{"\ufeff" + content, "\xff\xfe" + strings.Join(strings.Split(content, ""), "\x00") + "\x00"} {
+		if checks, err := npd.Translate([]byte(saved)); err != nil || len(checks) != 1 {
+			t.Errorf("%q: %v, %v", saved, checks, err)
+		}
+	}
+	if _, err := npd.Translate([]byte(strings.Replace(content, "}]", "},]", 1))); err == nil || !strings.Contains(err.Error(), "line 2: ") {
+		t.Errorf("got %v, want an error with its line", err)
+	}
+}

@@ -85,7 +85,10 @@ func (f *Directory) storePath() string { return filepath.Join(f.StateDir, StoreF
 
 // Reload reads the directory once and reports whether the active plan changed.
 func (f *Directory) Reload() (changed bool, err error) {
-	sources, warnings, err := Read(f.Dir)
+	f.mu.Lock()
+	stored := f.active
+	f.mu.Unlock()
+	sources, warnings, err := ReadFor(f.Dir, stored)
 	if err != nil {
 		f.mu.Lock()
 		defer f.mu.Unlock()

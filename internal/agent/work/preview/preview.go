@@ -57,7 +57,7 @@ func Compute(o Options) (Preview, error) {
 	for name, r := range stored {
 		p.Progress[name] = plan.Progress{Host: r.Host}
 	}
-	sources, warnings, err := plandir.Read(o.PlanDir)
+	sources, warnings, err := plandir.ReadFor(o.PlanDir, store)
 	if err != nil {
 		return Preview{}, err
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/agent/work/plandir"
 	"github.com/fettle-dev/fettle/internal/nodewright/manifest"
 	"github.com/fettle-dev/fettle/internal/statefile"
+	fettletext "github.com/fettle-dev/fettle/internal/text"
 )
 
 // Directory is a directory of manifests.
@@ -45,7 +46,10 @@ func (f Directory) Locate(name string) (Location, error) {
 	}
 	var holders []Location
 	for _, path := range files {
-		content, err := os.ReadFile(path)
+		content, err := statefile.ReadPlain(path, manifest.MaxFile)
+		if errors.Is(err, statefile.ErrUnsupportedFile) {
+			continue // the agent reports a file that is too large or not regular
+		}
 		if err != nil {
 			return Location{}, fmt.Errorf("search for NodeWright %s: %w", name, err)
 		}
@@ -107,6 +111,9 @@ func (f Directory) files() ([]string, error) {
 	return paths, nil
 }
 
+// maxSearched is the size of the largest file that Text includes, in bytes.
+const maxSearched = 16 * manifest.MaxFile
+
 // Text returns the concatenated content of all manifest files, including invalid ones.
 func (f Directory) Text() ([]byte, error) {
 	files, err := f.files()
@@ -115,11 +122,11 @@ func (f Directory) Text() ([]byte, error) {
 	}
 	var all []byte
 	for _, path := range files {
-		content, err := os.ReadFile(path)
-		if err != nil {
+		content, err := statefile.ReadPlain(path, maxSearched)
+		if err != nil && !errors.Is(err, statefile.ErrUnsupportedFile) {
 			return nil, fmt.Errorf("read manifests: %w", err)
 		}
-		all = append(append(all, content...), '\n')
+		all = append(append(all, fettletext.ToUTF8(content)...), '\n')
 	}
 	return all, nil
 }
@@ -155,12 +162,7 @@ func (f Directory) Put(d Document, at Location) (changed bool, err error) {
 	if err := at.CheckReplaceable(d.Object.Name); err != nil {
 		return false, err
 	}
-	text := d.Text
-	if filepath.Ext(at.Path) == ".json" {
-		if text, err = asJSON(text); err != nil {
-			return false, err
-		}
-	}
+	text := inFormatOf(at.Path, d.Text)
 	if bytes.Equal(text, at.content) {
 		return false, nil
 	}
@@ -218,8 +220,5 @@ func editFile(at Location, name string, change func(root *yaml.Node)) ([]byte, e
 	}
 	change(nodeWrights(roots)[name])
 	text, err := encode(roots...)
-	if err == nil && filepath.Ext(at.Path) == ".json" {
-		text, err = asJSON(text)
-	}
-	return text, err
+	return inFormatOf(at.Path, text), err
 }

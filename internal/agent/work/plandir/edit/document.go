@@ -1,17 +1,16 @@
 package edit
 
 import (
-	"bytes"
 	"fmt"
 	"slices"
+	"strings"
 
 	"go.yaml.in/yaml/v3"
-	sigsyaml "sigs.k8s.io/yaml"
 
 	"github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/nodewright"
 	"github.com/fettle-dev/fettle/internal/nodewright/manifest"
-	"github.com/fettle-dev/fettle/internal/strictyaml"
+	"github.com/fettle-dev/fettle/internal/text"
 )
 
 // Document is one NodeWright as the user wrote it.
@@ -34,11 +33,14 @@ func Read(file string, content []byte) (documents []Document, warnings []string,
 	}
 	nodes := nodeWrights(roots)
 	for _, obj := range read.Objects {
-		d := Document{Object: obj, Text: content}
+		d := Document{Object: obj, Text: text.ToUTF8(content)}
 		if len(roots) > 1 || roots[0].Content[0] != nodes[obj.Name] { // one of several documents, or in a list
 			if d.Text, err = encode(enclosingDocument(roots, nodes[obj.Name])); err != nil {
 				return nil, nil, fmt.Errorf("%s: NodeWright %s: %w", file, obj.Name, err)
 			}
+		}
+		if len(d.Text) > manifest.MaxFile {
+			return nil, nil, fmt.Errorf("%s: NodeWright %s has %d bytes as a file of its own, above the limit of %d", file, obj.Name, len(d.Text), manifest.MaxFile)
 		}
 		documents = append(documents, d)
 	}
@@ -62,85 +64,63 @@ func (d Document) edit(change func(root *yaml.Node)) (Document, error) {
 		return Document{}, err
 	}
 	change(nodeWrights(roots)[d.Object.Name])
-	text, err := encode(roots...)
+	edited, err := encode(roots...)
 	if err != nil {
 		return Document{}, err
 	}
-	reread, err := manifest.Decode("the edited manifest", text)
+	reread, err := manifest.Decode("the edited manifest", edited)
 	if err != nil {
 		return Document{}, err
 	}
-	return Document{Object: reread.Objects[0], Text: text}, nil
+	return Document{Object: reread.Objects[0], Text: edited}, nil
 }
 
-// parse returns the YAML documents of a file that are mappings.
-func parse(content []byte) ([]*yaml.Node, error) {
-	var roots []*yaml.Node
-	for root, err := range strictyaml.RawDocuments(content) {
-		if err != nil {
-			return nil, err
-		}
-		if root.Content[0].Kind == yaml.MappingNode {
-			roots = append(roots, root)
-		}
-	}
-	return roots, nil
-}
+// parse returns the documents of a file, with aliases and merge keys expanded. An edit of one value thus changes no other.
+func parse(content []byte) ([]*yaml.Node, error) { return manifest.Parse("", content) }
 
 // enclosingDocument returns the document whose root is node, which includes the surrounding comments. For a list item
-// it returns node.
+// it returns a new document.
 func enclosingDocument(roots []*yaml.Node, node *yaml.Node) *yaml.Node {
 	if i := slices.IndexFunc(roots, func(root *yaml.Node) bool { return root.Content[0] == node }); i >= 0 {
 		return roots[i]
 	}
-	return node
+	return &yaml.Node{Kind: yaml.DocumentNode, Content: []*yaml.Node{node}}
 }
 
-// encode writes documents as YAML.
-func encode(roots ...*yaml.Node) ([]byte, error) {
-	var b bytes.Buffer
-	e := yaml.NewEncoder(&b)
-	e.SetIndent(2)
-	for _, root := range roots {
-		if err := e.Encode(root); err != nil {
-			return nil, fmt.Errorf("write YAML: %w", err)
-		}
-	}
-	if err := e.Close(); err != nil {
-		return nil, fmt.Errorf("write YAML: %w", err)
-	}
-	return b.Bytes(), nil
-}
-
-// asJSON writes a manifest of one document as JSON.
-func asJSON(text []byte) ([]byte, error) {
-	content, err := sigsyaml.YAMLToJSON(text)
-	if err != nil {
-		return nil, fmt.Errorf("write JSON: %w", err)
-	}
-	return append(content, '\n'), nil
-}
-
-// nodeWrights returns the NodeWrights in the documents, including those in lists, by name.
+// nodeWrights returns the NodeWrights in the documents, including those in lists, by name. It gives the items of a
+// NodeWrightList the kind that they may omit, so that each is a manifest of its own.
 func nodeWrights(roots []*yaml.Node) map[string]*yaml.Node {
 	found := map[string]*yaml.Node{}
 	var visit func(n *yaml.Node)
 	visit = func(n *yaml.Node) {
-		if items := lookup(n, "items"); items != nil {
-			for _, item := range items.Content {
-				visit(item)
-			}
+		kind, version := valueOf(n, "kind"), valueOf(n, "apiVersion")
+		if name := valueOf(lookup(n, "metadata"), "name"); name != "" && slices.Contains(kinds, kind) {
+			found[name] = n
+		}
+		items := lookup(n, "items")
+		if items == nil {
 			return
 		}
-		kind, name := lookup(n, "kind"), lookup(lookup(n, "metadata"), "name")
-		if kind != nil && name != nil && slices.Contains(kinds, kind.Value) {
-			found[name.Value] = n
+		for _, item := range items.Content {
+			if implied := strings.TrimSuffix(kind, "List"); implied != "" && item.Kind == yaml.MappingNode && valueOf(item, "kind") == "" {
+				set(item, "apiVersion", version, "!!str")
+				set(item, "kind", implied, "!!str")
+			}
+			visit(item)
 		}
 	}
 	for _, root := range roots {
 		visit(root.Content[0])
 	}
 	return found
+}
+
+// valueOf returns the text of a key in a mapping, or "".
+func valueOf(n *yaml.Node, key string) string {
+	if value := lookup(n, key); value != nil {
+		return value.Value
+	}
+	return ""
 }
 
 // kinds are the current and the legacy kind of a NodeWright.
