@@ -38,7 +38,7 @@ func runCleanup(ctx context.Context, args []string, stdout, stderr io.Writer) er
 	set.Usage = func() { fmt.Fprint(stderr, cleanupUsage, set.FlagUsages()) }
 	kubeconfig := set.String("kubeconfig", "", "kubeconfig file; default $KUBECONFIG (one file), else the pod's ServiceAccount, else ~/.kube/config")
 	taint := set.String("runtime-required-taint", nodemeta.DefaultRuntimeTaint, "the value that the controller had for this flag")
-	if err := set.Parse(args); err != nil {
+	if err := parseFlags(set, args, stderr); err != nil {
 		return err
 	}
 	if set.NArg() > 0 {

@@ -6,11 +6,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"os"
-	"os/signal"
 	"runtime/debug"
-	"syscall"
 
 	"github.com/go-logr/logr"
 	"github.com/spf13/pflag"
@@ -19,38 +18,42 @@ import (
 	"k8s.io/klog/v2"
 	ctrllog "sigs.k8s.io/controller-runtime/pkg/log"
 
+	"github.com/fettle-dev/fettle/internal/cli"
 	"github.com/fettle-dev/fettle/internal/controller"
 	"github.com/fettle-dev/fettle/internal/statefile"
+	"github.com/fettle-dev/fettle/internal/text"
 	"github.com/fettle-dev/fettle/internal/version"
 )
+
+// All output has its control characters escaped, because manifests and nodes supply parts of it.
+var standardOutput, standardError = text.NewWriter(os.Stdout), text.NewWriter(os.Stderr)
 
 func main() {
 	// In a large cluster the cache is large and garbage is scarce, so collect when the heap has grown by a quarter.
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(25)
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	err := run(ctx, os.Args[1:])
-	stop()
+	err := run(cli.SignalContext(), os.Args[1:])
 	switch {
 	case errors.Is(err, pflag.ErrHelp):
 	case errors.Is(err, errInvalid):
 		os.Exit(1)
 	case err != nil:
-		fmt.Fprintln(os.Stderr, "controller:", err)
+		fmt.Fprintln(standardError, "controller:", err)
 		os.Exit(1)
 	}
 }
 
 func run(ctx context.Context, args []string) error {
 	if len(args) > 0 && args[0] == "validate" {
-		return validate(args[1:], os.Stdin, os.Stdout, os.Stderr)
+		cli.SetGrace(ctx, cli.NoGrace)
+		return validate(args[1:], os.Stdin, standardOutput, standardError)
 	}
 	if len(args) > 0 && args[0] == "cleanup" {
-		return runCleanup(ctx, args[1:], os.Stdout, os.Stderr)
+		return runCleanup(ctx, args[1:], standardOutput, standardError)
 	}
 	f := newFlags()
-	if err := f.set.Parse(args); err != nil {
+	if err := parseFlags(f.set, args, standardError); err != nil {
 		return err
 	}
 	if f.version {
@@ -74,7 +77,16 @@ func run(ctx context.Context, args []string) error {
 	}
 	ctrllog.SetLogger(log)
 	klog.SetLogger(log.WithName("client"))
+	cli.SetGrace(ctx, cli.ShutdownGrace)
 	return controller.Run(ctx, cfg, f.options)
+}
+
+// parseFlags parses args, and warns of flags that override each other.
+func parseFlags(set *pflag.FlagSet, args []string, stderr io.Writer) error {
+	for _, warning := range cli.OverriddenFlags(set, args) {
+		fmt.Fprintln(stderr, "warning:", warning)
+	}
+	return set.Parse(args)
 }
 
 type flags struct {
@@ -95,7 +107,7 @@ Flags:
 func newFlags() *flags {
 	f := &flags{set: pflag.NewFlagSet("controller", pflag.ContinueOnError), options: controller.DefaultOptions()}
 	f.set.SortFlags = false
-	f.set.Usage = func() { fmt.Fprint(os.Stderr, usage, f.set.FlagUsages()) }
+	f.set.Usage = func() { fmt.Fprint(standardError, usage, f.set.FlagUsages()) }
 	o := &f.options
 	f.set.StringVar(&f.kubeconfig, "kubeconfig", "", "kubeconfig file; default $KUBECONFIG (one file), else the pod's ServiceAccount")
 	f.set.BoolVar(&o.LeaderElect, "leader-elect", o.LeaderElect, "act only while holding the leader lease; needed for more than one replica")
@@ -131,9 +143,9 @@ func newLog(format, level string) (logr.Logger, error) {
 	o := &slog.HandlerOptions{Level: at}
 	switch format {
 	case "text":
-		return logr.FromSlogHandler(slog.NewTextHandler(os.Stderr, o)), nil
+		return logr.FromSlogHandler(slog.NewTextHandler(standardError, o)), nil
 	case "json":
-		return logr.FromSlogHandler(slog.NewJSONHandler(os.Stderr, o)), nil
+		return logr.FromSlogHandler(slog.NewJSONHandler(standardError, o)), nil
 	}
 	return logr.Logger{}, fmt.Errorf("--log-format must be text or json, not %q", format)
 }

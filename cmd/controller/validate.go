@@ -4,13 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
-	"os"
-	"path/filepath"
-	"slices"
 
 	"github.com/spf13/pflag"
 
+	"github.com/fettle-dev/fettle/internal/cli"
 	"github.com/fettle-dev/fettle/internal/nodewright/manifest"
 )
 
@@ -32,26 +29,23 @@ func validate(args []string, stdin io.Reader, stdout, stderr io.Writer) error {
 	set := pflag.NewFlagSet("validate", pflag.ContinueOnError)
 	set.SetOutput(stderr)
 	set.Usage = func() { fmt.Fprint(stderr, validateUsage, set.FlagUsages()) }
-	paths := set.StringArrayP("filename", "f", nil, "YAML or JSON file, directory of such files, or - for standard input; can be repeated")
-	if err := set.Parse(args); err != nil {
+	var selected cli.Files
+	selected.AddFlags(set)
+	if err := parseFlags(set, args, stderr); err != nil {
 		return err
 	}
-	*paths = append(*paths, set.Args()...)
-	if len(*paths) == 0 {
+	selected.Names = append(selected.Names, set.Args()...)
+	if len(selected.Names) == 0 {
 		return errors.New("validate: no file specified; use -f FILE")
 	}
-	files, err := expandPaths(*paths)
+	files, err := selected.Read(stdin)
 	if err != nil {
 		return err
 	}
 	var read []manifest.Content
 	valid := true
 	for _, file := range files {
-		content, name, err := readManifest(file, stdin)
-		if err != nil {
-			return err
-		}
-		decoded, err := manifest.DecodeForCluster(name, content)
+		decoded, err := manifest.DecodeForCluster(file.Name, file.Content)
 		if err != nil {
 			fmt.Fprintln(stderr, err)
 			valid = false
@@ -76,50 +70,4 @@ func validate(args []string, stdin io.Reader, stdout, stderr io.Writer) error {
 	}
 	fmt.Fprintf(stdout, "valid: NodeWrights %d, DeploymentPolicies %d\n", nodeWrights, policies)
 	return nil
-}
-
-// expandPaths replaces each directory in paths with the manifest files that it contains.
-func expandPaths(paths []string) ([]string, error) {
-	var files []string
-	for _, path := range paths {
-		entry, err := os.Stat(path)
-		if path == "-" || err == nil && !entry.IsDir() {
-			files = append(files, path)
-			continue
-		}
-		if err != nil {
-			return nil, err
-		}
-		entries, err := os.ReadDir(path)
-		if err != nil {
-			return nil, err
-		}
-		for _, e := range entries {
-			if !e.IsDir() && slices.Contains([]string{".yaml", ".yml", ".json"}, filepath.Ext(e.Name())) {
-				files = append(files, filepath.Join(path, e.Name()))
-			}
-		}
-	}
-	if len(files) == 0 {
-		return nil, fmt.Errorf("validate: %w: the directories contain no manifests", fs.ErrNotExist)
-	}
-	return files, nil
-}
-
-// readManifest reads a file, or standard input for "-". It also returns the name to use in messages.
-func readManifest(file string, stdin io.Reader) (content []byte, name string, err error) {
-	from, name := stdin, "standard input"
-	if file != "-" {
-		f, err := os.Open(file)
-		if err != nil {
-			return nil, "", err
-		}
-		defer f.Close()
-		from, name = f, file
-	}
-	content, err = io.ReadAll(io.LimitReader(from, manifest.MaxFile+1))
-	if err != nil {
-		return nil, "", fmt.Errorf("read %s: %w", name, err)
-	}
-	return content, name, nil
 }

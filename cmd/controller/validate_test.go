@@ -47,6 +47,12 @@ func TestValidate(t *testing.T) {
 	}{
 		{name: "a directory", files: map[string]string{"a.yaml": nodeWright, "b.yml": policy, "notes.txt": "x"}, args: []string{"-f", "DIR"}, stdout: "valid: NodeWrights 1, DeploymentPolicies 1\n"},
 		{name: "individual files", files: map[string]string{"a.yaml": nodeWright, "b.yaml": policy}, args: []string{"-f", "DIR/a.yaml", "DIR/b.yaml"}, stdout: "valid: NodeWrights 1, DeploymentPolicies 1\n"},
+		{name: "a list of files", files: map[string]string{"a.yaml": nodeWright, "b.yaml": policy}, args: []string{"-f", "DIR/a.yaml,DIR/b.yaml"}, stdout: "valid: NodeWrights 1, DeploymentPolicies 1\n"},
+		{name: "anchors", stdin: nodeWright + "  packages: {one: &p {image: x, version: 1.0.0}, two: {<<: *p}}\n---\n" + policy, args: []string{"-f", "-"}, stdout: "valid: NodeWrights 1, DeploymentPolicies 1\n"},
+		{name: "a list as a service name", stdin: nodeWright + "  packages: {one: {image: x, version: 1.0.0, interrupt: {type: service, services: ['cron, dbus']}}}\n", args: []string{"-f", "-"},
+			err: errInvalid, stderr: "must be the name of one systemd unit"},
+		{name: "memory in millibytes", stdin: nodeWright + "  packages: {one: {image: x, version: 1.0.0, resources: {cpuRequest: 1, cpuLimit: 1, memoryRequest: 512m, memoryLimit: 512m}}}\n", args: []string{"-f", "-"},
+			stdout: "valid: NodeWrights 1, DeploymentPolicies 0\n", stderr: "memoryLimit is 512m"},
 		{name: "standard input", stdin: policy, args: []string{"-f", "-"}, stdout: "valid: NodeWrights 0, DeploymentPolicies 1\n"},
 		{name: "only a warning", stdin: nodeWright, args: []string{"-f", "-"}, stdout: "valid: NodeWrights 1, DeploymentPolicies 0\n",
 			stderr: "warning: standard input:6: spec.deploymentPolicy: DeploymentPolicy p is not in these files and must already exist in the cluster\n"},

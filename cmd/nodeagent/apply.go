@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 
@@ -14,13 +13,14 @@ import (
 	"github.com/fettle-dev/fettle/internal/agent/config"
 	"github.com/fettle-dev/fettle/internal/agent/server"
 	"github.com/fettle-dev/fettle/internal/agent/work/plandir/edit"
+	"github.com/fettle-dev/fettle/internal/cli"
 	"github.com/fettle-dev/fettle/internal/nodewright"
 )
 
 // applyCommand holds the flags and state of nodeagent apply.
 type applyCommand struct {
 	request
-	file   string
+	files  cli.Files
 	images map[string]string
 	plan   *localPlan
 }
@@ -28,11 +28,13 @@ type applyCommand struct {
 func newApplyCommand() *cobra.Command {
 	var a applyCommand
 	cmd := &cobra.Command{
-		Use:   "apply -f FILE",
+		Use:   "apply -f FILE...",
 		Short: "Apply NodeWright manifests to this host",
 		Long: `Add the NodeWrights in FILE to the plan directory of this host, or update them there. The running agent then
 applies them. An invalid file changes nothing, and each error is listed as FILE:LINE: KEY. To preview the
 result, run: nodeagent plan -f FILE
+
+As with kubectl, -f can be repeated, and FILE can be a directory.
 
 With --wait, the command shows the progress until the work is complete, and does the work itself if no agent
 runs. Without --wait, the work starts when an agent runs.
@@ -45,9 +47,10 @@ Exit status: 0 the plan was updated and, with --wait, the work is complete; 1 wi
 the plan does not match the file; 130 the wait was interrupted, which does not stop running steps.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if a.file == "" {
+			if len(a.files.Names) == 0 {
 				return statusError{exitUsage, errors.New("flag --filename is required: pass a file with NodeWrights, or - for standard input")}
 			}
+			cli.SetGrace(cmd.Context(), cli.NoGrace) // until the command changes something
 			documents, err := a.read(cmd.InOrStdin(), cmd.ErrOrStderr())
 			if err != nil {
 				return err
@@ -58,46 +61,58 @@ the plan does not match the file; 130 the wait was interrupted, which does not s
 			if a.plan, err = findPlan(cmd, &a.request); err != nil {
 				return err
 			}
+			cli.SetGrace(cmd.Context(), cli.DefaultGrace)
 			return a.run(cmd, documents)
 		},
 	}
 	a.addFlags(cmd, "the work is complete")
-	cmd.Flags().StringVarP(&a.file, "filename", "f", "", "file with NodeWright manifests, or - for standard input")
+	a.files.AddFlags(cmd.Flags())
 	cmd.Flags().StringToStringVar(&a.images, "image", nil, "directory, archive or OCI layout of a package, as PACKAGE=PATH; can be repeated")
 	config.AddFlags(cmd.Flags(), planKeys...)
 	return cmd
 }
 
-// read splits the file into NodeWrights and validates the --image flags against them.
+// read splits the files into NodeWrights and validates the --image flags against them.
 func (a *applyCommand) read(stdin io.Reader, stderr io.Writer) ([]edit.Document, error) {
-	name := a.file
-	var content []byte
-	var err error
-	if name == "-" {
-		name = "standard input"
-		content, err = io.ReadAll(stdin)
-	} else {
-		content, err = os.ReadFile(name)
-	}
+	files, err := a.files.Read(stdin)
 	if err != nil {
 		return nil, fmt.Errorf("read NodeWrights: %w", err)
 	}
-	documents, warnings, err := edit.Read(name, content)
+	documents, err := splitFiles(files, stderr)
 	if err != nil {
 		return nil, err
 	}
-	for _, warning := range warnings {
-		fmt.Fprintln(stderr, "nodeagent:", warning)
-	}
 	if len(documents) == 0 {
-		return nil, fmt.Errorf("%s has no NodeWright", name)
+		return nil, errors.New(noNodeWright(&a.files))
 	}
 	for _, pkg := range slices.Sorted(maps.Keys(a.images)) {
 		if n := len(documentsWith(documents, pkg)); n != 1 {
-			return nil, fmt.Errorf("flag --image: %d NodeWrights in %s have a package %s, but exactly one must", n, name, pkg)
+			return nil, fmt.Errorf("flag --image: %d NodeWrights in %s have a package %s, but exactly one must", n, &a.files, pkg)
 		}
 	}
 	return documents, nil
+}
+
+// splitFiles returns the NodeWrights of all files and prints their warnings. The error lists the errors of all files.
+func splitFiles(files []cli.File, stderr io.Writer) (all []edit.Document, err error) {
+	var errs []error
+	definedIn := map[string]string{}
+	for _, f := range files {
+		documents, warnings, err := edit.Read(f.Name, f.Content)
+		errs = append(errs, err)
+		warn(stderr, warnings...)
+		for _, d := range documents {
+			if first, twice := definedIn[d.Object.Name]; twice {
+				errs = append(errs, fmt.Errorf("NodeWright %s is defined in both %s and %s; remove it from one of them", d.Object.Name, first, f.Name))
+			}
+			definedIn[d.Object.Name] = f.Name
+			for _, warning := range nodewright.PackageWarnings(d.Object) {
+				warn(stderr, "NodeWright "+d.Object.Name+": "+warning)
+			}
+		}
+		all = append(all, documents...)
+	}
+	return all, errors.Join(errs...)
 }
 
 // documentsWith returns the indexes of the documents that have a package.
@@ -125,6 +140,9 @@ func (a *applyCommand) run(cmd *cobra.Command, documents []edit.Document) error 
 	locations, err := a.locate(documents)
 	if err != nil {
 		return err
+	}
+	if err := cmd.Context().Err(); err != nil {
+		return fmt.Errorf("the plan is unchanged: %w", err)
 	}
 	var targets []target
 	for i, d := range documents {

@@ -59,6 +59,9 @@ check failed but at least one has no result.`,
 			if err := write(cmd.OutOrStdout(), p); err != nil {
 				return fmt.Errorf("write report: %w", err)
 			}
+			if p.Counts.Unknown > 0 && os.Geteuid() != 0 {
+				fmt.Fprintln(cmd.ErrOrStderr(), "nodeagent: some checks have no result, and may need root; run the command with sudo")
+			}
 			return p.exitError()
 		},
 	}

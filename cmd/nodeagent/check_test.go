@@ -357,21 +357,25 @@ func TestCheckWithoutPrivileges(t *testing.T) {
 	}
 	binary := programs.Copy(t, "nodeagent", dir)
 	root, config := hostRoot(t, bridge(t)), configFile(t, "")
+	variables := filepath.Join(dir, "nodeagent.env")
+	if err := os.WriteFile(variables, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
 	check := func() (string, int) {
 		cmd := exec.CommandContext(t.Context(), binary, "check", "--host-root", root, "--config", config)
 		cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: 65534, Gid: 65534}}
-		cmd.Env = []string{}
+		cmd.Env = []string{"FETTLE_ENV_FILE=" + variables}
 		cmd.WaitDelay = 10 * time.Second
 		out, _ := cmd.CombinedOutput()
 		return string(out), cmd.ProcessState.ExitCode()
 	}
-	if out, code := check(); code != 0 || !strings.Contains(out, "healthy: 2 ok, 1 not applicable") {
+	if out, code := check(); code != 0 || !strings.Contains(out, "healthy: 2 ok, 1 not applicable") || !strings.Contains(out, "warning: cannot read "+variables) {
 		t.Errorf("exit status %d\n%s", code, out)
 	}
 	if err := os.Chmod(filepath.Join(root, "etc/cni/net.d"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	if out, code := check(); code != 2 || !strings.Contains(out, "CNIConfigUnreadable  open /etc/cni/net.d: permission denied") {
+	if out, code := check(); code != 2 || !strings.Contains(out, "CNIConfigUnreadable  open /etc/cni/net.d: permission denied") || !strings.Contains(out, "may need root; run the command with sudo") {
 		t.Errorf("exit status %d\n%s", code, out)
 	}
 }

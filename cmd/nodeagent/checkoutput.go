@@ -36,12 +36,11 @@ func writeJSON(w io.Writer, p checkReport) error {
 }
 
 func writeYAML(w io.Writer, p checkReport) error {
-	e := yaml.NewEncoder(w)
-	e.SetIndent(2)
-	if err := e.Encode(p); err != nil {
+	var document yaml.Node
+	if err := document.Encode(p); err != nil {
 		return err
 	}
-	return e.Close()
+	return writeYAMLNode(w, &document)
 }
 
 // writeTable puts the message last, because only it can be long. Most hosts have many checks that do not apply, so

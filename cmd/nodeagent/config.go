@@ -9,6 +9,7 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/agent/catalogue"
 	"github.com/fettle-dev/fettle/internal/agent/config"
+	"github.com/fettle-dev/fettle/internal/cli"
 	"github.com/fettle-dev/fettle/internal/strictyaml"
 )
 
@@ -31,27 +32,25 @@ func newConfigValidateCommand() *cobra.Command {
 FILE:LINE: KEY, with the allowed values. With the profile auto, every profile is validated, and an error in
 only one starts with "profile NAME".
 
-Without FILE, validate what run would use: the configuration file, the environment variables and the flags.
+Without FILE, validate what run would use: the configuration file, ` + config.DefaultEnvFile + `, the
+environment variables and the flags.
 
 Exit status: 0 valid; 2 invalid or unreadable.`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			cli.SetGrace(cmd.Context(), cli.NoGrace)
 			if len(args) == 0 {
-				source := config.NewSource(cmd.Flags(), catalogue.Kinds())
-				path, _ := source.Path()
-				if _, err := source.Load(); err != nil {
-					return err
-				}
-				_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s, environment and flags are valid\n", path)
-				return err
+				return validateEffective(cmd)
 			}
 			if cmd.Flags().NFlag() > 0 {
 				return statusError{exitUsage, errors.New("flags cannot be combined with FILE; omit FILE to validate the configuration with flags")}
 			}
-			if err := validate(args[0], cmd.InOrStdin()); err != nil {
+			c, err := validate(args[0], cmd.InOrStdin())
+			if err != nil {
 				return err
 			}
-			_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s is valid\n", args[0])
+			warn(cmd.ErrOrStderr(), c.Warnings()...)
+			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s is valid\n", args[0])
 			return err
 		},
 	}
@@ -59,13 +58,27 @@ Exit status: 0 valid; 2 invalid or unreadable.`,
 	return cmd
 }
 
-func validate(name string, stdin io.Reader) error {
-	if name != "-" {
-		_, err := config.LoadFile(name, catalogue.Kinds())
+// validateEffective validates the configuration that run would use.
+func validateEffective(cmd *cobra.Command) error {
+	source := config.NewSource(cmd.Flags(), catalogue.Kinds())
+	if env := source.EnvFile(); env.Forbidden {
+		return fmt.Errorf("cannot read %s; run the command with sudo", env.Path)
+	}
+	c, err := source.Load()
+	if err != nil {
 		return err
 	}
-	_, err := config.ReadFrom(stdin, "standard input", catalogue.Kinds())
+	warn(cmd.ErrOrStderr(), c.Warnings()...)
+	path, _ := source.Path()
+	_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s, environment and flags are valid\n", path)
 	return err
+}
+
+func validate(name string, stdin io.Reader) (config.Config, error) {
+	if name != "-" {
+		return config.LoadFile(name, catalogue.Kinds())
+	}
+	return config.ReadFrom(stdin, "standard input", catalogue.Kinds())
 }
 
 func newConfigPrintCommand() *cobra.Command {
@@ -91,6 +104,7 @@ Exit status: 0 on success; 2 the configuration is invalid.`,
 			if err != nil {
 				return err
 			}
+			warn(cmd.ErrOrStderr(), effective.Config.Warnings()...)
 			return write(effective, cmd.OutOrStdout())
 		},
 	}

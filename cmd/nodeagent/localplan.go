@@ -41,8 +41,8 @@ func findPlan(cmd *cobra.Command, r *request) (*localPlan, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !cmd.Flags().Changed("socket") {
-		r.socket = c.Endpoints.Socket
+	if c.Work.Disabled { // also for an agent that has not been restarted since
+		return nil, errors.New("host work is off on this host: work.disabled is set; to see where, run: nodeagent config print")
 	}
 	p := &localPlan{config: c}
 	ctx, cancel := context.WithTimeout(cmd.Context(), queryTimeout)
@@ -64,7 +64,7 @@ func findPlan(cmd *cobra.Command, r *request) (*localPlan, error) {
 		if err := checkHostWork(c); err != nil && r.wait {
 			return nil, err
 		} else if err != nil {
-			fmt.Fprintln(cmd.ErrOrStderr(), "nodeagent: warning:", err)
+			warn(cmd.ErrOrStderr(), err.Error())
 		}
 	}
 	p.dir = edit.Directory{Dir: c.Work.PlanDir}

@@ -6,22 +6,23 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/signal"
-	"syscall"
 
 	"github.com/spf13/cobra"
 
+	"github.com/fettle-dev/fettle/internal/cli"
 	"github.com/fettle-dev/fettle/internal/host/subprocess"
+	"github.com/fettle-dev/fettle/internal/text"
 )
 
 func main() {
 	if err := subprocess.Adopt(); err != nil {
 		fmt.Fprintln(os.Stderr, "nodeagent: cannot clean up processes that checks leave behind:", err)
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
-	code := execute(ctx, newRootCommand())
-	stop()
-	os.Exit(code)
+	root := newRootCommand()
+	if cmd, args, err := root.Find(os.Args[1:]); err == nil {
+		warn(text.NewWriter(os.Stderr), cli.OverriddenFlags(cmd.Flags(), args)...)
+	}
+	os.Exit(execute(cli.SignalContext(), root))
 }
 
 // newRootCommand returns the root command with all subcommands.
@@ -31,12 +32,13 @@ func newRootCommand() *cobra.Command {
 		Short: "Check the health of this host and apply packages to it",
 		Long: `Check the health of this host and apply packages to it.
 
-Every command exits with 64 for an unknown command, argument or flag. The help of each command lists its other
-exit statuses.`,
-		Args:          cobra.NoArgs,
-		SilenceUsage:  true,
-		SilenceErrors: true,
-		RunE:          func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+Every command exits with 64 for an unknown command, argument or flag, and with 130 or 143 if SIGINT or SIGTERM
+cuts it short. The help of each command lists its other exit statuses.`,
+		Args:             cobra.NoArgs,
+		SilenceUsage:     true,
+		SilenceErrors:    true,
+		PersistentPreRun: adoptUnitSettings,
+		RunE:             func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	root.AddCommand(
 		newApplyCommand(),
@@ -80,8 +82,13 @@ func wrapArgErrors(cmd *cobra.Command) {
 }
 
 // execute runs the command and returns the exit status: that of an exitStatus or statusError, or 2 for any other error.
-// It prints errors to stderr.
+// It prints errors to stderr. Control characters in all output are escaped, because steps, manifests and images supply
+// parts of it.
 func execute(ctx context.Context, root *cobra.Command) int {
+	stdout, stderr := text.NewWriter(root.OutOrStdout()), text.NewWriter(root.ErrOrStderr())
+	defer func() { _, _ = stdout.Flush(), stderr.Flush() }() // there is no place to report a failure
+	root.SetOut(stdout)
+	root.SetErr(stderr)
 	err := root.ExecuteContext(ctx)
 	var status exitStatus
 	var end statusError

@@ -74,6 +74,7 @@ func archiveImage(ctx context.Context, to io.Writer, source string) (string, err
 		var from *os.File
 		if from, err = os.Open(source); err == nil {
 			defer from.Close()
+			defer context.AfterFunc(ctx, func() { from.Close() })() // ends the copy at Ctrl-C
 			_, err = io.Copy(to, from)
 		}
 	default:

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"os"
 	"strings"
 	"time"
 
@@ -17,6 +16,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/agent/work/plan"
 	"github.com/fettle-dev/fettle/internal/agent/work/plandir"
 	"github.com/fettle-dev/fettle/internal/agent/work/preview"
+	"github.com/fettle-dev/fettle/internal/cli"
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
 	"github.com/fettle-dev/fettle/internal/nodewright/manifest"
 	"github.com/fettle-dev/fettle/internal/packages/stages/describe"
@@ -27,13 +27,14 @@ import (
 const statusInvalidManifest exitStatus = 1
 
 func newPlanCommand() *cobra.Command {
-	var file, output string
+	var files cli.Files
+	var output string
 	cmd := &cobra.Command{
-		Use:   "plan [-f FILE]",
+		Use:   "plan [-f FILE]...",
 		Short: "Show the pending work on this host without changing anything",
 		Long: `Show which stages and interrupts the NodeWrights in the plan directory would run, in which order and why, and
-what is already done. With -f, include the NodeWrights in FILE, which replace those of the same name. The
-command changes nothing, and the agent may be running.
+what is already done. With -f, include the NodeWrights in FILE, which replace those of the same name. FILE
+can be a directory. The command changes nothing, and the agent may be running.
 
 Steps with the same number run in parallel. Steps without a number wait because their NodeWright is paused or
 disabled, or the host is ignored. The plan assumes that every stage succeeds, and does not read the package
@@ -43,6 +44,7 @@ Exit status: 0 the plan is shown; 1 the plan is shown, but a manifest is invalid
 computed.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			cli.SetGrace(cmd.Context(), cli.NoGrace)
 			write, ok := planWriters[output]
 			if !ok {
 				return fmt.Errorf("flag --output: unknown format %q (allowed: table, wide, json)", output)
@@ -51,7 +53,7 @@ computed.`,
 			if err != nil {
 				return err
 			}
-			p, err := previewOf(c, file, cmd.InOrStdin())
+			p, err := previewOf(c, &files, cmd.InOrStdin())
 			if err != nil {
 				return err
 			}
@@ -65,7 +67,7 @@ computed.`,
 		},
 	}
 	config.AddFlags(cmd.Flags(), append(planKeys, "hostRoot", "work.packageRoot", "work.logRoot", "work.labels")...)
-	cmd.Flags().StringVarP(&file, "filename", "f", "", "file with additional NodeWrights, or - for standard input")
+	files.AddFlags(cmd.Flags())
 	cmd.Flags().StringVarP(&output, "output", "o", "table", "table, wide or json")
 	cmd.AddCommand(&cobra.Command{
 		Use:   "describe",
@@ -76,7 +78,7 @@ computed.`,
 	return cmd
 }
 
-func previewOf(c config.Config, file string, stdin io.Reader) (preview.Preview, error) {
+func previewOf(c config.Config, files *cli.Files, stdin io.Reader) (preview.Preview, error) {
 	host, err := hostfs.Open(c.HostRoot)
 	if err != nil {
 		return preview.Preview{}, err
@@ -90,12 +92,13 @@ func previewOf(c config.Config, file string, stdin io.Reader) (preview.Preview, 
 		o.Plan.RejectReason = plandir.JoinedToCluster
 	}
 	var warnings []string
-	if file != "" {
-		extra, warns, err := readExtraManifests(file, stdin)
-		if err != nil {
+	if len(files.Names) > 0 {
+		if o.Extra, warnings, err = readExtraManifests(files, stdin); err != nil {
 			return preview.Preview{}, err
 		}
-		o.Extra, warnings = []plan.Source{extra}, warns
+	}
+	if c.Work.Disabled {
+		warnings = append(warnings, "work.disabled is set, so this host runs no steps")
 	}
 	p, err := preview.Compute(o)
 	if errors.Is(err, fs.ErrPermission) {
@@ -105,24 +108,25 @@ func previewOf(c config.Config, file string, stdin io.Reader) (preview.Preview, 
 	return p, err
 }
 
-// readExtraManifests reads a manifest file. It does not check the owner, because the manifests are only previewed.
-func readExtraManifests(file string, stdin io.Reader) (plan.Source, []string, error) {
-	from, name := stdin, "standard input"
-	if file != "-" {
-		f, err := os.Open(file)
-		if err != nil {
-			return plan.Source{}, nil, err
-		}
-		defer f.Close()
-		from, name = f, file
-	}
-	content, err := io.ReadAll(io.LimitReader(from, manifest.MaxFile+1))
+// readExtraManifests reads manifest files. It does not check their owner, because the manifests are only previewed.
+func readExtraManifests(files *cli.Files, stdin io.Reader) (sources []plan.Source, warnings []string, err error) {
+	all, err := files.Read(stdin)
 	if err != nil {
-		return plan.Source{}, nil, fmt.Errorf("read %s: %w", name, err)
+		return nil, nil, err
 	}
-	read, err := manifest.Decode(name, content)
-	if err == nil && len(read.Objects) == 0 {
-		return plan.Source{}, nil, errors.New(strings.Join(append([]string{name + " has no NodeWright"}, read.Warnings...), "\n"))
+	for _, f := range all {
+		read, err := manifest.Decode(f.Name, f.Content)
+		if warnings = append(warnings, read.Warnings...); err != nil || len(read.Objects) > 0 {
+			sources = append(sources, plan.Source{File: f.Name, Objects: read.Objects, Err: err})
+		}
 	}
-	return plan.Source{File: name, Objects: read.Objects, Err: err}, read.Warnings, nil
+	if len(sources) == 0 {
+		return nil, nil, errors.New(strings.Join(append([]string{noNodeWright(files)}, warnings...), "\n"))
+	}
+	return sources, warnings, nil
+}
+
+// noNodeWright returns the message for files without any NodeWright.
+func noNodeWright(files *cli.Files) string {
+	return files.String() + choose(len(files.Names) == 1, " has", " have") + " no NodeWright"
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/agent/catalogue"
 	"github.com/fettle-dev/fettle/internal/agent/config"
 	"github.com/fettle-dev/fettle/internal/agent/config/reload"
+	"github.com/fettle-dev/fettle/internal/cli"
 	"github.com/fettle-dev/fettle/internal/version"
 )
 
@@ -52,6 +53,7 @@ Exit status: 0 after SIGTERM or SIGINT; 2 the agent could not start, for example
 the state directory; 64 unknown flag or argument; 70 the checks made no progress for two minutes.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			cli.SetGrace(cmd.Context(), cli.ShutdownGrace)
 			tuneRuntime()
 			hangup := make(chan os.Signal, 1)
 			signal.Notify(hangup, syscall.SIGHUP) // do this early: by default SIGHUP terminates the process
@@ -65,6 +67,9 @@ the state directory; 64 unknown flag or argument; 70 the checks made no progress
 			log, level, err := agent.NewLogger(c.Log)
 			if err != nil {
 				return err
+			}
+			for _, warning := range c.Warnings() {
+				log.Warn("configuration is probably wrong", "warning", warning)
 			}
 			return agent.Run(cmd.Context(), agent.Options{
 				Config: c, Configuration: watcher, Hangup: hangup, NodeName: nodeName(c), Version: version.String(),

@@ -14,6 +14,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/fettle-dev/fettle/internal/agent/server"
+	fettletext "github.com/fettle-dev/fettle/internal/text"
 )
 
 func writeStatusTable(w io.Writer, a statusResult) error     { return writeStatusTables(w, a, false) }
@@ -198,13 +199,29 @@ func writeStatusYAML(w io.Writer, a statusResult) error {
 		return err
 	}
 	var document yaml.Node
-	if err := yaml.Unmarshal(body.Bytes(), &document); err != nil {
+	if err := yaml.Unmarshal([]byte(fettletext.Escape(body.String())), &document); err != nil {
 		return err
 	}
 	useBlockStyle(&document)
+	return writeYAMLNode(w, &document)
+}
+
+// writeYAMLNode writes a document. It puts a string with control characters in double quotes, in which escaping them
+// keeps the value.
+func writeYAMLNode(w io.Writer, document *yaml.Node) error {
+	var quote func(n *yaml.Node)
+	quote = func(n *yaml.Node) {
+		if fettletext.Escape(n.Value) != n.Value {
+			n.Style = yaml.DoubleQuotedStyle
+		}
+		for _, each := range n.Content {
+			quote(each)
+		}
+	}
+	quote(document)
 	e := yaml.NewEncoder(w)
 	e.SetIndent(2)
-	if err := e.Encode(&document); err != nil {
+	if err := e.Encode(document); err != nil {
 		return err
 	}
 	return e.Close()

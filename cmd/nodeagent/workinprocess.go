@@ -14,6 +14,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/agent"
 	"github.com/fettle-dev/fettle/internal/agent/server"
 	"github.com/fettle-dev/fettle/internal/agent/work/plandir"
+	"github.com/fettle-dev/fettle/internal/cli"
 	"github.com/fettle-dev/fettle/internal/version"
 )
 
@@ -24,6 +25,7 @@ func (p *localPlan) runInProcess(cmd *cobra.Command, r *request, targets []targe
 	if err := p.warnOfReboots(stderr); err != nil {
 		return err
 	}
+	cli.SetGrace(cmd.Context(), cli.ShutdownGrace)
 	c := p.config
 	c.Endpoints.Socket = r.socket
 	ctx, stop := context.WithCancel(cmd.Context())

@@ -14,13 +14,14 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/fettle-dev/fettle/internal/agent/server"
+	"github.com/fettle-dev/fettle/internal/text"
 )
 
 // viewFor returns a table that is redrawn if out is a terminal, and otherwise a view that prints one line per change.
 func viewFor(out io.Writer) workView {
-	if f, ok := out.(*os.File); ok {
+	if f, ok := text.Unescaped(out).(*os.File); ok {
 		if _, err := unix.IoctlGetWinsize(int(f.Fd()), unix.TIOCGWINSZ); err == nil {
-			return &tableView{out: out, size: func() (width, height int) { return terminalSize(f) }}
+			return &tableView{out: f, size: func() (width, height int) { return terminalSize(f) }}
 		}
 	}
 	return &linesView{out: out, printed: map[string]string{}}
@@ -131,8 +132,8 @@ func tableLines(w server.Work, targets []target, note string, now time.Time, wid
 	var b bytes.Buffer
 	t := tabwriter.NewWriter(&b, 0, 8, 2, ' ', 0)
 	fmt.Fprintln(t, "PACKAGE\tVERSION\tSTAGE\tSTATE\tSINCE\tMESSAGE")
-	for _, text := range rows[:len(rows)-more] {
-		fmt.Fprintln(t, text)
+	for _, cells := range rows[:len(rows)-more] {
+		fmt.Fprintln(t, cells)
 	}
 	_ = t.Flush() // writes to a buffer cannot fail
 	lines := strings.Split(strings.TrimRight(b.String(), "\n"), "\n")
@@ -143,7 +144,7 @@ func tableLines(w server.Work, targets []target, note string, now time.Time, wid
 		lines = append(lines, note)
 	}
 	for i, line := range lines {
-		lines[i] = truncateLine(line, width)
+		lines[i] = truncateLine(text.Escape(line), width)
 	}
 	return lines
 }

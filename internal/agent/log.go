@@ -14,6 +14,7 @@ import (
 	"k8s.io/klog/v2"
 
 	"github.com/fettle-dev/fettle/internal/agent/config"
+	fettletext "github.com/fettle-dev/fettle/internal/text"
 )
 
 // NewLogger creates the agent's logger on stderr and installs it for klog. The format "auto" selects the journal if
@@ -37,18 +38,18 @@ func logHandler(format string, stderr *os.File, level slog.Leveler) (slog.Handle
 	if format == "auto" {
 		format = formatOf(stderr)
 	}
-	options := &slog.HandlerOptions{Level: level}
+	options, escaped := &slog.HandlerOptions{Level: level}, fettletext.NewWriter(stderr)
 	switch format {
 	case "text":
-		return newTimeoutHandler(slog.NewTextHandler(stderr, options), slog.DiscardHandler), nil
+		return newTimeoutHandler(slog.NewTextHandler(escaped, options), slog.DiscardHandler), nil
 	case "journal":
 		inner, err := slogjournal.NewHandler(&slogjournal.Options{Level: level, ReplaceAttr: journalField})
 		if err != nil {
 			return nil, fmt.Errorf("create journal log handler: %w", err)
 		}
-		return newTimeoutHandler(inlineAttrsHandler{Handler: inner}, slog.NewTextHandler(stderr, options)), nil
+		return newTimeoutHandler(inlineAttrsHandler{Handler: inner}, slog.NewTextHandler(escaped, options)), nil
 	default:
-		return newTimeoutHandler(slog.NewJSONHandler(stderr, options), slog.DiscardHandler), nil
+		return newTimeoutHandler(slog.NewJSONHandler(escaped, options), slog.DiscardHandler), nil
 	}
 }
 

@@ -294,6 +294,22 @@ func TestStandaloneHost(t *testing.T) {
 			return code == 0 && !strings.Contains(out, "NOT FULLY APPLIED")
 		})
 	})
+	t.Run("a line that systemd drops is reported and disables host work", func(t *testing.T) {
+		const variables = "/etc/fettle/nodeagent.env"
+		for prefix, why := range map[string]string{"export ": `it starts with "export"`, "\ufeff": "it starts with a byte order mark"} {
+			f.edit(t, variables, prefix+"FETTLE_WORK_DISABLED=true\n")
+			if out, err := f.Exec(t.Context(), "systemctl", "reload", "nodeagent.service"); err == nil {
+				t.Errorf("the reload succeeded: %s", out)
+			}
+			f.exec(t, "systemctl", "restart", "nodeagent.service")
+			f.awaitVerdict(t, "agent-config", "degraded")
+			f.await(t, "status reports the line and the disabled work", func(context.Context) bool {
+				out, _ := f.status(t)
+				return strings.Contains(out, variables+":1: systemd ignores this line, because "+why) && strings.Contains(out, "work.disabled is set")
+			})
+		}
+		f.edit(t, variables, "")
+	})
 	t.Run("a key that other users can read is not used, and status reports it", func(t *testing.T) {
 		const key, warning = "/var/lib/fettle/sealing.key", "NO KEY FOR SEALED VALUES"
 		for _, tc := range []struct {

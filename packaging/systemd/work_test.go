@@ -122,6 +122,12 @@ func TestWorkWithoutAnAgent(t *testing.T) {
 	f.expectFailure(t, "bin/nodeagent uninstall hello", "2", "no manifest in /etc/fettle/plan.d has a package hello")
 	f.expectFailure(t, "bin/nodeagent logs hello", "1", "package hello has no logs")
 
+	f.exec(t, "install", "-d", "/etc/fettle")
+	f.edit(t, "/etc/fettle/nodeagent.env", "FETTLE_WORK_DISABLED=true\n")
+	f.expectFailure(t, "bin/nodeagent apply -f "+example+" --image hello=bin/hello-package.tar --wait", "2", "work.disabled is set")
+	f.expectGreeting(t, "nothing")
+	f.exec(t, "rm", "-r", "/etc/fettle")
+
 	out, err := f.shell(t.Context(), "bin/nodeagent apply -f "+example+" --image hello=bin/hello-package.tar --wait")
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)
@@ -229,7 +235,8 @@ func TestWorkContinuesWhenWaiterExits(t *testing.T) {
 		}
 		awaitStarts(1)
 	})
-	f.exec(t, "sh", "-c", "cd "+checkout+"; install -m 0755 bin/nodeagent bin/fettle-step /usr/bin/; install -m 0644 packaging/systemd/nodeagent.service /etc/systemd/system/; install -d /etc/fettle; echo 'log: {level: info}' > /etc/fettle/nodeagent.yaml; systemctl start nodeagent")
+	f.exec(t, "sh", "-c", "cd "+checkout+"; install -m 0755 bin/nodeagent bin/fettle-step /usr/bin/; install -m 0644 packaging/systemd/nodeagent.service /etc/systemd/system/; systemctl start nodeagent")
+	f.awaitVerdict(t, "agent-config", "ok") // without a configuration file, the unit uses the defaults and applies packages
 	t.Run("with an agent", func(t *testing.T) {
 		f.exec(t, "rm", "/run/go")
 		f.startWaiter(t, printed, "bin/nodeagent rerun slow --stage=apply --wait")

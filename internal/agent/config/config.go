@@ -1,5 +1,5 @@
 // Package config loads the agent's configuration. The sources, in increasing precedence, are the defaults, a YAML file,
-// FETTLE_* environment variables and flags.
+// FETTLE_* variables from the unit's file and from the environment, and flags.
 //
 // Loading is strict. An unknown key or variable, a wrong type or an invalid value is an error that names its location
 // and the allowed values. All errors are reported at once. An agent that has to run despite errors uses the valid

@@ -47,8 +47,9 @@ const docsIntro = `The agent reads these sources. Later ones override earlier on
 
 1. The defaults.
 2. The file that ` + "`--config`" + ` or ` + "`FETTLE_CONFIG`" + ` names, or ` + "`" + DefaultPath + "`" + ` if it exists.
-3. Environment variables. The systemd unit reads them from ` + "`/etc/fettle/nodeagent.env`" + `.
-4. Flags.
+3. The [variables](../install/standalone.md#variables) in the file that ` + "`FETTLE_ENV_FILE`" + ` names, or in ` + "`" + DefaultEnvFile + "`" + ` if it exists.
+4. The variables of the process. They cannot enable host work that this file disables.
+5. Flags.
 
 An empty variable is ignored. A list in a variable is either comma-separated or YAML in brackets: ` + "`[a, \"b, c\"]`" + `.
 An unknown variable that starts with ` + "`FETTLE_`" + ` is an error, except for those that the kubelet sets for Services.

@@ -35,6 +35,9 @@ func NewSource(flags *pflag.FlagSet, kinds []probes.Kind) Source {
 	return Source{overrides: overrides, kinds: kinds}
 }
 
+// EnvFile returns the file of variables as NewSource read it.
+func (s Source) EnvFile() EnvFile { return s.overrides.envFile }
+
 // Path returns the file that --config or FETTLE_CONFIG names, or DefaultPath. The file must exist only if explicit is
 // true.
 func (s Source) Path() (path string, explicit bool) { return s.overrides.configPath() }
@@ -57,13 +60,11 @@ func (s Source) Parse(content []byte) (Config, error) {
 	return result.config, err
 }
 
-// Load reads the file and builds the configuration.
+// Load reads the file and builds the configuration. Unlike Parse, it also reports the problems of the file of variables,
+// unless only root can read it.
 func (s Source) Load() (Config, error) {
-	content, err := s.Read()
-	if err != nil {
-		return Config{}, err
-	}
-	return s.Parse(content)
+	effective, err := s.Explain()
+	return effective.Config, err
 }
 
 // ParseBestEffort builds a configuration from the first valid entry of contents, ignoring invalid variables and flags.
@@ -82,7 +83,7 @@ func (s Source) ParseBestEffort(contents ...[]byte) (c Config, used int, filtere
 // parseWithoutInvalid drops invalid variables, flags and npdConfigs files until the configuration is valid or only
 // errors in the file remain.
 func (s Source) parseWithoutInvalid(content []byte) (Config, Source, error) {
-	filtered := Source{kinds: s.kinds, overrides: s.overrides}
+	filtered := s
 	filtered.overrides.ignored = map[string]bool{}
 	for {
 		c, err := filtered.Parse(content)
@@ -107,6 +108,21 @@ func (s Source) parseWithoutInvalid(content []byte) (Config, Source, error) {
 // errors as one strictyaml.Errors.
 func Load(flags *pflag.FlagSet, kinds []probes.Kind) (Config, error) {
 	return NewSource(flags, kinds).Load()
+}
+
+// LoadEndpoints returns the agent's endpoints for a client. It ignores errors in other keys, and returns the defaults for
+// what it cannot read, because a client must reach an agent whose configuration is invalid.
+func LoadEndpoints(flags *pflag.FlagSet) Endpoints {
+	s := Source{overrides: newOverrideSet(flags)}
+	content, _ := s.Read()
+	c, _ := s.Parse(content)
+	endpoints := c.Endpoints
+	c.Endpoints.Validate(func(_, _ string, keys ...string) {
+		if keys[0] == "socket" || keys[0] == "statusFile" {
+			endpoints = DefaultEndpoints()
+		}
+	})
+	return endpoints
 }
 
 // LoadFile validates a configuration file for any host, as `config validate` does. It ignores the environment and

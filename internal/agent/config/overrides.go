@@ -89,9 +89,10 @@ func (c *Check) keys() []key {
 
 // overrideSet holds the overrides from the environment and flags. The zero value overrides nothing.
 type overrideSet struct {
-	flags *pflag.FlagSet
+	flags   *pflag.FlagSet
+	envFile EnvFile
 	// environment holds the non-empty variables that start with FETTLE_.
-	environment map[string]string
+	environment map[string]envValue
 	// detect returns the profile of the host mounted at hostRoot. If it is nil, the host is not inspected.
 	detect func(hostRoot string) string
 	// labels returns the Node labels, given the state directory. If it is nil, Node labels are not used.
@@ -102,15 +103,10 @@ type overrideSet struct {
 	ignored map[string]bool
 }
 
-// newOverrideSet returns the overrides of the given flags and of the process's environment.
+// newOverrideSet returns the overrides of the given flags, of the process's environment and of the file of variables.
 func newOverrideSet(flags *pflag.FlagSet) overrideSet {
-	o := overrideSet{flags: flags, environment: map[string]string{}, ignored: map[string]bool{}}
-	for _, entry := range os.Environ() {
-		if name, value, _ := strings.Cut(entry, "="); strings.HasPrefix(name, envPrefix) && value != "" {
-			o.environment[name] = value
-		}
-	}
-	return o
+	file := ReadEnvFile()
+	return overrideSet{flags: flags, envFile: file, environment: mergeEnvironment(file, os.Environ()), ignored: map[string]bool{}}
 }
 
 func (o overrideSet) configPath() (path string, explicit bool) {
@@ -143,8 +139,8 @@ func (o overrideSet) layers(keys []key) layers {
 				l.sources[k.Path] = source
 			}
 		}
-		if variable := k.variable(); o.environment[variable] != "" {
-			bind(variableLocation(variable), func() error { return l.values.BindEnv(k.Path, variable) })
+		if v, set := o.environment[k.variable()]; set {
+			bind(v.where, func() error { return l.values.MergeConfigMap(map[string]any{k.Path: v.value}) })
 		}
 		if k.flag != "" && o.flags != nil && o.flags.Changed(k.flag) {
 			bind("flag --"+k.flag, func() error { return l.values.BindFlagValue(k.Path, rawFlag{o.flags.Lookup(k.flag)}) })
@@ -168,9 +164,6 @@ func (f rawFlag) HasChanged() bool    { return f.flag.Changed }
 func (f rawFlag) Name() string        { return f.flag.Name }
 func (f rawFlag) ValueString() string { return f.flag.Value.String() }
 func (rawFlag) ValueType() string     { return "string" }
-
-// variableLocation returns the error location of an environment variable.
-func variableLocation(name string) string { return "environment " + name }
 
 // applyTo applies the overrides of the given key paths, which must not belong to a check. They can be applied again
 // later.
@@ -196,11 +189,11 @@ func (o overrideSet) apply(d *strictyaml.Decoder, c *Config) {
 		if raw, where := overrides.get(k.Path); where != "" {
 			d.Set(k.Setting, where, raw)
 		}
-		variable := k.variable()
-		if first, taken := sets[variable]; taken && o.environment[variable] != "" && !o.ignored[variableLocation(variable)] {
+		name := k.variable()
+		if first, taken := sets[name]; taken && o.environment[name].value != "" && !o.ignored[o.environment[name].where] {
 			d.AddErrorAt(fmt.Sprintf("the variable also sets %s", first), "a different name for one of the checks", k.Path)
 		}
-		sets[variable] = k.Path
+		sets[name] = k.Path
 	}
 	o.rejectUnknown(d, sets)
 }

@@ -2,6 +2,7 @@ package config
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -27,10 +28,15 @@ func (s Source) Explain() (Effective, error) {
 	}
 	path, _ := s.Path()
 	result, err := buildAll(parseDocument(path, content), s.overrides, s.kinds)
+	if file := s.EnvFile(); len(file.Problems) > 0 && !file.Forbidden {
+		others, _ := errors.AsType[strictyaml.Errors](err)
+		err = slices.Concat(file.Problems, others)
+	}
 	return Effective{Config: result.config, source: result.decoder.Source}, err
 }
 
-// Source returns where a key was set: "default", "FILE:LINE", "environment NAME" or "flag --NAME".
+// Source returns where a key was set: "default", "FILE:LINE", "environment NAME", "environment NAME in
+// FILE:LINE" or "flag --NAME".
 func (e Effective) Source(path string) string {
 	if where := e.source(path); where != "" {
 		return where
@@ -138,6 +144,8 @@ type effectiveSource struct {
 	From string `json:"from"`
 	// Place is FILE:LINE or the name of the variable or flag. It is omitted for a default.
 	Place string `json:"place,omitempty"`
+	// File is FILE:LINE for a variable from the file of variables.
+	File string `json:"file,omitempty"`
 }
 
 // effectiveOverlay is the JSON form of one overlay of the file.
@@ -185,7 +193,8 @@ func sourceOf(where string) effectiveSource {
 	}
 	for prefix, from := range map[string]string{"environment ": "environment", "flag ": "flag"} {
 		if place, found := strings.CutPrefix(where, prefix); found {
-			return effectiveSource{From: from, Place: place}
+			name, file, _ := strings.Cut(place, " in ")
+			return effectiveSource{From: from, Place: name, File: file}
 		}
 	}
 	return effectiveSource{From: "file", Place: where}

@@ -91,13 +91,13 @@ func TestPrintAsJSON(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, want := range []effectiveKey{
-		{"nodeName", "from-flag", effectiveSource{"flag", "--node-name"}},
-		{"log.level", "debug", effectiveSource{"environment", "FETTLE_LOG_LEVEL"}},
-		{"heartbeat.interval", "12s", effectiveSource{"file", path + ":2"}},
-		{"heartbeat.leaseDuration", "40s", effectiveSource{"default", ""}},
-		{"checks[raid].retries", 0.0, effectiveSource{"default", ""}},
-		{"checks[raid].disabled", false, effectiveSource{"default", ""}},
-		{"checks[raid].token", "(hidden)", effectiveSource{"file", path + ":10"}},
+		{"nodeName", "from-flag", effectiveSource{From: "flag", Place: "--node-name"}},
+		{"log.level", "debug", effectiveSource{From: "environment", Place: "FETTLE_LOG_LEVEL"}},
+		{"heartbeat.interval", "12s", effectiveSource{From: "file", Place: path + ":2"}},
+		{"heartbeat.leaseDuration", "40s", effectiveSource{From: "default", Place: ""}},
+		{"checks[raid].retries", 0.0, effectiveSource{From: "default", Place: ""}},
+		{"checks[raid].disabled", false, effectiveSource{From: "default", Place: ""}},
+		{"checks[raid].token", "(hidden)", effectiveSource{From: "file", Place: path + ":10"}},
 	} {
 		if !slices.ContainsFunc(got.Keys, func(k effectiveKey) bool { return k == want }) {
 			t.Errorf("%+v is not in\n%s", want, out.String())

@@ -11,7 +11,7 @@ import (
 // otherVariables start with FETTLE_ but set no key. The agent reads them outside the configuration, or this
 // repository's tests, tools and benchmarks read them and may pass them on to an agent.
 var otherVariables = []string{
-	configVariable,
+	configVariable, envFileVariable,
 	"FETTLE_CACHE", "FETTLE_CRASHES", "FETTLE_KILLS", "FETTLE_LEAVE_OUT", "FETTLE_MODEL_BURSTS", "FETTLE_MODEL_SEED", "FETTLE_VM_ACCELERATOR",
 }
 
@@ -24,12 +24,12 @@ func (o overrideSet) rejectUnknown(d *strictyaml.Decoder, sets map[string]string
 	services := o.servicePrefixes()
 	for _, name := range slices.Sorted(maps.Keys(o.environment)) {
 		switch {
-		case o.ignored[variableLocation(name)], slices.Contains(known, name), strings.HasPrefix(name, testVariablePrefix):
+		case o.ignored[o.environment[name].where], slices.Contains(known, name), strings.HasPrefix(name, testVariablePrefix):
 		case slices.ContainsFunc(services, func(prefix string) bool { return strings.HasPrefix(name, prefix) }):
 		case strings.HasPrefix(name, checkVariablePrefix) && d.Err() != nil:
 			// The variable may refer to a check that is unknown only because of an error in the file.
 		default:
-			d.AddErrorFrom(variableLocation(name), strictyaml.Unknown("variable", name, known), "the variables that `nodeagent config docs` lists")
+			d.AddErrorFrom(o.environment[name].where, strictyaml.Unknown("variable", name, known), "the variables that `nodeagent config docs` lists")
 		}
 	}
 }
@@ -43,7 +43,7 @@ func (o overrideSet) servicePrefixes() []string {
 	var prefixes []string
 	for name := range o.environment {
 		service, found := strings.CutSuffix(name, "_SERVICE_HOST")
-		if found && o.environment[service+"_SERVICE_PORT"] != "" {
+		if found && o.environment[service+"_SERVICE_PORT"].value != "" {
 			prefixes = append(prefixes, service+"_SERVICE_", service+"_PORT")
 		}
 	}

@@ -1,9 +1,11 @@
 package reload
 
 import (
+	"bytes"
 	"path/filepath"
 
 	"github.com/fettle-dev/fettle/internal/statefile"
+	"github.com/fettle-dev/fettle/internal/text"
 )
 
 // lastGoodFile is stored in the state directory. After a crash it holds the latest or the previous valid file.
@@ -32,7 +34,7 @@ func loadLastGood(stateDir, path string) []byte {
 func saveLastGood(stateDir, path string, content []byte) error {
 	file := filepath.Join(stateDir, lastGoodFile)
 	var last lastGood
-	now := lastGood{Path: path, Content: string(content)}
+	now := lastGood{Path: path, Content: string(bytes.Runes(text.ToUTF8(content)))} // JSON stores only valid UTF-8
 	if err := statefile.Read(file, lastGoodFormat, &last); err == nil && last == now {
 		return nil
 	}

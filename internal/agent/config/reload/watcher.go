@@ -15,6 +15,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/agent/config"
 	"github.com/fettle-dev/fettle/internal/host/pathwatch"
 	"github.com/fettle-dev/fettle/internal/probes"
+	"github.com/fettle-dev/fettle/internal/text"
 )
 
 // Status describes the state of an agent's configuration.
@@ -49,7 +50,7 @@ type Watcher struct {
 	content      []byte   // nil if the defaults are active
 	workDisabled bool     // host work is disabled because no valid file is known
 	restartKeys  []string // changed keys that need a restart
-	// files lists path and all files that the latest configuration references, even if it was rejected.
+	// files lists path, the file of variables, and all files that the latest configuration references, even if it was rejected.
 	files []string
 	// labelsSaved is true if the state directory has the latest labels.
 	labelsSaved bool
@@ -60,6 +61,7 @@ type Watcher struct {
 
 	mu     sync.Mutex
 	status Status
+	env    envState
 	// labels are the latest Node labels. usedLabels are those that the latest configuration was built with.
 	labels, usedLabels nodeLabels
 	// labelsSet is true once SetLabels has been called.
@@ -74,7 +76,7 @@ func Start(flags *pflag.FlagSet, kinds []probes.Kind) (config.Config, *Watcher) 
 	w := &Watcher{pollInterval: pathwatch.DefaultPollInterval, log: slog.New(slog.DiscardHandler), labelsChanged: make(chan struct{}, 1), labelsSaved: true}
 	w.source = config.NewSource(flags, kinds).WithLabels(w.currentLabels)
 	w.path, _ = w.source.Path()
-	w.filtered = w.source
+	w.filtered, w.env.problems = w.source, w.source.EnvFile().Problems
 	content, err := w.source.Read()
 	read := err == nil
 	c, parseErr := w.parse(content) // determines the state directory even if the file was not read
@@ -127,12 +129,15 @@ func (w *Watcher) Err() error { return w.Status().Err }
 func (w *Watcher) Status() Status {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.status
+	status := w.status
+	status.Err = w.env.addTo(status.Err)
+	return status
 }
 
 // reload reads the files and passes a new, valid configuration to apply. It returns false if a retry could succeed
 // without a file change, for example after a failed read or save.
 func (w *Watcher) reload(apply func(config.Config)) (done bool) {
+	w.checkEnvFile()
 	content, err := w.read()
 	if err != nil {
 		w.saveLabels()
@@ -160,7 +165,7 @@ func (w *Watcher) reload(apply func(config.Config)) (done bool) {
 // parse builds the configuration from content and records the files that it references.
 func (w *Watcher) parse(content []byte) (config.Config, error) {
 	c, err := w.source.Parse(content)
-	w.files = append([]string{w.path}, c.NPDConfigs...)
+	w.files = append([]string{w.path, w.source.EnvFile().Path}, c.NPDConfigs...)
 	return c, err
 }
 
@@ -181,15 +186,15 @@ func (w *Watcher) read() ([]byte, error) {
 
 // reject records cause and keeps the active configuration.
 func (w *Watcher) reject(cause error) {
-	text := fallbackLastGood
+	fallback := fallbackLastGood
 	switch {
 	case w.workDisabled:
-		text = fallbackNoWork
+		fallback = fallbackNoWork
 	case w.content == nil:
-		text = fallbackDefaults
+		fallback = fallbackDefaults
 	}
-	if w.setErr(&LoadError{Cause: cause, Fallback: text, Restart: w.restartKeys}) {
-		w.log.Warn("configuration rejected", "file", w.path, "error", summarize(cause), "inForce", text)
+	if w.setErr(&LoadError{Cause: cause, Fallback: fallback, Restart: w.restartKeys}) {
+		w.log.Warn("configuration rejected", "file", w.path, "error", summarize(cause), "inForce", fallback)
 	}
 }
 
@@ -243,7 +248,7 @@ func (w *Watcher) store(content []byte) {
 	w.saveFailed = err != nil
 }
 
-func isBlank(content []byte) bool { return len(bytes.TrimSpace(content)) == 0 }
+func isBlank(content []byte) bool { return len(bytes.TrimSpace(text.ToUTF8(content))) == 0 }
 
 func hashOf(content []byte) string {
 	if content == nil {
