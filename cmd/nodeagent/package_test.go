@@ -57,6 +57,10 @@ func TestPackageInit(t *testing.T) {
 	runPackage(t, "init used", 2, "nothing was written", "used/nodewright.yaml")
 	runShell(t, `test "$(ls used)" = nodewright.yaml; grep -qx mine used/nodewright.yaml`)
 
+	runPackage(t, "init odd,[1] --name odd", 0)
+	runShell(t, "sed -i s/1.0.0/2.0.0/ odd*/nodewright.yaml")
+	runPackage(t, "lint odd,[1]", 0, "VersionMismatch")
+
 	runPackage(t, "init My_Package", 64, "--name")
 	runPackage(t, "init new --version 1.0", 64, "--version")
 	runPackage(t, "init new --image registry.test/a:1", 64, "--image")
@@ -118,7 +122,7 @@ func TestPackageBuild(t *testing.T) {
 	})
 	runPackage(t, "build tuning --uninstall unsupported", 64, "--artifact")
 	runPackage(t, "build tuning --tag tuning", 64, "REGISTRY/REPOSITORY")
-	runShell(t, "chmod -x tuning/skyhook_dir/apply.sh")
+	runShell(t, "chmod -x tuning/skyhook_dir/apply.sh; rm tuning/nodewright.yaml")
 	runPackage(t, "build tuning", 0, "warning: is not executable")
 	runShell(t, "rm tuning/skyhook_dir/apply.sh")
 	runPackage(t, "build tuning -o broken.tar", 1, "[ScriptMissing]")

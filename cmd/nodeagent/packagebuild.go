@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
 	"github.com/spf13/cobra"
 
+	"github.com/fettle-dev/fettle/internal/cli"
 	"github.com/fettle-dev/fettle/internal/imagebuild"
 	"github.com/fettle-dev/fettle/internal/packages/artifact"
 	"github.com/fettle-dev/fettle/internal/packages/authoring"
@@ -31,7 +33,7 @@ func (b *buildFlags) build(cmd *cobra.Command, dir string) (*authoring.Built, er
 	if b.Uninstall != "" && (!b.Artifact || b.Uninstall != artifact.Supported && b.Uninstall != artifact.Unsupported) {
 		return nil, statusError{exitUsage, errors.New("flag --uninstall needs --artifact, and must be supported or unsupported")}
 	}
-	manifests, err := manifestsOfPackage(dir, nil, nil)
+	manifests, err := manifestsOfPackage(dir, cli.Files{}, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -66,7 +68,7 @@ Exit status: 0 the archive was written; 1 the package has errors; 2 the build fa
 		RunE: func(cmd *cobra.Command, args []string) error { return b.run(cmd, directoryArgument(args)) },
 	}
 	b.addFlags(cmd)
-	cmd.Flags().StringVarP(&b.output, "output", "o", "", "archive to write (default: NAME-VERSION.tar in the current directory, or next to DIRECTORY if that is in it)")
+	cmd.Flags().StringVarP(&b.output, "output", "o", "", "archive to write, outside DIRECTORY (default: NAME-VERSION.tar in the current directory, or else next to DIRECTORY)")
 	cmd.Flags().StringVarP(&b.tag, "tag", "t", "", "name of the image in the archive, as REGISTRY/REPOSITORY[:TAG] (default: localhost/NAME:VERSION)")
 	return cmd
 }
@@ -108,6 +110,9 @@ func (b *buildCommand) run(cmd *cobra.Command, dir string) (err error) {
 // outputDir returns the directory of the archive. It is never in the package, because the next build would include it.
 func (b *buildCommand) outputDir(dir string) (string, error) {
 	outputDir := filepath.Dir(b.output)
+	if _, err := os.Stat(outputDir); err != nil {
+		return "", fmt.Errorf("flag --output: %w", err)
+	}
 	if !authoring.Contains(dir, outputDir) {
 		return outputDir, nil
 	}

@@ -2,10 +2,8 @@ package main
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -14,8 +12,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/fettle-dev/fettle/internal/cli"
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
-	"github.com/fettle-dev/fettle/internal/nodewright/manifest"
 	"github.com/fettle-dev/fettle/internal/packages/authoring"
 )
 
@@ -24,7 +22,8 @@ const statusInvalidPackage exitStatus = 1
 
 // lintCommand holds the flags of nodeagent package lint.
 type lintCommand struct {
-	files, ignore    []string
+	files            cli.Files
+	ignore           []string
 	output, hostRoot string
 	strict           bool
 }
@@ -46,7 +45,7 @@ checked.`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error { return l.run(cmd, directoryArgument(args)) },
 	}
-	cmd.Flags().StringArrayVarP(&l.files, "filename", "f", nil, "file with NodeWrights that use the package, or - for standard input; can be repeated")
+	l.files.AddFlags(cmd.Flags())
 	cmd.Flags().StringSliceVar(&l.ignore, "ignore", nil, "reasons not to report, such as "+authoring.InterpreterMissing)
 	cmd.Flags().StringVar(&l.hostRoot, "host-root", "/", "root directory in which to look for interpreters, such as a mounted node image")
 	cmd.Flags().BoolVar(&l.strict, "strict", false, "exit with 1 for warnings too")
@@ -92,33 +91,22 @@ func (l *lintCommand) run(cmd *cobra.Command, dir string) error {
 }
 
 // manifestsOfPackage reads the files, or else the manifest in the package directory if it has one.
-func manifestsOfPackage(dir string, files []string, stdin io.Reader) (all []authoring.Manifest, err error) {
-	if len(files) == 0 {
-		files = []string{filepath.Join(dir, authoring.ManifestFile)}
-		if info, err := os.Stat(files[0]); err != nil && !errors.Is(err, fs.ErrPermission) || err == nil && !info.Mode().IsRegular() {
-			return nil, nil
-		}
+func manifestsOfPackage(dir string, files cli.Files, stdin io.Reader) (all []authoring.Manifest, err error) {
+	own := filepath.Join(dir, authoring.ManifestFile)
+	if info, err := os.Stat(own); len(files.Names) == 0 && err == nil && info.Mode().IsRegular() {
+		files.Names = []string{own}
 	}
-	for _, file := range files {
-		m := authoring.Manifest{File: choose(file == "-", "standard input", file)}
-		if m.Content, err = readUpTo(file, stdin, manifest.MaxFile+1); err != nil {
-			return nil, fmt.Errorf("read NodeWrights: %w", err)
-		}
-		all = append(all, m)
+	if len(files.Names) == 0 {
+		return nil, nil
+	}
+	read, err := files.Read(stdin)
+	if err != nil {
+		return nil, fmt.Errorf("read NodeWrights: %w", err)
+	}
+	for _, f := range read {
+		all = append(all, authoring.Manifest{File: f.Name, Content: f.Content})
 	}
 	return all, nil
-}
-
-func readUpTo(file string, stdin io.Reader, limit int64) ([]byte, error) {
-	if file == "-" {
-		return io.ReadAll(io.LimitReader(stdin, limit))
-	}
-	f, err := os.Open(file)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	return io.ReadAll(io.LimitReader(f, limit))
 }
 
 // lintReport is the documented, stable JSON form.

@@ -8,6 +8,8 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+
+	"github.com/fettle-dev/fettle/internal/text"
 )
 
 // MaxMetadata is the maximum size of the metadata, in bytes.
@@ -61,7 +63,7 @@ func ParseMetadata(raw []byte) (Metadata, error) {
 
 // EncodeMetadata returns the configuration blob for the content of a config.json.
 func EncodeMetadata(uninstall string, config []byte) ([]byte, error) {
-	raw, err := json.Marshal(Metadata{Uninstall: uninstall, Config: withoutBOM(config)})
+	raw, err := json.Marshal(Metadata{Uninstall: uninstall, Config: text.ToUTF8(config)})
 	if err != nil {
 		return nil, fmt.Errorf("encode the metadata: %w", err)
 	}
@@ -72,7 +74,5 @@ func EncodeMetadata(uninstall string, config []byte) ([]byte, error) {
 // Matches reports whether the content of a config.json has the same JSON value as Config.
 func (m Metadata) Matches(config []byte) bool {
 	var declared, actual any
-	return json.Unmarshal(m.Config, &declared) == nil && json.Unmarshal(withoutBOM(config), &actual) == nil && reflect.DeepEqual(declared, actual)
+	return json.Unmarshal(m.Config, &declared) == nil && json.Unmarshal(text.ToUTF8(config), &actual) == nil && reflect.DeepEqual(declared, actual)
 }
-
-func withoutBOM(content []byte) []byte { return bytes.TrimPrefix(content, []byte("\xef\xbb\xbf")) }

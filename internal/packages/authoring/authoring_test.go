@@ -59,6 +59,7 @@ func TestLint(t *testing.T) {
 	}{
 		{name: "scaffold"},
 		{"broken JSON", "sed -i '3s/,/,,/' config.json", []string{"fatal ConfigInvalid config.json"}},
+		{"config.json with a BOM", `sed -i '1s/^/\xef\xbb\xbf/' config.json; rm skyhook_dir/config.sh`, []string{"fatal ScriptMissing skyhook_dir/config.sh"}},
 		{"no config.json", "rm config.json", []string{"fatal ConfigInvalid config.json"}},
 		{"config.json is a pipe", "rm config.json; mkfifo config.json", []string{"fatal ConfigInvalid config.json", "fatal FileUnusable config.json"}},
 		{"unknown key", `sed -i '2i "licence": "x",' config.json`, []string{"warning UnknownKey config.json"}},

@@ -1,7 +1,6 @@
 package authoring
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
@@ -17,6 +16,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/imagebuild"
 	"github.com/fettle-dev/fettle/internal/packages/format"
 	"github.com/fettle-dev/fettle/internal/strictyaml"
+	"github.com/fettle-dev/fettle/internal/text"
 )
 
 // Severity is the weight of a finding.
@@ -181,7 +181,7 @@ func (l *linter) checkConfig() {
 		l.add(breaks, ConfigInvalid, file, 0, "cannot be read: "+err.Error(), "create it as a regular file; nodeagent package init writes an example")
 		return
 	}
-	_ = json.Unmarshal(bytes.TrimPrefix(content, []byte("\xef\xbb\xbf")), &l.config) // Parse reports the errors
+	_ = json.Unmarshal(text.ToUTF8(content), &l.config) // Parse reports the errors
 	parsed, err := format.Parse(file, content)
 	if err != nil {
 		l.addInvalid(breaks, ConfigInvalid, file, err)
