@@ -40,10 +40,10 @@ func (p *pass) processOperations(ctx context.Context) (waits bool, err error) {
 	var ops []*fettlev1alpha1.Operation
 	for i := range list.Items {
 		ops = append(ops, &list.Items[i])
-		all.createdAt[string(list.Items[i].UID)] = list.Items[i].CreationTimestamp.Time
+		all.createdAt[string(list.Items[i].UID)] = createdAt(&list.Items[i])
 	}
 	slices.SortFunc(ops, func(a, b *fettlev1alpha1.Operation) int {
-		return cmp.Or(a.CreationTimestamp.Compare(b.CreationTimestamp.Time), cmp.Compare(a.Name, b.Name))
+		return cmp.Or(createdAt(a).Compare(createdAt(b)), cmp.Compare(a.Name, b.Name))
 	})
 	var errs []error // one failed Operation must not block the others
 	for _, op := range ops {
@@ -66,6 +66,15 @@ func (p *pass) processOperations(ctx context.Context) (waits bool, err error) {
 		return !found
 	})
 	return waits, errors.Join(errs...)
+}
+
+// createdAt orders Operations. Within a second, one with currentConfig counts as the later, because the request of
+// another may have run with the old config.
+func createdAt(op *fettlev1alpha1.Operation) time.Time {
+	if op.Spec.CurrentConfig {
+		return op.CreationTimestamp.Add(time.Nanosecond)
+	}
+	return op.CreationTimestamp.Time
 }
 
 // processOperation delivers an Operation to its nodes and reports whether it has finished.

@@ -80,6 +80,8 @@ func (d *operationFixture) runRounds(t *testing.T) (reruns []string) {
 
 func TestOperationsDoNotAlternateOnPackage(t *testing.T) {
 	type ops = []fettlev1alpha1.Operation
+	current := rerunAt("b", 1, "apply")
+	current.Spec.CurrentConfig = true
 	for _, tc := range []struct {
 		name        string
 		first, then ops
@@ -89,6 +91,7 @@ func TestOperationsDoNotAlternateOnPackage(t *testing.T) {
 		{"the earlier stage wins in either order", ops{rerunAt("a", 1, "post-interrupt"), rerunAt("b", 2, "interrupt")}, nil, []string{"b interrupt"}},
 		{"a later rerun follows one that waits for other nodes", ops{rerunAt("a", 1, "apply")}, ops{rerunAt("b", 2, "config")}, []string{"a apply", "b config"}},
 		{"a rerun from the same second applies if its stage is earlier", ops{rerunAt("b", 1, "config")}, ops{rerunAt("a", 1, "apply")}, []string{"b config", "a apply"}},
+		{"a rerun from the same second applies if it has the current config", ops{rerunAt("a", 1, "apply")}, ops{current}, []string{"a apply", "b apply"}},
 		{"a rerun from the same second is skipped if its stage is later", ops{rerunAt("a", 1, "apply")}, ops{rerunAt("b", 1, "config")}, []string{"a apply"}},
 	} {
 		d := newOperationFixture()

@@ -447,7 +447,7 @@ func (r *Runner) applyPlan(w Work, now time.Time) error {
 	if k.UID == w.UID && k.Node == w.Node && k.Boot == r.Boot && reflect.DeepEqual(stages.Reconcile(w.Plan, k.hostFor(w.Node), now), k.Host) {
 		return nil
 	}
-	point := Reconciled
+	point, recreated := Reconciled, k.UID != "" && k.UID != w.UID
 	defer func() { r.reached(point) }()
 	var rebooted []stages.Task
 	err := r.store.update(w.NodeWright, func(k nodeWrightState) nodeWrightState {
@@ -466,6 +466,9 @@ func (r *Runner) applyPlan(w Work, now time.Time) error {
 	})
 	if err != nil {
 		return err
+	}
+	if recreated {
+		r.notifyChange(w) // the inherited state may be complete, so that no task reports a change
 	}
 	for _, task := range rebooted {
 		r.taskLog(w, task).Info("reboot not needed, the host has rebooted since it became due")
