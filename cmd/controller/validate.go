@@ -59,6 +59,9 @@ func validate(args []string, stdin io.Reader, stdout, stderr io.Writer) error {
 		nodeWrights, policies = nodeWrights+len(c.Objects), policies+len(c.Policies)
 		warnings = append(warnings, c.Warnings...)
 	}
+	if valid && nodeWrights+policies == 0 {
+		warnings = append(warnings, "no NodeWright or DeploymentPolicy in "+selected.String())
+	}
 	for _, problem := range errs {
 		fmt.Fprintln(stderr, problem)
 	}

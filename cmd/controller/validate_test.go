@@ -53,6 +53,7 @@ func TestValidate(t *testing.T) {
 			err: errInvalid, stderr: "must be the name of one systemd unit"},
 		{name: "memory in millibytes", stdin: nodeWright + "  packages: {one: {image: x, version: 1.0.0, resources: {cpuRequest: 1, cpuLimit: 1, memoryRequest: 512m, memoryLimit: 512m}}}\n", args: []string{"-f", "-"},
 			stdout: "valid: NodeWrights 1, DeploymentPolicies 0\n", stderr: "memoryLimit is 512m"},
+		{name: "no objects", args: []string{"-f", "-"}, stdout: "valid: NodeWrights 0, DeploymentPolicies 0\n", stderr: "warning: no NodeWright or DeploymentPolicy in standard input"},
 		{name: "standard input", stdin: policy, args: []string{"-f", "-"}, stdout: "valid: NodeWrights 0, DeploymentPolicies 1\n"},
 		{name: "only a warning", stdin: nodeWright, args: []string{"-f", "-"}, stdout: "valid: NodeWrights 1, DeploymentPolicies 0\n",
 			stderr: "warning: standard input:6: spec.deploymentPolicy: DeploymentPolicy p is not in these files and must already exist in the cluster\n"},

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 
 	"go.yaml.in/yaml/v3"
 
@@ -29,7 +30,9 @@ func UnmarshalJSON(content []byte, into any) error {
 	return withLine(content, json.Unmarshal(content, into))
 }
 
-// withLine adds the line number to an error of encoding/json.
+var trailingComma = regexp.MustCompile(`,\s*[\]}]$`)
+
+// withLine adds the line number and advice to an error of encoding/json.
 func withLine(content []byte, err error) error {
 	offset := int64(len(content))
 	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
@@ -39,7 +42,12 @@ func withLine(content []byte, err error) error {
 	} else if err == nil {
 		return nil
 	}
-	return fmt.Errorf("line %d: %w", 1+bytes.Count(content[:offset], []byte("\n")), err)
+	line := 1 + bytes.Count(content[:offset], []byte("\n"))
+	advice := hint(content, line, true)
+	if trailingComma.Match(content[:offset]) {
+		advice = "; remove the comma before it"
+	}
+	return fmt.Errorf("line %d: %w%s", line, err, advice)
 }
 
 // jsonDocuments reads the JSON values at the start of content, and returns them with the number of bytes that they take.

@@ -147,5 +147,5 @@ func (d *Decoder) addSyntaxError(err error, content []byte) {
 	if bytes.Count(content, []byte{0}) > 1 {
 		allowed = "UTF-8, or UTF-16 with a byte order mark"
 	}
-	d.addError(at, "", "not valid YAML: "+problem, allowed)
+	d.addError(at, "", "not valid YAML: "+problem+hint(content, at.line, false), allowed)
 }

@@ -210,6 +210,11 @@ func TestUnreadableDocuments(t *testing.T) {
 		"UTF-16 without a mark":     {inUTF16("a: 1\n", false)[2:], "UTF-16 with a byte order mark"},
 		"text after a document end": {"a: 1\n...\nb: 2\n", "not valid YAML"},
 		"a broken JSON stream":      {"{}\n{}\n{\"a\": }\n", "f.yaml: not valid JSON: line 3: "},
+		"a tab":                     {"a:\n\tb: 1\n", "line 2 is indented with a tab"},
+		"a no-break space":          {"a: 1\nb:\u00a02\nc: 3\n", "line 2 has a no-break space"},
+		"a Markdown fence":          {"```yaml\na: 1\n```\n", "line 1 is a Markdown fence"},
+		"a comment in JSON":         {"// a\n{\n\"a\": 1}\n", "line 1 is a comment"},
+		"a comma in a JSON stream":  {"{}{}{\"a\": 1,\n}", "remove the comma before it"},
 		"unfinished JSON":           {"{\n\"a\": [\n", "f.yaml: not valid JSON: line 3: unexpected EOF"},
 		"a list in a JSON stream":   {"{}\n\n[]\n", "f.yaml:3: the file contains a list"},
 	} {
