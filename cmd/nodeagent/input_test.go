@@ -150,6 +150,14 @@ func TestControlCharactersAreEscaped(t *testing.T) {
 	}
 }
 
+func TestStepOutputIsEscaped(t *testing.T) {
+	failed := tuningFailed
+	failed.Message += hostile
+	p := newPlanFixture(t, nil, workWith("erroring", failed))
+	out, stderr, _ := p.run(t, "apply", "--wait", "-f", p.file)
+	expectEscaped(t, out+stderr)
+}
+
 func TestEscapedYAMLKeepsItsValues(t *testing.T) {
 	for _, value := range []string{hostile, "title \u202e"} {
 		var status, check bytes.Buffer

@@ -6,6 +6,7 @@ import (
 	"io"
 	"path"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -90,7 +91,7 @@ func (d *Decoder) parseSyntax(content []byte) (documents []*yaml.Node, ok bool) 
 			d.AddErrorFrom(d.file, "not valid JSON: "+jsonErr.Error(), "")
 			return documents, false
 		}
-		rest = append(bytes.Repeat([]byte("\n"), bytes.Count(content[:size], []byte("\n"))), bytes.TrimLeft(content[size:], " \t")...)
+		rest = slices.Concat(bytes.Repeat([]byte("\n"), bytes.Count(content[:size], []byte("\n"))), bytes.TrimLeft(content[size:], " \t"))
 	}
 	more, err := yamlDocuments(rest)
 	switch {

@@ -62,7 +62,8 @@ from a ConfigMap. Each reload also detects the host's profile again. Keys marked
 A configuration is applied completely or not at all. While a file is invalid, empty or missing, the last valid configuration stays
 active and the agent's own check reports the error.
 
-The agent saves the last valid file in its state directory. If it starts with an invalid file, it reports the error and uses that
+The agent saves the last valid file in its state directory. If it starts without a file at the default path, it uses the
+defaults. If it starts with an invalid file, it reports the error and uses that
 copy, or the defaults if there is no copy. It ignores invalid variables, flags and referenced files. To find the copy, it takes the
 state directory from a flag or variable, then from the readable part of the file, then from the default. All other commands
 reject an invalid configuration.

@@ -123,7 +123,7 @@ func TestNodeWrightValidation(t *testing.T) {
 		{name: "valid create", is: aNodeWright()},
 		{name: "invalid create", is: aNodeWright(invalid), wantErr: "spec.priority: Invalid value: -1"},
 		{name: "create with a warning", is: aNodeWright(func(nw *nodewrightv1alpha1.NodeWright) { nw.Spec.NodeSelectors = metav1.LabelSelector{} }), warns: "every node of the cluster"},
-		{name: "a pattern as a service", is: aNodeWright(restartsPattern), wantErr: "must be the name of one systemd unit"},
+		{name: "a pattern as a service", is: aNodeWright(restartsPattern), wantErr: "must be the name of one systemd unit", warns: "interrupted at once"},
 		{name: "update of a stored pattern's NodeWright", was: aNodeWright(restartsPattern), is: aNodeWright(restartsPattern, func(nw *nodewrightv1alpha1.NodeWright) {
 			nw.Spec.InterruptionBudget = &nodewrightv1alpha1.InterruptionBudget{Count: new(int32(1))}
 		})},

@@ -93,7 +93,7 @@ func (d *decoder) documents(content []byte) []*yaml.Node {
 	}
 	content = text.ToUTF8(content)
 	if !d.unterminated && !bytes.HasSuffix(content, []byte("\n")) {
-		content = append(slices.Clip(content), '\n')
+		content = slices.Concat(content, []byte("\n"))
 	}
 	return d.Documents(content)
 }
