@@ -947,7 +947,8 @@ spec:
                 type: object
                 x-kubernetes-map-type: atomic
               nodesInProgress:
-                description: nodesInProgress is how many nodes are being worked on.
+                description: nodesInProgress is how many nodes have the status in_progress
+                  or erroring.
                 format: int32
                 type: integer
               observedGeneration:

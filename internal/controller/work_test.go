@@ -51,11 +51,14 @@ func TestNodeMetadataFollowsRollout(t *testing.T) {
 
 	seen := readUntil(t, versions, "the node is cordoned", func(n *corev1.Node) bool { return n.Spec.Unschedulable })
 	started := seen[len(seen)-1]
-	if before := seen[len(seen)-2]; before.Annotations[status] != "" || before.Annotations[cordon] != "" {
+	if before := seen[len(seen)-2]; before.Annotations[status] != "" || before.Labels[nodewrightv1alpha1.StatusLabel] != "" || before.Annotations[cordon] != "" {
 		t.Errorf("the status was set before the cordon: %v", before.Annotations)
 	}
 	if started.Annotations[cordon] != "true" || started.Annotations[nodemeta.CordonRecord] == "" || started.Annotations[status] != "in_progress" || started.Labels[status] != "in_progress" {
 		t.Errorf("unexpected metadata with the cordon: annotations %v, labels %v", started.Annotations, started.Labels)
+	}
+	if started.Labels[nodewrightv1alpha1.StatusLabel] != "in_progress" || started.Labels[nodewrightv1alpha1.BootstrappedLabel] != "" {
+		t.Errorf("unexpected labels with the cordon: %v", started.Labels)
 	}
 	w.patch(t, started, `{"spec":{"unschedulable":null}}`)
 	readUntil(t, versions, "a user uncordons the node", func(n *corev1.Node) bool { return !n.Spec.Unschedulable })
@@ -78,6 +81,11 @@ func TestNodeMetadataFollowsRollout(t *testing.T) {
 	if done.Annotations[cordon]+done.Annotations[nodemeta.CordonRecord] != "" || done.Annotations[status] != "complete" || done.Labels[status] != "complete" ||
 		!strings.Contains(done.Annotations[nodewrightv1alpha1.NodeStateAnnotation("tuning")], `"state":"complete"`) || taintsOf(done) != "r.example.com/net=pending:NoSchedule" {
 		t.Errorf("unexpected final metadata: annotations %v, labels %v, taints %s", done.Annotations, done.Labels, taintsOf(done))
+	}
+	bootstrappedAt := done.Annotations[nodewrightv1alpha1.BootstrappedAtAnnotation]
+	if at, err := time.Parse(time.RFC3339, bootstrappedAt); err != nil || at.Before(done.CreationTimestamp.Time) ||
+		done.Labels[nodewrightv1alpha1.StatusLabel] != "complete" || done.Labels[nodewrightv1alpha1.BootstrappedLabel] != "true" {
+		t.Errorf("the complete node has the labels %v and was bootstrapped at %q", done.Labels, bootstrappedAt)
 	}
 	for _, n := range []string{"ours", "theirs"} {
 		w.eventually(t, n+" is not NotReady", func() (bool, string) {
@@ -106,7 +114,11 @@ func TestNodeMetadataFollowsRollout(t *testing.T) {
 	}
 	w.eventually(t, "the metadata of the deleted NodeWright is removed", func() (bool, string) {
 		n := w.getNode(t, "ours")
-		return len(workConditionsOf(n)) == 0 && n.Labels[status] == "" && !strings.Contains(describe([]*corev1.Node{n}), nodewrightv1alpha1.Prefix) &&
+		if n.Labels[nodewrightv1alpha1.BootstrappedLabel] != "true" || n.Annotations[nodewrightv1alpha1.BootstrappedAtAnnotation] != bootstrappedAt {
+			t.Fatalf("the bootstrap markers have changed: labels %v, annotations %v", n.Labels, n.Annotations)
+		}
+		delete(n.Annotations, nodewrightv1alpha1.BootstrappedAtAnnotation)
+		return len(workConditionsOf(n)) == 0 && n.Labels[status]+n.Labels[nodewrightv1alpha1.StatusLabel] == "" && !strings.Contains(describe([]*corev1.Node{n}), nodewrightv1alpha1.Prefix) &&
 			n.Annotations[nodemeta.SeenAnnotation] != "", describe([]*corev1.Node{n})
 	})
 }

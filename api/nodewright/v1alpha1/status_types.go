@@ -31,7 +31,7 @@ type NodeWrightStatus struct {
 	// +optional
 	NodeState map[string]NodeState `json:"nodeState,omitempty"`
 
-	// nodesInProgress is how many nodes are being worked on.
+	// nodesInProgress is how many nodes have the status in_progress or erroring.
 	// +optional
 	NodesInProgress int32 `json:"nodesInProgress"`
 

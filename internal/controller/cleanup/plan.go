@@ -105,6 +105,7 @@ func (p *nodePlan) planCordon(work *fettlev1alpha1.HostWork) {
 	delete(node.Annotations, nodemeta.CordonRecord)
 	for _, name := range nodeWrights {
 		delete(node.Annotations, nodewrightv1alpha1.CordonAnnotation(name))
+		delete(node.Annotations, nodewrightv1alpha1.LegacyCordonPrefix+name)
 	}
 }
 

@@ -79,6 +79,7 @@ func TestPlanUncordonsOnlyUnchangedOrVerifiedNodes(t *testing.T) {
 		"the HostWork was deleted":     {func(s state) { *s.work = fettlev1alpha1.HostWork{} }, listed},
 		"the HostWork of an old node":  {func(s state) { s.work.Spec.NodeUID = "old" }, listed},
 		"a second NodeWright's cordon": {func(s state) { s.node.Annotations[nodewrightv1alpha1.CordonAnnotation("other")] = "true" }, listed},
+		"a Skyhook's cordon":           {func(s state) { s.node.Annotations[nodewrightv1alpha1.LegacyCordonPrefix+"other"] = "true" }, listed},
 		"runtimeRequiredCordonAfter":   {func(s state) { s.node.Annotations[nodemeta.RuntimeCordonAnnotation] = "true" }, listed},
 		"cordoned by the user":         {func(s state) { s.node.Annotations[nodemeta.CordonRecord] = "others" }, untouched},
 	} {

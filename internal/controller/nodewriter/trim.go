@@ -92,7 +92,7 @@ func trimAnnotations(all map[string]string) map[string]string {
 	var ours map[string]string
 	for key, value := range all {
 		if strings.HasPrefix(key, "fettle.dev/") || strings.HasPrefix(key, nodewrightv1alpha1.Prefix) || strings.HasPrefix(key, readinessv1alpha1.BootstrapMarkerPrefix) ||
-			strings.HasPrefix(key, nodewrightv1alpha1.LegacyNodeStatePrefix) {
+			strings.HasPrefix(key, nodewrightv1alpha1.LegacyPrefix) {
 			if ours == nil {
 				ours = map[string]string{}
 			}

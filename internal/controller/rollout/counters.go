@@ -69,6 +69,7 @@ func (c *Controller) countNode(w *compiledNodeWright, name string, node *corev1.
 		}
 	}
 	n.Summary, n.Ignored, n.Obstacle, n.Malformed, n.Protected = s.observed, ignored(node), s.obstacle, s.malformed, s.hasProtectedPods
+	n.IgnoreMistyped = ignoreMistyped(node)
 	if n.Compartment == "" {
 		n.Compartment = s.observed.Compartment
 	}
@@ -148,7 +149,7 @@ func (p *pass) countRow(w *compiledNodeWright, r *nodeRow, taint string, wait pl
 	if !known {
 		n.Summary = r.entry.observed
 	}
-	n.Wait, n.Compartment, n.Taint, n.Ignored = wait, r.compartment, taint, ignored(r.node)
+	n.Wait, n.Compartment, n.Taint, n.Ignored, n.IgnoreMistyped = wait, r.compartment, taint, ignored(r.node), ignoreMistyped(r.node)
 	return t.nodes.Set(n)
 }
 

@@ -2,6 +2,7 @@ package rollout
 
 import (
 	"slices"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -11,12 +12,12 @@ import (
 
 // DesiredMetadata returns the metadata that NodeWrights require on a node. It returns the zero value, which leaves the
 // node unchanged, in these cases:
-//   - This replica may not be the leader.
+//   - This replica may not be the leader, or another controller manages the NodeWrights.
 //   - The node has not been reconciled with the current snapshot, or it has just replaced a node with the same name.
 //   - The node is schedulable, but its admission is still marked as drained.
 func (c *Controller) DesiredMetadata(node *corev1.Node) nodemeta.Desired {
 	s := c.snapshot.Load()
-	if s == nil || !c.isLeader() {
+	if s == nil || !c.isLeader() || c.o.Foreign() != "" {
 		return nodemeta.Desired{}
 	}
 	c.states.mu.RLock()
@@ -26,6 +27,7 @@ func (c *Controller) DesiredMetadata(node *corev1.Node) nodemeta.Desired {
 	}
 	// A required NodeWright with an invalid selector may be meant for any node.
 	want := nodemeta.Desired{KeepTaint: slices.ContainsFunc(s.nodeWrights, func(w *compiledNodeWright) bool { return w.badSelector && w.object.Spec.RuntimeRequired })}
+	want.Evaluated, want.Now = true, time.Now()
 	for name, entry := range c.states.nodes[node.Name] {
 		if entry.observed.Drained && !node.Spec.Unschedulable {
 			return nodemeta.Desired{}
@@ -41,7 +43,10 @@ func (c *Controller) DesiredMetadata(node *corev1.Node) nodemeta.Desired {
 		if entry.compiled != nil {
 			spec := &entry.compiled.object.Spec
 			w.RuntimeRequired, w.CordonAfter, w.AutoTaint = spec.RuntimeRequired, spec.RuntimeRequiredCordonAfter, spec.AutoTaintNewNodes
-			w.Deleting = entry.compiled.deleting
+			w.Deleting, w.Paused, w.Disabled = entry.compiled.deleting, entry.compiled.paused, entry.compiled.disabled
+			if entry.observed.State == planner.Idle && !entry.evaluated { // only a pass knows why the node waits
+				want.Evaluated = false
+			}
 		}
 		want.NodeWrights = append(want.NodeWrights, w)
 	}

@@ -401,9 +401,7 @@ func (r *nodeReconciler) admit(ctx context.Context, w *compiledNodeWright, plann
 	}
 	work := buildNodePlan(w.base, ownPlan(planned, w), r.states.pinnedDigests(w.object.UID), s.requests)
 	work.Hold, work.NodeOrder = string(r.snapshot.stopReason(w, r.node)), g.order
-	if planned == nil && progressOf(r.work, work.NodeWright) == nil {
-		work.Adopted = nodemeta.Adoptable(r.node, work.NodeWright)
-	}
+	work.Adopted = r.stateToAdopt(work.NodeWright)
 	work.Admission = &fettlev1alpha1.Admission{
 		ID: g.id, NotAfter: notAfter(r.now), Compartment: g.compartment, Batch: g.batch, Picked: metav1.NewTime(g.picked),
 		Before: planner.Before(r.node, r.snapshot.gate),
@@ -411,6 +409,15 @@ func (r *nodeReconciler) admit(ctx context.Context, w *compiledNodeWright, plann
 	r.unready().Record(work.Admission)
 	r.edits = append(r.edits, planEdit{nodeWright: work.NodeWright, put: &work, index: r.snapshot.planIndex(r.work, w), admits: true})
 	return nil
+}
+
+// stateToAdopt returns the package states that another controller left on the node. Every plan has them until the agent has
+// reported, because the agent may never see the first plan, and would then have to guess from the host's files.
+func (r *nodeReconciler) stateToAdopt(nodeWright string) string {
+	if progressOf(r.work, nodeWright) != nil {
+		return ""
+	}
+	return nodemeta.Adoptable(r.node, nodeWright)
 }
 
 // verifyGrant rereads a node from the API server if its grant skipped the budget because the node was unavailable. If
@@ -440,6 +447,7 @@ func (r *nodeReconciler) updatePlan(w *compiledNodeWright, planned *fettlev1alph
 		return
 	}
 	work.Admission, work.Hold, work.NodeOrder = planned.Admission.DeepCopy(), string(hold), planned.NodeOrder
+	work.Adopted = r.stateToAdopt(work.NodeWright)
 	planner.ClearClock(work.Admission)         // a new revision restarts the drain timeout
 	if work.Generation != planned.Generation { // the spec change may be the fix for the unready objects
 		r.unready().Record(work.Admission)

@@ -132,8 +132,6 @@ func (s *snapshot) stopReason(w *compiledNodeWright, node *corev1.Node) planner.
 	return ""
 }
 
-func ignored(node *corev1.Node) bool { return node.Labels[nodewrightv1alpha1.IgnoreLabel] == "true" }
-
 // buildSnapshot builds a new snapshot. It reuses the unchanged NodeWrights of the previous one.
 func (c *Controller) buildSnapshot(ctx context.Context) (*snapshot, error) {
 	var list nodewrightv1alpha1.NodeWrightList
@@ -168,8 +166,7 @@ func (c *Controller) compile(ctx context.Context, nw *nodewrightv1alpha1.NodeWri
 		return nil, err
 	}
 	w := &compiledNodeWright{object: nw, deferredConfigs: pkgConfigs.deferred, deleting: nw.DeletionTimestamp != nil}
-	w.paused = nw.Annotations[nodewrightv1alpha1.PauseAnnotation] == "true"
-	w.disabled = nw.Annotations[nodewrightv1alpha1.DisableAnnotation] == "true"
+	w.paused, w.disabled = nodewrightv1alpha1.IsPaused(nw.Annotations), nodewrightv1alpha1.IsDisabled(nw.Annotations)
 	w.inputs = compileInputs{uid: nw.UID, generation: nw.Generation, paused: w.paused, disabled: w.disabled, deleting: w.deleting,
 		configs: string(mustMarshal([]any{pkgConfigs.active, pkgConfigs.deferred, pkgConfigs.problems})), annotations: string(mustMarshal(nw.Annotations))}
 	policy, err := c.policyOf(ctx, nw)
@@ -238,7 +235,7 @@ func (w *compiledNodeWright) validate(policy *nodewrightv1alpha1.DeploymentPolic
 		invalid(errors.New(w.inputs.forbidden))
 	}
 	w.invalid = len(w.problems) > 0 && (!w.deleting || w.inputs.forbidden != "")
-	for _, text := range nodewright.PackageWarnings(w.object) {
+	for _, text := range append(legacyWarnings(w.object), nodewright.PackageWarnings(w.object)...) {
 		w.warnings = append(w.warnings, status.Note{Type: status.SpecWarning, Reason: status.SpecWarning, Message: text})
 	}
 	var err error

@@ -75,8 +75,8 @@ func TestRolloutHaltsAndResumes(t *testing.T) {
 	f.create(t, batchedPolicy("careful"), nodeWright("calm", withPolicy("careful")))
 	l := f.startController(t)
 	f.awaitCondition(t, "calm", status.Halted, status.BatchesFailed)
-	if nw := f.get(t, "calm"); nw.Status.NodesInProgress != 0 {
-		t.Errorf("got %d nodes in progress, want 0", nw.Status.NodesInProgress)
+	if nw := f.get(t, "calm"); nw.Status.NodesInProgress != 1 {
+		t.Errorf("got %d nodes in progress, want the erroring one", nw.Status.NodesInProgress)
 	}
 	first := slices.IndexFunc([]string{"n0", "n1", "n2"}, func(n string) bool { return f.admissionOf(t, n, "calm") != nil })
 	if first != 0 {

@@ -27,6 +27,14 @@ const (
 // cordonKeyPrefix is the prefix of the annotations that name the NodeWrights for which a node is cordoned.
 var cordonKeyPrefix = nodewrightv1alpha1.CordonAnnotation("")
 
+// cordonOwner returns the NodeWright or Skyhook that an annotation names, if it is a cordon annotation.
+func cordonOwner(key string) (name string, found bool) {
+	if name, found = strings.CutPrefix(key, cordonKeyPrefix); found {
+		return name, true
+	}
+	return strings.CutPrefix(key, nodewrightv1alpha1.LegacyCordonPrefix)
+}
+
 // Cordoned reports whether a node is cordoned for the given NodeWright.
 func Cordoned(node *corev1.Node, nodeWright string) bool {
 	return node.Spec.Unschedulable && node.Annotations[nodewrightv1alpha1.CordonAnnotation(nodeWright)] == annotationTrue
@@ -35,7 +43,7 @@ func Cordoned(node *corev1.Node, nodeWright string) bool {
 // OwnCordon returns the sorted NodeWright names in the node's cordon annotations, and whether Fettle may lift the cordon.
 func OwnCordon(node *corev1.Node) (nodeWrights []string, own bool) {
 	for key := range node.Annotations {
-		if name, found := strings.CutPrefix(key, cordonKeyPrefix); found {
+		if name, found := cordonOwner(key); found {
 			nodeWrights = append(nodeWrights, name)
 		}
 	}
@@ -48,7 +56,7 @@ func OwnCordon(node *corev1.Node) (nodeWrights []string, own bool) {
 // true, the node stays cordoned until a user uncordons it.
 //
 // The NodeWright operator uses the same cordon annotations but writes no CordonRecord. A cordon with such an annotation
-// and no record is adopted.
+// and no record is adopted. So is one of the Skyhook operator, whose annotation is then renamed.
 func (d *decisionBuilder) cordon(want Desired, after bool) {
 	cordoned, record := d.node.Spec.Unschedulable, d.node.Annotations[CordonRecord]
 	kept := after || cordoned && d.node.Annotations[RuntimeCordonAnnotation] != ""
@@ -103,8 +111,7 @@ func (d *decisionBuilder) setUnschedulable(on bool) {
 
 // hasKnownCordonOwner reports whether the node has the cordon annotation of a NodeWright in want.
 func (d *decisionBuilder) hasKnownCordonOwner(want Desired) bool {
-	has := func(name string) bool { return d.node.Annotations[nodewrightv1alpha1.CordonAnnotation(name)] != "" }
-	return slices.ContainsFunc(want.NodeWrights, func(w NodeWright) bool { return has(w.Name) }) || slices.ContainsFunc(want.Gone, has)
+	return slices.ContainsFunc(want.NodeWrights, func(w NodeWright) bool { return d.hasCordonAnnotation(w.Name) }) || slices.ContainsFunc(want.Gone, d.hasCordonAnnotation)
 }
 
 // setCordonOwners updates the cordon annotations and reports whether any NodeWright needs the cordon. If keepExisting
@@ -112,13 +119,15 @@ func (d *decisionBuilder) hasKnownCordonOwner(want Desired) bool {
 func (d *decisionBuilder) setCordonOwners(want Desired, keepExisting bool) (wanted bool) {
 	for _, name := range want.Gone {
 		d.annotate(nodewrightv1alpha1.CordonAnnotation(name), "")
+		d.annotate(nodewrightv1alpha1.LegacyCordonPrefix+name, "")
 	}
 	for _, w := range want.NodeWrights {
 		key, value := nodewrightv1alpha1.CordonAnnotation(w.Name), ""
-		if w.Cordoned || keepExisting && !w.Complete && d.node.Annotations[key] != "" {
+		if w.Cordoned || keepExisting && !w.Complete && d.hasCordonAnnotation(w.Name) {
 			wanted, value = true, annotationTrue
 		}
 		d.annotate(key, value)
+		d.annotate(nodewrightv1alpha1.LegacyCordonPrefix+w.Name, "")
 	}
 	return wanted
 }
@@ -126,7 +135,8 @@ func (d *decisionBuilder) setCordonOwners(want Desired, keepExisting bool) (want
 // hasUnknownCordonOwner reports whether the node has the cordon annotation of an unknown NodeWright.
 func (d *decisionBuilder) hasUnknownCordonOwner() bool {
 	for key := range d.node.Annotations {
-		if _, changed := d.Annotations[key]; strings.HasPrefix(key, cordonKeyPrefix) && !changed {
+		_, changed := d.Annotations[key]
+		if _, found := cordonOwner(key); found && !changed {
 			return true
 		}
 	}

@@ -117,6 +117,29 @@ func TestCordon(t *testing.T) {
 			left: map[string]string{p + "cordon_x": "true"},
 		},
 		{
+			name: "a Skyhook's cordon is inherited and renamed",
+			node: cordoned(node(map[string]string{legacy + "cordon_a": "true"})), want: begun(waiting("a")), cordoned: true,
+			left: map[string]string{p + "cordon_a": "true", CordonRecord: "inherited"},
+		},
+		{
+			name: "a Skyhook's cordon is removed if the work is complete",
+			node: cordoned(node(map[string]string{legacy + "cordon_a": "true"})), want: begun(complete("a")),
+		},
+		{
+			name: "a Skyhook's cordon is removed with the NodeWright",
+			node: cordoned(node(map[string]string{legacy + "cordon_a": "true"})), want: Desired{Gone: []string{"a"}},
+		},
+		{
+			name: "the cordon stays for an unknown Skyhook",
+			node: cordoned(node(map[string]string{legacy + "cordon_a": "true", legacy + "cordon_x": "true"})), want: begun(complete("a")), cordoned: true,
+			left: map[string]string{legacy + "cordon_x": "true", CordonRecord: "inherited"},
+		},
+		{
+			name: "a Skyhook's annotation does not claim a cordon after a later controller has worked on the node",
+			node: cordoned(node(map[string]string{legacy + "cordon_a": "true", p + "nodeState_a": "{}"})), want: begun(complete("a")), cordoned: true,
+			left: map[string]string{p + "nodeState_a": "{}"},
+		},
+		{
 			name: "cordonAfter cordons a node that becomes ready",
 			node: node(nil, runtime), want: begun(cordoningAfter(complete("a"))), cordoned: true,
 			left: map[string]string{RuntimeCordonAnnotation: "true"}, notes: []string{"CordonKept"},

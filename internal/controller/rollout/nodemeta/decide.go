@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -20,6 +21,11 @@ type Desired struct {
 	Gone []string
 	// KeepTaint keeps the runtime-required taint on the node even if every NodeWright is complete.
 	KeepTaint bool
+	// Evaluated is true if the Status of every NodeWright on the node is known, even if there are none. Otherwise the node's
+	// overall status stays unchanged.
+	Evaluated bool
+	// Now is the time that a node which is complete for the first time gets in its annotation.
+	Now time.Time
 }
 
 // NodeWright is the state of one NodeWright on the node.
@@ -40,6 +46,8 @@ type NodeWright struct {
 	RuntimeRequired, CordonAfter, AutoTaint bool
 	// Deleting is true while the NodeWright is being deleted. Complete then only means that nothing is left to uninstall.
 	Deleting bool
+	// Paused and Disabled are true if the NodeWright has that annotation.
+	Paused, Disabled bool
 }
 
 // Settings holds the controller's options for node metadata.
@@ -76,7 +84,12 @@ type Condition struct {
 
 // Empty reports whether the node needs no changes.
 func (d Decision) Empty() bool {
-	return !d.TaintsChanged && len(d.Annotations) == 0 && len(d.Labels) == 0 && d.Unschedulable == nil && len(d.Conditions) == 0
+	return !d.changesNode() && len(d.Conditions) == 0
+}
+
+// changesNode reports whether the node needs a write besides that of its conditions.
+func (d Decision) changesNode() bool {
+	return d.TaintsChanged || len(d.Annotations) > 0 || len(d.Labels) > 0 || d.Unschedulable != nil
 }
 
 // SeenAnnotation marks a node that has been worked on. It keeps the node from counting as new after other metadata is
@@ -89,18 +102,20 @@ const annotationTrue = "true"
 // Decide returns the changes that a node needs. It reads the node's labels, annotations, taints, conditions and
 // spec.unschedulable.
 func Decide(node *corev1.Node, want Desired, s Settings) Decision {
+	d := &decisionBuilder{node: node, settings: s}
 	if len(want.NodeWrights) == 0 && len(want.Gone) == 0 {
-		return Decision{}
+		d.publishOverall(want)
+		return d.Decision
 	}
 	want.NodeWrights = slices.SortedFunc(slices.Values(want.NodeWrights), func(a, b NodeWright) int { return cmp.Compare(a.Name, b.Name) })
 	want.Gone = slices.DeleteFunc(slices.Clone(want.Gone), func(name string) bool {
 		return slices.ContainsFunc(want.NodeWrights, func(w NodeWright) bool { return w.Name == name })
 	})
-	d := &decisionBuilder{node: node, settings: s}
 	cordonAfter := d.taint(want)
 	d.cordon(want, cordonAfter)
 	d.publishProgress(want)
 	d.markSeen(want)
+	d.publishOverall(want)
 	return d.Decision
 }
 
@@ -145,7 +160,7 @@ func (d *decisionBuilder) markSeen(want Desired) {
 // isNew reports whether no controller has worked on the node yet, which is the condition for autoTaintNewNodes.
 func isNew(node *corev1.Node) bool {
 	for key := range node.Annotations {
-		if key == SeenAnnotation || strings.HasPrefix(key, nodewrightv1alpha1.Prefix) || strings.HasPrefix(key, nodewrightv1alpha1.LegacyNodeStatePrefix) {
+		if key == SeenAnnotation || strings.HasPrefix(key, nodewrightv1alpha1.Prefix) || strings.HasPrefix(key, nodewrightv1alpha1.LegacyPrefix) {
 			return false
 		}
 	}

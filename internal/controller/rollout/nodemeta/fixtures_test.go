@@ -11,7 +11,7 @@ import (
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 )
 
-const p = nodewrightv1alpha1.Prefix
+const p, legacy = nodewrightv1alpha1.Prefix, nodewrightv1alpha1.LegacyPrefix
 
 var (
 	runtime  = corev1.Taint{Key: "nodewright.nvidia.com", Value: "runtime-required", Effect: corev1.TaintEffectNoSchedule}

@@ -101,7 +101,7 @@ func (d *decisionBuilder) publishProgress(want Desired) {
 	for _, name := range want.Gone {
 		d.removeMirror(name)
 		delete(record, name)
-		d.annotate(nodewrightv1alpha1.LegacyNodeStatePrefix+name, "") // a later NodeWright of this name must not adopt it
+		d.removeLegacy(name)
 		for _, key := range operatorKeyPrefixes {
 			d.annotate(key+name, "")
 		}

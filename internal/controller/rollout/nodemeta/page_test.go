@@ -27,11 +27,19 @@ func TestPage(t *testing.T) {
 	}
 	for _, key := range []string{
 		nodewrightv1alpha1.NodeStateAnnotation("tuning"), nodewrightv1alpha1.VersionAnnotation("tuning"), nodewrightv1alpha1.CordonAnnotation("tuning"),
-		RuntimeCordonAnnotation, autoTaintKeyPrefix + "KEY", CordonRecord, MirrorRecord, SeenAnnotation, WithheldAnnotation,
+		RuntimeCordonAnnotation, autoTaintKeyPrefix + "KEY", CordonRecord, MirrorRecord, SeenAnnotation, WithheldAnnotation, nodewrightv1alpha1.BootstrappedAtAnnotation,
 	} {
 		has("\n| `" + key + "` | annotation | ")
 	}
 	has("\n| `" + nodewrightv1alpha1.StatusKey("tuning") + "` | annotation, label | ")
+	for _, key := range []string{nodewrightv1alpha1.StatusLabel, nodewrightv1alpha1.BootstrappedLabel} {
+		has("\n| `" + key + "` | label | ")
+	}
+	var order []string
+	for _, status := range precedence {
+		order = append(order, "`"+string(status)+"`")
+	}
+	has(strings.Join(order, ", "))
 	for _, value := range []string{ours, others, inherited} {
 		has("`" + value + "`")
 	}

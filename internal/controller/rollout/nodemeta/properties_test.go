@@ -21,7 +21,7 @@ var statuses = []nodewrightv1alpha1.Status{
 }
 
 func drawDesired(t *rapid.T) Desired {
-	var want Desired
+	want := Desired{Evaluated: rapid.Bool().Draw(t, "evaluated")}
 	for _, name := range []string{"a", "b", "c"} {
 		switch rapid.IntRange(0, 5).Draw(t, name) {
 		case 0: // the NodeWright is unknown
@@ -39,6 +39,8 @@ func drawDesired(t *rapid.T) Desired {
 				CordonAfter:     rapid.Bool().Draw(t, "cordonAfter"),
 				AutoTaint:       rapid.Bool().Draw(t, "autoTaint"),
 				Deleting:        rapid.IntRange(0, 3).Draw(t, "deleting") == 3,
+				Paused:          rapid.IntRange(0, 3).Draw(t, "paused") == 3,
+				Disabled:        rapid.IntRange(0, 3).Draw(t, "disabled") == 3,
 			})
 		}
 	}
@@ -54,6 +56,7 @@ func drawNode(t *rapid.T) *corev1.Node {
 		{CordonRecord, "true", "others", "inherited", "broken"}, {RuntimeCordonAnnotation, "true"}, {SeenAnnotation, "true"}, {WithheldAnnotation, "a", "a,b", "x"},
 		{MirrorRecord, "{", `{"a":"0"}`, `{"b":"1","x":"2"}`}, {p + "cordon_a", "true", "no"}, {p + "cordon_x", "true"},
 		{p + "nodeState_a", stateApplying, "{"}, {p + "status_a", "complete", "no"}, {"a", "b"},
+		{legacy + "cordon_a", "true"}, {legacy + "cordon_x", "true"}, {legacy + "nodeState_a", stateApplying}, {legacy + "pool", "a"},
 	} {
 		if rapid.Bool().Draw(t, one[0]) {
 			n.Annotations[one[0]] = rapid.SampledFrom(one[1:]).Draw(t, "value")
@@ -61,6 +64,9 @@ func drawNode(t *rapid.T) *corev1.Node {
 	}
 	if rapid.Bool().Draw(t, "label") {
 		n.Labels[p+"status_a"] = "complete"
+	}
+	if rapid.Bool().Draw(t, "overall") {
+		n.Labels[nodewrightv1alpha1.StatusLabel] = string(rapid.SampledFrom(statuses).Draw(t, "was"))
 	}
 	for _, c := range []string{notReady("a"), erroring("a"), "Ready"} {
 		if rapid.Bool().Draw(t, c) {
@@ -83,7 +89,7 @@ func TestDecideIsIdempotent(t *testing.T) {
 		}
 		for _, changes := range []map[string]*string{d.Annotations, d.Labels} {
 			for key := range changes {
-				if !strings.HasPrefix(key, p) && !strings.HasPrefix(key, "fettle.dev/") || strings.HasSuffix(key, "_x") {
+				if !strings.HasPrefix(key, p) && !strings.HasPrefix(key, "fettle.dev/") && !strings.HasSuffix(key, "_a") || strings.HasSuffix(key, "_x") {
 					t.Fatalf("Decide changed the foreign key %s", key)
 				}
 			}
@@ -94,7 +100,7 @@ func TestDecideIsIdempotent(t *testing.T) {
 func TestOrderOfNodeWrightsIsIrrelevant(t *testing.T) {
 	property.Check(t, func(t *rapid.T) {
 		n, want := drawNode(t), drawDesired(t)
-		shuffled := Desired{NodeWrights: slices.Clone(want.NodeWrights), Gone: slices.Clone(want.Gone)}
+		shuffled := Desired{NodeWrights: slices.Clone(want.NodeWrights), Gone: slices.Clone(want.Gone), Evaluated: want.Evaluated}
 		order := rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 0))
 		order.Shuffle(len(shuffled.NodeWrights), func(i, j int) {
 			shuffled.NodeWrights[i], shuffled.NodeWrights[j] = shuffled.NodeWrights[j], shuffled.NodeWrights[i]
@@ -122,7 +128,7 @@ func TestForeignCordonIsNeverRemoved(t *testing.T) {
 		theirs, before := false, false
 		if n.Spec.Unschedulable = rapid.Bool().Draw(t, "cordoned before"); n.Spec.Unschedulable {
 			if theirs = rapid.Bool().Draw(t, "by a user"); !theirs {
-				n.Annotations[p+"cordon_a"], before = annotationTrue, true // the NodeWright operator
+				n.Annotations[rapid.SampledFrom([]string{p, legacy}).Draw(t, "operator")+"cordon_a"], before = annotationTrue, true
 			}
 		}
 		for range rapid.IntRange(1, 30).Draw(t, "events") {

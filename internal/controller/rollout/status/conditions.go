@@ -63,7 +63,8 @@ func (v *builder) notes(kind string) []Note {
 	sources := map[string]func() []Note{
 		Ready: v.ready, Halted: v.halted, Blocked: v.blocked, DrainBlocked: v.drainBlocked, PolicyHolds: v.policyHolds,
 		TaintNotTolerable: v.tainted, ApplyPackage: v.applying,
-		NodesIgnored:        v.groupNote(ignored, NodesIgnored, "nodes with the label "+nodewrightv1alpha1.IgnoreLabel+"=true: "),
+		NodesIgnored:        v.groupNote(ignored, NodesIgnored, "nodes with the label "+nodewrightv1alpha1.IgnoreLabel+"=true or "+nodewrightv1alpha1.LegacyIgnoreLabel+"=true: "),
+		SpecWarning:         v.groupNote(mistyped, SpecWarning, `the ignore label has no effect unless its value is "true" in lower case; correct it on `),
 		UninstallInProgress: v.groupNote(uninstalling, UninstallInProgress, "packages are being uninstalled on "),
 		UninstallFailed:     v.groupNote(uninstallFailed, UninstallPodFailing, "uninstall is failing on "),
 		NodeStateMalformed:  v.malformed,

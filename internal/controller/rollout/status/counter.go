@@ -22,6 +22,8 @@ type Node struct {
 	Taint string
 	// Ignored is true if the node has the ignore label.
 	Ignored bool
+	// IgnoreMistyped is true if the node has the ignore label with a value that has no effect, such as "True".
+	IgnoreMistyped bool
 	// Protected is true if the node runs pods that must finish before a drain, whether or not it is admitted.
 	Protected bool
 	// Obstacle is the reason that the node's plan cannot be written although the node is next, or the zero value.
@@ -71,7 +73,7 @@ func (n *Node) equal(other *Node) bool {
 	return n.Summary.State == other.Summary.State && n.Summary.Phase == other.Summary.Phase && n.Summary.Status == other.Summary.Status &&
 		n.Summary.Reason == other.Summary.Reason && n.Summary.Message == other.Summary.Message &&
 		n.Summary.Unable == other.Summary.Unable && n.Summary.Silent == other.Summary.Silent &&
-		n.Wait == other.Wait && n.Compartment == other.Compartment && n.Taint == other.Taint && n.Ignored == other.Ignored &&
+		n.Wait == other.Wait && n.Compartment == other.Compartment && n.Taint == other.Taint && n.Ignored == other.Ignored && n.IgnoreMistyped == other.IgnoreMistyped &&
 		n.Protected == other.Protected && n.Obstacle == other.Obstacle && n.Malformed == other.Malformed &&
 		slices.Equal(n.Summary.Blocked, other.Summary.Blocked) && maps.Equal(n.Summary.Packages, other.Summary.Packages)
 }
@@ -94,6 +96,7 @@ func (n *Node) keys() []groupKey {
 	stall, _ := n.stall()
 	add(stall != "", groupKey{kind: stalled, value: stall})
 	add(n.Ignored, groupKey{kind: ignored})
+	add(n.IgnoreMistyped, groupKey{kind: mistyped})
 	add(n.Taint != "" && s.State == planner.Idle, groupKey{kind: tainted, value: n.Taint})
 	held := s.Reason == planner.NonInterruptPodsRunning || s.Reason == planner.NonInterruptTimeout && !s.Released
 	add(held || n.Protected && s.State == planner.Idle, groupKey{kind: protected})

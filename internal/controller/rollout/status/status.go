@@ -38,7 +38,7 @@ func Status(nw *nodewrightv1alpha1.NodeWright, t *NodeCounter, w RolloutInfo, no
 	s := nodewrightv1alpha1.NodeWrightStatus{
 		ObservedGeneration:    nw.Generation,
 		Status:                overallStatus(nw, t, w),
-		NodesInProgress:       int32(t.total(nodewrightv1alpha1.StatusInProgress)),
+		NodesInProgress:       int32(t.total(nodewrightv1alpha1.StatusInProgress) + t.total(nodewrightv1alpha1.StatusErroring)),
 		CompleteNodes:         fmt.Sprintf("%d/%d", t.total(nodewrightv1alpha1.StatusComplete), len(t.nodes)),
 		PackageList:           packageList(nw.Spec.Packages),
 		CompartmentStatuses:   t.compartmentStatuses(nw, w.Compartments),
@@ -55,9 +55,9 @@ func overallStatus(nw *nodewrightv1alpha1.NodeWright, t *NodeCounter, w RolloutI
 	switch {
 	case slices.ContainsFunc(w.Notes, func(n Note) bool { return n.Type == Ready }):
 		return nodewrightv1alpha1.StatusBlocked
-	case nw.Annotations[nodewrightv1alpha1.DisableAnnotation] == "true":
+	case nodewrightv1alpha1.IsDisabled(nw.Annotations):
 		return nodewrightv1alpha1.StatusDisabled
-	case nw.Annotations[nodewrightv1alpha1.PauseAnnotation] == "true":
+	case nodewrightv1alpha1.IsPaused(nw.Annotations):
 		return nodewrightv1alpha1.StatusPaused
 	}
 	for _, r := range readiness {

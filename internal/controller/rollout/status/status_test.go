@@ -71,6 +71,10 @@ func TestConditions(t *testing.T) {
 	}{
 		{name: "all nodes complete", nodes: nodes("n", 2, planner.Complete), status: "complete",
 			want: []string{"Ready NodesConverged: 2/2 nodes complete (n00, n01)"}},
+		{name: "mistyped ignore label", nodes: nodes("n", 1, planner.Complete, func(n *Node) { n.IgnoreMistyped = true }), status: "complete",
+			want: []string{`SpecWarning SpecWarning: the ignore label has no effect unless its value is "true" in lower case; correct it on n00`}},
+		{name: "legacy pause annotation", change: func(nw *nodewrightv1alpha1.NodeWright) { annotated(nw, nodewrightv1alpha1.LegacyPauseAnnotation) }, status: "paused"},
+		{name: "legacy disable annotation", change: func(nw *nodewrightv1alpha1.NodeWright) { annotated(nw, nodewrightv1alpha1.LegacyDisableAnnotation) }, status: "disabled"},
 		{name: "no node is selected", status: "complete", want: []string{"Ready NodesConverged: 0/0 nodes complete"}},
 		{name: "invalid NodeWright that selects no node", notes: []Note{{NotPossible, Invalid, "bad selector"}}, status: "blocked",
 			want: []string{"Ready Blocked: 0/0 nodes complete", "NotPossible Invalid: bad selector"}},
@@ -131,7 +135,7 @@ func TestConditions(t *testing.T) {
 			nodes: nodes("n", 1, planner.Idle, withWait(planner.TaintNotTolerable, "a=b:NoSchedule"), func(n *Node) { n.Taint = "a=b:NoSchedule" }),
 			want:  []string{"TaintNotTolerable TaintNotTolerable: a=b:NoSchedule: n00"}},
 		{name: "many ignored nodes are counted instead of named", status: "blocked", nodes: nodes("n", 11, planner.Idle, func(n *Node) { n.Ignored = true }),
-			want: []string{"NodesIgnored NodesIgnored: nodes with the label nodewright.nvidia.com/ignore=true: 11 nodes"}},
+			want: []string{"NodesIgnored NodesIgnored: nodes with the label nodewright.nvidia.com/ignore=true or skyhook.nvidia.com/ignore=true: 11 nodes"}},
 		{name: "packages being applied", status: "in_progress", nodes: nodes("n", 2, planner.Working, withPackage("apply", "in_progress", 0)),
 			want: []string{"ApplyPackage ApplyPackage: tuning 1.2.3"}},
 		{name: "running and failing uninstalls", status: "in_progress",
@@ -206,10 +210,10 @@ func TestStatusCounts(t *testing.T) {
 	nw := nodeWright()
 	Record(&nw.Status, map[string]planner.Batches{"c": {Number: 2, Size: 4, FailuresInARow: 1, Failed: true, Began: epoch}})
 	linear := planner.Strategy{Growth: planner.Linear, Initial: 1, Step: 1}
-	all := append(nodes("f", 1, planner.Failed), nodes("d", 5, planner.Complete)...)
+	all := append(nodes("f", 1, planner.Failed, func(n *Node) { n.Summary.Status = nodewrightv1alpha1.StatusErroring }), nodes("d", 5, planner.Complete)...)
 	all = append(append(all, nodes("w", 2, planner.Working, func(n *Node) { n.Summary.Status = nodewrightv1alpha1.StatusInProgress })...), nodes("i", 2, planner.Idle)...)
 	s := Status(nw, counterOf(all...), RolloutInfo{Compartments: []planner.Compartment{{Name: "c", Percent: new(int32(30)), Strategy: &linear}, {Name: "empty"}}}, epoch)
-	if s.NodesInProgress != 2 || s.CompleteNodes != "5/10" || s.PackageList != "other:0.1.0,tuning:1.2.3" || s.ObservedGeneration != 3 {
+	if s.NodesInProgress != 3 || s.CompleteNodes != "5/10" || s.PackageList != "other:0.1.0,tuning:1.2.3" || s.ObservedGeneration != 3 {
 		t.Errorf("%d, %s, %s, %d", s.NodesInProgress, s.CompleteNodes, s.PackageList, s.ObservedGeneration)
 	}
 	c := s.CompartmentStatuses["c"]

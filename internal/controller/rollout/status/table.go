@@ -152,11 +152,11 @@ var Conditions = []Condition{
 	{Type: DeploymentPolicyNotFound, Description: "the DeploymentPolicy does not exist; no node is admitted", Event: DeploymentPolicyNotFound, Reasons: singleReason(DeploymentPolicyNotFound, reasons.Fatal,
 		"`spec.deploymentPolicy` names a policy that does not exist", "create the policy, or correct the name")},
 	{Type: SpecWarning, Description: "the NodeWright is valid, but has a probable mistake", Event: SpecWarning, Reasons: singleReason(SpecWarning, reasons.Info,
-		"a field or annotation has no effect, or an unlikely value", "change what the message names")},
+		"a field, an annotation or the ignore label of a selected node has no effect, or an unlikely value", "change what the message names")},
 	{Type: TaintNotTolerable, Description: "selected nodes have taints that the NodeWright does not tolerate", Reasons: singleReason(TaintNotTolerable, reasons.Degraded,
 		"nodes have taints that neither Fettle nor `additionalTolerations` tolerates", "add a toleration, or remove the taint")},
 	{Type: NodesIgnored, Description: "selected nodes have the ignore label", Reasons: singleReason(NodesIgnored, reasons.Info,
-		"nodes have the label `"+nodewrightv1alpha1.IgnoreLabel+"=true`", "remove the label to include the nodes")},
+		"nodes have the label `"+nodewrightv1alpha1.IgnoreLabel+"=true` or `"+nodewrightv1alpha1.LegacyIgnoreLabel+"=true`", "remove the label to include the nodes")},
 	{Type: ApplyPackage, Description: "packages are being applied", Reasons: singleReason(ApplyPackage, reasons.Info, "these packages are being applied or upgraded", "nothing")},
 	{Type: UninstallInProgress, Description: "packages are being uninstalled", Reasons: singleReason(UninstallInProgress, reasons.Info, "packages are being uninstalled on these nodes", "wait")},
 	{Type: UninstallFailed, Description: "an uninstall is failing", Reasons: reasons.Table{

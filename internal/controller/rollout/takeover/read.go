@@ -56,7 +56,7 @@ func Leases(ctx context.Context, api client.Reader, name string) ([]Lease, error
 // all use hostPID. Labels alone must not stop rollouts, because any user can set them on a pod.
 func listStagePods(ctx context.Context, api client.Reader) ([]string, error) {
 	var all []string
-	for _, prefix := range []string{nodewrightv1alpha1.Prefix, "skyhook.nvidia.com/"} {
+	for _, prefix := range []string{nodewrightv1alpha1.Prefix, nodewrightv1alpha1.LegacyPrefix} {
 		var list corev1.PodList
 		if err := api.List(ctx, &list, client.HasLabels{prefix + "name", prefix + "package"}); err != nil {
 			return nil, fmt.Errorf("list pods with the label %spackage: %w", prefix, err)

@@ -3,6 +3,7 @@ package takeover
 import (
 	"context"
 	"fmt"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -36,6 +37,8 @@ type Watch struct {
 	emit    func(events.Event)
 	log     logr.Logger
 
+	// mu serializes checks. It guards history and reportedReason.
+	mu      sync.Mutex
 	history History
 	// reportedReason is the reason that was reported last.
 	reportedReason string
@@ -85,8 +88,10 @@ func (w *Watch) Start(ctx context.Context) error {
 }
 
 // Check runs one check, reports any change, and returns the same value as Foreign. A read error keeps the previous
-// finding. It must not be called concurrently.
+// finding.
 func (w *Watch) Check(ctx context.Context) (stop string, err error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
 	held, err := Leases(ctx, w.live, LeaseName)
 	if err != nil {
 		return w.Foreign(), err
