@@ -125,6 +125,7 @@ func newFlags() *flags {
 	f.set.StringSliceVar(&o.StatusHintPrefixes, "status-hint-prefixes", o.StatusHintPrefixes, "prefixes of the <prefix>/status-hint annotations to read from the objects that rules require")
 	f.set.StringVar(&o.ImagePullSecret, "image-pull-secret", o.ImagePullSecret, "Secret in the controller's namespace with pull credentials for packages; needs the RBAC permissions in deploy/sealed-values")
 	f.set.BoolVar(&o.NodeMirror, "node-mirror", o.NodeMirror, "copy the progress of NodeWrights to node annotations and labels")
+	f.set.BoolVar(&o.ImportSkyhooks, "import-skyhooks", o.ImportSkyhooks, "import Skyhooks and their DeploymentPolicies as NodeWrights and DeploymentPolicies, if the CRDs of skyhook.nvidia.com exist")
 	f.set.StringVar(&o.RuntimeRequiredTaint, "runtime-required-taint", o.RuntimeRequiredTaint, "taint, as key=value:effect, that stays on a node until its NodeWrights with runtimeRequired are complete")
 	f.set.StringVar(&f.logFormat, "log-format", "text", "text or json")
 	f.set.StringVar(&f.logLevel, "log-level", "info", "debug, info, warn or error")

@@ -85,6 +85,19 @@ packages:
   # nodewright.nvidia.com=runtime-required:NoSchedule.
   runtimeRequiredTaint: ""
 
+# An admission policy for the packages of NodeWrights and Skyhooks; see docs/operations/security.md.
+packagePolicy:
+  enabled: false
+  # Deny, Warn or Audit.
+  mode: Deny
+  # Rules by name. If there are any, each package must match one that applies to the user. For example:
+  #   platform:
+  #     subjects: [{kind: Group, name: platform-admins}]
+  #     registries: ['ghcr\.io']
+  allow: {}
+  # A package that matches one of these is rejected for every user. For example: [{images: ['.*/shellscript']}]
+  deny: []
+
 newNodes:
   # Taints Nodes as they are created, for rules with taintNewNodes.
   enabled: false
@@ -101,6 +114,9 @@ crds:
   # Set one of these to false to leave the CRDs to NodeWright or to node-readiness-controller.
   nodewright: true
   readiness: true
+  # The legacy kinds Skyhook and DeploymentPolicy of skyhook.nvidia.com; see docs/migrate/skyhook.md. Their objects are imported
+  # even if this is false and the CRDs come from elsewhere.
+  skyhook: false
   # Replaces the CRDs that one of those projects installed; see docs/install/upgrade.md.
   takeOver: false
 

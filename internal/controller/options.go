@@ -60,6 +60,8 @@ type Options struct {
 	ImagePullSecret string
 	// NodeMirror copies the progress of NodeWrights to node annotations and labels.
 	NodeMirror bool
+	// ImportSkyhooks enables the import of the objects of skyhook.nvidia.com while their CRDs exist.
+	ImportSkyhooks bool
 	// RuntimeRequiredTaint is the taint of nodes that are not ready for workloads, as key=value:effect.
 	RuntimeRequiredTaint string
 
@@ -95,6 +97,7 @@ func DefaultOptions() Options {
 		Fleet:                    breaker.DefaultLimits(),
 		StatusHintPrefixes:       []string{objectstatus.DefaultAnnotationPrefix},
 		NodeMirror:               true,
+		ImportSkyhooks:           true,
 		RuntimeRequiredTaint:     nodemeta.DefaultRuntimeTaint,
 		QPS:                      -1,
 		Concurrency:              16,

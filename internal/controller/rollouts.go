@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -16,13 +17,18 @@ import (
 	"github.com/fettle-dev/fettle/internal/controller/hosts"
 	"github.com/fettle-dev/fettle/internal/controller/rollout"
 	"github.com/fettle-dev/fettle/internal/controller/rollout/takeover"
+	"github.com/fettle-dev/fettle/internal/controller/skyhook"
 	"github.com/fettle-dev/fettle/internal/controller/tolerations"
 )
 
 // addRollouts creates the rollout controller and the watch for conflicting operators. The caller must add both to the
-// manager.
+// manager. It adds the Skyhook import itself.
 func (s *setup) addRollouts(ctx context.Context, n *nodeReconciler) (*rollout.Controller, *takeover.Watch, error) {
 	foreign := takeover.New(s.mgr.GetAPIReader(), s.mgr.GetClient(), n.nodeWrightCRDExists, n.events.Add, s.o.Log.WithName("takeover"))
+	importPending, err := s.addSkyhookImport(ctx, foreign, n)
+	if err != nil {
+		return nil, nil, err
+	}
 	var c *rollout.Controller
 	objects, err := s.newGateObjects(ctx, func() { c.Wake() })
 	if err != nil {
@@ -31,11 +37,24 @@ func (s *setup) addRollouts(ctx context.Context, n *nodeReconciler) (*rollout.Co
 	c = rollout.New(rollout.Options{
 		Cache: n.cache, Live: n.live, Client: n.client, Namespace: Namespace, PullSecret: s.o.ImagePullSecret,
 		CRDsInstalled: func(ctx context.Context) (bool, error) { return s.servesNodeWrights(ctx, n) }, Node: n.latestNode, EnqueueNodeWrite: n.enqueue, Silent: n.isAgentSilent, Absent: n.isAgentAbsent, FleetStop: n.fleetStopReason,
-		Foreign: foreign.Foreign, IsLeader: s.leadership.isLeader, NodeMeta: s.o.nodeMetaSettings(), Comparison: tolerations.Comparison(s.o.TolerationComparison), Unready: objects.unreadyReasons,
+		Foreign: func() string { return cmp.Or(foreign.Foreign(), importPending()) }, IsLeader: s.leadership.isLeader, NodeMeta: s.o.nodeMetaSettings(), Comparison: tolerations.Comparison(s.o.TolerationComparison), Unready: objects.unreadyReasons,
 		Events: n.events, OnTransition: s.metrics.ObserveTransition, Workers: s.o.Concurrency, Log: s.o.Log.WithName("rollouts"),
 	})
 	n.work.desired, n.work.onWritten, n.work.plannedDowntime = c.DesiredMetadata, c.OnNodeWritten, c.PlannedDowntime
 	return c, foreign, nil
+}
+
+// addSkyhookImport adds the import of Skyhooks to the manager, unless it is turned off. pending returns why rollouts must wait for
+// the import, or "".
+func (s *setup) addSkyhookImport(ctx context.Context, conflict *takeover.Watch, n *nodeReconciler) (pending func() string, _ error) {
+	if !s.o.ImportSkyhooks {
+		return func() string { return "" }, nil
+	}
+	importer, err := skyhook.New(ctx, skyhook.Options{Config: s.mgr.GetConfig(), Conflict: conflict, Emit: n.events.Add, Log: s.o.Log.WithName("skyhooks")})
+	if err != nil {
+		return nil, err
+	}
+	return importer.Pending, s.mgr.Add(importer)
 }
 
 // nodeWrightCRD is the name of the NodeWright CRD.

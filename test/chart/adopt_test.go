@@ -72,6 +72,7 @@ func TestTakesOverForeignCRDs(t *testing.T) {
 		must(t, os.WriteFile(filepath.Join(other, "templates/all.yaml"), []byte(
 			"{apiVersion: v1, kind: ConfigMap, metadata: {name: other}}\n"+
 				fmt.Sprintf(foreignCRD, "nodewrights", "nodewright.nvidia.com", "NodeWright")+
+				fmt.Sprintf(foreignCRD, "skyhooks", "skyhook.nvidia.com", "Skyhook")+
 				fmt.Sprintf(foreignCRD, "nodereadinessrules", "readiness.node.x-k8s.io", "NodeReadinessRule")), 0o600))
 		_, err := c.helm.Run(ctx, "install", "other", other, "--wait")
 		must(t, err)
@@ -89,9 +90,12 @@ func TestTakesOverForeignCRDs(t *testing.T) {
 		t.Run("they can be left alone", func(t *testing.T) {
 			must(t, install("--set=crds.nodewright=false,crds.readiness=false"))
 			c.expect(t, crd, categories, "")
+			if err := install(c.takeOwnership("--reuse-values", "--set=crds.skyhook=true")...); err == nil || !strings.Contains(err.Error(), "crds.skyhook=false") {
+				t.Errorf("with the Skyhook CRDs: got %v, want an error that names the value", err)
+			}
 		})
 		t.Run("the old release cannot delete them afterwards", func(t *testing.T) {
-			must(t, install(c.takeOwnership("--reset-values", "--set=crds.takeOver=true")...))
+			must(t, install(c.takeOwnership("--reset-values", "--set=crds.takeOver=true,crds.skyhook=true")...))
 			c.expect(t, crd, categories, "fettle")
 			c.expect(t, crd, "{.spec.versions[0].schema.openAPIV3Schema.properties.spec.type}", "object")
 			must(t, install("--reset-values"))
@@ -105,6 +109,7 @@ func TestTakesOverForeignCRDs(t *testing.T) {
 			}
 			c.expect(t, crd, "{.metadata.deletionTimestamp}", "")
 			c.expect(t, "crd/nodereadinessrules.readiness.node.x-k8s.io", "{.metadata.deletionTimestamp}", "")
+			c.expect(t, "crd/skyhooks.skyhook.nvidia.com", "{.metadata.deletionTimestamp}", "")
 			c.expect(t, "nodewrights", "{.items[*].metadata.name}", "hello")
 			if c.kubectl(t, "get", "configmap", "other", "--namespace=kube-system", "--ignore-not-found") != "" {
 				t.Error("the rest of the old release was not deleted")

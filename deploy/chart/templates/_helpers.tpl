@@ -35,3 +35,16 @@ imagePullSecrets:
 - {key: eks.amazonaws.com/compute-type, operator: NotIn, values: [fargate]}
 - {key: type, operator: NotIn, values: [virtual-kubelet]}
 {{- end }}
+
+{{/*
+fettle.checkCRDOwner fails if a CRD belongs to another project, unless crds.takeOver is set. Fettle's CRDs are in the category
+"fettle". Its argument is (list $ NAME KEY), where KEY is the CRD's value under crds.
+*/}}
+{{- define "fettle.checkCRDOwner" -}}
+{{- $name := index . 1 }}
+{{- $switch := last . }}
+{{- $live := lookup "apiextensions.k8s.io/v1" "CustomResourceDefinition" "" $name }}
+{{- if and $live (not (has "fettle" (dig "spec" "names" "categories" list $live))) (not (first .).Values.crds.takeOver) }}
+{{- fail (printf "CustomResourceDefinition %s belongs to another project. To leave it alone, add --set crds.%s=false. To replace it and keep its objects, add --set crds.takeOver=true --take-ownership, and with Helm 4 also --force-conflicts." $name $switch) }}
+{{- end }}
+{{- end }}

@@ -19,12 +19,13 @@ rules:
   - {apiGroups: [fettle.dev], resources: [hosts], verbs: [list, deletecollection]}
   - {apiGroups: [fettle.dev], resources: [hostworks], verbs: [get]}
   - {apiGroups: [nodewright.nvidia.com], resources: [nodewrights], verbs: [get, list, patch]}
+  - {apiGroups: [skyhook.nvidia.com], resources: [skyhooks], verbs: [get, list, patch]}
   - {apiGroups: [""], resources: [serviceaccounts], resourceNames: [controller, nodeagent], verbs: [get]}
   - {apiGroups: [""], resources: [secrets], resourceNames: [fettle-controller-webhook], verbs: [delete]}
   - {apiGroups: [coordination.k8s.io], resources: [leases], resourceNames: [fettle-controller], verbs: [delete]}
   - apiGroups: [apiextensions.k8s.io]
     resources: [customresourcedefinitions]
-    resourceNames: [nodewrights.nodewright.nvidia.com]
+    resourceNames: [nodewrights.nodewright.nvidia.com, skyhooks.skyhook.nvidia.com]
     verbs: [get]
   - apiGroups: [admissionregistration.k8s.io]
     resources: [validatingwebhookconfigurations, mutatingwebhookconfigurations, mutatingadmissionpolicies, mutatingadmissionpolicybindings]

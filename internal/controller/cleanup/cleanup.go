@@ -1,6 +1,6 @@
 // Package cleanup removes what an uninstalled Fettle left in a cluster.
 //
-// It reads Nodes, Hosts, HostWorks and NodeWrights. It patches Nodes and finalizers, and deletes the objects that the
+// It reads Nodes, Hosts, HostWorks, NodeWrights and Skyhooks. It patches Nodes and finalizers, and deletes the objects that the
 // controller and the agents created. It never changes a host, and it does not need the CRDs to exist.
 package cleanup
 
@@ -66,23 +66,40 @@ func Run(ctx context.Context, cfg *rest.Config, o Options) (*Report, error) {
 	if err := checkUninstalled(ctx, c, o.Namespace); err != nil {
 		return nil, err
 	}
-	crd := metadata(takeover.DefinitionKind, "", "nodewrights."+nodewrightv1alpha1.GroupVersion.Group)
-	err = c.Get(ctx, client.ObjectKeyFromObject(crd), crd)
-	if ignoreMissing(err) != nil {
-		return nil, fmt.Errorf("read CustomResourceDefinition %s: %w", crd.Name, err)
+	foreign, err := isForeignCRD(ctx, c, "nodewrights."+nodewrightv1alpha1.GroupVersion.Group)
+	if err != nil {
+		return nil, err
 	}
-	foreign := err == nil && crd.Annotations[nodewrightv1alpha1.SchemaAnnotation] == ""
 
 	// Delete the admission objects first, so that no node is created with a taint after the nodes were listed.
 	errs := []error{deleteLeftovers(ctx, c, o)}
 	if !foreign {
-		errs = append(errs, removeFinalizers(ctx, c))
+		errs = append(errs, removeFinalizers(ctx, c, nodewrightv1alpha1.GroupVersion.WithKind("NodeWright"), nodewrightv1alpha1.Finalizer))
 	}
+	errs = append(errs, releaseSkyhooks(ctx, c))
 	report, err := cleanNodes(ctx, c, nodeFacts{foreignNodeWrights: foreign, runtimeRequired: o.RuntimeRequired})
 	if err == nil { // another attempt needs the condition types in the Hosts
 		err = deleteHosts(ctx, c)
 	}
 	return report, errors.Join(append(errs, err)...)
+}
+
+// isForeignCRD reports whether a CRD exists and comes from another project.
+func isForeignCRD(ctx context.Context, c client.Client, name string) (bool, error) {
+	crd := metadata(takeover.DefinitionKind, "", name)
+	err := c.Get(ctx, client.ObjectKeyFromObject(crd), crd)
+	if ignoreMissing(err) != nil {
+		return false, fmt.Errorf("read CustomResourceDefinition %s: %w", name, err)
+	}
+	return err == nil && crd.Annotations[nodewrightv1alpha1.SchemaAnnotation] == "", nil
+}
+
+// releaseSkyhooks removes the finalizer from Skyhooks that were not imported, unless their CRD is still the Skyhook operator's.
+func releaseSkyhooks(ctx context.Context, c client.Client) error {
+	if foreign, err := isForeignCRD(ctx, c, "skyhooks."+nodewrightv1alpha1.LegacyGroup); foreign || err != nil {
+		return err
+	}
+	return removeFinalizers(ctx, c, schema.GroupVersionKind{Group: nodewrightv1alpha1.LegacyGroup, Version: "v1alpha1", Kind: "Skyhook"}, nodewrightv1alpha1.LegacyFinalizer)
 }
 
 func newClient(cfg *rest.Config) (client.Client, error) {
@@ -141,28 +158,29 @@ func deleteHosts(ctx context.Context, c client.Client) error {
 	return nil
 }
 
-func removeFinalizers(ctx context.Context, c client.Client) error {
+// removeFinalizers removes a finalizer from all objects of a kind.
+func removeFinalizers(ctx context.Context, c client.Client, kind schema.GroupVersionKind, finalizer string) error {
 	list := &metav1.PartialObjectMetadataList{}
-	list.SetGroupVersionKind(nodewrightv1alpha1.GroupVersion.WithKind("NodeWrightList"))
+	list.SetGroupVersionKind(kind.GroupVersion().WithKind(kind.Kind + "List"))
 	if err := c.List(ctx, list); ignoreMissing(err) != nil {
-		return fmt.Errorf("list NodeWrights: %w", err)
+		return fmt.Errorf("list %ss: %w", kind.Kind, err)
 	}
 	var errs []error
 	for i := range list.Items {
 		name := list.Items[i].Name
 		err := retry.RetryOnConflict(retry.DefaultBackoff, func() error {
-			current := metadata(nodewrightv1alpha1.GroupVersion.WithKind("NodeWright"), "", name)
+			current := metadata(kind, "", name)
 			if err := c.Get(ctx, client.ObjectKey{Name: name}, current); err != nil {
 				return err
 			}
 			wanted := current.DeepCopy()
-			if !controllerutil.RemoveFinalizer(wanted, nodewrightv1alpha1.Finalizer) {
+			if !controllerutil.RemoveFinalizer(wanted, finalizer) {
 				return nil
 			}
 			return c.Patch(ctx, wanted, client.MergeFromWithOptions(current, client.MergeFromWithOptimisticLock{}))
 		})
 		if ignoreMissing(err) != nil {
-			errs = append(errs, fmt.Errorf("remove the finalizer of NodeWright %s: %w", name, err))
+			errs = append(errs, fmt.Errorf("remove the finalizer of %s %s: %w", kind.Kind, name, err))
 		}
 	}
 	return errors.Join(errs...)

@@ -21,8 +21,8 @@ func TestRecoversFromKubectlDelete(t *testing.T) {
 		return out
 	}
 	for _, paths := range [][]string{
-		{deploy + "crds", deploy + "nodewright"},
-		{deploy + "daemonset", deploy + "controller", "../../../examples/hello/nodewright.yaml", "testdata/node.yaml", deploy + "rollouts/webhook.yaml"},
+		{deploy + "crds", deploy + "nodewright", deploy + "skyhook"},
+		{deploy + "daemonset", deploy + "controller", "../../../examples/hello/nodewright.yaml", "testdata/node.yaml", "testdata/skyhook.yaml", deploy + "rollouts/webhook.yaml"},
 	} {
 		if err := c.Apply(ctx, paths...); err != nil {
 			t.Fatal(err)
@@ -36,7 +36,7 @@ func TestRecoversFromKubectlDelete(t *testing.T) {
 		t.Fatalf("while Fettle is installed: report %v, error %v", report, err)
 	}
 
-	kubectl("delete", "--wait=false", "--ignore-not-found", "-f", deploy+"daemonset", "-f", deploy+"controller", "-f", deploy+"nodewright", "-f", deploy+"crds")
+	kubectl("delete", "--wait=false", "--ignore-not-found", "-f", deploy+"daemonset", "-f", deploy+"controller", "-f", deploy+"nodewright", "-f", deploy+"skyhook", "-f", deploy+"crds")
 	kubectl("wait", "--for=delete", "crd/hosts.fettle.dev", "crd/hostworks.fettle.dev")
 	for _, wantNodes := range []int{1, 0} {
 		report, err := Run(ctx, c.Config(), options)
@@ -46,7 +46,7 @@ func TestRecoversFromKubectlDelete(t *testing.T) {
 		if report.Nodes != wantNodes || !strings.Contains(report.String(), "kubectl uncordon gpu-17  # cordoned: NodeWright hello") {
 			t.Errorf("want %d changed nodes and the cordon listed:\n%s", wantNodes, report)
 		}
-		kubectl("wait", "--for=delete", "--timeout=4m", "crd/nodewrights.nodewright.nvidia.com")
+		kubectl("wait", "--for=delete", "--timeout=4m", "crd/nodewrights.nodewright.nvidia.com", "crd/skyhooks.skyhook.nvidia.com")
 	}
 	got := kubectl("get", "node", "gpu-17", "--output=jsonpath={.spec.unschedulable} {.spec.taints[*].key} {.status.conditions[*].type}")
 	if want := "true node.kubernetes.io/not-ready Ready"; got != want {

@@ -70,6 +70,23 @@ rules:
   - apiGroups: [fettle.dev]
     resources: [hostworks]
     verbs: [get, list, watch, create, patch, delete]
+  # The import of Skyhooks and their DeploymentPolicies.
+  - apiGroups: [skyhook.nvidia.com]
+    resources: [skyhooks]
+    verbs: [list, watch, patch] # patch removes the Skyhook operator's finalizer
+  - apiGroups: [skyhook.nvidia.com]
+    resources: [skyhooks/status]
+    verbs: [patch]
+  - apiGroups: [skyhook.nvidia.com]
+    resources: [deploymentpolicies]
+    verbs: [list, watch]
+  - apiGroups: [nodewright.nvidia.com]
+    resources: [nodewrights, deploymentpolicies]
+    verbs: [create, patch]
+  - apiGroups: [apiextensions.k8s.io]
+    resources: [customresourcedefinitions]
+    resourceNames: [skyhooks.skyhook.nvidia.com, deploymentpolicies.skyhook.nvidia.com]
+    verbs: [list, watch]
   # Operations are deleted one day after they finish.
   - apiGroups: [fettle.dev]
     resources: [operations]

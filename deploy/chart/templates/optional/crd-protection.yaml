@@ -17,6 +17,8 @@ spec:
         resourceNames:
           - nodewrights.nodewright.nvidia.com
           - deploymentpolicies.nodewright.nvidia.com
+          - skyhooks.skyhook.nvidia.com
+          - deploymentpolicies.skyhook.nvidia.com
           - nodereadinessrules.readiness.node.x-k8s.io
   validations:
     - expression: "!('fettle' in dyn(oldObject).spec.names.?categories.orValue([]))"

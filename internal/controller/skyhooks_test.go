@@ -1,0 +1,218 @@
+package controller
+
+import (
+	"fmt"
+	"sync"
+	"testing"
+	"time"
+
+	coordinationv1 "k8s.io/api/coordination/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/backoff"
+	"github.com/fettle-dev/fettle/internal/controller/rollout/takeover"
+	"github.com/fettle-dev/fettle/test/controlplane"
+)
+
+// operatorCRD stands in for the CRD of an early Skyhook operator, which has no status blocked.
+const operatorCRD = `apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata: {name: skyhooks.skyhook.nvidia.com}
+spec:
+  group: skyhook.nvidia.com
+  scope: Cluster
+  names: {plural: skyhooks, kind: Skyhook}
+  versions:
+    - name: v1alpha1
+      served: true
+      storage: true
+      subresources: {status: {}}
+      schema:
+        openAPIV3Schema:
+          type: object
+          properties:
+            spec: {type: object, x-kubernetes-preserve-unknown-fields: true}
+            status:
+              type: object
+              x-kubernetes-preserve-unknown-fields: true
+              properties: {status: {type: string, enum: [unknown, complete, in_progress, erroring]}}
+`
+
+const (
+	rebootingPackage = "packages: {tuning: {version: 1.0.0, image: example.com/a, interrupt: {type: reboot}}}"
+	importCondition  = ` -o jsonpath={.status.conditions[?(@.type=="Imported")]}`
+)
+
+// applySkyhook applies a Skyhook for the pool of the same name. metadata and spec are further fields in YAML flow style.
+func (f *fixture) applySkyhook(t *testing.T, name, metadata, spec string) {
+	t.Helper()
+	f.applyManifest(t, fmt.Sprintf("{apiVersion: skyhook.nvidia.com/v1alpha1, kind: Skyhook, metadata: {name: %s, %s}, spec: {nodeSelectors: {matchLabels: {pool: %[1]s}}, %[3]s}}", name, metadata, spec))
+}
+
+// runOperator renews the leader Lease of NVIDIA's operator until stop is called.
+func (f *fixture) runOperator(t *testing.T) (stop func()) {
+	t.Helper()
+	lease := &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: takeover.LeaseName}, Spec: coordinationv1.LeaseSpec{HolderIdentity: new("skyhook")}}
+	if err := f.Create(t.Context(), lease); err != nil {
+		t.Fatal(err)
+	}
+	var running sync.WaitGroup
+	running.Go(func() {
+		for i := 0; backoff.Sleep(t.Context(), time.Second); i++ {
+			if f.Patch(t.Context(), lease, client.RawPatch(types.MergePatchType, fmt.Appendf(nil, `{"spec":{"leaseTransitions":%d}}`, i))) != nil {
+				return // the Lease was deleted
+			}
+		}
+	})
+	t.Cleanup(running.Wait)
+	return func() { f.kubectl(t, "delete", "lease", takeover.LeaseName, "--namespace=default") }
+}
+
+// TestSkyhooks runs a controller with default settings and its own RBAC permissions.
+func TestSkyhooks(t *testing.T) {
+	t.Parallel()
+	w := newRolloutFixture(t)
+	stop := w.runController(t, testOptions(t))
+	outer := t
+	exists := func(t *testing.T, what string) bool {
+		t.Helper()
+		return w.kubectl(t, "get", what, "--ignore-not-found", "--output=name") != ""
+	}
+
+	t.Run("the legacy label and annotations are obeyed without the CRDs", func(t *testing.T) {
+		w.createPool(outer, "keys", 2)
+		w.kubectl(t, "label", "node", "keys-01", nodewrightv1alpha1.LegacyIgnoreLabel+"=true")
+		w.applyManifest(t, `{apiVersion: nodewright.nvidia.com/v1alpha1, kind: NodeWright, metadata: {name: keys, annotations: {skyhook.nvidia.com/pause: "true"}}, `+
+			"spec: {nodeSelectors: {matchLabels: {pool: keys}}, "+rebootingPackage+"}}")
+		const statuses = `get nodes -l pool=keys -o jsonpath=[{.items[*].metadata.labels.nodewright\.nvidia\.com/status}]`
+		w.waitForKubectl(t, "get nodewright keys", "paused")
+		w.waitForKubectl(t, statuses, "[paused paused]")
+		w.kubectl(t, "annotate", "nodewright", "keys", nodewrightv1alpha1.LegacyPauseAnnotation+"-", nodewrightv1alpha1.LegacyDisableAnnotation+"=true")
+		w.waitForKubectl(t, "get nodewright keys", "disabled")
+		if exists(t, "hostworks") {
+			t.Error("a node was admitted")
+		}
+		w.kubectl(t, "annotate", "nodewright", "keys", "--overwrite", nodewrightv1alpha1.LegacyDisableAnnotation+"=True")
+		w.waitForKubectl(t, "get nodewright keys", "blocked", "1/2")
+		w.waitForKubectl(t, statuses, "[complete blocked]")
+		w.waitForKubectl(t, "get nodewright keys -o jsonpath={.status.conditions}", "NodesIgnored", "SpecWarning", nodewrightv1alpha1.LegacyDisableAnnotation)
+		if exists(t, "hostwork/keys-01") {
+			t.Error("the ignored node was admitted")
+		}
+		w.kubectl(t, "label", "node", "keys-01", "--overwrite", nodewrightv1alpha1.LegacyIgnoreLabel+"=yes")
+		w.waitForKubectl(t, "get nodewright keys -o jsonpath={.status.conditions}", "correct it on keys-01")
+	})
+
+	const state = `{"failing|1.0.0":{"name":"failing","version":"1.0.0","stage":"apply","state":"erroring"}}`
+	t.Run("nothing is imported while the operator runs", func(t *testing.T) {
+		stopOperator := w.runOperator(outer)
+		w.createPool(outer, "old", 1, corev1.Taint{Key: "skyhook.nvidia.com", Value: "runtime-required", Effect: "NoSchedule"})
+		w.kubectl(t, "annotate", "node", "old-00", "skyhook.nvidia.com/nodeState_old="+state, "skyhook.nvidia.com/cordon_old=true")
+		w.kubectl(t, "cordon", "old-00")
+		w.applyManifest(t, operatorCRD)
+		const finalizer = "finalizers: [skyhook.nvidia.com/skyhook]"
+		w.applySkyhook(t, "old", finalizer+", labels: {app.kubernetes.io/instance: git}",
+			`runtimeRequired: true, interruptionBudget: {}, packages: {failing: {name: failing, version: 1.0.0, image: "example.com/a:1.0.0"}}`)
+		w.applySkyhook(t, "leaving", finalizer, rebootingPackage)
+		w.kubectl(t, "delete", "skyhook", "leaving", "--wait=false")
+		w.waitForKubectl(t, "get events --field-selector=involvedObject.kind=Skyhook,involvedObject.name=old", takeover.ForeignController)
+		if got := w.kubectl(t, "get", "skyhooks", "--output=jsonpath={.items[*].metadata.finalizers[0]}{.items[*].status}"); exists(t, "nodewright/old") ||
+			got != nodewrightv1alpha1.LegacyFinalizer+" "+nodewrightv1alpha1.LegacyFinalizer {
+			t.Errorf("a Skyhook was imported or changed; their finalizers and status: %s", got)
+		}
+		stopOperator()
+	})
+
+	t.Run("a failed node keeps its state and stays closed to pods until it is complete", func(t *testing.T) {
+		w.waitForKubectl(t, "get skyhook old -o jsonpath={.status.status},{.status.nodesInProgress},[{.metadata.finalizers}]", "erroring,1,[]")
+		w.waitForKubectl(t, "get hostwork old-00 -o jsonpath={.spec.work[0].adopted}", state)
+		if n := w.getNode(t, "old-00"); !n.Spec.Unschedulable || taintsOf(n) == "" {
+			t.Errorf("the failed node was released: %+v", n.Spec)
+		}
+		w.waitForKubectl(t, "get nodewright old -o jsonpath=[{.metadata.labels}]", "[]")
+		w.createOperation(t, "old", "action: Retry, package: failing")
+		w.kubectl(t, "wait", "--for=condition=Ready", "--timeout=4m", "skyhook/old")
+		w.eventually(t, "the node is released", func() (bool, string) {
+			n := w.getNode(t, "old-00")
+			return !n.Spec.Unschedulable && taintsOf(n) == "" && n.Annotations["skyhook.nvidia.com/cordon_old"] == "", describe([]*corev1.Node{n})
+		})
+	})
+
+	t.Run("a Skyhook that was being deleted is released and not imported", func(t *testing.T) {
+		w.waitForKubectl(t, "get events --field-selector=involvedObject.name=leaving", "NotUninstalled")
+		if exists(t, "skyhook/leaving") || exists(t, "nodewright/leaving") {
+			t.Error("the Skyhook or a NodeWright exists")
+		}
+	})
+
+	t.Run("an unknown field is rejected and delays only later priorities", func(t *testing.T) {
+		w.applySkyhook(t, "typo", "", "priority: 10, nodeSelector: {}, "+rebootingPackage)
+		w.applySkyhook(t, "equal", "", "priority: 10, "+rebootingPackage)
+		w.applySkyhook(t, "later", "", "priority: 20, "+rebootingPackage)
+		w.waitForKubectl(t, "get skyhook typo"+importCondition, "ImportRejected", "spec.nodeSelector")
+		w.waitForKubectl(t, "get skyhook later"+importCondition, "ImportWaiting", "Skyhook typo")
+		w.waitForKubectl(t, "get skyhook equal"+importCondition, `"status":"True"`)
+		w.applySkyhook(t, "typo", "", "priority: 10, "+rebootingPackage)
+		w.waitForKubectl(t, "get nodewright typo later", "later")
+	})
+
+	t.Run("deleting the CRD keeps the NodeWrights and Fettle's CRDs can follow", func(t *testing.T) {
+		w.kubectl(t, "delete", "crd", "skyhooks.skyhook.nvidia.com")
+		if err := w.ControlPlane.Apply(t.Context(), "../../deploy/skyhook"); err != nil {
+			t.Fatal(err)
+		}
+		w.createPool(outer, "new", 1)
+		w.applyManifest(t, "{apiVersion: skyhook.nvidia.com/v1alpha1, kind: DeploymentPolicy, metadata: {name: careful}, spec: {default: {budget: {count: 1}, strategy: {fixed: {}}}}}")
+		w.applySkyhook(t, "new", "", `deploymentPolicy: careful, interruptionBudget: {}, pause: false, packages: {tuning: {name: tuning, version: 1.0.0, image: "example.com/a:1.0.0"}}`)
+		w.waitForKubectl(t, "get skyhook new", "complete", "1/1", "careful Imported")
+		w.waitForKubectl(t, "get nodewright old -o jsonpath=[{.metadata.deletionTimestamp}]", "[]")
+		w.kubectl(t, "patch", "deploymentpolicy.skyhook.nvidia.com", "careful", "--type=merge", `--patch={"spec":{"default":{"budget":{"count":2}}}}`)
+		w.waitForKubectl(t, "get deploymentpolicy.nodewright.nvidia.com careful -o jsonpath=[{.spec.default.budget.count}]", "[2]")
+	})
+
+	t.Run("a pause applies although the edit beside it is rejected", func(t *testing.T) {
+		const paused = `annotations: {skyhook.nvidia.com/pause: "true"}`
+		w.applySkyhook(t, "new", paused, `packages: {tuning: {version: 2.0.0, image: "example.com/a:latest"}}`)
+		w.waitForKubectl(t, "get skyhook new", "blocked", "EditRejected")
+		w.waitForKubectl(t, "get nodewright new", "paused", "tuning:1.0.0")
+		w.applySkyhook(t, "new", "", "packages: {tuning: {version: 2.0.0, image: example.com/a}}")
+		w.waitForKubectl(t, "get skyhook new", "complete", "tuning:2.0.0 Imported")
+	})
+
+	t.Run("a NodeWright of the user is not overwritten", func(t *testing.T) {
+		w.applySkyhook(t, "keys", "", "packages: {other: {version: 2.0.0, image: example.com/a}}")
+		w.kubectl(t, "patch", "nodewright", "new", "--type=merge", `--patch={"spec":{"priority":7}}`)
+		w.applySkyhook(t, "new", "", "packages: {tuning: {version: 3.0.0, image: example.com/a}}")
+		w.waitForKubectl(t, "get skyhook keys", "blocked", "NameTaken")
+		w.waitForKubectl(t, "get skyhook new"+importCondition, `"observedGeneration":4`, "Superseded")
+		w.waitForKubectl(t, "get nodewright keys new -o jsonpath=[{.items[*].spec.packages.*.version}]", "[1.0.0 2.0.0]")
+	})
+
+	t.Run("after a restart a deleted NodeWright stays deleted and nothing else is written", func(t *testing.T) {
+		w.applySkyhook(t, "steady", "", rebootingPackage)
+		w.waitForKubectl(t, "get skyhook steady", "complete")
+		w.kubectl(t, "delete", "nodewright", "new")
+		w.waitForKubectl(t, "get skyhook new", "NodeWrightDeleted")
+		stop()
+		mark, err := w.Mark()
+		if err != nil {
+			t.Fatal(err)
+		}
+		w.runController(outer, testOptions(outer))
+		w.applySkyhook(t, "witness", "", rebootingPackage)
+		w.waitForKubectl(t, "get skyhook witness", "complete")
+		requests, err := w.RequestsSince(mark)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if writes := writesOf(requests).Where(func(r controlplane.Request) bool {
+			return (r.Resource == "skyhooks" || r.Resource == "deploymentpolicies" || r.Resource == "nodewrights" && r.Subresource == "") && r.Name != "witness"
+		}); len(writes) > 0 || exists(t, "nodewright/new") {
+			t.Errorf("the NodeWright exists again, or the new leader wrote:\n%s", writes)
+		}
+	})
+}
