@@ -23,9 +23,14 @@ func TestRejectsInvalidValues(t *testing.T) {
 		"exampleRules.enable=true":           "enable",
 		"image.registry=https://example.com": "registry",
 		"agent.conditionPrefixes={a'b/}":     "conditionPrefixes",
-		"newNodes.method=both":               "method",
-		"controller.replicas=two":            "replicas",
-		"packages.runtimeRequiredTaint=a=b":  "runtimeRequiredTaint",
+		"packagePolicy.enabled=true":         "packagePolicy.allow",
+		"packagePolicy.allow.a.images={a}":   "subjects",
+		"packagePolicy.deny[0].image={a}":    "image",
+		"packagePolicy.allow.a.subjects[0].kind=ServiceAccount,packagePolicy.allow.a.subjects[0].name=a": "namespace",
+		"packagePolicy.enabled=true,packagePolicy.deny[0].images={a)|(b}":                                "a)|(b",
+		"newNodes.method=both":              "method",
+		"controller.replicas=two":           "replicas",
+		"packages.runtimeRequiredTaint=a=b": "runtimeRequiredTaint",
 	} {
 		if out, err := render(t, "--set="+value); err == nil || !strings.Contains(out, named) {
 			t.Errorf("--set %s: error %v, want one that names %s:\n%.500s", value, err, named, out)
@@ -43,11 +48,13 @@ func TestOtherWaysToInstall(t *testing.T) {
 	c.expect(t, "deployments,daemonsets", "{.items[*].metadata.name}", "controller controller-standby nodeagent")
 
 	for name, tc := range map[string]struct{ flag, want string }{
-		"GPUs on every node":   {"--set-json=gpu.nodeLabels=[]", "hostPID: true"},
-		"the host network":     {"--set=controller.hostNetwork=true", "maxSurge: 0"},
-		"no node selector":     {"--set=agent.nodeSelector=null", "kind: DaemonSet"},
-		"OpenShift":            {"--api-versions=security.openshift.io/v1", "system:openshift:scc:privileged"},
-		"a subset of the pool": {"--set=agent.nodeSelector.pool=gpu", "matchLabels:\n      pool: gpu"},
+		"GPUs on every node":         {"--set-json=gpu.nodeLabels=[]", "hostPID: true"},
+		"the host network":           {"--set=controller.hostNetwork=true", "maxSurge: 0"},
+		"the Skyhook CRDs":           {"--set=crds.skyhook=true", "name: skyhooks.skyhook.nvidia.com"},
+		"values of an earlier chart": {"--set=packagePolicy=null", "kind: DaemonSet"},
+		"no node selector":           {"--set=agent.nodeSelector=null", "kind: DaemonSet"},
+		"OpenShift":                  {"--api-versions=security.openshift.io/v1", "system:openshift:scc:privileged"},
+		"a subset of the pool":       {"--set=agent.nodeSelector.pool=gpu", "matchLabels:\n      pool: gpu"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			out, err := render(t, tc.flag)

@@ -83,3 +83,42 @@ metadata:
 spec:
   policyName: foreign-leases.fettle.dev
   validationActions: [Deny]
+---
+# Only the value "true" pauses or disables a NodeWright, or excludes a node. This policy rejects nothing. It makes kubectl print a
+# warning when a user sets another value.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: mistyped-values.fettle.dev
+  labels: {app.kubernetes.io/name: controller, app.kubernetes.io/part-of: fettle}
+spec:
+  failurePolicy: Ignore
+  matchConstraints:
+    resourceRules:
+      - {apiGroups: [""], apiVersions: [v1], resources: [nodes], operations: [CREATE, UPDATE]}
+      - {apiGroups: [nodewright.nvidia.com], apiVersions: [v1alpha1], resources: [nodewrights], operations: [CREATE, UPDATE]}
+      - {apiGroups: [skyhook.nvidia.com], apiVersions: [v1alpha1], resources: [skyhooks], operations: [CREATE, UPDATE]}
+  variables:
+    - name: field
+      expression: "request.resource.resource == 'nodes' ? 'labels' : 'annotations'"
+    - name: values
+      expression: dyn(object).metadata[?variables.field].orValue({})
+    - name: mistyped
+      expression: >-
+        (variables.field == 'labels' ? ['nodewright.nvidia.com/ignore', 'skyhook.nvidia.com/ignore']
+          : ['nodewright.nvidia.com/pause', 'nodewright.nvidia.com/disable', 'skyhook.nvidia.com/pause', 'skyhook.nvidia.com/disable'])
+        .filter(k, k in variables.values && !(variables.values[k] in ['true', 'false'])
+          && (request.operation == 'CREATE' || dyn(oldObject).metadata[?variables.field][?k].orValue('true') != variables.values[k]))
+  validations:
+    - expression: size(variables.mistyped) == 0
+      messageExpression: >-
+        variables.mistyped[0] + ' has no effect with this value; write "true" in lower case'
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: mistyped-values.fettle.dev
+  labels: {app.kubernetes.io/name: controller, app.kubernetes.io/part-of: fettle}
+spec:
+  policyName: mistyped-values.fettle.dev
+  validationActions: [Warn]
