@@ -12,6 +12,8 @@ import (
 	"syscall"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/fettle-dev/fettle/internal/script"
 )
 
 // launcherName is argv[0] of the process that executes a command.
@@ -35,14 +37,28 @@ func runLauncher() int {
 	dir, argv := os.Args[1], os.Args[2:]
 	failed := execFailure{Op: opEnter, Errno: errnoOf(os.Chdir(dir))}
 	if failed.Errno == 0 {
-		path, err := exec.LookPath(argv[0])
-		if err == nil {
-			err = syscall.Exec(path, argv, os.Environ())
-		}
-		failed = execFailure{Op: opExecute, Errno: errnoOf(err)}
+		failed = execute(argv, script.View{Dir: dir, Path: os.Getenv("PATH")}, report)
 	}
 	failed.write(report)
 	return 127
+}
+
+// execute replaces this process with a command, or returns why it could not. It reports a flawed script in advance,
+// because execve succeeds if env or the interpreter is what rejects the script.
+func execute(argv []string, view script.View, report io.Writer) execFailure {
+	path, err := exec.LookPath(argv[0])
+	if err != nil {
+		return execFailure{Op: opExecute, Errno: errnoOf(err)}
+	}
+	if flaw := view.Explain(path, nil); flaw != nil {
+		execFailure{Op: opInterpret, Errno: syscall.ENOEXEC, Cause: flaw.Error()}.write(report)
+	}
+	err = syscall.Exec(path, argv, os.Environ())
+	failed := execFailure{Op: opExecute, Errno: errnoOf(err)}
+	if flaw := view.Explain(path, err); flaw != nil {
+		failed.Cause = flaw.Error()
+	}
+	return failed
 }
 
 // startedMarker is the start of every report. If it is missing, the launcher died before it ran, because the Go runtime
@@ -52,13 +68,26 @@ const startedMarker = "begun "
 const (
 	opEnter   = "enter"
 	opExecute = "execute"
+	// opInterpret is reported before the command runs, and counts only if it then exits with an error.
+	opInterpret = "interpret"
 )
 
 // execFailure describes why a command could not be executed.
 type execFailure struct {
 	Op    string
 	Errno syscall.Errno
+	// Cause, if set, is a more precise message than that of Errno.
+	Cause string
 }
+
+// explainedError replaces the message of an error.
+type explainedError struct {
+	error
+	message string
+}
+
+func (e explainedError) Error() string { return e.message }
+func (e explainedError) Unwrap() error { return e.error }
 
 func errnoOf(err error) syscall.Errno {
 	var errno syscall.Errno
@@ -74,7 +103,8 @@ func errnoOf(err error) syscall.Errno {
 	}
 }
 
-func (f execFailure) write(w io.Writer) { fmt.Fprintf(w, "%s %d", f.Op, int(f.Errno)) }
+// write adds a line to the report. The last line counts.
+func (f execFailure) write(w io.Writer) { fmt.Fprintf(w, "\n%s %d %q", f.Op, int(f.Errno), f.Cause) }
 
 // readFailure returns why an exited launcher did not execute its command: an *fs.PathError or ErrNoProcess. It returns
 // nil if the command was executed.
@@ -87,12 +117,19 @@ func readFailure(status int, report string, s Spec) error {
 		return ErrNoProcess
 	}
 	var f execFailure
-	if n, _ := fmt.Sscanf(rest, "%s %d", &f.Op, &f.Errno); n != 2 {
+	if n, _ := fmt.Sscanf(rest[strings.LastIndexByte(rest, '\n')+1:], "%s %d %q", &f.Op, &f.Errno, &f.Cause); n < 2 {
+		return nil
+	}
+	if f.Op == opInterpret && status == 1 { // some interpreters accept CRLF, and 1 is then the command's own result
 		return nil
 	}
 	path := s.Argv[0]
 	if f.Op == opEnter {
 		path = s.dir()
 	}
-	return &fs.PathError{Op: f.Op, Path: path, Err: f.Errno}
+	err := &fs.PathError{Op: f.Op, Path: path, Err: f.Errno}
+	if f.Cause != "" {
+		return explainedError{err, f.Cause}
+	}
+	return err
 }

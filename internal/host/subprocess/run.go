@@ -75,7 +75,7 @@ func (s Spec) environment() []string {
 
 // Outcome is the result of running a command.
 type Outcome struct {
-	// Err is set if the command was not executed. It is an *fs.PathError (for example with ENOENT, EACCES or ENOEXEC)
+	// Err is set if the command was not executed. It wraps an *fs.PathError (for example with ENOENT, EACCES or ENOEXEC)
 	// if the command is the cause. Any other error, such as ErrNoProcess, means that no process could be started.
 	Err error
 	// Exit is the exit status, or -1 if the command was killed by a signal or has not exited.

@@ -83,6 +83,30 @@ func TestExecResults(t *testing.T) {
 	}
 }
 
+func TestExecNamesTheFlawOfAScript(t *testing.T) {
+	for _, tc := range []struct{ name, content, reason, message string }{
+		{"CRLF", "#!/bin/sh\r\necho ok\r\n", custom.ExecNotRunnable, "check.sh has Windows (CRLF) line endings"},
+		{"CRLF after an option", "#!/bin/sh -e\r\n", custom.ExecNotRunnable, "CRLF"},
+		{"CRLF through env", "#!/usr/bin/env sh\r\n", custom.ExecNotRunnable, "CRLF"},
+		{"BOM", "\ufeff#!/bin/sh\n", custom.ExecNotRunnable, "byte order mark"},
+		{"missing interpreter", "#!/no/such/shell\n", custom.ExecNotRunnable, `"/no/such/shell"`},
+		{"missing interpreter through env", "#!/usr/bin/env no-such-shell\n", custom.ExecNotRunnable, `"no-such-shell", which is not in PATH`},
+		{"no interpreter", "echo ok\n", custom.ExecNotRunnable, "does not name an interpreter"},
+		{"a command of the script is missing", "#!/usr/bin/env sh\nno-such-tool\n", custom.ExecUnknown, "no-such-tool"},
+		{"CRLF that does no harm", "#!/usr/bin/env -S sh -c 'echo broken; exit 1' \r\n", custom.ExecFailed, "broken"},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			file := filepath.Join(t.TempDir(), "check.sh")
+			if err := os.WriteFile(file, []byte(tc.content), 0o755); err != nil {
+				t.Fatal(err)
+			}
+			if got := runProbe(t, newExecProbe(t, file)); got.Reason != tc.reason || !strings.Contains(got.Message, tc.message) {
+				t.Errorf("got %+v, want %s with %q", got, tc.reason, tc.message)
+			}
+		})
+	}
+}
+
 func sh(script string) []string { return []string{"/bin/sh", "-c", script} }
 
 func TestExecTruncatesLongOutput(t *testing.T) {
