@@ -290,6 +290,8 @@ func TestFilesCountOnlyForTheirOwnPackage(t *testing.T) {
 	tuning := newCopy("nvidia-tuning", "1.2.3", 4, nil)
 	twin, peer := newCopy("twin", "1.2.3", 4, nil), newCopy("peer", "1.0.0", 4, nil)
 	twin.Config = tuning.Config
+	older := newCopy("nvidia-tuning", "1.0.0", 3, nil)
+	older.Config = tuning.Config // its config.json has the version 1.2.3 too
 	configured := tuning
 	configured.Config = []byte(strings.ReplaceAll(string(tuning.Config), `"apply`, `"config`))
 	rebootedBy := func(c adopt.Copy) map[string][]string {
@@ -306,6 +308,10 @@ func TestFilesCountOnlyForTheirOwnPackage(t *testing.T) {
 		{"shared history, the other package rebooted", []adopt.Copy{tuning, twin}, rebootedBy(twin), stages.Apply},
 		{"shared history, this package rebooted", []adopt.Copy{tuning, twin}, rebootedBy(tuning), stages.PostInterrupt},
 		{"another package rebooted, config step flags missing", []adopt.Copy{configured, peer}, rebootedBy(peer), stages.Config},
+		{"shared history of an older version", []adopt.Copy{older, twin}, nil, stages.Apply},
+		{"shared history of an older version that rebooted", []adopt.Copy{older, twin}, rebootedBy(older), stages.Upgrade},
+		{"two tags with one version in config.json", []adopt.Copy{tuning, older}, nil, stages.Upgrade},
+		{"two tags with one version in config.json, the newer rebooted", []adopt.Copy{tuning, older}, rebootedBy(tuning), stages.PostInterrupt},
 		{"later attempt with another version", []adopt.Copy{newCopy("nvidia-tuning", "2.0.0", 5, nil), tuning}, nil, stages.Apply},
 	} {
 		t.Run(tc.name, func(t *testing.T) {

@@ -21,7 +21,7 @@ func (a *adoption) adoptFromFiles(p stages.Package) {
 		problems = append(problems, version+": "+fmt.Sprintf(why, args...))
 	}
 	seen := map[string]bool{}
-	for _, c := range a.host.Copies {
+	for i, c := range a.host.Copies {
 		version := c.Resource.Version
 		if c.Resource.Package != p.Name || seen[version] {
 			continue
@@ -41,15 +41,21 @@ func (a *adoption) adoptFromFiles(p stages.Package) {
 			addProblem(version, "the history of %s ends with %s", config.Name, history.Current)
 			continue
 		}
+		found := p
+		found.Version = version
+		proven := a.interrupted(found, false) // only a package that was applied runs its interrupt
+		if older := sameVersionInConfig(c, config, a.host.Copies[i+1:]); older != "" && !proven {
+			addProblem(version, "the entry %s in the history of %s may belong to version %s", config.Version, config.Name, older)
+			continue
+		}
 		why := fmt.Sprintf("the history of %s contains %s", config.Name, config.Version)
 		other := a.sharesHistory(p.Name, config.Name)
 		switch {
-		case version != p.Version:
-		case len(problems) > 0:
+		case version == p.Version && len(problems) > 0:
 			a.accept(stages.Record{Name: p.Name, Version: version, Stage: stages.Apply, State: stages.InProgress, Fresh: true, InterruptPending: p.Interrupt != nil},
 				why+", but a later attempt with another version may have reverted it, so apply runs again")
 			return
-		case other != "" && !a.interrupted(p, false):
+		case other != "" && !proven:
 			a.reject(p.Name, p.Version, "%s, but package %s shares that history, so the entry may not belong to this package", why, other)
 			return
 		}
@@ -68,6 +74,20 @@ func (a *adoption) sharesHistory(name, imageName string) string {
 	for _, c := range a.host.Copies {
 		if config, err := format.Parse(format.ConfigFile, c.Config); err == nil && c.Resource.Package != name && config.Name == imageName {
 			return c.Resource.Package
+		}
+	}
+	return ""
+}
+
+// sameVersionInConfig returns another version of a package among copies whose config.json has the same name and version
+// as that of c, or "". The history cannot distinguish the two.
+func sameVersionInConfig(c Copy, config *format.Package, copies []Copy) string {
+	for _, other := range copies {
+		if other.Resource.Package != c.Resource.Package || other.Resource.Version == c.Resource.Version {
+			continue
+		}
+		if its, err := format.Parse(format.ConfigFile, other.Config); err == nil && its.Name == config.Name && its.Version == config.Version {
+			return other.Resource.Version
 		}
 	}
 	return ""
