@@ -16,9 +16,10 @@ import (
 
 // newWorker creates the worker that applies packages to the host. p.env must be set.
 func (p *components) newWorker(host *hostfs.Root, is fettlev1alpha1.HostAgent, key *sealing.Key) *work.Worker {
+	source := sourceOf(p.o, host)
 	o := work.Options{
 		Config: p.o.Config.Work, Node: p.o.NodeName, Version: is.Version, Boot: is.BootID, Host: host, Systemd: p.env.Systemd,
-		Joined: !sourceOf(p.o, host).Standalone(), IgnoredChecks: []string{selfcheck.WorkCheck}, Log: p.o.Log,
+		Joined: !source.Standalone(), APIServer: source.Address, IgnoredChecks: []string{selfcheck.WorkCheck}, Log: p.o.Log,
 		RunCheck: func(check string) { p.health.scheduler.Trigger(check) },
 		OnChange: func() {
 			p.statusStore.Changed()

@@ -5,6 +5,7 @@ import (
 	"path"
 	"regexp"
 	"slices"
+	"strings"
 )
 
 // Command is one command of an interrupt, run on the host.
@@ -14,6 +15,9 @@ type Command struct {
 	Argv []string
 	// Service is the full name of the unit that must be up afterwards, or empty.
 	Service string
+	// Pattern is set instead of Service if the command restarts all units that match it. Validation rejects patterns,
+	// but work that an earlier release accepted may have them.
+	Pattern string
 }
 
 // Commands returns the commands of an interrupt that restarts services, in order. A reboot has none, because it is
@@ -23,7 +27,11 @@ func Commands(kind string, services []string) []Command {
 	case "service":
 		all := []Command{{Name: "service_restart_0", Argv: []string{"systemctl", "daemon-reload"}}}
 		for i, service := range services {
-			all = append(all, Command{Name: fmt.Sprintf("service_restart_%d", i+1), Argv: []string{"systemctl", "restart", service}, Service: unitOf(service)})
+			c := Command{Name: fmt.Sprintf("service_restart_%d", i+1), Argv: []string{"systemctl", "restart", service}, Service: unitOf(service)}
+			if strings.ContainsAny(service, "*?[") {
+				c.Pattern = service
+			}
+			all = append(all, c)
 		}
 		return all
 	case "restartAllServices":

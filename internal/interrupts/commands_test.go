@@ -19,7 +19,7 @@ func TestCommandsResolveUnitNames(t *testing.T) {
 		"/scratch":           "",
 	} {
 		c := interrupts.Commands("service", []string{service})[1]
-		if c.Service != unit || !slices.Equal(c.Argv, []string{"systemctl", "restart", service}) {
+		if c.Service != unit || (c.Pattern == service) != (service == "nvidia-*") || !slices.Equal(c.Argv, []string{"systemctl", "restart", service}) {
 			t.Errorf("%s: %+v", service, c)
 		}
 	}

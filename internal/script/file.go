@@ -36,7 +36,7 @@ func (v View) Explain(name string, execErr error) error {
 	switch {
 	case problem != nil && (problem.Kind != NoShebang || errors.Is(execErr, syscall.ENOEXEC)): // binfmt_misc runs other formats
 		return fmt.Errorf("%s %w", name, problem)
-	case IsBinary(head) && errors.Is(execErr, syscall.ENOENT):
+	case IsBinary(head) && errors.Is(execErr, syscall.ENOENT) && v.exists(v.Dir): // a failed chdir has the same error
 		return fmt.Errorf("%s needs a dynamic loader (ELF interpreter) that does not exist; link it statically or for this system's C library", name)
 	case IsBinary(head) && errors.Is(execErr, syscall.ENOEXEC):
 		return fmt.Errorf("%s is damaged or was built for another CPU architecture", name)

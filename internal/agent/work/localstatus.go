@@ -211,7 +211,7 @@ func fillProgress(out *server.Package, r stages.Record, p runner.Progress) {
 func explainPackage(out *server.Package, p runner.Progress) {
 	last := p.Notes[out.Name]
 	if out.Done {
-		if last.Reason == runner.PropertiesUnknown {
+		if last.IsWarning() {
 			out.Reason, out.Message = last.Reason, last.Message
 		}
 		return

@@ -16,6 +16,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/agent/work/plandir"
 	"github.com/fettle-dev/fettle/internal/host/systemd"
 	"github.com/fettle-dev/fettle/internal/nodewright"
+	"github.com/fettle-dev/fettle/internal/packages/format"
 	"github.com/fettle-dev/fettle/internal/packages/image"
 	"github.com/fettle-dev/fettle/internal/packages/runner"
 	"github.com/fettle-dev/fettle/internal/statefile"
@@ -38,6 +39,8 @@ type runnerEnv struct {
 	watching, ready, started bool
 	// submitted has the work last passed to the runner, by NodeWright.
 	submitted map[string]runner.Work
+	// serviceEnv has the last known address of the API server.
+	serviceEnv map[string]string
 
 	wg   sync.WaitGroup
 	stop context.CancelFunc
@@ -297,6 +300,19 @@ func queryUserspace(ctx context.Context, bus *systemd.Bus) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, systemdTimeout)
 	defer cancel()
 	return bus.UserspaceID(ctx)
+}
+
+// facts describes the host for package plan. It keeps the API server's address while a kubeconfig is being rewritten.
+func (s *runnerEnv) facts() plan.Facts {
+	o := s.w.o
+	if o.Joined && o.APIServer != nil {
+		if env := format.ServiceEnv(o.APIServer()); env != nil {
+			s.serviceEnv = env
+		}
+	}
+	facts := Facts(o.Config, o.Node)
+	facts.ServiceEnv = s.serviceEnv
+	return facts
 }
 
 // progress returns the progress of a NodeWright for package plan. It is called once the plan source is watched. The

@@ -19,7 +19,7 @@ func (w *Worker) submitPlan() stopCause {
 		done := w.env.runner.Progress(n.Name).Complete
 		w.gate.evaluate(n.Name, done, w.o.Config.HealthLimit, append(slices.Clone(w.o.IgnoredChecks), w.o.Config.HealthIgnore...), now)
 	}
-	hostPlan, err := w.env.plans.Plan(Facts(w.o.Config, w.o.Node), Defaults(w.o.Config, w.o.Version))
+	hostPlan, err := w.env.plans.Plan(w.env.facts(), Defaults(w.o.Config, w.o.Version))
 	if err != nil {
 		return blocked(StateUnusable, err)
 	}

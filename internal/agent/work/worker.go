@@ -26,6 +26,8 @@ type Options struct {
 	Systemd *systemd.Bus
 	// Joined is true if a cluster manages the host's work. The desired state then arrives through SetHostWork.
 	Joined bool
+	// APIServer returns the address of the cluster's API server, or empty strings if it is unknown. It may be nil.
+	APIServer func() (host, port string)
 	// Key decrypts values that are sealed to this agent. It may be nil.
 	Key plan.Opener
 	// OnStatusChange is called when the result of Status changes. It must not block.

@@ -32,6 +32,10 @@ type Service struct {
 	CPUWeight uint64
 	// MemoryMax is the memory limit and MemoryLow the protected amount, in bytes.
 	MemoryMax, MemoryLow uint64
+	// TasksMax limits the number of processes and threads. Zero means systemd's default.
+	TasksMax uint64
+	// Rlimits replace systemd's default resource limits.
+	Rlimits Rlimits
 
 	// extraProperties is set only by tests.
 	extraProperties []dbus.Property
@@ -75,6 +79,7 @@ func (s Service) properties() []dbus.Property {
 		{"CPUWeight", s.CPUWeight},
 		{"MemoryMax", s.MemoryMax},
 		{"MemoryLow", s.MemoryLow},
+		{"TasksMax", s.TasksMax},
 	} {
 		if limit.is > 0 {
 			all = append(all, property(limit.name, limit.is))
@@ -83,7 +88,7 @@ func (s Service) properties() []dbus.Property {
 	if s.Slice != "" {
 		all = append(all, dbus.PropSlice(s.Slice))
 	}
-	return append(all, s.extraProperties...)
+	return slices.Concat(all, s.Rlimits.properties(), s.extraProperties)
 }
 
 // escapeDollars prevents systemd from expanding $NAME in arguments, which it does even without a shell.

@@ -29,7 +29,7 @@ func conformsInRoots(t *testing.T, c fixture) {
 	}}.build(t, c.host)
 	p := c.runToEnd(t, singlePackageWork(c.name, file, 1, stages.Package{Name: "rooted"}, runner.Package{}))
 	dir := filepath.Join(format.DefaultRoot, c.name, c.packagePath("rooted", "1.0.0", 1, ""))
-	assertEqual(t, "roots", c.lines("seen"), []string{"host||" + dir + "|", "image|the image|/root" + dir + "|yes"})
+	assertEqual(t, "roots", c.lines("seen"), []string{"host||" + dir + "||machine", "image|the image|/root" + dir + "|yes|machine"})
 	if !p.Complete {
 		t.Errorf("%+v", p.Notes)
 	}

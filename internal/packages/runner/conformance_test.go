@@ -98,6 +98,11 @@ func TestConformance(t *testing.T) {
 		{"node state", conformsInNodeState},
 		{"logs", conformsInLogs},
 		{"history", conformsInHistory},
+		{"process", conformsInProcess},
+		{"runtimes", conformsInRuntimeLimits},
+		{"image files", conformsInImageFiles},
+		{"scripts", conformsInScriptErrors},
+		{"patterns", conformsInPatterns},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			name := "c" + strings.ToLower(regexp.MustCompile(`[^A-Za-z0-9]+`).ReplaceAllString(tc.name, "-"))
@@ -201,8 +206,12 @@ func conformsInEnvironment(t *testing.T, c fixture) {
 		Env: map[string]string{"OF_PACKAGE": "p q", "BOTH": "package", "LANG": "de_DE.UTF-8"}, ConfigMap: map[string]string{"apply.sh": "env | grep -v -e ^PWD= -e ^SHLVL= -e ^_= -e ^OLDPWD= | sort > $SKYHOOK_ROOT_DIR/env"},
 	}))
 	dir := filepath.Join(format.DefaultRoot, c.name, c.packagePath("environment", "1.0.0", 4, ""))
+	hostname, err := os.Hostname()
+	if err != nil {
+		t.Fatal(err)
+	}
 	want := []string{
-		"BOTH=step", "COPY_RESOLV=false", "HOME=/root", "LANG=de_DE.UTF-8", "OF_PACKAGE=p q", "OF_STEP=s",
+		"BOTH=step", "COPY_RESOLV=false", "HOME=/root", "HOSTNAME=" + hostname, "LANG=de_DE.UTF-8", "OF_PACKAGE=p q", "OF_STEP=s",
 		"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin",
 		"SKYHOOK_DIR=" + dir, "SKYHOOK_LOG_DIR=" + filepath.Join(format.DefaultLogs, c.name), "SKYHOOK_NODE_ORDER=7",
 		"SKYHOOK_RESOURCE_ID=" + c.name + "-" + uid + "-4_environment_1.0.0", "SKYHOOK_ROOT_DIR=" + filepath.Join(format.DefaultRoot, c.name),

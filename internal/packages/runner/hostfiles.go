@@ -3,7 +3,6 @@ package runner
 import (
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"maps"
 	"os"
@@ -80,9 +79,9 @@ func (h hostFiles) remove(p string) error {
 	return statefile.Remove(at)
 }
 
-// writePackageDir prepares the directory in which the steps expect the package. It copies the image's files once, and
-// writes the configuration and node metadata at every stage. Files that steps wrote there are kept. Configuration files
-// that are no longer in the plan are removed.
+// writePackageDir prepares the directory in which the steps expect the package. It restores the image's files, and
+// writes the configuration and node metadata. Files that steps added are kept. Configuration files that are no longer in
+// the plan are removed.
 func (s *execution) writePackageDir(dir string, resource format.Resource) error {
 	if err := s.storeCopy(packageCopy{Resource: resource, Digest: s.unpacked.Digest, Pinned: s.unpacked.Pinned, Repository: s.work.Packages[s.task.Name].Image.Repository}); err != nil {
 		return err
@@ -91,10 +90,18 @@ func (s *execution) writePackageDir(dir string, resource format.Resource) error 
 	if err != nil {
 		return err
 	}
+	policy := restoreChanged
 	if digest != s.unpacked.Digest {
-		if err := s.copyImage(dir, oldKeys); err != nil {
-			return fmt.Errorf("copy package to the host: %w", err)
+		policy = replaceAll
+	}
+	if err := s.copyImage(dir, policy); err != nil {
+		return fmt.Errorf("copy package to the host: %w", err)
+	}
+	if policy == replaceAll {
+		if err := s.writeCopyMarker(dir, oldKeys); err != nil {
+			return fmt.Errorf("write package directory marker: %w", err)
 		}
+		s.reached(Marked)
 	}
 	if err := s.writeConfig(dir, oldKeys); err != nil {
 		return fmt.Errorf("write package configuration: %w", err)
@@ -125,9 +132,8 @@ func (s *execution) writeCopyMarker(dir string, keys []string) error {
 	return s.files.writeDurable(path.Join(dir, copyMarkerFile), []byte(strings.Join(append([]string{s.unpacked.Digest}, keys...), "\n")))
 }
 
-// copyImage copies the package from the image and writes the marker, which keeps the list of existing configuration
-// files.
-func (s *execution) copyImage(dir string, keys []string) error {
+// copyImage copies the package from the image, and syncs what it has changed.
+func (s *execution) copyImage(dir string, policy copyPolicy) error {
 	to, err := s.files.resolve(dir)
 	if err != nil {
 		return err
@@ -135,17 +141,14 @@ func (s *execution) copyImage(dir string, keys []string) error {
 	if err := statefile.MkdirAll(filepath.Dir(to), 0o755); err != nil {
 		return err
 	}
-	if err := copyTree(filepath.Join(s.unpacked.Root, format.ImageDir), to); err != nil {
+	changed, err := copyTree(filepath.Join(s.unpacked.Root, format.ImageDir), to, policy)
+	if err != nil || !changed && policy != replaceAll { // an interrupted first copy may have written everything without syncing
 		return err
 	}
 	if err := syncFileSystem(to); err != nil {
 		return err
 	}
 	s.reached(Copied)
-	if err := s.writeCopyMarker(dir, keys); err != nil {
-		return err
-	}
-	s.reached(Marked)
 	return nil
 }
 
@@ -200,69 +203,6 @@ func syncFileSystem(dir string) error {
 	}
 	defer f.Close()
 	return unix.Syncfs(int(f.Fd()))
-}
-
-// copyTree copies files, directories and symlinks, overwriting existing ones.
-func copyTree(from, to string) error {
-	return filepath.WalkDir(from, func(p string, d fs.DirEntry, err error) error {
-		if err != nil {
-			return err
-		}
-		rel, err := filepath.Rel(from, p)
-		if err != nil {
-			return err
-		}
-		info, err := d.Info()
-		if err != nil {
-			return err
-		}
-		return copyEntry(p, filepath.Join(to, rel), info)
-	})
-}
-
-func copyEntry(from, to string, info fs.FileInfo) error {
-	if prev, err := os.Lstat(to); err == nil && prev.Mode().Type() != info.Mode().Type() {
-		if err := os.RemoveAll(to); err != nil {
-			return err
-		}
-	}
-	switch info.Mode().Type() {
-	case fs.ModeDir:
-		if err := os.MkdirAll(to, 0o755); err != nil {
-			return err
-		}
-	case fs.ModeSymlink:
-		target, err := os.Readlink(from)
-		if err != nil {
-			return err
-		}
-		if err := os.Remove(to); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
-		return os.Symlink(target, to)
-	case 0:
-		if err := copyFile(from, to); err != nil {
-			return err
-		}
-	default:
-		return nil // unpacked images contain no device files
-	}
-	return os.Chmod(to, info.Mode())
-}
-
-func copyFile(from, to string) (err error) {
-	in, err := os.Open(from)
-	if err != nil {
-		return err
-	}
-	defer in.Close()
-	out, err := os.OpenFile(to, os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, out.Close()) }()
-	_, err = io.Copy(out, in)
-	return err
 }
 
 // pruneLogs removes all but the newest logs of a step. The given log is always kept, even if the clock was set back.

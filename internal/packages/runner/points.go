@@ -12,7 +12,7 @@ const (
 	Pulled           Point = "brought"           // the image is in the store
 	Attempted        Point = "attempted"         // the attempt is stored
 	SpecSaved        Point = "frozen"            // the attempt's settings are written
-	Copied           Point = "copied"            // the package is copied, the marker is not yet written
+	Copied           Point = "copied"            // the image's files are copied or restored, the marker is not yet written
 	Marked           Point = "marked"            // the directory's marker is written
 	PackageDirReady  Point = "laid-out"          // the configuration is written
 	StartFlagged     Point = "start-flagged"     // the START flag is written

@@ -52,6 +52,9 @@ func (r *Runner) Recheck(ctx context.Context, nodeWright, name string) (Recheck,
 	defer stop()
 	release := s.pinImage(s.unpacked.Digest)
 	defer release()
+	if err := s.restoreDeletedFiles(); err != nil {
+		return Recheck{}, err
+	}
 	if err := s.loadPackage(); err != nil {
 		return Recheck{}, err
 	}
@@ -134,6 +137,20 @@ func (r *Runner) prepareRecheck(nodeWright, name string) (*execution, []format.M
 		return s, modes, nil
 	}
 	return nil, nil, ErrNotDone
+}
+
+// restoreDeletedFiles restores the image's files that a stage deleted after an earlier stage's check had used them.
+func (s *execution) restoreDeletedFiles() error {
+	dir := s.dirs(s.work).Copy(s.work.resource(s.task))
+	unpacked, stored := s.Images.Get(s.unpacked.Digest)
+	if present, err := s.files.exists(dir); !present || !stored { // the image cannot replace the configuration
+		return err
+	}
+	s.unpacked = unpacked
+	if err := s.copyImage(dir, restoreMissing); err != nil {
+		return fmt.Errorf("restore package on the host: %w", err)
+	}
+	return nil
 }
 
 // loadPackage reads config.json from the existing package directory.

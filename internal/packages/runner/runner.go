@@ -24,6 +24,7 @@ import (
 type Units interface {
 	Launch(ctx context.Context, s systemd.Service) (without []string, err error)
 	Run(ctx context.Context, name string) (systemd.Run, error)
+	Daemon(ctx context.Context, name string) (systemd.Daemon, error)
 	Units(ctx context.Context, names ...string) ([]systemd.Unit, error)
 	UnitsLike(ctx context.Context, pattern string) ([]systemd.Unit, error)
 	Follow(ctx context.Context, units []string, changed func())

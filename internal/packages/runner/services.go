@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/fettle-dev/fettle/internal/backoff"
@@ -39,6 +40,9 @@ func serviceFailure(initial, now systemd.Run) string {
 
 // checkService checks a command's service right after the command.
 func (s *execution) checkService(ctx context.Context, c interrupts.Command) (stages.Result, Note) {
+	if c.Pattern != "" {
+		return s.checkPattern(ctx, c)
+	}
 	if c.Service == "" {
 		return stages.Succeeded, Note{}
 	}
@@ -51,6 +55,23 @@ func (s *execution) checkService(ctx context.Context, c interrupts.Command) (sta
 	}
 	s.restarted[c.Service] = now
 	return s.serviceResult(ctx, c, serviceFailure(now, now))
+}
+
+// checkPattern fails a command whose pattern matches no unit, for which systemctl reports success.
+func (s *execution) checkPattern(ctx context.Context, c interrupts.Command) (stages.Result, Note) {
+	for {
+		units, err := s.Units.UnitsLike(ctx, c.Pattern)
+		switch {
+		case slices.ContainsFunc(units, func(u systemd.Unit) bool { return u.Load == "loaded" }):
+			return stages.Succeeded, Note{}
+		case err == nil:
+			return s.serviceResult(ctx, c, "the pattern matches no unit, so nothing was restarted; list the names of the services instead")
+		case s.timedOut():
+			return stages.Failed, s.timeoutNote()
+		case !backoff.Sleep(ctx, pollInterval): // the restarted service may be D-Bus itself
+			return stages.Stopped, note(CalledOff, "")
+		}
+	}
 }
 
 // watchServices checks for a short period that the restarted services stay up.

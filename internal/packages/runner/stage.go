@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"path"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/fettle-dev/fettle/internal/backoff"
@@ -32,6 +31,10 @@ const (
 	// PropertiesUnknown means that the stage is complete, but systemd did not support some of the properties that limit
 	// its steps.
 	PropertiesUnknown = "PropertiesUnknown"
+	// VersionMismatch means that the stage is complete, but config.json has another version than the plan.
+	VersionMismatch = "VersionMismatch"
+	// NoAPIServer means that the stage is complete, but the package uses the API server's address, which is not set.
+	NoAPIServer = "NoAPIServer"
 )
 
 const (
@@ -65,6 +68,9 @@ type execution struct {
 	restarted map[string]systemd.Run
 	// missingProperties lists the unit properties that were omitted because systemd does not support them.
 	missingProperties []string
+	// rlimits are the resource limits for the steps of the mode rlimitsMode.
+	rlimits     systemd.Rlimits
+	rlimitsMode format.Mode
 }
 
 func note(reason, message string, args ...any) Note {
@@ -114,22 +120,7 @@ func (s *execution) runStage(ctx context.Context) (stages.Result, Note) {
 			return result, s.withMissingProperties(n)
 		}
 	}
-	return stages.Succeeded, s.withMissingProperties(note(Completed, ""))
-}
-
-// withMissingProperties adds the unsupported unit properties to a note.
-func (s *execution) withMissingProperties(n Note) Note {
-	if len(s.missingProperties) == 0 {
-		return n
-	}
-	if n.Reason == Completed {
-		n.Reason = PropertiesUnknown
-	}
-	if n.Message != "" {
-		n.Message += "; "
-	}
-	n.Message += "steps ran without properties that this systemd version does not support: " + strings.Join(s.missingProperties, ", ")
-	return n
+	return stages.Succeeded, s.completedNote()
 }
 
 // pullWithRetry ensures that the package's image is in the store, and keeps it there until release is called. It

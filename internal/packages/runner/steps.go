@@ -86,7 +86,7 @@ func (s *execution) runStep(ctx context.Context, mode format.Mode, step format.S
 		s.reached(StepFlagged)
 	}
 	if result == stages.Failed {
-		n.Message = fmt.Sprintf("step %s of %s: %s", step.Name, mode, n.Message)
+		n.Message = fmt.Sprintf("step %s of %s: %s", step.Name, mode, n.Message) + crlfHint(s.pkg.ConfigMap)
 	}
 	return result, n
 }
@@ -100,9 +100,12 @@ func (s *execution) needsSync(mode format.Mode, step format.Step) bool {
 	return step.Skips(mode, nil)
 }
 
-// environment returns baseEnv, plus the image's variables if the step runs in the image.
+// environment returns baseEnv and HOSTNAME, plus the image's variables if the step runs in the image.
 func (s *execution) environment(step format.Step) map[string]string {
 	env := maps.Clone(baseEnv)
+	if name, err := os.Hostname(); err == nil { // the agent's pod has the host's name, because it is in the host's network
+		env["HOSTNAME"] = name
+	}
 	if !step.OnHost {
 		for _, entry := range s.unpacked.Env {
 			if name, value, ok := strings.Cut(entry, "="); ok {
@@ -129,7 +132,7 @@ func (s *execution) makeExecutable(executable string) error {
 func (s *execution) newOrder(unit string, of format.Step, env map[string]string, argv []string) step.Order {
 	o := step.Order{
 		ID: unit, Argv: argv, Env: env, Dir: env["SKYHOOK_DIR"], ReturnCodes: of.ReturnCodes, Output: outputLimit,
-		Inhibit: s.inhibitReason(), Verdict: s.stepFile(unit, "verdict"),
+		Inhibit: s.inhibitReason(), Verdict: s.stepFile(unit, "verdict"), Warning: format.UnsetServiceWarning(env, s.pkg.ConfigMap),
 	}
 	if !s.isRecheck && format.WritesLogs(s.pkg.Env) {
 		o.Log = s.dirs(s.work).StepLog(s.config, of, time.Now())
@@ -314,6 +317,9 @@ func (s *execution) launch(ctx context.Context, unit string, order step.Order, l
 		},
 		CPUQuota:  time.Duration(res.CPULimit) * time.Millisecond,
 		CPUWeight: cpuWeight(res.CPURequest), MemoryMax: uint64(max(res.MemoryLimit, 0)), MemoryLow: uint64(max(res.MemoryRequest, 0)),
+	}
+	if err := s.inheritFromRuntime(ctx, order, &service); err != nil {
+		return err
 	}
 	without, err := s.Units.Launch(ctx, service)
 	switch {

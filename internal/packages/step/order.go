@@ -35,6 +35,8 @@ type Order struct {
 	Log string `json:"log,omitempty"`
 	// Output is the maximum number of bytes to write to the journal and the log. The rest is read and dropped.
 	Output int64 `json:"output"`
+	// Warning, if set, is written to the step's output before the command starts.
+	Warning string `json:"warning,omitempty"`
 	// Inhibit is the reason for blocking shutdowns while the step runs. If it is empty, shutdowns are not blocked.
 	Inhibit string `json:"inhibit,omitempty"`
 	// Sync lists directories whose file systems are synced before the command counts as successful. Directories that do

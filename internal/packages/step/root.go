@@ -1,7 +1,9 @@
 package step
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 
@@ -45,6 +47,9 @@ func mountRoot(image, scratch, root string) error {
 			return err
 		}
 	}
+	if err := copyNetworkFiles(upper); err != nil {
+		return err
+	}
 	if err := unix.Mount("overlay", root, "overlay", 0, "lowerdir="+image+",upperdir="+upper+",workdir="+work); err != nil {
 		return fmt.Errorf("mount overlay: %w", err)
 	}
@@ -55,6 +60,24 @@ func mountRoot(image, scratch, root string) error {
 		}
 		if err := unix.Mount(bind.from, target, "", unix.MS_BIND|unix.MS_REC, ""); err != nil {
 			return fmt.Errorf("bind %s: %w", bind.from, err)
+		}
+	}
+	return nil
+}
+
+// copyNetworkFiles gives an image the files that a container runtime provides to a pod in the host's network. It writes
+// them to the upper directory of the overlay, where no symlink of the image can redirect them.
+func copyNetworkFiles(upper string) error {
+	if err := os.Mkdir(filepath.Join(upper, "etc"), 0o755); err != nil {
+		return err
+	}
+	for _, name := range []string{"/etc/resolv.conf", "/etc/hosts", "/etc/hostname"} {
+		content, err := os.ReadFile(name)
+		if err == nil {
+			err = os.WriteFile(filepath.Join(upper, name), content, 0o644)
+		}
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
 		}
 	}
 	return nil

@@ -1,6 +1,7 @@
 package step
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,10 +11,12 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
+	"github.com/fettle-dev/fettle/internal/script"
 	"github.com/fettle-dev/fettle/internal/statefile"
 )
 
@@ -34,6 +37,9 @@ func Run(stop context.Context, o Order, journal io.Writer) (Verdict, error) {
 	out, err := openOutput(o, journal)
 	if err != nil { // run the step even without a log
 		out.errs = append(out.errs, err)
+	}
+	if o.Warning != "" {
+		fmt.Fprintf(&stream{out: out, tag: "[err]", isErr: true}, "fettle: warning: %s\n", o.Warning)
 	}
 	if err := v.run(stop, o, out); err != nil {
 		v.Error = err.Error()
@@ -74,7 +80,7 @@ func (v *Verdict) run(stop context.Context, o Order, out *output) error {
 	cmd.Stdout, cmd.Stderr = &stream{out: out, tag: "[out]"}, &stream{out: out, tag: "[err]", isErr: true}
 	cmd.WaitDelay = outputWaitDelay
 	if err := cmd.Start(); err != nil {
-		return fmt.Errorf("execute: %w", err)
+		return cmp.Or(o.explain(cmd.SysProcAttr.Chroot, err), fmt.Errorf("execute: %w", err))
 	}
 	ended := context.AfterFunc(stop, func() {
 		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGTERM) // it may have exited already
@@ -92,11 +98,31 @@ func (v *Verdict) run(stop context.Context, o Order, out *output) error {
 		v.Exit, v.Succeeded = status.ExitStatus(), o.succeeds(status.ExitStatus())
 	}
 	if !v.Succeeded {
+		if flaw := o.explain(cmd.SysProcAttr.Chroot, nil); flaw != nil && v.Exit > 0 {
+			return fmt.Errorf("exit status %d: %w", v.Exit, flaw)
+		}
 		return nil
 	}
 	err = syncDirs(o.Sync)
 	v.Succeeded = err == nil
 	return err
+}
+
+// explain returns the flaw of the order's script, or nil. root is the command's root directory, or "" for the host's.
+func (o Order) explain(root string, execErr error) error {
+	view := script.View{Dir: o.Dir, Path: o.Env["PATH"]}
+	if root != "" {
+		image, err := hostfs.Open(root)
+		if err != nil {
+			return nil //nolint:nilerr // the step's own error is reported
+		}
+		defer func() { _ = image.Close() }() // used only to resolve paths
+		view.Locate = func(name string) (string, error) {
+			resolved, err := image.Resolve(name)
+			return image.Path(resolved), err
+		}
+	}
+	return view.Explain(strings.TrimPrefix(o.Argv[0], o.Dir+"/"), execErr) // a status message has no room for the directory
 }
 
 // syncDirs syncs the file system of each directory, once per file system.

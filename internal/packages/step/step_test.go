@@ -85,6 +85,27 @@ func TestVerdicts(t *testing.T) {
 	}
 }
 
+func TestVerdictNamesTheFlawOfAScript(t *testing.T) {
+	for content, want := range map[string]string{
+		"#!/bin/sh\r\necho ok\r\n":        "apply.sh has Windows (CRLF) line endings",
+		"#!/usr/bin/env sh\r\n":           "exit status 127: apply.sh has Windows (CRLF) line endings",
+		"\ufeff#!/bin/sh\n":               "apply.sh starts with a byte order mark",
+		"#!/no/such/shell\n":              `apply.sh needs the interpreter "/no/such/shell"`,
+		"#!/usr/bin/env no-such-shell\n":  `exit status 127: apply.sh needs the interpreter "no-such-shell"`,
+		"#!/usr/bin/env sh\nno-such-tool": "",
+	} {
+		o := shellOrder(t, "")
+		o.Argv = []string{filepath.Join(o.Dir, "apply.sh")}
+		if err := os.WriteFile(o.Argv[0], []byte(content), 0o755); err != nil {
+			t.Fatal(err)
+		}
+		v, journal := run(t, o)
+		if v.Succeeded || !strings.HasPrefix(v.Error, want) || (v.Error == "") != (want == "") || !strings.Contains(journal, want) {
+			t.Errorf("%q: got %+v and the output %q, want %q", content, v, journal, want)
+		}
+	}
+}
+
 func TestOnlyLogFilesHaveTimestamps(t *testing.T) {
 	o := shellOrder(t, "echo one; sleep 0.1; printf 'two\n\nthree' >&2")
 	_, journal := run(t, o)

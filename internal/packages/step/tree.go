@@ -149,7 +149,7 @@ func (c *treeCopier) ensureFile(from string, info fs.FileInfo, at string) error 
 	case err == nil && !existing.Mode().IsRegular(): // opening a FIFO would block, and a device must not be overwritten
 		return fmt.Errorf("write %s: path exists on the host with a different file type", at)
 	case err == nil && existing.Mode() == info.Mode() && existing.Size() == info.Size():
-		if same, err := sameContent(from, at); err != nil || same {
+		if same, err := SameContent(from, at); err != nil || same {
 			return err
 		}
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
@@ -205,8 +205,8 @@ func writeAndClose(out *os.File, from string, info fs.FileInfo) (err error) {
 	return os.Chtimes(out.Name(), time.Time{}, info.ModTime())
 }
 
-// sameContent compares two files of the same size.
-func sameContent(one, other string) (bool, error) {
+// SameContent compares two files of the same size.
+func SameContent(one, other string) (bool, error) {
 	a, err := os.Open(one)
 	if err != nil {
 		return false, err

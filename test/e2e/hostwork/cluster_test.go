@@ -121,7 +121,7 @@ func (m *clusterNode) admittedWork(revision, admission string, interrupt v1alpha
 	return fettlev1alpha1.PlannedWork{
 		NodeWright: "gpu", UID: "0b1f8a52-6a0d-4d1c-9f5e-5d1c2a3e7f10", Generation: 1, Revision: revision,
 		Packages: []fettlev1alpha1.PlannedPackage{{Name: "tuning", Desired: fettlev1alpha1.DesiredApplied,
-			Spec: v1alpha1.Package{Version: "1.1.1", Image: m.image, Interrupt: &interrupt, Env: []v1alpha1.EnvVar{{Name: "RACK", Value: "a3"}}}}},
+			Spec: v1alpha1.Package{Version: "1.1.1", Image: m.image, Interrupt: &interrupt, Env: []v1alpha1.EnvVar{{Name: "RACK", Value: "a3"}, {Name: "API", Value: "https://$(KUBERNETES_SERVICE_HOST)"}}}}},
 		Admission: &fettlev1alpha1.Admission{ID: admission, NotAfter: metav1.NewTime(time.Now().Add(time.Hour))},
 	}
 }
@@ -189,7 +189,7 @@ func TestWorkInACluster(t *testing.T) {
 	t.Run("the work waits for the drain and survives a kill of the agent", func(t *testing.T) {
 		m.t = t
 		first.Packages[0].Config = m.configure("gpu-tuning-1.1.1", map[string]string{
-			"apply.sh":  "echo of rack $RACK; cat $SKYHOOK_NODE_META_DIR/labels.json 2>/dev/null || true",
+			"apply.sh":  "echo $API:$KUBERNETES_SERVICE_PORT > /run/api; echo of rack $RACK; cat $SKYHOOK_NODE_META_DIR/labels.json 2>/dev/null || true",
 			"config.sh": "touch /run/begun; while [ ! -e /run/go ]; do sleep 0.1; done",
 		})
 		first.Revision = "r2"
@@ -210,6 +210,9 @@ func TestWorkInACluster(t *testing.T) {
 		}
 		if got := m.steps(); !slices.Equal(got, all) {
 			t.Errorf("ran %q", got)
+		}
+		if got, want := m.run("cat /run/api"), strings.TrimSuffix(m.cluster.Config().Host, "/"); got != want {
+			t.Errorf("the step got the address %q, want %q", got, want)
 		}
 		if restarts := m.run("wc -l < /var/lib/restarts"); restarts != "2" { // the first line is from the initial start
 			t.Errorf("the service was started %s times", restarts)

@@ -23,6 +23,8 @@ type Facts struct {
 	Labels map[string]string
 	// Annotations are passed to packages.
 	Annotations map[string]string
+	// ServiceEnv has the variables with the API server's address. It is empty without a cluster.
+	ServiceEnv map[string]string
 }
 
 // Options configures Compile. DefaultOptions returns the defaults.

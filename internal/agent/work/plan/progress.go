@@ -263,7 +263,7 @@ func reasonOf(r stages.Record, n NodeWright, p runner.Progress) (reason, message
 		return "", ""
 	case r.Failures > 0 || r.State == stages.Erroring || isRunning(r, p) && image.Reasons.Has(last.Reason):
 		return last.Reason, truncateMessage(last.Message, maxPackageMessage)
-	case planned >= 0 && last.Reason == runner.PropertiesUnknown:
+	case planned >= 0 && last.IsWarning():
 		return last.Reason, truncateMessage(last.Message, maxPackageMessage)
 	case planned < 0, isRunning(r, p), stages.IsComplete(stages.Plan{Packages: n.Work.Plan.Packages[planned : planned+1]}, p.Host):
 		return "", ""

@@ -3,6 +3,7 @@ package plan
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"strings"
 
 	"github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
@@ -52,9 +53,11 @@ func (s Sealed) PullSecret(uid string) (content []byte, exists bool, err error) 
 	return content, true, err
 }
 
-// environment resolves the env of a package as the kubelet does for a container.
+// environment resolves the env of a package as the kubelet does for a container. The service variables come first, so
+// entries can refer to them and replace them.
 func (c *compiler) environment(uid, pkg string, vars []v1alpha1.EnvVar) (map[string]string, error) {
 	env := map[string]string{}
+	maps.Copy(env, c.facts.ServiceEnv)
 	for _, v := range vars {
 		if v.ValueFrom == nil {
 			env[v.Name] = expand(v.Value, env)

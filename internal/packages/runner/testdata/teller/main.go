@@ -2,6 +2,7 @@
 package main
 
 import (
+	"bytes"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -15,7 +16,8 @@ func main() {
 	}
 	of, _ := os.ReadFile("/of") // the file may not exist
 	dir, _ := os.Getwd()
-	text := fmt.Sprintf("%s|%s|%s|%s\n", os.Args[1], of, dir, os.Getenv("OF_IMAGE"))
+	name, _ := os.ReadFile("/etc/hostname")
+	text := fmt.Sprintf("%s|%s|%s|%s|%s\n", os.Args[1], of, dir, os.Getenv("OF_IMAGE"), bytes.TrimSpace(name))
 	file := filepath.Join(host, os.Getenv("SKYHOOK_ROOT_DIR"), "seen")
 	f, err := os.OpenFile(file, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err == nil {
