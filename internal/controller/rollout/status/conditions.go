@@ -321,5 +321,6 @@ func (v *builder) malformed() []Note {
 	if more := len(nodes) - len(shown); more > 0 {
 		names += fmt.Sprintf(" and %d more", more)
 	}
-	return []Note{{Reason: ParseError, Message: "the annotation " + nodewrightv1alpha1.NodeStateAnnotation(v.nw.Name) + " cannot be parsed on " + names}}
+	return []Note{{Reason: ParseError, Message: fmt.Sprintf("the annotation %s or %s cannot be parsed on %s",
+		nodewrightv1alpha1.NodeStateAnnotation(v.nw.Name), nodewrightv1alpha1.LegacyNodeStatePrefix+v.nw.Name, names)}}
 }

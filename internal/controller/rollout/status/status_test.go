@@ -143,7 +143,7 @@ func TestConditions(t *testing.T) {
 			want: []string{"UninstallInProgress UninstallInProgress: packages are being uninstalled on a00",
 				"UninstallFailed UninstallPodFailing: uninstall is failing on b00"}},
 		{name: "malformed annotations", status: "waiting", nodes: nodes("n", 6, planner.Idle, func(n *Node) { n.Malformed = true }),
-			want: []string{"NodeStateMalformed ParseError: the annotation nodewright.nvidia.com/nodeState_nw cannot be parsed on n00, n01, n02, n03, n04 and 1 more"}},
+			want: []string{"NodeStateMalformed ParseError: the annotation nodewright.nvidia.com/nodeState_nw or skyhook.nvidia.com/nodeState_nw cannot be parsed on n00, n01, n02, n03, n04 and 1 more"}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			nw := nodeWright()
