@@ -39,7 +39,7 @@ func (v View) Explain(name string, execErr error) error {
 	case IsBinary(head) && errors.Is(execErr, syscall.ENOENT) && v.exists(v.Dir): // a failed chdir has the same error
 		return fmt.Errorf("%s needs a dynamic loader (ELF interpreter) that does not exist; link it statically or for this system's C library", name)
 	case IsBinary(head) && errors.Is(execErr, syscall.ENOEXEC):
-		return fmt.Errorf("%s is damaged or was built for another CPU architecture", name)
+		return fmt.Errorf("%s is damaged or was built for another CPU architecture: %w", name, execErr)
 	}
 	return nil
 }
