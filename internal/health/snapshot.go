@@ -26,6 +26,8 @@ type SavedCheck struct {
 	Verdict Verdict `json:"verdict,omitempty"`
 	Reason  string  `json:"reason,omitempty"`
 	Message string  `json:"message,omitempty"`
+	// Subjects belong to the last reported result.
+	Subjects Subjects `json:"subjects,omitempty"`
 	// Since is when the check reached this verdict and reason. Worsened is when its verdict last got worse.
 	Since       time.Time     `json:"since,omitzero"`
 	SinceAge    time.Duration `json:"sinceAge,omitzero"`
@@ -56,9 +58,10 @@ type SavedResult struct {
 
 // Latch is a fatal finding and the boot in which it was last observed.
 type Latch struct {
-	Reason  string `json:"reason"`
-	Message string `json:"message"`
-	BootID  string `json:"bootID"`
+	Reason   string   `json:"reason"`
+	Message  string   `json:"message"`
+	BootID   string   `json:"bootID"`
+	Subjects Subjects `json:"subjects,omitempty"`
 }
 
 // LostLatch is a latched fault that was discarded without a reboot, because its check was removed, redefined or no
@@ -90,7 +93,7 @@ type fingerprint struct {
 func (s *checkTracker) fingerprint() fingerprint {
 	m := fingerprint{reported: s.reported, since: s.since, worsened: s.worsened, found: s.found, worst: s.worst, latched: s.latched, latch: s.latch, changes: len(s.changes)}
 	if badness(m.reported.Verdict) == 0 {
-		m.reported.Message = ""
+		m.reported.Message, m.reported.Subjects = "", ""
 	}
 	if m.changes > 0 {
 		m.lastChange = s.changes[m.changes-1].At
@@ -116,7 +119,7 @@ func (s *checkTracker) save(c Check, boot boot) (SavedCheck, bool) {
 	m := s.fingerprint()
 	r := SavedCheck{
 		Check: c.Name, Condition: c.Condition, Definition: c.Definition,
-		Verdict: m.reported.Verdict, Reason: m.reported.Reason, Message: m.reported.Message,
+		Verdict: m.reported.Verdict, Reason: m.reported.Reason, Message: m.reported.Message, Subjects: m.reported.Subjects,
 		Since: wallTime(m.since), SinceAge: boot.ageAt(m.since),
 	}
 	if badness(r.Verdict) > 0 {
@@ -185,7 +188,7 @@ func (e restorer) restoreTracker(c *Check, r SavedCheck) checkTracker {
 	at, sameBoot := e.at, e.sameBoot
 	s := checkTracker{
 		lastCompleted: at, since: e.rebase(r.Since, r.SinceAge), worsened: e.rebase(r.Worsened, r.WorsenedAge), found: r.Found,
-		reported: c.Severity.cap(Result{Verdict: r.Verdict, Reason: r.Reason, Message: Normalise(r.Message)}),
+		reported: c.Severity.cap(Result{Verdict: r.Verdict, Reason: r.Reason, Message: Normalise(r.Message), Subjects: r.Subjects}),
 	}
 	if !known(s.reported.Verdict) {
 		s.reported, s.since = Result{}, time.Time{}
@@ -204,7 +207,7 @@ func (e restorer) restoreTracker(c *Check, r SavedCheck) checkTracker {
 	}
 	slices.SortStableFunc(s.changes, func(a, b Change) int { return a.At.Compare(b.At) })
 	if r.Flapping != nil && known(r.Flapping.Verdict) && len(s.changes) > 0 && at.Sub(s.changes[len(s.changes)-1].At) < c.Flapping.Within {
-		s.worst = Result{Verdict: r.Flapping.Verdict, Reason: ReasonFlapping, Message: Normalise(r.Flapping.Message)}
+		s.worst = Result{Verdict: r.Flapping.Verdict, Reason: ReasonFlapping, Message: Normalise(r.Flapping.Message), Subjects: r.Subjects}
 	}
 	s.restoreMessage(at)
 	bad := s.reported.Verdict == Fatal || s.reported.Verdict == Unknown

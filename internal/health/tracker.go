@@ -103,7 +103,7 @@ func (s *checkTracker) updateLatch(c *Check, bootID string) {
 	case c.Clearing != ClearByReboot:
 		s.latched, s.latch = false, Latch{}
 	case now.Verdict == Fatal:
-		s.latched, s.latch = true, Latch{Reason: now.Reason, Message: now.Message, BootID: bootID}
+		s.latched, s.latch = true, Latch{Reason: now.Reason, Message: now.Message, Subjects: now.Subjects, BootID: bootID}
 	case s.latched && s.latch.BootID != bootID && now.Verdict != Fatal && now.Verdict != Unknown:
 		s.latched, s.latch = false, Latch{}
 	}
@@ -113,7 +113,7 @@ func (s *checkTracker) updateLatch(c *Check, bootID string) {
 // runs are undecided.
 func (s *checkTracker) currentResult(c *Check, bootID string) (Result, bool) {
 	if s.latched {
-		r := Result{Verdict: Fatal, Reason: s.latch.Reason, Message: s.latch.Message}
+		r := Result{Verdict: Fatal, Reason: s.latch.Reason, Message: s.latch.Message, Subjects: s.latch.Subjects}
 		if s.latch.BootID == bootID && s.runs.Decided() && s.runs.Settled().Verdict != Fatal {
 			r.Message = Normalise("persists until reboot: " + r.Message)
 		}
@@ -159,6 +159,9 @@ func (s *checkTracker) dampenVerdict(c *Check, found Result, at time.Time) Resul
 		return found
 	}
 	s.wakeAt(s.changes[len(s.changes)-1].At.Add(c.Flapping.Within))
+	if found.Subjects != "" {
+		s.worst.Subjects = found.Subjects
+	}
 	if s.found.timedOut() && badness(found.Verdict) > badness(s.worst.Verdict) {
 		return found
 	}

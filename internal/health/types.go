@@ -25,6 +25,8 @@ type Result struct {
 	// Reason comes from the check's reason table or is one of the reasons in this package.
 	Reason  string
 	Message string
+	// Subjects are the faulty things, if the check can name them.
+	Subjects Subjects
 }
 
 // Reasons that any check can report.

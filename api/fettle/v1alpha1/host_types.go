@@ -125,6 +125,12 @@ type HostCheck struct {
 	// +kubebuilder:validation:MaxLength=1024
 	// +optional
 	Message string `json:"message,omitempty"`
+	// subjects are the faulty things, such as PCI addresses, systemd units, mount points or interfaces. They are sorted.
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=16
+	// +kubebuilder:validation:items:MaxLength=256
+	// +optional
+	Subjects []string `json:"subjects,omitempty"`
 	// since is when the check got this status and reason, by the host's clock.
 	Since metav1.Time `json:"since"`
 }

@@ -76,7 +76,7 @@ status:
     since: "2024-01-01T00:00:00Z"
     counts: {ok: 1, degraded: 1, fatal: 1, unknown: 1, notApplicable: 1}
     checks:
-    - {check: c, status: fatal, reason: R, message: m, since: "2024-01-01T00:00:00Z"}
+    - {check: c, status: fatal, reason: R, message: m, subjects: [s], since: "2024-01-01T00:00:00Z"}
   conditionTypes: [example.com/A]
 ---
 apiVersion: fettle.dev/v1alpha1

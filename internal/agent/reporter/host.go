@@ -86,7 +86,7 @@ func hostHealth(r health.Report, now time.Time) *fettlev1alpha1.HostHealth {
 	}
 	for _, s := range failing {
 		h.Checks = append(h.Checks, fettlev1alpha1.HostCheck{
-			Check: s.Name, Status: string(s.Verdict), Reason: s.Reason,
+			Check: s.Name, Status: string(s.Verdict), Reason: s.Reason, Subjects: s.Subjects.List(),
 			Message: text.Truncate(health.Normalise(s.Message), maxHostMessages/len(failing)),
 			Since:   truncateToSeconds(orNow(s.Since, h.Since.Time)),
 		})

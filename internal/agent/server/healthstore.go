@@ -128,7 +128,7 @@ func (hs *HealthStore) Health() Health {
 	for _, s := range r.Checks {
 		c := Check{
 			Name: s.Name, Condition: hs.conditions[s.Name], Verdict: string(s.Verdict), Reason: s.Reason, Message: s.Message,
-			Since: displayTime(s.Since), DryRun: s.DryRun,
+			Since: displayTime(s.Since), DryRun: s.DryRun, Subjects: s.Subjects.List(),
 		}
 		if t := hs.stats[s.Name]; t != nil {
 			c.LastRun, c.TookSeconds = displayTime(t.lastRun), t.lastDuration.Round(time.Microsecond).Seconds()

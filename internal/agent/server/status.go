@@ -99,6 +99,8 @@ type Check struct {
 	Reason  string    `json:"reason"`
 	Message string    `json:"message,omitempty"`
 	Since   time.Time `json:"since,omitzero"`
+	// Subjects are the faulty things, such as PCI addresses, units or mount points.
+	Subjects []string `json:"subjects,omitempty"`
 	// LastRun is the time at which the last run finished. It is zero before the first run.
 	LastRun time.Time `json:"lastLook,omitzero"`
 	// TookSeconds is the duration of the last run.

@@ -172,7 +172,7 @@ func lowerLinks(links []link, top link) []link {
 }
 
 // fault is one problem with an interface.
-type fault struct{ reason, detail string }
+type fault struct{ reason, subject, detail string }
 
 // evaluate returns the result for the host's interfaces. uplinks names those that have a default route.
 func (o InterfacesOptions) evaluate(links []link, uplinks []string) health.Result {
@@ -182,11 +182,11 @@ func (o InterfacesOptions) evaluate(links []link, uplinks []string) health.Resul
 		return probes.OK("interfaces are up: %s", strings.Join(unique(checked), ", "))
 	}
 	slices.SortStableFunc(faults, func(a, b fault) int { return severity(b) - severity(a) })
-	details := make([]string, 0, len(faults))
+	var details, subjects []string
 	for _, f := range faults {
-		details = append(details, f.detail)
+		details, subjects = append(details, f.detail), append(subjects, f.subject)
 	}
-	return probes.ResultFor(interfacesReasons, faults[0].reason, "%s", strings.Join(unique(details), "; "))
+	return probes.ResultFor(interfacesReasons, faults[0].reason, "%s", strings.Join(unique(details), "; ")).About(subjects...)
 }
 
 func severity(f fault) int {
@@ -213,11 +213,11 @@ func (InterfacesOptions) checkLoopback(links []link) []fault {
 	at := slices.IndexFunc(links, func(l link) bool { return l.loopback })
 	switch {
 	case at < 0:
-		return []fault{{LoopbackDown, "no loopback interface"}}
+		return []fault{{LoopbackDown, "", "no loopback interface"}}
 	case !links[at].up:
-		return []fault{{LoopbackDown, links[at].name + " is down"}}
+		return []fault{{LoopbackDown, links[at].name, links[at].name + " is down"}}
 	case !slices.ContainsFunc(links[at].addresses, func(p netip.Prefix) bool { return p.Addr() == localhost || p.Contains(localhost) }):
-		return []fault{{LoopbackDown, links[at].name + " has no 127.0.0.1"}}
+		return []fault{{LoopbackDown, links[at].name, links[at].name + " has no 127.0.0.1"}}
 	}
 	return nil
 }
@@ -233,7 +233,7 @@ func (o InterfacesOptions) checkConfigured(links []link) (faults []fault) {
 			}
 		}
 		if !found {
-			faults = append(faults, fault{InterfaceMissing, "no interface matches " + pattern})
+			faults = append(faults, fault{InterfaceMissing, pattern, "no interface matches " + pattern})
 		}
 	}
 	return faults
@@ -243,7 +243,7 @@ func (o InterfacesOptions) checkConfigured(links []link) (faults []fault) {
 func (o InterfacesOptions) checkUplinks(links []link, uplinks []string) (faults []fault) {
 	bad := 0
 	for _, name := range uplinks {
-		linkFaults := []fault{{InterfaceMissing, "interface " + name + ", which had a default route, no longer exists"}}
+		linkFaults := []fault{{InterfaceMissing, name, "interface " + name + ", which had a default route, no longer exists"}}
 		if at := slices.IndexFunc(links, func(l link) bool { return l.name == name }); at >= 0 {
 			linkFaults = o.checkLink(links, links[at])
 		}
@@ -262,11 +262,11 @@ func (o InterfacesOptions) checkUplinks(links []link, uplinks []string) (faults 
 
 func (o InterfacesOptions) checkLink(links []link, l link) []fault {
 	if reason, detail := l.problem(); reason != "" {
-		return []fault{{reason, detail}}
+		return []fault{{reason, l.name, detail}}
 	}
 	addressed := l.hasGlobalAddress() || l.borrowsAddress || (len(l.addresses) > 0 && unnumbered(links))
 	if o.Addresses && l.master == 0 && !l.loopback && !addressed {
-		return []fault{{InterfaceNoAddress, l.name + " has no address"}}
+		return []fault{{InterfaceNoAddress, l.name, l.name + " has no address"}}
 	}
 	return nil
 }
@@ -284,7 +284,7 @@ func (o InterfacesOptions) checkBonds(links []link, uplinks []string) (faults []
 		}
 		for _, lower := range lowerLinks(links, l) {
 			if lower.memberDown {
-				faults = append(faults, fault{BondDegraded, fmt.Sprintf("%s: member %s is down", nameOf(links, lower.master), lower.name)})
+				faults = append(faults, fault{BondDegraded, lower.name, fmt.Sprintf("%s: member %s is down", nameOf(links, lower.master), lower.name)})
 			}
 		}
 	}

@@ -180,13 +180,13 @@ func worstResult(found []finding) health.Result {
 		return strings.Compare(a.unit, b.unit)
 	})
 	reason := found[0].reason
-	var parts []string
+	var parts, units []string
 	for _, f := range found {
 		if f.reason == reason {
-			parts = append(parts, f.unit+" "+f.detail)
+			parts, units = append(parts, f.unit+" "+f.detail), append(units, f.unit)
 		}
 	}
-	return probes.ResultFor(unitReasons, reason, "%s", joinLimited(parts))
+	return probes.ResultFor(unitReasons, reason, "%s", joinLimited(parts)).About(units...)
 }
 
 // joinLimited joins up to maxNamed items, and appends "and more" if it omits any.

@@ -72,7 +72,7 @@ func (p arraysProbe) Run(context.Context) health.Result {
 		}
 		arrays++
 		reason, detail := a.evaluate()
-		found.add(reason, detail)
+		found.add(reason, name, detail)
 	}
 	if arrays == 0 {
 		return probes.NotApplicable("the host has no software RAID array")
@@ -183,12 +183,14 @@ func readSysfsInt(host *hostfs.Root, file string) (int, error) {
 	return n, nil
 }
 
-// findings collects problem descriptions by reason.
-type findings map[string][]string
+// findings collects problems by reason.
+type findings map[string]struct{ subjects, details []string }
 
-func (f findings) add(reason, detail string) {
+func (f findings) add(reason, subject, detail string) {
 	if reason != "" {
-		f[reason] = append(f[reason], detail)
+		all := f[reason]
+		all.subjects, all.details = append(all.subjects, subject), append(all.details, detail)
+		f[reason] = all
 	}
 }
 
@@ -196,8 +198,8 @@ func (f findings) add(reason, detail string) {
 // returns OK with okMessage.
 func (f findings) result(table reasons.Table, okMessage string) health.Result {
 	for _, r := range table {
-		if detail := f[r.Name]; len(detail) > 0 {
-			return probes.ResultFor(table, r.Name, "%s", strings.Join(detail, "; "))
+		if all, found := f[r.Name]; found {
+			return probes.ResultFor(table, r.Name, "%s", strings.Join(all.details, "; ")).About(all.subjects...)
 		}
 	}
 	return probes.OK("%s", okMessage)

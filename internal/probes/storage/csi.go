@@ -115,7 +115,7 @@ func (p *csiProbe) Run(ctx context.Context) health.Result {
 	}
 	for _, name := range p.Required {
 		if !registered[name] {
-			found.add(CSIDriverMissing, name+" has not registered")
+			found.add(CSIDriverMissing, name, name+" has not registered")
 		}
 	}
 	if len(registered) == 0 && len(p.Required) == 0 {
@@ -179,7 +179,7 @@ func (p *csiProbe) addFinding(found findings, name string, err error) {
 	if slices.Contains(p.Required, name) {
 		reason = CSIDriverFailed
 	}
-	found.add(reason, fmt.Sprintf("%s: %v", name, err))
+	found.add(reason, name, fmt.Sprintf("%s: %v", name, err))
 }
 
 // getRegistration calls GetInfo on a socket. It returns the cached response if the socket has not changed.

@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -66,8 +67,17 @@ func (s sysfs) remove(path string) {
 
 func (s sysfs) expectRun(p probes.Probe, verdict health.Verdict, reason, message string) {
 	s.t.Helper()
-	if got := p.Run(s.t.Context()); got != (health.Result{Verdict: verdict, Reason: reason, Message: message}) {
+	got := p.Run(s.t.Context())
+	if got != (health.Result{Verdict: verdict, Reason: reason, Message: message, Subjects: got.Subjects}) {
 		s.t.Errorf("got  %+v\nwant %s %s %s", got, verdict, reason, message)
+	}
+	if failed := verdict == health.Degraded || verdict == health.Fatal; verdict != health.Unknown && failed != (got.Subjects != "") {
+		s.t.Errorf("got %+v, want subjects exactly if the check failed", got)
+	}
+	for _, subject := range got.Subjects.List() {
+		if !strings.Contains(message, subject) {
+			s.t.Errorf("the subject %q is not in the message %q", subject, message)
+		}
 	}
 }
 

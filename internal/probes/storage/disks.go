@@ -76,11 +76,11 @@ func (p disksProbe) Run(context.Context) health.Result {
 		st, err := p.host.Stat(disk)
 		switch {
 		case errors.Is(err, fs.ErrNotExist):
-			found.add(DiskMissing, disk+" does not exist")
+			found.add(DiskMissing, disk, disk+" does not exist")
 		case err != nil:
 			return probes.ResultFor(disksReasons, DiskUnreadable, "%v", err)
 		case st.Mode()&fs.ModeDevice == 0 || st.Mode()&fs.ModeCharDevice != 0:
-			found.add(DiskMissing, disk+" is not a block device")
+			found.add(DiskMissing, disk, disk+" is not a block device")
 		}
 	}
 	for _, bus := range []struct {
@@ -94,7 +94,7 @@ func (p disksProbe) Run(context.Context) health.Result {
 		for _, name := range slices.Sorted(maps.Keys(states)) {
 			seen++
 			if state := states[name]; state != bus.healthy {
-				found.add(DiskOffline, fmt.Sprintf("%s is %s", name, state))
+				found.add(DiskOffline, name, fmt.Sprintf("%s is %s", name, state))
 			}
 		}
 	}

@@ -74,11 +74,11 @@ func (p fsProbe) Run(context.Context) health.Result {
 		// A system container mounts no disks, even if the fstab in its image lists some.
 		entries = slices.DeleteFunc(entries, fstabEntry.onDevice)
 	}
-	if at := p.firstReadOnly(t, entries); at != "" {
-		return probes.ResultFor(fsReasons, ReadOnly, "%s", at)
+	if at, option := p.firstReadOnly(t, entries); at != "" {
+		return probes.ResultFor(fsReasons, ReadOnly, "%s has the option %s", at, option).About(at)
 	}
 	if e := p.firstMissing(t, entries); e != nil {
-		return probes.ResultFor(fsReasons, Missing, "nothing is mounted at %s, but %s expects %s", e.mountpoint, p.Fstab, e.source)
+		return probes.ResultFor(fsReasons, Missing, "nothing is mounted at %s, but %s expects %s", e.mountpoint, p.Fstab, e.source).About(e.mountpoint)
 	}
 	return probes.OK("no filesystem is unexpectedly read-only, and everything in %s is mounted", p.Fstab)
 }
@@ -90,7 +90,7 @@ func (p fsProbe) inContainer() bool {
 }
 
 // firstReadOnly describes the first filesystem that is unexpectedly read-only, or returns "".
-func (p fsProbe) firstReadOnly(t table, entries []fstabEntry) string {
+func (p fsProbe) firstReadOnly(t table, entries []fstabEntry) (mountpoint, option string) {
 	seen := map[string]bool{}
 	if root := t.at("/"); root != nil {
 		seen[deviceOf(root)] = true
@@ -103,10 +103,10 @@ func (p fsProbe) firstReadOnly(t table, entries []fstabEntry) string {
 			continue
 		}
 		if option := unexpectedReadOnlyOption(m, entries); option != "" {
-			return fmt.Sprintf("%s has the option %s", m.Mountpoint, option)
+			return m.Mountpoint, option
 		}
 	}
-	return ""
+	return "", ""
 }
 
 func deviceOf(m *mountinfo.Info) string { return fmt.Sprintf("%d:%d", m.Major, m.Minor) }

@@ -91,12 +91,12 @@ func (p iscsiProbe) Run(context.Context) health.Result {
 		}
 		present[target] = true
 		if states[name] != "LOGGED_IN" {
-			found.add(ISCSIDown, fmt.Sprintf("the session with %s is %s", target, states[name]))
+			found.add(ISCSIDown, target, fmt.Sprintf("the session with %s is %s", target, states[name]))
 		}
 	}
 	for _, target := range wanted {
 		if !present[target] {
-			found.add(ISCSINotLoggedIn, "no session with "+target)
+			found.add(ISCSINotLoggedIn, target, "no session with "+target)
 		}
 	}
 	return found.result(iscsiReasons, "every iSCSI session is logged in")

@@ -87,16 +87,16 @@ func (l *lvmProbe) Run(ctx context.Context) health.Result {
 		target, status, _ := strings.Cut(status, " ")
 		switch fields := strings.Fields(status); {
 		case errors.Is(err, unix.ENXIO): // removed since the listing
-		case err != nil && len(found[VolumeUnreadable]) == 0: // later volumes usually fail with the same error
-			found.add(VolumeUnreadable, describeQueryError(name, err))
+		case err != nil && len(found[VolumeUnreadable].details) == 0: // later volumes usually fail with the same error
+			found.add(VolumeUnreadable, name, describeQueryError(name, err))
 		case target == "thin-pool":
 			pools[name] = l.evaluatePool(found, name, fields, l.pools[name])
 		case target == "raid" && len(fields) < 3:
-			found.add(VolumeUnreadable, name+" has an unrecognized status")
+			found.add(VolumeUnreadable, name, name+" has an unrecognized status")
 		case target == "raid" && strings.Contains(fields[2], "D"):
-			found.add(VolumeDegraded, name+" has lost a disk")
+			found.add(VolumeDegraded, name, name+" has lost a disk")
 		case target == "snapshot" && (status == "Invalid" || status == "Overflow"):
-			found.add(VolumeDegraded, name+" is an invalid or overflowed snapshot")
+			found.add(VolumeDegraded, name, name+" is an invalid or overflowed snapshot")
 		}
 	}
 	l.pools = pools
@@ -127,26 +127,26 @@ func (l *lvmProbe) volumes() (names []string, err error) {
 func (o LVMOptions) evaluatePool(found findings, name string, fields []string, previous poolLevels) (current poolLevels) {
 	switch {
 	case slices.Contains(fields, "Fail"), slices.Contains(fields, "Error"):
-		found.add(PoolFailed, name+" has failed")
+		found.add(PoolFailed, name, name+" has failed")
 		return previous
 	case len(fields) < 5:
-		found.add(VolumeUnreadable, name+" has an unrecognized status")
+		found.add(VolumeUnreadable, name, name+" has an unrecognized status")
 		return previous
 	case slices.Contains(fields, "needs_check"):
-		found.add(PoolFailed, name+" needs a metadata check")
+		found.add(PoolFailed, name, name+" needs a metadata check")
 	case fields[4] == "ro":
-		found.add(PoolFailed, name+" is read-only")
+		found.add(PoolFailed, name, name+" is read-only")
 	}
 	for i, detail := range []string{"metadata", "data"} {
 		blocks, ok := parseBlocks(fields[1+i])
 		current[i] = thresholds{{level: degraded, percent: o.SpaceDegradedPercent}}.evaluate(previous[i], blocks)
 		switch {
 		case !ok:
-			found.add(VolumeUnreadable, name+" reports invalid block counts for "+detail)
+			found.add(VolumeUnreadable, name, name+" reports invalid block counts for "+detail)
 		case blocks.free == 0, detail == "data" && fields[4] == "out_of_data_space":
-			found.add(PoolFull, name+" has no space left for "+detail)
+			found.add(PoolFull, name, name+" has no space left for "+detail)
 		case current[i] == degraded:
-			found.add(PoolLow, fmt.Sprintf("%s: %s of the space for %s is free", name, lessThan(o.SpaceDegradedPercent, 0), detail))
+			found.add(PoolLow, name, fmt.Sprintf("%s: %s of the space for %s is free", name, lessThan(o.SpaceDegradedPercent, 0), detail))
 		}
 	}
 	return current

@@ -106,7 +106,7 @@ func (p *mappingsProbe) Run(context.Context) health.Result {
 		}
 		present[m.name] = true
 		reason, detail := p.evaluate(m, now)
-		found.add(reason, detail)
+		found.add(reason, m.name, detail)
 	}
 	p.prune(present)
 	p.baselines.Save(mappingsBaseline, p.paths)

@@ -129,28 +129,28 @@ func (p *mountProbe) Run(ctx context.Context) health.Result {
 	case at == nil && p.Optional:
 		return probes.NotApplicable("nothing is mounted at %s", p.Path)
 	case at == nil:
-		return probes.ResultFor(mountReasons, Missing, "nothing is mounted at %s", p.Path)
+		return probes.ResultFor(mountReasons, Missing, "nothing is mounted at %s", p.Path).About(p.Path)
 	}
 	if reason, detail := p.compareMount(t, at, p.resolveDevice(p.Source)); reason != "" {
-		return probes.ResultFor(mountReasons, reason, "%s %s", p.Path, detail)
+		return probes.ResultFor(mountReasons, reason, "%s %s", p.Path, detail).About(p.Path)
 	}
 	if p.files == nil {
-		return probes.ResultFor(mountReasons, NotCheckable, "%s cannot be checked: no prober process is available", p.Path)
+		return probes.ResultFor(mountReasons, NotCheckable, "%s cannot be checked: no prober process is available", p.Path).About(p.Path)
 	}
 	st, err := p.statfs(ctx)
 	if reason, detail := evaluateStatfs(at.FSType, st, err); reason != "" {
-		return probes.ResultFor(mountReasons, reason, "%s: %s", p.Path, detail)
+		return probes.ResultFor(mountReasons, reason, "%s: %s", p.Path, detail).About(p.Path)
 	}
 	if p.WriteCheck {
 		if reason, detail := p.evaluateWrite(p.files.WriteCheck(ctx, p.host.Path(p.Path))); reason != "" {
-			return probes.ResultFor(mountReasons, reason, "%s: %s", p.Path, detail)
+			return probes.ResultFor(mountReasons, reason, "%s: %s", p.Path, detail).About(p.Path)
 		}
 	}
 	if slices.Contains(neverWritable, at.FSType) {
 		return probes.OK("%s is mounted as expected", p.Path)
 	}
 	if reason, detail := p.evaluate(p.UsageOptions, usageFrom(st)); reason != "" {
-		return probes.ResultFor(mountReasons, reason, "%s: %s", p.Path, detail)
+		return probes.ResultFor(mountReasons, reason, "%s: %s", p.Path, detail).About(p.Path)
 	}
 	return probes.OK("%s is mounted as expected and has free space and inodes", p.Path)
 }

@@ -102,7 +102,7 @@ func (p nvmeProbe) Run(ctx context.Context) health.Result {
 	found := findings{}
 	for i, name := range names {
 		if errs[i] != nil {
-			found.add(NVMeUnreadable, describeQueryError(name, errs[i]))
+			found.add(NVMeUnreadable, name, describeQueryError(name, errs[i]))
 			continue
 		}
 		p.evaluate(found, name, pages[i])
@@ -122,18 +122,18 @@ func describeQueryError(name string, err error) string {
 // change.
 func (o NVMeOptions) evaluate(found findings, name string, page []byte) {
 	if len(page) != nvmePageSize {
-		found.add(NVMeUnreadable, name+" returned an invalid health log page")
+		found.add(NVMeUnreadable, name, name+" returned an invalid health log page")
 		return
 	}
 	for bit, w := range nvmeWarnings {
 		if page[nvmeWarningsAt]&(1<<bit) != 0 {
-			found.add(w.reason, name+" "+w.detail)
+			found.add(w.reason, name, name+" "+w.detail)
 		}
 	}
 	if o.MediaErrors > 0 && binary.LittleEndian.Uint64(page[nvmeMediaErrorsAt:]) >= uint64(o.MediaErrors) {
-		found.add(NVMeMediaErrors, fmt.Sprintf("%s has had %d or more media errors", name, o.MediaErrors))
+		found.add(NVMeMediaErrors, name, fmt.Sprintf("%s has had %d or more media errors", name, o.MediaErrors))
 	}
 	if o.WornPercent > 0 && int(page[nvmeUsedAt]) >= o.WornPercent {
-		found.add(NVMeWorn, fmt.Sprintf("%s has used at least %d%% of its rated endurance", name, o.WornPercent))
+		found.add(NVMeWorn, name, fmt.Sprintf("%s has used at least %d%% of its rated endurance", name, o.WornPercent))
 	}
 }

@@ -128,7 +128,7 @@ func (p *rootProbe) checkRoot(ctx context.Context, path string, at mount) health
 	case byDesign:
 		return probes.OK("%s is read-only by design", p.Path)
 	}
-	return probes.ResultFor(rootReasons, ReadOnly, "%s is mounted with the option %s", p.Path, at.readOnly)
+	return probes.ResultFor(rootReasons, ReadOnly, "%s is mounted with the option %s", p.Path, at.readOnly).About(p.Path)
 }
 
 // readOnlyByDesign reports whether the root was mounted read-only on purpose, as on Container-Optimized OS. After an error the
@@ -154,9 +154,9 @@ func (p *rootProbe) checkUsage(ctx context.Context, name, path string, at mount,
 	used, err := p.readUsage(ctx, at.fsType, p.host.Path(path))
 	switch {
 	case errors.Is(err, probes.ErrHung):
-		return probes.ResultFor(rootReasons, Hung, "statfs %s hangs", name)
+		return probes.ResultFor(rootReasons, Hung, "statfs %s hangs", name).About(name)
 	case err != nil:
-		return probes.ResultFor(rootReasons, Unreadable, "statfs %s: %v", name, cause(err))
+		return probes.ResultFor(rootReasons, Unreadable, "statfs %s: %v", name, cause(err)).About(name)
 	}
 	return p.evaluateUsage(name, previous, used)
 }
@@ -176,7 +176,7 @@ var neverWritable = []string{"squashfs", "erofs", "iso9660", "cramfs", "romfs", 
 
 func (p *rootProbe) evaluateUsage(name string, previous *usageLevels, u usage) health.Result {
 	if reason, detail := previous.evaluate(p.UsageOptions, u); reason != "" {
-		return probes.ResultFor(rootReasons, reason, "%s: %s", name, detail)
+		return probes.ResultFor(rootReasons, reason, "%s: %s", name, detail).About(name)
 	}
 	return probes.OK("%s is writable and has free space and inodes", name)
 }

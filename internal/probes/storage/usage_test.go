@@ -104,7 +104,11 @@ func TestUsageMessageNamesWorstThreshold(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			options := RootFilesystem.NewOptions().(*RootOptions)
 			l := rootProbe{RootOptions: *options}
-			if got, want := l.evaluateUsage(l.Path, &l.usageLevels, tc.u), (health.Result{Verdict: tc.verdict, Reason: tc.reason, Message: tc.message}); got != want {
+			want := health.Result{Verdict: tc.verdict, Reason: tc.reason, Message: tc.message}
+			if tc.verdict != health.OK {
+				want = want.About("/")
+			}
+			if got := l.evaluateUsage(l.Path, &l.usageLevels, tc.u); got != want {
 				t.Errorf("got %+v, want %+v", got, want)
 			}
 		})

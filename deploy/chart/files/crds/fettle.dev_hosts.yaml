@@ -231,6 +231,16 @@ spec:
                           - fatal
                           - unknown
                           type: string
+                        subjects:
+                          description: subjects are the faulty things, such as PCI
+                            addresses, systemd units, mount points or interfaces.
+                            They are sorted.
+                          items:
+                            maxLength: 256
+                            type: string
+                          maxItems: 16
+                          type: array
+                          x-kubernetes-list-type: atomic
                       required:
                       - check
                       - reason
