@@ -60,6 +60,8 @@ func (o ConfigOptions) Validate(report func(what, allowed string, keys ...string
 // although pods may still start. A list without loadOnlyInlinedPlugins also includes the *.conf files in the directory
 // named after the network (libcni 1.3, NetworkConfFromFile).
 //
+// The networks that Multus delegates to need their plugins too.
+//
 // Plugins are located as in libcni: the first regular file with that name in binDirs. A permission or I/O error makes
 // the verdict Unknown, because it does not show that the network is broken.
 //

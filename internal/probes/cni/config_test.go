@@ -96,7 +96,7 @@ func TestRealConfigurations(t *testing.T) {
 		{fixture: "bridge-single", network: `"podnet" in /etc/cni/net.d/10-bridge.conf`, needs: []string{"bridge", "host-local"}},
 		{fixture: "bridge-spec-1.1", network: `"podnet" in /etc/cni/net.d/10-bridge.conflist`, needs: []string{"bridge", "host-local", "tuning"}},
 		{fixture: "kindnet-ptp", network: `"kindnet" in /etc/cni/net.d/10-kindnet.conflist`, needs: []string{"ptp", "host-local", "portmap"}},
-		{fixture: "multus-thin-4", network: `"multus-cni-network" in /etc/cni/net.d/00-multus.conf`, needs: []string{"multus"}},
+		{fixture: "multus-thin-4", network: `"multus-cni-network" in /etc/cni/net.d/00-multus.conf`, needs: []string{"multus", "flannel", "bridge", "host-local"}},
 	} {
 		t.Run(tc.fixture, func(t *testing.T) {
 			want := health.Result{Verdict: health.OK, Reason: health.ReasonOK, Message: "network " + tc.network + " has all its plugins"}

@@ -124,12 +124,16 @@ func (ip ipamProbe) findPool() (p pool, found bool, err error) {
 	if err != nil {
 		return pool{}, false, nil //nolint:nilerr // cni-config reports it
 	}
-	for _, plugin := range list.Plugins {
-		if p, found, err := ip.poolOf(list.Name, plugin); found || err != nil {
-			return p, found, err
+	if len(list.Plugins) > 0 {
+		if delegates, _, _ := config.delegatesOf(files[0], list.Plugins[0]); len(delegates) > 0 { // cni-config reports a failure
+			list = delegates[0]
 		}
 	}
-	return pool{}, false, nil
+	if len(list.Plugins) == 0 {
+		return pool{}, false, nil
+	}
+	// Only the first plugin gives a pod its address. A range of a chained plugin, as in the AWS VPC CNI, has another purpose.
+	return ip.poolOf(list.Name, list.Plugins[0])
 }
 
 // ipam is the ipam section of a plugin's configuration.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"slices"
 	"strings"
 
 	"github.com/containernetworking/cni/libcni"
@@ -17,6 +18,8 @@ import (
 type network struct {
 	name, file string
 	plugins    []string // required binaries, in configuration order
+	// binDirs are searched in addition to the runtime's directories.
+	binDirs []string
 }
 
 // load reads and parses a configuration file as the runtime would.
@@ -43,7 +46,20 @@ func (c configChecker) load(file string) (network, *health.Result) {
 		return network{}, failureResult(ConfigInvalid, "%s: invalid network name %q", file, list.Name)
 	}
 	n := network{name: list.Name, file: file}
+	plugins := list.Plugins
 	for _, p := range list.Plugins {
+		delegates, binDir, failure := c.delegatesOf(file, p)
+		if failure != nil {
+			return network{}, failure
+		}
+		for _, delegate := range delegates {
+			plugins = slices.Concat(plugins, delegate.Plugins)
+		}
+		if path.IsAbs(binDir) {
+			n.binDirs = append(n.binDirs, binDir)
+		}
+	}
+	for _, p := range plugins {
 		needed, err := requiredBinaries(p)
 		if err != nil {
 			return network{}, failureResult(ConfigInvalid, "%s: %v", file, err)

@@ -12,6 +12,7 @@ import (
 // findPlugins verifies every binary that a network needs. It reports only the worst category of problem (missing, then
 // not executable, then unreadable) and lists all binaries in that category.
 func (c configChecker) findPlugins(n network) *health.Result {
+	c.BinDirs = slices.Concat(c.BinDirs, n.binDirs)
 	needed := slices.Compact(slices.Sorted(slices.Values(n.plugins)))
 	var notFound, broken, unreadable []string
 	for _, name := range needed {

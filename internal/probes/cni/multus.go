@@ -1,0 +1,82 @@
+package cni
+
+import (
+	"encoding/json"
+	"fmt"
+	"path"
+	"strings"
+
+	"github.com/containernetworking/cni/libcni"
+
+	"github.com/fettle-dev/fettle/internal/health"
+)
+
+// multusConfig holds the keys with which Multus names the networks that every pod joins.
+type multusConfig struct {
+	Delegates []json.RawMessage `json:"delegates"`
+	// ClusterNetwork is a file, a directory, or the name of a network in the cluster.
+	ClusterNetwork string `json:"clusterNetwork"`
+	BinDir         string `json:"binDir"`
+}
+
+// delegatesOf returns the networks that a Multus plugin delegates to, and its additional plugin directory. Networks
+// that only the cluster or Multus' own container knows are left out.
+func (c configChecker) delegatesOf(file string, p *libcni.PluginConfig) (networks []*libcni.NetworkConfigList, binDir string, failure *health.Result) {
+	var m multusConfig
+	if p.Network.Type != "multus" && p.Network.Type != "multus-shim" {
+		return nil, "", nil
+	}
+	if err := json.Unmarshal(p.Bytes, &m); err != nil {
+		return nil, "", failureResult(ConfigInvalid, "%s: %v", file, err)
+	}
+	for i, delegate := range m.Delegates {
+		list, err := parseDelegate(delegate)
+		if err != nil {
+			return nil, "", failureResult(ConfigInvalid, "%s: delegates[%d]: %v", file, i, err)
+		}
+		networks = append(networks, list)
+	}
+	if !path.IsAbs(m.ClusterNetwork) || path.Ext(m.ClusterNetwork) == "" {
+		return networks, m.BinDir, nil
+	}
+	// The path refers to Multus' container, which mounts the host's directories below one of these prefixes.
+	at := path.Join("/", strings.TrimPrefix(strings.TrimPrefix(m.ClusterNetwork, "/hostroot/"), "/host/"))
+	if _, err := c.host.Stat(at); isNotExist(err) {
+		if path.Dir(at) == path.Clean(c.ConfigDir) {
+			failure = failureResult(ConfigMissing, "%s delegates to %s, which does not exist", file, at)
+		}
+		return networks, m.BinDir, failure
+	}
+	content, failure := c.read(at)
+	if failure != nil {
+		return nil, "", failure
+	}
+	list, err := parse(at, content)
+	if err != nil {
+		return nil, "", failureResult(ConfigInvalid, "%s, to which %s delegates: %v", at, file, err)
+	}
+	return append(networks, list), m.BinDir, nil
+}
+
+// parseDelegate parses an inline network, which is a list or a single plugin. Multus does not require a name.
+func parseDelegate(content []byte) (*libcni.NetworkConfigList, error) {
+	var list struct {
+		Name    string            `json:"name"`
+		Plugins []json.RawMessage `json:"plugins"`
+	}
+	if err := json.Unmarshal(content, &list); err != nil {
+		return nil, err
+	}
+	if list.Plugins == nil {
+		list.Plugins = []json.RawMessage{content}
+	}
+	parsed := &libcni.NetworkConfigList{Name: list.Name}
+	for i, raw := range list.Plugins {
+		plugin, err := libcni.NetworkPluginConfFromBytes(raw)
+		if err != nil {
+			return nil, fmt.Errorf("plugin %d: %w", i, err)
+		}
+		parsed.Plugins = append(parsed.Plugins, plugin)
+	}
+	return parsed, nil
+}
