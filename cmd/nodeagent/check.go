@@ -17,6 +17,8 @@ import (
 	"github.com/fettle-dev/fettle/internal/agent/config"
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
+	"github.com/fettle-dev/fettle/internal/probes"
+	"github.com/fettle-dev/fettle/internal/probes/inventory"
 	"github.com/fettle-dev/fettle/internal/probes/scheduler"
 )
 
@@ -26,13 +28,17 @@ const (
 )
 
 func newCheckCommand() *cobra.Command {
-	var output string
+	var output, kernelLog string
 	cmd := &cobra.Command{
 		Use:   "check [CHECK ...]",
 		Short: "Run the health checks once, without a cluster",
 		Long: `Run all health checks once, or only the named ones, and print the results. This needs no cluster. Without
 root, a check whose files are unreadable is unknown. That includes the kernel log checks if
 kernel.dmesg_restrict is set.
+
+With --kernel-log, only the kernel log checks run, on a saved log instead of this host's. They report the state
+at the last message. The file can be the output of dmesg or journalctl, a syslog file or a copy of /dev/kmsg,
+also compressed with gzip. If it spans several boots, only the last one counts.
 
 Exit status: 0 healthy (also when something is degraded); 1 unhealthy; 2 the configuration is invalid, or no
 check failed but at least one has no result.`,
@@ -52,7 +58,12 @@ check failed but at least one has no result.`,
 			if c.Checks, err = checksNamed(c.Checks, names); err != nil {
 				return statusError{exitUsage, err}
 			}
-			p, err := runChecksOnce(cmd.Context(), c, slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil)))
+			var p checkReport
+			if log := slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil)); cmd.Flags().Changed("kernel-log") {
+				p, err = replayKernelLog(cmd, kernelLog, c.Checks, len(names) > 0, log)
+			} else {
+				p, _, err = runChecksOnce(cmd.Context(), c, log)
+			}
 			if err != nil {
 				return err
 			}
@@ -66,6 +77,7 @@ check failed but at least one has no result.`,
 		},
 	}
 	config.AddFlags(cmd.Flags(), "nodeName", "hostRoot")
+	cmd.Flags().StringVar(&kernelLog, "kernel-log", "", "saved kernel log to check instead of this host, or - for standard input")
 	cmd.Flags().StringVarP(&output, "output", "o", "table", "table, wide, json or yaml; wide also shows the checks that do not apply")
 	return cmd
 }
@@ -107,11 +119,12 @@ type reportCounts struct {
 }
 
 type reportCheck struct {
-	Name      string `json:"name" yaml:"name"`
-	Condition string `json:"condition" yaml:"condition"`
-	Verdict   string `json:"verdict" yaml:"verdict"`
-	Reason    string `json:"reason" yaml:"reason"`
-	Message   string `json:"message" yaml:"message"`
+	Name      string   `json:"name" yaml:"name"`
+	Condition string   `json:"condition" yaml:"condition"`
+	Verdict   string   `json:"verdict" yaml:"verdict"`
+	Reason    string   `json:"reason" yaml:"reason"`
+	Message   string   `json:"message" yaml:"message"`
+	Subjects  []string `json:"subjects,omitempty" yaml:"subjects,omitempty"`
 }
 
 type reportCondition struct {
@@ -121,17 +134,22 @@ type reportCondition struct {
 	Message string `json:"message" yaml:"message"`
 }
 
-// runChecksOnce runs every check once, and takes that single result as its verdict.
-func runChecksOnce(ctx context.Context, c config.Config, log *slog.Logger) (checkReport, error) {
+// runChecksOnce runs every check on this host once. It also returns the hardware that they found.
+func runChecksOnce(ctx context.Context, c config.Config, log *slog.Logger) (checkReport, *inventory.Store, error) {
 	host, err := hostfs.Open(c.HostRoot)
 	if err != nil {
-		return checkReport{}, err
+		return checkReport{}, nil, err
 	}
 	defer func() { _ = host.Close() }() // only read from
 	env, end := agent.NewProbeEnv(host, os.Getenv, log)
-	env.NodeName = nodeName(c)
+	env.NodeName, env.Inventory = nodeName(c), inventory.Read(c.StateDir, host)
 	defer end()
-	scheduled, checks := catalogue.Build(c.Checks, env)
+	return runOnce(ctx, c.Checks, env, log), env.Inventory, nil
+}
+
+// runOnce runs every check once, and takes that single result as its verdict.
+func runOnce(ctx context.Context, configured []config.Check, env probes.Env, log *slog.Logger) checkReport {
+	scheduled, checks := catalogue.Build(configured, env)
 	for i := range checks {
 		checks[i].Thresholds = health.Thresholds{Failure: 1, Success: 1}
 	}
@@ -139,7 +157,7 @@ func runChecksOnce(ctx context.Context, c config.Config, log *slog.Logger) (chec
 	for _, o := range scheduler.RunOnce(ctx, scheduled, log) {
 		engine.Observe(o.Name, o.Result, at)
 	}
-	return newCheckReport(nodeName(c), at, checks, engine.Report()), nil
+	return newCheckReport(env.NodeName, at, checks, engine.Report())
 }
 
 func newCheckReport(node string, at time.Time, checks []health.Check, r health.Report) checkReport {
@@ -148,7 +166,7 @@ func newCheckReport(node string, at time.Time, checks []health.Check, r health.R
 		Counts: reportCounts(r.Counts), Checks: []reportCheck{}, Conditions: []reportCondition{},
 	}
 	for i, s := range r.Checks {
-		p.Checks = append(p.Checks, reportCheck{Name: s.Name, Condition: checks[i].Condition, Verdict: string(s.Verdict), Reason: s.Reason, Message: s.Message})
+		p.Checks = append(p.Checks, reportCheck{Name: s.Name, Condition: checks[i].Condition, Verdict: string(s.Verdict), Reason: s.Reason, Message: s.Message, Subjects: s.Subjects.List()})
 	}
 	for _, c := range r.Conditions {
 		p.Conditions = append(p.Conditions, reportCondition{Type: c.Type, Status: string(c.Status), Reason: c.Reason, Message: c.Message})

@@ -17,6 +17,8 @@ agent:
   conditionPrefixes: []
   # More environment variables, for example HTTPS_PROXY.
   env: []
+  # Adds the capability SYS_CHROOT. Checks need it to run the host's programs and to read its journal.
+  hostCommands: false
   nodeSelector:
     kubernetes.io/os: linux
   resources:

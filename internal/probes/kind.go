@@ -17,6 +17,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/host/systemd"
 	"github.com/fettle-dev/fettle/internal/host/unixgrpc"
 	"github.com/fettle-dev/fettle/internal/probes/baselines"
+	"github.com/fettle-dev/fettle/internal/probes/inventory"
 	"github.com/fettle-dev/fettle/internal/reasons"
 )
 
@@ -95,6 +96,8 @@ type Env struct {
 	KernelLog *kmsg.Log
 	// Baselines persists what checks have observed across agent restarts. If it is nil, nothing is persisted.
 	Baselines *baselines.Store
+	// Inventory holds the hardware that earlier boots had. It may be nil.
+	Inventory *inventory.Store
 	// Agent exposes the agent's internal state.
 	Agent Agent
 }
@@ -165,6 +168,8 @@ type Kind struct {
 	// FailureSpacing is the delay between the failing runs that turn a healthy check unhealthy. A longer delay
 	// tolerates a service that is briefly down while it restarts. It is capped at the interval. Zero means one second.
 	FailureSpacing time.Duration
+	// Replayable is true if the check can evaluate a saved kernel log without the host that wrote it.
+	Replayable bool
 	// Template is true if the kind has no default instance. Each configuration entry that refers to the kind creates a
 	// separately named check, e.g. an "exec" check named "raid-state".
 	Template bool

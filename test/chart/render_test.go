@@ -49,6 +49,7 @@ func TestOtherWaysToInstall(t *testing.T) {
 
 	for name, tc := range map[string]struct{ flag, want string }{
 		"GPUs on every node":         {"--set-json=gpu.nodeLabels=[]", "hostPID: true"},
+		"commands on the host":       {"--set=agent.hostCommands=true", "FSETID, SYS_CHROOT]"},
 		"the host network":           {"--set=controller.hostNetwork=true", "maxSurge: 0"},
 		"the Skyhook CRDs":           {"--set=crds.skyhook=true", "name: skyhooks.skyhook.nvidia.com"},
 		"values of an earlier chart": {"--set=packagePolicy=null", "kind: DaemonSet"},

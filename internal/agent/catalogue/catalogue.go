@@ -39,7 +39,7 @@ func Kinds() []probes.Kind {
 		gpu.InfiniBand,
 		runtime.ContainerRuntime, runtime.RuntimeNetwork, runtime.Kubelet, runtime.Units,
 		selfcheck.Config, selfcheck.Heartbeat, selfcheck.Work,
-		custom.Exec, custom.HTTP, custom.TCP, custom.File, custom.GRPC, custom.DNS, custom.LogPattern, cni.Status,
+		custom.Exec, custom.HTTP, custom.TCP, custom.File, custom.GRPC, custom.DNS, custom.LogPattern, custom.JournalPattern, custom.FilePattern, cni.Status,
 		storage.NVMe, storage.LVM,
 	}
 }

@@ -2,6 +2,7 @@ package config
 
 import (
 	"fmt"
+	"slices"
 
 	"go.yaml.in/yaml/v3"
 
@@ -11,15 +12,21 @@ import (
 // mergeNPD adds the checks from the npdConfigs files as if they were in the checks list. A file that cannot be
 // translated is an error and adds no checks.
 func (e *checkMerger) mergeNPD(overrides overrideSet) {
+	var translated []npd.Check
 	for i, file := range e.config.NPDConfigs {
 		if overrides.ignored[file] {
 			continue
 		}
-		checks, err := readNPD(file)
-		if err != nil {
-			e.AddErrorFrom(file, err.Error(), "a node-problem-detector configuration for the kmsg or custom plugin")
+		if slices.Index(e.config.NPDConfigs, file) < i {
+			e.AddErrorFrom(file, "is listed twice in npdConfigs", "each file once")
 			continue
 		}
+		checks, err := readNPD(file, translated)
+		if err != nil {
+			e.AddErrorFrom(file, err.Error(), "a node-problem-detector configuration for the kmsg, journald, filelog or custom plugin")
+			continue
+		}
+		translated = append(translated, checks...)
 		e.WithSource(file, func() {
 			for j, check := range checks {
 				e.mergeTranslated(check, fmt.Sprintf("npdConfigs[%d].rules[%d]", i, j))
@@ -28,12 +35,12 @@ func (e *checkMerger) mergeNPD(overrides overrideSet) {
 	}
 }
 
-func readNPD(file string) ([]npd.Check, error) {
+func readNPD(file string, taken []npd.Check) ([]npd.Check, error) {
 	content, err := readFile(file)
 	if err != nil {
 		return nil, err
 	}
-	return npd.Translate(content)
+	return npd.Translate(content, taken...)
 }
 
 func (e *checkMerger) mergeTranslated(check npd.Check, path string) {

@@ -82,7 +82,7 @@ func TestNPDErrorsNameTheFile(t *testing.T) {
 		pipe:                            pipe + ": read configuration: read " + pipe + ": unsupported file",
 		broken:                          broken + ": rules[0]: invalid pattern",
 		filepath.Join(dir, "none.json"): filepath.Join(dir, "none.json") + ": read configuration: open",
-		absolute(t, npdCustom) + ", " + absolute(t, npdCustom): absolute(t, npdCustom) + `: npdConfigs[1].rules[0].name: duplicate check "npd-ntp-custom-plugin-monitor-ntpis-down"`,
+		absolute(t, npdCustom) + ", " + absolute(t, npdCustom): absolute(t, npdCustom) + ": is listed twice",
 		"relative.json": "is not an absolute path",
 	} {
 		_, err := config.Parse("nodeagent.yaml", []byte("npdConfigs: ["+list+"]\n"), npdKinds)

@@ -15,7 +15,14 @@ const maxReadDelay = 2 * pollInterval
 // and NTP does not correct. After months of uptime or a VM migration, it differs from the monotonic clock by minutes,
 // so a fault could appear expired when it is read. The offset is measured from records that arrive while the reader
 // waits.
-func (l *Log) Now() time.Duration { return monotonic() - time.Duration(l.clockLag.Load()) }
+//
+// The time of a replayed log is that of its last record.
+func (l *Log) Now() time.Duration {
+	if l.saved != nil {
+		return l.saved.end()
+	}
+	return monotonic() - time.Duration(l.clockLag.Load())
+}
 
 // setClock updates the clock offset from the timestamp of a record that was just written.
 func (l *Log) setClock(at time.Duration) {

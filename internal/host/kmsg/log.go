@@ -38,6 +38,8 @@ type Follower interface {
 type Log struct {
 	open func() (source, error)
 	log  *slog.Logger
+	// saved is the log that is replayed, or nil for the log of this host.
+	saved *Saved
 	// followersChanged is set if followers were added or removed since the reader last checked.
 	followersChanged atomic.Bool
 	lost             atomic.Uint64

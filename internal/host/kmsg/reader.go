@@ -184,7 +184,7 @@ func (r *reader) dispatch(l line) {
 		}
 	}
 	var record Record // built on the first match
-	r.matcher.find(l.text, func(follower int) {
+	r.matcher.find(l.searchable(), func(follower int) {
 		f := r.subscriptions[follower]
 		if r.lastMatched[follower] != l.sequence+1 && (f.filter.Processes || !l.fromProcess()) {
 			r.lastMatched[follower] = l.sequence + 1

@@ -22,6 +22,9 @@ type Record struct {
 	// Text is the whole message, which may have several lines, without the key=value continuation lines. It points into
 	// the reader's buffer to avoid allocations. Clone it to keep it after HandleRecord returns.
 	Text string
+	// Joined is set if the record may be a later line of a message that the source has split into lines. It holds that
+	// message up to and including Text, and is valid for as long as Text.
+	Joined string
 }
 
 // line is a parsed record whose text points into the reader's buffer.
@@ -30,6 +33,8 @@ type line struct {
 	at       time.Duration
 	priority int
 	text     []byte
+	// joined is the value of Record.Joined, or nil.
+	joined []byte
 }
 
 var errMalformed = errors.New("malformed kernel log record")
@@ -86,7 +91,15 @@ func number(text []byte) (n uint64, rest []byte, ok bool) {
 func (l line) fromProcess() bool { return l.priority>>3 != 0 }
 
 func (l line) record() Record {
-	return Record{Sequence: l.sequence, At: l.at, Level: l.priority & 7, FromProcess: l.fromProcess(), Text: unescape(l.text)}
+	return Record{Sequence: l.sequence, At: l.at, Level: l.priority & 7, FromProcess: l.fromProcess(), Text: unescape(l.text), Joined: unescape(l.joined)}
+}
+
+// searchable returns the text that filters are compared with.
+func (l line) searchable() []byte {
+	if l.joined != nil {
+		return l.joined
+	}
+	return l.text
 }
 
 // unescape decodes the \xNN escapes that the kernel uses for backslashes and unprintable bytes. A text without escapes

@@ -39,6 +39,7 @@ type syslogSource struct {
 	stop      chan struct{}
 	rewound   bool
 	overrun   bool
+	lines     lineJoiner
 	firstDump bool // true until the first dump is read
 }
 
@@ -80,6 +81,7 @@ func (c *syslogSource) next(wait bool) (line, error) {
 			c.sequence++
 			l, err := parseDump(text)
 			l.sequence = c.sequence
+			c.lines.join(&l)
 			return l, err
 		}
 		if !wait && !c.firstDump && !c.rewound {
@@ -150,7 +152,7 @@ func (c *syslogSource) adjustPause(fresh int, took time.Duration) {
 }
 
 func (c *syslogSource) rewind() error {
-	c.unread, c.rewound = nil, true
+	c.unread, c.rewound, c.lines = nil, true, lineJoiner{}
 	return nil
 }
 

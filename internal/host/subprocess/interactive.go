@@ -36,7 +36,8 @@ func StartInteractive(s Spec) (*Interactive, error) {
 		ours, theirs = append(ours, r), append(theirs, w)
 	}
 	var err error
-	if d.Process, err = Start(launcherName, append([]string{s.dir()}, s.Argv...), s.environment(), theirs...); err != nil {
+	name, args := s.launcher()
+	if d.Process, err = Start(name, args, s.environment(), theirs...); err != nil {
 		closeAll(ours)
 		return nil, err
 	}

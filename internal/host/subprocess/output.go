@@ -51,7 +51,8 @@ func start(s Spec) (*Process, *output, error) {
 			st.limit = DefaultOutput
 		}
 	}
-	p, err := Start(launcherName, append([]string{s.dir()}, s.Argv...), s.environment(), theirs...)
+	name, args := s.launcher()
+	p, err := Start(name, args, s.environment(), theirs...)
 	if err != nil {
 		closeAll(ours)
 		return nil, nil, err

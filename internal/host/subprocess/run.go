@@ -42,6 +42,9 @@ type Spec struct {
 	Env []string
 	// Dir is the working directory. It defaults to "/".
 	Dir string
+	// Root is the root directory of the command, which Argv and Dir are relative to. Any other than "/" needs
+	// CAP_SYS_CHROOT. It defaults to that of this process.
+	Root string
 	// Stdin is the command's standard input.
 	Stdin []byte
 	// Output is the number of bytes captured from each stream, starting at the first non-blank character. The rest is

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os/exec"
 	"path"
 	"regexp"
 	"strings"
@@ -14,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/fettle-dev/fettle/internal/health"
+	"github.com/fettle-dev/fettle/internal/host/hostfs"
 	"github.com/fettle-dev/fettle/internal/host/subprocess"
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/reasons"
@@ -37,7 +39,7 @@ var execReasons = reasons.Table{
 	{Name: ExecUnknown, Severity: reasons.Unknown, Description: "the command exited with a status above 1 or was terminated by a signal, so its result is unknown", Action: "see the command's output in the message"},
 	{Name: ExecKilled, Severity: reasons.Unknown, Description: "the command was killed by something other than the agent, usually the OOM killer", Action: "search the kernel log for OOM kills"},
 	{Name: ExecFlooded, Severity: reasons.Unknown, Description: fmt.Sprintf("the command was killed because it wrote more than %d MiB", subprocess.OutputLimit>>20), Action: "reduce the command's output"},
-	{Name: ExecNotRunnable, Severity: reasons.Unknown, Description: "the command could not be executed", Action: "see the message; the path refers to the agent's file system, which in a container is not the host's"},
+	{Name: ExecNotRunnable, Severity: reasons.Unknown, Description: "the command could not be executed", Action: "see the message; the path refers to the agent's file system, which in a container is not the host's, unless root is host"},
 	{Name: ExecNoProcess, Severity: reasons.Unknown, Description: "the command could not be started because the agent's unit, its pod or the host has reached its process and thread limit", Action: "find the runaway process with systemctl status nodeagent or ps -eLf; it is usually another check's command, which is killed at its timeout. Otherwise raise TasksMax= in the unit"},
 }
 
@@ -47,6 +49,7 @@ type ExecOptions struct {
 	Env     []string `key:"env" doc:"environment variables as NAME=value; only PATH, HOME, LANG and NODE_NAME are set by default" secret:"true"`
 	Dir     string   `key:"dir" doc:"working directory of the command" is:"abspath"`
 	Reason  Reason   `key:"reason" doc:"custom reason to report for exit status 1; empty: ExecFailed"`
+	Root    string   `key:"root" doc:"file system in which the command runs, if the agent is in a container: the agent's, the host's, or with auto the host's unless the agent's has the command; the host's needs the capability SYS_CHROOT" oneof:"agent,host,auto"`
 }
 
 var envName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*=`)
@@ -84,8 +87,8 @@ func (o ExecOptions) CustomReasons() reasons.Table { return o.Reason.table() }
 // health.MessageStabilizer.
 //
 // At the timeout, the command's whole process group is killed. Background processes are also killed when the command
-// exits. The command runs with the agent's privileges and in the agent's root file system, so in a container it must be
-// in the image or on a volume. It cannot gain privileges (no setuid).
+// exits. The command runs with the agent's privileges and, unless root selects the host's, in the agent's root file
+// system. The image has no shell. In a container the host's root is read-only. It cannot gain privileges (no setuid).
 var Exec = probes.Define(probes.Kind{
 	Name:        "exec",
 	Condition:   health.AggregateType,
@@ -98,15 +101,33 @@ var Exec = probes.Define(probes.Kind{
 	Timeout:     10 * time.Second,
 	Thresholds:  health.Thresholds{Failure: 3, Success: 1},
 	Template:    true,
-}, func() ExecOptions { return ExecOptions{Dir: "/"} }, func(env probes.Env, o ExecOptions) probes.Probe {
+}, func() ExecOptions { return ExecOptions{Dir: "/", Root: "agent"} }, func(env probes.Env, o ExecOptions) probes.Probe {
 	o.Env = append([]string{"NODE_NAME=" + env.NodeName}, o.Env...) // the last duplicate wins, so users can override it
-	return execProbe{o}
+	return execProbe{o, env.Host}
 })
 
-type execProbe struct{ ExecOptions }
+type execProbe struct {
+	ExecOptions
+	host *hostfs.Root
+}
+
+// root returns the root directory of the command.
+func (p execProbe) root() string {
+	if p.Root == "auto" {
+		if _, err := exec.LookPath(p.Command[0]); err == nil {
+			return "/"
+		}
+	} else if p.Root != "host" {
+		return "/"
+	}
+	return p.host.Path("/")
+}
+
+// chrootAdvice explains how to permit commands in the host's root.
+const chrootAdvice = "the agent needs the capability SYS_CHROOT to run a command in the host's root; with Helm, set agent.hostCommands=true"
 
 func (p execProbe) Run(ctx context.Context) health.Result {
-	o := subprocess.Run(ctx, subprocess.Spec{Key: p.processKey(), Argv: p.Command, Env: p.Env, Dir: p.Dir})
+	o := subprocess.Run(ctx, subprocess.Spec{Key: p.processKey(), Argv: p.Command, Env: p.Env, Dir: p.Dir, Root: p.root()})
 	return p.Reason.override(evaluateOutcome(p.Command[0], o), ExecFailed)
 }
 
@@ -123,6 +144,8 @@ func evaluateOutcome(command string, o subprocess.Outcome) health.Result {
 		return probes.ResultFor(execReasons, ExecHung, "%s was killed but has not exited", command)
 	case errors.Is(o.Err, subprocess.ErrNoProcess):
 		return probes.ResultFor(execReasons, ExecNoProcess, "%s: %v", command, o.Err)
+	case subprocess.IsChrootDenied(o.Err):
+		return probes.ResultFor(execReasons, ExecNotRunnable, "%s: %s", command, chrootAdvice)
 	case o.Err != nil:
 		return probes.ResultFor(execReasons, ExecNotRunnable, "%v", o.Err)
 	case o.TimedOut:

@@ -24,6 +24,9 @@ const (
 	PagesBad         = "KernelMemoryBad"
 	Overheated       = "ProcessorOverheated"
 	Overrun          = "KernelLogOverrun"
+	WorkqueueStuck   = "WorkqueueLockup"
+	PCIeError        = "PCIeUncorrectableError"
+	AMDGPUError      = "AMDGPUUncorrectableError"
 )
 
 // kernelReasons is part of the public API.
@@ -35,6 +38,9 @@ var kernelReasons = reasons.Table{
 	{Name: RCUStall, Severity: reasons.Degraded, Description: "a CPU delayed an RCU grace period for too long", Action: "check whether the kernel log names a driver; in a VM, check whether the hypervisor starves it of CPU time"},
 	{Name: OutOfMemory, Severity: reasons.Degraded, Description: "the host ran out of memory several times, and the kernel killed processes without a cgroup limit being the cause", Action: "check in the kernel log what was killed and what used the memory; reserve memory for the system (the kubelet's systemReserved), or set pod memory limits"},
 	{Name: HardwareError, Severity: reasons.Degraded, Description: "the hardware reported an uncorrectable error", Action: "review the machine check in the kernel log and the BMC's event log, then replace the part that they name"},
+	{Name: PCIeError, Severity: reasons.Degraded, Description: "a PCIe device or link had an uncorrectable error, or a port cut it off to contain one", Action: "identify the device with lspci -s ADDRESS and check whether it still works; reseat or replace it or its riser if this happens again"},
+	{Name: AMDGPUError, Severity: reasons.Degraded, Description: "an AMD GPU reported an uncorrectable error, or could not be reset", Action: "read its error counts with amd-smi metric --ecc, then drain and reboot the node; have the GPU inspected if this happens again"},
+	{Name: WorkqueueStuck, Severity: reasons.Degraded, Description: "the kernel's workers on a CPU made no progress for longer than the watchdog threshold", Action: "check in the kernel log which work items are pending; a driver or a real-time task that occupies the CPU is the usual cause"},
 	{Name: PagesBad, Severity: reasons.Degraded, Description: "the kernel found corrupted page state or page tables", Action: "run a memory test; a driver that corrupts memory is an equally likely cause"},
 	{Name: Overheated, Severity: reasons.Degraded, Description: "a CPU is throttled because it is too hot", Action: "check the host's fans and air filters, and the data center's cooling"},
 	{Name: Overrun, Severity: reasons.Degraded, Description: "kernel messages were overwritten before they were read, so faults may have been missed", Action: "find what floods the kernel log, and check that log_buf_len= is large enough"},
@@ -42,7 +48,7 @@ var kernelReasons = reasons.Table{
 }
 
 // criticalHung matches hung tasks that a node needs to run pods. The names are truncated as in the kernel.
-var criticalHung = tally.NewPattern(`^INFO: task (?P<object>kubelet|containerd|containerd-shim|dockerd|crio|conmon|runc|systemd|nvidia-[^:]*|nv_queue):\d+ blocked .*for more than`)
+var criticalHung = tally.NewPattern(`^INFO: task (?P<object>kubelet|kubelite|k3s|k3s-agent|k3s-server|rke2|k0s|containerd|containerd-shim|dockerd|cri-dockerd|crio|conmon|runc|crun|systemd|nvidia-[^:]*|nv_queue):\d+ blocked .*for more than`)
 
 // hung matches any hung task. For a name such as kworker/u8:3, the object is the part before the slash.
 var hung = tally.NewPattern(`^INFO: task (?P<object>[^/:]+)(?:[/:].*)?:\d+ blocked .*for more than`)
@@ -108,7 +114,30 @@ var kernelRules = []tally.Rule{
 		Reason: Overheated, Texts: []string{"temperature above threshold", "temperature is above threshold"}, Pattern: tally.NewPattern(`^(?:mce: )?CPU\d+: (?:Core|Package) temperature (?:is )?above`), Within: 10 * time.Minute,
 		Ends: &tally.Rule{Texts: []string{"temperature/speed normal"}, Pattern: tally.NewPattern(`^(?:mce: )?CPU\d+: (?:Core|Package) temperature/speed`)},
 	},
+	// One report can follow the pause of a virtual machine. The watchdog repeats it every 30 seconds while the stall lasts.
+	{Reason: WorkqueueStuck, Texts: []string{"BUG: workqueue lockup"}, Pattern: tally.NewPattern(`^BUG: workqueue lockup - pool`), Count: 2, Within: 30 * time.Minute},
+	{
+		// The kernel writes "Uncorrected" before 6.8 and "Uncorrectable" since. A root port names the source of the error.
+		Reason: PCIeError, Texts: []string{"(Fatal)", "DPC: containment event", "device recovery failed", "device recovery not successful"},
+		Pattern: tally.NewPattern(`^[\w-]+ ` + pciAddress + `: AER: (?:Multiple )?Uncorrect\w+ \(Fatal\) error (?:message )?received(?::| from) (?P<object>` + pciAddress + `)|` +
+			`^[\w-]+ (?P<object>` + pciAddress + `):(?:pcie\d+:)? (?:AER: )?(?:(?:Multiple )?Uncorrect\w+ \(Fatal\)|PCIe Bus Error: severity=Uncorrect\w+ \(Fatal\)|DPC: containment event|[Dd]evice recovery (?:failed|not successful))`),
+		Within: 24 * time.Hour,
+	},
+	{
+		// Single errors that are not fatal, such as an unsupported request, also occur on healthy hosts.
+		Reason: PCIeError, Texts: []string{"(Non-Fatal)"},
+		Pattern: tally.NewPattern(`^[\w-]+ (?P<object>` + pciAddress + `): (?:AER: )?PCIe Bus Error: severity=Uncorrect\w+ \(Non-Fatal\)`),
+		Count:   3, Within: time.Hour,
+	},
+	{
+		Reason: AMDGPUError, Texts: []string{"uncorrectable hardware error", "ASIC reset failed", "GPU Recovery Failed", "RAS poison consumption", "device lost from bus"},
+		Pattern: tally.NewPattern(`^amdgpu (?P<object>` + pciAddress + `): (?:amdgpu: )?(?:\{\d+\} ?)?(?:uncorrectable hardware error|[1-9]\d* (?:new )?uncorrectable hardware errors|ASIC reset failed|GPU Recovery Failed|RAS poison consumption|device lost from bus)`),
+		Within:  24 * time.Hour,
+	},
 }
+
+// pciAddress matches the address with which the kernel names a PCI device.
+const pciAddress = `[0-9a-f]{4,}:[0-9a-f]{2}:[0-9a-f]{2}\.[0-7]`
 
 // ProcessesOption is the option shared by all kernel log checks.
 type ProcessesOption struct {
@@ -130,6 +159,7 @@ var Kernel = probes.Define(probes.Kind{
 	Reasons:     kernelReasons,
 	Interval:    60 * time.Second,
 	Timeout:     10 * time.Second,
+	Replayable:  true,
 	Thresholds:  health.Thresholds{Failure: 1, Success: 1},
 }, func() ProcessesOption { return ProcessesOption{} }, func(env probes.Env, o ProcessesOption) probes.Probe {
 	log := NewLog(env.KernelLog, "kernel-log", kernelRules, o.FromProcesses)
@@ -161,6 +191,9 @@ func (b builtInProbe) Run(ctx context.Context) health.Result {
 	if failure != nil {
 		return *failure
 	}
+	if b.log.IsReplay() { // the state of this host is unrelated to the log
+		b.resolved, b.reclassify, b.ongoing = nil, nil, nil
+	}
 	if b.resolved != nil {
 		faults = slices.DeleteFunc(faults, func(f tally.Fault) bool {
 			resolved := b.resolved(f)
@@ -188,5 +221,5 @@ func (b builtInProbe) Run(ctx context.Context) health.Result {
 	if b.overrunReason != "" && lost > 0 && now-lost < overrunReportPeriod {
 		return probes.ResultFor(b.table, b.overrunReason, "kernel messages were overwritten before they were read")
 	}
-	return probes.OK("no faults in the kernel log")
+	return probes.OK("no faults in the kernel log%s", b.DescribeExpired())
 }

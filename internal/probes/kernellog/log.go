@@ -48,6 +48,7 @@ type Log struct {
 type ruleCounter struct {
 	*Log
 	key        string
+	rule       tally.Rule
 	counter    *tally.Counter
 	repairable bool // messages from processes may clear this rule's faults
 }
@@ -58,12 +59,12 @@ func NewLog(log *kmsg.Log, kind string, rules []tally.Rule, processes bool) *Log
 	l := &Log{log: log, processes: processes}
 	for _, r := range rules {
 		sum := sha256.Sum256(fmt.Appendf(nil, "%s %t", r.Definition(), processes))
-		l.rules = append(l.rules, &ruleCounter{Log: l, key: kind + "/" + hex.EncodeToString(sum[:8]), counter: tally.New([]tally.Rule{r}), repairable: r.Repaired != nil})
+		l.rules = append(l.rules, &ruleCounter{Log: l, rule: r, key: kind + "/" + hex.EncodeToString(sum[:8]), counter: tally.New([]tally.Rule{r}), repairable: r.Repaired != nil})
 	}
 	return l
 }
 
-// Take counts a record, and requests a check run if that changed the state.
+// HandleRecord counts a record, and requests a check run if that changed the state.
 func (c *ruleCounter) HandleRecord(r kmsg.Record) (changed bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -74,7 +75,7 @@ func (c *ruleCounter) HandleRecord(r kmsg.Record) (changed bool) {
 	return changed
 }
 
-// Lost stores the time at which records were lost.
+// HandleLoss stores the time at which records were lost.
 func (c *ruleCounter) HandleLoss(before time.Duration) (changed bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -88,7 +89,7 @@ type savedState struct {
 	Lost  time.Duration   `json:"lost,omitempty"`
 }
 
-// Remember serializes the rule's state.
+// MarshalState serializes the rule's state.
 func (c *ruleCounter) MarshalState() (json.RawMessage, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -99,7 +100,7 @@ func (c *ruleCounter) MarshalState() (json.RawMessage, error) {
 	return json.Marshal(savedState{Tally: t, Lost: c.lost})
 }
 
-// Recall restores the state serialized by Remember.
+// UnmarshalState restores the state serialized by MarshalState.
 func (c *ruleCounter) UnmarshalState(kept json.RawMessage) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -177,6 +178,24 @@ func (l *Log) activeAt(now time.Duration) (faults []tally.Fault, lost time.Durat
 	return faults, l.lost
 }
 
+// DescribeExpired returns a message suffix with the faults of a replayed log that expired before its end, or "".
+func (l *Log) DescribeExpired() string {
+	if !l.log.IsReplay() {
+		return ""
+	}
+	all, _ := l.activeAt(0)
+	var expired []string
+	for _, f := range all {
+		if rule := l.rules[f.Rule].rule; f.Last-f.First <= rule.Within {
+			expired = append(expired, fmt.Sprintf("%s (%q)", rule.Reason, f.Text))
+		}
+	}
+	if len(expired) == 0 {
+		return ""
+	}
+	return " at its end; expired earlier: " + strings.Join(expired, ", ")
+}
+
 // Resolve clears a rule's counts for the fault's object and persists the change. Call it when the host's state shows
 // that the object has recovered.
 func (l *Log) Resolve(f tally.Fault) {
@@ -224,7 +243,23 @@ func evaluate(table reasons.Table, rules []tally.Rule, faults []tally.Fault) (he
 			message += " on " + objects
 		}
 	}
-	return probes.ResultFor(table, reason, "%s", message), true
+	faults = slices.DeleteFunc(slices.Clone(faults), func(f tally.Fault) bool { return rules[f.Rule].Reason != reason })
+	return probes.ResultFor(table, reason, "%s", message).About(SubjectsOf(faults)...), true
+}
+
+// nicObject matches the object of a network card, which is its driver and its PCI address.
+var nicObject = tally.NewPattern(`^\w+ (?P<object>` + pciAddress + `)$`)
+
+// SubjectsOf returns the objects of faults as the subjects of a result.
+func SubjectsOf(faults []tally.Fault) (subjects []string) {
+	for _, f := range faults {
+		if address, isCard := nicObject.Parse(f.Object); isCard {
+			subjects = append(subjects, address)
+		} else if f.Object != tally.Others {
+			subjects = append(subjects, f.Object)
+		}
+	}
+	return subjects
 }
 
 // objectsOf returns the sorted, comma-separated objects that have a fault with the given reason.

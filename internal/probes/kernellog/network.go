@@ -12,6 +12,7 @@ import (
 // Reasons reported by the network-log check.
 const (
 	NICFailed      = "NetworkCardFailed"
+	NICTimeouts    = "NetworkCardTimeouts"
 	NICHot         = "NetworkCardHot"
 	NICPower       = "NetworkCardPowerLow"
 	TransmitHung   = "TransmitQueueHung"
@@ -21,6 +22,7 @@ const (
 // networkReasons is part of the public API.
 var networkReasons = reasons.Table{
 	{Name: NICFailed, Severity: reasons.Degraded, Description: "the driver reported a failure of a network card or its firmware", Action: "run the card's diagnostics; update its firmware, reset it or replace it"},
+	{Name: NICTimeouts, Severity: reasons.Degraded, Description: "a network card's firmware did not respond to a command", Action: "update the card's firmware; reset the card or reboot if its interfaces or RDMA devices stop working"},
 	{Name: NICHot, Severity: reasons.Degraded, Description: "a network card or its transceiver is too hot", Action: "check the host's cooling and the transceiver"},
 	{Name: NICPower, Severity: reasons.Degraded, Description: "a network card does not get enough power from its PCIe slot", Action: "check that the slot can supply the power that the card needs"},
 	{Name: TransmitHung, Severity: reasons.Degraded, Description: "a network interface's transmit queue timed out, and the interface was reset", Action: "update the card's driver and firmware; check the switch port for pause frames"},
@@ -47,7 +49,32 @@ var networkRules = []tally.Rule{
 		Reason: NamespaceStuck, Texts: []string{"unregister_netdevice: waiting for "}, Pattern: tally.NewPattern(`^unregister_netdevice: waiting for (?P<object>\S+) to become free`),
 		Count: 3, Within: 10 * time.Minute,
 	},
+	{
+		Reason: NICFailed,
+		Texts: []string{
+			"Fatal error ", "PCI slot is unavailable", "Internal error detected", "device is going to be reset", "Keep alive watchdog timeout",
+			"Fatal firmware reset event", "Firmware recovery mode detected", "critical error, core reset needed",
+		},
+		Pattern: tally.NewPattern(`^(?P<object>` + nicDrivers + ` ` + pciAddress + `)`),
+		Within:  time.Hour,
+	},
+	{
+		// A command without a response shows that the card's firmware is stuck.
+		Reason:  NICTimeouts,
+		Texts:   []string{"Will cause a leak of a command resource", "No done completion", "timed out (go bit not cleared)", "Error (timeout: ", "Wait for completion (polling) timeout", "The device didn't send a completion"},
+		Pattern: tally.NewPattern(`^(?P<object>` + nicDrivers + ` ` + pciAddress + `)`),
+		Within:  time.Hour,
+	},
+	{
+		// Some drivers detect a hung queue before the kernel's watchdog does.
+		Reason: TransmitHung, Texts: []string{"Detected Hardware Unit Hang", "Detected Tx Unit Hang", "TX timeout detected", "tx_timeout: VSI"},
+		Pattern: tally.NewPattern(`^[\w-]+ ` + pciAddress + ` (?P<object>[^\s:]+): |^[\w-]+ (?P<object>` + pciAddress + `): `),
+		Within:  30 * time.Minute,
+	},
 }
+
+// nicDrivers matches the drivers of server network cards.
+const nicDrivers = `(?:mlx[45]_core|bnxt_en|igb|igc|ixgbe|ice|i40e|iavf|idpf|ena|efa|gve|gvnic|mana|qede?|sfc|ionic)`
 
 // Network is the "network-log" check. It detects network card failures in the kernel log.
 //
@@ -62,6 +89,7 @@ var Network = probes.Define(probes.Kind{
 	Reasons:     networkReasons,
 	Interval:    60 * time.Second,
 	Timeout:     10 * time.Second,
+	Replayable:  true,
 	Thresholds:  health.Thresholds{Failure: 1, Success: 1},
 }, func() ProcessesOption { return ProcessesOption{} }, func(env probes.Env, o ProcessesOption) probes.Probe {
 	return builtInProbe{

@@ -35,8 +35,14 @@ type logSample struct {
 	objects string
 }
 
-// logSamples are taken from real logs. Samples without a reason must not produce a fault.
+// logSamples follow the formats of real logs. Samples without a reason must not produce a fault.
 var logSamples = []logSample{
+	{since: "4.5", text: "BUG: workqueue lockup - pool cpus=1 node=0 flags=0x0 nice=0 stuck for 55s!", times: 2, check: "kernel", reason: WorkqueueStuck},
+	{since: "5.4", text: "pcieport 0000:00:01.1: DPC: containment event, status:0x1f01 source:0x0000", check: "kernel", reason: PCIeError, objects: "0000:00:01.1"},
+	{since: "5.4", text: "amdgpu 0000:c1:00.0: amdgpu: GPU Recovery Failed: -110", check: "kernel", reason: AMDGPUError, objects: "0000:c1:00.0"},
+	{since: "4.19", text: "nvme nvme3: I/O 12 QID 4 timeout, aborting", times: 5, check: "storage", reason: DeviceTimeouts, objects: "nvme3"},
+	{since: "5.4", text: "block nvme3n1: no usable path - requeuing I/O", check: "storage", reason: NoPath, objects: "nvme3n1"},
+	{since: "5.4", text: "mlx5_core 0000:c1:00.0: wait_func:1080:(pid 9): QUERY_VPORT_STATE(0x750) timeout. Will cause a leak of a command resource", check: "network", reason: NICTimeouts, objects: "mlx5_core 0000:c1:00.0"},
 	{since: "5.3", text: "BUG: kernel NULL pointer dereference, address: 0000000000000010", check: "kernel", reason: Oops},
 	{since: "4.19", text: "BUG: unable to handle kernel NULL pointer dereference at 0000000000000010", check: "kernel", reason: Oops},
 	{since: "4.19", text: "BUG: unable to handle kernel paging request at ffffc90000a3f000", check: "kernel", reason: Oops},
@@ -78,6 +84,7 @@ var logSamples = []logSample{
 	{since: "4.19", text: "INFO: task kubelet:812 blocked for more than 120 seconds.", check: "kernel", reason: CriticalTaskHung, objects: "kubelet"},
 	{since: "4.19", text: "INFO: task containerd-shim:99 blocked for more than 120 seconds.", check: "kernel", reason: CriticalTaskHung, objects: "containerd-shim"},
 	{since: "4.19", text: "INFO: task nvidia-modeset/:88 blocked for more than 120 seconds.", check: "kernel", reason: CriticalTaskHung, objects: "nvidia-modeset/"},
+	{since: "4.19", text: "INFO: task k3s-server:77 blocked for more than 120 seconds.", check: "kernel", reason: CriticalTaskHung, objects: "k3s-server"},
 	{since: "4.19", text: "INFO: lockdep is turned off."},
 	{since: "4.19", text: "NMI watchdog: BUG: soft lockup - CPU#3 stuck for 22s! [kworker/3:1:77]", check: "kernel", reason: Lockup},
 	{since: "5.4", text: "watchdog: BUG: soft lockup - CPU#3 stuck for 26s! [swapper/3:0]", check: "kernel", reason: Lockup},
@@ -101,6 +108,8 @@ var logSamples = []logSample{
 	{since: "5.5", text: "CPU7: Core temperature is above threshold, cpu clock is throttled (total events = 1)", check: "kernel", reason: Overheated},
 
 	{since: "4.19", text: "EXT4-fs error (device sda1): ext4_find_entry:1455: inode #2: comm ls: reading directory lblock 0", check: "storage", reason: FilesystemDamaged, objects: "sda1"},
+	{since: "4.19", text: "Aborting journal on device dm-3-8.", check: "storage", reason: FilesystemDamaged, objects: "dm-3"},
+	{since: "4.19", text: "EXT4-fs (vdb): Remounting filesystem read-only", check: "storage", reason: FilesystemDamaged, objects: "vdb"},
 	{since: "4.19", text: "EXT4-fs (sda1): mounted filesystem with ordered data mode. Opts: (null)"},
 	{since: "4.19", text: "XFS (dm-0): Metadata corruption detected at xfs_agf_read_verify+0xd3/0x100 [xfs], xfs_agf block 0x1", check: "storage", reason: FilesystemDamaged, objects: "dm-0"},
 	{since: "6.1", text: "XFS (nvme0n1p1): metadata I/O error in \"xfs_buf_ioend+0x1\" at daddr 0x1 len 8 error 5", check: "storage", reason: FilesystemDamaged, objects: "nvme0n1p1"},
@@ -365,7 +374,7 @@ func TestResultQuotesWorstFaultAndListsOthers(t *testing.T) {
 	}
 	r, _ := evaluate(storageReasons, storageRules, log.faultsAt(0))
 	want := health.Result{Verdict: health.Fatal, Reason: DeviceLost, Message: `nvme0, nvme1: the kernel logged "nvme nvme0: Disabling device after reset failure: -19"; also FilesystemDamaged on sda1, sdb1`}
-	if r != want {
+	if want = want.About("nvme0", "nvme1"); r != want {
 		t.Errorf("got  %+v\nwant %+v", r, want)
 	}
 }

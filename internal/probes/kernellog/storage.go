@@ -24,6 +24,8 @@ const (
 	ServerSilent       = "FileServerSilent"
 	PathFailed         = "MultipathPathFailed"
 	VolumeFailed       = "VolumeFailed"
+	DeviceTimeouts     = "StorageDeviceTimeouts"
+	NoPath             = "NVMePathLost"
 )
 
 // storageReasons is part of the public API.
@@ -31,16 +33,18 @@ var storageReasons = reasons.Table{
 	{Name: FilesystemShutDown, Severity: reasons.Fatal, Description: "a filesystem shut down after an error and is unusable until it is remounted", Action: "search the kernel log for earlier errors of its device; then unmount, check and remount the filesystem"},
 	{Name: DeviceLost, Severity: reasons.Fatal, Description: "the kernel took a disk offline", Action: "check whether the disk is still present (lsblk, nvme list); replace it, or have the host serviced. The fault clears when the disk works again, a SCSI disk is removed, or the host reboots"},
 	{Name: VolumeFailed, Severity: reasons.Degraded, Description: "a disk was lost or a filesystem shut down, but it contains only pod volumes or is not mounted", Action: "find the pod that uses the device (lsblk, findmnt) and check its volume; other pods are not affected"},
-	{Name: FilesystemDamaged, Severity: reasons.Degraded, Description: "a filesystem detected corruption in its metadata", Action: "unmount and check the filesystem (fsck, xfs_repair, btrfs check); check its device for errors"},
+	{Name: FilesystemDamaged, Severity: reasons.Degraded, Description: "a filesystem detected corruption in its metadata, or could not write its journal", Action: "unmount and check the filesystem (fsck, xfs_repair, btrfs check); check its device for errors"},
 	{Name: IOErrors, Severity: reasons.Degraded, Description: "reads or writes on a device failed repeatedly", Action: "check the device's health (smartctl, nvme smart-log), cables and path; replace it before it fails"},
 	{Name: DeviceResets, Severity: reasons.Degraded, Description: "a disk or its controller repeatedly timed out and was reset", Action: "check the device's health, cables, firmware and path"},
+	{Name: DeviceTimeouts, Severity: reasons.Degraded, Description: "commands to an NVMe device repeatedly timed out", Action: "check the device's health and firmware; for a cloud or network volume, check its status and its throughput limit"},
+	{Name: NoPath, Severity: reasons.Degraded, Description: "an NVMe namespace has no usable path, or a remote controller cannot be reconnected", Action: "list the paths with nvme list-subsys, then check the network and the storage server"},
 	{Name: PathFailed, Severity: reasons.Degraded, Description: "multipath disabled a path to a disk because of errors", Action: "find the path with multipath -ll, then check its cable, switch port and controller"},
 	{Name: ServerSilent, Severity: reasons.Degraded, Description: "a file server is not responding, so processes that use its mounts are blocked", Action: "check that the server is up and reachable"},
 	UnreadableReason,
 }
 
 // ioErrorPrefix matches the text before the device name in an I/O error message.
-const ioErrorPrefix = `^(?:\w+: )?(?:(?:I/O|critical \w+) error, dev |Buffer I/O error on dev(?:ice)? )`
+const ioErrorPrefix = `^(?:\w+: )?(?:(?:I/O|critical [a-z ]+|timeout|recoverable transport|protection|device offline|reservation conflict|duration limit exceeded) error, dev |Buffer I/O error on dev(?:ice)? )`
 
 // storageRules follows the conventions of kernelRules.
 var storageRules = []tally.Rule{
@@ -59,10 +63,11 @@ var storageRules = []tally.Rule{
 		Within:  time.Hour,
 	},
 	{
-		Reason: IOErrors, Texts: []string{"I/O error, dev ", "critical medium error, dev ", "critical target error, dev ", "Buffer I/O error on dev"},
+		Reason: IOErrors, Texts: []string{" error, dev ", "Buffer I/O error on dev"},
 		Pattern: tally.NewPattern(ioErrorPrefix + `(?P<object>[\w!-]+)`),
-		// Floppy and optical drives without a medium fail on every access.
-		Except: tally.NewPattern(ioErrorPrefix + `(?:fd|sr)\d`),
+		// Floppy and optical drives without a medium fail on every access. Disks reject optional commands that they do
+		// not support.
+		Except: tally.NewPattern(ioErrorPrefix + `(?:(?:fd|sr)\d|[\w!-]+, sector \d+ op 0x[0-9a-f]+:\((?:DISCARD|WRITE_ZEROES|WRITE_SAME|SECURE_ERASE)\))`),
 		Count:  3, Within: 10 * time.Minute,
 	},
 	{
@@ -81,6 +86,29 @@ var storageRules = []tally.Rule{
 		Pattern: tally.NewPattern(`^(?:nfs: server (?P<object>\S+) not responding|(?:CIFS|CIFS VFS): .*\\\\(?P<object>[^\\ ]+) has not responded)`),
 		Within:  10 * time.Minute,
 		Ends:    &tally.Rule{Texts: []string{"nfs: server "}, Pattern: tally.NewPattern(`^nfs: server (?P<object>\S+) OK`)},
+	},
+	{
+		// After an I/O error in the journal, ext4 stops writing without reporting an "EXT4-fs error".
+		Reason: FilesystemDamaged, Texts: []string{"Aborting journal on device ", "Remounting filesystem read-only", "I/O error while writing superblock"},
+		Pattern: tally.NewPattern(`^(?:Aborting journal on device (?P<object>\S+)-\d+\.|EXT[234]-fs \((?P<object>[^)]+)\))`),
+		Within:  time.Hour,
+	},
+	{
+		// The driver aborts a command first, and resets the controller only if that fails. Cloud volumes have single timeouts.
+		Reason: DeviceTimeouts, Texts: []string{" timeout"},
+		Pattern: tally.NewPattern(`^nvme (?P<object>nvme\d+): (?:I/O .*QID \d+ timeout(?:, aborting|, disable controller|$)|queue \d+: timeout |Keep Alive timeout)`),
+		Count:   5, Within: 10 * time.Minute,
+	},
+	{
+		// Native NVMe multipath has no failed path to reinstate, so the fault expires.
+		Reason: NoPath, Texts: []string{"no usable path - ", "no available path - "},
+		Pattern: tally.NewPattern(`^block (?P<object>nvme\d+n\d+): no (?:usable|available) path - `),
+		Within:  10 * time.Minute,
+	},
+	{
+		Reason: NoPath, Texts: []string{"Failed reconnect attempt"}, Pattern: tally.NewPattern(`^nvme (?P<object>nvme\d+): Failed reconnect attempt`),
+		Count: 3, Within: 10 * time.Minute,
+		Ends: &tally.Rule{Texts: []string{"Successfully reconnected"}, Pattern: tally.NewPattern(`^nvme (?P<object>nvme\d+): Successfully reconnected`)},
 	},
 }
 
@@ -106,6 +134,7 @@ var Storage = probes.Define(probes.Kind{
 	Reasons:     storageReasons,
 	Interval:    60 * time.Second,
 	Timeout:     10 * time.Second,
+	Replayable:  true,
 	Thresholds:  health.Thresholds{Failure: 1, Success: 1},
 }, func() ProcessesOption { return ProcessesOption{} }, func(env probes.Env, o ProcessesOption) probes.Probe {
 	return builtInProbe{

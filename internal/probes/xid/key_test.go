@@ -14,7 +14,8 @@ func TestKeysOfBuiltinRulesAreStable(t *testing.T) {
 		t.Fatal(err)
 	}
 	sum := sha256.New()
-	for i := range p {
+	const releasedRules = 38 // later rules are appended
+	for i := range releasedRules {
 		fmt.Fprintln(sum, p.key(i))
 	}
 	const released = "8d31ce64eb6cfd80" // computed at fb65a5d

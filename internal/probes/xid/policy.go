@@ -21,7 +21,7 @@ type Rule struct {
 	Text     string        `key:"text" doc:"substring that the message must contain; empty: any message"`
 	Severity string        `key:"severity" doc:"effect on the node's health" oneof:"fatal,degraded,info"`
 	Action   string        `key:"action" doc:"recommended recovery action" oneof:"application,reset,reboot,contact"`
-	Count    int           `key:"count" doc:"number of messages from one device that count as a fault; 0: one message" min:"0" max:"1000"`
+	Count    int           `key:"count" doc:"number of messages from one device that count as a fault; 0: one message; with severity degraded and action application, messages within 5 seconds are one crash and count once" min:"0" max:"1000"`
 	Within   time.Duration `key:"within" doc:"time window for count; 0s: until the host reboots or the driver is reloaded" min:"0s"`
 	Says     string        `key:"says" doc:"description of the error, shown in the check's message"`
 }

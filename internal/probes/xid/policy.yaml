@@ -45,3 +45,12 @@ rules:
 - {codes: [171], severity: info, action: reset, says: details of a memory error}
 # For NVSwitches, the driver marks fatal errors in the message text, so one rule covers all codes.
 - {switch: true, codes: [], text: ", Fatal", severity: fatal, action: reset, says: fatal error of an NVSwitch}
+- {switch: true, codes: [], text: OVERT Threshold reached, severity: fatal, action: contact, says: an NVSwitch overheated and shut down}
+- {switch: true, codes: [], text: WARN Threshold, severity: degraded, action: contact, within: 1h, says: an NVSwitch is too hot}
+# The rules for 154 above are for known recovery actions. This one also covers those of newer drivers.
+- {codes: [154], severity: degraded, action: reset, says: the driver requests a recovery action}
+- {codes: [159], severity: fatal, action: reset, says: error of the interconnect between processor and GPU}
+- {codes: [164, 165], severity: degraded, action: contact, within: 24h, says: the power smoothing circuit is worn}
+- {codes: [168], severity: degraded, action: reset, says: the GPU has less memory than it should}
+- {codes: [170, 173], severity: degraded, action: contact, within: 24h, says: internal error of the GPU}
+- {codes: [], text: " Fatal ", severity: degraded, action: contact, within: 24h, says: fatal error with a code that has no rule}

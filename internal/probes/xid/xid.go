@@ -17,13 +17,15 @@ import (
 
 // Reasons reported by the gpu-xid check.
 const (
-	RebootRequired   = "XidRebootRequired"
-	ResetRequired    = "XidResetRequired"
-	Fatal            = "XidFatal"
-	ResetAdvised     = "XidResetAdvised"
-	ContactSupport   = "XidContactSupport"
-	ApplicationFault = "XidApplicationFault"
-	NotJudged        = "XidNotJudged"
+	RebootRequired      = "XidRebootRequired"
+	ResetRequired       = "XidResetRequired"
+	Fatal               = "XidFatal"
+	ResetAdvised        = "XidResetAdvised"
+	ContactSupport      = "XidContactSupport"
+	ApplicationFault    = "XidApplicationFault"
+	NotJudged           = "XidNotJudged"
+	InitFailed          = "GPUInitFailed"
+	LinkDetectionFailed = "NVLinkDetectionFailed"
 )
 
 // xidReasons are part of the public API.
@@ -31,6 +33,8 @@ var xidReasons = reasons.Table{
 	{Name: RebootRequired, Severity: reasons.Fatal, Description: "the driver logged a GPU or NVSwitch error that requires a reboot", Action: "drain the node and power-cycle it; have the hardware inspected if this happens again"},
 	{Name: ResetRequired, Severity: reasons.Fatal, Description: "the driver logged a GPU or NVSwitch error that requires a reset", Action: "drain the node, then reboot or reset the GPU (nvidia-smi --gpu-reset -i ADDRESS; for an NVSwitch, reset all GPUs together). " + recordResetAdvice},
 	{Name: Fatal, Severity: reasons.Fatal, Description: "the driver logged a GPU or NVSwitch error that a reset or reboot does not fix", Action: "see the message, and have the hardware inspected"},
+	{Name: InitFailed, Severity: reasons.Degraded, Description: "the driver repeatedly failed to initialise a GPU", Action: "drain the node and power-cycle it; if the failure returns, check the driver's firmware files, and have the GPU inspected"},
+	{Name: LinkDetectionFailed, Severity: reasons.Degraded, Description: "the driver repeatedly failed to detect the peers of a GPU's NVLinks, so multi-GPU workloads may hang", Action: "check the fabric manager's log, then drain the node and reset all GPUs or reboot"},
 	{Name: ResetAdvised, Severity: reasons.Degraded, Description: "a GPU or NVSwitch still works but should be reset", Action: "schedule a drain of the node, then reboot or reset the GPU. " + recordResetAdvice},
 	{Name: ContactSupport, Severity: reasons.Degraded, Description: "a GPU or NVSwitch reported an internal error", Action: "see the message; if this happens again, report it to NVIDIA with the output of nvidia-bug-report.sh"},
 	{Name: ApplicationFault, Severity: reasons.Degraded, Description: "applications hit GPU errors, caused by their own bugs or by a contained memory error", Action: "check the pods that use the GPU; if other workloads fail too, test the GPU with dcgmi diag -r 3"},
@@ -60,6 +64,7 @@ var Xid = probes.Define(probes.Kind{
 	Reasons:     xidReasons,
 	Interval:    60 * time.Second,
 	Timeout:     10 * time.Second,
+	Replayable:  true,
 	Thresholds:  health.Thresholds{Failure: 1, Success: 1},
 }, func() Options { return Options{Shipped: true} }, func(env probes.Env, o Options) probes.Probe {
 	l := &xidProbe{env: env, Options: o, present: make(chan struct{})}
@@ -90,7 +95,11 @@ func (p *xidProbe) follow() {
 			p.policy, _ = loadBuiltinPolicy() // a test verifies that it parses
 		}
 		p.policy = p.policy.withOverrides(p.Rules).split()
-		p.log = kernellog.NewLog(p.env.KernelLog, "gpu-xid", p.policy.rules(), p.FromProcesses)
+		rules := p.policy.rules()
+		if p.Shipped {
+			rules = append(rules, driverRules...)
+		}
+		p.log = kernellog.NewLog(p.env.KernelLog, "gpu-xid", rules, p.FromProcesses)
 		close(p.present)
 	})
 }
@@ -105,12 +114,14 @@ func (p *xidProbe) Watch(ctx context.Context, trigger func()) {
 }
 
 func (p *xidProbe) Run(ctx context.Context) health.Result {
-	found, err := p.env.NVIDIA.Inventory()
-	if err != nil {
-		return probes.ResultFor(xidReasons, NotJudged, "%v", err)
-	}
-	if !p.sawDevice && !p.isFollowing() && len(found.GPUs)+len(found.Switches) == 0 {
-		return probes.NotApplicable("there is no NVIDIA GPU on the PCI bus")
+	if !p.env.KernelLog.IsReplay() {
+		found, err := p.env.NVIDIA.Inventory()
+		if err != nil {
+			return probes.ResultFor(xidReasons, NotJudged, "%v", err)
+		}
+		if !p.sawDevice && !p.isFollowing() && len(found.GPUs)+len(found.Switches) == 0 {
+			return probes.NotApplicable("there is no NVIDIA GPU on the PCI bus")
+		}
 	}
 	p.env.Baselines.Save(baselineKey, true)
 	p.follow()
@@ -118,7 +129,11 @@ func (p *xidProbe) Run(ctx context.Context) health.Result {
 	if earlyResult != nil {
 		return *earlyResult
 	}
-	return p.policy.evaluate(faults)
+	result := p.policy.evaluate(faults)
+	if result.Verdict == health.OK {
+		result.Message += p.log.DescribeExpired()
+	}
+	return result
 }
 
 // isFollowing reports whether a device was seen earlier. A device that fell off the bus may no longer be listed.
@@ -136,7 +151,7 @@ func (p policy) rules() []tally.Rule {
 	rules := make([]tally.Rule, len(p))
 	for i, r := range p {
 		rules[i] = tally.Rule{
-			Reason: r.reason(), Texts: r.texts(), Count: r.Count, Within: r.Within, Key: p.key(i), Repaired: r.clearedByReset(),
+			Reason: r.reason(), Texts: r.texts(), Count: r.Count, Within: r.Within, Key: p.key(i), Repaired: r.clearedByReset(), Burst: r.burst(),
 			Match: func(text string) (string, bool) {
 				e, ok := parse(text)
 				if !ok {
@@ -154,6 +169,17 @@ func (p policy) rules() []tally.Rule {
 		}
 	}
 	return rules
+}
+
+// crashBurst is how long the driver takes to log one application crash, which has a message for each processing unit.
+const crashBurst = 5 * time.Second
+
+// burst returns the time within which messages count as one.
+func (r Rule) burst() time.Duration {
+	if r.Action == application && r.Severity == degraded && r.Count > 1 {
+		return crashBurst
+	}
+	return 0
 }
 
 // key identifies a rule by its content and, for a rule without codes, by the codes that other rules list.
@@ -189,18 +215,23 @@ func (r Rule) reason() string {
 	}
 }
 
-// evaluate returns the most severe reason, with every device and code that causes it.
+// evaluate returns the most severe reason, with every device and code that causes it. The indexes of driverRules follow
+// those of the policy.
 func (p policy) evaluate(faults []tally.Fault) health.Result {
 	for _, reason := range xidReasons {
 		var devices []string
+		var matching []tally.Fault
 		for _, f := range faults {
-			if rule := p[f.Rule]; rule.reason() == reason.Name {
-				devices = append(devices, rule.describe(f))
+			switch {
+			case f.Rule < len(p) && p[f.Rule].reason() == reason.Name:
+				devices, matching = append(devices, p[f.Rule].describe(f)), append(matching, f)
+			case f.Rule >= len(p) && driverRules[f.Rule-len(p)].Reason == reason.Name:
+				devices, matching = append(devices, fmt.Sprintf("the driver logged %q", f.Text)), append(matching, f)
 			}
 		}
 		if len(devices) > 0 {
 			slices.Sort(devices)
-			return probes.ResultFor(xidReasons, reason.Name, "%s", strings.Join(slices.Compact(devices), "; "))
+			return probes.ResultFor(xidReasons, reason.Name, "%s", strings.Join(slices.Compact(devices), "; ")).About(kernellog.SubjectsOf(matching)...)
 		}
 	}
 	return probes.OK("the driver has logged no GPU faults")

@@ -69,7 +69,7 @@ spec:
             privileged: {{ .gpu | default false }}
             allowPrivilegeEscalation: {{ .gpu | default false }}
             readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL], add: [SYSLOG, CHOWN, DAC_OVERRIDE, FOWNER, FSETID]}
+            capabilities: {drop: [ALL], add: [SYSLOG, CHOWN, DAC_OVERRIDE, FOWNER, FSETID{{ if $agent.hostCommands }}, SYS_CHROOT{{ end }}]}
             seccompProfile: {type: RuntimeDefault}
             # The default AppArmor profile on Ubuntu and the default SELinux type both deny access to D-Bus.
             appArmorProfile: {type: Unconfined}

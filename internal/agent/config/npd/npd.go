@@ -1,10 +1,11 @@
 package npd
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"path"
-	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -15,7 +16,7 @@ import (
 // Check is an entry for the agent's list of checks.
 type Check struct {
 	Name string
-	// Kind is exec or log-pattern.
+	// Kind is exec, log-pattern, journal-pattern or file-pattern.
 	Kind string
 	// Settings holds the remaining keys, with values as a YAML decoder would return them.
 	Settings map[string]any
@@ -27,22 +28,33 @@ type file struct {
 	PluginConfig pluginConfig `json:"pluginConfig"`
 	Source       string       `json:"source"`
 	Rules        []rule       `json:"rules"`
+	LogPath      string       `json:"logPath"`
+	Lookback     string       `json:"lookback"`
+	Delay        string       `json:"delay"`
+	BufferSize   int          `json:"bufferSize"`
 }
 
 type pluginConfig struct {
 	InvokeInterval string `json:"invoke_interval"`
 	Timeout        string `json:"timeout"`
+	// Source is the identifier of the journal's messages.
+	Source string `json:"source"`
+	// Timestamp, Message and TimestampFormat parse the lines of a log file.
+	Timestamp       string `json:"timestamp"`
+	Message         string `json:"message"`
+	TimestampFormat string `json:"timestampFormat"`
 }
 
 // rule is a rule of either monitor.
 type rule struct {
-	Type      string   `json:"type"`
-	Condition string   `json:"condition"`
-	Reason    string   `json:"reason"`
-	Pattern   string   `json:"pattern"`
-	Path      string   `json:"path"`
-	Args      []string `json:"args"`
-	Timeout   string   `json:"timeout"`
+	Type           string   `json:"type"`
+	Condition      string   `json:"condition"`
+	Reason         string   `json:"reason"`
+	Pattern        string   `json:"pattern"`
+	Path           string   `json:"path"`
+	Args           []string `json:"args"`
+	Timeout        string   `json:"timeout"`
+	InvokeInterval string   `json:"invoke_interval"`
 }
 
 const (
@@ -57,21 +69,21 @@ const (
 )
 
 // Translate converts a file into checks. Check names are stable and consist of "npd", the file's source and the rule's
-// reason. If a rule cannot be translated, Translate returns no checks and an error that names the rule.
-func Translate(content []byte) ([]Check, error) {
+// reason, with a number if that name is taken, for example by another file. If a rule cannot be translated, Translate
+// returns no checks and an error that names the rule.
+func Translate(content []byte, taken ...Check) ([]Check, error) {
 	var f file
 	if err := strictyaml.UnmarshalJSON(content, &f); err != nil {
 		return nil, fmt.Errorf("invalid node-problem-detector JSON: %w", err)
 	}
-	var translate func(file, rule) (map[string]any, error)
-	var kind string
+	var translate func(file, rule) (kind string, settings map[string]any, err error)
 	switch f.Plugin {
-	case "kmsg":
-		kind, translate = "log-pattern", translateLogRule
+	case "kmsg", "journald", "filelog":
+		translate = translateLogRule
 	case "custom":
-		kind, translate = "exec", translatePluginRule
+		translate = translatePluginRule
 	default:
-		return nil, fmt.Errorf("unsupported plugin %q; only kmsg and custom are supported", f.Plugin)
+		return nil, fmt.Errorf("unsupported plugin %q; use kmsg, journald, filelog or custom", f.Plugin)
 	}
 	if len(f.Rules) == 0 {
 		return nil, errors.New("the file has no rules")
@@ -84,7 +96,7 @@ func Translate(content []byte) ([]Check, error) {
 		if r.Type == temporary && alsoPermanent(f.Rules, r) {
 			continue // the permanent rule's check already emits an event
 		}
-		settings, err := translate(f, r)
+		kind, settings, err := translate(f, r)
 		if err != nil {
 			return nil, fmt.Errorf("rules[%d]: %w", i, err)
 		}
@@ -95,7 +107,7 @@ func Translate(content []byte) ([]Check, error) {
 		if r.Type == temporary {
 			settings["severity"] = "info"
 		}
-		checks = append(checks, Check{Name: uniqueName(checks, checkName(f.Source, r.Reason)), Kind: kind, Settings: settings})
+		checks = append(checks, Check{Name: uniqueName(slices.Concat(taken, checks), checkName(f.Source, r.Reason)), Kind: kind, Settings: settings})
 	}
 	return checks, nil
 }
@@ -110,47 +122,30 @@ func alsoPermanent(rules []rule, r rule) bool {
 	return false
 }
 
-// translateLogRule translates a rule of the kernel log monitor. The pattern must match up to the end of a message. A
-// match of a permanent rule lasts until a reboot, as it does in the monitor.
-func translateLogRule(_ file, r rule) (map[string]any, error) {
-	if r.Pattern == "" {
-		return nil, errors.New("pattern is required")
-	}
-	if _, err := regexp.Compile(r.Pattern); err != nil {
-		return nil, fmt.Errorf("invalid pattern: %w", err)
-	}
-	settings := map[string]any{"pattern": "(?:" + r.Pattern + `)\z`}
-	if r.Type == temporary {
-		settings["within"] = temporaryWithin.String()
-	}
-	return settings, nil
-}
-
 // translatePluginRule translates a rule of the custom plugin monitor. Relative paths are resolved against /, the
 // working directory in node-problem-detector's image.
-func translatePluginRule(f file, r rule) (map[string]any, error) {
+func translatePluginRule(f file, r rule) (string, map[string]any, error) {
 	if r.Path == "" {
-		return nil, errors.New("path is required")
+		return "", nil, errors.New("path is required")
 	}
-	interval, err := parseDuration(f.PluginConfig.InvokeInterval, defaultInterval)
+	if path.Base(r.Path) == "log-counter" {
+		return translateLogCounter(r.Args)
+	}
+	interval, err := parseDuration(cmp.Or(r.InvokeInterval, f.PluginConfig.InvokeInterval), defaultInterval)
 	if err != nil {
-		return nil, fmt.Errorf("invoke_interval: %w", err)
+		return "", nil, fmt.Errorf("invoke_interval: %w", err)
 	}
 	timeout, err := parseDuration(f.PluginConfig.Timeout, defaultTimeout)
 	if err != nil {
-		return nil, fmt.Errorf("pluginConfig.timeout: %w", err)
+		return "", nil, fmt.Errorf("pluginConfig.timeout: %w", err)
 	}
-	if r.Timeout != "" {
-		if timeout, err = parseDuration(r.Timeout, timeout); err != nil {
-			return nil, fmt.Errorf("timeout: %w", err)
-		}
+	if timeout, err = parseDuration(r.Timeout, timeout); err != nil {
+		return "", nil, fmt.Errorf("timeout: %w", err)
 	}
-	interval = max(interval, time.Second)
-	run := r.Path
-	if !path.IsAbs(run) {
-		run = path.Join("/", run)
-	}
-	return map[string]any{"command": append([]string{run}, r.Args...), "interval": interval.String(), "timeout": timeout.String()}, nil
+	return "exec", map[string]any{
+		"command": append([]string{path.Join("/", r.Path)}, r.Args...), "root": "auto",
+		"interval": max(interval, time.Second).String(), "timeout": timeout.String(),
+	}, nil
 }
 
 func parseDuration(text string, fallback time.Duration) (time.Duration, error) {

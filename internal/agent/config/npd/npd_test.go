@@ -28,16 +28,20 @@ func TestKernelMonitor(t *testing.T) {
 		{Name: "npd-kernel-monitor-oomkilling", Kind: "log-pattern", Settings: map[string]any{
 			"pattern": `(?:Killed process \d+ (.+) total-vm:\d+kB, anon-rss:\d+kB, file-rss:\d+kB.*)\z`, "within": "10m0s", "reason": "OOMKilling",
 			"severity": "info", "failureThreshold": 1, "successThreshold": 1,
+			"trim": true, "lookback": "5m0s",
 		}},
 		{Name: "npd-kernel-monitor-task-hung", Kind: "log-pattern", Settings: map[string]any{
 			"pattern": `(?:task \S+:\w+ blocked for more than \w+ seconds\.)\z`, "within": "10m0s", "reason": "TaskHung",
 			"severity": "info", "failureThreshold": 1, "successThreshold": 1,
+			"trim": true, "lookback": "5m0s",
 		}},
 		{Name: "npd-kernel-monitor-docker-hung", Kind: "log-pattern", Settings: map[string]any{
 			"pattern": `(?:task docker:\w+ blocked for more than \w+ seconds\.)\z`, "reason": "DockerHung", "failureThreshold": 1, "successThreshold": 1,
+			"trim": true, "lookback": "5m0s",
 		}},
 		{Name: "npd-kernel-monitor-docker-hung-2", Kind: "log-pattern", Settings: map[string]any{
 			"pattern": `(?:task dockerd:\w+ blocked for more than \w+ seconds\.)\z`, "reason": "DockerHung", "failureThreshold": 1, "successThreshold": 1,
+			"trim": true, "lookback": "5m0s",
 		}},
 	}
 	if got := translated(t, "kernel-monitor.json"); !reflect.DeepEqual(got, want) {
@@ -47,7 +51,7 @@ func TestKernelMonitor(t *testing.T) {
 
 func TestCustomPluginMonitor(t *testing.T) {
 	want := []npd.Check{{Name: "npd-ntp-custom-plugin-monitor-ntpis-down", Kind: "exec", Settings: map[string]any{
-		"command": []string{"/config/plugin/check_ntp.sh", "--strict"}, "interval": "30s", "timeout": "3s", "reason": "NTPIsDown",
+		"command": []string{"/config/plugin/check_ntp.sh", "--strict"}, "interval": "30s", "timeout": "3s", "root": "auto", "reason": "NTPIsDown",
 		"failureThreshold": 1, "successThreshold": 1,
 	}}}
 	if got := translated(t, "custom-plugin-monitor.json"); !reflect.DeepEqual(got, want) {
@@ -57,9 +61,9 @@ func TestCustomPluginMonitor(t *testing.T) {
 
 func TestTranslateErrors(t *testing.T) {
 	for content, want := range map[string]string{
-		"":                                      "invalid node-problem-detector JSON",
-		`{"plugin": "journald", "rules": [{}]}`: `unsupported plugin "journald"`,
-		`{"plugin": "kmsg"}`:                    "the file has no rules",
+		"":                                    "invalid node-problem-detector JSON",
+		`{"plugin": "syslog", "rules": [{}]}`: `unsupported plugin "syslog"`,
+		`{"plugin": "kmsg"}`:                  "the file has no rules",
 		`{"plugin": "kmsg", "rules": [{"type": "odd"}]}`:                                                           `rules[0]: type is "odd"`,
 		`{"plugin": "kmsg", "rules": [{"type": "permanent"}]}`:                                                     "rules[0]: pattern is required",
 		`{"plugin": "kmsg", "rules": [{"type": "permanent", "pattern": "("}]}`:                                     "rules[0]: invalid pattern",
@@ -106,5 +110,45 @@ func TestFilesFromWindows(t *testing.T) {
 	}
 	if _, err := npd.Translate([]byte(strings.Replace(content, "}]", "},]", 1))); err == nil || !strings.Contains(err.Error(), "line 2: ") {
 		t.Errorf("got %v, want an error with its line", err)
+	}
+}
+
+func TestMonitorsBecomeMatchingChecks(t *testing.T) {
+	const rule = `{"type": "permanent", "reason": "R", "pattern": "stuck"}`
+	for _, tc := range []struct {
+		name, file, kind string
+		want             map[string]any
+	}{
+		{"no lookback", `"plugin": "kmsg", "rules": [` + rule + `]`, "log-pattern", map[string]any{"lookback": "1s", "lines": nil}},
+		{"several lines", `"plugin": "kmsg", "bufferSize": 4, "rules": [{"type": "permanent", "pattern": "a\\s+b"}]`, "log-pattern", map[string]any{"lines": 4}},
+		{"only the last alternative is anchored", `"plugin": "kmsg", "rules": [{"type": "permanent", "pattern": "one|two"}]`, "log-pattern", map[string]any{"pattern": `one|two\z`}},
+		{"the journal", `"plugin": "journald", "pluginConfig": {"source": "dockerd"}, "delay": "5m", "rules": [` + rule + `]`, "journal-pattern", map[string]any{"identifier": "dockerd", "delay": "5m"}},
+		{"the kernel's messages in the journal", `"plugin": "journald", "pluginConfig": {"source": "kernel"}, "rules": [` + rule + `]`, "log-pattern", map[string]any{"identifier": nil}},
+		{"a file", `"plugin": "filelog", "logPath": "/var/log/a", "pluginConfig": {"message": "m: (.*)"}, "rules": [` + rule + `]`, "file-pattern", map[string]any{"path": "/var/log/a", "message": "m: (.*)"}},
+		{"an interval of a rule", `"plugin": "custom", "pluginConfig": {"invoke_interval": "1m"}, "rules": [{"type": "permanent", "path": "/a", "invoke_interval": "7s"}]`, "exec", map[string]any{"interval": "7s"}},
+		{"log-counter", `"plugin": "custom", "rules": [{"type": "permanent", "path": "/bin/log-counter", "args": ["--journald-source=systemd", "--lookback=20m", "--count=5", "--pattern=Started", "--revert-pattern=Stopping"]}]`,
+			"journal-pattern", map[string]any{"count": 5, "within": "20m0s", "undo": `Stopping\z`}},
+	} {
+		checks, err := npd.Translate([]byte("{" + tc.file + "}"))
+		if err != nil || checks[0].Kind != tc.kind {
+			t.Errorf("%s: got %+v, %v", tc.name, checks, err)
+			continue
+		}
+		for key, want := range tc.want {
+			if got := checks[0].Settings[key]; got != want {
+				t.Errorf("%s: got %s %v, want %v", tc.name, key, got, want)
+			}
+		}
+	}
+}
+
+func TestFilesMayShareASourceAndAReason(t *testing.T) {
+	content := []byte(`{"plugin": "kmsg", "source": "m", "rules": [{"type": "temporary", "reason": "Pump", "pattern": "stuck"}]}`)
+	first, err := npd.Translate(content)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if second, err := npd.Translate(content, first...); err != nil || first[0].Name != "npd-m-pump" || second[0].Name != "npd-m-pump-2" {
+		t.Errorf("got %+v and %+v, %v", first, second, err)
 	}
 }

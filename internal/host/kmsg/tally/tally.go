@@ -54,6 +54,17 @@ type Rule struct {
 	// the host reboots.
 	Count  int
 	Within time.Duration
+	// Burst, if set, makes messages count as one while they are less than this after the one that was counted.
+	Burst time.Duration
+	// Lines, if above 1, makes the rule match the latest messages joined by newlines, up to this many. Such a rule has no
+	// Texts, and its Pattern must be anchored at the end, or a match would count again with each later message.
+	Lines int
+	// Trim removes white space around each message before it is matched.
+	Trim bool
+	// NotBefore is the time of the oldest message that counts.
+	NotBefore time.Duration
+	// Undo matches messages that cancel the latest counted message of the object in its group "object".
+	Undo *Rule
 	// KeepRecent is the number of an object's latest messages to keep besides the first, for faults whose later
 	// messages add detail.
 	KeepRecent int
@@ -91,8 +102,8 @@ type Fault struct {
 	Text string
 	// Recent holds the latest messages, up to the rule's KeepRecent.
 	Recent []string
-	// Last is the time of the latest message.
-	Last time.Duration
+	// First and Last are the times of the oldest and the latest message that count.
+	First, Last time.Duration
 }
 
 // Counter counts messages by rule and object. It is not safe for concurrent use.
@@ -101,6 +112,8 @@ type Counter struct {
 	counts []map[string]*count // indexed by rule, keyed by object
 	// skipUntil holds, for each rule, the time until which it skips messages.
 	skipUntil []time.Duration
+	// latest holds, for each rule with Lines, the latest messages.
+	latest [][]string
 }
 
 // count is the state of one object. Times holds the timestamps of the latest messages, up to the rule's Count.
@@ -112,7 +125,7 @@ type count struct {
 
 // New returns a Counter for the rules. A rule without a Count needs one message.
 func New(rules []Rule) *Counter {
-	t := &Counter{rules: rules, counts: make([]map[string]*count, len(rules)), skipUntil: make([]time.Duration, len(rules))}
+	t := &Counter{rules: rules, counts: make([]map[string]*count, len(rules)), skipUntil: make([]time.Duration, len(rules)), latest: make([][]string, len(rules))}
 	for i := range t.counts {
 		t.counts[i] = map[string]*count{}
 	}
@@ -124,7 +137,7 @@ func New(rules []Rule) *Counter {
 func (t *Counter) Texts() []string {
 	var texts []string
 	for _, r := range t.rules {
-		if len(r.Texts) == 0 || r.Ends != nil && len(r.Ends.Texts) == 0 {
+		if len(r.Texts) == 0 || r.Ends != nil && len(r.Ends.Texts) == 0 || r.Undo != nil {
 			return nil
 		}
 		texts = append(texts, r.Texts...)
@@ -143,11 +156,14 @@ func (t *Counter) Texts() []string {
 func (t *Counter) Observe(r kmsg.Record) (counted bool) {
 	for i := range t.rules {
 		rule := &t.rules[i]
-		if r.At >= t.skipUntil[i] || r.At == 0 { // 0 means no timestamp
-			if object, ok := rule.match(r.Text); ok {
-				t.add(i, object, r)
+		if r.At >= max(t.skipUntil[i], rule.NotBefore) || r.At == 0 { // 0 means no timestamp
+			if object, message, ok := t.matchRecord(i, r); ok && !t.continuesBurst(i, object, r.At) {
+				t.add(i, object, kmsg.Record{At: r.At, Text: message})
 				counted = true
 			}
+		}
+		if rule.Undo != nil && t.undo(i, r.Text) {
+			counted = true
 		}
 		if rule.Ends == nil || len(t.counts[i]) == 0 {
 			continue
@@ -157,6 +173,44 @@ func (t *Counter) Observe(r kmsg.Record) (counted bool) {
 		}
 	}
 	return counted
+}
+
+// matchRecord reports whether a record completes a match of a rule. It returns the object and the message to quote.
+func (t *Counter) matchRecord(i int, r kmsg.Record) (object, message string, ok bool) {
+	rule, subject := &t.rules[i], r.Text
+	if rule.Trim {
+		subject = strings.TrimSpace(subject)
+	}
+	if rule.Lines > 1 {
+		t.latest[i] = append(t.latest[i][max(len(t.latest[i])+1-rule.Lines, 0):], strings.Clone(subject))
+		object, ok = rule.match(strings.Join(t.latest[i], "\n"))
+		return object, r.Text, ok
+	}
+	if object, ok = rule.match(subject); ok || len(r.Joined) <= len(r.Text) {
+		return object, r.Text, ok
+	}
+	if _, counted := rule.match(r.Joined[:len(r.Joined)-len(r.Text)-1]); counted {
+		return "", "", false
+	}
+	object, ok = rule.match(r.Joined)
+	return object, r.Joined, ok
+}
+
+// continuesBurst reports whether a message belongs to the burst of the last one that was counted.
+func (t *Counter) continuesBurst(rule int, object string, at time.Duration) bool {
+	c, burst := t.counts[rule][object], t.rules[rule].Burst
+	return burst > 0 && at > 0 && c != nil && at-c.last() < burst
+}
+
+// undo cancels the latest counted message if a message matches the rule's Undo, and reports whether it did.
+func (t *Counter) undo(rule int, message string) bool {
+	object, ok := t.rules[rule].Undo.match(strings.TrimSpace(message))
+	c := t.counts[rule][object]
+	if !ok || c == nil || len(c.Times) == 0 {
+		return false
+	}
+	c.Times = c.Times[:len(c.Times)-1]
+	return true
 }
 
 // ObserveRepair processes a message from a user space process, which can clear a fault but never cause one. It reports
@@ -178,6 +232,9 @@ func (r *Rule) Definition() string {
 	d := fmt.Sprintf("%q %q %q %q %d %d %q", r.Reason, r.Texts, r.Pattern, r.Except, r.count(), r.Within, r.Key)
 	if r.Ends != nil {
 		d += " ends " + r.Ends.Definition()
+	}
+	if r.Undo != nil {
+		d += " undo " + r.Undo.Definition()
 	}
 	return d
 }
@@ -293,7 +350,7 @@ func (t *Counter) ActiveFaults(now time.Duration) []Fault {
 			if len(c.Times) < rule.count() || rule.Within > 0 && now-c.Times[0] > rule.Within {
 				continue
 			}
-			faults = append(faults, Fault{Rule: i, Object: object, Text: c.Text, Recent: slices.Clone(c.Recent), Last: c.last()})
+			faults = append(faults, Fault{Rule: i, Object: object, Text: c.Text, Recent: slices.Clone(c.Recent), First: c.Times[0], Last: c.last()})
 		}
 		slices.SortFunc(faults[at:], func(a, b Fault) int { return strings.Compare(a.Object, b.Object) })
 	}

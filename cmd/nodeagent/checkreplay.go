@@ -1,0 +1,49 @@
+package main
+
+import (
+	"fmt"
+	"log/slog"
+	"os"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/fettle-dev/fettle/internal/agent/config"
+	"github.com/fettle-dev/fettle/internal/host/kmsg"
+	"github.com/fettle-dev/fettle/internal/probes"
+)
+
+// replayTimeout replaces the timeouts of the checks, which are meant for a log of a few megabytes.
+const replayTimeout = 10 * time.Minute
+
+// replayKernelLog runs the kernel log checks on a saved log. If the user named the checks, each must be one of those.
+func replayKernelLog(cmd *cobra.Command, file string, configured []config.Check, named bool, log *slog.Logger) (checkReport, error) {
+	var checks []config.Check
+	for _, c := range configured {
+		if c.Kind.Replayable {
+			c.Settings.Timeout, c.Settings.DependsOn = replayTimeout, nil
+			checks = append(checks, c)
+		} else if named {
+			return checkReport{}, statusError{exitUsage, fmt.Errorf("flag --kernel-log: check %s does not read the kernel log", c.Settings.Name)}
+		}
+	}
+	from, name := cmd.InOrStdin(), "standard input"
+	if file != "-" {
+		f, err := os.Open(file)
+		if err != nil {
+			return checkReport{}, fmt.Errorf("flag --kernel-log: %w", err)
+		}
+		defer f.Close()
+		from, name = f, file
+	}
+	saved, err := kmsg.ReadSaved(from)
+	if err != nil {
+		return checkReport{}, fmt.Errorf("%s: %w", name, err)
+	}
+	if saved.EarlierBoots > 0 {
+		fmt.Fprintf(cmd.ErrOrStderr(), "nodeagent: %s spans %d boots, and only the last is checked; to export the one before it, run: journalctl -k -b -1\n", name, saved.EarlierBoots+1)
+	}
+	env := probes.Env{KernelLog: kmsg.Replay(saved, log)}
+	defer env.KernelLog.Close()
+	return runOnce(cmd.Context(), checks, env, log), nil
+}

@@ -1,0 +1,106 @@
+package kmsg
+
+import (
+	"bytes"
+	"compress/gzip"
+	"encoding/binary"
+	"strings"
+	"testing"
+	"time"
+
+	"golang.org/x/text/encoding/unicode"
+)
+
+// savedSamples each hold the message "first", and 90 seconds later a message with the lines "second" and "more".
+var savedSamples = map[string]string{
+	"dmesg":                    "[   10.000000] first\n[  100.000000] second\n               more\n",
+	"dmesg with a caller":      "[   10.000000][    T1] first\n[  100.000000][  C12] second\n  more\n",
+	"dmesg --raw":              "<4>[   10.000000] first\n<3>[  100.000000] second\\x0amore\n",
+	"dmesg --decode":           "kern  :warn  : [   10.000000] first\nkern  :err   : [  100.000000] second\n      more\n",
+	"dmesg --ctime":            "[Tue Mar  4 10:00:10 2025] first\n[Tue Mar  4 10:01:40 2025] second\n      more\n",
+	"dmesg --time-format=iso":  "2025-03-04T10:00:10,000000+01:00 first\n2025-03-04T10:01:40,000000+01:00 second\n      more\n",
+	"dmesg --color=always":     "\x1b[32m[   10.000000] \x1b[0mfirst\n\x1b[32m[  100.000000] \x1b[0m\x1b[31msecond\n  more\x1b[0m\n",
+	"dmesg --json":             `{ "dmesg": [{"pri": 4, "time": 10.0, "msg": "first"}, {"pri": 3, "time": 100.0, "msg": "second\nmore"}]}`,
+	"/dev/kmsg":                "4,7,10000000,-;first\n SUBSYSTEM=pci\n DEVICE=+pci:0000:01:00.0\n3,8,100000000,-;second\\x0amore\n",
+	"journalctl":               "Mar 04 10:00:10 n1 kernel: first\nMar 04 10:00:11 n1 app[7]: Oops\n   other\nMar 04 10:00:12 n1 sudo: x\nMar 04 10:01:40 n1 kernel: second\n      more\n",
+	"journalctl short-iso":     "-- Logs begin at Tue 2025-03-04 --\n2025-03-04T10:00:10+0100 n1 kernel: first\n2025-03-04T10:01:40+0100 n1 kernel: second\n    more\n",
+	"journalctl short-full":    "Tue 2025-03-04 10:00:10 UTC n1 kernel: first\nTue 2025-03-04 10:01:40 UTC n1 kernel: second\n    more\n",
+	"journalctl monotonic":     "[   10.000000] n1 kernel: first\n[   11.000000] n1 app[7]: Oops\n[  100.000000] n1 kernel: second\n    more\n",
+	"kern.log":                 "Mar  4 10:00:10 n1 kernel: [   10.000000] first\nMar  4 10:09:00 n1 kernel: [  100.000000] second\n more\n",
+	"journalctl, two boots":    "Mar 03 10:00:10 n1 kernel: old\n-- Boot 0a --\nMar 04 10:00:10 n1 kernel: first\nMar 04 10:01:40 n1 kernel: second\n    more\n",
+	"dmesg, two boots":         "[ 9000.000000] old\n[   10.000000] first\n[  100.000000] second\n more\n",
+	"journalctl json, cut off": `{"_TRANSPORT":"kernel","__MONOTONIC_TIMESTAMP":"10000000","MESSAGE":[102,105,114,115,116]}` + "\n" + `{"_TRANSPORT":"stdout","MESSAGE":"Oops"}` + "\n" + `{"_TRANSPORT":"kernel","__MONOTONIC_TIMESTAMP":"100000000","MESSAGE":"second\nmore"}` + "\n" + `{"_TRANS`,
+}
+
+const savedExport = "__CURSOR=a\n__MONOTONIC_TIMESTAMP=10000000\n_TRANSPORT=kernel\nMESSAGE=first\n\n__CURSOR=b\n__MONOTONIC_TIMESTAMP=100000000\n_TRANSPORT=kernel\nMESSAGE\n"
+
+func TestReadSaved(t *testing.T) {
+	check := func(name, content string) {
+		t.Helper()
+		saved, err := ReadSaved(strings.NewReader(content))
+		if err != nil {
+			t.Errorf("%s: %v", name, err)
+			return
+		}
+		var texts []string
+		for _, l := range saved.lines {
+			texts = append(texts, l.record().Text)
+		}
+		if strings.Join(texts, "|") != "first|second\nmore" || saved.end()-saved.lines[0].at != 90*time.Second || saved.EarlierBoots != strings.Count(name, "two boots") {
+			t.Errorf("%s: got %q from %s to %s, after %d boots", name, texts, saved.lines[0].at, saved.end(), saved.EarlierBoots)
+		}
+	}
+	check("journalctl export", string(binary.LittleEndian.AppendUint64([]byte(savedExport), 11))+"second\nmore\n\n")
+	for name, content := range savedSamples {
+		check(name, content)
+		windows := strings.ReplaceAll(content, "\n", "\r\n")
+		check(name+" with a BOM and CRLF", "\ufeff"+windows)
+		wide, err := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(windows)
+		if err != nil {
+			t.Fatal(err)
+		}
+		check(name+" in UTF-16", wide)
+		var zipped bytes.Buffer
+		w := gzip.NewWriter(&zipped)
+		if _, err := w.Write([]byte(content)); err != nil || w.Close() != nil {
+			t.Fatalf("cannot compress: %v", err)
+		}
+		check(name+" compressed", zipped.String())
+	}
+}
+
+func TestReadSavedRejectsLogsWithoutKernelMessages(t *testing.T) {
+	for content, want := range map[string]string{
+		"\n":                                "found no kernel messages",
+		"-- No entries --\n":                "found no kernel messages",
+		"Mar 04 10:00:11 n1 app[7]: Oops\n": "found no kernel messages",
+		"LPKSHHRH\x00":                      "journalctl --file",
+		"{\"MESSAGE\": \"a\"}\n{\"a\": ]":   "invalid JSON",
+	} {
+		if _, err := ReadSaved(strings.NewReader(content)); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: got %v, want %q", content, err, want)
+		}
+	}
+}
+
+func FuzzReadSaved(f *testing.F) {
+	f.Add([]byte(savedExport))
+	for _, content := range savedSamples {
+		f.Add([]byte(content))
+	}
+	f.Fuzz(func(t *testing.T, content []byte) {
+		if saved, err := ReadSaved(bytes.NewReader(content)); err == nil && len(saved.lines) == 0 {
+			t.Error("got a log without records")
+		}
+	})
+}
+
+func TestSyslogJoinsTheLinesOfAMessage(t *testing.T) {
+	const dump = "<3>[    5.000001] one\n<3>[    5.000001] two\n<3>[    5.000001] three\n<4>[    5.000001] other level\n<4>[    5.000002] later\n"
+	s := newSyslogSource(make([]byte, 1024), func(into []byte) (int, error) { return copy(into, dump), nil })
+	for _, want := range []string{"", "one\ntwo", "one\ntwo\nthree", "", ""} {
+		if l, err := s.next(false); err != nil || l.record().Joined != want {
+			t.Errorf("%s: got %q, %v; want %q", l.text, l.joined, err, want)
+		}
+	}
+}
