@@ -22,6 +22,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/nodewright/sealing"
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/probes/baselines"
+	"github.com/fettle-dev/fettle/internal/probes/inventory"
 )
 
 // components holds the parts of a running agent. They are connected only through the callbacks that assemble sets.
@@ -57,6 +58,7 @@ func assemble(o Options, host *hostfs.Root, stateDir string, self fettlev1alpha1
 	if stateDir != "" {
 		p.env.KernelLog.PersistTo(filepath.Join(stateDir, "kernel-log.json"), self.BootID)
 		p.env.Baselines = baselines.Open(filepath.Join(stateDir, "baselines.json"), self.BootID, o.Log)
+		p.env.Inventory = inventory.Open(stateDir, host, o.Log)
 	}
 	p.env.Agent = p.agentState()
 	p.work = p.newWorker(host, self, key)

@@ -9,6 +9,7 @@ import (
 	"math"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -174,6 +175,35 @@ func (m *System) readDevice(address string) (PCIDevice, error) {
 	d.Unresponsive = binary.LittleEndian.Uint32(head) == allOnes
 	return d, nil
 }
+
+// LinkWidth returns the number of PCIe lanes that a device uses, and the number that both it and its slot support. Both
+// are 0 if they are unknown, or if the device is suspended.
+func (m *System) LinkWidth(address string) (current, possible int) {
+	at := path.Join(pciDevices, address)
+	if status, err := m.readTrimmed(at + "/power/runtime_status"); err == nil && status == runtimeSuspended {
+		return 0, 0
+	}
+	lanes := func(file string) int {
+		text, _ := m.readTrimmed(file) // virtual devices have no link
+		if n, _ := strconv.Atoi(text); n <= maxLanes {
+			return n
+		}
+		return 0
+	}
+	current, possible = lanes(at+"/current_link_width"), lanes(at+"/max_link_width")
+	if device, err := m.kernel.Resolve(at); err == nil {
+		if slot := lanes(path.Dir(device) + "/max_link_width"); slot > 0 {
+			possible = min(possible, slot)
+		}
+	}
+	if current <= 0 || possible <= 0 {
+		return 0, 0
+	}
+	return current, possible
+}
+
+// maxLanes is the widest PCIe link. A device that does not respond reports more.
+const maxLanes = 32
 
 // ParseAddress converts a PCI address to sysfs format. 17:00.0, 00000000:17:00.0 and 0000:17:00.0 are equivalent.
 func ParseAddress(text string) (string, error) {

@@ -94,7 +94,7 @@ func (e *clocksEvaluator) evaluate(devices []protocol.Device, now time.Time) hea
 		return probes.NotApplicable("the GPUs do not report clock event reasons")
 	}
 	if len(slowed) > 0 {
-		return probes.ResultFor(clocksReasons, GPUSlowedDown, "throttled in at least %d%% of runs within %s: GPU %s", e.Percent, e.Window, joinSorted(slowed))
+		return probes.ResultFor(clocksReasons, GPUSlowedDown, "throttled in at least %d%% of runs within %s: GPU %s", e.Percent, e.Window, joinSorted(slowed)).About(addressesIn(slowed)...)
 	}
 	return probes.OK("no GPU is throttled")
 }

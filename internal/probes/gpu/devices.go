@@ -91,7 +91,7 @@ func evaluateDevices(expected []string, sample protocol.Sample) health.Result {
 	}
 	for _, r := range devicesReasons {
 		if list := broken[r.Name]; len(list) > 0 {
-			return probes.ResultFor(devicesReasons, r.Name, "%s: GPU %s", messagePrefixes[r.Name], joinSorted(list))
+			return probes.ResultFor(devicesReasons, r.Name, "%s: GPU %s", messagePrefixes[r.Name], joinSorted(list)).About(addressesIn(list)...)
 		}
 	}
 	return probes.OK("NVML reaches %s", joinSorted(expected))

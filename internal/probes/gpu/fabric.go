@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"math/bits"
 	"slices"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/host/nvidia/protocol"
 	"github.com/fettle-dev/fettle/internal/host/systemd"
 	"github.com/fettle-dev/fettle/internal/probes"
+	"github.com/fettle-dev/fettle/internal/probes/inventory"
 	"github.com/fettle-dev/fettle/internal/reasons"
 )
 
@@ -37,17 +39,18 @@ var fabricReasons = reasons.Table{
 	{Name: FabricFailed, Severity: reasons.Fatal, Description: "a GPU failed to register with the NVLink fabric", Action: "check the fabric manager's log and dmesg, then reset the GPUs or reboot"},
 	{Name: FabricMisconfigured, Severity: reasons.Fatal, Description: "a GPU reports that the NVLink fabric is misconfigured", Action: "see the message for details, and check the fabric manager's configuration"},
 	{Name: FabricNotReady, Severity: reasons.Fatal, Description: "a GPU has not finished registering with the NVLink fabric", Action: "check that the fabric manager is running on this host and, for a multi-node fabric, on the managing host"},
-	{Name: FabricDegraded, Severity: reasons.Degraded, Description: "a GPU reports a degraded NVLink fabric: reduced bandwidth, an unhealthy route or a recovery in progress", Action: "check the fabric manager's log, and the gpu-nvlink check for inactive links"},
+	{Name: FabricDegraded, Severity: reasons.Degraded, Description: "a GPU reports a degraded NVLink fabric: reduced bandwidth, an unhealthy route or a recovery in progress; or the fabric manager of a B200 board has failed", Action: "check the fabric manager's log, and the gpu-nvlink check for inactive links"},
 	{Name: IMEXDown, Severity: reasons.Degraded, Description: "the IMEX service, which shares GPU memory between hosts, has failed", Action: "check systemctl status and the journal of nvidia-imex, then start it"},
 	{Name: FabricUnitsUnasked, Severity: reasons.Unknown, Description: "the fabric manager's state could not be read from systemd", Action: "see the message; the agent needs the host's system bus"},
-	gpuNotSampled, pciUnreadable,
+	gpuCountLow, gpuNotSampled, pciUnreadable,
 }
 
 // Fabric is the "gpu-fabric" check. It verifies that the GPUs are registered with a healthy NVLink fabric.
 //
 // If there are NVSwitches on the PCI bus, it queries systemd for nvidia-fabricmanager.service. If that unit is not
-// installed, the fabric manager may run in a container, so only the state reported by the GPUs counts. With driver 550
-// or later, GPUs report their registration state and the fabric's health. The check also reports a failed
+// installed, the fabric manager may run in a container, so only the state reported by the GPUs counts. GPUs report
+// their registration state from driver 535 on, and the fabric's health from 550 on. On B200 and GB200 systems, whose
+// switches are not PCI devices, the number of GPUs on the fabric shows whether one is missing. The check also reports a failed
 // nvidia-imex.service.
 var Fabric = probes.Define(probes.Kind{
 	Name:        "gpu-fabric",
@@ -62,13 +65,14 @@ var Fabric = probes.Define(probes.Kind{
 	Thresholds:  health.Thresholds{Failure: 3, Success: 2},
 	DependsOn:   []string{checkNVML},
 }, func() NoOptions { return NoOptions{} }, func(env probes.Env, _ NoOptions) probes.Probe {
-	return fabricProbe{sampler: &sampler{machine: env.NVIDIA}, host: env.Host, systemd: env.Systemd}
+	return fabricProbe{sampler: &sampler{machine: env.NVIDIA}, host: env.Host, systemd: env.Systemd, inventory: env.Inventory}
 })
 
 type fabricProbe struct {
 	*sampler
-	host    *hostfs.Root
-	systemd *systemd.Bus
+	host      *hostfs.Root
+	systemd   *systemd.Bus
+	inventory *inventory.Store
 }
 
 func (p fabricProbe) Run(ctx context.Context) health.Result {
@@ -89,16 +93,34 @@ func (p fabricProbe) Run(ctx context.Context) health.Result {
 			return probes.ResultFor(fabricReasons, FabricUnitsUnasked, "%v", err)
 		}
 	}
-	return unknownIfCallsFailed(evaluateFabric(sample.Devices, len(found.Switches) > 0, units), sample.Devices, "nvmlDeviceGetGpuFabricInfo")
+	result := evaluateFabric(sample.Devices, len(found.Switches) > 0, units)
+	if len(found.Switches) == 0 && slices.ContainsFunc(sample.Devices, isOnFabric) {
+		have := len(found.GPUs) + len(found.PassedThrough)
+		if want := p.inventory.Expect("GPUs on the NVLink fabric", have, boardSize(have)); have < want && result.Verdict == health.OK {
+			result = probes.ResultFor(fabricReasons, GPUCountLow, "%d of %d GPUs are on the NVLink fabric; %s", have, want, inventory.AcceptHint)
+		}
+	}
+	return unknownIfCallsFailed(result, sample.Devices, "nvmlDeviceGetGpuFabricInfo")
 }
+
+// isOnFabric reports whether a GPU is connected to NVSwitches, wherever they are.
+func isOnFabric(d protocol.Device) bool {
+	return d.Fabric != nil && d.Fabric.State != protocol.FabricNotSupported
+}
+
+// hgxGPUs is the number of GPUs on an HGX board.
+const hgxGPUs = 8
+
+// boardSize returns the smallest board or virtual machine that has this many GPUs on a fabric. They have a power of two.
+func boardSize(gpus int) int { return 1 << bits.Len(uint(gpus-1)) }
 
 func evaluateFabric(devices []protocol.Device, hasSwitches bool, units []systemd.Unit) health.Result {
 	if at := findUnit(units, fabricManagerUnit); hasSwitches && at != nil && at.Load != unitNotFound && at.Active != "active" && !at.Queued {
-		return probes.ResultFor(fabricReasons, FabricManagerDown, "%s is %s (%s)", fabricManagerUnit, at.Active, at.Load)
+		return probes.ResultFor(fabricReasons, FabricManagerDown, "%s is %s (%s)", fabricManagerUnit, at.Active, at.Load).About(fabricManagerUnit)
 	}
 	broken, reporting := map[string][]string{}, 0
 	for _, d := range devices {
-		if d.Fabric == nil || d.Fabric.State == protocol.FabricNotSupported {
+		if !isOnFabric(d) {
 			continue
 		}
 		reporting++
@@ -108,11 +130,15 @@ func evaluateFabric(devices []protocol.Device, hasSwitches bool, units []systemd
 	}
 	for _, r := range fabricReasons {
 		if list := broken[r.Name]; len(list) > 0 {
-			return probes.ResultFor(fabricReasons, r.Name, "GPU %s", joinSorted(list))
+			return probes.ResultFor(fabricReasons, r.Name, "GPU %s", joinSorted(list)).About(addressesIn(list)...)
 		}
 	}
+	// An HGX B200 needs the fabric manager too. A virtual machine on one may not, so this is not fatal.
+	if at := findUnit(units, fabricManagerUnit); reporting == hgxGPUs && at != nil && at.Load == unitLoaded && at.Active == "failed" && !at.Queued {
+		return probes.ResultFor(fabricReasons, FabricDegraded, "%s has failed", fabricManagerUnit).About(fabricManagerUnit)
+	}
 	if at := findUnit(units, imexUnit); at != nil && at.Load == unitLoaded && at.Active == "failed" {
-		return probes.ResultFor(fabricReasons, IMEXDown, "%s has failed", imexUnit)
+		return probes.ResultFor(fabricReasons, IMEXDown, "%s has failed", imexUnit).About(imexUnit)
 	}
 	if !hasSwitches && reporting == 0 {
 		return probes.NotApplicable("the GPUs are not part of an NVLink fabric")

@@ -17,6 +17,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/probes/baselines"
+	"github.com/fettle-dev/fettle/internal/probes/inventory"
 	"github.com/fettle-dev/fettle/internal/reasons"
 )
 
@@ -24,6 +25,7 @@ import (
 const (
 	InfiniBandPortsMissing = "InfiniBandPortsMissing"
 	InfiniBandPortDown     = "InfiniBandPortDown"
+	InfiniBandPortsFewer   = "InfiniBandPortsFewer"
 	InfiniBandPortSlow     = "InfiniBandPortSlow"
 	InfiniBandFlapping     = "InfiniBandFlapping"
 	InfiniBandUnreadable   = "InfiniBandUnreadable"
@@ -33,6 +35,7 @@ const (
 var infinibandReasons = reasons.Table{
 	{Name: InfiniBandPortsMissing, Severity: reasons.Fatal, Description: "fewer InfiniBand or RoCE ports than configured are active at the required rate; a port that was active still counts until it has been down for dropAfter", Action: "run ibstat, search dmesg for mlx5, and check the cable, transceiver and switch port of each port in the message"},
 	{Name: InfiniBandPortDown, Severity: reasons.Degraded, Description: "a previously active InfiniBand or RoCE port has been down for longer than dropAfter", Action: "run ibstat, search dmesg for mlx5, and check the cable, transceiver and switch port"},
+	{Name: InfiniBandPortsFewer, Severity: reasons.Degraded, Description: "a port has been down since boot although most ports of its kind are active, or fewer ports are active than in an earlier boot", Action: "run ibstat, and check the cable, transceiver and switch port; " + inventory.AcceptHint},
 	{Name: InfiniBandPortSlow, Severity: reasons.Degraded, Description: "an active port runs at a lower rate than before", Action: "run ibstat and check the switch port; a lane may have failed, or the link may have retrained at a lower speed"},
 	{Name: InfiniBandFlapping, Severity: reasons.Degraded, Description: "a port went down and recovered at least flaps times within flapWindow", Action: "replace the cable or transceiver, and check the error counters of the switch port"},
 	{Name: InfiniBandUnreadable, Severity: reasons.Unknown, Description: "the host's InfiniBand devices could not be read", Action: "see the message; the agent needs the host's /sys"},
@@ -63,8 +66,9 @@ const infinibandClass = "/sys/class/infiniband"
 // InfiniBand is the "infiniband" check. It verifies that the InfiniBand and RoCE ports are active.
 //
 // It reads state, phys_state and rate of each port under /sys/class/infiniband. It reads no counters, because reading
-// some of them makes drivers write to the kernel log. A port that has never been active, such as one without a cable,
-// is reported only if the number of ports is configured. A port that goes down and recovers between two runs is not
+// some of them makes drivers write to the kernel log. Unless the number of ports is configured, a port that has been
+// down since boot is reported only if it waits for a link while most ports of its kind are active, or if an earlier boot
+// had more active ports. A port that goes down and recovers between two runs is not
 // detected. Port history is kept until reboot, also across agent restarts, so a decommissioned port must be listed in
 // ignore until then.
 var InfiniBand = probes.Define(probes.Kind{
@@ -81,7 +85,7 @@ var InfiniBand = probes.Define(probes.Kind{
 }, func() InfiniBandOptions {
 	return InfiniBandOptions{DropAfter: 4 * time.Minute, Flaps: 3, FlapWindow: 12 * time.Hour}
 }, func(env probes.Env, o InfiniBandOptions) probes.Probe {
-	l := &infinibandProbe{host: env.Host, baselines: env.Baselines, portsEvaluator: portsEvaluator{InfiniBandOptions: o, states: map[string]*portState{}}}
+	l := &infinibandProbe{host: env.Host, baselines: env.Baselines, inventory: env.Inventory, portsEvaluator: portsEvaluator{InfiniBandOptions: o, states: map[string]*portState{}}}
 	l.baselines.Load(infinibandBaseline, &l.states)
 	maps.DeleteFunc(l.states, func(name string, m *portState) bool { return m == nil || l.ignores(path.Dir(name)) })
 	return l
@@ -93,6 +97,7 @@ const infinibandBaseline = "infiniband"
 type infinibandProbe struct {
 	host      *hostfs.Root
 	baselines *baselines.Store
+	inventory *inventory.Store
 	portsEvaluator
 }
 
@@ -105,12 +110,12 @@ func (i *infinibandProbe) Run(context.Context) health.Result {
 	ports, err := i.read()
 	switch {
 	case errors.Is(err, fs.ErrNotExist) && i.Ports == 0 && len(i.states) == 0:
-		return probes.NotApplicable("this host has no InfiniBand devices")
+		return i.withInferredFault(probes.NotApplicable("this host has no InfiniBand devices"), nil)
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
 		return probes.ResultFor(infinibandReasons, InfiniBandUnreadable, "%v", err)
 	}
 	defer func() { i.baselines.Save(infinibandBaseline, i.states) }()
-	return i.evaluate(ports, time.Now())
+	return i.withInferredFault(i.evaluate(ports, time.Now()), ports)
 }
 
 // port is the state of one port in sysfs.
@@ -120,6 +125,9 @@ type port struct {
 	// physical is the physical link state, e.g. "LinkUp", "Polling" or "Disabled".
 	physical string
 	rate     int // Gb/s; 0 if the port is not active
+	// kind is the card's model and the link layer. virtual is true for an SR-IOV function.
+	kind    string
+	virtual bool
 }
 
 func (i *infinibandProbe) read() ([]port, error) {
@@ -156,6 +164,7 @@ func (i *infinibandProbe) readDevice(device string) ([]port, error) {
 			return nil, err
 		}
 		p.name = device + "/" + n.Name()
+		p.kind, p.virtual = i.kindOf(device, n.Name())
 		ports = append(ports, p)
 	}
 	return ports, nil
@@ -244,15 +253,15 @@ func (e *portsEvaluator) evaluate(ports []port, now time.Time) health.Result {
 	}
 	down := e.downPorts(present, now)
 	if len(e.states)-len(down) < e.Ports { // a port counts once it has been active, until it is down for dropAfter
-		return probes.ResultFor(infinibandReasons, InfiniBandPortsMissing, "%d of %d ports are active; down or too slow: %s", active, e.Ports, orNone(joinSorted(inactive)))
+		return probes.ResultFor(infinibandReasons, InfiniBandPortsMissing, "%d of %d ports are active; down or too slow: %s", active, e.Ports, orNone(joinSorted(inactive))).About(portsIn(inactive)...)
 	}
 	switch {
 	case len(down) > 0:
-		return probes.ResultFor(infinibandReasons, InfiniBandPortDown, "not active for %s or longer: %s", e.DropAfter, joinSorted(down))
+		return probes.ResultFor(infinibandReasons, InfiniBandPortDown, "not active for %s or longer: %s", e.DropAfter, joinSorted(down)).About(down...)
 	case len(flapping) > 0:
-		return probes.ResultFor(infinibandReasons, InfiniBandFlapping, "flapped %d times or more within %s: %s", e.Flaps, e.FlapWindow, joinSorted(flapping))
+		return probes.ResultFor(infinibandReasons, InfiniBandFlapping, "flapped %d times or more within %s: %s", e.Flaps, e.FlapWindow, joinSorted(flapping)).About(flapping...)
 	case len(slow) > 0:
-		return probes.ResultFor(infinibandReasons, InfiniBandPortSlow, "slower than before: %s", joinSorted(slow))
+		return probes.ResultFor(infinibandReasons, InfiniBandPortSlow, "slower than before: %s", joinSorted(slow)).About(portsIn(slow)...)
 	case len(e.states) == 0:
 		return probes.NotApplicable("no InfiniBand port has been active")
 	}

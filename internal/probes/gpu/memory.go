@@ -114,7 +114,7 @@ func (e *memoryEvaluator) evaluate(devices []protocol.Device, now time.Time) hea
 	e.remapFailed = broken[RowRemapFailed]
 	for _, r := range memoryReasons {
 		if list := broken[r.Name]; len(list) > 0 {
-			return probes.ResultFor(memoryReasons, r.Name, "GPU %s", joinSorted(list))
+			return probes.ResultFor(memoryReasons, r.Name, "GPU %s", joinSorted(list)).About(addressesIn(list)...)
 		}
 	}
 	return probes.OK("no new GPU memory errors")

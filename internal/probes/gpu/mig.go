@@ -123,9 +123,9 @@ func (o MIGOptions) evaluate(devices []protocol.Device) health.Result {
 	case capable == 0:
 		return probes.ResultFor(migReasons, MIGModeWrong, "the GPUs do not support MIG")
 	case len(pending) > 0:
-		return probes.ResultFor(migReasons, MIGModePending, "GPU %s", joinSorted(pending))
+		return probes.ResultFor(migReasons, MIGModePending, "GPU %s", joinSorted(pending)).About(addressesIn(pending)...)
 	case len(wrong) > 0:
-		return probes.ResultFor(migReasons, MIGModeWrong, "MIG is not %s: GPU %s", o.Mode, joinSorted(wrong))
+		return probes.ResultFor(migReasons, MIGModeWrong, "MIG is not %s: GPU %s", o.Mode, joinSorted(wrong)).About(addressesIn(wrong)...)
 	}
 	want := map[string]int{}
 	for _, p := range o.Profiles {

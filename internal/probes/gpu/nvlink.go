@@ -41,7 +41,8 @@ type NVLinkOptions struct {
 // NVLink is the "gpu-nvlink" check. It verifies that the GPUs' NVLinks are active.
 //
 // It reads the state of each link and the recovery and error counters from NVML. GPUs in MIG mode are skipped, because
-// they do not use their links. Link history is kept until reboot, also across agent restarts.
+// they do not use their links. The NVSwitches of B200 and GB200 systems are not PCI devices, so GPUs that report a fabric
+// count as connected to switches. Link history is kept until reboot, also across agent restarts.
 var NVLink = probes.Define(probes.Kind{
 	Name:        "gpu-nvlink",
 	Condition:   condition,
@@ -102,9 +103,10 @@ func newNVLinkEvaluator(o NVLinkOptions) *nvlinkEvaluator {
 
 func (e *nvlinkEvaluator) evaluate(devices []protocol.Device, hasSwitches bool, now time.Time) health.Result {
 	var down, recovering, failing []string
-	linked := 0
+	linked, wired := 0, hasSwitches
 	for _, d := range devices {
-		wanted := e.requiredLinks(d, devices, hasSwitches)
+		switched := hasSwitches || len(devices) > 1 && isOnFabric(d)
+		wanted := e.requiredLinks(d, devices, switched)
 		if len(d.Links) == 0 && wanted == 0 || d.MIG != nil && d.MIG.Enabled || findFailure(d, callLinkState, callMIGMode) != nil {
 			continue
 		}
@@ -118,6 +120,7 @@ func (e *nvlinkEvaluator) evaluate(devices []protocol.Device, hasSwitches bool, 
 			}
 		}
 		e.MaxActive[d.PCI] = max(e.MaxActive[d.PCI], active)
+		wired = wired || switched && active > 0 && active >= wanted // a GPU with all its links shows that the others should have them
 		if active < wanted {
 			down = append(down, fmt.Sprintf("%s has %d of %d (inactive: %s)", d.PCI, active, wanted, joinInts(inactive)))
 		}
@@ -134,14 +137,14 @@ func (e *nvlinkEvaluator) evaluate(devices []protocol.Device, hasSwitches bool, 
 	switch {
 	case linked == 0:
 		return probes.NotApplicable("the GPUs have no NVLinks, or do not use them")
-	case len(down) > 0 && (hasSwitches || e.Required):
-		return probes.ResultFor(nvlinkReasons, NVLinkDown, "active links: GPU %s", joinSorted(down))
+	case len(down) > 0 && (wired || e.Required):
+		return probes.ResultFor(nvlinkReasons, NVLinkDown, "active links: GPU %s", joinSorted(down)).About(addressesIn(down)...)
 	case len(down) > 0:
-		return probes.ResultFor(nvlinkReasons, NVLinkReduced, "active links: GPU %s", joinSorted(down))
+		return probes.ResultFor(nvlinkReasons, NVLinkReduced, "active links: GPU %s", joinSorted(down)).About(addressesIn(down)...)
 	case len(recovering) > 0:
-		return probes.ResultFor(nvlinkReasons, NVLinkRecovering, "%d recoveries or more within %s: GPU %s", e.Recoveries, e.Window, joinSorted(recovering))
+		return probes.ResultFor(nvlinkReasons, NVLinkRecovering, "%d recoveries or more within %s: GPU %s", e.Recoveries, e.Window, joinSorted(recovering)).About(addressesIn(recovering)...)
 	case len(failing) > 0:
-		return probes.ResultFor(nvlinkReasons, NVLinkErrors, "%d errors or more within %s: GPU %s", e.Errors, e.Window, joinSorted(failing))
+		return probes.ResultFor(nvlinkReasons, NVLinkErrors, "%d errors or more within %s: GPU %s", e.Errors, e.Window, joinSorted(failing)).About(addressesIn(failing)...)
 	}
 	return probes.OK("the NVLinks are active")
 }

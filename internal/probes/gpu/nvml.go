@@ -119,7 +119,7 @@ func (p nvmlProbe) Run(ctx context.Context) health.Result {
 		return p.classifyFailure(r)
 	}
 	if off := withoutPersistence(r.Sample.Devices); p.RequirePersistence && len(off) > 0 {
-		return probes.ResultFor(nvmlReasons, PersistenceModeOff, "persistence mode is off on %s", joinSorted(off))
+		return probes.ResultFor(nvmlReasons, PersistenceModeOff, "persistence mode is off on %s", joinSorted(off)).About(off...)
 	}
 	return probes.OK("NVML of driver %s is responding", r.Sample.Driver)
 }

@@ -98,9 +98,9 @@ func TestNVMLChecksFailAndRecover(t *testing.T) {
 		{name: "MIG mode is wrong", kind: gpu.MIG, set: func(o any) { o.(*gpu.MIGOptions).Mode = "disabled" },
 			breaks: []string{"1.mig 1"}, reason: gpu.MIGModeWrong, message: "not disabled: GPU 0000:43:00.0"},
 		{name: "a link is down without NVSwitches", kind: gpu.NVLink, before: noSwitches,
-			breaks: []string{"0.link.3 0"}, reason: gpu.NVLinkReduced, message: "0000:1b:00.0 has 17 of 18 (inactive: 3)"},
+			breaks: withoutFabric("0.link.3 0"), reason: gpu.NVLinkReduced, message: "0000:1b:00.0 has 17 of 18 (inactive: 3)"},
 		{name: "a required link is down without NVSwitches", kind: gpu.NVLink, set: func(o any) { o.(*gpu.NVLinkOptions).Required = true },
-			breaks: []string{"0.link.3 0"}, reason: gpu.NVLinkDown, message: "0000:1b:00.0 has 17 of 18 (inactive: 3)"},
+			breaks: withoutFabric("0.link.3 0"), reason: gpu.NVLinkDown, message: "0000:1b:00.0 has 17 of 18 (inactive: 3)"},
 	} {
 		if tc.before != nil {
 			tc.before()
@@ -337,4 +337,37 @@ func TestFabricOnHostWithoutDBus(t *testing.T) {
 	c.expect("D-Bus is not installed", "OK", "")
 	a.Write("/usr/lib/systemd/system/dbus.socket", "")
 	c.expect("D-Bus is installed and down", gpu.FabricUnitsUnasked, "")
+}
+
+// The NVSwitches of B200 and GB200 systems are not PCI devices.
+func TestFabricWithoutSwitchesOnTheBus(t *testing.T) {
+	a := newNVMLFixture(t, 570)
+	found, err := a.env.NVIDIA.Inventory()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, d := range found.Switches {
+		a.RemovePCI(d.Address)
+	}
+	a.setScenario("2.link.5 0")
+	build[gpu.NVLinkOptions](a.fixture, gpu.NVLink, nil).expect("a link was down from the start", gpu.NVLinkDown, fakenvml.EightGPUs[2])
+	build[gpu.NoOptions](a.fixture, gpu.Fabric, nil).expect("a complete board", "OK", "")
+	a.RemovePCI(fakenvml.EightGPUs[7])
+	a.Set(fakenvml.Healthy(fakenvml.EightGPUs[:7]...)...)
+	a.sample()
+	build[gpu.NoOptions](a.fixture, gpu.Fabric, nil).expect("a GPU is missing", gpu.GPUCountLow, "7 of 8 GPUs")
+}
+
+func TestFabricWithDriver535(t *testing.T) {
+	a := newNVMLFixture(t, 535)
+	a.setScenario("1.fabric 2")
+	build[gpu.NoOptions](a.fixture, gpu.Fabric, nil).expect("registration hangs", gpu.FabricNotReady, fakenvml.EightGPUs[1])
+}
+
+// withoutFabric returns the scenario lines of GPUs that are connected by bridges, followed by more.
+func withoutFabric(more ...string) (lines []string) {
+	for i := range fakenvml.EightGPUs {
+		lines = append(lines, fmt.Sprintf("%d.fabric 0", i))
+	}
+	return append(lines, more...)
 }

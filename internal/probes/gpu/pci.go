@@ -2,6 +2,7 @@ package gpu
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -9,16 +10,25 @@ import (
 	"github.com/fettle-dev/fettle/internal/host/nvidia"
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/probes/baselines"
+	"github.com/fettle-dev/fettle/internal/probes/inventory"
 	"github.com/fettle-dev/fettle/internal/reasons"
 )
 
-// GPUFellOffTheBus is a reason reported by the gpu-pci check.
-const GPUFellOffTheBus = "GPUFellOffTheBus"
+// Reasons reported by the gpu-pci check.
+const (
+	GPUFellOffTheBus = "GPUFellOffTheBus"
+	GPUCountLow      = "GPUCountLow"
+	PCIeLinkNarrow   = "PCIeLinkNarrow"
+)
+
+var gpuCountLow = reasons.Reason{Name: GPUCountLow, Severity: reasons.Degraded, Description: "the host has fewer GPUs than its board is built for, or than it had in an earlier boot", Action: "power-cycle the host, and have the board inspected if the GPU is still missing; " + inventory.AcceptHint}
 
 // pciReasons are part of the public API.
 var pciReasons = reasons.Table{
 	gpuMissing,
 	{Name: GPUFellOffTheBus, Severity: reasons.Fatal, Description: "a GPU or NVSwitch has stopped responding on the PCI bus: its configuration space reads all ones", Action: "drain the node and power-cycle it, because a reboot may not recover the device. Have the hardware inspected if this happens again"},
+	gpuCountLow,
+	{Name: PCIeLinkNarrow, Severity: reasons.Degraded, Description: "a GPU's PCIe link uses fewer lanes than the GPU and its slot support", Action: "reseat the GPU and its riser, and power-cycle the host; " + inventory.AcceptHint},
 	pciUnreadable,
 }
 
@@ -41,13 +51,14 @@ func (o PCIOptions) Validate(report func(what, allowed string, keys ...string)) 
 // similar driver is passed through to a virtual machine: it counts as present and is not checked further. Suspended
 // devices are not woken.
 //
-// A GPU that was seen since boot and then disappears is reported until it returns or the host reboots. To detect a
-// missing GPU across reboots, configure the expected count or addresses, which then take precedence over the GPUs seen.
+// A GPU that was seen since boot and then disappears is reported until it returns or the host reboots. The
+// expected count or addresses, if configured, take precedence over the GPUs seen. Otherwise a GPU that is missing since
+// boot is inferred from the NVSwitches and from earlier boots, and is only degraded.
 var PCI = probes.Define(probes.Kind{
 	Name:        "gpu-pci",
 	Condition:   condition,
 	Description: "Checks that the host's NVIDIA GPUs and NVSwitches are present on the PCI bus and respond. It needs no driver.",
-	Reads:       "vendor, class and the first bytes of config under /sys/bus/pci/devices",
+	Reads:       "vendor, class and the link width and the first bytes of config under /sys/bus/pci/devices",
 	Needs:       "the host's /sys",
 	Costs:       "a directory listing and a few small file reads per GPU",
 	Reasons:     pciReasons,
@@ -55,7 +66,7 @@ var PCI = probes.Define(probes.Kind{
 	Timeout:     5 * time.Second,
 	Thresholds:  health.Thresholds{Failure: 2, Success: 2},
 }, func() PCIOptions { return PCIOptions{} }, func(env probes.Env, o PCIOptions) probes.Probe {
-	l := &pciProbe{machine: env.NVIDIA, baselines: env.Baselines, PCIOptions: o, seen: map[string]bool{}}
+	l := &pciProbe{machine: env.NVIDIA, baselines: env.Baselines, inventory: env.Inventory, PCIOptions: o, seen: map[string]bool{}}
 	l.baselines.Load(pciBaseline, &l.seen)
 	return l
 })
@@ -66,6 +77,7 @@ const pciBaseline = "gpu-pci"
 type pciProbe struct {
 	machine   *nvidia.System
 	baselines *baselines.Store
+	inventory *inventory.Store
 	PCIOptions
 	// seen holds the addresses of all GPUs seen since boot.
 	seen map[string]bool
@@ -81,19 +93,51 @@ func (p *pciProbe) Run(context.Context) health.Result {
 		p.seen[address] = true
 	}
 	p.baselines.Save(pciBaseline, p.seen)
-	if len(p.seen) == 0 && p.GPUs == 0 && len(p.Addresses) == 0 {
+	inferred := p.inferFault(found, present)
+	if len(p.seen) == 0 && p.GPUs == 0 && len(p.Addresses) == 0 && inferred == nil {
 		return probes.NotApplicable("there is no NVIDIA GPU on the PCI bus")
 	}
 	if missing := p.missingGPUs(present); len(missing) > 0 {
-		return probes.ResultFor(pciReasons, GPUMissing, "not on the PCI bus: GPU %s", joinSorted(missing))
+		return probes.ResultFor(pciReasons, GPUMissing, "not on the PCI bus: GPU %s", joinSorted(missing)).About(missing...)
 	}
 	if len(present) < p.GPUs {
 		return probes.ResultFor(pciReasons, GPUMissing, "%d of %d GPUs are on the PCI bus: %s", len(present), p.GPUs, orNone(joinSorted(present)))
 	}
 	if unresponsive := unresponsiveDevices(found); len(unresponsive) > 0 {
-		return probes.ResultFor(pciReasons, GPUFellOffTheBus, "PCI configuration space reads all ones: %s", joinSorted(unresponsive))
+		return probes.ResultFor(pciReasons, GPUFellOffTheBus, "PCI configuration space reads all ones: %s", joinSorted(unresponsive)).About(addressesIn(unresponsive)...)
+	}
+	if inferred != nil {
+		return *inferred
 	}
 	return probes.OK("on the PCI bus: %s", joinSorted(present))
+}
+
+// gpusBySwitches maps the number of NVSwitches on the PCI bus to the GPUs of such a system: HGX H100 and H200, HGX
+// A100, and two boards of HGX-2 or HGX A100.
+var gpusBySwitches = map[int]int{4: 8, 6: 8, 12: 16}
+
+// inferFault compares the GPUs and their links with what the board and earlier boots imply. It returns nil if they
+// match.
+func (p *pciProbe) inferFault(found nvidia.Inventory, present []string) *health.Result {
+	var narrow []string
+	for _, d := range found.GPUs {
+		if have, possible := p.machine.LinkWidth(d.Address); have > 0 {
+			if want := p.inventory.Expect("PCIe lanes of GPU "+d.Address, have, possible); have < want {
+				narrow = append(narrow, fmt.Sprintf("%s (x%d of x%d)", d.Address, have, want))
+			}
+		}
+	}
+	byDesign := gpusBySwitches[len(found.Switches)]
+	if len(present) == 0 { // the fabric manager's own virtual machine has only the switches
+		byDesign = 0
+	}
+	switch want := p.inventory.Expect("GPUs", len(present), byDesign); {
+	case len(present) < want && p.GPUs == 0 && len(p.Addresses) == 0:
+		return new(probes.ResultFor(pciReasons, GPUCountLow, "%d of %d GPUs are on the PCI bus: %s; %s", len(present), want, orNone(joinSorted(present)), inventory.AcceptHint))
+	case len(narrow) > 0:
+		return new(probes.ResultFor(pciReasons, PCIeLinkNarrow, "narrow PCIe link: GPU %s; %s", joinSorted(narrow), inventory.AcceptHint).About(addressesIn(narrow)...))
+	}
+	return nil
 }
 
 // missingGPUs returns the expected GPUs that are not present. Unless addresses are configured or the configured count

@@ -2,6 +2,7 @@ package gpu
 
 import (
 	"context"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -129,6 +130,17 @@ func addresses(devices []nvidia.PCIDevice) []string {
 	var list []string
 	for _, d := range devices {
 		list = append(list, d.Address)
+	}
+	return list
+}
+
+// pciAddress matches a PCI address in sysfs format.
+var pciAddress = regexp.MustCompile(`[0-9a-f]{4,}:[0-9a-f]{2}:[0-9a-f]{2}\.[0-7]`)
+
+// addressesIn returns the PCI address that each description of a faulty device names.
+func addressesIn(descriptions []string) (list []string) {
+	for _, d := range descriptions {
+		list = append(list, pciAddress.FindString(d))
 	}
 	return list
 }

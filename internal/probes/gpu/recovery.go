@@ -80,7 +80,7 @@ func evaluateRecovery(devices []protocol.Device) health.Result {
 	}
 	for _, r := range recoveryReasons {
 		if list := byReason[r.Name]; len(list) > 0 {
-			return probes.ResultFor(recoveryReasons, r.Name, "GPU %s", joinSorted(list))
+			return probes.ResultFor(recoveryReasons, r.Name, "GPU %s", joinSorted(list)).About(addressesIn(list)...)
 		}
 	}
 	if !reported {

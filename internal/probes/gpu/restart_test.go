@@ -33,7 +33,7 @@ func TestMissingGPUIsReportedAcrossRestart(t *testing.T) {
 	newCheck(nil).expect("it is back", "OK", "")
 	w.RemovePCI("0000:c3:00.0")
 	w.restartAgent(file, "two")
-	newCheck(nil).expect("removed before a reboot", "OK", "")
+	newCheck(nil).expect("removed before a reboot", gpu.GPUCountLow, "7 of 8 GPUs")
 }
 
 func TestInfiniBandHistorySurvivesRestart(t *testing.T) {
@@ -69,7 +69,7 @@ func TestNVMLHistorySurvivesRestart(t *testing.T) {
 	a.restartAgent(file, "one")
 	expect("healthy", "OK", "OK")
 	a.restartAgent(file, "one")
-	a.setScenario("2.ecc.volatile 1", "3.link.5 0")
+	a.setScenario(withoutFabric("2.ecc.volatile 1", "3.link.5 0")...)
 	expect("an error and a link that is down", gpu.ECCErrors, gpu.NVLinkReduced)
 	a.restartAgent(file, "one")
 	expect("the same after one more restart", gpu.ECCErrors, gpu.NVLinkReduced)

@@ -89,7 +89,7 @@ func (e *temperatureEvaluator) evaluate(devices []protocol.Device) health.Result
 	case !reported:
 		return probes.NotApplicable("the GPUs do not report temperature limits")
 	case len(hot) > 0:
-		return probes.ResultFor(temperatureReasons, GPUTooHot, "at or above the temperature limit: %s", joinSorted(hot))
+		return probes.ResultFor(temperatureReasons, GPUTooHot, "at or above the temperature limit: %s", joinSorted(hot)).About(addressesIn(hot)...)
 	}
 	return probes.OK("the GPUs are below their temperature limits")
 }

@@ -356,6 +356,22 @@ int nvmlDeviceGetCurrentClocksEventReasons(device *d, unsigned long long *bits) 
 }
 #endif
 
+#if DRIVER >= 535
+typedef struct {
+	unsigned char cluster[16];
+	int status;
+	unsigned clique;
+	unsigned char state;
+} old_fabric;
+
+int nvmlDeviceGetGpuFabricInfo(device *d, old_fabric *f) {
+	ENTER(d);
+	NUMBER(d, "fabric", &f->state);
+	f->status = of(d, "fabric.status") ? atoi(of(d, "fabric.status")) : 0;
+	return SUCCESS;
+}
+#endif
+
 #if DRIVER >= 550
 typedef struct {
 	unsigned version;

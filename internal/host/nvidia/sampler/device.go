@@ -83,7 +83,7 @@ func (r *deviceReader) readLinks() {
 	}
 }
 
-// readFabric reads version 2 of the fabric info, because version 1 has no health mask.
+// readFabric reads version 2 of the fabric info. Drivers before 550 have only version 1, which has no health mask.
 func (r *deviceReader) readFabric() {
 	const symbol = "nvmlDeviceGetGpuFabricInfoV"
 	var info nvml.GpuFabricInfo_v2
@@ -94,6 +94,10 @@ func (r *deviceReader) readFabric() {
 		return ret
 	}, symbol) {
 		r.Fabric = &wire.Fabric{State: wire.FabricState(info.State), Status: wire.Code(info.Status), Health: wire.FabricHealth(info.HealthMask)}
+	}
+	var old nvml.GpuFabricInfo
+	if !r.s.has(symbol) && r.try(func() (ret nvml.Return) { old, ret = r.handle.GetGpuFabricInfo(); return ret }, "nvmlDeviceGetGpuFabricInfo") {
+		r.Fabric = &wire.Fabric{State: wire.FabricState(old.State), Status: wire.Code(old.Status)}
 	}
 }
 

@@ -1,0 +1,134 @@
+// Package inventory infers how much hardware a host should have, from the design of its boards and from earlier boots.
+//
+// The agent stores the highest count that each check has seen. An operator accepts a lower count by writing a second
+// file, so that neither file has two writers. Both are ignored on another machine, because disks get cloned and cloud
+// instances get resized. The package does not depend on any check.
+package inventory
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"path/filepath"
+	"strings"
+	"sync"
+
+	"github.com/google/uuid"
+
+	"github.com/fettle-dev/fettle/internal/host/hostfs"
+	"github.com/fettle-dev/fettle/internal/statefile"
+)
+
+const (
+	seenFile      = "inventory.json"
+	acceptedFile  = "inventory-accepted.json"
+	formatVersion = 1
+)
+
+// AcceptHint is the advice for a fault that an inferred expectation causes.
+const AcceptHint = "if this is intended, run: nodeagent inventory accept"
+
+// record is the content of either file.
+type record struct {
+	// Machine identifies the hardware.
+	Machine string `json:"machine"`
+	// Acceptance identifies the acceptance that the counts start from. It is empty if there was none.
+	Acceptance string `json:"acceptance,omitempty"`
+	// Counts holds the highest count of each kind of hardware.
+	Counts map[string]int `json:"counts"`
+	// Accepted holds the kinds whose count an operator has accepted, so that the board's design no longer applies.
+	Accepted map[string]bool `json:"accepted,omitempty"`
+}
+
+// Store holds the expectations of a host. A nil Store has no history. It is safe for concurrent use.
+type Store struct {
+	dir string
+	// log is nil if the Store does not write.
+	log *slog.Logger
+
+	mu   sync.Mutex
+	seen record
+	// current holds the latest count of each kind.
+	current map[string]int
+}
+
+// Read returns the expectations in a state directory, for a process other than the agent. It never changes them. An
+// unreadable file counts as empty.
+func Read(dir string, host *hostfs.Root) *Store {
+	s := &Store{dir: dir, current: map[string]int{}, seen: record{Machine: machineOf(host), Counts: map[string]int{}}}
+	if stored, ok := s.read(seenFile); ok {
+		s.seen = stored
+	}
+	return s
+}
+
+// Open is like Read, but the Store saves higher counts.
+func Open(dir string, host *hostfs.Root, log *slog.Logger) *Store {
+	s := Read(dir, host)
+	s.log = log
+	return s
+}
+
+// machineOf identifies the hardware. In a cloud, the product name is the instance type.
+func machineOf(host *hostfs.Root) string {
+	var parts []string
+	for _, name := range []string{"product_uuid", "product_name"} {
+		content, _ := host.ReadFile("/sys/class/dmi/id/" + name) // not every host has DMI
+		parts = append(parts, strings.TrimSpace(string(content)))
+	}
+	return strings.Join(parts, " ")
+}
+
+func (s *Store) read(file string) (r record, ok bool) {
+	err := statefile.Read(filepath.Join(s.dir, file), formatVersion, &r)
+	return r, err == nil && r.Machine == s.seen.Machine && r.Counts != nil
+}
+
+// Expect records how many of a kind of hardware the host has, and returns how many it should have. byDesign is the
+// number that the board implies, or 0.
+func (s *Store) Expect(kind string, have, byDesign int) int {
+	if s == nil {
+		return max(have, byDesign)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if have > 0 || s.seen.Counts[kind] > 0 {
+		s.current[kind] = have
+	}
+	changed := false
+	if have < max(s.seen.Counts[kind], byDesign) {
+		if accepted, ok := s.read(acceptedFile); ok && accepted.Acceptance != s.seen.Acceptance {
+			s.seen, changed = accepted, true
+		}
+	}
+	if have > s.seen.Counts[kind] {
+		s.seen.Counts[kind], changed = have, true
+	}
+	if changed && s.log != nil {
+		if err := statefile.Write(filepath.Join(s.dir, seenFile), formatVersion, s.seen); err != nil {
+			s.log.Warn("cannot save hardware inventory", "error", err)
+		}
+	}
+	if s.seen.Accepted[kind] {
+		return s.seen.Counts[kind]
+	}
+	return max(s.seen.Counts[kind], byDesign)
+}
+
+// Accept makes the counts that were last passed to Expect the expected ones, and returns them.
+func (s *Store) Accept() (map[string]int, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.current) == 0 {
+		return nil, errors.New("this host has no GPUs or InfiniBand ports, and no record of any")
+	}
+	accepted := record{Machine: s.seen.Machine, Acceptance: uuid.NewString(), Counts: maps.Clone(s.current), Accepted: map[string]bool{}}
+	for kind := range s.current {
+		accepted.Accepted[kind] = true
+	}
+	if err := statefile.Write(filepath.Join(s.dir, acceptedFile), formatVersion, accepted); err != nil {
+		return nil, fmt.Errorf("write accepted inventory: %w", err)
+	}
+	return accepted.Counts, nil
+}

@@ -1,0 +1,55 @@
+package inventory_test
+
+import (
+	"log/slog"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/fettle-dev/fettle/internal/host/hostfs"
+	"github.com/fettle-dev/fettle/internal/probes/inventory"
+)
+
+func machine(t *testing.T, product string) *hostfs.Root {
+	t.Helper()
+	dir := t.TempDir()
+	if err := os.CopyFS(filepath.Join(dir, "sys/class/dmi/id"), os.DirFS(t.TempDir())); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(filepath.Join(dir, "sys/class/dmi/id/product_name"), []byte(product), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	host, err := hostfs.Open(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = host.Close() })
+	return host
+}
+
+func TestExpectations(t *testing.T) {
+	dir, host := t.TempDir(), machine(t, "large")
+	boot := func() *inventory.Store { return inventory.Open(dir, host, slog.New(slog.DiscardHandler)) }
+	expect := func(what string, s *inventory.Store, have, byDesign, want int) {
+		t.Helper()
+		if got := s.Expect("GPUs", have, byDesign); got != want {
+			t.Errorf("%s: %d GPUs are expected, want %d", what, got, want)
+		}
+	}
+	expect("without a store", nil, 7, 8, 8)
+	expect("another process", inventory.Read(dir, host), 16, 0, 16)
+	expect("the first boot", boot(), 8, 0, 8)
+	agent := boot()
+	expect("a later boot", agent, 6, 0, 8)
+	expect("a resized instance", inventory.Read(dir, machine(t, "small")), 1, 0, 1)
+
+	command := inventory.Read(dir, host)
+	command.Expect("GPUs", 6, 8)
+	if counts, err := command.Accept(); err != nil || counts["GPUs"] != 6 {
+		t.Fatalf("Accept() = %v, %v", counts, err)
+	}
+	expect("the running agent after the acceptance", agent, 6, 8, 6)
+	expect("another loss", boot(), 5, 8, 6)
+	expect("a repair", boot(), 8, 8, 8)
+	expect("a loss after the repair", boot(), 6, 8, 8)
+}
