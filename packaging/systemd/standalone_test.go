@@ -296,7 +296,7 @@ func TestStandaloneHost(t *testing.T) {
 	})
 	t.Run("a line that systemd drops is reported and disables host work", func(t *testing.T) {
 		const variables = "/etc/fettle/nodeagent.env"
-		for prefix, why := range map[string]string{"export ": `it starts with "export"`, "\ufeff": "it starts with a byte order mark"} {
+		for why, prefix := range map[string]string{`it starts with "export"`: "export ", "it starts with a byte order mark": "\ufeff"} {
 			f.edit(t, variables, prefix+"FETTLE_WORK_DISABLED=true\n")
 			if out, err := f.Exec(t.Context(), "systemctl", "reload", "nodeagent.service"); err == nil {
 				t.Errorf("the reload succeeded: %s", out)

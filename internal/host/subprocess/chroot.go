@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"os"
+	"os/exec"
 	"syscall"
 )
 
@@ -40,4 +41,10 @@ func (s Spec) launcher() (name string, args []string) {
 func IsChrootDenied(err error) bool {
 	var failed *os.PathError
 	return errors.As(err, &failed) && failed.Op == opChroot && errors.Is(err, syscall.EPERM)
+}
+
+// Exists reports whether this process's root has an executable with this path, or with this name in PATH.
+func Exists(command string) bool {
+	_, err := exec.LookPath(command)
+	return err == nil
 }

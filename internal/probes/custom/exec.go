@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os/exec"
 	"path"
 	"regexp"
 	"strings"
@@ -113,14 +112,10 @@ type execProbe struct {
 
 // root returns the root directory of the command.
 func (p execProbe) root() string {
-	if p.Root == "auto" {
-		if _, err := exec.LookPath(p.Command[0]); err == nil {
-			return "/"
-		}
-	} else if p.Root != "host" {
-		return "/"
+	if p.Root == "host" || p.Root == "auto" && !subprocess.Exists(p.Command[0]) {
+		return p.host.Path("/")
 	}
-	return p.host.Path("/")
+	return "/"
 }
 
 // chrootAdvice explains how to permit commands in the host's root.

@@ -26,7 +26,7 @@ spec:
 var formats = map[string]string{
 	"anchors":              anchored,
 	"an anchor in a list":  strings.Replace(list, "spec: {", "spec: &spec {", 1) + "- {apiVersion: nodewright.nvidia.com/v1alpha1, kind: NodeWright, metadata: {name: second}, spec: *spec}\n",
-	"items without a kind": "apiVersion: nodewright.nvidia.com/v1alpha1\nkind: NodeWrightList\nitems:\n" + "- " + strings.TrimSpace(list[strings.Index(list, "  metadata"):]) + "\n",
+	"items without a kind": "apiVersion: nodewright.nvidia.com/v1alpha1\nkind: NodeWrightList\nitems:\n" + "- " + strings.TrimSpace("metadata"+strings.SplitN(list, "  metadata", 2)[1]) + "\n",
 	"a JSON stream":        "\ufeff" + inJSON + "\n\t" + strings.Replace(inJSON, `"json"`, `"second"`, 1),
 	"UTF-16":               "\xff\xfe" + strings.Join(strings.Split(tuning, ""), "\x00") + "\x00",
 	"CRLF":                 strings.ReplaceAll(tuning+"---\n"+net, "\n", "\r\n"),
