@@ -145,6 +145,7 @@ func packageMessage(nw server.NodeWright, p server.Package, now time.Time) strin
 	}
 	// Fall back to what blocks the whole NodeWright, such as the health gate after an interrupt.
 	addIf(len(parts) == 0 && nw.Status != stateComplete && (!p.Done || allDone(nw)), "%s", joinReason(nw.Reason, nw.Message))
+	addIf(p.Done && p.Reason != "", "warning: %s", joinReason(p.Reason, p.Message))
 	parts = slices.DeleteFunc(append(parts, p.Held), func(part string) bool { return part == "" })
 	return strings.Join(parts, "; ")
 }

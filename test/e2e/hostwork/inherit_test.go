@@ -33,6 +33,8 @@ func TestStepsGetWhatAPodGets(t *testing.T) {
 			}
 			return false
 		})
+		assertContains(t, h.run("nodeagent status || true"), "warning: "+reason, message)
+		assertContains(t, h.run("nodeagent apply --wait -f "+manifest), "warning: "+reason, message)
 	}
 
 	t.Run("the limits change when the runtime restarts", func(t *testing.T) {
@@ -59,6 +61,7 @@ func TestStepsGetWhatAPodGets(t *testing.T) {
 		h.t = t
 		h.write("api", "scripts", map[string]string{"tuning": `version: 1.1.1, env: [{name: API, value: "$(KUBERNETES_SERVICE_HOST)"}]`})
 		warning(t, "api", runner.NoAPIServer, "KUBERNETES_SERVICE_HOST")
+		assertContains(t, h.run("nodeagent plan"), "tuning: the package uses KUBERNETES_SERVICE_HOST")
 		assertContains(t, h.run("nodeagent logs tuning --nodewright api --stage apply"), "warning: the package uses KUBERNETES_SERVICE_HOST")
 	})
 	t.Run("config.json has another version", func(t *testing.T) {

@@ -149,6 +149,7 @@ func (c *compiler) compileEntry(e Entry, p Progress) NodeWright {
 	n := NodeWright{Name: e.Object.Name, File: e.File, Priority: priority(e.Object), Notes: notes(e.Object), Held: e.deferralMessages(p)}
 	work, err := c.compileWork(e.workItem())
 	e.applyAnnotations(work.Packages)
+	n.Notes = append(n.Notes, serviceNotes(work)...)
 	n.Work = work
 	switch {
 	case err != nil:

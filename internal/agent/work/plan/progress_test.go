@@ -68,6 +68,8 @@ func TestHostWorkStatus(t *testing.T) {
 			want: "in_progress ImagePullFailed tuning 1.0.0: no route", pkg: "apply in_progress 2 RegistryUnreachable"},
 		{name: "systemd does not support all resource limits", progress: runner.Progress{Notes: note(runner.PropertiesUnknown, "without MemoryMax"), Host: record(stages.Config, stages.Complete, 0)},
 			want: "complete", pkg: "config complete 0 PropertiesUnknown"},
+		{name: "config.json has another version", progress: runner.Progress{Notes: note(runner.VersionMismatch, "has 2.0.0"), Host: record(stages.Config, stages.Complete, 0)},
+			want: "complete", pkg: "config complete 0 VersionMismatch"},
 		{name: "image pull is being retried", progress: runner.Progress{Running: running, Notes: note(image.Unreachable, "no route"), Host: record(stages.Apply, stages.InProgress, 0)},
 			want: "in_progress ImagePullFailed tuning 1.0.0: no route", pkg: "apply in_progress 0 RegistryUnreachable"},
 		{name: "image pull failed permanently", progress: runner.Progress{Notes: note(image.NotFound, "no such image"), Host: record(stages.Apply, stages.Erroring, 4)},

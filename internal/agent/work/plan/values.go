@@ -9,6 +9,8 @@ import (
 	"github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/nodewright"
 	"github.com/fettle-dev/fettle/internal/nodewright/sealing"
+	"github.com/fettle-dev/fettle/internal/packages/format"
+	"github.com/fettle-dev/fettle/internal/packages/runner"
 )
 
 // Values resolves env entries whose values are not in the NodeWright itself.
@@ -72,6 +74,16 @@ func (c *compiler) environment(uid, pkg string, vars []v1alpha1.EnvVar) (map[str
 		}
 	}
 	return env, nil
+}
+
+// serviceNotes returns a warning for each package that uses the API server's address without having one.
+func serviceNotes(w runner.Work) (all []string) {
+	for _, p := range w.Plan.Packages {
+		if warning := format.UnsetServiceWarning(w.Packages[p.Name].Env, w.Packages[p.Name].ConfigMap); warning != "" {
+			all = append(all, p.Name+": "+warning)
+		}
+	}
+	return all
 }
 
 func (c *compiler) valueFrom(uid, pkg string, v v1alpha1.EnvVar) (value string, exists bool, err error) {
