@@ -22,7 +22,7 @@ import (
 
 // completeMock makes the calls that the mock lacks return "not supported", and gives each GPU a PCI address.
 func completeMock(s *server.Server) *server.Server {
-	// The fabric info cannot be mocked, because it calls the real library.
+	// The versioned fabric call cannot be mocked, because it calls the real library.
 	s.LookupSymbolFunc = func(symbol string) error {
 		if symbol == "nvmlDeviceGetGpuFabricInfoV" {
 			return errors.New("undefined")
@@ -42,6 +42,7 @@ func completeMock(s *server.Server) *server.Server {
 		d.GetNvLinkStateFunc = func(int) (nvml.EnableState, nvml.Return) { return 0, no }
 		d.GetFieldValuesFunc = func([]nvml.FieldValue) nvml.Return { return no }
 		d.GetCurrentClocksEventReasonsFunc = func() (uint64, nvml.Return) { return 0, no }
+		d.GetGpuFabricInfoFunc = func() (nvml.GpuFabricInfo, nvml.Return) { return nvml.GpuFabricInfo{}, no }
 		d.GetTemperatureFunc = func(nvml.TemperatureSensors) (uint32, nvml.Return) { return 0, no }
 		d.GetTemperatureThresholdFunc = func(nvml.TemperatureThresholds) (uint32, nvml.Return) { return 0, no }
 		d.GetMarginTemperatureFunc = func() (nvml.MarginTemperature, nvml.Return) { return nvml.MarginTemperature{}, no }
