@@ -186,6 +186,8 @@ func (c *compiler) stateOf(e Entry, plan stages.Plan, p Progress) (s State, why,
 		return NotSelected, "nodeSelectors do not match the labels of this host", ""
 	case c.facts.Labels[v1alpha1.IgnoreLabel] == "true":
 		return Ignored, fmt.Sprintf("host label %s is true", v1alpha1.IgnoreLabel), ""
+	case v1alpha1.IsIgnored(c.facts.Labels):
+		return Ignored, fmt.Sprintf("host label %s is true", v1alpha1.LegacyIgnoreLabel), ""
 	case isTrue(nw.Annotations, v1alpha1.PauseAnnotation):
 		return Paused, fmt.Sprintf("annotation %s is true", v1alpha1.PauseAnnotation), ""
 	case c.blocker != nil && c.blocker.State == Paused:

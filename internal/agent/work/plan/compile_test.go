@@ -66,6 +66,7 @@ func TestCompileStates(t *testing.T) {
 		{name: "not selected is skipped", entries: []plan.Entry{entry("a", 1, selecting("gpu", "true")), entry("b", 2)}, want: "a NotSelected, b Active"},
 		{name: "selected", entries: []plan.Entry{entry("a", 1, selecting("gpu", "true"))}, labels: map[string]string{"gpu": "true"}, want: "a Active"},
 		{name: "ignored host", entries: []plan.Entry{entry("a", 1), entry("b", 2, disabled)}, labels: map[string]string{v1alpha1.IgnoreLabel: "true"}, want: "a Ignored, b Disabled"},
+		{name: "legacy ignore label", entries: []plan.Entry{entry("a", 1)}, labels: map[string]string{v1alpha1.LegacyIgnoreLabel: "true"}, want: "a Ignored"},
 		{name: "ignore label must be exactly true", entries: []plan.Entry{entry("a", 1)}, labels: map[string]string{v1alpha1.IgnoreLabel: "1"}, want: "a Active"},
 		{name: "gone", entries: []plan.Entry{entry("a", 1, func(e *plan.Entry) { e.Gone = true }), entry("b", 2)}, want: "a Gone, b Active"},
 	} {
