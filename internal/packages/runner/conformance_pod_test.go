@@ -24,13 +24,15 @@ func conformsInProcess(t *testing.T, c fixture) {
 	c.runToEnd(t, singlePackageWork(c.name, file, 1, stages.Package{Name: "process"}, runner.Package{ConfigMap: map[string]string{"apply.sh": `
 exec > $SKYHOOK_ROOT_DIR/seen
 id -u; umask; readlink /proc/self/fd/0; echo "TERM=$TERM"
-grep -E '^(SigBlk|SigIgn|NoNewPrivs)' /proc/self/status
+grep -E '^(SigBlk|NoNewPrivs)' /proc/self/status
+# Signals 32 and 33 belong to the C library. The machine inherits them as ignored when make starts the test.
+echo ignored $(( 0x$(grep SigIgn /proc/self/status | cut -f2) & ~0x180000000 ))
 [ "$(grep CapEff /proc/self/status)" = "$(grep CapEff /proc/1/status)" ] && echo all capabilities
 [ $(ulimit -Sn) -gt 1024 -a $(ulimit -Sn) = $(ulimit -Hn) ] && echo many files
 systemctl show -P TasksMax "$(basename "$(grep -o 'fettle-.*[.]service' /proc/self/cgroup | head -1)")"
 `}}))
 	assertEqual(t, "process", c.lines("seen"), []string{
-		"0", "0022", "/dev/null", "TERM=", "SigBlk:\t0000000000000000", "SigIgn:\t0000000000000000", "NoNewPrivs:\t0", "all capabilities", "many files", "infinity",
+		"0", "0022", "/dev/null", "TERM=", "SigBlk:\t0000000000000000", "NoNewPrivs:\t0", "ignored 0", "all capabilities", "many files", "infinity",
 	})
 }
 
