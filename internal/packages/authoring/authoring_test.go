@@ -78,7 +78,10 @@ func TestLint(t *testing.T) {
 		{"interpreter in root_dir", "echo '#!/usr/bin/env own' > " + apply + "; install -D /dev/null root_dir/usr/local/bin/own", nil},
 		{"script in the image", `sed -i '/config.sh/s/"on_host": true/"on_host": false/' config.json`, []string{"warning NeedsImage skyhook_dir/config.sh"}},
 		{"step behind links", "mv skyhook_dir steps; ln -s steps skyhook_dir; mv steps/apply.sh real; ln -s ../real steps/apply.sh; chmod -x real", []string{"error NotExecutable real"}},
-		{"step from the configMap or the host", "cd skyhook_dir; ln -sf ../configmaps/message apply.sh; ln -sf /opt/check config.sh", nil},
+		{"step from the configMap or the host", "cd skyhook_dir; ln -sf ../configmaps/message apply.sh; ln -sf /opt/check config.sh", []string{"warning LinkFollowed skyhook_dir/config.sh"}},
+		{"links in root_dir", "mkdir -p root_dir; cd root_dir; touch unit; ln -s unit alias; ln -s none dangling; ln -s /dev/null masked", []string{
+			"warning LinkFollowed root_dir/alias", "error LinkBroken root_dir/dangling", "error LinkBroken root_dir/masked",
+		}},
 		{"step outside the package", "ln -sf ../../../../../../../bin/sh skyhook_dir/config.sh", []string{"warning LinkBroken skyhook_dir/config.sh", "fatal ScriptMissing skyhook_dir/config.sh"}},
 		{"link loop", "ln -s loop loop", []string{"warning LinkBroken loop"}},
 		{"world-writable file", "install -D -m 666 /dev/null root_dir/a; mkdir -m 1777 root_dir/tmp", []string{"warning WorldWritable root_dir/a"}},

@@ -46,13 +46,14 @@ const (
 	UnknownKey         = "UnknownKey"
 	NeedsImage         = "NeedsImage"
 	LinkBroken         = "LinkBroken"
+	LinkFollowed       = "LinkFollowed"
 	WorldWritable      = "WorldWritable"
 )
 
 // Reasons lists the reasons of findings.
 var Reasons = []string{
 	ConfigInvalid, ScriptMissing, ScriptInvalid, CRLF, FileUnusable, NotExecutable, InterpreterMissing, ManifestInvalid, ConfigMapMissing,
-	VersionMismatch, VersionNotATag, NotInManifest, NoUninstallSteps, UnknownKey, NeedsImage, LinkBroken, WorldWritable,
+	VersionMismatch, VersionNotATag, NotInManifest, NoUninstallSteps, UnknownKey, NeedsImage, LinkBroken, LinkFollowed, WorldWritable,
 }
 
 // Finding is one problem of a package. Its JSON form is public.

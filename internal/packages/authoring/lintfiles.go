@@ -67,9 +67,7 @@ func (l *linter) checkEntry(e imagebuild.Entry, u use) {
 		l.add(breaks, FileUnusable, e.Source, 0, "is not a regular file, a directory or a symbolic link", "remove it")
 		return
 	case e.Mode.Type() == fs.ModeSymlink:
-		if _, where := l.resolve(e.Path); where == nowhere {
-			l.add(warns, LinkBroken, e.Source, 0, "is a link to something that is not in the package", "replace it with a copy of its target")
-		}
+		l.checkLink(e)
 		return
 	case strings.HasPrefix(e.Path, "/"+format.RootDir+"/") && e.Mode&0o002 != 0 && e.Mode&fs.ModeSticky == 0:
 		l.add(warns, WorldWritable, e.Source, 0, "would be writable by every user of the host", "run chmod o-w on it")
@@ -85,6 +83,23 @@ func (l *linter) checkEntry(e imagebuild.Entry, u use) {
 		l.checkStep(e, u, start)
 	case isScript(e.Path, start): // a step may source it, or install it on the host
 		l.checkLineEndings(e, start)
+	}
+}
+
+// checkLink checks a symbolic link. The agent copies the target of a link in root_dir, not the link.
+func (l *linter) checkLink(e imagebuild.Entry) {
+	const createInStep = "to install a link, create it in a step with ln -s"
+	inRoot := strings.HasPrefix(e.Path, "/"+format.RootDir+"/")
+	target, _ := os.Readlink(e.Source) // resolve reports an unreadable link
+	switch _, where := l.resolve(e.Path); {
+	case inRoot && (where == nowhere || strings.HasPrefix(target, "/dev/")):
+		l.add(fails, LinkBroken, e.Source, 0, "is a link to "+target+", which cannot be copied to the host", createInStep)
+	case where == nowhere:
+		l.add(warns, LinkBroken, e.Source, 0, "is a link to something that is not in the package", "replace it with a copy of its target")
+	case inRoot:
+		l.add(warns, LinkFollowed, e.Source, 0, "is a link, but the host gets a copy of "+target, createInStep)
+	case path.IsAbs(target):
+		l.add(warns, LinkFollowed, e.Source, 0, "is a link to "+target+", which every node must have", "replace it with a copy of its target")
 	}
 }
 

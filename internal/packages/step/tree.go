@@ -104,7 +104,7 @@ func (c *treeCopier) copyEntry(from, to string) error {
 	case info.Mode().IsRegular():
 		err = c.ensureFile(from, info, c.host.Path(at))
 	default:
-		err = fmt.Errorf("copy %s: not a regular file or directory", from)
+		err = fmt.Errorf("copy %s: not a regular file or directory; links in root_dir are followed, so create a link in a step with ln -s", from)
 	}
 	if err != nil {
 		return err
