@@ -285,7 +285,7 @@ func (p *localPlan) submit(cmd *cobra.Command, r *request, targets []target, don
 	}
 	r.warnDeferred(cmd, work, targets)
 	if !r.wait {
-		_, err := fmt.Fprintln(cmd.OutOrStdout(), "The agent is applying the plan. To see the progress, run: nodeagent status")
+		_, err := fmt.Fprintln(cmd.OutOrStdout(), "The agent has loaded the plan. To see the progress, run: nodeagent status")
 		return err
 	}
 	return r.follow(cmd, targets, done)

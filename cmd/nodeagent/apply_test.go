@@ -95,7 +95,7 @@ func TestApply(t *testing.T) {
 	t.Run("writes a NodeWright to the plan", func(t *testing.T) {
 		p := newPlanFixture(t, nil, workWith("in_progress", tuningStarted))
 		out, stderr, code := p.run(t, "apply", "-f", p.file)
-		if want := "NodeWright gpu: written to " + p.dir + "/gpu.yaml\nThe agent is applying the plan. To see the progress, run: nodeagent status\n"; code != 0 || out != want {
+		if want := "NodeWright gpu: written to " + p.dir + "/gpu.yaml\nThe agent has loaded the plan. To see the progress, run: nodeagent status\n"; code != 0 || out != want {
 			t.Errorf("exit status %d: %s%s", code, out, stderr)
 		}
 		p.expectFile(t, "gpu.yaml", gpu)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/fettle-dev/fettle/internal/agent/server"
+	"github.com/fettle-dev/fettle/internal/agent/work/plan"
 )
 
 // workLine summarizes host work in one line, such as "3 packages: 1 in progress, 2 done".
@@ -21,6 +22,9 @@ func workLine(w server.Work, now time.Time) string {
 	}
 	done, failed, pending := 0, 0, 0
 	for _, nw := range w.NodeWrights {
+		if isRemoved(nw) {
+			continue
+		}
 		for _, p := range plannedPackages(nw) {
 			switch {
 			case p.Done:
@@ -78,6 +82,11 @@ func since(now, then time.Time) string {
 	return " for " + ago(now, then)
 }
 
+// isRemoved reports whether a NodeWright is listed only because its changes remain on the host.
+func isRemoved(nw server.NodeWright) bool {
+	return nw.Reason == string(plan.Gone) && nw.Status == stateUnknown
+}
+
 // plannedPackages returns the packages that have a desired state.
 func plannedPackages(nw server.NodeWright) []server.Package {
 	return slices.DeleteFunc(slices.Clone(nw.Packages), func(p server.Package) bool { return p.Desired == "" })
@@ -127,6 +136,9 @@ func packageState(p server.Package) string {
 // packageMessage explains the state of a package and what it waits for. It returns "" if the package needs no
 // attention.
 func packageMessage(nw server.NodeWright, p server.Package, now time.Time) string {
+	if isRemoved(nw) {
+		return joinReason(nw.Reason, nw.Message)
+	}
 	var parts []string
 	addIf := func(cond bool, text string, args ...any) {
 		if cond {

@@ -176,6 +176,8 @@ func TestWorkStatusOutput(t *testing.T) {
 	failed.NodeWrights[0].Interrupt = &server.Interrupt{Type: "service", Services: []string{"chrony"}, Carrier: "tuning", Members: []string{"driver", "tuning"}, Message: "service did not start"}
 	uninstalled := workWith(stateComplete, server.Package{Name: "tuning", Done: true})
 	uninstalled.NodeWrights[0].Packages[0].Desired = "Uninstalled"
+	removed := workWith(stateUnknown, server.Package{Name: "tuning", Stage: "apply", State: stateErroring, Reason: "StepFailed", Until: noon.Add(time.Hour)})
+	removed.NodeWrights[0].Reason = "Gone"
 	held := workWith(statePaused, server.Package{Name: "tuning"})
 	held.NodeWrights[0].Reason = "Paused"
 	unsettled := workWith("in_progress", server.Package{Name: "tuning", Stage: "post-interrupt", State: stateComplete, Done: true})
@@ -200,6 +202,7 @@ func TestWorkStatusOutput(t *testing.T) {
 			"erroring\t0\t1m0s\tInterruptFailed: service did not start; restarts chrony\n", "skipped\t0\t1m0s\trestarts chrony: service did not start\n",
 		}},
 		{"an uninstalled package", uninstalled, "1 package: 1 done", []string{"tuning\t1.0.0\t-\tuninstalled\t0\t1m0s\t\n"}},
+		{"removed NodeWright", removed, "nothing to do", []string{"erroring\t0\t1m0s\tGone\n"}},
 		{"paused NodeWright", held, "1 package: 1 in progress", []string{"tuning\t1.0.0\t-\tnot started\t0\t1m0s\tPaused\n"}},
 		{"health not restored yet", unsettled, "1 package: 1 done", []string{"tuning\t1.0.0\tpost-interrupt\tcomplete\t0\t1m0s\tAwaitsHealth: clock is degraded, was ok\n"}},
 		{"a NodeWright without packages", workWith(stateComplete), "nothing to do", []string{"gpu\tcomplete\t-\t-\t-\t-\t-\t-\t\n"}},
