@@ -149,7 +149,11 @@ func (s *checkTracker) dampenVerdict(c *Check, found Result, at time.Time) Resul
 		s.worst = c.Flapping.worse(s.worst, s.found)
 	case len(s.changes) >= c.Flapping.Changes:
 		// A flapping check is at least degraded, even if it never failed.
-		s.worst = c.Flapping.worse(Result{}, Finding{Verdict: Degraded, Reason: found.Reason})
+		reason := found.Reason
+		if i := slices.IndexFunc(s.changes, func(c Change) bool { return c.From.Verdict == Degraded }); i >= 0 && found.Verdict != Degraded {
+			reason = s.changes[i].From.Reason
+		}
+		s.worst = c.Flapping.worse(Result{}, Finding{Verdict: Degraded, Reason: reason})
 		for _, change := range s.changes {
 			s.worst = c.Flapping.worse(s.worst, change.From)
 		}
