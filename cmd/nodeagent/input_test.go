@@ -219,6 +219,7 @@ func TestSignalsEndACommandThatWaitsForInput(t *testing.T) {
 		ended := make(chan error, 1)
 		go func() { ended <- cmd.Wait() }()
 		await.That(t, tc.command+" has exited", func() bool { return len(ended) > 0 })
+		<-ended
 		if code := cmd.ProcessState.ExitCode(); code != 128+int(tc.signal) {
 			t.Errorf("%s: exit status %d", tc.command, code)
 		}
