@@ -38,11 +38,11 @@ func TestBondMemberFailure(t *testing.T) {
 	f.await(health.OK, health.ReasonOK, "interfaces are up: loopback, vlan7")
 
 	s.down("far1")
-	f.await(health.Degraded, BondDegraded, "bond0: member eth1 is down")
+	f.await(health.Degraded, BondDegraded, "bond0: member eth1 is down", "eth1")
 	s.up("far1")
 	f.await(health.OK, health.ReasonOK, "interfaces are up: loopback, vlan7")
 	s.down("far0")
-	f.await(health.Degraded, BondDegraded, "bond0: member eth0 is down")
+	f.await(health.Degraded, BondDegraded, "bond0: member eth0 is down", "eth0")
 	s.down("far1")
-	f.await(health.Fatal, InterfaceNoCarrier, "vlan7 has no carrier: lower layer is down; bond0: member eth0 is down; bond0: member eth1 is down")
+	f.await(health.Fatal, InterfaceNoCarrier, "vlan7 has no carrier: lower layer is down; bond0: member eth0 is down; bond0: member eth1 is down", "vlan7", "eth0", "eth1")
 }

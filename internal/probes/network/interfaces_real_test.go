@@ -20,11 +20,11 @@ var defaultOptions = *Interfaces.NewOptions().(*InterfacesOptions)
 func TestEmptyNamespace(t *testing.T) {
 	s := newTestNamespace(t)
 	f := s.follow(newInterfacesWatcher(defaultOptions))
-	f.await(health.Fatal, LoopbackDown, "lo is down")
+	f.await(health.Fatal, LoopbackDown, "lo is down", "lo")
 	s.up("lo")
 	f.await(health.OK, health.ReasonOK, "interfaces are up: loopback")
 	s.delAddress("lo", "127.0.0.1/8")
-	f.await(health.Fatal, LoopbackDown, "lo has no 127.0.0.1")
+	f.await(health.Fatal, LoopbackDown, "lo has no 127.0.0.1", "lo")
 	s.addAddress("lo", "127.0.0.1/8")
 	f.await(health.OK, health.ReasonOK, "interfaces are up: loopback")
 }
@@ -45,23 +45,23 @@ func TestInterfaceWithTheDefaultRoute(t *testing.T) {
 	healthy()
 
 	s.down("far0")
-	f.await(health.Fatal, InterfaceNoCarrier, "up0 has no carrier: lower layer is down")
+	f.await(health.Fatal, InterfaceNoCarrier, "up0 has no carrier: lower layer is down", "up0")
 	s.up("far0")
 	healthy()
 
 	s.delAddress("up0", "10.9.0.2/24") // also removes the route
-	f.await(health.Fatal, InterfaceNoAddress, "up0 has no address")
+	f.await(health.Fatal, InterfaceNoAddress, "up0 has no address", "up0")
 	s.addAddress("up0", "10.9.0.2/24")
 	healthy()
 
 	s.addDefault("up0", "10.9.0.1")
 	s.down("up0") // also removes the route
-	f.await(health.Fatal, InterfaceDown, "up0 is administratively down")
+	f.await(health.Fatal, InterfaceDown, "up0 is administratively down", "up0")
 	s.up("up0")
 	healthy()
 
 	s.must(netlink.LinkDel(s.link("up0")))
-	f.await(health.Fatal, InterfaceMissing, "interface up0, which had a default route, no longer exists")
+	f.await(health.Fatal, InterfaceMissing, "interface up0, which had a default route, no longer exists", "up0")
 	s.addVethPair("up0", "far0")
 	s.addAddress("up0", "10.9.0.2/24")
 	healthy()
@@ -78,9 +78,9 @@ func TestRedundantUplinks(t *testing.T) {
 	f := s.follow(newInterfacesWatcher(defaultOptions))
 	f.await(health.OK, health.ReasonOK, "interfaces are up: loopback, up0, up1")
 	s.down("far0")
-	f.await(health.Degraded, InterfaceRedundancyLost, "up0 has no carrier: lower layer is down")
+	f.await(health.Degraded, InterfaceRedundancyLost, "up0 has no carrier: lower layer is down", "up0")
 	s.down("far1")
-	f.await(health.Fatal, InterfaceNoCarrier, "up0 has no carrier: lower layer is down; up1 has no carrier: lower layer is down")
+	f.await(health.Fatal, InterfaceNoCarrier, "up0 has no carrier: lower layer is down; up1 has no carrier: lower layer is down", "up0", "up1")
 	s.up("far0", "far1")
 	f.await(health.OK, health.ReasonOK, "interfaces are up: loopback, up0, up1")
 }
@@ -91,17 +91,17 @@ func TestConfiguredInterfaces(t *testing.T) {
 	o := defaultOptions
 	o.Interfaces = []string{"rdma[0-9]", "tun7"}
 	f := s.follow(newInterfacesWatcher(o))
-	f.await(health.Fatal, InterfaceMissing, "no interface matches rdma[0-9]; no interface matches tun7")
+	f.await(health.Fatal, InterfaceMissing, "no interface matches rdma[0-9]; no interface matches tun7", "rdma[0-9]", "tun7")
 	s.addVethPair("rdma0", "far0")
-	f.await(health.Fatal, InterfaceNoAddress, "rdma0 has no address; no interface matches tun7")
+	f.await(health.Fatal, InterfaceNoAddress, "rdma0 has no address; no interface matches tun7", "rdma0", "tun7")
 	s.addAddress("rdma0", "10.9.1.2/24")
-	f.await(health.Fatal, InterfaceMissing, "no interface matches tun7")
+	f.await(health.Fatal, InterfaceMissing, "no interface matches tun7", "tun7")
 
 	// A driver that does not track the operational state reports "unknown". The carrier then decides.
 	s.must(netlink.LinkAdd(&netlink.Tuntap{LinkAttrs: netlink.LinkAttrs{Name: "tun7"}, Mode: netlink.TUNTAP_MODE_TUN, NonPersist: false}))
 	s.addAddress("tun7", "10.9.2.2/32")
 	s.up("tun7")
-	f.await(health.Fatal, InterfaceNoCarrier, "tun7 has no carrier")
+	f.await(health.Fatal, InterfaceNoCarrier, "tun7 has no carrier", "tun7")
 	s.must(netlink.LinkDel(s.link("tun7")))
 	s.must(netlink.LinkAdd(&netlink.Ifb{LinkAttrs: netlink.LinkAttrs{Name: "tun7"}}))
 	s.addAddress("tun7", "10.9.2.2/32")
@@ -120,7 +120,7 @@ func TestUnnumberedInterface(t *testing.T) {
 	o.Interfaces = []string{"up0"}
 	s.addVethPair("up0", "far0")
 	f := s.follow(newInterfacesWatcher(o))
-	f.await(health.Fatal, InterfaceNoAddress, "up0 has no address")
+	f.await(health.Fatal, InterfaceNoAddress, "up0 has no address", "up0")
 	s.addAddress("up0", "fe80::9/64")
 	s.addAddress("lo", "10.99.0.1/32")
 	f.await(health.OK, health.ReasonOK, "interfaces are up: loopback, up0")
@@ -135,7 +135,7 @@ func TestUplinkMayUseRouteSourceAddress(t *testing.T) {
 	route := &netlink.Route{LinkIndex: s.link("up0").Attrs().Index, Dst: &net.IPNet{IP: net.IPv4zero, Mask: net.CIDRMask(0, 32)}}
 	s.must(netlink.RouteAdd(route))
 	f := s.follow(newInterfacesWatcher(defaultOptions))
-	f.await(health.Fatal, InterfaceNoAddress, "up0 has no address")
+	f.await(health.Fatal, InterfaceNoAddress, "up0 has no address", "up0")
 	route.Src = net.IPv4(10, 99, 0, 1)
 	s.must(netlink.RouteReplace(route))
 	f.await(health.OK, health.ReasonOK, "interfaces are up: loopback, up0")

@@ -157,10 +157,10 @@ func (s testNamespace) follow(p probes.Watcher) *watchedProbe {
 }
 
 // await runs the probe on each trigger until it returns the wanted result.
-func (f *watchedProbe) await(verdict health.Verdict, reason, message string) {
+func (f *watchedProbe) await(verdict health.Verdict, reason, message string, subjects ...string) {
 	f.Helper()
 	limit := time.After(waitTimeout)
-	want, got := health.Result{Verdict: verdict, Reason: reason, Message: message}, health.Result{}
+	want, got := health.Result{Verdict: verdict, Reason: reason, Message: message, Subjects: health.NewSubjects(subjects...)}, health.Result{}
 	for {
 		select {
 		case <-f.triggered:

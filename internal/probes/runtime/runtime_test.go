@@ -99,9 +99,9 @@ func runProbe(t *testing.T, p probes.Probe, timeout time.Duration) health.Result
 	return p.Run(ctx)
 }
 
-func expect(t *testing.T, got health.Result, verdict health.Verdict, reason, message string) {
+func expect(t *testing.T, got health.Result, verdict health.Verdict, reason, message string, subjects ...string) {
 	t.Helper()
-	if want := (health.Result{Verdict: verdict, Reason: reason, Message: message}); got != want {
+	if want := (health.Result{Verdict: verdict, Reason: reason, Message: message, Subjects: health.NewSubjects(subjects...)}); got != want {
 		t.Errorf("got  %+v\nwant %+v", got, want)
 	}
 }

@@ -88,7 +88,7 @@ func TestUnitsWithRealSystemd(t *testing.T) {
 		p := m.units(func(o *runtime.UnitsOptions) { o.InstalledUnits = []string{"skipped.service"} })
 		m.install("skipped.service", "[Unit]\nConditionPathExists=/missing\n"+sleepUnit)
 		m.run("systemctl", "enable", "skipped.service")
-		expect(t, runProbe(t, p, longTimeout), health.Fatal, runtime.UnitNotActive, "skipped.service is inactive (dead)")
+		expect(t, runProbe(t, p, longTimeout), health.Fatal, runtime.UnitNotActive, "skipped.service is inactive (dead)", "skipped.service")
 		m.run("systemctl", "start", "skipped.service")
 		m.awaitReason(p, health.ReasonNotApplicable)
 	})
@@ -101,11 +101,11 @@ func TestUnitsWithRealSystemd(t *testing.T) {
 		m.install("containerd.service", sleepUnit)
 		expect(t, runProbe(t, p, longTimeout), health.NotApplicable, health.ReasonNotApplicable, none)
 		m.run("systemctl", "enable", "containerd.service")
-		expect(t, runProbe(t, p, longTimeout), health.Fatal, runtime.UnitNotActive, "containerd.service is inactive (dead)")
+		expect(t, runProbe(t, p, longTimeout), health.Fatal, runtime.UnitNotActive, "containerd.service is inactive (dead)", "containerd.service")
 		m.run("systemctl", "start", "containerd.service")
 		expect(t, runProbe(t, p, longTimeout), health.OK, health.ReasonOK, healthyPrefix+"containerd.service")
 		m.run("systemctl", "kill", "--signal=KILL", "containerd.service")
-		expect(t, m.awaitReason(p, runtime.UnitFailed), health.Fatal, runtime.UnitFailed, "containerd.service has failed (signal)")
+		expect(t, m.awaitReason(p, runtime.UnitFailed), health.Fatal, runtime.UnitFailed, "containerd.service has failed (signal)", "containerd.service")
 		m.run("systemctl", "restart", "containerd.service")
 		m.awaitReason(p, health.ReasonOK)
 		m.run("systemctl", "disable", "--now", "containerd.service")
@@ -116,9 +116,9 @@ func TestUnitsWithRealSystemd(t *testing.T) {
 	t.Run("required and optional", func(t *testing.T) {
 		m := machine{m.Machine, t, m.bus}
 		p := m.units(func(o *runtime.UnitsOptions) { o.Units = []string{"late.service"} })
-		expect(t, runProbe(t, p, longTimeout), health.Fatal, runtime.UnitNotFound, "late.service is not-found")
+		expect(t, runProbe(t, p, longTimeout), health.Fatal, runtime.UnitNotFound, "late.service is not-found", "late.service")
 		optionalProbe := m.units(func(o *runtime.UnitsOptions) { o.OptionalUnits = []string{"late.service"} })
-		expect(t, runProbe(t, optionalProbe, longTimeout), health.Degraded, runtime.OptionalUnitDown, "late.service is not-found")
+		expect(t, runProbe(t, optionalProbe, longTimeout), health.Degraded, runtime.OptionalUnitDown, "late.service is not-found", "late.service")
 		m.install("late.service", sleepUnit)
 		m.run("systemctl", "start", "late.service")
 		expect(t, runProbe(t, p, longTimeout), health.OK, health.ReasonOK, healthyPrefix+"late.service")
@@ -129,14 +129,14 @@ func TestUnitsWithRealSystemd(t *testing.T) {
 			t.Fatal(err)
 		}
 		m.run("systemctl", "daemon-reload")
-		expect(t, runProbe(t, p, longTimeout), health.Fatal, runtime.UnitNotFound, "late.service is masked")
+		expect(t, runProbe(t, p, longTimeout), health.Fatal, runtime.UnitNotFound, "late.service is masked", "late.service")
 	})
 	t.Run("a oneshot service", func(t *testing.T) {
 		m := machine{m.Machine, t, m.bus}
 		m.install("setup.service", "[Service]\nType=oneshot\nExecStart=/bin/true\n[Install]\nWantedBy=multi-user.target\n")
 		m.run("systemctl", "enable", "setup.service")
 		p := m.units(func(o *runtime.UnitsOptions) { o.Units = []string{"setup.service"} })
-		expect(t, runProbe(t, p, longTimeout), health.Fatal, runtime.UnitNotActive, "setup.service is inactive (dead)")
+		expect(t, runProbe(t, p, longTimeout), health.Fatal, runtime.UnitNotActive, "setup.service is inactive (dead)", "setup.service")
 		m.run("systemctl", "start", "setup.service")
 		expect(t, runProbe(t, p, longTimeout), health.OK, health.ReasonOK, healthyPrefix+"setup.service")
 	})
@@ -156,20 +156,20 @@ func TestUnitsWithRealSystemd(t *testing.T) {
 			// The kill fails while the service has no process.
 			_, _ = m.Exec(t.Context(), "systemctl", "kill", "--signal=KILL", "loops.service")
 		}
-		expect(t, m.awaitReason(p, runtime.UnitRestarting), health.Degraded, runtime.UnitRestarting, "loops.service is restarting repeatedly")
+		expect(t, m.awaitReason(p, runtime.UnitRestarting), health.Degraded, runtime.UnitRestarting, "loops.service is restarting repeatedly", "loops.service")
 		// A manual restart resets systemd's counter, but the recorded restarts remain.
 		m.run("systemctl", "restart", "loops.service")
 		if n := restarts(); n != "0" {
 			t.Errorf("got NRestarts %s, want 0", n)
 		}
-		expect(t, runProbe(t, p, longTimeout), health.Degraded, runtime.UnitRestarting, "loops.service is restarting repeatedly")
+		expect(t, runProbe(t, p, longTimeout), health.Degraded, runtime.UnitRestarting, "loops.service is restarting repeatedly", "loops.service")
 	})
 	t.Run("stuck starting", func(t *testing.T) {
 		m := machine{m.Machine, t, m.bus}
 		m.install("slow.service", "[Service]\nType=oneshot\nTimeoutStartSec=infinity\nExecStart=/bin/sleep infinity\n")
 		m.run("systemctl", "start", "--no-block", "slow.service")
 		p := m.units(func(o *runtime.UnitsOptions) { o.Units, o.StuckAfter = []string{"slow.service"}, time.Second })
-		expect(t, m.awaitReason(p, runtime.UnitStuck), health.Degraded, runtime.UnitStuck, "slow.service is activating (start) for too long")
+		expect(t, m.awaitReason(p, runtime.UnitStuck), health.Degraded, runtime.UnitStuck, "slow.service is activating (start) for too long", "slow.service")
 	})
 	t.Run("other failed units", func(t *testing.T) {
 		m := machine{m.Machine, t, m.bus}
@@ -178,7 +178,7 @@ func TestUnitsWithRealSystemd(t *testing.T) {
 		expect(t, runProbe(t, p, longTimeout), health.OK, health.ReasonOK, "no unit has failed")
 		m.install("fails.service", "[Service]\nType=oneshot\nExecStart=/bin/false\n")
 		m.run("sh", "-c", "! systemctl start fails.service 2>&1")
-		expect(t, runProbe(t, p, longTimeout), health.Degraded, runtime.OtherUnitsFailed, "fails.service failed")
+		expect(t, runProbe(t, p, longTimeout), health.Degraded, runtime.OtherUnitsFailed, "fails.service failed", "fails.service")
 		m.run("systemctl", "reset-failed")
 		expect(t, runProbe(t, p, longTimeout), health.OK, health.ReasonOK, "no unit has failed")
 	})
