@@ -202,8 +202,12 @@ func (w *fixture) runPodWithout(t *testing.T, name, privilege string) podOutput 
 	return s
 }
 
-// jsonOutput strips the log lines that precede a command's JSON output in a pod's log.
+// standardError matches the agent's log lines and hints. A pod's log mixes them with the standard output, in any order.
+var standardError = regexp.MustCompile(`(?m)^(time=|nodeagent: ).*\n?`)
+
+// jsonOutput returns a command's JSON output from a pod's log.
 func jsonOutput(log string) string {
+	log = standardError.ReplaceAllString(log, "")
 	if at := strings.Index("\n"+log, "\n{\n"); at > 0 {
 		return log[at:]
 	}
