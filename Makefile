@@ -11,7 +11,7 @@ LDFLAGS := -s -w -X github.com/fettle-dev/fettle/internal/version.linked=$(VERSI
 BUILD_FLAGS := -trimpath -tags=grpcnotrace
 export GOFLAGS := $(strip $(filter-out $(BUILD_FLAGS),$(shell go env GOFLAGS)) $(BUILD_FLAGS))
 export CGO_ENABLED := 0
-PROGRAMS := nodeagent fettle-step controller
+PROGRAMS := nodeagent fettle-step controller kubectl-fettle
 
 .PHONY: help
 help: ## List the targets.

@@ -32,7 +32,8 @@ func dependencies(t *testing.T) map[string][]string {
 
 func TestDependencyBoundaries(t *testing.T) {
 	agent, controller := []string{"cmd/nodeagent", "internal/agent"}, []string{"cmd/controller", "internal/controller"}
-	programs := slices.Concat(agent, controller)
+	plugin := []string{"cmd/kubectl-fettle", "internal/plugin"}
+	programs := slices.Concat(agent, controller, plugin)
 	all := dependencies(t)
 	for _, rule := range []struct {
 		name                    string
@@ -43,7 +44,13 @@ func TestDependencyBoundaries(t *testing.T) {
 			name: "the controller links no host code", from: controller,
 			forbidden: []string{"internal/agent", "internal/host", "internal/probes", "internal/health", "internal/packages/runner"},
 		},
-		{name: "shared packages import neither program", from: []string{"internal"}, except: programs, forbidden: programs},
+		{name: "the agent and the controller do not link the plugin", from: slices.Concat(agent, controller), forbidden: plugin},
+		{
+			// The plugin also runs on macOS and Windows.
+			name: "the plugin links no host code", from: plugin,
+			forbidden: []string{"internal/agent", "internal/host", "internal/probes", "internal/health", "internal/packages/runner"},
+		},
+		{name: "shared packages import no program", from: []string{"internal"}, except: programs, forbidden: programs},
 		{
 			// One type of core/v1 links all of them, because the package registers its types.
 			name: "the agent links no large Kubernetes clients", from: agent,

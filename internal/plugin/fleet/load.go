@@ -1,0 +1,216 @@
+package fleet
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"path"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/fields"
+	"k8s.io/client-go/kubernetes"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+)
+
+// API paths of the collections.
+const (
+	NodesPath       = "/api/v1/nodes"
+	HostsPath       = "/apis/fettle.dev/v1alpha1/hosts"
+	HostWorksPath   = "/apis/fettle.dev/v1alpha1/hostworks"
+	PoliciesPath    = "/apis/fettle.dev/v1alpha1/fleetpolicies"
+	RulesPath       = "/apis/readiness.node.x-k8s.io/v1alpha1/nodereadinessrules"
+	NodeWrightsPath = "/apis/nodewright.nvidia.com/v1alpha1/nodewrights"
+)
+
+const (
+	// LeaderLease is the name of the controller's leader Lease.
+	LeaderLease = "fettle-controller"
+	// AgentSelector selects the agent's pods.
+	AgentSelector = "app.kubernetes.io/name=nodeagent"
+
+	workloadSelector = "app.kubernetes.io/name in (nodeagent,controller)"
+)
+
+// Parts selects the objects to load.
+type Parts uint
+
+// The parts of Objects. The first three grow with the cluster.
+const (
+	Nodes Parts = 1 << iota
+	Hosts
+	HostWorks
+	Rules
+	NodeWrights
+	Policy
+	// Components are the workloads and the leader Lease.
+	Components
+
+	All = Components<<1 - 1
+)
+
+// Loader reads Objects. It needs no discovery, and sends all requests at once, so it takes as long as the slowest list.
+type Loader struct {
+	Kube kubernetes.Interface
+	// Namespace is the namespace of Fettle's workloads.
+	Namespace string
+}
+
+// Load reads the parts for the whole cluster. The CRDs of rules and NodeWrights are optional.
+func (l *Loader) Load(ctx context.Context, parts Parts) (*Objects, error) {
+	return l.load(ctx, parts, "", "")
+}
+
+// LoadSelected is Load for the Nodes that match a label selector.
+func (l *Loader) LoadSelected(ctx context.Context, parts Parts, selector string) (*Objects, error) {
+	return l.load(ctx, parts, "", selector)
+}
+
+// LoadNode reads all that concerns one node, including its agent's pod. Its cost does not grow with the cluster.
+func (l *Loader) LoadNode(ctx context.Context, name string) (*Objects, error) {
+	o, err := l.load(ctx, All, name, "")
+	if err == nil && len(o.Nodes) == 0 {
+		return nil, apierrors.NewNotFound(corev1.Resource("nodes"), name)
+	}
+	return o, err
+}
+
+func (l *Loader) load(ctx context.Context, parts Parts, node, selector string) (*Objects, error) {
+	o := &Objects{Namespace: l.Namespace}
+	only := ""
+	if node != "" {
+		only = fields.OneTermEqualSelector("metadata.name", node).String()
+	}
+	var policies []fettlev1alpha1.FleetPolicy
+	reads := []struct {
+		part Parts
+		run  func() error
+	}{
+		{Hosts, func() error { return list(ctx, l, HostsPath, only, &o.Hosts) }},
+		{HostWorks, func() error { return list(ctx, l, HostWorksPath, only, &o.HostWorks) }},
+		{Policy, func() error { return list(ctx, l, PoliciesPath, "", &policies) }},
+		{Nodes, func() error {
+			return l.loadNodes(ctx, o, metav1.ListOptions{FieldSelector: only, LabelSelector: selector})
+		}},
+		{Rules, func() error { return ignoreNotFound(list(ctx, l, RulesPath, "", &o.Rules)) }},
+		{NodeWrights, func() error { return ignoreNotFound(list(ctx, l, NodeWrightsPath, "", &o.NodeWrights)) }},
+		{Components, func() error { l.loadComponents(ctx, o, node); return nil }},
+	}
+	errs := make([]error, len(reads))
+	var running sync.WaitGroup
+	for i, read := range reads {
+		if parts&read.part != 0 {
+			running.Go(func() { errs[i] = read.run() })
+		}
+	}
+	running.Wait()
+	for _, err := range errs { // in a fixed order, so that the same cluster gives the same error
+		if err != nil {
+			return nil, err
+		}
+	}
+	o.Policy, o.Now = find(policies, fettlev1alpha1.FleetPolicyName), time.Now()
+	return o, nil
+}
+
+func (l *Loader) loadNodes(ctx context.Context, o *Objects, options metav1.ListOptions) error {
+	nodes, err := l.Kube.CoreV1().Nodes().List(ctx, options)
+	if err != nil {
+		return fmt.Errorf("list nodes: %w", err)
+	}
+	o.Nodes = nodes.Items
+	return nil
+}
+
+// loadComponents records errors in o.Unread, because users who may read the fleet often have no access to Fettle's namespace.
+func (l *Loader) loadComponents(ctx context.Context, o *Objects, node string) {
+	var group errgroup.Group
+	workloads := metav1.ListOptions{LabelSelector: workloadSelector}
+	group.Go(func() error {
+		found, err := l.Kube.AppsV1().Deployments(l.Namespace).List(ctx, workloads)
+		if err == nil {
+			o.Deployments = found.Items
+		}
+		return err
+	})
+	group.Go(func() error {
+		found, err := l.Kube.AppsV1().DaemonSets(l.Namespace).List(ctx, workloads)
+		if err == nil {
+			o.DaemonSets = found.Items
+		}
+		return err
+	})
+	group.Go(func() error {
+		found, err := l.Kube.CoordinationV1().Leases(l.Namespace).Get(ctx, LeaderLease, metav1.GetOptions{})
+		if err == nil {
+			o.Leader = found
+		}
+		return ignoreNotFound(err)
+	})
+	if node != "" {
+		group.Go(func() error {
+			found, err := l.Kube.CoreV1().Pods(l.Namespace).List(ctx, metav1.ListOptions{
+				LabelSelector: AgentSelector, FieldSelector: fields.OneTermEqualSelector("spec.nodeName", node).String(),
+			})
+			if err == nil {
+				o.AgentPods = found.Items
+			}
+			return err
+		})
+	}
+	if err := group.Wait(); err != nil {
+		o.Unread = append(o.Unread, err)
+	}
+}
+
+func ignoreNotFound(err error) error {
+	if apierrors.IsNotFound(err) {
+		return nil
+	}
+	return err
+}
+
+// list reads a collection of custom resources. The API server answers a list without a limit from its cache, in one response.
+func list[T any](ctx context.Context, l *Loader, collection, fieldSelector string, into *[]T) error {
+	request := l.Kube.Discovery().RESTClient().Get().AbsPath(collection).SetHeader("Accept", "application/json")
+	if fieldSelector != "" {
+		request.Param("fieldSelector", fieldSelector)
+	}
+	result := request.Do(ctx)
+	if err := result.Error(); err != nil {
+		return fmt.Errorf("list %s: %w", path.Base(collection), err)
+	}
+	body, _ := result.Raw()
+	items := struct {
+		Items *[]T `json:"items"`
+	}{into}
+	if err := json.Unmarshal(body, &items); err != nil {
+		return fmt.Errorf("decode %s: %w; install the plugin of the cluster's Fettle release", path.Base(collection), err)
+	}
+	return nil
+}
+
+// Names returns the sorted names of a collection, such as NodesPath. It reads no objects.
+func (l *Loader) Names(ctx context.Context, collection string) ([]string, error) {
+	body, err := l.Kube.Discovery().RESTClient().Get().AbsPath(collection).Param("includeObject", string(metav1.IncludeNone)).
+		SetHeader("Accept", "application/json;as=Table;v=v1;g=meta.k8s.io").DoRaw(ctx)
+	var table metav1.Table
+	if err == nil {
+		err = json.Unmarshal(body, &table)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("list %s: %w", path.Base(collection), err)
+	}
+	var names []string
+	for _, row := range table.Rows {
+		if len(row.Cells) > 0 {
+			names = append(names, fmt.Sprint(row.Cells[0]))
+		}
+	}
+	return names, nil
+}

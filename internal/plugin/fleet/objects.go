@@ -1,0 +1,69 @@
+// Package fleet turns API objects into what an operator asks for: a verdict for each node, the causes that nodes share, the
+// progress of rollouts, and the chain that explains a node.
+//
+// Loader reads Objects from the API server. Everything else is a pure function of Objects, so a caller may also fill them
+// from watches. The JSON keys of the result types are the output of -o json, and part of the API.
+package fleet
+
+import (
+	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
+	coordinationv1 "k8s.io/api/coordination/v1"
+	corev1 "k8s.io/api/core/v1"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
+)
+
+// Objects are the API objects of a cluster, or a part of them, in any order. The functions of this package do not change them.
+type Objects struct {
+	// Now is when the objects were read.
+	Now time.Time
+
+	Nodes       []corev1.Node
+	Hosts       []fettlev1alpha1.Host
+	HostWorks   []fettlev1alpha1.HostWork
+	Rules       []readinessv1alpha1.NodeReadinessRule
+	NodeWrights []nodewrightv1alpha1.NodeWright
+	// Policy is nil if the cluster has no FleetPolicy.
+	Policy *fettlev1alpha1.FleetPolicy
+
+	// Namespace is the namespace of Fettle's workloads.
+	Namespace   string
+	Deployments []appsv1.Deployment
+	DaemonSets  []appsv1.DaemonSet
+	// Leader is the controller's leader Lease, or nil.
+	Leader *coordinationv1.Lease
+	// AgentPods are pods of the agent's DaemonSet. Only Loader.LoadNode reads them.
+	AgentPods []corev1.Pod
+
+	// Unread has the errors of the optional objects that could not be read: workloads, pods and the leader Lease.
+	Unread []error
+}
+
+// named is a pointer to an API object.
+type named[T any] interface {
+	*T
+	GetName() string
+}
+
+// find returns the object of that name, or nil.
+func find[T any, P named[T]](objects []T, name string) P {
+	for i := range objects {
+		if P(&objects[i]).GetName() == name {
+			return &objects[i]
+		}
+	}
+	return nil
+}
+
+// index maps names to objects.
+func index[T any, P named[T]](objects []T) map[string]P {
+	byName := make(map[string]P, len(objects))
+	for i := range objects {
+		byName[P(&objects[i]).GetName()] = &objects[i]
+	}
+	return byName
+}

@@ -1,0 +1,175 @@
+package fleet
+
+import (
+	"time"
+
+	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+)
+
+// Verdict summarizes a node in one word.
+type Verdict string
+
+// The verdicts of nodes.
+const (
+	// Unhealthy means that a check is fatal.
+	Unhealthy Verdict = "Unhealthy"
+	// Silent means that the agent has stopped reporting.
+	Silent Verdict = "Silent"
+	// NotReady means that the kubelet does not report the node as Ready.
+	NotReady Verdict = "NotReady"
+	// Failed means that the work of a NodeWright has failed.
+	Failed Verdict = "Failed"
+	// Held means that the checks pass, but a rule or a required NodeWright taints the node.
+	Held Verdict = "Held"
+	// Unknown means that a check has no result, or that no agent has reported yet.
+	Unknown Verdict = "Unknown"
+	// Degraded means that a check found a problem that does not affect pods.
+	Degraded Verdict = "Degraded"
+	// Updating means that a NodeWright works on the node.
+	Updating Verdict = "Updating"
+	// Cordoned means that the node is healthy, and that someone else has cordoned it.
+	Cordoned Verdict = "Cordoned"
+	// Healthy means none of the above.
+	Healthy Verdict = "Healthy"
+)
+
+// Verdicts lists all verdicts, worst first. A node has the first that applies.
+var Verdicts = []Verdict{Unhealthy, Silent, NotReady, Failed, Held, Unknown, Degraded, Updating, Cordoned, Healthy}
+
+// Node summarizes a Node and its Host.
+type Node struct {
+	Name    string  `json:"name"`
+	Verdict Verdict `json:"verdict"`
+	// Reason, Message and Since describe the cause of the verdict. Check is the check that found it, if any.
+	Reason  string    `json:"reason,omitempty"`
+	Check   string    `json:"check,omitempty"`
+	Message string    `json:"message,omitempty"`
+	Since   time.Time `json:"since,omitzero"`
+	// TakesPods is true if the node is Ready, not cordoned, and has no taint that marks a problem. Taints that reserve a node
+	// for certain pods do not count.
+	TakesPods bool `json:"takesPods"`
+	Cordoned  bool `json:"cordoned"`
+	// Taints are the taints that mark a problem, as key=value:effect.
+	Taints []string `json:"taints,omitempty"`
+	// Work is the node's status over all NodeWrights. It is empty if none has worked on the node.
+	Work         nodewrightv1alpha1.Status `json:"work,omitempty"`
+	AgentVersion string                    `json:"agentVersion,omitempty"`
+	// Labels is the Node's map, not a copy.
+	Labels map[string]string `json:"-"`
+}
+
+// Cause is a verdict and a reason that nodes share.
+type Cause struct {
+	Verdict Verdict `json:"verdict"`
+	Reason  string  `json:"reason,omitempty"`
+	Check   string  `json:"check,omitempty"`
+	// Message is that of the first node.
+	Message string `json:"message,omitempty"`
+	// Since is the earliest time of the nodes.
+	Since time.Time `json:"since,omitzero"`
+	Nodes []string  `json:"nodes"`
+}
+
+// Link is one step of an explanation.
+type Link struct {
+	// Kind is what the link is about, such as check, condition, rule, taint, rollout or waits for.
+	Kind string `json:"kind"`
+	Name string `json:"name,omitempty"`
+	// Reason is the reason in the API object, if it has one.
+	Reason string `json:"reason,omitempty"`
+	// Text can have several lines.
+	Text string `json:"text"`
+}
+
+// Action is a next step for the operator.
+type Action struct {
+	// Purpose tells what the command does, or what to do if there is no command.
+	Purpose string `json:"purpose"`
+	// Command is a line for a POSIX shell.
+	Command string `json:"command,omitempty"`
+}
+
+// Explanation is the answer to "why": the links from cause to effect, and what helps.
+type Explanation struct {
+	// Subject is node/NAME or nodewright/NAME.
+	Subject string `json:"subject"`
+	// Summary is the answer in one sentence.
+	Summary string   `json:"summary"`
+	Chain   []Link   `json:"chain"`
+	Actions []Action `json:"actions"`
+}
+
+// Rollout is the progress of a NodeWright.
+type Rollout struct {
+	Name   string                    `json:"name"`
+	Status nodewrightv1alpha1.Status `json:"status"`
+	// Observed is false until the controller has processed the latest spec. The other fields then describe an earlier one.
+	Observed bool `json:"observed"`
+	// Done is true if every selected node has completed the latest spec.
+	Done     bool   `json:"done"`
+	Halted   bool   `json:"halted"`
+	Packages string `json:"packages,omitempty"`
+	// Complete and Total count the selected nodes.
+	Complete     int           `json:"complete"`
+	Total        int           `json:"total"`
+	Compartments []Compartment `json:"compartments"`
+	// Nodes are those that are admitted and not complete, failed ones first. It needs HostWorks.
+	Nodes []NodeWork `json:"nodes"`
+	// Waits is what the rollout waits for, from the NodeWright's conditions.
+	Waits []Wait `json:"waits"`
+}
+
+// Compartment is the progress of one compartment of a rollout.
+type Compartment struct {
+	Name       string `json:"name"`
+	Total      int    `json:"total"`
+	Complete   int    `json:"complete"`
+	InProgress int    `json:"inProgress"`
+	// Ceiling is the number of nodes that the budget allows at once.
+	Ceiling int  `json:"ceiling"`
+	Halted  bool `json:"halted"`
+	// Batches are the batches that have started, in order. It needs HostWorks.
+	Batches []Batch `json:"batches,omitempty"`
+}
+
+// Batch counts the nodes that were admitted together.
+type Batch struct {
+	Number     int `json:"number"`
+	Complete   int `json:"complete"`
+	InProgress int `json:"inProgress"`
+	Failed     int `json:"failed"`
+}
+
+// NodeWork is the progress of a rollout on one node.
+type NodeWork struct {
+	Node        string `json:"node"`
+	Compartment string `json:"compartment,omitempty"`
+	Batch       int    `json:"batch,omitempty"`
+	// Phase is Admitted, Draining, Working, Settling, Failed or Complete.
+	Phase string `json:"phase"`
+	// Package and Stage are what runs or has failed.
+	Package string    `json:"package,omitempty"`
+	Stage   string    `json:"stage,omitempty"`
+	Reason  string    `json:"reason,omitempty"`
+	Message string    `json:"message,omitempty"`
+	Since   time.Time `json:"since,omitzero"`
+}
+
+// Wait is a condition of a NodeWright that delays its rollout. For a blocked drain, the message names the pods.
+type Wait struct {
+	Type    string `json:"type"`
+	Reason  string `json:"reason"`
+	Message string `json:"message"`
+	// NeedsPerson is true if the wait does not end by itself.
+	NeedsPerson bool `json:"needsPerson"`
+}
+
+// Problem is something that needs a person.
+type Problem struct {
+	// Subject is what has the problem, such as "37 nodes" or nodewright/NAME.
+	Subject string `json:"subject"`
+	Reason  string `json:"reason"`
+	Message string `json:"message,omitempty"`
+	// Command shows more, or helps.
+	Command string `json:"command,omitempty"`
+}
