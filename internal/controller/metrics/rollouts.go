@@ -98,6 +98,9 @@ var rolloutTable = []*metric{
 	compartmentMetric("current_batch", "Number of the current batch, starting at 1; 0 if there are no batches.", fromBatchState(func(b *nodewrightv1alpha1.BatchState) float64 { return float64(b.CurrentBatch) })),
 	compartmentMetric("consecutive_failures", "Number of consecutive failed batches.", fromBatchState(func(b *nodewrightv1alpha1.BatchState) float64 { return float64(b.ConsecutiveFailures) })),
 	compartmentMetric("should_stop", "1 if no further batch starts until an operator resets the rollout.", fromBatchState(func(b *nodewrightv1alpha1.BatchState) float64 { return boolValue(b.ShouldStop) })),
+	{name: "fettle_rollout_ignored_nodes", kind: gauge, labels: []string{nodeWrightLabel}, help: "Number of selected nodes that have the ignore label and are not complete. Their status is blocked.", read: perNodeWright(func(r *status.Report, put emit) {
+		put(float64(r.Ignored), r.Name)
+	})},
 	phases,
 	admissions,
 	outcomes,

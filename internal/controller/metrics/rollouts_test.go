@@ -75,6 +75,20 @@ func TestRolloutValues(t *testing.T) {
 	}
 }
 
+func TestIgnoredNodesExcludeCompleteOnes(t *testing.T) {
+	counts := status.NewNodeCounter()
+	for i, state := range []planner.State{planner.Idle, planner.Failed, planner.Complete} {
+		counts.Set(status.Node{Summary: planner.NodeSummary{Node: fmt.Sprint("ignored", i), State: state}, Ignored: true})
+		counts.Set(status.Node{Summary: planner.NodeSummary{Node: fmt.Sprint("other", i), State: state}})
+	}
+	r := newFixture(t)
+	r.rollouts = []status.Report{status.ReportOf(&nodewrightv1alpha1.NodeWright{ObjectMeta: metav1.ObjectMeta{Name: "nw"}}, counts, status.RolloutInfo{})}
+	const want = `fettle_rollout_ignored_nodes{nodewright_name="nw"} 2`
+	if samples := r.scrape(t); !slices.Contains(samples, want) {
+		t.Errorf("missing sample %s in\n%s", want, strings.Join(samples, "\n"))
+	}
+}
+
 func TestNodeTransitionsAreCounted(t *testing.T) {
 	r := newFixture(t)
 	at := epoch

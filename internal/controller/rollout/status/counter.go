@@ -96,6 +96,7 @@ func (n *Node) keys() []groupKey {
 	stall, _ := n.stall()
 	add(stall != "", groupKey{kind: stalled, value: stall})
 	add(n.Ignored, groupKey{kind: ignored})
+	add(n.Ignored && s.State != planner.Complete, groupKey{kind: leftOut})
 	add(n.IgnoreMistyped, groupKey{kind: mistyped})
 	add(n.Taint != "" && s.State == planner.Idle, groupKey{kind: tainted, value: n.Taint})
 	held := s.Reason == planner.NonInterruptPodsRunning || s.Reason == planner.NonInterruptTimeout && !s.Released

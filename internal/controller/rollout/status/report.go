@@ -20,6 +20,8 @@ type Report struct {
 	Packages      []PackageReport
 	Compartments  []CompartmentReport
 	DrainsBlocked map[string]int
+	// Ignored counts the nodes that have the ignore label and are not complete.
+	Ignored int
 }
 
 // LegacyPolicy is the policy name reported for a NodeWright without a DeploymentPolicy.
@@ -44,6 +46,7 @@ func Statuses() []nodewrightv1alpha1.Status { return slices.Clone(displayOrder) 
 func ReportOf(nw *nodewrightv1alpha1.NodeWright, t *NodeCounter, w RolloutInfo) Report {
 	counts := t.Counts()
 	r := Report{Name: nw.Name, Policy: cmp.Or(nw.Spec.DeploymentPolicy, LegacyPolicy), Status: overallStatus(nw, t, w), Nodes: counts.Nodes, Statuses: counts.Statuses, DrainsBlocked: counts.DrainsBlocked}
+	r.Ignored = len(t.group(leftOut, ""))
 	for id, p := range counts.Packages {
 		r.Packages = append(r.Packages, PackageReport{id, p})
 	}
