@@ -122,6 +122,38 @@ crds:
   # Replaces the CRDs that one of those projects installed; see docs/install/upgrade.md.
   takeOver: false
 
+# Scrape configuration, alert rules and Grafana dashboards; see docs/operations/monitoring.md.
+monitoring:
+  # Also opens agent.port on every node and standbyPort on one. They serve metrics without authentication.
+  enabled: false
+  # true creates PodMonitors and a PrometheusRule. false creates the ConfigMap fettle-prometheus with files for a plain
+  # Prometheus. auto selects true if the cluster has the CRDs of the Prometheus Operator.
+  operator: auto
+  # The labels by which your Prometheus selects those objects, for example {release: kube-prometheus-stack}.
+  labels: {}
+  interval: 30s
+  agent:
+    # Without the agents' metrics, the alerts about single nodes never fire and the node dashboard is empty.
+    enabled: true
+    port: 9190
+    # A regular expression for names of metrics that are not stored. The alerts and dashboards do not use these.
+    dropMetrics: fettle_.*_bucket
+  standbyPort: 9442
+  alerts:
+    enabled: true
+    # Added to every alert, for example {team: platform}.
+    labels: {}
+    # Changes by alert name, for example {FettleRolloutStalled: {for: 6h, severity: info}, FettlePackageDrift: {enabled: false}}.
+    overrides: {}
+    # The address of your copy of docs/operations/runbooks.md. Empty selects the project's.
+    runbookURL: ""
+  dashboards:
+    enabled: true
+    # The namespace, labels and annotations by which Grafana's sidecar finds the ConfigMap fettle-dashboards.
+    namespace: fettle-system
+    labels: {grafana_dashboard: "1"}
+    annotations: {}
+
 # The Job that removes Fettle's taints, conditions and finalizers after helm uninstall.
 cleanup:
   enabled: true

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"sigs.k8s.io/yaml"
+
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/controlplane"
 	"github.com/fettle-dev/fettle/test/helm"
@@ -129,4 +131,37 @@ func must(t *testing.T, err error) {
 	if err != nil {
 		t.Fatal(err)
 	}
+}
+
+// editedChart copies the chart and replaces a text in one of its files.
+func editedChart(t *testing.T, c *cluster, file, old, replacement string) string {
+	t.Helper()
+	dir := t.TempDir()
+	must(t, os.CopyFS(dir, os.DirFS(c.helm.Chart)))
+	path := filepath.Join(dir, file)
+	must(t, os.WriteFile(path, []byte(strings.ReplaceAll(read(t, path), old, replacement)), 0o600))
+	return dir
+}
+
+// object is a YAML or JSON mapping.
+type object = map[string]any
+
+func decode[T any](t *testing.T, text string) (value T) {
+	t.Helper()
+	must(t, yaml.Unmarshal([]byte(text), &value))
+	return value
+}
+
+func encode(t *testing.T, value any) string {
+	t.Helper()
+	text, err := yaml.Marshal(value)
+	must(t, err)
+	return string(text)
+}
+
+func read(t *testing.T, path string) string {
+	t.Helper()
+	text, err := os.ReadFile(path)
+	must(t, err)
+	return string(text)
 }

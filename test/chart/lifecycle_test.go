@@ -1,9 +1,6 @@
 package chart
 
 import (
-	"bytes"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -22,7 +19,7 @@ func TestLifecycle(t *testing.T) {
 		c.addNode(t, "broken", "", "taints: [{key: readiness.k8s.io/network, effect: NoSchedule}, {key: node.kubernetes.io/not-ready, effect: NoSchedule}]")
 		c.addNode(t, "cordoned", "", "unschedulable: true")
 		c.addNode(t, "gpu", "cloud.google.com/gke-accelerator: nvidia-h100-80gb", "taints: [{key: nvidia.com/gpu, effect: NoSchedule}]")
-		_, err := c.helm.Run(ctx, "install", "fettle", chartWithOlderCRD(t, c))
+		_, err := c.helm.Run(ctx, "install", "fettle", editedChart(t, c, "files/crds/fettle.dev_hosts.yaml", "name: Age", "name: OldAge"))
 		must(t, err)
 
 		t.Run("the defaults are safe", func(t *testing.T) {
@@ -130,16 +127,4 @@ webhook: {enabled: false}
 			c.expect(t, "fleetpolicy/default", "{.spec.disruption.maxUnavailable}", "3")
 		})
 	})
-}
-
-// chartWithOlderCRD copies the chart and renames a column of the Host CRD.
-func chartWithOlderCRD(t *testing.T, c *cluster) string {
-	t.Helper()
-	dir := t.TempDir()
-	must(t, os.CopyFS(dir, os.DirFS(c.helm.Chart)))
-	path := filepath.Join(dir, "files/crds/fettle.dev_hosts.yaml")
-	crd, err := os.ReadFile(path)
-	must(t, err)
-	must(t, os.WriteFile(path, bytes.Replace(crd, []byte("name: Age"), []byte("name: OldAge"), 1), 0o600))
-	return dir
 }

@@ -2,6 +2,7 @@ package chart
 
 import (
 	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 
@@ -28,6 +29,10 @@ func TestRejectsInvalidValues(t *testing.T) {
 		"packagePolicy.deny[0].image={a}":    "image",
 		"packagePolicy.allow.a.subjects[0].kind=ServiceAccount,packagePolicy.allow.a.subjects[0].name=a": "namespace",
 		"packagePolicy.enabled=true,packagePolicy.deny[0].images={a)|(b}":                                "a)|(b",
+		"monitoring.enabled=true,monitoring.alerts.overrides.Nope.for=1m":                                "no alert Nope",
+		"monitoring.enabled=true,monitoring.agent.port=9443":                                             "controller.webhookPort",
+		"monitoring.enabled=true,monitoring.agent.dropMetrics=a(":                                        "a(",
+		"monitoring.interval=30":            "interval",
 		"newNodes.method=both":              "method",
 		"controller.replicas=two":           "replicas",
 		"packages.runtimeRequiredTaint=a=b": "runtimeRequiredTaint",
@@ -73,5 +78,52 @@ func TestOtherWaysToInstall(t *testing.T) {
 		c.kubectl(t, "patch", "daemonset", "nodeagent", "--namespace=fettle-system", "--patch-file=../../deploy/gpus/patch.yaml")
 		const privileges = "{..hostPID} {..containers[0].securityContext} {..volumes[?(@.name=='dev')]} {..volumeMounts[?(@.name=='dev')]}"
 		c.expect(t, "daemonset/nodeagent", privileges, c.get(t, "daemonset/nodeagent-gpu", privileges))
+	})
+}
+
+func TestMonitoringValues(t *testing.T) {
+	t.Parallel()
+	tier.Integration(t) // it builds helm
+	const on, crds = "--set=monitoring.enabled=true", "--api-versions=monitoring.coreos.com/v1/PodMonitor,monitoring.coreos.com/v1/PrometheusRule"
+	for name, tc := range map[string]struct{ flags, with, without []string }{
+		"off by default":     {flags: []string{crds}, without: []string{"monitoring.coreos.com", "fettle-prometheus", "fettle-dashboards", "9190", "9442"}},
+		"an earlier release": {flags: []string{"--set=monitoring=null"}, with: []string{"kind: DaemonSet"}, without: []string{"9190"}},
+		"operator forced on": {flags: []string{on, "--set=monitoring.operator=true"}, with: []string{"kind: PodMonitor", "kind: PrometheusRule"}},
+		"operator forced off": {
+			flags: []string{on, crds, "--set=monitoring.operator=false"}, with: []string{"name: fettle-prometheus"}, without: []string{"monitoring.coreos.com"},
+		},
+		"only the controller": {
+			flags: []string{on, crds, "--set=monitoring.agent.enabled=false,monitoring.alerts.enabled=false,monitoring.dashboards.enabled=false"},
+			with:  []string{"kind: PodMonitor"}, without: []string{"9190", "replacement: fettle-agent", "kind: PrometheusRule", "fettle-dashboards"},
+		},
+		"all metrics": {flags: []string{on, "--set=monitoring.agent.dropMetrics="}, with: []string{"job_name: fettle-agent"}, without: []string{"metric_relabel_configs"}},
+		"dashboards elsewhere": {
+			flags: []string{on, "--set=monitoring.dashboards.namespace=grafana,monitoring.dashboards.annotations.folder=Nodes"},
+			with:  []string{`namespace: "grafana"`, `grafana_dashboard: "1"`, "folder: Nodes"},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			out, err := render(t, tc.flags...)
+			must(t, err)
+			for _, text := range slices.Concat(tc.with, tc.without) {
+				if want := slices.Contains(tc.with, text); strings.Contains(out, text) != want {
+					t.Errorf("the output has %q: %t, want %t", text, !want, want)
+				}
+			}
+		})
+	}
+
+	t.Run("the templates have the defaults of values.yaml", func(t *testing.T) {
+		flags := []string{on}
+		for key := range decode[struct{ Monitoring object }](t, read(t, "../../deploy/chart/values.yaml")).Monitoring {
+			if key != "enabled" {
+				flags = append(flags, "--set=monitoring."+key+"=null")
+			}
+		}
+		want, err := render(t, on)
+		must(t, err)
+		if got, err := render(t, flags...); err != nil || got != want {
+			t.Errorf("error %v, or the output changes with %v", err, flags)
+		}
 	})
 }

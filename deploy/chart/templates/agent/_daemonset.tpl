@@ -1,6 +1,7 @@
 {{/* fettle.daemonSet renders the agent. Its argument is a dict with root, name, gpu, and withAnyLabel or withoutLabels. */}}
 {{- define "fettle.daemonSet" -}}
 {{- $agent := .root.Values.agent -}}
+{{- $metrics := (include "fettle.monitoring" .root | fromYaml).agent -}}
 apiVersion: apps/v1
 kind: DaemonSet
 metadata:
@@ -47,7 +48,14 @@ spec:
       containers:
         - name: nodeagent
           {{- include "fettle.image" (list .root "nodeagent") | nindent 10 }}
+          {{- if $metrics.enabled }}
+          # Every address, because the agent can start before a cloud provider has reported the node's.
+          args: [run, --config=/etc/fettle/nodeagent.yaml, "--endpoints-metrics-address=0.0.0.0:{{ $metrics.port }}", --endpoints-allow-remote]
+          ports:
+            - {name: metrics, containerPort: {{ $metrics.port }}}
+          {{- else }}
           args: [run, --config=/etc/fettle/nodeagent.yaml]
+          {{- end }}
           env:
             - name: FETTLE_NODE_NAME
               valueFrom: {fieldRef: {fieldPath: spec.nodeName}}

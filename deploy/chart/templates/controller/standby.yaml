@@ -1,5 +1,6 @@
 {{- if .Values.controller.standby.enabled }}
 {{- $health := .Values.controller.standby.healthPort }}
+{{- $monitoring := include "fettle.monitoring" . | fromYaml }}
 # The standby starts when every node is tainted or cordoned, and when the pod network is down. It leads only until a replica
 # of the Deployment "controller" requests the Lease.
 apiVersion: apps/v1
@@ -38,9 +39,15 @@ spec:
           args:
             - --standby
             - --health-probe-bind-address=127.0.0.1:{{ $health }}
+            {{- if $monitoring.enabled }}
+            - --metrics-bind-address=:{{ $monitoring.standbyPort }}
+            {{- end }}
             {{- include "fettle.controllerArgs" . | nindent 12 }}
           ports:
             - {name: webhook, containerPort: {{ .Values.controller.webhookPort }}}
+            {{- if $monitoring.enabled }}
+            - {name: metrics, containerPort: {{ $monitoring.standbyPort }}}
+            {{- end }}
           livenessProbe:
             httpGet: {host: 127.0.0.1, path: /healthz, port: {{ $health }}}
             periodSeconds: 20

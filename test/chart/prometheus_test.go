@@ -1,0 +1,185 @@
+package chart
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/url"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/fettle-dev/fettle/test/await"
+	"github.com/fettle-dev/fettle/test/cache"
+	"github.com/fettle-dev/fettle/test/port"
+	"github.com/fettle-dev/fettle/test/process"
+	"github.com/fettle-dev/fettle/test/tier"
+)
+
+const (
+	// prometheusVersion is the newest in conda-forge. Debian's build cannot discover Kubernetes objects.
+	prometheusVersion = "2.34"
+	// The tests take the CRDs of the Prometheus Operator from this module, and compile nothing of it.
+	operatorModule = "github.com/prometheus-operator/prometheus-operator@v0.85.0"
+	operatorSum    = "h1:M5xLCLEoaW2IJfnuCwFzzpL+jSVQu3KGT84Pye+fW8s="
+)
+
+// prometheusBinary returns the path of a Prometheus server. The test is skipped if micromamba is not installed.
+func prometheusBinary(t *testing.T) string {
+	t.Helper()
+	tier.Integration(t)
+	if _, err := exec.LookPath("micromamba"); err != nil {
+		t.Skipf("needs micromamba to install Prometheus %s", prometheusVersion)
+	}
+	dir, err := cache.Get(t.Context(), "prometheus", prometheusVersion, func(ctx context.Context, dir string) error {
+		out, err := exec.CommandContext(ctx, "micromamba", "create", "--quiet", "--yes", "--prefix", filepath.Join(dir, "env"), "--channel", "conda-forge", "prometheus="+prometheusVersion).CombinedOutput()
+		if err != nil {
+			return fmt.Errorf("micromamba create: %w\n%s", err, out)
+		}
+		return nil
+	})
+	must(t, err)
+	return filepath.Join(dir, "env/bin/prometheus")
+}
+
+// operatorCRDs returns the paths of the CRDs of PodMonitor and PrometheusRule.
+func operatorCRDs(t *testing.T) []string {
+	t.Helper()
+	cmd := exec.CommandContext(t.Context(), "go", "mod", "download", "-json", operatorModule)
+	cmd.Dir = t.TempDir() // outside the checkout, whose go.sum must not change
+	out, err := cmd.Output()
+	module := decode[struct{ Dir, Sum string }](t, string(out))
+	if err != nil || module.Sum != operatorSum {
+		t.Fatalf("go mod download: error %v, or a checksum other than %s:\n%s", err, operatorSum, out)
+	}
+	prefix := filepath.Join(module.Dir, "example/prometheus-operator-crd/monitoring.coreos.com_")
+	return []string{prefix + "podmonitors.yaml", prefix + "prometheusrules.yaml"}
+}
+
+func reservePort(t *testing.T) string {
+	t.Helper()
+	reserved, err := port.Reserve(port.ReuseAddress)
+	must(t, err)
+	t.Cleanup(reserved.Release)
+	return reserved.String()
+}
+
+// start runs a process until the end of the test, and prints its log if the test fails.
+func start(t *testing.T, command ...string) *process.Process {
+	t.Helper()
+	p, err := process.Start(process.Spec{Command: command, Env: []string{}, Log: filepath.Join(t.TempDir(), "log")})
+	must(t, err)
+	t.Cleanup(func() {
+		p.Kill()
+		if t.Failed() {
+			t.Logf("%v:\n%s", command, p.LogTail())
+		}
+	})
+	return p
+}
+
+// prometheus is a running Prometheus server.
+type prometheus struct {
+	*process.Process
+	address string
+}
+
+// startPrometheus runs a configuration that has only scrape_configs. It adds the cluster's kubeconfig, which a pod would not
+// need, and the rule files.
+func (c *cluster) startPrometheus(t *testing.T, scrapeConfigs string, ruleFiles ...string) prometheus {
+	t.Helper()
+	config := decode[object](t, scrapeConfigs)
+	for _, job := range config["scrape_configs"].([]any) {
+		for _, discovery := range job.(object)["kubernetes_sd_configs"].([]any) {
+			discovery.(object)["kubeconfig_file"] = c.Kubeconfig()
+		}
+	}
+	config["rule_files"], config["global"] = ruleFiles, object{"scrape_interval": "1s", "evaluation_interval": "1s"}
+	address := "127.0.0.1:" + reservePort(t)
+	p := prometheus{start(t, prometheusBinary(t), "--config.file="+write(t, encode(t, config)), "--web.listen-address="+address, "--storage.tsdb.path="+t.TempDir()), address}
+	await.That(t, "Prometheus is ready", func() bool {
+		must(t, p.Failure())
+		response, err := http.Get("http://" + address + "/-/ready")
+		if err != nil {
+			return false
+		}
+		defer response.Body.Close()
+		return response.StatusCode == http.StatusOK
+	})
+	return p
+}
+
+// query returns the label sets of the result of an instant query.
+func (p prometheus) query(t *testing.T, expr string) (series []map[string]string) {
+	t.Helper()
+	response, err := http.PostForm("http://"+p.address+"/api/v1/query", url.Values{"query": {expr}})
+	must(t, err)
+	defer response.Body.Close()
+	var body struct {
+		Error string
+		Data  struct {
+			Result []struct{ Metric map[string]string }
+		}
+	}
+	must(t, json.NewDecoder(response.Body).Decode(&body))
+	if body.Error != "" {
+		t.Fatalf("%s: %s", expr, body.Error)
+	}
+	for _, result := range body.Data.Result {
+		series = append(series, result.Metric)
+	}
+	return series
+}
+
+// await waits until each query has a result.
+func (p prometheus) await(t *testing.T, exprs ...string) {
+	t.Helper()
+	for _, expr := range exprs {
+		await.That(t, expr, func() bool { return len(p.query(t, expr)) > 0 })
+	}
+}
+
+// scrapeConfigsOf converts a list of PodMonitors as the Prometheus Operator does, for the fields that the chart sets.
+func scrapeConfigsOf(t *testing.T, list string) string {
+	t.Helper()
+	type podMonitor struct {
+		Metadata struct{ Name, Namespace string }
+		Spec     struct {
+			Selector struct {
+				MatchExpressions []struct {
+					Key, Operator string
+					Values        []string
+				}
+			}
+			PodMetricsEndpoints []struct {
+				Port, Interval                 string
+				Relabelings, MetricRelabelings []object
+			}
+		}
+	}
+	const meta = "__meta_kubernetes_"
+	step := func(action, source, regex string) object {
+		return object{"action": action, "source_labels": []string{meta + source}, "regex": regex}
+	}
+	var jobs []object
+	for _, m := range decode[struct{ Items []podMonitor }](t, list).Items {
+		for _, endpoint := range m.Spec.PodMetricsEndpoints {
+			steps := []object{step("drop", "pod_phase", "Failed|Succeeded"), step("keep", "pod_container_port_name", endpoint.Port)}
+			for _, e := range m.Spec.Selector.MatchExpressions {
+				label := strings.Join(word.FindAllString(e.Key, -1), "_")
+				steps = append(steps, step(map[string]string{"In": "keep", "NotIn": "drop"}[e.Operator], "pod_label_"+label, strings.Join(e.Values, "|")))
+			}
+			for source, target := range map[string]string{"namespace": "namespace", "pod_name": "pod", "pod_container_name": "container"} {
+				steps = append(steps, object{"source_labels": []string{meta + source}, "target_label": target})
+			}
+			jobs = append(jobs, object{
+				"job_name": m.Metadata.Namespace + "/" + m.Metadata.Name, "scrape_interval": endpoint.Interval,
+				"kubernetes_sd_configs": []object{{"role": "pod", "namespaces": object{"names": []string{m.Metadata.Namespace}}}},
+				"relabel_configs":       append(steps, endpoint.Relabelings...), "metric_relabel_configs": endpoint.MetricRelabelings,
+			})
+		}
+	}
+	return strings.NewReplacer("sourceLabels", "source_labels", "targetLabel", "target_label").Replace(encode(t, object{"scrape_configs": jobs}))
+}

@@ -1,0 +1,227 @@
+# Cases for the rules in deploy/chart/files/alerts, by alert. TestAlertsFire runs them with `promtool test rules`.
+#
+#   series   has one value per minute, in promtool's notation: 1x9 is ten times 1, 0+2x3 is 0 2 4 6, and _x5 is a gap.
+#   firesAt  is the first minute in which the alert fires. Without it, the alert must not fire in 100 minutes.
+#   labels   are all labels of the alert, except those that the rule sets.
+
+FettleNoLeader:
+  - name: every replica follows
+    series: {'fettle_controller_leading{instance="a"}': 1x9 0x90, 'fettle_controller_leading{instance="b"}': 0x100}
+    firesAt: 15
+  - name: every replica is gone
+    series: {'fettle_controller_leading{instance="a"}': 1x9 stale}
+    firesAt: 15
+  - name: another replica takes over
+    series: {'fettle_controller_leading{instance="a"}': 1x9 stale, 'fettle_controller_leading{instance="b"}': 0x11 1x90}
+FettleControllerUnreachable:
+  - name: a replica is down
+    series: {'up{job="fettle-controller",instance="a",pod="p"}': 0x100}
+    firesAt: 15
+    labels: {job: fettle-controller, instance: a, pod: p}
+  - name: a replica restarts, and another job is down
+    series: {'up{job="fettle-controller",instance="a"}': 0x5 1x95, 'up{job="other"}': 0x100}
+FettleAPIErrors:
+  - name: errors of several kinds add up
+    series:
+      'fettle_api_requests_total{instance="a",verb="get",resource="nodes",result="failed"}': 0+4x100
+      'fettle_api_requests_total{instance="a",verb="patch",resource="nodes",result="throttled"}': 0+4x100
+    firesAt: 19
+  - name: conflicts and rare errors
+    series: {'fettle_api_requests_total{result="conflict"}': 0+600x100, 'fettle_api_requests_total{result="failed"}': 0+1x100}
+
+FettleAgentsSilent:
+  - name: an agent is overdue and then marked, under two leaders
+    series:
+      'fettle_agents{instance="a",pod="a",state="Overdue"}': 1x4 stale
+      'fettle_agents{instance="b",pod="b",state="Silent"}': _x5 1x95
+    firesAt: 10
+  - name: a short outage, and nodes that never had an agent
+    series: {'fettle_agents{state="Silent"}': 2x8 0x92, 'fettle_agents{state="NeverReported"}': 3x100, 'fettle_agents{state="Alive"}': 9x100}
+FettleFleetVerdictSuspended:
+  - name: many agents stop
+    series: {'fettle_fleet_verdict{instance="a",verdict="Suspended"}': 0x9 1x90, 'fettle_fleet_overridden{instance="a"}': 0x100}
+    firesAt: 15
+    labels: {verdict: Suspended}
+  - name: an operator sets the verdict
+    series: {'fettle_fleet_verdict{instance="a",verdict="Suspended"}': 1x100, 'fettle_fleet_overridden{instance="a"}': 1x100}
+  - name: the verdict is Partial
+    series: {'fettle_fleet_verdict{verdict="Suspended"}': 0x100, 'fettle_fleet_verdict{verdict="Partial"}': 1x100}
+FettleFleetVerdictBlind:
+  - name: the watch hangs
+    series: {'fettle_fleet_verdict{instance="a",verdict="Blind"}': 1x100}
+    firesAt: 5
+    labels: {verdict: Blind}
+  - name: the API server restarts
+    series: {'fettle_fleet_verdict{verdict="Blind"}': 1x3 0x97, 'fettle_fleet_verdict{verdict="Normal"}': 0x3 1x97}
+FettleRuleNotReady:
+  - name: writes fail
+    series: {'fettle_rule_condition_status{instance="a",rule="r",type="Ready",status="False"}': 1x100}
+    firesAt: 10
+    labels: {rule: r, type: Ready, status: "False"}
+  - name: a rule is edited
+    series:
+      'fettle_rule_condition_status{rule="r",type="Ready",status="False"}': 1 0x100
+      'fettle_rule_condition_status{rule="r",type="Ready",status="True"}': 0 1x100
+FettleNodesTainted:
+  - name: a rule holds a node
+    series: {'fettle_rule_nodes{instance="a",rule="r",state="held"}': 1x100, 'fettle_rule_info{instance="a",rule="r",dry_run="false"}': 1x100}
+    firesAt: 30
+    labels: {rule: r, state: held}
+  - name: a new node never passes a bootstrap-only rule
+    series: {'fettle_rule_nodes{instance="a",rule="r",state="held"}': 1x100, 'fettle_bootstrap_completed_total{instance="a",rule="r"}': 7x100}
+    firesAt: 30
+    labels: {rule: r, state: held}
+  - name: new nodes keep joining
+    series: {'fettle_rule_nodes{instance="a",rule="r",state="held"}': 3x100, 'fettle_bootstrap_completed_total{instance="a",rule="r"}': 0+1x100}
+  - name: the rule is in dry run
+    series: {'fettle_rule_nodes{instance="a",rule="r",state="held"}': 1x100, 'fettle_rule_info{instance="a",rule="r",dry_run="true"}': 1x100}
+FettleTaintLimitReached:
+  - name: a rule spares nodes
+    series: {'fettle_rule_nodes{instance="a",rule="r",state="spared"}': 2x100, 'fettle_rule_info{instance="a",rule="r",dry_run="false"}': 1x100}
+    firesAt: 5
+    labels: {rule: r, state: spared}
+  - name: the rule is in dry run
+    series: {'fettle_rule_nodes{instance="a",rule="r",state="spared"}': 2x100, 'fettle_rule_info{instance="a",rule="r",dry_run="true"}': 1x100}
+
+FettleRolloutHalted:
+  - name: one compartment is halted
+    series:
+      'nodewright_rollout_should_stop{instance="a",nodewright_name="w",compartment_name="gpu"}': 0x9 1x90
+      'nodewright_rollout_should_stop{instance="a",nodewright_name="w",compartment_name="cpu"}': 0x100
+    firesAt: 11
+    labels: {nodewright_name: w, compartment_name: gpu}
+  - name: no batch fails
+    series: {'nodewright_rollout_should_stop{nodewright_name="w",compartment_name="gpu"}': 0x100}
+FettleRolloutStalled:
+  - name: nodes stop completing
+    series:
+      'nodewright_status{nodewright_name="w",status="in_progress"}': 1x100
+      'nodewright_node_status_count{nodewright_name="w",status="complete"}': 0+1x10 10x90
+    firesAt: 75
+    labels: {nodewright_name: w}
+  - name: the status and the leader change, with a gap
+    series:
+      'nodewright_status{instance="a",pod="a",nodewright_name="w",status="in_progress"}': 1x29 stale
+      'nodewright_status{instance="b",pod="b",nodewright_name="w",status="blocked"}': _x31 1x70
+    firesAt: 60
+    labels: {nodewright_name: w}
+  - name: it waits, and nothing else runs
+    series: {'nodewright_status{nodewright_name="w",status="waiting"}': 1x100, 'nodewright_status{nodewright_name="v",status="in_progress"}': 0x100}
+    firesAt: 60
+    labels: {nodewright_name: w}
+  - name: one node is ignored and another is blocked
+    series:
+      'nodewright_status{nodewright_name="w",status="blocked"}': 1x100
+      'nodewright_node_target_count{nodewright_name="w"}': 10x100
+      'nodewright_node_status_count{nodewright_name="w",status="complete"}': 8x100
+      'fettle_rollout_ignored_nodes{nodewright_name="w"}': 1x100
+    firesAt: 60
+    labels: {nodewright_name: w}
+  - name: only ignored nodes are left
+    series:
+      'nodewright_status{nodewright_name="w",status="blocked"}': 1x100
+      'nodewright_node_target_count{nodewright_name="w"}': 10x100
+      'nodewright_node_status_count{nodewright_name="w",status="complete"}': 8x100
+      'fettle_rollout_ignored_nodes{nodewright_name="w"}': 2x100
+  - name: it is slow
+    series:
+      'nodewright_status{nodewright_name="w",status="in_progress"}': 1x100
+      'nodewright_node_status_count{nodewright_name="w",status="complete"}': 0x45 1x45 2x10
+  - name: it waits for a rollout that makes progress
+    series:
+      'nodewright_status{nodewright_name="w",status="waiting"}': 1x100
+      'nodewright_status{nodewright_name="v",status="in_progress"}': 1x100
+      'nodewright_node_status_count{nodewright_name="v",status="complete"}': 0+1x100
+  - name: it is halted, which has its own alert
+    series: {'nodewright_status{nodewright_name="w",status="erroring"}': 1x100, 'nodewright_rollout_should_stop{nodewright_name="w",compartment_name="c"}': 1x100}
+  - name: it is paused, disabled or complete
+    series:
+      'nodewright_status{nodewright_name="u",status="paused"}': 1x100
+      'nodewright_status{nodewright_name="v",status="disabled"}': 1x100
+      'nodewright_status{nodewright_name="w",status="complete"}': 1x100
+      'nodewright_status{nodewright_name="w",status="in_progress"}': 0x100
+FettleRolloutNodesFailed:
+  - name: a node stays failed
+    series: {'nodewright_node_status_count{instance="a",nodewright_name="w",status="erroring"}': 1x100}
+    firesAt: 15
+    labels: {nodewright_name: w, status: erroring}
+  - name: a retry succeeds
+    series: {'nodewright_node_status_count{nodewright_name="w",status="erroring"}': 1x9 0x90}
+FettleDrainBlocked:
+  - name: a PodDisruptionBudget allows no eviction
+    series: {'fettle_rollout_drains_blocked{instance="a",reason="PodDisruptionBudgetDeadlock"}': 1x100}
+    firesAt: 30
+    labels: {reason: PodDisruptionBudgetDeadlock}
+  - name: protected pods run, and another drain is slow
+    series: {'fettle_rollout_drains_blocked{reason="NonInterruptPodsRunning"}': 1x100, 'fettle_rollout_drains_blocked{reason="PodDisruptionBudget"}': 1x20 stale}
+
+FettleNodeUnhealthy:
+  - name: one of two nodes fails
+    series:
+      'fettle_condition_status{node="a",type="fettle.dev/Healthy",status="False"}': 0x9 1x90
+      'fettle_condition_status{node="a",type="fettle.dev/NetworkReady",status="False"}': 0x9 1x90
+      'fettle_condition_status{node="b",type="fettle.dev/Healthy",status="False"}': 0x100
+    firesAt: 15
+    labels: {node: a, type: fettle.dev/Healthy, status: "False"}
+  - name: the node recovers soon
+    series: {'fettle_condition_status{node="a",type="fettle.dev/Healthy",status="False"}': 1x3 0x97}
+FettleCheckDegraded:
+  - name: a check stays degraded
+    series: {'fettle_check_status{instance="i",node="a",check="c",status="degraded"}': 1x100, 'fettle_check_dry_run{instance="i",node="a",check="c"}': 0x100}
+    firesAt: 60
+    labels: {instance: i, node: a, check: c, status: degraded}
+  - name: the check is in dry run
+    series: {'fettle_check_status{instance="i",check="c",status="unknown"}': 1x100, 'fettle_check_dry_run{instance="i",check="c"}': 1x100}
+FettleAgentUnreachable:
+  - name: the node is down
+    series: {'up{job="fettle-agent",instance="i",node="a"}': 0x100}
+    firesAt: 15
+    labels: {job: fettle-agent, instance: i, node: a}
+  - name: the node reboots
+    series: {'up{job="fettle-agent",node="a"}': 0x12 1x88}
+FettleAgentRestarting:
+  - name: the agent crashes every minute
+    series: {'process_start_time_seconds{job="fettle-agent",node="a"}': 0+60x100}
+    firesAt: 5
+    labels: {job: fettle-agent, node: a}
+  - name: two reboots, and another program that crashes
+    series: {'process_start_time_seconds{job="fettle-agent",node="a"}': 0x9 1x9 2x80, 'process_start_time_seconds{job="other"}': 0+60x100}
+FettleResultsNotPublished:
+  - name: several symptoms are one alert
+    series: {'fettle_cluster_joined{node="a"}': 1x100, 'fettle_lease_held{node="a"}': 0x100, 'fettle_publish_current{node="a"}': 0x100}
+    firesAt: 10
+    labels: {node: a}
+  - name: the agent starts
+    series: {'fettle_cluster_joined{node="a"}': 0 1x100, 'fettle_lease_held{node="a"}': 0 0 1x100, 'fettle_publish_current{node="a"}': 0 0 1x100}
+FettleCredentialFailing:
+  - name: the token is rejected
+    series: {'fettle_credential_valid{node="a"}': 0x100}
+    firesAt: 15
+    labels: {node: a}
+  - name: one renewal fails
+    series: {'fettle_credential_valid{node="a"}': 0x2 1x98}
+FettleConfigNotApplied:
+  - name: the file is invalid
+    series: {'fettle_config_valid{node="a"}': 0x100, 'fettle_config_restart_needed{node="a"}': 0x100}
+    firesAt: 30
+    labels: {node: a}
+  - name: nobody restarts the agent
+    series: {'fettle_config_valid{node="a"}': 1x100, 'fettle_config_restart_needed{node="a"}': 1x100}
+    firesAt: 30
+    labels: {node: a}
+  - name: the agent is restarted
+    series: {'fettle_config_valid{node="a"}': 1x100, 'fettle_config_restart_needed{node="a"}': 1x9 0x90}
+FettleHostWorkStopped:
+  - name: the state is lost
+    series: {'fettle_work_state{node="a",state="StateLost"}': 1x100}
+    firesAt: 15
+    labels: {node: a, state: StateLost}
+  - name: host work is turned off
+    series: {'fettle_work_state{node="a",state="Off"}': 1x100, 'fettle_work_state{node="a",state="Blocked"}': 0x100}
+FettlePackageDrift:
+  - name: a check step keeps failing
+    series: {'fettle_work_package_drifted{node="a",nodewright="w",package="p"}': 1x100}
+    firesAt: 60
+    labels: {node: a, nodewright: w, package: p}
+  - name: the package is applied again
+    series: {'fettle_work_package_drifted{node="a",nodewright="w",package="p"}': 1x9 0x90}
