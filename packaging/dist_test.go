@@ -72,13 +72,13 @@ func TestDist(t *testing.T) {
 	run(t, "tools/prepare")
 	dist, stage := t.TempDir(), t.TempDir()
 	settings := []string{"make", "VERSION=" + version, "DIST=" + dist, "STAGE=" + stage}
-	run(t, "touch", filepath.Join(dist, "fettle-nodeagent_0.0.1_amd64.deb"))
+	run(t, "touch", filepath.Join(dist, "fettle-nodeagent_0.0.1_amd64.deb"), filepath.Join(dist, "kubectl-fettle_0.0.1_linux_amd64.tar.gz"))
 	run(t, append(settings, "dist")...)
 
 	t.Run("checksums cover all artifacts and no old ones", func(t *testing.T) {
 		verified := run(t, "env", "--chdir="+dist, "LC_ALL=C", "sha256sum", "--check", "SHA256SUMS")
-		if sums, files := strings.Count(verified, ": OK"), len(must(os.ReadDir(dist))); sums != 7 || files != 8 {
-			t.Errorf("%d checksums and %d files, want 7 and 8:\n%s", sums, files, verified)
+		if sums, files := strings.Count(verified, ": OK"), len(must(os.ReadDir(dist))); sums != 14 || files != 15 {
+			t.Errorf("%d checksums and %d files, want 14 and 15:\n%s", sums, files, verified)
 		}
 	})
 	t.Run("chart", func(t *testing.T) {
@@ -87,6 +87,9 @@ func TestDist(t *testing.T) {
 	})
 	for arch := range architectures {
 		t.Run("packages for "+arch, func(t *testing.T) { checkPackages(t, filepath.Join(dist, "fettle-nodeagent_"+semver+"_"+arch), arch) })
+		for _, goos := range []string{"linux", "darwin", "windows"} {
+			t.Run("plugin for "+goos+" on "+arch, func(t *testing.T) { checkPlugin(t, dist, goos, arch) })
+		}
 	}
 	digests := map[string]v1.Hash{}
 	for _, image := range []string{"nodeagent", "controller"} {

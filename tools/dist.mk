@@ -2,6 +2,10 @@
 
 DIST := dist
 ARCHES := amd64 arm64
+# The kubectl plugin is built for each of these systems on each architecture.
+PLUGIN_SYSTEMS := linux darwin windows
+# Where the files of dist/ will be published. The krew manifest refers to it.
+RELEASE_URL = https://github.com/fettle-dev/fettle/releases/download/$(VERSION)
 # The newest glibc that nvmlprobe in a package may need. RHEL 9 and Amazon Linux 2023 have 2.34.
 GLIBC_LIMIT := 2.34
 
@@ -9,6 +13,7 @@ GLIBC_LIMIT := 2.34
 VERSION := $(VERSION)
 SEMVER = $(shell packaging/semver '$(VERSION)')
 IMAGES := nodeagent controller
+ARTIFACTS := fettle-*.{deb,rpm,tar,tgz} kubectl-fettle_*.tar.gz fettle.yaml
 # STAGE has one directory of binaries and single-architecture images for each architecture.
 STAGE := bin/dist
 
@@ -23,8 +28,8 @@ compiler = $(if $(call is_native,$(1)),$(shell go env CC),$(CROSS_CC_$(1)))
 compiler_packages = $(if $(call is_native,$(1)),gcc libc6-dev,$(CROSS_PACKAGES_$(1)))
 
 .PHONY: dist
-dist: dist-images dist-packages dist-chart ## Build multi-arch images, deb and rpm packages, the Helm chart and checksums into dist/.
-	cd $(DIST) && sha256sum fettle-*.{deb,rpm,tar,tgz} >SHA256SUMS
+dist: dist-images dist-packages dist-chart dist-plugin ## Build multi-arch images, deb and rpm packages, the Helm chart, the kubectl plugin and checksums into dist/.
+	cd $(DIST) && sha256sum $(ARTIFACTS) >SHA256SUMS
 	@ls $(DIST)
 
 # The registry is checked while make reads this file, so that nothing is built first, even with --jobs.
@@ -46,14 +51,14 @@ push: $(ARCHES:%=stage-images-%) ## Build the multi-arch images and push them. N
 	@echo "To install these images, run:"
 	@echo "helm upgrade --install fettle deploy/chart --namespace kube-system --set image.registry=$(registry) --set-string image.tag=$(VERSION)"
 
-.PHONY: dist-images dist-packages dist-chart dist-directory
+.PHONY: dist-images dist-packages dist-chart dist-plugin dist-directory
 dist-images: $(ARCHES:%=stage-images-%) dist-directory
 	for image in $(IMAGES); do \
 		bin/tools/image index --output $(DIST)/fettle-$${image}_$(SEMVER)_oci.tar --tag fettle.dev/$$image:$(VERSION) $(ARCHES:%=$(STAGE)/%/$$image-image.tar); \
 	done
 
-# The time of the last commit replaces the time of the build, which makes the packages reproducible.
-dist-packages: export SOURCE_DATE_EPOCH ?= $(shell git log -1 --format=%ct 2>/dev/null)
+# The time of the last commit replaces the time of the build, which makes the packages and the plugin's archives reproducible.
+dist-packages dist-plugin: export SOURCE_DATE_EPOCH ?= $(shell git log -1 --format=%ct 2>/dev/null)
 dist-packages: $(ARCHES:%=stage-binaries-%) $(STAGE)/share bin/tools/nfpm dist-directory
 	for arch in $(ARCHES); do \
 		packaging/check-glibc $(STAGE)/$$arch/nvmlprobe $(GLIBC_LIMIT); \
@@ -65,14 +70,26 @@ dist-packages: $(ARCHES:%=stage-binaries-%) $(STAGE)/share bin/tools/nfpm dist-d
 dist-chart: dist-directory bin/tools/helm
 	bin/tools/helm package deploy/chart --destination $(DIST) --version $(SEMVER) --app-version $(VERSION)
 
-# The artifacts of earlier runs are removed, so that the checksums cover one version.
-dist-directory: check-dist
+# krew requires the manifest to be named after the plugin.
+dist-plugin: dist-directory ## Build only the kubectl plugin's archives and its krew manifest into dist/.
+	for os in $(PLUGIN_SYSTEMS); do \
+		for arch in $(ARCHES); do \
+			binary=$(STAGE)/$${os}_$$arch/kubectl-fettle$$(GOOS=$$os go env GOEXE); \
+			GOOS=$$os GOARCH=$$arch go build -ldflags='$(LDFLAGS)' -o $$binary ./cmd/kubectl-fettle; \
+			packaging/plugin/archive $$binary $(DIST)/kubectl-fettle_$(SEMVER)_$${os}_$$arch.tar.gz; \
+		done; \
+	done
+	packaging/plugin/krew-manifest $(SEMVER) '$(RELEASE_URL)' $(DIST)/kubectl-fettle_*.tar.gz >$(DIST)/fettle.yaml
+
+# The artifacts of earlier runs are removed, so that the checksums cover one version. The plugin alone needs no C compiler.
+dist-directory: $(if $(filter-out dist-plugin,$(MAKECMDGOALS)),check-dist,check-version)
 	mkdir -p $(DIST)
-	rm -f $(DIST)/fettle-*.{deb,rpm,tar,tgz} $(DIST)/SHA256SUMS
+	cd $(DIST) && rm -f $(ARTIFACTS) SHA256SUMS
 
 # check-dist runs before anything is compiled. Unlike `make build`, a release never leaves out nvmlprobe.
-.PHONY: check-dist $(ARCHES:%=check-compiler-%)
-check-dist: $(ARCHES:%=check-compiler-%)
+.PHONY: check-dist check-version $(ARCHES:%=check-compiler-%)
+check-dist: $(ARCHES:%=check-compiler-%) check-version
+check-version:
 	@packaging/semver '$(VERSION)' >/dev/null
 $(ARCHES:%=check-compiler-%): check-compiler-%:
 	@$(call compiler,$*) -x c -o /dev/null - <<<$$'#include <stdlib.h>\nint main(void) { return 0; }' || { \
@@ -102,3 +119,5 @@ bin/share $(STAGE)/share:
 
 bin/tools/nfpm: tools/nfpm/go.mod tools/nfpm/go.sum
 	go build -C tools/nfpm -o ../../bin/tools/ github.com/goreleaser/nfpm/v2/cmd/nfpm
+bin/tools/krew: tools/krew/go.mod tools/krew/go.sum
+	go build -C tools/krew -o ../../bin/tools/ sigs.k8s.io/krew/cmd/krew
