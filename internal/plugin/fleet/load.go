@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"path"
+	"slices"
 	"sync"
 	"time"
 
@@ -24,6 +25,7 @@ const (
 	HostsPath       = "/apis/fettle.dev/v1alpha1/hosts"
 	HostWorksPath   = "/apis/fettle.dev/v1alpha1/hostworks"
 	PoliciesPath    = "/apis/fettle.dev/v1alpha1/fleetpolicies"
+	OperationsPath  = "/apis/fettle.dev/v1alpha1/operations"
 	RulesPath       = "/apis/readiness.node.x-k8s.io/v1alpha1/nodereadinessrules"
 	NodeWrightsPath = "/apis/nodewright.nvidia.com/v1alpha1/nodewrights"
 )
@@ -50,8 +52,10 @@ const (
 	Policy
 	// Components are the workloads and the leader Lease.
 	Components
+	// Operations are left out if the user may not read them.
+	Operations
 
-	All = Components<<1 - 1
+	All = Operations<<1 - 1
 )
 
 // Loader reads Objects. It needs no discovery, and sends all requests at once, so it takes as long as the slowest list.
@@ -74,10 +78,48 @@ func (l *Loader) LoadSelected(ctx context.Context, parts Parts, selector string)
 // LoadNode reads all that concerns one node, including its agent's pod. Its cost does not grow with the cluster.
 func (l *Loader) LoadNode(ctx context.Context, name string) (*Objects, error) {
 	o, err := l.load(ctx, All, name, "")
-	if err == nil && len(o.Nodes) == 0 {
+	switch {
+	case err != nil:
+		return nil, err
+	case len(o.Nodes) == 0 || name == "":
 		return nil, apierrors.NewNotFound(corev1.Resource("nodes"), name)
 	}
-	return o, err
+	l.LoadDrains(ctx, o, "")
+	return o, nil
+}
+
+// maxDrains is the number of nodes whose pods LoadDrains reads.
+const maxDrains = 20
+
+// LoadDrains adds the pods of the first nodes that a NodeWright drains, or any NodeWright if the name is empty. o must have
+// HostWorks. Errors go to o.Unread.
+func (l *Loader) LoadDrains(ctx context.Context, o *Objects, nodeWright string) {
+	nodes := o.draining(nodeWright)
+	if len(nodes) == 0 {
+		return
+	}
+	pods := make([][]corev1.Pod, min(len(nodes), maxDrains))
+	var group errgroup.Group
+	for i := range pods {
+		group.Go(func() error {
+			found, err := l.Kube.CoreV1().Pods("").List(ctx, metav1.ListOptions{FieldSelector: fields.OneTermEqualSelector("spec.nodeName", nodes[i]).String()})
+			if err == nil {
+				pods[i] = found.Items
+			}
+			return err
+		})
+	}
+	group.Go(func() error {
+		found, err := l.Kube.PolicyV1().PodDisruptionBudgets("").List(ctx, metav1.ListOptions{})
+		if err == nil {
+			o.Budgets = found.Items
+		}
+		return err
+	})
+	if err := group.Wait(); err != nil {
+		o.Unread = append(o.Unread, err)
+	}
+	o.DrainPods = slices.Concat(pods...)
 }
 
 func (l *Loader) load(ctx context.Context, parts Parts, node, selector string) (*Objects, error) {
@@ -99,6 +141,12 @@ func (l *Loader) load(ctx context.Context, parts Parts, node, selector string) (
 		}},
 		{Rules, func() error { return ignoreNotFound(list(ctx, l, RulesPath, "", &o.Rules)) }},
 		{NodeWrights, func() error { return ignoreNotFound(list(ctx, l, NodeWrightsPath, "", &o.NodeWrights)) }},
+		{Operations, func() error {
+			if err := list(ctx, l, OperationsPath, "", &o.Operations); !apierrors.IsForbidden(err) {
+				return err
+			}
+			return nil
+		}},
 		{Components, func() error { l.loadComponents(ctx, o, node); return nil }},
 	}
 	errs := make([]error, len(reads))
@@ -151,6 +199,13 @@ func (l *Loader) loadComponents(ctx context.Context, o *Objects, node string) {
 			o.Leader = found
 		}
 		return ignoreNotFound(err)
+	})
+	group.Go(func() error {
+		found, err := l.Kube.CoordinationV1().Leases(fettlev1alpha1.LeaseNamespace).Get(ctx, fettlev1alpha1.CanaryLease, metav1.GetOptions{})
+		if err == nil { // the leader Lease usually suffices, so an error is not reported
+			o.Watchdog = found
+		}
+		return nil
 	})
 	if node != "" {
 		group.Go(func() error {

@@ -11,6 +11,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
@@ -27,6 +28,7 @@ type Objects struct {
 	HostWorks   []fettlev1alpha1.HostWork
 	Rules       []readinessv1alpha1.NodeReadinessRule
 	NodeWrights []nodewrightv1alpha1.NodeWright
+	Operations  []fettlev1alpha1.Operation
 	// Policy is nil if the cluster has no FleetPolicy.
 	Policy *fettlev1alpha1.FleetPolicy
 
@@ -34,12 +36,16 @@ type Objects struct {
 	Namespace   string
 	Deployments []appsv1.Deployment
 	DaemonSets  []appsv1.DaemonSet
-	// Leader is the controller's leader Lease, or nil.
-	Leader *coordinationv1.Lease
+	// Leader and Watchdog are the controller's Leases, or nil. A controller without leader election has only the second.
+	Leader, Watchdog *coordinationv1.Lease
 	// AgentPods are pods of the agent's DaemonSet. Only Loader.LoadNode reads them.
 	AgentPods []corev1.Pod
+	// DrainPods are the pods of nodes that are being drained, and Budgets all PodDisruptionBudgets. Only Loader.LoadDrains
+	// reads them.
+	DrainPods []corev1.Pod
+	Budgets   []policyv1.PodDisruptionBudget
 
-	// Unread has the errors of the optional objects that could not be read: workloads, pods and the leader Lease.
+	// Unread has the errors of the optional objects that could not be read: workloads, pods, budgets and Leases.
 	Unread []error
 }
 

@@ -19,7 +19,7 @@ const (
 	NotReady Verdict = "NotReady"
 	// Failed means that the work of a NodeWright has failed.
 	Failed Verdict = "Failed"
-	// Held means that the checks pass, but a rule or a required NodeWright taints the node.
+	// Held means that no check is fatal, but a taint of a rule, a required NodeWright or Kubernetes keeps pods off the node.
 	Held Verdict = "Held"
 	// Unknown means that a check has no result, or that no agent has reported yet.
 	Unknown Verdict = "Unknown"
@@ -33,16 +33,19 @@ const (
 	Healthy Verdict = "Healthy"
 )
 
-// Verdicts lists all verdicts, worst first. A node has the first that applies.
+// Verdicts lists all verdicts, worst first. A node has the first that applies, except that a node which a rollout has
+// cordoned is Updating instead of NotReady or Held.
 var Verdicts = []Verdict{Unhealthy, Silent, NotReady, Failed, Held, Unknown, Degraded, Updating, Cordoned, Healthy}
 
 // Node summarizes a Node and its Host.
 type Node struct {
 	Name    string  `json:"name"`
 	Verdict Verdict `json:"verdict"`
-	// Reason, Message and Since describe the cause of the verdict. Check is the check that found it, if any.
+	// Reason, Message and Since describe the cause of the verdict. Check is the check that found it, if any. Source is
+	// check/NAME, rule/NAME, nodewright/NAME, taint/KEY, agent or kubelet.
 	Reason  string    `json:"reason,omitempty"`
 	Check   string    `json:"check,omitempty"`
+	Source  string    `json:"source,omitempty"`
 	Message string    `json:"message,omitempty"`
 	Since   time.Time `json:"since,omitzero"`
 	// TakesPods is true if the node is Ready, not cordoned, and has no taint that marks a problem. Taints that reserve a node
@@ -63,6 +66,7 @@ type Cause struct {
 	Verdict Verdict `json:"verdict"`
 	Reason  string  `json:"reason,omitempty"`
 	Check   string  `json:"check,omitempty"`
+	Source  string  `json:"source,omitempty"`
 	// Message is that of the first node.
 	Message string `json:"message,omitempty"`
 	// Since is the earliest time of the nodes.
@@ -106,8 +110,10 @@ type Rollout struct {
 	// Observed is false until the controller has processed the latest spec. The other fields then describe an earlier one.
 	Observed bool `json:"observed"`
 	// Done is true if every selected node has completed the latest spec.
-	Done     bool   `json:"done"`
-	Halted   bool   `json:"halted"`
+	Done   bool `json:"done"`
+	Halted bool `json:"halted"`
+	// Stuck is true if no node is in progress, and the rollout cannot finish without a person.
+	Stuck    bool   `json:"stuck"`
 	Packages string `json:"packages,omitempty"`
 	// Complete and Total count the selected nodes.
 	Complete     int           `json:"complete"`
@@ -153,6 +159,16 @@ type NodeWork struct {
 	Reason  string    `json:"reason,omitempty"`
 	Message string    `json:"message,omitempty"`
 	Since   time.Time `json:"since,omitzero"`
+	// Blockers are the pods that block the node's drain. It needs Loader.LoadDrains.
+	Blockers []Blocker `json:"blockers,omitempty"`
+}
+
+// Blocker is a pod that blocks a drain.
+type Blocker struct {
+	Namespace string `json:"namespace"`
+	Name      string `json:"name"`
+	Reason    string `json:"reason"`
+	Message   string `json:"message"`
 }
 
 // Wait is a condition of a NodeWright that delays its rollout. For a blocked drain, the message names the pods.

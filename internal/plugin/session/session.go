@@ -19,6 +19,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/text"
 )
 
@@ -65,7 +66,7 @@ type Session struct {
 func New(program string, in io.Reader, out, errOut io.Writer) *Session {
 	s := &Session{
 		Program: program, In: in, Out: text.NewWriter(out), ErrOut: text.NewWriter(errOut), Output: Table,
-		Terminal: isTerminal(out) && os.Getenv("TERM") != "dumb", inTerminal: isTerminal(in),
+		Terminal: isTerminal(out) && enableSequences(out) && os.Getenv("TERM") != "dumb", inTerminal: isTerminal(in),
 		flags: genericclioptions.NewConfigFlags(true), answers: bufio.NewReader(in),
 	}
 	s.Color = s.Terminal && os.Getenv("NO_COLOR") == ""
@@ -76,6 +77,16 @@ func New(program string, in io.Reader, out, errOut io.Writer) *Session {
 func isTerminal(stream any) bool {
 	file, ok := stream.(*os.File)
 	return ok && term.IsTerminal(int(file.Fd()))
+}
+
+// Height returns the number of lines of the terminal, or 24 if it is unknown.
+func (s *Session) Height() int {
+	if file, ok := text.Unescaped(s.Out).(*os.File); ok {
+		if _, height, err := term.GetSize(int(file.Fd())); err == nil && height > 0 {
+			return height
+		}
+	}
+	return 24
 }
 
 // AddFlags registers the global flags on the root command.
@@ -120,6 +131,19 @@ func (s *Session) Namespace() string {
 		return *s.flags.Namespace
 	}
 	return fettlev1alpha1.InstallNamespace
+}
+
+// Hints returns the writer of commands for the user to run next.
+func (s *Session) Hints() fleet.Hints {
+	hints := fleet.Hints{Program: s.Program, Namespace: *s.flags.Namespace}
+	for _, flag := range []struct{ name, value string }{
+		{"kubeconfig", *s.flags.KubeConfig}, {"context", *s.flags.Context}, {"cluster", *s.flags.ClusterName}, {"server", *s.flags.APIServer},
+	} {
+		if flag.value != "" {
+			hints.Flags = append(hints.Flags, "--"+flag.name+"="+flag.value)
+		}
+	}
+	return hints
 }
 
 // Confirm prints what is about to happen, such as "This will reset 3 nodes.", and returns nil if the user agrees. It does

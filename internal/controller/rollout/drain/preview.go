@@ -1,0 +1,37 @@
+package drain
+
+import (
+	"fmt"
+
+	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
+)
+
+// Preview reports whether a drain would remove a pod, and what would block that now. obstacle has no reason if nothing would.
+// budgets are those of the pod's namespace.
+func (c Config) Preview(pod *corev1.Pod, budgets []policyv1.PodDisruptionBudget) (leaves bool, obstacle Remaining) {
+	if c.skips(pod) || pod.DeletionTimestamp != nil {
+		return false, Remaining{}
+	}
+	if reason := c.blockReason(pod); reason != "" {
+		return true, remainingPod(pod, reason, reasonMessages[reason])
+	}
+	if c.DisableEviction || pod.Status.Phase == corev1.PodPending { // budgets do not protect pending pods
+		return true, Remaining{}
+	}
+	var selecting []*policyv1.PodDisruptionBudget
+	for i := range budgets {
+		if selector, err := metav1.LabelSelectorAsSelector(budgets[i].Spec.Selector); err == nil && selector.Matches(labels.Set(pod.Labels)) {
+			selecting = append(selecting, &budgets[i])
+		}
+	}
+	switch {
+	case len(selecting) > 1:
+		return true, remainingPod(pod, ManyPodDisruptionBudgets, "cannot be evicted because more than one PodDisruptionBudget selects it")
+	case len(selecting) == 1 && selecting[0].Status.DisruptionsAllowed == 0:
+		return true, remainingPod(pod, PodDisruptionBudget, fmt.Sprintf("PodDisruptionBudget %s currently allows no disruptions", selecting[0].Name))
+	}
+	return true, Remaining{}
+}

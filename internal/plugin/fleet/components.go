@@ -1,0 +1,138 @@
+package fleet
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/Masterminds/semver/v3"
+	coordinationv1 "k8s.io/api/coordination/v1"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/utils/ptr"
+)
+
+// Component is a workload of Fettle.
+type Component struct {
+	// Kind is Deployment or DaemonSet.
+	Kind    string `json:"kind"`
+	Name    string `json:"name"`
+	Ready   int    `json:"ready"`
+	Desired int    `json:"desired"`
+	// Version is the tag of the image.
+	Version string `json:"version"`
+}
+
+const controllerSelector = "app.kubernetes.io/name=controller"
+
+// Components returns the workloads, sorted by name.
+func (o *Objects) Components() []Component {
+	components := []Component{}
+	for i := range o.Deployments {
+		d := &o.Deployments[i]
+		components = append(components, Component{"Deployment", d.Name, int(d.Status.ReadyReplicas), int(ptr.Deref(d.Spec.Replicas, 1)), imageTag(&d.Spec.Template.Spec)})
+	}
+	for i := range o.DaemonSets {
+		d := &o.DaemonSets[i]
+		components = append(components, Component{"DaemonSet", d.Name, int(d.Status.NumberReady), int(d.Status.DesiredNumberScheduled), imageTag(&d.Spec.Template.Spec)})
+	}
+	slices.SortFunc(components, func(a, b Component) int { return cmp.Compare(a.Name, b.Name) })
+	return components
+}
+
+// imageTag returns the tag of the first container's image, or "" if it has none.
+func imageTag(pod *corev1.PodSpec) string {
+	if len(pod.Containers) == 0 {
+		return ""
+	}
+	image, _, _ := strings.Cut(pod.Containers[0].Image, "@")
+	_, tag, _ := strings.Cut(image[strings.LastIndex(image, "/")+1:], ":")
+	return tag
+}
+
+// ControllerVersion returns the image tag of the controller, or "" if it does not run as a Deployment.
+func (o *Objects) ControllerVersion() string {
+	for _, c := range o.Components() {
+		if c.Kind == "Deployment" {
+			return c.Version
+		}
+	}
+	return ""
+}
+
+// AgentVersions counts the agents by the version that they have last reported.
+func (o *Objects) AgentVersions() map[string]int {
+	versions := map[string]int{}
+	for i := range o.Hosts {
+		if agent := o.Hosts[i].Status.Agent; agent != nil {
+			versions[agent.Version]++
+		}
+	}
+	return versions
+}
+
+// Skew describes a difference between the minor releases of the plugin and the controller. It returns "" if there is none, or
+// if a version is not that of a release.
+func (o *Objects) Skew(plugin string) string {
+	controller := o.ControllerVersion()
+	ours, theirs := release(plugin), release(controller)
+	if ours == nil || theirs == nil || ours.Major() == theirs.Major() && ours.Minor() == theirs.Minor() {
+		return ""
+	}
+	return fmt.Sprintf("version skew: this plugin is %s, but the controller is %s; install the plugin of release %s", plugin, controller, controller)
+}
+
+// release parses a version strictly, because a commit hash can consist of digits. It returns nil for other text.
+func release(version string) *semver.Version {
+	parsed, _ := semver.StrictNewVersion(strings.TrimPrefix(version, "v"))
+	return parsed
+}
+
+// leaseSlack is added to the duration of a Lease, because the user's clock differs from the controller's.
+const leaseSlack = time.Minute
+
+func (o *Objects) valid(lease *coordinationv1.Lease) bool {
+	if lease == nil || lease.Spec.RenewTime == nil {
+		return false
+	}
+	return o.Now.Sub(lease.Spec.RenewTime.Time) < time.Duration(ptr.Deref(lease.Spec.LeaseDurationSeconds, 0))*time.Second+leaseSlack
+}
+
+func (o *Objects) leader() string {
+	if !o.valid(o.Leader) {
+		return ""
+	}
+	return ptr.Deref(o.Leader.Spec.HolderIdentity, "")
+}
+
+// controllerProblem returns a problem if no controller is active. It reports nothing if the Leases may be unreadable.
+func (o *Objects) controllerProblem(hints Hints) *Problem {
+	if o.leader() != "" || o.Leader == nil && (o.valid(o.Watchdog) || len(o.Unread) > 0 || o.Namespace == "") {
+		return nil
+	}
+	if o.valid(o.Watchdog) && !o.valid(o.Leader) { // leader election was turned off
+		return nil
+	}
+	return &Problem{
+		Subject: "controller", Reason: "NoLeader", Message: "no controller is active, so taints and rollouts do not change",
+		Command: hints.Kubectl("describe", "pods", "-n", o.Namespace, "-l", controllerSelector),
+	}
+}
+
+func (o *Objects) componentProblems(hints Hints) (problems []Problem) {
+	for _, c := range o.Components() {
+		if c.Ready >= c.Desired {
+			continue
+		}
+		selector := controllerSelector
+		if c.Kind == "DaemonSet" {
+			selector = AgentSelector
+		}
+		problems = append(problems, Problem{
+			Subject: strings.ToLower(c.Kind) + "/" + c.Name, Reason: "PodsNotReady", Message: fmt.Sprintf("%d of %s ready", c.Ready, Count(c.Desired, "pod")),
+			Command: hints.Kubectl("get", "pods", "-n", o.Namespace, "-l", selector, "-o", "wide"),
+		})
+	}
+	return problems
+}

@@ -1,0 +1,45 @@
+package fleet
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// Hints writes commands for the user to copy into a POSIX shell.
+type Hints struct {
+	// Program is the plugin's name, such as "kubectl fettle".
+	Program string
+	// Flags are the flags with which the user selected the cluster. Without them, a copied command could change another one.
+	Flags []string
+	// Namespace is the value of -n, if the user gave it.
+	Namespace string
+}
+
+// Plugin returns a command of the plugin.
+func (h Hints) Plugin(args ...string) string {
+	args = slices.Concat(args, h.Flags)
+	if h.Namespace != "" {
+		args = append(args, "--namespace="+h.Namespace)
+	}
+	return shellLine(h.Program, args)
+}
+
+// Kubectl returns a command of kubectl.
+func (h Hints) Kubectl(args ...string) string {
+	return shellLine("kubectl", slices.Concat(h.Flags, args))
+}
+
+var shellSafe = regexp.MustCompile(`^[-A-Za-z0-9_./:=,@%+]+$`)
+
+// shellLine quotes the arguments, because agents supply some of them.
+func shellLine(program string, args []string) string {
+	words := []string{program}
+	for _, arg := range args {
+		if !shellSafe.MatchString(arg) {
+			arg = "'" + strings.ReplaceAll(arg, "'", `'\''`) + "'"
+		}
+		words = append(words, arg)
+	}
+	return strings.Join(words, " ")
+}

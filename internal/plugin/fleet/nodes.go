@@ -1,0 +1,267 @@
+package fleet
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apimeta "k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/controller/readiness/taints"
+	"github.com/fettle-dev/fettle/internal/controller/rollout/nodemeta"
+)
+
+// Summarize returns a summary of each Node, worst first and then by name. It uses Nodes, Hosts, Rules and NodeWrights.
+func (o *Objects) Summarize() []Node {
+	hosts := index(o.Hosts)
+	nodes := make([]Node, len(o.Nodes))
+	for i := range o.Nodes {
+		nodes[i] = o.SummarizeNode(&o.Nodes[i], hosts[o.Nodes[i].Name])
+	}
+	slices.SortFunc(nodes, func(a, b Node) int { return cmp.Or(a.Verdict.compare(b.Verdict), cmp.Compare(a.Name, b.Name)) })
+	return nodes
+}
+
+func (v Verdict) compare(other Verdict) int {
+	return cmp.Compare(slices.Index(Verdicts, v), slices.Index(Verdicts, other))
+}
+
+// SummarizeNode returns the summary of one Node. host may be nil.
+func (o *Objects) SummarizeNode(node *corev1.Node, host *fettlev1alpha1.Host) Node {
+	host = hostOf(node, host)
+	n := Node{Verdict: Healthy}
+	problems := problemTaints(node)
+	work := o.workFinding(node)
+	findings := []Node{healthFinding(host), agentFinding(host), work}
+	if work.Verdict != Updating || !node.Spec.Unschedulable { // an interrupt is expected to cause these
+		findings = append(findings, kubeletFinding(node), o.taintFinding(node, problems))
+	}
+	if node.Spec.Unschedulable {
+		findings = append(findings, Node{Verdict: Cordoned, Reason: "Cordoned"})
+	}
+	for _, f := range findings {
+		if f.Verdict != "" && f.Verdict.compare(n.Verdict) < 0 {
+			n = f
+		}
+	}
+	n.Name, n.Labels, n.Cordoned = node.Name, node.Labels, node.Spec.Unschedulable
+	n.TakesPods = kubeletFinding(node).Verdict == "" && !n.Cordoned && len(problems) == 0
+	n.Work = cmp.Or(work.Work, nodewrightv1alpha1.Status(node.Labels[nodewrightv1alpha1.StatusLabel]))
+	for _, t := range problems {
+		n.Taints = append(n.Taints, t.ToString())
+	}
+	if host.Status.Agent != nil {
+		n.AgentVersion = host.Status.Agent.Version
+	}
+	return n
+}
+
+// hostOf returns host, or an empty Host if it is nil or belongs to an earlier Node of the same name.
+func hostOf(node *corev1.Node, host *fettlev1alpha1.Host) *fettlev1alpha1.Host {
+	if host == nil || host.Spec.NodeUID != node.UID {
+		return &fettlev1alpha1.Host{}
+	}
+	return host
+}
+
+// Each function for a finding returns a Node with only a verdict and its cause, or the zero value.
+
+func agentFinding(host *fettlev1alpha1.Host) Node {
+	ready := apimeta.FindStatusCondition(host.Status.Conditions, fettlev1alpha1.HostReady)
+	if ready == nil {
+		return Node{Verdict: Unknown, Source: "agent", Reason: fettlev1alpha1.ReasonHostNeverReported, Message: "no agent has reported from this node"}
+	}
+	n := Node{Source: "agent", Reason: ready.Reason, Message: ready.Message, Since: ready.LastTransitionTime.Time}
+	switch {
+	case ready.Status == metav1.ConditionTrue:
+		return Node{}
+	case ready.Status == metav1.ConditionFalse:
+		n.Verdict = Degraded
+	case ready.Reason == fettlev1alpha1.ReasonHostNeverReported:
+		n.Verdict = Unknown
+	default:
+		n.Verdict = Silent
+		if ready.Reason == fettlev1alpha1.ReasonHostStatusUnknown { // the reason on the Node, which users see first
+			n.Reason = fettlev1alpha1.ReasonAgentSilent
+		}
+	}
+	return n
+}
+
+func healthFinding(host *fettlev1alpha1.Host) Node {
+	health := host.Status.Health
+	if health == nil || Verdict(health.Status) == Healthy || apimeta.IsStatusConditionPresentAndEqual(host.Status.Conditions, fettlev1alpha1.HostReady, metav1.ConditionUnknown) {
+		return Node{}
+	}
+	n := Node{Verdict: Verdict(health.Status), Reason: health.Reason, Since: health.Since.Time}
+	if !slices.Contains(Verdicts, n.Verdict) { // from a newer agent
+		n.Verdict = Unknown
+	}
+	if i := slices.IndexFunc(health.Checks, func(c fettlev1alpha1.HostCheck) bool { return c.Reason == health.Reason }); i >= 0 {
+		n.Check, n.Source, n.Message = health.Checks[i].Check, "check/"+health.Checks[i].Check, health.Checks[i].Message
+	}
+	return n
+}
+
+func kubeletFinding(node *corev1.Node) Node {
+	switch ready := condition(node, string(corev1.NodeReady)); {
+	case ready == nil:
+		return Node{Verdict: NotReady, Source: "kubelet", Reason: "NodeStatusNeverUpdated", Message: "the kubelet has not reported yet"}
+	case ready.Status != corev1.ConditionTrue:
+		return Node{Verdict: NotReady, Source: "kubelet", Reason: ready.Reason, Message: ready.Message, Since: ready.LastTransitionTime.Time}
+	}
+	return Node{}
+}
+
+func condition(node *corev1.Node, conditionType string) *corev1.NodeCondition {
+	for i := range node.Status.Conditions {
+		if string(node.Status.Conditions[i].Type) == conditionType {
+			return &node.Status.Conditions[i]
+		}
+	}
+	return nil
+}
+
+func (o *Objects) workFinding(node *corev1.Node) (n Node) {
+	for i := range o.NodeWrights {
+		nw := &o.NodeWrights[i]
+		switch status := statusOnNode(nw, node); {
+		case status == nodewrightv1alpha1.StatusErroring:
+			n = Node{Verdict: Failed, Source: "nodewright/" + nw.Name, Reason: "WorkFailed", Message: "the work of NodeWright " + nw.Name + " failed", Work: status}
+			if c := erroringCondition(nw, node); c != nil {
+				n.Since = c.LastTransitionTime.Time
+			}
+			return n
+		case status == nodewrightv1alpha1.StatusInProgress, nodemeta.Cordoned(node, nw.Name):
+			n = Node{Verdict: Updating, Source: "nodewright/" + nw.Name, Reason: "WorkInProgress", Message: "NodeWright " + nw.Name + " is at work", Work: status}
+		}
+	}
+	return n
+}
+
+// statusOnNode returns the status of a NodeWright on a node, or "". The NodeWright lists at most 100 nodes, and the Node has a
+// copy only of some statuses.
+func statusOnNode(nw *nodewrightv1alpha1.NodeWright, node *corev1.Node) nodewrightv1alpha1.Status {
+	if status := nw.Status.NodeStatus[node.Name]; status != "" {
+		return status
+	}
+	if erroringCondition(nw, node) != nil {
+		return nodewrightv1alpha1.StatusErroring
+	}
+	return nodewrightv1alpha1.Status(node.Annotations[nodewrightv1alpha1.StatusKey(nw.Name)])
+}
+
+// erroringCondition returns the node's condition that shows the failure of a NodeWright, if it is True.
+func erroringCondition(nw *nodewrightv1alpha1.NodeWright, node *corev1.Node) *corev1.NodeCondition {
+	if c := condition(node, nodewrightv1alpha1.Prefix+nw.Name+"/Erroring"); c != nil && c.Status == corev1.ConditionTrue {
+		return c
+	}
+	return nil
+}
+
+func (o *Objects) taintFinding(node *corev1.Node, problems []corev1.Taint) Node {
+	if len(problems) == 0 {
+		return Node{}
+	}
+	for _, t := range problems {
+		if rules := o.owners(node, t); len(rules) > 0 {
+			return Node{Verdict: Held, Source: "rule/" + rules[0], Reason: "RuleNotMet", Message: "tainted with " + t.ToString(), Since: timeAdded(t)}
+		}
+	}
+	t := problems[0]
+	n := Node{Verdict: Held, Source: "taint/" + t.Key, Reason: "Tainted", Message: "tainted with " + t.ToString(), Since: timeAdded(t)}
+	if isRuntimeRequired(t) {
+		n.Reason = "RuntimeRequired"
+	}
+	return n
+}
+
+func timeAdded(t corev1.Taint) time.Time {
+	if t.TimeAdded == nil {
+		return time.Time{}
+	}
+	return t.TimeAdded.Time
+}
+
+// owners returns the sorted names of the rules that have set a taint.
+func (o *Objects) owners(node *corev1.Node, t corev1.Taint) (names []string) {
+	uids := taints.ReadRecord(node)[taints.ID{Key: t.Key, Effect: t.Effect}]
+	for i := range o.Rules {
+		if slices.Contains(uids, o.Rules[i].UID) {
+			names = append(names, o.Rules[i].Name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// problemPrefixes start the keys of taints with which Kubernetes, readiness rules and autoscalers take a node out of service.
+var problemPrefixes = []string{
+	"node.kubernetes.io/", "node.cloudprovider.kubernetes.io/", "readiness.k8s.io/", "karpenter.sh/", "ToBeDeletedByClusterAutoscaler",
+}
+
+// problemTaints returns the taints that keep pods off a node because of its state, other than that of the cordon.
+func problemTaints(node *corev1.Node) (problems []corev1.Taint) {
+	if len(node.Spec.Taints) == 0 {
+		return nil
+	}
+	record := taints.ReadRecord(node)
+	for _, t := range node.Spec.Taints {
+		_, owned := record[taints.ID{Key: t.Key, Effect: t.Effect}]
+		known := slices.ContainsFunc(problemPrefixes, func(prefix string) bool { return strings.HasPrefix(t.Key, prefix) })
+		if repels(t) && (owned || known || isRuntimeRequired(t)) {
+			problems = append(problems, t)
+		}
+	}
+	return problems
+}
+
+func repels(t corev1.Taint) bool {
+	return t.Effect != corev1.TaintEffectPreferNoSchedule && t.Key != corev1.TaintNodeUnschedulable
+}
+
+// isRuntimeRequired recognizes the taint by its value, because a flag of the controller can change its key.
+func isRuntimeRequired(t corev1.Taint) bool { return t.Value == "runtime-required" }
+
+// GroupByReason returns the causes of all nodes that are not Healthy: the worst verdict first, and then the most nodes.
+func GroupByReason(nodes []Node) []Cause {
+	type key struct {
+		verdict        Verdict
+		reason, source string
+	}
+	causes, at := []Cause{}, map[key]int{}
+	for i := range nodes {
+		n := &nodes[i]
+		if n.Verdict == Healthy {
+			continue
+		}
+		k := key{n.Verdict, n.Reason, n.Source}
+		if _, known := at[k]; !known {
+			at[k] = len(causes)
+			causes = append(causes, Cause{Verdict: n.Verdict, Reason: n.Reason, Check: n.Check, Source: n.Source, Message: n.Message})
+		}
+		c := &causes[at[k]]
+		c.Nodes = append(c.Nodes, n.Name)
+		if !n.Since.IsZero() && (c.Since.IsZero() || n.Since.Before(c.Since)) {
+			c.Since = n.Since
+		}
+	}
+	slices.SortFunc(causes, func(a, b Cause) int {
+		return cmp.Or(a.Verdict.compare(b.Verdict), len(b.Nodes)-len(a.Nodes), cmp.Compare(a.Reason, b.Reason), cmp.Compare(a.Source, b.Source))
+	})
+	return causes
+}
+
+// Count returns a number with a noun that has a regular plural, such as "1 node" or "37 nodes".
+func Count(n int, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return fmt.Sprintf("%d %ss", n, noun)
+}

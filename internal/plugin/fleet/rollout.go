@@ -1,0 +1,272 @@
+package fleet
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	policyv1 "k8s.io/api/policy/v1"
+	apimeta "k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/controller/rollout/drain"
+	"github.com/fettle-dev/fettle/internal/controller/rollout/planner"
+	"github.com/fettle-dev/fettle/internal/controller/rollout/status"
+	"github.com/fettle-dev/fettle/internal/nodewright"
+)
+
+// The values of NodeWork.Phase.
+const (
+	PhaseAdmitted = string(planner.PhaseAdmitted)
+	PhaseDraining = string(planner.PhaseDraining)
+	PhaseWorking  = string(planner.PhaseWorking)
+	PhaseSettling = string(planner.PhaseSettling)
+	PhaseFailed   = string(planner.PhaseFailed)
+	PhaseComplete = string(planner.PhaseComplete)
+)
+
+// phaseOrder puts the nodes that may need a person first.
+var phaseOrder = []string{PhaseFailed, PhaseDraining, PhaseSettling, PhaseWorking, PhaseAdmitted}
+
+// Rollouts returns the progress of all NodeWrights, in the order in which they run.
+func (o *Objects) Rollouts() []Rollout {
+	rollouts := []Rollout{}
+	for _, nw := range o.orderedNodeWrights() {
+		rollouts = append(rollouts, o.rollout(nw))
+	}
+	return rollouts
+}
+
+// Rollout returns the progress of one NodeWright, if it exists.
+func (o *Objects) Rollout(name string) (r Rollout, found bool) {
+	nw := find(o.NodeWrights, name)
+	if nw == nil {
+		return Rollout{}, false
+	}
+	return o.rollout(nw), true
+}
+
+func (o *Objects) orderedNodeWrights() []*nodewrightv1alpha1.NodeWright {
+	return slices.SortedFunc(maps.Values(index(o.NodeWrights)), func(a, b *nodewrightv1alpha1.NodeWright) int {
+		const unset = nodewrightv1alpha1.DefaultPriority
+		return cmp.Or(cmp.Compare(cmp.Or(a.Spec.Priority, unset), cmp.Or(b.Spec.Priority, unset)), cmp.Compare(a.Name, b.Name))
+	})
+}
+
+func (o *Objects) rollout(nw *nodewrightv1alpha1.NodeWright) Rollout {
+	r := Rollout{
+		Name: nw.Name, Status: cmp.Or(nw.Status.Status, nodewrightv1alpha1.StatusUnknown), Packages: nw.Status.PackageList,
+		Observed: nw.Status.ObservedGeneration == nw.Generation, Halted: apimeta.IsStatusConditionTrue(nw.Status.Conditions, status.Halted),
+		Compartments: []Compartment{}, Nodes: []NodeWork{}, Waits: waits(nw),
+	}
+	_, _ = fmt.Sscanf(nw.Status.CompleteNodes, "%d/%d", &r.Complete, &r.Total) // empty before the first status
+	settled := r.Observed && len(o.pendingOperations(nw.Name)) == 0
+	r.Done = settled && apimeta.IsStatusConditionTrue(nw.Status.Conditions, status.Ready) && nw.DeletionTimestamp == nil
+	r.Stuck = settled && !r.Done && r.Status != nodewrightv1alpha1.StatusInProgress && slices.ContainsFunc(r.Waits, stops)
+
+	batches := map[string]map[int]Batch{}
+	for i := range o.HostWorks {
+		w, admission := o.nodeWork(nw, &o.HostWorks[i])
+		if admission == nil {
+			continue
+		}
+		if w.Phase != PhaseComplete {
+			r.Nodes = append(r.Nodes, w)
+		}
+		if state := nw.Status.CompartmentStatuses[w.Compartment].BatchState; state != nil && w.Batch > 0 && !admission.Picked.Before(state.Began) {
+			if batches[w.Compartment] == nil {
+				batches[w.Compartment] = map[int]Batch{}
+			}
+			batches[w.Compartment][w.Batch] = batches[w.Compartment][w.Batch].with(&w)
+		}
+	}
+	slices.SortFunc(r.Nodes, func(a, b NodeWork) int {
+		return cmp.Or(slices.Index(phaseOrder, a.Phase)-slices.Index(phaseOrder, b.Phase), cmp.Compare(a.Node, b.Node))
+	})
+	for _, name := range slices.Sorted(maps.Keys(nw.Status.CompartmentStatuses)) {
+		c := nw.Status.CompartmentStatuses[name]
+		r.Compartments = append(r.Compartments, Compartment{
+			Name: name, Total: int(c.Matched), Complete: int(c.Completed), InProgress: int(c.InProgress), Ceiling: int(c.Ceiling),
+			Halted:  c.BatchState != nil && c.BatchState.ShouldStop,
+			Batches: slices.SortedFunc(maps.Values(batches[name]), func(a, b Batch) int { return a.Number - b.Number }),
+		})
+	}
+	return r
+}
+
+// with returns the batch with one more node.
+func (b Batch) with(w *NodeWork) Batch {
+	b.Number = w.Batch
+	switch w.Phase {
+	case PhaseComplete:
+		b.Complete++
+	case PhaseFailed:
+		b.Failed++
+	default:
+		b.InProgress++
+	}
+	return b
+}
+
+func (o *Objects) pendingOperations(nodeWright string) (pending []*fettlev1alpha1.Operation) {
+	for i := range o.Operations {
+		op := &o.Operations[i]
+		if op.Spec.NodeWright == nodeWright && op.Status.Phase != fettlev1alpha1.OperationDone && op.Status.Phase != fettlev1alpha1.OperationFailed {
+			pending = append(pending, op)
+		}
+	}
+	return pending
+}
+
+// waits returns the conditions of a NodeWright that delay it.
+func waits(nw *nodewrightv1alpha1.NodeWright) []Wait {
+	all := []Wait{}
+	for _, c := range nw.Status.Conditions {
+		w := Wait{Type: c.Type, Reason: c.Reason, Message: c.Message, NeedsPerson: true}
+		switch c.Type {
+		case status.ApplyPackage, status.UninstallInProgress:
+			continue
+		case status.Ready:
+			if !slices.Contains([]string{status.ForeignController, status.ForeignPods, status.ForeignSchema}, c.Reason) {
+				continue
+			}
+		case status.HealthGatePending, status.NodesIgnored, status.SpecWarning:
+			w.NeedsPerson = false
+		case status.PolicyHolds:
+			w.NeedsPerson = c.Reason == string(planner.FleetStopped)
+		case status.ConfigHeld:
+			w.NeedsPerson = c.Reason == status.ConfigNotWritten
+		case status.Blocked:
+			w.NeedsPerson = c.Reason != planner.NonInterruptPodsRunning && c.Reason != nodewright.RebootInhibited
+		}
+		if c.Type == status.Ready || c.Status == metav1.ConditionTrue {
+			all = append(all, w)
+		}
+	}
+	return all
+}
+
+// stops reports whether a wait lasts until a person changes the rollout.
+func stops(w Wait) bool {
+	return slices.Contains([]string{status.Halted, status.NodesFailed, status.NotPossible, status.DeploymentPolicyNotFound}, w.Type)
+}
+
+// planOf returns the plan of a NodeWright on a host and the agent's progress with it. Each can be nil.
+func planOf(nw *nodewrightv1alpha1.NodeWright, work *fettlev1alpha1.HostWork) (planned *fettlev1alpha1.PlannedWork, progress *fettlev1alpha1.WorkProgress) {
+	if i := slices.IndexFunc(work.Spec.Work, func(w fettlev1alpha1.PlannedWork) bool { return w.UID == nw.UID }); i >= 0 {
+		planned = &work.Spec.Work[i]
+	}
+	if i := slices.IndexFunc(work.Status.Work, func(w fettlev1alpha1.WorkProgress) bool { return w.UID == nw.UID }); i >= 0 {
+		progress = &work.Status.Work[i]
+	}
+	return planned, progress
+}
+
+// nodeWork returns the progress of a NodeWright on a host. The admission is nil if the host has none that counts.
+func (o *Objects) nodeWork(nw *nodewrightv1alpha1.NodeWright, work *fettlev1alpha1.HostWork) (NodeWork, *fettlev1alpha1.Admission) {
+	planned, progress := planOf(nw, work)
+	if planned == nil || planned.Admission == nil || planned.Admission.Outcome == fettlev1alpha1.AdmissionWithdrawn {
+		return NodeWork{}, nil
+	}
+	a := planned.Admission
+	w := NodeWork{Node: work.Name, Compartment: a.Compartment, Batch: int(a.Batch), Phase: PhaseAdmitted, Since: a.Picked.Time}
+	if progress == nil || progress.AdmissionID != a.ID || progress.Revision != planned.Revision {
+		progress = &fettlev1alpha1.WorkProgress{} // about earlier work
+	}
+	if !progress.Since.IsZero() {
+		w.Since = progress.Since.Time
+	}
+	failed := nw.Status.NodeStatus[work.Name] == nodewrightv1alpha1.StatusErroring // includes the controller's timeouts
+	switch {
+	case a.Outcome == fettlev1alpha1.AdmissionSucceeded:
+		w.Phase = PhaseComplete
+		return w, a
+	case a.Outcome == fettlev1alpha1.AdmissionAborted:
+		w.Phase, w.Reason, w.Message = PhaseFailed, cmp.Or(a.Reason, planner.DrainTimeout), "pods did not leave in time, and the node was released"
+		return w, a
+	case progress.Status == nodewrightv1alpha1.StatusErroring:
+		w.Phase, w.Reason, w.Message = PhaseFailed, cmp.Or(progress.Reason, planner.PackageFailed), progress.Message
+	case progress.Status == nodewrightv1alpha1.StatusComplete && failed:
+		w.Phase, w.Reason, w.Message = PhaseFailed, planner.HealthNotRestored, "the node did not pass the health gate in time"
+	case progress.Status == nodewrightv1alpha1.StatusComplete:
+		w.Phase, w.Reason, w.Message = PhaseSettling, planner.AwaitsHealth, "the node must pass the health gate"
+	case progress.NeedsDrain && !a.Drained:
+		w.Phase, w.Blockers = PhaseDraining, o.blockers(nw, work.Name)
+		if failed && (a.DrainBegan != nil || a.DrainTook != nil || a.WaitBegan != nil || a.WaitTook != nil) {
+			w.Phase, w.Reason, w.Message = PhaseFailed, planner.DrainTimeout, "pods did not leave in time"
+		}
+		return w, a
+	default:
+		if a.Drained {
+			w.Phase = PhaseWorking
+		}
+		w.Reason, w.Message = cmp.Or(work.Status.Reason, planned.Hold, progress.Reason), cmp.Or(work.Status.Message, progress.Message)
+	}
+	if p := currentPackage(progress); p != nil {
+		w.Package, w.Stage, w.Message = p.Name, string(p.Stage), cmp.Or(w.Message, p.Message)
+	}
+	return w, a
+}
+
+// currentPackage returns the first package that has failed, or else the first that runs, or nil.
+func currentPackage(progress *fettlev1alpha1.WorkProgress) *fettlev1alpha1.PackageProgress {
+	for _, state := range []nodewrightv1alpha1.State{"erroring", "in_progress"} {
+		if i := slices.IndexFunc(progress.Packages, func(p fettlev1alpha1.PackageProgress) bool { return p.State == state }); i >= 0 {
+			return &progress.Packages[i]
+		}
+	}
+	return nil
+}
+
+// draining returns the sorted nodes whose agents wait for a drain, for one NodeWright or, if the name is empty, for any.
+func (o *Objects) draining(nodeWright string) (nodes []string) {
+	for i := range o.HostWorks {
+		if slices.ContainsFunc(o.HostWorks[i].Status.Work, func(w fettlev1alpha1.WorkProgress) bool {
+			return w.NeedsDrain && (nodeWright == "" || w.NodeWright == nodeWright)
+		}) {
+			nodes = append(nodes, o.HostWorks[i].Name)
+		}
+	}
+	slices.Sort(nodes)
+	return nodes
+}
+
+// blockers returns the pods that block the drain of a node. It asks the controller's own rules, because the NodeWright's
+// condition names only the first nodes.
+func (o *Objects) blockers(nw *nodewrightv1alpha1.NodeWright, node string) (found []Blocker) {
+	config := drain.DefaultConfig()
+	if d := nw.Spec.DrainConfig; d != nil {
+		config = drain.Config{
+			DisableEviction: d.DisableEviction, DeleteEmptyDirData: ptr.Deref(d.DeleteEmptyDirData, config.DeleteEmptyDirData),
+			Force: ptr.Deref(d.Force, config.Force), IgnoreDaemonSets: ptr.Deref(d.IgnoreDaemonSets, config.IgnoreDaemonSets),
+		}
+	}
+	protects, _ := metav1.LabelSelectorAsSelector(&nw.Spec.PodNonInterruptLabels) // nil if it is invalid, which selects no pod
+	for i := range o.DrainPods {
+		pod := &o.DrainPods[i]
+		if pod.Spec.NodeName != node {
+			continue
+		}
+		_, obstacle := config.Preview(pod, inNamespace(o.Budgets, pod.Namespace))
+		if protected := drain.Protected(o.DrainPods[i:i+1], protects); len(protected) > 0 {
+			obstacle = protected[0]
+		}
+		if obstacle.Reason != "" {
+			found = append(found, Blocker{Namespace: pod.Namespace, Name: pod.Name, Reason: string(obstacle.Reason), Message: obstacle.Message})
+		}
+	}
+	return found
+}
+
+func inNamespace(budgets []policyv1.PodDisruptionBudget, namespace string) (found []policyv1.PodDisruptionBudget) {
+	for i := range budgets {
+		if budgets[i].Namespace == namespace {
+			found = append(found, budgets[i])
+		}
+	}
+	return found
+}

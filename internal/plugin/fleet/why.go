@@ -1,0 +1,131 @@
+package fleet
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/duration"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+)
+
+// explainer builds an Explanation.
+type explainer struct {
+	*Objects
+	hints Hints
+	out   Explanation
+}
+
+func (o *Objects) newExplainer(subject string, hints Hints) *explainer {
+	return &explainer{Objects: o, hints: hints, out: Explanation{Subject: subject, Chain: []Link{}, Actions: []Action{}}}
+}
+
+func (e *explainer) link(kind, name, reason, format string, args ...any) {
+	e.out.Chain = append(e.out.Chain, Link{Kind: kind, Name: name, Reason: reason, Text: fmt.Sprintf(format, args...)})
+}
+
+// act adds an action, unless it has no purpose or repeats an earlier one.
+func (e *explainer) act(purpose, command string) {
+	if purpose != "" && !slices.ContainsFunc(e.out.Actions, func(a Action) bool { return a.Command == command && (command != "" || a.Purpose == purpose) }) {
+		e.out.Actions = append(e.out.Actions, Action{Purpose: purpose, Command: command})
+	}
+}
+
+// since returns " for 5m", or "" for the zero time.
+func (e *explainer) since(t time.Time) string {
+	if t.IsZero() {
+		return ""
+	}
+	return " for " + Age(t, e.Now)
+}
+
+// Age returns the time from t to now as kubectl prints it, or "" for the zero time. A host's clock can be ahead.
+func Age(t, now time.Time) string {
+	if t.IsZero() {
+		return ""
+	}
+	return duration.HumanDuration(max(now.Sub(t), 0))
+}
+
+// detail returns ": " and the message, or "" if it is empty.
+func detail(message string) string {
+	if message == "" {
+		return ""
+	}
+	return ": " + message
+}
+
+// nodeExplainer explains one node.
+type nodeExplainer struct {
+	*explainer
+	node *corev1.Node
+	// host and work are empty if they do not exist.
+	host    *fettlev1alpha1.Host
+	work    *fettlev1alpha1.HostWork
+	summary Node
+	rules   []ruleResult
+}
+
+// nodeSteps add the links of a node in order, from cause to effect.
+var nodeSteps = []func(*nodeExplainer){
+	(*nodeExplainer).explainKubelet,
+	(*nodeExplainer).explainAgent,
+	(*nodeExplainer).explainChecks,
+	(*nodeExplainer).explainConditions,
+	(*nodeExplainer).explainRules,
+	(*nodeExplainer).explainTaints,
+	(*nodeExplainer).explainCordon,
+	(*nodeExplainer).explainWork,
+}
+
+// WhyNode explains whether a node takes pods, if it exists. It uses what Loader.LoadNode reads.
+func (o *Objects) WhyNode(name string, hints Hints) (x Explanation, found bool) {
+	node := find(o.Nodes, name)
+	if node == nil {
+		return Explanation{}, false
+	}
+	e := &nodeExplainer{explainer: o.newExplainer("node/"+name, hints), node: node, host: hostOf(node, find(o.Hosts, name)), work: find(o.HostWorks, name)}
+	if e.work == nil || e.work.Spec.NodeUID != node.UID {
+		e.work = &fettlev1alpha1.HostWork{}
+	}
+	e.summary, e.rules = o.SummarizeNode(node, e.host), o.evaluateRules(node)
+	e.explainController()
+	for _, step := range nodeSteps {
+		step(e)
+	}
+	if !e.summary.InService() {
+		e.act("Wait until the node is back in service", hints.Plugin("wait", name))
+	}
+	e.out.Summary = e.summarize()
+	return e.out, true
+}
+
+// InService reports whether the node takes pods, and has no problem other than a degraded check.
+func (n *Node) InService() bool {
+	return n.TakesPods && (n.Verdict == Healthy || n.Verdict == Degraded)
+}
+
+func (e *nodeExplainer) summarize() string {
+	n, pods := &e.summary, "takes no new pods"
+	switch {
+	case n.TakesPods && slices.ContainsFunc(e.node.Spec.Taints, repels):
+		pods = "takes only pods that tolerate its taints"
+	case n.TakesPods:
+		pods = "takes pods"
+	}
+	cause := ""
+	if n.Source != "" {
+		cause = fmt.Sprintf(" (%s, from %s)", n.Reason, n.Source)
+	}
+	return fmt.Sprintf("Node %s %s. Verdict: %s%s.", n.Name, pods, n.Verdict, cause)
+}
+
+// explainController adds a link if no controller runs, because taints and rollouts then do not change.
+func (e *explainer) explainController() {
+	if p := e.controllerProblem(e.hints); p != nil {
+		e.link("controller", "", p.Reason, "%s", p.Message)
+		e.act("Find out why the controller does not run", p.Command)
+	}
+}

@@ -1,0 +1,141 @@
+package fleet
+
+import (
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/controller/liveness/breaker"
+)
+
+func (e *nodeExplainer) explainKubelet() {
+	f := kubeletFinding(e.node)
+	if f.Verdict == "" {
+		return
+	}
+	e.link("kubelet", "", f.Reason, "not Ready%s%s", e.since(f.Since), detail(f.Message))
+	if e.summary.Verdict != Updating {
+		e.act("Check that the machine runs, and its kubelet", e.ssh("systemctl", "status", "kubelet"))
+	}
+}
+
+// ssh returns a command that runs on the node's host. The remote shell parses args again, so they must be constants.
+func (e *nodeExplainer) ssh(args ...string) string {
+	return shellLine("ssh", append([]string{e.node.Name, "sudo"}, args...))
+}
+
+// agentPod returns the name of the agent's pod on the node, or "".
+func (e *nodeExplainer) agentPod() (name string) {
+	for i := range e.AgentPods {
+		if pod := &e.AgentPods[i]; pod.Spec.NodeName == e.node.Name && (name == "" || pod.DeletionTimestamp == nil) {
+			name = pod.Name
+		}
+	}
+	return name
+}
+
+func (e *nodeExplainer) runsAsUnit() bool {
+	return e.host.Status.Agent != nil && e.host.Status.Agent.Mode == "Service"
+}
+
+func (e *nodeExplainer) explainAgent() {
+	f := agentFinding(e.host)
+	switch f.Verdict {
+	case "":
+		return
+	case Degraded:
+		e.link("agent", "", f.Reason, "running, but not ready%s%s", e.since(f.Since), detail(f.Message))
+		e.actAgentStatus()
+		return
+	case Silent:
+		e.link("agent", "", f.Reason, "silent%s%s", e.since(f.Since), detail(f.Message))
+		e.explainFleetVerdict()
+	default:
+		e.link("agent", "", f.Reason, "%s", f.Message)
+	}
+	switch pod := e.agentPod(); {
+	case e.runsAsUnit():
+		e.act("Read the agent's log", e.ssh("journalctl", "--unit=nodeagent", "--lines=50"))
+		e.act("If its token has expired, print a new kubeconfig", e.hints.Plugin("join", e.node.Name))
+		e.act("Restart the agent", e.ssh("systemctl", "restart", "nodeagent"))
+	case pod != "":
+		e.act("Read the agent's log", e.hints.Kubectl("logs", "-n", e.Namespace, pod, "--tail=50"))
+		e.act("Restart the agent", e.hints.Kubectl("delete", "pod", "-n", e.Namespace, pod))
+	default:
+		e.act("Find out why the node has no agent pod", e.hints.Kubectl("describe", "daemonset", "-n", e.Namespace, "-l", AgentSelector))
+		if e.host.Status.Agent == nil {
+			e.act("For an agent that runs as a systemd unit, print its kubeconfig", e.hints.Plugin("join", e.node.Name))
+		}
+	}
+}
+
+func (e *explainer) explainFleetVerdict() {
+	if p := e.verdictProblem(e.hints); p != nil {
+		e.link("fleet", e.Policy.Status.Verdict, p.Reason, "%s", e.Policy.Status.Message)
+		e.act(sentence(adviceIn(breaker.Reasons, p.Reason)), p.Command)
+	}
+}
+
+// sentence capitalizes a clause.
+func sentence(clause string) string {
+	if clause == "" || clause[0] < 'a' || clause[0] > 'z' {
+		return clause
+	}
+	return strings.ToUpper(clause[:1]) + clause[1:]
+}
+
+func (e *nodeExplainer) actAgentStatus() {
+	command := e.hints.Kubectl("get", "host", e.node.Name, "-o", "yaml")
+	if pod := e.agentPod(); e.runsAsUnit() {
+		command = e.ssh("nodeagent", "status")
+	} else if pod != "" {
+		command = e.hints.Kubectl("exec", "-n", e.Namespace, pod, "--", "/usr/bin/nodeagent", "status")
+	}
+	e.act("See the checks of the node", command)
+}
+
+func (e *nodeExplainer) explainChecks() {
+	if healthFinding(e.host).Verdict == "" { // the results of a silent agent are out of date
+		return
+	}
+	for _, c := range e.host.Status.Health.Checks {
+		subjects := ""
+		if len(c.Subjects) > 0 {
+			subjects = " (" + strings.Join(c.Subjects, ", ") + ")"
+		}
+		e.link("check", c.Check, c.Reason, "%s%s%s%s", c.Status, e.since(c.Since.Time), detail(c.Message), subjects)
+		if advice := adviceForCheck(c.Check, c.Reason); advice != "" {
+			e.act("For "+c.Reason+": "+advice, "")
+		}
+	}
+	e.actAgentStatus()
+}
+
+// pressureConditions are the conditions for which Kubernetes taints a node while they are True.
+var pressureConditions = []corev1.NodeConditionType{corev1.NodeMemoryPressure, corev1.NodeDiskPressure, corev1.NodePIDPressure, corev1.NodeNetworkUnavailable}
+
+// explainConditions shows the conditions that fail a rule, and those of the agent and the kubelet that report a fault.
+func (e *nodeExplainer) explainConditions() {
+	silent := agentFinding(e.host).Verdict == Silent
+	for _, c := range e.node.Status.Conditions {
+		name := string(c.Type)
+		ours := strings.HasPrefix(name, fettlev1alpha1.ConditionPrefix)
+		required := slices.ContainsFunc(e.rules, func(r ruleResult) bool { return slices.Contains(r.unmetTypes, name) })
+		// fettle.dev/Healthy repeats the other conditions. During silence they are all the same, so it stands for them.
+		faulty := ours && c.Status != corev1.ConditionTrue && (name == fettlev1alpha1.ConditionHealthy) == silent ||
+			slices.Contains(pressureConditions, c.Type) && c.Status == corev1.ConditionTrue
+		if !required && !faulty {
+			continue
+		}
+		message := c.Message
+		if ours { // the links of the checks have it
+			message = ""
+		}
+		e.link("condition", name, c.Reason, "%s%s%s", c.Status, e.since(c.LastTransitionTime.Time), detail(message))
+		if !ours {
+			e.act("Fix what the condition "+name+" reports; the node's events may show more", e.hints.Kubectl("describe", "node", e.node.Name))
+		}
+	}
+}

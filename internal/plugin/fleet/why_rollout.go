@@ -1,0 +1,176 @@
+package fleet
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	apimeta "k8s.io/apimachinery/pkg/api/meta"
+
+	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/controller/rollout/planner"
+	"github.com/fettle-dev/fettle/internal/controller/rollout/status"
+)
+
+// maxNodesExplained is the number of nodes that the explanation of a rollout shows.
+const maxNodesExplained = 5
+
+// WhyNodeWright explains what a rollout waits for, if the NodeWright exists. It uses all parts except Nodes, Hosts and Rules,
+// and the pods of Loader.LoadDrains.
+func (o *Objects) WhyNodeWright(name string, hints Hints) (x Explanation, found bool) {
+	nw := find(o.NodeWrights, name)
+	if nw == nil {
+		return Explanation{}, false
+	}
+	r := o.rollout(nw)
+	e := o.newExplainer("nodewright/"+name, hints)
+	e.out.Summary = r.Headline() + "."
+	e.explainController()
+	e.link("rollout", name, "", "%s", strings.TrimSpace(r.Packages+"\n"+readyMessage(nw)))
+	if r.Total == 0 && r.Observed {
+		e.act("The NodeWright selects no node; compare its nodeSelectors with the labels", hints.Kubectl("get", "nodes", "--show-labels"))
+	}
+	e.explainSwitches(nw)
+	e.explainNodes(nw, &r)
+	for _, w := range r.Waits {
+		repeatsNodes := w.Type == status.NodesFailed && len(r.Nodes) > 0 ||
+			w.Type == status.DrainBlocked && slices.ContainsFunc(r.Nodes, func(n NodeWork) bool { return len(n.Blockers) > 0 })
+		if !repeatsNodes {
+			e.explainWait(nw, w)
+		}
+	}
+	e.explainEarlier(nw, &r)
+	for _, op := range o.pendingOperations(name) {
+		e.link(waitsFor, "operation/"+op.Name, "", "%s is not delivered yet%s", op.Spec.Action, detail(op.Status.Message))
+	}
+	if !r.Done {
+		e.act("Follow the rollout", hints.Plugin("rollout", "status", name, "--watch"))
+	}
+	return e.out, true
+}
+
+// Headline describes the rollout in one clause.
+func (r *Rollout) Headline() string {
+	state := strings.ReplaceAll(string(r.Status), "_", " ")
+	switch {
+	case !r.Observed:
+		return "NodeWright " + r.Name + " has a change that the controller has not processed yet"
+	case r.Halted && !r.Done:
+		state = "halted"
+	}
+	return fmt.Sprintf("NodeWright %s is %s: %d of %s complete", r.Name, state, r.Complete, Count(r.Total, "node"))
+}
+
+func readyMessage(nw *nodewrightv1alpha1.NodeWright) string {
+	if ready := apimeta.FindStatusCondition(nw.Status.Conditions, status.Ready); ready != nil {
+		return ready.Message
+	}
+	return ""
+}
+
+// explainNodes shows the first admitted nodes. The actions are for the first only, because nodes usually fail alike.
+func (e *explainer) explainNodes(nw *nodewrightv1alpha1.NodeWright, r *Rollout) {
+	for i := range r.Nodes {
+		w := &r.Nodes[i]
+		if i == maxNodesExplained {
+			e.link("node", "", "", "%d more nodes are admitted", len(r.Nodes)-i)
+			break
+		}
+		e.link("node", w.Node, w.Reason, "%s", e.describeWork(w))
+		before := len(e.out.Actions)
+		e.explainAdmitted(nw, w)
+		if i > 0 && w.Phase == r.Nodes[i-1].Phase && before > 0 {
+			e.out.Actions = e.out.Actions[:before]
+		}
+	}
+	// One command retries all failed nodes, and also ends a halt.
+	for i := range e.out.Actions {
+		if a := &e.out.Actions[i]; len(r.Nodes) > 0 && a.Command == e.hints.Plugin("retry", nw.Name, "--node", r.Nodes[0].Node) {
+			*a = Action{Purpose: "After you fix the cause, retry all failed nodes and continue", Command: e.hints.Plugin("retry", nw.Name)}
+		}
+	}
+	if len(r.Nodes) > 0 && (r.Nodes[0].Phase == PhaseFailed || r.Nodes[0].Phase == PhaseSettling) {
+		e.act("See the whole chain for one node", e.hints.Plugin("why", r.Nodes[0].Node))
+	}
+}
+
+// explainWaits explains the conditions of a NodeWright that have one of the types.
+func (e *explainer) explainWaits(nw *nodewrightv1alpha1.NodeWright, types ...string) {
+	for _, w := range waits(nw) {
+		if slices.Contains(types, w.Type) {
+			e.explainWait(nw, w)
+		}
+	}
+}
+
+func (e *explainer) explainWait(nw *nodewrightv1alpha1.NodeWright, w Wait) {
+	kind, message := waitsFor, w.Message
+	switch w.Type {
+	case status.SpecWarning:
+		kind = "warning"
+	case status.Halted:
+		message = haltedCompartments(nw, message)
+	}
+	e.link(kind, w.Type, w.Reason, "%s", message)
+	switch {
+	case w.Type == status.Halted, w.Type == status.NodesFailed:
+		e.act("After you fix the cause, retry all failed nodes and continue", e.hints.Plugin("retry", nw.Name))
+		e.act("If the new version is at fault, return to the previous one", e.hints.Plugin("rollback", nw.Name))
+	case w.Reason == string(planner.FleetStopped):
+		e.explainFleetVerdict()
+	case w.Reason == planner.AgentSilent, w.Reason == string(planner.BudgetSpent):
+		e.act("Find the nodes that are silent or unavailable", e.hints.Plugin("hosts", "--by", "reason"))
+	case w.Type == status.NodesIgnored:
+		e.act("List the ignored nodes", e.hints.Plugin("hosts", "-l", nodewrightv1alpha1.IgnoreLabel+"=true"))
+	case slices.Contains([]string{status.NotPossible, status.DeploymentPolicyNotFound, status.TaintNotTolerable, status.SpecWarning}, w.Type):
+		e.act(adviceFor(w), e.hints.Kubectl("edit", "nodewright", nw.Name))
+	default:
+		e.act(adviceFor(w), "")
+	}
+}
+
+// haltedCompartments shortens the message of a halt, whose advice and nodes the explanation has in other places.
+func haltedCompartments(nw *nodewrightv1alpha1.NodeWright, message string) string {
+	var lines []string
+	for name, c := range nw.Status.CompartmentStatuses {
+		if b := c.BatchState; b != nil && b.ShouldStop {
+			if b.FailedNodes == 0 { // only the message has the cause
+				return message
+			}
+			lines = append(lines, fmt.Sprintf("compartment %s starts no further batch; failed batches in a row: %d", name, b.ConsecutiveFailures))
+		}
+	}
+	if len(lines) == 0 {
+		return message
+	}
+	slices.Sort(lines)
+	return strings.Join(lines, "\n")
+}
+
+func adviceFor(w Wait) string {
+	for _, c := range status.Conditions {
+		if advice := adviceIn(c.Reasons, w.Reason); c.Type == w.Type && advice != "" {
+			return "For " + w.Reason + ": " + advice
+		}
+	}
+	return ""
+}
+
+// explainEarlier names the NodeWrights that come first and are not complete, if no node of this one is admitted.
+func (e *explainer) explainEarlier(nw *nodewrightv1alpha1.NodeWright, r *Rollout) {
+	if r.Done || len(r.Nodes) > 0 {
+		return
+	}
+	// Only the controller knows whether two NodeWrights share nodes. It names those that this one waits for.
+	words := strings.FieldsFunc(readyMessage(nw), func(c rune) bool { return c == ' ' || c == ',' })
+	for _, earlier := range e.orderedNodeWrights() {
+		if earlier == nw {
+			return
+		}
+		paused := r.Status == nodewrightv1alpha1.StatusPaused && earlier.Status.Status == nodewrightv1alpha1.StatusPaused
+		if paused || slices.Contains(words, earlier.Name) && earlier.Status.Status != nodewrightv1alpha1.StatusComplete {
+			e.link(waitsFor, "nodewright/"+earlier.Name, string(planner.Earlier), "comes first, and is %s", earlier.Status.Status)
+			e.act("See what NodeWright "+earlier.Name+" waits for", e.hints.Plugin("why", "nodewright/"+earlier.Name))
+		}
+	}
+}

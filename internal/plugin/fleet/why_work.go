@@ -1,0 +1,192 @@
+package fleet
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/controller/rollout/drain"
+	"github.com/fettle-dev/fettle/internal/controller/rollout/planner"
+	"github.com/fettle-dev/fettle/internal/controller/rollout/status"
+)
+
+const waitsFor = "waits for"
+
+func selects(nw *nodewrightv1alpha1.NodeWright, node *corev1.Node) bool {
+	selector, err := metav1.LabelSelectorAsSelector(&nw.Spec.NodeSelectors)
+	return err == nil && selector.Matches(labels.Set(node.Labels))
+}
+
+// explainWork explains each NodeWright that is not complete on the node.
+func (e *nodeExplainer) explainWork() {
+	var pausedBefore *nodewrightv1alpha1.NodeWright
+	for _, nw := range e.orderedNodeWrights() {
+		w, admission := e.nodeWork(nw, e.work)
+		selected, on := selects(nw, e.node), statusOnNode(nw, e.node)
+		switch {
+		case admission != nil && w.Phase != PhaseComplete:
+			e.refine(nw, &w)
+			e.link("rollout", nw.Name, w.Reason, "%s", e.describeWork(&w))
+			e.explainHolds(nw, pausedBefore)
+			e.explainAdmitted(nw, &w)
+			if w.Phase == PhaseDraining && len(w.Blockers) == 0 { // the pods may be unreadable, or a webhook refuses
+				e.explainWaits(nw, status.DrainBlocked)
+			}
+			if w.Phase == PhaseFailed && !nodewrightv1alpha1.IsIgnored(e.node.Labels) {
+				e.actSkip(w.Node)
+			}
+			if w.Phase == PhaseFailed {
+				e.explainWaits(nw, status.Halted)
+			}
+		case selected && !e.completeOnNode(nw, on, admission != nil):
+			e.link("rollout", nw.Name, "", "has not started on this node")
+			if !e.explainHolds(nw, pausedBefore) {
+				e.explainIdle(nw)
+			}
+		}
+		if selected && pausedBefore == nil && nodewrightv1alpha1.IsPaused(nw.Annotations) && !nodewrightv1alpha1.IsDisabled(nw.Annotations) {
+			pausedBefore = nw
+		}
+	}
+	if s := &e.work.Status; s.Reason != "" && len(e.work.Spec.Work) > 0 {
+		e.link("agent", "", s.Reason, "cannot run packages%s", detail(s.Message))
+		e.actAgentStatus()
+	}
+}
+
+// completeOnNode reports whether a NodeWright has no work for a node that is not admitted.
+func (e *nodeExplainer) completeOnNode(nw *nodewrightv1alpha1.NodeWright, on nodewrightv1alpha1.Status, succeeded bool) bool {
+	if _, listed := nw.Status.NodeStatus[e.node.Name]; listed {
+		return on == nodewrightv1alpha1.StatusComplete
+	}
+	if !succeeded {
+		return nw.Status.Status == nodewrightv1alpha1.StatusComplete
+	}
+	planned, _ := planOf(nw, e.work) // a node that waits for a new version still has the plan of the old one
+	for name := range nw.Spec.Packages {
+		if !slices.ContainsFunc(planned.Packages, func(p fettlev1alpha1.PlannedPackage) bool {
+			return p.Name == name && p.Spec.Version == nw.Spec.Packages[name].Version
+		}) {
+			return false
+		}
+	}
+	return true
+}
+
+// refine asks the planner what the health gate waits for, which needs the Node.
+func (e *nodeExplainer) refine(nw *nodewrightv1alpha1.NodeWright, w *NodeWork) {
+	if w.Reason != planner.AwaitsHealth && w.Reason != planner.HealthNotRestored {
+		return
+	}
+	planned, progress := planOf(nw, e.work)
+	input := planner.Input{Now: e.Now, Node: e.node, Wanted: planned, Planned: planned, Progress: progress, AgentSilent: agentFinding(e.host).Verdict == Silent}
+	if e.Policy != nil {
+		input.Gate = e.Policy.Spec.HealthGate
+	}
+	w.Message = cmp.Or(planner.Next(input).Summary.Message, w.Message)
+	if statusOnNode(nw, e.node) == nodewrightv1alpha1.StatusErroring {
+		w.Phase, w.Reason = PhaseFailed, planner.HealthNotRestored
+	}
+}
+
+func (e *explainer) describeWork(w *NodeWork) string {
+	text := w.Phase + e.since(w.Since)
+	if w.Batch > 0 {
+		text += fmt.Sprintf(", in batch %d of compartment %s", w.Batch, w.Compartment)
+	}
+	if w.Package != "" {
+		text += fmt.Sprintf(", at stage %s of package %s", w.Stage, w.Package)
+	}
+	return strings.TrimSpace(text + "\n" + w.Message)
+}
+
+// explainHolds explains the switches that stop a NodeWright on the node, and reports whether any is set.
+func (e *nodeExplainer) explainHolds(nw, pausedBefore *nodewrightv1alpha1.NodeWright) bool {
+	held := e.explainSwitches(nw)
+	if pausedBefore != nil {
+		e.link(waitsFor, "", string(planner.Paused), "NodeWright %s comes first, and is paused", pausedBefore.Name)
+		e.act("Resume NodeWright "+pausedBefore.Name, e.hints.Plugin("resume", pausedBefore.Name))
+	}
+	ignored := nodewrightv1alpha1.IsIgnored(e.node.Labels)
+	if ignored {
+		e.link(waitsFor, "", string(planner.Ignored), "the node has the ignore label")
+		e.act("Include the node in rollouts again", e.hints.Plugin("node", "unignore", e.node.Name))
+	}
+	return held || ignored || pausedBefore != nil
+}
+
+// explainSwitches explains a pause and a disabled NodeWright, and reports whether there is one.
+func (e *explainer) explainSwitches(nw *nodewrightv1alpha1.NodeWright) bool {
+	disabled, paused := nodewrightv1alpha1.IsDisabled(nw.Annotations), nodewrightv1alpha1.IsPaused(nw.Annotations)
+	if disabled {
+		e.link(waitsFor, "", status.Disabled, "NodeWright %s is disabled", nw.Name)
+		e.act("Enable NodeWright "+nw.Name, e.hints.Plugin("enable", nw.Name))
+	}
+	if paused {
+		e.link(waitsFor, "", status.Paused, "NodeWright %s is paused", nw.Name)
+		e.act("Resume NodeWright "+nw.Name, e.hints.Plugin("resume", nw.Name))
+	}
+	return disabled || paused
+}
+
+// explainIdle explains why a node is not admitted. Only the controller knows the queue, so this shows what holds the rollout.
+func (e *nodeExplainer) explainIdle(nw *nodewrightv1alpha1.NodeWright) {
+	links := len(e.out.Chain)
+	if f := agentFinding(e.host); f.Verdict == Silent || f.Verdict == Unknown {
+		e.link(waitsFor, "", planner.AgentSilent, "%s", planner.Wait{Reason: planner.NoAgent}.Message())
+	}
+	e.explainWaits(nw, status.Ready, status.NotPossible, status.DeploymentPolicyNotFound, status.Halted, status.PolicyHolds)
+	if statusOnNode(nw, e.node) == nodewrightv1alpha1.StatusBlocked && len(e.out.Chain) == links {
+		e.explainWaits(nw, status.TaintNotTolerable, status.Blocked)
+	}
+	if len(e.out.Chain) == links {
+		e.link(waitsFor, "", string(planner.Turn), "other nodes or an earlier NodeWright%s", detail(readyMessage(nw)))
+	}
+	e.act("See what the rollout waits for", e.hints.Plugin("why", "nodewright/"+nw.Name))
+}
+
+// maxBlockers is the number of pods that an explanation lists for a node.
+const maxBlockers = 5
+
+// explainAdmitted adds the pods that an admitted node waits for, and what helps the node.
+func (e *explainer) explainAdmitted(nw *nodewrightv1alpha1.NodeWright, w *NodeWork) {
+	for i, b := range w.Blockers {
+		if i == maxBlockers {
+			e.link(waitsFor, "", "", "%d more pods on %s", len(w.Blockers)-i, w.Node)
+			break
+		}
+		e.link(waitsFor, "pod "+b.Namespace+"/"+b.Name, b.Reason, "%s", b.Message)
+		switch drain.Reason(b.Reason) {
+		case drain.NonInterruptPodsRunning:
+			e.act("Wait for the protected pod to finish", e.hints.Kubectl("get", "pod", "-n", b.Namespace, b.Name, "--watch"))
+		case drain.UnmanagedPod, drain.EmptyDirData:
+			e.act("If the pod and its data may be lost, delete it", e.hints.Kubectl("delete", "pod", "-n", b.Namespace, b.Name))
+		default:
+			e.act("Make the budget allow an eviction: repair or add replicas, or change the budget", e.hints.Kubectl("get", "poddisruptionbudgets", "-n", b.Namespace))
+		}
+	}
+	if len(w.Blockers) > 0 && w.Phase != PhaseFailed {
+		e.actSkip(w.Node)
+	}
+	if w.Package != "" && (w.Phase == PhaseFailed || w.Message != "") {
+		e.act("Read the output of the package", e.hints.Plugin("logs", w.Node, w.Package))
+	}
+	switch {
+	case w.Phase != PhaseFailed:
+	case w.Reason == planner.HealthNotRestored:
+		e.act("Repair the node, which is then released, or return to the previous version", e.hints.Plugin("rollback", nw.Name))
+	default:
+		e.act("After you fix the cause, retry", e.hints.Plugin("retry", nw.Name, "--node", w.Node))
+	}
+}
+
+func (e *explainer) actSkip(node string) {
+	e.act("Or leave the node out, so that the rollout can continue", e.hints.Plugin("node", "ignore", node))
+}

@@ -1,0 +1,105 @@
+package inspect
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"k8s.io/apimachinery/pkg/labels"
+
+	"github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/plugin/session"
+)
+
+func newHosts(s *session.Session) *cobra.Command {
+	var by, selector string
+	cmd := &cobra.Command{
+		Use: "hosts", Aliases: []string{"host", "nodes"}, Short: "List the nodes with their verdicts, worst first", GroupID: session.GroupInspect,
+		Long: `List the nodes with their verdicts, worst first.
+
+The verdicts are Unhealthy, Silent, NotReady, Failed, Held, Unknown, Degraded, Updating, Cordoned and Healthy. The column
+PODS shows whether a node takes new pods. With --by reason, nodes that share a cause share a line.`,
+		Example: `  kubectl fettle hosts
+  kubectl fettle hosts --by reason
+  kubectl fettle hosts -l topology.kubernetes.io/zone=a -o wide`,
+		Args: cobra.NoArgs, ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if by != "" && by != "reason" {
+				return session.Usagef("--by must be reason, not %q", by)
+			}
+			if _, err := labels.Parse(selector); err != nil {
+				return session.Usagef("--selector: %v", err)
+			}
+			loader, err := s.Loader()
+			if err != nil {
+				return err
+			}
+			o, err := loader.LoadSelected(cmd.Context(), fleet.Nodes|fleet.Hosts|fleet.Rules|fleet.NodeWrights, selector)
+			if err != nil {
+				return err
+			}
+			nodes := o.Summarize()
+			if by == "" {
+				return s.Print(map[string]any{"nodes": nodes}, func() { printNodes(s, nodes, o.Now) })
+			}
+			causes := fleet.GroupByReason(nodes)
+			return s.Print(map[string]any{"causes": causes}, func() { printCauses(s, causes, len(nodes), o.Now) })
+		},
+	}
+	cmd.Flags().StringVar(&by, "by", "", `Group the nodes that are not healthy; the only value is "reason"`)
+	cmd.Flags().StringVarP(&selector, "selector", "l", "", "Label selector for the nodes")
+	_ = cmd.RegisterFlagCompletionFunc("by", cobra.FixedCompletions([]string{"reason"}, cobra.ShellCompDirectiveNoFileComp)) // the flag exists
+	return cmd
+}
+
+func printNodes(s *session.Session, nodes []fleet.Node, now time.Time) {
+	if len(nodes) == 0 {
+		fmt.Fprintln(s.ErrOut, "No nodes found.")
+		return
+	}
+	headings := []string{"NODE", "VERDICT", "PODS", "REASON", "SOURCE", "SINCE"}
+	if s.Output == session.Wide {
+		headings = append(headings, "WORK", "AGENT", "TAINTS", "MESSAGE")
+	}
+	table := session.NewColumns(headings...)
+	table.StyleOf = colorColumn(1)
+	for i := range nodes {
+		n, pods := &nodes[i], "no"
+		if n.TakesPods {
+			pods = "yes"
+		}
+		table.Add(n.Name, n.Verdict, pods, n.Reason, n.Source, fleet.Age(n.Since, now), n.Work, n.AgentVersion, strings.Join(n.Taints, ","), n.Message)
+	}
+	s.PrintColumns(table)
+}
+
+// maxNames is the number of nodes that a cause names, unless the output is wide.
+const maxNames = 3
+
+func printCauses(s *session.Session, causes []fleet.Cause, total int, now time.Time) {
+	if len(causes) == 0 {
+		fmt.Fprintf(s.Out, "%d of %s healthy.\n", total, fleet.Count(total, "node"))
+		return
+	}
+	headings := []string{"COUNT", "VERDICT", "REASON", "SOURCE", "SINCE", "NODES"}
+	if s.Output == session.Wide {
+		headings = append(headings, "MESSAGE")
+	}
+	table, affected := session.NewColumns(headings...), 0
+	table.StyleOf = colorColumn(1)
+	for _, c := range causes {
+		affected += len(c.Nodes)
+		names := strings.Join(c.Nodes, ",")
+		if len(c.Nodes) > maxNames && s.Output != session.Wide {
+			names = fmt.Sprintf("%s and %d more", strings.Join(c.Nodes[:maxNames], ","), len(c.Nodes)-maxNames)
+		}
+		table.Add(len(c.Nodes), c.Verdict, c.Reason, c.Source, fleet.Age(c.Since, now), names, c.Message)
+	}
+	s.PrintColumns(table)
+	count := fleet.Count(len(causes), "cause")
+	if len(causes) == 1 {
+		count = "one cause"
+	}
+	fmt.Fprintf(s.Out, "\n%s, %s; %d healthy. Next: %s\n", fleet.Count(affected, "node"), count, total-affected, s.Hints().Plugin("why", causes[0].Nodes[0]))
+}

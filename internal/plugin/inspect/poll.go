@@ -1,0 +1,72 @@
+package inspect
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"github.com/fettle-dev/fettle/internal/plugin/session"
+)
+
+// pollInterval is the shortest time between two reads of a command that waits.
+const pollInterval = time.Second
+
+// errTimeout is the result of poll if the timeout expires.
+var errTimeout = errors.New("timed out")
+
+// poll calls check until it reports done or fails. A timeout of 0 means no limit. After the first check, it outlasts an API
+// server that is unavailable, as it is while a rollout reboots the control plane.
+func poll(ctx context.Context, s *session.Session, timeout time.Duration, check func(context.Context) (done bool, err error)) error {
+	if timeout < 0 {
+		return session.Usagef("--timeout must not be negative")
+	}
+	began := time.Now()
+	done, err := check(ctx) // without the timeout, so that even a short one gives an answer
+	if done || err != nil {
+		return err
+	}
+	if timeout > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithDeadlineCause(ctx, began.Add(timeout), errTimeout)
+		defer cancel()
+	}
+	for warned := false; ; {
+		select {
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-time.After(max(pollInterval, min(4*time.Since(began), 15*pollInterval))): // read a large cluster less often
+		}
+		began = time.Now()
+		switch done, err = check(ctx); {
+		case err == nil && done:
+			return nil
+		case err == nil:
+			warned = false
+		case ctx.Err() != nil:
+		case !transient(err):
+			return err
+		case !warned:
+			warned = true
+			s.Warnf("retrying: %s", s.Explain(ctx, err))
+		}
+	}
+}
+
+func transient(err error) bool {
+	var request *url.Error
+	return errors.As(err, &request) || apierrors.IsServiceUnavailable(err) || apierrors.IsInternalError(err) || apierrors.IsTooManyRequests(err) ||
+		apierrors.IsTimeout(err) || apierrors.IsServerTimeout(err)
+}
+
+// timedOut converts errTimeout to an error with its exit code, the last state and the next step. It returns other errors as
+// they are.
+func timedOut(err error, timeout time.Duration, state, next string) error {
+	if !errors.Is(err, errTimeout) {
+		return err
+	}
+	return session.Exit(session.ExitTimeout, fmt.Errorf("timed out after %s: %s; see: %s", timeout, state, next))
+}

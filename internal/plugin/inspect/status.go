@@ -1,0 +1,207 @@
+package inspect
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/plugin/session"
+	"github.com/fettle-dev/fettle/internal/version"
+)
+
+func newStatus(s *session.Session) *cobra.Command {
+	var wait bool
+	var timeout time.Duration
+	cmd := &cobra.Command{
+		Use: "status", Short: "Show the components, the fleet, and whatever needs a person", GroupID: session.GroupInspect,
+		Long: `Show the components, their versions, the fleet verdict, the budget, and whatever needs a person.
+
+It exits with 2 if something needs a person. With --wait, it first waits until nothing does, and exits with 3 if the
+timeout expires. Rollouts that make progress do not count; use "kubectl fettle wait" for those.`,
+		Example: `  kubectl fettle status
+  kubectl fettle status --wait --timeout 10m`,
+		Args: cobra.NoArgs, ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: func(cmd *cobra.Command, _ []string) error { return runStatus(cmd.Context(), s, wait, timeout) },
+	}
+	cmd.Flags().BoolVar(&wait, "wait", false, "Wait until nothing needs a person")
+	cmd.Flags().DurationVar(&timeout, "timeout", 5*time.Minute, "How long --wait waits; 0 means no limit")
+	return cmd
+}
+
+func runStatus(ctx context.Context, s *session.Session, wait bool, timeout time.Duration) error {
+	var objects *fleet.Objects
+	var status fleet.Status
+	waitsFor := ""
+	err := poll(ctx, s, timeout, func(ctx context.Context) (bool, error) {
+		o, err := load(ctx, s, fleet.StatusParts)
+		if err != nil {
+			return false, err
+		}
+		objects, status = o, o.Status(s.Hints())
+		if !wait || len(status.Problems) == 0 {
+			return true, nil
+		}
+		if first := status.Problems[0].Subject + ": " + status.Problems[0].Reason; first != waitsFor {
+			waitsFor = first
+			fmt.Fprintln(s.ErrOut, "Waiting for", session.OneLine(first))
+		}
+		return false, nil
+	})
+	if err != nil && !errors.Is(err, errTimeout) {
+		return err
+	}
+	warn(ctx, s, objects)
+	output := struct {
+		Plugin string `json:"pluginVersion"`
+		fleet.Status
+	}{version.String(), status}
+	if err := s.Print(output, func() { printStatus(s, &status) }); err != nil {
+		return err
+	}
+	switch {
+	case err != nil:
+		return timedOut(err, timeout, waitsFor, status.Problems[0].Command)
+	case len(status.Problems) > 0:
+		return session.Exit(session.ExitAttention, nil)
+	}
+	return nil
+}
+
+// statusSections are the sections of the screen, in order.
+var statusSections = []struct {
+	title string
+	lines func(*fleet.Status) []string
+}{
+	{"Components", componentLines},
+	{"Versions", func(st *fleet.Status) []string {
+		return []string{"plugin " + version.String() + "; agents " + describeVersions(st.AgentVersions)}
+	}},
+	{"Fleet", fleetLines},
+	{"Budget", budgetLines},
+	{"Nodes", nodeLines},
+	{"Rules", ruleLines},
+	{"Rollouts", rolloutLines},
+}
+
+// Limits that keep the output on one screen, unless it is wide.
+const (
+	maxSectionLines = 5
+	maxProblems     = 6
+)
+
+func printStatus(s *session.Session, st *fleet.Status) {
+	for _, section := range statusSections {
+		lines := section.lines(st)
+		if len(lines) == 0 {
+			lines = []string{"none"}
+		}
+		if more := len(lines) - maxSectionLines + 1; more > 1 && s.Output != session.Wide {
+			lines = append(lines[:maxSectionLines-1], fmt.Sprintf("and %d more; -o wide shows all", more))
+		}
+		title := section.title + ":"
+		for _, line := range lines {
+			fmt.Fprintf(s.Out, "%-12s %s\n", title, brief(s, line, 140))
+			title = ""
+		}
+	}
+	fmt.Fprintln(s.Out)
+	if len(st.Problems) == 0 {
+		s.Paint(session.Green, "Nothing needs a person.")
+		fmt.Fprintln(s.Out)
+		return
+	}
+	s.Paint(session.Red, "Needs a person:")
+	fmt.Fprintln(s.Out)
+	for i, p := range st.Problems {
+		if i == maxProblems && s.Output != session.Wide {
+			fmt.Fprintf(s.Out, "  and %d more; -o wide shows all\n", len(st.Problems)-i)
+			break
+		}
+		fmt.Fprint(s.Out, "  ")
+		s.Paint(session.Bold, session.OneLine(p.Subject+" ("+p.Reason+")"))
+		fmt.Fprintf(s.Out, ": %s\n    %s\n", brief(s, p.Message, 160), p.Command)
+	}
+}
+
+func componentLines(st *fleet.Status) (lines []string) {
+	for _, c := range st.Components {
+		lines = append(lines, fmt.Sprintf("%s %s: %d/%d ready", c.Name, cmp.Or(c.Version, "(no tag)"), c.Ready, c.Desired))
+	}
+	if st.Leader != "" {
+		lines = append(lines, "leader: "+st.Leader)
+	}
+	return lines
+}
+
+// describeVersions lists versions with their counts, the most common first.
+func describeVersions(counts map[string]int) string {
+	versions := slices.SortedFunc(maps.Keys(counts), func(a, b string) int { return cmp.Or(counts[b]-counts[a], cmp.Compare(a, b)) })
+	for i, v := range versions {
+		versions[i] = fmt.Sprintf("%s (%d)", v, counts[v])
+	}
+	return cmp.Or(strings.Join(versions, ", "), "none")
+}
+
+func fleetLines(st *fleet.Status) []string {
+	switch {
+	case st.Fleet == nil:
+		return []string{"no FleetPolicy, so the verdict is only in the controller's metrics"}
+	case st.Fleet.Verdict == "":
+		return []string{"no verdict yet"}
+	}
+	return []string{strings.TrimSuffix(st.Fleet.Verdict+": "+st.Fleet.Message, ": ")}
+}
+
+func budgetLines(st *fleet.Status) []string {
+	if st.Budget == nil {
+		return []string{"no cluster-wide limit"}
+	}
+	line := fmt.Sprintf("%s unavailable, of at most %d", fleet.Count(st.Budget.Unavailable, "node"), st.Budget.Max)
+	if len(st.Budget.Waiting) > 0 {
+		line += "; waiting: " + strings.Join(st.Budget.Waiting, ", ")
+	}
+	return []string{line}
+}
+
+func nodeLines(st *fleet.Status) []string {
+	var counts []string
+	for _, v := range fleet.Verdicts {
+		if n := st.Nodes.Verdicts[v]; n > 0 {
+			counts = append(counts, fmt.Sprintf("%d %s", n, v))
+		}
+	}
+	if len(counts) == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("%d of %d take pods; %s", st.Nodes.TakePods, st.Nodes.Total, strings.Join(counts, ", "))}
+}
+
+// ruleLines lists the rules that taint the most nodes first.
+func ruleLines(st *fleet.Status) (lines []string) {
+	for _, r := range slices.SortedStableFunc(slices.Values(st.Rules), func(a, b fleet.Rule) int { return b.Tainted - a.Tainted }) {
+		lines = append(lines, fmt.Sprintf("%s: %s, %d of %s tainted", r.Name, r.State, r.Tainted, fleet.Count(r.Selected, "node")))
+	}
+	return lines
+}
+
+// rolloutLines lists the rollouts that are not complete first.
+func rolloutLines(st *fleet.Status) []string {
+	var open, done []string
+	for i := range st.Rollouts {
+		r := &st.Rollouts[i]
+		if line := strings.TrimPrefix(r.Headline(), "NodeWright "); r.Done {
+			done = append(done, line)
+		} else {
+			open = append(open, line)
+		}
+	}
+	return append(open, done...)
+}

@@ -1,0 +1,117 @@
+package inspect
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/plugin/session"
+)
+
+// rolloutParts are the parts that describe rollouts.
+const rolloutParts = fleet.NodeWrights | fleet.Operations | fleet.Policy | fleet.Components
+
+func newWhy(s *session.Session) *cobra.Command {
+	return &cobra.Command{
+		Use: "why (NODE | nodewright/NAME)", Short: "Explain why a node takes no pods, or what a rollout waits for", GroupID: session.GroupInspect,
+		Long: `Explain why a node takes no pods, or what a rollout waits for.
+
+For a node, it prints the chain from the check to the condition, the rule, the taint, the rollout and what that waits
+for. It ends with the commands that help. It exits with 0 whenever it can answer.`,
+		Example: `  kubectl fettle why gpu-17
+  kubectl fettle why nodewright/gpu-tuning`,
+		Args: cobra.MatchAll(cobra.MinimumNArgs(1), cobra.MaximumNArgs(2)), ValidArgsFunction: session.Positional(completeTargets(s)),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			t, err := parseTarget(strings.Join(args, "/"), target{}) // as in kubectl, KIND NAME means KIND/NAME
+			if err != nil {
+				return err
+			}
+			x, err := explain(cmd.Context(), s, t)
+			if err != nil {
+				return err
+			}
+			return s.Print(x, func() { printExplanation(s, &x) })
+		},
+	}
+}
+
+func explain(ctx context.Context, s *session.Session, t target) (fleet.Explanation, error) {
+	loader, err := s.Loader()
+	if err != nil {
+		return fleet.Explanation{}, err
+	}
+	if !t.nodeWright {
+		o, err := loadNode(ctx, s, loader, "why", t.name)
+		if err != nil {
+			return fleet.Explanation{}, err
+		}
+		warn(ctx, s, o)
+		x, _ := o.WhyNode(t.name, s.Hints())
+		return x, nil
+	}
+	o, err := loader.Load(ctx, rolloutParts|fleet.HostWorks)
+	if err != nil {
+		return fleet.Explanation{}, err
+	}
+	loader.LoadDrains(ctx, o, t.name)
+	x, found := o.WhyNodeWright(t.name, s.Hints())
+	if !found {
+		return x, unknownNodeWright(t.name)
+	}
+	warn(ctx, s, o)
+	return x, nil
+}
+
+// loadNode is Loader.LoadNode with a better error for the name of a NodeWright.
+func loadNode(ctx context.Context, s *session.Session, loader *fleet.Loader, verb, name string) (*fleet.Objects, error) {
+	o, err := loader.LoadNode(ctx, name)
+	if apierrors.IsNotFound(err) {
+		if others, _ := loader.Load(ctx, fleet.NodeWrights); others != nil {
+			if _, found := others.Rollout(name); found {
+				return nil, fmt.Errorf("node %q does not exist; for the NodeWright, run: %s", name, s.Hints().Plugin(verb, "nodewright/"+name))
+			}
+		}
+	}
+	return o, err
+}
+
+func printExplanation(s *session.Session, x *fleet.Explanation) {
+	s.Paint(session.Bold, x.Summary)
+	fmt.Fprintln(s.Out)
+	if len(x.Chain) > 0 {
+		fmt.Fprintln(s.Out)
+	}
+	const indent = "              "
+	for _, link := range x.Chain {
+		fmt.Fprintf(s.Out, "  %-*s", len(indent)-2, link.Kind)
+		title := link.Name
+		switch {
+		case title == "" || title == link.Reason:
+			title = link.Reason
+		case link.Reason != "":
+			title += " (" + link.Reason + ")"
+		}
+		if title != "" {
+			s.Paint(session.Bold, session.OneLine(title))
+			fmt.Fprint(s.Out, ": ")
+		}
+		// The marker keeps a step's output from passing for a link or a command.
+		fmt.Fprintln(s.Out, strings.ReplaceAll(link.Text, "\n", "\n"+indent+"| "))
+	}
+	if len(x.Actions) > 0 {
+		fmt.Fprintln(s.Out, "\nWhat to do:")
+	}
+	for _, a := range x.Actions {
+		if a.Command == "" {
+			fmt.Fprintf(s.Out, "  %s.\n", session.OneLine(a.Purpose))
+			continue
+		}
+		fmt.Fprintf(s.Out, "  %s:\n    ", session.OneLine(a.Purpose))
+		s.Paint(session.Bold, session.OneLine(a.Command))
+		fmt.Fprintln(s.Out)
+	}
+}
