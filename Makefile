@@ -63,12 +63,12 @@ generate: bin/tools/apiref bin/tools/controller-gen bin/tools/decodable bin/tool
 	bin/tools/decodable deploy/chart/files/crds
 	bin/tools/decodable deploy/chart/files/nodewright
 	tools/generate-manifests deploy
-	$(MAKE) --no-print-directory bin/nodeagent bin/controller
+	$(MAKE) --no-print-directory bin/nodeagent bin/controller bin/kubectl-fettle
 	tools/generate-pages deploy docs/reference
 	go test -count=1 -vet=off ./internal/controller/readiness ./internal/controller/rollout/status ./internal/controller/metrics ./internal/plugin/fleet -run PageIs -update
 
 .PHONY: generate-check
-generate-check: bin/nodeagent bin/controller bin/tools/apiref bin/tools/controller-gen bin/tools/decodable bin/tools/helm ## Fail if generated files are out of date.
+generate-check: bin/nodeagent bin/controller bin/kubectl-fettle bin/tools/apiref bin/tools/controller-gen bin/tools/decodable bin/tools/helm ## Fail if generated files are out of date.
 	tools/generate-check
 
 # The linters need cgo to see every package. With -race they reuse what the tests compile.
@@ -101,6 +101,10 @@ bench-controller: controlplane ## Benchmark the controller against a bare loop t
 .PHONY: bench-rollout
 bench-rollout: controlplane ## Benchmark a rollout against a bare loop that makes the same writes. NODES=500 WORK=1s BEAT=10s; BATCHES=true REBOOT=true.
 	@go run ./test/bench/rollout --nodes $(or $(NODES),500) --work $(or $(WORK),1s) --beat $(or $(BEAT),10s) --batches=$(or $(BATCHES),false) --reboot=$(or $(REBOOT),false)
+
+.PHONY: bench-plugin
+bench-plugin: controlplane ## Benchmark the kubectl plugin against kubectl get nodes. NODES=5000 ROUNDS=7.
+	@go run ./test/bench/plugin --nodes $(or $(NODES),5000) --rounds $(or $(ROUNDS),7)
 
 .PHONY: bench-steps
 bench-steps: build ## Measure the overhead of running packages against bare systemd units and tar. Needs root on Debian. STEPS=100 ROUNDS=3 MIB=1024.

@@ -108,10 +108,9 @@ func (o *Objects) leader() string {
 
 // controllerProblem returns a problem if no controller is active. It reports nothing if the Leases may be unreadable.
 func (o *Objects) controllerProblem(hints Hints) *Problem {
-	if o.leader() != "" || o.Leader == nil && (o.valid(o.Watchdog) || len(o.Unread) > 0 || o.Namespace == "") {
-		return nil
-	}
-	if o.valid(o.Watchdog) && !o.valid(o.Leader) { // leader election was turned off
+	unelected := o.valid(o.Watchdog) && !o.valid(o.Leader)
+	unread := o.Leader == nil && (len(o.Unread) > 0 || o.Namespace == "")
+	if o.leader() != "" || unelected || unread {
 		return nil
 	}
 	return &Problem{

@@ -70,10 +70,10 @@ func shared(t *testing.T) *cluster {
 }
 
 // exclusive starts a cluster for a test that depends on the whole fleet. That costs about five CPU seconds.
-func exclusive(t *testing.T) *cluster {
+func exclusive(t *testing.T, controllerFlags ...string) *cluster {
 	t.Helper()
 	tier.Integration(t)
-	c, err := startCluster(t.Context())
+	c, err := startCluster(t.Context(), controllerFlags...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -82,13 +82,13 @@ func exclusive(t *testing.T) *cluster {
 	return c
 }
 
-func startCluster(ctx context.Context) (*cluster, error) {
+func startCluster(ctx context.Context, controllerFlags ...string) (*cluster, error) {
 	plane, err := controlplane.Start(ctx, controlplane.Options{Audit: true})
 	if err != nil {
 		return nil, err
 	}
 	c := &cluster{ControlPlane: plane}
-	if err := c.install(ctx); err != nil {
+	if err := c.install(ctx, controllerFlags); err != nil {
 		c.stop()
 		return nil, err
 	}
@@ -96,7 +96,7 @@ func startCluster(ctx context.Context) (*cluster, error) {
 }
 
 // install applies the manifests without the workloads, and starts the controller.
-func (c *cluster) install(ctx context.Context) error {
+func (c *cluster) install(ctx context.Context, controllerFlags []string) error {
 	root, err := programs.RepoRoot()
 	if err != nil {
 		return err
@@ -127,7 +127,7 @@ func (c *cluster) install(ctx context.Context) error {
 		return err
 	}
 	c.controller, err = process.Start(process.Spec{
-		Command: []string{binary, "--kubeconfig=" + kubeconfig, "--leader-elect", "--metrics-bind-address=0", "--health-probe-bind-address=0"},
+		Command: append([]string{binary, "--kubeconfig=" + kubeconfig, "--leader-elect", "--metrics-bind-address=0", "--health-probe-bind-address=0"}, controllerFlags...),
 		Log:     filepath.Join(c.Dir(), "fettle-controller.log"),
 	})
 	return err

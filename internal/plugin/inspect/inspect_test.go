@@ -1,0 +1,104 @@
+package inspect
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/plugin/session"
+)
+
+func newSession() (*session.Session, *strings.Builder) {
+	out := &strings.Builder{}
+	return session.New(session.DefaultProgram, strings.NewReader(""), out, out), out
+}
+
+func TestPoll(t *testing.T) {
+	unavailable, fatal := apierrors.NewServiceUnavailable("restarting"), errors.New("fatal")
+	for name, test := range map[string]struct {
+		results  []error // the check after the last one reports done
+		want     error
+		warnings int
+	}{
+		"outlasts an outage, and warns once": {[]error{nil, unavailable, unavailable, nil}, nil, 1},
+		"fails at once without a cluster":    {[]error{unavailable}, unavailable, 0},
+		"stops at other errors":              {[]error{nil, fatal}, fatal, 0},
+		"times out":                          {make([]error, 100), errTimeout, 0},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s, out := newSession()
+			err := poll(t.Context(), s, time.Minute, func(context.Context) (done bool, err error) {
+				if len(test.results) == 0 {
+					return true, nil
+				}
+				err, test.results = test.results[0], test.results[1:]
+				return false, err
+			})
+			if !errors.Is(err, test.want) || strings.Count(out.String(), "warning") != test.warnings {
+				t.Errorf("%s: %v, with the output %q", name, err, out)
+			}
+		})
+	}
+}
+
+func TestWaitGivesUpOnlyIfARolloutStaysStuck(t *testing.T) {
+	s, _ := newSession()
+	var timer stuckTimer
+	for _, step := range []struct {
+		second       int64
+		stuck, fails bool
+	}{{1, true, false}, {9, false, false}, {12, true, false}, {21, true, false}, {22, true, true}} {
+		if err := timer.check(s, &fleet.Rollout{Stuck: step.stuck}, time.Unix(step.second, 0)); (err != nil) != step.fails {
+			t.Errorf("second %d: %v", step.second, err)
+		}
+	}
+}
+
+func busyRollout(nodes int) *fleet.Rollout {
+	r := &fleet.Rollout{Name: "a", Status: "in_progress", Observed: true, Total: nodes, Compartments: []fleet.Compartment{{Name: "c", Total: nodes}}}
+	for i := range nodes {
+		r.Nodes = append(r.Nodes, fleet.NodeWork{Node: fmt.Sprint("n", i), Phase: fleet.PhaseWorking, Message: "\x1b[2J"})
+	}
+	return r
+}
+
+func TestWatchPrintsOnlyChangesWithoutATerminal(t *testing.T) {
+	s, out := newSession()
+	view, r := &rolloutView{session: s}, busyRollout(2)
+	_ = view.show(r, time.Time{})
+	out.Reset()
+	r = busyRollout(2)
+	r.Nodes[1].Phase, r.Nodes[1].Message = fleet.PhaseFailed, "a\nb"
+	_ = view.show(r, time.Time{})
+	if want := "Node n1: Failed: a b\n"; out.String() != want {
+		t.Errorf("got %q, want %q", out, want)
+	}
+}
+
+func TestWatchRedrawsWithinTheScreen(t *testing.T) {
+	s, out := newSession()
+	s.Terminal, s.Output = true, session.Wide
+	view := &rolloutView{session: s}
+	_ = view.show(busyRollout(100), time.Time{})
+	drawn := strings.Count(out.String(), "\n")
+	out.Reset()
+	_ = view.show(busyRollout(1), time.Time{})
+	if drawn != s.Height()-1 || !strings.HasPrefix(out.String(), fmt.Sprintf("\x1b[%dA\x1b[J", drawn)) || strings.Contains(out.String(), "\x1b[2J") {
+		t.Errorf("after %d lines: %q", drawn, out)
+	}
+}
+
+func TestStatusOfALargeFleetFitsOneScreen(t *testing.T) {
+	s, out := newSession()
+	printStatus(s, &fleet.Status{Rules: make([]fleet.Rule, 50), Rollouts: make([]fleet.Rollout, 50), Problems: make([]fleet.Problem, 50)})
+	if lines := strings.Count(out.String(), "\n"); lines > 30 || !strings.Contains(out.String(), "and 44 more") {
+		t.Errorf("%d lines:\n%s", lines, out)
+	}
+}
