@@ -17,7 +17,14 @@ import (
 	"k8s.io/klog/v2"
 	ctrllog "sigs.k8s.io/controller-runtime/pkg/log"
 
+	"github.com/fettle-dev/fettle/internal/plugin/bundle"
+	"github.com/fettle-dev/fettle/internal/plugin/compat"
 	"github.com/fettle-dev/fettle/internal/plugin/inspect"
+	"github.com/fettle-dev/fettle/internal/plugin/join"
+	"github.com/fettle-dev/fettle/internal/plugin/lint"
+	"github.com/fettle-dev/fettle/internal/plugin/logs"
+	"github.com/fettle-dev/fettle/internal/plugin/operate"
+	"github.com/fettle-dev/fettle/internal/plugin/plan"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
 	"github.com/fettle-dev/fettle/internal/version"
 )
@@ -26,6 +33,9 @@ import (
 func commands(s *session.Session) []*cobra.Command {
 	return slices.Concat(
 		inspect.Commands(s),
+		operate.Commands(s),
+		compat.Commands(s),
+		[]*cobra.Command{plan.Command(s), lint.Command(s), logs.Command(s), join.Command(s), bundle.Command(s)},
 		[]*cobra.Command{newRollout(s)},
 	)
 }
@@ -36,6 +46,7 @@ func newRollout(s *session.Session) *cobra.Command {
 		Example: "  kubectl fettle rollout status gpu-tuning --watch",
 	}
 	cmd.AddCommand(inspect.RolloutCommands(s)...)
+	cmd.AddCommand(operate.RolloutCommands(s)...)
 	return cmd
 }
 

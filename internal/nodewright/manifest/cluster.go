@@ -17,9 +17,12 @@ import (
 
 // DecodeForCluster decodes a file as an API server with the webhook would. It includes DeploymentPolicies and skips
 // other kinds. The error is a strictyaml.Errors.
-func DecodeForCluster(file string, content []byte) (Content, error) {
+func DecodeForCluster(file string, content []byte) (Content, error) { return DecodeWith(file, content) }
+
+// DecodeWith is like DecodeForCluster, but also reads the given kinds.
+func DecodeWith(file string, content []byte, others ...OtherKind) (Content, error) {
 	d := newDecoder(file)
-	d.cluster = true
+	d.cluster, d.others = true, others
 	return d.decode(content)
 }
 
@@ -101,6 +104,9 @@ func ValidateAll(all []Content) (errs, warnings []string) {
 		for _, p := range c.Policies {
 			once("DeploymentPolicy", p.Name, c.locations[p])
 			policies[p.Name] = true
+		}
+		for _, o := range c.Others {
+			once(o.Kind, o.Name, o.Where)
 		}
 	}
 	for _, c := range all {

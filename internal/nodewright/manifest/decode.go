@@ -29,8 +29,9 @@ func HasExtension(name string) bool {
 // Content is the decoded content of a file.
 type Content struct {
 	Objects []*v1alpha1.NodeWright
-	// Policies is set only by DecodeForCluster.
+	// Policies and Others are set only for a cluster.
 	Policies []*v1alpha1.DeploymentPolicy
+	Others   []Other
 	// Warnings describe the skipped parts of the file, and probable mistakes.
 	Warnings []string
 
@@ -64,6 +65,7 @@ type decoder struct {
 	file string
 	// cluster is true if the file is decoded for a cluster. For unterminated, see DecodeUnterminated.
 	cluster, unterminated bool
+	others                []OtherKind
 	out                   Content
 	// nameLines holds the line on which each NodeWright is named.
 	nameLines map[string]int
@@ -157,7 +159,9 @@ func (d *decoder) object(root *yaml.Node, at string, implied kind) {
 	switch is := kinds[k]; {
 	case is == isNodeWright:
 		d.nodeWright(root, at)
-	case is == isList || is == isPolicyList && d.cluster:
+	case d.otherKind(k) != nil:
+		d.other(root, at, k, d.otherKind(k))
+	case is == isList || is == isPolicyList && d.cluster || d.isOtherList(k):
 		items := strictyaml.Key("items")
 		d.Mapping(root, at, strictyaml.Key("apiVersion"), strictyaml.Key("kind"), strictyaml.Key("metadata"), items)
 		for i, item := range d.Items(items.Node(), prefix(at)+"items") {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/nodewright"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
 )
 
@@ -49,7 +50,7 @@ func gateOpen(nw *v1alpha1.NodeWright, name, version string, host stages.Host) b
 	case !started:
 		return true
 	case r.State == stages.Complete && !r.Running:
-		return stages.IsComplete(stages.Plan{Packages: []stages.Package{planned(plannedPackage(name, nw.Spec.Packages[name], Request{}), nil)}}, host)
+		return stages.IsComplete(stages.Plan{Packages: []stages.Package{nodewright.StagePackage(plannedPackage(name, nw.Spec.Packages[name], Request{}), nil, hash)}}, host)
 	}
 	return r.Failures > 0 && slices.Contains([]stages.Stage{stages.Config, stages.Interrupt, stages.PostInterrupt}, r.Stage)
 }

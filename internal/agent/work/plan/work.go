@@ -30,7 +30,7 @@ func (c *compiler) compileWork(o WorkItem) (runner.Work, error) {
 	sorted := slices.SortedFunc(slices.Values(p.Packages), func(a, b fettlev1alpha1.PlannedPackage) int { return cmp.Compare(a.Name, b.Name) })
 	w.Metadata = metadata(sorted, c.facts, c.o.Agent)
 	for _, pkg := range sorted {
-		w.Plan.Packages = append(w.Plan.Packages, planned(pkg, o.Configs[pkg.Name]))
+		w.Plan.Packages = append(w.Plan.Packages, nodewright.StagePackage(pkg, o.Configs[pkg.Name], hash))
 		runnerPkg, err := c.runnerPackage(w.UID, pkg, o.Configs[pkg.Name])
 		if err != nil {
 			return runner.Work{}, fmt.Errorf("package %s: %w", pkg.Name, err)
@@ -38,44 +38,6 @@ func (c *compiler) compileWork(o WorkItem) (runner.Work, error) {
 		w.Packages[pkg.Name] = runnerPkg
 	}
 	return w, nil
-}
-
-// planned converts a package to the input of the stage machine.
-func planned(pkg fettlev1alpha1.PlannedPackage, config map[string]string) stages.Package {
-	p := pkg.Spec
-	out := stages.Package{
-		Name: pkg.Name, Version: p.Version, DependsOn: map[string]string{}, Config: map[string]string{},
-		ConfigInterrupts: map[string]stages.Disruption{}, Uninstall: pkg.Desired == fettlev1alpha1.DesiredUninstalled,
-		Reopen: reopenKey(pkg),
-	}
-	if pkg.Rerun != nil {
-		out.Rerun = stages.Rerun{ID: pkg.Rerun.ID, Stage: stages.Stage(pkg.Rerun.Stage)}
-	}
-	if p.Interrupt != nil {
-		out.Interrupt = new(disruption(*p.Interrupt))
-	}
-	for on, version := range p.DependsOn {
-		out.DependsOn[on] = string(version)
-	}
-	for key, interrupt := range p.ConfigInterrupts {
-		out.ConfigInterrupts[key] = disruption(interrupt)
-	}
-	for key, value := range config {
-		out.Config[key] = hash(value)
-	}
-	return out
-}
-
-// reopenKey returns a value whose change lets a failed stage run again.
-func reopenKey(p fettlev1alpha1.PlannedPackage) string {
-	if p.Retry == "" {
-		return p.Spec.AgentImageOverride
-	}
-	return p.Spec.AgentImageOverride + " " + p.Retry
-}
-
-func disruption(i v1alpha1.Interrupt) stages.Disruption {
-	return stages.Disruption{Type: stages.DisruptionType(i.Type), Services: i.Services}
 }
 
 // hash returns a short digest for detecting changes of a value.

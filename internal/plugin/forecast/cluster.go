@@ -1,0 +1,84 @@
+package forecast
+
+import (
+	"maps"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/controller/tolerations"
+)
+
+// Cluster is a snapshot of a cluster. A forecast does not modify it.
+type Cluster struct {
+	Nodes       []corev1.Node
+	Hosts       []fettlev1alpha1.Host
+	HostWorks   []fettlev1alpha1.HostWork
+	NodeWrights []nodewrightv1alpha1.NodeWright
+	Policies    []nodewrightv1alpha1.DeploymentPolicy
+	Rules       []readinessv1alpha1.NodeReadinessRule
+	// FleetPolicy is the zero value if there is none.
+	FleetPolicy fettlev1alpha1.FleetPolicy
+
+	// OwnTaints are the runtime-required taints, and Comparison is the controller's setting for tolerations.
+	OwnTaints  []corev1.Taint
+	Comparison tolerations.Comparison
+}
+
+// Change has the objects that would be applied.
+type Change struct {
+	NodeWrights []*nodewrightv1alpha1.NodeWright
+	Policies    []*nodewrightv1alpha1.DeploymentPolicy
+	Rules       []*readinessv1alpha1.NodeReadinessRule
+	// FleetPolicy may be nil.
+	FleetPolicy *fettlev1alpha1.FleetPolicy
+}
+
+// Actions of applying an object.
+const (
+	Create    = "create"
+	Update    = "update"
+	Unchanged = "unchanged"
+)
+
+func actionOf(exists bool, differences []Difference) string {
+	switch {
+	case !exists:
+		return Create
+	case len(differences) > 0:
+		return Update
+	}
+	return Unchanged
+}
+
+// object is a pointer to an API type.
+type object[T any] interface {
+	*T
+	metav1.Object
+}
+
+// byName indexes objects.
+func byName[T any, P object[T]](items []T) map[string]P {
+	all := make(map[string]P, len(items))
+	for i := range items {
+		all[P(&items[i]).GetName()] = &items[i]
+	}
+	return all
+}
+
+// sorted returns the values of a map in the order of their keys.
+func sorted[T any](all map[string]T) []T {
+	values := make([]T, 0, len(all))
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		values = append(values, all[name])
+	}
+	return values
+}
+
+// newUID returns the UID that stands in for an object that does not exist yet.
+func newUID(name string) types.UID { return types.UID("new-" + name) }

@@ -1,0 +1,66 @@
+package forecast
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/Masterminds/semver/v3"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/controller/rollout"
+	"github.com/fettle-dev/fettle/internal/controller/rollout/planner"
+	"github.com/fettle-dev/fettle/internal/nodewright"
+)
+
+// describe returns the parts of a forecast that do not depend on nodes. before is nil for a new NodeWright.
+func describe(before, nw *nodewrightv1alpha1.NodeWright, preview rollout.Preview, planned planner.Rollout) Rollout {
+	r := Rollout{Name: nw.Name, Rejected: planned.Stop, Paused: planned.Paused, Disabled: planned.Disabled, Batches: []Batch{}, drain: preview.Drain()}
+	r.protected, _ = metav1.LabelSelectorAsSelector(&nw.Spec.PodNonInterruptLabels) // an invalid selector is in Rejected
+	if before != nil {
+		r.Changes = DiffNodeWrights(before.Spec, nw.Spec)
+		r.Notes = append(lastingEffects(before, nw), nodewright.UpdateWarnings(before, nw)...)
+	}
+	if nw.DeletionTimestamp != nil {
+		r.Notes = append(r.Notes, "the NodeWright is being deleted, so the only work is to uninstall its packages")
+	}
+	r.Action = actionOf(before != nil, r.Changes)
+	return r
+}
+
+// lastingEffects describes what stays on the hosts although the new spec no longer has it, and what takes effect late.
+func lastingEffects(before, after *nodewrightv1alpha1.NodeWright) (notes []string) {
+	for _, name := range slices.Sorted(maps.Keys(before.Spec.Packages)) {
+		was := before.Spec.Packages[name]
+		is, kept := after.Spec.Packages[name]
+		switch {
+		case was.Uninstall != nil && was.Uninstall.Apply:
+		case !kept:
+			notes = append(notes, fmt.Sprintf("package %s is removed from the spec but not uninstalled: its changes stay on the hosts", name))
+		case lower(is.Version, was.Version):
+			notes = append(notes, fmt.Sprintf("package %s: a lower version does not undo %s. No uninstall step runs. %s is applied over it, "+
+				"so files, packages and settings that only %[2]s wrote stay on the hosts", name, was.Version, is.Version))
+		case is.Version != was.Version:
+		case !maps.Equal(is.ConfigMap, was.ConfigMap):
+			note := fmt.Sprintf("package %s: the config stage runs again, and undoes the previous configMap only if its steps do", name)
+			if before.Status.Status != nodewrightv1alpha1.StatusComplete {
+				note += "; the change may wait until all nodes have finished with the previous one"
+			}
+			notes = append(notes, note)
+		case is.Image != was.Image || is.ContainerSHA != was.ContainerSHA || len(diff(is.Env, was.Env)) > 0:
+			notes = append(notes, fmt.Sprintf("package %s: a change of image, containerSHA or env repeats no completed stage; that needs a new version or a rerun", name))
+		}
+	}
+	if len(diff(before.Spec.NodeSelectors, after.Spec.NodeSelectors)) > 0 {
+		notes = append(notes, "nodes that are no longer selected keep their packages")
+	}
+	return notes
+}
+
+// lower reports whether a and b are valid versions and a is lower than b.
+func lower(a, b string) bool {
+	va, errA := semver.NewVersion(a)
+	vb, errB := semver.NewVersion(b)
+	return errA == nil && errB == nil && va.LessThan(vb)
+}

@@ -1,0 +1,185 @@
+package operate
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/util/validation"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/plugin/session"
+	"github.com/fettle-dev/fettle/internal/strictyaml"
+)
+
+// FieldOwner is the field manager of the plugin's writes.
+const FieldOwner = client.FieldOwner("kubectl-fettle")
+
+// GetNodeWright reads a NodeWright. The name may have kubectl's form KIND/NAME.
+func GetNodeWright(ctx context.Context, s *session.Session, name string) (client.Client, *nodewrightv1alpha1.NodeWright, error) {
+	if kind, rest, found := strings.Cut(name, "/"); found && (strings.HasPrefix(strings.ToLower(kind), "nodewright") || strings.HasPrefix(strings.ToLower(kind), "skyhook")) {
+		name = rest
+	}
+	if len(validation.IsDNS1123Subdomain(name)) > 0 {
+		return nil, nil, session.Usagef("%q is not the name of a NodeWright", name)
+	}
+	c, err := s.Client()
+	if err != nil {
+		return nil, nil, err
+	}
+	nw := &nodewrightv1alpha1.NodeWright{}
+	if err := c.Get(ctx, client.ObjectKey{Name: name}, nw); err != nil {
+		return nil, nil, fmt.Errorf("get NodeWright %s: %w", name, err)
+	}
+	return c, nw, nil
+}
+
+// CheckPackage returns an error unless the NodeWright has the package.
+func CheckPackage(nw *nodewrightv1alpha1.NodeWright, pkg string) error {
+	if _, found := nw.Spec.Packages[pkg]; found {
+		return nil
+	}
+	known := slices.Sorted(maps.Keys(nw.Spec.Packages))
+	return fmt.Errorf("%s (NodeWright %s has: %s)", strictyaml.Unknown("package", pkg, known), nw.Name, strings.Join(known, ", "))
+}
+
+// CompletePackages is a cobra.CompletionFunc for the names of the packages of all NodeWrights.
+func CompletePackages(s *session.Session) cobra.CompletionFunc {
+	return func(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
+		var all nodewrightv1alpha1.NodeWrightList
+		if c, err := s.Client(); err == nil {
+			_ = c.List(cmd.Context(), &all) // a shell cannot show an error
+		}
+		var names []string
+		for i := range all.Items {
+			names = slices.AppendSeq(names, maps.Keys(all.Items[i].Spec.Packages))
+		}
+		slices.Sort(names)
+		return slices.Compact(names), cobra.ShellCompDirectiveNoFileComp
+	}
+}
+
+// Node is the metadata of a Node.
+type Node = metav1.PartialObjectMetadata
+
+// ListNodes returns the metadata of the nodes that match a label selector, sorted by name.
+func ListNodes(ctx context.Context, c client.Client, selector labels.Selector) ([]Node, error) {
+	var list metav1.PartialObjectMetadataList
+	list.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind("NodeList"))
+	if err := c.List(ctx, &list, client.MatchingLabelsSelector{Selector: selector}); err != nil {
+		return nil, fmt.Errorf("list nodes: %w", err)
+	}
+	slices.SortFunc(list.Items, func(a, b Node) int { return strings.Compare(a.Name, b.Name) })
+	return list.Items, nil
+}
+
+// MatchNodes returns the nodes that the patterns name, or all if there are no patterns. A pattern is the name of a node, or else a
+// regular expression for the whole name. Each must match a node.
+func MatchNodes(nodes []Node, patterns []string) ([]Node, error) {
+	if len(patterns) == 0 {
+		return nodes, nil
+	}
+	matched := map[string]bool{}
+	for _, pattern := range patterns {
+		pattern = strings.TrimPrefix(pattern, "node/")
+		if slices.ContainsFunc(nodes, func(n Node) bool { return n.Name == pattern }) {
+			matched[pattern] = true
+			continue
+		}
+		if len(validation.IsDNS1123Subdomain(pattern)) == 0 { // a name: its dots must not match other nodes
+			return nil, apierrors.NewNotFound(corev1.Resource("nodes"), pattern)
+		}
+		if _, err := regexp.Compile(pattern); err != nil {
+			return nil, session.Usagef("%q is neither the name of a node nor a regular expression such as 'gpu-.*': %v", pattern, err)
+		}
+		whole, err := regexp.Compile("^(?:" + pattern + ")$")
+		found := false
+		for i := 0; err == nil && i < len(nodes); i++ {
+			if whole.MatchString(nodes[i].Name) {
+				matched[nodes[i].Name], found = true, true
+			}
+		}
+		if !found {
+			return nil, fmt.Errorf("no node matches %q; it must match the whole name, as in 'gpu-.*'", pattern)
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(nodes), func(n Node) bool { return !matched[n.Name] }), nil
+}
+
+// Selects returns a function that reports whether the NodeWright selects a node.
+func Selects(nw *nodewrightv1alpha1.NodeWright) func(Node) bool {
+	selector, err := metav1.LabelSelectorAsSelector(&nw.Spec.NodeSelectors)
+	return func(n Node) bool {
+		return err == nil && n.DeletionTimestamp == nil && selector.Matches(labels.Set(n.Labels))
+	}
+}
+
+// SelectedNodes returns the nodes of a NodeWright that match the patterns. It rejects a node that is named but not selected.
+func SelectedNodes(ctx context.Context, c client.Client, nw *nodewrightv1alpha1.NodeWright, patterns []string) ([]Node, error) {
+	nodes, err := ListNodes(ctx, c, labels.Everything())
+	if err == nil {
+		nodes, err = MatchNodes(nodes, patterns)
+	}
+	if err != nil {
+		return nil, err
+	}
+	selects := Selects(nw)
+	var selected []Node
+	for _, n := range nodes {
+		switch {
+		case selects(n):
+			selected = append(selected, n)
+		case slices.Contains(patterns, n.Name):
+			return nil, fmt.Errorf("NodeWright %s does not select node %s; compare its nodeSelectors with the node's labels", nw.Name, n.Name)
+		}
+	}
+	if len(selected) == 0 && len(patterns) > 0 {
+		return nil, fmt.Errorf("NodeWright %s selects no node that matches %s; compare its nodeSelectors with the nodes' labels", nw.Name, strings.Join(patterns, " "))
+	}
+	return selected, nil
+}
+
+// Names returns the names of nodes.
+func Names(nodes []Node) []string {
+	names := make([]string, len(nodes))
+	for i := range nodes {
+		names[i] = nodes[i].Name
+	}
+	return names
+}
+
+// DescribeNodes returns "node a", or the number of nodes and the first names.
+func DescribeNodes(names []string) string {
+	if len(names) == 1 {
+		return "node " + names[0]
+	}
+	return fmt.Sprintf("%s (%s)", fleet.Count(len(names), "node"), session.Some(names, 5))
+}
+
+// IsHalted reports whether a compartment of the NodeWright starts no further batch.
+func IsHalted(nw *nodewrightv1alpha1.NodeWright) bool {
+	for _, c := range nw.Status.CompartmentStatuses {
+		if c.BatchState != nil && c.BatchState.ShouldStop {
+			return true
+		}
+	}
+	return false
+}
+
+// NodeWrightFlag registers --nodewright, and --skyhook as its earlier name.
+func NodeWrightFlag(s *session.Session, cmd *cobra.Command, name *string, usage string) {
+	cmd.Flags().StringVar(name, "nodewright", "", usage)
+	cmd.Flags().StringVar(name, "skyhook", "", "Alias of --nodewright")
+	cmd.Flags().Lookup("skyhook").Hidden = true
+	_ = cmd.RegisterFlagCompletionFunc("nodewright", s.CompleteNodeWrights) // the flag exists
+}

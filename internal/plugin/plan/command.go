@@ -1,0 +1,116 @@
+// Package plan provides the command plan: it reads the cluster, runs package forecast, and prints the result.
+package plan
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/fettle-dev/fettle/internal/cli"
+	"github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/plugin/forecast"
+	"github.com/fettle-dev/fettle/internal/plugin/lint"
+	"github.com/fettle-dev/fettle/internal/plugin/session"
+)
+
+// Plan is the effect of a change.
+type Plan struct {
+	NodeWrights []forecast.Rollout `json:"nodeWrights"`
+	Rules       []forecast.Rule    `json:"rules"`
+}
+
+// Command returns the command plan.
+func Command(s *session.Session) *cobra.Command {
+	var files cli.Files
+	cmd := &cobra.Command{
+		Use: "plan -f FILE", Short: "Show what applying manifests would do to the nodes", GroupID: session.GroupOperate,
+		Long: `Show what applying NodeWrights, DeploymentPolicies, NodeReadinessRules or the FleetPolicy would do: which nodes
+start in which batches, with which stages, interrupts and drains, and which nodes a rule taints. It changes nothing.
+
+The plan comes from the controller's planner and assumes that every node succeeds. -o wide lists every batch and node.
+
+The exit code is 1 if a file is invalid or the controller would reject the change.`,
+		Example: `  kubectl fettle plan -f gpu-tuning.yaml
+  kubectl fettle plan -f manifests/ -o wide
+  helm template ./rules | kubectl fettle plan -f - -o json`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			change, err := readChange(cmd.Context(), s, files, args)
+			if err != nil {
+				return err
+			}
+			p, err := Make(cmd.Context(), s, change)
+			if err != nil {
+				return err
+			}
+			if err := s.Print(p, func() { p.Print(s) }); err != nil {
+				return err
+			}
+			return p.Rejection()
+		},
+	}
+	files.AddFlags(cmd.Flags())
+	return cmd
+}
+
+func readChange(ctx context.Context, s *session.Session, files cli.Files, args []string) (forecast.Change, error) {
+	r, err := lint.Read(ctx, s, files, args)
+	if err != nil {
+		return forecast.Change{}, err
+	}
+	for _, problem := range r.Errors {
+		fmt.Fprintln(s.ErrOut, problem)
+	}
+	for _, warning := range r.Warnings {
+		s.Warnf("%s", warning)
+	}
+	switch {
+	case len(r.Errors) > 0:
+		return forecast.Change{}, fmt.Errorf("the files have %s; correct them and plan again", fleet.Count(len(r.Errors), "error"))
+	case r.Objects() == 0:
+		return forecast.Change{}, errors.New("there is nothing to plan; check the files in -f")
+	}
+	return forecast.Change{NodeWrights: r.NodeWrights, Policies: r.Policies, Rules: r.Rules, FleetPolicy: r.FleetPolicy}, nil
+}
+
+// Make reads the cluster and returns the effect of a change.
+func Make(ctx context.Context, s *session.Session, change forecast.Change) (Plan, error) {
+	rollouts := len(change.NodeWrights)+len(change.Policies) > 0 || change.FleetPolicy != nil
+	cluster, hintPrefixes, err := load(ctx, s, rollouts, len(change.Rules) > 0)
+	if err != nil {
+		return Plan{}, err
+	}
+	p := Plan{NodeWrights: []forecast.Rollout{}, Rules: []forecast.Rule{}}
+	if rollouts {
+		found, err := forecast.Rollouts(ctx, cluster, change, time.Now())
+		if err != nil {
+			return Plan{}, err
+		}
+		p.NodeWrights = append(p.NodeWrights, found...)
+		if err := addPods(ctx, s, forecast.NewDrains(p.NodeWrights)); err != nil {
+			s.Warnf("the plan does not show which pods are evicted: %s", s.Explain(ctx, err))
+		}
+	}
+	if len(change.Rules) > 0 {
+		watching, stop := context.WithCancel(ctx)
+		defer stop()
+		objects, err := watchObjects(watching, s, cluster, change.Rules, hintPrefixes)
+		if err != nil {
+			return Plan{}, err
+		}
+		p.Rules = forecast.Rules(cluster, change, objects, time.Now())
+	}
+	return p, ctx.Err()
+}
+
+// Rejection returns an error if the controller would not roll out one of the NodeWrights.
+func (p Plan) Rejection() error {
+	for _, r := range p.NodeWrights {
+		if r.Rejected != "" {
+			return fmt.Errorf("NodeWright %s would not roll out: %s", r.Name, r.Rejected)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,179 @@
+package plan
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/go-logr/logr"
+	"github.com/spf13/pflag"
+	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/fields"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/wait"
+	"k8s.io/client-go/kubernetes"
+	"k8s.io/client-go/rest"
+	"k8s.io/client-go/tools/pager"
+
+	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/controller/readiness/gates"
+	"github.com/fettle-dev/fettle/internal/controller/readiness/objectstatus"
+	"github.com/fettle-dev/fettle/internal/controller/rollout/nodemeta"
+	"github.com/fettle-dev/fettle/internal/controller/tolerations"
+	"github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/plugin/forecast"
+	"github.com/fettle-dev/fettle/internal/plugin/session"
+)
+
+// load reads what the forecasts of rollouts and of rules need. hintPrefixes is the controller's --status-hint-prefixes.
+func load(ctx context.Context, s *session.Session, rollouts, rules bool) (_ *forecast.Cluster, hintPrefixes []string, _ error) {
+	loader, err := s.Loader()
+	if err != nil {
+		return nil, nil, err
+	}
+	parts := fleet.Nodes | fleet.Components
+	if rollouts {
+		parts |= fleet.Hosts | fleet.HostWorks | fleet.NodeWrights | fleet.Policy
+	}
+	if rules {
+		parts |= fleet.Rules
+	}
+	o, err := loader.Load(ctx, parts)
+	if err != nil {
+		return nil, nil, err
+	}
+	c := &forecast.Cluster{Nodes: o.Nodes, Hosts: o.Hosts, HostWorks: o.HostWorks, NodeWrights: o.NodeWrights, Rules: o.Rules}
+	if o.Policy != nil {
+		c.FleetPolicy = *o.Policy
+	}
+	if rollouts {
+		api, err := s.Client()
+		if err != nil {
+			return nil, nil, err
+		}
+		var policies nodewrightv1alpha1.DeploymentPolicyList
+		if err := api.List(ctx, &policies); err != nil {
+			return nil, nil, fmt.Errorf("list DeploymentPolicies: %w", err)
+		}
+		c.Policies = policies.Items
+	}
+	return c, readControllerFlags(o, c), nil
+}
+
+// readControllerFlags copies the controller's flags that affect decisions to c. If its Deployment is unreadable, the defaults
+// apply.
+func readControllerFlags(o *fleet.Objects, c *forecast.Cluster) (hintPrefixes []string) {
+	flags := pflag.NewFlagSet("controller", pflag.ContinueOnError)
+	flags.SetOutput(io.Discard)
+	flags.ParseErrorsAllowlist.UnknownFlags = true
+	runtimeTaint := flags.String("runtime-required-taint", nodemeta.DefaultRuntimeTaint, "")
+	comparison := flags.Bool("toleration-comparison", false, "")
+	flags.StringSliceVar(&hintPrefixes, "status-hint-prefixes", []string{objectstatus.DefaultAnnotationPrefix}, "")
+	if len(o.Deployments) > 0 {
+		_ = flags.Parse(o.Deployments[0].Spec.Template.Spec.Containers[0].Args) // the controller does not start with invalid flags
+	}
+	taint, _ := nodemeta.ParseTaint(*runtimeTaint)
+	c.OwnTaints, c.Comparison = nodemeta.Settings{Runtime: taint}.Own(), tolerations.Comparison(*comparison)
+	return hintPrefixes
+}
+
+// fewNodes is the number of nodes up to which one request per node is cheaper than a list of all pods.
+const fewNodes = 25
+
+// addPods adds the pods of the drained nodes to the forecasts.
+func addPods(ctx context.Context, s *session.Session, drains *forecast.Drains) error {
+	nodes := drains.Nodes()
+	if len(nodes) == 0 {
+		return nil
+	}
+	kube, err := s.Kube()
+	if err != nil {
+		return err
+	}
+	budgets, err := listBudgets(ctx, kube)
+	if err != nil {
+		return err
+	}
+	selectors := []fields.Selector{fields.OneTermNotEqualSelector("spec.nodeName", "")}
+	if len(nodes) <= fewNodes {
+		selectors = nil
+		for _, name := range nodes {
+			selectors = append(selectors, fields.OneTermEqualSelector("spec.nodeName", name))
+		}
+	}
+	pods := pager.New(func(ctx context.Context, o metav1.ListOptions) (runtime.Object, error) {
+		return kube.CoreV1().Pods("").List(ctx, o)
+	})
+	for _, selector := range selectors {
+		if err := pods.EachListItem(ctx, metav1.ListOptions{FieldSelector: selector.String()}, func(item runtime.Object) error {
+			pod := item.(*corev1.Pod)
+			drains.Add(pod, budgets[pod.Namespace])
+			return nil
+		}); err != nil {
+			return fmt.Errorf("list pods: %w", err)
+		}
+	}
+	drains.Finish()
+	return nil
+}
+
+// listBudgets returns the PodDisruptionBudgets by namespace.
+func listBudgets(ctx context.Context, kube kubernetes.Interface) (map[string][]policyv1.PodDisruptionBudget, error) {
+	all, err := kube.PolicyV1().PodDisruptionBudgets("").List(ctx, metav1.ListOptions{})
+	if err != nil {
+		return nil, fmt.Errorf("list PodDisruptionBudgets: %w", err)
+	}
+	byNamespace := map[string][]policyv1.PodDisruptionBudget{}
+	for _, b := range all.Items {
+		byNamespace[b.Namespace] = append(byNamespace[b.Namespace], b)
+	}
+	return byNamespace, nil
+}
+
+// objectsTimeout limits the wait for the objects that rules require. Those that are still unread then have no verdict.
+const objectsTimeout = 30 * time.Second
+
+// watchObjects reads the objects that the rules require, as the controller does, until ctx ends.
+func watchObjects(ctx context.Context, s *session.Session, c *forecast.Cluster, rules []*readinessv1alpha1.NodeReadinessRule, hintPrefixes []string) (forecast.ObjectVerdict, error) {
+	config, err := s.RESTConfig()
+	if err != nil {
+		return nil, err
+	}
+	httpClient, err := rest.HTTPClientFor(config)
+	if err != nil {
+		return nil, fmt.Errorf("use the kubeconfig: %w", err)
+	}
+	watched, err := gates.New(ctx, gates.Options{
+		Config: config, HTTPClient: httpClient, Analyzer: objectstatus.KStatus{AnnotationPrefixes: hintPrefixes}, Comparison: c.Comparison,
+		NodeChanged: func(string) {}, RulesChanged: func([]types.UID) {}, MessageChanged: func() {}, Log: logr.Discard(),
+	})
+	if err != nil {
+		return nil, err
+	}
+	var all readinessv1alpha1.NodeReadinessRule
+	for _, rule := range rules {
+		all.Spec.Objects = append(all.Spec.Objects, rule.Spec.Objects...)
+	}
+	watched.Require([]readinessv1alpha1.NodeReadinessRule{all})
+	_ = wait.PollUntilContextTimeout(ctx, 20*time.Millisecond, objectsTimeout, true, func(context.Context) (bool, error) {
+		for _, required := range all.Spec.Objects {
+			if ready, _ := watched.Verdict(&corev1.Node{}, required); ready == "" {
+				return false, nil
+			}
+		}
+		return true, nil
+	})
+	return func(node *corev1.Node, required readinessv1alpha1.ObjectRequirement) (corev1.ConditionStatus, string) {
+		ready, message := watched.Verdict(node, required)
+		if ready == corev1.ConditionUnknown && strings.Contains(message, " is forbidden: ") { // the controller has other permissions
+			return "", message
+		}
+		return ready, message
+	}, nil
+}
