@@ -110,8 +110,8 @@ func TestRenamedNode(t *testing.T) {
 // reportsNodeMismatch checks that the journal, `nodeagent status` and the status file all name both nodes and the fix.
 func reportsNodeMismatch(n *stack.Node, bound, configured string) func(context.Context) error {
 	fault := fmt.Sprintf("the agent's token is bound to node %s but the agent runs as node %s, so the API server rejects its writes; "+
-		"correct nodeName and restart the agent, or provide a new token: kubectl create token nodeagent --namespace=fettle-system "+
-		"--bound-object-kind=Node --bound-object-name=%s --duration=24h", bound, configured, configured)
+		"correct nodeName and restart the agent, or provide a new token: kubectl fettle join %[2]s, or kubectl create token nodeagent --namespace=fettle-system "+
+		"--bound-object-kind=Node --bound-object-name=%[2]s --duration=24h", bound, configured)
 	return stack.All(journalContains(n.Machine, fault), statusContains(n, fault), func(ctx context.Context) error {
 		file, err := n.Machine.ReadFile(ctx, "/run/fettle/status.json")
 		if err == nil && !strings.Contains(file, fault) {

@@ -102,6 +102,6 @@ func numericDate(seconds float64) time.Time {
 
 // replacementHint returns instructions for creating a new token for this holder.
 func (h Holder) replacementHint() string {
-	return fmt.Sprintf("provide a new token: kubectl create token %s --namespace=%s --bound-object-kind=Node --bound-object-name=%s --duration=24h",
+	return fmt.Sprintf("provide a new token: kubectl fettle join %[3]s, or kubectl create token %[1]s --namespace=%[2]s --bound-object-kind=Node --bound-object-name=%[3]s --duration=24h",
 		h.ServiceAccount, h.Namespace, h.Node)
 }

@@ -64,7 +64,7 @@ func (w *Worker) requireStandalone() error {
 		return reject(http.StatusConflict, "host work is not running: %s", off.message)
 	}
 	if w.o.Joined {
-		return reject(http.StatusConflict, "the cluster manages the work on this host; create an Operation there instead")
+		return reject(http.StatusConflict, "the cluster manages the work on this host; use kubectl fettle retry or kubectl fettle package rerun, which create an Operation there")
 	}
 	return nil
 }

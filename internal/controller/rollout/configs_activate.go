@@ -63,8 +63,8 @@ func (p *pass) deferralReason(w *compiledNodeWright, pkg string, rows []nodeRow)
 		unseen := rows[i].entry.compiled == nil // true for all nodes after a leader change
 		started = started || found || unseen || rows[i].entry.acknowledged && rows[i].entry.observed.Phase != "Complete"
 		if found && current.State == "erroring" {
-			hint = fmt.Sprintf("; stage %s failed on node %s: to retry it with the new configMap, create an Operation with action: Retry, package: %s and currentConfig: true",
-				current.Stage, rows[i].node.Name, pkg)
+			hint = fmt.Sprintf("; stage %s failed on node %s: to retry it with the new configMap, run kubectl fettle retry %s --package %s --current-config (an Operation with currentConfig: true)",
+				current.Stage, rows[i].node.Name, w.object.Name, pkg)
 		}
 		switch {
 		case found && (current.Stage == "uninstall" || current.Stage == "uninstall-interrupt"):

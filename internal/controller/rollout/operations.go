@@ -104,7 +104,7 @@ func (p *pass) processOperation(ctx context.Context, op *fettlev1alpha1.Operatio
 	}
 	message := fmt.Sprintf("delivered to %d of %d nodes; any others have nothing to repeat", delivered, len(nodes))
 	if deferred {
-		message += "; the new configMap is deferred and was not used: to use it, create the Operation again with currentConfig: true"
+		message += "; the new configMap is deferred and was not used: to use it, repeat the request with --current-config (currentConfig: true)"
 	}
 	return true, p.finishOperation(ctx, op, fettlev1alpha1.OperationDone, message)
 }

@@ -53,8 +53,8 @@ var Reasons = reasons.Table{
 	{Name: PullingImage, Severity: reasons.Info, Description: "the agent pulls and validates an image before the node is drained", Action: "wait"},
 	{Name: PackageInvalid, Severity: reasons.Fatal, Description: "the image is not a valid package, or its configMap lacks a file, so the node is not drained", Action: "correct the image or the NodeWright as described in the message"},
 	{Name: RebootInhibited, Severity: reasons.Degraded, Description: "another program blocks shutdowns; the message names it", Action: "wait for that program, or stop it"},
-	{Name: LimitExceeded, Severity: reasons.Fatal, Description: "an interrupt failed and has no retries left", Action: "fix the cause, then retry with an Operation"},
-	{Name: PackageFailed, Severity: reasons.Fatal, Description: "a stage of a package failed permanently", Action: "see the message of the package, fix the cause, then retry with an Operation"},
+	{Name: LimitExceeded, Severity: reasons.Fatal, Description: "an interrupt failed and has no retries left", Action: "fix the cause, then run kubectl fettle retry"},
+	{Name: PackageFailed, Severity: reasons.Fatal, Description: "a stage of a package failed permanently", Action: "see the message of the package, fix the cause, then run kubectl fettle retry"},
 }
 
 // Compile returns the plan of a host in a cluster. progress is keyed by NodeWright name.

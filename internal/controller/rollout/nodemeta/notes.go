@@ -19,7 +19,7 @@ var (
 	noteUncordoned = Note{corev1.EventTypeWarning, "Uncordoned", "Cordon", "the node was uncordoned during a rollout and has been cordoned again; to stop the rollout, pause its NodeWright"}
 	noteKept       = Note{corev1.EventTypeNormal, "CordonKept", "Cordon", "the node is ready for workloads but stays cordoned because of runtimeRequiredCordonAfter; uncordon it to schedule pods"}
 	noteWithheld   = Note{corev1.EventTypeWarning, "TaintKept", "Taint", "a required NodeWright was deleted while the node had the runtime-required taint, so the taint stays; remove it, or apply a required NodeWright"}
-	noteEdited     = Note{corev1.EventTypeWarning, "MirrorEdited", "RewriteMirror", "edits to the node's read-only rollout status were reverted; to repeat work, create an Operation (Rerun, Retry or Reset). NodeWright: "}
+	noteEdited     = Note{corev1.EventTypeWarning, "MirrorEdited", "RewriteMirror", "edits to the node's read-only rollout status were reverted; to repeat work, use kubectl fettle retry, package rerun or node reset. NodeWright: "}
 )
 
 // Notes lists all event templates. They are documented in docs/reference/nodes.md.

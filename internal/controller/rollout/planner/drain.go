@@ -81,11 +81,11 @@ func (n *nodeView) drainExpiredUnchecked() bool {
 // drainTimeoutMessage explains a failed drain. resetHint is the advice for a node that keeps its admission.
 const (
 	drainTimeoutMessage = "pods did not leave within drainConfig.timeout; "
-	resetHint           = "raise it, or create an Operation with action Reset"
+	resetHint           = "raise it, or start the drain again with kubectl fettle retry"
 )
 
 // abortedMessage is the message for a node that was released after a timeout.
-const abortedMessage = "pods did not leave in time and the node was released; when they can leave, create an Operation with action Retry"
+const abortedMessage = "pods did not leave in time and the node was released; when they can leave, use kubectl fettle retry"
 
 // drainReason returns the reason that a drain has not finished.
 func drainReason(d *DrainProgress) string {

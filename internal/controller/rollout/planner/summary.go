@@ -118,7 +118,7 @@ var waitMessages = map[Reason]string{
 	TaintNotTolerable:   "the NodeWright does not tolerate the taint:",
 	NoAgent:             "the node is skipped because no agent reports from it",
 	HostWorkUnavailable: "the node is skipped because its agent cannot run packages:",
-	Halted:              "the rollout is halted because too many batches failed; to resume, create an Operation with action ResetBatches",
+	Halted:              "the rollout is halted because too many batches failed; to resume, use kubectl fettle retry",
 	Earlier:             "an earlier NodeWright is not complete:",
 	FleetStopped:        "disruption is stopped cluster-wide:",
 	GateClosed:          "the health gate is closed:",

@@ -136,7 +136,7 @@ var Conditions = []Condition{
 		{Name: planner.MultipleCauses, Severity: reasons.Degraded, Description: "several of these reasons apply, on different nodes", Action: "see the message"},
 	}},
 	{Type: ConfigHeld, Description: "a change to a configMap is not applied yet", Reasons: reasons.Table{
-		{Name: NodesNotFinished, Severity: reasons.Info, Description: "every node must first finish with the active configMap, unless a node fails with it at stage config or later, or at the health gate", Action: "wait; if the package fails at apply or upgrade, create a Retry Operation with currentConfig: true"},
+		{Name: NodesNotFinished, Severity: reasons.Info, Description: "every node must first finish with the active configMap, unless a node fails with it at stage config or later, or at the health gate", Action: "wait; if the package fails at apply or upgrade, run `kubectl fettle retry NAME --current-config`"},
 		{Name: Paused, Severity: reasons.Info, Description: "the NodeWright is paused", Action: "remove the annotation"},
 		{Name: BeingUninstalled, Severity: reasons.Info, Description: "the package is being uninstalled", Action: "wait, or revert the uninstall"},
 		{Name: ConfigNotWritten, Severity: reasons.Fatal, Description: "the change is due, but the ConfigMap of the package cannot be written", Action: configWriteAdvice},
