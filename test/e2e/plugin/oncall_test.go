@@ -288,7 +288,10 @@ spec: {nodeName: oncall-silent-00000, serviceAccountName: nodeagent, termination
 	if pods, err := c.Kube.CoreV1().Pods(fettlev1alpha1.InstallNamespace).List(t.Context(), metav1.ListOptions{}); err != nil || len(pods.Items) > 0 {
 		t.Fatalf("the agent's pod was not deleted: %v", err)
 	}
-	f.Revive(0) // the DaemonSet's next pod
+	f.Revive(0) // the DaemonSet's next pod starts and reports
+	if err := f.SetCondition(t.Context(), 0, fleet.Condition{Type: fettlev1alpha1.ConditionHealthy, Status: corev1.ConditionTrue}); err != nil {
+		t.Fatal(err)
+	}
 	c.follow(t, why, "kubectl fettle wait")
 	contains(t, c.must(t, "status", "--wait"), "Normal", "3 of 3 take pods")
 }
