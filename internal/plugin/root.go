@@ -26,6 +26,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/plugin/operate"
 	"github.com/fettle-dev/fettle/internal/plugin/plan"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
+	"github.com/fettle-dev/fettle/internal/plugin/ui"
 	"github.com/fettle-dev/fettle/internal/version"
 )
 
@@ -36,7 +37,7 @@ func commands(s *session.Session) []*cobra.Command {
 		operate.Commands(s),
 		compat.Commands(s),
 		[]*cobra.Command{plan.Command(s), lint.Command(s), logs.Command(s), join.Command(s), bundle.Command(s)},
-		[]*cobra.Command{newRollout(s)},
+		[]*cobra.Command{ui.Command(s), newRollout(s)},
 	)
 }
 

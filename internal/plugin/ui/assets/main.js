@@ -1,0 +1,192 @@
+// Connects the streams, the address bar and the controls to the parts of the page.
+
+import { byID, h, render, visible } from './dom.js';
+import { applyCells, onlyShown, setFilter, setOpened, startMap } from './map.js';
+import { drawNode } from './node.js';
+import { drawOverview } from './panels.js';
+import { follow } from './stream.js';
+
+// The fragment of the address has the view, so a reload keeps it.
+const view = { group: null, node: '', text: '', state: '' };
+
+let overview = null;
+let details = null;
+let failure = '';
+let stopFleet = () => {};
+let stopNode = () => {};
+let opener = null;
+
+// The token is kept in storage, not in a cookie, because browsers send cookies to every port of a host. Storage can be
+// disabled, and then a reload needs the link again.
+const memory = new Map();
+function stored(key, value) {
+  if (value) memory.set(key, value);
+  try {
+    if (value) localStorage.setItem(key, value);
+    return memory.get(key) ?? localStorage.getItem(key);
+  } catch {
+    return memory.get(key);
+  }
+}
+
+function readAddress() {
+  const given = new URLSearchParams(location.hash.slice(1));
+  stored('token', given.get('token'));
+  Object.assign(view, { group: given.get('group'), node: given.get('node') ?? '', text: given.get('text') ?? '', state: given.get('state') ?? '' });
+  applyFilter({});
+  connect();
+}
+
+function writeAddress() {
+  const fragment = new URLSearchParams(Object.entries(view).filter(([key, value]) => value || (key === 'group' && value === '')));
+  history.replaceState(null, '', fragment.size ? `#${fragment}` : location.pathname);
+}
+
+// connect opens the streams. A hidden tab has none, because a browser allows only six connections to one server.
+function connect() {
+  followFleet();
+  followNode();
+}
+
+function followFleet() {
+  stopFleet();
+  if (document.hidden) return;
+  const query = view.group === null ? '' : `?${new URLSearchParams({ group: view.group })}`;
+  stopFleet = follow(`api/fleet${query}`, stored('token'), (update) => {
+    failure = '';
+    if (update.overview) {
+      overview = update.overview;
+      document.querySelector('main').hidden = false;
+      drawOverview(overview);
+      drawGroups();
+    }
+    applyCells(update);
+    drawStatus();
+  }, (cause) => {
+    failure = cause;
+    drawStatus();
+  });
+}
+
+function followNode() {
+  stopNode();
+  if (details?.name !== view.node) details = null;
+  byID('node').hidden = !view.node;
+  byID('panels').hidden = Boolean(view.node);
+  setOpened(view.node);
+  if (!view.node) return;
+  drawNode(view.node, details);
+  if (document.hidden) return;
+  stopNode = follow(`api/node?${new URLSearchParams({ name: view.node })}`, stored('token'), (update) => {
+    details = update;
+    drawNode(view.node, details);
+  }, () => {}); // the fleet stream reports the same failure
+}
+
+function drawStatus() {
+  let [state, notice] = ['Live', ''];
+  if (failure === 'unauthorized') [state, notice] = ['Locked', 'To see the cluster, open the whole link that the command printed. Each run has a new one.'];
+  else if (failure) [state, notice] = ['Disconnected', 'The command that serves this page does not respond. What you see is out of date.'];
+  else if (overview.stale) [state, notice] = ['Out of date', `What you see is out of date: ${overview.stale}`];
+  render(byID('connection'), state);
+  render(byID('notices'), notice && h('p', { class: 'notice' }, notice));
+  document.body.classList.toggle('live', !notice);
+  if (!overview) return;
+  render(byID('cluster'), overview.cluster);
+  const problems = (overview.problems?.length ?? 0) + (overview.moreProblems ?? 0);
+  document.title = visible(`${problems ? `(${problems}) ` : ''}Fettle: ${overview.cluster}`);
+}
+
+function drawGroups() {
+  const select = byID('group');
+  const chosen = view.group ?? overview.group;
+  render(select, [...new Set(['', ...overview.labels, chosen])].map((label) => h('option', { value: label, 'data-key': label }, label || 'nothing')));
+  select.value = chosen;
+}
+
+function applyFilter(change) {
+  Object.assign(view, change);
+  byID('search').value = view.text;
+  setFilter({ text: view.text, state: view.state });
+  writeAddress();
+}
+
+function openNode(name) {
+  if (!byID('node').contains(document.activeElement)) opener = document.activeElement;
+  view.node = name;
+  writeAddress();
+  followNode();
+  byID('node').scrollTop = 0;
+  byID('node').focus();
+}
+
+function closeNode() {
+  view.node = '';
+  writeAddress();
+  followNode();
+  (opener?.isConnected && opener !== document.body ? opener : byID('map')).focus();
+}
+
+let toastTimer;
+async function copy(code) {
+  let result = 'Copied';
+  try {
+    await navigator.clipboard.writeText(code.textContent);
+  } catch {
+    getSelection().selectAllChildren(code);
+    result = 'The browser does not allow copying. The command is selected.';
+  }
+  render(byID('toast'), result);
+  clearTimeout(toastTimer);
+  toastTimer = setTimeout(() => render(byID('toast')), 2500);
+}
+
+const themes = ['system', 'light', 'dark'];
+function setTheme(theme) {
+  document.documentElement.dataset.theme = stored('theme', theme) ?? themes[0];
+  render(byID('theme'), `Theme: ${document.documentElement.dataset.theme}`);
+}
+
+document.addEventListener('click', ({ target }) => {
+  const button = target.closest('button');
+  if (!button) return;
+  const data = button.dataset;
+  if (button.id === 'theme') setTheme(themes[(themes.indexOf(document.documentElement.dataset.theme) + 1) % themes.length]);
+  else if ('copy' in data) copy(button.previousSibling);
+  else if ('close' in data) closeNode();
+  else if (data.node) openNode(data.node);
+  else if (data.state) applyFilter({ state: view.state === data.state ? '' : data.state });
+  else if (data.verdict) {
+    applyFilter({ state: data.verdict, text: data.reason ?? '' });
+    byID('map').focus();
+  }
+});
+
+document.addEventListener('keydown', (event) => {
+  if (event.ctrlKey || event.metaKey) return;
+  const typing = event.target === byID('search');
+  if (event.key === '/' && !typing) byID('search').select();
+  else if (event.key === 'Escape' && view.node && !typing) closeNode();
+  else if (event.key === 'Escape') applyFilter({ text: '', state: '' });
+  else if (event.key === 'Enter' && typing && onlyShown()) openNode(onlyShown());
+  else if (event.key === 'Enter' && typing) byID('map').focus();
+  else return;
+  if (event.key === '/') byID('search').focus();
+  event.preventDefault();
+});
+
+byID('search').addEventListener('input', ({ target }) => applyFilter({ text: target.value }));
+byID('group').addEventListener('change', ({ target }) => {
+  view.group = target.value;
+  writeAddress();
+  followFleet();
+});
+document.addEventListener('visibilitychange', connect);
+addEventListener('hashchange', readAddress);
+
+// Ages change without an update.
+setInterval(() => view.node && drawNode(view.node, details), 20000);
+
+setTheme();
+startMap(openNode);
+readAddress();

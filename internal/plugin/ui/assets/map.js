@@ -1,0 +1,205 @@
+// The heat map: one cell per node, in groups. It is a single tab stop, with a cursor that the keys move.
+
+import { arrange, byID, h, render, visible } from './dom.js';
+import { count, mark, verdicts } from './parts.js';
+
+const map = byID('map');
+const collator = new Intl.Collator('en', { numeric: true });
+
+// Up to this many cells are large enough to show their names.
+const maxNamed = 96;
+
+// The legend filters by a verdict, or by this.
+const noPods = 'NoPods';
+
+const cells = new Map(); // by node name: what the plugin sent, and the element
+const cellOf = new WeakMap(); // by element
+const groups = new Map(); // by label value
+let sorted = []; // all cells, by group and name
+let shown = []; // those that match the filter
+let cursor = null;
+let opened = '';
+let filter = { text: '', state: '' };
+let lastID = 0;
+
+const isProblem = (cell) => verdicts[cell.verdict].problem;
+const hasState = (cell, state) => (state === noPods ? cell.noPods : cell.verdict === state);
+
+// applyCells applies one message of the fleet stream.
+export function applyCells({ reset, cells: changed = [], removed = [] }) {
+  if (reset) {
+    const present = new Set(changed.map((cell) => cell.name));
+    removed = [...cells.keys()].filter((name) => !present.has(name));
+  } else if (changed.length + removed.length === 0) {
+    return;
+  }
+  let moved = removed.length > 0;
+  for (const name of removed) cells.delete(name);
+  for (const { name, group = '', verdict, reason = '', noPods: closed = false } of changed) {
+    if (!cells.has(name)) {
+      const element = h('div', { id: `cell-${++lastID}`, role: 'option', 'aria-selected': String(name === opened), 'data-name': name });
+      cells.set(name, { name, element });
+      cellOf.set(element, cells.get(name));
+    }
+    const cell = cells.get(name);
+    moved ||= cell.group !== group;
+    Object.assign(cell, { group, verdict, reason, noPods: closed });
+    cell.element.className = `cell ${verdict}`;
+    cell.element.setAttribute('aria-label', visible(`${name}: ${describe(cell)}`));
+  }
+  if (moved) {
+    sorted = [...cells.values()].sort((a, b) => !a.group - !b.group || collator.compare(a.group, b.group) || collator.compare(a.name, b.name));
+  }
+  draw();
+}
+
+const describe = (cell) => [verdicts[cell.verdict].label, cell.reason, cell.noPods && 'takes no pods'].filter(Boolean).join(', ');
+
+// setFilter shows only the nodes that have the state and contain every word of the text.
+export function setFilter(next) {
+  filter = next;
+  draw();
+}
+
+// setOpened marks the node whose details are shown.
+export function setOpened(name) {
+  cells.get(opened)?.element.setAttribute('aria-selected', 'false');
+  opened = name;
+  cells.get(name)?.element.setAttribute('aria-selected', 'true');
+  if (shown.includes(cells.get(name))) moveCursor(cells.get(name));
+}
+
+// onlyShown returns the node's name if the filter leaves exactly one.
+export const onlyShown = () => (shown.length === 1 ? shown[0].name : '');
+
+function draw() {
+  const words = filter.text.toLowerCase().split(/\s+/).filter(Boolean);
+  const position = shown.indexOf(cursor);
+  shown = sorted.filter((cell) => (!filter.state || hasState(cell, filter.state))
+    && words.every((word) => `${cell.name} ${cell.group} ${cell.reason}`.toLowerCase().includes(word)));
+
+  const members = Map.groupBy(shown, (cell) => cell.group);
+  for (const name of groups.keys()) {
+    if (!members.has(name)) groups.delete(name);
+  }
+  const grouped = Boolean(sorted[0]?.group);
+  arrange(map, [...members].map(([name, list]) => drawGroup(name, list, grouped)));
+  resize(members);
+  drawLegend();
+
+  render(byID('shown'), shown.length < cells.size && `${count(shown.length)} of ${count(cells.size)}`);
+  byID('empty').hidden = shown.length > 0;
+  render(byID('empty'), cells.size ? 'No node matches the filter.' : 'The cluster has no nodes.');
+  if (!shown.includes(cursor)) setCursor(position < 0 ? null : shown[Math.min(position, shown.length - 1)]);
+  readOut(cursor);
+}
+
+function drawGroup(name, list, grouped) {
+  if (!groups.has(name)) groups.set(name, h('div', { class: 'group', role: 'group' }, h('div', { class: 'title', 'aria-hidden': 'true' }), h('div', { class: 'cells' })));
+  const group = groups.get(name);
+  const title = name || (grouped ? 'Without this label' : 'All nodes');
+  const problems = list.filter(isProblem).length;
+  group.setAttribute('aria-label', visible(`${title}: ${list.length} nodes, ${problems} with a problem`));
+  render(group.firstChild, h('b', { title }, title), h('span', {}, count(list.length)), problems > 0 && h('em', {}, `${count(problems)} affected`));
+  arrange(group.lastChild, list.map((cell) => cell.element));
+  return group;
+}
+
+// resize picks a cell size at which the fleet fits on about one screen, and a width that suits the largest group.
+function resize(members) {
+  const named = shown.length <= maxNamed;
+  const size = shown.length > 2500 ? 11 : shown.length > 600 ? 16 : 22;
+  const largest = Math.max(0, ...[...members.values()].map((list) => list.length));
+  const width = named ? Math.min(largest, 4) * 190 : Math.sqrt(largest * 2.5) * (size + 2);
+  map.classList.toggle('named', named);
+  map.style.setProperty('--cell', `${size}px`);
+  map.style.setProperty('--group', `${Math.round(Math.max(width, 150))}px`);
+}
+
+function drawLegend() {
+  render(byID('legend'), Object.entries({ ...verdicts, [noPods]: { label: 'Takes no pods' } }).map(([state, { label }]) => {
+    const total = sorted.filter((cell) => hasState(cell, state)).length;
+    const pressed = filter.state === state;
+    return (total > 0 || pressed) && h('button', { type: 'button', 'data-key': state, 'data-state': state, 'aria-pressed': String(pressed) },
+      state !== noPods && mark(state), label, h('b', {}, count(total)));
+  }));
+}
+
+function readOut(cell) {
+  render(byID('readout'), cell && [mark(cell.verdict), h('b', {}, cell.name), describe(cell)]);
+}
+
+function setCursor(cell) {
+  cursor?.element.removeAttribute('data-cursor');
+  cursor = cell ?? null;
+  cursor?.element.setAttribute('data-cursor', '');
+  if (cursor) map.setAttribute('aria-activedescendant', cursor.element.id);
+  else map.removeAttribute('aria-activedescendant');
+  readOut(cursor);
+}
+
+function moveCursor(cell) {
+  if (!cell) return;
+  setCursor(cell);
+  cell.element.scrollIntoView({ block: 'nearest' });
+}
+
+// vertical returns the cell that is nearest on the screen below (1) or above (-1) the cursor.
+function vertical(direction) {
+  const from = cursor.element.getBoundingClientRect();
+  let best = null;
+  let least = Infinity;
+  for (const cell of shown) {
+    const to = cell.element.getBoundingClientRect();
+    const ahead = (to.top - from.top) * direction;
+    const distance = ahead + 3 * Math.abs(to.left - from.left);
+    if (ahead > from.height / 2 && distance < least) [best, least] = [cell, distance];
+  }
+  return best;
+}
+
+// nextProblem searches forwards (1) or backwards (-1) from the cursor, and wraps around.
+function nextProblem(direction) {
+  const at = shown.indexOf(cursor);
+  const others = [...shown.slice(at + 1), ...shown.slice(0, Math.max(at, 0))];
+  return direction > 0 ? others.find(isProblem) : others.findLast(isProblem);
+}
+
+function nextGroup(direction) {
+  const firsts = shown.filter((cell, i) => cell.group !== shown[i - 1]?.group);
+  return firsts[firsts.findIndex((cell) => cell.group === cursor.group) + direction];
+}
+
+const moves = {
+  ArrowLeft: () => shown[shown.indexOf(cursor) - 1],
+  ArrowRight: () => shown[shown.indexOf(cursor) + 1],
+  ArrowUp: () => vertical(-1),
+  ArrowDown: () => vertical(1),
+  PageUp: () => nextGroup(-1),
+  PageDown: () => nextGroup(1),
+  Home: () => shown[0],
+  End: () => shown.at(-1),
+  n: () => nextProblem(1),
+  p: () => nextProblem(-1),
+};
+
+// startMap calls open with the name of each node that the user picks.
+export function startMap(open) {
+  map.addEventListener('focus', () => {
+    if (!cursor) setCursor(shown[0]);
+  });
+  map.addEventListener('keydown', (event) => {
+    if (!cursor || event.ctrlKey || event.metaKey || event.altKey) return;
+    if (event.key === 'Enter' || event.key === ' ') open(cursor.name);
+    else if (Object.hasOwn(moves, event.key)) moveCursor(moves[event.key]());
+    else return;
+    event.preventDefault();
+  });
+  map.addEventListener('click', ({ target }) => {
+    if (cellOf.has(target)) open(cellOf.get(target).name);
+  });
+  map.addEventListener('pointerover', ({ target }) => {
+    if (cellOf.has(target)) readOut(cellOf.get(target));
+  });
+  map.addEventListener('pointerleave', () => readOut(cursor));
+}

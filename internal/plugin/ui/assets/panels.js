@@ -1,0 +1,100 @@
+// The figures above the map and the panels beside it.
+
+import { byID, h, render } from './dom.js';
+import { actions, command, count, mark, message, nodeLink } from './parts.js';
+
+// Each panel is a function of the overview. It returns nothing if it has nothing to show.
+const panels = [attention, rollouts];
+
+// A compartment shows its latest batches, and a node the first pods that block its drain.
+const maxBatches = 24;
+const maxBlockers = 3;
+
+export function drawOverview(overview) {
+  render(byID('figures'), overview.figures.map((figure) => h('div', { class: 'card', 'data-key': figure.label },
+    h('dt', {}, figure.label),
+    h('dd', { class: 'value' }, figure.mark && mark(figure.mark), figure.value),
+    h('dd', { class: 'muted', title: figure.detail }, figure.detail))));
+  render(byID('panels'), panels.map((panel) => panel(overview)));
+}
+
+function panel(id, title, total, ...content) {
+  return h('section', { id, class: 'card', 'data-key': id, 'aria-labelledby': `${id}-title` },
+    h('h2', { id: `${id}-title` }, title, total > 0 && h('span', { class: 'muted' }, count(total))), content);
+}
+
+function attention({ problems = [], moreProblems = 0 }) {
+  return panel('attention', 'Needs a person', problems.length + moreProblems,
+    problems.length === 0 && h('p', { class: 'empty' }, 'Nothing needs a person.'),
+    problems.map((problem) => h('article', { 'data-key': `${problem.reason} ${problem.verdict ?? problem.subject}` },
+      h('h3', {}, mark(problem.verdict ?? 'Failed'), h('span', {}, problem.reason), subject(problem)),
+      problem.message && h('p', { class: 'message brief', title: problem.message }, problem.message),
+      command(problem.command))),
+    moreProblems > 0 && h('p', { class: 'empty' }, `and ${count(moreProblems)} more`));
+}
+
+function subject(problem) {
+  if (problem.node) return nodeLink(problem.node);
+  if (!problem.verdict) return h('span', { class: 'muted' }, problem.subject);
+  return h('button', { type: 'button', class: 'link', 'data-verdict': problem.verdict, 'data-reason': problem.reason, title: 'Show these nodes' }, problem.subject);
+}
+
+function rollouts({ rollouts: list = [] }) {
+  return panel('rollouts', 'Rollouts', list.length,
+    list.length === 0 && h('p', { class: 'empty' }, 'The cluster has no NodeWrights.'),
+    list.map(rollout));
+}
+
+const statuses = {
+  complete: ['Healthy', 'Complete'],
+  in_progress: ['Updating', 'In progress'],
+  erroring: ['Failed', 'Failed'],
+  blocked: ['Held', 'Blocked'],
+  waiting: ['Unknown', 'Waiting'],
+  paused: ['Held', 'Paused'],
+  disabled: ['Cordoned', 'Disabled'],
+};
+
+function statusOf({ halted, observed, status }) {
+  if (!observed) return ['Unknown', 'Waiting for the controller'];
+  return halted ? ['Unhealthy', 'Halted'] : statuses[status] ?? ['Unknown', 'Unknown'];
+}
+
+function rollout(r) {
+  const [shape, label] = statusOf(r);
+  return h('article', { 'data-key': r.name },
+    h('h3', {}, h('span', {}, r.name), h('span', { class: 'badge' }, mark(shape), label)),
+    h('p', { class: 'split muted' }, h('span', {}, r.packages), h('span', {}, `${count(r.complete)} of ${count(r.total)} nodes`)),
+    h('progress', { max: Math.max(r.total, 1), value: r.complete, 'aria-label': `Complete nodes of ${r.name}` }),
+    !r.done && [
+      (r.compartments ?? []).map(compartment),
+      r.nodes?.length > 0 && h('ul', { class: 'rows' },
+        r.nodes.map((n) => h('li', { 'data-key': n.node }, mark(n.phase === 'Failed' ? 'Failed' : 'Updating'), nodeLink(n.node),
+          h('span', { class: 'muted' }, [n.phase, n.reason || n.stage].filter(Boolean).join(', ')),
+          (n.blockers ?? []).slice(0, maxBlockers).map((pod) => message(`Pod ${pod.namespace}/${pod.name}: ${pod.message}`)))),
+        r.moreNodes > 0 && h('li', { class: 'muted' }, `and ${count(r.moreNodes)} more`)),
+      (r.waits ?? []).map((wait) => h('p', { class: 'message brief', title: wait.message }, h('b', {}, wait.type), ' ', wait.message)),
+      actions(r.actions),
+    ]);
+}
+
+function compartment(c) {
+  const batches = c.batches ?? [];
+  return h('div', { class: 'compartment', 'data-key': c.name },
+    h('p', { class: 'split' },
+      h('b', {}, c.name === '__default__' ? 'default' : c.name, c.halted && ', halted'),
+      h('span', { class: 'muted' }, `${count(c.complete)} of ${count(c.total)}, at most ${count(c.ceiling)} at once`)),
+    batches.length > 0 && h('ol', { class: 'batches', 'aria-label': 'Batches' },
+      batches.length > maxBatches && h('li', {}, `${count(batches.length - maxBatches)} earlier`),
+      batches.slice(-maxBatches).map(batch)));
+}
+
+function batch({ number, complete, inProgress, failed }) {
+  const size = complete + inProgress + failed;
+  const description = `Batch ${number}: ${complete} complete, ${inProgress} in progress, ${failed} failed`;
+  let shape = 'Healthy';
+  if (inProgress > 0) shape = 'Updating';
+  if (failed > 0) shape = 'Failed';
+  return h('li', { title: description, 'aria-label': description },
+    shape !== 'Healthy' && mark(shape), h('span', { class: 'muted' }, `#${number}`), complete === size ? count(size) : `${count(complete)}/${count(size)}`);
+}

@@ -1,0 +1,182 @@
+package ui
+
+import (
+	"context"
+	"fmt"
+	"net/http/httptest"
+	"slices"
+	"testing"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/intstr"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/plugin/fleet"
+)
+
+const (
+	rackLabel = "example.com/rack"
+	testToken = "SECRET"
+)
+
+var testHints = fleet.Hints{Program: "kubectl fettle", Flags: []string{"--context=simulated"}}
+
+// simulation builds the objects of a cluster. Nodes are numbered from 0.
+type simulation struct{ fleet.Objects }
+
+func ago(d time.Duration) metav1.Time {
+	return metav1.NewTime(time.Now().Add(-d).Truncate(time.Second))
+}
+
+func nodeName(i int) string { return fmt.Sprintf("gpu-%04d", i) }
+
+// simulate returns healthy nodes in four zones, with 50 nodes per rack.
+func simulate(nodes int) *simulation {
+	s := &simulation{fleet.Objects{Now: time.Now(), Policy: &fettlev1alpha1.FleetPolicy{
+		Spec:   fettlev1alpha1.FleetPolicySpec{Disruption: &fettlev1alpha1.DisruptionPolicy{MaxUnavailable: intstr.FromString("2%")}},
+		Status: fettlev1alpha1.FleetPolicyStatus{Verdict: "Normal", Message: "agents are reporting"},
+	}}}
+	created := ago(30 * 24 * time.Hour)
+	for i := range nodes {
+		name := nodeName(i)
+		s.Nodes = append(s.Nodes, corev1.Node{
+			ObjectMeta: metav1.ObjectMeta{Name: name, UID: types.UID(name), CreationTimestamp: created, Labels: map[string]string{
+				corev1.LabelHostname: name, corev1.LabelTopologyZone: fmt.Sprintf("zone-%c", 'a'+i*4/nodes), rackLabel: fmt.Sprintf("rack-%d", i/50),
+			}},
+			Status: corev1.NodeStatus{Conditions: []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue, Reason: "KubeletReady", LastTransitionTime: created}}},
+		})
+		s.Hosts = append(s.Hosts, fettlev1alpha1.Host{
+			ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: fettlev1alpha1.HostSpec{NodeUID: types.UID(name)},
+			Status: fettlev1alpha1.HostStatus{
+				Conditions: []metav1.Condition{{Type: fettlev1alpha1.HostReady, Status: metav1.ConditionTrue}},
+				Agent:      &fettlev1alpha1.HostAgent{Version: "v1.0.0", StartedAt: ago(50 * time.Hour)},
+				Health:     &fettlev1alpha1.HostHealth{Status: "Healthy", Counts: fettlev1alpha1.CheckCounts{OK: 41, NotApplicable: 6}},
+			},
+		})
+	}
+	return s
+}
+
+// failCheck gives a node a check that does not pass. A fatal one also taints it.
+func (s *simulation) failCheck(i int, check fettlev1alpha1.HostCheck) {
+	check.Since = ago(14 * time.Minute)
+	health := &fettlev1alpha1.HostHealth{
+		Status: "Degraded", Reason: check.Reason, Since: check.Since, Checks: []fettlev1alpha1.HostCheck{check},
+		Counts: fettlev1alpha1.CheckCounts{OK: 40, Degraded: 1, NotApplicable: 6},
+	}
+	if check.Status == "fatal" {
+		health.Status, health.Counts.Degraded, health.Counts.Fatal = "Unhealthy", 0, 1
+		s.taint(i)
+		s.Nodes[i].Status.Conditions = append(slices.Clone(s.Nodes[i].Status.Conditions), corev1.NodeCondition{
+			Type: fettlev1alpha1.ConditionHealthy, Status: corev1.ConditionFalse, Reason: check.Reason, Message: check.Message, LastTransitionTime: check.Since,
+		})
+	}
+	s.Hosts[i].Status.Health = health
+}
+
+func (s *simulation) taint(i int) {
+	s.Nodes[i].Spec.Taints = []corev1.Taint{{Key: "readiness.k8s.io/healthy", Effect: corev1.TaintEffectNoSchedule}}
+}
+
+func (s *simulation) silence(i int) {
+	s.Hosts[i].Status.Conditions = []metav1.Condition{{
+		Type: fettlev1alpha1.HostReady, Status: metav1.ConditionUnknown, Reason: fettlev1alpha1.ReasonHostStatusUnknown,
+		Message: "the agent stopped reporting", LastTransitionTime: ago(6 * time.Minute),
+	}}
+	s.taint(i)
+}
+
+// rollOut adds a NodeWright whose batches have the given sizes, and take the nodes from first on. The last batch is in progress.
+func (s *simulation) rollOut(name string, first int, sizes ...int) *nodewrightv1alpha1.NodeWright {
+	statuses, next, last := map[string]nodewrightv1alpha1.Status{}, first, sizes[len(sizes)-1]
+	for batch, size := range sizes {
+		for range size {
+			admission := &fettlev1alpha1.Admission{ID: "a", Compartment: "training", Batch: int32(batch + 1), Picked: ago(9 * time.Minute), Drained: true}
+			progress := fettlev1alpha1.WorkProgress{NodeWright: name, UID: types.UID(name), AdmissionID: "a", Status: nodewrightv1alpha1.StatusComplete}
+			if batch == len(sizes)-1 {
+				progress.Status, statuses[nodeName(next)], s.Nodes[next].Spec.Unschedulable = nodewrightv1alpha1.StatusInProgress, nodewrightv1alpha1.StatusInProgress, true
+				progress.Packages = []fettlev1alpha1.PackageProgress{{Since: ago(3 * time.Minute), PackageStatus: nodewrightv1alpha1.PackageStatus{
+					Name: "driver", Version: "2.1.0", Stage: "interrupt", State: "in_progress",
+				}}}
+			} else {
+				admission.Outcome = fettlev1alpha1.AdmissionSucceeded
+			}
+			s.HostWorks = append(s.HostWorks, fettlev1alpha1.HostWork{
+				ObjectMeta: metav1.ObjectMeta{Name: nodeName(next)},
+				Spec:       fettlev1alpha1.HostWorkSpec{NodeUID: s.Nodes[next].UID, Work: []fettlev1alpha1.PlannedWork{{NodeWright: name, UID: types.UID(name), Admission: admission}}},
+				Status:     fettlev1alpha1.HostWorkStatus{Work: []fettlev1alpha1.WorkProgress{progress}},
+			})
+			next++
+		}
+	}
+	complete, total := next-first-last, max(len(s.Nodes)/4, next-first)
+	s.NodeWrights = append(s.NodeWrights, nodewrightv1alpha1.NodeWright{
+		ObjectMeta: metav1.ObjectMeta{Name: name, UID: types.UID(name)},
+		Status: nodewrightv1alpha1.NodeWrightStatus{
+			Status: nodewrightv1alpha1.StatusInProgress, NodeStatus: statuses, CompleteNodes: fmt.Sprintf("%d/%d", complete, total), PackageList: "driver:2.1.0",
+			CompartmentStatuses: map[string]nodewrightv1alpha1.CompartmentStatus{"training": {
+				Matched: int32(total), Completed: int32(complete), InProgress: int32(last), Ceiling: int32(slices.Max(sizes)), BatchState: &nodewrightv1alpha1.BatchState{},
+			}},
+		},
+	})
+	return &s.NodeWrights[len(s.NodeWrights)-1]
+}
+
+var (
+	linkDown = fettlev1alpha1.HostCheck{Check: "interfaces", Status: "fatal", Reason: "InterfaceDown", Message: "ib0 has no carrier", Subjects: []string{"ib0"}}
+	badClock = fettlev1alpha1.HostCheck{Check: "clock", Status: "degraded", Reason: "ClockUnsynchronised", Message: "the clock is not synchronised by a time service"}
+)
+
+// busyDay returns 5,000 nodes with a broken switch, some other faults and a rollout.
+func busyDay() *simulation {
+	s := simulate(5000)
+	for i := 1650; i < 1687; i++ {
+		s.failCheck(i, linkDown)
+	}
+	for _, i := range []int{212, 871, 2020, 2955, 3307, 4118, 4119, 4760} {
+		s.failCheck(i, badClock)
+	}
+	for _, i := range []int{540, 4402} {
+		s.silence(i)
+	}
+	s.Nodes[4871].Spec.Unschedulable = true
+	s.rollOut("gpu-driver", 2500, 1, 2, 4, 8, 16, 32, 48, 48, 48, 48)
+	return s
+}
+
+// site is the page's server, with objects that the test supplies.
+type site struct {
+	*httptest.Server
+	snapshots feed[*snapshot]
+	own       feed[nodeObjects]
+}
+
+func serve(t *testing.T, s *simulation) *site {
+	t.Helper()
+	web := &site{}
+	web.show(s)
+	web.Server = httptest.NewServer((&server{
+		token: testToken, cluster: "simulated", snapshots: &web.snapshots,
+		watchNode: func(context.Context, string) *feed[nodeObjects] { return &web.own },
+	}).handler())
+	t.Cleanup(web.stop)
+	return web
+}
+
+// show publishes a copy of the objects, so that the test can continue to change them.
+func (web *site) show(s *simulation) {
+	o := s.Objects
+	o.Nodes, o.Hosts = slices.Clone(o.Nodes), slices.Clone(o.Hosts)
+	web.snapshots.publish(newSnapshot(&o, testHints, ""))
+}
+
+func (web *site) stop() {
+	_ = web.Config.Close() // ends the streams, which Close would wait for
+	web.Close()
+}
+
+func (web *site) link() string { return web.URL + "/#token=" + testToken }

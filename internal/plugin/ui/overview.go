@@ -1,0 +1,173 @@
+package ui
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+
+	"golang.org/x/text/language"
+	"golang.org/x/text/message"
+
+	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/controller/liveness/breaker"
+	"github.com/fettle-dev/fettle/internal/plugin/fleet"
+)
+
+// The page shows this many problems, and this many admitted nodes of each rollout.
+const (
+	maxProblems     = 50
+	maxRolloutNodes = 3
+)
+
+// snapshot is the cluster at one moment. Its views are computed when a browser first asks for them, and shared.
+type snapshot struct {
+	objects  *fleet.Objects
+	hints    fleet.Hints
+	nodes    func() []fleet.Node
+	overview func() overview
+}
+
+// newSnapshot returns a snapshot of the objects. stale is why they are out of date, if they are.
+func newSnapshot(o *fleet.Objects, hints fleet.Hints, stale string) *snapshot {
+	s := &snapshot{objects: o, hints: hints, nodes: sync.OnceValue(o.Summarize)}
+	s.overview = sync.OnceValue(func() overview {
+		status := o.Status(hints)
+		shown := min(len(status.Problems), maxProblems)
+		return overview{
+			Stale: stale, Group: defaultGroup(o), Labels: groupingLabels(o.Nodes), Figures: figures(&status),
+			Problems: s.problems(status.Problems[:shown]), MoreProblems: len(status.Problems) - shown, Rollouts: s.rollouts(status.Rollouts),
+		}
+	})
+	return s
+}
+
+// overview is all that the page shows around the heat map. assets/panels.js draws it.
+type overview struct {
+	Cluster string `json:"cluster"`
+	Stale   string `json:"stale,omitempty"`
+	// Group is the label that groups the cells. Labels are the choices.
+	Group        string    `json:"group"`
+	Labels       []string  `json:"labels"`
+	Figures      []figure  `json:"figures"`
+	Problems     []problem `json:"problems,omitempty"`
+	MoreProblems int       `json:"moreProblems,omitempty"`
+	Rollouts     []rollout `json:"rollouts,omitempty"`
+}
+
+// figure is a headline number.
+type figure struct {
+	Label  string `json:"label"`
+	Value  string `json:"value"`
+	Detail string `json:"detail"`
+	// Mark is the verdict whose symbol calls attention to the figure.
+	Mark fleet.Verdict `json:"mark,omitempty"`
+}
+
+func figures(s *fleet.Status) []figure {
+	format := message.NewPrinter(language.English).Sprintf
+	nodes := s.Nodes
+	pods := figure{Label: "Nodes that take pods", Value: format("%d of %d", nodes.TakePods, nodes.Total), Detail: "none is out of service"}
+	if out := nodes.Total - nodes.TakePods; out > 0 {
+		pods.Detail = format("%d out of service", out)
+	}
+
+	verdict := figure{Label: "Fleet verdict", Value: "Unknown", Detail: "no FleetPolicy reports it"}
+	if s.Fleet != nil && s.Fleet.Verdict != "" {
+		verdict.Value, verdict.Detail = s.Fleet.Verdict, cmp.Or(s.Fleet.Message, s.Fleet.Reason)
+		if s.Fleet.Verdict != string(breaker.Normal) {
+			verdict.Mark = fleet.Unhealthy
+		}
+	}
+
+	budget := figure{Label: "Disruption budget", Value: "No limit", Detail: "the FleetPolicy can set one"}
+	if b := s.Budget; b != nil {
+		budget.Value, budget.Detail = format("%d of %d", b.Unavailable, b.Max), "nodes are unavailable"
+		if len(b.Waiting) > 0 {
+			budget.Detail, budget.Mark = "holds "+strings.Join(b.Waiting, ", "), fleet.Held
+		}
+	}
+
+	agents := figure{Label: "Silent agents", Value: format("%d", nodes.Verdicts[fleet.Silent]), Detail: "no agent has reported"}
+	if nodes.Verdicts[fleet.Silent] > 0 {
+		agents.Mark = fleet.Silent
+	}
+	var versions []string
+	for _, version := range slices.Sorted(maps.Keys(s.AgentVersions)) {
+		versions = append(versions, format("%d on %s", s.AgentVersions[version], version))
+	}
+	agents.Detail = cmp.Or(strings.Join(versions, ", "), agents.Detail)
+	return []figure{pods, verdict, budget, agents, rolloutFigure(s.Rollouts)}
+}
+
+func rolloutFigure(rollouts []fleet.Rollout) figure {
+	done, stuck := 0, 0
+	for i := range rollouts {
+		switch r := &rollouts[i]; {
+		case r.Done:
+			done++
+		case r.Stuck || r.Halted:
+			stuck++
+		}
+	}
+	f := figure{Label: "Unfinished rollouts", Value: fmt.Sprint(len(rollouts) - done), Detail: fmt.Sprintf("%d complete", done)}
+	if stuck > 0 {
+		f.Detail, f.Mark = fmt.Sprintf("%d stopped, %s", stuck, f.Detail), fleet.Failed
+	}
+	return f
+}
+
+// problem links a problem of nodes to the heat map.
+type problem struct {
+	fleet.Problem
+	Verdict fleet.Verdict `json:"verdict,omitempty"`
+	// Node is set if only one node has the problem.
+	Node string `json:"node,omitempty"`
+}
+
+func (s *snapshot) problems(all []fleet.Problem) (problems []problem) {
+	causes := map[string]fleet.Cause{} // by the command that explains them
+	for _, c := range fleet.GroupByReason(s.nodes()) {
+		causes[s.hints.Plugin("why", c.Nodes[0])] = c
+	}
+	for _, p := range all {
+		c := causes[p.Command]
+		linked := problem{Problem: p, Verdict: c.Verdict}
+		if len(c.Nodes) == 1 {
+			linked.Node = c.Nodes[0]
+		}
+		problems = append(problems, linked)
+	}
+	return problems
+}
+
+// rollout adds the commands that help to a rollout, and has only its first nodes.
+type rollout struct {
+	fleet.Rollout
+	MoreNodes int            `json:"moreNodes,omitempty"`
+	Actions   []fleet.Action `json:"actions,omitempty"`
+}
+
+// rollouts returns the unfinished rollouts first.
+func (s *snapshot) rollouts(all []fleet.Rollout) []rollout {
+	var open, done []rollout
+	for _, r := range all {
+		shown := min(len(r.Nodes), maxRolloutNodes)
+		view := rollout{Rollout: r, MoreNodes: len(r.Nodes) - shown}
+		view.Nodes = r.Nodes[:shown]
+		if r.Done {
+			done = append(done, view)
+			continue
+		}
+		why, _ := s.objects.WhyNodeWright(r.Name, s.hints)
+		follow := s.hints.Plugin("rollout", "status", r.Name, "--watch") // the page does that already
+		view.Actions = slices.DeleteFunc(why.Actions, func(a fleet.Action) bool { return a.Command == follow })
+		if r.Status == nodewrightv1alpha1.StatusInProgress {
+			view.Actions = append(view.Actions, fleet.Action{Purpose: "Start no further work", Command: s.hints.Plugin("pause", r.Name)})
+		}
+		open = append(open, view)
+	}
+	return append(open, done...)
+}

@@ -1,0 +1,93 @@
+package ui
+
+import (
+	"cmp"
+	"encoding/json"
+	"io"
+	"net/http"
+	"reflect"
+	"time"
+)
+
+// keepAlive is the longest silence on a stream. assets/stream.js reconnects after three times as long.
+const keepAlive = 10 * time.Second
+
+// update is one message of the fleet stream. It has only what has changed since the last one.
+type update struct {
+	// Reset is true for the first message, which has all cells.
+	Reset    bool      `json:"reset,omitempty"`
+	Overview *overview `json:"overview,omitempty"`
+	Cells    []cell    `json:"cells,omitempty"`
+	Removed  []string  `json:"removed,omitempty"`
+}
+
+func (s *server) streamFleet(w http.ResponseWriter, r *http.Request) {
+	query := r.URL.Query()
+	var sentOverview *overview
+	var sentCells map[string]cell
+	for {
+		current, replaced := s.snapshots.latest()
+		view := current.overview()
+		view.Cluster, view.Group = s.cluster, cmp.Or(s.groupBy, view.Group)
+		if query.Has("group") {
+			view.Group = query.Get("group")
+		}
+		u := update{Reset: sentCells == nil}
+		if !reflect.DeepEqual(sentOverview, &view) {
+			u.Overview, sentOverview = &view, &view
+		}
+		sentCells, u.Cells, u.Removed = diffCells(sentCells, current.nodes(), view.Group)
+		var message any
+		if u.Overview != nil || len(u.Cells)+len(u.Removed) > 0 {
+			message = u
+		}
+		if !send(w, message) || !await(r, replaced, nil) {
+			return
+		}
+	}
+}
+
+func (s *server) streamNode(w http.ResponseWriter, r *http.Request) {
+	name := r.URL.Query().Get("name")
+	if name == "" {
+		http.Error(w, "the parameter name is required", http.StatusBadRequest)
+		return
+	}
+	objects := s.watchNode(r.Context(), name)
+	var sent *details
+	for {
+		current, replaced := s.snapshots.latest()
+		own, ownReplaced := objects.latest()
+		var message any
+		if d := current.details(name, own); !reflect.DeepEqual(sent, &d) {
+			message, sent = &d, &d
+		}
+		if !send(w, message) || !await(r, replaced, ownReplaced) {
+			return
+		}
+	}
+}
+
+// send writes a message as one line of JSON, or an empty line if it is nil. It reports whether the browser is still there.
+func send(w http.ResponseWriter, message any) bool {
+	w.Header().Set("Content-Type", "application/x-ndjson")
+	var err error
+	if message == nil {
+		_, err = io.WriteString(w, "\n")
+	} else {
+		err = json.NewEncoder(w).Encode(message)
+	}
+	return err == nil && http.NewResponseController(w).Flush() == nil
+}
+
+// await waits for a change, at most for keepAlive. It reports whether the browser is still there.
+func await(r *http.Request, change, otherChange <-chan struct{}) bool {
+	select {
+	case <-change:
+	case <-otherChange:
+	case <-time.After(keepAlive):
+	case <-r.Context().Done():
+		return false
+	}
+	return true
+}
