@@ -1,7 +1,7 @@
 {{- /*
 The CRDs are templates because Helm never upgrades those in a chart's crds/ directory.
 */}}
-{{- range $path, $_ := .Files.Glob "files/*/*.yaml" }}
+{{- range $path, $_ := .Files.Glob "files/{crds,nodewright}/*.yaml" }}
 {{- $parts := splitList "_" (base $path | trimSuffix ".yaml") }}
 {{- $name := printf "%s.%s" (last $parts) (first $parts) }}
 {{- $switch := get (dict "nodewright.nvidia.com" "nodewright" "readiness.node.x-k8s.io" "readiness") (first $parts) }}
