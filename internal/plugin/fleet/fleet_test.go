@@ -119,6 +119,7 @@ func TestWhyNode(t *testing.T) {
 		{"foreign cordon", texts{`nodes: [{spec: {unschedulable: true}}]`}, texts{"Cordoned", "not set by Fettle", "kubectl uncordon a"}},
 		{"dead kubelet", texts{`nodes: [{status: {conditions: [{status: Unknown, reason: NodeStatusUnknown}, {}]}}]`}, texts{"NotReady", "ssh a sudo systemctl status kubelet"}},
 		{"reboot by a rollout", texts{admitted, cordoned, `nodes: [{status: {conditions: [{status: Unknown}, {}]}}]`}, texts{"Updating", "batch 2 of compartment c", "!ssh", "!uncordon"}},
+		{"ignored during the work", texts{admitted, cordoned, `nodes: [{metadata: {labels: {nodewright.nvidia.com/ignore: "true"}}}]`}, texts{"Updating (WorkOnHold", "node unignore a"}},
 		{"silent unit", texts{silent, `hosts: [{status: {agent: {mode: Service}}}]`}, texts{"Silent (AgentSilent", "!check old", "kubectl fettle join a", "systemctl restart nodeagent"}},
 		{"mass silence", texts{silent, `policy: {metadata: {name: default}, status: {verdict: Suspended, reason: ManyStale}}`}, texts{"fleet Suspended", "Check the network", "describe daemonset"}},
 		{"Host of an earlier Node", texts{`hosts: [{spec: {nodeUID: old}}]`}, texts{"Unknown (HostNeverReported"}},
@@ -197,19 +198,21 @@ func TestStatusProblems(t *testing.T) {
 		changes texts
 		want    string
 	}{
-		"healthy":             {nil, ""},
-		"degraded":            {texts{`hosts: [{status: {health: {status: Degraded}}}]`}, ""},
-		"updating":            {texts{admitted, cordoned}, ""},
-		"held":                {texts{tainted}, "node a RuleNotMet"},
-		"no agent":            {texts{`hosts: []`}, "node a HostNeverReported"},
-		"no agent by design":  {texts{`hosts: []`, `daemonSets: [{spec: {template: {spec: {nodeSelector: {pool: cpu}}}}}]`}, ""},
-		"released Lease":      {texts{`leader: {spec: {holderIdentity: ""}}`}, "controller NoLeader"},
-		"no leader election":  {texts{`{leader: null, watchdog: {spec: {renewTime: "2026-01-01T12:00:00.000000Z"}}}`}, ""},
-		"unready replicas":    {texts{`deployments: [{metadata: {name: controller}, spec: {replicas: 2}, status: {readyReplicas: 1}}]`}, "deployment/controller PodsNotReady"},
-		"suspended verdict":   {texts{`policy: {status: {verdict: Suspended, reason: ManyStale}}`}, "fleet ManyStale"},
-		"rule at its limit":   {texts{`rules: [{status: {conditions: [{type: AtBound, status: "True", reason: MaxTaintedReached}]}}]`}, "rule/net MaxTaintedReached"},
-		"foreign controller":  {texts{`nodeWrights: [{status: {conditions: [{status: "False", reason: ForeignController}]}}]`}, "nodewright/w ForeignController"},
-		"waiting for a batch": {texts{`nodeWrights: [{status: {conditions: [{type: PolicyHolds, reason: GateClosed}]}}]`}, ""},
+		"healthy":                        {nil, ""},
+		"degraded":                       {texts{`hosts: [{status: {health: {status: Degraded}}}]`}, ""},
+		"updating":                       {texts{admitted, cordoned}, ""},
+		"held":                           {texts{tainted}, "node a RuleNotMet"},
+		"no agent":                       {texts{`hosts: []`}, "node a HostNeverReported"},
+		"no agent by design":             {texts{`hosts: []`, `daemonSets: [{spec: {template: {spec: {nodeSelector: {pool: cpu}}}}}]`}, ""},
+		"released Lease":                 {texts{`leader: {spec: {holderIdentity: ""}}`}, "controller NoLeader"},
+		"no leader election":             {texts{`{leader: null, watchdog: {spec: {renewTime: "2026-01-01T12:00:00.000000Z"}}}`}, ""},
+		"unready replicas":               {texts{`deployments: [{metadata: {name: controller}, spec: {replicas: 2}, status: {readyReplicas: 1}}]`}, "deployment/controller PodsNotReady"},
+		"suspended verdict":              {texts{`policy: {status: {verdict: Suspended, reason: ManyStale}}`}, "fleet ManyStale"},
+		"rule at its limit":              {texts{`rules: [{status: {conditions: [{type: AtBound, status: "True", reason: MaxTaintedReached}]}}]`}, "rule/net MaxTaintedReached"},
+		"foreign controller":             {texts{`nodeWrights: [{status: {conditions: [{status: "False", reason: ForeignController}]}}]`}, "nodewright/w ForeignController"},
+		"budget that no rollout returns": {texts{idle, `nodeWrights: [{status: {conditions: [{type: PolicyHolds, status: "True", reason: BudgetSpent}]}}]`}, "nodewright/w PolicyHolds"},
+		"budget in use by a rollout":     {texts{admitted, `nodeWrights: [{status: {conditions: [{type: PolicyHolds, status: "True", reason: BudgetSpent}]}}]`}, ""},
+		"waiting for a batch":            {texts{`nodeWrights: [{status: {conditions: [{type: PolicyHolds, reason: GateClosed}]}}]`}, ""},
 	} {
 		var got []string
 		for _, p := range cluster(t, test.changes...).Status(hints).Problems {

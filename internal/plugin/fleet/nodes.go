@@ -140,6 +140,9 @@ func (o *Objects) workFinding(node *corev1.Node) (n Node) {
 			return n
 		case status == nodewrightv1alpha1.StatusInProgress, nodemeta.Cordoned(node, nw.Name):
 			n = Node{Verdict: Updating, Source: "nodewright/" + nw.Name, Reason: "WorkInProgress", Message: "NodeWright " + nw.Name + " is at work", Work: status}
+			if nodewrightv1alpha1.IsIgnored(node.Labels) || nodewrightv1alpha1.IsPaused(nw.Annotations) || nodewrightv1alpha1.IsDisabled(nw.Annotations) {
+				n.Reason, n.Message = "WorkOnHold", "NodeWright "+nw.Name+" is paused or disabled, or the node is ignored"
+			}
 		}
 	}
 	return n

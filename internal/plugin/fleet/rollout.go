@@ -61,7 +61,7 @@ func (o *Objects) rollout(nw *nodewrightv1alpha1.NodeWright) Rollout {
 	r := Rollout{
 		Name: nw.Name, Status: cmp.Or(nw.Status.Status, nodewrightv1alpha1.StatusUnknown), Packages: nw.Status.PackageList,
 		Observed: nw.Status.ObservedGeneration == nw.Generation, Halted: apimeta.IsStatusConditionTrue(nw.Status.Conditions, status.Halted),
-		Compartments: []Compartment{}, Nodes: []NodeWork{}, Waits: waits(nw),
+		Compartments: []Compartment{}, Nodes: []NodeWork{}, Waits: o.waits(nw),
 	}
 	_, _ = fmt.Sscanf(nw.Status.CompleteNodes, "%d/%d", &r.Complete, &r.Total) // empty before the first status
 	settled := r.Observed && len(o.pendingOperations(nw.Name)) == 0
@@ -123,7 +123,7 @@ func (o *Objects) pendingOperations(nodeWright string) (pending []*fettlev1alpha
 }
 
 // waits returns the conditions of a NodeWright that delay it.
-func waits(nw *nodewrightv1alpha1.NodeWright) []Wait {
+func (o *Objects) waits(nw *nodewrightv1alpha1.NodeWright) []Wait {
 	all := []Wait{}
 	for _, c := range nw.Status.Conditions {
 		w := Wait{Type: c.Type, Reason: c.Reason, Message: c.Message, NeedsPerson: true}
@@ -137,7 +137,7 @@ func waits(nw *nodewrightv1alpha1.NodeWright) []Wait {
 		case status.HealthGatePending, status.NodesIgnored, status.SpecWarning:
 			w.NeedsPerson = false
 		case status.PolicyHolds:
-			w.NeedsPerson = c.Reason == string(planner.FleetStopped)
+			w.NeedsPerson = c.Reason == string(planner.FleetStopped) || c.Reason == string(planner.BudgetSpent) && !o.anyInProgress()
 		case status.ConfigHeld:
 			w.NeedsPerson = c.Reason == status.ConfigNotWritten
 		case status.Blocked:
@@ -148,6 +148,16 @@ func waits(nw *nodewrightv1alpha1.NodeWright) []Wait {
 		}
 	}
 	return all
+}
+
+// anyInProgress reports whether a rollout works on a node, and so may return it to the budget.
+func (o *Objects) anyInProgress() bool {
+	for i := range o.NodeWrights {
+		if o.NodeWrights[i].Status.Status == nodewrightv1alpha1.StatusInProgress {
+			return true
+		}
+	}
+	return false
 }
 
 // stops reports whether a wait lasts until a person changes the rollout.

@@ -96,7 +96,7 @@ func (e *explainer) explainNodes(nw *nodewrightv1alpha1.NodeWright, r *Rollout) 
 
 // explainWaits explains the conditions of a NodeWright that have one of the types.
 func (e *explainer) explainWaits(nw *nodewrightv1alpha1.NodeWright, types ...string) {
-	for _, w := range waits(nw) {
+	for _, w := range e.waits(nw) {
 		if slices.Contains(types, w.Type) {
 			e.explainWait(nw, w)
 		}

@@ -188,5 +188,5 @@ func (e *explainer) explainAdmitted(nw *nodewrightv1alpha1.NodeWright, w *NodeWo
 }
 
 func (e *explainer) actSkip(node string) {
-	e.act("Or leave the node out, so that the rollout can continue", e.hints.Plugin("node", "ignore", node))
+	e.act("Or give the node's slot in the rollout to another node; a cordon stays, and counts against the FleetPolicy's limit", e.hints.Plugin("node", "ignore", node))
 }

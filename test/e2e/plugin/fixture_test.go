@@ -112,6 +112,10 @@ func (c *cluster) install(ctx context.Context, controllerFlags []string) error {
 			return err
 		}
 	}
+	// With the shipped limit, the cordons of one test would hold the rollouts of the others.
+	if _, err := c.Kubectl(ctx, "patch", "fleetpolicy", "default", "--type=merge", "-p", `{"spec":{"disruption":{"maxUnavailable":1000}}}`); err != nil {
+		return err
+	}
 	if c.Client, err = stack.NewClient(c.Config()); err != nil {
 		return err
 	}
