@@ -77,3 +77,14 @@ func TestDependencyBoundaries(t *testing.T) {
 		})
 	}
 }
+
+// Package statefile compiles only for Linux.
+func TestPluginNeedsNoStateFilesOnOtherSystems(t *testing.T) {
+	for _, system := range []string{"darwin", "windows"} {
+		cmd := exec.CommandContext(t.Context(), "go", "list", "-deps", module+"cmd/kubectl-fettle")
+		cmd.Env = append(cmd.Environ(), "GOOS="+system)
+		if out, err := cmd.CombinedOutput(); err != nil || strings.Contains(string(out), module+"internal/statefile") {
+			t.Errorf("on %s, the plugin depends on internal/statefile, or go list failed: %v", system, err)
+		}
+	}
+}
