@@ -122,8 +122,12 @@ func (f *fixture) shell(ctx context.Context, command string) (string, error) {
 	if !strings.HasPrefix(command, "kubectl ") {
 		return f.Exec(ctx, "bash", "-euc", "cd "+checkout+"; "+command)
 	}
+	plugin, err := programs.Find("kubectl-fettle")
+	if err != nil {
+		return "", err
+	}
 	cmd := exec.CommandContext(ctx, "bash", "-euc", command)
-	cmd.Env = append(os.Environ(), "KUBECONFIG="+f.cluster.Kubeconfig(), "PATH="+f.cluster.BinDir()+":"+os.Getenv("PATH"))
+	cmd.Env = append(os.Environ(), "KUBECONFIG="+f.cluster.Kubeconfig(), "PATH="+f.cluster.BinDir()+":"+filepath.Dir(plugin)+":"+os.Getenv("PATH"))
 	out, err := cmd.CombinedOutput()
 	return string(out), err
 }
@@ -167,14 +171,18 @@ func TestBareMetalGuide(t *testing.T) {
 	t.Parallel()
 	const node = "gpu-17"
 	f := &fixture{}
-	kubeconfig := f.join(t, node)
+	f.join(t, node)
+	kubeconfig, err := f.shell(t.Context(), "kubectl fettle join "+node+" 2>/dev/null")
+	if err != nil {
+		t.Fatal(err)
+	}
 	dist := t.TempDir()
 	buildDeb(t, dist, "1.0.0")
 	page := sections(t, "install/systemd.md")
 	f.Machine = machines.ForTest(t, machines.Options{Name: node, Binds: []machines.Bind{{Source: dist, Target: checkout + "/dist"}}})
 	shown := page["Create a token"].file(t, "/etc/fettle/kubeconfig")
 	for _, heading := range []string{"Install", "Create a token", "Join the cluster", "Verify", "Upgrade", "Uninstall"} {
-		f.follow(t, page, heading, shown, read(t, kubeconfig))
+		f.follow(t, page, heading, shown, kubeconfig)
 		if heading == "Create a token" {
 			if got := f.exec(t, "stat", "--format=%a %U", "/etc/fettle/kubeconfig"); got != "600 root" {
 				t.Errorf("the kubeconfig has mode and owner %s, want 600 root", got)

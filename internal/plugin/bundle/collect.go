@@ -207,7 +207,11 @@ func (c *collector) addLogs(ctx context.Context, pods []map[string]any) {
 	left := map[string]int{"nodeagent": maxAgentLogs, "controller": maxControllerLogs}
 	for _, object := range pods {
 		pod := &corev1.Pod{}
-		if runtime.DefaultUnstructuredConverter.FromUnstructured(object, pod) != nil || pod.Spec.NodeName == "" {
+		if err := runtime.DefaultUnstructuredConverter.FromUnstructured(object, pod); err != nil {
+			c.problem(ctx, "the log of a pod", err)
+			continue
+		}
+		if pod.Spec.NodeName == "" {
 			continue
 		}
 		program := pod.Labels["app.kubernetes.io/name"]

@@ -77,6 +77,9 @@ func (r *redactor) fields(value any) {
 				delete(parent, key)
 			}
 		case "configMap", "sealed":
+			if key == "configMap" && parent["version"] == nil { // a volume, not a package
+				return
+			}
 			for name := range children {
 				children[name] = r.hide(children[name])
 			}

@@ -6,7 +6,6 @@ import (
 
 	"github.com/spf13/cobra"
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/labels"
 
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/plugin/operate"
@@ -40,7 +39,7 @@ func setIgnored(ctx context.Context, s *session.Session, verb string, on bool, p
 	if err != nil {
 		return err
 	}
-	nodes, err := operate.ListNodes(ctx, c, labels.Everything())
+	nodes, err := operate.ListNodes(ctx, c)
 	if err == nil {
 		nodes, err = operate.MatchNodes(nodes, patterns)
 	}

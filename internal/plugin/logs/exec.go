@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/client-go/kubernetes/scheme"
@@ -29,7 +30,7 @@ const (
 	statusNoLogs = 1
 )
 
-var errNoLogs = errors.New("no output")
+var errNoLogs, errNoPod = errors.New("no output"), errors.New("no running agent pod")
 
 // exec runs "nodeagent logs" in the node's agent pod, and calls each for the last count lines, or for all if count is -1.
 func (r *reader) exec(ctx context.Context, count int, each func(line)) error {
@@ -59,6 +60,8 @@ func (r *reader) exec(ctx context.Context, count int, each func(line)) error {
 		return errNoLogs
 	case errors.As(err, &exit):
 		return fmt.Errorf("nodeagent logs failed in pod %s: %s", pod, strings.TrimSpace(stderr.String()))
+	case strings.Contains(err.Error(), " is forbidden: "): // a failed upgrade keeps only the text of the status
+		return apierrors.NewForbidden(corev1.Resource("pods/exec"), pod, err)
 	}
 	return fmt.Errorf("run nodeagent logs in pod %s: %w; if the kubelet is down, run it on the host", pod, err)
 }
@@ -82,7 +85,7 @@ func (r *reader) executor(ctx context.Context, command []string) (remotecommand.
 	}
 	at := slices.IndexFunc(pods.Items, func(p corev1.Pod) bool { return p.Status.Phase == corev1.PodRunning && p.DeletionTimestamp == nil })
 	if at < 0 {
-		return nil, "", fmt.Errorf("node %s has no running agent pod in namespace %s; run: %s", r.node, r.s.Namespace(), r.s.Hints().Plugin("why", r.node))
+		return nil, "", fmt.Errorf("node %s has %w in namespace %s; run: %s", r.node, errNoPod, r.s.Namespace(), r.s.Hints().Plugin("why", r.node))
 	}
 	pod := &pods.Items[at]
 	for _, container := range pod.Spec.Containers {

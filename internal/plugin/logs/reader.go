@@ -1,6 +1,7 @@
 package logs
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -53,19 +54,12 @@ func (r *reader) run(ctx context.Context) error {
 		r.s.Warnf("the agent of node %s runs as a systemd unit, so only its last report is shown; for all output, run on the host: nodeagent logs %s", r.node, r.o.Package)
 		return r.printReports(ctx, r.o.Follow)
 	}
-	err := r.printAll(ctx)
-	if errors.Is(err, errNoLogs) && r.o.Follow {
-		r.s.Warnf("package %s has no output on node %s yet; waiting", r.o.Package, r.node)
-		err = nil
-	}
-	if err != nil {
-		if ctx.Err() == nil && r.printReports(ctx, false) == nil {
-			r.s.Warnf("this is only the agent's last report")
-		}
-		if errors.Is(err, errNoLogs) {
-			return fmt.Errorf("package %s has no output on node %s; to see the node's packages, run: %s", r.o.Package, r.node, r.s.Hints().Plugin("node", "status", r.node, "-o", "wide"))
-		}
-		return err
+	switch err := r.printAll(ctx); {
+	case err == nil:
+	case r.o.Follow && (errors.Is(err, errNoLogs) || errors.Is(err, errNoPod)):
+		r.s.Warnf("waiting for output of package %s on node %s: %v", r.o.Package, r.node, err)
+	default:
+		return r.fallBack(ctx, err)
 	}
 	for failing := false; r.o.Follow && backoff.Sleep(ctx, pollInterval); {
 		err := r.printNew(ctx)
@@ -78,6 +72,23 @@ func (r *reader) run(ctx context.Context) error {
 		failing = err != nil
 	}
 	return ctx.Err()
+}
+
+// fallBack prints the agent's report in place of the output that could not be read. That is a success if there is no more to
+// read.
+func (r *reader) fallBack(ctx context.Context, cause error) error {
+	printed := ctx.Err() == nil && r.printReports(ctx, false) == nil
+	switch {
+	case printed && errors.Is(cause, errNoLogs):
+		r.s.Warnf("no step has printed anything, so only the agent's last report is shown")
+	case printed && errors.Is(cause, errNoPod):
+		r.s.Warnf("only the agent's last report is shown, because %v", cause)
+	case errors.Is(cause, errNoLogs):
+		return fmt.Errorf("package %s has no output on node %s; to see the node's packages, run: %s", r.o.Package, r.node, r.s.Hints().Plugin("node", "status", r.node, "-o", "wide"))
+	default:
+		return cause
+	}
+	return nil
 }
 
 // printAll prints the existing output.
@@ -174,7 +185,7 @@ func reported(work *fettlev1alpha1.HostWork, o Options) (lines []line) {
 			if p.Name != o.Package || o.NodeWright != "" && w.NodeWright != o.NodeWright || o.Stage != "" && string(p.Stage) != o.Stage {
 				continue
 			}
-			l := line{Node: work.Name, At: p.Since.UTC(), NodeWright: w.NodeWright, Package: p.Name, Version: p.Version, Stage: string(p.Stage)}
+			l := line{Node: work.Name, At: cmp.Or(p.Since, w.Since, work.CreationTimestamp).UTC(), NodeWright: w.NodeWright, Package: p.Name, Version: p.Version, Stage: string(p.Stage)}
 			texts := []string{strings.TrimSuffix(fmt.Sprintf("state %s, %d failed attempts: %s", p.State, p.Restarts, p.Reason), ": ")}
 			if p.Message != "" {
 				texts = append(texts, strings.Split(strings.TrimRight(p.Message, "\n"), "\n")...)

@@ -72,11 +72,11 @@ func CompletePackages(s *session.Session) cobra.CompletionFunc {
 // Node is the metadata of a Node.
 type Node = metav1.PartialObjectMetadata
 
-// ListNodes returns the metadata of the nodes that match a label selector, sorted by name.
-func ListNodes(ctx context.Context, c client.Client, selector labels.Selector) ([]Node, error) {
+// ListNodes returns the metadata of all nodes, sorted by name.
+func ListNodes(ctx context.Context, c client.Client) ([]Node, error) {
 	var list metav1.PartialObjectMetadataList
 	list.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind("NodeList"))
-	if err := c.List(ctx, &list, client.MatchingLabelsSelector{Selector: selector}); err != nil {
+	if err := c.List(ctx, &list); err != nil {
 		return nil, fmt.Errorf("list nodes: %w", err)
 	}
 	slices.SortFunc(list.Items, func(a, b Node) int { return strings.Compare(a.Name, b.Name) })
@@ -126,7 +126,7 @@ func Selects(nw *nodewrightv1alpha1.NodeWright) func(Node) bool {
 
 // SelectedNodes returns the nodes of a NodeWright that match the patterns. It rejects a node that is named but not selected.
 func SelectedNodes(ctx context.Context, c client.Client, nw *nodewrightv1alpha1.NodeWright, patterns []string) ([]Node, error) {
-	nodes, err := ListNodes(ctx, c, labels.Everything())
+	nodes, err := ListNodes(ctx, c)
 	if err == nil {
 		nodes, err = MatchNodes(nodes, patterns)
 	}

@@ -4,25 +4,17 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"strings"
-	"time"
 
-	"github.com/go-logr/logr"
 	"github.com/spf13/pflag"
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/kubernetes"
-	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/pager"
 
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
-	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
-	"github.com/fettle-dev/fettle/internal/controller/readiness/gates"
 	"github.com/fettle-dev/fettle/internal/controller/readiness/objectstatus"
 	"github.com/fettle-dev/fettle/internal/controller/rollout/nodemeta"
 	"github.com/fettle-dev/fettle/internal/controller/tolerations"
@@ -134,46 +126,4 @@ func listBudgets(ctx context.Context, kube kubernetes.Interface) (map[string][]p
 		byNamespace[b.Namespace] = append(byNamespace[b.Namespace], b)
 	}
 	return byNamespace, nil
-}
-
-// objectsTimeout limits the wait for the objects that rules require. Those that are still unread then have no verdict.
-const objectsTimeout = 30 * time.Second
-
-// watchObjects reads the objects that the rules require, as the controller does, until ctx ends.
-func watchObjects(ctx context.Context, s *session.Session, c *forecast.Cluster, rules []*readinessv1alpha1.NodeReadinessRule, hintPrefixes []string) (forecast.ObjectVerdict, error) {
-	config, err := s.RESTConfig()
-	if err != nil {
-		return nil, err
-	}
-	httpClient, err := rest.HTTPClientFor(config)
-	if err != nil {
-		return nil, fmt.Errorf("use the kubeconfig: %w", err)
-	}
-	watched, err := gates.New(ctx, gates.Options{
-		Config: config, HTTPClient: httpClient, Analyzer: objectstatus.KStatus{AnnotationPrefixes: hintPrefixes}, Comparison: c.Comparison,
-		NodeChanged: func(string) {}, RulesChanged: func([]types.UID) {}, MessageChanged: func() {}, Log: logr.Discard(),
-	})
-	if err != nil {
-		return nil, err
-	}
-	var all readinessv1alpha1.NodeReadinessRule
-	for _, rule := range rules {
-		all.Spec.Objects = append(all.Spec.Objects, rule.Spec.Objects...)
-	}
-	watched.Require([]readinessv1alpha1.NodeReadinessRule{all})
-	_ = wait.PollUntilContextTimeout(ctx, 20*time.Millisecond, objectsTimeout, true, func(context.Context) (bool, error) {
-		for _, required := range all.Spec.Objects {
-			if ready, _ := watched.Verdict(&corev1.Node{}, required); ready == "" {
-				return false, nil
-			}
-		}
-		return true, nil
-	})
-	return func(node *corev1.Node, required readinessv1alpha1.ObjectRequirement) (corev1.ConditionStatus, string) {
-		ready, message := watched.Verdict(node, required)
-		if ready == corev1.ConditionUnknown && strings.Contains(message, " is forbidden: ") { // the controller has other permissions
-			return "", message
-		}
-		return ready, message
-	}, nil
 }

@@ -1,0 +1,21 @@
+package bundle
+
+import "testing"
+
+func TestText(t *testing.T) {
+	var r redactor
+	r.hide("a long value\n  second line\ntrue")
+	for in, want := range map[string]string{
+		"got a long value, then second line: true":                            "got [redacted], then [redacted]: true",
+		"Authorization: Bearer abc.def-12345":                                 "Authorization: Bearer [redacted]",
+		"eyJhbGciOiJSUzI1NiJ9.eyJzdWIiOiJ4In0.c2ln rejected":                  "[redacted] rejected",
+		"pull https://user:pass@registry/x":                                   "pull https://[redacted]registry/x",
+		`GET /x?api_key=abc&y=1 password="abc" {"token": "abc"}`:              `GET /x?api_key=[redacted]&y=1 password="[redacted]" {"token": "[redacted]"}`,
+		"-----BEGIN EC PRIVATE KEY-----\nabc\n-----END EC PRIVATE KEY-----\n": "[redacted]\n",
+		"the API server rejects the agent's token: it expired":                "the API server rejects the agent's token: it expired",
+	} {
+		if got := r.text(in); got != want {
+			t.Errorf("%q: got %q, want %q", in, got, want)
+		}
+	}
+}
