@@ -201,8 +201,8 @@ func (l *Loader) loadComponents(ctx context.Context, o *Objects, node string) {
 		return ignoreNotFound(err)
 	})
 	group.Go(func() error {
-		found, err := l.Kube.CoordinationV1().Leases(fettlev1alpha1.LeaseNamespace).Get(ctx, fettlev1alpha1.CanaryLease, metav1.GetOptions{})
-		if err == nil { // the leader Lease usually suffices, so an error is not reported
+		// The leader Lease usually suffices, so an error is not reported.
+		if found, _ := l.Kube.CoordinationV1().Leases(fettlev1alpha1.LeaseNamespace).Get(ctx, fettlev1alpha1.CanaryLease, metav1.GetOptions{}); found != nil && found.Name != "" {
 			o.Watchdog = found
 		}
 		return nil

@@ -39,24 +39,31 @@ func (c *cluster) shell(t *testing.T, line string, path ...string) result {
 	return finish(t, cmd)
 }
 
-// follow runs the command in output that starts with prefix, confirms it, and requires success. flags are appended.
-func (c *cluster) follow(t *testing.T, output result, prefix string, flags ...string) result {
+// commandIn returns the first command in output that starts with prefix.
+func commandIn(t *testing.T, output result, prefix string) string {
 	t.Helper()
 	for line := range strings.Lines(output.Stdout) {
 		if _, after, found := strings.Cut(line, "Next: "); found {
 			line = after
 		}
 		if line = strings.TrimSpace(line); strings.HasPrefix(line, prefix) {
-			r := c.shell(t, line+" "+strings.Join(flags, " "))
-			t.Logf("%s\n$ %s\n%s", output.Stdout, line, r)
-			if r.Code != 0 {
-				t.FailNow()
-			}
-			return r
+			return line
 		}
 	}
 	t.Fatalf("no command %q in: %s", prefix, output)
-	return result{}
+	return ""
+}
+
+// follow runs the command in output that starts with prefix, confirms it, and requires success.
+func (c *cluster) follow(t *testing.T, output result, prefix string) result {
+	t.Helper()
+	line := commandIn(t, output, prefix)
+	r := c.shell(t, line)
+	t.Logf("$ %s\n%s", line, r)
+	if r.Code != 0 {
+		t.FailNow()
+	}
+	return r
 }
 
 // tuningOn returns a NodeWright that is named after the pool that it selects. extra has further lines of its spec.
@@ -113,7 +120,8 @@ func TestOnCallFailedPackage(t *testing.T) {
 	hosts := c.awaitOutput(t, []string{"hosts", "--by", "reason", "-l", "pool=oncall-failed"}, "Failed", "1 node, one cause")
 	why := c.follow(t, hosts, "kubectl fettle why "+f.Name(1))
 	inOrder(t, why.Stdout, "takes no new pods", "cordon", "rollout", "stage apply of package tuning", "simulated failure", "What to do")
-	contains(t, c.follow(t, why, "kubectl fettle logs").Stdout, "simulated failure")
+	// A simulated agent has no pod, so logs has only its last report.
+	contains(t, c.shell(t, commandIn(t, why, "kubectl fettle logs")).Stdout, "simulated failure")
 
 	repaired.Store(true)
 	c.follow(t, why, "kubectl fettle retry")
@@ -217,9 +225,7 @@ spec:
 	if status.Code != 2 {
 		t.Errorf("status: %s", status)
 	}
-	progress := c.must(t, "rollout", "status", pool)
-	t.Log(progress)
-	contains(t, progress, "is halted: 0 of 3 nodes", "#1 0/1 (1 failed), halted")
+	contains(t, c.must(t, "rollout", "status", pool), "is halted: 0 of 3 nodes", "#1 0/1 (1 failed), halted")
 	if r := c.run(t, "wait", "nodewright/"+pool); r.Code != 2 || !strings.Contains(r.Stderr, "why nodewright/"+pool) {
 		t.Errorf("wait for a halted rollout: %s", r)
 	}
