@@ -42,11 +42,10 @@ type cluster struct {
 const poolLabel = "pool"
 
 var (
-	started     *cluster
-	startShared = sync.OnceValue(func() (err error) {
-		started, err = startCluster(context.Background())
-		return err
-	})
+	sharedMu sync.Mutex
+	started  *cluster
+	// sharers are the tests that have used started, by name.
+	sharers = map[string]*testing.T{}
 )
 
 func TestMain(m *testing.M) {
@@ -62,9 +61,20 @@ func TestMain(m *testing.M) {
 func shared(t *testing.T) *cluster {
 	t.Helper()
 	tier.Integration(t)
-	if err := startShared(); err != nil {
-		t.Fatal(err)
+	sharedMu.Lock()
+	defer sharedMu.Unlock()
+	if earlier := sharers[t.Name()]; earlier != nil && earlier != t { // -count repeats the tests, whose objects still exist
+		started.stop()
+		started = nil
+		clear(sharers)
 	}
+	if started == nil {
+		var err error
+		if started, err = startCluster(context.Background()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	sharers[t.Name()] = t
 	started.logOnFailure(t)
 	return started
 }
