@@ -16,10 +16,12 @@ import (
 
 	cdpbrowser "github.com/chromedp/cdproto/browser"
 	"github.com/chromedp/cdproto/emulation"
+	"github.com/chromedp/cdproto/input"
 	"github.com/chromedp/cdproto/log"
 	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
 
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/tier"
@@ -116,7 +118,18 @@ func (p *Page) Do(actions ...chromedp.Action[chromedp.Void]) {
 // Press types the keys. Package kb of chromedp has those without a character.
 func (p *Page) Press(keys ...string) {
 	p.t.Helper()
-	p.Do(chromedp.KeyEvent(strings.Join(keys, "")))
+	for _, key := range strings.Join(keys, "") {
+		// chromedp.KeyEvent sends the character separately, so a page could not suppress it as it can with a real keyboard.
+		events := kb.Encode(key)
+		if len(events) == 3 {
+			events[0].Text = events[1].Text
+			events = slices.Delete(events, 1, 2)
+		}
+		for _, event := range events {
+			_, err := chromedp.Call(p.ctx, input.DispatchKeyEvent, *event)
+			p.check(err)
+		}
+	}
 }
 
 // Eval returns the value of a JavaScript expression. It waits for a promise.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -90,7 +91,8 @@ func timeline(node *corev1.Node, host *fettlev1alpha1.Host, work *fettlev1alpha1
 	for _, w := range work.Status.Work {
 		for _, p := range w.Packages {
 			entries = append(entries, entry{
-				At: p.Since.Time, Title: fmt.Sprintf("%s %s: %s is %s", p.Name, p.Version, p.Stage, p.State), Text: p.Message, Warning: p.State == "erroring",
+				At: p.Since.Time, Title: fmt.Sprintf("%s %s: %s is %s", p.Name, p.Version, p.Stage, strings.ReplaceAll(string(p.State), "_", " ")),
+				Text: p.Message, Warning: p.State == "erroring",
 			})
 		}
 	}

@@ -84,9 +84,9 @@ func figures(s *fleet.Status) []figure {
 
 	budget := figure{Label: "Disruption budget", Value: "No limit", Detail: "the FleetPolicy can set one"}
 	if b := s.Budget; b != nil {
-		budget.Value, budget.Detail = format("%d of %d", b.Unavailable, b.Max), "nodes are unavailable"
+		budget.Value, budget.Detail = format("%d left", max(b.Max-b.Unavailable, 0)), format("%d unavailable, limit %d", b.Unavailable, b.Max)
 		if len(b.Waiting) > 0 {
-			budget.Detail, budget.Mark = "holds "+strings.Join(b.Waiting, ", "), fleet.Held
+			budget.Detail, budget.Mark = budget.Detail+"; holds "+strings.Join(b.Waiting, ", "), fleet.Held
 		}
 	}
 
@@ -98,7 +98,9 @@ func figures(s *fleet.Status) []figure {
 	for _, version := range slices.Sorted(maps.Keys(s.AgentVersions)) {
 		versions = append(versions, format("%d on %s", s.AgentVersions[version], version))
 	}
-	agents.Detail = cmp.Or(strings.Join(versions, ", "), agents.Detail)
+	if len(versions) > 0 {
+		agents.Detail = "agents: " + strings.Join(versions, ", ")
+	}
 	return []figure{pods, verdict, budget, agents, rolloutFigure(s.Rollouts)}
 }
 

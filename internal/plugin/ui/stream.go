@@ -41,7 +41,7 @@ func (s *server) streamFleet(w http.ResponseWriter, r *http.Request) {
 		if u.Overview != nil || len(u.Cells)+len(u.Removed) > 0 {
 			message = u
 		}
-		if !send(w, message) || !await(r, replaced, nil) {
+		if !send(w, message) || !awaitChange(r, replaced, nil) {
 			return
 		}
 	}
@@ -62,7 +62,7 @@ func (s *server) streamNode(w http.ResponseWriter, r *http.Request) {
 		if d := current.details(name, own); !reflect.DeepEqual(sent, &d) {
 			message, sent = &d, &d
 		}
-		if !send(w, message) || !await(r, replaced, ownReplaced) {
+		if !send(w, message) || !awaitChange(r, replaced, ownReplaced) {
 			return
 		}
 	}
@@ -80,8 +80,8 @@ func send(w http.ResponseWriter, message any) bool {
 	return err == nil && http.NewResponseController(w).Flush() == nil
 }
 
-// await waits for a change, at most for keepAlive. It reports whether the browser is still there.
-func await(r *http.Request, change, otherChange <-chan struct{}) bool {
+// awaitChange waits for a change, at most for keepAlive. It reports whether the browser is still there.
+func awaitChange(r *http.Request, change, otherChange <-chan struct{}) bool {
 	select {
 	case <-change:
 	case <-otherChange:

@@ -66,7 +66,7 @@ func TestTimeline(t *testing.T) {
 		titles = append(titles, e.Title)
 	}
 	equal(t, "timeline", titles, []string{
-		"Repeated", "driver 2.1.0: interrupt is in_progress", "FromTheKubelet", "Admitted to driver", "fettle.dev/Healthy became False",
+		"Repeated", "driver 2.1.0: interrupt is in progress", "FromTheKubelet", "Admitted to driver", "fettle.dev/Healthy became False",
 		"OnTheHost", "Agent started", "Node created",
 	})
 	equal(t, "repetitions", d.Timeline[0].Count, 4)

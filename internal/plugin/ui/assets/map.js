@@ -1,6 +1,7 @@
 // The heat map: one cell per node, in groups. It is a single tab stop, with a cursor that the keys move.
 
 import { arrange, byID, h, render, visible } from './dom.js';
+import { fit } from './fit.js';
 import { count, mark, verdicts } from './parts.js';
 
 const map = byID('map');
@@ -21,6 +22,7 @@ let cursor = null;
 let opened = '';
 let filter = { text: '', state: '' };
 let lastID = 0;
+let box = { width: 0, height: 0 }; // the room for the groups
 
 const isProblem = (cell) => verdicts[cell.verdict].problem;
 const hasState = (cell, state) => (state === noPods ? cell.noPods : cell.verdict === state);
@@ -45,6 +47,7 @@ export function applyCells({ reset, cells: changed = [], removed = [] }) {
     moved ||= cell.group !== group;
     Object.assign(cell, { group, verdict, reason, noPods: closed });
     cell.element.className = `cell ${verdict}`;
+    cell.element.dataset.status = visible(reason || verdicts[verdict].label);
     cell.element.setAttribute('aria-label', visible(`${name}: ${describe(cell)}`));
   }
   if (moved) {
@@ -84,7 +87,7 @@ function draw() {
   }
   const grouped = Boolean(sorted[0]?.group);
   arrange(map, [...members].map(([name, list]) => drawGroup(name, list, grouped)));
-  resize(members);
+  resize();
   drawLegend();
 
   render(byID('shown'), shown.length < cells.size && `${count(shown.length)} of ${count(cells.size)}`);
@@ -100,20 +103,20 @@ function drawGroup(name, list, grouped) {
   const title = name || (grouped ? 'Without this label' : 'All nodes');
   const problems = list.filter(isProblem).length;
   group.setAttribute('aria-label', visible(`${title}: ${list.length} nodes, ${problems} with a problem`));
-  render(group.firstChild, h('b', { title }, title), h('span', {}, count(list.length)), problems > 0 && h('em', {}, `${count(problems)} affected`));
+  render(group.firstChild, h('b', { title }, title), h('span', { title: `${problems} of ${list.length} nodes have a problem` },
+    problems > 0 && [h('em', {}, count(problems)), ' of '], count(list.length)));
   arrange(group.lastChild, list.map((cell) => cell.element));
   return group;
 }
 
-// resize picks a cell size at which the fleet fits on about one screen, and a width that suits the largest group.
-function resize(members) {
-  const named = shown.length <= maxNamed;
-  const size = shown.length > 2500 ? 11 : shown.length > 600 ? 16 : 22;
-  const largest = Math.max(0, ...[...members.values()].map((list) => list.length));
-  const width = named ? Math.min(largest, 4) * 190 : Math.sqrt(largest * 2.5) * (size + 2);
-  map.classList.toggle('named', named);
+function resize() {
+  const counts = [...map.children].map((group) => group.lastChild.childElementCount);
+  const { size, gap, columns } = fit(counts, box.width, box.height);
+  map.classList.toggle('named', shown.length <= maxNamed);
   map.style.setProperty('--cell', `${size}px`);
-  map.style.setProperty('--group', `${Math.round(Math.max(width, 150))}px`);
+  map.style.setProperty('--gap', `${gap}px`);
+  map.style.setProperty('--columns', columns);
+  map.style.setProperty('--named-width', `${Math.min(Math.max(1, ...counts), 4) * 190}px`);
 }
 
 function drawLegend() {
@@ -185,6 +188,10 @@ const moves = {
 
 // startMap calls open with the name of each node that the user picks.
 export function startMap(open) {
+  new ResizeObserver(([entry]) => {
+    box = entry.contentRect;
+    requestAnimationFrame(resize);
+  }).observe(map);
   map.addEventListener('focus', () => {
     if (!cursor) setCursor(shown[0]);
   });

@@ -85,7 +85,7 @@ function compartment(c) {
       h('b', {}, c.name === '__default__' ? 'default' : c.name, c.halted && ', halted'),
       h('span', { class: 'muted' }, `${count(c.complete)} of ${count(c.total)}, at most ${count(c.ceiling)} at once`)),
     batches.length > 0 && h('ol', { class: 'batches', 'aria-label': 'Batches' },
-      batches.length > maxBatches && h('li', {}, `${count(batches.length - maxBatches)} earlier`),
+      h('li', { class: 'caption' }, batches.length > maxBatches ? 'Latest batches' : 'Batches'),
       batches.slice(-maxBatches).map(batch)));
 }
 
