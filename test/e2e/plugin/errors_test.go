@@ -14,7 +14,7 @@ import (
 
 // readingCommands all need a cluster with Fettle.
 var readingCommands = [][]string{
-	{"status"}, {"status", "--wait"}, {"hosts"}, {"why", "a"}, {"why", "nodewright/a"}, {"wait", "a"}, {"wait", "nodewright/a"},
+	{"status"}, {"status", "--wait"}, {"hosts"}, {"ui"}, {"why", "a"}, {"why", "nodewright/a"}, {"wait", "a"}, {"wait", "nodewright/a"},
 	{"rollout", "status"}, {"rollout", "status", "a"}, {"rollout", "status", "a", "--watch"},
 }
 
