@@ -51,9 +51,9 @@ controlplane: ## Build or find the Kubernetes binaries for the tests, and print 
 	@go run ./test/controlplane/cmd/controlplane
 
 .PHONY: demo
-demo: build example controlplane ## Show a node that fails, is tainted and recovers, and a rollout that halts. Needs root on Debian.
+demo: build example controlplane ## Show a node that fails, is tainted and recovers, and a rollout that halts. Needs root on Debian. HOLD=true keeps the cluster.
 	@tools/prepare
-	@go run ./test/e2e/demo
+	@go run ./test/e2e/demo --hold=$(or $(HOLD),false)
 
 .PHONY: generate
 generate: bin/tools/apiref bin/tools/controller-gen bin/tools/decodable bin/tools/helm ## Generate deep copies, CRDs, plain manifests and reference pages.

@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -28,10 +29,10 @@ func TestDemo(t *testing.T) {
 		t.Log(out)
 		rest := out
 		for _, step := range []string{
-			"all nodes are healthy", "breaking /etc/cni/net.d/10-bridge.conflist on rack1-b", "CNIConfigInvalid", "readiness.k8s.io/network:NoSchedule",
-			"its agent reported the fault", "repairing it", "the taint is removed",
+			"all nodes are healthy", "breaking /etc/cni/net.d/10-bridge.conflist on rack1-b", "its agent reported the fault",
+			"CNIConfigInvalid", "readiness.k8s.io/network=pending:NoSchedule", "repairing it", "the taint is removed",
 			"rolling out package hello", "was cordoned and rebooted, and passed the health gate", "stays cordoned; the rollout is halted before",
-			"repairing it", "is schedulable again", "ResetBatches", "all nodes are complete",
+			"repairing it", "is schedulable again", "$ kubectl fettle retry hello", "all nodes are complete",
 		} {
 			_, after, found := strings.Cut(rest, step)
 			if !found {
@@ -39,6 +40,7 @@ func TestDemo(t *testing.T) {
 			}
 			rest = after
 		}
+		assertTutorialShows(t, out)
 		if left := leftovers(t, dir); len(left) > 0 {
 			t.Errorf("left behind: %v", left)
 		}
@@ -56,6 +58,29 @@ func TestDemo(t *testing.T) {
 			t.Errorf("left behind: %v", left)
 		}
 	})
+}
+
+// assertTutorialShows checks that the demo printed the lines of the tutorial's console blocks, in order. "..." ends a shortened
+// line. Ages differ between runs, and so does the order of the nodes in the rollout.
+func assertTutorialShows(t *testing.T, out string) {
+	t.Helper()
+	page, err := os.ReadFile("../../docs/getting-started.md")
+	must(t, err)
+	varying := regexp.MustCompile(`\b([0-9]+[ms])+\b|rack[0-9]-[a-z]`)
+	normalize := func(text string) string { return strings.Join(strings.Fields(varying.ReplaceAllString(text, "X")), " ") }
+	blocks := regexp.MustCompile("(?s)```console\n(.*?)```").FindAllStringSubmatch(string(page), -1)
+	if len(blocks) == 0 {
+		t.Fatal("the tutorial shows no output of the demo")
+	}
+	rest := normalize(out)
+	for _, block := range blocks {
+		for line := range strings.Lines(block[1]) {
+			var found bool
+			if _, rest, found = strings.Cut(rest, strings.TrimSuffix(normalize(line), "...")); !found {
+				t.Fatalf("the tutorial's line %q is missing or out of order", line)
+			}
+		}
+	}
 }
 
 // demoTempDir creates a directory for the demo's temporary files. Its path is short because socket paths have a length

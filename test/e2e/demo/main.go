@@ -1,6 +1,7 @@
 // Command demo runs the product on real components: an API server, three systemd machines with an agent each, the
-// controller and two rules. It breaks and repairs the CNI configuration of one node and shows the effects live. It then
-// rolls out a package with a reboot, node by node, and breaks one node during the rollout.
+// controller and two rules. It breaks and repairs the CNI configuration of one node. It then rolls out a package with a
+// reboot, node by node, and breaks one node during the rollout. The kubectl plugin explains each state and resumes the
+// rollout.
 //
 // It needs root and the binaries in bin/. It cleans up when it exits, also after Ctrl-C.
 package main
@@ -52,17 +53,12 @@ func demo(ctx context.Context, hold bool) (err error) {
 		return err
 	}
 
-	table := newTable(s, os.Stdout)
-	shown := make(chan struct{})
-	showing, done := context.WithCancel(ctx)
-	go func() { table.show(showing); close(shown) }()
-	defer func() { done(); <-shown }()
-
-	if err := runSteps(ctx, s, table); err != nil {
+	if err := runSteps(ctx, s); err != nil {
 		return err
 	}
 	if hold {
-		table.printf("to explore: KUBECONFIG=%s %s/kubectl get hosts,nrr  (Ctrl-C to exit)", s.ControlPlane.Kubeconfig(), s.ControlPlane.BinDir())
+		fmt.Printf("\nTo explore the cluster, run this as root in another terminal. Press Ctrl-C here to exit.\n\n"+
+			"    export KUBECONFIG=%s PATH=%s:$PATH\n    kubectl fettle status\n", s.ControlPlane.Kubeconfig(), searchPath(s))
 		<-ctx.Done()
 	}
 	return nil
@@ -74,19 +70,21 @@ type step struct {
 	do     func(context.Context) error
 	result string
 	done   func(context.Context) error
+	// commands are the commands of the plugin that follow the result.
+	commands []string
 	// noPause starts the next step immediately.
 	noPause bool
 }
 
 // runSteps runs the steps in order and waits for the result of each.
-func runSteps(ctx context.Context, s *stack.Stack, table *table) error {
+func runSteps(ctx context.Context, s *stack.Stack) error {
 	work, stop, err := rollOut(ctx, s)
 	if err != nil {
 		return err
 	}
 	defer stop()
 	for _, step := range append(breakAndRepair(s), work...) {
-		table.printf("%s ...", step.action)
+		fmt.Printf("\n%s  %s ...\n", time.Now().Format(time.TimeOnly), step.action)
 		start := time.Now()
 		if step.do != nil {
 			if err := step.do(ctx); err != nil {
@@ -96,7 +94,12 @@ func runSteps(ctx context.Context, s *stack.Stack, table *table) error {
 		if err := stack.Await(ctx, step.action, step.done); err != nil {
 			return err
 		}
-		table.printf("%s (%.1f s)", step.result, time.Since(start).Seconds())
+		fmt.Printf("%s  %s (%.1f s)\n", time.Now().Format(time.TimeOnly), step.result, time.Since(start).Seconds())
+		for _, command := range step.commands {
+			if err := runPlugin(ctx, s, command); err != nil {
+				return err
+			}
+		}
 		if step.noPause {
 			continue
 		}
@@ -115,7 +118,7 @@ func breakAndRepair(s *stack.Stack) []step {
 		return stack.All(s.Says(victim.Name, fettlev1alpha1.ConditionNetworkReady, status, ""), s.Tainted(victim.Name, network, tainted))
 	}
 	return []step{
-		{action: "waiting for all nodes to report", result: "all nodes are healthy and schedulable", done: func(ctx context.Context) error {
+		{action: "waiting for all nodes to report", result: "all nodes are healthy and schedulable", commands: []string{"status --wait", "hosts"}, done: func(ctx context.Context) error {
 			for _, n := range s.Nodes {
 				if err := stack.All(s.Says(n.Name, fettlev1alpha1.ConditionHealthy, corev1.ConditionTrue, ""), s.Tainted(n.Name, network, false))(ctx); err != nil {
 					return err
@@ -123,8 +126,10 @@ func breakAndRepair(s *stack.Stack) []step {
 			}
 			return nil
 		}},
-		{action: "breaking " + stack.CNIConfigPath + " on " + victim.Name, do: victim.BreakCNI, result: "its agent reported the fault and the rule tainted the node: no new pods", done: ready(corev1.ConditionFalse, true)},
-		{action: "repairing it", do: victim.RepairCNI, result: "the node is healthy and the taint is removed", done: ready(corev1.ConditionTrue, false)},
+		{action: "breaking " + stack.CNIConfigPath + " on " + victim.Name, do: victim.BreakCNI, result: "its agent reported the fault and the rule tainted the node: no new pods", done: ready(corev1.ConditionFalse, true),
+			commands: []string{"hosts --by reason", "why " + victim.Name}},
+		{action: "repairing it", do: victim.RepairCNI, result: "the node is healthy and the taint is removed", done: ready(corev1.ConditionTrue, false),
+			commands: []string{"wait " + victim.Name}},
 	}
 }
 

@@ -23,7 +23,7 @@ const (
 )
 
 // rollOut returns the steps that roll out the example package with a reboot of each node. The second node breaks during
-// its reboot, which halts the rollout until an Operation resumes it. stop shuts down the registry that the steps use.
+// its reboot, which halts the rollout until the plugin resumes it. stop shuts down the registry that the steps use.
 func rollOut(ctx context.Context, s *stack.Stack) (steps []step, stop func(), err error) {
 	nodes, err := s.ByAge(ctx)
 	if err != nil {
@@ -55,19 +55,22 @@ func rollOut(ctx context.Context, s *stack.Stack) (steps []step, stop func(), er
 		return nil
 	}
 	resume := func(ctx context.Context) error {
-		return s.Client.Create(ctx, &fettlev1alpha1.Operation{
-			ObjectMeta: metav1.ObjectMeta{Name: "go-on"},
-			Spec:       fettlev1alpha1.OperationSpec{Action: fettlev1alpha1.ActionResetBatches, NodeWright: work},
-		})
+		if err := runPlugin(ctx, s, "retry "+work+" --yes"); err != nil {
+			return err
+		}
+		defer fmt.Println()
+		return runPlugin(ctx, s, "rollout status "+work+" --watch")
 	}
 	return []step{
 		{action: "rolling out package hello, which needs a reboot, one node at a time", do: start,
 			result: first.Name + " was cordoned and rebooted, and passed the health gate", done: stack.All(isComplete(s, first), s.TakesPods(first.Name, true)), noPause: true},
 		{action: "breaking " + stack.CNIConfigPath + " on " + second.Name + " during its reboot",
-			result: second.Name + " failed the health gate and stays cordoned; the rollout is halted before " + third.Name, done: isHalted(s)},
+			result: second.Name + " failed the health gate and stays cordoned; the rollout is halted before " + third.Name, done: isHalted(s),
+			commands: []string{"why nodewright/" + work}},
 		{action: "repairing it", do: second.RepairCNI, result: second.Name + " is schedulable again", done: s.TakesPods(second.Name, true)},
-		{action: "resuming the rollout with an Operation of action ResetBatches", do: resume,
-			result: "all nodes are complete", done: stack.All(isComplete(s, first), isComplete(s, second), isComplete(s, third), s.TakesPods(third.Name, true))},
+		{action: "resuming the rollout", do: resume,
+			result: "all nodes are complete", done: stack.All(isComplete(s, first), isComplete(s, second), isComplete(s, third), s.TakesPods(third.Name, true)),
+			commands: []string{"status --wait"}},
 	}, stop, nil
 }
 
