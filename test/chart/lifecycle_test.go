@@ -1,6 +1,7 @@
 package chart
 
 import (
+	"slices"
 	"strings"
 	"testing"
 )
@@ -26,6 +27,9 @@ func TestLifecycle(t *testing.T) {
 			c.expect(t, "fleetpolicy/default", "{.spec.disruption.maxUnavailable} {.spec.healthGate.timeout}", "10% 10m")
 			c.expect(t, "nodereadinessrules", "{.items[*].spec.dryRun}", "true true")
 			c.expect(t, "validatingwebhookconfiguration/nodewrights.fettle.dev", "{.webhooks[0].failurePolicy}", "Fail")
+			if bound := strings.Fields(c.get(t, "clusterrolebindings,rolebindings", "{.items[*].roleRef.name}")); slices.Contains(bound, "fettle-viewer") || slices.Contains(bound, "fettle-operator") {
+				t.Errorf("a role for people is bound: %v", bound)
+			}
 		})
 		t.Run("each node gets one agent, privileged only with GPUs", func(t *testing.T) {
 			if got := c.nodesOf(t, "app.kubernetes.io/name=nodeagent", 2) + ", " + c.nodesOf(t, "app.kubernetes.io/name=nodeagent-gpu", 1); got != "broken cordoned, gpu" {

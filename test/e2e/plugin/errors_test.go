@@ -106,7 +106,7 @@ func TestErrorsOfMissingPermissions(t *testing.T) {
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
 metadata: {name: errors-viewer}
-roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: fettle-viewer}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: fettle-minimal}
 subjects: [{kind: User, name: errors-viewer}]`)
 	await.That(t, "the role is active", func() bool { return finish(t, command(t, kubeconfig, "hosts")).Code == 0 })
 	r := finish(t, command(t, kubeconfig, "why", "errors-view-00000"))
@@ -125,10 +125,10 @@ func roleOfGuide(t *testing.T) string {
 		t.Fatal(err)
 	}
 	for block := range strings.SplitSeq(string(page), "```") {
-		if manifest, found := strings.CutPrefix(block, "yaml\n"); found && strings.Contains(manifest, "name: fettle-viewer") {
+		if manifest, found := strings.CutPrefix(block, "yaml\n"); found && strings.Contains(manifest, "name: fettle-minimal") {
 			return manifest
 		}
 	}
-	t.Fatal("the guide has no ClusterRole fettle-viewer")
+	t.Fatal("the guide has no ClusterRole fettle-minimal")
 	return ""
 }

@@ -90,10 +90,10 @@ func (c *cluster) operationsOf(t *testing.T, nodeWright string) int {
 	return len(slices.DeleteFunc(all.Items, func(op fettlev1alpha1.Operation) bool { return op.Spec.NodeWright != nodeWright }))
 }
 
-// viewerWith returns the kubeconfig of a user with the guide's role fettle-viewer and further rules.
+// viewerWith returns the kubeconfig of a user with the guide's role fettle-minimal and further rules.
 func (c *cluster) viewerWith(t *testing.T, user string, rules ...string) string {
 	t.Helper()
-	role := strings.Replace(roleOfGuide(t), "fettle-viewer", user, 1)
+	role := strings.Replace(roleOfGuide(t), "fettle-minimal", user, 1)
 	for _, rule := range rules {
 		role += "  - " + rule + "\n"
 	}

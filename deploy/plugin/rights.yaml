@@ -1,0 +1,52 @@
+# Generated from deploy/chart by `make generate`. Do not edit.
+# Roles for people who use kubectl fettle. Nothing binds them; see docs/install/kubernetes.md.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: fettle-viewer
+  labels: {app.kubernetes.io/part-of: fettle}
+rules:
+  - {apiGroups: [fettle.dev], resources: [hosts, hostworks, fleetpolicies, operations], verbs: [get, list, watch]}
+  - {apiGroups: [nodewright.nvidia.com], resources: [nodewrights, deploymentpolicies], verbs: [get, list, watch]}
+  - {apiGroups: [readiness.node.x-k8s.io], resources: [nodereadinessrules], verbs: [get, list, watch]}
+  - {apiGroups: [""], resources: [nodes, pods, events], verbs: [get, list, watch]}
+  - {apiGroups: [policy], resources: [poddisruptionbudgets], verbs: [get, list]}
+  - {apiGroups: [apps], resources: [deployments, daemonsets, controllerrevisions], verbs: [get, list]}
+  - {apiGroups: [coordination.k8s.io], resources: [leases], verbs: [get, list]}
+---
+# A user who can patch a NodeWright can run commands as root on every node.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: fettle-operator
+  labels: {app.kubernetes.io/part-of: fettle}
+rules:
+  - {apiGroups: [fettle.dev], resources: [hosts, hostworks, fleetpolicies, operations], verbs: [get, list, watch]}
+  - {apiGroups: [nodewright.nvidia.com], resources: [nodewrights, deploymentpolicies], verbs: [get, list, watch]}
+  - {apiGroups: [readiness.node.x-k8s.io], resources: [nodereadinessrules], verbs: [get, list, watch]}
+  - {apiGroups: [""], resources: [nodes, pods, events], verbs: [get, list, watch]}
+  - {apiGroups: [policy], resources: [poddisruptionbudgets], verbs: [get, list]}
+  - {apiGroups: [apps], resources: [deployments, daemonsets, controllerrevisions], verbs: [get, list]}
+  - {apiGroups: [coordination.k8s.io], resources: [leases], verbs: [get, list]}
+  # retry, rerun and reset
+  - {apiGroups: [fettle.dev], resources: [operations], verbs: [create]}
+  # rollback, pause and disable
+  - {apiGroups: [nodewright.nvidia.com], resources: [nodewrights], verbs: [patch]}
+  # node ignore
+  - {apiGroups: [""], resources: [nodes], verbs: [patch]}
+---
+# This part is a Role, because a ClusterRoleBinding would open the pods of every namespace.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: fettle-operator
+  namespace: fettle-system
+  labels: {app.kubernetes.io/part-of: fettle}
+rules:
+  # logs; a WebSocket starts with a get
+  - {apiGroups: [""], resources: [pods/exec], verbs: [get, create]}
+  # support-bundle
+  - {apiGroups: [""], resources: [pods/log], verbs: [get]}
+  # join
+  - {apiGroups: [""], resources: [serviceaccounts/token], resourceNames: [nodeagent], verbs: [create]}
+  - {apiGroups: [""], resources: [configmaps], resourceNames: [kube-root-ca.crt], verbs: [get]}
