@@ -97,6 +97,7 @@ func newFixture(t testing.TB, changes ...func(*controlplane.Options)) *fixture {
 func testOptions(t testing.TB) Options {
 	o := DefaultOptions()
 	o.HealthProbeBindAddress = "0"
+	o.HostStartupGracePeriod = time.Hour // most nodes have no agent, and a slow test would see their Hosts being marked
 	o.Metrics = prometheus.NewRegistry() // several controllers may run in one test
 	o.Log = testr.NewWithInterface(safeLogger{t}, testr.Options{})
 	return o
