@@ -28,6 +28,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/controller/metrics"
 	"github.com/fettle-dev/fettle/internal/controller/nodewriter"
 	"github.com/fettle-dev/fettle/internal/controller/readiness"
+	"github.com/fettle-dev/fettle/internal/controller/rollout"
 	"github.com/fettle-dev/fettle/internal/controller/webhook"
 )
 
@@ -178,7 +179,8 @@ func (s *setup) addComponents(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("get the hostname: %w", err)
 	}
-	queue := events.NewQueue(c, instance, writer.Busy, s.o.Log.WithName("events"))
+	var rollouts *rollout.Controller // set before the queue starts
+	queue := events.NewQueue(c, instance, func() bool { return writer.Busy() || rollouts.Busy() }, s.o.Log.WithName("events"))
 	status := readiness.NewStatusWriter(caches, c, tracker, queue, s.o.Log.WithName("status"))
 	status.Busy = writer.Busy
 	if err := s.checkRules(ctx, status); err != nil {

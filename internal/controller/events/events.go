@@ -3,8 +3,8 @@
 // An event must not delay the change that it describes. Events therefore wait in a queue while more urgent writes are
 // in progress, until they are overdue.
 //
-// Identical queued events are merged into one with a count. When the queue is full, the oldest events are dropped and
-// counted. A short API server outage or overload loses no events: the current one is retried, and the others wait.
+// Identical queued events are merged into one with a count. When the queue is full, further events are counted by
+// kind, and each kind gets one summary event. A short API server outage or overload loses no events: the current one is retried, and the others wait.
 package events
 
 import (
@@ -30,8 +30,9 @@ import (
 )
 
 const (
-	// capacity is the maximum number of queued events.
-	capacity = 10_000
+	// capacity is the number of queued events from which warnings are summarized. normalCapacity applies to other events, so
+	// that the routine events of a large rollout cannot crowd out warnings.
+	capacity, normalCapacity = 10_000, 2_000
 	// maxYield is the longest time that one event waits for more urgent writes.
 	maxYield = 2 * time.Second
 	// busyPollInterval is the time between checks for urgent writes. It is shorter than a write. Otherwise events would
@@ -70,12 +71,12 @@ type Queue struct {
 	instance string
 	log      logr.Logger
 
-	mu       sync.Mutex
-	waiting  []*entry          // guarded by mu
-	byDigest map[uint64]*entry // guarded by mu; indexes the queued entries
-	dropped  int               // guarded by mu
-	serial   uint64            // guarded by mu
-	added    chan struct{}
+	mu        sync.Mutex
+	waiting   []*entry          // guarded by mu
+	byDigest  map[uint64]*entry // guarded by mu; indexes the queued entries
+	summaries []*summary        // guarded by mu; oldest first
+	serial    uint64            // guarded by mu
+	added     chan struct{}
 }
 
 // entry is a queued event with the number of its occurrences.
@@ -132,9 +133,9 @@ func (q *Queue) enqueue(e Event) {
 		queued.count, queued.last = queued.count+1, e.At
 		return
 	}
-	if len(q.waiting) == capacity {
-		q.pop()
-		q.dropped++
+	if len(q.waiting) >= capacity || len(q.waiting) >= normalCapacity && e.Type != corev1.EventTypeWarning {
+		q.summarize(e)
+		return
 	}
 	queued := &entry{Event: e, count: 1, last: e.At, note: unique.Make(e.Note)}
 	queued.Note = queued.note.Value()
@@ -178,9 +179,11 @@ func (q *Queue) Start(ctx context.Context) error {
 func (q *Queue) take() (*entry, uint64, bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.dropped > 0 {
-		q.log.Info("event queue full, dropped events", "count", q.dropped)
-		q.dropped = 0
+	if len(q.summaries) > 0 && (len(q.waiting) == 0 || time.Since(q.summaries[0].first.At) >= summaryPeriod) {
+		oldest := q.summaries[0]
+		q.summaries = q.summaries[1:]
+		q.serial++
+		return oldest.entry(), q.serial, true
 	}
 	if len(q.waiting) == 0 {
 		q.waiting = nil

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -79,15 +80,28 @@ func TestEventsYieldToUrgentWritesForLimitedTime(t *testing.T) {
 	})
 }
 
-func TestFullQueueDropsOldestEvents(t *testing.T) {
-	var w fakeClient
-	q := NewQueue(&w, "test", func() bool { return false }, logr.Discard())
-	for i := range capacity + 5 {
-		q.Add(event(fmt.Sprint(i)))
+func TestFullQueueCountsEveryEvent(t *testing.T) {
+	q := NewQueue(&fakeClient{}, "test", func() bool { return false }, logr.Discard())
+	const each = capacity + 500
+	for _, eventType := range []string{corev1.EventTypeNormal, corev1.EventTypeWarning} {
+		for i := range each {
+			e := event(fmt.Sprint(i))
+			e.Type = eventType
+			q.Add(e)
+		}
 	}
-	first, _, ok := q.take()
-	if !ok || first.Note != "5" || len(q.waiting) != capacity-1 {
-		t.Errorf("got first event %s and queue length %d, want event 5 and a full queue", first.Note, len(q.waiting)+1)
+	counted, written := map[string]int32{}, map[string]int{}
+	for e, _, ok := q.take(); ok; e, _, ok = q.take() {
+		counted[e.Type] += e.count
+		if written[e.Type]++; e.count > 1 && !strings.HasPrefix(e.Note, fmt.Sprint(e.count, " events of this kind")) {
+			t.Errorf("a summary of %d events has the note %q", e.count, e.Note)
+		}
+	}
+	if counted[corev1.EventTypeNormal] != each || counted[corev1.EventTypeWarning] != each {
+		t.Errorf("counted %v, want %d of each type", counted, each)
+	}
+	if written[corev1.EventTypeNormal] != normalCapacity+1 || written[corev1.EventTypeWarning] != capacity-normalCapacity+1 {
+		t.Errorf("wrote %v, want the queued events and one summary of each type", written)
 	}
 }
 

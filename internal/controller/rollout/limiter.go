@@ -110,3 +110,10 @@ func (l *admissionLimiter) grantSlots() {
 		l.enqueue(next)
 	}
 }
+
+// Busy reports whether admitted nodes wait for the API server, so that less urgent writes should wait too.
+func (c *Controller) Busy() bool {
+	c.limiter.mu.Lock()
+	defer c.limiter.mu.Unlock()
+	return len(c.limiter.queues) > 0
+}
