@@ -9,7 +9,6 @@ import (
 	"io"
 	"log/slog"
 	"os"
-	"runtime/debug"
 
 	"github.com/go-logr/logr"
 	"github.com/spf13/pflag"
@@ -29,11 +28,9 @@ import (
 var standardOutput, standardError = text.NewWriter(os.Stdout), text.NewWriter(os.Stderr)
 
 func main() {
-	// In a large cluster the cache is large and garbage is scarce, so collect when the heap has grown by a quarter.
-	if os.Getenv("GOGC") == "" {
-		debug.SetGCPercent(25)
-	}
-	err := run(cli.SignalContext(), os.Args[1:])
+	ctx := cli.SignalContext()
+	go tuneGC(ctx)
+	err := run(ctx, os.Args[1:])
 	switch {
 	case errors.Is(err, pflag.ErrHelp):
 	case errors.Is(err, errInvalid):

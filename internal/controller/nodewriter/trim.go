@@ -38,7 +38,7 @@ func Trim(obj any) (any, error) {
 			ResourceVersion:   node.ResourceVersion,
 			CreationTimestamp: node.CreationTimestamp,
 			DeletionTimestamp: node.DeletionTimestamp,
-			Labels:            sharedStrings.internKeys(node.Labels),
+			Labels:            sharedStrings.internLabels(node.Labels),
 			Annotations:       trimAnnotations(node.Annotations),
 		},
 		Spec: corev1.NodeSpec{Taints: node.Spec.Taints, Unschedulable: node.Spec.Unschedulable},

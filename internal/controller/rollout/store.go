@@ -200,6 +200,18 @@ func (st *stateStore) nodeWrightsOn(node string) []string {
 	return names
 }
 
+// hasWork reports whether any NodeWright is not complete on a node.
+func (st *stateStore) hasWork(node string) bool {
+	st.mu.RLock()
+	defer st.mu.RUnlock()
+	for _, s := range st.nodes[node] {
+		if s.observed.State != planner.Complete {
+			return true
+		}
+	}
+	return false
+}
+
 // hasOrphanedWork reports whether a node has work in progress for a NodeWright that no longer selects it.
 func (st *stateStore) hasOrphanedWork(node string, wants func(nodeWright string) bool) bool {
 	st.mu.RLock()

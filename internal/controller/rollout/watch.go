@@ -3,6 +3,7 @@ package rollout
 import (
 	"context"
 	"fmt"
+	"maps"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -105,11 +106,13 @@ func (c *Controller) nodeChanged(before, after any) {
 		return
 	}
 	needsPass := previous.UID != current.UID || previous.Spec.Unschedulable != current.Spec.Unschedulable || isUnavailable(previous) != isUnavailable(current) ||
-		!equality.Semantic.DeepEqual(previous.Labels, current.Labels) || !equality.Semantic.DeepEqual(previous.Spec.Taints, current.Spec.Taints)
-	if needsPass {
+		!maps.Equal(previous.Labels, current.Labels)
+	// A pass costs time for every node, and taints change all the time in a large cluster.
+	retainted := !equality.Semantic.DeepEqual(previous.Spec.Taints, current.Spec.Taints)
+	if needsPass || retainted && c.states.hasWork(current.Name) {
 		c.wake()
 	}
-	if needsPass || previous.Status.NodeInfo.BootID != current.Status.NodeInfo.BootID || !equality.Semantic.DeepEqual(previous.Annotations, current.Annotations) || !sameConditions(previous, current) {
+	if needsPass || retainted || previous.Status.NodeInfo.BootID != current.Status.NodeInfo.BootID || !maps.Equal(previous.Annotations, current.Annotations) || !sameConditions(previous, current) {
 		c.Enqueue(current.Name)
 	}
 }

@@ -44,17 +44,16 @@ const (
 // If started is true, it also skips the not-ready and unreachable taints, since the work may take the node down for a
 // while.
 func BlockingTaint(node *corev1.Node, tolerated []nodewrightv1alpha1.Toleration, comparison tolerations.Comparison, started bool, ours ...corev1.Taint) string {
-	owned := taints.ReadRecord(node)
 	for _, t := range node.Spec.Taints {
 		switch {
 		case t.Effect != corev1.TaintEffectNoSchedule && t.Effect != corev1.TaintEffectNoExecute,
 			t.Key == corev1.TaintNodeUnschedulable,
 			started && (t.Key == corev1.TaintNodeNotReady || t.Key == corev1.TaintNodeUnreachable),
-			len(owned[taints.ID{Key: t.Key, Effect: t.Effect}]) > 0,
 			matchesAny(t, ours),
 			slices.ContainsFunc(tolerated, func(by nodewrightv1alpha1.Toleration) bool {
 				return tolerations.Tolerates(toPodToleration(by), t, comparison)
-			}):
+			}),
+			len(taints.ReadRecord(node)[taints.ID{Key: t.Key, Effect: t.Effect}]) > 0: // last, because it parses JSON
 			continue
 		}
 		if t.Value == "" {
