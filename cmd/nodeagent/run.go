@@ -20,7 +20,7 @@ import (
 
 // gcPercent is the default of GOGC. Go's default lets the heap grow to twice the live data, which leaves too little
 // of the 12 MiB budget for anonymous memory. The heap is small and changes little, so frequent collections are cheap.
-const gcPercent = 20
+const gcPercent = 30
 
 // maxProcs is the default of GOMAXPROCS. The agent mostly waits, and the runtime's per-CPU caches on a large host would
 // take several times the agent's own heap. Blocking system calls do not count against the limit.

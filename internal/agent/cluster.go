@@ -28,7 +28,7 @@ const (
 	// sourcePollInterval is how often the kubeconfig and related files are checked for changes.
 	sourcePollInterval = 15 * time.Second
 	// stallTimeout is how long the scheduler may make no progress before Lease renewal stops. The scheduler normally
-	// advances every second.
+	// advances between any two readings.
 	stallTimeout = 10 * time.Second
 )
 
@@ -301,7 +301,7 @@ func (c *cluster) emitConflict(s heartbeat.Status) {
 // and there is another address to try.
 func (c *cluster) watchSource(ctx context.Context, candidate kubeclient.Candidate, hb *heartbeat.Heartbeat) (why string, unreachable bool) {
 	var outage outageTimer
-	for backoff.Sleep(ctx, sourcePollInterval) {
+	for backoff.SleepAligned(ctx, sourcePollInterval) {
 		if c.o.source.Changed(candidate) {
 			return "kubeconfig or certificates changed", false
 		}

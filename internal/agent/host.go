@@ -155,7 +155,7 @@ func (w *runtimeWatch) run(ctx context.Context) {
 		now.Detail = stabilizer.Stabilize(now.Detail, time.Now())
 		wait := w.o.Config.Heartbeat.Interval
 		if now.Reachable {
-			failures = 0
+			failures, wait = 0, backoff.UntilAligned(wait)
 		} else {
 			failures++
 		}

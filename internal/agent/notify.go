@@ -64,7 +64,7 @@ func (n *notifier) run(ctx context.Context) {
 		progress   = n.progress()
 		lastPing   = started
 	)
-	for backoff.Sleep(ctx, n.interval(watchdogTimeout)) {
+	for backoff.SleepAligned(ctx, n.interval(watchdogTimeout)) {
 		var lines []string
 		report := n.latest()
 		now := n.progress()

@@ -35,7 +35,7 @@ type watchdog struct {
 
 func (w watchdog) run(ctx context.Context) {
 	seen, stalledFor := w.progress(), time.Duration(0)
-	for backoff.Sleep(ctx, watchdogInterval) {
+	for backoff.SleepAligned(ctx, watchdogInterval) {
 		now := w.progress()
 		if now != seen {
 			seen, stalledFor = now, 0

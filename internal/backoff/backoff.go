@@ -34,3 +34,13 @@ func Sleep(ctx context.Context, d time.Duration) bool {
 		return true
 	}
 }
+
+// SleepAligned waits until the clock shows the next multiple of d, which takes about d if it is called in a loop. Loops whose
+// periods are multiples of each other then wake the process together, and a wakeup costs more than most polls do.
+func SleepAligned(ctx context.Context, d time.Duration) bool { return Sleep(ctx, UntilAligned(d)) }
+
+// UntilAligned returns how long SleepAligned waits. It skips a multiple that is imminent, because a timer can fire just before it.
+func UntilAligned(d time.Duration) time.Duration {
+	now := time.Now()
+	return now.Add(d / 10).Truncate(d).Add(d).Sub(now)
+}

@@ -99,7 +99,7 @@ type socketListener struct {
 // longer reach it.
 func (s *socketListener) watch(ctx context.Context) {
 	for {
-		if !backoff.Sleep(ctx, pollInterval) {
+		if !backoff.SleepAligned(ctx, pollInterval) {
 			return
 		}
 		if info, err := os.Lstat(s.path); errors.Is(err, fs.ErrNotExist) || err == nil && !os.SameFile(info, s.file) {

@@ -43,7 +43,7 @@ func (s *Server) runStatusFile(ctx context.Context) {
 			last.EndedAt = last.ReportedAt
 			k.update(last)
 			return
-		case <-time.After(pollInterval):
+		case <-time.After(backoff.UntilAligned(pollInterval)):
 		case <-s.o.Store.changed:
 			backoff.Sleep(ctx, debounceDelay)
 		}
