@@ -172,6 +172,10 @@ func (d *healthLoop) reportTransition(s health.CheckState) {
 	}
 	before := d.reported[s.Name]
 	d.reported[s.Name] = s
+	if before.Verdict != "" && before.Verdict != s.Verdict && before.Reason != health.ReasonTimeout && s.Reason != health.ReasonTimeout {
+		// A message in the kernel log or a stopped unit is often the only event of a fault that another check detects.
+		d.scheduler.TriggerGroup(s.Name)
+	}
 	condition := d.conditionOf(s.Name)
 	level := slog.LevelInfo
 	if s.Verdict != health.OK && s.Verdict != health.NotApplicable {

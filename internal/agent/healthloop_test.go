@@ -147,6 +147,29 @@ func TestHealthLoopReportsEachTransitionOnce(t *testing.T) {
 	})
 }
 
+func TestNewVerdictRunsTheGroup(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newLoopFixture(t, health.Snapshot{}, func(add func(scheduler.Check, health.Check), c *loopFixture) {
+			for name, group := range map[string]string{"log": "storage", "disk": "storage", "other": "network"} {
+				scheduled, check := c.check(name, "x/"+name, nil)
+				scheduled.Group, scheduled.Interval = group, time.Hour
+				add(scheduled, check)
+			}
+		})
+		c.run(t)
+		c.advance(time.Minute)
+		for _, name := range []string{"log", "disk", "other"} {
+			c.results.Store(name, fatalResult)
+		}
+		c.scheduler.Trigger("log")
+		c.advance(time.Second)
+		c.shutdown()
+		if got, want := c.conditions()[1:], []string{"x/disk=False/Broken", "x/log=False/Broken", "x/other=True/OK"}; !slices.Equal(got, want) {
+			t.Errorf("got conditions %q, want %q", got, want)
+		}
+	})
+}
+
 // sameLines compares lines regardless of their order, because checks that run at the same time report in any order.
 func sameLines(a, b []string) bool {
 	a, b = slices.Clone(a), slices.Clone(b)

@@ -168,6 +168,8 @@ type Kind struct {
 	// FailureSpacing is the delay between the failing runs that turn a healthy check unhealthy. A longer delay
 	// tolerates a service that is briefly down while it restarts. It is capped at the interval. Zero means one second.
 	FailureSpacing time.Duration
+	// PollWhileFatal makes a check run every second while it is fatal. It is for cheap checks whose repair sends no event.
+	PollWhileFatal bool
 	// Replayable is true if the check can evaluate a saved kernel log without the host that wrote it.
 	Replayable bool
 	// Template is true if the kind has no default instance. Each configuration entry that refers to the kind creates a

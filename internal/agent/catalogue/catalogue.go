@@ -60,6 +60,7 @@ func Build(checks []config.Check, env probes.Env) ([]scheduler.Check, []health.C
 		scheduled = append(scheduled, scheduler.Check{
 			Name: c.Settings.Name, Probe: buildProbe(c, env), Definition: definition,
 			Interval: c.Settings.Interval, Timeout: c.Settings.Timeout, FailureSpacing: c.Kind.FailureSpacing,
+			PollWhileFatal: c.Kind.PollWhileFatal, Group: groupOf(c),
 		})
 		state := engineCheck(c.Settings, disabled)
 		state.Definition = definition
@@ -124,4 +125,12 @@ func optionValues(options any) map[string]any {
 		values[s.Path] = s.Plain(false)
 	}
 	return values
+}
+
+// groupOf groups the built-in checks by condition. A user's own check may be expensive, so it keeps to its interval.
+func groupOf(c config.Check) string {
+	if c.Kind.Template {
+		return ""
+	}
+	return c.Kind.Condition
 }

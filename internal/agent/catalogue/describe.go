@@ -25,6 +25,9 @@ func Describe(w io.Writer, kinds ...probes.Kind) error {
 		}
 		p.printf("Condition `%s`. Runs every %s with a timeout of %s. Failure threshold: %d; success threshold: %d.",
 			k.Condition, k.Interval, k.Timeout, k.Thresholds.Failure, k.Thresholds.Success)
+		if k.PollWhileFatal {
+			p.printf(" While it is fatal, it runs every second.")
+		}
 		if k.FailureSpacing > 0 {
 			p.printf(" After a passing run, failed runs are %s apart, so that a restart does not count as a fault.", k.FailureSpacing)
 		}

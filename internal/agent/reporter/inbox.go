@@ -39,9 +39,16 @@ func (i *inbox) setReport(r health.Report, now time.Time) {
 	if i.lastReport != nil && sameReport(*i.lastReport, r) {
 		return
 	}
-	urgent := i.lastReport == nil || r.Decided && !i.lastReport.Decided || retracts(*i.lastReport, r)
+	urgent := i.lastReport == nil || r.Decided && !i.lastReport.Decided || retracts(*i.lastReport, r) || changesStatus(*i.lastReport, r)
 	i.lastReport, i.pending.report = &r, &r
 	i.markChanged(urgent, now)
+}
+
+// changesStatus reports whether a condition has another status. Such a change is urgent, because taints depend on it.
+func changesStatus(before, after health.Report) bool {
+	return slices.ContainsFunc(after.Conditions, func(now health.Condition) bool {
+		return slices.ContainsFunc(before.Conditions, func(c health.Condition) bool { return c.Type == now.Type && c.Status != now.Status })
+	})
 }
 
 // retracts reports whether a verdict has become pending again, for example after the agent was frozen. Such a change is

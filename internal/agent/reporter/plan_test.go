@@ -195,6 +195,19 @@ func TestInbox(t *testing.T) {
 			t.Error("got no report")
 		}
 	})
+	t.Run("a new status is immediate, and a new reason is not", func(t *testing.T) {
+		b := newInbox()
+		for i, step := range []struct {
+			status    health.Status
+			reason    string
+			immediate bool
+		}{{health.StatusTrue, "OK", true}, {health.StatusFalse, "A", true}, {health.StatusFalse, "B", false}, {health.StatusTrue, "OK", true}} {
+			b.setReport(health.Report{Decided: true, Conditions: []health.Condition{{Type: "a", Status: step.status, Reason: step.reason}}}, now)
+			if got, _ := b.take(now); (got.report != nil) != step.immediate {
+				t.Errorf("step %d: got %+v", i, got)
+			}
+		}
+	})
 	t.Run("changes are debounced and the last one wins", func(t *testing.T) {
 		b := newInbox()
 		b.setReport(reportOf("first"), now)

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/tier"
 )
 
@@ -114,6 +115,27 @@ func TestHostKernelLogWithSyslog(t *testing.T) {
 	l.Follow("late", Filter{Texts: []string{mark}, Processes: true}, late)
 	late.waitFor(t, mark+": 0", mark+": 1", mark+": 2")
 	n.waitFor(t, mark+": 0", mark+": 1", mark+": 2")
+}
+
+func TestSyslogNoticesRecordsBetweenPolls(t *testing.T) {
+	tier.Root(t)
+	mark := fmt.Sprintf("fettle test of activity %d %d", os.Getpid(), time.Now().UnixNano())
+	source, err := openSyslog()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer source.Close()
+	source.interval, source.pause = time.Hour, time.Hour
+	source.activity.occurred() // records from before the watch
+	// A syslog daemon on this host can take a record first, so several are written.
+	await.That(t, "a record is noticed", func() bool {
+		if err := os.WriteFile("/dev/kmsg", []byte("<7>"+mark+"\n"), 0); err != nil {
+			t.Fatal(err)
+		}
+		limit := time.AfterFunc(3*activityInterval, source.interrupt)
+		defer limit.Stop()
+		return source.awaitPoll()
+	})
 }
 
 // A process that may not open the device uses syslog(2), as in a container with only CAP_SYSLOG.

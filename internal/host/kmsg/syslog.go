@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// pollInterval is the time between two reads with syslog(2), which offers no way to wait for new records.
+	// pollInterval is the longest time between two reads with syslog(2), which offers no way to wait for new records.
 	pollInterval = 5 * time.Second
 	// stormPauseFactor is the pause between polls during a log storm, as a multiple of a poll's duration. It keeps CPU
 	// usage below 10%.
@@ -40,7 +40,8 @@ type syslogSource struct {
 	rewound   bool
 	overrun   bool
 	lines     lineJoiner
-	firstDump bool // true until the first dump is read
+	activity  *activity // nil if new records cannot be noticed
+	firstDump bool      // true until the first dump is read
 }
 
 // tailSize is the number of bytes at the end of a dump that are searched for in the next one.
@@ -57,7 +58,9 @@ func openSyslog() (*syslogSource, error) {
 		return nil, fmt.Errorf("read kernel log with syslog(2): %w", err)
 	}
 	buffer := make([]byte, min(max(size, tailSize), maxDump))
-	return newSyslogSource(buffer, func(into []byte) (int, error) { return unix.Klogctl(actionReadAll, into) }), nil
+	source := newSyslogSource(buffer, func(into []byte) (int, error) { return unix.Klogctl(actionReadAll, into) })
+	source.activity = watchActivity()
+	return source, nil
 }
 
 func newSyslogSource(into []byte, dump func([]byte) (int, error)) *syslogSource {
@@ -87,18 +90,32 @@ func (c *syslogSource) next(wait bool) (line, error) {
 		if !wait && !c.firstDump && !c.rewound {
 			return line{}, errNoRecord
 		}
-		if !c.firstDump && !c.rewound {
-			select {
-			case <-c.stop:
-				return line{}, errInterrupted
-			case <-time.After(min(c.pause, c.interval)):
-			}
+		if !c.firstDump && !c.rewound && !c.awaitPoll() {
+			return line{}, errInterrupted
 		}
 		if err := c.poll(); err != nil {
 			return line{}, err
 		}
 		if !wait && len(c.unread) == 0 {
 			return line{}, errNoRecord
+		}
+	}
+}
+
+// awaitPoll waits until the pause is over or the kernel has logged something. It returns false if it is interrupted.
+func (c *syslogSource) awaitPoll() bool {
+	for rest := min(c.pause, c.interval); ; {
+		wait := rest
+		if c.activity != nil {
+			wait = min(wait, activityInterval)
+		}
+		select {
+		case <-c.stop:
+			return false
+		case <-time.After(wait):
+		}
+		if rest -= wait; c.activity != nil && c.activity.occurred() || rest <= 0 {
+			return true
 		}
 	}
 }
@@ -167,6 +184,8 @@ func (c *syslogSource) numbered() bool { return false }
 
 func (c *syslogSource) Close() error {
 	c.unread = nil
+	c.activity.close()
+	c.activity = nil
 	return nil
 }
 

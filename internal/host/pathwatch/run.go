@@ -23,7 +23,12 @@ type Options struct {
 	Description, Path string
 	// Files returns the paths to watch, which need not exist. It is called before and after each reload. If the result
 	// changed, another reload follows, so that changes to newly listed files are not missed.
+	// A path whose last element is AnyFile stands for all files in a directory.
 	Files func() []string
+	// FilesChanged, if set, receives a value when the result of Files has changed between two reloads.
+	FilesChanged <-chan struct{}
+	// Root is the directory that absolute links are relative to. The paths must be below it. It defaults to "/".
+	Root string
 	// Dir, if set, is watched for files whose names satisfy Match.
 	Dir   string
 	Match func(name string) bool
@@ -57,6 +62,8 @@ func Run(ctx context.Context, o Options, hup <-chan os.Signal, reload func() (ok
 			return
 		case <-hup:
 			o.Log.Info("received signal to reload "+o.Description, "file", o.Path)
+			schedule(0)
+		case <-o.FilesChanged:
 			schedule(0)
 		case event, open := <-watch.events():
 			switch {

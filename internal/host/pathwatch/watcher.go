@@ -31,20 +31,20 @@ func newDirWatcher(o Options) *dirWatcher {
 	return &dirWatcher{Options: o, watched: map[string]os.FileInfo{}}
 }
 
-// anyFile is a placeholder for a file name, used to resolve the path to a directory's files.
-const anyFile = "*"
+// AnyFile is a placeholder for the name of any file in a directory.
+const AnyFile = "*"
 
 // resolvePaths recomputes entries and resolvedDir.
 func (f *dirWatcher) resolvePaths() {
 	f.entries, f.resolvedDir = nil, ""
 	for _, file := range f.Files() {
-		f.entries = append(f.entries, entriesOf(absolute(file))...)
+		f.entries = append(f.entries, entriesOf(f.Root, absolute(file))...)
 	}
 	if f.Dir == "" {
 		return
 	}
-	way := entriesOf(filepath.Join(absolute(f.Dir), anyFile))
-	if last := way[len(way)-1]; filepath.Base(last) == anyFile {
+	way := entriesOf(f.Root, filepath.Join(absolute(f.Dir), AnyFile))
+	if last := way[len(way)-1]; filepath.Base(last) == AnyFile {
 		f.resolvedDir = filepath.Dir(last)
 	}
 	f.entries = append(f.entries, way...)
@@ -127,7 +127,10 @@ func (f *dirWatcher) unwatch(dir string) {
 func (f *dirWatcher) isRelevant(event fsnotify.Event) bool {
 	if f.watched[event.Name] == nil {
 		dir, name := filepath.Split(event.Name)
-		return slices.Contains(f.entries, event.Name) || f.resolvedDir != "" && filepath.Clean(dir) == f.resolvedDir && f.Match(name)
+		if f.resolvedDir != "" && filepath.Clean(dir) == f.resolvedDir {
+			return slices.Contains(f.entries, event.Name) || f.Match(name)
+		}
+		return slices.Contains(f.entries, event.Name) || slices.Contains(f.entries, dir+AnyFile)
 	}
 	if event.Has(fsnotify.Remove) || event.Has(fsnotify.Rename) {
 		f.unwatch(event.Name)
@@ -169,15 +172,18 @@ func (f *dirWatcher) close() {
 }
 
 // entriesOf resolves a path. It returns the links on the way, followed by the file or the first missing element.
-func entriesOf(path string) []string {
+func entriesOf(root, path string) []string {
 	const maxLinks = 40 // the kernel's limit
 	var entries []string
-	at, rest := "/", pathNames(path)
+	root = filepath.Join("/", root)
+	at, rest := root, pathNames(strings.TrimPrefix(path, root))
 	for links := 0; len(rest) > 0 && links <= maxLinks; {
 		name := rest[0]
 		rest = rest[1:]
 		if name == ".." {
-			at = filepath.Dir(at)
+			if at != root {
+				at = filepath.Dir(at)
+			}
 			continue
 		}
 		entry := filepath.Join(at, name)
@@ -198,7 +204,7 @@ func entriesOf(path string) []string {
 			return entries
 		}
 		if filepath.IsAbs(target) {
-			at = "/"
+			at = root
 		}
 		rest = append(pathNames(target), rest...)
 	}

@@ -42,11 +42,11 @@ func TestEntriesOf(t *testing.T) {
 		for i := range want {
 			want[i] = at(want[i])
 		}
-		if got := entriesOf(at(path)); !slices.Equal(got, want) {
+		if got := entriesOf("/", at(path)); !slices.Equal(got, want) {
 			t.Errorf("%s: got %q, want %q", path, got, want)
 		}
 	}
-	if got := entriesOf(at("loop")); len(got) > 50 {
+	if got := entriesOf("/", at("loop")); len(got) > 50 {
 		t.Errorf("got %d entries for a symlink loop, want at most 50", len(got))
 	}
 }

@@ -30,6 +30,7 @@ const (
 type Connections struct {
 	mu       sync.Mutex
 	bySocket map[string]*sharedConn
+	watchers sync.Map // the keys are of type *func()
 }
 
 // New returns an empty connection cache.
@@ -61,7 +62,7 @@ func (c *Connections) acquire(socket string) *sharedConn {
 	defer c.mu.Unlock()
 	l := c.bySocket[socket]
 	if l == nil {
-		l = newSharedConn(socket)
+		l = newSharedConn(socket, c.lost)
 		c.bySocket[socket] = l
 	}
 	l.users++
@@ -91,12 +92,13 @@ func (c *Connections) drop(l *sharedConn) {
 type sharedConn struct {
 	*grpc.ClientConn
 	socket      string
+	lost        func()
 	lastDialErr atomic.Pointer[error]
 	users       int // guarded by Connections.mu
 }
 
-func newSharedConn(socket string) *sharedConn {
-	l := &sharedConn{socket: socket}
+func newSharedConn(socket string, lost func()) *sharedConn {
+	l := &sharedConn{socket: socket, lost: lost}
 	conn, err := grpc.NewClient("passthrough:///socket",
 		grpc.WithTransportCredentials(insecure.NewCredentials()), // the socket is protected by its file permissions
 		grpc.WithContextDialer(l.dial),
@@ -120,7 +122,7 @@ func (c *sharedConn) dial(ctx context.Context, _ string) (net.Conn, error) {
 		return nil, err
 	}
 	c.lastDialErr.Store(nil)
-	return conn, nil
+	return watchedConn{conn, c.lost}, nil
 }
 
 // dialError returns the error of the last dial, unwrapped to its errno if it has one. It returns nil if the last dial

@@ -60,6 +60,8 @@ func (o ConfigOptions) Validate(report func(what, allowed string, keys ...string
 // although pods may still start. A list without loadOnlyInlinedPlugins also includes the *.conf files in the directory
 // named after the network (libcni 1.3, NetworkConfFromFile).
 //
+// A change in configDir or binDirs triggers a run. A file that is open for writing is not judged for up to 30 seconds.
+//
 // The networks that Multus delegates to need their plugins too.
 //
 // Plugins are located as in libcni: the first regular file with that name in binDirs. A permission or I/O error makes
@@ -75,9 +77,11 @@ var Config = probes.Define(probes.Kind{
 	Needs:       "root, if only root can read these files",
 	Costs:       "a directory listing and a few small file reads",
 	Reasons:     configReasons,
-	Interval:    30 * time.Second,
+	Interval:    60 * time.Second,
 	Timeout:     5 * time.Second,
 	Thresholds:  health.Thresholds{Failure: 2, Success: 1},
+	// Installers remove the file, or write it in pieces.
+	FailureSpacing: 2 * time.Second,
 }, defaultConfigOptions, newConfigProbe)
 
 type configChecker struct {

@@ -40,10 +40,11 @@ type configProbe struct {
 	configChecker
 	// cri is nil if the runtime cannot be called.
 	cri *runtime.CRI
+	*configWatch
 }
 
 func newConfigProbe(env probes.Env, o ConfigOptions) probes.Probe {
-	p := configProbe{configChecker: configChecker{host: env.Host, ConfigOptions: o}}
+	p := configProbe{configChecker: configChecker{host: env.Host, ConfigOptions: o}, configWatch: newConfigWatch(env.Host)}
 	if env.Sockets != nil {
 		p.cri = runtime.NewCRI(env.Host, env.Sockets, "")
 	}
@@ -53,7 +54,7 @@ func newConfigProbe(env probes.Env, o ConfigOptions) probes.Probe {
 func (p configProbe) Run(ctx context.Context) health.Result {
 	found := hostlayout.ReadRuntime(p.host)
 	l := p.withDirs(found.CNI)
-	result := l.evaluate()
+	result := p.evaluateUnlessWritten(l, time.Now())
 	pluginProblem := slices.Contains([]string{PluginMissing, PluginNotExecutable, PluginUnreadable}, result.Reason)
 	customConfigDir, customBinDirs := p.ConfigDir != defaultConfigOptions().ConfigDir, !slices.Equal(p.BinDirs, defaultConfigOptions().BinDirs)
 	if result.Verdict == health.NotApplicable || customBinDirs && pluginProblem || customConfigDir && !pluginProblem {

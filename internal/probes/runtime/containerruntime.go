@@ -74,9 +74,21 @@ var ContainerRuntime = probes.Define(probes.Kind{
 	Timeout:        5 * time.Second,
 	Thresholds:     health.Thresholds{Failure: 3, Success: 2},
 	FailureSpacing: 10 * time.Second,
+	PollWhileFatal: true,
 }, func() ContainerRuntimeOptions { return ContainerRuntimeOptions{} }, func(env probes.Env, o ContainerRuntimeOptions) probes.Probe {
-	return runtimeProbe{cri: NewCRI(env.Host, env.Sockets, o.Endpoint), required: o.Required}
+	cri := NewCRI(env.Host, env.Sockets, o.Endpoint)
+	return criWatcher{tolerateRestarts(runtimeProbe{cri: cri, required: o.Required}, env.Systemd, runtimeUnits), cri}
 })
+
+// criWatcher runs its probe when the runtime closes the connection.
+type criWatcher struct {
+	probes.Probe
+	cri *CRI
+}
+
+func (w criWatcher) Watch(ctx context.Context, trigger func()) {
+	w.cri.connections.WatchLosses(ctx, trigger)
+}
 
 type runtimeProbe struct {
 	cri      *CRI

@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	gort "runtime"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -413,4 +414,18 @@ func TestUnreadableKubeletDirectoryIsUnknown(t *testing.T) {
 	if got.Verdict != health.Unknown || got.Reason != runtime.RuntimeNotAsked {
 		t.Errorf("got %+v, want %s", got, runtime.RuntimeNotAsked)
 	}
+}
+
+func TestLostConnectionTriggersARun(t *testing.T) {
+	h := newHost(t)
+	p := containerRuntime(h, nil).(probes.Watcher)
+	var triggered atomic.Bool
+	go p.Watch(t.Context(), func() { triggered.Store(true) })
+	await.That(t, "a trigger", func() bool { // the watch starts in the background
+		stop := h.serve(containerdSocket, loadRuntime(t, "containerd-1.7-ready"))
+		runProbe(t, p, longTimeout)
+		runProbe(t, p, longTimeout)
+		stop()
+		return triggered.Load()
+	})
 }

@@ -74,11 +74,12 @@ var Kubelet = probes.Define(probes.Kind{
 	Timeout:        3 * time.Second,
 	Thresholds:     health.Thresholds{Failure: 3, Success: 2},
 	FailureSpacing: 10 * time.Second,
+	PollWhileFatal: true,
 }, func() KubeletOptions { return KubeletOptions{} }, func(env probes.Env, o KubeletOptions) probes.Probe {
-	return kubeletProbe{host: env.Host, KubeletOptions: o, client: http.Client{
+	return tolerateRestarts(kubeletProbe{host: env.Host, KubeletOptions: o, client: http.Client{
 		Transport:     &http.Transport{DisableKeepAlives: true, DisableCompression: true, MaxResponseHeaderBytes: 16 << 10},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-	}}
+	}}, env.Systemd, kubeletUnits)
 })
 
 type kubeletProbe struct {

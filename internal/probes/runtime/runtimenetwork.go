@@ -52,10 +52,11 @@ var RuntimeNetwork = probes.Define(probes.Kind{
 	Timeout:        5 * time.Second,
 	Thresholds:     health.Thresholds{Failure: 3, Success: 2},
 	FailureSpacing: 10 * time.Second,
+	PollWhileFatal: true,
 	DependsOn:      []string{"container-runtime"},
 }, func() RuntimeNetworkOptions { return RuntimeNetworkOptions{} }, func(env probes.Env, o RuntimeNetworkOptions) probes.Probe {
 	cri := NewCRI(env.Host, env.Sockets, o.Endpoint)
-	return probes.Func(func(ctx context.Context) health.Result { return evaluateNetwork(cri.status(ctx)) })
+	return tolerateRestarts(probes.Func(func(ctx context.Context) health.Result { return evaluateNetwork(cri.status(ctx)) }), env.Systemd, runtimeUnits)
 })
 
 func evaluateNetwork(status *runtimev1.RuntimeStatus, err error) health.Result {

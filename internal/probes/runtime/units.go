@@ -92,6 +92,9 @@ func (o UnitsOptions) Validate(report func(what, allowed string, keys ...string)
 // properties only for units that are not running. The check subscribes to changes, so a unit that fails triggers a run
 // immediately.
 //
+// A running unit that exits and that systemd restarts within 20 seconds is not reported, unless that happens twice in a
+// minute.
+//
 // A unit with a queued job, for example during a restart, is in transition and is reported only after stuckAfter. A
 // oneshot service that succeeded counts as running while systemd keeps it loaded. That is the case if a target wants
 // it; otherwise it needs RemainAfterExit. Units in installedUnits are skipped if they are not installed, are masked, or
@@ -107,7 +110,7 @@ var Units = probes.Define(probes.Kind{
 	Needs:       "root and the system bus",
 	Costs:       "one call, one more per service, and a subscription",
 	Reasons:     unitReasons,
-	Interval:    30 * time.Second,
+	Interval:    60 * time.Second,
 	Timeout:     5 * time.Second,
 	Thresholds:  health.Thresholds{Failure: 2, Success: 2},
 	Profiles: map[string]string{

@@ -31,7 +31,38 @@ type unitHistory struct {
 	restarts restarts
 	// transitionSince is when the unit's current start or stop was first observed. It is zero if there is none.
 	transitionSince time.Time
+	// wasRunning is true if the unit has run since its last automatic restart. exitedAt is when it was last found
+	// waiting for one, after it had been running. excused is true if that restart counts as an ordinary one.
+	wasRunning, excused bool
+	exitedAt            time.Time
 }
+
+const (
+	// crashLoopWindow is the time after an automatic restart in which another one is a failure.
+	crashLoopWindow = time.Minute
+	// restartDelayLimit is how long a unit may wait for an ordinary automatic restart. The kubelet's unit waits 10 s.
+	restartDelayLimit = 20 * time.Second
+)
+
+// phase returns the phase of a unit. A single automatic restart is a transition, because installers such as NVIDIA's
+// container toolkit restart containerd by ending its process.
+func (m *unitHistory) phase(u unitState, now time.Time) unitPhase {
+	phase := phaseOf(u)
+	if !awaitsRestart(u) {
+		m.wasRunning = m.wasRunning || phase == running
+		m.excused = false
+		return phase
+	}
+	if m.wasRunning {
+		m.wasRunning, m.excused, m.exitedAt = false, now.Sub(m.exitedAt) > crashLoopWindow, now
+	}
+	if m.excused && now.Sub(m.exitedAt) < restartDelayLimit {
+		return inTransition
+	}
+	return phase
+}
+
+func awaitsRestart(u unitState) bool { return strings.HasPrefix(u.Sub, "auto-restart") }
 
 func newUnitsEvaluator(o UnitsOptions) *unitsEvaluator {
 	e := &unitsEvaluator{UnitsOptions: o, requirements: map[string]requirement{}, history: map[string]*unitHistory{}}
@@ -117,7 +148,7 @@ func (e *unitsEvaluator) evaluateUnit(u unitState, now time.Time) (found []findi
 			add(UnitRestarting, "is restarting repeatedly")
 		}
 	}
-	phase := phaseOf(u)
+	phase := m.phase(u, now)
 	if phase != inTransition {
 		m.transitionSince = time.Time{}
 	} else if m.transitionSince.IsZero() {
@@ -159,7 +190,7 @@ func phaseOf(u unitState) unitPhase {
 	switch {
 	case u.Load != "loaded":
 		return missing
-	case strings.HasPrefix(u.Sub, "auto-restart"):
+	case awaitsRestart(u):
 		return stopped
 	case u.Active == "active", u.Active == "reloading", u.Active == "refreshing", u.succeeded:
 		return running

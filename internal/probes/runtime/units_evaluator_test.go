@@ -120,6 +120,34 @@ func TestUnitStuckInTransition(t *testing.T) {
 	}
 }
 
+func TestSingleAutomaticRestartIsOrdinary(t *testing.T) {
+	const s = time.Second
+	e := newUnitsEvaluator(options(nil))
+	up, waiting := unit("needed.service", "active", "running"), unit("needed.service", "activating", "auto-restart")
+	for _, step := range []struct {
+		at   time.Duration
+		unit unitState
+		want string
+	}{
+		{0, up, health.ReasonOK},
+		{10 * s, waiting, health.ReasonOK},
+		{20 * s, waiting, health.ReasonOK},
+		{21 * s, up, health.ReasonOK},
+		{30 * s, waiting, UnitNotActive}, // the second exit in a minute
+		{40 * s, up, health.ReasonOK},
+		{100 * s, waiting, health.ReasonOK},
+		{105 * s, unit("needed.service", "activating", "start"), health.ReasonOK},
+		{106 * s, waiting, UnitNotActive}, // the restart failed
+		{110 * s, up, health.ReasonOK},
+		{200 * s, waiting, health.ReasonOK},
+		{220 * s, waiting, UnitNotActive}, // it waits for too long
+	} {
+		if got := e.evaluate(unitsSnapshot{units: []unitState{step.unit}}, start.Add(step.at)); got.Reason != step.want {
+			t.Errorf("after %s: got %+v, want %s", step.at, got, step.want)
+		}
+	}
+}
+
 func TestRepeatedRestarts(t *testing.T) {
 	e := newUnitsEvaluator(options(nil))
 	for _, step := range []struct {

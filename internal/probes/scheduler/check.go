@@ -22,8 +22,11 @@ type Check struct {
 	Definition string
 	// Interval is the time between runs, and Timeout the time limit of one run.
 	Interval, Timeout time.Duration
-	// FailureSpacing is described at probes.Kind.
+	// FailureSpacing and PollWhileFatal are described at probes.Kind.
 	FailureSpacing time.Duration
+	PollWhileFatal bool
+	// Group is empty, or shared by checks that often fail together. See Scheduler.TriggerGroup.
+	Group string
 }
 
 // Outcome is the result of one run of the named check.

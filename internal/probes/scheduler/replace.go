@@ -83,7 +83,7 @@ func (s *Scheduler) replace(ctx context.Context, checks []Check) {
 // update applies the new interval and timeout of an otherwise unchanged check.
 func (p *plan) update(c Check, seed string, now time.Time) {
 	intervalChanged := c.Interval != p.Interval
-	p.Interval, p.Timeout = c.Interval, c.Timeout
+	p.Interval, p.Timeout, p.Group = c.Interval, c.Timeout, c.Group
 	if intervalChanged {
 		p.rephase(seed, now)
 	}

@@ -19,7 +19,7 @@ const (
 	// startupJitter is the period over which the first runs are spread, to avoid a burst at agent start.
 	startupJitter = 500 * time.Millisecond
 	// tick is the maximum time between two iterations of a working scheduler loop.
-	tick = time.Second
+	tick = 5 * time.Second
 	// shutdownTimeout is how long Run waits for cancelled runs before it returns.
 	shutdownTimeout = time.Second
 )
@@ -66,6 +66,7 @@ type plan struct {
 	cancel    context.CancelFunc
 	earlyRuns int  // consecutive early runs
 	healthy   bool // the last settled result was ok or degraded
+	spaced    bool // the next run waits for FailureSpacing, even if it is triggered
 	removed   bool // the check is no longer scheduled
 
 	triggered atomic.Bool        // an early run was requested; set from any goroutine
@@ -106,7 +107,7 @@ func (s *Scheduler) newPlan(c Check) *plan {
 // do.
 func phaseOf(seed string, c Check) time.Duration {
 	phase := spread(seed+"/phase/"+c.Name, c.Interval)
-	if c.Interval < 10*tick {
+	if c.Interval < 3*tick {
 		return phase
 	}
 	return (phase.Truncate(tick) + spread(seed+"/phase", tick)) % c.Interval
@@ -127,9 +128,13 @@ func spread(seed string, within time.Duration) time.Duration {
 	return time.Duration(x % uint64(within))
 }
 
-// Progress returns a counter that increases about once a second or more while the scheduler can start runs and deliver
-// results. Hung runs do not stop it, but a blocked Observe does.
-func (s *Scheduler) Progress() uint64 { return s.progress.Load() }
+// Progress returns a counter that increases between any two calls while the scheduler can start runs and deliver results.
+// Hung runs do not stop it, but a blocked Observe does.
+func (s *Scheduler) Progress() uint64 {
+	progress := s.progress.Load()
+	s.wake()
+	return progress
+}
 
 // Run schedules checks until ctx is done, and returns nil. It then cancels the runs in progress, waits up to a second
 // for them and drops their results. It must be called only once.
@@ -178,8 +183,8 @@ func (s *Scheduler) Run(ctx context.Context) error {
 }
 
 // freezeThreshold is the gap between loop iterations above which the process or its host counts as having been frozen.
-// The loop normally iterates about once a second.
-const freezeThreshold = 10 * time.Second
+// The loop normally iterates at least once per tick.
+const freezeThreshold = tick + 9*time.Second
 
 // Awake reports whether the scheduler loop has run recently. If it has not, earlier results may be out of date.
 func (s *Scheduler) Awake() bool {
@@ -196,7 +201,7 @@ func (s *Scheduler) detectFreeze(e *runResult, now time.Time) {
 	}
 	s.log.Warn("agent was frozen, rerunning all checks", "gap", gap.Round(time.Second).String())
 	for _, p := range s.plans {
-		p.earlyRuns, p.healthy, p.due = 0, false, now
+		p.earlyRuns, p.healthy, p.spaced, p.due = 0, false, false, now
 		p.hung, p.deadline = p.running, time.Time{} // a run in progress has its result dropped when it returns
 	}
 	if e != nil {
@@ -225,7 +230,7 @@ func (s *Scheduler) advance(ctx context.Context, p *plan, now time.Time) time.Ti
 	// Never start a second run next to a hung one, even if that belongs to a removed check with the same name. The
 	// skipped run still times out, so that the check's thresholds keep counting.
 	free := !p.running && s.removed[p.Name] == nil
-	if p.deadline.IsZero() && free && p.triggered.Load() {
+	if p.deadline.IsZero() && free && !p.spaced && p.triggered.Load() {
 		p.due = earlier(p.due, p.lastStart.Add(minTriggerInterval))
 	}
 	if p.deadline.IsZero() && !now.Before(p.due) {
@@ -253,13 +258,17 @@ func (s *Scheduler) report(p *plan, r health.Result, took time.Duration, now tim
 		s.OnResult(p.Name, took, r)
 	}
 	unsettled, delay := s.observe(p.Name, r, now), retryDelay
+	p.spaced = unsettled && p.healthy && r.Verdict != health.OK && p.FailureSpacing > 0
 	switch {
 	case !unsettled:
 		p.healthy = r.Verdict == health.OK || r.Verdict == health.Degraded
-	case p.healthy && r.Verdict != health.OK:
+	case p.spaced:
 		delay = max(delay, p.FailureSpacing)
 	}
 	p.scheduleNext(now, unsettled, delay)
+	if p.PollWhileFatal && !unsettled && r.Verdict == health.Fatal {
+		p.due = earlier(p.due, now.Add(retryDelay))
+	}
 }
 
 func (s *Scheduler) startRun(ctx context.Context, p *plan, now time.Time) {

@@ -14,6 +14,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/fettle-dev/fettle/internal/backoff"
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/probes/scheduler"
@@ -91,9 +92,6 @@ func TestChecksRunAtStartAndThenOncePerInterval(t *testing.T) {
 				t.Errorf("second run of %s came %s after the first, want 15s to 45s", name, gap)
 			}
 		}
-		if a, b := d.forCheck("a")[5].at, d.forCheck("b")[5].at; a == b {
-			t.Errorf("both checks ran at %s, want different phases", a)
-		}
 	})
 }
 
@@ -131,10 +129,10 @@ func TestChecksOnOneHostShareWakeups(t *testing.T) {
 		within, seconds := map[time.Duration]bool{}, map[time.Duration]bool{}
 		for _, c := range checks {
 			at := r.forCheck(c.Name)[2].at
-			within[at%time.Second], seconds[at.Truncate(time.Second)] = true, true
+			within[at%(5*time.Second)], seconds[at] = true, true
 		}
-		if len(within) != 1 || len(seconds) < 15 {
-			t.Errorf("50 checks ran at %d sub-second offsets, want 1, and in %d different seconds, want at least 15", len(within), len(seconds))
+		if len(within) != 1 || len(seconds) < 6 {
+			t.Errorf("50 checks ran at %d offsets from the 5 s grid, want 1, and at %d different times, want all 6 of the interval", len(within), len(seconds))
 		}
 	})
 }
@@ -487,6 +485,48 @@ func TestScheduleProperties(t *testing.T) {
 		})
 		if failure != "" {
 			rt.Fatal(failure)
+		}
+	})
+}
+
+func TestTriggersDoNotShortenFailureSpacing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var state health.State
+		d := &recorder{unsettled: func(seen observation) bool {
+			state = health.Step(state, seen.Result, health.Thresholds{Failure: 2, Success: 1}, time.Now())
+			return state.Unsettled()
+		}}
+		c := watchingCheck("a", func(context.Context) health.Result {
+			if !state.Decided() {
+				return ok
+			}
+			return health.Result{Verdict: health.Fatal, Reason: "Down"}
+		}, func(ctx context.Context, trigger func()) {
+			for backoff.Sleep(ctx, 100*time.Millisecond) {
+				trigger()
+			}
+		})
+		c.FailureSpacing = 10 * time.Second
+		runFor(t, d, time.Minute, c)
+		if gap := d.seen[2].at - d.seen[1].at; gap != c.FailureSpacing || d.seen[3].at-d.seen[2].at != time.Second {
+			t.Errorf("got the runs %+v", d.seen[:4])
+		}
+	})
+}
+
+func TestPollWhileFatal(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := &recorder{}
+		c := check("a", func(context.Context) health.Result {
+			if time.Since(d.start) < 100*time.Second {
+				return health.Result{Verdict: health.Fatal, Reason: "Down"}
+			}
+			return ok
+		})
+		c.PollWhileFatal = true
+		runFor(t, d, 110*time.Second, c)
+		if last := d.seen[len(d.seen)-1]; len(d.seen) != 101 || last.Verdict != health.OK || last.at > 101*time.Second {
+			t.Errorf("got %d runs, the last is %+v", len(d.seen), last)
 		}
 	})
 }

@@ -13,12 +13,27 @@ import (
 const minTriggerInterval = time.Second
 
 // Trigger requests an early run of a check. It starts as soon as no run is in progress and a second has passed since
-// the previous one started. Repeated triggers before then are coalesced. Trigger does not block and may be called from
-// any goroutine.
+// the previous one started, but it does not shorten a FailureSpacing. Repeated triggers before then are coalesced.
+// Trigger does not block and may be called from any goroutine.
 func (s *Scheduler) Trigger(name string) {
 	s.Do(func() {
 		if p := s.find(name); p != nil {
 			p.triggered.Store(true)
+		}
+	})
+}
+
+// TriggerGroup is Trigger for the other checks in the Group of the named one.
+func (s *Scheduler) TriggerGroup(name string) {
+	s.Do(func() {
+		from := s.find(name)
+		if from == nil || from.Group == "" {
+			return
+		}
+		for _, p := range s.plans {
+			if p != from && p.Group == from.Group {
+				p.triggered.Store(true)
+			}
 		}
 	})
 }

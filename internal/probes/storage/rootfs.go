@@ -68,6 +68,9 @@ type rootProbe struct {
 	dataLevels map[string]*usageLevels
 }
 
+// Watch triggers a run when a filesystem is mounted or remounted.
+func (p *rootProbe) Watch(ctx context.Context, trigger func()) { watchMounts(ctx, p.host, trigger) }
+
 func (p *rootProbe) Run(ctx context.Context) health.Result {
 	path, at, err := p.locate(p.Path)
 	if err != nil {
