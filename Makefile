@@ -84,9 +84,9 @@ include tools/test.mk
 include tools/dist.mk
 
 .PHONY: bench-agent
-bench-agent: build controlplane ## Measure the agent's resource usage against an idle binary with the same libraries. Needs root on Debian; MINUTES=3.
+bench-agent: build controlplane ## Measure the agent's resource usage against an idle binary with the same libraries. Needs root on Debian; MINUTES=3; REFERENCE=path/to/another/nodeagent.
 	@tools/prepare
-	@go run ./test/bench/agent --minutes $(or $(MINUTES),3)
+	@go run ./test/bench/agent --minutes $(or $(MINUTES),3) --reference "$(REFERENCE)"
 
 .PHONY: bench-probes
 bench-probes: ## Measure allocations and system calls per check cycle, and the cost of kernel log storms. Needs root; CYCLES=200.
@@ -94,9 +94,18 @@ bench-probes: ## Measure allocations and system calls per check cycle, and the c
 	@go test -run '^$$' -bench Storm -benchtime 1x -cpu 1 ./internal/host/kmsg
 	@go test -run '^$$' -bench Record -cpu 1 ./internal/host/kmsg
 
+.PHONY: bench-detection
+bench-detection: build controlplane ## Measure the time from a fault to its taint, and from its repair to the untaint. Needs root on Debian; ROUNDS=20.
+	@tools/prepare
+	@go run ./test/bench/detection --rounds $(or $(ROUNDS),20)
+
 .PHONY: bench-controller
 bench-controller: controlplane ## Benchmark the controller against a bare loop that makes the same writes. NODES=5000 BURST=1000 RULES=20 PAIRS=3 SPAN=20s; PARTS=steady,flapping.
 	@go run ./test/bench/controller --nodes $(or $(NODES),5000) --burst $(or $(BURST),1000) --rules $(or $(RULES),20) --pairs $(or $(PAIRS),3) --span $(or $(SPAN),20s) --only "$(PARTS)"
+
+.PHONY: bench-scale
+bench-scale: controlplane ## Compare the controller's time, CPU and memory at 1,000 nodes and at NODES=15000.
+	@go run ./test/bench/scale --nodes $(or $(NODES),15000)
 
 .PHONY: bench-rollout
 bench-rollout: controlplane ## Benchmark a rollout against a bare loop that makes the same writes. NODES=500 WORK=1s BEAT=10s; BATCHES=true REBOOT=true.

@@ -26,16 +26,18 @@ import (
 )
 
 const (
-	machine        = "bench"
-	warmUp         = 30 * time.Second
-	sampleInterval = 5 * time.Second
+	machine          = "bench"
+	referenceMachine = "reference"
+	warmUp           = 30 * time.Second
+	sampleInterval   = 5 * time.Second
 )
 
 func main() {
 	minutes := flag.Float64("minutes", 3, "how long to measure")
+	reference := flag.String("reference", "", "path of another nodeagent binary, which runs on a second machine for comparison")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
-	err := run(ctx, os.Stdout, time.Duration(*minutes*float64(time.Minute)))
+	err := run(ctx, os.Stdout, time.Duration(*minutes*float64(time.Minute)), *reference)
 	stop()
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "bench:", err)
@@ -43,13 +45,17 @@ func main() {
 	}
 }
 
-func run(ctx context.Context, w io.Writer, span time.Duration) (err error) {
+func run(ctx context.Context, w io.Writer, span time.Duration, reference string) (err error) {
 	scratch, err := os.MkdirTemp("", "fettle-bench-")
 	if err != nil {
 		return err
 	}
 	defer func() { _ = os.RemoveAll(scratch) }() // best effort: it is a temporary directory
-	s, err := stack.Start(ctx, stack.Options{Nodes: []string{machine}})
+	nodes := []string{machine}
+	if reference != "" {
+		nodes = append(nodes, referenceMachine)
+	}
+	s, err := stack.Start(ctx, stack.Options{Nodes: nodes})
 	if err != nil {
 		return err
 	}
@@ -61,8 +67,15 @@ func run(ctx context.Context, w io.Writer, span time.Duration) (err error) {
 	if err := startIdle(ctx, s, scratch); err != nil {
 		return err
 	}
-	if err := addLoad(ctx, s.Node(machine).Machine); err != nil {
-		return err
+	for _, name := range nodes {
+		if err := addLoad(ctx, s.Node(name).Machine); err != nil {
+			return err
+		}
+	}
+	if reference != "" {
+		if err := replaceAgent(ctx, s.Node(referenceMachine).Machine, reference); err != nil {
+			return err
+		}
 	}
 	fmt.Fprintf(w, "one systemd machine with %d extra mounts and %d extra processes; warming up for %s, then measuring for %s ...\n", mounts, processes, warmUp, span)
 	if err := wait(ctx, warmUp); err != nil {
@@ -77,6 +90,13 @@ func run(ctx context.Context, w io.Writer, span time.Duration) (err error) {
 		return err
 	}
 	subjects := []*subject{agent, idle}
+	if reference != "" {
+		other, err := subjectOf(ctx, s.Node(referenceMachine).Machine, "reference", stack.AgentUnit)
+		if err != nil {
+			return err
+		}
+		subjects = append(subjects, other)
+	}
 	forks, err := watchForks()
 	if err != nil {
 		return err
@@ -115,6 +135,15 @@ func startIdle(ctx context.Context, s *stack.Stack, scratch string) error {
 		return err
 	}
 	_, err := m.Exec(ctx, "systemd-run", "--unit=idle.service", "--quiet", "/usr/bin/idle")
+	return err
+}
+
+// replaceAgent runs another binary in the agent's unit.
+func replaceAgent(ctx context.Context, m *machines.Machine, binary string) error {
+	if err := m.CopyIn(ctx, binary, "/root/nodeagent"); err != nil {
+		return err
+	}
+	_, err := m.Exec(ctx, "sh", "-euc", "systemctl stop "+stack.AgentUnit+"; rm -rf /var/lib/fettle/*; mount --bind /root/nodeagent /usr/bin/nodeagent; systemctl start "+stack.AgentUnit)
 	return err
 }
 

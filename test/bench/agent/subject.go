@@ -76,14 +76,24 @@ func field(status, name string) string {
 	return ""
 }
 
-func (s *subject) start() error {
-	stat, err := s.proc.Stat()
-	if err != nil {
+func (s *subject) start() (err error) {
+	if s.cpuStart, err = s.cpuSeconds(); err != nil {
 		return err
 	}
-	s.cpuStart = stat.CPUTime()
 	s.callsStart, err = s.calls()
 	return err
+}
+
+// cpuSeconds sums the scheduler's statistics of the threads. The 10 ms ticks in /proc/PID/stat are too coarse for an idle agent.
+func (s *subject) cpuSeconds() (float64, error) {
+	threads, err := procfs.AllThreads(s.pid)
+	var total uint64
+	for _, thread := range threads {
+		if stat, err := thread.Schedstat(); err == nil { // a thread may have exited
+			total += stat.RunningNanoseconds
+		}
+	}
+	return float64(total) / 1e9, err
 }
 
 func (s *subject) calls() (uint64, error) {
@@ -107,7 +117,10 @@ func (s *subject) sample() error {
 	if s.callsEnd, err = s.calls(); err != nil {
 		return err
 	}
-	s.cpuEnd, s.threads = stat.CPUTime(), stat.NumThreads
+	if s.cpuEnd, err = s.cpuSeconds(); err != nil {
+		return err
+	}
+	s.threads = stat.NumThreads
 	s.resident = append(s.resident, int64(memory.Rss))
 	s.anonymous = append(s.anonymous, int64(status.RssAnon))
 	s.files, err = s.proc.FileDescriptorsLen()

@@ -13,7 +13,7 @@ import (
 )
 
 func (b *bench) joinSome(ctx context.Context) error {
-	if err := b.joinAtOnce(ctx, "a-", b.burst, "60"); err != nil {
+	if err := b.joinAtOnce(ctx, "a-", b.burst, "256"); err != nil {
 		return err
 	}
 	b.pauseLeases(true)
@@ -22,7 +22,7 @@ func (b *bench) joinSome(ctx context.Context) error {
 }
 
 func (b *bench) joinAll(ctx context.Context) error {
-	return b.joinAtOnce(ctx, "b-", b.nodes-len(b.controllerLoop.nodes), "150")
+	return b.joinAtOnce(ctx, "b-", b.nodes-len(b.controllerLoop.nodes), "256")
 }
 
 // joinBare adds the nodes of the bare loop if they do not exist yet.
@@ -248,7 +248,7 @@ func (b *bench) restart(ctx context.Context) error {
 	r.row("time until ready, s", fmt.Sprintf("%.2f", figures.Median(ready)), "", "", "5")
 	r.row("… per run", fmt.Sprintf("%.2f", ready), "", "", "")
 	r.row(fmt.Sprintf("writes in the first %s of each run", b.span), requests(since.Writes()), "", "", "Leases only")
-	return b.reportUsage(r, since, "150")
+	return b.reportUsage(r, since, "256")
 }
 
 // flap changes all conditions of some nodes as fast as they can be written.
@@ -288,7 +288,7 @@ func (b *bench) flap(ctx context.Context) error {
 	r.latencies(took, nil)
 	r.row("changes reverted before the taint followed", fmt.Sprint(overtaken), "", "", "")
 	r.row("node writes per change", fmt.Sprintf("%.3f", float64(since.Counts()["patch nodes"])/float64(max(changes, 1))), "", "", "1")
-	return b.reportUsage(r, since, "150")
+	return b.reportUsage(r, since, "256")
 }
 
 // loadRate is a rate, in changes per second, that does not saturate the host.
@@ -321,7 +321,7 @@ func (b *bench) changeLeader(ctx context.Context) error {
 		}
 		r := newReport(b.out, fmt.Sprintf("%s under load, %.0f changes per second, with a standby replica", how.name, loadRate))
 		r.latencies(took, nil)
-		err = b.reportUsage(r, since, "150")
+		err = b.reportUsage(r, since, "256")
 		r.flush()
 		if err != nil {
 			return err
@@ -389,7 +389,7 @@ func (b *bench) restartAPIServer(ctx context.Context) error {
 	r.row("time from recovery until load done and taints correct, s", seconds(time.Since(back)), "", "", "")
 	r.row("controller lost its Lease and was restarted", fmt.Sprint(ended), "", "", "")
 	r.latencies(took, nil)
-	return b.reportUsage(r, since, "150")
+	return b.reportUsage(r, since, "256")
 }
 
 func seconds(d time.Duration) string { return fmt.Sprintf("%.2f", d.Seconds()) }

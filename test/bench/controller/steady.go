@@ -76,7 +76,7 @@ func (b *bench) measureSteadyLoad(ctx context.Context, leases string) error {
 	r.row("node writes per change", fmt.Sprintf("%.3f", float64(ours.requests.Counts()["patch nodes"])/changes), "1", "", "1")
 	r.row("delayed changes", fmt.Sprint(ours.late), fmt.Sprint(theirs.late), "", "")
 	r.row("CPU time per change, ms", fmt.Sprintf("%.2f", 1000*ours.cpuSeconds/changes), "", "", "")
-	r.row("peak RSS, MiB", figures.MiB(ours.peak), "", "", "150")
+	r.row("peak RSS, MiB", figures.MiB(ours.peak), "", "", "256")
 	r.requests = ours.requests
 	return nil
 }

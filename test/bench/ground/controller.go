@@ -27,16 +27,16 @@ type Controller struct {
 
 // StartController starts the controller and waits until it is ready. The grace periods are so long that no agent is
 // marked silent, because benchmarks pause Lease renewals.
-func (g *Env) StartController(ctx context.Context) (*Controller, error) {
+func (g *Env) StartController(ctx context.Context, flags ...string) (*Controller, error) {
 	health, err := port.Reserve(port.ReuseAddress)
 	if err != nil {
 		return nil, err
 	}
 	began := time.Now()
 	p, err := process.Start(process.Spec{
-		Command: []string{g.program, "--kubeconfig=" + g.controllerKubeconfig, "--leader-elect", "--log-level=warn",
+		Command: append([]string{g.program, "--kubeconfig=" + g.controllerKubeconfig, "--leader-elect", "--log-level=warn",
 			"--health-probe-bind-address=127.0.0.1:" + health.String(),
-			"--host-lifecycle-grace-period=2h", "--host-startup-grace-period=2h"},
+			"--host-lifecycle-grace-period=2h", "--host-startup-grace-period=2h"}, flags...),
 		Log: filepath.Join(g.Dir(), "fettle-controller.log"),
 	})
 	if err != nil {

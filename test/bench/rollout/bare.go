@@ -76,6 +76,7 @@ func (l *loop) rollOutNode(ctx context.Context, node *corev1.Node) error {
 	admission := work.Spec.Work[0].Admission
 	admission.Drained, admission.Outcome = false, ""
 	status := l.template.Status.DeepCopy()
+	status.Summary = fettlev1alpha1.SummaryVerifying
 	reportStatus := func(is nodewrightv1alpha1.Status) func() error {
 		return func() error {
 			status.Work[0].Status = is
@@ -99,7 +100,7 @@ func (l *loop) rollOutNode(ctx context.Context, node *corev1.Node) error {
 		return func() error { return l.patchNode(ctx, node, unschedulable, is) }
 	}
 	kubelet := func(ready corev1.ConditionStatus) func() error {
-		return func() error { return l.setReady(ctx, node, ready) }
+		return func() error { return l.setCondition(ctx, node, corev1.NodeReady, ready) }
 	}
 	rest := func(share float64) func() error {
 		return func() error { return ground.Wait(ctx, time.Duration(share*float64(l.work))) }
@@ -122,6 +123,13 @@ func (l *loop) rollOutNode(ctx context.Context, node *corev1.Node) error {
 		l.throttled(reportStatus(nodewrightv1alpha1.StatusComplete)),
 		l.throttled(patchAdmission("outcome", fettlev1alpha1.AdmissionSucceeded)),
 		l.throttled(updateNode(false, nodewrightv1alpha1.StatusComplete)),
+		l.throttled(func() error {
+			return l.setCondition(ctx, node, nodewrightv1alpha1.Prefix+nodeWright+"/Replayed", corev1.ConditionFalse)
+		}),
+		l.throttled(func() error {
+			status.Summary = string(nodewrightv1alpha1.StatusComplete)
+			return reportStatus(nodewrightv1alpha1.StatusComplete)()
+		}),
 	)
 	for _, do := range all {
 		if err := do(); err != nil {
@@ -176,10 +184,10 @@ func (l *loop) patchNode(ctx context.Context, node *corev1.Node, unschedulable b
 	return err
 }
 
-// setReady sets the Ready condition, as the kubelet does when a node goes down or comes back.
-func (l *loop) setReady(ctx context.Context, node *corev1.Node, ready corev1.ConditionStatus) error {
+// setCondition sets a condition of a node.
+func (l *loop) setCondition(ctx context.Context, node *corev1.Node, conditionType corev1.NodeConditionType, status corev1.ConditionStatus) error {
 	body, err := json.Marshal(map[string]any{"status": map[string]any{"conditions": []corev1.NodeCondition{{
-		Type: corev1.NodeReady, Status: ready, Reason: "Bench", LastTransitionTime: metav1.Now(),
+		Type: conditionType, Status: status, Reason: "Bench", LastTransitionTime: metav1.Now(),
 	}}}})
 	if err != nil {
 		return err

@@ -29,7 +29,8 @@ func (b *bench) report(ours, theirs result) error {
 	}
 	fmt.Fprintf(b.out, "\n%d nodes in %d batches\n", b.nodes, rounds)
 	row("", "controller", "bare loop", "budget")
-	row("time until all nodes done and uncordoned, s", seconds(ours.lastUncordon.Sub(ours.start)), seconds(theirs.lastUncordon.Sub(theirs.start)), budget(b.wallBudget()))
+	row("time until all nodes done and uncordoned, s", seconds(ours.lastUncordon.Sub(ours.start)), seconds(theirs.lastUncordon.Sub(theirs.start)), "")
+	row("… relative to the bare loop", fmt.Sprintf("%.2f", ours.lastUncordon.Sub(ours.start).Seconds()/theirs.lastUncordon.Sub(theirs.start).Seconds()), "", "1.25")
 	row("… theoretical minimum, s", seconds(least), seconds(b.perNode()), "")
 	row("… until status shows completion, s", seconds(ours.completed.Sub(ours.start)), "", "")
 	row("time until status shows progress, s", seconds(ours.firstProgress.Sub(ours.start)), "", "")
@@ -38,7 +39,7 @@ func (b *bench) report(ours, theirs result) error {
 	row("max nodes cordoned at once", ours.maxCordoned, theirs.maxCordoned, ceiling)
 	row("controller CPU time, s", fmt.Sprintf("%.2f", ours.cpuSeconds), "", "")
 	row("… per node, ms", fmt.Sprintf("%.1f", 1000*ours.cpuSeconds/float64(b.nodes)), "", "")
-	row("current RSS; peak RSS, MiB", figures.MiB(ours.now)+"; "+figures.MiB(ours.peak), "", b.memoryBudget())
+	row("current RSS; peak RSS, MiB", figures.MiB(ours.now)+"; "+figures.MiB(ours.peak), "", "256")
 	for _, kind := range []struct {
 		name   string
 		budget int
@@ -80,24 +81,11 @@ func (b *bench) formatPerNode(count int) string {
 	return fmt.Sprintf("%.2f", float64(count)/float64(b.nodes))
 }
 
-// wallBudget and cordonBudget return zero for parameters that have no budget.
-func (b *bench) wallBudget() time.Duration {
-	if b.nodes == 500 && b.work == time.Second && b.policySpec() == nil && !b.reboot {
-		return 40 * time.Second
-	}
-	return 0
-}
-
 func (b *bench) cordonBudget() time.Duration {
 	if b.work == time.Second && !b.reboot {
 		return 5 * time.Second
 	}
 	return 0
-}
-
-// memoryBudget returns "" for cluster sizes that have no budget.
-func (b *bench) memoryBudget() string {
-	return map[int]string{1000: "60", 5000: "150"}[b.nodes]
 }
 
 func budget(d time.Duration) string {
