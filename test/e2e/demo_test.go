@@ -67,7 +67,9 @@ func assertTutorialShows(t *testing.T, out string) {
 	page, err := os.ReadFile("../../docs/getting-started.md")
 	must(t, err)
 	varying := regexp.MustCompile(`\b([0-9]+[ms])+\b|rack[0-9]-[a-z]`)
-	normalize := func(text string) string { return strings.Join(strings.Fields(varying.ReplaceAllString(text, "X")), " ") }
+	normalize := func(text string) string {
+		return strings.Join(strings.Fields(varying.ReplaceAllString(text, "X")), " ")
+	}
 	blocks := regexp.MustCompile("(?s)```console\n(.*?)```").FindAllStringSubmatch(string(page), -1)
 	if len(blocks) == 0 {
 		t.Fatal("the tutorial shows no output of the demo")
