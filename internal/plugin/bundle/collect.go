@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"path"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -45,7 +46,7 @@ type source struct {
 
 func sources(namespace string) []source {
 	const ours, nodeWright = "/apis/fettle.dev/v1alpha1/", "/apis/nodewright.nvidia.com/v1alpha1/"
-	apps, workloads := "/apis/apps/v1/namespaces/"+namespace, "app.kubernetes.io/name in (nodeagent,controller)"
+	apps, workloads := "/apis/apps/v1/namespaces/"+namespace, fleet.WorkloadSelector
 	return []source{
 		// These two come first, because they have the values to remove from all other files.
 		{name: "nodewrights", path: fleet.NodeWrightsPath, optional: true},
@@ -214,7 +215,7 @@ func (c *collector) addLogs(ctx context.Context, pods []map[string]any) {
 		if pod.Spec.NodeName == "" {
 			continue
 		}
-		program := pod.Labels["app.kubernetes.io/name"]
+		program := strings.TrimSuffix(pod.Labels["app.kubernetes.io/name"], "-gpu")
 		if left[program]--; left[program] < 0 {
 			continue
 		}

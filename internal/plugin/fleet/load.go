@@ -33,10 +33,10 @@ const (
 const (
 	// LeaderLease is the name of the controller's leader Lease.
 	LeaderLease = "fettle-controller"
-	// AgentSelector selects the agent's pods.
-	AgentSelector = "app.kubernetes.io/name=nodeagent"
-
-	workloadSelector = "app.kubernetes.io/name in (nodeagent,controller)"
+	// AgentSelector selects the agent's pods. The chart has a second DaemonSet for GPU nodes.
+	AgentSelector = "app.kubernetes.io/name in (nodeagent,nodeagent-gpu)"
+	// WorkloadSelector selects the workloads and pods of the agent and the controller.
+	WorkloadSelector = "app.kubernetes.io/name in (nodeagent,nodeagent-gpu,controller)"
 )
 
 // Parts selects the objects to load.
@@ -178,7 +178,7 @@ func (l *Loader) loadNodes(ctx context.Context, o *Objects, options metav1.ListO
 // loadComponents records errors in o.Unread, because users who may read the fleet often have no access to Fettle's namespace.
 func (l *Loader) loadComponents(ctx context.Context, o *Objects, node string) {
 	var group errgroup.Group
-	workloads := metav1.ListOptions{LabelSelector: workloadSelector}
+	workloads := metav1.ListOptions{LabelSelector: WorkloadSelector}
 	group.Go(func() error {
 		found, err := l.Kube.AppsV1().Deployments(l.Namespace).List(ctx, workloads)
 		if err == nil {

@@ -41,7 +41,7 @@ func (c *cluster) addAgentPod(t *testing.T, node, log string) *agentPod {
 		server.Listener.Addr().(*net.TCPAddr).Port)
 	noError(t, c.Client.Status().Patch(t.Context(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: node}}, client.RawPatch(types.MergePatchType, []byte(status))))
 	pod := &corev1.Pod{
-		ObjectMeta: metav1.ObjectMeta{Namespace: "fettle-system", Name: "nodeagent-" + node, Labels: map[string]string{"app.kubernetes.io/name": "nodeagent"}},
+		ObjectMeta: metav1.ObjectMeta{Namespace: "fettle-system", Name: "nodeagent-" + node, Labels: map[string]string{"app.kubernetes.io/name": "nodeagent-gpu"}},
 		Spec:       corev1.PodSpec{NodeName: node, ServiceAccountName: "nodeagent", Containers: []corev1.Container{{Name: "nodeagent", Image: "none"}}},
 	}
 	c.createRunning(t, pod)
