@@ -215,11 +215,11 @@ func (p *pass) deliver(ctx context.Context, op *fettlev1alpha1.Operation, w *com
 	return deliveryPending, nil
 }
 
-// isFailing reports whether an Operation with currentConfig finds its package failing on a node. The state of the node
-// does not show that, because the new config is a new revision of its plan.
+// isFailing reports whether an Operation finds its package failing on a node. The state of the node does not show that after a
+// new config or the retry of another package, because each is a new revision of its plan.
 func isFailing(s planner.NodeSummary, op *fettlev1alpha1.Operation) bool {
 	for _, p := range s.Packages {
-		if op.Spec.CurrentConfig && p.Name == op.Spec.Package && (p.State == "erroring" || p.Restarts > 0) {
+		if p.Name == op.Spec.Package && (p.State == "erroring" || op.Spec.CurrentConfig && p.Restarts > 0) {
 			return true
 		}
 	}

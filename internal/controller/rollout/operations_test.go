@@ -143,3 +143,18 @@ func TestResetRestartsDrainTimeout(t *testing.T) {
 	}
 	f.awaitStatus(t, "loud", nodewrightv1alpha1.StatusComplete, "1/1")
 }
+
+// The retry of one package makes a failed node count as working again, while its other packages still need theirs.
+func TestRetryReachesAFailedPackageOnAWorkingNode(t *testing.T) {
+	d := newOperationFixture()
+	d.p.states.update("n0", "calm", func(s *nodeEntry) {
+		s.observed = planner.NodeSummary{State: planner.Working, Packages: nodewrightv1alpha1.NodeState{"tuning|1.0.0": {Name: "tuning", State: "erroring"}}}
+	})
+	d.p.states.update("n1", "calm", func(s *nodeEntry) { s.observed.State = planner.Failed })
+	retry := rerunAt("retry", 1, "")
+	retry.Spec.Action = fettlev1alpha1.ActionRetry
+	d.ops = append(d.ops, retry)
+	if d.runRounds(t); d.plans["n0"].Packages[0].Retry != "retry" {
+		t.Errorf("got the plan %+v, want the retry in it", d.plans["n0"].Packages[0])
+	}
+}
