@@ -49,6 +49,7 @@ linters:
             - "**/internal/controller/{liveness,liveness/breaker,tolerations}/*.go"
             - "**/internal/controller/readiness/{objectstatus,taints}/*.go"
             - "**/internal/controller/rollout/{nodemeta,planner,status}/*.go"
+            - "**/internal/plugin/forecast/*.go"
             - "**/internal/packages/{adopt,format,stages}/*.go"
             - "!$test"
           deny:
