@@ -15,6 +15,7 @@ import (
 	"net/http"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 	"unique"
 
@@ -41,6 +42,9 @@ const (
 	// overdueAge is the age at which an event stops waiting for urgent writes. In a large rollout those can continue
 	// for 15 minutes.
 	overdueAge = 30 * time.Second
+	// overdueYield is how long an overdue event still waits, unless a warning is queued. Thousands of routine events would
+	// otherwise slow down the writes that cause them.
+	overdueYield = 100 * time.Millisecond
 	// maxNote and maxName are the API server's length limits.
 	maxNote, maxName = 1024, 253
 	// writeTimeout is the timeout of one write.
@@ -70,6 +74,8 @@ type Queue struct {
 	busy     func() bool
 	instance string
 	log      logr.Logger
+	// warnings counts the queued warnings.
+	warnings atomic.Int32
 
 	mu        sync.Mutex
 	waiting   []*entry          // guarded by mu
@@ -138,13 +144,18 @@ func (q *Queue) enqueue(e Event) {
 		return
 	}
 	queued := &entry{Event: e, count: 1, last: e.At, note: unique.Make(e.Note)}
-	queued.Note = queued.note.Value()
+	if queued.Note = queued.note.Value(); e.Type == corev1.EventTypeWarning {
+		q.warnings.Add(1)
+	}
 	q.waiting, q.byDigest[e.digest()] = append(q.waiting, queued), queued
 }
 
 // pop removes and returns the oldest entry. The caller must hold mu, and the queue must not be empty.
 func (q *Queue) pop() *entry {
 	e := q.waiting[0]
+	if e.Type == corev1.EventTypeWarning {
+		q.warnings.Add(-1)
+	}
 	q.waiting[0] = nil
 	q.waiting = q.waiting[1:]
 	delete(q.byDigest, e.digest())
@@ -166,8 +177,11 @@ func (q *Queue) Start(ctx context.Context) error {
 			}
 			continue
 		}
-		if time.Since(e.At) < overdueAge {
-			q.waitUntilIdle(ctx)
+		switch {
+		case time.Since(e.At) < overdueAge:
+			q.waitUntilIdle(ctx, maxYield)
+		case e.Type != corev1.EventTypeWarning && q.warnings.Load() == 0:
+			q.waitUntilIdle(ctx, overdueYield)
 		}
 		if err := q.deliver(ctx, e, serial); err != nil && ctx.Err() == nil {
 			q.log.Error(err, "cannot write event, dropping it", "reason", e.Reason, "object", e.Regarding.Name)
@@ -193,9 +207,9 @@ func (q *Queue) take() (*entry, uint64, bool) {
 	return q.pop(), q.serial, true
 }
 
-// waitUntilIdle waits until no urgent write is in progress, for at most maxYield.
-func (q *Queue) waitUntilIdle(ctx context.Context) {
-	deadline := time.After(maxYield)
+// waitUntilIdle waits until no urgent write is in progress, for at most limit.
+func (q *Queue) waitUntilIdle(ctx context.Context, limit time.Duration) {
+	deadline := time.After(limit)
 	for q.busy() {
 		select {
 		case <-ctx.Done():

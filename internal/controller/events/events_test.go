@@ -70,8 +70,16 @@ func TestEventsYieldToUrgentWritesForLimitedTime(t *testing.T) {
 		}
 		time.Sleep(overdueAge + maxYield)
 		synctest.Wait()
-		if len(w.notes) != 1002 {
-			t.Errorf("wrote %d overdue events, want 1000", len(w.notes)-2)
+		if n := len(w.notes); n < 20 || n > 100 {
+			t.Errorf("wrote %d routine events during urgent writes, want about ten per second once they are overdue", n)
+		}
+		warning := event("warning")
+		warning.Type = corev1.EventTypeWarning
+		q.Add(warning)
+		time.Sleep(overdueYield + maxYield)
+		synctest.Wait()
+		if len(w.notes) != 1003 {
+			t.Errorf("wrote %d events, want all 1003, because a warning was waiting", len(w.notes))
 		}
 		stop()
 		if err := <-done; err != nil {
