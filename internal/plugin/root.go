@@ -152,7 +152,7 @@ func Run(ctx context.Context, argv []string, in io.Reader, out, errOut io.Writer
 	ctrllog.SetLogger(logr.Discard())
 	program, args := invocation(argv)
 	s := session.New(program, in, out, errOut)
-	root := New(s)
+	root := New(s) //nolint:contextcheck // cobra passes ctx to the commands
 	root.SetArgs(args)
 	cmd, err := root.ExecuteContextC(ctx)
 	return s.Finish(ctx, cmd.CommandPath(), err)

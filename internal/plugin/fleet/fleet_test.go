@@ -81,7 +81,7 @@ func inOrder(t *testing.T, got string, texts ...string) {
 	t.Helper()
 	rest := got
 	for _, text := range texts {
-		found := false
+		var found bool
 		if absent, negated := strings.CutPrefix(text, "!"); negated {
 			found = !strings.Contains(got, absent)
 		} else {

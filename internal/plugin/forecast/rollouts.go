@@ -289,7 +289,8 @@ func (s *simulation) listBlocked(index int) {
 			b = Blocked{Reason: ReasonFailed, Message: "failed with " + r.summaries[j].Reason + ", and this change does not retry that"}
 		}
 		key := b.Reason + b.Message
-		b.Nodes = append(groups[key].Nodes, r.inputs[j].Node.Name)
+		b.Nodes = groups[key].Nodes
+		b.Nodes = append(b.Nodes, r.inputs[j].Node.Name)
 		groups[key] = b
 	}
 	r.result.Blocked = sorted(groups)

@@ -47,7 +47,7 @@ func TestErrorsNameTheLine(t *testing.T) {
 		{"status hint", "  taint:", "  objects: [{name: o, object: {apiVersion: v1, kind: Pod, name: p, statusHint: nope}}]\n  taint:", "a:8: spec.objects[0].object.statusHint:"},
 		{"name", "name: net", "name: Net", "a:3: metadata.name: Invalid value"},
 		{"version", "v1alpha1", "v1", "a:1: has apiVersion"},
-		{"no spec", rule[strings.Index(rule, "spec:"):], "", "a:1: spec: Required value"},
+		{"no spec", rule[max(strings.Index(rule, "spec:"), 0):], "", "a:1: spec: Required value"},
 		{"twice", "  maxTainted: 3\n", "---\n" + rule, "a:11: metadata.name: NodeReadinessRule net is already defined at a:1"},
 		{"FleetPolicy", rule, "apiVersion: fettle.dev/v1alpha1\nkind: FleetPolicy\nmetadata: {name: other}\nspec: {}\n", "a:3: metadata: Invalid value: the FleetPolicy must be named default"},
 		{"NodeWright", rule, "apiVersion: nodewright.nvidia.com/v1alpha1\nkind: NodeWright\nmetadata: {name: a}\nspec: {priority: 0}\n", "a:4: spec.priority: is 0"},

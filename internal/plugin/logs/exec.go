@@ -44,7 +44,7 @@ func (r *reader) exec(ctx context.Context, count int, each func(line)) error {
 	go func() {
 		_ = stdout.CloseWithError(executor.StreamWithContext(ctx, remotecommand.StreamOptions{Stdout: stdout, Stderr: &stderr})) // it returns nil
 	}()
-	defer output.Close()
+	defer func() { _ = output.Close() }() // closing a pipe cannot fail
 	for decoder := json.NewDecoder(output); err == nil; {
 		var l line
 		if err = decoder.Decode(&l); err == nil {

@@ -3,7 +3,6 @@ package plugin
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -259,15 +258,6 @@ func (c *cluster) must(t *testing.T, args ...string) string {
 		t.Fatalf("kubectl fettle %s: %s", strings.Join(args, " "), r)
 	}
 	return r.Stdout
-}
-
-// decode runs the plugin with -o json and decodes its output.
-func (c *cluster) decode(t *testing.T, into any, args ...string) {
-	t.Helper()
-	out := c.must(t, append(args, "-o", "json")...)
-	if err := json.Unmarshal([]byte(out), into); err != nil {
-		t.Fatalf("%v in:\n%s", err, out)
-	}
 }
 
 // awaitOutput runs the plugin until its standard output has all the texts, and returns that run.

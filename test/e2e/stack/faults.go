@@ -78,7 +78,7 @@ func (s *Stack) ApplyRules(ctx context.Context, nodes []string, conditions ...st
 	if err != nil {
 		return err
 	}
-	defer os.Remove(file.Name())
+	defer func() { _ = os.Remove(file.Name()) }() // best effort: it is a temporary file
 	for _, condition := range conditions {
 		fmt.Fprintf(file, `---
 apiVersion: readiness.node.x-k8s.io/v1alpha1
