@@ -14,11 +14,13 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/client-go/kubernetes"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/yaml"
 
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/test/controlplane"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
 	"github.com/fettle-dev/fettle/test/fleet"
@@ -173,10 +175,9 @@ func (c *cluster) addNodes(t *testing.T, pool string, opts fleet.Options) *fleet
 	if opts.Work == nil {
 		opts.Work = &fleet.Work{}
 	}
-	t.Cleanup(func() {
-		_ = c.Client.DeleteAllOf(context.Background(), &corev1.Node{}, client.MatchingLabels{poolLabel: pool})
-	})
-	f := fleet.ForTest(t, c.ControlPlane, opts)
+	var f *fleet.Fleet
+	t.Cleanup(func() { c.deletePool(pool, f) }) // after the agents have stopped
+	f = fleet.ForTest(t, c.ControlPlane, opts)
 	s := &stack.Stack{Client: c.Client}
 	for i := range f.Size() {
 		// Admission taints a new node as not ready, and there is no controller manager to remove that taint.
@@ -188,6 +189,18 @@ func (c *cluster) addNodes(t *testing.T, pool string, opts fleet.Options) *fleet
 		eventually(t, "the agent of "+node.Name+" reports", s.HostReady(node.Name, "True", "HeartbeatReceived"))
 	}
 	return f
+}
+
+// deletePool does the garbage collector's work. The Hosts of finished tests would count as silent agents, and suspend the
+// rollouts of all other tests.
+func (c *cluster) deletePool(pool string, f *fleet.Fleet) {
+	ctx := context.Background()
+	_ = c.Client.DeleteAllOf(ctx, &corev1.Node{}, client.MatchingLabels{poolLabel: pool})
+	for i := 0; f != nil && i < f.Size(); i++ {
+		name := metav1.ObjectMeta{Name: f.Name(i)}
+		_ = c.Client.Delete(ctx, &fettlev1alpha1.Host{ObjectMeta: name})
+		_ = c.Client.Delete(ctx, &fettlev1alpha1.HostWork{ObjectMeta: name})
+	}
 }
 
 // apply applies YAML documents as the admin.
