@@ -1,12 +1,14 @@
 package rollout
 
 import (
+	"context"
 	"maps"
 	"slices"
 	"sync"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller/rollout/planner"
@@ -128,8 +130,10 @@ func (c *Controller) Reports() []status.Report {
 	defer c.counters.mu.Unlock()
 	var reports []status.Report
 	for _, t := range c.counters.all {
-		if t.synced == t.compiled {
-			reports = append(reports, status.ReportOf(t.compiled.object, t.nodes, t.summary()))
+		// A change of the status does not recompile a NodeWright, so the compiled object has an old batch state.
+		nw := &nodewrightv1alpha1.NodeWright{}
+		if t.synced == t.compiled && c.o.Cache.Get(context.Background(), client.ObjectKeyFromObject(t.compiled.object), nw, client.UnsafeDisableDeepCopy) == nil {
+			reports = append(reports, status.ReportOf(nw, t.nodes, t.summary()))
 		}
 	}
 	return reports

@@ -54,6 +54,10 @@ func TestBrokenGateObjectHaltsRolloutUntilNewVersion(t *testing.T) {
 	if why := apimeta.FindStatusCondition(f.get(t, "calm").Status.Conditions, status.Halted).Message; !strings.Contains(why, "the router is down") {
 		t.Errorf("Halted message = %q, want it to name the router", why)
 	}
+	await.That(t, "the metrics to show the halt", func() bool {
+		reports := l.Reports()
+		return len(reports) == 1 && reports[0].Compartments[0].BatchState.ShouldStop
+	})
 	f.edit(t, "calm", func(nw *nodewrightv1alpha1.NodeWright) {
 		p := nw.Spec.Packages["tuning"]
 		p.Version = "2.0.0"
