@@ -67,6 +67,7 @@ func New(s *session.Session) *cobra.Command {
   kubectl fettle hosts --by reason
   kubectl fettle why gpu-17`,
 		SilenceErrors: true, SilenceUsage: true,
+		PersistentPreRun:  func(*cobra.Command, []string) { s.WarnAboutNamespace() },
 		CompletionOptions: cobra.CompletionOptions{HiddenDefaultCmd: true},
 	}
 	root.AddGroup(

@@ -50,6 +50,7 @@ const (
   spec: {nodeUID: a, work: [{uid: w, revision: r, admission: {id: i, compartment: c, batch: 2, picked: "2026-01-01T11:59:00Z"}}]}}]}`
 	draining = `{hostWorks: [{status: {work: [{needsDrain: true}]}}], drainPods: [{metadata: {namespace: ns, name: job, labels: {app: job}}, spec: {nodeName: a}}]}`
 	idle     = `nodeWrights: [{status: {status: waiting, nodeStatus: {a: waiting}, conditions: [{status: "False"}]}}]`
+	halted   = `nodeWrights: [{status: {conditions: [{type: Halted, status: "True", reason: BatchesFailed}]}}]`
 	erroring = `nodeWrights: [{status: {status: erroring, nodeStatus: {a: erroring}}}]`
 )
 
@@ -119,7 +120,9 @@ func TestWhyNode(t *testing.T) {
 		{"foreign cordon", texts{`nodes: [{spec: {unschedulable: true}}]`}, texts{"Cordoned", "not set by Fettle", "kubectl uncordon a"}},
 		{"dead kubelet", texts{`nodes: [{status: {conditions: [{status: Unknown, reason: NodeStatusUnknown}, {}]}}]`}, texts{"NotReady", "ssh a sudo systemctl status kubelet"}},
 		{"reboot by a rollout", texts{admitted, cordoned, `nodes: [{status: {conditions: [{status: Unknown}, {}]}}]`}, texts{"Updating", "batch 2 of compartment c", "!ssh", "!uncordon"}},
-		{"ignored during the work", texts{admitted, cordoned, `nodes: [{metadata: {labels: {nodewright.nvidia.com/ignore: "true"}}}]`}, texts{"Updating (WorkOnHold", "node unignore a"}},
+		{"ignored during the work", texts{admitted, cordoned, `nodes: [{metadata: {labels: {nodewright.nvidia.com/ignore: "true"}}}]`}, texts{"Updating (IgnoredWhileCordoned", "node unignore a", "does not select the node"}},
+		{"budget that never allows an eviction", texts{admitted, draining, `budgets: [{metadata: {namespace: ns, name: db}, spec: {selector: {}}, status: {expectedPods: 1, desiredHealthy: 1}}]`},
+			texts{"pod ns/job PodDisruptionBudgetDeadlock"}},
 		{"silent unit", texts{silent, `hosts: [{status: {agent: {mode: Service}}}]`}, texts{"Silent (AgentSilent", "!check old", "kubectl fettle join a", "systemctl restart nodeagent"}},
 		{"mass silence", texts{silent, `policy: {metadata: {name: default}, status: {verdict: Suspended, reason: ManyStale}}`}, texts{"fleet Suspended", "Check the network", "describe daemonset"}},
 		{"Host of an earlier Node", texts{`hosts: [{spec: {nodeUID: old}}]`}, texts{"Unknown (HostNeverReported"}},
@@ -150,14 +153,16 @@ func TestWhyNode(t *testing.T) {
 func TestWhyNodeWright(t *testing.T) {
 	type texts = []string
 	for name, test := range map[string]struct{ changes, want texts }{
-		"complete":    {nil, texts{"is complete: 1 of 1 node complete", "!kubectl"}},
-		"not seen":    {texts{`nodeWrights: [{metadata: {generation: 2}}]`}, texts{"has not processed yet", "--watch"}},
-		"no nodes":    {texts{`nodeWrights: [{status: {completeNodes: 0/0}}]`}, texts{"selects no node"}},
-		"operation":   {texts{`operations: [{metadata: {name: o}, spec: {nodeWright: w, action: Rerun}}]`}, texts{"operation/o", "--watch"}},
-		"disabled":    {texts{idle, `nodeWrights: [{metadata: {annotations: {nodewright.nvidia.com/disable: "true"}}}]`}, texts{"kubectl fettle enable w"}},
-		"invalid":     {texts{idle, `nodeWrights: [{status: {conditions: [{type: NotPossible, status: "True", reason: Invalid}]}}]`}, texts{"kubectl edit nodewright w"}},
-		"new reason":  {texts{idle, `nodeWrights: [{status: {conditions: [{type: Future, status: "True", reason: New, message: text}]}}]`}, texts{"Future New: text"}},
-		"comes later": {texts{idle, `nodeWrights: [{status: {conditions: [{message: "waiting for NodeWright first"}]}}, {metadata: {name: first}}]`}, texts{"why nodewright/first"}},
+		"complete":                    {nil, texts{"is complete: 1 of 1 node complete", "!kubectl"}},
+		"not seen":                    {texts{`nodeWrights: [{metadata: {generation: 2}}]`}, texts{"has not processed yet", "--watch"}},
+		"no nodes":                    {texts{`nodeWrights: [{status: {completeNodes: 0/0}}]`}, texts{"selects no node"}},
+		"operation":                   {texts{`operations: [{metadata: {name: o}, spec: {nodeWright: w, action: Rerun}}]`}, texts{"operation/o", "--watch"}},
+		"disabled":                    {texts{idle, `nodeWrights: [{metadata: {annotations: {nodewright.nvidia.com/disable: "true"}}}]`}, texts{"kubectl fettle enable w"}},
+		"invalid":                     {texts{idle, `nodeWrights: [{status: {conditions: [{type: NotPossible, status: "True", reason: Invalid}]}}]`}, texts{"kubectl edit nodewright w"}},
+		"halted after an edit":        {texts{idle, halted, `nodeWrights: [{metadata: {generation: 2}, status: {observedGeneration: 2}}]`}, texts{"retry w", "rollback w"}},
+		"halted at its first version": {texts{idle, halted, `nodeWrights: [{metadata: {generation: 1}, status: {observedGeneration: 1}}]`}, texts{"retry w", "!rollback"}},
+		"new reason":                  {texts{idle, `nodeWrights: [{status: {conditions: [{type: Future, status: "True", reason: New, message: text}]}}]`}, texts{"Future New: text"}},
+		"comes later":                 {texts{idle, `nodeWrights: [{status: {conditions: [{message: "waiting for NodeWright first"}]}}, {metadata: {name: first}}]`}, texts{"why nodewright/first"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			x, _ := cluster(t, test.changes...).WhyNodeWright("w", hints)
@@ -201,6 +206,7 @@ func TestStatusProblems(t *testing.T) {
 		"healthy":                        {nil, ""},
 		"degraded":                       {texts{`hosts: [{status: {health: {status: Degraded}}}]`}, ""},
 		"updating":                       {texts{admitted, cordoned}, ""},
+		"ignored and cordoned":           {texts{admitted, cordoned, `nodes: [{metadata: {labels: {nodewright.nvidia.com/ignore: "true"}}}]`}, "node a IgnoredWhileCordoned"},
 		"held":                           {texts{tainted}, "node a RuleNotMet"},
 		"no agent":                       {texts{`hosts: []`}, "node a HostNeverReported"},
 		"no agent by design":             {texts{`hosts: []`, `daemonSets: [{spec: {template: {spec: {nodeSelector: {pool: cpu}}}}}]`}, ""},

@@ -128,6 +128,9 @@ func condition(node *corev1.Node, conditionType string) *corev1.NodeCondition {
 	return nil
 }
 
+// reasonIgnoredCordoned marks a node that stays out of service until a person acts.
+const reasonIgnoredCordoned = "IgnoredWhileCordoned"
+
 func (o *Objects) workFinding(node *corev1.Node) (n Node) {
 	for i := range o.NodeWrights {
 		nw := &o.NodeWrights[i]
@@ -140,7 +143,10 @@ func (o *Objects) workFinding(node *corev1.Node) (n Node) {
 			return n
 		case status == nodewrightv1alpha1.StatusInProgress, nodemeta.Cordoned(node, nw.Name):
 			n = Node{Verdict: Updating, Source: "nodewright/" + nw.Name, Reason: "WorkInProgress", Message: "NodeWright " + nw.Name + " is at work", Work: status}
-			if nodewrightv1alpha1.IsIgnored(node.Labels) || nodewrightv1alpha1.IsPaused(nw.Annotations) || nodewrightv1alpha1.IsDisabled(nw.Annotations) {
+			switch ignored := nodewrightv1alpha1.IsIgnored(node.Labels); {
+			case ignored && node.Spec.Unschedulable:
+				n.Reason, n.Message = reasonIgnoredCordoned, "the node is ignored, so NodeWright "+nw.Name+" does not remove its cordon"
+			case ignored, nodewrightv1alpha1.IsPaused(nw.Annotations), nodewrightv1alpha1.IsDisabled(nw.Annotations):
 				n.Reason, n.Message = "WorkOnHold", "NodeWright "+nw.Name+" is paused or disabled, or the node is ignored"
 			}
 		}

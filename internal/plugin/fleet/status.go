@@ -137,7 +137,8 @@ func (o *Objects) budget(nodes []Node) *Budget {
 func (o *Objects) nodeProblems(nodes []Node, hints Hints) (problems []Problem) {
 	byName := index(o.Nodes)
 	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n Node) bool {
-		return n.Verdict.compare(Unknown) > 0 || n.Reason == fettlev1alpha1.ReasonHostNeverReported && !o.expectsAgent(byName[n.Name])
+		return n.Verdict.compare(Unknown) > 0 && n.Reason != reasonIgnoredCordoned ||
+			n.Reason == fettlev1alpha1.ReasonHostNeverReported && !o.expectsAgent(byName[n.Name])
 	})
 	for _, c := range GroupByReason(nodes) {
 		subject := "node " + c.Nodes[0]

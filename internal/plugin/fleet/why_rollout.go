@@ -115,7 +115,9 @@ func (e *explainer) explainWait(nw *nodewrightv1alpha1.NodeWright, w Wait) {
 	switch {
 	case w.Type == status.Halted, w.Type == status.NodesFailed:
 		e.act("After you fix the cause, retry all failed nodes and continue", e.hints.Plugin("retry", nw.Name))
-		e.act("If the new version is at fault, return to the previous one", e.hints.Plugin("rollback", nw.Name))
+		if hasEarlierVersion(nw) {
+			e.act("If the new version is at fault, return to the previous one", e.hints.Plugin("rollback", nw.Name))
+		}
 	case w.Reason == string(planner.FleetStopped):
 		e.explainFleetVerdict()
 	case w.Reason == planner.AgentSilent, w.Reason == string(planner.BudgetSpent):

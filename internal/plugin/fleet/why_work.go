@@ -13,6 +13,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller/rollout/drain"
+	"github.com/fettle-dev/fettle/internal/controller/rollout/nodemeta"
 	"github.com/fettle-dev/fettle/internal/controller/rollout/planner"
 	"github.com/fettle-dev/fettle/internal/controller/rollout/status"
 )
@@ -119,6 +120,10 @@ func (e *nodeExplainer) explainHolds(nw, pausedBefore *nodewrightv1alpha1.NodeWr
 		e.link(waitsFor, "", string(planner.Ignored), "the node has the ignore label")
 		e.act("Include the node in rollouts again", e.hints.Plugin("node", "unignore", e.node.Name))
 	}
+	if ignored && nodemeta.Cordoned(e.node, nw.Name) {
+		e.act("Or remove the cordon without finishing the work: change the labels so that NodeWright "+nw.Name+" does not select the node",
+			e.hints.Kubectl("get", "node", e.node.Name, "--show-labels"))
+	}
 	return held || ignored || pausedBefore != nil
 }
 
@@ -180,12 +185,17 @@ func (e *explainer) explainAdmitted(nw *nodewrightv1alpha1.NodeWright, w *NodeWo
 	}
 	switch {
 	case w.Phase != PhaseFailed:
+	case w.Reason == planner.HealthNotRestored && !hasEarlierVersion(nw):
+		e.act("Repair the node, which is then released", "")
 	case w.Reason == planner.HealthNotRestored:
 		e.act("Repair the node, which is then released, or return to the previous version", e.hints.Plugin("rollback", nw.Name))
 	default:
 		e.act("After you fix the cause, retry", e.hints.Plugin("retry", nw.Name, "--node", w.Node))
 	}
 }
+
+// hasEarlierVersion is false for a NodeWright that was never edited, and so cannot be rolled back.
+func hasEarlierVersion(nw *nodewrightv1alpha1.NodeWright) bool { return nw.Generation != 1 }
 
 func (e *explainer) actSkip(node string) {
 	e.act("Or give the node's slot in the rollout to another node; a cordon stays, and counts against the FleetPolicy's limit", e.hints.Plugin("node", "ignore", node))

@@ -23,7 +23,13 @@ PODS shows whether a node takes new pods. With --by reason, nodes that share a c
 		Example: `  kubectl fettle hosts
   kubectl fettle hosts --by reason
   kubectl fettle hosts -l topology.kubernetes.io/zone=a -o wide`,
-		Args: cobra.NoArgs, ValidArgsFunction: cobra.NoFileCompletions,
+		Args: func(_ *cobra.Command, args []string) error {
+			if len(args) > 0 {
+				return fmt.Errorf("hosts lists all nodes; for one node, run: %s", s.Hints().Plugin("why", args[0]))
+			}
+			return nil
+		},
+		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if by != "" && by != "reason" {
 				return session.Usagef("--by must be reason, not %q", by)

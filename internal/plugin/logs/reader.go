@@ -25,6 +25,8 @@ const (
 	firstWindow = 200
 )
 
+var errNoReport = errors.New("reported nothing")
+
 // reader prints the output of one node.
 type reader struct {
 	s    *session.Session
@@ -57,6 +59,7 @@ func (r *reader) run(ctx context.Context) error {
 	switch err := r.printAll(ctx); {
 	case err == nil:
 	case r.o.Follow && (errors.Is(err, errNoLogs) || errors.Is(err, errNoPod)):
+		_ = r.printReports(ctx, false) // the package may not have started
 		r.s.Warnf("waiting for output of package %s on node %s: %v", r.o.Package, r.node, err)
 	default:
 		return r.fallBack(ctx, err)
@@ -77,8 +80,11 @@ func (r *reader) run(ctx context.Context) error {
 // fallBack prints the agent's report in place of the output that could not be read. That is a success if there is no more to
 // read.
 func (r *reader) fallBack(ctx context.Context, cause error) error {
-	printed := ctx.Err() == nil && r.printReports(ctx, false) == nil
+	err := r.printReports(ctx, false)
+	printed := err == nil
 	switch {
+	case errors.Is(err, errNoReport) && errors.Is(cause, errNoPod): // more likely a misspelled package than a missing pod
+		return err
 	case printed && errors.Is(cause, errNoLogs):
 		r.s.Warnf("no step has printed anything, so only the agent's last report is shown")
 	case printed && errors.Is(cause, errNoPod):
@@ -164,7 +170,7 @@ func (r *reader) printReports(ctx context.Context, follow bool) error {
 		}
 		lines := reported(&work, r.o)
 		if len(lines) == 0 && !follow {
-			return fmt.Errorf("node %s has reported nothing about package %s; to see the node's packages, run: %s", r.node, r.o.Package,
+			return fmt.Errorf("node %s has %w about package %s; to see the node's packages, run: %s", r.node, errNoReport, r.o.Package,
 				r.s.Hints().Plugin("node", "status", r.node, "-o", "wide"))
 		}
 		for _, l := range lines {

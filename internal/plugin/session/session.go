@@ -133,6 +133,14 @@ func (s *Session) Namespace() string {
 	return fettlev1alpha1.InstallNamespace
 }
 
+// WarnAboutNamespace warns if -n names a namespace in which the chart and the manifests install nothing. Users pass the
+// namespace of their workloads out of habit, and would then read that Fettle has no pods.
+func (s *Session) WarnAboutNamespace() {
+	if s.Namespace() != fettlev1alpha1.InstallNamespace {
+		s.Warnf("searching for Fettle's pods in namespace %s; omit --namespace to use %s, where Fettle is installed", s.Namespace(), fettlev1alpha1.InstallNamespace)
+	}
+}
+
 // Hints returns the writer of commands for the user to run next.
 func (s *Session) Hints() fleet.Hints {
 	hints := fleet.Hints{Program: s.Program, Namespace: *s.flags.Namespace}

@@ -60,6 +60,17 @@ func TestHintsSelectTheSameCluster(t *testing.T) {
 	}
 }
 
+func TestWarnAboutNamespace(t *testing.T) {
+	for namespace, want := range map[string]bool{"": false, "fettle-system": false, "training": true} {
+		s, _ := parse(t, "", "--namespace", namespace)
+		var warnings strings.Builder
+		s.ErrOut = &warnings
+		if s.WarnAboutNamespace(); (warnings.Len() > 0) != want {
+			t.Errorf("namespace %q: got warning %q", namespace, &warnings)
+		}
+	}
+}
+
 func TestColumnsAlignAndEscape(t *testing.T) {
 	s, out := parse(t, "")
 	s.Color = true

@@ -122,6 +122,7 @@ func TestOnCallFailedPackage(t *testing.T) {
 	inOrder(t, why.Stdout, "takes no new pods", "cordon", "rollout", "stage apply of package tuning", "simulated failure", "What to do")
 	// A simulated agent has no pod, so logs has only its last report.
 	contains(t, c.shell(t, commandIn(t, why, "kubectl fettle logs")).Stdout, "simulated failure")
+	failsInOneLine(t, c.Kubeconfig(), []string{"logs", f.Name(1), "tunning"}, "reported nothing about package tunning")
 
 	repaired.Store(true)
 	c.follow(t, why, "kubectl fettle retry")
@@ -230,7 +231,7 @@ spec:
 		t.Errorf("wait for a halted rollout: %s", r)
 	}
 	why := c.follow(t, status, "kubectl fettle why nodewright/"+pool)
-	inOrder(t, why.Stdout, "is halted", "stage config of package tuning", "simulated failure", "starts no further batch", "What to do", "kubectl fettle rollback "+pool)
+	inOrder(t, why.Stdout, "is halted", "stage config of package tuning", "simulated failure", "starts no further batch", "What to do", "kubectl fettle retry "+pool)
 
 	repaired.Store(true)
 	c.follow(t, why, "kubectl fettle retry")

@@ -192,5 +192,5 @@ func requiredVerdict(seen Observation, gone, total, left int, limits Limits) (ve
 	case seen.Waiting > left:
 		return Partial, ReasonLimitReached, fmt.Sprintf("%d silent agents are waiting; at most %d are marked Unknown per %s", seen.Waiting-left, limits.Allowed(total), limits.Window)
 	}
-	return Normal, ReasonAgentsHeard, "every silent agent is marked Unknown"
+	return Normal, ReasonAgentsHeard, "agents are reporting"
 }

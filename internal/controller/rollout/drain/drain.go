@@ -118,7 +118,11 @@ func (d *Drainer) explainBudget(ctx context.Context, pod *corev1.Pod) Remaining 
 	if err != nil || len(budgets) == 0 { // the API server also returns 429 when it is overloaded
 		return remainingPod(pod, PodDisruptionBudget, "eviction rejected, probably by a PodDisruptionBudget or an overloaded API server; retrying")
 	}
-	b := budgets[0]
+	return blockedBy(pod, &budgets[0])
+}
+
+// blockedBy explains a budget that allows no eviction now.
+func blockedBy(pod *corev1.Pod, b *policyv1.PodDisruptionBudget) Remaining {
 	if b.Status.ObservedGeneration == b.Generation && b.Status.ExpectedPods > 0 && b.Status.ExpectedPods <= b.Status.DesiredHealthy {
 		return remainingPod(pod, PodDisruptionBudgetDeadlock, fmt.Sprintf("PodDisruptionBudget %s requires %d healthy pods of %d and never allows an eviction: add replicas or change the budget", b.Name, b.Status.DesiredHealthy, b.Status.ExpectedPods))
 	}

@@ -1,8 +1,6 @@
 package drain
 
 import (
-	"fmt"
-
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -31,7 +29,7 @@ func (c Config) Preview(pod *corev1.Pod, budgets []policyv1.PodDisruptionBudget)
 	case len(selecting) > 1:
 		return true, remainingPod(pod, ManyPodDisruptionBudgets, "cannot be evicted because more than one PodDisruptionBudget selects it")
 	case len(selecting) == 1 && selecting[0].Status.DisruptionsAllowed == 0:
-		return true, remainingPod(pod, PodDisruptionBudget, fmt.Sprintf("PodDisruptionBudget %s currently allows no disruptions", selecting[0].Name))
+		return true, blockedBy(pod, selecting[0])
 	}
 	return true, Remaining{}
 }

@@ -183,7 +183,7 @@ func (v *builder) halted() []Note {
 		if len(nodes) == 0 && len(v.info.Unready) > 0 {
 			why = abbreviate(v.gateMessage())
 		}
-		message := fmt.Sprintf("compartment %s: %d batches in a row failed. Fix the cause, then run kubectl fettle retry %s (an Operation with action ResetBatches), "+
+		message := fmt.Sprintf("compartment %s: failed batches in a row: %d. Fix the cause, then run kubectl fettle retry %s (an Operation with action ResetBatches), "+
 			"which also retries failed packages and drains. A node that failed the health gate keeps its slot until it is healthy or labelled %s=true. Now: %s",
 			c.Name, b.FailuresInARow, v.nw.Name, nodewrightv1alpha1.IgnoreLabel, why)
 		notes = append(notes, Note{Reason: BatchesFailed, Message: message})

@@ -50,7 +50,7 @@ func dependent(uninstall *nodewrightv1alpha1.Uninstall) func(*nodewrightv1alpha1
 	}
 }
 
-const haltedAdvice = "Halted BatchesFailed: compartment c: 2 batches in a row failed. Fix the cause, then run kubectl fettle retry nw (an Operation with action ResetBatches), " +
+const haltedAdvice = "Halted BatchesFailed: compartment c: failed batches in a row: 2. Fix the cause, then run kubectl fettle retry nw (an Operation with action ResetBatches), " +
 	"which also retries failed packages and drains. A node that failed the health gate keeps its slot until it is healthy or labelled nodewright.nvidia.com/ignore=true. Now: "
 
 func TestConditions(t *testing.T) {
