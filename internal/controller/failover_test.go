@@ -30,7 +30,7 @@ func TestRolloutSurvivesLeaderFailover(t *testing.T) {
 	t.Parallel()
 	const nodes, budget = 20, 3
 	w := newFixture(t, func(o *controlplane.Options) { // there are no kubelets to renew the node Leases
-		o.ExtraControllerManagerArgs = []string{"--node-monitor-grace-period=24h"}
+		withoutKubelets(o)
 	})
 	if err := w.ControlPlane.Apply(t.Context(), "../../deploy/nodewright/nodewright.nvidia.com_nodewrights.yaml", "../../deploy/nodewright/nodewright.nvidia.com_deploymentpolicies.yaml"); err != nil {
 		t.Fatal(err)

@@ -26,9 +26,9 @@ func requireObjects(objects ...readinessv1alpha1.ObjectRequirement) func(*rule) 
 }
 
 // withoutKubelets lets nodes exist without a kubelet for the whole test. Otherwise their pods become not ready after 50
-// seconds.
+// seconds, and a node that never had the condition Ready gets the status Unknown after a minute.
 func withoutKubelets(o *controlplane.Options) {
-	o.ExtraControllerManagerArgs = append(o.ExtraControllerManagerArgs, "--node-monitor-grace-period=24h")
+	o.ExtraControllerManagerArgs = append(o.ExtraControllerManagerArgs, "--node-monitor-grace-period=24h", "--node-startup-grace-period=24h")
 }
 
 // applyManifest applies a YAML manifest.
