@@ -149,7 +149,7 @@ checks:
 		`:4: heartbeat.statusTimeout: "fast" is not a duration (allowed: a duration with a unit, e.g. 500ms, 30s or 2m, at least 10ms)`,
 		`:6: log.level: "loud" is not one of the allowed values (allowed: debug, info, warn, error)`,
 		`:8: checks[0].name: unknown check "cni-confg"; did you mean "cni-config"? (allowed: cni-config, service-proxy, root-filesystem)`,
-		`:10: checks[cni-config].timeout: the timeout 1m0s is not shorter than the interval 30s (allowed: interval > timeout)`,
+		`:10: checks[cni-config].timeout: the timeout 1m0s is not shorter than the interval 1m0s (allowed: interval > timeout)`,
 		`:11: checks[cni-config].binDirs: must not be empty (allowed: at least one directory)`,
 		`:12: checks[2].name: duplicate check "cni-config"; first listed on line 9 (allowed: each check once)`,
 		`:13: checks[3].name: is required (allowed: cni-config, service-proxy, root-filesystem)`,

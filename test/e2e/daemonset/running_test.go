@@ -86,7 +86,7 @@ func statusAndConfigMapEdit(t *testing.T, w *fixture) {
 
 // withoutFlapping returns entries that turn off flap detection for the checks that the full tier breaks repeatedly.
 func withoutFlapping() (entries string) {
-	for _, check := range []string{"agent-config", "agent-heartbeat", "cni-config", "kubelet", "service-proxy", "systemd-units"} {
+	for _, check := range []string{"agent-config", "agent-heartbeat", "cni-addresses", "cni-config", "kubelet", "service-proxy", "systemd-units"} {
 		entries += "- name: " + check + "\n  flapping: {changes: 0}\n"
 	}
 	return entries
