@@ -97,13 +97,18 @@ func TestReasonChangesAreBounded(t *testing.T) {
 }
 
 func TestFlappingNamesTheFailure(t *testing.T) {
-	engine := health.NewEngine([]health.Check{{Name: "a", Condition: "x/A", Thresholds: once, Flapping: health.Flapping{Changes: 4, Within: time.Minute}}})
-	engine.Restore(health.Snapshot{}, health.Boot{ID: "boot"}, start)
-	for i := range 5 {
-		results := []health.Result{{Verdict: health.OK, Reason: health.ReasonOK}, {Verdict: health.Degraded, Reason: "Slow"}}
-		engine.Observe("a", results[i%2], start.Add(time.Duration(i)*time.Second))
-	}
-	if got := engine.Report().Checks[0]; !strings.HasSuffix(got.Message, "worst was degraded (Slow)") {
-		t.Errorf("got %+v", got)
+	for want, other := range map[string]health.Result{
+		"worst was degraded (Slow)":     {Verdict: health.Degraded, Reason: "Slow"},
+		"between ok and not applicable": {Verdict: health.NotApplicable, Reason: health.ReasonNotApplicable},
+	} {
+		engine := health.NewEngine([]health.Check{{Name: "a", Condition: "x/A", Thresholds: once, Flapping: health.Flapping{Changes: 4, Within: time.Minute}}})
+		engine.Restore(health.Snapshot{}, health.Boot{ID: "boot"}, start)
+		for i := range 5 {
+			results := []health.Result{{Verdict: health.OK, Reason: health.ReasonOK}, other}
+			engine.Observe("a", results[i%2], start.Add(time.Duration(i)*time.Second))
+		}
+		if got := engine.Report().Checks[0]; !strings.Contains(got.Message, want) {
+			t.Errorf("got %+v, want %q", got, want)
+		}
 	}
 }

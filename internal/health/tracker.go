@@ -182,9 +182,13 @@ func (f Flapping) worse(worst Result, found Finding) Result {
 	if worst.Verdict != "" && (found.timedOut() || badness(found.Verdict) <= badness(worst.Verdict)) {
 		return worst
 	}
+	detail := fmt.Sprintf("; worst was %s (%s)", found.Verdict, found.Reason)
+	if found.Reason == ReasonOK || found.Reason == ReasonNotApplicable {
+		detail = " between ok and not applicable; what the check examines keeps appearing and disappearing"
+	}
 	return Result{
 		Verdict: found.Verdict, Reason: ReasonFlapping,
-		Message: Normalise(fmt.Sprintf("verdict changed at least %d times within %s; worst was %s (%s)", f.Changes, f.Within, found.Verdict, found.Reason)),
+		Message: Normalise(fmt.Sprintf("verdict changed at least %d times within %s%s", f.Changes, f.Within, detail)),
 	}
 }
 

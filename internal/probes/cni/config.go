@@ -60,7 +60,8 @@ func (o ConfigOptions) Validate(report func(what, allowed string, keys ...string
 // although pods may still start. A list without loadOnlyInlinedPlugins also includes the *.conf files in the directory
 // named after the network (libcni 1.3, NetworkConfFromFile).
 //
-// A change in configDir or binDirs triggers a run. A file that is open for writing is not judged for up to 30 seconds.
+// A change in configDir or binDirs triggers a run. A file that is open for writing, or that changes again within two
+// seconds, is not judged for up to 30 seconds.
 //
 // The networks that Multus delegates to need their plugins too.
 //
@@ -81,7 +82,7 @@ var Config = probes.Define(probes.Kind{
 	Timeout:     5 * time.Second,
 	Thresholds:  health.Thresholds{Failure: 2, Success: 1},
 	// Installers remove the file, or write it in pieces.
-	FailureSpacing: 2 * time.Second,
+	FailureSpacing: quietPeriod,
 }, defaultConfigOptions, newConfigProbe)
 
 type configChecker struct {
@@ -89,24 +90,38 @@ type configChecker struct {
 	ConfigOptions
 }
 
-func (c configChecker) evaluate() health.Result {
+// evaluate returns the result and, if the configuration is valid, the possible locations of its plugins.
+func (c configChecker) evaluate() (_ health.Result, binaries []string) {
 	files, err := c.configFiles()
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return c.missingDirResult()
+		return about(c.missingDirResult(), c.ConfigDir), nil
 	case err != nil:
-		return probes.ResultFor(configReasons, ConfigUnreadable, "%v", err)
+		return probes.ResultFor(configReasons, ConfigUnreadable, "%v", err).About(c.ConfigDir), nil
 	case len(files) == 0:
-		return probes.ResultFor(configReasons, ConfigMissing, "no *.conf, *.conflist or *.json in %s", c.ConfigDir)
+		return probes.ResultFor(configReasons, ConfigMissing, "no *.conf, *.conflist or *.json in %s", c.ConfigDir).About(c.ConfigDir), nil
 	}
 	network, failure := c.load(files[0])
 	if failure != nil {
-		return *failure
+		return about(*failure, files[0]), nil
+	}
+	for _, dir := range slices.Concat(c.BinDirs, network.binDirs) {
+		for _, name := range network.plugins {
+			binaries = append(binaries, path.Join(dir, name))
+		}
 	}
 	if failure := c.findPlugins(network); failure != nil {
-		return *failure
+		return *failure, binaries
 	}
-	return probes.OK("network %q in %s has all its plugins", network.name, network.file)
+	return probes.OK("network %q in %s has all its plugins", network.name, network.file), binaries
+}
+
+// about gives a failure a subject, unless it has one.
+func about(r health.Result, subject string) health.Result {
+	if r.Subjects != "" || r.Verdict == health.NotApplicable {
+		return r
+	}
+	return r.About(subject)
 }
 
 // missingDirResult returns the result for a missing configuration directory. Only a kubelet needs a CNI configuration,
@@ -148,11 +163,11 @@ func (c configChecker) read(file string) ([]byte, *health.Result) {
 	case err == nil:
 		return content, nil
 	case isNotExist(err):
-		return nil, failureResult(ConfigInvalid, "%s is a dangling symlink", file)
+		return nil, new(failureResult(ConfigInvalid, "%s is a dangling symlink", file).About(file))
 	case errors.Is(err, hostfs.ErrNotRegular), errors.Is(err, hostfs.ErrTooLarge), errors.Is(err, syscall.ELOOP), errors.Is(err, syscall.ENXIO):
-		return nil, failureResult(ConfigInvalid, "%v", err)
+		return nil, new(failureResult(ConfigInvalid, "%v", err).About(file))
 	default:
-		return nil, failureResult(ConfigUnreadable, "%v", err)
+		return nil, new(failureResult(ConfigUnreadable, "%v", err).About(file))
 	}
 }
 

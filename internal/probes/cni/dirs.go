@@ -54,7 +54,7 @@ func newConfigProbe(env probes.Env, o ConfigOptions) probes.Probe {
 func (p configProbe) Run(ctx context.Context) health.Result {
 	found := hostlayout.ReadRuntime(p.host)
 	l := p.withDirs(found.CNI)
-	result := p.evaluateUnlessWritten(l, time.Now())
+	result := p.evaluateUnlessWritten(ctx, l, time.Now())
 	pluginProblem := slices.Contains([]string{PluginMissing, PluginNotExecutable, PluginUnreadable}, result.Reason)
 	customConfigDir, customBinDirs := p.ConfigDir != defaultConfigOptions().ConfigDir, !slices.Equal(p.BinDirs, defaultConfigOptions().BinDirs)
 	if result.Verdict == health.NotApplicable || customBinDirs && pluginProblem || customConfigDir && !pluginProblem {

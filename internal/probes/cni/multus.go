@@ -29,6 +29,10 @@ func (c configChecker) delegatesOf(file string, p *libcni.PluginConfig) (network
 	if err := json.Unmarshal(p.Bytes, &m); err != nil {
 		return nil, "", failureResult(ConfigInvalid, "%s: %v", file, err)
 	}
+	// The daemon behind multus-shim can add a network from its own configuration.
+	if p.Network.Type == "multus" && len(m.Delegates) == 0 && m.ClusterNetwork == "" {
+		return nil, "", failureResult(ConfigInvalid, "%s: multus has neither delegates nor a clusterNetwork", file)
+	}
 	for i, delegate := range m.Delegates {
 		list, err := parseDelegate(delegate)
 		if err != nil {
@@ -43,7 +47,7 @@ func (c configChecker) delegatesOf(file string, p *libcni.PluginConfig) (network
 	at := path.Join("/", strings.TrimPrefix(strings.TrimPrefix(m.ClusterNetwork, "/hostroot/"), "/host/"))
 	if _, err := c.host.Stat(at); isNotExist(err) {
 		if path.Dir(at) == path.Clean(c.ConfigDir) {
-			failure = failureResult(ConfigMissing, "%s delegates to %s, which does not exist", file, at)
+			failure = new(failureResult(ConfigMissing, "%s delegates to %s, which does not exist", file, at).About(at))
 		}
 		return networks, m.BinDir, failure
 	}
@@ -53,7 +57,7 @@ func (c configChecker) delegatesOf(file string, p *libcni.PluginConfig) (network
 	}
 	list, err := parse(at, content)
 	if err != nil {
-		return nil, "", failureResult(ConfigInvalid, "%s, to which %s delegates: %v", at, file, err)
+		return nil, "", new(failureResult(ConfigInvalid, "%s, to which %s delegates: %v", at, file, err).About(at))
 	}
 	return append(networks, list), m.BinDir, nil
 }

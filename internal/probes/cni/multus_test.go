@@ -13,12 +13,14 @@ func TestMultusNeedsItsDelegates(t *testing.T) {
 		`"delegates": [{"type": "gone"}]`:                                              cni.PluginMissing,
 		`"delegates": [{"name": "a", "plugins": [{"type": "ptp"}, {"type": "gone"}]}]`: cni.PluginMissing,
 		`"delegates": [{"type": "own"}], "binDir": "/opt/multus"`:                      health.ReasonOK,
-		`"delegates": [{}]`:                                                            cni.ConfigInvalid,
-		`"clusterNetwork": "/host/etc/cni/net.d/10-good.conf"`:                         health.ReasonOK,
-		`"clusterNetwork": "/hostroot/etc/cni/net.d/10-bad.conf"`:                      cni.PluginMissing,
-		`"clusterNetwork": "/host/etc/cni/net.d/10-removed.conflist"`:                  cni.ConfigMissing,
-		`"clusterNetwork": "/only/in/the/container/10-other.conflist"`:                 health.ReasonOK,
-		`"clusterNetwork": "a-network-in-the-cluster"`:                                 health.ReasonOK,
+		`"delegates": []`:     cni.ConfigInvalid,
+		`"logLevel": "debug"`: cni.ConfigInvalid,
+		`"delegates": [{}]`:   cni.ConfigInvalid,
+		`"clusterNetwork": "/host/etc/cni/net.d/10-good.conf"`:         health.ReasonOK,
+		`"clusterNetwork": "/hostroot/etc/cni/net.d/10-bad.conf"`:      cni.PluginMissing,
+		`"clusterNetwork": "/host/etc/cni/net.d/10-removed.conflist"`:  cni.ConfigMissing,
+		`"clusterNetwork": "/only/in/the/container/10-other.conflist"`: health.ReasonOK,
+		`"clusterNetwork": "a-network-in-the-cluster"`:                 health.ReasonOK,
 	} {
 		m := fakeHost{t: t, root: t.TempDir()}
 		for _, binary := range []string{"/opt/cni/bin/multus", "/opt/cni/bin/ptp", "/opt/multus/own"} {

@@ -105,7 +105,7 @@ func (c configChecker) loadPluginDir(dir string) ([]*libcni.PluginConfig, *healt
 		}
 		plugin, err := libcni.NetworkPluginConfFromBytes(content)
 		if err != nil {
-			return nil, failureResult(ConfigInvalid, "%s: %v", file, err)
+			return nil, new(failureResult(ConfigInvalid, "%s: %v", file, err).About(file))
 		}
 		plugins = append(plugins, plugin)
 	}

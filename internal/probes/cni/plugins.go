@@ -14,25 +14,25 @@ import (
 func (c configChecker) findPlugins(n network) *health.Result {
 	c.BinDirs = slices.Concat(c.BinDirs, n.binDirs)
 	needed := slices.Compact(slices.Sorted(slices.Values(n.plugins)))
-	var notFound, broken, unreadable []string
+	var notFound, broken, brokenFiles, unreadable, unreadableNames []string
 	for _, name := range needed {
 		found, defect, err := c.findPlugin(name)
 		switch {
 		case err != nil:
-			unreadable = append(unreadable, err.Error())
+			unreadable, unreadableNames = append(unreadable, err.Error()), append(unreadableNames, name)
 		case found == "":
 			notFound = append(notFound, name)
 		case defect != "":
-			broken = append(broken, fmt.Sprintf("%s (%s)", found, defect))
+			broken, brokenFiles = append(broken, fmt.Sprintf("%s (%s)", found, defect)), append(brokenFiles, found)
 		}
 	}
 	switch {
 	case len(notFound) > 0:
-		return failureResult(PluginMissing, "%s needs %s, not found in %s", n.file, strings.Join(notFound, ", "), strings.Join(c.BinDirs, ", "))
+		return new(failureResult(PluginMissing, "%s needs %s, not found in %s", n.file, strings.Join(notFound, ", "), strings.Join(c.BinDirs, ", ")).About(notFound...))
 	case len(broken) > 0:
-		return failureResult(PluginNotExecutable, "%s needs %s", n.file, strings.Join(broken, ", "))
+		return new(failureResult(PluginNotExecutable, "%s needs %s", n.file, strings.Join(broken, ", ")).About(brokenFiles...))
 	case len(unreadable) > 0:
-		return failureResult(PluginUnreadable, "%s", strings.Join(unreadable, "; "))
+		return new(failureResult(PluginUnreadable, "%s", strings.Join(unreadable, "; ")).About(unreadableNames...))
 	}
 	return nil
 }

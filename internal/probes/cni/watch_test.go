@@ -1,6 +1,7 @@
 package cni_test
 
 import (
+	"context"
 	"os"
 	"path/filepath"
 	"sync/atomic"
@@ -53,5 +54,66 @@ func TestFileThatIsBeingWrittenIsNotJudged(t *testing.T) {
 	m.must(file.Close())
 	if got := p.Run(t.Context()); got.Reason != cni.ConfigInvalid {
 		t.Errorf("after it is closed: got %+v", got)
+	}
+}
+
+func TestPluginThatIsBeingCopiedIsNotJudged(t *testing.T) {
+	for name, mode := range map[string]os.FileMode{"in place": 0o755, "as install does": 0o600} {
+		m := newFakeHost(t, "", "bridge")
+		m.conf("a.conflist", bridgeConfig)
+		p := m.configProbe()
+		p.Run(t.Context())
+		m.remove("/opt/cni/bin/bridge")
+		file, err := os.OpenFile(filepath.Join(m.root, "opt/cni/bin/bridge"), os.O_CREATE|os.O_WRONLY, mode)
+		m.must(err)
+		for range 3 {
+			if got := p.Run(t.Context()); got.Verdict != health.OK {
+				t.Errorf("%s, while it is open: got %+v", name, got)
+			}
+		}
+		m.must(file.Close())
+		if got := p.Run(t.Context()); got.Reason != cni.PluginNotExecutable {
+			t.Errorf("%s, after it is closed: got %+v", name, got)
+		}
+	}
+}
+
+func TestFileThatGrowsDoesNotFailTwiceInARow(t *testing.T) {
+	m := newFakeHost(t, "", "bridge")
+	m.conf("a.conflist", bridgeConfig)
+	p := m.configProbe()
+	p.Run(t.Context())
+	noWait, cancel := context.WithCancel(t.Context())
+	cancel()
+	for i, want := range []health.Verdict{health.Fatal, health.OK, health.Fatal, health.OK, health.Fatal} {
+		m.conf("a.conflist", bridgeConfig[:i])
+		if got := p.Run(noWait); got.Verdict != want {
+			t.Errorf("piece %d: got %+v, want %s", i, got, want)
+		}
+	}
+	m.conf("a.conflist", bridgeConfig[:10])
+	if got := p.Run(t.Context()); got.Reason != cni.ConfigInvalid {
+		t.Errorf("after the last piece: got %+v", got)
+	}
+	m.conf("a.conflist", bridgeConfig[:11])
+	if got := p.Run(noWait); got.Reason != cni.ConfigInvalid {
+		t.Errorf("a change after the check has failed: got %+v", got)
+	}
+}
+
+func TestConfigFailuresNameTheirSubjects(t *testing.T) {
+	for want, damage := range map[health.Subjects]func(fakeHost){
+		"/etc/cni/net.d":             func(m fakeHost) { m.remove("/etc/cni") },
+		"/etc/cni/net.d/a.conflist":  func(m fakeHost) { m.conf("a.conflist", "{") },
+		"/etc/cni/net.d/n/more.conf": func(m fakeHost) { m.conf("n/more.conf", "{") },
+		"bridge":                     func(m fakeHost) { m.remove("/opt/cni/bin/bridge") },
+		"/opt/cni/bin/bridge":        func(m fakeHost) { m.chmod("/opt/cni/bin/bridge", 0o600) },
+	} {
+		m := newFakeHost(t, "", "bridge")
+		m.conf("a.conflist", bridgeConfig)
+		damage(m)
+		if got := m.runConfigCheck(); got.Subjects != want {
+			t.Errorf("got %+v, want the subject %s", got, want)
+		}
 	}
 }
