@@ -40,8 +40,8 @@ With --kernel-log, only the kernel log checks run, on a saved log instead of thi
 at the last message. The file can be the output of dmesg or journalctl, a syslog file or a copy of /dev/kmsg,
 also compressed with gzip. If it spans several boots, only the last one counts.
 
-Exit status: 0 healthy (also when something is degraded); 1 unhealthy; 2 the configuration is invalid, or no
-check failed but at least one has no result.`,
+Exit status: 0 healthy (also when something is degraded); 1 unhealthy; 2 the configuration is invalid, the saved
+log is not recognised, or no check failed but at least one has no result.`,
 		Args: cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, names []string) error {
 			if output == "table" && len(names) > 0 { // show a named check even if it does not apply

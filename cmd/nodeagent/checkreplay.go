@@ -4,11 +4,13 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/fettle-dev/fettle/internal/agent/config"
+	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/host/kmsg"
 	"github.com/fettle-dev/fettle/internal/probes"
 )
@@ -45,5 +47,9 @@ func replayKernelLog(cmd *cobra.Command, file string, configured []config.Check,
 	}
 	env := probes.Env{KernelLog: kmsg.Replay(saved, log)}
 	defer env.KernelLog.Close()
-	return runOnce(cmd.Context(), checks, env, log), nil
+	report := runOnce(cmd.Context(), checks, env, log)
+	if saved.Unrecognised && !slices.ContainsFunc(report.Checks, func(c reportCheck) bool { return c.Reason != health.ReasonOK }) {
+		return checkReport{}, fmt.Errorf("%s: no line looks like a kernel message or matches a check; pass the output of dmesg or journalctl -k, with timestamps", name)
+	}
+	return report, nil
 }

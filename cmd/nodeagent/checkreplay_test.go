@@ -70,6 +70,9 @@ func TestCheckReplaysAKernelLog(t *testing.T) {
 		{[]string{"kernel-log", "--kernel-log", log}, 0, "expired earlier: TaskHung"},
 		{[]string{"kubelet", "--kernel-log", log}, 64, "check kubelet does not read the kernel log"},
 		{[]string{"--kernel-log", log + ".missing"}, 2, "dmesg.txt.missing"},
+		{[]string{"--kernel-log", writeLog(t, nil, "root:x:0:0:root:/root:/bin/bash\n")}, 2, "no line looks like a kernel message"},
+		{[]string{"--kernel-log", writeLog(t, nil, "pump 2 stopped\n")}, 1, "pump 2 stopped"},
+		{[]string{"--kernel-log", writeLog(t, []string{"Kernel panic - not syncing: Fatal hardware error!"}, "")}, 1, "KernelPanic"},
 		{[]string{"--kernel-log", os.DevNull}, 2, "found no kernel messages"},
 		{[]string{"--kernel-log", writeLog(t, []string{"Oops: 0002 [#1] SMP"}, "[    0.000000] Linux version 6.8\n")}, 0, "spans 2 boots"},
 	} {

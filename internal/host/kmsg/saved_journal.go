@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"strconv"
+	"strings"
 	"time"
 )
 
@@ -75,6 +76,35 @@ func parseJournalExport(content []byte) (all []entry, _ error) {
 		}
 	}
 	return appendJournalEntry(all, fields), nil
+}
+
+// parseJournalVerbose parses the output of journalctl -o verbose. An entry starts with its time and cursor. A field is
+// indented by four spaces, and its further lines by more.
+func parseJournalVerbose(content string) (all []entry) {
+	var wall time.Time
+	fields, name := map[string]string{}, ""
+	flush := func() {
+		before := len(all)
+		if all = appendJournalEntry(all, fields); len(all) > before {
+			all[before].wall = wall
+		}
+		clear(fields)
+	}
+	for line := range strings.Lines(content) {
+		text := strings.TrimSpace(line)
+		switch header := textFormats().verbose.FindStringSubmatch(line); {
+		case header != nil:
+			flush()
+			wall = parseWall(header[1])
+		case !strings.HasPrefix(line, "     "):
+			name, text, _ = strings.Cut(text, "=")
+			fields[name] = text
+		case len(fields[name]) < maxRecord:
+			fields[name] += "\n" + text
+		}
+	}
+	flush()
+	return all
 }
 
 // appendJournalEntry appends an entry of the journal if it comes from the kernel log.

@@ -28,6 +28,20 @@ var savedSamples = map[string]string{
 	"journalctl monotonic":     "[   10.000000] n1 kernel: first\n[   11.000000] n1 app[7]: Oops\n[  100.000000] n1 kernel: second\n    more\n",
 	"kern.log":                 "Mar  4 10:00:10 n1 kernel: [   10.000000] first\nMar  4 10:09:00 n1 kernel: [  100.000000] second\n more\n",
 	"journalctl, two boots":    "Mar 03 10:00:10 n1 kernel: old\n-- Boot 0a --\nMar 04 10:00:10 n1 kernel: first\nMar 04 10:01:40 n1 kernel: second\n    more\n",
+	"dmesg --human":            "[Mar 4 10:00] first\n[ +90.000000] second\n      more\n",
+	"dmesg -Td":                "[Tue Mar  4 10:00:10 2025 <    0.000123>] first\n[Tue Mar  4 10:01:40 2025 <   90.000000>] second\n  more\n",
+	"dmesg -td":                "[<    0.000123>] first\n[<   90.000000>] second\n  more\n",
+	"talosctl":                 "10.0.0.1: kern: warning: [2025-03-04T10:00:10.288830314Z]: first\n10.0.0.1: kern:     err: [2025-03-04T10:01:40.288830314Z]: second\n more\n",
+	"journalctl --no-hostname": "Mar 04 10:00:10 kernel: first\nMar 04 10:00:11 app[7]: Oops\nMar 04 10:01:40 kernel: second\n    more\n",
+	"journalctl short-unix":    "1741082410.000001 n1 kernel: first\n1741082500.000001 n1 kernel: second\n    more\n",
+	"journalctl short-delta":   "[   10.000000                ] n1 kernel: first\n[  100.000000 <   90.000000 >] n1 kernel: second\n    more\n",
+	"journalctl numeric zone":  "Tue 2025-03-04 10:00:10 +03 n1 kernel: first\nTue 2025-03-04 10:01:40 +03 n1 kernel: second\n    more\n",
+	"journalctl verbose":       "Tue 2025-03-04 10:00:10.000001 UTC [s=a;i=1]\n    _TRANSPORT=kernel\n    MESSAGE=first\nTue 2025-03-04 10:00:11.000001 UTC [s=a;i=2]\n    _TRANSPORT=stdout\n    MESSAGE=Oops\nTue 2025-03-04 10:01:40.000001 UTC [s=a;i=3]\n    MESSAGE=second\n            more\n    _TRANSPORT=kernel\n",
+	"BusyBox":                  "Mar  4 10:00:10 n1 kern.warn kernel: [   10.000000] first\nMar  4 10:00:11 n1 user.info app[7]: Oops\nMar  4 10:01:40 n1 kern.err kernel: [  100.000000] second\n more\n",
+	"RFC 5424":                 "<4>1 2025-03-04T10:00:10Z n1 kernel - - - first\n<4>1 2025-03-04T10:01:40Z n1 kernel - - - second#012more\n",
+	"pdsh":                     "n1: [   10.000000] first\nn1: [  100.000000] second\nn1:     more\n",
+	"an indented paste":        "    [   10.000000] first\n\t[  100.000000] second\n        more\n",
+	"a console":                "n1 login: [   10.000000] first\n\x00\x00\x00[  100.000000] second\n more\n",
 	"dmesg, two boots":         "[ 9000.000000] old\n[   10.000000] first\n[  100.000000] second\n more\n",
 	"journalctl json, cut off": `{"_TRANSPORT":"kernel","__MONOTONIC_TIMESTAMP":"10000000","MESSAGE":[102,105,114,115,116]}` + "\n" + `{"_TRANSPORT":"stdout","MESSAGE":"Oops"}` + "\n" + `{"_TRANSPORT":"kernel","__MONOTONIC_TIMESTAMP":"100000000","MESSAGE":"second\nmore"}` + "\n" + `{"_TRANS`,
 }
@@ -46,7 +60,7 @@ func TestReadSaved(t *testing.T) {
 		for _, l := range saved.lines {
 			texts = append(texts, l.record().Text)
 		}
-		if strings.Join(texts, "|") != "first|second\nmore" || saved.end()-saved.lines[0].at != 90*time.Second || saved.EarlierBoots != strings.Count(name, "two boots") {
+		if strings.Join(texts, "|") != "first|second\nmore" || saved.end()-saved.lines[0].at != 90*time.Second || saved.Unrecognised || saved.EarlierBoots != strings.Count(name, "two boots") {
 			t.Errorf("%s: got %q from %s to %s, after %d boots", name, texts, saved.lines[0].at, saved.end(), saved.EarlierBoots)
 		}
 	}
@@ -74,11 +88,31 @@ func TestReadSavedRejectsLogsWithoutKernelMessages(t *testing.T) {
 		"\n":                                "found no kernel messages",
 		"-- No entries --\n":                "found no kernel messages",
 		"Mar 04 10:00:11 n1 app[7]: Oops\n": "found no kernel messages",
-		"LPKSHHRH\x00":                      "journalctl --file",
-		"{\"MESSAGE\": \"a\"}\n{\"a\": ]":   "invalid JSON",
+		"\xfd7zXZ\x00":                      "xz -dc",
+		"\x28\xb5\x2f\xfd":                  "zstd -dc",
+		"BZh91AY&SY":                        "bzip2 -dc",
+		strings.Repeat("\x00", 257) + "ustar\x0000": "tar -xOf",
+		"\x7fELF\x02\x01\x01\x00":                   "not a text file",
+		"a: [ 1.0] x\nb: [ 1.0] x\n":                "several hosts",
+		"LPKSHHRH\x00":                              "journalctl --file",
+		"{\"MESSAGE\": \"a\"}\n{\"a\": ]":           "invalid JSON",
 	} {
 		if _, err := ReadSaved(strings.NewReader(content)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got %v, want %q", content, err, want)
+		}
+	}
+}
+
+func TestReadSavedMarksOtherTextAsUnrecognised(t *testing.T) {
+	for content, want := range map[string]bool{
+		"root:x:0:0:root:/root:/bin/bash\n":    true,
+		"2025-03-04 10:00:10 INFO started\n":   true,
+		"an unknown prefix | NVRM: Xid\n":      true,
+		"Linux version 6.8.0\nanything\n":      false,
+		"[Di Mär  4 10:00:10 2025] anything\n": false,
+	} {
+		if saved, err := ReadSaved(strings.NewReader(content)); err != nil || saved.Unrecognised != want {
+			t.Errorf("%q: got %+v, %v", content, saved, err)
 		}
 	}
 }

@@ -15,6 +15,7 @@ import (
 // Reasons reported by the kernel-log check.
 const (
 	Oops             = "KernelOops"
+	Panic            = "KernelPanic"
 	CriticalTaskHung = "CriticalTaskHung"
 	TaskHung         = "TaskHung"
 	Lockup           = "ProcessorLockup"
@@ -32,6 +33,7 @@ const (
 // kernelReasons is part of the public API.
 var kernelReasons = reasons.Table{
 	{Name: Oops, Severity: reasons.Fatal, Description: "the kernel hit an internal error and killed the running task; locks and resources held by that task are never released", Action: "save the kernel log for the maintainers of the kernel or of the module named in it, then reboot"},
+	{Name: Panic, Severity: reasons.Fatal, Description: "the kernel stopped the host; only a saved log can show this", Action: "read the messages before the panic for its cause, and check the BMC's event log"},
 	{Name: CriticalTaskHung, Severity: reasons.Fatal, Description: "a task that the node needs to run pods is blocked in the kernel", Action: "check in the kernel log what the task is waiting for, usually an unresponsive mount or disk; a reboot may be required"},
 	{Name: TaskHung, Severity: reasons.Degraded, Description: "a task is blocked in the kernel", Action: "check in the kernel log what the task is waiting for, usually an unresponsive mount or disk"},
 	{Name: Lockup, Severity: reasons.Degraded, Description: "a CPU was stuck in the kernel for longer than the watchdog threshold", Action: "check whether the kernel log names a driver; in a VM, check whether the hypervisor starves it of CPU time"},
@@ -118,9 +120,9 @@ var kernelRules = []tally.Rule{
 	{Reason: WorkqueueStuck, Texts: []string{"BUG: workqueue lockup"}, Pattern: tally.NewPattern(`^BUG: workqueue lockup - pool`), Count: 2, Within: 30 * time.Minute},
 	{
 		// The kernel writes "Uncorrected" before 6.8 and "Uncorrectable" since. A root port names the source of the error.
-		Reason: PCIeError, Texts: []string{"(Fatal)", "DPC: containment event", "device recovery failed", "device recovery not successful"},
+		Reason: PCIeError, Texts: []string{"(Fatal)", "DPC: containment event", "DPC containment event", "device recovery failed", "device recovery not successful"},
 		Pattern: tally.NewPattern(`^[\w-]+ ` + pciAddress + `: AER: (?:Multiple )?Uncorrect\w+ \(Fatal\) error (?:message )?received(?::| from) (?P<object>` + pciAddress + `)|` +
-			`^[\w-]+ (?P<object>` + pciAddress + `):(?:pcie\d+:)? (?:AER: )?(?:(?:Multiple )?Uncorrect\w+ \(Fatal\)|PCIe Bus Error: severity=Uncorrect\w+ \(Fatal\)|DPC: containment event|[Dd]evice recovery (?:failed|not successful))`),
+			`^[\w-]+ (?P<object>` + pciAddress + `):(?:pcie\d+:)? (?:AER: )?(?:(?:Multiple )?Uncorrect\w+ \(Fatal\)|PCIe Bus Error: severity=Uncorrect\w+ \(Fatal\)|DPC:? containment event|[Dd]evice recovery (?:failed|not successful))`),
 		Within: 24 * time.Hour,
 	},
 	{
@@ -131,9 +133,11 @@ var kernelRules = []tally.Rule{
 	},
 	{
 		Reason: AMDGPUError, Texts: []string{"uncorrectable hardware error", "ASIC reset failed", "GPU Recovery Failed", "RAS poison consumption", "device lost from bus"},
-		Pattern: tally.NewPattern(`^amdgpu (?P<object>` + pciAddress + `): (?:amdgpu: )?(?:\{\d+\} ?)?(?:uncorrectable hardware error|[1-9]\d* (?:new )?uncorrectable hardware errors|ASIC reset failed|GPU Recovery Failed|RAS poison consumption|device lost from bus)`),
+		Pattern: tally.NewPattern(`^amdgpu (?P<object>` + pciAddress + `): (?:amdgpu: )?(?:\{\d+\} ?)?(?:socket: \d+, die: \d+,? )?(?:uncorrectable hardware error|[1-9]\d* (?:new )?uncorrectable hardware errors|ASIC reset failed|GPU Recovery Failed|RAS poison consumption|device lost from bus)`),
 		Within:  24 * time.Hour,
 	},
+	{Reason: Panic, Texts: []string{"Kernel panic - not syncing"}, Pattern: tally.NewPattern(`^(?:---\[ end )?Kernel panic - not syncing`)},
+	{Reason: HardwareError, Texts: []string{" UE "}, Pattern: tally.NewPattern(`^EDAC (?P<object>MC\d+): [1-9]\d* UE `), Within: 24 * time.Hour},
 }
 
 // pciAddress matches the address with which the kernel names a PCI device.

@@ -60,9 +60,13 @@ var networkRules = []tally.Rule{
 	},
 	{
 		// A command without a response shows that the card's firmware is stuck.
-		Reason:  NICTimeouts,
-		Texts:   []string{"Will cause a leak of a command resource", "No done completion", "timed out (go bit not cleared)", "Error (timeout: ", "Wait for completion (polling) timeout", "The device didn't send a completion"},
-		Pattern: tally.NewPattern(`^(?P<object>` + nicDrivers + ` ` + pciAddress + `)`),
+		Reason: NICTimeouts,
+		Texts: []string{
+			"Will cause a leak of a command resource", "No done completion", "timed out (go bit not cleared)", "Error (timeout: ", "Wait for completion (polling) timeout",
+			"device didn't send a completion", "device didn't send any completion", "AQ commands timed out", "HWC: Request timed out",
+		},
+		// An RDMA device can log under its own name, and older drivers name no device.
+		Pattern: tally.NewPattern(`^(?:(?P<object>` + nicDrivers + ` ` + pciAddress + `)|infiniband (?P<object>[\w.-]+): |(?:ena|efa)(?:_com)?: )`),
 		Within:  time.Hour,
 	},
 	{
@@ -70,6 +74,12 @@ var networkRules = []tally.Rule{
 		Reason: TransmitHung, Texts: []string{"Detected Hardware Unit Hang", "Detected Tx Unit Hang", "TX timeout detected", "tx_timeout: VSI"},
 		Pattern: tally.NewPattern(`^[\w-]+ ` + pciAddress + ` (?P<object>[^\s:]+): |^[\w-]+ (?P<object>` + pciAddress + `): `),
 		Within:  30 * time.Minute,
+	},
+	{
+		// The firmware also reports warnings and notices, whose severity is above 3.
+		Reason: NICFailed, Texts: []string{"Health issue observed, "},
+		Pattern: tally.NewPattern(`^(?P<object>mlx5_core ` + pciAddress + `).*Health issue observed, .*severity\([0-3]\)`),
+		Within:  time.Hour,
 	},
 }
 

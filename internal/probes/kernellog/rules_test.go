@@ -37,6 +37,8 @@ type logSample struct {
 
 // logSamples follow the formats of real logs. Samples without a reason must not produce a fault.
 var logSamples = []logSample{
+	{since: "4.19", text: "Kernel panic - not syncing: System is deadlocked on memory", check: "kernel", reason: Panic},
+	{since: "6.8", text: "nvme 0000:5e:00.0: probe with driver nvme failed with error -4", check: "storage", reason: DeviceInitFailed, objects: "0000:5e:00.0"},
 	{since: "4.5", text: "BUG: workqueue lockup - pool cpus=1 node=0 flags=0x0 nice=0 stuck for 55s!", times: 2, check: "kernel", reason: WorkqueueStuck},
 	{since: "5.4", text: "pcieport 0000:00:01.1: DPC: containment event, status:0x1f01 source:0x0000", check: "kernel", reason: PCIeError, objects: "0000:00:01.1"},
 	{since: "5.4", text: "amdgpu 0000:c1:00.0: amdgpu: GPU Recovery Failed: -110", check: "kernel", reason: AMDGPUError, objects: "0000:c1:00.0"},
@@ -408,5 +410,23 @@ func TestEveryPatternCompiles(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+func TestFailedProbeIsResolvedByADriverOrADetach(t *testing.T) {
+	fault := tally.Fault{Object: "0000:5e:00.0", Rule: slices.IndexFunc(storageRules, func(r tally.Rule) bool { return r.Reason == DeviceInitFailed })}
+	for present, want := range map[string]bool{"0000:5e:00.0": false, "0000:5e:00.0/driver": true, "0000:01:00.0": true} {
+		dir := t.TempDir()
+		if err := os.MkdirAll(filepath.Join(dir, pciDevices, present), 0o755); err != nil {
+			t.Fatal(err)
+		}
+		host, err := hostfs.Open(dir)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := isResolved(host, fault); got != want {
+			t.Errorf("with %s: got %t", present, got)
+		}
+		host.Close()
 	}
 }

@@ -25,6 +25,7 @@ const (
 	PathFailed         = "MultipathPathFailed"
 	VolumeFailed       = "VolumeFailed"
 	DeviceTimeouts     = "StorageDeviceTimeouts"
+	DeviceInitFailed   = "StorageDeviceInitFailed"
 	NoPath             = "NVMePathLost"
 )
 
@@ -37,6 +38,7 @@ var storageReasons = reasons.Table{
 	{Name: IOErrors, Severity: reasons.Degraded, Description: "reads or writes on a device failed repeatedly", Action: "check the device's health (smartctl, nvme smart-log), cables and path; replace it before it fails"},
 	{Name: DeviceResets, Severity: reasons.Degraded, Description: "a disk or its controller repeatedly timed out and was reset", Action: "check the device's health, cables, firmware and path"},
 	{Name: DeviceTimeouts, Severity: reasons.Degraded, Description: "commands to an NVMe device repeatedly timed out", Action: "check the device's health and firmware; for a cloud or network volume, check its status and its throughput limit"},
+	{Name: DeviceInitFailed, Severity: reasons.Degraded, Description: "an NVMe controller could not be initialised, so its disks are missing", Action: "compare nvme list with lspci; power-cycle the host, and replace the device if it fails again"},
 	{Name: NoPath, Severity: reasons.Degraded, Description: "an NVMe namespace has no usable path, or a remote controller cannot be reconnected", Action: "list the paths with nvme list-subsys, then check the network and the storage server"},
 	{Name: PathFailed, Severity: reasons.Degraded, Description: "multipath disabled a path to a disk because of errors", Action: "find the path with multipath -ll, then check its cable, switch port and controller"},
 	{Name: ServerSilent, Severity: reasons.Degraded, Description: "a file server is not responding, so processes that use its mounts are blocked", Action: "check that the server is up and reachable"},
@@ -110,6 +112,16 @@ var storageRules = []tally.Rule{
 		Count: 3, Within: 10 * time.Minute,
 		Ends: &tally.Rule{Texts: []string{"Successfully reconnected"}, Pattern: tally.NewPattern(`^nvme (?P<object>nvme\d+): Successfully reconnected`)},
 	},
+	{
+		Reason: DeviceInitFailed, Texts: []string{"nvme: probe of ", "probe with driver nvme failed"},
+		Pattern: tally.NewPattern(`^nvme(?:: probe of (?P<object>` + pciAddress + `)| (?P<object>` + pciAddress + `): probe with driver nvme) failed`),
+	},
+	{
+		// The kernel does not log the failed probe that follows. The controller's name is then reused, so the fault expires.
+		Reason: DeviceInitFailed, Texts: []string{"Device not ready; aborting initialisation"},
+		Pattern: tally.NewPattern(`^nvme (?P<object>nvme\d+): Device not ready`),
+		Within:  24 * time.Hour,
+	},
 }
 
 // Storage is the "storage-log" check. It detects disk and filesystem failures in the kernel log.
@@ -157,8 +169,11 @@ func isResolved(host *hostfs.Root, f tally.Fault) bool {
 		return strings.TrimSpace(string(content))
 	}
 	switch reason := storageRules[f.Rule].Reason; {
-	case reason == DeviceLost && strings.HasPrefix(f.Object, "nvme"):
+	case (reason == DeviceLost || reason == DeviceInitFailed) && strings.HasPrefix(f.Object, "nvme"):
 		return state("/sys/class/nvme/"+f.Object+"/state") == "live"
+	case reason == DeviceInitFailed: // a driver has taken the device, or it was detached
+		_, err := host.Stat(pciDevices + "/" + f.Object + "/driver")
+		return err == nil || isMissing(host, pciDevices, f.Object)
 	case reason == DeviceLost:
 		device := scsiDevices + "/" + f.Object + "/device"
 		return state(device+"/state") == "running" || isMissing(host, scsiDevices, f.Object) || isMultipathMember(host, device)
@@ -172,7 +187,10 @@ func isResolved(host *hostfs.Root, f tally.Fault) bool {
 	return false
 }
 
-const scsiDevices = "/sys/class/scsi_device"
+const (
+	scsiDevices = "/sys/class/scsi_device"
+	pciDevices  = "/sys/bus/pci/devices"
+)
 
 // isMissing reports whether dir exists and name does not exist in it.
 func isMissing(host *hostfs.Root, dir, name string) bool {

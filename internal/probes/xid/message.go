@@ -104,11 +104,22 @@ func newHeader(isSwitch bool, prefix, address, code string) (*header, bool) {
 	return &header{isSwitch: isSwitch, address: at, code: n, length: len(prefix)}, true
 }
 
+// recoveryActions maps the number of a recovery action to the name that policy.yaml has for it. The driver's names
+// differ between versions. 6 is a bus reset, and 7 a system reboot.
+var recoveryActions = map[string]string{
+	"1": "(GPU Reset Required)", "2": "(Node Reboot Required)", "3": "(Drain P2P)", "4": "(Drain and Reset)",
+	"6": "(GPU Reset Required)", "7": "(Node Reboot Required)",
+}
+
 // toEvent combines the header with the text that follows the code.
 func (h *header) toEvent(text string) event {
 	if h.code == codeRecoveryAction {
 		if before, now, found := strings.Cut(text, " to 0x"); found && strings.Contains(before, "changed from") {
 			text = now // only the new recovery action matters
+			number, _, _ := strings.Cut(now, " ")
+			if name := recoveryActions[number]; !strings.Contains(now, name) {
+				text += " " + name
+			}
 		}
 	}
 	return event{h, text}

@@ -18,7 +18,7 @@ var builtinPolicyYAML []byte
 type Rule struct {
 	Switch   bool          `key:"switch" doc:"the codes are NVSwitch codes (SXid)"`
 	Codes    []int         `key:"codes" doc:"codes to which the rule applies; empty: all codes that no other rule lists"`
-	Text     string        `key:"text" doc:"substring that the message must contain; empty: any message"`
+	Text     string        `key:"text" doc:"substring that the message must contain; empty: any message, except those that a rule with a text and action application matches"`
 	Severity string        `key:"severity" doc:"effect on the node's health" oneof:"fatal,degraded,info"`
 	Action   string        `key:"action" doc:"recommended recovery action" oneof:"application,reset,reboot,contact"`
 	Count    int           `key:"count" doc:"number of messages from one device that count as a fault; 0: one message; with severity degraded and action application, messages within 5 seconds are one crash and count once" min:"0" max:"1000"`
@@ -114,7 +114,7 @@ func (p policy) matches(rule int, e event) bool {
 		return false
 	}
 	if slices.Contains(r.Codes, e.code) {
-		return true
+		return r.Text != "" || !p.blamesApplication(e)
 	}
 	if len(r.Codes) > 0 {
 		return false
@@ -125,4 +125,14 @@ func (p policy) matches(rule int, e event) bool {
 		}
 	}
 	return true
+}
+
+// blamesApplication reports whether a rule attributes an event to an application by its text.
+func (p policy) blamesApplication(e event) bool {
+	for i := range p {
+		if r := &p[i]; r.Text != "" && r.Action == application && r.Switch == e.isSwitch && slices.Contains(r.Codes, e.code) && strings.Contains(e.text, r.Text) {
+			return true
+		}
+	}
+	return false
 }

@@ -36,6 +36,7 @@ rules:
 - {codes: [144, 145, 146, 147, 148, 149, 150], severity: degraded, action: reset, within: 1h, says: NVLink error}
 - {codes: [151], severity: fatal, action: reboot, says: the keys of confidential computing are used up}
 - {codes: [152, 153, 157, 160, 161], severity: info, action: contact, says: a notice}
+# These texts also match other names of the same action number; see recoveryActions.
 - {codes: [154], text: (GPU Reset Required), severity: fatal, action: reset, says: the driver wants the GPU reset}
 - {codes: [154], text: (Drain and Reset), severity: fatal, action: reset, says: the driver wants the GPU drained and reset}
 - {codes: [154], text: (Node Reboot Required), severity: fatal, action: reboot, says: the driver wants the machine rebooted}
@@ -54,3 +55,7 @@ rules:
 - {codes: [168], severity: degraded, action: reset, says: the GPU has less memory than it should}
 - {codes: [170, 173], severity: degraded, action: contact, within: 24h, says: internal error of the GPU}
 - {codes: [], text: " Fatal ", severity: degraded, action: contact, within: 24h, says: fatal error with a code that has no rule}
+# An application that accesses a peer wrongly, or whose peer exits, causes these. If the GPU needs a reset, Xid 154 follows.
+- {codes: [145], text: RLW_RXPIPE, severity: degraded, action: application, count: 10, within: 10m, says: programs repeatedly fail to access other GPUs}
+- {codes: [145], text: RLW_REMAP, severity: degraded, action: application, count: 10, within: 10m, says: programs repeatedly fail to access other GPUs}
+- {codes: [145], text: RLW_SRC_TRACK, severity: degraded, action: application, count: 10, within: 10m, says: programs repeatedly fail to access other GPUs}

@@ -122,6 +122,7 @@ func TestBuiltinPolicy(t *testing.T) {
 		{name: "single application fault", logged: []string{xid(31, "x")}, reason: health.ReasonOK, message: "the driver has logged no GPU faults"},
 		{name: "one crash with many messages", logged: times(10, xid(31, "x")), reason: health.ReasonOK, message: "the driver has logged no GPU faults"},
 		{name: "repeated application faults", logged: times(50, xid(31, "x")), reason: ApplicationFault, message: "0000:05:00.0 Xid 31 (a program uses the GPU wrongly again and again)"},
+		{name: "repeated failures to access a peer", logged: times(50, xid(145, "RLW_RXPIPE Nonfatal XC0")), reason: ApplicationFault, message: "0000:05:00.0 Xid 145 (programs repeatedly fail to access other GPUs)"},
 		{name: "fallen off the bus", logged: []string{xid(79, "GPU has fallen off the bus.")}, reason: RebootRequired, message: "0000:05:00.0 Xid 79 (the GPU fell off the bus)"},
 		{name: "fallen off the bus, without a code", logged: []string{"NVRM: GPU 0000:05:00.0: GPU has fallen off the bus."}, reason: RebootRequired, message: "0000:05:00.0 Xid 79 (the GPU fell off the bus)"},
 		{name: "single NVLink error", logged: []string{xid(74, "x")}, reason: ResetAdvised, message: "0000:05:00.0 Xid 74 (NVLink error)"},
