@@ -176,10 +176,26 @@ func (m *System) readDevice(address string) (PCIDevice, error) {
 	return d, nil
 }
 
-// LinkWidth returns the number of PCIe lanes that a device uses, and the number that both it and its slot support. Both
-// are 0 if they are unknown, or if the device is suspended.
+// LinkWidth returns the number of PCIe lanes that a device of any vendor uses, and the number that both it and its slot
+// support. If the uplink of a PCIe switch above it is narrower than both that and its own design, it returns the lanes of
+// the uplink. Both are 0 if they are unknown, or if the device is suspended.
 func (m *System) LinkWidth(address string) (current, possible int) {
-	at := path.Join(pciDevices, address)
+	device, err := m.kernel.Resolve(path.Join(pciDevices, address))
+	if err != nil {
+		return 0, 0
+	}
+	current, possible = m.widthAt(device)
+	// The parent of a device is a downstream port, and the parent of that is the upstream port of the switch.
+	for at := path.Dir(path.Dir(device)); strings.Count(path.Base(at), ":") == 2; at = path.Dir(path.Dir(at)) {
+		if used, designed := m.widthAt(at); used < designed && used < current {
+			current, possible = used, min(possible, designed)
+		}
+	}
+	return current, possible
+}
+
+// widthAt is LinkWidth for the one link above the device in a directory.
+func (m *System) widthAt(at string) (current, possible int) {
 	if status, err := m.readTrimmed(at + "/power/runtime_status"); err == nil && status == runtimeSuspended {
 		return 0, 0
 	}
@@ -191,10 +207,8 @@ func (m *System) LinkWidth(address string) (current, possible int) {
 		return 0
 	}
 	current, possible = lanes(at+"/current_link_width"), lanes(at+"/max_link_width")
-	if device, err := m.kernel.Resolve(at); err == nil {
-		if slot := lanes(path.Dir(device) + "/max_link_width"); slot > 0 {
-			possible = min(possible, slot)
-		}
+	if slot := lanes(path.Dir(at) + "/max_link_width"); slot > 0 {
+		possible = min(possible, slot)
 	}
 	if current <= 0 || possible <= 0 {
 		return 0, 0

@@ -95,9 +95,10 @@ func (p fabricProbe) Run(ctx context.Context) health.Result {
 	}
 	result := evaluateFabric(sample.Devices, len(found.Switches) > 0, units)
 	if len(found.Switches) == 0 && slices.ContainsFunc(sample.Devices, isOnFabric) {
-		have := len(found.GPUs) + len(found.PassedThrough)
-		if want := p.inventory.Expect("GPUs on the NVLink fabric", have, boardSize(have)); have < want && result.Verdict == health.OK {
-			result = probes.ResultFor(fabricReasons, GPUCountLow, "%d of %d GPUs are on the NVLink fabric; %s", have, want, inventory.AcceptHint)
+		present := append(addresses(found.GPUs), addresses(found.PassedThrough)...)
+		have := len(present)
+		if want, lost := p.inventory.ExpectNamed("GPUs on the NVLink fabric", present, boardSize(have)); have < want && result.Verdict == health.OK {
+			result = probes.ResultFor(fabricReasons, GPUCountLow, "%d of %d GPUs are on the NVLink fabric; %s", have, want, inventory.AcceptHint).About(lost...)
 		}
 	}
 	return unknownIfCallsFailed(result, sample.Devices, "nvmlDeviceGetGpuFabricInfo")

@@ -15,6 +15,7 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
+	"github.com/fettle-dev/fettle/internal/host/nvidia"
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/probes/baselines"
 	"github.com/fettle-dev/fettle/internal/probes/inventory"
@@ -36,8 +37,9 @@ var infinibandReasons = reasons.Table{
 	{Name: InfiniBandPortsMissing, Severity: reasons.Fatal, Description: "fewer InfiniBand or RoCE ports than configured are active at the required rate; a port that was active still counts until it has been down for dropAfter", Action: "run ibstat, search dmesg for mlx5, and check the cable, transceiver and switch port of each port in the message"},
 	{Name: InfiniBandPortDown, Severity: reasons.Degraded, Description: "a previously active InfiniBand or RoCE port has been down for longer than dropAfter", Action: "run ibstat, search dmesg for mlx5, and check the cable, transceiver and switch port"},
 	{Name: InfiniBandPortsFewer, Severity: reasons.Degraded, Description: "a port has been down since boot although most ports of its kind are active, or fewer ports are active than in an earlier boot", Action: "run ibstat, and check the cable, transceiver and switch port; " + inventory.AcceptHint},
-	{Name: InfiniBandPortSlow, Severity: reasons.Degraded, Description: "an active port runs at a lower rate than before", Action: "run ibstat and check the switch port; a lane may have failed, or the link may have retrained at a lower speed"},
+	{Name: InfiniBandPortSlow, Severity: reasons.Degraded, Description: "an active port runs at a lower rate than before, or than most ports of its kind", Action: "run ibstat and check the switch port; a lane may have failed, or the link may have retrained at a lower speed"},
 	{Name: InfiniBandFlapping, Severity: reasons.Degraded, Description: "a port went down and recovered at least flaps times within flapWindow", Action: "replace the cable or transceiver, and check the error counters of the switch port"},
+	pcieLinkNarrow,
 	{Name: InfiniBandUnreadable, Severity: reasons.Unknown, Description: "the host's InfiniBand devices could not be read", Action: "see the message; the agent needs the host's /sys"},
 }
 
@@ -75,7 +77,7 @@ var InfiniBand = probes.Define(probes.Kind{
 	Name:        "infiniband",
 	Condition:   "fettle.dev/NetworkReady",
 	Description: "Checks that the InfiniBand and RoCE ports are active, keep their rate and do not flap.",
-	Reads:       "state, phys_state and rate of each port under /sys/class/infiniband",
+	Reads:       "state, phys_state and rate of each port under /sys/class/infiniband, and the PCIe link width of its card",
 	Needs:       "the host's /sys",
 	Costs:       "directory listings and a few small file reads per port",
 	Reasons:     infinibandReasons,
@@ -85,7 +87,7 @@ var InfiniBand = probes.Define(probes.Kind{
 }, func() InfiniBandOptions {
 	return InfiniBandOptions{DropAfter: 4 * time.Minute, Flaps: 3, FlapWindow: 12 * time.Hour}
 }, func(env probes.Env, o InfiniBandOptions) probes.Probe {
-	l := &infinibandProbe{host: env.Host, baselines: env.Baselines, inventory: env.Inventory, portsEvaluator: portsEvaluator{InfiniBandOptions: o, states: map[string]*portState{}}}
+	l := &infinibandProbe{host: env.Host, machine: env.NVIDIA, baselines: env.Baselines, inventory: env.Inventory, portsEvaluator: portsEvaluator{InfiniBandOptions: o, states: map[string]*portState{}}}
 	l.baselines.Load(infinibandBaseline, &l.states)
 	maps.DeleteFunc(l.states, func(name string, m *portState) bool { return m == nil || l.ignores(path.Dir(name)) })
 	return l
@@ -96,6 +98,7 @@ const infinibandBaseline = "infiniband"
 
 type infinibandProbe struct {
 	host      *hostfs.Root
+	machine   *nvidia.System
 	baselines *baselines.Store
 	inventory *inventory.Store
 	portsEvaluator

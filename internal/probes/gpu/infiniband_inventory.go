@@ -3,6 +3,7 @@ package gpu
 import (
 	"fmt"
 	"path"
+	"slices"
 	"strings"
 	"time"
 
@@ -20,51 +21,112 @@ func (i *infinibandProbe) kindOf(device, number string) (kind string, virtual bo
 	return string(board) + string(layer), err == nil
 }
 
-// withInferredFault replaces a passing result if ports have been missing since boot.
+// withInferredFault replaces a passing result if ports have been missing or slow since boot.
 func (i *infinibandProbe) withInferredFault(r health.Result, ports []port) health.Result {
-	if i.Ports > 0 {
+	ports = slices.DeleteFunc(slices.Clone(ports), func(p port) bool { return p.virtual })
+	fewer, slow := i.inferMissing(ports), i.inferSlow(ports)
+	narrow := narrowLinks(i.machine, i.inventory, "network card", i.cardsInUse(ports))
+	switch {
+	case r.Verdict != health.OK && r.Verdict != health.NotApplicable, fewer == nil && len(slow)+len(narrow) == 0, i.isBooting():
 		return r
+	case fewer != nil:
+		return *fewer
+	case len(slow) > 0:
+		return probes.ResultFor(infinibandReasons, InfiniBandPortSlow, "slower than the other ports of its kind: %s; %s", joinSorted(slow), inventory.AcceptHint).About(portsIn(slow)...)
 	}
-	have, suspects := i.countSinceBoot(ports)
+	return probes.ResultFor(infinibandReasons, PCIeLinkNarrow, "narrow PCIe link: card %s; %s", joinSorted(narrow), inventory.AcceptHint).About(addressesIn(narrow)...)
+}
+
+// inferMissing returns a fault if fewer ports have been active since boot than expected, or nil.
+func (i *infinibandProbe) inferMissing(ports []port) *health.Result {
+	if i.Ports > 0 {
+		return nil
+	}
+	have, suspects := i.activeSinceBoot(ports)
 	kind := "active InfiniBand ports"
 	if len(i.Ignore) > 0 || i.MinRate > 0 { // other settings count other ports
 		kind += fmt.Sprintf(" (ignore %v, minRate %d)", i.Ignore, i.MinRate)
 	}
-	want := i.inventory.Expect(kind, have, have+len(suspects))
-	if have >= want || r.Verdict != health.OK && r.Verdict != health.NotApplicable || i.isBooting() {
-		return r
+	want, lost := i.inventory.ExpectNamed(kind, have, len(have)+len(suspects))
+	if len(have) >= want {
+		return nil
 	}
 	which := ""
 	if len(suspects) > 0 {
 		which = "; down since boot: " + joinSorted(suspects)
 	}
-	return probes.ResultFor(infinibandReasons, InfiniBandPortsFewer, "%d of %d ports are active%s; %s", have, want, which, inventory.AcceptHint).About(portsIn(suspects)...)
+	return new(probes.ResultFor(infinibandReasons, InfiniBandPortsFewer, "%d of %d ports are active%s; %s", len(have), want, which, inventory.AcceptHint).About(append(lost, portsIn(suspects)...)...))
 }
 
 // minActivePerSuspect is how many ports of a kind must be active for each one that is suspected. Cards with two ports
 // often have one cable.
 const minActivePerSuspect = 3
 
-// countSinceBoot returns the number of physical ports that have been active since boot, and describes the others that
-// should be. A disabled port is not suspected, because it has no transceiver or was turned off.
-func (e *portsEvaluator) countSinceBoot(ports []port) (have int, suspects []string) {
+// isMostOfASet reports whether the good ports are the majority of a set with one or two ports for each GPU of a board.
+func isMostOfASet(good, others int) bool {
+	return good > others && (good+others == hgxGPUs || good+others == 2*hgxGPUs)
+}
+
+// activeSinceBoot returns the ports that have been active since boot, and describes the others that should be. A
+// disabled port is not suspected, because it has no transceiver or was turned off.
+func (e *portsEvaluator) activeSinceBoot(ports []port) (have, suspects []string) {
 	active, waiting := map[string]int{}, map[string][]string{}
 	for _, p := range ports {
 		switch {
-		case p.virtual:
 		case e.states[p.name] != nil:
-			have++
+			have = append(have, p.name)
 			active[p.kind]++
 		case p.physical != "Disabled":
 			waiting[p.kind] = append(waiting[p.kind], p.describe())
 		}
 	}
 	for kind, down := range waiting {
-		if active[kind] >= minActivePerSuspect*len(down) {
+		if active[kind] >= minActivePerSuspect*len(down) || isMostOfASet(active[kind], len(down)) {
 			suspects = append(suspects, down...)
 		}
 	}
 	return have, suspects
+}
+
+// inferSlow describes the active ports that are slower than the others of their kind. Several slower ports outside a
+// set are taken for another network, such as that of the storage.
+func (i *infinibandProbe) inferSlow(ports []port) (slow []string) {
+	if i.MinRate > 0 {
+		return nil
+	}
+	rates := map[string][]int{}
+	for _, p := range ports {
+		if p.active {
+			rates[p.kind] = append(rates[p.kind], p.rate)
+		}
+	}
+	for _, p := range ports {
+		if !p.active {
+			continue
+		}
+		best := slices.Max(rates[p.kind])
+		slower := len(slices.DeleteFunc(slices.Clone(rates[p.kind]), func(rate int) bool { return rate == best }))
+		fast := len(rates[p.kind]) - slower
+		if p.rate < best && (slower == 1 && fast >= minActivePerSuspect || isMostOfASet(fast, slower)) {
+			if want := i.inventory.Expect("Gb/s of port "+p.name, p.rate, best); p.rate < want {
+				slow = append(slow, fmt.Sprintf("%s (%d of %d Gb/s)", p.name, p.rate, want))
+			}
+		}
+	}
+	return slow
+}
+
+// cardsInUse returns the PCI addresses of the active ports.
+func (i *infinibandProbe) cardsInUse(ports []port) (cards []string) {
+	for _, p := range ports {
+		if !p.active {
+			continue
+		}
+		if device, err := i.host.Resolve(path.Join(infinibandClass, path.Dir(p.name), "device")); err == nil && pciAddress.MatchString(path.Base(device)) {
+			cards = append(cards, path.Base(device))
+		}
+	}
+	return cards
 }
 
 // isBooting reports whether the host has run for less than dropAfter. The subnet manager can take minutes to activate a

@@ -18,17 +18,21 @@ import (
 const (
 	GPUFellOffTheBus = "GPUFellOffTheBus"
 	GPUCountLow      = "GPUCountLow"
+	NVSwitchCountLow = "NVSwitchCountLow"
 	PCIeLinkNarrow   = "PCIeLinkNarrow"
 )
 
 var gpuCountLow = reasons.Reason{Name: GPUCountLow, Severity: reasons.Degraded, Description: "the host has fewer GPUs than its board is built for, or than it had in an earlier boot", Action: "power-cycle the host, and have the board inspected if the GPU is still missing; " + inventory.AcceptHint}
+
+var pcieLinkNarrow = reasons.Reason{Name: PCIeLinkNarrow, Severity: reasons.Degraded, Description: "the PCIe link of a card, or of a PCIe switch above it, uses fewer lanes than both of its ends support", Action: "find the link with lspci -vv, reseat the card and its riser, and power-cycle the host; " + inventory.AcceptHint}
 
 // pciReasons are part of the public API.
 var pciReasons = reasons.Table{
 	gpuMissing,
 	{Name: GPUFellOffTheBus, Severity: reasons.Fatal, Description: "a GPU or NVSwitch has stopped responding on the PCI bus: its configuration space reads all ones", Action: "drain the node and power-cycle it, because a reboot may not recover the device. Have the hardware inspected if this happens again"},
 	gpuCountLow,
-	{Name: PCIeLinkNarrow, Severity: reasons.Degraded, Description: "a GPU's PCIe link uses fewer lanes than the GPU and its slot support", Action: "reseat the GPU and its riser, and power-cycle the host; " + inventory.AcceptHint},
+	{Name: NVSwitchCountLow, Severity: reasons.Degraded, Description: "the host has fewer NVSwitches than its board is built for, or than it had in an earlier boot", Action: "power-cycle the host, and have the board inspected if the NVSwitch is still missing; " + inventory.AcceptHint},
+	pcieLinkNarrow,
 	pciUnreadable,
 }
 
@@ -119,25 +123,42 @@ var gpusBySwitches = map[int]int{4: 8, 6: 8, 12: 16}
 // inferFault compares the GPUs and their links with what the board and earlier boots imply. It returns nil if they
 // match.
 func (p *pciProbe) inferFault(found nvidia.Inventory, present []string) *health.Result {
-	var narrow []string
-	for _, d := range found.GPUs {
-		if have, possible := p.machine.LinkWidth(d.Address); have > 0 {
-			if want := p.inventory.Expect("PCIe lanes of GPU "+d.Address, have, possible); have < want {
-				narrow = append(narrow, fmt.Sprintf("%s (x%d of x%d)", d.Address, have, want))
-			}
-		}
-	}
+	narrow := narrowLinks(p.machine, p.inventory, "GPU", addresses(found.GPUs))
+	switches, lostSwitches := p.inventory.ExpectNamed("NVSwitches", addresses(found.Switches), switchesByDesign(len(found.Switches), len(present)))
 	byDesign := gpusBySwitches[len(found.Switches)]
 	if len(present) == 0 { // the fabric manager's own virtual machine has only the switches
 		byDesign = 0
 	}
-	switch want := p.inventory.Expect("GPUs", len(present), byDesign); {
+	switch want, lost := p.inventory.ExpectNamed("GPUs", present, byDesign); {
 	case len(present) < want && p.GPUs == 0 && len(p.Addresses) == 0:
-		return new(probes.ResultFor(pciReasons, GPUCountLow, "%d of %d GPUs are on the PCI bus: %s; %s", len(present), want, orNone(joinSorted(present)), inventory.AcceptHint))
+		return new(probes.ResultFor(pciReasons, GPUCountLow, "%d of %d GPUs are on the PCI bus: %s; %s", len(present), want, orNone(joinSorted(present)), inventory.AcceptHint).About(lost...))
+	case len(found.Switches) < switches:
+		return new(probes.ResultFor(pciReasons, NVSwitchCountLow, "%d of %d NVSwitches are on the PCI bus; %s", len(found.Switches), switches, inventory.AcceptHint).About(lostSwitches...))
 	case len(narrow) > 0:
 		return new(probes.ResultFor(pciReasons, PCIeLinkNarrow, "narrow PCIe link: GPU %s; %s", joinSorted(narrow), inventory.AcceptHint).About(addressesIn(narrow)...))
 	}
 	return nil
+}
+
+// switchesByDesign returns the NVSwitches of the board that lacks one of them, or 0. A virtual machine with part of a
+// board's GPUs may have any number.
+func switchesByDesign(switches, gpus int) int {
+	if full := gpusBySwitches[switches+1]; full > 0 && gpus > full/2 && gpus <= full {
+		return switches + 1
+	}
+	return 0
+}
+
+// narrowLinks describes the cards that have fewer PCIe lanes than expected.
+func narrowLinks(machine *nvidia.System, expected *inventory.Store, kind string, cards []string) (narrow []string) {
+	for _, address := range cards {
+		if have, possible := machine.LinkWidth(address); have > 0 {
+			if want := expected.Expect("PCIe lanes of "+kind+" "+address, have, possible); have < want {
+				narrow = append(narrow, fmt.Sprintf("%s (x%d of x%d)", address, have, want))
+			}
+		}
+	}
+	return narrow
 }
 
 // missingGPUs returns the expected GPUs that are not present. Unless addresses are configured or the configured count

@@ -11,6 +11,7 @@ import (
 	"log/slog"
 	"maps"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 
@@ -39,6 +40,8 @@ type record struct {
 	Counts map[string]int `json:"counts"`
 	// Accepted holds the kinds whose count an operator has accepted, so that the board's design no longer applies.
 	Accepted map[string]bool `json:"accepted,omitempty"`
+	// Names holds the devices of each kind, from when the host last had the highest count.
+	Names map[string][]string `json:"names,omitempty"`
 }
 
 // Store holds the expectations of a host. A nil Store has no history. It is safe for concurrent use.
@@ -105,15 +108,48 @@ func (s *Store) Expect(kind string, have, byDesign int) int {
 	if have > s.seen.Counts[kind] {
 		s.seen.Counts[kind], changed = have, true
 	}
-	if changed && s.log != nil {
-		if err := statefile.Write(filepath.Join(s.dir, seenFile), formatVersion, s.seen); err != nil {
-			s.log.Warn("cannot save hardware inventory", "error", err)
-		}
+	if changed {
+		s.save()
 	}
 	if s.seen.Accepted[kind] {
 		return s.seen.Counts[kind]
 	}
 	return max(s.seen.Counts[kind], byDesign)
+}
+
+// ExpectNamed is Expect for devices with names. It also returns those that the host has lost, unless others were renamed.
+func (s *Store) ExpectNamed(kind string, present []string, byDesign int) (want int, lost []string) {
+	want = s.Expect(kind, len(present), byDesign)
+	if s == nil {
+		return want, nil
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	known := s.seen.Names[kind]
+	if len(present) < s.seen.Counts[kind] {
+		lost = slices.DeleteFunc(slices.Clone(known), func(name string) bool { return slices.Contains(present, name) })
+		if len(lost) != len(known)-len(present) {
+			return want, nil
+		}
+		return want, lost
+	}
+	if sorted := slices.Sorted(slices.Values(present)); !slices.Equal(known, sorted) {
+		if s.seen.Names == nil {
+			s.seen.Names = map[string][]string{}
+		}
+		s.seen.Names[kind] = sorted
+		s.save()
+	}
+	return want, nil
+}
+
+func (s *Store) save() {
+	if s.log == nil {
+		return
+	}
+	if err := statefile.Write(filepath.Join(s.dir, seenFile), formatVersion, s.seen); err != nil {
+		s.log.Warn("cannot save hardware inventory", "error", err)
+	}
 }
 
 // Accept makes the counts that were last passed to Expect the expected ones, and returns them.
