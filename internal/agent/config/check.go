@@ -31,13 +31,13 @@ type CheckSettings struct {
 	Disabled         bool            `key:"disabled" doc:"do not run the check"`
 	DryRun           bool            `key:"dryRun" doc:"run the check and show its result, without affecting any condition"`
 	Severity         health.Severity `key:"severity" doc:"worst effect of the check: fatal makes its condition False, degraded leaves it True with the check's reason, info only shows the result" oneof:"fatal,degraded,info"`
-	Interval         time.Duration   `key:"interval" doc:"time between runs; while a threshold is being counted, runs are one second apart unless the kind sets another time" min:"1s" max:"24h" default:"depends on the kind"`
+	Interval         time.Duration   `key:"interval" doc:"time between runs; while a threshold is being counted, runs are one second apart unless the kind sets another time" min:"1s" max:"744h" default:"depends on the kind"`
 	Timeout          time.Duration   `key:"timeout" doc:"time limit of one run" min:"10ms" default:"depends on the kind"`
 	FailureThreshold int             `key:"failureThreshold" doc:"consecutive runs that are not ok before the check is unhealthy" min:"1" max:"10" default:"depends on the kind"`
 	SuccessThreshold int             `key:"successThreshold" doc:"consecutive ok runs before the check is healthy again" min:"1" max:"10" default:"depends on the kind"`
 	MinHold          time.Duration   `key:"minHold" doc:"minimum time that an unhealthy check stays unhealthy; consumers of conditions usually have their own delay" min:"0s" max:"24h"`
 	Flapping         Flapping        `key:"flapping" doc:"when a check changes too often to be trusted"`
-	StaleAfter       time.Duration   `key:"staleAfter" doc:"how long a verdict stays valid without a finished run; 0s: no limit" min:"0s" max:"168h" default:"3 × interval + timeout"`
+	StaleAfter       time.Duration   `key:"staleAfter" doc:"how long a verdict stays valid without a finished run; 0s: no limit" min:"0s" max:"2400h" default:"3 × interval + timeout"`
 	Clearing         health.Clearing `key:"clearing" doc:"what clears a fatal verdict: looks means passing runs, reboot means passing runs after a reboot; changing the check's options resets it and reports a latched fault as lost" oneof:"looks,reboot" default:"depends on the kind"`
 	DependsOn        []string        `key:"dependsOn" doc:"prerequisite checks; while one is fatal or unknown, this check reports no fault of its own" default:"depends on the kind"`
 

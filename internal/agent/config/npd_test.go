@@ -138,3 +138,27 @@ func TestVariablesConfigureNPDChecks(t *testing.T) {
 		t.Errorf("%v\n%s", err, out.String())
 	}
 }
+
+func TestNPDSkipListAndLongIntervals(t *testing.T) {
+	load := func(content string) config.Check {
+		t.Helper()
+		file := filepath.Join(t.TempDir(), "monitor.json")
+		if err := os.WriteFile(file, []byte(content), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		c, err := config.Parse("nodeagent.yaml", []byte("npdConfigs: ["+file+"]"), []probes.Kind{custom.Exec, custom.FilePattern})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return c.Checks[0]
+	}
+	check := load(`{"plugin": "filelog", "logPath": "/log", "skipList": [" audit["], "rules": [{"type": "permanent", "pattern": "a"}]}`)
+	if got := check.Options.(*custom.FilePatternOptions).Skip; len(got) != 1 || got[0] != " audit[" {
+		t.Errorf("got skip %q", got)
+	}
+	for interval, want := range map[string]time.Duration{"168h": 168 * time.Hour, "8760h": 744 * time.Hour} {
+		if got := load(`{"plugin": "custom", "rules": [{"type": "permanent", "path": "/a", "invoke_interval": "` + interval + `"}]}`).Settings.Interval; got != want {
+			t.Errorf("%s: got %s, want %s", interval, got, want)
+		}
+	}
+}

@@ -8,6 +8,7 @@ import (
 	"io"
 	"io/fs"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -20,10 +21,11 @@ import (
 
 // FilePatternOptions configures a file-pattern check.
 type FilePatternOptions struct {
-	Path            string  `key:"path" doc:"log file on the host" is:"abspath"`
-	Message         Pattern `key:"message" doc:"regular expression whose last group is the message in a line; other lines are ignored; empty: the whole line"`
-	Timestamp       Pattern `key:"timestamp" doc:"regular expression whose last group is the time in a line; empty: lines from before the check's first run are ignored"`
-	TimestampFormat string  `key:"timestampFormat" doc:"layout of that time as in Go, e.g. Jan _2 15:04:05; without a zone, the host's applies"`
+	Path            string   `key:"path" doc:"log file on the host" is:"abspath"`
+	Message         Pattern  `key:"message" doc:"regular expression whose last group is the message in a line; other lines are ignored; empty: the whole line"`
+	Timestamp       Pattern  `key:"timestamp" doc:"regular expression whose last group is the time in a line; empty: lines from before the check's first run are ignored"`
+	TimestampFormat string   `key:"timestampFormat" doc:"layout of that time as in Go, e.g. Jan _2 15:04:05; without a zone, the host's applies"`
+	Skip            []string `key:"skip" doc:"ignore lines that contain one of these texts"`
 	PatternOptions
 }
 
@@ -42,7 +44,8 @@ func (o FilePatternOptions) Validate(report func(what, allowed string, keys ...s
 //
 // Each run reads the lines since the previous run. The first run reads those of this boot in the last 8 MiB, if the
 // lines have timestamps. A file that was replaced or truncated is read from its start, so lines are missed if they are
-// rotated away before the next run. A file that does not exist counts as empty. Counts are kept until the host reboots.
+// rotated away before the next run. The check does not apply while the file does not exist.
+// Counts are kept until the host reboots.
 var FilePattern = probes.Define(probes.Kind{
 	Name:        "file-pattern",
 	Condition:   health.AggregateType,
@@ -57,8 +60,11 @@ var FilePattern = probes.Define(probes.Kind{
 	Template:    true,
 }, func() FilePatternOptions { return FilePatternOptions{PatternOptions: defaultPatternOptions()} }, func(env probes.Env, o FilePatternOptions) probes.Probe {
 	f := logFile{FilePatternOptions: o, host: env.Host, message: o.Message.compile(), timestamp: o.Timestamp.compile()}
-	return newPolledLog(env, o.PatternOptions, o.Path, fmt.Sprint("file ", o.Path, " ", o.Message), f.read)
+	source := strings.Join(append([]string{fmt.Sprint("file ", o.Path, " ", o.Message)}, o.Skip...), "\n")
+	return newPolledLog(env, o.PatternOptions, o.Path, source, f.read)
 })
+
+var errNoLogFile = errors.New("the log file does not exist")
 
 // maxHistory is how many bytes of a log file the first run reads.
 const maxHistory = 8 << 20
@@ -74,7 +80,7 @@ func (f logFile) read(ctx context.Context, position string, now, _ time.Duration
 	info, err := f.host.Stat(f.Path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return "0 0", nil
+		return "0 0", errNoLogFile
 	case err != nil:
 		return position, err
 	case !info.Mode().IsRegular():
@@ -118,6 +124,9 @@ func (f logFile) read(ctx context.Context, position string, now, _ time.Duration
 }
 
 func (f logFile) deliver(line string, writtenAt func(string) time.Duration, each func(kmsg.Record)) {
+	if slices.ContainsFunc(f.Skip, func(text string) bool { return strings.Contains(line, text) }) {
+		return
+	}
 	message := line
 	if f.Message != "" {
 		message = lastGroup(f.message, line)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"time"
 
@@ -70,6 +71,8 @@ func (p *polledLog) Run(ctx context.Context) health.Result {
 	switch faults := p.counter.ActiveFaults(sinceBoot()); {
 	case len(faults) > 0:
 		return p.result(p.writer, faults)
+	case errors.Is(err, errNoLogFile):
+		return probes.NotApplicable("%s does not exist on the host", p.writer)
 	case err != nil:
 		return probes.ResultFor(polledReasons, LogUnreadable, "%v", err)
 	}

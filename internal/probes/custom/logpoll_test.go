@@ -29,6 +29,7 @@ func TestFilePatternFollowsAFile(t *testing.T) {
 	o := FilePattern.NewOptions().(*FilePatternOptions)
 	o.Path, o.Message, o.Timestamp, o.TimestampFormat = "/app.log", `app: (.*)`, `^.{15}`, time.Stamp
 	o.Pattern, o.Ends, o.Lookback = `^(?P<object>\w+) failed$`, `^(?P<object>\w+) works$`, time.Minute
+	o.Skip = []string{" audit["}
 	path, probe := filepath.Join(dir, o.Path), FilePattern.Build(env, o)
 	line := func(age time.Duration, message string) string {
 		return time.Now().UTC().Add(-age).Format(time.Stamp) + " app: " + message
@@ -50,6 +51,7 @@ func TestFilePatternFollowsAFile(t *testing.T) {
 	expect("lookback", line(time.Hour, "old failed\n")+line(time.Second, "a failed\r\n"), "a")
 	expect("an unfinished line", line(0, "a wor"), "a")
 	expect("its end", "ks\n", "")
+	expect("a skipped line", "x audit[1]: app: d failed\n", "")
 	expect("an overlong line", strings.Repeat("x", maxLogLine)+line(0, "b failed\n")+line(0, "c failed\n"), "c")
 	probe = FilePattern.Build(env, o)
 	expect("a restart", "", "c")
@@ -57,6 +59,13 @@ func TestFilePatternFollowsAFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	expect("a rotation", line(0, "c works\n"), "")
+	if err := os.Remove(path); err != nil {
+		t.Fatal(err)
+	}
+	if got := probe.Run(t.Context()); got.Verdict != health.NotApplicable || !strings.Contains(got.Message, "/app.log does not exist") {
+		t.Errorf("without the file: got %+v", got)
+	}
+	expect("a new file", line(0, "e failed\n"), "e")
 }
 
 func TestJournalEntriesArriveInPieces(t *testing.T) {

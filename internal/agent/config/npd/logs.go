@@ -40,6 +40,9 @@ func translateLogRule(f file, r rule) (kind string, settings map[string]any, err
 		return fromJournal(c.Source, settings)
 	case "filelog":
 		settings["path"], settings["message"], settings["timestamp"], settings["timestampFormat"] = f.LogPath, c.Message, c.Timestamp, c.TimestampFormat
+		if len(f.SkipList) > 0 { // the other monitors ignore it
+			settings["skip"] = f.SkipList
+		}
 		return "file-pattern", settings, nil
 	}
 	return "log-pattern", settings, nil

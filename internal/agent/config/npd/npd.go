@@ -32,6 +32,7 @@ type file struct {
 	Lookback     string       `json:"lookback"`
 	Delay        string       `json:"delay"`
 	BufferSize   int          `json:"bufferSize"`
+	SkipList     []string     `json:"skipList"`
 }
 
 type pluginConfig struct {
@@ -64,6 +65,8 @@ const (
 	// Defaults of node-problem-detector's custom plugin monitor.
 	defaultInterval = 30 * time.Second
 	defaultTimeout  = 5 * time.Second
+	// maxInterval is the longest interval of a check.
+	maxInterval = 31 * 24 * time.Hour
 	// temporaryWithin is how long a match of a temporary rule stays visible.
 	temporaryWithin = 10 * time.Minute
 )
@@ -144,7 +147,7 @@ func translatePluginRule(f file, r rule) (string, map[string]any, error) {
 	}
 	return "exec", map[string]any{
 		"command": append([]string{path.Join("/", r.Path)}, r.Args...), "root": "auto",
-		"interval": max(interval, time.Second).String(), "timeout": timeout.String(),
+		"interval": min(max(interval, time.Second), maxInterval).String(), "timeout": timeout.String(),
 	}, nil
 }
 
