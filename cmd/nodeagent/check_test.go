@@ -229,7 +229,10 @@ func TestCheckJSONAndYAMLMatch(t *testing.T) {
       "condition": "fettle.dev/NetworkReady",
       "verdict": "fatal",
       "reason": "CNIConfigInvalid",
-      "message": "/etc/cni/net.d/10-bridge.conflist: the file is empty"
+      "message": "/etc/cni/net.d/10-bridge.conflist: the file is empty",
+      "subjects": [
+        "/etc/cni/net.d/10-bridge.conflist"
+      ]
     },
     {
       "name": "service-proxy",
