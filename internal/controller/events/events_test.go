@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -19,6 +20,8 @@ import (
 
 // fakeClient records the events that a queue writes. TestAPIServerAcceptsEvents uses a real API server.
 type fakeClient struct {
+	// written may be read while the queue is writing.
+	written atomic.Int32
 	client.Client
 	notes    []string
 	at       []time.Time
@@ -29,6 +32,7 @@ type fakeClient struct {
 }
 
 func (c *fakeClient) Create(_ context.Context, obj client.Object, _ ...client.CreateOption) error {
+	c.written.Add(1)
 	if c.attempts++; c.respond != nil {
 		if err := c.respond(c.attempts); err != nil {
 			return err
@@ -70,7 +74,7 @@ func TestEventsYieldToUrgentWritesForLimitedTime(t *testing.T) {
 		}
 		time.Sleep(overdueAge + maxYield)
 		synctest.Wait()
-		if n := len(w.notes); n < 20 || n > 100 {
+		if n := w.written.Load(); n < 20 || n > 100 {
 			t.Errorf("wrote %d routine events during urgent writes, want about ten per second once they are overdue", n)
 		}
 		warning := event("warning")
