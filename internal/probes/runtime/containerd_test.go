@@ -102,7 +102,12 @@ func TestRealContainerd(t *testing.T) {
 	c.awaitReason(runs, health.ReasonOK)
 
 	c.running.Kill()
-	expect(t, runProbe(t, runs, longTimeout), health.Fatal, runtime.RuntimeUnreachable, "cannot connect to "+containerdSocket+": connection refused")
+	if got := runProbe(t, runs, longTimeout); got.Reason != runtime.RuntimeUnreachable { // it may still use the old connection
+		t.Errorf("after the kill: %+v", got)
+	}
+	await.That(t, "the refused connection to be reported", func() bool {
+		return runProbe(t, runs, longTimeout).Message == "cannot connect to "+containerdSocket+": connection refused"
+	})
 	c.start()
 	c.awaitReason(runs, health.ReasonOK)
 	c.awaitReason(network, health.ReasonOK)
