@@ -5,7 +5,9 @@ resources:
   - crds/fettle.dev_fleetpolicies.yaml
   - crds/fettle.dev_hosts.yaml
   - crds/fettle.dev_hostworks.yaml
+  - crds/fettle.dev_maintenances.yaml
   - crds/fettle.dev_operations.yaml
+  - crds/fettle.dev_repairpolicies.yaml
   - crds/readiness.node.x-k8s.io_nodereadinessrules.yaml
   - nodewright/nodewright.nvidia.com_deploymentpolicies.yaml
   - nodewright/nodewright.nvidia.com_nodewrights.yaml

@@ -73,8 +73,9 @@ spec:
                 - message: nodeUID is immutable; a recreated Node gets a new HostWork
                   rule: self == oldSelf
               work:
-                description: work has one entry per NodeWright, in the order of execution.
-                  Removing an entry does not undo its work.
+                description: work has one entry per NodeWright, and at most one for
+                  a Maintenance, in the order of execution. Removing an entry does
+                  not undo its work.
                 items:
                   description: PlannedWork is the plan of one NodeWright for the host.
                   properties:
@@ -214,6 +215,50 @@ spec:
                         nothing starts despite the admission.
                       maxLength: 64
                       type: string
+                    maintenance:
+                      description: |-
+                        maintenance is set if the entry is a step of a Maintenance. It needs format 2. The uid then identifies the attempt, and the
+                        host keeps no state from one attempt to the next.
+                      properties:
+                        config:
+                          additionalProperties:
+                            type: string
+                          description: config has the configuration files of the entry's
+                            only package.
+                          maxProperties: 32
+                          type: object
+                        interrupt:
+                          description: interrupt is a reboot or a restart of services
+                            that belongs to no package.
+                          properties:
+                            services:
+                              description: services are restarted in this order, for
+                                the type service.
+                              items:
+                                maxLength: 255
+                                minLength: 1
+                                type: string
+                              maxItems: 64
+                              type: array
+                              x-kubernetes-list-type: atomic
+                            type:
+                              description: type is service, reboot, noop or restartAllServices.
+                              enum:
+                              - service
+                              - reboot
+                              - noop
+                              - restartAllServices
+                              type: string
+                          required:
+                          - type
+                          type: object
+                        name:
+                          description: name is the name of the Maintenance.
+                          maxLength: 253
+                          type: string
+                      required:
+                      - name
+                      type: object
                     nodeOrder:
                       description: nodeOrder is the position of the host in the rollout,
                         starting at 0.
@@ -684,7 +729,7 @@ spec:
                   - revision
                   - uid
                   type: object
-                maxItems: 32
+                maxItems: 33
                 type: array
                 x-kubernetes-list-map-keys:
                 - nodeWright
@@ -743,6 +788,38 @@ spec:
                       description: ended is true when the admission has an outcome
                         and all work that it started has stopped.
                       type: boolean
+                    failing:
+                      description: |-
+                        failing lists the checks that do not pass, without their messages and subjects. It is set for a step of a Maintenance, in
+                        the same cases as unverified. The Host can lag behind it.
+                      items:
+                        description: FailingCheck is a check that does not pass after
+                          the work on the host.
+                        properties:
+                          check:
+                            description: check is the name of the check.
+                            maxLength: 253
+                            type: string
+                          reason:
+                            description: reason is the reason of the check.
+                            maxLength: 1024
+                            type: string
+                          status:
+                            description: 'status is the verdict: degraded, fatal or
+                              unknown.'
+                            enum:
+                            - degraded
+                            - fatal
+                            - unknown
+                            type: string
+                        required:
+                        - check
+                        - reason
+                        - status
+                        type: object
+                      maxItems: 64
+                      type: array
+                      x-kubernetes-list-type: atomic
                     interrupt:
                       description: interrupt is the running, failed or most recent
                         interrupt.

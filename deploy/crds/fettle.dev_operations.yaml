@@ -38,8 +38,9 @@ spec:
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: Operation is a one-time request about the work of a NodeWright.
-          It is kept for a day after it finishes, as a record.
+        description: Operation is a one-time request about the work of a NodeWright,
+          or to resume a RepairPolicy. It is kept for a day after it finishes, as
+          a record.
         properties:
           apiVersion:
             description: |-
@@ -65,11 +66,13 @@ spec:
                 description: |-
                   action is what to do. Rerun runs a stage and all later stages again. Retry retries a failed stage. Reset restarts all work on
                   the nodes. ResetBatches retries the failed nodes and restarts with the first batch, which resumes a halted rollout.
+                  Resume resumes a halted RepairPolicy.
                 enum:
                 - Rerun
                 - Retry
                 - Reset
                 - ResetBatches
+                - Resume
                 type: string
               currentConfig:
                 description: |-
@@ -77,7 +80,8 @@ spec:
                   shared, so the change then rolls out to all nodes.
                 type: boolean
               nodeWright:
-                description: nodeWright is the name of the NodeWright.
+                description: nodeWright is the name of the NodeWright, for every action
+                  except Resume.
                 maxLength: 253
                 minLength: 1
                 type: string
@@ -93,6 +97,11 @@ spec:
               package:
                 description: package is the name of the package, for Rerun and Retry.
                 maxLength: 63
+                minLength: 1
+                type: string
+              repairPolicy:
+                description: repairPolicy is the name of the RepairPolicy, for Resume.
+                maxLength: 253
                 minLength: 1
                 type: string
               stage:
@@ -112,7 +121,6 @@ spec:
                   rule: self in ['apply', 'config', 'interrupt', 'post-interrupt']
             required:
             - action
-            - nodeWright
             type: object
             x-kubernetes-validations:
             - message: an Operation cannot be changed; create a new one
@@ -127,6 +135,14 @@ spec:
             - message: currentConfig is only for Rerun and Retry
               rule: self.action in ['Rerun', 'Retry'] || !has(self.currentConfig)
                 || !self.currentConfig
+            - message: repairPolicy is required for Resume, and forbidden for other
+                actions
+              rule: (self.action == 'Resume') == has(self.repairPolicy)
+            - message: nodeWright is forbidden for Resume, and required for other
+                actions
+              rule: (self.action == 'Resume') != has(self.nodeWright)
+            - message: Resume applies to all nodes and cannot select any
+              rule: self.action != 'Resume' || !has(self.nodes)
           status:
             description: OperationStatus is the result of the request.
             properties:

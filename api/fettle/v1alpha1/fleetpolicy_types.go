@@ -8,7 +8,7 @@ import (
 // FleetPolicyName is the only name that a FleetPolicy can have.
 const FleetPolicyName = "default"
 
-// FleetPolicy sets cluster-wide limits for silent agents and for rollouts. Its name must be default. Without it the defaults
+// FleetPolicy sets cluster-wide limits for silent agents, rollouts and maintenance. Its name must be default. Without it the defaults
 // apply, and the fleet verdict appears only in metrics, events and the controller's log.
 //
 // +kubebuilder:object:root=true
@@ -46,7 +46,36 @@ type FleetPolicySpec struct {
 	// conditions of Fettle's agent and the default timeout.
 	// +optional
 	HealthGate *HealthGate `json:"healthGate,omitempty"`
+
+	// windows are the periods in which NodeWrights and Planned Maintenances may start on a node. A node that no window selects
+	// has no such limit. Nodes with the runtime-required taint do not wait for windows or freezes.
+	// +listType=map
+	// +listMapKey=name
+	// +kubebuilder:validation:MaxItems=32
+	// +optional
+	Windows []Window `json:"windows,omitempty"`
+
+	// freezes are periods in which no NodeWright and no Planned Maintenance starts.
+	// +listType=map
+	// +listMapKey=name
+	// +kubebuilder:validation:MaxItems=32
+	// +optional
+	Freezes []Freeze `json:"freezes,omitempty"`
+
+	// optOutLabels are set on a node while Fettle drains or reboots it, to keep other controllers away. Their earlier values are
+	// restored afterwards. An example is k8saas.nvidia.com/ManagedByNVSentinel: "false".
+	// +kubebuilder:validation:MaxProperties=8
+	// +kubebuilder:validation:XValidation:rule="self.all(key, key.matches('^([a-z0-9]([-a-z0-9.]{0,200}[a-z0-9])?/)?[A-Za-z0-9]([-_.A-Za-z0-9]{0,61}[A-Za-z0-9])?$'))",message="the keys of optOutLabels must be label keys"
+	// +kubebuilder:validation:XValidation:rule="self.all(key, !key.startsWith('nodewright.nvidia.com/') && !key.startsWith('skyhook.nvidia.com/'))",message="Fettle reads the labels of NodeWright itself, so they cannot be opt-out labels"
+	// +optional
+	OptOutLabels map[string]LabelValue `json:"optOutLabels,omitempty"`
 }
+
+// LabelValue is the value of a label.
+//
+// +kubebuilder:validation:MaxLength=63
+// +kubebuilder:validation:Pattern=`^[A-Za-z0-9]([-_.A-Za-z0-9]*[A-Za-z0-9])?$`
+type LabelValue string
 
 // DisruptionPolicy limits how many nodes are unavailable at once. A node is unavailable if it is not Ready, is cordoned by
 // anyone, or is being interrupted. Work on a node that is already unavailable needs no further budget.

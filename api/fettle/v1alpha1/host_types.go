@@ -77,6 +77,9 @@ type HostAgent struct {
 	// +kubebuilder:validation:Pattern=`^[a-z0-9-]+:[A-Za-z0-9+/]+=*$`
 	// +optional
 	PublicKey string `json:"publicKey,omitempty"`
+	// planFormat is the newest formatVersion of a HostWork that the agent can run. If it is absent, that is 1.
+	// +optional
+	PlanFormat int32 `json:"planFormat,omitempty"`
 }
 
 // HostHealth summarizes all checks of one node.

@@ -7,8 +7,16 @@ import (
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 )
 
-// HostWorkFormat is the plan format that this version writes. An agent rejects newer formats.
-const HostWorkFormat int32 = 1
+// Formats of a plan. An agent rejects formats that it does not know, so a HostWork has the lowest one that it needs.
+const (
+	// HostWorkFormat is the format of plans that come from NodeWrights.
+	HostWorkFormat int32 = 1
+	// MaintenanceFormat adds PlannedWork.maintenance.
+	MaintenanceFormat int32 = 2
+)
+
+// MaintenanceWork is the name of the entry of a HostWork that has a step of a Maintenance. No NodeWright can have this name.
+const MaintenanceWork = "fettle_maintenance"
 
 // HostWork has the plan and the progress of the work on one host. The controller creates it when a node has work, with the name
 // of the Node, which owns it.
@@ -39,10 +47,10 @@ type HostWorkSpec struct {
 	// +kubebuilder:validation:Minimum=1
 	FormatVersion int32 `json:"formatVersion"`
 
-	// work has one entry per NodeWright, in the order of execution. Removing an entry does not undo its work.
+	// work has one entry per NodeWright, and at most one for a Maintenance, in the order of execution. Removing an entry does not undo its work.
 	// +listType=map
 	// +listMapKey=nodeWright
-	// +kubebuilder:validation:MaxItems=32
+	// +kubebuilder:validation:MaxItems=33
 	// +optional
 	Work []PlannedWork `json:"work,omitempty"`
 }
@@ -78,6 +86,11 @@ type PlannedWork struct {
 	// +optional
 	Packages []PlannedPackage `json:"packages,omitempty"`
 
+	// maintenance is set if the entry is a step of a Maintenance. It needs format 2. The uid then identifies the attempt, and the
+	// host keeps no state from one attempt to the next.
+	// +optional
+	Maintenance *PlannedMaintenance `json:"maintenance,omitempty"`
+
 	// sealed has environment values from Secrets and the pull credentials, encrypted with the agent's public key. The keys are
 	// "<package>/<variable>", and ".dockerconfigjson" for the credentials.
 	// +kubebuilder:validation:MaxProperties=128
@@ -97,6 +110,22 @@ type PlannedWork struct {
 	// +kubebuilder:validation:MaxLength=64
 	// +optional
 	Hold string `json:"hold,omitempty"`
+}
+
+// PlannedMaintenance is a step of a Maintenance. With neither an interrupt nor packages, the agent only runs its checks again.
+type PlannedMaintenance struct {
+	// name is the name of the Maintenance.
+	// +kubebuilder:validation:MaxLength=253
+	Name string `json:"name"`
+
+	// interrupt is a reboot or a restart of services that belongs to no package.
+	// +optional
+	Interrupt *nodewrightv1alpha1.Interrupt `json:"interrupt,omitempty"`
+
+	// config has the configuration files of the entry's only package.
+	// +kubebuilder:validation:MaxProperties=32
+	// +optional
+	Config map[string]string `json:"config,omitempty"`
 }
 
 // PlannedPackage is one package of a plan.
@@ -357,6 +386,26 @@ type WorkProgress struct {
 	// +kubebuilder:validation:MaxItems=64
 	// +optional
 	Unverified []UnverifiedCondition `json:"unverified,omitempty"`
+
+	// failing lists the checks that do not pass, without their messages and subjects. It is set for a step of a Maintenance, in
+	// the same cases as unverified. The Host can lag behind it.
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=64
+	// +optional
+	Failing []FailingCheck `json:"failing,omitempty"`
+}
+
+// FailingCheck is a check that does not pass after the work on the host.
+type FailingCheck struct {
+	// check is the name of the check.
+	// +kubebuilder:validation:MaxLength=253
+	Check string `json:"check"`
+	// status is the verdict: degraded, fatal or unknown.
+	// +kubebuilder:validation:Enum=degraded;fatal;unknown
+	Status string `json:"status"`
+	// reason is the reason of the check.
+	// +kubebuilder:validation:MaxLength=1024
+	Reason string `json:"reason"`
 }
 
 // UnverifiedCondition is the state of a node condition after the work on the host.

@@ -6,7 +6,7 @@ import (
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 )
 
-// Operation is a one-time request about the work of a NodeWright. It is kept for a day after it finishes, as a record.
+// Operation is a one-time request about the work of a NodeWright, or to resume a RepairPolicy. It is kept for a day after it finishes, as a record.
 //
 // +kubebuilder:object:root=true
 // +kubebuilder:resource:scope=Cluster,categories=fettle
@@ -32,16 +32,27 @@ type Operation struct {
 // +kubebuilder:validation:XValidation:rule="(self.action == 'Rerun') == has(self.stage)",message="stage is required for Rerun, and forbidden for other actions"
 // +kubebuilder:validation:XValidation:rule="self.action != 'ResetBatches' || !has(self.nodes)",message="ResetBatches applies to all nodes and cannot select any"
 // +kubebuilder:validation:XValidation:rule="self.action in ['Rerun', 'Retry'] || !has(self.currentConfig) || !self.currentConfig",message="currentConfig is only for Rerun and Retry"
+// +kubebuilder:validation:XValidation:rule="(self.action == 'Resume') == has(self.repairPolicy)",message="repairPolicy is required for Resume, and forbidden for other actions"
+// +kubebuilder:validation:XValidation:rule="(self.action == 'Resume') != has(self.nodeWright)",message="nodeWright is forbidden for Resume, and required for other actions"
+// +kubebuilder:validation:XValidation:rule="self.action != 'Resume' || !has(self.nodes)",message="Resume applies to all nodes and cannot select any"
 type OperationSpec struct {
 	// action is what to do. Rerun runs a stage and all later stages again. Retry retries a failed stage. Reset restarts all work on
 	// the nodes. ResetBatches retries the failed nodes and restarts with the first batch, which resumes a halted rollout.
-	// +kubebuilder:validation:Enum=Rerun;Retry;Reset;ResetBatches
+	// Resume resumes a halted RepairPolicy.
+	// +kubebuilder:validation:Enum=Rerun;Retry;Reset;ResetBatches;Resume
 	Action string `json:"action"`
 
-	// nodeWright is the name of the NodeWright.
+	// nodeWright is the name of the NodeWright, for every action except Resume.
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=253
-	NodeWright string `json:"nodeWright"`
+	// +optional
+	NodeWright string `json:"nodeWright,omitempty"`
+
+	// repairPolicy is the name of the RepairPolicy, for Resume.
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=253
+	// +optional
+	RepairPolicy string `json:"repairPolicy,omitempty"`
 
 	// package is the name of the package, for Rerun and Retry.
 	// +kubebuilder:validation:MinLength=1
@@ -73,6 +84,7 @@ const (
 	ActionRetry        = "Retry"
 	ActionReset        = "Reset"
 	ActionResetBatches = "ResetBatches"
+	ActionResume       = "Resume"
 )
 
 // OperationStatus is the result of the request.

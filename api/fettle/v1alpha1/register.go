@@ -12,7 +12,8 @@ var GroupVersion = schema.GroupVersion{Group: "fettle.dev", Version: "v1alpha1"}
 // AddToScheme registers the kinds of this package.
 func AddToScheme(scheme *runtime.Scheme) error {
 	scheme.AddKnownTypes(GroupVersion, &Host{}, &HostList{}, &FleetPolicy{}, &FleetPolicyList{},
-		&HostWork{}, &HostWorkList{}, &Operation{}, &OperationList{})
+		&HostWork{}, &HostWorkList{}, &Operation{}, &OperationList{},
+		&Maintenance{}, &MaintenanceList{}, &RepairPolicy{}, &RepairPolicyList{})
 	metav1.AddToGroupVersion(scheme, GroupVersion)
 	return nil
 }

@@ -46,7 +46,7 @@ spec:
     schema:
       openAPIV3Schema:
         description: |-
-          FleetPolicy sets cluster-wide limits for silent agents and for rollouts. Its name must be default. Without it the defaults
+          FleetPolicy sets cluster-wide limits for silent agents, rollouts and maintenance. Its name must be default. Without it the defaults
           apply, and the fleet verdict appears only in metrics, events and the controller's log.
         properties:
           apiVersion:
@@ -95,6 +95,92 @@ spec:
                 required:
                 - maxUnavailable
                 type: object
+              freezes:
+                description: freezes are periods in which no NodeWright and no Planned
+                  Maintenance starts.
+                items:
+                  description: Freeze is a period in which no planned work starts,
+                    even in a window.
+                  properties:
+                    from:
+                      description: from is when the freeze starts.
+                      format: date-time
+                      maxItems: 0
+                      minItems: 1
+                      pattern: ^([1-8][0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])|9[0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?Z)$
+                      type: string
+                    name:
+                      description: name identifies the freeze in messages.
+                      maxLength: 63
+                      minLength: 1
+                      type: string
+                    nodeSelector:
+                      description: nodeSelector selects the nodes that the freeze
+                        applies to. The default is all nodes.
+                      properties:
+                        matchExpressions:
+                          description: matchExpressions is a list of label selector
+                            requirements. The requirements are ANDed.
+                          items:
+                            description: |-
+                              A label selector requirement is a selector that contains values, a key, and an operator that
+                              relates the key and values.
+                            properties:
+                              key:
+                                description: key is the label key that the selector
+                                  applies to.
+                                type: string
+                              operator:
+                                description: |-
+                                  operator represents a key's relationship to a set of values.
+                                  Valid operators are In, NotIn, Exists and DoesNotExist.
+                                type: string
+                              values:
+                                description: |-
+                                  values is an array of string values. If the operator is In or NotIn,
+                                  the values array must be non-empty. If the operator is Exists or DoesNotExist,
+                                  the values array must be empty. This array is replaced during a strategic
+                                  merge patch.
+                                items:
+                                  type: string
+                                type: array
+                                x-kubernetes-list-type: atomic
+                            required:
+                            - key
+                            - operator
+                            type: object
+                          type: array
+                          x-kubernetes-list-type: atomic
+                        matchLabels:
+                          additionalProperties:
+                            type: string
+                          description: |-
+                            matchLabels is a map of {key,value} pairs. A single {key,value} in the matchLabels
+                            map is equivalent to an element of matchExpressions, whose key field is "key", the
+                            operator is "In", and the values array contains only "value". The requirements are ANDed.
+                          type: object
+                      type: object
+                      x-kubernetes-map-type: atomic
+                    until:
+                      description: until is when the freeze ends.
+                      format: date-time
+                      maxItems: 0
+                      minItems: 1
+                      pattern: ^([1-8][0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])|9[0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?Z)$
+                      type: string
+                  required:
+                  - from
+                  - name
+                  - until
+                  type: object
+                  x-kubernetes-validations:
+                  - message: until must be after from
+                    rule: self.from < self.until
+                maxItems: 32
+                type: array
+                x-kubernetes-list-map-keys:
+                - name
+                x-kubernetes-list-type: map
               healthGate:
                 description: |-
                   healthGate sets what a node must pass after its work, before the rollout continues. If it is unset, the gate uses the
@@ -172,6 +258,24 @@ spec:
                     - message: timeout must be from 1s to 24h
                       rule: duration(self) > duration('0s') && duration(self) <= duration('24h')
                 type: object
+              optOutLabels:
+                additionalProperties:
+                  description: LabelValue is the value of a label.
+                  maxLength: 63
+                  pattern: ^[A-Za-z0-9]([-_.A-Za-z0-9]*[A-Za-z0-9])?$
+                  type: string
+                description: |-
+                  optOutLabels are set on a node while Fettle drains or reboots it, to keep other controllers away. Their earlier values are
+                  restored afterwards. An example is k8saas.nvidia.com/ManagedByNVSentinel: "false".
+                maxProperties: 8
+                type: object
+                x-kubernetes-validations:
+                - message: the keys of optOutLabels must be label keys
+                  rule: self.all(key, key.matches('^([a-z0-9]([-a-z0-9.]{0,200}[a-z0-9])?/)?[A-Za-z0-9]([-_.A-Za-z0-9]{0,61}[A-Za-z0-9])?$'))
+                - message: Fettle reads the labels of NodeWright itself, so they cannot
+                    be opt-out labels
+                  rule: self.all(key, !key.startsWith('nodewright.nvidia.com/') &&
+                    !key.startsWith('skyhook.nvidia.com/'))
               silence:
                 description: silence limits how many silent agents the controller
                   acts on.
@@ -249,6 +353,124 @@ spec:
                       rule: duration(self) >= duration('1s') && duration(self) <=
                         duration('1h')
                 type: object
+              windows:
+                description: |-
+                  windows are the periods in which NodeWrights and Planned Maintenances may start on a node. A node that no window selects
+                  has no such limit. Nodes with the runtime-required taint do not wait for windows or freezes.
+                items:
+                  description: Window is a recurring period in which planned work
+                    may start.
+                  properties:
+                    days:
+                      description: days are the days on which the window opens. The
+                        default is every day.
+                      items:
+                        enum:
+                        - Mon
+                        - Tue
+                        - Wed
+                        - Thu
+                        - Fri
+                        - Sat
+                        - Sun
+                        type: string
+                      maxItems: 7
+                      type: array
+                      x-kubernetes-list-type: set
+                    duration:
+                      description: duration is how long the window stays open, in
+                        elapsed time. It may extend into later days.
+                      maxLength: 32
+                      type: string
+                      x-kubernetes-validations:
+                      - message: duration must be from 1s to 168h
+                        rule: duration(self) >= duration('1s') && duration(self) <=
+                          duration('168h')
+                    name:
+                      description: name identifies the window in messages.
+                      maxLength: 63
+                      minLength: 1
+                      type: string
+                    nodeSelector:
+                      description: nodeSelector selects the nodes that the window
+                        applies to. The default is all nodes.
+                      properties:
+                        matchExpressions:
+                          description: matchExpressions is a list of label selector
+                            requirements. The requirements are ANDed.
+                          items:
+                            description: |-
+                              A label selector requirement is a selector that contains values, a key, and an operator that
+                              relates the key and values.
+                            properties:
+                              key:
+                                description: key is the label key that the selector
+                                  applies to.
+                                type: string
+                              operator:
+                                description: |-
+                                  operator represents a key's relationship to a set of values.
+                                  Valid operators are In, NotIn, Exists and DoesNotExist.
+                                type: string
+                              values:
+                                description: |-
+                                  values is an array of string values. If the operator is In or NotIn,
+                                  the values array must be non-empty. If the operator is Exists or DoesNotExist,
+                                  the values array must be empty. This array is replaced during a strategic
+                                  merge patch.
+                                items:
+                                  type: string
+                                type: array
+                                x-kubernetes-list-type: atomic
+                            required:
+                            - key
+                            - operator
+                            type: object
+                          type: array
+                          x-kubernetes-list-type: atomic
+                        matchLabels:
+                          additionalProperties:
+                            type: string
+                          description: |-
+                            matchLabels is a map of {key,value} pairs. A single {key,value} in the matchLabels
+                            map is equivalent to an element of matchExpressions, whose key field is "key", the
+                            operator is "In", and the values array contains only "value". The requirements are ANDed.
+                          type: object
+                      type: object
+                      x-kubernetes-map-type: atomic
+                    start:
+                      description: |-
+                        start is the local time at which the window opens, such as "22:00". If daylight saving time skips it, the window opens when
+                        the clock jumps. If it occurs twice, the window opens the first time.
+                      pattern: ^([01]?[0-9]|2[0-3]):[0-5][0-9]$
+                      type: string
+                    timeZone:
+                      description: timeZone is a name from the IANA database, such
+                        as Europe/Berlin. The default is UTC.
+                      maxLength: 64
+                      pattern: ^(UTC|GMT|[A-Z][A-Za-z]+(/[-+_A-Za-z0-9]+)+)$
+                      type: string
+                    weeksOfMonth:
+                      description: weeksOfMonth limits days to their first to fifth
+                        occurrence in a month. The default is every week.
+                      items:
+                        format: int32
+                        maximum: 5
+                        minimum: 1
+                        type: integer
+                      maxItems: 5
+                      type: array
+                      x-kubernetes-list-type: set
+                  required:
+                  - duration
+                  - name
+                  - start
+                  type: object
+                maxItems: 32
+                type: array
+                x-kubernetes-list-map-keys:
+                - name
+                x-kubernetes-list-type: map
             type: object
           status:
             description: FleetPolicyStatus has the fleet verdict and the numbers behind

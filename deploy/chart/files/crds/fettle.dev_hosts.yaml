@@ -94,6 +94,11 @@ spec:
                     - DaemonSet
                     - Service
                     type: string
+                  planFormat:
+                    description: planFormat is the newest formatVersion of a HostWork
+                      that the agent can run. If it is absent, that is 1.
+                    format: int32
+                    type: integer
                   publicKey:
                     description: |-
                       publicKey is the key with which the controller encrypts values for this agent: "hpke-x25519:" followed by 32 bytes in base64.

@@ -1,0 +1,468 @@
+package v1alpha1
+
+import (
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+)
+
+// Maintenance is one episode of work on one node, such as a reboot or a repair. A person, another controller or a RepairPolicy
+// creates it. One Maintenance is active per node. Finished ones are the node's history.
+//
+// +kubebuilder:object:root=true
+// +kubebuilder:resource:scope=Cluster,path=maintenances,categories=fettle
+// +kubebuilder:subresource:status
+// +kubebuilder:selectablefield:JSONPath=`.spec.nodeName`
+// +kubebuilder:printcolumn:name="Node",type=string,JSONPath=`.spec.nodeName`
+// +kubebuilder:printcolumn:name="Phase",type=string,JSONPath=`.status.phase`
+// +kubebuilder:printcolumn:name="Waiting For",type=string,JSONPath=`.status.waitingFor.reason`
+// +kubebuilder:printcolumn:name="Reason",type=string,JSONPath=`.spec.reason`
+// +kubebuilder:printcolumn:name="Policy",type=string,JSONPath=`.spec.repair.policy`,priority=1
+// +kubebuilder:printcolumn:name="Result",type=string,JSONPath=`.status.message`,priority=1
+// +kubebuilder:printcolumn:name="Age",type=date,JSONPath=`.metadata.creationTimestamp`
+type Maintenance struct {
+	metav1.TypeMeta   `json:",inline"`
+	metav1.ObjectMeta `json:"metadata,omitempty"`
+
+	Spec MaintenanceSpec `json:"spec"`
+	// +optional
+	Status MaintenanceStatus `json:"status,omitempty"`
+}
+
+// MaintenanceSpec is the request. The node, the steps and the repair cannot be changed.
+//
+// +kubebuilder:validation:XValidation:rule="self.nodeName == oldSelf.nodeName && self.steps == oldSelf.steps",message="nodeName and steps cannot be changed; cancel this Maintenance and create a new one"
+// +kubebuilder:validation:XValidation:rule="has(self.verify) == has(oldSelf.verify) && (!has(self.verify) || self.verify == oldSelf.verify)",message="verify cannot be changed; cancel this Maintenance and create a new one"
+// +kubebuilder:validation:XValidation:rule="has(self.repair) == has(oldSelf.repair) && (!has(self.repair) || self.repair == oldSelf.repair)",message="repair cannot be changed"
+// +kubebuilder:validation:XValidation:rule="!has(oldSelf.cancelled) || !oldSelf.cancelled || has(self.cancelled) && self.cancelled",message="a cancellation cannot be undone; create a new Maintenance"
+// +kubebuilder:validation:XValidation:rule="!has(oldSelf.released) || !oldSelf.released || has(self.released) && self.released",message="a release cannot be undone; create a new Maintenance"
+type MaintenanceSpec struct {
+	// nodeName is the name of the Node.
+	// +kubebuilder:validation:MaxLength=253
+	// +kubebuilder:validation:Pattern=`^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$`
+	NodeName string `json:"nodeName"`
+
+	// reason tells other operators why the work is needed.
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=512
+	Reason string `json:"reason"`
+
+	// steps are tried in order until one works. If none works, the node is quarantined.
+	// +listType=atomic
+	// +kubebuilder:validation:MinItems=1
+	// +kubebuilder:validation:MaxItems=8
+	Steps []MaintenanceStep `json:"steps"`
+
+	// urgency is Planned, which obeys the windows and freezes of the FleetPolicy, or Urgent. Both obey its budget.
+	// +kubebuilder:default=Planned
+	// +optional
+	Urgency Urgency `json:"urgency,omitempty"`
+
+	// expires is when the Maintenance is cancelled if it has not started. The default is 7 days after its creation.
+	// +optional
+	Expires *metav1.Time `json:"expires,omitempty"`
+
+	// verify sets what the node must pass after a step. Without it, the health gate of the FleetPolicy applies.
+	// +optional
+	Verify *Verification `json:"verify,omitempty"`
+
+	// drainConfig configures the drain. After its timeout, the steps that need a drain fail.
+	// +optional
+	DrainConfig *nodewrightv1alpha1.DrainConfig `json:"drainConfig,omitempty"`
+
+	// podNonInterruptLabels selects protected pods, which must finish or leave before the node is drained.
+	// +optional
+	PodNonInterruptLabels *metav1.LabelSelector `json:"podNonInterruptLabels,omitempty"`
+
+	// repair is the fault to repair. A RepairPolicy sets it.
+	// +optional
+	Repair *Repair `json:"repair,omitempty"`
+
+	// approved lets a repair start that waits for approval.
+	// +optional
+	Approved bool `json:"approved,omitempty"`
+
+	// released ends a hold or a quarantine. After a hold, the node is verified before it is uncordoned. Deleting the Maintenance
+	// has the same effect.
+	// +optional
+	Released bool `json:"released,omitempty"`
+
+	// cancelled stops the Maintenance. A reboot that has started still finishes, and the node is verified. If released is also
+	// true, the node is uncordoned without verification.
+	// +optional
+	Cancelled bool `json:"cancelled,omitempty"`
+}
+
+// Urgency decides whether a Maintenance waits for a window.
+//
+// +kubebuilder:validation:Enum=Planned;Urgent
+type Urgency string
+
+// Values of Urgency.
+const (
+	UrgencyPlanned Urgency = "Planned"
+	UrgencyUrgent  Urgency = "Urgent"
+)
+
+// MaintenanceStep is one way to fix a node. It has exactly one action.
+//
+// +kubebuilder:validation:XValidation:rule="[has(self.restartUnits), has(self.runPackage), has(self.reboot), has(self.external), has(self.hold), has(self.quarantine)].exists_one(set, set)",message="a step must have exactly one of restartUnits, runPackage, reboot, external, hold and quarantine; write reboot: {} for a step without settings"
+// +kubebuilder:validation:XValidation:rule="!has(self.timeout) || !has(self.hold) && !has(self.quarantine)",message="hold and quarantine last until they are released and cannot have a timeout"
+type MaintenanceStep struct {
+	// restartUnits restarts systemd units. The node is neither cordoned nor drained.
+	// +optional
+	RestartUnits *RestartUnitsStep `json:"restartUnits,omitempty"`
+	// runPackage drains the node and runs a package as root, even if it has run before.
+	// +optional
+	RunPackage *MaintenancePackage `json:"runPackage,omitempty"`
+	// reboot drains the node and reboots it.
+	// +optional
+	Reboot *EmptyStep `json:"reboot,omitempty"`
+	// external asks a medik8s remediator, for example to power cycle the node. The node is drained only if it is Ready.
+	// +optional
+	External *ExternalStep `json:"external,omitempty"`
+	// hold drains the node and keeps it cordoned until the Maintenance is released or deleted.
+	// +optional
+	Hold *EmptyStep `json:"hold,omitempty"`
+	// quarantine cordons the node until the Maintenance is released or deleted. It does not drain the node.
+	// +optional
+	Quarantine *EmptyStep `json:"quarantine,omitempty"`
+
+	// timeout limits the action, without the drain and the verification. The default is 5m for restartUnits, 1h for runPackage,
+	// and 30m for reboot and external.
+	// +kubebuilder:validation:Type=string
+	// +kubebuilder:validation:MaxLength=32
+	// +kubebuilder:validation:XValidation:rule="duration(self) >= duration('1s') && duration(self) <= duration('168h')",message="timeout must be from 1s to 168h"
+	// +optional
+	Timeout *metav1.Duration `json:"timeout,omitempty"`
+}
+
+// StepAction names the action of a step.
+type StepAction string
+
+// Actions of steps, named like their fields. StepVerifyPackage is the package of a Verification.
+const (
+	StepRestartUnits  StepAction = "restartUnits"
+	StepRunPackage    StepAction = "runPackage"
+	StepReboot        StepAction = "reboot"
+	StepExternal      StepAction = "external"
+	StepHold          StepAction = "hold"
+	StepQuarantine    StepAction = "quarantine"
+	StepVerifyPackage StepAction = "verifyPackage"
+)
+
+// Action returns the action of the step.
+func (s *MaintenanceStep) Action() StepAction {
+	switch {
+	case s.RestartUnits != nil:
+		return StepRestartUnits
+	case s.RunPackage != nil:
+		return StepRunPackage
+	case s.Reboot != nil:
+		return StepReboot
+	case s.External != nil:
+		return StepExternal
+	case s.Hold != nil:
+		return StepHold
+	}
+	return StepQuarantine
+}
+
+// EmptyStep is an action without settings.
+type EmptyStep struct{}
+
+// RestartUnitsStep restarts systemd units.
+type RestartUnitsStep struct {
+	// units are restarted in this order. A name without a suffix is a service.
+	// +listType=atomic
+	// +kubebuilder:validation:MinItems=1
+	// +kubebuilder:validation:MaxItems=16
+	// +kubebuilder:validation:items:MaxLength=255
+	// +kubebuilder:validation:items:Pattern=`^[A-Za-z0-9:_.\\][A-Za-z0-9:_.\\@-]*$`
+	Units []string `json:"units"`
+}
+
+// MaintenancePackage is a package in the NodeWright format. In a repair, its steps receive the failed check in
+// FETTLE_REPAIR_CHECK, its reason in FETTLE_REPAIR_REASON, and its subjects in FETTLE_REPAIR_SUBJECTS, one per line.
+type MaintenancePackage struct {
+	// image is the repository without tag or digest, such as ghcr.io/org/package.
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=255
+	Image string `json:"image"`
+	// version is a semantic version and the tag of the image.
+	// +kubebuilder:validation:MaxLength=64
+	// +kubebuilder:validation:Pattern=`^v?[0-9]+([.][0-9]+){0,2}(-[0-9A-Za-z.-]+)?([+][0-9A-Za-z.-]+)?$`
+	Version string `json:"version"`
+	// containerSHA pins the image to a digest.
+	// +kubebuilder:validation:MaxLength=71
+	// +kubebuilder:validation:Pattern=`^sha256:[0-9a-f]{64}$`
+	// +optional
+	ContainerSHA string `json:"containerSHA,omitempty"`
+	// configMap maps the names of configuration files to their contents. With env, it may have up to 20 KiB.
+	// +kubebuilder:validation:MaxProperties=32
+	// +optional
+	ConfigMap map[string]string `json:"configMap,omitempty"`
+	// env sets environment variables for the steps.
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=64
+	// +optional
+	Env []nodewrightv1alpha1.EnvVar `json:"env,omitempty"`
+}
+
+// ExternalStep creates a request for a remediator that follows the medik8s contract.
+type ExternalStep struct {
+	// template is the remediator's template. Its spec.template.spec becomes the spec of the request.
+	// +kubebuilder:validation:XValidation:rule="self.kind.endsWith('Template') && self.kind != 'Template'",message="the kind of a template must end in Template"
+	Template ObjectReference `json:"template"`
+}
+
+// ObjectReference refers to an object of any kind.
+type ObjectReference struct {
+	// apiVersion is the API group and version of the object.
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=317
+	APIVersion string `json:"apiVersion"`
+	// kind is the kind of the object.
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=63
+	Kind string `json:"kind"`
+	// namespace is empty for a cluster-scoped object.
+	// +kubebuilder:validation:MaxLength=63
+	// +optional
+	Namespace string `json:"namespace,omitempty"`
+	// name is the name of the object.
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=253
+	Name string `json:"name"`
+}
+
+// Verification sets what a node must pass after a step. The checks must have run again, the fault must be gone, and no
+// condition may be worse than before.
+type Verification struct {
+	// soak is how long the node must stay healthy.
+	// +kubebuilder:validation:Type=string
+	// +kubebuilder:validation:MaxLength=32
+	// +kubebuilder:validation:XValidation:rule="duration(self) >= duration('0s') && duration(self) <= duration('24h')",message="soak must be from 0s to 24h"
+	// +optional
+	Soak *metav1.Duration `json:"soak,omitempty"`
+	// timeout is how long the node may take to become healthy before the step fails.
+	// +kubebuilder:validation:Type=string
+	// +kubebuilder:validation:MaxLength=32
+	// +kubebuilder:validation:XValidation:rule="duration(self) >= duration('1s') && duration(self) <= duration('24h')",message="timeout must be from 1s to 24h"
+	// +optional
+	Timeout *metav1.Duration `json:"timeout,omitempty"`
+	// package is an active test, such as a burn-in. It runs on the drained node once the checks pass, for up to one hour.
+	// +optional
+	Package *MaintenancePackage `json:"package,omitempty"`
+}
+
+// Repair is the part of a Maintenance that comes from a RepairPolicy.
+type Repair struct {
+	// policy is the name of the RepairPolicy. Its mode and limits apply to the Maintenance.
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=253
+	Policy string `json:"policy"`
+	// rule is the name of the rule.
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=63
+	Rule string `json:"rule"`
+	// when is a copy of the rule's faults.
+	// +listType=atomic
+	// +kubebuilder:validation:MinItems=1
+	// +kubebuilder:validation:MaxItems=16
+	When []FaultMatch `json:"when"`
+	// firstStep is the index of the step to start with. It is above 0 after a relapse. Beyond the last step, the node is
+	// quarantined.
+	// +kubebuilder:validation:Minimum=0
+	// +optional
+	FirstStep int32 `json:"firstStep,omitempty"`
+}
+
+// MaintenanceStatus is the progress of a Maintenance. Only the controller writes it.
+type MaintenanceStatus struct {
+	// phase is Waiting, Draining, Working, OnHold or Verifying. A finished Maintenance is Succeeded, SelfHealed, Cancelled or
+	// Quarantined.
+	// +optional
+	Phase MaintenancePhase `json:"phase,omitempty"`
+	// waitingFor is why the Maintenance does not proceed.
+	// +optional
+	WaitingFor *WaitingFor `json:"waitingFor,omitempty"`
+	// reason is why a finished Maintenance ended in its phase.
+	// +kubebuilder:validation:MaxLength=64
+	// +optional
+	Reason string `json:"reason,omitempty"`
+	// message explains the reason.
+	// +kubebuilder:validation:MaxLength=1024
+	// +optional
+	Message string `json:"message,omitempty"`
+
+	// nodeUID is the UID of the Node. The Maintenance never acts on another Node with the same name.
+	// +optional
+	NodeUID types.UID `json:"nodeUID,omitempty"`
+	// bootID is the node's boot ID when the controller first saw the request. Any later boot satisfies a requested reboot.
+	// +kubebuilder:validation:MaxLength=64
+	// +optional
+	BootID string `json:"bootID,omitempty"`
+	// trigger is the fault of a repair, as last seen before a step.
+	// +optional
+	Trigger *Trigger `json:"trigger,omitempty"`
+
+	// startTime is when the node was admitted.
+	// +optional
+	StartTime *metav1.Time `json:"startTime,omitempty"`
+	// endTime is when the Maintenance finished.
+	// +optional
+	EndTime *metav1.Time `json:"endTime,omitempty"`
+	// releaseTime is when a quarantine ended.
+	// +optional
+	ReleaseTime *metav1.Time `json:"releaseTime,omitempty"`
+	// attempts lists the steps that have started.
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=16
+	// +optional
+	Attempts []Attempt `json:"attempts,omitempty"`
+	// admission has the state of the drain and the node's earlier conditions, while the Maintenance is active.
+	// +optional
+	Admission *Admission `json:"admission,omitempty"`
+
+	// conditions are Drained, which is True while the node is drained, and Finished.
+	// +listType=map
+	// +listMapKey=type
+	// +optional
+	Conditions []metav1.Condition `json:"conditions,omitempty"`
+}
+
+// MaintenancePhase is the progress of a Maintenance.
+//
+// +kubebuilder:validation:Enum=Waiting;Draining;Working;OnHold;Verifying;Succeeded;SelfHealed;Cancelled;Quarantined
+type MaintenancePhase string
+
+// Phases of a Maintenance.
+const (
+	MaintenanceWaiting     MaintenancePhase = "Waiting"
+	MaintenanceDraining    MaintenancePhase = "Draining"
+	MaintenanceWorking     MaintenancePhase = "Working"
+	MaintenanceOnHold      MaintenancePhase = "OnHold"
+	MaintenanceVerifying   MaintenancePhase = "Verifying"
+	MaintenanceSucceeded   MaintenancePhase = "Succeeded"
+	MaintenanceSelfHealed  MaintenancePhase = "SelfHealed"
+	MaintenanceCancelled   MaintenancePhase = "Cancelled"
+	MaintenanceQuarantined MaintenancePhase = "Quarantined"
+)
+
+// Types of conditions in Maintenance.status.conditions.
+const (
+	MaintenanceDrained  = "Drained"
+	MaintenanceFinished = "Finished"
+)
+
+// Finished reports whether the Maintenance has ended. A quarantine can still be in force.
+func (m *Maintenance) Finished() bool { return m.Status.EndTime != nil }
+
+// Active reports whether the node was admitted and the Maintenance has not ended.
+func (m *Maintenance) Active() bool { return m.Status.StartTime != nil && !m.Finished() }
+
+// Quarantines reports whether the Maintenance keeps its node in quarantine.
+func (m *Maintenance) Quarantines() bool {
+	return m.Status.Phase == MaintenanceQuarantined && m.Status.ReleaseTime == nil
+}
+
+// WaitingFor is why something does not proceed.
+type WaitingFor struct {
+	// reason is one of the documented reasons.
+	// +kubebuilder:validation:MaxLength=64
+	Reason string `json:"reason"`
+	// message explains the reason.
+	// +kubebuilder:validation:MaxLength=1024
+	// +optional
+	Message string `json:"message,omitempty"`
+}
+
+// Trigger is the fault that a rule matched: a check or a node condition.
+type Trigger struct {
+	// policy is the name of the RepairPolicy.
+	Policy string `json:"policy"`
+	// rule is the name of the rule.
+	Rule string `json:"rule"`
+	// check is the name of the failed check.
+	// +optional
+	Check string `json:"check,omitempty"`
+	// condition is the type of the node condition.
+	// +optional
+	Condition string `json:"condition,omitempty"`
+	// reason is the reason of the check, or the status of the condition.
+	Reason string `json:"reason"`
+	// message is the message of the check.
+	// +kubebuilder:validation:MaxLength=1024
+	// +optional
+	Message string `json:"message,omitempty"`
+	// subjects are the faulty things that the matching checks name, such as PCI addresses.
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=16
+	// +optional
+	Subjects []string `json:"subjects,omitempty"`
+	// since is when the fault began.
+	// +optional
+	Since metav1.Time `json:"since,omitzero"`
+}
+
+// Attempt is one run of a step.
+type Attempt struct {
+	// step is the index of the step.
+	Step int32 `json:"step"`
+	// action is the action of the step, or verifyPackage for the active test after it.
+	Action StepAction `json:"action"`
+	// startTime is when the attempt started, before its drain.
+	StartTime metav1.Time `json:"startTime"`
+	// actionTime is when the action was requested.
+	// +optional
+	ActionTime *metav1.Time `json:"actionTime,omitempty"`
+	// verifyTime is when the action had finished and the verification started.
+	// +optional
+	VerifyTime *metav1.Time `json:"verifyTime,omitempty"`
+	// endTime is when the attempt ended.
+	// +optional
+	EndTime *metav1.Time `json:"endTime,omitempty"`
+	// result is Succeeded, Failed, TimedOut, NotVerified or Stopped. It is empty until the attempt ends.
+	// +kubebuilder:validation:MaxLength=32
+	// +optional
+	Result string `json:"result,omitempty"`
+	// message explains the result.
+	// +kubebuilder:validation:MaxLength=1024
+	// +optional
+	Message string `json:"message,omitempty"`
+	// bootIDBefore is the node's boot ID when the action was requested.
+	// +optional
+	BootIDBefore string `json:"bootIDBefore,omitempty"`
+	// bootIDAfter is the node's boot ID when the attempt ended.
+	// +optional
+	BootIDAfter string `json:"bootIDAfter,omitempty"`
+}
+
+// Results of an Attempt.
+const (
+	AttemptSucceeded   = "Succeeded"
+	AttemptFailed      = "Failed"
+	AttemptTimedOut    = "TimedOut"
+	AttemptNotVerified = "NotVerified"
+	AttemptStopped     = "Stopped"
+)
+
+// MaintenanceList is a list of Maintenances.
+//
+// +kubebuilder:object:root=true
+type MaintenanceList struct {
+	metav1.TypeMeta `json:",inline"`
+	metav1.ListMeta `json:"metadata,omitempty"`
+	Items           []Maintenance `json:"items"`
+}
+
+// MaintenanceFinalizer keeps a Maintenance until its node is released and its external requests are gone.
+const MaintenanceFinalizer = "fettle.dev/maintenance"
+
+// MaintenanceAnnotation on a Node names the Maintenance for which the node is cordoned.
+const MaintenanceAnnotation = "fettle.dev/maintenance"
+
+// ConditionQuarantined is a Node condition that is present and True while the node is quarantined.
+const ConditionQuarantined = "repair.fettle.dev/Quarantined"

@@ -1,0 +1,305 @@
+package v1alpha1
+
+import (
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
+
+	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+)
+
+// RepairPolicy creates a Maintenance for each selected node that has a fault which one of its rules matches.
+//
+// +kubebuilder:object:root=true
+// +kubebuilder:resource:scope=Cluster,path=repairpolicies,categories=fettle
+// +kubebuilder:subresource:status
+// +kubebuilder:printcolumn:name="Mode",type=string,JSONPath=`.spec.mode`
+// +kubebuilder:printcolumn:name="State",type=string,JSONPath=`.status.conditions[?(@.type=="Ready")].reason`
+// +kubebuilder:printcolumn:name="Nodes",type=integer,JSONPath=`.status.nodes`
+// +kubebuilder:printcolumn:name="Matching",type=integer,JSONPath=`.status.matching`
+// +kubebuilder:printcolumn:name="Active",type=integer,JSONPath=`.status.active`
+// +kubebuilder:printcolumn:name="Quarantined",type=integer,JSONPath=`.status.quarantined`
+// +kubebuilder:printcolumn:name="Age",type=date,JSONPath=`.metadata.creationTimestamp`
+type RepairPolicy struct {
+	metav1.TypeMeta   `json:",inline"`
+	metav1.ObjectMeta `json:"metadata,omitempty"`
+
+	Spec RepairPolicySpec `json:"spec"`
+	// +optional
+	Status RepairPolicyStatus `json:"status,omitempty"`
+}
+
+// RepairPolicySpec has the rules and their limits.
+type RepairPolicySpec struct {
+	// nodeSelector selects the nodes. {} selects all. Control plane nodes are selected only if the selector names the label
+	// node-role.kubernetes.io/control-plane. Nodes with the label nodewright.nvidia.com/ignore=true are never selected.
+	NodeSelector metav1.LabelSelector `json:"nodeSelector"`
+
+	// mode is DryRun to only count the nodes that would be repaired, Approve to let a person approve each repair, or Automatic.
+	// +kubebuilder:default=DryRun
+	// +optional
+	Mode RepairMode `json:"mode,omitempty"`
+
+	// paused stops new repairs and further steps. A node that recovers still returns to service.
+	// +optional
+	Paused bool `json:"paused,omitempty"`
+
+	// rules map faults to steps. The first rule that matches a node applies.
+	// +listType=map
+	// +listMapKey=name
+	// +kubebuilder:validation:MinItems=1
+	// +kubebuilder:validation:MaxItems=16
+	Rules []RepairRule `json:"rules"`
+
+	// verify sets what a node must pass after a step. The default soak is 2m, and the default timeout is 15m.
+	// +optional
+	Verify *RepairVerification `json:"verify,omitempty"`
+
+	// limits bound the damage that a wrong check or a wrong step can do.
+	// +optional
+	Limits *RepairLimits `json:"limits,omitempty"`
+
+	// drainConfig configures the drain. The default timeout is 30m, and 0s means no limit.
+	// +optional
+	DrainConfig *nodewrightv1alpha1.DrainConfig `json:"drainConfig,omitempty"`
+
+	// podNonInterruptLabels selects protected pods, which must finish or leave before the node is drained.
+	// +optional
+	PodNonInterruptLabels *metav1.LabelSelector `json:"podNonInterruptLabels,omitempty"`
+}
+
+// RepairMode decides whether a RepairPolicy acts.
+//
+// +kubebuilder:validation:Enum=DryRun;Approve;Automatic
+type RepairMode string
+
+// Values of RepairMode.
+const (
+	RepairDryRun    RepairMode = "DryRun"
+	RepairApprove   RepairMode = "Approve"
+	RepairAutomatic RepairMode = "Automatic"
+)
+
+// RepairRule maps faults to the steps that repair them.
+type RepairRule struct {
+	// name identifies the rule in the status and in its Maintenances.
+	// +kubebuilder:validation:MaxLength=63
+	// +kubebuilder:validation:Pattern=`^[a-z0-9]([-a-z0-9]*[a-z0-9])?$`
+	Name string `json:"name"`
+
+	// when lists faults. Any one of them is enough.
+	// +listType=atomic
+	// +kubebuilder:validation:MinItems=1
+	// +kubebuilder:validation:MaxItems=16
+	When []FaultMatch `json:"when"`
+
+	// steps are tried in order until one works. If none works, the node is quarantined.
+	// +listType=atomic
+	// +kubebuilder:validation:MinItems=1
+	// +kubebuilder:validation:MaxItems=8
+	Steps []MaintenanceStep `json:"steps"`
+
+	// urgency is Urgent, or Planned to obey windows and freezes. A Planned rule is exempt from storm, maxPerHour and perNode.
+	// +kubebuilder:default=Urgent
+	// +optional
+	Urgency Urgency `json:"urgency,omitempty"`
+
+	// verify overrides the fields of spec.verify that it sets.
+	// +optional
+	Verify *RepairVerification `json:"verify,omitempty"`
+}
+
+// FaultMatch describes a fault: a failed check in the status of the Host, or a node condition.
+//
+// +kubebuilder:validation:XValidation:rule="has(self.condition) != (has(self.check) || has(self.reasons))",message="set either condition, or check and reasons"
+// +kubebuilder:validation:XValidation:rule="!has(self.condition) || has(self.status)",message="a condition needs a status: \"True\", \"False\" or Unknown"
+// +kubebuilder:validation:XValidation:rule="has(self.condition) || !has(self.status) || self.status == 'Unknown'",message="the status of a check can only be Unknown; leave it out to match a failed check"
+type FaultMatch struct {
+	// check is the name of a check. Without reasons, it matches while the check is fatal.
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=63
+	// +optional
+	Check string `json:"check,omitempty"`
+	// reasons match a check that is fatal or degraded with one of them.
+	// +listType=atomic
+	// +kubebuilder:validation:MinItems=1
+	// +kubebuilder:validation:MaxItems=32
+	// +kubebuilder:validation:items:MinLength=1
+	// +kubebuilder:validation:items:MaxLength=128
+	// +optional
+	Reasons []string `json:"reasons,omitempty"`
+	// condition is the type of a node condition from any reporter.
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=316
+	// +optional
+	Condition string `json:"condition,omitempty"`
+	// status is the faulty status of the condition. For checks, Unknown matches a check without a result instead of a failed one.
+	// +kubebuilder:validation:Enum="True";"False";Unknown
+	// +optional
+	Status string `json:"status,omitempty"`
+	// for is how long the fault must last before a repair is requested. The default is 0s.
+	// +kubebuilder:validation:Type=string
+	// +kubebuilder:validation:MaxLength=32
+	// +kubebuilder:validation:XValidation:rule="duration(self) >= duration('0s')",message="for must not be negative"
+	// +optional
+	For *metav1.Duration `json:"for,omitempty"`
+}
+
+// RepairVerification is a Verification with a memory of relapses.
+type RepairVerification struct {
+	Verification `json:",inline"`
+
+	// probation is the time after a repair in which the same rule starts one step higher. The default is 24h.
+	// +kubebuilder:validation:Type=string
+	// +kubebuilder:validation:MaxLength=32
+	// +kubebuilder:validation:XValidation:rule="duration(self) >= duration('0s') && duration(self) <= duration('720h')",message="probation must be from 0s to 720h"
+	// +optional
+	Probation *metav1.Duration `json:"probation,omitempty"`
+}
+
+// RepairLimits bounds what a policy does. Percentages are of the selected nodes, rounded down.
+type RepairLimits struct {
+	// maxActive is how many nodes may be in repair at once. One is always allowed. The default is 2%.
+	// +kubebuilder:validation:XIntOrString
+	// +kubebuilder:validation:XValidation:rule="type(self) == int ? self >= 0 : self.matches('^(100|[0-9]{1,2})%$')",message="maxActive must be a number, or a percentage from 0% to 100%"
+	// +optional
+	MaxActive *intstr.IntOrString `json:"maxActive,omitempty"`
+	// maxPerHour is how many repairs may start within an hour. A percentage allows at least 3, and a number at least 1. The
+	// default is 2%.
+	// +kubebuilder:validation:XIntOrString
+	// +kubebuilder:validation:XValidation:rule="type(self) == int ? self >= 0 : self.matches('^(100|[0-9]{1,2})%$')",message="maxPerHour must be a number, or a percentage from 0% to 100%"
+	// +optional
+	MaxPerHour *intstr.IntOrString `json:"maxPerHour,omitempty"`
+	// storm pauses a rule that matches too many nodes, because then the check is probably wrong.
+	// +optional
+	Storm *StormLimit `json:"storm,omitempty"`
+	// haltAfterFailures halts the policy after this many consecutive repairs have failed. The default is 3.
+	// +kubebuilder:validation:Minimum=1
+	// +optional
+	HaltAfterFailures *int32 `json:"haltAfterFailures,omitempty"`
+	// maxQuarantined halts the policy when more nodes than this are quarantined. One is always allowed. The default is 5%.
+	// +kubebuilder:validation:XIntOrString
+	// +kubebuilder:validation:XValidation:rule="type(self) == int ? self >= 0 : self.matches('^(100|[0-9]{1,2})%$')",message="maxQuarantined must be a number, or a percentage from 0% to 100%"
+	// +optional
+	MaxQuarantined *intstr.IntOrString `json:"maxQuarantined,omitempty"`
+	// perNode quarantines a node that needs repairs too often.
+	// +optional
+	PerNode *PerNodeLimit `json:"perNode,omitempty"`
+}
+
+// StormLimit defines when a rule matches too many nodes.
+type StormLimit struct {
+	// percent is exceeded in a storm. 100 turns the limit off. The default is 20.
+	// +kubebuilder:validation:Minimum=0
+	// +kubebuilder:validation:Maximum=100
+	// +optional
+	Percent *int32 `json:"percent,omitempty"`
+	// atLeast is the smallest number of nodes that is a storm. The default is 3.
+	// +kubebuilder:validation:Minimum=1
+	// +optional
+	AtLeast *int32 `json:"atLeast,omitempty"`
+	// cooldown is how long the rule stays paused after the storm. The default is 10m.
+	// +kubebuilder:validation:Type=string
+	// +kubebuilder:validation:MaxLength=32
+	// +kubebuilder:validation:XValidation:rule="duration(self) >= duration('0s')",message="cooldown must not be negative"
+	// +optional
+	Cooldown *metav1.Duration `json:"cooldown,omitempty"`
+}
+
+// PerNodeLimit limits the repairs of one node. Releasing a quarantine resets the count.
+type PerNodeLimit struct {
+	// count is how many repairs a node may have. Its next fault quarantines it. The default is 3.
+	// +kubebuilder:validation:Minimum=1
+	// +kubebuilder:validation:Maximum=16
+	// +optional
+	Count *int32 `json:"count,omitempty"`
+	// within is the period in which repairs are counted. The default is 168h.
+	// +kubebuilder:validation:Type=string
+	// +kubebuilder:validation:MaxLength=32
+	// +kubebuilder:validation:XValidation:rule="duration(self) >= duration('0s') && duration(self) <= duration('720h')",message="within must be from 0s to 720h"
+	// +optional
+	Within *metav1.Duration `json:"within,omitempty"`
+}
+
+// RepairPolicyStatus counts nodes. Its size does not depend on the size of the cluster.
+type RepairPolicyStatus struct {
+	// observedGeneration is the generation that this status describes.
+	// +optional
+	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
+	// nodes is the number of selected nodes.
+	// +optional
+	Nodes int32 `json:"nodes"`
+
+	RepairCounts `json:",inline"`
+
+	// rules has the counts of each rule.
+	// +listType=map
+	// +listMapKey=name
+	// +kubebuilder:validation:MaxItems=16
+	// +optional
+	Rules []RepairRuleStatus `json:"rules,omitempty"`
+	// resumeTime is when the policy was last resumed. Earlier failures no longer count.
+	// +optional
+	ResumeTime *metav1.Time `json:"resumeTime,omitempty"`
+	// conditions has Ready, and Halted, Storm and SpecWarning while they are True.
+	// +listType=map
+	// +listMapKey=type
+	// +optional
+	Conditions []metav1.Condition `json:"conditions,omitempty"`
+}
+
+// RepairCounts counts nodes by the state of their repair.
+type RepairCounts struct {
+	// matching is the number of nodes that have the fault. It excludes nodes that are quarantined or being worked on for another
+	// reason.
+	// +optional
+	Matching int32 `json:"matching"`
+	// active is the number of nodes in repair.
+	// +optional
+	Active int32 `json:"active"`
+	// waiting is the number of repairs that have not started.
+	// +optional
+	Waiting int32 `json:"waiting"`
+	// quarantined is the number of nodes in quarantine.
+	// +optional
+	Quarantined int32 `json:"quarantined"`
+	// wouldRepair is the number of nodes for which a repair would be requested, in the mode DryRun.
+	// +optional
+	WouldRepair int32 `json:"wouldRepair,omitempty"`
+}
+
+// RepairRuleStatus counts the nodes of one rule.
+type RepairRuleStatus struct {
+	// name is the name of the rule.
+	Name string `json:"name"`
+
+	RepairCounts `json:",inline"`
+
+	// wouldRepairNodes names the first nodes of wouldRepair.
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=10
+	// +optional
+	WouldRepairNodes []string `json:"wouldRepairNodes,omitempty"`
+	// storm is true while the rule is paused by limits.storm.
+	// +optional
+	Storm bool `json:"storm,omitempty"`
+	// stormEnds is when the cooldown ends. It is absent while the rule matches too many nodes.
+	// +optional
+	StormEnds *metav1.Time `json:"stormEnds,omitempty"`
+}
+
+// Types of conditions in RepairPolicy.status.conditions.
+const (
+	RepairPolicyReady       = "Ready"
+	RepairPolicyHalted      = "Halted"
+	RepairPolicyStorm       = "Storm"
+	RepairPolicySpecWarning = "SpecWarning"
+)
+
+// RepairPolicyList is a list of RepairPolicies.
+//
+// +kubebuilder:object:root=true
+type RepairPolicyList struct {
+	metav1.TypeMeta `json:",inline"`
+	metav1.ListMeta `json:"metadata,omitempty"`
+	Items           []RepairPolicy `json:"items"`
+}

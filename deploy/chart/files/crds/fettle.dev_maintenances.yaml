@@ -1,0 +1,1156 @@
+---
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  annotations:
+    controller-gen.kubebuilder.io/version: v0.21.0
+  name: maintenances.fettle.dev
+spec:
+  group: fettle.dev
+  names:
+    categories:
+    - fettle
+    kind: Maintenance
+    listKind: MaintenanceList
+    plural: maintenances
+    singular: maintenance
+  scope: Cluster
+  versions:
+  - additionalPrinterColumns:
+    - jsonPath: .spec.nodeName
+      name: Node
+      type: string
+    - jsonPath: .status.phase
+      name: Phase
+      type: string
+    - jsonPath: .status.waitingFor.reason
+      name: Waiting For
+      type: string
+    - jsonPath: .spec.reason
+      name: Reason
+      type: string
+    - jsonPath: .spec.repair.policy
+      name: Policy
+      priority: 1
+      type: string
+    - jsonPath: .status.message
+      name: Result
+      priority: 1
+      type: string
+    - jsonPath: .metadata.creationTimestamp
+      name: Age
+      type: date
+    name: v1alpha1
+    schema:
+      openAPIV3Schema:
+        description: |-
+          Maintenance is one episode of work on one node, such as a reboot or a repair. A person, another controller or a RepairPolicy
+          creates it. One Maintenance is active per node. Finished ones are the node's history.
+        properties:
+          apiVersion:
+            description: |-
+              APIVersion defines the versioned schema of this representation of an object.
+              Servers should convert recognized schemas to the latest internal value, and
+              may reject unrecognized values.
+              More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources
+            type: string
+          kind:
+            description: |-
+              Kind is a string value representing the REST resource this object represents.
+              Servers may infer this from the endpoint the client submits requests to.
+              Cannot be updated.
+              In CamelCase.
+              More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds
+            type: string
+          metadata:
+            type: object
+          spec:
+            description: MaintenanceSpec is the request. The node, the steps and the
+              repair cannot be changed.
+            properties:
+              approved:
+                description: approved lets a repair start that waits for approval.
+                type: boolean
+              cancelled:
+                description: |-
+                  cancelled stops the Maintenance. A reboot that has started still finishes, and the node is verified. If released is also
+                  true, the node is uncordoned without verification.
+                type: boolean
+              drainConfig:
+                description: drainConfig configures the drain. After its timeout,
+                  the steps that need a drain fail.
+                properties:
+                  deleteEmptyDirData:
+                    default: true
+                    description: deleteEmptyDirData allows draining pods with emptyDir
+                      volumes.
+                    type: boolean
+                  disableEviction:
+                    description: disableEviction deletes pods instead of evicting
+                      them, which ignores PodDisruptionBudgets.
+                    type: boolean
+                  force:
+                    default: true
+                    description: force allows draining pods without a controller.
+                    type: boolean
+                  gracePeriod:
+                    description: gracePeriod overrides the termination grace period
+                      of the pods.
+                    maxLength: 32
+                    type: string
+                    x-kubernetes-validations:
+                    - message: gracePeriod must not be negative
+                      rule: duration(self) >= duration('0s')
+                  ignoreDaemonSets:
+                    default: true
+                    description: ignoreDaemonSets skips pods of DaemonSets.
+                    type: boolean
+                  onTimeout:
+                    default: Wait
+                    description: |-
+                      onTimeout is the action after the timeout. Wait fails the node, which keeps its cordon and slot. Abort fails the node,
+                      uncordons it and releases its slot. Delete deletes the remaining pods, which ignores PodDisruptionBudgets, and acts like Wait
+                      if pods remain after a second timeout.
+                    enum:
+                    - Wait
+                    - Abort
+                    - Delete
+                    type: string
+                  timeout:
+                    description: timeout limits the whole drain. Unset or 0 means
+                      no limit. Time during a pause does not count.
+                    maxLength: 32
+                    type: string
+                    x-kubernetes-validations:
+                    - message: timeout must not be negative
+                      rule: duration(self) >= duration('0s')
+                type: object
+                x-kubernetes-validations:
+                - message: onTimeout requires timeout
+                  rule: '!has(self.onTimeout) || self.onTimeout == ''Wait'' || has(self.timeout)
+                    && duration(self.timeout) > duration(''0s'')'
+              expires:
+                description: expires is when the Maintenance is cancelled if it has
+                  not started. The default is 7 days after its creation.
+                format: date-time
+                maxItems: 0
+                minItems: 1
+                pattern: ^([1-8][0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])|9[0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?Z)$
+                type: string
+              nodeName:
+                description: nodeName is the name of the Node.
+                maxLength: 253
+                pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                type: string
+              podNonInterruptLabels:
+                description: podNonInterruptLabels selects protected pods, which must
+                  finish or leave before the node is drained.
+                properties:
+                  matchExpressions:
+                    description: matchExpressions is a list of label selector requirements.
+                      The requirements are ANDed.
+                    items:
+                      description: |-
+                        A label selector requirement is a selector that contains values, a key, and an operator that
+                        relates the key and values.
+                      properties:
+                        key:
+                          description: key is the label key that the selector applies
+                            to.
+                          type: string
+                        operator:
+                          description: |-
+                            operator represents a key's relationship to a set of values.
+                            Valid operators are In, NotIn, Exists and DoesNotExist.
+                          type: string
+                        values:
+                          description: |-
+                            values is an array of string values. If the operator is In or NotIn,
+                            the values array must be non-empty. If the operator is Exists or DoesNotExist,
+                            the values array must be empty. This array is replaced during a strategic
+                            merge patch.
+                          items:
+                            type: string
+                          type: array
+                          x-kubernetes-list-type: atomic
+                      required:
+                      - key
+                      - operator
+                      type: object
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  matchLabels:
+                    additionalProperties:
+                      type: string
+                    description: |-
+                      matchLabels is a map of {key,value} pairs. A single {key,value} in the matchLabels
+                      map is equivalent to an element of matchExpressions, whose key field is "key", the
+                      operator is "In", and the values array contains only "value". The requirements are ANDed.
+                    type: object
+                type: object
+                x-kubernetes-map-type: atomic
+              reason:
+                description: reason tells other operators why the work is needed.
+                maxLength: 512
+                minLength: 1
+                type: string
+              released:
+                description: |-
+                  released ends a hold or a quarantine. After a hold, the node is verified before it is uncordoned. Deleting the Maintenance
+                  has the same effect.
+                type: boolean
+              repair:
+                description: repair is the fault to repair. A RepairPolicy sets it.
+                properties:
+                  firstStep:
+                    description: |-
+                      firstStep is the index of the step to start with. It is above 0 after a relapse. Beyond the last step, the node is
+                      quarantined.
+                    format: int32
+                    minimum: 0
+                    type: integer
+                  policy:
+                    description: policy is the name of the RepairPolicy. Its mode
+                      and limits apply to the Maintenance.
+                    maxLength: 253
+                    minLength: 1
+                    type: string
+                  rule:
+                    description: rule is the name of the rule.
+                    maxLength: 63
+                    minLength: 1
+                    type: string
+                  when:
+                    description: when is a copy of the rule's faults.
+                    items:
+                      description: 'FaultMatch describes a fault: a failed check in
+                        the status of the Host, or a node condition.'
+                      properties:
+                        check:
+                          description: check is the name of a check. Without reasons,
+                            it matches while the check is fatal.
+                          maxLength: 63
+                          minLength: 1
+                          type: string
+                        condition:
+                          description: condition is the type of a node condition from
+                            any reporter.
+                          maxLength: 316
+                          minLength: 1
+                          type: string
+                        for:
+                          description: for is how long the fault must last before
+                            a repair is requested. The default is 0s.
+                          maxLength: 32
+                          type: string
+                          x-kubernetes-validations:
+                          - message: for must not be negative
+                            rule: duration(self) >= duration('0s')
+                        reasons:
+                          description: reasons match a check that is fatal or degraded
+                            with one of them.
+                          items:
+                            maxLength: 128
+                            minLength: 1
+                            type: string
+                          maxItems: 32
+                          minItems: 1
+                          type: array
+                          x-kubernetes-list-type: atomic
+                        status:
+                          description: status is the faulty status of the condition.
+                            For checks, Unknown matches a check without a result instead
+                            of a failed one.
+                          enum:
+                          - "True"
+                          - "False"
+                          - Unknown
+                          type: string
+                      type: object
+                      x-kubernetes-validations:
+                      - message: set either condition, or check and reasons
+                        rule: has(self.condition) != (has(self.check) || has(self.reasons))
+                      - message: 'a condition needs a status: "True", "False" or Unknown'
+                        rule: '!has(self.condition) || has(self.status)'
+                      - message: the status of a check can only be Unknown; leave
+                          it out to match a failed check
+                        rule: has(self.condition) || !has(self.status) || self.status
+                          == 'Unknown'
+                    maxItems: 16
+                    minItems: 1
+                    type: array
+                    x-kubernetes-list-type: atomic
+                required:
+                - policy
+                - rule
+                - when
+                type: object
+              steps:
+                description: steps are tried in order until one works. If none works,
+                  the node is quarantined.
+                items:
+                  description: MaintenanceStep is one way to fix a node. It has exactly
+                    one action.
+                  properties:
+                    external:
+                      description: external asks a medik8s remediator, for example
+                        to power cycle the node. The node is drained only if it is
+                        Ready.
+                      properties:
+                        template:
+                          description: template is the remediator's template. Its
+                            spec.template.spec becomes the spec of the request.
+                          properties:
+                            apiVersion:
+                              description: apiVersion is the API group and version
+                                of the object.
+                              maxLength: 317
+                              minLength: 1
+                              type: string
+                            kind:
+                              description: kind is the kind of the object.
+                              maxLength: 63
+                              minLength: 1
+                              type: string
+                            name:
+                              description: name is the name of the object.
+                              maxLength: 253
+                              minLength: 1
+                              type: string
+                            namespace:
+                              description: namespace is empty for a cluster-scoped
+                                object.
+                              maxLength: 63
+                              type: string
+                          required:
+                          - apiVersion
+                          - kind
+                          - name
+                          type: object
+                          x-kubernetes-validations:
+                          - message: the kind of a template must end in Template
+                            rule: self.kind.endsWith('Template') && self.kind != 'Template'
+                      required:
+                      - template
+                      type: object
+                    hold:
+                      description: hold drains the node and keeps it cordoned until
+                        the Maintenance is released or deleted.
+                      type: object
+                    quarantine:
+                      description: quarantine cordons the node until the Maintenance
+                        is released or deleted. It does not drain the node.
+                      type: object
+                    reboot:
+                      description: reboot drains the node and reboots it.
+                      type: object
+                    restartUnits:
+                      description: restartUnits restarts systemd units. The node is
+                        neither cordoned nor drained.
+                      properties:
+                        units:
+                          description: units are restarted in this order. A name without
+                            a suffix is a service.
+                          items:
+                            maxLength: 255
+                            pattern: ^[A-Za-z0-9:_.\\][A-Za-z0-9:_.\\@-]*$
+                            type: string
+                          maxItems: 16
+                          minItems: 1
+                          type: array
+                          x-kubernetes-list-type: atomic
+                      required:
+                      - units
+                      type: object
+                    runPackage:
+                      description: runPackage drains the node and runs a package as
+                        root, even if it has run before.
+                      properties:
+                        configMap:
+                          additionalProperties:
+                            type: string
+                          description: configMap maps the names of configuration files
+                            to their contents. With env, it may have up to 20 KiB.
+                          maxProperties: 32
+                          type: object
+                        containerSHA:
+                          description: containerSHA pins the image to a digest.
+                          maxLength: 71
+                          pattern: ^sha256:[0-9a-f]{64}$
+                          type: string
+                        env:
+                          description: env sets environment variables for the steps.
+                          items:
+                            description: EnvVar is an environment variable of a package's
+                              steps. It has the same fields as that of a container.
+                            properties:
+                              name:
+                                description: name is the name of the variable.
+                                type: string
+                              value:
+                                description: value is the value of the variable. $(NAME)
+                                  is replaced with an earlier variable, and $$ with
+                                  $.
+                                type: string
+                              valueFrom:
+                                description: valueFrom is the source of the value.
+                                  It cannot be used with value.
+                                properties:
+                                  configMapKeyRef:
+                                    description: configMapKeyRef is a key of a ConfigMap
+                                      in the controller's namespace.
+                                    properties:
+                                      key:
+                                        description: key is the key to read.
+                                        type: string
+                                      name:
+                                        default: ""
+                                        description: name is the name of the ConfigMap
+                                          or Secret.
+                                        type: string
+                                      optional:
+                                        description: optional omits the variable if
+                                          the object or key is missing. Otherwise
+                                          that is an error.
+                                        type: boolean
+                                    required:
+                                    - key
+                                    type: object
+                                    x-kubernetes-map-type: atomic
+                                  fieldRef:
+                                    description: fieldRef selects a field of a pod.
+                                      Steps do not run in pods, so only spec.nodeName
+                                      is supported.
+                                    properties:
+                                      apiVersion:
+                                        description: apiVersion is the schema version
+                                          of the path.
+                                        type: string
+                                      fieldPath:
+                                        description: fieldPath is the path of the
+                                          field, such as spec.nodeName.
+                                        type: string
+                                    required:
+                                    - fieldPath
+                                    type: object
+                                    x-kubernetes-map-type: atomic
+                                  fileKeyRef:
+                                    description: fileKeyRef selects a key of a file
+                                      in a pod's volume. It has no value, because
+                                      steps have no volumes.
+                                    properties:
+                                      key:
+                                        description: key is the key to read.
+                                        type: string
+                                      optional:
+                                        default: false
+                                        description: optional allows the file or key
+                                          to be missing.
+                                        type: boolean
+                                      path:
+                                        description: path is the path of the file
+                                          in the volume.
+                                        type: string
+                                      volumeName:
+                                        description: volumeName is the name of the
+                                          volume.
+                                        type: string
+                                    required:
+                                    - key
+                                    - path
+                                    - volumeName
+                                    type: object
+                                    x-kubernetes-map-type: atomic
+                                  resourceFieldRef:
+                                    description: resourceFieldRef selects a resource
+                                      of a container. It has no value, because steps
+                                      do not run in containers.
+                                    properties:
+                                      containerName:
+                                        description: containerName is the name of
+                                          the container.
+                                        type: string
+                                      divisor:
+                                        anyOf:
+                                        - type: integer
+                                        - type: string
+                                        description: divisor is the unit of the value.
+                                        maxLength: 64
+                                        pattern: ^[+-]?([0-9]+(\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]{1,2})?$
+                                        x-kubernetes-int-or-string: true
+                                      resource:
+                                        description: resource is the resource, such
+                                          as limits.cpu.
+                                        type: string
+                                    required:
+                                    - resource
+                                    type: object
+                                    x-kubernetes-map-type: atomic
+                                  secretKeyRef:
+                                    description: secretKeyRef is a key of a Secret
+                                      in the controller's namespace. The controller
+                                      encrypts its value for each node's agent.
+                                    properties:
+                                      key:
+                                        description: key is the key to read.
+                                        type: string
+                                      name:
+                                        default: ""
+                                        description: name is the name of the ConfigMap
+                                          or Secret.
+                                        type: string
+                                      optional:
+                                        description: optional omits the variable if
+                                          the object or key is missing. Otherwise
+                                          that is an error.
+                                        type: boolean
+                                    required:
+                                    - key
+                                    type: object
+                                    x-kubernetes-map-type: atomic
+                                type: object
+                            required:
+                            - name
+                            type: object
+                          maxItems: 64
+                          type: array
+                          x-kubernetes-list-type: atomic
+                        image:
+                          description: image is the repository without tag or digest,
+                            such as ghcr.io/org/package.
+                          maxLength: 255
+                          minLength: 1
+                          type: string
+                        version:
+                          description: version is a semantic version and the tag of
+                            the image.
+                          maxLength: 64
+                          pattern: ^v?[0-9]+([.][0-9]+){0,2}(-[0-9A-Za-z.-]+)?([+][0-9A-Za-z.-]+)?$
+                          type: string
+                      required:
+                      - image
+                      - version
+                      type: object
+                    timeout:
+                      description: |-
+                        timeout limits the action, without the drain and the verification. The default is 5m for restartUnits, 1h for runPackage,
+                        and 30m for reboot and external.
+                      maxLength: 32
+                      type: string
+                      x-kubernetes-validations:
+                      - message: timeout must be from 1s to 168h
+                        rule: duration(self) >= duration('1s') && duration(self) <=
+                          duration('168h')
+                  type: object
+                  x-kubernetes-validations:
+                  - message: 'a step must have exactly one of restartUnits, runPackage,
+                      reboot, external, hold and quarantine; write reboot: {} for
+                      a step without settings'
+                    rule: '[has(self.restartUnits), has(self.runPackage), has(self.reboot),
+                      has(self.external), has(self.hold), has(self.quarantine)].exists_one(set,
+                      set)'
+                  - message: hold and quarantine last until they are released and
+                      cannot have a timeout
+                    rule: '!has(self.timeout) || !has(self.hold) && !has(self.quarantine)'
+                maxItems: 8
+                minItems: 1
+                type: array
+                x-kubernetes-list-type: atomic
+              urgency:
+                default: Planned
+                description: urgency is Planned, which obeys the windows and freezes
+                  of the FleetPolicy, or Urgent. Both obey its budget.
+                enum:
+                - Planned
+                - Urgent
+                type: string
+              verify:
+                description: verify sets what the node must pass after a step. Without
+                  it, the health gate of the FleetPolicy applies.
+                properties:
+                  package:
+                    description: package is an active test, such as a burn-in. It
+                      runs on the drained node once the checks pass, for up to one
+                      hour.
+                    properties:
+                      configMap:
+                        additionalProperties:
+                          type: string
+                        description: configMap maps the names of configuration files
+                          to their contents. With env, it may have up to 20 KiB.
+                        maxProperties: 32
+                        type: object
+                      containerSHA:
+                        description: containerSHA pins the image to a digest.
+                        maxLength: 71
+                        pattern: ^sha256:[0-9a-f]{64}$
+                        type: string
+                      env:
+                        description: env sets environment variables for the steps.
+                        items:
+                          description: EnvVar is an environment variable of a package's
+                            steps. It has the same fields as that of a container.
+                          properties:
+                            name:
+                              description: name is the name of the variable.
+                              type: string
+                            value:
+                              description: value is the value of the variable. $(NAME)
+                                is replaced with an earlier variable, and $$ with
+                                $.
+                              type: string
+                            valueFrom:
+                              description: valueFrom is the source of the value. It
+                                cannot be used with value.
+                              properties:
+                                configMapKeyRef:
+                                  description: configMapKeyRef is a key of a ConfigMap
+                                    in the controller's namespace.
+                                  properties:
+                                    key:
+                                      description: key is the key to read.
+                                      type: string
+                                    name:
+                                      default: ""
+                                      description: name is the name of the ConfigMap
+                                        or Secret.
+                                      type: string
+                                    optional:
+                                      description: optional omits the variable if
+                                        the object or key is missing. Otherwise that
+                                        is an error.
+                                      type: boolean
+                                  required:
+                                  - key
+                                  type: object
+                                  x-kubernetes-map-type: atomic
+                                fieldRef:
+                                  description: fieldRef selects a field of a pod.
+                                    Steps do not run in pods, so only spec.nodeName
+                                    is supported.
+                                  properties:
+                                    apiVersion:
+                                      description: apiVersion is the schema version
+                                        of the path.
+                                      type: string
+                                    fieldPath:
+                                      description: fieldPath is the path of the field,
+                                        such as spec.nodeName.
+                                      type: string
+                                  required:
+                                  - fieldPath
+                                  type: object
+                                  x-kubernetes-map-type: atomic
+                                fileKeyRef:
+                                  description: fileKeyRef selects a key of a file
+                                    in a pod's volume. It has no value, because steps
+                                    have no volumes.
+                                  properties:
+                                    key:
+                                      description: key is the key to read.
+                                      type: string
+                                    optional:
+                                      default: false
+                                      description: optional allows the file or key
+                                        to be missing.
+                                      type: boolean
+                                    path:
+                                      description: path is the path of the file in
+                                        the volume.
+                                      type: string
+                                    volumeName:
+                                      description: volumeName is the name of the volume.
+                                      type: string
+                                  required:
+                                  - key
+                                  - path
+                                  - volumeName
+                                  type: object
+                                  x-kubernetes-map-type: atomic
+                                resourceFieldRef:
+                                  description: resourceFieldRef selects a resource
+                                    of a container. It has no value, because steps
+                                    do not run in containers.
+                                  properties:
+                                    containerName:
+                                      description: containerName is the name of the
+                                        container.
+                                      type: string
+                                    divisor:
+                                      anyOf:
+                                      - type: integer
+                                      - type: string
+                                      description: divisor is the unit of the value.
+                                      maxLength: 64
+                                      pattern: ^[+-]?([0-9]+(\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]{1,2})?$
+                                      x-kubernetes-int-or-string: true
+                                    resource:
+                                      description: resource is the resource, such
+                                        as limits.cpu.
+                                      type: string
+                                  required:
+                                  - resource
+                                  type: object
+                                  x-kubernetes-map-type: atomic
+                                secretKeyRef:
+                                  description: secretKeyRef is a key of a Secret in
+                                    the controller's namespace. The controller encrypts
+                                    its value for each node's agent.
+                                  properties:
+                                    key:
+                                      description: key is the key to read.
+                                      type: string
+                                    name:
+                                      default: ""
+                                      description: name is the name of the ConfigMap
+                                        or Secret.
+                                      type: string
+                                    optional:
+                                      description: optional omits the variable if
+                                        the object or key is missing. Otherwise that
+                                        is an error.
+                                      type: boolean
+                                  required:
+                                  - key
+                                  type: object
+                                  x-kubernetes-map-type: atomic
+                              type: object
+                          required:
+                          - name
+                          type: object
+                        maxItems: 64
+                        type: array
+                        x-kubernetes-list-type: atomic
+                      image:
+                        description: image is the repository without tag or digest,
+                          such as ghcr.io/org/package.
+                        maxLength: 255
+                        minLength: 1
+                        type: string
+                      version:
+                        description: version is a semantic version and the tag of
+                          the image.
+                        maxLength: 64
+                        pattern: ^v?[0-9]+([.][0-9]+){0,2}(-[0-9A-Za-z.-]+)?([+][0-9A-Za-z.-]+)?$
+                        type: string
+                    required:
+                    - image
+                    - version
+                    type: object
+                  soak:
+                    description: soak is how long the node must stay healthy.
+                    maxLength: 32
+                    type: string
+                    x-kubernetes-validations:
+                    - message: soak must be from 0s to 24h
+                      rule: duration(self) >= duration('0s') && duration(self) <=
+                        duration('24h')
+                  timeout:
+                    description: timeout is how long the node may take to become healthy
+                      before the step fails.
+                    maxLength: 32
+                    type: string
+                    x-kubernetes-validations:
+                    - message: timeout must be from 1s to 24h
+                      rule: duration(self) >= duration('1s') && duration(self) <=
+                        duration('24h')
+                type: object
+            required:
+            - nodeName
+            - reason
+            - steps
+            type: object
+            x-kubernetes-validations:
+            - message: nodeName and steps cannot be changed; cancel this Maintenance
+                and create a new one
+              rule: self.nodeName == oldSelf.nodeName && self.steps == oldSelf.steps
+            - message: verify cannot be changed; cancel this Maintenance and create
+                a new one
+              rule: has(self.verify) == has(oldSelf.verify) && (!has(self.verify)
+                || self.verify == oldSelf.verify)
+            - message: repair cannot be changed
+              rule: has(self.repair) == has(oldSelf.repair) && (!has(self.repair)
+                || self.repair == oldSelf.repair)
+            - message: a cancellation cannot be undone; create a new Maintenance
+              rule: '!has(oldSelf.cancelled) || !oldSelf.cancelled || has(self.cancelled)
+                && self.cancelled'
+            - message: a release cannot be undone; create a new Maintenance
+              rule: '!has(oldSelf.released) || !oldSelf.released || has(self.released)
+                && self.released'
+          status:
+            description: MaintenanceStatus is the progress of a Maintenance. Only
+              the controller writes it.
+            properties:
+              admission:
+                description: admission has the state of the drain and the node's earlier
+                  conditions, while the Maintenance is active.
+                properties:
+                  batch:
+                    description: batch is the number of the node's batch, starting
+                      at 1.
+                    format: int32
+                    type: integer
+                  before:
+                    description: before has the node's conditions at the time of admission.
+                      The health gate compares with them.
+                    items:
+                      description: ConditionBefore is a node condition at the time
+                        of admission.
+                      properties:
+                        status:
+                          description: status is the status that the condition had.
+                          enum:
+                          - "True"
+                          - "False"
+                          - Unknown
+                          type: string
+                        type:
+                          description: type is the condition type.
+                          maxLength: 316
+                          type: string
+                      required:
+                      - status
+                      - type
+                      type: object
+                    maxItems: 32
+                    type: array
+                    x-kubernetes-list-map-keys:
+                    - type
+                    x-kubernetes-list-type: map
+                  compartment:
+                    description: compartment is the compartment in which the node
+                      was admitted.
+                    maxLength: 63
+                    type: string
+                  drainBegan:
+                    description: |-
+                      drainBegan is when the drain started, by the controller's clock. It is set only if the drain has a timeout and did not finish
+                      at once. It is removed while the drain is paused, and when a new revision or id restarts it.
+                    format: date-time
+                    maxItems: 0
+                    minItems: 1
+                    pattern: ^([1-8][0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])|9[0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?Z)$
+                    type: string
+                  drainTook:
+                    description: drainTook is how long the drain had lasted when it
+                      was last paused.
+                    maxLength: 32
+                    type: string
+                    x-kubernetes-validations:
+                    - message: drainTook must not be negative
+                      rule: duration(self) >= duration('0s')
+                  drained:
+                    description: drained is true once the node has been drained. Packages
+                      with an interrupt wait for that.
+                    type: boolean
+                  id:
+                    description: id identifies the admission. The agent reports it
+                      back, and reboots at most once for it.
+                    maxLength: 64
+                    minLength: 1
+                    type: string
+                  notAfter:
+                    description: notAfter is the deadline for starting disruptive
+                      work, by the controller's clock.
+                    format: date-time
+                    maxItems: 0
+                    minItems: 1
+                    pattern: ^([1-8][0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])|9[0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?Z)$
+                    type: string
+                  outcome:
+                    description: outcome closes the admission, so that nothing more
+                      starts. It is empty while the admission is open.
+                    enum:
+                    - Succeeded
+                    - Withdrawn
+                    - Aborted
+                    type: string
+                  picked:
+                    description: picked is when the node was admitted.
+                    format: date-time
+                    maxItems: 0
+                    minItems: 1
+                    pattern: ^([1-8][0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])|9[0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?Z)$
+                    type: string
+                  reason:
+                    description: reason is why the admission was aborted.
+                    maxLength: 64
+                    type: string
+                  waitBegan:
+                    description: |-
+                      waitBegan is when the wait for protected pods started, by the controller's clock. It is set only if the wait has a timeout.
+                      It is removed in the same cases as drainBegan, and when the pods have finished.
+                    format: date-time
+                    maxItems: 0
+                    minItems: 1
+                    pattern: ^([1-8][0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])|9[0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?Z)$
+                    type: string
+                  waitTook:
+                    description: waitTook is how long that wait had lasted when it
+                      was last paused.
+                    maxLength: 32
+                    type: string
+                    x-kubernetes-validations:
+                    - message: waitTook must not be negative
+                      rule: duration(self) >= duration('0s')
+                  waited:
+                    description: waited is true once that wait is over. From then
+                      on the node stays cordoned.
+                    type: boolean
+                required:
+                - id
+                - notAfter
+                type: object
+              attempts:
+                description: attempts lists the steps that have started.
+                items:
+                  description: Attempt is one run of a step.
+                  properties:
+                    action:
+                      description: action is the action of the step, or verifyPackage
+                        for the active test after it.
+                      type: string
+                    actionTime:
+                      description: actionTime is when the action was requested.
+                      format: date-time
+                      maxItems: 0
+                      minItems: 1
+                      pattern: ^([1-8][0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])|9[0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?Z)$
+                      type: string
+                    bootIDAfter:
+                      description: bootIDAfter is the node's boot ID when the attempt
+                        ended.
+                      type: string
+                    bootIDBefore:
+                      description: bootIDBefore is the node's boot ID when the action
+                        was requested.
+                      type: string
+                    endTime:
+                      description: endTime is when the attempt ended.
+                      format: date-time
+                      maxItems: 0
+                      minItems: 1
+                      pattern: ^([1-8][0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])|9[0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?Z)$
+                      type: string
+                    message:
+                      description: message explains the result.
+                      maxLength: 1024
+                      type: string
+                    result:
+                      description: result is Succeeded, Failed, TimedOut, NotVerified
+                        or Stopped. It is empty until the attempt ends.
+                      maxLength: 32
+                      type: string
+                    startTime:
+                      description: startTime is when the attempt started, before its
+                        drain.
+                      format: date-time
+                      maxItems: 0
+                      minItems: 1
+                      pattern: ^([1-8][0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])|9[0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?Z)$
+                      type: string
+                    step:
+                      description: step is the index of the step.
+                      format: int32
+                      type: integer
+                    verifyTime:
+                      description: verifyTime is when the action had finished and
+                        the verification started.
+                      format: date-time
+                      maxItems: 0
+                      minItems: 1
+                      pattern: ^([1-8][0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])|9[0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?Z)$
+                      type: string
+                  required:
+                  - action
+                  - startTime
+                  - step
+                  type: object
+                maxItems: 16
+                type: array
+                x-kubernetes-list-type: atomic
+              bootID:
+                description: bootID is the node's boot ID when the controller first
+                  saw the request. Any later boot satisfies a requested reboot.
+                maxLength: 64
+                type: string
+              conditions:
+                description: conditions are Drained, which is True while the node
+                  is drained, and Finished.
+                items:
+                  description: Condition contains details for one aspect of the current
+                    state of this API Resource.
+                  properties:
+                    lastTransitionTime:
+                      description: |-
+                        lastTransitionTime is the last time the condition transitioned from one status to another.
+                        This should be when the underlying condition changed.  If that is not known, then using the time when the API field changed is acceptable.
+                      format: date-time
+                      maxItems: 0
+                      minItems: 1
+                      pattern: ^([1-8][0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])|9[0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?Z)$
+                      type: string
+                    message:
+                      description: |-
+                        message is a human readable message indicating details about the transition.
+                        This may be an empty string.
+                      maxLength: 32768
+                      type: string
+                    observedGeneration:
+                      description: |-
+                        observedGeneration represents the .metadata.generation that the condition was set based upon.
+                        For instance, if .metadata.generation is currently 12, but the .status.conditions[x].observedGeneration is 9, the condition is out of date
+                        with respect to the current state of the instance.
+                      format: int64
+                      minimum: 0
+                      type: integer
+                    reason:
+                      description: |-
+                        reason contains a programmatic identifier indicating the reason for the condition's last transition.
+                        Producers of specific condition types may define expected values and meanings for this field,
+                        and whether the values are considered a guaranteed API.
+                        The value should be a CamelCase string.
+                        This field may not be empty.
+                      maxLength: 1024
+                      minLength: 1
+                      pattern: ^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$
+                      type: string
+                    status:
+                      description: status of the condition, one of True, False, Unknown.
+                      enum:
+                      - "True"
+                      - "False"
+                      - Unknown
+                      type: string
+                    type:
+                      description: type of condition in CamelCase or in foo.example.com/CamelCase.
+                      maxLength: 316
+                      pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?(([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9])$
+                      type: string
+                  required:
+                  - lastTransitionTime
+                  - message
+                  - reason
+                  - status
+                  - type
+                  type: object
+                type: array
+                x-kubernetes-list-map-keys:
+                - type
+                x-kubernetes-list-type: map
+              endTime:
+                description: endTime is when the Maintenance finished.
+                format: date-time
+                maxItems: 0
+                minItems: 1
+                pattern: ^([1-8][0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])|9[0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?Z)$
+                type: string
+              message:
+                description: message explains the reason.
+                maxLength: 1024
+                type: string
+              nodeUID:
+                description: nodeUID is the UID of the Node. The Maintenance never
+                  acts on another Node with the same name.
+                type: string
+              phase:
+                description: |-
+                  phase is Waiting, Draining, Working, OnHold or Verifying. A finished Maintenance is Succeeded, SelfHealed, Cancelled or
+                  Quarantined.
+                enum:
+                - Waiting
+                - Draining
+                - Working
+                - OnHold
+                - Verifying
+                - Succeeded
+                - SelfHealed
+                - Cancelled
+                - Quarantined
+                type: string
+              reason:
+                description: reason is why a finished Maintenance ended in its phase.
+                maxLength: 64
+                type: string
+              releaseTime:
+                description: releaseTime is when a quarantine ended.
+                format: date-time
+                maxItems: 0
+                minItems: 1
+                pattern: ^([1-8][0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])|9[0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?Z)$
+                type: string
+              startTime:
+                description: startTime is when the node was admitted.
+                format: date-time
+                maxItems: 0
+                minItems: 1
+                pattern: ^([1-8][0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])|9[0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?Z)$
+                type: string
+              trigger:
+                description: trigger is the fault of a repair, as last seen before
+                  a step.
+                properties:
+                  check:
+                    description: check is the name of the failed check.
+                    type: string
+                  condition:
+                    description: condition is the type of the node condition.
+                    type: string
+                  message:
+                    description: message is the message of the check.
+                    maxLength: 1024
+                    type: string
+                  policy:
+                    description: policy is the name of the RepairPolicy.
+                    type: string
+                  reason:
+                    description: reason is the reason of the check, or the status
+                      of the condition.
+                    type: string
+                  rule:
+                    description: rule is the name of the rule.
+                    type: string
+                  since:
+                    description: since is when the fault began.
+                    format: date-time
+                    maxItems: 0
+                    minItems: 1
+                    pattern: ^([1-8][0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])|9[0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?Z)$
+                    type: string
+                  subjects:
+                    description: subjects are the faulty things that the matching
+                      checks name, such as PCI addresses.
+                    items:
+                      type: string
+                    maxItems: 16
+                    type: array
+                    x-kubernetes-list-type: atomic
+                required:
+                - policy
+                - reason
+                - rule
+                type: object
+              waitingFor:
+                description: waitingFor is why the Maintenance does not proceed.
+                properties:
+                  message:
+                    description: message explains the reason.
+                    maxLength: 1024
+                    type: string
+                  reason:
+                    description: reason is one of the documented reasons.
+                    maxLength: 64
+                    type: string
+                required:
+                - reason
+                type: object
+            type: object
+        required:
+        - spec
+        type: object
+    selectableFields:
+    - jsonPath: .spec.nodeName
+    served: true
+    storage: true
+    subresources:
+      status: {}
