@@ -32,13 +32,20 @@ type agent struct {
 	leaseMu sync.Mutex
 	lease   *coordinationv1.Lease
 
+	// powerMu is held during each phase of a shutdown or boot. Lock it before leaseMu. shutdowns lets a reboot detect that
+	// another one, or KillNode, has taken over.
+	powerMu   sync.Mutex
+	shutdowns int
+
 	mu          sync.Mutex // serializes all other writes
 	started     time.Time
 	uid         types.UID
 	conditions  []timedCondition
-	unpublished bool // the conditions have changes that are not published yet
-	silent      bool // written with both locks held, so either is enough for reading
-	down        bool // the host is rebooting; locked like silent
+	checks      []fettlev1alpha1.HostCheck // the failing checks, sorted by name
+	fatalChange metav1.Time                // when the first check became fatal, or the last one recovered
+	unpublished bool                       // the conditions have changes that are not published yet
+	silent      bool                       // written with both locks held, so either is enough for reading
+	down        bool                       // the host is rebooting or dead; locked like silent
 	boots       int
 	host        *fettlev1alpha1.Host // last observed version
 }
@@ -192,6 +199,7 @@ func (a *agent) setCondition(ctx context.Context, condition Condition) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.set(condition)
+	a.work.wakeUp()
 	if a.writesSuspended() {
 		a.unpublished = true
 		return nil
@@ -229,7 +237,7 @@ func (a *agent) publish(ctx context.Context) error {
 
 func (a *agent) applyConditions(ctx context.Context) error {
 	status := corev1apply.NodeStatus()
-	for _, c := range a.conditions {
+	for _, c := range a.currentConditions() {
 		status.WithConditions(corev1apply.NodeCondition().WithType(corev1.NodeConditionType(c.Type)).WithStatus(c.Status).
 			WithReason(c.Reason).WithMessage(c.Message).WithLastHeartbeatTime(metav1.Now()).WithLastTransitionTime(c.since))
 	}

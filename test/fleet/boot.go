@@ -26,26 +26,77 @@ func (a *agent) nodeUID() types.UID {
 	return a.uid
 }
 
+// Boots returns how often node i has rebooted, for any reason.
+func (f *Fleet) Boots(i int) int {
+	a := f.agents[i]
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.boots
+}
+
+// Reboot reboots node i as someone other than its agent would. It returns when the node is back, or with the error of ctx.
+func (f *Fleet) Reboot(ctx context.Context, i int, downtime time.Duration) error {
+	f.agents[i].reboot(ctx, downtime, func() {})
+	return ctx.Err()
+}
+
+// KillNode stops node i as a power failure would: its agent is silent, its work stops, and Ready is Unknown.
+func (f *Fleet) KillNode(ctx context.Context, i int) error {
+	a := f.agents[i]
+	a.powerMu.Lock()
+	defer a.powerMu.Unlock()
+	a.shutdowns++
+	a.setDown(true)
+	return a.setNodeReady(ctx, corev1.ConditionUnknown, "NodeStatusUnknown", "Kubelet stopped posting node status.")
+}
+
+// RestoreNode starts node i with a new boot ID after KillNode. It returns when the node is back, or with the error of ctx.
+func (f *Fleet) RestoreNode(ctx context.Context, i int) error {
+	a := f.agents[i]
+	a.boot(ctx, a.shutDown(), 0, func() {})
+	return ctx.Err()
+}
+
 // reboot simulates a reboot that lasts for downtime, or until ctx is done. The kubelet reports NotReady at the start.
 // It reports the new boot ID after four fifths of the time, because a real kubelet starts before the agent's pod. The
-// agent writes nothing during the reboot and publishes everything afterwards.
-func (a *agent) reboot(ctx context.Context, downtime time.Duration) {
-	a.setDown(true)
-	retryUntilSuccess(ctx, func() error {
+// agent writes nothing during the reboot. It then calls booted, and publishes everything.
+func (a *agent) reboot(ctx context.Context, downtime time.Duration, booted func()) {
+	shutdown := a.shutDown()
+	stopping := func() error {
 		return a.setNodeReady(ctx, corev1.ConditionFalse, "KubeletNotReady", "node is shutting down")
-	})
-	if !sleep(ctx, downtime-downtime/5) {
+	}
+	if a.runPhase(ctx, shutdown, stopping) && sleep(ctx, downtime-downtime/5) {
+		a.boot(ctx, shutdown, downtime/5, booted)
+	}
+}
+
+// shutDown stops the agent, and returns the number of this shutdown.
+func (a *agent) shutDown() int {
+	a.powerMu.Lock()
+	defer a.powerMu.Unlock()
+	a.shutdowns++
+	a.setDown(true)
+	return a.shutdowns
+}
+
+// boot starts the kubelet with a new boot ID, and the agent after a delay.
+func (a *agent) boot(ctx context.Context, shutdown int, delay time.Duration, booted func()) {
+	startKernel := func() error {
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		a.boots++
+		a.started = time.Now()
+		return nil
+	}
+	startKubelet := func() error { return a.setNodeReady(ctx, corev1.ConditionTrue, "KubeletReady", "") }
+	startAgent := func() error {
+		booted()
+		a.setDown(false)
+		return nil
+	}
+	if !a.runPhase(ctx, shutdown, startKernel) || !a.runPhase(ctx, shutdown, startKubelet) || !sleep(ctx, delay) || !a.runPhase(ctx, shutdown, startAgent) {
 		return
 	}
-	a.mu.Lock()
-	a.boots++
-	a.started = time.Now()
-	a.mu.Unlock()
-	retryUntilSuccess(ctx, func() error { return a.setNodeReady(ctx, corev1.ConditionTrue, "KubeletReady", "") })
-	if !sleep(ctx, downtime/5) {
-		return
-	}
-	a.setDown(false)
 	retryUntilSuccess(ctx, func() error { return a.renew(ctx) })
 	retryUntilSuccess(ctx, func() error {
 		a.mu.Lock()
@@ -56,6 +107,26 @@ func (a *agent) reboot(ctx context.Context, downtime time.Duration) {
 		}
 		return a.publish(ctx)
 	})
+	a.work.wakeUp()
+}
+
+// runPhase retries one phase of a reboot until it succeeds. It returns false if ctx is done or a later shutdown has taken over.
+func (a *agent) runPhase(ctx context.Context, shutdown int, phase func() error) (current bool) {
+	retryUntilSuccess(ctx, func() error {
+		a.powerMu.Lock()
+		defer a.powerMu.Unlock()
+		if current = a.shutdowns == shutdown; !current {
+			return nil
+		}
+		return phase()
+	})
+	return current && ctx.Err() == nil
+}
+
+func (a *agent) isDown() bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.down
 }
 
 func (a *agent) setDown(down bool) {

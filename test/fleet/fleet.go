@@ -2,7 +2,7 @@
 //
 // A simulated agent makes the same writes as a real one, at the same times. It applies its conditions with one
 // server-side apply per change, and renews its Lease at an interval. It writes its Host status on change, and when the
-// controller has set it to Unknown. It runs no checks: the test sets its conditions. It runs its HostWork with the real
+// controller has set it to Unknown. It runs no checks: the test sets its conditions and failing checks. It runs its HostWork with the real
 // stage machine, but each stage only waits. The nodes have no kubelet except for reporting reboots, so a controller
 // manager marks them NotReady.
 package fleet
@@ -23,6 +23,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/agent/work/plan"
 	"github.com/fettle-dev/fettle/test/controlplane"
 )
 
@@ -43,6 +44,9 @@ type Options struct {
 	NoLeases bool
 	// Work makes the agents run their HostWork, which requires the HostWork CRD. If it is nil, they ignore HostWorks.
 	Work *Work
+	// PlanFormat is the newest format of a HostWork that the agents run. The default is that of the real agent. With 1 they
+	// act like agents from before Maintenances: they publish no planFormat and reject newer plans.
+	PlanFormat int32
 	// Images is the number of images in each Node's status. Images account for most of the size of a real Node.
 	Images int
 }
@@ -155,6 +159,9 @@ func setDefaults(opts *Options) {
 		work := *opts.Work
 		work.Namespace = "fettle-system"
 		opts.Work = &work
+	}
+	if opts.PlanFormat == 0 {
+		opts.PlanFormat = plan.Format
 	}
 	if opts.Prefix == "" {
 		opts.Prefix = "sim-"

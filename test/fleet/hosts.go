@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/fields"
@@ -135,31 +134,20 @@ func (a *agent) writeWork(ctx context.Context, uid types.UID, status fettlev1alp
 	})
 }
 
-// hostStatus returns a Host status with one check per condition.
+// hostStatus returns the status of the Host. a.mu must be held.
 func (a *agent) hostStatus() fettlev1alpha1.HostStatus {
 	status := fettlev1alpha1.HostStatus{
 		Conditions: []metav1.Condition{{
 			Type: fettlev1alpha1.HostReady, Status: metav1.ConditionTrue, Reason: fettlev1alpha1.ReasonHeartbeatReceived, LastTransitionTime: seconds(a.started),
 		}},
 		Agent:  &fettlev1alpha1.HostAgent{Version: "simulated", ID: a.id, Mode: "DaemonSet", BootID: a.bootIDLocked(), StartedAt: seconds(a.started)},
-		Health: &fettlev1alpha1.HostHealth{Status: "Healthy", Since: seconds(a.started)},
+		Health: a.health(),
 	}
-	health := status.Health
-	for _, c := range a.conditions {
+	if format := a.fleet.opts.PlanFormat; format > fettlev1alpha1.HostWorkFormat {
+		status.Agent.PlanFormat = format
+	}
+	for _, c := range a.currentConditions() {
 		status.ConditionTypes = append(status.ConditionTypes, c.Type)
-		if c.Status == corev1.ConditionTrue {
-			health.Counts.OK++
-			continue
-		}
-		check := fettlev1alpha1.HostCheck{Check: "simulated", Status: "fatal", Reason: c.Reason, Message: c.Message, Since: c.since}
-		if c.Status == corev1.ConditionUnknown {
-			check.Status = "unknown"
-			health.Counts.Unknown++
-		} else {
-			health.Counts.Fatal++
-		}
-		health.Checks = append(health.Checks, check)
-		health.Status, health.Reason, health.Since = "Unhealthy", c.Reason, c.since
 	}
 	return status
 }

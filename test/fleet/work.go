@@ -23,8 +23,14 @@ type Work struct {
 	// Takes returns the duration of a task on node i. For a reboot, this is the node's downtime. If nil, tasks take no
 	// time.
 	Takes func(i int, task stages.Task) time.Duration
-	// Fails reports whether a task fails on node i. If nil, no task fails.
+	// Fails reports whether a task fails on node i. If nil, no task fails. If the reboot of a Maintenance fails, the node
+	// stays up.
 	Fails func(i int, task stages.Task) bool
+	// Cures returns the names of the checks that pass after a task has succeeded on node i; see Fleet.SetCheck. It may be nil.
+	//
+	// In a Maintenance, a reboot or restart is one task of stage interrupt, and its Disruption has the type and the units. A
+	// package has the tasks apply and config.
+	Cures func(i int, task stages.Task) []string
 	// Limits configures retries. With the zero value, the first failure of a stage is permanent.
 	Limits stages.Limits
 }
@@ -51,6 +57,7 @@ type worker struct {
 
 	// Only the run goroutine accesses the following fields.
 	spec       plan.CachedSpec
+	boot       string                // the boot that states describes
 	states     map[string]*workState // by NodeWright name
 	target     *fettlev1alpha1.HostWork
 	reported   fettlev1alpha1.HostWorkStatus
@@ -63,6 +70,14 @@ func (w *worker) observe(work *fettlev1alpha1.HostWork) {
 	w.mu.Lock()
 	w.seen, w.specChanged = work, true
 	w.mu.Unlock()
+	w.wakeUp()
+}
+
+// wakeUp requests a pass. It does nothing on a nil worker.
+func (w *worker) wakeUp() {
+	if w == nil {
+		return
+	}
 	select {
 	case w.wake <- struct{}{}:
 	default: // a wakeup is already pending
@@ -86,12 +101,17 @@ func (w *worker) run(ctx context.Context) {
 // reconcile advances the work, reports the status, and returns the time of the next pass.
 func (w *worker) reconcile(ctx context.Context) time.Time {
 	next := time.Now().Add(idleInterval)
+	if w.agent.isDown() { // the boot wakes the worker
+		return next
+	}
+	outcome := func(task stages.Task, mayFail bool) stages.Result { return w.outcome(ctx, task, mayFail) }
+	w.noticeBoot(outcome)
 	if err := w.loadSpec(ctx); err != nil {
 		next = time.Now().Add(retryInterval)
 	}
 	now := time.Now()
 	hostPlan := w.compile(now)
-	for w.advance(hostPlan, now) {
+	for w.advance(hostPlan, outcome, now) {
 		hostPlan = w.compile(now)
 	}
 	w.spec = w.spec.MarkComplete(hostPlan)
@@ -100,11 +120,21 @@ func (w *worker) reconcile(ctx context.Context) time.Time {
 		next = earliest(next, d.due, d.choice.NextWakeup())
 	}
 	if d := w.rebooting(); d != nil && !w.urgent { // an urgent status must be written before the reboot
-		w.agent.reboot(ctx, time.Until(d.jobs[slices.IndexFunc(d.jobs, job.reboots)].due))
-		d.finishReboot(w.agent.bootID(), w.outcome, time.Now())
+		w.agent.reboot(ctx, time.Until(d.jobs[slices.IndexFunc(d.jobs, job.reboots)].due), func() { w.noticeBoot(outcome) })
 		return time.Now()
 	}
 	return next
+}
+
+// noticeBoot updates the work if the host has rebooted.
+func (w *worker) noticeBoot(outcome outcomeFunc) {
+	before := w.boot
+	if w.boot = w.agent.bootID(); w.boot == before {
+		return
+	}
+	for _, d := range w.states {
+		d.finishReboot(before, outcome, time.Now())
+	}
 }
 
 // loadSpec loads the HostWork spec and its ConfigMaps if the HostWork has changed.
@@ -116,7 +146,7 @@ func (w *worker) loadSpec(ctx context.Context) error {
 	if !fresh {
 		return nil
 	}
-	d := plan.Snapshot{Node: w.agent.nodeUID(), Configs: map[string]plan.Config{}}
+	d := plan.Snapshot{Node: w.agent.nodeUID(), Configs: map[string]plan.Config{}, MaxFormat: w.agent.fleet.opts.PlanFormat}
 	if w.target = seen; seen != nil {
 		d.Spec = &seen.Spec
 	}
@@ -142,31 +172,39 @@ func (w *worker) loadSpec(ctx context.Context) error {
 // compile builds the host's plan from the cached spec.
 func (w *worker) compile(now time.Time) plan.Plan {
 	progress := map[string]plan.Progress{}
+	w.dropStates()
 	for name, d := range w.states {
 		progress[name] = plan.Progress{Host: d.host, Reboot: d.reboot}
 	}
 	w.spec = w.spec.Advance(progress)
-	maps.DeleteFunc(w.states, func(name string, _ *workState) bool {
-		return !slices.ContainsFunc(w.spec.Work, func(o plan.WorkItem) bool { return o.Planned.NodeWright == name })
-	})
+	w.dropStates()
 	options := plan.DefaultOptions()
 	options.Limits, options.Agent = w.opts.Limits, "simulated"
 	return w.spec.Compile(plan.Facts{Node: w.agent.name}, options, progress, now)
 }
 
+// dropStates removes the state of work that has left the spec or was replaced.
+func (w *worker) dropStates() {
+	maps.DeleteFunc(w.states, func(name string, d *workState) bool {
+		return !slices.ContainsFunc(w.spec.Work, func(o plan.WorkItem) bool {
+			return o.Planned.NodeWright == name && string(o.Planned.UID) == d.work.UID
+		})
+	})
+}
+
 // advance finishes and starts the tasks that the plan allows, and reports whether anything changed.
-func (w *worker) advance(hostPlan plan.Plan, now time.Time) (moved bool) {
+func (w *worker) advance(hostPlan plan.Plan, outcome outcomeFunc, now time.Time) (moved bool) {
 	for _, n := range hostPlan.NodeWrights {
 		if n.State == plan.Refused {
 			continue
 		}
 		d := w.states[n.Name]
-		if d == nil || d.work.UID != n.Work.UID {
+		if d == nil {
 			d = &workState{notes: map[string]runner.Note{}}
 			w.states[n.Name] = d
 		}
 		d.work = n.Work
-		moved = d.finishDue(w.outcome, now) || d.startTasks(w.taskDuration, w.agent.bootID(), now) || moved
+		moved = d.finishDue(outcome, now) || d.startTasks(w.taskDuration, w.fails, w.boot, now) || moved
 	}
 	return moved
 }
@@ -188,9 +226,17 @@ func (w *worker) taskDuration(task stages.Task) time.Duration {
 	return w.opts.Takes(w.index, task)
 }
 
-func (w *worker) outcome(task stages.Task) stages.Result {
-	if w.opts.Fails != nil && w.opts.Fails(w.index, task) {
+func (w *worker) fails(task stages.Task) bool {
+	return w.opts.Fails != nil && w.opts.Fails(w.index, task)
+}
+
+// outcome returns the result of a task that has ended, and clears the checks that it cures.
+func (w *worker) outcome(ctx context.Context, task stages.Task, mayFail bool) stages.Result {
+	if mayFail && w.fails(task) {
 		return stages.Failed
+	}
+	if w.opts.Cures != nil {
+		_ = w.agent.clearChecks(ctx, w.opts.Cures(w.index, task)...) // the heartbeat retries a failed write
 	}
 	return stages.Succeeded
 }
@@ -205,7 +251,8 @@ func (w *worker) reportStatus(ctx context.Context, hostPlan plan.Plan, now time.
 	for name, d := range w.states {
 		progress[name] = d.progress()
 	}
-	status := w.spec.Status(plan.HostStatus{BootID: w.agent.bootID()}, hostPlan, progress, w.reported, now)
+	status := w.spec.Status(plan.HostStatus{BootID: w.boot}, hostPlan, progress, w.reported, now)
+	w.addEvidence(status.Work)
 	w.urgent = plan.IsUrgent(w.reported, status)
 	switch {
 	case plan.SameStatus(w.reported, status):
@@ -218,6 +265,15 @@ func (w *worker) reportStatus(ctx context.Context, hostPlan plan.Plan, now time.
 	}
 	w.reported, w.reportedAt, w.urgent = status, now, false
 	return time.Time{}
+}
+
+// addEvidence adds the conditions and checks that do not pass to a step of a Maintenance that is being verified.
+func (w *worker) addEvidence(work []fettlev1alpha1.WorkProgress) {
+	for i, p := range work {
+		if p.NodeWright == fettlev1alpha1.MaintenanceWork && w.spec.AwaitsVerification(p) {
+			work[i].Unverified, work[i].Failing = w.agent.evidence()
+		}
+	}
 }
 
 // earliest returns the earliest of the times, ignoring zero values in others.

@@ -189,3 +189,86 @@ func TestAgentsRunTheirWork(t *testing.T) {
 		}
 	})
 }
+
+// planReboot creates a HostWork with the reboot of a Maintenance.
+func (p *fixture) planReboot(i int, drained bool) *fettlev1alpha1.HostWork {
+	p.t.Helper()
+	work := &fettlev1alpha1.HostWork{
+		ObjectMeta: metav1.ObjectMeta{Name: p.fleet.Name(i)},
+		Spec: fettlev1alpha1.HostWorkSpec{NodeUID: p.node(i).UID, FormatVersion: fettlev1alpha1.MaintenanceFormat, Work: []fettlev1alpha1.PlannedWork{{
+			NodeWright: fettlev1alpha1.MaintenanceWork, UID: "m-1", Generation: 1, Revision: "m-1",
+			Maintenance: &fettlev1alpha1.PlannedMaintenance{Name: "m", Interrupt: &nodewrightv1alpha1.Interrupt{Type: nodewrightv1alpha1.InterruptReboot}},
+			Admission:   &fettlev1alpha1.Admission{ID: "m-1", Drained: drained, NotAfter: metav1.NewTime(time.Now().Add(time.Hour))},
+		}}},
+	}
+	if err := p.api.Create(p.t.Context(), work); err != nil {
+		p.t.Fatal(err)
+	}
+	return work
+}
+
+func (p *fixture) condition(i int, name string) corev1.ConditionStatus {
+	p.t.Helper()
+	for _, c := range p.node(i).Status.Conditions {
+		if string(c.Type) == name {
+			return c.Status
+		}
+	}
+	return ""
+}
+
+func TestAgentsRunMaintenance(t *testing.T) {
+	tier.Full(t)
+	p := newFixture(t, 3, &fleet.Work{Cures: func(int, stages.Task) []string { return []string{"xid"} }})
+	must := func(t *testing.T, err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	t.Run("a reboot cures a check with two status writes", func(t *testing.T) {
+		p := p.withT(t)
+		must(t, p.fleet.SetCheck(t.Context(), 0, fettlev1alpha1.HostCheck{Check: "xid", Reason: "XidRebootRequired"}))
+		must(t, p.fleet.SetCheck(t.Context(), 0, fettlev1alpha1.HostCheck{Check: "clock", Status: "degraded", Reason: "ClockUnsynchronized"}))
+		if got := p.condition(0, fettlev1alpha1.ConditionHealthy); got != corev1.ConditionFalse {
+			t.Errorf("Healthy is %s while a check is fatal", got)
+		}
+		work := p.planReboot(0, true)
+		reported := p.awaitProgress(work, "is complete", isComplete)
+		if len(reported.Failing) != 1 || reported.Failing[0].Check != "clock" || len(reported.Unverified) > 0 || p.fleet.Boots(0) != 1 ||
+			p.condition(0, fettlev1alpha1.ConditionHealthy) != corev1.ConditionTrue {
+			t.Errorf("unexpected progress after %d boots: %+v", p.fleet.Boots(0), reported)
+		}
+		requests, err := p.plane.Requests()
+		must(t, err)
+		written := requests.Where(func(r controlplane.Request) bool { return r.UserAgent == fleet.UserAgent && r.Resource == "hostworks" })
+		if got := len(written.Writes()); got > 2 {
+			t.Errorf("the agent wrote its progress %d times, want at most 2", got)
+		}
+		must(t, p.fleet.ClearCheck(t.Context(), 0, "clock"))
+		p.awaitProgress(work, "has no failing check", func(w fettlev1alpha1.WorkProgress) bool { return len(w.Failing) == 0 })
+	})
+
+	t.Run("a reboot by someone else counts", func(t *testing.T) {
+		p := p.withT(t)
+		before, work := p.node(1).Status.NodeInfo.BootID, p.planReboot(1, false)
+		p.awaitProgress(work, "needs a drain", needsDrain)
+		must(t, p.fleet.Reboot(t.Context(), 1, 0))
+		if reported := p.awaitProgress(work, "is complete", isComplete); reported.Interrupt.BootIDBefore != before || p.fleet.Boots(1) != 1 {
+			t.Errorf("unexpected interrupt after %d boots: %+v", p.fleet.Boots(1), reported.Interrupt)
+		}
+	})
+
+	t.Run("a killed node comes back with a new boot", func(t *testing.T) {
+		p := p.withT(t)
+		must(t, p.fleet.KillNode(t.Context(), 2))
+		if got := p.condition(2, "Ready"); got != corev1.ConditionUnknown {
+			t.Errorf("Ready is %s on a killed node", got)
+		}
+		must(t, p.fleet.RestoreNode(t.Context(), 2))
+		if got := p.condition(2, "Ready"); got != corev1.ConditionTrue || p.fleet.Boots(2) != 1 {
+			t.Errorf("Ready is %s after %d boots", got, p.fleet.Boots(2))
+		}
+	})
+}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/interrupts"
 	"github.com/fettle-dev/fettle/internal/packages/runner"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
@@ -24,17 +25,26 @@ type workState struct {
 	due    time.Time
 }
 
+// outcomeFunc returns the result of a task that has ended. mayFail is false if Work.Fails was called at its start.
+type outcomeFunc func(task stages.Task, mayFail bool) stages.Result
+
 // job is a running task.
 type job struct {
 	stages.Task
 	due time.Time
+	// refused marks a reboot that fails without a shutdown.
+	refused bool
 }
 
 func (j job) is(t stages.Task) bool {
 	return j.Name == t.Name && j.Version == t.Version && j.Stage == t.Stage && j.Epoch == t.Epoch
 }
 
-func (j job) reboots() bool { return len(j.Members) > 0 && j.Disruption.Type == stages.Reboot }
+func (j job) reboots() bool {
+	return len(j.Members) > 0 && j.Disruption.Type == stages.Reboot && !j.refused
+}
+
+func (d *workState) isMaintenance() bool { return d.work.NodeWright == fettlev1alpha1.MaintenanceWork }
 
 // plan returns the plan with Rebooted set if the admission has already been used for a reboot.
 func (d *workState) plan() stages.Plan {
@@ -44,25 +54,41 @@ func (d *workState) plan() stages.Plan {
 }
 
 // finishDue finishes the tasks that are due, except reboots, and reports whether there were any.
-func (d *workState) finishDue(outcome func(stages.Task) stages.Result, now time.Time) (any bool) {
+func (d *workState) finishDue(outcome outcomeFunc, now time.Time) (any bool) {
 	for _, j := range slices.Clone(d.jobs) {
-		if !j.due.After(now) && !j.reboots() {
-			d.finish(j, outcome(j.Task), now)
-			any = true
+		switch {
+		case j.due.After(now), j.reboots():
+			continue
+		case j.refused:
+			d.finish(j, stages.FailedPermanently, now)
+			d.reboot.Phase, d.notes[j.Name] = interrupts.Failed, runner.Note{Reason: runner.RebootDidNotHappen, Message: "simulated failure"}
+		default:
+			d.finish(j, outcome(j.Task, true), now)
 		}
+		any = true
 	}
 	return any
 }
 
-// finishReboot completes the reboot task after the host is back, and marks all other running tasks as stopped.
-func (d *workState) finishReboot(boot string, outcome func(stages.Task) stages.Result, now time.Time) {
-	if d.reboot.BootID != boot {
+// finishReboot completes the reboot that is running or due after the host is back, and marks all other running tasks as
+// stopped. before is the previous boot ID.
+func (d *workState) finishReboot(before string, outcome outcomeFunc, now time.Time) {
+	if d.reboot.Phase == interrupts.Asked {
 		d.reboot.Phase, d.reboot.Cause = interrupts.Done, interrupts.Ours
+	}
+	var due []stages.Task
+	if d.host, due = stages.CompletePendingReboots(d.work.Plan, d.host); len(due) > 0 && d.isMaintenance() {
+		d.reboot = interrupts.Reboot{ID: d.work.Admission, Admission: d.work.Admission, BootID: before, Phase: interrupts.Done, Cause: interrupts.External}
 	}
 	for _, j := range slices.Clone(d.jobs) {
 		result := stages.Stopped
-		if j.reboots() {
-			result = outcome(j.Task)
+		switch {
+		case j.reboots():
+			result = outcome(j.Task, !d.isMaintenance())
+		case j.refused:
+			result = stages.Succeeded
+		case d.isMaintenance() && len(j.Members) == 0: // its package has one try
+			result = stages.Failed
 		}
 		d.finish(j, result, now)
 	}
@@ -78,7 +104,7 @@ func (d *workState) finish(j job, result stages.Result, now time.Time) {
 
 // startTasks computes the next tasks, stops running tasks that are not among them, and starts the new ones. It reports
 // whether it stopped or started any.
-func (d *workState) startTasks(takes func(stages.Task) time.Duration, boot string, now time.Time) (any bool) {
+func (d *workState) startTasks(takes func(stages.Task) time.Duration, fails func(stages.Task) bool, boot string, now time.Time) (any bool) {
 	d.host = stages.Reconcile(d.plan(), d.host, now)
 	d.choice = stages.Next(d.plan(), d.host, now)
 	for _, j := range slices.Clone(d.jobs) {
@@ -103,6 +129,7 @@ func (d *workState) startTasks(takes func(stages.Task) time.Duration, boot strin
 		if j.reboots() {
 			request := interrupts.Request{Admission: d.work.Admission, Task: task.String()}
 			d.reboot = interrupts.Reboot{ID: request.ID(), Admission: d.work.Admission, BootID: boot, Phase: interrupts.Asked}
+			j.refused = d.isMaintenance() && fails(task)
 		}
 		d.jobs = append(d.jobs, j)
 	}

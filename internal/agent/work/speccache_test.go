@@ -94,7 +94,7 @@ func TestSpecCacheSurvivesRestart(t *testing.T) {
 func TestStatusWhenWorkIsNotRunning(t *testing.T) {
 	out := fettlev1alpha1.HostWorkStatus{Work: []fettlev1alpha1.WorkProgress{{NodeWright: "gpu", UID: "u", Status: v1alpha1.StatusInProgress}}}
 	newer := delivered()
-	newer.Spec.FormatVersion = 2
+	newer.Spec.FormatVersion = plan.Format + 1
 	foreign := delivered()
 	foreign.Spec.NodeUID = "another"
 	lost := func(t *testing.T, dir string) {

@@ -144,11 +144,11 @@ func (c Decision) AwaitsDrain() bool {
 	return slices.ContainsFunc(c.Waits, func(w Wait) bool { return w.Reason == NotDrained })
 }
 
-// Remaining returns the next stage of each package that is not complete, whether or not it may start.
+// Remaining returns the next stage of each package that still has steps to run, whether or not it may start.
 func Remaining(plan Plan, host Host) []Task {
 	var tasks []Task
 	for _, p := range plan.Packages {
-		if pos := locate(p, host); !pos.done() && pos.stage != UninstallInterrupt { // no step runs after that
+		if pos := locate(p, host); !pos.done() && pos.stage != UninstallInterrupt && !p.InterruptOnly {
 			tasks = append(tasks, Task{Name: p.Name, Version: pos.record.Version, Stage: pos.stage})
 		}
 	}
@@ -180,6 +180,9 @@ func locate(p Package, host Host) position {
 		if older != nil {
 			pos.stage, pos.previous = Upgrade, older.Version
 		}
+		if p.InterruptOnly {
+			pos.stage = Interrupt
+		}
 		// Step flags of this version may be left from before a higher version changed the host.
 		pos.record.Fresh = host.newest(p.Name, func(r Record) bool { return compareVersions(r.Version, p.Version) > 0 }) != nil
 		pos.pending = pos.pendingInterrupts()
@@ -208,7 +211,9 @@ func (pos position) nextStage() Stage {
 			return Interrupt
 		}
 	case Interrupt:
-		return PostInterrupt
+		if !pos.InterruptOnly {
+			return PostInterrupt
+		}
 	}
 	return ""
 }
@@ -369,7 +374,7 @@ func (c *scheduler) blockReason(pos position) Reason {
 		return Held
 	case !c.plan.Admitted:
 		return NotAdmitted
-	case len(pos.pending) > 0 && !c.plan.Drained:
+	case (len(pos.pending) > 0 || pos.NeedsDrain) && !c.plan.Drained:
 		return NotDrained
 	}
 	return ""

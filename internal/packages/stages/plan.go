@@ -51,6 +51,10 @@ type Package struct {
 	DependsOn map[string]string
 	// Interrupt runs after the package is applied or uninstalled. It may be nil.
 	Interrupt *Disruption
+	// InterruptOnly means that the package has no image and no stage other than its Interrupt.
+	InterruptOnly bool
+	// NeedsDrain makes every stage wait for the drain, even if no interrupt follows.
+	NeedsDrain bool
 	// ConfigInterrupts run when a configuration key changes. The map's keys may contain the wildcard *.
 	ConfigInterrupts map[string]Disruption
 	// Config maps each configuration key to a hash of its value.

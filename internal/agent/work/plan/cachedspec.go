@@ -2,6 +2,7 @@ package plan
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -67,6 +68,8 @@ type Snapshot struct {
 	Configs map[string]Config
 	// Labels and Annotations are the Node's metadata.
 	Labels, Annotations map[string]string
+	// MaxFormat, if set, replaces Format. It lets a simulation act as an older agent.
+	MaxFormat int32
 }
 
 // Config is the result of reading a ConfigMap.
@@ -81,13 +84,13 @@ type Config struct {
 func (o CachedSpec) Update(d Snapshot) CachedSpec {
 	next := CachedSpec{NodeUID: d.Node, FormatVersion: o.FormatVersion, Labels: d.Labels, Annotations: d.Annotations}
 	var planned []fettlev1alpha1.PlannedWork
-	switch {
+	switch supported := cmp.Or(d.MaxFormat, Format); {
 	case d.Spec == nil:
 	case d.Spec.NodeUID != d.Node:
 		next.Rejection = Rejection{ForeignHostWork, "the HostWork belongs to an earlier Node with the same name"}
-	case d.Spec.FormatVersion > fettlev1alpha1.HostWorkFormat:
+	case d.Spec.FormatVersion > supported:
 		next.FormatVersion = d.Spec.FormatVersion
-		next.Rejection = Rejection{UnknownPlanFormat, fmt.Sprintf("the HostWork has format version %d, but this agent supports at most %d", d.Spec.FormatVersion, fettlev1alpha1.HostWorkFormat)}
+		next.Rejection = Rejection{UnknownPlanFormat, fmt.Sprintf("the HostWork has format version %d, but this agent supports at most %d", d.Spec.FormatVersion, supported)}
 	default:
 		next.FormatVersion, planned = d.Spec.FormatVersion, d.Spec.Work
 	}
@@ -153,7 +156,7 @@ func (w WorkItem) resolveConfig(want fettlev1alpha1.PlannedConfig, read map[stri
 
 // MissingConfigs returns the ConfigMaps that must be read before spec can be applied.
 func (o CachedSpec) MissingConfigs(spec *fettlev1alpha1.HostWorkSpec) []fettlev1alpha1.PlannedConfig {
-	if spec == nil || spec.FormatVersion > fettlev1alpha1.HostWorkFormat {
+	if spec == nil || spec.FormatVersion > Format {
 		return nil
 	}
 	var missing []fettlev1alpha1.PlannedConfig
@@ -175,13 +178,18 @@ func (o CachedSpec) MissingConfigs(spec *fettlev1alpha1.HostWorkSpec) []fettlev1
 }
 
 // Advance makes the changes that the progress of the work allows. It switches to a new admission, but never during an
-// interrupt, because the host would be interrupted twice. It drops removed items that left nothing on the host.
+// interrupt, because the host would be interrupted twice. It drops removed items that left nothing on the host, and a
+// removed step of a Maintenance once it has stopped.
 func (o CachedSpec) Advance(progress map[string]Progress) CachedSpec {
 	next := o
 	next.Work = nil
 	for _, w := range o.Work {
 		p := progress[w.Planned.NodeWright]
-		if w.Gone && len(p.Host.Records) == 0 && p.Host.Interruption == nil {
+		remains := len(p.Host.Records) > 0 || p.Host.Interruption != nil
+		if w.isMaintenance() {
+			remains = p.Running != ""
+		}
+		if w.Gone && !remains {
 			continue
 		}
 		if !p.interrupting() {

@@ -191,7 +191,7 @@ func TestRejectedSpecKeepsPreviousWork(t *testing.T) {
 		t.Error(got) // the configuration key is still to be applied, but the work is held
 	}
 	for name, d := range map[string]plan.Snapshot{
-		plan.UnknownPlanFormat: {Node: node, Spec: &fettlev1alpha1.HostWorkSpec{NodeUID: node, FormatVersion: 2, Work: next.Spec.Work}},
+		plan.UnknownPlanFormat: {Node: node, Spec: &fettlev1alpha1.HostWorkSpec{NodeUID: node, FormatVersion: plan.Format + 1, Work: next.Spec.Work}},
 		plan.ForeignHostWork:   {Node: node, Spec: &fettlev1alpha1.HostWorkSpec{NodeUID: "another", FormatVersion: 1, Work: next.Spec.Work}},
 		"":                     {Node: node},
 	} {

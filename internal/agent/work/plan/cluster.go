@@ -83,6 +83,9 @@ func (o CachedSpec) NextExpiry(now time.Time) time.Time {
 }
 
 func (c *compiler) compileItem(w WorkItem, node string, p Progress) NodeWright {
+	if w.isMaintenance() {
+		return c.compileMaintenance(w, node, p)
+	}
 	n := NodeWright{Name: w.Planned.NodeWright}
 	work, err := c.compileWork(w)
 	if errs := validateNames(w.Planned); err == nil && len(errs) > 0 {
@@ -97,15 +100,20 @@ func (c *compiler) compileItem(w WorkItem, node string, p Progress) NodeWright {
 	}
 	host := stages.Reconcile(n.Work.Plan, p.Host, c.now)
 	c.setItemState(&n, w, host)
+	c.permit(&n, w, host)
+	return n
+}
+
+// permit sets what the work may start in its state, and makes later work wait for it.
+func (c *compiler) permit(n *NodeWright, w WorkItem, host stages.Host) {
 	mayStart := n.State == Active || n.State == Complete
 	plan := &n.Work.Plan
 	plan.Admitted = mayStart && w.admissionOpen() && !w.admissionUsed()
 	plan.Drained = plan.Admitted && w.Planned.Admission.Drained && !w.expired(c.now)
 	plan.Hold = !w.admissionOpen() || w.Planned.Hold != "" || w.Rejection != (Rejection{})
 	if c.blocker == nil && n.State == Active && !failedPermanently(n.Work.Plan, host) {
-		c.blocker = &n
+		c.blocker = n
 	}
-	return n
 }
 
 // validateNames rejects names that are too long for directories on the host.

@@ -56,6 +56,8 @@ type Progress struct {
 	Reboot interrupts.Reboot
 	// Unsettled, if set, is why finished work does not count as complete yet.
 	Unsettled string
+	// Running is the UID of the attempt of a Maintenance whose tasks are running, or empty. It may be an earlier attempt.
+	Running string
 }
 
 // State is the state of a NodeWright on this host.
@@ -92,6 +94,8 @@ type Plan struct {
 // NodeWright is the part of a plan that belongs to one NodeWright.
 type NodeWright struct {
 	Name string
+	// Maintenance is the name of the Maintenance, if this is one of its steps.
+	Maintenance string
 	// File is the manifest file that it was read from.
 	File     string
 	Priority int32
@@ -106,7 +110,8 @@ type NodeWright struct {
 	Notes []string
 	// Held explains, by package, why the configuration in the manifest is not applied yet.
 	Held map[string]string
-	// Work is the runner's input. It is not submitted in state Refused, so the runner keeps the previous work.
+	// Work is the runner's input. It is not submitted in state Refused, so the runner keeps the previous work. A step
+	// of a Maintenance is always submitted, because the previous one must stop.
 	Work runner.Work
 }
 
@@ -115,7 +120,7 @@ type NodeWright struct {
 func (p Plan) Works() []runner.Work {
 	var all []runner.Work
 	for _, n := range p.NodeWrights {
-		if n.State != Refused {
+		if n.State != Refused || n.IsMaintenance() {
 			all = append(all, n.Work)
 		}
 	}

@@ -51,6 +51,9 @@ func (o CachedSpec) Status(hostStatus HostStatus, plan Plan, progress map[string
 			continue
 		}
 		p := w.progressOf(plan.NodeWrights[at], progress[w.Planned.NodeWright])
+		if w.isMaintenance() {
+			w.adjustMaintenance(&p, plan.NodeWrights[at], hostStatus.BootID)
+		}
 		p.Since = apiTime(now)
 		if at := slices.IndexFunc(prev.Work, func(o fettlev1alpha1.WorkProgress) bool { return o.NodeWright == p.NodeWright && o.UID == p.UID }); at >= 0 {
 			if before := prev.Work[at]; before.Status == p.Status && before.Revision == p.Revision && !before.Since.IsZero() {
@@ -74,8 +77,7 @@ func (o CachedSpec) summary(s fettlev1alpha1.HostWorkStatus) string {
 	present := map[v1alpha1.Status]bool{v1alpha1.StatusBlocked: s.Reason != ""}
 	for _, p := range s.Work {
 		status := p.Status
-		gated := func(w WorkItem) bool { return w.Planned.NodeWright == p.NodeWright && w.admissionOpen() }
-		if status == v1alpha1.StatusComplete && slices.ContainsFunc(o.Work, gated) {
+		if o.AwaitsVerification(p) {
 			status = fettlev1alpha1.SummaryVerifying
 		}
 		present[status] = true
@@ -86,6 +88,12 @@ func (o CachedSpec) summary(s fettlev1alpha1.HostWorkStatus) string {
 		}
 	}
 	return ""
+}
+
+// AwaitsVerification reports whether work is complete while its admission is open.
+func (o CachedSpec) AwaitsVerification(p fettlev1alpha1.WorkProgress) bool {
+	return p.Status == v1alpha1.StatusComplete &&
+		slices.ContainsFunc(o.Work, func(w WorkItem) bool { return w.Planned.NodeWright == p.NodeWright && w.admissionOpen() })
 }
 
 // progressOf returns the status of one work item.
@@ -320,30 +328,42 @@ func IsUrgent(prev, cur fettlev1alpha1.HostWorkStatus) bool {
 	if prev.Reason != cur.Reason || prev.StateLost != cur.StateLost || prev.ObservedFormatVersion != cur.ObservedFormatVersion {
 		return true
 	}
+	_, had := MaintenanceOf(prev)
+	if _, has := MaintenanceOf(cur); had && !has {
+		return true
+	}
 	for _, w := range cur.Work {
-		at := slices.IndexFunc(prev.Work, func(o fettlev1alpha1.WorkProgress) bool { return o.NodeWright == w.NodeWright })
-		if at < 0 {
-			return true
-		}
-		before := prev.Work[at]
+		before, known := progressByName(prev, w.NodeWright)
 		interrupting := func(p fettlev1alpha1.WorkProgress) bool {
 			return p.Interrupt != nil && p.Interrupt.State == v1alpha1.State(stages.InProgress)
 		}
 		switch {
-		case w.UID != before.UID, w.Revision != before.Revision, w.AdmissionID != before.AdmissionID, w.Status != before.Status, w.Ended != before.Ended,
+		case awaitsFirstResults(before, w):
+		case !known, w.UID != before.UID, w.Revision != before.Revision, w.AdmissionID != before.AdmissionID, w.Status != before.Status, w.Ended != before.Ended,
 			w.NeedsDrain && !before.NeedsDrain, w.NeedsAdmission && !before.NeedsAdmission, interrupting(w) && !interrupting(before),
-			verificationUrgent(before.Unverified, w.Unverified):
+			verificationUrgent(before.Unverified, w.Unverified), !slices.Equal(before.Failing, w.Failing) && !slices.ContainsFunc(w.Unverified, isPending):
 			return true
 		}
 	}
 	return false
 }
 
+func progressByName(s fettlev1alpha1.HostWorkStatus, name string) (p fettlev1alpha1.WorkProgress, found bool) {
+	at := slices.IndexFunc(s.Work, func(o fettlev1alpha1.WorkProgress) bool { return o.NodeWright == name })
+	if at < 0 {
+		return p, false
+	}
+	return s.Work[at], true
+}
+
+func isPending(c fettlev1alpha1.UnverifiedCondition) bool {
+	return c.Status == fettlev1alpha1.VerificationPending
+}
+
 // verificationUrgent reports whether the health gate needs a change at once. It does not while only the list of pending
 // conditions shrinks, which would cost one write per condition.
 func verificationUrgent(prev, cur []fettlev1alpha1.UnverifiedCondition) bool {
-	pending := func(c fettlev1alpha1.UnverifiedCondition) bool { return c.Status == fettlev1alpha1.VerificationPending }
-	return !slices.Equal(prev, cur) && (!slices.ContainsFunc(prev, pending) || !slices.ContainsFunc(cur, pending))
+	return !slices.Equal(prev, cur) && (!slices.ContainsFunc(prev, isPending) || !slices.ContainsFunc(cur, isPending))
 }
 
 // SameStatus compares two statuses as the API server stores them: times to the second, and absent equal to empty.

@@ -1,0 +1,144 @@
+package fleet
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/health"
+)
+
+// SetCheck makes a check of node i fail until ClearCheck or Work.Cures clears it. It appears in the Host status, and
+// fettle.dev/Healthy is False while any such check is fatal. Status defaults to fatal, and Since to the time of the change. A
+// silent agent publishes the change when it is revived.
+func (f *Fleet) SetCheck(ctx context.Context, i int, check fettlev1alpha1.HostCheck) error {
+	if check.Status == "" {
+		check.Status = string(health.Fatal)
+	}
+	return f.agents[i].changeChecks(ctx, func(checks []fettlev1alpha1.HostCheck) []fettlev1alpha1.HostCheck {
+		at, found := slices.BinarySearchFunc(checks, check.Check, func(c fettlev1alpha1.HostCheck, name string) int { return strings.Compare(c.Check, name) })
+		switch {
+		case !check.Since.IsZero():
+		case found && checks[at].Status == check.Status && checks[at].Reason == check.Reason:
+			check.Since = checks[at].Since
+		default:
+			check.Since = seconds(time.Now())
+		}
+		if found {
+			return slices.Replace(checks, at, at+1, check)
+		}
+		return slices.Insert(checks, at, check)
+	})
+}
+
+// ClearCheck makes a check of node i pass again.
+func (f *Fleet) ClearCheck(ctx context.Context, i int, name string) error {
+	return f.agents[i].clearChecks(ctx, name)
+}
+
+func (a *agent) clearChecks(ctx context.Context, names ...string) error {
+	return a.changeChecks(ctx, func(checks []fettlev1alpha1.HostCheck) []fettlev1alpha1.HostCheck {
+		return slices.DeleteFunc(checks, func(c fettlev1alpha1.HostCheck) bool { return slices.Contains(names, c.Check) })
+	})
+}
+
+// changeChecks changes the failing checks, and writes only the objects that this affects.
+func (a *agent) changeChecks(ctx context.Context, change func([]fettlev1alpha1.HostCheck) []fettlev1alpha1.HostCheck) error {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	checks, conditions := a.checks, a.currentConditions()
+	a.checks = change(slices.Clone(checks))
+	if equality.Semantic.DeepEqual(checks, a.checks) {
+		return nil
+	}
+	if slices.ContainsFunc(checks, isFatal) != slices.ContainsFunc(a.checks, isFatal) {
+		a.fatalChange = seconds(time.Now())
+	}
+	a.work.wakeUp()
+	switch {
+	case a.writesSuspended():
+		a.unpublished = true
+	case a.unpublished || !slices.Equal(conditions, a.currentConditions()):
+		return a.publish(ctx)
+	case a.host != nil:
+		err := a.applyHost(ctx)
+		a.unpublished = err != nil
+		return err
+	}
+	return nil
+}
+
+func isFatal(c fettlev1alpha1.HostCheck) bool { return c.Status == string(health.Fatal) }
+
+// currentConditions returns the conditions that the test has set, with the effect of fatal checks. a.mu must be held.
+func (a *agent) currentConditions() []timedCondition {
+	all := slices.Clone(a.conditions)
+	for i, c := range all {
+		if c.Type != fettlev1alpha1.ConditionHealthy || c.Status == corev1.ConditionFalse {
+			continue
+		}
+		if c.since.Before(&a.fatalChange) {
+			all[i].since = a.fatalChange
+		}
+		if at := slices.IndexFunc(a.checks, isFatal); at >= 0 {
+			all[i].Status, all[i].Reason, all[i].Message = corev1.ConditionFalse, a.checks[at].Reason, a.checks[at].Message
+		}
+	}
+	return all
+}
+
+// health returns the health in the Host status. It has the checks from SetCheck, and one check for each condition that the test has
+// set to other than True. a.mu must be held.
+func (a *agent) health() *fettlev1alpha1.HostHealth {
+	h := &fettlev1alpha1.HostHealth{Status: "Healthy", Since: seconds(a.started), Checks: slices.Clone(a.checks)}
+	worst := 0
+	for _, c := range a.checks {
+		rank, status, count := 1, "Degraded", &h.Counts.Degraded
+		switch health.Verdict(c.Status) {
+		case health.Fatal:
+			rank, status, count = 3, "Unhealthy", &h.Counts.Fatal
+		case health.Unknown:
+			rank, status, count = 2, "Unknown", &h.Counts.Unknown
+		default:
+		}
+		if *count++; rank > worst {
+			worst, h.Status, h.Reason, h.Since = rank, status, c.Reason, c.Since
+		}
+	}
+	for _, c := range a.conditions {
+		if c.Status == corev1.ConditionTrue {
+			h.Counts.OK++
+			continue
+		}
+		check := fettlev1alpha1.HostCheck{Check: "simulated", Status: string(health.Fatal), Reason: c.Reason, Message: c.Message, Since: c.since}
+		if c.Status == corev1.ConditionUnknown {
+			check.Status = string(health.Unknown)
+			h.Counts.Unknown++
+		} else {
+			h.Counts.Fatal++
+		}
+		h.Checks = append(h.Checks, check)
+		h.Status, h.Reason, h.Since = "Unhealthy", c.Reason, c.since
+	}
+	return h
+}
+
+// evidence returns the conditions and checks that do not pass.
+func (a *agent) evidence() (unverified []fettlev1alpha1.UnverifiedCondition, failing []fettlev1alpha1.FailingCheck) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, c := range a.currentConditions() {
+		if c.Status != corev1.ConditionTrue {
+			unverified = append(unverified, fettlev1alpha1.UnverifiedCondition{Type: c.Type, Status: string(c.Status)})
+		}
+	}
+	for _, c := range a.health().Checks {
+		failing = append(failing, fettlev1alpha1.FailingCheck{Check: c.Check, Status: c.Status, Reason: c.Reason})
+	}
+	return unverified, failing
+}
