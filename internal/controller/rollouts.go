@@ -16,6 +16,8 @@ import (
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller/hosts"
 	"github.com/fettle-dev/fettle/internal/controller/rollout"
+	"github.com/fettle-dev/fettle/internal/controller/rollout/external"
+	"github.com/fettle-dev/fettle/internal/controller/rollout/peers"
 	"github.com/fettle-dev/fettle/internal/controller/rollout/takeover"
 	"github.com/fettle-dev/fettle/internal/controller/skyhook"
 	"github.com/fettle-dev/fettle/internal/controller/tolerations"
@@ -34,8 +36,16 @@ func (s *setup) addRollouts(ctx context.Context, n *nodeReconciler) (*rollout.Co
 	if err != nil {
 		return nil, nil, err
 	}
+	config := s.mgr.GetConfig()
+	anyKind, err := client.New(config, client.Options{HTTPClient: s.mgr.GetHTTPClient()}) // discovers the kinds of remediators on first use
+	if err != nil {
+		return nil, nil, err
+	}
 	c = rollout.New(rollout.Options{
-		Cache: n.cache, Live: n.live, Client: n.client, Namespace: Namespace, PullSecret: s.o.ImagePullSecret,
+		MaintenanceInstalled: func(ctx context.Context) (bool, error) { return servesMaintenances(ctx, n.live) },
+		External:             external.Requester{Client: anyKind}, Leases: peers.NewLeases(config, n.live, n.client, s.o.Log.WithName("peers")),
+		OnMaintenance: func(_, _ *fettlev1alpha1.Maintenance) {},
+		Cache:         n.cache, Live: n.live, Client: n.client, Namespace: Namespace, PullSecret: s.o.ImagePullSecret,
 		CRDsInstalled: func(ctx context.Context) (bool, error) { return s.servesNodeWrights(ctx, n) }, Node: n.latestNode, EnqueueNodeWrite: n.enqueue, Silent: n.isAgentSilent, Absent: n.isAgentAbsent, FleetStop: n.fleetStopReason,
 		Foreign: func() string { return cmp.Or(foreign.Foreign(), importPending()) }, IsLeader: s.leadership.isLeader, NodeMeta: s.o.nodeMetaSettings(), Comparison: tolerations.Comparison(s.o.TolerationComparison), Unready: objects.unreadyReasons,
 		Events: n.events, OnTransition: s.metrics.ObserveTransition, Workers: s.o.Concurrency, Log: s.o.Log.WithName("rollouts"),
@@ -92,6 +102,20 @@ func (s *setup) servesNodeWrights(ctx context.Context, n *nodeReconciler) (bool,
 		return slices.ContainsFunc(list.APIResources, func(r metav1.APIResource) bool { return r.Name == resource })
 	}
 	return has("nodewrights") && has("deploymentpolicies"), nil
+}
+
+// servesMaintenances reports whether the controller can read Maintenances and RepairPolicies. After an upgrade of only its image,
+// their CRDs and the permissions are missing.
+func servesMaintenances(ctx context.Context, live client.Reader) (bool, error) {
+	for _, list := range []client.ObjectList{&fettlev1alpha1.MaintenanceList{}, &fettlev1alpha1.RepairPolicyList{}} {
+		switch err := live.List(ctx, list, client.Limit(1)); {
+		case apierrors.IsNotFound(err), apierrors.IsForbidden(err):
+			return false, nil
+		case err != nil:
+			return false, fmt.Errorf("list %T: %w", list, err)
+		}
+	}
+	return true, nil
 }
 
 // latestNode returns the latest known version of a node, or nil if it does not exist.

@@ -177,6 +177,8 @@ func newRESTMapper() apimeta.RESTMapper {
 	mapper.Add(fettlev1alpha1.GroupVersion.WithKind("FleetPolicy"), apimeta.RESTScopeRoot)
 	mapper.Add(fettlev1alpha1.GroupVersion.WithKind("HostWork"), apimeta.RESTScopeRoot)
 	mapper.Add(fettlev1alpha1.GroupVersion.WithKind("Operation"), apimeta.RESTScopeRoot)
+	mapper.Add(fettlev1alpha1.GroupVersion.WithKind("Maintenance"), apimeta.RESTScopeRoot)
+	mapper.Add(fettlev1alpha1.GroupVersion.WithKind("RepairPolicy"), apimeta.RESTScopeRoot)
 	mapper.Add(nodewrightv1alpha1.GroupVersion.WithKind("NodeWright"), apimeta.RESTScopeRoot)
 	mapper.Add(nodewrightv1alpha1.GroupVersion.WithKind("DeploymentPolicy"), apimeta.RESTScopeRoot)
 	mapper.Add(takeover.DefinitionKind, apimeta.RESTScopeRoot)

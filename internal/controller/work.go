@@ -62,7 +62,7 @@ func (n *nodeReconciler) setWorkConditions(ctx context.Context, node *corev1.Nod
 	}
 	conditions := make([]nodewriter.Condition, 0, len(decision.Conditions))
 	for _, c := range decision.Conditions {
-		conditions = append(conditions, nodewriter.Condition{Type: c.Type, Status: c.Status, Reason: c.Reason})
+		conditions = append(conditions, nodewriter.Condition{Type: c.Type, Status: c.Status, Reason: c.Reason, Message: c.Message})
 	}
 	_, err := n.writer.SetConditions(ctx, node, conditions, time.Now())
 	return client.IgnoreNotFound(err)

@@ -466,3 +466,7 @@ const MaintenanceAnnotation = "fettle.dev/maintenance"
 
 // ConditionQuarantined is a Node condition that is present and True while the node is quarantined.
 const ConditionQuarantined = "repair.fettle.dev/Quarantined"
+
+// ReasonRequestedByFettle is the reason of the Node conditions MaintenanceInProgress, DrainInProgress and Drained if Fettle has set
+// them.
+const ReasonRequestedByFettle = "RequestedByFettle"

@@ -21,16 +21,20 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 )
 
-// Trim is a cache transform that keeps only what the controller reads from a Host: its node, its agent, its conditions
-// and the condition types that the agent publishes. Other objects are returned unchanged.
+// Trim is a cache transform that keeps only what the controller reads from a Host: its node, its agent, its conditions,
+// its failing checks and the condition types that the agent publishes. Other objects are returned unchanged.
 func Trim(obj any) (any, error) {
 	host, ok := obj.(*fettlev1alpha1.Host)
 	if !ok {
 		return obj, nil
 	}
 	host.ManagedFields = nil
-	if host.Status.Health != nil {
+	switch health := host.Status.Health; {
+	case health == nil:
+	case len(health.Checks) == 0:
 		host.Status.Health = trimmedHealth
+	default:
+		host.Status.Health = &fettlev1alpha1.HostHealth{Checks: health.Checks}
 	}
 	return host, nil
 }
@@ -41,6 +45,14 @@ var trimmedHealth = &fettlev1alpha1.HostHealth{}
 // BelongsTo reports whether the Host belongs to this Node, and not to an earlier Node with the same name.
 func BelongsTo(host *fettlev1alpha1.Host, node *corev1.Node) bool {
 	return host != nil && host.Spec.NodeUID == node.UID
+}
+
+// Checks returns the checks that did not pass in the agent's last report.
+func Checks(host *fettlev1alpha1.Host) []fettlev1alpha1.HostCheck {
+	if host.Status.Health == nil {
+		return nil
+	}
+	return host.Status.Health.Checks
 }
 
 // BootID returns the boot ID in the agent's last report, or "" if it has never reported.

@@ -60,6 +60,8 @@ func Trim(obj any) (any, error) {
 			kept.Reason = fettlev1alpha1.ReasonAgentSilent
 		case fettlev1alpha1.ReasonHeartbeatImpaired:
 			kept.Reason = fettlev1alpha1.ReasonHeartbeatImpaired
+		case fettlev1alpha1.ReasonRequestedByFettle:
+			kept.Reason = fettlev1alpha1.ReasonRequestedByFettle
 		}
 		trimmed.Status.Conditions = append(trimmed.Status.Conditions, kept)
 	}

@@ -18,7 +18,9 @@ import (
 	"github.com/fettle-dev/fettle/internal/backoff"
 	"github.com/fettle-dev/fettle/internal/controller/events"
 	"github.com/fettle-dev/fettle/internal/controller/rollout/drain"
+	"github.com/fettle-dev/fettle/internal/controller/rollout/external"
 	"github.com/fettle-dev/fettle/internal/controller/rollout/nodemeta"
+	"github.com/fettle-dev/fettle/internal/controller/rollout/peers"
 	"github.com/fettle-dev/fettle/internal/controller/rollout/planner"
 	"github.com/fettle-dev/fettle/internal/controller/rollout/statuswriter"
 	"github.com/fettle-dev/fettle/internal/controller/tolerations"
@@ -28,7 +30,7 @@ const (
 	// minPassInterval is the minimum time between two planning passes. With thousands of nodes the interval is
 	// passIntervalPerNode times the node count, which limits the CPU share of the passes.
 	minPassInterval, passIntervalPerNode = 250 * time.Millisecond, 100 * time.Microsecond
-	// crdPollInterval is the time between checks for the NodeWright CRDs.
+	// crdPollInterval is the time between checks for missing CRDs.
 	crdPollInterval = 5 * time.Second
 	// foreignPollInterval is the time between checks of Options.Foreign while another controller manages the
 	// NodeWrights.
@@ -41,8 +43,8 @@ const (
 
 // Options configures a Controller. All fields are required.
 type Options struct {
-	// Cache holds Nodes, Hosts, HostWorks (see Trim), NodeWrights, DeploymentPolicies, FleetPolicies, Operations, the
-	// ConfigMaps in Namespace, and VolumeAttachments (see drain.TrimVolume).
+	// Cache holds Nodes, Hosts, HostWorks (see Trim), NodeWrights, DeploymentPolicies, FleetPolicies, Operations,
+	// Maintenances, RepairPolicies, the ConfigMaps in Namespace, and VolumeAttachments (see drain.TrimVolume).
 	Cache cache.Cache
 	// Live reads directly from the API server.
 	Live   client.Reader
@@ -53,6 +55,12 @@ type Options struct {
 	PullSecret string
 	// CRDsInstalled reports whether the API server serves the NodeWright kinds.
 	CRDsInstalled func(context.Context) (bool, error)
+	// MaintenanceInstalled reports whether it serves Maintenances and RepairPolicies, and lets the controller read them.
+	MaintenanceInstalled func(context.Context) (bool, error)
+	// External makes the requests of external steps.
+	External external.Requester
+	// Leases are the node Leases of medik8s.
+	Leases *peers.Leases
 	// Node returns the latest known version of a node, or nil if it does not exist.
 	Node func(ctx context.Context, name string) (*corev1.Node, error)
 	// EnqueueNodeWrite makes the node writer reconcile a node's metadata.
@@ -80,22 +88,25 @@ type Options struct {
 	// OnTransition is called when the state of a NodeWright on a node changes. since is when the previous phase
 	// started, or zero if that is unknown.
 	OnTransition func(was, is planner.NodeSummary, since, now time.Time)
+	// OnMaintenance is called after the status of a Maintenance was written.
+	OnMaintenance func(was, is *fettlev1alpha1.Maintenance)
 	// Workers is the number of nodes that are reconciled concurrently.
 	Workers int
 	Log     logr.Logger
 }
 
-// Controller runs rollouts. Create it with New.
+// Controller runs rollouts and Maintenances. Create it with New.
 type Controller struct {
-	o         Options
-	hostWorks *hostWorkClient
-	configs   *configStore
-	states    *stateStore
-	counters  *statusCounters
-	status    *statuswriter.Queue
-	drainer   *drain.Drainer
-	queue     workqueue.TypedRateLimitingInterface[string]
-	limiter   *admissionLimiter
+	o            Options
+	hostWorks    *hostWorkClient
+	configs      *configStore
+	states       *stateStore
+	maintenances *maintenanceStore
+	counters     *statusCounters
+	status       *statuswriter.Queue
+	drainer      *drain.Drainer
+	queue        workqueue.TypedRateLimitingInterface[string]
+	limiter      *admissionLimiter
 	// nodeStore is the store of the Node informer. registerHandlers sets it.
 	nodeStore toolscache.Store
 	// drainSlots limits the number of concurrent drains. background tracks the running goroutines.
@@ -109,9 +120,15 @@ type Controller struct {
 	leadershipLapsed atomic.Bool
 	// unreviewed is true if a pass could not revoke a grant because it was being written.
 	unreviewed atomic.Bool
-	// foreign is true if another controller managed the NodeWrights at the last pass. Only the pass goroutine uses it.
-	foreign bool
-	wakes   chan struct{}
+	// watchesNodeWrights and watchesMaintenances are true once the CRDs of that source are installed and its objects are known.
+	watchesNodeWrights, watchesMaintenances atomic.Bool
+	wakes                                   chan struct{}
+	// alarm triggers a pass when the passing of time changes its result. Only the pass goroutine uses it.
+	alarm *time.Timer
+	// policies holds the RepairPolicies whose status was written, until the cache has caught up. Only the pass goroutine uses it.
+	policies policyMemory
+	// repairReport is the value that RepairReport returns.
+	repairReport atomic.Pointer[RepairReport]
 	// batches holds the recorded batch state by NodeWright and compartment. Only the pass goroutine uses it.
 	batches map[types.UID]map[string]planner.Batches
 	// finishedOps holds the finished Operations, even if the cache lags. Only the pass goroutine uses it.
@@ -138,11 +155,12 @@ type Controller struct {
 // New returns a Controller. It does nothing until Start is called.
 func New(o Options) *Controller {
 	c := &Controller{
-		o:         o,
-		hostWorks: &hostWorkClient{cache: o.Cache, live: o.Live, client: o.Client, newest: map[string]*fettleWork{}},
-		states:    newStateStore(),
-		counters:  &statusCounters{all: map[string]*rolloutCounter{}},
-		drainer:   &drain.Drainer{Live: o.Live, Cache: o.Cache, Client: o.Client},
+		o:            o,
+		hostWorks:    &hostWorkClient{cache: o.Cache, live: o.Live, client: o.Client, newest: map[string]*fettleWork{}},
+		states:       newStateStore(),
+		maintenances: newMaintenanceStore(),
+		counters:     &statusCounters{all: map[string]*rolloutCounter{}},
+		drainer:      &drain.Drainer{Live: o.Live, Cache: o.Cache, Client: o.Client},
 		queue: workqueue.NewTypedRateLimitingQueueWithConfig(
 			workqueue.NewTypedItemExponentialFailureRateLimiter[string](minRetryBackoff, maxRetryBackoff),
 			workqueue.TypedRateLimitingQueueConfig[string]{Name: "rollouts"}),
@@ -190,15 +208,18 @@ func (c *Controller) invalidateSnapshot() {
 func (c *Controller) Start(ctx context.Context) error {
 	defer c.background.Wait()
 	defer c.queue.ShutDown()
-	if !c.waitForCRDs(ctx) {
+	if !c.waitForSources(ctx, func() bool { return c.watchesNodeWrights.Load() || c.watchesMaintenances.Load() }) {
 		return nil
 	}
 	if err := c.registerHandlers(ctx); err != nil {
 		return err
 	}
-	if !c.catchUp(ctx) {
+	if !c.retry(ctx, func() error { return c.catchUp(ctx) }) {
 		return nil
 	}
+	c.background.Go(func() {
+		c.waitForSources(ctx, func() bool { return c.watchesNodeWrights.Load() && c.watchesMaintenances.Load() })
+	})
 	c.background.Go(func() { _ = c.status.Start(ctx) }) // returns when the context is cancelled
 	c.snapshotStale.Store(true)
 	c.wake()
@@ -209,26 +230,6 @@ func (c *Controller) Start(ctx context.Context) error {
 	}
 	<-ctx.Done()
 	return nil
-}
-
-// waitForCRDs waits until the NodeWright CRDs are installed. It returns false if the context is cancelled first.
-func (c *Controller) waitForCRDs(ctx context.Context) bool {
-	logged := false
-	for {
-		installed, err := c.o.CRDsInstalled(ctx)
-		switch {
-		case installed:
-			return true
-		case err != nil && ctx.Err() == nil:
-			c.o.Log.Error(err, "NodeWright CRD discovery failed, retrying")
-		case err == nil && !logged:
-			c.o.Log.Info("NodeWright CRDs not installed; apply deploy/nodewright to enable rollouts")
-			logged = true
-		}
-		if !backoff.Sleep(ctx, crdPollInterval) {
-			return false
-		}
-	}
 }
 
 // runPasses runs a rate-limited planning pass whenever something has changed.
@@ -248,7 +249,7 @@ func (c *Controller) runPasses(ctx context.Context) {
 			if again { // node metadata writes may have been skipped while leadership was uncertain
 				c.enqueueAll()
 			}
-			if now == stop && !again {
+			if s := c.snapshot.Load(); now == stop && !again && (s == nil || s.rollouts == c.runsRollouts()) {
 				continue
 			}
 			stop = now
@@ -266,16 +267,8 @@ func (c *Controller) runPasses(ctx context.Context) {
 
 // runPass refreshes the snapshot if it is stale, and then decides which nodes to admit.
 func (c *Controller) runPass(ctx context.Context) error {
-	if c.o.Foreign() != "" {
-		c.foreign = true
-		time.AfterFunc(foreignPollInterval, c.wake)
-		return nil
-	}
-	if c.foreign {
-		c.foreign = false
-		c.counters.each(c.status.Wake)
-	}
-	if c.snapshotStale.Swap(false) {
+	previous := c.snapshot.Load()
+	if c.snapshotStale.Swap(false) || previous == nil || previous.rollouts != c.runsRollouts() {
 		if err := c.refreshSnapshot(ctx); err != nil {
 			c.snapshotStale.Store(true)
 			return err
@@ -310,7 +303,7 @@ func (c *Controller) refreshSnapshot(ctx context.Context) error {
 		return nil
 	}
 	for _, w := range next.nodeWrights {
-		if previous.byName[w.object.Name] != w {
+		if previous.byName[w.object.Name] != w || next.rollouts && !previous.rollouts {
 			c.status.Wake(w.object.Name)
 		}
 	}
@@ -319,7 +312,7 @@ func (c *Controller) refreshSnapshot(ctx context.Context) error {
 
 // sameSnapshot reports whether two snapshots are equivalent for every node.
 func sameSnapshot(a, b *snapshot) bool {
-	if len(a.nodeWrights) != len(b.nodeWrights) || string(mustMarshal(a.gate)) != string(mustMarshal(b.gate)) {
+	if len(a.nodeWrights) != len(b.nodeWrights) || a.rollouts != b.rollouts || a.maintenance != b.maintenance || a.nodeSettings != b.nodeSettings {
 		return false
 	}
 	for i := range a.nodeWrights {

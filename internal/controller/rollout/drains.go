@@ -7,7 +7,6 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller/rollout/drain"
-	"github.com/fettle-dev/fettle/internal/controller/rollout/nodemeta"
 	"github.com/fettle-dev/fettle/internal/controller/rollout/planner"
 )
 
@@ -25,20 +24,61 @@ const (
 	notLeaderRetry, drainRetry = time.Second, 5 * time.Second
 )
 
+// awaitsCordon reports whether the planner's action must wait until the node is cordoned. The node is enqueued again then.
+func (r *nodeReconciler) awaitsCordon(w source, next planner.Step) bool {
+	if !next.Summary.Cordoned || w.hasCordoned(r.node) || next.Action == planner.RecordUndrained {
+		return false
+	}
+	r.needsNodeWrite = true
+	r.requeueAfter(next.RequeueAfter)
+	return true
+}
+
+// advanceDrain executes an action of the planner that belongs to a drain.
+func (r *nodeReconciler) advanceDrain(ctx context.Context, w source, s *nodeEntry, next planner.Step) error {
+	switch next.Action {
+	case planner.ListProtected, planner.DrainSlice, planner.DeleteSlice:
+		if w.rules() != nil {
+			return r.startDrainStep(ctx, w, s, next)
+		}
+	case planner.RecordWaitStart:
+		w.amend(r, func(a *fettlev1alpha1.Admission) { planner.StartWait(a, r.now) })
+	case planner.RecordWaitEnd:
+		if !r.mustWait(true) { // a cordon may follow
+			w.amend(r, func(a *fettlev1alpha1.Admission) { planner.EndWait(a, next.Unprotected) })
+		}
+	case planner.RecordDrainStart:
+		w.amend(r, func(a *fettlev1alpha1.Admission) { planner.StartClock(a, r.now) })
+	case planner.RecordClockStop:
+		w.amend(r, func(a *fettlev1alpha1.Admission) { planner.StopClock(a, r.now) })
+	case planner.RecordDrained:
+		return r.confirmDrained(ctx, w, s.admission, next)
+	case planner.RecordUndrained:
+		r.states.update(r.node.Name, w.key(), func(s *nodeEntry) { s.drain, s.protected, s.detachingSince = nil, nil, time.Time{} })
+		w.amend(r, planner.Undrain)
+	}
+	return nil
+}
+
 // startDrainStep checks for protected pods or runs a drain step in the background, unless the last step was too recent.
-func (r *nodeReconciler) startDrainStep(ctx context.Context, w *compiledNodeWright, s *nodeEntry, next planner.Step) {
+func (r *nodeReconciler) startDrainStep(ctx context.Context, w source, s *nodeEntry, next planner.Step) error {
 	if s.drainRunning {
-		return // the running step enqueues the node when it finishes
+		return nil // the running step enqueues the node when it finishes
 	}
 	if r.mustWait(true) {
-		return
+		return nil
 	}
 	if wait := s.lastDrainStep.Add(next.RequeueAfter).Sub(r.now); !s.lastDrainStep.IsZero() && wait > 0 {
 		r.requeueAfter(wait)
-		return
+		return nil
+	}
+	if next.Summary.Cordoned {
+		if held, err := r.o.Leases.Hold(ctx, r.node, r.now); !held {
+			return err // the Lease's watch enqueues the node
+		}
 	}
 	name, admission := r.node.Name, s.admission
-	r.states.update(name, w.object.Name, func(s *nodeEntry) { s.drainRunning = true })
+	r.states.update(name, w.key(), func(s *nodeEntry) { s.drainRunning = true })
 	r.background.Go(func() {
 		select {
 		case r.drainSlots <- struct{}{}:
@@ -47,7 +87,7 @@ func (r *nodeReconciler) startDrainStep(ctx context.Context, w *compiledNodeWrig
 			return
 		}
 		protected, drained, err := r.drainStep(ctx, w, admission, next)
-		r.states.update(name, w.object.Name, func(s *nodeEntry) {
+		r.states.update(name, w.key(), func(s *nodeEntry) {
 			s.drainRunning = false
 			if s.admission != admission || err != nil {
 				return
@@ -61,12 +101,13 @@ func (r *nodeReconciler) startDrainStep(ctx context.Context, w *compiledNodeWrig
 			s.lastDrainStep, s.protected, s.drain = time.Now(), protected, drained
 		})
 		if err != nil && ctx.Err() == nil {
-			r.o.Log.Error(err, "drain failed, retrying", "node", name, "nodeWright", w.object.Name)
+			r.o.Log.Error(err, "drain failed, retrying", "node", name, "work", w.key())
 			r.queue.AddAfter(name, drainRetry)
 			return
 		}
 		r.Enqueue(name)
 	})
+	return nil
 }
 
 // mustWait reports whether an action must not start yet, and requeues the node if so. disrupts is true for a disruptive
@@ -84,52 +125,50 @@ func (r *nodeReconciler) mustWait(disrupts bool) bool {
 }
 
 // mayEvict reports whether pods may still be evicted from the node under an admission. It uses the current state,
-// because the rollout may have been stopped or the node deselected since the drain step started.
-func (r *nodeReconciler) mayEvict(ctx context.Context, w *compiledNodeWright, admission string) bool {
-	if !r.isLeader() || r.o.FleetStop() != "" || r.o.Foreign() != "" {
+// because the work may have been stopped or the node deselected since the drain step started.
+func (r *nodeReconciler) mayEvict(ctx context.Context, w source, admission string) bool {
+	if !r.isLeader() || r.o.FleetStop() != "" {
 		return false
 	}
-	name := w.object.Name
-	snap := r.Controller.snapshot.Load()
-	current := snap.byName[name]
 	node, err := r.o.Node(ctx, r.node.Name)
-	if err != nil || node == nil || node.UID != r.node.UID || current == nil || current.object.UID != w.object.UID {
+	if err != nil || node == nil || node.UID != r.node.UID {
 		return false
 	}
-	s, _ := r.states.get(node.Name, name)
-	return nodemeta.Cordoned(node, name) && current.selectsNode(node) && snap.stopReason(current, node) == "" && s.admission == admission && s.holdReason() == ""
+	s, _ := r.states.get(node.Name, w.key())
+	return w.hasCordoned(node) && s.admission == admission && s.holdReason() == "" && w.isWanted(r.Controller, node)
 }
 
 // drainStep returns the protected pods on the node. If there are none, it also evicts as many other pods as allowed and
 // returns what remains.
-func (r *nodeReconciler) drainStep(ctx context.Context, w *compiledNodeWright, admission string, next planner.Step) (protected, drained *planner.DrainProgress, err error) {
+func (r *nodeReconciler) drainStep(ctx context.Context, w source, admission string, next planner.Step) (protected, drained *planner.DrainProgress, err error) {
 	protected = &planner.DrainProgress{}
-	if w.protectedPods != nil && !w.protectedPods.Empty() && !next.Unprotected {
+	rules := w.rules()
+	if rules.protectedPods != nil && !rules.protectedPods.Empty() && !next.Unprotected {
 		pods, err := r.drainer.Pods(ctx, r.node.Name)
 		if err != nil {
 			return nil, nil, err
 		}
-		protected = progressOfDrain(drain.Progress{Remaining: drain.Protected(pods, w.protectedPods), RetryAfter: protectedPodsInterval})
+		protected = progressOfDrain(drain.Progress{Remaining: drain.Protected(pods, rules.protectedPods), RetryAfter: protectedPodsInterval})
 	}
 	if protected.Left > 0 || next.Action == planner.ListProtected {
 		return protected, nil, nil
 	}
-	config := w.drain
+	config := rules.drain
 	config.DisableEviction = config.DisableEviction || next.Action == planner.DeleteSlice
 	progress, err := r.drainer.Step(ctx, r.node.Name, config, func() bool { return r.mayEvict(ctx, w, admission) })
 	if err != nil {
 		return nil, nil, err
 	}
 	if progress.Detaching() && r.volumeWaitExpired(w, admission) {
-		r.o.Log.Info("timed out waiting for volume detach, continuing", "node", r.node.Name, "nodeWright", w.object.Name, "volumes", progress.String())
+		r.o.Log.Info("timed out waiting for volume detach, continuing", "node", r.node.Name, "work", w.key(), "volumes", progress.String())
 		progress.Remaining = nil
 	}
 	return protected, progressOfDrain(progress), nil
 }
 
 // volumeWaitExpired reports whether detachTimeout has passed since its first call for an admission.
-func (r *nodeReconciler) volumeWaitExpired(w *compiledNodeWright, admission string) (enough bool) {
-	r.states.update(r.node.Name, w.object.Name, func(s *nodeEntry) {
+func (r *nodeReconciler) volumeWaitExpired(w source, admission string) (enough bool) {
+	r.states.update(r.node.Name, w.key(), func(s *nodeEntry) {
 		if s.admission != admission {
 			return
 		}
@@ -155,22 +194,22 @@ func progressOfDrain(p drain.Progress) *planner.DrainProgress {
 
 // confirmDrained checks the pods once more and then marks the admission as drained. The check catches a pod that was
 // bound just before the cordon.
-func (r *nodeReconciler) confirmDrained(ctx context.Context, w *compiledNodeWright, planned *fettlev1alpha1.PlannedWork, next planner.Step) error {
-	if w == nil || r.mustWait(true) {
+func (r *nodeReconciler) confirmDrained(ctx context.Context, w source, admission string, next planner.Step) error {
+	if w.rules() == nil || r.mustWait(true) {
 		return nil
 	}
 	// From here on, an uncordon must be detected instead of silently reverted. The next reconcile records the actual
 	// state.
-	r.states.update(r.node.Name, w.object.Name, func(s *nodeEntry) { s.observed.Drained = true })
-	protected, drained, err := r.drainStep(ctx, w, planned.Admission.ID, next)
+	r.states.update(r.node.Name, w.key(), func(s *nodeEntry) { s.observed.Drained = true })
+	protected, drained, err := r.drainStep(ctx, w, admission, next)
 	if err != nil {
 		return fmt.Errorf("verify that node %s is drained: %w", r.node.Name, err)
 	}
 	if protected.Left == 0 && drained.Left == 0 {
-		r.amendAdmission(planned, func(a *fettlev1alpha1.Admission) { a.Drained, a.NotAfter = true, notAfter(r.now) })
+		w.amend(r, func(a *fettlev1alpha1.Admission) { a.Drained, a.NotAfter = true, notAfter(r.now) })
 		return nil
 	}
-	r.states.update(r.node.Name, w.object.Name, func(s *nodeEntry) { s.protected, s.drain, s.lastDrainStep = protected, drained, r.now })
+	r.states.update(r.node.Name, w.key(), func(s *nodeEntry) { s.protected, s.drain, s.lastDrainStep = protected, drained, r.now })
 	r.Enqueue(r.node.Name)
 	return nil
 }

@@ -120,7 +120,7 @@ func TestMayEvict(t *testing.T) {
 			c.states.update("n0", "loud", func(s *nodeEntry) { s.admission = "a1" })
 			r := &nodeReconciler{Controller: c.Controller, node: c.node.DeepCopy()}
 			tc.change(c)
-			if got := r.mayEvict(t.Context(), w, "a1"); got != tc.want {
+			if got := r.mayEvict(t.Context(), rolloutWork{name: "loud", compiled: w}, "a1"); got != tc.want {
 				t.Errorf("mayEvict() = %v, want the opposite", got)
 			}
 		})

@@ -29,6 +29,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/controller/events"
 	"github.com/fettle-dev/fettle/internal/controller/nodewriter"
 	"github.com/fettle-dev/fettle/internal/controller/rollout/nodemeta"
+	"github.com/fettle-dev/fettle/internal/controller/rollout/peers"
 	"github.com/fettle-dev/fettle/internal/controller/rollout/planner"
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/controlplane"
@@ -210,17 +211,20 @@ func (f *fixture) startController(t *testing.T, changes ...func(*Options)) *lead
 	writer := &testNodeWriter{writer: nodewriter.New(f, f)}
 	o := Options{
 		Cache: ca, Live: f, Client: f, Namespace: namespace, Workers: 4, Events: queue, Log: log,
-		OnTransition:     func(_, _ planner.NodeSummary, _, _ time.Time) {},
-		CRDsInstalled:    func(context.Context) (bool, error) { return l.crdsInstalled.Load(), nil },
-		Node:             writer.node,
-		EnqueueNodeWrite: writer.enqueue,
-		Silent:           func(*corev1.Node) bool { return false },
-		Absent:           func(*corev1.Node) bool { return false },
-		FleetStop:        func() string { s, _ := l.fleetStop.Load().(string); return s },
-		Unready:          func([]fettlev1alpha1.GateObject) []string { return nil },
-		Foreign:          func() string { return "" },
-		NodeMeta:         nodemeta.Settings{Mirror: true, Runtime: runtimeTaint, Version: "test"},
-		IsLeader:         l.leads.Load,
+		OnTransition:         func(_, _ planner.NodeSummary, _, _ time.Time) {},
+		CRDsInstalled:        func(context.Context) (bool, error) { return l.crdsInstalled.Load(), nil },
+		MaintenanceInstalled: func(context.Context) (bool, error) { return true, nil },
+		OnMaintenance:        func(_, _ *fettlev1alpha1.Maintenance) {},
+		Leases:               peers.NewLeases(f.plane.Config(), f, f, log),
+		Node:                 writer.node,
+		EnqueueNodeWrite:     writer.enqueue,
+		Silent:               func(*corev1.Node) bool { return false },
+		Absent:               func(*corev1.Node) bool { return false },
+		FleetStop:            func() string { s, _ := l.fleetStop.Load().(string); return s },
+		Unready:              func([]fettlev1alpha1.GateObject) []string { return nil },
+		Foreign:              func() string { return "" },
+		NodeMeta:             nodemeta.Settings{Mirror: true, Runtime: runtimeTaint, Version: "test"},
+		IsLeader:             l.leads.Load,
 	}
 	for _, change := range changes {
 		change(&o)

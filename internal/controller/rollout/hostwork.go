@@ -31,7 +31,9 @@ func Trim(obj any) (any, error) {
 	work.ManagedFields = nil
 	for i := range work.Spec.Work {
 		w := &work.Spec.Work[i]
-		w.Sealed, w.Adopted = nil, ""
+		if w.Sealed, w.Adopted = nil, ""; w.Maintenance != nil {
+			w.Maintenance.Config = nil
+		}
 		for j := range w.Packages {
 			p := &w.Packages[j]
 			p.Spec = nodewrightv1alpha1.Package{Version: p.Spec.Version, Image: p.Spec.Image, Interrupt: p.Spec.Interrupt, ConfigInterrupts: p.Spec.ConfigInterrupts}
@@ -177,13 +179,14 @@ func (w *hostWorkClient) create(ctx context.Context, node *corev1.Node, edits []
 			Name:            node.Name,
 			OwnerReferences: []metav1.OwnerReference{{APIVersion: "v1", Kind: "Node", Name: node.Name, UID: node.UID}},
 		},
-		Spec: fettlev1alpha1.HostWorkSpec{NodeUID: node.UID, FormatVersion: fettlev1alpha1.HostWorkFormat},
+		Spec: fettlev1alpha1.HostWorkSpec{NodeUID: node.UID},
 	}
 	for _, e := range edits {
 		if e.put != nil {
 			work.Spec.Work = append(work.Spec.Work, *e.put)
 		}
 	}
+	work.Spec.FormatVersion = formatOf(planNames(work))
 	err := w.client.Create(ctx, work, nodewriter.FieldOwner)
 	switch {
 	case err == nil:
@@ -243,7 +246,18 @@ func buildPatch(previous *fettlev1alpha1.HostWork, edits []planEdit) ([]byte, er
 			patch = append(patch, jsonpatch.Add(path+"/hold", *e.hold))
 		}
 	}
+	if format := formatOf(order); format != formatOf(planNames(previous)) {
+		patch = append(patch, jsonpatch.Replace("/spec/formatVersion", format))
+	}
 	return json.Marshal(patch)
+}
+
+// formatOf returns the lowest format that can hold these plans.
+func formatOf(plans []string) int32 {
+	if slices.Contains(plans, fettlev1alpha1.MaintenanceWork) {
+		return fettlev1alpha1.MaintenanceFormat
+	}
+	return fettlev1alpha1.HostWorkFormat
 }
 
 // planNames returns the names of the NodeWrights that have a plan, in order.

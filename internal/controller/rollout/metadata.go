@@ -1,23 +1,26 @@
 package rollout
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/controller/rollout/maintenance"
 	"github.com/fettle-dev/fettle/internal/controller/rollout/nodemeta"
 	"github.com/fettle-dev/fettle/internal/controller/rollout/planner"
 )
 
-// DesiredMetadata returns the metadata that NodeWrights require on a node. It returns the zero value, which leaves the
+// DesiredMetadata returns the metadata that NodeWrights and Maintenances require on a node. It returns the zero value, which leaves the
 // node unchanged, in these cases:
-//   - This replica may not be the leader, or another controller manages the NodeWrights.
+//   - This replica may not be the leader, or another controller has just taken over the NodeWrights.
 //   - The node has not been reconciled with the current snapshot, or it has just replaced a node with the same name.
 //   - The node is schedulable, but its admission is still marked as drained.
 func (c *Controller) DesiredMetadata(node *corev1.Node) nodemeta.Desired {
 	s := c.snapshot.Load()
-	if s == nil || !c.isLeader() || c.o.Foreign() != "" {
+	if s == nil || !c.isLeader() || s.rollouts && c.o.Foreign() != "" {
 		return nodemeta.Desired{}
 	}
 	c.states.mu.RLock()
@@ -25,12 +28,61 @@ func (c *Controller) DesiredMetadata(node *corev1.Node) nodemeta.Desired {
 	if c.states.reconciled[node.Name] != (reconcileStamp{s.version, node.UID}) {
 		return nodemeta.Desired{}
 	}
+	entries := c.states.nodes[node.Name]
+	for name, entry := range entries {
+		if entry.observed.Drained && !node.Spec.Unschedulable && (s.rollouts || name == fettlev1alpha1.MaintenanceWork) {
+			return nodemeta.Desired{}
+		}
+	}
+	var want nodemeta.Desired
+	if s.rollouts {
+		want = s.rolloutMetadata(entries)
+	}
+	want.Maintenance, want.Disruption = c.maintenanceMetadata(s, node, entries)
+	return want
+}
+
+// maintenanceMetadata returns what Maintenances require on a node, and how all sources together disrupt it. Each is nil if it is not
+// known.
+func (c *Controller) maintenanceMetadata(s *snapshot, node *corev1.Node, entries map[string]*nodeEntry) (*nodemeta.Maintenance, *nodemeta.Disruption) {
+	var want *nodemeta.Maintenance
+	disruption := &nodemeta.Disruption{Labels: s.optOut}
+	if s.maintenance {
+		want = &nodemeta.Maintenance{}
+	}
+	for _, record := range c.maintenances.on(node.Name) {
+		switch m := record.object; {
+		case want == nil, m.Status.NodeUID != node.UID, !maintenance.Cordons(m):
+		case m.Quarantines():
+			want.Cordon, want.Quarantine = cmp.Or(want.Cordon, m.Name), "Maintenance "+m.Name+": "+m.Status.Message
+		case m.Status.Admission != nil:
+			want.Cordon, disruption.Active, disruption.Acting, disruption.Drained = m.Name, true, maintenance.Acted(m), m.Status.Admission.Drained
+			disruption.Draining = m.Status.Phase == fettlev1alpha1.MaintenanceDraining && m.Status.WaitingFor != nil
+		}
+	}
+	if !s.rollouts {
+		if nodeWrights, own := nodemeta.OwnCordon(node); own && len(nodeWrights) > 0 && !disruption.Active {
+			return want, nil
+		}
+		return want, disruption
+	}
+	for _, entry := range entries {
+		if o := &entry.observed; o.Cordoned && o.State == planner.Working {
+			disruption.Active, disruption.Drained = true, disruption.Drained || o.Drained
+			disruption.Draining = disruption.Draining || o.Reason != "" && (o.Phase == planner.PhaseDraining || o.Phase == planner.PhaseProtecting)
+		}
+	}
+	return want, disruption
+}
+
+// rolloutMetadata returns what NodeWrights require on a node with these entries.
+func (s *snapshot) rolloutMetadata(entries map[string]*nodeEntry) nodemeta.Desired {
 	// A required NodeWright with an invalid selector may be meant for any node.
 	want := nodemeta.Desired{KeepTaint: slices.ContainsFunc(s.nodeWrights, func(w *compiledNodeWright) bool { return w.badSelector && w.object.Spec.RuntimeRequired })}
 	want.Evaluated, want.Now = true, time.Now()
-	for name, entry := range c.states.nodes[node.Name] {
-		if entry.observed.Drained && !node.Spec.Unschedulable {
-			return nodemeta.Desired{}
+	for name, entry := range entries {
+		if name == fettlev1alpha1.MaintenanceWork {
+			continue
 		}
 		if entry.compiled == nil && entry.observed.Phase == planner.PhaseComplete {
 			want.Gone = append(want.Gone, name)

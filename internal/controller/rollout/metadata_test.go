@@ -22,7 +22,7 @@ func TestDesiredMetadata(t *testing.T) {
 		{"state is up to date", func(*Controller) {}, true},
 		{"leadership uncertain", func(c *Controller) { c.o.IsLeader = func() bool { return false } }, false},
 		{"another controller runs", func(c *Controller) { c.o.Foreign = func() string { return "a Lease is held" } }, false},
-		{"snapshot changed", func(c *Controller) { c.snapshot.Store(&snapshot{version: 2}) }, false},
+		{"snapshot changed", func(c *Controller) { c.snapshot.Store(&snapshot{version: 2, rollouts: true}) }, false},
 		{"state belongs to a replaced node", func(c *Controller) { c.states.markReconciled(node("uid-0"), 1) }, false},
 		{"schedulable node is still marked as drained", func(c *Controller) {
 			c.states.update("n0", "loud", func(s *nodeEntry) { s.observed.Drained = true })
@@ -30,8 +30,8 @@ func TestDesiredMetadata(t *testing.T) {
 		{"no snapshot yet", func(c *Controller) { c.snapshot.Store(nil) }, false},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			c := &Controller{states: newStateStore(), o: Options{IsLeader: func() bool { return true }, Foreign: func() string { return "" }}}
-			c.snapshot.Store(&snapshot{version: 1})
+			c := &Controller{states: newStateStore(), maintenances: newMaintenanceStore(), o: Options{IsLeader: func() bool { return true }, Foreign: func() string { return "" }}}
+			c.snapshot.Store(&snapshot{version: 1, rollouts: true})
 			c.states.update("n0", "loud", func(s *nodeEntry) { s.observed.Cordoned = true })
 			c.states.markReconciled(node("uid-1"), 1)
 			tc.change(c)

@@ -31,7 +31,7 @@ const operationPollInterval = 5 * time.Second
 
 // processOperations delivers the requests of Operations and deletes expired ones. It reports whether any are still
 // waiting.
-func (p *pass) processOperations(ctx context.Context) (waits bool, err error) {
+func (p *pass) processOperations(ctx context.Context, policies []*fettlev1alpha1.RepairPolicy) (waits bool, err error) {
 	var list fettlev1alpha1.OperationList
 	if err := p.o.Cache.List(ctx, &list, client.UnsafeDisableDeepCopy); err != nil {
 		return false, fmt.Errorf("list Operations: %w", err)
@@ -49,6 +49,9 @@ func (p *pass) processOperations(ctx context.Context) (waits bool, err error) {
 	for _, op := range ops {
 		switch {
 		case op.DeletionTimestamp != nil || p.finishedOps[op.UID]:
+		case op.Status.Phase == "" && op.Spec.Action == fettlev1alpha1.ActionResume:
+			errs = append(errs, p.resumePolicy(ctx, op, policies))
+		case !p.snapshot.rollouts && op.Status.Ended == nil:
 		case op.Status.Phase == "" || op.Status.Phase == fettlev1alpha1.OperationWaiting:
 			done, err := p.processOperation(ctx, op, all)
 			waits, errs = waits || !done && err == nil, append(errs, err)

@@ -39,7 +39,7 @@ func (d *operationFixture) Get(_ context.Context, key client.ObjectKey, into cli
 func newOperationFixture() *operationFixture {
 	w := &compiledNodeWright{object: nodeWright("calm"), nodeSelector: labels.Everything()}
 	d := &operationFixture{plans: map[string]fettlev1alpha1.PlannedWork{}}
-	d.p = &pass{Controller: &Controller{o: Options{Cache: d}, hostWorks: &hostWorkClient{cache: d}, states: newStateStore()}, snapshot: &snapshot{byName: map[string]*compiledNodeWright{"calm": w}}}
+	d.p = &pass{Controller: &Controller{o: Options{Cache: d}, hostWorks: &hostWorkClient{cache: d}, states: newStateStore()}, snapshot: &snapshot{rollouts: true, byName: map[string]*compiledNodeWright{"calm": w}}}
 	for _, name := range []string{"n0", "n1"} {
 		plan := buildBasePlan(w.object, nil, false)
 		plan.Admission = &fettlev1alpha1.Admission{}
@@ -63,7 +63,7 @@ func rerunAt(name string, second int64, stage nodewrightv1alpha1.Stage) fettlev1
 func (d *operationFixture) runRounds(t *testing.T) (reruns []string) {
 	t.Helper()
 	for range 4 {
-		if _, err := d.p.processOperations(t.Context()); err != nil {
+		if _, err := d.p.processOperations(t.Context(), nil); err != nil {
 			t.Fatal(err)
 		}
 		s, _ := d.p.states.get("n0", "calm")
@@ -120,7 +120,7 @@ func TestRetryWaitsUntilNodeStateIsKnown(t *testing.T) {
 	op := rerunAt("a", 1, "")
 	op.Spec.Action = fettlev1alpha1.ActionRetry
 	d.ops = append(d.ops, op)
-	if waits, err := d.p.processOperations(t.Context()); !waits || err != nil {
+	if waits, err := d.p.processOperations(t.Context(), nil); !waits || err != nil {
 		t.Errorf("processOperations() = %v, %v; want true, nil", waits, err)
 	}
 }

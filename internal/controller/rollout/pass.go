@@ -1,6 +1,7 @@
 package rollout
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -13,7 +14,10 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/controller/rollout/calendar"
+	"github.com/fettle-dev/fettle/internal/controller/rollout/peers"
 	"github.com/fettle-dev/fettle/internal/controller/rollout/planner"
+	"github.com/fettle-dev/fettle/internal/controller/rollout/repair"
 )
 
 // pass is one planning pass over all nodes. It decides which nodes to admit.
@@ -27,6 +31,11 @@ type pass struct {
 	// batchUnready describes, for each NodeWright, the gate objects that one of its batches has left unready.
 	batchUnready [][]string
 	now          time.Time
+	// windows evaluates the calendar for a node. requests holds the Maintenances in the same order as fleet.
+	windows  func(labels.Set) calendar.State
+	requests []repair.Request
+	// due is when the passing of time changes the result of the pass, or zero.
+	due time.Time
 }
 
 // nodeRow is a node that a NodeWright selects.
@@ -41,20 +50,62 @@ type nodeRow struct {
 
 // admitNodes evaluates all nodes once and admits those that may start.
 func (c *Controller) admitNodes(ctx context.Context) error {
-	p := &pass{Controller: c, snapshot: c.snapshot.Load(), nodes: c.nodes(), now: time.Now()}
-	waits, err := p.processOperations(ctx)
+	p := &pass{Controller: c, snapshot: c.snapshot.Load(), now: time.Now()}
+	if !p.snapshot.rollouts {
+		without := *p.snapshot
+		without.nodeWrights, without.byName = nil, nil
+		p.snapshot = &without
+	}
+	policies, err := p.listPolicies(ctx)
+	if err != nil {
+		return err
+	}
+	idle := len(p.snapshot.nodeWrights) == 0 && len(policies) == 0 && p.snapshot.policy == nil && c.maintenances.empty()
+	if p.windows = p.snapshot.calendar.At(p.now); !idle {
+		p.nodes = c.nodes()
+	}
+	defer p.setAlarm()
+	waits, err := p.processOperations(ctx, policies)
 	if waits { // poll until the requests are delivered
 		time.AfterFunc(operationPollInterval, c.wake)
 	}
 	p.buildFleet()
+	err = errors.Join(err, p.addMaintenances(ctx, policies))
 	p.reviewGrants()
 	decision := planner.Admit(p.fleet)
 	p.recordDisruption(decision)
 	p.updateGateTimers(decision)
+	p.grantRequests(decision.Requests)
 	for i, w := range p.snapshot.nodeWrights {
 		err = errors.Join(err, p.applyOutcome(ctx, w, i, decision.Outcomes[i]), p.maintain(ctx, w, p.rows[i]))
 	}
 	return err
+}
+
+// dueAt makes sure that a pass runs at t, unless t is zero.
+func (p *pass) dueAt(t time.Time) {
+	if !t.IsZero() && (p.due.IsZero() || t.Before(p.due)) {
+		p.due = t
+	}
+}
+
+func (p *pass) setAlarm() {
+	if p.alarm != nil {
+		p.alarm.Stop()
+	}
+	if !p.due.IsZero() {
+		p.alarm = time.AfterFunc(time.Until(p.due), p.wake)
+	}
+}
+
+// closedFor returns why planned work may not start on a node now, or "".
+func (p *pass) closedFor(n *corev1.Node) string {
+	if p.snapshot.calendar.Empty() {
+		return ""
+	}
+	state := p.windows(n.Labels)
+	p.dueAt(state.Changes)
+	return state.Closed
 }
 
 // maintain reconciles a NodeWright's revisions, finalizer and configs, and records what blocks them.
@@ -66,16 +117,19 @@ func (p *pass) maintain(ctx context.Context, w *compiledNodeWright, rows []nodeR
 	return errors.Join(finalizerErr, configErr)
 }
 
-// controlPlaneLabel marks control plane nodes. Its value is ignored.
-const controlPlaneLabel = "node-role.kubernetes.io/control-plane"
-
 // buildFleet assembles the input for planner.Admit.
 func (p *pass) buildFleet() {
 	p.checkGateObjects()
 	p.fleet = planner.Fleet{Stop: p.o.FleetStop(), Budget: budget(p.snapshot.policy, len(p.nodes)), Nodes: make([]planner.Node, 0, len(p.nodes))}
 	for _, n := range p.nodes {
 		node := planner.Node{Name: n.Name, Created: n.CreationTimestamp.Time, Unavailable: isUnavailable(n), Ignored: ignored(n), StillAdmitted: p.states.hasOrphanedWork(n.Name, p.selectedBy(n))}
-		_, node.ControlPlane = n.Labels[controlPlaneLabel]
+		_, node.ControlPlane = n.Labels[planner.ControlPlaneLabel]
+		if closed := p.closedFor(n); closed != "" && !p.o.NodeMeta.Tainted(n) { // a new node must not idle until the next window
+			node.Closed = closed
+		}
+		lease, expires := p.o.Leases.Foreign(n.Name, p.now)
+		node.Foreign = cmp.Or(lease, peers.Sign(n))
+		p.dueAt(expires)
 		node.Tainted = len(p.unready()) > 0 && planner.Tainted(n, p.o.NodeMeta.Own()...) // only relevant while a gate object is unready
 		if p.snapshot.policy != nil {
 			node.Domain = n.Labels[p.snapshot.policy.TopologyKey]
@@ -98,15 +152,16 @@ func (p *pass) selectedBy(n *corev1.Node) func(nodeWright string) bool {
 // isUnavailable reports whether a node accepts no new pods. A node that is being deleted counts as unavailable until it
 // is gone.
 func isUnavailable(n *corev1.Node) bool {
-	if n.Spec.Unschedulable || n.DeletionTimestamp != nil {
-		return true
-	}
+	return n.Spec.Unschedulable || n.DeletionTimestamp != nil || !isReady(n)
+}
+
+func isReady(n *corev1.Node) bool {
 	for _, c := range n.Status.Conditions {
 		if c.Type == corev1.NodeReady {
-			return c.Status != corev1.ConditionTrue
+			return c.Status == corev1.ConditionTrue
 		}
 	}
-	return true
+	return false
 }
 
 // budget converts a disruption policy to a number of nodes. It returns nil if there is no policy.

@@ -94,7 +94,7 @@ func PreviewFleet(nodes []*corev1.Node, policy *fettlev1alpha1.DisruptionPolicy)
 	f := planner.Fleet{Budget: budget(policy, len(nodes)), Nodes: make([]planner.Node, len(nodes))}
 	for i, n := range nodes {
 		node := planner.Node{Name: n.Name, Created: n.CreationTimestamp.Time, Unavailable: isUnavailable(n), Ignored: ignored(n)}
-		if _, node.ControlPlane = n.Labels[controlPlaneLabel]; policy != nil {
+		if _, node.ControlPlane = n.Labels[planner.ControlPlaneLabel]; policy != nil {
 			node.Domain = n.Labels[policy.TopologyKey]
 		}
 		f.Nodes[i] = node

@@ -68,7 +68,7 @@ func (g *protectedNodeSet) has(nodeWright, node string) bool {
 // runProtectedScans periodically finds the nodes that run protected pods, before those nodes are admitted.
 func (c *Controller) runProtectedScans(ctx context.Context) {
 	for {
-		if s := c.snapshot.Load(); s != nil && c.o.Foreign() == "" {
+		if s := c.snapshot.Load(); s != nil && s.rollouts && c.o.Foreign() == "" {
 			c.protectedNodes.retain(s.byName)
 			for _, w := range s.nodeWrights {
 				if err := c.scanProtectedPods(ctx, w); err != nil && ctx.Err() == nil {

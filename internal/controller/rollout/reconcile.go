@@ -40,10 +40,12 @@ type nodeReconciler struct {
 	needsNodeWrite, needsPass bool
 }
 
-// reconcileNode reconciles all NodeWrights on a node. It returns the requeue delay, or zero to wait for the next event.
+// reconcileNode reconciles all NodeWrights and Maintenances on a node. It returns the requeue delay, or zero to wait for the next event.
 func (c *Controller) reconcileNode(ctx context.Context, name string) (time.Duration, error) {
 	defer c.limiter.release(name)
-	if c.o.Foreign() != "" {
+	snapshot := c.snapshot.Load()
+	if snapshot.rollouts && c.o.Foreign() != "" {
+		c.wake() // the next snapshot has no rollouts
 		return foreignPollInterval, nil
 	}
 	node, err := c.o.Node(ctx, name)
@@ -52,7 +54,9 @@ func (c *Controller) reconcileNode(ctx context.Context, name string) (time.Durat
 	}
 	if node == nil {
 		c.forgetNode(name)
-		return 0, nil
+		t := &nodeReconciler{Controller: c, snapshot: snapshot, now: time.Now()}
+		_, err := t.reconcileMaintenances(ctx, name)
+		return t.requeueDelay, errors.Join(err, c.o.Leases.Release(ctx, name))
 	}
 	if c.states.isReplaced(node) {
 		c.forgetNode(name)
@@ -71,11 +75,12 @@ func (c *Controller) reconcileNode(ctx context.Context, name string) (time.Durat
 	if err != nil {
 		return 0, err
 	}
-	t := &nodeReconciler{Controller: c, snapshot: c.snapshot.Load(), node: node, work: work, unreported: unreported, now: time.Now()}
+	t := &nodeReconciler{Controller: c, snapshot: snapshot, node: node, work: work, unreported: unreported, now: time.Now()}
 	var errs []error
 	for _, nw := range t.relevantNodeWrights() {
 		errs = append(errs, t.reconcileNodeWright(ctx, nw))
 	}
+	errs = append(errs, t.reconcileMaintenanceWork(ctx))
 	c.states.markReconciled(node, t.snapshot.version)
 	if returned := c.recordDowntime(name, t.downtimeDeadline()); returned || t.needsNodeWrite || !nodemeta.Decide(node, c.DesiredMetadata(node), c.o.NodeMeta).Empty() { // the writer may have run before the desired metadata was known
 		c.o.EnqueueNodeWrite(name)
@@ -83,7 +88,7 @@ func (c *Controller) reconcileNode(ctx context.Context, name string) (time.Durat
 	if t.needsPass {
 		c.wake()
 	}
-	errs = append(errs, t.write(ctx)) // may set requeueDelay
+	errs = append(errs, t.write(ctx), t.syncLease(ctx)) // may set requeueDelay
 	t.unclaim()
 	return t.requeueDelay, errors.Join(errs...)
 }
@@ -108,8 +113,11 @@ func (c *Controller) removeStaleWork(ctx context.Context, node *corev1.Node, wor
 // relevantNodeWrights returns the NodeWrights that select the node, in priority order, followed by those that still
 // have state on it.
 func (r *nodeReconciler) relevantNodeWrights() []string {
+	if !r.snapshot.rollouts {
+		return nil
+	}
 	var names []string
-	seen := map[string]bool{}
+	seen := map[string]bool{fettlev1alpha1.MaintenanceWork: true}
 	add := func(name string) {
 		if !seen[name] {
 			seen[name] = true
@@ -187,6 +195,7 @@ func (r *nodeReconciler) plannerInput(w *compiledNodeWright, planned *fettlev1al
 	if c.Stop = r.snapshot.stopReason(w, r.node); c.Stop == "" && hasOpenAdmission(planned) {
 		c.Stop = s.holdReason()
 	}
+	c.Yield = hasOpenAdmission(planned) && progress != nil && progress.NeedsDrain && r.yieldReason(!r.o.NodeMeta.Tainted(r.node)) != planner.Wait{}
 	if wanted := buildNodePlan(w.base, ownPlan(planned, w), r.states.pinnedDigests(w.object.UID), s.requests); !w.deleting || hasUninstallable(wanted, progress) || hasAdoptedUninstallable(r.node, wanted, progress) {
 		c.Wanted = &wanted
 	}
@@ -293,43 +302,24 @@ func unappliedRequests(requested map[string]packageRequest, planned *fettlev1alp
 	return left
 }
 
-// execute starts the action that the planner has chosen.
+// execute starts the action that the planner has chosen for a NodeWright.
 func (r *nodeReconciler) execute(ctx context.Context, w *compiledNodeWright, planned *fettlev1alpha1.PlannedWork, s *nodeEntry, next planner.Step) error {
-	name := next.Summary.NodeWright
-	if next.Summary.Cordoned && !nodemeta.Cordoned(r.node, name) && next.Action != planner.RecordUndrained {
-		r.needsNodeWrite = true // the node is enqueued again once it is cordoned
-		r.requeueAfter(next.RequeueAfter)
+	work := rolloutWork{name: next.Summary.NodeWright, compiled: w, planned: planned}
+	if r.awaitsCordon(work, next) {
 		return nil
 	}
 	switch next.Action {
 	case planner.NoAction:
 		r.requeueAfter(next.RequeueAfter)
 		return r.admit(ctx, w, planned, s)
-	case planner.ListProtected, planner.DrainSlice, planner.DeleteSlice:
-		if w != nil {
-			r.startDrainStep(ctx, w, s, next)
-		}
-	case planner.RecordWaitStart:
-		r.amendAdmission(planned, func(a *fettlev1alpha1.Admission) { planner.StartWait(a, r.now) })
-	case planner.RecordWaitEnd:
-		if !r.mustWait(true) { // a cordon may follow
-			r.amendAdmission(planned, func(a *fettlev1alpha1.Admission) { planner.EndWait(a, next.Unprotected) })
-		}
-	case planner.RecordDrainStart:
-		r.amendAdmission(planned, func(a *fettlev1alpha1.Admission) { planner.StartClock(a, r.now) })
-	case planner.RecordClockStop:
-		r.amendAdmission(planned, func(a *fettlev1alpha1.Admission) { planner.StopClock(a, r.now) })
-	case planner.RecordDrained:
-		return r.confirmDrained(ctx, w, planned, next)
-	case planner.RecordUndrained:
-		r.states.update(r.node.Name, name, func(s *nodeEntry) { s.drain, s.protected, s.detachingSince = nil, nil, time.Time{} })
-		r.amendAdmission(planned, planner.Undrain)
 	case planner.Renew, planner.Replace:
 		r.extendAdmission(w, planned, next.Action)
 	case planner.Close:
 		return r.closeAdmission(ctx, planned, next)
 	case planner.Update:
 		r.updatePlan(w, planned, s)
+	default:
+		return r.advanceDrain(ctx, work, s, next)
 	}
 	return nil
 }

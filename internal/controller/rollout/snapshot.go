@@ -19,6 +19,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/controller/rollout/calendar"
 	"github.com/fettle-dev/fettle/internal/controller/rollout/drain"
 	"github.com/fettle-dev/fettle/internal/controller/rollout/nodemeta"
 	"github.com/fettle-dev/fettle/internal/controller/rollout/planner"
@@ -30,12 +31,22 @@ import (
 type snapshot struct {
 	// version increases with every change that affects nodes.
 	version int
+	// rollouts is false if the NodeWright CRDs are missing or another controller manages the NodeWrights. nodeWrights is then
+	// outdated. maintenance is false if the CRDs of Maintenances are missing.
+	rollouts, maintenance bool
+	// offSince is when rollouts became false.
+	offSince time.Time
 	// nodeWrights is sorted by priority, then by name.
 	nodeWrights []*compiledNodeWright
 	byName      map[string]*compiledNodeWright
 	// policy limits disruption, or is nil for no limit. gate is the health gate, or nil for the default.
 	policy *fettlev1alpha1.DisruptionPolicy
 	gate   *fettlev1alpha1.HealthGate
+	// calendar has the windows and freezes, and optOut the labels for disrupted nodes.
+	calendar calendar.Calendar
+	optOut   map[string]string
+	// nodeSettings identifies the parts of the FleetPolicy that the reconcile of a node reads.
+	nodeSettings string
 }
 
 // compiledNodeWright is a NodeWright combined with its active configs and its policy. It is immutable.
@@ -44,12 +55,12 @@ type compiledNodeWright struct {
 	// inputs distinguishes it from other compilations with the same name.
 	inputs compileInputs
 
-	nodeSelector, protectedPods labels.Selector
-	layout                      planner.Layout
-	barrier                     planner.Barrier
-	drain                       drain.Config
-	drainTimeout                time.Duration
-	onTimeout                   nodewrightv1alpha1.OnTimeout
+	drainRules
+	nodeSelector labels.Selector
+	layout       planner.Layout
+	barrier      planner.Barrier
+	drainTimeout time.Duration
+	onTimeout    nodewrightv1alpha1.OnTimeout
 	// base is the part of the plan that is the same on every node.
 	base fettlev1alpha1.PlannedWork
 	// deferredConfigs lists the packages whose desired config is not active yet.
@@ -134,29 +145,48 @@ func (s *snapshot) stopReason(w *compiledNodeWright, node *corev1.Node) planner.
 
 // buildSnapshot builds a new snapshot. It reuses the unchanged NodeWrights of the previous one.
 func (c *Controller) buildSnapshot(ctx context.Context) (*snapshot, error) {
+	previous := c.snapshot.Load()
+	next := &snapshot{rollouts: c.runsRollouts(), maintenance: c.watchesMaintenances.Load()}
+	switch {
+	case next.rollouts:
+		if err := c.compileAll(ctx, next, previous); err != nil {
+			return nil, err
+		}
+	case previous != nil:
+		next.nodeWrights, next.byName, next.offSince = previous.nodeWrights, previous.byName, cmp.Or(previous.offSince, time.Now())
+	default:
+		next.offSince = time.Now()
+	}
+	policy := &fettlev1alpha1.FleetPolicy{}
+	if err := c.o.Cache.Get(ctx, client.ObjectKey{Name: fettlev1alpha1.FleetPolicyName}, policy); client.IgnoreNotFound(err) != nil {
+		return nil, fmt.Errorf("get FleetPolicy: %w", err)
+	}
+	spec := &policy.Spec
+	next.policy, next.gate, next.calendar, next.optOut = spec.Disruption, spec.HealthGate, calendar.New(spec.Windows, spec.Freezes), map[string]string{}
+	for key, value := range spec.OptOutLabels {
+		next.optOut[key] = string(value)
+	}
+	next.nodeSettings = string(mustMarshal([]any{spec.HealthGate, spec.Windows, spec.Freezes, spec.OptOutLabels}))
+	return next, nil
+}
+
+// compileAll adds the NodeWrights to a new snapshot. previous may be nil.
+func (c *Controller) compileAll(ctx context.Context, next, previous *snapshot) error {
 	var list nodewrightv1alpha1.NodeWrightList
 	if err := c.o.Cache.List(ctx, &list, client.UnsafeDisableDeepCopy); err != nil {
-		return nil, fmt.Errorf("list NodeWrights: %w", err)
+		return fmt.Errorf("list NodeWrights: %w", err)
 	}
-	previous := c.snapshot.Load()
-	next := &snapshot{byName: map[string]*compiledNodeWright{}}
+	next.byName = map[string]*compiledNodeWright{}
 	for i := range list.Items {
 		w, err := c.compile(ctx, &list.Items[i], previous)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		next.nodeWrights = append(next.nodeWrights, w)
 		next.byName[w.object.Name] = w
 	}
 	slices.SortFunc(next.nodeWrights, func(a, b *compiledNodeWright) int { return compareNodeWrights(a.object, b.object) })
-	policy := &fettlev1alpha1.FleetPolicy{}
-	switch err := c.o.Cache.Get(ctx, client.ObjectKey{Name: fettlev1alpha1.FleetPolicyName}, policy); {
-	case err == nil:
-		next.policy, next.gate = policy.Spec.Disruption, policy.Spec.HealthGate
-	case !apierrors.IsNotFound(err):
-		return nil, fmt.Errorf("get FleetPolicy: %w", err)
-	}
-	return next, nil
+	return nil
 }
 
 // compile builds a compiledNodeWright, or returns the one from the previous snapshot if its inputs are unchanged.

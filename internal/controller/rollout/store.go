@@ -35,7 +35,7 @@ type reconcileStamp struct {
 	node    types.UID
 }
 
-// nodeEntry is the state of one NodeWright on one node.
+// nodeEntry is the state of one NodeWright on one node. The active Maintenance has one too, under the name MaintenanceWork.
 type nodeEntry struct {
 	// compiled is the NodeWright that observed was computed from. It is nil if the NodeWright is gone or does not
 	// select the node.
@@ -79,6 +79,8 @@ type admissionState struct {
 	admission, revision string
 	// settlingSince is when the work was first seen to be complete.
 	settlingSince time.Time
+	// soundSince is since when the verification of a Maintenance has found no fault.
+	soundSince time.Time
 	// drain and protected are the results of the last drain step, which ran at lastDrainStep.
 	drain, protected *planner.DrainProgress
 	lastDrainStep    time.Time
@@ -195,7 +197,9 @@ func (st *stateStore) nodeWrightsOn(node string) []string {
 	defer st.mu.RUnlock()
 	var names []string
 	for name := range st.nodes[node] {
-		names = append(names, name)
+		if name != fettlev1alpha1.MaintenanceWork {
+			names = append(names, name)
+		}
 	}
 	return names
 }
@@ -217,7 +221,7 @@ func (st *stateStore) hasOrphanedWork(node string, wants func(nodeWright string)
 	st.mu.RLock()
 	defer st.mu.RUnlock()
 	for name, s := range st.nodes[node] {
-		if s.observed.State == planner.Working && !wants(name) {
+		if s.observed.State == planner.Working && name != fettlev1alpha1.MaintenanceWork && !wants(name) {
 			return true
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	storagev1 "k8s.io/api/storage/v1"
@@ -14,18 +13,21 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
-	"github.com/fettle-dev/fettle/internal/backoff"
 	"github.com/fettle-dev/fettle/internal/controller/hosts"
+	"github.com/fettle-dev/fettle/internal/controller/rollout/nodemeta"
 )
 
 type fettleWork = fettlev1alpha1.HostWork
 
-// registerHandlers adds the Controller's event handlers to the informers.
+// watchedKind is a kind and the handlers of its events.
+type watchedKind struct {
+	object   client.Object
+	handlers toolscache.ResourceEventHandlerFuncs
+}
+
+// registerHandlers adds the event handlers that all sources need to the informers.
 func (c *Controller) registerHandlers(ctx context.Context) error {
-	for _, kind := range []struct {
-		object   client.Object
-		handlers toolscache.ResourceEventHandlerFuncs
-	}{
+	err := c.watch(ctx, []watchedKind{
 		{&fettlev1alpha1.HostWork{}, toolscache.ResourceEventHandlerFuncs{
 			AddFunc:    func(o any) { c.Enqueue(nameOf(o)) },
 			UpdateFunc: func(_, o any) { c.Enqueue(nameOf(o)) },
@@ -42,17 +44,23 @@ func (c *Controller) registerHandlers(ctx context.Context) error {
 			DeleteFunc: func(o any) { c.Enqueue(nameOf(o)); c.wake() },
 		}},
 		{&fettlev1alpha1.Host{}, toolscache.ResourceEventHandlerFuncs{
-			AddFunc:    func(o any) { c.Enqueue(nameOf(o)) },
+			AddFunc:    func(o any) { c.healthChanged(nameOf(o)) },
 			UpdateFunc: func(previous, current any) { c.hostChanged(previous, current) },
 			DeleteFunc: func(o any) { c.Enqueue(nameOf(o)) },
 		}},
-		{&nodewrightv1alpha1.NodeWright{}, c.invalidatingHandler()},
-		{&nodewrightv1alpha1.DeploymentPolicy{}, c.invalidatingHandler()},
 		{&fettlev1alpha1.FleetPolicy{}, c.invalidatingHandler()},
-		{&corev1.ConfigMap{}, c.invalidatingHandler()},
 		{&fettlev1alpha1.Operation{}, c.invalidatingHandler()},
 		{&storagev1.VolumeAttachment{}, toolscache.ResourceEventHandlerFuncs{}}, // drains poll this cache
-	} {
+	})
+	if err != nil {
+		return err
+	}
+	return c.initNodeStore(ctx)
+}
+
+// watch adds event handlers to informers until the context is cancelled.
+func (c *Controller) watch(ctx context.Context, kinds []watchedKind) error {
+	for _, kind := range kinds {
 		informer, err := c.o.Cache.GetInformer(ctx, kind.object)
 		if err != nil {
 			return fmt.Errorf("watch %T: %w", kind.object, err)
@@ -63,7 +71,7 @@ func (c *Controller) registerHandlers(ctx context.Context) error {
 		}
 		context.AfterFunc(ctx, func() { _ = informer.RemoveEventHandler(registration) }) // fails if the informer has already stopped
 	}
-	return c.initNodeStore(ctx)
+	return nil
 }
 
 // initNodeStore gets the store of the Node informer, and waits until it has synced or the context is cancelled.
@@ -106,10 +114,12 @@ func (c *Controller) nodeChanged(before, after any) {
 		return
 	}
 	needsPass := previous.UID != current.UID || previous.Spec.Unschedulable != current.Spec.Unschedulable || isUnavailable(previous) != isUnavailable(current) ||
-		!maps.Equal(previous.Labels, current.Labels)
+		!maps.Equal(previous.Labels, current.Labels) ||
+		previous.Annotations[fettlev1alpha1.MaintenanceAnnotation] != current.Annotations[fettlev1alpha1.MaintenanceAnnotation] ||
+		nodemeta.ForeignMaintenance(previous) != nodemeta.ForeignMaintenance(current)
 	// A pass costs time for every node, and taints change all the time in a large cluster.
 	retainted := !equality.Semantic.DeepEqual(previous.Spec.Taints, current.Spec.Taints)
-	if needsPass || retainted && c.states.hasWork(current.Name) {
+	if needsPass || retainted && c.states.hasWork(current.Name) || c.watchesFaults() && !sameConditions(previous, current) {
 		c.wake()
 	}
 	if needsPass || retainted || previous.Status.NodeInfo.BootID != current.Status.NodeInfo.BootID || !maps.Equal(previous.Annotations, current.Annotations) || !sameConditions(previous, current) {
@@ -124,8 +134,16 @@ func (c *Controller) hostChanged(before, after any) {
 	if !okBefore || !okAfter {
 		return
 	}
-	if previous.UID != current.UID || hosts.BootID(previous) != hosts.BootID(current) || hosts.IsReporting(previous) != hosts.IsReporting(current) || hosts.IsOverdue(previous) != hosts.IsOverdue(current) {
-		c.Enqueue(current.Name)
+	if previous.UID != current.UID || hosts.BootID(previous) != hosts.BootID(current) || hosts.IsReporting(previous) != hosts.IsReporting(current) || hosts.IsOverdue(previous) != hosts.IsOverdue(current) ||
+		c.watchesFaults() && !equality.Semantic.DeepEqual(hosts.Checks(previous), hosts.Checks(current)) {
+		c.healthChanged(current.Name)
+	}
+}
+
+// healthChanged reconciles a node, and lets the RepairPolicies see its health.
+func (c *Controller) healthChanged(node string) {
+	if c.Enqueue(node); c.watchesFaults() {
+		c.wake()
 	}
 }
 
@@ -157,25 +175,15 @@ func nameOf(o any) string {
 	return ""
 }
 
-// catchUp makes sure that this replica has seen everything that was written before it became the leader. It returns
-// false if the context is cancelled first.
-func (c *Controller) catchUp(ctx context.Context) bool {
-	for {
-		hostWorks, err := c.hostWorks.catchUp(ctx)
-		if err == nil {
-			c.states.recordAllDigests(hostWorks)
-			err = c.checkNodeWrightCache(ctx)
-		}
-		if err == nil {
-			return true
-		}
-		if ctx.Err() == nil {
-			c.o.Log.Error(err, "initial rollout sync failed, retrying")
-		}
-		if !backoff.Sleep(ctx, time.Second) {
-			return false
-		}
+// catchUp makes sure that this replica has seen the plans that were written before it became the leader, and the Leases of other
+// controllers.
+func (c *Controller) catchUp(ctx context.Context) error {
+	hostWorks, err := c.hostWorks.catchUp(ctx)
+	if err != nil {
+		return err
 	}
+	c.states.recordAllDigests(hostWorks)
+	return c.o.Leases.Watch(ctx, func(node string) { c.Enqueue(node); c.wake() })
 }
 
 // checkNodeWrightCache returns an error unless the cache has the latest version of every NodeWright. Their status holds
@@ -186,11 +194,14 @@ func (c *Controller) checkNodeWrightCache(ctx context.Context) error {
 		return fmt.Errorf("list NodeWrights: %w", err)
 	}
 	for i := range live.Items {
-		cached := &nodewrightv1alpha1.NodeWright{}
-		err := c.o.Cache.Get(ctx, client.ObjectKeyFromObject(&live.Items[i]), cached)
-		if err != nil || older(cached, &live.Items[i]) {
+		if !c.isCached(ctx, &live.Items[i], &nodewrightv1alpha1.NodeWright{}) {
 			return fmt.Errorf("cached NodeWright %s is out of date", live.Items[i].Name)
 		}
 	}
 	return nil
+}
+
+// isCached reports whether the cache has at least this version of an object. empty is an empty object of the same kind.
+func (c *Controller) isCached(ctx context.Context, live, empty client.Object) bool {
+	return c.o.Cache.Get(ctx, client.ObjectKeyFromObject(live), empty) == nil && !older(empty, live)
 }

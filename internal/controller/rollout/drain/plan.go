@@ -24,6 +24,8 @@ type Config struct {
 	IgnoreDaemonSets bool
 	// GracePeriod overrides the termination grace period of the pods, unless it is nil.
 	GracePeriod *time.Duration
+	// GoneBefore, unless it is zero, skips the pods whose grace period ended before it. A dead kubelet never confirms their end.
+	GoneBefore time.Time
 }
 
 // DefaultConfig returns the Config for a NodeWright without a drainConfig.
@@ -74,6 +76,7 @@ func (c Config) skips(pod *corev1.Pod) bool {
 	_, mirror := pod.Annotations[corev1.MirrorPodAnnotationKey]
 	owner := metav1.GetControllerOf(pod)
 	return terminated(pod) || mirror || pod.Namespace == metav1.NamespaceSystem ||
+		pod.DeletionTimestamp != nil && pod.DeletionTimestamp.Time.Before(c.GoneBefore) ||
 		c.IgnoreDaemonSets && owner != nil && owner.Kind == "DaemonSet" ||
 		tolerations.Any(pod.Spec.Tolerations, unschedulableTaint, tolerations.WithoutComparison)
 }

@@ -6,6 +6,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 )
 
@@ -52,7 +53,7 @@ func OwnCordon(node *corev1.Node) (nodeWrights []string, own bool) {
 	return nodeWrights, node.Spec.Unschedulable && (record == ours || record == inherited)
 }
 
-// cordon keeps the node cordoned while any NodeWright needs that, and removes only Fettle's own cordon. If after is
+// cordon keeps the node cordoned while any NodeWright or Maintenance needs that, and removes only Fettle's own cordon. If after is
 // true, the node stays cordoned until a user uncordons it.
 //
 // The NodeWright operator uses the same cordon annotations but writes no CordonRecord. A cordon with such an annotation
@@ -67,6 +68,12 @@ func (d *decisionBuilder) cordon(want Desired, after bool) {
 		record = inherited
 	}
 	wanted := d.setCordonOwners(want, cordoned && record == inherited)
+	if m := want.Maintenance; m != nil {
+		d.annotate(fettlev1alpha1.MaintenanceAnnotation, m.Cordon)
+		if wanted = wanted || m.Cordon != ""; !cordoned && m.Cordon != "" && d.node.Annotations[fettlev1alpha1.MaintenanceAnnotation] == m.Cordon {
+			d.note(noteUncordonedMaintenance, m.Cordon)
+		}
+	}
 	switch {
 	case wanted && !cordoned:
 		if record != "" && d.hasKnownCordonOwner(Desired{NodeWrights: want.NodeWrights}) {
@@ -79,7 +86,7 @@ func (d *decisionBuilder) cordon(want Desired, after bool) {
 	case wanted && record == "":
 		record = others
 	case wanted:
-	case d.hasUnknownCordonOwner():
+	case d.hasUnknownCordonOwner(), want.Maintenance == nil && d.node.Annotations[fettlev1alpha1.MaintenanceAnnotation] != "":
 		if !cordoned { // a later cordon would not be Fettle's
 			record = others
 		}

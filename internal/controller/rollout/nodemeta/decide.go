@@ -26,6 +26,9 @@ type Desired struct {
 	Evaluated bool
 	// Now is the time that a node which is complete for the first time gets in its annotation.
 	Now time.Time
+	// Maintenance and Disruption are nil if they are not known.
+	Maintenance *Maintenance
+	Disruption  *Disruption
 }
 
 // NodeWright is the state of one NodeWright on the node.
@@ -79,7 +82,8 @@ type Decision struct {
 type Condition struct {
 	Type   string
 	Status corev1.ConditionStatus
-	Reason string
+	// Reason and Message are written only when the status changes.
+	Reason, Message string
 }
 
 // Empty reports whether the node needs no changes.
@@ -104,6 +108,11 @@ const annotationTrue = "true"
 func Decide(node *corev1.Node, want Desired, s Settings) Decision {
 	d := &decisionBuilder{node: node, settings: s}
 	if len(want.NodeWrights) == 0 && len(want.Gone) == 0 {
+		if d.needsCordonDecision(want.Maintenance) {
+			d.cordon(want, false)
+		}
+		d.publishQuarantine(want.Maintenance)
+		d.publishDisruption(want.Disruption)
 		d.publishOverall(want)
 		return d.Decision
 	}
@@ -115,6 +124,8 @@ func Decide(node *corev1.Node, want Desired, s Settings) Decision {
 	d.cordon(want, cordonAfter)
 	d.publishProgress(want)
 	d.markSeen(want)
+	d.publishQuarantine(want.Maintenance)
+	d.publishDisruption(want.Disruption)
 	d.publishOverall(want)
 	return d.Decision
 }

@@ -15,15 +15,16 @@ type Note struct {
 
 // Event templates. The name of the affected object, if any, is appended to the message.
 var (
-	noteTainted    = Note{corev1.EventTypeWarning, "AutoTaint", "Taint", "tainted the new node until its required NodeWrights are complete"}
-	noteUncordoned = Note{corev1.EventTypeWarning, "Uncordoned", "Cordon", "the node was uncordoned during a rollout and has been cordoned again; to stop the rollout, pause its NodeWright"}
-	noteKept       = Note{corev1.EventTypeNormal, "CordonKept", "Cordon", "the node is ready for workloads but stays cordoned because of runtimeRequiredCordonAfter; uncordon it to schedule pods"}
-	noteWithheld   = Note{corev1.EventTypeWarning, "TaintKept", "Taint", "a required NodeWright was deleted while the node had the runtime-required taint, so the taint stays; remove it, or apply a required NodeWright"}
-	noteEdited     = Note{corev1.EventTypeWarning, "MirrorEdited", "RewriteMirror", "edits to the node's read-only rollout status were reverted; to repeat work, use kubectl fettle retry, package rerun or node reset. NodeWright: "}
+	noteTainted               = Note{corev1.EventTypeWarning, "AutoTaint", "Taint", "tainted the new node until its required NodeWrights are complete"}
+	noteUncordoned            = Note{corev1.EventTypeWarning, "Uncordoned", "Cordon", "the node was uncordoned during a rollout and has been cordoned again; to stop the rollout, pause its NodeWright"}
+	noteKept                  = Note{corev1.EventTypeNormal, "CordonKept", "Cordon", "the node is ready for workloads but stays cordoned because of runtimeRequiredCordonAfter; uncordon it to schedule pods"}
+	noteWithheld              = Note{corev1.EventTypeWarning, "TaintKept", "Taint", "a required NodeWright was deleted while the node had the runtime-required taint, so the taint stays; remove it, or apply a required NodeWright"}
+	noteEdited                = Note{corev1.EventTypeWarning, "MirrorEdited", "RewriteMirror", "edits to the node's read-only rollout status were reverted; to repeat work, use kubectl fettle retry, package rerun or node reset. NodeWright: "}
+	noteUncordonedMaintenance = Note{corev1.EventTypeWarning, "UncordonedInMaintenance", "Cordon", "the node was uncordoned and has been cordoned again; to return it to service, release or cancel the Maintenance "}
 )
 
 // Notes lists all event templates. They are documented in docs/reference/nodes.md.
-var Notes = []Note{noteTainted, noteUncordoned, noteKept, noteWithheld, noteEdited}
+var Notes = []Note{noteTainted, noteUncordoned, noteUncordonedMaintenance, noteKept, noteWithheld, noteEdited}
 
 func (d *decisionBuilder) note(n Note, about ...string) {
 	n.Message += strings.Join(about, ", ")

@@ -9,12 +9,12 @@ import (
 // Admit decides which nodes are admitted in this pass. The next call counts a node as started only if Fleet shows it,
 // so the caller must record an admission before acting on it.
 //
-// Rollouts choose in priority order. Within a rollout, previously admitted nodes come first, then nodes that are
+// Requests choose first, and then rollouts in priority order. Within a rollout, previously admitted nodes come first, then nodes that are
 // already unavailable (so that broken nodes can be repaired), then the oldest nodes.
 func Admit(f Fleet) Decision {
 	a := admitter{fleet: &f, barred: make([]Wait, len(f.Nodes)), unavailable: make([]bool, len(f.Nodes)), budgeted: make([]bool, len(f.Nodes)), domains: map[string]int{}}
 	a.countUnavailable()
-	d := Decision{Outcomes: make([]Outcome, len(f.Rollouts))}
+	d := Decision{Outcomes: make([]Outcome, len(f.Rollouts)), Requests: a.admitRequests()}
 	for _, i := range a.rolloutOrder() {
 		d.Outcomes[i] = a.planRollout(&f.Rollouts[i])
 	}
@@ -25,7 +25,7 @@ func Admit(f Fleet) Decision {
 // admitter holds the intermediate state of one call to Admit.
 type admitter struct {
 	fleet *Fleet
-	// barred holds, for each node, the earlier rollout that blocks later ones on it. barredEverywhere is the rollout
+	// barred holds, for each node, the Maintenance or earlier rollout that blocks later ones on it. barredEverywhere is the rollout
 	// that blocks later ones on all nodes.
 	barred           []Wait
 	barredEverywhere Wait
@@ -61,6 +61,9 @@ func (a *admitter) countUnavailable() {
 		}
 		if a.fleet.Nodes[i].StillAdmitted {
 			a.markWorking(i)
+		}
+		if a.fleet.Nodes[i].Quarantined {
+			a.markDisrupted(i)
 		}
 	}
 	for i := range a.fleet.Rollouts {
@@ -186,6 +189,10 @@ func (a *admitter) waitReason(r *Rollout, p *compartmentState, m *Member) Wait {
 		return a.barred[m.Node]
 	case r.Disrupts && a.fleet.Stop != "":
 		return Wait{FleetStopped, a.fleet.Stop}
+	case a.fleet.Nodes[m.Node].Closed != "":
+		return Wait{WindowClosed, a.fleet.Nodes[m.Node].Closed}
+	case r.Disrupts && a.fleet.Nodes[m.Node].Foreign != "":
+		return Wait{OtherController, a.fleet.Nodes[m.Node].Foreign}
 	}
 	return Wait{}
 }

@@ -42,7 +42,7 @@ func (n *nodeView) waitFailed() bool {
 // cordonDeferred reports whether the node stays schedulable although it needs a drain. A node is never cordoned just to
 // have its work withdrawn.
 func (n *nodeView) cordonDeferred() bool {
-	if n.obsolete() {
+	if n.obsolete() || n.yields() {
 		return n.Node != nil && !n.Node.Spec.Unschedulable
 	}
 	return n.Barrier.BeforeCordon && !n.admission.Waited && n.Drain == nil

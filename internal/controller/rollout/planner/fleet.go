@@ -10,6 +10,9 @@ type Fleet struct {
 	Nodes []Node
 	// Rollouts may be in any order.
 	Rollouts []Rollout
+	// Requests are admitted before rollouts, within their Quotas.
+	Requests []Request
+	Quotas   []Quota
 	// Budget limits how many nodes are unavailable at once, for any reason. nil means no limit.
 	Budget *Budget
 	// Stop is the reason that no node may be disrupted, for example too many silent agents. It is empty if disruption
@@ -35,7 +38,16 @@ type Node struct {
 	ControlPlane bool
 	// Domain is the node's topology domain. It is used if Budget.OneDomain is set.
 	Domain string
+	// Quarantined is true if a Maintenance keeps the node in quarantine.
+	Quarantined bool
+	// Closed is why windows or freezes keep rollouts from starting on the node, or empty.
+	Closed string
+	// Foreign describes how another controller works on the node, or is empty.
+	Foreign string
 }
+
+// ControlPlaneLabel marks control plane nodes. Its value is ignored.
+const ControlPlaneLabel = "node-role.kubernetes.io/control-plane"
 
 // Budget limits how many nodes of a cluster are unavailable at once.
 type Budget struct {
@@ -123,6 +135,8 @@ const (
 type Decision struct {
 	// Outcomes has one entry per rollout, in the order of Fleet.Rollouts.
 	Outcomes []Outcome
+	// Requests has the reason that each of Fleet.Requests waits. It is the zero Wait for those that are active or newly admitted.
+	Requests []Wait
 	// Unavailable counts the nodes that are unavailable or about to be.
 	Unavailable int
 }
@@ -200,6 +214,36 @@ const (
 	PlaceTaken Reason = "PlaceTaken"
 	// Turn means that the node is queued behind other nodes of its compartment.
 	Turn Reason = "Turn"
+)
+
+// Reasons for a Wait that concern maintenance, windows and other controllers.
+const (
+	// WindowClosed means that no window is open for the node, or a freeze is in force.
+	WindowClosed Reason = "WindowClosed"
+	// OtherController means that another controller works on the node.
+	OtherController Reason = "OtherController"
+	// MaintenanceOpen means that a Maintenance has the node or waits for it.
+	MaintenanceOpen Reason = "MaintenanceOpen"
+	// RolloutInProgress means that a rollout works on the node.
+	RolloutInProgress Reason = "RolloutInProgress"
+	// RolloutFailed means that a rollout has failed on the node, so a repair needs approval.
+	RolloutFailed Reason = "RolloutFailed"
+	// Approval means that the RepairPolicy requires approval.
+	Approval Reason = "Approval"
+	// PolicyChanged means that the RepairPolicy no longer calls for the repair.
+	PolicyChanged Reason = "PolicyChanged"
+	// PolicyPaused means that the RepairPolicy is paused or invalid.
+	PolicyPaused Reason = "PolicyPaused"
+	// PolicyHalted means that the RepairPolicy must be resumed.
+	PolicyHalted Reason = "PolicyHalted"
+	// Storm means that the rule matches too many nodes.
+	Storm Reason = "Storm"
+	// MaxActive means that too many Maintenances are active.
+	MaxActive Reason = "MaxActive"
+	// MaxPerHour means that too many repairs have started in the last hour.
+	MaxPerHour Reason = "MaxPerHour"
+	// FaultUnclear means that a check neither reports the fault nor passes.
+	FaultUnclear Reason = "FaultUnclear"
 )
 
 // PutsOnHold reports whether the reason also pauses a node that is already admitted.

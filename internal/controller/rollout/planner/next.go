@@ -107,7 +107,7 @@ func (n *nodeView) failIfTimedOut(m nextAction) nextAction {
 // firstAction returns the most urgent action.
 func (n *nodeView) firstAction() nextAction {
 	switch {
-	case n.open && (n.obsolete() || n.becameDisruptive() || n.unclaimed()):
+	case n.open && (n.obsolete() || n.becameDisruptive() || n.unclaimed() || n.yields()):
 		return nextAction{phase: n.phase(), action: Close, outcome: fettlev1alpha1.AdmissionWithdrawn}
 	case n.withdrawing():
 		return n.noAction(PhaseWorking, Withdrawn, "waiting for running work to finish")
@@ -170,6 +170,11 @@ func (n *nodeView) unable() Wait {
 // node on which work may have started keeps its slot, because that work may be what stopped the agent.
 func (n *nodeView) unclaimed() bool {
 	return (n.AgentSilent || n.Rejected != "") && n.reported == nil && !n.admission.Drained && !(NodeSummary{Packages: n.packages()}).Started()
+}
+
+// yields reports whether the node is given back instead of being drained. Work that has started on a drained node runs to its end.
+func (n *nodeView) yields() bool {
+	return n.Yield && n.open && n.needsDrain() && !n.admission.Drained && !n.interrupting() && !n.agentFailed() && !n.stopped()
 }
 
 // becameDisruptive reports whether the node was admitted for work without an interrupt, and so without a check of the

@@ -90,10 +90,20 @@ func (n *nodeView) settlingSince() time.Time {
 	return at
 }
 
+// HealthProblems describes what keeps a node from passing the health gate, or returns "". c must have an admission and the report
+// of its complete work.
+func HealthProblems(c Input) string {
+	problems, _ := newNodeView(c).healthProblems()
+	return problems
+}
+
 // healthProblems describes what is worse than before the work. It also returns the last transition time of the gated
 // conditions.
 func (n *nodeView) healthProblems() (why string, since time.Time) {
 	var all, pending []string
+	if since = n.ProblemEnded; n.Problem != "" {
+		all = append(all, n.Problem)
+	}
 	if n.AgentSilent {
 		all = append(all, "the node's agent stopped reporting")
 	}
@@ -232,6 +242,11 @@ func healthRank(kind, status string) int {
 		return rank(worst) * 2
 	}
 	return 1
+}
+
+// Unhealthy reports whether a status is known not to be the healthy one of a condition type.
+func Unhealthy(kind string, status corev1.ConditionStatus) bool {
+	return status == corev1.ConditionUnknown || (healthyWhenTrue(kind) || unhealthyWhenTrue(kind)) && healthRank(kind, string(status)) == 0
 }
 
 // healthyWhenTrue reports whether True is the healthy status of a condition type.

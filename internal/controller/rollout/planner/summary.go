@@ -109,7 +109,7 @@ func (w Wait) Status() nodewrightv1alpha1.Status {
 	return cmp.Or(statusByReason[w.Reason], nodewrightv1alpha1.StatusWaiting)
 }
 
-// waitMessages describes each wait reason. Wait.Detail is appended to the messages that end in a colon.
+// waitMessages describes each wait reason. Wait.Detail completes the message.
 var waitMessages = map[Reason]string{
 	Disabled:            "the NodeWright is disabled",
 	Paused:              "the NodeWright is paused",
@@ -128,6 +128,19 @@ var waitMessages = map[Reason]string{
 	FailedFirst:         "failed nodes occupy all slots of the compartment; fix them or add the ignore label",
 	PlaceTaken:          "the node was on hold and resumes when its compartment has a free slot",
 	Turn:                "waiting for other nodes of the compartment",
+	WindowClosed:        "planned work may not start now:",
+	OtherController:     "another controller works on the node:",
+	MaintenanceOpen:     "the node has an open Maintenance:",
+	RolloutInProgress:   "a rollout works on the node:",
+	RolloutFailed:       "the repair needs approval, because it could hide that a rollout has failed on the node:",
+	Approval:            "the repair needs approval; run: kubectl fettle repairs approve",
+	PolicyChanged:       "the RepairPolicy",
+	PolicyPaused:        "the RepairPolicy",
+	PolicyHalted:        "the RepairPolicy is halted; check its quarantined nodes, then run: kubectl fettle repairs resume",
+	Storm:               "the rule matches too many nodes:",
+	MaxActive:           "too many nodes are being worked on:",
+	MaxPerHour:          "too many repairs have started in the last hour:",
+	FaultUnclear:        "the check neither reports the fault nor passes:",
 }
 
 // Message describes what the node waits for.

@@ -1,0 +1,289 @@
+package rollout
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/controller/hosts"
+	"github.com/fettle-dev/fettle/internal/controller/rollout/maintenance"
+	"github.com/fettle-dev/fettle/internal/controller/rollout/nodemeta"
+	"github.com/fettle-dev/fettle/internal/controller/rollout/planner"
+)
+
+// maintenanceWork is an active Maintenance during one reconcile. Its admission is in its status.
+type maintenanceWork struct {
+	// object is a copy with the status that has not been written yet.
+	object *fettlev1alpha1.Maintenance
+	drainRules
+	amended bool
+}
+
+func (w *maintenanceWork) key() string { return fettlev1alpha1.MaintenanceWork }
+
+func (w *maintenanceWork) rules() *drainRules { return &w.drainRules }
+
+func (w *maintenanceWork) hasCordoned(node *corev1.Node) bool {
+	return nodemeta.CordonedFor(node, w.object.Name)
+}
+
+func (w *maintenanceWork) isWanted(c *Controller, node *corev1.Node) bool {
+	return slices.ContainsFunc(c.maintenances.on(node.Name), func(r maintenanceRecord) bool {
+		return r.object.UID == w.object.UID && r.object.Active() && !maintenance.IsCancelled(r.object)
+	})
+}
+
+func (w *maintenanceWork) amend(_ *nodeReconciler, change func(*fettlev1alpha1.Admission)) {
+	change(w.object.Status.Admission)
+	w.amended = true
+}
+
+// newMaintenanceWork returns the work of a Maintenance that is about to have a status.
+func (r *nodeReconciler) newMaintenanceWork(m *fettlev1alpha1.Maintenance, status fettlev1alpha1.MaintenanceStatus) *maintenanceWork {
+	w := &maintenanceWork{object: m.DeepCopy()}
+	w.object.Status = status
+	if w.drain, _ = drainConfig(m.Spec.DrainConfig); !isReady(r.node) {
+		w.drain.GoneBefore = r.now
+	}
+	if s := m.Spec.PodNonInterruptLabels; s != nil {
+		var err error
+		if w.protectedPods, err = metav1.LabelSelectorAsSelector(s); err != nil {
+			w.protectedPods = allPods() // the node waits until the selector is fixed
+		}
+	}
+	return w
+}
+
+// reconcileMaintenanceWork reconciles the Maintenances of the node, and queues the changes to its HostWork that follow from them.
+func (r *nodeReconciler) reconcileMaintenanceWork(ctx context.Context) error {
+	if !r.snapshot.maintenance {
+		return nil
+	}
+	active, err := r.reconcileMaintenances(ctx, r.node.Name)
+	current := plannedOf(r.work, fettlev1alpha1.MaintenanceWork)
+	var wanted *fettlev1alpha1.PlannedWork
+	if active != nil {
+		wanted = maintenance.Plan(active, r.healthOf(ctx, r.node), current != nil && current.Revision == active.Status.Admission.ID)
+	} else if _, known := r.states.get(r.node.Name, fettlev1alpha1.MaintenanceWork); known {
+		r.states.remove(r.node.Name, fettlev1alpha1.MaintenanceWork)
+	}
+	edit := planEdit{nodeWright: fettlev1alpha1.MaintenanceWork}
+	switch {
+	case wanted == nil && current == nil:
+		return err
+	case wanted == nil:
+		edit.drop = true
+	case current == nil || current.UID != wanted.UID:
+		edit.put = wanted
+	case current.Admission == nil || current.Admission.Drained != wanted.Admission.Drained || current.Admission.Outcome != wanted.Admission.Outcome:
+		edit.admission = wanted.Admission
+	default:
+		return err
+	}
+	r.edits = append(r.edits, edit)
+	return err
+}
+
+// reconcileMaintenances reconciles the Maintenances for a node name, and returns the active one or nil. r.node is nil if the node
+// does not exist.
+func (r *nodeReconciler) reconcileMaintenances(ctx context.Context, node string) (active *fettlev1alpha1.Maintenance, _ error) {
+	var errs []error
+	for _, record := range r.maintenances.on(node) {
+		m := record.object
+		if m.Active() && active != nil { // only a restored backup can have two
+			continue
+		}
+		if r.isLeader() && (!m.Finished() || m.Quarantines()) {
+			var err error
+			m, err = r.reconcileMaintenance(ctx, record)
+			errs = append(errs, err)
+		}
+		if maintenance.Current(m) != nil && r.node != nil && m.Status.NodeUID == r.node.UID {
+			active = m
+		}
+		errs = append(errs, r.finalizeMaintenance(ctx, m))
+	}
+	return active, errors.Join(errs...)
+}
+
+// reconcileMaintenance moves a Maintenance forward and returns its latest known version.
+func (r *nodeReconciler) reconcileMaintenance(ctx context.Context, record maintenanceRecord) (*fettlev1alpha1.Maintenance, error) {
+	m := record.object
+	if stale, err := r.lacksNodeOf(ctx, m); stale || err != nil {
+		r.requeueAfter(staleCacheRetry)
+		return m, err
+	}
+	in, err := r.maintenanceInput(ctx, record)
+	if err != nil {
+		return m, err
+	}
+	step, err := r.nextStep(ctx, in)
+	if err != nil {
+		return m, err
+	}
+	if proceed, err := r.confirmStep(ctx, in, step); !proceed {
+		r.requeueAfter(staleCacheRetry)
+		return m, err
+	}
+	r.requeueAfter(step.RequeueAfter)
+	if !equality.Semantic.DeepEqual(m.Status, step.Status) {
+		written, err := r.writeMaintenance(ctx, m, step.Status)
+		if written == nil {
+			return m, err
+		}
+		m = written
+	}
+	if record.granted && !m.Active() {
+		r.maintenances.change(m, func(stored *maintenanceRecord) { stored.granted = false })
+		r.wake()
+	}
+	if m.Active() {
+		r.observeMaintenance(m, step.Sound)
+	}
+	return m, r.tendRequests(ctx, m, step.Sound)
+}
+
+// lacksNodeOf reports whether the cache has not received the Node of a Maintenance yet.
+func (r *nodeReconciler) lacksNodeOf(ctx context.Context, m *fettlev1alpha1.Maintenance) (bool, error) {
+	pinned := m.Status.NodeUID
+	if r.node != nil && (pinned == "" || pinned == r.node.UID) {
+		return false, nil
+	}
+	live := &corev1.Node{}
+	if err := r.o.Live.Get(ctx, client.ObjectKey{Name: m.Spec.NodeName}, live); err != nil {
+		return false, client.IgnoreNotFound(err)
+	}
+	return pinned == "" || pinned == live.UID, nil
+}
+
+// healthOf returns the health of a node according to the cache.
+func (c *Controller) healthOf(ctx context.Context, node *corev1.Node) maintenance.Health {
+	h, _ := c.readHealth(ctx, c.o.Cache, node) // without a Host, the agent does not report
+	return h
+}
+
+func (c *Controller) readHealth(ctx context.Context, from client.Reader, node *corev1.Node) (maintenance.Health, error) {
+	h, host := maintenance.Health{Node: node}, &fettlev1alpha1.Host{}
+	if err := from.Get(ctx, client.ObjectKey{Name: node.Name}, host); err != nil || !hosts.BelongsTo(host, node) {
+		return h, client.IgnoreNotFound(err)
+	}
+	h.Checks, h.Agent, h.Reporting = hosts.Checks(host), host.Status.Agent, hosts.IsReporting(host)
+	return h, nil
+}
+
+// maintenanceInput assembles the input for maintenance.Next. For an external step, it makes the request.
+func (r *nodeReconciler) maintenanceInput(ctx context.Context, record maintenanceRecord) (maintenance.Input, error) {
+	m := record.object
+	in := maintenance.Input{
+		Now: r.now, Maintenance: m, Evaluated: record.evaluated, Granted: record.granted, Wait: record.wait, Stop: record.stop,
+		FleetStop: r.o.FleetStop(), Gate: r.snapshot.gate,
+	}
+	if r.node == nil {
+		return in, nil
+	}
+	in.Health = r.healthOf(ctx, r.node)
+	if m.Finished() || m.Status.NodeUID != "" && m.Status.NodeUID != r.node.UID {
+		return in, nil
+	}
+	in.Stop = cmp.Or(in.Stop, r.yieldReason(!maintenance.IsUrgent(m)))
+	in.Progress, in.Unreported = progressOf(r.work, fettlev1alpha1.MaintenanceWork), r.unreported
+	a := maintenance.Current(m)
+	if a == nil {
+		return in, nil
+	}
+	var entry nodeEntry
+	r.states.update(r.node.Name, fettlev1alpha1.MaintenanceWork, func(s *nodeEntry) {
+		s.syncWithPlan(maintenance.Admitted(m))
+		entry = *s
+	})
+	in.Observed = maintenance.Observed{Drain: entry.drain, Protected: entry.protected, Settling: entry.settlingSince, Sound: entry.soundSince}
+	switch {
+	case entry.obstacle.Reason != "":
+		in.Rejected = &fettlev1alpha1.WaitingFor{Reason: entry.obstacle.Reason, Message: entry.obstacle.Message}
+	case r.work != nil && r.work.Status.Reason != "":
+		in.Rejected = &fettlev1alpha1.WaitingFor{Reason: r.work.Status.Reason, Message: r.work.Status.Message}
+	}
+	var err error
+	if in.Cordoned = nodemeta.CordonedFor(r.node, m.Name); in.Cordoned && a.ActionTime == nil {
+		in.Cordoned, err = r.o.Leases.Hold(ctx, r.node, r.now)
+	}
+	if a.Action == fettlev1alpha1.StepExternal && a.ActionTime != nil && a.VerifyTime == nil && !maintenance.IsCancelled(m) {
+		var failure error
+		if in.Request, failure = r.o.External.Ensure(ctx, m, a.Step); failure != nil { // the step must still time out
+			r.o.Log.Error(failure, "external request failed, retrying", "maintenance", m.Name)
+			in.Request.Message = "the request cannot be read or created; see the controller's log"
+		}
+		r.requeueAfter(requestPollInterval)
+	}
+	return in, err
+}
+
+// nextStep decides on a Maintenance and runs its drain. A drain that has just finished leads to the action in the same write.
+func (r *nodeReconciler) nextStep(ctx context.Context, in maintenance.Input) (maintenance.Step, error) {
+	step := maintenance.Next(in)
+	next, was, is := step.Drain, in.Maintenance.Status.Admission, step.Status.Admission
+	if next.Action == planner.NoAction || was == nil || was.ID != is.ID { // a new attempt is written first
+		r.requeueAfter(next.RequeueAfter)
+		return step, nil
+	}
+	w := r.newMaintenanceWork(in.Maintenance, step.Status)
+	if r.awaitsCordon(w, next) {
+		return step, nil
+	}
+	entry, _ := r.states.get(r.node.Name, w.key())
+	if err := r.advanceDrain(ctx, w, &entry, next); err != nil || !w.amended {
+		return step, err
+	}
+	entry, _ = r.states.get(r.node.Name, w.key())
+	in.Maintenance, in.Drain, in.Protected = w.object, entry.drain, entry.protected
+	return maintenance.Next(in), nil
+}
+
+// confirmStep reports whether a decision still holds with the node's state in the API server. It reads that state before a repair
+// acts, and before a rebooted node returns to service.
+func (r *nodeReconciler) confirmStep(ctx context.Context, in maintenance.Input, step maintenance.Step) (bool, error) {
+	m, attempts := in.Maintenance, step.Status.Attempts
+	if len(attempts) == 0 || r.node == nil || m.Finished() {
+		return true, nil
+	}
+	last := len(attempts) - 1
+	acts := attempts[last].ActionTime != nil && (last >= len(m.Status.Attempts) || m.Status.Attempts[last].ActionTime == nil)
+	switch {
+	case acts && m.Spec.Repair != nil:
+		live, err := r.readHealth(ctx, r.o.Live, r.node)
+		if err != nil {
+			return false, fmt.Errorf("read Host %s before a repair step: %w", r.node.Name, err)
+		}
+		return (live.Match(m.Spec.Repair.When) == nil) == (in.Health.Match(m.Spec.Repair.When) == nil), nil
+	case step.Status.Phase == fettlev1alpha1.MaintenanceSucceeded && planner.Rebooted(in.Progress):
+		stale, err := r.nodeIsStale(ctx)
+		return !stale && err == nil, err
+	}
+	return true, nil
+}
+
+// observeMaintenance records what the next reconcile of an active Maintenance needs.
+func (r *nodeReconciler) observeMaintenance(m *fettlev1alpha1.Maintenance, sound bool) {
+	r.states.update(m.Spec.NodeName, fettlev1alpha1.MaintenanceWork, func(s *nodeEntry) {
+		if s.admission != m.Status.Admission.ID {
+			s.obstacle.Reason, s.obstacle.Message = "", ""
+		}
+		s.syncWithPlan(maintenance.Admitted(m))
+		s.observed.Drained = m.Status.Admission.Drained
+		if m.Status.Phase == fettlev1alpha1.MaintenanceVerifying {
+			s.settlingSince = cmp.Or(s.settlingSince, r.now)
+		}
+		if s.soundSince = cmp.Or(s.soundSince, r.now); !sound {
+			s.soundSince = time.Time{}
+		}
+	})
+}

@@ -1,0 +1,147 @@
+package nodemeta
+
+import (
+	"encoding/json"
+	"maps"
+
+	corev1 "k8s.io/api/core/v1"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+)
+
+// Maintenance is what Maintenances require on a node. The zero value requires nothing.
+type Maintenance struct {
+	// Cordon names the Maintenance for which the node must be cordoned.
+	Cordon string
+	// Quarantine is the message of the node's quarantine, or empty if it has none.
+	Quarantine string
+}
+
+// Disruption is what other controllers must know about Fettle's work on a node. The zero value means that there is none.
+type Disruption struct {
+	// Active is true from the cordon until the work has ended or failed.
+	Active bool
+	// Draining is true while pods are known to remain, and Drained once they have left. Acting is true once the work has begun. If
+	// all are false, the conditions stay unchanged, which saves a write when the drain finds no pods.
+	Draining, Drained, Acting bool
+	// Labels are the opt-out labels to set while Active is true.
+	Labels map[string]string
+}
+
+// Node conditions that Kubernetes defines for any controller that maintains a node.
+const (
+	MaintenanceInProgress = "MaintenanceInProgress"
+	DrainInProgress       = "DrainInProgress"
+	Drained               = "Drained"
+)
+
+// OptOutRecord is the annotation that has the opt-out labels that Fettle has set, with their earlier values.
+const OptOutRecord = "fettle.dev/opt-out-labels"
+
+// optOut is an entry of OptOutRecord. Was is nil if the node did not have the label.
+type optOut struct {
+	Set string  `json:"set"`
+	Was *string `json:"was,omitempty"`
+}
+
+// CordonedFor reports whether a node is cordoned for the given Maintenance.
+func CordonedFor(node *corev1.Node, maintenance string) bool {
+	return node.Spec.Unschedulable && node.Annotations[fettlev1alpha1.MaintenanceAnnotation] == maintenance
+}
+
+// ForeignMaintenance reports whether someone else has set MaintenanceInProgress.
+func ForeignMaintenance(node *corev1.Node) bool {
+	status, ours := lifecycleStatus(node, MaintenanceInProgress)
+	return status == corev1.ConditionTrue && !ours
+}
+
+// lifecycleStatus returns the status of a condition that others write too, and whether Fettle has set it.
+func lifecycleStatus(node *corev1.Node, conditionType string) (_ corev1.ConditionStatus, ours bool) {
+	for i := range node.Status.Conditions {
+		if c := &node.Status.Conditions[i]; string(c.Type) == conditionType {
+			return c.Status, c.Reason == fettlev1alpha1.ReasonRequestedByFettle
+		}
+	}
+	return "", false
+}
+
+// needsCordonDecision reports whether a Maintenance needs the node cordoned, or has done so until now.
+func (d *decisionBuilder) needsCordonDecision(m *Maintenance) bool {
+	return m != nil && (m.Cordon != "" || d.node.Annotations[fettlev1alpha1.MaintenanceAnnotation] != "")
+}
+
+// publishQuarantine sets or removes the condition of a quarantine.
+func (d *decisionBuilder) publishQuarantine(m *Maintenance) {
+	switch status := statusOf(d.node, fettlev1alpha1.ConditionQuarantined); {
+	case m == nil:
+	case m.Quarantine != "" && status != corev1.ConditionTrue:
+		d.Conditions = append(d.Conditions, Condition{Type: fettlev1alpha1.ConditionQuarantined, Status: corev1.ConditionTrue, Reason: "Quarantined", Message: m.Quarantine})
+	case m.Quarantine == "" && status != "":
+		d.Conditions = append(d.Conditions, Condition{Type: fettlev1alpha1.ConditionQuarantined})
+	}
+}
+
+// publishDisruption sets the lifecycle conditions and the opt-out labels. It never changes what someone else has set to True.
+func (d *decisionBuilder) publishDisruption(w *Disruption) {
+	if w == nil {
+		return
+	}
+	d.setOptOutLabels(w)
+	if w.Active && !w.Draining && !w.Drained && !w.Acting {
+		return
+	}
+	for _, c := range []struct {
+		name  string
+		holds bool
+	}{{MaintenanceInProgress, w.Active}, {DrainInProgress, w.Draining}, {Drained, w.Drained}} {
+		switch status, ours := lifecycleStatus(d.node, c.name); {
+		case c.holds && status != corev1.ConditionTrue:
+			d.Conditions = append(d.Conditions, Condition{Type: c.name, Status: corev1.ConditionTrue, Reason: fettlev1alpha1.ReasonRequestedByFettle})
+		case !c.holds && ours:
+			d.Conditions = append(d.Conditions, Condition{Type: c.name})
+		}
+	}
+}
+
+// setOptOutLabels sets each label once. It restores only labels that it has changed and that no one has changed since.
+func (d *decisionBuilder) setOptOutLabels(w *Disruption) {
+	wanted, stored := w.Labels, d.node.Annotations[OptOutRecord]
+	if !w.Active {
+		wanted = nil
+	}
+	if len(wanted) == 0 && stored == "" {
+		return
+	}
+	var previous map[string]optOut
+	_ = json.Unmarshal([]byte(stored), &previous) // a malformed record restores nothing
+	record := map[string]optOut{}
+	maps.Copy(record, previous)
+	for key, entry := range previous {
+		if _, stays := wanted[key]; stays {
+			continue
+		}
+		if delete(record, key); d.node.Labels[key] == entry.Set {
+			if d.Labels == nil {
+				d.Labels = map[string]*string{}
+			}
+			d.Labels[key] = entry.Was
+		}
+	}
+	for key, value := range wanted {
+		was, had := d.node.Labels[key]
+		if _, recorded := record[key]; recorded || was == value {
+			continue
+		}
+		entry := optOut{Set: value}
+		if had {
+			entry.Was = &was
+		}
+		record[key] = entry
+		d.label(key, value)
+	}
+	text, err := json.Marshal(record)
+	if err != nil || len(record) == 0 { // strings can always be marshalled
+		text = nil
+	}
+	d.annotate(OptOutRecord, string(text))
+}

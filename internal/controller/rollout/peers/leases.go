@@ -1,0 +1,217 @@
+package peers
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/go-logr/logr"
+	coordinationv1 "k8s.io/api/coordination/v1"
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/fields"
+	"k8s.io/apimachinery/pkg/util/resourceversion"
+	"k8s.io/client-go/rest"
+	toolscache "k8s.io/client-go/tools/cache"
+	"sigs.k8s.io/controller-runtime/pkg/cache"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/fettle-dev/fettle/internal/controller/nodewriter"
+)
+
+const (
+	// Namespace holds the node Leases of medik8s.
+	Namespace = "medik8s-leases"
+	// Holder is Fettle's identity in a Lease. It is the same for all replicas, so that a new leader keeps the Lease.
+	Holder = "fettle"
+	// RenewInterval is how often Hold must be called to keep a Lease.
+	RenewInterval = 10 * time.Minute
+	// leaseDuration outlasts a slow reboot of the node that runs the controller.
+	leaseDuration = time.Hour
+
+	leasePrefix = "node-"
+)
+
+// Leases reads and takes node Leases while their namespace exists. It is safe for concurrent use. A nil Leases behaves
+// as if the namespace did not exist.
+type Leases struct {
+	config *rest.Config
+	live   client.Reader
+	client client.Client
+	log    logr.Logger
+
+	// enabled is true while the namespace exists.
+	enabled atomic.Bool
+
+	mu sync.Mutex
+	// byName has the latest known version of each Lease. Guarded by mu.
+	byName map[string]*coordinationv1.Lease
+}
+
+// NewLeases returns Leases that are unused until Watch has returned.
+func NewLeases(config *rest.Config, live client.Reader, c client.Client, log logr.Logger) *Leases {
+	return &Leases{config: config, live: live, client: c, log: log, byName: map[string]*coordinationv1.Lease{}}
+}
+
+// Watch follows the namespace and its Leases until the context is cancelled, and returns once it knows them. It calls changed with
+// the name of a node whose Lease has changed.
+func (l *Leases) Watch(ctx context.Context, changed func(node string)) error {
+	switch err := l.live.Get(ctx, client.ObjectKey{Name: Namespace}, &corev1.Namespace{}); {
+	case apierrors.IsForbidden(err):
+		l.log.Info("no permission for medik8s Leases; apply deploy/controller and restart", "namespace", Namespace)
+		return nil
+	case client.IgnoreNotFound(err) != nil:
+		return fmt.Errorf("get namespace %s: %w", Namespace, err)
+	}
+	watches, err := cache.New(l.config, cache.Options{
+		Scheme: l.client.Scheme(), Mapper: l.client.RESTMapper(), DefaultTransform: cache.TransformStripManagedFields(),
+		ByObject: map[client.Object]cache.ByObject{
+			&corev1.Namespace{}:     {Field: fields.OneTermEqualSelector(metav1.ObjectNameField, Namespace)},
+			&coordinationv1.Lease{}: {Namespaces: map[string]cache.Config{Namespace: {}}},
+		},
+	})
+	if err != nil {
+		return fmt.Errorf("watch medik8s Leases: %w", err)
+	}
+	var synced []toolscache.InformerSynced
+	for _, kind := range []client.Object{&corev1.Namespace{}, &coordinationv1.Lease{}} {
+		informer, err := watches.GetInformer(ctx, kind)
+		if err != nil {
+			return fmt.Errorf("watch %T: %w", kind, err)
+		}
+		registration, err := informer.AddEventHandler(toolscache.ResourceEventHandlerFuncs{
+			AddFunc:    func(o any) { l.observe(o, true, changed) },
+			UpdateFunc: func(_, o any) { l.observe(o, true, changed) },
+			DeleteFunc: func(o any) { l.observe(o, false, changed) },
+		})
+		if err != nil {
+			return fmt.Errorf("watch %T: %w", kind, err)
+		}
+		synced = append(synced, registration.HasSynced)
+	}
+	go func() { _ = watches.Start(ctx) }() // returns when the context is cancelled
+	toolscache.WaitForCacheSync(ctx.Done(), synced...)
+	return nil
+}
+
+func (l *Leases) observe(o any, exists bool, changed func(node string)) {
+	switch o := o.(type) {
+	case toolscache.DeletedFinalStateUnknown:
+		l.observe(o.Obj, false, changed)
+	case *corev1.Namespace:
+		l.enabled.Store(exists && o.DeletionTimestamp == nil)
+	case *coordinationv1.Lease:
+		if node, found := strings.CutPrefix(o.Name, leasePrefix); found {
+			l.store(o, exists)
+			changed(node)
+		}
+	}
+}
+
+// store records a version of a Lease or its deletion, unless a later version is known.
+func (l *Leases) store(lease *coordinationv1.Lease, exists bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	known := l.byName[lease.Name]
+	if known != nil && (exists || known.UID != lease.UID) {
+		if order, err := resourceversion.CompareResourceVersion(lease.ResourceVersion, known.ResourceVersion); err == nil && order < 0 {
+			return
+		}
+	}
+	if l.byName[lease.Name] = lease; !exists {
+		delete(l.byName, lease.Name)
+	}
+}
+
+func (l *Leases) get(node string) *coordinationv1.Lease {
+	if !l.Enabled() {
+		return nil
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.byName[leasePrefix+node]
+}
+
+// holderOf returns the holder of a valid Lease and when it expires. lease may be nil.
+func holderOf(lease *coordinationv1.Lease, now time.Time) (holder string, until time.Time) {
+	if lease == nil || lease.Spec.HolderIdentity == nil || lease.Spec.RenewTime == nil || lease.Spec.LeaseDurationSeconds == nil {
+		return "", time.Time{}
+	}
+	until = lease.Spec.RenewTime.Add(time.Duration(*lease.Spec.LeaseDurationSeconds) * time.Second)
+	if !now.Before(until) || lease.Spec.RenewTime.After(now.Add(maxClockSkew)) {
+		return "", time.Time{}
+	}
+	return *lease.Spec.HolderIdentity, until
+}
+
+// maxClockSkew is how far in the future a valid Lease can have been renewed.
+const maxClockSkew = time.Minute
+
+// Foreign describes a node's Lease if another controller holds it, and returns when it expires. Otherwise it returns "".
+func (l *Leases) Foreign(node string, now time.Time) (description string, until time.Time) {
+	holder, until := holderOf(l.get(node), now)
+	if holder == "" || holder == Holder {
+		return "", time.Time{}
+	}
+	return fmt.Sprintf("%s holds the Lease %s/%s%s", holder, Namespace, leasePrefix, node), until
+}
+
+// Hold takes or renews a node's Lease. It returns false if another controller holds it. Without the namespace, it returns true.
+func (l *Leases) Hold(ctx context.Context, node *corev1.Node, now time.Time) (bool, error) {
+	if !l.Enabled() {
+		return true, nil
+	}
+	current := l.get(node.Name)
+	holder, _ := holderOf(current, now)
+	switch {
+	case holder != "" && holder != Holder:
+		return false, nil
+	case holder == Holder && now.Sub(current.Spec.RenewTime.Time) < RenewInterval:
+		return true, nil
+	}
+	lease := &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Namespace: Namespace, Name: leasePrefix + node.Name}}
+	if current != nil {
+		lease = current.DeepCopy()
+	}
+	lease.OwnerReferences = []metav1.OwnerReference{{APIVersion: "v1", Kind: "Node", Name: node.Name, UID: node.UID}}
+	spec := &lease.Spec
+	spec.HolderIdentity, spec.LeaseDurationSeconds, spec.RenewTime = new(Holder), new(int32(leaseDuration/time.Second)), new(metav1.NewMicroTime(now))
+	if holder != Holder {
+		spec.AcquireTime = spec.RenewTime
+	}
+	var err error
+	if current == nil {
+		err = l.client.Create(ctx, lease, nodewriter.FieldOwner)
+	} else if err = l.client.Update(ctx, lease, nodewriter.FieldOwner); apierrors.IsNotFound(err) {
+		l.store(current, false)
+	}
+	if err != nil {
+		return false, fmt.Errorf("take Lease %s/%s: %w", Namespace, leasePrefix+node.Name, err)
+	}
+	l.store(lease, true)
+	return true, nil
+}
+
+// Enabled reports whether the namespace of the Leases exists.
+func (l *Leases) Enabled() bool { return l != nil && l.enabled.Load() }
+
+func isOurs(lease *coordinationv1.Lease) bool {
+	return lease != nil && lease.Spec.HolderIdentity != nil && *lease.Spec.HolderIdentity == Holder
+}
+
+// Release deletes a node's Lease if Fettle holds it.
+func (l *Leases) Release(ctx context.Context, node string) error {
+	lease := l.get(node)
+	if !isOurs(lease) {
+		return nil
+	}
+	if err := l.client.Delete(ctx, lease.DeepCopy(), client.Preconditions{ResourceVersion: &lease.ResourceVersion}); client.IgnoreNotFound(err) != nil {
+		return fmt.Errorf("delete Lease %s/%s: %w", Namespace, lease.Name, err)
+	}
+	l.store(lease, false)
+	return nil
+}

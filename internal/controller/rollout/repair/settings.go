@@ -1,0 +1,80 @@
+package repair
+
+import (
+	"cmp"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+)
+
+// Limits are the limits of a policy with the defaults applied and the percentages converted to nodes.
+type Limits struct {
+	MaxActive, MaxPerHour, MaxQuarantined int
+	HaltAfterFailures                     int
+	// Storm is the smallest number of matching nodes that is a storm.
+	Storm    int
+	Cooldown time.Duration
+	// PerNode is the number of repairs that a node may have Within that time.
+	PerNode int
+	Within  time.Duration
+}
+
+// LimitsOf returns the limits of a policy that selects this many nodes.
+func LimitsOf(spec *fettlev1alpha1.RepairPolicySpec, nodes int) Limits {
+	l := cmp.Or(spec.Limits, &fettlev1alpha1.RepairLimits{})
+	storm, perNode := cmp.Or(l.Storm, &fettlev1alpha1.StormLimit{}), cmp.Or(l.PerNode, &fettlev1alpha1.PerNodeLimit{})
+	return Limits{
+		MaxActive: scale(l.MaxActive, "2%", nodes, 1), MaxPerHour: scale(l.MaxPerHour, "2%", nodes, 3), MaxQuarantined: scale(l.MaxQuarantined, "5%", nodes, 1),
+		HaltAfterFailures: number(l.HaltAfterFailures, 3),
+		Storm:             max(number(storm.AtLeast, 3), nodes*number(storm.Percent, 20)/100+1), Cooldown: duration(storm.Cooldown, 10*time.Minute),
+		PerNode: number(perNode.Count, 3), Within: duration(perNode.Within, 7*24*time.Hour),
+	}
+}
+
+// scale converts a number or a percentage to nodes. A number is at least 1, and a percentage at least floor.
+func scale(value *intstr.IntOrString, fallback string, nodes, floor int) int {
+	if value = cmp.Or(value, new(intstr.FromString(fallback))); value.Type == intstr.Int {
+		return max(value.IntValue(), 1)
+	}
+	scaled, _ := intstr.GetScaledValueFromIntOrPercent(value, nodes, false) // the schema rejects what cannot be parsed
+	return max(scaled, floor)
+}
+
+func number(value *int32, fallback int) int {
+	if value == nil {
+		return fallback
+	}
+	return int(*value)
+}
+
+func duration(value *metav1.Duration, fallback time.Duration) time.Duration {
+	if value == nil {
+		return fallback
+	}
+	return value.Duration
+}
+
+// verificationOf merges the verification of a rule with that of its policy and the defaults.
+func verificationOf(spec *fettlev1alpha1.RepairPolicySpec, rule *fettlev1alpha1.RepairRule) (_ *fettlev1alpha1.Verification, probation time.Duration) {
+	own, shared := cmp.Or(rule.Verify, &fettlev1alpha1.RepairVerification{}), cmp.Or(spec.Verify, &fettlev1alpha1.RepairVerification{})
+	return &fettlev1alpha1.Verification{
+		Soak:    cmp.Or(own.Soak, shared.Soak, &metav1.Duration{Duration: 2 * time.Minute}),
+		Timeout: cmp.Or(own.Timeout, shared.Timeout, &metav1.Duration{Duration: 15 * time.Minute}),
+		Package: cmp.Or(own.Package, shared.Package),
+	}, duration(cmp.Or(own.Probation, shared.Probation), 24*time.Hour)
+}
+
+// drainConfigOf returns the drain settings of a policy with the default timeout.
+func drainConfigOf(spec *fettlev1alpha1.RepairPolicySpec) *nodewrightv1alpha1.DrainConfig {
+	config := *cmp.Or(spec.DrainConfig, &nodewrightv1alpha1.DrainConfig{})
+	config.Timeout = cmp.Or(config.Timeout, &metav1.Duration{Duration: 30 * time.Minute})
+	return &config
+}
+
+func isPlanned(rule *fettlev1alpha1.RepairRule) bool {
+	return rule.Urgency == fettlev1alpha1.UrgencyPlanned
+}
