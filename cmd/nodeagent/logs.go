@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/agent/catalogue"
 	"github.com/fettle-dev/fettle/internal/agent/config"
 	"github.com/fettle-dev/fettle/internal/agent/config/reload"
@@ -43,6 +44,8 @@ func newLogsCommand() *cobra.Command {
 		Short: "Print the output of a package's steps",
 		Long: `Print the output of a package's steps, and systemd's messages about failed steps, from this boot and earlier
 ones. The command reads the journal, and the steps' log files for older output. It needs no running agent.
+
+For the steps of a Maintenance, the package is "repair", "reboot" or "service".
 
 A header line names each run of a stage. Output from log files has no stage. --output=raw prints only the
 output of the steps, and --output=json prints one object per line.
@@ -248,6 +251,9 @@ func runHeader(l logs.Line) string {
 		what = l.Step
 	}
 	text := fmt.Sprintf("%s of %s %s (NodeWright %s)", what, l.Package, l.Version, l.NodeWright)
+	if l.NodeWright == fettlev1alpha1.MaintenanceWork {
+		text = fmt.Sprintf("%s of %s (Maintenance)", what, l.Package)
+	}
 	if l.Attempt != "" && l.Attempt != "1" {
 		text += ", attempt " + l.Attempt
 	}

@@ -20,9 +20,12 @@ func workLine(w server.Work, now time.Time) string {
 		}
 		return line
 	}
-	done, failed, pending := 0, 0, 0
+	done, failed, pending, maintenance := 0, 0, 0, ""
 	for _, nw := range w.NodeWrights {
-		if isRemoved(nw) {
+		if nw.Maintenance != "" {
+			maintenance = fmt.Sprintf("Maintenance %s: %s", nw.Maintenance, strings.ReplaceAll(nw.Status, "_", " "))
+		}
+		if isRemoved(nw) || nw.Maintenance != "" {
 			continue
 		}
 		for _, p := range plannedPackages(nw) {
@@ -37,7 +40,7 @@ func workLine(w server.Work, now time.Time) string {
 		}
 	}
 	if done+failed+pending == 0 {
-		return "nothing to do" + faultCount(w)
+		return cmp.Or(maintenance, "nothing to do") + faultCount(w)
 	}
 	var parts []string
 	for _, part := range []struct {
@@ -48,7 +51,10 @@ func workLine(w server.Work, now time.Time) string {
 			parts = append(parts, fmt.Sprintf("%d %s", part.count, part.label))
 		}
 	}
-	return fmt.Sprintf("%s: %s%s", pluralize(done+failed+pending, "package"), strings.Join(parts, ", "), faultCount(w))
+	if maintenance != "" {
+		maintenance = "; " + maintenance
+	}
+	return fmt.Sprintf("%s: %s%s%s", pluralize(done+failed+pending, "package"), strings.Join(parts, ", "), maintenance, faultCount(w))
 }
 
 // States of a package's stage and of a NodeWright, as package server reports them.

@@ -13,6 +13,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/agent/config"
 	"github.com/fettle-dev/fettle/internal/agent/config/reload"
+	"github.com/fettle-dev/fettle/internal/agent/work/plan"
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
 	"github.com/fettle-dev/fettle/internal/nodewright/sealing"
 	"github.com/fettle-dev/fettle/internal/statefile"
@@ -118,10 +119,11 @@ func identify(o Options, host *hostfs.Root) (fettlev1alpha1.HostAgent, error) {
 		mode = modeDaemonSet
 	}
 	return fettlev1alpha1.HostAgent{
-		Version:   o.Version,
-		ID:        o.NodeName + "_" + uuid.NewString(),
-		Mode:      mode,
-		BootID:    bootID,
-		StartedAt: metav1.Now(),
+		Version:    o.Version,
+		ID:         o.NodeName + "_" + uuid.NewString(),
+		Mode:       mode,
+		BootID:     bootID,
+		StartedAt:  metav1.Now(),
+		PlanFormat: plan.Format,
 	}, nil
 }

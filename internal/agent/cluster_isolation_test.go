@@ -227,3 +227,5 @@ func (d *blackholeProxy) assertSeparateConnections(t *testing.T, purposes ...str
 		}
 	}
 }
+
+func (idleWorker) StatusStored(fettlev1alpha1.HostWorkStatus) {}

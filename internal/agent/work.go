@@ -64,6 +64,9 @@ func workState(w server.Work) probes.Work {
 		invalid = append(invalid, f.Message)
 	}
 	for _, n := range w.NodeWrights {
+		if n.Maintenance != "" { // its failure is the result of the Maintenance, and must not fail the next step
+			continue
+		}
 		switch n.Reason {
 		case work.HealthNotRestored:
 			failed = append(failed, fmt.Sprintf("the host is less healthy than before the interrupt for %s: %s", n.Name, n.Message))

@@ -18,6 +18,21 @@ type Command struct {
 	// Pattern is set instead of Service if the command restarts all units that match it. Validation rejects patterns,
 	// but work that an earlier release accepted may have them.
 	Pattern string
+	// Tolerated lists the exit codes other than 0 that count as success.
+	Tolerated []int
+}
+
+// RepairCommands returns the commands that restart units which may have failed, in order. They do not reload systemd: the node
+// still runs pods, and a reload can remove their access to GPUs.
+func RepairCommands(units []string) []Command {
+	var all []Command
+	for i, c := range Commands("service", units)[1:] {
+		c.Argv = []string{"systemctl", "restart", "--", units[i]}
+		// This clears the start limit. It exits with 1 for a unit that is not loaded, which has no limit to clear.
+		reset := Command{Name: fmt.Sprintf("service_reset_%d", i+1), Argv: []string{"systemctl", "reset-failed", "--", units[i]}, Tolerated: []int{1}}
+		all = append(all, reset, c)
+	}
+	return all
 }
 
 // Commands returns the commands of an interrupt that restarts services, in order. A reboot has none, because it is

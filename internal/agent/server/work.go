@@ -52,6 +52,9 @@ type NodeWright struct {
 	Name       string `json:"name"`
 	UID        string `json:"uid,omitempty"`
 	Generation int64  `json:"generation,omitempty"`
+	// Maintenance is the name of the Maintenance, if this is one of its steps. A reboot or a restart is then listed as a package
+	// named reboot or service.
+	Maintenance string `json:"maintenance,omitempty"`
 	// Origin is the file that defines the NodeWright.
 	Origin string `json:"origin,omitempty"`
 	// Status is complete, in_progress, erroring, waiting, blocked, paused, disabled or unknown, as for a node in a

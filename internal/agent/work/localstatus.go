@@ -122,6 +122,7 @@ func describeNodeWright(n plan.NodeWright, p runner.Progress, late bool) server.
 		Packages: packagesOf(n, p), Interrupt: interruptOf(p),
 	}
 	out.Status, out.Reason = statusOf(n, p, late)
+	out.Maintenance = n.Maintenance
 	return out
 }
 

@@ -78,7 +78,7 @@ func (d *driftTracker) sync(hostPlan plan.Plan, interval time.Duration, now time
 	}
 	complete := map[string]bool{}
 	for _, n := range hostPlan.NodeWrights {
-		if n.State != plan.Complete {
+		if n.State != plan.Complete || n.IsMaintenance() {
 			continue
 		}
 		complete[n.Name] = true

@@ -34,6 +34,9 @@ type runnerEnv struct {
 	cache   *specCache
 	runner  *runner.Runner
 	step    installedStep
+	// stepErr is why fettle-step could not be installed at the time stepTried, or nil.
+	stepErr   error
+	stepTried time.Time
 	// watching is true once the plan source is watched, ready once steps can run, and started once the runner has been
 	// started.
 	watching, ready, started bool
@@ -198,7 +201,7 @@ func (s *runnerEnv) openRunner() error {
 	opened, err := runner.New(runner.Options{
 		Host: o.Host, Units: o.Systemd, StateDir: o.Config.StateDir, Root: o.Config.PackageRoot, Logs: o.Config.LogRoot,
 		Registry: newRegistry(o.Config.Images, o.Host, o.Version, s.cache), Boot: o.Boot, Uptime: uptime, Log: o.Log,
-		OnChange: func(string) { s.w.trigger() }, BeforeInterrupt: s.w.beforeInterrupt, OnTaskEnd: s.w.counts.record, OnTaskStart: o.OnTaskStart,
+		OnChange: func(string) { s.w.trigger() }, BeforeInterrupt: s.beforeInterrupt, OnTaskEnd: s.w.counts.record, OnTaskStart: o.OnTaskStart,
 		IgnoreInhibitors: o.Config.IgnoreInhibitors, ReapplyOnReboot: o.Config.ReapplyOnReboot,
 	})
 	if err != nil {
@@ -262,24 +265,42 @@ const systemdTimeout = 10 * time.Second
 // imagesDir, in the state directory, contains the unpacked images.
 const imagesDir = "images"
 
-// prepareSteps sets up what the runner needs to run steps: systemd, fettle-step and the image store.
+// prepareSteps sets up what the runner needs to run steps: systemd, the image store and fettle-step. The reboot of a Maintenance
+// does not need fettle-step.
 func (s *runnerEnv) prepareSteps(ctx context.Context) stopCause {
 	o := s.w.o
-	userspace, err := queryUserspace(ctx, o.Systemd)
-	if err != nil {
-		return blocked(SystemdUnreachable, err)
+	if s.runner.Images == nil {
+		userspace, err := queryUserspace(ctx, o.Systemd)
+		if err != nil {
+			return blocked(SystemdUnreachable, err)
+		}
+		limits := image.Limits{Bytes: int64(o.Config.Images.MaxSize), Entries: o.Config.Images.MaxEntries, Reserve: int64(o.Config.Images.Reserve)}
+		store, err := image.Open(s.statePath(imagesDir), limits)
+		if err != nil {
+			return blocked(StoreUnusable, err)
+		}
+		s.runner.Images, s.runner.Userspace = store, userspace
 	}
-	if s.step, err = installStep(ctx, o); err != nil {
-		return blocked(StepUnusable, err)
+	optional := s.runsWithoutStep()
+	if !optional || s.stepErr == nil || time.Since(s.stepTried) >= retryInterval {
+		s.step, s.stepErr = installStep(ctx, o)
+		s.stepTried = time.Now()
 	}
-	limits := image.Limits{Bytes: int64(o.Config.Images.MaxSize), Entries: o.Config.Images.MaxEntries, Reserve: int64(o.Config.Images.Reserve)}
-	store, err := image.Open(s.statePath(imagesDir), limits)
-	if err != nil {
-		return blocked(StoreUnusable, err)
+	switch {
+	case s.stepErr == nil:
+		s.runner.StepBinary, s.ready = s.step.path, true // no work that reads it has been submitted
+	case !optional:
+		return blocked(StepUnusable, s.stepErr)
 	}
-	s.runner.StepBinary, s.runner.Images, s.runner.Userspace = s.step.path, store, userspace
-	s.ready = true
 	return stopCause{}
+}
+
+// runningCause returns the cause to report after a plan was submitted. It is the zero value if the plan can run.
+func (s *runnerEnv) runningCause(submitted plan.Plan) stopCause {
+	if s.stepErr != nil && len(submitted.NodeWrights) == 0 && !s.plans.IsEmpty() {
+		return blocked(StepUnusable, s.stepErr)
+	}
+	return s.rejectionCause()
 }
 
 // startRunner starts the runner. The runner must already have all work, so that it accounts for one NodeWright's
@@ -321,7 +342,7 @@ func (s *runnerEnv) facts() plan.Facts {
 func (s *runnerEnv) progress(nodeWright, uid string) plan.Progress {
 	host, reboot := s.runner.StateOf(nodeWright, uid)
 	why, _ := s.w.gate.waiting(nodeWright)
-	return plan.Progress{Host: host, Reboot: reboot, Unsettled: why}
+	return plan.Progress{Host: host, Reboot: reboot, Unsettled: why, Running: s.runner.RunningMaintenance()}
 }
 
 // close waits for the background goroutines and releases all resources.

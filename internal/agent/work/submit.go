@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/agent/config"
 	"github.com/fettle-dev/fettle/internal/agent/work/plan"
 	"github.com/fettle-dev/fettle/internal/packages/runner"
@@ -23,6 +24,7 @@ func (w *Worker) submitPlan() stopCause {
 	if err != nil {
 		return blocked(StateUnusable, err)
 	}
+	hostPlan = w.env.runnable(hostPlan)
 	if slices.ContainsFunc(hostPlan.NodeWrights, func(n plan.NodeWright) bool { return !hasNodeWright(w.plan, n.Name) }) {
 		w.trigger() // the next pass evaluates the health gate of the new NodeWright
 	}
@@ -47,12 +49,15 @@ func hasNodeWright(hostPlan plan.Plan, name string) bool {
 // run.
 func (w *Worker) holdRemoved(hostPlan plan.Plan) {
 	for name, work := range w.env.submitted {
-		if work.Plan.Hold || hasNodeWright(hostPlan, name) {
-			continue
+		switch {
+		case hasNodeWright(hostPlan, name):
+		case name == fettlev1alpha1.MaintenanceWork:
+			w.env.discardMaintenance()
+		case !work.Plan.Hold:
+			work.Plan.Hold, work.Plan.Admitted = true, false
+			w.env.submitted[name] = work
+			w.env.runner.SetWork(work)
 		}
-		work.Plan.Hold, work.Plan.Admitted = true, false
-		w.env.submitted[name] = work
-		w.env.runner.SetWork(work)
 	}
 }
 

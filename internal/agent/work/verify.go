@@ -7,13 +7,15 @@ import (
 	"time"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
-	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/agent/work/plan"
 	"github.com/fettle-dev/fettle/internal/health"
 )
 
-// maxUnverified is the limit of WorkProgress.Unverified in the CRD.
-const maxUnverified = 64
+// Limits of WorkProgress.Unverified and Failing in the CRD.
+const (
+	maxUnverified = 64
+	maxFailing    = 64
+)
 
 // verifier collects the evidence for the controller's health gate: the results of check runs that started after the work
 // ended. It stores nothing, because a new agent runs every check anyway. It is safe for concurrent use.
@@ -60,7 +62,7 @@ func (v *verifier) setRun(check string, run checkRun) (awaited bool) {
 	return len(v.completed) > 0
 }
 
-// annotate sets Unverified for work that is complete and whose admission is open. Work that has just completed needs runs that
+// annotate sets Unverified, and Failing for a Maintenance, for work that is complete and whose admission is open. Work that has just completed needs runs that
 // start at or after earliest. annotate returns the checks that have to run then.
 func (v *verifier) annotate(work []fettlev1alpha1.WorkProgress, spec plan.CachedSpec, earliest time.Time) (rerun []string) {
 	v.mu.Lock()
@@ -68,7 +70,7 @@ func (v *verifier) annotate(work []fettlev1alpha1.WorkProgress, spec plan.Cached
 	completed, fresh := map[completion]time.Time{}, false
 	for i := range work {
 		w := &work[i]
-		if w.Status != nodewrightv1alpha1.StatusComplete || !admissionOpen(spec, w.NodeWright) {
+		if !spec.AwaitsVerification(*w) {
 			continue
 		}
 		key := completion{w.NodeWright, w.Revision, w.AdmissionID}
@@ -78,6 +80,9 @@ func (v *verifier) annotate(work []fettlev1alpha1.WorkProgress, spec plan.Cached
 		}
 		completed[key] = since
 		w.Unverified = unverified(v.checks, v.report, v.runs, since)
+		if w.NodeWright == fettlev1alpha1.MaintenanceWork {
+			w.Failing = failing(v.report)
+		}
 	}
 	v.completed = completed
 	if fresh {
@@ -88,10 +93,13 @@ func (v *verifier) annotate(work []fettlev1alpha1.WorkProgress, spec plan.Cached
 	return rerun
 }
 
-func admissionOpen(spec plan.CachedSpec, nodeWright string) bool {
-	return slices.ContainsFunc(spec.Work, func(o plan.WorkItem) bool {
-		return o.Planned.NodeWright == nodeWright && o.Planned.Admission != nil && o.Planned.Admission.Outcome == ""
-	})
+// failing returns the checks that the Host lists, the worst first.
+func failing(report health.Report) []fettlev1alpha1.FailingCheck {
+	var all []fettlev1alpha1.FailingCheck
+	for _, c := range report.Failing() {
+		all = append(all, fettlev1alpha1.FailingCheck{Check: c.Name, Status: string(c.Verdict), Reason: c.Reason})
+	}
+	return all[:min(len(all), maxFailing)]
 }
 
 // unverified returns the conditions that runs since a time have not shown to be True, sorted by type.

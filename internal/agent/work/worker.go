@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
@@ -60,6 +61,10 @@ type Worker struct {
 	gate     *healthGate
 	verifier verifier
 	counts   stageCounters
+
+	announcement announcement
+	// wakeRunner is true if a postponed interrupt may start.
+	wakeRunner atomic.Bool
 
 	mu sync.Mutex
 	// published is the value that Work returns. changed is closed and replaced when it changes.
@@ -142,9 +147,15 @@ func (w *Worker) reconcile(ctx context.Context) (again time.Duration) {
 		return why.retryAfter()
 	}
 	w.env.startRunner(ctx)
-	w.setCause(w.env.rejectionCause())
+	if w.wakeRunner.Swap(false) {
+		w.env.runner.Wake()
+	}
+	w.setCause(w.env.runningCause(w.plan))
 	now := time.Now()
 	again = min(w.recheck(ctx, now), w.gate.untilDeadline(w.o.Config.HealthLimit, now))
+	if w.env.stepErr != nil {
+		again = min(again, retryInterval)
+	}
 	if w.env.cache != nil {
 		again = min(again, w.env.cache.untilExpiry(now))
 	}

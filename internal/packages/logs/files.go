@@ -16,6 +16,7 @@ import (
 
 	"github.com/Masterminds/semver/v3"
 
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
 	"github.com/fettle-dev/fettle/internal/packages/format"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
@@ -180,10 +181,17 @@ func (f Files) subdirs(dir string) ([]string, error) {
 	return names, nil
 }
 
+// maintenancePackage is the key of the package in every step of a Maintenance that has one.
+const maintenancePackage = "repair"
+
 // logNames returns the directory names under which a package logs: its key in the plan, used for interrupts, and the
 // package_name of each of its copies on the host.
 func (f Files) logNames(nodeWright, pkg string) []string {
 	names := []string{pkg}
+	if nodeWright == fettlev1alpha1.MaintenanceWork && pkg == maintenancePackage { // its copies are gone, and it is the only package
+		all, _ := f.subdirs(path.Join(f.Logs, nodeWright)) // Runs has just listed the parent
+		return slices.DeleteFunc(all, func(name string) bool { return name == string(stages.Service) })
+	}
 	state := format.Dirs{Root: f.Root, NodeWright: nodeWright}.State()
 	dirNames, err := f.subdirs(state)
 	if err != nil {

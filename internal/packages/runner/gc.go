@@ -34,6 +34,9 @@ func (r *Runner) pinImage(digest string) (release func()) {
 // collectGarbage removes package directories other than the latest one of each version on the host, their interrupt
 // flags, and unreferenced images. A directory that another agent created is kept while the package has no other.
 func (r *Runner) collectGarbage(w Work) {
+	if w.isMaintenance() { // everything is removed when the attempt is discarded
+		return
+	}
 	if err := r.pruneCopyRecords(w.NodeWright); err != nil {
 		r.Log.Warn("cannot prune records of removed packages", "nodewright", w.NodeWright, "error", err)
 		return
@@ -41,6 +44,12 @@ func (r *Runner) collectGarbage(w Work) {
 	if err := r.removeCopies(w); err != nil {
 		r.Log.Warn("cannot remove unused package directories", "nodewright", w.NodeWright, "error", err)
 	}
+	r.collectImages()
+	r.reached(Collected)
+}
+
+// collectImages removes the images that nothing uses.
+func (r *Runner) collectImages() {
 	removed, err := r.Images.Collect(r.imageInUse)
 	if err != nil {
 		r.Log.Warn("cannot remove unused images", "error", err)
@@ -48,7 +57,6 @@ func (r *Runner) collectGarbage(w Work) {
 	if len(removed) > 0 {
 		r.Log.Info("removed unused images", "digests", removed)
 	}
-	r.reached(Collected)
 }
 
 // pruneCopyRecords removes the packageCopy entries of versions that are no longer on the host.

@@ -7,10 +7,13 @@ import (
 
 // inheritedBy returns the state for a work's NodeWright. If that was deleted and created again, the host still has its
 // packages. Complete stages stay complete unless the image is another one, and all others start over. Other changes are
-// reconciled like an edit.
+// reconciled like an edit. An attempt of a Maintenance inherits no packages.
 func (k nodeWrightState) inheritedBy(w Work) nodeWrightState {
 	if k.UID == w.UID {
 		return k
+	}
+	if w.isMaintenance() {
+		k = nodeWrightState{Reboot: k.Reboot}
 	}
 	k.UID, k.Attempts, k.Notes, k.Adopted = w.UID, map[string]attempt{}, map[string]Note{}, nil
 	k.Host = stages.Reapply(stages.ResetUnfinished(k.Host), func(r stages.Record) bool {
@@ -23,17 +26,17 @@ func (k nodeWrightState) inheritedBy(w Work) nodeWrightState {
 }
 
 // reapplyAfterReboot sends the packages of every NodeWright back to apply, if the host has rebooted since they were last
-// reconciled and the runner did not request that reboot. The first pass stores the result together with the new boot
+// reconciled and the runner did not request that reboot for a NodeWright. The first pass stores the result together with the new boot
 // ID, so a crash before then leads to the same decision.
 func (m *stateStore) reapplyAfterReboot(boot string) (reapplied []string) {
 	requested := map[string]bool{}
-	for _, k := range m.states {
-		if r := k.Reboot.Confirm(interrupts.Host{BootID: boot}); r.Cause == interrupts.Ours {
+	for name, k := range m.states {
+		if r := k.Reboot.Confirm(interrupts.Host{BootID: boot}); r.Cause == interrupts.Ours && name != maintenance {
 			requested[r.BootID] = true
 		}
 	}
 	for name, k := range m.states {
-		if k.Boot != "" && k.Boot != boot && !requested[k.Boot] && len(k.Host.Records) > 0 {
+		if name != maintenance && k.Boot != "" && k.Boot != boot && !requested[k.Boot] && len(k.Host.Records) > 0 {
 			k.Host = stages.Reapply(k.Host, func(stages.Record) bool { return true })
 			m.states[name], reapplied = k, append(reapplied, name)
 		}

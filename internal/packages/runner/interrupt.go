@@ -58,6 +58,9 @@ func (r *Runner) restartServices(ctx context.Context, w Work, task stages.Task) 
 		s.startedAt = i.Began // the timeout covers all attempts
 	}
 	commands := interrupts.Commands(string(task.Disruption.Type), task.Disruption.Services)
+	if w.isBare(task) {
+		commands = interrupts.RepairCommands(task.Disruption.Services)
+	}
 	for i := s.attempt.Step; i < len(commands); i++ {
 		switch result, n := s.runCommand(ctx, commands[i]); {
 		case n.Reason == DeadlineExceeded:
@@ -82,7 +85,7 @@ func (s *execution) runCommand(ctx context.Context, c interrupts.Command) (stage
 	resource := s.work.resource(s.task)
 	unit := s.unitName(format.Mode(s.task.Stage))
 	order := step.Order{
-		ID: unit, Argv: append([]string{"/usr/bin/env"}, c.Argv...), Env: baseEnv, Dir: "/", ReturnCodes: []int{0}, Output: outputLimit,
+		ID: unit, Argv: append([]string{"/usr/bin/env"}, c.Argv...), Env: baseEnv, Dir: "/", ReturnCodes: append([]int{0}, c.Tolerated...), Output: outputLimit,
 		Verdict: s.stepFile(unit, "verdict"),
 	}
 	if format.WritesLogs(s.pkg.Env) {
@@ -197,6 +200,9 @@ func (r *Runner) rebootResult(w Work, task stages.Task, record interrupts.Reboot
 // writeInterruptFlag writes a flag file for other tools. The runner does not depend on it, so a failure does not block
 // the interrupt. On failure it returns a warning to append to the note.
 func (r *Runner) writeInterruptFlag(w Work, task stages.Task, name string) (flagWarning string) {
+	if w.isMaintenance() { // no other tool knows this work
+		return ""
+	}
 	flag := path.Join(r.dirs(w).InterruptFlags(w.resource(task)), name)
 	if err := r.files.writeDurable(flag, interruptFlagContent()); err != nil {
 		r.taskLog(w, task).Warn("cannot write interrupt flag, continuing", "flag", flag, "error", err)

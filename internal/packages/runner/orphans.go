@@ -47,7 +47,7 @@ func (r *Runner) stopOrphans(ctx context.Context) {
 	r.orphans.scanMu.Lock()
 	defer r.orphans.scanMu.Unlock()
 	for ctx.Err() == nil && r.orphans.takeScanRequest() {
-		if err := r.stopOrphansOnce(ctx); err != nil && ctx.Err() == nil {
+		if err := r.stopSteps(ctx, "*", r.store.liveAttemptIDs); err != nil && ctx.Err() == nil {
 			r.Log.Warn("cannot stop orphaned steps, retrying", "error", err)
 			r.orphans.requestScan()
 			backoff.Sleep(ctx, pollInterval)
@@ -55,12 +55,13 @@ func (r *Runner) stopOrphans(ctx context.Context) {
 	}
 }
 
-func (r *Runner) stopOrphansOnce(ctx context.Context) error {
-	units, err := r.Units.UnitsLike(ctx, "fettle-*-"+runnerID(r.StateDir)+strings.Repeat("[0-9a-f]", 2*attemptIDBytes)+".service")
+// stopSteps stops the steps whose names match a pattern, except those of the attempts that spared returns.
+func (r *Runner) stopSteps(ctx context.Context, pattern string, spared func() map[string]bool) error {
+	units, err := r.Units.UnitsLike(ctx, "fettle-"+pattern+"-"+runnerID(r.StateDir)+strings.Repeat("[0-9a-f]", 2*attemptIDBytes)+".service")
 	if err != nil {
 		return err
 	}
-	live := r.store.liveAttemptIDs()
+	live := spared()
 	var errs []error
 	for _, u := range units {
 		name := strings.TrimSuffix(u.Name, ".service")

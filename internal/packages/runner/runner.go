@@ -157,8 +157,13 @@ func (r *Runner) SetWork(w Work) {
 	r.wakeUp()
 }
 
+// Wake makes the runner try a postponed interrupt again. It does not block.
+func (r *Runner) Wake() { r.wakeUp() }
+
 // Progress is the current state of a NodeWright's packages.
 type Progress struct {
+	// UID is the UID of the work.
+	UID   string
 	Host  stages.Host
 	Waits []stages.Wait
 	Notes map[string]Note
@@ -194,11 +199,14 @@ func (r *Runner) Progress(nodeWright string) Progress {
 	if k = k.inheritedBy(w); w.UID == "" { // SetWork was not called yet
 		k = nodeWrightState{}
 	}
-	host, _ := k.current(w, r.Boot, time.Now())
+	host, rebooted := k.current(w, r.Boot, time.Now())
+	if k.Reboot = k.withExternalReboot(w, rebooted); w.isMaintenance() && k.Reboot.Admission != w.Admission {
+		k.Reboot = interrupts.Reboot{} // that of an earlier attempt
+	}
 	host, notes := r.reportUnsupportedUninstalls(w, k, host)
 	decision := stages.Next(w.plan(k.Reboot), host, time.Now())
 	return Progress{
-		Host: host, Waits: slices.Concat(decision.Waits, r.stopWaits(nodeWright, host), r.gateWaits(nodeWright, decision)), Notes: notes, Adopted: k.Adopted,
+		UID: w.UID, Host: host, Waits: slices.Concat(decision.Waits, r.stopWaits(nodeWright, host), r.gateWaits(nodeWright, decision)), Notes: notes, Adopted: k.Adopted,
 		Running: r.runningTasks(nodeWright), Reboot: k.Reboot, Complete: stages.IsComplete(w.Plan, host), ShuttingDown: r.isShuttingDown(), copies: k.Copies, transitions: k.TransitionTimes,
 		Pulls: r.prefetches.pending(w, host, decision),
 	}
@@ -235,7 +243,12 @@ func (r *Runner) runningTasks(nodeWright string) []stages.Task {
 func (r *Runner) HasState() bool {
 	r.store.mu.Lock()
 	defer r.store.mu.Unlock()
-	return len(r.store.states) > 0
+	for name, k := range r.store.states {
+		if name != maintenance || k.UID != "" {
+			return true
+		}
+	}
+	return false
 }
 
 func (r *Runner) work(nodeWright string) Work {
@@ -310,6 +323,11 @@ func (r *Runner) reconcile(ctx context.Context) (again time.Duration, err error)
 			return storeRetryInterval, err
 		}
 		r.rebootsConfirmed = true
+	}
+	if current, err := r.discardMaintenance(ctx, works[maintenance]); err != nil {
+		return storeRetryInterval, err
+	} else if !current || works[maintenance].UID == "" {
+		delete(works, maintenance)
 	}
 	runningIDs := r.runningIDs() // read before the state: a task that finishes in between counts as running, and triggers the next pass
 	var all []scheduledWork
@@ -456,20 +474,21 @@ func (r *Runner) applyPlan(w Work, now time.Time) error {
 			known := k.UID != ""
 			r.orphans.requestScan()
 			k = k.inheritedBy(w)
-			if !known && w.Adopt != nil {
+			if !known && w.Adopt != nil && !w.isMaintenance() {
 				k.Host, k.Adopted = w.adopt(r.Host, r.dirs(w))
 				point = Adopted
 			}
 		}
 		k.Host, rebooted = k.current(w, r.Boot, now) // again, because a task may have ended since the comparison above
+		k.Reboot = k.withExternalReboot(w, rebooted)
 		k.Node, k.Boot = w.Node, r.Boot
 		return k
 	})
 	if err != nil {
 		return err
 	}
-	if recreated {
-		r.notifyChange(w) // the inherited state may be complete, so that no task reports a change
+	if recreated || len(rebooted) > 0 {
+		r.notifyChange(w) // the state may be complete, so that no task reports a change
 	}
 	for _, task := range rebooted {
 		r.taskLog(w, task).Info("reboot not needed, the host has rebooted since it became due")
@@ -481,7 +500,7 @@ func (r *Runner) applyPlan(w Work, now time.Time) error {
 // current returns the state of the packages in this boot and under the work's plan, and the reboots that this boot completed.
 func (k nodeWrightState) current(w Work, boot string, now time.Time) (host stages.Host, rebooted []stages.Task) {
 	host = k.hostFor(w.Node)
-	if k.Boot != "" && k.Boot != boot {
+	if k.Boot != "" && k.Boot != boot || k.rebootedFor(w, boot) {
 		host, rebooted = stages.CompletePendingReboots(w.Plan, host)
 	}
 	return stages.Reconcile(w.Plan, host, now), rebooted

@@ -80,7 +80,11 @@ func note(reason, message string, args ...any) Note {
 // executeStage runs one attempt at a stage. The note contains no value of a Secret.
 func (r *Runner) executeStage(ctx context.Context, w Work, task stages.Task) (stages.Result, Note) {
 	s := r.newExecution(w, task, task.Timeout)
-	result, n := s.runStage(ctx)
+	run := s.runStage
+	if w.isMaintenance() {
+		run = s.runOnce
+	}
+	result, n := run(ctx)
 	return result, s.pkg.Redact(n)
 }
 

@@ -2,6 +2,7 @@ package runner
 
 import (
 	"fmt"
+	"maps"
 	"time"
 
 	"github.com/fettle-dev/fettle/internal/packages/stages"
@@ -53,6 +54,13 @@ func (r *Runner) recordStop(id taskID, result stages.Result, n Note) Note {
 		n.Message = fmt.Sprintf("%s (%d times in a row)", n.Message, s.count)
 	}
 	return n
+}
+
+// forgetStops removes the backoffs of a NodeWright.
+func (r *Runner) forgetStops(nodeWright string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	maps.DeleteFunc(r.stopBackoffs, func(key stopKey, _ stopBackoff) bool { return key.nodeWright == nodeWright })
 }
 
 // stopKey identifies a package of a NodeWright.

@@ -66,7 +66,11 @@ func (w Work) plan(last interrupts.Reboot) stages.Plan {
 }
 
 func (w Work) resource(task stages.Task) format.Resource {
-	return format.Resource{NodeWright: w.NodeWright, UID: w.UID, Generation: w.Generation, Package: task.Name, Version: task.Version}
+	name := w.NodeWright
+	if w.isMaintenance() {
+		name = maintenanceResource
+	}
+	return format.Resource{NodeWright: name, UID: w.UID, Generation: w.Generation, Package: task.Name, Version: task.Version}
 }
 
 // modes returns the modes that a stage runs, in order.

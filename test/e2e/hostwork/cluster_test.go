@@ -281,6 +281,10 @@ func TestWorkInACluster(t *testing.T) {
 			t.Errorf("ran %q", got)
 		}
 	})
+	t.Run("steps of a Maintenance", func(t *testing.T) {
+		m.t = t
+		maintenanceSteps(t, m)
+	})
 	t.Run("from a pod", func(t *testing.T) {
 		m.t = t
 		fromAPod(t, m)

@@ -38,6 +38,8 @@ type Worker interface {
 	SetHostWork(d plan.Snapshot, stored fettlev1alpha1.HostWorkStatus)
 	// Status returns the status to write to the HostWork. ok is false until there is one.
 	Status() (s fettlev1alpha1.HostWorkStatus, ok bool)
+	// StatusStored passes the status that the API server has.
+	StatusStored(s fettlev1alpha1.HostWorkStatus)
 }
 
 // Options configures a Syncer.
@@ -136,7 +138,9 @@ func (c *Syncer) reconcile(ctx context.Context, now time.Time) time.Duration {
 		return idleInterval
 	}
 	c.updateStored(work)
-	return min(c.syncSpec(ctx, work, node, now), c.syncStatus(ctx, work, node, now))
+	next := min(c.syncSpec(ctx, work, node, now), c.syncStatus(ctx, work, node, now))
+	c.o.Worker.StatusStored(c.stored)
+	return next
 }
 
 // updateStored records the status of the observed HostWork. It ignores a watch event that is older than the last write.

@@ -359,3 +359,5 @@ func TestForeignHostWorkIsNotWritten(t *testing.T) {
 		w.expect()
 	})
 }
+
+func (*fixture) StatusStored(fettlev1alpha1.HostWorkStatus) {}
