@@ -12,6 +12,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/host/systemd"
 	"github.com/fettle-dev/fettle/internal/nodewright/sealing"
 	"github.com/fettle-dev/fettle/internal/probes"
+	"github.com/fettle-dev/fettle/internal/probes/kernel"
 )
 
 // newWorker creates the worker that applies packages to the host. p.env must be set.
@@ -19,8 +20,10 @@ func (p *components) newWorker(host *hostfs.Root, is fettlev1alpha1.HostAgent, k
 	source := sourceOf(p.o, host)
 	o := work.Options{
 		Config: p.o.Config.Work, Node: p.o.NodeName, Version: is.Version, Boot: is.BootID, Host: host, Systemd: p.env.Systemd,
-		Joined: !source.Standalone(), APIServer: source.Address, IgnoredChecks: []string{selfcheck.WorkCheck}, Log: p.o.Log,
-		RunCheck: func(check string) { p.health.scheduler.Trigger(check) },
+		Joined: !source.Standalone(), APIServer: source.Address, Log: p.o.Log,
+		// A package that installs updates has not made the host less healthy.
+		IgnoredChecks: []string{selfcheck.WorkCheck, kernel.Reboot.Name},
+		RunCheck:      func(check string) { p.health.scheduler.Trigger(check) },
 		OnChange: func() {
 			p.statusStore.Changed()
 			p.workChanged.notify()

@@ -175,6 +175,11 @@ type Kind struct {
 	// Template is true if the kind has no default instance. Each configuration entry that refers to the kind creates a
 	// separately named check, e.g. an "exec" check named "raid-state".
 	Template bool
+	// Severity is the default limit of the verdict. If it is empty, there is none.
+	Severity health.Severity
+	// Replaceable is true if a check from a template may have this kind's name, and then replaces it. Set it for a new kind whose
+	// name users may already have given to their own check.
+	Replaceable bool
 	// DependsOn lists the checks that must pass for this one to have a result; see health.Check.
 	DependsOn []string
 	// Clearing determines how a fatal verdict is cleared. If it is empty, passing runs clear it.

@@ -33,7 +33,7 @@ func Kinds() []probes.Kind {
 		cni.Config, cni.IPAM, cni.Forwarding, network.ServiceProxy, network.Interfaces, network.DefaultRoute, network.Tunnels,
 		storage.RootFilesystem, storage.Filesystems, storage.Mount, storage.Disks, storage.Arrays, storage.Mappings, storage.ISCSI, storage.CSI,
 		kernel.Clock, kernel.ProcessIDs, kernel.FileHandles, kernel.Conntrack, kernel.NeighbourTable,
-		kernel.Taints, kernel.Pressure, kernel.MemoryErrors,
+		kernel.Taints, kernel.Pressure, kernel.MemoryErrors, kernel.Reboot,
 		kernellog.Kernel, kernellog.Storage, kernellog.Network, xid.Xid,
 		gpu.PCI, gpu.Driver, gpu.NVML, gpu.Devices, gpu.Recovery, gpu.Memory, gpu.NVLink, gpu.Fabric, gpu.Clocks, gpu.Temperature, gpu.MIG, gpu.Processes, gpu.DevicePlugin,
 		gpu.InfiniBand,

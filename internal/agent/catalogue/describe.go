@@ -34,6 +34,9 @@ func Describe(w io.Writer, kinds ...probes.Kind) error {
 		if k.Clearing == health.ClearByReboot {
 			p.printf(" A fatal verdict stays until the host reboots.")
 		}
+		if k.Severity != "" {
+			p.printf(" Its default severity is `%s`.", k.Severity)
+		}
 		if len(k.DependsOn) > 0 {
 			p.printf(" Has no verdict while `%s` fails.", strings.Join(k.DependsOn, "` or `"))
 		}

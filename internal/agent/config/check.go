@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -131,7 +132,7 @@ func newCheck(k probes.Kind, name string) Check {
 	return Check{
 		Kind: k,
 		Settings: CheckSettings{
-			Name: name, Kind: k.Name, Condition: ConditionType(k.Condition), Severity: health.SeverityFatal,
+			Name: name, Kind: k.Name, Condition: ConditionType(k.Condition), Severity: cmp.Or(k.Severity, health.SeverityFatal),
 			Interval: k.Interval, Timeout: k.Timeout,
 			FailureThreshold: k.Thresholds.Failure, SuccessThreshold: k.Thresholds.Success,
 			Flapping: Flapping{Changes: 6, Within: 30 * time.Minute},

@@ -121,7 +121,8 @@ func (e *checkMerger) checkOf(item *yaml.Node, path string) *Check {
 		return nil
 	}
 	if check.Kind.Template {
-		e.config.Checks = append(e.config.Checks, *check)
+		replaced := func(c Check) bool { return c.Kind.Replaceable && c.Settings.Name == name.Value }
+		e.config.Checks = append(slices.DeleteFunc(e.config.Checks, replaced), *check)
 		check = &e.config.Checks[len(e.config.Checks)-1]
 	}
 	return check
@@ -158,7 +159,7 @@ func (e *checkMerger) checkOfKind(name, kind *yaml.Node, path string) *Check {
 		return nil
 	case !k.Template:
 		return e.config.check(k.Name)
-	case e.kind(name.Value) != nil:
+	case e.kind(name.Value) != nil && !e.kind(name.Value).Replaceable:
 		e.AddError(name, path+".name", fmt.Sprintf("%q is the name of a kind", name.Value), "a different name")
 		return nil
 	case len(validation.IsDNS1123Label(name.Value)) > 0:

@@ -178,6 +178,20 @@ func TestRunsFindsPackageLogFiles(t *testing.T) {
 	}
 }
 
+// The copy of a repair package, which has its package_name, is removed when the Maintenance ends.
+func TestRunsFindsLogFilesOfMaintenance(t *testing.T) {
+	const dir = "logs/fettle_maintenance/"
+	f := newFiles(t, map[string]string{
+		dir + "gpu-reset/1.0.0/reset.sh-2026-01-02-030405.log":               "",
+		dir + "service/0/interrupts/service_restart_1-2026-01-02-030405.log": "",
+	})
+	for pkg, step := range map[string]string{"repair": "reset.sh", "service": "interrupts/service_restart_1"} {
+		if runs, err := f.Runs(Query{Package: pkg}); err != nil || len(runs) != 1 || runs[0].Step != step {
+			t.Errorf("%s: got %+v, %v", pkg, runs, err)
+		}
+	}
+}
+
 func TestReadLogFile(t *testing.T) {
 	f := newFiles(t, map[string]string{"logs/a.log": "[out]2026-11-30T12:00:01.500000 hello\n" +
 		"[err]2026-11-30T12:00:02 no part of a second\n" +

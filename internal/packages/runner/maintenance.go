@@ -56,10 +56,13 @@ func (r *Runner) discardMaintenance(ctx context.Context, w Work) (done bool, err
 	w.NodeWright = maintenance
 	r.prefetch(ctx, Work{NodeWright: maintenance}, stages.Host{}, stages.Decision{})
 	if len(k.Attempts) > 0 { // an earlier process started them
-		if err := r.stopSteps(ctx, maintenance+"-*", func() map[string]bool { return nil }); ctx.Err() != nil {
-			return false, nil
-		} else if err != nil {
+		if err := r.stopSteps(ctx, maintenance+"-*", func() map[string]bool { return nil }); err != nil {
 			r.Log.Warn("cannot stop step of earlier maintenance", "error", err)
+		}
+		select {
+		case <-ctx.Done(): // the next process stops them
+			return false, nil
+		default:
 		}
 		defer r.orphans.requestScan()
 	}

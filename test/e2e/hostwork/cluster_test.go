@@ -137,10 +137,7 @@ func (m *clusterNode) setWork(work ...fettlev1alpha1.PlannedWork) {
 		}
 		return
 	}
-	is.Spec.Work = work
-	if err := m.admin.Update(m.t.Context(), is); err != nil {
-		m.t.Fatal(err)
-	}
+	m.setSteps(is.Spec.FormatVersion, work...)
 }
 
 // awaitWork waits until the NodeWright's progress in the HostWork matches, and returns the status and that progress.

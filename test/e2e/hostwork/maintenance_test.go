@@ -26,7 +26,7 @@ func (m *clusterNode) hostWork() *fettlev1alpha1.HostWork {
 	return work
 }
 
-// setSteps replaces the plan and its format.
+// setSteps replaces the plan and its format. It patches, because an update would conflict with the status writes of the agent.
 func (m *clusterNode) setSteps(format int32, steps ...fettlev1alpha1.PlannedWork) {
 	m.t.Helper()
 	work := m.hostWork()
@@ -120,7 +120,6 @@ func maintenanceSteps(t *testing.T, m *clusterNode) {
 	if i := p.Interrupt; i == nil || i.BootIDBefore != before || i.AdmissionID != "fix-4" || i.State != "complete" || needsReboot(p) {
 		t.Errorf("after the reboot: %+v with interrupt %+v", p, p.Interrupt)
 	}
-	t.Logf("the reboot took %d status writes", m.statusWrites()-writes)
 
 	m.run("mv /etc/fettle/before /etc/fettle/nodeagent.yaml; systemctl restart " + unit)
 	m.setSteps(fettlev1alpha1.HostWorkFormat)
