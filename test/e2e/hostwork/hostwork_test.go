@@ -170,12 +170,14 @@ func TestWorkWithoutACluster(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		h.plan("{type: reboot}", nil)
+		// A pending reboot does not count as worse health after the interrupt.
+		h.plan("{type: reboot}", map[string]string{"post_interrupt.sh": "touch /run/reboot-required"})
 		after, err := h.AwaitBoot(t.Context(), before)
 		if err != nil {
 			t.Fatal(err)
 		}
 		w := h.until("the work is complete", h.complete)
+		h.run("rm /run/reboot-required")
 		n, p := tuning(w)
 		if p.Stage != "post-interrupt" || p.State != "complete" || !p.Done || p.Digest == "" || p.Since.IsZero() || n.Origin != manifest || n.Interrupt != nil {
 			t.Errorf("%+v", n)
