@@ -21,6 +21,7 @@ resources:
   - controller/12-priority.yaml
   - controller/15-objects.yaml
   - controller/16-policies.yaml
+  - controller/17-medik8s.yaml
   - controller/20-deployment.yaml
   - controller/21-standby.yaml
   - controller/25-webhook.yaml

@@ -95,6 +95,20 @@ rules:
   - apiGroups: [fettle.dev]
     resources: [operations/status]
     verbs: [patch]
+  # Maintenance and repair. patch is for the finalizer, and delete limits the history.
+  - apiGroups: [fettle.dev]
+    resources: [maintenances]
+    verbs: [get, list, watch, create, patch, delete]
+  - apiGroups: [fettle.dev]
+    resources: [repairpolicies]
+    verbs: [get, list, watch]
+  - apiGroups: [fettle.dev]
+    resources: [maintenances/status, repairpolicies/status]
+    verbs: [update]
+  # The policy maintenancesteps.fettle.dev requires this permission for the steps that are copied from a RepairPolicy.
+  - apiGroups: [fettle.dev]
+    resources: [maintenancesteps]
+    verbs: [use]
   # Drains evict pods, or delete them if drainConfig asks for that.
   - apiGroups: [""]
     resources: [pods]

@@ -27,11 +27,31 @@ rules:
     resources: [pods]
     verbs: [list, watch]
 ---
+# Access to the templates and requests of external steps. Remediators that follow the medik8s contract ship a ClusterRole with
+# the label below.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: fettle-controller-remediators
+  labels: {app.kubernetes.io/name: controller, app.kubernetes.io/part-of: fettle}
+aggregationRule:
+  clusterRoleSelectors:
+    - matchLabels: {rbac.ext-remediation/aggregate-to-ext-remediation: "true"}
+---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
 metadata:
   name: fettle-controller-objects
   labels: {app.kubernetes.io/name: controller, app.kubernetes.io/part-of: fettle}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: fettle-controller-objects}
+subjects:
+  - {kind: ServiceAccount, name: controller, namespace: fettle-system}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: fettle-controller-remediators
+  labels: {app.kubernetes.io/name: controller, app.kubernetes.io/part-of: fettle}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: fettle-controller-remediators}
 subjects:
   - {kind: ServiceAccount, name: controller, namespace: fettle-system}

@@ -76,12 +76,8 @@ func testRBAC(t *testing.T, c *controlplane.ControlPlane) {
 		{"delete nodereadinessrules.readiness.node.x-k8s.io", false},
 		{"list leases.coordination.k8s.io --namespace=fettle-node-lease", true},
 		{"create leases.coordination.k8s.io --namespace=fettle-node-lease", true},
-		{"update leases.coordination.k8s.io --namespace=fettle-node-lease", false},
 		{"update leases.coordination.k8s.io/fettle-controller --namespace=fettle-system", true},
-		{"update leases.coordination.k8s.io/other --namespace=fettle-system", false},
 		{"update leases.coordination.k8s.io/fettle-controller-canary --namespace=fettle-node-lease", true},
-		{"delete leases.coordination.k8s.io --namespace=fettle-node-lease", false},
-		{"list leases.coordination.k8s.io --namespace=kube-node-lease", false},
 		{"patch fleetpolicies.fettle.dev --subresource=status", true},
 		{"patch fleetpolicies.fettle.dev", false},
 		{"create events.events.k8s.io --namespace=default", true},
@@ -138,8 +134,14 @@ func testRBAC(t *testing.T, c *controlplane.ControlPlane) {
 		{"list leases.coordination.k8s.io/3c22c1ae.nvidia.com --all-namespaces", true},
 		{"list leases.coordination.k8s.io/ba65f13e.readiness.node.x-k8s.io --all-namespaces", true},
 		{"watch leases.coordination.k8s.io/ba65f13e.readiness.node.x-k8s.io --all-namespaces", true},
-		{"list leases.coordination.k8s.io --all-namespaces", false},
-		{"watch leases.coordination.k8s.io --all-namespaces", false},
+		{"delete leases.coordination.k8s.io --namespace=medik8s-leases", true}, // an admission policy limits the writes
+		{"deletecollection leases.coordination.k8s.io --all-namespaces", false},
+		{"watch namespaces/medik8s-leases", true},
+		{"list namespaces", false},
+		{"update maintenances.fettle.dev --subresource=status", true},
+		{"update repairpolicies.fettle.dev --subresource=status", true},
+		{"patch repairpolicies.fettle.dev", false},
+		{"create repairpolicies.fettle.dev", false},
 	} {
 		args := append([]string{"auth", "can-i", "--as=system:serviceaccount:fettle-system:controller"}, strings.Fields(tc.what)...)
 		out, err := c.Kubectl(t.Context(), args...)

@@ -6,13 +6,42 @@ metadata:
   name: fettle-viewer
   labels: {app.kubernetes.io/part-of: fettle}
 rules:
-  - {apiGroups: [fettle.dev], resources: [hosts, hostworks, fleetpolicies, operations], verbs: [get, list, watch]}
+  - {apiGroups: [fettle.dev], resources: [hosts, hostworks, fleetpolicies, operations, maintenances, repairpolicies], verbs: [get, list, watch]}
   - {apiGroups: [nodewright.nvidia.com], resources: [nodewrights, deploymentpolicies], verbs: [get, list, watch]}
   - {apiGroups: [readiness.node.x-k8s.io], resources: [nodereadinessrules], verbs: [get, list, watch]}
   - {apiGroups: [""], resources: [nodes, pods, events], verbs: [get, list, watch]}
   - {apiGroups: [policy], resources: [poddisruptionbudgets], verbs: [get, list]}
   - {apiGroups: [apps], resources: [deployments, daemonsets, controllerrevisions], verbs: [get, list]}
   - {apiGroups: [coordination.k8s.io], resources: [leases], verbs: [get, list]}
+---
+# For on-call staff. It can disrupt nodes, but cannot run code of its own on them.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: fettle-on-call
+  labels: {app.kubernetes.io/part-of: fettle}
+rules:
+  - {apiGroups: [fettle.dev], resources: [hosts, hostworks, fleetpolicies, operations, maintenances, repairpolicies], verbs: [get, list, watch]}
+  - {apiGroups: [nodewright.nvidia.com], resources: [nodewrights, deploymentpolicies], verbs: [get, list, watch]}
+  - {apiGroups: [readiness.node.x-k8s.io], resources: [nodereadinessrules], verbs: [get, list, watch]}
+  - {apiGroups: [""], resources: [nodes, pods, events], verbs: [get, list, watch]}
+  - {apiGroups: [policy], resources: [poddisruptionbudgets], verbs: [get, list]}
+  - {apiGroups: [apps], resources: [deployments, daemonsets, controllerrevisions], verbs: [get, list]}
+  - {apiGroups: [coordination.k8s.io], resources: [leases], verbs: [get, list]}
+  # retry, rerun, reset and repairs resume
+  - {apiGroups: [fettle.dev], resources: [operations], verbs: [create]}
+  # reboot, hold, release, cancel and repairs approve
+  - {apiGroups: [fettle.dev], resources: [maintenances], verbs: [create, update, patch, delete]}
+---
+# A user who can write these steps can run commands as root on every node.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: fettle-repair-author
+  labels: {app.kubernetes.io/part-of: fettle}
+rules:
+  - {apiGroups: [fettle.dev], resources: [maintenances, repairpolicies], verbs: [get, list, watch, create, update, patch, delete]}
+  - {apiGroups: [fettle.dev], resources: [maintenancesteps], resourceNames: [runPackage, restartUnits, external], verbs: [use]}
 ---
 # A user who can patch a NodeWright can run commands as root on every node.
 apiVersion: rbac.authorization.k8s.io/v1
@@ -21,15 +50,17 @@ metadata:
   name: fettle-operator
   labels: {app.kubernetes.io/part-of: fettle}
 rules:
-  - {apiGroups: [fettle.dev], resources: [hosts, hostworks, fleetpolicies, operations], verbs: [get, list, watch]}
+  - {apiGroups: [fettle.dev], resources: [hosts, hostworks, fleetpolicies, operations, maintenances, repairpolicies], verbs: [get, list, watch]}
   - {apiGroups: [nodewright.nvidia.com], resources: [nodewrights, deploymentpolicies], verbs: [get, list, watch]}
   - {apiGroups: [readiness.node.x-k8s.io], resources: [nodereadinessrules], verbs: [get, list, watch]}
   - {apiGroups: [""], resources: [nodes, pods, events], verbs: [get, list, watch]}
   - {apiGroups: [policy], resources: [poddisruptionbudgets], verbs: [get, list]}
   - {apiGroups: [apps], resources: [deployments, daemonsets, controllerrevisions], verbs: [get, list]}
   - {apiGroups: [coordination.k8s.io], resources: [leases], verbs: [get, list]}
-  # retry, rerun and reset
+  # retry, rerun, reset and repairs resume
   - {apiGroups: [fettle.dev], resources: [operations], verbs: [create]}
+  # reboot, hold, release, cancel and repairs approve
+  - {apiGroups: [fettle.dev], resources: [maintenances], verbs: [create, update, patch, delete]}
   # rollback, pause and disable
   - {apiGroups: [nodewright.nvidia.com], resources: [nodewrights], verbs: [patch]}
   # node ignore

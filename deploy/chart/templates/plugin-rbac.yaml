@@ -7,6 +7,25 @@ metadata:
 rules:
   {{- include "fettle.viewerRules" . | nindent 2 }}
 ---
+# For on-call staff. It can disrupt nodes, but cannot run code of its own on them.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: fettle-on-call
+  labels: {app.kubernetes.io/part-of: fettle}
+rules:
+  {{- include "fettle.onCallRules" . | nindent 2 }}
+---
+# A user who can write these steps can run commands as root on every node.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: fettle-repair-author
+  labels: {app.kubernetes.io/part-of: fettle}
+rules:
+  - {apiGroups: [fettle.dev], resources: [maintenances, repairpolicies], verbs: [get, list, watch, create, update, patch, delete]}
+  - {apiGroups: [fettle.dev], resources: [maintenancesteps], resourceNames: [runPackage, restartUnits, external], verbs: [use]}
+---
 # A user who can patch a NodeWright can run commands as root on every node.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -14,9 +33,7 @@ metadata:
   name: fettle-operator
   labels: {app.kubernetes.io/part-of: fettle}
 rules:
-  {{- include "fettle.viewerRules" . | nindent 2 }}
-  # retry, rerun and reset
-  - {apiGroups: [fettle.dev], resources: [operations], verbs: [create]}
+  {{- include "fettle.onCallRules" . | nindent 2 }}
   # rollback, pause and disable
   - {apiGroups: [nodewright.nvidia.com], resources: [nodewrights], verbs: [patch]}
   # node ignore
@@ -39,11 +56,19 @@ rules:
   - {apiGroups: [""], resources: [configmaps], resourceNames: [kube-root-ca.crt], verbs: [get]}
 
 {{- define "fettle.viewerRules" -}}
-- {apiGroups: [fettle.dev], resources: [hosts, hostworks, fleetpolicies, operations], verbs: [get, list, watch]}
+- {apiGroups: [fettle.dev], resources: [hosts, hostworks, fleetpolicies, operations, maintenances, repairpolicies], verbs: [get, list, watch]}
 - {apiGroups: [nodewright.nvidia.com], resources: [nodewrights, deploymentpolicies], verbs: [get, list, watch]}
 - {apiGroups: [readiness.node.x-k8s.io], resources: [nodereadinessrules], verbs: [get, list, watch]}
 - {apiGroups: [""], resources: [nodes, pods, events], verbs: [get, list, watch]}
 - {apiGroups: [policy], resources: [poddisruptionbudgets], verbs: [get, list]}
 - {apiGroups: [apps], resources: [deployments, daemonsets, controllerrevisions], verbs: [get, list]}
 - {apiGroups: [coordination.k8s.io], resources: [leases], verbs: [get, list]}
+{{- end }}
+
+{{- define "fettle.onCallRules" -}}
+{{ include "fettle.viewerRules" . }}
+# retry, rerun, reset and repairs resume
+- {apiGroups: [fettle.dev], resources: [operations], verbs: [create]}
+# reboot, hold, release, cancel and repairs approve
+- {apiGroups: [fettle.dev], resources: [maintenances], verbs: [create, update, patch, delete]}
 {{- end }}

@@ -175,7 +175,7 @@ func (s *Stack) install(ctx context.Context) (err error) {
 	}
 	return s.ControlPlane.Apply(ctx,
 		s.Path("deploy/daemonset/00-namespaces.yaml"), s.Path("deploy/daemonset/10-rights.yaml"), s.Path("deploy/daemonset/15-policies.yaml"),
-		s.Path("deploy/controller/10-rights.yaml"))
+		s.Path("deploy/controller/10-rights.yaml"), s.Path("deploy/controller/17-medik8s.yaml"))
 }
 
 // Path returns the absolute path of a file in the repository.

@@ -22,7 +22,7 @@ spec:
         (variables.annotations.filter(k, !(k in variables.before) || variables.annotations[k] != variables.before[k])
         + variables.before.filter(k, !(k in variables.annotations)))
         .filter(k, k in ['fettle.dev/taints', 'fettle.dev/judged', 'fettle.dev/verified-boot', 'fettle.dev/cordoned', 'fettle.dev/mirror', 'fettle.dev/nodewright-seen',
-          'fettle.dev/runtime-required-withheld']
+          'fettle.dev/runtime-required-withheld', 'fettle.dev/maintenance', 'fettle.dev/opt-out-labels']
         || k.startsWith('readiness.k8s.io/bootstrap-completed-'))
     # The record that is added at admission looks as if the kubelet had sent it. It may therefore claim only taints that the
     # node is created with.
@@ -82,6 +82,58 @@ metadata:
   labels: {app.kubernetes.io/name: controller, app.kubernetes.io/part-of: fettle}
 spec:
   policyName: foreign-leases.fettle.dev
+  validationActions: [Deny]
+---
+# Permission to create Maintenances is enough to reboot, hold and quarantine nodes. A package runs as root, restartUnits can start
+# any unit, and a remediator can replace a machine. These steps also need permission to use maintenancesteps.fettle.dev, a resource
+# that exists only in RBAC and whose names are those of the steps.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: maintenancesteps.fettle.dev
+  labels: {app.kubernetes.io/name: controller, app.kubernetes.io/part-of: fettle}
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules: # the node and the steps of a Maintenance cannot be changed
+      - {apiGroups: [fettle.dev], apiVersions: ["*"], resources: [maintenances], operations: [CREATE]}
+      - {apiGroups: [fettle.dev], apiVersions: ["*"], resources: [repairpolicies], operations: [CREATE, UPDATE]}
+  variables:
+    - name: spec
+      expression: dyn(object).spec
+    - name: oldSpec
+      expression: "request.operation == 'UPDATE' ? dyn(oldObject).spec : {}"
+    # Pausing a policy and lowering its mode are always possible. Any other change can bring its steps to more nodes.
+    - name: sameReach
+      expression: >-
+        request.operation == 'UPDATE'
+        && variables.spec.all(k, k in ['paused', 'mode'] || k in variables.oldSpec && variables.spec[k] == variables.oldSpec[k])
+        && variables.oldSpec.all(k, k in ['paused', 'mode'] || k in variables.spec)
+        && (variables.spec.mode in ['DryRun', variables.oldSpec.mode] || variables.oldSpec.mode == 'Automatic')
+    # The spec and its rules can each have steps and a verify package.
+    - name: parts
+      expression: "[variables.spec] + variables.spec.?rules.orValue([])"
+    - name: forbidden
+      expression: >-
+        variables.sameReach ? [] : ['runPackage', 'restartUnits', 'external'].filter(action,
+          variables.parts.exists(part,
+            part.?steps.orValue([]).exists(step, action in step) || action == 'runPackage' && 'package' in part.?verify.orValue({}))
+          && !authorizer.group('fettle.dev').resource('maintenancesteps').name(action).check('use').allowed())
+  validations:
+    - expression: size(variables.forbidden) == 0
+      reason: Forbidden
+      messageExpression: >-
+        (variables.forbidden[0] == 'runPackage' ? 'a runPackage step or a verify package' : 'the step ' + string(variables.forbidden[0]))
+        + ' requires permission to use maintenancesteps.fettle.dev/' + string(variables.forbidden[0])
+        + '; an administrator can bind the ClusterRole fettle-repair-author'
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: maintenancesteps.fettle.dev
+  labels: {app.kubernetes.io/name: controller, app.kubernetes.io/part-of: fettle}
+spec:
+  policyName: maintenancesteps.fettle.dev
   validationActions: [Deny]
 ---
 # Only the value "true" pauses or disables a NodeWright, or excludes a node. This policy rejects nothing. It makes kubectl print a

@@ -1,0 +1,59 @@
+# Generated from deploy/chart by `make generate`. Do not edit.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: fettle-controller-medik8s
+  labels: {app.kubernetes.io/name: controller, app.kubernetes.io/part-of: fettle}
+rules:
+  - apiGroups: [""]
+    resources: [namespaces]
+    resourceNames: [medik8s-leases]
+    verbs: [get, list, watch]
+  - apiGroups: [coordination.k8s.io]
+    resources: [leases]
+    verbs: [list, watch, create, update, delete]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: fettle-controller-medik8s
+  labels: {app.kubernetes.io/name: controller, app.kubernetes.io/part-of: fettle}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: fettle-controller-medik8s}
+subjects:
+  - {kind: ServiceAccount, name: controller, namespace: fettle-system}
+---
+# The controller holds a node's Lease in the namespace medik8s-leases while it drains or reboots the node. That namespace may be
+# created after Fettle, so the permission is cluster-wide. This policy limits the controller to its own two Leases, and to
+# holding node Leases under its own name.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: controller-leases.fettle.dev
+  labels: {app.kubernetes.io/name: controller, app.kubernetes.io/part-of: fettle}
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+      - {apiGroups: [coordination.k8s.io], apiVersions: [v1], resources: [leases], operations: [CREATE, UPDATE, DELETE]}
+  matchConditions:
+    - {name: by-the-controller, expression: "request.userInfo.username == 'system:serviceaccount:fettle-system:controller'"}
+  variables:
+    - name: lease
+      expression: "request.operation == 'DELETE' ? oldObject : object"
+  validations:
+    # The namespace of the leader Lease is a flag.
+    - expression: >-
+        variables.lease.metadata.name in ['fettle-controller', 'fettle-controller-canary']
+        || request.namespace == 'medik8s-leases' && variables.lease.metadata.name.startsWith('node-')
+        && variables.lease.?spec.?holderIdentity.orValue('') == 'fettle'
+      reason: Forbidden
+      message: the Fettle controller may write only its own Leases, and the node Leases that it holds in medik8s-leases
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: controller-leases.fettle.dev
+  labels: {app.kubernetes.io/name: controller, app.kubernetes.io/part-of: fettle}
+spec:
+  policyName: controller-leases.fettle.dev
+  validationActions: [Deny]
