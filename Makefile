@@ -111,6 +111,10 @@ bench-scale: controlplane ## Compare the controller's time, CPU and memory at 1,
 bench-rollout: controlplane ## Benchmark a rollout against a bare loop that makes the same writes. NODES=500 WORK=1s BEAT=10s; BATCHES=true REBOOT=true.
 	@go run ./test/bench/rollout --nodes $(or $(NODES),500) --work $(or $(WORK),1s) --beat $(or $(BEAT),10s) --batches=$(or $(BATCHES),false) --reboot=$(or $(REBOOT),false)
 
+.PHONY: bench-repair
+bench-repair: controlplane ## Benchmark simultaneous repairs against a bare loop that makes the same writes. NODES=1000 FAULTS=200 ROUNDS=3.
+	@go run ./test/bench/repair --nodes $(or $(NODES),1000) --faults $(or $(FAULTS),200) --rounds $(or $(ROUNDS),3)
+
 .PHONY: bench-plugin
 bench-plugin: controlplane ## Benchmark the kubectl plugin against kubectl get nodes. NODES=5000 ROUNDS=7.
 	@go run ./test/bench/plugin --nodes $(or $(NODES),5000) --rounds $(or $(ROUNDS),7)

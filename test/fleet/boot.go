@@ -34,9 +34,11 @@ func (f *Fleet) Boots(i int) int {
 	return a.boots
 }
 
-// Reboot reboots node i as someone other than its agent would. It returns when the node is back, or with the error of ctx.
-func (f *Fleet) Reboot(ctx context.Context, i int, downtime time.Duration) error {
-	f.agents[i].reboot(ctx, downtime, func() {})
+// Reboot reboots node i as someone other than its agent would, and clears the checks in cures. It returns when the node is back,
+// or with the error of ctx.
+func (f *Fleet) Reboot(ctx context.Context, i int, downtime time.Duration, cures ...string) error {
+	a := f.agents[i]
+	a.reboot(ctx, downtime, func() { _ = a.clearChecks(ctx, cures...) }) // the agent is down, so this writes nothing
 	return ctx.Err()
 }
 

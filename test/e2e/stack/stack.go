@@ -37,6 +37,8 @@ type Options struct {
 	// Scheduler and HostAliases are passed to the control plane, for nodes that run pods.
 	Scheduler   bool
 	HostAliases map[string]string
+	// SimulatedNodes prepares the cluster for the nodes of test/fleet, whose kubelets renew no Lease.
+	SimulatedNodes bool
 	// Binds are bind mounts into every machine.
 	Binds []machines.Bind
 	// AgentConfig is added to the nodeagent.yaml of the Nodes. Leave it empty, which selects the shipped defaults, unless a
@@ -118,10 +120,14 @@ func Start(ctx context.Context, opts Options) (_ *Stack, err error) {
 		}
 		s.WebhookAddress = "127.0.0.1:" + s.webhookPort.String()
 	}
-	if s.ControlPlane, err = controlplane.Start(ctx, controlplane.Options{
+	plane := controlplane.Options{
 		ControllerManager: true, Scheduler: opts.Scheduler, HostAliases: opts.HostAliases, Audit: opts.Audit,
 		Binaries: opts.Binaries, ServiceBackend: s.WebhookAddress,
-	}); err != nil {
+	}
+	if opts.SimulatedNodes {
+		plane.ExtraControllerManagerArgs = []string{"--node-monitor-grace-period=24h", "--node-startup-grace-period=24h"}
+	}
+	if s.ControlPlane, err = controlplane.Start(ctx, plane); err != nil {
 		return nil, err
 	}
 	if s.Client, err = NewClient(s.ControlPlane.Config()); err != nil {

@@ -1,0 +1,163 @@
+package repair
+
+import (
+	"fmt"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/controller/rollout/nodemeta"
+	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/fleet"
+)
+
+const (
+	reboot = "[{reboot: {}}]"
+	// rebooted is a Maintenance whose only reboot has worked.
+	rebooted = "Succeeded/Verified reboot=Succeeded"
+	// settleTime is how long tests wait to see that nothing happens.
+	settleTime = 2 * time.Second
+)
+
+func sharesTheBudget(p *pool) {
+	p.start(fleet.Options{Nodes: 2, Work: &fleet.Work{Cures: curedByAnyStep}}) // the shipped budget of 10% allows one node
+	first, second := p.Name(0), p.Name(1)
+	unblock := p.blockDrain(first)
+	p.rollOut(first)
+	p.await("the rollout to drain", p.evicting(first))
+
+	p.request(first, reboot)
+	p.policy(rebootsGPUs)
+	p.breakCheck(1, gpuCheck)
+	p.await("both to wait", p.history(first, "Waiting/RolloutInProgress"), p.history(second, "Waiting/BudgetSpent"))
+
+	unblock()
+	p.await("all work to end", p.rolloutIs(nodewrightv1alpha1.StatusComplete), p.history(first, "Succeeded/AlreadyRebooted"), p.history(second, rebooted),
+		p.inService(first), p.inService(second))
+	p.assertBoots(1, 1)
+
+	p.kubectl("delete", "maintenance", first)
+	hold := p.request(first, "[{hold: {}}]")
+	p.await("the hold", p.history(first, "OnHold/*"))
+	p.rollOut(second)
+	p.await("the rollout to wait", p.shows("nodewright/"+p.name, `{.status.conditions[?(@.type=="PolicyHolds")].reason}`, "BudgetSpent"))
+	p.kubectl("delete", hold)
+	p.await("the rollout to end", p.shows("nodewright/"+p.name, "{.status.completeNodes}", "2/2"), p.inService(second))
+	p.assertBoots(1, 2)
+	p.assertAtMostCordoned(1)
+}
+
+func coexists(p *pool) {
+	p.start(fleet.Options{Nodes: 1, Work: &fleet.Work{}})
+	node := p.Name(0)
+	lease := "--namespace=medik8s-leases --ignore-not-found lease/node-" + node
+	p.patch("fleetpolicy/default", `{optOutLabels: {example.com/exclude: "true"}}`)
+	p.kubectl("label", "node", node, "example.com/exclude=earlier")
+	p.kubectl("create", "namespace", "medik8s-leases")
+	p.apply(`
+apiVersion: coordination.k8s.io/v1
+kind: Lease
+metadata: {namespace: medik8s-leases, name: node-%s}
+spec: {holderIdentity: node-healthcheck, leaseDurationSeconds: 3600, renewTime: %q}`, node, time.Now().UTC().Format(metav1.RFC3339Micro))
+	unblock := p.blockDrain(node)
+	p.request(node, reboot)
+	p.await("the request to wait", p.history(node, "Waiting/OtherController"), p.inService(node))
+
+	p.kubectl("delete", "--namespace=medik8s-leases", "lease/node-"+node)
+	const label = `{.metadata.labels.example\.com/exclude}`
+	p.await("the drain to be announced", p.evicting(node), p.shows(lease, "{.spec.holderIdentity}", "fettle"), p.shows("node/"+node, label, "true"),
+		p.Says(node, nodemeta.MaintenanceInProgress, corev1.ConditionTrue, ""), p.Says(node, nodemeta.DrainInProgress, corev1.ConditionTrue, ""))
+
+	unblock()
+	p.await("the node to return", p.history(node, rebooted), p.inService(node), p.shows(lease, "{.spec.holderIdentity}", ""), p.shows("node/"+node, label, "earlier"))
+	p.assertBoots(1)
+}
+
+func holds(p *pool) {
+	p.start(fleet.Options{Nodes: 2, Work: &fleet.Work{}})
+	released, deleted := p.Name(0), p.Name(1)
+	for _, node := range []string{released, deleted} {
+		p.kubectl("wait", "--for=condition=Drained", "--timeout=3m", p.request(node, "[{hold: {}}]"))
+		p.await("the hold", p.history(node, "OnHold/AwaitsRelease hold="), p.TakesPods(node, false), p.Says(node, nodemeta.Drained, corev1.ConditionTrue, ""))
+	}
+
+	p.breakCheck(0, diskCheck)
+	p.patch("maintenance/"+released, "{released: true}")
+	verifying := stack.All(p.history(released, "Verifying/*"), p.TakesPods(released, false))
+	p.await("the verification", verifying)
+	p.must(stack.Holds(p.t.Context(), settleTime, verifying))
+	p.must(p.ClearCheck(p.t.Context(), 0, diskCheck))
+	p.await("the release", p.history(released, "Succeeded/Verified hold=Succeeded"), p.inService(released))
+
+	p.kubectl("delete", "--timeout=3m", "maintenance", deleted)
+	p.await("the deletion", p.inService(deleted))
+	p.assertBoots(0, 0)
+}
+
+func obeysWindows(p *pool) {
+	p.start(fleet.Options{Nodes: 2, Work: &fleet.Work{}})
+	requested, rolled := p.Name(0), p.Name(1)
+	opened := time.Now().UTC().Add(-time.Hour).Truncate(time.Minute)
+	closeIn := func(d time.Duration) {
+		p.patch("fleetpolicy/default", fmt.Sprintf(`{windows: [{name: now, nodeSelector: {matchLabels: {pool: %s}}, start: %q, duration: %s}]}`,
+			p.name, opened.Format("15:04"), (time.Since(opened)+d).Round(time.Second)))
+	}
+	closeIn(time.Hour)
+	unblock := []func(){p.blockDrain(requested), p.blockDrain(rolled)}
+	p.request(requested, reboot)
+	p.rollOut(rolled)
+	p.await("the drains", p.evicting(requested), p.evicting(rolled))
+
+	closeIn(settleTime)
+	closed := stack.All(p.history(requested, "Waiting/WindowClosed"), p.inService(requested), p.inService(rolled),
+		p.shows("nodewright/"+p.name, `{.status.conditions[?(@.type=="PolicyHolds")].reason}`, "WindowClosed"))
+	p.await("both nodes to be released", closed)
+	for _, do := range unblock {
+		do()
+	}
+	p.must(stack.Holds(p.t.Context(), settleTime, closed))
+	p.assertBoots(0, 0)
+
+	p.patch("maintenance/"+requested, "{urgency: Urgent}")
+	p.await("the urgent reboot", p.history(requested, rebooted))
+	p.assertBoots(1, 0)
+	closeIn(time.Hour)
+	p.await("the rollout", p.rolloutIs(nodewrightv1alpha1.StatusComplete), p.inService(rolled))
+	p.assertBoots(1, 1)
+}
+
+func leavesANewNodeAlone(p *pool) {
+	p.start(fleet.Options{Nodes: 1, Work: &fleet.Work{}})
+	node := p.Name(0)
+	p.blockDrain(node)
+	p.policy(rebootsGPUs)
+	p.breakCheck(0, gpuCheck)
+	p.await("the drain", p.evicting(node))
+
+	p.Fleet.Stop()
+	p.kubectl("delete", "node", node)
+	p.must(p.Client.Create(p.t.Context(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: node, Labels: map[string]string{"pool": p.name}}}))
+	alone := stack.All(p.history(node, "Cancelled/NodeGone reboot=Stopped"), p.inService(node))
+	p.await("the repair to end", alone)
+	p.must(stack.Holds(p.t.Context(), settleTime, alone))
+	p.assertBoots(0)
+}
+
+func sparesAnOldAgent(p *pool) {
+	p.start(fleet.Options{Nodes: 1, PlanFormat: 1, Work: &fleet.Work{}})
+	node := p.Name(0)
+	p.request(node, reboot)
+	p.await("the request to end", p.history(node, "Cancelled/NotStarted reboot=Failed"), p.inService(node))
+	p.assertAtMostCordoned(0)
+
+	p.kubectl("delete", "maintenance", node)
+	hold := p.request(node, "[{hold: {}}]")
+	p.await("a hold, which needs no agent", p.history(node, "OnHold/*"))
+	p.patch(hold, "{released: true}")
+	p.rollOut(node)
+	p.await("the agent to run its other work", p.history(node, "Succeeded/*"), p.rolloutIs(nodewrightv1alpha1.StatusComplete),
+		p.shows("hostwork/"+node, "{.spec.formatVersion}", "1"))
+	p.assertBoots(1)
+}

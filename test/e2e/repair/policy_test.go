@@ -1,0 +1,185 @@
+package repair
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/packages/stages"
+	"github.com/fettle-dev/fettle/test/controlplane"
+	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/fleet"
+)
+
+const controllerUser = "system:serviceaccount:fettle-system:controller"
+
+func obeysModes(p *pool) {
+	p.start(fleet.Options{Nodes: 2, Work: &fleet.Work{Cures: curedByAnyStep}})
+	node, policy := p.Name(0), "repairpolicy/"+p.name
+	p.apply(`{apiVersion: fettle.dev/v1alpha1, kind: RepairPolicy, metadata: {name: %[1]s}, spec: {nodeSelector: {matchLabels: {pool: %[1]s}}, verify: {soak: 0s}, %[2]s}}`, p.name, rebootsGPUs)
+	p.breakCheck(0, gpuCheck)
+	p.await("the count", p.shows(policy, "{.status.nodes} {.status.wouldRepair} {.status.rules[0].wouldRepairNodes[0]}", "2 1 "+node))
+
+	// The repairs of the other tests trigger planning passes meanwhile.
+	mark, err := p.ControlPlane.Mark()
+	p.must(err)
+	time.Sleep(2 * settleTime)
+	requests, err := p.ControlPlane.RequestsSince(mark)
+	p.must(err)
+	if writes := requests.Writes().Where(func(r controlplane.Request) bool {
+		return r.User == controllerUser && strings.HasPrefix(r.Name, p.name)
+	}); len(writes) > 0 {
+		p.t.Errorf("an idle policy caused writes:\n%s", writes)
+	}
+	p.must(p.history(node)(p.t.Context()))
+
+	p.patch(policy, "{mode: Approve}")
+	p.await("the request", p.history(node, "Waiting/Approval"))
+	p.assertAtMostCordoned(0)
+	p.patchOpen(node, "{approved: true}")
+	p.await("the repair", p.history(node, rebooted), p.inService(node))
+	p.assertBoots(1, 0)
+}
+
+func healsDuringTheDrain(p *pool) {
+	p.start(fleet.Options{Nodes: 1, Work: &fleet.Work{}})
+	node := p.Name(0)
+	unblock := p.blockDrain(node)
+	p.policy(rebootsGPUs)
+	p.breakCheck(0, gpuCheck)
+	p.await("the drain", p.evicting(node))
+	p.must(p.ClearCheck(p.t.Context(), 0, gpuCheck))
+	unblock()
+	p.await("the node to return", p.history(node, "SelfHealed/FaultGone reboot=Stopped"), p.inService(node))
+	p.assertBoots(0)
+}
+
+func endsInQuarantine(p *pool) {
+	p.start(fleet.Options{Nodes: 1, Work: &fleet.Work{}})
+	node := p.Name(0)
+	p.policy("rules: [{name: gpu, when: [{check: " + gpuCheck + "}], verify: {timeout: 2s}, steps: [{reboot: {}}, {runPackage: {image: example.com/reset, version: 1.0.0}}]}]")
+	p.breakCheck(0, gpuCheck)
+	const failed = "Quarantined/StepsFailed reboot=NotVerified runPackage=NotVerified"
+	quarantined := stack.All(p.history(node, failed), p.TakesPods(node, false), p.Says(node, fettlev1alpha1.ConditionQuarantined, corev1.ConditionTrue, ""))
+	p.await("the quarantine", quarantined)
+	p.must(stack.Holds(p.t.Context(), settleTime, quarantined))
+
+	p.must(p.ClearCheck(p.t.Context(), 0, gpuCheck))
+	p.must(stack.Holds(p.t.Context(), settleTime, quarantined))
+	p.patchOpen(node, "{released: true}")
+	p.await("the release", p.history(node, failed), p.inService(node))
+	p.assertBoots(1)
+}
+
+func escalatesARelapse(p *pool) {
+	p.start(fleet.Options{Nodes: 1, Work: &fleet.Work{Cures: curedByAnyStep}})
+	node := p.Name(0)
+	p.policy("rules: [{name: gpu, when: [{check: " + gpuCheck + "}], steps: [{restartUnits: {units: [nvidia-persistenced]}}, {reboot: {}}]}]")
+	const restarted = "Succeeded/Verified restartUnits=Succeeded"
+	p.breakCheck(0, gpuCheck)
+	p.await("the restart", p.history(node, restarted), p.inService(node))
+	p.assertAtMostCordoned(0)
+	p.breakCheck(0, gpuCheck)
+	p.await("the reboot", p.history(node, restarted, rebooted), p.inService(node))
+	p.breakCheck(0, gpuCheck)
+	p.await("the quarantine", p.history(node, restarted, rebooted, "Quarantined/Relapse"), p.TakesPods(node, false))
+	p.assertBoots(1)
+}
+
+func survivesAWrongDetector(p *pool) {
+	const nodes, wrong, maxActive = 8, 6, 2
+	p.start(fleet.Options{Nodes: nodes, Work: &fleet.Work{Cures: curedByAnyStep}})
+	p.policy("limits: {maxActive: 2}", "rules:",
+		"- {name: wrong, when: [{check: "+diskCheck+"}], verify: {timeout: 20s}, steps: [{reboot: {}}, {reboot: {}}]}",
+		"- {name: gpu, when: [{check: "+gpuCheck+"}], steps: [{reboot: {}}]}")
+	// The first nodes are repaired before the rule matches too many.
+	for i := range maxActive {
+		p.breakCheck(i, diskCheck)
+		p.await("a useless reboot", p.history(p.Name(i), "Verifying/*"))
+	}
+	for i := maxActive; i < wrong; i++ {
+		p.breakCheck(i, diskCheck)
+	}
+	p.breakCheck(nodes-1, gpuCheck)
+	p.await("the storm and the other repair", p.policyIs(fettlev1alpha1.RepairPolicyStorm, true), p.history(p.Name(nodes-1), rebooted))
+	for i := range nodes {
+		p.await("all nodes to be in service", p.inService(p.Name(i)))
+	}
+	p.assertAtMostCordoned(maxActive)
+	for i := maxActive; i < nodes-1; i++ {
+		if p.Boots(i) > 0 {
+			p.t.Errorf("node %s rebooted during the storm", p.Name(i))
+		}
+	}
+}
+
+func haltsAndResumes(p *pool) {
+	const slow, broken, later = 0, 1, 2
+	p.start(fleet.Options{Nodes: 3, Work: &fleet.Work{
+		Fails: func(i int, _ stages.Task) bool { return i == broken },
+		Cures: func(i int, _ stages.Task) []string { return map[int][]string{later: {gpuCheck}}[i] },
+	}})
+	p.policy("limits: {maxActive: 3, haltAfterFailures: 1}", rebootsGPUs)
+	p.breakCheck(slow, gpuCheck)
+	p.await("the first reboot", p.history(p.Name(slow), "Verifying/*"))
+	p.breakCheck(broken, gpuCheck)
+	p.await("the halt", p.history(p.Name(broken), "Quarantined/StepsFailed reboot=Failed"), p.policyIs(fettlev1alpha1.RepairPolicyHalted, true))
+
+	p.breakCheck(later, gpuCheck)
+	p.must(p.ClearCheck(p.t.Context(), slow, gpuCheck))
+	p.await("the recovered node to return", p.history(p.Name(slow), rebooted), p.inService(p.Name(slow)))
+	p.must(stack.Holds(p.t.Context(), settleTime, stack.All(p.history(p.Name(later)), p.policyIs(fettlev1alpha1.RepairPolicyHalted, true))))
+
+	p.apply(`{apiVersion: fettle.dev/v1alpha1, kind: Operation, metadata: {name: %[1]s}, spec: {action: Resume, repairPolicy: %[1]s}}`, p.name)
+	p.await("the next repair", p.history(p.Name(later), rebooted), p.policyIs(fettlev1alpha1.RepairPolicyHalted, false))
+	p.assertBoots(1, 0, 1)
+}
+
+// remediatorCRD takes the plural and the kind.
+const remediatorCRD = `
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata: {name: %[1]s.example.com}
+spec:
+  group: example.com
+  scope: Namespaced
+  names: {plural: %[1]s, kind: %[2]s}
+  versions: [{name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}}]`
+
+// powerCycles plays the remediator itself.
+func powerCycles(p *pool) {
+	p.start(fleet.Options{Nodes: 1, Work: &fleet.Work{}})
+	node := p.Name(0)
+	p.apply(remediatorCRD, "powercycles", "PowerCycle")
+	p.apply(remediatorCRD, "powercycletemplates", "PowerCycleTemplate")
+	p.apply(`
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata: {name: power-cycle, labels: {rbac.ext-remediation/aggregate-to-ext-remediation: "true"}}
+rules:
+- {apiGroups: [example.com], resources: [powercycletemplates], verbs: [get]}
+- {apiGroups: [example.com], resources: [powercycles], verbs: [get, list, watch, create, update, patch, delete]}
+---
+apiVersion: example.com/v1
+kind: PowerCycleTemplate
+metadata: {namespace: default, name: bmc}
+spec: {template: {spec: {agent: ipmi}}}`)
+	p.await("the remediator's role to apply", func(ctx context.Context) error {
+		_, err := p.ControlPlane.Kubectl(ctx, "get", "powercycles", "--as="+controllerUser)
+		return err
+	})
+	p.policy("rules:", "- name: dead", "  when: [{condition: Ready, status: Unknown}]", "  steps:",
+		"  - {restartUnits: {units: [kubelet]}, timeout: 2s}",
+		"  - external: {template: {apiVersion: example.com/v1, kind: PowerCycleTemplate, namespace: default, name: bmc}}")
+	p.blockDrain(node) // a dead kubelet never stops it
+	p.must(p.KillNode(p.t.Context(), 0))
+	request := "--ignore-not-found powercycle/" + node
+	p.await("the request", p.history(node, "Working/AwaitsRemediator restartUnits=TimedOut external="), p.shows(request, "{.spec.agent}", "ipmi"), p.TakesPods(node, false))
+
+	p.must(p.RestoreNode(p.t.Context(), 0))
+	p.await("the node to return", p.history(node, "Succeeded/Verified restartUnits=TimedOut external=Succeeded"), p.inService(node), p.shows(request, "{.spec.agent}", ""))
+	p.assertBoots(1)
+}
