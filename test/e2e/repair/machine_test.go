@@ -11,6 +11,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
 	"github.com/fettle-dev/fettle/test/machines"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 const (
@@ -90,12 +91,24 @@ spec:
 	}
 	part("a stopped runtime is restarted", restartsTheRuntime)
 	part("a fault that needs a reboot escalates, while agent and controller are killed in every phase", rebootsOnceUnderKills)
+	part("the shipped policy restarts a stopped runtime", shippedPolicyRestarts)
+}
+
+// shippedPolicyRestarts waits two minutes for the fault to last, and two for the soak.
+func shippedPolicyRestarts(m machine) {
+	tier.Full(m.t)
+	m.kubectl("delete", "repairpolicy", "runtime")
+	m.must(m.ControlPlane.Apply(m.t.Context(), m.Path("deploy/repair")))
+	m.patch("repairpolicy/default", "{mode: Automatic}")
+	m.run("systemctl stop containerd")
+	m.must(stack.AwaitWithin(m.t.Context(), 15*time.Minute, "the repair", stack.All(m.history(m.node.Name, restarted), m.inService(m.node.Name))))
+	m.assertBoots(0)
 }
 
 func restartsTheRuntime(m machine) {
 	name := m.node.Name
 	m.run("systemctl stop containerd")
-	m.await("the repair", m.history(name, "Succeeded/Verified restartUnits=Succeeded"), m.inService(name))
+	m.await("the repair", m.history(name, restarted), m.inService(name))
 	m.run("systemctl is-active containerd")
 	m.assertBoots(0)
 }

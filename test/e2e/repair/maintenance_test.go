@@ -15,8 +15,8 @@ import (
 
 const (
 	reboot = "[{reboot: {}}]"
-	// rebooted is a Maintenance whose only reboot has worked.
-	rebooted = "Succeeded/Verified reboot=Succeeded"
+	// rebooted and restarted are Maintenances whose first step has worked.
+	rebooted, restarted = "Succeeded/Verified reboot=Succeeded", "Succeeded/Verified restartUnits=Succeeded"
 	// settleTime is how long tests wait to see that nothing happens.
 	settleTime = 2 * time.Second
 )

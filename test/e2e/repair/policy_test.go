@@ -2,6 +2,9 @@ package repair
 
 import (
 	"context"
+	"os"
+	"path/filepath"
+	"regexp"
 	"strings"
 	"time"
 
@@ -78,7 +81,6 @@ func escalatesARelapse(p *pool) {
 	p.start(fleet.Options{Nodes: 1, Work: &fleet.Work{Cures: curedByAnyStep}})
 	node := p.Name(0)
 	p.policy("rules: [{name: gpu, when: [{check: " + gpuCheck + "}], steps: [{restartUnits: {units: [nvidia-persistenced]}}, {reboot: {}}]}]")
-	const restarted = "Succeeded/Verified restartUnits=Succeeded"
 	p.breakCheck(0, gpuCheck)
 	p.await("the restart", p.history(node, restarted), p.inService(node))
 	p.assertAtMostCordoned(0)
@@ -182,4 +184,22 @@ spec: {template: {spec: {agent: ipmi}}}`)
 	p.must(p.RestoreNode(p.t.Context(), 0))
 	p.await("the node to return", p.history(node, "Succeeded/Verified restartUnits=TimedOut external=Succeeded"), p.inService(node), p.shows(request, "{.spec.agent}", ""))
 	p.assertBoots(1)
+}
+
+var yamlBlock = regexp.MustCompile("(?sm)^ *```yaml\n(.*?)^ *```")
+
+func acceptsTheExamples(p *pool) {
+	for _, page := range []string{"guides/maintenance.md", "guides/repair.md", "migrate/kured.md"} {
+		text, err := os.ReadFile(p.Path("docs/" + page))
+		p.must(err)
+		blocks := yamlBlock.FindAllStringSubmatch(string(text), -1)
+		if len(blocks) == 0 {
+			p.t.Errorf("%s has no example", page)
+		}
+		for _, block := range blocks {
+			path := filepath.Join(p.t.TempDir(), "example.yaml")
+			p.must(os.WriteFile(path, []byte(strings.ReplaceAll(block[1], "\n   ---", "\n---")), 0o600))
+			p.kubectl("apply", "--dry-run=server", "--server-side", "--force-conflicts", "--filename="+path)
+		}
+	}
 }

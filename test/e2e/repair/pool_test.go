@@ -32,6 +32,7 @@ func TestSimulatedNodes(t *testing.T) {
 			test(&pool{cluster: cluster{c.Stack, t}, name: poolName})
 		})
 	}
+	part("the examples in the guides are valid", "guides", false, acceptsTheExamples)
 	part("a repair and a rollout share nodes and the last slot", "budget", false, sharesTheBudget)
 	c.patch("fleetpolicy/default", "{disruption: {maxUnavailable: 1000}}")
 	part("other controllers are told and obeyed", "peers", false, coexists)
