@@ -18,13 +18,13 @@ func StagePackage(pkg fettlev1alpha1.PlannedPackage, config map[string]string, h
 		out.Rerun = stages.Rerun{ID: pkg.Rerun.ID, Stage: stages.Stage(pkg.Rerun.Stage)}
 	}
 	if p.Interrupt != nil {
-		out.Interrupt = new(disruption(*p.Interrupt))
+		out.Interrupt = new(Disruption(*p.Interrupt))
 	}
 	for on, version := range p.DependsOn {
 		out.DependsOn[on] = string(version)
 	}
 	for key, interrupt := range p.ConfigInterrupts {
-		out.ConfigInterrupts[key] = disruption(interrupt)
+		out.ConfigInterrupts[key] = Disruption(interrupt)
 	}
 	for key, value := range config {
 		out.Config[key] = hash(value)
@@ -40,6 +40,7 @@ func reopenKey(p fettlev1alpha1.PlannedPackage) string {
 	return p.Spec.AgentImageOverride + " " + p.Retry
 }
 
-func disruption(i v1alpha1.Interrupt) stages.Disruption {
+// Disruption converts an interrupt for the stages.
+func Disruption(i v1alpha1.Interrupt) stages.Disruption {
 	return stages.Disruption{Type: stages.DisruptionType(i.Type), Services: i.Services}
 }

@@ -7,6 +7,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/nodewright"
 	"github.com/fettle-dev/fettle/internal/packages/runner"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
 )
@@ -83,7 +84,7 @@ func (c *compiler) maintenanceWork(w WorkItem) (runner.Work, error) {
 	}
 	if m.Interrupt != nil {
 		work.Plan.Packages = []stages.Package{{
-			Name: string(m.Interrupt.Type), Version: interruptVersion, Interrupt: new(disruption(*m.Interrupt)), InterruptOnly: true,
+			Name: string(m.Interrupt.Type), Version: interruptVersion, Interrupt: new(nodewright.Disruption(*m.Interrupt)), InterruptOnly: true,
 		}}
 	}
 	return work, nil
