@@ -93,7 +93,9 @@ func (v *view) gate(a *fettlev1alpha1.Attempt, soaks bool) *fettlev1alpha1.Healt
 func (v *view) problem() string {
 	pending := func(c fettlev1alpha1.UnverifiedCondition) bool { return c.Status == fettlev1alpha1.VerificationPending }
 	p := v.reported()
-	if v.Health.RunsSteps() && v.Rejected == nil && (p == nil || p.Status != nodewrightv1alpha1.StatusComplete || slices.ContainsFunc(p.Unverified, pending)) {
+	complete := p != nil && p.Status == nodewrightv1alpha1.StatusComplete
+	// An agent that rejects work never completes the attempt. One that only cannot run packages does.
+	if complete && slices.ContainsFunc(p.Unverified, pending) || !complete && v.Health.RunsSteps() && v.Rejected == nil {
 		return "waiting for the checks to run again"
 	}
 	if isUrgentRepair(v.m) && v.fault() != faultGone {
