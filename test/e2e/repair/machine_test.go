@@ -90,7 +90,7 @@ spec:
 		c.kubectl("delete", "maintenances", "--all")
 	}
 	part("a stopped runtime is restarted", restartsTheRuntime)
-	part("a fault that needs a reboot escalates, while agent and controller are killed in every phase", rebootsOnceUnderKills)
+	part("a fault that needs a reboot escalates while agent and controller are killed in every phase", rebootsOnceUnderKills)
 	part("the shipped policy restarts a stopped runtime", shippedPolicyRestarts)
 }
 

@@ -37,7 +37,7 @@ func TestSimulatedNodes(t *testing.T) {
 	c.patch("fleetpolicy/default", "{disruption: {maxUnavailable: 1000}}")
 	part("other controllers are told and obeyed", "peers", false, coexists)
 	part("a hold lasts until it is released or deleted", "hold", true, holds)
-	part("dry run counts, and Approve waits", "modes", true, obeysModes)
+	part("dry run only counts and Approve waits", "modes", true, obeysModes)
 	part("the fault clears during the drain", "healed", true, healsDuringTheDrain)
 	part("steps that cure nothing end in quarantine", "useless", true, endsInQuarantine)
 	part("a relapse starts one step higher", "relapse", true, escalatesARelapse)
