@@ -23,6 +23,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/plugin/join"
 	"github.com/fettle-dev/fettle/internal/plugin/lint"
 	"github.com/fettle-dev/fettle/internal/plugin/logs"
+	"github.com/fettle-dev/fettle/internal/plugin/maintain"
 	"github.com/fettle-dev/fettle/internal/plugin/operate"
 	"github.com/fettle-dev/fettle/internal/plugin/plan"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
@@ -35,6 +36,7 @@ func commands(s *session.Session) []*cobra.Command {
 	return slices.Concat(
 		inspect.Commands(s),
 		operate.Commands(s),
+		maintain.Commands(s),
 		compat.Commands(s),
 		[]*cobra.Command{plan.Command(s), lint.Command(s), logs.Command(s), join.Command(s), bundle.Command(s)},
 		[]*cobra.Command{ui.Command(s), newRollout(s)},
@@ -51,7 +53,7 @@ func newRollout(s *session.Session) *cobra.Command {
 	return cmd
 }
 
-const long = `Fettle checks the health of nodes, taints those that fail, and rolls out host packages.
+const long = `Fettle checks the health of nodes, taints and repairs those that fail, and rolls out host packages.
 
 Start with "kubectl fettle status". To learn why a node takes no pods, run "kubectl fettle why NODE".
 

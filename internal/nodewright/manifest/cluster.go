@@ -106,7 +106,9 @@ func ValidateAll(all []Content) (errs, warnings []string) {
 			policies[p.Name] = true
 		}
 		for _, o := range c.Others {
-			once(o.Kind, o.Name, o.Where)
+			if o.Name != "" {
+				once(o.Kind, o.Name, o.Where)
+			}
 		}
 	}
 	for _, c := range all {

@@ -15,6 +15,8 @@ import (
 // OtherKind describes a kind of another API group that DecodeWith reads.
 type OtherKind struct {
 	APIVersion, Kind string
+	// GeneratesNames is true if an object may have metadata.generateName instead of a name.
+	GeneratesNames bool
 	// Spec returns a pointer to an empty spec. Its type determines the allowed keys.
 	Spec func() any
 	// Check validates an object in the form that kubectl sends, and returns it as its API type. A warning that starts with a
@@ -24,6 +26,7 @@ type OtherKind struct {
 
 // Other is an object of an OtherKind.
 type Other struct {
+	// Name is empty if it is generated.
 	Kind, Name string
 	// Where is the position of the object, in the format of strictyaml.Error.Where.
 	Where string
@@ -68,12 +71,16 @@ func (d *decoder) other(root *yaml.Node, at string, k kind, o *OtherKind) {
 	if d.Count() > before { // fields that failed to decode would be reported again
 		return
 	}
-	object := map[string]any{"apiVersion": o.APIVersion, "kind": o.Kind, "metadata": map[string]any{"name": meta.Name}}
+	name, names := meta.Name, map[string]any{"name": meta.Name}
+	if o.GeneratesNames && name == "" && meta.GenerateName != "" {
+		name, names = meta.GenerateName+"x", map[string]any{"generateName": meta.GenerateName}
+	}
+	object := map[string]any{"apiVersion": o.APIVersion, "kind": o.Kind, "metadata": names}
 	if n := spec.Node(); n != nil && !isNull(n) {
 		object["spec"] = toUnstructured(n)
 	}
 	typed, errs, warnings := o.Check(object)
-	for _, f := range append(validateName(meta.Name), errs...) {
+	for _, f := range append(validateName(name), errs...) {
 		w.reportInvalid(root, at, f)
 	}
 	d.warnAll(w, root, at, warnings)

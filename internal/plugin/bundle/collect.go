@@ -48,9 +48,11 @@ func sources(namespace string) []source {
 	const ours, nodeWright = "/apis/fettle.dev/v1alpha1/", "/apis/nodewright.nvidia.com/v1alpha1/"
 	apps, workloads := "/apis/apps/v1/namespaces/"+namespace, fleet.WorkloadSelector
 	return []source{
-		// These two come first, because they have the values to remove from all other files.
+		// These four come first, because they have the values to remove from all other files.
 		{name: "nodewrights", path: fleet.NodeWrightsPath, optional: true},
 		{name: "hostworks", path: fleet.HostWorksPath},
+		{name: "repairpolicies", path: fleet.RepairPoliciesPath, optional: true},
+		{name: "maintenances", path: fleet.MaintenancesPath, optional: true},
 		{name: "deploymentpolicies", path: nodeWright + "deploymentpolicies", optional: true},
 		{name: "operations", path: ours + "operations"},
 		{name: "fleetpolicies", path: fleet.PoliciesPath},

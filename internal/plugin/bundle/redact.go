@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 )
 
 const redacted = "[redacted]"
@@ -83,6 +85,11 @@ func (r *redactor) fields(value any) {
 			for name := range children {
 				children[name] = r.hide(children[name])
 			}
+		case "maintenance": // the configMap of a step, in a HostWork
+			files, _ := children["config"].(map[string]any)
+			for name := range files {
+				files[name] = r.hide(files[name])
+			}
 		case "annotations":
 			for name := range children {
 				if !slices.ContainsFunc(ownAnnotations, func(prefix string) bool { return strings.HasPrefix(name, prefix) }) {
@@ -105,7 +112,7 @@ func (r *redactor) messages(value any) {
 	walk(value, func(parent map[string]any, key string) {
 		switch content := parent[key].(type) {
 		case string:
-			if key == "message" || key == "note" || key == "summary" {
+			if key == "message" || key == "note" || key == "summary" || key == "reason" || key == fleet.NoteAnnotation {
 				parent[key] = r.text(content)
 			}
 		case []any:

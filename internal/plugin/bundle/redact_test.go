@@ -1,6 +1,17 @@
 package bundle
 
-import "testing"
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func TestConfigOfAMaintenanceStepIsRemoved(t *testing.T) {
+	work := map[string]any{"maintenance": map[string]any{"name": "m", "config": map[string]any{"a.conf": "private"}}}
+	if new(redactor).fields(work); strings.Contains(fmt.Sprint(work), "private") {
+		t.Errorf("got %v", work)
+	}
+}
 
 func TestText(t *testing.T) {
 	var r redactor

@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -21,13 +22,15 @@ import (
 
 // API paths of the collections.
 const (
-	NodesPath       = "/api/v1/nodes"
-	HostsPath       = "/apis/fettle.dev/v1alpha1/hosts"
-	HostWorksPath   = "/apis/fettle.dev/v1alpha1/hostworks"
-	PoliciesPath    = "/apis/fettle.dev/v1alpha1/fleetpolicies"
-	OperationsPath  = "/apis/fettle.dev/v1alpha1/operations"
-	RulesPath       = "/apis/readiness.node.x-k8s.io/v1alpha1/nodereadinessrules"
-	NodeWrightsPath = "/apis/nodewright.nvidia.com/v1alpha1/nodewrights"
+	NodesPath          = "/api/v1/nodes"
+	HostsPath          = "/apis/fettle.dev/v1alpha1/hosts"
+	HostWorksPath      = "/apis/fettle.dev/v1alpha1/hostworks"
+	PoliciesPath       = "/apis/fettle.dev/v1alpha1/fleetpolicies"
+	OperationsPath     = "/apis/fettle.dev/v1alpha1/operations"
+	MaintenancesPath   = "/apis/fettle.dev/v1alpha1/maintenances"
+	RepairPoliciesPath = "/apis/fettle.dev/v1alpha1/repairpolicies"
+	RulesPath          = "/apis/readiness.node.x-k8s.io/v1alpha1/nodereadinessrules"
+	NodeWrightsPath    = "/apis/nodewright.nvidia.com/v1alpha1/nodewrights"
 )
 
 const (
@@ -54,8 +57,10 @@ const (
 	Components
 	// Operations are left out if the user may not read them.
 	Operations
+	// Repairs are the Maintenances and the RepairPolicies. They grow with the cluster.
+	Repairs
 
-	All = Operations<<1 - 1
+	All = Repairs<<1 - 1
 )
 
 // Loader reads Objects. It needs no discovery, and sends all requests at once, so it takes as long as the slowest list.
@@ -65,7 +70,7 @@ type Loader struct {
 	Namespace string
 }
 
-// Load reads the parts for the whole cluster. The CRDs of rules and NodeWrights are optional.
+// Load reads the parts for the whole cluster. The CRDs of rules, NodeWrights and Repairs are optional.
 func (l *Loader) Load(ctx context.Context, parts Parts) (*Objects, error) {
 	return l.load(ctx, parts, "", "")
 }
@@ -147,6 +152,7 @@ func (l *Loader) load(ctx context.Context, parts Parts, node, selector string) (
 			}
 			return nil
 		}},
+		{Repairs, func() error { return l.loadRepairs(ctx, o, node) }},
 		{Components, func() error { l.loadComponents(ctx, o, node); return nil }},
 	}
 	errs := make([]error, len(reads))
@@ -173,6 +179,35 @@ func (l *Loader) loadNodes(ctx context.Context, o *Objects, options metav1.ListO
 	}
 	o.Nodes = nodes.Items
 	return nil
+}
+
+// loadRepairs tolerates a cluster of an earlier release, and a role that was written for one.
+func (l *Loader) loadRepairs(ctx context.Context, o *Objects, node string) error {
+	only := ""
+	if node != "" {
+		only = fields.OneTermEqualSelector("spec.nodeName", node).String()
+	}
+	var policiesErr error
+	var running sync.WaitGroup
+	running.Go(func() { policiesErr = ignoreNotFound(list(ctx, l, RepairPoliciesPath, "", &o.RepairPolicies)) })
+	err := ignoreNotFound(list(ctx, l, MaintenancesPath, only, &o.Maintenances))
+	running.Wait()
+	if err = cmp.Or(err, policiesErr); !apierrors.IsForbidden(err) {
+		return err
+	}
+	if o.Maintenances, o.RepairPolicies = nil, nil; l.serves(ctx, MaintenancesPath) { // the API server checks the permission first
+		o.RepairsUnread = err
+	}
+	return nil
+}
+
+// serves reports whether the API server may have a collection.
+func (l *Loader) serves(ctx context.Context, collection string) bool {
+	var served metav1.APIResourceList
+	if err := l.Kube.Discovery().RESTClient().Get().AbsPath(path.Dir(collection)).Do(ctx).Into(&served); err != nil {
+		return true
+	}
+	return slices.ContainsFunc(served.APIResources, func(r metav1.APIResource) bool { return r.Name == path.Base(collection) })
 }
 
 // loadComponents records errors in o.Unread, because users who may read the fleet often have no access to Fettle's namespace.

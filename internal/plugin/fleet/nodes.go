@@ -17,12 +17,13 @@ import (
 	"github.com/fettle-dev/fettle/internal/controller/rollout/nodemeta"
 )
 
-// Summarize returns a summary of each Node, worst first and then by name. It uses Nodes, Hosts, Rules and NodeWrights.
+// Summarize returns a summary of each Node, worst first and then by name. It uses Nodes, Hosts, Rules, NodeWrights and
+// Maintenances.
 func (o *Objects) Summarize() []Node {
-	hosts := index(o.Hosts)
+	hosts, history := index(o.Hosts), History(o.Maintenances)
 	nodes := make([]Node, len(o.Nodes))
 	for i := range o.Nodes {
-		nodes[i] = o.SummarizeNode(&o.Nodes[i], hosts[o.Nodes[i].Name])
+		nodes[i] = o.summarizeNode(&o.Nodes[i], hosts[o.Nodes[i].Name], history[o.Nodes[i].Name])
 	}
 	slices.SortFunc(nodes, func(a, b Node) int { return cmp.Or(a.Verdict.compare(b.Verdict), cmp.Compare(a.Name, b.Name)) })
 	return nodes
@@ -34,6 +35,10 @@ func (v Verdict) compare(other Verdict) int {
 
 // SummarizeNode returns the summary of one Node. host may be nil.
 func (o *Objects) SummarizeNode(node *corev1.Node, host *fettlev1alpha1.Host) Node {
+	return o.summarizeNode(node, host, o.HistoryOf(node.Name))
+}
+
+func (o *Objects) summarizeNode(node *corev1.Node, host *fettlev1alpha1.Host, history []*fettlev1alpha1.Maintenance) Node {
 	host = hostOf(node, host)
 	n := Node{Verdict: Healthy}
 	problems := problemTaints(node)
@@ -49,6 +54,9 @@ func (o *Objects) SummarizeNode(node *corev1.Node, host *fettlev1alpha1.Host) No
 		if f.Verdict != "" && f.Verdict.compare(n.Verdict) < 0 {
 			n = f
 		}
+	}
+	if f := maintenanceFinding(node, history); f.Verdict != "" { // it treats the other findings, or causes them
+		n = f
 	}
 	n.Name, n.Labels, n.Cordoned = node.Name, node.Labels, node.Spec.Unschedulable
 	n.TakesPods = kubeletFinding(node).Verdict == "" && !n.Cordoned && len(problems) == 0
@@ -180,22 +188,23 @@ func (o *Objects) taintFinding(node *corev1.Node, problems []corev1.Taint) Node 
 	}
 	for _, t := range problems {
 		if rules := o.owners(node, t); len(rules) > 0 {
-			return Node{Verdict: Held, Source: "rule/" + rules[0], Reason: "RuleNotMet", Message: "tainted with " + t.ToString(), Since: timeAdded(t)}
+			return Node{Verdict: Held, Source: "rule/" + rules[0], Reason: "RuleNotMet", Message: "tainted with " + t.ToString(), Since: timeOf(t.TimeAdded)}
 		}
 	}
 	t := problems[0]
-	n := Node{Verdict: Held, Source: "taint/" + t.Key, Reason: "Tainted", Message: "tainted with " + t.ToString(), Since: timeAdded(t)}
+	n := Node{Verdict: Held, Source: "taint/" + t.Key, Reason: "Tainted", Message: "tainted with " + t.ToString(), Since: timeOf(t.TimeAdded)}
 	if isRuntimeRequired(t) {
 		n.Reason = "RuntimeRequired"
 	}
 	return n
 }
 
-func timeAdded(t corev1.Taint) time.Time {
-	if t.TimeAdded == nil {
+// timeOf returns the zero time for nil.
+func timeOf(t *metav1.Time) time.Time {
+	if t == nil {
 		return time.Time{}
 	}
-	return t.TimeAdded.Time
+	return t.Time
 }
 
 // owners returns the sorted names of the rules that have set a taint.

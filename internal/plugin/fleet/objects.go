@@ -29,6 +29,9 @@ type Objects struct {
 	Rules       []readinessv1alpha1.NodeReadinessRule
 	NodeWrights []nodewrightv1alpha1.NodeWright
 	Operations  []fettlev1alpha1.Operation
+	// Maintenances and RepairPolicies are empty if the cluster does not have these kinds.
+	Maintenances   []fettlev1alpha1.Maintenance
+	RepairPolicies []fettlev1alpha1.RepairPolicy
 	// Policy is nil if the cluster has no FleetPolicy.
 	Policy *fettlev1alpha1.FleetPolicy
 
@@ -47,6 +50,8 @@ type Objects struct {
 
 	// Unread has the errors of the optional objects that could not be read: workloads, pods, budgets and Leases.
 	Unread []error
+	// RepairsUnread is the error if the user may not read Maintenances or RepairPolicies. Both are then empty.
+	RepairsUnread error
 }
 
 // named is a pointer to an API object.

@@ -150,10 +150,15 @@ func (o *Objects) waits(nw *nodewrightv1alpha1.NodeWright) []Wait {
 	return all
 }
 
-// anyInProgress reports whether a rollout works on a node, and so may return it to the budget.
+// anyInProgress reports whether a rollout or a Maintenance works on a node, and so may return it to the budget.
 func (o *Objects) anyInProgress() bool {
 	for i := range o.NodeWrights {
 		if o.NodeWrights[i].Status.Status == nodewrightv1alpha1.StatusInProgress {
+			return true
+		}
+	}
+	for i := range o.Maintenances {
+		if returnsNode(&o.Maintenances[i]) {
 			return true
 		}
 	}

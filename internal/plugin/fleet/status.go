@@ -17,7 +17,7 @@ import (
 )
 
 // StatusParts are the parts that Status uses.
-const StatusParts = Nodes | Hosts | Rules | NodeWrights | Policy | Components
+const StatusParts = Nodes | Hosts | Rules | NodeWrights | Policy | Components | Repairs
 
 // Status is the state of the whole installation.
 type Status struct {
@@ -34,7 +34,12 @@ type Status struct {
 	Nodes  NodeCounts `json:"nodes"`
 	Rules  []Rule     `json:"rules"`
 	// Rollouts have no batches and nodes.
-	Rollouts []Rollout `json:"rollouts"`
+	Rollouts       []Rollout      `json:"rollouts"`
+	RepairPolicies []RepairPolicy `json:"repairPolicies"`
+	// Maintenances counts the open Maintenances by phase.
+	Maintenances map[fettlev1alpha1.MaintenancePhase]int `json:"maintenances"`
+	// Windows is absent if the FleetPolicy has neither windows nor freezes.
+	Windows  []Window  `json:"windows,omitempty"`
 	Problems []Problem `json:"problems"`
 }
 
@@ -81,6 +86,7 @@ func (o *Objects) Status(hints Hints) Status {
 	s := Status{
 		Components: o.Components(), Leader: o.leader(), AgentVersions: o.AgentVersions(), Budget: o.budget(nodes),
 		Nodes: NodeCounts{Total: len(nodes), Verdicts: map[Verdict]int{}}, Rules: []Rule{}, Rollouts: o.Rollouts(), Problems: []Problem{},
+		RepairPolicies: o.ListRepairPolicies(), Maintenances: map[fettlev1alpha1.MaintenancePhase]int{}, Windows: o.Windows(),
 	}
 	for i := range nodes {
 		s.Nodes.Verdicts[nodes[i].Verdict]++
@@ -97,12 +103,25 @@ func (o *Objects) Status(hints Hints) Status {
 		}
 	}
 	s.Problems = append(s.Problems, o.componentProblems(hints)...)
+	o.addRepairs(&s, hints)
 	s.Problems = append(s.Problems, o.nodeProblems(nodes, hints)...)
 	o.addRules(&s, hints)
 	for i := range s.Rollouts {
 		s.Problems = append(s.Problems, rolloutProblems(&s.Rollouts[i], hints)...)
 	}
 	return s
+}
+
+// addRepairs adds what keeps faulty nodes from being repaired, and planned work from starting.
+func (o *Objects) addRepairs(s *Status, hints Hints) {
+	for i := range s.RepairPolicies {
+		s.Problems = append(s.Problems, repairProblems(&s.RepairPolicies[i], hints)...)
+	}
+	open := o.ListMaintenances(false)
+	for i := range open {
+		s.Maintenances[cmp.Or(open[i].Phase, fettlev1alpha1.MaintenanceWaiting)]++
+	}
+	s.Problems = append(s.Problems, slices.Concat(o.maintenanceProblems(open, hints), o.windowProblems(hints))...)
 }
 
 func (o *Objects) verdictProblem(hints Hints) *Problem {

@@ -11,6 +11,8 @@ type Verdict string
 
 // The verdicts of nodes.
 const (
+	// Quarantined means that a Maintenance keeps the node cordoned until a person releases it.
+	Quarantined Verdict = "Quarantined"
 	// Unhealthy means that a check is fatal.
 	Unhealthy Verdict = "Unhealthy"
 	// Silent means that the agent has stopped reporting.
@@ -25,6 +27,8 @@ const (
 	Unknown Verdict = "Unknown"
 	// Degraded means that a check found a problem that does not affect pods.
 	Degraded Verdict = "Degraded"
+	// InMaintenance means that a Maintenance repairs, reboots or holds the node.
+	InMaintenance Verdict = "Maintenance"
 	// Updating means that a NodeWright works on the node.
 	Updating Verdict = "Updating"
 	// Cordoned means that the node is healthy, and that someone else has cordoned it.
@@ -34,15 +38,15 @@ const (
 )
 
 // Verdicts lists all verdicts, worst first. A node has the first that applies, except that a node which a rollout has
-// cordoned is Updating instead of NotReady or Held.
-var Verdicts = []Verdict{Unhealthy, Silent, NotReady, Failed, Held, Unknown, Degraded, Updating, Cordoned, Healthy}
+// cordoned is Updating instead of NotReady or Held, and that an active Maintenance replaces all but Quarantined.
+var Verdicts = []Verdict{Quarantined, Unhealthy, Silent, NotReady, Failed, Held, Unknown, Degraded, InMaintenance, Updating, Cordoned, Healthy}
 
 // Node summarizes a Node and its Host.
 type Node struct {
 	Name    string  `json:"name"`
 	Verdict Verdict `json:"verdict"`
 	// Reason, Message and Since describe the cause of the verdict. Check is the check that found it, if any. Source is
-	// check/NAME, rule/NAME, nodewright/NAME, taint/KEY, agent or kubelet.
+	// check/NAME, rule/NAME, nodewright/NAME, repairpolicy/NAME, taint/KEY, maintenance, agent or kubelet.
 	Reason  string    `json:"reason,omitempty"`
 	Check   string    `json:"check,omitempty"`
 	Source  string    `json:"source,omitempty"`
@@ -54,6 +58,8 @@ type Node struct {
 	Cordoned  bool `json:"cordoned"`
 	// Taints are the taints that mark a problem, as key=value:effect.
 	Taints []string `json:"taints,omitempty"`
+	// Maintenance is the name of the Maintenance that has the node.
+	Maintenance string `json:"maintenance,omitempty"`
 	// Work is the node's status over all NodeWrights. It is empty if none has worked on the node.
 	Work         nodewrightv1alpha1.Status `json:"work,omitempty"`
 	AgentVersion string                    `json:"agentVersion,omitempty"`

@@ -64,6 +64,7 @@ type nodeExplainer struct {
 	// host and work are empty if they do not exist.
 	host    *fettlev1alpha1.Host
 	work    *fettlev1alpha1.HostWork
+	history []*fettlev1alpha1.Maintenance
 	summary Node
 	rules   []ruleResult
 }
@@ -76,7 +77,9 @@ var nodeSteps = []func(*nodeExplainer){
 	(*nodeExplainer).explainConditions,
 	(*nodeExplainer).explainRules,
 	(*nodeExplainer).explainTaints,
+	(*nodeExplainer).explainRepairs,
 	(*nodeExplainer).explainCordon,
+	(*nodeExplainer).explainMaintenances,
 	(*nodeExplainer).explainWork,
 }
 
@@ -90,7 +93,8 @@ func (o *Objects) WhyNode(name string, hints Hints) (x Explanation, found bool) 
 	if e.work == nil || e.work.Spec.NodeUID != node.UID {
 		e.work = &fettlev1alpha1.HostWork{}
 	}
-	e.summary, e.rules = o.SummarizeNode(node, e.host), o.evaluateRules(node)
+	e.history = o.HistoryOf(name)
+	e.summary, e.rules = o.summarizeNode(node, e.host, e.history), o.evaluateRules(node)
 	e.explainController()
 	for _, step := range nodeSteps {
 		step(e)

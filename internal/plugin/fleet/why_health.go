@@ -16,7 +16,7 @@ func (e *nodeExplainer) explainKubelet() {
 		return
 	}
 	e.link("kubelet", "", f.Reason, "not Ready%s%s", e.since(f.Since), detail(f.Message))
-	if e.summary.Verdict != Updating {
+	if e.summary.Verdict != Updating && e.summary.Verdict != InMaintenance {
 		e.act("Check that the machine runs, and its kubelet", e.ssh("systemctl", "status", "kubelet"))
 	}
 }
@@ -51,7 +51,9 @@ func (e *nodeExplainer) explainAgent() {
 		return
 	case Silent:
 		e.link("agent", "", f.Reason, "silent%s%s", e.since(f.Since), detail(f.Message))
-		e.explainFleetVerdict()
+		if e.explainFleetVerdict(); e.summary.Verdict == InMaintenance { // the node may be rebooting, or switched off
+			return
+		}
 	default:
 		e.link("agent", "", f.Reason, "%s", f.Message)
 	}

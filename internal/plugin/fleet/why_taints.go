@@ -192,6 +192,8 @@ func (e *nodeExplainer) explainCordon() {
 	}
 	owners, own := nodemeta.OwnCordon(e.node)
 	switch {
+	case e.explainMaintenanceCordon(own):
+		return
 	case own && slices.ContainsFunc(owners, func(name string) bool { return find(e.NodeWrights, name) != nil }):
 		e.link("cordon", "", "", "set for NodeWright %s, until its work on the node is complete", strings.Join(owners, " and "))
 		return

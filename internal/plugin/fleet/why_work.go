@@ -147,7 +147,10 @@ func (e *nodeExplainer) explainIdle(nw *nodewrightv1alpha1.NodeWright) {
 	if f := agentFinding(e.host); f.Verdict == Silent || f.Verdict == Unknown {
 		e.link(waitsFor, "", planner.AgentSilent, "%s", planner.Wait{Reason: planner.NoAgent}.Message())
 	}
-	e.explainWaits(nw, status.Ready, status.NotPossible, status.DeploymentPolicyNotFound, status.Halted, status.PolicyHolds)
+	e.explainWaits(nw, status.Ready, status.NotPossible, status.DeploymentPolicyNotFound, status.Halted)
+	if !e.explainPlannedWaits() {
+		e.explainWaits(nw, status.PolicyHolds)
+	}
 	if statusOnNode(nw, e.node) == nodewrightv1alpha1.StatusBlocked && len(e.out.Chain) == links {
 		e.explainWaits(nw, status.TaintNotTolerable, status.Blocked)
 	}

@@ -16,12 +16,14 @@ import (
 
 // Cluster is a snapshot of a cluster. A forecast does not modify it.
 type Cluster struct {
-	Nodes       []corev1.Node
-	Hosts       []fettlev1alpha1.Host
-	HostWorks   []fettlev1alpha1.HostWork
-	NodeWrights []nodewrightv1alpha1.NodeWright
-	Policies    []nodewrightv1alpha1.DeploymentPolicy
-	Rules       []readinessv1alpha1.NodeReadinessRule
+	Nodes          []corev1.Node
+	Hosts          []fettlev1alpha1.Host
+	HostWorks      []fettlev1alpha1.HostWork
+	NodeWrights    []nodewrightv1alpha1.NodeWright
+	Policies       []nodewrightv1alpha1.DeploymentPolicy
+	Rules          []readinessv1alpha1.NodeReadinessRule
+	Maintenances   []fettlev1alpha1.Maintenance
+	RepairPolicies []fettlev1alpha1.RepairPolicy
 	// FleetPolicy is the zero value if there is none.
 	FleetPolicy fettlev1alpha1.FleetPolicy
 
@@ -32,9 +34,11 @@ type Cluster struct {
 
 // Change has the objects that would be applied.
 type Change struct {
-	NodeWrights []*nodewrightv1alpha1.NodeWright
-	Policies    []*nodewrightv1alpha1.DeploymentPolicy
-	Rules       []*readinessv1alpha1.NodeReadinessRule
+	NodeWrights    []*nodewrightv1alpha1.NodeWright
+	Policies       []*nodewrightv1alpha1.DeploymentPolicy
+	Rules          []*readinessv1alpha1.NodeReadinessRule
+	Maintenances   []*fettlev1alpha1.Maintenance
+	RepairPolicies []*fettlev1alpha1.RepairPolicy
 	// FleetPolicy may be nil.
 	FleetPolicy *fettlev1alpha1.FleetPolicy
 }

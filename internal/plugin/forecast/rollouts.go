@@ -16,6 +16,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/controller/hosts"
 	"github.com/fettle-dev/fettle/internal/controller/liveness/breaker"
 	"github.com/fettle-dev/fettle/internal/controller/rollout"
+	"github.com/fettle-dev/fettle/internal/controller/rollout/calendar"
 	"github.com/fettle-dev/fettle/internal/controller/rollout/drain"
 	"github.com/fettle-dev/fettle/internal/controller/rollout/nodemeta"
 	"github.com/fettle-dev/fettle/internal/controller/rollout/planner"
@@ -82,6 +83,7 @@ const ReasonFailed = "Failed"
 // they share the nodes and the budget. The only error is that of the context.
 func Rollouts(ctx context.Context, c *Cluster, change Change, now time.Time) ([]Rollout, error) {
 	s := newSimulation(c, change, now)
+	s.blockForGood()
 	before, after := byName(c.NodeWrights), byName(c.NodeWrights)
 	policies, affected := byName(c.Policies), map[string]bool{}
 	for _, nw := range change.NodeWrights {
@@ -105,6 +107,7 @@ func Rollouts(ctx context.Context, c *Cluster, change Change, now time.Time) ([]
 	for i, r := range s.runs {
 		if r.shown {
 			s.listBlocked(i)
+			r.result.Notes = append(r.result.Notes, s.timingNotes(r.result.Batches)...)
 			all = append(all, r.result)
 		}
 	}
@@ -135,6 +138,9 @@ type simulation struct {
 	gate      *fettlev1alpha1.HealthGate
 	fleet     planner.Fleet
 	last      planner.Decision
+	windows   func(labels.Set) calendar.State
+	// maintained has the nodes with a Maintenance that is assumed to finish.
+	maintained map[string]bool
 }
 
 // run is the state of one NodeWright in a simulation.
@@ -152,7 +158,8 @@ type run struct {
 
 func newSimulation(c *Cluster, change Change, now time.Time) *simulation {
 	policy := cmp.Or(change.FleetPolicy, &c.FleetPolicy).Spec
-	s := &simulation{cluster: c, now: now, hosts: byName(c.Hosts), hostWorks: byName(c.HostWorks), gate: policy.HealthGate}
+	s := &simulation{cluster: c, now: now, hosts: byName(c.Hosts), hostWorks: byName(c.HostWorks), gate: policy.HealthGate, maintained: map[string]bool{}}
+	s.windows = calendar.New(policy.Windows, policy.Freezes).At(now)
 	// The planner admits the oldest nodes first. In this order, its sort in each round is cheap.
 	s.nodes = slices.SortedFunc(maps.Values(byName(c.Nodes)), func(a, b *corev1.Node) int {
 		return cmp.Or(a.CreationTimestamp.Compare(b.CreationTimestamp.Time), cmp.Compare(a.Name, b.Name))

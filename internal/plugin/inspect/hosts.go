@@ -18,8 +18,9 @@ func newHosts(s *session.Session) *cobra.Command {
 		Use: "hosts", Aliases: []string{"host", "nodes"}, Short: "List the nodes with their verdicts, worst first", GroupID: session.GroupInspect,
 		Long: `List the nodes with their verdicts, worst first.
 
-The verdicts are Unhealthy, Silent, NotReady, Failed, Held, Unknown, Degraded, Updating, Cordoned and Healthy. The column
-PODS shows whether a node takes new pods. With --by reason, nodes that share a cause share a line.`,
+The verdicts are Quarantined, Unhealthy, Silent, NotReady, Failed, Held, Unknown, Degraded, Maintenance, Updating,
+Cordoned and Healthy. The column PODS shows whether a node takes new pods. With --by reason, nodes that share a cause
+share a line.`,
 		Example: `  kubectl fettle hosts
   kubectl fettle hosts --by reason
   kubectl fettle hosts -l topology.kubernetes.io/zone=a -o wide`,
@@ -41,7 +42,7 @@ PODS shows whether a node takes new pods. With --by reason, nodes that share a c
 			if err != nil {
 				return err
 			}
-			o, err := loader.LoadSelected(cmd.Context(), fleet.Nodes|fleet.Hosts|fleet.Rules|fleet.NodeWrights, selector)
+			o, err := loader.LoadSelected(cmd.Context(), fleet.Nodes|fleet.Hosts|fleet.Rules|fleet.NodeWrights|fleet.Repairs, selector)
 			if err != nil {
 				return err
 			}

@@ -36,8 +36,10 @@ func load(ctx context.Context, s *session.Session, parts fleet.Parts) (*fleet.Ob
 
 // warn prints what makes an answer incomplete.
 func warn(ctx context.Context, s *session.Session, o *fleet.Objects) {
-	for _, err := range o.Unread {
-		s.Warnf("the answer is incomplete: %s", s.Explain(ctx, err))
+	for _, err := range append([]error{o.RepairsUnread}, o.Unread...) {
+		if err != nil {
+			s.Warnf("the answer is incomplete: %s", s.Explain(ctx, err))
+		}
 	}
 	if skew := o.Skew(version.String()); skew != "" {
 		s.Warnf("%s", skew)
@@ -88,7 +90,7 @@ func completeTargets(s *session.Session) cobra.CompletionFunc {
 // styleOf returns the color of a node's verdict or phase.
 func styleOf(word string) session.Style {
 	switch fleet.Verdict(word) {
-	case fleet.Unhealthy, fleet.Silent, fleet.NotReady, fleet.Failed:
+	case fleet.Quarantined, fleet.Unhealthy, fleet.Silent, fleet.NotReady, fleet.Failed:
 		return session.Red
 	case fleet.Held, fleet.Unknown, fleet.Degraded:
 		return session.Yellow

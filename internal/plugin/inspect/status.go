@@ -22,7 +22,7 @@ func newStatus(s *session.Session) *cobra.Command {
 	var timeout time.Duration
 	cmd := &cobra.Command{
 		Use: "status", Short: "Show the components, the fleet, and whatever needs a person", GroupID: session.GroupInspect,
-		Long: `Show the components, their versions, the fleet verdict, the budget, and whatever needs a person.
+		Long: `Show the components, their versions, the fleet verdict, the budget, rollouts, repairs, and whatever needs a person.
 
 It exits with 2 if something needs a person. With --wait, it first waits until nothing does, and exits with 3 if the
 timeout expires. Rollouts that make progress do not count; use "kubectl fettle wait" for those.`,
@@ -40,7 +40,7 @@ func runStatus(ctx context.Context, s *session.Session, wait bool, timeout time.
 	var objects *fleet.Objects
 	var status fleet.Status
 	waitsFor := ""
-	err := poll(ctx, s, timeout, func(ctx context.Context) (bool, error) {
+	err := s.Poll(ctx, timeout, func(ctx context.Context) (bool, error) {
 		o, err := load(ctx, s, fleet.StatusParts)
 		if err != nil {
 			return false, err
@@ -55,7 +55,7 @@ func runStatus(ctx context.Context, s *session.Session, wait bool, timeout time.
 		}
 		return false, nil
 	})
-	if err != nil && !errors.Is(err, errTimeout) {
+	if err != nil && !errors.Is(err, session.ErrTimeout) {
 		return err
 	}
 	warn(ctx, s, objects)
@@ -68,7 +68,7 @@ func runStatus(ctx context.Context, s *session.Session, wait bool, timeout time.
 	}
 	switch {
 	case err != nil:
-		return timedOut(err, timeout, waitsFor, status.Problems[0].Command)
+		return session.TimedOut(err, timeout, waitsFor, status.Problems[0].Command)
 	case len(status.Problems) > 0:
 		return session.Exit(session.ExitAttention, nil)
 	}
@@ -79,16 +79,21 @@ func runStatus(ctx context.Context, s *session.Session, wait bool, timeout time.
 var statusSections = []struct {
 	title string
 	lines func(*fleet.Status) []string
+	// optional sections are left out if they are empty.
+	optional bool
 }{
-	{"Components", componentLines},
+	{"Components", componentLines, false},
 	{"Versions", func(st *fleet.Status) []string {
 		return []string{"plugin " + version.String() + "; agents " + describeVersions(st.AgentVersions)}
-	}},
-	{"Fleet", fleetLines},
-	{"Budget", budgetLines},
-	{"Nodes", nodeLines},
-	{"Rules", ruleLines},
-	{"Rollouts", rolloutLines},
+	}, false},
+	{"Fleet", fleetLines, false},
+	{"Budget", budgetLines, false},
+	{"Windows", windowLines, true},
+	{"Nodes", nodeLines, false},
+	{"Rules", ruleLines, false},
+	{"Rollouts", rolloutLines, false},
+	{"Repairs", repairLines, true},
+	{"Maintenance", maintenanceLines, true},
 }
 
 // Limits that keep the output on one screen, unless it is wide.
@@ -100,7 +105,7 @@ const (
 func printStatus(s *session.Session, st *fleet.Status) {
 	for _, section := range statusSections {
 		lines := section.lines(st)
-		if len(lines) == 0 {
+		if len(lines) == 0 && !section.optional {
 			lines = []string{"none"}
 		}
 		if more := len(lines) - maxSectionLines + 1; more > 1 && s.Output != session.Wide {
@@ -190,6 +195,32 @@ func ruleLines(st *fleet.Status) (lines []string) {
 		lines = append(lines, fmt.Sprintf("%s: %s, %d of %s tainted", r.Name, r.State, r.Tainted, fleet.Count(r.Selected, "node")))
 	}
 	return lines
+}
+
+func windowLines(st *fleet.Status) (lines []string) {
+	for _, w := range st.Windows {
+		lines = append(lines, w.String())
+	}
+	return lines
+}
+
+func repairLines(st *fleet.Status) (lines []string) {
+	for i := range st.RepairPolicies {
+		p := &st.RepairPolicies[i]
+		lines = append(lines, fmt.Sprintf("%s: %s, %s", p.Name, p.State, p.Counts()))
+	}
+	return lines
+}
+
+func maintenanceLines(st *fleet.Status) []string {
+	var counts []string
+	for _, phase := range slices.Sorted(maps.Keys(st.Maintenances)) {
+		counts = append(counts, fmt.Sprintf("%d %s", st.Maintenances[phase], phase))
+	}
+	if len(counts) == 0 {
+		return nil
+	}
+	return []string{strings.Join(counts, ", ")}
 }
 
 // rolloutLines lists the rollouts that are not complete first.

@@ -57,7 +57,7 @@ func runWait(ctx context.Context, s *session.Session, waiters []waiter, timeout 
 		return err
 	}
 	var open *waiter // the first that is not done
-	err = poll(ctx, s, timeout, func(ctx context.Context) (bool, error) {
+	err = s.Poll(ctx, timeout, func(ctx context.Context) (bool, error) {
 		var first *waiter
 		for i := range waiters {
 			w := &waiters[i]
@@ -86,7 +86,7 @@ func runWait(ctx context.Context, s *session.Session, waiters []waiter, timeout 
 	if open == nil {
 		return err
 	}
-	return timedOut(err, timeout, open.State, s.Hints().Plugin("why", strings.TrimPrefix(open.Subject, "node/")))
+	return session.TimedOut(err, timeout, open.State, s.Hints().Plugin("why", strings.TrimPrefix(open.Subject, "node/")))
 }
 
 func (w *waiter) check(ctx context.Context, s *session.Session, loader *fleet.Loader) error {

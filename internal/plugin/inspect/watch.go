@@ -35,7 +35,7 @@ func watchRollout(ctx context.Context, s *session.Session, name string, timeout 
 		return err
 	}
 	view, stuck, first := &rolloutView{session: s}, stuckTimer{}, true
-	err = poll(ctx, s, timeout, func(ctx context.Context) (bool, error) {
+	err = s.Poll(ctx, timeout, func(ctx context.Context) (bool, error) {
 		parts, synced := fleet.NodeWrights|fleet.Operations, !first && works.HasSynced()
 		if !synced { // a plain list also reports errors, which the informer only retries
 			parts |= rolloutParts | fleet.HostWorks
@@ -60,7 +60,7 @@ func watchRollout(ctx context.Context, s *session.Session, name string, timeout 
 		}
 		return r.Done, cmp.Or(view.show(&r, o.Now), stuck.check(s, &r, o.Now))
 	})
-	return timedOut(err, timeout, view.last.Headline(), s.Hints().Plugin("why", "nodewright/"+name))
+	return session.TimedOut(err, timeout, view.last.Headline(), s.Hints().Plugin("why", "nodewright/"+name))
 }
 
 func watchHostWorks(ctx context.Context, s *session.Session) (cache.SharedInformer, error) {

@@ -20,8 +20,8 @@ func newWhy(s *session.Session) *cobra.Command {
 		Use: "why (NODE | nodewright/NAME)", Short: "Explain why a node takes no pods, or what a rollout waits for", GroupID: session.GroupInspect,
 		Long: `Explain why a node takes no pods, or what a rollout waits for.
 
-For a node, it prints the chain from the check to the condition, the rule, the taint, the rollout and what that waits
-for. It ends with the commands that help. It exits with 0 whenever it can answer.`,
+For a node, it prints the chain from the check to the condition, the rule, the taint, the repair or the rollout, and
+what that waits for. It ends with the commands that help. It exits with 0 whenever it can answer.`,
 		Example: `  kubectl fettle why gpu-17
   kubectl fettle why nodewright/gpu-tuning`,
 		Args: cobra.MatchAll(cobra.MinimumNArgs(1), cobra.MaximumNArgs(2)), ValidArgsFunction: session.Positional(completeTargets(s)),

@@ -28,8 +28,8 @@ func Command(s *session.Session) *cobra.Command {
 	var strict bool
 	cmd := &cobra.Command{
 		Use: "lint -f FILE", Short: "Validate manifests without a cluster", GroupID: session.GroupOperate,
-		Long: `Validate NodeWrights, DeploymentPolicies, NodeReadinessRules and the FleetPolicy without a cluster. Each finding
-names its file, line and key. Other kinds are skipped.
+		Long: `Validate NodeWrights, DeploymentPolicies, NodeReadinessRules, RepairPolicies, Maintenances and the FleetPolicy without
+a cluster. Each finding names its file, line and key. Other kinds are skipped.
 
 The exit code is 1 if there is an error, and 0 if there are only warnings.`,
 		Example: `  kubectl fettle lint -f gpu-tuning.yaml
@@ -67,7 +67,7 @@ func Read(ctx context.Context, s *session.Session, selected cli.Files, args []st
 	}
 	r := Check(ctx, files)
 	if r.Objects() == 0 && len(r.Errors) == 0 {
-		r.Warnings = append(r.Warnings, "no NodeWright, DeploymentPolicy, NodeReadinessRule or FleetPolicy in "+selected.String())
+		r.Warnings = append(r.Warnings, "no NodeWright, DeploymentPolicy, NodeReadinessRule, RepairPolicy, Maintenance or FleetPolicy in "+selected.String())
 	}
 	return r, nil
 }

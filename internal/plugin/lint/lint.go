@@ -24,9 +24,11 @@ import (
 
 // Result has the objects of the valid files, and the findings in all files. Each finding starts with its file and line.
 type Result struct {
-	NodeWrights []*nodewrightv1alpha1.NodeWright
-	Policies    []*nodewrightv1alpha1.DeploymentPolicy
-	Rules       []*readinessv1alpha1.NodeReadinessRule
+	NodeWrights    []*nodewrightv1alpha1.NodeWright
+	Policies       []*nodewrightv1alpha1.DeploymentPolicy
+	Rules          []*readinessv1alpha1.NodeReadinessRule
+	RepairPolicies []*fettlev1alpha1.RepairPolicy
+	Maintenances   []*fettlev1alpha1.Maintenance
 	// FleetPolicy is nil if the files have none.
 	FleetPolicy *fettlev1alpha1.FleetPolicy
 
@@ -37,7 +39,7 @@ type Result struct {
 
 // Objects returns the number of objects.
 func (r *Result) Objects() int {
-	count := len(r.NodeWrights) + len(r.Policies) + len(r.Rules)
+	count := len(r.NodeWrights) + len(r.Policies) + len(r.Rules) + len(r.RepairPolicies) + len(r.Maintenances)
 	if r.FleetPolicy != nil {
 		count++
 	}
@@ -73,6 +75,10 @@ func Check(ctx context.Context, files []cli.File) Result {
 				r.Rules, where[o.Name] = append(r.Rules, object), o.Where
 			case *fettlev1alpha1.FleetPolicy:
 				r.FleetPolicy = object
+			case *fettlev1alpha1.RepairPolicy:
+				r.RepairPolicies = append(r.RepairPolicies, object)
+			case *fettlev1alpha1.Maintenance:
+				r.Maintenances = append(r.Maintenances, object)
 			}
 		}
 	}
@@ -80,7 +86,10 @@ func Check(ctx context.Context, files []cli.File) Result {
 	return r
 }
 
-var ruleSchema, fleetPolicySchema = schemaOf("readiness.node.x-k8s.io_nodereadinessrules.yaml"), schemaOf("fettle.dev_fleetpolicies.yaml")
+var (
+	ruleSchema, fleetPolicySchema         = schemaOf("readiness.node.x-k8s.io_nodereadinessrules.yaml"), schemaOf("fettle.dev_fleetpolicies.yaml")
+	repairPolicySchema, maintenanceSchema = schemaOf("fettle.dev_repairpolicies.yaml"), schemaOf("fettle.dev_maintenances.yaml")
+)
 
 func otherKinds(ctx context.Context) []manifest.OtherKind {
 	return []manifest.OtherKind{
@@ -90,12 +99,20 @@ func otherKinds(ctx context.Context) []manifest.OtherKind {
 		},
 		{
 			APIVersion: fettlev1alpha1.GroupVersion.String(), Kind: "FleetPolicy",
-			Spec: func() any { return &fettlev1alpha1.FleetPolicySpec{} }, Check: checkWith[fettlev1alpha1.FleetPolicy](ctx, fleetPolicySchema, nil),
+			Spec: func() any { return &fettlev1alpha1.FleetPolicySpec{} }, Check: checkWith(ctx, fleetPolicySchema, checkFleetPolicy),
+		},
+		{
+			APIVersion: fettlev1alpha1.GroupVersion.String(), Kind: "RepairPolicy",
+			Spec: func() any { return &fettlev1alpha1.RepairPolicySpec{} }, Check: checkWith(ctx, repairPolicySchema, checkRepairPolicy),
+		},
+		{
+			APIVersion: fettlev1alpha1.GroupVersion.String(), Kind: "Maintenance", GeneratesNames: true,
+			Spec: func() any { return &fettlev1alpha1.MaintenanceSpec{} }, Check: checkWith(ctx, maintenanceSchema, checkMaintenance),
 		},
 	}
 }
 
-// checkWith returns a check that validates an object with its schema and then with more, which may be nil.
+// checkWith returns a check that validates an object with its schema and then with more.
 func checkWith[T any](ctx context.Context, load func() (*crdSchema, error), more func(*T) (field.ErrorList, []string)) func(map[string]any) (any, field.ErrorList, []string) {
 	return func(object map[string]any) (any, field.ErrorList, []string) {
 		s, err := load()
@@ -103,7 +120,7 @@ func checkWith[T any](ctx context.Context, load func() (*crdSchema, error), more
 			return nil, field.ErrorList{field.InternalError(field.NewPath("spec"), err)}, nil
 		}
 		typed := new(T)
-		if errs := s.decode(ctx, object, typed); len(errs) > 0 || more == nil {
+		if errs := s.decode(ctx, object, typed); len(errs) > 0 {
 			return typed, errs, nil
 		}
 		errs, warnings := more(typed)

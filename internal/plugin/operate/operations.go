@@ -1,6 +1,7 @@
 package operate
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -79,7 +80,7 @@ func operationsFor(specs []fettlev1alpha1.OperationSpec) (all []fettlev1alpha1.O
 			chunks = [][]string{nil}
 		}
 		for _, spec.Nodes = range chunks {
-			meta := metav1.ObjectMeta{GenerateName: strings.ToLower(spec.Action) + "-" + spec.NodeWright + "-"}
+			meta := metav1.ObjectMeta{GenerateName: strings.ToLower(spec.Action) + "-" + cmp.Or(spec.NodeWright, spec.RepairPolicy) + "-"}
 			all = append(all, fettlev1alpha1.Operation{ObjectMeta: meta, Spec: spec})
 		}
 	}
@@ -136,7 +137,11 @@ func (u *Submitter) print(what string, ops []fettlev1alpha1.Operation, accepted 
 		}
 		fmt.Fprintf(s.Out, "operation/%s %s\n", op.Name, result)
 	}
-	if accepted {
+	switch {
+	case !accepted:
+	case ops[0].Spec.Action == fettlev1alpha1.ActionResume:
+		fmt.Fprintln(s.Out, "To see the repairs, run:", s.Hints().Plugin("repairs", "list"))
+	default:
 		printFollowHint(s, ops[0].Spec.NodeWright)
 	}
 }

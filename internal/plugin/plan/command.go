@@ -18,8 +18,10 @@ import (
 
 // Plan is the effect of a change.
 type Plan struct {
-	NodeWrights []forecast.Rollout `json:"nodeWrights"`
-	Rules       []forecast.Rule    `json:"rules"`
+	NodeWrights    []forecast.Rollout      `json:"nodeWrights"`
+	Rules          []forecast.Rule         `json:"rules"`
+	RepairPolicies []forecast.RepairPolicy `json:"repairPolicies,omitempty"`
+	Maintenances   []forecast.Maintenance  `json:"maintenances,omitempty"`
 }
 
 // Command returns the command plan.
@@ -27,8 +29,9 @@ func Command(s *session.Session) *cobra.Command {
 	var files cli.Files
 	cmd := &cobra.Command{
 		Use: "plan -f FILE", Short: "Show what applying manifests would do to the nodes", GroupID: session.GroupOperate,
-		Long: `Show what applying NodeWrights, DeploymentPolicies, NodeReadinessRules or the FleetPolicy would do: which nodes
-start in which batches, with which stages, interrupts and drains, and which nodes a rule taints. It changes nothing.
+		Long: `Show what applying NodeWrights, DeploymentPolicies, NodeReadinessRules, RepairPolicies, Maintenances or the FleetPolicy
+would do: which nodes start in which batches, with which stages, interrupts and drains, which nodes a rule taints, and
+which nodes are repaired with which steps. It changes nothing.
 
 The plan comes from the controller's planner and assumes that every node succeeds. -o wide lists every batch and node.
 
@@ -72,13 +75,16 @@ func readChange(ctx context.Context, s *session.Session, files cli.Files, args [
 	case r.Objects() == 0:
 		return forecast.Change{}, errors.New("there is nothing to plan; check the files in -f")
 	}
-	return forecast.Change{NodeWrights: r.NodeWrights, Policies: r.Policies, Rules: r.Rules, FleetPolicy: r.FleetPolicy}, nil
+	return forecast.Change{
+		NodeWrights: r.NodeWrights, Policies: r.Policies, Rules: r.Rules, FleetPolicy: r.FleetPolicy, RepairPolicies: r.RepairPolicies, Maintenances: r.Maintenances,
+	}, nil
 }
 
 // Make reads the cluster and returns the effect of a change.
 func Make(ctx context.Context, s *session.Session, change forecast.Change) (Plan, error) {
 	rollouts := len(change.NodeWrights)+len(change.Policies) > 0 || change.FleetPolicy != nil
-	cluster, hintPrefixes, err := load(ctx, s, rollouts, len(change.Rules) > 0)
+	repairs := len(change.RepairPolicies)+len(change.Maintenances) > 0
+	cluster, hintPrefixes, err := load(ctx, s, rollouts || repairs, len(change.Rules) > 0)
 	if err != nil {
 		return Plan{}, err
 	}
@@ -93,6 +99,9 @@ func Make(ctx context.Context, s *session.Session, change forecast.Change) (Plan
 			s.Warnf("the plan does not show which pods are evicted: %s", s.Explain(ctx, err))
 		}
 	}
+	if repairs {
+		p.RepairPolicies, p.Maintenances = forecast.Repairs(cluster, change, time.Now())
+	}
 	if len(change.Rules) > 0 {
 		watching, stop := context.WithCancel(ctx)
 		defer stop()
@@ -105,11 +114,16 @@ func Make(ctx context.Context, s *session.Session, change forecast.Change) (Plan
 	return p, ctx.Err()
 }
 
-// Rejection returns an error if the controller would not roll out one of the NodeWrights.
+// Rejection returns an error if the controller would not roll out one of the NodeWrights, or not run a Maintenance.
 func (p Plan) Rejection() error {
 	for _, r := range p.NodeWrights {
 		if r.Rejected != "" {
 			return fmt.Errorf("NodeWright %s would not roll out: %s", r.Name, r.Rejected)
+		}
+	}
+	for i := range p.Maintenances {
+		if m := &p.Maintenances[i]; m.Rejected != "" {
+			return fmt.Errorf("the Maintenance %s would not run: %s", m.Name, m.Rejected)
 		}
 	}
 	return nil

@@ -23,7 +23,8 @@ import (
 	"github.com/fettle-dev/fettle/internal/plugin/session"
 )
 
-// load reads what the forecasts of rollouts and of rules need. hintPrefixes is the controller's --status-hint-prefixes.
+// load reads what the forecasts of rollouts and of rules need. That of repairs needs the same as that of rollouts.
+// hintPrefixes is the controller's --status-hint-prefixes.
 func load(ctx context.Context, s *session.Session, rollouts, rules bool) (_ *forecast.Cluster, hintPrefixes []string, _ error) {
 	loader, err := s.Loader()
 	if err != nil {
@@ -31,7 +32,7 @@ func load(ctx context.Context, s *session.Session, rollouts, rules bool) (_ *for
 	}
 	parts := fleet.Nodes | fleet.Components
 	if rollouts {
-		parts |= fleet.Hosts | fleet.HostWorks | fleet.NodeWrights | fleet.Policy
+		parts |= fleet.Hosts | fleet.HostWorks | fleet.NodeWrights | fleet.Policy | fleet.Repairs
 	}
 	if rules {
 		parts |= fleet.Rules
@@ -40,7 +41,12 @@ func load(ctx context.Context, s *session.Session, rollouts, rules bool) (_ *for
 	if err != nil {
 		return nil, nil, err
 	}
-	c := &forecast.Cluster{Nodes: o.Nodes, Hosts: o.Hosts, HostWorks: o.HostWorks, NodeWrights: o.NodeWrights, Rules: o.Rules}
+	if o.RepairsUnread != nil {
+		s.Warnf("the plan leaves out existing Maintenances and RepairPolicies: %s", s.Explain(ctx, o.RepairsUnread))
+	}
+	c := &forecast.Cluster{
+		Nodes: o.Nodes, Hosts: o.Hosts, HostWorks: o.HostWorks, NodeWrights: o.NodeWrights, Rules: o.Rules, Maintenances: o.Maintenances, RepairPolicies: o.RepairPolicies,
+	}
 	if o.Policy != nil {
 		c.FleetPolicy = *o.Policy
 	}

@@ -22,7 +22,7 @@ type printer struct{ *session.Session }
 // Print prints the plan for people.
 func (p Plan) Print(s *session.Session) {
 	out := printer{s}
-	if len(p.NodeWrights)+len(p.Rules) == 0 {
+	if len(p.NodeWrights)+len(p.Rules)+len(p.RepairPolicies)+len(p.Maintenances) == 0 {
 		fmt.Fprintln(s.Out, "No node is affected, because no NodeWright uses these policies.")
 	}
 	for i, r := range p.NodeWrights {
@@ -32,6 +32,17 @@ func (p Plan) Print(s *session.Session) {
 	for i, r := range p.Rules {
 		out.heading(i+len(p.NodeWrights) > 0, "NodeReadinessRule "+r.Name, r.Action, r.Changes)
 		out.rule(r)
+	}
+	printed := len(p.NodeWrights) + len(p.Rules)
+	for i := range p.RepairPolicies {
+		r := &p.RepairPolicies[i]
+		out.heading(printed+i > 0, "RepairPolicy "+r.Name, r.Action, r.Changes)
+		out.repairPolicy(r)
+	}
+	for i := range p.Maintenances {
+		m := &p.Maintenances[i]
+		out.heading(printed+len(p.RepairPolicies)+i > 0, "Maintenance "+m.Name, m.Action, m.Changes)
+		out.maintenance(m)
 	}
 }
 
@@ -151,7 +162,7 @@ func (p printer) nextStep(r forecast.Rollout, b forecast.Blocked) string {
 		return "; run: " + p.Hints().Plugin("retry", r.Name)
 	case planner.Ignored:
 		return "; run: " + p.Hints().Plugin("node", "unignore", b.Nodes[0])
-	case planner.NoAgent, planner.HostWorkUnavailable:
+	case planner.NoAgent, planner.HostWorkUnavailable, planner.MaintenanceOpen:
 		return "; run: " + p.Hints().Plugin("why", b.Nodes[0])
 	case planner.TaintNotTolerable:
 		return "; add it to additionalTolerations"

@@ -25,6 +25,11 @@ func (s *Session) CompleteNodeWrights(cmd *cobra.Command, args []string, prefix 
 	return s.completeNames(cmd.Context(), fleet.NodeWrightsPath, args, prefix)
 }
 
+// CompleteRepairPolicies is a cobra.CompletionFunc for the names of RepairPolicies.
+func (s *Session) CompleteRepairPolicies(cmd *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {
+	return s.completeNames(cmd.Context(), fleet.RepairPoliciesPath, args, prefix)
+}
+
 // Positional returns a completion that uses one function per argument, and offers nothing for further arguments.
 func Positional(each ...cobra.CompletionFunc) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {

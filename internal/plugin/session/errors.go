@@ -34,7 +34,7 @@ const (
 const ExitCodesHelp = `Exit codes:
   0    Success
   1    The command failed
-  2    Something needs a person: a problem in "status", or a rollout that cannot finish
+  2    Something needs a person: a problem in "status", a rollout that cannot finish, or a Maintenance that failed
   3    --timeout expired
   64   Unknown command, argument or flag
   130  Interrupted`
@@ -132,6 +132,10 @@ func (s *Session) explainNotFound(ctx context.Context, err error, details *metav
 		return fmt.Sprintf("node %q does not exist; list the nodes with: %s hosts", details.Name, s.Program)
 	case "nodewrights":
 		return fmt.Sprintf("NodeWright %q does not exist; list the NodeWrights with: %s rollout status", details.Name, s.Program)
+	case "maintenances":
+		return fmt.Sprintf("Maintenance %q does not exist; list the Maintenances with: %s repairs list", details.Name, s.Program)
+	case "repairpolicies":
+		return fmt.Sprintf("RepairPolicy %q does not exist; list the RepairPolicies with: %s repairs list", details.Name, s.Program)
 	}
 	return OneLine(err.Error())
 }

@@ -174,6 +174,7 @@ func TestTextFromTheClusterStaysText(t *testing.T) {
 	nw.Status.PackageList = hostile
 	nw.Status.Conditions = []metav1.Condition{{Type: "DrainBlocked", Status: metav1.ConditionTrue, Reason: hostile, Message: hostile}}
 	s.HostWorks[0].Status.Work[0].Reason, s.HostWorks[0].Status.Work[0].Packages[0].Name = hostile, hostile
+	s.repair(0, fettlev1alpha1.MaintenanceWaiting).Spec.Reason = hostile
 	web := serve(t, s)
 	web.own.publish(nodeObjects{eventsError: hostile, events: []corev1.Event{
 		{InvolvedObject: corev1.ObjectReference{Kind: "Node"}, Reason: hostile, Message: hostile, LastTimestamp: ago(time.Minute)},
@@ -191,9 +192,32 @@ func TestTextFromTheClusterStaysText(t *testing.T) {
 		equal(t, "parts that scroll sideways", browser.Eval[[]string](p,
 			`[...document.querySelectorAll('html, #map, aside')].filter((e) => e.scrollWidth > e.clientWidth).map((e) => e.id || e.tagName)`), []string{})
 	}
-	intact("#figures", "#map .title", "#attention", "#rollouts")
+	intact("#figures", "#map .title", "#attention", "#repairs", "#rollouts")
 	p.Do(chromedp.Click("[data-name=gpu-0000]"))
 	intact("#readout", ".summary", "[data-key=Why]", "[data-key=Checks]", "[data-key=Timeline]", "[data-key=Conditions]")
+}
+
+func TestPageShowsRepairs(t *testing.T) {
+	s := simulate(20)
+	web := serve(t, s)
+	p := browser.Open(t, web.link())
+	p.AwaitCount("[role=option]", 20)
+	equal(t, "panels without repairs", p.Count("#repairs"), 0)
+
+	s.repair(0, fettlev1alpha1.MaintenanceWorking)
+	s.repair(1, fettlev1alpha1.MaintenanceQuarantined)
+	for i := range maxMaintenances {
+		s.repair(2+i, fettlev1alpha1.MaintenanceWaiting)
+	}
+	s.RepairPolicies[0].Status.Conditions[0].Reason = "Halted"
+	s.Policy.Spec.Freezes = []fettlev1alpha1.Freeze{{Name: "audit", From: ago(time.Hour), Until: ago(-time.Hour)}}
+	web.show(s)
+	p.AwaitText("#repairs", "gpu-nodes", "Halted", "repairs resume gpu-nodes", "Quarantined (StepsFailed)", "Waiting (Approval)", "and 2 more", "the freeze audit")
+	p.AwaitText("#attention", "10 Maintenances", "StepsFailed")
+	p.AwaitCount("[data-name=gpu-0000].Maintenance, [data-name=gpu-0001].Quarantined", 2)
+	p.Do(chromedp.Click("#repairs [data-node=gpu-0001]"))
+	p.AwaitText("#node", "kubectl fettle release gpu-0001")
+	p.AwaitText("[data-key=Timeline]", "Step reboot: NotVerified", "requested")
 }
 
 func TestPageShowsWhenItIsNotCurrent(t *testing.T) {

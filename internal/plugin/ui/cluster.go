@@ -44,7 +44,11 @@ var kinds = []kind{
 	{&readinessv1alpha1.NodeReadinessRuleList{}, func(o *fleet.Objects, c *collection) { o.Rules = items[readinessv1alpha1.NodeReadinessRule](c) }, isMissingKind},
 	{&nodewrightv1alpha1.NodeWrightList{}, func(o *fleet.Objects, c *collection) { o.NodeWrights = items[nodewrightv1alpha1.NodeWright](c) }, isMissingKind},
 	{&fettlev1alpha1.OperationList{}, func(o *fleet.Objects, c *collection) { o.Operations = items[fettlev1alpha1.Operation](c) }, apierrors.IsForbidden},
+	{&fettlev1alpha1.MaintenanceList{}, func(o *fleet.Objects, c *collection) { o.Maintenances = items[fettlev1alpha1.Maintenance](c) }, isUnreadable},
+	{&fettlev1alpha1.RepairPolicyList{}, func(o *fleet.Objects, c *collection) { o.RepairPolicies = items[fettlev1alpha1.RepairPolicy](c) }, isUnreadable},
 }
+
+func isUnreadable(err error) bool { return isMissingKind(err) || apierrors.IsForbidden(err) }
 
 func isMissingKind(err error) bool { return meta.IsNoMatchError(err) || apierrors.IsNotFound(err) }
 

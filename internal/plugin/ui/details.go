@@ -54,7 +54,7 @@ func (s *snapshot) details(name string, own nodeObjects) details {
 	work := find(o.HostWorks, func(w *fettlev1alpha1.HostWork) bool { return w.Name == name && w.Spec.NodeUID == node.UID })
 	return details{
 		Name: name, Node: new(o.SummarizeNode(node, host)), Explanation: why, Health: host.Status.Health, Conditions: node.Status.Conditions,
-		Timeline: timeline(node, host, work, own.events), EventsError: own.eventsError,
+		Timeline: timeline(node, host, work, o.HistoryOf(name), own.events), EventsError: own.eventsError,
 	}
 }
 
@@ -69,7 +69,7 @@ func find[T any](objects []T, matches func(*T) bool) *T {
 }
 
 // timeline returns the latest entries first. Events expire after an hour, so it also has the times that the objects record.
-func timeline(node *corev1.Node, host *fettlev1alpha1.Host, work *fettlev1alpha1.HostWork, events []corev1.Event) []entry {
+func timeline(node *corev1.Node, host *fettlev1alpha1.Host, work *fettlev1alpha1.HostWork, history []*fettlev1alpha1.Maintenance, events []corev1.Event) []entry {
 	entries := []entry{{At: node.CreationTimestamp.Time, Title: "Node created"}}
 	if agent := host.Status.Agent; agent != nil {
 		entries = append(entries, entry{At: agent.StartedAt.Time, Title: "Agent started", Text: "version " + agent.Version})
@@ -80,7 +80,7 @@ func timeline(node *corev1.Node, host *fettlev1alpha1.Host, work *fettlev1alpha1
 		}
 	}
 	for _, w := range work.Spec.Work {
-		if a := w.Admission; a != nil {
+		if a := w.Admission; a != nil && w.Maintenance == nil {
 			admitted := entry{At: a.Picked.Time, Title: "Admitted to " + w.NodeWright}
 			if a.Batch > 0 {
 				admitted.Text = fmt.Sprintf("batch %d", a.Batch)
@@ -95,6 +95,9 @@ func timeline(node *corev1.Node, host *fettlev1alpha1.Host, work *fettlev1alpha1
 				Text: p.Message, Warning: p.State == "erroring",
 			})
 		}
+	}
+	for _, m := range history {
+		entries = append(entries, maintenanceEntries(m)...)
 	}
 	for i := range events {
 		if kind := events[i].InvolvedObject.Kind; kind == "Node" || kind == "Host" || kind == "HostWork" {

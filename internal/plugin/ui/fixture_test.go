@@ -126,6 +126,34 @@ func (s *simulation) rollOut(name string, first int, sizes ...int) *nodewrightv1
 	return &s.NodeWrights[len(s.NodeWrights)-1]
 }
 
+// repair adds a repair of a node by the policy gpu-nodes, which has started unless it is Waiting.
+func (s *simulation) repair(i int, phase fettlev1alpha1.MaintenancePhase) *fettlev1alpha1.Maintenance {
+	if len(s.RepairPolicies) == 0 {
+		s.RepairPolicies = []fettlev1alpha1.RepairPolicy{{ObjectMeta: metav1.ObjectMeta{Name: "gpu-nodes"}, Status: fettlev1alpha1.RepairPolicyStatus{
+			Nodes: int32(len(s.Nodes)), Conditions: []metav1.Condition{{Type: fettlev1alpha1.RepairPolicyReady, Reason: string(fettlev1alpha1.RepairApprove)}},
+		}}}
+	}
+	m := fettlev1alpha1.Maintenance{
+		ObjectMeta: metav1.ObjectMeta{Name: nodeName(i) + "-5f2c", CreationTimestamp: ago(13 * time.Minute)},
+		Spec: fettlev1alpha1.MaintenanceSpec{
+			NodeName: nodeName(i), Reason: "interfaces reports InterfaceDown", Steps: []fettlev1alpha1.MaintenanceStep{{Reboot: &fettlev1alpha1.EmptyStep{}}},
+			Repair: &fettlev1alpha1.Repair{Policy: "gpu-nodes", Rule: "link"},
+		},
+		Status: fettlev1alpha1.MaintenanceStatus{Phase: phase, NodeUID: s.Nodes[i].UID},
+	}
+	if phase == fettlev1alpha1.MaintenanceWaiting {
+		m.Status.WaitingFor = &fettlev1alpha1.WaitingFor{Reason: "Approval"}
+	} else {
+		m.Status.StartTime, m.Status.Attempts = new(ago(12*time.Minute)), []fettlev1alpha1.Attempt{{Action: fettlev1alpha1.StepReboot, StartTime: ago(12 * time.Minute)}}
+	}
+	if phase == fettlev1alpha1.MaintenanceQuarantined {
+		m.Status.EndTime, m.Status.Reason = new(ago(time.Minute)), "StepsFailed"
+		m.Status.Attempts[0].EndTime, m.Status.Attempts[0].Result = m.Status.EndTime, fettlev1alpha1.AttemptNotVerified
+	}
+	s.Maintenances = append(s.Maintenances, m)
+	return &s.Maintenances[len(s.Maintenances)-1]
+}
+
 var (
 	linkDown = fettlev1alpha1.HostCheck{Check: "interfaces", Status: "fatal", Reason: "InterfaceDown", Message: "ib0 has no carrier", Subjects: []string{"ib0"}}
 	badClock = fettlev1alpha1.HostCheck{Check: "clock", Status: "degraded", Reason: "ClockUnsynchronised", Message: "the clock is not synchronised by a time service"}

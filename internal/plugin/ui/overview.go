@@ -39,6 +39,7 @@ func newSnapshot(o *fleet.Objects, hints fleet.Hints, stale string) *snapshot {
 		return overview{
 			Stale: stale, Group: defaultGroup(o), Labels: groupingLabels(o.Nodes), Figures: figures(&status),
 			Problems: s.problems(status.Problems[:shown]), MoreProblems: len(status.Problems) - shown, Rollouts: s.rollouts(status.Rollouts),
+			Repairs: s.repairs(&status),
 		}
 	})
 	return s
@@ -55,6 +56,7 @@ type overview struct {
 	Problems     []problem `json:"problems,omitempty"`
 	MoreProblems int       `json:"moreProblems,omitempty"`
 	Rollouts     []rollout `json:"rollouts,omitempty"`
+	Repairs      repairs   `json:"repairs,omitzero"`
 }
 
 // figure is a headline number.
@@ -136,6 +138,9 @@ func (s *snapshot) problems(all []fleet.Problem) (problems []problem) {
 	}
 	for _, p := range all {
 		c := causes[p.Command]
+		if c.Reason != p.Reason { // a Maintenance of the node has the same command
+			c = fleet.Cause{}
+		}
 		linked := problem{Problem: p, Verdict: c.Verdict}
 		if len(c.Nodes) == 1 {
 			linked.Node = c.Nodes[0]

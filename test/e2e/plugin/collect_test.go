@@ -155,6 +155,9 @@ func TestSupportBundle(t *testing.T) {
 	_, err := c.Kubectl(t.Context(), "apply", "-f", manifestFile(t, manifest)) // adds a copy of the manifest as an annotation
 	noError(t, err)
 	c.awaitStatus(t, "bundle", nodewrightv1alpha1.StatusComplete)
+	c.apply(t, strings.Replace(repairPolicyOn("bundle", "DryRun"), "{reboot: {}}", "{runPackage: {image: p, version: 1.0.0, configMap: {a: hidden-in-policy}}}", 1))
+	c.apply(t, `{apiVersion: fettle.dev/v1alpha1, kind: Maintenance, metadata: {name: bundle}, spec: {nodeName: gone, reason: password=hidden-in-reason,
+  steps: [{runPackage: {image: p, version: 1.0.0, env: [{name: KEY, value: hidden-in-step}]}}]}}`)
 	c.addAgentPod(t, node, strings.Repeat("an early line\n", 30000)+"step printed hidden-in-env and password=hidden-by-pattern\n")
 
 	path := filepath.Join(t.TempDir(), "bundle.tar.gz")
@@ -170,6 +173,7 @@ func TestSupportBundle(t *testing.T) {
 	log := "logs/" + node + "_nodeagent-" + node + ".log"
 	for name, want := range map[string]string{
 		"nodewrights.yaml": "name: LICENSE", "hostworks.yaml": "name: LICENSE", "hosts.yaml": node, "nodes.yaml": node, "cluster-events.yaml": "kind: NodeWright",
+		"repairpolicies.yaml": "name: bundle", "maintenances.yaml": "name: KEY",
 		"agent-leases.yaml": node, "versions.txt": "gitVersion", "summary.yaml": log, log: "step printed [redacted] and password=[redacted]",
 	} {
 		if !strings.Contains(files[name], want) {

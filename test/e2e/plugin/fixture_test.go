@@ -58,7 +58,7 @@ func TestMain(m *testing.M) {
 }
 
 // shared returns the cluster that tests share. They run in parallel, so each names its objects after its own pool of nodes,
-// selects only those nodes, and leaves the FleetPolicy alone.
+// selects only those nodes, and changes nothing in the FleetPolicy that affects other nodes.
 func shared(t *testing.T) *cluster {
 	t.Helper()
 	tier.Integration(t)

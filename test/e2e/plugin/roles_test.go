@@ -59,7 +59,7 @@ func TestRolesOfTheChart(t *testing.T) {
 
 	for _, line := range []string{
 		"status", "version", "hosts", "why NODE", "why nodewright/NAME", "wait NODE nodewright/NAME", "rollout status NAME --watch", "rollout history NAME",
-		"plan -f FILE", "node status NODE", "package status tuning --nodewright NAME",
+		"plan -f FILE", "node status NODE", "package status tuning --nodewright NAME", "repairs list", "history NODE",
 	} {
 		if r := runAs(viewer, line); r.Code != 0 && (line != "status" || r.Code != 2) { // other tests break nodes
 			t.Errorf("%s as a viewer: %s", line, r)
@@ -80,7 +80,7 @@ func TestRolesOfTheChart(t *testing.T) {
 		}
 	}
 	expectNoDenials(viewer)
-	for _, line := range []string{"pause NAME -y", "node ignore NODE -y", "reset NAME -y", "join NODE", "logs NODE tuning"} {
+	for _, line := range []string{"pause NAME -y", "node ignore NODE -y", "reset NAME -y", "join NODE", "logs NODE tuning", "reboot NODE --reason=r -y"} {
 		if r := runAs(viewer, line); r.Code != 1 || !strings.Contains(r.Stderr, "permission") {
 			t.Errorf("%s as a viewer: %s", line, r)
 		}
@@ -89,6 +89,7 @@ func TestRolesOfTheChart(t *testing.T) {
 	for _, line := range []string{
 		"logs NODE tuning", "support-bundle --file=-", "join NODE", "retry NAME -y", "pause NAME -y", "resume NAME -y",
 		"node ignore NODE -y", "node unignore NODE -y", "rollback NAME -y", "package rerun tuning --nodewright NAME --node NODE -y",
+		"hold NODE --reason=r -y", "release NODE -y", "reboot NODE --reason=r -y", "cancel NODE -y", "repairs approve NODE -y",
 	} {
 		if r := runAs(operator, line); r.Code != 0 {
 			t.Errorf("%s as an operator: exit code %d\n%s", line, r.Code, r.Stderr)

@@ -4,7 +4,7 @@ import { byID, h, render } from './dom.js';
 import { actions, command, count, mark, message, nodeLink } from './parts.js';
 
 // Each panel is a function of the overview. It returns nothing if it has nothing to show.
-const panels = [attention, rollouts];
+const panels = [attention, repairs, rollouts];
 
 // A compartment shows its latest batches, and a node the first pods that block its drain.
 const maxBatches = 24;
@@ -37,6 +37,23 @@ function subject(problem) {
   if (problem.node) return nodeLink(problem.node);
   if (!problem.verdict) return h('span', { class: 'muted' }, problem.subject);
   return h('button', { type: 'button', class: 'link', 'data-verdict': problem.verdict, 'data-reason': problem.reason, title: 'Show these nodes' }, problem.subject);
+}
+
+const policyMarks = { Automatic: 'Healthy', Approve: 'Healthy', DryRun: 'Cordoned', Paused: 'Held', Halted: 'Unhealthy', Invalid: 'Failed' };
+
+function repairs({ repairs: view }) {
+  if (!view) return null;
+  const { policies = [], open = [], moreOpen = 0, windows = [] } = view;
+  return panel('repairs', 'Repairs and maintenance', open.length + moreOpen,
+    policies.map((p) => h('article', { 'data-key': `policy ${p.name}` },
+      h('h3', {}, h('span', {}, p.name), h('span', { class: 'badge' }, mark(policyMarks[p.state] ?? 'Unknown'), p.state)),
+      message(p.counts),
+      p.wouldRepairNodes && h('p', { class: 'message' }, 'Would repair:', p.wouldRepairNodes.map((name) => [' ', nodeLink(name)])),
+      actions(p.actions))),
+    open.length > 0 && h('article', { 'data-key': 'open' }, h('ul', { class: 'rows' },
+      open.map((m) => h('li', { 'data-key': m.name }, mark(m.mark), nodeLink(m.node), h('span', { class: 'muted' }, m.state), message(m.reason))),
+      moreOpen > 0 && h('li', { class: 'muted' }, `and ${count(moreOpen)} more`))),
+    windows.length > 0 && h('article', { 'data-key': 'windows' }, h('h3', {}, 'Windows'), windows.map((text) => message(text))));
 }
 
 function rollouts({ rollouts: list = [] }) {

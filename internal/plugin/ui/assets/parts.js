@@ -4,6 +4,7 @@ import { h } from './dom.js';
 
 // verdicts has the verdicts of nodes, worst first. style.css gives each its own shape.
 export const verdicts = {
+  Quarantined: { label: 'Quarantined', problem: true },
   Unhealthy: { label: 'Unhealthy', problem: true },
   Silent: { label: 'Silent', problem: true },
   NotReady: { label: 'Not ready', problem: true },
@@ -11,6 +12,7 @@ export const verdicts = {
   Held: { label: 'Held', problem: true },
   Unknown: { label: 'Unknown', problem: true },
   Degraded: { label: 'Degraded', problem: true },
+  Maintenance: { label: 'In maintenance' },
   Updating: { label: 'Updating' },
   Cordoned: { label: 'Cordoned' },
   Healthy: { label: 'Healthy' },

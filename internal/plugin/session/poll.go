@@ -1,4 +1,4 @@
-package inspect
+package session
 
 import (
 	"context"
@@ -8,21 +8,19 @@ import (
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-
-	"github.com/fettle-dev/fettle/internal/plugin/session"
 )
 
 // pollInterval is the shortest time between two reads of a command that waits.
 const pollInterval = time.Second
 
-// errTimeout is the result of poll if the timeout expires.
-var errTimeout = errors.New("timed out")
+// ErrTimeout is the result of Poll if the timeout expires.
+var ErrTimeout = errors.New("timed out")
 
-// poll calls check until it reports done or fails. A timeout of 0 means no limit. After the first check, it outlasts an API
+// Poll calls check until it reports done or fails. A timeout of 0 means no limit. After the first check, it outlasts an API
 // server that is unavailable, as it is while a rollout reboots the control plane.
-func poll(ctx context.Context, s *session.Session, timeout time.Duration, check func(context.Context) (done bool, err error)) error {
+func (s *Session) Poll(ctx context.Context, timeout time.Duration, check func(context.Context) (done bool, err error)) error {
 	if timeout < 0 {
-		return session.Usagef("--timeout must not be negative")
+		return Usagef("--timeout must not be negative")
 	}
 	began := time.Now()
 	done, err := check(ctx) // without the timeout, so that even a short one gives an answer
@@ -31,7 +29,7 @@ func poll(ctx context.Context, s *session.Session, timeout time.Duration, check 
 	}
 	if timeout > 0 {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithDeadlineCause(ctx, began.Add(timeout), errTimeout)
+		ctx, cancel = context.WithDeadlineCause(ctx, began.Add(timeout), ErrTimeout)
 		defer cancel()
 	}
 	for warned := false; ; {
@@ -62,11 +60,11 @@ func transient(err error) bool {
 		apierrors.IsTimeout(err) || apierrors.IsServerTimeout(err)
 }
 
-// timedOut converts errTimeout to an error with its exit code, the last state and the next step. It returns other errors as
+// TimedOut converts ErrTimeout to an error with its exit code, the last state and the next step. It returns other errors as
 // they are.
-func timedOut(err error, timeout time.Duration, state, next string) error {
-	if !errors.Is(err, errTimeout) {
+func TimedOut(err error, timeout time.Duration, state, next string) error {
+	if !errors.Is(err, ErrTimeout) {
 		return err
 	}
-	return session.Exit(session.ExitTimeout, fmt.Errorf("timed out after %s: %s; see: %s", timeout, state, next))
+	return Exit(ExitTimeout, fmt.Errorf("timed out after %s: %s; see: %s", timeout, state, next))
 }

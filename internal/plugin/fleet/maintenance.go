@@ -1,0 +1,244 @@
+package fleet
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/controller/rollout/maintenance"
+	"github.com/fettle-dev/fettle/internal/controller/rollout/planner"
+	"github.com/fettle-dev/fettle/internal/controller/rollout/status"
+)
+
+// NoteAnnotation on a Maintenance has the reason that a user gave for approving, releasing or cancelling it.
+const NoteAnnotation = "fettle.dev/note"
+
+// Maintenance summarizes a Maintenance.
+type Maintenance struct {
+	Name string `json:"name"`
+	Node string `json:"node"`
+	// Phase is empty until the controller has processed the Maintenance.
+	Phase fettlev1alpha1.MaintenancePhase `json:"phase,omitempty"`
+	// Open is true until the Maintenance has finished and its quarantine, if any, is released.
+	Open bool `json:"open"`
+	// Policy and Rule are empty unless it is a repair.
+	Policy  string                 `json:"policy,omitempty"`
+	Rule    string                 `json:"rule,omitempty"`
+	Urgency fettlev1alpha1.Urgency `json:"urgency,omitempty"`
+	// Reason is why the work was requested. Note is the value of NoteAnnotation.
+	Reason string `json:"reason"`
+	Note   string `json:"note,omitempty"`
+	// Steps are the actions in the order in which they are tried, without those that a relapse skips.
+	Steps    []fettlev1alpha1.StepAction `json:"steps"`
+	Attempts []fettlev1alpha1.Attempt    `json:"attempts,omitempty"`
+	// WaitingFor is what an unfinished Maintenance waits for, and Result why a finished one has ended. Message explains either.
+	WaitingFor string `json:"waitingFor,omitempty"`
+	Result     string `json:"result,omitempty"`
+	Message    string `json:"message,omitempty"`
+
+	Created  time.Time `json:"created,omitzero"`
+	Started  time.Time `json:"started,omitzero"`
+	Ended    time.Time `json:"ended,omitzero"`
+	Released time.Time `json:"released,omitzero"`
+}
+
+// SummarizeMaintenance returns the summary of a Maintenance.
+func SummarizeMaintenance(m *fettlev1alpha1.Maintenance) Maintenance {
+	s := &m.Status
+	out := Maintenance{
+		Name: m.Name, Node: m.Spec.NodeName, Phase: s.Phase, Open: IsOpen(m), Urgency: m.Spec.Urgency, Reason: m.Spec.Reason,
+		Note: m.Annotations[NoteAnnotation], Steps: Steps(&m.Spec), Attempts: s.Attempts, Result: s.Reason, Message: s.Message,
+		Created: m.CreationTimestamp.Time, Started: timeOf(s.StartTime), Ended: timeOf(s.EndTime), Released: timeOf(s.ReleaseTime),
+	}
+	if r := m.Spec.Repair; r != nil {
+		out.Policy, out.Rule = r.Policy, r.Rule
+	}
+	if w := s.WaitingFor; w != nil {
+		out.WaitingFor, out.Message = w.Reason, w.Message
+	}
+	return out
+}
+
+// IsOpen reports whether a Maintenance has its node or waits for it.
+func IsOpen(m *fettlev1alpha1.Maintenance) bool { return !m.Finished() || m.Quarantines() }
+
+// Steps returns the actions that a Maintenance tries, in order.
+func Steps(spec *fettlev1alpha1.MaintenanceSpec) (actions []fettlev1alpha1.StepAction) {
+	for i := range spec.Steps {
+		if spec.Repair == nil || i >= int(spec.Repair.FirstStep) {
+			actions = append(actions, spec.Steps[i].Action())
+		}
+	}
+	if len(actions) == 0 {
+		return []fettlev1alpha1.StepAction{fettlev1alpha1.StepQuarantine}
+	}
+	return actions
+}
+
+// DescribeSteps returns a phrase such as "restartUnits, then reboot".
+func DescribeSteps(actions []fettlev1alpha1.StepAction) string {
+	words := make([]string, len(actions))
+	for i, action := range actions {
+		words[i] = string(action)
+	}
+	return strings.Join(words, ", then ")
+}
+
+// Source returns POLICY/RULE for a repair, and "request" otherwise.
+func (m *Maintenance) Source() string {
+	if m.Policy == "" {
+		return "request"
+	}
+	return m.Policy + "/" + m.Rule
+}
+
+// State returns the phase, and what the Maintenance waits for or why it has ended.
+func (m *Maintenance) State() string {
+	phase := cmp.Or(string(m.Phase), "Pending")
+	switch reason := cmp.Or(m.WaitingFor, m.Result); {
+	case !m.Released.IsZero():
+		return phase + " (released)"
+	case reason != "" && reason != phase:
+		return phase + " (" + reason + ")"
+	}
+	return phase
+}
+
+// Detail returns the message without the command that the controller suggests in it.
+func (m *Maintenance) Detail() string { return withoutAdvice(m.Message) }
+
+// NeedsApproval reports whether a repair waits for a person to approve it.
+func (m *Maintenance) NeedsApproval() bool {
+	return m.WaitingFor == string(planner.Approval) || m.WaitingFor == string(planner.RolloutFailed)
+}
+
+// drainAdvice returns what helps a Maintenance whose drain is blocked, or "" if it is not.
+func (m *Maintenance) drainAdvice() string {
+	if m.Phase != fettlev1alpha1.MaintenanceDraining {
+		return ""
+	}
+	return adviceFor(Wait{Type: status.DrainBlocked, Reason: m.WaitingFor})
+}
+
+// History returns the Maintenances by node name, from oldest to newest.
+func History(all []fettlev1alpha1.Maintenance) map[string][]*fettlev1alpha1.Maintenance {
+	history := map[string][]*fettlev1alpha1.Maintenance{}
+	for i := range all {
+		history[all[i].Spec.NodeName] = append(history[all[i].Spec.NodeName], &all[i])
+	}
+	for _, onNode := range history {
+		slices.SortFunc(onNode, olderFirst)
+	}
+	return history
+}
+
+func olderFirst(a, b *fettlev1alpha1.Maintenance) int {
+	return cmp.Or(a.CreationTimestamp.Compare(b.CreationTimestamp.Time), cmp.Compare(a.Name, b.Name))
+}
+
+// HistoryOf returns the Maintenances of one node name, from oldest to newest.
+func (o *Objects) HistoryOf(node string) (history []*fettlev1alpha1.Maintenance) {
+	for i := range o.Maintenances {
+		if o.Maintenances[i].Spec.NodeName == node {
+			history = append(history, &o.Maintenances[i])
+		}
+	}
+	slices.SortFunc(history, olderFirst)
+	return history
+}
+
+// ListMaintenances returns the open Maintenances, and with finished also the others. Those that need a person come first, then
+// the active, the waiting and the finished ones.
+func (o *Objects) ListMaintenances(finished bool) []Maintenance {
+	all := []Maintenance{}
+	for i := range o.Maintenances {
+		if finished || IsOpen(&o.Maintenances[i]) {
+			all = append(all, SummarizeMaintenance(&o.Maintenances[i]))
+		}
+	}
+	rank := func(m *Maintenance) int {
+		return slices.Index([]bool{m.Open && !m.Ended.IsZero(), m.NeedsApproval(), m.Open && !m.Started.IsZero(), m.Open, true}, true)
+	}
+	slices.SortFunc(all, func(a, b Maintenance) int {
+		return cmp.Or(rank(&a)-rank(&b), cmp.Compare(a.Node, b.Node), a.Created.Compare(b.Created), cmp.Compare(a.Name, b.Name))
+	})
+	return all
+}
+
+// maintenanceFinding returns the verdict of a node that a Maintenance has. The Node shows a quarantine and a cordon even to a user
+// who may not read Maintenances.
+func maintenanceFinding(node *corev1.Node, history []*fettlev1alpha1.Maintenance) (n Node) {
+	for _, m := range history {
+		if m.Status.NodeUID != node.UID || !m.Active() && !m.Quarantines() {
+			continue
+		}
+		s := SummarizeMaintenance(m)
+		n = Node{Verdict: InMaintenance, Reason: string(s.Phase), Source: "maintenance", Message: s.Reason, Since: s.Started, Maintenance: m.Name}
+		if s.Policy != "" {
+			n.Source = "repairpolicy/" + s.Policy
+		}
+		if m.Quarantines() {
+			n.Verdict, n.Reason, n.Since = Quarantined, s.Result, s.Ended
+			return n
+		}
+	}
+	name := node.Annotations[fettlev1alpha1.MaintenanceAnnotation]
+	switch c := condition(node, fettlev1alpha1.ConditionQuarantined); {
+	case n.Verdict != "":
+	case c != nil && c.Status == corev1.ConditionTrue:
+		n = Node{Verdict: Quarantined, Reason: c.Reason, Source: "maintenance", Message: c.Message, Since: c.LastTransitionTime.Time, Maintenance: name}
+	case name != "" && node.Spec.Unschedulable:
+		n = Node{Verdict: InMaintenance, Reason: "Cordoned", Source: "maintenance", Message: "cordoned for Maintenance " + name, Maintenance: name}
+	}
+	return n
+}
+
+// slowVerification is how long a node may take to pass the verification after a hold before it is a problem. The controller sets
+// no limit for that.
+const slowVerification = 15 * time.Minute
+
+// maintenanceProblems returns one problem for each reason for which Maintenances do not proceed without a person. A quarantine is
+// a problem of its node, and a halt one of its policy.
+func (o *Objects) maintenanceProblems(open []Maintenance, hints Hints) (problems []Problem) {
+	var reasons []string
+	stuck, busy := map[string][]*Maintenance{}, o.anyInProgress()
+	for i := range open {
+		m := &open[i]
+		if m.NeedsApproval() || m.drainAdvice() != "" || o.failsAfterHold(m) || m.WaitingFor == string(planner.BudgetSpent) && !busy {
+			if stuck[m.WaitingFor] = append(stuck[m.WaitingFor], m); len(stuck[m.WaitingFor]) == 1 {
+				reasons = append(reasons, m.WaitingFor)
+			}
+		}
+	}
+	for _, reason := range reasons {
+		first := stuck[reason][0]
+		p := Problem{Subject: "maintenance/" + first.Name, Reason: reason, Message: first.Message, Command: hints.Plugin("why", first.Node)}
+		if first.NeedsApproval() {
+			p.Message = fmt.Sprintf("the repair of %s needs approval: %s", first.Node, first.Reason)
+		}
+		if count := len(stuck[reason]); count > 1 {
+			p.Subject, p.Command = Count(count, "Maintenance"), hints.Plugin("repairs", "list")
+		}
+		problems = append(problems, p)
+	}
+	return problems
+}
+
+// failsAfterHold reports whether a released node has not passed its verification for a long time.
+func (o *Objects) failsAfterHold(m *Maintenance) bool {
+	if m.Phase != fettlev1alpha1.MaintenanceVerifying || len(m.Attempts) == 0 {
+		return false
+	}
+	a := &m.Attempts[len(m.Attempts)-1]
+	return a.Action == fettlev1alpha1.StepHold && a.VerifyTime != nil && o.Now.Sub(a.VerifyTime.Time) > slowVerification
+}
+
+// returnsNode reports whether a Maintenance is active and gives its node back without a person.
+func returnsNode(m *fettlev1alpha1.Maintenance) bool {
+	return m.Active() && (!maintenance.Holds(m) || m.Status.Phase == fettlev1alpha1.MaintenanceVerifying)
+}

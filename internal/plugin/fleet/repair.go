@@ -1,0 +1,121 @@
+package fleet
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apimeta "k8s.io/apimachinery/pkg/api/meta"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/controller/hosts"
+	"github.com/fettle-dev/fettle/internal/controller/rollout/maintenance"
+	"github.com/fettle-dev/fettle/internal/controller/rollout/repair"
+)
+
+// RepairPolicy summarizes a RepairPolicy.
+type RepairPolicy struct {
+	Name string                    `json:"name"`
+	Mode fettlev1alpha1.RepairMode `json:"mode"`
+	// State is the mode, or Paused, Halted or Invalid. It is Pending until the controller has processed the spec.
+	State string `json:"state"`
+	// Message explains the state.
+	Message string `json:"message,omitempty"`
+	// Nodes is the number of selected nodes.
+	Nodes int `json:"nodes"`
+	fettlev1alpha1.RepairCounts
+	// Storms are the rules that are paused because they match too many nodes.
+	Storms []string `json:"storms,omitempty"`
+	// WouldRepairNodes names the first nodes of each rule that a policy in dry run would repair.
+	WouldRepairNodes []string `json:"wouldRepairNodes,omitempty"`
+	// Warning describes names in the rules that are probably misspelled.
+	Warning string `json:"warning,omitempty"`
+}
+
+// ListRepairPolicies returns the summaries of the RepairPolicies, sorted by name.
+func (o *Objects) ListRepairPolicies() []RepairPolicy {
+	all := []RepairPolicy{}
+	for _, policy := range o.orderedRepairPolicies() {
+		s := &policy.Status
+		p := RepairPolicy{Name: policy.Name, Mode: cmp.Or(policy.Spec.Mode, fettlev1alpha1.RepairDryRun), State: "Pending", Nodes: int(s.Nodes), RepairCounts: s.RepairCounts}
+		if ready := apimeta.FindStatusCondition(s.Conditions, fettlev1alpha1.RepairPolicyReady); ready != nil && s.ObservedGeneration == policy.Generation {
+			p.State, p.Message = ready.Reason, withoutAdvice(ready.Message)
+		}
+		if warning := apimeta.FindStatusCondition(s.Conditions, fettlev1alpha1.RepairPolicySpecWarning); warning != nil {
+			p.Warning = warning.Message
+		}
+		for i := range s.Rules {
+			if p.WouldRepairNodes = append(p.WouldRepairNodes, s.Rules[i].WouldRepairNodes...); s.Rules[i].Storm {
+				p.Storms = append(p.Storms, s.Rules[i].Name)
+			}
+		}
+		all = append(all, p)
+	}
+	return all
+}
+
+func (o *Objects) orderedRepairPolicies() (all []*fettlev1alpha1.RepairPolicy) {
+	for i := range o.RepairPolicies {
+		all = append(all, &o.RepairPolicies[i])
+	}
+	slices.SortFunc(all, func(a, b *fettlev1alpha1.RepairPolicy) int { return cmp.Compare(a.Name, b.Name) })
+	return all
+}
+
+// Counts describes the counts that are not zero.
+func (p *RepairPolicy) Counts() string {
+	parts := []string{fmt.Sprintf("%d of %s faulty", p.Matching, Count(p.Nodes, "node"))}
+	for _, c := range []struct {
+		count int32
+		what  string
+	}{{p.WouldRepair, "would be repaired"}, {p.Active, "in repair"}, {p.Waiting, "waiting"}, {p.Quarantined, "quarantined"}} {
+		if c.count > 0 {
+			parts = append(parts, fmt.Sprintf("%d %s", c.count, c.what))
+		}
+	}
+	return strings.Join(parts, ", ")
+}
+
+// repairProblems returns the problems of a policy. A storm in dry run stops nothing.
+func repairProblems(p *RepairPolicy, hints Hints) (problems []Problem) {
+	subject := "repairpolicy/" + p.Name
+	switch p.State {
+	case repair.Halted:
+		problems = append(problems, Problem{Subject: subject, Reason: p.State, Message: p.Message, Command: hints.Plugin("repairs", "list")})
+	case repair.Invalid:
+		problems = append(problems, Problem{Subject: subject, Reason: p.State, Message: p.Message, Command: hints.Kubectl("edit", "repairpolicy", p.Name)})
+	}
+	if len(p.Storms) > 0 && p.Mode != fettlev1alpha1.RepairDryRun {
+		problems = append(problems, Problem{
+			Subject: subject, Reason: fettlev1alpha1.RepairPolicyStorm, Message: "too many nodes match, so nothing is repaired for " + strings.Join(p.Storms, ", "),
+			Command: hints.Plugin("hosts", "--by", "reason"),
+		})
+	}
+	return problems
+}
+
+// withoutAdvice removes the command at the end of a controller's message. It lacks the flags that select the user's cluster, so
+// the plugin prints its own.
+func withoutAdvice(message string) string {
+	command := strings.LastIndex(message, "run: kubectl fettle ")
+	if command < 0 {
+		return message
+	}
+	return message[:max(strings.LastIndex(message[:command], "; "), 0)]
+}
+
+// HealthOf returns what a RepairPolicy knows about the faults of a node. host may be nil.
+func HealthOf(node *corev1.Node, host *fettlev1alpha1.Host) maintenance.Health {
+	host = hostOf(node, host)
+	return maintenance.Health{Node: node, Checks: hosts.Checks(host), Agent: host.Status.Agent, Reporting: hosts.IsReporting(host)}
+}
+
+// Unstopped returns a copy of a policy that is automatic, and neither paused nor halted as of now.
+func Unstopped(policy *fettlev1alpha1.RepairPolicy, now time.Time) *fettlev1alpha1.RepairPolicy {
+	running := policy.DeepCopy()
+	running.Spec.Mode, running.Spec.Paused, running.Status = fettlev1alpha1.RepairAutomatic, false, repair.Resume(policy.Status, now)
+	return running
+}

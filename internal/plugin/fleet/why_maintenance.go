@@ -1,0 +1,119 @@
+package fleet
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/controller/rollout/maintenance"
+	"github.com/fettle-dev/fettle/internal/controller/rollout/planner"
+)
+
+// explainMaintenances explains each Maintenance that has the node or waits for it.
+func (e *nodeExplainer) explainMaintenances() {
+	explained := false
+	for _, object := range e.history {
+		if !IsOpen(object) {
+			continue
+		}
+		m := SummarizeMaintenance(object)
+		e.link("maintenance", m.Name, m.Result, "%s", e.describeMaintenance(&m))
+		switch explained = true; {
+		case object.Quarantines():
+			e.actRelease()
+			e.explainHalt(m.Policy)
+		case m.WaitingFor != "":
+			e.explainMaintenanceWait(&m)
+		}
+		if !object.Finished() && !maintenance.IsCancelled(object) && !maintenance.Holds(object) {
+			e.act("If the work is not wanted, cancel it", e.hints.Plugin("cancel", "maintenance/"+m.Name))
+		}
+	}
+	if !explained && e.summary.Verdict == Quarantined { // the user may not read Maintenances
+		e.link("maintenance", e.summary.Maintenance, "", "Quarantined%s%s", e.since(e.summary.Since), detail(withoutAdvice(e.summary.Message)))
+		e.actRelease()
+	}
+	if slices.ContainsFunc(e.history, (*fettlev1alpha1.Maintenance).Finished) && !e.summary.InService() {
+		e.act("See the node's repairs and reboots", e.hints.Plugin("history", e.node.Name))
+	}
+}
+
+func (e *nodeExplainer) actRelease() {
+	e.act("After you fix the node, end its quarantine", e.hints.Plugin("release", e.node.Name))
+}
+
+func (e *explainer) describeMaintenance(m *Maintenance) string {
+	lines := []string{cmp.Or(string(m.Phase), "Pending") + e.since(cmp.Or(m.Ended, m.Started, m.Created)) + detail(m.Reason), "steps: " + DescribeSteps(m.Steps)}
+	if m.Policy != "" {
+		lines[1] = fmt.Sprintf("rule %s of RepairPolicy %s; %s", m.Rule, m.Policy, lines[1])
+	}
+	for _, a := range m.Attempts {
+		lines = append(lines, fmt.Sprintf("%s: %s%s", a.Action, cmp.Or(a.Result, "in progress"), detail(a.Message)))
+	}
+	return strings.Join(lines, "\n")
+}
+
+func (e *nodeExplainer) explainMaintenanceWait(m *Maintenance) {
+	e.link(waitsFor, "", m.WaitingFor, "%s", cmp.Or(m.Detail(), plain(maintenance.Waits.Find(m.WaitingFor).Description)))
+	switch planner.Reason(m.WaitingFor) {
+	case planner.Approval:
+		e.act("Approve the repair", e.hints.Plugin("repairs", "approve", m.Node))
+	case planner.RolloutFailed:
+		e.act("If the rollout has not caused the fault, approve the repair", e.hints.Plugin("repairs", "approve", m.Node))
+	case maintenance.AwaitsRelease:
+		e.act("When the work is done, release the node", e.hints.Plugin("release", m.Node))
+	case planner.PolicyHalted:
+		e.actResume(m.Policy)
+	case planner.PolicyPaused:
+		e.act("Correct the RepairPolicy, or turn off paused", e.hints.Kubectl("edit", "repairpolicy", m.Policy))
+	case planner.Storm:
+		e.actStorm()
+	case planner.FleetStopped:
+		e.explainFleetVerdict()
+	case planner.BudgetSpent:
+		e.act("Find the nodes that are silent or unavailable", e.hints.Plugin("hosts", "--by", "reason"))
+	case planner.MaxActive, planner.MaxPerHour:
+		e.act("See the work that counts against the limit", e.hints.Plugin("repairs", "list"))
+	case planner.WindowClosed:
+		if m.Policy == "" {
+			e.act("If it cannot wait for the window, make it urgent", e.hints.Kubectl("patch", "maintenance", m.Name, "--type=merge", "-p", `{"spec":{"urgency":"Urgent"}}`))
+		}
+	default:
+		e.act(m.drainAdvice(), "")
+	}
+	if e.failsAfterHold(m) {
+		e.act("If the node may take pods as it is, skip the verification", e.hints.Plugin("cancel", "maintenance/"+m.Name, "--no-verify"))
+	}
+}
+
+// explainMaintenanceCordon explains a cordon that is marked for a Maintenance, and reports whether it is.
+func (e *nodeExplainer) explainMaintenanceCordon(own bool) bool {
+	name := e.node.Annotations[fettlev1alpha1.MaintenanceAnnotation]
+	switch {
+	case name == "":
+		return false
+	case !own:
+		e.link("cordon", "", "", "needed for Maintenance %s; it stays afterwards, because the node was already cordoned", name)
+	case e.summary.Verdict == Quarantined:
+		e.link("cordon", "", "", "set for Maintenance %s, until the quarantine is released", name)
+	default:
+		e.link("cordon", "", "", "set for Maintenance %s, until it has finished", name)
+	}
+	return true
+}
+
+// explainPlannedWaits explains what keeps every rollout from starting on the node, and reports whether anything does.
+func (e *nodeExplainer) explainPlannedWaits() bool {
+	var wait planner.Wait
+	if i := slices.IndexFunc(e.history, func(m *fettlev1alpha1.Maintenance) bool { return !m.Finished() }); i >= 0 {
+		wait = planner.Wait{Reason: planner.MaintenanceOpen, Detail: e.history[i].Name}
+	} else if closed := e.closedFor(e.node); closed != "" && !slices.ContainsFunc(e.node.Spec.Taints, isRuntimeRequired) {
+		wait = planner.Wait{Reason: planner.WindowClosed, Detail: closed}
+	}
+	if wait.Reason != "" {
+		e.link(waitsFor, "", string(wait.Reason), "%s", wait.Message())
+	}
+	return wait.Reason != ""
+}

@@ -1,0 +1,156 @@
+package fleet
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	apimeta "k8s.io/apimachinery/pkg/api/meta"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/controller/liveness/breaker"
+	"github.com/fettle-dev/fettle/internal/controller/rollout/maintenance"
+	"github.com/fettle-dev/fettle/internal/controller/rollout/planner"
+	"github.com/fettle-dev/fettle/internal/controller/rollout/repair"
+)
+
+// explainRepairs explains why a faulty node has no repair. A node that has one is explained by its Maintenance.
+func (e *nodeExplainer) explainRepairs() {
+	if e.summary.Verdict == Quarantined || e.summary.Verdict == InMaintenance ||
+		slices.ContainsFunc(e.history, func(m *fettlev1alpha1.Maintenance) bool { return m.Spec.Repair != nil && !m.Finished() }) {
+		return
+	}
+	health := HealthOf(e.node, e.host)
+	var selecting, others []*fettlev1alpha1.RepairPolicy
+	for _, policy := range e.orderedRepairPolicies() {
+		switch matches := slices.ContainsFunc(policy.Spec.Rules, func(r fettlev1alpha1.RepairRule) bool { return health.Match(r.When) != nil }); {
+		case matches && repair.Selector(&policy.Spec)(e.node):
+			selecting = append(selecting, policy)
+		case matches:
+			others = append(others, policy)
+		}
+	}
+	for _, policy := range selecting {
+		e.explainPolicy(policy, health)
+	}
+	switch faulty := slices.Contains([]Verdict{Unhealthy, Silent, NotReady}, e.summary.Verdict); {
+	case len(selecting) > 0:
+	case len(others) > 0:
+		e.link("repair", others[0].Name, "NotSelected", "a rule matches the fault, but %s", e.whyNotSelected())
+	case faulty && len(e.RepairPolicies) > 0:
+		e.link("repair", "", "NoRule", "no rule of a RepairPolicy matches this fault")
+	}
+}
+
+func (e *nodeExplainer) whyNotSelected() string {
+	if nodewrightv1alpha1.IsIgnored(e.node.Labels) {
+		return "the node has the ignore label"
+	}
+	if _, is := e.node.Labels[planner.ControlPlaneLabel]; is {
+		return "nodeSelector selects a control plane node only if it matches and names the label " + planner.ControlPlaneLabel
+	}
+	return "nodeSelector does not select the node"
+}
+
+// explainPolicy explains a policy that selects the node and has a rule for its fault.
+func (e *nodeExplainer) explainPolicy(policy *fettlev1alpha1.RepairPolicy, health maintenance.Health) {
+	wanted := e.wantedRepair(policy, health)
+	at := slices.IndexFunc(policy.Spec.Rules, func(r fettlev1alpha1.RepairRule) bool {
+		return wanted == nil && health.Match(r.When) != nil || wanted != nil && r.Name == wanted.Spec.Repair.Rule
+	})
+	rule := &policy.Spec.Rules[at]
+	fault := health.Match(rule.When)
+	link := func(reason, format string, args ...any) {
+		e.link("repair", policy.Name, reason, "rule %s matches, but %s", rule.Name, fmt.Sprintf(format, args...))
+	}
+	ready := apimeta.FindStatusCondition(policy.Status.Conditions, fettlev1alpha1.RepairPolicyReady)
+	switch storm := stormOf(policy, rule.Name); {
+	case ready != nil && ready.Reason == repair.Invalid:
+		link(ready.Reason, "the policy is invalid%s", detail(ready.Message))
+		e.act("Correct the RepairPolicy", e.hints.Kubectl("edit", "repairpolicy", policy.Name))
+	case ready != nil && ready.Reason == repair.Halted:
+		link(ready.Reason, "the policy is halted%s", detail(withoutAdvice(ready.Message)))
+		e.actResume(policy.Name)
+	case policy.Spec.Paused:
+		link(repair.Paused, "the policy is paused")
+		e.act("Let the policy continue", e.hints.Kubectl("patch", "repairpolicy", policy.Name, "--type=merge", "-p", `{"spec":{"paused":false}}`))
+	case storm != nil && storm.StormEnds != nil:
+		link(string(planner.Storm), "it has matched too many nodes, and is paused until %s", storm.StormEnds.UTC().Format(time.RFC3339))
+	case storm != nil:
+		link(string(planner.Storm), "it is paused, because it matches %d of %s", storm.Matching, Count(int(policy.Status.Nodes), "node"))
+		e.actStorm()
+	case e.workFinding(e.node).Verdict == Updating && health.Reporting:
+		link(string(planner.RolloutInProgress), "a rollout works on the node")
+	case wanted == nil && fault.Due.After(e.Now):
+		link("TooRecent", "the fault must last for another %s", Age(e.Now, fault.Due))
+	case wanted == nil:
+		link("NotRepeated", "%s", e.whyNotRepeated(policy, rule, health))
+	case cmp.Or(policy.Spec.Mode, fettlev1alpha1.RepairDryRun) == fettlev1alpha1.RepairDryRun:
+		link(string(fettlev1alpha1.RepairDryRun), "the policy is in dry run; it would try %s", DescribeSteps(Steps(&wanted.Spec)))
+		e.act("To let the policy repair its nodes, each after your approval, change its mode",
+			e.hints.Kubectl("patch", "repairpolicy", policy.Name, "--type=merge", "-p", `{"spec":{"mode":"Approve"}}`))
+	case e.Policy != nil && e.Policy.Status.Verdict != "" && !breaker.Verdict(e.Policy.Status.Verdict).AllowsMarking():
+		link(string(planner.FleetStopped), "nothing starts while the fleet verdict is %s", e.Policy.Status.Verdict)
+		e.explainFleetVerdict()
+	default:
+		link("Pending", "the controller has not requested the repair yet")
+	}
+}
+
+// stormOf returns the status of a rule if it is paused by a storm, or nil.
+func stormOf(policy *fettlev1alpha1.RepairPolicy, rule string) *fettlev1alpha1.RepairRuleStatus {
+	for i := range policy.Status.Rules {
+		if r := &policy.Status.Rules[i]; r.Name == rule && r.Storm {
+			return r
+		}
+	}
+	return nil
+}
+
+// wantedRepair returns the Maintenance that the fault and the history of the node call for, or nil. It leaves out all that depends
+// on other nodes, which the status of the policy has.
+func (e *nodeExplainer) wantedRepair(policy *fettlev1alpha1.RepairPolicy, health maintenance.Health) *fettlev1alpha1.Maintenance {
+	alone := Unstopped(policy, e.Now)
+	alone.Spec.Limits, alone.Status.Rules = cmp.Or(alone.Spec.Limits, &fettlev1alpha1.RepairLimits{}), nil
+	alone.Spec.Limits.Storm = nil
+	result := repair.Evaluate(alone, repair.Fleet{Now: e.Now, Nodes: []repair.Node{{Health: health}}, History: map[string][]*fettlev1alpha1.Maintenance{e.node.Name: e.history}})
+	if len(result.Repairs) == 0 {
+		return nil
+	}
+	return result.Repairs[0]
+}
+
+// whyNotRepeated describes what rules out a repair although its fault is due.
+func (e *nodeExplainer) whyNotRepeated(policy *fettlev1alpha1.RepairPolicy, rule *fettlev1alpha1.RepairRule, health maintenance.Health) string {
+	if rule.Urgency == fettlev1alpha1.UrgencyPlanned && health.Agent != nil && !health.RunsSteps() {
+		return "the node's agent is too old for its steps"
+	}
+	for _, m := range slices.Backward(e.history) {
+		if r := m.Spec.Repair; r != nil && r.Policy == policy.Name && r.Rule == rule.Name {
+			last := SummarizeMaintenance(m)
+			return fmt.Sprintf("it is not repeated after Maintenance %s, which ended %s ago as %s%s", last.Name, Age(last.Ended, e.Now), last.State(), detail(last.Message))
+		}
+	}
+	return "the policy requests no repair"
+}
+
+// explainHalt explains the halt of a policy, if it has one.
+func (e *explainer) explainHalt(name string) {
+	if policy := find(e.RepairPolicies, name); policy != nil {
+		if halt := apimeta.FindStatusCondition(policy.Status.Conditions, fettlev1alpha1.RepairPolicyHalted); halt != nil {
+			e.link("repair", name, repair.Halted, "the policy is halted%s", detail(withoutAdvice(halt.Message)))
+			e.actResume(name)
+		}
+	}
+}
+
+func (e *explainer) actResume(policy string) {
+	e.act("See the quarantined nodes", e.hints.Plugin("repairs", "list"))
+	e.act("When you know why their repairs failed, resume the policy", e.hints.Plugin("repairs", "resume", policy))
+}
+
+func (e *explainer) actStorm() {
+	e.act("Find the common cause; the rule continues by itself when fewer nodes match", e.hints.Plugin("hosts", "--by", "reason"))
+}

@@ -1,0 +1,213 @@
+package forecast
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	apimeta "k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/controller/rollout/peers"
+	"github.com/fettle-dev/fettle/internal/controller/rollout/planner"
+	"github.com/fettle-dev/fettle/internal/controller/rollout/repair"
+	"github.com/fettle-dev/fettle/internal/plugin/fleet"
+)
+
+// RepairPolicy is the forecast for one RepairPolicy, as if it were automatic, and neither paused nor halted.
+type RepairPolicy struct {
+	Name string `json:"name"`
+	// Action is Create, Update or Unchanged.
+	Action  string       `json:"action"`
+	Changes []Difference `json:"changes,omitempty"`
+	// Selected counts the selected nodes, and Matching those that have a fault of a rule.
+	Selected int `json:"selected"`
+	Matching int `json:"matching"`
+	// MaxActive, MaxPerHour and MaxQuarantined are the limits in nodes.
+	MaxActive      int `json:"maxActive"`
+	MaxPerHour     int `json:"maxPerHour"`
+	MaxQuarantined int `json:"maxQuarantined"`
+	// Repairs are those that the policy would request now, by node.
+	Repairs []Request `json:"repairs"`
+	Notes   []string  `json:"notes,omitempty"`
+}
+
+// Request is a Maintenance that would be created.
+type Request struct {
+	Node string `json:"node"`
+	// Rule is empty unless it is a repair.
+	Rule   string                      `json:"rule,omitempty"`
+	Reason string                      `json:"reason"`
+	Steps  []fettlev1alpha1.StepAction `json:"steps"`
+	// WaitingFor is why it would not start at once, and Message explains that.
+	WaitingFor string `json:"waitingFor,omitempty"`
+	Message    string `json:"message,omitempty"`
+}
+
+// Maintenance is the forecast for one Maintenance.
+type Maintenance struct {
+	// Name is the name, or the prefix for a generated one.
+	Name string `json:"name"`
+	// Action is Create, Update or Unchanged.
+	Action  string       `json:"action"`
+	Changes []Difference `json:"changes,omitempty"`
+	// Rejected is why it would not run.
+	Rejected string `json:"rejected,omitempty"`
+	// Phase is that of an existing Maintenance.
+	Phase fettlev1alpha1.MaintenancePhase `json:"phase,omitempty"`
+	Request
+}
+
+// Repairs returns the forecasts for the RepairPolicies and the Maintenances of a change. It evaluates the policies and runs one
+// round of the planner, in which the open Maintenances and the rollouts of the cluster take part.
+func Repairs(c *Cluster, change Change, now time.Time) ([]RepairPolicy, []Maintenance) {
+	s := newSimulation(c, change, now)
+	deploymentPolicies := byName(c.Policies)
+	for _, nw := range sorted(byName(c.NodeWrights)) {
+		s.add(nw, nw, deploymentPolicies[nw.Spec.DeploymentPolicy], false)
+	}
+	r := &repairRun{simulation: s, state: s.repairFleet(), policies: byName(c.RepairPolicies)}
+	maintenances := make([]Maintenance, len(change.Maintenances))
+	for i, m := range change.Maintenances {
+		r.addMaintenance(&maintenances[i], m, i)
+	}
+	policies := make([]RepairPolicy, len(change.RepairPolicies))
+	for i, p := range change.RepairPolicies {
+		r.addPolicy(&policies[i], p)
+	}
+	r.admit()
+	return policies, maintenances
+}
+
+// repairRun is one call to Repairs.
+type repairRun struct {
+	*simulation
+	state    repair.Fleet
+	policies map[string]*fettlev1alpha1.RepairPolicy
+	// shown has the forecast for each Maintenance that the change creates or updates.
+	shown []shownRequest
+}
+
+type shownRequest struct {
+	object   *fettlev1alpha1.Maintenance
+	forecast *Request
+}
+
+// repairFleet returns the nodes as the controller passes them to a RepairPolicy.
+func (s *simulation) repairFleet() repair.Fleet {
+	f := repair.Fleet{Now: s.now, History: fleet.History(s.cluster.Maintenances)}
+	for i, on := range planner.RolloutsOn(&s.fleet) {
+		node := s.nodes[i]
+		n := repair.Node{Health: fleet.HealthOf(node, s.hosts[node.Name]), Closed: s.windows(node.Labels).Closed}
+		n.Stalled = !n.Reporting
+		n.InRollout = on.Reason == planner.RolloutInProgress && !n.Stalled
+		f.Nodes, s.fleet.Nodes[i].Foreign = append(f.Nodes, n), peers.Sign(node)
+	}
+	return f
+}
+
+// request adds a Maintenance to the history of its node, in place of one with the same name.
+func (r *repairRun) request(m *fettlev1alpha1.Maintenance, forecast *Request) {
+	*forecast = Request{Node: m.Spec.NodeName, Reason: m.Spec.Reason, Steps: fleet.Steps(&m.Spec)}
+	if m.Spec.Repair != nil {
+		forecast.Rule = m.Spec.Repair.Rule
+	}
+	if m.CreationTimestamp.IsZero() {
+		m.CreationTimestamp = metav1.NewTime(r.now)
+	}
+	others := slices.DeleteFunc(r.state.History[m.Spec.NodeName], func(old *fettlev1alpha1.Maintenance) bool { return old.Name == m.Name })
+	r.state.History[m.Spec.NodeName], r.shown = append(others, m), append(r.shown, shownRequest{m, forecast})
+}
+
+// immutable are the fields of a Maintenance that cannot be changed.
+var immutable = []string{"nodeName", "steps", "verify", "repair"}
+
+// addMaintenance adds the Maintenance of a file. index is its position in the change.
+func (r *repairRun) addMaintenance(out *Maintenance, file *fettlev1alpha1.Maintenance, index int) {
+	m, existing := file.DeepCopy(), byName(r.cluster.Maintenances)[file.Name]
+	if out.Name = cmp.Or(m.Name, m.GenerateName); m.Name == "" {
+		m.Name = fmt.Sprintf("%s%05d", m.GenerateName, index)
+	}
+	if existing != nil {
+		m = existing.DeepCopy()
+		m.Spec = file.Spec
+		// kubectl apply keeps what the plugin has set.
+		m.Spec.Approved, m.Spec.Released, m.Spec.Cancelled = m.Spec.Approved || existing.Spec.Approved, m.Spec.Released || existing.Spec.Released, m.Spec.Cancelled || existing.Spec.Cancelled
+		out.Changes, out.Phase = diff(existing.Spec, m.Spec), existing.Status.Phase
+	}
+	out.Action = actionOf(existing != nil, out.Changes)
+	switch fixed := slices.IndexFunc(out.Changes, func(d Difference) bool { return slices.Contains(immutable, strings.Split(d.Field, ".")[0]) }); {
+	case fixed >= 0:
+		out.Rejected = out.Changes[fixed].Field + " cannot be changed; give the Maintenance a new name"
+	case m.Finished() || m.Active():
+	case !slices.ContainsFunc(r.fleet.Nodes, func(n planner.Node) bool { return n.Name == m.Spec.NodeName }):
+		out.Rejected = "node " + m.Spec.NodeName + " does not exist"
+	case m.Spec.Expires != nil && !m.Spec.Expires.After(r.now):
+		out.Rejected = "it has already expired"
+	case m.Spec.Cancelled:
+		out.Rejected = "it is cancelled"
+	}
+	if out.Rejected == "" {
+		r.request(m, &out.Request)
+	}
+}
+
+// addPolicy evaluates the RepairPolicy of a file, and adds the Maintenances that it calls for.
+func (r *repairRun) addPolicy(out *RepairPolicy, file *fettlev1alpha1.RepairPolicy) {
+	policy, existing := file.DeepCopy(), r.policies[file.Name]
+	if policy.UID = newUID(file.Name); existing != nil {
+		policy = existing.DeepCopy()
+		policy.Spec, out.Changes = file.Spec, diff(existing.Spec, file.Spec)
+	}
+	running := fleet.Unstopped(policy, r.now)
+	result := repair.Evaluate(running, r.state)
+	limits := repair.LimitsOf(&policy.Spec, int(result.Status.Nodes))
+	out.Name, out.Action, out.Notes = file.Name, actionOf(existing != nil, out.Changes), policyNotes(policy, &result.Status, len(result.Repairs))
+	out.Selected, out.Matching = int(result.Status.Nodes), int(result.Status.Matching)
+	out.MaxActive, out.MaxPerHour, out.MaxQuarantined = limits.MaxActive, limits.MaxPerHour, limits.MaxQuarantined
+	r.policies[file.Name], out.Repairs = running, make([]Request, len(result.Repairs))
+	for i, m := range result.Repairs {
+		r.request(m, &out.Repairs[i])
+	}
+}
+
+// policyNotes describes what keeps a policy from requesting repairs. status is its evaluation without the switches.
+func policyNotes(policy *fettlev1alpha1.RepairPolicy, status *fettlev1alpha1.RepairPolicyStatus, repairs int) (notes []string) {
+	note := func(holds bool, format string, args ...any) {
+		if holds {
+			notes = append(notes, fmt.Sprintf(format, args...))
+		}
+	}
+	storms := false
+	for _, rule := range status.Rules {
+		storms = storms || rule.Storm
+		note(rule.Storm, "rule %s matches %s and is paused by limits.storm", rule.Name, fleet.Count(int(rule.Matching), "node"))
+	}
+	note(status.Nodes == 0, "nodeSelector matches no node")
+	note(status.Active+status.Waiting > 0, "not listed: %s that the policy has already requested", fleet.Count(int(status.Active+status.Waiting), "repair"))
+	note(!storms && status.Matching > int32(repairs)+status.Active+status.Waiting, "other faults have not lasted long enough, or their last repair rules out another one")
+	note(cmp.Or(policy.Spec.Mode, fettlev1alpha1.RepairDryRun) == fettlev1alpha1.RepairDryRun, "the mode is DryRun, so nothing is repaired until you change it")
+	note(policy.Spec.Mode == fettlev1alpha1.RepairApprove, "the mode is Approve, so each repair first waits for approval")
+	note(policy.Spec.Paused, "the policy is paused, so nothing starts")
+	note(apimeta.IsStatusConditionTrue(policy.Status.Conditions, fettlev1alpha1.RepairPolicyHalted), "the policy is halted, so nothing starts until it is resumed")
+	return notes
+}
+
+// admit asks the planner which Maintenances start, and records why the others wait.
+func (r *repairRun) admit() {
+	results := map[string]*repair.Result{}
+	for name, policy := range r.policies {
+		results[name] = repair.Evaluate(policy, r.state)
+	}
+	requests := r.state.AddRequests(&r.fleet, results)
+	waits := map[*fettlev1alpha1.Maintenance]planner.Wait{}
+	for i, wait := range planner.Admit(r.fleet).Requests {
+		waits[requests[i].Maintenance] = wait
+	}
+	for _, shown := range r.shown {
+		shown.forecast.WaitingFor, shown.forecast.Message = string(waits[shown.object].Reason), waits[shown.object].Message()
+	}
+}

@@ -1,0 +1,196 @@
+package maintain
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/spf13/cobra"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/controller/rollout/maintenance"
+	"github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/plugin/operate"
+	"github.com/fettle-dev/fettle/internal/plugin/session"
+)
+
+// changeVerb is a command that sets a field in the spec of existing Maintenances.
+type changeVerb struct {
+	// field is the boolean field. Its name is also the result, such as "released".
+	verb, field          string
+	short, long, example string
+	// object is what the command applies to, such as "hold or quarantine".
+	object string
+	// pick returns those Maintenances of one node that the command applies to.
+	pick func(history []*fettlev1alpha1.Maintenance) []*fettlev1alpha1.Maintenance
+	goal goal
+}
+
+var (
+	release = changeVerb{
+		verb: "release", field: "released", short: "End the hold or the quarantine of nodes",
+		long: `End the hold or the quarantine of nodes. After a hold, a node is uncordoned when it is as healthy as before. After a
+quarantine, it is uncordoned at once, and a RepairPolicy starts with its first step again if the fault is still there.`,
+		example: `  kubectl fettle release gpu-17 --reason="DIMM replaced" --wait
+  kubectl fettle release -l example.com/rack=r12`,
+		object: "hold or quarantine", pick: releasable, goal: returned,
+	}
+	cancel = changeVerb{
+		verb: "cancel", field: "cancelled", short: "Stop the reboots, holds and repairs of nodes",
+		long: `Stop the reboots, holds and repairs of nodes. A reboot that has started still finishes. A node on which something was
+done is verified, and quarantined if it is less healthy than before. A cancelled repair is not requested again until the
+fault has ended and returned.`,
+		example: `  kubectl fettle cancel gpu-17 --wait
+  kubectl fettle cancel maintenance/gpu-17-reboot-x7k2p --reason=postponed
+  kubectl fettle cancel --all`,
+		object: "unfinished Maintenance", pick: unfinished, goal: returned,
+	}
+	approve = changeVerb{
+		verb: "approve", field: "approved", short: "Let repairs start that wait for approval",
+		long: `Let repairs start that wait for approval. The approval covers all steps of the repair. Limits and windows still apply.
+
+A repair needs approval if its RepairPolicy has the mode Approve, or if a rollout has failed on the node.`,
+		example: `  kubectl fettle repairs approve gpu-17 --wait
+  kubectl fettle repairs approve --all --dry-run`,
+		object: "waiting repair", pick: approvable, goal: succeeded,
+	}
+)
+
+func where(history []*fettlev1alpha1.Maintenance, keep func(*fettlev1alpha1.Maintenance) bool) []*fettlev1alpha1.Maintenance {
+	return slices.DeleteFunc(slices.Clone(history), func(m *fettlev1alpha1.Maintenance) bool { return !keep(m) })
+}
+
+// releasable returns the quarantines and the active hold. Holds that wait behind it belong to someone else's work.
+func releasable(history []*fettlev1alpha1.Maintenance) []*fettlev1alpha1.Maintenance {
+	held := slices.ContainsFunc(history, func(m *fettlev1alpha1.Maintenance) bool { return m.Active() && maintenance.Holds(m) })
+	return where(history, func(m *fettlev1alpha1.Maintenance) bool {
+		return m.Quarantines() || !m.Finished() && maintenance.Holds(m) && m.Active() == held
+	})
+}
+
+func unfinished(history []*fettlev1alpha1.Maintenance) []*fettlev1alpha1.Maintenance {
+	return where(history, func(m *fettlev1alpha1.Maintenance) bool { return !m.Finished() })
+}
+
+// approvable includes a repair that was approved and has started, so that repeating the command can wait for it.
+func approvable(history []*fettlev1alpha1.Maintenance) []*fettlev1alpha1.Maintenance {
+	return where(history, func(m *fettlev1alpha1.Maintenance) bool {
+		return m.Spec.Repair != nil && !m.Finished() && (!m.Active() || m.Spec.Approved)
+	})
+}
+
+// change is one run of a changeVerb.
+type change struct {
+	changeVerb
+	options
+	noVerify bool
+}
+
+func (v changeVerb) command(s *session.Session) *cobra.Command {
+	ch := &change{changeVerb: v}
+	cmd := &cobra.Command{
+		Use: v.verb + " (NODE... | maintenance/NAME... | -l SELECTOR | --all)", Short: v.short, Example: v.example, ValidArgsFunction: s.CompleteNodes,
+		Long: v.long + "\n\nWith --wait, it exits with 2 if a Maintenance ends in another way, and with 3 if the timeout expires.",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := ch.parse(cmd, args); err != nil {
+				return err
+			}
+			return ch.run(cmd.Context(), s)
+		},
+	}
+	ch.addFlags(cmd, "A note for the node's history", v.goal.until)
+	cmd.Flags().BoolVar(&ch.all, "all", false, "Select all nodes")
+	if v.field == "cancelled" {
+		cmd.Flags().BoolVar(&ch.noVerify, "no-verify", false, "Uncordon at once, even if the node is unhealthy or still reboots")
+	}
+	return cmd
+}
+
+func (ch *change) run(ctx context.Context, s *session.Session) error {
+	c, err := s.Client()
+	if err != nil {
+		return err
+	}
+	picked, others, err := ch.find(ctx, c)
+	if err != nil {
+		return err
+	}
+	t := newTracker(s, c, ch.goal, &ch.options)
+	if len(ch.patterns)+len(ch.names) > 0 && len(others) > 0 {
+		m := fleet.SummarizeMaintenance(others[0])
+		s.Warnf("%s leaves Maintenance %s as it is, which is %s; see: %s", ch.verb, m.Name, m.State(), s.Hints().Plugin("why", m.Node))
+	}
+	if len(picked) == 0 {
+		fmt.Fprintf(s.ErrOut, "There is no %s to %s.\n", ch.object, ch.verb)
+		return t.finish(nil)
+	}
+	fields := map[string]any{ch.field: true}
+	what := fmt.Sprintf("%s %s of %s", ch.verb, describe(picked), operate.DescribeNodes(nodesOf(picked)))
+	if ch.noVerify {
+		fields["released"], what = true, what+", without verification"
+	}
+	if err := s.Confirm("This will " + what + "."); err != nil {
+		return err
+	}
+	for _, m := range picked {
+		if err := t.patch(ctx, m, fields, ch.reason, ch.field); client.IgnoreNotFound(err) != nil {
+			return t.finish(fmt.Errorf("%s Maintenance %s: %w", ch.verb, m.Name, err))
+		}
+	}
+	return t.await(ctx, what, nil)
+}
+
+// describe returns the steps and the reason of one Maintenance, or else their number.
+func describe(all []*fettlev1alpha1.Maintenance) string {
+	switch m := all[0]; {
+	case len(all) > 1:
+		return fleet.Count(len(all), "Maintenance")
+	case m.Quarantines():
+		return fmt.Sprintf("the quarantine (%s)", session.OneLine(m.Spec.Reason))
+	default:
+		return fmt.Sprintf("the Maintenance (%s: %s)", fleet.DescribeSteps(fleet.Steps(&m.Spec)), session.OneLine(m.Spec.Reason))
+	}
+}
+
+// find returns the selected Maintenances that the command applies to, and the other open ones.
+func (ch *change) find(ctx context.Context, c client.Client) (picked, others []*fettlev1alpha1.Maintenance, _ error) {
+	nodes, err := ch.nodes(ctx, c)
+	if err != nil {
+		return nil, nil, err
+	}
+	scope := nodes
+	if len(ch.names) > 0 {
+		scope = nil
+	}
+	all, err := listMaintenances(ctx, c, scope...)
+	if err != nil {
+		return nil, nil, err
+	}
+	history := fleet.History(all)
+	if ch.all {
+		nodes = slices.Sorted(maps.Keys(history))
+	}
+	var groups [][]*fettlev1alpha1.Maintenance
+	for _, node := range nodes {
+		groups = append(groups, history[node])
+	}
+	for _, name := range ch.names {
+		i := slices.IndexFunc(all, func(m fettlev1alpha1.Maintenance) bool { return m.Name == name })
+		if i < 0 {
+			return nil, nil, apierrors.NewNotFound(fettlev1alpha1.GroupVersion.WithResource("maintenances").GroupResource(), name)
+		}
+		groups = append(groups, []*fettlev1alpha1.Maintenance{&all[i]})
+	}
+	seen := map[*fettlev1alpha1.Maintenance]bool{}
+	for _, group := range groups {
+		for _, m := range ch.pick(group) {
+			if !seen[m] {
+				picked, seen[m] = append(picked, m), true
+			}
+		}
+	}
+	return picked, where(slices.Concat(groups...), func(m *fettlev1alpha1.Maintenance) bool { return fleet.IsOpen(m) && !seen[m] }), nil
+}

@@ -1,0 +1,18 @@
+// Package maintain provides the commands for Maintenances and RepairPolicies: reboot, hold, release, cancel, history and repairs.
+// They create Maintenances, or set one field of their spec. The controller does the work.
+package maintain
+
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/fettle-dev/fettle/internal/plugin/session"
+)
+
+// Commands returns the subcommands of the root.
+func Commands(s *session.Session) []*cobra.Command {
+	all := []*cobra.Command{reboot.command(s), hold.command(s), release.command(s), cancel.command(s), newRepairs(s)}
+	for _, cmd := range all {
+		cmd.GroupID = session.GroupOperate
+	}
+	return append(all, newHistory(s))
+}

@@ -1,0 +1,175 @@
+package maintain
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	apimeta "k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/util/validation"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/controller/rollout/repair"
+	"github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/plugin/operate"
+	"github.com/fettle-dev/fettle/internal/plugin/session"
+	"github.com/fettle-dev/fettle/internal/text"
+)
+
+// Unless the output is wide, a reason has at most this many bytes, and a line at most this many nodes.
+const briefReason, maxNames = 60, 10
+
+func newRepairs(s *session.Session) *cobra.Command {
+	cmd := &cobra.Command{Use: "repairs", Aliases: []string{"repair"}, Short: "List, approve and resume repairs", Example: "  kubectl fettle repairs list"}
+	cmd.AddCommand(newList(s), approve.command(s), newResume(s))
+	return cmd
+}
+
+// repairList is the output of repairs list.
+type repairList struct {
+	Policies     []fleet.RepairPolicy `json:"policies"`
+	Maintenances []fleet.Maintenance  `json:"maintenances"`
+}
+
+func newList(s *session.Session) *cobra.Command {
+	var finished bool
+	cmd := &cobra.Command{
+		Use: "list", Short: "List the RepairPolicies and the open Maintenances",
+		Long: `List the RepairPolicies, and the Maintenances that are open: repairs, quarantines, and requested reboots and holds. Those
+that need a person come first. For a policy in dry run, it names the first nodes that would be repaired.`,
+		Example: `  kubectl fettle repairs list
+  kubectl fettle repairs list --all -o wide`,
+		Args: cobra.NoArgs, ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			c, err := s.Client()
+			if err != nil {
+				return err
+			}
+			var policies fettlev1alpha1.RepairPolicyList
+			if err := c.List(cmd.Context(), &policies); err != nil {
+				return fmt.Errorf("list RepairPolicies: %w", err)
+			}
+			o := fleet.Objects{RepairPolicies: policies.Items}
+			if o.Maintenances, err = listMaintenances(cmd.Context(), c); err != nil {
+				return err
+			}
+			list := repairList{o.ListRepairPolicies(), o.ListMaintenances(finished)}
+			return s.Print(list, func() { list.print(s, time.Now()) })
+		},
+	}
+	cmd.Flags().BoolVar(&finished, "all", false, "Also list the Maintenances that have finished")
+	return cmd
+}
+
+func (l repairList) print(s *session.Session, now time.Time) {
+	if len(l.Policies) == 0 {
+		fmt.Fprintln(s.Out, "The cluster has no RepairPolicy.")
+	} else {
+		table := session.NewColumns("POLICY", "STATE", "NODES", "FAULTY", "IN REPAIR", "WAITING", "QUARANTINED")
+		for i := range l.Policies {
+			p := &l.Policies[i]
+			table.Add(p.Name, p.State, p.Nodes, p.Matching, p.Active, p.Waiting, p.Quarantined)
+		}
+		s.PrintColumns(table)
+	}
+	fmt.Fprintln(s.Out)
+	if len(l.Maintenances) == 0 {
+		fmt.Fprintln(s.Out, "No Maintenance is open.")
+	} else {
+		table := session.NewColumns(wide(s, []string{"NODE", "MAINTENANCE", "STATE", "SOURCE", "STEPS", "AGE", "REASON"}, "URGENCY", "MESSAGE")...)
+		for i := range l.Maintenances {
+			m := &l.Maintenances[i]
+			table.Add(m.Node, m.Name, m.State(), m.Source(), strings.ReplaceAll(fleet.DescribeSteps(m.Steps), ", then ", ","), fleet.Age(m.Created, now), reasonOf(s, m), m.Urgency, m.Detail())
+		}
+		s.PrintColumns(table)
+	}
+	for i, note := range l.notes(s.Hints()) {
+		if i == 0 {
+			fmt.Fprintln(s.Out)
+		}
+		fmt.Fprintln(s.Out, session.OneLine(note))
+	}
+}
+
+// notes returns what the tables do not show, and the next steps.
+func (l repairList) notes(hints fleet.Hints) (notes []string) {
+	for i := range l.Policies {
+		p := &l.Policies[i]
+		note := func(holds bool, format string, args ...any) {
+			if holds {
+				notes = append(notes, "RepairPolicy "+p.Name+" "+fmt.Sprintf(format, args...))
+			}
+		}
+		note(p.WouldRepair > 0, "is in dry run, and would repair %s, such as %s.", fleet.Count(int(p.WouldRepair), "node"), strings.Join(p.WouldRepairNodes[:min(len(p.WouldRepairNodes), maxNames)], ", "))
+		note(p.State == repair.Invalid, "is invalid: %s", p.Message)
+		note(p.State == repair.Halted, "is halted: %s. To resume it, run: %s", p.Message, hints.Plugin("repairs", "resume", p.Name))
+		note(len(p.Storms) > 0, "has paused these rules, because they match too many nodes: %s.", strings.Join(p.Storms, ", "))
+		note(p.Warning != "", "has a warning: %s.", p.Warning)
+	}
+	if i := slices.IndexFunc(l.Maintenances, func(m fleet.Maintenance) bool { return m.NeedsApproval() }); i >= 0 {
+		notes = append(notes, "To approve a repair, run: "+hints.Plugin("repairs", "approve", l.Maintenances[i].Node))
+	}
+	if i := slices.IndexFunc(l.Maintenances, func(m fleet.Maintenance) bool { return m.Open && m.Phase == fettlev1alpha1.MaintenanceQuarantined }); i >= 0 {
+		notes = append(notes, "To see why a node is quarantined, run: "+hints.Plugin("why", l.Maintenances[i].Node))
+	}
+	return notes
+}
+
+// wide returns the headings of a table, with more if the output is wide.
+func wide(s *session.Session, headings []string, more ...string) []string {
+	if s.Output == session.Wide {
+		return append(headings, more...)
+	}
+	return headings
+}
+
+func reasonOf(s *session.Session, m *fleet.Maintenance) string {
+	reason := session.OneLine(m.Reason + prefixed("; note: ", m.Note))
+	if s.Output == session.Wide {
+		return reason
+	}
+	return text.Truncate(reason, briefReason)
+}
+
+func newResume(s *session.Session) *cobra.Command {
+	return &cobra.Command{
+		Use: "resume POLICY", Short: "Continue a RepairPolicy that has halted",
+		Long: `Continue a RepairPolicy that has halted because repairs failed or too many nodes were quarantined. Earlier failures no
+longer count. Quarantined nodes stay so until "kubectl fettle release".`,
+		Example: "  kubectl fettle repairs resume gpu-nodes",
+		Args:    cobra.ExactArgs(1), ValidArgsFunction: session.Positional(s.CompleteRepairPolicies),
+		RunE: func(cmd *cobra.Command, args []string) error { return resume(cmd.Context(), s, args[0]) },
+	}
+}
+
+func resume(ctx context.Context, s *session.Session, name string) error {
+	if kind, rest, found := strings.Cut(name, "/"); found && strings.HasPrefix(strings.ToLower(kind), "repairpolic") {
+		name = rest
+	}
+	if len(validation.IsDNS1123Subdomain(name)) > 0 {
+		return session.Usagef("%q is not the name of a RepairPolicy", name)
+	}
+	c, err := s.Client()
+	if err != nil {
+		return err
+	}
+	var policy fettlev1alpha1.RepairPolicy
+	if err := c.Get(ctx, client.ObjectKey{Name: name}, &policy); err != nil {
+		return fmt.Errorf("get RepairPolicy %s: %w", name, err)
+	}
+	if policy.Spec.Paused {
+		s.Warnf("RepairPolicy %s is paused, which this command does not change; run: %s", name,
+			s.Hints().Kubectl("patch", "repairpolicy", name, "--type=merge", "-p", `{"spec":{"paused":false}}`))
+	}
+	if !apimeta.IsStatusConditionTrue(policy.Status.Conditions, fettlev1alpha1.RepairPolicyHalted) {
+		none := fettlev1alpha1.OperationList{Items: []fettlev1alpha1.Operation{}}
+		none.APIVersion, none.Kind = "v1", "List"
+		return s.Print(none, func() { fmt.Fprintf(s.Out, "RepairPolicy %q is not halted (no change)\n", name) })
+	}
+	submitter := operate.Submitter{Session: s}
+	return submitter.Submit(ctx, c, "let RepairPolicy "+name+" repair nodes again", fettlev1alpha1.OperationSpec{Action: fettlev1alpha1.ActionResume, RepairPolicy: name})
+}

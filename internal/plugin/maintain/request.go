@@ -1,0 +1,164 @@
+package maintain
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/controller/rollout/maintenance"
+	"github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/plugin/operate"
+	"github.com/fettle-dev/fettle/internal/plugin/session"
+)
+
+// requestVerb is a command that creates a Maintenance with one step for each node.
+type requestVerb struct {
+	step                 fettlev1alpha1.MaintenanceStep
+	short, long, example string
+	// effect completes the sentence "This will", with the nodes in place of %s.
+	effect string
+	goal   goal
+}
+
+const requestHelp = `
+
+The command creates one Maintenance per node. They start within the budget of the FleetPolicy and, unless they are
+urgent, in its windows. Repeating the command with the same reason creates no second one.
+
+It returns when the controller has answered. With --wait, it exits with 2 if a Maintenance ends in another way, and with
+3 if the timeout expires.`
+
+var (
+	reboot = requestVerb{
+		step:  fettlev1alpha1.MaintenanceStep{Reboot: &fettlev1alpha1.EmptyStep{}},
+		short: "Drain, reboot and verify nodes",
+		long:  "Drain nodes, reboot them, and uncordon each when it is as healthy as before. A node that is not is quarantined.",
+		example: `  kubectl fettle reboot gpu-17 --reason=firmware --wait
+  kubectl fettle reboot -l pool=training --reason=CVE-2027-1234 --urgent`,
+		effect: "drain and reboot %s", goal: succeeded,
+	}
+	hold = requestVerb{
+		step:  fettlev1alpha1.MaintenanceStep{Hold: &fettlev1alpha1.EmptyStep{}},
+		short: "Drain nodes and keep them cordoned until they are released",
+		long:  `Drain nodes and keep them cordoned, for example to replace a part. The hold lasts until "kubectl fettle release".`,
+		example: `  kubectl fettle hold gpu-17 --reason="replace DIMM B2" --urgent --wait
+  kubectl fettle hold -l example.com/rack=r12 --reason=recabling`,
+		effect: "drain %s, and keep the cordon until you release it", goal: onHold,
+	}
+)
+
+// request is one run of a requestVerb.
+type request struct {
+	requestVerb
+	options
+	urgent                bool
+	expires, drainTimeout time.Duration
+}
+
+func (v requestVerb) command(s *session.Session) *cobra.Command {
+	r := &request{requestVerb: v}
+	cmd := &cobra.Command{
+		Use: string(v.step.Action()) + " (NODE... | -l SELECTOR) --reason TEXT", Short: v.short, Long: v.long + requestHelp, Example: v.example,
+		ValidArgsFunction: s.CompleteNodes,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			switch err := r.parse(cmd, args); {
+			case err != nil:
+				return err
+			case len(r.names) > 0:
+				return session.Usagef("the arguments must be nodes, not Maintenances")
+			case r.reason == "":
+				return session.Usagef("--reason is required; it tells other operators why the node is out of service")
+			case r.expires < 0, r.drainTimeout < 0:
+				return session.Usagef("--expires and --drain-timeout must not be negative")
+			}
+			return r.run(cmd.Context(), s)
+		},
+	}
+	r.addFlags(cmd, "Why the work is needed (required)", v.goal.until)
+	cmd.Flags().BoolVar(&r.urgent, "urgent", false, "Start outside the windows, and during a freeze; the budget still applies")
+	cmd.Flags().DurationVar(&r.expires, "expires", 0, "Cancel the request if it has not started within this time (default 168h)")
+	cmd.Flags().DurationVar(&r.drainTimeout, "drain-timeout", 0, "Cancel the request if the pods have not left within this time; 0 means no limit")
+	return cmd
+}
+
+func (r *request) run(ctx context.Context, s *session.Session) error {
+	c, err := s.Client()
+	if err != nil {
+		return err
+	}
+	nodes, err := r.nodes(ctx, c)
+	if err != nil {
+		return err
+	}
+	existing, err := listMaintenances(ctx, c, nodes...)
+	if err != nil {
+		return err
+	}
+	what := fmt.Sprintf(r.effect, operate.DescribeNodes(nodes))
+	if err := s.Confirm("This will " + what + "."); err != nil {
+		return err
+	}
+	t := newTracker(s, c, r.goal, &r.options)
+	history, now := fleet.History(existing), time.Now()
+	for _, node := range nodes {
+		if err := r.submit(ctx, t, r.newMaintenance(node, now), history[node]); err != nil {
+			return t.finish(fmt.Errorf("request the %s of node %s: %w", r.step.Action(), node, err))
+		}
+	}
+	return t.await(ctx, what, answered)
+}
+
+// submit creates a Maintenance, unless the node's history has the same request.
+func (r *request) submit(ctx context.Context, t *tracker, m *fettlev1alpha1.Maintenance, history []*fettlev1alpha1.Maintenance) error {
+	for _, earlier := range history {
+		switch {
+		case !repeats(m, earlier):
+		case r.urgent && !maintenance.IsUrgent(earlier):
+			return t.patch(ctx, earlier, map[string]any{"urgency": fettlev1alpha1.UrgencyUrgent}, "", "is now urgent")
+		default:
+			t.add(earlier, "exists already")
+			return nil
+		}
+	}
+	if err := t.writer().Create(ctx, m, operate.FieldOwner); err != nil {
+		return err
+	}
+	t.add(m, "created")
+	return nil
+}
+
+// repeats reports whether an earlier Maintenance still does what m requests. A reboot that has begun does not, because the reason
+// for the new one may have arisen since.
+func repeats(m, earlier *fettlev1alpha1.Maintenance) bool {
+	spec, action := &earlier.Spec, m.Spec.Steps[0].Action()
+	return !earlier.Finished() && earlier.DeletionTimestamp == nil && !spec.Cancelled && !spec.Released && spec.Repair == nil &&
+		spec.Reason == m.Spec.Reason && len(spec.Steps) == 1 && spec.Steps[0].Action() == action &&
+		(action == fettlev1alpha1.StepHold || !maintenance.Acted(earlier))
+}
+
+// maxNodePrefix leaves room for the action in a generated name, which the API server limits to 63 characters.
+const maxNodePrefix = 50
+
+func (r *request) newMaintenance(node string, now time.Time) *fettlev1alpha1.Maintenance {
+	prefix := strings.TrimRight(node[:min(len(node), maxNodePrefix)], "-.")
+	m := &fettlev1alpha1.Maintenance{
+		ObjectMeta: metav1.ObjectMeta{GenerateName: fmt.Sprintf("%s-%s-", prefix, r.step.Action())},
+		Spec:       fettlev1alpha1.MaintenanceSpec{NodeName: node, Reason: r.reason, Steps: []fettlev1alpha1.MaintenanceStep{r.step}, Urgency: fettlev1alpha1.UrgencyPlanned},
+	}
+	if r.urgent {
+		m.Spec.Urgency = fettlev1alpha1.UrgencyUrgent
+	}
+	if r.expires > 0 {
+		m.Spec.Expires = new(metav1.NewTime(now.Add(r.expires)))
+	}
+	if r.drainTimeout > 0 {
+		m.Spec.DrainConfig = &nodewrightv1alpha1.DrainConfig{Timeout: &metav1.Duration{Duration: r.drainTimeout}}
+	}
+	return m
+}

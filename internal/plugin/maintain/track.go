@@ -1,0 +1,251 @@
+package maintain
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/controller/rollout/planner"
+	"github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/plugin/operate"
+	"github.com/fettle-dev/fettle/internal/plugin/session"
+)
+
+// answerTimeout is how long a running controller needs at most to give a Maintenance a phase.
+const answerTimeout = 30 * time.Second
+
+// outcome is the state of a Maintenance with regard to a goal.
+type outcome uint8
+
+const (
+	pending outcome = iota
+	reached
+	missed
+)
+
+// goal is what a command waits for.
+type goal struct {
+	// until completes the sentence "Wait until".
+	until string
+	check func(*fettlev1alpha1.Maintenance) outcome
+	// deleted is the outcome of a Maintenance that no longer exists.
+	deleted outcome
+}
+
+var (
+	succeeded = goal{until: "the nodes are verified and uncordoned", deleted: missed, check: func(m *fettlev1alpha1.Maintenance) outcome {
+		if m.Finished() && m.Status.Phase != fettlev1alpha1.MaintenanceSucceeded && m.Status.Phase != fettlev1alpha1.MaintenanceSelfHealed {
+			return missed
+		}
+		return reachedIf(gaveBack(m))
+	}}
+	onHold = goal{until: "the nodes are drained", deleted: missed, check: func(m *fettlev1alpha1.Maintenance) outcome {
+		if m.Finished() || m.Spec.Released || m.Spec.Cancelled || m.DeletionTimestamp != nil {
+			return missed
+		}
+		return reachedIf(m.Status.Phase == fettlev1alpha1.MaintenanceOnHold)
+	}}
+	returned = goal{until: "the Maintenances have given their nodes back", deleted: reached, check: func(m *fettlev1alpha1.Maintenance) outcome {
+		if m.Quarantines() && !m.Spec.Released {
+			return missed
+		}
+		return reachedIf(gaveBack(m))
+	}}
+	// answered is the goal of a request without --wait.
+	answered = &goal{deleted: missed, check: func(m *fettlev1alpha1.Maintenance) outcome { return reachedIf(m.Status.Phase != "") }}
+)
+
+func reachedIf(holds bool) outcome {
+	if holds {
+		return reached
+	}
+	return pending
+}
+
+// gaveBack reports whether a Maintenance has ended and removed its cordon. The controller removes the finalizer last.
+func gaveBack(m *fettlev1alpha1.Maintenance) bool {
+	return !fleet.IsOpen(m) && !slices.Contains(m.Finalizers, fettlev1alpha1.MaintenanceFinalizer)
+}
+
+// tracker follows the Maintenances that a command has written, and prints what becomes of them.
+type tracker struct {
+	s       *session.Session
+	c       client.Client
+	goal    goal
+	options *options
+	entries []*entry
+}
+
+// entry is a Maintenance as last read.
+type entry struct {
+	*fettlev1alpha1.Maintenance
+	outcome outcome
+	// state is what was last printed about it.
+	state string
+}
+
+func newTracker(s *session.Session, c client.Client, g goal, o *options) *tracker {
+	return &tracker{s: s, c: c, goal: g, options: o}
+}
+
+// writer returns a client that obeys --dry-run.
+func (t *tracker) writer() client.Client {
+	if t.s.DryRun {
+		return client.NewDryRunClient(t.c)
+	}
+	return t.c
+}
+
+// add follows a Maintenance, and prints what the command has done to it.
+func (t *tracker) add(m *fettlev1alpha1.Maintenance, result string) {
+	if t.entries = append(t.entries, &entry{Maintenance: m}); !t.s.DryRun {
+		t.printf("maintenance/%s %s", m.Name, result)
+	}
+}
+
+// patch sets fields of the spec, and the note unless it is empty. It then follows the Maintenance.
+func (t *tracker) patch(ctx context.Context, m *fettlev1alpha1.Maintenance, spec map[string]any, note, result string) error {
+	metadata := map[string]any{"uid": m.UID}
+	if note != "" {
+		metadata["annotations"] = map[string]string{fleet.NoteAnnotation: note}
+	}
+	patch, err := json.Marshal(map[string]any{"metadata": metadata, "spec": spec})
+	if err != nil {
+		return err
+	}
+	patched := &fettlev1alpha1.Maintenance{ObjectMeta: metav1.ObjectMeta{Name: m.Name}}
+	if err := t.writer().Patch(ctx, patched, client.RawPatch(types.MergePatchType, patch), operate.FieldOwner); err != nil {
+		return err
+	}
+	if patched.Generation == m.Generation {
+		result += " (no change)"
+	}
+	t.add(patched, result)
+	return nil
+}
+
+func (t *tracker) printf(format string, args ...any) {
+	if !t.s.Structured() {
+		fmt.Fprintln(t.s.Out, session.OneLine(fmt.Sprintf(format, args...)))
+	}
+}
+
+// await waits for the goal with --wait, and otherwise for fallback unless that is nil. what completes the sentence "This would".
+func (t *tracker) await(ctx context.Context, what string, fallback *goal) error {
+	g, timeout := &t.goal, t.options.timeout
+	if !t.options.wait {
+		g, timeout = fallback, answerTimeout
+	}
+	if t.s.DryRun {
+		t.printf("This would %s (dry run).", what)
+	}
+	if t.s.DryRun || g == nil || len(t.entries) == 0 {
+		return t.finish(nil)
+	}
+	err := t.s.Poll(ctx, timeout, func(ctx context.Context) (bool, error) {
+		err := t.refresh(ctx, g)
+		return t.first(pending) == nil, err
+	})
+	open, failed := t.first(pending), t.first(missed)
+	switch hints := t.s.Hints(); {
+	case errors.Is(err, session.ErrTimeout) && open.Status.Phase == "":
+		err = session.Exit(session.ExitTimeout, fmt.Errorf("the controller has not answered Maintenance %s within %s; it stays queued; check the controller with: %s",
+			open.Name, timeout, hints.Plugin("status")))
+	case errors.Is(err, session.ErrTimeout):
+		err = session.TimedOut(err, timeout, fmt.Sprintf("Maintenance %s is %s, and continues", open.Name, open.state), hints.Plugin("why", open.Spec.NodeName))
+	case err == nil && failed != nil:
+		err = session.Exit(session.ExitAttention, fmt.Errorf("the Maintenance %s is %s; see: %s", failed.Name, failed.state, hints.Plugin("history", failed.Spec.NodeName)))
+	case err == nil:
+		t.printHints()
+	}
+	return t.finish(err)
+}
+
+// first returns the first entry with an outcome, or nil.
+func (t *tracker) first(o outcome) *entry {
+	if i := slices.IndexFunc(t.entries, func(e *entry) bool { return e.outcome == o }); i >= 0 {
+		return t.entries[i]
+	}
+	return nil
+}
+
+// refresh reads the pending Maintenances with one request, and prints those whose state has changed.
+func (t *tracker) refresh(ctx context.Context, g *goal) error {
+	open := slices.DeleteFunc(slices.Clone(t.entries), func(e *entry) bool { return e.outcome != pending })
+	objects := make([]*fettlev1alpha1.Maintenance, len(open))
+	for i, e := range open {
+		objects[i] = e.Maintenance
+	}
+	all, err := listMaintenances(ctx, t.c, nodesOf(objects)...)
+	if err != nil {
+		return err
+	}
+	current := make(map[types.UID]*fettlev1alpha1.Maintenance, len(all))
+	for i := range all {
+		current[all[i].UID] = &all[i]
+	}
+	for _, e := range open {
+		state, message := "deleted", ""
+		if e.outcome = g.deleted; current[e.UID] != nil {
+			e.Maintenance, e.outcome = current[e.UID], g.check(current[e.UID])
+			m := fleet.SummarizeMaintenance(e.Maintenance)
+			state, message = m.State(), m.Detail()
+		}
+		if state != e.state && (e.Status.Phase != "" || e.outcome != pending) {
+			t.printf("%s: %s%s", e.Spec.NodeName, state, prefixed(": ", message))
+		}
+		e.state = state
+	}
+	return nil
+}
+
+func prefixed(prefix, text string) string {
+	if text == "" {
+		return ""
+	}
+	return prefix + text
+}
+
+// printHints prints the next step after a request.
+func (t *tracker) printHints() {
+	if slices.ContainsFunc(t.entries, func(e *entry) bool {
+		return e.Status.WaitingFor != nil && e.Status.WaitingFor.Reason == string(planner.WindowClosed)
+	}) {
+		t.printf("If it cannot wait for the window, repeat the command with --urgent.")
+	}
+	next := []string{"repairs", "list"}
+	if len(t.entries) == 1 {
+		next = []string{"why", t.entries[0].Spec.NodeName}
+	}
+	switch {
+	case !t.options.wait:
+		t.printf("To see the progress, run: %s", t.s.Hints().Plugin(next...))
+	case len(t.entries) == 1 && t.entries[0].Status.Phase == fettlev1alpha1.MaintenanceOnHold:
+		t.printf("When the work is done, run: %s", t.s.Hints().Plugin("release", t.entries[0].Spec.NodeName))
+	}
+}
+
+// finish prints the Maintenances if the output is structured, and returns err.
+func (t *tracker) finish(err error) error {
+	if err != nil && len(t.entries) == 0 {
+		return err
+	}
+	list := fettlev1alpha1.MaintenanceList{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "List"}, Items: []fettlev1alpha1.Maintenance{}}
+	for _, e := range t.entries {
+		e.ManagedFields = nil
+		e.SetGroupVersionKind(fettlev1alpha1.GroupVersion.WithKind("Maintenance"))
+		list.Items = append(list.Items, *e.Maintenance)
+	}
+	if printErr := t.s.Print(list, func() {}); err == nil {
+		return printErr
+	}
+	return err
+}

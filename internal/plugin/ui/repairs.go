@@ -1,0 +1,80 @@
+package ui
+
+import (
+	"fmt"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/controller/rollout/repair"
+	"github.com/fettle-dev/fettle/internal/plugin/fleet"
+)
+
+// The page shows this many open Maintenances, and this many states of windows.
+const maxMaintenances, maxWindows = 10, 5
+
+// repairs is the panel of repairs and maintenance. The page leaves it out if it is zero.
+type repairs struct {
+	Policies []repairPolicy    `json:"policies,omitempty"`
+	Open     []openMaintenance `json:"open,omitempty"`
+	MoreOpen int               `json:"moreOpen,omitempty"`
+	Windows  []string          `json:"windows,omitempty"`
+}
+
+// repairPolicy adds the commands that help to a policy.
+type repairPolicy struct {
+	fleet.RepairPolicy
+	Counts  string         `json:"counts"`
+	Actions []fleet.Action `json:"actions,omitempty"`
+}
+
+type openMaintenance struct {
+	Name   string `json:"name"`
+	Node   string `json:"node"`
+	State  string `json:"state"`
+	Reason string `json:"reason"`
+	// Mark is the verdict whose symbol stands for the state.
+	Mark fleet.Verdict `json:"mark"`
+}
+
+func (s *snapshot) repairs(status *fleet.Status) (view repairs) {
+	for _, p := range status.RepairPolicies {
+		policy := repairPolicy{RepairPolicy: p, Counts: p.Counts()}
+		if p.State == repair.Halted {
+			policy.Actions = []fleet.Action{{Purpose: "When you know why the repairs failed, resume the policy", Command: s.hints.Plugin("repairs", "resume", p.Name)}}
+		}
+		view.Policies = append(view.Policies, policy)
+	}
+	open := s.objects.ListMaintenances(false)
+	for i := range min(len(open), maxMaintenances) {
+		m, mark := &open[i], fleet.InMaintenance
+		switch {
+		case m.Phase == fettlev1alpha1.MaintenanceQuarantined:
+			mark = fleet.Quarantined
+		case m.Started.IsZero():
+			mark = fleet.Unknown
+		}
+		view.Open = append(view.Open, openMaintenance{Name: m.Name, Node: m.Node, State: m.State(), Reason: m.Reason, Mark: mark})
+	}
+	view.MoreOpen = len(open) - len(view.Open)
+	for _, w := range status.Windows[:min(len(status.Windows), maxWindows)] {
+		view.Windows = append(view.Windows, w.String())
+	}
+	return view
+}
+
+// maintenanceEntries returns what a Maintenance records for the timeline of its node, in order. Entries for what has not happened
+// have no time.
+func maintenanceEntries(object *fettlev1alpha1.Maintenance) []entry {
+	m := fleet.SummarizeMaintenance(object)
+	entries := []entry{{At: m.Created, Title: "Maintenance " + m.Name + " requested", Text: m.Reason}}
+	for _, a := range m.Attempts {
+		if entries = append(entries, entry{At: a.StartTime.Time, Title: fmt.Sprintf("Step %s started", a.Action)}); a.EndTime != nil {
+			entries = append(entries, entry{
+				At: a.EndTime.Time, Title: fmt.Sprintf("Step %s: %s", a.Action, a.Result), Text: a.Message,
+				Warning: a.Result != fettlev1alpha1.AttemptSucceeded && a.Result != fettlev1alpha1.AttemptStopped,
+			})
+		}
+	}
+	return append(entries,
+		entry{At: m.Ended, Title: fmt.Sprintf("Maintenance %s: %s", m.Name, m.Phase), Text: m.Detail(), Warning: m.Phase == fettlev1alpha1.MaintenanceQuarantined},
+		entry{At: m.Released, Title: "Quarantine released", Text: m.Note})
+}

@@ -1,0 +1,189 @@
+package plugin
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/packages/stages"
+	"github.com/fettle-dev/fettle/test/fleet"
+)
+
+func (c *cluster) maintenancesOf(t *testing.T, node string) []fettlev1alpha1.Maintenance {
+	t.Helper()
+	var list fettlev1alpha1.MaintenanceList
+	noError(t, c.Client.List(t.Context(), &list, client.MatchingFields{"spec.nodeName": node}))
+	return list.Items
+}
+
+// expectNode requires the present state of node i.
+func (c *cluster) expectNode(t *testing.T, f *fleet.Fleet, i int, cordoned bool, boots int) {
+	t.Helper()
+	var node corev1.Node
+	noError(t, c.Client.Get(t.Context(), client.ObjectKey{Name: f.Name(i)}, &node))
+	if node.Spec.Unschedulable != cordoned || f.Boots(i) != boots {
+		t.Fatalf("node %s: cordoned %t after %d reboots, want %t after %d", node.Name, node.Spec.Unschedulable, f.Boots(i), cordoned, boots)
+	}
+}
+
+func expectCode(t *testing.T, r result, code int, texts ...string) {
+	t.Helper()
+	if r.Code != code {
+		t.Fatalf("want exit code %d, got %s", code, r)
+	}
+	contains(t, r.Stdout+r.Stderr, texts...)
+}
+
+func TestRebootHoldAndCancel(t *testing.T) {
+	t.Parallel()
+	c := shared(t)
+	f := c.addNodes(t, "maintain", fleet.Options{Nodes: 2})
+	node := f.Name(0)
+
+	expectCode(t, c.run(t, "reboot", node, "--reason=firmware"), 1, "This will drain and reboot node "+node, "add -y")
+	expectCode(t, c.run(t, "reboot", node, "--reason=firmware", "--dry-run", "--wait"), 0, "(dry run)")
+	failsInOneLine(t, c.Kubeconfig(), []string{"reboot", node, "nope", "--reason=typo", "-y"}, `node "nope" does not exist`)
+	failsInOneLine(t, c.Kubeconfig(), []string{"hold", "-l", "pool=nope", "--reason=typo", "-y"}, "no node has the labels")
+	failsInOneLine(t, c.Kubeconfig(), []string{"cancel", "maintenance/nope"}, `Maintenance "nope" does not exist`)
+	failsInOneLine(t, c.Kubeconfig(), []string{"history", "nope"}, `node "nope" does not exist`)
+	contains(t, c.must(t, "history", node), "no recorded")
+
+	var list fettlev1alpha1.MaintenanceList
+	noError(t, json.Unmarshal([]byte(c.must(t, "reboot", "-l", "pool=maintain", "--reason=firmware", "--wait", "-y", "-o", "json")), &list))
+	if len(list.Items) != 2 || list.Items[1].Status.Phase != fettlev1alpha1.MaintenanceSucceeded {
+		t.Fatalf("got %+v", list.Items)
+	}
+	c.expectNode(t, f, 0, false, 1)
+	c.expectNode(t, f, 1, false, 1)
+
+	pod := c.addGuardedPod(t, "maintain", node)
+	c.must(t, "hold", node, "--reason=replace DIMM", "-y")
+	c.awaitOutput(t, []string{"why", node}, "Verdict: Maintenance (Draining", "maintain-0", "For PodDisruptionBudget")
+	expectCode(t, c.run(t, "hold", node, "--reason=replace DIMM", "-y", "--wait", "--timeout=1ms"), 3, "exists already", "kubectl fettle why "+node)
+	noError(t, c.Client.Delete(t.Context(), pod, client.GracePeriodSeconds(0)))
+	contains(t, c.must(t, "hold", node, "--reason=replace DIMM", "-y", "--wait"), "OnHold", "kubectl fettle release "+node)
+	c.expectNode(t, f, 0, true, 1)
+
+	// A reboot waits behind the hold, and can be cancelled by its name.
+	contains(t, c.must(t, "reboot", node, "--reason=later", "-y"), "Waiting (MaintenanceOpen)")
+	why := c.run(t, "why", node)
+	inOrder(t, why.Stdout, "set for Maintenance "+node+"-hold-", "replace DIMM", "AwaitsRelease")
+	c.follow(t, why, "kubectl fettle cancel maintenance/"+node+"-reboot-")
+	contains(t, c.must(t, "release", node, "--reason=DIMM replaced", "--wait", "-y"), "released", "Succeeded")
+	c.expectNode(t, f, 0, false, 1)
+	expectCode(t, c.run(t, "release", node), 0, "no hold or quarantine")
+	contains(t, c.must(t, "history", node), "reboot: Succeeded", "hold: Succeeded", "note: DIMM replaced", "Cancelled (Requested)")
+	if all := c.maintenancesOf(t, node); len(all) != 3 {
+		t.Errorf("got %d Maintenances, want 3", len(all))
+	}
+
+	// A node that comes back broken stays cordoned until the user skips the verification.
+	c.must(t, "hold", f.Name(1), "--reason=cable", "-y", "--wait")
+	noError(t, f.SetCheck(t.Context(), 1, fettlev1alpha1.HostCheck{Check: "interfaces", Reason: "InterfaceDown"}))
+	c.must(t, "release", f.Name(1), "-y")
+	c.awaitOutput(t, []string{"why", f.Name(1)}, "Verifying", "fettle.dev/Healthy")
+	c.must(t, "cancel", "-l", "pool=maintain", "--no-verify", "--wait", "-y")
+	c.expectNode(t, f, 1, false, 1)
+}
+
+func TestFreezeDelaysPlannedWork(t *testing.T) {
+	t.Parallel()
+	c := shared(t)
+	f := c.addNodes(t, "frozen", fleet.Options{Nodes: 1})
+	node := f.Name(0)
+	// The freeze selects only this test's node.
+	c.apply(t, `{apiVersion: fettle.dev/v1alpha1, kind: FleetPolicy, metadata: {name: default}, spec: {freezes: [
+  {name: audit, nodeSelector: {matchLabels: {pool: frozen}}, from: "2020-01-01T00:00:00Z", until: "2100-01-01T00:00:00Z"}]}}`)
+	const frozen = "the freeze audit lasts until 2100-01-01T00:00:00Z"
+	contains(t, c.must(t, "plan", "-f", manifestFile(t, tuningOn("frozen", ""))), "1 to change", "does not start now: "+frozen)
+	contains(t, c.run(t, "status", "-o", "wide").Stdout, "closed for 1 node: "+frozen)
+	contains(t, c.must(t, "plan", "-f", manifestFile(t, fmt.Sprintf(
+		"{apiVersion: fettle.dev/v1alpha1, kind: Maintenance, metadata: {generateName: m-}, spec: {nodeName: %s, reason: r, steps: [{reboot: {}}]}}", node))), "It would wait", frozen)
+
+	contains(t, c.must(t, "reboot", node, "--reason=kernel", "-y"), "Waiting (WindowClosed)", frozen, "--urgent")
+	contains(t, c.must(t, "why", node), "takes pods", frozen)
+	c.expectNode(t, f, 0, false, 0)
+	contains(t, c.must(t, "reboot", node, "--reason=kernel", "--urgent", "--wait", "-y"), "is now urgent", "Succeeded")
+	c.expectNode(t, f, 0, false, 1)
+}
+
+// repairPolicyOn returns a RepairPolicy that is named after its pool. It restarts a unit and then reboots, and halts at its first
+// failure.
+func repairPolicyOn(pool, mode string) string {
+	return fmt.Sprintf(`
+apiVersion: fettle.dev/v1alpha1
+kind: RepairPolicy
+metadata: {name: %[1]s}
+spec:
+  nodeSelector: {matchLabels: {pool: %[1]s}}
+  mode: %[2]s
+  rules:
+  - name: runtime
+    when: [{check: container-runtime}]
+    steps: [{restartUnits: {units: [containerd]}}, {reboot: {}}]
+  verify: {soak: 0s, timeout: 3s}
+  limits: {haltAfterFailures: 1}
+`, pool, mode)
+}
+
+var runtimeDown = fettlev1alpha1.HostCheck{Check: "container-runtime", Reason: "RuntimeUnreachable"}
+
+func TestOnCallRepair(t *testing.T) {
+	t.Parallel()
+	c := shared(t)
+	const pool = "oncall-repair"
+	var curable atomic.Bool
+	f := c.addNodes(t, pool, fleet.Options{Nodes: 2, Work: &fleet.Work{Cures: func(int, stages.Task) []string {
+		if curable.Load() {
+			return []string{runtimeDown.Check}
+		}
+		return nil
+	}}})
+	node, other := f.Name(0), f.Name(1)
+	t.Cleanup(func() { _, _ = c.Kubectl(context.Background(), "delete", "repairpolicy", pool) })
+	noError(t, f.SetCheck(t.Context(), 0, runtimeDown))
+
+	plan := c.must(t, "plan", "-f", manifestFile(t, repairPolicyOn(pool, "DryRun")))
+	t.Log(plan)
+	inOrder(t, plan, "RepairPolicy "+pool+": create", "2 nodes selected: 1 faulty, 1 to repair", node, "restartUnits, then reboot", "at once", "DryRun")
+	c.apply(t, repairPolicyOn(pool, "DryRun"))
+	c.awaitOutput(t, []string{"repairs", "list"}, "RepairPolicy "+pool+" is in dry run, and would repair 1 node, such as "+node)
+	contains(t, c.must(t, "repairs", "resume", pool), "not halted")
+	c.follow(t, c.run(t, "why", node), "kubectl patch repairpolicy")
+
+	why := c.awaitOutput(t, []string{"why", node}, "Approval")
+	contains(t, c.run(t, "status", "-o", "wide").Stdout, pool+": Approve", "(Approval)")
+	expectCode(t, c.shell(t, commandIn(t, why, "kubectl fettle repairs approve")+" --wait"), 2, "approved", "Quarantined (StepsFailed)")
+	why = c.awaitOutput(t, []string{"why", node}, "Verdict: Quarantined", "until the quarantine is released", "the policy is halted")
+	t.Log(why)
+	inOrder(t, why.Stdout, "restartUnits: NotVerified", "reboot: NotVerified")
+	c.expectNode(t, f, 0, true, 1)
+	contains(t, c.must(t, "hosts", "-l", "pool="+pool), "Quarantined", "repairpolicy/"+pool)
+
+	// A user whose role is from before these kinds still sees the quarantine.
+	r := mustAs(t, c.viewer(t, "oncall-repair-viewer", "list", "events"), "why", node)
+	contains(t, r.Stdout, "Verdict: Quarantined", "kubectl fettle release "+node)
+	if contains(t, r.Stderr, "may not list maintenances"); strings.Contains(r.Stdout, "uncordon") {
+		t.Errorf("the cordon is shown as someone else's: %s", r)
+	}
+
+	curable.Store(true)
+	noError(t, f.SetCheck(t.Context(), 1, runtimeDown))
+	c.follow(t, c.awaitOutput(t, []string{"why", other}, "rule runtime matches, but the policy is halted"), "kubectl fettle repairs resume")
+	c.awaitOutput(t, []string{"repairs", "list"}, other, "Waiting (Approval)")
+	t.Log(c.must(t, "repairs", "list"))
+	contains(t, c.must(t, "repairs", "approve", "-l", "pool="+pool, "--wait", "-y"), "Succeeded (Verified)")
+	c.expectNode(t, f, 1, false, 0)
+
+	noError(t, f.ClearCheck(t.Context(), 0, runtimeDown.Check))
+	c.follow(t, why, "kubectl fettle release")
+	c.follow(t, why, "kubectl fettle wait")
+	contains(t, c.follow(t, why, "kubectl fettle history").Stdout, "Quarantined (released)", pool+"/runtime", "restartUnits: NotVerified, reboot: NotVerified")
+}
