@@ -8,13 +8,18 @@ import (
 	"text/tabwriter"
 
 	"github.com/fettle-dev/fettle/test/bench/figures"
+	"github.com/fettle-dev/fettle/test/controlplane"
 )
 
 // The budgets.
 const maxRatio, maxWrites = 1.5, 20
 
-// writesPerRepair includes rejected writes, events and the status of the policy.
-func (r round) writesPerRepair() float64 { return float64(len(r.writes)) / float64(len(r.ours)) }
+// writesPerRepair counts as the rollout benchmark does: the accepted writes for a node, with its events. That includes the agent's
+// reports of the fault and of its end.
+func (r round) writesPerRepair() float64 {
+	accepted := r.writes.Where(func(w controlplane.Request) bool { return w.Code < 300 && w.Resource != "repairpolicies" })
+	return float64(len(accepted)) / float64(len(r.ours))
+}
 
 func report(out io.Writer, p plan, rounds []round) error {
 	fmt.Fprintf(out, "%d faults among %d nodes, reboots of %s\n\n", p.faults, p.nodes, p.reboot)
