@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"cmp"
 	"context"
 	"strings"
 	"time"
@@ -14,11 +15,11 @@ import (
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller/metrics"
 	"github.com/fettle-dev/fettle/internal/controller/readiness/taints"
-	"github.com/fettle-dev/fettle/internal/controller/rollout/status"
+	"github.com/fettle-dev/fettle/internal/controller/rollout"
 )
 
 // registerMetrics lets the metrics read the cluster state from the caches, which are synced on the leader.
-func (n *nodeReconciler) registerMetrics(ctx context.Context, elected <-chan struct{}, rollouts func() []status.Report) {
+func (n *nodeReconciler) registerMetrics(ctx context.Context, elected <-chan struct{}, rollouts *rollout.Controller) {
 	n.metrics.SetCluster(metrics.Cluster{
 		Leading: func() bool {
 			select {
@@ -38,7 +39,11 @@ func (n *nodeReconciler) registerMetrics(ctx context.Context, elected <-chan str
 		Agents:   n.agents.Counts,
 		Fleet:    n.agents.Fleet,
 		Liveness: n.agents.Stats,
-		Rollouts: rollouts,
+		Rollouts: rollouts.Reports,
+		Repairs: func() metrics.Repairs {
+			report := cmp.Or(rollouts.RepairReport(), &rollout.RepairReport{})
+			return metrics.Repairs{Policies: report.Policies, Open: report.Open}
+		},
 	})
 }
 

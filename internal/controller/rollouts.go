@@ -44,7 +44,7 @@ func (s *setup) addRollouts(ctx context.Context, n *nodeReconciler) (*rollout.Co
 	c = rollout.New(rollout.Options{
 		MaintenanceInstalled: func(ctx context.Context) (bool, error) { return servesMaintenances(ctx, n.live) },
 		External:             external.Requester{Client: anyKind}, Leases: peers.NewLeases(config, n.live, n.client, s.o.Log.WithName("peers")),
-		OnMaintenance: func(_, _ *fettlev1alpha1.Maintenance) {},
+		OnMaintenance: s.metrics.ObserveMaintenance,
 		Cache:         n.cache, Live: n.live, Client: n.client, Namespace: Namespace, PullSecret: s.o.ImagePullSecret,
 		CRDsInstalled: func(ctx context.Context) (bool, error) { return s.servesNodeWrights(ctx, n) }, Node: n.latestNode, EnqueueNodeWrite: n.enqueue, Silent: n.isAgentSilent, Absent: n.isAgentAbsent, FleetStop: n.fleetStopReason,
 		Foreign: func() string { return cmp.Or(foreign.Foreign(), importPending()) }, IsLeader: s.leadership.isLeader, NodeMeta: s.o.nodeMetaSettings(), Comparison: tolerations.Comparison(s.o.TolerationComparison), Unready: objects.unreadyReasons,

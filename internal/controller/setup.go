@@ -205,7 +205,7 @@ func (s *setup) addComponents(ctx context.Context) error {
 		Changed:            func(node string) { n.enqueue(node); rollouts.Enqueue(node) }, Log: s.o.Log.WithName("liveness"),
 	})
 	observations.BlindUntil = n.agents.LastBlind
-	n.registerMetrics(ctx, s.mgr.Elected(), rollouts.Reports)
+	n.registerMetrics(ctx, s.mgr.Elected(), rollouts)
 	if err := n.setupWithManager(s.mgr, s.o.Concurrency); err != nil {
 		return err
 	}

@@ -28,6 +28,10 @@ type Metrics struct {
 	reaction, bootstrapDuration, phases                     *prometheus.HistogramVec
 	taintOperations, writeFailures, bootstraps, apiRequests *prometheus.CounterVec
 	admissions, outcomes                                    *prometheus.CounterVec
+	maintenancesFinished, maintenanceSteps                  *prometheus.CounterVec
+	maintenanceDuration                                     *prometheus.HistogramVec
+
+	now func() time.Time
 
 	cluster atomic.Pointer[Cluster]
 
@@ -50,6 +54,8 @@ type Cluster struct {
 	Liveness func() monitor.Stats
 	// Rollouts returns a report for each NodeWright. It is nil if the rollout controller is not running.
 	Rollouts func() []status.Report
+	// Repairs returns the RepairPolicies and the open Maintenances. It is nil in the same case.
+	Repairs func() Repairs
 }
 
 // clusterState is the data for one scrape. It is empty on a replica that is not the leader.
@@ -60,6 +66,8 @@ type clusterState struct {
 	fleet    breaker.Report
 	liveness monitor.Stats
 	rollouts []status.Report
+	repairs  Repairs
+	now      time.Time
 }
 
 // New returns Metrics without cluster state. Call SetCluster to add it.
@@ -75,6 +83,11 @@ func New() *Metrics {
 		phases:            phases.histogram(),
 		admissions:        admissions.counter(),
 		outcomes:          outcomes.counter(),
+
+		maintenancesFinished: maintenancesFinished.counter(),
+		maintenanceSteps:     maintenanceSteps.counter(),
+		maintenanceDuration:  maintenanceDuration.histogram(),
+		now:                  time.Now,
 	}
 }
 
@@ -109,7 +122,10 @@ func (m *Metrics) ObserveBootstrap(rule string, after time.Duration) {
 }
 
 func (m *Metrics) vectors() []prometheus.Collector {
-	return []prometheus.Collector{m.reaction, m.bootstrapDuration, m.taintOperations, m.writeFailures, m.bootstraps, m.apiRequests, m.phases, m.admissions, m.outcomes}
+	return []prometheus.Collector{
+		m.reaction, m.bootstrapDuration, m.taintOperations, m.writeFailures, m.bootstraps, m.apiRequests, m.phases, m.admissions, m.outcomes,
+		m.maintenancesFinished, m.maintenanceSteps, m.maintenanceDuration,
+	}
 }
 
 // Describe implements prometheus.Collector.
@@ -147,6 +163,13 @@ func (m *Metrics) readCluster() clusterState {
 	v := clusterState{leading: true, rules: c.Rules(), agents: c.Agents(), fleet: c.Fleet(), liveness: c.Liveness()}
 	if c.Rollouts != nil {
 		v.rollouts = c.Rollouts()
+	}
+	if c.Repairs != nil {
+		v.repairs, v.now = c.Repairs(), m.now()
+	}
+	for _, phase := range finalPhases {
+		m.maintenancesFinished.WithLabelValues(fromPolicy, string(phase))
+		m.maintenancesFinished.WithLabelValues(fromRequest, string(phase))
 	}
 	m.admissions.WithLabelValues()
 	for _, outcome := range []string{succeeded, failed, withdrawn} {

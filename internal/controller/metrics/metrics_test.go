@@ -49,6 +49,7 @@ type fixture struct {
 	leading  bool
 	rules    []rule
 	rollouts []status.Report
+	repairs  Repairs
 }
 
 func newFixture(t *testing.T) *fixture {
@@ -64,6 +65,7 @@ func newFixture(t *testing.T) *fixture {
 			return breaker.Report{Verdict: breaker.Partial, Agents: 8, Stale: 4, Waiting: 2, PlannedDowntime: 1, WatchdogAge: 1500 * time.Millisecond}
 		},
 		Rollouts: func() []status.Report { return r.rollouts },
+		Repairs:  func() Repairs { return r.repairs },
 		Liveness: func() monitor.Stats {
 			return monitor.Stats{Silences: 3, Recoveries: 1, Refuted: 5, WatchdogFailures: 6}
 		},
@@ -100,6 +102,8 @@ func (r *fixture) populateAll() {
 	r.ObserveBootstrap("a", time.Minute)
 	sendRequest(r.Metrics, http.MethodGet, "/api/v1/nodes/n", http.StatusOK)
 	r.rollouts = []status.Report{rolloutNamed("nw")}
+	r.repairs = someRepairs()
+	r.observeEscalation()
 	r.ObserveTransition(planner.NodeSummary{Phase: planner.PhaseDraining, State: planner.Working}, planner.NodeSummary{Phase: planner.PhaseWorking, State: planner.Working}, epoch, epoch.Add(time.Minute))
 }
 
@@ -203,7 +207,7 @@ func TestRuleSeriesAreDeletedWithRule(t *testing.T) {
 
 func TestNonLeaderExportsNoClusterState(t *testing.T) {
 	r := newFixture(t)
-	r.rules, r.rollouts = []rule{ruleNamed("a")}, []status.Report{rolloutNamed("nw")}
+	r.rules, r.rollouts, r.repairs = []rule{ruleNamed("a")}, []status.Report{rolloutNamed("nw")}, someRepairs()
 	r.leading = false
 	for _, sample := range r.scrape(t) {
 		if !strings.HasPrefix(sample, "fettle_controller_") {

@@ -101,6 +101,9 @@ var rolloutTable = []*metric{
 	{name: "fettle_rollout_ignored_nodes", kind: gauge, labels: []string{nodeWrightLabel}, help: "Number of selected nodes that have the ignore label and are not complete. Their status is blocked.", read: perNodeWright(func(r *status.Report, put emit) {
 		put(float64(r.Ignored), r.Name)
 	})},
+	{name: "fettle_rollout_nodes_outside_window", kind: gauge, labels: []string{nodeWrightLabel}, help: "Number of selected nodes that wait for a window to open or a freeze to end.", read: perNodeWright(func(r *status.Report, put emit) {
+		put(float64(r.OutsideWindow), r.Name)
+	})},
 	phases,
 	admissions,
 	outcomes,

@@ -128,3 +128,15 @@ func TestNodeTransitionsAreCounted(t *testing.T) {
 		}
 	}
 }
+
+func TestCountsNodesOutsideTheirWindow(t *testing.T) {
+	counts := status.NewNodeCounter()
+	for i, wait := range []planner.Wait{{Reason: planner.WindowClosed, Detail: "until Saturday"}, {Reason: planner.WindowClosed, Detail: "until Sunday"}, {Reason: planner.BudgetSpent}} {
+		counts.Set(status.Node{Summary: planner.NodeSummary{Node: fmt.Sprint("n", i), State: planner.Idle}, Wait: wait})
+	}
+	r := newFixture(t)
+	r.rollouts = []status.Report{status.ReportOf(&nodewrightv1alpha1.NodeWright{ObjectMeta: metav1.ObjectMeta{Name: "nw"}}, counts, status.RolloutInfo{})}
+	if want := `fettle_rollout_nodes_outside_window{nodewright_name="nw"} 2`; !slices.Contains(r.scrape(t), want) {
+		t.Errorf("missing sample: %s", want)
+	}
+}

@@ -123,6 +123,18 @@ FettleRolloutStalled:
       'nodewright_node_target_count{nodewright_name="w"}': 10x100
       'nodewright_node_status_count{nodewright_name="w",status="complete"}': 8x100
       'fettle_rollout_ignored_nodes{nodewright_name="w"}': 2x100
+  - name: it waits for a window
+    series:
+      'nodewright_status{nodewright_name="w",status="waiting"}': 1x100
+      'nodewright_node_status_count{nodewright_name="w",status="in_progress"}': 0x100
+      'fettle_rollout_nodes_outside_window{nodewright_name="w"}': 5x100
+  - name: a node is stuck in its work after the window has closed
+    series:
+      'nodewright_status{nodewright_name="w",status="in_progress"}': 1x100
+      'nodewright_node_status_count{nodewright_name="w",status="in_progress"}': 1x100
+      'fettle_rollout_nodes_outside_window{nodewright_name="w"}': 5x100
+    firesAt: 60
+    labels: {nodewright_name: w}
   - name: it is slow
     series:
       'nodewright_status{nodewright_name="w",status="in_progress"}': 1x100
@@ -154,6 +166,70 @@ FettleDrainBlocked:
     labels: {reason: PodDisruptionBudgetDeadlock}
   - name: protected pods run, and another drain is slow
     series: {'fettle_rollout_drains_blocked{reason="NonInterruptPodsRunning"}': 1x100, 'fettle_rollout_drains_blocked{reason="PodDisruptionBudget"}': 1x20 stale}
+
+FettleRepairHalted:
+  - name: one of two policies halts
+    series: {'fettle_repair_policy_state{instance="a",repair_policy="p",state="Halted"}': 0x9 1x90, 'fettle_repair_policy_state{repair_policy="q",state="Halted"}': 0x100}
+    firesAt: 11
+    labels: {repair_policy: p}
+  - name: it is paused
+    series: {'fettle_repair_policy_state{repair_policy="p",state="Paused"}': 1x100, 'fettle_repair_policy_state{repair_policy="p",state="Halted"}': 0x100}
+FettleRepairPolicyInvalid:
+  - name: it stays invalid
+    series: {'fettle_repair_policy_state{repair_policy="p",state="Invalid"}': 1x100}
+    firesAt: 15
+    labels: {repair_policy: p}
+  - name: it is corrected
+    series: {'fettle_repair_policy_state{repair_policy="p",state="Invalid"}': 1x9 0x90}
+FettleRepairStorm:
+  - name: one rule matches too many nodes
+    series:
+      'fettle_repair_storm{repair_policy="p",repair_rule="a"}': 1x100
+      'fettle_repair_storm{repair_policy="p",repair_rule="b"}': 0x100
+      'fettle_repair_policy_state{repair_policy="p",state="DryRun"}': 0x100
+      'fettle_repair_policy_state{repair_policy="q",state="DryRun"}': 1x100
+    firesAt: 5
+    labels: {repair_policy: p, repair_rule: a}
+  - name: the policy is in dry run
+    series: {'fettle_repair_storm{repair_policy="p",repair_rule="a"}': 1x100, 'fettle_repair_policy_state{repair_policy="p",state="DryRun"}': 1x100}
+FettleNodesQuarantined:
+  - name: a repair fails
+    series: {'fettle_maintenances{phase="Quarantined"}': 0x9 1x90}
+    firesAt: 15
+  - name: a node is on hold
+    series: {'fettle_maintenances{phase="Quarantined"}': 0x100, 'fettle_maintenances{phase="OnHold"}': 1x100}
+FettleRepairNeedsApproval:
+  - name: the policy has the mode Approve
+    series: {'fettle_maintenances_waiting{reason="Approval"}': 2x100}
+    firesAt: 5
+    labels: {reason: Approval}
+  - name: a rollout has failed on the node
+    series: {'fettle_maintenances_waiting{reason="RolloutFailed"}': 1x100}
+    firesAt: 5
+    labels: {reason: RolloutFailed}
+  - name: it is approved at once, and waits for a window
+    series: {'fettle_maintenances_waiting{reason="Approval"}': 1x2 stale, 'fettle_maintenances_waiting{reason="WindowClosed"}': _x3 1x97}
+FettleMaintenanceStuck:
+  - name: a drain does not finish
+    series: {'fettle_maintenance_phase_age_seconds{phase="Draining",reason="PodDisruptionBudget"}': 6630+60x100, 'fettle_maintenances{phase="Draining"}': 1x100}
+    firesAt: 25
+    labels: {phase: Draining, reason: PodDisruptionBudget}
+  - name: a step waits without a reason
+    series: {'fettle_maintenance_phase_age_seconds{phase="Working"}': 7230+60x100}
+    firesAt: 15
+    labels: {phase: Working}
+  - name: unavailable nodes take the whole budget
+    series: {'fettle_maintenance_phase_age_seconds{phase="Waiting",reason="BudgetSpent"}': 7230+60x100, 'fettle_maintenances{phase="Working"}': 0x100}
+    firesAt: 15
+    labels: {phase: Waiting, reason: BudgetSpent}
+  - name: a long queue moves
+    series: {'fettle_maintenance_phase_age_seconds{phase="Waiting",reason="BudgetSpent"}': 7230+60x100, 'fettle_maintenances{phase="Working"}': 1x40 0x3 1x60}
+  - name: the waits are intended
+    series:
+      'fettle_maintenance_phase_age_seconds{phase="OnHold",reason="AwaitsRelease"}': 7230+60x100
+      'fettle_maintenance_phase_age_seconds{phase="Quarantined"}': 7230+60x100
+      'fettle_maintenance_phase_age_seconds{phase="Waiting",reason="WindowClosed"}': 7230+60x100
+      'fettle_maintenance_phase_age_seconds{phase="Draining",reason="NonInterruptPodsRunning"}': 7230+60x100
 
 FettleNodeUnhealthy:
   - name: one of two nodes fails

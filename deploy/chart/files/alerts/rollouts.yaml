@@ -12,8 +12,8 @@ groups:
             NodeWright {{ $labels.nodewright_name }} starts no further batch in compartment {{ $labels.compartment_name }}.
             Run: kubectl fettle why nodewright/{{ $labels.nodewright_name }}
           runbook_url: https://github.com/fettle-dev/fettle/blob/main/docs/operations/runbooks.md#fettlerollouthalted
-      # Not stalled: waiting while another rollout runs, halted, or left with ignored nodes only. The two-minute windows
-      # bridge a change of leader, which would restart the hour.
+      # Not stalled: waiting while another rollout runs, waiting for a window, halted, or left with ignored nodes only. The
+      # two-minute ranges bridge a change of leader, which would restart the hour.
       - alert: FettleRolloutStalled
         expr: |-
           max without (instance, pod, status) (
@@ -22,6 +22,10 @@ groups:
           )
           unless on (nodewright_name) changes(nodewright_node_status_count{status="complete"}[5m]) > 0
           unless on (nodewright_name) max_over_time(nodewright_rollout_should_stop[2m]) == 1
+          unless on (nodewright_name) (
+            max_over_time(fettle_rollout_nodes_outside_window[2m]) > 0
+            unless on (nodewright_name) nodewright_node_status_count{status="in_progress"} > 0
+          )
           unless on (nodewright_name) max_over_time((
             (fettle_rollout_ignored_nodes > 0) == nodewright_node_target_count - ignoring (status) nodewright_node_status_count{status="complete"}
           )[2m:30s])

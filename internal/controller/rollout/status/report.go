@@ -22,6 +22,8 @@ type Report struct {
 	DrainsBlocked map[string]int
 	// Ignored counts the nodes that have the ignore label and are not complete.
 	Ignored int
+	// OutsideWindow counts the nodes that wait for a window to open or a freeze to end.
+	OutsideWindow int
 }
 
 // LegacyPolicy is the policy name reported for a NodeWright without a DeploymentPolicy.
@@ -47,6 +49,11 @@ func ReportOf(nw *nodewrightv1alpha1.NodeWright, t *NodeCounter, w RolloutInfo) 
 	counts := t.Counts()
 	r := Report{Name: nw.Name, Policy: cmp.Or(nw.Spec.DeploymentPolicy, LegacyPolicy), Status: overallStatus(nw, t, w), Nodes: counts.Nodes, Statuses: counts.Statuses, DrainsBlocked: counts.DrainsBlocked}
 	r.Ignored = len(t.group(leftOut, ""))
+	for _, k := range t.groups.sortedKeys(waiting) {
+		if k.value == string(planner.WindowClosed) {
+			r.OutsideWindow += len(t.groups[k])
+		}
+	}
 	for id, p := range counts.Packages {
 		r.Packages = append(r.Packages, PackageReport{id, p})
 	}

@@ -1,0 +1,78 @@
+# The rules drop instance and pod, so that an alert stays the same when another replica leads.
+groups:
+  - name: fettle-repair
+    rules:
+      - alert: FettleRepairHalted
+        expr: max without (instance, pod, state) (fettle_repair_policy_state{state="Halted"}) == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: A RepairPolicy is halted
+          description: >-
+            RepairPolicy {{ $labels.repair_policy }} starts no repair until it is resumed, because too many have failed.
+            Run: kubectl fettle repairs list
+          runbook_url: https://github.com/fettle-dev/fettle/blob/main/docs/operations/runbooks.md#fettlerepairhalted
+      - alert: FettleRepairPolicyInvalid
+        expr: max without (instance, pod, state) (fettle_repair_policy_state{state="Invalid"}) == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: A RepairPolicy is invalid
+          description: >-
+            RepairPolicy {{ $labels.repair_policy }} repairs no node.
+            Run: kubectl describe repairpolicy {{ $labels.repair_policy }}
+          runbook_url: https://github.com/fettle-dev/fettle/blob/main/docs/operations/runbooks.md#fettlerepairpolicyinvalid
+      # In dry run, a storm stops nothing.
+      - alert: FettleRepairStorm
+        expr: |-
+          max without (instance, pod) (fettle_repair_storm) == 1
+          unless on (repair_policy) fettle_repair_policy_state{state="DryRun"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A repair rule matches too many nodes
+          description: >-
+            The rule {{ $labels.repair_rule }} of RepairPolicy {{ $labels.repair_policy }} is paused. Its nodes have a common fault, or its check is wrong.
+            Run: kubectl fettle hosts --by reason
+          runbook_url: https://github.com/fettle-dev/fettle/blob/main/docs/operations/runbooks.md#fettlerepairstorm
+      - alert: FettleNodesQuarantined
+        expr: max without (instance, pod, phase) (fettle_maintenances{phase="Quarantined"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Nodes are quarantined
+          description: >-
+            {{ $value }} node(s) stay cordoned until they are released.
+            Run: kubectl fettle repairs list
+          runbook_url: https://github.com/fettle-dev/fettle/blob/main/docs/operations/runbooks.md#fettlenodesquarantined
+      - alert: FettleRepairNeedsApproval
+        expr: max without (instance, pod) (fettle_maintenances_waiting{reason=~"Approval|RolloutFailed"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Repairs wait for approval
+          description: >-
+            {{ $value }} repair(s) wait for approval, with the reason {{ $labels.reason }}.
+            Run: kubectl fettle repairs list
+          runbook_url: https://github.com/fettle-dev/fettle/blob/main/docs/operations/runbooks.md#fettlerepairneedsapproval
+      # Not stuck: a hold, a wait that is intended or has its own alert, and a queue that other Maintenances are working off.
+      - alert: FettleMaintenanceStuck
+        expr: |-
+          max without (instance, pod) (
+            fettle_maintenance_phase_age_seconds{
+              phase!~"OnHold|Quarantined",
+              reason!~"Approval|RolloutFailed|PolicyPaused|PolicyHalted|Storm|WindowClosed|MaintenanceOpen|MaxActive|MaxPerHour|NonInterruptPodsRunning"
+            } > 7200
+            unless (
+              fettle_maintenance_phase_age_seconds{reason=~"BudgetSpent|OtherDomain|ControlPlaneBusy"}
+              and on () fettle_maintenances{phase=~"Draining|Working|Verifying"} > 0
+            )
+          )
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: A Maintenance makes no progress
+          description: >-
+            A Maintenance has been in the phase {{ $labels.phase }} for {{ $value | humanizeDuration }}.
+            Run: kubectl get maintenances
+          runbook_url: https://github.com/fettle-dev/fettle/blob/main/docs/operations/runbooks.md#fettlemaintenancestuck
