@@ -19,10 +19,12 @@ import (
 const cleanupUsage = `Usage: controller cleanup [flags]
 
 Removes what an uninstalled Fettle left in the cluster: readiness taints, node conditions, finalizers, webhook
-configurations, Hosts and Leases. helm uninstall runs this command. Run it yourself after kubectl delete.
+configurations, Hosts, Leases and requests to remediators. It restores opt-out labels. helm uninstall runs this command.
+Run it yourself after kubectl delete.
 
 It keeps the CRDs, your objects and the packages on the hosts. A node whose work is unfinished or failed keeps its cordon
-and its runtime-required taint. The output lists these nodes with the commands that release them.
+and its runtime-required taint. A node that is on hold or quarantined keeps its cordon. The output lists these nodes with
+the commands that release them.
 
 It changes nothing while Fettle's ServiceAccounts exist, and it is safe to repeat.
 

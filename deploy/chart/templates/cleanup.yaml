@@ -18,6 +18,11 @@ rules:
   - {apiGroups: [fettle.dev], resources: [noderecords], verbs: [update]}
   - {apiGroups: [fettle.dev], resources: [hosts], verbs: [list, deletecollection]}
   - {apiGroups: [fettle.dev], resources: [hostworks], verbs: [get]}
+  - {apiGroups: [fettle.dev], resources: [maintenances], verbs: [get, list, patch]}
+  {{- if ne (toString .Values.controller.medik8sLeases) "false" }}
+  # For the namespace medik8s-leases, which may not exist when Helm renders this.
+  - {apiGroups: [coordination.k8s.io], resources: [leases], verbs: [list, delete]}
+  {{- end }}
   - {apiGroups: [nodewright.nvidia.com], resources: [nodewrights], verbs: [get, list, patch]}
   - {apiGroups: [skyhook.nvidia.com], resources: [skyhooks], verbs: [get, list, patch]}
   - {apiGroups: [""], resources: [serviceaccounts], resourceNames: [controller, nodeagent], verbs: [get]}
@@ -38,6 +43,25 @@ metadata:
   name: fettle-cleanup
   annotations: {{- toYaml $hook | nindent 4 }}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: fettle-cleanup}
+subjects:
+  - {kind: ServiceAccount, name: fettle-cleanup, namespace: fettle-system}
+---
+# To delete the requests of external steps.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: fettle-cleanup-remediators
+  annotations: {{- toYaml $hook | nindent 4 }}
+aggregationRule:
+  clusterRoleSelectors:
+    - matchLabels: {rbac.ext-remediation/aggregate-to-ext-remediation: "true"}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: fettle-cleanup-remediators
+  annotations: {{- toYaml $hook | nindent 4 }}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: fettle-cleanup-remediators}
 subjects:
   - {kind: ServiceAccount, name: fettle-cleanup, namespace: fettle-system}
 ---

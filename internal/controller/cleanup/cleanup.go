@@ -1,6 +1,6 @@
 // Package cleanup removes what an uninstalled Fettle left in a cluster.
 //
-// It reads Nodes, Hosts, HostWorks, NodeWrights and Skyhooks. It patches Nodes and finalizers, and deletes the objects that the
+// It reads Nodes, Hosts, HostWorks, Maintenances, NodeWrights and Skyhooks. It patches Nodes and finalizers, and deletes the objects that the
 // controller and the agents created. It never changes a host, and it does not need the CRDs to exist.
 package cleanup
 
@@ -76,10 +76,10 @@ func Run(ctx context.Context, cfg *rest.Config, o Options) (*Report, error) {
 	if !foreign {
 		errs = append(errs, removeFinalizers(ctx, c, nodewrightv1alpha1.GroupVersion.WithKind("NodeWright"), nodewrightv1alpha1.Finalizer))
 	}
-	errs = append(errs, releaseSkyhooks(ctx, c))
+	errs = append(errs, releaseSkyhooks(ctx, c), releaseNodeLeases(ctx, c))
 	report, err := cleanNodes(ctx, c, nodeFacts{foreignNodeWrights: foreign, runtimeRequired: o.RuntimeRequired})
-	if err == nil { // another attempt needs the condition types in the Hosts
-		err = deleteHosts(ctx, c)
+	if err == nil { // another attempt needs the Maintenances, and the condition types in the Hosts
+		err = errors.Join(deleteHosts(ctx, c), releaseMaintenances(ctx, c))
 	}
 	return report, errors.Join(append(errs, err)...)
 }
@@ -167,23 +167,27 @@ func removeFinalizers(ctx context.Context, c client.Client, kind schema.GroupVer
 	}
 	var errs []error
 	for i := range list.Items {
-		name := list.Items[i].Name
-		err := retry.RetryOnConflict(retry.DefaultBackoff, func() error {
-			current := metadata(kind, "", name)
-			if err := c.Get(ctx, client.ObjectKey{Name: name}, current); err != nil {
-				return err
-			}
-			wanted := current.DeepCopy()
-			if !controllerutil.RemoveFinalizer(wanted, finalizer) {
-				return nil
-			}
-			return c.Patch(ctx, wanted, client.MergeFromWithOptions(current, client.MergeFromWithOptimisticLock{}))
-		})
-		if ignoreMissing(err) != nil {
-			errs = append(errs, fmt.Errorf("remove the finalizer of %s %s: %w", kind.Kind, name, err))
-		}
+		errs = append(errs, removeFinalizer(ctx, c, kind, list.Items[i].Name, finalizer))
 	}
 	return errors.Join(errs...)
+}
+
+func removeFinalizer(ctx context.Context, c client.Client, kind schema.GroupVersionKind, name, finalizer string) error {
+	err := retry.RetryOnConflict(retry.DefaultBackoff, func() error {
+		current := metadata(kind, "", name)
+		if err := c.Get(ctx, client.ObjectKey{Name: name}, current); err != nil {
+			return err
+		}
+		wanted := current.DeepCopy()
+		if !controllerutil.RemoveFinalizer(wanted, finalizer) {
+			return nil
+		}
+		return c.Patch(ctx, wanted, client.MergeFromWithOptions(current, client.MergeFromWithOptimisticLock{}))
+	})
+	if ignoreMissing(err) != nil {
+		return fmt.Errorf("remove the finalizer of %s %s: %w", kind.Kind, name, err)
+	}
+	return nil
 }
 
 func metadata(kind schema.GroupVersionKind, namespace, name string) *metav1.PartialObjectMetadata {

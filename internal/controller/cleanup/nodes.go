@@ -83,6 +83,11 @@ func cleanNode(ctx context.Context, c client.Client, name string, facts nodeFact
 				return fmt.Errorf("read its HostWork: %w", err)
 			}
 		}
+		if name := node.Annotations[fettlev1alpha1.MaintenanceAnnotation]; name != "" {
+			if err := c.Get(ctx, client.ObjectKey{Name: name}, &facts.maintenance); ignoreMissing(err) != nil {
+				return fmt.Errorf("read its Maintenance: %w", err)
+			}
+		}
 		plan = planNode(node, facts)
 		if changed = !equality.Semantic.DeepEqual(node, plan.node); !changed {
 			return nil

@@ -20,6 +20,8 @@ type nodeFacts struct {
 	agentConditions []string
 	// work is the node's HostWork. It is empty if there is none.
 	work fettlev1alpha1.HostWork
+	// maintenance is the one for which the node is cordoned. It is empty if there is none.
+	maintenance fettlev1alpha1.Maintenance
 	// foreignNodeWrights is true if another project's CRD defines NodeWright. Its conditions and taints then stay.
 	foreignNodeWrights bool
 	runtimeRequired    corev1.Taint
@@ -27,7 +29,7 @@ type nodeFacts struct {
 
 // nodePlan is the cleanup of one node.
 type nodePlan struct {
-	// node has the desired taints, cordon and annotations.
+	// node has the desired taints, cordon, labels and annotations.
 	node *corev1.Node
 	// conditions are the types to remove.
 	conditions []string
@@ -60,16 +62,19 @@ func planNode(current *corev1.Node, facts nodeFacts) nodePlan {
 
 	for _, c := range node.Status.Conditions {
 		name := string(c.Type)
-		if strings.HasPrefix(name, fettlev1alpha1.ConditionPrefix) || slices.Contains(facts.agentConditions, name) ||
+		if strings.HasPrefix(name, fettlev1alpha1.ConditionPrefix) || slices.Contains(facts.agentConditions, name) || name == fettlev1alpha1.ConditionQuarantined ||
 			!facts.foreignNodeWrights && nodemeta.IsWorkCondition(name) {
 			plan.conditions = append(plan.conditions, name)
 		}
+	}
+	plan.endDisruption()
+	if !facts.foreignNodeWrights || node.Annotations[fettlev1alpha1.MaintenanceAnnotation] != "" {
+		plan.planCordon(&facts)
 	}
 	if facts.foreignNodeWrights {
 		return plan
 	}
 
-	plan.planCordon(&facts.work)
 	for _, taint := range node.Spec.Taints {
 		if slices.ContainsFunc(nodemeta.Settings{Runtime: facts.runtimeRequired}.Own(), func(own corev1.Taint) bool { return own.MatchTaint(&taint) }) {
 			plan.blocks = append(plan.blocks, Block{
@@ -81,8 +86,22 @@ func planNode(current *corev1.Node, facts nodeFacts) nodePlan {
 	return plan
 }
 
-// planCordon removes Fettle's cordon if the node is safe for every NodeWright that requested it.
-func (p *nodePlan) planCordon(work *fettlev1alpha1.HostWork) {
+// endDisruption removes what keeps other controllers off the node: Fettle's lifecycle conditions and opt-out labels.
+func (p *nodePlan) endDisruption() {
+	d := nodemeta.Decide(p.node, nodemeta.Desired{Disruption: &nodemeta.Disruption{}}, nodemeta.Settings{})
+	delete(p.node.Annotations, nodemeta.OptOutRecord)
+	for key, value := range d.Labels { // the node has these labels
+		if delete(p.node.Labels, key); value != nil {
+			p.node.Labels[key] = *value
+		}
+	}
+	for _, c := range d.Conditions {
+		p.conditions = append(p.conditions, c.Type)
+	}
+}
+
+// planCordon removes Fettle's cordon if the node is safe for the Maintenance and every NodeWright that requested it.
+func (p *nodePlan) planCordon(facts *nodeFacts) {
 	node := p.node
 	keep := func(reason string) {
 		p.blocks = append(p.blocks, Block{Node: node.Name, Reason: "cordoned: " + reason, Release: "kubectl uncordon " + node.Name})
@@ -95,14 +114,21 @@ func (p *nodePlan) planCordon(work *fettlev1alpha1.HostWork) {
 	if !own {
 		return
 	}
+	if name := node.Annotations[fettlev1alpha1.MaintenanceAnnotation]; name != "" {
+		if reason := maintenanceKeepsCordon(node, &facts.maintenance); reason != "" {
+			keep("Maintenance " + name + " " + reason)
+			return
+		}
+	}
 	for _, name := range nodeWrights {
-		if reason := unsafeToUncordon(node, work, name); reason != "" {
+		if reason := unsafeToUncordon(node, &facts.work, name); reason != "" {
 			keep("NodeWright " + name + " " + reason)
 			return
 		}
 	}
 	node.Spec.Unschedulable = false
 	delete(node.Annotations, nodemeta.CordonRecord)
+	delete(node.Annotations, fettlev1alpha1.MaintenanceAnnotation)
 	for _, name := range nodeWrights {
 		delete(node.Annotations, nodewrightv1alpha1.CordonAnnotation(name))
 		delete(node.Annotations, nodewrightv1alpha1.LegacyCordonPrefix+name)

@@ -106,3 +106,54 @@ func TestPlanUncordonsOnlyUnchangedOrVerifiedNodes(t *testing.T) {
 		})
 	}
 }
+
+func TestPlanUncordonsAfterMaintenanceOnlyIfTheNodeIsFit(t *testing.T) {
+	type maintenance = fettlev1alpha1.Maintenance
+	now := new(metav1.Now())
+	for name, tc := range map[string]struct {
+		change   func(*maintenance)
+		released bool
+	}{
+		"draining for a reboot": {func(*maintenance) {}, true},
+		"succeeded":             {func(m *maintenance) { m.Status.Attempts[0].ActionTime, m.Status.EndTime = now, now }, true},
+		"rebooting":             {func(m *maintenance) { m.Status.Attempts[0].ActionTime = now }, false},
+		"draining for a repair": {func(m *maintenance) { m.Spec.Repair = &fettlev1alpha1.Repair{} }, false},
+		"draining for a hold":   {func(m *maintenance) { m.Status.Attempts[0].Action = fettlev1alpha1.StepHold }, false},
+		"quarantined":           {func(m *maintenance) { m.Status.Phase, m.Status.EndTime = fettlev1alpha1.MaintenanceQuarantined, now }, false},
+		"deleted":               {func(m *maintenance) { *m = maintenance{} }, false},
+	} {
+		for _, foreign := range []bool{false, true} {
+			node := &corev1.Node{
+				ObjectMeta: metav1.ObjectMeta{Name: "n", UID: "u", Annotations: map[string]string{nodemeta.CordonRecord: "true", fettlev1alpha1.MaintenanceAnnotation: "m"}},
+				Spec:       corev1.NodeSpec{Unschedulable: true},
+			}
+			m := maintenance{ObjectMeta: metav1.ObjectMeta{Name: "m"}, Status: fettlev1alpha1.MaintenanceStatus{
+				NodeUID: "u", StartTime: now, Admission: &fettlev1alpha1.Admission{}, Attempts: []fettlev1alpha1.Attempt{{Action: fettlev1alpha1.StepReboot}},
+			}}
+			tc.change(&m)
+			plan := planNode(node, nodeFacts{maintenance: m, foreignNodeWrights: foreign, runtimeRequired: runtimeRequired})
+			if got := []bool{!plan.node.Spec.Unschedulable, len(plan.node.Annotations) == 0, len(plan.blocks) == 0}; slices.Contains(got, !tc.released) {
+				t.Errorf("%s, foreign NodeWrights %t: cordoned %t, annotations %v, blocks %v", name, foreign, plan.node.Spec.Unschedulable, plan.node.Annotations, plan.blocks)
+			}
+		}
+	}
+}
+
+func TestPlanRemovesOnlyOwnSignsOfMaintenance(t *testing.T) {
+	node := &corev1.Node{
+		ObjectMeta: metav1.ObjectMeta{
+			Labels:      map[string]string{"added": "x", "replaced": "x", "edited": "theirs"},
+			Annotations: map[string]string{nodemeta.OptOutRecord: `{"added":{"set":"x"},"replaced":{"set":"x","was":"old"},"edited":{"set":"x"}}`},
+		},
+		Status: corev1.NodeStatus{Conditions: []corev1.NodeCondition{
+			{Type: fettlev1alpha1.ConditionQuarantined, Status: "True"},
+			{Type: nodemeta.Drained, Status: "True", Reason: fettlev1alpha1.ReasonRequestedByFettle},
+			{Type: nodemeta.MaintenanceInProgress, Status: "True", Reason: "AdminRequested"},
+		}},
+	}
+	plan := planNode(node, nodeFacts{foreignNodeWrights: true})
+	want := []any{map[string]string{"replaced": "old", "edited": "theirs"}, 0, []string{fettlev1alpha1.ConditionQuarantined, nodemeta.Drained}}
+	if diff := cmp.Diff(want, []any{plan.node.Labels, len(plan.node.Annotations), plan.conditions}); diff != "" {
+		t.Error(diff)
+	}
+}
