@@ -69,7 +69,7 @@ spec:
 status:
   conditions:
   - {type: Ready, status: "True", reason: R, message: m, observedGeneration: 1, lastTransitionTime: "2024-01-01T00:00:00Z"}
-  agent: {version: v, id: i, mode: Service, bootID: b, startedAt: "2024-01-01T00:00:00Z", publicKey: "a:b="}
+  agent: {version: v, id: i, mode: Service, bootID: b, startedAt: "2024-01-01T00:00:00Z", publicKey: "a:b=", planFormat: 2}
   health:
     status: Healthy
     reason: R
@@ -97,6 +97,11 @@ spec:
     timeout: 1m
     ignore: [a]
     objects: [{apiVersion: v1, kind: Node, namespace: a, name: b}]
+  windows:
+  - {name: a, nodeSelector: {matchLabels: {a: b}, matchExpressions: [{key: a, operator: In, values: [b]}]}, days: [Sat], weeksOfMonth: [1], start: "22:00", duration: 1h, timeZone: UTC}
+  freezes:
+  - {name: a, nodeSelector: {matchLabels: {a: b}, matchExpressions: [{key: a, operator: In, values: [b]}]}, from: "2024-01-01T00:00:00Z", until: "2025-01-01T00:00:00Z"}
+  optOutLabels: {a: b}
 status:
   observedGeneration: 1
   verdict: Normal
@@ -182,6 +187,7 @@ spec:
       before: [{type: a, status: "True"}]
       outcome: Succeeded
     hold: Paused
+    maintenance: {name: a, interrupt: {type: service, services: [a]}, config: {a: b}}
 status:
   observedFormatVersion: 1
   summary: verifying
@@ -198,6 +204,7 @@ status:
     status: complete
     needsDrain: true
     needsAdmission: true
+    failing: [{check: c, status: fatal, reason: R}]
     unverified: [{type: fettle.dev/GPUReady, status: Pending}]
     reason: R
     message: m
@@ -334,3 +341,139 @@ spec:
     budget: {percent: 1}
     strategy:
       exponential: {initialBatch: 1, batchThreshold: 1, failureThreshold: 1, safetyLimit: 1, growthFactor: 2}
+---
+apiVersion: fettle.dev/v1alpha1
+kind: Operation
+metadata: {name: resume}
+spec: {action: Resume, repairPolicy: a}
+---
+apiVersion: fettle.dev/v1alpha1
+kind: Maintenance
+metadata: {name: full}
+spec:
+  nodeName: a
+  reason: r
+  steps:
+  - {restartUnits: {units: [a]}, timeout: 1m}
+  - runPackage: &package
+      image: x
+      version: 1.0.0
+      containerSHA: sha256:0000000000000000000000000000000000000000000000000000000000000000
+      configMap: {a: b}
+      env:
+      - name: A
+        value: b
+        valueFrom:
+          fieldRef: {apiVersion: v1, fieldPath: a}
+          resourceFieldRef: {containerName: a, resource: cpu, divisor: "1"}
+          configMapKeyRef: {name: a, key: b, optional: true}
+          secretKeyRef: {name: a, key: b, optional: true}
+          fileKeyRef: {volumeName: a, path: b, key: c, optional: true}
+  - reboot: {}
+  - external: {template: {apiVersion: a/v1, kind: ATemplate, namespace: a, name: a}}
+  - hold: {}
+  - quarantine: {}
+  urgency: Urgent
+  expires: "2024-01-01T00:00:00Z"
+  verify: {soak: 1m, timeout: 1m, package: *package}
+  drainConfig: {disableEviction: true, deleteEmptyDirData: true, force: true, ignoreDaemonSets: true, timeout: 1m, onTimeout: Wait, gracePeriod: 1m}
+  podNonInterruptLabels: {matchLabels: {a: b}, matchExpressions: [{key: a, operator: In, values: [b]}]}
+  repair: {policy: a, rule: a, firstStep: 1, when: [{check: a, reasons: [R], for: 1m}, {condition: A, status: "True"}]}
+  approved: true
+  released: true
+  cancelled: true
+status:
+  phase: Waiting
+  waitingFor: {reason: R, message: m}
+  reason: R
+  message: m
+  nodeUID: u
+  bootID: b
+  trigger: {policy: a, rule: a, check: a, condition: A, reason: R, message: m, subjects: [s], since: "2024-01-01T00:00:00Z"}
+  startTime: "2024-01-01T00:00:00Z"
+  endTime: "2024-01-01T00:00:00Z"
+  releaseTime: "2024-01-01T00:00:00Z"
+  attempts:
+  - step: 1
+    action: reboot
+    startTime: "2024-01-01T00:00:00Z"
+    actionTime: "2024-01-01T00:00:00Z"
+    verifyTime: "2024-01-01T00:00:00Z"
+    endTime: "2024-01-01T00:00:00Z"
+    result: Failed
+    message: m
+    bootIDBefore: a
+    bootIDAfter: b
+  admission:
+    id: a
+    drained: true
+    drainBegan: "2024-01-01T00:00:00Z"
+    drainTook: 1m
+    waitBegan: "2024-01-01T00:00:00Z"
+    waitTook: 1m
+    waited: true
+    reason: R
+    notAfter: "2024-01-01T00:00:00Z"
+    compartment: a
+    batch: 1
+    picked: "2024-01-01T00:00:00Z"
+    before: [{type: a, status: "True"}]
+    outcome: Succeeded
+  conditions:
+  - {type: Ready, status: "True", reason: R, message: m, observedGeneration: 1, lastTransitionTime: "2024-01-01T00:00:00Z"}
+---
+apiVersion: fettle.dev/v1alpha1
+kind: RepairPolicy
+metadata: {name: full}
+spec:
+  nodeSelector: {matchLabels: {a: b}, matchExpressions: [{key: a, operator: In, values: [b]}]}
+  mode: Approve
+  paused: true
+  rules:
+  - name: a
+    when: [{check: a, reasons: [R], for: 1m}, {condition: A, status: "True"}]
+    steps:
+    - {restartUnits: {units: [a]}, timeout: 1m}
+    - runPackage: &package
+        image: x
+        version: 1.0.0
+        containerSHA: sha256:0000000000000000000000000000000000000000000000000000000000000000
+        configMap: {a: b}
+        env:
+        - name: A
+          value: b
+          valueFrom:
+            fieldRef: {apiVersion: v1, fieldPath: a}
+            resourceFieldRef: {containerName: a, resource: cpu, divisor: "1"}
+            configMapKeyRef: {name: a, key: b, optional: true}
+            secretKeyRef: {name: a, key: b, optional: true}
+            fileKeyRef: {volumeName: a, path: b, key: c, optional: true}
+    - reboot: {}
+    - external: {template: {apiVersion: a/v1, kind: ATemplate, namespace: a, name: a}}
+    - hold: {}
+    - quarantine: {}
+    urgency: Planned
+    verify: &verify {soak: 1m, timeout: 1m, probation: 1m, package: *package}
+  verify: *verify
+  limits:
+    maxActive: 2%
+    maxPerHour: 3
+    storm: {percent: 20, atLeast: 3, cooldown: 1m}
+    haltAfterFailures: 3
+    maxQuarantined: 5%
+    perNode: {count: 3, within: 1h}
+  drainConfig: {disableEviction: true, deleteEmptyDirData: true, force: true, ignoreDaemonSets: true, timeout: 1m, onTimeout: Wait, gracePeriod: 1m}
+  podNonInterruptLabels: {matchLabels: {a: b}, matchExpressions: [{key: a, operator: In, values: [b]}]}
+status:
+  observedGeneration: 1
+  nodes: 1
+  matching: 1
+  active: 1
+  waiting: 1
+  quarantined: 1
+  wouldRepair: 1
+  rules:
+  - {name: a, matching: 1, active: 1, waiting: 1, quarantined: 1, wouldRepair: 1, wouldRepairNodes: [a], storm: true, stormEnds: "2024-01-01T00:00:00Z"}
+  resumeTime: "2024-01-01T00:00:00Z"
+  conditions:
+  - {type: Ready, status: "True", reason: R, message: m, observedGeneration: 1, lastTransitionTime: "2024-01-01T00:00:00Z"}
