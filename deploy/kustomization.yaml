@@ -27,3 +27,4 @@ resources:
   - controller/25-webhook.yaml
   - rollouts/fleetpolicy.yaml
   - rollouts/webhook.yaml
+  - repair/repairpolicy.yaml

@@ -80,6 +80,38 @@ fleetPolicy:
       maxUnavailable: 10%
     healthGate:
       timeout: 10m
+    # When rollouts and planned maintenance may start; see docs/guides/maintenance.md.
+    # windows:
+    #   - {name: weekend, days: [Sat, Sun], start: "22:00", duration: 6h, timeZone: Europe/Berlin}
+    # freezes:
+    #   - {name: year-end, from: "2026-12-23T00:00:00Z", until: "2027-01-04T00:00:00Z"}
+    # Labels that keep other controllers off a node while Fettle drains or reboots it.
+    # optOutLabels:
+    #   k8saas.nvidia.com/ManagedByNVSentinel: "false"
+
+# The RepairPolicy "default" is created if the cluster has none of that name. Helm never changes or deletes it afterwards.
+repairPolicy:
+  create: true
+  spec:
+    # DryRun only counts the nodes that would be repaired. The other modes are Approve and Automatic.
+    mode: DryRun
+    # Control plane nodes are left out unless the selector names their label.
+    nodeSelector:
+      matchLabels: {kubernetes.io/os: linux}
+    # The first rule that matches a node applies. If its steps do not work, the node is quarantined.
+    rules:
+      - name: gpu-broken
+        when: [{reasons: [XidFatal, RowRemapFailed]}]
+        steps: [{quarantine: {}}]
+      - name: gpu-reboot
+        when:
+          - reasons: [XidRebootRequired, XidResetRequired, GPUFellOffTheBus, GPULost, GPUNeedsReboot, GPUNeedsReset]
+          - {reasons: [NVMLHung], for: 5m}
+        steps: [{reboot: {}}]
+      # For CRI-O, change the unit to crio.
+      - name: runtime
+        when: [{reasons: [RuntimeUnreachable, RuntimeNotReady, RuntimeFailing], for: 2m}]
+        steps: [{restartUnits: {units: [containerd]}}, {reboot: {}}]
 
 packages:
   # Lets packages use Secrets and ConfigMaps of fettle-system in their env.
@@ -90,7 +122,7 @@ packages:
   # nodewright.nvidia.com=runtime-required:NoSchedule.
   runtimeRequiredTaint: ""
 
-# An admission policy for the packages of NodeWrights and Skyhooks; see docs/operations/security.md.
+# An admission policy for the packages of NodeWrights, Skyhooks and repair steps; see docs/operations/security.md.
 packagePolicy:
   enabled: false
   # Deny, Warn or Audit.

@@ -86,29 +86,33 @@ spec:
       expression: dyn(object).spec
     - name: oldSpec
       expression: "request.operation == 'UPDATE' ? dyn(oldObject).spec : {}"
-    # Pausing a policy and lowering its mode are always possible. Any other change can bring its steps to more nodes.
+    # Pausing a RepairPolicy and lowering its mode are always possible. Any other change can bring its steps to more nodes.
     - name: sameReach
       expression: >-
         request.operation == 'UPDATE'
         && variables.spec.all(k, k in ['paused', 'mode'] || k in variables.oldSpec && variables.spec[k] == variables.oldSpec[k])
         && variables.oldSpec.all(k, k in ['paused', 'mode'] || k in variables.spec)
-        && (variables.spec.mode in ['DryRun', variables.oldSpec.mode] || variables.oldSpec.mode == 'Automatic')
+        && (variables.spec.mode == variables.oldSpec.mode || variables.spec.mode == 'DryRun' || variables.oldSpec.mode == 'Automatic')
     # The spec and its rules can each have steps and a verify package.
     - name: parts
       expression: "[variables.spec] + variables.spec.?rules.orValue([])"
-    - name: forbidden
+    - name: used
       expression: >-
-        variables.sameReach ? [] : ['runPackage', 'restartUnits', 'external'].filter(action,
-          variables.parts.exists(part,
-            part.?steps.orValue([]).exists(step, action in step) || action == 'runPackage' && 'package' in part.?verify.orValue({}))
-          && !authorizer.group('fettle.dev').resource('maintenancesteps').name(action).check('use').allowed())
+        variables.sameReach ? [] : ['runPackage', 'restartUnits', 'external'].filter(action, variables.parts.exists(part,
+          part.?steps.orValue([]).exists(step, action in step) || action == 'runPackage' && 'package' in part.?verify.orValue({})))
   validations:
-    - expression: size(variables.forbidden) == 0
+    - expression: >-
+        !('external' in variables.used) || authorizer.group('fettle.dev').resource('maintenancesteps').name('external').check('use').allowed()
       reason: Forbidden
-      messageExpression: >-
-        (variables.forbidden[0] == 'runPackage' ? 'a runPackage step or a verify package' : 'the step ' + string(variables.forbidden[0]))
-        + ' requires permission to use maintenancesteps.fettle.dev/' + string(variables.forbidden[0])
-        + '; an administrator can bind the ClusterRole fettle-repair-author'
+      message: an external step requires permission to use maintenancesteps.fettle.dev/external, which the ClusterRole fettle-repair-author has
+    - expression: >-
+        !('restartUnits' in variables.used) || authorizer.group('fettle.dev').resource('maintenancesteps').name('restartUnits').check('use').allowed()
+      reason: Forbidden
+      message: a restartUnits step requires permission to use maintenancesteps.fettle.dev/restartUnits, which the ClusterRole fettle-repair-author has
+    - expression: >-
+        !('runPackage' in variables.used) || authorizer.group('fettle.dev').resource('maintenancesteps').name('runPackage').check('use').allowed()
+      reason: Forbidden
+      message: a runPackage step or a verify package requires permission to use maintenancesteps.fettle.dev/runPackage, which the ClusterRole fettle-repair-author has
 ---
 # Only the value "true" pauses or disables a NodeWright, or excludes a node. This policy rejects nothing. It makes kubectl print a
 # warning when a user sets another value.

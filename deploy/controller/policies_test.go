@@ -15,6 +15,7 @@ import (
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
 
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller/readiness/taints"
 	"github.com/fettle-dev/fettle/internal/controller/rollout/nodemeta"
@@ -193,6 +194,8 @@ func testChanges(t *testing.T, c *cluster) {
 		{"change the list of evaluated rules", annotate(taints.EvaluatedByAnnotation, "[]"), []string{taints.EvaluatedByAnnotation}},
 		{"remove the list of evaluated rules", annotate(taints.EvaluatedByAnnotation, nil), []string{taints.EvaluatedByAnnotation}},
 		{"claim a cordon", annotate(nodemeta.CordonRecord, "true"), []string{nodemeta.CordonRecord}},
+		{"name a Maintenance", annotate(fettlev1alpha1.MaintenanceAnnotation, "m"), []string{fettlev1alpha1.MaintenanceAnnotation}},
+		{"have a label restored", annotate(nodemeta.OptOutRecord, `{"a":{"set":"","was":"b"}}`), []string{nodemeta.OptOutRecord}},
 		{"set the mirror record", annotate(nodemeta.MirrorRecord, "{}"), []string{nodemeta.MirrorRecord}},
 		{"mark the node as seen", annotate(nodemeta.SeenAnnotation, "true"), []string{nodemeta.SeenAnnotation}},
 		{"pass a rule", annotate(readinessv1alpha1.BootstrapMarkerPrefix+"bbbbbbbb-0000-4000-8000-000000000002", "{}"), []string{"bbbbbbbb-0000-4000-8000-000000000002"}},

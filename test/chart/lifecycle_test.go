@@ -1,6 +1,9 @@
 package chart
 
 import (
+	"os"
+	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -20,14 +23,20 @@ func TestLifecycle(t *testing.T) {
 		c.addNode(t, "broken", "", "taints: [{key: readiness.k8s.io/network, effect: NoSchedule}, {key: node.kubernetes.io/not-ready, effect: NoSchedule}]")
 		c.addNode(t, "cordoned", "", "unschedulable: true")
 		c.addNode(t, "gpu", "cloud.google.com/gke-accelerator: nvidia-h100-80gb", "taints: [{key: nvidia.com/gpu, effect: NoSchedule}]")
-		_, err := c.helm.Run(ctx, "install", "fettle", editedChart(t, c, "files/crds/fettle.dev_hosts.yaml", "name: Age", "name: OldAge"))
+		earlier := editedChart(t, c, "files/crds/fettle.dev_hosts.yaml", "name: Age", "name: OldAge")
+		for _, file := range []string{"files/crds/fettle.dev_maintenances.yaml", "files/crds/fettle.dev_repairpolicies.yaml", "templates/optional/repairpolicy.yaml"} {
+			must(t, os.Remove(filepath.Join(earlier, file)))
+		}
+		_, err := c.helm.Run(ctx, "install", "fettle", earlier)
 		must(t, err)
 
 		t.Run("the defaults are safe", func(t *testing.T) {
 			c.expect(t, "fleetpolicy/default", "{.spec.disruption.maxUnavailable} {.spec.healthGate.timeout}", "10% 10m")
 			c.expect(t, "nodereadinessrules", "{.items[*].spec.dryRun}", "true true")
 			c.expect(t, "validatingwebhookconfiguration/nodewrights.fettle.dev", "{.webhooks[0].failurePolicy}", "Fail")
-			if bound := strings.Fields(c.get(t, "clusterrolebindings,rolebindings", "{.items[*].roleRef.name}")); slices.Contains(bound, "fettle-viewer") || slices.Contains(bound, "fettle-operator") {
+			if bound := strings.Fields(c.get(t, "clusterrolebindings,rolebindings", "{.items[*].roleRef.name}")); slices.ContainsFunc(bound, func(role string) bool {
+				return slices.Contains([]string{"fettle-viewer", "fettle-on-call", "fettle-operator", "fettle-repair-author"}, role)
+			}) {
 				t.Errorf("a role for people is bound: %v", bound)
 			}
 		})
@@ -69,6 +78,19 @@ func TestLifecycle(t *testing.T) {
 			c.expect(t, "configmap/nodeagent-config", `{.data.nodeagent\.yaml}`, "log: {level: debug} # <mine>")
 			c.expect(t, "validatingwebhookconfiguration/nodewrights.fettle.dev", "{.webhooks[0].clientConfig.caBundle}", "Y2E=")
 			c.expect(t, "nodereadinessrules", "{.items[*].metadata.uid}", rules)
+		})
+		t.Run("the upgrade has added a RepairPolicy in dry run, and prints the commands that change policies", func(t *testing.T) {
+			c.expect(t, "repairpolicy/default", "{.spec.mode}", "DryRun")
+			notes, err := c.helm.Run(ctx, "upgrade", "fettle", c.helm.Chart, "--values="+write(t, `
+repairPolicy: {spec: {mode: Approve}}
+fleetPolicy: {spec: {windows: [{name: "it's late", start: "22:00", duration: 6h}]}}
+`))
+			must(t, err)
+			for _, command := range regexp.MustCompile(`kubectl (patch .*) --patch='([^']*)'`).FindAllStringSubmatch(notes, -1) {
+				c.kubectl(t, append(strings.Fields(command[1]), "--patch="+command[2])...)
+			}
+			c.expect(t, "repairpolicy/default", "{.spec.mode}", "Approve")
+			c.expect(t, "fleetpolicy/default", "{.spec.windows[*].name} {.spec.disruption.maxUnavailable}", "it's late 3")
 		})
 		t.Run("an upgrade applies values", func(t *testing.T) {
 			var flags []string
@@ -112,8 +134,9 @@ webhook: {enabled: false}
 
 		t.Run("an uninstall keeps only the CRDs and the user's objects", func(t *testing.T) {
 			c.create(t, "{apiVersion: v1, kind: Secret, metadata: {name: packages, namespace: fettle-system}}")
-			c.helm.UninstallWithoutKubelet(t)
-			for _, what := range []string{hostsCRD, "fleetpolicy/default", "nodereadinessrule/network-ready", "secret/packages"} {
+			c.startRepair(t)
+			c.expectRepairCleanedUp(t, c.helm.UninstallWithoutKubelet(t))
+			for _, what := range []string{hostsCRD, "fleetpolicy/default", "repairpolicy/default", "nodereadinessrule/network-ready", "secret/packages"} {
 				if !c.exists(t, what) {
 					t.Errorf("%s was deleted", what)
 				}
@@ -129,6 +152,7 @@ webhook: {enabled: false}
 		t.Run("it can be installed again, with the release in another namespace", func(t *testing.T) {
 			must(t, c.helm.Install(ctx, "--namespace=default", "--take-ownership"))
 			c.expect(t, "fleetpolicy/default", "{.spec.disruption.maxUnavailable}", "3")
+			c.expect(t, "repairpolicy/default", "{.spec.mode}", "Approve")
 		})
 	})
 }

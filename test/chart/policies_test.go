@@ -23,17 +23,19 @@ import (
 type policyKind struct {
 	schema.GroupVersionResource
 	name string
+	// namespace is empty for a cluster-scoped kind.
+	namespace string
 }
 
 var (
-	nodeWrights = policyKind{schema.GroupVersionResource{Group: "nodewright.nvidia.com", Version: "v1alpha1", Resource: "nodewrights"}, "NodeWright"}
-	skyhooks    = policyKind{schema.GroupVersionResource{Group: "skyhook.nvidia.com", Version: "v1alpha1", Resource: "skyhooks"}, "Skyhook"}
-	nodes       = policyKind{schema.GroupVersionResource{Version: "v1", Resource: "nodes"}, "Node"}
+	nodeWrights = policyKind{schema.GroupVersionResource{Group: "nodewright.nvidia.com", Version: "v1alpha1", Resource: "nodewrights"}, "NodeWright", ""}
+	skyhooks    = policyKind{schema.GroupVersionResource{Group: "skyhook.nvidia.com", Version: "v1alpha1", Resource: "skyhooks"}, "Skyhook", ""}
+	nodes       = policyKind{schema.GroupVersionResource{Version: "v1", Resource: "nodes"}, "Node", ""}
 
 	dryRun = []string{metav1.DryRunAll}
 )
 
-// requester writes objects of one kind as a user whom RBAC allows everything.
+// requester writes objects of one kind as a user.
 type requester struct {
 	t        *testing.T
 	kind     policyKind
@@ -41,15 +43,21 @@ type requester struct {
 	warnings string
 }
 
+// as returns a requester whom RBAC allows everything.
 func (c *cluster) as(t *testing.T, kind policyKind, user string, groups ...string) *requester {
+	t.Helper()
+	return c.impersonate(t, kind, user, append(groups, "system:masters")...)
+}
+
+func (c *cluster) impersonate(t *testing.T, kind policyKind, user string, groups ...string) *requester {
 	t.Helper()
 	r := &requester{t: t, kind: kind}
 	config := rest.CopyConfig(c.Config())
 	config.QPS, config.WarningHandler, config.WarningHandlerWithContext = -1, r, nil
-	config.Impersonate = rest.ImpersonationConfig{UserName: user, Groups: append(groups, "system:masters")}
+	config.Impersonate = rest.ImpersonationConfig{UserName: user, Groups: groups}
 	client, err := dynamic.NewForConfig(config)
 	must(t, err)
-	r.api = client.Resource(kind.GroupVersionResource)
+	r.api = client.Resource(kind.GroupVersionResource).Namespace(kind.namespace)
 	return r
 }
 
@@ -101,7 +109,10 @@ func TestAdmissionPolicies(t *testing.T) {
 		client, err := helm.New(plane)
 		must(t, err)
 		c := &cluster{plane, client}
-		must(t, c.Apply(t.Context(), "../../deploy/nodewright", "../../deploy/skyhook", "../../deploy/controller/16-policies.yaml"))
+		must(t, c.Apply(t.Context(), "../../deploy/crds", "../../deploy/nodewright", "../../deploy/skyhook", "../../deploy/controller/00-namespaces.yaml",
+			"../../deploy/controller/10-rights.yaml", "../../deploy/controller/16-policies.yaml", "../../deploy/controller/17-medik8s.yaml", "../../deploy/plugin"))
+		t.Run("steps", func(t *testing.T) { testStepPermissions(t, c) })
+		t.Run("the controller's Leases", func(t *testing.T) { testControllerLeases(t, c) })
 		t.Run("mistyped values", func(t *testing.T) { testMistypedValues(t, c) })
 		t.Run("packages", func(t *testing.T) { testPackagePolicy(t, c) })
 	}
@@ -207,6 +218,8 @@ func testPackagePolicy(t *testing.T, c *cluster) {
 		expectRejection(t, "a reverted uninstall", ann.patch("earlier", "spec: {packages: {old: {uninstall: null}}}", dryRun), notListed)
 		must(t, ann.api.Delete(t.Context(), "earlier", metav1.DeleteOptions{}))
 	}
+
+	t.Run("steps", func(t *testing.T) { testRepairPackages(t, c) })
 
 	ann := c.as(t, nodeWrights, "ann")
 	t.Run("a deny list alone", func(t *testing.T) {

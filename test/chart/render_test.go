@@ -33,6 +33,7 @@ func TestRejectsInvalidValues(t *testing.T) {
 		"monitoring.enabled=true,monitoring.agent.port=9443":                                             "controller.webhookPort",
 		"monitoring.enabled=true,monitoring.agent.dropMetrics=a(":                                        "a(",
 		"monitoring.interval=30":            "interval",
+		"repairPolicy.spec.mode=On":         "mode",
 		"newNodes.method=both":              "method",
 		"controller.replicas=two":           "replicas",
 		"packages.runtimeRequiredTaint=a=b": "runtimeRequiredTaint",
@@ -50,6 +51,7 @@ func TestOtherWaysToInstall(t *testing.T) {
 	must(t, c.Apply(t.Context(), "../../deploy/crds"))
 	c.kubectl(t, "apply", "--server-side", "--kustomize=../../deploy")
 	c.expect(t, "fleetpolicy/default", "{.spec.disruption.maxUnavailable}", "10%")
+	c.expect(t, "repairpolicy/default", "{.spec.mode}", "DryRun")
 	c.expect(t, "deployments,daemonsets", "{.items[*].metadata.name}", "controller controller-standby nodeagent")
 
 	for name, tc := range map[string]struct{ flag, want string }{
@@ -57,7 +59,7 @@ func TestOtherWaysToInstall(t *testing.T) {
 		"commands on the host":       {"--set=agent.hostCommands=true", "FSETID, SYS_CHROOT]"},
 		"the host network":           {"--set=controller.hostNetwork=true", "maxSurge: 0"},
 		"the Skyhook CRDs":           {"--set=crds.skyhook=true", "name: skyhooks.skyhook.nvidia.com"},
-		"values of an earlier chart": {"--set=packagePolicy=null", "kind: DaemonSet"},
+		"values of an earlier chart": {"--set=packagePolicy=null,repairPolicy=null,controller.medik8sLeases=null", "name: controller-leases.fettle.dev"},
 		"no node selector":           {"--set=agent.nodeSelector=null", "kind: DaemonSet"},
 		"OpenShift":                  {"--api-versions=security.openshift.io/v1", "system:openshift:scc:privileged"},
 		"a subset of the pool":       {"--set=agent.nodeSelector.pool=gpu", "matchLabels:\n      pool: gpu"},
@@ -79,6 +81,18 @@ func TestOtherWaysToInstall(t *testing.T) {
 		const privileges = "{..hostPID} {..containers[0].securityContext} {..volumes[?(@.name=='dev')]} {..volumeMounts[?(@.name=='dev')]}"
 		c.expect(t, "daemonset/nodeagent", privileges, c.get(t, "daemonset/nodeagent-gpu", privileges))
 	})
+}
+
+func TestRepairCanBeLeftOut(t *testing.T) {
+	t.Parallel()
+	tier.Integration(t) // it builds helm
+	out, err := render(t, "--set=repairPolicy.create=false,controller.medik8sLeases=false")
+	must(t, err)
+	for _, text := range []string{"\nkind: RepairPolicy", "medik8s-leases"} {
+		if strings.Contains(out, text) {
+			t.Errorf("the output has %q", text)
+		}
+	}
 }
 
 func TestMonitoringValues(t *testing.T) {

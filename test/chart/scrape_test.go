@@ -70,7 +70,7 @@ func TestPrometheusScrapes(t *testing.T) {
 		}
 	})
 	t.Run("the queries match the scraped series", func(t *testing.T) {
-		plain.await(t, `nodewright_status{nodewright_name="hello"}`, `nodewright_rollout_should_stop`, `fettle_rule_nodes`, `fettle_rule_condition_status`, `fettle_api_calls_total{node="gpu"}`)
+		plain.await(t, `nodewright_status{nodewright_name="hello"}`, `nodewright_rollout_should_stop`, `fettle_repair_nodes{repair_policy="default"}`, `fettle_rule_nodes`, `fettle_rule_condition_status`, `fettle_api_calls_total{node="gpu"}`)
 		exported := exportedMetrics(t)
 		for _, q := range allQueries(t) {
 			plain.query(t, q.expr)

@@ -21,6 +21,26 @@ imagePullSecrets:
 {{- if lookup "v1" "Namespace" "" "kube-system" }}true{{ end }}
 {{- end }}
 
+{{/* fettle.liveSpec is the spec of the object "default" as JSON, or empty if there is none. Its argument is (list $ KIND). */}}
+{{- define "fettle.liveSpec" -}}
+{{- if (first .).Capabilities.APIVersions.Has (print "fettle.dev/v1alpha1/" (last .)) }}
+{{- with lookup "fettle.dev/v1alpha1" (last .) "" "default" }}{{ .spec | default dict | toJson }}{{ end }}
+{{- end }}
+{{- end }}
+
+{{/*
+fettle.createOnce renders the annotations of an object that belongs to the user once it exists. Helm cannot create a CRD and an
+object of its kind in one step, so the object is a hook. The default delete policy, before-hook-creation, would delete one that
+was created in the meantime.
+*/}}
+{{- define "fettle.createOnce" -}}
+{{- if include "fettle.connected" . }}
+  annotations:
+    helm.sh/hook: post-install,post-upgrade
+    helm.sh/hook-delete-policy: hook-failed
+{{- end }}
+{{- end }}
+
 {{/* fettle.newNodes is "policy", "webhook" or empty. */}}
 {{- define "fettle.newNodes" -}}
 {{- if not .Values.newNodes.enabled }}
@@ -47,4 +67,21 @@ fettle.checkCRDOwner fails if a CRD belongs to another project, unless crds.take
 {{- if and $live (not (has "fettle" (dig "spec" "names" "categories" list $live))) (not (first .).Values.crds.takeOver) }}
 {{- fail (printf "CustomResourceDefinition %s belongs to another project. To leave it alone, add --set crds.%s=false. To replace it and keep its objects, add --set crds.takeOver=true --take-ownership, and with Helm 4 also --force-conflicts." $name $switch) }}
 {{- end }}
+{{- end }}
+
+{{/*
+fettle.repairVariables renders variables for an admission policy on Maintenances and RepairPolicies. It must follow the
+variables spec and oldSpec.
+*/}}
+{{- define "fettle.repairVariables" -}}
+# Pausing a RepairPolicy and lowering its mode are always possible. Any other change can bring its steps to more nodes.
+- name: sameReach
+  expression: >-
+    request.operation == 'UPDATE'
+    && variables.spec.all(k, k in ['paused', 'mode'] || k in variables.oldSpec && variables.spec[k] == variables.oldSpec[k])
+    && variables.oldSpec.all(k, k in ['paused', 'mode'] || k in variables.spec)
+    && (variables.spec.mode == variables.oldSpec.mode || variables.spec.mode == 'DryRun' || variables.oldSpec.mode == 'Automatic')
+# The spec and its rules can each have steps and a verify package.
+- name: parts
+  expression: "[variables.spec] + variables.spec.?rules.orValue([])"
 {{- end }}

@@ -103,29 +103,18 @@ spec:
       expression: dyn(object).spec
     - name: oldSpec
       expression: "request.operation == 'UPDATE' ? dyn(oldObject).spec : {}"
-    # Pausing a policy and lowering its mode are always possible. Any other change can bring its steps to more nodes.
-    - name: sameReach
+    {{- include "fettle.repairVariables" . | nindent 4 }}
+    - name: used
       expression: >-
-        request.operation == 'UPDATE'
-        && variables.spec.all(k, k in ['paused', 'mode'] || k in variables.oldSpec && variables.spec[k] == variables.oldSpec[k])
-        && variables.oldSpec.all(k, k in ['paused', 'mode'] || k in variables.spec)
-        && (variables.spec.mode in ['DryRun', variables.oldSpec.mode] || variables.oldSpec.mode == 'Automatic')
-    # The spec and its rules can each have steps and a verify package.
-    - name: parts
-      expression: "[variables.spec] + variables.spec.?rules.orValue([])"
-    - name: forbidden
-      expression: >-
-        variables.sameReach ? [] : ['runPackage', 'restartUnits', 'external'].filter(action,
-          variables.parts.exists(part,
-            part.?steps.orValue([]).exists(step, action in step) || action == 'runPackage' && 'package' in part.?verify.orValue({}))
-          && !authorizer.group('fettle.dev').resource('maintenancesteps').name(action).check('use').allowed())
+        variables.sameReach ? [] : ['runPackage', 'restartUnits', 'external'].filter(action, variables.parts.exists(part,
+          part.?steps.orValue([]).exists(step, action in step) || action == 'runPackage' && 'package' in part.?verify.orValue({})))
   validations:
-    - expression: size(variables.forbidden) == 0
+    {{- range $action, $what := dict "runPackage" "a runPackage step or a verify package" "restartUnits" "a restartUnits step" "external" "an external step" }}
+    - expression: >-
+        !('{{ $action }}' in variables.used) || authorizer.group('fettle.dev').resource('maintenancesteps').name('{{ $action }}').check('use').allowed()
       reason: Forbidden
-      messageExpression: >-
-        (variables.forbidden[0] == 'runPackage' ? 'a runPackage step or a verify package' : 'the step ' + string(variables.forbidden[0]))
-        + ' requires permission to use maintenancesteps.fettle.dev/' + string(variables.forbidden[0])
-        + '; an administrator can bind the ClusterRole fettle-repair-author'
+      message: {{ $what }} requires permission to use maintenancesteps.fettle.dev/{{ $action }}, which the ClusterRole fettle-repair-author has
+    {{- end }}
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

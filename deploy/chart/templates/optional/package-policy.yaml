@@ -3,8 +3,8 @@
 {{- if not (or $policy.allow $policy.deny) }}
 {{- fail "packagePolicy.enabled is true, but the policy would allow everything. Add a rule to packagePolicy.allow or packagePolicy.deny." }}
 {{- end }}
-# Restricts which packages NodeWrights and Skyhooks may have, and who may supply them. Only changes of a spec are checked, so
-# pausing and deleting are always possible.
+# Restricts which packages NodeWrights, Skyhooks, Maintenances and RepairPolicies may have, and who may supply them. Only changes
+# of a spec are checked, so pausing and deleting are always possible.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -16,7 +16,12 @@ spec:
     resourceRules:
       - {apiGroups: [nodewright.nvidia.com], apiVersions: ["*"], resources: [nodewrights], operations: [CREATE, UPDATE]}
       - {apiGroups: [skyhook.nvidia.com], apiVersions: ["*"], resources: [skyhooks], operations: [CREATE, UPDATE]}
+      - {apiGroups: [fettle.dev], apiVersions: ["*"], resources: [repairpolicies], operations: [CREATE, UPDATE]}
+      - {apiGroups: [fettle.dev], apiVersions: ["*"], resources: [maintenances], operations: [CREATE]}
   matchConditions:
+    # The controller copies packages from a RepairPolicy, which was checked when it was written.
+    - name: not-a-repair
+      expression: "request.resource.resource != 'maintenances' || request.userInfo.username != 'system:serviceaccount:fettle-system:controller'"
     - {name: spec-changes, expression: "request.operation != 'UPDATE' || object.?spec != oldObject.?spec"}
   variables:
     - name: spec
@@ -45,10 +50,25 @@ spec:
         variables.changed.map(name, [variables.packages[name]].map(p, {
           'name': string(name), 'version': string(p.version), 'sha': string(p.?containerSHA.orValue('')),
           'image': string(p.image.endsWith(':' + p.version) ? p.image.substring(0, size(p.image) - size(p.version) - 1) : p.image)})[0])
+    {{- include "fettle.repairVariables" . | nindent 4 }}
+    # Each list has the packages of one spec or rule. They have no names, so the message names the rule.
+    - name: inParts
+      expression: >-
+        request.resource.group != 'fettle.dev' || variables.sameReach ? [] : variables.parts.map(part,
+          (part.?steps.orValue([]).filter(s, 'runPackage' in s).map(s, s.runPackage)
+            + ('package' in part.?verify.orValue({}) ? [part.verify['package']] : []))
+          .map(p, {'name': 'name' in part ? 'of rule ' + string(part.name) : 'of spec', 'version': string(p.version),
+            'sha': string(p.?containerSHA.orValue('')), 'image': string(p.image)}))
+    # CEL cannot flatten a list in Kubernetes 1.32. A RepairPolicy has at most 16 rules.
+    - name: inSteps
+      expression: >-
+        {{- range $i := until 17 }}
+        {{ if $i }}+ {{ end }}variables.inParts[?{{ $i }}].orValue([])
+        {{- end }}
     # Names are completed as an image pull does, so that a rule cannot be avoided with another spelling.
     - name: located
       expression: >-
-        variables.untagged.map(p,
+        (variables.untagged + variables.inSteps).map(p,
           [string(p.image).matches('^(localhost|[^/]*[.:][^/]*)/') ? string(p.image) : 'docker.io/' + string(p.image)].map(image,
             [image.replace(':443/', '/', 1).split('/', 2)].map(parts,
               parts[0].lowerAscii() in ['docker.io', 'index.docker.io', 'registry-1.docker.io', 'registry.hub.docker.com']

@@ -1,0 +1,46 @@
+# Generated from deploy/chart by `make generate`. Do not edit.
+# Repairs faults of GPUs and of the container runtime. In the mode DryRun, it only counts the nodes that it would repair.
+apiVersion: fettle.dev/v1alpha1
+kind: RepairPolicy
+metadata:
+  name: default
+  labels: {app.kubernetes.io/name: controller, app.kubernetes.io/part-of: fettle}
+spec:
+  mode: DryRun
+  nodeSelector:
+    matchLabels:
+      kubernetes.io/os: linux
+  rules:
+  - name: gpu-broken
+    steps:
+    - quarantine: {}
+    when:
+    - reasons:
+      - XidFatal
+      - RowRemapFailed
+  - name: gpu-reboot
+    steps:
+    - reboot: {}
+    when:
+    - reasons:
+      - XidRebootRequired
+      - XidResetRequired
+      - GPUFellOffTheBus
+      - GPULost
+      - GPUNeedsReboot
+      - GPUNeedsReset
+    - for: 5m
+      reasons:
+      - NVMLHung
+  - name: runtime
+    steps:
+    - restartUnits:
+        units:
+        - containerd
+    - reboot: {}
+    when:
+    - for: 2m
+      reasons:
+      - RuntimeUnreachable
+      - RuntimeNotReady
+      - RuntimeFailing
