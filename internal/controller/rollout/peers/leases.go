@@ -60,12 +60,16 @@ func NewLeases(config *rest.Config, live client.Reader, c client.Client, log log
 // Watch follows the namespace and its Leases until the context is cancelled, and returns once it knows them. It calls changed with
 // the name of a node whose Lease has changed.
 func (l *Leases) Watch(ctx context.Context, changed func(node string)) error {
-	switch err := l.live.Get(ctx, client.ObjectKey{Name: Namespace}, &corev1.Namespace{}); {
+	err := client.IgnoreNotFound(l.live.Get(ctx, client.ObjectKey{Name: Namespace}, &corev1.Namespace{}))
+	if err == nil { // a watch without permission would never sync
+		err = l.live.List(ctx, &coordinationv1.LeaseList{}, client.InNamespace(Namespace), client.Limit(1))
+	}
+	switch {
 	case apierrors.IsForbidden(err):
 		l.log.Info("no permission for medik8s Leases; apply deploy/controller and restart", "namespace", Namespace)
 		return nil
-	case client.IgnoreNotFound(err) != nil:
-		return fmt.Errorf("get namespace %s: %w", Namespace, err)
+	case err != nil:
+		return fmt.Errorf("read namespace %s: %w", Namespace, err)
 	}
 	watches, err := cache.New(l.config, cache.Options{
 		Scheme: l.client.Scheme(), Mapper: l.client.RESTMapper(), DefaultTransform: cache.TransformStripManagedFields(),
