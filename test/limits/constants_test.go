@@ -63,6 +63,8 @@ var constants = map[string]string{
 	"Messages of all checks in a Host":                                                   "internal/agent/reporter.maxHostMessages",
 	"Message of a NodeWright in a HostWork":                                              "internal/agent/work/plan.maxWorkMessage",
 	"Length of a package's message in a HostWork":                                        "internal/agent/work/plan.maxPackageMessage",
+	"Package of a step, with its `configMap` and `env`":                                  "internal/controller/rollout/maintenance.maxPackageBytes",
+	"Finished Maintenances of a node":                                                    "internal/controller/rollout/maintenance.maxHistory",
 	"Nodes in each list of a NodeWright's status":                                        "internal/controller/rollout/status.maxListedNodes",
 	"NodeWright with its lists of nodes":                                                 "internal/controller/rollout/status.maxObjectBytes",
 	"Nodes in each list of a rule's status":                                              "internal/controller/readiness.maxNodes",

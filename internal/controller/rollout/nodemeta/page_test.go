@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 )
 
@@ -28,6 +29,7 @@ func TestPage(t *testing.T) {
 	for _, key := range []string{
 		nodewrightv1alpha1.NodeStateAnnotation("tuning"), nodewrightv1alpha1.VersionAnnotation("tuning"), nodewrightv1alpha1.CordonAnnotation("tuning"),
 		RuntimeCordonAnnotation, autoTaintKeyPrefix + "KEY", CordonRecord, MirrorRecord, SeenAnnotation, WithheldAnnotation, nodewrightv1alpha1.BootstrappedAtAnnotation,
+		fettlev1alpha1.MaintenanceAnnotation, OptOutRecord,
 	} {
 		has("\n| `" + key + "` | annotation | ")
 	}
@@ -35,6 +37,10 @@ func TestPage(t *testing.T) {
 	for _, key := range []string{nodewrightv1alpha1.StatusLabel, nodewrightv1alpha1.BootstrappedLabel} {
 		has("\n| `" + key + "` | label | ")
 	}
+	for _, condition := range []string{MaintenanceInProgress, DrainInProgress, Drained} {
+		has("\n| `" + condition + "` | `" + fettlev1alpha1.ReasonRequestedByFettle + "` | ")
+	}
+	has("\n| `" + fettlev1alpha1.ConditionQuarantined + "` | ")
 	var order []string
 	for _, status := range precedence {
 		order = append(order, "`"+string(status)+"`")
