@@ -61,6 +61,9 @@ func SummarizeMaintenance(m *fettlev1alpha1.Maintenance) Maintenance {
 	if w := s.WaitingFor; w != nil {
 		out.WaitingFor, out.Message = w.Reason, w.Message
 	}
+	if m.Spec.Approved && out.NeedsApproval() { // the controller has not processed the approval yet
+		out.WaitingFor, out.Message = "", ""
+	}
 	return out
 }
 

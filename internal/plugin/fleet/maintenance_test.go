@@ -105,6 +105,7 @@ func TestStatusProblemsOfRepairs(t *testing.T) {
 		"terminating pods":  {texts{requested, started, waitsWith("Draining", "Draining", "")}, ""},
 		"a blocked drain":   {texts{requested, started, waitsWith("Draining", "PodDisruptionBudget", "")}, "maintenance/m PodDisruptionBudget"},
 		"approval":          {texts{gpuLost, requested, asRepair, waitsWith("Waiting", "Approval", "")}, "maintenance/m Approval, node a GPULost"},
+		"just approved":     {texts{requested, waitsWith("Waiting", "Approval", ""), `maintenances: [{spec: {approved: true}}]`}, ""},
 		"two approvals":     {texts{requested, waitsWith("Waiting", "Approval", ""), second}, "2 Maintenances Approval"},
 		"a spent budget":    {texts{requested, waitsWith("Waiting", "BudgetSpent", "")}, "maintenance/m BudgetSpent"},
 		"a budget in use":   {texts{requested, started, `maintenances: [{}, {status: {waitingFor: {reason: BudgetSpent}}}]`}, ""},

@@ -151,7 +151,6 @@ func TestOnCallRepair(t *testing.T) {
 	noError(t, f.SetCheck(t.Context(), 0, runtimeDown))
 
 	plan := c.must(t, "plan", "-f", manifestFile(t, repairPolicyOn(pool, "DryRun")))
-	t.Log(plan)
 	inOrder(t, plan, "RepairPolicy "+pool+": create", "2 nodes selected: 1 faulty, 1 to repair", node, "restartUnits, then reboot", "at once", "DryRun")
 	c.apply(t, repairPolicyOn(pool, "DryRun"))
 	c.awaitOutput(t, []string{"repairs", "list"}, "RepairPolicy "+pool+" is in dry run, and would repair 1 node, such as "+node)
@@ -162,7 +161,6 @@ func TestOnCallRepair(t *testing.T) {
 	contains(t, c.run(t, "status", "-o", "wide").Stdout, pool+": Approve", "(Approval)")
 	expectCode(t, c.shell(t, commandIn(t, why, "kubectl fettle repairs approve")+" --wait"), 2, "approved", "Quarantined (StepsFailed)")
 	why = c.awaitOutput(t, []string{"why", node}, "Verdict: Quarantined", "until the quarantine is released", "the policy is halted")
-	t.Log(why)
 	inOrder(t, why.Stdout, "restartUnits: NotVerified", "reboot: NotVerified")
 	c.expectNode(t, f, 0, true, 1)
 	contains(t, c.must(t, "hosts", "-l", "pool="+pool), "Quarantined", "repairpolicy/"+pool)
@@ -175,10 +173,10 @@ func TestOnCallRepair(t *testing.T) {
 	}
 
 	curable.Store(true)
+	c.apply(t, strings.Replace(repairPolicyOn(pool, "Approve"), "timeout: 3s", "timeout: 10m", 1))
 	noError(t, f.SetCheck(t.Context(), 1, runtimeDown))
 	c.follow(t, c.awaitOutput(t, []string{"why", other}, "rule runtime matches, but the policy is halted"), "kubectl fettle repairs resume")
 	c.awaitOutput(t, []string{"repairs", "list"}, other, "Waiting (Approval)")
-	t.Log(c.must(t, "repairs", "list"))
 	contains(t, c.must(t, "repairs", "approve", "-l", "pool="+pool, "--wait", "-y"), "Succeeded (Verified)")
 	c.expectNode(t, f, 1, false, 0)
 
