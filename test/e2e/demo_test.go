@@ -33,6 +33,7 @@ func TestDemo(t *testing.T) {
 			"CNIConfigInvalid", "readiness.k8s.io/network=pending:NoSchedule", "repairing it", "the taint is removed",
 			"rolling out package hello", "was cordoned and rebooted, and passed the health gate", "stays cordoned; the rollout is halted before",
 			"repairing it", "is schedulable again", "$ kubectl fettle retry hello", "all nodes are complete",
+			"stopping containerd on rack2-a", "waits for approval", "$ kubectl fettle repairs approve rack2-a", "the agent restarted containerd", "restartUnits: Succeeded",
 		} {
 			_, after, found := strings.Cut(rest, step)
 			if !found {
@@ -61,12 +62,12 @@ func TestDemo(t *testing.T) {
 }
 
 // assertTutorialShows checks that the demo printed the lines of the tutorial's console blocks, in order. "..." ends a shortened
-// line. Ages differ between runs, and so does the order of the nodes in the rollout.
+// line. Ages and generated names differ between runs, and so does the order of the nodes in the rollout.
 func assertTutorialShows(t *testing.T, out string) {
 	t.Helper()
 	page, err := os.ReadFile("../../docs/getting-started.md")
 	must(t, err)
-	varying := regexp.MustCompile(`\b([0-9]+[ms])+\b|rack[0-9]-[a-z]`)
+	varying := regexp.MustCompile(`\b([0-9]+[ms])+\b|rack[0-9]-[a-z](-[0-9a-f]{8})?`)
 	normalize := func(text string) string {
 		return strings.Join(strings.Fields(varying.ReplaceAllString(text, "X")), " ")
 	}

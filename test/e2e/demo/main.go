@@ -1,7 +1,7 @@
 // Command demo runs the product on real components: an API server, three systemd machines with an agent each, the
 // controller and two rules. It breaks and repairs the CNI configuration of one node. It then rolls out a package with a
 // reboot, node by node, and breaks one node during the rollout. The kubectl plugin explains each state and resumes the
-// rollout.
+// rollout. Last, it stops the container runtime of a node, and a RepairPolicy repairs that.
 //
 // It needs root and the binaries in bin/. It cleans up when it exits, also after Ctrl-C.
 package main
@@ -13,6 +13,7 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"slices"
 	"syscall"
 	"time"
 
@@ -83,7 +84,7 @@ func runSteps(ctx context.Context, s *stack.Stack) error {
 		return err
 	}
 	defer stop()
-	for _, step := range append(breakAndRepair(s), work...) {
+	for _, step := range slices.Concat(breakAndRepair(s), work, repairRuntime(s)) {
 		fmt.Printf("\n%s  %s ...\n", time.Now().Format(time.TimeOnly), step.action)
 		start := time.Now()
 		if step.do != nil {

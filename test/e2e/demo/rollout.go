@@ -69,8 +69,7 @@ func rollOut(ctx context.Context, s *stack.Stack) (steps []step, stop func(), er
 			commands: []string{"why nodewright/" + work}},
 		{action: "repairing it", do: second.RepairCNI, result: second.Name + " is schedulable again", done: s.TakesPods(second.Name, true)},
 		{action: "resuming the rollout", do: resume,
-			result: "all nodes are complete", done: stack.All(isComplete(s, first), isComplete(s, second), isComplete(s, third), s.TakesPods(third.Name, true)),
-			commands: []string{"status --wait"}},
+			result: "all nodes are complete", done: stack.All(isComplete(s, first), isComplete(s, second), isComplete(s, third), s.TakesPods(third.Name, true))},
 	}, stop, nil
 }
 
