@@ -173,7 +173,7 @@ func New(o Options) *Controller {
 		newest: map[string]*corev1.ConfigMap{}, failedWrites: map[string]failedWrite{}, invalidate: c.invalidateSnapshot, log: o.Log}
 	c.limiter = newAdmissionLimiter(o.Workers, c.queue.Add)
 	c.status = statuswriter.NewQueue(o.Client, o.Cache, o.Live, c.computeStatus, o.Log.WithName("status"))
-	c.status.Emit = o.Events.Add
+	c.status.Emit, c.status.Busy = o.Events.Add, c.Busy
 	return c
 }
 

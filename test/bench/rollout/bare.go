@@ -15,6 +15,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/controller/rollout/nodemeta"
 	"github.com/fettle-dev/fettle/test/bench/ground"
 )
 
@@ -77,9 +78,11 @@ func (l *loop) rollOutNode(ctx context.Context, node *corev1.Node) error {
 	admission.Drained, admission.Outcome = false, ""
 	status := l.template.Status.DeepCopy()
 	status.Summary = fettlev1alpha1.SummaryVerifying
+	reported := false
 	reportStatus := func(is nodewrightv1alpha1.Status) func() error {
 		return func() error {
-			status.Work[0].Status = is
+			status.Work[0].Status, status.Work[0].NeedsDrain = is, !reported // the API server does not store an unchanged status
+			reported = true
 			patch, err := replacePatch(work.UID, "/status", status)
 			if err != nil {
 				return err
@@ -111,6 +114,7 @@ func (l *loop) rollOutNode(ctx context.Context, node *corev1.Node) error {
 		l.throttled(reportStatus(nodewrightv1alpha1.StatusInProgress)),
 		l.throttled(updateNode(true, nodewrightv1alpha1.StatusInProgress)),
 		l.throttled(patchAdmission("drained", true)),
+		l.throttled(func() error { return l.setCondition(ctx, node, nodemeta.MaintenanceInProgress, corev1.ConditionTrue) }),
 		rest(before),
 		l.throttled(reportStatus(nodewrightv1alpha1.StatusInProgress)),
 	}

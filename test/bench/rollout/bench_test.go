@@ -23,9 +23,8 @@ func TestSmallRollout(t *testing.T) {
 	const (
 		nodes, ceiling = 60, 12
 		broken         = 7
-		// maxWrites is per node and includes events. It is one over the benchmark's budget: up to 10 s after the health
-		// gate has passed, the agent changes the HostWork's summary from "verifying" to "complete".
-		maxWrites = 13
+		// maxWrites is per node and includes events. docs/development/benchmarks.md explains why it is above the budget.
+		maxWrites = 14
 	)
 	var repaired atomic.Bool
 	var out strings.Builder

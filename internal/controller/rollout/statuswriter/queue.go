@@ -26,6 +26,8 @@ import (
 const (
 	// minWriteInterval is the minimum time between two status writes of one NodeWright.
 	minWriteInterval = time.Second
+	// busyWriteInterval replaces it while nodes wait for the API server. A status write costs as much as the writes of a node.
+	busyWriteInterval = 4 * time.Second
 	// retryInterval is the delay before a failed status write is retried.
 	retryInterval = 5 * time.Second
 	// maxRecordAttempts is how often RecordBatches tries to write before it returns the conflict to the caller.
@@ -41,6 +43,8 @@ type StatusFunc func(*nodewrightv1alpha1.NodeWright) (nodewrightv1alpha1.NodeWri
 type Queue struct {
 	// Emit receives the events for status transitions. Set it before Start. If it is nil, no events are emitted.
 	Emit func(events.Event)
+	// Busy reports whether more urgent writes are waiting. Set it before Start. It may be nil.
+	Busy func() bool
 
 	cache, live client.Reader
 	client      client.Client
@@ -172,7 +176,9 @@ func (q *Queue) write(ctx context.Context, name string) error {
 	if !known || equality.Semantic.DeepEqual(computed, nw.Status) {
 		return nil
 	}
-	state.nextWrite = now.Add(minWriteInterval)
+	if state.nextWrite = now.Add(minWriteInterval); q.Busy != nil && q.Busy() {
+		state.nextWrite = now.Add(busyWriteInterval)
+	}
 	err := q.patch(ctx, state, nw, computed)
 	switch {
 	case err == nil:

@@ -24,6 +24,7 @@ type fakeClient struct {
 	written []string
 	at      []time.Time
 	reject  func() error
+	busy    atomic.Bool
 }
 
 func (s *fakeClient) Get(_ context.Context, key client.ObjectKey, into client.Object, _ ...client.GetOption) error {
@@ -63,6 +64,7 @@ func withQueue(t *testing.T, completeNodes func() string, do func(q *Queue, s *f
 			value := completeNodes()
 			return nodewrightv1alpha1.NodeWrightStatus{CompleteNodes: value}, value != ""
 		}, logr.Discard())
+		q.Busy = s.busy.Load
 		ctx, stop := context.WithCancel(t.Context())
 		done := make(chan error)
 		go func() { done <- q.Start(ctx) }()
@@ -101,6 +103,21 @@ func TestWritesAreRateLimitedAndFinalStateIsWritten(t *testing.T) {
 		synctest.Wait()
 		if len(s.written) != count {
 			t.Errorf("got writes without a change: %q", s.written[count:])
+		}
+	})
+}
+
+func TestWritesAreRarerWhileNodesWait(t *testing.T) {
+	withQueue(t, func() string { return time.Now().String() }, func(q *Queue, s *fakeClient) {
+		s.busy.Store(true)
+		for range 10 {
+			q.Wake("nw")
+			time.Sleep(minWriteInterval)
+		}
+		time.Sleep(time.Minute)
+		synctest.Wait()
+		if len(s.at) != 4 || s.at[1].Sub(s.at[0]) != busyWriteInterval {
+			t.Errorf("got writes at %v, want four that are %s apart", s.at, busyWriteInterval)
 		}
 	})
 }
