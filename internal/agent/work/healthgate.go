@@ -45,7 +45,8 @@ type healthGate struct {
 	report health.Report
 	// waits has the NodeWrights that have finished all stages and wait for the host to recover, by name. Guarded by mu.
 	waits map[string]wait
-	// samples has the last run of each check, recorded only while a NodeWright waits. Guarded by mu.
+	// samples has the last run of each check. Runs are recorded even while nothing waits, because the first runs after
+	// a restart can end before load has restored the waits. Guarded by mu.
 	samples map[string]checkSample
 }
 
@@ -128,9 +129,7 @@ func (s *healthGate) setReport(r health.Report) {
 func (s *healthGate) recordRun(check string, verdict health.Verdict, started time.Time) {
 	s.mu.Lock()
 	waiting := len(s.waits) > 0
-	if waiting {
-		s.samples[check] = checkSample{started: started, verdict: verdict}
-	}
+	s.samples[check] = checkSample{started: started, verdict: verdict}
 	s.mu.Unlock()
 	if waiting {
 		s.wake()
@@ -221,9 +220,7 @@ func (s *healthGate) markRecovered(nodeWright string) {
 		s.log.Warn("cannot remove health baseline", "nodewright", nodeWright, "error", err)
 		s.baselines = next // it is evaluated again after a restart
 	}
-	if s.stopWaiting(nodeWright); len(s.waits) == 0 {
-		clear(s.samples)
-	}
+	s.stopWaiting(nodeWright)
 	s.log.Info("host health restored after interrupt", "nodewright", nodeWright)
 }
 

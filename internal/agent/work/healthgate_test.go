@@ -122,6 +122,25 @@ func TestHealthGatePassesWhenHealthIsRestored(t *testing.T) {
 	}
 }
 
+// A check with a long interval would otherwise keep the gate closed until its second run.
+func TestHealthGateCountsRunsThatEndBeforeItLoads(t *testing.T) {
+	dir := t.TempDir()
+	s := newTestHealthGate(t, dir)
+	s.setReport(report(verdicts{"net": health.OK}))
+	if err := s.saveBaseline("gpu"); err != nil {
+		t.Fatal(err)
+	}
+	s.evaluate("gpu", true, time.Hour, nil, noon)
+
+	s = newHealthGate(filepath.Join(dir, baselineFile), func() {}, func(string) {}, slog.New(slog.DiscardHandler))
+	s.recordRun("net", health.OK, noon.Add(time.Second))
+	s.setReport(report(verdicts{"net": health.OK}))
+	s.load()
+	if why := s.evaluate("gpu", true, time.Hour, nil, noon.Add(time.Minute)); why != "" {
+		t.Errorf("still waiting: %q", why)
+	}
+}
+
 // An agent restart does not extend the timeout. A new interrupt does.
 func TestHealthGateTimeoutSurvivesRestart(t *testing.T) {
 	dir := t.TempDir()
