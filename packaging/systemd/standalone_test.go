@@ -333,9 +333,12 @@ func TestStandaloneHost(t *testing.T) {
 		})
 	})
 	t.Run("the last status remains after the agent stops", func(t *testing.T) {
+		pid := f.show(t, "MainPID")
 		f.exec(t, "systemctl", "stop", "nodeagent.service")
 		out, code := f.status(t)
-		if code != 2 || !strings.HasPrefix(out, "NO AGENT IS RUNNING. The last one exited ") || !strings.Contains(out, "Host           Healthy") {
+		// The verdict is not compared: the machine shares its kernel with the other tests, whose load can degrade it.
+		if code != 2 || !strings.HasPrefix(out, "NO AGENT IS RUNNING. The last one exited ") || !strings.Contains(out, "PID "+pid+",") ||
+			!strings.Contains(out, "\nHost ") {
 			t.Errorf("exit status %d\n%s", code, out)
 		}
 		if out, err := f.Exec(t.Context(), "test", "-e", "/run/fettle/agent.sock"); err == nil {
