@@ -103,19 +103,21 @@ func TestLargeFleetByKeyboard(t *testing.T) {
 // allVerdicts returns one node for each verdict, in the order of fleet.Verdicts, and a halted rollout.
 func allVerdicts() *simulation {
 	s := simulate(len(fleet.Verdicts))
-	s.failCheck(0, linkDown)
-	s.silence(1)
-	s.Nodes[2].Status.Conditions = nil
-	s.rollOut("driver", 7, 1)
-	halted := s.rollOut("tuning", 3, 1)
-	halted.Status.Status, halted.Status.NodeStatus[nodeName(3)] = nodewrightv1alpha1.StatusErroring, nodewrightv1alpha1.StatusErroring
+	s.repair(0, fettlev1alpha1.MaintenanceQuarantined)
+	s.failCheck(1, linkDown)
+	s.silence(2)
+	s.Nodes[3].Status.Conditions = nil
+	s.repair(8, fettlev1alpha1.MaintenanceWorking)
+	s.rollOut("driver", 9, 1)
+	halted := s.rollOut("tuning", 4, 1)
+	halted.Status.Status, halted.Status.NodeStatus[nodeName(4)] = nodewrightv1alpha1.StatusErroring, nodewrightv1alpha1.StatusErroring
 	halted.Status.Conditions = []metav1.Condition{{Type: "Halted", Status: metav1.ConditionTrue, Reason: "BatchesFailed", Message: "compartment training starts no further batch"}}
 	work := &s.HostWorks[1].Status.Work[0]
 	work.Status, work.Message, work.Packages[0].State = nodewrightv1alpha1.StatusErroring, "apply.sh exited with status 100", "erroring"
-	s.taint(4)
-	s.Hosts[5].Status = fettlev1alpha1.HostStatus{}
-	s.failCheck(6, badClock)
-	s.Nodes[8].Spec.Unschedulable = true
+	s.taint(5)
+	s.Hosts[6].Status = fettlev1alpha1.HostStatus{}
+	s.failCheck(7, badClock)
+	s.Nodes[10].Spec.Unschedulable = true
 	return s
 }
 
