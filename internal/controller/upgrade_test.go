@@ -26,7 +26,7 @@ func TestUpgradeOfOnlyTheImage(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	_, err := w.ControlPlane.Kubectl(ctx, "delete", "crd", "maintenances.fettle.dev", "repairpolicies.fettle.dev")
+	_, err := w.Kubectl(ctx, "delete", "crd", "maintenances.fettle.dev", "repairpolicies.fettle.dev")
 	must(err)
 	must(w.ControlPlane.Apply(ctx, "../../deploy/crds/testdata/previous/fettle.dev_hostworks.yaml", "../../deploy/nodewright"))
 	must(rbacv1.AddToScheme(w.Scheme()))

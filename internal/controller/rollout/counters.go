@@ -195,15 +195,6 @@ func (s *statusCounters) retain(existing map[string]*compiledNodeWright) {
 	maps.DeleteFunc(s.all, func(name string, _ *rolloutCounter) bool { return existing[name] == nil })
 }
 
-// each calls do with the name of each NodeWright that has a counter.
-func (s *statusCounters) each(do func(string)) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for name := range s.all {
-		do(name)
-	}
-}
-
 // computeStatus returns the desired status of a NodeWright. It returns false if the counts are incomplete or another
 // controller manages the NodeWrights.
 func (c *Controller) computeStatus(nw *nodewrightv1alpha1.NodeWright) (nodewrightv1alpha1.NodeWrightStatus, bool) {

@@ -49,7 +49,8 @@ func (s *maintenanceStore) put(m *fettlev1alpha1.Maintenance) {
 	if s.replace(m) {
 		return
 	}
-	records := append(s.byNode[m.Spec.NodeName], maintenanceRecord{object: m})
+	records := s.byNode[m.Spec.NodeName]
+	records = append(records, maintenanceRecord{object: m})
 	slices.SortStableFunc(records, func(a, b maintenanceRecord) int {
 		// Timestamps have whole seconds, and a repair can end and be followed by the next within one.
 		return cmp.Or(a.object.CreationTimestamp.Compare(b.object.CreationTimestamp.Time), cmp.Compare(openRank(a.object), openRank(b.object)))

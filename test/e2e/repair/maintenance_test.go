@@ -136,7 +136,7 @@ func leavesANewNodeAlone(p *pool) {
 	p.breakCheck(0, gpuCheck)
 	p.await("the drain", p.evicting(node))
 
-	p.Fleet.Stop()
+	p.Stop()
 	p.kubectl("delete", "node", node)
 	p.must(p.Client.Create(p.t.Context(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: node, Labels: map[string]string{"pool": p.name}}}))
 	alone := stack.All(p.history(node, "Cancelled/NodeGone reboot=Stopped"), p.inService(node))

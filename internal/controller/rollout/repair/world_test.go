@@ -316,11 +316,11 @@ func (w *world) perform(h *host, action fettlev1alpha1.StepAction) {
 		w.t.Fatalf("%s ran %s with pods on it", h.node.Name, action)
 	}
 	h.done[h.plan.Revision], h.actions = true, append(h.actions, action)
-	switch {
-	case action == h.fails:
+	switch action {
+	case h.fails:
 		h.progress.Status, h.progress.Message = nodewrightv1alpha1.StatusErroring, "it failed"
 		return
-	case action == h.curedBy:
+	case h.curedBy:
 		h.checks = nil
 	}
 	if action == fettlev1alpha1.StepReboot {
