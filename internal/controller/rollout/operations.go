@@ -194,6 +194,7 @@ const (
 // deliver queues the requests for a node's plan. They are written with the next admission, or immediately if the node
 // is already admitted.
 func (p *pass) deliver(ctx context.Context, op *fettlev1alpha1.Operation, w *compiledNodeWright, node string, requested map[string]packageRequest, all pendingRequests) (deliveryState, error) {
+	s, _ := p.states.get(node, w.object.Name) // before the plan, so that a request that has left the state is in the plan
 	work, err := p.hostWorks.latest(ctx, node)
 	if err != nil {
 		return deliveryPending, err
@@ -203,12 +204,12 @@ func (p *pass) deliver(ctx context.Context, op *fettlev1alpha1.Operation, w *com
 		return deliveryNotNeeded, nil
 	}
 	unapplied := all.unapplied(requested, planned)
-	s, _ := p.states.get(node, w.object.Name)
 	switch {
 	case len(unapplied) == 0:
 		return deliveryDone, nil
 	case s.compiled == nil: // a new leader does not know yet whether the node has failed
 		return deliveryPending, nil
+	case awaitsRetry(s.requests, op):
 	case planned.Admission.Picked.After(op.CreationTimestamp.Add(admissionSlack)),
 		op.Spec.Action == fettlev1alpha1.ActionResetBatches && !retriable(s.observed),
 		op.Spec.Action == fettlev1alpha1.ActionRetry && s.observed.State != planner.Failed && planned.Admission.Outcome != fettlev1alpha1.AdmissionAborted && !isFailing(s.observed, op):
@@ -216,6 +217,16 @@ func (p *pass) deliver(ctx context.Context, op *fettlev1alpha1.Operation, w *com
 	}
 	all.add(entryKey{node, w.object.Name}, unapplied)
 	return deliveryPending, nil
+}
+
+// awaitsRetry reports whether the retry of an Operation is on its way into a node's plan. The node then no longer counts as failed.
+func awaitsRetry(requests map[string]packageRequest, op *fettlev1alpha1.Operation) bool {
+	for _, r := range requests {
+		if r.retry == string(op.UID) {
+			return true
+		}
+	}
+	return false
 }
 
 // isFailing reports whether an Operation finds its package failing on a node. The state of the node does not show that after a
@@ -253,7 +264,7 @@ func (p *pass) resetBatches(ctx context.Context, op *fettlev1alpha1.Operation, w
 	nodes, _ := p.targetNodes(op, w)
 	nodes = slices.DeleteFunc(nodes, func(node string) bool {
 		s, _ := p.states.get(node, w.object.Name)
-		return s.compiled != nil && !retriable(s.observed)
+		return s.compiled != nil && !retriable(s.observed) && !awaitsRetry(s.requests, op)
 	})
 	if _, waiting, err := p.deliverAll(ctx, op, w, nodes, retries, all); err != nil || len(waiting) > 0 {
 		return false, errors.Join(err, p.reportWaiting(ctx, op, w, waiting))

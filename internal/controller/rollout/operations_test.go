@@ -158,3 +158,21 @@ func TestRetryReachesAFailedPackageOnAWorkingNode(t *testing.T) {
 		t.Errorf("got the plan %+v, want the retry in it", d.plans["n0"].Packages[0])
 	}
 }
+
+// A node stops counting as failed as soon as its retry is queued, which is before the plan is written.
+func TestRetrySurvivesAPassBeforeThePlanIsWritten(t *testing.T) {
+	d := newOperationFixture()
+	for _, node := range []string{"n0", "n1"} {
+		d.p.states.update(node, "calm", func(s *nodeEntry) { s.observed.State = planner.Failed })
+	}
+	retry := rerunAt("retry", 1, "")
+	retry.Spec.Action = fettlev1alpha1.ActionRetry
+	d.ops = append(d.ops, retry)
+	if _, err := d.p.processOperations(t.Context(), nil); err != nil {
+		t.Fatal(err)
+	}
+	d.p.states.update("n0", "calm", func(s *nodeEntry) { s.observed.State = planner.Working })
+	if d.runRounds(t); d.plans["n0"].Packages[0].Retry != "retry" {
+		t.Errorf("got the plan %+v, want the retry in it", d.plans["n0"].Packages[0])
+	}
+}
