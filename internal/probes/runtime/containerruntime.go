@@ -77,6 +77,9 @@ var ContainerRuntime = probes.Define(probes.Kind{
 	PollWhileFatal: true,
 }, func() ContainerRuntimeOptions { return ContainerRuntimeOptions{} }, func(env probes.Env, o ContainerRuntimeOptions) probes.Probe {
 	cri := NewCRI(env.Host, env.Sockets, o.Endpoint)
+	if o.Endpoint == "" {
+		cri.persist(env.Baselines)
+	}
 	return criWatcher{tolerateRestarts(runtimeProbe{cri: cri, required: o.Required}, env.Systemd, runtimeUnits), cri}
 })
 

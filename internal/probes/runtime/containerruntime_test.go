@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"os"
 	"os/exec"
+	"path/filepath"
 	gort "runtime"
 	"strings"
 	"sync/atomic"
@@ -22,6 +24,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
 	"github.com/fettle-dev/fettle/internal/host/unixgrpc"
 	"github.com/fettle-dev/fettle/internal/probes"
+	"github.com/fettle-dev/fettle/internal/probes/baselines"
 	"github.com/fettle-dev/fettle/internal/probes/runtime"
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/tier"
@@ -339,6 +342,24 @@ func TestSocketBehindSymlinks(t *testing.T) {
 	}
 	got := runProbe(t, containerRuntime(h, at("/var"+containerdSocket)), longTimeout)
 	expect(t, got, health.OK, health.ReasonOK, "containerd v1.7.27 is ready")
+}
+
+func TestStoppedRuntimeIsStillExpectedAfterAnAgentRestart(t *testing.T) {
+	h := newHost(t)
+	h.serve(containerdSocket, loadRuntime(t, "containerd-1.7-ready"))
+	store := baselines.Open(filepath.Join(t.TempDir(), "baselines.json"), "boot", slog.New(slog.DiscardHandler))
+	defer store.Close()
+	runInNewAgent := func() health.Result {
+		sockets := unixgrpc.New()
+		defer sockets.Close()
+		env := probes.Env{Host: h.root, Sockets: sockets, Baselines: store}
+		return runProbe(t, runtime.ContainerRuntime.Build(env, runtime.ContainerRuntime.NewOptions()), longTimeout)
+	}
+	expect(t, runInNewAgent(), health.OK, health.ReasonOK, "containerd v1.7.27 is ready")
+	if err := os.Remove(h.path(containerdSocket)); err != nil {
+		t.Fatal(err)
+	}
+	expect(t, runInNewAgent(), health.Fatal, runtime.RuntimeUnreachable, containerdSocket+" does not exist")
 }
 
 // Docker installs containerd without the "cri" plugin. That is a failure only on a host with a kubelet.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
 	"github.com/fettle-dev/fettle/internal/host/unixgrpc"
+	"github.com/fettle-dev/fettle/internal/probes/baselines"
 )
 
 // CRI is a client for the container runtime's socket that the kubelet uses. It locates the socket on every call, so it
@@ -23,12 +24,26 @@ type CRI struct {
 	// lastSocket is the socket of the last successful call. Once a runtime has responded, it is expected to exist,
 	// because some runtimes remove their socket when they stop.
 	lastSocket atomic.Pointer[string]
+	// baselines stores lastSocket, or is nil.
+	baselines *baselines.Store
 }
+
+// socketBaseline is the key of lastSocket in the baselines. No check can have this name.
+const socketBaseline = "runtime/socket"
 
 // NewCRI returns a client for an endpoint such as unix:///run/containerd/containerd.sock. An empty endpoint is
 // discovered by locate. The client connects on first use and never closes the shared connections.
 func NewCRI(host *hostfs.Root, connections *unixgrpc.Connections, endpoint string) *CRI {
 	return &CRI{host: host, connections: connections, endpoint: endpoint}
+}
+
+// persist keeps the last socket in a store, so that an agent that restarts while the runtime is down still expects it.
+func (c *CRI) persist(store *baselines.Store) {
+	var socket string
+	if store.Load(socketBaseline, &socket); socket != "" {
+		c.lastSocket.Store(&socket)
+	}
+	c.baselines = store
 }
 
 // ErrNoRuntime means that the host has no CRI runtime and is not expected to have one.
@@ -110,6 +125,7 @@ func (c *CRI) callAt(ctx context.Context, socket string, do func(runtimev1.Runti
 	f := c.send(ctx, socket, do)
 	if f == nil {
 		c.lastSocket.Store(&socket)
+		c.baselines.Save(socketBaseline, socket)
 	}
 	return f
 }
