@@ -303,7 +303,7 @@ func TestStartupErrors(t *testing.T) {
 		wantText []string // lines of stderr
 	}{
 		{name: "bad configuration", args: []string{"check", "--config", bad}, wantText: []string{
-			"nodeagent: " + bad + `:9: checks[cni-config].interval: "soon" is not a duration (allowed: a duration with a unit, e.g. 500ms, 30s or 2m, from 1s to 24h)`,
+			"nodeagent: " + bad + `:9: checks[cni-config].interval: "soon" is not a duration (allowed: a duration with a unit, e.g. 500ms, 30s or 2m, from 1s to 744h)`,
 			bad + `:10: checks[cni-config].color: unknown key "color" (allowed: name, kind, condition, disabled, dryRun, severity, interval, timeout, failureThreshold, successThreshold, minHold, flapping, staleAfter, clearing, dependsOn, configDir, binDirs, required)`}},
 		{name: "missing configuration", args: []string{"check", "--config", "/nowhere.yaml"}, wantText: []string{"nodeagent: read configuration: open /nowhere.yaml: no such file or directory"}},
 		{name: "missing host root", args: []string{"check", "--host-root", "/nowhere", "--config", configFile(t, "")}, wantText: []string{"nodeagent: open host root: open /nowhere: no such file or directory"}},

@@ -9,7 +9,9 @@ import (
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller/readiness"
 )
@@ -74,6 +76,11 @@ func TestHangingObjectAPIDelaysOnlyItsRules(t *testing.T) {
 		}
 	}
 
+	// A slow start of the controller must not use up the time for which the rule waits.
+	w.eventually(t, "the controller has created the Host", func() (bool, string) {
+		err := w.Get(t.Context(), client.ObjectKey{Name: "a"}, &fettlev1alpha1.Host{})
+		return err == nil, fmt.Sprint(err)
+	})
 	w.createRule(t, "waits", "hanging", requireObjects(readinessv1alpha1.ObjectRequirement{
 		Name: "license", Object: &readinessv1alpha1.ReadyObject{APIVersion: "example.com/v2", Kind: "License", Name: "a"},
 	}))

@@ -36,7 +36,7 @@ checks:
 - name: disc                  # ! checks[0].name: unknown check "disc"
   interval: 10ms              # ! checks[0].interval: "10ms" is too small
   whatever: not validated, unknown kind
-- interval: 48h               # ! checks[1].name: is required ! checks[1].interval: "48h" is too large
+- interval: 999h              # ! checks[1].name: is required ! checks[1].interval: "999h" is too large
 - kubelet                     # ! checks[2]: got the string "kubelet"
 - name: exec                  # ! checks[3].name: "exec" is a template, not a check
   command: [bin/raid]         # ! checks[3].command[0]: "bin/raid" is a relative path
