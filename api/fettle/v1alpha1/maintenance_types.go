@@ -464,6 +464,9 @@ const MaintenanceFinalizer = "fettle.dev/maintenance"
 // MaintenanceAnnotation on a Node names the Maintenance for which the node is cordoned.
 const MaintenanceAnnotation = "fettle.dev/maintenance"
 
+// RepairSettingsAnnotation on a repair has a hash of the settings that its RepairPolicy had. The repair ends when they change.
+const RepairSettingsAnnotation = "fettle.dev/repair-settings"
+
 // ConditionQuarantined is a Node condition that is present and True while the node is quarantined.
 const ConditionQuarantined = "repair.fettle.dev/Quarantined"
 

@@ -127,6 +127,8 @@ type Controller struct {
 	alarm *time.Timer
 	// policies holds the RepairPolicies whose status was written, until the cache has caught up. Only the pass goroutine uses it.
 	policies policyMemory
+	// templates holds the last check of each template of an external step. Only the pass goroutine uses it.
+	templates map[fettlev1alpha1.ObjectReference]templateCheck
 	// repairReport is the value that RepairReport returns.
 	repairReport atomic.Pointer[RepairReport]
 	// batches holds the recorded batch state by NodeWright and compartment. Only the pass goroutine uses it.

@@ -66,6 +66,7 @@ func (p *pass) listPolicies(ctx context.Context) ([]*fettlev1alpha1.RepairPolicy
 func (p *pass) evaluatePolicies(ctx context.Context, policies []*fettlev1alpha1.RepairPolicy, fleet repair.Fleet) (map[string]*repair.Result, error) {
 	results := map[string]*repair.Result{}
 	var errs []error
+	fleet.Unusable = p.checkTemplates(ctx, policies)
 	for _, policy := range policies {
 		result := repair.Evaluate(policy, fleet)
 		results[policy.Name] = result

@@ -56,7 +56,7 @@ func (e *nodeExplainer) whyNotSelected() string {
 
 // explainPolicy explains a policy that selects the node and has a rule for its fault.
 func (e *nodeExplainer) explainPolicy(policy *fettlev1alpha1.RepairPolicy, health maintenance.Health) {
-	wanted := e.wantedRepair(policy, health)
+	wanted, deferred := e.wantedRepair(policy, health)
 	at := slices.IndexFunc(policy.Spec.Rules, func(r fettlev1alpha1.RepairRule) bool {
 		return wanted == nil && health.Match(r.When) != nil || wanted != nil && r.Name == wanted.Spec.Repair.Rule
 	})
@@ -85,6 +85,8 @@ func (e *nodeExplainer) explainPolicy(policy *fettlev1alpha1.RepairPolicy, healt
 		link(string(planner.RolloutInProgress), "a rollout works on the node")
 	case wanted == nil && fault.Due.After(e.Now):
 		link("TooRecent", "the fault must last for another %s", Age(e.Now, fault.Due))
+	case wanted == nil && !deferred.IsZero():
+		link("NotRepeated", "%s; the next repair is due at %s", e.whyNotRepeated(policy, rule, health), deferred.UTC().Format(time.RFC3339))
 	case wanted == nil:
 		link("NotRepeated", "%s", e.whyNotRepeated(policy, rule, health))
 	case cmp.Or(policy.Spec.Mode, fettlev1alpha1.RepairDryRun) == fettlev1alpha1.RepairDryRun:
@@ -109,17 +111,18 @@ func stormOf(policy *fettlev1alpha1.RepairPolicy, rule string) *fettlev1alpha1.R
 	return nil
 }
 
-// wantedRepair returns the Maintenance that the fault and the history of the node call for, or nil. It leaves out all that depends
-// on other nodes, which the status of the policy has.
-func (e *nodeExplainer) wantedRepair(policy *fettlev1alpha1.RepairPolicy, health maintenance.Health) *fettlev1alpha1.Maintenance {
+// wantedRepair returns the Maintenance that the fault and the history of the node call for. Otherwise it returns nil, and
+// the time until which the history defers a repair, if any. It leaves out all that depends on other nodes, which the status of the
+// policy has.
+func (e *nodeExplainer) wantedRepair(policy *fettlev1alpha1.RepairPolicy, health maintenance.Health) (_ *fettlev1alpha1.Maintenance, deferred time.Time) {
 	alone := Unstopped(policy, e.Now)
 	alone.Spec.Limits, alone.Status.Rules = cmp.Or(alone.Spec.Limits, &fettlev1alpha1.RepairLimits{}), nil
 	alone.Spec.Limits.Storm = nil
 	result := repair.Evaluate(alone, repair.Fleet{Now: e.Now, Nodes: []repair.Node{{Health: health}}, History: map[string][]*fettlev1alpha1.Maintenance{e.node.Name: e.history}})
 	if len(result.Repairs) == 0 {
-		return nil
+		return nil, result.Deferred[e.node.Name]
 	}
-	return result.Repairs[0]
+	return result.Repairs[0], time.Time{}
 }
 
 // whyNotRepeated describes what rules out a repair although its fault is due.

@@ -11,6 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/controller/rollout/maintenance"
 	"github.com/fettle-dev/fettle/internal/controller/rollout/peers"
 	"github.com/fettle-dev/fettle/internal/controller/rollout/planner"
 	"github.com/fettle-dev/fettle/internal/controller/rollout/repair"
@@ -162,16 +163,31 @@ func (r *repairRun) addPolicy(out *RepairPolicy, file *fettlev1alpha1.RepairPoli
 		policy = existing.DeepCopy()
 		policy.Spec, out.Changes = file.Spec, diff(existing.Spec, file.Spec)
 	}
+	ended := r.dropOutdated(policy)
 	running := fleet.Unstopped(policy, r.now)
 	result := repair.Evaluate(running, r.state)
 	limits := repair.LimitsOf(&policy.Spec, int(result.Status.Nodes))
 	out.Name, out.Action, out.Notes = file.Name, actionOf(existing != nil, out.Changes), policyNotes(policy, &result.Status, len(result.Repairs))
+	if ended > 0 {
+		out.Notes = append(out.Notes, "the change cancels "+fleet.Count(ended, "requested repair")+"; those that it requests again are listed")
+	}
 	out.Selected, out.Matching = int(result.Status.Nodes), int(result.Status.Matching)
 	out.MaxActive, out.MaxPerHour, out.MaxQuarantined = limits.MaxActive, limits.MaxPerHour, limits.MaxQuarantined
 	r.policies[file.Name], out.Repairs = running, make([]Request, len(result.Repairs))
 	for i, m := range result.Repairs {
 		r.request(m, &out.Repairs[i])
 	}
+}
+
+// dropOutdated removes the repairs that an edit of their policy cancels before they act, and returns their number.
+func (r *repairRun) dropOutdated(policy *fettlev1alpha1.RepairPolicy) (count int) {
+	for node, history := range r.state.History {
+		r.state.History[node] = slices.DeleteFunc(history, func(m *fettlev1alpha1.Maintenance) bool {
+			return m.Spec.Repair != nil && m.Spec.Repair.Policy == policy.Name && !m.Finished() && !maintenance.Acted(m) && repair.Outdated(policy, m)
+		})
+		count += len(history) - len(r.state.History[node])
+	}
+	return count
 }
 
 // policyNotes describes what keeps a policy from requesting repairs. status is its evaluation without the switches.

@@ -62,6 +62,10 @@ func TestRepairPolicies(t *testing.T) {
 		}, "n0 [reboot] ;", ""},
 		{"a repair in progress", ladder, 2, func(c *Cluster) { addStarted(c, "steps: [{reboot: {}}], repair: {policy: p, rule: r}") },
 			"n1 [restartUnits reboot] MaxActive;", "1 repair that the policy has already requested"},
+		{"a repair with earlier settings", ladder, 1, func(c *Cluster) {
+			m := addStarted(c, "steps: [{reboot: {}}], repair: {policy: p, rule: r}")
+			m.Annotations, m.Status = map[string]string{fettlev1alpha1.RepairSettingsAnnotation: "earlier"}, fettlev1alpha1.MaintenanceStatus{}
+		}, first, "the change cancels 1 requested repair"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			c := faultyCluster(tc.faulty)
@@ -130,5 +134,15 @@ func TestRolloutsMentionWindowsAndMaintenances(t *testing.T) {
 		if blocked != tc.blocked || !strings.Contains(fmt.Sprint(r.Notes), tc.note) {
 			t.Errorf("%s: blocked %q, notes %q", tc.name, blocked, r.Notes)
 		}
+	}
+}
+
+func TestFleetPolicyNotesLimitsWithoutEffect(t *testing.T) {
+	c := newCluster(2)
+	c.FleetPolicy = *parse[fettlev1alpha1.FleetPolicy]("default", "disruption: {maxUnavailable: 1}")
+	got := FleetPolicyOf(c, parse[fettlev1alpha1.FleetPolicy]("default",
+		`windows: [{name: all, start: "23:00", duration: 2h}, {name: typo, start: "23:00", duration: 2h, nodeSelector: {matchLabels: {pool: none}}}]`))
+	if got.Action != Update || len(got.Notes) != 2 || !strings.Contains(got.Notes[0], "remove the cluster-wide limit") || !strings.Contains(got.Notes[1], "window typo matches no node") {
+		t.Errorf("got %+v", got)
 	}
 }

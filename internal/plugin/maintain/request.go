@@ -3,6 +3,7 @@ package maintain
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -99,6 +100,11 @@ func (r *request) run(ctx context.Context, s *session.Session) error {
 	existing, err := listMaintenances(ctx, c, nodes...)
 	if err != nil {
 		return err
+	}
+	for i := range existing {
+		if node := existing[i].Spec.NodeName; existing[i].Quarantines() && slices.Contains(nodes, node) {
+			s.Warnf("node %s stays quarantined afterwards; to return it to service, run: %s", node, s.Hints().Plugin("release", node))
+		}
 	}
 	what := fmt.Sprintf(r.effect, operate.DescribeNodes(nodes))
 	if err := s.Confirm("This will " + what + "."); err != nil {

@@ -22,6 +22,7 @@ type Plan struct {
 	Rules          []forecast.Rule         `json:"rules"`
 	RepairPolicies []forecast.RepairPolicy `json:"repairPolicies,omitempty"`
 	Maintenances   []forecast.Maintenance  `json:"maintenances,omitempty"`
+	FleetPolicy    *forecast.FleetPolicy   `json:"fleetPolicy,omitempty"`
 }
 
 // Command returns the command plan.
@@ -89,6 +90,9 @@ func Make(ctx context.Context, s *session.Session, change forecast.Change) (Plan
 		return Plan{}, err
 	}
 	p := Plan{NodeWrights: []forecast.Rollout{}, Rules: []forecast.Rule{}}
+	if change.FleetPolicy != nil {
+		p.FleetPolicy = forecast.FleetPolicyOf(cluster, change.FleetPolicy)
+	}
 	if rollouts {
 		found, err := forecast.Rollouts(ctx, cluster, change, time.Now())
 		if err != nil {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller/rollout/planner"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
@@ -22,7 +23,8 @@ type printer struct{ *session.Session }
 // Print prints the plan for people.
 func (p Plan) Print(s *session.Session) {
 	out := printer{s}
-	if len(p.NodeWrights)+len(p.Rules)+len(p.RepairPolicies)+len(p.Maintenances) == 0 {
+	others := len(p.NodeWrights)+len(p.Rules)+len(p.RepairPolicies)+len(p.Maintenances) > 0
+	if !others && p.FleetPolicy == nil {
 		fmt.Fprintln(s.Out, "No node is affected, because no NodeWright uses these policies.")
 	}
 	for i, r := range p.NodeWrights {
@@ -43,6 +45,10 @@ func (p Plan) Print(s *session.Session) {
 		m := &p.Maintenances[i]
 		out.heading(printed+len(p.RepairPolicies)+i > 0, "Maintenance "+m.Name, m.Action, m.Changes)
 		out.maintenance(m)
+	}
+	if f := p.FleetPolicy; f != nil {
+		out.heading(others, "FleetPolicy "+fettlev1alpha1.FleetPolicyName, f.Action, f.Changes)
+		out.notes(f.Notes)
 	}
 }
 

@@ -155,6 +155,9 @@ spec:
 func powerCycles(p *pool) {
 	p.start(fleet.Options{Nodes: 1, Work: &fleet.Work{}})
 	node := p.Name(0)
+	p.policy("rules:", "- name: dead", "  when: [{condition: Ready, status: Unknown}]", "  steps:",
+		"  - external: {template: {apiVersion: example.org/v1, kind: MissingTemplate, name: bmc}}")
+	p.await("the warning about the template", p.policyIs(fettlev1alpha1.RepairPolicySpecWarning, true))
 	p.apply(remediatorCRD, "powercycles", "PowerCycle")
 	p.apply(remediatorCRD, "powercycletemplates", "PowerCycleTemplate")
 	p.apply(`
@@ -176,6 +179,7 @@ spec: {template: {spec: {agent: ipmi}}}`)
 	p.policy("rules:", "- name: dead", "  when: [{condition: Ready, status: Unknown}]", "  steps:",
 		"  - {restartUnits: {units: [kubelet]}, timeout: 2s}",
 		"  - external: {template: {apiVersion: example.com/v1, kind: PowerCycleTemplate, namespace: default, name: bmc}}")
+	p.await("the warning to end", p.policyIs(fettlev1alpha1.RepairPolicySpecWarning, false))
 	p.blockDrain(node) // a dead kubelet never stops it
 	p.must(p.KillNode(p.t.Context(), 0))
 	request := "--ignore-not-found powercycle/" + node

@@ -46,14 +46,11 @@ func (r Requester) Ensure(ctx context.Context, m *fettlev1alpha1.Maintenance, st
 	if request == nil && err == nil {
 		request, err = r.create(ctx, m, step)
 	}
-	template := m.Spec.Steps[step].External.Template
-	switch {
+	switch problem := lastingProblem(m.Spec.Steps[step].External.Template, err); {
 	case apierrors.IsAlreadyExists(err):
 		return maintenance.Request{Message: describe(request) + " already exists and belongs to another requester or step"}, nil
-	case apierrors.IsForbidden(err):
-		return maintenance.Request{Failed: true, Message: fmt.Sprintf(`%v; label the remediator's ClusterRole rbac.ext-remediation/aggregate-to-ext-remediation: "true"`, err)}, nil
-	case isMissing(err), apierrors.IsInvalid(err), apierrors.IsBadRequest(err):
-		return maintenance.Request{Failed: true, Message: fmt.Sprintf("cannot use %s %s: %v", template.Kind, template.Name, err)}, nil
+	case problem != "":
+		return maintenance.Request{Failed: true, Message: problem}, nil
 	case err != nil:
 		return maintenance.Request{}, fmt.Errorf("request remediation of node %s: %w", m.Spec.NodeName, err)
 	}
@@ -65,13 +62,40 @@ func (r Requester) Ensure(ctx context.Context, m *fettlev1alpha1.Maintenance, st
 	return state, nil
 }
 
-func (r Requester) create(ctx context.Context, m *fettlev1alpha1.Maintenance, step int32) (*unstructured.Unstructured, error) {
-	ref := m.Spec.Steps[step].External.Template
+// Check returns why a template cannot be used, or "". An error is temporary.
+func (r Requester) Check(ctx context.Context, ref fettlev1alpha1.ObjectReference) (problem string, _ error) {
+	_, err := r.readTemplate(ctx, ref)
+	if problem = lastingProblem(ref, err); problem != "" || err == nil {
+		return problem, nil
+	}
+	return "", fmt.Errorf("read %s %s: %w", ref.Kind, ref.Name, err)
+}
+
+// lastingProblem describes an error that a retry does not fix. It returns "" for any other.
+func lastingProblem(ref fettlev1alpha1.ObjectReference, err error) string {
+	switch {
+	case apierrors.IsForbidden(err):
+		return fmt.Sprintf(`%v; label the remediator's ClusterRole rbac.ext-remediation/aggregate-to-ext-remediation: "true"`, err)
+	case apimeta.IsNoMatchError(err):
+		return fmt.Sprintf("cannot use %s %s: the cluster lacks this kind or %s in %s; install the remediator", ref.Kind, ref.Name, requestKind(ref), ref.APIVersion)
+	case isMissing(err), apierrors.IsInvalid(err), apierrors.IsBadRequest(err):
+		return fmt.Sprintf("cannot use %s %s: %v", ref.Kind, ref.Name, err)
+	}
+	return ""
+}
+
+func (r Requester) readTemplate(ctx context.Context, ref fettlev1alpha1.ObjectReference) (*unstructured.Unstructured, error) {
 	template := &unstructured.Unstructured{Object: map[string]any{"apiVersion": ref.APIVersion, "kind": ref.Kind}}
 	if namespaced, err := r.Client.IsObjectNamespaced(template); err == nil && namespaced && ref.Namespace == "" {
 		return nil, apierrors.NewBadRequest("its kind is namespaced; set template.namespace")
 	}
-	if err := r.Client.Get(ctx, client.ObjectKey{Namespace: ref.Namespace, Name: ref.Name}, template); err != nil {
+	return template, r.Client.Get(ctx, client.ObjectKey{Namespace: ref.Namespace, Name: ref.Name}, template)
+}
+
+func (r Requester) create(ctx context.Context, m *fettlev1alpha1.Maintenance, step int32) (*unstructured.Unstructured, error) {
+	ref := m.Spec.Steps[step].External.Template
+	template, err := r.readTemplate(ctx, ref)
+	if err != nil {
 		return nil, err
 	}
 	payload, _, err := unstructured.NestedMap(template.Object, "spec", "template", "spec")

@@ -159,6 +159,8 @@ func (v *view) awaitAdmission() bool {
 		s.Admission = &fettlev1alpha1.Admission{NotAfter: metav1.NewTime(v.now.Add(planner.AdmissionTime)), Picked: v.now, Before: planner.Before(v.Health.Node, v.Gate)}
 		v.Granted = false
 		return v.beginStep(firstStep(v.m))
+	case v.Evaluated && wait.Reason == planner.WindowClosed && v.m.Spec.Repair == nil: // it can expire before the window opens
+		v.waitFor(fettlev1alpha1.MaintenanceWaiting, string(wait.Reason), wait.Message()+"; the request expires at "+expires.UTC().Format(time.RFC3339))
 	case v.Evaluated && wait != planner.Wait{}:
 		v.waitFor(fettlev1alpha1.MaintenanceWaiting, string(wait.Reason), wait.Message())
 	case v.Maintenance.Status.StartTime == nil: // the next pass decides, so a write now would be wasted

@@ -141,7 +141,11 @@ func (v *view) conclude(a *fettlev1alpha1.Attempt, stopped, tests bool) bool {
 	case a.ActionTime == nil && a.Action == fettlev1alpha1.StepReboot:
 		return v.finish(fettlev1alpha1.MaintenanceSucceeded, AlreadyRebooted, "the node has rebooted since the request")
 	}
-	return v.finish(fettlev1alpha1.MaintenanceSucceeded, Verified, fmt.Sprintf("%s worked and the node is healthy", actionAt(v.m, int(a.Step))))
+	result := "the node is no less healthy than before"
+	if v.m.Spec.Repair != nil {
+		result = "the fault is gone"
+	}
+	return v.finish(fettlev1alpha1.MaintenanceSucceeded, Verified, fmt.Sprintf("%s worked and %s", actionAt(v.m, int(a.Step)), result))
 }
 
 // maxHostLag is how long the Host may show a fault that the agent's report on the attempt no longer has.

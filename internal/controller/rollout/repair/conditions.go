@@ -24,6 +24,7 @@ const (
 	TooManyQuarantined = "TooManyQuarantined"
 	TooManyMatches     = "TooManyMatches"
 	UnknownName        = "UnknownName"
+	TemplateUnusable   = "TemplateUnusable"
 )
 
 // maxMessage limits the message of a condition.
@@ -71,8 +72,14 @@ func (e *evaluation) setConditions() {
 	if len(storms) > 0 {
 		e.set(fettlev1alpha1.RepairPolicyStorm, metav1.ConditionTrue, TooManyMatches, "these rules are paused because they matched too many nodes: "+strings.Join(storms, ", "))
 	}
-	if warnings := Warnings(&e.policy.Spec, e.isReported); len(warnings) > 0 {
-		e.set(fettlev1alpha1.RepairPolicySpecWarning, metav1.ConditionTrue, UnknownName, strings.Join(warnings, "; "))
+	reason, warnings := UnknownName, Warnings(&e.policy.Spec, e.isReported)
+	for _, template := range Templates(&e.policy.Spec) {
+		if problem := e.Unusable[template]; problem != "" {
+			reason, warnings = TemplateUnusable, append(warnings, problem)
+		}
+	}
+	if len(warnings) > 0 {
+		e.set(fettlev1alpha1.RepairPolicySpecWarning, metav1.ConditionTrue, reason, strings.Join(warnings, "; "))
 	}
 }
 

@@ -25,6 +25,8 @@ type Fleet struct {
 	// Occupying names the Maintenances that have a slot although their status does not show it: they were just admitted, or their
 	// node is not uncordoned yet.
 	Occupying map[string]bool
+	// Unusable has the problems of the templates of external steps.
+	Unusable map[fettlev1alpha1.ObjectReference]string
 }
 
 // Node is a node of the cluster.
@@ -47,6 +49,8 @@ type Result struct {
 	Active, Hourly planner.Quota
 	// Due is when the result changes without any event, or zero.
 	Due time.Time
+	// Deferred has, by node name, the earliest time for a repair that the node's last one rules out for now.
+	Deferred map[string]time.Time
 
 	policy  *fettlev1alpha1.RepairPolicy
 	selects func(*corev1.Node) bool
@@ -65,6 +69,8 @@ func (r *Result) stopFor(m *fettlev1alpha1.Maintenance, node *corev1.Node) plann
 		return changed("is in dry run")
 	case rule < 0:
 		return changed("no longer has the rule")
+	case Outdated(r.policy, m):
+		return changed("has other settings for the rule now")
 	case r.stop != planner.Wait{}:
 		return r.stop
 	case !r.selects(node):
@@ -90,7 +96,7 @@ func ruleIndex(p *fettlev1alpha1.RepairPolicy, name string) int {
 
 // Evaluate evaluates a policy. It reads the halt, the time of the last resume and the cooldowns from its status.
 func Evaluate(policy *fettlev1alpha1.RepairPolicy, f Fleet) *Result {
-	e := &evaluation{Fleet: f, Result: &Result{policy: policy, selects: Selector(&policy.Spec)}}
+	e := &evaluation{Fleet: f, Result: &Result{Deferred: map[string]time.Time{}, policy: policy, selects: Selector(&policy.Spec)}}
 	e.Status = fettlev1alpha1.RepairPolicyStatus{ObservedGeneration: policy.Generation, ResumeTime: policy.Status.ResumeTime}
 	for i := range policy.Spec.Rules {
 		e.Status.Rules = append(e.Status.Rules, fettlev1alpha1.RepairRuleStatus{Name: policy.Spec.Rules[i].Name})

@@ -51,7 +51,7 @@ func disturb(t *rapid.T, w *world) {
 	i := rapid.IntRange(0, len(w.hosts)-1).Draw(t, "node")
 	h := w.hosts[i]
 	pick := func(values ...string) string { return rapid.SampledFrom(values).Draw(t, "value") }
-	switch pick("fault", "fault", "cure", "time", "time", "run", "leader", "request", "user", "rollout", "pods", "agent", "policy", "calendar", "fleet", "remediator") {
+	switch pick("fault", "fault", "cure", "time", "time", "run", "leader", "request", "user", "rollout", "pods", "agent", "policy", "edit", "calendar", "fleet", "remediator") {
 	case "fault":
 		w.breakHost(i, pick("Xid", "Dead", "Update"), fettlev1alpha1.StepAction(pick("", "reboot", "restartUnits")))
 	case "cure":
@@ -80,6 +80,8 @@ func disturb(t *rapid.T, w *world) {
 	case "policy":
 		w.policy.Spec.Mode, w.policy.Spec.Paused = fettlev1alpha1.RepairMode(pick("Automatic", "Automatic", "Approve", "DryRun")), pick("", "", "paused") != ""
 		w.policy.Status = Resume(w.policy.Status, w.now)
+	case "edit":
+		w.policy.Spec.Rules[0].When[0].Reasons = []string{"Xid", pick("Xid", "Dead")}
 	case "calendar":
 		w.closed = pick("", "", "closed")
 	case "fleet":

@@ -33,6 +33,7 @@ var policyConditions = [][5]string{
 	{fettlev1alpha1.RepairPolicyHalted, "True", TooManyQuarantined, "more nodes than `limits.maxQuarantined` were quarantined", "check those nodes, then run `kubectl fettle repairs resume POLICY`"},
 	{fettlev1alpha1.RepairPolicyStorm, "True", TooManyMatches, "a rule has exceeded `limits.storm` and is paused", "find the common cause; the rule resumes by itself"},
 	{fettlev1alpha1.RepairPolicySpecWarning, "True", UnknownName, "a check or reason is not built in, and no node reports it", "check the spelling; ignore this for a custom check"},
+	{fettlev1alpha1.RepairPolicySpecWarning, "True", TemplateUnusable, "the template of an `external` step cannot be read, so the step would fail", "install the remediator and its template; the controller checks again every minute"},
 }
 
 var events = [][4]string{

@@ -244,6 +244,63 @@ func TestCancelledRepairIsNotRepeatedForTheSameFault(t *testing.T) {
 	w.expect(0, inService, did(rebooted), "Cancelled Requested", verified)
 }
 
+func TestCancelledPlannedRepairIsPostponed(t *testing.T) {
+	rule := newRule("RebootRequired", reboot)
+	rule.Urgency = fettlev1alpha1.UrgencyPlanned
+	w := newWorld(t, 3, rule)
+	h := w.breakHost(0, "RebootRequired", rebooted)
+	h.pods = -1
+	w.run(time.Minute)
+	w.all[0].Spec.Cancelled, h.pods = true, 0
+	w.run(23 * time.Hour)
+	w.expect(0, inService, nil, "Cancelled Requested")
+	w.run(2 * time.Hour)
+	w.expect(0, inService, did(rebooted), "Cancelled Requested", verified)
+}
+
+func TestOpenRepairFollowsEditsOfItsPolicy(t *testing.T) {
+	const changed = "Cancelled PolicyChanged"
+	for name, tc := range map[string]struct {
+		edit    func(*fettlev1alpha1.RepairPolicySpec)
+		actions []fettlev1alpha1.StepAction
+		history []string
+	}{
+		"another reason": {func(s *fettlev1alpha1.RepairPolicySpec) { s.Rules[0].When[0].Reasons = []string{"Other"} }, nil, []string{changed}},
+		"other steps":    {func(s *fettlev1alpha1.RepairPolicySpec) { s.Rules[0].Steps[0] = restart }, did(restarted), []string{changed, "Quarantined StepsFailed"}},
+		"protected pods": {func(s *fettlev1alpha1.RepairPolicySpec) {
+			s.PodNonInterruptLabels = &metav1.LabelSelector{MatchLabels: map[string]string{"app": "training"}}
+		}, did(rebooted), []string{changed, verified}},
+		"a limit": {func(s *fettlev1alpha1.RepairPolicySpec) { s.Limits.MaxActive = count(2) }, did(rebooted), []string{verified}},
+	} {
+		for _, phase := range []string{"waiting", "draining"} {
+			t.Run(name+" while "+phase, func(t *testing.T) {
+				w := newWorld(t, 3, newRule("Xid", reboot))
+				if phase == "waiting" {
+					w.policy.Spec.Mode = fettlev1alpha1.RepairApprove
+				}
+				h := w.breakHost(0, "Xid", rebooted)
+				h.pods = -1
+				w.run(time.Minute)
+				tc.edit(&w.policy.Spec)
+				w.policy.Spec.Mode, h.pods = fettlev1alpha1.RepairAutomatic, 0
+				w.run(time.Hour)
+				w.expect(0, slices.Contains(tc.history, "Quarantined StepsFailed"), tc.actions, tc.history...)
+			})
+		}
+	}
+}
+
+func TestRepairsThatWereCancelledBeforeActingDoNotQuarantine(t *testing.T) {
+	w := newWorld(t, 3, newRule("Xid", reboot))
+	w.policy.Spec.Limits.PerNode = &fettlev1alpha1.PerNodeLimit{Count: new(int32(1))}
+	h := w.breakHost(0, "Xid", rebooted)
+	h.pods = -1
+	w.run(time.Minute)
+	w.policy.Spec.Rules[0].Steps, h.pods = append(w.policy.Spec.Rules[0].Steps, external), 0
+	w.run(time.Hour)
+	w.expect(0, inService, did(rebooted), "Cancelled PolicyChanged", verified)
+}
+
 func TestWindowClosesDuringTheDrain(t *testing.T) {
 	w := newWorld(t, 3, newRule("Xid", reboot))
 	w.request(0, reboot)

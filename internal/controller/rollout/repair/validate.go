@@ -73,6 +73,18 @@ func Warnings(spec *fettlev1alpha1.RepairPolicySpec, reported func(name string) 
 	return all
 }
 
+// Templates returns the distinct templates of a policy's external steps.
+func Templates(spec *fettlev1alpha1.RepairPolicySpec) (all []fettlev1alpha1.ObjectReference) {
+	for i := range spec.Rules {
+		for _, step := range spec.Rules[i].Steps {
+			if step.External != nil && !slices.Contains(all, step.External.Template) {
+				all = append(all, step.External.Template)
+			}
+		}
+	}
+	return all
+}
+
 // Selector returns a function that reports whether a policy selects a node. An invalid selector selects none.
 func Selector(spec *fettlev1alpha1.RepairPolicySpec) func(*corev1.Node) bool {
 	selector, err := metav1.LabelSelectorAsSelector(&spec.NodeSelector)

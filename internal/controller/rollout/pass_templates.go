@@ -1,0 +1,56 @@
+package rollout
+
+import (
+	"context"
+	"time"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/controller/rollout/repair"
+)
+
+const (
+	// templateInterval is the time between reads of the template of an external step. Its kind is not known in advance, so it
+	// is not watched.
+	templateInterval = time.Minute
+	// templateTimeout limits how long such a read delays a pass.
+	templateTimeout = 2 * time.Second
+)
+
+// templateCheck is the result of reading a template.
+type templateCheck struct {
+	problem string
+	at      time.Time
+}
+
+// checkTemplates returns the problems of the templates that policies use, so that they show before a node needs the step.
+func (p *pass) checkTemplates(ctx context.Context, policies []*fettlev1alpha1.RepairPolicy) map[fettlev1alpha1.ObjectReference]string {
+	problems, kept := map[fettlev1alpha1.ObjectReference]string{}, map[fettlev1alpha1.ObjectReference]templateCheck{}
+	for _, policy := range policies {
+		for _, template := range repair.Templates(&policy.Spec) {
+			check, done := kept[template]
+			if !done {
+				check = p.checkTemplate(ctx, template)
+			}
+			kept[template], problems[template] = check, check.problem
+			p.dueAt(check.at.Add(templateInterval))
+		}
+	}
+	p.templates = kept
+	return problems
+}
+
+// checkTemplate reads a template if that is due. After a temporary error, the previous result stays.
+func (p *pass) checkTemplate(ctx context.Context, template fettlev1alpha1.ObjectReference) templateCheck {
+	last := p.templates[template]
+	if p.now.Sub(last.at) < templateInterval {
+		return last
+	}
+	ctx, cancel := context.WithTimeout(ctx, templateTimeout)
+	defer cancel()
+	problem, err := p.o.External.Check(ctx, template)
+	if err != nil {
+		p.o.Log.Error(err, "cannot check the template of an external step, retrying")
+		problem = last.problem
+	}
+	return templateCheck{problem, p.now}
+}
