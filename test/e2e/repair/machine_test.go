@@ -57,13 +57,13 @@ func (m machine) assertBoots(want int) {
 	}
 }
 
-// TestOneMachine repairs the only node of a cluster. The agent has its default configuration.
-func TestOneMachine(t *testing.T) {
-	t.Parallel()
+// newMachine starts a healthy node with containerd. Its agent has the default configuration.
+func newMachine(t *testing.T, name string) machine {
+	t.Helper()
 	c := newCluster(t, stack.Options{})
 	containerd, err := exec.LookPath("containerd")
 	c.must(err)
-	node := c.NodeForTest(t, stack.NodeOptions{Name: "only", Binds: []machines.Bind{{Source: containerd, Target: "/usr/bin/containerd"}}})
+	node := c.NodeForTest(t, stack.NodeOptions{Name: name, Binds: []machines.Bind{{Source: containerd, Target: "/usr/bin/containerd"}}})
 	for path, text := range map[string]string{
 		"/etc/systemd/system/containerd.service": containerdUnit, "/etc/containerd/config.toml": containerdConfig, "/etc/systemd/system/boots.service": bootLogUnit,
 	} {
@@ -71,6 +71,14 @@ func TestOneMachine(t *testing.T) {
 	}
 	machine{c, node}.run("systemctl enable boots; systemctl enable --now containerd; systemctl restart " + stack.AgentUnit)
 	c.await("the node to be healthy", c.Says(node.Name, stack.ConditionRuntimeReady, corev1.ConditionTrue, ""), c.Says(node.Name, fettlev1alpha1.ConditionHealthy, corev1.ConditionTrue, ""))
+	return machine{c, node}
+}
+
+// TestOneMachine repairs the only node of a cluster.
+func TestOneMachine(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t, "only")
+	c, node := m.cluster, m.node
 	c.apply(`
 apiVersion: fettle.dev/v1alpha1
 kind: RepairPolicy
@@ -91,17 +99,19 @@ spec:
 	}
 	part("a stopped runtime is restarted", restartsTheRuntime)
 	part("a fault that needs a reboot escalates while agent and controller are killed in every phase", rebootsOnceUnderKills)
-	part("the shipped policy restarts a stopped runtime", shippedPolicyRestarts)
 }
 
-// shippedPolicyRestarts waits two minutes for the fault to last, and two for the soak.
-func shippedPolicyRestarts(m machine) {
-	tier.Full(m.t)
-	m.kubectl("delete", "repairpolicy", "runtime")
+// This waits two minutes for the fault to last, and two for the soak. It needs its own machine, because a third outage of
+// the runtime would count as flapping.
+func TestShippedPolicyRestartsTheRuntime(t *testing.T) {
+	tier.Full(t)
+	t.Parallel()
+	m := newMachine(t, "shipped")
+	m.kubectl("label", "--overwrite", "node", m.node.Name, corev1.LabelOSStable+"=linux") // as a kubelet does
 	m.must(m.ControlPlane.Apply(m.t.Context(), m.Path("deploy/repair")))
 	m.patch("repairpolicy/default", "{mode: Automatic}")
 	m.run("systemctl stop containerd")
-	m.must(stack.AwaitWithin(m.t.Context(), 15*time.Minute, "the repair", stack.All(m.history(m.node.Name, restarted), m.inService(m.node.Name))))
+	m.must(stack.AwaitWithin(m.t.Context(), 10*time.Minute, "the repair", stack.All(m.history(m.node.Name, restarted), m.inService(m.node.Name))))
 	m.assertBoots(0)
 }
 
