@@ -18,16 +18,32 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// privilegesConfig has one custom check of each kind that docs/operations/privileges.md lists.
+// privilegesConfig has one custom check of each kind that docs/operations/privileges.md lists. The checks that are compared
+// have long timeouts: the pod has the lowest CPU weight in an emulated VM, and runs them while its other containers start.
 const privilegesConfig = `checks:
-- {name: interfaces, interfaces: [fettle0]}
-- {name: a-mount, kind: mount, path: /, writeCheck: true}
-- {name: of-the-image, kind: exec, command: [/usr/bin/nodeagent, version]}
-- {name: of-the-machine, kind: exec, command: [/usr/bin/true]}
-- {name: a-port, kind: tcp, address: "127.0.0.1:10248"}
-- {name: a-page, kind: http, url: "http://127.0.0.1:10248/healthz"}
-- {name: a-file, kind: file, path: /etc/hostname}
-- {name: a-pattern, kind: log-pattern, pattern: no kernel logs this}
+- {name: interfaces, interfaces: [fettle0], <<: &slow {interval: 5m, timeout: 45s}}
+- {name: clock, <<: *slow}
+- {name: cni-config, <<: *slow}
+- {name: conntrack, <<: *slow}
+- {name: container-runtime, <<: *slow}
+- {name: csi-drivers, <<: *slow}
+- {name: default-route, <<: *slow}
+- {name: kernel-log, <<: *slow}
+- {name: kubelet, <<: *slow}
+- {name: neighbour-table, <<: *slow}
+- {name: network-log, <<: *slow}
+- {name: runtime-network, <<: *slow}
+- {name: service-proxy, <<: *slow}
+- {name: storage-log, <<: *slow}
+- {name: systemd-units, <<: *slow}
+- {name: agent-work, <<: *slow}
+- {name: a-mount, kind: mount, path: /, writeCheck: true, <<: *slow}
+- {name: of-the-image, kind: exec, command: [/usr/bin/nodeagent, version], <<: *slow}
+- {name: of-the-machine, kind: exec, command: [/usr/bin/true], <<: *slow}
+- {name: a-port, kind: tcp, address: "127.0.0.1:10248", <<: *slow}
+- {name: a-page, kind: http, url: "http://127.0.0.1:10248/healthz", <<: *slow}
+- {name: a-file, kind: file, path: /etc/hostname, <<: *slow}
+- {name: a-pattern, kind: log-pattern, pattern: no kernel logs this, <<: *slow}
 `
 
 // allPrivileges is the key of the pod from which no privilege is removed.
