@@ -10,6 +10,7 @@ import (
 
 	"github.com/go-logr/logr"
 	corev1 "k8s.io/api/core/v1"
+	eventsv1 "k8s.io/api/events/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	apiruntime "k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -82,7 +83,7 @@ func newBench(ctx context.Context, out io.Writer, p plan) (b *bench, err error) 
 
 func (b *bench) prepare(ctx context.Context) (err error) {
 	scheme := apiruntime.NewScheme()
-	for _, add := range []func(*apiruntime.Scheme) error{corev1.AddToScheme, fettlev1alpha1.AddToScheme, nodewrightv1alpha1.AddToScheme} {
+	for _, add := range []func(*apiruntime.Scheme) error{corev1.AddToScheme, eventsv1.AddToScheme, fettlev1alpha1.AddToScheme, nodewrightv1alpha1.AddToScheme} {
 		if err := add(scheme); err != nil {
 			return err
 		}
@@ -130,6 +131,8 @@ type result struct {
 	now, peak  uint64
 	// nodeBefore is the size of the largest Node before the rollout, in bytes.
 	nodeBefore int
+	// events counts the events about nodes, by action.
+	events map[string]eventCount
 }
 
 // rollOut starts a rollout and waits until it has finished on all nodes.
@@ -158,6 +161,9 @@ func (b *bench) rollOut(ctx context.Context) (result, error) {
 	r.snapshot = b.watcher.snapshot()
 	r.cpuSeconds = b.running.TakeCPUSeconds()
 	if r.now, r.peak, err = b.running.Memory(); err != nil {
+		return result{}, err
+	}
+	if r.events, err = b.nodeEvents(ctx); err != nil {
 		return result{}, err
 	}
 	r.requests, err = b.env.RequestsSince(ctx, mark)

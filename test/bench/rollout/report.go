@@ -48,6 +48,10 @@ func (b *bench) report(ours, theirs result) error {
 	}
 	row("largest Node during; before the rollout, bytes", fmt.Sprintf("%d; %d", ours.sizes["Node"], ours.nodeBefore), "", "")
 	row("largest Host, bytes", ours.sizes["Host"], "", 16<<10)
+	for _, action := range eventActions {
+		c := ours.events[action]
+		row(action+" events reported; Event objects", fmt.Sprintf("%d; %d", c.occurrences, c.objects), "", fmt.Sprint(b.nodes, " reported"))
+	}
 	if err := rows.Flush(); err != nil {
 		return err
 	}
