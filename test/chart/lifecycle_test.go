@@ -37,7 +37,7 @@ func TestLifecycle(t *testing.T) {
 			if bound := strings.Fields(c.get(t, "clusterrolebindings,rolebindings", "{.items[*].roleRef.name}")); slices.ContainsFunc(bound, func(role string) bool {
 				return slices.Contains([]string{"fettle-viewer", "fettle-on-call", "fettle-operator", "fettle-repair-author"}, role)
 			}) {
-				t.Errorf("a role for people is bound: %v", bound)
+				t.Errorf("a role for users is bound: %v", bound)
 			}
 		})
 		t.Run("each node gets one agent, privileged only with GPUs", func(t *testing.T) {

@@ -357,7 +357,7 @@ const (
 	MaintenanceFinished = "Finished"
 )
 
-// Finished reports whether the Maintenance has ended. A quarantine can still be in force.
+// Finished reports whether the Maintenance has ended. A quarantine can still be active.
 func (m *Maintenance) Finished() bool { return m.Status.EndTime != nil }
 
 // Active reports whether the node was admitted and the Maintenance has not ended.

@@ -1,4 +1,4 @@
-# Roles for people who use kubectl fettle. Nothing binds them; see docs/install/kubernetes.md.
+# Roles for users of kubectl fettle. Nothing binds them; see docs/install/kubernetes.md.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

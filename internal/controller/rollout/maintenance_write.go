@@ -72,7 +72,7 @@ func (r *nodeReconciler) setMaintenanceFinalizer(ctx context.Context, m *fettlev
 	return r.o.Client.Patch(ctx, m, client.MergeFromWithOptions(previous, client.MergeFromWithOptimisticLock{}), nodewriter.FieldOwner)
 }
 
-// finalizeMaintenance removes the external requests of a finished Maintenance, and then its finalizer once the node is given back.
+// finalizeMaintenance removes the external requests of a finished Maintenance, and then its finalizer once the node is released.
 func (r *nodeReconciler) finalizeMaintenance(ctx context.Context, m *fettlev1alpha1.Maintenance) error {
 	if !m.Finished() || m.Quarantines() || !controllerutil.ContainsFinalizer(m, fettlev1alpha1.MaintenanceFinalizer) || !r.isLeader() {
 		return nil

@@ -78,7 +78,7 @@ func TestRepeats(t *testing.T) {
 		"a finished reboot":        {aReboot, parse("m", aReboot, finished), false},
 		"a repair":                 {aReboot, parse("m", aReboot, aRepair), false},
 		"a hold for a reboot":      {aReboot, parse("m", aHold), false},
-		"a hold that is in force":  {aHold, parse("m", aHold, active, acted), true},
+		"a hold that is active":    {aHold, parse("m", aHold, active, acted), true},
 		"a released hold":          {aHold, parse("m", aHold, active, released), false},
 		"a hold for another cause": {aHold, parse("m", aHold, `spec: {reason: other}`), false},
 	} {

@@ -17,10 +17,10 @@ import (
 // Without -o wide, a list has at most this many lines, and a line at most this many nodes.
 const maxLines, maxNames = 20, 4
 
-// printer prints a plan for people.
+// printer prints a plan as text.
 type printer struct{ *session.Session }
 
-// Print prints the plan for people.
+// Print prints the plan as text.
 func (p Plan) Print(s *session.Session) {
 	out := printer{s}
 	others := len(p.NodeWrights)+len(p.Rules)+len(p.RepairPolicies)+len(p.Maintenances) > 0

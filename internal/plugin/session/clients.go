@@ -55,7 +55,7 @@ func (s *Session) loadConfig() (*rest.Config, error) {
 	return config, nil
 }
 
-// isFallback reports whether the server is client-go's default, localhost:8080, which nobody has configured.
+// isFallback reports whether the server is client-go's default, localhost:8080, which the user did not configure.
 func (s *Session) isFallback(config *rest.Config) bool {
 	if *s.flags.APIServer != "" || config.Host != clientcmd.ClusterDefaults.Server {
 		return false

@@ -2,7 +2,7 @@ package ui
 
 import "sync"
 
-// feed passes the latest value to any number of readers. A slow reader skips values, and delays nobody. The zero value is
+// feed passes the latest value to any number of readers. A slow reader skips values, and does not delay the others. The zero value is
 // ready for use.
 type feed[T any] struct {
 	mu       sync.Mutex

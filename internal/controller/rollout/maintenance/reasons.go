@@ -49,7 +49,7 @@ var Waits = reasons.Table{
 	{Name: string(planner.RolloutFailed), Severity: reasons.Degraded, Description: "a rollout has failed on the node, and a repair could hide a bad package", Action: "check the rollout, then run `kubectl fettle repairs approve NODE`"},
 	{Name: string(planner.RolloutInProgress), Severity: reasons.Info, Description: "a rollout works on the node", Action: "wait"},
 	{Name: string(planner.MaintenanceOpen), Severity: reasons.Info, Description: "another Maintenance is active on the node", Action: "wait, or cancel that one"},
-	{Name: string(planner.WindowClosed), Severity: reasons.Info, Description: "the Maintenance is Planned, and no window is open or a freeze is in force", Action: "wait, or set `urgency: Urgent`"},
+	{Name: string(planner.WindowClosed), Severity: reasons.Info, Description: "the Maintenance is Planned, and no window is open or a freeze is active", Action: "wait, or set `urgency: Urgent`"},
 	{Name: string(planner.PolicyPaused), Severity: reasons.Info, Description: "the RepairPolicy is paused or invalid", Action: "see the status of the RepairPolicy"},
 	{Name: string(planner.PolicyHalted), Severity: reasons.Degraded, Description: "the RepairPolicy reached `haltAfterFailures` or `maxQuarantined`", Action: "check the quarantined nodes, then run `kubectl fettle repairs resume POLICY`"},
 	{Name: string(planner.Storm), Severity: reasons.Degraded, Description: "the rule matches too many nodes", Action: "find the common cause; the rule resumes by itself"},

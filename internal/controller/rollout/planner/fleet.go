@@ -218,7 +218,7 @@ const (
 
 // Reasons for a Wait that concern maintenance, windows and other controllers.
 const (
-	// WindowClosed means that no window is open for the node, or a freeze is in force.
+	// WindowClosed means that no window is open for the node, or a freeze is active.
 	WindowClosed Reason = "WindowClosed"
 	// OtherController means that another controller works on the node.
 	OtherController Reason = "OtherController"

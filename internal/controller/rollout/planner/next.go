@@ -172,7 +172,7 @@ func (n *nodeView) unclaimed() bool {
 	return (n.AgentSilent || n.Rejected != "") && n.reported == nil && !n.admission.Drained && !(NodeSummary{Packages: n.packages()}).Started()
 }
 
-// yields reports whether the node is given back instead of being drained. Work that has started on a drained node runs to its end.
+// yields reports whether the node is released instead of being drained. Work that has started on a drained node runs to its end.
 func (n *nodeView) yields() bool {
 	return n.Yield && n.open && n.needsDrain() && !n.admission.Drained && !n.interrupting() && !n.agentFailed() && !n.stopped()
 }

@@ -53,7 +53,7 @@ type Input struct {
 	// Problem is what else keeps the node from passing the gate, or empty. ProblemEnded is when the last one ended, or zero.
 	Problem      string
 	ProblemEnded time.Time
-	// Yield is true if the node must be given back unless it is drained, because its window has closed or another controller has
+	// Yield is true if the node must be released unless it is drained, because its window has closed or another controller has
 	// taken it. That is not a failure.
 	Yield bool
 }

@@ -133,7 +133,7 @@ var Conditions = []Condition{
 		{Name: string(planner.BudgetSpent), Severity: reasons.Degraded, Description: "the number of nodes that are unavailable for any reason has reached `disruption.maxUnavailable` of the FleetPolicy", Action: "recover nodes that are not ready or cordoned, or raise the limit"},
 		{Name: string(planner.OtherDomain), Severity: reasons.Degraded, Description: "nodes in another domain are being disrupted, and `disruption.topologyKey` of the FleetPolicy allows one domain at a time", Action: "wait"},
 		{Name: string(planner.ControlPlaneBusy), Severity: reasons.Degraded, Description: "control plane nodes are interrupted one at a time, and one is in progress or has failed", Action: "wait, or fix the node that the message names"},
-		{Name: string(planner.WindowClosed), Severity: reasons.Info, Description: "no window of the FleetPolicy is open, or a freeze is in force; the message has the next opening", Action: "wait, or change the [windows](../guides/maintenance.md#windows-and-freezes)"},
+		{Name: string(planner.WindowClosed), Severity: reasons.Info, Description: "no window of the FleetPolicy is open, or a freeze is active; the message has the next opening", Action: "wait, or change the [windows](../guides/maintenance.md#windows-and-freezes)"},
 		{Name: string(planner.MaintenanceOpen), Severity: reasons.Info, Description: "a Maintenance has the node or waits for it", Action: "wait, or cancel the Maintenance"},
 		{Name: string(planner.OtherController), Severity: reasons.Info, Description: "medik8s, the GPU Operator or another controller works on the node", Action: "wait"},
 		{Name: planner.MultipleCauses, Severity: reasons.Degraded, Description: "several of these reasons apply, on different nodes", Action: "see the message"},
