@@ -41,9 +41,10 @@ func Binaries(ctx context.Context, log io.Writer) (string, error) {
 		_, _ = fmt.Fprintf(log, "building etcd and the Kubernetes binaries, %s (first use only; about 11 minutes on two cores)\n", key)
 		for _, program := range components {
 			_, _ = fmt.Fprintf(log, "  %s\n", program.name)
-			cmd := exec.CommandContext(ctx, "go", "build", "-trimpath", "-ldflags=-s -w", "-o", filepath.Join(dir, program.name), program.pkg)
+			// As in the Makefile, -dwarf=false and GOGC shorten the build.
+			cmd := exec.CommandContext(ctx, "go", "build", "-trimpath", "-gcflags=all=-dwarf=false", "-ldflags=-s -w", "-o", filepath.Join(dir, program.name), program.pkg)
 			cmd.Dir, cmd.Stdout, cmd.Stderr = module, log, log
-			cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOWORK=off", "GOFLAGS=")
+			cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOWORK=off", "GOFLAGS=", "GOGC=400")
 			if err := cmd.Run(); err != nil {
 				return fmt.Errorf("build %s in %s: %w", program.pkg, module, errors.Join(err, ctx.Err()))
 			}

@@ -92,7 +92,7 @@ func Copy(t testing.TB, name, dir string) string {
 // Go runs `go <verb> <args>` in dir ("" is the working directory) with the flags of the shipped binaries, so that it reuses
 // their compiled dependencies. Use it for binaries that are not shipped. The result is static.
 func Go(ctx context.Context, dir, verb string, args ...string) error {
-	cmd := exec.CommandContext(ctx, "go", append([]string{verb, "-trimpath", "-tags=grpcnotrace", "-ldflags=-s -w"}, args...)...)
+	cmd := exec.CommandContext(ctx, "go", append([]string{verb, "-trimpath", "-tags=grpcnotrace", "-gcflags=all=-dwarf=false", "-ldflags=-s -w"}, args...)...)
 	cmd.Dir, cmd.Env = dir, append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("go %s %s: %w\n%s", verb, strings.Join(args, " "), err, out)
