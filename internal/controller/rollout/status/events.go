@@ -34,7 +34,7 @@ type EventKind struct {
 // The kinds of events on nodes.
 var (
 	eventAdmitted     = EventKind{Reason: "Apply", Action: "Begin", Description: "the node was admitted; the message names the compartment and the batch"}
-	eventInterrupt    = EventKind{Reason: "Interrupt", Action: "Interrupt", Description: "the node is being interrupted for the listed packages"}
+	eventInterrupt    = EventKind{Reason: "Interrupt", Action: "Interrupt", Description: "the node is being interrupted for the listed packages, or has just been"}
 	eventComplete     = EventKind{Reason: "State", Action: "Complete", Description: "the work is complete and the node passed the health gate"}
 	eventFailed       = EventKind{Reason: "State", Action: "GiveUp", Warning: true, OnNodeWright: true, Description: "the work failed; the node keeps its cordon and its slot"}
 	eventResumed      = EventKind{Reason: "State", Action: "Resume", Description: "the failed work is being retried"}
@@ -83,6 +83,9 @@ func Events(was, is planner.NodeSummary) []Event {
 	}
 	open := func(s planner.NodeSummary) bool { return s.State == planner.Working || s.State == planner.Failed }
 	why := explain(is)
+	if missed := missedInterrupts(was, is); missed != "" {
+		emit(eventInterrupt, "interrupted the node for %s", missed)
+	}
 	switch {
 	case open(is) && !open(was):
 		emit(eventAdmitted, "%s", admissionNote(is))
@@ -135,9 +138,34 @@ func persistentBlockers(s planner.NodeSummary) []string {
 
 // interruptingPackages lists the packages for which a node is being interrupted, or returns "".
 func interruptingPackages(s planner.NodeSummary) string {
+	return listPackages(s, func(_ string, p nodewrightv1alpha1.PackageStatus) bool {
+		return atInterrupt(p) && p.State == "in_progress"
+	})
+}
+
+// missedInterrupts lists the packages whose interrupt both started and finished between two summaries, or returns "". A
+// service restart can be shorter than the time that a busy controller needs to return to the node. An interrupt needs a
+// drain. Without one, the agent has only reported packages that were already installed.
+func missedInterrupts(was, is planner.NodeSummary) string {
+	if !was.Drained && was.Phase != planner.PhaseDraining {
+		return ""
+	}
+	return listPackages(is, func(key string, p nodewrightv1alpha1.PackageStatus) bool {
+		earlier := was.Packages[key]
+		started := atInterrupt(earlier) || earlier.Stage == "post-interrupt"
+		return !started && (p.Stage == "post-interrupt" || atInterrupt(p) && p.State == "complete")
+	})
+}
+
+func atInterrupt(p nodewrightv1alpha1.PackageStatus) bool {
+	return p.Stage == "interrupt" || p.Stage == "uninstall-interrupt"
+}
+
+// listPackages returns the sorted names and versions of the packages that match.
+func listPackages(s planner.NodeSummary, match func(key string, p nodewrightv1alpha1.PackageStatus) bool) string {
 	var names []string
-	for _, p := range s.Packages {
-		if (p.Stage == "interrupt" || p.Stage == "uninstall-interrupt") && p.State == nodewrightv1alpha1.State("in_progress") {
+	for key, p := range s.Packages {
+		if match(key, p) {
 			names = append(names, p.Name+" "+p.Version)
 		}
 	}

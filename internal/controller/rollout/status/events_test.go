@@ -36,6 +36,8 @@ func batch(number int) func(*planner.NodeSummary) {
 	return func(s *planner.NodeSummary) { s.Batch, s.Compartment = number, "c" }
 }
 
+func drained(s *planner.NodeSummary) { s.Drained = true }
+
 var (
 	idle     = summary(planner.Idle, planner.PhaseIdle)
 	admitted = summary(planner.Working, planner.PhaseAdmitted, batch(2))
@@ -60,6 +62,10 @@ func TestEvents(t *testing.T) {
 		{"interrupted", summary(planner.Working, planner.PhaseWorking, at("config", "complete")), summary(planner.Working, planner.PhaseWorking, at("interrupt", "in_progress")),
 			[]string{"Interrupt Interrupt: NodeWright nw: interrupting the node for tuning 1.2.3"}},
 		{"still interrupted", summary(planner.Working, planner.PhaseWorking, at("interrupt", "in_progress")), summary(planner.Working, planner.PhaseWorking, at("interrupt", "in_progress"), why("AgentSilent", "")), nil},
+		{"interrupt is over before it is observed", summary(planner.Working, planner.PhaseWorking, drained, at("config", "in_progress")), summary(planner.Working, planner.PhaseWorking, drained, at("post-interrupt", "in_progress")),
+			[]string{"Interrupt Interrupt: NodeWright nw: interrupted the node for tuning 1.2.3"}},
+		{"another package ran the interrupt", summary(planner.Working, planner.PhaseWorking, drained, at("interrupt", "skipped")), summary(planner.Working, planner.PhaseWorking, drained, at("post-interrupt", "in_progress")), nil},
+		{"package was installed before", admitted, summary(planner.Working, planner.PhaseAdmitted, at("post-interrupt", "complete")), nil},
 		{"settling", working, summary(planner.Working, planner.PhaseSettling, why("AwaitsHealth", "Ready is False")), nil},
 		{"complete", summary(planner.Working, planner.PhaseSettling), complete, []string{"State Complete: NodeWright nw: complete"}},
 		{"complete without observed progress", idle, complete, nil},
@@ -103,39 +109,39 @@ func TestEvents(t *testing.T) {
 	}
 }
 
-// A successful node emits three events, and no more if some of its states are not observed.
+// A successful node emits three events, even if the controller misses all states between the drain and the end.
 func TestSuccessfulNodeEmitsThreeEvents(t *testing.T) {
-	path := []planner.NodeSummary{
-		idle, admitted, summary(planner.Working, planner.PhaseProtecting, batch(2)), summary(planner.Working, planner.PhaseDraining, batch(2)), working,
-		summary(planner.Working, planner.PhaseWorking, at("apply", "in_progress")), summary(planner.Working, planner.PhaseWorking, at("config", "in_progress")),
-		summary(planner.Working, planner.PhaseWorking, at("interrupt", "in_progress")), summary(planner.Working, planner.PhaseWorking, at("post-interrupt", "in_progress")),
-		summary(planner.Working, planner.PhaseSettling, at("post-interrupt", "complete"), why("AwaitsHealth", "")), complete,
+	stage := func(stage nodewrightv1alpha1.Stage, state nodewrightv1alpha1.State) planner.NodeSummary {
+		return summary(planner.Working, planner.PhaseWorking, drained, at(stage, state))
+	}
+	missable := []planner.NodeSummary{
+		summary(planner.Working, planner.PhaseWorking, drained),
+		stage("apply", "in_progress"), stage("config", "in_progress"), stage("interrupt", "in_progress"), stage("interrupt", "complete"), stage("post-interrupt", "in_progress"),
 	}
 	property.Check(t, func(t *rapid.T) {
-		count, was := 0, path[0]
-		for i, is := range path[1:] {
-			if i < len(path)-2 && rapid.Bool().Draw(t, "missed") {
-				continue
+		path := []planner.NodeSummary{idle, admitted, summary(planner.Working, planner.PhaseDraining)}
+		for _, s := range missable {
+			if rapid.Bool().Draw(t, "observed") {
+				path = append(path, s)
 			}
-			for _, e := range Events(was, is) {
-				count++
-				if e.Warning || e.OnNodeWright {
-					t.Fatalf("%+v", e)
-				}
-			}
-			was = is
 		}
-		if count > 3 {
-			t.Fatalf("got %d events, want 3", count)
+		if rapid.Bool().Draw(t, "settles") {
+			path = append(path, summary(planner.Working, planner.PhaseSettling, drained, at("post-interrupt", "complete"), why("AwaitsHealth", "")))
+		}
+		path = append(path, summary(planner.Complete, planner.PhaseComplete, at("post-interrupt", "complete")))
+		var got []string
+		for i := range path[1:] {
+			for _, e := range Events(path[i], path[i+1]) {
+				if e.Warning || e.OnNodeWright {
+					t.Fatalf("%+v is not a normal event on the node", e)
+				}
+				got = append(got, e.Action)
+			}
+		}
+		if want := []string{"Begin", "Interrupt", "Complete"}; !slices.Equal(got, want) {
+			t.Fatalf("got events %q, want %q", got, want)
 		}
 	})
-	count := 0
-	for i := range path[1:] {
-		count += len(Events(path[i], path[i+1]))
-	}
-	if count != 3 {
-		t.Errorf("got %d events, want 3", count)
-	}
 }
 
 // Any change emits only events from the table, and an unchanged summary emits none.
