@@ -124,16 +124,21 @@ func TestStepInhibitsShutdown(t *testing.T) {
 func TestStepUnitRestartedExternally(t *testing.T) {
 	t.Parallel()
 	h := newHost(t)
-	for name, kill := range map[string]string{"restarted": "", "killed-and-restarted": "systemctl kill --kill-whom=all --signal=KILL "} {
+	for name, kill := range map[string]bool{"restarted": false, "killed-and-restarted": true} {
 		t.Run(name, func(t *testing.T) {
 			c := fixture{h, name}
-			r, stop, unit := c.startBlocked(t, c.blockingWork(t, runner.Package{}))
+			w := c.blockingWork(t, runner.Package{})
+			r, stop, unit := c.startBlocked(t, w)
 			script := "systemctl restart " + unit
-			if kill != "" {
-				script = kill + unit + "; " + script
+			if kill {
+				stop() // a runner that sees the unit between the kill and the restart counts a failure
+				script = "systemctl kill --kill-whom=all --signal=KILL " + unit + "; " + script
 			}
-			if out, err := h.Exec(t.Context(), "sh", "-c", script); err != nil && kill == "" {
+			if out, err := h.Exec(t.Context(), "sh", "-c", script); err != nil && !kill {
 				t.Fatalf("%s %v", out, err)
+			}
+			if kill {
+				r, stop = c.start(t, w)
 			}
 			await.That(t, "the step runs again", func() bool { return len(c.lines("begun")) > 1 })
 			if now := c.stepUnits(t); len(now) != 1 || now[0] == unit {
