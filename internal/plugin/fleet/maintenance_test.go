@@ -52,6 +52,8 @@ func TestWhyANodeIsNotRepaired(t *testing.T) {
 		"old agent":     {texts{`hosts: [{status: {agent: {planFormat: 0}}}]`, `repairPolicies: [{spec: {rules: [{urgency: Planned}]}}]`}, texts{"agent is too old"}},
 		"cancelled": {texts{requested, asRepair, ended, `maintenances: [{status: {phase: Cancelled, reason: Requested, trigger: {since: "2026-01-01T11:55:00Z"}}}]`},
 			texts{"NotRepeated", "Maintenance m", "Cancelled (Requested)", "kubectl fettle history a"}},
+		"not started": {texts{requested, asRepair, ended, `maintenances: [{status: {phase: Cancelled, reason: NotStarted}}]`},
+			texts{"NotRepeated", "the next repair is due at 2026-01-01T12:58:00Z"}},
 		"relapse in dry run": {texts{requested, asRepair, started, ended, `maintenances: [{status: {phase: Succeeded, reason: Verified}}]`, `repairPolicies: [{spec: {mode: DryRun}}]`},
 			texts{"would try reboot\n"}},
 		"approval": {texts{requested, asRepair, waitsWith("Waiting", "Approval", "the repair needs approval; run: kubectl fettle repairs approve a")},

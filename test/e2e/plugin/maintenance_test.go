@@ -99,15 +99,18 @@ func TestFreezeDelaysPlannedWork(t *testing.T) {
 	f := c.addNodes(t, "frozen", fleet.Options{Nodes: 1})
 	node := f.Name(0)
 	// The freeze selects only this test's node.
-	c.apply(t, `{apiVersion: fettle.dev/v1alpha1, kind: FleetPolicy, metadata: {name: default}, spec: {freezes: [
-  {name: audit, nodeSelector: {matchLabels: {pool: frozen}}, from: "2020-01-01T00:00:00Z", until: "2100-01-01T00:00:00Z"}]}}`)
+	const policy = `{apiVersion: fettle.dev/v1alpha1, kind: FleetPolicy, metadata: {name: default}, spec: {freezes: [
+  {name: audit, nodeSelector: {matchLabels: {pool: frozen}}, from: "2020-01-01T00:00:00Z", until: "2100-01-01T00:00:00Z"}]}}`
+	c.apply(t, policy)
+	inOrder(t, c.must(t, "plan", "-f", manifestFile(t, strings.Replace(policy, "pool: frozen", "pool: typo", 1))),
+		"FleetPolicy default: update", "the nodeSelector of the freeze audit matches no node")
 	const frozen = "the freeze audit lasts until 2100-01-01T00:00:00Z"
 	contains(t, c.must(t, "plan", "-f", manifestFile(t, tuningOn("frozen", ""))), "1 to change", "does not start now: "+frozen)
 	contains(t, c.run(t, "status", "-o", "wide").Stdout, "closed for 1 node: "+frozen)
 	contains(t, c.must(t, "plan", "-f", manifestFile(t, fmt.Sprintf(
 		"{apiVersion: fettle.dev/v1alpha1, kind: Maintenance, metadata: {generateName: m-}, spec: {nodeName: %s, reason: r, steps: [{reboot: {}}]}}", node))), "It would wait", frozen)
 
-	contains(t, c.must(t, "reboot", node, "--reason=kernel", "-y"), "Waiting (WindowClosed)", frozen, "--urgent")
+	contains(t, c.must(t, "reboot", node, "--reason=kernel", "-y"), "Waiting (WindowClosed)", frozen, "the request expires at", "--urgent")
 	contains(t, c.must(t, "why", node), "takes pods", frozen)
 	c.expectNode(t, f, 0, false, 0)
 	contains(t, c.must(t, "reboot", node, "--reason=kernel", "--urgent", "--wait", "-y"), "is now urgent", "Succeeded")
@@ -164,6 +167,9 @@ func TestOnCallRepair(t *testing.T) {
 	inOrder(t, why.Stdout, "restartUnits: NotVerified", "reboot: NotVerified")
 	c.expectNode(t, f, 0, true, 1)
 	contains(t, c.must(t, "hosts", "-l", "pool="+pool), "Quarantined", "repairpolicy/"+pool)
+	for _, verb := range []string{"reboot", "hold"} {
+		expectCode(t, c.run(t, verb, node, "--reason=r", "--dry-run"), 0, "stays quarantined", "kubectl fettle release "+node)
+	}
 
 	// A user whose role is from before these kinds still sees the quarantine.
 	r := mustAs(t, c.viewer(t, "oncall-repair-viewer", "list", "events"), "why", node)

@@ -290,6 +290,31 @@ func TestOpenRepairFollowsEditsOfItsPolicy(t *testing.T) {
 	}
 }
 
+func TestEditOfThePolicyAfterAStep(t *testing.T) {
+	for name, tc := range map[string]struct {
+		curedBy  fettlev1alpha1.StepAction
+		ready    corev1.ConditionStatus
+		cordoned bool
+		actions  []fettlev1alpha1.StepAction
+		history  []string
+	}{
+		"the step worked":          {restarted, corev1.ConditionTrue, inService, did(restarted), []string{verified}},
+		"the fault is still there": {rebooted, corev1.ConditionTrue, inService, did(restarted, restarted, rebooted), []string{"Cancelled PolicyChanged", verified}},
+		"the node is less healthy": {rebooted, corev1.ConditionFalse, cordoned, did(restarted), []string{"Quarantined StepsFailed"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t, 3, newRule("Down", restart, reboot))
+			h := w.breakHost(0, "Down", tc.curedBy)
+			w.run(time.Minute)
+			w.expect(0, inService, did(restarted), "Verifying AwaitsHealth")
+			w.setReady(h, tc.ready)
+			w.policy.Spec.Rules[0].Steps = append(w.policy.Spec.Rules[0].Steps, external)
+			w.run(2 * time.Hour)
+			w.expect(0, tc.cordoned, tc.actions, tc.history...)
+		})
+	}
+}
+
 func TestRepairsThatWereCancelledBeforeActingDoNotQuarantine(t *testing.T) {
 	w := newWorld(t, 3, newRule("Xid", reboot))
 	w.policy.Spec.Limits.PerNode = &fettlev1alpha1.PerNodeLimit{Count: new(int32(1))}
