@@ -61,8 +61,8 @@ func Until(ctx context.Context, limit, every time.Duration, missing func() strin
 	}
 }
 
-// quietPeriod is longer than the minimum interval between two status writes.
-const quietPeriod = 1500 * time.Millisecond
+// quietPeriod is longer than the controller may delay a status write. The longest delay is 2 s, for a RepairPolicy.
+const quietPeriod = 3 * time.Second
 
 // WaitQuiet waits until counts returns zero for the requests of a whole quietPeriod.
 func (g *Env) WaitQuiet(ctx context.Context, counts func(controlplane.Requests) int) error {
