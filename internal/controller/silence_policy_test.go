@@ -326,6 +326,8 @@ func TestRestartsDoNotHideADeadAgent(t *testing.T) {
 	t.Parallel()
 	w := newFixture(t)
 	o := fleetOptions(t)
+	// A controller that stops between reserving a mark and publishing it has used up the allowance of one window.
+	o.Fleet.Window = o.HostLifecycleGracePeriod
 	stop := w.runController(t, o)
 	agents := w.startAgents(t, "restart", 3)
 	agents[0].kill()

@@ -97,16 +97,17 @@ func (s State) recent(now time.Time, window time.Duration) []markBatch {
 // spentBuckets limits the number of entries that Spent returns for a window.
 const spentBuckets = 32
 
-// Spent returns the used allowance for the next leader, oldest first. Ages are rounded down, so that entries expire
-// late rather than early.
+// Spent returns the used allowance for the next leader, oldest first. Marks of a similar age share an entry with the
+// age of the youngest, so that they expire late rather than early. Rounding ages to a bucket would lose time with every leader.
 func (s State) Spent(now time.Time, window time.Duration) []Spent {
 	var spent []Spent
+	bucket := window / spentBuckets
 	for _, a := range append(slices.Clone(s.marked), markBatch{now, s.reserved}) {
-		age := now.Sub(a.at).Truncate(window / spentBuckets)
+		age := now.Sub(a.at).Truncate(time.Millisecond)
 		switch last := len(spent) - 1; {
 		case a.silences == 0:
-		case last >= 0 && spent[last].Age == age:
-			spent[last].Silences += a.silences
+		case last >= 0 && spent[last].Age.Truncate(bucket) == age.Truncate(bucket):
+			spent[last] = Spent{min(spent[last].Age, age), spent[last].Silences + a.silences}
 		default:
 			spent = append(spent, Spent{age, a.silences})
 		}

@@ -274,3 +274,17 @@ func TestAgentThatStopsTwiceCountsOnce(t *testing.T) {
 		t.Errorf("two agents caused a suspension: %s", state.Message)
 	}
 }
+
+func TestAllowanceAgesAcrossShortLivedLeaders(t *testing.T) {
+	const lifetime, window = time.Second, time.Minute
+	now := start
+	spent := []Spent{{Silences: 1}}
+	for range 20 {
+		s := Resume(Normal, "", 0, spent, now)
+		now = now.Add(lifetime)
+		spent = s.Spent(now, window)
+	}
+	if want := []Spent{{20 * lifetime, 1}}; !slices.Equal(spent, want) {
+		t.Errorf("got %v, want %v", spent, want)
+	}
+}
