@@ -191,7 +191,8 @@ func (tr *scenarioRun) runScenario(t *testing.T, s scenario, die string) (left m
 // runWork starts one runner process after another until the current work is complete.
 func (tr *scenarioRun) runWork(t *testing.T) {
 	t.Helper()
-	deadline := time.Now().Add(5 * time.Minute)
+	// This only stops a hang. Crashing at every point can take more than five minutes on a busy machine.
+	deadline := time.Now().Add(20 * time.Minute)
 	for !exists(tr.child.Done) {
 		if time.Now().After(deadline) {
 			t.Fatalf("the work did not complete in time; ran %q", tr.ran(t))
