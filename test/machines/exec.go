@@ -25,7 +25,12 @@ func (m *Machine) Exec(ctx context.Context, args ...string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("run %q: %w", args, err)
 	}
-	command := append([]string{"nsenter", "--target=" + strconv.Itoa(initPID), "--mount", "--uts", "--ipc", "--net", "--pid", "--cgroup", "--"}, args...)
+	// Entering a PID namespace takes a fork, which is left to unshare. nsenter would stop itself when systemd stops the
+	// command at shutdown. Nothing would continue it, and its unreaped child would keep the machine from rebooting.
+	command := append([]string{
+		"nsenter", "--target=" + strconv.Itoa(initPID), "--mount", "--uts", "--ipc", "--net", "--pid", "--cgroup", "--no-fork", "--",
+		"unshare", "--fork", "--",
+	}, args...)
 	out, err := runCommand(ctx, nil, command)
 	if err != nil {
 		return out, fmt.Errorf("run %q in %s: %w", args, m.Name(), err)
@@ -110,7 +115,7 @@ func runCommand(ctx context.Context, input io.Reader, command []string) (string,
 	cmd.Env, cmd.Stdin = environment, input
 	var out bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &out
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // nsenter forks, so its child must be killed too
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // the command's children must be killed too
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 	cmd.WaitDelay = 10 * time.Second // a background process may keep the output pipe open
 	if err := cmd.Run(); err != nil {

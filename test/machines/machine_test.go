@@ -1,6 +1,7 @@
 package machines_test
 
 import (
+	"context"
 	"net"
 	"os"
 	"path/filepath"
@@ -68,6 +69,20 @@ func TestUnitRunsAndItsJournalIsRead(t *testing.T) {
 	}
 	if out, err := m.Journal(t.Context(), "example"); err != nil || !strings.Contains(out, "output of the unit") {
 		t.Errorf("journal %q, %v", out, err)
+	}
+}
+
+// During a shutdown, systemd stops all processes and continues them. A command that never returns would also keep the
+// machine from booting again.
+func TestCommandReturnsAfterItWasStoppedAndContinued(t *testing.T) {
+	tier.Full(t)
+	m := machines.ForTest(t, machines.Options{})
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	const script = `(until grep -q stopped /proc/$$/status; do sleep 0.1; done; sleep 0.2; kill -CONT $$) &
+		kill -STOP $$; echo continued`
+	if out, err := m.Exec(ctx, "sh", "-c", script); err != nil || out != "continued\n" {
+		t.Errorf("output %q, %v", out, err)
 	}
 }
 
