@@ -149,7 +149,7 @@ func TestRebootWaitsForAnInhibitor(t *testing.T) {
 	if h.bootID() != before {
 		t.Fatal("the host rebooted despite the inhibitor")
 	}
-	h.run("systemctl stop backup")
+	h.causeReboot("systemctl stop backup")
 	if _, err := h.AwaitBoot(t.Context(), before); err != nil {
 		t.Fatal(err)
 	}
@@ -167,7 +167,7 @@ func TestPendingRebootIsDroppedAfterAnotherReboot(t *testing.T) {
 	h.run("touch /run/go")
 	h.until("the reboot is due", func(w server.Work) bool { _, p := tuning(w); return p.Stage == "config" && p.State == "complete" })
 	before := h.bootID()
-	h.run("systemctl reboot")
+	h.causeReboot("systemctl reboot")
 	after, err := h.AwaitBoot(t.Context(), before)
 	if err != nil {
 		t.Fatal(err)

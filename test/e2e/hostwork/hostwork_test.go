@@ -78,6 +78,15 @@ func (h *host) run(script string) string {
 	return strings.TrimSpace(out)
 }
 
+// causeReboot runs a script that leads to a reboot, which the caller must await. An error is only logged, because the
+// shutdown can kill the script before it exits.
+func (h *host) causeReboot(script string) {
+	h.t.Helper()
+	if _, err := h.Exec(h.t.Context(), "sh", "-ec", script); err != nil {
+		h.t.Log(err)
+	}
+}
+
 // plan writes a manifest for the package "tuning". interrupt is YAML, and scripts are keyed by file name.
 func (h *host) plan(interrupt string, scripts map[string]string, annotations ...string) {
 	h.t.Helper()
@@ -223,7 +232,7 @@ func TestWorkWithoutACluster(t *testing.T) {
 		h.run("rm -f /run/begun")
 		h.plan("{type: reboot}", map[string]string{"config.sh": "touch /run/begun; [ -e /var/lib/second ] || { touch /var/lib/second; sleep 1000; }"})
 		await.That(t, "the step runs", func() bool { _, err := h.Exec(t.Context(), "test", "-e", "/run/begun"); return err == nil })
-		h.run("systemctl reboot")
+		h.causeReboot("systemctl reboot")
 		after, err := h.AwaitBoot(t.Context(), before)
 		if err != nil {
 			t.Fatal(err)
@@ -258,7 +267,7 @@ func TestWorkWithoutACluster(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		h.run("nodeagent uninstall tuning")
+		h.causeReboot("nodeagent uninstall tuning")
 		if _, err := h.AwaitBoot(t.Context(), before); err != nil { // the package's interrupt also applies to its uninstall
 			t.Fatal(err)
 		}

@@ -41,7 +41,7 @@ func TestReapplyOnReboot(t *testing.T) {
 	h.plan("{type: reboot}", nil)
 	awaitOwnReboot("the package's own reboot repeats nothing")
 	before := h.bootID()
-	h.run("systemctl reboot")
+	h.causeReboot("systemctl reboot")
 	if _, err := h.AwaitBoot(t.Context(), before); err != nil {
 		t.Fatal(err)
 	}

@@ -42,7 +42,7 @@ func TestStageInhibitsShutdown(t *testing.T) {
 	if now, err := h.BootID(); err != nil || now != before {
 		t.Errorf("the shutdown did not wait for the step: %v", err)
 	}
-	h.run("touch /var/lib/go")
+	h.causeReboot("touch /var/lib/go")
 	if _, err := h.AwaitBoot(t.Context(), before); err != nil {
 		t.Fatal(err)
 	}

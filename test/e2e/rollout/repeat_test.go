@@ -66,10 +66,7 @@ func TestWhatIsRepeated(t *testing.T) {
 	}
 
 	machine := f.Node("one").Machine
-	before, err := machine.BootID()
-	must(t, err)
-	f.run(t, "one", "systemctl reboot")
-	_, err = machine.AwaitBoot(ctx, before)
+	_, err = machine.Reboot(ctx)
 	must(t, err)
 	must(t, stack.Await(ctx, "the package to be applied again", func(ctx context.Context) error {
 		if _, err := machine.Exec(ctx, "grep", "-q", "post_interrupt_check", ran); err != nil {
