@@ -31,6 +31,12 @@ checks:
 ` + steadyHeartbeat,
 		ControllerArgs: []string{"--host-lifecycle-grace-period=10s"},
 	})
+	// A slow API server can make the fleet verdict Blind. The default cooldown would then delay the marking until
+	// systemd's watchdog has restarted the suspended agent.
+	must(t, s.Client.Create(ctx, &fettlev1alpha1.FleetPolicy{
+		ObjectMeta: metav1.ObjectMeta{Name: fettlev1alpha1.FleetPolicyName},
+		Spec:       fettlev1alpha1.FleetPolicySpec{Silence: &fettlev1alpha1.SilencePolicy{Cooldown: &metav1.Duration{Duration: time.Second}}},
+	}))
 	must(t, s.ControlPlane.Apply(ctx, s.Path("deploy/examples")))
 	must(t, stack.Await(ctx, "the node to be healthy", stack.All(
 		s.Says("one", fettlev1alpha1.ConditionNetworkReady, corev1.ConditionTrue, "OK"), s.Tainted("one", networkTaint, false))))
