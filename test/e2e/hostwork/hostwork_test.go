@@ -4,8 +4,10 @@ package hostwork_test
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"slices"
 	"strings"
 	"testing"
@@ -78,12 +80,16 @@ func (h *host) run(script string) string {
 	return strings.TrimSpace(out)
 }
 
-// causeReboot runs a script that leads to a reboot, which the caller must await. An error is only logged, because the
-// shutdown can kill the script before it exits.
+// causeReboot runs a script that leads to a reboot, which the caller must await. The script must succeed, unless
+// the shutdown kills it.
 func (h *host) causeReboot(script string) {
 	h.t.Helper()
-	if _, err := h.Exec(h.t.Context(), "sh", "-ec", script); err != nil {
-		h.t.Log(err)
+	_, err := h.Exec(h.t.Context(), "sh", "-ec", script)
+	// The exit code is -1 if a signal killed the shell, and above 128 if it killed the shell's child.
+	var exit *exec.ExitError
+	killed := errors.As(err, &exit) && (exit.ExitCode() == -1 || exit.ExitCode() > 128)
+	if err != nil && !killed {
+		h.t.Fatal(err)
 	}
 }
 
