@@ -19,7 +19,7 @@ const (
 )
 
 // OldestBinaries returns a directory for Options.Binaries with the oldest supported Kubernetes. It also holds the oldest
-// supported helm. Both come from conda-forge, because a second build of Kubernetes would take another 11 minutes. The test
+// supported helm. Both come from conda-forge, because a second build of Kubernetes would take several minutes. The test
 // is skipped if micromamba is not installed.
 func OldestBinaries(t testing.TB) string {
 	t.Helper()

@@ -1,7 +1,8 @@
 //go:build tools
 
 // Package binaries pins the Kubernetes and etcd versions that the tests run against. It is a separate module, so that
-// their dependencies do not affect the product.
+// their dependencies do not affect the product. The libraries that both modules use have the same versions, so that they
+// are compiled once. TestKubernetesSharesOurLibraries in tools/ checks that.
 package binaries
 
 import (
