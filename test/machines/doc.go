@@ -8,6 +8,6 @@
 // Nothing outlives the test. If the test is killed, the kernel kills the machine, and its mounts disappear with its
 // mount namespace.
 //
-// The package requires root and the Debian packages debootstrap and systemd-container. CPU and memory limits do not
+// The package requires root and the Debian packages mmdebstrap and systemd-container. CPU and memory limits do not
 // work if the host uses cgroup v1.
 package machines

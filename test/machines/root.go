@@ -9,44 +9,42 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/fettle-dev/fettle/test/cache"
+	"github.com/fettle-dev/fettle/test/debian"
 )
 
 // The definition of the root file system. Any change creates a new cache entry.
 var (
-	release  = "bookworm"
 	packages = []string{"systemd", "systemd-sysv", "dbus", "procps", "iproute2", "ca-certificates", "kmod"}
 	// masked lists the units that would start background work or use the network at unpredictable times.
 	masked = []string{"apt-daily.timer", "apt-daily-upgrade.timer", "dpkg-db-backup.timer", "e2scrub_all.timer", "fstrim.timer"}
 	// removed lists the files that must differ between machines or are not needed.
-	removed = []string{"etc/machine-id", "var/lib/dbus/machine-id", "etc/hostname", "var/cache/apt/archives/*.deb", "var/lib/apt/lists/*_*"}
+	removed = []string{"etc/machine-id", "var/lib/dbus/machine-id", "etc/hostname"}
 	// dirs lists the directories to create. This one makes the journal persistent.
 	dirs = []string{"var/log/journal"}
 )
 
 // Root returns the directory of the machines' root file system, which is shared and must not be modified. If it is not
-// cached, Root writes a message to log and builds it with debootstrap. That takes about a minute and needs the Debian
-// archive.
+// cached, Root writes a message to log and builds it from the Debian archive.
 func Root(ctx context.Context, log io.Writer) (string, error) {
 	return cache.Get(ctx, "machines", rootKey(), func(ctx context.Context, dir string) error {
-		if err := requirePrograms("debootstrap"); err != nil {
+		if err := requirePrograms("mmdebstrap"); err != nil {
 			return err
 		}
-		_, _ = fmt.Fprintf(log, "building the machines' root file system, Debian %s (first use only; about a minute)\n", release)
-		// Use a private mount namespace, so that debootstrap's mounts disappear even if it is killed.
-		cmd := exec.CommandContext(ctx, "unshare", "--mount", "debootstrap", "--variant=minbase", "--include="+strings.Join(packages, ","), release, dir)
-		if out, err := cmd.CombinedOutput(); err != nil {
-			return fmt.Errorf("debootstrap %s: %w: %s", release, errors.Join(err, ctx.Err()), tail(out))
+		_, _ = fmt.Fprintf(log, "building the machines' root file system, Debian %s (first use only)\n", debian.Release)
+		if err := debian.Install(ctx, dir, debian.Arguments(packages)...); err != nil {
+			return err
 		}
 		return finishRoot(dir)
 	})
 }
 
 func rootKey() string {
-	recipe := strings.Join(append(append(append(append([]string{}, packages...), masked...), removed...), dirs...), ",")
-	return fmt.Sprintf("debian-%s-%.4x", release, sha256.Sum256([]byte(recipe)))
+	recipe := strings.Join(slices.Concat(debian.Arguments(packages), masked, removed, dirs), ",")
+	return fmt.Sprintf("debian-%s-%.4x", debian.Release, sha256.Sum256([]byte(recipe)))
 }
 
 func finishRoot(dir string) error {
@@ -76,7 +74,7 @@ func finishRoot(dir string) error {
 
 // debianPackages maps each required binary to the Debian package that provides it.
 var debianPackages = map[string]string{
-	"debootstrap": "debootstrap", "systemd-nspawn": "systemd-container",
+	"mmdebstrap": "mmdebstrap", "systemd-nspawn": "systemd-container",
 	"unshare": "util-linux", "nsenter": "util-linux",
 }
 
@@ -91,8 +89,4 @@ func requirePrograms(names ...string) error {
 		}
 	}
 	return errors.Join(errs...)
-}
-
-func tail(out []byte) string {
-	return strings.TrimSpace(string(out[max(0, len(out)-2000):]))
 }

@@ -13,9 +13,9 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/fettle-dev/fettle/test/cache"
+	"github.com/fettle-dev/fettle/test/debian"
 )
 
 // guestFiles are copied unchanged into the Debian root.
@@ -23,11 +23,8 @@ import (
 //go:embed all:guest
 var guestFiles embed.FS
 
-const (
-	suite = "bookworm"
-	// diskSize is the disk size in the guest, in bytes. The file is sparse.
-	diskSize = 8 << 30
-)
+// diskSize is the disk size in the guest, in bytes. The file is sparse.
+const diskSize = 8 << 30
 
 // packages are installed in addition to Debian's minimal base.
 var packages = []string{
@@ -36,16 +33,19 @@ var packages = []string{
 	"containerd", "runc", "containernetworking-plugins", "iptables", "nftables", "conntrack", "ipset",
 }
 
+// installArguments keep the kernel's package from building an initramfs with all modules. finishScript builds a small one.
+var installArguments = append(debian.Arguments(packages), "--dpkgopt=path-exclude=/etc/kernel/postinst.d/initramfs-tools")
+
 // nodeBinaries are the Kubernetes binaries that run in the guest.
 var nodeBinaries = []string{"kubelet", "kube-proxy"}
 
-// finishScript runs in the new root. It removes documentation but keeps the dpkg database.
+// finishScript runs in the new root.
 const finishScript = `
 systemctl --quiet enable systemd-networkd nftables containerd vm-seed vm-images kubelet kube-proxy
 systemctl --quiet mask apt-daily.timer apt-daily-upgrade.timer dpkg-db-backup.timer e2scrub_all.timer e2scrub_reap.service fstrim.timer getty@tty1.service
-update-initramfs -u -k all
+update-initramfs -c -k "$(ls /lib/modules)"
 mkdir -p /var/log/journal # kept over reboots
-rm -rf /usr/share/doc /usr/share/man /usr/share/locale /var/cache/apt/archives /var/lib/apt/lists /etc/machine-id /var/lib/dbus/machine-id
+rm -rf /etc/machine-id /var/lib/dbus/machine-id
 : > /etc/machine-id
 `
 
@@ -78,7 +78,7 @@ func diskIn(dir string) disk {
 
 // diskKey returns the cache key: the versions, and a hash of all other inputs of the disk.
 func diskKey(binaries string) (string, error) {
-	recipe := fmt.Sprintln(suite, packages, nodeBinaries, finishScript, diskSize)
+	recipe := fmt.Sprintln(installArguments, nodeBinaries, finishScript, diskSize)
 	err := fs.WalkDir(guestFiles, "guest", func(path string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
 			return err
@@ -91,13 +91,12 @@ func diskKey(binaries string) (string, error) {
 		return "", fmt.Errorf("read guest files: %w", err)
 	}
 	hash := sha256.Sum256([]byte(recipe))
-	return suite + "-" + filepath.Base(binaries) + "-" + hex.EncodeToString(hash[:6]), nil
+	return debian.Release + "-" + filepath.Base(binaries) + "-" + hex.EncodeToString(hash[:6]), nil
 }
 
 func buildDisk(ctx context.Context, dir, binaries string) error {
 	root, made := filepath.Join(dir, "root"), diskIn(dir)
-	// Use a private mount namespace, so that debootstrap's mounts disappear even if it is killed.
-	if err := command(ctx, "unshare", "--mount", "debootstrap", "--variant=minbase", "--include="+strings.Join(packages, ","), suite, root); err != nil {
+	if err := debian.Install(ctx, root, installArguments...); err != nil {
 		return err
 	}
 	guest, err := fs.Sub(guestFiles, "guest")
@@ -182,14 +181,14 @@ func command(ctx context.Context, name string, args ...string) error {
 
 // debianPackages maps each required binary to the Debian package that provides it.
 var debianPackages = map[string]string{
-	"debootstrap": "debootstrap", "unshare": "util-linux", "mkfs.ext4": "e2fsprogs",
+	"mmdebstrap": "mmdebstrap", "unshare": "util-linux", "mkfs.ext4": "e2fsprogs",
 	"qemu-system-x86_64": "qemu-system-x86", "qemu-img": "qemu-utils",
 }
 
 func requirePrograms() error {
 	var errs []error
 	if os.Geteuid() != 0 {
-		errs = append(errs, errors.New("virtual machines need root, because debootstrap uses chroot"))
+		errs = append(errs, errors.New("virtual machines need root, because mmdebstrap uses chroot"))
 	}
 	for _, name := range slices.Sorted(maps.Keys(debianPackages)) {
 		if _, err := exec.LookPath(name); err != nil {

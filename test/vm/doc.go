@@ -3,7 +3,7 @@
 // and power failures, and DaemonSet pods in real containers.
 //
 // QEMU emulates the VM, so KVM is not required (set FETTLE_VM_ACCELERATOR=kvm to use it). A boot takes tens of seconds,
-// so subtests should share one VM. The root disk is Debian bookworm, built once with debootstrap and cached outside the
+// so subtests should share one VM. The root disk is Debian bookworm, built once with mmdebstrap and cached outside the
 // checkout (test/cache, kind "vm"). Each run writes to an overlay. Per-run files (credentials, configuration, images)
 // are on a second disk, a raw tar archive that the guest unpacks at its first boot.
 //
