@@ -15,8 +15,15 @@ func (v *VM) qemuCommand() []string {
 	}
 	kernel := []string{
 		"root=/dev/vda", "rw", "console=ttyS0", "net.ifnames=0", "systemd.hostname=" + v.opts.Name,
-		"mitigations=off", // not needed here, and they would be emulated too
-		"panic=-1",        // a kernel panic resets the VM
+		"panic=-1", // a kernel panic resets the VM
+		// QEMU translates code once for each address at which it runs. With random addresses, every new process would
+		// have its libraries translated again, and the guest would get slower as the copies accumulate.
+		"norandmaps", "nokaslr",
+		// Each switch between processes flushes QEMU's lookup caches. Coarse timers make the Go programs wake up far less often.
+		"highres=off", "preempt=none",
+		"tsc=reliable", // reading another clock source takes a system call and an emulated device
+		// Hardening, self-tests and drivers that the guest does not need.
+		"mitigations=off", "init_on_alloc=0", "cryptomgr.notests", "modprobe.blacklist=ata_piix,ata_generic,kvm_amd",
 		// The kubelet's port is one of the host's ephemeral ports. Keep the guest from assigning it to another process,
 		// such as containerd.
 		"sysctl.net.ipv4.ip_local_reserved_ports=" + v.kubeletPort.String(),
@@ -27,7 +34,7 @@ func (v *VM) qemuCommand() []string {
 	}
 	return []string{
 		// The guest's timeouts run in real time. Without priority, parallel tests would starve it.
-		"nice", "-n", "-15",
+		"chrt", "--other", "0", "nice", "-n", "-15",
 		"qemu-system-x86_64", "-name", v.opts.Name, "-nodefaults", "-no-user-config", "-display", "none",
 		"-accel", accelerator, "-smp", strconv.Itoa(v.opts.CPUs), "-m", strconv.Itoa(v.opts.MemoryMiB),
 		"-kernel", v.disk.kernel, "-initrd", v.disk.initrd, "-append", strings.Join(kernel, " "),
