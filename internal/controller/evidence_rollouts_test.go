@@ -17,7 +17,7 @@ import (
 // scriptedProgress.
 func newRolloutFixture(t *testing.T) *fixture {
 	t.Helper()
-	w := newFixture(t, withoutKubelets)
+	w := newFixture(t)
 	if err := w.ControlPlane.Apply(t.Context(), "../../deploy/nodewright/nodewright.nvidia.com_nodewrights.yaml", "../../deploy/nodewright/nodewright.nvidia.com_deploymentpolicies.yaml"); err != nil {
 		t.Fatal(err)
 	}

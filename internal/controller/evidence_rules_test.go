@@ -31,7 +31,7 @@ func (f *fixture) waitForKubectl(t *testing.T, command string, texts ...string) 
 func TestRulesNeedCurrentEvidence(t *testing.T) {
 	t.Parallel()
 	const network = "example.com/Network"
-	w := newFixture(t, withoutKubelets)
+	w := newFixture(t)
 	w.runController(t, testOptions(t))
 
 	for _, mode := range []readinessv1alpha1.EnforcementMode{readinessv1alpha1.EnforcementModeBootstrapOnly, readinessv1alpha1.EnforcementModeContinuous} {

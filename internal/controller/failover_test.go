@@ -18,7 +18,6 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
-	"github.com/fettle-dev/fettle/test/controlplane"
 	"github.com/fettle-dev/fettle/test/process"
 	"github.com/fettle-dev/fettle/test/programs"
 )
@@ -29,9 +28,7 @@ import (
 func TestRolloutSurvivesLeaderFailover(t *testing.T) {
 	t.Parallel()
 	const nodes, budget = 20, 3
-	w := newFixture(t, func(o *controlplane.Options) { // there are no kubelets to renew the node Leases
-		withoutKubelets(o)
-	})
+	w := newFixture(t)
 	if err := w.ControlPlane.Apply(t.Context(), "../../deploy/nodewright/nodewright.nvidia.com_nodewrights.yaml", "../../deploy/nodewright/nodewright.nvidia.com_deploymentpolicies.yaml"); err != nil {
 		t.Fatal(err)
 	}

@@ -52,7 +52,11 @@ type fixture struct {
 }
 
 var planes = &controlplane.Pool{
-	Options: controlplane.Options{ControllerManager: true, Audit: true},
+	Options: controlplane.Options{
+		ControllerManager: true, Audit: true,
+		// There are no kubelets, so nodes would become NotReady in the middle of a slow test.
+		ExtraControllerManagerArgs: []string{"--node-monitor-grace-period=24h", "--node-startup-grace-period=24h"},
+	},
 	Manifests: []string{
 		"../../deploy/crds", "../../deploy/controller/00-namespaces.yaml", "../../deploy/controller/10-rights.yaml", "../../deploy/controller/16-policies.yaml",
 	},

@@ -25,12 +25,6 @@ func requireObjects(objects ...readinessv1alpha1.ObjectRequirement) func(*rule) 
 	return func(r *rule) { r.Spec.Conditions, r.Spec.Objects = nil, objects }
 }
 
-// withoutKubelets lets nodes exist without a kubelet for the whole test. Otherwise their pods become not ready after 50
-// seconds, and a node that never had the condition Ready gets the status Unknown after a minute.
-func withoutKubelets(o *controlplane.Options) {
-	o.ExtraControllerManagerArgs = append(o.ExtraControllerManagerArgs, "--node-monitor-grace-period=24h", "--node-startup-grace-period=24h")
-}
-
 // applyManifest applies a YAML manifest.
 func (f *fixture) applyManifest(t *testing.T, manifest string) {
 	t.Helper()
@@ -83,7 +77,7 @@ func (f *fixture) waitForRelease(t *testing.T, node, rule string) {
 // permissions of deploy/controller.
 func TestObjectsHoldAndReleaseNodes(t *testing.T) {
 	t.Parallel()
-	w := newFixture(t, withoutKubelets)
+	w := newFixture(t)
 	outer := t
 	if err := w.ControlPlane.Apply(t.Context(), "../../deploy/controller/15-objects.yaml"); err != nil {
 		t.Fatal(err)

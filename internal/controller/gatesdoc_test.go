@@ -41,7 +41,7 @@ func TestDocumentedObjects(t *testing.T) {
 	if got := slices.Sorted(maps.Keys(examples)); !slices.Equal(got, want) {
 		t.Fatalf("got examples %v, want %v", got, want)
 	}
-	w := newFixture(t, withoutKubelets)
+	w := newFixture(t)
 	if err := w.ControlPlane.Apply(t.Context(), "../../deploy/controller/15-objects.yaml"); err != nil {
 		t.Fatal(err)
 	}

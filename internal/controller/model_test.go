@@ -54,7 +54,7 @@ func TestModel(t *testing.T) {
 	t.Parallel()
 	seed, bursts := fromEnvironment(t, "FETTLE_MODEL_SEED", 1), fromEnvironment(t, "FETTLE_MODEL_BURSTS", 6)
 	t.Logf("FETTLE_MODEL_SEED=%d", seed)
-	w := newFixture(t, withoutKubelets) // regateOnReboot taints a node that is not Ready
+	w := newFixture(t)
 	m := &model{fixture: w, t: t, rand: rand.New(rand.NewPCG(seed, seed)), binary: programs.Path(t, "controller"), nodes: map[string]*nodeOracle{}, names: map[string]string{}, gates: map[bool]bool{false: true}}
 	m.prepare()
 	m.running = m.startReplica()

@@ -15,7 +15,7 @@ import (
 // TestRolloutRebootWaitsForAgentReport lets kubelets come back from a reboot before their agents have run any checks.
 func TestRolloutRebootWaitsForAgentReport(t *testing.T) {
 	t.Parallel()
-	w := newFixture(t, withoutKubelets)
+	w := newFixture(t)
 	if err := w.ControlPlane.Apply(t.Context(), "../../deploy/nodewright/nodewright.nvidia.com_nodewrights.yaml", "../../deploy/nodewright/nodewright.nvidia.com_deploymentpolicies.yaml"); err != nil {
 		t.Fatal(err)
 	}

@@ -23,7 +23,7 @@ import (
 // controller starts before the NodeWright CRD is installed.
 func TestRolloutWithShippedRBAC(t *testing.T) {
 	t.Parallel()
-	w := newFixture(t, withoutKubelets)
+	w := newFixture(t)
 	w.addNode(t, "a", "gpu")
 	o := testOptions(t)
 	o.LeaderElect, o.HostLifecycleGracePeriod = true, time.Hour

@@ -55,7 +55,7 @@ func (f *fixture) waitForRuleObserved(t testing.TB, name string) {
 // per field.
 func TestRuleFields(t *testing.T) {
 	t.Parallel()
-	w := newFixture(t, withoutKubelets) // regateOnReboot taints a node that is not Ready
+	w := newFixture(t)
 	stop := w.runController(t, testOptions(t))
 
 	t.Run("suspend leaves nodes unchanged until it is unset", func(t *testing.T) {

@@ -19,7 +19,7 @@ import (
 // TestUpgradeOfOnlyTheImage runs the controller with CRDs and permissions from before Maintenances existed, and then adds them.
 func TestUpgradeOfOnlyTheImage(t *testing.T) {
 	t.Parallel()
-	w, ctx := newFixture(t, withoutKubelets), t.Context()
+	w, ctx := newFixture(t), t.Context()
 	must := func(err error) {
 		t.Helper()
 		if err != nil {

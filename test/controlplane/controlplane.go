@@ -16,6 +16,7 @@ import (
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
 
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/port"
 	"github.com/fettle-dev/fettle/test/process"
 	"github.com/fettle-dev/fettle/test/scratch"
@@ -264,8 +265,7 @@ func (c *ControlPlane) awaitOK(ctx context.Context, url string, needed ...*proce
 	if err != nil {
 		return fmt.Errorf("wait for %s: %w", url, err)
 	}
-	tick := time.NewTicker(50 * time.Millisecond)
-	defer tick.Stop()
+	start := time.Now()
 	for {
 		last := get(ctx, client, url)
 		if last == nil {
@@ -279,7 +279,7 @@ func (c *ControlPlane) awaitOK(ctx context.Context, url string, needed ...*proce
 		select {
 		case <-ctx.Done():
 			return fmt.Errorf("wait for %s: %w; last error: %w\n%s", url, ctx.Err(), last, needed[0].LogTail())
-		case <-tick.C:
+		case <-time.After(await.Interval(start)):
 		}
 	}
 }

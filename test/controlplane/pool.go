@@ -38,6 +38,8 @@ type Pool struct {
 var disposable = []schema.GroupVersionResource{
 	{Group: "readiness.node.x-k8s.io", Version: "v1alpha1", Resource: "nodereadinessrules"},
 	{Group: "fettle.dev", Version: "v1alpha1", Resource: "fleetpolicies"},
+	{Group: "fettle.dev", Version: "v1alpha1", Resource: "repairpolicies"},
+	{Group: "fettle.dev", Version: "v1alpha1", Resource: "maintenances"},
 	{Group: "fettle.dev", Version: "v1alpha1", Resource: "operations"},
 	{Group: "fettle.dev", Version: "v1alpha1", Resource: "hostworks"},
 	{Group: "fettle.dev", Version: "v1alpha1", Resource: "hosts"},
