@@ -28,6 +28,7 @@ import (
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
 	"github.com/fettle-dev/fettle/test/controlplane"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // crdDirs are the directories that contain CRDs.
@@ -90,7 +91,7 @@ func quoted(texts ...string) []string {
 	return all
 }
 
-// TestAcceptedObjectsCanBeDecoded tries every edge-case value in every field of every kind. One stored object that
+// TestAcceptedObjectsCanBeDecoded tries edge-case values in every field of every kind. One stored object that
 // cannot be decoded would break every list of its kind in every typed client. A decoded object must also be accepted
 // when it is written back.
 func TestAcceptedObjectsCanBeDecoded(t *testing.T) {
@@ -155,6 +156,19 @@ func (a api) write(ctx context.Context, body []byte, query string) ([]byte, erro
 // have the same Go type, even in different kinds.
 var tried = map[string]bool{}
 
+// triedSchemas is the set of schemas that were already tested under any name. Outside the full tier, further fields
+// with such a schema get only the typeProbes.
+var triedSchemas = map[string]bool{}
+
+// typeProbes are the values, by schema type, that reveal a Go type that is narrower than its schema or omits empty values.
+var typeProbes = map[string][]string{
+	"boolean": {"true", "false", "null"},
+	"integer": {"0", "-1", "3000000000", "null"},
+	"string":  {`""`, `"x"`, `"1"`, `"2024-01-01t00:00:00z"`, "null"},
+	"array":   {"[]", `[""]`, "[null]", "[{}]", "null"},
+	"object":  {"{}", `{"":""}`, `{"a":null}`, "null"},
+}
+
 // tryAll writes the object with every edge-case value in every field, and removes those fields from untested.
 func (a api) tryAll(t *testing.T, s schema, object map[string]any, untested map[string]bool) {
 	if result, err := a.write(t.Context(), marshal(t, object), dryRun); err != nil {
@@ -171,7 +185,12 @@ func (a api) tryAll(t *testing.T, s schema, object map[string]any, untested map[
 			return
 		}
 		tried[key] = true
-		for _, value := range at.edgeValues() {
+		values := at.edgeValues()
+		if probes, known := typeProbes[at.Type]; known && triedSchemas[at.text] && !tier.IsFull() {
+			values = probes
+		}
+		triedSchemas[at.text] = true
+		for _, value := range values {
 			put(json.RawMessage(value))
 			body := marshal(t, object)
 			writes.Go(func() error {
@@ -343,14 +362,14 @@ func (s schema) walk(fieldPath string, value any, visit func(fieldPath string, a
 	}
 	switch value := value.(type) {
 	case map[string]any:
-		for name, v := range value {
+		for _, name := range slices.Sorted(maps.Keys(value)) {
 			at, under := s.Values, "[]"
 			if property, is := s.Properties[name]; is {
 				at, under = &property, "."+name
 			} else if at == nil {
 				under = "." + name
 			}
-			each(fieldPath+under, at, v, func(v any) { value[name] = v })
+			each(fieldPath+under, at, value[name], func(v any) { value[name] = v })
 		}
 	case []any:
 		for i, v := range value {

@@ -67,7 +67,7 @@ func init() {
 func TestHealthStoreSurvivesKill(t *testing.T) {
 	dir := t.TempDir()
 	saved := 0
-	for round := range 50 {
+	for round := range tier.Scale(17, 50) {
 		child := exec.Command(os.Args[0])
 		child.Env = append(os.Environ(), "FETTLE_TEST_MEMORY="+dir)
 		out, err := child.StdoutPipe()

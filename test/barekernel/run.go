@@ -43,6 +43,7 @@ func Run(t *testing.T, modules ...string) {
 // RunOn is like Run, but takes a full description of the VM.
 func RunOn(t *testing.T, m Machine) {
 	t.Helper()
+	tier.Full(t)
 	tier.Root(t)
 	ctx, cancel := context.WithTimeout(t.Context(), limit)
 	defer cancel()
@@ -66,11 +67,11 @@ func RunOn(t *testing.T, m Machine) {
 	}
 	name := "-test.run=^" + strings.ReplaceAll(t.Name(), "/", "$/^") + "$"
 	machine, err := process.Start(process.Spec{Command: slices.Concat([]string{
-		"nice", "-n", "-10", // as in test/vm: parallel tests would otherwise starve the guest
+		"chrt", "--other", "0", "nice", "-n", "-10", // as in test/vm: parallel tests would otherwise starve the guest
 		"qemu-system-x86_64", "-nodefaults", "-no-user-config", "-display", "none", "-no-reboot",
 		"-accel", cmp.Or(os.Getenv("FETTLE_VM_ACCELERATOR"), "tcg,thread=multi"), "-smp", "2", "-m", "512",
 		"-kernel", kernel, "-initrd", initrd,
-		"-append", "console=ttyS0 quiet panic=-1 mitigations=off no_timer_check -- " + name + " -test.v",
+		"-append", "console=ttyS0 quiet panic=-1 mitigations=off init_on_alloc=0 cryptomgr.notests no_timer_check -- " + name + " -test.v",
 		"-serial", "file:" + console,
 	}, network, m.Devices), Log: filepath.Join(dir, "qemu")})
 	if err != nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/fettle-dev/fettle/test/controlplane"
 	"github.com/fettle-dev/fettle/test/helm"
 	"github.com/fettle-dev/fettle/test/port"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // strictAdmission limits the critical priority classes as GKE does, and enforces Pod Security by default as Talos does.
@@ -40,11 +41,15 @@ type cluster struct {
 	helm *helm.Client
 }
 
-// onEachVersion runs a test on a new cluster of the current versions and on one of the oldest.
+// onEachVersion runs a test on a new cluster of the current versions and, in the full tier, on one of the oldest.
 func onEachVersion(t *testing.T, test func(*testing.T, *cluster)) {
 	t.Parallel()
 	t.Run("current", func(t *testing.T) { t.Parallel(); test(t, newCluster(t, "")) })
-	t.Run("oldest", func(t *testing.T) { t.Parallel(); test(t, newCluster(t, controlplane.OldestBinaries(t))) })
+	t.Run("oldest", func(t *testing.T) {
+		tier.Full(t)
+		t.Parallel()
+		test(t, newCluster(t, controlplane.OldestBinaries(t)))
+	})
 }
 
 func newCluster(t *testing.T, binaries string) *cluster {

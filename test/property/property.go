@@ -6,8 +6,11 @@ package property
 import (
 	"flag"
 	"os"
+	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 func init() { // before the flags are parsed, so -rapid.seed still works
@@ -23,4 +26,21 @@ func init() { // before the flags are parsed, so -rapid.seed still works
 func Check(t rapid.TB, prop func(*rapid.T)) {
 	t.Helper()
 	rapid.Check(t, prop)
+}
+
+// CheckSlow is Check for a property whose cases each simulate a long history. Outside the full tier it tries a quarter
+// as many cases, unless -rapid.checks is changed. The test must not be parallel, because rapid's setting is global.
+func CheckSlow(t *testing.T, prop func(*rapid.T)) {
+	t.Helper()
+	const usual, fewer = "100", "25"
+	if checks := flag.Lookup("rapid.checks").Value; !tier.IsFull() && checks.String() == usual {
+		set := func(count string) {
+			if err := checks.Set(count); err != nil {
+				t.Fatal(err)
+			}
+		}
+		set(fewer)
+		defer set(usual)
+	}
+	Check(t, prop)
 }

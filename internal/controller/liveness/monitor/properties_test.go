@@ -32,7 +32,7 @@ type phase struct {
 // exceeds the limit. After the failures end, the fleet must be Normal and every agent alive.
 func TestInvariantsUnderRandomFailures(t *testing.T) {
 	const agents = 12
-	property.Check(t, func(rt *rapid.T) {
+	property.CheckSlow(t, func(rt *rapid.T) {
 		var phases []phase
 		for range rapid.IntRange(1, 6).Draw(rt, "stretches") {
 			phases = append(phases, phase{

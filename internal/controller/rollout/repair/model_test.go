@@ -14,7 +14,7 @@ import (
 // In any interleaving of the controller's loops, agents, faults, users and leader changes, no limit is exceeded and no attempt acts
 // twice. Afterwards every Maintenance has ended or shows what it waits for, and only those that need it keep a cordon.
 func TestModel(t *testing.T) {
-	property.Check(t, func(t *rapid.T) {
+	property.CheckSlow(t, func(t *rapid.T) {
 		planned := newRule("Update", reboot)
 		planned.Urgency = fettlev1alpha1.UrgencyPlanned
 		w := newWorld(t, 5, newRule("Xid", restart, reboot), newRule("Dead", reboot, external), planned)
