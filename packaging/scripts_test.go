@@ -14,6 +14,7 @@ import (
 // try runs a command in the root of the repository and returns its standard output and error together.
 func try(t *testing.T, command ...string) (string, error) {
 	t.Helper()
+	programs.TrackSources(t)
 	cmd := exec.CommandContext(t.Context(), command[0], command[1:]...)
 	cmd.Dir, cmd.Env = "..", programs.WithoutMake(os.Environ())
 	out, err := cmd.CombinedOutput()

@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/fettle-dev/fettle/test/programs"
 )
 
 // nvidiaSMI has the GPUs 17, with persistence mode, and 3b. It logs the calls that change something. RESET selects how a reset ends.
@@ -38,6 +40,7 @@ dir=$1 program=$2; shift 2; exec "$dir/usr/bin/$program" "$@"
 `
 
 func TestReset(t *testing.T) {
+	programs.TrackSources(t)
 	const (
 		first, second = "0000:17:00.0", "0000:3b:00.0"
 		before        = "-i " + first + " -pm 0\nstop nvidia-dcgm\nstop nvidia-persistenced\n"

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/fettle-dev/fettle/test/programs"
 )
 
 //go:embed library/fakenvml.c
@@ -28,6 +30,7 @@ type Library struct {
 // NewLibrary builds the library for a driver branch, such as 550, in a temporary directory.
 func NewLibrary(t testing.TB, branch int) *Library {
 	t.Helper()
+	programs.TrackSources(t) // for nvmlprobe, which Main has built
 	dir := t.TempDir()
 	l := &Library{t: t, dir: dir, Path: filepath.Join(dir, "libnvidia-ml.so.1")}
 	Compile(t, branch, l.Path)

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/fettle-dev/fettle/test/programs"
 )
 
 const module = "github.com/fettle-dev/fettle/"
@@ -18,6 +20,7 @@ func within(pkg string, trees []string) bool {
 // dependencies returns the transitive imports of every package, without the module prefix.
 func dependencies(t *testing.T) map[string][]string {
 	t.Helper()
+	programs.TrackSources(t)
 	out, err := exec.CommandContext(t.Context(), "go", "list", "-f", `{{.ImportPath}} {{join .Deps " "}}`, module+"cmd/...", module+"internal/...").Output()
 	if err != nil {
 		t.Fatal(err)
@@ -80,6 +83,7 @@ func TestDependencyBoundaries(t *testing.T) {
 
 // Package statefile compiles only for Linux.
 func TestPluginNeedsNoStateFilesOnOtherSystems(t *testing.T) {
+	programs.TrackSources(t)
 	for _, system := range []string{"darwin", "windows"} {
 		cmd := exec.CommandContext(t.Context(), "go", "list", "-deps", module+"cmd/kubectl-fettle")
 		cmd.Env = append(cmd.Environ(), "GOOS="+system)

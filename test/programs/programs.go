@@ -7,6 +7,7 @@ package programs
 import (
 	"context"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -32,6 +33,9 @@ func runMake(target string) error {
 	if err != nil {
 		return err
 	}
+	if err := trackSources(root); err != nil {
+		return err
+	}
 	// The lock keeps the test processes of several packages from writing the same binary at once.
 	lock, err := os.Open(filepath.Join(root, "Makefile"))
 	if err != nil {
@@ -45,6 +49,29 @@ func runMake(target string) error {
 	cmd.Dir, cmd.Env = root, WithoutMake(os.Environ())
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("make %s: %w\n%s", target, err, out)
+	}
+	return nil
+}
+
+// TrackSources makes Go's cached result of the test's package expire when a source file or a script changes. Go tracks
+// what a test opens, but not what TestMain or a child process opens. Make, Find, Path and Copy have the same effect.
+func TrackSources(t testing.TB) {
+	t.Helper()
+	root, err := RepoRoot()
+	if err == nil {
+		err = trackSources(root)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func trackSources(root string) error {
+	for _, dir := range []string{"api", "cmd", "deploy", "examples", "internal", "packaging", "tools"} {
+		// Opening a directory tracks the size and the modification time of each entry.
+		if err := filepath.WalkDir(filepath.Join(root, dir), func(_ string, _ fs.DirEntry, err error) error { return err }); err != nil {
+			return fmt.Errorf("list the sources: %w", err)
+		}
 	}
 	return nil
 }
@@ -93,7 +120,7 @@ func Copy(t testing.TB, name, dir string) string {
 // their compiled dependencies. Use it for binaries that are not shipped. The result is static.
 func Go(ctx context.Context, dir, verb string, args ...string) error {
 	cmd := exec.CommandContext(ctx, "go", append([]string{verb, "-trimpath", "-tags=grpcnotrace", "-gcflags=all=-dwarf=false", "-ldflags=-s -w"}, args...)...)
-	cmd.Dir, cmd.Env = dir, append(os.Environ(), "CGO_ENABLED=0")
+	cmd.Dir, cmd.Env = dir, append(os.Environ(), "CGO_ENABLED=0", "GOWORK=off", "GOGC=400")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("go %s %s: %w\n%s", verb, strings.Join(args, " "), err, out)
 	}

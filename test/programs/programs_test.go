@@ -2,7 +2,10 @@ package programs_test
 
 import (
 	"debug/buildinfo"
+	"os"
+	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -40,5 +43,26 @@ func compileSettings(t *testing.T, binary string) map[string]string {
 func TestFindNamesAnUnknownProgram(t *testing.T) {
 	if _, err := programs.Find("no-such-program"); err == nil || !strings.Contains(err.Error(), "bin/no-such-program") {
 		t.Errorf("error %v, want one that names the program", err)
+	}
+}
+
+// The go command decides from the test log whether a cached result is still valid.
+func TestFindRecordsTheSourcesInTheTestLog(t *testing.T) {
+	root, err := programs.RepoRoot()
+	if err != nil {
+		t.Fatal(err)
+	}
+	log := filepath.Join(t.TempDir(), "testlog.txt")
+	if out, err := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestFindNamesAnUnknownProgram$", "-test.testlogfile="+log).CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	text, err := os.ReadFile(log)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range []string{"cmd/fettle-step", "internal/packages/step", "go.mod", "Makefile"} {
+		if want := "open " + filepath.Join(root, name); !slices.Contains(strings.Split(string(text), "\n"), want) {
+			t.Errorf("the test log has no line %q", want)
+		}
 	}
 }
