@@ -12,7 +12,7 @@ BUILD_FLAGS := -trimpath -tags=grpcnotrace -gcflags=all=-dwarf=false
 export GOFLAGS := $(strip $(filter-out $(BUILD_FLAGS),$(shell go env GOFLAGS)) $(BUILD_FLAGS))
 export CGO_ENABLED := 0
 # The compiler and the linters collect garbage less often, which saves a tenth of the compile time. Tests keep the default.
-bin/%: export GOGC := 400
+bin/% controlplane: export GOGC := 400
 lint: export GOGC := 200
 PROGRAMS := nodeagent fettle-step controller kubectl-fettle
 
@@ -140,19 +140,21 @@ soak: ## Test every kind of check for leaks: CYCLES=100000 with a fake clock, th
 clean: ## Remove bin/ and dist/. Caches outside the checkout are kept.
 	rm -rf bin dist
 
-# The tools are pinned in the go.mod files under tools/.
+# The tools are pinned in the go.mod files under tools/. Helm and controller-gen use other versions of the Kubernetes libraries
+# than Fettle does. Optimizing those would take longer than the tools run.
+UNOPTIMIZED := -gcflags='k8s.io/...=-dwarf=false -N -l'
 bin/tools/controller-gen: tools/go.mod tools/go.sum
-	go build -C tools -o ../bin/tools/ sigs.k8s.io/controller-tools/cmd/controller-gen
+	go build -C tools -ldflags='-s -w' $(UNOPTIMIZED) -o ../bin/tools/ sigs.k8s.io/controller-tools/cmd/controller-gen
 bin/tools/golangci-lint: tools/go.mod tools/go.sum
-	go build -C tools -o ../bin/tools/ github.com/golangci/golangci-lint/v2/cmd/golangci-lint
+	go build -C tools -ldflags='-s -w' -o ../bin/tools/ github.com/golangci/golangci-lint/v2/cmd/golangci-lint
 bin/tools/gotestsum: tools/go.mod tools/go.sum
-	go build -C tools -o ../bin/tools/ gotest.tools/gotestsum
+	go build -C tools -ldflags='-s -w' -o ../bin/tools/ gotest.tools/gotestsum
 bin/tools/helm: tools/helm/go.mod tools/helm/go.sum
-	go build -C tools/helm -ldflags='-s -w' -o ../../bin/tools/ helm.sh/helm/v4/cmd/helm
+	go build -C tools/helm $(UNOPTIMIZED) -ldflags='-s -w' -o ../../bin/tools/ helm.sh/helm/v4/cmd/helm
 bin/tools/apiref: $(wildcard tools/apiref/*.go) tools/go.mod
-	go build -C tools -o ../bin/tools/ ./apiref
+	go build -C tools -ldflags='-s -w' -o ../bin/tools/ ./apiref
 bin/tools/decodable: $(wildcard tools/decodable/*.go) tools/go.mod
-	go build -C tools -o ../bin/tools/ ./decodable
+	go build -C tools -ldflags='-s -w' -o ../bin/tools/ ./decodable
 # The image tool is in the main module, because it shares its builder with nodeagent.
 bin/tools/image: $(wildcard packaging/image/*.go internal/imagebuild/*.go) go.mod
 	go build -o bin/tools/ ./packaging/image

@@ -9,10 +9,16 @@ UNKNOWN := $(filter-out $(LEVELS),$(FETTLE_LEAVE_OUT))
 
 RESULTS := bin/test-results
 TIMEOUT := 40m
+# Go's cache of test results does not track servers and machines, so only the short tier uses it.
+RERUN := -count=1
+test-short: RERUN :=
+# Under the batch policy, a process that wakes up does not preempt the running one. The tests run dozens of servers with
+# frequent timers, which would otherwise keep evicting each other from the CPU's caches.
+BATCH := chrt --batch 0
 # gotestsum runs `go test` and records the events of one level. tools/test-report prints the summary of all levels.
-# make lint runs go vet, and -count=1 turns off the result cache, which does not track external binaries and machines.
-gotestsum = $(CURDIR)/bin/tools/gotestsum --format=pkgname --format-icons=text --format-hide-empty-pkg --hide-summary=skipped \
-	--jsonfile=$(CURDIR)/$(RESULTS)/$(1).json -- -count=1 -vet=off -timeout=$(TIMEOUT)
+# make lint runs go vet. GOGC is for the compiler and the linker only.
+gotestsum = GOGC=400 $(BATCH) $(CURDIR)/bin/tools/gotestsum --format=pkgname --format-icons=text --format-hide-empty-pkg --hide-summary=skipped \
+	--jsonfile=$(CURDIR)/$(RESULTS)/$(1).json -- $(RERUN) -vet=off -exec='env -u GOGC' -timeout=$(TIMEOUT)
 # Without this, every process built with the race detector sleeps for a second before it exits.
 export GORACE ?= atexit_sleep_ms=0
 
@@ -22,9 +28,11 @@ test-short: bin/tools/gotestsum ## Run the tests that need no root and no server
 	CGO_ENABLED=1 $(call gotestsum,short) -race -short -p=4 ./... || status=$$?; \
 	tools/test-report --hide-skipped $(RESULTS)/short.json; exit $$status
 
-# chown returns bin/ to the owner of the checkout, who may have used sudo.
+# Two jobs keep the CPUs busy during downloads and links. chown returns bin/ to the owner of the checkout, who may have used sudo.
 .PHONY: test
-test: check-leave-out prepare build lint generate-check controlplane image bin/tools/gotestsum ## Install the prerequisites (needs root on Debian) and run what CI runs. FETTLE_LEAVE_OUT="vm e2e" skips levels.
+test: check-leave-out ## Install the prerequisites (needs root on Debian) and run what CI runs. FETTLE_LEAVE_OUT="vm e2e" skips levels.
+	@$(BATCH) $(MAKE) --no-print-directory --jobs=2 prepare bin/nodeagent
+	@$(BATCH) $(MAKE) --no-print-directory --jobs=2 lint test-binaries
 	@rm -rf $(RESULTS)
 	@status=0; \
 	$(MAKE) --no-print-directory --keep-going --jobs=2 $(SELECTED:%=level-%) || status=$$?; \
@@ -39,6 +47,11 @@ test-full: ## Like test, plus long kill loops, power cuts, real-time outages, al
 check-leave-out:
 	$(if $(UNKNOWN),$(error FETTLE_LEAVE_OUT: no level "$(UNKNOWN)"; the levels are: $(LEVELS)))
 	$(if $(SELECTED),,$(error FETTLE_LEAVE_OUT leaves out every level))
+
+# These share most dependencies, which parallel go commands would each compile.
+.PHONY: test-binaries
+test-binaries:
+	@for target in bin/controller image generate-check controlplane bin/tools/gotestsum; do $(MAKE) --no-print-directory $$target; done
 
 .PHONY: prepare
 prepare:
