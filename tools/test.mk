@@ -32,7 +32,7 @@ test-short: bin/tools/gotestsum ## Run the tests that need no root and no server
 .PHONY: test
 test: check-leave-out ## Install the prerequisites (needs root on Debian) and run what CI runs. FETTLE_LEAVE_OUT="vm e2e" skips levels.
 	@$(BATCH) $(MAKE) --no-print-directory --jobs=2 prepare bin/nodeagent
-	@$(BATCH) $(MAKE) --no-print-directory --jobs=2 lint test-binaries
+	@$(BATCH) $(MAKE) --no-print-directory --jobs=2 lint test-inputs
 	@rm -rf $(RESULTS)
 	@status=0; \
 	$(MAKE) --no-print-directory --keep-going --jobs=2 $(SELECTED:%=level-%) || status=$$?; \
@@ -48,10 +48,14 @@ check-leave-out:
 	$(if $(UNKNOWN),$(error FETTLE_LEAVE_OUT: no level "$(UNKNOWN)"; the levels are: $(LEVELS)))
 	$(if $(SELECTED),,$(error FETTLE_LEAVE_OUT leaves out every level))
 
-# These share most dependencies, which parallel go commands would each compile.
-.PHONY: test-binaries
-test-binaries:
-	@for target in bin/controller image generate-check controlplane bin/tools/gotestsum; do $(MAKE) --no-print-directory $$target; done
+# These run one at a time because they share most dependencies, which parallel go commands would each compile.
+.PHONY: test-inputs
+test-inputs:
+	@for target in bin/controller controlplane systems image generate-check bin/tools/gotestsum; do $(MAKE) --no-print-directory $$target; done
+
+.PHONY: systems
+systems:
+	@go run ./test/cmd/systems --vm=$(if $(filter vm,$(SELECTED)),true,false)
 
 .PHONY: prepare
 prepare:

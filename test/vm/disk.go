@@ -15,6 +15,7 @@ import (
 	"slices"
 
 	"github.com/fettle-dev/fettle/test/cache"
+	"github.com/fettle-dev/fettle/test/controlplane"
 	"github.com/fettle-dev/fettle/test/debian"
 )
 
@@ -52,10 +53,19 @@ rm -rf /etc/machine-id /var/lib/dbus/machine-id
 // disk holds the paths of the cached, read-only files of a VM.
 type disk struct{ root, kernel, initrd string }
 
-// findDisk returns the disk for the given binaries, and builds it if it is not cached. binaries is a directory whose
-// name contains their versions.
-func findDisk(ctx context.Context, binaries string) (disk, error) {
+// BuildDisk builds the disk that all VMs share, unless it is cached. New does the same on first use.
+func BuildDisk(ctx context.Context) error {
+	_, err := findDisk(ctx)
+	return err
+}
+
+// findDisk returns the disk, and builds it if it is not cached.
+func findDisk(ctx context.Context) (disk, error) {
 	if err := requirePrograms(); err != nil {
+		return disk{}, err
+	}
+	binaries, err := controlplane.Binaries(ctx, os.Stderr)
+	if err != nil {
 		return disk{}, err
 	}
 	key, err := diskKey(binaries)
@@ -64,7 +74,7 @@ func findDisk(ctx context.Context, binaries string) (disk, error) {
 	}
 	dir, err := cache.Get(ctx, "vm", key, func(ctx context.Context, dir string) error {
 		fmt.Fprintf(os.Stderr, "building the VM disk, %s (first use only; about a minute)\n", key)
-		return buildDisk(ctx, dir, binaries)
+		return writeDisk(ctx, dir, binaries)
 	})
 	if err != nil {
 		return disk{}, err
@@ -76,7 +86,7 @@ func diskIn(dir string) disk {
 	return disk{root: filepath.Join(dir, "root.ext4"), kernel: filepath.Join(dir, "vmlinuz"), initrd: filepath.Join(dir, "initrd")}
 }
 
-// diskKey returns the cache key: the versions, and a hash of all other inputs of the disk.
+// diskKey returns the cache key: the versions in the name of binaries, and a hash of all other inputs of the disk.
 func diskKey(binaries string) (string, error) {
 	recipe := fmt.Sprintln(installArguments, nodeBinaries, finishScript, diskSize)
 	err := fs.WalkDir(guestFiles, "guest", func(path string, entry fs.DirEntry, err error) error {
@@ -94,7 +104,7 @@ func diskKey(binaries string) (string, error) {
 	return debian.Release + "-" + filepath.Base(binaries) + "-" + hex.EncodeToString(hash[:6]), nil
 }
 
-func buildDisk(ctx context.Context, dir, binaries string) error {
+func writeDisk(ctx context.Context, dir, binaries string) error {
 	root, made := filepath.Join(dir, "root"), diskIn(dir)
 	if err := debian.Install(ctx, root, installArguments...); err != nil {
 		return err

@@ -127,12 +127,8 @@ func New(ctx context.Context, opts Options) (*VM, error) {
 	return v, nil
 }
 
-func (v *VM) prepare(ctx context.Context) error {
-	binaries, err := controlplane.Binaries(ctx, os.Stderr)
-	if err != nil {
-		return err
-	}
-	if v.disk, err = findDisk(ctx, binaries); err != nil {
+func (v *VM) prepare(ctx context.Context) (err error) {
+	if v.disk, err = findDisk(ctx); err != nil {
 		return err
 	}
 	if err := command(ctx, "qemu-img", "create", "-q", "-f", "qcow2", "-F", "raw", "-b", v.disk.root, v.overlay()); err != nil {
