@@ -197,7 +197,11 @@ degraded: 1 degraded
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			stdout, stderr, code := run(t, append([]string{"check", "--host-root", hostRoot(t, tc.files), "--config", configFile(t, tc.more)}, tc.args...)...)
-			if code != tc.code || stderr != "" {
+			wantStderr := ""
+			if os.Geteuid() != 0 && strings.Contains(tc.want, " unknown ") {
+				wantStderr = "nodeagent: some checks have no result, and may need root; run the command with sudo\n"
+			}
+			if code != tc.code || stderr != wantStderr {
 				t.Errorf("exit status %d, want %d; stderr %q", code, tc.code, stderr)
 			}
 			if want := strings.TrimPrefix(tc.want, "\n"); stdout != want {

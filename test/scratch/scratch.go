@@ -19,7 +19,8 @@ type Dir struct {
 // is part of its name. Stale directories of the same kind are removed.
 func New(kind string) (*Dir, error) {
 	prefix := "fettle-" + kind + "-"
-	gate, err := lock(filepath.Join(os.TempDir(), prefix+"lock"), syscall.LOCK_EX)
+	// The lock file stays, and only its owner can open it. So each user has one.
+	gate, err := lock(filepath.Join(os.TempDir(), fmt.Sprintf("%s%d-lock", prefix, os.Geteuid())), syscall.LOCK_EX)
 	if err != nil {
 		return nil, err
 	}
