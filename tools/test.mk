@@ -9,16 +9,17 @@ UNKNOWN := $(filter-out $(LEVELS),$(FETTLE_LEAVE_OUT))
 
 RESULTS := bin/test-results
 TIMEOUT := 40m
-# Go's cache of test results does not track servers and machines, so only the short tier uses it.
-RERUN := -count=1
-test-short: RERUN :=
+# Go's cache of test results does not track servers and machines, so only the short tier uses it. The levels raise GOGC
+# for the compiler and the linker, but not for the tests. That takes -exec, which would also turn the cache off.
+level-%: export GOGC := 400
+level-%: LEVEL_FLAGS := -count=1 -exec='env -u GOGC'
 # Under the batch policy, a process that wakes up does not preempt the running one. The tests run dozens of servers with
 # frequent timers, which would otherwise keep evicting each other from the CPU's caches.
 BATCH := chrt --batch 0
 # gotestsum runs `go test` and records the events of one level. tools/test-report prints the summary of all levels.
-# make lint runs go vet. GOGC is for the compiler and the linker only.
-gotestsum = GOGC=400 $(BATCH) $(CURDIR)/bin/tools/gotestsum --format=pkgname --format-icons=text --format-hide-empty-pkg --hide-summary=skipped \
-	--jsonfile=$(CURDIR)/$(RESULTS)/$(1).json -- $(RERUN) -vet=off -exec='env -u GOGC' -timeout=$(TIMEOUT)
+# make lint runs go vet.
+gotestsum = $(BATCH) $(CURDIR)/bin/tools/gotestsum --format=pkgname --format-icons=text --format-hide-empty-pkg --hide-summary=skipped \
+	--jsonfile=$(CURDIR)/$(RESULTS)/$(1).json -- $(LEVEL_FLAGS) -vet=off -timeout=$(TIMEOUT)
 # Without this, every process built with the race detector sleeps for a second before it exits.
 export GORACE ?= atexit_sleep_ms=0
 
