@@ -20,7 +20,7 @@ type Dir struct {
 func New(kind string) (*Dir, error) {
 	prefix := "fettle-" + kind + "-"
 	// The lock file stays, and only its owner can open it. So each user has one.
-	gate, err := lock(filepath.Join(os.TempDir(), fmt.Sprintf("%s%d-lock", prefix, os.Geteuid())), syscall.LOCK_EX)
+	gate, err := lock(filepath.Join(os.TempDir(), fmt.Sprintf("%slock-%d", prefix, os.Geteuid())), syscall.LOCK_EX)
 	if err != nil {
 		return nil, err
 	}
