@@ -5,7 +5,7 @@ SHELL := /bin/bash
 
 VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo unknown)
 LDFLAGS := -s -w -X github.com/fettle-dev/fettle/internal/version.linked=$(VERSION)
-# Every go command below gets the same flags, so dependencies are compiled once, and once more for the race detector.
+# The go commands below share these flags, so dependencies are compiled once, and once more for the race detector.
 # test/programs repeats them. grpcnotrace leaves out gRPC's request tracing, which costs 4 MB and keeps the linker from
 # dropping unused methods. The linker drops debug information anyway, and generating it takes a seventh of the compile time.
 BUILD_FLAGS := -trimpath -tags=grpcnotrace -gcflags=all=-dwarf=false
