@@ -11,6 +11,8 @@ LDFLAGS := -s -w -X github.com/fettle-dev/fettle/internal/version.linked=$(VERSI
 BUILD_FLAGS := -trimpath -tags=grpcnotrace -gcflags=all=-dwarf=false
 export GOFLAGS := $(strip $(filter-out $(BUILD_FLAGS),$(shell go env GOFLAGS)) $(BUILD_FLAGS))
 export CGO_ENABLED := 0
+# Go's default, without the deprecation warnings that go-nvml causes.
+export CGO_CFLAGS ?= -O2 -g -Wno-deprecated-declarations
 # The compiler and the linters collect garbage less often, which saves a tenth of the compile time. Tests keep the default.
 bin/% controlplane: export GOGC := 400
 lint: export GOGC := 200
