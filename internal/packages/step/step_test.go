@@ -8,7 +8,9 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -42,6 +44,14 @@ func run(t *testing.T, o step.Order) (v step.Verdict, journal string) {
 	return v, out.String()
 }
 
+// killRecorded kills the process whose ID the order's script wrote to the file "pid", if any. On a host, systemd does that.
+func killRecorded(o step.Order) {
+	text, _ := os.ReadFile(filepath.Join(o.Dir, "pid"))
+	if pid, err := strconv.Atoi(strings.TrimSpace(string(text))); err == nil {
+		_ = syscall.Kill(pid, syscall.SIGKILL)
+	}
+}
+
 func TestVerdicts(t *testing.T) {
 	for _, tc := range []struct {
 		name   string
@@ -60,13 +70,14 @@ func TestVerdicts(t *testing.T) {
 		{name: "no such command", change: func(o *step.Order) { o.Argv = []string{"/no/such"} }, want: step.Verdict{Exit: -1}, fault: "no such file"},
 		{name: "no such directory", script: ":", change: func(o *step.Order) { o.Dir = "/no/such" }, want: step.Verdict{Exit: -1}, fault: "no such file"},
 		{name: "a log that cannot be written", script: "echo x", change: func(o *step.Order) { o.Log = "/proc/no/log" }, want: step.Verdict{Succeeded: true, Tail: "x\n"}, fault: "log is incomplete"},
-		{name: "a background process does not block the step", script: "sleep 1000 & echo x", want: step.Verdict{Succeeded: true, Tail: "x\n"}},
+		{name: "a background process does not block the step", script: "sleep 1000 & echo $! >pid; echo x", want: step.Verdict{Succeeded: true, Tail: "x\n"}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			o := shellOrder(t, tc.script)
 			if tc.change != nil {
 				tc.change(&o)
 			}
+			t.Cleanup(func() { killRecorded(o) })
 			v, _ := run(t, o)
 			if v.ID != o.ID || v.StartedAt.IsZero() || v.FinishedAt.Before(v.StartedAt) {
 				t.Errorf("%+v", v)
@@ -271,7 +282,7 @@ func TestSupervisorBinary(t *testing.T) {
 	}
 	var pid []byte
 	await.That(t, "the step runs", func() bool { pid, _ = os.ReadFile(filepath.Join(o.Dir, "pid")); return len(pid) > 1 })
-	t.Cleanup(func() { _ = exec.Command("kill", "-9", strings.TrimSpace(string(pid))).Run() })
+	t.Cleanup(func() { killRecorded(o) })
 	if err := cmd.Process.Kill(); err != nil {
 		t.Fatal(err)
 	}
