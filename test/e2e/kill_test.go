@@ -50,7 +50,7 @@ func killRound(t *testing.T, s *stack.Stack, n *stack.Node, random *rand.Rand, r
 	} else {
 		must(t, n.RepairCNI(ctx))
 	}
-	// The check runs every 30 seconds, so a delay from here would seldom hit the time in which the result is published.
+	// The agent confirms a change before it publishes it, so a delay from here would seldom hit the publication.
 	since := "the change"
 	if random.IntN(3) > 0 {
 		since = "the agent noticed the change"
