@@ -65,6 +65,7 @@ func init() {
 }
 
 func TestHealthStoreSurvivesKill(t *testing.T) {
+	tier.Integration(t)
 	dir := t.TempDir()
 	saved := 0
 	for round := range tier.Scale(17, 50) {

@@ -9,10 +9,12 @@ import (
 	"testing"
 
 	"github.com/fettle-dev/fettle/internal/statefile"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // All concurrent writes to a file succeed, and the file ends up with the complete content of one of them.
 func TestConcurrentWrites(t *testing.T) {
+	tier.Integration(t)
 	const writers, times = 8, 25
 	for name, write := range map[string]func(path, content string) error{
 		"Write":          func(path, content string) error { return statefile.Write(path, 1, note{content}) },

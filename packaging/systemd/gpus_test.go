@@ -8,10 +8,12 @@ import (
 	"github.com/fettle-dev/fettle/test/fakenvml"
 	"github.com/fettle-dev/fettle/test/machines"
 	"github.com/fettle-dev/fettle/test/programs"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // The unit's restrictions also apply to nvmlprobe, which must still be able to load and call a library.
 func TestNVMLWorksInShippedUnit(t *testing.T) {
+	tier.Root(t)
 	t.Parallel()
 	const library = "/usr/lib64/libnvidia-ml.so.1"
 	program := programs.Path(t, "nvmlprobe")

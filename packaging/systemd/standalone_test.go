@@ -13,6 +13,7 @@ import (
 	"github.com/fettle-dev/fettle/test/machines"
 	"github.com/fettle-dev/fettle/test/port"
 	"github.com/fettle-dev/fettle/test/programs"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // brokenCNI is the path of an invalid file that makes the cni-config check fail.
@@ -28,6 +29,7 @@ const requiredUnit = "needed.service"
 // HTTP endpoint.
 func startStandalone(t *testing.T) (f *fixture, url string) {
 	t.Helper()
+	tier.Root(t)
 	p, err := port.Reserve(port.ReuseAddress)
 	if err != nil {
 		t.Fatal(err)

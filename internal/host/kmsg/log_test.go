@@ -9,6 +9,8 @@ import (
 	"runtime"
 	"testing"
 	"time"
+
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 func follow(t *testing.T, l *Log, key string, texts ...string) (*recorder, *Subscription) {
@@ -123,6 +125,7 @@ func TestStateSavesAreRateLimited(t *testing.T) {
 
 // When the store is full, the entry with the oldest position is evicted, unless its follower is active.
 func TestOldestUnusedStateIsEvicted(t *testing.T) {
+	tier.Integration(t)
 	r, file := newRing(t, 10), filepath.Join(t.TempDir(), "kernel-log.json")
 	r.write("one")
 	l := newLog(r.source, discardLogger())

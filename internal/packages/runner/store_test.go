@@ -9,10 +9,12 @@ import (
 	"time"
 
 	"github.com/fettle-dev/fettle/internal/packages/stages"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // Attempts that start during a cleanup keep their order and verdict files.
 func TestStepFileCleanupSparesNewAttempts(t *testing.T) {
+	tier.Integration(t)
 	dir := t.TempDir()
 	m, err := openStore(dir)
 	if err != nil {
@@ -65,6 +67,7 @@ func TestStepFileCleanupSparesNewAttempts(t *testing.T) {
 
 // An update of one package must not be lost while a plan change is applied to another.
 func TestApplyPlanKeepsConcurrentUpdates(t *testing.T) {
+	tier.Integration(t)
 	const rounds = 50
 	r := newIdleRunner(t, idleUnits{}, nil)
 	store := func(change func(*nodeWrightState)) {

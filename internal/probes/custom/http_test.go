@@ -28,6 +28,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/probes/custom"
 	"github.com/fettle-dev/fettle/test/await"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 func runWithTimeout(t *testing.T, p probes.Probe, within time.Duration) health.Result {
@@ -296,6 +297,7 @@ func TestCertificates(t *testing.T) {
 
 // Repeated runs against different kinds of servers must not leak connections or goroutines.
 func TestProbesDoNotLeak(t *testing.T) {
+	tier.Integration(t)
 	s := serve(t)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

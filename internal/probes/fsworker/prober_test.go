@@ -456,6 +456,7 @@ func TestChildDiesWithTheAgent(t *testing.T) {
 }
 
 func TestManyCallsDoNotLeak(t *testing.T) {
+	tier.Integration(t)
 	p := newProber(t)
 	dirs := []string{t.TempDir(), t.TempDir(), t.TempDir()}
 	batch := func(n int) {
