@@ -85,12 +85,9 @@ func (h *host) bootID() string {
 	return id
 }
 
-// noRetries only saves the 30 seconds that a step takes to fail four times.
-const noRetries = "work: {defaults: {retries: 0}}\n"
-
 func TestRevertAfterFailedUpgradeAppliesAgain(t *testing.T) {
 	t.Parallel()
-	h := newHost(t, noRetries, slices.Concat(flaggedImage(t, "1.0.0"), flaggedImage(t, "1.1.0"))...)
+	h := newHost(t, "", slices.Concat(flaggedImage(t, "1.0.0"), flaggedImage(t, "1.1.0"))...)
 	good := map[string]string{"tuning": "version: 1.0.0, configMap: {apply: touch /etc/installed}"}
 	h.write("gpu", "1.0.0", good)
 	h.reaches("gpu", "complete", 1)
@@ -104,7 +101,7 @@ func TestRevertAfterFailedUpgradeAppliesAgain(t *testing.T) {
 
 func TestTakeoverDoesNotAdoptAFailedPackageOfASharedImage(t *testing.T) {
 	t.Parallel()
-	h := newHost(t, noRetries)
+	h := newHost(t, "")
 	h.write("gpu", "scripts", map[string]string{
 		"good":   "version: 1.1.1",
 		"tuning": "version: 1.1.1, configMap: {apply.sh: touch /run/tried; exit 1}",

@@ -11,7 +11,7 @@ import (
 
 func TestStepsGetWhatAPodGets(t *testing.T) {
 	t.Parallel()
-	h := newHost(t, noRetries, machines.File{
+	h := newHost(t, "", machines.File{
 		Path: "/etc/systemd/system/containerd.service", Text: "[Service]\nExecStart=/bin/sleep infinity\nLimitSTACK=16M\nLimitNOFILE=3000:4000\n",
 	})
 	h.run("systemctl start containerd")

@@ -9,7 +9,8 @@ import (
 
 func TestTypoInAnApplyScriptCanBeCorrected(t *testing.T) {
 	t.Parallel()
-	h := newHost(t, noRetries)
+	// The subject is the manual retry. Automatic ones would follow each of them.
+	h := newHost(t, "work: {defaults: {retries: 0}}\n")
 	const spec = "version: 1.1.1, configMap: {apply.sh: '%s /run/corrected'}"
 	h.write("gpu", "scripts", map[string]string{"tuning": fmt.Sprintf(spec, "tuoch")})
 	h.reaches("gpu", "erroring", 1)

@@ -18,7 +18,7 @@ import (
 // TestWhatIsRepeated follows one package through a typo, a recreation of its NodeWright and a foreign reboot.
 func TestWhatIsRepeated(t *testing.T) {
 	t.Parallel()
-	// Without retries, the typo fails 30 seconds sooner.
+	// The test counts the attempts that manual retries cause, so there are no automatic ones.
 	f := newFleet(t, stack.Options{Nodes: []string{"one"}, AgentConfig: "work: {reapplyOnReboot: true, defaults: {retries: 0}}\n"})
 	ctx := t.Context()
 	restart := nodewrightv1alpha1.Interrupt{Type: nodewrightv1alpha1.InterruptService, Services: []string{witness}}
