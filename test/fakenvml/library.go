@@ -38,10 +38,30 @@ func NewLibrary(t testing.TB, branch int) *Library {
 	return l
 }
 
-// Compile builds the library with the symbols of a driver branch.
+// compiled maps each driver branch to the content of its library.
+var compiled sync.Map
+
+// Compile writes the library with the symbols of a driver branch to path. Later calls reuse the compiler's output.
 func Compile(t testing.TB, branch int, path string) {
 	t.Helper()
-	code := filepath.Join(t.TempDir(), "fakenvml.c")
+	library, ok := compiled.Load(branch)
+	if !ok {
+		library = compile(t, branch)
+		compiled.Store(branch, library)
+	}
+	// A running process may have mapped the old file, so it is replaced and not overwritten.
+	if err := os.WriteFile(path+".next", library.([]byte), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.Rename(path+".next", path); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func compile(t testing.TB, branch int) []byte {
+	t.Helper()
+	dir := t.TempDir()
+	code, path := filepath.Join(dir, "fakenvml.c"), filepath.Join(dir, "fakenvml.so")
 	if err := os.WriteFile(code, source, 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -49,6 +69,11 @@ func Compile(t testing.TB, branch int, path string) {
 	if out, err := compiler.CombinedOutput(); err != nil {
 		t.Fatalf("compile the library: %v\n%s", err, out)
 	}
+	library, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return library
 }
 
 // Set replaces the scenario with lines. The change takes effect at the next device count call.
