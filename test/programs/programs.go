@@ -67,7 +67,7 @@ func TrackSources(t testing.TB) {
 }
 
 func trackSources(root string) error {
-	for _, dir := range []string{"api", "cmd", "deploy", "examples", "internal", "packaging", "tools"} {
+	for _, dir := range []string{"api", "cmd", "deploy", "examples", "internal", "packaging", "test", "tools"} {
 		// Opening a directory tracks the size and the modification time of each entry.
 		if err := filepath.WalkDir(filepath.Join(root, dir), func(_ string, _ fs.DirEntry, err error) error { return err }); err != nil {
 			return fmt.Errorf("list the sources: %w", err)
