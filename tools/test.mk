@@ -59,7 +59,7 @@ systems:
 	@go run ./test/cmd/systems --vm=$(if $(filter vm,$(SELECTED)),true,false)
 
 .PHONY: prepare
-prepare:
+prepare: ## Install the Debian packages that the tests need. Needs root. make test does this itself.
 	tools/prepare
 
 .PHONY: $(LEVELS:%=level-%)
