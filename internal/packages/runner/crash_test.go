@@ -34,8 +34,8 @@ const childEnvVar = "FETTLE_TEST_RUNNER"
 
 // childConfig configures a runner in a child process.
 type childConfig struct {
-	Dir, State, Step, Images, Bus, Boot, Done string
-	Work                                      runner.Work
+	Dir, State, Step, Images, BusDir, Boot, Done string
+	Work                                         runner.Work
 	// Trace is a file to which every fault point that is reached is appended.
 	Trace string
 	// Die is the fault point to crash at, or everywhere. Died is a file that lists earlier crashes, so that each
@@ -75,7 +75,7 @@ func (i childConfig) run() {
 	fail(err)
 	startTime := time.Now()
 	r, err := runner.New(runner.Options{
-		Host: host, Units: systemd.NewBus(i.Bus), ServiceWatch: 10 * time.Millisecond, StateDir: i.State, StepBinary: i.Step, Reached: i.reached, Root: format.DefaultRoot, Logs: format.DefaultLogs,
+		Host: host, Units: systemd.NewBus(busSocket(i.BusDir, i.Boot)), ServiceWatch: 10 * time.Millisecond, StateDir: i.State, StepBinary: i.Step, Reached: i.reached, Root: format.DefaultRoot, Logs: format.DefaultLogs,
 		Images: images, Boot: i.Boot, Uptime: func() time.Duration { return time.Hour + time.Since(startTime) }, Log: log,
 	})
 	fail(err)
@@ -156,7 +156,7 @@ func TestKilledRunnerRunsEveryStepOnce(t *testing.T) {
 			t.Fatal(err)
 		}
 		i := childConfig{
-			Dir: h.dir, State: h.state, Step: filepath.Join(h.state, "fettle-step"), Images: h.images, Bus: h.bus(), Boot: boot,
+			Dir: h.dir, State: h.state, Step: filepath.Join(h.state, "fettle-step"), Images: h.images, BusDir: h.busDir, Boot: boot,
 			Done: filepath.Join(t.TempDir(), "done"), Work: w,
 		}
 		text, err := json.Marshal(i)

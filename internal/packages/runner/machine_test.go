@@ -44,6 +44,8 @@ type host struct {
 	images     string
 	// stateDir is the runner's state directory. root and logs are the directories for packages and their logs.
 	stateDir, root, logs string
+	// busDir contains the machine's bus sockets. See busSocket.
+	busDir string
 	// wrapUnits, if set, wraps the runner's connection to the machine's bus.
 	wrapUnits func(runner.Units) runner.Units
 }
@@ -64,7 +66,12 @@ func newHost(t *testing.T, before ...func(*host)) *host {
 	})
 	h := &host{dir: filepath.Join(dir, "host"), state: filepath.Join(dir, "state"), images: filepath.Join(dir, "state", "images"), root: format.DefaultRoot, logs: format.DefaultLogs}
 	h.stateDir = h.state
-	binds := []machines.Bind{{Source: h.state, Writable: true}, {Source: filepath.Join(dir, "bus"), Target: "/bus", Writable: true}}
+	var err error
+	if h.busDir, err = os.MkdirTemp("", "bus-"); err != nil { // t.TempDir can be too long for a socket address
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { os.RemoveAll(h.busDir) })
+	binds := []machines.Bind{{Source: h.state, Writable: true}, {Source: h.busDir, Target: "/bus", Writable: true}}
 	for _, dir := range []string{format.DefaultRoot, format.DefaultLogs} {
 		binds = append(binds, machines.Bind{Source: filepath.Join(h.dir, dir), Target: dir, Writable: true})
 	}
@@ -78,15 +85,16 @@ func newHost(t *testing.T, before ...func(*host)) *host {
 		prepare(h)
 	}
 	h.Machine = machines.ForTest(t, machines.Options{Binds: binds, Files: []machines.File{
-		{Path: "/etc/systemd/system/dbus.socket.d/listen.conf", Text: "[Socket]\nListenStream=/bus/system_bus_socket\n"},
+		{Path: "/etc/systemd/system/dbus.socket.d/listen.conf", Text: "[Socket]\nListenStream=/bus/%b\n"},
 		// A service that logs each of its restarts.
 		{Path: "/etc/systemd/system/witness.service", Text: "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/sh -c 'echo restarted >> /var/lib/skyhook/ran'\n"},
 	}})
 	return h
 }
 
-// bus returns the path of the machine's bus socket, as this process sees it.
-func (h *host) bus() string { return filepath.Join(filepath.Dir(h.dir), "bus", "system_bus_socket") }
+// busSocket returns the path of the machine's bus socket in one boot. Unlike an agent, a runner in these tests outlives
+// a reboot. Each boot has its own socket, so that such a runner cannot start steps in the next boot.
+func busSocket(dir, boot string) string { return filepath.Join(dir, strings.ReplaceAll(boot, "-", "")) }
 
 // start starts a runner for the machine. stop shuts it down gracefully, which leaves steps running.
 func (h *host) start(t *testing.T, works ...runner.Work) (r *runner.Runner, stop func()) {
@@ -95,7 +103,6 @@ func (h *host) start(t *testing.T, works ...runner.Work) (r *runner.Runner, stop
 	if err != nil {
 		t.Fatal(err)
 	}
-	bus := systemd.NewBus(h.bus())
 	images, err := image.Open(h.images, image.Limits{Bytes: 1 << 30, Entries: 1000})
 	if err != nil {
 		t.Fatal(err)
@@ -104,6 +111,7 @@ func (h *host) start(t *testing.T, works ...runner.Work) (r *runner.Runner, stop
 	if err != nil {
 		t.Fatal(err)
 	}
+	bus := systemd.NewBus(busSocket(h.busDir, boot))
 	var units runner.Units = bus
 	if h.wrapUnits != nil {
 		units = h.wrapUnits(bus)

@@ -174,7 +174,7 @@ func TestMaintenanceRebootsOnceWheneverRunnerIsKilled(t *testing.T) {
 		t.Run(string(die), func(t *testing.T) {
 			dir := t.TempDir()
 			tr := scenarioRun{host: h, boots: map[string]bool{}, child: childConfig{
-				Dir: h.dir, State: h.state, Images: h.images, Bus: h.bus(), Work: bareInterrupt("at-" + string(die)),
+				Dir: h.dir, State: h.state, Images: h.images, BusDir: h.busDir, Work: bareInterrupt("at-" + string(die)),
 				Done: filepath.Join(dir, "done"), Die: string(die), Died: filepath.Join(dir, "died"),
 			}}
 			if !tier.IsFull() { // after a kill there, the next process waits 30 s for the request to take effect

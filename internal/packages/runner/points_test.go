@@ -167,7 +167,7 @@ func (tr *scenarioRun) runScenario(t *testing.T, s scenario, die string) (left m
 		}
 	}
 	tr.child = childConfig{
-		Dir: tr.dir, State: filepath.Join(tr.state, s.name), Step: filepath.Join(tr.state, "fettle-step"), Images: filepath.Join(dir, "images"), Bus: tr.bus(),
+		Dir: tr.dir, State: filepath.Join(tr.state, s.name), Step: filepath.Join(tr.state, "fettle-step"), Images: filepath.Join(dir, "images"), BusDir: tr.busDir,
 		Trace: filepath.Join(dir, "trace"), Die: die, Died: filepath.Join(dir, "died"), Freeze: tr.powerLoss,
 	}
 	if err := os.MkdirAll(tr.child.State, 0o700); err != nil {
