@@ -63,8 +63,10 @@ func stopsRenewingWhenWritesRejected(t *testing.T, r *fixture, node string) {
 	allowWrites(true)
 	r.awaitConditions(t, node, networkBroken)
 	await.That(t, "the Host is Ready", func() bool { return hostReady(r.host(t, node)) == "True/HeartbeatReceived" })
-	if !second.holdsLease() || r.holder(t, node) != second.o.self.ID || second.view().Summary != "published" {
-		t.Errorf("HoldsLease %t, holder %s, status %q", second.holdsLease(), r.holder(t, node), second.view().Summary)
+	// The API server shows a write before the agent has read the response.
+	await.That(t, "the agent holds the lease and has published", func() bool { return second.holdsLease() && second.view().Summary == "published" })
+	if got := r.holder(t, node); got != second.o.self.ID {
+		t.Errorf("the lease holder is %s, want %s", got, second.o.self.ID)
 	}
 	if n := r.successfulWrites(t, back, second.version).Counts(); n["patch nodes/status"] != 1 || n["patch hosts/status"] != 1 {
 		t.Errorf("unexpected writes to republish: %v", n)
