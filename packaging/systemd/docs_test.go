@@ -11,6 +11,7 @@ import (
 	"github.com/fettle-dev/fettle/test/machines"
 	"github.com/fettle-dev/fettle/test/port"
 	"github.com/fettle-dev/fettle/test/programs"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // checkout is the path of the reader's clone of the repository, with the output of `make build`.
@@ -138,6 +139,7 @@ exec /srv/usr/lib*/ld-linux-*.so.* --library-path "/srv/usr/lib/$(uname -m)-linu
 `
 
 func TestStandaloneGuides(t *testing.T) {
+	tier.Root(t)
 	t.Parallel()
 	p, err := port.Reserve(port.ReuseAddress)
 	if err != nil {
