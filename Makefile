@@ -7,8 +7,9 @@ VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo unkn
 LDFLAGS := -s -w -X github.com/fettle-dev/fettle/internal/version.linked=$(VERSION)
 # The go commands below share these flags, so dependencies are compiled once, and once more for the race detector.
 # test/programs repeats them. grpcnotrace leaves out gRPC's request tracing, which costs 4 MB and keeps the linker from
-# dropping unused methods. The linker drops debug information anyway, and generating it takes a seventh of the compile time.
-BUILD_FLAGS := -trimpath -tags=grpcnotrace -gcflags=all=-dwarf=false
+# dropping unused methods. Kustomize's support for Go plugins, which Fettle does not use, makes test binaries slow to link.
+# The linker drops debug information anyway, and generating it takes a seventh of the compile time.
+BUILD_FLAGS := -trimpath -tags=grpcnotrace,kustomize_disable_go_plugin_support -gcflags=all=-dwarf=false
 export GOFLAGS := $(strip $(filter-out $(BUILD_FLAGS),$(shell go env GOFLAGS)) $(BUILD_FLAGS))
 export CGO_ENABLED := 0
 # Go's default, without the deprecation warnings that go-nvml causes.

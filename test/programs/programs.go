@@ -119,7 +119,8 @@ func Copy(t testing.TB, name, dir string) string {
 // Go runs `go <verb> <args>` in dir ("" is the working directory) with the flags of the shipped binaries, so that it reuses
 // their compiled dependencies. Use it for binaries that are not shipped. The result is static.
 func Go(ctx context.Context, dir, verb string, args ...string) error {
-	cmd := exec.CommandContext(ctx, "go", append([]string{verb, "-trimpath", "-tags=grpcnotrace", "-gcflags=all=-dwarf=false", "-ldflags=-s -w"}, args...)...)
+	flags := []string{verb, "-trimpath", "-tags=grpcnotrace,kustomize_disable_go_plugin_support", "-gcflags=all=-dwarf=false", "-ldflags=-s -w"}
+	cmd := exec.CommandContext(ctx, "go", append(flags, args...)...)
 	cmd.Dir, cmd.Env = dir, append(os.Environ(), "CGO_ENABLED=0", "GOWORK=off", "GOGC=400")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("go %s %s: %w\n%s", verb, strings.Join(args, " "), err, out)
