@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // writeLog saves messages as dmesg prints them, a millisecond apart.
@@ -27,6 +29,7 @@ func writeLog(t *testing.T, messages []string, suffix string) string {
 }
 
 func TestKernelLogCorpus(t *testing.T) {
+	tier.Integration(t)
 	corpus, err := os.ReadFile("testdata/kernel-logs.txt")
 	if err != nil {
 		t.Fatal(err)

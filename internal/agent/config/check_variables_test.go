@@ -17,6 +17,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/agent/catalogue"
 	"github.com/fettle-dev/fettle/internal/agent/config"
 	"github.com/fettle-dev/fettle/internal/strictyaml"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // requiredOptions holds the required options of each template kind.
@@ -120,6 +121,7 @@ func differentValue(value any) string {
 // Every key of every check has the documented variable, which overrides the file. The variable either sets the key or
 // is named in an error.
 func TestEveryKeyOfEveryCheckHasAVariable(t *testing.T) {
+	tier.Integration(t)
 	path := writeAllTemplates(t)
 	keys, errs := effectiveKeys(t, path)
 	if errs != nil {

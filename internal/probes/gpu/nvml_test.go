@@ -52,6 +52,7 @@ func (a *nvmlFixture) nvmlCheck(killAfter time.Duration) *check {
 
 // Every NVML-based check fails and recovers, using the real loader, bindings and child process.
 func TestNVMLChecksFailAndRecover(t *testing.T) {
+	tier.Integration(t)
 	a := newNVMLFixture(t, 565)
 	noSwitches := func() {
 		for _, address := range fakenvml.FourSwitches {
