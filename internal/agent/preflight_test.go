@@ -119,11 +119,9 @@ func TestPreflightInACluster(t *testing.T) {
 		p.setReport(healthy)
 		r.awaitConditions(t, ours.Name, allHealthy)
 		await.That(t, "the Host is Ready", func() bool { return hostReady(r.host(t, ours.Name)) == "True/HeartbeatReceived" })
+		await.That(t, "the status reports the exception", func() bool { return strings.Contains(p.status(), "published, except for") })
 		if rejected := p.rejections(); !strings.Contains(rejected, "example.com/RaidHealthy: ") || !strings.Contains(rejected, "an agent may change conditions whose type starts with fettle.dev/") {
 			t.Errorf("got rejections %q", rejected)
-		}
-		if status := p.status(); !strings.Contains(status, "published, except for") {
-			t.Errorf("status is %q", status)
 		}
 	})
 }
