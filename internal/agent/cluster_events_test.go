@@ -124,6 +124,7 @@ func emitsConflictEvent(t *testing.T, r *fixture, node string) {
 	second := startAgent(t, r.agentKubeconfig, node, t.TempDir())
 	second.setReport(healthReport("Broken"))
 	emitNetworkTransition(second, "Broken")
+	await.That(t, "the second agent detects the conflict", func() bool { return second.heartbeatState() == heartbeat.IdentityConflict })
 	await.That(t, "the conflict event is emitted", func() bool { return len(r.events(t, node)) > 0 })
 	if e := r.events(t, node)[0]; len(r.events(t, node)) != 1 || e.Reason != "IdentityConflict" || e.Type != "Warning" ||
 		!strings.Contains(e.Note, first.o.self.ID) || e.ReportingInstance != second.o.self.ID {

@@ -307,10 +307,11 @@ func joinsAfterKubeconfigIsFixed(t *testing.T, r *fixture, node string) {
 		if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(time.Second)
-		if s := p.status(); !strings.HasPrefix(s, "not published: no API server yet: ") || !strings.Contains(s, path) {
-			t.Errorf("with %q: %s", content, s)
-		}
+		time.Sleep(time.Second) // lets the agent retry with this content
+		await.That(t, "the status names the kubeconfig that contains: "+content, func() bool {
+			s := p.status()
+			return strings.HasPrefix(s, "not published: no API server yet: ") && strings.Contains(s, path)
+		})
 	}
 	if err := os.WriteFile(path, good, 0o600); err != nil {
 		t.Fatal(err)

@@ -216,10 +216,10 @@ func TestAPIServerDown(t *testing.T) {
 	r.StopAPIServer()
 	p := startAgent(t, r.agentKubeconfig, node, t.TempDir())
 	p.setReport(healthReport(""))
-	time.Sleep(2 * time.Second)
-	if s := p.status(); !strings.HasPrefix(s, "not published: no API server yet: ") || !strings.HasSuffix(s, "connection refused") {
-		t.Errorf("status is %q", s)
-	}
+	await.That(t, "the status shows the refused connection", func() bool {
+		s := p.status()
+		return strings.HasPrefix(s, "not published: no API server yet: ") && strings.HasSuffix(s, "connection refused")
+	})
 	if err := r.StartAPIServer(t.Context()); err != nil {
 		t.Fatal(err)
 	}
