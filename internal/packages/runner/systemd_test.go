@@ -129,10 +129,12 @@ func TestStepUnitRestartedExternally(t *testing.T) {
 			c := fixture{h, name}
 			w := c.blockingWork(t, runner.Package{})
 			r, stop, unit := c.startBlocked(t, w)
-			script := "systemctl restart " + unit
+			// The restarted unit exits with an error at once. The restart job fails if systemd sees the exit before the
+			// exec, so the job's result is not checked.
+			script := "systemctl restart --no-block " + unit
 			if kill {
 				stop() // a runner that sees the unit between the kill and the restart counts a failure
-				script = "systemctl kill --kill-whom=all --signal=KILL " + unit + "; " + script
+				script = "systemctl kill --kill-whom=all --signal=KILL " + unit + "; systemctl restart " + unit
 			}
 			if out, err := h.Exec(t.Context(), "sh", "-c", script); err != nil && !kill {
 				t.Fatalf("%s %v", out, err)
