@@ -155,6 +155,9 @@ func (r *fixture) holder(t *testing.T, name string) string {
 // markSilent makes the controller's writes for a silent agent: first the Node, then the Host.
 func (r *fixture) markSilent(t *testing.T, name string) {
 	t.Helper()
+	// The agent writes the Host after the Node, and misses a mark that comes in between. The real controller then marks
+	// the Host again. This function marks it once, so it waits for that write.
+	await.That(t, "the Host is Ready", func() bool { return hostReady(r.host(t, name)) == "True/HeartbeatReceived" })
 	host := r.host(t, name)
 	var conditions []corev1.NodeCondition
 	for _, c := range host.Status.ConditionTypes {
