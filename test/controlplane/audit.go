@@ -18,16 +18,21 @@ import (
 	"k8s.io/client-go/rest"
 )
 
-// auditPolicy logs a watch when it starts and any other request when it completes, so each request is one line.
+// auditPolicy logs a watch when it starts and any other request when it completes. A write is logged at both times.
 const auditPolicy = `apiVersion: audit.k8s.io/v1
 kind: Policy
-omitStages: [RequestReceived]
 rules:
+- level: Metadata
+  verbs: [create, update, patch, delete, deletecollection]
 - level: Metadata
   verbs: [watch]
   omitStages: [RequestReceived, ResponseComplete]
 - level: Metadata
+  omitStages: [RequestReceived]
 `
+
+// maxWriteTime limits the wait for a write to complete. A webhook may hold it, or its API server may have been killed.
+const maxWriteTime = 2 * time.Second
 
 // Request is one completed API request, or the start of a watch.
 type Request struct {
@@ -69,7 +74,8 @@ func (c *ControlPlane) RequestsSince(since Mark) (Requests, error) {
 var barriers atomic.Int64
 
 // readAudit sends a barrier request, waits until it is logged, and returns the requests between since and the barrier.
-// The result therefore includes every request whose response arrived before the call.
+// The result therefore includes every request whose response arrived before the call. It also waits for the writes in
+// progress, because a test can see the effect of a write before the API server has logged its completion.
 func (c *ControlPlane) readAudit(since Mark) (Requests, Mark, error) {
 	if !c.opts.Audit {
 		return nil, Mark{}, errors.New("read audit log: the control plane was started without Options.Audit")
@@ -85,7 +91,7 @@ func (c *ControlPlane) readAudit(since Mark) (Requests, Mark, error) {
 		return nil, Mark{}, fmt.Errorf("read audit log: send barrier request: %w", err)
 	}
 	for {
-		requests, end, found, err := readAuditUntil(c.auditLog(), since, barrier)
+		requests, end, found, err := readAuditUntil(c.auditLog(), since, barrier, time.Now())
 		if err != nil || found {
 			return requests, end, err
 		}
@@ -100,6 +106,7 @@ func (c *ControlPlane) readAudit(since Mark) (Requests, Mark, error) {
 // event holds the needed fields of an audit.k8s.io/v1 Event.
 type event struct {
 	AuditID    string `json:"auditID"`
+	Stage      string `json:"stage"`
 	Verb       string `json:"verb"`
 	RequestURI string `json:"requestURI"`
 	UserAgent  string `json:"userAgent"`
@@ -119,7 +126,8 @@ type event struct {
 	StageTimestamp time.Time `json:"stageTimestamp"`
 }
 
-func readAuditUntil(path string, since Mark, barrier string) (requests Requests, end Mark, found bool, err error) {
+// readAuditUntil reads until the barrier and the writes that began before it have completed.
+func readAuditUntil(path string, since Mark, barrier string, now time.Time) (requests Requests, end Mark, found bool, err error) {
 	file, err := os.Open(path)
 	if err != nil {
 		return nil, Mark{}, false, fmt.Errorf("read audit log: %w", err)
@@ -130,7 +138,8 @@ func readAuditUntil(path string, since Mark, barrier string) (requests Requests,
 	}
 	seen := map[string]bool{} // a long-running request other than a watch (exec, logs) has two lines
 	reader, offset := bufio.NewReaderSize(file, 1<<16), since.offset
-	for {
+	writing := map[string]bool{}
+	for !found || len(writing) > 0 {
 		line, err := reader.ReadBytes('\n')
 		if errors.Is(err, io.EOF) { // any remainder is a partly written line
 			return requests, Mark{offset}, false, nil
@@ -143,9 +152,14 @@ func readAuditUntil(path string, since Mark, barrier string) (requests Requests,
 		if err := json.Unmarshal(bytes.TrimSpace(line), &e); err != nil {
 			return nil, Mark{}, false, fmt.Errorf("read audit log: %w", err)
 		}
-		if e.RequestURI == barrier {
-			return requests, Mark{offset}, true, nil
+		if e.Stage == "RequestReceived" {
+			if !found && now.Sub(e.StageTimestamp) < maxWriteTime {
+				writing[e.AuditID] = true
+			}
+			continue
 		}
+		delete(writing, e.AuditID)
+		found = found || e.RequestURI == barrier
 		if seen[e.AuditID] || strings.Contains(e.RequestURI, "fettle-barrier=") {
 			continue
 		}
@@ -157,6 +171,7 @@ func readAuditUntil(path string, since Mark, barrier string) (requests Requests,
 			User: e.User.Username, UserAgent: e.UserAgent, Code: e.ResponseStatus.Code,
 		})
 	}
+	return requests, Mark{offset}, true, nil
 }
 
 // Where returns the requests for which match returns true.
