@@ -18,7 +18,7 @@ import (
 	"k8s.io/client-go/rest"
 )
 
-// auditPolicy logs a watch when it starts and any other request when it completes. A write is logged at both times.
+// auditPolicy logs the start and end of a write, the start of a watch, and the end of any other request.
 const auditPolicy = `apiVersion: audit.k8s.io/v1
 kind: Policy
 rules:
@@ -126,7 +126,9 @@ type event struct {
 	StageTimestamp time.Time `json:"stageTimestamp"`
 }
 
-// readAuditUntil reads until the barrier and the writes that began before it have completed.
+// readAuditUntil reads up to the barrier, then continues until the writes in progress at the barrier have completed.
+// It does not wait for a write that began before since or is older than maxWriteTime. If the log ends first, found is
+// false and the caller must read again.
 func readAuditUntil(path string, since Mark, barrier string, now time.Time) (requests Requests, end Mark, found bool, err error) {
 	file, err := os.Open(path)
 	if err != nil {
