@@ -23,7 +23,10 @@ func TestTaintRecordOverflow(t *testing.T) {
 	const many = 60
 	name := func(i int) string { return fmt.Sprintf("full-%02d", i) }
 	for i := range many {
-		w.createRule(t, name(i), "full", taintNewNodes, func(r *rule) {
+		w.createRule(t, name(i), "full", func(r *rule) {
+			// Admission applies rules in random order, and the taints that it records keep their place. The last rule
+			// opts out, so that it is always among those that do not fit.
+			r.Spec.TaintNewNodes = i < many-1
 			for k := range 8 {
 				prefix := fmt.Sprintf("r%02d.t%d.", i, k)
 				key := prefix + strings.Repeat(strings.Repeat("x", 59)+".", 4) + "y/" + strings.Repeat("n", 63)
