@@ -2,7 +2,6 @@ package controller
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -16,6 +15,7 @@ import (
 	"github.com/fettle-dev/fettle/test/controlplane"
 	"github.com/fettle-dev/fettle/test/process"
 	"github.com/fettle-dev/fettle/test/programs"
+	"github.com/fettle-dev/fettle/test/property"
 )
 
 // startBinary runs the controller binary with the controller's ServiceAccount.
@@ -52,21 +52,22 @@ func TestConvergesAfterRandomKills(t *testing.T) {
 
 	want := map[string][]string{}
 	passed := map[string]bool{}
+	random := property.Rand(t)
 	for range kills {
 		controller := w.startBinary(t, binary)
 		// Kill it at a random point between its start and catching up with the changes.
-		end := time.After(time.Duration(200+rand.IntN(1500)) * time.Millisecond)
+		end := time.After(time.Duration(200+random.IntN(1500)) * time.Millisecond)
 		for alive := true; alive; {
-			name := fmt.Sprintf("n%02d", rand.IntN(nodes))
+			name := fmt.Sprintf("n%02d", random.IntN(nodes))
 			statuses := [3]corev1.ConditionStatus{}
 			for i, conditionType := range []string{network, "example.com/Storage"} {
 				statuses[i] = corev1.ConditionFalse
-				if rand.IntN(2) == 0 {
+				if random.IntN(2) == 0 {
 					statuses[i] = corev1.ConditionTrue
 				}
 				w.setNodeCondition(t, name, conditionType, statuses[i])
 			}
-			if rand.IntN(3) == 0 {
+			if random.IntN(3) == 0 {
 				w.setNodeCondition(t, name, "example.com/Boot", "True")
 				passed[name] = true
 			}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"math/rand/v2"
 	"slices"
 	"syscall"
 	"testing"
@@ -20,6 +19,7 @@ import (
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/test/process"
 	"github.com/fettle-dev/fettle/test/programs"
+	"github.com/fettle-dev/fettle/test/property"
 )
 
 // TestRolloutSurvivesLeaderFailover runs a rollout with two controller processes. The leader is killed or paused
@@ -78,9 +78,7 @@ func TestRolloutSurvivesLeaderFailover(t *testing.T) {
 	leader := startReplica()
 	waitForLeader()
 	standby := startReplica()
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
-	random := rand.New(rand.NewPCG(seed, 0))
+	random := property.Rand(t)
 	done := 0
 	for _, paused := range []bool{true, false, true} {
 		done += 1 + random.IntN(3)

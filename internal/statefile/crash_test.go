@@ -3,7 +3,6 @@ package statefile_test
 import (
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"strings"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/statefile"
 	"github.com/fettle-dev/fettle/test/crashfs"
+	"github.com/fettle-dev/fettle/test/property"
 )
 
 // statesPerCrash is the number of disk states that are checked for each point of power failure.
@@ -20,12 +20,13 @@ const statesPerCrash = 200
 // the number of marks recorded before the failure.
 func forEachCrashState(t *testing.T, f *crashfs.FS, check func(t *testing.T, dir string, marks int)) {
 	t.Helper()
+	random := property.Rand(t)
 	ops, marks := f.Ops(), 0
 	for n := range len(ops) + 1 {
 		if n > 0 && ops[n-1].Note != "" {
 			marks++
 		}
-		for i, state := range crashfs.States(ops[:n], statesPerCrash, rand.IntN) {
+		for i, state := range crashfs.States(ops[:n], statesPerCrash, random.IntN) {
 			dir := filepath.Join(t.TempDir(), fmt.Sprint(i))
 			must(t, os.Mkdir(dir, 0o700))
 			must(t, crashfs.Write(state, dir))
@@ -102,7 +103,7 @@ func TestCrashFSDetectsUnsyncedWrite(t *testing.T) {
 	must(t, os.WriteFile(path+".tmp", []byte("newer"), 0o600))
 	must(t, os.Rename(path+".tmp", path))
 	ops, neither := f.Ops(), 0
-	for _, state := range crashfs.States(ops, statesPerCrash, rand.IntN) {
+	for _, state := range crashfs.States(ops, statesPerCrash, property.Rand(t).IntN) {
 		if got := state["x"]; got != "old" && got != "newer" {
 			neither++
 		}

@@ -2,7 +2,6 @@ package crashfs_test
 
 import (
 	"errors"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
@@ -11,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/fettle-dev/fettle/test/crashfs"
+	"github.com/fettle-dev/fettle/test/property"
 )
 
 func must(t *testing.T, err error) {
@@ -48,8 +48,9 @@ func TestBehavesLikeOrdinaryFileSystem(t *testing.T) {
 }
 
 // states returns the possible states after the last operation.
-func states(f *crashfs.FS) []map[string]string {
-	return crashfs.States(f.Ops(), 1000, rand.IntN)
+func states(t *testing.T, f *crashfs.FS) []map[string]string {
+	t.Helper()
+	return crashfs.States(f.Ops(), 1000, property.Rand(t).IntN)
 }
 
 func contents(all []map[string]string, name string) (found []string) {
@@ -108,7 +109,7 @@ func TestStatesAfterPowerFailure(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			f := crashfs.Mount(t)
 			tc.do(t, f.Path)
-			if got := contents(states(f), "x"); !slices.Equal(got, tc.want) {
+			if got := contents(states(t, f), "x"); !slices.Equal(got, tc.want) {
 				t.Errorf("%q", got)
 			}
 		})
@@ -136,7 +137,7 @@ func TestStatesAreSampledAboveLimit(t *testing.T) {
 	for i := range 10 {
 		must(t, os.WriteFile(filepath.Join(f.Path, strconv.Itoa(i)), []byte("1234"), 0o600))
 	}
-	all := crashfs.States(f.Ops(), 50, rand.IntN)
+	all := crashfs.States(f.Ops(), 50, property.Rand(t).IntN)
 	if len(all) != 50 || len(all[0]) != 0 {
 		t.Errorf("got %d states, the first %v; want 50, the first empty", len(all), all[0])
 	}

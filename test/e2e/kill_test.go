@@ -12,6 +12,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/property"
 	"github.com/fettle-dev/fettle/test/tier"
 )
 
@@ -22,7 +23,6 @@ const roundsPerNode = 4
 // have restarted, the conditions and taints must match the node. FETTLE_KILLS sets the number of rounds.
 func TestKillAtAnyMoment(t *testing.T) {
 	t.Parallel()
-	seed := uint64(time.Now().UnixNano())
 	rounds := tier.Rounds(t, "FETTLE_KILLS", roundsPerNode, 50)
 	for first := 0; first < rounds; first += roundsPerNode {
 		t.Run(fmt.Sprintf("from round %d", first), func(t *testing.T) {
@@ -31,8 +31,7 @@ func TestKillAtAnyMoment(t *testing.T) {
 			must(t, s.ControlPlane.Apply(t.Context(), s.Path("deploy/examples")))
 			n := s.Node("one")
 			must(t, stack.Await(t.Context(), "both nodes to be healthy", matches(s, n, false)))
-			t.Logf("seed %d", seed)
-			random := rand.New(rand.NewPCG(seed, uint64(first)))
+			random := property.Rand(t)
 			for round := first; round < min(first+roundsPerNode, rounds); round++ {
 				killRound(t, s, n, random, round)
 			}

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -26,6 +25,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/packages/runner"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
 	"github.com/fettle-dev/fettle/test/await"
+	"github.com/fettle-dev/fettle/test/property"
 	"github.com/fettle-dev/fettle/test/tier"
 )
 
@@ -149,6 +149,7 @@ func TestKilledRunnerRunsEveryStepOnce(t *testing.T) {
 		t.Fatal(err)
 	}
 	killed := 0
+	random := property.Rand(t)
 	for round := 0; killed < crashes(t); round++ {
 		w := work(file, stages.Package{Interrupt: &stages.Disruption{Type: stages.Noop}}, map[string]string{"apply.sh": "sleep 0.05"})
 		w.NodeWright, w.Generation = "round"+strconv.Itoa(round), int64(round)+1
@@ -173,7 +174,7 @@ func TestKilledRunnerRunsEveryStepOnce(t *testing.T) {
 				t.Fatal(err)
 			}
 			// Most runners are killed while they have work. The last of the round is allowed to finish.
-			lifetime := time.Duration(rand.IntN(1500)) * time.Millisecond
+			lifetime := time.Duration(random.IntN(1500)) * time.Millisecond
 			if killed >= crashes(t) {
 				lifetime = 2 * time.Minute
 			}

@@ -2,7 +2,6 @@ package step_test
 
 import (
 	"io"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"testing"
@@ -12,6 +11,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/packages/step"
 	"github.com/fettle-dev/fettle/internal/statefile"
 	"github.com/fettle-dev/fettle/test/crashfs"
+	"github.com/fettle-dev/fettle/test/property"
 )
 
 // After a power loss at any point the verdict is either missing or complete. It is complete once the supervisor has
@@ -24,9 +24,10 @@ func TestVerdictIsAtomicOnPowerLoss(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	random := property.Rand(t)
 	ops := f.Ops()
 	for n := range len(ops) + 1 {
-		for _, state := range crashfs.States(ops[:n], 200, rand.IntN) {
+		for _, state := range crashfs.States(ops[:n], 200, random.IntN) {
 			dir := t.TempDir()
 			if err := crashfs.Write(state, dir); err != nil {
 				t.Fatal(err)

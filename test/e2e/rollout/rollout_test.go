@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -16,6 +15,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/property"
 	"github.com/fettle-dev/fettle/test/tier"
 )
 
@@ -79,9 +79,7 @@ func restartsUnderKills(t *testing.T, f *fleet) {
 // underKills rolls out a package while it kills agents and the controller at random. The rollout must proceed node by
 // node and run each step once.
 func underKills(t *testing.T, f *fleet, name string, interrupt nodewrightv1alpha1.Interrupt, reboots int) {
-	seed := uint64(time.Now().UnixNano())
-	t.Logf("seed %d", seed)
-	random := rand.New(rand.NewPCG(seed, 0))
+	random := property.Rand(t)
 	nodes, killed := f.watchNodes(t), 0
 	f.roll(t, name, interrupt, map[string]string{"config.sh": "sleep 1"})
 	complete := f.complete(name)
