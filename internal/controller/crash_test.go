@@ -53,10 +53,15 @@ func TestConvergesAfterRandomKills(t *testing.T) {
 	want := map[string][]string{}
 	passed := map[string]bool{}
 	random := property.Rand(t)
-	for range kills {
+	// The lifetimes are drawn first, because the number of draws in a round depends on the speed of the host.
+	var lifetimes [kills]time.Duration
+	for i := range lifetimes {
+		lifetimes[i] = time.Duration(200+random.IntN(1500)) * time.Millisecond
+	}
+	for _, lifetime := range lifetimes {
 		controller := w.startBinary(t, binary)
 		// Kill it at a random point between its start and catching up with the changes.
-		end := time.After(time.Duration(200+random.IntN(1500)) * time.Millisecond)
+		end := time.After(lifetime)
 		for alive := true; alive; {
 			name := fmt.Sprintf("n%02d", random.IntN(nodes))
 			statuses := [3]corev1.ConditionStatus{}

@@ -9,7 +9,7 @@ import (
 )
 
 // Rand returns a generator for a test that makes random choices without rapid, such as a kill loop. Its sequence
-// depends only on the seed and the test's name. It is not safe for concurrent use.
+// depends only on the seed and the test's name, so call it once, outside any loop. It is not safe for concurrent use.
 func Rand(t testing.TB) *rand.Rand {
 	t.Helper()
 	seed, err := strconv.ParseUint(flag.Lookup("rapid.seed").Value.String(), 10, 64)

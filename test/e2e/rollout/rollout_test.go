@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -59,8 +60,9 @@ const maxKills = 15
 
 // rebootsUnderKills checks that each node reboots once and runs each step once, whichever process is killed and when.
 func rebootsUnderKills(t *testing.T, f *fleet) {
+	random := property.Rand(t)
 	for round := range tier.Rounds(t, "FETTLE_KILLS", 1, 2) {
-		underKills(t, f, fmt.Sprintf("reboot-%d", round), nodewrightv1alpha1.Interrupt{Type: nodewrightv1alpha1.InterruptReboot}, 1)
+		underKills(t, f, random, fmt.Sprintf("reboot-%d", round), nodewrightv1alpha1.Interrupt{Type: nodewrightv1alpha1.InterruptReboot}, 1)
 	}
 }
 
@@ -68,7 +70,7 @@ func restartsUnderKills(t *testing.T, f *fleet) {
 	for _, n := range f.names {
 		f.run(t, n, ": > "+restarted)
 	}
-	underKills(t, f, "restart", nodewrightv1alpha1.Interrupt{Type: nodewrightv1alpha1.InterruptService, Services: []string{witness}}, 0)
+	underKills(t, f, property.Rand(t), "restart", nodewrightv1alpha1.Interrupt{Type: nodewrightv1alpha1.InterruptService, Services: []string{witness}}, 0)
 	for _, n := range f.names {
 		if f.run(t, n, "cat "+restarted) == "" {
 			t.Errorf("node %s: the service was not restarted", n)
@@ -78,8 +80,7 @@ func restartsUnderKills(t *testing.T, f *fleet) {
 
 // underKills rolls out a package while it kills agents and the controller at random. The rollout must proceed node by
 // node and run each step once.
-func underKills(t *testing.T, f *fleet, name string, interrupt nodewrightv1alpha1.Interrupt, reboots int) {
-	random := property.Rand(t)
+func underKills(t *testing.T, f *fleet, random *rand.Rand, name string, interrupt nodewrightv1alpha1.Interrupt, reboots int) {
 	nodes, killed := f.watchNodes(t), 0
 	f.roll(t, name, interrupt, map[string]string{"config.sh": "sleep 1"})
 	complete := f.complete(name)
