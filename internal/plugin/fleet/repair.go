@@ -28,7 +28,7 @@ type RepairPolicy struct {
 	Storms []string `json:"storms,omitempty"`
 	// WouldRepairNodes names the first nodes of each rule that a policy in dry run would repair.
 	WouldRepairNodes []string `json:"wouldRepairNodes,omitempty"`
-	// Warning describes names in the rules that are probably misspelled.
+	// Warning describes the parts of the spec that have no effect.
 	Warning string `json:"warning,omitempty"`
 }
 

@@ -115,3 +115,11 @@ func TestStatusWatchPrintsEachChangeOnce(t *testing.T) {
 		}
 	}
 }
+
+func TestStatusShowsTheWarningOfARepairPolicy(t *testing.T) {
+	s, out := newSession()
+	printStatus(s, &fleet.Status{RepairPolicies: []fleet.RepairPolicy{{Name: "cpu"}, {Name: "gpu", Warning: "rule r is ignored"}}})
+	if got := out.String(); !strings.Contains(got, "gpu: warning: rule r is ignored") || strings.Contains(got, "cpu: warning") {
+		t.Errorf("got:\n%s", got)
+	}
+}

@@ -228,6 +228,9 @@ func repairLines(st *fleet.Status) (lines []string) {
 	for i := range st.RepairPolicies {
 		p := &st.RepairPolicies[i]
 		lines = append(lines, fmt.Sprintf("%s: %s, %s", p.Name, p.State, p.Counts()))
+		if p.Warning != "" {
+			lines = append(lines, p.Name+": warning: "+p.Warning)
+		}
 	}
 	return lines
 }
