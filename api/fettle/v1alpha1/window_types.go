@@ -51,8 +51,8 @@ type Freeze struct {
 	// nodeSelector selects the nodes that the freeze applies to. The default is all nodes.
 	// +optional
 	NodeSelector *metav1.LabelSelector `json:"nodeSelector,omitempty"`
-	// from is when the freeze starts.
+	// from is when the freeze starts, such as "2036-12-23T00:00:00Z".
 	From metav1.Time `json:"from"`
-	// until is when the freeze ends.
+	// until is when the freeze ends, such as "2037-01-04T08:00:00+01:00".
 	Until metav1.Time `json:"until"`
 }

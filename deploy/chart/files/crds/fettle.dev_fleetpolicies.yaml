@@ -106,7 +106,7 @@ spec:
                     even in a window.
                   properties:
                     from:
-                      description: from is when the freeze starts.
+                      description: from is when the freeze starts, such as "2036-12-23T00:00:00Z".
                       format: date-time
                       maxItems: 0
                       minItems: 1
@@ -165,7 +165,7 @@ spec:
                       type: object
                       x-kubernetes-map-type: atomic
                     until:
-                      description: until is when the freeze ends.
+                      description: until is when the freeze ends, such as "2037-01-04T08:00:00+01:00".
                       format: date-time
                       maxItems: 0
                       minItems: 1
