@@ -69,8 +69,9 @@ var storageRules = []tally.Rule{
 		Pattern: tally.NewPattern(ioErrorPrefix + `(?P<object>[\w!-]+)`),
 		// Floppy and optical drives without a medium fail on every access. Disks reject optional commands that they do
 		// not support.
-		Except: tally.NewPattern(ioErrorPrefix + `(?:(?:fd|sr)\d|[\w!-]+, sector \d+ op 0x[0-9a-f]+:\((?:DISCARD|WRITE_ZEROES|WRITE_SAME|SECURE_ERASE)\))`),
-		Count:  3, Within: 10 * time.Minute,
+		Except:      tally.NewPattern(ioErrorPrefix + `(?:(?:fd|sr)\d|[\w!-]+, sector \d+ op 0x[0-9a-f]+:\((?:DISCARD|WRITE_ZEROES|WRITE_SAME|SECURE_ERASE)\))`),
+		ExceptTexts: []string{"fd", "sr", "DISCARD", "WRITE_", "SECURE_ERASE"},
+		Count:       3, Within: 10 * time.Minute,
 	},
 	{
 		// "Power-on or device reset occurred" is left out, because the kernel logs it whenever a SCSI device or path is

@@ -9,6 +9,7 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
 	"github.com/fettle-dev/fettle/internal/host/kmsg"
+	"github.com/fettle-dev/fettle/internal/host/kmsg/tally"
 )
 
 // hostWithFiles returns a temporary host root that contains the given files.
@@ -72,5 +73,22 @@ func TestAttachingManyDisksIsNotAFault(t *testing.T) {
 	}
 	if faults := log.faultsAt(0); len(faults) > 0 {
 		t.Errorf("%+v", faults)
+	}
+}
+
+// A pattern that misses its cache allocates for every sixteenth message.
+func TestRepeatedIOErrorsHitThePatternCache(t *testing.T) {
+	records := make([]kmsg.Record, 2000)
+	for i := range records {
+		records[i].Text = fmt.Sprintf("I/O error, dev nvme%dn1, sector %d op 0x0:(READ) flags 0x0 phys_seg 1 prio class 2", i%8, i)
+	}
+	counter := tally.New(storageRules)
+	allocations := testing.AllocsPerRun(3, func() {
+		for _, r := range records {
+			counter.Observe(r)
+		}
+	})
+	if faults := counter.ActiveFaults(0); len(faults) != 8 || allocations > 50 {
+		t.Errorf("got %d faults and %v allocations, want 8 and nearly none", len(faults), allocations)
 	}
 }

@@ -13,7 +13,7 @@ const maxLooseMatch = 512
 
 // matchLoosely looks for a message inside other text. Patterns are anchored, so it tries the start of each word.
 func (r *Rule) matchLoosely(text string) (object, message string, ok bool) {
-	if !r.hasText(text) {
+	if !passes(text, r.Texts) {
 		return "", "", false
 	}
 	end := 0 // of the quotation or the cell that start is in
@@ -22,10 +22,8 @@ func (r *Rule) matchLoosely(text string) (object, message string, ok bool) {
 			continue
 		}
 		message = text[start:min(len(text), start+maxLooseMatch)]
-		if r.Except != nil {
-			if _, excluded := r.Except.Parse(message); excluded {
-				break
-			}
+		if r.excludes(message) {
+			break
 		}
 		if object, ok = r.match(message); ok {
 			return object, message, true

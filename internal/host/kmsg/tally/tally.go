@@ -50,6 +50,9 @@ type Rule struct {
 	Key string
 	// Except, if set, excludes the messages that match it.
 	Except *Pattern
+	// ExceptTexts, if set, are substrings, one of which is in every match of Except. They keep a storm cheap if Except
+	// reads past a number that differs in each message.
+	ExceptTexts []string
 	// Count messages about one object within the window Within are a fault. If Within is zero, the window lasts until
 	// the host reboots.
 	Count  int
@@ -273,13 +276,8 @@ func (r *Rule) match(text string) (object string, ok bool) {
 	if r.Match != nil {
 		return r.Match(text)
 	}
-	if !r.hasText(text) {
+	if !passes(text, r.Texts) || r.excludes(text) {
 		return "", false
-	}
-	if r.Except != nil {
-		if _, is := r.Except.Parse(text); is {
-			return "", false
-		}
 	}
 	if r.Pattern == nil {
 		return "", true
@@ -287,8 +285,17 @@ func (r *Rule) match(text string) (object string, ok bool) {
 	return r.Pattern.Parse(text)
 }
 
-func (r *Rule) hasText(text string) bool {
-	return len(r.Texts) == 0 || slices.ContainsFunc(r.Texts, func(t string) bool { return strings.Contains(text, t) })
+func (r *Rule) excludes(text string) bool {
+	if r.Except == nil || !passes(text, r.ExceptTexts) {
+		return false
+	}
+	_, excluded := r.Except.Parse(text)
+	return excluded
+}
+
+// passes reports whether a text contains one of the substrings of a filter. An empty filter passes every text.
+func passes(text string, filter []string) bool {
+	return len(filter) == 0 || slices.ContainsFunc(filter, func(t string) bool { return strings.Contains(text, t) })
 }
 
 func (t *Counter) add(rule int, object string, r kmsg.Record) {
