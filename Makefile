@@ -125,7 +125,7 @@ bench-availability: ## Benchmark in simulated time how soon nodes with protected
 	@go test ./test/bench/availability -vet=off -count=1 -timeout=30m -v -run=TestAvailability -full
 
 .PHONY: bench-repair
-bench-repair: controlplane ## Benchmark simultaneous repairs against a bare loop that makes the same writes. NODES=1000 FAULTS=200 ROUNDS=3.
+bench-repair: controlplane ## Benchmark simultaneous repairs against a bare loop. NODES=1000 FAULTS=200 ROUNDS=3.
 	@go run ./test/bench/repair --nodes $(or $(NODES),1000) --faults $(or $(FAULTS),200) --rounds $(or $(ROUNDS),3)
 
 .PHONY: bench-plugin

@@ -137,7 +137,7 @@ spec:
               expires:
                 description: |-
                   expires is when the Maintenance is cancelled if it has not started. The default is 7 days after its creation.
-                  It also expires while the fleet is paused.
+                  It also expires while the fleet is paused. An example is "2036-12-23T00:00:00Z".
                 format: date-time
                 maxItems: 0
                 minItems: 1

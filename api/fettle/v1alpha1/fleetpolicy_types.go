@@ -225,7 +225,7 @@ type SilenceOverride struct {
 	// +kubebuilder:validation:Enum=Normal;Partial;Suspended
 	Verdict string `json:"verdict"`
 	// until is when the override expires, by the controller's clock. It expires at the latest one day after the last change to the
-	// policy.
+	// policy. An example is "2036-12-23T00:00:00Z".
 	Until metav1.Time `json:"until"`
 	// reason explains the override to other operators.
 	// +kubebuilder:validation:MinLength=1

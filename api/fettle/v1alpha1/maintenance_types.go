@@ -62,7 +62,7 @@ type MaintenanceSpec struct {
 	Urgency Urgency `json:"urgency,omitempty"`
 
 	// expires is when the Maintenance is cancelled if it has not started. The default is 7 days after its creation.
-	// It also expires while the fleet is paused.
+	// It also expires while the fleet is paused. An example is "2036-12-23T00:00:00Z".
 	// +optional
 	Expires *metav1.Time `json:"expires,omitempty"`
 

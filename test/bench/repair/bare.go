@@ -17,7 +17,7 @@ import (
 )
 
 // bareLoop is the baseline. While no controller runs, it breaks the last nodes and replays the writes of a repair for each, except
-// events. It reads nothing. Afterwards it deletes all Maintenances and HostWorks, so that each round starts alike.
+// the records for a restore and events. It reads nothing. Afterwards it deletes all Maintenances and HostWorks, so that each round starts alike.
 func (b *bench) bareLoop(ctx context.Context) ([]time.Duration, error) {
 	l := &loop{bench: b, slots: make(chan struct{}, ground.Workers)}
 	l.maintenance, l.work = b.watcher.templates()

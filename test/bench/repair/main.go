@@ -1,5 +1,5 @@
 // Command repair measures the time from a fault until its node is back in service, when many nodes fail at once. It compares the
-// controller with a bare loop that makes the same writes and decides nothing.
+// controller with a bare loop that writes the same phases and decides nothing.
 //
 // The real binary runs as a child process against a real API server. The nodes are simulated, and a reboot cures their fault. The
 // command prints measurements and budgets. It fails only if a repair does not finish, or a node does not reboot exactly once.

@@ -396,7 +396,7 @@ spec:
                       until:
                         description: |-
                           until is when the override expires, by the controller's clock. It expires at the latest one day after the last change to the
-                          policy.
+                          policy. An example is "2036-12-23T00:00:00Z".
                         format: date-time
                         maxItems: 0
                         minItems: 1

@@ -50,8 +50,8 @@ type Rule struct {
 	Key string
 	// Except, if set, excludes the messages that match it.
 	Except *Pattern
-	// ExceptTexts, if set, are substrings, one of which is in every match of Except. They keep a storm cheap if Except
-	// reads past a number that differs in each message.
+	// ExceptTexts are to Except what Texts are to Pattern. Set them if Except reads past a number that differs in each
+	// message, because its results cannot be cached then. They must not change a result, so Definition omits them.
 	ExceptTexts []string
 	// Count messages about one object within the window Within are a fault. If Within is zero, the window lasts until
 	// the host reboots.
