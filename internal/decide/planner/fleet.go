@@ -140,6 +140,8 @@ type Member struct {
 	// Unverified is true if the node is idle after work that did not pass the health gate. It keeps a slot, and is admitted
 	// before the others, even during a halt.
 	Unverified bool
+	// Drained is true if the node's admission permits an interrupt.
+	Drained bool
 	// Busy is true if the node runs pods that the rollout protects.
 	Busy bool
 	// Taint is an untolerated taint that blocks admission, or empty.

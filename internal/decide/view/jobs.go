@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
@@ -140,12 +141,13 @@ func lastStarts(f *planner.Fleet, state repair.Fleet) map[string]time.Time {
 	return started
 }
 
-// PlannedNodes returns the nodes that need the condition MaintenancePlanned: the busy ones on which work waits. One that
-// becomes idle keeps it until its work starts, so that it does not get the next job.
-func (c *Cluster) PlannedNodes(f *planner.Fleet) map[string]bool {
+// PlannedNodes returns the nodes that need the condition MaintenancePlanned: the busy ones on which work waits. A node keeps it
+// until it is drained, so that it does not get the next job, and so that the condition does not flap while its pods are listed.
+// requests is as for OrderRequests. wasPlanned has the previous result, which the cached nodes may not show yet.
+func (c *Cluster) PlannedNodes(f *planner.Fleet, requests []repair.Request, wasPlanned func(*corev1.Node) bool) map[string]bool {
 	planned := map[string]bool{}
 	add := func(node int, busy bool) {
-		if n := c.Nodes[node]; busy || nodemeta.IsPlanned(n) {
+		if n := c.Nodes[node]; busy || wasPlanned(n) || nodemeta.IsPlanned(n) {
 			planned[n.Name] = true
 		}
 	}
@@ -154,8 +156,10 @@ func (c *Cluster) PlannedNodes(f *planner.Fleet) map[string]bool {
 			add(i, state == planner.ParkedForPods)
 		}
 	}
-	for i := range f.Requests {
-		if r := &f.Requests[i]; !r.Active {
+	for i := range requests {
+		m := requests[i].Maintenance
+		started := m.Finished() || maintenance.IsDrained(m) || maintenance.Acted(m)
+		if r := &f.Requests[i]; !r.Active || !started {
 			add(r.Node, r.Busy)
 		}
 	}
@@ -165,9 +169,9 @@ func (c *Cluster) PlannedNodes(f *planner.Fleet) map[string]bool {
 			continue
 		}
 		for _, m := range r.Members {
-			n := &f.Nodes[m.Node]
-			waits := m.State == planner.Idle || m.State == planner.Working && !n.Unavailable
-			if waits && !n.Ignored && !r.Compartments[m.Compartment].Batches.Stopped {
+			queued := m.State == planner.Idle && !r.Compartments[m.Compartment].Batches.Stopped
+			admitted := m.State == planner.Working && !m.Drained
+			if (queued || admitted) && !f.Nodes[m.Node].Ignored {
 				add(m.Node, m.Busy && !m.Unknown)
 			}
 		}

@@ -16,6 +16,11 @@ import (
 // checks for other controllers.
 const takeoverGrace = time.Minute
 
+// AwaitsRollouts reports whether rollouts have been off for less than takeoverGrace.
+func (c *Cluster) AwaitsRollouts() bool {
+	return !c.Snapshot.Rollouts && c.before(c.Snapshot.OffSince.Add(takeoverGrace))
+}
+
 // Health returns what is known about the faults of a node. host may be nil, or belong to an earlier node.
 func Health(node *corev1.Node, host *fettlev1alpha1.Host) maintenance.Health {
 	if !hoststatus.BelongsTo(host, node) {
@@ -41,7 +46,7 @@ type Maintenances struct {
 // RepairFleet returns the input of the package repair. with is the result of Fleet, with the rollouts added.
 func (c *Cluster) RepairFleet(with *planner.Fleet, in Maintenances) repair.Fleet {
 	f := repair.Fleet{Now: c.Now, Unready: c.Unready, Nodes: make([]repair.Node, len(c.Nodes)), History: in.History, Occupying: map[string]bool{}}
-	abandoned := !c.Snapshot.Rollouts && !c.before(c.Snapshot.OffSince.Add(takeoverGrace))
+	abandoned := !c.Snapshot.Rollouts && !c.AwaitsRollouts()
 	for i, rollout := range planner.RolloutsOn(with) {
 		node := c.Nodes[i]
 		n := &f.Nodes[i]

@@ -122,7 +122,14 @@ func (p *pass) grantTurns(d planner.Decision) {
 
 // announcePlanned stores which nodes need the condition MaintenancePlanned, and writes those that differ.
 func (p *pass) announcePlanned() {
-	planned := p.cluster.PlannedNodes(&p.fleet)
+	planned := p.cluster.PlannedNodes(&p.fleet, p.requests, p.o.Ledger.IsPlanned)
+	if p.cluster.AwaitsRollouts() { // the fleet lacks their nodes
+		for _, n := range p.scheduler.nodes() {
+			if p.o.Ledger.IsPlanned(n) {
+				planned[n.Name] = true
+			}
+		}
+	}
 	previous := p.o.Ledger.SetPlanned(planned)
 	if previous != nil && maps.Equal(previous, planned) {
 		return
