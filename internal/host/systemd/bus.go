@@ -26,8 +26,8 @@ const callTimeout = 25 * time.Second
 // Bus is a connection to systemd that connects on demand and reconnects after a failure.
 type Bus struct {
 	socket string
-	// timeout is callTimeout, except in tests.
-	timeout time.Duration
+	// withTimeout is withCallTimeout, except in tests.
+	withTimeout func(context.Context) (context.Context, context.CancelFunc)
 
 	dialing chan struct{} // semaphore that allows one dial at a time; holds a token when free
 	mu      sync.Mutex
@@ -36,7 +36,7 @@ type Bus struct {
 
 // NewBus returns a Bus for a socket in this process's file system. It does not connect yet.
 func NewBus(socket string) *Bus {
-	b := &Bus{socket: socket, timeout: callTimeout, dialing: make(chan struct{}, 1)}
+	b := &Bus{socket: socket, withTimeout: withCallTimeout, dialing: make(chan struct{}, 1)}
 	b.dialing <- struct{}{}
 	return b
 }
@@ -70,9 +70,9 @@ func (b *Bus) Reachable(ctx context.Context) error {
 	return nil
 }
 
-// withTimeout returns the context for one call, including any connection attempt.
-func (b *Bus) withTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
-	return context.WithTimeout(ctx, b.timeout)
+// withCallTimeout returns the context for one call, including any connection attempt.
+func withCallTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(ctx, callTimeout)
 }
 
 func (b *Bus) connection(ctx context.Context) (*dbus.Conn, error) {

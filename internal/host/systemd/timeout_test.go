@@ -8,7 +8,9 @@ import (
 	"net"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	godbus "github.com/godbus/dbus/v5"
@@ -16,10 +18,13 @@ import (
 	"github.com/fettle-dev/fettle/internal/host/systemd"
 )
 
-// busWithHungServices starts a fake bus that accepts every client, but on which no service responds.
-func busWithHungServices(t *testing.T) (socket string) {
+// busWithHungServices starts a fake bus that accepts every client, but on which no service responds. The time of the
+// returned client is up when its first call reaches a service, however long it took to connect.
+func busWithHungServices(t *testing.T) *systemd.Bus {
 	t.Helper()
-	socket = filepath.Join(t.TempDir(), "bus")
+	expired := make(chan struct{})
+	expire := sync.OnceFunc(func() { close(expired) })
+	socket := filepath.Join(t.TempDir(), "bus")
 	l, err := net.Listen("unix", socket)
 	if err != nil {
 		t.Fatal(err)
@@ -32,15 +37,41 @@ func busWithHungServices(t *testing.T) (socket string) {
 				return
 			}
 			t.Cleanup(func() { conn.Close() })
-			go serveBusOnly(conn)
+			go serveBusOnly(conn, expire)
 		}
 	}()
-	return socket
+	return systemd.NewBus(socket).SetTimeout(func(context.Context) (context.Context, context.CancelFunc) {
+		return manualDeadline(expired), func() {}
+	})
+}
+
+// manualDeadline is a context whose deadline passes when the channel is closed.
+type manualDeadline <-chan struct{}
+
+func (d manualDeadline) Deadline() (time.Time, bool) { return time.Time{}, false }
+func (d manualDeadline) Value(any) any               { return nil }
+func (d manualDeadline) Done() <-chan struct{}       { return d }
+
+func (d manualDeadline) Err() error {
+	select {
+	case <-d:
+		return context.DeadlineExceeded
+	default:
+		return nil
+	}
+}
+
+// clientOfHungBus returns a client that never gets a connection.
+func clientOfHungBus(t *testing.T) *systemd.Bus {
+	t.Helper()
+	return systemd.NewBus(hungBus(t)).SetTimeout(func(ctx context.Context) (context.Context, context.CancelFunc) {
+		return context.WithTimeout(ctx, 200*time.Millisecond)
+	})
 }
 
 // serveBusOnly authenticates a client and then replies only to calls to the bus itself. See "Authentication Protocol"
 // in the D-Bus Specification.
-func serveBusOnly(conn net.Conn) {
+func serveBusOnly(conn net.Conn, onIgnored func()) {
 	in := bufio.NewReader(conn)
 	for {
 		line, err := in.ReadString('\n')
@@ -69,6 +100,7 @@ func serveBusOnly(conn net.Conn) {
 			return
 		}
 		if call.Headers[godbus.FieldDestination].Value() != "org.freedesktop.DBus" {
+			onIgnored()
 			continue
 		}
 		reply := godbus.Message{Type: godbus.TypeMethodReply, Headers: map[godbus.HeaderField]godbus.Variant{godbus.FieldReplySerial: godbus.MakeVariant(call.Serial())}}
@@ -110,16 +142,16 @@ func TestEveryCallTimesOut(t *testing.T) {
 		"inhibit shutdown":              func(ctx context.Context, b *systemd.Bus) error { _, err := b.HoldOffShutdown(ctx, "test"); return err },
 	}
 	for of, bus := range map[string]struct {
-		socket string
+		client func(*testing.T) *systemd.Bus
 		names  bool // the error must name the call
 	}{
-		"systemd": {busWithHungServices(t), true},
-		"the bus": {hungBus(t), false},
+		"systemd": {busWithHungServices, true},
+		"the bus": {clientOfHungBus, false},
 	} {
 		for action, call := range calls {
+			b := bus.client(t) // the name of the subtest could make the socket's path too long
 			t.Run(of+" hangs: "+action, func(t *testing.T) {
 				t.Parallel()
-				b := systemd.NewBus(bus.socket).SetTimeout(200 * time.Millisecond)
 				defer b.Close()
 				ended := make(chan error, 1)
 				go func() { ended <- call(t.Context(), b) }()
@@ -134,4 +166,14 @@ func TestEveryCallTimesOut(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestDefaultCallTimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := systemd.NewBus("unused").CallContext(t.Context())
+		defer cancel()
+		if deadline, _ := ctx.Deadline(); time.Until(deadline) != 25*time.Second {
+			t.Errorf("a call may take %s, want 25s", time.Until(deadline))
+		}
+	})
 }
