@@ -1,6 +1,7 @@
 package scenarios
 
 import (
+	"maps"
 	"slices"
 	"testing"
 	"time"
@@ -12,6 +13,9 @@ import (
 	"github.com/fettle-dev/fettle/test/e2e/stack"
 	"github.com/fettle-dev/fettle/test/simcluster/memapi"
 )
+
+// catchUpTime is the simulated time in which a condition must not change. It outlasts the grace periods of a new leader.
+const catchUpTime = 5 * time.Minute
 
 // recordConditions watches a node. The result lists whether a condition was present, with one value for each change.
 func (p *pool) recordConditions(name string) func(corev1.NodeConditionType) []bool {
@@ -39,6 +43,14 @@ func (p *pool) recordConditions(name string) func(corev1.NodeConditionType) []bo
 
 // Rules and other controllers act on these conditions, so they must not flap while the controller's knowledge catches up.
 func TestLifecycleConditionsAreSetOnce(t *testing.T) {
+	works := maps.Clone(rebootingWorks)
+	works["repair"] = rebootingWork{
+		start: func(p *pool, _ string) {
+			p.policy("rules: [{name: gpu, urgency: Planned, when: [{check: " + gpuCheck + "}], steps: [{reboot: {}}]}]")
+			p.breakCheck(0, gpuCheck)
+		},
+		waitsFor: func(p *pool, node, reason string) check { return p.history(node, "Draining/"+reason+"*") },
+	}
 	slowLists := delayPodRequests(2 * time.Second)
 	for name, c := range map[string]struct {
 		faults            memapi.Faults
@@ -49,7 +61,7 @@ func TestLifecycleConditionsAreSetOnce(t *testing.T) {
 		"cordon of a user": {faults: slowLists, cordoned: true},
 		"new leader":       {faults: slowLists, restart: true},
 	} {
-		for kind, work := range rebootingWorks {
+		for kind, work := range works {
 			t.Run(name+"/"+kind, func(t *testing.T) {
 				simulateRestore(t, func(p *restorable) {
 					rebooting := p.rebootOrder(1)
@@ -67,13 +79,16 @@ func TestLifecycleConditionsAreSetOnce(t *testing.T) {
 						p.leader.Stop()
 						p.leader = p.f.startController(p.t)
 					}
-					time.Sleep(5 * time.Minute)
+					time.Sleep(catchUpTime)
 
 					finishJob()
 					await.That(p.t, "the reboot to begin", func() bool { return len(rebooting()) > 0 })
-					time.Sleep(10 * time.Second)
-					p.must(p.isPlanned(0, "")(p.t.Context()))
-					p.await("the reboot", p.hasBooted(0, 1))
+					began := time.Now()
+					p.await("MaintenancePlanned to be removed", p.isPlanned(0, ""))
+					if late := time.Since(began); late > 10*time.Second {
+						p.t.Errorf("MaintenancePlanned stayed for %s of the reboot", late)
+					}
+					p.await("the end of the work", p.hasBooted(0, 1), p.shows("node/"+node, `{.status.conditions[?(@.type=="MaintenanceInProgress")].status}`, ""))
 					p.f.settle()
 					for _, condition := range []corev1.NodeConditionType{nodemeta.MaintenancePlanned, nodemeta.MaintenanceInProgress, nodemeta.DrainInProgress, nodemeta.Drained} {
 						if got, want := presence(condition), []bool{false, true, false}; !slices.Equal(got, want) {
@@ -99,7 +114,7 @@ func TestNewLeaderKeepsMaintenancePlannedOnQueuedNodes(t *testing.T) {
 		p.leader.Stop()
 		p.f.sim.ControllerConn.SetFaults(delayPodRequests(10 * time.Second)) // rollouts are off until the leader has looked for another operator's pods
 		p.leader = p.f.startController(p.t)
-		time.Sleep(5 * time.Minute)
+		time.Sleep(catchUpTime)
 		p.must(stack.All(p.hasBooted(1, 0), p.isPlanned(1, "True"))(p.t.Context()))
 	})
 }

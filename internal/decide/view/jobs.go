@@ -143,7 +143,8 @@ func lastStarts(f *planner.Fleet, state repair.Fleet) map[string]time.Time {
 
 // PlannedNodes returns the nodes that need the condition MaintenancePlanned: the busy ones on which work waits. A node keeps it
 // until it is drained, so that it does not get the next job, and so that the condition does not flap while its pods are listed.
-// requests is as for OrderRequests. wasPlanned has the previous result, which the cached nodes may not show yet.
+// requests has the Maintenances in the order of f.Requests. wasPlanned reports whether the previous pass chose a node, which
+// the cache may not show yet.
 func (c *Cluster) PlannedNodes(f *planner.Fleet, requests []repair.Request, wasPlanned func(*corev1.Node) bool) map[string]bool {
 	planned := map[string]bool{}
 	add := func(node int, busy bool) {

@@ -123,7 +123,7 @@ func (p *pass) grantTurns(d planner.Decision) {
 // announcePlanned stores which nodes need the condition MaintenancePlanned, and writes those that differ.
 func (p *pass) announcePlanned() {
 	planned := p.cluster.PlannedNodes(&p.fleet, p.requests, p.o.Ledger.IsPlanned)
-	if p.cluster.AwaitsRollouts() { // the fleet lacks their nodes
+	if p.cluster.AwaitsRollouts() { // a new leader does not know yet which nodes wait for a rollout
 		for _, n := range p.scheduler.nodes() {
 			if p.o.Ledger.IsPlanned(n) {
 				planned[n.Name] = true
