@@ -158,14 +158,18 @@ clean: ## Remove bin/ and dist/. Caches outside the checkout are kept.
 # The tools are pinned in the go.mod files under tools/. Helm and controller-gen use other versions of the Kubernetes libraries
 # than Fettle does. Optimizing those would take longer than the tools run.
 UNOPTIMIZED := -gcflags='k8s.io/...=-dwarf=false -N -l'
+# download takes the conda-forge package $(1), in the version at which the go.mod in $(2) pins the module $(3).
+download = go run ./test/cmd/conda $(1)=$$(awk '$$1 == "$(3)" { print substr($$2, 2) }' $(2)/go.mod) $@
 bin/tools/controller-gen: tools/go.mod tools/go.sum
 	go build -C tools -ldflags='-s -w' $(UNOPTIMIZED) -o ../bin/tools/ sigs.k8s.io/controller-tools/cmd/controller-gen
 bin/tools/golangci-lint: tools/go.mod tools/go.sum
-	go build -C tools -ldflags='-s -w' -o ../bin/tools/ github.com/golangci/golangci-lint/v2/cmd/golangci-lint
+	$(call download,golangci-lint,tools,github.com/golangci/golangci-lint/v2) || \
+		go build -C tools -ldflags='-s -w' -o ../bin/tools/ github.com/golangci/golangci-lint/v2/cmd/golangci-lint
 bin/tools/gotestsum: tools/go.mod tools/go.sum
 	go build -C tools -ldflags='-s -w' -o ../bin/tools/ gotest.tools/gotestsum
 bin/tools/helm: tools/helm/go.mod tools/helm/go.sum
-	go build -C tools/helm $(UNOPTIMIZED) -ldflags='-s -w' -o ../../bin/tools/ helm.sh/helm/v4/cmd/helm
+	$(call download,kubernetes-helm,tools/helm,helm.sh/helm/v4) || \
+		go build -C tools/helm $(UNOPTIMIZED) -ldflags='-s -w' -o ../../bin/tools/ helm.sh/helm/v4/cmd/helm
 bin/tools/apiref: $(wildcard tools/apiref/*.go) tools/go.mod
 	go build -C tools -ldflags='-s -w' -o ../bin/tools/ ./apiref
 bin/tools/decodable: $(wildcard tools/decodable/*.go) tools/go.mod

@@ -93,6 +93,9 @@ func TestManifests(t *testing.T) {
 	}
 	for _, file := range []string{"policy.yaml", "webhook.yaml"} {
 		t.Run(file, func(t *testing.T) {
+			if file == "policy.yaml" {
+				controlplane.NeedsNewest(t)
+			}
 			for range 2 {
 				if err := c.Apply(t.Context(), file); err != nil {
 					t.Fatal(err)
@@ -143,6 +146,7 @@ type cluster struct{ client.Client }
 
 func newCluster(t *testing.T) cluster {
 	t.Helper()
+	controlplane.NeedsNewest(t)
 	c := controlplane.ForTest(t, controlplane.Options{})
 	if err := c.Apply(t.Context(), "../crds", "policy.yaml"); err != nil {
 		t.Fatal(err)

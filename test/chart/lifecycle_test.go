@@ -111,7 +111,7 @@ repairPolicy: {spec: {mode: Approve}}
 			c.expect(t, "deployment/controller-standby", "{..containers[0].args[-1]}", "--image-pull-secret=packages")
 			c.expect(t, "validatingadmissionpolicy/nodeagent-nodes.fettle.dev", "{.spec.variables[0].expression}", "['fettle.dev/', 'example.com/']")
 			newNodes := "mutatingadmissionpolicy/new-nodes.fettle.dev"
-			if c.helm.V3 {
+			if !c.IsNewest() {
 				newNodes = "mutatingwebhookconfiguration/new-nodes.fettle.dev"
 			}
 			for _, what := range []string{newNodes, "role/controller-secrets"} {

@@ -1,9 +1,7 @@
 package chart
 
 import (
-	"context"
 	"encoding/json"
-	"fmt"
 	"net/http"
 	"net/url"
 	"os/exec"
@@ -12,10 +10,9 @@ import (
 	"testing"
 
 	"github.com/fettle-dev/fettle/test/await"
-	"github.com/fettle-dev/fettle/test/cache"
+	"github.com/fettle-dev/fettle/test/conda"
 	"github.com/fettle-dev/fettle/test/port"
 	"github.com/fettle-dev/fettle/test/process"
-	"github.com/fettle-dev/fettle/test/tier"
 )
 
 const (
@@ -29,19 +26,7 @@ const (
 // prometheusBinary returns the path of a Prometheus server. The test is skipped if micromamba is not installed.
 func prometheusBinary(t *testing.T) string {
 	t.Helper()
-	tier.Integration(t)
-	if _, err := exec.LookPath("micromamba"); err != nil {
-		t.Skipf("needs micromamba to install Prometheus %s", prometheusVersion)
-	}
-	dir, err := cache.Get(t.Context(), "prometheus", prometheusVersion, func(ctx context.Context, dir string) error {
-		out, err := exec.CommandContext(ctx, "micromamba", "create", "--quiet", "--yes", "--prefix", filepath.Join(dir, "env"), "--channel", "conda-forge", "prometheus="+prometheusVersion).CombinedOutput()
-		if err != nil {
-			return fmt.Errorf("micromamba create: %w\n%s", err, out)
-		}
-		return nil
-	})
-	must(t, err)
-	return filepath.Join(dir, "env/bin/prometheus")
+	return filepath.Join(conda.ForTest(t, "prometheus="+prometheusVersion), "prometheus")
 }
 
 // operatorCRDs returns the paths of the CRDs of PodMonitor and PrometheusRule.

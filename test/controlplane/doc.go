@@ -1,5 +1,5 @@
 // Package controlplane runs a real Kubernetes control plane for tests and manual use: etcd, kube-apiserver and,
-// optionally, kube-controller-manager and kube-scheduler. The versions are pinned in binaries/go.mod.
+// optionally, kube-controller-manager and kube-scheduler. See Binaries for the versions.
 //
 // The setup follows kubeadm: TLS with a cluster CA, Node and RBAC authorization, the default admission plugins plus
 // NodeRestriction, bound service account tokens, and bootstrap tokens. envtest is not used because it puts every user

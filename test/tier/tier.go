@@ -45,7 +45,10 @@ func Full(t testing.TB) {
 }
 
 // IsFull reports whether the full tier is selected. The flag -short takes precedence over Variable.
-func IsFull() bool { return !testing.Short() && os.Getenv(Variable) == "full" }
+func IsFull() bool { return !testing.Short() && FullSelected() }
+
+// FullSelected reports whether Variable selects the full tier. Unlike IsFull, it also works outside a test.
+func FullSelected() bool { return os.Getenv(Variable) == "full" }
 
 // Scale returns full in the full tier and usual otherwise. Use it for the number of rounds or the length of an outage.
 func Scale[T any](usual, full T) T {
