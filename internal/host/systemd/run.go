@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	godbus "github.com/godbus/dbus/v5"
 )
@@ -22,6 +23,8 @@ type Run struct {
 	Invocation string
 	// Restarts is the number of automatic restarts since the last requested start.
 	Restarts uint32
+	// Began is when systemd last tried to start the service, before any of its commands. It is zero if it never has.
+	Began time.Time
 }
 
 // Finished reports whether the service has stopped completely.
@@ -52,6 +55,9 @@ func (b *Bus) Run(ctx context.Context, name string) (Run, error) {
 	run.Restarts, _ = properties["NRestarts"].(uint32)
 	status, _ := properties["ExecMainStatus"].(int32)
 	run.ExitStatus = int(status)
+	if usec, _ := properties["ConditionTimestamp"].(uint64); usec > 0 { // also set for a unit without conditions
+		run.Began = time.UnixMicro(int64(usec))
+	}
 	if id, ok := properties["InvocationID"].([]byte); ok {
 		run.Invocation = fmt.Sprintf("%x", id)
 	}

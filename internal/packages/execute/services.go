@@ -21,8 +21,6 @@ const (
 	defaultServiceWatch = 3 * time.Second
 	// servicePollInterval is how often they are checked.
 	servicePollInterval = 250 * time.Millisecond
-	// serviceLogLines is how many log lines are shown for a failed service.
-	serviceLogLines = 10
 )
 
 // RestartServices runs the commands of a service interrupt, each once.
@@ -73,8 +71,8 @@ func (s *execution) runCommand(ctx context.Context, c interrupts.Command) (stage
 		n.Message = fmt.Sprintf("%q: %s", c.Argv, n.Message)
 		if n.Reason != DeadlineExceeded {
 			n.Reason = CommandFailed
-			n.Tail = cmp.Or(s.serviceStatus(ctx, c.Service), n.Tail)
 		}
+		n.Tail = s.explainService(ctx, c.Service, n.Tail)
 	}
 	if result != stages.Succeeded {
 		return result, n
@@ -173,26 +171,6 @@ func (s *execution) serviceResult(ctx context.Context, c interrupts.Command, why
 		return stages.Succeeded, Note{}
 	}
 	n := Notef(CommandFailed, "%q: %s", c.Argv, why)
-	n.Tail = s.serviceStatus(ctx, c.Service)
+	n.Tail = s.explainService(ctx, c.Service, "")
 	return stages.Failed, n
-}
-
-// serviceStatus returns the output of systemctl status for a service, including the end of its log, or "" on failure.
-func (s *execution) serviceStatus(ctx context.Context, service string) string {
-	if service == "" {
-		return ""
-	}
-	unit := s.unitName("why")
-	order := step.Order{
-		ID: unit, Argv: []string{"/usr/bin/env", "systemctl", "status", "--no-pager", "--full", fmt.Sprintf("--lines=%d", serviceLogLines), "--", service},
-		Env: baseEnv, Dir: "/", ReturnCodes: []int{0, 1, 2, 3, 4}, Output: outputLimit, Verdict: s.stepFile(unit, "verdict"),
-	}
-	if result, _ := s.supervise(ctx, unit, order); result != stages.Succeeded {
-		return ""
-	}
-	v, err := order.Result()
-	if err != nil {
-		return ""
-	}
-	return v.Tail
 }

@@ -94,6 +94,7 @@ func TestConformance(t *testing.T) {
 		{"interrupts", conformsInInterrupts},
 		{"restartAllServices", conformsInRestartingAll},
 		{"failing interrupt", conformsInFailingInterrupt},
+		{"cause of a failed restart", showsWhyARestartFailed},
 		{"stage order", conformsInOrders},
 		{"tuning", conformsInTuning},
 		{"node state", conformsInNodeState},
