@@ -14,8 +14,8 @@ import (
 // Maintenance makes a drain evict what kubectl drain evicts, including kube-system pods and pods that tolerate the cordon.
 type Maintenance struct {
 	Now time.Time
-	// Namespace holds Fettle's own pods.
-	Namespace string
+	// NodeDead skips all pods, because nothing on the node can stop them or confirm their end.
+	NodeDead bool
 	// Started is when the evictions started, or zero. Pods that were created later and bypass the cordon stay.
 	Started time.Time
 	// StuckBefore, unless it is zero, skips the pods whose grace period ended before it, because a reboot follows.
@@ -32,30 +32,32 @@ const (
 	NoOtherNode Reason = "NoOtherNode"
 	// StuckTerminating means that the pod still exists after its grace period.
 	StuckTerminating Reason = "StuckTerminating"
+	// Unconfirmed means that the pod's node counts as dead. The pod still runs if the node has only lost its network.
+	Unconfirmed Reason = "Unconfirmed"
 )
 
 // NeedsOtherNodes reports whether the plan for these pods depends on Maintenance.OtherNodes.
 func (c Config) NeedsOtherNodes(pods []corev1.Pod) bool {
 	return c.Maintenance != nil && slices.ContainsFunc(pods, func(pod corev1.Pod) bool {
-		return !c.skips(&pod) && (pod.Namespace == metav1.NamespaceSystem || c.isOwn(&pod))
+		return !c.skips(&pod) && (pod.Namespace == metav1.NamespaceSystem || c.IsOwn(&pod))
 	})
 }
 
-// isOwn reports whether a pod is part of Fettle, and must therefore not delay the drain of a Maintenance.
-func (c Config) isOwn(pod *corev1.Pod) bool {
-	name := pod.Labels["app.kubernetes.io/name"]
-	return c.Maintenance != nil && pod.Namespace == c.Maintenance.Namespace && (name == "controller" || name == "nodeagent")
-}
-
-// CannotProtect reports whether podNonInterruptLabels do not apply to a pod, because it is Fettle's own or counts as gone.
+// CannotProtect reports whether podNonInterruptLabels do not apply to a pod, because it is Fettle's own or cannot finish.
 func (c Config) CannotProtect(pod *corev1.Pod) bool {
-	return c.isOwn(pod) || c.Maintenance != nil && graceEndedBefore(pod, c.Maintenance.StuckBefore)
+	m := c.Maintenance
+	if m == nil {
+		return false
+	}
+	return c.IsOwn(pod) || m.NodeDead || graceEndedBefore(pod, m.StuckBefore)
 }
 
 // exemption returns why the drain does not wait for a pod that it would otherwise remove, or "". m may be nil.
 func (m *Maintenance) exemption(pod *corev1.Pod) Reason {
 	switch {
 	case m == nil:
+	case m.NodeDead:
+		return Unconfirmed
 	case !m.Started.IsZero() && pod.CreationTimestamp.After(m.Started) && bypassesCordon(pod):
 		return Replacement
 	case graceEndedBefore(pod, m.StuckBefore):

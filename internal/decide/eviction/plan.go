@@ -24,8 +24,10 @@ type Config struct {
 	IgnoreDaemonSets bool
 	// GracePeriod overrides the termination grace period of the pods, unless it is nil.
 	GracePeriod *time.Duration
-	// GoneBefore, unless it is zero, skips the pods whose grace period ended before it. A dead kubelet never confirms their end.
-	GoneBefore time.Time
+	// Namespace holds Fettle's own pods.
+	Namespace string
+	// NodeNotReady only explains why pods do not terminate. It ends no wait, because containers outlive the kubelet and the runtime.
+	NodeNotReady bool
 	// Maintenance is nil for a NodeWright, whose drain skips kube-system pods and pods that tolerate the cordon.
 	Maintenance *Maintenance
 }
@@ -78,10 +80,15 @@ func (c Config) skips(pod *corev1.Pod) bool {
 	_, mirror := pod.Annotations[corev1.MirrorPodAnnotationKey]
 	owner := metav1.GetControllerOf(pod)
 	daemon := c.IgnoreDaemonSets && owner != nil && owner.Kind == "DaemonSet"
-	gone := terminated(pod) || graceEndedBefore(pod, c.GoneBefore)
 	belongsToNode := mirror || daemon
 	exempt := c.Maintenance == nil && (pod.Namespace == metav1.NamespaceSystem || toleratesCordon(pod))
-	return gone || belongsToNode || exempt
+	return terminated(pod) || belongsToNode || exempt
+}
+
+// IsOwn reports whether a pod is part of Fettle.
+func (c Config) IsOwn(pod *corev1.Pod) bool {
+	name := pod.Labels["app.kubernetes.io/name"]
+	return pod.Namespace == c.Namespace && (name == "controller" || name == "nodeagent")
 }
 
 func toleratesCordon(pod *corev1.Pod) bool {
@@ -120,7 +127,8 @@ type Plan struct {
 	Skipped []*corev1.Pod
 	// Left describes the skipped pods that a user would expect to be gone.
 	Left []Remaining
-	// Move holds Fettle's own pods that can run elsewhere. The drain tries to evict them, but does not wait for them.
+	// Move holds Fettle's own pods that can run elsewhere, once all other pods are evicted. The drain of a Maintenance tries to
+	// evict them, but does not wait for them.
 	Move []*corev1.Pod
 }
 
@@ -130,7 +138,7 @@ func (c Config) setAside(p *Plan, pod *corev1.Pod) bool {
 	case terminated(pod):
 		return true
 	case c.skips(pod):
-	case c.isOwn(pod):
+	case c.Maintenance != nil && c.IsOwn(pod):
 		if c.Maintenance.canMove(pod) {
 			p.Move = append(p.Move, pod)
 		}
@@ -144,10 +152,10 @@ func (c Config) setAside(p *Plan, pod *corev1.Pod) bool {
 }
 
 // addOverdue adds the pods that have outlasted their grace period. They count as stuck once the drain waits for nothing else.
-func (p *Plan) addOverdue(pods []*corev1.Pod) {
+func (c Config) addOverdue(p *Plan, pods []*corev1.Pod) {
 	alone := len(p.Evict) == 0 && len(p.Remaining) == 0
 	for _, pod := range pods {
-		remaining := TerminatingPod(pod)
+		remaining := c.TerminatingPod(pod)
 		if alone {
 			remaining.Reason = StuckTerminating
 		}
@@ -155,11 +163,17 @@ func (p *Plan) addOverdue(pods []*corev1.Pod) {
 	}
 }
 
+// hasPodsToEvict reports whether a pod in the plan needs an eviction, now or later.
+func (p *Plan) hasPodsToEvict() bool {
+	return len(p.Evict) > 0 || slices.ContainsFunc(p.Remaining, func(r Remaining) bool { return r.Reason != Terminating })
+}
+
 // Plan classifies the pods of a node. Nothing is evicted while any pod blocks the drain, because a partial drain is
-// useless. System-critical pods are evicted last.
+// useless. System-critical pods are evicted after the others have left. Fettle's own pods are evicted last, because one of
+// them may run the drain.
 func (c Config) Plan(pods []corev1.Pod) Plan {
 	var p Plan
-	var regular, critical, overdue []*corev1.Pod
+	var regular, critical, own, overdue []*corev1.Pod
 	regularRemain := false // whether a non-critical pod is still on the node
 	for i := range pods {
 		pod := &pods[i]
@@ -171,12 +185,14 @@ func (c Config) Plan(pods []corev1.Pod) Plan {
 			continue
 		}
 		isCritical := pod.Spec.Priority != nil && *pod.Spec.Priority >= criticalPriority
-		regularRemain = regularRemain || !isCritical
+		regularRemain = regularRemain || !isCritical && !c.IsOwn(pod)
 		switch reason := c.blockReason(pod); {
 		case pod.DeletionTimestamp != nil:
-			p.Remaining = append(p.Remaining, TerminatingPod(pod))
+			p.Remaining = append(p.Remaining, c.TerminatingPod(pod))
 		case reason != "":
 			p.Remaining = append(p.Remaining, RemainingPod(pod, reason, reasonMessages[reason]))
+		case c.IsOwn(pod):
+			own = append(own, pod)
 		case isCritical:
 			critical = append(critical, pod)
 		default:
@@ -198,18 +214,25 @@ func (c Config) Plan(pods []corev1.Pod) Plan {
 	default:
 		p.Evict = critical
 	}
-	p.addOverdue(overdue)
+	if p.hasPodsToEvict() {
+		p.Move = nil
+		hold(own, AfterOthers)
+	} else {
+		p.Evict = own
+	}
+	c.addOverdue(&p, overdue)
 	return p
 }
 
 var reasonMessages = map[Reason]string{
 	UnmanagedPod:     "no controller would recreate it: delete it, or set drainConfig.force",
 	EmptyDirData:     "its emptyDir volumes would be lost: delete it, or set drainConfig.deleteEmptyDirData",
-	AfterOthers:      "system-critical pods are evicted last",
+	AfterOthers:      "system-critical pods and Fettle's own are evicted last",
 	BlockedByOthers:  "not evicted while other pods block the drain",
 	Replacement:      "came to the cordoned node during the drain",
 	NoOtherNode:      "no other node is schedulable",
 	StuckTerminating: "did not end within its grace period",
+	Unconfirmed:      "may still run: neither the kubelet nor the agent reports",
 }
 
 // Protected returns the pods that match the selector and must finish on their own before the node is drained. An empty

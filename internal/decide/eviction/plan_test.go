@@ -35,6 +35,11 @@ func withData(p *corev1.Pod) {
 
 func TestPlan(t *testing.T) {
 	strict := Config{IgnoreDaemonSets: true}
+	withOwn := Config{Namespace: "fettle"}
+	own := func(p *corev1.Pod) {
+		p.Namespace = withOwn.Namespace
+		p.Labels["app.kubernetes.io/name"] = "controller"
+	}
 	for _, tc := range []struct {
 		name   string
 		config Config
@@ -58,6 +63,9 @@ func TestPlan(t *testing.T) {
 		{name: "a terminating pod does not block", config: strict, pods: []corev1.Pod{pod("a", unmanaged, deleting), pod("b")}, take: []string{"b"}, left: map[string]Reason{"a": Terminating}},
 		{name: "critical pods are evicted last", config: DefaultConfig(), pods: []corev1.Pod{pod("a", critical), pod("b")}, take: []string{"b"}, left: map[string]Reason{"a": AfterOthers}},
 		{name: "critical pods wait for terminating pods", config: DefaultConfig(), pods: []corev1.Pod{pod("a", critical), pod("b", deleting)}, left: map[string]Reason{"a": AfterOthers, "b": Terminating}},
+		{name: "Fettle's pods wait for other critical pods", config: withOwn, pods: []corev1.Pod{pod("a", critical, own), pod("b", critical)}, take: []string{"b"}, left: map[string]Reason{"a": AfterOthers}},
+		{name: "Fettle's pods are last without a priority too", config: withOwn, pods: []corev1.Pod{pod("a", own), pod("b", critical)}, take: []string{"b"}, left: map[string]Reason{"a": AfterOthers}},
+		{name: "Fettle's pods leave once the others are evicted", config: withOwn, pods: []corev1.Pod{pod("a", own), pod("b", deleting)}, take: []string{"a"}, left: map[string]Reason{"b": Terminating}},
 		{name: "critical pods are evicted when no others remain", config: DefaultConfig(), pods: []corev1.Pod{pod("a", critical)}, take: []string{"a"}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
@@ -74,6 +82,16 @@ func TestPlan(t *testing.T) {
 				t.Errorf("got evict %v, remaining %v", take, left)
 			}
 		})
+	}
+}
+
+func TestPreviewWaitsForPodsOfANotReadyNode(t *testing.T) {
+	for _, p := range []corev1.Pod{pod("running"), pod("terminating", deleting)} {
+		for notReady, want := range map[bool]Reason{false: "", true: Terminating} {
+			if _, obstacle := (Config{NodeNotReady: notReady}).Preview(&p, nil); obstacle.Reason != want {
+				t.Errorf("%s pod, NodeNotReady is %t: got %q, want %q", p.Name, notReady, obstacle.Reason, want)
+			}
+		}
 	}
 }
 
@@ -98,6 +116,12 @@ func TestProgressString(t *testing.T) {
 	p.Remaining = append(p.Remaining, Remaining{Namespace: "work", Name: "a", Reason: UnmanagedPod, Message: "delete it"})
 	p.Sort()
 	if got := p.String(); got != "Terminating: work/b, work/c, work/d, 1 more (waiting for termination); UnmanagedPod: work/a (delete it)" {
+		t.Error(got)
+	}
+	if got := p.Fill(200); got != "Terminating: work/b, work/c, work/d, work/e (waiting for termination); UnmanagedPod: work/a (delete it)" {
+		t.Error(got)
+	}
+	if got := p.Fill(10); got != p.String() {
 		t.Error(got)
 	}
 	if got := fmt.Sprint(p.Blocked()); got != "[UnmanagedPod]" || p.Drained() || !(Progress{}).Drained() {

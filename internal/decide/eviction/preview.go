@@ -12,14 +12,21 @@ import (
 // Preview reports whether a drain would remove a pod, and what would block that now. obstacle has no reason if nothing would.
 // budgets are those of the pod's namespace.
 func (c Config) Preview(pod *corev1.Pod, budgets []policyv1.PodDisruptionBudget) (leaves bool, obstacle Remaining) {
-	if c.skips(pod) || pod.DeletionTimestamp != nil {
+	if c.skips(pod) {
 		return false, Remaining{}
+	}
+	var afterEviction Remaining
+	if c.NodeNotReady {
+		afterEviction = c.TerminatingPod(pod)
+	}
+	if pod.DeletionTimestamp != nil {
+		return false, afterEviction
 	}
 	if reason := c.blockReason(pod); reason != "" {
 		return true, RemainingPod(pod, reason, reasonMessages[reason])
 	}
 	if c.DisableEviction || pod.Status.Phase == corev1.PodPending { // budgets do not protect pending pods
-		return true, Remaining{}
+		return true, afterEviction
 	}
 	var selecting []*policyv1.PodDisruptionBudget
 	for i := range budgets {
@@ -33,7 +40,7 @@ func (c Config) Preview(pod *corev1.Pod, budgets []policyv1.PodDisruptionBudget)
 	case len(selecting) == 1 && selecting[0].Status.DisruptionsAllowed == 0:
 		return true, BlockedBy(pod, selecting[0])
 	}
-	return true, Remaining{}
+	return true, afterEviction
 }
 
 // BlockedBy explains a budget that allows no eviction now.

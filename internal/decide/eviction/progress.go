@@ -54,8 +54,21 @@ func (p Progress) Blocked() []Reason {
 }
 
 // String lists the first few remaining pods or volumes for each reason.
-func (p Progress) String() string {
-	const shown = 3
+func (p Progress) String() string { return p.list(shownByDefault) }
+
+// shownByDefault is how many names String lists for each reason.
+const shownByDefault = 3
+
+// Fill is like String, but lists more names as long as the result fits into limit bytes.
+func (p Progress) Fill(limit int) string {
+	shown := shownByDefault
+	for shown < len(p.Remaining) && len(p.list(shown+1)) <= limit {
+		shown++
+	}
+	return p.list(shown)
+}
+
+func (p Progress) list(shown int) string {
 	var parts []string
 	for i := 0; i < len(p.Remaining); {
 		end := i
@@ -89,10 +102,13 @@ func RemainingPod(pod *corev1.Pod, reason Reason, message string) Remaining {
 }
 
 // TerminatingPod describes a pod that is being deleted.
-func TerminatingPod(pod *corev1.Pod) Remaining {
+func (c Config) TerminatingPod(pod *corev1.Pod) Remaining {
 	message := "waiting for termination"
+	if c.NodeNotReady {
+		message = "may still run, because the node is not Ready: restore its kubelet and container runtime"
+	}
 	if len(pod.Finalizers) > 0 {
-		message = "waiting for termination; finalizers: " + strings.Join(pod.Finalizers, ", ")
+		message += "; finalizers: " + strings.Join(pod.Finalizers, ", ")
 	}
 	return RemainingPod(pod, Terminating, message)
 }

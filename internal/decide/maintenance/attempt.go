@@ -83,12 +83,12 @@ func (v *view) rebootAttempts() (count int) {
 	return count
 }
 
-// drain asks the planner for the next step of the drain, and notices a drained node that was uncordoned. waits is false if there
-// is nothing to do.
+// drain asks the planner for the next step of the drain, and notices a drained node that was uncordoned or is no longer dead.
+// waits is false if there is nothing to do.
 func (v *view) drain(a *fettlev1alpha1.Attempt, needed bool) (waits, again bool) {
 	var next planner.Step
 	switch admission := v.m.Status.Admission; {
-	case planner.Uncordoned(admission, v.Health.Node):
+	case planner.Uncordoned(admission, v.Health.Node), needed && v.returnedUndrained():
 		next.Action = planner.RecordUndrained
 	case needed && !admission.Drained:
 		next = planner.Drain(v.drainInput())

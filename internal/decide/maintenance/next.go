@@ -8,6 +8,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/eviction"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/text"
 )
@@ -59,6 +60,8 @@ type Input struct {
 	// Empty is true if the node of a Maintenance that AwaitsEmptyNode has no pod left to drain. Superseded is the result of
 	// IsSuperseded.
 	Empty, Superseded bool
+	// Left has the pods that the drain would leave on a node that is Empty.
+	Left []eviction.Remaining
 
 	Observed
 }
@@ -131,6 +134,9 @@ func (v *view) decide() bool {
 	a := Current(v.m)
 	switch {
 	case v.m.Finished():
+		if v.Empty {
+			RecordPodsLeft(v.m, v.Left, v.Now)
+		}
 		if v.m.Quarantines() && (nodeGone || v.endsQuarantine()) {
 			s.ReleaseTime = &v.now
 		}
@@ -295,7 +301,7 @@ func (v *view) finish(phase fettlev1alpha1.MaintenancePhase, reason, message str
 	s := &v.m.Status
 	s.Phase = phase
 	s.Reason = reason
-	s.Message = text.Truncate(message, maxMessage)
+	s.Message = text.Truncate(message+describeUnendedPods(v.m), maxMessage)
 	s.EndTime = &v.now
 	if reason != DrainTimedOut { // that quarantine compares the node with the admission
 		s.Admission = planner.ObjectRecord(s.Admission) // the gate of waiting Maintenances needs it

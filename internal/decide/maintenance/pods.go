@@ -22,24 +22,40 @@ const (
 	PodsLeft = "PodsLeft"
 )
 
-// stuckAfter is how long after its grace period a pod delays the reboot of a repair.
-const stuckAfter = 5 * time.Minute
+const (
+	// stuckAfter is how long after its grace period a pod delays a reboot that may pass it.
+	stuckAfter = 5 * time.Minute
+	// maxPodsLeft leaves room in a message for a command with the longest node name.
+	maxPodsLeft = maxMessage - 350
+)
 
-// Eviction returns which pods the drain of a Maintenance removes now. namespace holds Fettle's own pods.
-func Eviction(m *fettlev1alpha1.Maintenance, namespace string, now time.Time) *eviction.Maintenance {
-	e := &eviction.Maintenance{Now: now, Namespace: namespace}
+// Eviction returns which pods the drain of a Maintenance removes now.
+func Eviction(m *fettlev1alpha1.Maintenance, h Health, now time.Time) *eviction.Maintenance {
+	e := &eviction.Maintenance{Now: now, NodeDead: h.dead(now)}
 	a := Current(m)
 	started := apimeta.FindStatusCondition(m.Status.Conditions, DrainStarted)
 	if started != nil && (a == nil || !started.LastTransitionTime.Add(time.Second).Before(a.StartTime.Time)) { // not of an earlier attempt
 		e.Started = started.LastTransitionTime.Time
 	}
-	if _, reboots := nextReboot(m); reboots {
-		e.StuckBefore = now.Add(-stuckAfter)
-		if clock := drainClock(m, now); clock.Expired() {
-			e.StuckBefore = now
-		}
+	_, repairReboots := nextReboot(m)
+	clock := drainClock(m, now)
+	stuckBefore := now.Add(-stuckAfter)
+	switch {
+	case repairReboots && clock.Expired():
+		e.StuckBefore = now
+	case repairReboots, drainsForReboot(m) && h.notReadyBefore(stuckBefore): // nothing but the reboot can end the pods
+		e.StuckBefore = stuckBefore
 	}
 	return e
+}
+
+// drainsForReboot reports whether the current step reboots the node, or a repair that reboots it starts again once it is empty.
+func drainsForReboot(m *fettlev1alpha1.Maintenance) bool {
+	if a := Current(m); a != nil {
+		return stepKinds[a.Action].reboots
+	}
+	reboots := func(s fettlev1alpha1.MaintenanceStep) bool { return stepKinds[s.Action()].reboots }
+	return AwaitsEmptyNode(m) && slices.ContainsFunc(m.Spec.Steps, reboots)
 }
 
 // drainClock returns the part of the planner's input that decides when a drain times out.
@@ -75,7 +91,7 @@ func RecordPodsLeft(m *fettlev1alpha1.Maintenance, left []eviction.Remaining, no
 	stuck := slices.IndexFunc(left, func(r eviction.Remaining) bool { return r.Reason == eviction.StuckTerminating })
 	apimeta.SetStatusCondition(&m.Status.Conditions, metav1.Condition{
 		Type: PodsLeft, Status: metav1.ConditionTrue, Reason: string(left[max(stuck, 0)].Reason),
-		Message:            text.Truncate(eviction.Progress{Remaining: left}.String(), maxMessage),
+		Message:            text.Truncate(eviction.Progress{Remaining: left}.Fill(maxPodsLeft), maxMessage),
 		LastTransitionTime: metav1.NewTime(now.Truncate(time.Second)),
 	})
 }
@@ -92,6 +108,25 @@ func DescribePodsLeft(m *fettlev1alpha1.Maintenance) string {
 		return "pods are still on the node: " + c.Message
 	}
 	return ""
+}
+
+// describeUnendedPods names the pods whose end the drain did not see, as the end of a message. It returns "" if there were none.
+func describeUnendedPods(m *fettlev1alpha1.Maintenance) string {
+	if !hasLeft(m, eviction.StuckTerminating) && !hasLeft(m, eviction.Unconfirmed) {
+		return ""
+	}
+	return "; the drain had left pods: " + apimeta.FindStatusCondition(m.Status.Conditions, PodsLeft).Message
+}
+
+// hasLeft reports whether PodsLeft is present with a reason.
+func hasLeft(m *fettlev1alpha1.Maintenance, reason eviction.Reason) bool {
+	c := apimeta.FindStatusCondition(m.Status.Conditions, PodsLeft)
+	return c != nil && c.Reason == string(reason)
+}
+
+// returnedUndrained reports whether a node reports again that counts as drained only because it was dead.
+func (v *view) returnedUndrained() bool {
+	return v.m.Status.Admission.Drained && hasLeft(v.m, eviction.Unconfirmed) && !v.Health.silent()
 }
 
 // nextReboot returns the step of an active repair that reboots the node: the current one, or one that follows without a user.

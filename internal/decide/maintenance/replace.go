@@ -6,15 +6,10 @@ import (
 	"slices"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
-
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 )
-
-// deadAfter is how long a node must be NotReady before it is replaced without a drain. Kubernetes evicts its pods after the same time.
-const deadAfter = 5 * time.Minute
 
 // Replaces reports whether one of the steps is replace.
 func Replaces(steps []fettlev1alpha1.MaintenanceStep) bool {
@@ -52,15 +47,11 @@ func (v *view) cannotReplace() string {
 
 // awaitsKubelet keeps a short outage of the kubelet from ending the jobs of a node that is not drained.
 func (v *view) awaitsKubelet() bool {
-	ready := v.Health.condition(string(corev1.NodeReady))
-	if v.m.Status.Admission.Drained || ready == nil {
+	dead, _ := v.Health.DeadAt()
+	if v.m.Status.Admission.Drained || !v.Now.Before(dead) {
 		return false
 	}
-	dead := ready.LastTransitionTime.Add(deadAfter)
-	if !v.Now.Before(dead) {
-		return false
-	}
-	v.waitFor(fettlev1alpha1.MaintenanceDraining, AwaitsKubelet, "the node is not Ready; unless it recovers, it is replaced without a drain at "+dead.UTC().Format(time.RFC3339))
+	v.waitFor(fettlev1alpha1.MaintenanceDraining, AwaitsKubelet, "neither the kubelet nor the agent reports; unless the node recovers, it is replaced without a drain at "+dead.UTC().Format(time.RFC3339))
 	v.requeueAt(dead)
 	return true
 }

@@ -30,11 +30,11 @@ var stepKinds = map[fettlev1alpha1.StepAction]stepKind{
 	fettlev1alpha1.StepHold:          {cordons: true},
 }
 
-// drains reports whether an action needs the node drained now. A dead kubelet cannot stop its pods, and must not delay the
-// power cycle or the replacement of its node.
+// drains reports whether an action needs the node drained now. A silent node cannot stop its pods, which must not delay its
+// power cycle or its replacement.
 func drains(action fettlev1alpha1.StepAction, h Health) bool {
 	worksOnDeadNode := action == fettlev1alpha1.StepExternal || action == fettlev1alpha1.StepReplace
-	return stepKinds[action].cordons && (!worksOnDeadNode || h.ready())
+	return stepKinds[action].cordons && (!worksOnDeadNode || !h.silent())
 }
 
 // timeoutOf returns the limit for the action of an attempt.

@@ -42,14 +42,18 @@ func NewDrainRules(d *nodewrightv1alpha1.DrainConfig, protected *metav1.LabelSel
 	return rules
 }
 
-// MaintenanceDrainRules returns the rules for the drain of a Maintenance. namespace holds Fettle's own pods.
-func (s *Snapshot) MaintenanceDrainRules(m *fettlev1alpha1.Maintenance, node *corev1.Node, namespace string, now time.Time) DrainRules {
+// MaintenanceDrainRules returns the rules for the drain of a Maintenance.
+func (s *Snapshot) MaintenanceDrainRules(m *fettlev1alpha1.Maintenance, h maintenance.Health, namespace string, now time.Time) DrainRules {
 	rules := NewDrainRules(m.Spec.DrainConfig, ProtectedFor(m, s.Protected))
-	rules.Eviction.Maintenance = maintenance.Eviction(m, namespace, now)
-	if !IsReady(node) {
-		rules.Eviction.GoneBefore = now
-	}
-	return rules
+	rules.Eviction.Maintenance = maintenance.Eviction(m, h, now)
+	return rules.On(h.Node, namespace)
+}
+
+// On returns the rules for one node. namespace holds Fettle's own pods.
+func (r DrainRules) On(node *corev1.Node, namespace string) DrainRules {
+	r.Eviction.NodeNotReady = !IsReady(node)
+	r.Eviction.Namespace = namespace
+	return r
 }
 
 // Protects reports whether any pod can be protected.

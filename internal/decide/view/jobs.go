@@ -115,6 +115,9 @@ func (c *Cluster) OrderRequests(f *planner.Fleet, state repair.Fleet, requests [
 		if at, passes := maintenance.PassesStuckPodsAt(m, jobs.GraceEnds[m.Spec.NodeName]); passes && !c.before(at) {
 			continue
 		}
+		if at, silent := state.Nodes[r.Node].DeadAt(); silent && !c.before(at) { // its jobs cannot finish
+			continue
+		}
 		r.Busy = len(jobs.ByNode[m.Spec.NodeName]) > 0
 		unordered := jobs.Unknown && !jobs.Overdue || r.Busy && c.before(r.Created.Add(minAge))
 		if r.WhenIdle || unordered {

@@ -58,7 +58,7 @@ func (d *Drains) Nodes() (names []string) {
 // Add counts a pod. budgets are those of its namespace.
 func (d *Drains) Add(pod *corev1.Pod, budgets []policyv1.PodDisruptionBudget) {
 	for _, n := range d.byNode[pod.Spec.NodeName] {
-		leaves, obstacle := n.rollout.drain.Preview(pod, budgets)
+		leaves, obstacle := n.rollout.drain.On(n.node.object, "").Preview(pod, budgets)
 		if leaves {
 			n.pods.Evicted++
 		}

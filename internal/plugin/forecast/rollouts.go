@@ -63,6 +63,8 @@ type Node struct {
 	Work
 	// Pods is nil if the node is not drained or its pods are unknown.
 	Pods *Pods `json:"pods,omitempty"`
+
+	object *corev1.Node
 }
 
 // Blocked is a set of nodes that wait for the same thing.
@@ -194,7 +196,7 @@ func (s *simulation) finish(index int, members []int, running bool) {
 				b.Number = r.counted[m.Compartment]
 			}
 		}
-		batches[m.Compartment].Nodes = append(batches[m.Compartment].Nodes, Node{Name: node.Name, Work: r.works.on(r.inputs[j])})
+		batches[m.Compartment].Nodes = append(batches[m.Compartment].Nodes, Node{Name: node.Name, Work: r.works.on(r.inputs[j]), object: node})
 	}
 	for _, c := range slices.Sorted(maps.Keys(batches)) {
 		r.result.Batches = append(r.result.Batches, *batches[c])

@@ -1,6 +1,7 @@
 package promises
 
 import (
+	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -14,19 +15,19 @@ func (drained) observe(h *history, e event, fail failFunc) {
 	switch e := e.(type) {
 	case Rebooted:
 		w, known := h.now().work[workKey{e.Source, e.Node}]
-		if !known || e.External && h.ever(w.started, func(s *state) bool { return !IsReady(s.node(e.Node)) }) {
+		if !known || e.External && h.ever(w.started.Add(-lag), isUnreachable(e.Node)) {
 			return
 		}
-		if pod := remainingPod(h, w); pod != "" {
+		if pod := remainingPod(h, w, true); pod != "" {
 			fail(e.Node, "%s rebooted the node under pod %s", e.Source, pod)
 		}
 	case replaced:
-		dead := h.possibly(func(s *state) bool { return !IsReady(s.node(e.node)) })
-		if pod := remainingPod(h, e.work); pod != "" && !dead {
+		dead := h.possibly(isUnreachable(e.node))
+		if pod := remainingPod(h, e.work, true); pod != "" && !dead {
 			fail(e.node, "%s deleted the Node under pod %s", e.Source, pod)
 		}
 	case committed:
-		if pod := remainingPod(h, e.work); pod != "" && e.parked && e.Maintenance != "" {
+		if pod := remainingPod(h, e.work, false); pod != "" && e.parked && e.Maintenance != "" {
 			fail(e.node, "%s reports a hold while pod %s runs", e.Source, pod)
 		}
 	case written:
@@ -36,17 +37,28 @@ func (drained) observe(h *history, e event, fail failFunc) {
 	}
 }
 
-// remainingPod names a pod that the drain should have removed, or returns "".
-func remainingPod(h *history, w work) string {
+// isUnreachable returns whether a machine is dead, or its Node still shows that. Ready=False does not count: such a node runs its pods.
+func isUnreachable(node string) func(*state) bool {
+	unknown := func(c corev1.NodeCondition) bool {
+		return c.Type == corev1.NodeReady && c.Status == corev1.ConditionUnknown
+	}
+	return func(s *state) bool {
+		n := s.node(node)
+		return s.machines[node].Has(Dead) || n == nil || slices.ContainsFunc(n.Status.Conditions, unknown)
+	}
+}
+
+// remainingPod names a pod that the drain should have removed, or returns "". reboots is true if the work ends all processes.
+func remainingPod(h *history, w work, reboots bool) string {
 	for name, pod := range h.now().pods {
-		if pod.Spec.NodeName == w.node && !mayStay(h, w, pod) && h.surely(func(s *state) bool { return s.pods[name] != nil }) {
+		if pod.Spec.NodeName == w.node && !mayStay(h, w, pod, reboots) && h.surely(func(s *state) bool { return s.pods[name] != nil }) {
 			return name
 		}
 	}
 	return ""
 }
 
-func mayStay(h *history, w work, pod *corev1.Pod) bool {
+func mayStay(h *history, w work, pod *corev1.Pod, reboots bool) bool {
 	tolerant := len(pod.Spec.Tolerations) > 0
 	system := pod.Namespace == metav1.NamespaceSystem
 	alone := func(s *state) bool {
@@ -61,10 +73,18 @@ func mayStay(h *history, w work, pod *corev1.Pod) bool {
 		return true
 	case system && h.ever(w.started.Add(-lag), alone):
 		return true
+	case h.possibly(isUnreachable(w.node)):
+		return true
 	}
 	pastGracePeriod := pod.DeletionTimestamp != nil && time.Now().After(pod.DeletionTimestamp.Time)
 	lostPower := h.ever(pod.CreationTimestamp.Time, func(s *state) bool { return s.machines[w.node].Has(Dead) })
-	return pastGracePeriod && (w.policy != "" || lostPower)
+	return pastGracePeriod && (w.policy != "" || lostPower || reboots && isStuckOnBrokenNode(h, pod))
+}
+
+// isStuckOnBrokenNode reports whether a terminating pod has had five more minutes on a node that is not Ready.
+func isStuckOnBrokenNode(h *history, pod *corev1.Pod) bool {
+	passedAt := pod.DeletionTimestamp.Add(5 * time.Minute)
+	return time.Now().After(passedAt) && h.ever(passedAt.Add(-lag), func(s *state) bool { return !IsReady(s.node(pod.Spec.NodeName)) })
 }
 
 func checkRemoval(h *history, pod *corev1.Pod, verb string, fail failFunc) {

@@ -3,9 +3,11 @@ package drain
 import (
 	"context"
 	"fmt"
+	"math"
 	"sync"
 	"time"
 
+	"golang.org/x/sync/semaphore"
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -13,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/fettle-dev/fettle/internal/backoff"
 	"github.com/fettle-dev/fettle/internal/decide/eviction"
 	"github.com/fettle-dev/fettle/internal/decide/view"
 )
@@ -24,9 +27,14 @@ const (
 	// maxConcurrentEvictions limits the evictions in flight. They run concurrently because a webhook can make each one
 	// slow.
 	maxConcurrentEvictions = 8
+	// shutdownWait is how long a shutdown waits for an eviction in flight. It is less than the 30 seconds that the manager and the
+	// kubelet allow.
+	shutdownWait = 20 * time.Second
+	// allEvictions is the size of Drainer.inFlight.
+	allEvictions = math.MaxInt32
 )
 
-// Drainer drains nodes.
+// Drainer drains nodes. Create it with New.
 type Drainer struct {
 	// Live reads directly from the API server, so that a pod that was bound just before the cordon is not missed.
 	Live client.Reader
@@ -35,6 +43,14 @@ type Drainer struct {
 	Cache client.Reader
 	// Client evicts and deletes pods.
 	Client client.Client
+
+	// inFlight counts the evictions on all nodes. That of one of Fettle's own pods takes all of it, and so overlaps no other.
+	inFlight *semaphore.Weighted
+}
+
+// New returns a Drainer with the given Live, Cache and Client.
+func New(live, cache client.Reader, c client.Client) *Drainer {
+	return &Drainer{Live: live, Cache: cache, Client: c, inFlight: semaphore.NewWeighted(allEvictions)}
 }
 
 // Pods lists the pods of a node.
@@ -103,15 +119,45 @@ func (d *Drainer) evictAll(ctx context.Context, pods []*corev1.Pod, c eviction.C
 		working.Go(func() {
 			slots <- struct{}{}
 			defer func() { <-slots }()
-			if !mayEvict() {
-				all[i] = eviction.RemainingPod(pod, eviction.Held, "evictions are suspended")
-				return
-			}
-			all[i] = d.evict(ctx, pod, c)
+			all[i] = d.evictInTurn(ctx, pod, c, mayEvict)
 		})
 	}
 	working.Wait()
 	return all
+}
+
+// evictInTurn evicts a pod once that cannot interrupt another eviction, unless evictions are suspended by then.
+func (d *Drainer) evictInTurn(ctx context.Context, pod *corev1.Pod, c eviction.Config, mayEvict func() bool) eviction.Remaining {
+	held := eviction.RemainingPod(pod, eviction.Held, "evictions are suspended")
+	weight := int64(1)
+	if c.IsOwn(pod) {
+		weight = allEvictions
+		c.GracePeriod = nil // the leader needs its own to finish the evictions that start before it is told to stop
+	}
+	if d.inFlight.Acquire(ctx, weight) != nil {
+		return held
+	}
+	defer d.inFlight.Release(weight)
+	if !mayEvict() {
+		return held
+	}
+	request, cancel := outlast(ctx, shutdownWait)
+	defer cancel()
+	return d.evict(request, pod, c)
+}
+
+// outlast returns a context that ends some time after ctx. The API server charges the PodDisruptionBudget before it deletes the
+// pod. If the request is cancelled in between, the pod stays and the budget blocks evictions for two minutes.
+func outlast(ctx context.Context, by time.Duration) (context.Context, context.CancelFunc) {
+	later, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	stop := context.AfterFunc(ctx, func() {
+		backoff.Sleep(later, by)
+		cancel()
+	})
+	return later, func() {
+		stop()
+		cancel()
+	}
 }
 
 // evict evicts or deletes one pod. The UID precondition protects a replacement pod with the same name.
@@ -128,7 +174,7 @@ func (d *Drainer) evict(ctx context.Context, pod *corev1.Pod, c eviction.Config)
 	}
 	switch {
 	case err == nil, apierrors.IsNotFound(err), apierrors.IsConflict(err): // already gone or replaced; the next step checks again
-		return eviction.TerminatingPod(pod)
+		return c.TerminatingPod(pod)
 	case apierrors.IsTooManyRequests(err):
 		return d.explainBudget(ctx, pod)
 	case apierrors.IsInternalError(err) && !c.DisableEviction && d.countBudgets(ctx, pod) > 1:

@@ -39,7 +39,7 @@ func clusterOf(t *testing.T, o controlplane.Options) *cluster {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cl := &cluster{Client: c, Drainer: &Drainer{Live: c, Cache: c, Client: c}}
+	cl := &cluster{Client: c, Drainer: New(c, c, c)}
 	cl.create(t, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: node}}, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "work"}})
 	await.That(t, "the default service account", func() bool {
 		return c.Get(t.Context(), client.ObjectKey{Namespace: "work", Name: "default"}, &corev1.ServiceAccount{}) == nil

@@ -160,7 +160,7 @@ func (r *nodeReconciler) mayEvict(ctx context.Context, w source, admission strin
 // returns what remains.
 func (r *nodeReconciler) drainStep(ctx context.Context, w source, admission string, next planner.Step) (protected, drained *planner.DrainProgress, err error) {
 	protected = &planner.DrainProgress{}
-	rules := w.rules()
+	rules := w.rules().On(r.node, r.o.Namespace)
 	if rules.Protects() && !next.Unprotected {
 		pods, err := r.executor.drainer.Pods(ctx, r.node.Name)
 		if err != nil {

@@ -65,7 +65,7 @@ func New(o Options) *Executor {
 		plans:      &planWriter{client: o.Client, known: o.HostWorks},
 		limiter:    newAdmissionLimiter(o.Workers, o.Triggers.Queue.Add),
 		admissions: admissionStore{nodes: map[string]map[string]*admissionState{}},
-		drainer:    &drain.Drainer{Live: o.Live, Cache: o.Cache, Client: o.Client},
+		drainer:    drain.New(o.Live, o.Cache, o.Client),
 		drainSlots: make(chan struct{}, maxConcurrentDrains),
 	}
 }

@@ -15,6 +15,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller/work/env"
 	"github.com/fettle-dev/fettle/internal/controller/work/ledger"
+	"github.com/fettle-dev/fettle/internal/decide/eviction"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
@@ -184,7 +185,9 @@ func (r *nodeReconciler) maintenanceInput(ctx context.Context, record ledger.Mai
 	}
 	if m.Finished() {
 		in.Superseded = maintenance.IsSuperseded(m, r.o.Ledger.HistoryOf(r.node.Name))
-		in.Empty = maintenance.AwaitsEmptyNode(m) && r.isEmpty(ctx, m)
+		if maintenance.AwaitsEmptyNode(m) {
+			in.Left, in.Empty = r.isEmpty(ctx, in)
+		}
 		return in, nil
 	}
 	in.Stop = cmp.Or(in.Stop, r.yieldReason(maintenance.KindOf(m)))
@@ -228,15 +231,18 @@ func (r *nodeReconciler) maintenanceInput(ctx context.Context, record ledger.Mai
 	return in, err
 }
 
-// isEmpty reports whether the drain of a finished Maintenance would find no pods. It evicts none, because only active work may.
-func (r *nodeReconciler) isEmpty(ctx context.Context, m *fettlev1alpha1.Maintenance) bool {
+// isEmpty reports whether the drain of a finished Maintenance would wait for no pods, and returns those that it would leave. It
+// evicts none, because only active work may.
+func (r *nodeReconciler) isEmpty(ctx context.Context, in maintenance.Input) (left []eviction.Remaining, empty bool) {
+	m := in.Maintenance
+	w := r.newMaintenanceWork(in, m.Status)
 	r.requeueAfter(emptyPollInterval)
-	protected, others, err := r.drainStep(ctx, r.newMaintenanceWork(m, m.Status), string(m.UID), planner.Step{Action: planner.DrainSlice})
+	protected, others, err := r.drainStep(ctx, w, string(m.UID), planner.Step{Action: planner.RecordDrained})
 	if err != nil { // a release must still work
 		r.o.Log.Error(err, "cannot check the pods of a quarantined node, retrying", "maintenance", m.Name)
-		return false
+		return nil, false
 	}
-	return protected.Left == 0 && (others.Left == 0 || others.Detaching)
+	return w.left, protected.Left == 0 && (others.Left == 0 || others.Detaching)
 }
 
 // nextStep decides on a Maintenance and runs its drain. A drain that has just finished leads to the action in the same write.
@@ -249,7 +255,7 @@ func (r *nodeReconciler) nextStep(ctx context.Context, in maintenance.Input) (ma
 		r.requeueAfter(next.RequeueAfter)
 		return step, nil
 	}
-	w := r.newMaintenanceWork(in.Maintenance, step.Status)
+	w := r.newMaintenanceWork(in, step.Status)
 	if r.awaitsCordon(w, next) {
 		return step, nil
 	}

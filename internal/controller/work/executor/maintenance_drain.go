@@ -45,10 +45,10 @@ func (w *maintenanceWork) amend(_ *nodeReconciler, change func(*fettlev1alpha1.A
 }
 
 // newMaintenanceWork returns the work of a Maintenance that is about to have a status.
-func (r *nodeReconciler) newMaintenanceWork(m *fettlev1alpha1.Maintenance, status fettlev1alpha1.MaintenanceStatus) *maintenanceWork {
-	w := &maintenanceWork{object: m.DeepCopy()}
+func (r *nodeReconciler) newMaintenanceWork(in maintenance.Input, status fettlev1alpha1.MaintenanceStatus) *maintenanceWork {
+	w := &maintenanceWork{object: in.Maintenance.DeepCopy()}
 	w.object.Status = status
-	w.DrainRules = r.snapshot.MaintenanceDrainRules(w.object, r.node, r.o.Namespace, r.now)
+	w.DrainRules = r.snapshot.MaintenanceDrainRules(w.object, in.Health, r.o.Namespace, r.now)
 	return w
 }
 

@@ -1,0 +1,47 @@
+package maintenance
+
+import (
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apimeta "k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+)
+
+// deadAfter is how long a node must be silent before it counts as dead. Kubernetes evicts its pods after the same time.
+const deadAfter = 5 * time.Minute
+
+// DeadAt returns when a silent node counts as dead. A node is silent if neither its kubelet nor its agent reports. Ready=False is
+// a report of the kubelet.
+func (h Health) DeadAt() (at time.Time, silent bool) {
+	kubelet := h.condition(string(corev1.NodeReady))
+	if h.Reporting || kubelet == nil || kubelet.Status != corev1.ConditionUnknown {
+		return time.Time{}, false
+	}
+	since := kubelet.LastTransitionTime.Time
+	if h.Agent != nil && h.Host != nil {
+		agent := apimeta.FindStatusCondition(h.Host.Status.Conditions, fettlev1alpha1.HostReady)
+		if agent != nil && agent.Status == metav1.ConditionUnknown && agent.LastTransitionTime.After(since) {
+			since = agent.LastTransitionTime.Time
+		}
+	}
+	return since.Add(deadAfter), true
+}
+
+func (h Health) silent() bool {
+	_, silent := h.DeadAt()
+	return silent
+}
+
+func (h Health) dead(now time.Time) bool {
+	at, silent := h.DeadAt()
+	return silent && !now.Before(at)
+}
+
+// notReadyBefore reports whether the node has not been Ready since before a time.
+func (h Health) notReadyBefore(t time.Time) bool {
+	c := h.condition(string(corev1.NodeReady))
+	return c != nil && c.Status != corev1.ConditionTrue && c.LastTransitionTime.Time.Before(t)
+}
