@@ -73,6 +73,8 @@ type Controller struct {
 	Metrics *prometheus.Registry
 	// Stop shuts the controller down and waits for it. The end of the test also calls it.
 	Stop func()
+	// Wait waits until the controller exits, and returns its error, which then does not fail the test.
+	Wait func() error
 }
 
 // StartController starts a controller on any connection, which may lead to a real API server. A failed test prints its log.
@@ -93,22 +95,28 @@ func StartController(t *testing.T, config *rest.Config, changes ...func(*control
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
-	running.Go(func() {
-		if err := controller.Run(ctx, config, o); err != nil {
-			t.Errorf("the controller failed: %v", err)
-		}
-	})
+	var failure error
+	running.Go(func() { failure = controller.Run(ctx, config, o) })
+	wait := func() error {
+		running.Wait()
+		err := failure
+		failure = nil
+		return err
+	}
 	stop := func() {
 		cancel()
 		running.Wait()
 	}
 	t.Cleanup(func() {
 		stop()
+		if failure != nil {
+			t.Errorf("the controller failed: %v", failure)
+		}
 		mu.Lock()
 		defer mu.Unlock()
 		if t.Failed() && log.Len() > 0 {
 			t.Log("controller log:", log.String())
 		}
 	})
-	return &Controller{Metrics: metrics, Stop: stop}
+	return &Controller{Metrics: metrics, Stop: stop, Wait: wait}
 }

@@ -1,8 +1,8 @@
-// Package memapi puts controller-runtime's fake client behind a rest.Config, so that unchanged Kubernetes clients run
-// inside a testing/synctest bubble. It opens no socket.
+// Package memapi puts an in-memory Kubernetes API behind a rest.Config, so that unchanged clients run inside a
+// testing/synctest bubble. It opens no socket.
 //
-// It adds what the controller relies on and the fake client lacks: discovery, selectors, resumable watches, UIDs,
-// generations, CRD defaults, graceful deletion of pods, eviction and garbage collection. A write that changes nothing
+// It has what the controller relies on: discovery, selectors, resumable watches, UIDs, generations, the status subresource,
+// finalizers, CRD defaults, graceful deletion of pods, eviction and garbage collection. A write that changes nothing
 // causes no event. It has no validation, RBAC, admission, paging or field ownership, and namespaces need not exist.
 //
 // The package must not import the controller, whose own tests use it.
@@ -24,7 +24,6 @@ import (
 	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 	"k8s.io/klog/v2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
-	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 	ctrllog "sigs.k8s.io/controller-runtime/pkg/log"
 
 	"github.com/fettle-dev/fettle/test/controlplane"
@@ -46,7 +45,6 @@ type API struct {
 	// mu is held for the whole of a request, and guards all fields here and in every Conn.
 	mu          sync.Mutex
 	scheme      *runtime.Scheme
-	fake        client.Client
 	collections map[schema.GroupVersionResource]*collection
 	version     int // the last resource version
 	random      *rand.Rand
@@ -75,17 +73,12 @@ func Run(t *testing.T, seed uint64, test func(*testing.T, *API)) {
 		t.Fatal(err)
 	}
 	a := &API{scheme: NewScheme(), collections: map[schema.GroupVersionResource]*collection{}, random: rand.New(rand.NewPCG(seed, 0))}
-	builder := fake.NewClientBuilder().WithScheme(a.scheme).WithObjectTracker(tracker{api: a})
 	for _, k := range builtInKinds {
 		a.serveKind(k)
 	}
 	for _, d := range definitions {
 		a.serveKind(d.kind)
-		if d.kind.hasStatus {
-			builder.WithStatusSubresource(a.newObject(d.kind))
-		}
 	}
-	a.fake = builder.Build()
 	defer ignoreLeakedGoroutines()
 	synctest.Test(t, func(t *testing.T) {
 		for _, d := range definitions {

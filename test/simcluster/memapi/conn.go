@@ -2,6 +2,7 @@ package memapi
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"io"
 	"net"
@@ -29,6 +30,8 @@ type Faults struct {
 	// Intercept, if set, is called before each request. An error is returned to the client instead of serving the request.
 	// It may sleep, but simulated time stands still while another goroutine waits for a mutex that the caller holds.
 	Intercept func(Request) error
+	// Hangs, if set, selects the requests that get no response until their client cancels them.
+	Hangs func(Request) bool
 }
 
 // Conn is the connection of one user to the API.
@@ -78,7 +81,7 @@ func (c *Conn) RoundTrip(raw *http.Request) (*http.Response, error) {
 	if r.Resource == "namespaces" {
 		r.Namespace = ""
 	}
-	if err := c.intercept(r); err != nil {
+	if err := c.intercept(raw.Context(), r); err != nil {
 		return respond(nil, err)
 	}
 	if err := raw.Context().Err(); err != nil {
@@ -87,14 +90,18 @@ func (c *Conn) RoundTrip(raw *http.Request) (*http.Response, error) {
 	return c.serve(r, schema.GroupVersionResource{Group: r.Group, Version: info.APIVersion, Resource: r.Resource}, raw, body.Bytes()) //nolint:contextcheck // a write is stored even if its client disconnects
 }
 
-func (c *Conn) intercept(r Request) error {
+func (c *Conn) intercept(ctx context.Context, r Request) error {
 	c.api.mu.Lock()
-	intercept := c.faults.Intercept
+	faults := c.faults
 	c.api.mu.Unlock()
-	if intercept == nil {
+	if faults.Hangs != nil && faults.Hangs(r) {
+		<-ctx.Done()
+		return ctx.Err()
+	}
+	if faults.Intercept == nil {
 		return nil
 	}
-	return intercept(r)
+	return faults.Intercept(r)
 }
 
 func (c *Conn) serve(r Request, resource schema.GroupVersionResource, raw *http.Request, body []byte) (*http.Response, error) {

@@ -42,7 +42,7 @@ type kind struct {
 }
 
 func (k kind) resource() schema.GroupVersionResource {
-	plural, _ := apimeta.UnsafeGuessKindToResource(k.GroupVersionKind) // as the fake client does
+	plural, _ := apimeta.UnsafeGuessKindToResource(k.GroupVersionKind)
 	return plural
 }
 

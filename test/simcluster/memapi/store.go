@@ -11,10 +11,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/uuid"
-	clienttesting "k8s.io/client-go/testing"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
@@ -55,9 +52,8 @@ func (c *collection) get(namespace, name string) (*stored, error) {
 	return nil, apierrors.NewNotFound(c.resource().GroupResource(), name)
 }
 
-// put stores a copy of an object with the metadata that a server sets, unless that changes nothing.
+// put stores an object with the metadata that a server sets, unless that changes nothing. The caller must not use it afterwards.
 func (a *API) put(c *collection, object client.Object) {
-	object = object.DeepCopyObject().(client.Object)
 	object.GetObjectKind().SetGroupVersionKind(c.GroupVersionKind)
 	old := c.objects[client.ObjectKeyFromObject(object)]
 	applied := map[string][]byte{}
@@ -138,43 +134,4 @@ func (a *API) deleteDependents(owner client.Object) {
 			}
 		}
 	}
-}
-
-// tracker is the storage of the fake client. Lists, watches and patches do not pass through it.
-type tracker struct {
-	clienttesting.ObjectTracker
-	api *API
-}
-
-// Get implements clienttesting.ObjectTracker.
-func (t tracker) Get(r schema.GroupVersionResource, namespace, name string, _ ...metav1.GetOptions) (runtime.Object, error) {
-	s, err := t.api.collections[r].get(namespace, name)
-	if err != nil {
-		return nil, err
-	}
-	return s.object.DeepCopyObject(), nil
-}
-
-// Create implements clienttesting.ObjectTracker.
-func (t tracker) Create(r schema.GroupVersionResource, o runtime.Object, namespace string, _ ...metav1.CreateOptions) error {
-	name := o.(client.Object).GetName()
-	if _, err := t.api.collections[r].get(namespace, name); err == nil {
-		return apierrors.NewAlreadyExists(r.GroupResource(), name)
-	}
-	return t.Update(r, o, namespace)
-}
-
-// Update implements clienttesting.ObjectTracker.
-func (t tracker) Update(r schema.GroupVersionResource, o runtime.Object, _ string, _ ...metav1.UpdateOptions) error {
-	t.api.put(t.api.collections[r], o.(client.Object))
-	return nil
-}
-
-// Delete implements clienttesting.ObjectTracker.
-func (t tracker) Delete(r schema.GroupVersionResource, namespace, name string, _ ...metav1.DeleteOptions) error {
-	s, err := t.api.collections[r].get(namespace, name)
-	if err == nil {
-		t.api.commit(t.api.collections[r], s, nil)
-	}
-	return err
 }

@@ -1,18 +1,22 @@
 package memapi
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
+	"maps"
 	"net/http"
+	"reflect"
 
 	jsonpatch "gopkg.in/evanphx/json-patch.v4"
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/rand"
 	"k8s.io/apimachinery/pkg/util/strategicpatch"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
@@ -63,10 +67,20 @@ func (a *API) create(c *collection, body []byte) ([]byte, error) {
 		return nil, err
 	}
 	object.SetNamespace(a.current.Namespace)
-	a.current.Name = object.GetName()
-	if err := a.fake.Create(context.Background(), object); err != nil {
-		return nil, err
+	object.SetDeletionTimestamp(nil)
+	if object.GetName() == "" && object.GetGenerateName() != "" {
+		object.SetName(object.GetGenerateName() + rand.String(5))
 	}
+	a.current.Name = object.GetName()
+	switch {
+	case object.GetName() == "":
+		return nil, apierrors.NewInvalid(c.GroupKind(), "", nil)
+	case object.GetResourceVersion() != "":
+		return nil, apierrors.NewBadRequest("a new object must have no resourceVersion")
+	case c.objects[client.ObjectKeyFromObject(object)] != nil:
+		return nil, apierrors.NewAlreadyExists(c.resource().GroupResource(), object.GetName())
+	}
+	a.put(c, object)
 	if crd, ok := object.(*apiextensionsv1.CustomResourceDefinition); ok {
 		k, err := kindOf(crd)
 		if err != nil {
@@ -83,22 +97,49 @@ func (a *API) update(c *collection, old *stored, body []byte) ([]byte, error) {
 		return nil, err
 	}
 	object.SetNamespace(a.current.Namespace)
+	replaced := object.GetUID() != "" && object.GetUID() != old.object.GetUID()
+	unconditional := object.GetResourceVersion() == "" && c.updatesUnconditionally()
 	switch {
-	case object.GetUID() != "" && object.GetUID() != old.object.GetUID():
-		err = conflict(c, old)
-	case inGracePeriod(old.object): // the fake client would remove a pod that has no finalizer
-		a.put(c, object)
-	case c.Kind == "Lease" && object.GetResourceVersion() == old.object.GetResourceVersion(): // most writes are renewals, and this is faster
-		a.put(c, object)
+	case replaced || object.GetResourceVersion() != old.object.GetResourceVersion() && !unconditional:
+		return nil, conflict(c, old)
+	case a.current.Subresource == "status" && !c.hasStatus:
+		return nil, apierrors.NewNotFound(c.resource().GroupResource(), object.GetName())
 	case a.current.Subresource == "status":
-		err = a.fake.Status().Update(context.Background(), object)
-	default:
-		err = a.fake.Update(context.Background(), object)
+		object = withStatusOf(old.object, object)
+	case c.hasStatus:
+		object = withStatusOf(object, old.object)
 	}
-	if current := c.objects[client.ObjectKeyFromObject(old.object)]; current != nil {
-		return current.json, err
+	object.SetDeletionTimestamp(old.object.GetDeletionTimestamp())
+	finalized := object.GetDeletionTimestamp() != nil && len(object.GetFinalizers()) == 0
+	if finalized && !inGracePeriod(old.object) {
+		a.commit(c, old, nil)
+		return body, nil
 	}
-	return body, err
+	a.put(c, object)
+	return c.objects[client.ObjectKeyFromObject(object)].json, nil
+}
+
+// updatesUnconditionally reports whether an update may leave out the resourceVersion.
+func (k kind) updatesUnconditionally() bool {
+	return k.Group == corev1.GroupName || k.Group == appsv1.GroupName
+}
+
+// withStatusOf returns a copy of an object with the status of another. The copy shares memory with both, apart from the fields of
+// its metadata, which may be replaced.
+func withStatusOf(object, other client.Object) client.Object {
+	if u, ok := object.(*unstructured.Unstructured); ok {
+		content := maps.Clone(u.Object)
+		content["metadata"] = maps.Clone(content["metadata"].(map[string]any))
+		delete(content, "status")
+		if status, ok := other.(*unstructured.Unstructured).Object["status"]; ok {
+			content["status"] = status
+		}
+		return &unstructured.Unstructured{Object: content}
+	}
+	result := reflect.New(reflect.TypeOf(object).Elem())
+	result.Elem().Set(reflect.ValueOf(object).Elem())
+	result.Elem().FieldByName("Status").Set(reflect.ValueOf(other).Elem().FieldByName("Status"))
+	return result.Interface().(client.Object)
 }
 
 // patch returns the patched object. A server-side apply is a three-way merge with the manager's previous one, and never conflicts.
@@ -140,10 +181,15 @@ func (a *API) delete(c *collection, old *stored, options metav1.DeleteOptions) e
 		a.deletePod(old, options.GracePeriodSeconds)
 		return nil
 	}
-	if old.object.GetDeletionTimestamp() != nil {
-		return nil
+	switch {
+	case len(old.object.GetFinalizers()) == 0:
+		a.commit(c, old, nil)
+	case old.object.GetDeletionTimestamp() == nil:
+		object := old.object.DeepCopyObject().(client.Object)
+		object.SetDeletionTimestamp(new(metav1.Now().Rfc3339Copy()))
+		a.put(c, object)
 	}
-	return a.fake.Delete(context.Background(), old.object.DeepCopyObject().(client.Object))
+	return nil
 }
 
 func conflict(c *collection, old *stored) error {
