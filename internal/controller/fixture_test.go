@@ -1,10 +1,13 @@
 package controller
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"flag"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -13,7 +16,9 @@ import (
 	"github.com/go-logr/logr"
 	"github.com/go-logr/logr/testr"
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/common/expfmt"
 	corev1 "k8s.io/api/core/v1"
+	eventsv1 "k8s.io/api/events/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/rest"
@@ -25,6 +30,7 @@ import (
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/controlplane"
+	"github.com/fettle-dev/fettle/test/process"
 )
 
 // defaultParallelism is the default for -parallel. Each test has its own control plane and spends most of its time
@@ -41,6 +47,9 @@ func TestMain(m *testing.M) {
 
 // controllerUser is the controller's user name at the API server.
 const controllerUser = "system:serviceaccount:fettle-system:controller"
+
+// The tests of this package need a real API server: for RBAC, admission, validation, discovery or managed fields. Package scenarios
+// has the others.
 
 // fixture is a control plane with deploy/crds and deploy/controller applied, and an admin client.
 type fixture struct {
@@ -352,15 +361,6 @@ func (f *fixture) waitForIdle(t testing.TB) controlplane.Mark {
 	return mark
 }
 
-// waitForIdleAfterEvents is like waitForIdle, but also waits for the events that summarize a rule's taint changes up to
-// 10 s later.
-func (f *fixture) waitForIdleAfterEvents(t testing.TB) controlplane.Mark {
-	t.Helper()
-	f.waitForIdle(t)
-	time.Sleep(10 * time.Second)
-	return f.waitForIdle(t)
-}
-
 // writesOf returns the controller's writes, except those to its leader Lease and watchdog Lease.
 func writesOf(requests controlplane.Requests) controlplane.Requests {
 	return requests.By(controllerUser).Writes().Where(func(r controlplane.Request) bool {
@@ -370,4 +370,103 @@ func writesOf(requests controlplane.Requests) controlplane.Requests {
 
 func describeCounts(c readinessv1alpha1.NodeCounts) string {
 	return fmt.Sprintf("selected %d, ready %d, held %d, failed %d", c.Selected, c.Ready, c.Held, c.Failed)
+}
+
+// startBinary runs the controller binary with the controller's ServiceAccount.
+func (f *fixture) startBinary(t *testing.T, binary string, args ...string) *process.Process {
+	t.Helper()
+	p, err := process.Start(process.Spec{
+		Command: append([]string{binary, "--kubeconfig=" + f.controllerKubeconfig, "--health-probe-bind-address=0"}, args...),
+		Log:     filepath.Join(t.TempDir(), "controller.log"),
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		p.Kill()
+		if t.Failed() {
+			t.Logf("controller:\n%s", p.LogTail())
+		}
+	})
+	return p
+}
+
+func (f *fixture) kubectl(t *testing.T, args ...string) string {
+	t.Helper()
+	out, err := f.Kubectl(t.Context(), args...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return out
+}
+
+// waitForKubectl waits until the output of kubectl contains every text. Consecutive white space counts as one space.
+func (f *fixture) waitForKubectl(t *testing.T, command string, texts ...string) {
+	t.Helper()
+	f.eventually(t, fmt.Sprintf("kubectl %s shows %q", command, texts), func() (bool, string) {
+		out, err := f.Kubectl(t.Context(), strings.Fields(command)...)
+		out = strings.Join(strings.Fields(out), " ")
+		for _, text := range texts {
+			if err != nil || !strings.Contains(out, text) {
+				return false, fmt.Sprint(out, err)
+			}
+		}
+		return true, ""
+	})
+}
+
+// applyManifest applies a YAML manifest.
+func (f *fixture) applyManifest(t *testing.T, manifest string) {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "manifest.yaml")
+	if err := os.WriteFile(path, []byte(manifest), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if err := f.ControlPlane.Apply(t.Context(), path); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// waitForEvent waits for an event about the node or rule with the given name.
+func (f *fixture) waitForEvent(t *testing.T, about, reason, action, note string) {
+	t.Helper()
+	f.eventually(t, fmt.Sprintf("event %s about %s containing %q", reason, about, note), func() (bool, string) {
+		var list eventsv1.EventList
+		if err := f.List(t.Context(), &list, client.InNamespace(metav1.NamespaceDefault)); err != nil {
+			t.Fatal(err)
+		}
+		var seen []string
+		for _, e := range list.Items {
+			if e.Regarding.Name != about || e.Regarding.UID == "" {
+				continue
+			}
+			if e.Reason == reason && e.Action == action && strings.Contains(e.Note, note) {
+				return true, ""
+			}
+			seen = append(seen, fmt.Sprintf("%s of the %s: %s", e.Reason, e.Regarding.Kind, e.Note))
+		}
+		return false, strings.Join(seen, "; ")
+	})
+}
+
+// scrape returns the samples of a registry by series.
+func scrape(t *testing.T, registry *prometheus.Registry) map[string]string {
+	t.Helper()
+	families, err := registry.Gather()
+	if err != nil {
+		t.Fatal(err)
+	}
+	var out bytes.Buffer
+	for _, family := range families {
+		if _, err := expfmt.MetricFamilyToText(&out, family); err != nil {
+			t.Fatal(err)
+		}
+	}
+	samples := map[string]string{}
+	for line := range strings.Lines(out.String()) {
+		if i := strings.LastIndexByte(line, ' '); i > 0 && line[0] != '#' {
+			samples[line[:i]] = strings.TrimSpace(line[i:])
+		}
+	}
+	return samples
 }

@@ -3,38 +3,25 @@ package controller
 import (
 	"encoding/json"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/kubernetes"
 
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/controller/readiness"
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/controlplane"
+	"github.com/fettle-dev/fettle/test/port"
 )
 
 // requireObjects makes a rule require these objects and no conditions.
 func requireObjects(objects ...readinessv1alpha1.ObjectRequirement) func(*rule) {
 	return func(r *rule) { r.Spec.Conditions, r.Spec.Objects = nil, objects }
-}
-
-// applyManifest applies a YAML manifest.
-func (f *fixture) applyManifest(t *testing.T, manifest string) {
-	t.Helper()
-	path := filepath.Join(t.TempDir(), "manifest.yaml")
-	if err := os.WriteFile(path, []byte(manifest), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if err := f.ControlPlane.Apply(t.Context(), path); err != nil {
-		t.Fatal(err)
-	}
 }
 
 // waitForHeldByObject waits until the rule's status has the given object result and the node has the rule's taint.
@@ -86,12 +73,7 @@ func TestObjectsHoldAndReleaseNodes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	options := func() Options {
-		o := testOptions(t)
-		o.StatusHintPrefixes = append(o.StatusHintPrefixes, "operator.example.com")
-		return o
-	}
-	stop := w.runController(t, options())
+	stop := w.runController(t, testOptions(t))
 	w.addNode(t, "a", "gates")
 	w.addNode(t, "b", "gates")
 
@@ -161,32 +143,6 @@ rules: [{apiGroups: [example.com], resources: [drivers], verbs: [list, watch]}]
 		w.waitForRelease(t, "b", "driver")
 	})
 
-	part("an invalid hint is reported immediately", func(t *testing.T) {
-		w.createRule(t, "hint", "gates", requireObjects(readinessv1alpha1.ObjectRequirement{
-			Name: "x", Object: &readinessv1alpha1.ReadyObject{APIVersion: "v1", Kind: "ConfigMap", Namespace: "default", Name: "license", StatusHint: "has-status"},
-		}))
-		w.waitForHeldByObject(t, "a", "hint", "Unknown", `hint "has-status" is unknown`)
-		w.editRule(t, "hint", func(r *rule) { r.Spec.Objects[0].Object.StatusHint = "" })
-		w.waitForRelease(t, "a", "hint")
-		w.editRule(t, "hint", func(r *rule) { r.Spec.Objects[0].Object.Namespace = "" })
-		w.waitForHeldByObject(t, "a", "hint", "Unknown", "is namespaced")
-		w.kubectl(t, "delete", "nodereadinessrule", "hint")
-		w.waitForRelease(t, "a", "hint")
-		w.waitForRelease(t, "b", "hint")
-	})
-
-	part("hints may use another configured prefix", func(t *testing.T) {
-		w.createRule(t, "prefixed", "gates", requireObjects(readinessv1alpha1.ObjectRequirement{
-			Name: "x", Object: &readinessv1alpha1.ReadyObject{APIVersion: "v1", Kind: "ConfigMap", Namespace: "default", Name: "license"},
-		}))
-		w.waitForRelease(t, "a", "prefixed")
-		w.kubectl(t, "annotate", "configmap", "license", "--namespace=default", "operator.example.com/status-hint=has-ready-condition")
-		w.waitForHeldByObject(t, "a", "prefixed", "Unknown", "condition Ready is not set yet")
-		w.kubectl(t, "annotate", "configmap", "license", "--namespace=default", "operator.example.com/status-hint-", "elsewhere.example.com/status-hint=has-ready-condition")
-		w.waitForRelease(t, "a", "prefixed")
-		w.kubectl(t, "delete", "nodereadinessrule", "prefixed")
-	})
-
 	part("a DaemonSet pod of the newest revision on the node", func(t *testing.T) {
 		w.createRule(outer, "plugin", "gates", requireObjects(readinessv1alpha1.ObjectRequirement{
 			Name: "plugin", DaemonSet: &readinessv1alpha1.DaemonSetOnNode{Namespace: "default", Name: "plugin"},
@@ -236,63 +192,19 @@ rules: [{apiGroups: [example.com], resources: [drivers], verbs: [list, watch]}]
 		w.waitForRelease(t, "b", "plugin")
 	})
 
-	part("an allocatable resource", func(t *testing.T) {
-		w.createRule(outer, "gpus", "gates", requireObjects(readinessv1alpha1.ObjectRequirement{
-			Name: "gpus", Allocatable: &readinessv1alpha1.AllocatableResource{Resource: "nvidia.com/gpu", AtLeast: resource.MustParse("8")},
-		}))
-		w.waitForHeldByObject(t, "a", "gpus", "False", "has no allocatable nvidia.com/gpu")
-		setAllocatable := func(node, n string) {
-			t.Helper()
-			w.patch(t, w.getNode(t, node), `{"status":{"capacity":{"nvidia.com/gpu":"8"},"allocatable":{"nvidia.com/gpu":"`+n+`"}}}`, "status")
-		}
-		setAllocatable("a", "8")
-		w.waitForRelease(t, "a", "gpus")
-		w.waitForHeldByObject(t, "b", "gpus", "False", "has no allocatable nvidia.com/gpu")
-		setAllocatable("a", "7")
-		w.waitForHeldByObject(t, "a", "gpus", "False", "has 7 allocatable nvidia.com/gpu, but the rule requires 8")
-		setAllocatable("a", "8")
-		setAllocatable("b", "8")
-		w.waitForRelease(t, "a", "gpus")
-		w.waitForRelease(t, "b", "gpus")
-	})
-
-	assertNeverTainted := func(t *testing.T, what string, versions <-chan *corev1.Node) {
-		t.Helper()
-		for {
-			select {
-			case n := <-versions:
-				if tainted := taintsOf(n); tainted != "" {
-					t.Errorf("%s tainted a ready node: %s", what, tainted)
-				}
-			default:
-				return
-			}
-		}
-	}
 	part("a restart does not briefly taint a ready node", func(t *testing.T) {
 		versions := w.watchNode(t, "a")
 		stop()
-		stop = w.runController(outer, options())
+		stop = w.runController(outer, testOptions(outer))
 		// A taint on a new node proves that the controller is running and has reconciled every node.
 		w.addNode(t, "c", "gates")
 		w.waitForHeldByObject(t, "c", "plugin", "False", "no pod on the node")
 		w.waitForIdle(t)
-		assertNeverTainted(t, "the restart", versions)
-	})
-	part("adding a ready object to a rule does not briefly taint the node", func(t *testing.T) {
-		w.kubectl(t, "create", "configmap", "another", "--namespace=default")
-		versions := w.watchNode(t, "a")
-		w.editRule(t, "gpus", func(r *rule) {
-			r.Spec.Objects = append(r.Spec.Objects, readinessv1alpha1.ObjectRequirement{
-				Name: "another", Object: &readinessv1alpha1.ReadyObject{APIVersion: "v1", Kind: "ConfigMap", Namespace: "default", Name: "another"},
-			})
-		})
-		await.That(t, "the edited rule is enforced", func() bool {
-			r := w.getRule(t, "gpus")
-			return r.Status.ObservedGeneration == r.Generation
-		})
-		w.waitForIdle(t)
-		assertNeverTainted(t, "the edit", versions)
+		for len(versions) > 0 {
+			if tainted := taintsOf(<-versions); tainted != "" {
+				t.Errorf("the restart tainted a ready node: %s", tainted)
+			}
+		}
 	})
 	part("only the objects that rules name are read", func(t *testing.T) {
 		requests, err := w.Requests()
@@ -306,6 +218,43 @@ rules: [{apiGroups: [example.com], resources: [drivers], verbs: [list, watch]}]
 			}
 		}
 	})
+	part("the documented examples", func(t *testing.T) { testDocumentedObjects(t, w, clients) })
+	part("cached objects of a broken API stop counting as ready", func(t *testing.T) { testBrokenObjectAPI(t, w) })
+}
+
+// testBrokenObjectAPI breaks a conversion webhook, after which the API server only responds with TooManyRequests.
+func testBrokenObjectAPI(t *testing.T, w *fixture) {
+	closed, err := port.Reserve(port.ReuseAddress)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(closed.Release)
+	w.applyManifest(t, `
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata: {name: licenses.example.com}
+spec:
+  group: example.com
+  scope: Cluster
+  names: {kind: License, plural: licenses, singular: license, listKind: LicenseList}
+  versions:
+  - {name: v1, served: true, storage: true, schema: &schema {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}}
+  - {name: v2, served: true, storage: false, schema: *schema}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata: {name: read-license-objects, labels: {fettle.dev/aggregate-to-controller: "true"}}
+rules: [{apiGroups: [example.com], resources: [licenses], verbs: [list, watch]}]
+`)
+	w.applyManifest(t, "{apiVersion: example.com/v1, kind: License, metadata: {name: a}}")
+	w.addNode(t, "breaks", "breaks")
+	w.createRule(t, "breaks", "breaks", requireObjects(readinessv1alpha1.ObjectRequirement{
+		Name: "license", Object: &readinessv1alpha1.ReadyObject{APIVersion: "example.com/v2", Kind: "License", Name: "a"},
+	}))
+	w.waitForRuleStatus(t, "breaks", "True", readiness.ReasonEnforced, readinessv1alpha1.NodeCounts{Selected: 1, Ready: 1})
+	conversion := `{"strategy":"Webhook","webhook":{"conversionReviewVersions":["v1"],"clientConfig":{"url":"https://127.0.0.1:` + closed.String() + `"}}}`
+	w.kubectl(t, "patch", "crd", "licenses.example.com", "--type=merge", `--patch={"spec":{"conversion":`+conversion+`}}`)
+	w.waitForTaints(t, "breaks", "r.example.com/breaks=pending:NoSchedule")
 }
 
 // bindPod waits for a matching pod and binds it to a node, as the scheduler would.

@@ -2,54 +2,40 @@ package controller
 
 import (
 	"maps"
-	"os"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
 	"sigs.k8s.io/yaml"
 )
 
 // documentedObjects returns the manifests in docs/guides/object-gates.md by kind and name.
 func documentedObjects(t *testing.T) map[string]string {
-	page, err := os.ReadFile("../../docs/guides/object-gates.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	_, examples := readPage(t, "guides/object-gates.md")
 	manifests := map[string]string{}
-	for _, block := range regexp.MustCompile("(?ms)^```yaml\n(.*?)^```").FindAllStringSubmatch(string(page), -1) {
+	for _, example := range examples {
 		var object struct {
 			Kind     string
 			Metadata struct{ Name string }
 		}
-		if err := yaml.Unmarshal([]byte(block[1]), &object); err != nil {
-			t.Fatalf("%v in:\n%s", err, block[1])
+		if err := yaml.Unmarshal([]byte(example), &object); err != nil {
+			t.Fatalf("%v in:\n%s", err, example)
 		}
-		manifests[object.Kind+" "+object.Metadata.Name] = block[1]
+		manifests[object.Kind+" "+object.Metadata.Name] = example
 	}
 	return manifests
 }
 
-// TestDocumentedObjects applies every example in docs/guides/object-gates.md and checks the documented behaviour.
-func TestDocumentedObjects(t *testing.T) {
-	t.Parallel()
+// testDocumentedObjects applies every example in docs/guides/object-gates.md and checks the documented behaviour.
+func testDocumentedObjects(t *testing.T, w *fixture, clients kubernetes.Interface) {
 	examples := documentedObjects(t)
 	want := []string{"ClusterRole fettle-controller-drivers", "NodeDriver gpu-rack1-a", "NodeReadinessRule driver-loaded", "NodeReadinessRule gpu-stack"}
 	if got := slices.Sorted(maps.Keys(examples)); !slices.Equal(got, want) {
 		t.Fatalf("got examples %v, want %v", got, want)
 	}
-	w := newFixture(t)
-	if err := w.ControlPlane.Apply(t.Context(), "../../deploy/controller/15-objects.yaml"); err != nil {
-		t.Fatal(err)
-	}
-	clients, err := kubernetes.NewForConfig(w.Config())
-	if err != nil {
-		t.Fatal(err)
-	}
-	w.runController(t, testOptions(t))
 
 	t.Run("the device plugin and the GPUs of the node", func(t *testing.T) {
 		const taint = "readiness.k8s.io/gpu-stack=:NoSchedule"
@@ -86,4 +72,14 @@ func TestDocumentedObjects(t *testing.T) {
 		w.kubectl(t, "patch", "nodedriver", "gpu-rack1-a", "--subresource=status", "--type=merge", `--patch={"status":{"conditions":[{"type":"Ready","status":"True"},{"type":"Loaded","status":"True"}]}}`)
 		w.waitForTaints(t, "rack1-a")
 	})
+}
+
+// createLabelledNode creates a node with the given labels.
+func (f *fixture) createLabelledNode(t *testing.T, name string, labels map[string]string) *corev1.Node {
+	t.Helper()
+	n := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: labels}}
+	if err := f.Create(t.Context(), n); err != nil {
+		t.Fatal(err)
+	}
+	return n
 }

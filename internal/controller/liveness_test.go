@@ -4,21 +4,23 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"regexp"
 	"slices"
-	"sync"
+	"strings"
 	"testing"
 	"time"
 
 	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/controller/liveness/silence"
 	"github.com/fettle-dev/fettle/internal/decide/breaker"
+	"github.com/fettle-dev/fettle/test/await"
 )
 
 const (
@@ -42,26 +44,9 @@ type fakeAgent struct {
 	w    *fixture
 	node *corev1.Node
 
-	// lenient allows Lease renewals to fail.
-	lenient bool
-	// leaseSeconds is the Lease duration.
-	leaseSeconds int32
-	// id is the holder of the Lease.
-	id string
-	// extraTypes are additional condition types of this agent, with any prefix.
-	extraTypes []string
-
-	mu     sync.Mutex
-	boot   string
 	serial int
 	stop   context.CancelFunc
 	done   chan struct{}
-}
-
-func (f *fixture) startAgent(t *testing.T, node *corev1.Node) *fakeAgent {
-	a := &fakeAgent{w: f, node: node, boot: "test", leaseSeconds: 1, id: "test"}
-	a.start(t)
-	return a
 }
 
 func (a *fakeAgent) start(t *testing.T) {
@@ -75,9 +60,7 @@ func (a *fakeAgent) start(t *testing.T) {
 		tick := time.NewTicker(heartbeatInterval)
 		defer tick.Stop()
 		for {
-			if err := a.renewLease(ctx); err != nil && ctx.Err() == nil && !a.lenient {
-				t.Errorf("renew the Lease: %v", err)
-			}
+			_ = a.renewLease(ctx) // it fails while the namespace is gone
 			select {
 			case <-ctx.Done():
 				return
@@ -95,15 +78,13 @@ func (a *fakeAgent) kill() {
 }
 
 func (a *fakeAgent) renewLease(ctx context.Context) error {
-	a.mu.Lock()
-	defer a.mu.Unlock()
 	a.serial++
 	// The renewal time runs backwards, to show that the agent's clock does not matter.
 	renewed := metav1.NewMicroTime(time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC).Add(-time.Duration(a.serial) * time.Second))
 	lease := &coordinationv1.Lease{
 		TypeMeta:   metav1.TypeMeta{APIVersion: "coordination.k8s.io/v1", Kind: "Lease"},
 		ObjectMeta: metav1.ObjectMeta{Namespace: fettlev1alpha1.LeaseNamespace, Name: a.node.Name},
-		Spec:       coordinationv1.LeaseSpec{HolderIdentity: new(a.id), LeaseDurationSeconds: new(a.leaseSeconds), RenewTime: &renewed},
+		Spec:       coordinationv1.LeaseSpec{HolderIdentity: new("test"), LeaseDurationSeconds: new(int32(1)), RenewTime: &renewed},
 	}
 	return a.w.apply(ctx, lease, "")
 }
@@ -117,8 +98,8 @@ func (a *fakeAgent) report(t *testing.T) {
 	host := map[string]any{"apiVersion": "fettle.dev/v1alpha1", "kind": "Host", "metadata": map[string]any{"name": a.node.Name},
 		"status": fettlev1alpha1.HostStatus{
 			Conditions:     []metav1.Condition{{Type: fettlev1alpha1.HostReady, Status: "True", Reason: fettlev1alpha1.ReasonHeartbeatReceived, Message: "test", LastTransitionTime: now}},
-			Agent:          &fettlev1alpha1.HostAgent{Version: "test", ID: a.id, Mode: "Service", BootID: a.boot, StartedAt: now},
-			ConditionTypes: append([]string{fettlev1alpha1.ConditionHealthy, fettlev1alpha1.ConditionNetworkReady}, a.extraTypes...),
+			Agent:          &fettlev1alpha1.HostAgent{Version: "test", ID: "test", Mode: "Service", BootID: "test", StartedAt: now},
+			ConditionTypes: []string{fettlev1alpha1.ConditionHealthy},
 		}}
 	for _, err := range []error{
 		a.w.applyAny(t.Context(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: a.node.Name}}, node, "status"),
@@ -183,31 +164,21 @@ func conditionOf(n *corev1.Node, conditionType corev1.NodeConditionType) *corev1
 	return &n.Status.Conditions[i]
 }
 
-// TestHosts checks that Hosts are created and deleted with their nodes, and who owns the conditions.
-func TestHosts(t *testing.T) {
+// TestLiveness runs one controller with the RBAC permissions of its ServiceAccount.
+func TestLiveness(t *testing.T) {
 	t.Parallel()
 	w := newFixture(t)
 	w.runController(t, livenessOptions(t))
-	node := w.addNode(t, "a", "hosts")
-	host := w.waitForHost(t, node)
-	if len(host.OwnerReferences) != 1 || host.OwnerReferences[0].UID != node.UID || host.OwnerReferences[0].Kind != "Node" {
-		t.Errorf("got owners %+v, want only the Node", host.OwnerReferences)
-	}
-	t.Run("a recovered agent owns its conditions again", func(t *testing.T) {
-		agent := w.startAgent(t, w.addNode(t, "silent", "hosts"))
-		agent.kill()
-		w.waitForSilent(t, agent.node)
-		time.Sleep(time.Second) // within the same second, both would own the equal transition time
-		agent.start(t)
-		w.waitForEvent(t, "silent", "AgentBack", "HearAgent", "renews its lease again")
-		managed := w.getNode(t, "silent").ManagedFields
-		for _, m := range managed {
-			if m.Manager == "fettle-controller" && m.Subresource == "status" {
-				t.Errorf("the controller still owns conditions: %s", m.FieldsV1)
-			}
+	agent := &fakeAgent{w: w, node: w.addNode(t, "silent", "hosts")}
+	agent.start(t)
+	outer := t
+
+	t.Run("a Host belongs to its Node and is replaced with it", func(t *testing.T) {
+		node := w.addNode(t, "a", "hosts")
+		host := w.waitForHost(t, node)
+		if len(host.OwnerReferences) != 1 || host.OwnerReferences[0].UID != node.UID || host.OwnerReferences[0].Kind != "Node" {
+			t.Errorf("got owners %+v, want only the Node", host.OwnerReferences)
 		}
-	})
-	t.Run("a recreated node gets a new host", func(t *testing.T) {
 		if err := w.Delete(t.Context(), node); err != nil {
 			t.Fatal(err)
 		}
@@ -216,29 +187,123 @@ func TestHosts(t *testing.T) {
 			t.Error("the Host was not recreated")
 		}
 	})
-	t.Run("a deleted host is recreated", func(t *testing.T) {
-		host := w.waitForHost(t, node)
-		if err := w.Delete(t.Context(), host); err != nil {
-			t.Fatal(err)
+
+	t.Run("a recovered agent owns its conditions again", func(t *testing.T) {
+		agent.kill()
+		w.waitForSilent(t, agent.node)
+		time.Sleep(time.Second) // within the same second, both would own the equal transition time
+		agent.start(outer)
+		w.waitForEvent(t, "silent", "AgentBack", "HearAgent", "renews its lease again")
+		managed := w.getNode(t, "silent").ManagedFields
+		for _, m := range managed {
+			if m.Manager == "fettle-controller" && m.Subresource == "status" {
+				t.Errorf("the controller still owns conditions: %s", m.FieldsV1)
+			}
 		}
-		w.eventually(t, "a new Host", func() (bool, string) {
-			return w.waitForHost(t, node).UID != host.UID, "the old Host"
-		})
 	})
-	t.Run("a host is deleted with its node", func(t *testing.T) {
-		if err := w.Delete(t.Context(), node); err != nil {
+
+	t.Run("the Lease namespace is deleted", func(t *testing.T) {
+		w.createPolicy(t)
+		defer w.kubectl(t, "delete", "fleetpolicy", fettlev1alpha1.FleetPolicyName)
+		assertNotSilent := func() {
+			t.Helper()
+			if c := conditionOf(w.getNode(t, agent.node.Name), fettlev1alpha1.ConditionHealthy); c.Status != corev1.ConditionTrue {
+				t.Errorf("the node of a live agent has %v", c)
+			}
+		}
+		w.waitForFleetVerdict(t, breaker.Normal, breaker.ReasonAgentsHeard)
+		if err := w.Delete(t.Context(), &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: fettlev1alpha1.LeaseNamespace}}); err != nil {
 			t.Fatal(err)
 		}
-		deadline := time.Now().Add(2 * time.Minute) // the garbage collector has to discover the kind first
-		for {
-			err := w.Get(t.Context(), client.ObjectKeyFromObject(node), &fettlev1alpha1.Host{})
-			if apierrors.IsNotFound(err) {
-				return
-			}
-			if time.Now().After(deadline) {
-				t.Fatalf("the Host still exists: %v", err)
-			}
-			time.Sleep(200 * time.Millisecond)
+		await.That(t, "the verdict is Blind", func() bool { return w.getPolicy(t).Status.Verdict == string(breaker.Blind) })
+		time.Sleep(grace + 2*time.Second) // assert that nothing happens for longer than the grace period
+		assertNotSilent()
+		status := w.getPolicy(t).Status
+		if status.Reason != breaker.ReasonLeasesMissing && status.Reason != breaker.ReasonLeasesForbidden { // the RBAC objects in the namespace may be deleted first
+			t.Errorf("Blind with unexpected reason %s: %s", status.Reason, status.Message)
 		}
+		await.That(t, "the namespace is recreated", func() bool {
+			return w.ControlPlane.Apply(t.Context(), "../../deploy/controller/00-namespaces.yaml", "../../deploy/controller/10-rights.yaml") == nil
+		})
+		w.waitForFleetVerdict(t, breaker.Normal, breaker.ReasonAgentsHeard)
+		assertNotSilent()
+	})
+
+	t.Run("the documented examples", func(t *testing.T) { testLivenessExamples(t, w) })
+}
+
+func testLivenessExamples(t *testing.T, w *fixture) {
+	page, examples := readPage(t, "operations/agent-liveness.md")
+	if len(examples) != 2 {
+		t.Fatalf("got %d examples, want 2: the defaults and the override", len(examples))
+	}
+	commands := regexp.MustCompile(`(?m)^    \$ kubectl (.*)$`).FindAllStringSubmatch(page, -1)
+	if len(commands) != 2 {
+		t.Fatalf("got %d commands, want 2: show the policy and end the override", len(commands))
+	}
+	kubectl := func(t *testing.T, i int) string {
+		out, err := w.Kubectl(t.Context(), strings.Fields(strings.ReplaceAll(commands[i][1], "'", ""))...)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return out
+	}
+	t.Run("the first example matches the defaults", func(t *testing.T) {
+		w.applyManifest(t, examples[0])
+		if got, want := silence.PolicyOf(w.getPolicy(t), breaker.Limits{}).Limits, breaker.DefaultLimits(); got != want {
+			t.Errorf("got %+v, want %+v", got, want)
+		}
+		w.waitForFleetVerdict(t, breaker.Normal, breaker.ReasonAgentsHeard)
+		out := kubectl(t, 0)
+		for _, column := range []string{"STATE", "REASON", "SINCE", "HEARD", "STALE", "SILENT"} {
+			if !strings.Contains(out, column) || !strings.Contains(page, column) {
+				t.Errorf("no column %s:\n%s", column, out)
+			}
+		}
+	})
+	t.Run("the override can be set and ended", func(t *testing.T) {
+		w.applyManifest(t, examples[1])
+		w.waitForEvent(t, fettlev1alpha1.FleetPolicyName, "FleetVerdictOverridden", "OverrideVerdict", "power is off in hall 2")
+		kubectl(t, 1)
+		w.waitForEvent(t, fettlev1alpha1.FleetPolicyName, "FleetOverrideEnded", "EndOverride", "the fleet state is Normal")
+		if w.getPolicy(t).Spec.Silence.Override != nil {
+			t.Error("the override was not removed")
+		}
+	})
+}
+
+// getPolicy returns the FleetPolicy, or an empty one if there is none.
+func (f *fixture) getPolicy(t testing.TB) *fettlev1alpha1.FleetPolicy {
+	t.Helper()
+	policy := &fettlev1alpha1.FleetPolicy{}
+	if err := f.Get(t.Context(), client.ObjectKey{Name: fettlev1alpha1.FleetPolicyName}, policy); client.IgnoreNotFound(err) != nil {
+		t.Fatal(err)
+	}
+	return policy
+}
+
+// createPolicy creates a FleetPolicy with a short cooldown.
+func (f *fixture) createPolicy(t testing.TB) {
+	t.Helper()
+	if err := f.Create(t.Context(), &fettlev1alpha1.FleetPolicy{
+		ObjectMeta: metav1.ObjectMeta{Name: fettlev1alpha1.FleetPolicyName},
+		Spec:       fettlev1alpha1.FleetPolicySpec{Silence: &fettlev1alpha1.SilencePolicy{Cooldown: &metav1.Duration{Duration: 3 * time.Second}}},
+	}); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// waitForFleetVerdict waits for a verdict and reason in the policy's status.
+func (f *fixture) waitForFleetVerdict(t testing.TB, verdict breaker.Verdict, reason string) {
+	t.Helper()
+	var last fettlev1alpha1.FleetPolicyStatus
+	defer func() {
+		if t.Failed() {
+			t.Logf("last status: %+v, %+v", last, last.Agents)
+		}
+	}()
+	await.That(t, fmt.Sprintf("the fleet verdict is %s with reason %s", verdict, reason), func() bool {
+		last = f.getPolicy(t).Status
+		return last.Verdict == string(verdict) && last.Reason == reason
 	})
 }

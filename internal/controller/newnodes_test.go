@@ -24,12 +24,14 @@ import (
 	"github.com/fettle-dev/fettle/test/kubelet"
 	"github.com/fettle-dev/fettle/test/port"
 	"github.com/fettle-dev/fettle/test/programs"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 func taintNewNodes(r *rule) { r.Spec.TaintNewNodes = true }
 
 // TestNewNodesByPolicy registers nodes with kubelet credentials in a cluster whose admission policy taints them.
 func TestNewNodesByPolicy(t *testing.T) {
+	controlplane.NeedsNewest(t)
 	t.Parallel()
 	w := newFixture(t, func(o *controlplane.Options) { o.Scheduler = true })
 	if err := w.ControlPlane.Apply(t.Context(), "../../deploy/new-nodes/policy.yaml"); err != nil {
@@ -48,6 +50,31 @@ func TestNewNodesByPolicy(t *testing.T) {
 		w.setNodeCondition(t, "away-1", network, "True")
 		w.runController(t, testOptions(t))
 		w.waitForTaints(t, "away-1")
+	})
+
+	t.Run("a node joins although the taints of its rules exceed the size limit of annotations", func(t *testing.T) {
+		const many = 60
+		name := func(i int) string { return fmt.Sprintf("full-%02d", i) }
+		for i := range many {
+			w.createRule(t, name(i), "full", func(r *rule) {
+				r.Spec.TaintNewNodes = true
+				for k := range 8 {
+					prefix := fmt.Sprintf("r%02d.t%d.", i, k)
+					key := prefix + strings.Repeat(strings.Repeat("x", 59)+".", 4) + "y/" + strings.Repeat("n", 63)
+					if k == 0 {
+						r.Spec.Taint.Key = key
+					} else {
+						r.Spec.Taints = append(r.Spec.Taints, readinessv1alpha1.TaintSpec{Key: key, Effect: "PreferNoSchedule"})
+					}
+				}
+			})
+		}
+		w.createRule(t, "known", "known", taintNewNodes)
+		w.waitForNewNodeTaint(t, "known") // implies that admission also knows the earlier rules
+		n := w.registerNode(t, "full", "full")
+		if recorded, with := len(taints.ReadRecord(n)), strings.Fields(taintsOf(n)); recorded == 0 || recorded != len(with) {
+			t.Errorf("created with %d taints and %d recorded, want equal non-zero counts", len(with), recorded)
+		}
 	})
 
 	t.Run("nodes can join without the CRD and without the policy", func(t *testing.T) {
@@ -87,6 +114,10 @@ func TestNewNodesByWebhook(t *testing.T) {
 	})
 	t.Run("no pod is scheduled to a node before it meets its rule", func(t *testing.T) { testNeverScheduledTooSoon(t, w) })
 
+	if log := first.LogTail(); strings.Contains(log, recordsPolicy) { // the policy is applied, and the controller is permitted to read it
+		t.Errorf("the log mentions the policy:\n%s", log)
+	}
+
 	other := w.routeWebhook(t)
 	second := w.startBinary(t, binary, "--leader-elect", "--webhook-bind-address="+other)
 	t.Run("a replica that is not the leader also responds", func(t *testing.T) { w.waitForNewNodeTaint(t, "probe") })
@@ -105,7 +136,7 @@ func TestNewNodesByWebhook(t *testing.T) {
 	// On a busy host the burst can delay the renewal of the leader's Lease, and no kubelet would restart the controller.
 	second.Kill()
 	w.startBinary(t, binary, "--webhook-bind-address="+w.routeWebhook(t))
-	t.Run("200 nodes that join at once are all created with the taint", func(t *testing.T) {
+	t.Run("many nodes that join at once are all created with the taint", func(t *testing.T) {
 		testBurst(t, w)
 	})
 
@@ -122,6 +153,7 @@ func TestNewNodesByWebhook(t *testing.T) {
 // TestUninstallNewNodeTainting uninstalls in the order of docs/guides/new-nodes.md. It first shows what happens to nodes if
 // the controller is removed too early.
 func TestUninstallNewNodeTainting(t *testing.T) {
+	controlplane.NeedsNewest(t)
 	t.Parallel()
 	page, err := os.ReadFile("../../docs/guides/new-nodes.md")
 	if err != nil {
@@ -278,7 +310,7 @@ func testNewNodes(t *testing.T, w *fixture) {
 		stop()
 	})
 
-	t.Run("200 nodes that join at once are all created with the taint and then released", func(t *testing.T) {
+	t.Run("many nodes that join at once are all created with the taint and then released", func(t *testing.T) {
 		stop := w.runController(t, testOptions(t))
 		defer stop()
 		testBurst(t, w)
@@ -289,7 +321,8 @@ func testNewNodes(t *testing.T, w *fixture) {
 func testBurst(t *testing.T, w *fixture) {
 	w.createRule(t, "burst", "burst", taintNewNodes)
 	w.waitForNewNodeTaint(t, "burst")
-	const nodes, at = 200, 20
+	const at = 20
+	nodes := tier.Scale(40, 200)
 	var joining sync.WaitGroup
 	for lane := range at {
 		joining.Go(func() {

@@ -29,8 +29,7 @@ func TestRolloutWithShippedRBAC(t *testing.T) {
 	o.LeaderElect, o.HostLifecycleGracePeriod = true, time.Hour
 	w.runController(t, o)
 	w.setNodeCondition(t, "a", "Ready", "True")
-	stopAgent := w.startFakeAgents(t)
-	defer stopAgent()
+	w.startFakeAgents(t)
 	if err := w.ControlPlane.Apply(t.Context(), "../../deploy/nodewright/nodewright.nvidia.com_nodewrights.yaml", "../../deploy/nodewright/nodewright.nvidia.com_deploymentpolicies.yaml"); err != nil {
 		t.Fatal(err)
 	}
@@ -41,6 +40,7 @@ func TestRolloutWithShippedRBAC(t *testing.T) {
 	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "busy"}, Spec: corev1.PodSpec{
 		NodeName: "a", TerminationGracePeriodSeconds: new(int64(0)), Containers: []corev1.Container{{Name: "main", Image: "example.com/web"}}}}
 	nw := &nodewrightv1alpha1.NodeWright{ObjectMeta: metav1.ObjectMeta{Name: "tuning"}}
+	nw.Spec.NodeSelectors.MatchLabels = map[string]string{"pool": "gpu"}
 	nw.Spec.Packages = map[string]nodewrightv1alpha1.Package{"sysctl": {Version: "1.0.0", Image: "example.com/sysctl", ConfigMap: map[string]string{"a.conf": "x=1"},
 		Interrupt: &nodewrightv1alpha1.Interrupt{Type: nodewrightv1alpha1.InterruptService, Services: []string{"containerd"}}}}
 	for _, o := range append(undrainedVolume("a"), pod, nw) {
@@ -78,10 +78,12 @@ func TestRolloutWithShippedRBAC(t *testing.T) {
 	}); len(writes) > most {
 		t.Errorf("got %d writes for one node, want at most %d: %s", len(writes), most, writes)
 	}
+
+	t.Run("Skyhooks", func(t *testing.T) { testSkyhooks(t, w) })
 }
 
-// startFakeAgents simulates the agents of all nodes. They finish their work immediately.
-func (f *fixture) startFakeAgents(t testing.TB) (stop func()) {
+// startFakeAgents simulates the agents of all nodes. They run scriptedProgress until the test ends.
+func (f *fixture) startFakeAgents(t testing.TB) {
 	t.Helper()
 	f.reportOnHosts(t)
 	ctx, cancel := context.WithCancel(context.Background())
@@ -100,27 +102,36 @@ func (f *fixture) startFakeAgents(t testing.TB) (stop func()) {
 			was := work.DeepCopy()
 			work.Status.Work = nil
 			for i := range work.Spec.Work {
-				p := &work.Spec.Work[i]
-				progress := fettlev1alpha1.WorkProgress{NodeWright: p.NodeWright, UID: p.UID, Revision: p.Revision, AdmissionID: p.Admission.ID,
-					Status: nodewrightv1alpha1.StatusInProgress, NeedsDrain: true}
-				if p.Admission.Drained {
-					progress.Status = nodewrightv1alpha1.StatusComplete
-					for _, pkg := range p.Packages {
-						progress.Packages = append(progress.Packages, fettlev1alpha1.PackageProgress{PackageStatus: nodewrightv1alpha1.PackageStatus{
-							Name: pkg.Name, Version: pkg.Spec.Version, Image: pkg.Spec.Image, Stage: "post-interrupt", State: "complete"}})
-					}
-				}
-				progress.Ended = p.Admission.Outcome != ""
-				work.Status.Work = append(work.Status.Work, progress)
+				work.Status.Work = append(work.Status.Work, scriptedProgress(&work.Spec.Work[i]))
 			}
 			_ = f.Status().Patch(ctx, work, client.MergeFrom(was)) // on failure, the watch delivers a later version
 		}
 	}()
-	return func() {
+	t.Cleanup(func() {
 		cancel()
 		watch.Stop()
 		<-done
+	})
+}
+
+// scriptedProgress finishes all work immediately. A package named "failing" fails until it is retried.
+func scriptedProgress(p *fettlev1alpha1.PlannedWork) fettlev1alpha1.WorkProgress {
+	progress := fettlev1alpha1.WorkProgress{
+		NodeWright: p.NodeWright, UID: p.UID, Revision: p.Revision, AdmissionID: p.Admission.ID,
+		Status: nodewrightv1alpha1.StatusComplete, Ended: p.Admission.Outcome != "",
 	}
+	for _, pkg := range p.Packages {
+		state := nodewrightv1alpha1.PackageStatus{Name: pkg.Name, Version: pkg.Spec.Version, Image: pkg.Spec.Image, Stage: "config", State: "complete"}
+		switch {
+		case pkg.Spec.Interrupt != nil && !p.Admission.Drained:
+			progress.Status, progress.NeedsDrain = nodewrightv1alpha1.StatusInProgress, true
+			continue
+		case pkg.Name == "failing" && pkg.Retry == "":
+			progress.Status, state.State = nodewrightv1alpha1.StatusErroring, "erroring"
+		}
+		progress.Packages = append(progress.Packages, fettlev1alpha1.PackageProgress{PackageStatus: state})
+	}
+	return progress
 }
 
 // reportOnHosts registers an agent on every Host until the test ends. These agents have no Lease, so the controller needs a long

@@ -15,7 +15,6 @@ import (
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/backoff"
 	"github.com/fettle-dev/fettle/internal/controller/nodewrights/takeover"
-	"github.com/fettle-dev/fettle/test/controlplane"
 )
 
 // operatorCRD stands in for the CRD of an early Skyhook operator, which has no status blocked.
@@ -72,45 +71,17 @@ func (f *fixture) runOperator(t *testing.T) (stop func()) {
 	return func() { f.kubectl(t, "delete", "lease", takeover.LeaseName, "--namespace=default") }
 }
 
-// TestSkyhooks runs a controller with default settings and its own RBAC permissions.
-func TestSkyhooks(t *testing.T) {
-	t.Parallel()
-	w := newRolloutFixture(t)
-	stop := w.runController(t, testOptions(t))
-	outer := t
+// testSkyhooks imports Skyhooks while their CRDs come and go, and while the API server rejects some of the writes.
+func testSkyhooks(t *testing.T, w *fixture) {
 	exists := func(t *testing.T, what string) bool {
 		t.Helper()
 		return w.kubectl(t, "get", what, "--ignore-not-found", "--output=name") != ""
 	}
 
-	t.Run("the legacy label and annotations are obeyed without the CRDs", func(t *testing.T) {
-		w.createPool(outer, "keys", 2)
-		w.kubectl(t, "label", "node", "keys-01", nodewrightv1alpha1.LegacyIgnoreLabel+"=true")
-		w.applyManifest(t, `{apiVersion: nodewright.nvidia.com/v1alpha1, kind: NodeWright, metadata: {name: keys, annotations: {skyhook.nvidia.com/pause: "true"}}, `+
-			"spec: {nodeSelectors: {matchLabels: {pool: keys}}, "+rebootingPackage+"}}")
-		const statuses = `get nodes -l pool=keys -o jsonpath=[{.items[*].metadata.labels.nodewright\.nvidia\.com/status}]`
-		w.waitForKubectl(t, "get nodewright keys", "paused")
-		w.waitForKubectl(t, statuses, "[paused paused]")
-		w.kubectl(t, "annotate", "nodewright", "keys", nodewrightv1alpha1.LegacyPauseAnnotation+"-", nodewrightv1alpha1.LegacyDisableAnnotation+"=true")
-		w.waitForKubectl(t, "get nodewright keys", "disabled")
-		if exists(t, "hostworks") {
-			t.Error("a node was admitted")
-		}
-		w.kubectl(t, "annotate", "nodewright", "keys", "--overwrite", nodewrightv1alpha1.LegacyDisableAnnotation+"=True")
-		w.waitForKubectl(t, "get nodewright keys", "blocked", "1/2")
-		w.waitForKubectl(t, statuses, "[complete blocked]")
-		w.waitForKubectl(t, "get nodewright keys -o jsonpath={.status.conditions}", "NodesIgnored", "SpecWarning", nodewrightv1alpha1.LegacyDisableAnnotation)
-		if exists(t, "hostwork/keys-01") {
-			t.Error("the ignored node was admitted")
-		}
-		w.kubectl(t, "label", "node", "keys-01", "--overwrite", nodewrightv1alpha1.LegacyIgnoreLabel+"=yes")
-		w.waitForKubectl(t, "get nodewright keys -o jsonpath={.status.conditions}", "correct it on keys-01")
-	})
-
 	const state = `{"failing|1.0.0":{"name":"failing","version":"1.0.0","stage":"apply","state":"erroring"}}`
 	t.Run("nothing is imported while the operator runs", func(t *testing.T) {
-		stopOperator := w.runOperator(outer)
-		w.createPool(outer, "old", 1, corev1.Taint{Key: "skyhook.nvidia.com", Value: "runtime-required", Effect: "NoSchedule"})
+		stopOperator := w.runOperator(t)
+		w.addNode(t, "old-00", "old", corev1.Taint{Key: "skyhook.nvidia.com", Value: "runtime-required", Effect: "NoSchedule"})
 		w.kubectl(t, "annotate", "node", "old-00", "skyhook.nvidia.com/nodeState_old="+state, "skyhook.nvidia.com/cordon_old=true")
 		w.kubectl(t, "cordon", "old-00")
 		w.applyManifest(t, operatorCRD)
@@ -134,7 +105,7 @@ func TestSkyhooks(t *testing.T) {
 			t.Errorf("the failed node was released: %+v", n.Spec)
 		}
 		w.waitForKubectl(t, "get nodewright old -o jsonpath=[{.metadata.labels}]", "[]")
-		w.createOperation(t, "old", "action: Retry, package: failing")
+		w.applyManifest(t, "{apiVersion: fettle.dev/v1alpha1, kind: Operation, metadata: {name: old}, spec: {nodeWright: old, action: Retry, package: failing}}")
 		w.kubectl(t, "wait", "--for=condition=Ready", "--timeout=4m", "skyhook/old")
 		w.eventually(t, "the node is released", func() (bool, string) {
 			n := w.getNode(t, "old-00")
@@ -165,7 +136,7 @@ func TestSkyhooks(t *testing.T) {
 		if err := w.ControlPlane.Apply(t.Context(), "../../deploy/skyhook"); err != nil {
 			t.Fatal(err)
 		}
-		w.createPool(outer, "new", 1)
+		w.addNode(t, "new-00", "new")
 		w.applyManifest(t, "{apiVersion: skyhook.nvidia.com/v1alpha1, kind: DeploymentPolicy, metadata: {name: careful}, spec: {default: {budget: {count: 1}, strategy: {fixed: {}}}}}")
 		w.applySkyhook(t, "new", "", `deploymentPolicy: careful, interruptionBudget: {}, pause: false, packages: {tuning: {name: tuning, version: 1.0.0, image: "example.com/a:1.0.0"}}`)
 		w.waitForKubectl(t, "get skyhook new", "complete", "1/1", "careful Imported")
@@ -183,36 +154,4 @@ func TestSkyhooks(t *testing.T) {
 		w.waitForKubectl(t, "get skyhook new", "complete", "tuning:2.0.0 Imported")
 	})
 
-	t.Run("a NodeWright of the user is not overwritten", func(t *testing.T) {
-		w.applySkyhook(t, "keys", "", "packages: {other: {version: 2.0.0, image: example.com/a}}")
-		w.kubectl(t, "patch", "nodewright", "new", "--type=merge", `--patch={"spec":{"priority":7}}`)
-		w.applySkyhook(t, "new", "", "packages: {tuning: {version: 3.0.0, image: example.com/a}}")
-		w.waitForKubectl(t, "get skyhook keys", "blocked", "NameTaken")
-		w.waitForKubectl(t, "get skyhook new"+importCondition, `"observedGeneration":4`, "Superseded")
-		w.waitForKubectl(t, "get nodewright keys new -o jsonpath=[{.items[*].spec.packages.*.version}]", "[1.0.0 2.0.0]")
-	})
-
-	t.Run("after a restart a deleted NodeWright stays deleted and nothing else is written", func(t *testing.T) {
-		w.applySkyhook(t, "steady", "", rebootingPackage)
-		w.waitForKubectl(t, "get skyhook steady", "complete")
-		w.kubectl(t, "delete", "nodewright", "new")
-		w.waitForKubectl(t, "get skyhook new", "NodeWrightDeleted")
-		stop()
-		mark, err := w.Mark()
-		if err != nil {
-			t.Fatal(err)
-		}
-		w.runController(outer, testOptions(outer))
-		w.applySkyhook(t, "witness", "", rebootingPackage)
-		w.waitForKubectl(t, "get skyhook witness", "complete")
-		requests, err := w.RequestsSince(mark)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if writes := writesOf(requests).Where(func(r controlplane.Request) bool {
-			return (r.Resource == "skyhooks" || r.Resource == "deploymentpolicies" || r.Resource == "nodewrights" && r.Subresource == "") && r.Name != "witness"
-		}); len(writes) > 0 || exists(t, "nodewright/new") {
-			t.Errorf("the NodeWright exists again, or the new leader wrote:\n%s", writes)
-		}
-	})
 }

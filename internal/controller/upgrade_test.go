@@ -42,7 +42,7 @@ func TestUpgradeOfOnlyTheImage(t *testing.T) {
 	o, registry := testOptions(t), prometheus.NewRegistry()
 	o.HostLifecycleGracePeriod, o.Metrics = time.Hour, registry
 	w.runController(t, o)
-	defer w.startFakeAgents(t)()
+	w.startFakeAgents(t)
 	rollOut := func(name string) {
 		t.Helper()
 		nw := &nodewrightv1alpha1.NodeWright{ObjectMeta: metav1.ObjectMeta{Name: name}}

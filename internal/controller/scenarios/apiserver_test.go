@@ -108,7 +108,7 @@ func (f *fixture) clear(t *testing.T) {
 
 func TestSimulatedAPIKeepsContract(t *testing.T) { simulate(t, keepsContract) }
 
-// keepsContract checks what the simulated API adds to the fake client.
+// keepsContract checks the behaviour of the API that the scenarios rely on.
 func keepsContract(t *testing.T, f *fixture) {
 	ctx := t.Context()
 	merge := func(patch string) client.Patch { return client.RawPatch(types.MergePatchType, []byte(patch)) }

@@ -143,9 +143,10 @@ func (f *fixture) patch(t *testing.T, n *corev1.Node, patch string, subresource 
 }
 
 // addNode creates a Ready node without an agent.
-func (f *fixture) addNode(t *testing.T, name, pool string) *corev1.Node {
+func (f *fixture) addNode(t *testing.T, name, pool string, taints ...corev1.Taint) *corev1.Node {
 	t.Helper()
 	n := readyNode(name, pool, false)
+	n.Spec.Taints = taints
 	f.create(t, n)
 	return n
 }

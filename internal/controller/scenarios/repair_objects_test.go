@@ -10,6 +10,7 @@ import (
 
 	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -181,6 +182,7 @@ func (p *pool) apply(format string, args ...any) {
 }
 
 var kinds = map[string]schema.GroupVersionKind{
+	"crd":          apiextensionsv1.SchemeGroupVersion.WithKind("CustomResourceDefinition"),
 	"fleetpolicy":  fettlev1alpha1.GroupVersion.WithKind("FleetPolicy"),
 	"host":         fettlev1alpha1.GroupVersion.WithKind("Host"),
 	"hostwork":     fettlev1alpha1.GroupVersion.WithKind("HostWork"),
@@ -190,6 +192,7 @@ var kinds = map[string]schema.GroupVersionKind{
 	"nodewright":   nodewrightv1alpha1.GroupVersion.WithKind("NodeWright"),
 	"operation":    fettlev1alpha1.GroupVersion.WithKind("Operation"),
 	"rule":         readinessv1alpha1.GroupVersion.WithKind("NodeReadinessRule"),
+	"skyhook":      {Group: nodewrightv1alpha1.LegacyGroup, Version: "v1alpha1", Kind: "Skyhook"},
 	"powercycle":   {Group: "example.com", Version: "v1", Kind: "PowerCycle"},
 	"repairpolicy": fettlev1alpha1.GroupVersion.WithKind("RepairPolicy"),
 }
@@ -228,6 +231,15 @@ func (p *pool) remove(name string) {
 
 // shows checks a JSONPath of an object. The fields of a missing object are empty.
 func (p *pool) shows(name, path, want string) check {
+	return p.compares(name, path, want, func(got, want string) bool { return got == want })
+}
+
+// contains is like shows for a part of the value.
+func (p *pool) contains(name, path, want string) check {
+	return p.compares(name, path, want, strings.Contains)
+}
+
+func (p *pool) compares(name, path, want string, matches func(got, want string) bool) check {
 	parsed := jsonpath.New(name).AllowMissingKeys(true)
 	p.must(parsed.Parse(path))
 	return func(ctx context.Context) error {
@@ -236,7 +248,7 @@ func (p *pool) shows(name, path, want string) check {
 			return err
 		}
 		var got strings.Builder
-		if err := parsed.Execute(&got, object.Object); err != nil || got.String() == want {
+		if err := parsed.Execute(&got, object.Object); err != nil || matches(got.String(), want) {
 			return err
 		}
 		return fmt.Errorf("%s of %s is %q, want %q", path, name, got.String(), want)

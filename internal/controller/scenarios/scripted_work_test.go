@@ -20,6 +20,8 @@ type scriptedWork struct {
 	mu     sync.Mutex
 	// behaviors modifies the agents' reports, by node name. Guarded by mu.
 	behaviors map[string]func(*fettlev1alpha1.PlannedWork, *fettlev1alpha1.WorkProgress)
+	// unsupported is the node whose agent cannot run packages, or "". Guarded by mu.
+	unsupported string
 	// violations lists the invariant violations that the agents observed. Guarded by mu.
 	violations []string
 }
@@ -67,6 +69,13 @@ func (a *scriptedWork) setBehavior(t *testing.T, node string, change func(*fettl
 	}
 }
 
+// setUnsupported makes a node's agent report that it cannot run packages.
+func (a *scriptedWork) setUnsupported(node string) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.unsupported = node
+}
+
 // report writes the status for the plans in a HostWork.
 func (a *scriptedWork) report(ctx context.Context, work *fettlev1alpha1.HostWork) {
 	a.mu.Lock()
@@ -88,6 +97,9 @@ func (a *scriptedWork) report(ctx context.Context, work *fettlev1alpha1.HostWork
 		}
 	}
 	work.Status.Work = all
+	if work.Name == a.unsupported {
+		work.Status = fettlev1alpha1.HostWorkStatus{Reason: "NoSystemd", Message: "this host does not run systemd"}
+	}
 	_ = a.client.Status().Patch(ctx, work, client.MergeFrom(previous)) // a concurrent plan change triggers another event
 }
 

@@ -1,16 +1,12 @@
-package controller
+package scenarios
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"os"
 	"slices"
-	"strconv"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -21,9 +17,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
-	"github.com/fettle-dev/fettle/test/await"
-	"github.com/fettle-dev/fettle/test/process"
-	"github.com/fettle-dev/fettle/test/programs"
+	"github.com/fettle-dev/fettle/internal/controller"
+	"github.com/fettle-dev/fettle/test/simcluster/memapi"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // The model uses few values, so that rules collide.
@@ -45,21 +41,22 @@ const (
 	modelAge, modelHold = time.Second, 300 * time.Millisecond
 )
 
-// TestModel makes bursts of random changes to rules, nodes, conditions, taints and an object. It also reboots nodes,
+// TestRuleModel makes bursts of random changes to rules, nodes, conditions, taints and an object. It also reboots nodes,
 // creates nodes with taints, and kills the controller or fails over to another replica. After each burst, every node
 // must be in a state that the oracle allows, and the writes must stop.
 //
 // FETTLE_MODEL_SEED repeats a run, apart from timing. FETTLE_MODEL_BURSTS sets the number of bursts.
-func TestModel(t *testing.T) {
-	t.Parallel()
-	seed, bursts := fromEnvironment(t, "FETTLE_MODEL_SEED", 1), fromEnvironment(t, "FETTLE_MODEL_BURSTS", 6)
+func TestRuleModel(t *testing.T) {
+	seed, bursts := uint64(tier.Rounds(t, "FETTLE_MODEL_SEED", 1, 1)), tier.Rounds(t, "FETTLE_MODEL_BURSTS", 6, 12)
 	t.Logf("FETTLE_MODEL_SEED=%d", seed)
-	w := newFixture(t)
-	m := &model{fixture: w, t: t, rand: rand.New(rand.NewPCG(seed, seed)), binary: programs.Path(t, "controller"), nodes: map[string]*nodeOracle{}, names: map[string]string{}, gates: map[bool]bool{false: true}}
-	m.prepare()
+	simulate(t, func(t *testing.T, f *fixture) { runModel(t, f, seed, bursts) })
+}
+
+func runModel(t *testing.T, f *fixture, seed uint64, bursts int) {
+	m := &model{fixture: f, t: t, rand: rand.New(rand.NewPCG(seed, seed)), nodes: map[string]*nodeOracle{}, names: map[string]string{}, gates: map[bool]bool{false: true}}
 	m.running = m.startReplica()
 	for i := range bursts {
-		m.burst(int(i))
+		m.burst(i)
 		if t.Failed() {
 			return
 		}
@@ -68,25 +65,12 @@ func TestModel(t *testing.T) {
 		m.covered.nodes, m.covered.ambiguous, m.covered.owned, m.covered.shared, m.covered.gated, m.covered.foreign, m.covered.passed, m.covered.booted, m.covered.frozen, m.covered.spared, m.covered.taintedAtCreation)
 }
 
-func fromEnvironment(t *testing.T, name string, fallback uint64) uint64 {
-	value := os.Getenv(name)
-	if value == "" {
-		return fallback
-	}
-	n, err := strconv.ParseUint(value, 10, 64)
-	if err != nil {
-		t.Fatalf("%s: %v", name, err)
-	}
-	return n
-}
-
 // model combines the test cluster with the oracle's state.
 type model struct {
 	*fixture
 	t       *testing.T
 	rand    *rand.Rand
-	binary  string
-	running *process.Process
+	running *replica
 
 	rules   ruleSet
 	seen    []ruleSet // every rule set since the cluster last settled; the current one is last
@@ -102,14 +86,14 @@ type model struct {
 
 type coverage struct{ nodes, ambiguous, owned, shared, gated, foreign, passed, booted, frozen, spared, taintedAtCreation int }
 
-// step is a random action. do returns false if the action was not possible.
-type step struct {
+// modelStep is a random action. do returns false if the action was not possible.
+type modelStep struct {
 	weight int
 	do     func(*model) bool
 }
 
-var steps = []step{
-	{8, (*model).setCondition},
+var modelSteps = []modelStep{
+	{8, (*model).changeCondition},
 	{2, (*model).dropCondition},
 	{6, (*model).addRule},
 	{4, (*model).editRule},
@@ -126,71 +110,44 @@ var steps = []step{
 	{1, (*model).handOver},
 }
 
-// prepare installs the policy that taints new nodes, and the RBAC permissions to read the object.
-func (m *model) prepare() {
-	m.must(m.ControlPlane.Apply(m.t.Context(), "../../deploy/controller/15-objects.yaml", "../../deploy/new-nodes/policy.yaml"))
-	m.applyManifest(m.t, `
-apiVersion: rbac.authorization.k8s.io/v1
-kind: ClusterRole
-metadata: {name: read-gates, labels: {fettle.dev/aggregate-to-controller: "true"}}
-rules: [{apiGroups: [""], resources: [configmaps], verbs: [list, watch]}]
-`)
-	await.That(m.t, "the controller may read the object", func() bool {
-		out, _ := m.Kubectl(m.t.Context(), "auth", "can-i", "--as="+controllerUser, "watch", "configmaps", "--namespace=default")
-		return strings.TrimSpace(out) == "yes"
-	})
-	probe := m.createRule(m.t, "probe", "probe", taintNewNodes)
-	m.waitForNewNodeTaint(m.t, "probe")
-	m.must(m.Delete(m.t.Context(), probe))
-}
-
 func (m *model) burst(number int) {
 	m.history, m.seen, m.gates = nil, []ruleSet{m.rules}, map[bool]bool{m.gate: true}
 	for _, b := range m.nodes {
 		b.resetHistory()
 	}
 	total := 0
-	for _, s := range steps {
+	for _, s := range modelSteps {
 		total += s.weight
 	}
 	for done := 0; done < modelBurst; {
 		at := m.rand.IntN(total)
 		i := 0
-		for ; at >= steps[i].weight; i++ {
-			at -= steps[i].weight
+		for ; at >= modelSteps[i].weight; i++ {
+			at -= modelSteps[i].weight
 		}
-		if steps[i].do(m) {
+		if modelSteps[i].do(m) {
 			done++
 		}
 		if m.rand.IntN(4) == 0 {
 			time.Sleep(time.Duration(m.rand.IntN(60)) * time.Millisecond) // lets the controller observe some intermediate states
 		}
 	}
-	if m.running.Failure() != nil {
-		m.t.Fatalf("burst %d: %v", number, m.running.Failure())
-	}
 	for _, b := range m.nodes {
 		b.expandStates(m.seen, m.gates)
 		b.settle(m.rules, m.gate)
 	}
-	diff := ""
-	check := func() bool { diff = m.compare(); return diff == "" }
-	await.That(m.t, fmt.Sprintf("burst %d converges", number), func() bool {
-		if check() {
-			return true
-		}
-		time.Sleep(50 * time.Millisecond)
-		if m.stuck() {
-			m.t.Fatalf("burst %d: writes have stopped, but\n%s\nafter\n%s", number, diff, strings.Join(m.history, "\n"))
-		}
-		return false
-	})
-	m.waitForIdle(m.t)
-	if !check() {
-		m.t.Fatalf("burst %d: converged and then diverged:\n%s\nafter\n%s", number, diff, strings.Join(m.history, "\n"))
+	m.settle()
+	if diff := m.compare(); diff != "" {
+		m.t.Fatalf("burst %d: %s\nafter\n%s", number, diff, strings.Join(m.history, "\n"))
+	}
+	mark := m.mark()
+	m.settle()
+	toRules := func(r memapi.Request) bool { return r.Resource == "nodes" || r.Resource == "nodereadinessrules" }
+	if writes := m.writesSince(mark).Where(toRules); len(writes) > 0 {
+		m.t.Fatalf("burst %d: the writes do not stop:\n%s\nafter\n%s", number, writes, strings.Join(m.history, "\n"))
 	}
 	for name, b := range m.nodes {
-		state, err := stateOf(m.getNode(m.t, name))
+		state, err := stateOf(m.node(m.t, name))
 		m.must(err)
 		m.addCoverage(b, state)
 		b.setState(state)
@@ -232,26 +189,6 @@ func (m *model) addCoverage(b *nodeOracle, s nodeState) {
 			m.covered.spared++
 		}
 	}
-}
-
-// stuck reports whether the controller has written nothing for a minute, which is longer than any reaction in this
-// model.
-func (m *model) stuck() bool {
-	mark, err := m.Mark()
-	if err != nil {
-		m.t.Fatal(err)
-	}
-	for range 12 {
-		time.Sleep(5 * time.Second)
-		since, err := m.RequestsSince(mark)
-		if err != nil {
-			m.t.Fatal(err)
-		}
-		if len(writesOf(since)) > 0 || m.compare() == "" {
-			return false
-		}
-	}
-	return true
 }
 
 // compare describes how the cluster differs from what the oracle allows. It returns "" if there is no difference.
@@ -358,47 +295,36 @@ func (m *model) chance(percent int) bool { return m.rand.IntN(100) < percent }
 
 // kill kills the controller and starts a new one.
 func (m *model) kill() bool {
-	m.assertRunning()
-	m.running.Kill()
-	m.expireLeaderLease()
+	m.killLeader()
 	m.running = m.startReplica()
 	return m.logStep("the controller is killed and restarted")
 }
 
 // handOver starts a second replica and then terminates or kills the leader.
 func (m *model) handOver() bool {
-	m.assertRunning()
 	next := m.startReplica()
-	time.Sleep(time.Duration(m.rand.IntN(1500)) * time.Millisecond) // it may or may not have joined the election yet
+	time.Sleep(time.Duration(m.rand.IntN(1500)) * time.Millisecond)
 	how := "is terminated"
 	if m.chance(50) {
-		// A replica that has just started has no signal handler yet. It logs only after it has installed one.
-		await.That(m.t, "the leader has started", func() bool { return m.running.LogTail() != "" })
-		m.running.Signal(syscall.SIGTERM)
-		if code := m.running.ExitCode(); code != 0 {
-			m.must(fmt.Errorf("the leader exited with status %d: %s", code, m.running.LogTail()))
-		}
+		m.running.Stop()
 	} else {
 		how = "is killed"
-		m.running.Kill()
-		m.expireLeaderLease()
+		m.killLeader()
 	}
 	m.running = next
 	return m.logStep("the leader %s, and the second replica takes over", how)
 }
 
-func (m *model) assertRunning() {
-	if failure := m.running.Failure(); failure != nil {
-		m.must(errors.Join(errors.New("the controller exited unexpectedly"), failure))
-	}
-}
-
-// expireLeaderLease deletes the Lease of a killed leader, to avoid waiting for it to expire.
-func (m *model) expireLeaderLease() {
-	lease := &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Namespace: Namespace, Name: LeaderLease}}
+// killLeader also deletes the leader Lease, so that the next controller works during the same burst.
+func (m *model) killLeader() {
+	m.running.kill()
+	lease := &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: controller.LeaderLease}}
 	m.must(client.IgnoreNotFound(m.Delete(m.t.Context(), lease)))
 }
 
-func (m *model) startReplica() *process.Process {
-	return m.startBinary(m.t, m.binary, "--leader-elect")
+// startReplica starts a controller whose watches lag, so that it acts on outdated objects.
+func (m *model) startReplica() *replica {
+	r := m.fixture.startReplica(m.t)
+	r.conn.SetFaults(memapi.Faults{MaxWatchDelay: 30 * time.Millisecond})
+	return r
 }

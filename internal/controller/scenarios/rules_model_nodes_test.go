@@ -1,4 +1,4 @@
-package controller
+package scenarios
 
 import (
 	"fmt"
@@ -9,6 +9,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/fettle-dev/fettle/internal/decide/taints"
 )
 
 // anyNode returns the name of a random existing node, or "" if there is none.
@@ -32,13 +34,25 @@ func (m *model) createNode() bool {
 		n.Spec.Taints = []corev1.Taint{taint}
 		initial.taints[taint.Key+":"+string(taint.Effect)] = taint.Value
 	}
-	own := len(n.Spec.Taints)
+	m.admit(n)
 	m.must(m.Create(m.t.Context(), n))
-	if len(n.Annotations) > 0 && len(n.Spec.Taints) > own {
-		m.covered.taintedAtCreation++
-	}
 	m.nodes[name] = newNodeOracle(nodeView{pool: pool}, initialStates(initial, pool, m.seen))
 	return m.logStep("node %s joins pool %s with taints %v", name, pool, n.Spec.Taints)
+}
+
+// admit taints a new node as the webhook does.
+func (m *model) admit(n *corev1.Node) {
+	var compiled []*taints.Rule
+	for _, r := range m.rules {
+		one, err := taints.Compile(r)
+		m.must(err)
+		compiled = append(compiled, one)
+	}
+	if decision := taints.ForNewNode(n, taints.NewRules(compiled...)); decision.TaintsChanged {
+		n.Spec.Taints = decision.Taints
+		n.Annotations = map[string]string{taints.RecordAnnotation: *decision.Annotations[taints.RecordAnnotation]}
+		m.covered.taintedAtCreation++
+	}
 }
 
 func (m *model) deleteNode() bool {
@@ -71,7 +85,7 @@ func (m *model) reboot() bool {
 	}
 	m.boots++
 	boot := fmt.Sprintf("boot-%d", m.boots)
-	m.setBootID(m.t, name, boot)
+	m.reportBoot(m.t, m.node(m.t, name), boot)
 	m.nodes[name].reboot(boot)
 	return m.logStep("node %s boots: %s", name, boot)
 }
@@ -88,14 +102,14 @@ func (m *model) toggleGate() bool {
 	return m.logStep("object %s exists: %v", modelGate, m.gate)
 }
 
-func (m *model) setCondition() bool {
+func (m *model) changeCondition() bool {
 	name := m.anyNode()
 	return name != "" && m.setConditionOf(name)
 }
 
 func (m *model) setConditionOf(name string) bool {
 	b, conditionType, status := m.nodes[name], pick(m, modelTypes), pick(m, statuses)
-	m.setNodeCondition(m.t, name, conditionType, status)
+	m.setCondition(m.t, name, conditionType, status)
 	next := maps.Clone(b.now.statuses)
 	if next == nil {
 		next = map[string]corev1.ConditionStatus{}
@@ -169,7 +183,7 @@ func (m *model) dropTaintOf(name string) bool {
 // editTaints changes the taints of a node, as a user would.
 func (m *model) editTaints(name, what, id string, edit func(*corev1.Node), expect func(map[string]string)) bool {
 	for {
-		n := m.getNode(m.t, name)
+		n := m.node(m.t, name)
 		edit(n)
 		err := m.Update(m.t.Context(), n)
 		if apierrors.IsConflict(err) {
