@@ -2,8 +2,9 @@
 // and separate PID 1, D-Bus, logind and journald. It boots in about a second.
 //
 // Each machine runs on an overlay of one cached root file system, and has a separate mount namespace, PID namespace and
-// cgroup. Machines share the test's network namespace, so they can reach an API server on 127.0.0.1, and each agent
-// needs a different port. A machine has no kubelet; package test/kubelet provides a fake one.
+// cgroup. By default, machines share the test's network namespace, so they can reach an API server on 127.0.0.1, and each
+// agent needs a different port. A machine has no kubelet. Package test/kubelet provides a fake one, and test/realnodes adds
+// the real one.
 //
 // Nothing outlives the test. If the test is killed, the kernel kills the machine, and its mounts disappear with its
 // mount namespace.

@@ -11,7 +11,7 @@ import (
 // same error for both limits.
 func TestBootErrorSuggestsRaisingInotifyLimit(t *testing.T) {
 	tier.Root(t)
-	m, err := Boot(t.Context(), Options{Name: "crowded", extraArgs: []string{"--rlimit=NOFILE=12"}})
+	m, err := Boot(t.Context(), Options{Name: "crowded", ExtraArgs: []string{"--rlimit=NOFILE=12"}})
 	if err == nil {
 		t.Fatal("Boot succeeded, want an error; Remove returned:", m.Remove())
 	}

@@ -28,8 +28,16 @@ type Options struct {
 	Binds []Bind
 	// Files are written into the machine before its first boot.
 	Files []File
-
-	extraArgs []string // extra systemd-nspawn arguments, for tests
+	// Packages are Debian packages that the root file system has in addition to the usual ones.
+	Packages []string
+	// Bridge, if set, gives the machine its own network namespace. Its interface host0 is connected to this bridge.
+	Bridge string
+	// Controllers gives the machine a cgroup in the hierarchy of every controller, which a kubelet needs.
+	Controllers bool
+	// Init, if set, is the program that starts as PID 1. It must execute systemd.
+	Init string
+	// ExtraArgs are further arguments of systemd-nspawn.
+	ExtraArgs []string
 }
 
 // Bind is a host file or directory that is bind-mounted into a machine.
@@ -60,6 +68,7 @@ type Machine struct {
 	nspawn  *process.Process // process of the current boot
 	ready   bool             // the current boot is complete
 	running chan struct{}    // closed when the machine is off
+	stayOff bool             // the next reboot ends with the machine off
 }
 
 // groupPrefix is the prefix of the name that a machine's scratch directory and cgroup share.
@@ -97,7 +106,7 @@ func Boot(ctx context.Context, opts Options) (*Machine, error) {
 	if err := requirePrograms("systemd-nspawn", "unshare", "nsenter"); err != nil {
 		return nil, err
 	}
-	root, err := Root(ctx, os.Stderr)
+	root, err := Root(ctx, os.Stderr, opts.Packages...)
 	if err != nil {
 		return nil, err
 	}
@@ -126,7 +135,7 @@ func (m *Machine) prepare(ctx context.Context, root string) (err error) {
 	if err := removeStaleGroups(m.dir.Path()); err != nil {
 		return err
 	}
-	if m.groups, err = cgroupDirs(filepath.Base(m.dir.Path())); err != nil {
+	if m.groups, err = cgroupDirs(filepath.Base(m.dir.Path()), m.opts.Controllers); err != nil {
 		return err
 	}
 	if err := m.startHolder(ctx, root); err != nil {
@@ -168,19 +177,33 @@ func (m *Machine) PowerOn(ctx context.Context) error {
 	return err
 }
 
-// spawnScript moves itself into the machine's cgroups and execs systemd-nspawn.
+// spawnScript moves itself into the machine's cgroups and execs systemd-nspawn. It first deletes the host's end of the
+// machine's link, which the kernel removes only some time after a power cut.
 const spawnScript = `
-groups=$1; shift
-for group in $groups; do mkdir -p "$group" && echo $$ > "$group/cgroup.procs" || exit; done
+groups=$1 link=$2; shift 2
+[ -z "$link" ] || ip link delete "$link" 2> /dev/null
+for group in $groups; do echo $$ > "$group/cgroup.procs" || exit; done
 exec systemd-nspawn "$@" < /dev/null`
 
 // spawn starts one boot. m.mu must be held.
 func (m *Machine) spawn() (err error) {
-	command := append(m.nsenterPrefix("--pid"), "sh", "-c", spawnScript, "sh", strings.Join(m.groups, " "),
-		"--quiet", "--directory="+m.root(), "--boot", "--machine="+m.Name(), "--settings=no",
+	if err := resetGroups(m.groups); err != nil {
+		return err
+	}
+	link := ""
+	if m.opts.Bridge != "" {
+		link = "vb-" + m.Name()
+	}
+	command := append(m.nsenterPrefix("--pid"), "sh", "-c", spawnScript, "sh", strings.Join(m.groups, " "), link,
+		"--quiet", "--directory="+m.root(), "--machine="+m.Name(), "--settings=no",
 		"--notify-ready=yes",
 		"--register=no", "--keep-unit", // works without machined or a system bus on the host
-		"--link-journal=no", "--timezone=off", "--resolv-conf=copy-host", "--console=read-only")
+		"--link-journal=no", "--timezone=off", "--console=read-only")
+	if m.opts.Bridge != "" {
+		command = append(command, "--network-bridge="+m.opts.Bridge, "--resolv-conf=off")
+	} else {
+		command = append(command, "--resolv-conf=copy-host")
+	}
 	for _, bind := range m.opts.Binds {
 		target, flag := bind.Target, "--bind-ro="
 		if target == "" {
@@ -191,7 +214,8 @@ func (m *Machine) spawn() (err error) {
 		}
 		command = append(command, flag+bind.Source+":"+target)
 	}
-	command = append(command, m.opts.extraArgs...)
+	command = append(command, m.opts.ExtraArgs...)
+	command = append(command, cmp.Or(m.opts.Init, "--boot"))
 	m.ready = false
 	m.nspawn, err = process.Start(process.Spec{
 		Command: command,
@@ -207,15 +231,41 @@ const rebootExitCode = 133
 // supervise restarts systemd-nspawn after every reboot, including those that the machine starts itself.
 func (m *Machine) supervise(nspawn *process.Process, off chan struct{}) {
 	for nspawn.ExitCode() == rebootExitCode {
-		m.mu.Lock()
-		err := m.spawn()
-		nspawn = m.nspawn
-		m.mu.Unlock()
-		if err != nil {
+		if nspawn = m.bootAgain(); nspawn == nil {
 			break
 		}
 	}
 	close(off)
+}
+
+// bootAgain starts the boot that follows a reboot. It returns nil if the machine stays off.
+func (m *Machine) bootAgain() *process.Process {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.stayOff {
+		m.stayOff = false
+		return nil
+	}
+	if err := m.spawn(); err != nil {
+		fmt.Fprintf(os.Stderr, "reboot %s: %v\n", m.Name(), err)
+		return nil
+	}
+	return m.nspawn
+}
+
+// StayOffAtReboot makes the next reboot end with the machine off, like a server that spends minutes in its firmware.
+// PowerOn completes the reboot.
+func (m *Machine) StayOffAtReboot() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.stayOff = true
+}
+
+// IsOn reports whether the machine is running or rebooting.
+func (m *Machine) IsOn() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.isOn()
 }
 
 // isOn reports whether the machine is running or rebooting. m.mu must be held.

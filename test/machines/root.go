@@ -27,23 +27,24 @@ var (
 	dirs = []string{"var/log/journal"}
 )
 
-// Root returns the directory of the machines' root file system, which is shared and must not be modified. If it is not
-// cached, Root writes a message to log and builds it from the Debian archive.
-func Root(ctx context.Context, log io.Writer) (string, error) {
-	return cache.Get(ctx, "machines", rootKey(), func(ctx context.Context, dir string) error {
+// Root returns the directory of the root file system with the extra packages, which is shared and must not be modified. If
+// it is not cached, Root writes a message to log and builds it from the Debian archive.
+func Root(ctx context.Context, log io.Writer, extra ...string) (string, error) {
+	arguments := debian.Arguments(slices.Concat(packages, extra))
+	return cache.Get(ctx, "machines", rootKey(arguments), func(ctx context.Context, dir string) error {
 		if err := requirePrograms("mmdebstrap"); err != nil {
 			return err
 		}
-		_, _ = fmt.Fprintf(log, "building the machines' root file system, Debian %s (first use only)\n", debian.Release)
-		if err := debian.Install(ctx, dir, debian.Arguments(packages)...); err != nil {
+		_, _ = fmt.Fprintf(log, "building a root file system for machines, Debian %s (first use only)\n", debian.Release)
+		if err := debian.Install(ctx, dir, arguments...); err != nil {
 			return err
 		}
 		return finishRoot(dir)
 	})
 }
 
-func rootKey() string {
-	recipe := strings.Join(slices.Concat(debian.Arguments(packages), masked, removed, dirs), ",")
+func rootKey(arguments []string) string {
+	recipe := strings.Join(slices.Concat(arguments, masked, removed, dirs), ",")
 	return fmt.Sprintf("debian-%s-%.4x", debian.Release, sha256.Sum256([]byte(recipe)))
 }
 

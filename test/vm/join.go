@@ -13,6 +13,7 @@ import (
 	"k8s.io/client-go/kubernetes"
 
 	"github.com/fettle-dev/fettle/test/controlplane"
+	"github.com/fettle-dev/fettle/test/podimage"
 )
 
 // hostAddress is the host's address in the guest.
@@ -31,11 +32,11 @@ const (
 func (v *VM) seedFiles(ctx context.Context) ([]File, error) {
 	hosts := fmt.Sprintf("127.0.0.1 localhost\n::1 localhost ip6-localhost\n127.0.1.1 %s\n", v.opts.Name)
 	files := []File{{Path: "/etc/hosts", Content: []byte(hosts)}}
-	interval, err := Image(ctx, v.dir.Path(), Program{Tag: sandboxTag, Package: "./test/vm/pause", Path: "/pause"})
+	sandbox, err := podimage.Build(ctx, v.dir.Path(), podimage.Sandbox("fettle.dev/pause:dev")) // the tag in guest/etc/containerd/config.toml
 	if err != nil {
 		return nil, err
 	}
-	for i, image := range append([]string{interval}, v.opts.Images...) {
+	for i, image := range append([]string{sandbox}, v.opts.Images...) {
 		content, err := os.ReadFile(image)
 		if err != nil {
 			return nil, fmt.Errorf("read image for guest: %w", err)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/fettle-dev/fettle/test/controlplane"
+	"github.com/fettle-dev/fettle/test/podimage"
 	"github.com/fettle-dev/fettle/test/tier"
 )
 
@@ -33,7 +34,7 @@ func TestMachine(t *testing.T) {
 	if err := c.Apply(t.Context(), filepath.Join(checkout, "deploy/daemonset")); err != nil {
 		t.Fatal(err)
 	}
-	workload, err := Image(t.Context(), t.TempDir(), Program{Tag: "fettle.dev/nodeagent:dev", Package: "./test/vm/workload", Path: workloadPath})
+	workload, err := podimage.Build(t.Context(), t.TempDir(), podimage.Program{Tag: "fettle.dev/nodeagent:dev", Package: "./test/vm/workload", Path: workloadPath})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -24,9 +24,12 @@ type Registry struct {
 }
 
 // StartRegistry starts an empty registry. The caller must Stop it.
-func StartRegistry(ctx context.Context) (*Registry, error) {
+func StartRegistry(ctx context.Context) (*Registry, error) { return StartRegistryAt(ctx, "127.0.0.1:0") }
+
+// StartRegistryAt is StartRegistry for nodes that do not share the test's loopback interface.
+func StartRegistryAt(ctx context.Context, address string) (*Registry, error) {
 	var listen net.ListenConfig
-	listener, err := listen.Listen(ctx, "tcp", "127.0.0.1:0")
+	listener, err := listen.Listen(ctx, "tcp", address)
 	if err != nil {
 		return nil, fmt.Errorf("start image registry: %w", err)
 	}

@@ -141,11 +141,8 @@ func Start(ctx context.Context, opts Options) (_ *Stack, err error) {
 	if s.ControlPlane, err = controlplane.Start(ctx, plane); err != nil {
 		return nil, err
 	}
-	if s.Client, err = NewClient(s.ControlPlane.Config()); err != nil {
+	if err := s.connect(); err != nil {
 		return nil, err
-	}
-	if s.Kube, err = kubernetes.NewForConfig(s.ControlPlane.Config()); err != nil {
-		return nil, fmt.Errorf("create admin client: %w", err)
 	}
 	if err := s.Install(ctx); err != nil {
 		return nil, err
@@ -164,6 +161,26 @@ func Start(ctx context.Context, opts Options) (_ *Stack, err error) {
 		})
 	}
 	return s, group.Wait()
+}
+
+// Attach returns a stack for a control plane on which the caller installs and runs Fettle. It provides the clients and the
+// checks. Stop stops the control plane.
+func Attach(plane *controlplane.ControlPlane) (_ *Stack, err error) {
+	s := &Stack{ControlPlane: plane}
+	if s.root, err = controlplane.RepoRoot(); err != nil {
+		return nil, err
+	}
+	return s, s.connect()
+}
+
+func (s *Stack) connect() (err error) {
+	if s.Client, err = NewClient(s.ControlPlane.Config()); err != nil {
+		return err
+	}
+	if s.Kube, err = kubernetes.NewForConfig(s.ControlPlane.Config()); err != nil {
+		return fmt.Errorf("create admin client: %w", err)
+	}
+	return nil
 }
 
 // NewClient creates a client that knows the kinds of Kubernetes and Fettle and has no client-side rate limit.

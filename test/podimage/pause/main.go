@@ -1,4 +1,4 @@
-// Command pause holds the namespaces of a pod sandbox in the VM, which cannot pull the usual pause image. It runs until
+// Command pause holds the namespaces of a pod sandbox on test nodes, which cannot pull the usual image. It runs until
 // it receives SIGINT or SIGTERM. As PID 1 of a shared PID namespace, it reaps orphans.
 package main
 
