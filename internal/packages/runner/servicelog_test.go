@@ -12,8 +12,6 @@ import (
 // Each service has run before, and has left processes behind, as a container runtime does.
 func showsWhyARestartFailed(t *testing.T, c fixture) {
 	const earlierRun = `for i in $(seq 30); do sleep 600 & done; trap 'echo earlier run stops; exit' TERM; echo earlier run; touch $0.ran; wait`
-	file := testPackage{name: "failing", modes: all()}.build(t, c.host)
-	w := singlePackageWork(c.name, file, 1, stages.Package{Name: "failing", Interrupt: &stages.Disruption{Type: stages.Service}}, execute.Package{})
 	for _, tc := range []struct {
 		name, settings, script, wantEnd string
 		timeout                         time.Duration
@@ -35,10 +33,12 @@ func showsWhyARestartFailed(t *testing.T, c fixture) {
 			}
 		}
 		c.shell(t, "systemctl start "+tc.name+"; until [ -e "+script+".ran ]; do sleep 0.05; done")
-		w.Plan.Packages[0].Interrupt.Services = []string{tc.name}
-		w.Plan.Packages[0].Rerun = stages.Rerun{ID: tc.name, Stage: stages.Interrupt}
-		w.Plan.Packages[0].Timeout = tc.timeout
-		n := c.runToEnd(t, w).Notes["failing"]
+		p := stages.Package{Name: tc.name, Interrupt: &stages.Disruption{Type: stages.Service, Services: []string{tc.name}}}
+		file := testPackage{name: tc.name, modes: withMode(map[string][]testStep{}, "post-interrupt")}.build(t, c.host)
+		n := c.runToEnd(t, singlePackageWork("why-"+tc.name, file, 1, p, execute.Package{StageTimeout: tc.timeout})).Notes[tc.name]
+		if timedOut := n.Reason == execute.DeadlineExceeded; timedOut != (tc.timeout > 0) {
+			t.Errorf("%s: unexpected reason: %+v", tc.name, n)
+		}
 		if !strings.HasSuffix(n.Tail, tc.wantEnd) {
 			t.Errorf("%s: want the output to end with %q: %+v", tc.name, tc.wantEnd, n)
 		}
