@@ -11,6 +11,7 @@ package memapi
 import (
 	"fmt"
 	"math/rand/v2"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -29,8 +30,10 @@ import (
 	"github.com/fettle-dev/fettle/test/controlplane"
 )
 
-// init sets the globals of the client libraries before any test starts a client.
+// init sets the globals of the runtime and the client libraries before any test starts a client.
 func init() {
+	// A simulated cluster has a small heap and much garbage. Fewer collections save a quarter of the CPU time.
+	debug.SetGCPercent(400)
 	// The default handlers sleep until just after the previous error. On another bubble's clock, that can be years away.
 	utilruntime.ErrorHandlers = nil
 	klog.SetLogger(logr.Discard())
