@@ -152,7 +152,8 @@ func conditionsMet(r *rule, v nodeView) bool {
 	met := 0
 	for _, c := range r.Spec.Conditions {
 		status, has := v.statuses[c.Type]
-		if !has || c.MaxAge != nil && v.stale[c.Type] {
+		expired := c.MaxAge != nil && v.stale[c.Type] && status == c.RequiredStatus // a failure never expires
+		if !has || expired {
 			if status = c.DefaultStatus; status == "" {
 				status = corev1.ConditionUnknown
 			}
