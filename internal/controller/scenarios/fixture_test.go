@@ -45,6 +45,23 @@ func simulate(t *testing.T, scenario func(*testing.T, *fixture)) {
 	})
 }
 
+// withController runs a subtest in a new cluster with a controller.
+func withController(t *testing.T, name string, scenario func(*testing.T, *fixture)) {
+	t.Helper()
+	t.Run(name, func(t *testing.T) {
+		simulate(t, func(t *testing.T, f *fixture) {
+			f.startController(t)
+			time.Sleep(time.Second)
+			scenario(t, f)
+		})
+	})
+}
+
+// objects returns a pool without nodes, for its methods that apply and check objects.
+func (f *fixture) objects(t *testing.T) *pool {
+	return &pool{Stack: &stack.Stack{Client: f}, t: t, f: f}
+}
+
 // step names one part of a scenario, which cannot have subtests.
 func step(t *testing.T, name string, run func()) {
 	t.Helper()

@@ -3,6 +3,7 @@ package scenarios
 import (
 	"testing"
 
+	eventsv1 "k8s.io/api/events/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -58,7 +59,7 @@ func TestSilenceOfAllAgentsIsVisible(t *testing.T) {
 		}
 		p.await("the rule to show it", p.shows("rule/healthy", counts, "3 0 0 AgentsSilent"))
 		f.awaitReport(t, "calm", `"type":"AgentsSilent"`, "n0, n1, n2")
-		f.awaitEvent(t, "n0", "AgentOverdue")
+		f.awaitEventThat(t, "AgentOverdue about a Host", func(e eventsv1.Event) bool { return e.Reason == "AgentOverdue" && e.Regarding.Kind == "Host" })
 		f.awaitEvent(t, "healthy", "AgentsSilent")
 		f.awaitEvent(t, "calm", "AgentsSilent")
 		for _, a := range agents {

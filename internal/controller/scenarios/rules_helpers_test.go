@@ -16,25 +16,7 @@ import (
 
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller/readiness"
-	"github.com/fettle-dev/fettle/test/e2e/stack"
 )
-
-// withController runs a subtest in a new cluster with a controller.
-func withController(t *testing.T, name string, scenario func(*testing.T, *fixture)) {
-	t.Helper()
-	t.Run(name, func(t *testing.T) {
-		simulate(t, func(t *testing.T, f *fixture) {
-			f.startController(t)
-			time.Sleep(time.Second)
-			scenario(t, f)
-		})
-	})
-}
-
-// objects returns a pool without nodes, for its methods that apply and check objects.
-func (f *fixture) objects(t *testing.T) *pool {
-	return &pool{Stack: &stack.Stack{Client: f}, t: t, f: f}
-}
 
 func describeNodes(nodes ...*corev1.Node) string {
 	var out strings.Builder
