@@ -103,6 +103,11 @@ func (d *decisionBuilder) setLifecycle(conditionType string, holds bool) {
 	}
 }
 
+// IsGoingDown reports whether a node is being drained or has been drained, so that it can reboot or be switched off at any time.
+func IsGoingDown(node *corev1.Node) bool {
+	return node.Spec.Unschedulable && (statusOf(node, DrainInProgress) == corev1.ConditionTrue || statusOf(node, Drained) == corev1.ConditionTrue)
+}
+
 // IsPlanned reports whether Fettle has set MaintenancePlanned.
 func IsPlanned(node *corev1.Node) bool {
 	_, ours := lifecycleStatus(node, MaintenancePlanned)

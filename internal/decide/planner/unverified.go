@@ -18,6 +18,9 @@ import (
 // Work can be withdrawn after it has changed a node, for example when its NodeWright is recreated. The node's health from
 // before that work, its baseline, then has to outlive the admission. Otherwise the next admission would accept the damage.
 
+// RebootTime is how long a node may be down for a reboot.
+const RebootTime = 15 * time.Minute
+
 // returnTimeout is how long the agent may be silent after a stage has started.
 const returnTimeout = 30 * time.Minute
 

@@ -10,6 +10,7 @@ import (
 	"github.com/Masterminds/semver/v3"
 	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 )
 
@@ -22,20 +23,33 @@ type Component struct {
 	Desired int    `json:"desired"`
 	// Version is the tag of the image.
 	Version string `json:"version"`
+
+	created  time.Time
+	selector *metav1.LabelSelector
 }
 
-const controllerSelector = "app.kubernetes.io/name=controller"
+const (
+	nameLabel          = "app.kubernetes.io/name"
+	controllerName     = "controller"
+	controllerSelector = nameLabel + "=" + controllerName
+)
 
 // Components returns the workloads, sorted by name.
 func (o *Objects) Components() []Component {
 	components := []Component{}
 	for i := range o.Deployments {
 		d := &o.Deployments[i]
-		components = append(components, Component{"Deployment", d.Name, int(d.Status.ReadyReplicas), int(ptr.Deref(d.Spec.Replicas, 1)), imageTag(&d.Spec.Template.Spec)})
+		components = append(components, Component{
+			Kind: "Deployment", Name: d.Name, Ready: int(d.Status.ReadyReplicas), Desired: int(ptr.Deref(d.Spec.Replicas, 1)),
+			Version: imageTag(&d.Spec.Template.Spec), created: d.CreationTimestamp.Time, selector: d.Spec.Selector,
+		})
 	}
 	for i := range o.DaemonSets {
 		d := &o.DaemonSets[i]
-		components = append(components, Component{"DaemonSet", d.Name, int(d.Status.NumberReady), int(d.Status.DesiredNumberScheduled), imageTag(&d.Spec.Template.Spec)})
+		components = append(components, Component{
+			Kind: "DaemonSet", Name: d.Name, Ready: int(d.Status.NumberReady), Desired: int(d.Status.DesiredNumberScheduled),
+			Version: imageTag(&d.Spec.Template.Spec), created: d.CreationTimestamp.Time, selector: d.Spec.Selector,
+		})
 	}
 	slices.SortFunc(components, func(a, b Component) int { return cmp.Compare(a.Name, b.Name) })
 	return components
@@ -113,25 +127,29 @@ func (o *Objects) controllerProblem(hints Hints) *Problem {
 	if o.leader() != "" || unelected || unread {
 		return nil
 	}
-	return &Problem{
+	p := &Problem{
 		Subject: "controller", Reason: "NoLeader", Message: "no controller is active, so taints and rollouts do not change",
 		Command: hints.Kubectl("describe", "pods", "-n", o.Namespace, "-l", controllerSelector),
 	}
+	if o.isElecting() {
+		p.Reason = reasonStarting
+		p.Message = "a leader is being elected"
+	}
+	return p
 }
 
-func (o *Objects) componentProblems(hints Hints) (problems []Problem) {
-	for _, c := range o.Components() {
-		if c.Ready >= c.Desired {
-			continue
-		}
-		selector := controllerSelector
-		if c.Kind == "DaemonSet" {
-			selector = AgentSelector
-		}
-		problems = append(problems, Problem{
-			Subject: strings.ToLower(c.Kind) + "/" + c.Name, Reason: "PodsNotReady", Message: fmt.Sprintf("%d of %s ready", c.Ready, Count(c.Desired, "pod")),
-			Command: hints.Kubectl("get", "pods", "-n", o.Namespace, "-l", selector, "-o", "wide"),
-		})
+// handoverTime is how long the leader Lease may stay released. The standby takes it last, after about 15 seconds.
+const handoverTime = 30 * time.Second
+
+// isElecting reports whether a controller is about to lead, after an installation or an orderly stop of the last leader.
+func (o *Objects) isElecting() bool {
+	if o.isInstalling() {
+		return true
 	}
-	return problems
+	if o.Leader == nil || o.Leader.Spec.RenewTime == nil {
+		return false
+	}
+	released := ptr.Deref(o.Leader.Spec.HolderIdentity, "") == "" && o.Now.Sub(o.Leader.Spec.RenewTime.Time) < handoverTime
+	hasCandidate := slices.ContainsFunc(o.Components(), func(c Component) bool { return c.Kind == "Deployment" && c.Desired > 0 })
+	return released && hasCandidate
 }

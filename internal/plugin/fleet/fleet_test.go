@@ -122,7 +122,7 @@ func TestWhyNode(t *testing.T) {
 			texts{"no new pods. State: Tainted (LeftoverTaint, from rule/net)", "kubectl taint node a example.com/net:NoSchedule-"}},
 		{"foreign cordon", texts{`nodes: [{spec: {unschedulable: true}}]`}, texts{"Cordoned", "not set by Fettle", "kubectl uncordon a"}},
 		{"dead kubelet", texts{`nodes: [{status: {conditions: [{status: Unknown, reason: NodeStatusUnknown}, {}]}}]`}, texts{"NotReady", "ssh a sudo systemctl status kubelet"}},
-		{"reboot by a rollout", texts{admitted, cordoned, `nodes: [{status: {conditions: [{status: Unknown}, {}]}}]`}, texts{"Updating", "batch 2 of compartment c", "!ssh", "!uncordon"}},
+		{"reboot by a rollout", texts{admitted, cordoned, rebooting, `nodes: [{status: {conditions: [{status: Unknown}, {}]}}]`}, texts{"Updating", "batch 2 of compartment c", "!ssh", "!uncordon"}},
 		{"ignored during the work", texts{admitted, cordoned, `nodes: [{metadata: {labels: {nodewright.nvidia.com/ignore: "true"}}}]`}, texts{"Updating (IgnoredWhileCordoned", "node unignore a", "does not select the node"}},
 		{"budget that never allows an eviction", texts{admitted, draining, `budgets: [{metadata: {namespace: ns, name: db}, spec: {selector: {}}, status: {expectedPods: 1, desiredHealthy: 1}}]`},
 			texts{"pod ns/job PodDisruptionBudgetDeadlock"}},

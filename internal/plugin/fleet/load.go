@@ -61,8 +61,10 @@ const (
 	Operations
 	// Repairs are the Maintenances and the RepairPolicies. They grow with the cluster.
 	Repairs
+	// ActiveWork is HostWorks, but only if one of the NodeWrights works on one of the Nodes.
+	ActiveWork
 
-	All = Repairs<<1 - 1
+	All = ActiveWork<<1 - 1
 )
 
 // Loader reads Objects. It needs no discovery, and sends all requests at once, so it takes as long as the slowest list.
@@ -185,6 +187,12 @@ func (l *Loader) load(ctx context.Context, parts Parts, node, selector string) (
 			return nil, err
 		}
 	}
+	isAtWork := func(n *corev1.Node) bool { return o.workFinding(n).Verdict != "" }
+	if parts&(ActiveWork|HostWorks) == ActiveWork && o.anyNode(isAtWork) {
+		if err := list(ctx, l, HostWorksPath, only, &o.HostWorks); err != nil {
+			return nil, err
+		}
+	}
 	if parts&Nodes != 0 && parts&Hosts != 0 {
 		l.loadAgentAccount(ctx, o, only)
 	}
@@ -275,6 +283,19 @@ func (l *Loader) loadComponents(ctx context.Context, o *Objects, node string) {
 	}
 	if err := group.Wait(); err != nil {
 		o.Unread = append(o.Unread, err)
+	}
+	if node == "" {
+		l.loadPods(ctx, o)
+	}
+}
+
+// loadPods reads the pods that show why workloads are not ready. It ignores errors, because the workloads are then reported.
+func (l *Loader) loadPods(ctx context.Context, o *Objects) {
+	if !slices.ContainsFunc(o.Components(), func(c Component) bool { return c.Ready < c.Desired }) {
+		return
+	}
+	if found, err := l.Kube.CoreV1().Pods(l.Namespace).List(ctx, metav1.ListOptions{LabelSelector: WorkloadSelector}); err == nil {
+		o.Pods = found.Items
 	}
 }
 

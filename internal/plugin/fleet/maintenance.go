@@ -184,10 +184,7 @@ func maintenanceFinding(node *corev1.Node, history []*fettlev1alpha1.Maintenance
 			continue
 		}
 		s := SummarizeMaintenance(m)
-		n = Node{Verdict: InMaintenance, Reason: string(s.Phase), Source: "maintenance", Message: s.Reason, Since: s.Started, Maintenance: m.Name}
-		if s.Policy != "" {
-			n.Source = "repairpolicy/" + s.Policy
-		}
+		n = Node{Verdict: InMaintenance, Reason: string(s.Phase), Source: maintenanceSource(m), Message: s.Reason, Since: s.Started, Maintenance: m.Name}
 		if m.Quarantines() {
 			n.Verdict, n.Reason, n.Since = Quarantined, s.Result, s.Ended
 			return n
@@ -204,18 +201,27 @@ func maintenanceFinding(node *corev1.Node, history []*fettlev1alpha1.Maintenance
 	return n
 }
 
+// maintenanceSource returns the Node.Source of a Maintenance.
+func maintenanceSource(m *fettlev1alpha1.Maintenance) string {
+	if m.Spec.Repair == nil {
+		return "maintenance"
+	}
+	return "repairpolicy/" + m.Spec.Repair.Policy
+}
+
 // slowVerification is how long a node may take to pass the verification after a hold before it is a problem. The controller sets
 // no limit for that.
 const slowVerification = 15 * time.Minute
 
 // maintenanceProblems returns one problem for each reason for which Maintenances do not proceed without a person. A quarantine is
 // a problem of its node, and a halt one of its policy.
-func (o *Objects) maintenanceProblems(open []Maintenance, hints Hints) (problems []Problem) {
+func (o *outage) maintenanceProblems(open []Maintenance, hints Hints) (problems []Problem) {
 	var reasons []string
 	stuck, busy := map[string][]*Maintenance{}, o.anyInProgress()
 	for i := range open {
 		m := &open[i]
-		if m.NeedsApproval() || m.drainAdvice() != "" || o.failsAfterHold(m) || m.WaitingFor == string(planner.BudgetSpent) && !busy {
+		lacksBudget := m.WaitingFor == string(planner.BudgetSpent) && !busy && !o.explainsBudget
+		if m.NeedsApproval() || m.drainAdvice() != "" || o.failsAfterHold(m) || lacksBudget {
 			if stuck[m.WaitingFor] = append(stuck[m.WaitingFor], m); len(stuck[m.WaitingFor]) == 1 {
 				reasons = append(reasons, m.WaitingFor)
 			}

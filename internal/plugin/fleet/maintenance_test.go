@@ -75,7 +75,7 @@ func TestWhyNodeWithMaintenance(t *testing.T) {
 	longAgo := `maintenances: [{status: {attempts: [{verifyTime: "2026-01-01T11:00:00Z"}]}}]`
 	for name, test := range map[string]struct{ changes, want texts }{
 		"healthy under a policy": {texts{repairPolicy, requested, started, ended}, texts{"Healthy", "!\n"}},
-		"rebooting": {texts{requested, started, ownCordon, silent, `nodes: [{status: {conditions: [{status: Unknown}]}}]`},
+		"rebooting": {texts{requested, started, acted, ownCordon, silent, `nodes: [{status: {conditions: [{status: Unknown}]}}]`},
 			texts{"State: Maintenance (Working", "set for Maintenance m", "Working for 10m: firmware", "cancel maintenance/m", "!not set by Fettle", "!uncordon", "!ssh", "!Restart"}},
 		"cordoned before": {texts{requested, started, ownCordon, `nodes: [{metadata: {annotations: {fettle.dev/cordoned: others}}}]`}, texts{"stays afterwards", "!uncordon"}},
 		"on hold": {texts{requested, started, asHold, ownCordon, waitsWith("OnHold", "AwaitsRelease", "when the work is done, run: kubectl fettle release a")},

@@ -18,13 +18,16 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/taints"
 )
 
-// Summarize returns a summary of each Node, worst first and then by name. It uses Nodes, Hosts, Rules, NodeWrights and
-// Maintenances.
+// Summarize returns a summary of each Node, worst first and then by name. It uses Nodes, Hosts, HostWorks, Rules,
+// NodeWrights and Maintenances.
 func (o *Objects) Summarize() []Node {
-	hosts, history := index(o.Hosts), History(o.Maintenances)
+	hosts := index(o.Hosts)
+	works := index(o.HostWorks)
+	history := History(o.Maintenances)
 	nodes := make([]Node, len(o.Nodes))
 	for i := range o.Nodes {
-		nodes[i] = o.summarizeNode(&o.Nodes[i], hosts[o.Nodes[i].Name], history[o.Nodes[i].Name])
+		name := o.Nodes[i].Name
+		nodes[i] = o.summarizeNode(&o.Nodes[i], hosts[name], works[name], history[name])
 	}
 	slices.SortFunc(nodes, func(a, b Node) int { return cmp.Or(a.Verdict.compare(b.Verdict), cmp.Compare(a.Name, b.Name)) })
 	return nodes
@@ -36,39 +39,82 @@ func (v Verdict) compare(other Verdict) int {
 
 // SummarizeNode returns the summary of one Node. host may be nil.
 func (o *Objects) SummarizeNode(node *corev1.Node, host *fettlev1alpha1.Host) Node {
-	return o.summarizeNode(node, host, o.HistoryOf(node.Name))
+	return o.summarizeNode(node, host, find(o.HostWorks, node.Name), o.HistoryOf(node.Name))
 }
 
-func (o *Objects) summarizeNode(node *corev1.Node, host *fettlev1alpha1.Host, history []*fettlev1alpha1.Maintenance) Node {
+// summarizeNode returns the summary of a Node. host and hostWork may be nil.
+func (o *Objects) summarizeNode(node *corev1.Node, host *fettlev1alpha1.Host, hostWork *fettlev1alpha1.HostWork, history []*fettlev1alpha1.Maintenance) Node {
 	host = hostOf(node, host)
-	n := Node{Verdict: Healthy}
 	problems := o.problemTaints(node)
 	work := o.workFinding(node)
-	findings := []Node{healthFinding(host), o.agentFindingWithCause(node, host), work}
-	if work.Verdict != Updating || !node.Spec.Unschedulable { // an interrupt is expected to cause these
-		findings = append(findings, kubeletFinding(node), o.taintFinding(node, problems))
+	last := cmp.Or(o.maintenanceWork(node, history), o.rolloutWork(node, hostWork))
+	excused := last.excuses(o.Now)
+	reach := o.reachFinding(node, host)
+	isDown := reach.Verdict == NotReady || reach.Verdict == Silent
+	if isDown && !excused {
+		reach = last.blame(reach)
+	}
+	findings := []Node{healthFinding(host), reach, work}
+	if work.Verdict != Updating || !node.Spec.Unschedulable { // packages are expected to cause taints
+		findings = append(findings, o.taintFinding(node, problems))
 	}
 	if node.Spec.Unschedulable {
 		findings = append(findings, Node{Verdict: Cordoned, Reason: "Cordoned"})
 	}
-	for _, f := range findings {
-		if f.Verdict != "" && f.Verdict.compare(n.Verdict) < 0 {
-			n = f
-		}
+	n := worstOf(findings)
+	switch m := maintenanceFinding(node, history); {
+	case m.Verdict == Quarantined && reach.Verdict == NotReady:
+		n = m
+		n.Message = strings.TrimSuffix(reach.describe()+"; "+m.Message, "; ")
+	case m.Verdict == InMaintenance && last.Work != "" && (reach.isOverdue() || reach.Reason == reasonDownDuringWork):
+		n = reach
+		n.Maintenance = m.Maintenance
+	case m.Verdict != "": // it treats the other findings, or causes them
+		n = m
+	case excused && work.Verdict == Updating:
+		n = work
 	}
-	if f := maintenanceFinding(node, history); f.Verdict != "" { // it treats the other findings, or causes them
-		n = f
+	n.notReady = kubeletFinding(node).Verdict != ""
+	n.silent = agentFinding(host).Verdict == Silent
+	if excused && (n.Verdict == InMaintenance || n.Verdict == Updating) && (isDown || last.Reason != reasonInMaintenance) {
+		n.Downtime = &last.Downtime
 	}
 	n.Name, n.Labels, n.Cordoned = node.Name, node.Labels, node.Spec.Unschedulable
-	n.TakesPods = kubeletFinding(node).Verdict == "" && !n.Cordoned && len(problems) == 0
+	n.TakesPods = !n.notReady && !n.Cordoned && len(problems) == 0
 	n.Work = cmp.Or(work.Work, nodewrightv1alpha1.Status(node.Labels[nodewrightv1alpha1.StatusLabel]))
 	for _, t := range problems {
 		n.Taints = append(n.Taints, t.ToString())
 	}
 	if host.Status.Agent != nil {
 		n.AgentVersion = host.Status.Agent.Version
+		n.agentStarted = host.Status.Agent.StartedAt.Time
 	}
 	return n
+}
+
+func worstOf(findings []Node) Node {
+	worst := Node{Verdict: Healthy}
+	for i := range findings {
+		if f := &findings[i]; f.Verdict != "" && f.Verdict.compare(worst.Verdict) < 0 {
+			worst = *f
+		}
+	}
+	return worst
+}
+
+// describe returns the verdict and its cause.
+func (n *Node) describe() string {
+	text := n.Verdict.Label()
+	if (n.Verdict == NotReady || n.isOverdue()) && !n.Since.IsZero() {
+		text += " since " + timestamp(n.Since)
+	}
+	if n.isOverdue() || n.Reason == reasonDownDuringWork { // the message names the source
+		return text + ", " + n.Message
+	}
+	if n.Source != "" {
+		text += ", from " + n.Source
+	}
+	return text + detail(n.Message)
 }
 
 // hostOf returns host, or an empty Host if it is nil or belongs to an earlier Node of the same name.
@@ -80,6 +126,19 @@ func hostOf(node *corev1.Node, host *fettlev1alpha1.Host) *fettlev1alpha1.Host {
 }
 
 // Each function for a finding returns a Node with only a verdict and its cause, or the zero value.
+
+// reachFinding returns the finding of the kubelet, or else that of the agent. The agent of a node that is down is silent too.
+func (o *Objects) reachFinding(node *corev1.Node, host *fettlev1alpha1.Host) Node {
+	kubelet := kubeletFinding(node)
+	agent := o.agentFindingWithCause(node, host)
+	neverUp := condition(node, string(corev1.NodeReady)) == nil
+	if kubelet.Verdict == "" || neverUp && agent.Verdict == Silent {
+		return agent
+	}
+	return kubelet
+}
+
+const reasonNeverReported = fettlev1alpha1.ReasonHostNeverReported
 
 func agentFinding(host *fettlev1alpha1.Host) Node {
 	ready := apimeta.FindStatusCondition(host.Status.Conditions, fettlev1alpha1.HostReady)

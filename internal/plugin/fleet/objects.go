@@ -41,6 +41,8 @@ type Objects struct {
 	DaemonSets  []appsv1.DaemonSet
 	// Leader and Watchdog are the controller's Leases, or nil. A controller without leader election has only the second.
 	Leader, Watchdog *coordinationv1.Lease
+	// Pods are the pods of the workloads. They are read only if a workload lacks ready pods.
+	Pods []corev1.Pod
 	// AgentPods are pods of the agent's DaemonSet. Only Loader.LoadNode reads them.
 	AgentPods []corev1.Pod
 	// AgentAccount is the agents' ServiceAccount, and AgentLeases are their Leases by node. They are read only if an agent may be

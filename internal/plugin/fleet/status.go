@@ -17,7 +17,7 @@ import (
 )
 
 // StatusParts are the parts that Status uses.
-const StatusParts = Nodes | Hosts | Rules | NodeWrights | Policy | Components | Repairs
+const StatusParts = Nodes | Hosts | ActiveWork | Rules | NodeWrights | Policy | Components | Repairs
 
 // Status is the state of the whole installation.
 type Status struct {
@@ -43,6 +43,8 @@ type Status struct {
 	// Windows is absent if the FleetPolicy has neither windows nor freezes.
 	Windows  []Window  `json:"windows,omitempty"`
 	Problems []Problem `json:"problems"`
+	// Expected is what is down and needs no person: nodes in planned downtime, and parts of Fettle that are starting.
+	Expected []Problem `json:"expected"`
 }
 
 // FleetVerdict is how the controller acts on silent agents.
@@ -78,17 +80,19 @@ type Rule struct {
 
 // Names in the conditions of rules.
 const (
-	ruleApplying = "Applying"
-	ruleAtBound  = "AtBound"
+	ruleApplying     = "Applying"
+	ruleAtBound      = "AtBound"
+	ruleAgentsSilent = "AgentsSilent"
 )
 
-// Status summarizes the StatusParts. Its problems are ordered from causes to effects.
+// Status summarizes the StatusParts. Its problems are ordered from causes to effects, and leave out the effects of nodes that are down.
 func (o *Objects) Status(hints Hints) Status {
 	nodes := o.Summarize()
 	s := Status{
 		Pause: o.Pause(), Components: o.Components(), Leader: o.leader(), AgentVersions: o.AgentVersions(), Budget: o.budget(nodes),
-		Nodes: NodeCounts{Total: len(nodes), Verdicts: map[Verdict]int{}}, Rules: []Rule{}, Rollouts: o.Rollouts(), Problems: []Problem{},
+		Nodes: NodeCounts{Total: len(nodes), Verdicts: map[Verdict]int{}}, Rules: []Rule{}, Rollouts: o.rolloutsWithoutNodes(), Problems: []Problem{},
 		RepairPolicies: o.ListRepairPolicies(), Maintenances: map[fettlev1alpha1.MaintenancePhase]int{}, Windows: o.Windows(),
+		Expected: []Problem{},
 	}
 	for i := range nodes {
 		s.Nodes.Verdicts[nodes[i].Verdict]++
@@ -99,23 +103,42 @@ func (o *Objects) Status(hints Hints) Status {
 	if o.Policy != nil {
 		s.Fleet = &FleetVerdict{Verdict: o.Policy.Status.Verdict, Reason: o.Policy.Status.Reason, Message: o.Policy.Status.Message}
 	}
-	for _, p := range []*Problem{o.pauseProblem(hints), o.controllerProblem(hints), o.verdictProblem(hints)} {
-		if p != nil {
-			s.Problems = append(s.Problems, *p)
-		}
-	}
-	s.Problems = append(s.Problems, o.componentProblems(hints)...)
-	o.addRepairs(&s, hints)
-	s.Problems = append(s.Problems, o.nodeProblems(nodes, hints)...)
-	o.addRules(&s, hints)
+	down := o.newOutage(nodes)
+	down.addFleet(&s, hints)
+	down.addComponents(&s, hints)
+	down.addRepairs(&s, hints)
+	o.addNodes(&s, nodes, hints)
+	s.Expected = append(s.Expected, downtimes(nodes, hints)...)
+	down.addRules(&s, hints)
 	for i := range s.Rollouts {
-		s.Problems = append(s.Problems, rolloutProblems(&s.Rollouts[i], hints)...)
+		s.Problems = append(s.Problems, down.rolloutProblems(&s.Rollouts[i], hints)...)
 	}
 	return s
 }
 
+func (o *Objects) rolloutsWithoutNodes() []Rollout {
+	withoutWork := *o
+	withoutWork.HostWorks = nil
+	return withoutWork.Rollouts()
+}
+
+// addFleet adds what stops work everywhere.
+func (o *outage) addFleet(s *Status, hints Hints) {
+	if p := o.pauseProblem(hints); p != nil {
+		s.Problems = append(s.Problems, *p)
+	}
+	if p := o.controllerProblem(hints); p != nil && p.Reason == reasonStarting {
+		s.Expected = append(s.Expected, *p)
+	} else if p != nil {
+		s.Problems = append(s.Problems, *p)
+	}
+	if p := o.verdictProblem(hints); p != nil && !o.explainsFleetState() {
+		s.Problems = append(s.Problems, *p)
+	}
+}
+
 // addRepairs adds what keeps faulty nodes from being repaired, and planned work from starting.
-func (o *Objects) addRepairs(s *Status, hints Hints) {
+func (o *outage) addRepairs(s *Status, hints Hints) {
 	for i := range s.RepairPolicies {
 		s.Problems = append(s.Problems, repairProblems(&s.RepairPolicies[i], hints)...)
 	}
@@ -155,28 +178,73 @@ func (o *Objects) budget(nodes []Node) *Budget {
 	return b
 }
 
-func (o *Objects) nodeProblems(nodes []Node, hints Hints) (problems []Problem) {
+// addNodes adds one entry for each cause that nodes share.
+func (o *Objects) addNodes(s *Status, nodes []Node, hints Hints) {
 	byName := index(o.Nodes)
-	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n Node) bool {
-		return n.Verdict.compare(Unknown) > 0 && n.Reason != reasonIgnoredCordoned ||
-			n.Reason == fettlev1alpha1.ReasonHostNeverReported && !o.expectsAgent(byName[n.Name])
-	})
-	for _, c := range GroupByReason(nodes) {
-		subject := "node " + c.Nodes[0]
-		if len(c.Nodes) > 1 {
-			subject = Count(len(c.Nodes), "node")
+	var faulty []Node
+	var starting []string
+	for i := range nodes {
+		switch n := &nodes[i]; {
+		case n.Verdict.compare(Unknown) > 0 && n.Reason != reasonIgnoredCordoned:
+		case n.Reason == reasonNeverReported && !o.expectsAgent(byName[n.Name]):
+		case o.isAgentStarting(byName[n.Name], n):
+			starting = append(starting, n.Name)
+		default:
+			faulty = append(faulty, *n)
 		}
-		message := c.Verdict.Label()
-		if c.Source != "" {
-			message += ", from " + c.Source
-		}
-		command := hints.Plugin("why", c.Nodes[0])
-		if c.Reason == reasonAccountRecreated {
-			command = hints.rejoin(c.Nodes[0])
-		}
-		problems = append(problems, Problem{Subject: subject, Reason: c.Reason, Message: message + detail(c.Message), Command: command})
 	}
-	return problems
+	for _, c := range GroupByReason(faulty) {
+		p := aboutNodes(c.Nodes, c.Reason, hints)
+		p.Since = c.Since
+		p.Message = (&Node{Verdict: c.Verdict, Reason: c.Reason, Source: c.Source, Message: c.Message, Since: c.Since}).describe()
+		if c.Reason == reasonAccountRecreated {
+			p.Command = hints.rejoin(c.Nodes[0])
+		}
+		s.Problems = append(s.Problems, p)
+	}
+	if len(starting) > 0 {
+		p := aboutNodes(starting, reasonStarting, hints)
+		p.Message = "the agent has not reported all checks yet"
+		s.Expected = append(s.Expected, p)
+	}
+}
+
+func aboutNodes(names []string, reason string, hints Hints) Problem {
+	p := Problem{Subject: "node " + names[0], Reason: reason, Nodes: names, Command: hints.Plugin("why", names[0])}
+	if len(names) > 1 {
+		p.Subject = Count(len(names), "node")
+	}
+	return p
+}
+
+// downtimes returns one entry for each work that has nodes in planned downtime.
+func downtimes(nodes []Node, hints Hints) (entries []Problem) {
+	var all []Downtime
+	var names [][]string
+	for i := range nodes {
+		d := nodes[i].Downtime
+		if d == nil {
+			continue
+		}
+		at := slices.IndexFunc(all, func(other Downtime) bool { return other.Reason == d.Reason && other.Work == d.Work })
+		if at < 0 {
+			at = len(all)
+			all = append(all, *d)
+			names = append(names, nil)
+		}
+		if d.Since.Before(all[at].Since) {
+			all[at] = *d
+		}
+		names[at] = append(names[at], nodes[i].Name)
+	}
+	for i, d := range all {
+		p := aboutNodes(names[i], d.Reason, hints)
+		p.Message = d.String()
+		p.Since = d.Since
+		p.Deadline = d.Deadline
+		entries = append(entries, p)
+	}
+	return entries
 }
 
 // expectsAgent is false for a node that the agent's DaemonSets leave out, such as a Windows node.
@@ -189,7 +257,7 @@ func (o *Objects) expectsAgent(node *corev1.Node) bool {
 	return len(o.DaemonSets) == 0 && node.Labels[corev1.LabelOSStable] != "windows"
 }
 
-func (o *Objects) addRules(s *Status, hints Hints) {
+func (o *outage) addRules(s *Status, hints Hints) {
 	for i := range o.Rules {
 		rule := &o.Rules[i]
 		r := Rule{Name: rule.Name, State: ruleApplying}
@@ -202,6 +270,9 @@ func (o *Objects) addRules(s *Status, hints Hints) {
 		for _, c := range rule.Status.Conditions {
 			if c.Type == "Ready" {
 				r.State = c.Reason
+			}
+			if c.Type == ruleAtBound && o.explainsLimit(rule) || c.Reason == ruleAgentsSilent && o.explainsSilence {
+				continue
 			}
 			if c.Type == "Ready" && isRuleImpaired(&c) ||
 				slices.Contains([]string{ruleAtBound, "ObjectsUnusable", "ReporterRepelled"}, c.Type) && c.Status == metav1.ConditionTrue {
@@ -216,8 +287,8 @@ func (o *Objects) addRules(s *Status, hints Hints) {
 }
 
 // rolloutProblems returns one problem for a rollout that needs a person.
-func rolloutProblems(r *Rollout, hints Hints) []Problem {
-	i := slices.IndexFunc(r.Waits, func(w Wait) bool { return w.NeedsPerson })
+func (o *outage) rolloutProblems(r *Rollout, hints Hints) []Problem {
+	i := slices.IndexFunc(r.Waits, func(w Wait) bool { return w.NeedsPerson && !o.explainsWait(r.Name, w) })
 	if i < 0 {
 		return nil
 	}

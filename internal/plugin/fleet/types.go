@@ -45,8 +45,9 @@ const (
 	Healthy Verdict = "Healthy"
 )
 
-// Verdicts lists all verdicts, worst first. A node has the first that applies, except that a node which a rollout has
-// cordoned is Updating instead of NotReady or Held, and that an active Maintenance replaces all but Quarantined.
+// Verdicts lists all verdicts, worst first. A node has the first that applies, with these exceptions. A node that is not Ready is
+// not Silent. One that a rollout has cordoned is not Held, and it is Updating during its Downtime. An active Maintenance replaces
+// all but Quarantined, unless the node is down without a plan or for too long.
 var Verdicts = []Verdict{Quarantined, Unhealthy, Silent, NotReady, Failed, Held, Unknown, Degraded, InMaintenance, Updating, Cordoned, Healthy}
 
 // Node summarizes a Node and its Host.
@@ -71,8 +72,14 @@ type Node struct {
 	// Work is the node's status over all NodeWrights. It is empty if none has worked on the node.
 	Work         nodewrightv1alpha1.Status `json:"work,omitempty"`
 	AgentVersion string                    `json:"agentVersion,omitempty"`
+	// Downtime is absent unless work has planned that the node is down now, or recovers from that.
+	Downtime *Downtime `json:"downtime,omitempty"`
 	// Labels is the Node's map, not a copy.
 	Labels map[string]string `json:"-"`
+
+	// notReady and silent are the states of the kubelet and the agent, whatever the verdict is.
+	notReady, silent bool
+	agentStarted     time.Time
 }
 
 // Cause is a verdict and a reason that nodes share.
@@ -197,12 +204,17 @@ type Wait struct {
 	NeedsPerson bool `json:"needsPerson"`
 }
 
-// Problem is something that needs a person.
+// Problem is something that needs a person or, in Status.Expected, that ends without one.
 type Problem struct {
 	// Subject is what has the problem, such as "37 nodes" or nodewright/NAME.
 	Subject string `json:"subject"`
 	Reason  string `json:"reason"`
 	Message string `json:"message,omitempty"`
+	// Nodes are set if the subject is nodes. Since is their earliest time.
+	Nodes []string  `json:"nodes,omitempty"`
+	Since time.Time `json:"since,omitzero"`
+	// Deadline is when the first of the nodes must be back from planned downtime.
+	Deadline time.Time `json:"deadline,omitzero"`
 	// Command shows more, or helps.
 	Command string `json:"command,omitempty"`
 }

@@ -67,6 +67,7 @@ type nodeExplainer struct {
 
 // nodeSteps add the links of a node in order, from cause to effect.
 var nodeSteps = []func(*nodeExplainer){
+	(*nodeExplainer).explainDowntime,
 	(*nodeExplainer).explainKubelet,
 	(*nodeExplainer).explainAgent,
 	(*nodeExplainer).explainChecks,
@@ -90,7 +91,7 @@ func (o *Objects) WhyNode(name string, hints Hints) (x Explanation, found bool) 
 		e.work = &fettlev1alpha1.HostWork{}
 	}
 	e.history = o.HistoryOf(name)
-	e.summary, e.rules = o.summarizeNode(node, e.host, e.history), o.evaluateRules(node)
+	e.summary, e.rules = o.summarizeNode(node, e.host, e.work, e.history), o.evaluateRules(node)
 	e.explainPause()
 	e.explainController()
 	for _, step := range nodeSteps {
@@ -132,6 +133,8 @@ func (e *nodeExplainer) summarize() string {
 func (e *explainer) explainController() {
 	if p := e.controllerProblem(e.hints); p != nil {
 		e.link("controller", "", p.Reason, "%s", p.Message)
-		e.act("Find out why the controller does not run", p.Command)
+		if p.Reason != reasonStarting {
+			e.act("Find out why the controller does not run", p.Command)
+		}
 	}
 }

@@ -11,6 +11,16 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/breaker"
 )
 
+// explainDowntime names the work that has taken the node down.
+func (e *nodeExplainer) explainDowntime() {
+	switch n := &e.summary; {
+	case n.Downtime != nil:
+		e.link("downtime", "", n.Downtime.Reason, "planned; %s", n.Downtime)
+	case n.isOverdue(), n.Reason == reasonDownDuringWork:
+		e.link("downtime", "", n.Reason, "%s", n.describe())
+	}
+}
+
 func (e *nodeExplainer) explainKubelet() {
 	f := kubeletFinding(e.node)
 	if f.Verdict == "" {
@@ -60,7 +70,8 @@ func (e *nodeExplainer) explainAgent() {
 			e.act("Give the agent a new token", e.hints.rejoin(e.node.Name))
 			return
 		}
-		if e.explainFleetVerdict(); e.summary.Verdict == InMaintenance { // the node may be rebooting, or switched off
+		e.explainFleetVerdict()
+		if e.summary.Verdict == InMaintenance || e.summary.Downtime != nil || e.summary.notReady { // the node explains the silence
 			return
 		}
 	default:

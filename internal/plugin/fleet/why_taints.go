@@ -124,7 +124,7 @@ func otherRequirements(rule *readinessv1alpha1.NodeReadinessRule) string {
 
 // isRuleImpaired reports whether the condition Ready of a rule shows a problem.
 func isRuleImpaired(ready *metav1.Condition) bool {
-	return ready.Reason == "AgentsSilent" || ready.Status == metav1.ConditionFalse && ready.Reason != ruleApplying
+	return ready.Reason == ruleAgentsSilent || ready.Status == metav1.ConditionFalse && ready.Reason != ruleApplying
 }
 
 // ruleNote explains why the taint does not follow the requirements.

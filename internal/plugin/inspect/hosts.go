@@ -42,7 +42,7 @@ share a line. In JSON and YAML, the state has the key "verdict", and Tainted has
 			if err != nil {
 				return err
 			}
-			o, err := loader.LoadSelected(cmd.Context(), fleet.Nodes|fleet.Hosts|fleet.Rules|fleet.NodeWrights|fleet.Repairs, selector)
+			o, err := loader.LoadSelected(cmd.Context(), fleet.Nodes|fleet.Hosts|fleet.ActiveWork|fleet.Rules|fleet.NodeWrights|fleet.Repairs, selector)
 			if err != nil {
 				return err
 			}

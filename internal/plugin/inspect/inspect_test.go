@@ -123,3 +123,17 @@ func TestStatusShowsTheWarningOfARepairPolicy(t *testing.T) {
 		t.Errorf("got:\n%s", got)
 	}
 }
+
+func TestStatusShowsWhatIsExpectedAndWaitsOnlyForAStart(t *testing.T) {
+	status := &fleet.Status{Expected: []fleet.Problem{
+		{Subject: "node a", Reason: "Rebooting", Message: "due back by noon"}, {Subject: "controller", Reason: "Starting"},
+	}}
+	s, out := newSession()
+	printStatus(s, status)
+	if text := out.String(); !strings.Contains(text, "Expected:    node a (Rebooting): due back by noon") || !strings.Contains(text, "Nothing needs a person.") {
+		t.Errorf("printed:\n%s", text)
+	}
+	if got := awaited(status); len(got) != 1 || got[0].Subject != "controller" {
+		t.Errorf("--wait waits for %v", got)
+	}
+}

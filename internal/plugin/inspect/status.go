@@ -24,8 +24,8 @@ func newStatus(s *session.Session) *cobra.Command {
 		Use: "status", Short: "Show the components, the fleet, and whatever needs a person", GroupID: session.GroupInspect,
 		Long: `Show the components, their versions, the fleet state, the budget, rollouts, repairs, and whatever needs a person.
 
-It exits with 2 if something needs a person. With --wait, it first waits until nothing does, and exits with 3 if the
-timeout expires. Rollouts that make progress do not count; use "kubectl fettle wait" for those.
+It exits with 2 if something needs a person. With --wait, it first waits until nothing does and Fettle has started, and
+exits with 3 if the timeout expires. Rollouts that make progress do not count; use "kubectl fettle wait" for those.
 
 With --watch, it redraws a terminal, and otherwise prints the status again after each change. It runs until you
 interrupt it, unless you add --wait or --timeout.`,
@@ -69,10 +69,11 @@ func runStatus(ctx context.Context, s *session.Session, wait bool, timeout time.
 			return false, err
 		}
 		objects, status = o, o.Status(s.Hints())
-		if !wait || len(status.Problems) == 0 {
+		pending := awaited(&status)
+		if !wait || len(pending) == 0 {
 			return true, nil
 		}
-		if first := status.Problems[0].Subject + ": " + status.Problems[0].Reason; first != waitsFor {
+		if first := pending[0].Subject + ": " + pending[0].Reason; first != waitsFor {
 			waitsFor = first
 			fmt.Fprintln(s.ErrOut, "Waiting for", session.OneLine(first))
 		}
@@ -87,11 +88,16 @@ func runStatus(ctx context.Context, s *session.Session, wait bool, timeout time.
 	}
 	switch {
 	case err != nil:
-		return session.TimedOut(err, timeout, waitsFor, status.Problems[0].Command)
+		return session.TimedOut(err, timeout, waitsFor, awaited(&status)[0].Command)
 	case len(status.Problems) > 0:
 		return session.Exit(session.ExitAttention, nil)
 	}
 	return nil
+}
+
+// awaited returns what --wait waits for.
+func awaited(status *fleet.Status) []fleet.Problem {
+	return slices.Concat(status.Problems, status.Starting())
 }
 
 // statusSections are the sections of the screen, in order.
@@ -113,6 +119,7 @@ var statusSections = []struct {
 	{"Rollouts", rolloutLines, false},
 	{"Repairs", repairLines, true},
 	{"Maintenance", maintenanceLines, true},
+	{"Expected", expectedLines, true},
 }
 
 // Limits that keep the output on one screen, unless it is wide.
@@ -244,6 +251,14 @@ func maintenanceLines(st *fleet.Status) []string {
 		return nil
 	}
 	return []string{strings.Join(counts, ", ")}
+}
+
+func expectedLines(st *fleet.Status) (lines []string) {
+	for i := range st.Expected {
+		p := &st.Expected[i]
+		lines = append(lines, fmt.Sprintf("%s (%s): %s", p.Subject, p.Reason, p.Message))
+	}
+	return lines
 }
 
 // rolloutLines lists the rollouts that are not complete first.

@@ -24,16 +24,16 @@ func watchStatus(ctx context.Context, s *session.Session, wait bool, timeout tim
 			warn(ctx, s, o)
 		}
 		status := o.Status(s.Hints())
-		return wait && len(status.Problems) == 0, view.show(&status, o.Now)
+		return wait && len(awaited(&status)) == 0, view.show(&status, o.Now)
 	})
 	switch {
 	case !errors.Is(err, session.ErrTimeout):
 		return err
+	case wait:
+		first := awaited(view.last)[0]
+		return session.TimedOut(err, timeout, first.Subject+": "+first.Reason, first.Command)
 	case len(view.last.Problems) == 0:
 		return nil
-	case wait:
-		first := view.last.Problems[0]
-		return session.TimedOut(err, timeout, first.Subject+": "+first.Reason, first.Command)
 	}
 	return session.Exit(session.ExitAttention, nil)
 }

@@ -30,8 +30,8 @@ func newSnapshot(o *fleet.Objects, hints fleet.Hints, stale string) *snapshot {
 		shown := min(len(status.Problems), maxProblems)
 		return overview{
 			Stale: stale, Pause: status.Pause, Group: defaultGroup(o), Labels: groupingLabels(o.Nodes), Figures: figures(&status),
-			Problems: s.problems(status.Problems[:shown]), MoreProblems: len(status.Problems) - shown, Rollouts: s.rollouts(status.Rollouts),
-			Repairs: s.repairs(&status),
+			Problems: s.problems(status.Problems[:shown]), MoreProblems: len(status.Problems) - shown, Rollouts: s.rollouts(o.Rollouts()),
+			Repairs: s.repairs(&status), Expected: status.Expected[:min(len(status.Expected), maxProblems)],
 		}
 	})
 	return s
@@ -43,13 +43,14 @@ type overview struct {
 	Stale   string       `json:"stale,omitempty"`
 	Pause   *fleet.Pause `json:"pause,omitempty"`
 	// Group is the label that groups the cells. Labels are the choices.
-	Group        string    `json:"group"`
-	Labels       []string  `json:"labels"`
-	Figures      []figure  `json:"figures"`
-	Problems     []problem `json:"problems,omitempty"`
-	MoreProblems int       `json:"moreProblems,omitempty"`
-	Rollouts     []rollout `json:"rollouts,omitempty"`
-	Repairs      repairs   `json:"repairs,omitzero"`
+	Group        string          `json:"group"`
+	Labels       []string        `json:"labels"`
+	Figures      []figure        `json:"figures"`
+	Problems     []problem       `json:"problems,omitempty"`
+	MoreProblems int             `json:"moreProblems,omitempty"`
+	Expected     []fleet.Problem `json:"expected,omitempty"`
+	Rollouts     []rollout       `json:"rollouts,omitempty"`
+	Repairs      repairs         `json:"repairs,omitzero"`
 }
 
 // problem links a problem of nodes to the heat map.

@@ -64,9 +64,10 @@ func TestInspectionReadsOnlyWhatItNeeds(t *testing.T) {
 	f := c.addNodes(t, "shell-reads", fleet.Options{Nodes: 1})
 	for i, test := range []struct {
 		args []string
-		// whole are the kinds with an object per node that the command may list.
+		// whole are the kinds with an object per node that the command may list. It needs hostworks while a rollout runs, as those
+		// of other tests do.
 		whole string
-	}{{[]string{"status"}, "nodes hosts"}, {[]string{"hosts"}, "nodes hosts"}, {[]string{"why", f.Name(0)}, ""}} {
+	}{{[]string{"status"}, "nodes hosts hostworks"}, {[]string{"hosts"}, "nodes hosts hostworks"}, {[]string{"why", f.Name(0)}, ""}} {
 		user := fmt.Sprint("shell-reads-", i)
 		kubeconfig, err := c.KubeconfigFor(user, "system:masters")
 		if err != nil {

@@ -15,9 +15,6 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/view"
 )
 
-// maxRebootTime is how long a node may be down for a reboot.
-const maxRebootTime = 15 * time.Minute
-
 // downtimeDeadline returns the deadline for a reboot that the agent started under an open admission, or the zero time.
 // The downtime lasts until the agent has reported the node's health after the reboot.
 func (r *nodeReconciler) downtimeDeadline() time.Time {
@@ -36,7 +33,7 @@ func (r *nodeReconciler) downtimeDeadline() time.Time {
 		if !rebooting || interrupt.AdmissionID != planned.Admission.ID {
 			continue
 		}
-		end := r.now.Add(maxRebootTime)
+		end := r.now.Add(planner.RebootTime)
 		if planned.Admission.NotAfter.Time.Before(end) {
 			end = planned.Admission.NotAfter.Time
 		}

@@ -4,7 +4,7 @@ import { byID, h, render } from './dom.js';
 import { actions, command, count, mark, message, nodeLink } from './parts.js';
 
 // Each panel is a function of the overview. It returns nothing if it has nothing to show.
-const panels = [attention, repairs, rollouts];
+const panels = [attention, expected, repairs, rollouts];
 
 // A compartment shows its latest batches, and a node the first pods that block its drain.
 const maxBatches = 24;
@@ -31,6 +31,14 @@ function attention({ problems = [], moreProblems = 0 }) {
       problem.message && h('p', { class: 'message brief', title: problem.message }, problem.message),
       command(problem.command))),
     moreProblems > 0 && h('p', { class: 'empty' }, `and ${count(moreProblems)} more`));
+}
+
+function expected({ expected: list }) {
+  return list && panel('expected', 'Expected', list.length,
+    list.map((entry) => h('article', { 'data-key': `${entry.reason} ${entry.subject}` },
+      h('h3', {}, mark('Updating'), h('span', {}, entry.reason),
+        entry.nodes?.length === 1 ? nodeLink(entry.nodes[0]) : h('span', { class: 'muted' }, entry.subject)),
+      message(entry.message))));
 }
 
 function subject(problem) {

@@ -1,0 +1,212 @@
+package fleet
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+	"github.com/fettle-dev/fettle/internal/decide/planner"
+)
+
+// Reasons of downtime that work has planned.
+const (
+	reasonRebooting  = "Rebooting"
+	reasonRestarting = "RestartingServices"
+	// reasonInMaintenance covers the other steps of a Maintenance, such as a hold.
+	reasonInMaintenance = "DownForMaintenance"
+)
+
+// Reasons of a node that is down because of work, and needs a person.
+const (
+	reasonRebootOverdue  = "RebootOverdue"
+	reasonReturnOverdue  = "ReturnOverdue"
+	reasonDownDuringWork = "DownDuringWork"
+)
+
+// Downtime is a time in which work may take a node down.
+type Downtime struct {
+	// Reason is Rebooting, RestartingServices or DownForMaintenance.
+	Reason string `json:"reason"`
+	// Work names the NodeWright and its package, the Maintenance or the repair.
+	Work  string    `json:"work"`
+	Since time.Time `json:"since,omitzero"`
+	// Deadline is when the node must be back. It is absent if there is none, as for a hold.
+	Deadline time.Time `json:"deadline,omitzero"`
+}
+
+func (d *Downtime) String() string {
+	if d.Deadline.IsZero() {
+		return d.Work
+	}
+	return "due back by " + timestamp(d.Deadline) + "; " + d.Work
+}
+
+func timestamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }
+
+// lastWork is the work that has a node. Its Reason is empty unless it has planned downtime. The zero value means no work.
+type lastWork struct {
+	Downtime
+	// source is as in Node.
+	source string
+}
+
+// isOverdue reports whether the planned downtime has ended.
+func (w *lastWork) isOverdue(now time.Time) bool {
+	return !w.Deadline.IsZero() && !now.Before(w.Deadline)
+}
+
+// excuses reports whether the node may be down now.
+func (w *lastWork) excuses(now time.Time) bool { return w.Reason != "" && !w.isOverdue(now) }
+
+// blame adds the work to the finding of a node that is NotReady or Silent, and that the work does not excuse.
+func (w *lastWork) blame(f Node) Node {
+	wasBack := f.Verdict == NotReady && f.Since.After(w.Deadline)
+	switch {
+	case w.Work == "":
+	case w.Reason != "" && !wasBack:
+		f.Reason = reasonReturnOverdue
+		if w.Reason == reasonRebooting {
+			f.Reason = reasonRebootOverdue
+		}
+		f.Source = w.source
+		f.Message = "after " + w.Work + "; was due back by " + timestamp(w.Deadline)
+	case f.Verdict == NotReady:
+		f.Reason = reasonDownDuringWork
+		f.Source = w.source
+		f.Message = "after " + w.Work
+	}
+	return f
+}
+
+// rolloutWork returns the work of the NodeWright that has an open admission on a node. work may be nil.
+func (o *Objects) rolloutWork(node *corev1.Node, work *fettlev1alpha1.HostWork) (found lastWork) {
+	if work == nil || work.Spec.NodeUID != node.UID {
+		return found
+	}
+	for i := range o.NodeWrights {
+		nw := &o.NodeWrights[i]
+		planned, progress := planOf(nw, work)
+		if planned == nil || planned.Admission == nil || planned.Admission.Outcome != "" {
+			continue
+		}
+		if progress == nil || progress.AdmissionID != planned.Admission.ID {
+			progress = &fettlev1alpha1.WorkProgress{} // about earlier work
+		}
+		w := o.admittedWork(nw.Name, planned.Admission, progress)
+		if failed := statusOnNode(nw, node) == nodewrightv1alpha1.StatusErroring; failed && w.excuses(o.Now) {
+			w.Downtime = Downtime{Work: w.Work}
+		}
+		if found.Reason == "" {
+			found = w
+		}
+	}
+	return found
+}
+
+// admittedWork describes a NodeWright's work under an admission. The downtime of an interrupt includes the node's recovery.
+func (o *Objects) admittedWork(nodeWright string, a *fettlev1alpha1.Admission, progress *fettlev1alpha1.WorkProgress) lastWork {
+	w := lastWork{source: "nodewright/" + nodeWright}
+	w.Work = "NodeWright " + nodeWright
+	interrupted := lastInterrupted(progress, a)
+	if p := cmp.Or(interrupted, currentPackage(progress)); p != nil {
+		w.Work += ", package " + p.Name
+	}
+	interrupt := progress.Interrupt
+	if interrupt != nil && interrupt.AdmissionID != a.ID {
+		interrupt = nil
+	}
+	switch {
+	case interrupt != nil && interrupt.Type == nodewrightv1alpha1.InterruptReboot:
+		w.Reason = reasonRebooting
+	case interrupt != nil, interrupted != nil: // the agent does not keep a finished restart in its report
+		w.Reason = reasonRestarting
+	default:
+		return w
+	}
+	w.Since = progress.Since.Time
+	if interrupted != nil && interrupted.Since.After(w.Since) {
+		w.Since = interrupted.Since.Time
+	}
+	if w.Since.Before(a.Picked.Time) || w.Since.After(o.Now.Add(leaseSlack)) { // the host's clock is wrong
+		w.Since = a.Picked.Time
+	}
+	w.Deadline = w.Since.Add(planner.RebootTime)
+	return w
+}
+
+// lastInterrupted returns the package that has last reached its interrupt under an admission, or nil.
+func lastInterrupted(progress *fettlev1alpha1.WorkProgress, a *fettlev1alpha1.Admission) (last *fettlev1alpha1.PackageProgress) {
+	for i := range progress.Packages {
+		p := &progress.Packages[i]
+		reached := p.Stage == "interrupt" || p.Stage == "post-interrupt"
+		if reached && a.Drained && !p.Since.Before(&a.Picked) && (last == nil || p.Since.After(last.Since.Time)) {
+			last = p
+		}
+	}
+	return last
+}
+
+// maintenanceWork returns the work of the Maintenance that has a node. A reboot during a hold comes before the hold.
+func (o *Objects) maintenanceWork(node *corev1.Node, history []*fettlev1alpha1.Maintenance) (found lastWork) {
+	for _, m := range history {
+		if m.Status.NodeUID != node.UID || !m.Active() && !m.Quarantines() {
+			continue
+		}
+		if w := o.workOf(m); found.Work == "" || found.Deadline.IsZero() && !w.Deadline.IsZero() {
+			found = w
+		}
+	}
+	return found
+}
+
+var downtimeByAction = map[fettlev1alpha1.StepAction]string{
+	fettlev1alpha1.StepReboot:       reasonRebooting,
+	fettlev1alpha1.StepRestartUnits: reasonRestarting,
+}
+
+func (o *Objects) workOf(m *fettlev1alpha1.Maintenance) lastWork {
+	w := lastWork{source: maintenanceSource(m)}
+	w.Work = "Maintenance " + m.Name
+	if m.Spec.Repair != nil {
+		w.Work = "repair " + m.Name
+	}
+	a := lastAction(m)
+	switch {
+	case m.Active() && maintenance.Holds(m):
+		w.Reason = reasonInMaintenance
+		w.Work += ", step hold"
+		w.Since = timeOf(m.Status.StartTime)
+	case a != nil:
+		w.Reason = cmp.Or(downtimeByAction[a.Action], reasonInMaintenance)
+		w.Work += fmt.Sprintf(", step %s", a.Action)
+		w.Since = a.ActionTime.Time
+		w.Deadline = maintenance.Deadline(m, a, o.healthGate())
+	}
+	awaitsStep := a == nil || a.EndTime != nil && a.Action != fettlev1alpha1.StepReboot
+	if m.Active() && m.Spec.Repair != nil && awaitsStep { // the node may be down with the fault that the next step treats
+		w.Downtime = Downtime{Reason: reasonInMaintenance, Work: "repair " + m.Name, Since: timeOf(m.Status.StartTime)}
+	}
+	return w
+}
+
+// lastAction returns the last attempt whose action was requested, or nil.
+func lastAction(m *fettlev1alpha1.Maintenance) (last *fettlev1alpha1.Attempt) {
+	for i := range m.Status.Attempts {
+		if a := &m.Status.Attempts[i]; a.ActionTime != nil {
+			last = a
+		}
+	}
+	return last
+}
+
+func (o *Objects) healthGate() *fettlev1alpha1.HealthGate {
+	if o.Policy == nil {
+		return nil
+	}
+	return o.Policy.Spec.HealthGate
+}
