@@ -8,6 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
 
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
 )
 
@@ -139,13 +140,15 @@ func (s *Tracker) failureOf(node string) *Failure {
 	return nil
 }
 
-// recordConditionTypes records which of the required condition types the node has.
+// recordConditionTypes records which of the required condition types the node has, and whether an agent has reported.
 func (s *Tracker) recordConditionTypes(node *corev1.Node, requiredTypes map[string]bool) (changed bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for i := range node.Status.Conditions {
-		if t := string(node.Status.Conditions[i].Type); requiredTypes[t] && !s.seenTypes[t] {
-			s.seenTypes[t], changed = true, true
+		t := string(node.Status.Conditions[i].Type)
+		if (requiredTypes[t] || t == fettlev1alpha1.ConditionAgentReady) && !s.seenTypes[t] {
+			s.seenTypes[t] = true
+			changed = true
 		}
 	}
 	if changed { // this is rare, and any rule may require the type
@@ -156,13 +159,22 @@ func (s *Tracker) recordConditionTypes(node *corev1.Node, requiredTypes map[stri
 	return changed
 }
 
-// unseen returns the required condition types that were never observed on any node.
+// agentTypes are the condition types that agents publish by default, each on the nodes to which its checks apply.
+var agentTypes = []string{
+	fettlev1alpha1.ConditionAgentReady, fettlev1alpha1.ConditionHealthy, fettlev1alpha1.ConditionNetworkReady,
+	fettlev1alpha1.ConditionStorageReady, fettlev1alpha1.ConditionGPUReady, fettlev1alpha1.ConditionGPUHardwareHealthy,
+}
+
+// unseen returns the required condition types that were never observed on any node. One of agentTypes is no typo, so it counts
+// only if agents have reported without it and the rule does not accept its absence.
 func (s *Tracker) unseen(required []readinessv1alpha1.ConditionRequirement) []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var unseen []string
 	for _, r := range required {
-		if !s.seenTypes[r.Type] {
+		mayBeAbsent := r.DefaultStatus == r.RequiredStatus || !s.seenTypes[fettlev1alpha1.ConditionAgentReady]
+		isExpected := mayBeAbsent && slices.Contains(agentTypes, r.Type)
+		if !s.seenTypes[r.Type] && !isExpected {
 			unseen = append(unseen, r.Type)
 		}
 	}
