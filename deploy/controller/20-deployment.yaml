@@ -51,6 +51,8 @@ spec:
           env:
             - name: FETTLE_MEMORY_LIMIT
               valueFrom: {resourceFieldRef: {resource: limits.memory, divisor: "1"}}
+            - name: FETTLE_NODE_NAME
+              valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
           resources:
             limits:
               memory: 256Mi
@@ -74,6 +76,14 @@ spec:
             httpGet: {path: /healthz, port: health}
             periodSeconds: 20
             failureThreshold: 3
+          # The probe also fails on a drained node while another pod serves the webhooks. The drain waits for that.
           readinessProbe:
             httpGet: {path: /readyz, port: health}
-            periodSeconds: 10
+            initialDelaySeconds: 5
+            periodSeconds: 2
+            timeoutSeconds: 3
+            failureThreshold: 3
+          # The pod serves until the API server has learned of its deletion.
+          lifecycle:
+            preStop:
+              sleep: {seconds: 3}

@@ -70,6 +70,8 @@ spec:
           env:
             - name: FETTLE_MEMORY_LIMIT
               valueFrom: {resourceFieldRef: {resource: limits.memory, divisor: "1"}}
+            - name: FETTLE_NODE_NAME
+              valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
           resources:
             limits:
               memory: 256Mi
@@ -92,6 +94,14 @@ spec:
             httpGet: {host: 127.0.0.1, path: /healthz, port: 9441}
             periodSeconds: 20
             failureThreshold: 3
+          # The probe also fails on a drained node while another pod serves the webhooks. The drain waits for that.
           readinessProbe:
             httpGet: {host: 127.0.0.1, path: /readyz, port: 9441}
-            periodSeconds: 10
+            initialDelaySeconds: 5
+            periodSeconds: 2
+            timeoutSeconds: 3
+            failureThreshold: 3
+          # The pod serves until the API server has learned of its deletion.
+          lifecycle:
+            preStop:
+              sleep: {seconds: 3}

@@ -44,6 +44,8 @@ type Options struct {
 	PprofBindAddress string
 	// WebhookBindAddress is the host:port of the webhook for new nodes; "0" turns it off.
 	WebhookBindAddress string
+	// NodeName is the node of this replica's pod. It is empty if the controller does not run as a pod.
+	NodeName string
 
 	// HostLifecycleGracePeriod is how long an agent may be silent. It is extended for an agent whose Lease has a longer
 	// duration.

@@ -4,16 +4,22 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/apiutil"
+
+	"github.com/fettle-dev/fettle/internal/backoff"
 )
 
 // recordsPolicy is the name of the admission policy, and of its binding, that stops other clients from editing the
 // controller's node annotations.
 const recordsPolicy = "noderecords.fettle.dev"
+
+// installTime is how long the policy may be missing at the start. Helm creates it after the Deployments.
+const installTime = 30 * time.Second
 
 // errRecordsUnprotected describes the risk of a missing policy and the fix.
 var errRecordsUnprotected = errors.New("any client that can annotate a Node, including its kubelet, can make the controller remove its taints: apply deploy/controller/16-policies.yaml")
@@ -21,6 +27,9 @@ var errRecordsUnprotected = errors.New("any client that can annotate a Node, inc
 // warnIfPolicyMissing logs once if no policy protects the controller's node annotations. The controller runs either
 // way.
 func (s *setup) warnIfPolicyMissing(ctx context.Context) {
+	if missing, err := s.missingPolicyObject(ctx); err == nil && (missing == "" || !backoff.Sleep(ctx, installTime)) {
+		return
+	}
 	s.retryUntilOK(ctx, "cannot check the admission policy", func(ctx context.Context) error {
 		missing, err := s.missingPolicyObject(ctx)
 		switch {

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/go-logr/logr"
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	appsv1 "k8s.io/api/apps/v1"
 	coordinationv1 "k8s.io/api/coordination/v1"
@@ -25,7 +26,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/config"
-	"sigs.k8s.io/controller-runtime/pkg/healthz"
 	"sigs.k8s.io/controller-runtime/pkg/manager"
 	metricsserver "sigs.k8s.io/controller-runtime/pkg/metrics/server"
 
@@ -53,6 +53,11 @@ func Run(ctx context.Context, cfg *rest.Config, o Options) error {
 	if err := o.Validate(); err != nil {
 		return err
 	}
+	sockets, err := openPorts(ctx, o)
+	if err != nil {
+		return err
+	}
+	defer sockets.close()
 	// A manager cannot resume, so a new one starts after each handover of a standby, and after a restore of etcd.
 	for {
 		term, end := context.WithCancelCause(ctx)
@@ -60,7 +65,7 @@ func Run(ctx context.Context, cfg *rest.Config, o Options) error {
 		if o.Standby {
 			stepDown = func() { end(nil) }
 		}
-		err := runOnce(term, cfg, o, stepDown, func() { end(errRestored) })
+		err := runOnce(term, cfg, o, sockets, stepDown, func() { end(errRestored) })
 		end(nil)
 		switch {
 		case err != nil || ctx.Err() != nil:
@@ -76,7 +81,8 @@ func Run(ctx context.Context, cfg *rest.Config, o Options) error {
 }
 
 // runOnce runs one manager. stepDown is nil unless this replica is a standby.
-func runOnce(ctx context.Context, cfg *rest.Config, o Options, stepDown func(), restored restoreDetector) error {
+func runOnce(ctx context.Context, cfg *rest.Config, o Options, sockets ports, stepDown func(), restored restoreDetector) error {
+	o.Log = QuietOnStop(ctx, o.Log)
 	m := metrics.New()
 	if err := o.Metrics.Register(m); err != nil {
 		return fmt.Errorf("set up the metrics: %w", err)
@@ -89,17 +95,14 @@ func runOnce(ctx context.Context, cfg *rest.Config, o Options, stepDown func(), 
 	if err != nil {
 		return fmt.Errorf("set up the controller: %w", err)
 	}
-	s := &setup{mgr: mgr, metrics: m, o: o, leadership: leader}
+	s := &setup{mgr: mgr, metrics: m, o: o, leadership: leader, ports: sockets}
 	if err := mgr.Add(s); err != nil {
 		return fmt.Errorf("set up the controller: %w", err)
 	}
-	if err := mgr.AddHealthzCheck("ping", healthz.Ping); err != nil {
+	if err := sockets.serveProbes(mgr, s.probes()); err != nil {
 		return fmt.Errorf("set up the controller: %w", err)
 	}
-	if err := mgr.AddReadyzCheck("caches", func(r *http.Request) error { return s.synced(r.Context()) }); err != nil {
-		return fmt.Errorf("set up the controller: %w", err)
-	}
-	err = mgr.Start(ctx)
+	err = mgr.Start(logr.NewContext(ctx, electionLog(o.Log.WithName("client"))))
 	switch {
 	case err == nil || errors.Is(err, context.Canceled):
 		return nil
@@ -129,6 +132,7 @@ func newManager(cfg *rest.Config, o Options, stepDown func(), restored restoreDe
 		Scheme:                        scheme,
 		MapperProvider:                func(*rest.Config, *http.Client) (apimeta.RESTMapper, error) { return newRESTMapper(), nil },
 		Logger:                        o.Log,
+		BaseContext:                   func() context.Context { return logr.NewContext(context.Background(), o.Log.WithName("client")) },
 		Cache:                         cacheOptions(decodeErrorLogger{api: live, log: o.Log.WithName("cache")}.watchFailed),
 		LeaderElection:                o.LeaderElect,
 		LeaderElectionID:              LeaderLease,
@@ -139,7 +143,6 @@ func newManager(cfg *rest.Config, o Options, stepDown func(), restored restoreDe
 		RetryPeriod:                   &o.LeaderRetryPeriod,
 		Metrics:                       metricsserver.Options{BindAddress: o.MetricsBindAddress},
 		PprofBindAddress:              o.PprofBindAddress,
-		HealthProbeBindAddress:        o.HealthProbeBindAddress,
 		Controller:                    config.Controller{CacheSyncTimeout: cacheSyncTimeout, SkipNameValidation: new(true)},
 	}
 	options.Cache.NewInformer = restored.newInformer

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"os"
 	"slices"
 	"strings"
@@ -18,6 +19,7 @@ import (
 	"k8s.io/client-go/discovery"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/healthz"
 	"sigs.k8s.io/controller-runtime/pkg/manager"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
@@ -38,6 +40,8 @@ import (
 const (
 	// prerequisiteInterval is the time between checks for what the controller needs in order to start.
 	prerequisiteInterval = 2 * time.Second
+	// probePatience is how long the readiness probe waits for the caches. It is less than the probe's timeout in the chart.
+	probePatience = 2 * time.Second
 	// errorLogInterval is the minimum time between two log entries about the same missing prerequisite.
 	errorLogInterval = 30 * time.Second
 )
@@ -50,6 +54,7 @@ type setup struct {
 	o       Options
 	// leadership tracks whether this replica is certainly the leader.
 	leadership *leadership
+	ports      ports
 
 	informers atomic.Pointer[[]cache.Informer]
 	webhook   atomic.Pointer[webhook.Webhook] // nil if the webhook is disabled
@@ -70,7 +75,29 @@ func (s *setup) Start(ctx context.Context) error {
 	return nil
 }
 
-// synced implements the readiness probe.
+// probes returns the handlers of the liveness and the readiness probe by path.
+func (s *setup) probes() map[string]http.Handler {
+	return map[string]http.Handler{
+		"/healthz": &healthz.Handler{Checks: map[string]healthz.Checker{"ping": healthz.Ping}},
+		"/readyz": &healthz.Handler{Checks: map[string]healthz.Checker{
+			"caches": func(r *http.Request) error { return s.awaitSynced(r.Context()) },
+			"node":   func(r *http.Request) error { return s.checkOwnNode(r.Context()) },
+		}},
+	}
+}
+
+// awaitSynced is synced, but waits briefly for a replica that starts. The kubelet emits a warning for each failed probe.
+func (s *setup) awaitSynced(ctx context.Context) error {
+	deadline := time.Now().Add(probePatience)
+	for {
+		err := s.synced(ctx)
+		if err == nil || time.Now().After(deadline) || !backoff.Sleep(ctx, probePatience/40) {
+			return err
+		}
+	}
+}
+
+// synced returns an error until the replica can serve the webhook and lead.
 func (s *setup) synced(ctx context.Context) error {
 	informers := s.informers.Load()
 	if informers == nil {

@@ -23,6 +23,9 @@ import (
 	"github.com/fettle-dev/fettle/internal/version"
 )
 
+// nodeNameVariable is the environment variable with the node of the controller's pod.
+const nodeNameVariable = "FETTLE_NODE_NAME"
+
 // All output has its control characters escaped, because manifests and nodes supply parts of it.
 var standardOutput, standardError = text.NewWriter(os.Stdout), text.NewWriter(os.Stderr)
 
@@ -69,6 +72,7 @@ func run(ctx context.Context, args []string) error {
 		return err
 	}
 	f.options.Log = log
+	f.options.NodeName = os.Getenv(nodeNameVariable)
 	if err := f.options.Validate(); err != nil {
 		return err
 	}
@@ -76,8 +80,9 @@ func run(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	ctrllog.SetLogger(log)
-	klog.SetLogger(log.WithName("client"))
+	libraries := controller.QuietOnStop(ctx, log)
+	ctrllog.SetLogger(libraries)
+	klog.SetLogger(libraries.WithName("client"))
 	cli.SetGrace(ctx, cli.ShutdownGrace)
 	return controller.Run(ctx, cfg, f.options)
 }

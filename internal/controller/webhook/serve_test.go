@@ -3,6 +3,7 @@ package webhook
 import (
 	"context"
 	"errors"
+	"net"
 	"strings"
 	"testing"
 
@@ -180,7 +181,9 @@ func serve(t *testing.T, c *controlplane.ControlPlane, admin client.Client, sche
 	})
 	must(t, err)
 	ctx, cancel := context.WithCancel(t.Context())
-	_, err = Add(ctx, mgr, Options{BindAddress: "127.0.0.1:" + p.String(), Namespace: namespace, Lifetimes: certs.DefaultLifetimes(), Log: logr.Discard()})
+	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", "127.0.0.1:"+p.String())
+	must(t, err)
+	_, err = Add(ctx, mgr, Options{Listener: listener, Namespace: namespace, Lifetimes: certs.DefaultLifetimes(), Log: logr.Discard()})
 	must(t, err)
 	ended := make(chan error, 1)
 	go func() { ended <- mgr.Start(ctx) }()

@@ -5,7 +5,7 @@ import (
 	"crypto/tls"
 	"fmt"
 	"net"
-	"strconv"
+	"net/http"
 	"strings"
 	"time"
 
@@ -45,8 +45,8 @@ var escape = strings.NewReplacer("~", "~0", "/", "~1")
 
 // Options configures the webhook.
 type Options struct {
-	// BindAddress is the host:port to listen on.
-	BindAddress string
+	// Listener accepts the connections of the API server. The manager closes it when it stops.
+	Listener net.Listener
 	// Namespace is the controller's namespace.
 	Namespace string
 	// Lifetimes are the validity periods of the certificates.
@@ -73,10 +73,6 @@ func CacheOptions(namespace string) map[client.Object]cache.ByObject {
 
 // Add registers the webhook server and the CA rotator with a running manager.
 func Add(ctx context.Context, mgr manager.Manager, o Options) (*Webhook, error) {
-	host, port, err := splitHostPort(o.BindAddress)
-	if err != nil {
-		return nil, err
-	}
 	secret := client.ObjectKey{Namespace: o.Namespace, Name: Secret}
 	id := &certProvider{cache: mgr.GetCache(), secret: secret, dnsName: Service + "." + o.Namespace + ".svc", lifetimes: o.Lifetimes}
 	rotator := newCARotator(mgr.GetClient(), secret, o.Lifetimes, o.Log)
@@ -91,7 +87,7 @@ func Add(ctx context.Context, mgr manager.Manager, o Options) (*Webhook, error) 
 			return nil, err
 		}
 	}
-	server := ctrlwebhook.NewServer(ctrlwebhook.Options{Host: host, Port: port, TLSOpts: []func(*tls.Config){id.configureTLS}})
+	routes := ctrlwebhook.NewServer(ctrlwebhook.Options{}) // never started, because it cannot take a listener
 	for path, handler := range map[string]admission.Handler{
 		Path:           &nodeTainter{cache: mgr.GetCache()},
 		NodeWrightPath: &nodeWrightValidator{live: mgr.GetAPIReader(), cache: mgr.GetCache()},
@@ -99,7 +95,13 @@ func Add(ctx context.Context, mgr manager.Manager, o Options) (*Webhook, error) 
 	} {
 		// A recovered panic would become a denial. An unrecovered panic closes the connection, so that the webhook's
 		// failurePolicy applies.
-		server.Register(path, &admission.Webhook{Handler: handler, RecoverPanic: new(false)})
+		routes.Register(path, &admission.Webhook{Handler: handler, RecoverPanic: new(false)})
+	}
+	config := &tls.Config{MinVersion: tls.VersionTLS12, NextProtos: []string{"h2"}}
+	id.configureTLS(config)
+	server := &manager.Server{
+		Name: "webhook", Listener: tls.NewListener(o.Listener, config),
+		Server: &http.Server{Handler: routes.WebhookMux(), ReadHeaderTimeout: 30 * time.Second, IdleTimeout: 90 * time.Second},
 	}
 	for _, part := range []manager.Runnable{rotator, server} {
 		if err := mgr.Add(part); err != nil {
@@ -117,16 +119,4 @@ func (w *Webhook) Ready(ctx context.Context) error {
 		return fmt.Errorf("webhook is not ready: %w", err)
 	}
 	return nil
-}
-
-// splitHostPort parses and validates a host:port address.
-func splitHostPort(address string) (host string, port int, err error) {
-	host, text, err := net.SplitHostPort(address)
-	if err == nil {
-		port, err = strconv.Atoi(text)
-	}
-	if err != nil || port < 1 || port > 65535 {
-		return "", 0, fmt.Errorf("webhook address must be host:port, not %q", address)
-	}
-	return host, port, nil
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	appsv1 "k8s.io/api/apps/v1"
 	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -54,6 +55,8 @@ var (
 )
 
 var builtInKinds = []kind{
+	{GroupVersionKind: admissionregistrationv1.SchemeGroupVersion.WithKind("ValidatingAdmissionPolicy")}, // stored, but not enforced
+	{GroupVersionKind: admissionregistrationv1.SchemeGroupVersion.WithKind("ValidatingAdmissionPolicyBinding")},
 	{GroupVersionKind: apiextensionsv1.SchemeGroupVersion.WithKind("CustomResourceDefinition"), hasStatus: true},
 	{GroupVersionKind: appsv1.SchemeGroupVersion.WithKind("ControllerRevision"), namespaced: true},
 	{GroupVersionKind: appsv1.SchemeGroupVersion.WithKind("DaemonSet"), namespaced: true, hasStatus: true},
@@ -78,7 +81,7 @@ func NewScheme() *runtime.Scheme {
 	scheme := runtime.NewScheme()
 	builder := runtime.NewSchemeBuilder(
 		apiextensionsv1.AddToScheme, appsv1.AddToScheme, coordinationv1.AddToScheme, corev1.AddToScheme, eventsv1.AddToScheme, policyv1.AddToScheme,
-		storagev1.AddToScheme, fettlev1alpha1.AddToScheme, nodewrightv1alpha1.AddToScheme, readinessv1alpha1.AddToScheme,
+		admissionregistrationv1.AddToScheme, storagev1.AddToScheme, fettlev1alpha1.AddToScheme, nodewrightv1alpha1.AddToScheme, readinessv1alpha1.AddToScheme,
 	)
 	utilruntime.Must(builder.AddToScheme(scheme))
 	return scheme

@@ -15,6 +15,8 @@ securityContext:
 env:
   - name: FETTLE_MEMORY_LIMIT
     valueFrom: {resourceFieldRef: {resource: limits.memory, divisor: "1"}}
+  - name: FETTLE_NODE_NAME
+    valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
   {{- with .Values.controller.env }}
   {{- toYaml . | nindent 2 }}
   {{- end }}
@@ -23,6 +25,21 @@ securityContext:
   allowPrivilegeEscalation: false
   readOnlyRootFilesystem: true
   capabilities: {drop: [ALL]}
+{{- end }}
+
+{{/* fettle.controllerServing renders when a replica or the standby receives webhook calls. Its argument is the probe's httpGet. */}}
+{{- define "fettle.controllerServing" -}}
+# The probe also fails on a drained node while another pod serves the webhooks. The drain waits for that.
+readinessProbe:
+  httpGet: {{ . }}
+  initialDelaySeconds: 5
+  periodSeconds: 2
+  timeoutSeconds: 3
+  failureThreshold: 3
+# The pod serves until the API server has learned of its deletion.
+lifecycle:
+  preStop:
+    sleep: {seconds: 3}
 {{- end }}
 
 {{/* fettle.controllerArgs renders the flags of the replicas and the standby. */}}

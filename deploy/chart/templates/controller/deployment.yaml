@@ -63,9 +63,7 @@ spec:
             httpGet: {path: /healthz, port: health}
             periodSeconds: 20
             failureThreshold: 3
-          readinessProbe:
-            httpGet: {path: /readyz, port: health}
-            periodSeconds: 10
+          {{- include "fettle.controllerServing" "{path: /readyz, port: health}" | nindent 10 }}
           {{- with .Values.controller.extraVolumeMounts }}
           volumeMounts: {{- toYaml . | nindent 12 }}
           {{- end }}

@@ -51,9 +51,7 @@ spec:
             httpGet: {host: 127.0.0.1, path: /healthz, port: {{ $health }}}
             periodSeconds: 20
             failureThreshold: 3
-          readinessProbe:
-            httpGet: {host: 127.0.0.1, path: /readyz, port: {{ $health }}}
-            periodSeconds: 10
+          {{- include "fettle.controllerServing" (printf "{host: 127.0.0.1, path: /readyz, port: %v}" $health) | nindent 10 }}
           {{- with .Values.controller.extraVolumeMounts }}
           volumeMounts: {{- toYaml . | nindent 12 }}
           {{- end }}

@@ -103,6 +103,11 @@ func (d *Drainer) Step(ctx context.Context, node string, c eviction.Config, mayE
 			return eviction.Progress{}, err
 		}
 	}
+	if len(progress.Remaining) == 0 {
+		if progress.Remaining, err = d.remainingEndpoints(ctx, node, pods); err != nil {
+			return eviction.Progress{}, err
+		}
+	}
 	progress.Sort()
 	if len(progress.Blocked()) > 0 {
 		progress.RetryAfter = blockedInterval

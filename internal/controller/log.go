@@ -1,0 +1,55 @@
+package controller
+
+import (
+	"context"
+	"errors"
+
+	"github.com/go-logr/logr"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+)
+
+// QuietOnStop returns a logger that logs errors as information once ctx is done, and always those of a canceled request. An
+// orderly stop interrupts every loop, and controller-runtime reports even the release of the leader Lease as its loss.
+func QuietOnStop(ctx context.Context, log logr.Logger) logr.Logger {
+	return demoteErrors(log, func(err error) bool { return ctx.Err() != nil || errors.Is(err, context.Canceled) })
+}
+
+// electionLog returns the logger for client-go's leader election, in which all replicas but one lose the race for a write.
+func electionLog(log logr.Logger) logr.Logger {
+	return demoteErrors(log, func(err error) bool { return apierrors.IsConflict(err) || apierrors.IsAlreadyExists(err) })
+}
+
+func demoteErrors(log logr.Logger, isExpected func(error) bool) logr.Logger {
+	if log.GetSink() == nil {
+		return log
+	}
+	return log.WithSink(demotingSink{LogSink: log.GetSink(), isExpected: isExpected})
+}
+
+// demotingSink logs expected errors as information.
+type demotingSink struct {
+	logr.LogSink
+	isExpected func(error) bool
+}
+
+// Error implements logr.LogSink.
+func (s demotingSink) Error(err error, message string, keysAndValues ...any) {
+	switch {
+	case !s.isExpected(err):
+		s.LogSink.Error(err, message, keysAndValues...)
+	case s.Enabled(0):
+		s.Info(0, message, append([]any{"err", err}, keysAndValues...)...)
+	}
+}
+
+// WithName implements logr.LogSink.
+func (s demotingSink) WithName(name string) logr.LogSink {
+	s.LogSink = s.LogSink.WithName(name)
+	return s
+}
+
+// WithValues implements logr.LogSink.
+func (s demotingSink) WithValues(keysAndValues ...any) logr.LogSink {
+	s.LogSink = s.LogSink.WithValues(keysAndValues...)
+	return s
+}
