@@ -10,6 +10,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/breaker"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/status"
+	"github.com/fettle-dev/fettle/internal/decide/view"
 )
 
 // outage finds the problems that only repeat that nodes are down. Those nodes have an entry of their own.
@@ -81,6 +82,21 @@ func (o *outage) explainsWait(nodeWright string, w Wait) bool {
 		nw := find(o.NodeWrights, nodeWright)
 		failed := func(n *corev1.Node) bool { return statusOnNode(nw, n) == nodewrightv1alpha1.StatusErroring }
 		return o.anyNode(failed) && !o.anyNode(func(n *corev1.Node) bool { return failed(n) && !o.down[n.Name] })
+	}
+	return false
+}
+
+// hasEnded reports whether the cause of a wait is gone. A NodeWright's status lags for a moment between two nodes, and after a
+// change of the leader.
+func (o *Objects) hasEnded(w Wait) bool {
+	if w.Type != status.PolicyHolds || o.Policy == nil {
+		return false
+	}
+	switch planner.Reason(w.Reason) {
+	case planner.FleetStopped:
+		return o.Policy.Status.Verdict == string(breaker.Normal)
+	case planner.BudgetSpent:
+		return !o.anyNode(view.IsUnavailable)
 	}
 	return false
 }

@@ -131,6 +131,14 @@ func (m *Maintenance) drainAdvice() string {
 	return adviceFor(Wait{Type: status.DrainBlocked, Reason: m.WaitingFor})
 }
 
+// stepStarted returns when the current step began, including its drain.
+func (m *Maintenance) stepStarted() time.Time {
+	if len(m.Attempts) == 0 {
+		return m.Started
+	}
+	return m.Attempts[len(m.Attempts)-1].StartTime.Time
+}
+
 // History returns the Maintenances by node name, from oldest to newest.
 func History(all []fettlev1alpha1.Maintenance) map[string][]*fettlev1alpha1.Maintenance {
 	history := map[string][]*fettlev1alpha1.Maintenance{}

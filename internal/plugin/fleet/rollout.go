@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	policyv1 "k8s.io/api/policy/v1"
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
@@ -12,6 +13,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/eviction"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/status"
 	"github.com/fettle-dev/fettle/internal/decide/view"
@@ -163,6 +165,8 @@ func (o *Objects) waits(nw *nodewrightv1alpha1.NodeWright) []Wait {
 			w.NeedsPerson = false
 		case status.PolicyHolds:
 			w.NeedsPerson = c.Reason == string(planner.FleetStopped) || c.Reason == string(planner.BudgetSpent) && !o.anyInProgress()
+		case status.DrainBlocked:
+			w.NeedsPerson = !o.awaitsReplacement(c.Reason, c.LastTransitionTime.Time)
 		case status.ConfigHeld:
 			w.NeedsPerson = c.Reason == status.ConfigNotWritten
 		case status.Blocked:
@@ -173,6 +177,15 @@ func (o *Objects) waits(nw *nodewrightv1alpha1.NodeWright) []Wait {
 		}
 	}
 	return all
+}
+
+// replacementTime is how long a PodDisruptionBudget may delay a drain before that needs a person.
+const replacementTime = 5 * time.Minute
+
+// awaitsReplacement reports whether the delay of a drain is still ordinary. A PodDisruptionBudget allows no eviction until the
+// replacement of the last evicted pod is ready.
+func (o *Objects) awaitsReplacement(reason string, since time.Time) bool {
+	return reason == string(eviction.PodDisruptionBudget) && o.Now.Sub(since) < replacementTime
 }
 
 // anyInProgress reports whether a rollout or a Maintenance works on a node, and so may return it to the budget.

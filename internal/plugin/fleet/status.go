@@ -111,7 +111,11 @@ func (o *Objects) Status(hints Hints) Status {
 	s.Expected = append(s.Expected, downtimes(nodes, hints)...)
 	down.addRules(&s, hints)
 	for i := range s.Rollouts {
-		s.Problems = append(s.Problems, down.rolloutProblems(&s.Rollouts[i], hints)...)
+		r := &s.Rollouts[i]
+		needsPerson := func(w Wait) bool { return w.NeedsPerson && !o.hasEnded(w) && !down.explainsWait(r.Name, w) }
+		drains := func(w Wait) bool { return w.Type == status.DrainBlocked && !w.NeedsPerson }
+		s.Problems = append(s.Problems, firstWait(r, needsPerson, hints)...)
+		s.Expected = append(s.Expected, firstWait(r, drains, hints)...)
 	}
 	return s
 }
@@ -146,7 +150,16 @@ func (o *outage) addRepairs(s *Status, hints Hints) {
 	for i := range open {
 		s.Maintenances[cmp.Or(open[i].Phase, fettlev1alpha1.MaintenanceWaiting)]++
 	}
-	s.Problems = append(s.Problems, slices.Concat(o.maintenanceProblems(open, hints), o.windowProblems(hints))...)
+	var draining, others []Maintenance
+	for i := range open {
+		if m := &open[i]; o.awaitsReplacement(m.WaitingFor, m.stepStarted()) {
+			draining = append(draining, *m)
+		} else {
+			others = append(others, *m)
+		}
+	}
+	s.Expected = append(s.Expected, o.maintenanceProblems(draining, hints)...)
+	s.Problems = append(s.Problems, slices.Concat(o.maintenanceProblems(others, hints), o.windowProblems(hints))...)
 }
 
 func (o *Objects) verdictProblem(hints Hints) *Problem {
@@ -286,9 +299,9 @@ func (o *outage) addRules(s *Status, hints Hints) {
 	slices.SortFunc(s.Rules, func(a, b Rule) int { return cmp.Compare(a.Name, b.Name) })
 }
 
-// rolloutProblems returns one problem for a rollout that needs a person.
-func (o *outage) rolloutProblems(r *Rollout, hints Hints) []Problem {
-	i := slices.IndexFunc(r.Waits, func(w Wait) bool { return w.NeedsPerson && !o.explainsWait(r.Name, w) })
+// firstWait returns an entry for the first wait of a rollout that matches.
+func firstWait(r *Rollout, matches func(Wait) bool, hints Hints) []Problem {
+	i := slices.IndexFunc(r.Waits, matches)
 	if i < 0 {
 		return nil
 	}
