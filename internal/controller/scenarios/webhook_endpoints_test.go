@@ -52,6 +52,21 @@ func (p *pool) probeReadiness(pod *corev1.Pod, ready *atomic.Bool) {
 	}
 }
 
+// startWithStandbyReadiness starts two nodes. ready starts as true, and is copied to readyAtReboot when a node reboots.
+func (p *pool) startWithStandbyReadiness() (ready, readyAtReboot *atomic.Bool) {
+	ready = &atomic.Bool{}
+	readyAtReboot = &atomic.Bool{}
+	ready.Store(true)
+	p.start(fleet.Options{Nodes: 2, Work: &fleet.Work{Cures: curedByAnyStep, Takes: func(_ int, task stages.Task) time.Duration {
+		if task.Stage != stages.Interrupt {
+			return 0
+		}
+		readyAtReboot.Store(ready.Load())
+		return time.Minute
+	}}})
+	return ready, readyAtReboot
+}
+
 func TestStandbyStopsServingBeforeItsNodeReboots(t *testing.T) {
 	for work, start := range map[string]func(*pool){
 		"rollout": func(p *pool) { p.rollOut(p.Name(0)) },
@@ -64,21 +79,13 @@ func TestStandbyStopsServingBeforeItsNodeReboots(t *testing.T) {
 		} {
 			t.Run(work+"/"+name, func(t *testing.T) {
 				simulate(t, onPool(func(p *pool) {
-					var ready, readyAtReboot atomic.Bool
-					p.start(fleet.Options{Nodes: 2, Work: &fleet.Work{Takes: func(_ int, task stages.Task) time.Duration {
-						if task.Stage != stages.Interrupt {
-							return 0
-						}
-						readyAtReboot.Store(ready.Load())
-						return time.Minute
-					}}})
+					ready, readyAtReboot := p.startWithStandbyReadiness()
 					standby := p.runControllerPod("standby", 0)
-					ready.Store(true)
 					if test.replica {
 						p.runControllerPod("replica", 1)
 					}
 					if test.probed {
-						go p.probeReadiness(standby, &ready)
+						go p.probeReadiness(standby, ready)
 					}
 					start(p)
 					p.assertAfter(3*time.Minute, p.hasBooted(0, 1), p.inService(p.Name(0)), p.podRuns(standby, true))
@@ -92,4 +99,23 @@ func TestStandbyStopsServingBeforeItsNodeReboots(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestStandbyServesWhileItsNodeWaitsForAJob(t *testing.T) {
+	forEachRebootingWork(t, func(p *pool, work rebootingWork) {
+		ready, readyAtReboot := p.startWithStandbyReadiness()
+		finishJob := p.runJob(p.Name(0))
+		go p.probeReadiness(p.runControllerPod("standby", 0), ready)
+		p.runControllerPod("replica", 1)
+		work.protected(p, p.Name(0))
+		p.assertAfter(3*time.Minute, p.hasCordon(p.Name(0)), work.waitsFor(p, p.Name(0), "NonInterruptPodsRunning"))
+		if !ready.Load() {
+			p.t.Error("the standby is not ready, although the job can run for days")
+		}
+		finishJob()
+		p.assertAfter(3*time.Minute, p.hasBooted(0, 1))
+		if readyAtReboot.Load() {
+			p.t.Error("the standby was ready at the reboot")
+		}
+	})
 }

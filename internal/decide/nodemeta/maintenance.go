@@ -105,8 +105,11 @@ func (d *decisionBuilder) setLifecycle(conditionType string, holds bool) {
 
 // IsGoingDown reports whether a node is being drained or has been drained, so that it can reboot or be switched off at any time.
 func IsGoingDown(node *corev1.Node) bool {
-	return node.Spec.Unschedulable && (statusOf(node, DrainInProgress) == corev1.ConditionTrue || statusOf(node, Drained) == corev1.ConditionTrue)
+	return node.Spec.Unschedulable && (statusOf(node, DrainInProgress) == corev1.ConditionTrue || IsDrained(node))
 }
+
+// IsDrained reports whether the condition Drained is True.
+func IsDrained(node *corev1.Node) bool { return statusOf(node, Drained) == corev1.ConditionTrue }
 
 // IsPlanned reports whether Fettle has set MaintenancePlanned.
 func IsPlanned(node *corev1.Node) bool {

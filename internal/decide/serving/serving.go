@@ -11,6 +11,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/eviction"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/view"
 )
@@ -18,8 +20,8 @@ import (
 // Selector is the selector of the webhook's Service.
 var Selector = labels.SelectorFromSet(labels.Set{"app.kubernetes.io/name": "controller"})
 
-// maxWait is how long a drain waits for a pod to withdraw, or for its substitute to start.
-const maxWait = 30 * time.Second
+// MaxWait is how long a drain waits for a pod to withdraw, or for its substitute to start.
+const MaxWait = 30 * time.Second
 
 // Substitutes returns the pods that can serve in place of those on a node, now or once they have started. getNode returns nil for
 // an unknown node.
@@ -36,36 +38,31 @@ func Substitutes(node string, pods []corev1.Pod, getNode func(string) *corev1.No
 	return found
 }
 
-// Withdraws reports whether the pods on a node must stop being ready. The last pod that can serve does not.
-func Withdraws(node *corev1.Node, substitutes []*corev1.Pod) bool {
-	return nodemeta.IsGoingDown(node) && slices.ContainsFunc(substitutes, IsReady)
-}
-
-// DelaysDrain reports whether the drain of a node still waits for its ready pods to withdraw. The wait is limited, because a pod
-// of an earlier release does not withdraw.
-func DelaysDrain(node *corev1.Node, substitutes []*corev1.Pod, now time.Time) bool {
-	if len(substitutes) == 0 || !view.IsReady(node) { // only a kubelet reports the result of a probe
+// Withdraws reports whether the controller's pods on a node must stop being ready. pods are all pods of the node. They keep
+// serving while the drain has other pods to evict, because a protected job can take days. The last pod that can serve stays ready.
+func Withdraws(node *corev1.Node, pods []corev1.Pod, substitutes []*corev1.Pod) bool {
+	if !nodemeta.IsGoingDown(node) || !slices.ContainsFunc(substitutes, IsReady) {
 		return false
 	}
-	for _, c := range node.Status.Conditions {
-		if c.Type == nodemeta.DrainInProgress && c.Status == corev1.ConditionTrue {
-			changedRecently := func(pod *corev1.Pod) bool { return now.Sub(readiness(pod).LastTransitionTime.Time) < maxWait }
-			return now.Sub(c.LastTransitionTime.Time) < maxWait || slices.ContainsFunc(substitutes, changedRecently)
-		}
-	}
-	return true // the pods have not been told yet
+	others := slices.DeleteFunc(slices.Clone(pods), func(pod corev1.Pod) bool { return pod.DeletionTimestamp != nil || IsEndpoint(&pod) })
+	left := eviction.DefaultConfig().Plan(others)
+	return nodemeta.IsDrained(node) || len(left.Evict) == 0 && len(left.Remaining) == 0
 }
 
-// IsReady reports whether a pod is an endpoint of its Services.
+// DelaysDrain reports whether the drain of an empty node still waits for its ready pods to withdraw. The wait is limited, because
+// a pod of an earlier release does not withdraw.
+func DelaysDrain(node *corev1.Node, substitutes []*corev1.Pod, waited time.Duration) bool {
+	return len(substitutes) > 0 && view.IsReady(node) && waited < MaxWait // only a kubelet reports the result of a probe
+}
+
+// IsEndpoint reports whether the webhook's Service selects a pod.
+func IsEndpoint(pod *corev1.Pod) bool {
+	return pod.Namespace == fettlev1alpha1.InstallNamespace && Selector.Matches(labels.Set(pod.Labels))
+}
+
+// IsReady reports whether a pod receives the requests to its Services.
 func IsReady(pod *corev1.Pod) bool {
-	return pod.DeletionTimestamp == nil && readiness(pod).Status == corev1.ConditionTrue
-}
-
-func readiness(pod *corev1.Pod) corev1.PodCondition {
-	for _, c := range pod.Status.Conditions {
-		if c.Type == corev1.PodReady {
-			return c
-		}
-	}
-	return corev1.PodCondition{LastTransitionTime: pod.CreationTimestamp}
+	return pod.DeletionTimestamp == nil && slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
+		return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
+	})
 }

@@ -46,11 +46,14 @@ type Drainer struct {
 
 	// inFlight counts the evictions on all nodes. That of one of Fettle's own pods takes all of it, and so overlaps no other.
 	inFlight *semaphore.Weighted
+
+	mu    sync.Mutex
+	waits map[string]wait // by node
 }
 
 // New returns a Drainer with the given Live, Cache and Client.
 func New(live, cache client.Reader, c client.Client) *Drainer {
-	return &Drainer{Live: live, Cache: cache, Client: c, inFlight: semaphore.NewWeighted(allEvictions)}
+	return &Drainer{Live: live, Cache: cache, Client: c, inFlight: semaphore.NewWeighted(allEvictions), waits: map[string]wait{}}
 }
 
 // Pods lists the pods of a node.

@@ -3,10 +3,10 @@ package drain
 import (
 	"context"
 	"fmt"
+	"maps"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/labels"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
@@ -22,8 +22,12 @@ func (d *Drainer) Withdraws(ctx context.Context, name string) (bool, error) {
 	if node == nil || !nodemeta.IsGoingDown(node) {
 		return false, nil
 	}
+	pods, err := d.Pods(ctx, name)
+	if err != nil {
+		return false, err
+	}
 	substitutes, err := d.substitutes(ctx, name)
-	return serving.Withdraws(node, substitutes), err
+	return serving.Withdraws(node, pods, substitutes), err
 }
 
 // remainingEndpoints returns the controller's pods that stay on a node, and are about to stop serving the webhooks.
@@ -31,7 +35,7 @@ func (d *Drainer) remainingEndpoints(ctx context.Context, name string, pods []co
 	var remaining []eviction.Remaining
 	for i := range pods {
 		pod := &pods[i]
-		if pod.Namespace == fettlev1alpha1.InstallNamespace && serving.Selector.Matches(labels.Set(pod.Labels)) && serving.IsReady(pod) {
+		if serving.IsEndpoint(pod) && serving.IsReady(pod) {
 			remaining = append(remaining, eviction.RemainingPod(pod, eviction.Terminating, "stays on the node; waiting until it stops serving the webhooks"))
 		}
 	}
@@ -39,11 +43,29 @@ func (d *Drainer) remainingEndpoints(ctx context.Context, name string, pods []co
 		return nil, nil
 	}
 	substitutes, err := d.substitutes(ctx, name)
-	if node := d.cachedNode(ctx, name); node == nil || !serving.DelaysDrain(node, substitutes, time.Now()) {
+	if node := d.cachedNode(ctx, name); node == nil || !serving.DelaysDrain(node, substitutes, d.waited(name)) {
 		return nil, err
 	}
 	return remaining, nil
 }
+
+// waited returns how long the drain of a node has waited for the controller's pods. An old wait belongs to an earlier drain.
+func (d *Drainer) waited(node string) time.Duration {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	now := time.Now()
+	maps.DeleteFunc(d.waits, func(_ string, w wait) bool { return now.Sub(w.last) > serving.MaxWait })
+	w := d.waits[node]
+	if w.first.IsZero() {
+		w.first = now
+	}
+	w.last = now
+	d.waits[node] = w
+	return now.Sub(w.first)
+}
+
+// wait has the times of the first and the last step in which a drain waited for the controller's pods.
+type wait struct{ first, last time.Time }
 
 func (d *Drainer) substitutes(ctx context.Context, node string) ([]*corev1.Pod, error) {
 	var pods corev1.PodList
