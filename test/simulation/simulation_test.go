@@ -26,7 +26,7 @@ var (
 
 const (
 	// The fixed set is the seeds from 1 to these numbers.
-	shortSeeds, usualSeeds, fullSeeds = 2, 14, 200
+	usualSeeds, fullSeeds = 14, 200
 	// Beyond the fixed set, the multiples of pauseEvery also pause the fleet.
 	pauseEvery = 4
 	// timelineLength is the number of lines that a failure prints.
@@ -72,8 +72,6 @@ func chooseSeeds() (first uint64, count int) {
 		return cmp.Or(*firstSeed, 1+rand.Uint64N(1e9)), *seedCount
 	case *firstSeed > 0:
 		return *firstSeed, 1
-	case testing.Short():
-		return 1, shortSeeds
 	}
 	return 1, tier.Scale(usualSeeds, fullSeeds)
 }
