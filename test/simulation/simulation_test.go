@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"runtime"
-	"runtime/debug"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -34,7 +33,6 @@ const (
 )
 
 func TestPromises(t *testing.T) {
-	defer debug.SetGCPercent(debug.SetGCPercent(400)) // the heap is small, and nearly all allocations are short-lived
 	first, count := chooseSeeds()
 	start := time.Now()
 	var taken, ran, failed atomic.Uint64
