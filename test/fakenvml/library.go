@@ -30,7 +30,6 @@ type Library struct {
 // NewLibrary builds the library for a driver branch, such as 550, in a temporary directory.
 func NewLibrary(t testing.TB, branch int) *Library {
 	t.Helper()
-	programs.TrackSources(t) // for nvmlprobe, which Main has built
 	dir := t.TempDir()
 	l := &Library{t: t, dir: dir, Path: filepath.Join(dir, "libnvidia-ml.so.1")}
 	Compile(t, branch, l.Path)
@@ -44,6 +43,7 @@ var compiled sync.Map
 // Compile writes the library with the symbols of a driver branch to path. Later calls reuse the compiler's output.
 func Compile(t testing.TB, branch int, path string) {
 	t.Helper()
+	programs.NeedsCompiler(t)
 	library, ok := compiled.Load(branch)
 	if !ok {
 		library = compile(t, branch)

@@ -97,6 +97,9 @@ func Find(name string) (string, error) {
 // Path is Find for a test.
 func Path(t testing.TB, name string) string {
 	t.Helper()
+	if name == "nvmlprobe" {
+		NeedsCompiler(t)
+	}
 	path, err := Find(name)
 	if err != nil {
 		t.Fatal(err)

@@ -14,15 +14,11 @@ import (
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
 	"github.com/fettle-dev/fettle/internal/host/nvidia"
 	"github.com/fettle-dev/fettle/test/fakenvml"
+	"github.com/fettle-dev/fettle/test/programs"
 )
 
 // long is a timeout that no test should reach.
 const long = 4 * time.Minute
-
-// probePath is the path of the real nvmlprobe.
-var probePath string
-
-func TestMain(m *testing.M) { fakenvml.Main(m, &probePath) }
 
 // fixture is a fake host with eight GPUs, a fake NVML library, and the System under test.
 type fixture struct {
@@ -53,7 +49,7 @@ func newFixture(t *testing.T, branch int) *fixture {
 }
 
 func (f *fixture) configure(s nvidia.Settings) {
-	s.Binary = probePath
+	s.Binary = programs.Path(f.t, "nvmlprobe")
 	if s.Library == "" {
 		s.Library = f.Path
 	}

@@ -10,13 +10,14 @@ import (
 	"testing"
 
 	"github.com/fettle-dev/fettle/test/fakenvml"
+	"github.com/fettle-dev/fettle/test/programs"
 	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // The files that the agent's image ships for nvmlprobe must be enough to load and query a library.
 func TestNvmlprobeRunsWithImageFiles(t *testing.T) {
 	tier.Root(t)
-	flags, err := exec.Command("../../../tools/nvmlprobe-files", probePath).Output()
+	flags, err := exec.Command("../../../tools/nvmlprobe-files", programs.Path(t, "nvmlprobe")).Output()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -58,6 +59,7 @@ func writeFile(t *testing.T, path string, content []byte) {
 
 // The test runs the command from docs/guides/gpus.md. It assumes that the host has no NVML library.
 func TestNvmlprobeDocumentedCommand(t *testing.T) {
+	probePath := programs.Path(t, "nvmlprobe")
 	page, err := os.ReadFile("../../../docs/guides/gpus.md")
 	if err != nil {
 		t.Fatal(err)

@@ -15,6 +15,7 @@ import (
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/fakenvml"
 	"github.com/fettle-dev/fettle/test/machines"
+	"github.com/fettle-dev/fettle/test/programs"
 	"github.com/fettle-dev/fettle/test/tier"
 )
 
@@ -39,7 +40,7 @@ func (a *nvmlFixture) setScenario(more ...string) {
 }
 
 func (a *nvmlFixture) configure(killAfter time.Duration) {
-	a.env.NVIDIA.Configure(nvidia.Settings{Library: a.Path, Binary: program, KillAfter: killAfter})
+	a.env.NVIDIA.Configure(nvidia.Settings{Library: a.Path, Binary: programs.Path(a.t, "nvmlprobe"), KillAfter: killAfter})
 }
 
 // sample takes a new sample for the checks to share.
@@ -47,6 +48,7 @@ func (a *nvmlFixture) sample() { a.env.NVIDIA.Sample(a.t.Context(), 0) }
 
 // nvmlCheck builds the gpu-nvml check.
 func (a *nvmlFixture) nvmlCheck(killAfter time.Duration) *check {
+	program := programs.Path(a.t, "nvmlprobe")
 	return build(a.fixture, gpu.NVML, func(o *gpu.NVMLOptions) { o.Library, o.Program, o.KillAfter = a.Path, program, killAfter })
 }
 
@@ -108,7 +110,8 @@ func TestNVMLChecksFailAndRecover(t *testing.T) {
 		}
 		o := tc.kind.NewOptions()
 		if nvmlOptions, ok := o.(*gpu.NVMLOptions); ok {
-			nvmlOptions.Library, nvmlOptions.Program = a.Path, program
+			nvmlOptions.Library = a.Path
+			nvmlOptions.Program = programs.Path(t, "nvmlprobe")
 		}
 		if tc.set != nil {
 			tc.set(o)
@@ -251,7 +254,7 @@ func TestLibraryDiscovery(t *testing.T) {
 		fakenvml.Compile(t, 550, filepath.Join(host.Dir, at, "libnvidia-ml.so.550.54.15"))
 		host.Link(at+"/libnvidia-ml.so.1", "libnvidia-ml.so.550.54.15")
 		host.Write(at+"/scenario", "count 0\n")
-		c := build(w, gpu.NVML, func(o *gpu.NVMLOptions) { o.Program = program })
+		c := build(w, gpu.NVML, func(o *gpu.NVMLOptions) { o.Program = programs.Path(t, "nvmlprobe") })
 		c.expect(at, "OK", "NVML of driver 550.54.15 is responding")
 		host.Remove(at)
 		w.env.NVIDIA.Sample(t.Context(), 0)
