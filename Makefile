@@ -12,8 +12,8 @@ LDFLAGS := -s -w -X github.com/fettle-dev/fettle/internal/version.linked=$(VERSI
 BUILD_FLAGS := -trimpath -tags=grpcnotrace,kustomize_disable_go_plugin_support -gcflags=all=-dwarf=false
 export GOFLAGS := $(strip $(filter-out $(BUILD_FLAGS),$(shell go env GOFLAGS)) $(BUILD_FLAGS))
 export CGO_ENABLED := 0
-# Go's default, without the deprecation warnings that go-nvml causes.
-export CGO_CFLAGS ?= -O2 -g -Wno-deprecated-declarations
+# go-nvml causes deprecation warnings. These are also the flags of nvmlprobe, so that the tests do not compile it again.
+export CGO_CFLAGS ?= -Wno-deprecated-declarations
 # The compiler and the linters collect garbage less often, which saves a tenth of the compile time. Tests keep the default.
 bin/% controlplane: export GOGC := 400
 lint: export GOGC := 200
@@ -23,9 +23,16 @@ PROGRAMS := nodeagent fettle-step controller kubectl-fettle
 help: ## List the targets.
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
+# can_compile is a command that succeeds if $(1) is a C compiler with a C library.
+can_compile = $(1) -x c -o /dev/null - <<<$$'\#include <stdlib.h>\nint main(void) { return 0; }'
+HAS_CC = $(call can_compile,$(CC)) 2>/dev/null
+.PHONY: has-cc
+has-cc:
+	@$(HAS_CC)
+
 .PHONY: build
 build: $(PROGRAMS:%=bin/%) ## Build the binaries into bin/. Needs Go, and a C compiler for nvmlprobe.
-	@if command -v $(CC) >/dev/null; then $(MAKE) --no-print-directory bin/nvmlprobe; \
+	@if $(HAS_CC); then $(MAKE) --no-print-directory bin/nvmlprobe; \
 	else rm -f bin/nvmlprobe; echo "no C compiler ($(CC)) found: skipping nvmlprobe, so NVIDIA GPUs are checked without NVML"; fi
 
 # go decides whether these are up to date.
@@ -79,12 +86,14 @@ generate: bin/tools/apiref bin/tools/controller-gen bin/tools/decodable bin/tool
 generate-check: bin/nodeagent bin/controller bin/kubectl-fettle bin/tools/apiref bin/tools/controller-gen bin/tools/decodable bin/tools/helm ## Fail if generated files are out of date.
 	tools/generate-check
 
-# The linters need cgo to see every package. With -race they reuse what the tests compile.
-LINT_ENV := CGO_ENABLED=1 GOFLAGS='$(GOFLAGS) -race'
+# The packages of nvmlprobe are the only ones that need cgo. For all others, the linters reuse what make test compiles.
+CGO_PACKAGES := ./cmd/nvmlprobe ./internal/host/nvidia/sampler
 .PHONY: lint
-lint: bin/tools/golangci-lint ## Run go vet and the linters in tools/golangci.yml.
-	$(LINT_ENV) go vet ./...
-	$(LINT_ENV) bin/tools/golangci-lint run --config tools/golangci.yml ./...
+lint: bin/tools/golangci-lint ## Run go vet and the linters in tools/golangci.yml. Needs a C compiler.
+	go vet ./...
+	CGO_ENABLED=1 go vet $(CGO_PACKAGES)
+	bin/tools/golangci-lint run --config tools/golangci.yml ./...
+	CGO_ENABLED=1 bin/tools/golangci-lint run --config tools/golangci.yml $(CGO_PACKAGES)
 	go vet -C tools ./...
 	cd tools && ../bin/tools/golangci-lint run --config golangci.yml ./...
 

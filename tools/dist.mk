@@ -92,7 +92,7 @@ check-dist: $(ARCHES:%=check-compiler-%) check-version
 check-version:
 	@packaging/semver '$(VERSION)' >/dev/null
 $(ARCHES:%=check-compiler-%): check-compiler-%:
-	@$(call compiler,$*) -x c -o /dev/null - <<<$$'#include <stdlib.h>\nint main(void) { return 0; }' || { \
+	@$(call can_compile,$(call compiler,$*)) || { \
 		echo "cannot build nvmlprobe for $*: $(call compiler,$*) or its C library is missing. On Debian or Ubuntu, run:" >&2; \
 		echo "  sudo apt-get install $(call compiler_packages,$*)" >&2; exit 1; }
 

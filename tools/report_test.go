@@ -51,6 +51,11 @@ func TestReport(t *testing.T) {
 			last: "1 passed, 0 failed, 1 skipped",
 		},
 		{
+			name: "the first tier counts the reasons for skipping, and names the next tier", args: []string{"--next-tier", good},
+			want: []string{" 1 needs a GPU\n", "make test-integration"},
+			last: "1 passed, 0 failed, 1 skipped",
+		},
+		{
 			name: "a failed test is shown with its output", fails: true,
 			args: []string{good, events(t, "bad", `func TestBad(t *testing.T) { t.Run("a, \"b\"", func(t *testing.T) { t.Error("got 2, want 3") }) }`)},
 			want: []string{"got 2, want 3", `FAIL example.com/bad TestBad/a,_\"b\"`},

@@ -1,52 +1,60 @@
 # The test tiers, which CONTRIBUTING.md describes. The Makefile includes this file.
 
-# A tier selects tests. A level is a group of packages. Two levels run at a time, in this order, because the VM needs a whole
-# CPU while the end-to-end tests mostly wait. More parallelism would not be faster on two cores, because idle control
-# planes also use CPU time.
-LEVELS := vm e2e unit ladder tools
-SELECTED := $(filter-out $(FETTLE_LEAVE_OUT),$(LEVELS))
-UNKNOWN := $(filter-out $(LEVELS),$(FETTLE_LEAVE_OUT))
-
 RESULTS := bin/test-results
 TIMEOUT := 40m
-# Go's cache of test results does not track servers and machines, so only the short tier uses it. The levels raise GOGC
-# for the compiler and the linker, but not for the tests. That takes -exec, which would also turn the cache off.
-level-%: export GOGC := 400
-level-%: LEVEL_FLAGS := -count=1 -exec='env -u GOGC'
+# gotestsum runs `go test` and records the events of one level. tools/test-report prints the summary of all levels.
+# make lint runs go vet.
+gotestsum = $(CURDIR)/bin/tools/gotestsum --format=pkgname --format-icons=text --format-hide-empty-pkg --hide-summary=skipped \
+	--jsonfile=$(CURDIR)/$(RESULTS)/$(1).json -- $(LEVEL_FLAGS) -vet=off -timeout=$(TIMEOUT)
+# packages lists the packages with tests that match the patterns $(1) and none of the patterns $(2).
+packages = $(filter-out $(shell go list $(2)),$(shell go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' $(1)))
+
+VM := ./test/vm/... ./test/e2e/daemonset/...
+CLUSTER := ./test/e2e/cluster
+E2E := ./test/e2e/...
+PRODUCT := ./api/... ./cmd/... ./internal/...
+SIMULATION := ./test/simulation
+SCENARIOS := ./internal/controller/scenarios
+
+# make test does not compile these packages, whose tests are about servers. The next tier runs all their tests.
+LATER := $(VM) $(E2E) $(addprefix ./deploy/,controller crds gpus new-nodes nodewright rollouts) \
+	$(addprefix ./test/,controlplane kubelet machines bench/controller bench/plugin bench/repair bench/rollout)
+
+# go test starts packages in the order given. The slowest come first, because they would otherwise run alone at the end.
+.PHONY: test test-short
+test: bin/tools/gotestsum ## Run the unit tests, the scenarios and the simulation. Needs no root and starts no servers.
+	@rm -rf $(RESULTS); mkdir -p $(RESULTS); status=0; levels=$(RESULTS)/short.json; \
+	$(call gotestsum,short) -short -p=4 $(SCENARIOS) $(SIMULATION) $(call packages,./...,$(LATER)) || status=$$?; \
+	if $(HAS_CC); then \
+		CGO_ENABLED=1 $(call gotestsum,cgo) -short $(CGO_PACKAGES) || status=$$?; levels+=" $(RESULTS)/cgo.json"; \
+	else echo "no C compiler ($(CC)) found: skipping the tests of nvmlprobe"; fi; \
+	tools/test-report --next-tier $$levels; exit $$status
+test-short: test ## Another name for test.
+
+# A level is a group of packages. Two levels run at a time, in this order, because the VM needs a whole CPU while the cluster
+# and the end-to-end tests mostly wait. More parallelism would not be faster on two cores, because idle control planes also use
+# CPU time.
+LEVELS := vm cluster e2e unit ladder tools
+SELECTED := $(filter-out $(FETTLE_LEAVE_OUT),$(LEVELS))
+UNKNOWN := $(filter-out $(LEVELS),$(FETTLE_LEAVE_OUT))
 # Under the batch policy, a process that wakes up does not preempt the running one. The tests run dozens of servers with
 # frequent timers, which would otherwise keep evicting each other from the CPU's caches.
 BATCH := chrt --batch 0
-# gotestsum runs `go test` and records the events of one level. tools/test-report prints the summary of all levels.
-# make lint runs go vet.
-gotestsum = $(BATCH) $(CURDIR)/bin/tools/gotestsum --format=pkgname --format-icons=text --format-hide-empty-pkg --hide-summary=skipped \
-	--jsonfile=$(CURDIR)/$(RESULTS)/$(1).json -- $(LEVEL_FLAGS) -vet=off -timeout=$(TIMEOUT)
-# Without this, every process built with the race detector sleeps for a second before it exits.
-export GORACE ?= atexit_sleep_ms=0
-
-# The race detector makes these tests several times slower, so only the full tier uses it for them.
-SCENARIOS := ./internal/controller/scenarios
-
-.PHONY: test-short
-test-short: bin/tools/gotestsum ## Run the tests that need no root and no servers, with the race detector.
-	@rm -rf $(RESULTS); mkdir -p $(RESULTS); status=0; \
-	CGO_ENABLED=1 $(call gotestsum,short) -race -short -p=4 $(call packages,./...,$(SCENARIOS)) || status=$$?; \
-	$(call gotestsum,scenarios) -short $(SCENARIOS) || status=$$?; \
-	tools/test-report --hide-skipped $(RESULTS)/short.json $(RESULTS)/scenarios.json; exit $$status
 
 # Two jobs keep the CPUs busy during downloads and links. chown returns bin/ to the owner of the checkout, who may have used sudo.
-.PHONY: test
-test: check-leave-out ## Install the prerequisites (needs root on Debian) and run what CI runs. FETTLE_LEAVE_OUT="vm e2e" skips levels.
+.PHONY: test-integration
+test-integration: check-leave-out ## Run the tests with servers and real nodes, and the race detector. Needs root on Debian. FETTLE_LEAVE_OUT="e2e" skips levels.
 	@$(BATCH) $(MAKE) --no-print-directory --jobs=2 prepare bin/nodeagent
-	@$(BATCH) $(MAKE) --no-print-directory --jobs=2 lint test-inputs
+	@$(BATCH) $(MAKE) --no-print-directory --jobs=2 systems test-inputs
 	@rm -rf $(RESULTS)
 	@status=0; \
-	$(MAKE) --no-print-directory --keep-going --jobs=2 $(SELECTED:%=level-%) || status=$$?; \
+	$(BATCH) $(MAKE) --no-print-directory --keep-going --jobs=2 $(SELECTED:%=level-%) || status=$$?; \
 	chown -R --reference=. bin; \
 	tools/test-report --left-out='$(FETTLE_LEAVE_OUT)' $(SELECTED:%=$(RESULTS)/%.json); exit $$status
 
 .PHONY: test-full
-test-full: ## Like test, plus long kill loops, power cuts, real-time outages, all VM tests and the tests of the fixtures.
-	@FETTLE_TEST_TIER=full $(MAKE) --no-print-directory test TIMEOUT=90m
+test-full: ## Run all tests, also with the newest Kubernetes, VMs, long kill loops, power cuts and real-time outages.
+	@FETTLE_TEST_TIER=full $(MAKE) --no-print-directory test-integration TIMEOUT=90m
 
 .PHONY: check-leave-out
 check-leave-out:
@@ -56,38 +64,49 @@ check-leave-out:
 # These run one at a time because they share most dependencies, which parallel go commands would each compile.
 .PHONY: test-inputs
 test-inputs:
-	@for target in bin/controller controlplane systems image generate-check bin/tools/gotestsum; do $(MAKE) --no-print-directory $$target; done
+	@for target in bin/controller controlplane image generate-check bin/tools/gotestsum; do $(MAKE) --no-print-directory $$target; done
 
 .PHONY: systems
 systems:
 	@go run ./test/cmd/systems --vm=$(if $(filter vm,$(SELECTED)),true,false)
 
 .PHONY: prepare
-prepare: ## Install the Debian packages that the tests need. Needs root. make test does this itself.
+prepare: ## Install the Debian packages that the tests need. Needs root. make test-integration does this itself.
 	tools/prepare
 
+# Go's cache of test results does not track servers and machines, so only make test uses it. The levels raise GOGC
+# for the compiler and the linker, but not for the tests. That takes -exec, which would also turn the cache off.
+level-%: export GOGC := 400
+level-%: LEVEL_FLAGS := -count=1 -exec='env -u GOGC'
 .PHONY: $(LEVELS:%=level-%)
 $(LEVELS:%=level-%): bin/tools/gotestsum | $(RESULTS)
 $(RESULTS):
 	@mkdir -p $@
 
-# packages lists the packages that match the patterns $(1) and none of the patterns $(2).
-packages = $(filter-out $(shell go list $(2)),$(shell go list $(1)))
-VM := ./test/vm/... ./test/e2e/daemonset/...
-E2E := ./test/e2e/...
-PRODUCT := ./api/... ./cmd/... ./internal/...
-UNIT = $(if $(filter full,$(FETTLE_TEST_TIER)),$(SCENARIOS)) $(call packages,$(PRODUCT),$(SCENARIOS))
-# go test starts packages in the order given. These would otherwise run alone at the end.
-UNIT_SLOWEST := ./internal/controller ./internal/agent ./internal/packages/runner
+# Without this, every process built with the race detector sleeps for a second before it exits.
+export GORACE ?= atexit_sleep_ms=0
+
+# The race detector runs the packages that start or synchronize goroutines, and the scenarios, which run all loops of the
+# controller together. In the full tier it runs the whole product.
+USES_GOROUTINES := ^\s*go \w|\.(Go|AfterFunc)\b|"sync(/atomic)?"
+CONCURRENT = $(sort $(dir $(shell grep -rlE '$(USES_GOROUTINES)' --include='*.go' --exclude='*_test.go' --exclude-dir=testdata ./api ./cmd ./internal)))
+# go test starts packages in the order given. The first ones would otherwise run alone at the end.
+UNIT = $(SCENARIOS) ./internal/agent ./internal/packages/runner ./internal/controller $(if $(IS_FULL),$(PRODUCT),$(CONCURRENT))
+IS_FULL = $(filter full,$(FETTLE_TEST_TIER))
+# FINISHED are the packages of which make test has run every test. A test needs test/tier to leave itself to a later tier.
+FINISHED = $(SIMULATION) $(call packages,./...,$(LATER) $(TIERED))
+TIERED = $(patsubst %.test,%,$(shell go list -test -f '{{range .Deps}}{{if eq . "github.com/fettle-dev/fettle/test/tier"}}{{$$.ImportPath}}{{end}}{{end}}' ./... | grep '\.test$$')) ./test/tier
 
 level-vm:
 	@$(call gotestsum,vm) -p=1 $(VM)
+level-cluster:
+	@$(call gotestsum,cluster) $(CLUSTER)
 level-e2e:
-	@$(call gotestsum,e2e) -p=2 -parallel=8 $(call packages,$(E2E),$(VM))
+	@$(call gotestsum,e2e) -p=2 -parallel=8 $(call packages,$(E2E),$(VM) $(CLUSTER))
 level-unit:
-	@CGO_ENABLED=1 $(call gotestsum,unit) -race -p=4 -parallel=4 $(UNIT_SLOWEST) $(UNIT)
+	@CGO_ENABLED=1 $(call gotestsum,unit) -race -p=4 -parallel=4 $(UNIT)
 # This level has all remaining packages, so a new directory cannot be missed.
 level-ladder:
-	@$(call gotestsum,ladder) -p=2 -parallel=3 $(call packages,./...,$(VM) $(E2E) $(UNIT))
+	@$(call gotestsum,ladder) -p=2 -parallel=3 $(call packages,./...,$(VM) $(E2E) $(UNIT) $(if $(IS_FULL),,$(FINISHED)))
 level-tools:
 	@cd tools && $(call gotestsum,tools) ./...

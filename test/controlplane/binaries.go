@@ -63,7 +63,9 @@ func NeedsNewest(t testing.TB) {
 // IsNewest reports whether the control plane runs the newest Kubernetes.
 func (c *ControlPlane) IsNewest() bool { return isNewest(c.binaries) }
 
-func isNewest(binaries string) bool { return strings.HasPrefix(filepath.Base(binaries), compiledPrefix) }
+func isNewest(binaries string) bool {
+	return strings.HasPrefix(filepath.Base(binaries), compiledPrefix)
+}
 
 // OldestBinaries returns a directory for Options.Binaries with the oldest supported Kubernetes. It also holds the oldest
 // supported helm. The test is skipped if micromamba is not installed.

@@ -65,8 +65,19 @@ func resetGroups(dirs []string) error {
 		if err := os.Mkdir(dir, 0o755); err != nil {
 			return fmt.Errorf("create cgroup: %w", err)
 		}
-		if err := inheritCPUSet(dir); err != nil {
+		if err := errors.Join(inheritCPUSet(dir), raiseCPUWeight(dir)); err != nil {
 			return fmt.Errorf("set the CPUs of cgroup %s: %w", dir, err)
+		}
+	}
+	return nil
+}
+
+// raiseCPUWeight gives a cgroup the CPU weight of ten processes. By default, all processes of a machine would share that of
+// one, and starve beside other tests. It does nothing in a hierarchy without the CPU controller.
+func raiseCPUWeight(dir string) error {
+	for file, weight := range map[string]string{"cpu.shares": "10240", "cpu.weight": "1000"} {
+		if _, err := os.Stat(filepath.Join(dir, file)); err == nil {
+			return os.WriteFile(filepath.Join(dir, file), []byte(weight), 0o644)
 		}
 	}
 	return nil

@@ -20,7 +20,7 @@ const Variable = "FETTLE_TEST_TIER"
 func Integration(t testing.TB) {
 	t.Helper()
 	if testing.Short() {
-		t.Skip("not in the short tier; run it with: make test")
+		t.Skip("not in the short tier; run it with: make test-integration")
 	}
 }
 

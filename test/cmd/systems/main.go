@@ -1,4 +1,4 @@
-// Command systems builds the root file system of the machines and the disk of the VMs, unless they are cached. Tests
+// Command systems builds the root file systems of the machines and, for the full tier, the disk of the VMs. Tests
 // would build them on first use, but would keep their control planes running while they wait. It needs root.
 package main
 
@@ -11,18 +11,21 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/fettle-dev/fettle/test/machines"
+	"github.com/fettle-dev/fettle/test/realnodes"
+	"github.com/fettle-dev/fettle/test/tier"
 	"github.com/fettle-dev/fettle/test/vm"
 )
 
 func main() {
-	withVM := flag.Bool("vm", true, "also build the disk of the VMs")
+	withVM := flag.Bool("vm", true, "in the full tier, also build the disk of the VMs")
 	flag.Parse()
 	var builds errgroup.Group
 	builds.Go(func() error {
 		_, err := machines.Root(context.Background(), os.Stderr)
 		return err
 	})
-	if *withVM {
+	builds.Go(func() error { return realnodes.Download(context.Background()) })
+	if *withVM && tier.FullSelected() {
 		builds.Go(func() error { return vm.BuildDisk(context.Background()) })
 	}
 	if err := builds.Wait(); err != nil {

@@ -16,37 +16,32 @@ import (
 
 const cniConfigPath = "/etc/cni/net.d/10-bridge.conflist"
 
-// TestShippedProduct runs all its parts on one VM, because booting is slow. The usual tier makes one pass from installation
-// to removal with the default configuration. The full tier injects more faults before the removal.
+// TestShippedProduct runs all its parts on one VM, because booting is slow. The first parts have the default configuration.
 func TestShippedProduct(t *testing.T) {
+	tier.Full(t)
 	w := startFixture(t)
 	part := func(name string, test func(*testing.T, *fixture)) {
 		if !t.Run(name, func(t *testing.T) { test(t, w) }) {
 			t.FailNow() // later parts depend on this one
 		}
 	}
-	fullPart := func(name string, test func(*testing.T, *fixture)) {
-		part(name, func(t *testing.T, w *fixture) { tier.Full(t); test(t, w) })
-	}
 	part("the DaemonSet's pod matches its manifest", podMatchesManifest)
 	part("the agent reports and the controller removes the bootstrap taints", reportsAndIsUntainted)
 	part("a package stays within its limits and reboots the only node once", packageWithReboot)
 	part("a broken CNI configuration taints the node until it is repaired", brokenNetworkConfiguration)
 	part("the pod starts a unit on the node", startsAUnit)
-	fullPart("the standby starts while the pod network is down", standbyWithoutPodNetwork)
-	if tier.IsFull() {
-		must(t, w.StartController()) // it keeps running while the next parts disrupt the node
-		w.configure(t, "")           // turns off flap detection for the checks that this test breaks repeatedly
-	}
-	fullPart("a broken service proxy is reported and heartbeats continue", brokenServiceProxy)
-	fullPart("a reboot: no condition becomes True before the new agent has run its checks", reboot)
-	fullPart("a killed agent is replaced without a False condition", killedAgent)
-	fullPart("clock jumps affect neither heartbeats nor conditions", clockJumps)
-	fullPart("nodeagent status works in the pod and ConfigMap edits are applied", statusAndConfigMapEdit)
-	fullPart("the Node is deleted during a short kubelet outage", func(t *testing.T, w *fixture) { deletedNode(t, w, false) })
-	fullPart("the Node is deleted and its pods are garbage collected", func(t *testing.T, w *fixture) { deletedNode(t, w, true) })
-	fullPart("a command that exhausts memory is killed", memoryHog)
-	fullPart("each missing privilege has its documented effect", privileges)
+	part("the standby starts while the pod network is down", standbyWithoutPodNetwork)
+	must(t, w.StartController()) // it keeps running while the next parts disrupt the node
+	w.configure(t, "")           // turns off flap detection for the checks that this test breaks repeatedly
+	part("a broken service proxy is reported and heartbeats continue", brokenServiceProxy)
+	part("a reboot: no condition becomes True before the new agent has run its checks", reboot)
+	part("a killed agent is replaced without a False condition", killedAgent)
+	part("clock jumps affect neither heartbeats nor conditions", clockJumps)
+	part("nodeagent status works in the pod and ConfigMap edits are applied", statusAndConfigMapEdit)
+	part("the Node is deleted during a short kubelet outage", func(t *testing.T, w *fixture) { deletedNode(t, w, false) })
+	part("the Node is deleted and its pods are garbage collected", func(t *testing.T, w *fixture) { deletedNode(t, w, true) })
+	part("a command that exhausts memory is killed", memoryHog)
+	part("each missing privilege has its documented effect", privileges)
 	w.KillController()
 	part("helm uninstall leaves the node clean", removal)
 }

@@ -20,7 +20,6 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
 	"github.com/fettle-dev/fettle/test/programs"
-	"github.com/fettle-dev/fettle/test/tier"
 	"github.com/fettle-dev/fettle/test/vm"
 )
 
@@ -70,10 +69,10 @@ func startFixture(t *testing.T) *fixture {
 		Name: nodeName, ControlPlane: s.ControlPlane, Images: images,
 		Forward: s.WebhookAddress + "-:9443", // the standby's port
 		// On one emulated CPU, an agent that restarts during a fault can miss the timeouts of its checks.
-		CPUs: tier.Scale(1, 2),
+		CPUs: 2,
 		Kubelet: map[string]any{
 			"registerWithTaints":   []corev1.Taint{taint(networkTaint), taint(storageTaint)},
-			"singleProcessOOMKill": tier.IsFull(), // see memoryHog; false is the kubelet's default
+			"singleProcessOOMKill": true, // see memoryHog; false is the kubelet's default
 		},
 	})
 	t.Cleanup(func() {

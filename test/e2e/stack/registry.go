@@ -24,7 +24,9 @@ type Registry struct {
 }
 
 // StartRegistry starts an empty registry. The caller must Stop it.
-func StartRegistry(ctx context.Context) (*Registry, error) { return StartRegistryAt(ctx, "127.0.0.1:0") }
+func StartRegistry(ctx context.Context) (*Registry, error) {
+	return StartRegistryAt(ctx, "127.0.0.1:0")
+}
 
 // StartRegistryAt is StartRegistry for nodes that do not share the test's loopback interface.
 func StartRegistryAt(ctx context.Context, address string) (*Registry, error) {
