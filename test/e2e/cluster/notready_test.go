@@ -1,0 +1,87 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/eviction"
+	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
+	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/tier"
+)
+
+// TestNotReadyNodes holds a node whose pods still run, and one that has lost power.
+func TestNotReadyNodes(t *testing.T) {
+	tier.Full(t)
+	c := newCluster(t)
+	c.install()
+	c.startWeb()
+	c.part("a hold waits for the pods that outlive the runtime", holdWithoutRuntime)
+	c.part("a dead node is one problem, and its hold names the pods that may remain", holdOfDeadNode)
+}
+
+func holdWithoutRuntime(c cluster) {
+	ctx := c.t.Context()
+	pod, n := c.someWebPod()
+	c.on(n, "systemctl stop containerd")
+	c.await("the node to become NotReady", c.notReady(n, corev1.ConditionFalse))
+	hold := "kubectl fettle hold " + n.Name + " --reason=test --yes"
+	c.run(hold)
+	c.await("the drain to name the pod", func(ctx context.Context) error {
+		m, err := c.maintenanceOf(ctx, n)
+		if err != nil {
+			return err
+		}
+		if m.Status.Phase == fettlev1alpha1.MaintenanceOnHold {
+			c.t.Fatalf("the node is on hold while its pods run: %+v", m.Status)
+		}
+		wait := m.Status.WaitingFor
+		if wait == nil || wait.Reason != string(eviction.StuckTerminating) || !strings.Contains(wait.Message, pod.Name) {
+			return fmt.Errorf("the Maintenance waits for %+v", wait)
+		}
+		return nil
+	})
+	c.must(responds(pod)(ctx))
+	node, err := c.GetNode(ctx, n.Name)
+	c.must(err)
+	if drained := stack.FindCondition(node, nodemeta.Drained); drained != nil && drained.Status == corev1.ConditionTrue {
+		c.t.Errorf("the node has the condition %+v while its pods run", drained)
+	}
+
+	c.on(n, "systemctl start containerd")
+	c.run(hold + " --wait --timeout=" + waitLimit.String())
+	c.on(n, "! pgrep --exact web")
+	c.run("kubectl fettle release " + n.Name + " --yes")
+	c.await("the node to return", c.inService)
+	c.run("kubectl delete maintenances --all")
+}
+
+func holdOfDeadNode(c cluster) {
+	pod, n := c.someWebPod()
+	n.Machine.Kill()
+	c.await("the node to become NotReady", c.notReady(n, corev1.ConditionUnknown))
+	c.await("one entry in status", func(ctx context.Context) error {
+		status, err := c.status(ctx)
+		if err != nil {
+			return err
+		}
+		if p := status.Problems; len(p) != 1 || !strings.Contains(p[0].Subject, n.Name) || !strings.Contains(p[0].Reason, "NotReady") {
+			return fmt.Errorf("status reports the problems %+v", p)
+		}
+		return nil
+	})
+	c.t.Log(c.try(c.t.Context(), "kubectl fettle status"))
+	out := c.run("kubectl fettle hold " + n.Name + " --reason=test --yes --wait --timeout=" + waitLimit.String() + " 2>&1")
+	c.t.Log(out)
+	if !strings.Contains(out, string(eviction.Unconfirmed)) || !strings.Contains(out, pod.Name) {
+		c.t.Errorf("hold does not name the pod %s as unconfirmed:\n%s", pod.Name, out)
+	}
+	c.must(n.Machine.PowerOn(c.t.Context()))
+	c.run("kubectl fettle release " + n.Name + " --yes")
+	c.await("the node to return", c.inService)
+}
