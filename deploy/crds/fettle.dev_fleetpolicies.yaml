@@ -376,6 +376,7 @@ spec:
                     description: maxPerWindow is how many agents may become Unknown
                       per window. The limit is at least one. The default is 20.
                     format: int32
+                    maximum: 2147483647
                     minimum: 1
                     type: integer
                   maxPercentPerWindow:
@@ -577,37 +578,51 @@ spec:
                     description: away is the number of agents in planned downtime,
                       such as a reboot.
                     format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
                     type: integer
                   expected:
                     description: |-
                       expected is the number of agents that should be renewing their Lease. It excludes those counted in away, silent and
                       neverReported.
                     format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
                     type: integer
                   neverReported:
                     description: neverReported is the number of nodes on which no
                       agent has reported yet.
                     format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
                     type: integer
                   new:
                     description: new is the number of agents that became Unknown within
                       the window.
                     format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
                     type: integer
                   silent:
                     description: silent is the number of agents that the controller
                       has marked as silent.
                     format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
                     type: integer
                   stale:
                     description: stale is the number of expected agents whose Lease
                       has expired.
                     format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
                     type: integer
                   waiting:
                     description: waiting is the number of stale agents that are not
                       Unknown only because of the fleet state or its limits.
                     format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
                     type: integer
                 required:
                 - away
@@ -699,6 +714,8 @@ spec:
                     description: away is the number of nodes that are unavailable
                       for any reason. It can lag by 15 seconds.
                     format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
                     type: integer
                   holds:
                     description: holds lists the first 16 NodeWrights that wait for
@@ -711,6 +728,8 @@ spec:
                   max:
                     description: max is the number of nodes that may be unavailable.
                     format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
                     type: integer
                 required:
                 - away

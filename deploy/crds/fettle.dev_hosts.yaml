@@ -107,6 +107,8 @@ spec:
                     description: planFormat is the newest formatVersion of a HostWork
                       that the agent can run. If it is absent, that is 1.
                     format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
                     type: integer
                   publicKey:
                     description: |-
@@ -276,24 +278,34 @@ spec:
                         description: degraded is the number of checks that found a
                           problem and leave their condition True.
                         format: int32
+                        maximum: 2147483647
+                        minimum: -2147483648
                         type: integer
                       fatal:
                         description: fatal is the number of checks that make their
                           condition False.
                         format: int32
+                        maximum: 2147483647
+                        minimum: -2147483648
                         type: integer
                       notApplicable:
                         description: notApplicable is the number of checks that do
                           not apply to this node.
                         format: int32
+                        maximum: 2147483647
+                        minimum: -2147483648
                         type: integer
                       ok:
                         description: ok is the number of checks that pass.
                         format: int32
+                        maximum: 2147483647
+                        minimum: -2147483648
                         type: integer
                       unknown:
                         description: unknown is the number of checks without a result.
                         format: int32
+                        maximum: 2147483647
+                        minimum: -2147483648
                         type: integer
                     required:
                     - degraded
@@ -328,6 +340,8 @@ spec:
                           description: expected is the highest number that the host
                             has had since its inventory was last accepted.
                           format: int32
+                          maximum: 2147483647
+                          minimum: -2147483648
                           type: integer
                         kind:
                           description: kind names the devices, such as GPUs.
@@ -336,11 +350,15 @@ spec:
                         present:
                           description: present is the number that the host has now.
                           format: int32
+                          maximum: 2147483647
+                          minimum: -2147483648
                           type: integer
                         seenSinceBoot:
                           description: seenSinceBoot also counts the devices that
                             the host has lost since it booted.
                           format: int32
+                          maximum: 2147483647
+                          minimum: -2147483648
                           type: integer
                       required:
                       - check

@@ -63,6 +63,7 @@ spec:
                 description: formatVersion is the format of the plan. An agent that
                   does not support it reports that and does not run the plan.
                 format: int32
+                maximum: 2147483647
                 minimum: 1
                 type: integer
               nodeUID:
@@ -89,6 +90,8 @@ spec:
                           description: batch is the number of the node's batch, starting
                             at 1.
                           format: int32
+                          maximum: 2147483647
+                          minimum: -2147483648
                           type: integer
                         before:
                           description: before has the node's conditions at the time
@@ -163,6 +166,8 @@ spec:
                                             that the host has had since its inventory
                                             was last accepted.
                                           format: int32
+                                          maximum: 2147483647
+                                          minimum: -2147483648
                                           type: integer
                                         kind:
                                           description: kind names the devices, such
@@ -173,12 +178,16 @@ spec:
                                           description: present is the number that
                                             the host has now.
                                           format: int32
+                                          maximum: 2147483647
+                                          minimum: -2147483648
                                           type: integer
                                         seenSinceBoot:
                                           description: seenSinceBoot also counts the
                                             devices that the host has lost since it
                                             booted.
                                           format: int32
+                                          maximum: 2147483647
+                                          minimum: -2147483648
                                           type: integer
                                       required:
                                       - check
@@ -359,6 +368,8 @@ spec:
                       description: nodeOrder is the position of the host in the rollout,
                         starting at 0.
                       format: int32
+                      maximum: 2147483647
+                      minimum: -2147483648
                       type: integer
                     nodeWright:
                       description: nodeWright is the name of the NodeWright. Packages
@@ -921,6 +932,8 @@ spec:
                 description: observedFormatVersion is the format of the last plan
                   that the agent read.
                 format: int32
+                maximum: 2147483647
+                minimum: -2147483648
                 type: integer
               observedGeneration:
                 description: observedGeneration is the generation that this status
@@ -1022,6 +1035,8 @@ spec:
                         restarts:
                           description: restarts is the number of failed attempts.
                           format: int32
+                          maximum: 2147483647
+                          minimum: -2147483648
                           type: integer
                         services:
                           description: services are the services to restart.
@@ -1100,6 +1115,8 @@ spec:
                             description: restarts is the number of failed attempts
                               at that stage.
                             format: int32
+                            maximum: 2147483647
+                            minimum: -2147483648
                             type: integer
                           since:
                             description: since is when the stage or state last changed.
@@ -1172,6 +1189,8 @@ spec:
                             description: expected is the highest number that the host
                               has had since its inventory was last accepted.
                             format: int32
+                            maximum: 2147483647
+                            minimum: -2147483648
                             type: integer
                           kind:
                             description: kind names the devices, such as GPUs.
@@ -1180,11 +1199,15 @@ spec:
                           present:
                             description: present is the number that the host has now.
                             format: int32
+                            maximum: 2147483647
+                            minimum: -2147483648
                             type: integer
                           seenSinceBoot:
                             description: seenSinceBoot also counts the devices that
                               the host has lost since it booted.
                             format: int32
+                            maximum: 2147483647
+                            minimum: -2147483648
                             type: integer
                         required:
                         - check

@@ -59,6 +59,7 @@ spec:
                         count:
                           description: count is a number of nodes.
                           format: int32
+                          maximum: 2147483647
                           minimum: 1
                           type: integer
                         percent:
@@ -148,6 +149,7 @@ spec:
                                 failed batches that halts the rollout. Without it,
                                 the rollout never halts.
                               format: int32
+                              maximum: 2147483647
                               minimum: 1
                               type: integer
                             growthFactor:
@@ -155,12 +157,14 @@ spec:
                               description: growthFactor is the factor by which each
                                 batch grows.
                               format: int32
+                              maximum: 2147483647
                               minimum: 2
                               type: integer
                             initialBatch:
                               default: 1
                               description: initialBatch is the size of the first batch.
                               format: int32
+                              maximum: 2147483647
                               minimum: 1
                               type: integer
                             safetyLimit:
@@ -189,12 +193,14 @@ spec:
                                 failed batches that halts the rollout. Without it,
                                 the rollout never halts.
                               format: int32
+                              maximum: 2147483647
                               minimum: 1
                               type: integer
                             initialBatch:
                               default: 1
                               description: initialBatch is the size of the first batch.
                               format: int32
+                              maximum: 2147483647
                               minimum: 1
                               type: integer
                             safetyLimit:
@@ -223,6 +229,7 @@ spec:
                               description: delta is the number of nodes added to each
                                 batch.
                               format: int32
+                              maximum: 2147483647
                               minimum: 1
                               type: integer
                             failureThreshold:
@@ -230,12 +237,14 @@ spec:
                                 failed batches that halts the rollout. Without it,
                                 the rollout never halts.
                               format: int32
+                              maximum: 2147483647
                               minimum: 1
                               type: integer
                             initialBatch:
                               default: 1
                               description: initialBatch is the size of the first batch.
                               format: int32
+                              maximum: 2147483647
                               minimum: 1
                               type: integer
                             safetyLimit:
@@ -272,6 +281,7 @@ spec:
                       count:
                         description: count is a number of nodes.
                         format: int32
+                        maximum: 2147483647
                         minimum: 1
                         type: integer
                       percent:
@@ -305,6 +315,7 @@ spec:
                               failed batches that halts the rollout. Without it, the
                               rollout never halts.
                             format: int32
+                            maximum: 2147483647
                             minimum: 1
                             type: integer
                           growthFactor:
@@ -312,12 +323,14 @@ spec:
                             description: growthFactor is the factor by which each
                               batch grows.
                             format: int32
+                            maximum: 2147483647
                             minimum: 2
                             type: integer
                           initialBatch:
                             default: 1
                             description: initialBatch is the size of the first batch.
                             format: int32
+                            maximum: 2147483647
                             minimum: 1
                             type: integer
                           safetyLimit:
@@ -346,12 +359,14 @@ spec:
                               failed batches that halts the rollout. Without it, the
                               rollout never halts.
                             format: int32
+                            maximum: 2147483647
                             minimum: 1
                             type: integer
                           initialBatch:
                             default: 1
                             description: initialBatch is the size of the first batch.
                             format: int32
+                            maximum: 2147483647
                             minimum: 1
                             type: integer
                           safetyLimit:
@@ -380,6 +395,7 @@ spec:
                             description: delta is the number of nodes added to each
                               batch.
                             format: int32
+                            maximum: 2147483647
                             minimum: 1
                             type: integer
                           failureThreshold:
@@ -387,12 +403,14 @@ spec:
                               failed batches that halts the rollout. Without it, the
                               rollout never halts.
                             format: int32
+                            maximum: 2147483647
                             minimum: 1
                             type: integer
                           initialBatch:
                             default: 1
                             description: initialBatch is the size of the first batch.
                             format: int32
+                            maximum: 2147483647
                             minimum: 1
                             type: integer
                           safetyLimit:

@@ -178,6 +178,7 @@ spec:
                   count:
                     description: count is a number of nodes.
                     format: int32
+                    maximum: 2147483647
                     minimum: 0
                     type: integer
                   percent:
@@ -678,6 +679,7 @@ spec:
                 description: priority orders NodeWrights. Lower values run first,
                   and equal values run in name order.
                 format: int32
+                maximum: 2147483647
                 minimum: 1
                 type: integer
               runtimeRequired:
@@ -730,20 +732,28 @@ spec:
                           description: completedNodes is the number of complete nodes
                             when the batch state was last recorded.
                           format: int32
+                          maximum: 2147483647
+                          minimum: -2147483648
                           type: integer
                         consecutiveFailures:
                           description: consecutiveFailures is the number of consecutive
                             failed batches.
                           format: int32
+                          maximum: 2147483647
+                          minimum: -2147483648
                           type: integer
                         currentBatch:
                           description: currentBatch is the number of the current batch.
                           format: int32
+                          maximum: 2147483647
+                          minimum: -2147483648
                           type: integer
                         failedNodes:
                           description: failedNodes is the number of failed nodes when
                             the batch state was last recorded.
                           format: int32
+                          maximum: 2147483647
+                          minimum: -2147483648
                           type: integer
                         lastBatchFailed:
                           description: lastBatchFailed is true if the last finished
@@ -753,6 +763,8 @@ spec:
                           description: lastBatchSize is the size of the last finished
                             batch.
                           format: int32
+                          maximum: 2147483647
+                          minimum: -2147483648
                           type: integer
                         packages:
                           description: |-
@@ -777,24 +789,34 @@ spec:
                       description: ceiling is the number of nodes that the budget
                         allows at once.
                       format: int32
+                      maximum: 2147483647
+                      minimum: -2147483648
                       type: integer
                     completed:
                       description: completed is the number of complete nodes.
                       format: int32
+                      maximum: 2147483647
+                      minimum: -2147483648
                       type: integer
                     inProgress:
                       description: inProgress is the number of nodes being worked
                         on.
                       format: int32
+                      maximum: 2147483647
+                      minimum: -2147483648
                       type: integer
                     matched:
                       description: matched is the number of nodes in the compartment.
                       format: int32
+                      maximum: 2147483647
+                      minimum: -2147483648
                       type: integer
                     progressPercent:
                       description: progressPercent is the percentage of nodes that
                         are complete or have failed.
                       format: int32
+                      maximum: 2147483647
+                      minimum: -2147483648
                       type: integer
                   required:
                   - ceiling
@@ -899,6 +921,8 @@ spec:
                         description: restarts is the number of failed attempts at
                           that stage.
                         format: int32
+                        maximum: 2147483647
+                        minimum: -2147483648
                         type: integer
                       stage:
                         description: stage is the current or last stage.
@@ -961,6 +985,8 @@ spec:
                 description: nodesInProgress is how many nodes have the status in_progress
                   or erroring.
                 format: int32
+                maximum: 2147483647
+                minimum: -2147483648
                 type: integer
               observedGeneration:
                 description: observedGeneration is the generation that this status

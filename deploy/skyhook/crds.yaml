@@ -65,6 +65,7 @@ spec:
                         count:
                           description: count is a number of nodes.
                           format: int32
+                          maximum: 2147483647
                           minimum: 1
                           type: integer
                         percent:
@@ -154,6 +155,7 @@ spec:
                                 failed batches that halts the rollout. Without it,
                                 the rollout never halts.
                               format: int32
+                              maximum: 2147483647
                               minimum: 1
                               type: integer
                             growthFactor:
@@ -161,12 +163,14 @@ spec:
                               description: growthFactor is the factor by which each
                                 batch grows.
                               format: int32
+                              maximum: 2147483647
                               minimum: 2
                               type: integer
                             initialBatch:
                               default: 1
                               description: initialBatch is the size of the first batch.
                               format: int32
+                              maximum: 2147483647
                               minimum: 1
                               type: integer
                             safetyLimit:
@@ -195,12 +199,14 @@ spec:
                                 failed batches that halts the rollout. Without it,
                                 the rollout never halts.
                               format: int32
+                              maximum: 2147483647
                               minimum: 1
                               type: integer
                             initialBatch:
                               default: 1
                               description: initialBatch is the size of the first batch.
                               format: int32
+                              maximum: 2147483647
                               minimum: 1
                               type: integer
                             safetyLimit:
@@ -229,6 +235,7 @@ spec:
                               description: delta is the number of nodes added to each
                                 batch.
                               format: int32
+                              maximum: 2147483647
                               minimum: 1
                               type: integer
                             failureThreshold:
@@ -236,12 +243,14 @@ spec:
                                 failed batches that halts the rollout. Without it,
                                 the rollout never halts.
                               format: int32
+                              maximum: 2147483647
                               minimum: 1
                               type: integer
                             initialBatch:
                               default: 1
                               description: initialBatch is the size of the first batch.
                               format: int32
+                              maximum: 2147483647
                               minimum: 1
                               type: integer
                             safetyLimit:
@@ -278,6 +287,7 @@ spec:
                       count:
                         description: count is a number of nodes.
                         format: int32
+                        maximum: 2147483647
                         minimum: 1
                         type: integer
                       percent:
@@ -311,6 +321,7 @@ spec:
                               failed batches that halts the rollout. Without it, the
                               rollout never halts.
                             format: int32
+                            maximum: 2147483647
                             minimum: 1
                             type: integer
                           growthFactor:
@@ -318,12 +329,14 @@ spec:
                             description: growthFactor is the factor by which each
                               batch grows.
                             format: int32
+                            maximum: 2147483647
                             minimum: 2
                             type: integer
                           initialBatch:
                             default: 1
                             description: initialBatch is the size of the first batch.
                             format: int32
+                            maximum: 2147483647
                             minimum: 1
                             type: integer
                           safetyLimit:
@@ -352,12 +365,14 @@ spec:
                               failed batches that halts the rollout. Without it, the
                               rollout never halts.
                             format: int32
+                            maximum: 2147483647
                             minimum: 1
                             type: integer
                           initialBatch:
                             default: 1
                             description: initialBatch is the size of the first batch.
                             format: int32
+                            maximum: 2147483647
                             minimum: 1
                             type: integer
                           safetyLimit:
@@ -386,6 +401,7 @@ spec:
                             description: delta is the number of nodes added to each
                               batch.
                             format: int32
+                            maximum: 2147483647
                             minimum: 1
                             type: integer
                           failureThreshold:
@@ -393,12 +409,14 @@ spec:
                               failed batches that halts the rollout. Without it, the
                               rollout never halts.
                             format: int32
+                            maximum: 2147483647
                             minimum: 1
                             type: integer
                           initialBatch:
                             default: 1
                             description: initialBatch is the size of the first batch.
                             format: int32
+                            maximum: 2147483647
                             minimum: 1
                             type: integer
                           safetyLimit:
@@ -619,6 +637,7 @@ spec:
                   count:
                     description: count is a number of nodes.
                     format: int32
+                    maximum: 2147483647
                     minimum: 0
                     type: integer
                   percent:
@@ -1109,6 +1128,7 @@ spec:
                 description: priority orders NodeWrights. Lower values run first,
                   and equal values run in name order.
                 format: int32
+                maximum: 2147483647
                 minimum: 1
                 type: integer
               runtimeRequired:
@@ -1157,20 +1177,28 @@ spec:
                           description: completedNodes is the number of complete nodes
                             when the batch state was last recorded.
                           format: int32
+                          maximum: 2147483647
+                          minimum: -2147483648
                           type: integer
                         consecutiveFailures:
                           description: consecutiveFailures is the number of consecutive
                             failed batches.
                           format: int32
+                          maximum: 2147483647
+                          minimum: -2147483648
                           type: integer
                         currentBatch:
                           description: currentBatch is the number of the current batch.
                           format: int32
+                          maximum: 2147483647
+                          minimum: -2147483648
                           type: integer
                         failedNodes:
                           description: failedNodes is the number of failed nodes when
                             the batch state was last recorded.
                           format: int32
+                          maximum: 2147483647
+                          minimum: -2147483648
                           type: integer
                         lastBatchFailed:
                           description: lastBatchFailed is true if the last finished
@@ -1180,6 +1208,8 @@ spec:
                           description: lastBatchSize is the size of the last finished
                             batch.
                           format: int32
+                          maximum: 2147483647
+                          minimum: -2147483648
                           type: integer
                         packages:
                           description: |-
@@ -1204,24 +1234,34 @@ spec:
                       description: ceiling is the number of nodes that the budget
                         allows at once.
                       format: int32
+                      maximum: 2147483647
+                      minimum: -2147483648
                       type: integer
                     completed:
                       description: completed is the number of complete nodes.
                       format: int32
+                      maximum: 2147483647
+                      minimum: -2147483648
                       type: integer
                     inProgress:
                       description: inProgress is the number of nodes being worked
                         on.
                       format: int32
+                      maximum: 2147483647
+                      minimum: -2147483648
                       type: integer
                     matched:
                       description: matched is the number of nodes in the compartment.
                       format: int32
+                      maximum: 2147483647
+                      minimum: -2147483648
                       type: integer
                     progressPercent:
                       description: progressPercent is the percentage of nodes that
                         are complete or have failed.
                       format: int32
+                      maximum: 2147483647
+                      minimum: -2147483648
                       type: integer
                   required:
                   - ceiling
@@ -1326,6 +1366,8 @@ spec:
                         description: restarts is the number of failed attempts at
                           that stage.
                         format: int32
+                        maximum: 2147483647
+                        minimum: -2147483648
                         type: integer
                       stage:
                         description: stage is the current or last stage.
@@ -1388,6 +1430,8 @@ spec:
                 description: nodesInProgress is how many nodes have the status in_progress
                   or erroring.
                 format: int32
+                maximum: 2147483647
+                minimum: -2147483648
                 type: integer
               observedGeneration:
                 description: observedGeneration is the generation that this status

@@ -33,8 +33,7 @@ func narrow(part any) {
 	}
 }
 
-// narrowSchema narrows one schema, without recursion. A map that is not a schema has none of the relevant keys. Plain
-// integers need no change, because the API server validates them against their format.
+// narrowSchema narrows one schema, without recursion. A map that is not a schema has none of the relevant keys.
 func narrowSchema(schema map[string]any) {
 	format, _ := schema["format"].(string)
 	pattern, _ := schema["pattern"].(string)
@@ -47,5 +46,14 @@ func narrowSchema(schema map[string]any) {
 		schema["pattern"], schema["maxLength"] = quantityPattern, maxQuantityLength
 	case isIntOrString:
 		schema["minimum"], schema["maximum"] = math.MinInt32, math.MaxInt32
+	case format == "int32": // Kubernetes 1.34 does not validate an integer against its format
+		setDefault(schema, "minimum", math.MinInt32)
+		setDefault(schema, "maximum", math.MaxInt32)
+	}
+}
+
+func setDefault(schema map[string]any, key string, value int) {
+	if _, set := schema[key]; !set {
+		schema[key] = value
 	}
 }

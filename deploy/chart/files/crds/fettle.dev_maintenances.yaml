@@ -212,6 +212,7 @@ spec:
                       firstStep is the index of the step to start with. It is above 0 after a relapse. Beyond the last step, the node is
                       quarantined.
                     format: int32
+                    maximum: 2147483647
                     minimum: 0
                     type: integer
                   policy:
@@ -812,6 +813,8 @@ spec:
                     description: batch is the number of the node's batch, starting
                       at 1.
                     format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
                     type: integer
                   before:
                     description: before has the node's conditions at the time of admission.
@@ -883,6 +886,8 @@ spec:
                                       the host has had since its inventory was last
                                       accepted.
                                     format: int32
+                                    maximum: 2147483647
+                                    minimum: -2147483648
                                     type: integer
                                   kind:
                                     description: kind names the devices, such as GPUs.
@@ -892,11 +897,15 @@ spec:
                                     description: present is the number that the host
                                       has now.
                                     format: int32
+                                    maximum: 2147483647
+                                    minimum: -2147483648
                                     type: integer
                                   seenSinceBoot:
                                     description: seenSinceBoot also counts the devices
                                       that the host has lost since it booted.
                                     format: int32
+                                    maximum: 2147483647
+                                    minimum: -2147483648
                                     type: integer
                                 required:
                                 - check
@@ -1069,6 +1078,8 @@ spec:
                     step:
                       description: step is the index of the step.
                       format: int32
+                      maximum: 2147483647
+                      minimum: -2147483648
                       type: integer
                     verifyTime:
                       description: verifyTime is when the action had finished and

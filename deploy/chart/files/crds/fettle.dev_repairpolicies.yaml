@@ -127,6 +127,7 @@ spec:
                     description: haltAfterFailures halts the policy after this many
                       consecutive repairs have failed. The default is 3.
                     format: int32
+                    maximum: 2147483647
                     minimum: 1
                     type: integer
                   maxActive:
@@ -200,6 +201,7 @@ spec:
                         description: atLeast is the smallest number of nodes that
                           is a storm. The default is 3.
                         format: int32
+                        maximum: 2147483647
                         minimum: 1
                         type: integer
                       cooldown:
@@ -1139,6 +1141,8 @@ spec:
               active:
                 description: active is the number of nodes in repair.
                 format: int32
+                maximum: 2147483647
+                minimum: -2147483648
                 type: integer
               conditions:
                 description: conditions has Ready, which is False if the policy is
@@ -1210,10 +1214,14 @@ spec:
                   matching is the number of nodes that have the fault. It excludes nodes that are quarantined or being worked on for another
                   reason.
                 format: int32
+                maximum: 2147483647
+                minimum: -2147483648
                 type: integer
               nodes:
                 description: nodes is the number of selected nodes.
                 format: int32
+                maximum: 2147483647
+                minimum: -2147483648
                 type: integer
               observedGeneration:
                 description: observedGeneration is the generation that this status
@@ -1223,6 +1231,8 @@ spec:
               quarantined:
                 description: quarantined is the number of nodes in quarantine.
                 format: int32
+                maximum: 2147483647
+                minimum: -2147483648
                 type: integer
               resumeTime:
                 description: resumeTime is when the policy was last resumed. Earlier
@@ -1240,12 +1250,16 @@ spec:
                     active:
                       description: active is the number of nodes in repair.
                       format: int32
+                      maximum: 2147483647
+                      minimum: -2147483648
                       type: integer
                     matching:
                       description: |-
                         matching is the number of nodes that have the fault. It excludes nodes that are quarantined or being worked on for another
                         reason.
                       format: int32
+                      maximum: 2147483647
+                      minimum: -2147483648
                       type: integer
                     name:
                       description: name is the name of the rule.
@@ -1253,6 +1267,8 @@ spec:
                     quarantined:
                       description: quarantined is the number of nodes in quarantine.
                       format: int32
+                      maximum: 2147483647
+                      minimum: -2147483648
                       type: integer
                     storm:
                       description: storm is true while the rule is paused by limits.storm.
@@ -1269,11 +1285,15 @@ spec:
                       description: waiting is the number of repairs that have not
                         started.
                       format: int32
+                      maximum: 2147483647
+                      minimum: -2147483648
                       type: integer
                     wouldRepair:
                       description: wouldRepair is the number of nodes for which a
                         repair would be requested, in the mode DryRun.
                       format: int32
+                      maximum: 2147483647
+                      minimum: -2147483648
                       type: integer
                     wouldRepairNodes:
                       description: wouldRepairNodes names the first nodes of wouldRepair.
@@ -1293,11 +1313,15 @@ spec:
               waiting:
                 description: waiting is the number of repairs that have not started.
                 format: int32
+                maximum: 2147483647
+                minimum: -2147483648
                 type: integer
               wouldRepair:
                 description: wouldRepair is the number of nodes for which a repair
                   would be requested, in the mode DryRun.
                 format: int32
+                maximum: 2147483647
+                minimum: -2147483648
                 type: integer
             type: object
         required:

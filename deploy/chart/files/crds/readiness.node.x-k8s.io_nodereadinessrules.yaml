@@ -595,6 +595,8 @@ spec:
                     description: affectedNodes is the number of selected nodes whose
                       taints would change.
                     format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
                     type: integer
                   missingConditions:
                     description: missingConditions are the condition types that selected
@@ -607,6 +609,8 @@ spec:
                           description: count is the number of selected nodes that
                             lack it.
                           format: int32
+                          maximum: 2147483647
+                          minimum: -2147483648
                           type: integer
                         nodes:
                           description: nodes are the first 10 of them by name.
@@ -645,6 +649,8 @@ spec:
                     description: riskyOperations is the number of selected nodes that
                       lack at least one of the conditions, stale ones included.
                     format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
                     type: integer
                   summary:
                     description: summary describes the results in one sentence.
@@ -654,11 +660,15 @@ spec:
                     description: taintsToAdd is the number of taints that would be
                       added.
                     format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
                     type: integer
                   taintsToRemove:
                     description: taintsToRemove is the number of taints that would
                       be removed.
                     format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
                     type: integer
                 required:
                 - affectedNodes
@@ -829,33 +839,45 @@ spec:
                   failed:
                     description: failed is the number of nodes that could not be updated.
                     format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
                     type: integer
                   held:
                     description: |-
                       held is the number of nodes that the rule taints, or would taint in a dry run. It includes nodes that have the taint
                       again after their bootstrap; remove that taint yourself.
                     format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
                     type: integer
                   ready:
                     description: ready is the number of nodes that meet the rule,
                       or have completed their bootstrap and have no leftover taint
                       of it.
                     format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
                     type: integer
                   selected:
                     description: selected is the number of nodes that match spec.nodeSelector.
                     format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
                     type: integer
                   spared:
                     description: spared is the number of nodes that do not meet the
                       rule and are not tainted because of spec.maxTainted.
                     format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
                     type: integer
                   unknown:
                     description: |-
                       unknown is the number of nodes that meet the rule only by the last report of an agent that has since stopped reporting. They
                       are not tainted, and do not count as ready.
                     format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
                     type: integer
                 required:
                 - failed
@@ -873,6 +895,8 @@ spec:
                   taintedNodes is the number of selected nodes that have a taint because of this rule. Unlike nodes.held, it does not count
                   the nodes that a dry run would taint.
                 format: int32
+                maximum: 2147483647
+                minimum: -2147483648
                 type: integer
               unseenConditionTypes:
                 description: |-

@@ -57,6 +57,7 @@ spec:
                         count:
                           description: count is a number of nodes.
                           format: int32
+                          maximum: 2147483647
                           minimum: 1
                           type: integer
                         percent:
@@ -146,6 +147,7 @@ spec:
                                 failed batches that halts the rollout. Without it,
                                 the rollout never halts.
                               format: int32
+                              maximum: 2147483647
                               minimum: 1
                               type: integer
                             growthFactor:
@@ -153,12 +155,14 @@ spec:
                               description: growthFactor is the factor by which each
                                 batch grows.
                               format: int32
+                              maximum: 2147483647
                               minimum: 2
                               type: integer
                             initialBatch:
                               default: 1
                               description: initialBatch is the size of the first batch.
                               format: int32
+                              maximum: 2147483647
                               minimum: 1
                               type: integer
                             safetyLimit:
@@ -187,12 +191,14 @@ spec:
                                 failed batches that halts the rollout. Without it,
                                 the rollout never halts.
                               format: int32
+                              maximum: 2147483647
                               minimum: 1
                               type: integer
                             initialBatch:
                               default: 1
                               description: initialBatch is the size of the first batch.
                               format: int32
+                              maximum: 2147483647
                               minimum: 1
                               type: integer
                             safetyLimit:
@@ -221,6 +227,7 @@ spec:
                               description: delta is the number of nodes added to each
                                 batch.
                               format: int32
+                              maximum: 2147483647
                               minimum: 1
                               type: integer
                             failureThreshold:
@@ -228,12 +235,14 @@ spec:
                                 failed batches that halts the rollout. Without it,
                                 the rollout never halts.
                               format: int32
+                              maximum: 2147483647
                               minimum: 1
                               type: integer
                             initialBatch:
                               default: 1
                               description: initialBatch is the size of the first batch.
                               format: int32
+                              maximum: 2147483647
                               minimum: 1
                               type: integer
                             safetyLimit:
@@ -270,6 +279,7 @@ spec:
                       count:
                         description: count is a number of nodes.
                         format: int32
+                        maximum: 2147483647
                         minimum: 1
                         type: integer
                       percent:
@@ -303,6 +313,7 @@ spec:
                               failed batches that halts the rollout. Without it, the
                               rollout never halts.
                             format: int32
+                            maximum: 2147483647
                             minimum: 1
                             type: integer
                           growthFactor:
@@ -310,12 +321,14 @@ spec:
                             description: growthFactor is the factor by which each
                               batch grows.
                             format: int32
+                            maximum: 2147483647
                             minimum: 2
                             type: integer
                           initialBatch:
                             default: 1
                             description: initialBatch is the size of the first batch.
                             format: int32
+                            maximum: 2147483647
                             minimum: 1
                             type: integer
                           safetyLimit:
@@ -344,12 +357,14 @@ spec:
                               failed batches that halts the rollout. Without it, the
                               rollout never halts.
                             format: int32
+                            maximum: 2147483647
                             minimum: 1
                             type: integer
                           initialBatch:
                             default: 1
                             description: initialBatch is the size of the first batch.
                             format: int32
+                            maximum: 2147483647
                             minimum: 1
                             type: integer
                           safetyLimit:
@@ -378,6 +393,7 @@ spec:
                             description: delta is the number of nodes added to each
                               batch.
                             format: int32
+                            maximum: 2147483647
                             minimum: 1
                             type: integer
                           failureThreshold:
@@ -385,12 +401,14 @@ spec:
                               failed batches that halts the rollout. Without it, the
                               rollout never halts.
                             format: int32
+                            maximum: 2147483647
                             minimum: 1
                             type: integer
                           initialBatch:
                             default: 1
                             description: initialBatch is the size of the first batch.
                             format: int32
+                            maximum: 2147483647
                             minimum: 1
                             type: integer
                           safetyLimit:
