@@ -62,6 +62,7 @@ func (o *Objects) summarizeNode(node *corev1.Node, host *fettlev1alpha1.Host, ho
 		findings = append(findings, Node{Verdict: Cordoned, Reason: "Cordoned"})
 	}
 	n := worstOf(findings)
+	interrupted := excused && work.Verdict == Updating
 	switch m := maintenanceFinding(node, history); {
 	case m.Verdict == Quarantined && reach.Verdict == NotReady:
 		n = m
@@ -71,12 +72,13 @@ func (o *Objects) summarizeNode(node *corev1.Node, host *fettlev1alpha1.Host, ho
 		n.Maintenance = m.Maintenance
 	case m.Verdict != "": // it treats the other findings, or causes them
 		n = m
-	case excused && work.Verdict == Updating:
+	case interrupted && (isDown || n.Verdict != Unhealthy): // a fatal check of a node that reports stays visible
 		n = work
 	}
 	n.notReady = kubeletFinding(node).Verdict != ""
 	n.silent = agentFinding(host).Verdict == Silent
-	if excused && (n.Verdict == InMaintenance || n.Verdict == Updating) && (isDown || last.Reason != reasonInMaintenance) {
+	atWork := n.Verdict == InMaintenance || interrupted && n.Verdict != Quarantined
+	if excused && atWork && (isDown || last.Reason != reasonInMaintenance) {
 		n.Downtime = &last.Downtime
 	}
 	n.Name, n.Labels, n.Cordoned = node.Name, node.Labels, node.Spec.Unschedulable

@@ -199,6 +199,7 @@ func (o *Objects) addNodes(s *Status, nodes []Node, hints Hints) {
 	for i := range nodes {
 		switch n := &nodes[i]; {
 		case n.Verdict.compare(Unknown) > 0 && n.Reason != reasonIgnoredCordoned:
+		case n.Downtime != nil: // checks can fail while the node recovers, and the health gate reports those that last
 		case n.Reason == reasonNeverReported && !o.expectsAgent(byName[n.Name]):
 		case o.isAgentStarting(byName[n.Name], n):
 			starting = append(starting, n.Name)
