@@ -46,7 +46,11 @@ func packagesOf(t *testing.T, target string, variables ...string) []string {
 func levelsOfPackages(t *testing.T, tier string) map[string][]string {
 	t.Helper()
 	levels := map[string][]string{}
-	for _, level := range []string{"vm", "cluster", "e2e", "unit", "ladder"} {
+	selected := []string{"cluster", "e2e", "unit", "ladder", "scenarios"}
+	if tier == "full" {
+		selected = append(selected, "vm")
+	}
+	for _, level := range selected {
 		for _, name := range packagesOf(t, "level-"+level, "FETTLE_TEST_TIER="+tier) {
 			levels[name] = append(levels[name], level)
 		}
@@ -72,11 +76,12 @@ func TestFirstTwoTiersRunEveryPackage(t *testing.T) {
 		}
 	}
 	for name, want := range map[string]string{
-		"internal/controller/scenarios": "unit",   // with the race detector
-		"internal/probes/scheduler":     "unit",   // starts goroutines
-		"api/fettle/v1alpha1":           "ladder", // has tests with an API server
-		"deploy/crds":                   "ladder", // make test does not compile it
-		"internal/version":              "",       // make test has run all its tests
+		"internal/controller/scenarios": "scenarios", // with the race detector
+		"test/vm":                       "ladder",    // to report its tests as skipped
+		"internal/probes/scheduler":     "unit",      // starts goroutines
+		"api/fettle/v1alpha1":           "ladder",    // has tests with an API server
+		"deploy/crds":                   "ladder",    // make test does not compile it
+		"internal/version":              "",          // make test has run all its tests
 	} {
 		if got := strings.Join(levels["github.com/fettle-dev/fettle/"+name], " "); got != want {
 			t.Errorf("%s is in the level %q, want %q", name, got, want)
@@ -86,9 +91,9 @@ func TestFirstTwoTiersRunEveryPackage(t *testing.T) {
 
 func TestLeaveOutIsValidated(t *testing.T) {
 	for levels, wantError := range map[string]string{
-		"vm e2e":                           "",
-		"vm ee2":                           `no level "ee2"`,
-		"tools unit ladder e2e cluster vm": "every level",
+		"vm e2e": "",
+		"vm ee2": `no level "ee2"`,
+		"tools unit ladder scenarios e2e cluster vm": "every level",
 	} {
 		out, err := inRoot(t, "make", "check-leave-out", "FETTLE_LEAVE_OUT="+levels)
 		if (err != nil) != (wantError != "") || !strings.Contains(out, wantError) {

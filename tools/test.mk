@@ -34,8 +34,9 @@ test-short: test ## Another name for test.
 # A level is a group of packages. Two levels run at a time, in this order, because the VM needs a whole CPU while the cluster
 # and the end-to-end tests mostly wait. More parallelism would not be faster on two cores, because idle control planes also use
 # CPU time.
-LEVELS := vm cluster e2e unit ladder tools
-SELECTED := $(filter-out $(FETTLE_LEAVE_OUT),$(LEVELS))
+LEVELS := vm cluster e2e unit ladder scenarios tools
+IS_FULL := $(filter full,$(FETTLE_TEST_TIER))
+SELECTED := $(filter-out $(FETTLE_LEAVE_OUT) $(if $(IS_FULL),,vm),$(LEVELS))
 UNKNOWN := $(filter-out $(LEVELS),$(FETTLE_LEAVE_OUT))
 # Under the batch policy, a process that wakes up does not preempt the running one. The tests run dozens of servers with
 # frequent timers, which would otherwise keep evicting each other from the CPU's caches.
@@ -86,13 +87,14 @@ $(RESULTS):
 # Without this, every process built with the race detector sleeps for a second before it exits.
 export GORACE ?= atexit_sleep_ms=0
 
-# The race detector runs the packages that start or synchronize goroutines, and the scenarios, which run all loops of the
-# controller together. In the full tier it runs the whole product.
-USES_GOROUTINES := ^\s*go \w|\.(Go|AfterFunc)\b|"sync(/atomic)?"
-CONCURRENT = $(sort $(dir $(shell grep -rlE '$(USES_GOROUTINES)' --include='*.go' --exclude='*_test.go' --exclude-dir=testdata ./api ./cmd ./internal)))
+# The race detector runs the packages that start goroutines, and in the full tier the whole product.
+STARTS_GOROUTINE := ^\s*go \w|\.(Go|AfterFunc)\b
+CONCURRENT = $(sort $(dir $(shell grep -rlE '$(STARTS_GOROUTINE)' --include='*.go' --exclude='*_test.go' --exclude-dir=testdata api cmd internal)))
 # go test starts packages in the order given. The first ones would otherwise run alone at the end.
-UNIT = $(SCENARIOS) ./internal/agent ./internal/packages/runner ./internal/controller $(if $(IS_FULL),$(PRODUCT),$(CONCURRENT))
-IS_FULL = $(filter full,$(FETTLE_TEST_TIER))
+UNIT = ./internal/agent ./internal/controller ./internal/packages/runner $(call packages,$(if $(IS_FULL),$(PRODUCT),$(CONCURRENT:%=./%)),$(SCENARIOS))
+# The race detector makes the scenarios several times slower. Outside the full tier, it runs those that use an API server, which make
+# test leaves out, and those that stop and start the controller's loops.
+RACING_SCENARIOS := $(if $(IS_FULL),.,OnRealAPIServer|Leader|RuleModel)
 # FINISHED are the packages of which make test has run every test. A test needs test/tier to leave itself to a later tier.
 FINISHED = $(SIMULATION) $(call packages,./...,$(LATER) $(TIERED))
 TIERED = $(patsubst %.test,%,$(shell go list -test -f '{{range .Deps}}{{if eq . "github.com/fettle-dev/fettle/test/tier"}}{{$$.ImportPath}}{{end}}{{end}}' ./... | grep '\.test$$')) ./test/tier
@@ -105,8 +107,12 @@ level-e2e:
 	@$(call gotestsum,e2e) -p=2 -parallel=8 $(call packages,$(E2E),$(VM) $(CLUSTER))
 level-unit:
 	@CGO_ENABLED=1 $(call gotestsum,unit) -race -p=4 -parallel=4 $(UNIT)
-# This level has all remaining packages, so a new directory cannot be missed.
+# This level has all remaining packages, so a new directory cannot be missed. Outside the full tier, it reports the
+# tests of the VM as skipped. test/chart is the slowest package.
 level-ladder:
-	@$(call gotestsum,ladder) -p=2 -parallel=3 $(call packages,./...,$(VM) $(E2E) $(UNIT) $(if $(IS_FULL),,$(FINISHED)))
+	@$(call gotestsum,ladder) -p=2 -parallel=3 ./test/chart $(if $(IS_FULL),,$(VM)) \
+		$(call packages,./...,$(VM) $(E2E) $(UNIT) $(SCENARIOS) $(if $(IS_FULL),,$(FINISHED)))
+level-scenarios:
+	@CGO_ENABLED=1 $(call gotestsum,scenarios) -race -run='$(RACING_SCENARIOS)' $(SCENARIOS)
 level-tools:
 	@cd tools && $(call gotestsum,tools) ./...

@@ -57,7 +57,7 @@ func newCluster(t *testing.T) *cluster {
 		}),
 		clients: map[string]*kubernetes.Clientset{},
 	}
-	c.must(t, c.Apply(t.Context(), "../crds", "00-namespaces.yaml", "10-rights.yaml", "16-policies.yaml", "../new-nodes/policy.yaml"))
+	c.must(t, c.Apply(t.Context(), "../crds", "00-namespaces.yaml", "10-rights.yaml", "16-policies.yaml"))
 	for user, groups := range map[string][]string{
 		kubelet: {controlplane.NodesGroup, "system:authenticated"}, master: nil, controller: nil, editor: nil, recorder: nil, clusterAdmin: nil,
 	} {
@@ -310,6 +310,8 @@ func testNodeCreation(t *testing.T, c *cluster) {
 // testNewNodes checks that the policy accepts the records that deploy/new-nodes and the webhook add to nodes that
 // kubelets create.
 func testNewNodes(t *testing.T, c *cluster) {
+	controlplane.NeedsNewest(t)
+	c.must(t, c.Apply(t.Context(), "../new-nodes/policy.yaml"))
 	for _, name := range []string{"one", "two"} {
 		_, err := c.Kubectl(t.Context(), "create", "--filename="+writeObject(t, object{
 			"apiVersion": "readiness.node.x-k8s.io/v1alpha1", "kind": "NodeReadinessRule", "metadata": object{"name": name},

@@ -11,6 +11,8 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/fettle-dev/fettle/test/controlplane"
 )
 
 func TestPolicies(t *testing.T) {
@@ -84,6 +86,9 @@ func testNodeStatus(t *testing.T, f *fixture) {
 		{"two at once", object{"metadata": object{"labels": object{"more": "x"}}, "status": object{"phase": "Running"}}, "in metadata: labels"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
+			if strings.HasSuffix(tc.wantMessage, "declaredFeatures") {
+				controlplane.NeedsNewest(t)
+			}
 			w := write{"PATCH", "/api/v1/nodes/a/status", strategicPatch, with(tc.patch, ownStatus)}
 			assertAllowed(t, f.admin.CoreV1().RESTClient(), w) // the write is otherwise valid
 			for _, user := range []string{boundToA, podOnA} {

@@ -103,8 +103,8 @@ func TestTakesOverForeignCRDs(t *testing.T) {
 				_, err := c.Kubectl(ctx, "delete", crd, "--dry-run=server")
 				return err != nil
 			})
-			// Helm 3 reports that it could not delete the CRDs. Helm 4 skips what another release owns.
-			if _, err := c.helm.Run(ctx, "uninstall", "other", "--no-hooks"); err != nil && !c.helm.V3 {
+			// Helm reports that it could not delete the CRDs. From version 4.3, it skips what another release owns.
+			if out, err := c.helm.Run(ctx, "uninstall", "other", "--no-hooks"); err != nil && !strings.Contains(out, "failed to delete release") {
 				t.Error(err)
 			}
 			c.expect(t, crd, "{.metadata.deletionTimestamp}", "")

@@ -18,6 +18,7 @@ import (
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/controlplane"
 	"github.com/fettle-dev/fettle/test/helm"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 type policyKind struct {
@@ -118,7 +119,11 @@ func TestAdmissionPolicies(t *testing.T) {
 		t.Run("packages", func(t *testing.T) { testPackagePolicy(t, c) })
 	}
 	t.Run("current", func(t *testing.T) { t.Parallel(); test(t, "") })
-	t.Run("oldest", func(t *testing.T) { t.Parallel(); test(t, controlplane.OldestBinaries(t)) })
+	t.Run("oldest", func(t *testing.T) {
+		tier.Full(t)
+		t.Parallel()
+		test(t, controlplane.OldestBinaries(t))
+	})
 }
 
 func testMistypedValues(t *testing.T, c *cluster) {

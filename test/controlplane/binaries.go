@@ -71,7 +71,7 @@ func isNewest(binaries string) bool {
 // supported helm. The test is skipped if micromamba is not installed.
 func OldestBinaries(t testing.TB) string {
 	t.Helper()
-	packaged := conda.ForTest(t, "kubernetes-server="+OldestKubernetes, "kubernetes-client="+OldestKubernetes, "kubernetes-helm="+OldestHelm)
+	packaged := conda.ForTest(t, "kubernetes-server="+OldestKubernetes, "kubernetes-client="+packagedKubernetes, "kubernetes-helm="+OldestHelm)
 	dir, err := withEtcd(t.Context(), os.Stderr, packaged)
 	if err != nil {
 		t.Fatal(err)

@@ -45,6 +45,9 @@ func TestReadme(t *testing.T) {
 		if command == "make run" { // its output format is checked below
 			continue
 		}
+		if strings.HasPrefix(command, "helm ") { // test/e2e/cluster runs it on real nodes
+			continue
+		}
 		if changesHost(command) && host == nil {
 			host = machines.ForTest(t, machines.Options{Name: "reader", Binds: []machines.Bind{{Source: dir, Target: "/srv/fettle"}}})
 		}
@@ -57,9 +60,6 @@ func TestReadme(t *testing.T) {
 			switch {
 			case changesHost(command):
 				out, err = host.Exec(t.Context(), "bash", "-euc", "cd /srv/fettle; "+command)
-			case strings.HasPrefix(command, "helm "): // an alternative to the plain manifests, so it gets its own cluster
-				out, err = shell(t.Context(), controlplane.ForTest(t, controlplane.Options{}), dir,
-					"HOME="+t.TempDir()+" "+programs.Path(t, "tools/helm")+strings.TrimPrefix(command, "helm"))
 			default:
 				out, err = shell(t.Context(), c, dir, here.Replace(command))
 			}

@@ -1,4 +1,4 @@
-// Helm is in a separate module because it needs newer Kubernetes libraries than controller-gen does.
+// Helm is in a separate module so that its Kubernetes libraries do not depend on those of controller-gen.
 module github.com/fettle-dev/fettle/tools/helm
 
 go 1.26.0

@@ -1,4 +1,4 @@
-// Command systems builds the root file systems of the machines and, for the full tier, the disk of the VMs. Tests
+// Command systems builds the root file systems of the machines and the disk of the VMs, unless they are cached. Tests
 // would build them on first use, but would keep their control planes running while they wait. It needs root.
 package main
 
@@ -12,12 +12,11 @@ import (
 
 	"github.com/fettle-dev/fettle/test/machines"
 	"github.com/fettle-dev/fettle/test/realnodes"
-	"github.com/fettle-dev/fettle/test/tier"
 	"github.com/fettle-dev/fettle/test/vm"
 )
 
 func main() {
-	withVM := flag.Bool("vm", true, "in the full tier, also build the disk of the VMs")
+	withVM := flag.Bool("vm", true, "also build the disk of the VMs")
 	flag.Parse()
 	var builds errgroup.Group
 	builds.Go(func() error {
@@ -25,7 +24,7 @@ func main() {
 		return err
 	})
 	builds.Go(func() error { return realnodes.Download(context.Background()) })
-	if *withVM && tier.FullSelected() {
+	if *withVM {
 		builds.Go(func() error { return vm.BuildDisk(context.Background()) })
 	}
 	if err := builds.Wait(); err != nil {

@@ -114,7 +114,13 @@ func (c cluster) install() {
 	// STAGE keeps the build apart from the one that tests `make dist`.
 	out := c.run("make push REGISTRY=" + realnodes.Registry + "/team ARCHES=$(go env GOHOSTARCH) STAGE=" + c.t.TempDir())
 	lines := strings.Split(strings.TrimSpace(out), "\n")
-	c.run(lines[len(lines)-1])
+	printed := lines[len(lines)-1]
+	readme, err := os.ReadFile(c.Path("README.md"))
+	c.must(err)
+	if command, _, _ := strings.Cut(printed, " --set image.registry="); !strings.Contains(string(readme), "$ "+command+"\n") {
+		c.t.Errorf("make push prints another command than the README shows: %s", printed)
+	}
+	c.run(printed)
 	c.run("kubectl fettle status --wait")
 	c.await("a replica to lead", c.replicaLeads)
 }

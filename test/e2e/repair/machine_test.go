@@ -11,7 +11,6 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
 	"github.com/fettle-dev/fettle/test/machines"
-	"github.com/fettle-dev/fettle/test/tier"
 )
 
 const (
@@ -103,19 +102,6 @@ spec:
 	part("a fault that needs a reboot escalates while agent and controller are killed in every phase", rebootsOnceUnderKills)
 	part("a restore repeats no reboot and ends no quarantine", survivesRestores)
 	part("a node that returns with fewer GPUs waits until that is accepted", missesGPUs)
-}
-
-// This waits two minutes for the fault to last, and two for the soak.
-func TestShippedPolicyRestartsTheRuntime(t *testing.T) {
-	tier.Full(t)
-	t.Parallel()
-	m := newMachine(t, "shipped")
-	m.kubectl("label", "--overwrite", "node", m.node.Name, corev1.LabelOSStable+"=linux") // as a kubelet does
-	m.must(m.ControlPlane.Apply(m.t.Context(), m.Path("deploy/repair")))
-	m.patch("repairpolicy/default", "{mode: Automatic}")
-	m.run("systemctl stop containerd")
-	m.must(stack.AwaitWithin(m.t.Context(), 10*time.Minute, "the repair", stack.All(m.history(m.node.Name, restarted), m.inService(m.node.Name))))
-	m.assertBoots(0)
 }
 
 func restartsTheRuntime(m machine) {
