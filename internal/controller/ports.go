@@ -34,7 +34,7 @@ func openPort(ctx context.Context, address string) (socket *os.File, err error) 
 	if err != nil {
 		return nil, err
 	}
-	defer listener.Close() // the file has its own descriptor
+	defer func() { _ = listener.Close() }() // the file has its own descriptor
 	tcp, ok := listener.(*net.TCPListener)
 	if !ok {
 		return nil, fmt.Errorf("unexpected listener type %T", listener)

@@ -90,7 +90,8 @@ func (f *fixture) installSkyhooks(t *testing.T) *pool {
 	crds, err := os.ReadFile(repoRoot + "deploy/skyhook/crds.yaml")
 	must(t, err)
 	p := f.objects(t)
-	p.apply("%s", crds[bytes.Index(crds, []byte("apiVersion:")):])
+	_, withoutHeader, _ := bytes.Cut(crds, []byte("apiVersion:"))
+	p.apply("apiVersion:%s", withoutHeader)
 	return p
 }
 

@@ -24,9 +24,9 @@ type certProvider struct {
 	serving certs.Serving // guarded by mu
 }
 
-// configureTLS makes a server use the provider's certificate.
-func (i *certProvider) configureTLS(config *tls.Config) {
-	config.GetCertificate = func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) { return i.certificate(hello.Context()) }
+// getCertificate implements tls.Config.GetCertificate.
+func (i *certProvider) getCertificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+	return i.certificate(hello.Context())
 }
 
 // certificate is called for every handshake. It reads the Secret from the cache and issues a new certificate only when

@@ -97,8 +97,7 @@ func Add(ctx context.Context, mgr manager.Manager, o Options) (*Webhook, error) 
 		// failurePolicy applies.
 		routes.Register(path, &admission.Webhook{Handler: handler, RecoverPanic: new(false)})
 	}
-	config := &tls.Config{MinVersion: tls.VersionTLS12, NextProtos: []string{"h2"}}
-	id.configureTLS(config)
+	config := &tls.Config{MinVersion: tls.VersionTLS12, NextProtos: []string{"h2"}, GetCertificate: id.getCertificate}
 	server := &manager.Server{
 		Name: "webhook", Listener: tls.NewListener(o.Listener, config),
 		Server: &http.Server{Handler: routes.WebhookMux(), ReadHeaderTimeout: 30 * time.Second, IdleTimeout: 90 * time.Second},

@@ -60,7 +60,7 @@ func TestStatusHasOneEntryForOneCause(t *testing.T) {
 	reboot := texts{admitted, applying, rebooting}
 	request := texts{requested, started, acted}
 	timedOut := texts{ended, `maintenances: [{status: {phase: Quarantined, reason: StepsFailed}}]`}
-	with := func(lists ...texts) texts { return slices.Concat(lists...) }
+	with := slices.Concat[texts]
 	for name, test := range map[string]struct {
 		changes            texts
 		problems, expected string
