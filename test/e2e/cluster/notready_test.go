@@ -70,14 +70,12 @@ func holdOfDeadNode(c cluster) {
 		if err != nil {
 			return err
 		}
-		if p := status.Problems; len(p) != 1 || !strings.Contains(p[0].Subject, n.Name) || !strings.Contains(p[0].Reason, "NotReady") {
+		if p := status.Problems; len(p) != 1 || !strings.Contains(p[0].Subject, n.Name) || !strings.Contains(p[0].Message, "NotReady") {
 			return fmt.Errorf("status reports the problems %+v", p)
 		}
 		return nil
 	})
-	c.t.Log(c.try(c.t.Context(), "kubectl fettle status"))
 	out := c.run("kubectl fettle hold " + n.Name + " --reason=test --yes --wait --timeout=" + waitLimit.String() + " 2>&1")
-	c.t.Log(out)
 	if !strings.Contains(out, string(eviction.Unconfirmed)) || !strings.Contains(out, pod.Name) {
 		c.t.Errorf("hold does not name the pod %s as unconfirmed:\n%s", pod.Name, out)
 	}
