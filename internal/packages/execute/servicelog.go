@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/fettle-dev/fettle/internal/host/systemd"
+	"github.com/fettle-dev/fettle/internal/interrupts"
 	"github.com/fettle-dev/fettle/internal/packages/format"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
 	"github.com/fettle-dev/fettle/internal/packages/step"
@@ -23,8 +24,10 @@ const (
 )
 
 // explainService returns why a service failed in this attempt. The cause comes last, because the cluster shows only the end. It is
-// the service's own output, or else systemd's messages about it, or else the output of its command and its state. service may be empty.
-func (s *execution) explainService(ctx context.Context, service, commandOutput string) string {
+// the service's own output, or else systemd's messages about it, or else the output of its command and its state. The journal's
+// lines also go into the package's logs.
+func (s *execution) explainService(ctx context.Context, c interrupts.Command, commandOutput string) string {
+	service := c.Service
 	if service == "" {
 		return commandOutput
 	}
@@ -37,10 +40,10 @@ func (s *execution) explainService(ctx context.Context, service, commandOutput s
 	read := func(name format.Mode, matches ...string) string {
 		from := fmt.Sprintf("--since=@%d.%06d", since.Unix(), since.Nanosecond()/int(time.Microsecond))
 		args := append([]string{"--quiet", "--no-pager", "--boot", "--all", "--output=cat", from}, matches...)
-		lines := strings.Split(s.journalctl(ctx, name, args...), "\n") // with --since, --lines can select the first lines
+		lines := strings.Split(s.journalctl(ctx, name, s.interruptLog(c.Name+"-"+string(name)), args...), "\n") // with --since, --lines can select the first lines
 		return strings.Join(lines[max(len(lines)-serviceLogLines, 0):], "\n")
 	}
-	s.journalctl(ctx, "why-sync", "--sync")
+	s.journalctl(ctx, "why-sync", "", "--sync")
 	if own := read("why", "_SYSTEMD_UNIT="+service); own != "" {
 		return own
 	}
@@ -58,15 +61,16 @@ func describeUnlogged(service string, run systemd.Run) string {
 	return fmt.Sprintf("the journal has no entries of %s; it is %s (result: %s, status: %d)", service, run.Active, run.Result, run.ExitStatus)
 }
 
-// journalctl returns the end of the output of the host's journalctl, or "" on failure. name is unique within a step.
-func (s *execution) journalctl(ctx context.Context, name format.Mode, args ...string) string {
+// journalctl returns the end of the output of the host's journalctl, or "" on failure. name is unique within a step. log is the
+// file that also receives the output, or "".
+func (s *execution) journalctl(ctx context.Context, name format.Mode, log string, args ...string) string {
 	query := *s
 	query.startedAt = s.Uptime()
 	query.timeout = journalTimeout
 	unit := s.unitName(name)
 	order := step.Order{
 		ID: unit, Argv: append([]string{"/usr/bin/env", "journalctl"}, args...),
-		Env: baseEnv, Dir: "/", ReturnCodes: []int{0}, Output: journalCopyLimit, Verdict: s.stepFile(unit, "verdict"),
+		Env: baseEnv, Dir: "/", ReturnCodes: []int{0}, Output: journalCopyLimit, Log: log, Verdict: s.stepFile(unit, "verdict"),
 	}
 	if result, _ := query.supervise(ctx, unit, order); result != stages.Succeeded {
 		return ""

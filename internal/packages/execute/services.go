@@ -56,15 +56,19 @@ func (e *Executor) RestartServices(ctx context.Context, w Work, task stages.Task
 	return stages.Succeeded, Notef(servicesRestarted, "")
 }
 
+// interruptLog returns a new log file for a command of the interrupt, or "" if the package writes no logs.
+func (s *execution) interruptLog(command string) string {
+	if !format.WritesLogs(s.pkg.Env) {
+		return ""
+	}
+	return s.Dirs(s.work).InterruptLog(s.work.Resource(s.task), command, time.Now())
+}
+
 func (s *execution) runCommand(ctx context.Context, c interrupts.Command) (stages.Result, Note) {
-	resource := s.work.Resource(s.task)
 	unit := s.unitName(format.Mode(s.task.Stage))
 	order := step.Order{
 		ID: unit, Argv: append([]string{"/usr/bin/env"}, c.Argv...), Env: baseEnv, Dir: "/", ReturnCodes: append([]int{0}, c.Tolerated...), Output: outputLimit,
-		Verdict: s.stepFile(unit, "verdict"),
-	}
-	if format.WritesLogs(s.pkg.Env) {
-		order.Log = s.Dirs(s.work).InterruptLog(resource, c.Name, time.Now())
+		Log: s.interruptLog(c.Name), Verdict: s.stepFile(unit, "verdict"),
 	}
 	result, n := s.supervise(ctx, unit, order)
 	if result == stages.Failed {
@@ -72,7 +76,7 @@ func (s *execution) runCommand(ctx context.Context, c interrupts.Command) (stage
 		if n.Reason != DeadlineExceeded {
 			n.Reason = CommandFailed
 		}
-		n.Tail = s.explainService(ctx, c.Service, n.Tail)
+		n.Tail = s.explainService(ctx, c, n.Tail)
 	}
 	if result != stages.Succeeded {
 		return result, n
@@ -171,6 +175,6 @@ func (s *execution) serviceResult(ctx context.Context, c interrupts.Command, why
 		return stages.Succeeded, Note{}
 	}
 	n := Notef(CommandFailed, "%q: %s", c.Argv, why)
-	n.Tail = s.explainService(ctx, c.Service, "")
+	n.Tail = s.explainService(ctx, c, "")
 	return stages.Failed, n
 }

@@ -63,7 +63,7 @@ func TestServicesAreWatchedAfterRestart(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				start := time.Now()
 				e := NewExecutor(&Environment{
-					Units: crashingService{crashesAt: start.Add(lifespan)}, StateDir: t.TempDir(),
+					Units: crashingService{crashesAt: start.Add(lifespan)}, StateDir: t.TempDir(), Logs: t.TempDir(),
 					Uptime: func() time.Duration { return time.Since(start) }, Log: slog.New(slog.DiscardHandler),
 				}, nil, runningHost{})
 				s := &execution{Executor: e, work: Work{NodeWright: "gpu"}, task: stages.Task{Name: "tuning", Stage: stages.Interrupt}, timeout: 10 * time.Second}

@@ -45,6 +45,9 @@ func showsWhyARestartFailed(t *testing.T, c fixture) {
 		if strings.Contains(n.Tail, "earlier run") || strings.Count(n.Tail, "\n") >= 10 {
 			t.Errorf("%s: want at most 10 lines, and none of the earlier run: %s", tc.name, n.Tail)
 		}
+		if tc.wantEnd == "invalid config" { // what the logs commands print
+			c.shell(t, "grep -r 'invalid config' /var/log/skyhook/why-"+tc.name+"/")
+		}
 		c.shell(t, "systemctl kill --signal=KILL "+tc.name+" || true; systemctl stop "+tc.name)
 	}
 }

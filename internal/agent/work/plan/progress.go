@@ -192,12 +192,23 @@ func (n NodeWright) has(name string) bool {
 // fits into maxPackageMessage.
 func (n NodeWright) lastNote(name string, p runner.Progress) execute.Note {
 	last := n.Work.Packages[name].Redact(p.Notes[name]) // an older agent stored it without redaction
-	if tail := health.Normalise(lastBytes(strings.Join(strings.Fields(last.Tail), " "), maxTail)); tail != "" {
+	if tail := health.Normalise(lastBytes(oneLine(last.Tail), maxTail)); tail != "" {
 		const label = "; last output: "
 		tail = lastBytes(tail, maxTail) // normalising can make invalid bytes longer
 		last.Message = truncateMessage(last.Message, maxPackageMessage-len(label)-len(tail)) + label + tail
 	}
 	return last
+}
+
+// oneLine joins the lines of a text with " | ", and collapses other white space.
+func oneLine(text string) string {
+	var lines []string
+	for line := range strings.Lines(text) {
+		if words := strings.Fields(line); len(words) > 0 {
+			lines = append(lines, strings.Join(words, " "))
+		}
+	}
+	return strings.Join(lines, " | ")
 }
 
 // lastBytes returns the end of a text in at most limit bytes.
