@@ -53,6 +53,8 @@ type lastWork struct {
 	Downtime
 	// source is as in Node.
 	source string
+	// started is when the work was admitted.
+	started time.Time
 }
 
 // isOverdue reports whether the planned downtime has ended.
@@ -75,7 +77,7 @@ func (w *lastWork) blame(f Node) Node {
 		}
 		f.Source = w.source
 		f.Message = "after " + w.Work + "; was due back by " + timestamp(w.Deadline)
-	case f.Verdict == NotReady:
+	case f.Verdict == NotReady && !f.Since.Before(w.started):
 		f.Reason = reasonDownDuringWork
 		f.Source = w.source
 		f.Message = "after " + w.Work
@@ -97,7 +99,7 @@ func (o *Objects) rolloutWork(node *corev1.Node, work *fettlev1alpha1.HostWork) 
 		if progress == nil || progress.AdmissionID != planned.Admission.ID {
 			progress = &fettlev1alpha1.WorkProgress{} // about earlier work
 		}
-		w := o.admittedWork(nw.Name, planned.Admission, progress)
+		w := o.admittedWork(nw.Name, planned, progress)
 		if failed := statusOnNode(nw, node) == nodewrightv1alpha1.StatusErroring; failed && w.excuses(o.Now) {
 			w.Downtime = Downtime{Work: w.Work}
 		}
@@ -109,12 +111,15 @@ func (o *Objects) rolloutWork(node *corev1.Node, work *fettlev1alpha1.HostWork) 
 }
 
 // admittedWork describes a NodeWright's work under an admission. The downtime of an interrupt includes the node's recovery.
-func (o *Objects) admittedWork(nodeWright string, a *fettlev1alpha1.Admission, progress *fettlev1alpha1.WorkProgress) lastWork {
-	w := lastWork{source: "nodewright/" + nodeWright}
+func (o *Objects) admittedWork(nodeWright string, planned *fettlev1alpha1.PlannedWork, progress *fettlev1alpha1.WorkProgress) lastWork {
+	a := planned.Admission
+	w := lastWork{source: "nodewright/" + nodeWright, started: a.Picked.Time}
 	w.Work = "NodeWright " + nodeWright
 	interrupted := lastInterrupted(progress, a)
 	if p := cmp.Or(interrupted, currentPackage(progress)); p != nil {
 		w.Work += ", package " + p.Name
+	} else if len(planned.Packages) == 1 { // a step can end the node before the agent has reported it
+		w.Work += ", package " + planned.Packages[0].Name
 	}
 	interrupt := progress.Interrupt
 	if interrupt != nil && interrupt.AdmissionID != a.ID {
@@ -170,14 +175,14 @@ var downtimeByAction = map[fettlev1alpha1.StepAction]string{
 }
 
 func (o *Objects) workOf(m *fettlev1alpha1.Maintenance) lastWork {
-	w := lastWork{source: maintenanceSource(m)}
+	w := lastWork{source: maintenanceSource(m), started: timeOf(m.Status.StartTime)}
 	w.Work = "Maintenance " + m.Name
 	if m.Spec.Repair != nil {
 		w.Work = "repair " + m.Name
 	}
 	a := lastAction(m)
 	switch {
-	case m.Active() && maintenance.Holds(m):
+	case m.Active() && maintenance.Holds(m) && maintenance.IsDrained(m):
 		w.Reason = reasonInMaintenance
 		w.Work += ", step hold"
 		w.Since = timeOf(m.Status.StartTime)

@@ -30,11 +30,14 @@ const (
   {type: Blocked, status: "True", reason: AgentSilent}]}}]`
 	applying = `{nodes: [{metadata: {annotations: {fettle.dev/cordoned: "true", nodewright.nvidia.com/cordon_w: "true"}}, spec: {unschedulable: true}}, {}],
   hostWorks: [{spec: {work: [{admission: {drained: true}}]}, status: {work: [{packages: [{name: p, stage: apply, state: in_progress, since: "2026-01-01T11:59:10Z"}]}]}}]}`
-	rebooting  = `hostWorks: [{status: {work: [{interrupt: {admissionID: i, type: reboot, state: in_progress}, packages: [{stage: interrupt}]}]}}]`
-	restarting = `hostWorks: [{status: {work: [{interrupt: {admissionID: i, type: service, state: in_progress}, packages: [{stage: interrupt}]}]}}]`
-	restarted  = `hostWorks: [{status: {work: [{packages: [{stage: post-interrupt}]}]}}]`
-	acted      = `maintenances: [{status: {attempts: [{actionTime: "2026-01-01T11:59:00Z"}]}}]`
-	muchLater  = `{now: "2026-01-01T12:40:00Z", leader: {spec: {renewTime: "2026-01-01T12:39:59.000000Z"}}}`
+	rebooting     = `hostWorks: [{status: {work: [{interrupt: {admissionID: i, type: reboot, state: in_progress}, packages: [{stage: interrupt}]}]}}]`
+	restarting    = `hostWorks: [{status: {work: [{interrupt: {admissionID: i, type: service, state: in_progress}, packages: [{stage: interrupt}]}]}}]`
+	restarted     = `hostWorks: [{status: {work: [{packages: [{stage: post-interrupt}]}]}}]`
+	acted         = `maintenances: [{status: {attempts: [{actionTime: "2026-01-01T11:59:00Z"}]}}]`
+	drained       = `maintenances: [{status: {admission: {drained: true}}}]`
+	blockedOnNode = `nodeWrights: [{status: {status: blocked, nodeStatus: {a: blocked}}}]`
+	onePackage    = `hostWorks: [{spec: {work: [{packages: [{name: p}]}]}}]`
+	muchLater     = `{now: "2026-01-01T12:40:00Z", leader: {spec: {renewTime: "2026-01-01T12:39:59.000000Z"}}}`
 )
 
 func flatEntries(entries []Problem) string {
@@ -60,6 +63,7 @@ func TestStatusHasOneEntryForOneCause(t *testing.T) {
 	reboot := texts{admitted, applying, rebooting}
 	request := texts{requested, started, acted}
 	timedOut := texts{ended, `maintenances: [{status: {phase: Quarantined, reason: StepsFailed}}]`}
+	stuckHold := texts{requested, started, asHold, waitsWith("Draining", "StuckTerminating", ""), `maintenances: [{status: {waitingFor: {message: ns/job}}}]`}
 	with := slices.Concat[texts]
 	for name, test := range map[string]struct {
 		changes            texts
@@ -93,8 +97,17 @@ func TestStatusHasOneEntryForOneCause(t *testing.T) {
 		"repair, quarantined": {with(request, longOff, timedOut, texts{asRepair, muchLater}),
 			"node a (StepsFailed): Quarantined, from repairpolicy/p: " + since + ", after repair m, step reboot; was due back by 2026-01-01T12:29:00Z; firmware", ""},
 		"repair of a dead node":  {with(texts{requested, started, asRepair}, longOff), "", "node a (DownForMaintenance): repair m"},
-		"on hold and running":    {texts{requested, started, asHold}, "", ""},
-		"on hold and turned off": {with(texts{requested, started, asHold, muchLater}, longOff), "", "node a (DownForMaintenance): Maintenance m, step hold"},
+		"on hold and running":    {texts{requested, started, asHold, drained}, "", ""},
+		"on hold and turned off": {with(texts{requested, started, asHold, drained, muchLater}, longOff), "", "node a (DownForMaintenance): Maintenance m, step hold"},
+
+		"hold, stuck because the kubelet had stopped": {with(stuckHold, off, texts{`maintenances: [{status: {startTime: "2026-01-01T11:59:40Z"}}]`}),
+			"maintenance/m (StuckTerminating): ns/job", ""},
+		"hold, stuck because the kubelet stops": {with(stuckHold, off), "node a (DownDuringWork): " + since + ", after Maintenance m", ""},
+		"hold, stuck on a Ready node":           {stuckHold, "maintenance/m (StuckTerminating): ns/job", ""},
+
+		"a package kills the node before the agent reports it": {with(texts{admitted, blockedOnNode, onePackage}, longOff),
+			"node a (DownDuringWork): " + since + ", after NodeWright w, package p", ""},
+		"a package kills the node, marked before the kubelet": {texts{admitted, blockedOnNode, marked, workWaits}, "node a (AgentSilent): Silent, from agent", ""},
 
 		"dead, marked before the kubelet": {texts{marked}, "node a (AgentSilent): Silent, from agent", ""},
 		"dead, not yet marked":            {off, dead, ""},
@@ -129,6 +142,23 @@ func TestStatusHasOneEntryForOneCause(t *testing.T) {
 				t.Errorf("expected:\n%s\nwant:\n%s", got, test.expected)
 			}
 		})
+	}
+}
+
+func TestWorkIsReadForANodeThatIsDown(t *testing.T) {
+	type texts = []string
+	for name, test := range map[string]struct {
+		changes texts
+		want    bool
+	}{
+		"an uncordoned node that a package has killed": {texts{admitted, blockedOnNode, unreachable}, true},
+		"a dead node without a rollout":                {texts{unreachable}, false},
+		"a node that waits for its turn":               {texts{idle}, false},
+	} {
+		o := cluster(t, append(texts{workloads}, test.changes...)...)
+		if got := o.anyNode(o.mayHaveWork); got != test.want {
+			t.Errorf("%s: the HostWorks are read: %t, want %t", name, got, test.want)
+		}
 	}
 }
 

@@ -49,6 +49,12 @@ func (n *Node) isOverdue() bool {
 	return n.Reason == reasonRebootOverdue || n.Reason == reasonReturnOverdue
 }
 
+// isReportedDown reports whether a node has an entry because it is NotReady.
+func (o *outage) isReportedDown(node string) bool {
+	n := o.summaries[node]
+	return n != nil && n.Verdict == NotReady
+}
+
 // explainsFleetState reports whether the fleet state is not Normal only because nodes are down.
 func (o *outage) explainsFleetState() bool {
 	return o.explainsSilence && o.Policy != nil && slices.Contains([]string{breaker.ReasonManyStale, breaker.ReasonLimitReached}, o.Policy.Status.Reason)
@@ -69,11 +75,12 @@ func (o *outage) explainsLimit(rule *readinessv1alpha1.NodeReadinessRule) bool {
 	return spared > 0 && rule.Status.Nodes != nil && spared >= int(rule.Status.Nodes.Spared)
 }
 
-// explainsWait reports whether a NodeWright waits only for nodes that are down.
+// explainsWait reports whether a NodeWright waits only for nodes that are down or silent.
 func (o *outage) explainsWait(nodeWright string, w Wait) bool {
 	switch {
 	case w.Type == status.AgentsSilent, w.Type == status.Blocked && w.Reason == planner.AgentSilent:
-		return o.explainsSilence && !o.anyNode(func(n *corev1.Node) bool { return o.summaries[n.Name].Reason == reasonNeverReported })
+		hasEntry := o.explainsSilence || o.anyNode(func(n *corev1.Node) bool { return o.summaries[n.Name].Verdict == Silent })
+		return hasEntry && !o.anyNode(func(n *corev1.Node) bool { return o.summaries[n.Name].Reason == reasonNeverReported })
 	case w.Type == status.PolicyHolds && w.Reason == string(planner.FleetStopped):
 		return o.explainsFleetState()
 	case w.Type == status.PolicyHolds && w.Reason == string(planner.BudgetSpent):

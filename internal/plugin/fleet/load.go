@@ -18,6 +18,7 @@ import (
 	"k8s.io/client-go/kubernetes"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 )
 
 // API paths of the collections.
@@ -61,7 +62,7 @@ const (
 	Operations
 	// Repairs are the Maintenances and the RepairPolicies. They grow with the cluster.
 	Repairs
-	// ActiveWork is HostWorks, but only if one of the NodeWrights works on one of the Nodes.
+	// ActiveWork is HostWorks, but only if one of the NodeWrights may work on one of the Nodes.
 	ActiveWork
 
 	All = ActiveWork<<1 - 1
@@ -187,8 +188,7 @@ func (l *Loader) load(ctx context.Context, parts Parts, node, selector string) (
 			return nil, err
 		}
 	}
-	isAtWork := func(n *corev1.Node) bool { return o.workFinding(n).Verdict != "" }
-	if parts&(ActiveWork|HostWorks) == ActiveWork && o.anyNode(isAtWork) {
+	if parts&(ActiveWork|HostWorks) == ActiveWork && o.anyNode(o.mayHaveWork) {
 		if err := list(ctx, l, HostWorksPath, only, &o.HostWorks); err != nil {
 			return nil, err
 		}
@@ -287,6 +287,15 @@ func (l *Loader) loadComponents(ctx context.Context, o *Objects, node string) {
 	if node == "" {
 		l.loadPods(ctx, o)
 	}
+}
+
+// mayHaveWork reports whether a NodeWright can have an open admission on a node. It lists a node that is down as blocked, or not at all.
+func (o *Objects) mayHaveWork(node *corev1.Node) bool {
+	isUnfinished := func(nw nodewrightv1alpha1.NodeWright) bool {
+		return nw.Status.Status != nodewrightv1alpha1.StatusComplete
+	}
+	isDown := kubeletFinding(node).Verdict != ""
+	return o.workFinding(node).Verdict != "" || isDown && slices.ContainsFunc(o.NodeWrights, isUnfinished)
 }
 
 // loadPods reads the pods that show why workloads are not ready. It ignores errors, because the workloads are then reported.

@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/eviction"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/status"
@@ -229,7 +230,10 @@ func (o *outage) maintenanceProblems(open []Maintenance, hints Hints) (problems 
 	for i := range open {
 		m := &open[i]
 		lacksBudget := m.WaitingFor == string(planner.BudgetSpent) && !busy && !o.explainsBudget
-		if m.NeedsApproval() || m.drainAdvice() != "" || o.failsAfterHold(m) || lacksBudget {
+		// A repair reboots past such pods, and a node that went down during the drain has an entry of its own.
+		stuckPods := m.WaitingFor == string(eviction.StuckTerminating) && m.Policy == "" && !o.isReportedDown(m.Node)
+		blocked := m.drainAdvice() != "" || stuckPods
+		if m.NeedsApproval() || blocked || o.failsAfterHold(m) || lacksBudget {
 			if stuck[m.WaitingFor] = append(stuck[m.WaitingFor], m); len(stuck[m.WaitingFor]) == 1 {
 				reasons = append(reasons, m.WaitingFor)
 			}

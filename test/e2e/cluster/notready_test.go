@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -15,7 +16,7 @@ import (
 	"github.com/fettle-dev/fettle/test/tier"
 )
 
-// TestNotReadyNodes holds a node whose pods still run, and one that has lost power.
+// TestNotReadyNodes covers a node whose pods still run, one that has lost power, and one that a package has switched off.
 func TestNotReadyNodes(t *testing.T) {
 	tier.Full(t)
 	c := newCluster(t)
@@ -23,6 +24,7 @@ func TestNotReadyNodes(t *testing.T) {
 	c.startWeb()
 	c.part("a hold waits for the pods that outlive the runtime", holdWithoutRuntime)
 	c.part("a dead node is one problem, and its hold names the pods that may remain", holdOfDeadNode)
+	c.part("a node that a package has killed is one problem that names the package", killedByAPackage)
 }
 
 func holdWithoutRuntime(c cluster) {
@@ -47,6 +49,7 @@ func holdWithoutRuntime(c cluster) {
 		return nil
 	})
 	c.must(responds(pod)(ctx))
+	c.await("status to report the drain", c.hasOneProblem(pod.Name))
 	node, err := c.GetNode(ctx, n.Name)
 	c.must(err)
 	if drained := stack.FindCondition(node, nodemeta.Drained); drained != nil && drained.Status == corev1.ConditionTrue {
@@ -65,16 +68,7 @@ func holdOfDeadNode(c cluster) {
 	pod, n := c.someWebPod()
 	n.Machine.Kill()
 	c.await("the node to become NotReady", c.notReady(n, corev1.ConditionUnknown))
-	c.await("one entry in status", func(ctx context.Context) error {
-		status, err := c.status(ctx)
-		if err != nil {
-			return err
-		}
-		if p := status.Problems; len(p) != 1 || !strings.Contains(p[0].Subject, n.Name) || !strings.Contains(p[0].Message, "NotReady") {
-			return fmt.Errorf("status reports the problems %+v", p)
-		}
-		return nil
-	})
+	c.await("one entry in status", c.hasOneProblem(n.Name, "NotReady since"))
 	out := c.run("kubectl fettle hold " + n.Name + " --reason=test --yes --wait --timeout=" + waitLimit.String() + " 2>&1")
 	if !strings.Contains(out, string(eviction.Unconfirmed)) || !strings.Contains(out, pod.Name) {
 		c.t.Errorf("hold does not name the pod %s as unconfirmed:\n%s", pod.Name, out)
@@ -82,4 +76,27 @@ func holdOfDeadNode(c cluster) {
 	c.must(n.Machine.PowerOn(c.t.Context()))
 	c.run("kubectl fettle release " + n.Name + " --yes")
 	c.await("the node to return", c.inService)
+}
+
+func killedByAPackage(c cluster) {
+	for _, n := range c.Nodes { // the example package calls cp
+		c.must(n.Machine.WriteFile(c.t.Context(), "/usr/local/sbin/cp", "#!/bin/sh\nexec systemctl poweroff --force\n", 0o755))
+	}
+	c.run("kubectl apply --filename=" + c.hello("null"))
+	c.await("one entry in status", c.hasOneProblem("NotReady since", "NodeWright hello, package hello"))
+}
+
+// hasOneProblem checks that status reports exactly one problem, which contains the texts.
+func (c cluster) hasOneProblem(texts ...string) check {
+	return func(ctx context.Context) error {
+		status, err := c.status(ctx)
+		if err != nil {
+			return err
+		}
+		isMissing := func(text string) bool { return !strings.Contains(fmt.Sprint(status.Problems), text) }
+		if len(status.Problems) != 1 || slices.ContainsFunc(texts, isMissing) {
+			return fmt.Errorf("status reports the problems %+v, want one with %q", status.Problems, texts)
+		}
+		return nil
+	}
 }
