@@ -186,8 +186,8 @@ func TestForeignTaintSurvivesAConcurrentWrite(t *testing.T) {
 				return nil
 			}
 			current := f.node(t, n.Name)
-			current.Spec.Taints = slices.DeleteFunc(current.Spec.Taints, func(taint corev1.Taint) bool { return taint.Key == foreign })
-			current.Spec.Taints = append(current.Spec.Taints, corev1.Taint{Key: foreign, Value: "rv" + current.ResourceVersion, Effect: "NoSchedule"})
+			others := slices.DeleteFunc(current.Spec.Taints, func(taint corev1.Taint) bool { return taint.Key == foreign })
+			current.Spec.Taints = slices.Concat(others, []corev1.Taint{{Key: foreign, Value: "rv" + current.ResourceVersion, Effect: "NoSchedule"}})
 			if overtakes.Add(-1) == 0 {
 				current.Spec.Taints[len(others)].Value = "last"
 			}
