@@ -8,17 +8,25 @@ import (
 	"time"
 
 	"github.com/fettle-dev/fettle/internal/health"
+	"github.com/fettle-dev/fettle/test/stored"
 )
 
 func TestHealthStateOfARelease(t *testing.T) {
+	for release, latched := range map[string]string{"05541c18": "FileMissing", "85d8112f": "XidFatal"} {
+		t.Run(release, func(t *testing.T) { restoresReleasedHealth(t, release, latched) })
+	}
+}
+
+func restoresReleasedHealth(t *testing.T, release, latchedReason string) {
 	dir := t.TempDir()
-	if err := os.CopyFS(dir, os.DirFS("testdata/05541c18")); err != nil {
+	if err := os.CopyFS(dir, os.DirFS("testdata/"+release)); err != nil {
 		t.Fatal(err)
 	}
 	store, saved := openHealthStore(dir, slog.New(slog.DiscardHandler))
 	if store.loadErr != nil {
 		t.Fatal(store.loadErr)
 	}
+	stored.EqualState(t, store.path, saved)
 	faults := saved.Checks[len(saved.Checks)-2:] // a flapping check and a latched one
 	var checks []health.Check
 	for _, c := range faults {
@@ -33,7 +41,7 @@ func TestHealthStateOfARelease(t *testing.T) {
 			t.Errorf("got  %+v\nwant %+v", got, want)
 		}
 	}
-	if r := engine.Report(); r.Counts.Fatal != 2 || r.Checks[0].Reason != health.ReasonFlapping || r.Checks[1].Reason != "FileMissing" {
+	if r := engine.Report(); r.Counts.Fatal != 2 || r.Checks[0].Reason != health.ReasonFlapping || r.Checks[1].Reason != latchedReason {
 		t.Errorf("got %+v", r.Checks)
 	}
 }

@@ -18,3 +18,13 @@ func TestReleasedPlansAndReportsOpenWhole(t *testing.T) {
 	}
 	stored.EqualState(t, dir+SpecCacheFile, cache.current())
 }
+
+// The file has a requested reboot, and a rollout with a config.
+func TestPlansOf85d8112fOpenWhole(t *testing.T) {
+	const dir = "testdata/85d8112f/"
+	cache := &specCache{dir: dir}
+	if err := cache.load(); err != nil {
+		t.Fatal(err)
+	}
+	stored.EqualState(t, dir+SpecCacheFile, cache.current())
+}

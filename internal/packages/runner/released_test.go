@@ -13,3 +13,14 @@ func TestReleasedStateOpensWhole(t *testing.T) {
 	}
 	stored.EqualState(t, store.path, store.states)
 }
+
+// The rollout runs a step after its second reboot. The Maintenance has the reboot of an earlier attempt.
+func TestStateOf85d8112fOpensWhole(t *testing.T) {
+	for _, dir := range []string{"rollout", "maintenance"} {
+		store, err := openStore("testdata/85d8112f/" + dir)
+		if err != nil || len(store.states) != 1 {
+			t.Fatalf("got %+v and error %v, want the state of one %s", store, err, dir)
+		}
+		stored.EqualState(t, store.path, store.states)
+	}
+}
