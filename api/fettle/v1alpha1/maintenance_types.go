@@ -154,7 +154,8 @@ type MaintenanceStep struct {
 // StepAction names the action of a step.
 type StepAction string
 
-// Actions of steps, named like their fields. StepVerifyPackage is the package of a Verification.
+// Actions of steps, named like their fields. StepVerifyPackage is the package of a Verification. StepVerify only runs
+// the checks of a quarantined node.
 const (
 	StepRestartUnits  StepAction = "restartUnits"
 	StepRunPackage    StepAction = "runPackage"
@@ -164,6 +165,7 @@ const (
 	StepHold          StepAction = "hold"
 	StepQuarantine    StepAction = "quarantine"
 	StepVerifyPackage StepAction = "verifyPackage"
+	StepVerify        StepAction = "verify"
 )
 
 // Action returns the action of the step.
@@ -338,6 +340,11 @@ type MaintenanceStatus struct {
 	// releaseTime is when a quarantine ended.
 	// +optional
 	ReleaseTime *metav1.Time `json:"releaseTime,omitempty"`
+	// releaseReason is why a quarantine ended: Released by a user, NodeDeleted, Recovered because the node passed its verification,
+	// or Superseded by another repair. Earlier releases did not set it.
+	// +kubebuilder:validation:MaxLength=32
+	// +optional
+	ReleaseReason ReleaseReason `json:"releaseReason,omitempty"`
 	// overBudget is true if this repair started although disruption.maxUnavailable was reached, because no unavailable node would
 	// return by itself. No other repair does so until this node is back in service, released or deleted.
 	// +optional
@@ -348,7 +355,11 @@ type MaintenanceStatus struct {
 	// +kubebuilder:validation:MaxItems=16
 	// +optional
 	Attempts []Attempt `json:"attempts,omitempty"`
-	// admission has the state of the drain and the node's earlier conditions, while the Maintenance is active. Afterwards it
+	// recheck is the latest attempt to verify the node during its quarantine. Its action is verify, and then verifyPackage if
+	// there is an active test. The node stays quarantined until it has passed.
+	// +optional
+	Recheck *Attempt `json:"recheck,omitempty"`
+	// admission has the state of the drain and the node's earlier conditions. After any result but Quarantined, it
 	// only lists the objects of the health gate that were not ready at the start.
 	// +optional
 	Admission *Admission `json:"admission,omitempty"`
@@ -361,6 +372,17 @@ type MaintenanceStatus struct {
 	// +optional
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
 }
+
+// ReleaseReason is why a quarantine ended.
+type ReleaseReason string
+
+// Values of ReleaseReason.
+const (
+	ReleasedByUser      ReleaseReason = "Released"
+	ReleasedNodeDeleted ReleaseReason = "NodeDeleted"
+	ReleasedRecovered   ReleaseReason = "Recovered"
+	ReleasedSuperseded  ReleaseReason = "Superseded"
+)
 
 // MaintenancePhase is the progress of a Maintenance.
 //
@@ -462,6 +484,10 @@ type Attempt struct {
 	// +kubebuilder:validation:MaxLength=1024
 	// +optional
 	Message string `json:"message,omitempty"`
+	// nodeAway is true if the attempt failed while the node was not Ready, its agent did not report, or it had only just returned.
+	// If that led to a quarantine, the node is verified once when it is back.
+	// +optional
+	NodeAway bool `json:"nodeAway,omitempty"`
 	// bootIDBefore is the node's boot ID when the action was requested.
 	// +optional
 	BootIDBefore string `json:"bootIDBefore,omitempty"`

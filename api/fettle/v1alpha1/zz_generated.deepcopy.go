@@ -1003,6 +1003,11 @@ func (in *MaintenanceStatus) DeepCopyInto(out *MaintenanceStatus) {
 			(*in)[i].DeepCopyInto(&(*out)[i])
 		}
 	}
+	if in.Recheck != nil {
+		in, out := &in.Recheck, &out.Recheck
+		*out = new(Attempt)
+		(*in).DeepCopyInto(*out)
+	}
 	if in.Admission != nil {
 		in, out := &in.Admission, &out.Admission
 		*out = new(Admission)

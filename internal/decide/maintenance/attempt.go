@@ -21,6 +21,8 @@ const (
 	pollInterval = 5 * time.Second
 )
 
+const agentSilentMessage = "the node's agent does not report"
+
 // prepare drains the node and then requests the action of an attempt. It reads the fault again every time.
 func (v *view) prepare(a *fettlev1alpha1.Attempt) bool {
 	acted, phase := Acted(v.m), fettlev1alpha1.MaintenanceDraining
@@ -157,9 +159,8 @@ func (v *view) act(a *fettlev1alpha1.Attempt) bool {
 	case a.Action == fettlev1alpha1.StepReplace && v.awaitsKubelet():
 		return false
 	case kind.agent && (!v.Health.Reporting || v.Unreported):
-		const silent = "the node's agent does not report"
-		v.waitFor(fettlev1alpha1.MaintenanceWorking, planner.AgentSilent, silent)
-		return v.timeOut(a, v.drainedSince(a), silent)
+		v.waitFor(fettlev1alpha1.MaintenanceWorking, planner.AgentSilent, agentSilentMessage)
+		return v.timeOut(a, v.drainedSince(a), agentSilentMessage)
 	}
 	if problem := v.unable(a); problem != "" {
 		return v.fail(fettlev1alpha1.AttemptFailed, problem)
@@ -178,18 +179,22 @@ func (v *view) drainedSince(a *fettlev1alpha1.Attempt) time.Time {
 	return a.StartTime.Time
 }
 
-// timeOut fails an attempt whose time is up. It does not while the controller may have a wrong view of the node.
+// timeOut fails an attempt whose time is up.
 func (v *view) timeOut(a *fettlev1alpha1.Attempt, since time.Time, state string) bool {
-	limit := timeoutOf(v.m, a)
-	switch deadline := since.Add(limit); {
+	return v.isOverdue(a, since) && v.fail(fettlev1alpha1.AttemptTimedOut, fmt.Sprintf("not finished within %s: %s", timeoutOf(v.m, a), state))
+}
+
+// isOverdue reports whether the time of an attempt is up. It is not while the controller may have a wrong view of the node.
+func (v *view) isOverdue(a *fettlev1alpha1.Attempt, since time.Time) bool {
+	switch deadline := since.Add(timeoutOf(v.m, a)); {
 	case v.Now.Before(deadline):
 		v.requeueAt(deadline)
 		return false
-	case v.FleetStop != "" || !v.Evaluated:
+	case v.FleetStop != "" || v.m.Active() && !v.Evaluated:
 		v.requeueAt(v.Now.Add(pollInterval))
 		return false
 	}
-	return v.fail(fettlev1alpha1.AttemptTimedOut, fmt.Sprintf("not finished within %s: %s", limit, state))
+	return true
 }
 
 // awaitAction waits until the action of an attempt has finished.
@@ -238,7 +243,7 @@ func (v *view) actionState(a *fettlev1alpha1.Attempt, p *fettlev1alpha1.WorkProg
 		wait = fettlev1alpha1.WaitingFor{Reason: p.Reason, Message: p.Message}
 	}
 	if !v.Health.Reporting {
-		wait = fettlev1alpha1.WaitingFor{Reason: planner.AgentSilent, Message: "the node's agent does not report"}
+		wait = fettlev1alpha1.WaitingFor{Reason: planner.AgentSilent, Message: agentSilentMessage}
 	}
 	return false, "", wait
 }

@@ -13,6 +13,9 @@ import (
 // deadAfter is how long a node must be silent before it counts as dead. Kubernetes evicts its pods after the same time.
 const deadAfter = 5 * time.Minute
 
+// firstResultsTime is how long a node may need after its return to report on its work and its checks.
+const firstResultsTime = time.Minute
+
 // DeadAt returns when a silent node counts as dead. A node is silent if neither its kubelet nor its agent reports. Ready=False is
 // a report of the kubelet.
 func (h Health) DeadAt() (at time.Time, silent bool) {
@@ -38,6 +41,21 @@ func (h Health) silent() bool {
 func (h Health) dead(now time.Time) bool {
 	at, silent := h.DeadAt()
 	return silent && !now.Before(at)
+}
+
+// away reports whether the node is not Ready, or has an agent that does not report.
+func (h Health) away() bool { return !h.ready() || h.Agent != nil && !h.Reporting }
+
+// awaySince reports whether the node is away, or has returned after a time.
+func (h Health) awaySince(t time.Time) bool {
+	if h.away() || h.condition(string(corev1.NodeReady)).LastTransitionTime.After(t) {
+		return true
+	}
+	if h.Agent == nil || h.Host == nil {
+		return false
+	}
+	agent := apimeta.FindStatusCondition(h.Host.Status.Conditions, fettlev1alpha1.HostReady)
+	return agent != nil && agent.LastTransitionTime.After(t)
 }
 
 // notReadyBefore reports whether the node has not been Ready since before a time.

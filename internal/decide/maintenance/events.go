@@ -36,8 +36,12 @@ func Events(was, is *fettlev1alpha1.Maintenance) []Event {
 		}
 	}
 	switch {
+	case was.Quarantines() && Recovered(is):
+		all = append(all, Event{corev1.EventTypeNormal, EventReleased, "the quarantine has ended, because the node has recovered"})
 	case was.Quarantines() && !is.Quarantines():
 		all = append(all, Event{corev1.EventTypeNormal, EventReleased, "the quarantine has ended"})
+	case Rechecking(was) != nil && s.Recheck != nil && s.Recheck.EndTime != nil:
+		all = append(all, Event{corev1.EventTypeWarning, EventStepFailed, s.Message})
 	case was.Finished() || !is.Finished():
 	case s.Phase == fettlev1alpha1.MaintenanceQuarantined:
 		all = append(all, Event{corev1.EventTypeWarning, EventQuarantined, s.Message})

@@ -16,7 +16,7 @@ func (v *view) beginStep(step int) bool {
 		return v.beginAttempt(step, action)
 	}
 	s := &v.m.Status
-	release := "; to return the node to service, run: kubectl fettle release " + v.m.Spec.NodeName
+	release := releaseHint(v.m)
 	switch {
 	case len(s.Attempts) == 0 && step > 0:
 		return v.finish(fettlev1alpha1.MaintenanceQuarantined, Relapse, v.m.Spec.Reason+release)
@@ -26,6 +26,8 @@ func (v *view) beginStep(step int) bool {
 		return v.finish(fettlev1alpha1.MaintenanceCancelled, NotStarted, v.lastFailure())
 	case v.onlyDrainFailed():
 		return v.finish(fettlev1alpha1.MaintenanceQuarantined, DrainTimedOut, v.lastFailure()+"; the node is repaired when it is empty"+release)
+	case Current(v.m).NodeAway:
+		release = "; the node is verified when it is back" + release
 	}
 	return v.finish(fettlev1alpha1.MaintenanceQuarantined, StepsFailed, v.lastFailure()+release)
 }

@@ -57,7 +57,9 @@ type Input struct {
 	// Unreported is true if the agent has reported work from a boot for which it has not reported health yet.
 	Unreported bool
 
-	// Empty is true if the node of a Maintenance that AwaitsEmptyNode has no pod left to drain. Superseded is the result of
+	// OtherWork is true if a rollout or another Maintenance works on a quarantined node.
+	OtherWork bool
+	// Empty is true if the node of a Maintenance that NeedsEmptyNode has no pod left to drain. Superseded is the result of
 	// IsSuperseded.
 	Empty, Superseded bool
 	// Left has the pods that the drain would leave on a node that is Empty.
@@ -134,13 +136,7 @@ func (v *view) decide() bool {
 	a := Current(v.m)
 	switch {
 	case v.m.Finished():
-		if v.Empty {
-			RecordPodsLeft(v.m, v.Left, v.Now)
-		}
-		if v.m.Quarantines() && (nodeGone || v.endsQuarantine()) {
-			s.ReleaseTime = &v.now
-		}
-		return false
+		return v.m.Quarantines() && v.continueQuarantine(nodeGone)
 	case nodeGone:
 		return v.finishWithoutNode(a)
 	case a == nil:
@@ -267,7 +263,7 @@ func (v *view) reported() *fettlev1alpha1.WorkProgress {
 
 // recordDigest stores the image that the agent runs for the current attempt.
 func (v *view) recordDigest() {
-	a := Current(v.m)
+	a := running(v.m)
 	p := v.reported()
 	if a == nil || p == nil || packageOf(v.m, a) == nil {
 		return
@@ -303,7 +299,10 @@ func (v *view) finish(phase fettlev1alpha1.MaintenancePhase, reason, message str
 	s.Reason = reason
 	s.Message = text.Truncate(message+describeUnendedPods(v.m), maxMessage)
 	s.EndTime = &v.now
-	if reason != DrainTimedOut { // that quarantine compares the node with the admission
+	if phase == fettlev1alpha1.MaintenanceQuarantined { // the node must be no worse than at the admission to return
+		s.Admission.ID = cmp.Or(s.Admission.ID, string(firstUID(v.m)))
+		s.Admission.Drained = false
+	} else {
 		s.Admission = planner.ObjectRecord(s.Admission) // the gate of waiting Maintenances needs it
 	}
 	return true
@@ -311,13 +310,26 @@ func (v *view) finish(phase fettlev1alpha1.MaintenancePhase, reason, message str
 
 // endAttempt records the result of the current attempt, unless it has one.
 func (v *view) endAttempt(result, message string) {
-	a := Current(v.m)
-	if a == nil || a.EndTime != nil {
+	if a := Current(v.m); a != nil && a.EndTime == nil {
+		v.recordResult(a, result, message)
+	}
+}
+
+func (v *view) recordResult(a *fettlev1alpha1.Attempt, result, message string) {
+	a.EndTime = &v.now
+	a.Result = result
+	a.Message = text.Truncate(message, maxMessage)
+	if v.Health.Node == nil {
 		return
 	}
-	a.EndTime, a.Result, a.Message = &v.now, result, text.Truncate(message, maxMessage)
-	if v.Health.Node != nil && a.ActionTime != nil {
+	if a.ActionTime != nil {
 		a.BootIDAfter = v.Health.bootID()
+	}
+	switch result {
+	case fettlev1alpha1.AttemptTimedOut, fettlev1alpha1.AttemptNotVerified:
+		a.NodeAway = v.Health.awaySince(v.Now.Add(-firstResultsTime))
+	case fettlev1alpha1.AttemptFailed:
+		a.NodeAway = v.Health.away()
 	}
 }
 

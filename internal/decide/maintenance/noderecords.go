@@ -137,6 +137,7 @@ func (b *recordsBuilder) add(m *fettlev1alpha1.Maintenance) {
 	case onlyDeleted && m.Status.ReleaseTime != nil:
 		stored.Status = lasting(&m.Status)
 		stored.Status.ReleaseTime = nil
+		stored.Status.ReleaseReason = ""
 		fallthrough
 	case wasHeld && m.Finished():
 		stored.Object = m.UID

@@ -22,9 +22,9 @@ const PackageName = "repair"
 // maxPackageBytes limits the JSON size of a step's package, so that it fits into a HostWork.
 const maxPackageBytes = 20 << 10
 
-// Admitted returns the admission of an active Maintenance as a plan without content. It returns nil if the Maintenance is not active.
+// Admitted returns the admission of an active Maintenance or of a recheck as a plan without content, or nil.
 func Admitted(m *fettlev1alpha1.Maintenance) *fettlev1alpha1.PlannedWork {
-	if Current(m) == nil {
+	if running(m) == nil {
 		return nil
 	}
 	id := m.Status.Admission.ID
@@ -34,12 +34,12 @@ func Admitted(m *fettlev1alpha1.Maintenance) *fettlev1alpha1.PlannedWork {
 // Plan returns the entry that the node's HostWork must have for a Maintenance, or nil for none. written is true if the HostWork
 // has the entry of the current attempt. If it does not, an action that is known to have run is not sent again.
 func Plan(m *fettlev1alpha1.Maintenance, h Health, written bool) *fettlev1alpha1.PlannedWork {
-	a := Current(m)
+	a := running(m)
 	if a == nil {
 		return nil
 	}
 	acts := stepKinds[a.Action].agent && a.ActionTime != nil
-	if !acts && (a.VerifyTime == nil || !h.RunsSteps() || IsCancelled(m)) {
+	if !acts && (a.VerifyTime == nil || !h.RunsSteps() || isStopping(m)) {
 		return nil
 	}
 	work := Admitted(m)
@@ -50,7 +50,7 @@ func Plan(m *fettlev1alpha1.Maintenance, h Health, written bool) *fettlev1alpha1
 		return work
 	}
 	work.Admission.NotAfter = metav1.NewTime(a.ActionTime.Add(timeoutOf(m, a) + planner.AdmissionTime)) // the host's clock may be ahead
-	if IsCancelled(m) {
+	if isStopping(m) {
 		work.Admission.Outcome = fettlev1alpha1.AdmissionWithdrawn
 	}
 	if done := a.VerifyTime != nil || a.Action == fettlev1alpha1.StepReboot && a.BootIDBefore != h.bootID(); done && !written {

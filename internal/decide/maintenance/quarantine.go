@@ -46,11 +46,68 @@ func IsSuperseded(m *fettlev1alpha1.Maintenance, history []*fettlev1alpha1.Maint
 
 func (v *view) isEmptied() bool { return AwaitsRepair(v.m) || quarantinesUndrained(v.m) && v.Empty }
 
-// endsQuarantine reports whether the quarantine of an existing node is over.
-func (v *view) endsQuarantine() bool {
-	recovered := v.isEmptied() && v.fault() == faultGone
-	if recovered && v.m.Status.Admission != nil {
-		recovered = planner.HealthProblems(v.verifyInput()) == ""
+// NeedsEmptyNode reports whether Next must know if a quarantined node still has pods.
+func NeedsEmptyNode(m *fettlev1alpha1.Maintenance) bool {
+	a := Rechecking(m)
+	startsTest := a != nil && a.Action == fettlev1alpha1.StepVerifyPackage && a.ActionTime == nil
+	return startsTest || AwaitsEmptyNode(m)
+}
+
+// continueQuarantine ends a quarantine, or verifies its node.
+func (v *view) continueQuarantine(nodeGone bool) bool {
+	if v.Empty {
+		RecordPodsLeft(v.m, v.Left, v.Now)
 	}
-	return isReleased(v.m) || v.Superseded || recovered
+	switch {
+	case isReleased(v.m):
+		v.endQuarantine(fettlev1alpha1.ReleasedByUser)
+	case nodeGone:
+		v.endQuarantine(fettlev1alpha1.ReleasedNodeDeleted)
+	case v.Superseded:
+		v.endQuarantine(fettlev1alpha1.ReleasedSuperseded)
+	case v.needsNoRepair():
+		v.endQuarantine(fettlev1alpha1.ReleasedRecovered)
+	default:
+		return v.recheck()
+	}
+	return false
+}
+
+// needsNoRepair reports whether the fault of a node whose drain timed out has ended with its pods.
+func (v *view) needsNoRepair() bool {
+	if !v.isEmptied() || v.fault() != faultGone {
+		return false
+	}
+	return v.m.Status.Admission == nil || planner.HealthProblems(v.verifyInput()) == ""
+}
+
+func (v *view) endQuarantine(reason fettlev1alpha1.ReleaseReason) {
+	v.abandonRecheck()
+	v.m.Status.ReleaseTime = &v.now
+	v.m.Status.ReleaseReason = reason
+}
+
+// ReleaseReasonOf returns why a quarantine has ended, or "" if the Maintenance has none that has. Earlier releases stored no reason.
+func ReleaseReasonOf(m *fettlev1alpha1.Maintenance) fettlev1alpha1.ReleaseReason {
+	switch s := &m.Status; {
+	case s.ReleaseTime == nil:
+		return ""
+	case s.ReleaseReason != "":
+		return s.ReleaseReason
+	case isReleased(m):
+		return fettlev1alpha1.ReleasedByUser
+	case s.Reason == DrainTimedOut:
+		return fettlev1alpha1.ReleasedSuperseded
+	}
+	return fettlev1alpha1.ReleasedNodeDeleted
+}
+
+// Recovered reports whether a quarantine has ended because its node passed by itself, without a release and without a deletion.
+func Recovered(m *fettlev1alpha1.Maintenance) bool {
+	return ReleaseReasonOf(m) == fettlev1alpha1.ReleasedRecovered
+}
+
+// releaseHint returns the end of the message of a quarantine.
+func releaseHint(m *fettlev1alpha1.Maintenance) string {
+	return "; to return the node to service, run: kubectl fettle release " + m.Spec.NodeName
 }

@@ -29,6 +29,7 @@ const (
 	AwaitsRelease     = "AwaitsRelease"
 	AwaitsRemediator  = "AwaitsRemediator"
 	AwaitsNode        = "AwaitsNode"
+	AwaitsEmpty       = "AwaitsEmptyNode"
 	AwaitsKubelet     = "AwaitsKubelet"
 	DeletingNode      = "DeletingNode"
 	AwaitsTermination = "AwaitsTermination"
@@ -48,7 +49,7 @@ var Results = reasons.Table{
 	{Name: string(planner.Storm), Severity: reasons.Degraded, Description: "the rule matches too many nodes, so the node returned to service instead of escalating", Action: "find the common cause, or correct the check"},
 	{Name: FaultPersists, Severity: reasons.Degraded, Description: "the steps of a Planned rule ran and the node is healthy, but the fault is still reported", Action: "find what sets the fault again; the repair is not repeated for it"},
 	{Name: NotStarted, Severity: reasons.Degraded, Description: "no step could run, for example because the drain timed out or the agent is too old; the node is unchanged", Action: "see the message; a RepairPolicy tries again after an hour"},
-	{Name: StepsFailed, Severity: reasons.Fatal, Description: "no step worked", Action: "see `status.attempts`, fix the node, then run `kubectl fettle release NODE`"},
+	{Name: StepsFailed, Severity: reasons.Fatal, Description: "no step worked; a node that was away is verified when it returns, and released if it passes", Action: "see `status.attempts`, fix the node, then run `kubectl fettle release NODE`"},
 	{Name: DrainTimedOut, Severity: reasons.Fatal, Description: "the node is faulty and its pods did not leave within `drainConfig.timeout`; this is not a failed repair", Action: "wait for the pods or delete them; the node is repaired when it is empty"},
 	{Name: NodeLost, Severity: reasons.Fatal, Description: "the Node was deleted after a step had started, which counts as a failure", Action: "check whether the step broke the node"},
 	{Name: Relapse, Severity: reasons.Fatal, Description: "the fault returned after the last step, or the node reached `limits.perNode`", Action: "check the hardware, then run `kubectl fettle release NODE`"},
@@ -78,6 +79,7 @@ var Waits = reasons.Table{
 	{Name: string(eviction.StuckTerminating), Severity: reasons.Degraded, Description: "the drain waits only for pods that have outlasted their grace period", Action: "a reboot proceeds after five minutes if it is a repair or the node is not Ready; otherwise restore the kubelet and the container runtime, remove the pods' finalizers, or run `kubectl delete pod --force`, which stops no container"},
 	{Name: AwaitsRelease, Severity: reasons.Info, Description: "the node is drained and on hold", Action: "do the work, then run `kubectl fettle release NODE`"},
 	{Name: AwaitsNode, Severity: reasons.Info, Description: "the Maintenance was restored before its Node", Action: "wait; it ends if the Node is still missing after an hour"},
+	{Name: AwaitsEmpty, Severity: reasons.Degraded, Description: "a quarantined node has passed its checks, and still has pods that keep `verify.package` from running", Action: "wait for the pods, or drain the node"},
 	{Name: AwaitsRemediator, Severity: reasons.Info, Description: "the external request has not finished", Action: "wait, or see the request that the message names"},
 	{Name: AwaitsKubelet, Severity: reasons.Info, Description: "`replace` skips the drain only after the kubelet and the agent have not reported for five minutes", Action: "wait"},
 	{Name: DeletingNode, Severity: reasons.Info, Description: "`replace` is deleting the Node", Action: "if this lasts, see the controller's log"},

@@ -61,12 +61,14 @@ func lasting(status *fettlev1alpha1.MaintenanceStatus) fettlev1alpha1.Maintenanc
 	return s
 }
 
-// milestone grows with each attempt, each action, the end and the release. A record is written only when it changes.
+// milestone grows with each attempt, each action, the end, the result of a recheck and the release. A record is written only when it changes.
 func milestone(s *fettlev1alpha1.MaintenanceStatus) int {
 	const finished = 1000
 	last := len(s.Attempts) - 1
 	switch {
 	case s.ReleaseTime != nil:
+		return finished + 2
+	case s.Recheck != nil && s.Recheck.EndTime != nil:
 		return finished + 1
 	case s.EndTime != nil:
 		return finished

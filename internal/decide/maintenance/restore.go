@@ -85,6 +85,7 @@ func earlierRecord(m *fettlev1alpha1.Maintenance, node *corev1.Node) (_ Record, 
 func (v *view) resume() {
 	s := &v.m.Status
 	s.NodeUID = v.Health.Node.UID
+	v.abandonRecheck()
 	a := Current(v.m)
 	if a == nil {
 		return

@@ -1,6 +1,7 @@
 package maintenance
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -51,6 +52,11 @@ func Current(m *fettlev1alpha1.Maintenance) *fettlev1alpha1.Attempt {
 		return nil
 	}
 	return &m.Status.Attempts[len(m.Status.Attempts)-1]
+}
+
+// running returns the attempt of an active Maintenance or of a recheck, or nil.
+func running(m *fettlev1alpha1.Maintenance) *fettlev1alpha1.Attempt {
+	return cmp.Or(Current(m), Rechecking(m))
 }
 
 // Cordons reports whether a Maintenance needs its node cordoned.
@@ -120,6 +126,9 @@ func isReleased(m *fettlev1alpha1.Maintenance) bool {
 func IsCancelled(m *fettlev1alpha1.Maintenance) bool {
 	return m.Spec.Cancelled || m.DeletionTimestamp != nil && !Holds(m)
 }
+
+// isStopping reports whether a cancellation applies. A quarantined node needs the full verification regardless.
+func isStopping(m *fettlev1alpha1.Maintenance) bool { return IsCancelled(m) && !m.Finished() }
 
 // Precondition returns why a Maintenance cannot start on a node in this state, or the zero Wait. Only an urgent repair starts
 // without the agent that all its steps need, because it ends in quarantine.

@@ -54,9 +54,10 @@ func (v *view) isOtherFault(c fettlev1alpha1.HostCheck) bool {
 	return c.Status == checkFatal && !expected
 }
 
-// DeletedInQuarantine reports whether a quarantine has ended because its Node was deleted.
+// DeletedInQuarantine reports whether a quarantine has ended because its Node was deleted. A drain that timed out is no failure, so
+// its quarantine does not count.
 func DeletedInQuarantine(m *fettlev1alpha1.Maintenance) bool {
-	return m.Status.ReleaseTime != nil && !isReleased(m) && m.Status.Reason != DrainTimedOut
+	return ReleaseReasonOf(m) == fettlev1alpha1.ReleasedNodeDeleted && m.Status.Reason != DrainTimedOut
 }
 
 func (v *view) hasRegressed() bool {

@@ -19,7 +19,7 @@ func (v *view) verifyInput() planner.VerifyInput {
 		Now: v.Now, Node: v.Health.Node, Host: v.Health.Host, Admission: v.m.Status.Admission, Gate: v.Gate, Report: v.reported(),
 		Since: cmp.Or(v.Settling, v.Now), AgentSilent: v.Health.Agent != nil && !v.Health.Reporting, Unreported: v.Unreported,
 	}
-	if !IsCancelled(v.m) && v.fault() == faultGone {
+	if !isStopping(v.m) && v.fault() == faultGone {
 		in.Problem = v.remainingFault(in)
 	}
 	return in
@@ -28,16 +28,12 @@ func (v *view) verifyInput() planner.VerifyInput {
 // verify runs the health gate after the action of an attempt.
 func (v *view) verify(a *fettlev1alpha1.Attempt) bool {
 	stopped := IsCancelled(v.m) || a.ActionTime == nil && v.Stop.Reason == planner.PolicyChanged
-	tests := !stopped && a.Action != fettlev1alpha1.StepVerifyPackage && v.m.Spec.Verify != nil && v.m.Spec.Verify.Package != nil
-	in := v.verifyInput()
-	in.Gate = v.gate(a, !stopped && !tests)
-	in.ProblemEnded = cmp.Or(v.Recovered, v.Now)
-	in.Problem = cmp.Or(v.problem(), in.Problem)
+	tests := !stopped && testFollows(v.m, a)
+	in := v.gateInput(a, !stopped && !tests)
 	if stopped {
 		in.Problem = ""
 	}
 	next := planner.Verify(in)
-	s := next.Summary
 	switch {
 	case next.Action == planner.RecordUndrained:
 		v.step.Drain = next
@@ -46,19 +42,43 @@ func (v *view) verify(a *fettlev1alpha1.Attempt) bool {
 		return false
 	case next.Action == planner.Close:
 		return v.conclude(a, stopped, tests)
-	case s.Phase != planner.PhaseFailed, a.Action == fettlev1alpha1.StepHold && !stopped: // a hold never ends by itself
+	case next.Summary.Phase != planner.PhaseFailed, a.Action == fettlev1alpha1.StepHold && !stopped: // a hold never ends by itself
 	case v.FleetStop != "" || v.defersNextStep() || !v.Evaluated:
 		next.RequeueAfter = pollInterval
 	default:
-		return v.fail(fettlev1alpha1.AttemptNotVerified, cmp.Or(planner.HealthProblems(in), "the node did not stay healthy"))
+		return v.fail(fettlev1alpha1.AttemptNotVerified, describeGateFailure(in))
 	}
+	v.awaitHealth(fettlev1alpha1.MaintenanceVerifying, in, next)
+	return false
+}
+
+// testFollows reports whether the active test must run after an attempt.
+func testFollows(m *fettlev1alpha1.Maintenance, a *fettlev1alpha1.Attempt) bool {
+	return a.Action != fettlev1alpha1.StepVerifyPackage && m.Spec.Verify != nil && m.Spec.Verify.Package != nil
+}
+
+// gateInput returns the input of the whole verification of an attempt.
+func (v *view) gateInput(a *fettlev1alpha1.Attempt, soaks bool) planner.VerifyInput {
+	in := v.verifyInput()
+	in.Gate = v.gate(a, soaks)
+	in.ProblemEnded = cmp.Or(v.Recovered, v.Now)
+	in.Problem = cmp.Or(v.problem(), in.Problem)
+	return in
+}
+
+func describeGateFailure(in planner.VerifyInput) string {
+	return cmp.Or(planner.HealthProblems(in), "the node did not stay healthy")
+}
+
+// awaitHealth reports a verification that has no result yet.
+func (v *view) awaitHealth(phase fettlev1alpha1.MaintenancePhase, in planner.VerifyInput, next planner.Step) {
+	s := next.Summary
 	if s.Phase == planner.PhaseFailed {
 		s.Message = cmp.Or(planner.HealthProblems(in), planner.SoakMessage)
 	}
-	v.waitFor(fettlev1alpha1.MaintenanceVerifying, planner.AwaitsHealth, s.Message)
+	v.waitFor(phase, planner.AwaitsHealth, s.Message)
 	v.step.Recovered = in.Problem == "" && len(in.Regressions()) == 0
 	v.step.RequeueAfter = next.RequeueAfter
-	return false
 }
 
 // gate returns the health gate of the FleetPolicy with the times of the Maintenance.

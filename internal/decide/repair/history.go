@@ -92,7 +92,8 @@ func lastStep(m *fettlev1alpha1.Maintenance) int {
 
 // resetsHistory reports whether a Maintenance shows that a person has fixed or replaced the node.
 func resetsHistory(m *fettlev1alpha1.Maintenance) bool {
-	return m.Status.ReleaseTime != nil && (m.Spec.Released || m.Status.Reason != maintenance.DrainTimedOut)
+	reason := maintenance.ReleaseReasonOf(m)
+	return reason == fettlev1alpha1.ReleasedByUser || reason == fettlev1alpha1.ReleasedNodeDeleted
 }
 
 // countsForNode reports whether a repair that has started counts against limits.perNode. One whose fault ended by itself does,

@@ -806,7 +806,7 @@ spec:
             properties:
               admission:
                 description: |-
-                  admission has the state of the drain and the node's earlier conditions, while the Maintenance is active. Afterwards it
+                  admission has the state of the drain and the node's earlier conditions. After any result but Quarantined, it
                   only lists the objects of the health gate that were not ready at the start.
                 properties:
                   batch:
@@ -1062,6 +1062,11 @@ spec:
                       description: message explains the result.
                       maxLength: 1024
                       type: string
+                    nodeAway:
+                      description: |-
+                        nodeAway is true if the attempt failed while the node was not Ready, its agent did not report, or it had only just returned.
+                        If that led to a quarantine, the node is verified once when it is back.
+                      type: boolean
                     result:
                       description: result is Succeeded, Failed, TimedOut, NotVerified
                         or Stopped. It is empty until the attempt ends.
@@ -1211,6 +1216,89 @@ spec:
               reason:
                 description: reason is why a finished Maintenance ended in its phase.
                 maxLength: 64
+                type: string
+              recheck:
+                description: |-
+                  recheck is the latest attempt to verify the node during its quarantine. Its action is verify, and then verifyPackage if
+                  there is an active test. The node stays quarantined until it has passed.
+                properties:
+                  action:
+                    description: action is the action of the step, or verifyPackage
+                      for the active test after it.
+                    type: string
+                  actionTime:
+                    description: actionTime is when the action was requested.
+                    format: date-time
+                    maxItems: 0
+                    minItems: 1
+                    pattern: ^([1-8][0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])|9[0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?Z)$
+                    type: string
+                  bootIDAfter:
+                    description: bootIDAfter is the node's boot ID when the attempt
+                      ended.
+                    type: string
+                  bootIDBefore:
+                    description: bootIDBefore is the node's boot ID when the action
+                      was requested.
+                    type: string
+                  digest:
+                    description: digest is the digest of the image that a package
+                      step ran, as the node's agent reported it.
+                    maxLength: 135
+                    type: string
+                  endTime:
+                    description: endTime is when the attempt ended.
+                    format: date-time
+                    maxItems: 0
+                    minItems: 1
+                    pattern: ^([1-8][0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])|9[0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?Z)$
+                    type: string
+                  message:
+                    description: message explains the result.
+                    maxLength: 1024
+                    type: string
+                  nodeAway:
+                    description: |-
+                      nodeAway is true if the attempt failed while the node was not Ready, its agent did not report, or it had only just returned.
+                      If that led to a quarantine, the node is verified once when it is back.
+                    type: boolean
+                  result:
+                    description: result is Succeeded, Failed, TimedOut, NotVerified
+                      or Stopped. It is empty until the attempt ends.
+                    maxLength: 32
+                    type: string
+                  startTime:
+                    description: startTime is when the attempt started, before its
+                      drain.
+                    format: date-time
+                    maxItems: 0
+                    minItems: 1
+                    pattern: ^([1-8][0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])|9[0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?Z)$
+                    type: string
+                  step:
+                    description: step is the index of the step.
+                    format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
+                    type: integer
+                  verifyTime:
+                    description: verifyTime is when the action had finished and the
+                      verification started.
+                    format: date-time
+                    maxItems: 0
+                    minItems: 1
+                    pattern: ^([1-8][0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])|9[0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?Z)$
+                    type: string
+                required:
+                - action
+                - startTime
+                - step
+                type: object
+              releaseReason:
+                description: |-
+                  releaseReason is why a quarantine ended: Released by a user, NodeDeleted, Recovered because the node passed its verification,
+                  or Superseded by another repair. Earlier releases did not set it.
+                maxLength: 32
                 type: string
               releaseTime:
                 description: releaseTime is when a quarantine ended.

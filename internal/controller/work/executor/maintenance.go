@@ -57,12 +57,12 @@ func (r *nodeReconciler) reconcileMaintenanceWork(ctx context.Context) error {
 	return err
 }
 
-// reconcileMaintenances reconciles the Maintenances for a node name, and returns the active one or nil. r.node is nil if the node
-// does not exist.
+// reconcileMaintenances reconciles the Maintenances for a node name, and returns the one that has the node's agent, or nil.
+// r.node is nil if the node does not exist.
 func (r *nodeReconciler) reconcileMaintenances(ctx context.Context, node string) (active *fettlev1alpha1.Maintenance, _ error) {
 	restoring, err := r.restoreMaintenances(ctx, node)
 	errs := []error{err}
-	var hold *fettlev1alpha1.Maintenance
+	var hold, rechecked *fettlev1alpha1.Maintenance
 	for _, record := range r.o.Ledger.MaintenancesOn(node) {
 		m := record.Object
 		if earlier, _ := maintenance.Restore(m, r.node, r.now); earlier != nil {
@@ -90,9 +90,12 @@ func (r *nodeReconciler) reconcileMaintenances(ctx context.Context, node string)
 		if maintenance.Current(m) != nil && r.node != nil && m.Status.NodeUID == r.node.UID {
 			active = m
 		}
+		if maintenance.Rechecking(m) != nil && r.node != nil && m.Status.NodeUID == r.node.UID {
+			rechecked = m
+		}
 		errs = append(errs, r.syncMaintenanceMetadata(ctx, m))
 	}
-	return cmp.Or(active, hold), errors.Join(errs...)
+	return cmp.Or(active, hold, rechecked), errors.Join(errs...)
 }
 
 // recordUncordon ends the drained state of a hold if its node was uncordoned during a reboot.
@@ -145,7 +148,7 @@ func (r *nodeReconciler) reconcileMaintenance(ctx context.Context, record ledger
 		r.o.Ledger.Decline(ledger.KeyOf(m))
 		r.o.Triggers.Wake()
 	}
-	if m.Active() {
+	if m.Active() || maintenance.Rechecking(m) != nil {
 		r.observeMaintenance(m, step.Recovered)
 	}
 	if maintenance.Current(m) != nil {
@@ -184,11 +187,7 @@ func (r *nodeReconciler) maintenanceInput(ctx context.Context, record ledger.Mai
 		return in, nil
 	}
 	if m.Finished() {
-		in.Superseded = maintenance.IsSuperseded(m, r.o.Ledger.HistoryOf(r.node.Name))
-		if maintenance.AwaitsEmptyNode(m) {
-			in.Left, in.Empty = r.isEmpty(ctx, in)
-		}
-		return in, nil
+		return r.quarantineInput(ctx, in), nil
 	}
 	in.Stop = cmp.Or(in.Stop, r.yieldReason(maintenance.KindOf(m)))
 	in.Progress = view.ProgressOf(r.work, fettlev1alpha1.MaintenanceWork)
@@ -197,22 +196,15 @@ func (r *nodeReconciler) maintenanceInput(ctx context.Context, record ledger.Mai
 	if a == nil {
 		return in, nil
 	}
-	entry, _ := r.o.Ledger.Get(r.node.Name, fettlev1alpha1.MaintenanceWork)
-	state := r.executor.admissions.syncWithPlan(r.node.Name, fettlev1alpha1.MaintenanceWork, maintenance.Admitted(m))
-	in.Observed = maintenance.Observed{Drain: state.drain, Protected: state.protected, Settling: state.settlingSince, Recovered: state.recoveredSince}
+	in.Observed = r.observedOf(m)
+	in.Rejected = r.rejection()
 	protects := view.NewDrainRules(nil, view.ProtectedFor(m, r.snapshot.Protected)).Protects()
 	wait, overtaken := r.drainGuards(fettlev1alpha1.MaintenanceWork, maintenance.KindOf(m), m.Status.Admission, protects && a.ActionTime == nil)
 	in.DrainWait = wait
 	in.Stop = cmp.Or(in.Stop, overtaken)
-	jobArrived := state.protected != nil && state.protected.Left > 0
+	jobArrived := in.Protected != nil && in.Protected.Left > 0
 	if jobArrived && m.Spec.WhenIdle && !maintenance.Acted(m) {
-		in.Stop = cmp.Or(in.Stop, planner.Wait{Reason: planner.NonInterruptPodsRunning, Detail: state.protected.Message})
-	}
-	switch {
-	case entry.Obstacle.Reason != "":
-		in.Rejected = &fettlev1alpha1.WaitingFor{Reason: entry.Obstacle.Reason, Message: entry.Obstacle.Message}
-	case r.work != nil && r.work.Status.Reason != "":
-		in.Rejected = &fettlev1alpha1.WaitingFor{Reason: r.work.Status.Reason, Message: r.work.Status.Message}
+		in.Stop = cmp.Or(in.Stop, planner.Wait{Reason: planner.NonInterruptPodsRunning, Detail: in.Protected.Message})
 	}
 	var err error
 	in.Cordoned = nodemeta.CordonedFor(r.node, m.Name)
@@ -229,6 +221,51 @@ func (r *nodeReconciler) maintenanceInput(ctx context.Context, record ledger.Mai
 		r.requeueAfter(requestPollInterval)
 	}
 	return in, err
+}
+
+// quarantineInput completes the input for a Maintenance that keeps the node in quarantine.
+func (r *nodeReconciler) quarantineInput(ctx context.Context, in maintenance.Input) maintenance.Input {
+	m := in.Maintenance
+	history := r.o.Ledger.HistoryOf(r.node.Name)
+	in.Superseded = maintenance.IsSuperseded(m, history)
+	in.OtherWork = maintenance.HasOtherWork(m, history) || r.isInRollout()
+	in.Stop = r.yieldReason(planner.UrgentRepair) // no pass evaluates a finished Maintenance, and the node takes no pods
+	in.Cordoned = r.node.Spec.Unschedulable
+	in.Progress = view.ProgressOf(r.work, fettlev1alpha1.MaintenanceWork)
+	in.Unreported = r.unreported
+	in.Rejected = r.rejection()
+	if maintenance.Rechecking(m) != nil && !in.OtherWork {
+		in.Observed = r.observedOf(m)
+	}
+	if maintenance.NeedsEmptyNode(m) {
+		in.Left, in.Empty = r.isEmpty(ctx, in)
+	}
+	return in
+}
+
+// isInRollout reports whether a NodeWright works on the node.
+func (r *nodeReconciler) isInRollout() bool {
+	return slices.ContainsFunc(r.o.Ledger.NodeWrightsOn(r.node.Name), func(name string) bool {
+		entry, _ := r.o.Ledger.Get(r.node.Name, name)
+		return entry.Observed.State == planner.Working
+	})
+}
+
+// observedOf returns what earlier reconciles have observed during the running attempt of a Maintenance.
+func (r *nodeReconciler) observedOf(m *fettlev1alpha1.Maintenance) maintenance.Observed {
+	state := r.executor.admissions.syncWithPlan(r.node.Name, fettlev1alpha1.MaintenanceWork, maintenance.Admitted(m))
+	return maintenance.Observed{Drain: state.drain, Protected: state.protected, Settling: state.settlingSince, Recovered: state.recoveredSince}
+}
+
+// rejection returns why the plan of a Maintenance cannot be written or the agent cannot run it, or nil.
+func (r *nodeReconciler) rejection() *fettlev1alpha1.WaitingFor {
+	switch entry, _ := r.o.Ledger.Get(r.node.Name, fettlev1alpha1.MaintenanceWork); {
+	case entry.Obstacle.Reason != "":
+		return &fettlev1alpha1.WaitingFor{Reason: entry.Obstacle.Reason, Message: entry.Obstacle.Message}
+	case r.work != nil && r.work.Status.Reason != "":
+		return &fettlev1alpha1.WaitingFor{Reason: r.work.Status.Reason, Message: r.work.Status.Message}
+	}
+	return nil
 }
 
 // isEmpty reports whether the drain of a finished Maintenance would wait for no pods, and returns those that it would leave. It
@@ -271,9 +308,13 @@ func (r *nodeReconciler) nextStep(ctx context.Context, in maintenance.Input) (ma
 }
 
 // confirmStep reports whether a decision still holds with the node's state in the API server. It reads that state before a repair
-// acts, and before a rebooted node returns to service.
+// acts, and before a rebooted or quarantined node returns to service.
 func (r *nodeReconciler) confirmStep(ctx context.Context, in maintenance.Input, step maintenance.Step) (bool, error) {
 	m := in.Maintenance
+	if maintenance.Rechecking(m) != nil && step.Status.ReleaseReason == fettlev1alpha1.ReleasedRecovered {
+		stale, err := r.nodeIsStale(ctx)
+		return !stale && err == nil, err
+	}
 	attempts := step.Status.Attempts
 	if len(attempts) == 0 || r.node == nil || m.Finished() {
 		return true, nil
@@ -295,7 +336,7 @@ func (r *nodeReconciler) confirmStep(ctx context.Context, in maintenance.Input, 
 	return true, nil
 }
 
-// observeMaintenance records what the next reconcile of an active Maintenance needs.
+// observeMaintenance records what the next reconcile of an active Maintenance or of a recheck needs.
 func (r *nodeReconciler) observeMaintenance(m *fettlev1alpha1.Maintenance, recovered bool) {
 	const name = fettlev1alpha1.MaintenanceWork
 	node := m.Spec.NodeName
@@ -305,7 +346,7 @@ func (r *nodeReconciler) observeMaintenance(m *fettlev1alpha1.Maintenance, recov
 	r.o.Ledger.SetDrained(node, name, m.Status.Admission.Drained || slices.ContainsFunc(r.o.Ledger.HistoryOf(node), maintenance.IsDrained))
 	r.executor.admissions.syncWithPlan(node, name, maintenance.Admitted(m))
 	r.executor.admissions.update(node, name, func(s *admissionState) {
-		if m.Status.Phase == fettlev1alpha1.MaintenanceVerifying {
+		if a := maintenance.Rechecking(m); m.Status.Phase == fettlev1alpha1.MaintenanceVerifying || a != nil && a.VerifyTime != nil {
 			s.settlingSince = cmp.Or(s.settlingSince, r.now)
 		}
 		if w := m.Status.WaitingFor; w != nil && w.Reason == string(planner.OtherController) { // the timeout of the gate starts again

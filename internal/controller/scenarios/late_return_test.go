@@ -1,0 +1,184 @@
+package scenarios
+
+import (
+	"os"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/status"
+	"github.com/fettle-dev/fettle/internal/packages/stages"
+	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/fleet"
+)
+
+const (
+	timedOut = "Quarantined/StepsFailed reboot=TimedOut"
+	burnIn   = "{package: {image: example.com/burn-in, version: 1.0.0}}"
+)
+
+// bootsIn lets a reboot take a time, and every other task a minute.
+func bootsIn(d time.Duration) func(int, stages.Task) time.Duration {
+	return func(_ int, task stages.Task) time.Duration {
+		if task.Stage == stages.Interrupt {
+			return d
+		}
+		return time.Minute
+	}
+}
+
+// withLeaders is like onPool. restart replaces the controller, and leaves the cluster without one for a time.
+func withLeaders(scenario func(p *pool, restart func(gap time.Duration))) func(*testing.T, *fixture) {
+	return func(t *testing.T, f *fixture) {
+		p := f.objects(t)
+		p.name = "gpus"
+		policy, err := os.ReadFile(repoRoot + "deploy/rollouts/fleetpolicy.yaml")
+		p.must(err)
+		p.apply("%s", policy)
+		leader := f.startController(t)
+		scenario(p, func(gap time.Duration) {
+			leader.Stop()
+			time.Sleep(gap)
+			leader = f.startController(t)
+		})
+	}
+}
+
+// only returns the only Maintenance of a node.
+func (p *pool) only(node string) string {
+	p.t.Helper()
+	all, err := p.maintenancesOf(p.t.Context(), node)
+	if err != nil || len(all) != 1 {
+		p.t.Fatalf("node %s has %d Maintenances, want 1: %v", node, len(all), err)
+	}
+	return "maintenance/" + all[0].Name
+}
+
+func (p *pool) recovered(node string) check {
+	return stack.All(p.shows(p.only(node), "{.status.releaseReason}", "Recovered"), p.inService(node))
+}
+
+func TestLateNodeReturnsToService(t *testing.T) {
+	simulate(t, onPool(func(p *pool) {
+		p.start(fleet.Options{Nodes: 1, Work: &fleet.Work{Takes: bootsIn(40 * time.Minute)}})
+		node := p.Name(0)
+		p.request(node, reboot)
+		p.await("the quarantine", p.history(node, timedOut), p.TakesPods(node, false))
+		p.await("the return", p.recovered(node), p.shows("hostwork/"+node, "{.spec.work[*].uid}", ""))
+		p.assertBoots(1)
+	}))
+}
+
+func TestLateNodeIsTestedAndSoakedAcrossLeaders(t *testing.T) {
+	simulate(t, withLeaders(func(p *pool, restart func(time.Duration)) {
+		var tests atomic.Int32
+		p.start(fleet.Options{Nodes: 1, Work: &fleet.Work{Takes: bootsIn(40 * time.Minute), Cures: func(_ int, task stages.Task) []string {
+			if task.Stage == stages.Apply {
+				tests.Add(1)
+			}
+			return []string{gpuCheck}
+		}}})
+		node := p.Name(0)
+		p.policy(rebootsGPUs, "verify: "+burnIn)
+		p.breakCheck(0, gpuCheck)
+		p.await("the quarantine", p.history(node, timedOut))
+		repair := p.only(node)
+		unblock := p.blockDrain(node)
+		waits := p.history(node, "Quarantined/AwaitsEmptyNode *")
+		p.await("the test to wait for the pod", waits)
+		p.stays(waits)
+		unblock()
+		p.await("the test", p.shows(repair, "{.status.admission.drained}", "true"))
+		restart(0)
+		soaks := stack.All(p.contains(repair, "{.status.waitingFor.message}", "must stay stable"), p.TakesPods(node, false), p.Says(node, fettlev1alpha1.ConditionQuarantined, "True", ""))
+		p.await("the soak", soaks)
+		p.stays(soaks)
+		p.await("the return", p.recovered(node))
+		p.assertBoots(1)
+		if got := tests.Load(); got != 1 {
+			p.t.Errorf("the active test ran %d times, want 1", got)
+		}
+	}))
+}
+
+func TestLateNodeThatFailsStaysInQuarantine(t *testing.T) {
+	for name, tc := range map[string]struct {
+		cures     bool
+		testFails bool
+		harm      func(*pool)
+		want      string
+	}{
+		"the fault remains": {want: "the fault is still there"},
+		"the test fails":    {cures: true, testFails: true, want: "verifyPackage during the quarantine"},
+		"a new fault":       {cures: true, harm: func(p *pool) { p.breakCheck(0, diskCheck) }, want: "check disks is fatal"},
+		"a missing device": {cures: true, want: "7 of 8", harm: func(p *pool) {
+			p.must(p.SetShortages(p.t.Context(), 0, fettlev1alpha1.DeviceShortage{Kind: "GPUs", Present: 7, Expected: 8}))
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, withLeaders(func(p *pool, restart func(time.Duration)) {
+				work := &fleet.Work{Takes: bootsIn(35 * time.Minute), Fails: func(_ int, task stages.Task) bool { return tc.testFails && task.Stage == stages.Apply }}
+				if tc.cures {
+					work.Cures = curedByAnyStep
+				}
+				p.start(fleet.Options{Nodes: 1, Work: work})
+				node := p.Name(0)
+				p.policy(rebootsGPUs, "verify: "+burnIn)
+				p.breakCheck(0, gpuCheck)
+				p.await("the quarantine", p.history(node, timedOut))
+				if tc.harm != nil {
+					tc.harm(p)
+				}
+				failed := stack.All(p.contains(p.only(node), "{.status.message}", tc.want), p.history(node, timedOut), p.TakesPods(node, false))
+				p.await("the verification to fail", failed)
+				p.must(p.ClearCheck(p.t.Context(), 0, gpuCheck))
+				p.must(p.ClearCheck(p.t.Context(), 0, diskCheck))
+				restart(0)
+				p.stays(failed)
+			}))
+		})
+	}
+}
+
+func TestLateNodeIsVerifiedAfterItsQuarantineWasRecreated(t *testing.T) {
+	simulate(t, onPool(func(p *pool) {
+		p.start(fleet.Options{Nodes: 2, Work: &fleet.Work{Takes: bootsIn(40 * time.Minute)}})
+		p.liftBudget()
+		healthy, harmed := p.Name(0), p.Name(1)
+		for _, node := range []string{healthy, harmed} {
+			p.request(node, reboot)
+		}
+		for _, node := range []string{healthy, harmed} {
+			p.await("the quarantine", p.history(node, timedOut))
+			p.must(p.Client.Delete(p.t.Context(), named("maintenance/"+node)))
+			time.Sleep(5 * time.Second)
+			p.request(node, reboot)
+		}
+		p.breakCheck(1, diskCheck)
+		p.await("the results", p.recovered(healthy), p.shows("maintenance/"+harmed, "{.status.recheck.result}", "NotVerified"), p.TakesPods(harmed, false))
+		p.assertBoots(1, 1)
+	}))
+}
+
+func TestLateNodeOfARolloutReturnsToService(t *testing.T) {
+	for name, policy := range map[string]string{"by default": "", "although it has halted the rollout": "strict"} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, onPool(func(p *pool) {
+				p.start(fleet.Options{Nodes: 2, Work: &fleet.Work{Takes: bootsIn(70 * time.Minute)}})
+				node := p.Name(0)
+				p.apply(`{apiVersion: nodewright.nvidia.com/v1alpha1, kind: DeploymentPolicy, metadata: {name: strict},
+  spec: {default: {budget: {count: 1}, strategy: {fixed: {initialBatch: 1, batchThreshold: 100, failureThreshold: 1, safetyLimit: 100}}}}}`)
+				p.apply(`{apiVersion: nodewright.nvidia.com/v1alpha1, kind: NodeWright, metadata: {name: gpus}, spec: {deploymentPolicy: %q,
+  nodeSelectors: {matchLabels: {pool: gpus}}, packages: {kernel: {version: 1.0.0, image: example.com/kernel, interrupt: {type: reboot}}}}}`, policy)
+				const state = `{.metadata.annotations.nodewright\.nvidia\.com/status_gpus}`
+				p.await("the failure", p.shows("node/"+node, state, string(nodewrightv1alpha1.StatusErroring)), p.TakesPods(node, false))
+				if policy != "" {
+					p.f.awaitCondition(p.t, p.name, status.Halted, status.BatchesFailed)
+				}
+				p.await("the return", p.shows("node/"+node, state, string(nodewrightv1alpha1.StatusComplete)), p.inService(node))
+			}))
+		})
+	}
+}

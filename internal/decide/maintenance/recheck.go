@@ -1,0 +1,168 @@
+package maintenance
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/planner"
+	"github.com/fettle-dev/fettle/internal/text"
+)
+
+// A recheck verifies a quarantined node against the baseline of its admission, and ends the quarantine if the node passes. The
+// Maintenance stays finished and Quarantined meanwhile, so the node keeps its cordon and counts against every limit.
+
+// startsRecheck reports whether a quarantined node must be verified now. It is asked again after a recheck has failed, so each of
+// its reasons must end with status.recheck.
+func (v *view) startsRecheck() bool {
+	return v.m.Status.Recheck == nil && v.returnedLate()
+}
+
+// returnedLate reports whether the steps failed while the node was away, and the node is back.
+func (v *view) returnedLate() bool {
+	s := &v.m.Status
+	wasAway := s.Reason == StepsFailed && len(s.Attempts) > 0 && s.Attempts[len(s.Attempts)-1].NodeAway
+	return wasAway && !v.Health.away() && !v.Unreported
+}
+
+// Rechecking returns the attempt that verifies a quarantined node now, or nil.
+func Rechecking(m *fettlev1alpha1.Maintenance) *fettlev1alpha1.Attempt {
+	a := m.Status.Recheck
+	if open := a != nil && a.EndTime == nil; open && m.Quarantines() && m.Status.Admission != nil {
+		return a
+	}
+	return nil
+}
+
+// HasOtherWork reports whether another Maintenance in a node's history needs the node's agent.
+func HasOtherWork(m *fettlev1alpha1.Maintenance, history []*fettlev1alpha1.Maintenance) bool {
+	return slices.ContainsFunc(history, func(other *fettlev1alpha1.Maintenance) bool { return other.UID != m.UID && running(other) != nil })
+}
+
+// recheck starts or continues the verification of a quarantined node.
+func (v *view) recheck() bool {
+	a := Rechecking(v.m)
+	switch admission := v.m.Status.Admission; {
+	case admission == nil: // an earlier release has dropped the baseline
+		return false
+	case v.OtherWork, planner.Uncordoned(admission, v.Health.Node):
+		v.abandonRecheck()
+		return false
+	case a == nil:
+		return v.startsRecheck() && v.beginRecheck(fettlev1alpha1.StepVerify)
+	case a.VerifyTime != nil:
+		return v.verifyRecheck(a)
+	case a.ActionTime != nil:
+		return v.awaitTest(a)
+	}
+	return v.startTest(a)
+}
+
+// beginRecheck starts an attempt under a new admission ID, for which the agent runs its checks again.
+func (v *view) beginRecheck(action fettlev1alpha1.StepAction) bool {
+	s := &v.m.Status
+	s.Recheck = &fettlev1alpha1.Attempt{Action: action, StartTime: v.now}
+	if len(s.Attempts) > 0 {
+		s.Recheck.Step = s.Attempts[len(s.Attempts)-1].Step
+	}
+	if action == fettlev1alpha1.StepVerify {
+		s.Recheck.VerifyTime = &v.now
+	}
+	s.Admission.ID = fmt.Sprintf("%s-%s-%d", firstUID(v.m), action, v.now.Unix())
+	v.Observed = Observed{}
+	return true
+}
+
+// abandonRecheck drops a recheck without a result, so that it can start again.
+func (v *view) abandonRecheck() {
+	if Rechecking(v.m) != nil {
+		v.m.Status.Recheck = nil
+		v.m.Status.Admission.Drained = false
+	}
+}
+
+// verifyRecheck runs the health gate. As after a step, the soak follows the active test if there is one.
+func (v *view) verifyRecheck(a *fettlev1alpha1.Attempt) bool {
+	if v.Stop.Reason == planner.OtherController { // its work says nothing about ours
+		return v.recheckWaitsFor(v.Stop)
+	}
+	tests := testFollows(v.m, a)
+	in := v.gateInput(a, !tests)
+	if v.fault() != faultGone {
+		in.Problem = cmp.Or(in.Problem, v.describeRemaining())
+	}
+	next := planner.Verify(in)
+	switch {
+	case next.Action == planner.Close && tests:
+		return v.beginRecheck(fettlev1alpha1.StepVerifyPackage)
+	case next.Action == planner.Close:
+		v.endRecheck(fettlev1alpha1.AttemptSucceeded, "")
+		v.m.Status.Message = "the node passed its verification during the quarantine, and returned to service"
+		v.endQuarantine(fettlev1alpha1.ReleasedRecovered)
+		return false
+	case next.Summary.Phase != planner.PhaseFailed:
+	case v.FleetStop != "":
+		next.RequeueAfter = pollInterval
+	default:
+		return v.failRecheck(fettlev1alpha1.AttemptNotVerified, describeGateFailure(in))
+	}
+	v.awaitHealth(fettlev1alpha1.MaintenanceQuarantined, in, next)
+	return false
+}
+
+// startTest requests the active test. Only admitted work may evict pods, so it waits until the node is empty.
+func (v *view) startTest(a *fettlev1alpha1.Attempt) bool {
+	if problem := v.unable(a); problem != "" {
+		return v.failRecheck(fettlev1alpha1.AttemptFailed, problem)
+	}
+	v.requeueAt(v.Now.Add(pollInterval))
+	switch stop := cmp.Or(v.fleetWait(), v.Stop); {
+	case stop != planner.Wait{}:
+		return v.recheckWaitsFor(stop)
+	case !v.Health.Reporting || v.Unreported:
+		v.waitFor(fettlev1alpha1.MaintenanceQuarantined, planner.AgentSilent, agentSilentMessage)
+		return false
+	case !v.Empty || !v.Cordoned:
+		v.waitFor(fettlev1alpha1.MaintenanceQuarantined, AwaitsEmpty, "verify.package runs when the node is empty; to speed that up, run: kubectl drain --ignore-daemonsets "+v.m.Spec.NodeName)
+		return false
+	}
+	v.m.Status.Admission.Drained = true
+	a.ActionTime = &v.now
+	a.BootIDBefore = v.Health.bootID()
+	return true
+}
+
+// awaitTest waits until the active test has finished.
+func (v *view) awaitTest(a *fettlev1alpha1.Attempt) bool {
+	done, failure, wait := v.actionState(a, v.reported())
+	switch {
+	case done:
+		a.VerifyTime = &v.now
+		return true
+	case failure != "":
+		return v.failRecheck(fettlev1alpha1.AttemptFailed, failure)
+	case v.isOverdue(a, a.ActionTime.Time):
+		return v.failRecheck(fettlev1alpha1.AttemptTimedOut, fmt.Sprintf("not finished within %s", timeoutOf(v.m, a)))
+	}
+	v.waitFor(fettlev1alpha1.MaintenanceQuarantined, cmp.Or(wait.Reason, planner.AwaitsHealth), cmp.Or(wait.Message, "verify.package is running"))
+	return false
+}
+
+func (v *view) recheckWaitsFor(wait planner.Wait) bool {
+	v.waitFor(fettlev1alpha1.MaintenanceQuarantined, string(wait.Reason), wait.Message())
+	return false
+}
+
+// failRecheck leaves the node in quarantine, with the reason.
+func (v *view) failRecheck(result, message string) bool {
+	v.endRecheck(result, message)
+	s := &v.m.Status
+	s.Message = text.Truncate(fmt.Sprintf("%s during the quarantine: %.650s", s.Recheck.Action, message)+releaseHint(v.m), maxMessage)
+	return false
+}
+
+func (v *view) endRecheck(result, message string) {
+	v.recordResult(v.m.Status.Recheck, result, message)
+	v.m.Status.Admission.Drained = false
+}
