@@ -54,7 +54,7 @@ func (m *Manager) reconcileFinalizer(ctx context.Context, w *view.NodeWright, ro
 	case !pending && slices.ContainsFunc(rows, func(r ledger.Row) bool {
 		return nodemeta.Cordoned(r.Node, w.Object.Name) || w.Object.Spec.RuntimeRequired && m.o.Withholding(r.Node)
 	}):
-		time.AfterFunc(env.StaleCacheRetry, m.o.Triggers.Wake) // nothing else triggers a pass if the node stays cordoned for another reason
+		m.o.Triggers.WakeAt(time.Now().Add(env.StaleCacheRetry)) // nothing else triggers a pass if the node stays cordoned for another reason
 		return nil, nil
 	case !pending:
 		return nil, m.patchFinalizer(ctx, w, false)

@@ -1,6 +1,7 @@
 package env
 
 import (
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -19,6 +20,11 @@ type Triggers struct {
 	wakes chan struct{}
 	// started is true after the first EnqueueAll. stale is true if the snapshot must be rebuilt.
 	started, stale atomic.Bool
+
+	mu sync.Mutex
+	// alarm is the timer of WakeAt, and alarmAt its time, or zero once it has fired. Guarded by mu.
+	alarm   *time.Timer
+	alarmAt time.Time
 }
 
 // NewTriggers returns Triggers. The caller must shut down their Queue.
@@ -51,6 +57,29 @@ func (t *Triggers) Wake() {
 	case t.wakes <- struct{}{}:
 	default:
 	}
+}
+
+// WakeAt schedules a planning pass at a time, or does nothing if that is zero. Only the earliest time is kept, so that polls cannot
+// multiply. Every pass must therefore repeat the call for as long as it waits.
+func (t *Triggers) WakeAt(at time.Time) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	earlierIsSet := !t.alarmAt.IsZero() && !at.Before(t.alarmAt)
+	if at.IsZero() || earlierIsSet {
+		return
+	}
+	if t.alarm != nil {
+		t.alarm.Stop()
+	}
+	t.alarmAt = at
+	t.alarm = time.AfterFunc(time.Until(at), t.ring)
+}
+
+func (t *Triggers) ring() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.alarmAt = time.Time{}
+	t.Wake()
 }
 
 // Wakes receives a value when a planning pass is due.

@@ -59,10 +59,10 @@ func (s *Scheduler) admitNodes(ctx context.Context) error {
 		return s.o.Jobs.Find(logr.NewContext(ctx, s.o.Log), selector)
 	}
 	defer s.o.Jobs.StopUnused()
-	defer p.setAlarm()
+	defer func() { s.o.Triggers.WakeAt(p.cluster.Due) }()
 	waits, err := p.processOperations(ctx, policies)
 	if waits { // poll until the requests are delivered
-		time.AfterFunc(operationPollInterval, s.o.Triggers.Wake)
+		p.cluster.DueAt(p.now.Add(operationPollInterval))
 	}
 	if buildErr := p.buildFleet(ctx); buildErr != nil {
 		return errors.Join(err, buildErr)
@@ -80,15 +80,6 @@ func (s *Scheduler) admitNodes(ctx context.Context) error {
 		err = errors.Join(err, p.o.NodeWrights.Maintain(ctx, w, p.rows[i], p.failures[i].Failures))
 	}
 	return err
-}
-
-func (p *pass) setAlarm() {
-	if p.scheduler.alarm != nil {
-		p.scheduler.alarm.Stop()
-	}
-	if !p.cluster.Due.IsZero() {
-		p.scheduler.alarm = time.AfterFunc(time.Until(p.cluster.Due), p.o.Triggers.Wake)
-	}
 }
 
 // buildFleet assembles the input for planner.Admit.

@@ -1,7 +1,9 @@
 package scheduler
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -153,6 +155,51 @@ func TestSkippedWorkIsRetriedAfterLeadershipLapse(t *testing.T) {
 				cancel()
 				c.o.Triggers.Queue.ShutDown()
 				synctest.Wait()
+			})
+		})
+	}
+}
+
+// operationCache has one Operation, or fails. It counts planning passes.
+type operationCache struct {
+	passCountingCache
+	err error
+}
+
+func (o *operationCache) List(ctx context.Context, into client.ObjectList, _ ...client.ListOption) error {
+	if list, ok := into.(*fettlev1alpha1.OperationList); ok {
+		list.Items = []fettlev1alpha1.Operation{{Spec: fettlev1alpha1.OperationSpec{Action: fettlev1alpha1.ActionResetBatches, NodeWright: "calm"}}}
+	}
+	return cmp.Or(o.passCountingCache.List(ctx, into), o.err)
+}
+
+func TestEventsDoNotMultiplyRepeatedPasses(t *testing.T) {
+	for name, tc := range map[string]struct {
+		err       error
+		perMinute int32
+	}{
+		"an Operation waits": {perMinute: 12},
+		"every pass fails":   {err: errors.New("no cache"), perMinute: 60},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				fake := &worktest.Env{}
+				fake.NotLeader.Store(true) // so the reset is never written
+				cache := &operationCache{err: tc.err}
+				s := newPass(t, cache, fake).scheduler
+				w := &view.NodeWright{Object: worktest.NodeWright("calm"), Layout: planner.Layout{Compartments: []planner.Compartment{{Name: "c", Strategy: &planner.Strategy{Initial: 1}}}}}
+				s.o.Sources.NodeWrights.Store(true)
+				s.o.Ledger.SetSnapshot(&view.Snapshot{Version: 1, Rollouts: true, ByName: map[string]*view.NodeWright{"calm": w}})
+				go s.Run(t.Context(), toolscache.NewStore(toolscache.MetaNamespaceKeyFunc))
+				for range 20 {
+					s.o.Triggers.Wake()
+					time.Sleep(1370 * time.Millisecond)
+				}
+				cache.passes.Store(0)
+				time.Sleep(time.Minute)
+				if got := cache.passes.Load(); got != tc.perMinute {
+					t.Errorf("got %d passes in a minute without events, want %d", got, tc.perMinute)
+				}
 			})
 		})
 	}

@@ -70,8 +70,6 @@ type Scheduler struct {
 	nodeStore toolscache.Store
 	// snapshotStale is true until the snapshot has been rebuilt.
 	snapshotStale bool
-	// alarm triggers a pass when the passing of time changes its result.
-	alarm *time.Timer
 	// finishedOps holds the finished Operations, even if the cache lags.
 	finishedOps map[types.UID]fettlev1alpha1.OperationStatus
 	// knownOps holds the records of Operations by key, so that a recreated one does not run again.
@@ -116,7 +114,7 @@ func (s *Scheduler) Run(ctx context.Context, nodes toolscache.Store) {
 		}
 		if err := s.runPass(ctx); err != nil && ctx.Err() == nil {
 			s.o.Log.Error(err, "planning pass failed, retrying")
-			time.AfterFunc(time.Second, s.o.Triggers.Wake)
+			s.o.Triggers.WakeAt(time.Now().Add(time.Second))
 		}
 		if !s.rest(ctx) {
 			return
