@@ -25,9 +25,6 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/view"
 )
 
-// packageAnnotation holds the package name on such a ConfigMap.
-const packageAnnotation = nodewrightv1alpha1.Prefix + "Package.Name"
-
 // ConfigSelector selects the ConfigMaps that have ConfigLabel.
 var ConfigSelector = newConfigSelector()
 
@@ -139,7 +136,7 @@ func (c *configStore) nameConflict(ctx context.Context, nw *nodewrightv1alpha1.N
 		return "", nil
 	}
 	owner := metav1.GetControllerOf(current)
-	other := current.Annotations[packageAnnotation]
+	other := current.Annotations[view.ConfigPackageAnnotation]
 	if owner == nil || owner.Name == nw.Name && other == pkg {
 		return "", nil
 	}
@@ -192,8 +189,7 @@ func (c *configStore) write(ctx context.Context, nw *nodewrightv1alpha1.NodeWrig
 			Namespace: c.namespace, Name: view.ConfigName(nw.Name, pkg, p.Version),
 			Labels: labelsOf(nw),
 			Annotations: map[string]string{
-				nodewrightv1alpha1.Prefix + "name": nw.Name, packageAnnotation: pkg,
-				nodewrightv1alpha1.Prefix + "Package.Version": p.Version,
+				view.ConfigNodeWrightAnnotation: nw.Name, view.ConfigPackageAnnotation: pkg, view.ConfigVersionAnnotation: p.Version,
 			},
 			OwnerReferences: ownedBy(nw),
 		},

@@ -40,6 +40,7 @@ type Manager struct {
 	finalized map[types.UID]bool
 	// archived holds the last archived generation of each NodeWright.
 	archived map[types.UID]archiveState
+	sweep    configSweep
 }
 
 // NewManager returns a Manager.

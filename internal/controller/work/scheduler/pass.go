@@ -79,6 +79,7 @@ func (s *Scheduler) admitNodes(ctx context.Context) error {
 		err = errors.Join(err, p.applyOutcome(ctx, w, i, decision.Outcomes[i]))
 		err = errors.Join(err, p.o.NodeWrights.Maintain(ctx, w, p.rows[i], p.failures[i].Failures))
 	}
+	p.o.NodeWrights.DeleteUnusedConfigs(ctx, p.snapshot, p.now)
 	return err
 }
 
