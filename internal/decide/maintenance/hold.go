@@ -26,7 +26,7 @@ func EnclosingHold(m *fettlev1alpha1.Maintenance, history []*fettlev1alpha1.Main
 		return ""
 	}
 	at := slices.IndexFunc(history, IsOnHold)
-	if at < 0 || Created(m).Before(Created(history[at])) {
+	if at < 0 || m.CreationTimestamp.Before(&history[at].CreationTimestamp) {
 		return ""
 	}
 	return history[at].Name

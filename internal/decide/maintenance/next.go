@@ -39,6 +39,8 @@ type Input struct {
 	DrainWait planner.Wait
 	// OverBudget is true if the pass has let the repair start although the budget is spent.
 	OverBudget bool
+	// Restored is when a restore created the object, or zero.
+	Restored time.Time
 	// FleetStop is why no node may be disrupted, or empty.
 	FleetStop string
 	// Pause is the wait of a fleet-wide pause, or zero.
@@ -101,7 +103,6 @@ type Step struct {
 // Next returns the status that a Maintenance must have now, and what to do for its drain.
 func Next(in Input) Step {
 	v := &view{Input: in, m: in.Maintenance.DeepCopy(), now: metav1.NewTime(in.Now.Truncate(time.Second))}
-	v.restored = IsRestored(v.m)
 	v.recordDigest()
 	v.recordRemovalNotice()
 	v.restartTimeoutAfterPause()
@@ -126,8 +127,6 @@ type view struct {
 	m    *fettlev1alpha1.Maintenance
 	now  metav1.Time
 	step Step
-	// restored is the result of IsRestored.
-	restored bool
 }
 
 func (v *view) decide() bool {
@@ -160,7 +159,7 @@ func (v *view) awaitAdmission() bool {
 	if s.Trigger == nil {
 		v.recordTrigger()
 	}
-	expires := Created(v.m).Add(defaultExpiry)
+	expires := v.m.CreationTimestamp.Add(defaultExpiry)
 	if v.m.Spec.Expires != nil {
 		expires = v.m.Spec.Expires.Time
 	}
@@ -178,7 +177,7 @@ func (v *view) awaitAdmission() bool {
 		return v.finish(fettlev1alpha1.MaintenanceCancelled, Expired, "expired before it could start"+previousWait(v.Maintenance))
 	case v.Granted && wait == planner.Wait{}:
 		s.StartTime = &v.now
-		if v.m.Spec.Repair != nil && !v.restored {
+		if v.m.Spec.Repair != nil && v.Restored.IsZero() {
 			s.BootID = v.Health.bootID()
 		}
 		s.Admission = &fettlev1alpha1.Admission{NotAfter: metav1.NewTime(v.now.Add(planner.AdmissionTime)), Picked: v.now, Before: planner.Before(v.Health.Node, v.Health.Host, v.Gate)}

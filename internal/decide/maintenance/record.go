@@ -2,9 +2,6 @@ package maintenance
 
 import (
 	"slices"
-	"time"
-
-	"k8s.io/apimachinery/pkg/types"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/record"
@@ -26,21 +23,6 @@ func keyOf(m *fettlev1alpha1.Maintenance) string {
 func recordOf(m *fettlev1alpha1.Maintenance) (_ Record, stored bool) {
 	return record.Of[fettlev1alpha1.MaintenanceStatus](m, keyOf(m))
 }
-
-// Created returns when a request was first made. A restore does not change that.
-func Created(m *fettlev1alpha1.Maintenance) time.Time {
-	r, _ := recordOf(m)
-	return r.Created.Time
-}
-
-// firstUID returns the UID that a request had before any restore.
-func firstUID(m *fettlev1alpha1.Maintenance) types.UID {
-	r, _ := recordOf(m)
-	return r.UID
-}
-
-// IsRestored reports whether a Maintenance continues an earlier object.
-func IsRestored(m *fettlev1alpha1.Maintenance) bool { return firstUID(m) != m.UID }
 
 // Annotation returns the RecordAnnotation that a Maintenance must have with a status.
 func Annotation(m *fettlev1alpha1.Maintenance, status *fettlev1alpha1.MaintenanceStatus) string {

@@ -39,7 +39,7 @@ func (v *view) cannotReplace() string {
 	switch node := v.Health.Node; {
 	case !nodemeta.IsReplaceable(node):
 		return "nothing would replace the node, because it lacks Karpenter's finalizer " + nodemeta.KarpenterFinalizer
-	case node.CreationTimestamp.After(Created(v.m)):
+	case node.CreationTimestamp.After(v.m.CreationTimestamp.Time):
 		return "the Node was created after the request, so it may be another machine; check it, and request the step again"
 	}
 	return v.CannotDelete

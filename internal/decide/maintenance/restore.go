@@ -17,9 +17,9 @@ import (
 const nodeRestoreTime, policyRestoreTime = time.Hour, 10 * time.Minute
 
 // Restore returns a Maintenance with the annotation and the status that continue an earlier object of the same request, or nil if
-// there is none. node is nil if it does not exist. If wait is positive, the result only waits for its Node, and must not be passed
-// to Next.
-func Restore(m *fettlev1alpha1.Maintenance, node *corev1.Node, now time.Time) (_ *fettlev1alpha1.Maintenance, wait time.Duration) {
+// there is none. node is nil if it does not exist, and restoredAt is when a restore created the object. If wait is positive, the
+// result only waits for its Node, and must not be passed to Next.
+func Restore(m *fettlev1alpha1.Maintenance, node *corev1.Node, restoredAt, now time.Time) (_ *fettlev1alpha1.Maintenance, wait time.Duration) {
 	r, found := earlierRecord(m, node)
 	if !found {
 		return nil, 0
@@ -28,7 +28,7 @@ func Restore(m *fettlev1alpha1.Maintenance, node *corev1.Node, now time.Time) (_
 	metav1.SetMetaDataAnnotation(&restored.ObjectMeta, fettlev1alpha1.RecordAnnotation, record.Encode(r))
 	restored.Status = *r.Status.DeepCopy()
 	v := &view{Input: Input{Health: Health{Node: node}}, m: restored, now: metav1.NewTime(now.Truncate(time.Second))}
-	wait = m.CreationTimestamp.Add(nodeRestoreTime).Sub(now)
+	wait = restoredAt.Add(nodeRestoreTime).Sub(now)
 	switch {
 	case restored.Finished() && !restored.Quarantines():
 	case IsReplacing(restored) && (node == nil || v.isSuccessor()):
@@ -48,6 +48,12 @@ func Restore(m *fettlev1alpha1.Maintenance, node *corev1.Node, now time.Time) (_
 	v.setConditions()
 	restored.Status = WithProgress(m, restored.Status, now)
 	return restored, 0
+}
+
+// NeedsRestore reports whether Restore would return a Maintenance.
+func NeedsRestore(m *fettlev1alpha1.Maintenance, node *corev1.Node) bool {
+	_, found := earlierRecord(m, node)
+	return found
 }
 
 // earlierRecord returns the record from which a Maintenance must be restored. The one on the Node can be newer than the backup.
@@ -111,10 +117,10 @@ func (v *view) resume() {
 
 // catchUp applies what may have happened between the backup and the restore.
 func (v *view) catchUp() {
-	if !v.restored || v.Health.Node == nil {
+	if v.Restored.IsZero() || v.Health.Node == nil {
 		return
 	}
-	until := v.m.CreationTimestamp.Add(policyRestoreTime)
+	until := v.Restored.Add(policyRestoreTime)
 	v.requeueAt(until)
 	if v.Stop.Reason == planner.PolicyChanged && v.Now.Before(until) {
 		v.Stop.Reason = planner.PolicyPaused

@@ -28,14 +28,14 @@ func FuzzRestore(f *testing.F) {
 		m := &fettlev1alpha1.Maintenance{ObjectMeta: metav1.ObjectMeta{Name: "m", UID: "new"}}
 		m.Spec.Steps = []fettlev1alpha1.MaintenanceStep{{Reboot: &fettlev1alpha1.EmptyStep{}}}
 		m.Annotations = map[string]string{fettlev1alpha1.RecordAnnotation: fmt.Sprintf(`{"key":%q,"uid":"old","status":%s}`, keyOf(m), status)}
-		m, _ = Restore(m, health.Node, now)
+		m, _ = Restore(m, health.Node, now, now)
 		if m == nil {
 			return
 		}
-		if again, _ := Restore(m, health.Node, now); again != nil {
+		if NeedsRestore(m, health.Node) {
 			t.Fatal("restored twice")
 		}
-		m.Status = Next(Input{Now: now, Maintenance: m, Health: health, Evaluated: true}).Status
+		m.Status = Next(Input{Now: now, Restored: now, Maintenance: m, Health: health, Evaluated: true}).Status
 		if plan := Plan(m, health, false); plan != nil && plan.Maintenance.Interrupt != nil && plan.Admission.Drained {
 			t.Fatal("the node reboots without a drain")
 		}

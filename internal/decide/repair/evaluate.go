@@ -27,6 +27,8 @@ type Fleet struct {
 	Occupying map[string]bool
 	// Unready has the objects of the health gate that are not ready.
 	Unready planner.Unready
+	// Restoring is true if History may be incomplete, because a Maintenance was restored within RestoreTime.
+	Restoring bool
 	// Unusable has the problems of the templates of external steps.
 	Unusable map[fettlev1alpha1.ObjectReference]string
 	// CannotDelete is why the controller cannot delete Nodes, or empty.

@@ -18,10 +18,12 @@ type objectGate struct {
 	unready planner.Unready
 	// blocksUpTo has, for each unready object, the latest creation time of the Maintenances that it blocks.
 	blocksUpTo map[string]time.Time
+	// blocksAll is true while the Maintenance that shows an object's earlier state may be missing.
+	blocksAll bool
 }
 
 func (f Fleet) objectGate() objectGate {
-	g := objectGate{unready: f.Unready, blocksUpTo: map[string]time.Time{}}
+	g := objectGate{unready: f.Unready, blocksUpTo: map[string]time.Time{}, blocksAll: f.Restoring}
 	for name := range f.Unready {
 		for _, history := range f.History {
 			for _, m := range history {
@@ -52,6 +54,6 @@ func (g objectGate) closedFor(m *fettlev1alpha1.Maintenance) string {
 	if len(g.unready) == 0 {
 		return ""
 	}
-	closing := g.unready.Closing(func(name string) bool { return !m.CreationTimestamp.After(g.blocksUpTo[name]) })
+	closing := g.unready.Closing(func(name string) bool { return g.blocksAll || !m.CreationTimestamp.After(g.blocksUpTo[name]) })
 	return planner.GateOf(&planner.Compartment{}, nil, closing)
 }

@@ -15,8 +15,9 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/record"
 )
 
-// restoreTime is how long a restored policy requests no repair, so that the Maintenances which rule one out can return first.
-const restoreTime = time.Minute
+// RestoreTime is how long after a restored object further Maintenances may return. Until then a restored policy requests no repair,
+// and every unready object closes the health gate.
+const RestoreTime = time.Minute
 
 // haltRecord is the value of HaltRecordAnnotation. Later releases must be able to read it.
 type haltRecord struct {
@@ -95,13 +96,13 @@ func (e *evaluation) planRecords() {
 
 // awaitsRestore reports whether the history of a node may be incomplete.
 func (e *evaluation) awaitsRestore(n *Node) bool {
-	if e.earlier.UID != e.policy.UID && e.defers(n.Node.Name, e.policy.CreationTimestamp.Add(restoreTime)) {
+	if e.earlier.UID != e.policy.UID && e.defers(n.Node.Name, e.policy.CreationTimestamp.Add(RestoreTime)) {
 		return true
 	}
 	cordonedFor := n.Node.Annotations[fettlev1alpha1.MaintenanceAnnotation]
 	missing := cordonedFor != ""
 	for _, m := range e.History[n.Node.Name] {
-		if restored, _ := maintenance.Restore(m, n.Node, e.Now); restored != nil {
+		if maintenance.NeedsRestore(m, n.Node) {
 			return true
 		}
 		missing = missing && m.Name != cordonedFor

@@ -52,6 +52,7 @@ type Maintenance struct {
 
 // SummarizeMaintenance returns the summary of a Maintenance.
 func SummarizeMaintenance(m *fettlev1alpha1.Maintenance) Maintenance {
+	m, _ = maintenance.WithIdentity(m)
 	s := &m.Status
 	out := Maintenance{
 		Name: m.Name, Node: m.Spec.NodeName, Phase: s.Phase, Open: IsOpen(m), Urgency: m.Spec.Urgency, Reason: m.Spec.Reason,
@@ -144,7 +145,8 @@ func (m *Maintenance) stepStarted() time.Time {
 func History(all []fettlev1alpha1.Maintenance) map[string][]*fettlev1alpha1.Maintenance {
 	history := map[string][]*fettlev1alpha1.Maintenance{}
 	for i := range all {
-		history[all[i].Spec.NodeName] = append(history[all[i].Spec.NodeName], &all[i])
+		m, _ := maintenance.WithIdentity(&all[i])
+		history[m.Spec.NodeName] = append(history[m.Spec.NodeName], m)
 	}
 	for _, onNode := range history {
 		slices.SortFunc(onNode, olderFirst)
@@ -160,7 +162,8 @@ func olderFirst(a, b *fettlev1alpha1.Maintenance) int {
 func (o *Objects) HistoryOf(node string) (history []*fettlev1alpha1.Maintenance) {
 	for i := range o.Maintenances {
 		if o.Maintenances[i].Spec.NodeName == node {
-			history = append(history, &o.Maintenances[i])
+			m, _ := maintenance.WithIdentity(&o.Maintenances[i])
+			history = append(history, m)
 		}
 	}
 	slices.SortFunc(history, olderFirst)

@@ -119,7 +119,7 @@ func (r *repairRun) addMaintenance(out *Maintenance, file *fettlev1alpha1.Mainte
 		m.Name = fmt.Sprintf("%s%05d", m.GenerateName, index)
 	}
 	if existing != nil {
-		m = existing.DeepCopy()
+		m, _ = maintenance.WithIdentity(existing.DeepCopy())
 		m.Spec = file.Spec
 		out.Changes, out.Phase = diff(existing.Spec, m.Spec), existing.Status.Phase
 	}

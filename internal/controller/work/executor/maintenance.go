@@ -65,7 +65,7 @@ func (r *nodeReconciler) reconcileMaintenances(ctx context.Context, node string)
 	var hold, rechecked *fettlev1alpha1.Maintenance
 	for _, record := range r.o.Ledger.MaintenancesOn(node) {
 		m := record.Object
-		if earlier, _ := maintenance.Restore(m, r.node, r.now); earlier != nil {
+		if maintenance.NeedsRestore(m, r.node) {
 			continue
 		}
 		if r.node != nil && m.Active() && maintenance.AwaitsReboot(m, r.o.Ledger.HistoryOf(node)) {
@@ -178,6 +178,7 @@ func (r *nodeReconciler) maintenanceInput(ctx context.Context, record ledger.Mai
 		Pause:     planner.RecheckPause(r.o.Ledger.Pause()),
 		FleetStop: r.o.Agents.FleetStopReason(), Gate: r.snapshot.Gate, Unready: r.o.Ledger.Unready(),
 	}
+	in.Restored = record.Restored
 	in.Granted = r.claim(ledger.KeyOf(m), record.Grant)
 	if r.node == nil {
 		return in, nil

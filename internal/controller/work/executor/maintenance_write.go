@@ -34,6 +34,7 @@ func (r *nodeReconciler) writeMaintenance(ctx context.Context, m *fettlev1alpha1
 		err = r.patchMaintenance(ctx, updated, record, needsFinalizer(&fettlev1alpha1.Maintenance{ObjectMeta: m.ObjectMeta, Status: status}))
 	}
 	updated.Status = status
+	updated.CreationTimestamp = metav1.Time{} // the ledger may have replaced it
 	if err == nil {
 		err = r.o.Client.Status().Update(ctx, updated, nodewriter.FieldOwner)
 	}
@@ -41,7 +42,7 @@ func (r *nodeReconciler) writeMaintenance(ctx context.Context, m *fettlev1alpha1
 		return nil, r.refreshMaintenance(ctx, m, err)
 	}
 	updated.ManagedFields = nil
-	r.o.Ledger.UpdateMaintenance(updated)
+	updated = r.o.Ledger.UpdateMaintenance(updated)
 	r.needsNodeWrite = true
 	r.o.Triggers.Enqueue(m.Spec.NodeName)
 	r.o.Triggers.Wake()
@@ -143,8 +144,9 @@ func (r *nodeReconciler) syncMaintenanceMetadata(ctx context.Context, m *fettlev
 // It emits no events and counts no metrics, because the earlier object has done so.
 func (r *nodeReconciler) restoreMaintenances(ctx context.Context, node string) (found bool, _ error) {
 	var errs []error
-	for _, m := range r.o.Ledger.HistoryOf(node) {
-		restored, wait := maintenance.Restore(m, r.node, r.now)
+	for _, record := range r.o.Ledger.MaintenancesOn(node) {
+		m := record.Object
+		restored, wait := maintenance.Restore(m, r.node, record.Restored, r.now)
 		r.requeueAfter(wait)
 		if restored == nil || !r.o.Leadership.IsLeader() || equality.Semantic.DeepEqual(m.Status, restored.Status) {
 			continue

@@ -13,14 +13,16 @@ import (
 
 // MaintenanceRecord is the latest known version of a Maintenance, and what the last pass decided on it.
 type MaintenanceRecord struct {
-	// Object must not be modified.
+	// Object is the result of maintenance.WithIdentity. It must not be modified.
 	Object *fettlev1alpha1.Maintenance
 	Verdict
 	GrantState
 	// OverBudget is set by MarkOverBudget.
 	OverBudget bool
-	// created is when the request was first made.
-	created time.Time
+	// Restored is when a restore created the object, or zero.
+	Restored time.Time
+	// objectCreated is the creation time in the API server.
+	objectCreated time.Time
 }
 
 // Verdict is the decision of a pass on an open Maintenance.
@@ -54,16 +56,16 @@ func (l *Ledger) HasObserved(m *fettlev1alpha1.Maintenance) bool {
 func (l *Ledger) ObserveMaintenance(m *fettlev1alpha1.Maintenance) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.replace(m) || !l.versions.Observe(m) {
+	record := l.find(KeyOf(m))
+	if !l.versions.Observe(m) {
 		return
 	}
-	records := l.maintenances[m.Spec.NodeName]
-	records = append(records, MaintenanceRecord{Object: m, created: maintenance.Created(m)})
-	slices.SortStableFunc(records, func(a, b MaintenanceRecord) int {
-		// Timestamps have whole seconds, and a repair can end and be followed by the next within one.
-		return cmp.Or(a.created.Compare(b.created), cmp.Compare(openRank(a.Object), openRank(b.Object)))
-	})
-	l.maintenances[m.Spec.NodeName] = records
+	if record == nil {
+		records := append(l.maintenances[m.Spec.NodeName], MaintenanceRecord{objectCreated: m.CreationTimestamp.Time})
+		l.maintenances[m.Spec.NodeName] = records
+		record = &records[len(records)-1]
+	}
+	l.store(record, m)
 }
 
 func openRank(m *fettlev1alpha1.Maintenance) int {
@@ -73,23 +75,39 @@ func openRank(m *fettlev1alpha1.Maintenance) int {
 	return 1
 }
 
-// UpdateMaintenance is like ObserveMaintenance, but does not bring back a Maintenance that was deleted in the meantime.
-func (l *Ledger) UpdateMaintenance(m *fettlev1alpha1.Maintenance) {
+// UpdateMaintenance is like ObserveMaintenance, but does not bring back a Maintenance that was deleted in the meantime. It returns
+// m with its identity, for further decisions.
+func (l *Ledger) UpdateMaintenance(m *fettlev1alpha1.Maintenance) *fettlev1alpha1.Maintenance {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.replace(m)
+	if record := l.find(KeyOf(m)); record != nil && l.versions.Observe(m) {
+		return l.store(record, m)
+	}
+	m, _ = maintenance.WithIdentity(m)
+	return m
 }
 
-// replace stores a later version of a Maintenance, and reports whether the Maintenance is known. The caller must hold mu.
-func (l *Ledger) replace(m *fettlev1alpha1.Maintenance) (known bool) {
-	record := l.find(KeyOf(m))
-	if record != nil && l.versions.Observe(m) {
-		record.Object = m
-		if !isWaiting(m) {
-			record.GrantState = GrantState{}
-		}
+// store puts a version of a Maintenance into its record, and returns the new Object. It may move the record, because a recreated
+// Maintenance gets its identity only with a later version. The caller must hold mu.
+func (l *Ledger) store(record *MaintenanceRecord, m *fettlev1alpha1.Maintenance) *fettlev1alpha1.Maintenance {
+	m, restored := maintenance.WithIdentity(m)
+	moves := record.Object == nil || !record.Object.CreationTimestamp.Equal(&m.CreationTimestamp)
+	record.Object = m
+	if restored {
+		record.Restored = record.objectCreated
 	}
-	return record != nil
+	if !isWaiting(m) {
+		record.GrantState = GrantState{}
+	}
+	if moves {
+		slices.SortStableFunc(l.maintenances[m.Spec.NodeName], olderFirst)
+	}
+	return m
+}
+
+func olderFirst(a, b MaintenanceRecord) int {
+	// Timestamps have whole seconds, and a repair can end and be followed by the next within one.
+	return cmp.Or(a.Object.CreationTimestamp.Compare(b.Object.CreationTimestamp.Time), cmp.Compare(openRank(a.Object), openRank(b.Object)))
 }
 
 // find returns the record of a Maintenance, or nil. The caller must hold mu.

@@ -56,6 +56,9 @@ func (p *pass) repairFleet(ctx context.Context, records map[string][]ledger.Main
 	for node, onNode := range records {
 		for _, r := range onNode {
 			in.History[node] = append(in.History[node], r.Object)
+			if r.Restored.After(in.LastRestore) {
+				in.LastRestore = r.Restored
+			}
 			if r.Grant != nil {
 				in.Granted[r.Object.Name] = true
 			}
