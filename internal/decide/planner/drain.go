@@ -86,8 +86,7 @@ const turnInterval = 5 * time.Second
 func (d *DrainInput) waitForTurn() nextAction {
 	m := nextAction{phase: d.phase(), action: ListProtected, requeueAfter: turnInterval, parked: ParkedForTurn}
 	if d.Wait.Reason != Turn {
-		m.reason = string(d.Wait.Reason)
-		m.message = d.Wait.Message()
+		return m.waitingFor(d.Wait)
 	}
 	return m
 }
@@ -193,6 +192,7 @@ func (d *DrainInput) failIfTimedOut(m nextAction) nextAction {
 		m.requeueAfter = 0
 	}
 	m.phase = PhaseFailed
+	m.wait = Wait{}
 	m.reason = DrainTimeout
 	m.message = drainTimeoutMessage + resetHint
 	if d.Drain != nil {

@@ -87,19 +87,28 @@ type nextAction struct {
 	outcome         string
 	requeueAfter    time.Duration
 	reason, message string
+	wait            Wait
 	blocked         []string
 	parked          ParkingState
 }
 
+// waitingFor returns m with the reason and the message of w.
+func (m nextAction) waitingFor(w Wait) nextAction {
+	m.wait = w
+	m.reason = string(w.Reason)
+	m.message = w.Message()
+	return m
+}
+
 func (m nextAction) step() Step {
-	summary := NodeSummary{Phase: m.phase, Reason: m.reason, Message: m.message, Blocked: m.blocked}
+	summary := NodeSummary{Phase: m.phase, Reason: m.reason, Message: m.message, Wait: m.wait, Blocked: m.blocked}
 	return Step{Summary: summary, Action: m.action, Parked: m.parked, Outcome: m.outcome, RequeueAfter: max(m.requeueAfter, 0)}
 }
 
 func actionOf(s Step) nextAction {
 	return nextAction{
 		phase: s.Summary.Phase, action: s.Action, outcome: s.Outcome, requeueAfter: s.RequeueAfter,
-		reason: s.Summary.Reason, message: s.Summary.Message, blocked: s.Summary.Blocked, parked: s.Parked,
+		reason: s.Summary.Reason, message: s.Summary.Message, wait: s.Summary.Wait, blocked: s.Summary.Blocked, parked: s.Parked,
 	}
 }
 
@@ -154,11 +163,11 @@ func (n *nodeView) firstAction() nextAction {
 	case n.mustStopClock():
 		return nextAction{phase: n.phase(), action: RecordClockStop}
 	case n.Foreign != "" && (n.complete() || n.current && n.reported.NeedsAdmission):
-		return noAction(n.phase(), string(OtherController), Wait{OtherController, n.Foreign}.Message())
+		return noAction(n.phase(), "", "").waitingFor(Wait{OtherController, n.Foreign})
 	case n.complete():
 		return n.settleUnlessStopped()
 	case n.stopped() && n.Stop == n.Guard.Reason:
-		return noAction(n.phase(), string(n.Stop), n.Guard.Message())
+		return noAction(n.phase(), "", "").waitingFor(n.Guard)
 	case n.stopped():
 		return noAction(n.phase(), string(n.Stop), "")
 	case n.AgentSilent:
@@ -342,6 +351,9 @@ func (n *nodeView) settleUnlessStopped() nextAction {
 		m.outcome = ""
 		m.reason = string(n.Stop)
 		m.message = ""
+		if n.Stop == n.Guard.Reason {
+			return m.waitingFor(n.Guard)
+		}
 	}
 	return m
 }

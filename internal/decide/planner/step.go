@@ -96,6 +96,8 @@ type NodeSummary struct {
 	Packages nodewrightv1alpha1.NodeState
 	// Reason and Message explain why the node does not proceed. They are empty if it proceeds or is complete.
 	Reason, Message string
+	// Wait is the source of Reason and Message if they describe a Wait, and otherwise zero.
+	Wait Wait
 	// Unable is the reason that the node cannot start any work, or zero.
 	Unable Wait
 	// Silent is true if the node's agent has stopped reporting.

@@ -2,7 +2,6 @@ package planner
 
 import (
 	"cmp"
-	"strings"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
@@ -39,7 +38,7 @@ var stateByPhase = map[Phase]State{PhaseIdle: Idle, PhaseFailed: Failed, PhaseCo
 
 // summarize builds the node's summary.
 func (n *nodeView) summarize(m nextAction) NodeSummary {
-	s := NodeSummary{Phase: m.phase, State: Working, Reason: m.reason, Message: m.message, Blocked: m.blocked, Cordoned: n.cordoned() || n.keepsFailedCordon(), Drained: n.drained()}
+	s := NodeSummary{Phase: m.phase, State: Working, Reason: m.reason, Message: m.message, Wait: m.wait, Blocked: m.blocked, Cordoned: n.cordoned() || n.keepsFailedCordon(), Drained: n.drained()}
 	if state, ends := stateByPhase[m.phase]; ends {
 		s.State = state
 	}
@@ -171,15 +170,18 @@ func (s NodeSummary) WithWait(w Wait) NodeSummary {
 	if s.State != Idle || w == (Wait{}) {
 		return s
 	}
-	s.Status, s.Reason, s.Message = w.Status(), string(w.Reason), w.Message()
+	s.Status = w.Status()
+	s.Reason = string(w.Reason)
+	s.Message = w.Message()
+	s.Wait = w
 	return s
 }
 
 // Guard returns the guard for which an admitted node waits, or the zero Wait.
 func (s NodeSummary) Guard() Wait {
-	switch reason := Reason(s.Reason); reason {
+	switch s.Wait.Reason {
 	case FleetPaused, OtherController, GateClosed, BudgetSpent, OtherDomain, ControlPlaneBusy:
-		return Wait{reason, strings.TrimSpace(strings.TrimPrefix(s.Message, waitMessages[reason]))}
+		return s.Wait
 	}
 	return Wait{}
 }
