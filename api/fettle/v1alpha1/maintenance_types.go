@@ -84,6 +84,11 @@ type MaintenanceSpec struct {
 	// +optional
 	WhenIdle bool `json:"whenIdle,omitempty"`
 
+	// bulk marks one of many requests with the same cause. If it is Planned, it waits for an hour after a person or another tool
+	// has cordoned the node. The plugin sets it unless it is given the name of exactly one node.
+	// +optional
+	Bulk bool `json:"bulk,omitempty"`
+
 	// repair is the fault to repair. A RepairPolicy sets it.
 	// +optional
 	Repair *Repair `json:"repair,omitempty"`

@@ -31,8 +31,9 @@ type RepairPolicy struct {
 
 // RepairPolicySpec has the rules and their limits.
 type RepairPolicySpec struct {
-	// nodeSelector selects the nodes. {} selects all. Control plane nodes are selected only if the selector names the label
-	// node-role.kubernetes.io/control-plane. Nodes with the label nodewright.nvidia.com/ignore=true or
+	// nodeSelector selects the nodes. {} selects all. A control plane node is selected only if the selector names one of its
+	// role labels: node-role.kubernetes.io/control-plane, etcd, master or controlplane.
+	// Nodes with the label nodewright.nvidia.com/ignore=true or
 	// remediation.medik8s.io/exclude-from-remediation=true are never selected.
 	NodeSelector metav1.LabelSelector `json:"nodeSelector"`
 

@@ -60,6 +60,7 @@ func planNode(current *corev1.Node, facts nodeFacts) nodePlan {
 	delete(node.Annotations, taints.BootAnnotation)
 	delete(node.Annotations, nodemeta.WithheldAnnotation)
 	delete(node.Annotations, nodemeta.BaselineAnnotation)
+	delete(node.Annotations, nodemeta.ForeignCordonRecord)
 	delete(node.Annotations, fettlev1alpha1.MaintenanceRecordsAnnotation)
 
 	for _, c := range node.Status.Conditions {

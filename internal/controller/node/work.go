@@ -34,7 +34,9 @@ func (w NodeWrightMetadata) decide(node *corev1.Node, rules taints.Decision) nod
 		tainted.Spec.Taints = rules.Taints
 		node = &tainted
 	}
-	return nodemeta.Decide(node, w.Desired(node), w.Settings)
+	decision := nodemeta.Decide(node, w.Desired(node), w.Settings)
+	decision.RecordForeignCordon(node, time.Now())
+	return decision
 }
 
 // mergeChanges combines the changes of rules and NodeWrights into one write. The two never use the same annotation.

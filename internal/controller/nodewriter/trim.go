@@ -99,7 +99,8 @@ var readPrefixes = []string{"fettle.dev/", nodewrightv1alpha1.Prefix, nodewright
 
 // isRead reports whether a decision reads an annotation.
 func isRead(key string) bool {
-	return nodemeta.IsAutoscalerOptOut(key) || slices.ContainsFunc(readPrefixes, func(prefix string) bool { return strings.HasPrefix(key, prefix) })
+	return nodemeta.IsAutoscalerOptOut(key) || nodemeta.IsSignAnnotation(key) ||
+		slices.ContainsFunc(readPrefixes, func(prefix string) bool { return strings.HasPrefix(key, prefix) })
 }
 
 func trimAnnotations(all map[string]string) map[string]string {

@@ -68,7 +68,7 @@ func TestLifecycleConditionsAreSetOnce(t *testing.T) {
 					node := p.Name(0)
 					finishJob := p.runJob(node)
 					if c.cordoned {
-						p.patch("node/"+node, "{unschedulable: true}")
+						p.setOldCordon(0, 2*time.Hour)
 					}
 					p.f.settle()
 					presence := p.recordConditions(node)

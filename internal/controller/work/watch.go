@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	storagev1 "k8s.io/api/storage/v1"
@@ -102,6 +103,14 @@ func sameDesiredState(a, b client.Object) bool {
 	return sameSpec && maps.Equal(a.GetAnnotations(), b.GetAnnotations()) && a.GetDeletionTimestamp().Equal(b.GetDeletionTimestamp())
 }
 
+// sameForeignWork reports whether two versions of a node show the same work of other controllers.
+func sameForeignWork(a, b *corev1.Node) bool {
+	workA, noticeA := view.ForeignSigns(a)
+	workB, noticeB := view.ForeignSigns(b)
+	now := time.Now()
+	return workA == workB && noticeA == noticeB && view.ForeignCordon(a, now).Until.Equal(view.ForeignCordon(b, now).Until)
+}
+
 // nodeChanged enqueues a node after a relevant change. It ignores updates that only renew a heartbeat.
 func (c *Controller) nodeChanged(before, after any) {
 	previous, okBefore := before.(*corev1.Node)
@@ -110,7 +119,7 @@ func (c *Controller) nodeChanged(before, after any) {
 		return
 	}
 	availabilityChanged := previous.Spec.Unschedulable != current.Spec.Unschedulable || view.IsReady(previous) != view.IsReady(current)
-	ownerChanged := view.ForeignSign(previous) != view.ForeignSign(current) ||
+	ownerChanged := !sameForeignWork(previous, current) ||
 		previous.Annotations[fettlev1alpha1.MaintenanceAnnotation] != current.Annotations[fettlev1alpha1.MaintenanceAnnotation]
 	needsPass := previous.UID != current.UID || availabilityChanged || ownerChanged || !maps.Equal(previous.Labels, current.Labels)
 	// A pass costs time for every node, and taints change all the time in a large cluster.

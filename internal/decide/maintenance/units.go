@@ -44,13 +44,11 @@ func runtimeUnit(node *corev1.Node) string {
 	case node.Labels["microk8s.io/cluster"] != "":
 		return "snap.microk8s.daemon-containerd"
 	}
-	_, controlPlane := node.Labels[planner.ControlPlaneLabel]
-	_, etcd := node.Labels["node-role.kubernetes.io/etcd"]
 	for _, d := range embeddedRuntimes {
 		embedded := version == "" || version == "Unknown" || strings.Contains(version, d.containerd)
 		switch {
 		case !embedded || !strings.Contains(info.KubeletVersion, d.kubelet):
-		case controlPlane || etcd:
+		case planner.IsControlPlane(node.Labels):
 			return d.server
 		default:
 			return d.worker

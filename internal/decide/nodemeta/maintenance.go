@@ -44,12 +44,6 @@ func CordonedFor(node *corev1.Node, maintenance string) bool {
 	return node.Spec.Unschedulable && node.Annotations[fettlev1alpha1.MaintenanceAnnotation] == maintenance
 }
 
-// ForeignMaintenance reports whether someone else has set MaintenanceInProgress.
-func ForeignMaintenance(node *corev1.Node) bool {
-	status, ours := lifecycleStatus(node, MaintenanceInProgress)
-	return status == corev1.ConditionTrue && !ours
-}
-
 // lifecycleStatus returns the status of a condition that others write too, and whether Fettle has set it.
 func lifecycleStatus(node *corev1.Node, conditionType string) (_ corev1.ConditionStatus, ours bool) {
 	for i := range node.Status.Conditions {

@@ -35,7 +35,7 @@ func TestMaintenanceCordonAndConditions(t *testing.T) {
 		{"released", Desired{Maintenance: &Maintenance{}, Disruption: &Disruption{}}, false, nil},
 	} {
 		n, _ = decideAndApply(t, n, tc.want, settings)
-		if got := conditionTypes(n); CordonedFor(n, "m") != tc.cordoned || !slices.Equal(got, tc.conditions) || ForeignMaintenance(n) {
+		if got := conditionTypes(n); CordonedFor(n, "m") != tc.cordoned || !slices.Equal(got, tc.conditions) || hasSign(n) {
 			t.Errorf("%s: cordoned %t, annotations %v, conditions %v", tc.name, n.Spec.Unschedulable, n.Annotations, got)
 		}
 	}
@@ -49,7 +49,7 @@ func TestMaintenanceLeavesWhatOthersSet(t *testing.T) {
 	n.Status.Conditions = []corev1.NodeCondition{{Type: MaintenanceInProgress, Status: corev1.ConditionTrue, Reason: "AdminRequested"}}
 	n, _ = decideAndApply(t, n, Desired{Maintenance: &Maintenance{Cordon: "m"}, Disruption: &Disruption{Active: true, Drained: true}}, settings)
 	n, _ = decideAndApply(t, n, Desired{Maintenance: &Maintenance{}, Disruption: &Disruption{}}, settings)
-	if !n.Spec.Unschedulable || !ForeignMaintenance(n) || len(n.Status.Conditions) != 1 {
+	if !n.Spec.Unschedulable || !hasSign(n) || len(n.Status.Conditions) != 1 {
 		t.Errorf("cordoned %t, conditions %v", n.Spec.Unschedulable, n.Status.Conditions)
 	}
 }

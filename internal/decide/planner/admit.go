@@ -110,7 +110,8 @@ func (a *admitter) waitReason(r *Rollout, p *compartmentState, m *Member) Wait {
 	case m.Unable != Wait{}:
 		return m.Unable
 	case m.Taint != "": // it may be that of an autoscaler
-		return cmp.Or(otherController(a, a.candidateOf(r, p, m)), Wait{TaintNotTolerable, m.Taint})
+		c := a.candidateOf(r, p, m)
+		return cmp.Or(otherController(a, c), foreignNotice(a, c), Wait{TaintNotTolerable, m.Taint})
 	case a.barredEverywhere != Wait{}:
 		return a.barredEverywhere
 	case a.barred[m.Node] != Wait{}:

@@ -52,6 +52,10 @@ type Node struct {
 	New bool
 	// Foreign describes how another controller works on the node, or is empty.
 	Foreign string
+	// Notice describes work that another controller has announced without a date, or is empty.
+	Notice string
+	// ForeignCordon is the zero value unless a person or another tool has cordoned the node within CordonTime.
+	ForeignCordon Cordon
 	// OnlyCordoned is true if the node is Unavailable only because Fettle has cordoned it.
 	OnlyCordoned bool
 	// Parking describes the admitted work that waits for the node's protected pods.
@@ -67,9 +71,6 @@ func (n *Node) OutOfService() bool {
 	staysCordoned := n.Quarantined || n.StaysOnHold
 	return n.Unavailable && (!n.OnlyCordoned || staysCordoned)
 }
-
-// ControlPlaneLabel marks control plane nodes. Its value is ignored.
-const ControlPlaneLabel = "node-role.kubernetes.io/control-plane"
 
 // Budget limits how many nodes of a cluster are unavailable at once.
 type Budget struct {

@@ -34,8 +34,15 @@ type candidate struct {
 	// index is the position of the node in Fleet.Nodes.
 	index int
 	kind  Kind
+	// bulk and acted are as in Work.
+	bulk, acted bool
 	// gate is why the health gate is closed for this work, or empty.
 	gate string
+}
+
+// preparesNewNode reports whether the work is a rollout for which a new node waits. Such a node would idle during any delay.
+func (c candidate) preparesNewNode() bool {
+	return c.New && (c.kind == DisruptiveRollout || c.kind == LiveRollout)
 }
 
 // stage is a set of the moments at which guards are checked.
@@ -66,6 +73,8 @@ var guards = []guard{
 	{"fleetPaused", fleetPaused, beforeQueue, nil},
 	{"fleetStopped", fleetStopped, beforeQueue, []Kind{LiveRollout}},
 	{"otherController", otherController, beforeQueue | beforeAction, []Kind{LiveRollout}},
+	{"foreignNotice", foreignNotice, beforeQueue | beforeAction, []Kind{LiveRollout, UrgentRequest, UrgentRepair}},
+	{"foreignCordon", foreignCordon, beforeQueue | beforeAction, []Kind{LiveRollout, UrgentRequest, UrgentRepair}},
 	{"controlPlane", controlPlane, withSlot | beforeAction, []Kind{LiveRollout}},
 	// Started work ignores a closed window, so the window must not hide the guards above.
 	{"windowClosed", windowClosed, beforeQueue | beforeAction, []Kind{UrgentRequest, UrgentRepair}},
@@ -88,11 +97,20 @@ func (a *admitter) checkGuards(at stage, c candidate) Wait {
 	return Wait{}
 }
 
+// Work describes admitted work for Recheck.
+type Work struct {
+	Kind Kind
+	// Bulk is as in Request.
+	Bulk bool
+	// Acted is true once the work has changed the node.
+	Acted bool
+}
+
 // Recheck returns why admitted work must not take its next step on a node, or the zero Wait. members are the other nodes
 // of the control plane.
-func Recheck(node Node, kind Kind, members ...Node) Wait {
+func Recheck(node Node, work Work, members ...Node) Wait {
 	a := admitter{fleet: &Fleet{Nodes: append([]Node{node}, members...)}}
-	return a.checkGuards(beforeAction, candidate{Node: &node, kind: kind})
+	return a.checkGuards(beforeAction, candidate{Node: &node, kind: work.Kind, bulk: work.Bulk, acted: work.Acted})
 }
 
 // RecheckGate returns why admitted work must not evict its first pod, or the zero Wait.
@@ -118,10 +136,8 @@ func fleetPaused(a *admitter, _ candidate) Wait { return RecheckPause(a.fleet.Pa
 
 func fleetStopped(a *admitter, _ candidate) Wait { return waitFor(FleetStopped, a.fleet.Stop) }
 
-func otherController(_ *admitter, c candidate) Wait { return waitFor(OtherController, c.Foreign) }
-
 func windowClosed(_ *admitter, c candidate) Wait {
-	if c.New && (c.kind == DisruptiveRollout || c.kind == LiveRollout) { // it would idle until the next window
+	if c.preparesNewNode() {
 		return Wait{}
 	}
 	return waitFor(WindowClosed, c.Closed)
@@ -132,22 +148,6 @@ func healthGate(_ *admitter, c candidate) Wait {
 		return Wait{}
 	}
 	return waitFor(GateClosed, c.gate)
-}
-
-// controlPlane protects the quorum of etcd. A cordoned member still votes, so it tests readiness.
-func controlPlane(a *admitter, c candidate) Wait {
-	if !c.ControlPlane || c.NotReady {
-		return Wait{}
-	}
-	busy := a.usageFor(c).controlPlane
-	if i := slices.IndexFunc(busy, func(other int) bool { return other != c.index }); i >= 0 && !a.hasBudget(c) {
-		return Wait{ControlPlaneBusy, a.fleet.Nodes[busy[i]].Name}
-	}
-	mayNotVote := func(other Node) bool { return other.ControlPlane && (other.NotReady || other.Foreign != "") }
-	if i := slices.IndexFunc(a.fleet.Nodes, mayNotVote); i >= 0 {
-		return Wait{ControlPlaneBusy, a.fleet.Nodes[i].Name}
-	}
-	return Wait{}
 }
 
 // budget limits the unavailable nodes. A node that is counted only because it might be disrupted (StillAdmitted or

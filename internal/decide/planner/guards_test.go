@@ -16,6 +16,7 @@ type guardCase struct {
 	node, other Node
 	stop, gate  string
 	pause       string
+	bulk        bool
 	budget      *Budget
 	// want is the reason of every kind that is not in passes. rechecked is true if Recheck has it too.
 	want      Reason
@@ -26,7 +27,7 @@ type guardCase struct {
 func (c guardCase) admit(kind Kind) (wait Wait, admitted bool) {
 	f := Fleet{Nodes: []Node{c.node, c.other}, Stop: c.stop, Pause: c.pause, Budget: c.budget}
 	if kind != DisruptiveRollout && kind != LiveRollout {
-		f.Requests = []Request{{Name: "work", Kind: kind, Gate: c.gate}}
+		f.Requests = []Request{{Name: "work", Kind: kind, Bulk: c.bulk, Gate: c.gate}}
 		wait = Admit(f).Requests[0]
 		return wait, wait == Wait{}
 	}
@@ -41,12 +42,23 @@ func TestEveryGuardAgainstEveryKindOfWork(t *testing.T) {
 	cordonedMember := Node{ControlPlane: true, Unavailable: true}
 	deadMember := Node{ControlPlane: true, Unavailable: true, NotReady: true}
 	busyMember := Node{ControlPlane: true, StillAdmitted: true}
+	prompt := []Kind{LiveRollout, UrgentRequest, UrgentRepair}
+	fresh := Cordon{Fresh: true}
+	freshMember := Node{ControlPlane: true, Unavailable: true, ForeignCordon: fresh}
 	cases := []guardCase{
 		{guard: "fleetPaused", name: "paused", pause: "incident", want: FleetPaused},
 		{guard: "fleetPaused", name: "new and broken node", pause: "incident", node: Node{New: true, Unavailable: true, Fatal: true}, want: FleetPaused},
 		{guard: "fleetStopped", name: "stopped", stop: "Blind", want: FleetStopped, passes: live},
 		{guard: "otherController", name: "on this node", node: Node{Foreign: "upgrade"}, want: OtherController, passes: live, rechecked: true},
 		{guard: "otherController", name: "on another node", other: Node{Foreign: "upgrade"}},
+		{guard: "foreignNotice", name: "on this node", node: Node{Notice: "rebalance"}, want: OtherController, passes: prompt, rechecked: true},
+		{guard: "foreignCordon", name: "bulk", bulk: true, node: Node{ForeignCordon: fresh}, want: OtherController, passes: prompt, rechecked: true},
+		{guard: "foreignCordon", name: "one node", node: Node{ForeignCordon: fresh}, want: OtherController, passes: append(prompt, PlannedRequest), rechecked: true},
+		{guard: "foreignCordon", name: "new node", bulk: true, node: Node{ForeignCordon: fresh, New: true}, want: OtherController,
+			passes: append(prompt, DisruptiveRollout), rechecked: true},
+		{guard: "controlPlane", name: "another member has a fresh cordon", node: member, other: freshMember, want: ControlPlaneBusy, passes: live, rechecked: true},
+		{guard: "controlPlane", name: "this member has a fresh cordon", node: freshMember, other: member, want: OtherController,
+			passes: append(prompt, PlannedRequest), rechecked: true},
 		{guard: "windowClosed", name: "closed", node: Node{Closed: "freeze"}, want: WindowClosed, passes: []Kind{UrgentRequest, UrgentRepair}, rechecked: true},
 		{guard: "windowClosed", name: "new node", node: Node{Closed: "freeze", New: true}, want: WindowClosed,
 			passes: []Kind{UrgentRequest, UrgentRepair, DisruptiveRollout, LiveRollout}, rechecked: true},
@@ -56,7 +68,7 @@ func TestEveryGuardAgainstEveryKindOfWork(t *testing.T) {
 		{guard: "controlPlane", name: "another member is dead", node: member, other: deadMember, want: ControlPlaneBusy, passes: live, rechecked: true},
 		{guard: "controlPlane", name: "another member is disrupted", node: member, other: busyMember, want: ControlPlaneBusy, passes: live},
 		{guard: "controlPlane", name: "cordoned beside a dead member", node: cordonedMember, other: deadMember, want: ControlPlaneBusy, passes: live, rechecked: true},
-		{guard: "controlPlane", name: "another member is only cordoned", node: member, other: cordonedMember},
+		{guard: "controlPlane", name: "another member has an old cordon", node: member, other: cordonedMember},
 		{guard: "controlPlane", name: "dead beside a dead member", node: deadMember, other: deadMember},
 		{guard: "controlPlane", name: "dead beside a disrupted member", node: deadMember, other: busyMember},
 		{guard: "controlPlane", name: "another controller has another member", node: member, other: Node{ControlPlane: true, Foreign: "remediator"},
@@ -85,7 +97,7 @@ func TestEveryGuardAgainstEveryKindOfWork(t *testing.T) {
 				if !c.rechecked {
 					want = ""
 				}
-				if wait := Recheck(c.node, kind, c.other); wait.Reason != want {
+				if wait := Recheck(c.node, Work{Kind: kind, Bulk: c.bulk}, c.other); wait.Reason != want {
 					t.Errorf("after the admission: got wait %q, want %q", wait.Reason, want)
 				}
 			})

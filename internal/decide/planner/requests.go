@@ -13,6 +13,8 @@ type Request struct {
 	Node    int
 	Created time.Time
 	Kind    Kind
+	// Bulk is true if the request is one of many with the same cause, such as those for a selector.
+	Bulk bool
 	// Gate is why the health gate is closed for the request, or empty.
 	Gate string
 	// Active is true if the request was admitted and has not given the node back.
@@ -127,7 +129,7 @@ func (q *requestQueue) countActive(r *Request) {
 // admit admits a request, or returns why it waits. A request that overtakes parked work keeps its slot while that work
 // releases the node.
 func (q *requestQueue) admit(r *Request) Wait {
-	c := candidate{Node: &q.fleet.Nodes[r.Node], index: r.Node, kind: r.Kind, gate: r.Gate}
+	c := candidate{Node: &q.fleet.Nodes[r.Node], index: r.Node, kind: r.Kind, bulk: r.Bulk, gate: r.Gate}
 	taken := nodeTaken(r, q.active[r.Node], q.rollouts[r.Node])
 	if taken != (Wait{}) && !q.overtakes(r) {
 		return cmp.Or(r.Wait, taken)

@@ -43,7 +43,7 @@ func (f Fleet) AddRequests(to *planner.Fleet, results map[string]*Result) []Requ
 			to.Nodes[at].Quarantined = to.Nodes[at].Quarantined || m.Quarantines()
 			r := planner.Request{
 				Name: m.Name, Node: at, Created: m.CreationTimestamp.Time, Kind: maintenance.KindOf(m), Active: m.Active() || f.Occupying[m.Name],
-				Holds: maintenance.Holds(m), Approved: m.Spec.Approved || m.Spec.Repair == nil, Stalled: n.Stalled,
+				Holds: maintenance.Holds(m), Approved: m.Spec.Approved || m.Spec.Repair == nil, Stalled: n.Stalled, Bulk: m.Spec.Bulk,
 			}
 			r.DuringHold = maintenance.EnclosingHold(m, f.History[n.Node.Name])
 			if r.DuringHold != "" {

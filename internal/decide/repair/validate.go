@@ -63,10 +63,9 @@ func Selector(spec *fettlev1alpha1.RepairPolicySpec) func(*corev1.Node) bool {
 		selector = labels.Nothing()
 	}
 	requirements, _ := selector.Requirements()
-	controlPlane := slices.ContainsFunc(requirements, func(r labels.Requirement) bool { return r.Key() == planner.ControlPlaneLabel })
 	return func(node *corev1.Node) bool {
-		_, isControlPlane := node.Labels[planner.ControlPlaneLabel]
-		eligible := controlPlane || !isControlPlane
+		roles := planner.ControlPlaneRoles(node.Labels)
+		eligible := len(roles) == 0 || slices.ContainsFunc(requirements, func(r labels.Requirement) bool { return slices.Contains(roles, r.Key()) })
 		excluded := nodewrightv1alpha1.IsIgnored(node.Labels) || node.Labels[excludeLabel] == "true"
 		return eligible && !excluded && selector.Matches(labels.Set(node.Labels))
 	}

@@ -57,7 +57,8 @@ func (c *Cluster) Fleet(stillAdmitted func(*corev1.Node) bool) planner.Fleet {
 	for i, n := range c.Nodes {
 		lease, expires := c.ForeignLease(n.Name, c.Now)
 		c.DueAt(expires)
-		f.Nodes[i] = c.Node(n, lease, c.Unready)
+		f.Nodes[i] = c.Node(n, lease, c.Unready, c.Now)
+		c.DueAt(f.Nodes[i].ForeignCordon.Until)
 		f.Nodes[i].StillAdmitted = stillAdmitted(n)
 		f.Nodes[i].Parking = c.Parked[n.Name]
 		if !c.Snapshot.Calendar.Empty() {
@@ -73,18 +74,20 @@ func (c *Cluster) Fleet(stillAdmitted func(*corev1.Node) bool) planner.Fleet {
 }
 
 // Node returns what the guards read from a Node. lease is the result of ForeignLease.
-func (s *Settings) Node(n *corev1.Node, lease string, unready planner.Unready) planner.Node {
-	_, controlPlane := n.Labels[planner.ControlPlaneLabel]
+func (s *Settings) Node(n *corev1.Node, lease string, unready planner.Unready, now time.Time) planner.Node {
+	work, notice := ForeignSigns(n)
 	node := planner.Node{
-		Name:         n.Name,
-		Created:      n.CreationTimestamp.Time,
-		Unavailable:  IsUnavailable(n),
-		NotReady:     !IsReady(n),
-		Ignored:      nodewrightv1alpha1.IsIgnored(n.Labels),
-		ControlPlane: controlPlane,
-		New:          s.NodeMeta.Tainted(n),
-		Foreign:      cmp.Or(lease, ForeignSign(n)),
-		Tainted:      len(unready) > 0 && planner.Tainted(n, s.NodeMeta.Own()...), // it parses JSON, and only the objects need it
+		Name:          n.Name,
+		Created:       n.CreationTimestamp.Time,
+		Unavailable:   IsUnavailable(n),
+		NotReady:      !IsReady(n),
+		Ignored:       nodewrightv1alpha1.IsIgnored(n.Labels),
+		ControlPlane:  planner.IsControlPlane(n.Labels),
+		New:           s.NodeMeta.Tainted(n),
+		Foreign:       cmp.Or(lease, work),
+		Notice:        notice,
+		ForeignCordon: ForeignCordon(n, now),
+		Tainted:       len(unready) > 0 && planner.Tainted(n, s.NodeMeta.Own()...), // it parses JSON, and only the objects need it
 	}
 	node.OnlyCordoned = nodemeta.CordonedForWork(n) && !node.NotReady && node.Foreign == ""
 	return node

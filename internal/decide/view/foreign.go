@@ -1,53 +1,58 @@
 package view
 
 import (
-	"slices"
+	"fmt"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
+	"github.com/fettle-dev/fettle/internal/decide/planner"
 )
-
-// stateLabel is a node label in which another controller reports the state of its work.
-type stateLabel struct {
-	key, work string
-	// idle lists the states in which that controller does not work on the node.
-	idle []string
-}
-
-var idleUpgradeStates = []string{"upgrade-required", "upgrade-done", "upgrade-failed"}
-
-var stateLabels = []stateLabel{
-	{"nvidia.com/gpu-driver-upgrade-state", "the GPU Operator upgrades the driver", idleUpgradeStates},
-	{"nvidia.com/ofed-driver-upgrade-state", "the Network Operator upgrades the driver", idleUpgradeStates},
-	{"nvidia.com/mig.config.state", "the GPU Operator changes the MIG layout", []string{"success", "failed"}},
-}
-
-// drainTaint is set by the Node Maintenance Operator of medik8s.
-const drainTaint = "medik8s.io/drain"
-
-// ifStuck introduces the command that ends a state which the other controller never leaves.
-const ifStuck = "; if that is stuck, run: kubectl "
 
 // ForeignSign describes what shows that another controller works on a node or removes it, or returns "".
 func ForeignSign(node *corev1.Node) string {
+	work, _ := ForeignSigns(node)
+	return work
+}
+
+// ForeignSigns returns the result of ForeignSign, or else describes a notice of another controller.
+func ForeignSigns(node *corev1.Node) (work, notice string) {
 	if node.DeletionTimestamp != nil {
-		return "the node is being deleted; if that is stuck, check its finalizers"
+		return "the node is being deleted; if that is stuck, check its finalizers", ""
 	}
-	if key := nodemeta.RemovalTaint(node); key != "" {
-		return "an autoscaler or the cloud provider removes the node" + ifStuck + "taint node " + node.Name + " " + key + "-"
+	sign, value := nodemeta.FirstSign(node)
+	if sign == nil {
+		return "", ""
 	}
-	if slices.ContainsFunc(node.Spec.Taints, func(t corev1.Taint) bool { return t.Key == drainTaint }) {
-		return "medik8s maintains the node" + ifStuck + "taint node " + node.Name + " " + drainTaint + "-"
+	description := sign.Work
+	if value != "" {
+		description += " (" + value + ")"
 	}
-	for _, l := range stateLabels {
-		if state := node.Labels[l.key]; state != "" && !slices.Contains(l.idle, state) {
-			return l.work + " (" + state + ")" + ifStuck + "label node " + node.Name + " " + l.key + "-"
-		}
+	description += "; if that is stuck, run: kubectl " + removeCommand(sign, node.Name)
+	if sign.Notice {
+		return "", description
 	}
-	if nodemeta.ForeignMaintenance(node) {
-		return "the node has the condition " + nodemeta.MaintenanceInProgress + ifStuck + "patch node " + node.Name +
-			` --subresource=status -p '{"status":{"conditions":[{"type":"MaintenanceInProgress","status":"False"}]}}'`
+	return description, ""
+}
+
+// removeCommand returns the arguments of kubectl that remove a sign.
+func removeCommand(sign *nodemeta.Sign, node string) string {
+	if sign.Field == nodemeta.InConditions {
+		return fmt.Sprintf(`patch node %s --subresource=status -p '{"status":{"conditions":[{"type":%q,"status":"False"}]}}'`, node, sign.Key)
 	}
-	return ""
+	verbs := map[nodemeta.Field]string{nodemeta.InTaints: "taint", nodemeta.InLabels: "label", nodemeta.InAnnotations: "annotate"}
+	return fmt.Sprintf("%s node %s %s-", verbs[sign.Field], node, sign.Key)
+}
+
+// ForeignCordon returns the node's foreign cordon while it counts as a sign of work, and otherwise the zero value.
+func ForeignCordon(node *corev1.Node, now time.Time) planner.Cordon {
+	since := nodemeta.ForeignCordonTime(node, now)
+	if since.IsZero() {
+		return planner.Cordon{Fresh: nodemeta.HasForeignCordon(node)}
+	}
+	if until := since.Add(planner.CordonTime); now.Before(until) {
+		return planner.Cordon{Fresh: true, Until: until}
+	}
+	return planner.Cordon{}
 }

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	coordinationv1 "k8s.io/api/coordination/v1"
+
+	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 )
 
 const (
@@ -22,14 +24,11 @@ func HolderOf(lease *coordinationv1.Lease, now time.Time) (holder string, until 
 		return "", time.Time{}
 	}
 	until = lease.Spec.RenewTime.Add(time.Duration(*lease.Spec.LeaseDurationSeconds) * time.Second)
-	if !now.Before(until) || lease.Spec.RenewTime.After(now.Add(maxClockSkew)) {
+	if !now.Before(until) || lease.Spec.RenewTime.After(now.Add(nodemeta.MaxClockSkew)) {
 		return "", time.Time{}
 	}
 	return *lease.Spec.HolderIdentity, until
 }
-
-// maxClockSkew is how far in the future a valid Lease can have been renewed.
-const maxClockSkew = time.Minute
 
 // ForeignLease describes a node's Lease if another controller holds it, and returns when it expires. Otherwise it returns "".
 func ForeignLease(lease *coordinationv1.Lease, now time.Time) (description string, until time.Time) {

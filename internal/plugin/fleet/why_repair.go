@@ -49,8 +49,8 @@ func (e *nodeExplainer) whyNotSelected() string {
 	if nodewrightv1alpha1.IsIgnored(e.node.Labels) {
 		return "the node has the ignore label"
 	}
-	if _, is := e.node.Labels[planner.ControlPlaneLabel]; is {
-		return "nodeSelector selects a control plane node only if it matches and names the label " + planner.ControlPlaneLabel
+	if roles := planner.ControlPlaneRoles(e.node.Labels); len(roles) > 0 {
+		return "nodeSelector selects a control plane node only if it matches and names the label " + roles[0]
 	}
 	return "nodeSelector does not select the node"
 }

@@ -12,7 +12,9 @@ import (
 
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
+	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/taints"
+	"github.com/fettle-dev/fettle/internal/decide/view"
 )
 
 // ruleResult is a rule that taints a node, or that the node does not meet.
@@ -211,6 +213,9 @@ func (e *nodeExplainer) explainCordon() {
 		e.link("cordon", "", "", "Fettle does not remove it, although it is also marked for NodeWright %s", strings.Join(owners, " and "))
 	default:
 		e.link("cordon", "", "", "not set by Fettle")
+	}
+	if cordon := view.ForeignCordon(e.node, e.Now); cordon.Fresh {
+		e.link("cordon", "", string(planner.OtherController), "planned work waits: the node was %s", cordon.Describe())
 	}
 	e.offer(rankFallback, "If the node may take pods again, uncordon it", e.hints.Kubectl("uncordon", e.node.Name))
 }

@@ -82,7 +82,7 @@ const ReasonFailed = "Failed"
 func Rollouts(ctx context.Context, c *Cluster, change Change, now time.Time) ([]Rollout, error) {
 	s := newSimulation(c, change, now)
 	s.addRequests(s.repairFleet(), byName(c.RepairPolicies))
-	for s.advance() || s.openWindows() {
+	for s.advance() || s.ageCordons() || s.openWindows() {
 		if err := ctx.Err(); err != nil {
 			return nil, err
 		}

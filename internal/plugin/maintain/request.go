@@ -35,6 +35,9 @@ urgent, in its windows. Repeating the command with the same reason creates no se
 Pods that podNonInterruptLabels of the FleetPolicy selects are protected. The node is cordoned, and drained when they have
 finished. With --when-idle, it is not cordoned until then. --urgent without --when-idle evicts them.
 
+If a person or another tool has cordoned a node, the work waits until that cordon is an hour old. It does not wait if it
+is urgent, or if you name only that node.
+
 It returns when the controller has answered. With --wait, it exits with 2 if a Maintenance ends in another way, and with
 3 if the timeout expires.`
 
@@ -62,7 +65,9 @@ var (
 type request struct {
 	requestVerb
 	options
-	urgent, whenIdle      bool
+	urgent, whenIdle bool
+	// bulk is false if the only argument is the name of a node.
+	bulk                  bool
 	expires, drainTimeout time.Duration
 }
 
@@ -102,6 +107,7 @@ func (r *request) run(ctx context.Context, s *session.Session) error {
 	if err != nil {
 		return err
 	}
+	r.bulk = len(nodes) > 1 || !slices.Equal(nodes, r.patterns)
 	existing, err := listMaintenances(ctx, c, nodes...)
 	if err != nil {
 		return err
@@ -190,6 +196,10 @@ func (r *request) changesTo(earlier *fettlev1alpha1.Maintenance) (spec map[strin
 		spec["urgency"] = fettlev1alpha1.UrgencyUrgent
 		results = append(results, "is now urgent")
 	}
+	if earlier.Spec.Bulk && !r.bulk {
+		spec["bulk"] = false
+		results = append(results, "is now a request for this node alone")
+	}
 	switch {
 	case r.whenIdle == earlier.Spec.WhenIdle:
 	case r.whenIdle:
@@ -221,6 +231,7 @@ func (r *request) newMaintenance(node string, now time.Time) *fettlev1alpha1.Mai
 		Spec:       fettlev1alpha1.MaintenanceSpec{NodeName: node, Reason: r.reason, Steps: []fettlev1alpha1.MaintenanceStep{r.step}, Urgency: fettlev1alpha1.UrgencyPlanned},
 	}
 	m.Spec.WhenIdle = r.whenIdle
+	m.Spec.Bulk = r.bulk
 	if r.urgent {
 		m.Spec.Urgency = fettlev1alpha1.UrgencyUrgent
 	}

@@ -72,6 +72,11 @@ spec:
               approved:
                 description: approved lets a repair start that waits for approval.
                 type: boolean
+              bulk:
+                description: |-
+                  bulk marks one of many requests with the same cause. If it is Planned, it waits for an hour after a person or another tool
+                  has cordoned the node. The plugin sets it unless it is given the name of exactly one node.
+                type: boolean
               cancelled:
                 description: |-
                   cancelled stops the Maintenance. A reboot that has started still finishes, and the node is verified. If released is also

@@ -16,20 +16,22 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/view"
 )
 
-// guarded returns a node as the guards see it, and schedules a reconcile for the end of a foreign Lease.
+// guarded returns a node as the guards see it, and schedules a reconcile for the end of a foreign Lease or cordon.
 func (r *nodeReconciler) guarded(node *corev1.Node) planner.Node {
 	lease, expires := r.o.Leases.Foreign(node.Name, r.now)
 	r.requeueAfter(expires.Sub(r.now))
-	return r.o.Node(node, lease, r.o.Ledger.Unready())
+	guarded := r.o.Node(node, lease, r.o.Ledger.Unready(), r.now)
+	r.requeueAfter(guarded.ForeignCordon.Until.Sub(r.now))
+	return guarded
 }
 
 // yieldReason returns why work that has not begun must release the node, or the zero Wait.
-func (r *nodeReconciler) yieldReason(kind planner.Kind) planner.Wait {
+func (r *nodeReconciler) yieldReason(work planner.Work) planner.Wait {
 	window := r.snapshot.Calendar.At(r.now)(r.node.Labels)
 	r.requeueAfter(window.Changes.Sub(r.now))
 	node := r.self
 	node.Closed = window.Closed
-	wait := planner.Recheck(node, kind, r.members...)
+	wait := planner.Recheck(node, work, r.members...)
 	if wait.Reason == planner.ControlPlaneBusy { // the recovery of another member does not enqueue this one
 		r.requeueAfter(drainRetry)
 	}
@@ -38,17 +40,19 @@ func (r *nodeReconciler) yieldReason(kind planner.Kind) planner.Wait {
 
 // otherMembers returns the rest of the control plane, or nil if the node is not in it.
 func (r *nodeReconciler) otherMembers(ctx context.Context) ([]planner.Node, error) {
-	if _, member := r.node.Labels[planner.ControlPlaneLabel]; !member {
+	if !r.self.ControlPlane {
 		return nil, nil
 	}
-	var list corev1.NodeList
-	if err := r.o.Cache.List(ctx, &list, client.HasLabels{planner.ControlPlaneLabel}, client.UnsafeDisableDeepCopy); err != nil {
-		return nil, fmt.Errorf("list the control plane nodes: %w", err)
-	}
 	var members []planner.Node
-	for i := range list.Items {
-		if n := &list.Items[i]; n.Name != r.node.Name {
-			members = append(members, r.guarded(n))
+	for _, role := range planner.ControlPlaneLabels { // a member with two roles is listed twice, which changes no guard
+		var list corev1.NodeList
+		if err := r.o.Cache.List(ctx, &list, client.HasLabels{role}, client.UnsafeDisableDeepCopy); err != nil {
+			return nil, fmt.Errorf("list the control plane nodes: %w", err)
+		}
+		for i := range list.Items {
+			if n := &list.Items[i]; n.Name != r.node.Name {
+				members = append(members, r.guarded(n))
+			}
 		}
 	}
 	slices.SortFunc(members, func(a, b planner.Node) int { return cmp.Compare(a.Name, b.Name) }) // for a stable message
@@ -148,5 +152,5 @@ func (r *nodeReconciler) stageGuard(planned *fettlev1alpha1.PlannedWork) planner
 	if !planner.AwaitsInterrupt(planned, view.ProgressOf(r.work, planned.NodeWright)) || r.o.Agents.IsAgentSilent(r.node) {
 		return planner.Wait{}
 	}
-	return r.yieldReason(planner.UrgentRequest) // started work ignores windows
+	return r.yieldReason(planner.Work{Kind: planner.UrgentRequest}) // started work ignores windows
 }

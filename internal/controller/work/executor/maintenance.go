@@ -190,7 +190,7 @@ func (r *nodeReconciler) maintenanceInput(ctx context.Context, record ledger.Mai
 	if m.Finished() {
 		return r.quarantineInput(ctx, in), nil
 	}
-	in.Stop = cmp.Or(in.Stop, r.yieldReason(maintenance.KindOf(m)))
+	in.Stop = cmp.Or(in.Stop, r.yieldReason(planner.Work{Kind: maintenance.KindOf(m), Bulk: m.Spec.Bulk, Acted: maintenance.Acted(m)}))
 	in.Progress = view.ProgressOf(r.work, fettlev1alpha1.MaintenanceWork)
 	in.Unreported = r.unreported
 	a := maintenance.Current(m)
@@ -230,7 +230,7 @@ func (r *nodeReconciler) quarantineInput(ctx context.Context, in maintenance.Inp
 	history := r.o.Ledger.HistoryOf(r.node.Name)
 	in.Superseded = maintenance.IsSuperseded(m, history)
 	in.OtherWork = maintenance.HasOtherWork(m, history) || r.isInRollout()
-	in.Stop = r.yieldReason(planner.UrgentRepair) // no pass evaluates a finished Maintenance, and the node takes no pods
+	in.Stop = r.yieldReason(planner.Work{Kind: planner.UrgentRepair}) // no pass evaluates a finished Maintenance, and the node takes no pods
 	in.Cordoned = r.node.Spec.Unschedulable
 	in.Progress = view.ProgressOf(r.work, fettlev1alpha1.MaintenanceWork)
 	in.Unreported = r.unreported

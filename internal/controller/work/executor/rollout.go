@@ -104,7 +104,7 @@ func (r *nodeReconciler) plannerInput(name string, w *view.NodeWright, s *ledger
 	in.Stop = cmp.Or(in.Stop, s.HoldReason(), in.Guard.Reason)
 	wait, overtaken := r.drainGuards(name, planner.DisruptiveRollout, in.Planned.Admission, w.Protects())
 	in.DrainWait = wait
-	in.Yield = in.Progress != nil && in.Progress.NeedsDrain && cmp.Or(overtaken, r.yieldReason(planner.DisruptiveRollout)) != planner.Wait{}
+	in.Yield = in.Progress != nil && in.Progress.NeedsDrain && cmp.Or(overtaken, r.yieldReason(planner.Work{Kind: planner.DisruptiveRollout})) != planner.Wait{}
 	if w.Disruptive && s.Observed.State != planner.Failed { // a remediator that comes for a failed node must not hide the failure
 		in.Foreign = r.self.Foreign
 	}

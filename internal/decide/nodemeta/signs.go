@@ -1,0 +1,124 @@
+package nodemeta
+
+import (
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+)
+
+// Field is the part of a Node in which a Sign appears.
+type Field uint8
+
+// Values of Field.
+const (
+	InTaints Field = iota
+	InLabels
+	InAnnotations
+	InConditions
+)
+
+// Sign shows that another controller works on a node, or will.
+type Sign struct {
+	Field Field
+	// Key is the key of the taint, label or annotation, or the type of the condition.
+	Key string
+	// Work describes what the other controller does.
+	Work string
+	// Notice is true if the sign can stay for days while nothing happens to the node.
+	Notice bool
+
+	// removes is true if the node will be removed.
+	removes bool
+	// only is the one value that counts, if it is set. idle lists the values that do not count.
+	only string
+	idle []string
+}
+
+const (
+	removesNode   = "an autoscaler or the cloud provider removes the node"
+	maintainsNode = "the cloud provider maintains the node"
+	// gracefulShutdown is a condition that Kubernetes defines for the kubelet.
+	gracefulShutdown = "GracefulNodeShutdownInProgress"
+)
+
+var idleUpgradeStates = []string{"upgrade-required", "upgrade-done", "upgrade-failed"}
+
+// signs lists the notices last, because the first sign of a node is the one that counts.
+var signs = []Sign{
+	{Field: InTaints, Key: "ToBeDeletedByClusterAutoscaler", Work: removesNode, removes: true},
+	{Field: InTaints, Key: "karpenter.sh/disrupted", Work: removesNode, removes: true},
+	{Field: InTaints, Key: "karpenter.sh/disruption", Work: removesNode, removes: true}, // before Karpenter 1.0
+	{Field: InTaints, Key: "aws-node-termination-handler/spot-itn", Work: removesNode, removes: true},
+	{Field: InTaints, Key: "aws-node-termination-handler/asg-lifecycle-termination", Work: removesNode, removes: true},
+	{Field: InTaints, Key: "aws-node-termination-handler/scheduled-maintenance", Work: maintainsNode, removes: true},
+	{Field: InTaints, Key: "cloud.google.com/impending-node-termination", Work: removesNode, removes: true},
+	{Field: InTaints, Key: "remediator.kubernetes.azure.com/unschedulable", Work: maintainsNode, removes: true},
+	{Field: InTaints, Key: "medik8s.io/drain", Work: "medik8s maintains the node"},
+	{Field: InLabels, Key: "operation.gke.io/type", Work: "GKE drains the node for an upgrade or a resize", only: "drain", removes: true},
+	{Field: InLabels, Key: "nvidia.com/gpu-driver-upgrade-state", Work: "the GPU Operator upgrades the driver", idle: idleUpgradeStates},
+	{Field: InLabels, Key: "nvidia.com/ofed-driver-upgrade-state", Work: "the Network Operator upgrades the driver", idle: idleUpgradeStates},
+	{Field: InLabels, Key: "nvidia.com/mig.config.state", Work: "the GPU Operator changes the MIG layout", idle: []string{"success", "failed"}},
+	{Field: InAnnotations, Key: "machineconfiguration.openshift.io/state", Work: "OpenShift updates the node", idle: []string{"Done", "Degraded", "Unreconcilable"}},
+	{Field: InAnnotations, Key: "weave.works/kured-reboot-in-progress", Work: "kured reboots the node"},
+	{Field: InConditions, Key: MaintenanceInProgress, Work: "the node has the condition " + MaintenanceInProgress},
+	{Field: InConditions, Key: DrainInProgress, Work: "the node has the condition " + DrainInProgress},
+	{Field: InConditions, Key: gracefulShutdown, Work: "the node is shutting down"},
+	{Field: InConditions, Key: "SlurmNodeDrain", Work: "Soperator drains the node"},
+	{Field: InConditions, Key: "SlurmNodeReboot", Work: "Soperator reboots the node"},
+	{Field: InConditions, Key: "HardwareIssuesSuspected", Work: "Soperator replaces the node", removes: true},
+	{Field: InConditions, Key: "NebiusMaintenanceScheduled", Work: "Soperator will replace the node", removes: true, Notice: true},
+	{Field: InTaints, Key: "aws-node-termination-handler/rebalance-recommendation", Work: "AWS recommends replacing the spot instance", removes: true, Notice: true},
+	{Field: InTaints, Key: "eks.amazonaws.com/nodegroup", Work: "an update of the EKS node group will replace the node", only: "unschedulable", removes: true, Notice: true},
+}
+
+// FirstSign returns the most important sign on a node, or nil. value is that of its label or annotation.
+func FirstSign(node *corev1.Node) (_ *Sign, value string) {
+	for i := range signs {
+		if value, found := signs[i].find(node); found {
+			return &signs[i], value
+		}
+	}
+	return nil, ""
+}
+
+// RemovalAnnounced reports whether a node is being deleted, or has a sign that another controller will remove it. A surge upgrade
+// of AKS shows only as a cordon; see HasForeignCordon.
+func RemovalAnnounced(node *corev1.Node) bool {
+	return node.DeletionTimestamp != nil || slices.ContainsFunc(signs, func(s Sign) bool {
+		_, found := s.find(node)
+		return found && s.removes
+	})
+}
+
+// IsSignAnnotation reports whether an annotation can be a sign.
+func IsSignAnnotation(key string) bool {
+	for i := range signs {
+		if signs[i].Field == InAnnotations && signs[i].Key == key {
+			return true
+		}
+	}
+	return false
+}
+
+func (s *Sign) find(node *corev1.Node) (value string, found bool) {
+	switch s.Field {
+	case InTaints:
+		return "", slices.ContainsFunc(node.Spec.Taints, func(t corev1.Taint) bool { return t.Key == s.Key && s.counts(t.Value) })
+	case InConditions:
+		status, ours := lifecycleStatus(node, s.Key)
+		if status != corev1.ConditionTrue || ours {
+			return "", false
+		}
+		shutdownOver := s.Key == gracefulShutdown && statusOf(node, string(corev1.NodeReady)) == corev1.ConditionUnknown // no kubelet is left to clear it
+		return "", !shutdownOver
+	case InLabels:
+		value = node.Labels[s.Key]
+	case InAnnotations:
+		value = node.Annotations[s.Key]
+	}
+	return value, value != "" && s.counts(value)
+}
+
+func (s *Sign) counts(value string) bool {
+	return (s.only == "" || value == s.only) && !slices.Contains(s.idle, value)
+}
