@@ -170,7 +170,8 @@ func Assess(prev State, seen Observation, now time.Time, policy Policy) (next St
 	}
 	// A new leader inherits the timers of some agents and starts new timers for the rest. It must not mark the first
 	// group until the rest can show whether the whole fleet has stopped.
-	unsure := !overridden && limits.suspends(seen.Stale+seen.Unobserved+gone, total)
+	evidence := seen.evidence()
+	unsure := !overridden && limits.suspends(evidence.Stale+evidence.Unobserved+gone, evidence.Agents+gone)
 	if _, closed := next.Closed(now, limits.Window); closed || unsure || !next.Verdict.AllowsMarking() || !seen.Visibility.Verified {
 		next.Allowance = 0
 	}
@@ -184,12 +185,13 @@ func Assess(prev State, seen Observation, now time.Time, policy Policy) (next St
 
 // requiredVerdict returns the verdict for one observation, ignoring the cooldown and any override.
 func requiredVerdict(seen Observation, gone, total, left int, limits Limits) (verdict Verdict, reason, message string) {
-	lost := seen.Stale + gone
+	evidence := seen.evidence()
+	lost := evidence.Stale + gone
 	switch {
 	case seen.Visibility.LostReason != "":
 		return Blind, seen.Visibility.LostReason, seen.Visibility.Message
-	case limits.suspends(lost, total):
-		return Suspended, ReasonManyStale, fmt.Sprintf("%d of %d agents are silent or have an expired Lease, more than %d%%", lost, total, limits.SuspendAbovePercent)
+	case limits.suspends(lost, evidence.Agents+gone):
+		return Suspended, ReasonManyStale, fmt.Sprintf("%d of %d agents are silent or have an expired Lease, more than %d%%", lost, evidence.Agents+gone, limits.SuspendAbovePercent)
 	case seen.Waiting > left:
 		return Partial, ReasonLimitReached, fmt.Sprintf("%d silent agents are waiting; at most %d are marked Unknown per %s", seen.Waiting-left, limits.Allowed(total), limits.Window)
 	}

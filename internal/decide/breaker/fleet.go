@@ -112,11 +112,26 @@ type Observation struct {
 	// Unobserved is the number of agents that are not stale, but from which this leader has seen no heartbeat. They may
 	// have stopped before it started.
 	Unobserved int
-	// Recovered is the number of agents marked within the window that have since recovered. They count only once, in
-	// Agents.
+	// Recovered is the number of agents marked within the window that have since recovered or were set aside. They do
+	// not count as lost.
 	Recovered int
+	// SetAside counts the part of Agents, Stale and Unobserved whose nodes were taken out of service on purpose.
+	SetAside Counts
 
 	Visibility Visibility
+}
+
+// Counts are the fields of Observation for a part of the fleet.
+type Counts struct{ Agents, Stale, Unobserved int }
+
+// evidence returns the counts that can show an outage. Nodes that were set aside count neither for one nor against one, unless no
+// agent at all is heard: too few nodes may be left in service to show it.
+func (o Observation) evidence() Counts {
+	all := Counts{o.Agents, o.Stale, o.Unobserved}
+	if noneHeard := o.Stale+o.Unobserved == o.Agents; noneHeard && o.Agents > o.SetAside.Agents {
+		return all
+	}
+	return Counts{all.Agents - o.SetAside.Agents, all.Stale - o.SetAside.Stale, all.Unobserved - o.SetAside.Unobserved}
 }
 
 // Reasons describes the reasons for fleet verdicts. The names are API, because alerts match on them.
@@ -125,7 +140,7 @@ var Reasons = reasons.Table{
 	{Name: ReasonLimitReached, Severity: reasons.Degraded, Description: "more agents went silent than may be marked Unknown in one window; the rest are waiting",
 		Action: "check what the silent nodes have in common; if they are really down and must be marked without delay, override the fleet state with Normal"},
 	{Name: ReasonManyStale, Severity: reasons.Fatal, Description: "so many agent Leases expired at once that no agent is marked Unknown",
-		Action: "check the network between the nodes and the API server, and the agent DaemonSet; if the nodes are really down, override the fleet state with Partial or Normal"},
+		Action: "check the network between the nodes and the API server, and the agent DaemonSet; if the nodes are off on purpose, cordon them; if they are really down, override the fleet state with Partial or Normal"},
 	{Name: ReasonAPIUnreachable, Severity: reasons.Unknown, Description: "the API server does not respond to the controller, or returns errors",
 		Action: "check the API server and the controller's connection to it"},
 	{Name: ReasonLeasesForbidden, Severity: reasons.Unknown, Description: "the controller lacks permission to read agent Leases or to renew its watchdog Lease",

@@ -35,6 +35,8 @@ type agent struct {
 	markedAt time.Time
 	// withheld is true if the agent is unmarked only because too many agents are silent.
 	withheld bool
+	// setAside is the last result of Options.IsSetAside.
+	setAside bool
 	// confirming is true while a live read of the Lease is in progress.
 	confirming bool
 }

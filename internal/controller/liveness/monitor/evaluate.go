@@ -16,7 +16,8 @@ import (
 func (m *Monitor) evaluateFleet(ctx context.Context, policy breaker.Policy, now time.Time) {
 	report := breaker.Report{WatchdogAge: m.watchdog.age(now)}
 	seen := breaker.Observation{Visibility: m.watchdog.visibility(now)}
-	var waiting, exempt []*agent
+	var expected, waiting, exempt []*agent
+	var all breaker.Counts
 	confirming, recent := 0, 0
 	for _, a := range m.agents {
 		if a.hostUID == "" {
@@ -38,19 +39,17 @@ func (m *Monitor) evaluateFleet(ctx context.Context, policy breaker.Policy, now 
 		case a.marked || a.alreadyUnknown:
 			report.Silent++
 			// The previous leader may have marked an alreadyUnknown agent within the window.
-			if window := policy.Limits.Window; now.Sub(a.markedAt) < window || a.alreadyUnknown && now.Sub(a.firstSeen) < window {
+			window := policy.Limits.Window
+			markedRecently := now.Sub(a.markedAt) < window || a.alreadyUnknown && now.Sub(a.firstSeen) < window
+			if markedRecently && !m.isSetAside(a) {
 				recent++
 			}
 			if due {
 				exempt = append(exempt, a) // already published by a previous leader
 			}
 		default:
-			seen.Agents++
-			if a.stale(now, m.Limits) {
-				seen.Stale++
-			} else if a.unobserved() {
-				seen.Unobserved++
-			}
+			expected = append(expected, a)
+			m.count(&all, a, now)
 			if due {
 				waiting = append(waiting, a)
 				if a.confirming {
@@ -59,7 +58,13 @@ func (m *Monitor) evaluateFleet(ctx context.Context, policy breaker.Policy, now 
 			}
 		}
 	}
+	seen.Agents = all.Agents
+	seen.Stale = all.Stale
+	seen.Unobserved = all.Unobserved
 	seen.Waiting = len(waiting)
+	if all.Stale+all.Unobserved+recent > 0 { // reading every Node each second is needless while all agents report
+		seen.SetAside = m.countSetAside(expected, now)
+	}
 	seen.Recovered = max(m.state.UsedWithin(now, policy.Limits.Window)-recent, 0)
 
 	before := m.state
@@ -76,6 +81,28 @@ func (m *Monitor) evaluateFleet(ctx context.Context, policy breaker.Policy, now 
 	m.publishFleet(before, report, seen, policy, now)
 	m.withhold(waiting, now)
 }
+
+// count adds an expected agent to counts.
+func (m *Monitor) count(counts *breaker.Counts, a *agent, now time.Time) {
+	counts.Agents++
+	if a.stale(now, m.Limits) {
+		counts.Stale++
+	} else if a.unobserved() {
+		counts.Unobserved++
+	}
+}
+
+// countSetAside flags and counts the agents whose nodes were taken out of service on purpose.
+func (m *Monitor) countSetAside(agents []*agent, now time.Time) (counts breaker.Counts) {
+	for _, a := range agents {
+		if a.setAside = m.isSetAside(a); a.setAside {
+			m.count(&counts, a, now)
+		}
+	}
+	return counts
+}
+
+func (m *Monitor) isSetAside(a *agent) bool { return m.IsSetAside != nil && m.IsSetAside(a.node) }
 
 // withhold flags the agents that the fleet verdict keeps from being marked, so that they are still visible.
 func (m *Monitor) withhold(waiting []*agent, now time.Time) {
@@ -110,12 +137,18 @@ func (m *Monitor) resetTimers(now time.Time) {
 	}
 }
 
-// confirmOldest starts live reads for at most n agents, longest silence first.
+// confirmOldest starts live reads for at most n agents, longest silence first. Nodes in service go before those set aside.
 func (m *Monitor) confirmOldest(ctx context.Context, silent []*agent, n int) {
 	if n <= 0 {
 		return
 	}
 	slices.SortFunc(silent, func(a, b *agent) int {
+		switch {
+		case a.setAside && !b.setAside:
+			return 1
+		case b.setAside && !a.setAside:
+			return -1
+		}
 		return cmp.Or(a.history.LastChange.Compare(b.history.LastChange), cmp.Compare(a.node, b.node))
 	})
 	for _, a := range silent {

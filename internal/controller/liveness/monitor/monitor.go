@@ -28,7 +28,7 @@ type Informer interface {
 	RemoveEventHandler(cache.ResourceEventHandlerRegistration) error
 }
 
-// Options configures a Monitor. All fields except PlannedDowntime, HasAgentConditions and LastUnreachable are required.
+// Options configures a Monitor. All fields except PlannedDowntime, IsSetAside, HasAgentConditions and LastUnreachable are required.
 type Options struct {
 	// Leases and Hosts are the informers for those types. Leases must cover only the namespace fettle-node-lease.
 	Leases, Hosts Informer
@@ -40,6 +40,8 @@ type Options struct {
 	// PlannedDowntime returns the end of a node's planned downtime, such as a reboot that the controller admitted, or
 	// the zero time. If it is nil, there is no planned downtime. It must not block.
 	PlannedDowntime func(node string) time.Time
+	// IsSetAside reports whether a node was taken out of service on purpose. If it is nil, none was. It must not block.
+	IsSetAside func(node string) bool
 	// HasAgentConditions reports whether a Node has agent conditions that marking would set to Unknown. It is called
 	// only for nodes with no other trace of an agent. If it is nil, the result is false. It must not block.
 	HasAgentConditions func(node string) bool

@@ -1,0 +1,46 @@
+package view
+
+import (
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
+)
+
+// notReadyDelay is about how long Kubernetes takes to notice that a node is off.
+const notReadyDelay = time.Minute
+
+// IsSetAside reports whether a node was taken out of service on purpose, so that its silence is no evidence of an outage. That
+// excludes a node that Fettle works on, because the work may be the cause. history has the node's Maintenances.
+func IsSetAside(node *corev1.Node, history []*fettlev1alpha1.Maintenance) bool {
+	switch {
+	case slices.ContainsFunc(history, func(m *fettlev1alpha1.Maintenance) bool { return m.Active() && !maintenance.Holds(m) }):
+		return false
+	case slices.ContainsFunc(history, func(m *fettlev1alpha1.Maintenance) bool { return setsAside(m, node) }):
+		return true
+	}
+	nodeWrights, own := nodemeta.OwnCordon(node)
+	forWork := own || len(nodeWrights) > 0
+	return node.Spec.Unschedulable && !forWork
+}
+
+// setsAside reports whether a Maintenance is a quarantine or a hold. Neither can start while the fleet is suspended, so it is
+// enough that a person has requested one for a node that was already off.
+func setsAside(m *fettlev1alpha1.Maintenance, node *corev1.Node) bool {
+	switch {
+	case m.Quarantines(), m.Active() && maintenance.Holds(m):
+		return true
+	case m.Finished(), m.Spec.Repair != nil, len(m.Spec.Steps) == 0:
+		return false
+	}
+	first := m.Spec.Steps[0]
+	keepsNode := first.Hold != nil || first.Quarantine != nil
+	return keepsNode && slices.ContainsFunc(node.Status.Conditions, func(c corev1.NodeCondition) bool {
+		notReady := c.Type == corev1.NodeReady && c.Status != corev1.ConditionTrue
+		return notReady && c.LastTransitionTime.Time.Before(m.CreationTimestamp.Add(notReadyDelay))
+	})
+}
