@@ -1,7 +1,12 @@
 package scenarios
 
 import (
+	"bytes"
+	"io"
+	"net/http"
 	"slices"
+	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -74,5 +79,30 @@ func TestRestoreKeepsTheOrderOfRequests(t *testing.T) {
 		p.patch(hold, "{released: true}")
 		time.Sleep(5 * time.Minute)
 		p.stays(stack.All(p.history(p.Name(2), "OnHold/*"), p.history(p.Name(1), "Waiting/*")))
+	})
+}
+
+func TestRestoredCreationTimeIsNotWritten(t *testing.T) {
+	simulateRestore(t, func(p *restorable) {
+		p.start(fleet.Options{Nodes: 1, Work: rebootsInAMinute})
+		node := p.Name(0)
+		p.request(node, reboot)
+		p.await("the reboot", p.history(node, "Working/*"))
+		var writes atomic.Int32
+		p.f.config = p.f.observedConfig(func(r *http.Request, _ *http.Response) {
+			if r.GetBody == nil || !strings.Contains(r.URL.Path, "/maintenances/") {
+				return
+			}
+			writes.Add(1)
+			body, _ := r.GetBody() // it is in memory
+			if sent, _ := io.ReadAll(body); bytes.Contains(sent, []byte(`"creationTimestamp":"`)) {
+				t.Errorf("%s %s has a creation time: %s", r.Method, r.URL.Path, sent)
+			}
+		})
+		p.restore(p.backUp("Maintenance"))
+		p.await("the end", p.history(node, rebooted), p.inService(node))
+		if writes.Load() == 0 {
+			t.Error("no write was observed")
+		}
 	})
 }
