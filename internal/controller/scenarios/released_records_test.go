@@ -8,6 +8,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/yaml"
 
@@ -164,15 +165,14 @@ func (p *restorable) loadReleased(inPlace bool, bare ...string) {
 			uids = append(uids, string(o.GetUID()), string(live.GetUID()))
 		}
 		o.SetUID(live.GetUID())
-		o.SetResourceVersion(live.GetResourceVersion())
 	}
 	for _, o := range objects {
 		p.must(o.UnmarshalJSON([]byte(strings.NewReplacer(uids...).Replace(record.Encode(o.Object)))))
-		state := o.Object["status"]
-		p.must(p.Client.Update(ctx, &o))
-		if inPlace && state != nil && o.GetKind() != "Node" {
-			o.Object["status"] = state
-			p.must(p.Client.Status().Update(ctx, &o))
+		o.SetResourceVersion("") // the agents write too
+		patch := client.RawPatch(types.MergePatchType, []byte(record.Encode(o.Object)))
+		p.must(p.Client.Patch(ctx, o.DeepCopy(), patch))
+		if inPlace && o.Object["status"] != nil && o.GetKind() != "Node" {
+			p.must(p.Client.Status().Patch(ctx, &o, patch))
 		}
 	}
 	for _, name := range bare {
