@@ -215,7 +215,7 @@ func (e *nodeExplainer) explainCordon() {
 		e.link("cordon", "", "", "not set by Fettle")
 	}
 	if cordon := view.ForeignCordon(e.node, e.Now); cordon.Fresh {
-		e.link("cordon", "", string(planner.OtherController), "planned work waits: the node was %s", cordon.Describe())
+		e.link("cordon", "", string(planner.OtherController), "the node was %s; urgent work and a request for this node alone do not wait", cordon.Describe())
 	}
 	e.offer(rankFallback, "If the node may take pods again, uncordon it", e.hints.Kubectl("uncordon", e.node.Name))
 }

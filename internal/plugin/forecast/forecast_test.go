@@ -16,6 +16,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/taints"
 	"github.com/fettle-dev/fettle/internal/decide/view"
 )
@@ -147,6 +148,19 @@ func TestBatches(t *testing.T) {
 				t.Errorf("got %q, want %q", got, tc.want)
 			}
 		})
+	}
+}
+
+func TestFreshForeignCordonDelaysItsNode(t *testing.T) {
+	c := newCluster(2)
+	c.Nodes[0].Spec.Unschedulable = true
+	c.Nodes[0].Annotations[nodemeta.ForeignCordonRecord] = "2029-12-31T23:30:00Z"
+	got := forecastOf(t, c, changeTo(rebooting))
+	if len(got.Batches) != 2 || got.Batches[1].Nodes[0].Name != "n0" || got.Batches[1].StartsNow {
+		t.Errorf("got the batches %+v, want n0 in a later one", got.Batches)
+	}
+	if notes := strings.Join(got.Notes, "\n"); !strings.Contains(notes, "until 2030-01-01T00:30:00Z") {
+		t.Errorf("the notes lack the end of the wait: %s", notes)
 	}
 }
 

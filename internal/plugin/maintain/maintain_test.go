@@ -88,6 +88,29 @@ func TestRepeats(t *testing.T) {
 	}
 }
 
+func TestOnlyOneNameMakesARequestForOneNode(t *testing.T) {
+	for name, test := range map[string]struct {
+		patterns, selected []string
+		want               bool
+	}{
+		"one name":                 {[]string{"a1"}, []string{"a1"}, true},
+		"two names":                {[]string{"a1", "a2"}, []string{"a1", "a2"}, false},
+		"a pattern with one match": {[]string{"a.*"}, []string{"a1"}, false},
+		"a selector":               {nil, []string{"a1"}, false},
+	} {
+		if got := (&options{patterns: test.patterns}).namesOneNode(test.selected); got != test.want {
+			t.Errorf("%s: got %t", name, got)
+		}
+	}
+}
+
+func TestRequestForOneNodeTakesOverItsBulkRequest(t *testing.T) {
+	earlier := (&request{requestVerb: reboot, bulk: true}).newMaintenance("a", time.Time{})
+	if spec, _ := new(request).changesTo(earlier); spec["bulk"] != false {
+		t.Errorf("got the changes %v", spec)
+	}
+}
+
 func TestGeneratedNamesAreValid(t *testing.T) {
 	for _, node := range []string{"a", strings.Repeat("a", 49) + ".example.com", strings.Repeat("a.", 126) + "a"} {
 		name := (&request{requestVerb: reboot}).newMaintenance(node, time.Time{}).GenerateName + "x7k2p"

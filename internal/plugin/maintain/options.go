@@ -89,6 +89,11 @@ func (o *options) nodes(ctx context.Context, c client.Client) ([]string, error) 
 	return operate.Names(nodes), nil
 }
 
+// namesOneNode reports whether the only argument is the name of the one selected node.
+func (o *options) namesOneNode(selected []string) bool {
+	return len(selected) == 1 && slices.Equal(selected, o.patterns)
+}
+
 // listMaintenances returns the Maintenances of the nodes, and possibly others. Without nodes, it returns all.
 func listMaintenances(ctx context.Context, c client.Client, nodes ...string) ([]fettlev1alpha1.Maintenance, error) {
 	var only []client.ListOption

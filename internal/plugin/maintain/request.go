@@ -107,7 +107,7 @@ func (r *request) run(ctx context.Context, s *session.Session) error {
 	if err != nil {
 		return err
 	}
-	r.bulk = len(nodes) > 1 || !slices.Equal(nodes, r.patterns)
+	r.bulk = !r.namesOneNode(nodes)
 	existing, err := listMaintenances(ctx, c, nodes...)
 	if err != nil {
 		return err
