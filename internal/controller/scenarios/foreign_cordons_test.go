@@ -6,7 +6,9 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/test/fleet"
 )
 
@@ -40,6 +42,16 @@ func (p *pool) setCordon(i int, cordoned bool) {
 func (p *pool) setOldCordon(i int, age time.Duration) {
 	added := time.Now().Add(-age).UTC().Format(time.RFC3339)
 	p.patch("node/"+p.Name(i), fmt.Sprintf("{unschedulable: true, taints: [{key: %s, effect: NoSchedule, timeAdded: %q}]}", corev1.TaintNodeUnschedulable, added))
+}
+
+// withOldCordon makes createNodes give one node a foreign cordon that no longer delays work.
+func withOldCordon(index int) func(int, *corev1.Node) {
+	return func(i int, n *corev1.Node) {
+		if i == index {
+			n.Spec.Unschedulable = true
+			metav1.SetMetaDataAnnotation(&n.ObjectMeta, nodemeta.ForeignCordonRecord, time.Now().Add(-2*time.Hour).Format(time.RFC3339))
+		}
+	}
 }
 
 func TestPlannedWorkWaitsAnHourAfterAForeignCordon(t *testing.T) {

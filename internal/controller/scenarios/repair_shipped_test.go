@@ -32,11 +32,12 @@ func TestShippedPolicyRestartsTheUnitOfTheRuntime(t *testing.T) {
 				p.start(fleet.Options{Nodes: 1, Work: &fleet.Work{Takes: func(int, stages.Task) time.Duration { return time.Minute }}})
 				node := p.Name(0)
 				p.label(node, corev1.LabelOSStable, "linux")
-				if tc.label != "" {
-					p.label(node, tc.label, "true")
-				}
 				p.f.patch(p.t, p.f.node(p.t, node), fmt.Sprintf(`{"status":{"nodeInfo":{"kubeletVersion":%q,"containerRuntimeVersion":%q}}}`, tc.kubelet, tc.runtime), "status")
 				p.apply("%s", policy)
+				if tc.label != "" { // a policy selects a server only by its role
+					p.label(node, tc.label, "true")
+					p.patch("repairpolicy/default", "{nodeSelector: {matchLabels: {"+tc.label+`: "true"}}}`)
+				}
 				p.patch("repairpolicy/default", "{mode: Automatic}")
 				p.must(p.SetCheck(p.t.Context(), 0, fettlev1alpha1.HostCheck{Check: "container-runtime", Reason: "RuntimeUnreachable"}))
 				p.await("the restart", p.history(node, "Working/* restartUnits="))

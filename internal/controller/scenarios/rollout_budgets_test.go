@@ -111,7 +111,7 @@ func (f *fixture) awaitComplete(t *testing.T, nodeWright string, count int) {
 // Nodes that other clients have cordoned count against the limit, and stay cordoned.
 func TestFleetPolicyLimitsUnavailableNodes(t *testing.T) {
 	simulate(t, func(t *testing.T, f *fixture) {
-		f.createNodes(t, 4, func(i int, n *corev1.Node) { n.Spec.Unschedulable = i == 3 })
+		f.createNodes(t, 4, withOldCordon(3))
 		f.create(t, &fettlev1alpha1.FleetPolicy{ObjectMeta: metav1.ObjectMeta{Name: fettlev1alpha1.FleetPolicyName},
 			Spec: fettlev1alpha1.FleetPolicySpec{Disruption: &fettlev1alpha1.DisruptionPolicy{MaxUnavailable: intstr.FromInt32(2)}}})
 		for i := range 4 {
@@ -167,7 +167,7 @@ func TestUnignoredNodeWaitsForSlot(t *testing.T) {
 
 func TestDisruptionReportsBudgetUsage(t *testing.T) {
 	simulate(t, func(t *testing.T, f *fixture) {
-		f.createNodes(t, 3, func(i int, n *corev1.Node) { n.Spec.Unschedulable = i == 0 })
+		f.createNodes(t, 3, withOldCordon(0))
 		policy := &fettlev1alpha1.FleetPolicy{ObjectMeta: metav1.ObjectMeta{Name: fettlev1alpha1.FleetPolicyName},
 			Spec: fettlev1alpha1.FleetPolicySpec{Disruption: &fettlev1alpha1.DisruptionPolicy{MaxUnavailable: intstr.FromInt32(1)}}}
 		f.create(t, policy, nodeWright("calm"), nodeWright("loud", withInterrupt))
