@@ -9,6 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
+	"github.com/fettle-dev/fettle/internal/packages/stages"
 	"github.com/fettle-dev/fettle/test/fleet"
 )
 
@@ -110,6 +111,18 @@ func TestForeignCordonAfterTheAdmission(t *testing.T) {
 		p.setCordon(0, true)
 		finishJob()
 		p.assertAfter(5*time.Minute, p.hasBooted(0, 0), p.hasCordon(node), rebootingWorks["rollout"].waitsFor(p, node, "OtherController"))
+	}))
+}
+
+func TestForeignCordonBetweenTheStepsOfAPlannedRepair(t *testing.T) {
+	simulate(t, onPool(func(p *pool) {
+		p.start(fleet.Options{Nodes: 1, Work: &fleet.Work{Takes: func(int, stages.Task) time.Duration { return time.Minute }}})
+		p.policy("rules: [{name: gpu, urgency: Planned, when: [{check: " + gpuCheck + "}], steps: [{restartUnits: {units: [dcgm]}}, {reboot: {}}]}]")
+		p.breakCheck(0, gpuCheck)
+		p.await("the restart", p.history(p.Name(0), "Working/* restartUnits="))
+		p.setCordon(0, true)
+		p.assertAfter(59*time.Minute, p.hasBooted(0, 0))
+		p.await("the next step", p.hasBooted(0, 1))
 	}))
 }
 
