@@ -156,6 +156,10 @@ simulate: ## Search for violations of the safety promises with SEEDS=100 fresh s
 	cd test/simulation && go test -count=$(or $(COUNT),1) -timeout=0 -run TestPromises -first-seed=$(or $(SEED),0) \
 		-seeds=$(or $(SEEDS),$(if $(SEED)$(DURATION),0,100)) -duration=$(or $(DURATION),0) $(if $(VERBOSE),-verbose)
 
+.PHONY: simulate-trials
+simulate-trials: ## Check that the simulation notices the removal of each guard and limit. TRIAL=storm runs one.
+	@go run ./test/simulation/trials $(TRIAL)
+
 .PHONY: soak
 soak: ## Test every kind of check for leaks: CYCLES=100000 with a fake clock, then MINUTES=5 in real time. Needs root.
 	FETTLE_SOAK_CYCLES=$(or $(CYCLES),100000) FETTLE_SOAK_SECONDS=$$((60 * $(or $(MINUTES),5))) go test -count=1 -timeout=6h -v -run TestSoak ./internal/agent

@@ -157,6 +157,16 @@ func (a *agent) evidence() (unverified []fettlev1alpha1.UnverifiedCondition, fai
 	return unverified, failing
 }
 
+// pendingConditions returns all conditions as waiting for new results.
+func (a *agent) pendingConditions() (pending []fettlev1alpha1.UnverifiedCondition) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, c := range a.conditions {
+		pending = append(pending, fettlev1alpha1.UnverifiedCondition{Type: c.Type, Status: fettlev1alpha1.VerificationPending})
+	}
+	return pending
+}
+
 func (a *agent) currentShortages() []fettlev1alpha1.DeviceShortage {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -31,6 +31,9 @@ type Work struct {
 	// In a Maintenance, a reboot or restart is one task of stage interrupt, and its Disruption has the type and the units. A
 	// package has the tasks apply and config.
 	Cures func(i int, task stages.Task) []string
+	// CheckTime returns how long the checks of node i take to run again after a task has succeeded. The agent reports them as
+	// Pending meanwhile. If nil, they take no time.
+	CheckTime func(i int) time.Duration
 	// Starts is called when a task starts on node i. It may be nil.
 	Starts func(i int, run Run)
 	// Resolves returns the digest of a version's tag in the registry of node i. If nil, the agents report no digests. A task
@@ -71,6 +74,7 @@ type worker struct {
 	target     *fettlev1alpha1.HostWork
 	reported   fettlev1alpha1.HostWorkStatus
 	reportedAt time.Time // time of the last status write
+	checked    time.Time // when the checks have new results after the last task
 	urgent     bool      // the controller is waiting for a status that is not written yet
 }
 
@@ -125,6 +129,9 @@ func (w *worker) reconcile(ctx context.Context) time.Time {
 	}
 	w.spec = w.spec.MarkComplete(hostPlan)
 	next = earliest(next, w.reportStatus(ctx, hostPlan, now), w.spec.NextExpiry(now))
+	if w.checked.After(now) {
+		next = earliest(next, w.checked)
+	}
 	for _, d := range w.states {
 		next = earliest(next, d.due, d.choice.NextWakeup())
 	}
@@ -254,6 +261,9 @@ func (w *worker) outcome(ctx context.Context, task stages.Task, mayFail bool) st
 	if w.opts.Cures != nil {
 		_ = w.agent.clearChecks(ctx, w.opts.Cures(w.index, task)...) // the heartbeat retries a failed write
 	}
+	if w.opts.CheckTime != nil {
+		w.checked = time.Now().Add(w.opts.CheckTime(w.index))
+	}
 	return stages.Succeeded
 }
 
@@ -291,6 +301,9 @@ func (w *worker) addEvidence(work []fettlev1alpha1.WorkProgress) {
 		if w.spec.AwaitsVerification(p) {
 			work[i].Unverified, work[i].Failing = w.agent.evidence()
 			work[i].Shortages = w.agent.currentShortages()
+			if time.Now().Before(w.checked) {
+				work[i].Unverified = w.agent.pendingConditions()
+			}
 		}
 	}
 }

@@ -13,24 +13,15 @@ import (
 	"github.com/fettle-dev/fettle/test/simulation/promises"
 )
 
-// leaseInterval is longer than that of a real agent, because renewals would otherwise take most of the CPU time.
-const leaseInterval = time.Minute
-
 func (w *world) createCluster(d dice) {
-	size := 3 + d.IntN(6)
-	if d.oneIn(12) {
-		size = pick(d, 1, 1, 30)
-	}
-	members := min(pick(d, 0, 0, 1, 3), size)
 	var nodes []metav1.ObjectMeta
-	for i := range size {
+	for i := range w.setup.size {
 		labels := map[string]string{"rack": fmt.Sprint("r", i%3)}
-		if i < members {
+		if i < w.setup.members {
 			labels[promises.ControlPlaneLabel] = ""
 		}
 		nodes = append(nodes, metav1.ObjectMeta{Name: fmt.Sprintf("n%02d", i), Labels: labels})
 	}
-	w.description = fmt.Sprintf("%d nodes, the first %d in the control plane", size, members)
 	w.create("{apiVersion: v1, kind: Namespace, metadata: {name: " + promises.PeerLeaseNamespace + "}}")
 	w.join(d, nodes...)
 }
@@ -48,10 +39,11 @@ func (w *world) join(d dice, nodes ...metav1.ObjectMeta) {
 	defer w.AgentConn.SetFaults(w.network)
 	agents := w.StartFleet(fleet.Options{
 		Nodes:         len(nodes),
-		LeaseInterval: leaseInterval,
+		LeaseInterval: promises.LeaseInterval, // longer than that of a real agent, because renewals would otherwise take most of the CPU time
 		Customize:     func(i int, n *corev1.Node) { n.ObjectMeta = nodes[i] },
 		Work: &fleet.Work{
 			KeepsPackages: true,
+			CheckTime:     func(i int) time.Duration { return all[i].checkTime },
 			Starts:        func(i int, run fleet.Run) { all[i].start(run) },
 			Takes:         func(i int, task stages.Task) time.Duration { return all[i].takes(task) },
 			Fails:         func(i int, task stages.Task) bool { return all[i].fails(task) },

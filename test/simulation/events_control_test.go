@@ -10,6 +10,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller"
 	"github.com/fettle-dev/fettle/test/simcluster/memapi"
 	"github.com/fettle-dev/fettle/test/simulation/promises"
@@ -18,7 +19,7 @@ import (
 // controlEvents happen to the controller and to the connections.
 var controlEvents = []event{
 	(*world).changeLeader, (*world).changeLeader, (*world).degradeNetwork, (*world).degradeNetwork, (*world).disconnectController,
-	(*world).silenceAgents, (*world).forbidGateObject,
+	(*world).silenceAgents, (*world).forbidGateObject, (*world).forbidLeases,
 }
 
 func (w *world) startController() {
@@ -33,16 +34,21 @@ func (w *world) startController() {
 // connectController ends an outage. The present faults of the network apply.
 func (w *world) connectController() {
 	faults := w.network
-	if w.conditions.GateUnreadable {
-		faults.Intercept = func(r memapi.Request) error {
-			if r.Resource == "deployments" {
-				return apierrors.NewForbidden(schema.GroupResource{Resource: r.Resource}, r.Name, errors.New("no permission"))
-			}
-			return nil
-		}
-	}
+	faults.Intercept = forbidden(w.conditions)
 	w.ControllerConn.SetFaults(faults)
 	w.setOutage(false)
+}
+
+// forbidden returns a function that rejects the requests for which the controller has no permission.
+func forbidden(c promises.Conditions) func(memapi.Request) error {
+	return func(r memapi.Request) error {
+		forGate := r.Resource == "deployments"
+		forLeases := r.Resource == "leases" && r.Namespace == fettlev1alpha1.LeaseNamespace
+		if forGate && c.GateUnreadable || forLeases && c.LeasesForbidden {
+			return apierrors.NewForbidden(schema.GroupResource{Resource: r.Resource}, r.Name, errors.New("no permission"))
+		}
+		return nil
+	}
 }
 
 func (w *world) setOutage(outage bool) {
@@ -113,7 +119,7 @@ func (w *world) disconnectController(d dice) {
 // silenceAgents stops all heartbeats for long enough to suspend the fleet.
 func (w *world) silenceAgents(d dice) {
 	w.restHeartbeats(true)
-	w.after(d.between(8*time.Minute, 20*time.Minute), func() { w.restHeartbeats(false) })
+	w.after(d.between(10*time.Minute, 20*time.Minute), func() { w.restHeartbeats(false) })
 }
 
 func (w *world) restHeartbeats(rest bool) {
@@ -122,7 +128,19 @@ func (w *world) restHeartbeats(rest bool) {
 	w.checker.SetConditions(w.conditions)
 	for _, m := range w.machines {
 		m.agents.Load().RestLeases(rest)
+		m.change(func() { m.truth.Silent = rest })
 	}
+}
+
+// forbidLeases makes the controller Blind for a while.
+func (w *world) forbidLeases(d dice) {
+	set := func(forbidden bool) {
+		w.checker.Note("", "the agents' Leases are forbidden: %t", forbidden)
+		w.conditions.LeasesForbidden = forbidden
+		w.connectController()
+	}
+	set(true)
+	w.after(d.between(5*time.Minute, 10*time.Minute), func() { set(false) })
 }
 
 // forbidGateObject starts a controller that may not read the object of the health gate for a while.

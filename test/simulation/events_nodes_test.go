@@ -82,13 +82,15 @@ func (w *world) reportUnplannedDigest(d dice) {
 }
 
 func (w *world) breakRouter(d dice) {
-	w.aim(d, func(*machine) {
-		w.checker.Note("", "the router breaks")
-		w.setRouter(0)
-		w.after(d.between(2*time.Minute, 20*time.Minute), func() {
-			w.checker.Note("", "the router recovers")
-			w.setRouter(1)
-		})
+	w.aim(d, func(*machine) { w.breakRouterFor(d.between(2*time.Minute, 20*time.Minute)) })
+}
+
+func (w *world) breakRouterFor(length time.Duration) {
+	w.checker.Note("", "the router breaks")
+	w.setRouter(0)
+	w.after(length, func() {
+		w.checker.Note("", "the router recovers")
+		w.setRouter(1)
 	})
 }
 

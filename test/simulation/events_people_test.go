@@ -16,7 +16,7 @@ import (
 // peopleEvents are what operators do by hand.
 var peopleEvents = []event{
 	(*world).cordonByHand, (*world).uncordonByHand, (*world).ignoreNode, (*world).editDrainTimeout, (*world).editBudget, (*world).freeze,
-	(*world).pause, (*world).cancelMaintenance, (*world).releaseNodes,
+	(*world).pause, (*world).pauseFleet, (*world).cancelMaintenance, (*world).releaseNodes,
 }
 
 func (w *world) cordonByHand(d dice) {
@@ -78,11 +78,11 @@ func (w *world) pause(d dice) {
 }
 
 // pauseFleet stops all work for a while.
-func (w *world) pauseFleet(d dice) {
-	w.aim(d, func(*machine) {
-		w.edit(fleetPolicy, "spec: {pause: {reason: incident}}")
-		w.after(d.between(time.Minute, 15*time.Minute), func() { w.edit(fleetPolicy, "spec: {pause: null}") })
-	})
+func (w *world) pauseFleet(d dice) { w.aim(d, func(*machine) { w.pauseFleetNow(d) }) }
+
+func (w *world) pauseFleetNow(d dice) {
+	w.edit(fleetPolicy, "spec: {pause: {reason: incident}}")
+	w.after(d.between(3*time.Minute, 15*time.Minute), func() { w.edit(fleetPolicy, "spec: {pause: null}") })
 }
 
 func (w *world) cancelMaintenance(d dice) {

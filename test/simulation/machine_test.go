@@ -52,7 +52,7 @@ type machine struct {
 	dice        dice
 	terminating bool
 
-	stageTime, rebootTime time.Duration
+	stageTime, rebootTime, checkTime time.Duration
 	// failsSteps makes every task of a Maintenance fail.
 	failsSteps bool
 	// staleRegistry makes every tag resolve to an old image.
@@ -71,8 +71,14 @@ func newMachine(w *world, name string, index int, d dice) *machine {
 	m := &machine{
 		w: w, name: name, index: index, rebootTime: d.between(40*time.Second, 2*time.Minute), failsSteps: d.oneIn(15), staleRegistry: d.oneIn(40),
 		stageTime: pick(d, 5*time.Second, 5*time.Second, 40*time.Second), dice: d,
-		truth: promises.Machine{Faults: map[string]time.Time{}}, faults: map[string]fault{}, sources: map[string]promises.Source{},
+		truth: promises.Machine{Faults: map[string]time.Time{}, Versions: map[string]string{}}, faults: map[string]fault{}, sources: map[string]promises.Source{},
 	}
+	if w.calm {
+		m.failsSteps = false
+		m.staleRegistry = false
+	}
+	m.checkTime = max(w.setup.checkTime, pick(d, 0, 0, 30*time.Second))
+	m.truth.CheckTime = m.checkTime
 	w.checker.SetMachine(name, m.truth)
 	return m
 }
@@ -88,6 +94,7 @@ func (m *machine) change(do func()) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.truth.Faults = maps.Clone(m.truth.Faults)
+	m.truth.Versions = maps.Clone(m.truth.Versions)
 	do()
 	m.w.checker.SetMachine(m.name, m.truth)
 }

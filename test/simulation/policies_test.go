@@ -16,10 +16,7 @@ var (
 )
 
 func (w *world) createPolicies(d dice) {
-	disruption := pick(d, "null", "{maxUnavailable: 10%}", "{maxUnavailable: 10%}", "{maxUnavailable: 2}", "{maxUnavailable: 50%, topologyKey: rack}")
-	windows := pick(d, "", "", "", `{name: early, start: "00:00", duration: 8m}`, `{name: late, start: "00:10", duration: 20m}`)
-	protected := protection(d)
-	w.description += fmt.Sprintf("; disruption: %s; windows: [%s]; protected: %s", disruption, windows, protected)
+	s := w.setup
 	w.commit(fmt.Sprintf(`
 apiVersion: fettle.dev/v1alpha1
 kind: FleetPolicy
@@ -29,7 +26,7 @@ spec:
   windows: [%s]
   podNonInterruptLabels: %s
   healthGate: {soak: %s, objects: [%s]}`,
-		disruption, windows, protected, pick(d, "0s", "1m"), pick(d, "", "{apiVersion: apps/v1, kind: Deployment, namespace: default, name: router}")))
+		s.disruption, s.windows, s.protected, s.soak, s.gateObjects))
 
 	w.commit(`
 apiVersion: nodewright.nvidia.com/v1alpha1
@@ -49,15 +46,15 @@ spec:
   mode: Automatic
   podNonInterruptLabels: %s
   verify: {timeout: %s}
-  limits: {maxActive: %s, haltAfterFailures: %d, maxPerHour: %d}
+  limits: {maxActive: %s, maxPerHour: %d, haltAfterFailures: %d, maxQuarantined: %s, perNode: %s}
   rules: [%s]`,
-		protection(d), pick(d, "null", "5m"), pick(d, "2%", "2"), pick(d, 1, 3), pick(d, 1, 3, 3, 3), repairRules(d)))
+		protection(d), s.verifyTimeout, s.maxActive, s.maxPerHour, s.haltAfterFailures, s.maxQuarantined, s.perNode, repairRules(d, s.gpuSteps)))
 }
 
-func repairRules(d dice) string {
+func repairRules(d dice, gpuSteps string) string {
 	return strings.Join([]string{
 		fmt.Sprintf("{name: %s, when: [{reasons: [RebootRequired]}], urgency: Planned, whenIdle: %t, steps: [%s]}", updateDue, d.oneIn(2), rebootStep),
-		fmt.Sprintf("{name: %s, when: [{check: %[1]s}], steps: [%s]}", gpuFault, steps(d)),
+		fmt.Sprintf("{name: %s, when: [{check: %[1]s}], steps: [%s]}", gpuFault, gpuSteps),
 		fmt.Sprintf("{name: %s, when: [{check: %[1]s}], steps: [%s, %s]}", runtimeFault, restartStep, rebootStep),
 		fmt.Sprintf("{name: %s, when: [{check: %[1]s}], urgency: %s, whenIdle: %t, steps: [%s]}", memoryFault, pick(d, "Planned", "Urgent"), d.oneIn(3), replaceStep),
 		fmt.Sprintf("{name: %s, when: [{condition: Ready, status: Unknown, for: 3m}], steps: [%s]}", promises.Dead, pick(d, externalStep, externalStep, replaceStep)),

@@ -36,7 +36,11 @@ func (m *machine) resolve(version string) string {
 func (m *machine) start(run fleet.Run) {
 	w := m.w
 	source := promises.Source{NodeWright: run.NodeWright, Maintenance: run.Maintenance}
-	m.change(func() { m.sources[run.Name] = source })
+	m.change(func() {
+		m.sources[run.Name] = source
+		m.truth.Versions[run.Name] = run.Version
+		m.truth.TaskEnded = time.Time{}
+	})
 	if run.Digest != "" {
 		w.checker.Observe(promises.RanImage{Node: m.name, Digest: run.Digest, Tagged: m.resolve(run.Version)})
 	}
@@ -75,6 +79,7 @@ func (m *machine) fails(task stages.Task) bool {
 // finish applies the effects of a task that has succeeded.
 func (m *machine) finish(task stages.Task) {
 	source := m.sourceOf(task)
+	m.change(func() { m.truth.TaskEnded = time.Now() })
 	switch {
 	case isReboot(task):
 		m.treat(byReboot, source, task.Version)

@@ -26,10 +26,18 @@ type workload struct {
 	until time.Time
 }
 
+// createWorkloads creates the workloads that every cluster has.
 func (w *world) createWorkloads(d dice) {
+	w.addWorkload(workload{app: "web", namespace: "default", ownerKind: "ReplicaSet", replicas: min(len(w.machines), 8), maxUnavailable: pick(d, "", "2")})
+	w.create("{apiVersion: apps/v1, kind: Deployment, metadata: {namespace: default, name: router}}")
+	w.setRouter(1)
+	w.runWorkloads()
+}
+
+// addAwkwardWorkloads adds some workloads that delay a drain, or that it must leave.
+func (w *world) addAwkwardWorkloads(d dice) {
 	size := min(len(w.machines), 8)
 	jobEnd := func() time.Time { return time.Now().Add(d.between(10*time.Minute, 90*time.Minute)) }
-	w.workloads = []workload{{app: "web", namespace: "default", ownerKind: "ReplicaSet", replicas: size, maxUnavailable: pick(d, "", "2")}}
 	for _, optional := range []workload{
 		{app: "dns", namespace: metav1.NamespaceSystem, ownerKind: "ReplicaSet", replicas: 2},
 		{app: "exporter", namespace: "default", ownerKind: "DaemonSet", replicas: size, tolerant: true},
@@ -39,18 +47,15 @@ func (w *world) createWorkloads(d dice) {
 		{app: "hanging", namespace: "default", ownerKind: "Job", replicas: 2, hangs: true, until: jobEnd()},
 	} {
 		if d.oneIn(3) {
-			w.workloads = append(w.workloads, optional)
+			w.addWorkload(optional)
 		}
 	}
-	for _, l := range w.workloads {
-		w.createDisruptionBudget(l)
-	}
-	w.create("{apiVersion: apps/v1, kind: Deployment, metadata: {namespace: default, name: router}}")
-	w.setRouter(1)
 	w.runWorkloads()
 }
 
-func (w *world) createDisruptionBudget(l workload) {
+// addWorkload replaces a workload of the same app.
+func (w *world) addWorkload(l workload) {
+	w.workloads = append(slices.DeleteFunc(w.workloads, func(other workload) bool { return other.app == l.app }), l)
 	if l.maxUnavailable != "" {
 		w.create(fmt.Sprintf(`{apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: {namespace: %s, name: %s},
   spec: {maxUnavailable: %s, selector: {matchLabels: {app: %[2]s}}}}`, l.namespace, l.app, l.maxUnavailable))
@@ -61,8 +66,7 @@ func (w *world) createDisruptionBudget(l workload) {
 func (w *world) submit(app, maxUnavailable string, length time.Duration) {
 	w.checker.Note("", "the job %s runs for %s", app, length)
 	job := workload{app: app, namespace: "default", ownerKind: "Job", replicas: min(len(w.machines), 8), maxUnavailable: maxUnavailable, until: time.Now().Add(length)}
-	w.workloads = append(slices.DeleteFunc(w.workloads, func(l workload) bool { return l.app == app }), job)
-	w.createDisruptionBudget(job)
+	w.addWorkload(job)
 }
 
 // runWorkloads plays the workloads' controllers and the scheduler.

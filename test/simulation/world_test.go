@@ -24,6 +24,8 @@ const (
 	// Events start during eventTime. Their consequences have aftermathTime to show before people repair everything. The
 	// controller's timers make the cost of a seed proportional to these times.
 	eventTime, aftermathTime = 30 * time.Minute, 15 * time.Minute
+	// openingTime limits each wait of an opening. After an undisturbed one, events start during shortEventTime.
+	openingTime, shortEventTime = 30 * time.Minute, 8 * time.Minute
 )
 
 // event is something that can happen at any time.
@@ -32,12 +34,12 @@ type event func(*world, dice)
 // world is a cluster and everything around Fettle. Only the test's goroutine uses it, except where a method says otherwise.
 type world struct {
 	*simcluster.Cluster
-	t           *testing.T
-	dice        dice
-	checker     *promises.Checker
-	description string
-	aftermath   time.Duration
-	names       int // the number in the last generated name
+	t         *testing.T
+	dice      dice
+	checker   *promises.Checker
+	setup     setup
+	aftermath time.Duration
+	names     int // the number in the last generated name
 
 	machines    map[string]*machine
 	leader      *simcluster.Controller
@@ -49,6 +51,8 @@ type world struct {
 	cordoned    sets.Set[string]  // by people
 	remediation map[types.UID]string
 	blocked     bool // by blockWork
+	// calm is true while nothing but the opening of the theme happens.
+	calm bool
 
 	// recovering is true once nothing new goes wrong.
 	recovering atomic.Bool
@@ -73,22 +77,48 @@ func newWorld(t *testing.T, c *simcluster.Cluster, seed uint64) *world {
 	return w
 }
 
-func (w *world) run() {
+// run plays a theme. If undisturbed is true, other events start only after its opening has put its protection to the test.
+func (w *world) run(th theme, undisturbed bool) {
+	w.setup = th.chooseSetup(w.dice.fork())
+	w.calm = undisturbed && th.opening != nil
 	w.createCluster(w.dice.fork())
 	w.createWorkloads(w.dice.fork())
 	w.installRemediator()
 	w.createPolicies(w.dice.fork())
 	w.startController()
-	w.scheduleEvents(w.dice.fork())
-	if w.dice.oneIn(8) {
-		w.aftermath += time.Hour // for the longest timeouts
+	opening, disturbance := w.dice.fork(), w.dice.fork()
+	length := eventTime
+	if w.calm {
+		w.open(th, opening)
+		w.passUntil(openingTime, func() bool { return w.checker.Decisive()[th.protection] > 0 })
+		w.calm = false
+		length = shortEventTime
+		w.aftermath = 0
+		w.disturb(th, disturbance, length)
+	} else {
+		w.disturb(th, disturbance, length)
+		w.open(th, opening)
 	}
-	w.pass(eventTime)
-	if w.checker.Unfinished() != "" {
-		w.pass(w.aftermath)
-	}
-	if len(w.checker.Violations()) == 0 {
+	w.passUntil(length, w.hasViolation)
+	w.passUntil(w.aftermath, func() bool { return w.checker.Unfinished() == "" && w.isQuiet() })
+	if !w.hasViolation() {
 		w.recoverCluster()
+	}
+}
+
+func (w *world) hasViolation() bool { return len(w.checker.Violations()) > 0 }
+
+// isQuiet reports whether the agenda is empty.
+func (w *world) isQuiet() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return len(w.agenda) == 0
+}
+
+// passUntil runs the world until something is true or a promise is broken, for at most a duration.
+func (w *world) passUntil(limit time.Duration, done func() bool) {
+	for ; limit > 0 && !done() && !w.hasViolation(); limit -= tick {
+		w.pass(tick)
 	}
 }
 
@@ -139,6 +169,11 @@ func (w *world) pass(d time.Duration) {
 // anyMachine returns one of the machines, of which there is always at least one.
 func (w *world) anyMachine(d dice) *machine {
 	return w.machines[pick(d, slices.Sorted(maps.Keys(w.machines))...)]
+}
+
+// nthMachine counts in the order of names, and wraps around.
+func (w *world) nthMachine(n int) *machine {
+	return w.machines[slices.Sorted(maps.Keys(w.machines))[n%len(w.machines)]]
 }
 
 // aim calls do for one machine. It usually waits some minutes for a cordoned one, because events matter most during work.

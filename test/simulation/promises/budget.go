@@ -5,60 +5,68 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/util/intstr"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 )
 
 // budget checks the FleetPolicy's budget, which is part of promise 1.
 type budget struct {
-	// extra is the node that is repaired beyond the budget, or empty.
-	extra string
+	// extra has the repairs that were admitted beyond the budget.
+	extra sets.Set[workKey]
 }
+
+func newBudget() *budget { return &budget{extra: sets.New[workKey]()} }
 
 func (b *budget) observe(h *history, e event, fail failFunc) {
 	switch e := e.(type) {
 	case admitted:
-		if e.disruptive && !h.restores(e.work) && !h.possibly(func(s *state) bool { return s.unavailable(e.node) }) {
-			b.checkAdmission(h, e.work, fail)
+		if !e.disruptive || h.restores(e.work) {
+			return
+		}
+		spenders := budgetSpenders(h, e.work)
+		if exceedsBudget(h, e.work) {
+			fail(e.node, "%s was admitted although %v spend the budget", e.Source, spenders)
+		}
+		if e.urgentRepair() && (e.overBudget || h.surely(spentBy(len(spenders)))) {
+			b.extra.Insert(e.workKey)
 		}
 	case committed:
 		if nodes := b.drainedOnBudget(h); slices.Contains(nodes, e.node) && h.always(e.started.Add(-lag), spentBy(len(nodes)-1)) {
 			fail(e.node, "%v are drained at once, with a budget of %d", nodes, h.now().maxUnavailable())
 		}
-	case released:
-		if e.Spec.NodeName == b.extra {
-			b.extra = ""
-		}
-	case written:
-		if !h.now().unavailable(b.extra) && !h.now().hasWork(b.extra, isDisruptive) {
-			b.extra = ""
-		}
 	}
 }
 
-func (b *budget) checkAdmission(h *history, w work, fail failFunc) {
-	var counted []string
+// exceedsBudget lets urgent repairs pass a budget that no waiting would free. maxActive limits those.
+func exceedsBudget(h *history, w work) bool {
+	if h.possibly(func(s *state) bool { return s.unavailable(w.node) }) {
+		return false
+	}
+	spenders := budgetSpenders(h, w)
+	if !h.surely(spentBy(len(spenders))) {
+		return false
+	}
+	if !w.urgentRepair() {
+		return true
+	}
+	staying := slices.DeleteFunc(slices.Clone(spenders), func(node string) bool {
+		return surelyReturns(h, node) && !h.now().hasWork(node, func(other work) bool { return other.overBudget })
+	})
+	return len(staying) < len(spenders) && !h.possibly(spentBy(len(staying)))
+}
+
+// budgetSpenders returns the other nodes that count against work.
+func budgetSpenders(h *history, w work) (nodes []string) {
 	for node := range h.now().nodes {
-		// One pass can admit a hold and then the extra repair, and write them in either order.
+		// One pass can admit a hold and then an extra repair, and write them in either order.
 		followsHold := w.holds && h.now().hasWork(node, func(other work) bool { return other.overBudget && time.Since(other.started) < lag })
 		if node != w.node && !followsHold && spendsBudget(h, node, w.urgent) {
-			counted = append(counted, node)
+			nodes = append(nodes, node)
 		}
 	}
-	slices.Sort(counted)
-	returns := func(node string) bool { return surelyReturns(h, node) }
-	switch {
-	case !h.surely(spentBy(len(counted))):
-		if w.overBudget && b.extra == "" {
-			b.extra = w.node
-		}
-	case !w.urgentRepair() || slices.ContainsFunc(counted, returns):
-		fail(w.node, "%s was admitted although %v spend the budget", w.Source, counted)
-	case b.extra != "" && b.extra != w.node:
-		fail(w.node, "%s exceeds the budget, as the repair of %s already does", w.Source, b.extra)
-	default:
-		b.extra = w.node
-	}
+	slices.Sort(nodes)
+	return nodes
 }
 
 // spendsBudget makes no allowance for lag if the controller itself has admitted the node.
@@ -97,7 +105,7 @@ func (s *state) returnsByItself(node string) bool {
 // drainedOnBudget returns the drained nodes that needed budget and will return it.
 func (b *budget) drainedOnBudget(h *history) (nodes []string) {
 	for _, w := range h.now().work {
-		drained := w.open && isCommitted(w) && w.node != b.extra
+		drained := w.open && isCommitted(w) && !b.extra.Has(w.workKey)
 		if drained && h.now().returnsByItself(w.node) && neededBudget(h, w) {
 			nodes = append(nodes, w.node)
 		}

@@ -1,11 +1,13 @@
 // Package promises checks the safety promises of docs/safety.md against everything that happens in a simulated cluster.
 //
 // Its inputs are all writes to the API and the truth about the machines: what is broken, and what they run. Its output is a list
-// of violations. It must not import anything in internal, so that a mistake in the controller is not repeated here.
+// of violations, and a count of how often each guard and limit was decisive.
+// It must not import anything in internal, so that a mistake in the controller is not repeated here.
 package promises
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -29,10 +31,18 @@ type promise interface {
 
 type failFunc func(node, format string, args ...any)
 
+// The promises that have protections.
+const (
+	guardsPromise   = "1 (one set of guards)"
+	evidencePromise = "3 (success needs evidence)"
+	memoryPromise   = "5 (failures are remembered)"
+)
+
 // Checker checks all promises. It is safe for concurrent use.
 type Checker struct {
 	mu         sync.Mutex
 	history    history
+	tally      tally
 	promises   map[string][]promise
 	violations []Violation
 	reported   sets.Set[string] // the formats of the violations
@@ -42,16 +52,17 @@ type Checker struct {
 // NewChecker returns a Checker for an empty cluster.
 func NewChecker() *Checker {
 	return &Checker{
-		history:  history{states: []*state{{at: time.Now()}}},
+		history:  newHistory(),
+		tally:    tally{counts: map[Protection]int{}},
 		reported: sets.New[string](),
 		promises: map[string][]promise{
-			"1 (one set of guards)":       {newGuards(), &budget{}, &domains{}, cordons{}},
-			"2 (drained means drained)":   {drained{}},
-			"3 (success needs evidence)":  {newEvidence()},
-			"4 (at most once)":            {newAtMostOnce(), newReplacements()},
-			"5 (failures are remembered)": {newRemembered()},
-			"6 (progress)":                {progress{}},
-			"7 (only its own faults)":     {newBlame()},
+			guardsPromise:               {enforcement(guardsPromise), guards{}, newBudget(), &domains{}, cordons{}},
+			"2 (drained means drained)": {drained{}},
+			evidencePromise:             {enforcement(evidencePromise), newEvidence()},
+			"4 (at most once)":          {newAtMostOnce(), newReplacements()},
+			memoryPromise:               {enforcement(memoryPromise), newRemembered()},
+			"6 (progress)":              {&progress{}},
+			"7 (only its own faults)":   {newBlame()},
 		},
 	}
 }
@@ -112,7 +123,18 @@ func (c *Checker) Violations() []Violation {
 	return slices.Clone(c.violations)
 }
 
+// Decisive returns how often each protection alone has kept work from going on.
+func (c *Checker) Decisive() map[Protection]int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return maps.Clone(c.tally.counts)
+}
+
 func (c *Checker) dispatch(e event) {
+	c.history.record(e)
+	if _, is := e.(Tick); is {
+		c.tally.tick(&c.history)
+	}
 	for name, parts := range c.promises {
 		fail := func(node, format string, args ...any) {
 			if !c.reported.Has(format) {

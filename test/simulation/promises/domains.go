@@ -30,10 +30,20 @@ func (d *domains) confirm(h *history, fail failFunc) {
 
 func (d *domains) observe(h *history, e event, fail failFunc) {
 	d.confirm(h, fail)
-	w, is := e.(admitted)
+	if w, is := e.(admitted); is && w.disruptive && !h.restores(w.work) {
+		for _, node := range workInOtherDomains(h, w.work) {
+			d.overlaps = append(d.overlaps, overlap{w, node, time.Now()})
+		}
+	}
+}
+
+func leavesDomain(h *history, w work) bool { return len(workInOtherDomains(h, w)) > 0 }
+
+// workInOtherDomains returns the nodes whose work must end before work starts in a new domain.
+func workInOtherDomains(h *history, w work) (nodes []string) {
 	policy := h.now().fleetPolicy.Spec.Disruption
-	if !is || policy == nil || policy.TopologyKey == "" {
-		return
+	if policy == nil || policy.TopologyKey == "" {
+		return nil
 	}
 	domainOf := func(s *state, node string) string { return s.node(node).Labels[policy.TopologyKey] }
 	joins := func(s *state) bool {
@@ -42,12 +52,13 @@ func (d *domains) observe(h *history, e event, fail failFunc) {
 			return runs && other.workKey != w.workKey && domainOf(s, other.node) == domainOf(s, w.node)
 		})
 	}
-	if !w.disruptive || h.restores(w.work) || h.possibly(joins) {
-		return
+	if h.possibly(joins) {
+		return nil
 	}
 	for node := range h.now().nodes {
 		if node != w.node && spendsBudget(h, node, w.urgent) && surelyReturns(h, node) {
-			d.overlaps = append(d.overlaps, overlap{w, node, time.Now()})
+			nodes = append(nodes, node)
 		}
 	}
+	return nodes
 }

@@ -2,6 +2,7 @@ package promises
 
 import (
 	"maps"
+	"time"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 )
@@ -42,6 +43,11 @@ func (v *evidence) observe(h *history, e event, fail failFunc) {
 		}
 		delete(v.harm, e.node) // the node is or was in service with this fault
 	}
+}
+
+func checksAreStale(h *history, w work) bool {
+	machine := h.now().machines[w.node]
+	return machine.TaskEnded.After(w.started) && time.Since(machine.TaskEnded) < machine.CheckTime
 }
 
 // withdrawn reports whether a person has just deleted a NodeWright, which releases its nodes.

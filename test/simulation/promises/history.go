@@ -15,8 +15,24 @@ const (
 	reconnectTime = time.Minute
 )
 
-// history has all states so far, oldest first.
-type history struct{ states []*state }
+// history has all states so far, oldest first, and the facts that follow from the events between them.
+type history struct {
+	states          []*state
+	repairs         *repairLog
+	openGates       openGates
+	rolloutFailures rolloutFailures
+}
+
+func newHistory() history {
+	return history{states: []*state{{at: time.Now()}}, repairs: newRepairLog(), openGates: openGates{}, rolloutFailures: rolloutFailures{}}
+}
+
+// record updates the facts before the promises see an event.
+func (h *history) record(e event) {
+	h.repairs.record(h, e)
+	h.openGates.record(h, e)
+	h.rolloutFailures.record(h, e)
+}
 
 func (h *history) now() *state { return h.states[len(h.states)-1] }
 
@@ -65,5 +81,5 @@ func (h *history) possibly(holds func(*state) bool) bool { return h.ever(h.horiz
 
 // lasted reports whether something has been true for a duration without an outage.
 func (h *history) lasted(d time.Duration, holds func(*state) bool) bool {
-	return h.always(time.Now().Add(-d), func(s *state) bool { return !s.Outage && !s.AgentsSilent && holds(s) })
+	return h.always(time.Now().Add(-d), func(s *state) bool { return !s.Outage && !s.AgentsSilent && !s.LeasesForbidden && holds(s) })
 }

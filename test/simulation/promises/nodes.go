@@ -90,7 +90,3 @@ func (s *state) runsProtectedPod(node string) bool {
 func (s *state) inQuarantine(node string) bool {
 	return anyOf(s.maintenances, func(m *fettlev1alpha1.Maintenance) bool { return m.Spec.NodeName == node && m.Quarantines() })
 }
-
-func (s *state) fleetStopped() bool {
-	return s.fleetPolicy.Status.Verdict == "Suspended" || s.fleetPolicy.Status.Verdict == "Blind"
-}

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
@@ -26,16 +25,40 @@ const (
 )
 
 // progress checks promise 6: work ends or names what it waits for, and no wait starves an urgent repair.
-type progress struct{}
+type progress struct {
+	// limitedUntil is the last time at which a limit of the RepairPolicy may have stopped its repairs.
+	limitedUntil time.Time
+	lastTick     time.Time
+}
 
-func (progress) observe(h *history, e event, fail failFunc) {
+// noteLimits restarts a storm's cooldown after an outage, because the controller may only then see that the storm has ended.
+func (p *progress) noteLimits(h *history) {
+	interrupted := p.limitedUntil.After(p.lastTick) && h.ever(p.lastTick, func(s *state) bool { return s.Outage })
+	for name, policy := range h.now().repairPolicies {
+		switch {
+		case interrupted, h.ever(p.lastTick, func(s *state) bool { return s.mayHaveStorm(policy) }):
+			p.limitedUntil = time.Now().Add(stormCooldown)
+		case h.repairs.mayBeLimited(h.now(), name) && p.limitedUntil.Before(time.Now()):
+			p.limitedUntil = time.Now()
+		}
+	}
+	p.lastTick = time.Now()
+}
+
+// lastedUnlimited is like history.lasted, and also needs that no limit has stopped repairs meanwhile.
+func (p *progress) lastedUnlimited(h *history, d time.Duration, holds func(*state) bool) bool {
+	return time.Since(p.limitedUntil) > d && h.lasted(d, holds)
+}
+
+func (p *progress) observe(h *history, e event, fail failFunc) {
 	switch e.(type) {
 	case Tick:
+		p.noteLimits(h)
 		for name, m := range h.now().maintenances {
 			if h.lasted(patience, func(s *state) bool { return waitsSilently(s.maintenances[name]) }) {
 				fail(m.Spec.NodeName, "Maintenance %s does not name what it waits for", name)
 			}
-			if h.lasted(stuckPodTime+patience, func(s *state) bool { return s.waitsForStuckPods(s.maintenances[name]) }) {
+			if p.lastedUnlimited(h, stuckPodTime+patience, func(s *state) bool { return s.waitsForStuckPods(s.maintenances[name]) }) {
 				fail(m.Spec.NodeName, "Maintenance %s waits for a pod that only its reboot can end", name)
 			}
 		}
@@ -43,10 +66,10 @@ func (progress) observe(h *history, e event, fail failFunc) {
 			if h.lasted(returnTime, func(s *state) bool { return s.awaitsDeadNode(node) }) {
 				fail(node, "a rollout still waits for the node, which has been dead for %s", returnTime)
 			}
-			if h.lasted(patience, func(s *state) bool { return s.starves(node, s.goesFirst) }) {
+			if p.lastedUnlimited(h, patience, func(s *state) bool { return s.starves(node, s.goesFirst) }) {
 				fail(node, "the node needs an urgent repair, and none starts%s", h.now().describeWaits(node))
 			}
-			if h.lasted(stuckTime+patience, func(s *state) bool { return s.starves(node, s.staysFirst) }) {
+			if p.lastedUnlimited(h, stuckTime+patience, func(s *state) bool { return s.starves(node, s.staysFirst) }) {
 				fail(node, "blocked work starves the urgent repair of the node%s", h.now().describeWaits(node))
 			}
 		}
@@ -79,22 +102,21 @@ func (s *state) waitsForStuckPods(m *fettlev1alpha1.Maintenance) bool {
 }
 
 func (s *state) awaitsDeadNode(node string) bool {
-	stopped := s.fleetStopped() || s.fleetPaused()
+	stopped := s.mayBeStopped() || s.fleetPaused()
 	return s.machines[node].Has(Dead) && !stopped && anyOf(s.work, func(w work) bool {
 		runs := w.NodeWright != "" && (w.open && w.committed || w.ending)
 		return w.node == node && runs && !w.parked && !s.suspended(w)
 	})
 }
 
-// mayRepair reports whether neither the policy nor a guard other than the budget stops an urgent repair. policy may be nil.
+// mayRepair reports whether neither a pause nor a guard other than the budget stops an urgent repair. policy may be nil.
 func (s *state) mayRepair(node string, policy *fettlev1alpha1.RepairPolicy) bool {
-	if policy == nil || policy.Spec.Paused || isHalted(policy) {
+	if policy == nil || policy.Spec.Paused {
 		return false
 	}
-	storm := apimeta.IsStatusConditionTrue(policy.Status.Conditions, fettlev1alpha1.RepairPolicyStorm)
 	excluded := s.ignored(node) || s.inControlPlane(node) || s.inQuarantine(node)
-	reachable := IsReady(s.node(node)) && s.foreignWork(node) == "" && !s.fleetStopped()
-	stopped := storm || s.fleetPaused()
+	reachable := IsReady(s.node(node)) && s.foreignWork(node) == ""
+	stopped := s.mayBeStopped() || s.fleetPaused()
 	return reachable && !stopped && !excluded
 }
 
@@ -138,9 +160,9 @@ func (s *state) staysFirst(w work, node string) bool {
 	return s.goesFirst(w, node) && (!s.blocked(w) || justStarted || mayBeBooting)
 }
 
-// excusesRepair reports whether a person or a limit of the policy has stopped a repair.
+// excusesRepair reports whether a person, a failed rollout or a restore has stopped a repair.
 func (s *state) excusesRepair(m *fettlev1alpha1.Maintenance) bool {
-	reasons := []string{"MaxPerHour", "RolloutFailed"}
+	reasons := []string{"RolloutFailed"}
 	if s.at.Sub(m.CreationTimestamp.Time) < policyRestoreTime {
 		reasons = append(reasons, "PolicyPaused")
 	}

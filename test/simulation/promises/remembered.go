@@ -1,37 +1,31 @@
 package promises
 
 import (
-	"maps"
 	"slices"
 	"time"
 
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
-	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 )
 
-// remembered checks promise 5: a failed gate, a halt and a quarantine survive the recreation of the object that recorded them.
+// remembered checks promise 5: a reported halt and a quarantine survive the recreation of the object that recorded them.
 type remembered struct {
 	// quarantines has the nodes whose quarantine no person has ended.
 	quarantines sets.Set[string]
 	// halts has the time at which each RepairPolicy halted, and resumed the time of the last request to resume one.
 	halts   map[string]time.Time
 	resumed time.Time
-	// failures has the harm that must stop each NodeWright. victims has the UID of the harmed Node.
-	failures map[string]Harmed
-	victims  map[string]types.UID
 }
 
 func newRemembered() *remembered {
-	return &remembered{quarantines: sets.New[string](), halts: map[string]time.Time{}, failures: map[string]Harmed{}, victims: map[string]types.UID{}}
+	return &remembered{quarantines: sets.New[string](), halts: map[string]time.Time{}}
 }
 
 func (r *remembered) observe(h *history, e event, fail failFunc) {
 	r.observeQuarantines(e, fail)
 	r.observeHalts(h, e, fail)
-	r.observeRollouts(h, e, fail)
 }
 
 func (r *remembered) observeQuarantines(e event, fail failFunc) {
@@ -77,28 +71,4 @@ func (r *remembered) observeHalts(h *history, e event, fail failFunc) {
 
 func isHalted(policy *fettlev1alpha1.RepairPolicy) bool {
 	return policy != nil && apimeta.IsStatusConditionTrue(policy.Status.Conditions, fettlev1alpha1.RepairPolicyHalted)
-}
-
-// observeRollouts relies on every DeploymentPolicy having batches of one node and halting at the first failure.
-func (r *remembered) observeRollouts(h *history, e event, fail failFunc) {
-	now := h.now()
-	maps.DeleteFunc(r.failures, func(name string, harm Harmed) bool {
-		return now.node(harm.Node).UID == r.victims[name] && (!now.machines[harm.Node].Has(harm.Fault) || now.ignored(harm.Node))
-	})
-	switch e := e.(type) {
-	case Harmed:
-		if nw := now.nodeWrights[e.NodeWright]; nw != nil && nw.Spec.DeploymentPolicy != "" && !isBeingRemoved(now.node(e.Node)) {
-			r.failures[nw.Name] = e
-			r.victims[nw.Name] = now.node(e.Node).UID
-		}
-	case requested:
-		if e.Spec.Action == fettlev1alpha1.ActionResetBatches {
-			delete(r.failures, e.Spec.NodeWright)
-		}
-	case admitted:
-		harm, failed := r.failures[e.NodeWright]
-		if failed && harm.Version == e.version && now.node(e.node).UID != r.victims[e.NodeWright] && !h.continues(e.work) {
-			fail(e.node, "%s %s was admitted although it broke %s", e.Source, e.version, harm.Node)
-		}
-	}
 }

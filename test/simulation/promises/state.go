@@ -21,6 +21,13 @@ type Machine struct {
 	Faults map[string]time.Time
 	// FailedStep is true once a task or a remediation has failed on the machine.
 	FailedStep bool
+	// Silent is true while the agent does not renew its Lease, although the machine runs.
+	Silent bool
+	// Versions has the version of each package that last ran a task.
+	Versions map[string]string
+	// TaskEnded is when the last task succeeded, or zero if another has started since. The checks have new results CheckTime later.
+	TaskEnded time.Time
+	CheckTime time.Duration
 }
 
 // The faults that no fatal check reports.
@@ -47,10 +54,12 @@ func (m Machine) Has(fault string) bool { return !m.Faults[fault].IsZero() }
 type Conditions struct {
 	// Outage is true while no controller runs, or it cannot reach the API.
 	Outage bool
-	// AgentsSilent is true while no agent renews its Lease.
+	// AgentsSilent is true while any machine is Silent.
 	AgentsSilent bool
 	// GateUnreadable is true while the controller may not read the objects of the health gate.
 	GateUnreadable bool
+	// LeasesForbidden is true while the controller may not use the namespace of the agents' Leases.
+	LeasesForbidden bool
 }
 
 // state is the cluster at one moment. It is immutable, and shares its maps with earlier states. Their keys are names.

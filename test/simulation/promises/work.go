@@ -19,7 +19,11 @@ type work struct {
 	started time.Time
 	// version is that of a NodeWright's package. policy is the RepairPolicy of a repair.
 	version, policy string
-	urgent          bool
+	// fault is what a repair is for.
+	fault  string
+	urgent bool
+	// steps is false for a Maintenance that only quarantines its node.
+	steps bool
 	// disruptive is false for work that leaves its node in service.
 	disruptive bool
 	// protects is true if the work waits for protected pods. With whenIdle, it leaves the node in service meanwhile.
@@ -30,8 +34,10 @@ type work struct {
 	replaces bool
 	// committed is true once a step that cannot be undone is permitted.
 	open, committed, succeeded bool
-	// holds is true for a hold, also during its drain. overBudget is true for the repair that may exceed the budget.
-	holds, overBudget bool
+	// holds is true for a hold, also during its drain. wasHold stays true after its release.
+	holds, wasHold bool
+	// overBudget is true for a repair that may exceed the budget.
+	overBudget bool
 	// ending is true for withdrawn work that may still run on a drained node.
 	ending bool
 	// parked is true for work that waits for a person: it is a hold, or has failed.
@@ -61,23 +67,32 @@ func (s *state) findWork() map[workKey]work {
 	return all
 }
 
-func (s *state) maintenanceWork(m *fettlev1alpha1.Maintenance) work {
+// specifiedWork returns what the spec of a Maintenance says about its work.
+func (s *state) specifiedWork(m *fettlev1alpha1.Maintenance) work {
 	w := work{
-		workKey:    workKey{Source{Maintenance: m.Name}, m.Spec.NodeName},
-		started:    m.Status.StartTime.Time,
-		urgent:     m.Spec.Urgency == fettlev1alpha1.UrgencyUrgent,
-		protects:   s.protects(m),
-		whenIdle:   m.Spec.WhenIdle,
-		holds:      m.Spec.Steps[0].Hold != nil && !m.Spec.Released,
-		overBudget: m.Status.OverBudget,
-		open:       m.Active(),
-		succeeded:  m.Status.Phase == fettlev1alpha1.MaintenanceSucceeded,
-		parked:     m.Status.Phase == fettlev1alpha1.MaintenanceOnHold,
+		workKey:  workKey{Source{Maintenance: m.Name}, m.Spec.NodeName},
+		fault:    repairedFault(m),
+		urgent:   m.Spec.Urgency == fettlev1alpha1.UrgencyUrgent,
+		protects: s.protects(m),
+		whenIdle: m.Spec.WhenIdle,
+		holds:    m.Spec.Steps[0].Hold != nil && !m.Spec.Released,
+		wasHold:  m.Spec.Steps[0].Hold != nil,
 	}
 	if m.Spec.Repair != nil {
 		w.policy = m.Spec.Repair.Policy
 	}
+	return w
+}
+
+func (s *state) maintenanceWork(m *fettlev1alpha1.Maintenance) work {
+	w := s.specifiedWork(m)
+	w.started = m.Status.StartTime.Time
+	w.overBudget = m.Status.OverBudget
+	w.open = m.Active()
+	w.succeeded = m.Status.Phase == fettlev1alpha1.MaintenanceSucceeded
+	w.parked = m.Status.Phase == fettlev1alpha1.MaintenanceOnHold
 	for _, a := range m.Status.Attempts {
+		w.steps = w.steps || a.Action != fettlev1alpha1.StepQuarantine
 		w.awaitsStep = a.ActionTime == nil || m.Status.Phase == fettlev1alpha1.MaintenanceDraining
 		w.replaces = a.Action == fettlev1alpha1.StepReplace && a.ActionTime != nil
 		if a.Action != fettlev1alpha1.StepRestartUnits && a.Action != fettlev1alpha1.StepQuarantine {
@@ -99,6 +114,7 @@ func (s *state) rolloutWork(node string, planned fettlev1alpha1.PlannedWork) wor
 	w := work{
 		workKey:   workKey{Source{NodeWright: planned.NodeWright}, node},
 		started:   a.Picked.Time,
+		steps:     true,
 		open:      a.Outcome == "",
 		committed: a.Drained,
 		paused:    planned.Hold != "",
@@ -122,6 +138,15 @@ func (s *state) rolloutWork(node string, planned fettlev1alpha1.PlannedWork) wor
 func (s *state) hasWork(node string, matches func(work) bool) bool {
 	return anyOf(s.work, func(w work) bool { return w.open && w.node == node && matches(w) })
 }
+
+func hasSteps(w work) bool { return w.steps }
+
+// isRequest is false for a hold, which no limit of requests covers.
+func isRequest(w work) bool { return w.steps && w.Maintenance != "" && w.policy == "" && !w.wasHold }
+
+func isRepair(w work) bool { return w.steps && w.policy != "" }
+
+func isUrgentRepair(w work) bool { return isRepair(w) && w.urgent }
 
 func isDisruptive(w work) bool { return w.disruptive }
 

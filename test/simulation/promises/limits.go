@@ -1,0 +1,115 @@
+package promises
+
+import (
+	"time"
+
+	"k8s.io/apimachinery/pkg/util/intstr"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+)
+
+const (
+	// unbudgetedPercent is the share of the nodes that run requests at once if there is no budget.
+	unbudgetedPercent = 10
+	// A fault is a storm on minStorm nodes, if those are more than stormPercent of all. No policy of the simulation changes that.
+	minStorm, stormPercent = 3, 20
+	stormCooldown          = 10 * time.Minute
+)
+
+// limitsOf returns no limits for a policy that does not exist.
+func (s *state) limitsOf(policy string) fettlev1alpha1.RepairLimits {
+	if p := s.repairPolicies[policy]; p != nil && p.Spec.Limits != nil {
+		return *p.Spec.Limits
+	}
+	return fettlev1alpha1.RepairLimits{}
+}
+
+// reaches reports whether a count has reached a limit, which allows at least one. It is false for a limit that is not set.
+func (s *state) reaches(count int, limit *intstr.IntOrString) bool {
+	if limit == nil {
+		return false
+	}
+	scaled, _ := intstr.GetScaledValueFromIntOrPercent(limit, len(s.nodes), false) // the simulation writes valid values
+	return count >= max(scaled, 1)
+}
+
+// countRunning counts the matching work on other nodes. Work that waits for its pods, or has been blocked for long, may have given
+// up its slot.
+func (h *history) countRunning(except string, matches func(work) bool) (count int) {
+	for _, w := range h.now().work {
+		mayWaitForPods := w.protects && !w.committed
+		runs := w.open && !mayWaitForPods && matches(w)
+		if runs && w.node != except && !h.mayBeStuck(w.node) {
+			count++
+		}
+	}
+	return count
+}
+
+func exceedsUnbudgeted(h *history, w work) bool {
+	running := h.countRunning(w.node, isRequest)
+	return h.surely(func(s *state) bool {
+		return s.fleetPolicy.Spec.Disruption == nil && running >= max(len(s.nodes)*unbudgetedPercent/100, 1)
+	})
+}
+
+func exceedsMaxActive(h *history, w work) bool {
+	running := h.countRunning(w.node, func(other work) bool { return other.policy == w.policy })
+	return h.surely(func(s *state) bool { return s.reaches(running, s.limitsOf(w.policy).MaxActive) })
+}
+
+func exceedsMaxPerHour(h *history, w work) bool {
+	started := h.repairs.count(w, func(r repair) bool { return r.urgent && r.acted && time.Since(r.started) < time.Hour-lag })
+	return h.surely(func(s *state) bool { return s.reaches(started, s.limitsOf(w.policy).MaxPerHour) })
+}
+
+// exceedsPerNode counts the repairs that had succeeded when the fault began.
+func exceedsPerNode(h *history, w work) bool {
+	limit := h.now().limitsOf(w.policy).PerNode
+	if limit == nil || limit.Count == nil || limit.Within == nil {
+		return false
+	}
+	began := h.now().machines[w.node].Faults[w.fault]
+	earlier := h.repairs.count(w, func(r repair) bool {
+		remembered := r.started.After(h.repairs.reset[w.node]) && time.Since(r.started) < limit.Within.Duration
+		cured := r.urgent && r.acted && r.phase == fettlev1alpha1.MaintenanceSucceeded
+		return r.node == w.node && remembered && cured && r.ended.Before(began)
+	})
+	return earlier >= int(*limit.Count)
+}
+
+func (s *state) isStorm(nodes int) bool {
+	return nodes >= minStorm && nodes*100 > stormPercent*len(s.nodes)
+}
+
+// inStorm counts the nodes that report the fault and have no other work, which could have caused it.
+func inStorm(h *history, w work) bool {
+	if h.ever(time.Now().Add(-2*LeaseInterval), func(s *state) bool { return s.AgentsSilent }) {
+		return false
+	}
+	reporting := 0
+	for node := range h.now().nodes {
+		reports := func(s *state) bool {
+			isOther := func(other work) bool {
+				return other.node == node && other.workKey != w.workKey && (other.open || other.ending)
+			}
+			selected := !s.inControlPlane(node) && !s.ignored(node) && !isBeingRemoved(s.node(node))
+			inService := !s.unavailable(node) && !s.inQuarantine(node) && !anyOf(s.work, isOther)
+			return s.machines[node].Has(w.fault) && selected && inService
+		}
+		if h.surely(reports) {
+			reporting++
+		}
+	}
+	return h.surely(func(s *state) bool { return s.isStorm(reporting) })
+}
+
+// mayHaveStorm assumes that a policy selects few nodes.
+func (s *state) mayHaveStorm(policy *fettlev1alpha1.RepairPolicy) bool {
+	for _, rule := range policy.Spec.Rules {
+		if s.countFault(rule.Name) >= minStorm {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,115 @@
+package promises
+
+import "slices"
+
+// Protection is the name of a guard or a limit.
+type Protection string
+
+// The guards and limits. Each has a row in protections, a theme in the simulation and a trial.
+const (
+	FleetPause        Protection = "fleet-pause"
+	Pause             Protection = "pause"
+	Suspended         Protection = "suspended"
+	Blind             Protection = "blind"
+	OtherController   Protection = "other-controller"
+	ControlPlane      Protection = "control-plane"
+	Window            Protection = "window"
+	HealthGate        Protection = "health-gate"
+	Budget            Protection = "budget"
+	OneDomain         Protection = "one-domain"
+	Unbudgeted        Protection = "unbudgeted-requests"
+	MaxActive         Protection = "max-active"
+	MaxPerHour        Protection = "max-per-hour"
+	Storm             Protection = "storm"
+	PerNode           Protection = "per-node"
+	HaltAfterFailures Protection = "halt-after-failures"
+	MaxQuarantined    Protection = "max-quarantined"
+	FailureThreshold  Protection = "failure-threshold"
+	FreshChecks       Protection = "fresh-checks"
+)
+
+// moment is a set of the points at which work goes on.
+type moment uint8
+
+const (
+	admission moment = 1 << iota
+	// firstStep is the first step that cannot be undone.
+	firstStep
+	// success returns the node to service.
+	success
+	// ownCheck marks a row that a separate check enforces, because it needs hindsight or also binds continued work.
+	ownCheck
+)
+
+// protection is a reason for work to wait.
+type protection struct {
+	name    Protection
+	promise string
+	at      moment
+	binds   func(work) bool
+	// stands reports whether the controller must know that the work has to wait. It uses the specs, the machines and what the
+	// controller has done, but none of the controller's verdicts.
+	stands func(*history, work) bool
+	// because completes the sentence "the work went on although".
+	because string
+}
+
+var protections = []protection{
+	{FleetPause, guardsPromise, admission | firstStep, hasSteps, fleetIsPaused, "the fleet is paused"},
+	{Pause, guardsPromise, admission, isDisruptive, ownerIsPaused, "it is paused"},
+	{Suspended, guardsPromise, admission, isDisruptive, mustBeSuspended, "too many agents are silent"},
+	{Blind, guardsPromise, admission, isDisruptive, mustBeBlind, "the controller cannot observe the agents"},
+	{OtherController, guardsPromise, admission | firstStep, isDisruptive, hasForeignWork, "another controller works on the node"},
+	{ControlPlane, guardsPromise, admission | firstStep, isDisruptive, risksQuorum, "another control plane member is down or being disrupted"},
+	{Window, guardsPromise, admission | firstStep, isDisruptive, missesWindow, "the window is closed"},
+	{HealthGate, guardsPromise, admission, isDisruptive, gateIsClosed, "the object of the health gate is unreadable, or broke during the work"},
+	{Budget, guardsPromise, admission | ownCheck, isDisruptive, exceedsBudget, ""},
+	{OneDomain, guardsPromise, admission | ownCheck, isDisruptive, leavesDomain, ""},
+	{Unbudgeted, guardsPromise, admission, isRequest, exceedsUnbudgeted, "a tenth of the nodes runs requests without a budget"},
+	{MaxActive, guardsPromise, admission, isRepair, exceedsMaxActive, "maxActive repairs are running"},
+	{MaxPerHour, guardsPromise, admission, isUrgentRepair, exceedsMaxPerHour, "maxPerHour repairs have started within an hour"},
+	{Storm, guardsPromise, admission, isUrgentRepair, inStorm, "its fault is a storm"},
+	{PerNode, memoryPromise, admission, isUrgentRepair, exceedsPerNode, "the node has had all the repairs of perNode"},
+	{HaltAfterFailures, memoryPromise, admission, isRepair, haltedBy(HaltAfterFailures), "haltAfterFailures repairs in a row have failed"},
+	{MaxQuarantined, memoryPromise, admission, isRepair, haltedBy(MaxQuarantined), "more than maxQuarantined nodes were quarantined"},
+	{FailureThreshold, memoryPromise, admission, hasSteps, brokeAnotherNode, "its version broke another node"},
+	{FreshChecks, evidencePromise, success, hasSteps, checksAreStale, "the checks have not run since the work"},
+}
+
+// Protections returns the names of all guards and limits.
+func Protections() (names []Protection) {
+	for _, p := range protections {
+		names = append(names, p.name)
+	}
+	return names
+}
+
+// obstacles returns the protections that keep work from going on.
+func obstacles(h *history, w work, at moment) []protection {
+	return slices.DeleteFunc(slices.Clone(protections), func(p protection) bool {
+		applies := p.at&at != 0 && p.binds(w)
+		return !applies || !p.stands(h, w)
+	})
+}
+
+// enforcement checks the protections of the promise that it names.
+type enforcement string
+
+func (promise enforcement) observe(h *history, e event, fail failFunc) {
+	check := func(w work, at moment, went string) {
+		for _, p := range obstacles(h, w, at) {
+			own := p.promise == string(promise) && p.at&ownCheck == 0
+			if own && (at == success || !h.continues(w)) {
+				fail(w.node, "%s "+went+" although "+p.because, w.Source)
+			}
+		}
+	}
+	switch e := e.(type) {
+	case admitted:
+		check(e.work, admission, "was admitted")
+	case committed:
+		check(e.work, firstStep, "may take its first step")
+	case succeeded:
+		check(e.work, success, "succeeded")
+	}
+}

@@ -1,0 +1,40 @@
+package promises
+
+import (
+	"maps"
+
+	"k8s.io/apimachinery/pkg/types"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+)
+
+// rolloutFailures has the harm that must stop each NodeWright. It relies on every DeploymentPolicy having batches of one node and
+// halting at the first failure.
+type rolloutFailures map[string]rolloutFailure
+
+type rolloutFailure struct {
+	Harmed
+	victim types.UID
+}
+
+func (r rolloutFailures) record(h *history, e event) {
+	now := h.now()
+	maps.DeleteFunc(r, func(_ string, f rolloutFailure) bool {
+		return now.node(f.Node).UID == f.victim && (!now.machines[f.Node].Has(f.Fault) || now.ignored(f.Node))
+	})
+	switch e := e.(type) {
+	case Harmed:
+		if nw := now.nodeWrights[e.NodeWright]; nw != nil && nw.Spec.DeploymentPolicy != "" && !isBeingRemoved(now.node(e.Node)) {
+			r[nw.Name] = rolloutFailure{e, now.node(e.Node).UID}
+		}
+	case requested:
+		if e.Spec.Action == fettlev1alpha1.ActionResetBatches {
+			delete(r, e.Spec.NodeWright)
+		}
+	}
+}
+
+func brokeAnotherNode(h *history, w work) bool {
+	f, failed := h.rolloutFailures[w.NodeWright]
+	return failed && f.Version == w.version && h.now().node(w.node).UID != f.victim
+}

@@ -1,0 +1,67 @@
+package simulation
+
+import "time"
+
+const (
+	router          = "{apiVersion: apps/v1, kind: Deployment, namespace: default, name: router}"
+	earlyWindow     = `{name: early, start: "00:00", duration: 8m}`
+	lateWindow      = `{name: late, start: "00:10", duration: 20m}`
+	oneRepairPerDay = "{count: 1, within: 24h}"
+)
+
+// setup is the cluster and the policies at the start. Its strings are YAML.
+type setup struct {
+	// The first members of the nodes are in the control plane.
+	size, members int
+	// checkTime is the least time that the checks take to run again after a task.
+	checkTime time.Duration
+
+	// These are of the FleetPolicy.
+	disruption, windows, protected, soak, gateObjects string
+
+	// These are of the RepairPolicy.
+	maxPerHour, haltAfterFailures      int
+	maxActive, maxQuarantined, perNode string
+	verifyTimeout, gpuSteps            string
+}
+
+func randomSetup(d dice) setup {
+	size := 3 + d.IntN(6)
+	if d.oneIn(12) {
+		size = pick(d, 1, 1, 30)
+	}
+	return setup{
+		size:              size,
+		members:           min(pick(d, 0, 0, 1, 3), size),
+		disruption:        pick(d, "null", "{maxUnavailable: 10%}", "{maxUnavailable: 10%}", "{maxUnavailable: 2}", "{maxUnavailable: 50%, topologyKey: rack}"),
+		windows:           pick(d, "", "", "", earlyWindow, lateWindow),
+		protected:         protection(d),
+		soak:              pick(d, "0s", "1m"),
+		gateObjects:       pick(d, "", router),
+		maxPerHour:        pick(d, 1, 3, 3, 3),
+		haltAfterFailures: pick(d, 1, 3),
+		maxActive:         pick(d, "2%", "2"),
+		maxQuarantined:    pick(d, "null", "1", "3"),
+		perNode:           pick(d, "null", "null", oneRepairPerDay),
+		verifyTimeout:     pick(d, "null", "5m"),
+		gpuSteps:          steps(d),
+	}
+}
+
+// permissiveSetup returns a small cluster whose guards and limits stop no work.
+func permissiveSetup(d dice) setup {
+	return setup{
+		size:              4 + d.IntN(2),
+		disruption:        "{maxUnavailable: 100%}",
+		protected:         protection(d),
+		soak:              "2m",
+		gateObjects:       pick(d, "", router),
+		maxPerHour:        10,
+		haltAfterFailures: 10,
+		maxActive:         "3",
+		maxQuarantined:    "10",
+		perNode:           "{count: 10, within: 24h}",
+		verifyTimeout:     "5m",
+		gpuSteps:          pick(d, rebootStep, packageStep+","+rebootStep),
+	}
+}
