@@ -54,6 +54,7 @@ func (s *setup) addRollouts(ctx context.Context, n *node.Reconciler) (*work.Cont
 		Authority:  authority{isLeader: s.leadership.isLeader, conflict: foreign, importPending: importPending},
 		Nodes:      n,
 		Agents:     n,
+		TookOver:   func() <-chan struct{} { return n.Agents.TookOver() }, // the monitor is created later
 		Observer:   s.metrics,
 		Gate:       objects,
 		External:   external.Requester{Client: anyKind},

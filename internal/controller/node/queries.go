@@ -9,6 +9,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
+	"github.com/fettle-dev/fettle/internal/decide/observed"
 )
 
 // LatestNode returns the latest known version of a node, or nil if it does not exist.
@@ -50,3 +51,6 @@ func (n *Reconciler) FleetStopReason() string {
 	}
 	return fmt.Sprintf("%s: %s", report.Verdict, report.Reason)
 }
+
+// Unobserved returns the times during which no leader could observe the fleet.
+func (n *Reconciler) Unobserved() observed.Gaps { return n.Agents.Unobserved() }

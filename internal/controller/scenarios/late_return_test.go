@@ -172,12 +172,11 @@ func TestLateNodeOfARolloutReturnsToService(t *testing.T) {
   spec: {default: {budget: {count: 1}, strategy: {fixed: {initialBatch: 1, batchThreshold: 100, failureThreshold: 1, safetyLimit: 100}}}}}`)
 				p.apply(`{apiVersion: nodewright.nvidia.com/v1alpha1, kind: NodeWright, metadata: {name: gpus}, spec: {deploymentPolicy: %q,
   nodeSelectors: {matchLabels: {pool: gpus}}, packages: {kernel: {version: 1.0.0, image: example.com/kernel, interrupt: {type: reboot}}}}}`, policy)
-				const state = `{.metadata.annotations.nodewright\.nvidia\.com/status_gpus}`
-				p.await("the failure", p.shows("node/"+node, state, string(nodewrightv1alpha1.StatusErroring)), p.TakesPods(node, false))
+				p.await("the failure", p.shows("node/"+node, rolloutState, string(nodewrightv1alpha1.StatusErroring)), p.TakesPods(node, false))
 				if policy != "" {
 					p.f.awaitCondition(p.t, p.name, status.Halted, status.BatchesFailed)
 				}
-				p.await("the return", p.shows("node/"+node, state, string(nodewrightv1alpha1.StatusComplete)), p.inService(node))
+				p.await("the return", p.shows("node/"+node, rolloutState, string(nodewrightv1alpha1.StatusComplete)), p.inService(node))
 			}))
 		})
 	}

@@ -58,8 +58,10 @@ type Options struct {
 	Authority env.Authority
 	Nodes     env.Nodes
 	Agents    env.Agents
-	Observer  env.Observer
-	Gate      scheduler.Gate
+	// TookOver returns a channel that is closed once Agents knows what earlier leaders have observed.
+	TookOver func() <-chan struct{}
+	Observer env.Observer
+	Gate     scheduler.Gate
 	// External makes the requests of external steps.
 	External external.Requester
 	// Leases are the node Leases of medik8s.
@@ -127,6 +129,11 @@ func (c *Controller) Start(ctx context.Context) error {
 		return err
 	}
 	if !c.retry(ctx, func() error { return c.catchUp(ctx) }) {
+		return nil
+	}
+	select {
+	case <-c.o.TookOver():
+	case <-ctx.Done():
 		return nil
 	}
 	c.triggers.InvalidateSnapshot()

@@ -49,7 +49,7 @@ func (v *view) prepare(a *fettlev1alpha1.Attempt) bool {
 		ForgetDrain(v.m)
 		return v.returnToWaiting()
 	case stop != planner.Wait{}:
-		planner.StopClock(v.m.Status.Admission, v.Now)
+		planner.StopClock(v.m.Status.Admission, v.Now, v.Health.Unobserved...)
 		v.waitFor(phase, string(stop.Reason), stop.Message())
 		return false
 	}
@@ -116,7 +116,7 @@ func (v *view) drain(a *fettlev1alpha1.Attempt, needed bool) (waits, again bool)
 }
 
 func (v *view) drainInput() planner.DrainInput {
-	in := drainClock(v.m, v.Now)
+	in := drainClock(v.m, v.Health, v.Now)
 	in.Drain = v.Drain
 	in.Protected = v.Protected
 	in.Paused = v.fleetWait() != planner.Wait{}
@@ -186,7 +186,7 @@ func (v *view) timeOut(a *fettlev1alpha1.Attempt, since time.Time, state string)
 
 // isOverdue reports whether the time of an attempt is up. It is not while the controller may have a wrong view of the node.
 func (v *view) isOverdue(a *fettlev1alpha1.Attempt, since time.Time) bool {
-	switch deadline := since.Add(timeoutOf(v.m, a)); {
+	switch deadline := v.Health.Unobserved.Deadline(since, timeoutOf(v.m, a)); {
 	case v.Now.Before(deadline):
 		v.requeueAt(deadline)
 		return false

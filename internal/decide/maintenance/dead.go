@@ -30,7 +30,7 @@ func (h Health) DeadAt() (at time.Time, silent bool) {
 			since = agent.LastTransitionTime.Time
 		}
 	}
-	return since.Add(deadAfter), true
+	return h.Unobserved.Deadline(since, deadAfter), true
 }
 
 func (h Health) silent() bool {

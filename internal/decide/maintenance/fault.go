@@ -7,6 +7,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/observed"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 )
 
@@ -27,6 +28,8 @@ type Health struct {
 	Reporting bool
 	// Agent is the agent that reported last, or nil if none has.
 	Agent *fettlev1alpha1.HostAgent
+	// Unobserved has the times that no timeout counts.
+	Unobserved observed.Gaps
 }
 
 // Fault is a match of a rule.
@@ -41,10 +44,10 @@ type Fault struct {
 func (h Health) Match(when []fettlev1alpha1.FaultMatch) *Fault {
 	var first *Fault
 	var subjects []string
-	add := func(m *fettlev1alpha1.FaultMatch, t fettlev1alpha1.Trigger) {
+	add := func(m *fettlev1alpha1.FaultMatch, t fettlev1alpha1.Trigger, unobserved observed.Gaps) {
 		f := &Fault{Trigger: t}
 		if m.For != nil && m.For.Duration > 0 {
-			f.Due = t.Since.Add(m.For.Duration)
+			f.Due = unobserved.Deadline(t.Since.Time, m.For.Duration)
 		}
 		if first == nil || f.Due.Before(first.Due) {
 			first = f
@@ -53,11 +56,11 @@ func (h Health) Match(when []fettlev1alpha1.FaultMatch) *Fault {
 	for i := range when {
 		m := &when[i]
 		if c := h.condition(m.Condition); c != nil && string(c.Status) == m.Status && !h.IsHealthyMatch(m) {
-			add(m, fettlev1alpha1.Trigger{Condition: m.Condition, Reason: m.Status, Since: c.LastTransitionTime})
+			add(m, fettlev1alpha1.Trigger{Condition: m.Condition, Reason: m.Status, Since: c.LastTransitionTime}, h.Unobserved)
 		}
 		for j := range h.Checks {
 			if c := &h.Checks[j]; h.Reporting && matchesCheck(m, c) {
-				add(m, fettlev1alpha1.Trigger{Check: c.Check, Reason: c.Reason, Message: c.Message, Since: c.Since})
+				add(m, fettlev1alpha1.Trigger{Check: c.Check, Reason: c.Reason, Message: c.Message, Since: c.Since}, nil) // the agent has observed it
 				subjects = append(subjects, c.Subjects...)
 			}
 		}

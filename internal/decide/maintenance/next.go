@@ -74,8 +74,8 @@ type Input struct {
 type Observed struct {
 	// Drain and Protected are the results of the last drain step; see planner.Input.
 	Drain, Protected *planner.DrainProgress
-	// Settling is when the verification was first observed. Recovered is since when Step.Recovered has been true. Zero means now.
-	Settling, Recovered time.Time
+	// Recovered is since when Step.Recovered has been true. Zero means now.
+	Recovered time.Time
 	// Request is the state of the external request.
 	Request Request
 }
@@ -106,6 +106,7 @@ func Next(in Input) Step {
 	v.recordDigest()
 	v.recordRemovalNotice()
 	v.restartTimeoutAfterPause()
+	v.restartGateAfterOtherController()
 	for again := true; again; { // every round that asks for another one moves forward on the ladder
 		v.step, v.m.Status.WaitingFor = Step{Drain: planner.Step{Action: planner.NoAction}}, nil
 		v.catchUp()

@@ -19,8 +19,7 @@ func (v *view) waitForResume() bool {
 // restartTimeoutAfterPause gives an attempt its full time again if a pause has kept its action from running.
 func (v *view) restartTimeoutAfterPause() {
 	a := Current(v.m)
-	wait := v.m.Status.WaitingFor
-	resumed := !v.paused() && wait != nil && wait.Reason == string(planner.FleetPaused)
+	resumed := !v.paused() && v.waitedFor(planner.FleetPaused)
 	switch {
 	case !resumed || a == nil || a.VerifyTime != nil:
 	case a.ActionTime == nil:
@@ -28,4 +27,19 @@ func (v *view) restartTimeoutAfterPause() {
 	case IsReplacing(v.m), v.m.Status.Phase == fettlev1alpha1.MaintenanceDraining:
 		a.ActionTime = &v.now
 	}
+}
+
+// restartGateAfterOtherController gives a verification its full time again once another controller has left the node.
+func (v *view) restartGateAfterOtherController() {
+	a := running(v.m)
+	resumed := v.Stop.Reason != planner.OtherController && v.waitedFor(planner.OtherController)
+	if resumed && a != nil && a.VerifyTime != nil {
+		a.VerifyTime = &v.now
+	}
+}
+
+// waitedFor reports whether the stored status has a reason to wait.
+func (v *view) waitedFor(reason planner.Reason) bool {
+	wait := v.Maintenance.Status.WaitingFor
+	return wait != nil && wait.Reason == string(reason)
 }

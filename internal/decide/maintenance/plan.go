@@ -49,7 +49,7 @@ func Plan(m *fettlev1alpha1.Maintenance, h Health, written bool) *fettlev1alpha1
 		work.Admission.NotAfter = metav1.NewTime(a.VerifyTime.Add(planner.AdmissionTime))
 		return work
 	}
-	work.Admission.NotAfter = metav1.NewTime(a.ActionTime.Add(timeoutOf(m, a) + planner.AdmissionTime)) // the host's clock may be ahead
+	work.Admission.NotAfter = metav1.NewTime(h.Unobserved.Deadline(a.ActionTime.Time, timeoutOf(m, a)).Add(planner.AdmissionTime)) // the host's clock may be ahead
 	if isStopping(m) {
 		work.Admission.Outcome = fettlev1alpha1.AdmissionWithdrawn
 	}
@@ -70,6 +70,16 @@ func Plan(m *fettlev1alpha1.Maintenance, h Health, written bool) *fettlev1alpha1
 		}}}
 	}
 	return work
+}
+
+// NeedsAmendment reports whether the admission in the HostWork, which may be nil, must be replaced by the one from Plan. An outage
+// moves notAfter, which is worth a write only before the step's time could outlast the admission.
+func NeedsAmendment(written, wanted *fettlev1alpha1.Admission) bool {
+	if written == nil {
+		return true
+	}
+	expiresEarly := wanted.NotAfter.Sub(written.NotAfter.Time) > planner.AdmissionTime/2
+	return expiresEarly || written.Drained != wanted.Drained || written.Outcome != wanted.Outcome
 }
 
 // packageOf returns the package of an attempt, or nil.

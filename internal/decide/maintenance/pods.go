@@ -38,7 +38,7 @@ func Eviction(m *fettlev1alpha1.Maintenance, h Health, now time.Time) *eviction.
 		e.Started = started.LastTransitionTime.Time
 	}
 	_, repairReboots := nextReboot(m)
-	clock := drainClock(m, now)
+	clock := drainClock(m, h, now)
 	stuckBefore := now.Add(-stuckAfter)
 	switch {
 	case repairReboots && clock.Expired():
@@ -59,8 +59,8 @@ func drainsForReboot(m *fettlev1alpha1.Maintenance) bool {
 }
 
 // drainClock returns the part of the planner's input that decides when a drain times out.
-func drainClock(m *fettlev1alpha1.Maintenance, now time.Time) planner.DrainInput {
-	in := planner.DrainInput{Now: now, Admission: m.Status.Admission}
+func drainClock(m *fettlev1alpha1.Maintenance, h Health, now time.Time) planner.DrainInput {
+	in := planner.DrainInput{Now: now, Unobserved: h.Unobserved, Admission: m.Status.Admission}
 	if d := m.Spec.DrainConfig; d != nil && d.Timeout != nil {
 		in.Timeout = d.Timeout.Duration
 		in.OnTimeout = d.OnTimeout

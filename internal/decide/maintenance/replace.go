@@ -84,7 +84,7 @@ func (v *view) awaitDeletion(a *fettlev1alpha1.Attempt) bool {
 // awaitTermination waits until a deleted Node disappears. A deletion cannot be undone, so the timeout only frees the slot.
 func (v *view) awaitTermination(a *fettlev1alpha1.Attempt) bool {
 	limit := timeoutOf(v.m, a)
-	if deadline := a.ActionTime.Add(limit); v.Now.Before(deadline) {
+	if deadline := v.Health.Unobserved.Deadline(a.ActionTime.Time, limit); v.Now.Before(deadline) {
 		v.waitFor(fettlev1alpha1.MaintenanceWorking, AwaitsTermination, "the Node is deleted; waiting for Karpenter to terminate the instance")
 		v.requeueAt(deadline)
 		return false

@@ -17,7 +17,7 @@ import (
 func (v *view) verifyInput() planner.VerifyInput {
 	in := planner.VerifyInput{
 		Now: v.Now, Node: v.Health.Node, Host: v.Health.Host, Admission: v.m.Status.Admission, Gate: v.Gate, Report: v.reported(),
-		Since: cmp.Or(v.Settling, v.Now), AgentSilent: v.Health.Agent != nil && !v.Health.Reporting, Unreported: v.Unreported,
+		Unobserved: v.Health.Unobserved, AgentSilent: v.Health.Agent != nil && !v.Health.Reporting, Unreported: v.Unreported,
 	}
 	if !isStopping(v.m) && v.fault() == faultGone {
 		in.Problem = v.remainingFault(in)
@@ -63,6 +63,10 @@ func (v *view) gateInput(a *fettlev1alpha1.Attempt, soaks bool) planner.VerifyIn
 	in.Gate = v.gate(a, soaks)
 	in.ProblemEnded = cmp.Or(v.Recovered, v.Now)
 	in.Problem = cmp.Or(v.problem(), in.Problem)
+	in.Since = a.VerifyTime.Time
+	if planner.HealthProblems(in) == "" { // a new leader starts the soak again, which must not make the node miss the timeout
+		in.Since = in.ProblemEnded
+	}
 	return in
 }
 
@@ -92,7 +96,7 @@ func (v *view) gate(a *fettlev1alpha1.Attempt, soaks bool) *fettlev1alpha1.Healt
 		gate.Soak = nil
 	}
 	if a.Action == fettlev1alpha1.StepExternal && a.ActionTime != nil { // a remediator reports success before the node has booted
-		left := a.ActionTime.Add(timeoutOf(v.m, a)).Sub(a.VerifyTime.Time)
+		left := timeoutOf(v.m, a) - v.Health.Unobserved.Between(a.ActionTime.Time, a.VerifyTime.Time)
 		gate.Timeout = &metav1.Duration{Duration: max(planner.GateTime(&gate), left)}
 	}
 	return &gate

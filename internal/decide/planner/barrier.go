@@ -25,7 +25,7 @@ func (d *DrainInput) hasProtectedPods() bool {
 // waitExpired reports whether the wait for protected pods has reached its timeout.
 func (d *DrainInput) waitExpired() bool {
 	open := d.Admission != nil && d.Admission.Outcome == ""
-	return open && d.Barrier.Timeout > 0 && waitElapsed(d.Admission, d.Now) >= d.Barrier.Timeout
+	return open && d.Barrier.Timeout > 0 && d.waitElapsed() >= d.Barrier.Timeout
 }
 
 // protectionExpired reports whether the wait has expired and protected pods are to be drained.
@@ -77,7 +77,7 @@ func (d *DrainInput) waitForProtected() nextAction {
 		m.action = RecordWaitStart
 		m.requeueAfter = 0
 	default:
-		m.requeueAfter = min(m.requeueAfter, d.Barrier.Timeout-waitElapsed(d.Admission, d.Now))
+		m.requeueAfter = min(m.requeueAfter, d.Barrier.Timeout-d.waitElapsed())
 	}
 	return m
 }

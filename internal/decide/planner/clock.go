@@ -6,6 +6,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/observed"
 )
 
 // The elapsed time of a drain is stored in the admission, using the controller's clock, so that the timeout survives a
@@ -31,12 +32,13 @@ func EndWait(a *fettlev1alpha1.Admission, unprotected bool) {
 }
 
 // StopClock stops both clocks and records the elapsed times.
-func StopClock(a *fettlev1alpha1.Admission, now time.Time) {
+func StopClock(a *fettlev1alpha1.Admission, now time.Time, unobserved ...observed.Gap) {
+	d := DrainInput{Now: now, Unobserved: unobserved, Admission: a}
 	if a.DrainBegan != nil {
-		a.DrainBegan, a.DrainTook = nil, &metav1.Duration{Duration: drainElapsed(a, now).Truncate(time.Second)}
+		a.DrainBegan, a.DrainTook = nil, &metav1.Duration{Duration: d.drainElapsed().Truncate(time.Second)}
 	}
 	if a.WaitBegan != nil {
-		a.WaitBegan, a.WaitTook = nil, &metav1.Duration{Duration: waitElapsed(a, now).Truncate(time.Second)}
+		a.WaitBegan, a.WaitTook = nil, &metav1.Duration{Duration: d.waitElapsed().Truncate(time.Second)}
 	}
 }
 
@@ -53,24 +55,24 @@ func Undrain(a *fettlev1alpha1.Admission) {
 }
 
 // drainElapsed returns how long the drain has run.
-func drainElapsed(a *fettlev1alpha1.Admission, now time.Time) time.Duration {
-	return elapsed(a.DrainTook, a.DrainBegan, now)
+func (d *DrainInput) drainElapsed() time.Duration {
+	return d.elapsed(d.Admission.DrainTook, d.Admission.DrainBegan)
 }
 
 // waitElapsed returns how long the wait for protected pods has run.
-func waitElapsed(a *fettlev1alpha1.Admission, now time.Time) time.Duration {
-	return elapsed(a.WaitTook, a.WaitBegan, now)
+func (d *DrainInput) waitElapsed() time.Duration {
+	return d.elapsed(d.Admission.WaitTook, d.Admission.WaitBegan)
 }
 
-// elapsed adds the time since began to before. A start in the future counts as zero, because the clock of a previous
+// elapsed adds the observed time since began to before. A start in the future counts as zero, because the clock of a previous
 // leader may have been ahead.
-func elapsed(before *metav1.Duration, began *metav1.Time, now time.Time) time.Duration {
+func (d *DrainInput) elapsed(before *metav1.Duration, began *metav1.Time) time.Duration {
 	var sum time.Duration
 	if before != nil {
 		sum = before.Duration
 	}
 	if began != nil {
-		sum += max(now.Sub(began.Time), 0)
+		sum += d.Unobserved.Between(began.Time, d.Now)
 	}
 	return sum
 }

@@ -7,11 +7,13 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/observed"
 )
 
 // DrainInput is the input of Drain. The fields that Input has too mean the same.
 type DrainInput struct {
-	Now time.Time
+	Now        time.Time
+	Unobserved observed.Gaps
 	// Admission holds the clocks of the wait and the drain.
 	Admission        *fettlev1alpha1.Admission
 	Drain, Protected *DrainProgress
@@ -97,7 +99,7 @@ const minDeleteSlices = 2
 
 // applyDrainTimeout applies drainConfig.onTimeout to m once the drain has timed out.
 func (d *DrainInput) applyDrainTimeout(m *nextAction) {
-	left := d.Timeout - drainElapsed(d.Admission, d.Now)
+	left := d.Timeout - d.drainElapsed()
 	if left <= 0 && d.OnTimeout == nodewrightv1alpha1.OnTimeoutDelete {
 		m.action = DeleteSlice
 		left += d.Timeout
@@ -136,7 +138,7 @@ func (d *DrainInput) drainTimedOut() bool {
 		deletes = minDeleteSlices
 	}
 	switch {
-	case drainElapsed(d.Admission, d.Now) < limit:
+	case d.drainElapsed() < limit:
 		return false
 	case d.Drain == nil:
 		return d.Admission.DrainBegan == nil
@@ -147,7 +149,7 @@ func (d *DrainInput) drainTimedOut() bool {
 // drainExpiredUnchecked reports whether the drain time ran out before this leader listed the pods. It lists them as
 // soon as it is allowed to.
 func (d *DrainInput) drainExpiredUnchecked() bool {
-	return d.Drain == nil && d.Timeout > 0 && drainElapsed(d.Admission, d.Now) >= d.Timeout
+	return d.Drain == nil && d.Timeout > 0 && d.drainElapsed() >= d.Timeout
 }
 
 // drainTimeoutMessage explains a failed drain. resetHint is the advice for a node that keeps its admission.

@@ -69,7 +69,7 @@ func newNodeView(c Input) *nodeView {
 	}
 	n.admission = c.Planned.Admission
 	n.drain = DrainInput{
-		Now: c.Now, Admission: n.admission, Drain: c.Drain, Protected: c.Protected,
+		Now: c.Now, Unobserved: c.Unobserved, Admission: n.admission, Drain: c.Drain, Protected: c.Protected,
 		Barrier: c.Barrier, Timeout: c.DrainTimeout, OnTimeout: c.OnTimeout, Paused: c.DrainPaused, Wait: c.DrainWait,
 	}
 	n.open = n.admission.Outcome == ""
@@ -343,7 +343,7 @@ func (n *nodeView) cordonDeferred() bool {
 // settleUnlessStopped is like Verify, but does not release a node while no work may start. A failure is still reported.
 func (n *nodeView) settleUnlessStopped() nextAction {
 	m := actionOf(Verify(VerifyInput{
-		Now: n.Now, Node: n.Node, Host: n.Host, Admission: n.admission, Gate: n.Gate, Report: n.reported,
+		Now: n.Now, Unobserved: n.Unobserved, Node: n.Node, Host: n.Host, Admission: n.admission, Gate: n.Gate, Report: n.reported,
 		Since: cmp.Or(n.Settling, n.reported.Since.Time), AgentSilent: n.AgentSilent, Unreported: n.Unreported,
 	}))
 	if n.stopped() && m.phase != PhaseFailed {

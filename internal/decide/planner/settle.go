@@ -10,6 +10,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/observed"
 )
 
 // SoakMessage starts the message of a node that is healthy again, but not yet for long enough.
@@ -29,8 +30,9 @@ const maxBefore = 32
 
 // VerifyInput is the input of Verify. The fields that Input has too mean the same.
 type VerifyInput struct {
-	Now  time.Time
-	Node *corev1.Node
+	Now        time.Time
+	Unobserved observed.Gaps
+	Node       *corev1.Node
 	// Host is the last report of the node's agent, or nil.
 	Host *fettlev1alpha1.Host
 	// Admission holds the node's conditions from before the work.
@@ -64,7 +66,7 @@ func (v *VerifyInput) settle() nextAction {
 	problems, since := v.healthProblems()
 	soak, timeout := v.gateDurations()
 	start := v.settlingSince()
-	left, soaked := start.Add(timeout).Sub(v.Now), time.Duration(0)
+	var soaked time.Duration
 	if problems == "" {
 		if since.Before(start) {
 			since = start
@@ -73,9 +75,10 @@ func (v *VerifyInput) settle() nextAction {
 		if soaked <= 0 {
 			return nextAction{phase: PhaseSettling, action: Close, outcome: fettlev1alpha1.AdmissionSucceeded}
 		}
-		left += soak
+		timeout += soak
 		problems = SoakMessage + " for " + soak.String()
 	}
+	left := v.deadline(start, timeout, since).Sub(v.Now)
 	m := noAction(PhaseSettling, AwaitsHealth, problems)
 	m.requeueAfter = left
 	if left <= 0 {
@@ -92,6 +95,16 @@ func (v *VerifyInput) settle() nextAction {
 		}
 	}
 	return m
+}
+
+// deadline returns when the node has failed the gate. An outage changes conditions too, so a node whose last change falls into a
+// gap has until the end of that gap.
+func (v *VerifyInput) deadline(start time.Time, timeout time.Duration, lastChange time.Time) time.Time {
+	deadline := v.Unobserved.Deadline(start, timeout)
+	if gapEnd := v.Unobserved.Deadline(lastChange, 0); gapEnd.After(lastChange) && gapEnd.After(deadline) {
+		return gapEnd
+	}
+	return deadline
 }
 
 // gateDurations returns the soak time and the timeout of the health gate.

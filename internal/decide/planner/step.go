@@ -7,11 +7,14 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/observed"
 )
 
 // Input is the input of Next. It describes one NodeWright on one node.
 type Input struct {
 	Now time.Time
+	// Unobserved has the times that no timeout counts.
+	Unobserved observed.Gaps
 	// Node is the latest known version of the node.
 	Node *corev1.Node
 	// Host is the last report of the node's agent, or nil.

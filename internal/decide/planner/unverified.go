@@ -113,7 +113,7 @@ func (n *nodeView) awaitsChecks() bool {
 }
 
 func (n *nodeView) untilChecksTimeOut() time.Duration {
-	return cmp.Or(n.Settling, n.Now).Add(GateTime(n.Gate)).Sub(n.Now)
+	return n.Unobserved.Deadline(cmp.Or(n.Settling, n.Now), GateTime(n.Gate)).Sub(n.Now)
 }
 
 // keepsFailedCordon reports whether the node stays cordoned because of earlier work. A person may uncordon it.
@@ -143,12 +143,8 @@ func (n *nodeView) failUnlessAgentReturns(m nextAction) nextAction {
 	if ready == nil || ready.Status != metav1.ConditionUnknown {
 		return m
 	}
-	m.requeueAfter = ready.LastTransitionTime.Add(returnTimeout).Sub(n.Now)
-	switch {
-	case m.requeueAfter > 0:
-	case n.DrainPaused: // the controller may be the one that is cut off
-		m.requeueAfter = time.Minute
-	default:
+	m.requeueAfter = n.Unobserved.Deadline(ready.LastTransitionTime.Time, returnTimeout).Sub(n.Now)
+	if m.requeueAfter <= 0 {
 		return noAction(PhaseFailed, HealthNotRestored, "the node's agent has not reported for "+returnTimeout.String()+" since the work started")
 	}
 	return m

@@ -205,9 +205,6 @@ func (w *world) reconcile(h *host) {
 			mem.admission, mem.observed = admission, maintenance.Observed{}
 			continue
 		}
-		if m.Status.Phase == fettlev1alpha1.MaintenanceVerifying && mem.observed.Settling.IsZero() {
-			mem.observed.Settling = w.now
-		}
 		if !step.Recovered {
 			mem.observed.Recovered = time.Time{}
 		} else if mem.observed.Recovered.IsZero() {

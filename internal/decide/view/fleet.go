@@ -11,6 +11,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
+	"github.com/fettle-dev/fettle/internal/decide/observed"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/tolerations"
 )
@@ -30,6 +31,8 @@ type Cluster struct {
 	Nodes    []*corev1.Node
 	// Stop is why no node may be disrupted, or empty.
 	Stop string
+	// Unobserved has the times that no timeout counts. Only the controller has them.
+	Unobserved observed.Gaps
 	// Unready has the objects of the health gate that are not ready.
 	Unready planner.Unready
 	// ForeignLease returns the result of the function ForeignLease for a node's Lease.

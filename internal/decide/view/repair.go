@@ -58,6 +58,7 @@ func (c *Cluster) RepairFleet(with *planner.Fleet, in Maintenances) repair.Fleet
 			continue
 		}
 		n.Health = Health(node, in.Host(node.Name))
+		n.Unobserved = c.Unobserved
 		rebooting := c.before(in.RebootsUntil[node.Name])
 		n.Stalled = abandoned || !n.Reporting && !rebooting
 		n.InRollout = rollout.Reason == planner.RolloutInProgress && !n.Stalled && !with.Nodes[i].Parking.Yields

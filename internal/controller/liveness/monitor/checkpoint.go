@@ -11,6 +11,7 @@ import (
 	"slices"
 	"time"
 
+	coordinationv1 "k8s.io/api/coordination/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
@@ -134,8 +135,12 @@ func (c checkpoint) encode() (string, error) {
 // takeOver resumes from the previous leader's checkpoint. If the checkpoint cannot be read, all timers restart and no
 // agent is marked for one window, which is slower but safe.
 func (m *Monitor) takeOver(ctx context.Context) {
-	saved, renewed, err := m.readCheckpoint(ctx)
+	saved, lease, err := m.readCheckpoint(ctx)
 	now := time.Now()
+	var renewed *metav1.MicroTime
+	if lease != nil {
+		renewed = lease.Spec.RenewTime
+	}
 	if m.LastUnreachable != nil {
 		m.recordBlind(m.LastUnreachable())
 	}
@@ -149,8 +154,10 @@ func (m *Monitor) takeOver(ctx context.Context) {
 	if err != nil {
 		m.Log.Error(err, "failed to read liveness checkpoint, pausing marking for one window")
 		m.state = m.state.Close(now)
+		m.setCoverage(lostCoverage(now))
 		return
 	}
+	m.setCoverage(resumeCoverage(lease, now))
 	if saved.Verdict != "" || len(saved.Spent) > 0 {
 		before := make([]breaker.Spent, 0, len(saved.Spent))
 		for _, of := range saved.Spent {
@@ -176,9 +183,9 @@ func (m *Monitor) recordBlind(until time.Time) {
 	}
 }
 
-// readCheckpoint returns the previous leader's checkpoint and its last renewal time by that leader's clock. The time is
+// readCheckpoint returns the previous leader's checkpoint and the watchdog Lease. The Lease is
 // nil if there was no previous leader.
-func (m *Monitor) readCheckpoint(ctx context.Context) (c checkpoint, renewed *metav1.MicroTime, _ error) {
+func (m *Monitor) readCheckpoint(ctx context.Context) (c checkpoint, _ *coordinationv1.Lease, _ error) {
 	lease, err := m.readLive(ctx, fettlev1alpha1.CanaryLease)
 	if err != nil {
 		return c, nil, fmt.Errorf("read lease %s: %w", fettlev1alpha1.CanaryLease, err)
@@ -191,5 +198,5 @@ func (m *Monitor) readCheckpoint(ctx context.Context) (c checkpoint, renewed *me
 			return checkpoint{}, nil, fmt.Errorf("read annotation %s of lease %s: %w", checkpointAnnotation, fettlev1alpha1.CanaryLease, err)
 		}
 	}
-	return c, lease.Spec.RenewTime, nil
+	return c, lease, nil
 }

@@ -211,6 +211,9 @@ func (m *Monitor) publishFleet(before breaker.State, report breaker.Report, seen
 	if m.watchdog.unreliable(now) || s.Computed == breaker.Blind && (s.Reason == breaker.ReasonAPIUnreachable || s.Reason == breaker.ReasonWatchStalled) {
 		m.lastBlind = now
 	}
+	if s.Verdict.AllowsMarking() && m.watchdog.verified() && !m.watchdog.unreliable(now) {
+		m.coverage.observe(now)
+	}
 	m.mu.Unlock()
 	if s.Verdict == before.Verdict || before.Verdict == "" && s.Verdict == breaker.Normal {
 		return

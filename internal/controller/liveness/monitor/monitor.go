@@ -82,6 +82,8 @@ type Monitor struct {
 	report breaker.Report
 	// lastBlind is when this or an earlier leader last found the watch broken or unreliable. Guarded by mu.
 	lastBlind time.Time
+	// coverage records when the fleet was observed. Guarded by mu.
+	coverage coverage
 }
 
 type publishedVerdict struct {
@@ -162,8 +164,8 @@ func (m *Monitor) LastBlind() time.Time {
 	return m.lastBlind
 }
 
-// TookOver returns a channel that is closed once LastBlind covers the time before this controller became leader. That
-// takes one live read.
+// TookOver returns a channel that is closed once LastBlind and Unobserved cover the time before this controller became
+// leader. That takes one live read.
 func (m *Monitor) TookOver() <-chan struct{} { return m.tookOver }
 
 // Fleet returns the fleet verdict from the last evaluation. It is Blind before the first one.

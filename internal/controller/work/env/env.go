@@ -12,6 +12,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller/events"
+	"github.com/fettle-dev/fettle/internal/decide/observed"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 )
 
@@ -56,6 +57,8 @@ type Agents interface {
 	IsAgentAbsent(*corev1.Node) bool
 	// FleetStopReason returns why no node may be disrupted, or "" if disruption is allowed.
 	FleetStopReason() string
+	// Unobserved returns the times that no timeout counts, because no leader could observe the fleet.
+	Unobserved() observed.Gaps
 }
 
 // Authority decides whether this replica may act.

@@ -11,7 +11,7 @@ import (
 // admissionState is kept between reconciles for one admission and revision. Losing it only causes a delay.
 type admissionState struct {
 	admission, revision string
-	// settlingSince is when the work was first seen to be complete.
+	// settlingSince is when the work of a NodeWright was first seen to be complete.
 	settlingSince time.Time
 	// recoveredSince is since when the verification of a Maintenance has found no fault.
 	recoveredSince time.Time

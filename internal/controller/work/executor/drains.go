@@ -53,7 +53,7 @@ func (r *nodeReconciler) advanceDrain(ctx context.Context, w source, s *admissio
 	case planner.RecordDrainStart:
 		w.amend(r, func(a *fettlev1alpha1.Admission) { planner.StartClock(a, r.now) })
 	case planner.RecordClockStop:
-		w.amend(r, func(a *fettlev1alpha1.Admission) { planner.StopClock(a, r.now) })
+		w.amend(r, func(a *fettlev1alpha1.Admission) { planner.StopClock(a, r.now, r.o.Agents.Unobserved()...) })
 	case planner.RecordDrained:
 		return r.confirmDrained(ctx, w, s.admission, next)
 	case planner.RecordUndrained:

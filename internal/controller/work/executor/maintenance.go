@@ -36,7 +36,7 @@ func (r *nodeReconciler) reconcileMaintenanceWork(ctx context.Context) error {
 	current := view.PlannedOf(r.work, fettlev1alpha1.MaintenanceWork)
 	var wanted *fettlev1alpha1.PlannedWork
 	if active != nil {
-		wanted = maintenance.Plan(active, view.Health(r.node, r.o.CachedHost(ctx, r.node.Name)), current != nil && current.Revision == active.Status.Admission.ID)
+		wanted = maintenance.Plan(active, r.health(ctx), current != nil && current.Revision == active.Status.Admission.ID)
 	} else if _, known := r.o.Ledger.Get(r.node.Name, fettlev1alpha1.MaintenanceWork); known {
 		r.forget(fettlev1alpha1.MaintenanceWork)
 	}
@@ -48,7 +48,7 @@ func (r *nodeReconciler) reconcileMaintenanceWork(ctx context.Context) error {
 		edit.drop = true
 	case current == nil || current.UID != wanted.UID:
 		edit.put = wanted
-	case current.Admission == nil || current.Admission.Drained != wanted.Admission.Drained || current.Admission.Outcome != wanted.Admission.Outcome:
+	case maintenance.NeedsAmendment(current.Admission, wanted.Admission):
 		edit.admission = wanted.Admission
 	default:
 		return err
@@ -183,7 +183,7 @@ func (r *nodeReconciler) maintenanceInput(ctx context.Context, record ledger.Mai
 	if r.node == nil {
 		return in, nil
 	}
-	in.Health = view.Health(r.node, r.o.CachedHost(ctx, r.node.Name))
+	in.Health = r.health(ctx)
 	if m.Status.NodeUID != "" && m.Status.NodeUID != r.node.UID {
 		return in, nil
 	}
@@ -224,6 +224,13 @@ func (r *nodeReconciler) maintenanceInput(ctx context.Context, record ledger.Mai
 	return in, err
 }
 
+// health returns what is known about the faults of the node.
+func (r *nodeReconciler) health(ctx context.Context) maintenance.Health {
+	h := view.Health(r.node, r.o.CachedHost(ctx, r.node.Name))
+	h.Unobserved = r.o.Agents.Unobserved()
+	return h
+}
+
 // quarantineInput completes the input for a Maintenance that keeps the node in quarantine.
 func (r *nodeReconciler) quarantineInput(ctx context.Context, in maintenance.Input) maintenance.Input {
 	m := in.Maintenance
@@ -255,7 +262,7 @@ func (r *nodeReconciler) isInRollout() bool {
 // observedOf returns what earlier reconciles have observed during the running attempt of a Maintenance.
 func (r *nodeReconciler) observedOf(m *fettlev1alpha1.Maintenance) maintenance.Observed {
 	state := r.executor.admissions.syncWithPlan(r.node.Name, fettlev1alpha1.MaintenanceWork, maintenance.Admitted(m))
-	return maintenance.Observed{Drain: state.drain, Protected: state.protected, Settling: state.settlingSince, Recovered: state.recoveredSince}
+	return maintenance.Observed{Drain: state.drain, Protected: state.protected, Recovered: state.recoveredSince}
 }
 
 // rejection returns why the plan of a Maintenance cannot be written or the agent cannot run it, or nil.
@@ -347,12 +354,6 @@ func (r *nodeReconciler) observeMaintenance(m *fettlev1alpha1.Maintenance, recov
 	r.o.Ledger.SetDrained(node, name, m.Status.Admission.Drained || slices.ContainsFunc(r.o.Ledger.HistoryOf(node), maintenance.IsDrained))
 	r.executor.admissions.syncWithPlan(node, name, maintenance.Admitted(m))
 	r.executor.admissions.update(node, name, func(s *admissionState) {
-		if a := maintenance.Rechecking(m); m.Status.Phase == fettlev1alpha1.MaintenanceVerifying || a != nil && a.VerifyTime != nil {
-			s.settlingSince = cmp.Or(s.settlingSince, r.now)
-		}
-		if w := m.Status.WaitingFor; w != nil && w.Reason == string(planner.OtherController) { // the timeout of the gate starts again
-			s.settlingSince = time.Time{}
-		}
 		s.recoveredSince = cmp.Or(s.recoveredSince, r.now)
 		if !recovered {
 			s.recoveredSince = time.Time{}

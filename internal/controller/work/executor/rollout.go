@@ -90,6 +90,7 @@ func (r *nodeReconciler) plannerInput(name string, w *view.NodeWright, s *ledger
 		state.Pins = r.o.Ledger.PinnedDigests(w.Object.UID)
 	}
 	in := r.snapshot.Input(name, state, r.now)
+	in.Unobserved = r.o.Agents.Unobserved()
 	in.Host = r.host
 	in.Unreported = r.unreported
 	in.Settling = admission.settlingSince

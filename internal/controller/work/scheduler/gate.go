@@ -43,7 +43,7 @@ func (p *pass) applyGate(w *view.NodeWright, r *planner.Rollout, regressed []str
 	for i := range r.Compartments {
 		c := &r.Compartments[i]
 		since, waits := p.scheduler.gated[gatedBatch{w.Object.UID, c.Name}]
-		c.Overdue = waits && p.now.Sub(since) >= planner.GateTime(p.snapshot.Gate)
+		c.Overdue = waits && !p.now.Before(p.gateDeadline(since))
 	}
 	accountable := func(m planner.Member) bool {
 		c := &r.Compartments[m.Compartment]
@@ -53,6 +53,11 @@ func (p *pass) applyGate(w *view.NodeWright, r *planner.Rollout, regressed []str
 		regressed = nil
 	}
 	p.batchUnready = append(p.batchUnready, regressed)
+}
+
+// gateDeadline returns when a batch that started to wait for its gate at since has failed.
+func (p *pass) gateDeadline(since time.Time) time.Time {
+	return p.cluster.Unobserved.Deadline(since, planner.GateTime(p.snapshot.Gate))
 }
 
 // updateGateTimers records when each batch started to wait for its gate, and schedules a pass for the earliest timeout.
@@ -71,7 +76,7 @@ func (p *pass) updateGateTimers(d planner.Decision) {
 				since = p.now
 			}
 			gated[batch] = since
-			if overdue := since.Add(planner.GateTime(p.snapshot.Gate)); overdue.After(p.now) {
+			if overdue := p.gateDeadline(since); overdue.After(p.now) {
 				p.cluster.DueAt(overdue)
 			}
 		}

@@ -87,6 +87,7 @@ func (s *Scheduler) admitNodes(ctx context.Context) error {
 func (p *pass) buildFleet(ctx context.Context) error {
 	p.checkGateObjects()
 	p.cluster.Stop = p.o.Agents.FleetStopReason()
+	p.cluster.Unobserved = p.o.Agents.Unobserved()
 	p.cluster.Unready = p.o.Ledger.Unready()
 	p.cluster.Parked = p.o.Ledger.Parked()
 	p.fleet = p.cluster.Fleet(func(n *corev1.Node) bool {

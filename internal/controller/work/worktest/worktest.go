@@ -13,6 +13,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller/work/env"
+	"github.com/fettle-dev/fettle/internal/decide/observed"
 	"github.com/fettle-dev/fettle/internal/decide/view"
 )
 
@@ -32,6 +33,9 @@ func (e *Env) Foreign() string { return e.Conflict }
 
 // FleetStopReason implements env.Agents.
 func (e *Env) FleetStopReason() string { return e.Stop }
+
+// Unobserved implements env.Agents.
+func (e *Env) Unobserved() observed.Gaps { return nil }
 
 // IsAgentSilent implements env.Agents.
 func (e *Env) IsAgentSilent(*corev1.Node) bool { return false }
