@@ -61,8 +61,8 @@ type MaintenanceSpec struct {
 	// +optional
 	Urgency Urgency `json:"urgency,omitempty"`
 
-	// expires is when the Maintenance is cancelled if it has not started. The default is 7 days after its creation.
-	// It also expires while the fleet is paused. An example is "2036-12-23T00:00:00Z".
+	// expires is when the Maintenance is cancelled if it has not started. An example is "2036-12-23T00:00:00Z".
+	// Without it, a Maintenance may wait for 7 days, not counting freezes, pauses, halts, and a fleet that is Suspended or Blind.
 	// +optional
 	Expires *metav1.Time `json:"expires,omitempty"`
 
@@ -335,6 +335,13 @@ type MaintenanceStatus struct {
 	// trigger is the fault of a repair, as last seen before a step.
 	// +optional
 	Trigger *Trigger `json:"trigger,omitempty"`
+
+	// expiryPauseTime is since when the default expiry has been paused, or unset if it runs.
+	// +optional
+	ExpiryPauseTime *metav1.Time `json:"expiryPauseTime,omitempty"`
+	// expiryDelaySeconds is how much earlier pauses have added to the default expiry.
+	// +optional
+	ExpiryDelaySeconds int64 `json:"expiryDelaySeconds,omitempty"`
 
 	// startTime is when the node was admitted.
 	// +optional

@@ -984,6 +984,10 @@ func (in *MaintenanceStatus) DeepCopyInto(out *MaintenanceStatus) {
 		*out = new(Trigger)
 		(*in).DeepCopyInto(*out)
 	}
+	if in.ExpiryPauseTime != nil {
+		in, out := &in.ExpiryPauseTime, &out.ExpiryPauseTime
+		*out = (*in).DeepCopy()
+	}
 	if in.StartTime != nil {
 		in, out := &in.StartTime, &out.StartTime
 		*out = (*in).DeepCopy()

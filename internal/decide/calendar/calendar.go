@@ -86,6 +86,24 @@ func (c Calendar) At(now time.Time) func(node labels.Set) State {
 	}
 }
 
+// Frozen reports whether a freeze covers a node, and when the next one starts or ends. That time is zero if none does.
+func (c Calendar) Frozen(node labels.Set, now time.Time) (frozen bool, changes time.Time) {
+	for _, f := range c.freezes {
+		if !now.Before(f.until) || !f.selector.Matches(node) {
+			continue
+		}
+		next := f.from
+		if !now.Before(f.from) {
+			frozen = true
+			next = f.until
+		}
+		if changes.IsZero() || next.Before(changes) {
+			changes = next
+		}
+	}
+	return frozen, changes
+}
+
 // state evaluates all windows and freezes, regardless of their selectors.
 func (c Calendar) state(now time.Time) State {
 	opens, name := c.nextOpening(now)

@@ -13,12 +13,8 @@ import (
 	"github.com/fettle-dev/fettle/internal/text"
 )
 
-const (
-	// defaultExpiry is how long a Maintenance without spec.expires may wait.
-	defaultExpiry = 7 * 24 * time.Hour
-	// maxReason, maxMessage and maxDigest are the limits of the CRD.
-	maxReason, maxMessage, maxDigest = 64, 1024, 135
-)
+// maxReason, maxMessage and maxDigest are the limits of the CRD.
+const maxReason, maxMessage, maxDigest = 64, 1024, 135
 
 // Input is the input of Next.
 type Input struct {
@@ -45,6 +41,8 @@ type Input struct {
 	FleetStop string
 	// Pause is the wait of a fleet-wide pause, or zero.
 	Pause planner.Wait
+	// Frozen is true while a freeze covers the node.
+	Frozen bool
 	// CannotDelete is why the controller cannot delete Nodes, or empty.
 	CannotDelete string
 	// Gate is the health gate of the FleetPolicy, or nil.
@@ -160,10 +158,8 @@ func (v *view) awaitAdmission() bool {
 	if s.Trigger == nil {
 		v.recordTrigger()
 	}
-	expires := v.m.CreationTimestamp.Add(defaultExpiry)
-	if v.m.Spec.Expires != nil {
-		expires = v.m.Spec.Expires.Time
-	}
+	v.updateExpiry()
+	expires := expiry(v.m)
 	wait := cmp.Or(v.Stop, v.fleetWait(), Precondition(v.m, v.Health), v.Wait)
 	switch {
 	case v.m.Spec.Cancelled, v.m.DeletionTimestamp != nil, v.m.Spec.Released && Holds(v.m):
@@ -174,7 +170,7 @@ func (v *view) awaitAdmission() bool {
 		return v.finish(fettlev1alpha1.MaintenanceSucceeded, AlreadyRebooted, "the node has rebooted since the request")
 	case v.Stop.Reason == planner.PolicyChanged:
 		return v.finish(fettlev1alpha1.MaintenanceCancelled, string(v.Stop.Reason), v.Stop.Message())
-	case !v.Now.Before(expires):
+	case !expires.IsZero() && !v.Now.Before(expires):
 		return v.finish(fettlev1alpha1.MaintenanceCancelled, Expired, "expired before it could start"+previousWait(v.Maintenance))
 	case v.Granted && wait == planner.Wait{}:
 		s.StartTime = &v.now
@@ -186,7 +182,7 @@ func (v *view) awaitAdmission() bool {
 		v.Granted = false
 		return v.beginStep(firstStep(v.m))
 	case v.Evaluated && wait.Reason == planner.WindowClosed && v.m.Spec.Repair == nil: // it can expire before the window opens
-		v.waitFor(fettlev1alpha1.MaintenanceWaiting, string(wait.Reason), wait.Message()+"; the request expires at "+expires.UTC().Format(time.RFC3339))
+		v.waitFor(fettlev1alpha1.MaintenanceWaiting, string(wait.Reason), wait.Message()+describeExpiry(expires))
 	case v.Evaluated && wait != planner.Wait{}:
 		v.waitFor(fettlev1alpha1.MaintenanceWaiting, string(wait.Reason), wait.Message())
 	case v.Maintenance.Status.StartTime == nil: // the next pass decides, so a write now would be wasted

@@ -27,7 +27,8 @@ func recordOf(m *fettlev1alpha1.Maintenance) (_ Record, stored bool) {
 // Annotation returns the RecordAnnotation that a Maintenance must have with a status.
 func Annotation(m *fettlev1alpha1.Maintenance, status *fettlev1alpha1.MaintenanceStatus) string {
 	r, stored := recordOf(m)
-	if status.Phase == "" || stored && milestone(&r.Status) == milestone(status) {
+	current := stored && milestone(&r.Status) == milestone(status) && sameExpiry(&r.Status, status)
+	if status.Phase == "" || current {
 		return m.Annotations[fettlev1alpha1.RecordAnnotation]
 	}
 	r.Status = lasting(status)
@@ -43,7 +44,8 @@ func lasting(status *fettlev1alpha1.MaintenanceStatus) fettlev1alpha1.Maintenanc
 	return s
 }
 
-// milestone grows with each attempt, each action, the end, the result of a recheck and the release. A record is written only when it changes.
+// milestone grows with each attempt, each action, the end, the result of a recheck and the release. A record is written only
+// when it or the expiry changes.
 func milestone(s *fettlev1alpha1.MaintenanceStatus) int {
 	const finished = 1000
 	last := len(s.Attempts) - 1

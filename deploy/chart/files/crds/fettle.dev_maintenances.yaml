@@ -139,8 +139,8 @@ spec:
                     && duration(self.timeout) > duration(''0s'')'
               expires:
                 description: |-
-                  expires is when the Maintenance is cancelled if it has not started. The default is 7 days after its creation.
-                  It also expires while the fleet is paused. An example is "2036-12-23T00:00:00Z".
+                  expires is when the Maintenance is cancelled if it has not started. An example is "2036-12-23T00:00:00Z".
+                  Without it, a Maintenance may wait for 7 days, not counting freezes, pauses, halts, and a fleet that is Suspended or Blind.
                 format: date-time
                 maxItems: 0
                 minItems: 1
@@ -1180,6 +1180,19 @@ spec:
                 x-kubernetes-list-type: map
               endTime:
                 description: endTime is when the Maintenance finished.
+                format: date-time
+                maxItems: 0
+                minItems: 1
+                pattern: ^([1-8][0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])|9[0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?Z)$
+                type: string
+              expiryDelaySeconds:
+                description: expiryDelaySeconds is how much earlier pauses have added
+                  to the default expiry.
+                format: int64
+                type: integer
+              expiryPauseTime:
+                description: expiryPauseTime is since when the default expiry has
+                  been paused, or unset if it runs.
                 format: date-time
                 maxItems: 0
                 minItems: 1

@@ -195,6 +195,9 @@ func (r *nodeReconciler) maintenanceInput(ctx context.Context, record ledger.Mai
 	in.Unreported = r.unreported
 	a := maintenance.Current(m)
 	if a == nil {
+		var changes time.Time
+		in.Frozen, changes = r.snapshot.Calendar.Frozen(r.node.Labels, r.now)
+		r.requeueAfter(changes.Sub(r.now))
 		return in, nil
 	}
 	in.Observed = r.observedOf(m)

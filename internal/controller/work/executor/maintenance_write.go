@@ -43,6 +43,9 @@ func (r *nodeReconciler) writeMaintenance(ctx context.Context, m *fettlev1alpha1
 	}
 	updated.ManagedFields = nil
 	updated = r.o.Ledger.UpdateMaintenance(updated)
+	if updated.ResourceVersion == m.ResourceVersion { // an earlier CRD has dropped the change, and would drop it again
+		return updated, nil
+	}
 	r.needsNodeWrite = true
 	r.o.Triggers.Enqueue(m.Spec.NodeName)
 	r.o.Triggers.Wake()

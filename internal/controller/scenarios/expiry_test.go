@@ -1,0 +1,29 @@
+package scenarios
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/fettle-dev/fettle/test/fleet"
+)
+
+// No controller runs for most of the eight days, which keeps the test short.
+func TestFreezeDoesNotUseUpTheDefaultExpiry(t *testing.T) {
+	simulate(t, withLeaders(func(p *pool, restart func(time.Duration)) {
+		const freeze = 8 * 24 * time.Hour
+		p.start(fleet.Options{Nodes: 2, Work: &fleet.Work{}})
+		node, limited := p.Name(0), p.Name(1)
+		at := func(d time.Duration) string { return time.Now().Add(d).UTC().Format(time.RFC3339) }
+		p.patch("fleetpolicy/default", fmt.Sprintf("{freezes: [{name: launch, from: %q, until: %q}]}", at(0), at(freeze)))
+		p.f.settle()
+		p.request(node, reboot)
+		p.patch(p.request(limited, reboot), fmt.Sprintf("{expires: %q}", at(24*time.Hour)))
+		p.await("the requests to wait", p.history(node, "Waiting/WindowClosed"), p.history(limited, "Waiting/WindowClosed"))
+		p.Fleet.Stop()
+		restart(freeze - 10*time.Minute)
+		p.await("the explicit expiry", p.history(limited, "Cancelled/Expired"))
+		time.Sleep(20 * time.Minute)
+		p.must(p.history(node, "Waiting/*")(p.t.Context()))
+	}))
+}

@@ -1,0 +1,59 @@
+package maintenance
+
+import (
+	"slices"
+	"time"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/planner"
+)
+
+// defaultExpiry is how long a Maintenance without spec.expires may wait.
+const defaultExpiry = 7 * 24 * time.Hour
+
+// expiryPauses are the waits that do not use up the default expiry, besides a freeze.
+var expiryPauses = []planner.Reason{planner.FleetPaused, planner.FleetStopped, planner.PolicyPaused, planner.PolicyHalted, planner.Halted}
+
+// pausesExpiry reports whether a freeze, a pause or a halt applies, even if the Maintenance reports another wait.
+func (v *view) pausesExpiry() bool {
+	pauses := func(w planner.Wait) bool { return slices.Contains(expiryPauses, w.Reason) }
+	return v.Frozen && !IsUrgent(v.m) || pauses(v.fleetWait()) || pauses(v.Stop) || pauses(v.Wait)
+}
+
+// updateExpiry pauses or resumes the default expiry. A new leader keeps its state until a pass has evaluated the Maintenance.
+func (v *view) updateExpiry() {
+	s := &v.m.Status
+	switch paused := v.m.Spec.Expires == nil && v.pausesExpiry(); {
+	case !v.Evaluated:
+	case paused && s.ExpiryPauseTime == nil:
+		s.ExpiryPauseTime = &v.now
+	case !paused && s.ExpiryPauseTime != nil:
+		s.ExpiryDelaySeconds += int64(max(v.now.Sub(s.ExpiryPauseTime.Time), 0) / time.Second)
+		s.ExpiryPauseTime = nil
+	}
+}
+
+// expiry returns when a waiting Maintenance expires. It is zero while that time is paused.
+func expiry(m *fettlev1alpha1.Maintenance) time.Time {
+	if m.Spec.Expires != nil {
+		return m.Spec.Expires.Time
+	}
+	s := &m.Status
+	at := m.CreationTimestamp.Add(defaultExpiry + time.Duration(s.ExpiryDelaySeconds)*time.Second)
+	if s.ExpiryPauseTime != nil && s.ExpiryPauseTime.Time.Before(at) {
+		return time.Time{}
+	}
+	return at
+}
+
+// describeExpiry returns the result of expiry as the end of a message.
+func describeExpiry(at time.Time) string {
+	if at.IsZero() {
+		return "; the request's expiry is paused"
+	}
+	return "; the request expires at " + at.UTC().Format(time.RFC3339)
+}
+
+func sameExpiry(a, b *fettlev1alpha1.MaintenanceStatus) bool {
+	return a.ExpiryDelaySeconds == b.ExpiryDelaySeconds && a.ExpiryPauseTime.Equal(b.ExpiryPauseTime)
+}
