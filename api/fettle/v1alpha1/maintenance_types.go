@@ -140,7 +140,8 @@ type MaintenanceStep struct {
 	// does not manage the node, or if the controller may not delete Nodes.
 	// +optional
 	Replace *EmptyStep `json:"replace,omitempty"`
-	// hold drains the node and keeps it cordoned until the Maintenance is released or deleted.
+	// hold drains the node and keeps it cordoned until the Maintenance is released or deleted, even if the Node is replaced
+	// by one with the same name.
 	// +optional
 	Hold *EmptyStep `json:"hold,omitempty"`
 	// quarantine cordons the node until the Maintenance is released or deleted. It does not drain the node.
@@ -325,7 +326,8 @@ type MaintenanceStatus struct {
 	// +optional
 	Message string `json:"message,omitempty"`
 
-	// nodeUID is the UID of the Node. The Maintenance never acts on another Node with the same name.
+	// nodeUID is the UID of the Node. Only a hold continues on another Node with the same name. The field is empty while the hold
+	// waits for one.
 	// +optional
 	NodeUID types.UID `json:"nodeUID,omitempty"`
 	// bootID is the node's boot ID when the controller first saw the request. Any later boot satisfies a requested reboot.

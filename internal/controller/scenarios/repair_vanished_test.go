@@ -24,7 +24,7 @@ func TestNodeVanishesDuringARepair(t *testing.T) {
 		broken, announced bool
 	}{
 		"during a step":                  {step: slowStep, want: lost},
-		"during a hold":                  {step: "{hold: {}}", want: gone},
+		"during a hold":                  {step: "{hold: {}}", want: "OnHold/AwaitsNode hold="},
 		"announced while it was healthy": {step: slowStep, announced: true, want: gone},
 		"announced after it broke":       {step: slowStep, broken: true, announced: true, want: lost},
 	} {

@@ -54,3 +54,36 @@ func Undrained(hold *fettlev1alpha1.Maintenance, now time.Time) fettlev1alpha1.M
 	v.setConditions()
 	return WithProgress(hold, v.m.Status, now)
 }
+
+// AwaitsNewNode reports whether a hold has lost its Node, and waits for another one with the same name.
+func AwaitsNewNode(m *fettlev1alpha1.Maintenance) bool { return m.Active() && m.Status.NodeUID == "" }
+
+// outlivesNode reports whether an attempt is a hold that belongs to the node's name, because reimaging replaces the Node. A repair
+// has no such claim until a person has the node. a may be nil.
+func (v *view) outlivesNode(a *fettlev1alpha1.Attempt) bool {
+	if a == nil || a.Action != fettlev1alpha1.StepHold {
+		return false
+	}
+	return v.m.Spec.Repair == nil || a.ActionTime != nil
+}
+
+// followName moves a hold to the Node that has its name now, or waits for one. The new Node is drained again, and is compared with
+// the health of the old one on release.
+func (v *view) followName(a *fettlev1alpha1.Attempt) bool {
+	s := &v.m.Status
+	node := v.Health.Node
+	if node == nil && (isReleased(v.m) || IsCancelled(v.m)) {
+		return v.finish(fettlev1alpha1.MaintenanceCancelled, NodeGone, "the Node was deleted, and the hold ended before it returned")
+	}
+	planner.Undrain(s.Admission)
+	ForgetDrain(v.m)
+	a.VerifyTime = nil
+	if node == nil {
+		s.NodeUID = ""
+		v.waitFor(fettlev1alpha1.MaintenanceOnHold, AwaitsNode, "the Node was deleted, and the hold takes the next Node with its name; if none will come, run: kubectl fettle release maintenance/"+v.m.Name)
+		return false
+	}
+	s.NodeUID = node.UID
+	v.waitFor(fettlev1alpha1.MaintenanceDraining, "", "")
+	return false
+}

@@ -135,6 +135,8 @@ func (v *view) decide() bool {
 	switch {
 	case v.m.Finished():
 		return v.m.Quarantines() && v.continueQuarantine(nodeGone)
+	case (nodeGone || AwaitsNewNode(v.m)) && v.outlivesNode(a):
+		return v.followName(a)
 	case nodeGone:
 		return v.finishWithoutNode(a)
 	case a == nil:

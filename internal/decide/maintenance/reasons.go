@@ -78,7 +78,7 @@ var Waits = reasons.Table{
 	{Name: planner.AgentSilent, Severity: reasons.Unknown, Description: "the step needs the node's agent, which does not report", Action: "start the agent"},
 	{Name: string(eviction.StuckTerminating), Severity: reasons.Degraded, Description: "the drain waits only for pods that have outlasted their grace period", Action: "a reboot proceeds after five minutes if it is a repair or the node is not Ready; otherwise restore the kubelet and the container runtime, remove the pods' finalizers, or run `kubectl delete pod --force`, which stops no container"},
 	{Name: AwaitsRelease, Severity: reasons.Info, Description: "the node is drained and on hold", Action: "do the work, then run `kubectl fettle release NODE`"},
-	{Name: AwaitsNode, Severity: reasons.Info, Description: "the Maintenance was restored before its Node", Action: "wait; it ends if the Node is still missing after an hour"},
+	{Name: AwaitsNode, Severity: reasons.Info, Description: "the Node of a hold was deleted, or the Maintenance was restored before its Node", Action: "wait, or run `kubectl fettle release maintenance/NAME` to end a hold; other work ends if the Node is still missing after an hour"},
 	{Name: AwaitsEmpty, Severity: reasons.Degraded, Description: "a quarantined node has passed its checks, and still has pods that keep `verify.package` from running", Action: "wait for the pods, or drain the node"},
 	{Name: AwaitsRemediator, Severity: reasons.Info, Description: "the external request has not finished", Action: "wait, or see the request that the message names"},
 	{Name: AwaitsKubelet, Severity: reasons.Info, Description: "`replace` skips the drain only after the kubelet and the agent have not reported for five minutes", Action: "wait"},

@@ -268,6 +268,8 @@ func (e *evaluation) countRepairs() {
 
 func (e *evaluation) count(m *fettlev1alpha1.Maintenance, counts *fettlev1alpha1.RepairCounts) {
 	switch {
+	case maintenance.AwaitsNewNode(m): // it must not use up maxActive
+		counts.Waiting++
 	case m.Quarantines():
 		counts.Quarantined++
 	case m.Active() || e.Occupying[m.Name]:

@@ -346,8 +346,9 @@ spec:
                       - template
                       type: object
                     hold:
-                      description: hold drains the node and keeps it cordoned until
-                        the Maintenance is released or deleted.
+                      description: |-
+                        hold drains the node and keeps it cordoned until the Maintenance is released or deleted, even if the Node is replaced
+                        by one with the same name.
                       type: object
                     quarantine:
                       description: quarantine cordons the node until the Maintenance
@@ -1203,8 +1204,9 @@ spec:
                 maxLength: 1024
                 type: string
               nodeUID:
-                description: nodeUID is the UID of the Node. The Maintenance never
-                  acts on another Node with the same name.
+                description: |-
+                  nodeUID is the UID of the Node. Only a hold continues on another Node with the same name. The field is empty while the hold
+                  waits for one.
                 type: string
               observedGeneration:
                 description: observedGeneration is the generation that this status

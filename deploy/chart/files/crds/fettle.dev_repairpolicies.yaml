@@ -396,8 +396,9 @@ spec:
                             - template
                             type: object
                           hold:
-                            description: hold drains the node and keeps it cordoned
-                              until the Maintenance is released or deleted.
+                            description: |-
+                              hold drains the node and keeps it cordoned until the Maintenance is released or deleted, even if the Node is replaced
+                              by one with the same name.
                             type: object
                           quarantine:
                             description: quarantine cordons the node until the Maintenance

@@ -148,6 +148,9 @@ func (r *nodeReconciler) reconcileMaintenance(ctx context.Context, record ledger
 		r.o.Ledger.Decline(ledger.KeyOf(m))
 		r.o.Triggers.Wake()
 	}
+	if maintenance.AwaitsNewNode(m) {
+		return m, nil
+	}
 	if m.Active() || maintenance.Rechecking(m) != nil {
 		r.observeMaintenance(m, step.Recovered)
 	}

@@ -1,0 +1,84 @@
+package scenarios
+
+import (
+	"testing"
+	"time"
+
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/fleet"
+)
+
+func TestHoldKeepsAReimagedNode(t *testing.T) {
+	for name, absent := range map[string]bool{"the name is absent for a while": true, "the Node is replaced between two leaders": false} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, withLeaders(func(p *pool, restart func(time.Duration)) {
+				p.start(fleet.Options{Nodes: 1, Work: &fleet.Work{}})
+				node := p.Name(0)
+				hold := p.request(node, "[{hold: {}}]")
+				onHold := stack.All(p.history(node, "OnHold/AwaitsRelease hold="), p.TakesPods(node, false))
+				p.await("the hold", onHold)
+				reimage := func() {
+					p.Fleet.Stop()
+					p.remove("node/" + node)
+					p.must(client.IgnoreNotFound(p.Client.Delete(p.t.Context(), named("lease/"+fettlev1alpha1.LeaseNamespace+"/"+node))))
+					time.Sleep(5 * time.Second)
+				}
+				rejoin := func() {
+					p.Fleet = p.f.sim.StartFleet(fleet.Options{Nodes: 1, Prefix: p.name + "-", Work: &fleet.Work{}})
+				}
+				if absent {
+					reimage()
+					p.await("the hold to wait", p.history(node, "OnHold/AwaitsNode hold="))
+					restart(2 * time.Hour)
+					p.f.settle()
+					rejoin()
+				} else {
+					replaced := make(chan struct{})
+					time.AfterFunc(time.Second, func() {
+						defer close(replaced)
+						reimage()
+						rejoin()
+					})
+					restart(time.Minute)
+					<-replaced
+				}
+				p.await("the hold to take the new Node", onHold, p.shows(hold, "{.status.nodeUID}", string(p.f.node(p.t, node).UID)))
+				p.stays(onHold)
+
+				p.breakCheck(0, diskCheck)
+				p.patch(hold, "{released: true}")
+				verifying := stack.All(p.history(node, "Verifying/*"), p.TakesPods(node, false))
+				p.await("the verification", verifying)
+				p.stays(verifying)
+				p.must(p.ClearCheck(p.t.Context(), 0, diskCheck))
+				p.await("the release", p.history(node, "Succeeded/Verified hold=Succeeded"), p.inService(node))
+			}))
+		})
+	}
+}
+
+func TestHoldWithoutItsNodeBlocksNothingAndCanBeEnded(t *testing.T) {
+	for _, end := range []string{"released", "cancelled", "deleted"} {
+		t.Run(end, func(t *testing.T) {
+			simulate(t, onPool(func(p *pool) {
+				p.start(fleet.Options{Nodes: 2, Work: &fleet.Work{}})
+				gone, other := p.Name(0), p.Name(1)
+				p.policy("limits: {maxActive: 1}", "rules: [{name: gpu, when: [{check: "+gpuCheck+"}], steps: [{hold: {}}]}]")
+				p.breakCheck(0, gpuCheck)
+				p.await("the hold", p.history(gone, "OnHold/*"))
+				p.deleteNode(0)
+				p.breakCheck(1, gpuCheck)
+				p.await("the next repair", p.history(gone, "OnHold/AwaitsNode *"), p.history(other, "OnHold/AwaitsRelease *"))
+				if end == "deleted" {
+					p.remove(p.only(gone))
+					return
+				}
+				p.patchOpen(gone, "{"+end+": true}")
+				p.await("the end", p.history(gone, "Cancelled/NodeGone hold=Stopped"), p.shows(p.only(gone), "{.metadata.finalizers}", ""))
+			}))
+		})
+	}
+}
