@@ -92,6 +92,8 @@ type Step struct {
 	Status fettlev1alpha1.MaintenanceStatus
 	// Drain is the planner's next action for the drain, or NoAction.
 	Drain planner.Step
+	// DeletesNode is true if the step replace must delete the Node now.
+	DeletesNode bool
 	// Recovered is true during the verification while the checks have run again and the fault is gone.
 	Recovered bool
 	// RequeueAfter is when to call Next again if nothing changes; zero means never.

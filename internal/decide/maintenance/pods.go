@@ -52,9 +52,9 @@ func Eviction(m *fettlev1alpha1.Maintenance, h Health, now time.Time) *eviction.
 // drainsForReboot reports whether the current step reboots the node, or a repair that reboots it starts again once it is empty.
 func drainsForReboot(m *fettlev1alpha1.Maintenance) bool {
 	if a := Current(m); a != nil {
-		return stepKinds[a.Action].reboots
+		return endsPods(a.Action)
 	}
-	reboots := func(s fettlev1alpha1.MaintenanceStep) bool { return stepKinds[s.Action()].reboots }
+	reboots := func(s fettlev1alpha1.MaintenanceStep) bool { return endsPods(s.Action()) }
 	return AwaitsEmptyNode(m) && slices.ContainsFunc(m.Spec.Steps, reboots)
 }
 
@@ -135,17 +135,22 @@ func nextReboot(m *fettlev1alpha1.Maintenance) (step int, found bool) {
 	if a == nil || m.Spec.Repair == nil {
 		return 0, false
 	}
-	if stepKinds[a.Action].reboots {
+	if endsPods(a.Action) {
 		return int(a.Step), true
 	}
 	if a.Action == fettlev1alpha1.StepHold || a.ActionTime != nil {
 		return 0, false
 	}
-	step = int(a.Step) + 1
-	for kind := stepKinds[actionAt(m, step)]; kind.agent && !kind.reboots; kind = stepKinds[actionAt(m, step)] {
+	return rebootFrom(m, int(a.Step)+1)
+}
+
+// rebootFrom returns the first step from an index on that ends all pods, if the steps reach it without a user.
+func rebootFrom(m *fettlev1alpha1.Maintenance, first int) (step int, found bool) {
+	step = first
+	for stepKinds[actionAt(m, step)].agent && !endsPods(actionAt(m, step)) {
 		step++
 	}
-	return step, stepKinds[actionAt(m, step)].reboots
+	return step, endsPods(actionAt(m, step))
 }
 
 // onlyStuckPodsRemain reports whether the last drain step found nothing but pods that have outlasted their grace period.
@@ -162,8 +167,7 @@ func (v *view) blockedByStuckPods(a *fettlev1alpha1.Attempt) bool {
 	rebooted := slices.ContainsFunc(v.m.Status.Attempts, func(earlier fettlev1alpha1.Attempt) bool {
 		return earlier.ActionTime != nil && !earlier.ActionTime.Before(&left.LastTransitionTime) && earlier.BootIDBefore != v.Health.bootID()
 	})
-	kind := stepKinds[a.Action]
-	return kind.cordons && !kind.reboots && !rebooted
+	return stepKinds[a.Action].cordons && !endsPods(a.Action) && !rebooted
 }
 
 // skipToReboot continues with the step that ends the stuck pods. Without one, the drain waits for them again.
@@ -179,5 +183,6 @@ func (v *view) skipToReboot() bool {
 // PassesStuckPodsAt returns when a waiting Maintenance stops waiting for pods whose grace period ends at the given time, and
 // whether it ever does. graceEnds is zero for pods that are not terminating.
 func PassesStuckPodsAt(m *fettlev1alpha1.Maintenance, graceEnds time.Time) (_ time.Time, passes bool) {
-	return graceEnds.Add(stuckAfter + time.Second), !graceEnds.IsZero() && m.Spec.Repair != nil && Reboots(firstAction(m))
+	_, reboots := rebootFrom(m, firstStep(m))
+	return graceEnds.Add(stuckAfter + time.Second), !graceEnds.IsZero() && m.Spec.Repair != nil && reboots
 }

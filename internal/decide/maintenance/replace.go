@@ -29,11 +29,6 @@ func DeletionTime(m *fettlev1alpha1.Maintenance) time.Time {
 // IsReplacing reports whether an active Maintenance may have deleted its Node.
 func IsReplacing(m *fettlev1alpha1.Maintenance) bool { return m.Active() && !DeletionTime(m).IsZero() }
 
-// MustDeleteNode reports whether the status from Next calls for the deletion of the Node.
-func MustDeleteNode(m *fettlev1alpha1.Maintenance) bool {
-	return IsReplacing(m) && m.Status.WaitingFor != nil && m.Status.WaitingFor.Reason == DeletingNode
-}
-
 // cannotReplace returns why the Node must not or cannot be deleted, or "".
 func (v *view) cannotReplace() string {
 	switch node := v.Health.Node; {
@@ -76,6 +71,7 @@ func (v *view) awaitDeletion(a *fettlev1alpha1.Attempt) bool {
 		v.waitFor(fettlev1alpha1.MaintenanceWorking, string(stop.Reason), stop.Message())
 	case v.Evaluated && v.Cordoned:
 		v.waitFor(fettlev1alpha1.MaintenanceWorking, DeletingNode, "deleting the Node")
+		v.step.DeletesNode = true
 	}
 	v.requeueAt(v.Now.Add(pollInterval))
 	return v.timeOut(a, a.ActionTime.Time, "the Node could not be deleted; see the controller's log")

@@ -141,8 +141,3 @@ func (v *view) catchUp() {
 		a.VerifyTime = &v.now
 	}
 }
-
-// Reboots reports whether an action reboots or power cycles the node.
-func Reboots(action fettlev1alpha1.StepAction) bool {
-	return action == fettlev1alpha1.StepReboot || action == fettlev1alpha1.StepExternal
-}

@@ -15,7 +15,7 @@ type stepKind struct {
 	agent bool
 	// cordons is true if the node is cordoned and drained first.
 	cordons bool
-	// reboots is true if the action ends every process on the node.
+	// reboots is true if the action reboots or power cycles the node.
 	reboots bool
 	// timeout is the default limit for the action, or zero for none.
 	timeout time.Duration
@@ -27,8 +27,16 @@ var stepKinds = map[fettlev1alpha1.StepAction]stepKind{
 	fettlev1alpha1.StepVerifyPackage: {agent: true, cordons: true, timeout: time.Hour},
 	fettlev1alpha1.StepReboot:        {agent: true, cordons: true, reboots: true, timeout: 30 * time.Minute},
 	fettlev1alpha1.StepExternal:      {cordons: true, reboots: true, timeout: 30 * time.Minute},
-	fettlev1alpha1.StepReplace:       {cordons: true, reboots: true, timeout: 30 * time.Minute},
+	fettlev1alpha1.StepReplace:       {cordons: true, timeout: 30 * time.Minute},
 	fettlev1alpha1.StepHold:          {cordons: true},
+}
+
+// Reboots reports whether an action reboots or power cycles the node.
+func Reboots(action fettlev1alpha1.StepAction) bool { return stepKinds[action].reboots }
+
+// endsPods reports whether an action ends every process on the node, and so the pods that cannot terminate.
+func endsPods(action fettlev1alpha1.StepAction) bool {
+	return Reboots(action) || action == fettlev1alpha1.StepReplace
 }
 
 // drains reports whether an action needs the node drained now. A silent node cannot stop its pods, which must not delay its

@@ -14,9 +14,8 @@ import (
 const requestPollInterval = 2 * time.Second
 
 // syncExternalRequests stops the external requests of failed steps. It removes all of them as soon as the node is well, because a remediator
-// would otherwise still fence it. The request to Karpenter is the deletion of the Node.
+// would otherwise still fence it.
 func (r *nodeReconciler) syncExternalRequests(ctx context.Context, m *fettlev1alpha1.Maintenance, recovered bool) error {
-	r.deleteNodeIfDue(ctx, m)
 	repaired := recovered && m.Spec.Repair != nil
 	if repaired || m.Active() && maintenance.IsCancelled(m) {
 		_, err := r.removeRequests(ctx, m)

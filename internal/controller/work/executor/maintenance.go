@@ -157,6 +157,9 @@ func (r *nodeReconciler) reconcileMaintenance(ctx context.Context, record ledger
 	if maintenance.Current(m) != nil {
 		r.parkMaintenance(m, step.Drain)
 	}
+	if step.DeletesNode && maintenance.IsReplacing(m) {
+		r.deleteNode(ctx, m)
+	}
 	return m, r.syncExternalRequests(ctx, m, step.Recovered)
 }
 

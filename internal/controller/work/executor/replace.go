@@ -14,10 +14,10 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 )
 
-// deleteNodeIfDue performs the step replace. It deletes only the version of the Node on which the decision was made. A failure is
+// deleteNode performs the step replace. It deletes only the version of the Node on which the decision was made. A failure is
 // retried until the step times out.
-func (r *nodeReconciler) deleteNodeIfDue(ctx context.Context, m *fettlev1alpha1.Maintenance) {
-	if !maintenance.MustDeleteNode(m) || !r.o.Leadership.IsLeader() {
+func (r *nodeReconciler) deleteNode(ctx context.Context, m *fettlev1alpha1.Maintenance) {
+	if !r.o.Leadership.IsLeader() {
 		return
 	}
 	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: m.Spec.NodeName}}
