@@ -167,7 +167,7 @@ func sparesAnOldAgent(p *pool) {
 	p.assertBoots(1)
 }
 
-func TestMaintenanceEndsIfItsNodeVanishedBetweenLeaders(t *testing.T) {
+func TestMaintenanceNoticesThatItsNodeVanishedBetweenLeaders(t *testing.T) {
 	simulate(t, func(t *testing.T, f *fixture) {
 		f.createNodes(t, 2)
 		m := &fettlev1alpha1.Maintenance{
@@ -182,8 +182,8 @@ func TestMaintenanceEndsIfItsNodeVanishedBetweenLeaders(t *testing.T) {
 			t.Fatal(err)
 		}
 		f.startController(t)
-		await.That(t, "the Maintenance to end", func() bool {
-			return f.Get(t.Context(), client.ObjectKeyFromObject(m), m) == nil && m.Finished()
+		await.That(t, "the hold to wait for a new Node", func() bool {
+			return f.Get(t.Context(), client.ObjectKeyFromObject(m), m) == nil && describe(m) == "OnHold/AwaitsNode hold="
 		})
 	})
 }

@@ -39,7 +39,7 @@ func Eviction(m *fettlev1alpha1.Maintenance, h Health, now time.Time) *eviction.
 	}
 	_, repairReboots := nextReboot(m)
 	clock := drainClock(m, h, now)
-	stuckBefore := now.Add(-stuckAfter)
+	stuckBefore := h.Unobserved.Ago(now, stuckAfter)
 	switch {
 	case repairReboots && clock.Expired():
 		e.StuckBefore = now
@@ -182,7 +182,7 @@ func (v *view) skipToReboot() bool {
 
 // PassesStuckPodsAt returns when a waiting Maintenance stops waiting for pods whose grace period ends at the given time, and
 // whether it ever does. graceEnds is zero for pods that are not terminating.
-func PassesStuckPodsAt(m *fettlev1alpha1.Maintenance, graceEnds time.Time) (_ time.Time, passes bool) {
+func PassesStuckPodsAt(m *fettlev1alpha1.Maintenance, h Health, graceEnds time.Time) (_ time.Time, passes bool) {
 	_, reboots := rebootFrom(m, firstStep(m))
-	return graceEnds.Add(stuckAfter + time.Second), !graceEnds.IsZero() && m.Spec.Repair != nil && reboots
+	return h.Unobserved.Deadline(graceEnds, stuckAfter+time.Second), !graceEnds.IsZero() && m.Spec.Repair != nil && reboots
 }

@@ -39,6 +39,17 @@ func (g Gaps) Deadline(since time.Time, timeout time.Duration) time.Time {
 	return deadline
 }
 
+// Ago returns the latest time since which a duration has been observed until now.
+func (g Gaps) Ago(now time.Time, d time.Duration) time.Time {
+	since := now.Add(-d)
+	for _, gap := range slices.Backward(g) {
+		if gap.From.Before(now) && gap.To.After(since) {
+			since = since.Add(-earlier(gap.To, now).Sub(gap.From))
+		}
+	}
+	return since
+}
+
 // Between returns the observed time from since to until. It is zero if since is later.
 func (g Gaps) Between(since, until time.Time) time.Duration {
 	sum := max(until.Sub(since), 0)

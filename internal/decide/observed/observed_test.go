@@ -20,6 +20,9 @@ func TestTimeoutsSkipGaps(t *testing.T) {
 		if got := gaps.Deadline(minute(tc.since), timeout); !got.Equal(minute(tc.want)) {
 			t.Errorf("%s: the deadline is %s, want %s", name, got, minute(tc.want))
 		}
+		if since := gaps.Ago(minute(tc.want), timeout); since.Before(minute(tc.since)) || gaps.Between(since, minute(tc.want)) != timeout {
+			t.Errorf("%s: %s were not observed since %s", name, timeout, since)
+		}
 		if got := gaps.Between(minute(tc.since), minute(tc.want)); got != timeout {
 			t.Errorf("%s: %s were observed, want %s", name, got, timeout)
 		}

@@ -466,7 +466,7 @@ func TestNothingStartsWhileTheFleetIsStopped(t *testing.T) {
 	w.run(time.Hour)
 	w.expect(0, inService, nil, "Waiting FleetStopped")
 	w.run(8 * 24 * time.Hour)
-	w.expect(0, inService, nil, "Cancelled Expired")
+	w.expect(0, inService, nil, "Waiting FleetStopped")
 }
 
 func TestRequestedRebootsHaveADefaultLimit(t *testing.T) {

@@ -112,7 +112,7 @@ func (c *Cluster) OrderRequests(f *planner.Fleet, state repair.Fleet, requests [
 			bySelector[selector] = jobs
 		}
 		r.WhenIdle = m.Spec.WhenIdle
-		if at, passes := maintenance.PassesStuckPodsAt(m, jobs.GraceEnds[m.Spec.NodeName]); passes && !c.before(at) {
+		if at, passes := maintenance.PassesStuckPodsAt(m, state.Nodes[r.Node].Health, jobs.GraceEnds[m.Spec.NodeName]); passes && !c.before(at) {
 			continue
 		}
 		if at, silent := state.Nodes[r.Node].DeadAt(); silent && !c.before(at) { // its jobs cannot finish
