@@ -133,6 +133,18 @@ func (v *view) startTest(a *fettlev1alpha1.Attempt) bool {
 	return true
 }
 
+// PausedBy returns why a policy lets the active test of a recheck wait, or the zero Wait. A halt does not, because the recovery of
+// its nodes can end it.
+func PausedBy(policy *fettlev1alpha1.RepairPolicy) planner.Wait {
+	switch {
+	case policy.Spec.Paused:
+		return planner.Wait{Reason: planner.PolicyPaused, Detail: policy.Name + " is paused"}
+	case cmp.Or(policy.Spec.Mode, fettlev1alpha1.RepairDryRun) == fettlev1alpha1.RepairDryRun:
+		return planner.Wait{Reason: planner.PolicyPaused, Detail: policy.Name + " is in dry run"}
+	}
+	return planner.Wait{}
+}
+
 // awaitTest waits until the active test has finished.
 func (v *view) awaitTest(a *fettlev1alpha1.Attempt) bool {
 	done, failure, wait := v.actionState(a, v.reported())

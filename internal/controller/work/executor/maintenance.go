@@ -256,8 +256,18 @@ func (r *nodeReconciler) quarantineInput(ctx context.Context, in maintenance.Inp
 	}
 	if maintenance.NeedsEmptyNode(m) {
 		in.Left, in.Empty = r.isEmpty(ctx, in)
+		in.Stop = cmp.Or(in.Stop, r.policyPause(ctx, m))
 	}
 	return in
+}
+
+// policyPause returns why the policy of a finished repair lets no active test begin, or the zero Wait.
+func (r *nodeReconciler) policyPause(ctx context.Context, m *fettlev1alpha1.Maintenance) planner.Wait {
+	policy := &fettlev1alpha1.RepairPolicy{}
+	if m.Spec.Repair == nil || r.o.Cache.Get(ctx, client.ObjectKey{Name: m.Spec.Repair.Policy}, policy) != nil {
+		return planner.Wait{}
+	}
+	return maintenance.PausedBy(policy)
 }
 
 // isInRollout reports whether a NodeWright works on the node.
