@@ -93,7 +93,7 @@ func (v requestVerb) command(s *session.Session) *cobra.Command {
 	r.addFlags(cmd, "Why the work is needed (required)", v.goal.until)
 	cmd.Flags().BoolVar(&r.urgent, "urgent", false, "Do not wait for windows, freezes or protected pods; the budget and --when-idle still apply")
 	cmd.Flags().BoolVar(&r.whenIdle, "when-idle", false, "Leave each node in service until it has no protected pods")
-	cmd.Flags().DurationVar(&r.expires, "expires", 0, "Cancel the request if it has not started within this time (default 168h)")
+	cmd.Flags().DurationVar(&r.expires, "expires", 0, "Cancel the request if it has not started within this time (default 168h, not counting freezes and pauses)")
 	cmd.Flags().DurationVar(&r.drainTimeout, "drain-timeout", 0, "Cancel the request if the pods have not left within this time; 0 means no limit")
 	return cmd
 }
