@@ -15,7 +15,7 @@ func (s *state) blocked(w work) bool {
 		return w.awaitsStep || s.foreignWork(w.node) != ""
 	}
 	silent := s.AgentsSilent || s.machines[w.node].Has(Dead)
-	guarded := s.foreignWork(w.node) != "" || s.quorumAtRisk(w.node)
+	guarded := s.foreignWork(w.node) != "" || s.quorumAtRisk(w.node) || s.hasCordonedPeer(w.node)
 	stopped := silent || guarded || s.suspended(w) || w.paused
 	return w.awaitsStep || stopped
 }
@@ -25,6 +25,13 @@ func (s *state) quorumAtRisk(node string) bool {
 	return s.inControlPlane(node) && IsReady(s.node(node)) && anyOf(s.nodes, func(n *corev1.Node) bool {
 		mayNotVote := !IsReady(n) || s.foreignWork(n.Name) != ""
 		return n.Name != node && s.inControlPlane(n.Name) && mayNotVote
+	})
+}
+
+// hasCordonedPeer reports whether a node is in the control plane, and someone else has cordoned another member.
+func (s *state) hasCordonedPeer(node string) bool {
+	return s.inControlPlane(node) && anyOf(s.nodes, func(n *corev1.Node) bool {
+		return n.Name != node && s.inControlPlane(n.Name) && s.hasForeignCordon(n.Name)
 	})
 }
 

@@ -51,7 +51,9 @@ func candidates(h *history) (all []candidate) {
 func (h *history) canStartWork(node string) bool {
 	s := h.now()
 	busy := s.runsProtectedPod(node) || s.hasWork(node, hasSteps)
-	return IsReady(s.node(node)) && !busy && !s.ignored(node) && !s.machines[node].Silent
+	cordoned := s.hasForeignCordon(node) || s.hasCordonedPeer(node)
+	reports := IsReady(s.node(node)) && !s.machines[node].Silent
+	return reports && !busy && !cordoned && !s.ignored(node)
 }
 
 func drains(step fettlev1alpha1.MaintenanceStep) bool {

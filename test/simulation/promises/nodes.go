@@ -57,6 +57,10 @@ func (s *state) unavailable(node string) bool {
 	return n != nil && (n.Spec.Unschedulable || !IsReady(n))
 }
 
+func (s *state) hasForeignCordon(node string) bool {
+	return s.node(node).Spec.Unschedulable && !s.hasWork(node, isDisruptive) && !s.inQuarantine(node)
+}
+
 func (s *state) ignored(node string) bool {
 	return s.node(node).Labels[nodewrightv1alpha1.IgnoreLabel] == "true"
 }

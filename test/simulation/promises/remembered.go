@@ -5,30 +5,30 @@ import (
 	"time"
 
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
-	"k8s.io/apimachinery/pkg/util/sets"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 )
 
 // remembered checks promise 5: a reported halt and a quarantine survive the recreation of the object that recorded them.
 type remembered struct {
-	// quarantines has the nodes whose quarantine no person has ended.
-	quarantines sets.Set[string]
+	// quarantines has the nodes whose quarantine no person has ended. It is true for those that were away when it began,
+	// which may return by themselves.
+	quarantines map[string]bool
 	// halts has the time at which each RepairPolicy halted, and resumed the time of the last request to resume one.
 	halts   map[string]time.Time
 	resumed time.Time
 }
 
 func newRemembered() *remembered {
-	return &remembered{quarantines: sets.New[string](), halts: map[string]time.Time{}}
+	return &remembered{quarantines: map[string]bool{}, halts: map[string]time.Time{}}
 }
 
 func (r *remembered) observe(h *history, e event, fail failFunc) {
-	r.observeQuarantines(e, fail)
+	r.observeQuarantines(h, e, fail)
 	r.observeHalts(h, e, fail)
 }
 
-func (r *remembered) observeQuarantines(e event, fail failFunc) {
+func (r *remembered) observeQuarantines(h *history, e event, fail failFunc) {
 	switch e := e.(type) {
 	case quarantined:
 		acted := slices.ContainsFunc(e.Status.Attempts, func(a fettlev1alpha1.Attempt) bool {
@@ -36,17 +36,28 @@ func (r *remembered) observeQuarantines(e event, fail failFunc) {
 		})
 		onlyDrainTimedOut := e.Spec.Repair != nil && len(e.Status.Attempts) > 0 && !acted
 		if !e.Spec.Released && !onlyDrainTimedOut {
-			r.quarantines.Insert(e.Spec.NodeName)
+			r.quarantines[e.Spec.NodeName] = r.quarantines[e.Spec.NodeName] || wasAway(h, e.Spec.NodeName)
 		}
 	case released:
-		r.quarantines.Delete(e.Spec.NodeName)
+		delete(r.quarantines, e.Spec.NodeName)
 	case nodeDeleted:
-		r.quarantines.Delete(e.Name)
+		delete(r.quarantines, e.Name)
 	case cordonChanged:
-		if e.Controller && !e.cordoned && r.quarantines.Has(e.node) {
+		away, isQuarantined := r.quarantines[e.node]
+		if !e.Controller || e.cordoned || !isQuarantined {
+			return
+		}
+		returned := away && h.possibly(func(s *state) bool { return !s.machines[e.node].Has(Dead) })
+		if !returned {
 			fail(e.node, "the quarantine ended without a release")
 		}
+		delete(r.quarantines, e.node)
 	}
+}
+
+// wasAway reports whether a node has had no time to report since it was down or silent.
+func wasAway(h *history, node string) bool {
+	return h.ever(h.horizon().Add(-2*LeaseInterval), func(s *state) bool { return !IsReady(s.node(node)) || s.machines[node].Silent })
 }
 
 func (r *remembered) observeHalts(h *history, e event, fail failFunc) {

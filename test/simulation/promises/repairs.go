@@ -158,5 +158,6 @@ func (l *repairLog) mayBeLimited(s *state, policy string) bool {
 
 	manyFailures := limits.HaltAfterFailures == nil || sinceResume >= int(*limits.HaltAfterFailures)
 	manyQuarantined := total > 1 && (limits.MaxQuarantined == nil || s.reaches(total-1, limits.MaxQuarantined))
-	return sinceResume > 0 && (manyFailures || manyQuarantined) || s.reaches(recent, limits.MaxPerHour)
+	mayHalt := sinceResume > 0 && (manyFailures || manyQuarantined)
+	return mayHalt || s.reaches(recent, limits.MaxPerHour)
 }
