@@ -36,14 +36,16 @@ type (
 
 // SetupWithManager adds the reconciler and its event sources to the manager.
 func (n *Reconciler) SetupWithManager(mgr manager.Manager, concurrency int) error {
-	c, err := controller.New("nodes", mgr, controller.Options{
+	options := controller.Options{
 		Reconciler:              reconcile.Func(n.reconcileAfterTakeover),
 		MaxConcurrentReconciles: concurrency,
 		RateLimiter:             workqueue.NewTypedItemExponentialFailureRateLimiter[reconcile.Request](minRetryBackoff, maxRetryBackoff),
 		NewQueue: func(name string, limiter workqueue.TypedRateLimiter[reconcile.Request]) requestQueue {
 			return newNodeQueue(name, limiter, &n.arrivals)
 		},
-	})
+	}
+	options.DefaultFromConfig(mgr.GetControllerOptions())
+	c, err := controller.NewUnmanaged("nodes", options) // the manager is running, and would start it before it has all sources
 	if err != nil {
 		return err
 	}
@@ -74,7 +76,7 @@ func (n *Reconciler) SetupWithManager(mgr manager.Manager, concurrency int) erro
 			return err
 		}
 	}
-	return nil
+	return mgr.Add(c)
 }
 
 // reconcileAfterTakeover delays reconciles until the monitor knows when the last observation gap ended. Otherwise
