@@ -196,7 +196,7 @@ rules:
   # The active configuration of packages.
   - apiGroups: [""]
     resources: [configmaps]
-    verbs: [get, list, watch, create, update]
+    verbs: [get, list, watch, create, update, delete]
   # Earlier revisions of NodeWrights.
   - apiGroups: [apps]
     resources: [controllerrevisions]

@@ -221,6 +221,14 @@ spec:
                           x-kubernetes-list-map-keys:
                           - type
                           x-kubernetes-list-type: map
+                        closed:
+                          description: closed is when the node passed the health gate,
+                            by the controller's clock.
+                          format: date-time
+                          maxItems: 0
+                          minItems: 1
+                          pattern: ^([1-8][0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])|9[0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?Z)$
+                          type: string
                         compartment:
                           description: compartment is the compartment in which the
                             node was admitted.

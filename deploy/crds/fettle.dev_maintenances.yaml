@@ -74,6 +74,11 @@ spec:
               approved:
                 description: approved lets a repair start that waits for approval.
                 type: boolean
+              bulk:
+                description: |-
+                  bulk marks one of many requests with the same cause. If it is Planned, it waits for an hour after a person or another tool
+                  has cordoned the node. The plugin sets it unless it is given the name of exactly one node.
+                type: boolean
               cancelled:
                 description: |-
                   cancelled stops the Maintenance. A reboot that has started still finishes, and the node is verified. If released is also
@@ -136,8 +141,8 @@ spec:
                     && duration(self.timeout) > duration(''0s'')'
               expires:
                 description: |-
-                  expires is when the Maintenance is cancelled if it has not started. The default is 7 days after its creation.
-                  It also expires while the fleet is paused. An example is "2036-12-23T00:00:00Z".
+                  expires is when the Maintenance is cancelled if it has not started. An example is "2036-12-23T00:00:00Z".
+                  Without it, a Maintenance may wait for 7 days, not counting freezes, pauses, halts, and a fleet that is Suspended or Blind.
                 format: date-time
                 maxItems: 0
                 minItems: 1
@@ -209,6 +214,11 @@ spec:
               repair:
                 description: repair is the fault to repair. A RepairPolicy sets it.
                 properties:
+                  duringWork:
+                    description: |-
+                      duringWork is true if the fault calls for a quarantine and was seen while other work had the node. The node is quarantined
+                      even if that work erases the fault.
+                    type: boolean
                   firstStep:
                     description: |-
                       firstStep is the index of the step to start with. It is above 0 after a relapse. Beyond the last step, the node is
@@ -343,8 +353,9 @@ spec:
                       - template
                       type: object
                     hold:
-                      description: hold drains the node and keeps it cordoned until
-                        the Maintenance is released or deleted.
+                      description: |-
+                        hold drains the node and keeps it cordoned until the Maintenance is released or deleted, even if the Node is replaced
+                        by one with the same name.
                       type: object
                     quarantine:
                       description: quarantine cordons the node until the Maintenance
@@ -808,7 +819,7 @@ spec:
             properties:
               admission:
                 description: |-
-                  admission has the state of the drain and the node's earlier conditions, while the Maintenance is active. Afterwards it
+                  admission has the state of the drain and the node's earlier conditions. After any result but Quarantined, it
                   only lists the objects of the health gate that were not ready at the start.
                 properties:
                   batch:
@@ -940,6 +951,14 @@ spec:
                     x-kubernetes-list-map-keys:
                     - type
                     x-kubernetes-list-type: map
+                  closed:
+                    description: closed is when the node passed the health gate, by
+                      the controller's clock.
+                    format: date-time
+                    maxItems: 0
+                    minItems: 1
+                    pattern: ^([1-8][0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])|9[0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?Z)$
+                    type: string
                   compartment:
                     description: compartment is the compartment in which the node
                       was admitted.
@@ -1064,6 +1083,11 @@ spec:
                       description: message explains the result.
                       maxLength: 1024
                       type: string
+                    nodeAway:
+                      description: |-
+                        nodeAway is true if the attempt failed while the node was not Ready, its agent did not report, or it had only just returned.
+                        If that led to a quarantine, the node is verified once when it is back.
+                      type: boolean
                     result:
                       description: result is Succeeded, Failed, TimedOut, NotVerified
                         or Stopped. It is empty until the attempt ends.
@@ -1106,8 +1130,8 @@ spec:
                 type: string
               conditions:
                 description: |-
-                  conditions are Drained, which is True while the node is drained, and Finished. RemovalAnnounced is present if a spot or
-                  scale-down taint appeared while the node was healthy. DrainStarted has the time of the first eviction, and PodsLeft names
+                  conditions are Drained, which is True while the node is drained, and Finished. RemovalAnnounced is True if another tool
+                  has announced that it removes the node, and False if the work may be the reason. DrainStarted has the time of the first eviction, and PodsLeft names
                   the pods that the drain leaves. Reconciling is present while work remains, and Stalled if the request has failed.
                 items:
                   description: Condition contains details for one aspect of the current
@@ -1177,13 +1201,31 @@ spec:
                 minItems: 1
                 pattern: ^([1-8][0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])|9[0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?Z)$
                 type: string
+              expiryDelaySeconds:
+                description: expiryDelaySeconds is how much earlier pauses have added
+                  to the default expiry.
+                format: int64
+                type: integer
+              expiryPauseTime:
+                description: expiryPauseTime is since when the default expiry has
+                  been paused, or unset if it runs.
+                format: date-time
+                maxItems: 0
+                minItems: 1
+                pattern: ^([1-8][0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])|9[0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?Z)$
+                type: string
+              harmed:
+                description: harmed is true if the steps have left the node worse
+                  than they found it. That counts towards a halt.
+                type: boolean
               message:
                 description: message explains the reason.
                 maxLength: 1024
                 type: string
               nodeUID:
-                description: nodeUID is the UID of the Node. The Maintenance never
-                  acts on another Node with the same name.
+                description: |-
+                  nodeUID is the UID of the Node. Only a hold continues on another Node with the same name. The field is empty while the hold
+                  waits for one.
                 type: string
               observedGeneration:
                 description: observedGeneration is the generation that this status
@@ -1193,7 +1235,7 @@ spec:
               overBudget:
                 description: |-
                   overBudget is true if this repair started although disruption.maxUnavailable was reached, because no unavailable node would
-                  return by itself. No other repair does so until this node is back in service, released or deleted.
+                  return by itself.
                 type: boolean
               phase:
                 description: |-
@@ -1213,6 +1255,89 @@ spec:
               reason:
                 description: reason is why a finished Maintenance ended in its phase.
                 maxLength: 64
+                type: string
+              recheck:
+                description: |-
+                  recheck is the latest attempt to verify the node during its quarantine. Its action is verify, and then verifyPackage if
+                  there is an active test. The node stays quarantined until it has passed.
+                properties:
+                  action:
+                    description: action is the action of the step, or verifyPackage
+                      for the active test after it.
+                    type: string
+                  actionTime:
+                    description: actionTime is when the action was requested.
+                    format: date-time
+                    maxItems: 0
+                    minItems: 1
+                    pattern: ^([1-8][0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])|9[0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?Z)$
+                    type: string
+                  bootIDAfter:
+                    description: bootIDAfter is the node's boot ID when the attempt
+                      ended.
+                    type: string
+                  bootIDBefore:
+                    description: bootIDBefore is the node's boot ID when the action
+                      was requested.
+                    type: string
+                  digest:
+                    description: digest is the digest of the image that a package
+                      step ran, as the node's agent reported it.
+                    maxLength: 135
+                    type: string
+                  endTime:
+                    description: endTime is when the attempt ended.
+                    format: date-time
+                    maxItems: 0
+                    minItems: 1
+                    pattern: ^([1-8][0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])|9[0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?Z)$
+                    type: string
+                  message:
+                    description: message explains the result.
+                    maxLength: 1024
+                    type: string
+                  nodeAway:
+                    description: |-
+                      nodeAway is true if the attempt failed while the node was not Ready, its agent did not report, or it had only just returned.
+                      If that led to a quarantine, the node is verified once when it is back.
+                    type: boolean
+                  result:
+                    description: result is Succeeded, Failed, TimedOut, NotVerified
+                      or Stopped. It is empty until the attempt ends.
+                    maxLength: 32
+                    type: string
+                  startTime:
+                    description: startTime is when the attempt started, before its
+                      drain.
+                    format: date-time
+                    maxItems: 0
+                    minItems: 1
+                    pattern: ^([1-8][0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])|9[0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?Z)$
+                    type: string
+                  step:
+                    description: step is the index of the step.
+                    format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
+                    type: integer
+                  verifyTime:
+                    description: verifyTime is when the action had finished and the
+                      verification started.
+                    format: date-time
+                    maxItems: 0
+                    minItems: 1
+                    pattern: ^([1-8][0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])|9[0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?Z)$
+                    type: string
+                required:
+                - action
+                - startTime
+                - step
+                type: object
+              releaseReason:
+                description: |-
+                  releaseReason is why a quarantine ended: Released by a user, NodeDeleted, Recovered because the node passed its verification,
+                  or Superseded by another repair. Earlier releases did not set it.
+                maxLength: 32
                 type: string
               releaseTime:
                 description: releaseTime is when a quarantine ended.

@@ -145,9 +145,9 @@ spec:
                               minimum: 1
                               type: integer
                             failureThreshold:
-                              description: failureThreshold is the number of consecutive
-                                failed batches that halts the rollout. Without it,
-                                the rollout never halts.
+                              description: |-
+                                failureThreshold is the number of consecutive failed batches that halts the rollout. Without it, three harmed nodes
+                                of any 50 in a row halt it. Faults that begin after the return of their nodes always count that way.
                               format: int32
                               maximum: 2147483647
                               minimum: 1
@@ -189,9 +189,9 @@ spec:
                               minimum: 1
                               type: integer
                             failureThreshold:
-                              description: failureThreshold is the number of consecutive
-                                failed batches that halts the rollout. Without it,
-                                the rollout never halts.
+                              description: |-
+                                failureThreshold is the number of consecutive failed batches that halts the rollout. Without it, three harmed nodes
+                                of any 50 in a row halt it. Faults that begin after the return of their nodes always count that way.
                               format: int32
                               maximum: 2147483647
                               minimum: 1
@@ -233,9 +233,9 @@ spec:
                               minimum: 1
                               type: integer
                             failureThreshold:
-                              description: failureThreshold is the number of consecutive
-                                failed batches that halts the rollout. Without it,
-                                the rollout never halts.
+                              description: |-
+                                failureThreshold is the number of consecutive failed batches that halts the rollout. Without it, three harmed nodes
+                                of any 50 in a row halt it. Faults that begin after the return of their nodes always count that way.
                               format: int32
                               maximum: 2147483647
                               minimum: 1
@@ -311,9 +311,9 @@ spec:
                             minimum: 1
                             type: integer
                           failureThreshold:
-                            description: failureThreshold is the number of consecutive
-                              failed batches that halts the rollout. Without it, the
-                              rollout never halts.
+                            description: |-
+                              failureThreshold is the number of consecutive failed batches that halts the rollout. Without it, three harmed nodes
+                              of any 50 in a row halt it. Faults that begin after the return of their nodes always count that way.
                             format: int32
                             maximum: 2147483647
                             minimum: 1
@@ -355,9 +355,9 @@ spec:
                             minimum: 1
                             type: integer
                           failureThreshold:
-                            description: failureThreshold is the number of consecutive
-                              failed batches that halts the rollout. Without it, the
-                              rollout never halts.
+                            description: |-
+                              failureThreshold is the number of consecutive failed batches that halts the rollout. Without it, three harmed nodes
+                              of any 50 in a row halt it. Faults that begin after the return of their nodes always count that way.
                             format: int32
                             maximum: 2147483647
                             minimum: 1
@@ -399,9 +399,9 @@ spec:
                             minimum: 1
                             type: integer
                           failureThreshold:
-                            description: failureThreshold is the number of consecutive
-                              failed batches that halts the rollout. Without it, the
-                              rollout never halts.
+                            description: |-
+                              failureThreshold is the number of consecutive failed batches that halts the rollout. Without it, three harmed nodes
+                              of any 50 in a row halt it. Faults that begin after the return of their nodes always count that way.
                             format: int32
                             maximum: 2147483647
                             minimum: 1

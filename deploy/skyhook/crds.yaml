@@ -151,9 +151,9 @@ spec:
                               minimum: 1
                               type: integer
                             failureThreshold:
-                              description: failureThreshold is the number of consecutive
-                                failed batches that halts the rollout. Without it,
-                                the rollout never halts.
+                              description: |-
+                                failureThreshold is the number of consecutive failed batches that halts the rollout. Without it, three harmed nodes
+                                of any 50 in a row halt it. Faults that begin after the return of their nodes always count that way.
                               format: int32
                               maximum: 2147483647
                               minimum: 1
@@ -195,9 +195,9 @@ spec:
                               minimum: 1
                               type: integer
                             failureThreshold:
-                              description: failureThreshold is the number of consecutive
-                                failed batches that halts the rollout. Without it,
-                                the rollout never halts.
+                              description: |-
+                                failureThreshold is the number of consecutive failed batches that halts the rollout. Without it, three harmed nodes
+                                of any 50 in a row halt it. Faults that begin after the return of their nodes always count that way.
                               format: int32
                               maximum: 2147483647
                               minimum: 1
@@ -239,9 +239,9 @@ spec:
                               minimum: 1
                               type: integer
                             failureThreshold:
-                              description: failureThreshold is the number of consecutive
-                                failed batches that halts the rollout. Without it,
-                                the rollout never halts.
+                              description: |-
+                                failureThreshold is the number of consecutive failed batches that halts the rollout. Without it, three harmed nodes
+                                of any 50 in a row halt it. Faults that begin after the return of their nodes always count that way.
                               format: int32
                               maximum: 2147483647
                               minimum: 1
@@ -317,9 +317,9 @@ spec:
                             minimum: 1
                             type: integer
                           failureThreshold:
-                            description: failureThreshold is the number of consecutive
-                              failed batches that halts the rollout. Without it, the
-                              rollout never halts.
+                            description: |-
+                              failureThreshold is the number of consecutive failed batches that halts the rollout. Without it, three harmed nodes
+                              of any 50 in a row halt it. Faults that begin after the return of their nodes always count that way.
                             format: int32
                             maximum: 2147483647
                             minimum: 1
@@ -361,9 +361,9 @@ spec:
                             minimum: 1
                             type: integer
                           failureThreshold:
-                            description: failureThreshold is the number of consecutive
-                              failed batches that halts the rollout. Without it, the
-                              rollout never halts.
+                            description: |-
+                              failureThreshold is the number of consecutive failed batches that halts the rollout. Without it, three harmed nodes
+                              of any 50 in a row halt it. Faults that begin after the return of their nodes always count that way.
                             format: int32
                             maximum: 2147483647
                             minimum: 1
@@ -405,9 +405,9 @@ spec:
                             minimum: 1
                             type: integer
                           failureThreshold:
-                            description: failureThreshold is the number of consecutive
-                              failed batches that halts the rollout. Without it, the
-                              rollout never halts.
+                            description: |-
+                              failureThreshold is the number of consecutive failed batches that halts the rollout. Without it, three harmed nodes
+                              of any 50 in a row halt it. Faults that begin after the return of their nodes always count that way.
                             format: int32
                             maximum: 2147483647
                             minimum: 1

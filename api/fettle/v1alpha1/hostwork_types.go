@@ -264,6 +264,10 @@ type Admission struct {
 	// +optional
 	Outcome string `json:"outcome,omitempty"`
 
+	// closed is when the node passed the health gate, by the controller's clock.
+	// +optional
+	Closed *metav1.Time `json:"closed,omitempty"`
+
 	// reason is why the admission was aborted.
 	// +kubebuilder:validation:MaxLength=64
 	// +optional

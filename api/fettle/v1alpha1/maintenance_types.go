@@ -302,6 +302,10 @@ type Repair struct {
 	// +kubebuilder:validation:Minimum=0
 	// +optional
 	FirstStep int32 `json:"firstStep,omitempty"`
+	// duringWork is true if the fault calls for a quarantine and was seen while other work had the node. The node is quarantined
+	// even if that work erases the fault.
+	// +optional
+	DuringWork bool `json:"duringWork,omitempty"`
 }
 
 // MaintenanceStatus is the progress of a Maintenance. Only the controller writes it.
@@ -360,9 +364,12 @@ type MaintenanceStatus struct {
 	// +optional
 	ReleaseReason ReleaseReason `json:"releaseReason,omitempty"`
 	// overBudget is true if this repair started although disruption.maxUnavailable was reached, because no unavailable node would
-	// return by itself. No other repair does so until this node is back in service, released or deleted.
+	// return by itself.
 	// +optional
 	OverBudget bool `json:"overBudget,omitempty"`
+	// harmed is true if the steps have left the node worse than they found it. That counts towards a halt.
+	// +optional
+	Harmed bool `json:"harmed,omitempty"`
 
 	// attempts lists the steps that have started.
 	// +listType=atomic
@@ -378,8 +385,8 @@ type MaintenanceStatus struct {
 	// +optional
 	Admission *Admission `json:"admission,omitempty"`
 
-	// conditions are Drained, which is True while the node is drained, and Finished. RemovalAnnounced is present if a spot or
-	// scale-down taint appeared while the node was healthy. DrainStarted has the time of the first eviction, and PodsLeft names
+	// conditions are Drained, which is True while the node is drained, and Finished. RemovalAnnounced is True if another tool
+	// has announced that it removes the node, and False if the work may be the reason. DrainStarted has the time of the first eviction, and PodsLeft names
 	// the pods that the drain leaves. Reconciling is present while work remains, and Stalled if the request has failed.
 	// +listType=map
 	// +listMapKey=type
@@ -546,7 +553,15 @@ const (
 	MaintenanceRecordsAnnotation = "fettle.dev/maintenance-records"
 	// HaltRecordAnnotation on a RepairPolicy and on one of its repairs has the policy's halt and its last resume.
 	HaltRecordAnnotation = "fettle.dev/halt-record"
+	// LateFaultAnnotation on a planned Maintenance has the fatal fault that its node got within an hour of its return.
+	LateFaultAnnotation = "fettle.dev/late-fault"
+	// SharedCauseAnnotation on a repair has its fault, if that began on many nodes at once.
+	SharedCauseAnnotation = "fettle.dev/shared-cause"
 )
+
+// ResumedAnnotation with the value "true" on a planned request ends the halt of the requests with its reason. The harm of that
+// request, and of those that started before it, no longer counts.
+const ResumedAnnotation = "fettle.dev/resumed"
 
 // RepairSettingsAnnotation on a repair has a hash of the settings that its RepairPolicy had. The repair ends when they change.
 const RepairSettingsAnnotation = "fettle.dev/repair-settings"

@@ -182,11 +182,13 @@ type RepairLimits struct {
 	// storm pauses a rule that matches too many nodes, because then the check is probably wrong.
 	// +optional
 	Storm *StormLimit `json:"storm,omitempty"`
-	// haltAfterFailures halts the policy after this many consecutive repairs have failed. The default is 3.
+	// haltAfterFailures halts the policy after this many consecutive repairs have failed. Without it, a repair that cures nothing does
+	// not count, and an urgent rule halts when it has harmed three nodes in a row.
 	// +kubebuilder:validation:Minimum=1
 	// +optional
 	HaltAfterFailures *int32 `json:"haltAfterFailures,omitempty"`
-	// maxQuarantined halts the policy when more nodes than this are quarantined. One is always allowed. The default is 5%.
+	// maxQuarantined halts the policy when more nodes than this are quarantined. One is always allowed. Without it, a rule halts
+	// while it has 15% of the nodes out of service, and all rules together take fewer than 25%. Both allow at least 3 nodes.
 	// +kubebuilder:validation:XIntOrString
 	// +kubebuilder:validation:XValidation:rule="type(self) == int ? self >= 0 : self.matches('^(100|[0-9]{1,2})%$')",message="maxQuarantined must be a number, or a percentage from 0% to 100%"
 	// +optional
@@ -196,14 +198,15 @@ type RepairLimits struct {
 	PerNode *PerNodeLimit `json:"perNode,omitempty"`
 }
 
-// StormLimit defines when a rule matches too many nodes.
+// StormLimit defines when a rule matches too many nodes. Below that limit, a fault that begins on at least 5 nodes and 5% within ten
+// minutes has a shared cause, and is tried on one node first.
 type StormLimit struct {
-	// percent is exceeded in a storm. 100 turns the limit off. The default is 20.
+	// percent is exceeded in a storm. 100 turns off the limit and the detection of shared causes. The default is 20.
 	// +kubebuilder:validation:Minimum=0
 	// +kubebuilder:validation:Maximum=100
 	// +optional
 	Percent *int32 `json:"percent,omitempty"`
-	// atLeast is the smallest number of nodes that is a storm. The default is 3.
+	// atLeast is the smallest number of nodes that is a storm or has a shared cause. The default is 3.
 	// +kubebuilder:validation:Minimum=1
 	// +optional
 	AtLeast *int32 `json:"atLeast,omitempty"`
@@ -222,7 +225,7 @@ type PerNodeLimit struct {
 	// +kubebuilder:validation:Maximum=16
 	// +optional
 	Count *int32 `json:"count,omitempty"`
-	// within is the period in which repairs are counted. The default is 168h.
+	// within is the period in which repairs are counted. The default is 720h.
 	// +kubebuilder:validation:Type=string
 	// +kubebuilder:validation:MaxLength=32
 	// +kubebuilder:validation:XValidation:rule="duration(self) >= duration('0s') && duration(self) <= duration('720h')",message="within must be from 0s to 720h; write a duration such as 30s or 10m"
@@ -250,7 +253,8 @@ type RepairPolicyStatus struct {
 	// resumeTime is when the policy was last resumed. Earlier failures no longer count.
 	// +optional
 	ResumeTime *metav1.Time `json:"resumeTime,omitempty"`
-	// conditions has Ready, which is False if the policy is invalid or halted, and Stalled, Halted, Storm and SpecWarning while they are True.
+	// conditions has Ready, which is False if the policy is invalid or halted, and Stalled, Halted, RuleHalted, Storm, SharedCause and
+	// SpecWarning while they are True.
 	// +listType=map
 	// +listMapKey=type
 	// +optional
@@ -295,13 +299,22 @@ type RepairRuleStatus struct {
 	// stormEnds is when the cooldown ends. It is absent while the rule matches too many nodes.
 	// +optional
 	StormEnds *metav1.Time `json:"stormEnds,omitempty"`
+	// halted is why the rule starts no repair although the policy runs. It is a reason of the condition RuleHalted.
+	// +kubebuilder:validation:MaxLength=64
+	// +optional
+	Halted string `json:"halted,omitempty"`
+	// sharedCause is the number of nodes whose fault has a shared cause, until a repair has cured one of them.
+	// +optional
+	SharedCause int32 `json:"sharedCause,omitempty"`
 }
 
 // Types of conditions in RepairPolicy.status.conditions.
 const (
 	RepairPolicyReady       = "Ready"
 	RepairPolicyHalted      = "Halted"
+	RepairPolicyRuleHalted  = "RuleHalted"
 	RepairPolicyStorm       = "Storm"
+	RepairPolicySharedCause = "SharedCause"
 	RepairPolicySpecWarning = "SpecWarning"
 )
 

@@ -103,7 +103,8 @@ type BatchLimits struct {
 	// +kubebuilder:validation:Maximum=100
 	// +optional
 	BatchThreshold int32 `json:"batchThreshold,omitempty"`
-	// failureThreshold is the number of consecutive failed batches that halts the rollout. Without it, the rollout never halts.
+	// failureThreshold is the number of consecutive failed batches that halts the rollout. Without it, three harmed nodes
+	// of any 50 in a row halt it. Faults that begin after the return of their nodes always count that way.
 	// +kubebuilder:validation:Minimum=1
 	// +optional
 	FailureThreshold *int32 `json:"failureThreshold,omitempty"`

@@ -93,6 +93,13 @@ var repairTable = []*metric{
 	{name: "fettle_repair_storm", kind: gauge, labels: []string{repairPolicyLabel, repairRuleLabel}, help: "1 while the rule is paused because it has matched too many nodes.", read: perRepairRule(func(policy string, r *fettlev1alpha1.RepairRuleStatus, put emit) {
 		put(boolValue(r.Storm), policy, r.Name)
 	})},
+	{name: "fettle_repair_rule_halted", kind: gauge, labels: []string{repairPolicyLabel, repairRuleLabel}, help: "1 while the rule is halted because it has harmed nodes, or because too many are out of service.", read: perRepairRule(func(policy string, r *fettlev1alpha1.RepairRuleStatus, put emit) {
+		put(boolValue(r.Halted != ""), policy, r.Name)
+	})},
+	{name: "fettle_repair_shared_cause_nodes", kind: gauge, labels: []string{repairPolicyLabel, repairRuleLabel}, help: "Number of nodes on which the rule's fault began at once, until a repair has cured one of them.", read: perRepairRule(func(policy string, r *fettlev1alpha1.RepairRuleStatus, put emit) {
+		put(float64(r.SharedCause), policy, r.Name)
+	})},
+	{name: "fettle_halted_requests", kind: gauge, help: "Number of planned requests that wait because those with the same reason have harmed too many nodes.", read: readHaltedRequests},
 	{name: "fettle_maintenances", kind: gauge, labels: []string{"phase"}, help: "Number of Maintenances that have not finished or keep a node in quarantine, by phase: " + listed(openPhases) + ".", read: readMaintenancePhases},
 	{name: "fettle_maintenances_waiting", kind: gauge, labels: []string{"reason"}, help: "Number of Maintenances that wait, by the reason in status.waitingFor: " + waitReasons() + ", and the other reasons of drains and agents.", read: readMaintenanceWaits},
 	{name: "fettle_maintenance_phase_age_seconds", kind: gauge, labels: []string{"phase", "reason"}, help: "Longest time that a Maintenance has been in its phase (" + listed(openPhases) + "), by the reason for which it waits now. The reason is empty, or one of " + waitReasons() + ", and the other reasons of drains and agents.", read: readMaintenanceAges},
@@ -140,6 +147,19 @@ func readMaintenancePhases(v clusterState, put emit) {
 	for _, phase := range openPhases {
 		put(float64(counts[phase]), string(phase))
 	}
+}
+
+func readHaltedRequests(v clusterState, put emit) {
+	if !v.leading {
+		return
+	}
+	count := 0
+	for _, m := range v.repairs.Open {
+		if w := m.Status.WaitingFor; m.Spec.Repair == nil && w != nil && w.Reason == string(planner.Halted) {
+			count++
+		}
+	}
+	put(float64(count))
 }
 
 func readMaintenanceWaits(v clusterState, put emit) {

@@ -16,6 +16,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/controller/work/env"
 	"github.com/fettle-dev/fettle/internal/controller/work/ledger"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
+	"github.com/fettle-dev/fettle/internal/decide/status"
 	"github.com/fettle-dev/fettle/internal/decide/view"
 )
 
@@ -61,11 +62,11 @@ func NewManager(o Options) *Manager {
 func (m *Manager) ConfigDeleted(config *corev1.ConfigMap) { m.configs.written.Deleted(config) }
 
 // Maintain reconciles a NodeWright's revisions, finalizer and configs, and records what blocks them.
-func (m *Manager) Maintain(ctx context.Context, w *view.NodeWright, rows []ledger.Row, failures view.Failures) error {
+func (m *Manager) Maintain(ctx context.Context, w *view.NodeWright, rows []ledger.Row, failures []status.Note) error {
 	m.archive(ctx, w)
 	finalizerNotes, finalizerErr := m.reconcileFinalizer(ctx, w, rows)
 	configNotes, configErr := m.activateConfigs(ctx, w, rows)
-	m.o.Status.setNotes(w, slices.Concat(finalizerNotes, configNotes, failures.Notes()))
+	m.o.Status.setNotes(w, slices.Concat(finalizerNotes, configNotes, failures))
 	return errors.Join(finalizerErr, configErr)
 }
 

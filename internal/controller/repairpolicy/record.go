@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -15,23 +14,34 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/repair"
 )
 
-// syncRecords stores the halt of a policy in its own metadata and in that of a repair, and updates policy.
-func (p *Manager) syncRecords(ctx context.Context, policy *fettlev1alpha1.RepairPolicy, result *repair.Result) error {
-	if result.Carrier != nil {
-		m := result.Carrier.DeepCopy()
-		written, err := p.annotate(ctx, m, result.Record)
+// Annotate writes annotations of Maintenances. The watch triggers the pass that writes those beyond maxCreatesPerPass.
+func (p *Manager) Annotate(ctx context.Context, changes []repair.Annotation) error {
+	for _, change := range changes[:min(len(changes), maxCreatesPerPass)] {
+		if !p.o.Leadership.IsLeader() {
+			return nil
+		}
+		m := change.Maintenance.DeepCopy()
+		written, err := p.annotate(ctx, m, change.Key, change.Value)
 		if err != nil {
-			return fmt.Errorf("record the halt of RepairPolicy %s on Maintenance %s: %w", policy.Name, m.Name, err)
+			return fmt.Errorf("set annotation %s of Maintenance %s: %w", change.Key, m.Name, err)
 		}
 		if written {
 			p.o.Ledger.UpdateMaintenance(m)
 		}
 	}
+	return nil
+}
+
+// syncRecords writes the annotations of a policy and of its repairs, and updates policy.
+func (p *Manager) syncRecords(ctx context.Context, policy *fettlev1alpha1.RepairPolicy, result *repair.Result) error {
+	if err := p.Annotate(ctx, result.Annotations); err != nil {
+		return err
+	}
 	if result.Record == "" || policy.Annotations[fettlev1alpha1.HaltRecordAnnotation] == result.Record {
 		return nil
 	}
 	updated := policy.DeepCopy()
-	written, err := p.annotate(ctx, updated, result.Record)
+	written, err := p.annotate(ctx, updated, fettlev1alpha1.HaltRecordAnnotation, result.Record)
 	if err != nil {
 		return fmt.Errorf("annotate RepairPolicy %s: %w", policy.Name, err)
 	}
@@ -42,11 +52,14 @@ func (p *Manager) syncRecords(ctx context.Context, policy *fettlev1alpha1.Repair
 	return nil
 }
 
-// annotate sets the record on an object unless the object has changed, in which case its watch triggers another pass.
-func (p *Manager) annotate(ctx context.Context, o client.Object, value string) (written bool, _ error) {
-	patch := record.Encode(map[string]metav1.ObjectMeta{"metadata": {
-		ResourceVersion: o.GetResourceVersion(), Annotations: map[string]string{fettlev1alpha1.HaltRecordAnnotation: value},
-	}})
+// annotate sets an annotation, or removes it if value is empty. It does nothing if the object has changed, because its watch then
+// triggers another pass.
+func (p *Manager) annotate(ctx context.Context, o client.Object, key, value string) (written bool, _ error) {
+	annotations := map[string]*string{key: nil}
+	if value != "" {
+		annotations[key] = &value
+	}
+	patch := record.Encode(map[string]any{"metadata": map[string]any{"resourceVersion": o.GetResourceVersion(), "annotations": annotations}})
 	err := p.o.Client.Patch(ctx, o, client.RawPatch(types.MergePatchType, []byte(patch)), nodewriter.FieldOwner)
 	if apierrors.IsConflict(err) || apierrors.IsNotFound(err) {
 		return false, nil

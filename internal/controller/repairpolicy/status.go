@@ -19,6 +19,14 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/view"
 )
 
+// eventByCondition has the reason of the event that is emitted when a condition is added.
+var eventByCondition = map[string]string{
+	fettlev1alpha1.RepairPolicyHalted:      "RepairHalted",
+	fettlev1alpha1.RepairPolicyRuleHalted:  "RepairHalted",
+	fettlev1alpha1.RepairPolicyStorm:       "RepairStorm",
+	fettlev1alpha1.RepairPolicySharedCause: "RepairSharedCause",
+}
+
 // syncPolicyStatus writes the status of a policy if it has changed. A halt or a storm is written at once.
 func (p *Manager) syncPolicyStatus(ctx context.Context, cluster *view.Cluster, policy *fettlev1alpha1.RepairPolicy, status fettlev1alpha1.RepairPolicyStatus) error {
 	if equality.Semantic.DeepEqual(policy.Status, status) {
@@ -36,7 +44,7 @@ func (p *Manager) syncPolicyStatus(ctx context.Context, cluster *view.Cluster, p
 		}
 		return client.IgnoreNotFound(err)
 	}
-	for conditionType, reason := range map[string]string{fettlev1alpha1.RepairPolicyHalted: "RepairHalted", fettlev1alpha1.RepairPolicyStorm: "RepairStorm"} {
+	for conditionType, reason := range eventByCondition {
 		if c := apimeta.FindStatusCondition(status.Conditions, conditionType); c != nil && !apimeta.IsStatusConditionTrue(was, conditionType) {
 			p.o.Log.Info("RepairPolicy stopped", "repairPolicy", policy.Name, "reason", c.Reason, "message", c.Message)
 			p.o.Events.Add(events.Event{

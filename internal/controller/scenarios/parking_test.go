@@ -103,7 +103,7 @@ func TestGateIsCheckedAgainUntilTheFirstEviction(t *testing.T) {
 	})
 }
 
-func TestOneRepairRunsWhenNoNodeWillFreeTheBudget(t *testing.T) {
+func TestRepairsRunWhenNoNodeWillFreeTheBudget(t *testing.T) {
 	simulate(t, onPool(func(p *pool) {
 		const incurable = 2
 		p.start(fleet.Options{Nodes: 4, Work: &fleet.Work{Cures: func(node int, task stages.Task) []string {
@@ -120,10 +120,7 @@ func TestOneRepairRunsWhenNoNodeWillFreeTheBudget(t *testing.T) {
 		p.breakCheck(incurable, gpuCheck)
 		p.await("the next one to fail", p.history(p.Name(incurable), "Quarantined/*"))
 		p.breakCheck(3, gpuCheck)
-		p.f.settle()
-		p.stays(p.history(p.Name(3), "Waiting/BudgetSpent"))
-		p.assertAtMostCordoned(2)
-		p.must(p.Client.Delete(p.t.Context(), named("node/"+p.Name(incurable))))
 		p.await("the last repair", p.history(p.Name(3), rebooted))
+		p.assertAtMostCordoned(3)
 	}))
 }

@@ -109,6 +109,26 @@ func TestNodeThatFailsAfterItsBatchHaltsTheRollout(t *testing.T) {
 	}
 }
 
+func TestFailureAfterItsBatchSurvivesALeaderChange(t *testing.T) {
+	simulate(t, withLeaders(func(p *pool, restart func(time.Duration)) {
+		p.startCarefulRollout(10)
+		p.await("the second batch", p.hasCordon(p.Name(1)))
+		p.label(p.Name(1), nodewrightv1alpha1.IgnoreLabel, "true")
+		unblock := p.blockDrain(p.Name(3))
+		p.await("the third batch", p.hasCordon(p.Name(3)))
+		p.label(p.Name(1), nodewrightv1alpha1.IgnoreLabel, "false")
+		p.f.settle()
+		p.dropGPU(1)
+		time.Sleep(2 * gateTimeout)
+		restart(time.Second)
+		time.Sleep(2 * gateTimeout)
+		unblock()
+		p.await("the end of the third batch", p.inService(p.Name(3)))
+		p.f.awaitCondition(p.t, p.name, status.Halted, status.BatchesFailed)
+		p.f.assertNotAdmitted(p.t, p.Name(4), p.name)
+	}))
+}
+
 func TestNextVersionHaltsIfItAlsoFailsOnTheFailedNode(t *testing.T) {
 	simulate(t, onPool(func(p *pool) {
 		p.start(fleet.Options{Nodes: 4, Work: &fleet.Work{

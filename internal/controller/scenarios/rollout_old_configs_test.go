@@ -58,17 +58,18 @@ func TestOldConfigStaysWhileANodeHasItsVersion(t *testing.T) {
 		p.leader.Stop()
 		f.startController(t)
 		time.Sleep(oldConfigsGone)
-		f.assertConfigMaps(t, "set-tuning-1.0.0", "set-tuning-3.0.0")
+		const lateFault = "set-rollout-failures"
+		f.assertConfigMaps(t, lateFault, "set-tuning-1.0.0", "set-tuning-3.0.0")
 
 		p.must(p.RestoreNode(t.Context(), 0))
 		f.awaitStatus(t, "set", nodewrightv1alpha1.StatusComplete, "3/3")
 		time.Sleep(oldConfigsGone)
-		f.assertConfigMaps(t, "set-tuning-3.0.0")
+		f.assertConfigMaps(t, lateFault, "set-tuning-3.0.0")
 
 		f.setVersion(t, "set", "1.0.0")
 		f.settle()
 		f.awaitStatus(t, "set", nodewrightv1alpha1.StatusComplete, "3/3")
-		f.assertConfigMaps(t, "set-tuning-1.0.0", "set-tuning-3.0.0")
+		f.assertConfigMaps(t, lateFault, "set-tuning-1.0.0", "set-tuning-3.0.0")
 	})
 }
 

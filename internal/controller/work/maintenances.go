@@ -12,7 +12,10 @@ import (
 // watchesFaults reports whether a change of a node's health can affect a pass.
 func (c *Controller) watchesFaults() bool {
 	report := c.policies.Report()
-	return report != nil && len(report.Policies) > 0 || !c.ledger.HasNoMaintenances()
+	snapshot := c.ledger.Snapshot()
+	hasPolicies := report != nil && len(report.Policies) > 0
+	hasRollouts := snapshot != nil && len(snapshot.NodeWrights) > 0
+	return hasPolicies || hasRollouts || !c.ledger.HasNoMaintenances()
 }
 
 // watchMaintenances starts the source of Maintenances. It reads them from the API server, so that no write by a previous leader is

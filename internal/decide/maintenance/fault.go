@@ -11,9 +11,6 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 )
 
-// Verdicts of a HostCheck.
-const checkFatal, checkDegraded, checkUnknown = "fatal", "degraded", "unknown"
-
 // maxSubjects is the limit of Trigger.Subjects in the CRD.
 const maxSubjects = 16
 
@@ -73,14 +70,24 @@ func (h Health) Match(when []fettlev1alpha1.FaultMatch) *Fault {
 	return first
 }
 
+// Without returns the health without the checks that when describes.
+func (h Health) Without(when []fettlev1alpha1.FaultMatch) Health {
+	h.Checks = slices.DeleteFunc(slices.Clone(h.Checks), func(c fettlev1alpha1.HostCheck) bool { return matchesAny(when, &c) })
+	return h
+}
+
+func matchesAny(when []fettlev1alpha1.FaultMatch, c *fettlev1alpha1.HostCheck) bool {
+	return slices.ContainsFunc(when, func(m fettlev1alpha1.FaultMatch) bool { return matchesCheck(&m, c) })
+}
+
 func matchesCheck(m *fettlev1alpha1.FaultMatch, c *fettlev1alpha1.HostCheck) bool {
 	switch {
 	case m.Condition != "", m.Check != "" && m.Check != c.Check, len(m.Reasons) > 0 && !slices.Contains(m.Reasons, c.Reason):
 		return false
 	case m.Status == string(corev1.ConditionUnknown):
-		return c.Status == checkUnknown
+		return c.Status == planner.CheckUnknown
 	}
-	return c.Status == checkFatal || c.Status == checkDegraded && len(m.Reasons) > 0
+	return c.Status == planner.CheckFatal || c.Status == planner.CheckDegraded && len(m.Reasons) > 0
 }
 
 func (h Health) condition(conditionType string) *corev1.NodeCondition {
@@ -137,7 +144,9 @@ func (h Health) faultState(when []fettlev1alpha1.FaultMatch, trigger *fettlev1al
 		return faultGone
 	case !h.Reporting:
 		return faultPresent
-	case slices.ContainsFunc(h.Checks, func(c fettlev1alpha1.HostCheck) bool { return c.Check == trigger.Check && c.Status != checkDegraded }):
+	case slices.ContainsFunc(h.Checks, func(c fettlev1alpha1.HostCheck) bool {
+		return c.Check == trigger.Check && c.Status != planner.CheckDegraded
+	}):
 		return faultUnclear
 	}
 	return faultGone

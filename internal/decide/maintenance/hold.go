@@ -56,7 +56,9 @@ func Undrained(hold *fettlev1alpha1.Maintenance, now time.Time) fettlev1alpha1.M
 }
 
 // AwaitsNewNode reports whether a hold has lost its Node, and waits for another one with the same name.
-func AwaitsNewNode(m *fettlev1alpha1.Maintenance) bool { return m.Active() && m.Status.NodeUID == "" }
+func AwaitsNewNode(m *fettlev1alpha1.Maintenance) bool {
+	return m.Active() && m.Status.NodeUID == "" && Holds(m)
+}
 
 // outlivesNode reports whether an attempt is a hold that belongs to the node's name, because reimaging replaces the Node. A repair
 // has no such claim until a person has the node. a may be nil.

@@ -29,6 +29,7 @@ func (v *view) beginStep(step int) bool {
 	case Current(v.m).NodeAway:
 		release = "; the node is verified when it is back" + release
 	}
+	s.Harmed = v.hasHarmed()
 	return v.finish(fettlev1alpha1.MaintenanceQuarantined, StepsFailed, v.lastFailure()+release)
 }
 

@@ -104,7 +104,7 @@ type Step struct {
 func Next(in Input) Step {
 	v := &view{Input: in, m: in.Maintenance.DeepCopy(), now: metav1.NewTime(in.Now.Truncate(time.Second))}
 	v.recordDigest()
-	v.recordRemovalNotice()
+	removalDue := v.recordRemovalNotice()
 	v.restartTimeoutAfterPause()
 	v.restartGateAfterOtherController()
 	for again := true; again; { // every round that asks for another one moves forward on the ladder
@@ -112,6 +112,7 @@ func Next(in Input) Step {
 		v.catchUp()
 		again = v.decide()
 	}
+	v.requeueAt(removalDue)
 	if v.OverBudget && v.m.Status.StartTime != nil {
 		v.m.Status.OverBudget = true
 	}
@@ -168,7 +169,7 @@ func (v *view) awaitAdmission() bool {
 	switch {
 	case v.m.Spec.Cancelled, v.m.DeletionTimestamp != nil, v.m.Spec.Released && Holds(v.m):
 		return v.finish(fettlev1alpha1.MaintenanceCancelled, Requested, "cancelled before it started")
-	case v.fault() == faultGone && v.m.Spec.Repair != nil:
+	case v.fault() == faultGone && v.m.Spec.Repair != nil && !v.faultWasErased():
 		return v.finish(fettlev1alpha1.MaintenanceSelfHealed, FaultGone, "the fault ended before the repair started")
 	case firstAction(v.m) == fettlev1alpha1.StepReboot && v.rebootedSinceRequest():
 		return v.finish(fettlev1alpha1.MaintenanceSucceeded, AlreadyRebooted, "the node has rebooted since the request")

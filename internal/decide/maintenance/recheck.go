@@ -16,14 +16,27 @@ import (
 // startsRecheck reports whether a quarantined node must be verified now. It is asked again after a recheck has failed, so each of
 // its reasons must end with status.recheck.
 func (v *view) startsRecheck() bool {
-	return v.m.Status.Recheck == nil && v.returnedLate()
+	if v.Health.away() || v.Unreported {
+		return false
+	}
+	last := v.m.Status.Recheck
+	if last == nil && FailedWhileAway(v.m) {
+		return true
+	}
+	failedTest := last != nil && last.Action == fettlev1alpha1.StepVerifyPackage
+	return !failedTest && v.sharedFaultHasEnded()
 }
 
-// returnedLate reports whether the steps failed while the node was away, and the node is back.
-func (v *view) returnedLate() bool {
-	s := &v.m.Status
-	wasAway := s.Reason == StepsFailed && len(s.Attempts) > 0 && s.Attempts[len(s.Attempts)-1].NodeAway
-	return wasAway && !v.Health.away() && !v.Unreported
+// FailedWhileAway reports whether the steps of a quarantined Maintenance failed while its node was away.
+func FailedWhileAway(m *fettlev1alpha1.Maintenance) bool {
+	s := &m.Status
+	return s.Reason == StepsFailed && len(s.Attempts) > 0 && s.Attempts[len(s.Attempts)-1].NodeAway
+}
+
+// sharedFaultHasEnded reports whether the node was quarantined for a fault that many nodes had, and now looks healthy.
+func (v *view) sharedFaultHasEnded() bool {
+	mayEnd := HasSharedCause(v.m) && v.m.Status.Reason != DrainTimedOut && !v.activeTestFailed()
+	return mayEnd && v.fault() == faultGone && planner.HealthProblems(v.verifyInput()) == ""
 }
 
 // Rechecking returns the attempt that verifies a quarantined node now, or nil.

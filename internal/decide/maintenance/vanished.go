@@ -3,19 +3,20 @@ package maintenance
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
+	"github.com/fettle-dev/fettle/internal/decide/planner"
 )
 
 // finishWithoutNode ends a Maintenance whose Node does not exist. Managed clusters delete broken nodes, so a deletion after an
 // action is a failure unless something else explains it. a is the current attempt, or nil.
 func (v *view) finishWithoutNode(a *fettlev1alpha1.Attempt) bool {
 	s := &v.m.Status
-	announced := apimeta.IsStatusConditionTrue(s.Conditions, fettlev1alpha1.MaintenanceRemovalAnnounced)
 	switch {
 	case s.NodeUID == "":
 		return v.finish(fettlev1alpha1.MaintenanceCancelled, NodeGone, fmt.Sprintf("node %s not found", v.m.Spec.NodeName))
@@ -25,7 +26,7 @@ func (v *view) finishWithoutNode(a *fettlev1alpha1.Attempt) bool {
 	case IsReplacing(v.m):
 		v.endAttempt(fettlev1alpha1.AttemptSucceeded, "")
 		return v.finish(fettlev1alpha1.MaintenanceSucceeded, NodeReplaced, "the Node was deleted, so that Karpenter replaces it")
-	case a == nil, a.Action == fettlev1alpha1.StepReplace, !Acted(v.m), Holds(v.m), announced:
+	case !AnswersForNode(v.m):
 		return v.finish(fettlev1alpha1.MaintenanceCancelled, NodeGone, "the Node was deleted")
 	}
 	const message = "the Node was deleted after a step had started"
@@ -33,25 +34,53 @@ func (v *view) finishWithoutNode(a *fettlev1alpha1.Attempt) bool {
 	return v.finish(fettlev1alpha1.MaintenanceQuarantined, NodeLost, message)
 }
 
-// recordRemovalNotice stores in the status that a healthy node is about to be removed, because the taint vanishes with the Node.
-func (v *view) recordRemovalNotice() {
-	s := &v.m.Status
-	switch node := v.Health.Node; {
-	case !v.m.Active() || node == nil || node.UID != s.NodeUID, IsReplacing(v.m):
-	case !nodemeta.RemovalAnnounced(node):
-		apimeta.RemoveStatusCondition(&s.Conditions, fettlev1alpha1.MaintenanceRemovalAnnounced)
-	case v.Health.ready() && !slices.ContainsFunc(v.Health.Checks, v.isOtherFault) && !v.hasRegressed():
-		apimeta.SetStatusCondition(&s.Conditions, metav1.Condition{
-			Type: fettlev1alpha1.MaintenanceRemovalAnnounced, Status: metav1.ConditionTrue, Reason: "Tainted", LastTransitionTime: v.now,
-		})
+// AnswersForNode reports whether the deletion of the Node would count as harm by an active Maintenance.
+func AnswersForNode(m *fettlev1alpha1.Maintenance) bool {
+	a := Current(m)
+	if a == nil || !Acted(m) || removalOf(m) == nodemeta.UnrelatedRemoval {
+		return false
 	}
+	mayReplace := a.Action == fettlev1alpha1.StepReplace || a.Action == fettlev1alpha1.StepExternal && a.ActionTime != nil
+	return !mayReplace && !Holds(m)
+}
+
+func removalOf(m *fettlev1alpha1.Maintenance) nodemeta.Removal {
+	switch c := apimeta.FindStatusCondition(m.Status.Conditions, fettlev1alpha1.MaintenanceRemovalAnnounced); {
+	case c == nil:
+		return nodemeta.NoRemoval
+	case c.Status == metav1.ConditionTrue:
+		return nodemeta.UnrelatedRemoval
+	}
+	return nodemeta.RemovalAfterHarm
+}
+
+// recordRemovalNotice stores in the status what another tool has announced about the node.
+func (v *view) recordRemovalNotice() (due time.Time) {
+	s := &v.m.Status
+	node := v.Health.Node
+	if !v.m.Active() || node == nil || node.UID != s.NodeUID || IsReplacing(v.m) {
+		return due
+	}
+	faulty := slices.ContainsFunc(v.Health.Checks, v.isOtherFault) || v.hasRegressed()
+	removal, due := nodemeta.NextRemoval(removalOf(v.m), node, faulty, v.Now)
+	c := metav1.Condition{Type: fettlev1alpha1.MaintenanceRemovalAnnounced, Status: metav1.ConditionTrue, Reason: "Tainted", LastTransitionTime: v.now}
+	switch removal {
+	case nodemeta.NoRemoval:
+		apimeta.RemoveStatusCondition(&s.Conditions, c.Type)
+		return due
+	case nodemeta.RemovalAfterHarm:
+		c.Status = metav1.ConditionFalse
+		c.Reason = "NodeUnhealthy"
+	}
+	apimeta.SetStatusCondition(&s.Conditions, c)
+	return due
 }
 
 // isOtherFault reports whether a check is fatal and is not the one that the current step has yet to repair.
 func (v *view) isOtherFault(c fettlev1alpha1.HostCheck) bool {
 	t := v.m.Status.Trigger
 	expected := t != nil && t.Check == c.Check && v.m.Status.Phase != fettlev1alpha1.MaintenanceVerifying
-	return c.Status == checkFatal && !expected
+	return c.Status == planner.CheckFatal && !expected
 }
 
 // DeletedInQuarantine reports whether a quarantine has ended because its Node was deleted. A drain that timed out is no failure, so

@@ -21,7 +21,7 @@ func Admit(f Fleet) Decision {
 
 func admit(f Fleet, requests idleFirst) Decision {
 	nodes := len(f.Nodes)
-	a := admitter{fleet: &f, barred: make([]Wait, nodes), all: newUsage(nodes), drained: newUsage(nodes), budgeted: make([]bool, nodes), kept: make([]bool, nodes)}
+	a := admitter{fleet: &f, barred: make([]Wait, nodes), all: newUsage(nodes), drained: newUsage(nodes), budgeted: make([]bool, nodes), kept: make([]bool, nodes), repairing: map[int]bool{}}
 	a.countUnavailable()
 	d := Decision{Outcomes: make([]Outcome, len(f.Rollouts)), Parked: map[int]Wait{}}
 	a.admitRequests(&d, requests)
@@ -46,6 +46,8 @@ type admitter struct {
 	budgeted []bool
 	// kept flags the nodes that any work has.
 	kept []bool
+	// repairing flags the nodes that an urgent repair has.
+	repairing map[int]bool
 }
 
 func (a *admitter) rolloutOrder() []int {
@@ -102,7 +104,9 @@ func (a *admitter) waitReason(r *Rollout, p *compartmentState, m *Member) Wait {
 	case ignored:
 		return Wait{Reason: Ignored}
 	case p.batches.Stopped && !m.Unverified && (m.State != Working || m.OnHold): // any other member that works during a halt had failed and is being repaired
-		return Wait{Reason: Halted}
+		return batchesFailed
+	case r.Halt != "" && !m.Touched && !m.Unverified:
+		return Wait{Halted, r.Halt}
 	case m.State == Working:
 		return Wait{}
 	case r.Stop != "":

@@ -2,6 +2,9 @@ package planner
 
 import "time"
 
+// batchesFailed is the wait in a compartment that has reached its failureThreshold.
+var batchesFailed = Wait{Halted, "too many batches failed; to resume, use kubectl fettle retry"}
+
 // compartmentState holds the state of a compartment during one call to Admit.
 type compartmentState struct {
 	spec    *Compartment
@@ -115,7 +118,7 @@ func (p *compartmentState) evaluateBatch() (gated bool) {
 func (p *compartmentState) batchSlots() (int, Wait) {
 	switch {
 	case p.batches.Stopped:
-		return 0, Wait{Reason: Halted}
+		return 0, batchesFailed
 	case p.spec.Strategy == nil:
 		return p.freeSlots(), p.slotWait()
 	case p.unverified > 0:

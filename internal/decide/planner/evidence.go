@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -10,9 +11,10 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 )
 
+// Verdicts of a HostCheck.
+const CheckFatal, CheckDegraded, CheckUnknown = "fatal", "degraded", "unknown"
+
 const (
-	checkFatal    = "fatal"
-	checkDegraded = "degraded"
 	// reasonPending is the reason of a check that has no verdict yet.
 	reasonPending = "Pending"
 	// maxReasonLength is the limit of FailingCheck.Reason in the CRD, and maxCheckLength that of its Check.
@@ -41,7 +43,7 @@ func hostHealth(node *corev1.Node, host *fettlev1alpha1.Host) *fettlev1alpha1.Ho
 
 // withCondition adds the condition that an older agent omits to a fatal check, if only one condition can be meant.
 func withCondition(node *corev1.Node, check fettlev1alpha1.FailingCheck) fettlev1alpha1.FailingCheck {
-	if check.Condition != "" || check.Status != checkFatal {
+	if check.Condition != "" || check.Status != CheckFatal {
 		return check
 	}
 	var candidates []string
@@ -104,7 +106,7 @@ func (v *VerifyInput) Regressions() []string {
 		counted := slices.ContainsFunc(shortages, func(s fettlev1alpha1.DeviceShortage) bool { return s.Check == c.Check })
 		switch {
 		case was.Reason == reasonPending: // there is no verdict to compare with
-		case c.Status != checkDegraded:
+		case c.Status != CheckDegraded:
 			if c.Status != was.Status && gatesCheck(gate, c.Condition) {
 				checks = append(checks, describeCheck(c))
 			}
@@ -169,9 +171,24 @@ func (v *VerifyInput) FatalIn(condition string) string {
 	}
 	failing, _ := v.evidence()
 	for _, c := range failing {
-		if c.Condition == condition && c.Status == checkFatal {
+		if c.Condition == condition && c.Status == CheckFatal {
 			return describeCheck(c)
 		}
 	}
 	return ""
+}
+
+// IsGatedFatal reports whether a check is fatal and the gate, which may be nil, covers it.
+func IsGatedFatal(gate *fettlev1alpha1.HealthGate, c *fettlev1alpha1.HostCheck) bool {
+	return c.Status == CheckFatal && gatesCheck(orDefault(gate), c.Condition)
+}
+
+// FatalBefore returns the checks that were fatal at an admission.
+func FatalBefore(a *fettlev1alpha1.Admission) (checks []string) {
+	for _, c := range cmp.Or(HostBefore(a), &fettlev1alpha1.HostBefore{}).Failing {
+		if c.Status == CheckFatal {
+			checks = append(checks, c.Check)
+		}
+	}
+	return checks
 }

@@ -62,8 +62,6 @@ type Node struct {
 	Parking Parking
 	// Fatal is true if a check of the node is fatal.
 	Fatal bool
-	// OverBudget is true if a repair has taken the node although the budget was spent, and has not returned it.
-	OverBudget bool
 }
 
 // OutOfService reports whether the node would stay unavailable if the work on it were withdrawn.
@@ -93,6 +91,8 @@ type Rollout struct {
 	// Stop is the reason that no node may be admitted, for example a missing policy. It is empty if admission is
 	// allowed.
 	Stop string
+	// Halt describes the harm that has halted the rollout, or is empty. Only Touched members continue.
+	Halt string
 	// PodsUnknown is true until Member.Busy is known. No node is admitted before that.
 	PodsUnknown bool
 	// Disrupts is true if the rollout interrupts nodes, which makes them unavailable.
@@ -141,6 +141,8 @@ type Member struct {
 	// Unverified is true if the node is idle after work that did not pass the health gate. It keeps a slot, and is admitted
 	// before the others, even during a halt.
 	Unverified bool
+	// Touched is true if a stage may have changed the node, and it has not passed the health gate or is harmed.
+	Touched bool
 	// Drained is true if the node's admission permits an interrupt.
 	Drained bool
 	// Busy is true if the node runs pods that the rollout protects.
@@ -174,8 +176,8 @@ type Decision struct {
 	// Parked has the decisions on parked work by node index. The zero Wait lets its drain start. MaintenanceOpen means that it
 	// must release the node.
 	Parked map[int]Wait
-	// OverBudget names the node whose repair starts although the budget is spent, or is empty.
-	OverBudget string
+	// OverBudget names the nodes whose repairs start although the budget is spent.
+	OverBudget []string
 	// Unavailable counts the nodes that are unavailable or about to be.
 	Unavailable int
 }
@@ -235,7 +237,7 @@ const (
 	NoAgent Reason = AgentSilent
 	// HostWorkUnavailable means that the node's agent runs but cannot work on its host.
 	HostWorkUnavailable Reason = "HostWorkUnavailable"
-	// Halted means that too many batches failed. No batch starts until an operator resets them.
+	// Halted means that too many batches have failed, or that the work has harmed too many nodes.
 	Halted Reason = "Halted"
 	// Earlier means that an earlier rollout is not complete on this node, or on any of its nodes if it sets Everywhere.
 	Earlier Reason = "Earlier"
@@ -279,6 +281,8 @@ const (
 	PolicyHalted Reason = "PolicyHalted"
 	// Storm means that the rule matches too many nodes.
 	Storm Reason = "Storm"
+	// SharedCause means that the fault began on many nodes at once, and that no repair has cured it on one of them.
+	SharedCause Reason = "SharedCause"
 	// MaxActive means that too many Maintenances are active.
 	MaxActive Reason = "MaxActive"
 	// MaxPerHour means that too many repairs have started in the last hour.
@@ -286,6 +290,11 @@ const (
 	// FaultUnclear means that a check neither reports the fault nor passes.
 	FaultUnclear Reason = "FaultUnclear"
 )
+
+// YieldsToRollouts reports whether a Maintenance that waits for the reason leaves its node to rollouts. One of them may be the fix.
+func (r Reason) YieldsToRollouts() bool {
+	return r == Halted || r == PolicyHalted || r == Storm || r == SharedCause
+}
 
 // PutsOnHold reports whether the reason also pauses a node that is already admitted.
 func (r Reason) PutsOnHold() bool {

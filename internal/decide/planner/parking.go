@@ -60,7 +60,7 @@ func (q *requestQueue) resumeParked(urgent bool) {
 // concurrencyQuotas returns the quotas in which a parked request frees its slot for urgent ones.
 func (q *requestQueue) concurrencyQuotas(r *Request) (quotas []int) {
 	for _, quota := range r.Quotas {
-		if q.quotas[quota].Wait.Reason == MaxActive {
+		if q.quotas[quota].Concurrent {
 			quotas = append(quotas, quota)
 		}
 	}

@@ -33,6 +33,8 @@ type Request struct {
 	Busy bool
 	// WhenIdle is true if the request leaves its node to other work until it is admitted.
 	WhenIdle bool
+	// OnlyQuarantines is true if the request runs no step, so that other work need not release the node first.
+	OnlyQuarantines bool
 	// DomainStarted is when planned requests of about the same age last started in the node's domain, or zero.
 	DomainStarted time.Time
 	// Quotas are indexes into Fleet.Quotas. An admission takes one slot of each.
@@ -45,6 +47,8 @@ type Quota struct {
 	Free int
 	// Wait is the reason for the others to wait.
 	Wait Wait
+	// Concurrent is true if the quota limits work in progress. Parked work frees its slot in it for urgent requests.
+	Concurrent bool
 }
 
 // RolloutsOn returns, for each node, the rollout that works on it or has failed on it, or the zero Wait.
@@ -93,7 +97,7 @@ func (a *admitter) admitRequests(d *Decision, order idleFirst) {
 	var waiting []int
 	for i := range requests {
 		r := &requests[i]
-		if r.Active || !r.WhenIdle {
+		if r.Active || !r.WhenIdle && !r.Wait.Reason.YieldsToRollouts() {
 			a.barred[r.Node] = Wait{MaintenanceOpen, r.Name}
 		}
 		if r.Active {
@@ -118,6 +122,7 @@ func (q *requestQueue) countActive(r *Request) {
 		q.active[r.Node] = r
 	}
 	q.count(r.Node, r.impact())
+	q.repairing[r.Node] = r.Kind == UrgentRepair
 	if !q.fleet.Nodes[r.Node].Parking.Waits() {
 		return
 	}
@@ -132,7 +137,10 @@ func (q *requestQueue) admit(r *Request) Wait {
 	c := candidate{Node: &q.fleet.Nodes[r.Node], index: r.Node, kind: r.Kind, bulk: r.Bulk, gate: r.Gate}
 	taken := nodeTaken(r, q.active[r.Node], q.rollouts[r.Node])
 	if taken != (Wait{}) && !q.overtakes(r) {
-		return cmp.Or(r.Wait, taken)
+		if !r.OnlyQuarantines {
+			return cmp.Or(r.Wait, taken)
+		}
+		taken = Wait{}
 	}
 	quotas := q.quotas
 	if r.Kind.Urgent() {
@@ -160,9 +168,10 @@ func (q *requestQueue) admit(r *Request) Wait {
 // start counts a candidate that has passed its guards.
 func (q *requestQueue) start(c candidate, as impact) {
 	if q.overBudget(c) {
-		q.decision.OverBudget = c.Name
+		q.decision.OverBudget = append(q.decision.OverBudget, c.Name)
 	}
 	q.take(c.index, as)
+	q.repairing[c.index] = c.kind == UrgentRepair
 }
 
 func (r *Request) impact() impact {

@@ -68,6 +68,10 @@ func (n *nodeView) summarize(m nextAction) NodeSummary {
 	if a := n.admission; a != nil && s.State != Idle && n.belongsToBatch() {
 		s.Compartment, s.Batch, s.Picked = a.Compartment, int(a.Batch), a.Picked.Time
 		s.UnreadyBefore = unreadyBefore(a)
+		if a.Closed != nil {
+			s.Returned = a.Closed.Time
+			s.FatalBefore = FatalBefore(a)
+		}
 	}
 	return s
 }
@@ -130,7 +134,7 @@ var waitMessages = map[Reason]string{
 	TaintNotTolerable:       "the NodeWright does not tolerate the taint:",
 	NoAgent:                 "the node is skipped because no agent reports from it",
 	HostWorkUnavailable:     "the node is skipped because its agent cannot run packages:",
-	Halted:                  "the rollout is halted because too many batches failed; to resume, use kubectl fettle retry",
+	Halted:                  "the work is halted:",
 	Earlier:                 "an earlier NodeWright is not complete:",
 	FleetPaused:             "the fleet is paused:",
 	FleetStopped:            "disruption is stopped cluster-wide:",
@@ -151,6 +155,7 @@ var waitMessages = map[Reason]string{
 	PolicyPaused:            "the RepairPolicy",
 	PolicyHalted:            "the RepairPolicy is halted; check its quarantined nodes, then run: kubectl fettle repairs resume",
 	Storm:                   "the rule matches too many nodes:",
+	SharedCause:             "the fault has a shared cause:",
 	MaxActive:               "too many nodes are being worked on:",
 	MaxPerHour:              "too many repairs have started in the last hour:",
 	NonInterruptPodsRunning: "waiting for protected pods to finish:",

@@ -5,6 +5,8 @@ type usage struct {
 	// unavailable flags the unavailable nodes, and count is their number.
 	unavailable []bool
 	count       int
+	// returning flags those that their work returns by itself.
+	returning []bool
 	// domains counts the nodes with work in progress, by domain.
 	domains map[string]int
 	// controlPlane lists the control plane nodes that work is disrupting or has failed on.
@@ -12,7 +14,7 @@ type usage struct {
 }
 
 func newUsage(nodes int) usage {
-	return usage{unavailable: make([]bool, nodes), domains: map[string]int{}}
+	return usage{unavailable: make([]bool, nodes), returning: make([]bool, nodes), domains: map[string]int{}}
 }
 
 // impact is how a node counts in a usage. Each includes those before it.
@@ -36,6 +38,7 @@ func (u *usage) add(index int, n *Node, as impact) {
 	}
 	if as == inProgress && !n.Quarantined && !n.StaysOnHold { // both outlast the work
 		u.domains[n.Domain]++
+		u.returning[index] = true
 	}
 }
 
@@ -125,18 +128,23 @@ func (a *admitter) isFree(c candidate) bool {
 	return c.Unavailable
 }
 
-// mayExceedBudget reports whether a candidate is the one repair that runs although the budget is spent. That needs a budget
-// that no node frees by itself, because a small cluster would otherwise stop all repair after one quarantine.
+// mayExceedBudget reports whether a candidate runs although the budget is spent. Nodes that wait for parts would otherwise stop all
+// repair. They must spend the budget by themselves, and only other urgent repairs may be in progress.
 func (a *admitter) mayExceedBudget(c candidate) bool {
-	if c.kind != UrgentRepair || !c.Fatal || len(a.drained.domains) > 0 {
+	if c.kind != UrgentRepair || !c.Fatal {
 		return false
 	}
+	lasting := 0
 	for i := range a.fleet.Nodes {
 		n := &a.fleet.Nodes[i]
-		returning := n.Unavailable && !n.OutOfService() && !a.kept[i]
-		if i != c.index && (n.OverBudget || returning) {
+		awaitsUncordon := n.Unavailable && !n.OutOfService() && !a.kept[i]
+		switch {
+		case i == c.index, a.drained.returning[i] && a.repairing[i]:
+		case a.drained.returning[i], awaitsUncordon:
 			return false
+		case a.drained.unavailable[i]:
+			lasting++
 		}
 	}
-	return true
+	return lasting >= a.fleet.Budget.Max
 }

@@ -18,18 +18,21 @@ import (
 
 // Reasons of the conditions of a RepairPolicy. While the policy runs, the reason of Ready is the mode.
 const (
-	Invalid            = "Invalid"
-	Paused             = "Paused"
-	Halted             = "Halted"
-	TooManyFailures    = "TooManyFailures"
-	TooManyQuarantined = "TooManyQuarantined"
-	TooManyMatches     = "TooManyMatches"
-	UnknownName        = "UnknownName"
-	NeverMatches       = "NeverMatches"
-	MatchesHealthy     = "MatchesHealthy"
-	TemplateUnusable   = "TemplateUnusable"
-	CannotReplace      = "CannotReplace"
-	NoProtectedPods    = "NoProtectedPods"
+	Invalid             = "Invalid"
+	Paused              = "Paused"
+	Halted              = "Halted"
+	TooManyFailures     = "TooManyFailures"
+	TooManyQuarantined  = "TooManyQuarantined"
+	TooManyOutOfService = "TooManyOutOfService"
+	NodesHarmed         = "NodesHarmed"
+	SimultaneousFaults  = "SimultaneousFaults"
+	TooManyMatches      = "TooManyMatches"
+	UnknownName         = "UnknownName"
+	NeverMatches        = "NeverMatches"
+	MatchesHealthy      = "MatchesHealthy"
+	TemplateUnusable    = "TemplateUnusable"
+	CannotReplace       = "CannotReplace"
+	NoProtectedPods     = "NoProtectedPods"
 )
 
 // maxMessage limits the message of a condition.
@@ -72,6 +75,19 @@ func (e *evaluation) setConditions() {
 	if halt != "" {
 		e.set(fettlev1alpha1.RepairPolicyHalted, metav1.ConditionTrue, halt, why)
 	}
+	e.setRuleConditions()
+	e.setSpecWarning(findings)
+}
+
+// setRuleConditions reports what stops single rules.
+func (e *evaluation) setRuleConditions() {
+	if at := slices.IndexFunc(e.halts, func(message string) bool { return message != "" }); at >= 0 {
+		messages := slices.Compact(slices.DeleteFunc(slices.Clone(e.halts), func(message string) bool { return message == "" }))
+		e.set(fettlev1alpha1.RepairPolicyRuleHalted, metav1.ConditionTrue, e.Status.Rules[at].Halted, strings.Join(messages, ". "))
+	}
+	if len(e.sharedCauses) > 0 {
+		e.set(fettlev1alpha1.RepairPolicySharedCause, metav1.ConditionTrue, SimultaneousFaults, strings.Join(e.sharedCauses, ". "))
+	}
 	var storms []string
 	for i := range e.Status.Rules {
 		if e.Status.Rules[i].Storm {
@@ -81,7 +97,6 @@ func (e *evaluation) setConditions() {
 	if len(storms) > 0 {
 		e.set(fettlev1alpha1.RepairPolicyStorm, metav1.ConditionTrue, TooManyMatches, "these rules are paused because they matched too many nodes: "+strings.Join(storms, ", "))
 	}
-	e.setSpecWarning(findings)
 }
 
 // setSpecWarning reports the parts of the spec that have no effect. findings has the messages of Review by reason.

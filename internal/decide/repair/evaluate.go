@@ -11,6 +11,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
+	"github.com/fettle-dev/fettle/internal/decide/record"
 )
 
 // maxListedNodes is the limit of RepairRuleStatus.WouldRepairNodes in the CRD.
@@ -51,15 +52,17 @@ type Result struct {
 	Status fettlev1alpha1.RepairPolicyStatus
 	// Repairs are the Maintenances that the policy calls for. In dry run they must not be created.
 	Repairs []*fettlev1alpha1.Maintenance
-	// Active limits all repairs of the policy, and Hourly those that are urgent or replace nodes.
-	Active, Hourly planner.Quota
+	// Active limits all repairs of the policy, and Hourly those that are urgent or replace nodes. Out limits those of any policy
+	// that take one of its nodes out of service.
+	Active, Hourly, Out planner.Quota
+	// Annotations must be written to existing repairs.
+	Annotations []Annotation
 	// Due is when the result changes without any event, or zero.
 	Due time.Time
 	// Deferred has, by node name, the earliest time for a repair that the node's last one rules out for now.
 	Deferred map[string]time.Time
-	// Record is the HaltRecordAnnotation that the policy must have, or empty. Carrier is a repair that must get it too, or nil.
-	Record  string
-	Carrier *fettlev1alpha1.Maintenance
+	// Record is the HaltRecordAnnotation that the policy must have, or empty.
+	Record string
 
 	policy  *fettlev1alpha1.RepairPolicy
 	selects func(*corev1.Node) bool
@@ -67,10 +70,14 @@ type Result struct {
 	stop planner.Wait
 	// beyondHourly has the active repairs that must not replace their node yet.
 	beyondHourly []*fettlev1alpha1.Maintenance
+	// halts describes the halt of each rule, if any.
+	halts []string
+	// incidents has the shared causes by their members.
+	incidents map[ruleOnNode]*incident
 }
 
-// stopFor returns why a repair of the policy must not begin a step on a node, or the zero Wait.
-func (r *Result) stopFor(m *fettlev1alpha1.Maintenance, node *corev1.Node) planner.Wait {
+// stopFor returns why a repair of the policy must not begin a step on a node with this history, or the zero Wait.
+func (r *Result) stopFor(m *fettlev1alpha1.Maintenance, node *corev1.Node, history []*fettlev1alpha1.Maintenance) planner.Wait {
 	rule := ruleIndex(r.policy, m.Spec.Repair.Rule)
 	changed := func(how string) planner.Wait {
 		return planner.Wait{Reason: planner.PolicyChanged, Detail: r.policy.Name + " " + how}
@@ -90,8 +97,13 @@ func (r *Result) stopFor(m *fettlev1alpha1.Maintenance, node *corev1.Node) plann
 		return planner.Wait{Reason: planner.Storm, Detail: r.policy.Name + "/" + m.Spec.Repair.Rule}
 	case slices.Contains(r.beyondHourly, m):
 		return r.Hourly.Wait
+	case maintenance.Acted(m):
+		return planner.Wait{}
 	}
-	return planner.Wait{}
+	if in := r.incidentOf(m); in != nil && in.quota.Free <= 0 {
+		return in.quota.Wait
+	}
+	return r.haltOn(rule, history)
 }
 
 // needsApproval reports whether a repair of the policy waits for a person.
@@ -109,17 +121,19 @@ func ruleIndex(p *fettlev1alpha1.RepairPolicy, name string) int {
 
 // Evaluate evaluates a policy. It reads the halt, the time of the last resume and the cooldowns from its status and its records.
 func Evaluate(policy *fettlev1alpha1.RepairPolicy, f Fleet) *Result {
-	e := &evaluation{Fleet: f, Result: &Result{Deferred: map[string]time.Time{}, policy: policy, selects: Selector(&policy.Spec)}}
+	e := &evaluation{Fleet: f, Result: &Result{Deferred: map[string]time.Time{}, incidents: map[ruleOnNode]*incident{}, policy: policy, selects: Selector(&policy.Spec)}}
 	e.Status = fettlev1alpha1.RepairPolicyStatus{ObservedGeneration: policy.Generation}
 	for i := range policy.Spec.Rules {
 		e.Status.Rules = append(e.Status.Rules, fettlev1alpha1.RepairRuleStatus{Name: policy.Spec.Rules[i].Name})
 	}
-	faulty := e.match()
+	faulty, byRule := e.match()
 	e.limits = LimitsOf(&policy.Spec, int(e.Status.Nodes))
 	e.detectStorms()
 	e.countRepairs()
 	e.limitLateReplacements()
 	e.readRecords()
+	e.haltRules()
+	e.detectSharedCauses(byRule)
 	e.setConditions()
 	e.planRecords()
 	for _, n := range faulty {
@@ -137,6 +151,10 @@ type evaluation struct {
 	limits Limits
 	// owned has the repairs of the policy, and ended the finished ones that had started.
 	owned, ended []*fettlev1alpha1.Maintenance
+	// selectedHistories has the Maintenances of each selected node that has any.
+	selectedHistories [][]*fettlev1alpha1.Maintenance
+	// sharedCauses describes the incidents.
+	sharedCauses []string
 	// earlier is the state of the halt before this evaluation.
 	earlier haltRecord
 }
@@ -145,6 +163,8 @@ type evaluation struct {
 type faultyNode struct {
 	*Node
 	faults []*maintenance.Fault
+	// duringWork is true if the faults are those of matchDuringWork.
+	duringWork bool
 }
 
 func (e *evaluation) owns(m *fettlev1alpha1.Maintenance) bool {
@@ -157,47 +177,79 @@ func (e *evaluation) dueAt(t time.Time) {
 	}
 }
 
-// match counts the selected nodes and those that each rule matches. It returns the faulty nodes that no Maintenance has, sorted by
-// name.
-func (e *evaluation) match() (faulty []faultyNode) {
-	rules := e.policy.Spec.Rules
+// hasNode reports whether a Maintenance works on its node or keeps it in quarantine.
+func (f Fleet) hasNode(m *fettlev1alpha1.Maintenance) bool {
+	return m.Active() || m.Quarantines() || f.Occupying[m.Name]
+}
+
+// match counts the selected nodes and those that each rule matches. It returns the nodes that need a repair, sorted by name, and
+// the faults of each rule by node name.
+func (e *evaluation) match() (faulty []faultyNode, byRule []map[string]*maintenance.Fault) {
+	byRule = make([]map[string]*maintenance.Fault, len(e.policy.Spec.Rules))
+	for r := range byRule {
+		byRule[r] = map[string]*maintenance.Fault{}
+	}
 	for i := range e.Nodes {
 		n := &e.Nodes[i]
 		if !e.selects(n.Node) || n.Node.DeletionTimestamp != nil {
 			continue
 		}
 		e.Status.Nodes++
-		free := false
-		var faults []*maintenance.Fault
-		for r := range rules {
-			busy := e.busyWith(n, &rules[r])
-			// Other work causes faults, and a quarantined node keeps its own. Neither says anything about the rule.
-			if n.InRollout || busy != nil && (!e.owns(busy) || busy.Quarantines() || busy.Spec.Repair.Rule != rules[r].Name) {
-				continue
-			}
-			if fault := n.Match(rules[r].When); fault != nil {
-				if faults == nil {
-					faults = make([]*maintenance.Fault, len(rules))
-					e.Status.Matching++
-				}
-				faults[r] = fault
-				free = free || busy == nil
-				e.Status.Rules[r].Matching++
-			}
+		if history := e.History[n.Node.Name]; history != nil {
+			e.selectedHistories = append(e.selectedHistories, history)
 		}
-		if free {
-			faulty = append(faulty, faultyNode{n, faults})
+		if open := e.matchNode(n, byRule); open.faults != nil {
+			faulty = append(faulty, open)
 		}
 	}
 	slices.SortFunc(faulty, func(a, b faultyNode) int { return cmp.Compare(a.Node.Node.Name, b.Node.Node.Name) })
-	return faulty
+	return faulty, byRule
+}
+
+// matchNode counts the faults of a node and adds them to byRule. The result has no faults if all of them are in repair.
+func (e *evaluation) matchNode(n *Node, byRule []map[string]*maintenance.Fault) faultyNode {
+	rules := e.policy.Spec.Rules
+	var faults, duringWork []*maintenance.Fault
+	free := false
+	for r := range rules {
+		busy := e.busyWith(n, &rules[r])
+		inRepair := busy != nil && e.owns(busy) && !busy.Quarantines() && busy.Spec.Repair.Rule == rules[r].Name
+		inOtherWork := n.InRollout || busy != nil && !inRepair
+		var fault *maintenance.Fault
+		into := &faults
+		if inOtherWork {
+			fault = e.matchDuringWork(n, r)
+			into = &duringWork
+		} else {
+			fault = n.Match(rules[r].When)
+		}
+		if fault == nil {
+			continue
+		}
+		if *into == nil {
+			*into = make([]*maintenance.Fault, len(rules))
+		}
+		(*into)[r] = fault
+		byRule[r][n.Node.Name] = fault
+		e.Status.Rules[r].Matching++
+		free = free || busy == nil
+	}
+	if faults != nil || duringWork != nil {
+		e.Status.Matching++
+	}
+	switch {
+	case duringWork != nil:
+		return faultyNode{n, duringWork, true}
+	case free:
+		return faultyNode{n, faults, false}
+	}
+	return faultyNode{}
 }
 
 // busyWith returns the Maintenance that keeps a rule off a node, or nil.
 func (e *evaluation) busyWith(n *Node, rule *fettlev1alpha1.RepairRule) *fettlev1alpha1.Maintenance {
 	for _, m := range e.History[n.Node.Name] {
-		hasNode := m.Active() || m.Quarantines() || e.Occupying[m.Name]
-		if hasNode && (isPlanned(rule) || !yieldsToUrgent(m)) {
+		if e.hasNode(m) && (isPlanned(rule) || !yieldsToUrgent(m)) {
 			return m
 		}
 	}
@@ -262,7 +314,7 @@ func (e *evaluation) countRepairs() {
 			}
 		}
 	}
-	e.Active = planner.Quota{Free: e.limits.MaxActive - int(e.Status.Active), Wait: limitWait(planner.MaxActive, e.policy.Name, "maxActive", e.limits.MaxActive)}
+	e.Active = planner.Quota{Free: e.limits.MaxActive - int(e.Status.Active), Wait: limitWait(planner.MaxActive, e.policy.Name, "maxActive", e.limits.MaxActive), Concurrent: true}
 	e.Hourly = planner.Quota{Free: e.limits.MaxPerHour - recent, Wait: limitWait(planner.MaxPerHour, e.policy.Name, "maxPerHour", e.limits.MaxPerHour)}
 }
 
@@ -284,11 +336,12 @@ func (e *evaluation) count(m *fettlev1alpha1.Maintenance, counts *fettlev1alpha1
 func (e *evaluation) request(n faultyNode) {
 	rule, m := e.firstRule(n)
 	for rule >= 0 {
-		n = e.soonerFaults(n, rule)
-		sooner, instead := e.firstRule(n)
+		others := e.soonerFaults(n, rule)
+		sooner, instead := e.firstRule(others)
 		if sooner < 0 {
 			break
 		}
+		n = others
 		rule = sooner
 		m = instead
 	}
@@ -302,14 +355,18 @@ func (e *evaluation) request(n faultyNode) {
 			status.WouldRepairNodes = append(status.WouldRepairNodes, m.Spec.NodeName)
 		}
 	}
+	m.Spec.Repair.DuringWork = n.duringWork
+	if e.incidents[ruleOnNode{rule, m.Spec.NodeName}] != nil {
+		m.Annotations[fettlev1alpha1.SharedCauseAnnotation] = record.Encode(onsetOf(&n.faults[rule].Trigger))
+	}
 	e.Repairs = append(e.Repairs, m)
 }
 
 // firstRule returns the index of the first rule that applies to a node, or -1. The Maintenance is nil if the rule already has one.
-// A rule in a storm does not hide a later one.
+// A rule that is halted or in a storm does not hide a later one.
 func (e *evaluation) firstRule(n faultyNode) (int, *fettlev1alpha1.Maintenance) {
 	for i, fault := range n.faults {
-		if fault == nil || e.Status.Rules[i].Storm {
+		if fault == nil || e.Status.Rules[i].Storm || e.haltOn(i, e.History[n.Node.Node.Name]) != (planner.Wait{}) {
 			continue
 		}
 		if fault.Due.After(e.Now) {
@@ -337,7 +394,7 @@ func (e *evaluation) soonerFaults(n faultyNode, than int) faultyNode {
 	health := n.Health
 	health.Checks = slices.DeleteFunc(slices.Clone(n.Checks), func(c fettlev1alpha1.HostCheck) bool { return c.Check == planned.Check })
 	isSameCondition := func(m fettlev1alpha1.FaultMatch) bool { return m.Condition != "" && m.Condition == planned.Condition }
-	others := faultyNode{n.Node, make([]*maintenance.Fault, len(n.faults))}
+	others := faultyNode{n.Node, make([]*maintenance.Fault, len(n.faults)), n.duringWork}
 	for i, fault := range n.faults {
 		if rule := &e.policy.Spec.Rules[i]; fault != nil && startsSooner(rule, &e.policy.Spec.Rules[than]) {
 			others.faults[i] = health.Match(slices.DeleteFunc(slices.Clone(rule.When), isSameCondition))

@@ -13,7 +13,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 )
 
-// deletedNodesCount is how long a quarantined node counts against limits.maxQuarantined after its deletion.
+// deletedNodesCount is how long a quarantined node counts as out of service after its deletion.
 const deletedNodesCount = 24 * time.Hour
 
 // Resume returns the status of a policy without its halt. Failures until now no longer count.
@@ -24,7 +24,14 @@ func Resume(status fettlev1alpha1.RepairPolicyStatus, now time.Time) fettlev1alp
 	return resumed
 }
 
-// halt returns why the policy is halted, or empty strings. A halt lasts until the policy is resumed.
+// Resumable reports whether a resume would change anything for a policy.
+func Resumable(status *fettlev1alpha1.RepairPolicyStatus) bool {
+	return slices.ContainsFunc(status.Conditions, func(c metav1.Condition) bool {
+		return c.Type == fettlev1alpha1.RepairPolicyHalted || c.Type == fettlev1alpha1.RepairPolicyRuleHalted || c.Type == fettlev1alpha1.RepairPolicySharedCause
+	})
+}
+
+// halt returns why the policy has reached a limit that its spec sets, or empty strings. Such a halt lasts until the policy is resumed.
 func (e *evaluation) halt() (reason, message string) {
 	if was := e.earlier.Halt; was.Reason != "" {
 		return was.Reason, was.Message
@@ -43,14 +50,14 @@ func (e *evaluation) halt() (reason, message string) {
 			failures = 0
 		case m.Status.Phase == fettlev1alpha1.MaintenanceQuarantined && len(m.Status.Attempts) > 0:
 			failures++
-			if failures >= e.limits.HaltAfterFailures && isNew(m) {
+			if e.limits.HaltAfterFailures > 0 && failures >= e.limits.HaltAfterFailures && isNew(m) {
 				return TooManyFailures, fmt.Sprintf("%d repairs in a row have failed", failures) + resume
 			}
 		}
 	}
 	quarantined := slices.DeleteFunc(slices.Clone(e.ended), func(m *fettlev1alpha1.Maintenance) bool { return !e.countsAsQuarantined(m, since) })
 	grown := slices.ContainsFunc(quarantined, func(m *fettlev1alpha1.Maintenance) bool { return isNew(m) && since.Before(m.Status.EndTime) })
-	if len(quarantined) > e.limits.MaxQuarantined && grown {
+	if e.limits.MaxQuarantined > 0 && len(quarantined) > e.limits.MaxQuarantined && grown {
 		return TooManyQuarantined, fmt.Sprintf("%d nodes were quarantined, and the limit is %d", len(quarantined), e.limits.MaxQuarantined) + resume
 	}
 	return "", ""

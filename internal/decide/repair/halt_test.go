@@ -12,6 +12,7 @@ import (
 func TestDeletedQuarantinedNodeCountsForADay(t *testing.T) {
 	for after, want := range map[time.Duration]bool{20 * time.Hour: true, 25 * time.Hour: false} {
 		w := newWorld(t, 3, newRule("Xid", reboot))
+		w.policy.Spec.Limits.MaxQuarantined = count(1)
 		h := w.breakHost(0, "Xid", "")
 		w.run(time.Hour)
 		h.node.UID = "replacement"

@@ -34,6 +34,10 @@ var policyConditions = [][5]string{
 	{progress.Stalled, "True", Halted, "the policy has no effect until it is resumed", "see the condition `Halted`"},
 	{fettlev1alpha1.RepairPolicyHalted, "True", TooManyFailures, "`limits.haltAfterFailures` repairs in a row ended in quarantine", "check those nodes, then run `kubectl fettle repairs resume POLICY`"},
 	{fettlev1alpha1.RepairPolicyHalted, "True", TooManyQuarantined, "more nodes than `limits.maxQuarantined` were quarantined", "check those nodes, then run `kubectl fettle repairs resume POLICY`"},
+	{fettlev1alpha1.RepairPolicyRuleHalted, "True", NodesHarmed, "a Planned rule has harmed three of 50 consecutive nodes, or an urgent one three in a row", "fix the cause, then run `kubectl fettle repairs resume POLICY`"},
+	{fettlev1alpha1.RepairPolicyRuleHalted, "True", TooManyQuarantined, "a rule has 15% of the nodes out of service, and `limits.maxQuarantined` is not set", "release nodes, or run `kubectl fettle repairs resume POLICY` if the faults are real"},
+	{fettlev1alpha1.RepairPolicyRuleHalted, "True", TooManyOutOfService, "with one more node, repairs would have a quarter of the nodes out of service", "release nodes, or set `limits.maxQuarantined` higher"},
+	{fettlev1alpha1.RepairPolicySharedCause, "True", SimultaneousFaults, "a fault began on at least five nodes and 5% within ten minutes, and no repair has cured it", "find the common cause; the nodes return by themselves"},
 	{fettlev1alpha1.RepairPolicyStorm, "True", TooManyMatches, "a rule has exceeded `limits.storm` and is paused", "find the common cause; the rule resumes by itself"},
 	{fettlev1alpha1.RepairPolicySpecWarning, "True", UnknownName, "a check, reason or condition is probably misspelled, and no node reports it", "use the name in the message; for a reason of your own check, also set `check`"},
 	{fettlev1alpha1.RepairPolicySpecWarning, "True", NeverMatches, "an entry of `when` cannot match, for example because its check never reports its reason", "correct the entry as the message describes"},
@@ -49,7 +53,8 @@ var events = [][4]string{
 	{maintenance.EventFinished, "Normal or Warning", "Node", fmt.Sprintf("the Maintenance ended without a quarantine; it is a warning for `%s`, `%s`, `%s` and `%s`", maintenance.FaultPersists, maintenance.NotStarted, maintenance.StillTerminating, maintenance.Expired)},
 	{maintenance.EventQuarantined, "Warning", "Node", "the node was quarantined"},
 	{maintenance.EventReleased, "Normal", "Node", "the quarantine has ended"},
-	{"RepairHalted", "Warning", "RepairPolicy", "the condition `Halted` was added"},
+	{"RepairHalted", "Warning", "RepairPolicy", "the condition `Halted` or `RuleHalted` was added"},
+	{"RepairSharedCause", "Warning", "RepairPolicy", "the condition `SharedCause` was added"},
 	{"RepairStorm", "Warning", "RepairPolicy", "the condition `Storm` was added"},
 }
 

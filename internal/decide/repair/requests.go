@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"sync"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/harm"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 )
@@ -17,70 +19,104 @@ const unbudgetedPercent = 10
 // Request is a Maintenance that the planner decides on.
 type Request struct {
 	Maintenance *fettlev1alpha1.Maintenance
-	// Stop is why its policy lets no step begin, or zero.
+	// Stop is why its policy or a halt lets no step begin, or zero.
 	Stop planner.Wait
 }
 
 // AddRequests adds the Maintenances of existing nodes and their quotas to the planner's fleet, which must have the same nodes in the
 // same order. results has the evaluation of each policy by name. It returns the Maintenances in the order of to.Requests.
-func (f Fleet) AddRequests(to *planner.Fleet, results map[string]*Result) []Request {
-	const unbudgeted = 0
+func (f Fleet) AddRequests(to *planner.Fleet, results map[string]*Result) (all []Request) {
 	limit := max(len(f.Nodes)*unbudgetedPercent/100, 1)
-	to.Quotas = []planner.Quota{unbudgeted: {Free: limit, Wait: planner.Wait{
+	b := requestBuilder{Fleet: f, to: to, results: results, quotas: map[*planner.Quota]int{}, halts: sync.OnceValue(f.requestHalts)}
+	b.unbudgeted = planner.Quota{Free: limit, Concurrent: true, Wait: planner.Wait{
 		Reason: planner.MaxActive, Detail: fmt.Sprintf("the limit is %d unless the FleetPolicy sets disruption.maxUnavailable", limit),
-	}}}
-	active, hourly := map[string]int{}, map[string]int{}
-	for name, result := range results {
-		active[name], hourly[name] = len(to.Quotas), len(to.Quotas)+1
-		to.Quotas = append(to.Quotas, result.Active, result.Hourly)
-	}
+	}}
+	to.Quotas = nil
 	gate := f.objectGate()
-	var all []Request
 	for at := range f.Nodes {
 		n := &f.Nodes[at]
-		to.Nodes[at].Fatal = slices.ContainsFunc(n.Checks, func(c fettlev1alpha1.HostCheck) bool { return c.Status == "fatal" })
-		for _, m := range f.History[n.Node.Name] {
-			to.Nodes[at].Quarantined = to.Nodes[at].Quarantined || m.Quarantines()
-			r := planner.Request{
-				Name: m.Name, Node: at, Created: m.CreationTimestamp.Time, Kind: maintenance.KindOf(m), Active: m.Active() || f.Occupying[m.Name],
-				Holds: maintenance.Holds(m), Approved: m.Spec.Approved || m.Spec.Repair == nil, Stalled: n.Stalled, Bulk: m.Spec.Bulk,
-			}
-			r.DuringHold = maintenance.EnclosingHold(m, f.History[n.Node.Name])
-			if r.DuringHold != "" {
-				to.Nodes[at].StaysOnHold = true
-			}
-			if m.Status.OverBudget && (r.Active || m.Quarantines()) {
-				to.Nodes[at].OverBudget = true
-			}
-			var stop planner.Wait
-			switch of := m.Spec.Repair; {
-			case m.Finished() && !r.Active:
+		node := &to.Nodes[at]
+		history := f.History[n.Node.Name]
+		node.Fatal = slices.ContainsFunc(n.Checks, func(c fettlev1alpha1.HostCheck) bool { return c.Status == planner.CheckFatal })
+		for _, m := range history {
+			node.Quarantined = node.Quarantined || m.Quarantines()
+			active := m.Active() || f.Occupying[m.Name]
+			if m.Finished() && !active {
 				continue
-			case of == nil && to.Budget == nil && !r.Holds:
-				if r.Quotas = []int{unbudgeted}; r.Active {
-					to.Quotas[unbudgeted].Free--
-				}
-			case of == nil:
-			case results[of.Policy] == nil:
-				stop = planner.Wait{Reason: planner.PolicyChanged, Detail: of.Policy + " does not exist"}
-			default:
-				r.Quotas = []int{active[of.Policy]}
-				stop = results[of.Policy].stopFor(m, n.Node)
-				if countsPerHour(m) {
-					r.Quotas = append(r.Quotas, hourly[of.Policy])
-				}
-				if results[of.Policy].needsApproval(m) {
-					r.Wait = planner.Wait{Reason: planner.Approval, Detail: n.Node.Name}
-				}
 			}
+			r := planner.Request{
+				Name: m.Name, Node: at, Created: m.CreationTimestamp.Time, Kind: maintenance.KindOf(m), Active: active,
+				Holds: maintenance.Holds(m), Approved: m.Spec.Approved || m.Spec.Repair == nil, Stalled: n.Stalled, Bulk: m.Spec.Bulk,
+				DuringHold: maintenance.EnclosingHold(m, history), OnlyQuarantines: maintenance.OnlyQuarantines(m),
+			}
+			node.StaysOnHold = node.StaysOnHold || r.DuringHold != ""
+			stop := b.limit(&r, m, n)
 			if !r.Active {
 				r.Wait = cmp.Or(stop, r.Wait, f.nodeWait(m, n))
 				r.Gate = gate.closedFor(m)
 			}
-			to.Requests, all = append(to.Requests, r), append(all, Request{m, stop})
+			to.Requests = append(to.Requests, r)
+			all = append(all, Request{m, stop})
 		}
 	}
 	return all
+}
+
+// requestBuilder is one call to AddRequests.
+type requestBuilder struct {
+	Fleet
+	to      *planner.Fleet
+	results map[string]*Result
+	// quotas has the index of each quota in to.Quotas.
+	quotas     map[*planner.Quota]int
+	unbudgeted planner.Quota
+	halts      func() map[string]harm.Halt
+}
+
+// needs adds a quota to a request, and returns the planner's copy of it.
+func (b *requestBuilder) needs(r *planner.Request, quota *planner.Quota) *planner.Quota {
+	at, known := b.quotas[quota]
+	if !known {
+		at = len(b.to.Quotas)
+		b.quotas[quota] = at
+		b.to.Quotas = append(b.to.Quotas, *quota)
+	}
+	r.Quotas = append(r.Quotas, at)
+	return &b.to.Quotas[at]
+}
+
+// limit adds the quotas and the approval that a Maintenance needs. It returns Request.Stop.
+func (b *requestBuilder) limit(r *planner.Request, m *fettlev1alpha1.Maintenance, n *Node) planner.Wait {
+	of := m.Spec.Repair
+	if of == nil {
+		if b.to.Budget == nil && !r.Holds {
+			if quota := b.needs(r, &b.unbudgeted); r.Active {
+				quota.Free--
+			}
+		}
+		return requestWait(m, b.halts()[causeOf(m).reason])
+	}
+	result := b.results[of.Policy]
+	if result == nil {
+		return planner.Wait{Reason: planner.PolicyChanged, Detail: of.Policy + " does not exist"}
+	}
+	history := b.History[n.Node.Name]
+	if in := result.incidentOf(m); in != nil {
+		b.needs(r, &in.quota)
+	}
+	if !of.DuringWork { // the work that has the node may use the last slot
+		b.needs(r, &result.Active)
+		if countsPerHour(m) {
+			b.needs(r, &result.Hourly)
+		}
+	}
+	if !b.isOut(history) {
+		b.needs(r, &result.Out)
+	}
+	if result.needsApproval(m) {
+		r.Wait = planner.Wait{Reason: planner.Approval, Detail: n.Node.Name}
+	}
+	return result.stopFor(m, n.Node, history)
 }
 
 // nodeWait returns why a Maintenance cannot start because of the history or the health of its node.

@@ -78,7 +78,7 @@ func (e *evaluation) readRecords() {
 	}
 }
 
-// planRecords sets Record and Carrier.
+// planRecords sets Record, and adds it to one repair.
 func (e *evaluation) planRecords() {
 	r := e.recordIn(&e.Status)
 	hasHalted := r.Halt.Reason != "" || !r.Resumed.IsZero()
@@ -90,7 +90,7 @@ func (e *evaluation) planRecords() {
 		return m.Annotations[fettlev1alpha1.HaltRecordAnnotation] == e.Record
 	})
 	if hasHalted && !carried && len(e.ended) > 0 {
-		e.Carrier = slices.MaxFunc(e.ended, byEndTime)
+		e.Annotations = append(e.Annotations, Annotation{slices.MaxFunc(e.ended, byEndTime), fettlev1alpha1.HaltRecordAnnotation, e.Record})
 	}
 }
 

@@ -127,7 +127,7 @@ func TestWrongDetectorDoesNotBlockOtherRepairs(t *testing.T) {
 
 func TestHaltLatchesAndStillReleasesRecoveredNodes(t *testing.T) {
 	w := newWorld(t, 40, newRule("Xid", reboot))
-	w.policy.Spec.Limits = &fettlev1alpha1.RepairLimits{MaxActive: count(9), MaxPerHour: count(9), MaxQuarantined: count(9)}
+	w.policy.Spec.Limits = &fettlev1alpha1.RepairLimits{MaxActive: count(9), MaxPerHour: count(9), HaltAfterFailures: new(int32(3))}
 	for i := range 3 {
 		w.breakHost(i, "Xid", "")
 	}
@@ -149,6 +149,7 @@ func TestHaltLatchesAndStillReleasesRecoveredNodes(t *testing.T) {
 
 func TestTooManyQuarantinedNodesHalt(t *testing.T) {
 	w := newWorld(t, 10, newRule("Xid", reboot))
+	w.policy.Spec.Limits.MaxQuarantined = count(1)
 	for i := range 3 {
 		w.breakHost(i, "Xid", "")
 		w.run(time.Hour)

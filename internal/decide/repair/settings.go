@@ -16,11 +16,16 @@ import (
 
 // Limits are the limits of a policy with the defaults applied and the percentages converted to nodes.
 type Limits struct {
-	MaxActive, MaxPerHour, MaxQuarantined int
-	HaltAfterFailures                     int
+	MaxActive, MaxPerHour int
+	// MaxQuarantined and HaltAfterFailures halt the whole policy. They are 0 unless the spec sets them.
+	MaxQuarantined, HaltAfterFailures int
+	// MaxOut is how many nodes repairs may keep out of service. One rule halts at MaxOutPerRule, which leaves room for the others.
+	MaxOut, MaxOutPerRule int
 	// Storm is the smallest number of matching nodes that is a storm.
 	Storm    int
 	Cooldown time.Duration
+	// SharedCause is the smallest number of nodes on which a fault with a shared cause begins, or 0 if none is detected.
+	SharedCause int
 	// PerNode is the number of repairs that a node may have Within that time.
 	PerNode int
 	Within  time.Duration
@@ -28,14 +33,30 @@ type Limits struct {
 
 // LimitsOf returns the limits of a policy that selects this many nodes.
 func LimitsOf(spec *fettlev1alpha1.RepairPolicySpec, nodes int) Limits {
-	l := cmp.Or(spec.Limits, &fettlev1alpha1.RepairLimits{})
-	storm, perNode := cmp.Or(l.Storm, &fettlev1alpha1.StormLimit{}), cmp.Or(l.PerNode, &fettlev1alpha1.PerNodeLimit{})
-	return Limits{
-		MaxActive: scale(l.MaxActive, "2%", nodes, 1), MaxPerHour: scale(l.MaxPerHour, "2%", nodes, 3), MaxQuarantined: scale(l.MaxQuarantined, "5%", nodes, 1),
-		HaltAfterFailures: number(l.HaltAfterFailures, 3),
-		Storm:             max(number(storm.AtLeast, 3), nodes*number(storm.Percent, 20)/100+1), Cooldown: duration(storm.Cooldown, 10*time.Minute),
-		PerNode: number(perNode.Count, 3), Within: duration(perNode.Within, 7*24*time.Hour),
+	const smallFleet = 3
+	set := cmp.Or(spec.Limits, &fettlev1alpha1.RepairLimits{})
+	storm := cmp.Or(set.Storm, &fettlev1alpha1.StormLimit{})
+	perNode := cmp.Or(set.PerNode, &fettlev1alpha1.PerNodeLimit{})
+	atLeast := func(percent int) int { return (nodes*percent + 99) / 100 }
+	l := Limits{
+		MaxActive:         scale(set.MaxActive, "2%", nodes, 1),
+		MaxPerHour:        scale(set.MaxPerHour, "2%", nodes, 3),
+		HaltAfterFailures: number(set.HaltAfterFailures, 0),
+		MaxOut:            max(atLeast(25)-1, smallFleet),
+		MaxOutPerRule:     max(atLeast(15), smallFleet),
+		Storm:             max(number(storm.AtLeast, 3), nodes*number(storm.Percent, 20)/100+1),
+		Cooldown:          duration(storm.Cooldown, 10*time.Minute),
+		PerNode:           number(perNode.Count, 3),
+		Within:            duration(perNode.Within, 30*24*time.Hour),
 	}
+	if set.MaxQuarantined != nil {
+		l.MaxQuarantined = scale(set.MaxQuarantined, "", nodes, 1)
+		l.MaxOut = max(l.MaxOut, l.MaxQuarantined+1)
+	}
+	if number(storm.Percent, 0) < 100 {
+		l.SharedCause = max(5, atLeast(5), number(storm.AtLeast, 0))
+	}
+	return l
 }
 
 // scale converts a number or a percentage to nodes. A number is at least 1, and a percentage at least floor.

@@ -167,6 +167,9 @@ func (w *world) pass() {
 	if len(w.policy.Spec.Rules) > 0 {
 		result := Evaluate(w.policy, f)
 		results[w.policy.Name], w.policy.Status = result, result.Status
+		for _, a := range result.Annotations {
+			metav1.SetMetaDataAnnotation(&a.Maintenance.ObjectMeta, a.Key, a.Value)
+		}
 		for _, m := range result.Repairs {
 			if !isDryRun(w.policy) && !slices.ContainsFunc(w.all, func(o *fettlev1alpha1.Maintenance) bool { return o.Name == m.Name }) {
 				w.create(m)
@@ -180,7 +183,7 @@ func (w *world) pass() {
 		mem.evaluated, mem.wait, mem.stop = true, decision.Requests[i], r.Stop
 		mem.granted = mem.granted || !fleet.Requests[i].Active && mem.wait == planner.Wait{}
 		if !fleet.Requests[i].Active && mem.wait == (planner.Wait{}) {
-			mem.overBudget = decision.OverBudget == r.Maintenance.Spec.NodeName
+			mem.overBudget = slices.Contains(decision.OverBudget, r.Maintenance.Spec.NodeName)
 		}
 	}
 	for _, a := range decision.Outcomes[0].Admitted {
@@ -403,14 +406,14 @@ func (w *world) check() {
 	}
 }
 
-// allowedExcess is 1 while an urgent repair runs that started although the budget was spent.
-func (w *world) allowedExcess() int {
+// allowedExcess counts the urgent repairs that started although the budget was spent.
+func (w *world) allowedExcess() (count int) {
 	for _, m := range w.all {
 		if m.Active() && m.Status.OverBudget && maintenance.IsUrgent(m) {
-			return 1
+			count++
 		}
 	}
-	return 0
+	return count
 }
 
 // unavailableAnyway counts the nodes whose work may have cost no budget, because they were quarantined.

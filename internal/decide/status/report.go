@@ -38,6 +38,8 @@ type PackageReport struct {
 // CompartmentReport holds the counts of a compartment.
 type CompartmentReport struct {
 	Name, Strategy string
+	// Halted is true if its batches have failed, or if the rollout has harmed too many nodes.
+	Halted bool
 	nodewrightv1alpha1.CompartmentStatus
 }
 
@@ -67,7 +69,8 @@ func ReportOf(nw *nodewrightv1alpha1.NodeWright, t *NodeCounter, w RolloutInfo) 
 		if c.Strategy != nil {
 			growth = c.Strategy.Growth
 		}
-		r.Compartments = append(r.Compartments, CompartmentReport{c.Name, string(growth), statuses[c.Name]})
+		halted := w.has(Halted) || c.Strategy != nil && BatchesOf(nw, c.Name).Stopped
+		r.Compartments = append(r.Compartments, CompartmentReport{Name: c.Name, Strategy: string(growth), Halted: halted, CompartmentStatus: statuses[c.Name]})
 	}
 	return r
 }

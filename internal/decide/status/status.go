@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
@@ -24,6 +25,10 @@ type RolloutInfo struct {
 	Unready []string
 	// Uninstallable becomes status.uninstallablePackages.
 	Uninstallable map[string]string
+}
+
+func (w RolloutInfo) has(conditionType string) bool {
+	return slices.ContainsFunc(w.Notes, func(n Note) bool { return n.Type == conditionType })
 }
 
 // Note is one cause of a True condition, or of Ready being False.
@@ -53,7 +58,7 @@ func Status(nw *nodewrightv1alpha1.NodeWright, t *NodeCounter, w RolloutInfo, no
 // overallStatus aggregates the statuses of all nodes.
 func overallStatus(nw *nodewrightv1alpha1.NodeWright, t *NodeCounter, w RolloutInfo) nodewrightv1alpha1.Status {
 	switch {
-	case slices.ContainsFunc(w.Notes, func(n Note) bool { return n.Type == Ready }):
+	case w.has(Ready):
 		return nodewrightv1alpha1.StatusBlocked
 	case nodewrightv1alpha1.IsDisabled(nw.Annotations):
 		return nodewrightv1alpha1.StatusDisabled
@@ -65,8 +70,8 @@ func overallStatus(nw *nodewrightv1alpha1.NodeWright, t *NodeCounter, w RolloutI
 			return r.status
 		}
 	}
-	// An invalid NodeWright may select no node, or none that has work left.
-	if slices.ContainsFunc(w.Notes, func(n Note) bool { return n.Type == NotPossible }) {
+	// An invalid NodeWright may select no node, or none that has work left. Harm can show after the last node.
+	if w.has(NotPossible) || w.has(Halted) {
 		return nodewrightv1alpha1.StatusBlocked
 	}
 	if len(w.Unready) > 0 {
@@ -108,6 +113,15 @@ func (t *NodeCounter) compartmentStatuses(nw *nodewrightv1alpha1.NodeWright, com
 		statuses[c.Name] = s
 	}
 	return statuses
+}
+
+// HarmIn returns the message of a halt for harm in the status of a NodeWright, or "".
+func HarmIn(nw *nodewrightv1alpha1.NodeWright) string {
+	c := apimeta.FindStatusCondition(nw.Status.Conditions, Halted)
+	if c == nil || c.Reason == BatchesFailed {
+		return ""
+	}
+	return c.Message
 }
 
 // BatchesOf returns the batch state of a compartment from the status of its NodeWright.

@@ -57,6 +57,7 @@ const (
 	ForeignSchema     = "ForeignSchema"
 
 	BatchesFailed = "BatchesFailed"
+	NodesHarmed   = "NodesHarmed"
 
 	DependencyUninstalled = "DependencyUninstalled"
 
@@ -99,7 +100,8 @@ var Conditions = []Condition{
 		{Name: ForeignPods, Severity: reasons.Fatal, Description: "another controller still has pods that work on hosts; no work runs", Action: "wait for the pods, or delete them and their Jobs"},
 		{Name: ForeignSchema, Severity: reasons.Fatal, Description: "the cluster's CRD for this kind is not Fettle's; no work runs", Action: "apply Fettle's CRD as the message describes"},
 	}},
-	{Type: Halted, Description: "a compartment starts no further batches", Event: Halted, Reasons: reasons.Table{
+	{Type: Halted, Description: "the rollout, or one of its compartments, starts no further nodes", Event: Halted, Reasons: reasons.Table{
+		{Name: NodesHarmed, Severity: reasons.Fatal, Description: "this version has harmed three of 50 consecutive nodes; the message names them", Action: "roll back, or fix the cause and [resume the rollout](../guides/rollouts.md#halted-rollouts)"},
 		{Name: BatchesFailed, Severity: reasons.Fatal, Description: "the number of consecutive failed batches reached `failureThreshold`; the message lists the compartment, its failed nodes and their reasons", Action: "fix the nodes or the package, then [reset the batches](../guides/rollouts.md#halted-rollouts)"},
 	}},
 	{Type: NodesFailed, Description: "work has failed on nodes", Reasons: singleReason(NodesFailed, reasons.Fatal,
@@ -180,7 +182,7 @@ var Conditions = []Condition{
 	}},
 	{Type: Stalled, Description: "the rollout has failed", Reasons: reasons.Table{
 		{Name: NotPossible, Severity: reasons.Fatal, Description: "the NodeWright must be edited", Action: "see the condition `NotPossible`"},
-		{Name: Halted, Severity: reasons.Fatal, Description: "a compartment is halted, and the rollout is not complete", Action: "see the condition `Halted`"},
+		{Name: Halted, Severity: reasons.Fatal, Description: "the rollout is halted and not complete", Action: "see the condition `Halted`"},
 		{Name: NodesFailed, Severity: reasons.Fatal, Description: "a node has failed, and no other node is in progress", Action: "see the condition `NodesFailed`"},
 	}},
 }

@@ -26,16 +26,17 @@ const idleExposure = time.Minute
 type Exposure struct {
 	// Packages is the NodeWright.PackagesHash that it is about.
 	Packages string
-	nodes    map[string]*exposedNode
+	// Install follows the harm of the packages, and Uninstall that of the NodeWright's deletion, which is never recorded.
+	Install, Uninstall HarmWatch
+	nodes              map[string]*exposedNode
 }
 
 type exposedNode struct {
 	LostNode
 	// uid is empty for a node that is known only from the status.
-	uid  types.UID
-	seen time.Time
-	// announced is true once the node has had a removal taint, and neutral if it was healthy then.
-	announced, neutral bool
+	uid     types.UID
+	seen    time.Time
+	removal nodemeta.Removal
 	// sound is true once the packages have run on the node without damage from earlier ones, and failed once they have failed.
 	sound, failed bool
 }
@@ -59,7 +60,7 @@ func NewExposure(w *NodeWright, now time.Time) *Exposure {
 			return p.Version == w.Object.Spec.Packages[p.Name].Version
 		})
 		if started && s.NodeStatus[node] == nodewrightv1alpha1.StatusInProgress {
-			e.nodes[node] = &exposedNode{LostNode: LostNode{Name: node, Compartment: names[at], Batch: batch, Picked: now.Truncate(time.Second)}}
+			e.nodes[node] = &exposedNode{LostNode: LostNode{Place: Place{Name: node, Compartment: names[at], Batch: batch, Picked: now.Truncate(time.Second)}}}
 		}
 	}
 	return e
@@ -76,16 +77,18 @@ func (e *Exposure) Lost(c *Cluster, w *NodeWright, rows []Row, batches map[strin
 		switch {
 		case known != nil && known.uid != "" && known.uid != node.UID:
 		case member:
-			e.observe(node, row, c.Now)
+			e.observe(c, node, row)
 			present[node.Name] = true
 		case known != nil && node.DeletionTimestamp == nil: // deselected
 			delete(e.nodes, node.Name)
+		case known != nil: // it is being deleted, and has no work in progress
+			known.removal, _ = nodemeta.NextRemoval(known.removal, node, isFaulty(node, &planner.NodeSummary{}) || known.failed, c.Now)
 		}
 	}
 	for name, n := range e.nodes {
 		switch {
 		case present[name]:
-		case n.neutral:
+		case n.removal == nodemeta.UnrelatedRemoval:
 			delete(e.nodes, name)
 		default:
 			n.Deleted = cmp.Or(n.Deleted, c.Now.Truncate(time.Second))
@@ -109,7 +112,7 @@ func (e *Exposure) followed(c *Cluster, w *NodeWright, rows []Row, batches map[s
 			}
 			b := batches[compartment].ForPackages(w.PackagesHash, w.ResetsBatches, c.Now)
 			if !b.InCurrentBatch(&planner.Member{Batch: row.Summary.Batch, Picked: row.Summary.Picked}) {
-				row = row.movedTo(LostNode{Compartment: compartment, Batch: b.Number + 1, Picked: b.PickTime(c.Now)})
+				row = row.movedTo(Place{Compartment: compartment, Batch: b.Number + 1, Picked: b.PickTime(c.Now)})
 			}
 		}
 		if row.Summary.Touched || e.nodes[name] != nil {
@@ -133,7 +136,7 @@ func worksWithoutOldDamage(s *planner.NodeSummary) bool {
 	return s.State == planner.Working && (len(s.Baseline) == 0 || !s.Worse && !s.Silent)
 }
 
-func (r Row) movedTo(place LostNode) Row {
+func (r Row) movedTo(place Place) Row {
 	s := *r.Summary
 	s.Compartment = place.Compartment
 	s.Batch = place.Batch
@@ -143,27 +146,33 @@ func (r Row) movedTo(place LostNode) Row {
 }
 
 // MoveLateFailures moves each failed row to the batch during which it failed. A node outlasts the batch of its admission if it
-// is ignored for a while, or if the batches start again. Call it before Lost.
-func (e *Exposure) MoveLateFailures(c *Cluster, rows []Row) {
+// is ignored for a while, or if the batches start again. Call it before Lost. recorded has what an earlier leader has seen.
+func (e *Exposure) MoveLateFailures(c *Cluster, rows []Row, recorded Harm) {
 	for i, row := range rows {
 		if row.Summary.State != planner.Failed {
 			continue
 		}
 		node := c.Nodes[row.Node]
 		if n := e.nodes[node.Name]; n != nil && n.uid == node.UID && n.Picked.After(row.Summary.Picked) {
-			rows[i] = row.movedTo(n.LostNode)
+			rows[i] = row.movedTo(n.Place)
+		}
+		for _, n := range recorded.Nodes {
+			if failedHere := n.Name == node.Name && !n.Excused && !n.Late; failedHere && n.Picked.After(rows[i].Summary.Picked) {
+				rows[i] = row.movedTo(n.Place)
+			}
 		}
 	}
 }
 
-func (e *Exposure) observe(node *corev1.Node, row Row, now time.Time) {
+func (e *Exposure) observe(c *Cluster, node *corev1.Node, row Row) {
+	now := c.Now
 	s := row.Summary
 	n := cmp.Or(e.nodes[node.Name], &exposedNode{})
 	switch {
 	case row.Unknown:
 		return
 	case s.Touched && !s.Picked.IsZero():
-		n.LostNode = LostNode{Name: node.Name, Compartment: s.Compartment, Batch: s.Batch, Picked: s.Picked}
+		n.LostNode = LostNode{Place: placeOf(node.Name, s)}
 		n.uid = node.UID
 		n.seen = now
 		n.sound = n.sound || worksWithoutOldDamage(s)
@@ -172,24 +181,23 @@ func (e *Exposure) observe(node *corev1.Node, row Row, now time.Time) {
 	case s.State == planner.Complete, len(s.Baseline) == 0 && now.Sub(n.seen) > idleExposure:
 		delete(e.nodes, node.Name)
 	}
-	announced := nodemeta.RemovalAnnounced(node)
-	if announced != n.announced {
-		n.neutral = announced && isHealthy(node, s)
-	}
-	n.announced = announced
+	var due time.Time
+	n.removal, due = nodemeta.NextRemoval(n.removal, node, isFaulty(node, s), now)
+	c.DueAt(due)
 }
 
-func isHealthy(node *corev1.Node, s *planner.NodeSummary) bool {
-	if s.State == planner.Failed || s.Worse {
-		return false
-	}
-	return IsReady(node) && !slices.ContainsFunc(node.Status.Conditions, func(c corev1.NodeCondition) bool {
-		return c.Type == fettlev1alpha1.ConditionHealthy && c.Status != corev1.ConditionTrue
+// isFaulty reports whether a node has a fault other than being down, which it also is during a reboot.
+func isFaulty(node *corev1.Node, s *planner.NodeSummary) bool {
+	ready := IsReady(node)
+	unhealthy := slices.ContainsFunc(node.Status.Conditions, func(c corev1.NodeCondition) bool {
+		return c.Type == fettlev1alpha1.ConditionHealthy && (c.Status == corev1.ConditionFalse || ready && c.Status != corev1.ConditionTrue)
 	})
+	return s.State == planner.Failed || unhealthy || ready && s.Worse
 }
 
-// Recorded drops the nodes that Lost has returned.
+// Recorded drops the nodes that Lost has returned, and the harm that was not recorded before.
 func (e *Exposure) Recorded() {
+	e.Install.unrecorded = nil
 	maps.DeleteFunc(e.nodes, func(_ string, n *exposedNode) bool { return !n.Deleted.IsZero() })
 }
 

@@ -35,15 +35,25 @@ type Failures struct {
 	Batches map[string]planner.Batches `json:"batches,omitempty"`
 	Lost    []LostNode                 `json:"lost,omitempty"`
 	Gate    ClosedGate                 `json:"gate,omitzero"`
+	Harm    Harm                       `json:"harm,omitzero"`
 }
 
-// LostNode is a node that was deleted after a stage had started on it.
-type LostNode struct {
+// Place is a node and the batch in which its failure counts.
+type Place struct {
 	Name        string    `json:"name"`
 	Compartment string    `json:"compartment"`
 	Batch       int       `json:"batch"`
 	Picked      time.Time `json:"picked"`
-	Deleted     time.Time `json:"deleted"`
+}
+
+func placeOf(node string, s *planner.NodeSummary) Place {
+	return Place{Name: node, Compartment: s.Compartment, Batch: s.Batch, Picked: s.Picked}
+}
+
+// LostNode is a node that was deleted after a stage had started on it.
+type LostNode struct {
+	Place
+	Deleted time.Time `json:"deleted"`
 }
 
 // ClosedGate lists the objects of the health gate that became unready during a rollout.
@@ -57,27 +67,34 @@ type ClosedGate struct {
 // FailuresName returns the name of a NodeWright's ConfigMap. No package has it, because its last part is not a version.
 func FailuresName(nodeWright string) string { return ConfigName(nodeWright, "rollout", "failures") }
 
-// FailuresIn returns the record in a ConfigMap, which may be nil. It is empty if it is about other packages, or malformed.
+// FailuresIn returns the record in a ConfigMap, which may be nil. It is empty if it is malformed. Of a record about other packages,
+// only the damaged nodes remain.
 func FailuresIn(stored *corev1.ConfigMap, w *NodeWright) (f Failures) {
-	if stored == nil || json.Unmarshal([]byte(stored.Data[failuresKey]), &f) != nil || f.Packages != w.PackagesHash {
+	if stored == nil || json.Unmarshal([]byte(stored.Data[failuresKey]), &f) != nil {
 		return Failures{}
+	}
+	if f.Packages != w.PackagesHash {
+		return Failures{Harm: f.Harm.ForNextVersion(nil, nil)}
 	}
 	return f
 }
 
 // Data returns the content of the ConfigMap, or nil if there is nothing to remember.
 func (f Failures) Data() map[string]string {
-	if len(f.Batches) == 0 && len(f.Lost) == 0 && len(f.Gate.Objects) == 0 {
+	if len(f.Batches) == 0 && len(f.Lost) == 0 && len(f.Gate.Objects) == 0 && f.Harm.IsZero() {
 		return nil
 	}
 	return map[string]string{failuresKey: string(MustMarshal(f))}
 }
 
-// Notes describes the lost nodes for the status.
-func (f Failures) Notes() []status.Note {
+// Notes describes the lost nodes for the status, and planner.Rollout.Halt.
+func (f Failures) Notes(halt string) (notes []status.Note) {
 	const shown = 5
+	if halt != "" {
+		notes = append(notes, status.Note{Type: status.Halted, Reason: status.NodesHarmed, Message: halt})
+	}
 	if len(f.Lost) == 0 {
-		return nil
+		return notes
 	}
 	var names []string
 	for _, n := range f.Lost[:min(len(f.Lost), shown)] {
@@ -86,7 +103,7 @@ func (f Failures) Notes() []status.Note {
 	if more := len(f.Lost) - shown; more > 0 {
 		names = append(names, fmt.Sprintf("%d more", more))
 	}
-	return []status.Note{{Type: status.NodesFailed, Reason: status.NodesFailed, Message: "deleted after a stage had started: " + strings.Join(names, ", ")}}
+	return append(notes, status.Note{Type: status.NodesFailed, Reason: status.NodesFailed, Message: "deleted after a stage had started: " + strings.Join(names, ", ")})
 }
 
 // restore adds the record to a compartment whose Batches are those in the NodeWright's status.
@@ -111,7 +128,7 @@ func (f Failures) inheritedGate(w *NodeWright) []string {
 
 // NextFailures returns the record after a pass. batches is the recorded state, and regressed the result of Rollout.
 func (c *Cluster) NextFailures(f Failures, w *NodeWright, batches map[string]planner.Batches, regressed planner.Unready) Failures {
-	next := Failures{Packages: w.PackagesHash, UID: w.Object.UID, Batches: map[string]planner.Batches{}}
+	next := Failures{Packages: w.PackagesHash, UID: w.Object.UID, Batches: map[string]planner.Batches{}, Harm: f.Harm}
 	for name, b := range batches {
 		if b.Failed || b.Stopped {
 			next.Batches[name] = b

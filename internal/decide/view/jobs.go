@@ -169,7 +169,7 @@ func (c *Cluster) PlannedNodes(f *planner.Fleet, requests []repair.Request, wasP
 	}
 	for i := range f.Rollouts {
 		r := &f.Rollouts[i]
-		if !r.Disrupts || r.Paused || r.Disabled {
+		if !r.Disrupts || r.Paused || r.Disabled || r.Halt != "" {
 			continue
 		}
 		for _, m := range r.Members {

@@ -202,6 +202,11 @@ func (w *NodeWright) validate(policy *nodewrightv1alpha1.DeploymentPolicy) {
 	}
 }
 
+// HasPackagesOf reports whether another version of the NodeWright has the same packages and versions.
+func (w *NodeWright) HasPackagesOf(other *nodewrightv1alpha1.NodeWright) bool {
+	return hashPackages(w.Object) == hashPackages(other)
+}
+
 // BeforeDeletion returns a copy whose PackagesHash is that of the install.
 func (w *NodeWright) BeforeDeletion() *NodeWright {
 	installed := *w

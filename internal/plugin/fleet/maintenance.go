@@ -3,6 +3,7 @@ package fleet
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -242,6 +243,7 @@ func (o *outage) maintenanceProblems(open []Maintenance, hints Hints) (problems 
 			}
 		}
 	}
+	problems = haltedRequests(open, hints)
 	for _, reason := range reasons {
 		first := stuck[reason][0]
 		p := Problem{Subject: "maintenance/" + first.Name, Reason: reason, Message: first.Message, Command: hints.Plugin("why", first.Node)}
@@ -252,6 +254,24 @@ func (o *outage) maintenanceProblems(open []Maintenance, hints Hints) (problems 
 			p.Subject, p.Command = Count(count, "Maintenance"), hints.Plugin("repairs", "list")
 		}
 		problems = append(problems, p)
+	}
+	return problems
+}
+
+// haltedRequests returns one problem for each reason whose requests are halted.
+func haltedRequests(open []Maintenance, hints Hints) (problems []Problem) {
+	byReason := map[string][]*Maintenance{}
+	for i := range open {
+		if m := &open[i]; m.Policy == "" && m.WaitingFor == string(planner.Halted) {
+			byReason[m.Reason] = append(byReason[m.Reason], m)
+		}
+	}
+	for _, reason := range slices.Sorted(maps.Keys(byReason)) {
+		first := byReason[reason][0]
+		problems = append(problems, Problem{
+			Subject: fmt.Sprintf("%s for %q", Count(len(byReason[reason]), "request"), reason), Reason: first.WaitingFor, Message: first.Detail(),
+			Command: hints.Plugin("resume", "maintenance/"+first.Name),
+		})
 	}
 	return problems
 }

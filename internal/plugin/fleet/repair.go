@@ -26,6 +26,9 @@ type RepairPolicy struct {
 	fettlev1alpha1.RepairCounts
 	// Storms are the rules that are paused because they match too many nodes.
 	Storms []string `json:"storms,omitempty"`
+	// RuleHalt describes the rules that are halted while the policy runs, and SharedCause the faults that began on many nodes at once.
+	RuleHalt    string `json:"ruleHalt,omitempty"`
+	SharedCause string `json:"sharedCause,omitempty"`
 	// WouldRepairNodes names the first nodes of each rule that a policy in dry run would repair.
 	WouldRepairNodes []string `json:"wouldRepairNodes,omitempty"`
 	// Warning describes the parts of the spec that have no effect.
@@ -41,9 +44,9 @@ func (o *Objects) ListRepairPolicies() []RepairPolicy {
 		if ready := apimeta.FindStatusCondition(s.Conditions, fettlev1alpha1.RepairPolicyReady); ready != nil && s.ObservedGeneration == policy.Generation {
 			p.State, p.Message = ready.Reason, withoutAdvice(ready.Message)
 		}
-		if warning := apimeta.FindStatusCondition(s.Conditions, fettlev1alpha1.RepairPolicySpecWarning); warning != nil {
-			p.Warning = warning.Message
-		}
+		p.Warning = messageOf(policy, fettlev1alpha1.RepairPolicySpecWarning)
+		p.RuleHalt = withoutAdvice(messageOf(policy, fettlev1alpha1.RepairPolicyRuleHalted))
+		p.SharedCause = messageOf(policy, fettlev1alpha1.RepairPolicySharedCause)
 		for i := range s.Rules {
 			if p.WouldRepairNodes = append(p.WouldRepairNodes, s.Rules[i].WouldRepairNodes...); s.Rules[i].Storm {
 				p.Storms = append(p.Storms, s.Rules[i].Name)
@@ -52,6 +55,14 @@ func (o *Objects) ListRepairPolicies() []RepairPolicy {
 		all = append(all, p)
 	}
 	return all
+}
+
+// messageOf returns the message of a condition, or "" if the policy does not have it.
+func messageOf(policy *fettlev1alpha1.RepairPolicy, conditionType string) string {
+	if c := apimeta.FindStatusCondition(policy.Status.Conditions, conditionType); c != nil {
+		return c.Message
+	}
+	return ""
 }
 
 func (o *Objects) orderedRepairPolicies() (all []*fettlev1alpha1.RepairPolicy) {
@@ -76,7 +87,7 @@ func (p *RepairPolicy) Counts() string {
 	return strings.Join(parts, ", ")
 }
 
-// repairProblems returns the problems of a policy. A storm in dry run stops nothing.
+// repairProblems returns the problems of a policy. In dry run, no limit stops anything.
 func repairProblems(p *RepairPolicy, hints Hints) (problems []Problem) {
 	subject := "repairpolicy/" + p.Name
 	switch p.State {
@@ -85,7 +96,16 @@ func repairProblems(p *RepairPolicy, hints Hints) (problems []Problem) {
 	case repair.Invalid:
 		problems = append(problems, Problem{Subject: subject, Reason: p.State, Message: p.Message, Command: hints.Kubectl("edit", "repairpolicy", p.Name)})
 	}
-	if len(p.Storms) > 0 && p.Mode != fettlev1alpha1.RepairDryRun {
+	if p.Mode == fettlev1alpha1.RepairDryRun {
+		return problems
+	}
+	if p.RuleHalt != "" {
+		problems = append(problems, Problem{Subject: subject, Reason: fettlev1alpha1.RepairPolicyRuleHalted, Message: p.RuleHalt, Command: hints.Plugin("repairs", "resume", p.Name)})
+	}
+	if p.SharedCause != "" {
+		problems = append(problems, Problem{Subject: subject, Reason: fettlev1alpha1.RepairPolicySharedCause, Message: p.SharedCause, Command: hints.Plugin("hosts", "--by", "reason")})
+	}
+	if len(p.Storms) > 0 {
 		problems = append(problems, Problem{
 			Subject: subject, Reason: fettlev1alpha1.RepairPolicyStorm, Message: "too many nodes match, so nothing is repaired for " + strings.Join(p.Storms, ", "),
 			Command: hints.Plugin("hosts", "--by", "reason"),

@@ -309,6 +309,8 @@ func firstWait(r *Rollout, matches func(Wait) bool, hints Hints) []Problem {
 	w := r.Waits[i]
 	p := Problem{Subject: "nodewright/" + r.Name, Reason: w.Type, Message: w.Message, Command: hints.Plugin("why", "nodewright/"+r.Name)}
 	switch {
+	case w.Reason == status.NodesHarmed:
+		p.Message = withoutAdvice(w.Message)
 	case w.Type == status.Halted:
 		p.Message = fmt.Sprintf("too many batches failed; %d of %s complete", r.Complete, Count(r.Total, "node"))
 	case w.Type == status.Ready:

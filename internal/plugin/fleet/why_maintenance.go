@@ -90,6 +90,15 @@ func (e *nodeExplainer) explainMaintenanceWait(m *Maintenance) {
 		e.act("When the work is done, release the node", e.hints.Plugin("release", m.Node))
 	case planner.PolicyHalted:
 		e.actOnHalt(m.Policy)
+	case planner.Halted:
+		if m.Policy != "" {
+			e.actOnHalt(m.Policy)
+			break
+		}
+		e.act("After you fix the cause, resume the requests with this reason", e.hints.Plugin("resume", "maintenance/"+m.Name))
+	case planner.SharedCause:
+		e.act("Find the common cause; the nodes return by themselves when the fault ends", e.hints.Plugin("hosts", "--by", "reason"))
+		e.offer(rankFallback, "If each node has a fault of its own, let the policy repair them all", e.hints.Plugin("repairs", "resume", m.Policy))
 	case planner.PolicyPaused:
 		if policy := find(e.RepairPolicies, m.Policy); policy != nil && policy.Spec.Paused {
 			e.act("Let the policy continue", e.hints.Plugin("repairs", "resume", m.Policy))
@@ -136,7 +145,8 @@ func (e *nodeExplainer) explainMaintenanceCordon(own bool) bool {
 
 // blocksRollouts reports whether a Maintenance has its node or is next for it. One that waits for an idle node is not.
 func blocksRollouts(m *fettlev1alpha1.Maintenance) bool {
-	yields := m.Spec.WhenIdle && !m.Active()
+	stopped := m.Status.WaitingFor != nil && planner.Reason(m.Status.WaitingFor.Reason).YieldsToRollouts()
+	yields := (m.Spec.WhenIdle || stopped) && !m.Active()
 	return !m.Finished() && !yields
 }
 

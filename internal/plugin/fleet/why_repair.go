@@ -74,6 +74,9 @@ func (e *nodeExplainer) explainPolicy(policy *fettlev1alpha1.RepairPolicy, healt
 	case ready != nil && ready.Reason == repair.Halted:
 		link(ready.Reason, "the policy is halted%s", detail(withoutAdvice(ready.Message)))
 		e.actOnHalt(policy.Name)
+	case slices.ContainsFunc(policy.Status.Rules, func(r fettlev1alpha1.RepairRuleStatus) bool { return r.Name == rule.Name && r.Halted != "" }):
+		link(repair.Halted, "it is halted%s", detail(withoutAdvice(messageOf(policy, fettlev1alpha1.RepairPolicyRuleHalted))))
+		e.actOnHalt(policy.Name)
 	case policy.Spec.Paused:
 		link(repair.Paused, "the policy is paused")
 		e.act("Let the policy continue", e.hints.Plugin("repairs", "resume", policy.Name))

@@ -106,6 +106,9 @@ func (e *explainer) explainWait(nw *nodewrightv1alpha1.NodeWright, w Wait) {
 		kind = "warning"
 	case status.Halted:
 		message = haltedCompartments(nw, message)
+		if w.Reason == status.NodesHarmed {
+			message = withoutAdvice(message)
+		}
 	}
 	e.link(kind, w.Type, w.Reason, "%s", message)
 	switch {

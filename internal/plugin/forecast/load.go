@@ -16,6 +16,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/repair"
+	"github.com/fettle-dev/fettle/internal/decide/status"
 	"github.com/fettle-dev/fettle/internal/decide/view"
 	"github.com/fettle-dev/fettle/internal/nodewright"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
@@ -40,16 +41,21 @@ func newSimulation(c *Cluster, change Change, now time.Time) *simulation {
 			return view.ForeignLease(leases[view.LeasePrefix+node], now)
 		},
 	}
-	if status := c.FleetPolicy.Status; status.Verdict != "" && !breaker.Verdict(status.Verdict).AllowsMarking() {
-		s.view.Stop = fmt.Sprintf("%s: %s", status.Verdict, status.Reason)
+	if state := c.FleetPolicy.Status; state.Verdict != "" && !breaker.Verdict(state.Verdict).AllowsMarking() {
+		s.view.Stop = fmt.Sprintf("%s: %s", state.Verdict, state.Reason)
 	}
 	s.windows = snapshot.Calendar.At(now)
 	s.fleet = s.view.Fleet(s.stillAdmitted)
 	before := byName(c.NodeWrights)
 	for _, w := range snapshot.NodeWrights {
 		s.add(before[w.Object.Name], w, affected[w.Object.Name] || change.FleetPolicy != nil)
+		added := &s.fleet.Rollouts[len(s.fleet.Rollouts)-1]
+		if was := before[w.Object.Name]; was != nil && w.HasPackagesOf(was) {
+			added.Halt = status.HarmIn(was)
+		}
 		if w.Object.Name == change.ResetBatches {
-			compartments := s.fleet.Rollouts[len(s.fleet.Rollouts)-1].Compartments
+			added.Halt = ""
+			compartments := added.Compartments
 			for i := range compartments {
 				compartments[i].Batches = compartments[i].Batches.Restart(now)
 			}

@@ -163,7 +163,7 @@ func (r *repairRun) addPolicy(out *RepairPolicy, file *fettlev1alpha1.RepairPoli
 		out.Notes = append(out.Notes, "the change cancels "+fleet.Count(ended, "requested repair")+"; those that it requests again are listed")
 	}
 	out.Selected, out.Matching = int(result.Status.Nodes), int(result.Status.Matching)
-	out.MaxActive, out.MaxPerHour, out.MaxQuarantined = limits.MaxActive, limits.MaxPerHour, limits.MaxQuarantined
+	out.MaxActive, out.MaxPerHour, out.MaxQuarantined = limits.MaxActive, limits.MaxPerHour, cmp.Or(limits.MaxQuarantined, limits.MaxOut)
 	r.policies[file.Name], out.Repairs = running, make([]Request, len(result.Repairs))
 	for i, m := range result.Repairs {
 		r.request(m, &out.Repairs[i])
@@ -191,6 +191,7 @@ func policyNotes(policy *fettlev1alpha1.RepairPolicy, status *fettlev1alpha1.Rep
 	storms := false
 	for _, rule := range status.Rules {
 		storms = storms || rule.Storm
+		note(rule.SharedCause > 0, "the fault of rule %s began on %s at once, so one is tried first", rule.Name, fleet.Count(int(rule.SharedCause), "node"))
 		note(rule.Storm, "rule %s matches %s and is paused by limits.storm", rule.Name, fleet.Count(int(rule.Matching), "node"))
 	}
 	if c := apimeta.FindStatusCondition(status.Conditions, fettlev1alpha1.RepairPolicySpecWarning); c != nil {
@@ -203,6 +204,9 @@ func policyNotes(policy *fettlev1alpha1.RepairPolicy, status *fettlev1alpha1.Rep
 	note(policy.Spec.Mode == fettlev1alpha1.RepairApprove, "the mode is Approve, so each repair first waits for approval")
 	note(policy.Spec.Paused, "the policy is paused, so nothing starts")
 	note(apimeta.IsStatusConditionTrue(policy.Status.Conditions, fettlev1alpha1.RepairPolicyHalted), "the policy is halted, so nothing starts until it is resumed")
+	if c := apimeta.FindStatusCondition(policy.Status.Conditions, fettlev1alpha1.RepairPolicyRuleHalted); c != nil {
+		notes = append(notes, c.Message)
+	}
 	return notes
 }
 

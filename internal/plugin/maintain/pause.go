@@ -6,12 +6,12 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/validation"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/repair"
 	"github.com/fettle-dev/fettle/internal/plugin/operate"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
 )
@@ -30,9 +30,9 @@ The command sets spec.paused. To stop all policies, rollouts and requests, use "
 func newResume(s *session.Session) *cobra.Command {
 	return &cobra.Command{
 		Use: "resume POLICY", Short: "Continue a RepairPolicy that is paused or has halted",
-		Long: `Continue a RepairPolicy that is paused, or has halted because repairs failed or too many nodes were quarantined. After a
-halt, earlier failures no longer count. Quarantined nodes stay so until "kubectl fettle release". If the policy is both
-halted and paused, the command ends only the halt; run it again to end the pause.`,
+		Long: `Continue a RepairPolicy that is paused or has halted, or one of whose rules has halted or waits for a shared cause.
+Earlier failures then no longer count, and each node of a shared cause is repaired by itself. Quarantined nodes stay so
+until "kubectl fettle release". If the policy is also paused, run the command again to end the pause.`,
 		Example: "  kubectl fettle repairs resume gpu-nodes",
 		Args:    cobra.ExactArgs(1), ValidArgsFunction: session.Positional(s.CompleteRepairPolicies),
 		RunE: func(cmd *cobra.Command, args []string) error { return resume(cmd.Context(), s, args[0]) },
@@ -62,7 +62,7 @@ func resume(ctx context.Context, s *session.Session, name string) error {
 		return err
 	}
 	what := "let RepairPolicy " + policy.Name + " repair nodes again"
-	if apimeta.IsStatusConditionTrue(policy.Status.Conditions, fettlev1alpha1.RepairPolicyHalted) {
+	if repair.Resumable(&policy.Status) {
 		if policy.Spec.Paused {
 			s.Warnf("RepairPolicy %s is paused too; this ends only its halt; to end the pause, run the command again", policy.Name)
 		}

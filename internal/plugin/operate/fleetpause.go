@@ -58,10 +58,10 @@ func (v switchVerb) commandWithAll(s *session.Session) *cobra.Command {
 		cmd.Example += "\n  kubectl fettle pause --all --reason=INC-4711"
 		cmd.Flags().StringVar(&f.reason, "reason", "", "Why the fleet is paused (required with --all)")
 	} else {
-		cmd.Use = "resume (NAME | --all)"
-		cmd.Short = "Continue a paused NodeWright, or the paused fleet"
-		cmd.Long += resumeAllHelp
-		cmd.Example += "\n  kubectl fettle resume --all"
+		cmd.Use = "resume (NAME | maintenance/NAME | --all)"
+		cmd.Short = "Continue a paused NodeWright, halted requests, or the paused fleet"
+		cmd.Long += resumeRequestsHelp + resumeAllHelp
+		cmd.Example += "\n  kubectl fettle resume maintenance/gpu-17-x7k2p\n  kubectl fettle resume --all"
 	}
 	cmd.Flags().BoolVar(&f.all, "all", false, "Apply to the fleet: all rollouts, Maintenances and repairs")
 	cmd.Flags().DurationVar(&f.timeout, "timeout", answerTimeout, "How long --all waits for the controller to confirm; 0 means no limit")
@@ -69,6 +69,9 @@ func (v switchVerb) commandWithAll(s *session.Session) *cobra.Command {
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if f.all {
 			return f.switchFleet(cmd.Context(), s)
+		}
+		if name, isRequest := strings.CutPrefix(args[0], "maintenance/"); isRequest && !v.on {
+			return resumeRequests(cmd.Context(), s, name)
 		}
 		return v.run(cmd.Context(), s, args[0])
 	}

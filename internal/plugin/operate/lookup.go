@@ -15,6 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/status"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
 	"github.com/fettle-dev/fettle/internal/strictyaml"
@@ -135,8 +136,11 @@ func DescribeNodes(names []string) string {
 	return fmt.Sprintf("%s (%s)", fleet.Count(len(names), "node"), session.Some(names, 5))
 }
 
-// IsHalted reports whether a compartment of the NodeWright starts no further batch.
+// IsHalted reports whether the NodeWright, or one of its compartments, starts no further node.
 func IsHalted(nw *nodewrightv1alpha1.NodeWright) bool {
+	if status.HarmIn(nw) != "" {
+		return true
+	}
 	for _, c := range nw.Status.CompartmentStatuses {
 		if c.BatchState != nil && c.BatchState.ShouldStop {
 			return true

@@ -133,7 +133,7 @@ func (v switchVerb) run(ctx context.Context, s *session.Session, name string) er
 		WarnIfStopped(s, nw)
 		WarnIfFleetPaused(ctx, s, c)
 		if IsHalted(nw) {
-			s.Warnf("the rollout has halted because batches failed; fix the cause, then run: %s", s.Hints().Plugin("retry", nw.Name))
+			s.Warnf("the rollout has halted; fix the cause, then run: %s", s.Hints().Plugin("retry", nw.Name))
 		}
 	}
 	return s.Print(result, func() { fmt.Fprintln(s.Out, result) })

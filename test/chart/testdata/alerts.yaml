@@ -181,6 +181,29 @@ FettleRepairPolicyInvalid:
     labels: {repair_policy: p}
   - name: it is corrected
     series: {'fettle_repair_policy_state{repair_policy="p",state="Invalid"}': 1x9 0x90}
+FettleRepairRuleHalted:
+  - name: two rules are halted
+    series:
+      'fettle_repair_rule_halted{repair_policy="p",repair_rule="a"}': 1x100
+      'fettle_repair_rule_halted{repair_policy="p",repair_rule="b"}': 1x100
+      'fettle_repair_policy_state{repair_policy="p",state="DryRun"}': 0x100
+    firesAt: 1
+    labels: {repair_policy: p}
+  - name: the whole policy is halted
+    series: {'fettle_repair_rule_halted{repair_policy="p",repair_rule="a"}': 1x100, 'fettle_repair_policy_state{repair_policy="p",state="Halted"}': 1x100}
+FettleRequestsHalted:
+  - name: requests halt
+    series: {'fettle_halted_requests{}': 0x9 47x90}
+    firesAt: 11
+  - name: none is halted
+    series: {'fettle_halted_requests{}': 0x100}
+FettleRepairSharedCause:
+  - name: a switch fails
+    series: {'fettle_repair_shared_cause_nodes{repair_policy="p",repair_rule="a"}': 16x100}
+    firesAt: 5
+    labels: {repair_policy: p, repair_rule: a}
+  - name: the policy is in dry run
+    series: {'fettle_repair_shared_cause_nodes{repair_policy="p",repair_rule="a"}': 16x100, 'fettle_repair_policy_state{repair_policy="p",state="DryRun"}': 1x100}
 FettleRepairStorm:
   - name: one rule matches too many nodes
     series:

@@ -12,6 +12,40 @@ groups:
             RepairPolicy {{ $labels.repair_policy }} starts no repair until it is resumed, because too many have failed.
             Run: kubectl fettle repairs list
           runbook_url: https://github.com/fettle-dev/fettle/blob/main/docs/operations/runbooks.md#fettlerepairhalted
+      - alert: FettleRepairRuleHalted
+        expr: |-
+          max without (instance, pod, repair_rule) (fettle_repair_rule_halted) == 1
+          unless on (repair_policy) fettle_repair_policy_state{state=~"DryRun|Halted"} == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: A repair rule is halted
+          description: >-
+            A rule of RepairPolicy {{ $labels.repair_policy }} has harmed nodes, or too many nodes are out of service.
+            Run: kubectl fettle repairs list
+          runbook_url: https://github.com/fettle-dev/fettle/blob/main/docs/operations/runbooks.md#fettlerepairrulehalted
+      - alert: FettleRequestsHalted
+        expr: max without (instance, pod) (fettle_halted_requests) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: Requested maintenance is halted
+          description: >-
+            {{ $value }} request(s) wait, because those with the same reason have harmed three nodes.
+            Run: kubectl fettle status
+          runbook_url: https://github.com/fettle-dev/fettle/blob/main/docs/operations/runbooks.md#fettlerequestshalted
+      - alert: FettleRepairSharedCause
+        expr: |-
+          max without (instance, pod) (fettle_repair_shared_cause_nodes) > 0
+          unless on (repair_policy) fettle_repair_policy_state{state="DryRun"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Many nodes got the same fault at once
+          description: >-
+            The fault of rule {{ $labels.repair_rule }} of RepairPolicy {{ $labels.repair_policy }} began on {{ $value }} nodes. Only one of them is repaired.
+            Run: kubectl fettle hosts --by reason
+          runbook_url: https://github.com/fettle-dev/fettle/blob/main/docs/operations/runbooks.md#fettlerepairsharedcause
       - alert: FettleRepairPolicyInvalid
         expr: max without (instance, pod, state) (fettle_repair_policy_state{state="Invalid"}) == 1
         for: 15m
@@ -61,7 +95,7 @@ groups:
           max without (instance, pod) (
             fettle_maintenance_phase_age_seconds{
               phase!~"OnHold|Quarantined",
-              reason!~"Approval|RolloutFailed|PolicyPaused|PolicyHalted|Storm|WindowClosed|MaintenanceOpen|MaxActive|MaxPerHour|NonInterruptPodsRunning"
+              reason!~"Approval|RolloutFailed|PolicyPaused|PolicyHalted|Halted|Storm|SharedCause|WindowClosed|MaintenanceOpen|MaxActive|MaxPerHour|NonInterruptPodsRunning"
             } > 7200
             unless (
               fettle_maintenance_phase_age_seconds{reason=~"BudgetSpent|OtherDomain|ControlPlaneBusy"}
@@ -76,9 +110,9 @@ groups:
             A Maintenance has been in the phase {{ $labels.phase }} for {{ $value | humanizeDuration }}.
             Run: kubectl get maintenances
           runbook_url: https://github.com/fettle-dev/fettle/blob/main/docs/operations/runbooks.md#fettlemaintenancestuck
-      # The rule drops the reason, because a change of reason does not end the wait.
+      # The rule drops the reason, because a change of reason does not end the wait. A shared cause has its own alert.
       - alert: FettleUrgentRepairWaiting
-        expr: max without (instance, pod, reason) (fettle_urgent_repair_wait_seconds) > 1800
+        expr: max without (instance, pod, reason) (fettle_urgent_repair_wait_seconds{reason!="SharedCause"}) > 1800
         for: 5m
         labels: {severity: warning}
         annotations:

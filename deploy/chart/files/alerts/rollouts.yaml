@@ -9,7 +9,7 @@ groups:
         annotations:
           summary: A rollout is halted
           description: >-
-            NodeWright {{ $labels.nodewright_name }} starts no further batch in compartment {{ $labels.compartment_name }}.
+            NodeWright {{ $labels.nodewright_name }} starts no further node in compartment {{ $labels.compartment_name }}.
             Run: kubectl fettle why nodewright/{{ $labels.nodewright_name }}
           runbook_url: https://github.com/fettle-dev/fettle/blob/main/docs/operations/runbooks.md#fettlerollouthalted
       # Not stalled: waiting while another rollout runs, waiting for a window, halted, or left with ignored nodes only. The

@@ -212,6 +212,11 @@ spec:
               repair:
                 description: repair is the fault to repair. A RepairPolicy sets it.
                 properties:
+                  duringWork:
+                    description: |-
+                      duringWork is true if the fault calls for a quarantine and was seen while other work had the node. The node is quarantined
+                      even if that work erases the fault.
+                    type: boolean
                   firstStep:
                     description: |-
                       firstStep is the index of the step to start with. It is above 0 after a relapse. Beyond the last step, the node is
@@ -944,6 +949,14 @@ spec:
                     x-kubernetes-list-map-keys:
                     - type
                     x-kubernetes-list-type: map
+                  closed:
+                    description: closed is when the node passed the health gate, by
+                      the controller's clock.
+                    format: date-time
+                    maxItems: 0
+                    minItems: 1
+                    pattern: ^([1-8][0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])|9[0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?Z)$
+                    type: string
                   compartment:
                     description: compartment is the compartment in which the node
                       was admitted.
@@ -1115,8 +1128,8 @@ spec:
                 type: string
               conditions:
                 description: |-
-                  conditions are Drained, which is True while the node is drained, and Finished. RemovalAnnounced is present if a spot or
-                  scale-down taint appeared while the node was healthy. DrainStarted has the time of the first eviction, and PodsLeft names
+                  conditions are Drained, which is True while the node is drained, and Finished. RemovalAnnounced is True if another tool
+                  has announced that it removes the node, and False if the work may be the reason. DrainStarted has the time of the first eviction, and PodsLeft names
                   the pods that the drain leaves. Reconciling is present while work remains, and Stalled if the request has failed.
                 items:
                   description: Condition contains details for one aspect of the current
@@ -1199,6 +1212,10 @@ spec:
                 minItems: 1
                 pattern: ^([1-8][0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])|9[0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?Z)$
                 type: string
+              harmed:
+                description: harmed is true if the steps have left the node worse
+                  than they found it. That counts towards a halt.
+                type: boolean
               message:
                 description: message explains the reason.
                 maxLength: 1024
@@ -1216,7 +1233,7 @@ spec:
               overBudget:
                 description: |-
                   overBudget is true if this repair started although disruption.maxUnavailable was reached, because no unavailable node would
-                  return by itself. No other repair does so until this node is back in service, released or deleted.
+                  return by itself.
                 type: boolean
               phase:
                 description: |-

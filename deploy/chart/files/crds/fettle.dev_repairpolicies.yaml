@@ -124,8 +124,9 @@ spec:
                   step can do.
                 properties:
                   haltAfterFailures:
-                    description: haltAfterFailures halts the policy after this many
-                      consecutive repairs have failed. The default is 3.
+                    description: |-
+                      haltAfterFailures halts the policy after this many consecutive repairs have failed. Without it, a repair that cures nothing does
+                      not count, and an urgent rule halts when it has harmed three nodes in a row.
                     format: int32
                     maximum: 2147483647
                     minimum: 1
@@ -161,9 +162,9 @@ spec:
                     anyOf:
                     - type: integer
                     - type: string
-                    description: maxQuarantined halts the policy when more nodes than
-                      this are quarantined. One is always allowed. The default is
-                      5%.
+                    description: |-
+                      maxQuarantined halts the policy when more nodes than this are quarantined. One is always allowed. Without it, a rule halts
+                      while it has 15% of the nodes out of service, and all rules together take fewer than 25%. Both allow at least 3 nodes.
                     maximum: 2147483647
                     minimum: -2147483648
                     x-kubernetes-int-or-string: true
@@ -184,7 +185,7 @@ spec:
                         type: integer
                       within:
                         description: within is the period in which repairs are counted.
-                          The default is 168h.
+                          The default is 720h.
                         maxLength: 32
                         type: string
                         x-kubernetes-validations:
@@ -199,7 +200,7 @@ spec:
                     properties:
                       atLeast:
                         description: atLeast is the smallest number of nodes that
-                          is a storm. The default is 3.
+                          is a storm or has a shared cause. The default is 3.
                         format: int32
                         maximum: 2147483647
                         minimum: 1
@@ -214,8 +215,9 @@ spec:
                             such as 30s or 10m
                           rule: duration(self) >= duration('0s')
                       percent:
-                        description: percent is exceeded in a storm. 100 turns the
-                          limit off. The default is 20.
+                        description: percent is exceeded in a storm. 100 turns off
+                          the limit and the detection of shared causes. The default
+                          is 20.
                         format: int32
                         maximum: 100
                         minimum: 0
@@ -1147,9 +1149,9 @@ spec:
                 minimum: -2147483648
                 type: integer
               conditions:
-                description: conditions has Ready, which is False if the policy is
-                  invalid or halted, and Stalled, Halted, Storm and SpecWarning while
-                  they are True.
+                description: |-
+                  conditions has Ready, which is False if the policy is invalid or halted, and Stalled, Halted, RuleHalted, Storm, SharedCause and
+                  SpecWarning while they are True.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -1255,6 +1257,11 @@ spec:
                       maximum: 2147483647
                       minimum: -2147483648
                       type: integer
+                    halted:
+                      description: halted is why the rule starts no repair although
+                        the policy runs. It is a reason of the condition RuleHalted.
+                      maxLength: 64
+                      type: string
                     matching:
                       description: |-
                         matching is the number of nodes that have the fault. It excludes nodes that are quarantined or being worked on for another
@@ -1268,6 +1275,13 @@ spec:
                       type: string
                     quarantined:
                       description: quarantined is the number of nodes in quarantine.
+                      format: int32
+                      maximum: 2147483647
+                      minimum: -2147483648
+                      type: integer
+                    sharedCause:
+                      description: sharedCause is the number of nodes whose fault
+                        has a shared cause, until a repair has cured one of them.
                       format: int32
                       maximum: 2147483647
                       minimum: -2147483648

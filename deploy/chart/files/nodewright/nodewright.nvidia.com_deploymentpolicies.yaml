@@ -143,9 +143,9 @@ spec:
                               minimum: 1
                               type: integer
                             failureThreshold:
-                              description: failureThreshold is the number of consecutive
-                                failed batches that halts the rollout. Without it,
-                                the rollout never halts.
+                              description: |-
+                                failureThreshold is the number of consecutive failed batches that halts the rollout. Without it, three harmed nodes
+                                of any 50 in a row halt it. Faults that begin after the return of their nodes always count that way.
                               format: int32
                               maximum: 2147483647
                               minimum: 1
@@ -187,9 +187,9 @@ spec:
                               minimum: 1
                               type: integer
                             failureThreshold:
-                              description: failureThreshold is the number of consecutive
-                                failed batches that halts the rollout. Without it,
-                                the rollout never halts.
+                              description: |-
+                                failureThreshold is the number of consecutive failed batches that halts the rollout. Without it, three harmed nodes
+                                of any 50 in a row halt it. Faults that begin after the return of their nodes always count that way.
                               format: int32
                               maximum: 2147483647
                               minimum: 1
@@ -231,9 +231,9 @@ spec:
                               minimum: 1
                               type: integer
                             failureThreshold:
-                              description: failureThreshold is the number of consecutive
-                                failed batches that halts the rollout. Without it,
-                                the rollout never halts.
+                              description: |-
+                                failureThreshold is the number of consecutive failed batches that halts the rollout. Without it, three harmed nodes
+                                of any 50 in a row halt it. Faults that begin after the return of their nodes always count that way.
                               format: int32
                               maximum: 2147483647
                               minimum: 1
@@ -309,9 +309,9 @@ spec:
                             minimum: 1
                             type: integer
                           failureThreshold:
-                            description: failureThreshold is the number of consecutive
-                              failed batches that halts the rollout. Without it, the
-                              rollout never halts.
+                            description: |-
+                              failureThreshold is the number of consecutive failed batches that halts the rollout. Without it, three harmed nodes
+                              of any 50 in a row halt it. Faults that begin after the return of their nodes always count that way.
                             format: int32
                             maximum: 2147483647
                             minimum: 1
@@ -353,9 +353,9 @@ spec:
                             minimum: 1
                             type: integer
                           failureThreshold:
-                            description: failureThreshold is the number of consecutive
-                              failed batches that halts the rollout. Without it, the
-                              rollout never halts.
+                            description: |-
+                              failureThreshold is the number of consecutive failed batches that halts the rollout. Without it, three harmed nodes
+                              of any 50 in a row halt it. Faults that begin after the return of their nodes always count that way.
                             format: int32
                             maximum: 2147483647
                             minimum: 1
@@ -397,9 +397,9 @@ spec:
                             minimum: 1
                             type: integer
                           failureThreshold:
-                            description: failureThreshold is the number of consecutive
-                              failed batches that halts the rollout. Without it, the
-                              rollout never halts.
+                            description: |-
+                              failureThreshold is the number of consecutive failed batches that halts the rollout. Without it, three harmed nodes
+                              of any 50 in a row halt it. Faults that begin after the return of their nodes always count that way.
                             format: int32
                             maximum: 2147483647
                             minimum: 1

@@ -73,7 +73,7 @@ func (r *nodeReconciler) reconcileMaintenances(ctx context.Context, node string)
 			errs = append(errs, r.recordUncordon(ctx, m))
 			continue
 		}
-		taken := active != nil && !maintenance.IsOnHold(active)
+		taken := active != nil && !maintenance.IsOnHold(active) && !maintenance.OnlyQuarantines(m)
 		if (restoring || taken) && record.Grant != nil { // the grant is from a pass that did not know what has the node
 			record.Grant = nil
 			r.o.Ledger.Decline(ledger.KeyOf(m))

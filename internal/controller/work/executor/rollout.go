@@ -105,7 +105,12 @@ func (r *nodeReconciler) plannerInput(name string, w *view.NodeWright, s *ledger
 	in.Stop = cmp.Or(in.Stop, s.HoldReason(), in.Guard.Reason)
 	wait, overtaken := r.drainGuards(name, planner.DisruptiveRollout, in.Planned.Admission, w.Protects())
 	in.DrainWait = wait
-	in.Yield = in.Progress != nil && in.Progress.NeedsDrain && cmp.Or(overtaken, r.yieldReason(planner.Work{Kind: planner.DisruptiveRollout})) != planner.Wait{}
+	needsDrain := in.Progress != nil && in.Progress.NeedsDrain
+	in.Yield = needsDrain && cmp.Or(overtaken, r.yieldReason(planner.Work{Kind: planner.DisruptiveRollout})) != planner.Wait{}
+	if in.Stop == planner.Halted && needsDrain && !in.Planned.Admission.Drained { // a halt can last for days
+		in.Stop = ""
+		in.Yield = true
+	}
 	if w.Disruptive && s.Observed.State != planner.Failed { // a remediator that comes for a failed node must not hide the failure
 		in.Foreign = r.self.Foreign
 	}

@@ -111,6 +111,9 @@ func (r *nodeReconciler) closeAdmission(ctx context.Context, planned *fettlev1al
 		if a.Outcome == fettlev1alpha1.AdmissionAborted {
 			a.Reason = next.Summary.Reason
 		}
+		if a.Outcome == fettlev1alpha1.AdmissionSucceeded {
+			a.Closed = new(metav1.NewTime(r.now.Truncate(time.Second)))
+		}
 	})
 	return nil
 }

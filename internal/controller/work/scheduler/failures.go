@@ -1,9 +1,12 @@
 package scheduler
 
 import (
+	"cmp"
 	"context"
 	"slices"
+	"time"
 
+	"github.com/fettle-dev/fettle/internal/decide/harm"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/view"
 )
@@ -15,43 +18,80 @@ type rolloutFailures struct {
 	regressed planner.Unready
 }
 
-// readFailures returns the recorded failures of a NodeWright, with the nodes that it has lost since.
-func (p *pass) readFailures(ctx context.Context, w *view.NodeWright, members []view.Row) (view.Failures, error) {
+// readFailures returns the recorded failures of a NodeWright with the nodes that it has lost since, and its halt for harm.
+func (p *pass) readFailures(ctx context.Context, w *view.NodeWright, members []view.Row) (view.Failures, harm.Halt, error) {
 	if w.Deleting {
-		return view.Failures{}, p.recordForSuccessor(ctx, w.BeforeDeletion(), members)
+		return p.readUninstall(ctx, w, members)
 	}
 	failures, err := p.o.NodeWrights.Failures(ctx, w)
-	failures.Lost = append(failures.Lost, p.newlyLost(w, members, failures)...)
-	return failures, err
+	if err != nil {
+		return failures, nil, err
+	}
+	lost := p.newlyLost(w, members, failures)
+	failures.Lost = append(failures.Lost, lost...)
+	var halt harm.Halt
+	failures.Harm, halt = p.scheduler.exposures[w.Object.Name].Install.Update(&p.cluster, p.harm, w, members, lost, failures.Harm)
+	return failures, halt, nil
 }
 
-// recordForSuccessor adds the nodes that the install of a deleted NodeWright has lost to its record, which otherwise stays as it is.
-func (p *pass) recordForSuccessor(ctx context.Context, w *view.NodeWright, members []view.Row) error {
-	failures, err := p.o.NodeWrights.Failures(ctx, w)
+// readUninstall is readFailures for a deleted NodeWright. The record stays that of the install, for a successor, and only gains the
+// nodes that the install has lost.
+func (p *pass) readUninstall(ctx context.Context, w *view.NodeWright, members []view.Row) (view.Failures, harm.Halt, error) {
+	installed := w.BeforeDeletion()
+	failures, err := p.o.NodeWrights.Failures(ctx, installed)
 	if err != nil || !p.o.Leadership.IsLeader() {
-		return err
+		return view.Failures{}, nil, err
 	}
-	uninstalled := func(n view.LostNode) bool { return n.Picked.After(w.Object.DeletionTimestamp.Time) }
-	if lost := slices.DeleteFunc(p.newlyLost(w, members, failures), uninstalled); len(lost) > 0 {
-		failures.Packages = w.PackagesHash
+	deleted := w.Object.DeletionTimestamp.Time
+	lost := p.newlyLost(installed, members, failures)
+	exposure := p.scheduler.exposures[w.Object.Name]
+	harmed, halt := exposure.Uninstall.Update(&p.cluster, p.harm, w, members, lost, view.Harm{Resumed: deleted})
+	lost = slices.DeleteFunc(lost, func(n view.LostNode) bool { return n.Picked.After(deleted) })
+	if len(lost) > 0 {
+		failures.Packages = installed.PackagesHash
 		failures.Lost = append(failures.Lost, lost...)
-		if err := p.o.NodeWrights.RecordFailures(ctx, w, failures); err != nil {
-			p.o.Log.Error(err, "cannot record the lost nodes of a deleted NodeWright") // they stay in memory, and other work goes on
-			return nil
-		}
+		failures.Harm = exposure.Install.Current(failures.Harm).WithLost(lost)
+		err = p.o.NodeWrights.RecordFailures(ctx, installed, failures)
 	}
-	p.scheduler.exposures[w.Object.Name].Recorded()
-	return nil
+	if err != nil {
+		p.o.Log.Error(err, "cannot record the lost nodes of a deleted NodeWright") // they stay in memory, and other work goes on
+	} else {
+		exposure.Recorded()
+	}
+	return view.Failures{Harm: harmed}, halt, nil
+}
+
+// forgetHarm ends the halt of a NodeWright that has harmed too many nodes. It reports whether any node was harmed.
+func (p *pass) forgetHarm(ctx context.Context, w *view.NodeWright) (harmed bool, _ error) {
+	resumed := view.Harm{Resumed: p.now.Truncate(time.Second)}
+	exposure := cmp.Or(p.scheduler.exposures[w.Object.Name], &view.Exposure{})
+	if w.Deleting {
+		harmed = len(exposure.Uninstall.Current(view.Harm{}).Nodes) > 0
+		exposure.Uninstall.Set(resumed)
+		return harmed, nil
+	}
+	failures, err := p.o.NodeWrights.Failures(ctx, w)
+	if err != nil || len(exposure.Install.Current(failures.Harm).Nodes) == 0 {
+		return false, err
+	}
+	failures.Packages = w.PackagesHash
+	failures.Harm = resumed
+	exposure.Install.Set(resumed)
+	return true, p.o.NodeWrights.RecordFailures(ctx, w, failures)
 }
 
 // newlyLost returns the lost nodes that a record lacks. It also corrects the batch of failed members.
 func (p *pass) newlyLost(w *view.NodeWright, members []view.Row, failures view.Failures) []view.LostNode {
 	exposure := p.scheduler.exposures[w.Object.Name]
 	if exposure == nil || exposure.Packages != w.PackagesHash {
+		previous := exposure
 		exposure = view.NewExposure(w, p.now)
+		if previous != nil {
+			exposure.Install.Set(previous.Install.Current(failures.Harm).ForNextVersion(&p.cluster, members))
+		}
 		p.scheduler.exposures[w.Object.Name] = exposure
 	}
-	exposure.MoveLateFailures(&p.cluster, members)
+	exposure.MoveLateFailures(&p.cluster, members, failures.Harm)
 	return slices.DeleteFunc(exposure.Lost(&p.cluster, w, members, p.o.NodeWrights.BatchesOf(w.Object)), func(lost view.LostNode) bool {
 		return slices.ContainsFunc(failures.Lost, func(n view.LostNode) bool { return n.Name == lost.Name && n.Batch == lost.Batch })
 	})

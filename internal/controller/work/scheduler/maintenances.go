@@ -41,10 +41,11 @@ func (p *pass) addMaintenances(ctx context.Context, policies []*fettlev1alpha1.R
 	}
 	records := p.o.Ledger.Maintenances()
 	fleet := p.repairFleet(ctx, records, len(policies) > 0)
+	lateErr := p.o.Policies.Annotate(ctx, fleet.ObserveLateFaults(p.harm))
 	results, err := p.o.Policies.Evaluate(ctx, &p.cluster, policies, fleet)
 	p.requests = fleet.AddRequests(&p.fleet, results)
 	p.cluster.OrderRequests(&p.fleet, fleet, p.requests, busyRequestDelay)
-	return errors.Join(err, p.o.Policies.DeleteOutdated(ctx, fleet.History, p.now))
+	return errors.Join(lateErr, err, p.o.Policies.Delete(ctx, fleet.Outdated(p.requests, results)))
 }
 
 // repairFleet assembles the input of the package repair. Without policies, it reads only the health of nodes with a Maintenance.
@@ -90,7 +91,7 @@ func (p *pass) grantRequests(d planner.Decision) {
 		key := ledger.KeyOf(r.Maintenance)
 		changed := p.o.Ledger.SetVerdict(key, ledger.Verdict{Evaluated: true, Wait: waits[i], Stop: r.Stop})
 		admitted := !p.fleet.Requests[i].Active && waits[i] == planner.Wait{}
-		if waits[i] == (planner.Wait{}) && p.fleet.Requests[i].Kind == planner.UrgentRepair && key.Node == d.OverBudget {
+		if waits[i] == (planner.Wait{}) && p.fleet.Requests[i].Kind == planner.UrgentRepair && slices.Contains(d.OverBudget, key.Node) {
 			p.o.Ledger.MarkOverBudget(key)
 		}
 		if admitted {

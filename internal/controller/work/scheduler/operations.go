@@ -9,7 +9,6 @@ import (
 	"slices"
 	"time"
 
-	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -20,6 +19,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/controller/work/ledger"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/progress"
+	"github.com/fettle-dev/fettle/internal/decide/repair"
 	"github.com/fettle-dev/fettle/internal/decide/view"
 )
 
@@ -269,7 +269,7 @@ func (p *pass) resetBatches(ctx context.Context, op *fettlev1alpha1.Operation, w
 		}
 	}
 	if len(changed) == 0 {
-		return true, p.finishOperation(ctx, op, fettlev1alpha1.OperationDone, "the NodeWright does not use batches")
+		return p.resumeWithoutBatches(ctx, op, w)
 	}
 	retries := map[string]view.PackageRequest{}
 	for i := range w.Base.Packages {
@@ -286,7 +286,26 @@ func (p *pass) resetBatches(ctx context.Context, op *fettlev1alpha1.Operation, w
 	if recorded, err := p.o.NodeWrights.RecordBatches(ctx, w, changed); !recorded {
 		return false, err
 	}
+	if _, err := p.forgetHarm(ctx, w); err != nil {
+		return false, err
+	}
 	return true, p.finishOperation(ctx, op, fettlev1alpha1.OperationDone, fmt.Sprintf("restarted the batches of %d compartments", len(changed)))
+}
+
+// resumeWithoutBatches executes ResetBatches for a NodeWright that has none. It reports whether it is done.
+func (p *pass) resumeWithoutBatches(ctx context.Context, op *fettlev1alpha1.Operation, w *view.NodeWright) (done bool, _ error) {
+	if !p.o.Leadership.IsLeader() {
+		return false, nil
+	}
+	message := "the NodeWright does not use batches"
+	harmed, err := p.forgetHarm(ctx, w)
+	if err != nil {
+		return false, err
+	}
+	if harmed {
+		message = "resumed; the nodes that were harmed no longer count"
+	}
+	return true, p.finishOperation(ctx, op, fettlev1alpha1.OperationDone, message)
 }
 
 // finishOperation writes the final phase and message to an Operation's status.
@@ -328,7 +347,7 @@ func (p *pass) resumePolicy(ctx context.Context, op *fettlev1alpha1.Operation, p
 		return nil
 	case at < 0:
 		return p.finishOperation(ctx, op, fettlev1alpha1.OperationFailed, fmt.Sprintf("RepairPolicy %s not found", name))
-	case !apimeta.IsStatusConditionTrue(policies[at].Status.Conditions, fettlev1alpha1.RepairPolicyHalted):
+	case !repair.Resumable(&policies[at].Status):
 		return p.finishOperation(ctx, op, fettlev1alpha1.OperationDone, fmt.Sprintf("RepairPolicy %s is not halted", name))
 	}
 	if err := p.o.Policies.Resume(ctx, policies[at], p.now); err != nil {

@@ -11,7 +11,9 @@ import (
 
 	"github.com/go-logr/logr"
 
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller/work/ledger"
+	"github.com/fettle-dev/fettle/internal/decide/harm"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/repair"
@@ -26,6 +28,7 @@ type pass struct {
 	cluster   view.Cluster
 	snapshot  *view.Snapshot
 	fleet     planner.Fleet
+	harm      *harm.Fleet
 	// rows holds the selected nodes of each NodeWright, in the same order as fleet.
 	rows [][]ledger.Row
 	// failures has an entry for each NodeWright.
@@ -77,7 +80,7 @@ func (s *Scheduler) admitNodes(ctx context.Context) error {
 	p.announcePlanned()
 	for i, w := range p.snapshot.NodeWrights {
 		err = errors.Join(err, p.applyOutcome(ctx, w, i, decision.Outcomes[i]))
-		err = errors.Join(err, p.o.NodeWrights.Maintain(ctx, w, p.rows[i], p.failures[i].Failures))
+		err = errors.Join(err, p.o.NodeWrights.Maintain(ctx, w, p.rows[i], p.failures[i].Notes(p.fleet.Rollouts[i].Halt)))
 	}
 	p.o.NodeWrights.DeleteUnusedConfigs(ctx, p.snapshot, p.now)
 	return err
@@ -90,6 +93,7 @@ func (p *pass) buildFleet(ctx context.Context) error {
 	p.cluster.Unobserved = p.o.Agents.Unobserved()
 	p.cluster.Unready = p.o.Ledger.Unready()
 	p.cluster.Parked = p.o.Ledger.Parked()
+	p.harm = p.cluster.HarmFleet(func(node string) *fettlev1alpha1.Host { return p.o.CachedHost(ctx, node) }, p.o.Ledger.HistoryOf)
 	p.fleet = p.cluster.Fleet(func(n *corev1.Node) bool {
 		return p.o.Ledger.HasOrphanedWork(n.Name, func(name string) bool { return p.snapshot.Selecting(name, n) != nil })
 	})

@@ -26,7 +26,7 @@ func (p *pass) addRollout(ctx context.Context, w *view.NodeWright) error {
 		}
 	}
 	rows = rows[:len(members)]
-	failures, err := p.readFailures(ctx, w, members)
+	failures, halt, err := p.readFailures(ctx, w, members)
 	if err != nil {
 		return err
 	}
@@ -34,6 +34,7 @@ func (p *pass) addRollout(ctx context.Context, w *view.NodeWright) error {
 	for i := range rows {
 		rows[i].Compartment = r.Compartments[r.Members[i].Compartment].Name
 	}
+	p.cluster.ApplyHalt(&r, failures.Harm, halt)
 	p.applyGate(w, &r, view.Describe(regressed))
 	p.fleet.Rollouts = append(p.fleet.Rollouts, r)
 	p.rows = append(p.rows, rows)

@@ -1,0 +1,393 @@
+package scenarios
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/status"
+	"github.com/fettle-dev/fettle/internal/packages/stages"
+	"github.com/fettle-dev/fettle/test/fleet"
+)
+
+// A fleet of this size has a budget of one node, so the work goes through it in order.
+const harmedFleet = 8
+
+// plannedWork reboots all nodes of a pool for one cause.
+type plannedWork struct {
+	start, resume func(*pool)
+	halted        func(*pool, bool) check
+}
+
+var allPlannedWork = map[string]plannedWork{
+	"rollout": {
+		start: func(p *pool) {
+			for i := range harmedFleet {
+				p.rollOut(p.Name(i))
+			}
+		},
+		resume: func(p *pool) {
+			p.f.runOperation(p.t, fettlev1alpha1.OperationSpec{Action: fettlev1alpha1.ActionResetBatches, NodeWright: p.name})
+		},
+		halted: (*pool).rolloutIsHalted,
+	},
+	"requests": {
+		start: func(p *pool) {
+			for i := range harmedFleet {
+				p.request(p.Name(i), reboot)
+			}
+		},
+		resume: func(p *pool) {
+			for _, m := range p.allMaintenances() {
+				if m.Status.StartTime != nil {
+					p.apply(`{apiVersion: fettle.dev/v1alpha1, kind: Maintenance, metadata: {name: %[1]s, annotations: {%[2]s: "true"}}, spec: {nodeName: %[1]s, reason: test, steps: %[3]s}}`,
+						m.Name, fettlev1alpha1.ResumedAnnotation, reboot)
+				}
+			}
+		},
+		halted: func(p *pool, want bool) check {
+			return func(context.Context) error {
+				halted := slices.ContainsFunc(p.allMaintenances(), func(m fettlev1alpha1.Maintenance) bool {
+					return m.Status.WaitingFor != nil && m.Status.WaitingFor.Reason == "Halted"
+				})
+				if halted != want {
+					return fmt.Errorf("the requests are halted: %t", halted)
+				}
+				return nil
+			}
+		},
+	},
+	"Planned rule": {
+		start: func(p *pool) {
+			p.policy("rules: [{name: updates, urgency: Planned, when: [{reasons: [RebootRequired]}], steps: [{reboot: {}}]}]")
+			for i := range harmedFleet {
+				p.must(p.SetCheck(p.t.Context(), i, fettlev1alpha1.HostCheck{Check: "updates", Status: "degraded", Reason: "RebootRequired"}))
+			}
+		},
+		resume: (*pool).resumePolicy,
+		halted: func(p *pool, want bool) check { return p.policyIs(fettlev1alpha1.RepairPolicyRuleHalted, want) },
+	},
+}
+
+func (p *pool) resumePolicy() {
+	p.f.runOperation(p.t, fettlev1alpha1.OperationSpec{Action: fettlev1alpha1.ActionResume, RepairPolicy: p.name})
+}
+
+func (p *pool) rolloutIsHalted(want bool) check {
+	reason := ""
+	if want {
+		reason = status.NodesHarmed
+	}
+	return p.shows("nodewright/"+p.name, `{.status.conditions[?(@.type=="Halted")].reason}`, reason)
+}
+
+func (p *pool) allMaintenances() []fettlev1alpha1.Maintenance {
+	var list fettlev1alpha1.MaintenanceList
+	p.must(p.Client.List(p.t.Context(), &list))
+	return list.Items
+}
+
+// rebootLog lists the nodes in the order of their reboots.
+type rebootLog struct {
+	mu    sync.Mutex
+	nodes []int
+}
+
+func (l *rebootLog) list() []int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.Clone(l.nodes)
+}
+
+// startHarmful starts nodes whose reboot takes three minutes. harm runs in the background from the start of each reboot, whose
+// number it gets.
+func (p *pool) startHarmful(nodes int, harm func(node, number int)) *rebootLog {
+	log := &rebootLog{}
+	var running sync.WaitGroup
+	p.start(fleet.Options{Nodes: nodes, LeaseInterval: 30 * time.Second, Work: &fleet.Work{
+		Takes: bootsIn(3 * time.Minute),
+		Cures: func(int, stages.Task) []string { return []string{"updates"} },
+		Starts: func(i int, run fleet.Run) {
+			if run.Task.Stage != stages.Interrupt {
+				return
+			}
+			log.mu.Lock()
+			defer log.mu.Unlock()
+			log.nodes = append(log.nodes, i)
+			number := len(log.nodes)
+			running.Go(func() { harm(i, number) })
+		},
+	}})
+	p.t.Cleanup(running.Wait)
+	return log
+}
+
+// lasts sleeps, and reports whether the test still runs.
+func (p *pool) lasts(d time.Duration) bool {
+	select {
+	case <-p.t.Context().Done():
+		return false
+	case <-time.After(d):
+		return true
+	}
+}
+
+// failsLater makes the GPU of a node fail after a time. It may run in any goroutine.
+func (p *pool) failsLater(node int, after time.Duration) {
+	if p.lasts(after) {
+		_ = p.SetCheck(p.t.Context(), node, fettlev1alpha1.HostCheck{Check: gpuCheck, Reason: "GPULost"}) // the heartbeat retries
+	}
+}
+
+func (l *rebootLog) has(count int) check {
+	return func(context.Context) error {
+		if got := l.list(); len(got) != count {
+			return fmt.Errorf("the nodes %v have rebooted, want %d", got, count)
+		}
+		return nil
+	}
+}
+
+func TestWorkThatKillsNodesHaltsUntilItIsResumed(t *testing.T) {
+	for name, work := range allPlannedWork {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, withLeaders(func(p *pool, restart func(time.Duration)) {
+				reboots := p.startHarmful(harmedFleet, func(node, number int) {
+					if number > 3 || !p.lasts(time.Minute) || p.KillNode(p.t.Context(), node) != nil || !p.lasts(6*time.Minute) {
+						return
+					}
+					_ = p.Client.Delete(p.t.Context(), readyNode(p.Name(node), "", false)) // the assertions notice a failure
+				})
+				work.start(p)
+				p.await("the halt", work.halted(p, true))
+				restart(time.Minute)
+				p.assertAfter(10*time.Minute, work.halted(p, true), reboots.has(3))
+				work.resume(p)
+				p.await("the other nodes", work.halted(p, false), reboots.has(harmedFleet))
+			}))
+		})
+	}
+}
+
+func TestAnnouncedRemovalIsHarmOnlyIfTheNodeStayedNotReady(t *testing.T) {
+	const expiry = `{"spec":{"taints":[{"key":"karpenter.sh/disrupted","effect":"NoSchedule"}]}}`
+	for name, tc := range map[string]struct {
+		before, after time.Duration
+		harm          bool
+	}{
+		"announced during the reboot":       {before: time.Minute, after: time.Minute},
+		"announced after it stayed down":    {before: 6 * time.Minute, after: time.Minute, harm: true},
+		"removed only after it stayed down": {before: time.Minute, after: 17 * time.Minute, harm: true},
+	} {
+		for _, kind := range []string{"rollout", "requests"} {
+			t.Run(kind+", "+name, func(t *testing.T) {
+				simulate(t, onPool(func(p *pool) {
+					p.patch("fleetpolicy/default", "{disruption: {maxUnavailable: 3}}")
+					reboots := p.startHarmful(harmedFleet, func(int, int) {})
+					work := allPlannedWork[kind]
+					work.start(p)
+					p.await("the reboots", reboots.has(3))
+					each := func(do func(node int)) {
+						for _, node := range reboots.list()[:3] {
+							do(node)
+						}
+					}
+					time.Sleep(10 * time.Second)
+					each(func(node int) { p.must(p.KillNode(p.t.Context(), node)) })
+					time.Sleep(tc.before)
+					each(func(node int) { p.f.patch(p.t, p.f.node(p.t, p.Name(node)), expiry) })
+					time.Sleep(tc.after)
+					each(func(node int) { p.remove("node/" + p.Name(node)) })
+					p.assertAfter(time.Minute, work.halted(p, tc.harm))
+				}))
+			})
+		}
+	}
+}
+
+func TestLateFaultsHaltWorkUntilTheNodesRecover(t *testing.T) {
+	for name, work := range allPlannedWork {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, withLeaders(func(p *pool, restart func(time.Duration)) {
+
+				reboots := p.startHarmful(harmedFleet, func(node, number int) {
+					if number <= 3 {
+						p.failsLater(node, 13*time.Minute)
+					}
+				})
+				work.start(p)
+				p.await("the halt", work.halted(p, true))
+				restart(time.Minute)
+				time.Sleep(5 * time.Minute)
+				started := len(reboots.list())
+				if started < 4 || started == harmedFleet {
+					p.t.Fatalf("%d nodes have rebooted; the work must not wait for late faults, and must halt before its end", started)
+				}
+				p.assertAfter(10*time.Minute, work.halted(p, true), reboots.has(started))
+				p.must(p.ClearCheck(p.t.Context(), reboots.list()[0], gpuCheck))
+				p.await("the other nodes", work.halted(p, false), reboots.has(harmedFleet))
+			}))
+		})
+	}
+}
+
+func TestLateFaultThatUntouchedNodesShareIsNoHarm(t *testing.T) {
+	for name, work := range allPlannedWork {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, onPool(func(p *pool) {
+				reboots := p.startHarmful(harmedFleet+1, func(int, int) {})
+				work.start(p)
+				p.await("the fourth reboot", reboots.has(4))
+				for _, node := range append(reboots.list()[:3], harmedFleet) {
+					p.failsLater(node, time.Second)
+				}
+				time.Sleep(time.Minute)
+				p.must(p.ClearCheck(p.t.Context(), harmedFleet, gpuCheck))
+				p.stays(work.halted(p, false))
+				p.await("the other nodes", reboots.has(harmedFleet))
+			}))
+		})
+	}
+}
+
+func TestLateFaultsNeedThreeWhateverTheThreshold(t *testing.T) {
+	for _, harmed := range []int{2, 3} {
+		t.Run(fmt.Sprint(harmed), func(t *testing.T) {
+			simulate(t, onPool(func(p *pool) {
+				p.startHarmful(4, func(node, number int) {
+					if number <= harmed {
+						p.failsLater(node, 40*time.Minute)
+					}
+				})
+				p.f.create(p.t, batchedPolicy("careful"))
+				for i := range p.Size() {
+					p.rollOut(p.Name(i))
+				}
+				p.patch("nodewright/"+p.name, "{deploymentPolicy: careful}")
+				p.await("the last node", p.rolloutIs(nodewrightv1alpha1.StatusComplete))
+				want := map[bool]nodewrightv1alpha1.Status{false: nodewrightv1alpha1.StatusComplete, true: nodewrightv1alpha1.StatusBlocked}[harmed == 3]
+				p.assertAfter(45*time.Minute, p.rolloutIsHalted(harmed == 3), p.rolloutIs(want))
+			}))
+		})
+	}
+}
+
+func TestRepairDoesNotEndAHaltButANewVersionDoes(t *testing.T) {
+	simulate(t, onPool(func(p *pool) {
+		reboots := p.startHarmful(harmedFleet, func(node, number int) {
+			if number <= 3 {
+				p.failsLater(node, 10*time.Minute)
+			}
+		})
+		allPlannedWork["rollout"].start(p)
+		p.await("the halt", p.rolloutIsHalted(true))
+		for _, node := range reboots.list()[:3] {
+			p.request(p.Name(node), "[{restartUnits: {units: [driver]}}]")
+			p.await("the restart", p.history(p.Name(node), "Succeeded/*"))
+			p.must(p.ClearCheck(p.t.Context(), node, gpuCheck))
+		}
+		p.assertAfter(5*time.Minute, p.rolloutIsHalted(true))
+		p.patch("nodewright/"+p.name, "{packages: {kernel: {version: 1.0.1}}}")
+		p.await("the fix", p.rolloutIsHalted(false), p.rolloutIs(nodewrightv1alpha1.StatusComplete))
+	}))
+}
+
+func TestFailedNodesHaltARolloutUnlessItHasAThreshold(t *testing.T) {
+	for name, threshold := range map[string]*int32{"by default": nil, "with failureThreshold": new(int32(100))} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, onPool(func(p *pool) {
+				p.start(fleet.Options{Nodes: 6, Work: &fleet.Work{Takes: bootsIn(0), Fails: func(i int, task stages.Task) bool { return i < 4 && task.Version == "1.0.0" }}})
+				policy := batchedPolicy("tolerant")
+				policy.Spec.Default.Budget.Count = new(int32(6))
+				policy.Spec.Default.Strategy.Fixed.FailureThreshold = threshold
+				p.f.create(p.t, policy, nodeWright(p.name, withPolicy("tolerant"), func(spec *nodewrightv1alpha1.NodeWrightSpec) { spec.NodeSelectors.MatchLabels["pool"] = p.name }))
+				complete := map[bool]string{true: "0/6", false: "2/6"}[threshold == nil]
+				p.assertAfter(20*time.Minute, p.rolloutIsHalted(threshold == nil), p.shows("nodewright/"+p.name, "{.status.completeNodes}", complete))
+			}))
+		})
+	}
+}
+
+func TestHaltReleasesANodeThatWaitsForItsDrain(t *testing.T) {
+	simulate(t, onPool(func(p *pool) {
+		reboots := p.startHarmful(harmedFleet, func(int, int) {})
+		unblock := p.blockDrain(p.Name(3))
+		allPlannedWork["rollout"].start(p)
+		p.await("the fourth drain", p.evicting(p.Name(3)))
+		for i := range 3 {
+			p.failsLater(i, time.Second)
+		}
+		p.await("the release", p.rolloutIsHalted(true), p.TakesPods(p.Name(3), true))
+		unblock()
+		p.assertAfter(10*time.Minute, reboots.has(3))
+	}))
+}
+
+func TestHaltedRequestsLeaveTheirNodesToARollout(t *testing.T) {
+	simulate(t, onPool(func(p *pool) {
+		p.startHarmful(harmedFleet, func(node, number int) {
+			if number <= 3 {
+				p.failsLater(node, 5*time.Minute)
+			}
+		})
+		requests := allPlannedWork["requests"]
+		requests.start(p)
+		p.await("the halt", requests.halted(p, true))
+		p.f.create(p.t, nodeWright(p.name, func(spec *nodewrightv1alpha1.NodeWrightSpec) { spec.NodeSelectors.MatchLabels["pool"] = p.name }))
+		p.await("the fix", p.rolloutIs(nodewrightv1alpha1.StatusComplete))
+	}))
+}
+
+func TestFaultForAQuarantineCountsDuringOtherWork(t *testing.T) {
+	const rules = "rules: [{name: broken, when: [{reasons: [XidFatal]}], steps: [{quarantine: {}}]}, {name: disk, when: [{check: " + diskCheck + "}], steps: [{reboot: {}}]}]"
+	for name, start := range map[string]func(*pool){
+		"rollout": func(p *pool) { p.rollOut(p.Name(0)) },
+		"request": func(p *pool) { p.request(p.Name(0), reboot) },
+		"repair":  func(p *pool) { p.breakCheck(0, diskCheck) },
+	} {
+		for _, mode := range []string{"Automatic", "Approve"} {
+			t.Run(name+" in the mode "+mode, func(t *testing.T) {
+				simulate(t, onPool(func(p *pool) {
+					p.start(fleet.Options{Nodes: 2, Work: &fleet.Work{Takes: bootsIn(time.Minute), Cures: func(_ int, task stages.Task) []string {
+						return map[bool][]string{true: {gpuCheck, diskCheck}}[task.Stage == stages.Interrupt]
+					}}})
+					node := p.Name(0)
+					p.policy(rules)
+					unblock := p.blockDrain(node)
+					start(p)
+					p.await("the drain", p.evicting(node))
+					if mode == "Approve" {
+						p.patch("repairpolicy/"+p.name, "{mode: Approve}")
+					}
+					p.must(p.SetCheck(p.t.Context(), 0, fettlev1alpha1.HostCheck{Check: gpuCheck, Reason: "XidFatal"}))
+					time.Sleep(5 * time.Second)
+					unblock()
+					p.await("the reboot", p.hasBooted(0, 1))
+					if mode == "Approve" {
+						time.Sleep(10 * time.Minute)
+						p.patchOpen(node, "{approved: true}")
+						p.await("the quarantine", p.TakesPods(node, false))
+					}
+					for range 15 {
+						p.stays(p.TakesPods(node, false))
+					}
+					p.must(p.shows("repairpolicy/"+p.name, "{.status.rules[0].quarantined}", "1")(p.t.Context()))
+				}))
+			})
+		}
+	}
+}
+
+func TestRepairIsNotQuarantinedForItsOwnFault(t *testing.T) {
+	simulate(t, onPool(func(p *pool) {
+		p.start(fleet.Options{Nodes: 1, Work: &fleet.Work{Takes: bootsIn(time.Minute), Cures: curedByAnyStep}})
+		p.policy("rules: [{name: known, when: [{reasons: [Simulated]}], steps: [{reboot: {}}]}, {name: other, when: [{check: " + gpuCheck + "}], steps: [{quarantine: {}}]}]")
+		p.breakCheck(0, gpuCheck)
+		p.await("the repair", p.history(p.Name(0), "Succeeded/*"), p.inService(p.Name(0)))
+	}))
+}

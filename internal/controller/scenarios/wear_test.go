@@ -1,0 +1,135 @@
+package scenarios
+
+import (
+	"os"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/packages/stages"
+	"github.com/fettle-dev/fettle/test/fleet"
+)
+
+// startUnderShippedPolicy starts nodes that the shipped RepairPolicy repairs. A reboot ends the GPU faults for which cures is true.
+func (p *pool) startUnderShippedPolicy(nodes int, cures func(node int) bool) {
+	p.name = "default"
+	p.start(fleet.Options{
+		Nodes: nodes, LeaseInterval: time.Minute, Customize: func(_ int, n *corev1.Node) { n.Labels[corev1.LabelOSStable] = "linux" },
+		Work: &fleet.Work{Takes: bootsIn(2 * time.Minute), Cures: func(i int, _ stages.Task) []string { return map[bool][]string{true: {gpuCheck}}[cures(i)] }},
+	})
+	policy, err := os.ReadFile(repoRoot + "deploy/repair/repairpolicy.yaml")
+	p.must(err)
+	p.apply("%s", policy)
+	p.patch("repairpolicy/default", "{mode: Automatic}")
+}
+
+func (p *pool) reportGPU(node int, reason string) {
+	p.t.Helper()
+	p.must(p.SetCheck(p.t.Context(), node, fettlev1alpha1.HostCheck{Check: gpuCheck, Reason: reason}))
+}
+
+func (p *pool) hasQuarantined(count string) check {
+	return p.shows("repairpolicy/"+p.name, "{.status.quarantined}", count)
+}
+
+func (p *pool) totalBoots() (total int) {
+	for i := range p.Size() {
+		total += p.Boots(i)
+	}
+	return total
+}
+
+func TestIncurableNodesDoNotStopRepair(t *testing.T) {
+	simulate(t, onPool(func(p *pool) {
+		p.startUnderShippedPolicy(21, func(node int) bool { return node == 3 })
+		for i := range 3 {
+			p.reportGPU(i, "GPULost")
+			p.await("the quarantine", p.history(p.Name(i), "Quarantined/StepsFailed *"))
+		}
+		p.reportGPU(3, "GPULost")
+		p.await("the repair beyond the budget", p.history(p.Name(3), "Succeeded/*"))
+		p.must(p.policyIs(fettlev1alpha1.RepairPolicyHalted, false)(p.t.Context()))
+	}))
+}
+
+func TestRuleThatKillsNodesHaltsAlone(t *testing.T) {
+	simulate(t, onPool(func(p *pool) {
+		reboots := p.startHarmful(21, func(node, _ int) {
+			if node < 3 && p.lasts(time.Minute) {
+				_ = p.KillNode(p.t.Context(), node) // the assertions notice a failure
+			}
+		})
+		p.policy("limits: {maxPerHour: 10}", "rules: [{name: gpu, when: [{check: "+gpuCheck+"}], steps: [{reboot: {}, timeout: 5m}]}, "+
+			"{name: disk, when: [{check: "+diskCheck+"}], steps: [{reboot: {}}]}]")
+		for i := range 3 {
+			p.breakCheck(i, gpuCheck)
+			p.await("the quarantine", p.history(p.Name(i), timedOut))
+		}
+		p.await("the halt", p.shows("repairpolicy/"+p.name, "{.status.rules[*].halted}", "NodesHarmed"))
+		p.breakCheck(3, gpuCheck)
+		p.breakCheck(4, diskCheck)
+		p.await("the other rule", p.hasBooted(4, 1))
+		p.must(reboots.has(4)(p.t.Context()))
+	}))
+}
+
+func TestSharedFaultIsTriedOnOneNode(t *testing.T) {
+	const nodes, faulty = 30, 6
+	for _, reason := range []string{"GPULost", "XidFatal"} {
+		t.Run(reason, func(t *testing.T) {
+			simulate(t, withLeaders(func(p *pool, restart func(time.Duration)) {
+				p.startUnderShippedPolicy(nodes, func(int) bool { return false })
+				for i := range faulty {
+					p.reportGPU(i, reason)
+				}
+				p.await("the trial", p.hasQuarantined("1"), p.policyIs(fettlev1alpha1.RepairPolicySharedCause, true))
+				restart(time.Minute)
+				p.assertAfter(5*time.Minute, p.hasQuarantined("1"), p.shows("repairpolicy/default", "{.status.active}", "0"))
+				for i := range faulty { // checks do not recover at the same moment
+					p.must(p.ClearCheck(p.t.Context(), i, gpuCheck))
+					time.Sleep(30 * time.Second)
+				}
+				p.await("the return", p.hasQuarantined("0"), p.policyIs(fettlev1alpha1.RepairPolicySharedCause, false))
+				for i := range faulty {
+					p.await("the node to be in service", p.inService(p.Name(i)))
+				}
+				p.assertAtMostCordoned(1)
+				if got := p.totalBoots(); got > 1 {
+					p.t.Errorf("%d nodes were rebooted, want at most one", got)
+				}
+			}))
+		})
+	}
+}
+
+func TestSharedFaultIsRepairedEverywhereAfterACureOrAResume(t *testing.T) {
+	const nodes, faulty = 25, 5
+	for name, curable := range map[string]bool{"the trial is cured": true, "a user resumes the policy": false} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, onPool(func(p *pool) {
+				var cures atomic.Bool
+				cures.Store(curable)
+				p.startUnderShippedPolicy(nodes, func(int) bool { return cures.Load() })
+				p.patch("repairpolicy/default", "{limits: {maxPerHour: 10}}")
+				for i := range faulty {
+					p.reportGPU(i, "GPULost")
+				}
+				if !curable {
+					p.await("the trial", p.hasQuarantined("1"))
+					cures.Store(true)
+					p.resumePolicy()
+				}
+				for i := range faulty {
+					p.await("the reboot", p.hasBooted(i, 1))
+				}
+				if slices.ContainsFunc(p.allMaintenances(), func(m fettlev1alpha1.Maintenance) bool { return m.Status.Harmed }) {
+					p.t.Error("a reboot that cured nothing counts as harm")
+				}
+			}))
+		})
+	}
+}

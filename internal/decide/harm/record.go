@@ -1,0 +1,176 @@
+package harm
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+	"github.com/fettle-dev/fettle/internal/decide/planner"
+)
+
+const (
+	// LateTime is how long after its return a new fatal fault of a node counts against the work.
+	LateTime = time.Hour
+	// SameTime is how far apart the beginnings of a fault on several nodes may be if they have one cause.
+	SameTime = 10 * time.Minute
+	// RecentTime is how long a node counts as touched by work. A late fault that began while no controller ran is found for as long.
+	RecentTime = 24 * time.Hour
+)
+
+// Fault identifies a fault on any node.
+type Fault struct {
+	// Check is empty if Reason describes the node as a whole.
+	Check  string `json:"check,omitempty"`
+	Reason string `json:"reason"`
+}
+
+// notReady is the fault of a node whose Ready condition is not True.
+var notReady = Fault{Reason: "NotReady"}
+
+// FaultOf returns the fault of a repair.
+func FaultOf(t *fettlev1alpha1.Trigger) Fault {
+	switch t.Condition {
+	case "":
+		return Fault{Check: t.Check, Reason: t.Reason}
+	case string(corev1.NodeReady):
+		return notReady
+	}
+	return Fault{Reason: t.Condition + "=" + t.Reason}
+}
+
+// Onset is the beginning of a fault on one node.
+type Onset struct {
+	Fault
+	Since time.Time `json:"since"`
+}
+
+// Record is the harm to one node. It is stored, because a reboot or the deletion of the Node erases the evidence. Later releases
+// must be able to read it.
+type Record struct {
+	Onset
+	// Late is true if the node had returned to service.
+	Late bool `json:"late,omitempty"`
+	// Excused is true if the harm has another cause.
+	Excused bool `json:"excused,omitempty"`
+	// Final is true once the node was repaired or deleted, so that it cannot recover by itself.
+	Final bool `json:"final,omitempty"`
+}
+
+// Describe returns the value for Work.Harm.
+func (r Record) Describe() string {
+	switch {
+	case r.Excused:
+		return ""
+	case r.Late:
+		return r.Reason + " after its return"
+	}
+	return r.Reason
+}
+
+// Fleet is the present state of the nodes.
+type Fleet struct {
+	Now time.Time
+	// Gate is the health gate, or nil for the default. What it ignores is no harm.
+	Gate *fettlev1alpha1.HealthGate
+	// Nodes returns all nodes by name.
+	Nodes   func() map[string]*corev1.Node
+	Health  func(*corev1.Node) maintenance.Health
+	History func(node string) []*fettlev1alpha1.Maintenance
+	// InWork reports whether any controller or person works on a node, which explains its faults.
+	InWork func(*corev1.Node) bool
+}
+
+// Watches reports whether a node that has returned at a time, which may be zero, is checked for late faults.
+func (f *Fleet) Watches(returned time.Time) bool { return f.Now.Sub(returned) < RecentTime }
+
+// FindLate returns the first fatal fault that has begun within LateTime of a node's return. known lists the checks that were
+// already fatal.
+func (f *Fleet) FindLate(node *corev1.Node, returned time.Time, known []string) (_ Record, found bool) {
+	for _, o := range f.onsets(node) {
+		inTime := o.Since.After(returned) && !o.Since.After(returned.Add(LateTime))
+		if inTime && !slices.Contains(known, o.Check) {
+			return Record{Onset: o, Late: true}, true
+		}
+	}
+	return Record{}, false
+}
+
+// onsets returns the fatal faults of a node that is in service.
+func (f *Fleet) onsets(node *corev1.Node) (all []Onset) {
+	if !mayBeFaulty(node) || f.InWork(node) {
+		return nil
+	}
+	for _, c := range node.Status.Conditions {
+		if c.Type == corev1.NodeReady && c.Status != corev1.ConditionTrue {
+			return []Onset{{notReady, c.LastTransitionTime.Time}}
+		}
+	}
+	for _, c := range f.Health(node).Checks {
+		if planner.IsGatedFatal(f.Gate, &c) {
+			all = append(all, Onset{Fault{c.Check, c.Reason}, c.Since.Time})
+		}
+	}
+	return all
+}
+
+// mayBeFaulty spares a healthy node the read of its Host.
+func mayBeFaulty(node *corev1.Node) bool {
+	return slices.ContainsFunc(node.Status.Conditions, func(c corev1.NodeCondition) bool {
+		return c.Status != corev1.ConditionTrue && (c.Type == corev1.NodeReady || strings.HasPrefix(string(c.Type), fettlev1alpha1.ConditionPrefix))
+	})
+}
+
+// Update returns the present version of a node's record. touched reports whether the same work has recently changed a node.
+func (f *Fleet) Update(name string, r Record, touched func(node string) bool) Record {
+	mayFindCause := r.Late && !r.Excused && (!r.Final || f.Now.Sub(r.Since) <= SameTime)
+	if mayFindCause {
+		r.Excused = f.beginsElsewhere(r.Onset, touched)
+	}
+	if !r.Final {
+		node := f.Nodes()[name]
+		r.Final = node == nil || node.CreationTimestamp.After(r.Since) || f.wasRepaired(name, r.Since)
+	}
+	return r
+}
+
+// HasRecovered reports whether a late fault has ended without a repair. r is the result of Update.
+func (f *Fleet) HasRecovered(name string, r Record) bool {
+	if r.Final {
+		return false
+	}
+	node := f.Nodes()[name]
+	health := f.Health(node)
+	stillFails := func(c fettlev1alpha1.HostCheck) bool { return c.Check == r.Check && c.Status != planner.CheckDegraded }
+	ready := slices.ContainsFunc(node.Status.Conditions, func(c corev1.NodeCondition) bool {
+		return c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue
+	})
+	return ready && health.Reporting && !slices.ContainsFunc(health.Checks, stillFails)
+}
+
+// wasRepaired reports whether a Maintenance has acted on a node, or quarantined it, since a time.
+func (f *Fleet) wasRepaired(node string, since time.Time) bool {
+	acted := func(a fettlev1alpha1.Attempt) bool { return a.ActionTime != nil && !a.ActionTime.Time.Before(since) }
+	return slices.ContainsFunc(f.History(node), func(m *fettlev1alpha1.Maintenance) bool {
+		quarantined := m.Status.Phase == fettlev1alpha1.MaintenanceQuarantined && !m.Status.EndTime.Time.Before(since)
+		return quarantined || slices.ContainsFunc(m.Status.Attempts, acted)
+	})
+}
+
+// beginsElsewhere reports whether a node that the work has not touched got the same fault at about the same time.
+func (f *Fleet) beginsElsewhere(o Onset, touched func(node string) bool) bool {
+	isSame := func(other Onset) bool { return other.Fault == o.Fault && other.Since.Sub(o.Since).Abs() <= SameTime }
+	repairsSame := func(m *fettlev1alpha1.Maintenance) bool {
+		t := m.Status.Trigger
+		return t != nil && isSame(Onset{FaultOf(t), t.Since.Time})
+	}
+	for name, node := range f.Nodes() {
+		if !touched(name) && (slices.ContainsFunc(f.onsets(node), isSame) || slices.ContainsFunc(f.History(name), repairsSame)) {
+			return true
+		}
+	}
+	return false
+}

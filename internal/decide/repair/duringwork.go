@@ -1,0 +1,36 @@
+package repair
+
+import (
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+)
+
+// matchDuringWork returns the fault of a rule on a node that other work has, or nil. Work causes many faults, so only a rule that
+// calls for a quarantine matches: the work's reboot would erase its fault.
+func (e *evaluation) matchDuringWork(n *Node, rule int) *maintenance.Fault {
+	rules := e.policy.Spec.Rules
+	history := e.History[n.Node.Name]
+	quarantines := !isPlanned(&rules[rule]) && len(rules[rule].Steps) > 0 && rules[rule].Steps[0].Action() == fettlev1alpha1.StepQuarantine
+	if !quarantines || slices.ContainsFunc(history, (*fettlev1alpha1.Maintenance).Quarantines) {
+		return nil
+	}
+	var claimed []fettlev1alpha1.FaultMatch
+	for i := range rules[:rule] {
+		claimed = append(claimed, rules[i].When...)
+	}
+	for _, m := range history {
+		if m.Spec.Repair != nil && e.hasNode(m) {
+			claimed = append(claimed, m.Spec.Repair.When...)
+		}
+	}
+	when := slices.DeleteFunc(slices.Clone(rules[rule].When), func(entry fettlev1alpha1.FaultMatch) bool {
+		sameCondition := func(c fettlev1alpha1.FaultMatch) bool { return c.Condition != "" && c.Condition == entry.Condition }
+		followsFromReboot := entry.Condition == string(corev1.NodeReady) || entry.Status == string(corev1.ConditionUnknown)
+		return followsFromReboot || slices.ContainsFunc(claimed, sameCondition)
+	})
+	return n.Without(claimed).Match(when)
+}

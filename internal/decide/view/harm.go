@@ -1,0 +1,245 @@
+package view
+
+import (
+	"cmp"
+	"slices"
+	"sync"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/harm"
+	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+	"github.com/fettle-dev/fettle/internal/decide/planner"
+)
+
+// deletedReason is the harm of a LostNode.
+const deletedReason = "deleted"
+
+// HarmFleet returns the input of the package harm.
+func (c *Cluster) HarmFleet(host func(node string) *fettlev1alpha1.Host, history func(node string) []*fettlev1alpha1.Maintenance) *harm.Fleet {
+	return &harm.Fleet{
+		Now:     c.Now,
+		Gate:    c.Snapshot.Gate,
+		History: history,
+		Health:  func(n *corev1.Node) maintenance.Health { return Health(n, host(n.Name)) },
+		InWork: func(n *corev1.Node) bool {
+			lease, _ := c.ForeignLease(n.Name, c.Now)
+			return n.Spec.Unschedulable || lease != "" || ForeignSign(n) != ""
+		},
+		Nodes: sync.OnceValue(func() map[string]*corev1.Node {
+			byName := make(map[string]*corev1.Node, len(c.Nodes))
+			for _, n := range c.Nodes {
+				byName[n.Name] = n
+			}
+			return byName
+		}),
+	}
+}
+
+// Harm is what one set of package versions has done to its nodes. It is a part of Failures.
+type Harm struct {
+	Nodes []HarmedNode `json:"nodes,omitempty"`
+	// Left has the admission times of unharmed nodes that have left the rollout, because they still separate the harmed ones.
+	Left []time.Time `json:"left,omitempty"`
+	// Resumed is the time of the last resume. Nodes that were admitted earlier do not count.
+	Resumed time.Time `json:"resumed,omitzero"`
+}
+
+// HarmedNode is a node that has failed, was deleted during its work, or got a fault soon after it.
+type HarmedNode struct {
+	Place
+	harm.Record
+}
+
+// IsZero reports whether there is nothing to remember.
+func (h Harm) IsZero() bool { return len(h.Nodes) == 0 && h.Resumed.IsZero() }
+
+// ForNextVersion returns the record with which other package versions start. The damage that is there must not halt a fix or a
+// rollback. rows may be nil.
+func (h Harm) ForNextVersion(c *Cluster, rows []Row) (next Harm) {
+	for _, n := range h.Nodes {
+		if !n.Late && !n.Final {
+			n.Excused = true
+			next.Nodes = append(next.Nodes, n)
+		}
+	}
+	for _, row := range rows {
+		s := row.Summary
+		if s.Touched && (s.Worse || s.Silent || s.State == planner.Failed) {
+			next.add(placeOf(c.Nodes[row.Node].Name, s), harm.Record{Onset: harm.Onset{Since: c.Now.Truncate(time.Second)}, Excused: true})
+		}
+	}
+	return next
+}
+
+// WithLost returns the record with the nodes that were deleted during their work.
+func (h Harm) WithLost(lost []LostNode) Harm {
+	for _, n := range lost {
+		h.add(n.Place, harm.Record{Onset: harm.Onset{Fault: harm.Fault{Reason: deletedReason}, Since: n.Deleted}, Final: true})
+	}
+	return h
+}
+
+// add records harm, unless it is from before the last resume, or the same node already has a record.
+func (h *Harm) add(place Place, r harm.Record) {
+	if !place.Picked.Before(h.Resumed) && !h.has(place.Name, place.Picked) {
+		h.Nodes = append(h.Nodes, HarmedNode{place, r})
+	}
+}
+
+// has reports whether an admission has a record. A Node that replaces a deleted one can have its name.
+func (h *Harm) has(name string, picked time.Time) bool {
+	return slices.ContainsFunc(h.Nodes, func(n HarmedNode) bool {
+		return n.Name == name && (!n.Final || !picked.After(n.Since) || !picked.After(n.Picked))
+	})
+}
+
+// HarmWatch keeps the Harm of a rollout current. The record is not written in every pass.
+type HarmWatch struct {
+	// unrecorded is the result of the last call to Update if that differs from the record, or nil.
+	unrecorded *Harm
+	// admitted has the admission time of each member as of that call, while any node is harmed.
+	admitted map[string]time.Time
+}
+
+// Current returns what is known, given the record.
+func (hw *HarmWatch) Current(recorded Harm) Harm { return *cmp.Or(hw.unrecorded, &recorded) }
+
+// Set replaces what is known until the next record is written.
+func (hw *HarmWatch) Set(h Harm) { hw.unrecorded = &h }
+
+// Update adds the newly harmed nodes to a record, drops those that have recovered, and returns the halt.
+func (hw *HarmWatch) Update(c *Cluster, f *harm.Fleet, w *NodeWright, rows []Row, lost []LostNode, recorded Harm) (Harm, harm.Halt) {
+	h := hw.Current(recorded)
+	h.Nodes = slices.Clone(h.Nodes)
+	h.Left = slices.Clone(h.Left)
+	halt := hw.update(&h, c, f, w, rows, lost)
+	if !slices.Equal(h.Nodes, recorded.Nodes) || len(h.Left) != len(recorded.Left) || hw.unrecorded != nil {
+		hw.Set(h)
+	}
+	return h, halt
+}
+
+func (hw *HarmWatch) update(h *Harm, c *Cluster, f *harm.Fleet, w *NodeWright, rows []Row, lost []LostNode) harm.Halt {
+	h.addNew(c, f, rows, lost)
+	if len(h.Nodes) == 0 {
+		h.Left = nil
+		hw.admitted = nil
+		return nil
+	}
+	members := make(map[string]Row, len(rows))
+	for _, row := range rows {
+		members[c.Nodes[row.Node].Name] = row
+	}
+	h.updateKnown(f, members)
+	hw.noteDepartures(h, members)
+	halt := harm.Find(h.sequence(w, members), harm.Window)
+	h.forget(halt, c.Now)
+	return halt
+}
+
+func (h *Harm) addNew(c *Cluster, f *harm.Fleet, rows []Row, lost []LostNode) {
+	*h = h.WithLost(lost)
+	for _, row := range rows {
+		s := row.Summary
+		node := c.Nodes[row.Node]
+		switch {
+		case row.Unknown:
+		case s.State == planner.Failed && s.Touched:
+			h.add(placeOf(node.Name, s), harm.Record{Onset: harm.Onset{Fault: harm.Fault{Reason: s.Reason}, Since: c.Now.Truncate(time.Second)}})
+		case s.State == planner.Complete && f.Watches(s.Returned):
+			if late, found := f.FindLate(node, s.Returned, s.FatalBefore); found {
+				h.add(placeOf(node.Name, s), late)
+			}
+		}
+	}
+}
+
+func (h *Harm) updateKnown(f *harm.Fleet, members map[string]Row) {
+	touched := func(name string) bool {
+		row, member := members[name]
+		return member && (row.Unknown || row.Summary.Touched || f.Watches(row.Summary.Returned))
+	}
+	for i := range h.Nodes {
+		n := &h.Nodes[i]
+		n.Record = f.Update(n.Name, n.Record, touched)
+	}
+	h.Nodes = slices.DeleteFunc(h.Nodes, func(n HarmedNode) bool {
+		if n.Late {
+			return f.HasRecovered(n.Name, n.Record)
+		}
+		row, member := members[n.Name]
+		passed := member && !row.Unknown && row.Summary.State == planner.Complete
+		return passed && (!n.Final || n.Excused)
+	})
+}
+
+// noteDepartures adds the unharmed nodes that are no longer members to Left.
+func (hw *HarmWatch) noteDepartures(h *Harm, members map[string]Row) {
+	for name, picked := range hw.admitted {
+		if _, stays := members[name]; !stays && !h.has(name, picked) {
+			h.Left = append(h.Left, picked)
+		}
+	}
+	hw.admitted = make(map[string]time.Time, len(members))
+	for name, row := range members {
+		if row.Summary.State == planner.Complete && !row.Summary.Picked.IsZero() {
+			hw.admitted[name] = row.Summary.Picked
+		}
+	}
+}
+
+// sequence returns all nodes that the rollout has admitted. An explicit failureThreshold decides about the failures of its
+// compartment, but not about late faults.
+func (h *Harm) sequence(w *NodeWright, members map[string]Row) []harm.Work {
+	all := make([]harm.Work, 0, len(members)+len(h.Left))
+	for _, n := range h.Nodes {
+		work := harm.Work{Node: n.Name, Started: n.Picked}
+		overridden := slices.ContainsFunc(w.Layout.Compartments, func(c planner.Compartment) bool {
+			return c.Name == n.Compartment && c.Strategy != nil && c.Strategy.FailureThreshold > 0
+		})
+		if n.Late || !overridden {
+			work.Harm = n.Describe()
+		}
+		all = append(all, work)
+	}
+	for name, row := range members {
+		if picked := row.Summary.Picked; !picked.IsZero() && !h.has(name, picked) {
+			all = append(all, harm.Work{Node: name, Started: picked})
+		}
+	}
+	for _, picked := range h.Left {
+		all = append(all, harm.Work{Started: picked})
+	}
+	return all
+}
+
+// forget bounds the record. It keeps the nodes of a halt.
+func (h *Harm) forget(halt harm.Halt, now time.Time) {
+	h.Left = slices.SortedFunc(slices.Values(h.Left), time.Time.Compare)
+	h.Left = h.Left[max(len(h.Left)-harm.Window, 0):]
+	h.Nodes = slices.DeleteFunc(h.Nodes, func(n HarmedNode) bool {
+		separated := len(h.Left) == harm.Window && n.Picked.Before(h.Left[0])
+		outdated := n.Final && now.Sub(n.Since) > maintenance.MaxAge
+		return (separated || outdated) && !halt.Has(n.Name, n.Picked)
+	})
+	slices.SortFunc(h.Nodes, func(a, b HarmedNode) int { return cmp.Or(a.Picked.Compare(b.Picked), cmp.Compare(a.Name, b.Name)) })
+	h.Nodes = h.Nodes[max(len(h.Nodes)-maxLost, 0):]
+	if len(h.Nodes) > 0 {
+		h.Left = slices.DeleteFunc(h.Left, h.Nodes[0].Picked.After)
+	}
+}
+
+// ApplyHalt stops a rollout that has harmed too many nodes. The harmed ones can still be retried.
+func (c *Cluster) ApplyHalt(r *planner.Rollout, h Harm, halt harm.Halt) {
+	if len(halt) == 0 {
+		return
+	}
+	r.Halt = "NodeWright " + r.Name + " has " + halt.String() + "; fix the cause, then run: kubectl fettle retry " + r.Name
+	for i := range r.Members {
+		m := &r.Members[i]
+		m.Touched = m.Touched || slices.ContainsFunc(h.Nodes, func(n HarmedNode) bool { return n.Name == c.Nodes[m.Node].Name && !n.Final })
+	}
+}
