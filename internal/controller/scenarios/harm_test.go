@@ -236,6 +236,24 @@ func TestLateFaultsHaltWorkUntilTheNodesRecover(t *testing.T) {
 	}
 }
 
+func TestNodesThatGoDownAfterTheirReturnAreHarmed(t *testing.T) {
+	for name, work := range allPlannedWork {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, onPool(func(p *pool) {
+				p.startHarmful(harmedFleet, func(node, number int) {
+					if number > 3 || !p.lasts(7*time.Minute) || p.KillNode(p.t.Context(), node) != nil || !p.lasts(time.Minute) {
+						return
+					}
+					_ = p.Client.Delete(p.t.Context(), readyNode(p.Name(node), "", false)) // the assertions notice a failure
+				})
+				work.start(p)
+				p.await("the halt", work.halted(p, true))
+				p.assertAfter(5*time.Minute, work.halted(p, true))
+			}))
+		})
+	}
+}
+
 func TestLateFaultThatUntouchedNodesShareIsNoHarm(t *testing.T) {
 	for name, work := range allPlannedWork {
 		t.Run(name, func(t *testing.T) {

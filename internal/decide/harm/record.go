@@ -91,7 +91,7 @@ func (f *Fleet) Watches(returned time.Time) bool { return f.Now.Sub(returned) < 
 // already fatal.
 func (f *Fleet) FindLate(node *corev1.Node, returned time.Time, known []string) (_ Record, found bool) {
 	for _, o := range f.onsets(node) {
-		inTime := o.Since.After(returned) && !o.Since.After(returned.Add(LateTime))
+		inTime := !o.Since.Before(returned) && !o.Since.After(returned.Add(LateTime))
 		if inTime && !slices.Contains(known, o.Check) {
 			return Record{Onset: o, Late: true}, true
 		}

@@ -1,7 +1,6 @@
 package repair
 
 import (
-	"cmp"
 	"encoding/json"
 	"slices"
 	"time"
@@ -73,7 +72,8 @@ func (f Fleet) lateFaultAfter(m *fettlev1alpha1.Maintenance, nodes *harm.Fleet) 
 	late, found := decode[harm.Record](m, fettlev1alpha1.LateFaultAnnotation)
 	if !found && nodes.Watches(returned) {
 		if node := nodes.Nodes()[name]; node != nil && node.UID == m.Status.NodeUID {
-			late, found = nodes.FindLate(node, returned, []string{cmp.Or(m.Status.Trigger, &fettlev1alpha1.Trigger{}).Check})
+			late, found = nodes.FindLate(node, returned, ownCheck(m))
+			found = found && late.Since.After(m.Status.StartTime.Time) // times have whole seconds
 		}
 	}
 	if !found {
@@ -91,10 +91,18 @@ func (f Fleet) lateFaultAfter(m *fettlev1alpha1.Maintenance, nodes *harm.Fleet) 
 	return record.Encode(late), true
 }
 
+// ownCheck returns the check that a repair was for, if any. The return of that fault is a relapse.
+func ownCheck(m *fettlev1alpha1.Maintenance) []string {
+	if t := m.Status.Trigger; t != nil && t.Check != "" {
+		return []string{t.Check}
+	}
+	return nil
+}
+
 // returnTime returns when a node returned to service after the actions of a Maintenance, or zero.
 func returnTime(m *fettlev1alpha1.Maintenance) time.Time {
 	switch {
-	case !m.Finished() || !maintenance.Acted(m):
+	case !m.Finished() || m.Status.StartTime == nil || !maintenance.Acted(m):
 	case maintenance.Recovered(m):
 		return m.Status.ReleaseTime.Time
 	case m.Status.Phase != fettlev1alpha1.MaintenanceQuarantined:
