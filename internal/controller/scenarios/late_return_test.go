@@ -71,6 +71,19 @@ func TestLateNodeReturnsToService(t *testing.T) {
 	}))
 }
 
+// The kubelet is Ready after 28 minutes, and the agent after 35. The step times out between them.
+func TestNodeWhoseAgentReturnsLateReturnsToService(t *testing.T) {
+	simulate(t, withLeaders(func(p *pool, restart func(time.Duration)) {
+		p.start(fleet.Options{Nodes: 1, LeaseInterval: time.Minute, Work: &fleet.Work{Takes: bootsIn(35 * time.Minute)}})
+		node := p.Name(0)
+		p.request(node, "[{reboot: {}, timeout: 10m}]")
+		time.Sleep(time.Minute)
+		restart(21 * time.Minute)
+		p.await("the quarantine", p.history(node, timedOut), p.TakesPods(node, false))
+		p.await("the return", p.recovered(node))
+	}))
+}
+
 func TestLateNodeIsTestedAndSoakedAcrossLeaders(t *testing.T) {
 	simulate(t, withLeaders(func(p *pool, restart func(time.Duration)) {
 		var tests atomic.Int32

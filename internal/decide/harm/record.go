@@ -124,8 +124,11 @@ func mayBeFaulty(node *corev1.Node) bool {
 	})
 }
 
-// Update returns the present version of a node's record. touched reports whether the same work has recently changed a node.
-func (f *Fleet) Update(name string, r Record, touched func(node string) bool) Record {
+// Touched reports whether the same work has changed a node since a time.
+type Touched func(node string, since time.Time) bool
+
+// Update returns the present version of a node's record.
+func (f *Fleet) Update(name string, r Record, touched Touched) Record {
 	mayFindCause := r.Late && !r.Excused && (!r.Final || f.Now.Sub(r.Since) <= SameTime)
 	if mayFindCause {
 		r.Excused = f.beginsElsewhere(r.Onset, touched)
@@ -160,15 +163,16 @@ func (f *Fleet) wasRepaired(node string, since time.Time) bool {
 	})
 }
 
-// beginsElsewhere reports whether a node that the work has not touched got the same fault at about the same time.
-func (f *Fleet) beginsElsewhere(o Onset, touched func(node string) bool) bool {
+// beginsElsewhere reports whether a node that the work has not touched got the same fault at about the same time. It
+// judges by the time of the fault, or the harmed nodes would excuse each other after RecentTime.
+func (f *Fleet) beginsElsewhere(o Onset, touched Touched) bool {
 	isSame := func(other Onset) bool { return other.Fault == o.Fault && other.Since.Sub(o.Since).Abs() <= SameTime }
 	repairsSame := func(m *fettlev1alpha1.Maintenance) bool {
 		t := m.Status.Trigger
 		return t != nil && isSame(Onset{FaultOf(t), t.Since.Time})
 	}
 	for name, node := range f.Nodes() {
-		if !touched(name) && (slices.ContainsFunc(f.onsets(node), isSame) || slices.ContainsFunc(f.History(name), repairsSame)) {
+		if !touched(name, o.Since.Add(-RecentTime)) && (slices.ContainsFunc(f.onsets(node), isSame) || slices.ContainsFunc(f.History(name), repairsSame)) {
 			return true
 		}
 	}

@@ -46,6 +46,12 @@ func (h Health) dead(now time.Time) bool {
 // away reports whether the node is not Ready, or has an agent that does not report.
 func (h Health) away() bool { return !h.ready() || h.Agent != nil && !h.Reporting }
 
+// agentPrecedesBoot reports whether the node has rebooted during an attempt, and its agent has not reported since. Such an agent
+// can still count as reporting, because its silence is expected.
+func (h Health) agentPrecedesBoot(a *fettlev1alpha1.Attempt) bool {
+	return h.Agent != nil && h.Agent.BootID == a.BootIDBefore && h.bootID() != a.BootIDBefore && a.BootIDBefore != ""
+}
+
 // awaySince reports whether the node is away, or has returned after a time.
 func (h Health) awaySince(t time.Time) bool {
 	if h.away() || h.condition(string(corev1.NodeReady)).LastTransitionTime.After(t) {

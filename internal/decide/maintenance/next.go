@@ -328,7 +328,7 @@ func (v *view) recordResult(a *fettlev1alpha1.Attempt, result, message string) {
 	}
 	switch result {
 	case fettlev1alpha1.AttemptTimedOut, fettlev1alpha1.AttemptNotVerified:
-		a.NodeAway = v.Health.awaySince(v.Now.Add(-firstResultsTime))
+		a.NodeAway = v.Health.awaySince(v.Now.Add(-firstResultsTime)) || v.Health.agentPrecedesBoot(a)
 	case fettlev1alpha1.AttemptFailed:
 		a.NodeAway = v.Health.away()
 	}

@@ -21,7 +21,7 @@ func (v *view) startsRecheck() bool {
 	}
 	last := v.m.Status.Recheck
 	if last == nil && FailedWhileAway(v.m) {
-		return true
+		return !v.Health.agentPrecedesBoot(&v.m.Status.Attempts[len(v.m.Status.Attempts)-1])
 	}
 	failedTest := last != nil && last.Action == fettlev1alpha1.StepVerifyPackage
 	return !failedTest && v.sharedFaultHasEnded()

@@ -79,9 +79,9 @@ func (f Fleet) lateFaultAfter(m *fettlev1alpha1.Maintenance, nodes *harm.Fleet) 
 	if !found {
 		return "", true
 	}
-	touched := func(node string) bool {
+	touched := func(node string, since time.Time) bool {
 		return slices.ContainsFunc(f.History[node], func(other *fettlev1alpha1.Maintenance) bool {
-			return SameCause(m, other) && maintenance.Acted(other) && (!other.Finished() || nodes.Watches(other.Status.EndTime.Time))
+			return SameCause(m, other) && maintenance.Acted(other) && (!other.Finished() || other.Status.EndTime.After(since))
 		})
 	}
 	late = nodes.Update(name, late, touched)

@@ -158,9 +158,11 @@ func (h *Harm) addNew(c *Cluster, f *harm.Fleet, rows []Row, lost []LostNode) {
 }
 
 func (h *Harm) updateKnown(f *harm.Fleet, members map[string]Row) {
-	touched := func(name string) bool {
+	touched := func(name string, since time.Time) bool {
 		row, member := members[name]
-		return member && (row.Unknown || row.Summary.Touched || f.Watches(row.Summary.Returned))
+		changed := member && (row.Unknown || row.Summary.Touched || row.Summary.Returned.After(since))
+		// The record outlives the admissions, which a restore or a new NodeWright of the same name can lack.
+		return changed || slices.ContainsFunc(h.Nodes, func(n HarmedNode) bool { return n.Name == name && n.Since.After(since) })
 	}
 	for i := range h.Nodes {
 		n := &h.Nodes[i]

@@ -1,0 +1,50 @@
+package scenarios
+
+import (
+	"testing"
+	"time"
+)
+
+// haltByLateFaults returns when the first three nodes of some work have got the same fault within minutes, and the work has halted.
+func (p *pool) haltByLateFaults(work plannedWork) (reboots *rebootLog, count int) {
+	p.t.Helper()
+	reboots = p.startHarmful(harmedFleet, func(int, int) {})
+	work.start(p)
+	p.await("the fourth reboot", reboots.has(4))
+	for _, node := range reboots.list()[:3] {
+		p.failsLater(node, time.Second)
+	}
+	p.await("the halt", work.halted(p, true))
+	time.Sleep(10 * time.Minute)
+	return reboots, len(reboots.list())
+}
+
+func TestHarmedNodesDoNotExcuseEachOtherAfterADay(t *testing.T) {
+	for name, work := range allPlannedWork {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, withLeaders(func(p *pool, restart func(time.Duration)) {
+				reboots, count := p.haltByLateFaults(work)
+				p.RestLeases(true)
+				restart(25 * time.Hour)
+				p.RestLeases(false)
+				p.assertAfter(10*time.Minute, work.halted(p, true), reboots.has(count))
+			}))
+		})
+	}
+}
+
+func TestHaltForLateFaultsSurvivesTheRecreationOfItsNodeWright(t *testing.T) {
+	simulate(t, onPool(func(p *pool) {
+		rollout := allPlannedWork["rollout"]
+		reboots, count := p.haltByLateFaults(rollout)
+		p.remove("nodewright/" + p.name)
+		rollout.start(p)
+		time.Sleep(30 * time.Minute)
+		for _, node := range reboots.list()[count:] {
+			if node >= count {
+				p.t.Errorf("the rollout has gone on to node %d", node)
+			}
+		}
+		p.must(rollout.halted(p, true)(p.t.Context()))
+	}))
+}
