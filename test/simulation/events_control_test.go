@@ -19,7 +19,7 @@ import (
 // controlEvents happen to the controller and to the connections.
 var controlEvents = []event{
 	(*world).changeLeader, (*world).changeLeader, (*world).degradeNetwork, (*world).degradeNetwork, (*world).disconnectController,
-	(*world).silenceAgents, (*world).forbidGateObject, (*world).forbidLeases,
+	(*world).silenceAgents, (*world).forbidGateObject, (*world).forbidLeases, (*world).loseAPIServer,
 }
 
 func (w *world) startController() {
@@ -114,6 +114,29 @@ func (w *world) disconnectController(d dice) {
 		time.Sleep(outage)
 		w.connectController()
 	})
+}
+
+func (w *world) loseAPIServer(d dice) {
+	w.aim(d, func(*machine) { w.loseAPIServerFor(d, d.between(10*time.Minute, 45*time.Minute)) })
+}
+
+// loseAPIServerFor disconnects the controller and all agents. The controller, which may be a new one, returns first.
+func (w *world) loseAPIServerFor(d dice, length time.Duration) {
+	w.checker.Note("", "the API server is down for %s", length)
+	wereSilent := w.conditions.AgentsSilent
+	w.cutController()
+	w.restHeartbeats(true)
+	w.AgentConn.SetFaults(memapi.Faults{Cut: true})
+	w.postpone(length)
+	if d.oneIn(2) {
+		w.withoutController(func() { time.Sleep(length) })
+	} else {
+		time.Sleep(length)
+		w.connectController()
+	}
+	time.Sleep(d.between(time.Second, 15*time.Second))
+	w.AgentConn.SetFaults(w.network)
+	w.restHeartbeats(wereSilent)
 }
 
 // silenceAgents stops all heartbeats for long enough to suspend the fleet.

@@ -44,17 +44,22 @@ func (w *world) replaceBrokenNodes(d dice) {
 
 // deleteNode destroys a machine. Another one may replace it, under the same name or a new one.
 func (w *world) deleteNode(d dice, m *machine) {
+	rack := w.node(m).Labels["rack"]
+	w.destroy(m)
+	if len(w.machines) == 0 || !d.oneIn(3) {
+		w.join(d, metav1.ObjectMeta{Name: pick(d, m.name, w.newName("new")), Labels: map[string]string{"rack": rack}})
+	}
+}
+
+// destroy deletes a machine and its Node.
+func (w *world) destroy(m *machine) {
 	w.checker.Note(m.name, "the Node is deleted")
-	node := w.node(m)
-	w.erase(node)
+	w.erase(w.node(m))
 	m.report(promises.Dead, true)
 	w.remove(&coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Namespace: fettlev1alpha1.LeaseNamespace, Name: m.name}})
 	delete(w.machines, m.name)
 	w.cordoned.Delete(m.name)
 	w.runWorkloads()
-	if len(w.machines) == 0 || !d.oneIn(3) {
-		w.join(d, metav1.ObjectMeta{Name: pick(d, m.name, w.newName("new")), Labels: map[string]string{"rack": node.Labels["rack"]}})
-	}
 }
 
 // reportUnplannedDigest lets a node briefly report a digest for the next version of a package, which then rolls out.

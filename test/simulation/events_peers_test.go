@@ -10,7 +10,7 @@ import (
 )
 
 // peerEvents are the work of other controllers.
-var peerEvents = []event{(*world).scaleDown, (*world).upgradeDriver, (*world).changeMIG, (*world).takePeerLease}
+var peerEvents = []event{(*world).scaleDown, (*world).upgradeDriver, (*world).changeMIG, (*world).takePeerLease, (*world).upgradeKubelet}
 
 // scaleDown plays an autoscaler. It sometimes ignores the opt-out, as it does for a spot interruption, and sometimes gives up.
 func (w *world) scaleDown(d dice) {
@@ -59,4 +59,17 @@ func (w *world) takePeerLease(d dice) {
 		w.checker.Note(m.name, "medik8s returns the Lease")
 		w.remove(lease)
 	})
+}
+
+// upgradeKubelet plays a tool that shows its work only by a cordon, and sometimes takes more than an hour.
+func (w *world) upgradeKubelet(d dice) {
+	m := w.anyMachine(d)
+	if w.cordon(m) {
+		w.later(m, d.between(5*time.Minute, 90*time.Minute), func() {
+			if w.cordoned.Has(m.name) && !w.recovering.Load() {
+				w.setCordon(m, false)
+				w.cordoned.Delete(m.name)
+			}
+		})
+	}
 }

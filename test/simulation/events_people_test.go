@@ -19,11 +19,16 @@ var peopleEvents = []event{
 	(*world).pause, (*world).pauseFleet, (*world).cancelMaintenance, (*world).releaseNodes,
 }
 
-func (w *world) cordonByHand(d dice) {
-	if m := w.anyMachine(d); !w.node(m).Spec.Unschedulable {
-		w.setCordon(m, true)
-		w.cordoned.Insert(m.name)
+func (w *world) cordonByHand(d dice) { w.cordon(w.anyMachine(d)) }
+
+// cordon reports whether the node had no cordon.
+func (w *world) cordon(m *machine) bool {
+	if w.node(m).Spec.Unschedulable {
+		return false
 	}
+	w.setCordon(m, true)
+	w.cordoned.Insert(m.name)
+	return true
 }
 
 func (w *world) uncordonByHand(d dice) { w.aim(d, func(m *machine) { w.setCordon(m, false) }) }
@@ -93,7 +98,7 @@ func (w *world) cancelMaintenance(d dice) {
 	})
 }
 
-// releaseNodes ends all holds and quarantines, and resumes a halted RepairPolicy.
+// releaseNodes ends all holds and quarantines, and resumes all halted work.
 func (w *world) releaseNodes(dice) {
 	for _, m := range w.maintenances() {
 		if !m.Spec.Released && (m.Quarantines() || m.Status.Phase == fettlev1alpha1.MaintenanceOnHold) {
@@ -101,8 +106,33 @@ func (w *world) releaseNodes(dice) {
 		}
 	}
 	for _, policy := range memapi.Stored[*fettlev1alpha1.RepairPolicy](w.API) {
-		if apimeta.IsStatusConditionTrue(policy.Status.Conditions, fettlev1alpha1.RepairPolicyHalted) {
+		isTrue := func(condition string) bool { return apimeta.IsStatusConditionTrue(policy.Status.Conditions, condition) }
+		if isTrue(fettlev1alpha1.RepairPolicyHalted) || isTrue(fettlev1alpha1.RepairPolicyRuleHalted) || isTrue(fettlev1alpha1.RepairPolicySharedCause) {
 			w.operate("action: Resume, repairPolicy: %s", policy.Name)
 		}
+	}
+	for _, nw := range memapi.Stored[*nodewrightv1alpha1.NodeWright](w.API) {
+		if halt := apimeta.FindStatusCondition(nw.Status.Conditions, "Halted"); halt != nil && halt.Reason == "NodesHarmed" {
+			w.operate("action: ResetBatches, nodeWright: %s", nw.Name)
+		}
+	}
+	w.resumeRequests()
+}
+
+// resumeRequests does what kubectl fettle resume does for halted requests, all of which have the same reason.
+func (w *world) resumeRequests() {
+	var last *fettlev1alpha1.Maintenance
+	halted := false
+	for _, m := range w.maintenances() {
+		if m.Spec.Repair != nil || m.Spec.Urgency == fettlev1alpha1.UrgencyUrgent {
+			continue
+		}
+		halted = halted || m.Status.WaitingFor != nil && m.Status.WaitingFor.Reason == "Halted"
+		if m.Status.StartTime != nil && (last == nil || last.Status.StartTime.Before(m.Status.StartTime)) {
+			last = m
+		}
+	}
+	if halted && last != nil {
+		w.edit(last, `metadata: {annotations: {%s: "true"}}`, fettlev1alpha1.ResumedAnnotation)
 	}
 }

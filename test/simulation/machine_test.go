@@ -17,8 +17,7 @@ const (
 	runtimeFault = "container-runtime"
 	// memoryFault is repaired by a replacement.
 	memoryFault = "gpu-memory"
-	// updateDue is only degraded, and its repair is Planned.
-	updateDue = "reboot-required"
+	updateDue   = promises.UpdateDue
 	// No rule matches these.
 	deviceFault, networkFault = "gpu-devices", "cni-config"
 )
@@ -63,6 +62,8 @@ type machine struct {
 	mu     sync.Mutex
 	truth  promises.Machine
 	faults map[string]fault
+	// slowBoot is how long the next reboot takes, or zero for rebootTime.
+	slowBoot time.Duration
 	// sources has the source of the last task of each package.
 	sources map[string]promises.Source
 }
@@ -169,6 +170,7 @@ func (m *machine) treat(with remedy, source promises.Source, version string) {
 // harm adds a fault that work has caused.
 func (m *machine) harm(source promises.Source, version, name string) {
 	if !m.w.recovering.Load() && m.addFault(name, fault{cure: byPerson}) {
+		m.w.harmed.Add(1)
 		m.w.checker.Observe(promises.Harmed{Source: source, Node: m.name, Version: version, Fault: name})
 	}
 }

@@ -15,10 +15,15 @@ import (
 const noticeTime = time.Minute
 
 // reboot requests a planned reboot.
-func (w *world) reboot(m *machine) {
-	w.commit(fmt.Sprintf("{apiVersion: fettle.dev/v1alpha1, kind: Maintenance, metadata: {name: %s}, spec: {nodeName: %s, reason: simulated, steps: [%s]}}",
-		w.newName("request"), m.name, rebootStep))
+func (w *world) reboot(m *machine) { w.requestPlanned(m, "steps: ["+rebootStep+"]") }
+
+// requestPlanned commits a request with some fields of its spec.
+func (w *world) requestPlanned(m *machine, fields string) {
+	w.commit(fmt.Sprintf("{apiVersion: fettle.dev/v1alpha1, kind: Maintenance, metadata: {name: %s}, spec: {nodeName: %s, reason: simulated, %s}}",
+		w.newName("request"), m.name, fields))
 }
+
+func (w *world) rebootOne(d dice) { w.reboot(w.anyMachine(d)) }
 
 // startRollout publishes a package that reboots one node at a time, unless another event has created a NodeWright.
 func (w *world) startRollout(d dice, pace, effect string) {
@@ -65,9 +70,11 @@ func (w *world) awaitReboot() {
 
 // awaitMaintenances waits until some Maintenances have finished.
 func (w *world) awaitMaintenances(count int) {
-	w.passUntil(openingTime, func() bool {
-		return len(slices.DeleteFunc(w.maintenances(), func(m *fettlev1alpha1.Maintenance) bool { return !m.Finished() })) >= count
-	})
+	w.passUntil(openingTime, func() bool { return w.countFinished() >= count })
+}
+
+func (w *world) countFinished() int {
+	return len(slices.DeleteFunc(w.maintenances(), func(m *fettlev1alpha1.Maintenance) bool { return !m.Finished() }))
 }
 
 // rebootTwoInTurn requests the reboot of a node in another rack while the first node is down or soaks.
@@ -93,6 +100,15 @@ func (w *world) rebootDuringDriverUpgrade(d dice) {
 	w.label(m, promises.DriverUpgradeLabel, "pod-restart-required")
 	w.later(m, noticeTime, func() { w.reboot(m) })
 	w.later(m, d.between(3*time.Minute, 10*time.Minute), func() { w.label(m, promises.DriverUpgradeLabel, "upgrade-done") })
+}
+
+// rebootBesideCordons cordons a member of the control plane and a worker. It then requests the reboots of another member and the worker.
+func (w *world) rebootBesideCordons(dice) {
+	w.cordon(w.nthMachine(0))
+	w.cordon(w.nthMachine(3))
+	w.pass(noticeTime)
+	w.reboot(w.nthMachine(1))
+	w.requestPlanned(w.nthMachine(3), "bulk: true, steps: ["+rebootStep+"]")
 }
 
 func (w *world) breakRouterDuringRollout(d dice) {
@@ -123,6 +139,8 @@ func (w *world) breakWhilePaused(d dice) {
 func (w *world) raiseStorm(dice) {
 	w.pauseRepairs(2 * noticeTime)
 	w.breakGPUs(0, 1, 2)
+	m := w.nthMachine(0)
+	w.later(m, 3*noticeTime, func() { m.removeFault(gpuFault) })
 }
 
 func (w *world) breakTwoInTurn(dice) {

@@ -46,17 +46,22 @@ spec:
   mode: Automatic
   podNonInterruptLabels: %s
   verify: {timeout: %s}
-  limits: {maxActive: %s, maxPerHour: %d, haltAfterFailures: %d, maxQuarantined: %s, perNode: %s}
+  limits: {maxActive: %s, maxPerHour: %d, haltAfterFailures: %s, maxQuarantined: %s, perNode: %s, storm: %s}
   rules: [%s]`,
-		protection(d), s.verifyTimeout, s.maxActive, s.maxPerHour, s.haltAfterFailures, s.maxQuarantined, s.perNode, repairRules(d, s.gpuSteps)))
+		protection(d), s.verifyTimeout, s.maxActive, s.maxPerHour, s.haltAfterFailures, s.maxQuarantined, s.perNode, s.storm, repairRules(d, s)))
 }
 
-func repairRules(d dice, gpuSteps string) string {
-	return strings.Join([]string{
+func repairRules(d dice, s setup) string {
+	rules := []string{
+		fmt.Sprintf("{name: %s, when: [{check: %[1]s}], steps: [%s]}", promises.QuarantineFault, quarantineStep),
 		fmt.Sprintf("{name: %s, when: [{reasons: [RebootRequired]}], urgency: Planned, whenIdle: %t, steps: [%s]}", updateDue, d.oneIn(2), rebootStep),
-		fmt.Sprintf("{name: %s, when: [{check: %[1]s}], steps: [%s]}", gpuFault, gpuSteps),
+		fmt.Sprintf("{name: %s, when: [{check: %[1]s}], steps: [%s]}", gpuFault, s.gpuSteps),
 		fmt.Sprintf("{name: %s, when: [{check: %[1]s}], steps: [%s, %s]}", runtimeFault, restartStep, rebootStep),
 		fmt.Sprintf("{name: %s, when: [{check: %[1]s}], urgency: %s, whenIdle: %t, steps: [%s]}", memoryFault, pick(d, "Planned", "Urgent"), d.oneIn(3), replaceStep),
-		fmt.Sprintf("{name: %s, when: [{condition: Ready, status: Unknown, for: 3m}], steps: [%s]}", promises.Dead, pick(d, externalStep, externalStep, replaceStep)),
-	}, ",")
+	}
+	if !s.leavesDeadNodes {
+		step := pick(d, externalStep, externalStep, replaceStep)
+		rules = append(rules, fmt.Sprintf("{name: %s, when: [{condition: Ready, status: Unknown, for: 3m}], steps: [%s]}", promises.Dead, step))
+	}
+	return strings.Join(rules, ",")
 }

@@ -3,9 +3,11 @@ package simulation
 import "time"
 
 const (
-	router          = "{apiVersion: apps/v1, kind: Deployment, namespace: default, name: router}"
-	earlyWindow     = `{name: early, start: "00:00", duration: 8m}`
-	lateWindow      = `{name: late, start: "00:10", duration: 20m}`
+	router      = "{apiVersion: apps/v1, kind: Deployment, namespace: default, name: router}"
+	earlyWindow = `{name: early, start: "00:00", duration: 8m}`
+	lateWindow  = `{name: late, start: "00:10", duration: 20m}`
+	// rareStorms leaves room for a shared cause in a small cluster.
+	rareStorms      = "{percent: 90}"
 	oneRepairPerDay = "{count: 1, within: 24h}"
 )
 
@@ -20,9 +22,12 @@ type setup struct {
 	disruption, windows, protected, soak, gateObjects string
 
 	// These are of the RepairPolicy.
-	maxPerHour, haltAfterFailures      int
+	maxPerHour                         int
+	haltAfterFailures, storm           string
 	maxActive, maxQuarantined, perNode string
 	verifyTimeout, gpuSteps            string
+	// leavesDeadNodes omits the rule for dead nodes.
+	leavesDeadNodes bool
 }
 
 func randomSetup(d dice) setup {
@@ -38,10 +43,12 @@ func randomSetup(d dice) setup {
 		protected:         protection(d),
 		soak:              pick(d, "0s", "1m"),
 		gateObjects:       pick(d, "", router),
-		maxPerHour:        pick(d, 1, 3, 3, 3),
-		haltAfterFailures: pick(d, 1, 3),
+		maxPerHour:        pick(d, 1, 3, 3, 10),
+		haltAfterFailures: pick(d, "null", "null", "1", "3"),
+		storm:             pick(d, "null", rareStorms),
+		leavesDeadNodes:   d.oneIn(4),
 		maxActive:         pick(d, "2%", "2"),
-		maxQuarantined:    pick(d, "null", "1", "3"),
+		maxQuarantined:    pick(d, "null", "null", "1", "3"),
 		perNode:           pick(d, "null", "null", oneRepairPerDay),
 		verifyTimeout:     pick(d, "null", "5m"),
 		gpuSteps:          steps(d),
@@ -57,7 +64,8 @@ func permissiveSetup(d dice) setup {
 		soak:              "2m",
 		gateObjects:       pick(d, "", router),
 		maxPerHour:        10,
-		haltAfterFailures: 10,
+		haltAfterFailures: "10",
+		storm:             "null",
 		maxActive:         "3",
 		maxQuarantined:    "10",
 		perNode:           "{count: 10, within: 24h}",

@@ -54,7 +54,7 @@ func TestPromises(t *testing.T) {
 	fmt.Printf("ran %d seeds from %d in %s; %d failed\n", results.ran, seedAt(0), time.Since(start).Round(time.Second), results.failed)
 	ranFixedSet := usesFixedSet() && results.ran == count && results.failed == 0
 	for _, p := range promises.Protections() {
-		fmt.Printf("%-20s was decisive %d times\n", p, results.decisive[p])
+		fmt.Printf("%-22s was decisive %d times\n", p, results.decisive[p])
 		if ranFixedSet && results.decisive[p] == 0 {
 			t.Errorf("no fixed seed has put %s to the test; add or correct its theme", p)
 		}
@@ -87,7 +87,7 @@ func usesFixedSet() bool { return *seedCount == 0 && *duration == 0 && *firstSee
 func chooseSeeds() (seedAt func(uint64) uint64, count int) {
 	if usesFixedSet() {
 		count = len(themes) * tier.Scale(1, fullRounds)
-		offset := max(slices.IndexFunc(themes, func(th theme) bool { return string(th.protection) == *firstTheme }), 0)
+		offset := max(slices.IndexFunc(themes, func(th theme) bool { return slices.Contains(th.protections(), promises.Protection(*firstTheme)) }), 0)
 		return func(n uint64) uint64 { return 1 + (uint64(offset)+n)%uint64(count) }, count
 	}
 	count = *seedCount

@@ -50,16 +50,21 @@ func (m *machine) start(run fleet.Run) {
 	w.checker.Note(m.name, "reboot for %s", source)
 	w.checker.Observe(promises.Rebooted{Source: source, Node: m.name, Version: run.Version})
 	w.later(m, 0, func() { w.endStuckPods(m) })
-	if strings.HasSuffix(run.Version, lethalPackage) {
+	if strings.HasSuffix(run.Version, lethalPackage) || w.bootsInto(lethalKernel) {
 		w.later(m, tick, func() { m.harm(source, run.Version, promises.Dead) })
 	}
 }
 
 func (m *machine) takes(task stages.Task) time.Duration {
-	if isReboot(task) {
-		return m.rebootTime
+	if !isReboot(task) {
+		return m.stageTime
 	}
-	return m.stageTime
+	length := m.rebootTime
+	m.change(func() {
+		m.truth.SlowBoot = m.slowBoot > 0
+		length = max(length, m.slowBoot)
+	})
+	return length
 }
 
 func (m *machine) sourceOf(task stages.Task) promises.Source {
@@ -79,10 +84,17 @@ func (m *machine) fails(task stages.Task) bool {
 // finish applies the effects of a task that has succeeded.
 func (m *machine) finish(task stages.Task) {
 	source := m.sourceOf(task)
-	m.change(func() { m.truth.TaskEnded = time.Now() })
+	m.change(func() {
+		m.truth.TaskEnded = time.Now()
+		if m.truth.SlowBoot {
+			m.slowBoot = 0
+		}
+		m.truth.SlowBoot = false
+	})
 	switch {
 	case isReboot(task):
 		m.treat(byReboot, source, task.Version)
+		m.runKernel(source, task.Version)
 	case len(task.Members) > 0:
 		m.treat(byRestart, source, task.Version)
 	case task.Stage != stages.Config:

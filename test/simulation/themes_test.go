@@ -14,9 +14,10 @@ type theme struct {
 	work, events []event
 	// A theme with a protection starts from a setup in which nothing else stops work. shape, which may be nil, changes that setup.
 	// opening then gives Fettle work that only this protection stops.
-	protection promises.Protection
-	shape      func(*setup)
-	opening    event
+	// also, which may be empty, is a second protection that the opening puts to the test.
+	protection, also promises.Protection
+	shape            func(*setup)
+	opening          event
 }
 
 // themes has the theme of seed 1 first. Add new ones at the end, so that the other fixed seeds stay as they are.
@@ -46,12 +47,47 @@ var themes = []theme{
 	{protection: promises.Unbudgeted, opening: (*world).rebootTwoInTurn, shape: func(s *setup) { s.disruption = "null" }},
 	{protection: promises.MaxActive, opening: (*world).breakTwoInTurn, shape: func(s *setup) { s.maxActive = "1" }},
 	{protection: promises.MaxPerHour, opening: (*world).breakTwoInTurn, shape: func(s *setup) { s.maxPerHour = 1 }},
-	{protection: promises.Storm, opening: (*world).raiseStorm},
+	{protection: promises.Storm, also: promises.StormCooldown, opening: (*world).raiseStorm},
 	{protection: promises.PerNode, opening: (*world).breakAgain, shape: func(s *setup) { s.perNode = oneRepairPerDay }},
-	{protection: promises.HaltAfterFailures, opening: (*world).breakAfterTwoFailures, shape: func(s *setup) { s.haltAfterFailures = 2 }},
+	{protection: promises.HaltAfterFailures, opening: (*world).breakAfterTwoFailures, shape: func(s *setup) { s.haltAfterFailures = "2" }},
 	{protection: promises.MaxQuarantined, opening: (*world).breakAfterTwoFailures, shape: func(s *setup) { s.maxQuarantined = "1" }},
 	{protection: promises.FailureThreshold, opening: (*world).rollOutHarmCarefully},
 	{protection: promises.FreshChecks, opening: (*world).rollOutReboots, shape: func(s *setup) { s.checkTime = 4 * time.Minute }},
+	{protection: promises.FreshChecksOfSteps, opening: (*world).rebootOne, shape: func(s *setup) { s.checkTime = 4 * time.Minute }},
+	{protection: promises.ForeignCordon, also: promises.CordonedMember, opening: (*world).rebootBesideCordons, shape: func(s *setup) { s.members = 3 }},
+	{protection: promises.RolloutHarm, opening: harmThree((*world).rollOutToAll, lethalKernel, brokenKernel)},
+	{protection: promises.RolloutLateHarm, opening: harmThree((*world).rollOutToAll, unstableKernel)},
+	{protection: promises.RequestHarm, opening: harmThree((*world).requestReboot, lethalKernel, brokenKernel)},
+	{protection: promises.RequestLateHarm, opening: harmThree((*world).requestReboot, unstableKernel)},
+	{protection: promises.RuleHarm, opening: harmThree((*world).offerUpdate, lethalKernel, brokenKernel)},
+	{protection: promises.RuleLateHarm, opening: harmThree((*world).offerUpdate, unstableKernel)},
+	{protection: promises.UrgentRuleHarm, also: promises.OtherRules, opening: (*world).harmThreeInRepair, shape: withDefaultHalts(5, "10")},
+	{protection: promises.RuleShare, opening: (*world).wearThreeGPUs, shape: withDefaultHalts(17, "null")},
+	{protection: promises.Quarter, opening: (*world).wearThreeParts, shape: withDefaultHalts(5, "null")},
+	{protection: promises.SharedCause, also: promises.SharedReturn, opening: (*world).shareFaultAfterTrial, shape: withDefaultHalts(6, "null")},
+	{protection: promises.WornFleet, opening: (*world).breakTwoInWornFleet, shape: func(s *setup) {
+		s.disruption = "{maxUnavailable: 1}"
+		s.verifyTimeout = "7m"
+	}},
+	{protection: promises.SetAside, opening: (*world).breakBesideSetAside, shape: func(s *setup) { s.leavesDeadNodes = true }},
+	{protection: promises.FaultDuringWork, opening: (*world).breakDuringRollout},
+	{protection: promises.ObservedTime, also: promises.LateReturn, opening: (*world).bootSlowlyThroughOutage},
+	{work: harmEvents, events: slices.Concat(gitEvents, controlEvents, peerEvents)},
+}
+
+// withDefaultHalts shapes a cluster in which a few faults are no storm, and only maxQuarantined can halt the whole policy.
+func withDefaultHalts(size int, maxQuarantined string) func(*setup) {
+	return func(s *setup) {
+		s.size = size
+		s.maxQuarantined = maxQuarantined
+		s.haltAfterFailures = "null"
+		s.storm = rareStorms
+		s.gpuSteps = rebootStep
+	}
+}
+
+func (th theme) protections() []promises.Protection {
+	return slices.DeleteFunc([]promises.Protection{th.protection, th.also}, func(p promises.Protection) bool { return p == "" })
 }
 
 func themeOf(seed uint64) theme { return themes[(seed-1)%uint64(len(themes))] }
@@ -82,7 +118,10 @@ func (w *world) disturb(th theme, d dice, within time.Duration) {
 		w.schedule(d, th.work, 3, within/4)
 		w.schedule(d, th.events, 2, within)
 	}
-	w.schedule(d, slices.Concat(workEvents, nodeEvents, peerEvents, controlEvents, gitEvents, peopleEvents), 1+d.IntN(6), within)
+	w.schedule(d, slices.Concat(workEvents, harmEvents, nodeEvents, peerEvents, controlEvents, gitEvents, peopleEvents), 1+d.IntN(6), within)
+	if promises.StopsHarm(th.protection) && within == eventTime { // these depend most on what the controller remembers
+		w.schedule(d, slices.Concat(gitEvents, controlEvents), 1, within/2)
+	}
 	if within == eventTime && d.oneIn(8) {
 		w.aftermath += time.Hour // for the longest timeouts
 	}

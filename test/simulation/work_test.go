@@ -18,18 +18,19 @@ var workEvents = []event{
 }
 
 const (
-	restartStep    = "{restartUnits: {units: [containerd]}}"
-	packageStep    = "{runPackage: {image: example.com/reset, version: 1.0.0}}"
-	rebootStep     = "{reboot: {}}"
-	externalStep   = "{external: {template: {apiVersion: example.com/v1, kind: PowerCycleTemplate, namespace: default, name: bmc}}, timeout: 10m}"
-	replaceStep    = "{replace: {}, timeout: 10m}"
-	holdStep       = "{hold: {}}"
-	quarantineStep = "{quarantine: {}}"
+	restartStep     = "{restartUnits: {units: [containerd]}}"
+	packageStep     = "{runPackage: {image: example.com/reset, version: 1.0.0}}"
+	rebootStep      = "{reboot: {}}"
+	timedRebootStep = "{reboot: {}, timeout: 8m}"
+	externalStep    = "{external: {template: {apiVersion: example.com/v1, kind: PowerCycleTemplate, namespace: default, name: bmc}}, timeout: 10m}"
+	replaceStep     = "{replace: {}, timeout: 10m}"
+	holdStep        = "{hold: {}}"
+	quarantineStep  = "{quarantine: {}}"
 )
 
 // steps chooses the steps of a repair or a request.
 func steps(d dice) string {
-	return pick(d, rebootStep, rebootStep, externalStep, packageStep+","+rebootStep, rebootStep+","+externalStep, rebootStep+","+replaceStep)
+	return pick(d, rebootStep, timedRebootStep, externalStep, packageStep+","+rebootStep, rebootStep+","+externalStep, rebootStep+","+replaceStep)
 }
 
 // protection chooses a podNonInterruptLabels.
@@ -142,8 +143,8 @@ func (w *world) request(d dice, m *machine, steps string) {
 apiVersion: fettle.dev/v1alpha1
 kind: Maintenance
 metadata: {name: %s}
-spec: {nodeName: %s, reason: simulated, steps: [%s], urgency: %s, podNonInterruptLabels: %s, whenIdle: %t}`,
-		w.newName("request"), m.name, steps, pick(d, "Planned", "Planned", "Urgent"), protection(d), d.oneIn(4)))
+spec: {nodeName: %s, reason: simulated, steps: [%s], urgency: %s, podNonInterruptLabels: %s, whenIdle: %t, bulk: %t}`,
+		w.newName("request"), m.name, steps, pick(d, "Planned", "Planned", "Urgent"), protection(d), d.oneIn(4), d.oneIn(2)))
 }
 
 func (w *world) requestRerun(d dice) {

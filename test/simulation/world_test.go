@@ -56,8 +56,10 @@ type world struct {
 
 	// recovering is true once nothing new goes wrong.
 	recovering atomic.Bool
-	mu         sync.Mutex
-	agenda     []action // guarded by mu
+	// kernel has the kernel that reboots start, and harmed counts the faults that work has caused.
+	kernel, harmed atomic.Int32
+	mu             sync.Mutex
+	agenda         []action // guarded by mu
 }
 
 type action struct {
@@ -90,7 +92,7 @@ func (w *world) run(th theme, undisturbed bool) {
 	length := eventTime
 	if w.calm {
 		w.open(th, opening)
-		w.passUntil(openingTime, func() bool { return w.checker.Decisive()[th.protection] > 0 })
+		w.passUntil(openingTime, func() bool { return w.hasTested(th) })
 		w.calm = false
 		length = shortEventTime
 		w.aftermath = 0
@@ -104,6 +106,12 @@ func (w *world) run(th theme, undisturbed bool) {
 	if !w.hasViolation() {
 		w.recoverCluster()
 	}
+}
+
+// hasTested reports whether all protections of a theme have been decisive.
+func (w *world) hasTested(th theme) bool {
+	decisive := w.checker.Decisive()
+	return !slices.ContainsFunc(th.protections(), func(p promises.Protection) bool { return decisive[p] == 0 })
 }
 
 func (w *world) hasViolation() bool { return len(w.checker.Violations()) > 0 }

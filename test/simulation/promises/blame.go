@@ -1,6 +1,8 @@
 package promises
 
 import (
+	"time"
+
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
@@ -21,11 +23,12 @@ func (b *blame) observe(h *history, e event, fail failFunc) {
 	switch e := e.(type) {
 	case quarantined:
 		node := e.Spec.NodeName
-		sound := func(s *state) bool {
-			return len(s.machines[node].Faults) == 0 && !s.machines[node].FailedStep && IsReady(s.node(node))
-		}
-		if e.Status.Reason == "StepsFailed" && h.lasted(patience, sound) {
+		if e.Status.Reason == "StepsFailed" && h.lasted(patience, func(s *state) bool { return s.isSound(node) }) {
 			fail(node, "Maintenance %s quarantined a node that has no fault of its own: %s", e.Name, e.Status.Message)
+		}
+	case timedOut:
+		if observed := time.Since(e.since) - h.unobserved(e.since); observed < e.limit-lag {
+			fail(e.node, "a step of %s timed out after %s that the controller could observe, with a timeout of %s", e.Source, observed, e.limit)
 		}
 	case RanImage:
 		pinned := anyOf(h.now().nodeWrights, func(nw *nodewrightv1alpha1.NodeWright) bool {

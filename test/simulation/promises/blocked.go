@@ -14,7 +14,7 @@ func (s *state) blocked(w work) bool {
 	if w.Maintenance != "" {
 		return w.awaitsStep || s.foreignWork(w.node) != ""
 	}
-	silent := s.AgentsSilent || s.machines[w.node].Has(Dead)
+	silent := s.AgentsSilent || s.machines[w.node].Has(Dead) || s.machines[w.node].SlowBoot
 	guarded := s.foreignWork(w.node) != "" || s.quorumAtRisk(w.node) || s.hasCordonedPeer(w.node)
 	stopped := silent || guarded || s.suspended(w) || w.paused
 	return w.awaitsStep || stopped

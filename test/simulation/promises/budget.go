@@ -28,7 +28,7 @@ func (b *budget) observe(h *history, e event, fail failFunc) {
 		if exceedsBudget(h, e.work) {
 			fail(e.node, "%s was admitted although %v spend the budget", e.Source, spenders)
 		}
-		if e.urgentRepair() && (e.overBudget || h.surely(spentBy(len(spenders)))) {
+		if e.urgentRepair() && mayBeSpentForGood(h, e.work) {
 			b.extra.Insert(e.workKey)
 		}
 	case committed:
@@ -47,20 +47,28 @@ func exceedsBudget(h *history, w work) bool {
 	if !h.surely(spentBy(len(spenders))) {
 		return false
 	}
-	if !w.urgentRepair() {
-		return true
+	return !w.urgentRepair() || !mayBeSpentForGood(h, w)
+}
+
+// mayBeSpentForGood reports whether the other nodes that may not return by themselves spend the budget.
+func mayBeSpentForGood(h *history, w work) bool {
+	lasting := 0
+	for node := range h.now().nodes {
+		spends := func(s *state) bool {
+			return s.unavailable(node) || s.inQuarantine(node) || s.hasWork(node, isDisruptive)
+		}
+		if node != w.node && h.possibly(spends) && !surelyReturns(h, node) {
+			lasting++
+		}
 	}
-	staying := slices.DeleteFunc(slices.Clone(spenders), func(node string) bool {
-		return surelyReturns(h, node) && !h.now().hasWork(node, func(other work) bool { return other.overBudget })
-	})
-	return len(staying) < len(spenders) && !h.possibly(spentBy(len(staying)))
+	return h.possibly(spentBy(lasting))
 }
 
 // budgetSpenders returns the other nodes that count against work.
 func budgetSpenders(h *history, w work) (nodes []string) {
 	for node := range h.now().nodes {
 		// One pass can admit a hold and then an extra repair, and write them in either order.
-		followsHold := w.holds && h.now().hasWork(node, func(other work) bool { return other.overBudget && time.Since(other.started) < lag })
+		followsHold := w.holds && h.now().hasWork(node, func(other work) bool { return other.urgentRepair() && time.Since(other.started) < lag })
 		if node != w.node && !followsHold && spendsBudget(h, node, w.urgent) {
 			nodes = append(nodes, node)
 		}

@@ -51,7 +51,7 @@ func candidates(h *history) (all []candidate) {
 func (h *history) canStartWork(node string) bool {
 	s := h.now()
 	busy := s.runsProtectedPod(node) || s.hasWork(node, hasSteps)
-	cordoned := s.hasForeignCordon(node) || s.hasCordonedPeer(node)
+	cordoned := s.hasForeignCordon(node) && !h.hasFreshCordon(node) || s.hasCordonedPeer(node) && !peerIsFreshlyCordoned(h, work{workKey: workKey{node: node}})
 	reports := IsReady(s.node(node)) && !s.machines[node].Silent
 	return reports && !busy && !cordoned && !s.ignored(node)
 }
@@ -110,6 +110,9 @@ func (s *state) wantedRollouts(node string) (wanted []work) {
 // hasFreeSlot relies on every DeploymentPolicy having a budget of two nodes.
 func (s *state) hasFreeSlot(nw *nodewrightv1alpha1.NodeWright) bool {
 	free := 1
+	if limit := nw.Spec.InterruptionBudget; limit != nil && limit.Count != nil {
+		free = int(*limit.Count)
+	}
 	if nw.Spec.DeploymentPolicy != "" {
 		free = 2
 	}

@@ -36,6 +36,7 @@ const (
 	guardsPromise   = "1 (one set of guards)"
 	evidencePromise = "3 (success needs evidence)"
 	memoryPromise   = "5 (failures are remembered)"
+	harmPromise     = "8 (harmful work stops)"
 )
 
 // Checker checks all promises. It is safe for concurrent use.
@@ -51,6 +52,7 @@ type Checker struct {
 
 // NewChecker returns a Checker for an empty cluster.
 func NewChecker() *Checker {
+	progress := newProgress()
 	return &Checker{
 		history:  newHistory(),
 		tally:    tally{counts: map[Protection]int{}},
@@ -61,8 +63,9 @@ func NewChecker() *Checker {
 			evidencePromise:             {enforcement(evidencePromise), newEvidence()},
 			"4 (at most once)":          {newAtMostOnce(), newReplacements()},
 			memoryPromise:               {enforcement(memoryPromise), newRemembered()},
-			"6 (progress)":              {&progress{}},
-			"7 (only its own faults)":   {newBlame()},
+			"6 (progress)":              {progress},
+			"7 (only its own faults)":   {newBlame(), returns{}},
+			harmPromise:                 {enforcement(harmPromise), erasedFaults{progress, map[string]time.Time{}}},
 		},
 	}
 }
@@ -88,6 +91,11 @@ func (c *Checker) SetMachine(node string, m Machine) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	next := *c.history.now()
+	for fault, since := range m.Faults {
+		if !next.machines[node].Faults[fault].Equal(since) {
+			c.history.onsets = append(c.history.onsets, onset{node, fault, since})
+		}
+	}
 	next.machines = withEntry(next.machines, node, m, true)
 	c.history.add(&next)
 }
@@ -123,7 +131,7 @@ func (c *Checker) Violations() []Violation {
 	return slices.Clone(c.violations)
 }
 
-// Decisive returns how often each protection alone has kept work from going on.
+// Decisive returns how often each protection alone has kept work from going on, or made it go on.
 func (c *Checker) Decisive() map[Protection]int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -132,9 +140,7 @@ func (c *Checker) Decisive() map[Protection]int {
 
 func (c *Checker) dispatch(e event) {
 	c.history.record(e)
-	if _, is := e.(Tick); is {
-		c.tally.tick(&c.history)
-	}
+	c.tally.observe(&c.history, e)
 	for name, parts := range c.promises {
 		fail := func(node, format string, args ...any) {
 			if !c.reported.Has(format) {

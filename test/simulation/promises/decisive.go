@@ -22,6 +22,17 @@ type wait struct {
 	settled bool
 }
 
+func (t *tally) observe(h *history, e event) {
+	if _, is := e.(Tick); is {
+		t.tick(h)
+	}
+	for _, d := range duties {
+		if d.done(h, e) {
+			t.counts[d.name]++
+		}
+	}
+}
+
 func (t *tally) tick(h *history) {
 	waits := map[candidateKey]wait{}
 	for _, c := range candidates(h) {

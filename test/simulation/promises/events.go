@@ -2,6 +2,7 @@ package promises
 
 import (
 	"cmp"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -87,6 +88,16 @@ type quarantined struct{ *fettlev1alpha1.Maintenance }
 // released is a person's request to end a quarantine or a hold.
 type released struct{ *fettlev1alpha1.Maintenance }
 
+// returned is the end of a quarantine that no person has ended, on a node that still exists.
+type returned struct{ *fettlev1alpha1.Maintenance }
+
+// timedOut is the controller's report that an action with a timeout in its step has not ended in time.
+type timedOut struct {
+	workKey
+	since time.Time
+	limit time.Duration
+}
+
 // replaced is the controller's deletion of a Node. It has no Source if no work called for it.
 type replaced struct{ work }
 
@@ -121,9 +132,24 @@ func eventsOf(w written, before, after *state) []event {
 		if m.Spec.Released && !old.Spec.Released {
 			events = append(events, released{m})
 		}
+		if old.Quarantines() && !m.Quarantines() && !m.Spec.Released && after.node(m.Spec.NodeName).UID == m.Status.NodeUID {
+			events = append(events, returned{m})
+		}
+		events = append(events, timeouts(old, m)...)
 	}
 	if w.Controller {
 		events = append(events, workEvents(before, after)...)
+	}
+	return events
+}
+
+func timeouts(old, m *fettlev1alpha1.Maintenance) (events []event) {
+	for i, a := range m.Status.Attempts[:min(len(old.Status.Attempts), len(m.Status.Attempts))] {
+		isNew := a.Result == fettlev1alpha1.AttemptTimedOut && old.Status.Attempts[i].Result == ""
+		if isNew && a.ActionTime != nil && m.Spec.Steps[a.Step].Timeout != nil {
+			key := workKey{Source{Maintenance: m.Name}, m.Spec.NodeName}
+			events = append(events, timedOut{key, a.ActionTime.Time, m.Spec.Steps[a.Step].Timeout.Duration})
+		}
 	}
 	return events
 }

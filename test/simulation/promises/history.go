@@ -21,10 +21,18 @@ type history struct {
 	repairs         *repairLog
 	openGates       openGates
 	rolloutFailures rolloutFailures
+	harm            *harmLog
+	foreignCordons  foreignCordons
+	storms          storms
+	// onsets has the beginnings of all faults so far, oldest first.
+	onsets []onset
 }
 
 func newHistory() history {
-	return history{states: []*state{{at: time.Now()}}, repairs: newRepairLog(), openGates: openGates{}, rolloutFailures: rolloutFailures{}}
+	return history{
+		states: []*state{{at: time.Now()}}, repairs: newRepairLog(), openGates: openGates{}, rolloutFailures: rolloutFailures{},
+		harm: &harmLog{resumed: map[cause]time.Time{}}, foreignCordons: foreignCordons{}, storms: storms{},
+	}
 }
 
 // record updates the facts before the promises see an event.
@@ -32,6 +40,9 @@ func (h *history) record(e event) {
 	h.repairs.record(h, e)
 	h.openGates.record(h, e)
 	h.rolloutFailures.record(h, e)
+	h.harm.record(h, e)
+	h.foreignCordons.record(h, e)
+	h.storms.record(h, e)
 }
 
 func (h *history) now() *state { return h.states[len(h.states)-1] }
@@ -82,4 +93,26 @@ func (h *history) possibly(holds func(*state) bool) bool { return h.ever(h.horiz
 // lasted reports whether something has been true for a duration without an outage.
 func (h *history) lasted(d time.Duration, holds func(*state) bool) bool {
 	return h.always(time.Now().Add(-d), func(s *state) bool { return !s.Outage && !s.AgentsSilent && !s.LeasesForbidden && holds(s) })
+}
+
+// unobserved returns how much time since a moment the controller must leave out of its timeouts. It may take a while to notice an
+// outage, and need not record a short one.
+func (h *history) unobserved(since time.Time) (sum time.Duration) {
+	const unnoticed = 3 * time.Minute
+	var outage time.Duration
+	end := time.Now()
+	for _, s := range slices.Backward(h.states) {
+		if s.Outage {
+			outage += end.Sub(s.at) - max(since.Sub(s.at), 0)
+		}
+		if !s.Outage || s.at.Before(since) {
+			sum += max(outage-unnoticed, 0)
+			outage = 0
+		}
+		if s.at.Before(since) {
+			break
+		}
+		end = s.at
+	}
+	return sum
 }

@@ -3,6 +3,7 @@ package promises
 import (
 	"time"
 
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
@@ -11,7 +12,7 @@ import (
 const (
 	// unbudgetedPercent is the share of the nodes that run requests at once if there is no budget.
 	unbudgetedPercent = 10
-	// A fault is a storm on minStorm nodes, if those are more than stormPercent of all. No policy of the simulation changes that.
+	// A fault is a storm on minStorm nodes, if those are more than stormPercent of all. Some policies raise that share.
 	minStorm, stormPercent = 3, 20
 	stormCooldown          = 10 * time.Minute
 )
@@ -78,8 +79,12 @@ func exceedsPerNode(h *history, w work) bool {
 	return earlier >= int(*limit.Count)
 }
 
-func (s *state) isStorm(nodes int) bool {
-	return nodes >= minStorm && nodes*100 > stormPercent*len(s.nodes)
+func (s *state) isStorm(policy string, nodes int) bool {
+	percent := stormPercent
+	if limit := s.limitsOf(policy).Storm; limit != nil && limit.Percent != nil {
+		percent = int(*limit.Percent)
+	}
+	return s.repairPolicies[policy] != nil && nodes >= minStorm && nodes*100 > percent*len(s.nodes)
 }
 
 // inStorm counts the nodes that report the fault and have no other work, which could have caused it.
@@ -93,7 +98,7 @@ func inStorm(h *history, w work) bool {
 			isOther := func(other work) bool {
 				return other.node == node && other.workKey != w.workKey && (other.open || other.ending)
 			}
-			selected := !s.inControlPlane(node) && !s.ignored(node) && !isBeingRemoved(s.node(node))
+			selected := s.selected(node) && !isBeingRemoved(s.node(node))
 			inService := !s.unavailable(node) && !s.inQuarantine(node) && !anyOf(s.work, isOther)
 			return s.machines[node].Has(w.fault) && selected && inService
 		}
@@ -101,15 +106,40 @@ func inStorm(h *history, w work) bool {
 			reporting++
 		}
 	}
-	return h.surely(func(s *state) bool { return s.isStorm(reporting) })
+	return h.surely(func(s *state) bool { return s.isStorm(w.policy, reporting) })
 }
 
-// mayHaveStorm assumes that a policy selects few nodes.
-func (s *state) mayHaveStorm(policy *fettlev1alpha1.RepairPolicy) bool {
-	for _, rule := range policy.Spec.Rules {
-		if s.countFault(rule.Name) >= minStorm {
-			return true
+// storms has the last storm of each rule.
+type storms map[string]storm
+
+type storm struct {
+	// seen is a time at which the storm had not ended.
+	seen   time.Time
+	policy types.UID
+}
+
+func (all storms) record(h *history, e event) {
+	if _, is := e.(Tick); !is {
+		return
+	}
+	for name, policy := range h.now().repairPolicies {
+		for _, rule := range policy.Spec.Rules {
+			if h.now().countFault(rule.Name) < minStorm {
+				continue
+			}
+			recorded := h.surely(func(s *state) bool {
+				return !s.Outage && s.repairPolicies[name] != nil && s.repairPolicies[name].UID == policy.UID
+			})
+			if recorded && inStorm(h, work{policy: name, fault: rule.Name}) {
+				all[rule.Name] = storm{time.Now(), policy.UID}
+			}
 		}
 	}
-	return false
+}
+
+// inCooldown is false for a policy that was created again, because only its status has the cooldown.
+func inCooldown(h *history, w work) bool {
+	last := h.storms[w.fault]
+	policy := h.now().repairPolicies[w.policy]
+	return time.Since(last.seen) < stormCooldown-lag && policy != nil && policy.UID == last.policy && !inStorm(h, w)
 }

@@ -36,7 +36,11 @@ func mustBeSuspended(h *history, _ work) bool {
 			silent++
 		}
 	}
-	return h.surely(func(s *state) bool { return silent >= minSilent && silent*100 > silentPercent*len(s.nodes) })
+	return h.surely(func(s *state) bool { return s.isMassSilence(silent) })
+}
+
+func (s *state) isMassSilence(agents int) bool {
+	return agents >= minSilent && agents*100 > silentPercent*len(s.nodes)
 }
 
 // lastBefore returns the state just before something became true for the last time.
@@ -55,7 +59,19 @@ func mustBeBlind(h *history, _ work) bool {
 
 // mayBeStopped reports whether the fleet has any reason to be Suspended or Blind.
 func (s *state) mayBeStopped() bool {
-	return s.AgentsSilent || s.LeasesForbidden || s.Outage || s.countFault(Dead) >= minSilent
+	down := 0
+	for node := range s.nodes {
+		if m := s.machines[node]; (m.Has(Dead) || m.SlowBoot) && !s.isSetAside(node) {
+			down++
+		}
+	}
+	return s.AgentsSilent || s.LeasesForbidden || s.Outage || down >= minSilent
+}
+
+// isSetAside reports whether a node is out of service on purpose, and Fettle does not work on it.
+func (s *state) isSetAside(node string) bool {
+	inUse := anyOf(s.work, func(w work) bool { return w.node == node && (w.open || w.ending) })
+	return s.node(node).Spec.Unschedulable && !inUse
 }
 
 // countFault returns the number of nodes whose machine has a fault.

@@ -26,28 +26,46 @@ const (
 
 // progress checks promise 6: work ends or names what it waits for, and no wait starves an urgent repair.
 type progress struct {
-	// limitedUntil is the last time at which a limit of the RepairPolicy may have stopped its repairs.
-	limitedUntil time.Time
-	lastTick     time.Time
+	// limitedUntil has the last time at which a limit of the RepairPolicy may have stopped the repair of each node.
+	limitedUntil map[string]time.Time
+	// stormUntil has the latest end of the cooldown of each rule.
+	stormUntil map[string]time.Time
+	lastTick   time.Time
 }
 
-// noteLimits restarts a storm's cooldown after an outage, because the controller may only then see that the storm has ended.
+func newProgress() *progress {
+	return &progress{limitedUntil: map[string]time.Time{}, stormUntil: map[string]time.Time{}}
+}
+
 func (p *progress) noteLimits(h *history) {
-	interrupted := p.limitedUntil.After(p.lastTick) && h.ever(p.lastTick, func(s *state) bool { return s.Outage })
-	for name, policy := range h.now().repairPolicies {
-		switch {
-		case interrupted, h.ever(p.lastTick, func(s *state) bool { return s.mayHaveStorm(policy) }):
-			p.limitedUntil = time.Now().Add(stormCooldown)
-		case h.repairs.mayBeLimited(h.now(), name) && p.limitedUntil.Before(time.Now()):
-			p.limitedUntil = time.Now()
+	now := h.now()
+	for name, policy := range now.repairPolicies {
+		policyLimited := h.repairs.mayBeLimited(now, name)
+		for _, rule := range policy.Spec.Rules {
+			ruleLimited := p.mayHaveStorm(h, rule.Name) || now.countFault(rule.Name) > 0 && h.mayHaltRule(name, rule.Name)
+			for node := range now.nodes {
+				if policyLimited || ruleLimited && now.machines[node].Has(rule.Name) {
+					p.limitedUntil[node] = time.Now()
+				}
+			}
 		}
 	}
 	p.lastTick = time.Now()
 }
 
-// lastedUnlimited is like history.lasted, and also needs that no limit has stopped repairs meanwhile.
-func (p *progress) lastedUnlimited(h *history, d time.Duration, holds func(*state) bool) bool {
-	return time.Since(p.limitedUntil) > d && h.lasted(d, holds)
+// mayHaveStorm assumes that a policy selects few nodes. It restarts the cooldown after an outage, because the controller may only
+// then see that the storm has ended.
+func (p *progress) mayHaveStorm(h *history, rule string) bool {
+	cooling := p.stormUntil[rule].After(p.lastTick)
+	if h.ever(p.lastTick, func(s *state) bool { return cooling && s.Outage || s.countFault(rule) >= minStorm }) {
+		p.stormUntil[rule] = time.Now().Add(stormCooldown)
+	}
+	return p.stormUntil[rule].After(time.Now())
+}
+
+// lastedUnlimited is like history.lasted, and also needs that no limit has stopped the repair of a node meanwhile.
+func (p *progress) lastedUnlimited(h *history, node string, d time.Duration, holds func(*state) bool) bool {
+	return time.Since(p.limitedUntil[node]) > d && h.lasted(d, holds)
 }
 
 func (p *progress) observe(h *history, e event, fail failFunc) {
@@ -58,7 +76,7 @@ func (p *progress) observe(h *history, e event, fail failFunc) {
 			if h.lasted(patience, func(s *state) bool { return waitsSilently(s.maintenances[name]) }) {
 				fail(m.Spec.NodeName, "Maintenance %s does not name what it waits for", name)
 			}
-			if p.lastedUnlimited(h, stuckPodTime+patience, func(s *state) bool { return s.waitsForStuckPods(s.maintenances[name]) }) {
+			if p.lastedUnlimited(h, m.Spec.NodeName, stuckPodTime+patience, func(s *state) bool { return s.waitsForStuckPods(s.maintenances[name]) }) {
 				fail(m.Spec.NodeName, "Maintenance %s waits for a pod that only its reboot can end", name)
 			}
 		}
@@ -66,10 +84,10 @@ func (p *progress) observe(h *history, e event, fail failFunc) {
 			if h.lasted(returnTime, func(s *state) bool { return s.awaitsDeadNode(node) }) {
 				fail(node, "a rollout still waits for the node, which has been dead for %s", returnTime)
 			}
-			if p.lastedUnlimited(h, patience, func(s *state) bool { return s.starves(node, s.goesFirst) }) {
+			if p.lastedUnlimited(h, node, patience, func(s *state) bool { return s.starves(node, s.goesFirstInWornFleet) }) {
 				fail(node, "the node needs an urgent repair, and none starts%s", h.now().describeWaits(node))
 			}
-			if p.lastedUnlimited(h, stuckTime+patience, func(s *state) bool { return s.starves(node, s.staysFirst) }) {
+			if p.lastedUnlimited(h, node, stuckTime+patience, func(s *state) bool { return s.starves(node, s.staysFirst) }) {
 				fail(node, "blocked work starves the urgent repair of the node%s", h.now().describeWaits(node))
 			}
 		}
@@ -129,12 +147,14 @@ func (s *state) starves(node string, precedes func(w work, node string) bool) bo
 		}
 		return slices.ContainsFunc(p.Spec.Rules, matches) && s.mayRepair(node, p)
 	})
-	if !needsRepair {
-		return false
-	}
+	return needsRepair && !s.repairMayWait(node, precedes)
+}
+
+// repairMayWait reports whether other work precedes the urgent repair of a node, or the repair has an excuse.
+func (s *state) repairMayWait(node string, precedes func(w work, node string) bool) bool {
 	hasTurn := anyOf(s.work, func(w work) bool { return precedes(w, node) })
 	excused := anyOf(s.maintenances, func(m *fettlev1alpha1.Maintenance) bool { return m.Spec.NodeName == node && s.excusesRepair(m) })
-	return !hasTurn && !excused && !s.extraRepairSpent()
+	return hasTurn || excused
 }
 
 // goesFirst reports whether work may delay the urgent repair of a node.
@@ -156,7 +176,7 @@ func (s *state) staysFirst(w work, node string) bool {
 		return w.open && !yields
 	}
 	justStarted := w.urgent && s.at.Sub(w.started) < lag // urgent work keeps its order
-	mayBeBooting := s.at.Sub(s.machines[w.node].Faults[Dead]) < bootTime
+	mayBeBooting := s.at.Sub(s.machines[w.node].Faults[Dead]) < bootTime || s.machines[w.node].SlowBoot
 	return s.goesFirst(w, node) && (!s.blocked(w) || justStarted || mayBeBooting)
 }
 
@@ -168,13 +188,6 @@ func (s *state) excusesRepair(m *fettlev1alpha1.Maintenance) bool {
 	}
 	limited := m.Status.WaitingFor != nil && slices.Contains(reasons, m.Status.WaitingFor.Reason)
 	return m.Spec.Repair != nil && (limited || m.Spec.Cancelled || m.Status.Reason == "NotStarted")
-}
-
-// extraRepairSpent reports whether the one repair that may exceed the budget has left its node out of service.
-func (s *state) extraRepairSpent() bool {
-	return anyOf(s.maintenances, func(m *fettlev1alpha1.Maintenance) bool {
-		return m.Status.OverBudget && (m.Active() || m.Quarantines())
-	})
 }
 
 func (s *state) describeWaits(node string) (text string) {

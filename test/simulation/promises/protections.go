@@ -7,25 +7,50 @@ type Protection string
 
 // The guards and limits. Each has a row in protections, a theme in the simulation and a trial.
 const (
-	FleetPause        Protection = "fleet-pause"
-	Pause             Protection = "pause"
-	Suspended         Protection = "suspended"
-	Blind             Protection = "blind"
-	OtherController   Protection = "other-controller"
-	ControlPlane      Protection = "control-plane"
-	Window            Protection = "window"
-	HealthGate        Protection = "health-gate"
-	Budget            Protection = "budget"
-	OneDomain         Protection = "one-domain"
-	Unbudgeted        Protection = "unbudgeted-requests"
-	MaxActive         Protection = "max-active"
-	MaxPerHour        Protection = "max-per-hour"
-	Storm             Protection = "storm"
-	PerNode           Protection = "per-node"
-	HaltAfterFailures Protection = "halt-after-failures"
-	MaxQuarantined    Protection = "max-quarantined"
-	FailureThreshold  Protection = "failure-threshold"
-	FreshChecks       Protection = "fresh-checks"
+	FleetPause         Protection = "fleet-pause"
+	Pause              Protection = "pause"
+	Suspended          Protection = "suspended"
+	Blind              Protection = "blind"
+	OtherController    Protection = "other-controller"
+	ControlPlane       Protection = "control-plane"
+	Window             Protection = "window"
+	HealthGate         Protection = "health-gate"
+	Budget             Protection = "budget"
+	OneDomain          Protection = "one-domain"
+	Unbudgeted         Protection = "unbudgeted-requests"
+	MaxActive          Protection = "max-active"
+	MaxPerHour         Protection = "max-per-hour"
+	Storm              Protection = "storm"
+	PerNode            Protection = "per-node"
+	HaltAfterFailures  Protection = "halt-after-failures"
+	MaxQuarantined     Protection = "max-quarantined"
+	FailureThreshold   Protection = "failure-threshold"
+	FreshChecks        Protection = "fresh-checks"
+	FreshChecksOfSteps Protection = "fresh-checks-of-steps"
+	StormCooldown      Protection = "storm-cooldown"
+	ForeignCordon      Protection = "foreign-cordon"
+	CordonedMember     Protection = "cordoned-member"
+	RolloutHarm        Protection = "rollout-harm"
+	RolloutLateHarm    Protection = "rollout-late-harm"
+	RequestHarm        Protection = "request-harm"
+	RequestLateHarm    Protection = "request-late-harm"
+	RuleHarm           Protection = "rule-harm"
+	RuleLateHarm       Protection = "rule-late-harm"
+	UrgentRuleHarm     Protection = "urgent-rule-harm"
+	RuleShare          Protection = "rule-share"
+	Quarter            Protection = "quarter"
+	SharedCause        Protection = "shared-cause"
+)
+
+// These have a row in duties instead.
+const (
+	WornFleet       Protection = "worn-fleet"
+	OtherRules      Protection = "other-rules"
+	SetAside        Protection = "set-aside"
+	SharedReturn    Protection = "shared-return"
+	LateReturn      Protection = "late-return"
+	FaultDuringWork Protection = "fault-during-work"
+	ObservedTime    Protection = "observed-time"
 )
 
 // moment is a set of the points at which work goes on.
@@ -73,7 +98,21 @@ var protections = []protection{
 	{HaltAfterFailures, memoryPromise, admission, isRepair, haltedBy(HaltAfterFailures), "haltAfterFailures repairs in a row have failed"},
 	{MaxQuarantined, memoryPromise, admission, isRepair, haltedBy(MaxQuarantined), "more than maxQuarantined nodes were quarantined"},
 	{FailureThreshold, memoryPromise, admission, hasSteps, brokeAnotherNode, "its version broke another node"},
-	{FreshChecks, evidencePromise, success, hasSteps, checksAreStale, "the checks have not run since the work"},
+	{FreshChecks, evidencePromise, success, isRollout, checksAreStale, "the checks have not run since the work"},
+	{FreshChecksOfSteps, evidencePromise, success, isMaintenance, checksAreStale, "the checks have not run since the step"},
+	{StormCooldown, guardsPromise, admission, isUrgentRepair, inCooldown, "the storm of its fault has just ended"},
+	{ForeignCordon, guardsPromise, admission, isPlannedForMany, isFreshlyCordoned, "someone else has cordoned the node within an hour"},
+	{CordonedMember, guardsPromise, admission | firstStep, isDisruptive, peerIsFreshlyCordoned, "someone else has cordoned another control plane member within an hour"},
+	{RolloutHarm, harmPromise, admission | firstStep, isRollout, haltedForHarm(false), "its version has harmed three nodes"},
+	{RolloutLateHarm, harmPromise, admission | firstStep, isRollout, haltedForHarm(true), "its version has harmed three nodes, some after their return"},
+	{RequestHarm, harmPromise, admission | firstStep, isPlannedRequest, haltedForHarm(false), "requests with its reason have harmed three nodes"},
+	{RequestLateHarm, harmPromise, admission | firstStep, isPlannedRequest, haltedForHarm(true), "requests with its reason have harmed three nodes, some after their return"},
+	{RuleHarm, harmPromise, admission | firstStep, isPlannedRepair, haltedForHarm(false), "its rule has harmed three nodes"},
+	{RuleLateHarm, harmPromise, admission | firstStep, isPlannedRepair, haltedForHarm(true), "its rule has harmed three nodes, some after their return"},
+	{UrgentRuleHarm, harmPromise, admission, isUrgentRepair, harmedInARow, "its rule has harmed three nodes in a row"},
+	{RuleShare, harmPromise, admission, isRepair, exceedsRuleShare, "its rule has taken its share of the nodes out of service"},
+	{Quarter, harmPromise, admission, isRepair, exceedsQuarter, "that takes a quarter of the nodes out of service"},
+	{SharedCause, harmPromise, admission, isUrgentRepair, awaitsTrial, "its fault has a shared cause, and no repair has cured it"},
 }
 
 // Protections returns the names of all guards and limits.
@@ -81,7 +120,15 @@ func Protections() (names []Protection) {
 	for _, p := range protections {
 		names = append(names, p.name)
 	}
+	for _, d := range duties {
+		names = append(names, d.name)
+	}
 	return names
+}
+
+// StopsHarm reports whether a protection is one of the eighth promise.
+func StopsHarm(name Protection) bool {
+	return slices.ContainsFunc(protections, func(p protection) bool { return p.name == name && p.promise == harmPromise })
 }
 
 // obstacles returns the protections that keep work from going on.

@@ -47,8 +47,11 @@ func (r *remembered) observeQuarantines(h *history, e event, fail failFunc) {
 		if !e.Controller || e.cordoned || !isQuarantined {
 			return
 		}
-		returned := away && h.possibly(func(s *state) bool { return !s.machines[e.node].Has(Dead) })
-		if !returned {
+		mayReturn := away && h.possibly(func(s *state) bool { return !s.machines[e.node].Has(Dead) })
+		shared := anyOf(h.repairs.byName, func(r repair) bool {
+			return r.node == e.node && h.mayBeShared(r.fault) && h.possibly(func(s *state) bool { return !s.machines[e.node].Has(r.fault) })
+		})
+		if !mayReturn && !shared {
 			fail(e.node, "the quarantine ended without a release")
 		}
 		delete(r.quarantines, e.node)
@@ -57,7 +60,9 @@ func (r *remembered) observeQuarantines(h *history, e event, fail failFunc) {
 
 // wasAway reports whether a node has had no time to report since it was down or silent.
 func wasAway(h *history, node string) bool {
-	return h.ever(h.horizon().Add(-2*LeaseInterval), func(s *state) bool { return !IsReady(s.node(node)) || s.machines[node].Silent })
+	return h.ever(h.horizon().Add(-2*LeaseInterval), func(s *state) bool {
+		return !IsReady(s.node(node)) || s.machines[node].Silent || s.machines[node].SlowBoot
+	})
 }
 
 func (r *remembered) observeHalts(h *history, e event, fail failFunc) {

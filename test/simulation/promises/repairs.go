@@ -1,7 +1,11 @@
 package promises
 
 import (
+	"slices"
 	"time"
+
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 )
@@ -14,6 +18,8 @@ type repair struct {
 	// ended is when it first had a final phase, or zero.
 	ended time.Time
 	phase fettlev1alpha1.MaintenancePhase
+	// lost is when its node was deleted in quarantine, or zero.
+	lost time.Time
 }
 
 // repairLog remembers all repairs, and the halts that they call for. It supports one RepairPolicy.
@@ -23,6 +29,10 @@ type repairLog struct {
 	reset map[string]time.Time
 	// resumed is the last request to resume the policy, and succeeded the last success of a repair.
 	resumed, succeeded time.Time
+	// lastResume is the latest time at which a resume may have taken effect.
+	lastResume time.Time
+	// shared has the repairs whose fault surely had a shared cause.
+	shared sets.Set[string]
 	// failures counts the failed repairs since both.
 	failures int
 	// suspected has the limits that were just reached, and halts those that the controller has had the time to notice.
@@ -38,7 +48,10 @@ type suspicion struct {
 }
 
 func newRepairLog() *repairLog {
-	return &repairLog{byName: map[string]repair{}, reset: map[string]time.Time{}, suspected: map[Protection]suspicion{}, halts: map[Protection]bool{}}
+	return &repairLog{
+		byName: map[string]repair{}, reset: map[string]time.Time{}, shared: sets.New[string](),
+		suspected: map[Protection]suspicion{}, halts: map[Protection]bool{},
+	}
 }
 
 func (l *repairLog) record(h *history, e event) {
@@ -47,10 +60,14 @@ func (l *repairLog) record(h *history, e event) {
 		if m, is := e.object.(*fettlev1alpha1.Maintenance); is && m.Spec.Repair != nil {
 			l.update(h, m)
 		}
+		if o, is := e.object.(*fettlev1alpha1.Operation); is && o.Spec.Action == fettlev1alpha1.ActionResume {
+			l.lastResume = time.Now()
+		}
 	case released:
 		l.reset[e.Spec.NodeName] = time.Now()
 	case nodeDeleted:
 		l.reset[e.Name] = time.Now()
+		l.noteLoss(h.now(), e.UID)
 	case requested:
 		if e.Spec.Action == fettlev1alpha1.ActionResume {
 			l.resumed = time.Now()
@@ -60,6 +77,28 @@ func (l *repairLog) record(h *history, e event) {
 		}
 	case Tick:
 		l.confirm(h)
+		l.noteShared(h)
+	}
+}
+
+func (l *repairLog) noteLoss(s *state, node types.UID) {
+	for name, m := range s.maintenances {
+		if r, known := l.byName[name]; known && isFailedRepair(m) && m.Status.NodeUID == node {
+			r.lost = time.Now()
+			l.byName[name] = r
+		}
+	}
+}
+
+func (l *repairLog) noteShared(h *history) {
+	for name, m := range h.now().maintenances {
+		hasNode := m.Spec.Repair != nil && m.Spec.Urgency == fettlev1alpha1.UrgencyUrgent && (m.Active() || m.Quarantines())
+		isOwn := func(o onset) bool {
+			return o.node == m.Spec.NodeName && o.at.Before(m.Status.StartTime.Add(time.Second))
+		}
+		if hasNode && !l.shared.Has(name) && !h.now().Outage && slices.ContainsFunc(h.sharing(repairedFault(m)), isOwn) {
+			l.shared.Insert(name)
+		}
 	}
 }
 
@@ -146,8 +185,7 @@ func (l *repairLog) count(w work, matches func(repair) bool) (count int) {
 	return count
 }
 
-// mayBeLimited reports whether a policy has any reason to halt, or to wait for maxPerHour. It assumes the lowest default for a
-// limit that is not set.
+// mayBeLimited reports whether a policy has any reason to halt all its rules, or to wait for maxPerHour.
 func (l *repairLog) mayBeLimited(s *state, policy string) bool {
 	of := work{policy: policy}
 	limits := s.limitsOf(policy)
@@ -156,8 +194,8 @@ func (l *repairLog) mayBeLimited(s *state, policy string) bool {
 	total := l.count(of, failed)
 	recent := l.count(of, func(r repair) bool { return r.ended.IsZero() || time.Since(r.ended) < time.Hour })
 
-	manyFailures := limits.HaltAfterFailures == nil || sinceResume >= int(*limits.HaltAfterFailures)
-	manyQuarantined := total > 1 && (limits.MaxQuarantined == nil || s.reaches(total-1, limits.MaxQuarantined))
+	manyFailures := limits.HaltAfterFailures != nil && sinceResume >= int(*limits.HaltAfterFailures)
+	manyQuarantined := total > 1 && s.reaches(total-1, limits.MaxQuarantined)
 	mayHalt := sinceResume > 0 && (manyFailures || manyQuarantined)
-	return mayHalt || s.reaches(recent, limits.MaxPerHour)
+	return mayHalt || l.count(of, s.mayBeOut) >= s.maxOut(policy) || s.reaches(recent, limits.MaxPerHour)
 }

@@ -23,6 +23,8 @@ type Machine struct {
 	FailedStep bool
 	// Silent is true while the agent does not renew its Lease, although the machine runs.
 	Silent bool
+	// SlowBoot is true during a reboot that takes longer than its timeout may be.
+	SlowBoot bool
 	// Versions has the version of each package that last ran a task.
 	Versions map[string]string
 	// TaskEnded is when the last task succeeded, or zero if another has started since. The checks have new results CheckTime later.
@@ -34,7 +36,14 @@ type Machine struct {
 const (
 	MissingGPU = "missing-gpu"
 	Dead       = "dead"
+	// UpdateDue is only degraded, and its repair is Planned.
+	UpdateDue = "reboot-required"
 )
+
+// QuarantineFault is the fatal check whose rule only quarantines the node.
+const QuarantineFault = "gpu-broken"
+
+func isFatal(fault string) bool { return fault != MissingGPU && fault != UpdateDue }
 
 // ConditionOf returns the node condition that a check feeds.
 func ConditionOf(check string) string {

@@ -20,7 +20,10 @@ type work struct {
 	// version is that of a NodeWright's package. policy is the RepairPolicy of a repair.
 	version, policy string
 	// fault is what a repair is for.
-	fault  string
+	fault string
+	// reason is that of a Maintenance. bulk is true for a request for several nodes.
+	reason string
+	bulk   bool
 	urgent bool
 	// steps is false for a Maintenance that only quarantines its node.
 	steps bool
@@ -30,14 +33,12 @@ type work struct {
 	protects, whenIdle bool
 	// awaitsStep is true during a drain, and until the next step of a Maintenance begins.
 	awaitsStep bool
-	// replaces is true once the work may delete its Node.
-	replaces bool
+	// replaces is true once the work may delete its Node. handedOver is also true while a remediator may.
+	replaces, handedOver bool
 	// committed is true once a step that cannot be undone is permitted.
 	open, committed, succeeded bool
 	// holds is true for a hold, also during its drain. wasHold stays true after its release.
 	holds, wasHold bool
-	// overBudget is true for a repair that may exceed the budget.
-	overBudget bool
 	// ending is true for withdrawn work that may still run on a drained node.
 	ending bool
 	// parked is true for work that waits for a person: it is a hold, or has failed.
@@ -72,6 +73,8 @@ func (s *state) specifiedWork(m *fettlev1alpha1.Maintenance) work {
 	w := work{
 		workKey:  workKey{Source{Maintenance: m.Name}, m.Spec.NodeName},
 		fault:    repairedFault(m),
+		reason:   m.Spec.Reason,
+		bulk:     m.Spec.Bulk,
 		urgent:   m.Spec.Urgency == fettlev1alpha1.UrgencyUrgent,
 		protects: s.protects(m),
 		whenIdle: m.Spec.WhenIdle,
@@ -87,7 +90,6 @@ func (s *state) specifiedWork(m *fettlev1alpha1.Maintenance) work {
 func (s *state) maintenanceWork(m *fettlev1alpha1.Maintenance) work {
 	w := s.specifiedWork(m)
 	w.started = m.Status.StartTime.Time
-	w.overBudget = m.Status.OverBudget
 	w.open = m.Active()
 	w.succeeded = m.Status.Phase == fettlev1alpha1.MaintenanceSucceeded
 	w.parked = m.Status.Phase == fettlev1alpha1.MaintenanceOnHold
@@ -95,6 +97,7 @@ func (s *state) maintenanceWork(m *fettlev1alpha1.Maintenance) work {
 		w.steps = w.steps || a.Action != fettlev1alpha1.StepQuarantine
 		w.awaitsStep = a.ActionTime == nil || m.Status.Phase == fettlev1alpha1.MaintenanceDraining
 		w.replaces = a.Action == fettlev1alpha1.StepReplace && a.ActionTime != nil
+		w.handedOver = a.Action == fettlev1alpha1.StepReplace || a.Action == fettlev1alpha1.StepExternal
 		if a.Action != fettlev1alpha1.StepRestartUnits && a.Action != fettlev1alpha1.StepQuarantine {
 			w.disruptive = true
 			w.committed = w.committed || a.ActionTime != nil
@@ -147,6 +150,21 @@ func isRequest(w work) bool { return w.steps && w.Maintenance != "" && w.policy 
 func isRepair(w work) bool { return w.steps && w.policy != "" }
 
 func isUrgentRepair(w work) bool { return isRepair(w) && w.urgent }
+
+func isPlannedRepair(w work) bool { return isRepair(w) && !w.urgent }
+
+func isPlannedRequest(w work) bool {
+	return w.steps && w.Maintenance != "" && w.policy == "" && !w.urgent
+}
+
+func isRollout(w work) bool { return w.NodeWright != "" }
+
+func isMaintenance(w work) bool { return w.steps && w.Maintenance != "" }
+
+// isPlannedForMany is false for a request for one node, whose author may have cordoned it.
+func isPlannedForMany(w work) bool {
+	return w.disruptive && !w.urgent && (w.bulk || !isPlannedRequest(w))
+}
 
 func isDisruptive(w work) bool { return w.disruptive }
 

@@ -42,7 +42,7 @@ func run(ctx context.Context, names []string) error {
 			failed++
 			result = "FAILED: " + err.Error()
 		}
-		fmt.Printf("%-20s %s\n", t.protection, result)
+		fmt.Printf("%-22s %s\n", t.protection, result)
 	}
 	if failed > 0 {
 		return fmt.Errorf("%d of %d trials failed", failed, len(chosen))
@@ -52,7 +52,7 @@ func run(ctx context.Context, names []string) error {
 
 func choose(names []string) (chosen []trial, _ error) {
 	if len(names) == 0 {
-		return trials, nil
+		return slices.CompactFunc(slices.Clone(trials), func(a, b trial) bool { return a.protection == b.protection }), nil
 	}
 	for _, name := range names {
 		at := slices.IndexFunc(trials, func(t trial) bool { return string(t.protection) == name })

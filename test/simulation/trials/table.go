@@ -11,11 +11,16 @@ type trial struct {
 }
 
 const (
-	breaker = "internal/decide/breaker"
-	planner = "internal/decide/planner"
-	repair  = "internal/decide/repair"
+	breaker     = "internal/decide/breaker"
+	harm        = "internal/decide/harm"
+	maintenance = "internal/decide/maintenance"
+	observed    = "internal/decide/observed"
+	view        = "internal/decide/view"
+	planner     = "internal/decide/planner"
+	repair      = "internal/decide/repair"
 )
 
+// trials has adjacent rows for a protection that the product enforces in several places.
 var trials = []trial{
 	{promises.FleetPause, planner, "RecheckPause", "return Wait{}"},
 	{promises.Pause, repair, "Evaluate", "policy = policy.DeepCopy(); policy.Spec.Paused = false"},
@@ -36,4 +41,27 @@ var trials = []trial{
 	{promises.MaxQuarantined, repair, "evaluation.halt", "e.limits.MaxQuarantined = 1000"},
 	{promises.FailureThreshold, planner, "Strategy.Evaluate", "s.FailureThreshold = 0"},
 	{promises.FreshChecks, planner, "VerifyInput.unverified", `return ""`},
+	{promises.FreshChecksOfSteps, maintenance, "view.problem", `if !isUrgentRepair(v.m) { return "" }`},
+	{promises.FreshChecksOfSteps, planner, "VerifyInput.unverified", `return ""`},
+	{promises.StormCooldown, repair, "evaluation.detectStorms", "e.limits.Cooldown = 0"},
+	{promises.ForeignCordon, planner, "foreignCordon", "return Wait{}"},
+	{promises.CordonedMember, view, "ForeignCordon", "if planner.IsControlPlane(node.Labels) { return planner.Cordon{} }"},
+	{promises.RolloutHarm, view, "Cluster.ApplyHalt", "return"},
+	{promises.RolloutLateHarm, harm, "Fleet.FindLate", "return Record{}, false"},
+	{promises.RequestHarm, repair, "requestWait", "return planner.Wait{}"},
+	{promises.RequestLateHarm, repair, "Fleet.lateFaultAfter", `if m.Spec.Repair == nil { return "", false }`},
+	{promises.RuleHarm, repair, "evaluation.harmedBy", "if isPlanned(rule) { return nil }"},
+	{promises.RuleLateHarm, repair, "Fleet.lateFaultAfter", `if m.Spec.Repair != nil { return "", false }`},
+	{promises.UrgentRuleHarm, repair, "evaluation.harmedBy", "if !isPlanned(rule) { return nil }"},
+	{promises.RuleShare, repair, "evaluation.haltRules", "e.limits.MaxOutPerRule = 1000"},
+	{promises.Quarter, repair, "evaluation.haltRules", "e.limits.MaxOut = 1000"},
+	{promises.SharedCause, repair, "Result.incidentOf", "return nil"},
+
+	{promises.WornFleet, planner, "admitter.mayExceedBudget", "for i, repairs := range a.repairing { if repairs && i != c.index { return false } }"},
+	{promises.OtherRules, repair, "Result.haltOn", `for i := range r.Status.Rules { if r.Status.Rules[i].Halted != "" { rule = i } }`},
+	{promises.SetAside, view, "IsSetAside", "return false"},
+	{promises.SharedReturn, maintenance, "view.sharedFaultHasEnded", "return false"},
+	{promises.LateReturn, maintenance, "FailedWhileAway", "return false"},
+	{promises.FaultDuringWork, repair, "evaluation.matchDuringWork", "return nil"},
+	{promises.ObservedTime, observed, "Gaps.Deadline", "g = nil"},
 }

@@ -1,0 +1,139 @@
+package simulation
+
+import (
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/test/simcluster/memapi"
+	"github.com/fettle-dev/fettle/test/simulation/promises"
+)
+
+// harmThree lets planned work reboot three nodes into one of some kernels. The other nodes are ignored until the harm is evident.
+func harmThree(offer func(*world, dice, *machine), kernels ...kernel) event {
+	return func(w *world, d dice) {
+		var all []*machine
+		for n := range len(w.machines) {
+			all = append(all, w.nthMachine(n))
+		}
+		victims, spares := all[:min(len(all), 3)], all[min(len(all), 3):]
+		for _, m := range spares {
+			w.label(m, nodewrightv1alpha1.IgnoreLabel, `"true"`)
+		}
+		w.pass(noticeTime)
+		bad := pick(d, kernels...)
+		w.setKernel(bad)
+		for _, m := range victims {
+			offer(w, d, m)
+		}
+		w.passUntil(openingTime, func() bool { return w.harmed.Load() >= 3 })
+		w.setKernel(goodKernel)
+		w.revealHarm(bad, victims)
+		for _, m := range spares {
+			w.later(m, 2*noticeTime, func() {
+				w.label(m, nodewrightv1alpha1.IgnoreLabel, "null")
+				offer(w, d, m)
+			})
+		}
+	}
+}
+
+// revealHarm waits until the health gate has failed, or lets the cloud delete dead nodes.
+func (w *world) revealHarm(bad kernel, victims []*machine) {
+	if bad == brokenKernel {
+		w.pass(defaultGateTimeout)
+	}
+	for _, m := range victims {
+		if bad == lethalKernel && w.machines[m.name] == m && len(w.machines) > 1 {
+			w.destroy(m)
+		}
+	}
+}
+
+// defaultGateTimeout is how long the health gate waits for a node by default.
+const defaultGateTimeout = 10 * time.Minute
+
+// failRepairs gives machines a fault of the GPU, and waits until their repairs have ended.
+func (w *world) failRepairs(f fault, numbers ...int) {
+	finished := w.countFinished()
+	for _, n := range numbers {
+		w.nthMachine(n).addFault(gpuFault, f)
+	}
+	w.awaitMaintenances(finished + len(numbers))
+	w.pass(noticeTime)
+}
+
+// harmThreeInRepair then offers one repair to the same rule, and one to another.
+func (w *world) harmThreeInRepair(dice) {
+	w.failRepairs(fault{cure: byReboot, leaves: networkFault}, 0, 1, 2)
+	w.breakGPUs(3)
+	w.nthMachine(4).addFault(runtimeFault, fault{cure: byRestart})
+}
+
+func (w *world) wearThreeGPUs(dice) {
+	w.failRepairs(fault{cure: byPerson}, 0, 1, 2)
+	w.breakGPUs(3)
+}
+
+// wearOutParts starts a fault that calls for a quarantine on some machines.
+func (w *world) wearOutParts(numbers ...int) {
+	for _, n := range numbers {
+		w.nthMachine(n).addFault(promises.QuarantineFault, fault{cure: byPerson})
+	}
+	w.pass(noticeTime)
+}
+
+// wearThreeParts uses two rules, so that neither has taken its share.
+func (w *world) wearThreeParts(dice) {
+	w.wearOutParts(0, 1)
+	w.failRepairs(fault{cure: byPerson}, 2)
+	w.breakGPUs(3)
+}
+
+// shareFaultAfterTrial pauses the policy until all faults are known. Otherwise more repairs may start before the cause is shared.
+func (w *world) shareFaultAfterTrial(dice) {
+	share := func(n int) {
+		m := w.nthMachine(n)
+		m.addFault(gpuFault, fault{cure: byPerson})
+		w.later(m, 9*time.Minute, func() { m.removeFault(gpuFault) })
+	}
+	share(0)
+	w.awaitReboot()
+	w.pauseRepairs(2 * noticeTime)
+	for n := range 4 {
+		share(1 + n)
+	}
+}
+
+// breakTwoInWornFleet keeps the first repair busy with a fault that it cannot cure.
+func (w *world) breakTwoInWornFleet(dice) {
+	w.wearOutParts(0)
+	w.nthMachine(1).addFault(gpuFault, fault{cure: byPerson})
+	w.awaitReboot()
+	w.breakGPUs(2)
+}
+
+func (w *world) breakBesideSetAside(d dice) {
+	w.setAside(d)
+	w.pass(7 * promises.LeaseInterval)
+	w.breakGPUs(3)
+}
+
+// breakDuringRollout waits for a drain, which leaves the fault some time to be seen.
+func (w *world) breakDuringRollout(d dice) {
+	w.rollOutReboots(d)
+	w.passUntil(openingTime, func() bool {
+		pods := memapi.Stored[*corev1.Pod](w.API)
+		at := slices.IndexFunc(pods, func(p *corev1.Pod) bool { return p.DeletionTimestamp != nil && w.machines[p.Spec.NodeName] != nil })
+		return at >= 0 && w.machines[pods[at].Spec.NodeName].addFault(promises.QuarantineFault, fault{cure: byReboot})
+	})
+}
+
+// bootSlowlyThroughOutage makes a reboot outlast an outage, and then its timeout.
+func (w *world) bootSlowlyThroughOutage(d dice) {
+	w.rebootSlowly(w.anyMachine(d), 25*time.Minute)
+	w.awaitReboot()
+	w.loseAPIServerFor(d, 12*time.Minute)
+}

@@ -1,0 +1,50 @@
+package promises
+
+import (
+	"time"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+)
+
+// duty is a protection that makes Fettle act, or keeps it from giving up. A check of its own enforces it.
+type duty struct {
+	name Protection
+	// done reports whether an event could not have happened without the protection.
+	done func(*history, event) bool
+}
+
+var duties = []duty{
+	{WornFleet, onRepair(func(h *history, w work) bool {
+		return h.surely((*state).isWorn) && h.countRunning(w.node, isUrgentRepair) > 0
+	})},
+	{OtherRules, onRepair(func(h *history, w work) bool {
+		return anyOf(h.repairs.byName, func(r repair) bool { return r.fault != w.fault && r.urgent && harmedInARow(h, r.work) })
+	})},
+	{SetAside, onRepair(func(h *history, _ work) bool {
+		return h.lasted(leaseDuration+LeaseInterval, func(s *state) bool { return s.isMassSilence(s.countFault(Dead)) })
+	})},
+	{SharedReturn, onReturn(func(h *history, m *fettlev1alpha1.Maintenance) bool { return h.repairs.shared.Has(m.Name) })},
+	{LateReturn, onReturn(func(h *history, m *fettlev1alpha1.Maintenance) bool { return h.now().bootedLate(m) })},
+	{FaultDuringWork, func(h *history, e event) bool {
+		q, is := e.(quarantined)
+		return is && repairedFault(q.Maintenance) == QuarantineFault && h.surely(func(s *state) bool { return s.hasWork(q.Spec.NodeName, isDisruptive) })
+	}},
+	{ObservedTime, func(h *history, e event) bool {
+		ended, is := e.(timedOut)
+		return is && time.Since(ended.since) > ended.limit+patience && h.unobserved(ended.since) > patience
+	}},
+}
+
+func onRepair(matches func(*history, work) bool) func(*history, event) bool {
+	return func(h *history, e event) bool {
+		a, is := e.(admitted)
+		return is && a.urgentRepair() && matches(h, a.work)
+	}
+}
+
+func onReturn(matches func(*history, *fettlev1alpha1.Maintenance) bool) func(*history, event) bool {
+	return func(h *history, e event) bool {
+		r, is := e.(returned)
+		return is && matches(h, r.Maintenance)
+	}
+}

@@ -1,0 +1,42 @@
+package promises
+
+import "time"
+
+// cordonTime is how long a foreign cordon is a sign of work.
+const cordonTime = time.Hour
+
+// foreignCordons has the time at which someone else cordoned each node that Fettle did not have.
+type foreignCordons map[string]time.Time
+
+func (f foreignCordons) record(h *history, e event) {
+	switch e := e.(type) {
+	case cordonChanged:
+		delete(f, e.node)
+		mayBeOwn := h.possibly(func(s *state) bool {
+			inUse := anyOf(s.work, func(w work) bool { return w.node == e.node && (w.open || w.ending) })
+			return inUse || s.inQuarantine(e.node) || s != h.now() && s.node(e.node).Spec.Unschedulable
+		})
+		if e.cordoned && !e.Controller && !mayBeOwn {
+			f[e.node] = time.Now()
+		}
+	case nodeDeleted:
+		delete(f, e.Name)
+	}
+}
+
+func (h *history) hasFreshCordon(node string) bool {
+	since := h.foreignCordons[node]
+	return since.Before(h.horizon()) && time.Since(since) < cordonTime-lag
+}
+
+func isFreshlyCordoned(h *history, w work) bool { return h.hasFreshCordon(w.node) }
+
+// peerIsFreshlyCordoned reports whether work takes a Ready member of the control plane while another one has a fresh cordon.
+func peerIsFreshlyCordoned(h *history, w work) bool {
+	for other := range h.foreignCordons {
+		if other != w.node && h.now().inControlPlane(other) && h.hasFreshCordon(other) {
+			return h.surely(func(s *state) bool { return s.inControlPlane(w.node) && IsReady(s.node(w.node)) })
+		}
+	}
+	return false
+}

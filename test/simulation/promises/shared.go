@@ -1,0 +1,77 @@
+package promises
+
+import (
+	"slices"
+	"time"
+
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+)
+
+// minShared is the number of nodes on which a fault with a shared cause begins. It is more than 5% of every simulated cluster.
+const minShared = 5
+
+// onset is the beginning of a fault.
+type onset struct {
+	node, fault string
+	at          time.Time
+}
+
+func (s *state) stillHas(o onset) bool {
+	return o.fault != "" && s.machines[o.node].Faults[o.fault].Equal(o.at)
+}
+
+// sharing returns the nodes that surely report a fault with a shared cause, or nil. It looks at one burst: the latest.
+func (h *history) sharing(fault string) (members []onset) {
+	if h.now().countFault(fault) < minShared {
+		return nil
+	}
+	for _, o := range slices.Backward(h.onsets) {
+		inBurst := len(members) == 0 || members[0].at.Sub(o.at) < sameTime-lag
+		reports := func(s *state) bool {
+			inOtherWork := anyOf(s.work, func(w work) bool { return w.node == o.node && (w.open || w.ending) && w.fault != fault })
+			hasRepair := anyOf(s.work, func(w work) bool {
+				return w.node == o.node && w.fault == fault && !w.started.Before(o.at.Truncate(time.Second))
+			})
+			return s.stillHas(o) && s.selected(o.node) && !s.AgentsSilent && !inOtherWork && (hasRepair || !s.unavailable(o.node))
+		}
+		if o.fault == fault && inBurst && o.at.After(h.repairs.lastResume.Add(time.Second)) && h.surely(reports) {
+			members = append(members, o)
+		}
+	}
+	if len(members) < minShared {
+		return nil
+	}
+	return members
+}
+
+// awaitsTrial reports whether another node with the same shared fault is in repair or was not cured, and none was cured.
+func awaitsTrial(h *history, w work) bool {
+	members := h.sharing(w.fault)
+	isMember := func(node string) bool {
+		return slices.ContainsFunc(members, func(o onset) bool { return o.node == node })
+	}
+	if !isMember(w.node) {
+		return false
+	}
+	mayBeCured := anyOf(h.repairs.byName, func(r repair) bool {
+		quarantined := h.now().maintenances[r.Maintenance] != nil && h.now().maintenances[r.Maintenance].Quarantines()
+		return r.fault == w.fault && !r.ended.IsZero() && !quarantined
+	})
+	tried := anyOf(h.now().maintenances, func(m *fettlev1alpha1.Maintenance) bool {
+		return repairedFault(m) == w.fault && m.Spec.NodeName != w.node && isMember(m.Spec.NodeName) && (m.Active() || isFailedRepair(m))
+	})
+	return tried && !mayBeCured && !h.now().inQuarantine(w.node)
+}
+
+// mayBeShared reports whether a fault has ever begun on enough nodes for a shared cause.
+func (h *history) mayBeShared(fault string) bool {
+	nodes := sets.New[string]()
+	for _, o := range h.onsets {
+		if o.fault == fault {
+			nodes.Insert(o.node)
+		}
+	}
+	return nodes.Len() >= minShared
+}
