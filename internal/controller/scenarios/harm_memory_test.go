@@ -3,6 +3,8 @@ package scenarios
 import (
 	"testing"
 	"time"
+
+	"github.com/fettle-dev/fettle/test/fleet"
 )
 
 // haltByLateFaults returns when the first three nodes of some work have got the same fault within minutes, and the work has halted.
@@ -46,5 +48,24 @@ func TestHaltForLateFaultsSurvivesTheRecreationOfItsNodeWright(t *testing.T) {
 			}
 		}
 		p.must(rollout.halted(p, true)(p.t.Context()))
+	}))
+}
+
+func TestErasedFaultSurvivesAnEditOfThePolicy(t *testing.T) {
+	simulate(t, onPool(func(p *pool) {
+		p.start(fleet.Options{Nodes: 2, Work: &fleet.Work{Takes: bootsIn(time.Minute), Cures: curedByAnyStep}})
+		node := p.Name(0)
+		p.policy("rules: [{name: broken, when: [{reasons: [XidFatal]}], steps: [{quarantine: {}}]}]")
+		p.patch("repairpolicy/"+p.name, "{mode: Approve}")
+		unblock := p.blockDrain(node)
+		p.rollOut(node)
+		p.await("the drain", p.evicting(node))
+		p.reportGPU(0, "XidFatal")
+		time.Sleep(5 * time.Second)
+		unblock()
+		p.await("the reboot", p.hasBooted(0, 1))
+		time.Sleep(10 * time.Minute)
+		p.patch("repairpolicy/"+p.name, "{mode: Automatic, drainConfig: {timeout: 1h}}")
+		p.assertAfter(time.Minute, p.hasQuarantined("1"), p.TakesPods(node, false))
 	}))
 }

@@ -12,10 +12,12 @@ import (
 )
 
 // outlivesEdit reports whether a repair continues although its rule has other settings now. Once it has acted on the drained node,
-// only a change of what it runs, or of why, is a reason to stop.
+// only a change of what it runs, or of why, is a reason to stop. The same goes for a quarantine whose fault other work may have erased,
+// because no new repair would follow.
 func outlivesEdit(policy *fettlev1alpha1.RepairPolicy, rule *fettlev1alpha1.RepairRule, m *fettlev1alpha1.Maintenance) bool {
 	drained := m.Status.Admission != nil && m.Status.Admission.Drained
-	if !drained || !maintenance.Acted(m) || m.Spec.Verify == nil {
+	irreplaceable := drained && maintenance.Acted(m) || m.Spec.Repair.DuringWork
+	if !irreplaceable || m.Spec.Verify == nil {
 		return false
 	}
 	now := specOf(policy, rule)
