@@ -113,7 +113,9 @@ func (c *Checker) SetConditions(conditions Conditions) {
 func (c *Checker) Observe(e any) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.dispatch(e)
+	if harm, is := e.(Harmed); !is || c.history.isNew(harm) {
+		c.dispatch(e)
+	}
 }
 
 // Unfinished describes what keeps the cluster from being at rest, or returns "".

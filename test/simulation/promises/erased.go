@@ -42,6 +42,10 @@ func (f erasedFaults) observe(h *history, e event, fail failFunc) {
 				fail(node, "other work has erased a fault that calls for a quarantine, and the node is in service%s", now.describeWaits(node))
 			}
 		}
+	case cordonChanged:
+		if _, erased := f.since[e.node]; erased && e.Controller && !e.cordoned {
+			fail(e.node, "the node was uncordoned although other work has only erased a fault that calls for a quarantine%s", h.now().describeWaits(e.node))
+		}
 	case quarantined:
 		delete(f.since, e.Spec.NodeName)
 	case nodeDeleted:

@@ -47,6 +47,8 @@ type visit struct {
 	evident time.Time
 	// late is true if the node had returned, and lost if it was deleted.
 	late, lost bool
+	// record is the RecordAnnotation that its Maintenance had when that was last deleted.
+	record string
 }
 
 // harmLog remembers the harm that surely counts. In doubt, a node is not harmed.
@@ -91,6 +93,7 @@ func (l *harmLog) record(h *history, e event) {
 }
 
 func (l *harmLog) noteWrite(e written) {
+	l.visits = slices.DeleteFunc(l.visits, func(v *visit) bool { return v.losesRecord(e) })
 	switch o := e.object.(type) {
 	case nil: // a HostWork has the time of a node's return
 		if lost, is := e.old.(*fettlev1alpha1.HostWork); is {
@@ -109,6 +112,19 @@ func (l *harmLog) noteWrite(e written) {
 	}
 }
 
+// losesRecord reports whether the Maintenance of a deleted node is created again from a manifest or an older backup. No object
+// has the harm then.
+func (v *visit) losesRecord(e written) bool {
+	m, is := cmp.Or(e.object, e.old).(*fettlev1alpha1.Maintenance)
+	if !is || m.Name != v.Maintenance {
+		return false
+	}
+	if e.object == nil {
+		v.record = m.Annotations[fettlev1alpha1.RecordAnnotation]
+	}
+	return e.old == nil && v.lost && m.Annotations[fettlev1alpha1.RecordAnnotation] != v.record
+}
+
 func (l *harmLog) find(w work) *visit {
 	for _, v := range l.visits {
 		if v.workKey == w.workKey && v.started.Equal(w.started) && v.version == w.version {
@@ -124,7 +140,7 @@ func (l *harmLog) visit(h *history, key workKey) *visit {
 	if v := l.find(w); v != nil || !w.open {
 		return v
 	}
-	before := h.lastBefore(func(s *state) bool { return !s.at.Before(w.started) })
+	before := h.before(w)
 	troubled := before.unavailable(w.node)
 	for fault := range before.machines[w.node].Faults {
 		troubled = troubled || fault != w.fault
@@ -134,6 +150,17 @@ func (l *harmLog) visit(h *history, key workKey) *visit {
 	}
 	l.visits = append(l.visits, &visit{work: w, uid: h.now().node(w.node).UID})
 	return l.visits[len(l.visits)-1]
+}
+
+// before returns the last state before the start of work.
+func (h *history) before(w work) *state {
+	return h.lastBefore(func(s *state) bool { return !s.at.Before(w.started) })
+}
+
+// isNew is false for a fault that the machine also had before the work, which leaves it no worse.
+func (h *history) isNew(e Harmed) bool {
+	w := h.now().work[workKey{e.Source, e.Node}]
+	return !w.open || !h.before(w).machines[e.Node].Has(e.Fault)
 }
 
 // isHarmedBy is false for another form of the fault of an urgent repair.
