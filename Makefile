@@ -134,8 +134,8 @@ bench-availability: ## Benchmark in simulated time how soon nodes with protected
 	@go test ./test/bench/availability -vet=off -count=1 -timeout=30m -v -run=TestAvailability -full
 
 .PHONY: bench-repair
-bench-repair: controlplane ## Benchmark simultaneous repairs against a bare loop. NODES=1000 FAULTS=200 ROUNDS=3.
-	@go run ./test/bench/repair --nodes $(or $(NODES),1000) --faults $(or $(FAULTS),200) --rounds $(or $(ROUNDS),3)
+bench-repair: controlplane ## Benchmark simultaneous repairs against a bare loop. NODES=1000 FAULTS=200 ROUNDS=3; PPROF=127.0.0.1:6060.
+	@go run ./test/bench/repair --nodes $(or $(NODES),1000) --faults $(or $(FAULTS),200) --rounds $(or $(ROUNDS),3) --pprof="$(PPROF)"
 
 .PHONY: bench-plugin
 bench-plugin: controlplane ## Benchmark the kubectl plugin against kubectl get nodes. NODES=5000 ROUNDS=7.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strconv"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -16,8 +17,8 @@ import (
 	"github.com/fettle-dev/fettle/test/bench/ground"
 )
 
-// bareLoop is the baseline. While no controller runs, it breaks the last nodes and replays the writes of a repair for each, except
-// the records for a restore and events. It reads nothing. Afterwards it deletes all Maintenances and HostWorks, so that each round starts alike.
+// bareLoop is the baseline. While no controller runs, it breaks the last nodes and replays the writes that a repair needs for
+// each. That includes the records for a restore, but no events. It reads nothing. Afterwards it deletes all Maintenances and HostWorks, so that each round starts alike.
 func (b *bench) bareLoop(ctx context.Context) ([]time.Duration, error) {
 	l := &loop{bench: b, slots: make(chan struct{}, ground.Workers)}
 	l.maintenance, l.work = b.watcher.templates()
@@ -68,8 +69,16 @@ func (l *loop) repairNode(ctx context.Context, i int) error {
 			return l.api.Status().Patch(ctx, &corev1.Node{ObjectMeta: named(name)}, client.RawPatch(types.StrategicMergePatchType, body))
 		})
 	}
-	cordon := func(value, annotation string) func() error {
-		return patch(&corev1.Node{ObjectMeta: named(name)}, fmt.Sprintf(`{"spec":{"unschedulable":%s},"metadata":{"annotations":{%q:%s}}}`, value, fettlev1alpha1.MaintenanceAnnotation, annotation))
+	// A record has the size of a real one, and differs from the last so that the API server stores it.
+	record := func(milestone string) string {
+		return strconv.Quote(milestone + l.maintenance.Annotations[fettlev1alpha1.RecordAnnotation])
+	}
+	recordOnMaintenance := func(milestone, more string) func() error {
+		return patch(m, fmt.Sprintf(`{"metadata":{"annotations":{%q:%s}%s}}`, fettlev1alpha1.RecordAnnotation, record(milestone), more))
+	}
+	cordon := func(value, owner, records string) func() error {
+		return patch(&corev1.Node{ObjectMeta: named(name)}, fmt.Sprintf(`{"spec":{"unschedulable":%s},"metadata":{"annotations":{%q:%s,%q:%s}}}`,
+			value, fettlev1alpha1.MaintenanceAnnotation, owner, fettlev1alpha1.MaintenanceRecordsAnnotation, records))
 	}
 	progress := func(status nodewrightv1alpha1.Status) func() error {
 		return func() error {
@@ -83,19 +92,22 @@ func (l *loop) repairNode(ctx context.Context, i int) error {
 	for _, do := range []func() error{
 		func() error { return l.fleet.SetCheck(ctx, i, fault) },
 		controller(func() error { return l.api.Create(ctx, m) }),
+		recordOnMaintenance("admitted", ""),
 		phase(fettlev1alpha1.MaintenanceDraining),
-		cordon("true", `"`+name+`"`),
+		cordon("true", strconv.Quote(name), record("admitted")),
 		phase(fettlev1alpha1.MaintenanceWorking),
+		recordOnMaintenance("acted", ""),
+		cordon("true", strconv.Quote(name), record("acted")),
 		controller(func() error { return l.api.Create(ctx, work) }),
 		conditions(`"status":"True"`),
 		progress(nodewrightv1alpha1.StatusInProgress),
 		func() error { return l.fleet.Reboot(ctx, i, l.reboot, check) },
 		progress(nodewrightv1alpha1.StatusComplete),
 		phase(fettlev1alpha1.MaintenanceSucceeded),
-		cordon("null", "null"),
+		cordon("null", "null", "null"),
 		conditions(`"$patch":"delete"`),
 		patch(work, `{"spec":{"work":null}}`),
-		patch(m, `{"metadata":{"finalizers":null}}`),
+		recordOnMaintenance("finished", `,"finalizers":null`),
 		progress(""),
 	} {
 		if err := do(); err != nil {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -111,7 +112,7 @@ func (b *bench) prepare(ctx context.Context) (err error) {
 
 // repair starts the controller, breaks the first nodes, and waits until they are repaired.
 func (b *bench) repair(ctx context.Context, r *round) error {
-	controller, err := b.env.StartController(ctx)
+	controller, err := b.env.StartController(ctx, "--pprof-bind-address="+cmp.Or(b.pprofAddress, "0"))
 	if err != nil {
 		return err
 	}

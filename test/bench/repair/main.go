@@ -18,6 +18,7 @@ import (
 type plan struct {
 	nodes, faults, rounds int
 	reboot                time.Duration
+	pprofAddress          string
 }
 
 func main() {
@@ -26,6 +27,7 @@ func main() {
 	flag.IntVar(&p.faults, "faults", 200, "number of nodes that fail at once")
 	flag.IntVar(&p.rounds, "rounds", 3, "how often the controller and the bare loop take turns")
 	flag.DurationVar(&p.reboot, "reboot", 5*time.Second, "duration of a reboot")
+	flag.StringVar(&p.pprofAddress, "pprof", "", "address at which the controller serves /debug/pprof, such as 127.0.0.1:6060")
 	flag.Parse()
 	ground.Main(func(ctx context.Context, out io.Writer) error {
 		rounds, err := run(ctx, p)

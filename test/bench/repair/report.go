@@ -12,7 +12,7 @@ import (
 )
 
 // The budgets.
-const maxRatio, maxWrites = 1.5, 20
+const maxRatio, maxWrites = 1.3, 20
 
 // writesPerRepair counts as the rollout benchmark does: the accepted writes for a node, with its events. That includes the agent's
 // reports of the fault and of its end.
