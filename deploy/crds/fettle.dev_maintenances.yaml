@@ -214,11 +214,6 @@ spec:
               repair:
                 description: repair is the fault to repair. A RepairPolicy sets it.
                 properties:
-                  duringWork:
-                    description: |-
-                      duringWork is true if the fault calls for a quarantine and was seen while other work had the node. The node is quarantined
-                      even if that work erases the fault.
-                    type: boolean
                   firstStep:
                     description: |-
                       firstStep is the index of the step to start with. It is above 0 after a relapse. Beyond the last step, the node is

@@ -166,7 +166,7 @@ spec:
                     - type: string
                     description: |-
                       maxQuarantined halts the policy when more nodes than this are quarantined. One is always allowed. Without it, a rule halts
-                      while it has 15% of the nodes out of service, and all rules together take fewer than 25%. Both allow at least 3 nodes.
+                      while it has 15% of the nodes out of service, and at least 4. All rules together take fewer than 25%, or 3 nodes if that is more.
                     maximum: 2147483647
                     minimum: -2147483648
                     x-kubernetes-int-or-string: true

@@ -72,9 +72,9 @@ func (w *world) harmThreeInRepair(dice) {
 	w.nthMachine(4).addFault(runtimeFault, fault{cure: byRestart})
 }
 
-func (w *world) wearThreeGPUs(dice) {
-	w.failRepairs(fault{cure: byPerson}, 0, 1, 2)
-	w.breakGPUs(3)
+func (w *world) wearFourGPUs(dice) {
+	w.failRepairs(fault{cure: byPerson}, 0, 1, 2, 3)
+	w.breakGPUs(4)
 }
 
 // wearOutParts starts a fault that calls for a quarantine on some machines.

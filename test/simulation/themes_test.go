@@ -62,7 +62,7 @@ var themes = []theme{
 	{protection: promises.RuleHarm, opening: harmThree((*world).offerUpdate, lethalKernel, brokenKernel)},
 	{protection: promises.RuleLateHarm, opening: harmThree((*world).offerUpdate, unstableKernel)},
 	{protection: promises.UrgentRuleHarm, also: promises.OtherRules, opening: (*world).harmThreeInRepair, shape: withDefaultHalts(5, "10")},
-	{protection: promises.RuleShare, opening: (*world).wearThreeGPUs, shape: withDefaultHalts(17, "null")},
+	{protection: promises.RuleShare, opening: (*world).wearFourGPUs, shape: withDefaultHalts(21, "null")},
 	{protection: promises.Quarter, opening: (*world).wearThreeParts, shape: withDefaultHalts(5, "null")},
 	{protection: promises.SharedCause, also: promises.SharedReturn, opening: (*world).shareFaultAfterTrial, shape: withDefaultHalts(6, "null")},
 	{protection: promises.WornFleet, opening: (*world).breakTwoInWornFleet, shape: func(s *setup) {

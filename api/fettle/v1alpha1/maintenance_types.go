@@ -302,10 +302,6 @@ type Repair struct {
 	// +kubebuilder:validation:Minimum=0
 	// +optional
 	FirstStep int32 `json:"firstStep,omitempty"`
-	// duringWork is true if the fault calls for a quarantine and was seen while other work had the node. The node is quarantined
-	// even if that work erases the fault.
-	// +optional
-	DuringWork bool `json:"duringWork,omitempty"`
 }
 
 // MaintenanceStatus is the progress of a Maintenance. Only the controller writes it.
@@ -557,6 +553,9 @@ const (
 	LateFaultAnnotation = "fettle.dev/late-fault"
 	// SharedCauseAnnotation on a repair has its fault, if that began on many nodes at once.
 	SharedCauseAnnotation = "fettle.dev/shared-cause"
+	// DuringWorkAnnotation on a repair that only quarantines shows that other work had the node while the fault was there. The node is
+	// then quarantined even if that work erases the fault.
+	DuringWorkAnnotation = "fettle.dev/during-work"
 )
 
 // ResumedAnnotation with the value "true" on a planned request ends the halt of the requests with its reason. The harm of that

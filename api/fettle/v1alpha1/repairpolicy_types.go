@@ -188,7 +188,7 @@ type RepairLimits struct {
 	// +optional
 	HaltAfterFailures *int32 `json:"haltAfterFailures,omitempty"`
 	// maxQuarantined halts the policy when more nodes than this are quarantined. One is always allowed. Without it, a rule halts
-	// while it has 15% of the nodes out of service, and all rules together take fewer than 25%. Both allow at least 3 nodes.
+	// while it has 15% of the nodes out of service, and at least 4. All rules together take fewer than 25%, or 3 nodes if that is more.
 	// +kubebuilder:validation:XIntOrString
 	// +kubebuilder:validation:XValidation:rule="type(self) == int ? self >= 0 : self.matches('^(100|[0-9]{1,2})%$')",message="maxQuarantined must be a number, or a percentage from 0% to 100%"
 	// +optional

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/status"
@@ -271,6 +273,62 @@ func TestLateFaultThatUntouchedNodesShareIsNoHarm(t *testing.T) {
 			}))
 		})
 	}
+}
+
+func TestOneUntouchedNodeExcusesOnlyThree(t *testing.T) {
+	for _, kind := range []string{"rollout", "requests"} {
+		t.Run(kind, func(t *testing.T) {
+			simulate(t, onPool(func(p *pool) {
+				reboots := p.startHarmful(harmedFleet+1, func(int, int) {})
+				work := allPlannedWork[kind]
+				work.start(p)
+				p.await("the seventh reboot", reboots.has(7))
+				for _, node := range append([]int{harmedFleet}, reboots.list()[:6]...) {
+					p.failsLater(node, time.Second)
+				}
+				p.assertAfter(time.Minute, work.halted(p, true))
+			}))
+		})
+	}
+}
+
+func TestNodeThatRelapsesHasNotRecovered(t *testing.T) {
+	for _, kind := range []string{"rollout", "requests"} {
+		t.Run(kind, func(t *testing.T) {
+			simulate(t, onPool(func(p *pool) {
+				reboots := p.startHarmful(harmedFleet, func(int, int) {})
+				work := allPlannedWork[kind]
+				work.start(p)
+				p.await("the fourth reboot", reboots.has(4))
+				for _, halted := range []bool{false, true} {
+					for _, node := range reboots.list()[:3] {
+						p.failsLater(node, 10*time.Second)
+						time.Sleep(10 * time.Second)
+						p.must(p.ClearCheck(p.t.Context(), node, gpuCheck))
+					}
+					p.assertAfter(time.Minute, work.halted(p, halted))
+				}
+			}))
+		})
+	}
+}
+
+func TestRestoreDoesNotPassAHalt(t *testing.T) {
+	simulateRestore(t, func(p *restorable) {
+		p.patch("fleetpolicy/default", "{disruption: {maxUnavailable: 1}}")
+		reboots := p.startHarmful(harmedFleet, func(int, int) {})
+		requests := allPlannedWork["requests"]
+		requests.start(p.pool)
+		p.await("the fourth reboot", reboots.has(4))
+		for _, node := range reboots.list()[:3] {
+			p.failsLater(node, time.Second)
+		}
+		p.assertAfter(10*time.Minute, requests.halted(p.pool, true))
+		saved := p.backUp("Maintenance")
+		slices.SortStableFunc(saved, func(a, b *unstructured.Unstructured) int { return len(a.GetAnnotations()) - len(b.GetAnnotations()) })
+		p.restore(saved)
+		p.assertAfter(10*time.Minute, requests.halted(p.pool, true), reboots.has(4))
+	})
 }
 
 func TestLateFaultsNeedThreeWhateverTheThreshold(t *testing.T) {

@@ -45,7 +45,7 @@ func (p *pool) totalBoots() (total int) {
 
 func TestIncurableNodesDoNotStopRepair(t *testing.T) {
 	simulate(t, onPool(func(p *pool) {
-		p.startUnderShippedPolicy(21, func(node int) bool { return node == 3 })
+		p.startUnderShippedPolicy(20, func(node int) bool { return node == 3 })
 		for i := range 3 {
 			p.reportGPU(i, "GPULost")
 			p.await("the quarantine", p.history(p.Name(i), "Quarantined/StepsFailed *"))
@@ -85,6 +85,7 @@ func TestSharedFaultIsTriedOnOneNode(t *testing.T) {
 				p.startUnderShippedPolicy(nodes, func(int) bool { return false })
 				for i := range faulty {
 					p.reportGPU(i, reason)
+					time.Sleep(20 * time.Second)
 				}
 				p.await("the trial", p.hasQuarantined("1"), p.policyIs(fettlev1alpha1.RepairPolicySharedCause, true))
 				restart(time.Minute)
@@ -129,6 +130,36 @@ func TestSharedFaultIsRepairedEverywhereAfterACureOrAResume(t *testing.T) {
 				if slices.ContainsFunc(p.allMaintenances(), func(m fettlev1alpha1.Maintenance) bool { return m.Status.Harmed }) {
 					p.t.Error("a reboot that cured nothing counts as harm")
 				}
+			}))
+		})
+	}
+}
+
+func TestRolloutDoesNotEraseASharedFaultThatCallsForAQuarantine(t *testing.T) {
+	const nodes, faulty = 40, 5
+	for name, duringDrain := range map[string]bool{"it begins during the drain": true, "it began before the rollout": false} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, onPool(func(p *pool) {
+				p.liftBudget()
+				p.startUnderShippedPolicy(nodes, func(int) bool { return true })
+				each := func(do func(i int)) {
+					for i := range faulty {
+						do(i)
+					}
+				}
+				if !duringDrain {
+					each(func(i int) { p.reportGPU(i, "XidFatal") })
+					p.await("the incident", p.hasQuarantined("1"), p.policyIs(fettlev1alpha1.RepairPolicySharedCause, true))
+				}
+				var unblock []func()
+				each(func(i int) { unblock = append(unblock, p.blockDrain(p.Name(i))) })
+				each(func(i int) { p.rollOut(p.Name(i)) })
+				each(func(i int) { p.await("the drain", p.evicting(p.Name(i))) })
+				each(func(i int) { p.reportGPU(i, "XidFatal") })
+				time.Sleep(5 * time.Second)
+				each(func(i int) { unblock[i]() })
+				each(func(i int) { p.await("the reboot", p.hasBooted(i, 1)) })
+				p.assertAfter(5*time.Minute, p.hasQuarantined("5"))
 			}))
 		})
 	}

@@ -56,14 +56,19 @@ type Record struct {
 	Late bool `json:"late,omitempty"`
 	// Excused is true if the harm has another cause.
 	Excused bool `json:"excused,omitempty"`
-	// Final is true once the node was repaired or deleted, so that it cannot recover by itself.
+	// Recovered is true if a late fault has ended without a repair. The record stays for RecentTime, to notice a relapse.
+	Recovered bool `json:"recovered,omitempty"`
+	// Final is true once the node was repaired or deleted, or has relapsed, so that it cannot recover by itself.
 	Final bool `json:"final,omitempty"`
+
+	// isNew is true until the first Update.
+	isNew bool
 }
 
 // Describe returns the value for Work.Harm.
 func (r Record) Describe() string {
 	switch {
-	case r.Excused:
+	case r.Excused, r.Recovered:
 		return ""
 	case r.Late:
 		return r.Reason + " after its return"
@@ -93,7 +98,7 @@ func (f *Fleet) FindLate(node *corev1.Node, returned time.Time, known []string) 
 	for _, o := range f.onsets(node) {
 		inTime := !o.Since.Before(returned) && !o.Since.After(returned.Add(LateTime))
 		if inTime && !slices.Contains(known, o.Check) {
-			return Record{Onset: o, Late: true}, true
+			return Record{Onset: o, Late: true, isNew: true}, true
 		}
 	}
 	return Record{}, false
@@ -124,34 +129,50 @@ func mayBeFaulty(node *corev1.Node) bool {
 	})
 }
 
-// Touched reports whether the same work has changed a node since a time.
-type Touched func(node string, since time.Time) bool
-
-// Update returns the present version of a node's record.
-func (f *Fleet) Update(name string, r Record, touched Touched) Record {
-	mayFindCause := r.Late && !r.Excused && (!r.Final || f.Now.Sub(r.Since) <= SameTime)
-	if mayFindCause {
-		r.Excused = f.beginsElsewhere(r.Onset, touched)
-	}
-	if !r.Final {
-		node := f.Nodes()[name]
-		r.Final = node == nil || node.CreationTimestamp.After(r.Since) || f.wasRepaired(name, r.Since)
-	}
-	return r
+// Cause is the work that a record counts against.
+type Cause struct {
+	// Touched reports whether the work has changed a node since a time.
+	Touched func(node string, since time.Time) bool
+	// Excused counts its records that have a fault and are excused.
+	Excused func(Fault) int
 }
 
-// HasRecovered reports whether a late fault has ended without a repair. r is the result of Update.
-func (f *Fleet) HasRecovered(name string, r Record) bool {
-	if r.Final {
-		return false
-	}
+// Update returns the present version of a node's record. keep is false once that of a late fault is no longer needed.
+func (f *Fleet) Update(name string, r Record, c Cause) (_ Record, keep bool) {
 	node := f.Nodes()[name]
+	gone := node == nil || node.CreationTimestamp.After(r.Since)
+	if r.Recovered {
+		if gone || !f.hasRelapsed(node, r) {
+			return r, f.Watches(r.Since)
+		}
+		r.Recovered = false
+		r.Final = true
+	}
+	mayFindCause := r.isNew || f.Now.Sub(r.Since) <= 2*SameTime // agents report with a delay
+	if r.Late && !r.Excused && mayFindCause {
+		r.Excused = f.hasOtherCause(r.Onset, c)
+	}
+	r.isNew = false
+	r.Final = r.Final || gone || f.wasRepaired(name, r.Since)
+	r.Recovered = r.Late && !r.Final && f.hasEnded(node, r)
+	return r, !r.Recovered || !r.Excused
+}
+
+// hasEnded reports whether a node no longer has the late fault of its record.
+func (f *Fleet) hasEnded(node *corev1.Node, r Record) bool {
 	health := f.Health(node)
 	stillFails := func(c fettlev1alpha1.HostCheck) bool { return c.Check == r.Check && c.Status != planner.CheckDegraded }
 	ready := slices.ContainsFunc(node.Status.Conditions, func(c corev1.NodeCondition) bool {
 		return c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue
 	})
 	return ready && health.Reporting && !slices.ContainsFunc(health.Checks, stillFails)
+}
+
+// hasRelapsed reports whether the same check fails again, or another one soon after it.
+func (f *Fleet) hasRelapsed(node *corev1.Node, r Record) bool {
+	return slices.ContainsFunc(f.onsets(node), func(o Onset) bool {
+		return o.Since.After(r.Since) && (o.Check == r.Check || o.Since.Sub(r.Since) <= LateTime)
+	})
 }
 
 // wasRepaired reports whether a Maintenance has acted on a node, or quarantined it, since a time.
@@ -163,18 +184,21 @@ func (f *Fleet) wasRepaired(node string, since time.Time) bool {
 	})
 }
 
-// beginsElsewhere reports whether a node that the work has not touched got the same fault at about the same time. It
-// judges by the time of the fault, or the harmed nodes would excuse each other after RecentTime.
-func (f *Fleet) beginsElsewhere(o Onset, touched Touched) bool {
+// hasOtherCause reports whether nodes that the work has not touched got the same fault at about the same time. It judges by the
+// time of the fault, or the harmed nodes would excuse each other after RecentTime. A single such node may have a recurring fault of
+// its own, so it excuses only a few.
+func (f *Fleet) hasOtherCause(o Onset, c Cause) bool {
 	isSame := func(other Onset) bool { return other.Fault == o.Fault && other.Since.Sub(o.Since).Abs() <= SameTime }
 	repairsSame := func(m *fettlev1alpha1.Maintenance) bool {
 		t := m.Status.Trigger
 		return t != nil && isSame(Onset{FaultOf(t), t.Since.Time})
 	}
+	witnesses := 0
 	for name, node := range f.Nodes() {
-		if !touched(name, o.Since.Add(-RecentTime)) && (slices.ContainsFunc(f.onsets(node), isSame) || slices.ContainsFunc(f.History(name), repairsSame)) {
-			return true
+		hasFault := slices.ContainsFunc(f.onsets(node), isSame) || slices.ContainsFunc(f.History(name), repairsSame)
+		if hasFault && !c.Touched(name, o.Since.Add(-RecentTime)) {
+			witnesses++
 		}
 	}
-	return false
+	return witnesses > 1 || witnesses == 1 && c.Excused(o.Fault) < Limit
 }

@@ -52,14 +52,21 @@ func OnlyQuarantines(m *fettlev1alpha1.Maintenance) bool {
 	return isUrgentRepair(m) && firstAction(m) == fettlev1alpha1.StepQuarantine
 }
 
-// faultWasErased reports whether a fault that calls for a quarantine is gone only because of a reboot or of other work. A fault
-// that many nodes share is not that of the node's hardware.
+// faultWasErased reports whether a fault that calls for a quarantine is gone only because of other work or a reboot. A person
+// may reboot nodes to end a fault that they share.
 func (v *view) faultWasErased() bool {
-	shared := HasSharedCause(v.m) || v.Stop.Reason == planner.Storm
-	return OnlyQuarantines(v.m) && !shared && (v.m.Spec.Repair.DuringWork || v.rebooted())
+	if !OnlyQuarantines(v.m) || v.Stop.Reason == planner.Storm {
+		return false
+	}
+	return SeenDuringWork(v.m) || v.rebooted() && !HasSharedCause(v.m)
 }
 
-// HasSharedCause reports whether the fault of a repair began on many nodes at once.
+// SeenDuringWork reports whether other work may have erased the fault of a repair that only quarantines.
+func SeenDuringWork(m *fettlev1alpha1.Maintenance) bool {
+	return OnlyQuarantines(m) && m.Annotations[fettlev1alpha1.DuringWorkAnnotation] != ""
+}
+
+// HasSharedCause reports whether the fault of a repair began on many nodes at once, so that its end returns the node.
 func HasSharedCause(m *fettlev1alpha1.Maintenance) bool {
-	return m.Spec.Repair != nil && m.Annotations[fettlev1alpha1.SharedCauseAnnotation] != ""
+	return m.Spec.Repair != nil && m.Annotations[fettlev1alpha1.SharedCauseAnnotation] != "" && !SeenDuringWork(m)
 }

@@ -283,6 +283,8 @@ const (
 	Storm Reason = "Storm"
 	// SharedCause means that the fault began on many nodes at once, and that no repair has cured it on one of them.
 	SharedCause Reason = "SharedCause"
+	// Restoring means that a restore may not have returned all Maintenances yet.
+	Restoring Reason = "Restoring"
 	// MaxActive means that too many Maintenances are active.
 	MaxActive Reason = "MaxActive"
 	// MaxPerHour means that too many repairs have started in the last hour.

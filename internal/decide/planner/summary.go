@@ -156,6 +156,7 @@ var waitMessages = map[Reason]string{
 	PolicyHalted:            "the RepairPolicy is halted; check its quarantined nodes, then run: kubectl fettle repairs resume",
 	Storm:                   "the rule matches too many nodes:",
 	SharedCause:             "the fault has a shared cause:",
+	Restoring:               "waiting a minute for other Maintenances to be restored",
 	MaxActive:               "too many nodes are being worked on:",
 	MaxPerHour:              "too many repairs have started in the last hour:",
 	NonInterruptPodsRunning: "waiting for protected pods to finish:",

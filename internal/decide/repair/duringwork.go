@@ -34,3 +34,20 @@ func (e *evaluation) matchDuringWork(n *Node, rule int) *maintenance.Fault {
 	})
 	return n.Without(claimed).Match(when)
 }
+
+// mayEraseFault reports whether other work has cordoned a node, and so may reboot it. A hold runs nothing, but its user may.
+func (e *evaluation) mayEraseFault(n *Node) bool {
+	working := n.InRollout || slices.ContainsFunc(e.History[n.Node.Name], (*fettlev1alpha1.Maintenance).Active)
+	return working && n.Node.Spec.Unschedulable
+}
+
+// markFaultsDuringWork marks the repairs of a node that would otherwise end when other work erases their fault.
+func (e *evaluation) markFaultsDuringWork(n *Node) {
+	for _, m := range e.History[n.Node.Name] {
+		endsWithFault := !m.Finished() || m.Quarantines() && maintenance.HasSharedCause(m)
+		unmarked := e.owns(m) && maintenance.OnlyQuarantines(m) && !maintenance.SeenDuringWork(m)
+		if endsWithFault && unmarked && e.mayEraseFault(n) && n.Match(m.Spec.Repair.When) != nil {
+			e.Annotations = append(e.Annotations, Annotation{m, fettlev1alpha1.DuringWorkAnnotation, "true"})
+		}
+	}
+}

@@ -16,7 +16,7 @@ import (
 // because no new repair would follow.
 func outlivesEdit(policy *fettlev1alpha1.RepairPolicy, rule *fettlev1alpha1.RepairRule, m *fettlev1alpha1.Maintenance) bool {
 	drained := m.Status.Admission != nil && m.Status.Admission.Drained
-	irreplaceable := drained && maintenance.Acted(m) || m.Spec.Repair.DuringWork
+	irreplaceable := drained && maintenance.Acted(m) || maintenance.SeenDuringWork(m)
 	if !irreplaceable || m.Spec.Verify == nil {
 		return false
 	}

@@ -163,8 +163,8 @@ type evaluation struct {
 type faultyNode struct {
 	*Node
 	faults []*maintenance.Fault
-	// duringWork is true if the faults are those of matchDuringWork.
-	duringWork bool
+	// erasable is true if the faults are those of matchDuringWork, and that work may erase them.
+	erasable bool
 }
 
 func (e *evaluation) owns(m *fettlev1alpha1.Maintenance) bool {
@@ -197,6 +197,7 @@ func (e *evaluation) match() (faulty []faultyNode, byRule []map[string]*maintena
 		e.Status.Nodes++
 		if history := e.History[n.Node.Name]; history != nil {
 			e.selectedHistories = append(e.selectedHistories, history)
+			e.markFaultsDuringWork(n)
 		}
 		if open := e.matchNode(n, byRule); open.faults != nil {
 			faulty = append(faulty, open)
@@ -239,7 +240,7 @@ func (e *evaluation) matchNode(n *Node, byRule []map[string]*maintenance.Fault) 
 	}
 	switch {
 	case duringWork != nil:
-		return faultyNode{n, duringWork, true}
+		return faultyNode{n, duringWork, e.mayEraseFault(n)}
 	case free:
 		return faultyNode{n, faults, false}
 	}
@@ -355,18 +356,21 @@ func (e *evaluation) request(n faultyNode) {
 			status.WouldRepairNodes = append(status.WouldRepairNodes, m.Spec.NodeName)
 		}
 	}
-	m.Spec.Repair.DuringWork = n.duringWork
-	if e.incidents[ruleOnNode{rule, m.Spec.NodeName}] != nil {
+	if n.erasable {
+		m.Annotations[fettlev1alpha1.DuringWorkAnnotation] = "true"
+	}
+	if in := e.incidents[ruleOnNode{rule, m.Spec.NodeName}]; in != nil && !in.suspected {
 		m.Annotations[fettlev1alpha1.SharedCauseAnnotation] = record.Encode(onsetOf(&n.faults[rule].Trigger))
 	}
 	e.Repairs = append(e.Repairs, m)
 }
 
 // firstRule returns the index of the first rule that applies to a node, or -1. The Maintenance is nil if the rule already has one.
-// A rule that is halted or in a storm does not hide a later one.
+// A rule that is halted or in a storm does not hide a later one. A halted one still records a fault that work is about to erase.
 func (e *evaluation) firstRule(n faultyNode) (int, *fettlev1alpha1.Maintenance) {
 	for i, fault := range n.faults {
-		if fault == nil || e.Status.Rules[i].Storm || e.haltOn(i, e.History[n.Node.Node.Name]) != (planner.Wait{}) {
+		halted := e.haltOn(i, e.History[n.Node.Node.Name]) != planner.Wait{}
+		if fault == nil || e.Status.Rules[i].Storm || halted && !n.erasable {
 			continue
 		}
 		if fault.Due.After(e.Now) {
@@ -394,7 +398,7 @@ func (e *evaluation) soonerFaults(n faultyNode, than int) faultyNode {
 	health := n.Health
 	health.Checks = slices.DeleteFunc(slices.Clone(n.Checks), func(c fettlev1alpha1.HostCheck) bool { return c.Check == planned.Check })
 	isSameCondition := func(m fettlev1alpha1.FaultMatch) bool { return m.Condition != "" && m.Condition == planned.Condition }
-	others := faultyNode{n.Node, make([]*maintenance.Fault, len(n.faults)), n.duringWork}
+	others := faultyNode{n.Node, make([]*maintenance.Fault, len(n.faults)), n.erasable}
 	for i, fault := range n.faults {
 		if rule := &e.policy.Spec.Rules[i]; fault != nil && startsSooner(rule, &e.policy.Spec.Rules[than]) {
 			others.faults[i] = health.Match(slices.DeleteFunc(slices.Clone(rule.When), isSameCondition))

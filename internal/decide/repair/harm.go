@@ -48,6 +48,9 @@ func decode[T any](m *fettlev1alpha1.Maintenance, key string) (value T, found bo
 // ObserveLateFaults finds the faults that have followed planned Maintenances. It returns the annotations that must be written, and
 // puts copies that have them into History.
 func (f Fleet) ObserveLateFaults(nodes *harm.Fleet) (changes []Annotation) {
+	if f.Restoring { // a node whose Maintenance is still missing would count as untouched
+		return nil
+	}
 	for _, history := range f.History {
 		for i, m := range history {
 			value, watched := f.lateFaultAfter(m, nodes)
@@ -79,16 +82,31 @@ func (f Fleet) lateFaultAfter(m *fettlev1alpha1.Maintenance, nodes *harm.Fleet) 
 	if !found {
 		return "", true
 	}
+	late, keep := nodes.Update(name, late, f.causeLike(m))
+	if !keep {
+		return "", true
+	}
+	return record.Encode(late), true
+}
+
+// causeLike describes the Maintenances that have the cause of one.
+func (f Fleet) causeLike(m *fettlev1alpha1.Maintenance) harm.Cause {
 	touched := func(node string, since time.Time) bool {
 		return slices.ContainsFunc(f.History[node], func(other *fettlev1alpha1.Maintenance) bool {
 			return SameCause(m, other) && maintenance.Acted(other) && (!other.Finished() || other.Status.EndTime.After(since))
 		})
 	}
-	late = nodes.Update(name, late, touched)
-	if nodes.HasRecovered(name, late) {
-		return "", true
+	excused := func(fault harm.Fault) (count int) {
+		for _, history := range f.History {
+			for _, other := range history {
+				if late, _ := decode[harm.Record](other, fettlev1alpha1.LateFaultAnnotation); late.Excused && late.Fault == fault && SameCause(m, other) {
+					count++
+				}
+			}
+		}
+		return count
 	}
-	return record.Encode(late), true
+	return harm.Cause{Touched: touched, Excused: excused}
 }
 
 // ownCheck returns the check that a repair was for, if any. The return of that fault is a relapse.

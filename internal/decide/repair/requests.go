@@ -52,7 +52,7 @@ func (f Fleet) AddRequests(to *planner.Fleet, results map[string]*Result) (all [
 			node.StaysOnHold = node.StaysOnHold || r.DuringHold != ""
 			stop := b.limit(&r, m, n)
 			if !r.Active {
-				r.Wait = cmp.Or(stop, r.Wait, f.nodeWait(m, n))
+				r.Wait = cmp.Or(stop, r.Wait, f.restoreWait(m), f.nodeWait(m, n))
 				r.Gate = gate.closedFor(m)
 			}
 			to.Requests = append(to.Requests, r)
@@ -104,7 +104,7 @@ func (b *requestBuilder) limit(r *planner.Request, m *fettlev1alpha1.Maintenance
 	if in := result.incidentOf(m); in != nil {
 		b.needs(r, &in.quota)
 	}
-	if !of.DuringWork { // the work that has the node may use the last slot
+	if !maintenance.SeenDuringWork(m) { // the work that has the node may use the last slot
 		b.needs(r, &result.Active)
 		if countsPerHour(m) {
 			b.needs(r, &result.Hourly)
@@ -117,6 +117,14 @@ func (b *requestBuilder) limit(r *planner.Request, m *fettlev1alpha1.Maintenance
 		r.Wait = planner.Wait{Reason: planner.Approval, Detail: n.Node.Name}
 	}
 	return result.stopFor(m, n.Node, history)
+}
+
+// restoreWait delays a restored Maintenance until those that may halt it have returned too.
+func (f Fleet) restoreWait(m *fettlev1alpha1.Maintenance) planner.Wait {
+	if f.Restoring && causeOf(m) != (cause{}) && maintenance.IsRestored(m) {
+		return planner.Wait{Reason: planner.Restoring}
+	}
+	return planner.Wait{}
 }
 
 // nodeWait returns why a Maintenance cannot start because of the history or the health of its node.

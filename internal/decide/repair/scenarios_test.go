@@ -103,15 +103,14 @@ func TestRepeatOffenderIsQuarantinedUntilReleased(t *testing.T) {
 func TestWrongDetectorDoesNotBlockOtherRepairs(t *testing.T) {
 	w := newWorld(t, 20, newRule("Wrong", reboot), newRule("Real", reboot))
 	w.policy.Spec.Limits.MaxActive = count(2)
-	for i := range 15 { // the first nodes are rebooted before the storm is visible
+	for i := range 15 { // the first node is rebooted before the storm is visible
 		w.breakHost(i, "Wrong", "")
 		w.run(20 * time.Second)
 	}
 	w.breakHost(14, "Real", rebooted)
 	w.run(time.Hour)
 	w.expect(0, inService, did(rebooted), "Cancelled Storm")
-	w.expect(1, inService, did(rebooted), "Cancelled Storm")
-	w.expect(2, inService, nil, "Waiting Storm")
+	w.expect(1, inService, nil, "Waiting Storm")
 	w.expect(13, inService, nil)
 	w.expect(14, inService, did(rebooted), verified)
 

@@ -43,7 +43,7 @@ func LimitsOf(spec *fettlev1alpha1.RepairPolicySpec, nodes int) Limits {
 		MaxPerHour:        scale(set.MaxPerHour, "2%", nodes, 3),
 		HaltAfterFailures: number(set.HaltAfterFailures, 0),
 		MaxOut:            max(atLeast(25)-1, smallFleet),
-		MaxOutPerRule:     max(atLeast(15), smallFleet),
+		MaxOutPerRule:     max(atLeast(15), smallFleet+1),
 		Storm:             max(number(storm.AtLeast, 3), nodes*number(storm.Percent, 20)/100+1),
 		Cooldown:          duration(storm.Cooldown, 10*time.Minute),
 		PerNode:           number(perNode.Count, 3),

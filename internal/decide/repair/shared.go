@@ -27,13 +27,13 @@ func (o occurrence) isOpen() bool { return o.repair == nil || !o.repair.Finished
 
 // incident is a fault that has begun on many nodes at once. One node is tried, and the others follow only if that has cured it.
 type incident struct {
-	members []occurrence
+	// suspected is true while the fault has reached too few nodes, but more may be about to follow.
+	suspected bool
 	// quota limits the repairs that may start. It does not apply once cured is true.
 	quota planner.Quota
 	cured bool
-	// failed is true if a repair has not cured the fault. trial is the repair that may continue, or nil.
-	failed bool
-	trial  *fettlev1alpha1.Maintenance
+	// trial is the repair that may continue, or nil.
+	trial *fettlev1alpha1.Maintenance
 }
 
 // detectSharedCauses finds the incidents of each urgent rule. faults has the present matches of each rule by node name.
@@ -45,7 +45,10 @@ func (e *evaluation) detectSharedCauses(faults []map[string]*maintenance.Fault) 
 		}
 		byFault := e.occurrencesOf(rule, faults[i])
 		for _, fault := range slices.SortedFunc(maps.Keys(byFault), compareFaults) {
-			for _, members := range incidentsIn(byFault[fault], e.limits.SharedCause) {
+			all := byFault[fault]
+			slices.SortFunc(all, func(a, b occurrence) int { return cmp.Or(a.Since.Compare(b.Since), cmp.Compare(a.node, b.node)) })
+			e.suspectIncident(i, all)
+			for _, members := range incidentsIn(all, e.limits.SharedCause) {
 				e.addIncident(i, members)
 			}
 		}
@@ -107,10 +110,9 @@ func (e *evaluation) isRecent(m *fettlev1alpha1.Maintenance) bool {
 	return ends.After(e.Now)
 }
 
-// incidentsIn returns the members of each incident among the occurrences of one fault. An incident begins with a burst on at least
-// limit nodes. Later occurrences join it while any of the burst is open.
+// incidentsIn returns the members of each open incident among the sorted occurrences of one fault. An incident is a burst on at
+// least limit nodes, with its stragglers and the relapses of its nodes.
 func incidentsIn(all []occurrence, limit int) (incidents [][]occurrence) {
-	slices.SortFunc(all, func(a, b occurrence) int { return cmp.Or(a.Since.Compare(b.Since), cmp.Compare(a.node, b.node)) })
 	type burst struct{ first, end int }
 	var bursts []burst
 	inWindow := map[string]int{}
@@ -133,43 +135,75 @@ func incidentsIn(all []occurrence, limit int) (incidents [][]occurrence) {
 	}
 	end := len(all)
 	for _, b := range slices.Backward(bursts) {
+		members := slices.Clone(all[b.first:b.end])
+		for _, o := range all[b.end:end] {
+			isRelapse := slices.ContainsFunc(members, func(earlier occurrence) bool { return earlier.node == o.node })
+			if isRelapse || o.Since.Sub(all[b.end-1].Since) <= harm.SameTime {
+				members = append(members, o)
+			}
+		}
 		if slices.ContainsFunc(all[b.first:b.end], occurrence.isOpen) {
-			incidents = append(incidents, all[b.first:end])
+			incidents = append(incidents, members)
 		}
 		end = b.first
 	}
 	return incidents
 }
 
-// addIncident evaluates an incident, and marks its repairs.
-func (e *evaluation) addIncident(rule int, members []occurrence) {
-	in := &incident{members: members}
-	cured, failed, trials := e.outcomesOf(members)
-	in.cured = cured > 0 && cured >= failed
-	in.failed = failed > 0 && !in.cured
-	if len(trials) > 0 && !in.failed {
+// suspectIncident delays the second repair of a fault that is spreading, because checks do not notice a shared one at the same
+// moment. The delay follows the pace so far.
+func (e *evaluation) suspectIncident(rule int, all []occurrence) {
+	const maxDelay = 2 * time.Minute
+	latest := all[len(all)-1]
+	recent := all[slices.IndexFunc(all, func(o occurrence) bool { return latest.Since.Sub(o.Since) <= harm.SameTime }):]
+	delay := min(3*latest.Since.Sub(recent[0].Since), maxDelay)
+	spreads := slices.ContainsFunc(recent, func(o occurrence) bool { return o.node != latest.node })
+	if !spreads || e.Now.Sub(latest.Since).Abs() >= delay || int(e.Status.Nodes) < e.limits.SharedCause {
+		return
+	}
+	e.dueAt(latest.Since.Add(delay))
+	in, _ := e.newIncident(rule, recent)
+	in.suspected = true
+	in.quota.Wait.Detail = latest.Reason + " has just begun on another node too; waiting to see whether more follow"
+}
+
+// newIncident evaluates the repairs of an incident. failed is true if they have not cured the fault.
+func (e *evaluation) newIncident(rule int, members []occurrence) (_ *incident, failed bool) {
+	cures, failures, trials := e.outcomesOf(members)
+	in := &incident{cured: cures > 0 && cures >= failures, quota: planner.Quota{Wait: planner.Wait{Reason: planner.SharedCause}}}
+	if failures == 0 {
+		in.quota.Free = 1 - len(trials)
+	}
+	if failures == 0 && len(trials) > 0 {
 		in.trial = slices.MinFunc(trials, furthestFirst)
 	}
+	for _, o := range members {
+		e.incidents[ruleOnNode{rule, o.node}] = in
+	}
+	return in, failures > 0
+}
+
+// addIncident evaluates an incident, marks its repairs and reports it.
+func (e *evaluation) addIncident(rule int, members []occurrence) {
+	in, failed := e.newIncident(rule, members)
 	nodes := map[string]bool{}
 	for _, o := range members {
 		nodes[o.node] = true
-		e.incidents[ruleOnNode{rule, o.node}] = in
 		m := o.repair
 		unmarked := m != nil && m.Annotations[fettlev1alpha1.SharedCauseAnnotation] == ""
 		if unmarked && (!m.Finished() || m.Quarantines()) {
 			e.Annotations = append(e.Annotations, Annotation{m, fettlev1alpha1.SharedCauseAnnotation, record.Encode(o.Onset)})
 		}
 	}
-	message := fmt.Sprintf("%s began on %d nodes from %s, so rule %s tries one node first", members[0].Reason, len(nodes), members[0].Since.UTC().Format(time.RFC3339), e.Status.Rules[rule].Name)
-	in.quota.Free = 1 - len(trials)
-	if in.failed {
-		in.quota.Free = 0
-		message += ". That did not cure it. The nodes return when the fault ends"
+	status := &e.Status.Rules[rule]
+	outcome := "repairs one of them first"
+	if failed {
+		outcome = "has not cured it, and takes no more of them; they return when the fault ends"
 	}
-	in.quota.Wait = planner.Wait{Reason: planner.SharedCause, Detail: message}
-	if status := &e.Status.Rules[rule]; !in.cured && !status.Storm {
+	in.quota.Wait.Detail = fmt.Sprintf("%s began on %d nodes from %s; rule %s %s", members[0].Reason, len(nodes), members[0].Since.UTC().Format(time.RFC3339), status.Name, outcome)
+	if !in.cured && !status.Storm {
 		status.SharedCause += int32(len(nodes))
-		e.sharedCauses = append(e.sharedCauses, message)
+		e.sharedCauses = append(e.sharedCauses, in.quota.Wait.Detail)
 	}
 }
 
@@ -209,7 +243,10 @@ type ruleOnNode struct {
 // incidentOf returns the incident that limits a repair, or nil. A node that has waited in quarantine for its drain stays the trial.
 func (r *Result) incidentOf(m *fettlev1alpha1.Maintenance) *incident {
 	in := r.incidents[ruleOnNode{ruleIndex(r.policy, m.Spec.Repair.Rule), m.Spec.NodeName}]
-	if in == nil || in.cured || in.trial != nil && in.trial.Spec.NodeName == m.Spec.NodeName {
+	if in == nil || in.cured || maintenance.SeenDuringWork(m) {
+		return nil
+	}
+	if in.trial != nil && in.trial.Spec.NodeName == m.Spec.NodeName || in.suspected && m.Active() {
 		return nil
 	}
 	return in

@@ -153,7 +153,7 @@ func TestSharedCause(t *testing.T) {
 			if got := w.countCordoned(); got != want {
 				t.Errorf("%d nodes are cordoned, want %d", got, want)
 			}
-			w.breakHost(50, "Runtime", rebooted)
+			w.breakHost(50, "Xid", rebooted)
 			w.rest(0)
 			w.expect(50, inService, did(rebooted), verified)
 		})

@@ -164,18 +164,26 @@ func (h *Harm) updateKnown(f *harm.Fleet, members map[string]Row) {
 		// The record outlives the admissions, which a restore or a new NodeWright of the same name can lack.
 		return changed || slices.ContainsFunc(h.Nodes, func(n HarmedNode) bool { return n.Name == name && n.Since.After(since) })
 	}
+	excused := func(fault harm.Fault) (count int) {
+		for _, n := range h.Nodes {
+			if n.Excused && n.Fault == fault {
+				count++
+			}
+		}
+		return count
+	}
+	var kept []HarmedNode
 	for i := range h.Nodes {
 		n := &h.Nodes[i]
-		n.Record = f.Update(n.Name, n.Record, touched)
-	}
-	h.Nodes = slices.DeleteFunc(h.Nodes, func(n HarmedNode) bool {
-		if n.Late {
-			return f.HasRecovered(n.Name, n.Record)
-		}
+		var keep bool
+		n.Record, keep = f.Update(n.Name, n.Record, harm.Cause{Touched: touched, Excused: excused})
 		row, member := members[n.Name]
-		passed := member && !row.Unknown && row.Summary.State == planner.Complete
-		return passed && (!n.Final || n.Excused)
-	})
+		passedGate := !n.Late && member && !row.Unknown && row.Summary.State == planner.Complete
+		if recovered := passedGate && (!n.Final || n.Excused); keep && !recovered {
+			kept = append(kept, *n)
+		}
+	}
+	h.Nodes = kept
 }
 
 // noteDepartures adds the unharmed nodes that are no longer members to Left.
@@ -242,6 +250,6 @@ func (c *Cluster) ApplyHalt(r *planner.Rollout, h Harm, halt harm.Halt) {
 	r.Halt = "NodeWright " + r.Name + " has " + halt.String() + "; fix the cause, then run: kubectl fettle retry " + r.Name
 	for i := range r.Members {
 		m := &r.Members[i]
-		m.Touched = m.Touched || slices.ContainsFunc(h.Nodes, func(n HarmedNode) bool { return n.Name == c.Nodes[m.Node].Name && !n.Final })
+		m.Touched = m.Touched || slices.ContainsFunc(h.Nodes, func(n HarmedNode) bool { return n.Name == c.Nodes[m.Node].Name && !n.Final && !n.Recovered })
 	}
 }

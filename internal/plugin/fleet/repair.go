@@ -29,6 +29,8 @@ type RepairPolicy struct {
 	// RuleHalt describes the rules that are halted while the policy runs, and SharedCause the faults that began on many nodes at once.
 	RuleHalt    string `json:"ruleHalt,omitempty"`
 	SharedCause string `json:"sharedCause,omitempty"`
+	// NeedsRelease is true if so many nodes are out of service that a resume does not end RuleHalt.
+	NeedsRelease bool `json:"needsRelease,omitempty"`
 	// WouldRepairNodes names the first nodes of each rule that a policy in dry run would repair.
 	WouldRepairNodes []string `json:"wouldRepairNodes,omitempty"`
 	// Warning describes the parts of the spec that have no effect.
@@ -46,6 +48,7 @@ func (o *Objects) ListRepairPolicies() []RepairPolicy {
 		}
 		p.Warning = messageOf(policy, fettlev1alpha1.RepairPolicySpecWarning)
 		p.RuleHalt = withoutAdvice(messageOf(policy, fettlev1alpha1.RepairPolicyRuleHalted))
+		p.NeedsRelease = NeedsRelease(policy)
 		p.SharedCause = messageOf(policy, fettlev1alpha1.RepairPolicySharedCause)
 		for i := range s.Rules {
 			if p.WouldRepairNodes = append(p.WouldRepairNodes, s.Rules[i].WouldRepairNodes...); s.Rules[i].Storm {
@@ -55,6 +58,11 @@ func (o *Objects) ListRepairPolicies() []RepairPolicy {
 		all = append(all, p)
 	}
 	return all
+}
+
+// NeedsRelease reports whether all rules of a policy wait until fewer nodes are out of service.
+func NeedsRelease(policy *fettlev1alpha1.RepairPolicy) bool {
+	return slices.ContainsFunc(policy.Status.Rules, func(r fettlev1alpha1.RepairRuleStatus) bool { return r.Halted == repair.TooManyOutOfService })
 }
 
 // messageOf returns the message of a condition, or "" if the policy does not have it.
@@ -100,7 +108,11 @@ func repairProblems(p *RepairPolicy, hints Hints) (problems []Problem) {
 		return problems
 	}
 	if p.RuleHalt != "" {
-		problems = append(problems, Problem{Subject: subject, Reason: fettlev1alpha1.RepairPolicyRuleHalted, Message: p.RuleHalt, Command: hints.Plugin("repairs", "resume", p.Name)})
+		command := hints.Plugin("repairs", "resume", p.Name)
+		if p.NeedsRelease {
+			command = hints.Plugin("repairs", "list")
+		}
+		problems = append(problems, Problem{Subject: subject, Reason: fettlev1alpha1.RepairPolicyRuleHalted, Message: p.RuleHalt, Command: command})
 	}
 	if p.SharedCause != "" {
 		problems = append(problems, Problem{Subject: subject, Reason: fettlev1alpha1.RepairPolicySharedCause, Message: p.SharedCause, Command: hints.Plugin("hosts", "--by", "reason")})

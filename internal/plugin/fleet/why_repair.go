@@ -158,11 +158,15 @@ func (e *explainer) explainHalt(name string) {
 
 func (e *explainer) actOnHalt(policy string) {
 	e.act("See the quarantined nodes", e.hints.Plugin("repairs", "list"))
+	if p := find(e.RepairPolicies, policy); p != nil && NeedsRelease(p) {
+		e.act("Fix and release quarantined nodes, or set limits.maxQuarantined higher", e.hints.Kubectl("edit", "repairpolicy", policy))
+		return
+	}
 	e.actResumePolicy(policy)
 }
 
 func (e *explainer) actResumePolicy(policy string) {
-	e.act("When you know why the repairs failed, resume the policy", e.hints.Plugin("repairs", "resume", policy))
+	e.act("When you know the cause, resume the policy", e.hints.Plugin("repairs", "resume", policy))
 }
 
 func (e *explainer) actStorm() {

@@ -156,6 +156,9 @@ func (r *repairRun) addPolicy(out *RepairPolicy, file *fettlev1alpha1.RepairPoli
 	}
 	ended := r.dropOutdated(policy)
 	running := fleet.Unstopped(policy, r.now)
+	if !apimeta.IsStatusConditionTrue(policy.Status.Conditions, fettlev1alpha1.RepairPolicyHalted) { // a resume would also hide shared causes
+		running.Status.ResumeTime = policy.Status.ResumeTime
+	}
 	result := repair.Evaluate(running, r.state)
 	limits := repair.LimitsOf(&policy.Spec, int(result.Status.Nodes))
 	out.Name, out.Action, out.Notes = file.Name, actionOf(existing != nil, out.Changes), policyNotes(policy, &result.Status, len(result.Repairs))

@@ -54,6 +54,8 @@ func TestRepairPolicies(t *testing.T) {
 		{"a paused fleet", ladder, 2, setFleetPolicy("pause: {reason: incident}"), strings.Replace(both, ";", "FleetPaused;", 1) + "FleetPaused;", ""},
 		{"the cluster's budget", ladder + ", limits: {maxActive: 2}", 2, setFleetPolicy("disruption: {maxUnavailable: 1}"), both + "BudgetSpent;", ""},
 		{"a storm", ladder, 8, nil, "", "rule r matches 8 nodes"},
+		{"a shared cause", ladder + ", limits: {maxActive: 9, maxPerHour: 9, storm: {percent: 90}}", 5, nil,
+			both + "SharedCause;n2 [restartUnits reboot] SharedCause;n3 [restartUnits reboot] SharedCause;n4 [restartUnits reboot] SharedCause;", "began on 5 nodes at once"},
 		{"a recent fault", strings.Replace(ladder, "gpu", "gpu, for: 1m", 1), 1, nil, "", "not lasted long enough"},
 		{"an urgent rule in a freeze", ladder, 1, setFleetPolicy(freeze), first, ""},
 		{"a planned rule in a freeze", strings.Replace(ladder, "Urgent", "Planned", 1), 1, setFleetPolicy(freeze), "n0 [restartUnits reboot] WindowClosed;", ""},

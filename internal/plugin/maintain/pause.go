@@ -12,6 +12,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/repair"
+	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/operate"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
 )
@@ -65,6 +66,9 @@ func resume(ctx context.Context, s *session.Session, name string) error {
 	if repair.Resumable(&policy.Status) {
 		if policy.Spec.Paused {
 			s.Warnf("RepairPolicy %s is paused too; this ends only its halt; to end the pause, run the command again", policy.Name)
+		}
+		if fleet.NeedsRelease(policy) {
+			s.Warnf("too many nodes of RepairPolicy %s are out of service; a resume forgets only the deleted ones, so release others or set limits.maxQuarantined higher", policy.Name)
 		}
 		submitter := operate.Submitter{Session: s}
 		return submitter.Submit(ctx, c, what, fettlev1alpha1.OperationSpec{Action: fettlev1alpha1.ActionResume, RepairPolicy: policy.Name})

@@ -39,7 +39,7 @@ func (s *state) maxOut(policy string) int {
 }
 
 // maxOutPerRule returns the number of nodes at which a rule without maxQuarantined halts.
-func (s *state) maxOutPerRule() int { return max((s.countSelected()*15+99)/100, smallFleetLimit) }
+func (s *state) maxOutPerRule() int { return max((s.countSelected()*15+99)/100, smallFleetLimit+1) }
 
 // countOut counts the other nodes that matching repairs surely keep out of service, and those that were deleted in quarantine.
 func (h *history) countOut(except string, matches func(repair) bool) (count int) {
