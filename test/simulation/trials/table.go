@@ -32,7 +32,7 @@ var trials = []trial{
 	{promises.HealthGate, planner, "healthGate", "return Wait{}"},
 	{promises.Budget, planner, "admitter.overBudget", "return false"},
 	{promises.OneDomain, planner, "budget", "if a.fleet.Budget != nil { a.fleet.Budget.OneDomain = false }"},
-	{promises.Unbudgeted, repair, "Fleet.AddRequests", "defer func() { to.Quotas[0].Free = 1000 }()"},
+	{promises.Unbudgeted, repair, "requestBuilder.limit", "b.unbudgeted.Free = 1000"},
 	{promises.MaxActive, repair, "evaluation.countRepairs", "e.limits.MaxActive = 1000"},
 	{promises.MaxPerHour, repair, "evaluation.countRepairs", "e.limits.MaxPerHour = 1000"},
 	{promises.Storm, repair, "evaluation.detectStorms", "return"},
