@@ -115,7 +115,7 @@ func (p *pool) startHarmful(nodes int, harm func(node, number int)) *rebootLog {
 		Takes: bootsIn(3 * time.Minute),
 		Cures: func(int, stages.Task) []string { return []string{"updates"} },
 		Starts: func(i int, run fleet.Run) {
-			if run.Task.Stage != stages.Interrupt {
+			if run.Stage != stages.Interrupt {
 				return
 			}
 			log.mu.Lock()

@@ -12,7 +12,11 @@ import (
 )
 
 // Verdicts of a HostCheck.
-const CheckFatal, CheckDegraded, CheckUnknown = "fatal", "degraded", "unknown"
+const (
+	CheckFatal    = "fatal"
+	CheckDegraded = "degraded"
+	CheckUnknown  = "unknown"
+)
 
 const (
 	// reasonPending is the reason of a check that has no verdict yet.

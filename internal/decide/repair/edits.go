@@ -11,6 +11,12 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 )
 
+// EndsWithEdit reports whether the present settings of its policy cancel a repair.
+func EndsWithEdit(policy *fettlev1alpha1.RepairPolicy, m *fettlev1alpha1.Maintenance) bool {
+	rule := ruleIndex(policy, m.Spec.Repair.Rule)
+	return rule < 0 || Outdated(policy, m) && !outlivesEdit(policy, &policy.Spec.Rules[rule], m)
+}
+
 // outlivesEdit reports whether a repair continues although its rule has other settings now. Once it has acted on the drained node,
 // only a change of what it runs, or of why, is a reason to stop. The same goes for a quarantine whose fault other work may have erased,
 // because no new repair would follow.

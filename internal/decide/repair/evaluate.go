@@ -87,7 +87,7 @@ func (r *Result) stopFor(m *fettlev1alpha1.Maintenance, node *corev1.Node, histo
 		return changed("is in dry run")
 	case rule < 0:
 		return changed("no longer has the rule")
-	case Outdated(r.policy, m) && !outlivesEdit(r.policy, &r.policy.Spec.Rules[rule], m):
+	case EndsWithEdit(r.policy, m):
 		return changed("has other settings for the rule now")
 	case r.stop != planner.Wait{}:
 		return r.stop

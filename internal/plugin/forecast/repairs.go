@@ -177,7 +177,8 @@ func (r *repairRun) addPolicy(out *RepairPolicy, file *fettlev1alpha1.RepairPoli
 func (r *repairRun) dropOutdated(policy *fettlev1alpha1.RepairPolicy) (count int) {
 	for node, history := range r.state.History {
 		r.state.History[node] = slices.DeleteFunc(history, func(m *fettlev1alpha1.Maintenance) bool {
-			return m.Spec.Repair != nil && m.Spec.Repair.Policy == policy.Name && !m.Finished() && !maintenance.Acted(m) && repair.Outdated(policy, m)
+			own := m.Spec.Repair != nil && m.Spec.Repair.Policy == policy.Name
+			return own && !m.Finished() && !maintenance.Acted(m) && repair.EndsWithEdit(policy, m)
 		})
 		count += len(history) - len(r.state.History[node])
 	}

@@ -30,7 +30,7 @@ func run(ctx context.Context, names []string) error {
 	if err != nil {
 		return err
 	}
-	defer os.RemoveAll(scratch)
+	defer func() { _ = os.RemoveAll(scratch) }() // it is temporary
 	binary, err := build(ctx, scratch)
 	if err != nil {
 		return fmt.Errorf("build the simulation with the trials: %w", err)

@@ -61,9 +61,9 @@ func (l *Ledger) ObserveMaintenance(m *fettlev1alpha1.Maintenance) {
 		return
 	}
 	if record == nil {
-		records := append(l.maintenances[m.Spec.NodeName], MaintenanceRecord{objectCreated: m.CreationTimestamp.Time})
-		l.maintenances[m.Spec.NodeName] = records
-		record = &records[len(records)-1]
+		node := m.Spec.NodeName
+		l.maintenances[node] = append(l.maintenances[node], MaintenanceRecord{objectCreated: m.CreationTimestamp.Time})
+		record = &l.maintenances[node][len(l.maintenances[node])-1]
 	}
 	l.store(record, m)
 }
