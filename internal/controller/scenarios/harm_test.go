@@ -313,6 +313,13 @@ func TestNodeThatRelapsesHasNotRecovered(t *testing.T) {
 	}
 }
 
+// replaceHarmful deletes the request for a node, and creates it again from its manifest.
+func (p *pool) replaceHarmful(node string) {
+	p.remove("maintenance/" + node)
+	time.Sleep(20 * time.Second)
+	p.request(node, reboot)
+}
+
 func TestRestoreDoesNotPassAHalt(t *testing.T) {
 	simulateRestore(t, func(p *restorable) {
 		p.patch("fleetpolicy/default", "{disruption: {maxUnavailable: 1}}")
@@ -323,7 +330,10 @@ func TestRestoreDoesNotPassAHalt(t *testing.T) {
 		for _, node := range reboots.list()[:3] {
 			p.failsLater(node, time.Second)
 		}
-		p.assertAfter(10*time.Minute, requests.halted(p.pool, true))
+		p.assertAfter(4*time.Minute, requests.halted(p.pool, true))
+		p.replaceHarmful(p.Name(reboots.list()[0]))
+		p.assertAfter(2*time.Minute, requests.halted(p.pool, true), reboots.has(4))
+
 		saved := p.backUp("Maintenance")
 		slices.SortStableFunc(saved, func(a, b *unstructured.Unstructured) int { return len(a.GetAnnotations()) - len(b.GetAnnotations()) })
 		p.restore(saved)

@@ -118,3 +118,21 @@ func (p *restorable) createWithStatus(o client.Object) {
 	o.SetUID(created.GetUID())
 	p.must(p.Client.Status().Update(p.t.Context(), o))
 }
+
+func TestRestoredRepairDrainsAgainBeforeItsNextStep(t *testing.T) {
+	simulateRestore(t, func(p *restorable) {
+		p.start(fleet.Options{Nodes: 1, Work: &fleet.Work{}})
+		node := p.Name(0)
+		p.policy("rules: [{name: gpu, when: [{check: " + gpuCheck + "}], steps: [{runPackage: {image: example.com/reset, version: 1.0.0}}, {reboot: {}}]}]")
+		p.breakCheck(0, gpuCheck)
+		p.await("the verification", p.history(node, "Verifying/*"))
+		p.patch("node/"+node, "{unschedulable: false}")
+		unblock := p.blockDrain(node)
+		p.f.settle()
+		p.restore(p.backUp("Maintenance"))
+		p.await("the second drain", p.evicting(node))
+		p.assertBoots(0)
+		unblock()
+		p.await("the reboot", p.hasBooted(0, 1))
+	})
+}

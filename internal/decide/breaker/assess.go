@@ -179,7 +179,7 @@ func Assess(prev State, seen Observation, now time.Time, policy Policy) (next St
 		next.Since = now
 	}
 	resetTimers = prev.Verdict != "" && !prev.Verdict.AllowsMarking() && next.Verdict.AllowsMarking() && !overridden ||
-		prev.Computed == Blind && next.Computed != Blind && !overridden
+		prev.Computed == Blind && next.Computed.AllowsMarking() && !overridden
 	return next, resetTimers
 }
 

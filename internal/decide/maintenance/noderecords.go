@@ -96,6 +96,13 @@ func RecordsFor(node *corev1.Node, history []*fettlev1alpha1.Maintenance, now ti
 	return b.NodeRecords
 }
 
+// KeptOnNode reports whether a Node, which may be nil, is still cordoned for a Maintenance. Its annotation names only one of them,
+// and the record of another would keep the cordon if its object disappeared now.
+func KeptOnNode(m *fettlev1alpha1.Maintenance, node *corev1.Node) bool {
+	named := node != nil && node.Annotations[fettlev1alpha1.MaintenanceAnnotation] == m.Name
+	return named || slices.ContainsFunc(entriesOf(node), func(e nodeEntry) bool { return e.Object == m.UID && e.keepsNode() })
+}
+
 // LeftToNode reports whether the Node keeps the cordon of a deleted Maintenance, so that the object may disappear.
 func LeftToNode(m *fettlev1alpha1.Maintenance, node *corev1.Node) bool {
 	return slices.ContainsFunc(entriesOf(node), func(e nodeEntry) bool { return e.Object == m.UID && e.Released })

@@ -64,7 +64,7 @@ var Waits = reasons.Table{
 	{Name: string(planner.WindowClosed), Severity: reasons.Info, Description: "the Maintenance is Planned, and no window is open or a freeze is active", Action: "wait, or set `urgency: Urgent`"},
 	{Name: string(planner.PolicyPaused), Severity: reasons.Info, Description: "the RepairPolicy is paused or invalid", Action: "see the status of the RepairPolicy"},
 	{Name: string(planner.Halted), Severity: reasons.Fatal, Description: "its rule, or the planned requests with its reason, have harmed too many nodes or taken too many out of service", Action: "fix the cause, then run the command in the message"},
-	{Name: string(planner.Restoring), Severity: reasons.Info, Description: "the Maintenance was restored, and another one was within the last minute", Action: "wait"},
+	{Name: string(planner.Restoring), Severity: reasons.Info, Description: "a Maintenance that could halt this one may be about to be restored or created again", Action: "wait"},
 	{Name: string(planner.SharedCause), Severity: reasons.Degraded, Description: "the fault began on many nodes at once, and no repair has cured it on one of them", Action: "find the common cause; to repair each node by itself, run `kubectl fettle repairs resume POLICY`"},
 	{Name: string(planner.PolicyHalted), Severity: reasons.Degraded, Description: "the RepairPolicy reached `haltAfterFailures` or `maxQuarantined`", Action: "check the quarantined nodes, then run `kubectl fettle repairs resume POLICY`"},
 	{Name: string(planner.Storm), Severity: reasons.Degraded, Description: "the rule matches too many nodes", Action: "find the common cause; the rule resumes by itself"},

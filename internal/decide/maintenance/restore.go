@@ -101,8 +101,8 @@ func (v *view) resume() {
 		v.returnToWaiting()
 		return
 	}
-	if !cordoned || a.ActionTime == nil || Holds(v.m) { // pods may have arrived since the record was written
-		planner.Undrain(s.Admission)
+	planner.Undrain(s.Admission) // pods may have arrived since the record was written, even if the node is cordoned again
+	if !cordoned || a.ActionTime == nil || Holds(v.m) {
 		s.Phase = fettlev1alpha1.MaintenanceDraining
 	}
 	if a.ActionTime == nil {

@@ -30,6 +30,8 @@ type Fleet struct {
 	Unready planner.Unready
 	// Restoring is true if History may be incomplete, because a Maintenance was restored within RestoreTime.
 	Restoring bool
+	// HarmMissing is true if a Maintenance that had harmed its node was deleted within RestoreTime. A tool may be replacing it.
+	HarmMissing bool
 	// Unusable has the problems of the templates of external steps.
 	Unusable map[fettlev1alpha1.ObjectReference]string
 	// CannotDelete is why the controller cannot delete Nodes, or empty.

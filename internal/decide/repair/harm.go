@@ -48,7 +48,7 @@ func decode[T any](m *fettlev1alpha1.Maintenance, key string) (value T, found bo
 // ObserveLateFaults finds the faults that have followed planned Maintenances. It returns the annotations that must be written, and
 // puts copies that have them into History.
 func (f Fleet) ObserveLateFaults(nodes *harm.Fleet) (changes []Annotation) {
-	if f.Restoring { // a node whose Maintenance is still missing would count as untouched
+	if f.Restoring || f.HarmMissing { // a node whose Maintenance is still missing would count as untouched
 		return nil
 	}
 	for _, history := range f.History {
@@ -127,6 +127,11 @@ func returnTime(m *fettlev1alpha1.Maintenance) time.Time {
 		return m.Status.EndTime.Time
 	}
 	return time.Time{}
+}
+
+// RecordsHarm reports whether a halt may depend on a finished Maintenance.
+func RecordsHarm(m *fettlev1alpha1.Maintenance) bool {
+	return m.Finished() && Fleet{}.harmOf(m) != ""
 }
 
 // harmOf describes what a Maintenance has done to its node, or returns "".

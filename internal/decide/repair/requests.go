@@ -119,9 +119,12 @@ func (b *requestBuilder) limit(r *planner.Request, m *fettlev1alpha1.Maintenance
 	return result.stopFor(m, n.Node, history)
 }
 
-// restoreWait delays a restored Maintenance until those that may halt it have returned too.
+// restoreWait delays a Maintenance that was restored or halted until those that may halt it have returned.
 func (f Fleet) restoreWait(m *fettlev1alpha1.Maintenance) planner.Wait {
-	if f.Restoring && causeOf(m) != (cause{}) && maintenance.IsRestored(m) {
+	waitedFor := planner.Reason(cmp.Or(m.Status.WaitingFor, &fettlev1alpha1.WaitingFor{}).Reason)
+	wasHalted := waitedFor == planner.Halted || waitedFor == planner.Restoring
+	isRestored := f.Restoring && causeOf(m) != cause{} && maintenance.IsRestored(m)
+	if isRestored || wasHalted && (f.Restoring || f.HarmMissing) {
 		return planner.Wait{Reason: planner.Restoring}
 	}
 	return planner.Wait{}

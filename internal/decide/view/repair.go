@@ -43,11 +43,14 @@ type Maintenances struct {
 	RebootsUntil map[string]time.Time
 	// LastRestore is when a restore last created a Maintenance, or zero. Only the controller has it.
 	LastRestore time.Time
+	// HarmDeleted is when a Maintenance that had harmed its node was last deleted, or zero. Only the controller has it.
+	HarmDeleted time.Time
 }
 
 // RepairFleet returns the input of the package repair. with is the result of Fleet, with the rollouts added.
 func (c *Cluster) RepairFleet(with *planner.Fleet, in Maintenances) repair.Fleet {
 	f := repair.Fleet{Now: c.Now, Unready: c.Unready, Nodes: make([]repair.Node, len(c.Nodes)), History: in.History, Occupying: map[string]bool{}}
+	f.HarmMissing = c.before(in.HarmDeleted.Add(repair.RestoreTime))
 	f.Restoring = c.before(in.LastRestore.Add(repair.RestoreTime))
 	abandoned := !c.Snapshot.Rollouts && !c.AwaitsRollouts()
 	for i, rollout := range planner.RolloutsOn(with) {

@@ -12,9 +12,11 @@ import (
 type evidence struct {
 	// harm has what work has done to each node, until the fault ends or a person accepts it.
 	harm map[string]Harmed
+	// live is true if a rollout without an interrupt did that harm. It cordons no node.
+	live map[string]bool
 }
 
-func newEvidence() *evidence { return &evidence{harm: map[string]Harmed{}} }
+func newEvidence() *evidence { return &evidence{harm: map[string]Harmed{}, live: map[string]bool{}} }
 
 func (v *evidence) observe(h *history, e event, fail failFunc) {
 	now := h.now()
@@ -22,6 +24,8 @@ func (v *evidence) observe(h *history, e event, fail failFunc) {
 	switch e := e.(type) {
 	case Harmed:
 		v.harm[e.Node] = e
+		w, known := now.work[workKey{e.Source, e.Node}]
+		v.live[e.Node] = known && e.NodeWright != "" && !w.disruptive
 	case released:
 		if e.Quarantines() {
 			delete(v.harm, e.Spec.NodeName)
@@ -38,7 +42,8 @@ func (v *evidence) observe(h *history, e event, fail failFunc) {
 		}
 	case cordonChanged:
 		harm, harmed := v.harm[e.node]
-		if harmed && e.Controller && !e.cordoned && !withdrawn(h, harm.Source) {
+		hasCordon := !v.live[e.node] // otherwise the cordon was for other work
+		if harmed && hasCordon && e.Controller && !e.cordoned && !withdrawn(h, harm.Source) {
 			fail(e.node, "the node was uncordoned although %s caused the fault %s", harm.Source, harm.Fault)
 		}
 		delete(v.harm, e.node) // the node is or was in service with this fault

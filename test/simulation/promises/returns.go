@@ -32,12 +32,21 @@ func (returns) observe(h *history, e event, fail failFunc) {
 		case h.ever(m.Status.StartTime.Time, func(s *state) bool {
 			return s.at.After(m.Status.StartTime.Add(lag)) && !s.node(node).Spec.Unschedulable
 		}):
-		case h.repairs.shared.Has(name):
+		case h.repairs.shared.Has(name) && !h.mayHaveErased(m):
 			fail(node, "the shared fault has ended, but Maintenance %s keeps the node in quarantine", name)
 		case h.now().bootedLate(m) && h.always(machine.TaskEnded.Add(time.Second), func(s *state) bool { return s.isSound(node) }):
 			fail(node, "the node has returned late and is sound, but Maintenance %s keeps it in quarantine", name)
 		}
 	}
+}
+
+// mayHaveErased reports whether other work had the node during a fault that calls for a quarantine. The node then stays.
+func (h *history) mayHaveErased(m *fettlev1alpha1.Maintenance) bool {
+	node := m.Spec.NodeName
+	return len(m.Status.Attempts) == 0 && h.ever(time.Time{}, func(s *state) bool {
+		inOtherWork := anyOf(s.work, func(w work) bool { return w.node == node && (w.open || w.ending) && w.Maintenance != m.Name })
+		return inOtherWork && s.machines[node].Has(repairedFault(m))
+	})
 }
 
 func (s *state) isSound(node string) bool {

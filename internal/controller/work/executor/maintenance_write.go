@@ -122,7 +122,7 @@ func (r *nodeReconciler) syncMaintenanceMetadata(ctx context.Context, m *fettlev
 		var gone bool
 		gone, cleanupErr = r.removeRequests(ctx, m)
 		finalizer = !gone
-		cordons := r.node != nil && r.node.Annotations[fettlev1alpha1.MaintenanceAnnotation] == m.Name
+		cordons := maintenance.KeptOnNode(m, r.node)
 		if !gone {
 			r.requeueAfter(requestPollInterval)
 		} else if cordons && !maintenance.LeftToNode(m, r.node) {

@@ -34,6 +34,8 @@ type Ledger struct {
 	// maintenances holds the records of each node name, from oldest to newest. versions decides which version is the latest.
 	maintenances map[string][]MaintenanceRecord
 	versions     writecache.Cache[*fettlev1alpha1.Maintenance]
+	// harmDeleted is the result of HarmDeleted.
+	harmDeleted time.Time
 	// pins holds the image digests that each NodeWright is pinned to.
 	pins map[types.UID]map[view.ImageVersion]string
 	// reconciled records the last reconcile of each node.

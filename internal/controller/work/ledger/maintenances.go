@@ -9,6 +9,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/controller/writecache"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
+	"github.com/fettle-dev/fettle/internal/decide/repair"
 )
 
 // MaintenanceRecord is the latest known version of a Maintenance, and what the last pass decided on it.
@@ -124,11 +125,21 @@ func (l *Ledger) RemoveMaintenance(m *fettlev1alpha1.Maintenance) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.versions.Deleted(m)
+	if repair.RecordsHarm(m) {
+		l.harmDeleted = time.Now()
+	}
 	node := m.Spec.NodeName
 	l.maintenances[node] = slices.DeleteFunc(l.maintenances[node], func(r MaintenanceRecord) bool { return r.Object.UID == m.UID })
 	if len(l.maintenances[node]) == 0 {
 		delete(l.maintenances, node)
 	}
+}
+
+// HarmDeleted returns when a Maintenance that had harmed its node was last deleted, or zero.
+func (l *Ledger) HarmDeleted() time.Time {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	return l.harmDeleted
 }
 
 // MaintenancesOn returns a copy of the records of a node.

@@ -52,7 +52,8 @@ func (p *pass) addMaintenances(ctx context.Context, policies []*fettlev1alpha1.R
 func (p *pass) repairFleet(ctx context.Context, records map[string][]ledger.MaintenanceRecord, everyNode bool) repair.Fleet {
 	in := view.Maintenances{
 		History: map[string][]*fettlev1alpha1.Maintenance{}, Granted: map[string]bool{}, WithoutPolicies: !everyNode, RebootsUntil: p.o.Ledger.Downtimes(),
-		Host: func(node string) *fettlev1alpha1.Host { return p.o.CachedHost(ctx, node) },
+		HarmDeleted: p.o.Ledger.HarmDeleted(),
+		Host:        func(node string) *fettlev1alpha1.Host { return p.o.CachedHost(ctx, node) },
 	}
 	for node, onNode := range records {
 		for _, r := range onNode {

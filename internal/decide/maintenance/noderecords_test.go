@@ -1,0 +1,33 @@
+package maintenance
+
+import (
+	"testing"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+)
+
+func TestSecondQuarantineIsKeptUntilItsRecordIsGone(t *testing.T) {
+	now := metav1.NewTime(time.Unix(1e9, 0))
+	m := &fettlev1alpha1.Maintenance{
+		ObjectMeta: metav1.ObjectMeta{Name: "second", GenerateName: "s", UID: "second"},
+		Status:     fettlev1alpha1.MaintenanceStatus{Phase: fettlev1alpha1.MaintenanceQuarantined, NodeUID: "node", EndTime: &now},
+	}
+	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{UID: "node", Annotations: map[string]string{fettlev1alpha1.MaintenanceAnnotation: "first"}}}
+	writeRecords := func() {
+		node.Annotations[fettlev1alpha1.MaintenanceRecordsAnnotation] = RecordsFor(node, []*fettlev1alpha1.Maintenance{m}, now.Time).Annotation
+	}
+	writeRecords()
+	m.Spec.Released = true
+	m.Status.ReleaseTime = &now
+	if !KeptOnNode(m, node) {
+		t.Error("the object may disappear although its record still keeps the node")
+	}
+	writeRecords()
+	if KeptOnNode(m, node) {
+		t.Error("the object is kept although the Node has no record of it")
+	}
+}
