@@ -201,6 +201,7 @@ spec:
           failing: [{check: c, status: fatal, reason: R, condition: A}]
           shortages: [{kind: GPUs, check: c, condition: A, present: 1, seenSinceBoot: 1, expected: 2}]
       outcome: Succeeded
+      closed: "2024-01-01T00:00:00Z"
     hold: Paused
     maintenance: {name: a, interrupt: {type: service, services: [a]}, config: {a: b}}
 status:
@@ -403,6 +404,7 @@ spec:
   approved: true
   released: true
   cancelled: true
+  bulk: true
 status:
   observedGeneration: 1
   phase: Waiting
@@ -427,6 +429,24 @@ status:
     bootIDBefore: a
     bootIDAfter: b
     digest: sha256:a
+    nodeAway: true
+  recheck:
+    step: 1
+    action: verifyPackage
+    startTime: "2024-01-01T00:00:00Z"
+    actionTime: "2024-01-01T00:00:00Z"
+    verifyTime: "2024-01-01T00:00:00Z"
+    endTime: "2024-01-01T00:00:00Z"
+    result: Failed
+    message: m
+    nodeAway: true
+    bootIDBefore: a
+    bootIDAfter: b
+    digest: sha256:a
+  releaseReason: Recovered
+  expiryPauseTime: "2024-01-01T00:00:00Z"
+  expiryDelaySeconds: 1
+  harmed: true
   overBudget: true
   admission:
     id: a
@@ -448,6 +468,7 @@ status:
         failing: [{check: c, status: fatal, reason: R, condition: A}]
         shortages: [{kind: GPUs, check: c, condition: A, present: 1, seenSinceBoot: 1, expected: 2}]
     outcome: Succeeded
+    closed: "2024-01-01T00:00:00Z"
   conditions:
   - {type: Ready, status: "True", reason: R, message: m, observedGeneration: 1, lastTransitionTime: "2024-01-01T00:00:00Z"}
 ---
@@ -504,7 +525,7 @@ status:
   quarantined: 1
   wouldRepair: 1
   rules:
-  - {name: a, matching: 1, active: 1, waiting: 1, quarantined: 1, wouldRepair: 1, wouldRepairNodes: [a], storm: true, stormEnds: "2024-01-01T00:00:00Z"}
+  - {name: a, matching: 1, active: 1, waiting: 1, quarantined: 1, wouldRepair: 1, wouldRepairNodes: [a], halted: NodesHarmed, sharedCause: 5, storm: true, stormEnds: "2024-01-01T00:00:00Z"}
   resumeTime: "2024-01-01T00:00:00Z"
   conditions:
   - {type: Ready, status: "True", reason: R, message: m, observedGeneration: 1, lastTransitionTime: "2024-01-01T00:00:00Z"}

@@ -103,7 +103,7 @@ var repairTable = []*metric{
 	{name: "fettle_maintenances", kind: gauge, labels: []string{"phase"}, help: "Number of Maintenances that have not finished or keep a node in quarantine, by phase: " + listed(openPhases) + ".", read: readMaintenancePhases},
 	{name: "fettle_maintenances_waiting", kind: gauge, labels: []string{"reason"}, help: "Number of Maintenances that wait, by the reason in status.waitingFor: " + waitReasons() + ", and the other reasons of drains and agents.", read: readMaintenanceWaits},
 	{name: "fettle_maintenance_phase_age_seconds", kind: gauge, labels: []string{"phase", "reason"}, help: "Longest time that a Maintenance has been in its phase (" + listed(openPhases) + "), by the reason for which it waits now. The reason is empty, or one of " + waitReasons() + ", and the other reasons of drains and agents.", read: readMaintenanceAges},
-	{name: "fettle_urgent_repair_wait_seconds", kind: gauge, labels: []string{"reason"}, help: "Longest time that an urgent repair has waited for its next step, including the drain, by the reason in status.waitingFor.", read: readUrgentWaits},
+	{name: "fettle_urgent_repair_wait_seconds", kind: gauge, labels: []string{"reason"}, help: "Longest time that an urgent repair has waited for its next step, including the drain, by the reason in status.waitingFor, such as BudgetSpent or SharedCause.", read: readUrgentWaits},
 	maintenancesFinished,
 	maintenanceSteps,
 	maintenanceDuration,

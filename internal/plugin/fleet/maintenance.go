@@ -109,7 +109,7 @@ func (m *Maintenance) Source() string {
 // State returns the phase, and what the Maintenance waits for or why it has ended.
 func (m *Maintenance) State() string {
 	phase := cmp.Or(string(m.Phase), "Pending")
-	switch reason := cmp.Or(m.WaitingFor, m.Result); {
+	switch reason := cmp.Or(m.Result, m.WaitingFor); { // a quarantine also waits while its node is verified
 	case !m.Released.IsZero():
 		return phase + " (released)"
 	case reason != "" && reason != phase:

@@ -184,10 +184,10 @@ FettleRepairPolicyInvalid:
 FettleRepairRuleHalted:
   - name: two rules are halted
     series:
-      'fettle_repair_rule_halted{repair_policy="p",repair_rule="a"}': 1x100
-      'fettle_repair_rule_halted{repair_policy="p",repair_rule="b"}': 1x100
+      'fettle_repair_rule_halted{repair_policy="p",repair_rule="a"}': 0x9 1x90
+      'fettle_repair_rule_halted{repair_policy="p",repair_rule="b"}': 0x9 1x90
       'fettle_repair_policy_state{repair_policy="p",state="DryRun"}': 0x100
-    firesAt: 1
+    firesAt: 11
     labels: {repair_policy: p}
   - name: the whole policy is halted
     series: {'fettle_repair_rule_halted{repair_policy="p",repair_rule="a"}': 1x100, 'fettle_repair_policy_state{repair_policy="p",state="Halted"}': 1x100}
@@ -236,6 +236,8 @@ FettleUrgentRepairWaiting:
   - name: the reason changes during the wait
     series: {'fettle_urgent_repair_wait_seconds{reason="BudgetSpent"}': 30+60x32 stale, 'fettle_urgent_repair_wait_seconds{reason="MaxActive"}': _x33 2010+60x60}
     firesAt: 35
+  - name: the fault has a shared cause
+    series: {'fettle_urgent_repair_wait_seconds{reason="SharedCause"}': 2000+60x100}
   - name: the repair starts after 20 minutes
     series: {'fettle_urgent_repair_wait_seconds{reason="BudgetSpent"}': 0+60x20 stale}
 FettleMaintenanceWaitsForProtectedPods:

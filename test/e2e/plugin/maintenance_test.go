@@ -114,7 +114,7 @@ func TestFreezeDelaysPlannedWork(t *testing.T) {
 	contains(t, c.must(t, "plan", "-f", manifestFile(t, fmt.Sprintf(
 		"{apiVersion: fettle.dev/v1alpha1, kind: Maintenance, metadata: {generateName: m-}, spec: {nodeName: %s, reason: r, steps: [{reboot: {}}]}}", node))), "It would wait", frozen)
 
-	contains(t, c.must(t, "reboot", node, "--reason=kernel", "-y"), "Waiting (WindowClosed)", frozen, "the request expires at", "--urgent")
+	contains(t, c.must(t, "reboot", node, "--reason=kernel", "-y"), "Waiting (WindowClosed)", frozen, "expiry is paused", "--urgent")
 	contains(t, c.must(t, "why", node), "takes pods", frozen)
 	c.expectNode(t, f, 0, false, 0)
 	contains(t, c.must(t, "reboot", node, "--reason=kernel", "--urgent", "--wait", "-y"), "is now urgent", "Succeeded")
