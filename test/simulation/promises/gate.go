@@ -42,6 +42,17 @@ func gateIsClosed(h *history, w work) bool {
 // brokeDuring reports whether the gate was open for an earlier node of the same version, or while the Maintenance waited.
 func brokeDuring(h *history, w work) bool {
 	if nw := h.now().nodeWrights[w.NodeWright]; nw != nil {
+		isOther := func(other work) bool {
+			sawOpenGate := !other.started.After(h.openGates[w.Source].Add(time.Second))
+			return other.Source == w.Source && other.node != w.node && sawOpenGate
+		}
+		stillWorks := anyOf(h.now().work, func(other work) bool { return isOther(other) && other.open })
+		changedNode := h.ever(time.Time{}, func(s *state) bool {
+			return anyOf(s.work, func(other work) bool { return isOther(other) && isCommitted(other) })
+		})
+		if !stillWorks && !changedNode { // work that was withdrawn before its drain ended has broken nothing
+			return false
+		}
 		return h.always(h.openGates[w.Source], func(s *state) bool {
 			earlier := s.nodeWrights[nw.Name]
 			return earlier != nil && earlier.Generation == nw.Generation

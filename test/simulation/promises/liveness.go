@@ -13,6 +13,8 @@ const (
 	minSilent, silentPercent = 3, 30
 	// blindTime is how long the controller may take to notice that it cannot observe the Leases.
 	blindTime = 25 * time.Second
+	// fleetCooldown is how long the fleet stays Blind after the cause has ended.
+	fleetCooldown = 2 * time.Minute
 )
 
 // mustBeSuspended counts only the agents that stopped together, on nodes that have been in service since. The controller may have
@@ -20,6 +22,9 @@ const (
 func mustBeSuspended(h *history, _ work) bool {
 	if !h.always(time.Now().Add(-leaseDuration-LeaseInterval-lag), func(s *state) bool { return s.AgentsSilent && !s.Outage }) {
 		return false
+	}
+	if h.ever(time.Now().Add(-leaseDuration-fleetCooldown-lag), func(s *state) bool { return s.LeasesForbidden }) {
+		return false // every agent gets a whole Lease when Blind ends
 	}
 	start := h.lastBefore(func(s *state) bool { return s.AgentsSilent })
 	since := start.at.Add(-2 * LeaseInterval)
