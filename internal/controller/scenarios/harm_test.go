@@ -341,6 +341,21 @@ func TestRestoreDoesNotPassAHalt(t *testing.T) {
 	})
 }
 
+func TestCheckThatHadNoResultBeforeIsNoLateFault(t *testing.T) {
+	simulate(t, onPool(func(p *pool) {
+		p.startHarmful(3, func(int, int) {})
+		for i := range p.Size() {
+			p.must(p.SetCheck(p.t.Context(), i, fettlev1alpha1.HostCheck{Check: gpuCheck, Status: "unknown", Reason: "Pending"}))
+			p.rollOut(p.Name(i))
+		}
+		p.await("the rollout", p.shows("nodewright/"+p.name, "{.status.completeNodes}", "3/3"))
+		for i := range p.Size() {
+			p.failsLater(i, time.Minute)
+		}
+		p.assertAfter(time.Minute, p.rolloutIsHalted(false))
+	}))
+}
+
 func TestLateFaultsNeedThreeWhateverTheThreshold(t *testing.T) {
 	for _, harmed := range []int{2, 3} {
 		t.Run(fmt.Sprint(harmed), func(t *testing.T) {

@@ -92,8 +92,8 @@ type Fleet struct {
 // Watches reports whether a node that has returned at a time, which may be zero, is checked for late faults.
 func (f *Fleet) Watches(returned time.Time) bool { return f.Now.Sub(returned) < RecentTime }
 
-// FindLate returns the first fatal fault that has begun within LateTime of a node's return. known lists the checks that were
-// already fatal.
+// FindLate returns the first fatal fault that has begun within LateTime of a node's return. known lists the checks that did
+// not pass before the work.
 func (f *Fleet) FindLate(node *corev1.Node, returned time.Time, known []string) (_ Record, found bool) {
 	for _, o := range f.onsets(node) {
 		inTime := !o.Since.Before(returned) && !o.Since.After(returned.Add(LateTime))

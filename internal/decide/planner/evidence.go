@@ -187,10 +187,11 @@ func IsGatedFatal(gate *fettlev1alpha1.HealthGate, c *fettlev1alpha1.HostCheck) 
 	return c.Status == CheckFatal && gatesCheck(orDefault(gate), c.Condition)
 }
 
-// FatalBefore returns the checks that were fatal at an admission.
-func FatalBefore(a *fettlev1alpha1.Admission) (checks []string) {
+// FailingBefore returns the checks that were fatal or had no result at an admission. On a new node, those that wait for a driver
+// can fail for a while as it is installed.
+func FailingBefore(a *fettlev1alpha1.Admission) (checks []string) {
 	for _, c := range cmp.Or(HostBefore(a), &fettlev1alpha1.HostBefore{}).Failing {
-		if c.Status == CheckFatal {
+		if c.Status != CheckDegraded {
 			checks = append(checks, c.Check)
 		}
 	}

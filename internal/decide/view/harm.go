@@ -150,7 +150,7 @@ func (h *Harm) addNew(c *Cluster, f *harm.Fleet, rows []Row, lost []LostNode) {
 		case s.State == planner.Failed && s.Touched:
 			h.add(placeOf(node.Name, s), harm.Record{Onset: harm.Onset{Fault: harm.Fault{Reason: s.Reason}, Since: c.Now.Truncate(time.Second)}})
 		case s.State == planner.Complete && f.Watches(s.Returned):
-			if late, found := f.FindLate(node, s.Returned, s.FatalBefore); found {
+			if late, found := f.FindLate(node, s.Returned, s.FailingBefore); found {
 				h.add(placeOf(node.Name, s), late)
 			}
 		}
