@@ -1,6 +1,7 @@
 package scenarios
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -13,7 +14,6 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
@@ -249,13 +249,14 @@ func TestNodeDeletedDuringDrainFreesSlot(t *testing.T) { simulate(t, nodeDeleted
 
 func nodeDeletedDuringDrainFreesSlot(t *testing.T, f *fixture) {
 	f.createNodes(t, 2)
+	old := time.Now().Add(-2 * time.Hour).UTC().Format(time.RFC3339)
+	oldCordon := fmt.Sprintf(`{"metadata":{"annotations":{%q:%q}},"spec":{"unschedulable":true,"taints":[{"key":%q,"effect":"NoSchedule","timeAdded":%[2]q}]}}`,
+		nodemeta.ForeignCordonRecord, old, corev1.TaintNodeUnschedulable)
 	f.createUnevictablePod(t, "vital", "n0")
 	f.create(t, nodeWright("loud", withInterrupt, withBudget(1)))
 	f.startController(t)
 	f.awaitEvent(t, "n0", "Drain")
-	if err := f.Patch(t.Context(), f.node(t, "n1"), client.RawPatch(types.MergePatchType, []byte(`{"spec":{"unschedulable":true}}`))); err != nil {
-		t.Fatal(err)
-	}
+	f.patch(t, f.node(t, "n1"), oldCordon)
 	if err := f.Delete(t.Context(), f.node(t, "n0")); err != nil {
 		t.Fatal(err)
 	}
