@@ -147,6 +147,12 @@ func Assess(prev State, seen Observation, now time.Time, policy Policy) (next St
 	total := seen.Agents + gone // marked agents are not included in seen.Agents
 	left := max(0, limits.Allowed(total)-next.Used())
 
+	// A new leader inherits the timers of some agents and starts new timers for the rest. Until the rest can show whether the
+	// whole fleet has stopped, it must neither mark the first group nor end a suspension.
+	evidence := seen.evidence()
+	unsure := limits.suspends(evidence.Stale+evidence.Unobserved+gone, evidence.Agents+gone)
+	staysSuspended := unsure && prev.Computed == Suspended
+
 	needed, reason, message := requiredVerdict(seen, gone, total, left, limits)
 	switch {
 	case needed.severity() >= prev.Computed.severity():
@@ -154,7 +160,7 @@ func Assess(prev State, seen Observation, now time.Time, policy Policy) (next St
 		next.Reason, next.Message = reason, message
 	case prev.cooldownStart.IsZero():
 		next.cooldownStart = now
-	case now.Sub(prev.cooldownStart) >= limits.Cooldown:
+	case now.Sub(prev.cooldownStart) >= limits.Cooldown && !staysSuspended:
 		next.Computed, next.cooldownStart = needed, time.Time{}
 		next.Reason, next.Message = reason, message
 	}
@@ -168,11 +174,7 @@ func Assess(prev State, seen Observation, now time.Time, policy Policy) (next St
 			next.Allowance = max(left, seen.Waiting)
 		}
 	}
-	// A new leader inherits the timers of some agents and starts new timers for the rest. It must not mark the first
-	// group until the rest can show whether the whole fleet has stopped.
-	evidence := seen.evidence()
-	unsure := !overridden && limits.suspends(evidence.Stale+evidence.Unobserved+gone, evidence.Agents+gone)
-	if _, closed := next.Closed(now, limits.Window); closed || unsure || !next.Verdict.AllowsMarking() || !seen.Visibility.Verified {
+	if _, closed := next.Closed(now, limits.Window); closed || unsure && !overridden || !next.Verdict.AllowsMarking() || !seen.Visibility.Verified {
 		next.Allowance = 0
 	}
 	if next.Verdict != prev.Verdict {
