@@ -88,6 +88,9 @@ generate-check: bin/nodeagent bin/controller bin/kubectl-fettle bin/tools/apiref
 
 # The packages of nvmlprobe are the only ones that need cgo. For all others, the linters reuse what make test compiles.
 CGO_PACKAGES := ./cmd/nvmlprobe ./internal/host/nvidia/sampler
+# golangci-lint caches findings by file content, but with absolute paths. A cache shared with another checkout therefore applies
+# that checkout's nolint comments, or none if it is gone.
+lint: export GOLANGCI_LINT_CACHE := $(CURDIR)/bin/lint-cache
 .PHONY: lint
 lint: bin/tools/golangci-lint ## Run go vet and the linters in tools/golangci.yml. Needs a C compiler.
 	go vet ./...
