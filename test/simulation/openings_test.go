@@ -102,6 +102,13 @@ func (w *world) rebootDuringDriverUpgrade(d dice) {
 	w.later(m, d.between(3*time.Minute, 10*time.Minute), func() { w.label(m, promises.DriverUpgradeLabel, "upgrade-done") })
 }
 
+func (w *world) rebootAfterNotice(d dice) {
+	m := w.anyMachine(d)
+	w.taint(m, promises.RebalanceTaint, true)
+	w.later(m, noticeTime, func() { w.reboot(m) })
+	w.later(m, d.between(3*time.Minute, 10*time.Minute), func() { w.taint(m, promises.RebalanceTaint, false) })
+}
+
 // rebootBesideCordons cordons a member of the control plane and a worker. It then requests the reboots of another member and the worker.
 func (w *world) rebootBesideCordons(dice) {
 	w.cordon(w.nthMachine(0))

@@ -73,6 +73,7 @@ var themes = []theme{
 	{protection: promises.FaultDuringWork, opening: (*world).breakDuringRollout},
 	{protection: promises.ObservedTime, also: promises.LateReturn, opening: (*world).bootSlowlyThroughOutage},
 	{work: harmEvents, events: slices.Concat(gitEvents, controlEvents, peerEvents)},
+	{protection: promises.ForeignNotice, opening: (*world).rebootAfterNotice},
 }
 
 // withDefaultHalts shapes a cluster in which a few faults are no storm, and only maxQuarantined can halt the whole policy.

@@ -31,6 +31,10 @@ func (h *history) hasFreshCordon(node string) bool {
 
 func isFreshlyCordoned(h *history, w work) bool { return h.hasFreshCordon(w.node) }
 
+func awaitsReplacement(h *history, w work) bool {
+	return h.surely(func(s *state) bool { return hasNotice(s.node(w.node)) })
+}
+
 // peerIsFreshlyCordoned reports whether work takes a Ready member of the control plane while another one has a fresh cordon.
 func peerIsFreshlyCordoned(h *history, w work) bool {
 	for other := range h.foreignCordons {

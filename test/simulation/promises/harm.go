@@ -182,7 +182,7 @@ func (v *visit) noteDeletion(h *history) {
 	}
 	w := before.work[v.workKey]
 	inWork := w.open && w.started.Equal(v.started) && !w.handedOver
-	explained := h.ever(v.started, func(s *state) bool { return isBeingRemoved(s.node(v.node)) || s.work[v.workKey].open && s.suspended(w) })
+	explained := h.ever(v.started, func(s *state) bool { return mayBeRemoved(s.node(v.node)) || s.work[v.workKey].open && s.suspended(w) })
 	if inWork && !explained {
 		v.evident = time.Now()
 		v.lost = true

@@ -16,6 +16,7 @@ const (
 	MIGStateLabel      = "nvidia.com/mig.config.state"
 	ScaleDownTaint     = "ToBeDeletedByClusterAutoscaler"
 	KarpenterTaint     = "karpenter.sh/disrupted"
+	RebalanceTaint     = "aws-node-termination-handler/rebalance-recommendation"
 	PeerLeaseNamespace = "medik8s-leases"
 )
 
@@ -43,6 +44,13 @@ func TakesPods(n *corev1.Node) bool {
 func isBeingRemoved(n *corev1.Node) bool {
 	return n.DeletionTimestamp != nil || slices.ContainsFunc(n.Spec.Taints, func(t corev1.Taint) bool { return OptOutAnnotations[t.Key] != "" })
 }
+
+// hasNotice reports whether a cloud has announced that it may replace a node.
+func hasNotice(n *corev1.Node) bool {
+	return slices.ContainsFunc(n.Spec.Taints, func(t corev1.Taint) bool { return t.Key == RebalanceTaint })
+}
+
+func mayBeRemoved(n *corev1.Node) bool { return isBeingRemoved(n) || hasNotice(n) }
 
 // node returns an empty Node if there is none.
 func (s *state) node(name string) *corev1.Node {

@@ -29,6 +29,7 @@ const (
 	FreshChecksOfSteps Protection = "fresh-checks-of-steps"
 	StormCooldown      Protection = "storm-cooldown"
 	ForeignCordon      Protection = "foreign-cordon"
+	ForeignNotice      Protection = "foreign-notice"
 	CordonedMember     Protection = "cordoned-member"
 	RolloutHarm        Protection = "rollout-harm"
 	RolloutLateHarm    Protection = "rollout-late-harm"
@@ -102,6 +103,7 @@ var protections = []protection{
 	{FreshChecksOfSteps, evidencePromise, success, isMaintenance, checksAreStale, "the checks have not run since the step"},
 	{StormCooldown, guardsPromise, admission, isUrgentRepair, inCooldown, "the storm of its fault has just ended"},
 	{ForeignCordon, guardsPromise, admission, isPlannedForMany, isFreshlyCordoned, "someone else has cordoned the node within an hour"},
+	{ForeignNotice, guardsPromise, admission | firstStep, isPlannedDisruption, awaitsReplacement, "a notice announces the replacement of the node"},
 	{CordonedMember, guardsPromise, admission | firstStep, isDisruptive, peerIsFreshlyCordoned, "someone else has cordoned another control plane member within an hour"},
 	{RolloutHarm, harmPromise, admission | firstStep, isRollout, haltedForHarm(false), "its version has harmed three nodes"},
 	{RolloutLateHarm, harmPromise, admission | firstStep, isRollout, haltedForHarm(true), "its version has harmed three nodes, some after their return"},

@@ -24,7 +24,7 @@ func (r rolloutFailures) record(h *history, e event) {
 	})
 	switch e := e.(type) {
 	case Harmed:
-		if nw := now.nodeWrights[e.NodeWright]; nw != nil && nw.Spec.DeploymentPolicy != "" && !isBeingRemoved(now.node(e.Node)) {
+		if nw := now.nodeWrights[e.NodeWright]; nw != nil && nw.Spec.DeploymentPolicy != "" && !mayBeRemoved(now.node(e.Node)) {
 			r[nw.Name] = rolloutFailure{e, now.node(e.Node).UID}
 		}
 	case requested:

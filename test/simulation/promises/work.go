@@ -161,9 +161,11 @@ func isRollout(w work) bool { return w.NodeWright != "" }
 
 func isMaintenance(w work) bool { return w.steps && w.Maintenance != "" }
 
+func isPlannedDisruption(w work) bool { return w.disruptive && !w.urgent }
+
 // isPlannedForMany is false for a request for one node, whose author may have cordoned it.
 func isPlannedForMany(w work) bool {
-	return w.disruptive && !w.urgent && (w.bulk || !isPlannedRequest(w))
+	return isPlannedDisruption(w) && (w.bulk || !isPlannedRequest(w))
 }
 
 func isDisruptive(w work) bool { return w.disruptive }

@@ -23,8 +23,10 @@ const (
 // trials has adjacent rows for a protection that the product enforces in several places.
 var trials = []trial{
 	{promises.FleetPause, planner, "RecheckPause", "return Wait{}"},
+	{promises.FleetPause, planner, "fleetPaused", "return Wait{}"},
 	{promises.Pause, repair, "Evaluate", "policy = policy.DeepCopy(); policy.Spec.Paused = false"},
 	{promises.Suspended, breaker, "Limits.suspends", "return false"},
+	{promises.Suspended, planner, "fleetStopped", "return Wait{}"},
 	{promises.Blind, breaker, "requiredVerdict", `seen.Visibility.LostReason = ""`},
 	{promises.OtherController, planner, "otherController", "return Wait{}"},
 	{promises.ControlPlane, planner, "controlPlane", "return Wait{}"},
@@ -45,6 +47,7 @@ var trials = []trial{
 	{promises.FreshChecksOfSteps, planner, "VerifyInput.unverified", `return ""`},
 	{promises.StormCooldown, repair, "evaluation.detectStorms", "e.limits.Cooldown = 0"},
 	{promises.ForeignCordon, planner, "foreignCordon", "return Wait{}"},
+	{promises.ForeignNotice, planner, "foreignNotice", "return Wait{}"},
 	{promises.CordonedMember, view, "ForeignCordon", "if planner.IsControlPlane(node.Labels) { return planner.Cordon{} }"},
 	{promises.RolloutHarm, view, "Cluster.ApplyHalt", "return"},
 	{promises.RolloutLateHarm, harm, "Fleet.FindLate", "return Record{}, false"},
