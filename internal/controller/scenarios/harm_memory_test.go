@@ -1,9 +1,11 @@
 package scenarios
 
 import (
+	"strconv"
 	"testing"
 	"time"
 
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/test/fleet"
 )
 
@@ -57,15 +59,60 @@ func TestErasedFaultSurvivesAnEditOfThePolicy(t *testing.T) {
 		node := p.Name(0)
 		p.policy("rules: [{name: broken, when: [{reasons: [XidFatal]}], steps: [{quarantine: {}}]}]")
 		p.patch("repairpolicy/"+p.name, "{mode: Approve}")
-		unblock := p.blockDrain(node)
-		p.rollOut(node)
-		p.await("the drain", p.evicting(node))
-		p.reportGPU(0, "XidFatal")
-		time.Sleep(5 * time.Second)
-		unblock()
-		p.await("the reboot", p.hasBooted(0, 1))
-		time.Sleep(10 * time.Minute)
+		p.eraseFatalXid()
 		p.patch("repairpolicy/"+p.name, "{mode: Automatic, drainConfig: {timeout: 1h}}")
 		p.assertAfter(time.Minute, p.hasQuarantined("1"), p.TakesPods(node, false))
+	}))
+}
+
+// eraseFatalXid lets a rollout reboot the first node, which reports XidFatal during its drain.
+func (p *pool) eraseFatalXid() {
+	p.t.Helper()
+	node := p.Name(0)
+	unblock := p.blockDrain(node)
+	p.rollOut(node)
+	p.await("the drain", p.evicting(node))
+	p.reportGPU(0, "XidFatal")
+	time.Sleep(5 * time.Second)
+	unblock()
+	p.await("the reboot", p.hasBooted(0, 1))
+	time.Sleep(10 * time.Minute)
+}
+
+func TestErasedFaultCountsDuringAHalt(t *testing.T) {
+	for name, tc := range map[string]struct {
+		nodes          int
+		limits, halt   string
+		before, wanted int
+	}{
+		"of the rule":              {21, "{maxPerHour: 10}", fettlev1alpha1.RepairPolicyRuleHalted, 4, 5},
+		"of the policy":            {12, "{maxQuarantined: 1}", fettlev1alpha1.RepairPolicyHalted, 2, 3},
+		"but not beyond a quarter": {12, "{maxPerHour: 10}", fettlev1alpha1.RepairPolicyRuleHalted, 3, 3},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, onPool(func(p *pool) {
+				p.liftBudget()
+				p.startUnderShippedPolicy(tc.nodes, func(int) bool { return true })
+				p.patch("repairpolicy/default", "{limits: "+tc.limits+"}")
+				for i := 1; i <= tc.before; i++ {
+					p.reportGPU(i, "XidFatal")
+					p.await("the quarantine", p.hasQuarantined(strconv.Itoa(i)))
+				}
+				p.await("the halt", p.policyIs(tc.halt, true))
+				p.eraseFatalXid()
+				p.stays(p.hasQuarantined(strconv.Itoa(tc.wanted)))
+			}))
+		})
+	}
+}
+
+func TestPausedPolicyRemembersAnErasedFault(t *testing.T) {
+	simulate(t, onPool(func(p *pool) {
+		p.startUnderShippedPolicy(2, func(int) bool { return true })
+		p.patch("repairpolicy/default", "{paused: true}")
+		p.eraseFatalXid()
+		p.stays(p.hasQuarantined("0"))
+		p.patch("repairpolicy/default", "{paused: false}")
+		p.assertAfter(time.Minute, p.hasQuarantined("1"))
 	}))
 }

@@ -60,6 +60,7 @@ func (e *evaluation) setConditions() {
 	halt, why := e.halt()
 	switch errs := Validate(&e.policy.Spec); {
 	case len(errs) > 0:
+		e.invalid = true
 		e.stop = planner.Wait{Reason: planner.PolicyPaused, Detail: name + " is invalid"}
 		e.setFailed(Invalid, errs.ToAggregate().Error())
 	case halt != "":

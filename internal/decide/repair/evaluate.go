@@ -84,6 +84,7 @@ func (r *Result) stopFor(m *fettlev1alpha1.Maintenance, node *corev1.Node, histo
 	changed := func(how string) planner.Wait {
 		return planner.Wait{Reason: planner.PolicyChanged, Detail: r.policy.Name + " " + how}
 	}
+	passesHalts := maintenance.SeenDuringWork(m) && !r.policy.Spec.Paused // the node is out of service already, and Out still applies
 	switch {
 	case isDryRun(r.policy):
 		return changed("is in dry run")
@@ -91,7 +92,7 @@ func (r *Result) stopFor(m *fettlev1alpha1.Maintenance, node *corev1.Node, histo
 		return changed("no longer has the rule")
 	case EndsWithEdit(r.policy, m):
 		return changed("has other settings for the rule now")
-	case r.stop != planner.Wait{}:
+	case r.stop != planner.Wait{} && (r.stop.Reason != planner.PolicyHalted || !passesHalts):
 		return r.stop
 	case !r.selects(node):
 		return changed("no longer selects the node")
@@ -99,7 +100,7 @@ func (r *Result) stopFor(m *fettlev1alpha1.Maintenance, node *corev1.Node, histo
 		return planner.Wait{Reason: planner.Storm, Detail: r.policy.Name + "/" + m.Spec.Repair.Rule}
 	case slices.Contains(r.beyondHourly, m):
 		return r.Hourly.Wait
-	case maintenance.Acted(m):
+	case maintenance.Acted(m), passesHalts:
 		return planner.Wait{}
 	}
 	if in := r.incidentOf(m); in != nil && in.quota.Free <= 0 {
@@ -151,6 +152,8 @@ type evaluation struct {
 	Fleet
 	*Result
 	limits Limits
+	// invalid is true if the spec has errors.
+	invalid bool
 	// owned has the repairs of the policy, and ended the finished ones that had started.
 	owned, ended []*fettlev1alpha1.Maintenance
 	// selectedHistories has the Maintenances of each selected node that has any.
@@ -348,7 +351,8 @@ func (e *evaluation) request(n faultyNode) {
 		rule = sooner
 		m = instead
 	}
-	if m == nil || e.stop != (planner.Wait{}) {
+	mustRecord := n.erasable && !e.invalid
+	if m == nil || e.stop != (planner.Wait{}) && !mustRecord {
 		return
 	}
 	if status := &e.Status.Rules[rule]; isDryRun(e.policy) {
