@@ -164,3 +164,65 @@ func TestRolloutDoesNotEraseASharedFaultThatCallsForAQuarantine(t *testing.T) {
 		})
 	}
 }
+
+func TestSharedCauseLastsUntilMostNodesHaveRecovered(t *testing.T) {
+	simulate(t, onPool(func(p *pool) {
+		p.startUnderShippedPolicy(25, func(int) bool { return false })
+		for i := range 5 {
+			p.reportGPU(i, "XidFatal")
+			p.await("the trial", p.hasQuarantined("1"))
+		}
+		p.await("the incident", p.policyIs(fettlev1alpha1.RepairPolicySharedCause, true))
+		for _, node := range []int{4, 3} {
+			p.must(p.ClearCheck(p.t.Context(), node, gpuCheck))
+		}
+		p.assertAfter(15*time.Minute, p.hasQuarantined("1"), p.policyIs(fettlev1alpha1.RepairPolicySharedCause, true))
+		p.must(p.ClearCheck(p.t.Context(), 2, gpuCheck))
+		p.assertAfter(15*time.Minute, p.hasQuarantined("2"), p.policyIs(fettlev1alpha1.RepairPolicySharedCause, false))
+	}))
+}
+
+func TestTrialOfASharedFaultDoesNotCountAgainstItsNode(t *testing.T) {
+	simulate(t, onPool(func(p *pool) {
+		p.startUnderShippedPolicy(25, func(int) bool { return false })
+		p.patch("repairpolicy/default", "{limits: {perNode: {count: 1}}}")
+		for i := range 5 {
+			p.reportGPU(i, "GPULost")
+			time.Sleep(10 * time.Second)
+		}
+		p.await("the trial", p.hasQuarantined("1"), p.hasBooted(0, 1))
+		for i := range 5 {
+			p.must(p.ClearCheck(p.t.Context(), 4-i, gpuCheck))
+		}
+		p.await("the return", p.inService(p.Name(0)))
+		p.reportGPU(0, "GPUNeedsReset")
+		p.assertAfter(5*time.Minute, p.hasBooted(0, 2))
+	}))
+}
+
+func TestNodeThatLosesAGPUEveryThreeDaysIsQuarantined(t *testing.T) {
+	simulate(t, withLeaders(func(p *pool, restart func(time.Duration)) {
+		p.startUnderShippedPolicy(1, func(int) bool { return true })
+		for boots := 1; boots <= 3; boots++ {
+			p.reportGPU(0, "GPULost")
+			p.await("the repair", p.hasBooted(0, boots), p.inService(p.Name(0)))
+			p.RestLeases(true)
+			restart(72 * time.Hour)
+			p.RestLeases(false)
+		}
+		p.reportGPU(0, "GPULost")
+		p.assertAfter(10*time.Minute, p.hasQuarantined("1"), p.hasBooted(0, 3))
+	}))
+}
+
+func TestSpreadingFaultsTakeOnlyThreeNodesOfASmallFleet(t *testing.T) {
+	simulate(t, onPool(func(p *pool) {
+		p.startUnderShippedPolicy(8, func(int) bool { return false })
+		for i, reason := range []string{"GPULost", "XidFatal", "GPULost", "XidFatal"} {
+			p.reportGPU(i, reason)
+			time.Sleep(21 * time.Minute)
+		}
+		p.stays(p.hasQuarantined("3"))
+		p.assertAtMostCordoned(3)
+	}))
+}

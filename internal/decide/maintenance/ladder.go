@@ -17,6 +17,9 @@ func (v *view) beginStep(step int) bool {
 	}
 	s := &v.m.Status
 	release := releaseHint(v.m)
+	if HasSharedCause(v.m) {
+		release = "; other nodes share the fault, and the node is verified when it ends" + release
+	}
 	switch {
 	case len(s.Attempts) == 0 && step > 0:
 		return v.finish(fettlev1alpha1.MaintenanceQuarantined, Relapse, v.m.Spec.Reason+release)

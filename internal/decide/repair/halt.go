@@ -51,7 +51,7 @@ func (e *evaluation) halt() (reason, message string) {
 		case m.Status.Phase == fettlev1alpha1.MaintenanceQuarantined && len(m.Status.Attempts) > 0:
 			failures++
 			if e.limits.HaltAfterFailures > 0 && failures >= e.limits.HaltAfterFailures && isNew(m) {
-				return TooManyFailures, fmt.Sprintf("%d repairs in a row have failed", failures) + resume
+				return TooManyFailures, fmt.Sprintf("failed repairs in a row: %d", failures) + resume
 			}
 		}
 	}

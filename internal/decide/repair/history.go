@@ -7,6 +7,7 @@ import (
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	humanize "k8s.io/apimachinery/pkg/util/duration"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
@@ -70,7 +71,7 @@ func (e *evaluation) newRepair(n *Node, rule *fettlev1alpha1.RepairRule, fault *
 		e.defers(n.Node.Name, cured.Status.EndTime.Add(probation))
 		return nil, false
 	case !isPlanned(rule) && repairs >= e.limits.PerNode:
-		first, reason = len(rule.Steps), fmt.Sprintf("%s after %d repairs within %s", maintenance.Describe(&fault.Trigger), repairs, e.limits.Within)
+		first, reason = len(rule.Steps), fmt.Sprintf("%s after %d repairs within %s", maintenance.Describe(&fault.Trigger), repairs, humanize.HumanDuration(e.limits.Within))
 	}
 	spec := specOf(e.policy, rule)
 	m := &fettlev1alpha1.Maintenance{Spec: *spec.DeepCopy(), ObjectMeta: metav1.ObjectMeta{
@@ -100,6 +101,9 @@ func resetsHistory(m *fettlev1alpha1.Maintenance) bool {
 // because a fault that keeps returning drains the node each time.
 func countsForNode(m *fettlev1alpha1.Maintenance) bool {
 	if m.Status.Reason == maintenance.DrainTimedOut { // the repair that continues it counts
+		return false
+	}
+	if maintenance.HasSharedCause(m) && m.Status.Phase != fettlev1alpha1.MaintenanceSucceeded { // the fault was not the node's own
 		return false
 	}
 	return maintenance.IsUrgent(m) && (m.Status.Phase != fettlev1alpha1.MaintenanceCancelled || maintenance.Acted(m))

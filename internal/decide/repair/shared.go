@@ -21,7 +21,11 @@ type occurrence struct {
 	node string
 	// repair is nil if the fault has none yet.
 	repair *fettlev1alpha1.Maintenance
+	// past is true if the fault was a part of an incident, and ended by itself a while ago.
+	past bool
 }
+
+func (o occurrence) isPast() bool { return o.past }
 
 func (o occurrence) isOpen() bool { return o.repair == nil || !o.repair.Finished() }
 
@@ -69,7 +73,11 @@ func (e *evaluation) occurrencesOf(rule *fettlev1alpha1.RepairRule, faults map[s
 	}
 	requested := map[string]bool{}
 	for _, m := range e.owned {
-		if m.Spec.Repair.Rule != rule.Name || !e.isRecent(m) {
+		if m.Spec.Repair.Rule != rule.Name {
+			continue
+		}
+		past := !e.isRecent(m)
+		if onlyWaited := maintenance.HasSharedCause(m) && m.Status.StartTime == nil; past && !onlyWaited {
 			continue
 		}
 		node := m.Spec.NodeName
@@ -82,7 +90,7 @@ func (e *evaluation) occurrencesOf(rule *fettlev1alpha1.RepairRule, faults map[s
 			onset = onsetOf(&faults[node].Trigger)
 		}
 		requested[node] = requested[node] || !m.Finished()
-		add(occurrence{onset, node, m})
+		add(occurrence{onset, node, m, past})
 	}
 	for node, fault := range faults {
 		if !requested[node] {
@@ -97,7 +105,7 @@ func onsetOf(t *fettlev1alpha1.Trigger) harm.Onset {
 }
 
 // isRecent reports whether a repair still shows that its node had a fault. Nodes do not recover at the same moment, so one whose
-// fault has ended by itself counts for a little longer. Those that keep the fault after that have their own.
+// fault has ended by itself counts for a little longer.
 func (e *evaluation) isRecent(m *fettlev1alpha1.Maintenance) bool {
 	if !m.Finished() || m.Quarantines() {
 		return true
@@ -111,7 +119,8 @@ func (e *evaluation) isRecent(m *fettlev1alpha1.Maintenance) bool {
 }
 
 // incidentsIn returns the members of each open incident among the sorted occurrences of one fault. An incident is a burst on at
-// least limit nodes, with its stragglers and the relapses of its nodes.
+// least limit nodes, with its stragglers and the relapses of its nodes. Once most of them have recovered, the few that keep the
+// fault have their own.
 func incidentsIn(all []occurrence, limit int) (incidents [][]occurrence) {
 	type burst struct{ first, end int }
 	var bursts []burst
@@ -135,6 +144,10 @@ func incidentsIn(all []occurrence, limit int) (incidents [][]occurrence) {
 	}
 	end := len(all)
 	for _, b := range slices.Backward(bursts) {
+		remaining := slices.DeleteFunc(slices.Clone(all[b.first:b.end]), occurrence.isPast)
+		if len(remaining) < limit && 2*len(remaining) < b.end-b.first {
+			continue
+		}
 		members := slices.Clone(all[b.first:b.end])
 		for _, o := range all[b.end:end] {
 			isRelapse := slices.ContainsFunc(members, func(earlier occurrence) bool { return earlier.node == o.node })
@@ -142,8 +155,8 @@ func incidentsIn(all []occurrence, limit int) (incidents [][]occurrence) {
 				members = append(members, o)
 			}
 		}
-		if slices.ContainsFunc(all[b.first:b.end], occurrence.isOpen) {
-			incidents = append(incidents, members)
+		if slices.ContainsFunc(remaining, occurrence.isOpen) {
+			incidents = append(incidents, slices.DeleteFunc(members, occurrence.isPast))
 		}
 		end = b.first
 	}
