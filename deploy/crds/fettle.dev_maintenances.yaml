@@ -986,6 +986,28 @@ spec:
                     maxLength: 64
                     minLength: 1
                     type: string
+                  knownFaults:
+                    description: knownFaults lists the faults that are not new if
+                      they occur after the node's return.
+                    items:
+                      description: KnownFault is a fault that a node had before some
+                        work, or a check that did not pass at its end.
+                      properties:
+                        check:
+                          description: check is the name of the check.
+                          maxLength: 253
+                          type: string
+                        reason:
+                          description: reason is the reason of the check. If it is
+                            empty, every reason matches.
+                          maxLength: 1024
+                          type: string
+                      required:
+                      - check
+                      type: object
+                    maxItems: 128
+                    type: array
+                    x-kubernetes-list-type: atomic
                   notAfter:
                     description: notAfter is the deadline for starting disruptive
                       work, by the controller's clock.

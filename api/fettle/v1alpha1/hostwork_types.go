@@ -268,6 +268,12 @@ type Admission struct {
 	// +optional
 	Closed *metav1.Time `json:"closed,omitempty"`
 
+	// knownFaults lists the faults that are not new if they occur after the node's return.
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=128
+	// +optional
+	KnownFaults []KnownFault `json:"knownFaults,omitempty"`
+
 	// reason is why the admission was aborted.
 	// +kubebuilder:validation:MaxLength=64
 	// +optional
@@ -295,6 +301,17 @@ type ConditionBefore struct {
 	// host is what the node's agent had reported. Only one entry has it, and none if no agent had reported.
 	// +optional
 	Host *HostBefore `json:"host,omitempty"`
+}
+
+// KnownFault is a fault that a node had before some work, or a check that did not pass at its end.
+type KnownFault struct {
+	// check is the name of the check.
+	// +kubebuilder:validation:MaxLength=253
+	Check string `json:"check"`
+	// reason is the reason of the check. If it is empty, every reason matches.
+	// +kubebuilder:validation:MaxLength=1024
+	// +optional
+	Reason string `json:"reason,omitempty"`
 }
 
 // HostBefore is the health of a Host at the time of admission.

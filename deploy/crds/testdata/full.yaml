@@ -202,6 +202,7 @@ spec:
           shortages: [{kind: GPUs, check: c, condition: A, present: 1, seenSinceBoot: 1, expected: 2}]
       outcome: Succeeded
       closed: "2024-01-01T00:00:00Z"
+      knownFaults: [{check: c, reason: R}]
     hold: Paused
     maintenance: {name: a, interrupt: {type: service, services: [a]}, config: {a: b}}
 status:
@@ -469,6 +470,7 @@ status:
         shortages: [{kind: GPUs, check: c, condition: A, present: 1, seenSinceBoot: 1, expected: 2}]
     outcome: Succeeded
     closed: "2024-01-01T00:00:00Z"
+    knownFaults: [{check: c, reason: R}]
   conditions:
   - {type: Ready, status: "True", reason: R, message: m, observedGeneration: 1, lastTransitionTime: "2024-01-01T00:00:00Z"}
 ---

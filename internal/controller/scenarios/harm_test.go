@@ -341,7 +341,7 @@ func TestRestoreDoesNotPassAHalt(t *testing.T) {
 	})
 }
 
-func TestCheckThatHadNoResultBeforeIsNoLateFault(t *testing.T) {
+func TestCheckThatHasNeverPassedIsNoLateFault(t *testing.T) {
 	simulate(t, onPool(func(p *pool) {
 		p.startHarmful(3, func(int, int) {})
 		for i := range p.Size() {

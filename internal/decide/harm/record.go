@@ -1,15 +1,18 @@
 package harm
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
+	"github.com/fettle-dev/fettle/internal/reasons"
 )
 
 const (
@@ -26,6 +29,10 @@ type Fault struct {
 	// Check is empty if Reason describes the node as a whole.
 	Check  string `json:"check,omitempty"`
 	Reason string `json:"reason"`
+}
+
+func (f Fault) matches(known fettlev1alpha1.KnownFault) bool {
+	return known.Check == f.Check && (known.Reason == "" || known.Reason == f.Reason)
 }
 
 // notReady is the fault of a node whose Ready condition is not True.
@@ -76,6 +83,19 @@ func (r Record) Describe() string {
 	return r.Reason
 }
 
+// Worker is who works on a node.
+type Worker uint8
+
+const (
+	// Nobody means that the node is in service.
+	Nobody Worker = iota
+	// Others are people and other controllers. Their work explains every fault except those of GPU hardware, which they may have
+	// noticed before the agent.
+	Others
+	// Fettle has a health gate for the faults during its own work.
+	Fettle
+)
+
 // Fleet is the present state of the nodes.
 type Fleet struct {
 	Now time.Time
@@ -85,37 +105,40 @@ type Fleet struct {
 	Nodes   func() map[string]*corev1.Node
 	Health  func(*corev1.Node) maintenance.Health
 	History func(node string) []*fettlev1alpha1.Maintenance
-	// InWork reports whether any controller or person works on a node, which explains its faults.
-	InWork func(*corev1.Node) bool
+	// Plans returns the entries of a node's HostWork.
+	Plans func(node string) []fettlev1alpha1.PlannedWork
+	// Worker returns who works on a node.
+	Worker func(*corev1.Node) Worker
 }
 
 // Watches reports whether a node that has returned at a time, which may be zero, is checked for late faults.
 func (f *Fleet) Watches(returned time.Time) bool { return f.Now.Sub(returned) < RecentTime }
 
-// FindLate returns the first fatal fault that has begun within LateTime of a node's return. known lists the checks that did
-// not pass before the work.
-func (f *Fleet) FindLate(node *corev1.Node, returned time.Time, known []string) (_ Record, found bool) {
+// FindLate returns the first new fatal fault that has begun within LateTime of a node's return.
+func (f *Fleet) FindLate(node *corev1.Node, returned time.Time, known []fettlev1alpha1.KnownFault) (_ Record, found bool) {
 	for _, o := range f.onsets(node) {
 		inTime := !o.Since.Before(returned) && !o.Since.After(returned.Add(LateTime))
-		if inTime && !slices.Contains(known, o.Check) {
+		if inTime && !slices.ContainsFunc(known, o.matches) {
 			return Record{Onset: o, Late: true, isNew: true}, true
 		}
 	}
 	return Record{}, false
 }
 
-// onsets returns the fatal faults of a node that is in service.
+// onsets returns the fatal faults of a node that no present work explains.
 func (f *Fleet) onsets(node *corev1.Node) (all []Onset) {
-	if !mayBeFaulty(node) || f.InWork(node) {
+	if !mayBeFaulty(node) {
 		return nil
 	}
+	worker := f.Worker(node)
 	for _, c := range node.Status.Conditions {
-		if c.Type == corev1.NodeReady && c.Status != corev1.ConditionTrue {
+		if worker == Nobody && c.Type == corev1.NodeReady && c.Status != corev1.ConditionTrue {
 			return []Onset{{notReady, c.LastTransitionTime.Time}}
 		}
 	}
 	for _, c := range f.Health(node).Checks {
-		if planner.IsGatedFatal(f.Gate, &c) {
+		unexplained := worker == Nobody || worker == Others && slices.Contains(reasons.GPUHardware, c.Reason)
+		if unexplained && planner.IsGatedFatal(f.Gate, &c) {
 			all = append(all, Onset{Fault{c.Check, c.Reason}, c.Since.Time})
 		}
 	}
@@ -196,9 +219,27 @@ func (f *Fleet) hasOtherCause(o Onset, c Cause) bool {
 	witnesses := 0
 	for name, node := range f.Nodes() {
 		hasFault := slices.ContainsFunc(f.onsets(node), isSame) || slices.ContainsFunc(f.History(name), repairsSame)
-		if hasFault && !c.Touched(name, o.Since.Add(-RecentTime)) {
+		if hasFault && !c.Touched(name, o.Since.Add(-RecentTime)) && !f.followsPlannedWork(name, o.Since) {
 			witnesses++
 		}
 	}
 	return witnesses > 1 || witnesses == 1 && c.Excused(o.Fault) < Limit
+}
+
+// followsPlannedWork reports whether a fault that began on a node at about a time may count against any planned work. Two pools
+// often get one change from different NodeWrights, which must not excuse each other.
+func (f *Fleet) followsPlannedWork(node string, began time.Time) bool {
+	precedes := func(started time.Time, ended *metav1.Time) bool {
+		return started.Before(began.Add(SameTime)) && (ended == nil || began.Sub(ended.Time) <= LateTime+SameTime)
+	}
+	afterRollout := slices.ContainsFunc(f.Plans(node), func(w fettlev1alpha1.PlannedWork) bool {
+		a := w.Admission
+		runsOrSucceeded := a != nil && (a.Outcome == "" || a.Closed != nil)
+		return w.Maintenance == nil && runsOrSucceeded && precedes(a.Picked.Time, a.Closed)
+	})
+	return afterRollout || slices.ContainsFunc(f.History(node), func(m *fettlev1alpha1.Maintenance) bool {
+		s := &m.Status
+		acted := maintenance.Acted(m) && s.StartTime != nil
+		return acted && !maintenance.IsUrgent(m) && precedes(s.StartTime.Time, cmp.Or(s.ReleaseTime, s.EndTime))
+	})
 }

@@ -47,6 +47,15 @@ func (v *view) isUnrelatedFault(c fettlev1alpha1.HostCheck) bool {
 	})
 }
 
+// recordKnownFaults stores which later faults do not count against planned work.
+func (v *view) recordKnownFaults() {
+	a := v.m.Status.Admission
+	isWatched := Acted(v.m) && !IsUrgent(v.m)
+	if isWatched && a != nil && v.Health.Node != nil {
+		a.KnownFaults = planner.KnownFaults(a, v.Health.Node, v.Health.Host)
+	}
+}
+
 // OnlyQuarantines reports whether a Maintenance is an urgent repair that runs no step, so that it can share its node with other work.
 func OnlyQuarantines(m *fettlev1alpha1.Maintenance) bool {
 	return isUrgentRepair(m) && firstAction(m) == fettlev1alpha1.StepQuarantine

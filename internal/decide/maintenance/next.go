@@ -304,7 +304,8 @@ func (v *view) finish(phase fettlev1alpha1.MaintenancePhase, reason, message str
 		s.Admission.ID = cmp.Or(s.Admission.ID, string(firstUID(v.m)))
 		s.Admission.Drained = false
 	} else {
-		s.Admission = planner.ObjectRecord(s.Admission) // the gate of waiting Maintenances needs it
+		v.recordKnownFaults()
+		s.Admission = planner.Remainder(s.Admission) // the gate of waiting Maintenances needs it
 	}
 	return true
 }

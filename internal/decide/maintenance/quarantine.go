@@ -2,6 +2,7 @@ package maintenance
 
 import (
 	"slices"
+	"strings"
 
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
 
@@ -85,6 +86,10 @@ func (v *view) endQuarantine(reason fettlev1alpha1.ReleaseReason) {
 	v.abandonRecheck()
 	v.m.Status.ReleaseTime = &v.now
 	v.m.Status.ReleaseReason = reason
+	v.recordKnownFaults()
+	if v.m.DeletionTimestamp == nil { // a deleted quarantine may be created again
+		v.m.Status.Message = strings.TrimSuffix(v.m.Status.Message, releaseHint(v.m))
+	}
 }
 
 // ReleaseReasonOf returns why a quarantine has ended, or "" if the Maintenance has none that has. Earlier releases stored no reason.

@@ -187,13 +187,19 @@ func IsGatedFatal(gate *fettlev1alpha1.HealthGate, c *fettlev1alpha1.HostCheck) 
 	return c.Status == CheckFatal && gatesCheck(orDefault(gate), c.Condition)
 }
 
-// FailingBefore returns the checks that were fatal or had no result at an admission. On a new node, those that wait for a driver
-// can fail for a while as it is installed.
-func FailingBefore(a *fettlev1alpha1.Admission) (checks []string) {
-	for _, c := range cmp.Or(HostBefore(a), &fettlev1alpha1.HostBefore{}).Failing {
+// KnownFaults returns Admission.KnownFaults for a node that returns to service now. A check that does not pass yet is known with
+// any reason, because on a new node it can fail in several ways while the driver is installed.
+func KnownFaults(a *fettlev1alpha1.Admission, node *corev1.Node, host *fettlev1alpha1.Host) (known []fettlev1alpha1.KnownFault) {
+	healthy := &fettlev1alpha1.HostBefore{}
+	for _, c := range cmp.Or(hostHealth(node, host), healthy).Failing {
 		if c.Status != CheckDegraded {
-			checks = append(checks, c.Check)
+			known = append(known, fettlev1alpha1.KnownFault{Check: c.Check})
 		}
 	}
-	return checks
+	for _, c := range cmp.Or(HostBefore(a), healthy).Failing {
+		if c.Status == CheckFatal {
+			known = append(known, fettlev1alpha1.KnownFault{Check: c.Check, Reason: c.Reason})
+		}
+	}
+	return known
 }

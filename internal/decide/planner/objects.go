@@ -81,16 +81,16 @@ func (u Unready) Closing(wasReady func(name string) bool) (why []string) {
 	return why
 }
 
-// WasReady reports whether an object was ready at an admission. a is nil if ObjectRecord kept nothing of it.
+// WasReady reports whether an object was ready at an admission. a is nil if Remainder kept nothing of it.
 func WasReady(a *fettlev1alpha1.Admission, name string) bool {
 	return a == nil || !slices.Contains(unreadyBefore(a), name)
 }
 
-// ObjectRecord reduces an admission to its record of unready objects. It returns nil if there is none.
-func ObjectRecord(a *fettlev1alpha1.Admission) *fettlev1alpha1.Admission {
-	if a == nil || a.ID == "" || len(unreadyBefore(a)) == 0 {
+// Remainder reduces an admission to its unready objects and known faults. It returns nil if there are none.
+func Remainder(a *fettlev1alpha1.Admission) *fettlev1alpha1.Admission {
+	if a == nil || a.ID == "" || len(unreadyBefore(a))+len(a.KnownFaults) == 0 {
 		return nil
 	}
 	objects := slices.DeleteFunc(slices.Clone(a.Before), func(b fettlev1alpha1.ConditionBefore) bool { return !strings.HasPrefix(b.Type, objectPrefix) })
-	return &fettlev1alpha1.Admission{ID: a.ID, NotAfter: a.NotAfter, Picked: a.Picked, Before: objects}
+	return &fettlev1alpha1.Admission{ID: a.ID, NotAfter: a.NotAfter, Picked: a.Picked, Before: objects, KnownFaults: a.KnownFaults}
 }

@@ -118,9 +118,9 @@ type NodeSummary struct {
 	Compartment string
 	Batch       int
 	Picked      time.Time
-	// Returned is when the node passed the health gate, or zero. FailingBefore is then the result of the function of that name.
-	Returned      time.Time
-	FailingBefore []string
+	// Returned is when the node passed the health gate, or zero. KnownFaults are then those of its admission.
+	Returned    time.Time
+	KnownFaults []fettlev1alpha1.KnownFault
 	// UnreadyBefore names the health gate objects that were unready at admission.
 	UnreadyBefore []string
 	// Touched is true if a stage may have changed the node, and it has not passed the health gate since.

@@ -70,7 +70,7 @@ func (n *nodeView) summarize(m nextAction) NodeSummary {
 		s.UnreadyBefore = unreadyBefore(a)
 		if a.Closed != nil {
 			s.Returned = a.Closed.Time
-			s.FailingBefore = FailingBefore(a)
+			s.KnownFaults = a.KnownFaults
 		}
 	}
 	return s

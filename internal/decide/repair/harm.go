@@ -1,6 +1,7 @@
 package repair
 
 import (
+	"cmp"
 	"encoding/json"
 	"slices"
 	"time"
@@ -75,7 +76,7 @@ func (f Fleet) lateFaultAfter(m *fettlev1alpha1.Maintenance, nodes *harm.Fleet) 
 	late, found := decode[harm.Record](m, fettlev1alpha1.LateFaultAnnotation)
 	if !found && nodes.Watches(returned) {
 		if node := nodes.Nodes()[name]; node != nil && node.UID == m.Status.NodeUID {
-			late, found = nodes.FindLate(node, returned, ownCheck(m))
+			late, found = nodes.FindLate(node, returned, cmp.Or(m.Status.Admission, &fettlev1alpha1.Admission{}).KnownFaults)
 			found = found && late.Since.After(m.Status.StartTime.Time) // times have whole seconds
 		}
 	}
@@ -107,14 +108,6 @@ func (f Fleet) causeLike(m *fettlev1alpha1.Maintenance) harm.Cause {
 		return count
 	}
 	return harm.Cause{Touched: touched, Excused: excused}
-}
-
-// ownCheck returns the check that a repair was for, if any. The return of that fault is a relapse.
-func ownCheck(m *fettlev1alpha1.Maintenance) []string {
-	if t := m.Status.Trigger; t != nil && t.Check != "" {
-		return []string{t.Check}
-	}
-	return nil
 }
 
 // returnTime returns when a node returned to service after the actions of a Maintenance, or zero.

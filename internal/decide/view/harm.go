@@ -11,6 +11,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/harm"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 )
 
@@ -18,16 +19,18 @@ import (
 const deletedReason = "deleted"
 
 // HarmFleet returns the input of the package harm.
-func (c *Cluster) HarmFleet(host func(node string) *fettlev1alpha1.Host, history func(node string) []*fettlev1alpha1.Maintenance) *harm.Fleet {
+func (c *Cluster) HarmFleet(
+	host func(node string) *fettlev1alpha1.Host,
+	plans func(node string) []fettlev1alpha1.PlannedWork,
+	history func(node string) []*fettlev1alpha1.Maintenance,
+) *harm.Fleet {
 	return &harm.Fleet{
 		Now:     c.Now,
 		Gate:    c.Snapshot.Gate,
 		History: history,
 		Health:  func(n *corev1.Node) maintenance.Health { return Health(n, host(n.Name)) },
-		InWork: func(n *corev1.Node) bool {
-			lease, _ := c.ForeignLease(n.Name, c.Now)
-			return n.Spec.Unschedulable || lease != "" || ForeignSign(n) != ""
-		},
+		Plans:   plans,
+		Worker:  c.workerOn,
 		Nodes: sync.OnceValue(func() map[string]*corev1.Node {
 			byName := make(map[string]*corev1.Node, len(c.Nodes))
 			for _, n := range c.Nodes {
@@ -36,6 +39,16 @@ func (c *Cluster) HarmFleet(host func(node string) *fettlev1alpha1.Host, history
 			return byName
 		}),
 	}
+}
+
+func (c *Cluster) workerOn(n *corev1.Node) harm.Worker {
+	switch lease, _ := c.ForeignLease(n.Name, c.Now); {
+	case n.Spec.Unschedulable && !nodemeta.HasForeignCordon(n):
+		return harm.Fettle
+	case n.Spec.Unschedulable, lease != "", ForeignSign(n) != "":
+		return harm.Others
+	}
+	return harm.Nobody
 }
 
 // Harm is what one set of package versions has done to its nodes. It is a part of Failures.
@@ -150,7 +163,7 @@ func (h *Harm) addNew(c *Cluster, f *harm.Fleet, rows []Row, lost []LostNode) {
 		case s.State == planner.Failed && s.Touched:
 			h.add(placeOf(node.Name, s), harm.Record{Onset: harm.Onset{Fault: harm.Fault{Reason: s.Reason}, Since: c.Now.Truncate(time.Second)}})
 		case s.State == planner.Complete && f.Watches(s.Returned):
-			if late, found := f.FindLate(node, s.Returned, s.FailingBefore); found {
+			if late, found := f.FindLate(node, s.Returned, s.KnownFaults); found {
 				h.add(placeOf(node.Name, s), late)
 			}
 		}

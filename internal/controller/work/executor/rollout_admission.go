@@ -113,6 +113,7 @@ func (r *nodeReconciler) closeAdmission(ctx context.Context, planned *fettlev1al
 		}
 		if a.Outcome == fettlev1alpha1.AdmissionSucceeded {
 			a.Closed = new(metav1.NewTime(r.now.Truncate(time.Second)))
+			a.KnownFaults = planner.KnownFaults(a, r.node, r.host)
 		}
 	})
 	return nil

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/harm"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/view"
@@ -16,6 +17,15 @@ type rolloutFailures struct {
 	view.Failures
 	// regressed has the objects that close its health gate.
 	regressed planner.Unready
+}
+
+func (p *pass) harmFleet(ctx context.Context) *harm.Fleet {
+	host := func(node string) *fettlev1alpha1.Host { return p.o.CachedHost(ctx, node) }
+	plans := func(node string) []fettlev1alpha1.PlannedWork {
+		work, _ := p.o.HostWorks.Latest(ctx, node) // the cache fails only while the controller stops
+		return cmp.Or(work, &fettlev1alpha1.HostWork{}).Spec.Work
+	}
+	return p.cluster.HarmFleet(host, plans, p.o.Ledger.HistoryOf)
 }
 
 // readFailures returns the recorded failures of a NodeWright with the nodes that it has lost since, and its halt for harm.

@@ -11,7 +11,6 @@ import (
 
 	"github.com/go-logr/logr"
 
-	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller/work/ledger"
 	"github.com/fettle-dev/fettle/internal/decide/harm"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
@@ -93,7 +92,7 @@ func (p *pass) buildFleet(ctx context.Context) error {
 	p.cluster.Unobserved = p.o.Agents.Unobserved()
 	p.cluster.Unready = p.o.Ledger.Unready()
 	p.cluster.Parked = p.o.Ledger.Parked()
-	p.harm = p.cluster.HarmFleet(func(node string) *fettlev1alpha1.Host { return p.o.CachedHost(ctx, node) }, p.o.Ledger.HistoryOf)
+	p.harm = p.harmFleet(ctx)
 	p.fleet = p.cluster.Fleet(func(n *corev1.Node) bool {
 		return p.o.Ledger.HasOrphanedWork(n.Name, func(name string) bool { return p.snapshot.Selecting(name, n) != nil })
 	})
