@@ -206,7 +206,7 @@ func (s *runnerEnv) openRunner() error {
 			Registry: newRegistry(o.Config.Images, o.Host, o.Systemd, o.Version, s.cache), Boot: o.Boot, Uptime: uptime, Log: o.Log,
 		},
 		OnChange: func(string) { s.w.trigger() }, BeforeInterrupt: s.beforeInterrupt, OnTaskEnd: s.w.counts.record, OnTaskStart: o.OnTaskStart,
-		IgnoreInhibitors: o.Config.IgnoreInhibitors, ReapplyOnReboot: o.Config.ReapplyOnReboot,
+		BeforeReboot: s.w.beforeReboot, IgnoreInhibitors: o.Config.IgnoreInhibitors, ReapplyOnReboot: o.Config.ReapplyOnReboot,
 	})
 	if err != nil {
 		return err

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/fettle-dev/fettle/internal/interrupts"
 	"github.com/fettle-dev/fettle/internal/packages/execute"
 	"github.com/fettle-dev/fettle/internal/packages/image"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
@@ -36,4 +37,16 @@ func TestOnTaskStartHookSpansTheStage(t *testing.T) {
 			t.Errorf("got %d active tasks during the stage and %d after it, want 1 and 0: %v", meanwhile.Load(), working.Load(), err)
 		}
 	})
+}
+
+func TestRebootIsNotRequestedBeforeItsHookReturns(t *testing.T) {
+	r := newIdleRunner(t, idleUnits{}, nil)
+	r.IgnoreInhibitors = true
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	r.BeforeReboot = func(context.Context, string, string) { cancel() }
+	result, _ := r.reboot(ctx, execute.Work{NodeWright: "a", Admission: "first"}, stages.Task{Name: "driver"})
+	if record := r.store.get("a").Reboot; result != stages.Stopped || record.Phase != interrupts.Intended {
+		t.Errorf("got %v and %+v, want a stopped reboot that was only intended", result, record)
+	}
 }

@@ -64,6 +64,12 @@ func (r *Runner) reboot(ctx context.Context, w execute.Work, task stages.Task) (
 		switch act {
 		case interrupts.Intend:
 			r.Reach(execute.RebootIntended)
+			if r.BeforeReboot != nil {
+				r.BeforeReboot(ctx, w.NodeWright, w.Admission)
+			}
+			if ctx.Err() != nil {
+				return stages.Stopped, execute.Notef(execute.CalledOff, "")
+			}
 			continue
 		case interrupts.RequestReboot:
 			r.Reach(execute.RebootRequesting)

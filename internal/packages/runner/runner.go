@@ -28,6 +28,8 @@ type Options struct {
 	// BeforeInterrupt, if set, is called before the host is interrupted. An error postpones the interrupt. It must
 	// return quickly.
 	BeforeInterrupt func(nodeWright string) error
+	// BeforeReboot, if set, is called when the progress shows a reboot, and delays its request until it returns.
+	BeforeReboot func(ctx context.Context, nodeWright, admission string)
 	// OnTaskStart, if set, is called before a stage or interrupt runs. The function that it returns is called
 	// afterwards.
 	OnTaskStart func(ctx context.Context, nodeWright string, task stages.Task) (done func())

@@ -320,7 +320,8 @@ func (w WorkItem) interruptOf(p runner.Progress) *fettlev1alpha1.InterruptProgre
 		if i.Failures > 0 {
 			out.Message = truncateMessage(p.Notes[i.Carrier].Message, maxPackageMessage)
 		}
-		if i.Disruption.Type != stages.Reboot || p.Reboot.ID == "" {
+		isEarlier := p.Reboot.Phase == interrupts.Done && !p.Reboot.Used(w.ActiveAdmission)
+		if i.Disruption.Type != stages.Reboot || p.Reboot.ID == "" || isEarlier {
 			return out
 		}
 	case p.Reboot.ID != "" && p.Reboot.Admission == w.admissionID():

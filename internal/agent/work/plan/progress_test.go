@@ -228,3 +228,15 @@ func TestNoDrainIsRequestedBeforeImagesArePulled(t *testing.T) {
 		}
 	}
 }
+
+func TestStartingRebootIsNotReportedUnderAnEarlierAdmission(t *testing.T) {
+	o := plan.CachedSpec{}.Update(snapshotOf(plannedWork("a")))
+	o.Work[0].ActiveAdmission = "present"
+	p := runner.Progress{
+		Host:   stages.Host{Interruption: &stages.Interruption{Disruption: stages.Disruption{Type: stages.Reboot}, Running: true}},
+		Reboot: interrupts.Reboot{ID: "earlier/tuning/0/1", Admission: "earlier", Phase: interrupts.Done},
+	}
+	if got := statusFor(o, p, fettlev1alpha1.HostWorkStatus{}, 0).Work[0].Interrupt; got.AdmissionID != "present" {
+		t.Errorf("got %+v, want the present admission", got)
+	}
+}
