@@ -55,6 +55,14 @@ func withOldCordon(index int) func(int, *corev1.Node) {
 	}
 }
 
+// cordonLongAgo gives a schedulable node such a cordon. It sets the taint too, which kube-controller-manager would date to now.
+func (f *fixture) cordonLongAgo(t *testing.T, node string) {
+	t.Helper()
+	old := time.Now().Add(-2 * time.Hour).UTC().Format(time.RFC3339)
+	f.patch(t, f.node(t, node), fmt.Sprintf(`{"metadata":{"annotations":{%q:%q}},"spec":{"unschedulable":true,"taints":[{"key":%q,"effect":"NoSchedule","timeAdded":%[2]q}]}}`,
+		nodemeta.ForeignCordonRecord, old, corev1.TaintNodeUnschedulable))
+}
+
 func TestPlannedWorkWaitsAnHourAfterAForeignCordon(t *testing.T) {
 	for name, start := range plannedWorks {
 		t.Run(name, func(t *testing.T) {

@@ -1,7 +1,6 @@
 package scenarios
 
 import (
-	"fmt"
 	"testing"
 	"time"
 
@@ -249,14 +248,11 @@ func TestNodeDeletedDuringDrainFreesSlot(t *testing.T) { simulate(t, nodeDeleted
 
 func nodeDeletedDuringDrainFreesSlot(t *testing.T, f *fixture) {
 	f.createNodes(t, 2)
-	old := time.Now().Add(-2 * time.Hour).UTC().Format(time.RFC3339)
-	oldCordon := fmt.Sprintf(`{"metadata":{"annotations":{%q:%q}},"spec":{"unschedulable":true,"taints":[{"key":%q,"effect":"NoSchedule","timeAdded":%[2]q}]}}`,
-		nodemeta.ForeignCordonRecord, old, corev1.TaintNodeUnschedulable)
 	f.createUnevictablePod(t, "vital", "n0")
 	f.create(t, nodeWright("loud", withInterrupt, withBudget(1)))
 	f.startController(t)
 	f.awaitEvent(t, "n0", "Drain")
-	f.patch(t, f.node(t, "n1"), oldCordon)
+	f.cordonLongAgo(t, "n1")
 	if err := f.Delete(t.Context(), f.node(t, "n0")); err != nil {
 		t.Fatal(err)
 	}

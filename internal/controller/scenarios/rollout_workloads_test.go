@@ -25,9 +25,11 @@ func drainsWorkloads(t *testing.T, f *fixture) {
 			t.Fatal(err)
 		}
 	}
-	f.join(t, readyNode("lost", "a", false), readyNode("cordoned", "a", true), readyNode("spare", "b", true))
+	f.join(t, readyNode("lost", "a", false), readyNode("spare", "b", true))
 	db := f.createDatabase(t)
 	first := f.awaitPodOnNode(t, "db-0", "lost")
+	f.join(t, readyNode("cordoned", "a", false))
+	f.cordonLongAgo(t, "cordoned")
 	stuckPod := f.createPod(t, "stays", "cordoned", "example.com/stays")
 
 	f.create(t, nodeWright("loud", withInterrupt))
