@@ -146,3 +146,16 @@ func TestRecreatedRequestWithAnotherTimeoutDoesNotRunAgain(t *testing.T) {
 		p.assertBoots(1)
 	}))
 }
+
+func TestRepairOfAnIgnoredNodeNamesItsWait(t *testing.T) {
+	simulate(t, onPool(func(p *pool) {
+		p.startSlow(1)
+		node := p.Name(0)
+		p.policy("rules: [{name: gpu, when: [{check: " + gpuCheck + "}], steps: [{hold: {}}]}]")
+		p.breakCheck(0, gpuCheck)
+		p.await("the hold", p.history(node, "OnHold/*"))
+		p.label(node, nodewrightv1alpha1.IgnoreLabel, "true")
+		p.setCordon(0, false)
+		p.assertAfter(3*time.Minute, p.shows(p.only(node), "{.status.waitingFor.reason}", "Ignored"))
+	}))
+}

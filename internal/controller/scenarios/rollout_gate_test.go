@@ -108,3 +108,20 @@ func TestRolloutWaitsForHealthGate(t *testing.T) {
 		})
 	})
 }
+
+func TestClosedObjectGateSurvivesTheLossOfItsOnlyNode(t *testing.T) {
+	simulate(t, func(t *testing.T, f *fixture) {
+		f.createNodes(t, 2)
+		f.agents.setBehavior(t, "n0", neverFinishes)
+		f.setRouter(t, 1)
+		f.create(t, routerGatePolicy(), nodeWright("bad", withInterrupt, withBudget(1)))
+		f.startController(t)
+		f.settle()
+		f.setRouter(t, 0)
+		f.settle()
+		must(t, f.Delete(t.Context(), f.node(t, "n0")))
+		f.assertNotAdmitted(t, "n1", "bad")
+		f.setRouter(t, 1)
+		f.awaitStatus(t, "bad", nodewrightv1alpha1.StatusComplete, "1/1")
+	})
+}

@@ -77,6 +77,7 @@ var Waits = reasons.Table{
 	{Name: string(planner.FleetPaused), Severity: reasons.Degraded, Description: "a user has paused all work", Action: "when the incident is over, run `kubectl fettle resume --all`"},
 	{Name: string(planner.FleetStopped), Severity: reasons.Degraded, Description: "the fleet state is `Suspended` or `Blind`", Action: "see [silent agents](../operations/agent-liveness.md)"},
 	{Name: string(planner.OtherController), Severity: reasons.Info, Description: "another controller works on the node, or it was cordoned by others less than an hour ago", Action: "wait"},
+	{Name: string(planner.Ignored), Severity: reasons.Degraded, Description: "the node got the ignore label and was uncordoned during a step of a repair", Action: "remove the label, or cancel the repair"},
 	{Name: string(planner.FaultUnclear), Severity: reasons.Unknown, Description: "the check no longer reports the fault, but does not pass either", Action: "see the Host"},
 	{Name: planner.AgentSilent, Severity: reasons.Unknown, Description: "the step needs the node's agent, which does not report", Action: "start the agent"},
 	{Name: string(eviction.StuckTerminating), Severity: reasons.Degraded, Description: "the drain waits only for pods that have outlasted their grace period", Action: "a reboot proceeds after five minutes if it is a repair or the node is not Ready; otherwise restore the kubelet and the container runtime, remove the pods' finalizers, or run `kubectl delete pod --force`, which stops no container"},

@@ -118,9 +118,12 @@ func (f Failures) restore(w *NodeWright, c *planner.Compartment) {
 	}
 }
 
-// inheritedGate returns the objects that an earlier NodeWright with the same packages has left unready.
+// inheritedGate returns the objects that the same packages have left unready under admissions that are gone: those of an earlier
+// NodeWright, or of lost nodes.
 func (f Failures) inheritedGate(w *NodeWright) []string {
-	if f.Gate.UID == w.Object.UID || len(f.Gate.Objects) == 0 || f.Gate.Revision != withRevision(w.Base).Revision {
+	hasLostNodes := slices.ContainsFunc(f.Lost, func(n LostNode) bool { return !n.Picked.Before(f.Harm.Resumed) })
+	hasAdmissions := f.Gate.UID == w.Object.UID && !hasLostNodes
+	if hasAdmissions || len(f.Gate.Objects) == 0 || f.Gate.Revision != withRevision(w.Base).Revision {
 		return nil
 	}
 	return f.Gate.Objects
