@@ -48,7 +48,7 @@ func brokeDuring(h *history, w work) bool {
 		}
 		stillWorks := anyOf(h.now().work, func(other work) bool { return isOther(other) && other.open })
 		changedNode := h.ever(time.Time{}, func(s *state) bool {
-			return anyOf(s.work, func(other work) bool { return isOther(other) && isCommitted(other) })
+			return anyOf(s.work, func(other work) bool { return isOther(other) && isCommitted(other) && !h.wasRemovedOnNotice(other) })
 		})
 		if !stillWorks && !changedNode { // work that was withdrawn before its drain ended has broken nothing
 			return false
@@ -74,4 +74,9 @@ func brokeDuring(h *history, w work) bool {
 // startedBy is false for a Maintenance that has given its node back without a step since then. m may be nil.
 func startedBy(m *fettlev1alpha1.Maintenance, at time.Time) bool {
 	return m != nil && m.Status.StartTime != nil && !m.Status.StartTime.After(at)
+}
+
+// wasRemovedOnNotice reports whether the node of work is gone after another tool has announced that.
+func (h *history) wasRemovedOnNotice(w work) bool {
+	return !h.now().work[w.workKey].started.Equal(w.started) && h.ever(w.started, func(s *state) bool { return mayBeRemoved(s.node(w.node)) })
 }

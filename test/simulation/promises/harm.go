@@ -141,7 +141,11 @@ func (l *harmLog) visit(h *history, key workKey) *visit {
 		return v
 	}
 	before := h.before(w)
-	troubled := before.unavailable(w.node)
+	ranOtherVersion := h.ever(w.started, func(s *state) bool { // its damage must not halt the fix
+		earlier := s.work[key]
+		return earlier.open && earlier.committed && earlier.version != w.version
+	})
+	troubled := before.unavailable(w.node) || ranOtherVersion
 	for fault := range before.machines[w.node].Faults {
 		troubled = troubled || fault != w.fault
 	}

@@ -24,7 +24,8 @@ func (r rolloutFailures) record(h *history, e event) {
 	})
 	switch e := e.(type) {
 	case Harmed:
-		if nw := now.nodeWrights[e.NodeWright]; nw != nil && nw.Spec.DeploymentPolicy != "" && !mayBeRemoved(now.node(e.Node)) {
+		announced := mayBeRemoved(now.node(e.Node)) || !h.foreignCordons[e.Node].IsZero() // a surge upgrade may show only as a cordon
+		if nw := now.nodeWrights[e.NodeWright]; nw != nil && nw.Spec.DeploymentPolicy != "" && !announced {
 			r[nw.Name] = rolloutFailure{e, now.node(e.Node).UID}
 		}
 	case requested:

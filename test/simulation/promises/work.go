@@ -198,7 +198,8 @@ func (h *history) continues(w work) bool {
 func (h *history) restores(w work) bool {
 	for _, s := range slices.Backward(h.states[:len(h.states)-1]) {
 		if earlier, found := s.work[w.workKey]; found {
-			same := earlier.open && earlier.started.Equal(w.started) && earlier.committed == w.committed
+			mayBeInBackup := earlier.open || earlier.committed // a backup can be older than the end
+			same := mayBeInBackup && earlier.started.Equal(w.started) && earlier.committed == w.committed
 			return same && w.Maintenance != ""
 		}
 	}
