@@ -145,6 +145,24 @@ func TestNextVersionHaltsIfItAlsoFailsOnTheFailedNode(t *testing.T) {
 	}))
 }
 
+func TestNewLeaderKnowsThatTheNextVersionHarmedTheFailedNode(t *testing.T) {
+	simulate(t, withLeaders(func(p *pool, restart func(time.Duration)) {
+		p.start(fleet.Options{Nodes: 4, Work: &fleet.Work{
+			Takes: func(int, stages.Task) time.Duration { return time.Minute }, Fails: func(_ int, task stages.Task) bool { return task.Version == "1.0.0" },
+		}})
+		p.f.create(p.t, batchedPolicy("careful"), nodeWright(p.name, withPolicy("careful"), func(spec *nodewrightv1alpha1.NodeWrightSpec) {
+			spec.NodeSelectors = metav1.LabelSelector{}
+		}))
+		p.f.awaitCondition(p.t, p.name, status.Halted, status.BatchesFailed)
+		p.f.setVersion(p.t, p.name, "2.0.0")
+		time.Sleep(30 * time.Second)
+		p.breakCheck(0, gpuCheck)
+		restart(time.Second)
+		time.Sleep(2 * gateTimeout)
+		p.f.assertNotAdmitted(p.t, p.Name(1), p.name)
+	}))
+}
+
 func TestDamageFromTheOldVersionDoesNotHaltTheNext(t *testing.T) {
 	simulate(t, onPool(func(p *pool) {
 		p.harmFirstNode()

@@ -49,7 +49,10 @@ func (h Health) away() bool { return !h.ready() || h.Agent != nil && !h.Reportin
 // agentPrecedesBoot reports whether the node has rebooted during an attempt, and its agent has not reported since. Such an agent
 // can still count as reporting, because its silence is expected.
 func (h Health) agentPrecedesBoot(a *fettlev1alpha1.Attempt) bool {
-	return h.Agent != nil && h.Agent.BootID == a.BootIDBefore && h.bootID() != a.BootIDBefore && a.BootIDBefore != ""
+	if h.Agent == nil { // a restored Host has no status
+		return stepKinds[a.Action].agent && a.ActionTime != nil
+	}
+	return h.Agent.BootID == a.BootIDBefore && h.bootID() != a.BootIDBefore && a.BootIDBefore != ""
 }
 
 // awaySince reports whether the node is away, or has returned after a time.

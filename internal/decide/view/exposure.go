@@ -148,6 +148,11 @@ func (r Row) movedTo(place Place) Row {
 // MoveLateFailures moves each failed row to the batch during which it failed. A node outlasts the batch of its admission if it
 // is ignored for a while, or if the batches start again. Call it before Lost. recorded has what an earlier leader has seen.
 func (e *Exposure) MoveLateFailures(c *Cluster, rows []Row, recorded Harm) {
+	for _, earlier := range recorded.Nodes {
+		if n := e.nodes[earlier.Name]; n != nil && earlier.Sound {
+			n.sound = true
+		}
+	}
 	for i, row := range rows {
 		if row.Summary.State != planner.Failed {
 			continue

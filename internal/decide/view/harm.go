@@ -64,6 +64,8 @@ type Harm struct {
 type HarmedNode struct {
 	Place
 	harm.Record
+	// Sound is true if the record is from earlier packages, and the present ones have started without damage from those.
+	Sound bool `json:"sound,omitempty"`
 }
 
 // IsZero reports whether there is nothing to remember.
@@ -75,6 +77,7 @@ func (h Harm) ForNextVersion(c *Cluster, rows []Row) (next Harm) {
 	for _, n := range h.Nodes {
 		if !n.Late && !n.Final {
 			n.Excused = true
+			n.Sound = false
 			next.Nodes = append(next.Nodes, n)
 		}
 	}
@@ -98,7 +101,7 @@ func (h Harm) WithLost(lost []LostNode) Harm {
 // add records harm, unless it is from before the last resume, or the same node already has a record.
 func (h *Harm) add(place Place, r harm.Record) {
 	if !place.Picked.Before(h.Resumed) && !h.has(place.Name, place.Picked) {
-		h.Nodes = append(h.Nodes, HarmedNode{place, r})
+		h.Nodes = append(h.Nodes, HarmedNode{Place: place, Record: r})
 	}
 }
 
@@ -191,7 +194,11 @@ func (h *Harm) updateKnown(f *harm.Fleet, members map[string]Row) {
 		var keep bool
 		n.Record, keep = f.Update(n.Name, n.Record, harm.Cause{Touched: touched, Excused: excused})
 		row, member := members[n.Name]
-		passedGate := !n.Late && member && !row.Unknown && row.Summary.State == planner.Complete
+		hasState := !n.Late && member && !row.Unknown
+		if hasState && n.Excused && worksWithoutOldDamage(row.Summary) {
+			n.Sound = n.Sound || row.Summary.Touched
+		}
+		passedGate := hasState && row.Summary.State == planner.Complete
 		if recovered := passedGate && (!n.Final || n.Excused); keep && !recovered {
 			kept = append(kept, *n)
 		}
