@@ -102,6 +102,7 @@ func (w *world) degradeNetwork(d dice) {
 func (w *world) setNetwork(faults memapi.Faults) {
 	w.checker.Note("", "watches are up to %s late, and %.0f%% of the responses are lost", faults.MaxWatchDelay, 100*faults.LostResponses)
 	w.network = faults
+	w.conditions.Lossy = faults.LostResponses > 0
 	w.AgentConn.SetFaults(faults)
 	w.connectController()
 }

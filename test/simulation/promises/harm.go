@@ -141,11 +141,7 @@ func (l *harmLog) visit(h *history, key workKey) *visit {
 		return v
 	}
 	before := h.before(w)
-	ranOtherVersion := h.ever(w.started, func(s *state) bool { // its damage must not halt the fix
-		earlier := s.work[key]
-		return earlier.open && earlier.committed && earlier.version != w.version
-	})
-	troubled := before.unavailable(w.node) || ranOtherVersion
+	troubled := before.unavailable(w.node) || h.ranOtherVersion(w)
 	for fault := range before.machines[w.node].Faults {
 		troubled = troubled || fault != w.fault
 	}
@@ -154,6 +150,14 @@ func (l *harmLog) visit(h *history, key workKey) *visit {
 	}
 	l.visits = append(l.visits, &visit{work: w, uid: h.now().node(w.node).UID})
 	return l.visits[len(l.visits)-1]
+}
+
+// ranOtherVersion reports whether an earlier version has run under the admission of work. Its damage must not halt the fix.
+func (h *history) ranOtherVersion(w work) bool {
+	return h.ever(w.started, func(s *state) bool {
+		earlier := s.work[w.workKey]
+		return earlier.open && earlier.committed && earlier.version != w.version
+	})
 }
 
 // before returns the last state before the start of work.

@@ -76,7 +76,7 @@ func (p *progress) observe(h *history, e event, fail failFunc) {
 			if h.lasted(patience, func(s *state) bool { return waitsSilently(s.maintenances[name]) }) {
 				fail(m.Spec.NodeName, "Maintenance %s does not name what it waits for", name)
 			}
-			if p.lastedUnlimited(h, m.Spec.NodeName, stuckPodTime+patience, func(s *state) bool { return s.waitsForStuckPods(s.maintenances[name]) }) {
+			if p.lastedUnlimited(h, m.Spec.NodeName, stuckPodTime+patience, func(s *state) bool { return !s.Lossy && s.waitsForStuckPods(s.maintenances[name]) }) {
 				fail(m.Spec.NodeName, "Maintenance %s waits for a pod that only its reboot can end", name)
 			}
 		}

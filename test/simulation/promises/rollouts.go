@@ -25,7 +25,8 @@ func (r rolloutFailures) record(h *history, e event) {
 	switch e := e.(type) {
 	case Harmed:
 		announced := mayBeRemoved(now.node(e.Node)) || !h.foreignCordons[e.Node].IsZero() // a surge upgrade may show only as a cordon
-		if nw := now.nodeWrights[e.NodeWright]; nw != nil && nw.Spec.DeploymentPolicy != "" && !announced {
+		excused := announced || h.hasOldDamage(e)
+		if nw := now.nodeWrights[e.NodeWright]; nw != nil && nw.Spec.DeploymentPolicy != "" && !excused {
 			r[nw.Name] = rolloutFailure{e, now.node(e.Node).UID}
 		}
 	case requested:
@@ -33,6 +34,17 @@ func (r rolloutFailures) record(h *history, e event) {
 			delete(r, e.Spec.NodeWright)
 		}
 	}
+}
+
+// hasOldDamage reports whether an earlier version may have left the harmed node with another fault.
+func (h *history) hasOldDamage(e Harmed) bool {
+	w := h.now().work[workKey{e.Source, e.Node}]
+	for fault, began := range h.now().machines[e.Node].Faults {
+		if fault != e.Fault && began.After(w.started) {
+			return h.ranOtherVersion(w)
+		}
+	}
+	return false
 }
 
 func brokeAnotherNode(h *history, w work) bool {

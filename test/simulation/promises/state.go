@@ -63,6 +63,8 @@ func (m Machine) Has(fault string) bool { return !m.Faults[fault].IsZero() }
 type Conditions struct {
 	// Outage is true while no controller runs, or it cannot reach the API.
 	Outage bool
+	// Lossy is true while the controller loses responses, so that it may count the time as not observed.
+	Lossy bool
 	// AgentsSilent is true while any machine is Silent.
 	AgentsSilent bool
 	// GateUnreadable is true while the controller may not read the objects of the health gate.
