@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -278,6 +279,7 @@ func TestCommandsOfNodeWright(t *testing.T) {
 		{"reset verbs", []string{"0 apply verb 1.0.0", "0 config verb 1.0.0", "1 apply verb 1.0.0", "1 config verb 1.0.0"}},
 		{"dp reset verbs", nil},
 	} {
+		time.Sleep(time.Until(time.Now().Truncate(time.Second).Add(time.Second))) // equal Operations of one second count as one
 		contains(t, mustAs(t, operator, append(strings.Fields(tc.line), "-y", "--wait")...).Stdout, " done: ")
 		hosts.expect(t, tc.tasks...)
 		c.awaitStatus(t, "verbs", nodewrightv1alpha1.StatusComplete)
