@@ -46,10 +46,10 @@ func (h *history) countOut(except string, matches func(repair) bool) (count int)
 	counted := map[string]bool{except: true}
 	for name, r := range h.repairs.byName {
 		m := h.now().maintenances[name]
-		if m == nil || !matches(r) {
+		if m == nil || m.Spec.Released || !matches(r) { // a release may have preceded the deletion of its node
 			continue
 		}
-		keepsNode := (m.Active() || m.Quarantines()) && !m.Spec.Released && h.now().work[r.workKey].started.Equal(r.started)
+		keepsNode := (m.Active() || m.Quarantines()) && h.now().work[r.workKey].started.Equal(r.started)
 		switch {
 		case r.lost.After(h.repairs.lastResume) && r.lost.Before(h.horizon()) && time.Since(r.lost) < day-lag:
 			count++
