@@ -24,7 +24,7 @@ func TestAssess(t *testing.T) {
 	}
 	calm := Observation{Agents: 100}
 	massOutage := Observation{Agents: 100, Stale: 31}
-	unheard := Observation{Agents: 100, Unobserved: 100}
+	noHeartbeats := Observation{Agents: 100, Unobserved: 100}
 	lost := &Visibility{Verified: true, LostReason: ReasonWatchStalled}
 	forAnHour := func(v Verdict) Override { return Override{Verdict: v, Until: start.Add(time.Hour)} }
 	for _, tc := range []struct {
@@ -48,10 +48,10 @@ func TestAssess(t *testing.T) {
 		{name: "a large fleet is limited by MaxSilences", samples: []sample{{seen: Observation{Agents: 5000, Waiting: 21, Stale: 21}}}, want: Partial, allowance: 20},
 		{name: "suspension lasts through the cooldown", samples: []sample{{seen: massOutage}, {at: time.Second, seen: calm}, {at: 2 * time.Minute, seen: calm}}, want: Suspended},
 		{name: "timers reset when a suspension ends", samples: []sample{{seen: massOutage}, {at: time.Second, seen: calm}, {at: 121 * time.Second, seen: calm}}, want: Normal, allowance: 10, resetTimers: true},
-		{name: "a suspension lasts until the agents are heard",
-			samples: []sample{{seen: massOutage}, {at: time.Second, seen: unheard}, {at: 3 * time.Minute, seen: unheard}}, want: Suspended},
+		{name: "a suspension lasts until heartbeats are observed",
+			samples: []sample{{seen: massOutage}, {at: time.Second, seen: noHeartbeats}, {at: 3 * time.Minute, seen: noHeartbeats}}, want: Suspended},
 		{name: "the wait for heartbeats is part of the cooldown",
-			samples: []sample{{seen: massOutage}, {at: time.Second, seen: unheard}, {at: 3 * time.Minute, seen: calm}}, want: Normal, allowance: 10, resetTimers: true},
+			samples: []sample{{seen: massOutage}, {at: time.Second, seen: noHeartbeats}, {at: 3 * time.Minute, seen: calm}}, want: Normal, allowance: 10, resetTimers: true},
 		{name: "another outage restarts the cooldown",
 			samples: []sample{{seen: massOutage}, {at: time.Second, seen: calm}, {at: time.Minute, seen: massOutage}, {at: 61 * time.Second, seen: calm}, {at: 150 * time.Second, seen: calm}}, want: Suspended},
 		{name: "Partial ends after the cooldown",

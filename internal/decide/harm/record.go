@@ -87,8 +87,8 @@ func (r Record) Describe() string {
 type Worker uint8
 
 const (
-	// Nobody means that the node is in service.
-	Nobody Worker = iota
+	// NoWorker means that the node is in service.
+	NoWorker Worker = iota
 	// Others are people and other controllers. Their work explains every fault except those of GPU hardware, which they may have
 	// noticed before the agent.
 	Others
@@ -132,12 +132,12 @@ func (f *Fleet) onsets(node *corev1.Node) (all []Onset) {
 	}
 	worker := f.Worker(node)
 	for _, c := range node.Status.Conditions {
-		if worker == Nobody && c.Type == corev1.NodeReady && c.Status != corev1.ConditionTrue {
+		if worker == NoWorker && c.Type == corev1.NodeReady && c.Status != corev1.ConditionTrue {
 			return []Onset{{notReady, c.LastTransitionTime.Time}}
 		}
 	}
 	for _, c := range f.Health(node).Checks {
-		unexplained := worker == Nobody || worker == Others && slices.Contains(reasons.GPUHardware, c.Reason)
+		unexplained := worker == NoWorker || worker == Others && slices.Contains(reasons.GPUHardware, c.Reason)
 		if unexplained && planner.IsGatedFatal(f.Gate, &c) {
 			all = append(all, Onset{Fault{c.Check, c.Reason}, c.Since.Time})
 		}

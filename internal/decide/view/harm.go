@@ -48,7 +48,7 @@ func (c *Cluster) workerOn(n *corev1.Node) harm.Worker {
 	case n.Spec.Unschedulable, lease != "", ForeignSign(n) != "":
 		return harm.Others
 	}
-	return harm.Nobody
+	return harm.NoWorker
 }
 
 // Harm is what one set of package versions has done to its nodes. It is a part of Failures.
