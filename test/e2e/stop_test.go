@@ -84,9 +84,13 @@ func TestSIGTERMInMidCycle(t *testing.T) {
 		return err
 	}))
 	run("touch /etc/relic")
-	// Make every save fail until just before the stop.
-	const tempFile = stateDir + "/.health.json.tmp" // each save writes this file first
-	run("mkdir --parents " + tempFile + "/full")    // the agent would remove an empty directory
+	// Make every save fail until just before the stop. A save replaces its temporary file, unless that is a directory
+	// with content. The directory can only be created between two saves.
+	const obstacle = stateDir + "/.health.json.tmp/full"
+	must(t, stack.Await(ctx, "no save to be in progress", func(ctx context.Context) error {
+		_, err := one.Machine.Exec(ctx, "mkdir", "--parents", obstacle)
+		return err
+	}))
 	must(t, one.BreakCNI(ctx))
 	must(t, stack.Await(ctx, "the failed save", journalContains(one.Machine, "cannot save check state")))
 	must(t, stack.Await(ctx, "the change to be published", broken))
@@ -94,7 +98,7 @@ func TestSIGTERMInMidCycle(t *testing.T) {
 	must(t, stack.Await(ctx, "calls to hang", journalContains(one.Machine, "context deadline exceeded")))
 
 	pid := run("systemctl show --property=MainPID --value " + stack.AgentUnit)
-	run("rm --recursive " + tempFile)
+	run("rmdir " + obstacle) // the next save removes the empty parent
 	must(t, one.StopAgent(ctx))
 	// Code 1 is CLD_EXITED: the process exited and was not killed.
 	ended := run("systemctl show --property=Result,ExecMainPID,ExecMainCode,ExecMainStatus,ActiveState " + stack.AgentUnit)
