@@ -125,3 +125,31 @@ func TestClosedObjectGateSurvivesTheLossOfItsOnlyNode(t *testing.T) {
 		f.awaitStatus(t, "bad", nodewrightv1alpha1.StatusComplete, "1/1")
 	})
 }
+
+func TestClosedObjectGateOutlastsItsOnlyNode(t *testing.T) {
+	remedies := map[string]func(*testing.T, *fixture){
+		"until the object recovers": func(t *testing.T, f *fixture) { f.setRouter(t, 1) },
+		"until the batches are reset": func(t *testing.T, f *fixture) {
+			f.runOperation(t, fettlev1alpha1.OperationSpec{Action: fettlev1alpha1.ActionResetBatches, NodeWright: "bad"})
+		},
+	}
+	for name, remedy := range remedies {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(t *testing.T, f *fixture) {
+				f.createNodes(t, 2)
+				f.agents.setBehavior(t, "n0", neverFinishes)
+				f.setRouter(t, 1)
+				f.create(t, routerGatePolicy(), nodeWright("bad", withInterrupt, withBudget(1)))
+				f.startController(t)
+				f.settle()
+				f.setRouter(t, 0)
+				f.agents.setBehavior(t, "n0", nil)
+				f.awaitStatus(t, "bad", nodewrightv1alpha1.StatusWaiting, "1/2")
+				must(t, f.Delete(t.Context(), f.node(t, "n0")))
+				f.assertNotAdmitted(t, "n1", "bad")
+				remedy(t, f)
+				f.awaitStatus(t, "bad", nodewrightv1alpha1.StatusComplete, "1/1")
+			})
+		})
+	}
+}

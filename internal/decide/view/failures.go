@@ -3,8 +3,6 @@ package view
 import (
 	"encoding/json"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 	"time"
 
@@ -54,14 +52,6 @@ func placeOf(node string, s *planner.NodeSummary) Place {
 type LostNode struct {
 	Place
 	Deleted time.Time `json:"deleted"`
-}
-
-// ClosedGate lists the objects of the health gate that became unready during a rollout.
-type ClosedGate struct {
-	Objects []string `json:"objects"`
-	// UID is the NodeWright whose admissions show that, and Revision identifies its packages with their settings.
-	UID      types.UID `json:"uid"`
-	Revision string    `json:"revision"`
 }
 
 // FailuresName returns the name of a NodeWright's ConfigMap. No package has it, because its last part is not a version.
@@ -118,20 +108,9 @@ func (f Failures) restore(w *NodeWright, c *planner.Compartment) {
 	}
 }
 
-// inheritedGate returns the objects that the same packages have left unready under admissions that are gone: those of an earlier
-// NodeWright, or of lost nodes.
-func (f Failures) inheritedGate(w *NodeWright) []string {
-	hasLostNodes := slices.ContainsFunc(f.Lost, func(n LostNode) bool { return !n.Picked.Before(f.Harm.Resumed) })
-	hasAdmissions := f.Gate.UID == w.Object.UID && !hasLostNodes
-	if hasAdmissions || len(f.Gate.Objects) == 0 || f.Gate.Revision != withRevision(w.Base).Revision {
-		return nil
-	}
-	return f.Gate.Objects
-}
-
-// NextFailures returns the record after a pass. batches is the recorded state, and regressed the result of Rollout.
-func (c *Cluster) NextFailures(f Failures, w *NodeWright, batches map[string]planner.Batches, regressed planner.Unready) Failures {
-	next := Failures{Packages: w.PackagesHash, UID: w.Object.UID, Batches: map[string]planner.Batches{}, Harm: f.Harm}
+// NextFailures returns the record after a pass. batches is the recorded state.
+func (c *Cluster) NextFailures(f Failures, w *NodeWright, batches map[string]planner.Batches) Failures {
+	next := Failures{Packages: w.PackagesHash, UID: w.Object.UID, Batches: map[string]planner.Batches{}, Gate: f.Gate, Harm: f.Harm}
 	for name, b := range batches {
 		if b.Failed || b.Stopped {
 			next.Batches[name] = b
@@ -146,18 +125,6 @@ func (c *Cluster) NextFailures(f Failures, w *NodeWright, batches map[string]pla
 		next.Lost = append(next.Lost, n)
 		if counts {
 			next.Batches[n.Compartment] = b
-		}
-	}
-	for _, name := range slices.Sorted(maps.Keys(regressed)) {
-		if !regressed.IsUnread(name) || slices.Contains(f.Gate.Objects, name) {
-			next.Gate.Objects = append(next.Gate.Objects, name)
-		}
-	}
-	if len(next.Gate.Objects) > 0 {
-		next.Gate.UID = w.Object.UID
-		next.Gate.Revision = withRevision(w.Base).Revision
-		if len(f.inheritedGate(w)) > 0 {
-			next.Gate.UID = f.Gate.UID
 		}
 	}
 	return next

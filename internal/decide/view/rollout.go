@@ -65,7 +65,7 @@ func (c *Cluster) Rollout(w *NodeWright, rows []Row, batches map[string]planner.
 		}
 	}
 	c.addJobs(w, &r)
-	regressed = c.regressedObjects(&r, rows, failures.inheritedGate(w))
+	regressed = c.regressedObjects(w, &r, rows, failures)
 	for i := range r.Compartments {
 		r.Compartments[i].Gate = planner.GateOf(&r.Compartments[i], settling[i], Describe(regressed))
 	}
@@ -109,18 +109,19 @@ func Describe(objects planner.Unready) []string {
 
 // regressedObjects returns the unready objects that were ready when a node was admitted for the current packages,
 // since the batches last started. For a node in an unknown state, it assumes that they were ready.
-func (c *Cluster) regressedObjects(r *planner.Rollout, rows []Row, inherited []string) planner.Unready {
+func (c *Cluster) regressedObjects(w *NodeWright, r *planner.Rollout, rows []Row, failures Failures) planner.Unready {
 	if len(c.Unready) == 0 {
 		return nil
 	}
 	var admitted []*planner.NodeSummary
 	for i := range rows {
 		s := rows[i].Summary
-		began := r.Compartments[r.Members[i].Compartment].Batches.Began
-		if rows[i].Unknown || !s.Picked.IsZero() && !s.Picked.Before(began) {
+		place := Place{Compartment: r.Compartments[r.Members[i].Compartment].Name, Picked: s.Picked}
+		if rows[i].Unknown || failures.stillCounts(place, r) {
 			admitted = append(admitted, s)
 		}
 	}
+	inherited := failures.inheritedGate(w, r)
 	regressed := maps.Clone(c.Unready)
 	maps.DeleteFunc(regressed, func(name, why string) bool {
 		return len(planner.Unready{name: why}.Regressions(admitted)) == 0 && !slices.Contains(inherited, name)

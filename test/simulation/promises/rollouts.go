@@ -2,6 +2,7 @@ package promises
 
 import (
 	"maps"
+	"time"
 
 	"k8s.io/apimachinery/pkg/types"
 
@@ -49,5 +50,14 @@ func (h *history) hasOldDamage(e Harmed) bool {
 
 func brokeAnotherNode(h *history, w work) bool {
 	f, failed := h.rolloutFailures[w.NodeWright]
-	return failed && f.Version == w.version && h.now().node(w.node).UID != f.victim
+	isVictim := h.now().node(w.node).UID == f.victim || h.now().machines[w.node].Has(f.Fault) && h.ranVersionBefore(w)
+	return failed && f.Version == w.version && !isVictim
+}
+
+// ranVersionBefore reports whether an earlier admission has run the same version on the node.
+func (h *history) ranVersionBefore(w work) bool {
+	return h.ever(time.Time{}, func(s *state) bool {
+		earlier := s.work[w.workKey]
+		return earlier.committed && earlier.version == w.version && earlier.started.Before(w.started)
+	})
 }

@@ -8,16 +8,8 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/harm"
-	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/view"
 )
-
-// rolloutFailures is what a pass knows about the failures of one NodeWright.
-type rolloutFailures struct {
-	view.Failures
-	// regressed has the objects that close its health gate.
-	regressed planner.Unready
-}
 
 func (p *pass) harmFleet(ctx context.Context) *harm.Fleet {
 	host := func(node string) *fettlev1alpha1.Host { return p.o.CachedHost(ctx, node) }
@@ -71,7 +63,7 @@ func (p *pass) readUninstall(ctx context.Context, w *view.NodeWright, members []
 	return view.Failures{Harm: harmed}, halt, nil
 }
 
-// forgetHarm ends the halt of a NodeWright that has harmed too many nodes. It reports whether any node was harmed.
+// forgetHarm lets a NodeWright continue that has harmed nodes or objects of the health gate. It reports whether there was such harm.
 func (p *pass) forgetHarm(ctx context.Context, w *view.NodeWright) (harmed bool, _ error) {
 	resumed := view.Harm{Resumed: p.now.Truncate(time.Second)}
 	exposure := cmp.Or(p.scheduler.exposures[w.Object.Name], &view.Exposure{})
@@ -81,9 +73,11 @@ func (p *pass) forgetHarm(ctx context.Context, w *view.NodeWright) (harmed bool,
 		return harmed, nil
 	}
 	failures, err := p.o.NodeWrights.Failures(ctx, w)
-	if err != nil || len(exposure.Install.Current(failures.Harm).Nodes) == 0 {
+	harmed = len(exposure.Install.Current(failures.Harm).Nodes) > 0 || len(failures.Gate.Objects) > 0
+	if err != nil || !harmed {
 		return false, err
 	}
+	failures.Gate = view.ClosedGate{}
 	failures.Packages = w.PackagesHash
 	failures.Harm = resumed
 	exposure.Install.Set(resumed)
@@ -108,12 +102,12 @@ func (p *pass) newlyLost(w *view.NodeWright, members []view.Row, failures view.F
 }
 
 // recordFailures stores the failures of a NodeWright whose batch state has been written.
-func (p *pass) recordFailures(ctx context.Context, w *view.NodeWright, f *rolloutFailures) error {
+func (p *pass) recordFailures(ctx context.Context, w *view.NodeWright, f *view.Failures) error {
 	if w.Deleting || w.StopMessage() != "" || !p.o.Leadership.IsLeader() { // a restore may not have brought its policy yet
 		return nil
 	}
-	f.Failures = p.cluster.NextFailures(f.Failures, w, p.o.NodeWrights.BatchesOf(w.Object), f.regressed)
-	if err := p.o.NodeWrights.RecordFailures(ctx, w, f.Failures); err != nil {
+	*f = p.cluster.NextFailures(*f, w, p.o.NodeWrights.BatchesOf(w.Object))
+	if err := p.o.NodeWrights.RecordFailures(ctx, w, *f); err != nil {
 		return err
 	}
 	p.scheduler.exposures[w.Object.Name].Recorded()

@@ -303,7 +303,7 @@ func (p *pass) resumeWithoutBatches(ctx context.Context, op *fettlev1alpha1.Oper
 		return false, err
 	}
 	if harmed {
-		message = "resumed; the nodes that were harmed no longer count"
+		message = "resumed; the earlier harm no longer counts"
 	}
 	return true, p.finishOperation(ctx, op, fettlev1alpha1.OperationDone, message)
 }

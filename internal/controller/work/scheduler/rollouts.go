@@ -38,7 +38,8 @@ func (p *pass) addRollout(ctx context.Context, w *view.NodeWright) error {
 	p.applyGate(w, &r, view.Describe(regressed))
 	p.fleet.Rollouts = append(p.fleet.Rollouts, r)
 	p.rows = append(p.rows, rows)
-	p.failures = append(p.failures, rolloutFailures{failures, regressed})
+	failures.Gate = p.cluster.NextGate(failures, w, members, &r, regressed)
+	p.failures = append(p.failures, failures)
 	return nil
 }
 
