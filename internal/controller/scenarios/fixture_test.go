@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -97,6 +98,13 @@ func (f *fixture) settleTime() time.Duration {
 }
 
 func (f *fixture) settle() { time.Sleep(f.settleTime()) }
+
+// deliverWrites lets a simulated controller receive the earlier writes, because watches of different kinds have no order.
+func (f *fixture) deliverWrites() {
+	if f.sim != nil {
+		synctest.Wait()
+	}
+}
 
 // eventually polls check until it succeeds. On timeout it fails the test with the last observation.
 func (f *fixture) eventually(t *testing.T, what string, check func() (holds bool, seen string)) {

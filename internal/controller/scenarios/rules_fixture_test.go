@@ -42,6 +42,7 @@ func (f *fixture) createRule(t *testing.T, name, pool string, changes ...func(*r
 	for _, change := range changes {
 		change(r)
 	}
+	f.deliverWrites()
 	if err := f.Create(t.Context(), r); err != nil {
 		t.Fatal(err)
 	}

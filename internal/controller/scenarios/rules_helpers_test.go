@@ -64,6 +64,7 @@ func (f *fixture) waitForRuleObserved(t *testing.T, name string) {
 
 func (f *fixture) editRule(t *testing.T, name string, change func(*readinessv1alpha1.NodeReadinessRule)) {
 	t.Helper()
+	f.deliverWrites()
 	f.eventually(t, "rule "+name+" can be edited", func() (bool, string) {
 		r := f.getRule(t, name)
 		change(r)
