@@ -70,3 +70,31 @@ func TestControlPlaneMemberDiesDuringTheDrainOfAnother(t *testing.T) {
 		})
 	}
 }
+
+// The drained member reports nothing during a long stage, so only the change of the other one can stop its reboot.
+func TestControlPlaneMemberFailsDuringTheLastStageOfAnother(t *testing.T) {
+	for name, fail := range map[string]func(*testing.T, *fixture){
+		"it dies":           func(t *testing.T, f *fixture) { f.setCondition(t, "n1", "Ready", "Unknown") },
+		"it is cordoned":    func(t *testing.T, f *fixture) { f.patch(t, f.node(t, "n1"), `{"spec":{"unschedulable":true}}`) },
+		"others work on it": func(t *testing.T, f *fixture) { f.patch(t, f.node(t, "n1"), foreignWork["driver upgrade"].starts) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(t *testing.T, f *fixture) {
+				f.createNodes(t, 2, func(_ int, n *corev1.Node) { n.Labels[planner.ControlPlaneLabel] = "" })
+				f.agents.setBehavior(t, "n0", func(planned *fettlev1alpha1.PlannedWork, p *fettlev1alpha1.WorkProgress) {
+					neverFinishes(planned, p)
+					p.Interrupt = nil
+				})
+				f.create(t, nodeWright("loud", withInterrupt))
+				f.startController(t)
+				time.Sleep(2 * time.Minute)
+				if a := f.admissionOf(t, "n0", "loud"); a == nil || !a.Drained {
+					t.Fatalf("admission = %+v, want a drained one", a)
+				}
+				fail(t, f)
+				time.Sleep(2 * time.Second)
+				must(t, f.objects(t).shows("hostwork/n0", "{.spec.work[0].hold}", string(planner.ControlPlaneBusy))(t.Context()))
+			})
+		})
+	}
+}

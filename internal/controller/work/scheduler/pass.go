@@ -76,6 +76,7 @@ func (s *Scheduler) admitNodes(ctx context.Context) error {
 	p.updateGateTimers(decision)
 	p.grantRequests(decision)
 	p.grantTurns(decision)
+	p.recheckControlPlane()
 	p.announcePlanned()
 	for i, w := range p.snapshot.NodeWrights {
 		err = errors.Join(err, p.applyOutcome(ctx, w, i, decision.Outcomes[i]))
@@ -111,6 +112,15 @@ func (p *pass) grantTurns(d planner.Decision) {
 		wait, decided := d.Parked[i]
 		cleared := decided && wait == planner.Wait{}
 		if n.Parking.Waits() && p.o.Ledger.SetTurn(n.Name, wait, cleared) {
+			p.o.Triggers.Enqueue(n.Name)
+		}
+	}
+}
+
+// recheckControlPlane enqueues the cordoned members. Their guard depends on the other members, whose changes only cause a pass.
+func (p *pass) recheckControlPlane() {
+	for i, n := range p.cluster.Nodes {
+		if n.Spec.Unschedulable && p.fleet.Nodes[i].ControlPlane {
 			p.o.Triggers.Enqueue(n.Name)
 		}
 	}
