@@ -90,6 +90,23 @@ func TestFailedGateSurvivesTheRecreationOfItsNodeWright(t *testing.T) {
 	}
 }
 
+func TestDamageBeforeTheRecreationOfANodeWrightHaltsItsSuccessor(t *testing.T) {
+	simulate(t, func(t *testing.T, f *fixture) {
+		f.createNodes(t, 4)
+		for _, node := range []string{"n0", "n1", "n2"} {
+			f.harms(t, node)
+		}
+		f.create(t, nodeWright("bad", withInterrupt, withBudget(3)))
+		f.startController(t)
+		time.Sleep(time.Minute) // the health gate has not timed out yet
+		f.recreateNodeWright(t, nodeWright("bad", withInterrupt, withBudget(4)))
+		f.assertNotAdmitted(t, "n3", "bad")
+		f.awaitCondition(t, "bad", status.Halted, status.NodesHarmed)
+		f.setVersion(t, "bad", "2.0.0")
+		f.awaitStatus(t, "bad", nodewrightv1alpha1.StatusComplete, "4/4")
+	})
+}
+
 func TestClosedObjectGateSurvivesTheRecreationOfItsNodeWright(t *testing.T) {
 	simulate(t, func(t *testing.T, f *fixture) {
 		f.createNodes(t, 2)

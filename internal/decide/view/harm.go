@@ -139,7 +139,7 @@ func (hw *HarmWatch) Update(c *Cluster, f *harm.Fleet, w *NodeWright, rows []Row
 }
 
 func (hw *HarmWatch) update(h *Harm, c *Cluster, f *harm.Fleet, w *NodeWright, rows []Row, lost []LostNode) harm.Halt {
-	h.addNew(c, f, rows, lost)
+	h.addNew(c, f, w, rows, lost)
 	if len(h.Nodes) == 0 {
 		h.Left = nil
 		hw.admitted = nil
@@ -156,21 +156,31 @@ func (hw *HarmWatch) update(h *Harm, c *Cluster, f *harm.Fleet, w *NodeWright, r
 	return halt
 }
 
-func (h *Harm) addNew(c *Cluster, f *harm.Fleet, rows []Row, lost []LostNode) {
+func (h *Harm) addNew(c *Cluster, f *harm.Fleet, w *NodeWright, rows []Row, lost []LostNode) {
 	*h = h.WithLost(lost)
-	for _, row := range rows {
+	compartments := sync.OnceValue(func() []int { return c.compartmentsOf(w, rows) })
+	for i, row := range rows {
 		s := row.Summary
 		node := c.Nodes[row.Node]
 		switch {
 		case row.Unknown:
 		case s.State == planner.Failed && s.Touched:
 			h.add(placeOf(node.Name, s), harm.Record{Onset: harm.Onset{Fault: harm.Fault{Reason: s.Reason}, Since: c.Now.Truncate(time.Second)}})
+		case wasLeftDamaged(s): // its time of admission is lost, so it comes before every resume
+			place := Place{Name: node.Name, Compartment: w.Layout.Compartments[compartments()[i]].Name}
+			h.add(place, harm.Record{Onset: harm.Onset{Fault: harm.Fault{Reason: planner.HealthNotRestored}, Since: c.Now.Truncate(time.Second)}})
 		case s.State == planner.Complete && f.Watches(s.Returned):
 			if late, found := f.FindLate(node, s.Returned, s.KnownFaults); found {
 				h.add(placeOf(node.Name, s), late)
 			}
 		}
 	}
+}
+
+// wasLeftDamaged reports whether the same packages have made a node worse under an admission that is gone. A silent node may only
+// be rebooting.
+func wasLeftDamaged(s *planner.NodeSummary) bool {
+	return s.State == planner.Idle && s.Worse && !s.Silent
 }
 
 func (h *Harm) updateKnown(f *harm.Fleet, members map[string]Row) {
