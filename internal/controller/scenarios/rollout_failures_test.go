@@ -107,6 +107,23 @@ func TestDamageBeforeTheRecreationOfANodeWrightHaltsItsSuccessor(t *testing.T) {
 	})
 }
 
+func TestLostNodesWithOneNameHaltTheRollout(t *testing.T) {
+	simulate(t, func(t *testing.T, f *fixture) {
+		f.createNodes(t, 1)
+		f.agents.setBehavior(t, "n0", neverFinishes)
+		f.create(t, nodeWright("bad", withInterrupt))
+		f.startController(t)
+		for range 3 {
+			time.Sleep(2 * time.Minute)
+			must(t, f.Delete(t.Context(), f.node(t, "n0")))
+			time.Sleep(time.Minute)
+			f.createNodes(t, 1)
+		}
+		f.assertNotAdmitted(t, "n0", "bad")
+		f.awaitCondition(t, "bad", status.Halted, status.NodesHarmed)
+	})
+}
+
 func TestClosedObjectGateSurvivesTheRecreationOfItsNodeWright(t *testing.T) {
 	simulate(t, func(t *testing.T, f *fixture) {
 		f.createNodes(t, 2)

@@ -41,6 +41,12 @@ type exposedNode struct {
 	sound, failed bool
 }
 
+// is reports whether a record is about this node. A cloud can give the replacement of a node the same name. The status has no times of admission.
+func (n *exposedNode) is(recorded LostNode) bool {
+	sameAdmission := n.uid == "" || n.Picked.Equal(recorded.Picked)
+	return n.Name == recorded.Name && n.Batch == recorded.Batch && sameAdmission
+}
+
 // NewExposure starts with the nodes that the NodeWright's status lists as started, because they may have been deleted while no
 // controller ran. Their compartment is not known, so they count in the first that has unfinished work.
 func NewExposure(w *NodeWright, now time.Time) *Exposure {
@@ -67,8 +73,8 @@ func NewExposure(w *NodeWright, now time.Time) *Exposure {
 }
 
 // Lost returns the exposed nodes that have been deleted, and then updates the others from the members of the rollout. It returns a
-// node until Recorded is called.
-func (e *Exposure) Lost(c *Cluster, w *NodeWright, rows []Row, batches map[string]planner.Batches) (lost []LostNode) {
+// node until it is in recorded, or Recorded is called.
+func (e *Exposure) Lost(c *Cluster, w *NodeWright, rows []Row, batches map[string]planner.Batches, recorded []LostNode) (lost []LostNode) {
 	members := e.followed(c, w, rows, batches)
 	present := map[string]bool{}
 	for _, node := range c.Nodes {
@@ -92,7 +98,9 @@ func (e *Exposure) Lost(c *Cluster, w *NodeWright, rows []Row, batches map[strin
 			delete(e.nodes, name)
 		default:
 			n.Deleted = cmp.Or(n.Deleted, c.Now.Truncate(time.Second))
-			lost = append(lost, n.LostNode)
+			if !slices.ContainsFunc(recorded, n.is) {
+				lost = append(lost, n.LostNode)
+			}
 		}
 	}
 	slices.SortFunc(lost, func(a, b LostNode) int { return cmp.Compare(a.Name, b.Name) })

@@ -96,9 +96,7 @@ func (p *pass) newlyLost(w *view.NodeWright, members []view.Row, failures view.F
 		p.scheduler.exposures[w.Object.Name] = exposure
 	}
 	exposure.MoveLateFailures(&p.cluster, members, failures.Harm)
-	return slices.DeleteFunc(exposure.Lost(&p.cluster, w, members, p.o.NodeWrights.BatchesOf(w.Object)), func(lost view.LostNode) bool {
-		return slices.ContainsFunc(failures.Lost, func(n view.LostNode) bool { return n.Name == lost.Name && n.Batch == lost.Batch })
-	})
+	return exposure.Lost(&p.cluster, w, members, p.o.NodeWrights.BatchesOf(w.Object), failures.Lost)
 }
 
 // recordFailures stores the failures of a NodeWright whose batch state has been written.
