@@ -1,7 +1,32 @@
 package reasons
 
-// GPUHardware names the faults that a GPU or its bus reports. Do not add a reason that a missing or broken driver or fabric
-// manager can cause: the taint for these faults would keep the pod that provides them off the node.
+// Class states what a hardware fault means for jobs. It is independent of the Severity.
+type Class string
+
+const (
+	// Broken means that running jobs are failing.
+	Broken Class = "broken"
+	// NeedsService means that jobs may finish, but new ones should not start. Do not use it for a reason that a missing driver
+	// can cause: the taint for this class would keep the pod that provides the driver off the node.
+	NeedsService Class = "needs service"
+	// ForInformation means that the node can take new jobs.
+	ForInformation Class = "for information"
+	// NotHardware marks the reasons of a hardware check whose usual cause is software or configuration.
+	NotHardware Class = "not hardware"
+)
+
+// OfClass returns the names of the reasons of a class.
+func (t Table) OfClass(class Class) (names []string) {
+	for _, r := range t {
+		if r.Class == class {
+			names = append(names, r.Name)
+		}
+	}
+	return names
+}
+
+// GPUHardware names the Broken faults that a GPU or its bus reports. Do not add a reason that a missing or broken driver or
+// fabric manager can cause: the taint for these faults would keep the pod that provides them off the node.
 var GPUHardware = []string{
 	"GPUFellOffTheBus", "GPUMissing", "GPULost", "GPUInterruptFault", "GPUNeedsReset", "GPUNeedsReboot",
 	"RowRemapFailed", "SRAMThresholdExceeded", "NVLinkDown",

@@ -30,6 +30,8 @@ type Reason struct {
 	Name string
 	// Severity determines the verdict of a check that reports this reason.
 	Severity Severity
+	// Class is required for each fatal or degraded reason of a check that examines hardware.
+	Class Class
 	// Description explains what the reason means, as a lower-case clause.
 	Description string
 	// Action is what an operator can do about it.

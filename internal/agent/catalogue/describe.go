@@ -133,11 +133,15 @@ func (p *printer) reasonsOnce(k probes.Kind) {
 }
 
 func reasonRow(r reasons.Reason) string {
-	return fmt.Sprintf("| `%s` | %s | %s | %s |\n", r.Name, r.Severity, cell(r.Description), cell(r.Action))
+	class := r.Class
+	if class == reasons.NotHardware {
+		class = ""
+	}
+	return fmt.Sprintf("| `%s` | %s | %s | %s | %s |\n", r.Name, r.Severity, cell(r.Description), cell(r.Action), class)
 }
 
 func (p *printer) reasons(table reasons.Table) {
-	p.printf("| Reason | Severity | When | What to do |\n|---|---|---|---|\n")
+	p.printf("| Reason | Severity | When | What to do | Hardware class |\n|---|---|---|---|---|\n")
 	for _, r := range table {
 		p.printf("%s", reasonRow(r))
 	}

@@ -17,7 +17,7 @@ const GPUSlowedDown = "GPUSlowedDown"
 
 // clocksReasons are part of the public API.
 var clocksReasons = reasons.Table{
-	{Name: GPUSlowedDown, Severity: reasons.Degraded, Description: "a GPU was throttled because of temperature or power in too many runs within the window", Action: "for a thermal slowdown, check the fans, airflow and coolant; for a power brake, check the power supplies and their limits"},
+	{Name: GPUSlowedDown, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "a GPU was throttled because of temperature or power in too many runs within the window", Action: "for a thermal slowdown, check the fans, airflow and coolant; for a power brake, check the power supplies and their limits"},
 	gpuNotSampled, pciUnreadable,
 }
 

@@ -20,8 +20,8 @@ const (
 // devicesReasons are part of the public API. The GPU failures are ordered by priority, worst first.
 var devicesReasons = reasons.Table{
 	gpuLost, gpuNeedsReset, gpuMissing,
-	{Name: InfoROMCorrupted, Severity: reasons.Degraded, Description: "a GPU's infoROM, which stores its configuration and error counters, is corrupted", Action: "schedule a replacement of the GPU named in the message; its error counters are unreliable"},
-	{Name: GPUCallFailing, Severity: reasons.Degraded, Description: "an NVML call for a GPU returns an error", Action: "see the message for the call, and search dmesg for NVRM and the PCI address"},
+	{Name: InfoROMCorrupted, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "a GPU's infoROM, which stores its configuration and error counters, is corrupted", Action: "schedule a replacement of the GPU named in the message; its error counters are unreliable"},
+	{Name: GPUCallFailing, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "an NVML call for a GPU returns an error", Action: "see the message for the call, and search dmesg for NVRM and the PCI address"},
 	gpuNotSampled, pciUnreadable,
 }
 

@@ -34,16 +34,16 @@ const (
 )
 
 // fabricNotReady is shared with gpu-nvlink.
-var fabricNotReady = reasons.Reason{Name: FabricNotReady, Severity: reasons.Fatal, Description: "a GPU has not finished registering with the NVLink fabric, or its links are not trained yet", Action: "check that the fabric manager is running on this host and, for a multi-node fabric, on the managing host"}
+var fabricNotReady = reasons.Reason{Name: FabricNotReady, Severity: reasons.Fatal, Class: reasons.NotHardware, Description: "a GPU has not finished registering with the NVLink fabric, or its links are not trained yet", Action: "check that the fabric manager is running on this host and, for a multi-node fabric, on the managing host"}
 
 // fabricReasons are part of the public API. The per-GPU reasons are ordered by priority, worst first.
 var fabricReasons = reasons.Table{
-	{Name: FabricManagerDown, Severity: reasons.Fatal, Description: "the host has NVSwitches but the fabric manager is not running, so multi-GPU workloads fail", Action: "check systemctl status and the journal of nvidia-fabricmanager, then start it; its version must match the driver's"},
-	{Name: FabricFailed, Severity: reasons.Fatal, Description: "a GPU failed to register with the NVLink fabric", Action: "check the fabric manager's log and dmesg, then reset the GPUs or reboot"},
-	{Name: FabricMisconfigured, Severity: reasons.Fatal, Description: "a GPU reports that the NVLink fabric is misconfigured", Action: "see the message for details, and check the fabric manager's configuration"},
+	{Name: FabricManagerDown, Severity: reasons.Fatal, Class: reasons.NotHardware, Description: "the host has NVSwitches but the fabric manager is not running, so multi-GPU workloads fail", Action: "check systemctl status and the journal of nvidia-fabricmanager, then start it; its version must match the driver's"},
+	{Name: FabricFailed, Severity: reasons.Fatal, Class: reasons.NotHardware, Description: "a GPU failed to register with the NVLink fabric", Action: "check the fabric manager's log and dmesg, then reset the GPUs or reboot"},
+	{Name: FabricMisconfigured, Severity: reasons.Fatal, Class: reasons.NotHardware, Description: "a GPU reports that the NVLink fabric is misconfigured", Action: "see the message for details, and check the fabric manager's configuration"},
 	fabricNotReady,
-	{Name: FabricDegraded, Severity: reasons.Degraded, Description: "a GPU reports a degraded NVLink fabric: reduced bandwidth, an unhealthy route or a recovery in progress; or the fabric manager of a B200 board has failed", Action: "check the fabric manager's log, and the gpu-nvlink check for inactive links"},
-	{Name: IMEXDown, Severity: reasons.Degraded, Description: "the IMEX service, which shares GPU memory between hosts, has failed", Action: "check systemctl status and the journal of nvidia-imex, then start it"},
+	{Name: FabricDegraded, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "a GPU reports a degraded NVLink fabric: reduced bandwidth, an unhealthy route or a recovery in progress; or the fabric manager of a B200 board has failed", Action: "check the fabric manager's log, and the gpu-nvlink check for inactive links"},
+	{Name: IMEXDown, Severity: reasons.Degraded, Class: reasons.NotHardware, Description: "the IMEX service, which shares GPU memory between hosts, has failed", Action: "check systemctl status and the journal of nvidia-imex, then start it"},
 	{Name: FabricUnitsUnasked, Severity: reasons.Unknown, Description: "the fabric manager's state could not be read from systemd", Action: "see the message; the agent needs the host's system bus"},
 	gpuCountLow, gpuNotSampled, pciUnreadable,
 }

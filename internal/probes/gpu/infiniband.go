@@ -34,11 +34,11 @@ const (
 
 // infinibandReasons are part of the public API.
 var infinibandReasons = reasons.Table{
-	{Name: InfiniBandPortsMissing, Severity: reasons.Fatal, Description: "fewer InfiniBand or RoCE ports than configured are active at the required rate; a port that was active still counts until it has been down for dropAfter", Action: "run ibstat, search dmesg for mlx5, and check the cable, transceiver and switch port of each port in the message"},
-	{Name: InfiniBandPortDown, Severity: reasons.Degraded, Description: "a previously active InfiniBand or RoCE port has been down for longer than dropAfter", Action: "run ibstat, search dmesg for mlx5, and check the cable, transceiver and switch port"},
-	{Name: InfiniBandPortsFewer, Severity: reasons.Degraded, Description: "a port has been down since boot although most ports of its kind are active, or fewer ports are active than in an earlier boot", Action: "run ibstat, and check the cable, transceiver and switch port; " + inventory.AcceptHint},
-	{Name: InfiniBandPortSlow, Severity: reasons.Degraded, Description: "an active port runs at a lower rate than before, or than most ports of its kind", Action: "run ibstat and check the switch port; a lane may have failed, or the link may have retrained at a lower speed"},
-	{Name: InfiniBandFlapping, Severity: reasons.Degraded, Description: "a port went down and recovered at least flaps times within flapWindow", Action: "replace the cable or transceiver, and check the error counters of the switch port"},
+	{Name: InfiniBandPortsMissing, Severity: reasons.Fatal, Class: reasons.NeedsService, Description: "fewer InfiniBand or RoCE ports than configured are active at the required rate; a port that was active still counts until it has been down for dropAfter", Action: "run ibstat, search dmesg for mlx5, and check the cable, transceiver and switch port of each port in the message"},
+	{Name: InfiniBandPortDown, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "a previously active InfiniBand or RoCE port has been down for longer than dropAfter", Action: "run ibstat, search dmesg for mlx5, and check the cable, transceiver and switch port"},
+	{Name: InfiniBandPortsFewer, Severity: reasons.Degraded, Class: reasons.NeedsService, Description: "a port has been down since boot although most ports of its kind are active, or fewer ports are active than in an earlier boot", Action: "run ibstat, and check the cable, transceiver and switch port; " + inventory.AcceptHint},
+	{Name: InfiniBandPortSlow, Severity: reasons.Degraded, Class: reasons.NeedsService, Description: "an active port runs at a lower rate than before, or than most ports of its kind", Action: "run ibstat and check the switch port; a lane may have failed, or the link may have retrained at a lower speed"},
+	{Name: InfiniBandFlapping, Severity: reasons.Degraded, Class: reasons.NeedsService, Description: "a port went down and recovered at least flaps times within flapWindow", Action: "replace the cable or transceiver, and check the error counters of the switch port"},
 	pcieLinkNarrow,
 	{Name: InfiniBandUnreadable, Severity: reasons.Unknown, Description: "the host's InfiniBand devices could not be read", Action: "see the message; the agent needs the host's /sys"},
 }

@@ -24,12 +24,12 @@ const (
 
 // memoryReasons are part of the public API. They are ordered by priority, worst first.
 var memoryReasons = reasons.Table{
-	{Name: RowRemapFailed, Severity: reasons.Fatal, Description: "a faulty GPU memory row could not be remapped to a spare row", Action: "replace the GPU named in the message; this error qualifies for a return to NVIDIA"},
-	{Name: SRAMThresholdExceeded, Severity: reasons.Fatal, Description: "a GPU has had more uncorrectable SRAM errors than NVIDIA's threshold allows", Action: "drain the node, confirm with nvidia-smi -q -d ECC, and have the GPU named in the message tested or replaced"},
-	{Name: RowRemapPending, Severity: reasons.Degraded, Description: "a faulty GPU memory row will be remapped at the next reset", Action: "schedule a drain of the node and reset the GPU: nvidia-smi --gpu-reset -i ADDRESS"},
-	{Name: PageRetirementPending, Severity: reasons.Degraded, Description: "a faulty GPU memory page will be retired at the next reset", Action: "schedule a drain of the node, then reset the GPU or reboot"},
-	{Name: ECCErrors, Severity: reasons.Degraded, Description: "a GPU recently had uncorrectable memory errors", Action: "search dmesg for the PCI address and Xid 48, 63, 64, 94 and 95; workloads on the GPU may have failed. Reset the GPU if the errors continue"},
-	{Name: ECCErrorsOverLife, Severity: reasons.Degraded, Description: "a GPU's lifetime count of uncorrectable memory errors has reached the configured limit", Action: "schedule a replacement of the GPU named in the message"},
+	{Name: RowRemapFailed, Severity: reasons.Fatal, Class: reasons.Broken, Description: "a faulty GPU memory row could not be remapped to a spare row", Action: "replace the GPU named in the message; this error qualifies for a return to NVIDIA"},
+	{Name: SRAMThresholdExceeded, Severity: reasons.Fatal, Class: reasons.Broken, Description: "a GPU has had more uncorrectable SRAM errors than NVIDIA's threshold allows", Action: "drain the node, confirm with nvidia-smi -q -d ECC, and have the GPU named in the message tested or replaced"},
+	{Name: RowRemapPending, Severity: reasons.Degraded, Class: reasons.NeedsService, Description: "a faulty GPU memory row will be remapped at the next reset", Action: "schedule a drain of the node and reset the GPU: nvidia-smi --gpu-reset -i ADDRESS"},
+	{Name: PageRetirementPending, Severity: reasons.Degraded, Class: reasons.NeedsService, Description: "a faulty GPU memory page will be retired at the next reset", Action: "schedule a drain of the node, then reset the GPU or reboot"},
+	{Name: ECCErrors, Severity: reasons.Degraded, Class: reasons.NeedsService, Description: "a GPU recently had uncorrectable memory errors", Action: "search dmesg for the PCI address and Xid 48, 63, 64, 94 and 95; workloads on the GPU may have failed. Reset the GPU if the errors continue"},
+	{Name: ECCErrorsOverLife, Severity: reasons.Degraded, Class: reasons.NeedsService, Description: "a GPU's lifetime count of uncorrectable memory errors has reached the configured limit", Action: "schedule a replacement of the GPU named in the message"},
 	gpuNotSampled, pciUnreadable,
 }
 

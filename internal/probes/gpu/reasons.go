@@ -29,10 +29,10 @@ const (
 
 var (
 	pciUnreadable   = reasons.Reason{Name: PCIUnreadable, Severity: reasons.Unknown, Description: "the host's PCI bus could not be read", Action: "see the message; the agent needs the host's /sys"}
-	driverNotLoaded = reasons.Reason{Name: DriverNotLoaded, Severity: reasons.Fatal, Description: "there is an NVIDIA GPU on the PCI bus, but the kernel module nvidia is not loaded or failed to initialise", Action: "run modprobe nvidia or reinstall the driver, and search dmesg for NVRM; after a kernel update the module may need to be rebuilt"}
-	gpuMissing      = reasons.Reason{Name: GPUMissing, Severity: reasons.Fatal, Description: "an expected GPU is missing", Action: "search dmesg for the PCI address in the message and power-cycle the host. If the GPU is still missing, have it and its slot inspected"}
-	gpuLost         = reasons.Reason{Name: GPULost, Severity: reasons.Fatal, Description: "the driver has lost a GPU: it fell off the bus or is not responding", Action: "drain the node and reboot or power-cycle it; search dmesg for Xid 79 and earlier errors. Have the GPU inspected if this happens again"}
-	gpuNeedsReset   = reasons.Reason{Name: GPUNeedsReset, Severity: reasons.Fatal, Description: "a GPU reports that it needs a reset", Action: "stop the workloads on the GPU named in the message and reset it: nvidia-smi --gpu-reset -i ADDRESS; reboot the node if that fails"}
+	driverNotLoaded = reasons.Reason{Name: DriverNotLoaded, Severity: reasons.Fatal, Class: reasons.NotHardware, Description: "there is an NVIDIA GPU on the PCI bus, but the kernel module nvidia is not loaded or failed to initialise", Action: "run modprobe nvidia or reinstall the driver, and search dmesg for NVRM; after a kernel update the module may need to be rebuilt"}
+	gpuMissing      = reasons.Reason{Name: GPUMissing, Severity: reasons.Fatal, Class: reasons.Broken, Description: "an expected GPU is missing", Action: "search dmesg for the PCI address in the message and power-cycle the host. If the GPU is still missing, have it and its slot inspected"}
+	gpuLost         = reasons.Reason{Name: GPULost, Severity: reasons.Fatal, Class: reasons.Broken, Description: "the driver has lost a GPU: it fell off the bus or is not responding", Action: "drain the node and reboot or power-cycle it; search dmesg for Xid 79 and earlier errors. Have the GPU inspected if this happens again"}
+	gpuNeedsReset   = reasons.Reason{Name: GPUNeedsReset, Severity: reasons.Fatal, Class: reasons.Broken, Description: "a GPU reports that it needs a reset", Action: "stop the workloads on the GPU named in the message and reset it: nvidia-smi --gpu-reset -i ADDRESS; reboot the node if that fails"}
 	gpuNotSampled   = reasons.Reason{Name: GPUNotSampled, External: true, Severity: reasons.Unknown, Description: "NVML returned no sample, or the data that this check needs is missing for a GPU", Action: "see the results of the gpu-nvml and gpu-devices checks"}
 )
 

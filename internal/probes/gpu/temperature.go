@@ -16,7 +16,7 @@ const GPUTooHot = "GPUTooHot"
 
 // temperatureReasons are part of the public API.
 var temperatureReasons = reasons.Table{
-	{Name: GPUTooHot, Severity: reasons.Degraded, Description: "a GPU or its memory has reached its slowdown temperature", Action: "check the host's fans, airflow and coolant"},
+	{Name: GPUTooHot, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "a GPU or its memory has reached its slowdown temperature", Action: "check the host's fans, airflow and coolant"},
 	gpuNotSampled, pciUnreadable,
 }
 

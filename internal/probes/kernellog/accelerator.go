@@ -24,9 +24,9 @@ const (
 
 // acceleratorReasons is part of the public API.
 var acceleratorReasons = reasons.Table{
-	{Name: AMDGPULost, Severity: reasons.Fatal, Description: "an AMD compute GPU fell off the bus, or did not recover from a reset", Action: "drain the node and power-cycle it; have the GPU inspected if this happens again"},
-	{Name: NeuronError, Severity: reasons.Fatal, Description: "an AWS Inferentia or Trainium device had an uncorrectable error or a DMA error", Action: "drain the node, then reboot or replace the instance, as the action in the kernel log advises"},
-	{Name: AMDGPUNotStarted, Severity: reasons.Fatal, Description: "an AMD compute GPU is unusable because the driver could not start it", Action: amdInitAction},
+	{Name: AMDGPULost, Severity: reasons.Fatal, Class: reasons.Broken, Description: "an AMD compute GPU fell off the bus, or did not recover from a reset", Action: "drain the node and power-cycle it; have the GPU inspected if this happens again"},
+	{Name: NeuronError, Severity: reasons.Fatal, Class: reasons.Broken, Description: "an AWS Inferentia or Trainium device had an uncorrectable error or a DMA error", Action: "drain the node, then reboot or replace the instance, as the action in the kernel log advises"},
+	{Name: AMDGPUNotStarted, Severity: reasons.Fatal, Class: reasons.NotHardware, Description: "an AMD compute GPU is unusable because the driver could not start it", Action: amdInitAction},
 	UnreadableReason,
 }
 

@@ -31,17 +31,17 @@ const (
 
 // storageReasons is part of the public API.
 var storageReasons = reasons.Table{
-	{Name: FilesystemShutDown, Severity: reasons.Fatal, Description: "a filesystem shut down after an error and is unusable until it is remounted", Action: "search the kernel log for earlier errors of its device; then unmount, check and remount the filesystem"},
-	{Name: DeviceLost, Severity: reasons.Fatal, Description: "the kernel took a disk offline", Action: "check whether the disk is still present (lsblk, nvme list); replace it, or have the host serviced. The fault clears when the disk works again, a SCSI disk is removed, or the host reboots"},
-	{Name: VolumeFailed, Severity: reasons.Degraded, Description: "a disk was lost or a filesystem shut down, but it contains only pod volumes or is not mounted", Action: "find the pod that uses the device (lsblk, findmnt) and check its volume; other pods are not affected"},
-	{Name: FilesystemDamaged, Severity: reasons.Degraded, Description: "a filesystem detected corruption in its metadata, or could not write its journal", Action: "unmount and check the filesystem (fsck, xfs_repair, btrfs check); check its device for errors"},
-	{Name: IOErrors, Severity: reasons.Degraded, Description: "reads or writes on a device failed repeatedly", Action: "check the device's health (smartctl, nvme smart-log), cables and path; replace it before it fails"},
-	{Name: DeviceResets, Severity: reasons.Degraded, Description: "a disk or its controller repeatedly timed out and was reset", Action: "check the device's health, cables, firmware and path"},
-	{Name: DeviceTimeouts, Severity: reasons.Degraded, Description: "commands to an NVMe device repeatedly timed out", Action: "check the device's health and firmware; for a cloud or network volume, check its status and its throughput limit"},
-	{Name: DeviceInitFailed, Severity: reasons.Degraded, Description: "an NVMe controller could not be initialised, so its disks are missing", Action: "compare nvme list with lspci; power-cycle the host, and replace the device if it fails again"},
-	{Name: NoPath, Severity: reasons.Degraded, Description: "an NVMe namespace has no usable path, or a remote controller cannot be reconnected", Action: "list the paths with nvme list-subsys, then check the network and the storage server"},
-	{Name: PathFailed, Severity: reasons.Degraded, Description: "multipath disabled a path to a disk because of errors", Action: "find the path with multipath -ll, then check its cable, switch port and controller"},
-	{Name: ServerSilent, External: true, Severity: reasons.Degraded, Description: "a file server is not responding, so processes that use its mounts are blocked", Action: "check that the server is up and reachable"},
+	{Name: FilesystemShutDown, Severity: reasons.Fatal, Class: reasons.NotHardware, Description: "a filesystem shut down after an error and is unusable until it is remounted", Action: "search the kernel log for earlier errors of its device; then unmount, check and remount the filesystem"},
+	{Name: DeviceLost, Severity: reasons.Fatal, Class: reasons.Broken, Description: "the kernel took a disk offline", Action: "check whether the disk is still present (lsblk, nvme list); replace it, or have the host serviced. The fault clears when the disk works again, a SCSI disk is removed, or the host reboots"},
+	{Name: VolumeFailed, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "a disk was lost or a filesystem shut down, but it contains only pod volumes or is not mounted", Action: "find the pod that uses the device (lsblk, findmnt) and check its volume; other pods are not affected"},
+	{Name: FilesystemDamaged, Severity: reasons.Degraded, Class: reasons.NotHardware, Description: "a filesystem detected corruption in its metadata, or could not write its journal", Action: "unmount and check the filesystem (fsck, xfs_repair, btrfs check); check its device for errors"},
+	{Name: IOErrors, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "reads or writes on a device failed repeatedly", Action: "check the device's health (smartctl, nvme smart-log), cables and path; replace it before it fails"},
+	{Name: DeviceResets, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "a disk or its controller repeatedly timed out and was reset", Action: "check the device's health, cables, firmware and path"},
+	{Name: DeviceTimeouts, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "commands to an NVMe device repeatedly timed out", Action: "check the device's health and firmware; for a cloud or network volume, check its status and its throughput limit"},
+	{Name: DeviceInitFailed, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "an NVMe controller could not be initialised, so its disks are missing", Action: "compare nvme list with lspci; power-cycle the host, and replace the device if it fails again"},
+	{Name: NoPath, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "an NVMe namespace has no usable path, or a remote controller cannot be reconnected", Action: "list the paths with nvme list-subsys, then check the network and the storage server"},
+	{Name: PathFailed, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "multipath disabled a path to a disk because of errors", Action: "find the path with multipath -ll, then check its cable, switch port and controller"},
+	{Name: ServerSilent, External: true, Severity: reasons.Degraded, Class: reasons.NotHardware, Description: "a file server is not responding, so processes that use its mounts are blocked", Action: "check that the server is up and reachable"},
 	UnreadableReason,
 }
 

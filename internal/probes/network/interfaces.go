@@ -29,13 +29,13 @@ const (
 
 // interfacesReasons is part of the public API.
 var interfacesReasons = reasons.Table{
-	{Name: LoopbackDown, Severity: reasons.Fatal, Description: "the loopback interface is missing, is down or does not have 127.0.0.1", Action: "run ip link set lo up; the kernel adds the address"},
-	{Name: InterfaceMissing, Severity: reasons.Fatal, Description: "a required network interface does not exist", Action: "check that its driver is loaded, that an update has not renamed it, and that the card is still present (lspci)"},
-	{Name: InterfaceDown, Severity: reasons.Fatal, Description: "a required network interface is administratively down or dormant", Action: "run ip link set NAME up; a dormant interface is waiting for 802.1X authentication"},
-	{Name: InterfaceNoCarrier, Severity: reasons.Fatal, Description: "a required network interface has no carrier", Action: "check the cable, the transceiver and the switch port"},
-	{Name: InterfaceNoAddress, Severity: reasons.Fatal, Description: "a required network interface has no address", Action: "check the DHCP client or the network configuration"},
-	{Name: InterfaceRedundancyLost, Severity: reasons.Degraded, Description: "some, but not all, of the interfaces with a default route have failed", Action: "see the message for the interface and the cause"},
-	{Name: BondDegraded, Severity: reasons.Degraded, Description: "a member of a bond is down", Action: "check /proc/net/bonding, and the cable, transceiver and switch port of the member named in the message"},
+	{Name: LoopbackDown, Severity: reasons.Fatal, Class: reasons.NotHardware, Description: "the loopback interface is missing, is down or does not have 127.0.0.1", Action: "run ip link set lo up; the kernel adds the address"},
+	{Name: InterfaceMissing, Severity: reasons.Fatal, Class: reasons.NotHardware, Description: "a required network interface does not exist", Action: "check that its driver is loaded, that an update has not renamed it, and that the card is still present (lspci)"},
+	{Name: InterfaceDown, Severity: reasons.Fatal, Class: reasons.NotHardware, Description: "a required network interface is administratively down or dormant", Action: "run ip link set NAME up; a dormant interface is waiting for 802.1X authentication"},
+	{Name: InterfaceNoCarrier, Severity: reasons.Fatal, Class: reasons.Broken, Description: "a required network interface has no carrier", Action: "check the cable, the transceiver and the switch port"},
+	{Name: InterfaceNoAddress, Severity: reasons.Fatal, Class: reasons.NotHardware, Description: "a required network interface has no address", Action: "check the DHCP client or the network configuration"},
+	{Name: InterfaceRedundancyLost, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "some, but not all, of the interfaces with a default route have failed", Action: "see the message for the interface and the cause"},
+	{Name: BondDegraded, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "a member of a bond is down", Action: "check /proc/net/bonding, and the cable, transceiver and switch port of the member named in the message"},
 	{Name: InterfacesUnreadable, Severity: reasons.Unknown, Description: "the host's network interfaces could not be listed", Action: "see the message; the agent needs netlink sockets and the host's network namespace"},
 }
 
