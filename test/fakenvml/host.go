@@ -66,6 +66,13 @@ func (h *Host) AddGPU(address string) {
 	h.AddPCI(address, "0x10de", "0x030200", "nvidia")
 }
 
+// AddAMDGPU adds an AMD Instinct MI300X that is bound to the amdgpu driver.
+func (h *Host) AddAMDGPU(address string) {
+	h.t.Helper()
+	h.AddPCI(address, "0x1002", "0x120000", "amdgpu")
+	h.Write("/sys/devices/pci0000:00/"+address+"/device", "0x74a1\n")
+}
+
 // RemovePCI removes a PCI device from sysfs.
 func (h *Host) RemovePCI(address string) {
 	h.t.Helper()

@@ -42,14 +42,16 @@ type PCIDevice struct {
 // PassedThrough reports whether the device is assigned to virtual machines, so that the host cannot inspect it.
 func (d PCIDevice) PassedThrough() bool { return slices.Contains(passthroughDrivers, d.Driver) }
 
-// Inventory lists the NVIDIA devices on the PCI bus, sorted by address.
+// Inventory lists the GPUs and NVSwitches on the PCI bus, sorted by address.
 type Inventory struct {
-	// GPUs excludes GPUs that are passed through or only drive a display.
+	// GPUs lists the NVIDIA GPUs, except those that are passed through or only drive a display.
 	GPUs []PCIDevice
-	// PassedThrough lists the GPUs that are assigned to virtual machines.
+	// PassedThrough lists the NVIDIA GPUs that are assigned to virtual machines.
 	PassedThrough []PCIDevice
 	// Switches are NVSwitches.
 	Switches []PCIDevice
+	// AMD lists the AMD Instinct GPUs, including those that are passed through. They are never Unresponsive.
+	AMD []PCIDevice
 }
 
 // deviceKind classifies a PCI device. It does not change while the device is present.
@@ -61,10 +63,11 @@ const (
 	// vga is a GPU that can drive a display. Many of them compute too.
 	vga
 	nvswitch
+	amdGPU
 )
 
 // Inventory scans the PCI bus using only sysfs, so it needs no driver. A host without a PCI bus has an empty inventory.
-// Device kinds are cached, so a scan on a host without NVIDIA devices costs one directory listing.
+// Device kinds are cached, so a scan on a host without GPUs costs one directory listing.
 func (m *System) Inventory() (Inventory, error) {
 	entries, err := m.kernel.ReadDir(pciDevices)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -84,12 +87,14 @@ func (m *System) Inventory() (Inventory, error) {
 		if kind == otherDevice {
 			continue
 		}
-		d, err := m.readDevice(address)
+		d, err := m.readDevice(address, kind)
 		switch {
 		case errors.Is(err, fs.ErrNotExist):
 			// The device was removed during the scan.
 		case err != nil:
 			return Inventory{}, err
+		case kind == amdGPU:
+			found.AMD = append(found.AMD, d)
 		case kind == nvswitch:
 			found.Switches = append(found.Switches, d)
 		case d.PassedThrough():
@@ -133,6 +138,9 @@ func (m *System) identify(devices []fs.DirEntry) (map[string]deviceKind, error) 
 func (m *System) readDeviceKind(address string) (deviceKind, error) {
 	at := path.Join(pciDevices, address)
 	vendor, err := m.readTrimmed(at + "/vendor")
+	if vendor == vendorAMD {
+		return m.readAMDKind(address)
+	}
 	if err != nil || vendor != vendorNVIDIA {
 		return otherDevice, err
 	}
@@ -155,7 +163,7 @@ func (m *System) readDeviceKind(address string) (deviceKind, error) {
 	return otherDevice, nil
 }
 
-func (m *System) readDevice(address string) (PCIDevice, error) {
+func (m *System) readDevice(address string, kind deviceKind) (PCIDevice, error) {
 	at := path.Join(pciDevices, address)
 	d := PCIDevice{Address: address}
 	if m.exists(at + "/" + driverLinkName) {
@@ -164,6 +172,9 @@ func (m *System) readDevice(address string) (PCIDevice, error) {
 			return d, err
 		}
 		d.Driver = path.Base(driver)
+	}
+	if kind == amdGPU {
+		return d, nil // clouds provide them as virtual functions, whose IDs may read as all ones
 	}
 	if status, err := m.readTrimmed(at + "/power/runtime_status"); err == nil && status == runtimeSuspended {
 		return d, nil // reading the configuration space would wake the device

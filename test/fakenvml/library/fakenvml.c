@@ -187,6 +187,22 @@ int nvmlDeviceGetName(device *d, char *name, unsigned length) {
 	return text(made, name, length);
 }
 
+int nvmlDeviceGetSerial(device *d, char *serial, unsigned length) {
+	char made[32];
+	ENTER(d);
+	snprintf(made, sizeof made, "16549230%05d", d->index);
+	return text(of(d, "serial") ? of(d, "serial") : made, serial, length);
+}
+
+#if DRIVER >= 535
+/* module is the position on the baseboard. */
+int nvmlDeviceGetModuleId(device *d, unsigned *id) {
+	ENTER(d);
+	NUMBER(d, "module", id);
+	return SUCCESS;
+}
+#endif
+
 int nvmlDeviceGetVbiosVersion(device *d, char *version, unsigned length) {
 	ENTER(d);
 	return text(of(d, "vbios") ? of(d, "vbios") : "96.00.74.00.0D", version, length);

@@ -46,6 +46,11 @@ type Device struct {
 	PCI  string `json:"pci"`
 	UUID string `json:"uuid,omitempty"`
 	Name string `json:"name,omitempty"`
+	// Serial is the serial number that is printed on the board.
+	Serial string `json:"serial,omitempty"`
+	// ModuleID is the GPU's position on its baseboard, for example that of an SXM module. It is 0 if it is unknown, or
+	// if the GPU is not on a baseboard.
+	ModuleID int `json:"moduleID,omitempty"`
 	// VBIOS is the firmware version, for example 96.00.74.00.0D.
 	VBIOS string `json:"vbios,omitempty"`
 	// Failures lists the calls that failed, at most once per function. Unsupported calls are not failures.

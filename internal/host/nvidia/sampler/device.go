@@ -11,6 +11,7 @@ import (
 // readAll reads all properties of the device.
 func (r *deviceReader) readAll() {
 	r.readIdentity()
+	r.readPartIdentity()
 	r.readMemory()
 	r.readSRAM()
 	r.readLinks()
@@ -32,6 +33,18 @@ func (r *deviceReader) readIdentity() {
 	var mode nvml.EnableState
 	if r.try(func() (ret nvml.Return) { mode, ret = r.handle.GetPersistenceMode(); return ret }, "nvmlDeviceGetPersistenceMode") {
 		r.Persistence = new(mode == nvml.FEATURE_ENABLED)
+	}
+}
+
+// readPartIdentity reads the values that only help to find the part. A failure is not a fault of the GPU.
+func (r *deviceReader) readPartIdentity() {
+	var serial string
+	if r.tryOptional(func() (ret nvml.Return) { serial, ret = r.handle.GetSerial(); return ret }, "nvmlDeviceGetSerial") {
+		r.Serial = serial
+	}
+	var module int
+	if r.tryOptional(func() (ret nvml.Return) { module, ret = r.handle.GetModuleId(); return ret }, "nvmlDeviceGetModuleId") {
+		r.ModuleID = module
 	}
 }
 

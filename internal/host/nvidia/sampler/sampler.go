@@ -164,6 +164,15 @@ func (r *deviceReader) try(do func() nvml.Return, symbols ...string) (succeeded 
 	return false
 }
 
+// tryOptional makes a call for the device and does not record a failure.
+func (r *deviceReader) tryOptional(do func() nvml.Return, symbol string) (succeeded bool) {
+	if r.lost {
+		return false
+	}
+	_, code := r.s.call(r.PCI, do, symbol)
+	return code == wire.Success
+}
+
 func (r *deviceReader) fail(name string, code wire.Code) {
 	r.lost = r.lost || code == wire.GPUIsLost
 	for _, f := range r.Failures {

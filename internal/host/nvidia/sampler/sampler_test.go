@@ -40,6 +40,8 @@ func completeMock(s *server.Server) *server.Server {
 		d.GetRemappedRowsFunc = func() (int, int, bool, bool, nvml.Return) { return 0, 0, false, false, no }
 		d.GetRetiredPagesPendingStatusFunc = func() (nvml.EnableState, nvml.Return) { return 0, no }
 		d.GetSramEccErrorStatusFunc = func() (nvml.EccSramErrorStatus, nvml.Return) { return nvml.EccSramErrorStatus{}, no }
+		d.GetSerialFunc = func() (string, nvml.Return) { return "", no }
+		d.GetModuleIdFunc = func() (int, nvml.Return) { return 0, no }
 		d.GetVbiosVersionFunc = func() (string, nvml.Return) { return "", no }
 		d.GetNvLinkStateFunc = func(int) (nvml.EnableState, nvml.Return) { return 0, no }
 		d.GetFieldValuesFunc = func([]nvml.FieldValue) nvml.Return { return no }
@@ -119,6 +121,22 @@ func TestEveryCallMayFail(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+func TestSerialAndModuleIDAreOptional(t *testing.T) {
+	s := completeMock(dgxh100.New())
+	for i, code := range []nvml.Return{nvml.SUCCESS, nvml.ERROR_UNKNOWN} {
+		d := s.Devices[i].(*server.Device)
+		d.GetSerialFunc = func() (string, nvml.Return) { return "1650000000007", code }
+		d.GetModuleIdFunc = func() (int, nvml.Return) { return 7, code }
+	}
+	sample, _ := sampleOf(s)
+	if d := sample.Devices[0]; d.Serial != "1650000000007" || d.ModuleID != 7 {
+		t.Errorf("after successful calls: %+v", d)
+	}
+	if d := sample.Devices[1]; d.Serial != "" || d.ModuleID != 0 || len(d.Failures) > 0 {
+		t.Errorf("after failed calls: %+v", d)
 	}
 }
 
