@@ -210,6 +210,190 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              hardware:
+                description: |-
+                  hardware identifies the system, its GPUs and its RDMA cards. As JSON, it takes at most 4 KiB, or 512 bytes for each GPU if
+                  that is more.
+                properties:
+                  gpus:
+                    description: gpus lists the NVIDIA and AMD Instinct GPUs.
+                    items:
+                      description: DeviceGroup lists the devices that have the same
+                        model, part number and firmware.
+                      properties:
+                        devices:
+                          description: devices are sorted by address.
+                          items:
+                            description: HostDevice is a GPU, or one PCI function
+                              of an RDMA card.
+                            properties:
+                              address:
+                                description: |-
+                                  address is the PCI address, as in the subjects of checks. Another device may have taken the address and the name of a
+                                  missing one.
+                                maxLength: 64
+                                type: string
+                              name:
+                                description: name is the name of the RDMA device,
+                                  such as mlx5_3.
+                                maxLength: 64
+                                type: string
+                              serial:
+                                description: serial is the serial number of the board.
+                                maxLength: 64
+                                type: string
+                              slot:
+                                description: slot is a GPU's position on its baseboard,
+                                  such as "module 3", or else the firmware's name
+                                  of the PCI slot.
+                                maxLength: 64
+                                type: string
+                              state:
+                                description: |-
+                                  state is set if the other fields are the last known ones. Missing means that the device has left the PCI bus or does not
+                                  respond on it. Unreadable means that a device is at the address but reports no identity, for example without its driver.
+                                enum:
+                                - Missing
+                                - Unreadable
+                                type: string
+                              uuid:
+                                description: |-
+                                  uuid is the UUID of an NVIDIA GPU, the unique ID of an AMD GPU, or the node GUID of an RDMA device. To meet the size
+                                  limit, a Host first leaves out the GUIDs of cards that have a serial.
+                                maxLength: 64
+                                type: string
+                            required:
+                            - address
+                            type: object
+                          maxItems: 256
+                          type: array
+                          x-kubernetes-list-type: atomic
+                        firmware:
+                          description: firmware is the firmware version. For a GPU,
+                            it is that of the VBIOS.
+                          maxLength: 64
+                          type: string
+                        model:
+                          description: model is the product name, or else the board
+                            ID, or else the PCI vendor and device IDs.
+                          maxLength: 64
+                          type: string
+                        partNumber:
+                          description: partNumber is the manufacturer's part number
+                            of an RDMA card or an AMD GPU.
+                          maxLength: 64
+                          type: string
+                      required:
+                      - devices
+                      type: object
+                    maxItems: 256
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  omitted:
+                    description: omitted is the number of devices that are left out
+                      to meet the size limit. `nodeagent status` lists them.
+                    format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
+                    type: integer
+                  rdmaCards:
+                    description: |-
+                      rdmaCards lists the PCI functions of the RDMA cards, without the virtual functions that this host has created. The
+                      functions of one card have the same serial.
+                    items:
+                      description: DeviceGroup lists the devices that have the same
+                        model, part number and firmware.
+                      properties:
+                        devices:
+                          description: devices are sorted by address.
+                          items:
+                            description: HostDevice is a GPU, or one PCI function
+                              of an RDMA card.
+                            properties:
+                              address:
+                                description: |-
+                                  address is the PCI address, as in the subjects of checks. Another device may have taken the address and the name of a
+                                  missing one.
+                                maxLength: 64
+                                type: string
+                              name:
+                                description: name is the name of the RDMA device,
+                                  such as mlx5_3.
+                                maxLength: 64
+                                type: string
+                              serial:
+                                description: serial is the serial number of the board.
+                                maxLength: 64
+                                type: string
+                              slot:
+                                description: slot is a GPU's position on its baseboard,
+                                  such as "module 3", or else the firmware's name
+                                  of the PCI slot.
+                                maxLength: 64
+                                type: string
+                              state:
+                                description: |-
+                                  state is set if the other fields are the last known ones. Missing means that the device has left the PCI bus or does not
+                                  respond on it. Unreadable means that a device is at the address but reports no identity, for example without its driver.
+                                enum:
+                                - Missing
+                                - Unreadable
+                                type: string
+                              uuid:
+                                description: |-
+                                  uuid is the UUID of an NVIDIA GPU, the unique ID of an AMD GPU, or the node GUID of an RDMA device. To meet the size
+                                  limit, a Host first leaves out the GUIDs of cards that have a serial.
+                                maxLength: 64
+                                type: string
+                            required:
+                            - address
+                            type: object
+                          maxItems: 256
+                          type: array
+                          x-kubernetes-list-type: atomic
+                        firmware:
+                          description: firmware is the firmware version. For a GPU,
+                            it is that of the VBIOS.
+                          maxLength: 64
+                          type: string
+                        model:
+                          description: model is the product name, or else the board
+                            ID, or else the PCI vendor and device IDs.
+                          maxLength: 64
+                          type: string
+                        partNumber:
+                          description: partNumber is the manufacturer's part number
+                            of an RDMA card or an AMD GPU.
+                          maxLength: 64
+                          type: string
+                      required:
+                      - devices
+                      type: object
+                    maxItems: 256
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  system:
+                    description: system identifies the server or the virtual machine.
+                    properties:
+                      biosVersion:
+                        description: biosVersion is the version of the system firmware.
+                        maxLength: 64
+                        type: string
+                      model:
+                        description: model is the product name. In a cloud, it is
+                          often the instance type.
+                        maxLength: 64
+                        type: string
+                      serial:
+                        description: serial is the serial number of the product.
+                        maxLength: 64
+                        type: string
+                      vendor:
+                        description: vendor is the manufacturer.
+                        maxLength: 64
+                        type: string
+                    type: object
+                type: object
               health:
                 description: health summarizes all checks of the node.
                 properties:

@@ -69,6 +69,7 @@ type cluster struct {
 	mu         sync.Mutex
 	report     *health.Report
 	runtime    *reporter.Runtime
+	hardware   *fettlev1alpha1.HostHardware
 	session    *session // nil while disconnected
 	standalone bool
 	sessions   int // number of sessions started
@@ -152,6 +153,15 @@ func (c *cluster) setRuntime(r reporter.Runtime) {
 	c.runtime = &r
 	if c.session != nil {
 		c.session.reporter.SetRuntime(r)
+	}
+}
+
+func (c *cluster) setHardware(h *fettlev1alpha1.HostHardware) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.hardware = h
+	if c.session != nil {
+		c.session.reporter.SetHardware(h)
 	}
 }
 
@@ -363,6 +373,9 @@ func (c *cluster) setSession(s *session) {
 	defer c.mu.Unlock()
 	c.session, c.connectError = s, ""
 	c.sessions++
+	if c.hardware != nil {
+		s.reporter.SetHardware(c.hardware)
+	}
 	if c.report != nil {
 		s.reporter.SetReport(*c.report)
 	}

@@ -29,6 +29,7 @@ func TestOnARealAPIServer(t *testing.T) {
 		"publishes once and then only renews the lease":    publishesOnce,
 		"republishes after it was marked silent":           republishesAfterMarkedSilent,
 		"restores a cleared host status":                   restoresClearedHost,
+		"writes the hardware only when it changes":         writesHardwareOnlyOnChange,
 		"waits for the node":                               waitsForTheNode,
 		"follows a recreated node":                         followsRecreatedNode,
 		"renews while its reports are dropped":             renewsWhileReportsAreDropped,

@@ -16,6 +16,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/agent/config"
 	"github.com/fettle-dev/fettle/internal/agent/config/reload"
 	"github.com/fettle-dev/fettle/internal/agent/credential"
+	"github.com/fettle-dev/fettle/internal/agent/hardware"
 	"github.com/fettle-dev/fettle/internal/agent/server"
 	"github.com/fettle-dev/fettle/internal/agent/work"
 	"github.com/fettle-dev/fettle/internal/health"
@@ -32,6 +33,7 @@ type components struct {
 	env         probes.Env
 	closeEnv    func()
 	runtime     *runtimeWatch
+	hardware    *hardware.Tracker
 	tokens      *credential.Renewer
 	cluster     *cluster
 	health      *healthLoop
@@ -78,12 +80,14 @@ func assemble(o Options, host *hostfs.Root, stateDir string, self fettlev1alpha1
 	p.notifier = newNotifier(progress, p.cluster.status)
 	p.watchdog = watchdog{progress: progress, onStall: func() { exitStalled(o.Log, os.Stderr, os.Exit) }}
 	p.runtime = newRuntimeWatch(o, p.env, p.cluster.setRuntime)
+	p.hardware = p.newHardwareTracker(stateDir)
 	store, restored := openHealthStore(stateDir, o.Log)
 	p.healthStore = store
 	scheduled, checks := catalogue.Build(o.Config.Checks, p.env)
 	p.statusStore.SetChecks(checks)
 	p.work.SetChecks(checks)
-	var started time.Time // start of the check run whose result is being processed
+	var started time.Time    // start of the check run whose result is being processed
+	var counts health.Counts // of the last report
 	p.health = newHealthLoop(healthLoopOptions{
 		scheduled: scheduled, checks: checks, seed: o.NodeName, saved: restored, boot: health.Boot{ID: self.BootID, Age: bootAge()}, log: o.Log,
 		shortages: p.env.Inventory.Shortages,
@@ -92,6 +96,10 @@ func assemble(o Options, host *hostfs.Root, stateDir string, self fettlev1alpha1
 			p.notifier.setReport(r)
 			p.statusStore.SetReport(r)
 			p.work.HealthChanged(r)
+			if r.Counts != counts { // a device or the first NVML sample may have come or gone
+				counts = r.Counts
+				p.hardware.Refresh()
+			}
 		},
 		onRun:        func(name string, settled bool) { p.work.CheckRan(name, started, settled) },
 		onTransition: p.cluster.emitTransition,
@@ -113,12 +121,23 @@ func assemble(o Options, host *hostfs.Root, stateDir string, self fettlev1alpha1
 		},
 		Store:         p.statusStore,
 		Source:        statusSource{awake: awake, configuration: p.configuration, cluster: p.cluster.view, credential: p.credential},
+		Hardware:      p.hardware.Current,
 		Work:          p.work,
 		GPUs:          p.env.NVIDIA,
 		ClearFlapping: p.health.clearFlapping,
 		Log:           o.Log,
 	})
 	return p
+}
+
+func (p *components) newHardwareTracker(stateDir string) *hardware.Tracker {
+	return hardware.NewTracker(hardware.Options{
+		Host: p.env.Host, GPUs: p.env.NVIDIA, StateDir: stateDir, Acceptance: p.env.Inventory.Acceptance, Log: p.o.Log,
+		OnChange: func(h *fettlev1alpha1.HostHardware) {
+			p.cluster.setHardware(hardware.Fit(h))
+			p.statusStore.Changed()
+		},
+	})
 }
 
 // run runs all components until ctx is canceled.
@@ -132,6 +151,7 @@ func (p *components) run(ctx context.Context) (err error) {
 	all.Go(func() { p.notifier.run(ctx) })
 	all.Go(func() { p.watchdog.run(ctx) })
 	all.Go(func() { p.runtime.run(ctx) })
+	all.Go(func() { p.hardware.Run(ctx) })
 	all.Go(func() { p.server.Run(ctx) })
 	all.Go(func() { p.work.Run(ctx) })
 	if watcher := p.o.Configuration; watcher != nil {

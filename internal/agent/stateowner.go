@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/fettle-dev/fettle/internal/agent/hardware"
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
 	"github.com/fettle-dev/fettle/internal/statefile"
 )
@@ -21,9 +22,9 @@ const ownerFile = "machine.json"
 
 const ownerFormat = 1
 
-// hostSpecificFiles must not be used on another host: the Lease identities, the check state and the private key. All
-// other state files record the node, boot or path that they apply to.
-var hostSpecificFiles = []string{"lease-holder.json", "health.json", "sealing.key"}
+// hostSpecificFiles must not be used on another host: the Lease identities, the check state, the private key and
+// the known parts. All other state files record the node, boot or path that they apply to.
+var hostSpecificFiles = []string{"lease-holder.json", "health.json", "sealing.key", hardware.StateFile}
 
 // errStateCopied means that the state came from another host, for example in a cloned disk or image.
 var errStateCopied = errors.New("it was copied from another host")

@@ -57,6 +57,11 @@ type HostStatus struct {
 	// +kubebuilder:validation:items:Pattern=`^[^/]+/[^/]+$`
 	// +optional
 	ConditionTypes []string `json:"conditionTypes,omitempty"`
+
+	// hardware identifies the system, its GPUs and its RDMA cards. As JSON, it takes at most 4 KiB, or 512 bytes for each GPU if
+	// that is more.
+	// +optional
+	Hardware *HostHardware `json:"hardware,omitempty"`
 }
 
 // HostAgent identifies an agent process.

@@ -79,6 +79,19 @@ status:
     checks:
     - {check: c, condition: A, status: fatal, reason: R, message: m, subjects: [s], since: "2024-01-01T00:00:00Z"}
   conditionTypes: [example.com/A]
+  hardware:
+    system: {vendor: v, model: m, serial: s, biosVersion: b}
+    gpus:
+    - model: m
+      partNumber: p
+      firmware: f
+      devices: [{address: "0000:1b:00.0", name: a, slot: "1", serial: s, uuid: u, state: Missing}]
+    rdmaCards:
+    - model: m
+      partNumber: p
+      firmware: f
+      devices: [{address: "0000:1b:00.0", name: a, slot: "1", serial: s, uuid: u, state: Unreadable}]
+    omitted: 1
 ---
 apiVersion: fettle.dev/v1alpha1
 kind: FleetPolicy

@@ -1,6 +1,10 @@
 package api
 
-import "time"
+import (
+	"time"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+)
 
 // Status is a snapshot of an agent's state. Its JSON form is stable and documented in docs/reference/agent-api.md. Keys are
 // added but never renamed, and readers must ignore unknown keys.
@@ -19,6 +23,8 @@ type Status struct {
 	Credential *Credential `json:"credential,omitempty"`
 	// Work is the state of host work, without step output. It is nil if the agent does no host work.
 	Work *Work `json:"work,omitempty"`
+	// Hardware identifies the host and its parts. It is nil until they have been read.
+	Hardware *fettlev1alpha1.HostHardware `json:"hardware,omitempty"`
 }
 
 // Agent identifies the agent process.

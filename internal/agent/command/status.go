@@ -28,11 +28,11 @@ func newStatusCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "status",
 		Short: "Show the health of this host and of the running agent",
-		Long: `Show the health of this host, the state of the agent and the progress of packages. --output=wide adds images,
-manifests and the checks that do not apply.
+		Long: `Show the health of this host, the state of the agent, the progress of packages, and the identity of the system,
+its GPUs and its RDMA cards. --output=wide adds images, manifests and the checks that do not apply.
 
 The command queries the agent's socket. Without root, or if the agent does not respond, it shows the agent's
-status file and its age.
+status file and its age. That file has no serial numbers.
 
 Exit status: 0 the host is healthy (also when something is degraded) and, in a cluster, that is published; 1
 the host is unhealthy or its state is not published; 2 no agent responds, or the status file is more than two

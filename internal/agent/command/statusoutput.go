@@ -13,6 +13,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/agent/api"
 	"github.com/fettle-dev/fettle/internal/health"
 	fettletext "github.com/fettle-dev/fettle/internal/text"
@@ -42,6 +43,9 @@ func writeStatusTables(w io.Writer, a statusResult, wide bool) error {
 	if s.Work != nil {
 		fmt.Fprintf(&b, "Work\t%s\n", workLine(*s.Work, now))
 	}
+	if h := s.Hardware; h != nil && h.System != (fettlev1alpha1.HostSystem{}) {
+		fmt.Fprintf(&b, "System\t%s\n", systemLine(h.System, a.warning != ""))
+	}
 	if s.Configuration.Error != "" {
 		fmt.Fprintf(&b, "\nThe configuration is invalid:\n%s\n", indented(s.Configuration.Error))
 	}
@@ -67,6 +71,7 @@ func writeStatusTables(w io.Writer, a statusResult, wide bool) error {
 	if folded > 0 {
 		fmt.Fprintf(&b, "\n%d not applicable (-o wide shows them)\n", folded)
 	}
+	b.WriteString(hardwareTable(s.Hardware))
 	t := tabwriter.NewWriter(w, 0, 8, 2, ' ', 0)
 	if _, err := io.WriteString(t, b.String()); err != nil {
 		return err

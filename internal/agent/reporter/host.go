@@ -14,7 +14,7 @@ import (
 )
 
 // Limits of a Host's status. The CRD enforces the counts too. maxHostMessages limits the total bytes of all messages,
-// so that a Host stays below 16 KiB however many checks fail.
+// so that a Host stays below 16 KiB, plus its hardware, however many checks fail.
 const (
 	maxHostChecks         = 64
 	maxHostConditionTypes = 64

@@ -1,9 +1,9 @@
 package reporter
 
 import (
+	"cmp"
 	"context"
 	"slices"
-	"strings"
 	"time"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
@@ -19,29 +19,9 @@ func (r *Reporter) hostStatus(now time.Time) fettlev1alpha1.HostStatus {
 	// rejected types, which the Host may not list either.
 	types := slices.DeleteFunc(slices.Clone(r.applied), func(name string) bool { _, ok := r.rejections[name]; return ok })
 	status.ConditionTypes = append([]string(nil), types[:min(len(types), maxHostConditionTypes)]...)
-	if now.Before(r.oldCRDUntil) {
-		dropNewerFields(status.Health)
-	}
+	status.Hardware = cmp.Or(r.hardware, r.storedHost.Hardware) // the first scan may still be running
+	r.oldCRD.omit(&status, now)
 	return status
-}
-
-// oldCRDInterval is the time between attempts to write the whole status while the CRD is older than the agent.
-const oldCRDInterval = time.Minute
-
-// dropNewerFields removes what the CRD of the last release lacks, because server-side apply rejects unknown fields.
-func dropNewerFields(health *fettlev1alpha1.HostHealth) {
-	if health == nil {
-		return
-	}
-	health.Shortages = nil
-	for i := range health.Checks {
-		health.Checks[i].Condition = ""
-	}
-}
-
-// isUnknownField matches the text, because the API server gives this error no reason.
-func isUnknownField(err error) bool {
-	return err != nil && strings.Contains(err.Error(), "field not declared in schema")
 }
 
 // hostCurrent reports whether the Host's status is up to date. If only messages differ, it also returns how long their
@@ -53,7 +33,7 @@ func (r *Reporter) hostCurrent(now time.Time) (current bool, wait time.Duration)
 	wanted := r.hostStatus(now)
 	switch {
 	case sameStatus(r.storedHost, wanted):
-		return true, max(r.oldCRDUntil.Sub(now), 0)
+		return true, max(r.oldCRD.retryAt.Sub(now), 0)
 	case !sameStatus(withoutMessages(r.storedHost), withoutMessages(wanted)):
 		return false, 0
 	}
@@ -68,11 +48,10 @@ func (r *Reporter) applyHost(ctx context.Context, now time.Time) error {
 		return err
 	}
 	version, err := r.api.ApplyHostStatus(ctx, r.o.Node, body, kubeclient.ApplyOptions{})
-	if isUnknownField(err) && !now.Before(r.oldCRDUntil) {
-		if r.oldCRDUntil.IsZero() {
+	if isUnknownField(err) && r.oldCRD.omitMore(now) {
+		if r.oldCRD.attempts == 1 {
 			r.o.Log.Warn("Host CRD is older than the agent, omitting newer fields; upgrade the CRDs", "error", err)
 		}
-		r.oldCRDUntil = now.Add(oldCRDInterval)
 		return nil // the next step writes the remaining fields if they have changed
 	}
 	if kubeclient.IsGoneOrReplaced(err) {

@@ -26,6 +26,7 @@ type inbox struct {
 type updates struct {
 	report       *health.Report
 	runtime      *Runtime
+	hardware     *fettlev1alpha1.HostHardware
 	host         *fettlev1alpha1.Host
 	hostSeen     bool
 	hostListed   bool
@@ -68,6 +69,13 @@ func (i *inbox) setRuntime(r Runtime, now time.Time) {
 	}
 	i.markChanged(i.runtime == nil, now)
 	i.runtime, i.pending.runtime = &r, &r
+}
+
+func (i *inbox) setHardware(h *fettlev1alpha1.HostHardware, now time.Time) {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	i.pending.hardware = h
+	i.markChanged(false, now)
 }
 
 // markChanged records a change, which is debounced unless it is urgent. Later changes do not delay an urgent one. The
@@ -117,7 +125,8 @@ func (i *inbox) take(now time.Time) (updates, time.Duration) {
 	if !i.first.IsZero() && !i.urgent && out.reapplyCause == "" {
 		if wait := flushTime(i.first, i.last).Sub(now); wait > 0 {
 			out.report, out.runtime = nil, nil
-			i.pending = updates{report: i.pending.report, runtime: i.pending.runtime}
+			out.hardware = nil
+			i.pending = updates{report: i.pending.report, runtime: i.pending.runtime, hardware: i.pending.hardware}
 			return out, wait
 		}
 	}

@@ -63,6 +63,7 @@ type Reporter struct {
 	undecidedSince time.Time // zero if all checks have a verdict, or before the first report
 	staleSince     time.Time // since when the report is known to predate holding the Lease; zero otherwise
 	runtime        *Runtime
+	hardware       *fettlev1alpha1.HostHardware
 
 	nodeKnown        bool
 	nodeFresh        bool            // the Node was read after the last write
@@ -80,7 +81,7 @@ type Reporter struct {
 	host           *fettlev1alpha1.Host      // as last observed; nil if there is none
 	storedHost     fettlev1alpha1.HostStatus // last status known to be stored
 	hostApplied    bool                      // this process has written to this Host
-	oldCRDUntil    time.Time                 // until when the Host's status omits the fields that an older CRD lacks
+	oldCRD         oldCRD                    // the fields that the Host's status omits
 	hostWrittenAt  time.Time                 // when the Host's messages were last written
 	hostVersion    string                    // resourceVersion of the Host after the last write
 	mismatchedHost hostKey                   // the mismatched Host that last caused the Node to be reread
@@ -115,6 +116,9 @@ func (r *Reporter) SetReport(report health.Report) { r.inbox.setReport(report, t
 
 // SetRuntime sets whether the runtime is reachable.
 func (r *Reporter) SetRuntime(runtime Runtime) { r.inbox.setRuntime(runtime, time.Now()) }
+
+// SetHardware sets the identity of the host, which the caller must not modify afterwards. No write waits for it.
+func (r *Reporter) SetHardware(h *fettlev1alpha1.HostHardware) { r.inbox.setHardware(h, time.Now()) }
 
 // Reapply makes the reporter immediately reread the Node and fix any differences.
 func (r *Reporter) Reapply(cause string) { r.inbox.reapply(cause) }
@@ -201,6 +205,9 @@ func (r *Reporter) applyUpdates(l updates, now time.Time) {
 	}
 	if l.runtime != nil {
 		r.runtime = l.runtime
+	}
+	if l.hardware != nil {
+		r.hardware = l.hardware
 	}
 	if l.hostSeen {
 		r.observeHost(l.host)

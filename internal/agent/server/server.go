@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/agent/api"
 	"github.com/fettle-dev/fettle/internal/backoff"
 )
@@ -51,6 +52,8 @@ type Options struct {
 	Agent  api.Agent
 	Store  *HealthStore
 	Source Source
+	// Hardware returns the identity of the host without blocking. It may be nil.
+	Hardware func() *fettlev1alpha1.HostHardware
 	// Work applies packages to the host. It is nil if the agent does no host work.
 	Work Worker
 	// GPUs handles requests to release the GPUs. If it is nil, that route is not served.
@@ -84,6 +87,9 @@ func (s *Server) Status() api.Status {
 	now.Agent.Stalled, now.Agent.ShuttingDown = s.o.Source.Stalled(), s.shuttingDown()
 	if s.o.Work != nil {
 		now.Work = new(s.o.Work.Work()).WithoutTails()
+	}
+	if s.o.Hardware != nil {
+		now.Hardware = s.o.Hardware()
 	}
 	return now
 }

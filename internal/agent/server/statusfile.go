@@ -10,6 +10,7 @@ import (
 	"reflect"
 	"time"
 
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/agent/api"
 	"github.com/fettle-dev/fettle/internal/backoff"
 )
@@ -108,9 +109,22 @@ func withoutTimes(s api.Status) api.Status {
 	return s
 }
 
+// withoutSerials removes the serial numbers, because Linux shows those of the system and the cards only to root.
+func withoutSerials(s api.Status) api.Status {
+	if s.Hardware == nil {
+		return s
+	}
+	s.Hardware = s.Hardware.DeepCopy()
+	s.Hardware.System.Serial = ""
+	for _, d := range fettlev1alpha1.DevicesIn(s.Hardware.GPUs, s.Hardware.RDMACards) {
+		d.Serial = ""
+	}
+	return s
+}
+
 // writeStatus replaces the file atomically. It does not sync, because the content is obsolete after a reboot.
 func writeStatus(path string, s api.Status) (err error) {
-	body, err := encode(s)
+	body, err := encode(withoutSerials(s))
 	if err != nil {
 		return err
 	}

@@ -27,6 +27,7 @@ func Trim(obj any) (any, error) {
 		return obj, nil
 	}
 	host.ManagedFields = nil
+	host.Status.Hardware = nil
 	switch health := host.Status.Health; {
 	case health == nil:
 	case len(health.Checks) == 0 && len(health.Shortages) == 0:

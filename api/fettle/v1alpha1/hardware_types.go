@@ -1,0 +1,113 @@
+package v1alpha1
+
+// HostHardware identifies a host and its parts. A value that is unknown, or is a placeholder of the firmware, is absent.
+type HostHardware struct {
+	// system identifies the server or the virtual machine.
+	// +optional
+	System HostSystem `json:"system,omitzero"`
+	// gpus lists the NVIDIA and AMD Instinct GPUs.
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=256
+	// +optional
+	GPUs []DeviceGroup `json:"gpus,omitempty"`
+	// rdmaCards lists the PCI functions of the RDMA cards, without the virtual functions that this host has created. The
+	// functions of one card have the same serial.
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=256
+	// +optional
+	RDMACards []DeviceGroup `json:"rdmaCards,omitempty"`
+	// omitted is the number of devices that are left out to meet the size limit. `nodeagent status` lists them.
+	// +optional
+	Omitted int32 `json:"omitted,omitempty"`
+}
+
+// HostSystem identifies a host by the DMI data of its firmware.
+type HostSystem struct {
+	// vendor is the manufacturer.
+	// +kubebuilder:validation:MaxLength=64
+	// +optional
+	Vendor string `json:"vendor,omitempty"`
+	// model is the product name. In a cloud, it is often the instance type.
+	// +kubebuilder:validation:MaxLength=64
+	// +optional
+	Model string `json:"model,omitempty"`
+	// serial is the serial number of the product.
+	// +kubebuilder:validation:MaxLength=64
+	// +optional
+	Serial string `json:"serial,omitempty"`
+	// biosVersion is the version of the system firmware.
+	// +kubebuilder:validation:MaxLength=64
+	// +optional
+	BIOSVersion string `json:"biosVersion,omitempty"`
+}
+
+// DeviceGroup lists the devices that have the same model, part number and firmware.
+type DeviceGroup struct {
+	// model is the product name, or else the board ID, or else the PCI vendor and device IDs.
+	// +kubebuilder:validation:MaxLength=64
+	// +optional
+	Model string `json:"model,omitempty"`
+	// partNumber is the manufacturer's part number of an RDMA card or an AMD GPU.
+	// +kubebuilder:validation:MaxLength=64
+	// +optional
+	PartNumber string `json:"partNumber,omitempty"`
+	// firmware is the firmware version. For a GPU, it is that of the VBIOS.
+	// +kubebuilder:validation:MaxLength=64
+	// +optional
+	Firmware string `json:"firmware,omitempty"`
+	// devices are sorted by address.
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=256
+	Devices []HostDevice `json:"devices"`
+}
+
+// HostDevice is a GPU, or one PCI function of an RDMA card.
+type HostDevice struct {
+	// address is the PCI address, as in the subjects of checks. Another device may have taken the address and the name of a
+	// missing one.
+	// +kubebuilder:validation:MaxLength=64
+	Address string `json:"address"`
+	// name is the name of the RDMA device, such as mlx5_3.
+	// +kubebuilder:validation:MaxLength=64
+	// +optional
+	Name string `json:"name,omitempty"`
+	// slot is a GPU's position on its baseboard, such as "module 3", or else the firmware's name of the PCI slot.
+	// +kubebuilder:validation:MaxLength=64
+	// +optional
+	Slot string `json:"slot,omitempty"`
+	// serial is the serial number of the board.
+	// +kubebuilder:validation:MaxLength=64
+	// +optional
+	Serial string `json:"serial,omitempty"`
+	// uuid is the UUID of an NVIDIA GPU, the unique ID of an AMD GPU, or the node GUID of an RDMA device. To meet the size
+	// limit, a Host first leaves out the GUIDs of cards that have a serial.
+	// +kubebuilder:validation:MaxLength=64
+	// +optional
+	UUID string `json:"uuid,omitempty"`
+	// state is set if the other fields are the last known ones. Missing means that the device has left the PCI bus or does not
+	// respond on it. Unreadable means that a device is at the address but reports no identity, for example without its driver.
+	// +optional
+	State DeviceState `json:"state,omitempty"`
+}
+
+// DeviceState is the reason why the identity of a device is not current.
+// +kubebuilder:validation:Enum=Missing;Unreadable
+type DeviceState string
+
+// Values of HostDevice.State.
+const (
+	DeviceMissing    DeviceState = "Missing"
+	DeviceUnreadable DeviceState = "Unreadable"
+)
+
+// DevicesIn returns pointers to the devices in lists of groups.
+func DevicesIn(lists ...[]DeviceGroup) (devices []*HostDevice) {
+	for _, groups := range lists {
+		for _, g := range groups {
+			for i := range g.Devices {
+				devices = append(devices, &g.Devices[i])
+			}
+		}
+	}
+	return devices
+}

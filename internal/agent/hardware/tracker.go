@@ -1,0 +1,164 @@
+package hardware
+
+import (
+	"context"
+	"log/slog"
+	"path/filepath"
+	"reflect"
+	"sync/atomic"
+	"time"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/backoff"
+	"github.com/fettle-dev/fettle/internal/host/hostfs"
+	"github.com/fettle-dev/fettle/internal/host/nvidia"
+	"github.com/fettle-dev/fettle/internal/statefile"
+)
+
+const (
+	// StateFile holds the last known parts. It must not be used on another host.
+	StateFile   = "hardware.json"
+	stateFormat = 1
+	// scanInterval is the time between scans, unless Refresh is called.
+	scanInterval = time.Minute
+)
+
+// state is the content of StateFile.
+type state struct {
+	// Model is that of the system. It changes when a cloud instance is resized.
+	Model      string `json:"model,omitempty"`
+	Acceptance string `json:"acceptance,omitempty"`
+	Parts      []part `json:"parts,omitempty"`
+}
+
+// next returns the state after a scan. A new acceptance forgets the parts that have vanished.
+func (s state) next(found []part, acceptance string) state {
+	present, vanished := merge(s.Parts, found)
+	if acceptance != "" && acceptance != s.Acceptance {
+		s.Acceptance = acceptance
+		vanished = nil
+	}
+	s.Parts = sortByAddress(append(present, vanished...))
+	for i := range s.Parts {
+		s.Parts[i].awaitsSample = false
+	}
+	return s
+}
+
+// Options configures a Tracker.
+type Options struct {
+	Host *hostfs.Root
+	GPUs *nvidia.System
+	// StateDir is empty if there is no state directory.
+	StateDir string
+	// Acceptance returns a text that changes whenever an operator accepts the inventory, or "" if it is unknown.
+	Acceptance func() string
+	// OnChange receives the first identity and each change. It must neither block nor modify its argument.
+	OnChange func(*fettlev1alpha1.HostHardware)
+	Log      *slog.Logger
+}
+
+// Tracker keeps the identity of a host up to date. Only Run blocks.
+type Tracker struct {
+	o       Options
+	wake    chan struct{}
+	current atomic.Pointer[fettlev1alpha1.HostHardware]
+
+	// Only Run accesses the following fields.
+	scanner      *scanner
+	system       fettlev1alpha1.HostSystem
+	state, saved state
+	failing      bool
+}
+
+// NewTracker returns a Tracker. Run starts it.
+func NewTracker(o Options) *Tracker {
+	return &Tracker{o: o, wake: make(chan struct{}, 1), scanner: newScanner(o.Host, o.GPUs)}
+}
+
+// Current returns the latest identity, or nil before the first scan. The caller must not modify it.
+func (t *Tracker) Current() *fettlev1alpha1.HostHardware { return t.current.Load() }
+
+// Refresh requests a scan.
+func (t *Tracker) Refresh() {
+	select {
+	case t.wake <- struct{}{}:
+	default:
+	}
+}
+
+// Run scans until ctx is canceled.
+func (t *Tracker) Run(ctx context.Context) {
+	t.load()
+	for ctx.Err() == nil {
+		err := t.refresh(ctx)
+		if err != nil && !t.failing && ctx.Err() == nil {
+			t.o.Log.Warn("cannot update hardware identity, retrying", "error", err)
+		}
+		t.failing = err != nil
+		select {
+		case <-ctx.Done():
+		case <-t.wake:
+		case <-time.After(backoff.UntilAligned(scanInterval)):
+		}
+	}
+}
+
+// load restores and publishes the last known parts, because the first scan may be slow.
+func (t *Tracker) load() {
+	t.system = t.scanner.readSystem()
+	if t.o.StateDir != "" {
+		if err := statefile.Read(filepath.Join(t.o.StateDir, StateFile), stateFormat, &t.saved); err != nil && !statefile.IsNotExist(err) {
+			t.o.Log.Warn("saved hardware identity unusable, vanished parts are not listed", "error", err)
+			t.saved = state{}
+		}
+	}
+	if !conflict(t.saved.Model, t.system.Model) {
+		t.state = t.saved
+	}
+	t.state.Model = t.system.Model
+	if len(t.state.Parts) > 0 {
+		t.publish()
+	}
+}
+
+func (t *Tracker) refresh(ctx context.Context) error {
+	acceptance := t.o.Acceptance()
+	var found []part
+	scanned := make(chan error, 1)
+	go func() { // a read that hangs in a driver must not delay the shutdown
+		var err error
+		found, err = t.scanner.scan(t.state.Parts, t.o.GPUs.LastSample(), time.Now())
+		scanned <- err
+	}()
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case err := <-scanned:
+		if err != nil {
+			return err
+		}
+	}
+	t.state = t.state.next(found, acceptance)
+	t.publish()
+	return t.save()
+}
+
+func (t *Tracker) publish() {
+	if now := describe(t.system, t.state.Parts); !reflect.DeepEqual(now, t.Current()) {
+		t.current.Store(now)
+		t.o.OnChange(now)
+	}
+}
+
+func (t *Tracker) save() error {
+	nothingToKeep := len(t.state.Parts) == 0 && len(t.saved.Parts) == 0
+	if t.o.StateDir == "" || nothingToKeep || reflect.DeepEqual(t.state, t.saved) {
+		return nil
+	}
+	if err := statefile.Write(filepath.Join(t.o.StateDir, StateFile), stateFormat, t.state); err != nil {
+		return err
+	}
+	t.saved = t.state
+	return nil
+}

@@ -1,0 +1,15 @@
+package inventory
+
+// Acceptance identifies the last run of nodeagent inventory accept on this host. It returns "" if there was none.
+func (s *Store) Acceptance() string {
+	if s == nil {
+		return ""
+	}
+	s.mu.Lock()
+	reader := Store{dir: s.dir, seen: record{Machine: s.seen.Machine}} // checks must not wait for this read
+	s.mu.Unlock()
+	if accepted, ok := reader.read(acceptedFile); ok {
+		return accepted.Acceptance
+	}
+	return ""
+}
