@@ -58,6 +58,7 @@ func assemble(o Options, host *hostfs.Root, stateDir string, self fettlev1alpha1
 	}
 	p.env, p.closeEnv = NewProbeEnv(host, o.Getenv, o.Log)
 	p.env.NodeName = o.NodeName
+	p.env.Scheduled = true
 	if stateDir != "" {
 		p.env.KernelLog.PersistTo(filepath.Join(stateDir, "kernel-log.json"), self.BootID)
 		p.env.Baselines = baselines.Open(filepath.Join(stateDir, "baselines.json"), self.BootID, o.Log)

@@ -19,7 +19,9 @@ import (
 	"github.com/fettle-dev/fettle/internal/agent/work"
 	"github.com/fettle-dev/fettle/internal/backoff"
 	"github.com/fettle-dev/fettle/internal/health"
+	"github.com/fettle-dev/fettle/internal/host/hostexec"
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
+	"github.com/fettle-dev/fettle/internal/host/ipmi"
 	"github.com/fettle-dev/fettle/internal/host/kmsg"
 	"github.com/fettle-dev/fettle/internal/host/nvidia"
 	"github.com/fettle-dev/fettle/internal/host/systemd"
@@ -90,7 +92,10 @@ func NewProbeEnv(host *hostfs.Root, getenv func(string) string, log *slog.Logger
 	if hasSystemd(host) {
 		env.Systemd = systemd.NewBus(busSocket(host, getenv))
 	}
+	bmc := ipmi.New(host, bmcFallback(host, env.Systemd))
+	env.BMC = bmc
 	return env, func() {
+		bmc.Close()
 		files.Close()
 		env.Sockets.Close()
 		env.KernelLog.Close()
@@ -99,6 +104,14 @@ func NewProbeEnv(host *hostfs.Root, getenv func(string) string, log *slog.Logger
 			env.Systemd.Close()
 		}
 	}
+}
+
+// bmcFallback is nil outside a container, where the device policy of the agent's unit decides.
+func bmcFallback(host *hostfs.Root, bus *systemd.Bus) ipmi.OpenFunc {
+	if bus == nil || host.IsProcessRoot() {
+		return nil
+	}
+	return func(ctx context.Context) (*os.File, error) { return hostexec.OpenBMC(ctx, host, bus) }
 }
 
 // runtimeWatch reports whether the agent can reach the container runtime, if one is configured or detected, and

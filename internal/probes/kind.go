@@ -12,6 +12,7 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
+	"github.com/fettle-dev/fettle/internal/host/ipmi"
 	"github.com/fettle-dev/fettle/internal/host/kmsg"
 	"github.com/fettle-dev/fettle/internal/host/nvidia"
 	"github.com/fettle-dev/fettle/internal/host/systemd"
@@ -94,6 +95,10 @@ type Env struct {
 	RecordedUnits UnitLister
 	// NVIDIA provides access to the host's NVIDIA devices and driver.
 	NVIDIA *nvidia.System
+	// BMC reads the host's fan and power sensors. It may be nil.
+	BMC ipmi.Source
+	// Scheduled is true if the checks run repeatedly, so that a probe can leave a slow result to a later run.
+	Scheduled bool
 	// KernelLog is the host's kernel log, or nil if the agent does not read it.
 	KernelLog *kmsg.Log
 	// Baselines persists what checks have observed across agent restarts. If it is nil, nothing is persisted.
@@ -253,6 +258,9 @@ func (d validatingProbe) Run(ctx context.Context) health.Result {
 // ValidateResult returns an error unless the result's reason is in the kind's table or in Common, and its verdict
 // matches the reason's severity.
 func (k Kind) ValidateResult(r health.Result) error {
+	if r.Verdict == health.OK && k.Reasons.Has(r.Reason) && k.Reasons.Find(r.Reason).Severity == reasons.Info {
+		return nil
+	}
 	switch r.Verdict {
 	case health.OK, health.NotApplicable:
 		if r.Reason != map[health.Verdict]string{health.OK: health.ReasonOK, health.NotApplicable: health.ReasonNotApplicable}[r.Verdict] {

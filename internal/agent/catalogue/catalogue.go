@@ -14,6 +14,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/host/hostlayout"
 	"github.com/fettle-dev/fettle/internal/probes"
+	"github.com/fettle-dev/fettle/internal/probes/bmc"
 	"github.com/fettle-dev/fettle/internal/probes/cni"
 	"github.com/fettle-dev/fettle/internal/probes/custom"
 	"github.com/fettle-dev/fettle/internal/probes/gpu"
@@ -33,7 +34,7 @@ func Kinds() []probes.Kind {
 		cni.Config, cni.Daemon, cni.IPAM, cni.Forwarding, network.ServiceProxy, network.Interfaces, network.DefaultRoute, network.Tunnels,
 		storage.RootFilesystem, storage.Filesystems, storage.Mount, storage.Disks, storage.Arrays, storage.Mappings, storage.ISCSI, storage.CSI,
 		kernel.Clock, kernel.ProcessIDs, kernel.FileHandles, kernel.Conntrack, kernel.NeighbourTable,
-		kernel.Taints, kernel.Pressure, kernel.MemoryErrors, kernel.Reboot,
+		kernel.Taints, kernel.Pressure, kernel.MemoryErrors, bmc.Check, kernel.Reboot,
 		kernellog.Kernel, kernellog.Storage, kernellog.Network, xid.Xid, kernellog.Accelerator,
 		gpu.PCI, gpu.Driver, gpu.NVML, gpu.Devices, gpu.Recovery, gpu.Memory, gpu.NVLink, gpu.Fabric, gpu.Clocks, gpu.Temperature, gpu.MIG, gpu.Versions, gpu.Processes, gpu.DevicePlugin,
 		gpu.InfiniBand,

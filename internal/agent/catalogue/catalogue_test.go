@@ -52,7 +52,7 @@ func TestKindsAreFullyDeclared(t *testing.T) {
 			if !regexp.MustCompile(`^[A-Z][A-Za-z]+$`).MatchString(r.Name) || r.Description == "" || r.Action == "" {
 				t.Errorf("%s: %+v", k.Name, r)
 			}
-			if !slices.Contains([]reasons.Severity{reasons.Degraded, reasons.Fatal, reasons.Unknown}, r.Severity) {
+			if !slices.Contains([]reasons.Severity{reasons.Info, reasons.Degraded, reasons.Fatal, reasons.Unknown}, r.Severity) {
 				t.Errorf("%s: reason %s has invalid severity %q", k.Name, r.Name, r.Severity)
 			}
 			if other, twice := descriptions[r.Name]; twice && other != r.Description {

@@ -30,6 +30,8 @@ type fileContent struct {
 type Store struct {
 	log    *slog.Logger
 	writer *statefile.DeferredWriter
+	// previous has the baselines that Open found from another boot. They are not saved again.
+	previous map[string]json.RawMessage
 
 	mu     sync.Mutex
 	values map[string]json.RawMessage
@@ -49,7 +51,9 @@ func Open(path, bootID string, log *slog.Logger) *Store {
 	switch err := statefile.Read(path, formatVersion, &found); {
 	case err == nil && found.BootID == bootID && found.Seen != nil:
 		s.values = found.Seen
-	case err != nil && !statefile.IsNotExist(err):
+	case err == nil:
+		s.previous = found.Seen
+	case !statefile.IsNotExist(err):
 		log.Warn("ignoring unreadable check baselines", "error", err)
 	}
 	return s
@@ -64,6 +68,17 @@ func (s *Store) Load(check string, value any) {
 	s.mu.Lock()
 	raw := s.values[check]
 	s.mu.Unlock()
+	s.decode(check, raw, value)
+}
+
+// LoadPreviousBoot is Load for the baseline from before a reboot. Only the first agent of a boot has it.
+func (s *Store) LoadPreviousBoot(check string, value any) {
+	if s != nil {
+		s.decode(check, s.previous[check], value)
+	}
+}
+
+func (s *Store) decode(check string, raw json.RawMessage, value any) {
 	if raw == nil {
 		return
 	}

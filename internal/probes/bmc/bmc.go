@@ -1,0 +1,168 @@
+// Package bmc is the check of the fans and power supplies. It evaluates the sensors that package ipmi reads, and does no
+// I/O of its own.
+package bmc
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/fettle-dev/fettle/internal/health"
+	"github.com/fettle-dev/fettle/internal/host/ipmi"
+	"github.com/fettle-dev/fettle/internal/probes"
+	"github.com/fettle-dev/fettle/internal/reasons"
+)
+
+// Reasons reported by the bmc check.
+const (
+	FanFailed           = "FanFailed"
+	SupplyFailed        = "PowerSupplyFailed"
+	InputLost           = "PowerInputLost"
+	PartRemoved         = "FanOrPowerSupplyRemoved"
+	FailurePredicted    = "PowerSupplyFailurePredicted"
+	FanRedundancyLost   = "FanRedundancyLost"
+	PowerRedundancyLost = "PowerRedundancyLost"
+	Unreadable          = "BMCUnreadable"
+)
+
+// table is part of the public API. The check reports the first reason that applies.
+var table = reasons.Table{
+	{Name: FanFailed, Severity: reasons.Degraded, Class: reasons.NeedsService, Description: "a fan has failed or is critically slow", Action: "replace the fan named in the message; if no fan is installed there, add the sensor to the option ignore"},
+	{Name: SupplyFailed, Severity: reasons.Degraded, Class: reasons.NeedsService, Description: "a power supply has failed", Action: "check the cable of the supply named in the message, and then replace the supply"},
+	{Name: InputLost, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "the input of a power supply is lost or out of range", Action: "check the supply's cable and the rack's power feed"},
+	{Name: PartRemoved, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "a fan or power supply that was present in this boot is gone", Action: "install or reseat the part; after a reboot, its slot counts as empty"},
+	{Name: FailurePredicted, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "a power supply predicts its failure", Action: "plan to replace the supply named in the message"},
+	{Name: FanRedundancyLost, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "the fans are not fully redundant", Action: "find the missing or failed fan with ipmitool sdr elist"},
+	{Name: PowerRedundancyLost, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "the power supplies are not fully redundant", Action: "check the supplies and their feeds with ipmitool sdr elist"},
+	// A degraded verdict would fail the health gate of a host whose BMC is slow after a reboot.
+	{Name: Unreadable, Severity: reasons.Info, Description: "the BMC does not respond or cannot be opened, and no fault is known; the verdict is ok", Action: "see the message; reset a BMC that stays silent"},
+}
+
+const (
+	checkName = "bmc"
+	// scheduledWait is how long a run of the agent waits for the BMC. Its conditions are pending until the first run ends.
+	scheduledWait = 250 * time.Millisecond
+)
+
+// Options configures the bmc check.
+type Options struct {
+	Ignore []string `key:"ignore" doc:"names of sensors to ignore, as the check's message shows them"`
+}
+
+// Check is the "bmc" check. No result is fatal or unknown.
+var Check = probes.Define(probes.Kind{
+	Name:        checkName,
+	Condition:   "fettle.dev/KernelReady",
+	Description: "Reads the state of the fans and power supplies from the BMC.",
+	Reads:       "the BMC's sensors, through " + ipmi.DevicePath,
+	Needs:       "root and the kernel's IPMI drivers; in a container that is not privileged, also the host's systemd",
+	Costs:       "one request per fan and power sensor, one at a time; the list of sensors is cached",
+	Reasons:     table,
+	Interval:    30 * time.Second,
+	Timeout:     25 * time.Second,
+	Thresholds:  health.Thresholds{Failure: 1, Success: 1},
+	Replaceable: true,
+}, func() Options { return Options{} }, func(env probes.Env, o Options) probes.Probe {
+	return &probe{env: env, Options: o, failure: ipmi.ErrPending}
+})
+
+type probe struct {
+	env probes.Env
+	Options
+	// history is nil before the first run.
+	history *history
+	// failure is the error of the last scan that finished.
+	failure error
+}
+
+var errNoSensors = errors.New("the BMC has no sensors for fans or power supplies")
+
+func (p *probe) Run(ctx context.Context) health.Result {
+	if p.history == nil {
+		p.history = p.loadHistory()
+	}
+	sensors, err := p.read(ctx)
+	if err == nil {
+		*p.history = p.history.update(sensors, time.Now())
+	}
+	if !errors.Is(err, ipmi.ErrPending) || errors.Is(p.failure, ipmi.ErrNoBMC) {
+		p.failure = err
+	}
+	if len(p.history.Parts) > 0 {
+		p.env.Baselines.Save(checkName, p.history)
+	}
+	return p.result()
+}
+
+// Watch delivers the result of a scan that outlasted its run.
+func (p *probe) Watch(ctx context.Context, trigger func()) {
+	for p.env.BMC != nil {
+		select {
+		case <-p.env.BMC.Finished():
+			trigger()
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func (p *probe) loadHistory() *history {
+	var h history
+	if p.env.Baselines.Load(checkName, &h); h.Parts == nil {
+		p.env.Baselines.LoadPreviousBoot(checkName, &h)
+		h.Scanned = false
+	}
+	return &h
+}
+
+func (p *probe) read(ctx context.Context) ([]ipmi.Sensor, error) {
+	if p.env.BMC == nil {
+		return nil, ipmi.ErrNoBMC
+	}
+	if p.env.Scheduled {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, scheduledWait)
+		defer cancel()
+	}
+	sensors, err := p.env.BMC.Sensors(ctx)
+	if err == nil && len(sensors) == 0 {
+		return nil, errNoSensors
+	}
+	return sensors, err
+}
+
+func (p *probe) result() health.Result {
+	nothingToRead := errors.Is(p.failure, ipmi.ErrNoBMC) || errors.Is(p.failure, errNoSensors)
+	fault, found := p.describeFaults()
+	switch {
+	case nothingToRead && !p.history.Scanned:
+		return probes.NotApplicable("%v", p.failure)
+	case found && p.failure != nil:
+		fault.Message += "; this is the last known state, because the BMC has no current readings"
+		return fault
+	case found:
+		return fault
+	case p.failure != nil:
+		return probes.ResultFor(table, Unreadable, "fans and power supplies are not checked: %v", p.failure)
+	}
+	return probes.OK("the BMC reports no fault of a fan or power supply")
+}
+
+// describeFaults lists all faults in the message. The subjects are the sensors of the reported reason.
+func (p *probe) describeFaults() (r health.Result, found bool) {
+	var clauses []string
+	for _, reason := range table {
+		names := slices.DeleteFunc(p.history.sensorsWith(reason.Name), func(name string) bool { return slices.Contains(p.Ignore, name) })
+		if len(names) == 0 {
+			continue
+		}
+		if len(clauses) == 0 {
+			r = probes.ResultFor(table, reason.Name, "").About(names...)
+		}
+		clauses = append(clauses, reason.Description+": "+strings.Join(names, ", "))
+	}
+	r.Message = strings.Join(clauses, "; ")
+	return r, len(clauses) > 0
+}

@@ -1,0 +1,97 @@
+package bmc
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/fettle-dev/fettle/internal/host/ipmi"
+	"github.com/fettle-dev/fettle/internal/reasons"
+)
+
+const (
+	// confirmAfter is how long a new fault must last before it needs service. When a feed fails or returns, the sensors of a
+	// supply do not change at the same instant.
+	confirmAfter = 10 * time.Second
+	// removedAfter leaves time to swap a part.
+	removedAfter = 5 * time.Minute
+)
+
+// history is the result of the scans so far. It is the check's baseline.
+type history struct {
+	// Scanned is false before the first scan of this boot. Until then, Parts are those of the previous boot.
+	Scanned bool `json:"scanned"`
+	// Parts has an entry for the name of each sensor.
+	Parts map[string]part `json:"parts"`
+}
+
+type part struct {
+	// Seen is true once an observation was present.
+	Seen bool `json:"seen,omitempty"`
+	// Fault is the reported reason, or empty.
+	Fault string `json:"fault,omitempty"`
+	// Suspect is a reason that has applied from the time Since, but not yet for long enough.
+	Suspect string    `json:"suspect,omitempty"`
+	Since   time.Time `json:"since,omitzero"`
+}
+
+// update returns the history after one more scan. The first scan needs no confirmation, because it may be the only one.
+func (h history) update(all scan, now time.Time) history {
+	next := history{Scanned: true, Parts: make(map[string]part, len(all))}
+	for _, s := range all {
+		if h.Scanned {
+			next.Parts[s.Name] = h.Parts[s.Name].update(all, s, now)
+			continue
+		}
+		first := part{}.update(all, s, now)
+		next.Parts[s.Name] = part{Seen: first.Seen, Fault: cmp.Or(first.Suspect, first.Fault)}
+	}
+	return next
+}
+
+func (p part) update(all scan, s ipmi.Sensor, now time.Time) part {
+	o := observation{fault: p.Fault} // a missing reading clears nothing
+	if isReadable(s) {
+		o = all.observe(s, p.Seen)
+	}
+	if o.fault == "" && p.Seen && all.isGone(s) {
+		o.fault = PartRemoved
+		if needsService(p.Fault) { // pulling a failed part does not repair the host
+			o.fault = p.Fault
+		}
+	}
+	p.Seen = p.Seen || o.present
+	if o.fault != p.Suspect || now.Before(p.Since) {
+		p.Suspect = o.fault
+		p.Since = now
+	}
+	if o.fault == p.Fault || now.Sub(p.Since) >= delayOf(o.fault) {
+		return part{Seen: p.Seen, Fault: o.fault}
+	}
+	return p
+}
+
+func needsService(reason string) bool {
+	return reason != "" && table.Find(reason).Class == reasons.NeedsService
+}
+
+func delayOf(reason string) time.Duration {
+	switch {
+	case reason == PartRemoved:
+		return removedAfter
+	case needsService(reason):
+		return confirmAfter
+	}
+	return 0
+}
+
+// sensorsWith returns the sorted names of the sensors that have a fault.
+func (h history) sensorsWith(reason string) (names []string) {
+	for name, p := range h.Parts {
+		if p.Fault == reason {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
