@@ -61,3 +61,7 @@ rules:
 - {codes: [145], text: RLW_SRC_TRACK, severity: degraded, action: application, count: 10, within: 10m, says: programs repeatedly fail to access other GPUs}
 # missingMark adds this text to an SXid of unknown severity.
 - {switch: true, codes: [], text: (Unmarked), severity: degraded, action: contact, within: 24h, says: error of an NVSwitch}
+# From driver 595 on, this replaces 119 if the memory caused the timeout.
+- {codes: [175], severity: fatal, action: reset, says: the GPU's system processor timed out because of its memory}
+# Unlike a row, a bank that waits for remapping is not reported by gpu-memory.
+- {codes: [177], severity: degraded, action: reset, says: a memory bank will be remapped at the next reset}

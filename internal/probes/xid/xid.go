@@ -29,14 +29,14 @@ const (
 	LinkDetectionFailed = "NVLinkDetectionFailed"
 )
 
-// xidReasons are part of the public API.
+// xidReasons are part of the public API. They are ordered by priority, worst first.
 var xidReasons = reasons.Table{
 	{Name: RebootRequired, Severity: reasons.Fatal, Class: reasons.Broken, Description: "the driver logged a GPU or NVSwitch error that requires a reboot", Action: "drain the node and power-cycle it; have the hardware inspected if this happens again"},
 	{Name: ResetRequired, Severity: reasons.Fatal, Class: reasons.Broken, Description: "the driver logged a GPU or NVSwitch error that requires a reset", Action: "drain the node, then reboot or reset the GPU (nvidia-smi --gpu-reset -i ADDRESS; for an NVSwitch, reset all GPUs together). " + recordResetAdvice},
 	{Name: Fatal, Severity: reasons.Fatal, Class: reasons.Broken, Description: "the driver logged a GPU or NVSwitch error that a reset or reboot does not fix", Action: "see the message, and have the hardware inspected"},
+	{Name: ResetAdvised, Severity: reasons.Degraded, Class: reasons.NeedsService, Description: "a GPU or NVSwitch still works but should be reset", Action: "schedule a drain of the node, then reboot or reset the GPU. " + recordResetAdvice},
 	{Name: InitFailed, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "the driver could not start a GPU or NVSwitch, or repeatedly failed to initialise a GPU", Action: "drain the node and power-cycle it; if the failure returns, check the driver's firmware files, and have the GPU inspected"},
 	{Name: LinkDetectionFailed, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "the driver repeatedly failed to detect the peers of a GPU's NVLinks, so multi-GPU workloads may hang", Action: "check the fabric manager's log, then drain the node and reset all GPUs or reboot"},
-	{Name: ResetAdvised, Severity: reasons.Degraded, Class: reasons.NeedsService, Description: "a GPU or NVSwitch still works but should be reset", Action: "schedule a drain of the node, then reboot or reset the GPU. " + recordResetAdvice},
 	{Name: ContactSupport, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "a GPU or NVSwitch reported an internal error", Action: "see the message; if this happens again, report it to NVIDIA with the output of nvidia-bug-report.sh"},
 	{Name: ApplicationFault, Severity: reasons.Degraded, Class: reasons.NotHardware, Description: "applications hit GPU errors, caused by their own bugs or by a contained memory error", Action: "check the pods that use the GPU; if other workloads fail too, test the GPU with dcgmi diag -r 3"},
 	{Name: NotJudged, Severity: reasons.Unknown, Description: "the agent could not determine whether the host has GPUs", Action: "see the message; the agent needs the host's /sys"},

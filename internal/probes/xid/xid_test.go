@@ -125,6 +125,8 @@ func TestBuiltinPolicy(t *testing.T) {
 		{name: "repeated failures to access a peer", logged: times(50, xid(145, "RLW_RXPIPE Nonfatal XC0")), reason: ApplicationFault, message: "0000:05:00.0 Xid 145 (programs repeatedly fail to access other GPUs)"},
 		{name: "fallen off the bus", logged: []string{xid(79, "GPU has fallen off the bus.")}, reason: RebootRequired, message: "0000:05:00.0 Xid 79 (the GPU fell off the bus)"},
 		{name: "fallen off the bus, without a code", logged: []string{"NVRM: GPU 0000:05:00.0: GPU has fallen off the bus."}, reason: RebootRequired, message: "0000:05:00.0 Xid 79 (the GPU fell off the bus)"},
+		{name: "timeout caused by memory", logged: []string{xid(175, "x")}, reason: ResetRequired, message: "0000:05:00.0 Xid 175 (the GPU's system processor timed out because of its memory)"},
+		{name: "pending bank remapping", logged: []string{xid(177, "x")}, reason: ResetAdvised, message: "0000:05:00.0 Xid 177 (a memory bank will be remapped at the next reset)"},
 		{name: "single NVLink error", logged: []string{xid(74, "x")}, reason: ResetAdvised, message: "0000:05:00.0 Xid 74 (NVLink error)"},
 		{name: "two NVLink errors", logged: times(2, xid(74, "x")), reason: ResetRequired, message: "0000:05:00.0 Xid 74 (NVLink error again and again)"},
 		{name: "non-fatal NVLink error with a newer code", logged: []string{xid(149, "NETIR_LINK_EVT Nonfatal XC0 i0 Link 08")}, reason: ResetAdvised, message: "0000:05:00.0 Xid 149 (NVLink error)"},
@@ -149,6 +151,15 @@ func TestBuiltinPolicy(t *testing.T) {
 				t.Error(err)
 			}
 		})
+	}
+}
+
+func TestDriverFailureDoesNotHideAdvisedReset(t *testing.T) {
+	p := policy{{Codes: []int{168}, Severity: degraded, Action: reset}}
+	for i := range driverRules {
+		if got := p.evaluate([]tally.Fault{{Rule: len(p) + i}, {Rule: 0}}); got.Reason != ResetAdvised {
+			t.Errorf("got %s, want %s", got.Reason, ResetAdvised)
+		}
 	}
 }
 
