@@ -175,7 +175,7 @@ repairPolicy:
         when:
           - reasons: [XidRebootRequired, XidResetRequired, GPUFellOffTheBus, GPULost, GPUNeedsReboot, GPUNeedsReset]
           - reasons: [AMDGPULost, NeuronHardwareError]
-          - {reasons: [NVMLHung, GPUInterruptFault], for: 5m}
+          - {reasons: [NVMLHung, GPUInterruptFault, GPUUnknownError], for: 5m}
           - {reasons: [GPUMissing, NVLinkDown, FabricFailed], for: 10m}
         steps: [{reboot: {}}]
       # These also occur while a driver is installed, so the rule waits longer than that takes.

@@ -37,6 +37,7 @@ spec:
       reasons:
       - NVMLHung
       - GPUInterruptFault
+      - GPUUnknownError
     - for: 10m
       reasons:
       - GPUMissing

@@ -91,6 +91,8 @@ func TestPolicyDecides(t *testing.T) {
 		want           string
 	}{
 		{gpu.NVLinkDown, "fatal", 10 * time.Minute, reboot},
+		{gpu.GPUUnknownError, "fatal", 5 * time.Minute, reboot},
+		{gpu.GPUCallFailing, "degraded", 24 * time.Hour, ""},
 		{gpu.GPUMissing, "fatal", 10 * time.Minute, reboot},
 		{gpu.DriverLibraryMismatch, "fatal", 30 * time.Minute, reboot},
 		{gpu.RowRemapPending, "degraded", 0, "Planned reboot"},

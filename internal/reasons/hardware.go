@@ -28,7 +28,7 @@ func (t Table) OfClass(class Class) (names []string) {
 // GPUHardware names the Broken faults that a GPU or its bus reports. Do not add a reason that a missing or broken driver or
 // fabric manager can cause: the taint for these faults would keep the pod that provides them off the node.
 var GPUHardware = []string{
-	"GPUFellOffTheBus", "GPUMissing", "GPULost", "GPUInterruptFault", "GPUNeedsReset", "GPUNeedsReboot",
+	"GPUFellOffTheBus", "GPUMissing", "GPULost", "GPUUnknownError", "GPUInterruptFault", "GPUNeedsReset", "GPUNeedsReboot",
 	"RowRemapFailed", "SRAMThresholdExceeded", "NVLinkDown",
 	"XidResetRequired", "XidRebootRequired", "XidFatal",
 	"AMDGPULost", "NeuronHardwareError",

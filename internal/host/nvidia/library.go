@@ -62,11 +62,9 @@ func (m *System) Libraries() []Library {
 			found = append(found, l)
 		}
 	}
-	for _, root := range append([]string{m.getenv(hostRootVariable)}, driverRoots...) {
+	for _, root := range m.hostDriverRoots() {
 		for _, dir := range libraryDirs {
-			if root != "" {
-				add(m.resolveOnHost(path.Join(root, dir, libraryName)))
-			}
+			add(m.resolveOnHost(path.Join(root, dir, libraryName)))
 		}
 	}
 	for _, dir := range hostlayout.LibraryDirs(m.host) {
@@ -80,6 +78,14 @@ func (m *System) Libraries() []Library {
 		}
 	}
 	return found
+}
+
+// hostDriverRoots returns the host paths that may hold a driver, in search order.
+func (m *System) hostDriverRoots() []string {
+	if configured := m.getenv(hostRootVariable); configured != "" {
+		return append([]string{configured}, driverRoots...)
+	}
+	return driverRoots
 }
 
 // resolveOnHost resolves a host path to a path in this process's file system. It returns "" unless the result is a

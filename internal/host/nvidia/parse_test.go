@@ -70,3 +70,28 @@ func FuzzParseInformation(f *testing.F) {
 		}
 	})
 }
+
+func TestParseSharedMode(t *testing.T) {
+	for config, want := range map[string]bool{
+		"FABRIC_MODE=1": true,
+		"LOG_LEVEL=4\r\n FABRIC_MODE = 2 # vGPU\r\n": true,
+		"FABRIC_MODE=1\nFABRIC_MODE_RESTART=0\n":     true,
+		"FABRIC_MODE=0\nFABRIC_MODE_RESTART=1\n":     false,
+		"# FABRIC_MODE=1\n":                          false,
+		"FABRIC_MODE=10\n":                           false,
+		"":                                           false,
+	} {
+		if got := parseSharedMode(config); got != want {
+			t.Errorf("%q: got %t", config, got)
+		}
+	}
+}
+
+func FuzzParseSharedMode(f *testing.F) {
+	f.Add("# mode\nFABRIC_MODE=1")
+	f.Fuzz(func(t *testing.T, config string) {
+		if parseSharedMode(config+"\nFABRIC_MODE=0") || !parseSharedMode(config+"\nFABRIC_MODE=1") {
+			t.Errorf("the setting after %q does not apply", config)
+		}
+	})
+}

@@ -48,6 +48,8 @@ type Inventory struct {
 	GPUs []PCIDevice
 	// PassedThrough lists the NVIDIA GPUs that are assigned to virtual machines.
 	PassedThrough []PCIDevice
+	// Display lists the NVIDIA GPUs that only drive a display, or that compute but lack their driver.
+	Display []PCIDevice
 	// Switches are NVSwitches.
 	Switches []PCIDevice
 	// AMD lists the AMD Instinct GPUs, including those that are passed through. They are never Unresponsive.
@@ -101,6 +103,7 @@ func (m *System) Inventory() (Inventory, error) {
 			found.PassedThrough = append(found.PassedThrough, d)
 		case kind == vga && d.Driver != "nvidia" && (d.Driver != "" || hasComputeGPU):
 			// This is a console adapter: it is bound to another driver, or unused on a host with data center GPUs.
+			found.Display = append(found.Display, d)
 		default:
 			found.GPUs = append(found.GPUs, d)
 		}

@@ -9,14 +9,20 @@ import (
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/host/nvidia/protocol"
 	"github.com/fettle-dev/fettle/internal/probes"
+	"github.com/fettle-dev/fettle/internal/probes/baselines"
 	"github.com/fettle-dev/fettle/internal/reasons"
 )
 
-// GPUSlowedDown is a reason reported by the gpu-clocks check.
-const GPUSlowedDown = "GPUSlowedDown"
+// Reasons reported by the gpu-clocks check.
+const (
+	GPUPowerBrake = "GPUPowerBrake"
+	GPUSlowedDown = "GPUSlowedDown"
+)
 
 // clocksReasons are part of the public API.
 var clocksReasons = reasons.Table{
+	gpuOverheating,
+	{Name: GPUPowerBrake, Severity: reasons.Degraded, Class: reasons.NeedsService, Description: "the host's power brake throttles a GPU almost all the time", Action: "check the power supplies, their cables and the BMC's event log"},
 	{Name: GPUSlowedDown, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "a GPU was throttled because of temperature or power in too many runs within the window", Action: "for a thermal slowdown, check the fans, airflow and coolant; for a power brake, check the power supplies and their limits"},
 	gpuNotSampled, pciUnreadable,
 }
@@ -31,7 +37,8 @@ type ClocksOptions struct {
 //
 // It reads the clock event reasons from NVML and counts the runs in which a GPU was throttled because of temperature or
 // power supply: hardware slowdown, hardware thermal slowdown, power brake or software thermal slowdown. A configured
-// power limit is not a fault. The check reports no throttling until half of the window has passed.
+// power limit is not a fault. The check reports no throttling until half of the window has passed. A GPU needs
+// service once the share of runs with a thermal slowdown or a power brake has been at least 80% for 5 minutes.
 var Clocks = probes.Define(probes.Kind{
 	Name:        "gpu-clocks",
 	Condition:   condition,
@@ -45,11 +52,26 @@ var Clocks = probes.Define(probes.Kind{
 	Thresholds:  health.Thresholds{Failure: 1, Success: 1},
 	DependsOn:   []string{checkNVML},
 }, func() ClocksOptions { return ClocksOptions{Window: 10 * time.Minute, Percent: 30} }, func(env probes.Env, o ClocksOptions) probes.Probe {
-	return &clocksProbe{sampler: &sampler{machine: env.NVIDIA}, clocksEvaluator: clocksEvaluator{ClocksOptions: o, history: map[string][]clockObservation{}}}
+	p := &clocksProbe{sampler: &sampler{machine: env.NVIDIA}, baselines: env.Baselines, clocksEvaluator: clocksEvaluator{ClocksOptions: o, history: map[string][]clockObservation{}}}
+	p.baselines.Load(clocksBaseline, &p.constant)
+	return p
 })
+
+// clocksBaseline is the baseline key for constantThrottling.
+const clocksBaseline = "gpu-clocks"
+
+// constantPercent is the share of runs from which throttling counts as constant.
+const constantPercent = 80
+
+// constantThrottling holds the GPUs that are throttled almost all the time, by cause.
+type constantThrottling struct {
+	Heat       streaks `json:"heat,omitempty"`
+	PowerBrake streaks `json:"powerBrake,omitempty"`
+}
 
 type clocksProbe struct {
 	*sampler
+	baselines *baselines.Store
 	clocksEvaluator
 }
 
@@ -58,13 +80,16 @@ func (p *clocksProbe) Run(ctx context.Context) health.Result {
 	if earlyResult != nil {
 		return *earlyResult
 	}
-	return unknownIfCallsFailed(p.evaluate(sample.Devices, time.Now()), sample.Devices, "nvmlDeviceGetCurrentClocks")
+	result := p.evaluate(sample.Devices, time.Now())
+	p.baselines.Save(clocksBaseline, p.constant)
+	return unknownIfCallsFailed(clocksReasons, result, sample.Devices, "nvmlDeviceGetCurrentClocks")
 }
 
 // clocksEvaluator keeps each GPU's observations within the window, keyed by PCI address.
 type clocksEvaluator struct {
 	ClocksOptions
 	startedAt time.Time
+	constant  constantThrottling
 	history   map[string][]clockObservation
 }
 
@@ -93,6 +118,14 @@ func (e *clocksEvaluator) evaluate(devices []protocol.Device, now time.Time) hea
 	if !reported {
 		return probes.NotApplicable("the GPUs do not report clock event reasons")
 	}
+	e.constant.Heat = e.trackConstant(e.constant.Heat, devices, isThermal, now)
+	e.constant.PowerBrake = e.trackConstant(e.constant.PowerBrake, devices, isPowerBrake, now)
+	if hot := e.constant.Heat.lasting(serviceAfter, now); len(hot) > 0 {
+		return probes.ResultFor(clocksReasons, GPUOverheating, "lasting thermal slowdown: GPU %s", joinSorted(hot)).About(hot...)
+	}
+	if braked := e.constant.PowerBrake.lasting(serviceAfter, now); len(braked) > 0 {
+		return probes.ResultFor(clocksReasons, GPUPowerBrake, "lasting hardware power brake: GPU %s", joinSorted(braked)).About(braked...)
+	}
 	if len(slowed) > 0 {
 		return probes.ResultFor(clocksReasons, GPUSlowedDown, "throttled in at least %d%% of runs within %s: GPU %s", e.Percent, e.Window, joinSorted(slowed)).About(addressesIn(slowed)...)
 	}
@@ -114,3 +147,33 @@ func (e *clocksEvaluator) slowdowns(history []clockObservation) string {
 	}
 	return strings.Join(all.Slowdowns(), ", ")
 }
+
+// trackConstant continues the streaks of the GPUs that one cause throttles almost all the time. A fault ends only below
+// the configured percentage, so that a pause between jobs does not clear it.
+func (e *clocksEvaluator) trackConstant(before streaks, devices []protocol.Device, isCause func(protocol.ClockReason) bool, now time.Time) streaks {
+	var constant []string
+	faulty := before.lasting(serviceAfter, now)
+	for _, d := range devices {
+		throttled := 0
+		for _, o := range e.history[d.PCI] {
+			if isCause(o.reasons) && now.Sub(o.at) < e.Window {
+				throttled++
+			}
+		}
+		percent := max(constantPercent, e.Percent)
+		if slices.Contains(faulty, d.PCI) {
+			percent = e.Percent
+		}
+		if throttled > 0 && throttled*100 >= percent*len(e.history[d.PCI]) {
+			constant = append(constant, d.PCI)
+		}
+	}
+	return before.next(constant, now)
+}
+
+// isThermal ignores the software slowdown of an idle GPU, which delays no work.
+func isThermal(r protocol.ClockReason) bool {
+	return r&protocol.ClockHWThermal != 0 || r&(protocol.ClockSWThermal|protocol.ClockIdle) == protocol.ClockSWThermal
+}
+
+func isPowerBrake(r protocol.ClockReason) bool { return r&protocol.ClockHWPowerBrake != 0 }

@@ -186,7 +186,7 @@ func (p devicePluginProbe) checkAllocatable(ctx context.Context, devices []proto
 	})
 	switch {
 	case err == nil:
-		return unknownIfCallsFailed(evaluateAllocatable(countAllocatable(response), devices), devices, partitionCalls...)
+		return unknownIfCallsFailed(pluginReasons, evaluateAllocatable(countAllocatable(response), devices), devices, partitionCalls...)
 	case errors.Is(dialErr, fs.ErrNotExist), status.Code(err) == codes.Unimplemented:
 		return probes.OK("the device plugin is listening; the kubelet does not report allocatable devices")
 	case dialErr != nil:

@@ -13,6 +13,7 @@ import (
 
 // Reasons reported by the gpu-devices check.
 const (
+	GPUUnknownError  = "GPUUnknownError"
 	InfoROMCorrupted = "InfoROMCorrupted"
 	GPUCallFailing   = "GPUCallFailing"
 )
@@ -20,6 +21,7 @@ const (
 // devicesReasons are part of the public API. The GPU failures are ordered by priority, worst first.
 var devicesReasons = reasons.Table{
 	gpuLost, gpuNeedsReset, gpuMissing,
+	{Name: GPUUnknownError, Severity: reasons.Fatal, Class: reasons.Broken, Description: "several NVML calls keep returning Unknown Error for a GPU, although the driver works", Action: "drain the node and reboot it; have the GPU named in the message inspected if this happens again"},
 	{Name: InfoROMCorrupted, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "a GPU's infoROM, which stores its configuration and error counters, is corrupted", Action: "schedule a replacement of the GPU named in the message; its error counters are unreliable"},
 	{Name: GPUCallFailing, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "an NVML call for a GPU returns an error", Action: "see the message for the call, and search dmesg for NVRM and the PCI address"},
 	gpuNotSampled, pciUnreadable,
@@ -33,7 +35,7 @@ var devicesReasons = reasons.Table{
 var Devices = probes.Define(probes.Kind{
 	Name:        "gpu-devices",
 	Condition:   condition,
-	Description: "Checks that NVML can reach every GPU on the PCI bus, and reports the address of any GPU that is lost or needs a reset.",
+	Description: "Checks that NVML can reach every GPU on the PCI bus, and reports the address of any GPU that is lost, needs a reset or keeps returning Unknown Error.",
 	Reads:       "the list of GPUs and the failed calls from NVML",
 	Needs:       "the same as gpu-nvml",
 	Costs:       "no extra sample; it shares that of gpu-nvml",
@@ -42,14 +44,19 @@ var Devices = probes.Define(probes.Kind{
 	Timeout:     sampleTimeout,
 	Thresholds:  health.Thresholds{Failure: 2, Success: 3},
 	DependsOn:   []string{checkNVML},
-}, func() NoOptions { return NoOptions{} }, func(env probes.Env, _ NoOptions) probes.Probe { return devicesProbe{&sampler{machine: env.NVIDIA}} })
+}, func() NoOptions { return NoOptions{} }, func(env probes.Env, _ NoOptions) probes.Probe {
+	return &devicesProbe{sampler: &sampler{machine: env.NVIDIA}}
+})
 
 // NoOptions is the options type of checks that have no options.
 type NoOptions struct{}
 
-type devicesProbe struct{ *sampler }
+type devicesProbe struct {
+	*sampler
+	unknownErrors unknownErrorTracker
+}
 
-func (p devicesProbe) Run(ctx context.Context) health.Result {
+func (p *devicesProbe) Run(ctx context.Context) health.Result {
 	found, earlyResult := findGPUs(p.machine)
 	if earlyResult != nil {
 		return *earlyResult
@@ -66,16 +73,19 @@ func (p devicesProbe) Run(ctx context.Context) health.Result {
 		}
 		expected = append(expected, d.Address)
 	}
-	return evaluateDevices(expected, sample)
+	return evaluateDevices(expected, sample, p.unknownErrors.observe(expected, sample, time.Now()))
 }
 
-// evaluateDevices compares the expected GPUs with an NVML sample and reports the worst problem.
-func evaluateDevices(expected []string, sample protocol.Sample) health.Result {
+// evaluateDevices compares the expected GPUs with an NVML sample and reports the worst problem. lasting lists the GPUs
+// that keep returning Unknown Error.
+func evaluateDevices(expected []string, sample protocol.Sample, lasting []string) health.Result {
 	broken := map[string][]string{}
-	reached := map[string]bool{}
 	for _, d := range sample.Devices {
-		reached[d.PCI] = true
-		for _, f := range d.Failures {
+		if slices.Contains(lasting, d.PCI) {
+			broken[GPUUnknownError] = append(broken[GPUUnknownError], d.PCI)
+		}
+		// One call stands for those that fail in the same way, so that the message has room for every GPU.
+		for _, f := range slices.CompactFunc(slices.Clone(d.Failures), func(a, b protocol.Failure) bool { return a.Code == b.Code }) {
 			reason, detail := reasonOfFailure(f), d.PCI
 			if reason == GPUCallFailing {
 				detail += " (" + f.Call + " failed: " + f.Code.String() + ")"
@@ -84,10 +94,13 @@ func evaluateDevices(expected []string, sample protocol.Sample) health.Result {
 		}
 	}
 	missing, suffix := unreachedReason(sample.Unreached)
-	for _, address := range expected {
-		if !reached[address] {
-			broken[missing] = append(broken[missing], address+suffix)
+	unlisted := unlistedGPUs(expected, sample)
+	for _, address := range unlisted {
+		reason := missing
+		if unknownErrorExplains(unlisted, sample.Unreached) && !slices.Contains(lasting, address) {
+			reason = GPUCallFailing
 		}
+		broken[reason] = append(broken[reason], address+suffix)
 	}
 	for _, r := range devicesReasons {
 		if list := broken[r.Name]; len(list) > 0 {
@@ -95,6 +108,11 @@ func evaluateDevices(expected []string, sample protocol.Sample) health.Result {
 		}
 	}
 	return probes.OK("NVML reaches %s", joinSorted(expected))
+}
+
+// unlistedGPUs returns the expected GPUs that are not among the sample's devices.
+func unlistedGPUs(expected []string, sample protocol.Sample) []string {
+	return notReporting(expected, sample.Devices, func(protocol.Device) bool { return true })
 }
 
 // unreachedReason returns the reason for GPUs that NVML does not list. If NVML's error has no specific reason, it also
@@ -122,7 +140,7 @@ func rank(reason string) int {
 // messagePrefixes maps each reason to the start of its message.
 var messagePrefixes = map[string]string{
 	GPULost: "lost", GPUNeedsReset: "must be reset", GPUMissing: "on the PCI bus but not listed by NVML",
-	InfoROMCorrupted: "corrupted infoROM", GPUCallFailing: "NVML error",
+	GPUUnknownError: "NVML keeps returning Unknown Error", InfoROMCorrupted: "corrupted infoROM", GPUCallFailing: "NVML error",
 }
 
 func reasonOfFailure(f protocol.Failure) string {

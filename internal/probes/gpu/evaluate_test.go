@@ -22,19 +22,22 @@ func expectResult(t *testing.T, what string, got health.Result, reason, message 
 	}
 }
 
-func TestECCErrorsExpireAfterWindow(t *testing.T) {
+func TestECCErrorsLastUntilReset(t *testing.T) {
 	j := memoryEvaluator{MemoryOptions: MemoryOptions{ECCWindow: time.Hour}, errors: map[string]eccErrors{}}
+	persistent := true
 	newCheck := func(count uint64, after time.Duration) health.Result {
-		return j.evaluate([]protocol.Device{{PCI: gpuAddress, ECC: &protocol.ECC{Enabled: true, Volatile: &count}}}, start.Add(after))
+		return j.evaluate([]protocol.Device{{PCI: gpuAddress, Persistence: &persistent, ECC: &protocol.ECC{Enabled: true, Volatile: &count}}}, start.Add(after))
 	}
-	expectResult(t, "pre-existing count", newCheck(7, 0), "OK", "")
-	expectResult(t, "one more", newCheck(8, time.Minute), ECCErrors, gpuAddress)
-	expectResult(t, "still within the hour", newCheck(8, time.Hour), ECCErrors, gpuAddress)
-	expectResult(t, "after the window", newCheck(8, time.Hour+time.Minute), "OK", "")
-	expectResult(t, "counter reset", newCheck(0, 2*time.Hour), "OK", "")
-	expectResult(t, "new error after the reset", newCheck(1, 2*time.Hour+time.Minute), ECCErrors, gpuAddress)
+	expectResult(t, "pre-existing count", newCheck(7, 0), ECCErrors, gpuAddress)
+	expectResult(t, "two days later", newCheck(7, 48*time.Hour), ECCErrors, gpuAddress)
+	expectResult(t, "one more", newCheck(8, 49*time.Hour), ECCErrors, gpuAddress)
+	expectResult(t, "reset", newCheck(0, 49*time.Hour+time.Minute), "OK", "")
+	persistent = false
+	expectResult(t, "an error without persistence mode", newCheck(1, 60*time.Hour), ECCErrors, gpuAddress)
+	expectResult(t, "the idle GPU loses its count", newCheck(0, 60*time.Hour+time.Minute), ECCErrors, gpuAddress)
+	expectResult(t, "after the window", newCheck(0, 61*time.Hour), "OK", "")
 	j.ECCWindow = 0
-	expectResult(t, "window disabled", newCheck(2, 2*time.Hour+2*time.Minute), "OK", "")
+	expectResult(t, "disabled", newCheck(2, 62*time.Hour), "OK", "")
 	expectResult(t, "no ECC", j.evaluate([]protocol.Device{{PCI: gpuAddress}}, start), "OK", "")
 }
 
@@ -123,7 +126,7 @@ func TestTemperatureHysteresis(t *testing.T) {
 	j := temperatureEvaluator{TemperatureOptions: TemperatureOptions{Clear: 3}, hot: map[string]bool{}}
 	limit := 90
 	newCheck := func(degrees int) health.Result {
-		return j.evaluate([]protocol.Device{{PCI: gpuAddress, Temperature: &protocol.Temperature{GPU: &degrees, Slowdown: &limit}}})
+		return j.evaluate([]protocol.Device{{PCI: gpuAddress, Temperature: &protocol.Temperature{GPU: &degrees, Slowdown: &limit}}}, start)
 	}
 	expectResult(t, "cool", newCheck(89), "OK", "")
 	expectResult(t, "at the limit", newCheck(90), GPUTooHot, "GPU "+gpuAddress)
@@ -131,7 +134,7 @@ func TestTemperatureHysteresis(t *testing.T) {
 	expectResult(t, "three degrees below the limit", newCheck(87), GPUTooHot, "")
 	expectResult(t, "cool enough", newCheck(86), "OK", "")
 	expectResult(t, "warmer but below the limit", newCheck(89), "OK", "")
-	expectResult(t, "no limits", j.evaluate([]protocol.Device{{PCI: gpuAddress}}), "NotApplicable", "")
+	expectResult(t, "no limits", j.evaluate([]protocol.Device{{PCI: gpuAddress}}, start), "NotApplicable", "")
 }
 
 func TestMIGConfiguration(t *testing.T) {
@@ -210,14 +213,14 @@ func TestUnreachableDevices(t *testing.T) {
 		return s
 	}
 	both := []string{gpuAddress, "0000:18:00.0"}
-	expectResult(t, "all GPUs are listed", evaluateDevices(both[:1], sample()), "OK", gpuAddress)
-	expectResult(t, "one is not listed", evaluateDevices(both, sample()), GPUMissing, "0000:18:00.0")
-	expectResult(t, "a GPU is lost", evaluateDevices(both, sample(protocol.GPUIsLost)), GPULost, "0000:18:00.0")
-	expectResult(t, "a GPU needs a reset", evaluateDevices(both, sample(protocol.ResetRequired)), GPUNeedsReset, "0000:18:00.0")
-	expectResult(t, "the worst reason wins", evaluateDevices(both, sample(protocol.ResetRequired, protocol.GPUIsLost)), GPULost, "0000:18:00.0")
-	expectResult(t, "permission denied", evaluateDevices(both, sample(protocol.NoPermission)), GPUMissing, "0000:18:00.0 (nvmlDeviceGetHandleByIndex_v2 failed: no permission (4))")
-	expectResult(t, "power cable is unplugged", evaluateDevices(both, sample(8)), GPUMissing, "failed: insufficient external power (8)")
-	expectResult(t, "an excluded GPU is not expected", evaluateDevices(both[:1], sample(protocol.NoPermission)), "OK", "")
+	expectResult(t, "all GPUs are listed", evaluateDevices(both[:1], sample(), nil), "OK", gpuAddress)
+	expectResult(t, "one is not listed", evaluateDevices(both, sample(), nil), GPUMissing, "0000:18:00.0")
+	expectResult(t, "a GPU is lost", evaluateDevices(both, sample(protocol.GPUIsLost), nil), GPULost, "0000:18:00.0")
+	expectResult(t, "a GPU needs a reset", evaluateDevices(both, sample(protocol.ResetRequired), nil), GPUNeedsReset, "0000:18:00.0")
+	expectResult(t, "the worst reason wins", evaluateDevices(both, sample(protocol.ResetRequired, protocol.GPUIsLost), nil), GPULost, "0000:18:00.0")
+	expectResult(t, "permission denied", evaluateDevices(both, sample(protocol.NoPermission), nil), GPUMissing, "0000:18:00.0 (nvmlDeviceGetHandleByIndex_v2 failed: no permission (4))")
+	expectResult(t, "power cable is unplugged", evaluateDevices(both, sample(8), nil), GPUMissing, "failed: insufficient external power (8)")
+	expectResult(t, "an excluded GPU is not expected", evaluateDevices(both[:1], sample(protocol.NoPermission), nil), "OK", "")
 }
 
 func TestPortIsReportedAfterDropAfter(t *testing.T) {

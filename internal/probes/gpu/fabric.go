@@ -54,12 +54,12 @@ var fabricReasons = reasons.Table{
 // installed, the fabric manager may run in a container, so only the state reported by the GPUs counts. GPUs report
 // their registration state from driver 535 on, and the fabric's health from 550 on. On B200 and GB200 systems, whose
 // switches are not PCI devices, the number of GPUs on the fabric shows whether one is missing. The check also reports a failed
-// nvidia-imex.service.
+// nvidia-imex.service. In shared NVSwitch mode, an idle GPU stays "in progress", which is not a fault.
 var Fabric = probes.Define(probes.Kind{
 	Name:        "gpu-fabric",
 	Condition:   condition,
 	Description: "Checks that the fabric manager runs on hosts with NVSwitches and that the GPUs are registered with a healthy fabric.",
-	Reads:       "the fabric state from NVML, and the state of the fabric manager and IMEX units from systemd",
+	Reads:       "the fabric state from NVML, FABRIC_MODE from fabricmanager.cfg, and the state of the fabric manager and IMEX units from systemd",
 	Needs:       "the same as gpu-nvml, and the system bus",
 	Costs:       "calls to systemd; it shares the sample of gpu-nvml",
 	Reasons:     fabricReasons,
@@ -95,25 +95,47 @@ func (p fabricProbe) Run(ctx context.Context) health.Result {
 	if earlyResult != nil {
 		return *earlyResult
 	}
-	var units []systemd.Unit
-	if p.systemd != nil {
-		var err error
-		units, err = p.systemd.Units(ctx, fabricManagerUnit, imexUnit)
-		// Without D-Bus, as without systemd, only the state that the GPUs report counts.
-		if err != nil && (!errors.Is(err, fs.ErrNotExist) || hostlayout.HasDBus(p.host)) {
-			return probes.ResultFor(fabricReasons, FabricUnitsUnasked, "%v", err)
-		}
-	}
-	result := evaluateFabric(sample.Devices, len(found.Switches) > 0, units)
+	units, unitsErr := p.readUnits(ctx)
+	onDemand := !isManagerDown(units) && slices.ContainsFunc(sample.Devices, isRegistering) && p.machine.SharesSwitches()
+	result := evaluateFabric(sample.Devices, len(found.Switches) > 0, onDemand, units)
 	if len(found.Switches) == 0 && slices.ContainsFunc(sample.Devices, isOnFabric) {
 		present := append(addresses(found.GPUs), addresses(found.PassedThrough)...)
 		have := len(present)
-		if want, lost := p.inventory.ExpectNamed("GPUs on the NVLink fabric", present, boardSize(have)); have < want && result.Verdict == health.OK {
+		if want, lost := p.inventory.ExpectNamed("GPUs on the NVLink fabric", present, boardSize(have)); have < want && result.Verdict != health.Fatal {
 			result = probes.ResultFor(fabricReasons, GPUCountLow, "%d of %d GPUs are on the NVLink fabric; %s", have, want, inventory.AcceptHint).About(lost...)
 		}
 	}
 	p.machine.ExpectReset("gpu-fabric", result.Reason == FabricFailed)
-	return unknownIfCallsFailed(result, sample.Devices, "nvmlDeviceGetGpuFabricInfo")
+	if unitsErr != nil && !stopsNewJobs(fabricReasons, result) {
+		return probes.ResultFor(fabricReasons, FabricUnitsUnasked, "%v", unitsErr)
+	}
+	return unknownIfCallsFailed(fabricReasons, result, sample.Devices, "nvmlDeviceGetGpuFabricInfo")
+}
+
+// readUnits returns no units on a host without systemd or D-Bus. Only the state that the GPUs report counts there.
+func (p fabricProbe) readUnits(ctx context.Context) ([]systemd.Unit, error) {
+	if p.systemd == nil {
+		return nil, nil
+	}
+	units, err := p.systemd.Units(ctx, fabricManagerUnit, imexUnit)
+	if errors.Is(err, fs.ErrNotExist) && !hostlayout.HasDBus(p.host) {
+		return nil, nil
+	}
+	return units, err
+}
+
+// isManagerDown reports whether the fabric manager is installed on the host, and is neither running nor about to start.
+func isManagerDown(units []systemd.Unit) bool {
+	unit := findUnit(units, fabricManagerUnit)
+	if unit == nil || unit.Load == unitNotFound {
+		return false
+	}
+	return unit.Active != "active" && !unit.Queued
+}
+
+// isRegistering reports whether a GPU waits for the fabric manager to connect it.
+func isRegistering(d protocol.Device) bool {
+	return d.Fabric != nil && d.Fabric.State == protocol.FabricInProgress
 }
 
 // isOnFabric reports whether a GPU is connected to NVSwitches, wherever they are.
@@ -127,8 +149,9 @@ const hgxGPUs = 8
 // boardSize returns the smallest board or virtual machine that has this many GPUs on a fabric. They have a power of two.
 func boardSize(gpus int) int { return 1 << bits.Len(uint(gpus-1)) }
 
-func evaluateFabric(devices []protocol.Device, hasSwitches bool, units []systemd.Unit) health.Result {
-	if at := findUnit(units, fabricManagerUnit); hasSwitches && at != nil && at.Load != unitNotFound && at.Active != "active" && !at.Queued {
+// evaluateFabric reports the worst problem. onDemand is true if GPUs are connected only when a workload needs them.
+func evaluateFabric(devices []protocol.Device, hasSwitches, onDemand bool, units []systemd.Unit) health.Result {
+	if at := findUnit(units, fabricManagerUnit); hasSwitches && isManagerDown(units) {
 		return probes.ResultFor(fabricReasons, FabricManagerDown, "%s is %s (%s)", fabricManagerUnit, at.Active, at.Load).About(fabricManagerUnit)
 	}
 	broken, reporting := map[string][]string{}, 0
@@ -137,6 +160,9 @@ func evaluateFabric(devices []protocol.Device, hasSwitches bool, units []systemd
 			continue
 		}
 		reporting++
+		if onDemand && isRegistering(d) {
+			continue
+		}
 		if reason, detail := fabricFault(*d.Fabric); reason != "" {
 			broken[reason] = append(broken[reason], fmt.Sprintf("%s (%s)", d.PCI, detail))
 		}

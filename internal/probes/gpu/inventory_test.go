@@ -42,6 +42,19 @@ func TestGPUsMissingSinceBoot(t *testing.T) {
 	boot().expect("all are gone", gpu.GPUCountLow, "0 of 6 GPUs")
 }
 
+func TestGPUWithoutItsDriverStillCounts(t *testing.T) {
+	w := newFixture(t, fakenvml.NewHost(t))
+	w.env.Inventory = inventory.Open(t.TempDir(), w.env.Host, slog.New(slog.DiscardHandler))
+	w.AddGPU(gpuAt(0))
+	w.AddPCI(gpuAt(1), "0x10de", "0x030000", "nvidia")
+	w.AddPCI(gpuAt(2), "0x10de", "0x030000", "nouveau")
+	build[gpu.PCIOptions](w, gpu.PCI, nil).expect("with the driver", health.ReasonOK, "")
+	w.Bind(gpuAt(1), "")
+	build[gpu.PCIOptions](w, gpu.PCI, nil).expect("a boot without the driver", health.ReasonOK, "")
+	w.RemovePCI(gpuAt(1))
+	build[gpu.PCIOptions](w, gpu.PCI, nil).expect("a console adapter does not replace it", gpu.GPUCountLow, "")
+}
+
 func TestNarrowPCIeLink(t *testing.T) {
 	w := newFixture(t, fakenvml.NewHost(t))
 	w.AddGPU(gpuAt(0))

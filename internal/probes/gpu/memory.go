@@ -20,6 +20,18 @@ const (
 	PageRetirementPending = "PageRetirementPending"
 	ECCErrors             = "ECCErrors"
 	ECCErrorsOverLife     = "ECCErrorsOverLife"
+	TooManyRowsRemapped   = "TooManyRowsRemapped"
+	CorrectedECCStorm     = "CorrectedECCStorm"
+)
+
+// The counts at which a GPU's memory needs service.
+const (
+	// remappedRowsLimit is DCGM's limit for rows that were remapped after uncorrectable errors.
+	remappedRowsLimit = 512
+	// retiredPagesLimit is DCGM's limit for GPUs that retire pages instead.
+	retiredPagesLimit = 63
+	// correctedErrorsLimit is the limit of Azure's node health checks.
+	correctedErrorsLimit = 20_000_000
 )
 
 // memoryReasons are part of the public API. They are ordered by priority, worst first.
@@ -28,27 +40,29 @@ var memoryReasons = reasons.Table{
 	{Name: SRAMThresholdExceeded, Severity: reasons.Fatal, Class: reasons.Broken, Description: "a GPU has had more uncorrectable SRAM errors than NVIDIA's threshold allows", Action: "drain the node, confirm with nvidia-smi -q -d ECC, and have the GPU named in the message tested or replaced"},
 	{Name: RowRemapPending, Severity: reasons.Degraded, Class: reasons.NeedsService, Description: "a faulty GPU memory row will be remapped at the next reset", Action: "schedule a drain of the node and reset the GPU: nvidia-smi --gpu-reset -i ADDRESS"},
 	{Name: PageRetirementPending, Severity: reasons.Degraded, Class: reasons.NeedsService, Description: "a faulty GPU memory page will be retired at the next reset", Action: "schedule a drain of the node, then reset the GPU or reboot"},
-	{Name: ECCErrors, Severity: reasons.Degraded, Class: reasons.NeedsService, Description: "a GPU recently had uncorrectable memory errors", Action: "search dmesg for the PCI address and Xid 48, 63, 64, 94 and 95; workloads on the GPU may have failed. Reset the GPU if the errors continue"},
+	{Name: TooManyRowsRemapped, Severity: reasons.Degraded, Class: reasons.NeedsService, Description: "a GPU has remapped at least 512 memory rows after uncorrectable errors, or has retired at least 63 pages", Action: "schedule a replacement of the GPU named in the message; a reset does not help"},
+	{Name: ECCErrors, Severity: reasons.Degraded, Class: reasons.NeedsService, Description: "a GPU has had uncorrectable (double-bit) memory errors since its last reset", Action: "schedule a drain of the node, then reset the GPU or reboot; workloads on the GPU may have failed. Have the GPU replaced if the errors return"},
 	{Name: ECCErrorsOverLife, Severity: reasons.Degraded, Class: reasons.NeedsService, Description: "a GPU's lifetime count of uncorrectable memory errors has reached the configured limit", Action: "schedule a replacement of the GPU named in the message"},
+	{Name: CorrectedECCStorm, Severity: reasons.Degraded, Class: reasons.NeedsService, Description: "a GPU has corrected at least 20 million memory errors since its last reset", Action: "schedule a drain of the node and reboot it; have the GPU named in the message replaced if the errors return"},
 	gpuNotSampled, pciUnreadable,
 }
 
 // MemoryOptions configures the gpu-memory check.
 type MemoryOptions struct {
-	ECCWindow time.Duration `key:"eccWindow" doc:"how long the check stays degraded after an uncorrectable error; 0s: ignore these errors" min:"0s" max:"24h"`
+	ECCWindow time.Duration `key:"eccWindow" doc:"minimum time for which the check stays degraded after an uncorrectable error if persistence mode is off, because an idle GPU then loses its count; 0s: ignore these errors" min:"0s" max:"24h"`
 	ECCLife   int           `key:"eccLife" doc:"report degraded when a GPU has had this many uncorrectable errors in its lifetime; 0: off" min:"0"`
 }
 
 // Memory is the "gpu-memory" check. It detects GPU memory errors.
 //
 // It reads from NVML pending and failed row remappings (Ampere and newer), pending page retirements (older GPUs), and
-// the counts of uncorrectable errors since the driver was loaded and over the GPU's lifetime. Errors that already exist
-// at the first run after boot do not count as recent. A failed row remapping or an exceeded SRAM error threshold is
+// the counts of uncorrectable errors since the driver was loaded and over the GPU's lifetime. Uncorrectable errors and a
+// storm of corrected ones are reported until the GPU is reset. A failed row remapping or an exceeded SRAM error threshold is
 // reported until the GPU reports otherwise or the host reboots, even if the GPU stops responding.
 var Memory = probes.Define(probes.Kind{
 	Name:        "gpu-memory",
 	Condition:   condition,
-	Description: "Checks GPU memory for pending or failed row remappings, pending page retirements and uncorrectable errors.",
+	Description: "Checks GPU memory for pending, failed or too many row remappings and page retirements, uncorrectable errors, and storms of corrected errors.",
 	Reads:       "remapped rows, retired pages, ECC error counts and the SRAM error status from NVML",
 	Needs:       "the same as gpu-nvml",
 	Costs:       "no extra sample; it shares that of gpu-nvml",
@@ -87,7 +101,7 @@ func (p *memoryProbe) Run(ctx context.Context) health.Result {
 	p.baselines.Save(memoryBaseline, p.errors)
 	p.baselines.Save(rowsBaseline, p.remapFailed)
 	p.baselines.Save(sramBaseline, p.sramExceeded)
-	return unknownIfCallsFailed(r, sample.Devices, "nvmlDeviceGetRemappedRows", "nvmlDeviceGetRetiredPages", "nvmlDeviceGetEccMode", "nvmlDeviceGetTotalEccErrors", "nvmlDeviceGetSramEccErrorStatus")
+	return unknownIfCallsFailed(memoryReasons, r, sample.Devices, "nvmlDeviceGetRemappedRows", "nvmlDeviceGetRetiredPages", "nvmlDeviceGetEccMode", "nvmlDeviceGetTotalEccErrors", "nvmlDeviceGetSramEccErrorStatus", callFields)
 }
 
 // memoryEvaluator tracks the error counts of each GPU.
@@ -122,7 +136,7 @@ func (e *memoryEvaluator) evaluate(devices []protocol.Device, now time.Time) hea
 			return probes.ResultFor(memoryReasons, r.Name, "GPU %s", joinSorted(list)).About(addressesIn(list)...)
 		}
 	}
-	return probes.OK("no new GPU memory errors")
+	return probes.OK("no GPU has a memory fault")
 }
 
 // notReporting returns the addresses whose GPU is not among devices, or does not report a value.
@@ -147,10 +161,20 @@ func (e *memoryEvaluator) findProblems(d protocol.Device, now time.Time) []strin
 	if d.RetirementPending != nil && *d.RetirementPending {
 		problems = append(problems, PageRetirementPending)
 	}
-	if d.ECC == nil {
-		return problems
+	if d.RemappedRows != nil && d.RemappedRows.Uncorrectable >= remappedRowsLimit || d.RetiredPages >= retiredPagesLimit {
+		problems = append(problems, TooManyRowsRemapped)
 	}
-	if d.ECC.Volatile != nil && e.hasRecentErrors(d.PCI, *d.ECC.Volatile, now) {
+	if d.ECC != nil {
+		problems = append(problems, e.findECCProblems(d, now)...)
+	}
+	return problems
+}
+
+func (e *memoryEvaluator) findECCProblems(d protocol.Device, now time.Time) (problems []string) {
+	if d.ECC.Corrected >= correctedErrorsLimit {
+		problems = append(problems, CorrectedECCStorm)
+	}
+	if d.ECC.Volatile != nil && e.hasUncorrectedErrors(d, now) {
 		problems = append(problems, ECCErrors)
 	}
 	if d.ECC.Aggregate != nil && e.ECCLife > 0 && *d.ECC.Aggregate >= uint64(e.ECCLife) {
@@ -159,14 +183,15 @@ func (e *memoryEvaluator) findProblems(d protocol.Device, now time.Time) []strin
 	return problems
 }
 
-// hasRecentErrors records count and reports whether it increased within the window. A decrease means that the driver
-// was reloaded or the GPU was reset.
-func (e *memoryEvaluator) hasRecentErrors(address string, count uint64, now time.Time) bool {
-	before, known := e.errors[address]
-	lastIncrease := before.LastIncrease
-	if known && count > before.Count {
-		lastIncrease = now
+// hasUncorrectedErrors records a GPU's volatile count and reports whether it has had errors since its last reset.
+// Without persistence mode, a count of zero does not show a reset, so the errors last for at least the window.
+func (e *memoryEvaluator) hasUncorrectedErrors(d protocol.Device, now time.Time) bool {
+	seen := e.errors[d.PCI]
+	if *d.ECC.Volatile > seen.Count {
+		seen.LastIncrease = now
 	}
-	e.errors[address] = eccErrors{Count: count, LastIncrease: lastIncrease}
-	return e.ECCWindow > 0 && !lastIncrease.IsZero() && now.Sub(lastIncrease) < e.ECCWindow
+	seen.Count = *d.ECC.Volatile
+	e.errors[d.PCI] = seen
+	mayHaveLostCount := d.Persistence != nil && !*d.Persistence && now.Sub(seen.LastIncrease) < e.ECCWindow
+	return e.ECCWindow > 0 && (seen.Count > 0 || mayHaveLostCount)
 }

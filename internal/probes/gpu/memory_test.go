@@ -25,3 +25,28 @@ func TestSRAMThreshold(t *testing.T) {
 	}
 	a.env.Baselines.Close()
 }
+
+func TestMemoryCounts(t *testing.T) {
+	a := newNVMLFixture(t, 550)
+	for _, tc := range []struct {
+		name  string
+		lines []string
+		want  string
+	}{
+		{"double-bit errors before the agent started", []string{"3.ecc.volatile 2"}, gpu.ECCErrors},
+		{"double-bit errors before the last reset", []string{"3.ecc.aggregate 2", "3.remap.uncorrectable 1"}, health.ReasonOK},
+		{"rows at the limit", []string{"3.remap.uncorrectable 512"}, gpu.TooManyRowsRemapped},
+		{"rows below the limit", []string{"3.remap.uncorrectable 511", "3.remap.correctable 600"}, health.ReasonOK},
+		{"pages at the limit", []string{"3.field.29 60", "3.field.30 3"}, gpu.TooManyRowsRemapped},
+		{"pages below the limit", []string{"3.field.29 60", "3.field.30 2"}, health.ReasonOK},
+		{"a storm of corrected errors", []string{"3.field.3 8589934592"}, gpu.CorrectedECCStorm},
+		{"some corrected errors, and a storm long ago", []string{"3.field.3 5000", "3.field.5 8589934592"}, health.ReasonOK},
+	} {
+		a.setScenario(tc.lines...)
+		c := build[gpu.MemoryOptions](a.fixture, gpu.Memory, nil)
+		c.expect(tc.name, tc.want, "")
+		if tc.want != health.ReasonOK {
+			c.expectSubjects("0000:61:00.0")
+		}
+	}
+}

@@ -41,7 +41,7 @@ type MIGOptions struct {
 // MIGProfile is a count of MIG devices with one profile, such as 7x1g.10gb.
 type MIGProfile string
 
-var migProfile = regexp.MustCompile(`^([1-9][0-9]?[0-9]?)x([0-9]+(?:c\.[0-9]+)?g\.[0-9]+gb(?:\+[a-z.0-9]+)*)$`)
+var migProfile = regexp.MustCompile(`^([1-9][0-9]?[0-9]?)x([0-9]+(?:c\.[0-9]+)?g\.[0-9]+gb(?:[+-][a-z.0-9]+(?:,[a-z.0-9]+)*)*)$`)
 
 // UnmarshalText accepts the form COUNTxPROFILE.
 func (p *MIGProfile) UnmarshalText(text []byte) error {
@@ -96,7 +96,7 @@ func (p migProbe) Run(ctx context.Context) health.Result {
 	if earlyResult != nil {
 		return *earlyResult
 	}
-	return unknownIfCallsFailed(p.evaluate(sample.Devices), sample.Devices, partitionCalls...)
+	return unknownIfCallsFailed(migReasons, p.evaluate(sample.Devices), sample.Devices, partitionCalls...)
 }
 
 func (o MIGOptions) evaluate(devices []protocol.Device) health.Result {

@@ -3,10 +3,13 @@ package gpu
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/fettle-dev/fettle/internal/health"
+	"github.com/fettle-dev/fettle/internal/host/hostfs"
+	"github.com/fettle-dev/fettle/internal/host/nvidia"
 	"github.com/fettle-dev/fettle/internal/host/nvidia/protocol"
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/probes/baselines"
@@ -21,6 +24,7 @@ const (
 	NVLinkReduced    = "NVLinkReduced"
 	NVLinkRecovering = "NVLinkRecovering"
 	NVLinkErrors     = "NVLinkErrors"
+	NVLinkTraining   = "NVLinkTraining"
 )
 
 // nvlinkReasons are part of the public API.
@@ -30,6 +34,7 @@ var nvlinkReasons = reasons.Table{
 	{Name: NVLinkReduced, Severity: reasons.Degraded, Class: reasons.NeedsService, Description: "an NVLink is inactive although it was active, is configured to be, or is active on other GPUs of the same model", Action: "search dmesg for Xid 74, check the bridge between the GPUs and schedule a GPU reset"},
 	{Name: NVLinkRecovering, Severity: reasons.Degraded, Class: reasons.NeedsService, Description: "a GPU's NVLinks repeatedly go down and recover", Action: "search dmesg for Xid 74, and have the GPU, its bridge or the NVSwitch inspected before a link fails permanently"},
 	{Name: NVLinkErrors, Severity: reasons.Degraded, Class: reasons.NeedsService, Description: "a GPU's NVLinks have many transmission errors", Action: "schedule an inspection of the GPU, its bridge or the NVSwitch; errors are corrected by retransmission, which reduces bandwidth"},
+	{Name: NVLinkTraining, Severity: reasons.Unknown, Description: "an NVLink is not active yet, shortly after the host or the driver started", Action: "wait; a link that stays inactive is reported as a fault within 5 minutes"},
 	gpuNotSampled, pciUnreadable,
 }
 
@@ -46,12 +51,13 @@ type NVLinkOptions struct {
 //
 // It reads the state of each link and the recovery and error counters from NVML. GPUs in MIG mode are skipped, because
 // they do not use their links. The NVSwitches of B200 and GB200 systems are not PCI devices, so GPUs that report a fabric
-// count as connected to switches. Link history is kept until reboot, also across agent restarts.
+// count as connected to switches. Link history is kept until reboot, also across agent restarts. In shared NVSwitch
+// mode, the GPUs that no partition connects are skipped too.
 var NVLink = probes.Define(probes.Kind{
 	Name:        "gpu-nvlink",
 	Condition:   condition,
 	Description: "Checks that the GPUs' NVLinks are active, and counts their recoveries and errors.",
-	Reads:       "the state, recoveries and errors of each link from NVML; if links are down, the fabric manager's state from systemd",
+	Reads:       "the state, recoveries and errors of each link from NVML; if links are down, /proc/uptime, FABRIC_MODE from fabricmanager.cfg and the fabric manager's state from systemd",
 	Needs:       "the same as gpu-nvml",
 	Costs:       "no extra sample; it shares that of gpu-nvml",
 	Reasons:     nvlinkReasons,
@@ -59,8 +65,9 @@ var NVLink = probes.Define(probes.Kind{
 	Timeout:     sampleTimeout,
 	Thresholds:  health.Thresholds{Failure: 3, Success: 3},
 	DependsOn:   []string{checkNVML},
-}, func() NVLinkOptions { return NVLinkOptions{Recoveries: 10, Window: time.Hour} }, func(env probes.Env, o NVLinkOptions) probes.Probe {
+}, func() NVLinkOptions { return NVLinkOptions{Recoveries: 3, Window: time.Hour} }, func(env probes.Env, o NVLinkOptions) probes.Probe {
 	l := &nvlinkProbe{sampler: &sampler{machine: env.NVIDIA}, baselines: env.Baselines, inventory: env.Inventory, nvlinkEvaluator: newNVLinkEvaluator(o)}
+	l.host = env.Host
 	l.systemd = unitsOf(env)
 	l.isVirtual = sync.OnceValue(func() bool { return profile.IsVirtualOrCloud(env.Host) })
 	l.baselines.Load(nvlinkBaseline, &l.nvlinkState)
@@ -75,7 +82,10 @@ type nvlinkProbe struct {
 	baselines *baselines.Store
 	inventory *inventory.Store
 	systemd   probes.UnitLister
+	host      *hostfs.Root
 	isVirtual func() bool
+	// notReadyAt is the time of the last run in which the driver or the fabric was not ready.
+	notReadyAt time.Time
 	*nvlinkEvaluator
 }
 
@@ -85,21 +95,51 @@ func (p *nvlinkProbe) Run(ctx context.Context) health.Result {
 		return *earlyResult
 	}
 	sample, earlyResult := p.sample(ctx)
+	now := time.Now()
 	if earlyResult != nil {
+		p.notReadyAt = now
 		return *earlyResult
 	}
-	defer func() { p.baselines.Save(nvlinkBaseline, p.nvlinkState) }()
-	result := p.evaluate(sample.Devices, len(found.Switches) > 0, time.Now())
-	if result.Reason == NVLinkDown && len(found.Switches) > 0 && p.isManagerPending(ctx, sample.Devices) {
+	result := p.evaluateHost(ctx, found, sample.Devices, now)
+	result = p.allowForTraining(result, sample.Devices, now)
+	p.baselines.Save(nvlinkBaseline, p.nvlinkState)
+	p.machine.ExpectReset("gpu-nvlink", reportsInactiveLinks(result))
+	return unknownIfCallsFailed(nvlinkReasons, result, sample.Devices, callLinkState, callMIGMode, callFields)
+}
+
+func reportsInactiveLinks(r health.Result) bool {
+	return r.Reason == NVLinkDown || r.Reason == NVLinkReduced
+}
+
+// evaluateHost evaluates the links according to how the host's GPUs are connected.
+func (p *nvlinkProbe) evaluateHost(ctx context.Context, found nvidia.Inventory, devices []protocol.Device, now time.Time) health.Result {
+	hasSwitches := len(found.Switches) > 0
+	switched := hasSwitches || slices.ContainsFunc(devices, isOnFabric)
+	if switched && slices.ContainsFunc(devices, isDisconnected) && p.machine.SharesSwitches() {
+		return p.evaluateShared(devices, now)
+	}
+	// A direct link is down at both ends if one GPU is in MIG mode or belongs to a virtual machine.
+	lacksPeers := len(found.PassedThrough) > 0 || slices.ContainsFunc(devices, isInMIGMode)
+	if lacksPeers && !switched && !p.Required {
+		clear(p.MaxActive)
+	}
+	result := p.evaluate(devices, hasSwitches, now)
+	if result.Reason == NVLinkDown && hasSwitches && p.isManagerPending(ctx, devices) {
 		result.Reason = FabricNotReady
 		result.Message = fabricManagerUnit + " is not active; " + result.Message
 	}
-	inferable := p.Links == 0 && len(found.Switches)+len(found.PassedThrough) == 0
+	inferable := p.Links == 0 && !hasSwitches && !lacksPeers
 	if inferable && result.Verdict == health.OK {
-		result = p.withInferredFault(result, sample.Devices)
+		return p.withInferredFault(result, devices)
 	}
-	p.machine.ExpectReset("gpu-nvlink", result.Reason == NVLinkDown || result.Reason == NVLinkReduced)
-	return unknownIfCallsFailed(result, sample.Devices, callLinkState, callMIGMode, callFields)
+	return result
+}
+
+func isInMIGMode(d protocol.Device) bool { return d.MIG != nil && d.MIG.Enabled }
+
+// showsLinks reports whether a GPU uses its links, and their states could be read.
+func showsLinks(d protocol.Device) bool {
+	return !isInMIGMode(d) && findFailure(d, callLinkState, callMIGMode) == nil
 }
 
 const callLinkState = "nvmlDeviceGetNvLinkState"
@@ -126,7 +166,7 @@ func (e *nvlinkEvaluator) evaluate(devices []protocol.Device, hasSwitches bool, 
 	for _, d := range devices {
 		switched := hasSwitches || len(devices) > 1 && isOnFabric(d)
 		wanted := e.requiredLinks(d, devices, switched)
-		if len(d.Links) == 0 && wanted == 0 || d.MIG != nil && d.MIG.Enabled || findFailure(d, callLinkState, callMIGMode) != nil {
+		if len(d.Links) == 0 && wanted == 0 || !showsLinks(d) {
 			continue
 		}
 		linked++
@@ -162,10 +202,10 @@ func (e *nvlinkEvaluator) evaluate(devices []protocol.Device, hasSwitches bool, 
 		return probes.NotApplicable("the GPUs have no NVLinks, or do not use them")
 	case len(broken) > 0 && (wired || e.Required):
 		return probes.ResultFor(nvlinkReasons, NVLinkDown, "active links: GPU %s", joinSorted(broken)).About(addressesIn(broken)...)
-	case len(down) > 0 && (wired || e.Required):
+	case len(down) > 0 && len(broken) == 0:
 		return probes.ResultFor(nvlinkReasons, FabricNotReady, "waiting for the fabric manager; active links: GPU %s", joinSorted(down)).About(addressesIn(down)...)
-	case len(down) > 0:
-		return probes.ResultFor(nvlinkReasons, NVLinkReduced, "active links: GPU %s", joinSorted(down)).About(addressesIn(down)...)
+	case len(broken) > 0:
+		return probes.ResultFor(nvlinkReasons, NVLinkReduced, "active links: GPU %s", joinSorted(broken)).About(addressesIn(broken)...)
 	case len(recovering) > 0:
 		return probes.ResultFor(nvlinkReasons, NVLinkRecovering, "%d recoveries or more within %s: GPU %s", e.Recoveries, e.Window, joinSorted(recovering)).About(addressesIn(recovering)...)
 	case len(failing) > 0:

@@ -12,8 +12,8 @@ import (
 
 // withInferredFault replaces a passing result if links that connect GPUs directly have been down since boot.
 func (p *nvlinkProbe) withInferredFault(r health.Result, devices []protocol.Device) health.Result {
-	if slices.ContainsFunc(devices, func(d protocol.Device) bool { return d.MIG != nil && d.MIG.Enabled }) {
-		return r // the links to a GPU in MIG mode are down at both ends
+	if slices.ContainsFunc(devices, func(d protocol.Device) bool { return !showsLinks(d) }) {
+		return r
 	}
 	var have, want int
 	var short []string

@@ -135,6 +135,8 @@ func TestFailedCallIsNotHealthy(t *testing.T) {
 		reason string
 	}{
 		{gpu.Memory, []string{"7.nvmlDeviceGetRemappedRows 999"}, gpu.GPUNotSampled},
+		{gpu.Memory, []string{"7.nvmlDeviceGetRemappedRows 999", "0.ecc.volatile 1"}, gpu.ECCErrors},
+		{gpu.Recovery, []string{"4.field.230 3", "5.nvmlDeviceGetFieldValues 10"}, gpu.GPUNeedsPeersDrained},
 		{gpu.Memory, []string{"7.nvmlDeviceGetRemappedRows 3"}, "OK"},
 		{gpu.Memory, []string{"7.nvmlDeviceGetMigMode 999"}, "OK"},
 		{gpu.Recovery, []string{"4.field.230 2", "4.nvmlDeviceGetFieldValues 10"}, gpu.GPUNotSampled},
@@ -166,15 +168,6 @@ func TestSampleIsEvaluatedOncePerCheck(t *testing.T) {
 	a.Set("nvmlInit_v2 999")
 	nvml.expect("the new sample is shared too", "OK", "")
 	nvml.expect("once", gpu.NVMLFailed, "")
-}
-
-func TestNewECCErrorsAreReported(t *testing.T) {
-	a := newNVMLFixture(t, 550)
-	c := build[gpu.MemoryOptions](a.fixture, gpu.Memory, nil)
-	a.setScenario("0.ecc.volatile 4")
-	c.expect("old errors", "OK", "")
-	a.setScenario("0.ecc.volatile 5")
-	c.expect("a new one", gpu.ECCErrors, "GPU 0000:1b:00.0")
 }
 
 func TestNVMLFailureReasons(t *testing.T) {
@@ -276,12 +269,12 @@ func TestNVMLOptionsAreStrict(t *testing.T) {
 		t.Errorf("%q", errs)
 	}
 	var p gpu.MIGProfile
-	for _, good := range []string{"7x1g.10gb", "1x1g.10gb+me", "2x1c.2g.20gb"} {
+	for _, good := range []string{"7x1g.10gb", "1x1g.10gb+me", "2x1c.2g.20gb", "4x1g.24gb-me", "1x1g.24gb+me.all", "2x2g.48gb+gfx", "1x1g.24gb+me,gfx"} {
 		if err := p.UnmarshalText([]byte(good)); err != nil {
 			t.Errorf("%s: %v", good, err)
 		}
 	}
-	for _, bad := range []string{"", "1g.10gb", "0x1g.10gb", "7 x 1g.10gb", "x1g.10gb", "7x1g"} {
+	for _, bad := range []string{"", "1g.10gb", "0x1g.10gb", "7 x 1g.10gb", "x1g.10gb", "7x1g", "7x1g.10gb-", "7x1g.10gb,me"} {
 		if p.UnmarshalText([]byte(bad)) == nil {
 			t.Errorf("%q was accepted, want an error", bad)
 		}
@@ -360,6 +353,12 @@ func TestFabricWithoutSwitchesOnTheBus(t *testing.T) {
 	a.Set(fakenvml.Healthy(fakenvml.EightGPUs[:7]...)...)
 	a.sample()
 	build[gpu.NoOptions](a.fixture, gpu.Fabric, nil).expect("a GPU is missing", gpu.GPUCountLow, "7 of 8 GPUs")
+	a.Add("0.fabric.health 0x11a9")
+	a.sample()
+	build[gpu.NoOptions](a.fixture, gpu.Fabric, nil).expect("the fabric is degraded too", gpu.GPUCountLow, "")
+	a.env.Systemd = systemd.NewBus(filepath.Join(a.Dir, "run/dbus/system_bus_socket"))
+	a.Write("/usr/lib/systemd/system/dbus.socket", "")
+	build[gpu.NoOptions](a.fixture, gpu.Fabric, nil).expect("D-Bus is down too", gpu.GPUCountLow, "")
 }
 
 func TestFabricWithDriver535(t *testing.T) {

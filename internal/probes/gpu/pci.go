@@ -52,16 +52,16 @@ func (o PCIOptions) Validate(report func(what, allowed string, keys ...string)) 
 // Under /sys/bus/pci/devices it reads each device's vendor (0x10de) and class (0x0300 and 0x0302 are GPUs, 0x0680 is an
 // NVSwitch), and the first four bytes of each NVIDIA device's configuration space. A device bound to vfio-pci or a
 // similar driver is passed through to a virtual machine: it counts as present and is not checked further. Suspended
-// devices are not woken.
+// devices are not woken. AMD Instinct GPUs are counted, and their link width is read.
 //
 // A GPU that was seen since boot and then disappears is reported until it returns or the host reboots. The
 // expected count or addresses, if configured, take precedence over the GPUs seen. Otherwise a GPU that is missing since
-// boot is inferred from the NVSwitches and from earlier boots, and is only degraded.
+// boot is inferred from the board and from earlier boots, and is only degraded.
 var PCI = probes.Define(probes.Kind{
 	Name:        pciCheck,
 	Condition:   condition,
-	Description: "Checks that the host's NVIDIA GPUs and NVSwitches are present on the PCI bus and respond. It needs no driver.",
-	Reads:       "vendor, class and the link width and the first bytes of config under /sys/bus/pci/devices",
+	Description: "Checks that the host's NVIDIA GPUs, NVSwitches and AMD Instinct GPUs are on the PCI bus, that the GPUs have all their lanes, and that the NVIDIA devices respond. It needs no driver.",
+	Reads:       "vendor, class, device, the link width and the first bytes of config under /sys/bus/pci/devices",
 	Needs:       "the host's /sys",
 	Costs:       "a directory listing and a few small file reads per GPU",
 	Reasons:     pciReasons,
@@ -102,7 +102,7 @@ func (p *pciProbe) Run(context.Context) health.Result {
 	if err != nil {
 		return probes.ResultFor(pciReasons, PCIUnreadable, "%v", err)
 	}
-	present := append(addresses(found.GPUs), addresses(found.PassedThrough)...)
+	present := addresses(slices.Concat(found.GPUs, found.PassedThrough, found.AMD))
 	for _, address := range present {
 		p.seen[address] = true
 	}
@@ -110,7 +110,7 @@ func (p *pciProbe) Run(context.Context) health.Result {
 	inferred := p.inferFault(found, present)
 	p.countDevices(len(present), len(found.Switches))
 	if len(p.seen) == 0 && p.GPUs == 0 && len(p.Addresses) == 0 && inferred == nil {
-		return probes.NotApplicable("there is no NVIDIA GPU on the PCI bus")
+		return probes.NotApplicable("there is no NVIDIA GPU or AMD Instinct GPU on the PCI bus")
 	}
 	if missing := p.missingGPUs(present); len(missing) > 0 {
 		return probes.ResultFor(pciReasons, GPUMissing, "not on the PCI bus: GPU %s", joinSorted(missing)).About(missing...)
@@ -144,14 +144,22 @@ var gpusBySwitches = map[int]int{4: 8, 6: 8, 12: 16}
 // inferFault compares the GPUs and their links with what the board and earlier boots imply. It returns nil if they
 // match.
 func (p *pciProbe) inferFault(found nvidia.Inventory, present []string) *health.Result {
-	narrow := p.lanes.narrowLinks("GPU", addresses(found.GPUs))
+	usedAMD := slices.DeleteFunc(slices.Clone(found.AMD), nvidia.PCIDevice.PassedThrough)
+	narrow := p.lanes.narrowLinks("GPU", addresses(slices.Concat(found.GPUs, usedAMD)))
 	switches, lostSwitches := p.inventory.ExpectNamed(switchesKind, addresses(found.Switches), switchesByDesign(len(found.Switches), len(present)))
 	byDesign := gpusBySwitches[len(found.Switches)]
 	if len(present) == 0 { // the fabric manager's own virtual machine has only the switches
 		byDesign = 0
 	}
-	switch want, lost := p.inventory.ExpectNamed(gpusKind, present, byDesign); {
-	case len(present) < want && p.GPUs == 0 && len(p.Addresses) == 0:
+	if empty := p.machine.EmptyAMDSockets(found); empty > 0 {
+		byDesign = len(present) + empty
+	}
+	want, lost := p.inventory.ExpectNamed(gpusKind, present, byDesign)
+	// Until its driver is loaded, a GPU with a display output may look like a console adapter.
+	undriven := slices.DeleteFunc(addresses(found.Display), func(address string) bool { return !slices.Contains(lost, address) })
+	lost = slices.DeleteFunc(lost, func(address string) bool { return slices.Contains(undriven, address) })
+	switch {
+	case len(present)+len(undriven) < want && p.GPUs == 0 && len(p.Addresses) == 0:
 		return new(probes.ResultFor(pciReasons, GPUCountLow, "%d of %d GPUs are on the PCI bus: %s; %s", len(present), want, orNone(joinSorted(present)), inventory.AcceptHint).About(lost...))
 	case len(found.Switches) < switches:
 		return new(probes.ResultFor(pciReasons, NVSwitchCountLow, "%d of %d NVSwitches are on the PCI bus; %s", len(found.Switches), switches, inventory.AcceptHint).About(lostSwitches...))

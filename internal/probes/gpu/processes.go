@@ -91,7 +91,7 @@ func (p *processesProbe) Run(ctx context.Context) health.Result {
 	if err != nil {
 		return probes.ResultFor(processesReasons, ProcessesUnreadable, "%v", err)
 	}
-	return unknownIfCallsFailed(p.evaluate(tasks, time.Now()), sample.Devices, "nvmlDeviceGetComputeRunningProcesses")
+	return unknownIfCallsFailed(processesReasons, p.evaluate(tasks, time.Now()), sample.Devices, "nvmlDeviceGetComputeRunningProcesses")
 }
 
 // evaluate tracks the threads in state D and reports those that have been in it for at least StuckAfter.

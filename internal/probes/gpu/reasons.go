@@ -24,6 +24,7 @@ const (
 	GPUMissing      = "GPUMissing"
 	GPULost         = "GPULost"
 	GPUNeedsReset   = "GPUNeedsReset"
+	GPUOverheating  = "GPUOverheating"
 	GPUNotSampled   = "GPUNotSampled"
 )
 
@@ -33,6 +34,7 @@ var (
 	gpuMissing      = reasons.Reason{Name: GPUMissing, Severity: reasons.Fatal, Class: reasons.Broken, Description: "an expected GPU is missing", Action: "search dmesg for the PCI address in the message and power-cycle the host. If the GPU is still missing, have it and its slot inspected"}
 	gpuLost         = reasons.Reason{Name: GPULost, Severity: reasons.Fatal, Class: reasons.Broken, Description: "the driver has lost a GPU: it fell off the bus or is not responding", Action: "drain the node and reboot or power-cycle it; search dmesg for Xid 79 and earlier errors. Have the GPU inspected if this happens again"}
 	gpuNeedsReset   = reasons.Reason{Name: GPUNeedsReset, Severity: reasons.Fatal, Class: reasons.Broken, Description: "a GPU reports that it needs a reset", Action: "stop the workloads on the GPU named in the message and reset it: nvidia-smi --gpu-reset -i ADDRESS; reboot the node if that fails"}
+	gpuOverheating  = reasons.Reason{Name: GPUOverheating, Severity: reasons.Degraded, Class: reasons.NeedsService, Description: "a GPU or its memory has stayed at its slowdown temperature for 5 minutes, or the GPU is throttled almost all the time because of its temperature", Action: "check the host's fans, airflow and coolant; if only one GPU is affected, have its heat sink inspected"}
 	gpuNotSampled   = reasons.Reason{Name: GPUNotSampled, External: true, Severity: reasons.Unknown, Description: "NVML returned no sample, or the data that this check needs is missing for a GPU", Action: "see the results of the gpu-nvml and gpu-devices checks"}
 )
 
@@ -111,18 +113,24 @@ func findFailure(d protocol.Device, calls ...string) *protocol.Failure {
 }
 
 // unknownIfCallsFailed returns r, or an Unknown result if one of the calls that r depends on failed, because missing
-// data does not mean healthy. A Fatal result is kept, since the missing data could not improve it.
-func unknownIfCallsFailed(r health.Result, devices []protocol.Device, calls ...string) health.Result {
+// data does not mean healthy. It keeps a result that takes the node out of service, since the missing data could not
+// improve it.
+func unknownIfCallsFailed(table reasons.Table, r health.Result, devices []protocol.Device, calls ...string) health.Result {
 	var unresponsive []string
 	for _, d := range devices {
 		if f := findFailure(d, calls...); f != nil {
 			unresponsive = append(unresponsive, d.PCI+" ("+f.Call+" failed: "+f.Code.String()+")")
 		}
 	}
-	if len(unresponsive) == 0 || r.Verdict == health.Fatal {
+	if len(unresponsive) == 0 || stopsNewJobs(table, r) {
 		return r
 	}
 	return probes.ResultFor(reasons.Table{gpuNotSampled}, GPUNotSampled, "NVML error: GPU %s", joinSorted(unresponsive))
+}
+
+// stopsNewJobs reports whether a result is fatal, or has a reason of table that needs service.
+func stopsNewJobs(table reasons.Table, r health.Result) bool {
+	return r.Verdict == health.Fatal || slices.Contains(table.OfClass(reasons.NeedsService), r.Reason)
 }
 
 // addresses returns the PCI addresses of devices, in the same order.

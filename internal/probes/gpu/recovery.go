@@ -52,7 +52,7 @@ func (p recoveryProbe) Run(ctx context.Context) health.Result {
 	if earlyResult != nil {
 		return *earlyResult
 	}
-	return unknownIfCallsFailed(evaluateRecovery(sample.Devices), sample.Devices, callFields)
+	return unknownIfCallsFailed(recoveryReasons, evaluateRecovery(sample.Devices), sample.Devices, callFields)
 }
 
 // reasonOfRecovery maps each recovery action to its reason.

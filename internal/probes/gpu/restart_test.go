@@ -5,7 +5,12 @@ import (
 	"log/slog"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
+	"time"
 
+	"github.com/fettle-dev/fettle/internal/host/nvidia"
+	"github.com/fettle-dev/fettle/internal/host/nvidia/protocol"
+	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/probes/baselines"
 	"github.com/fettle-dev/fettle/internal/probes/gpu"
 	"github.com/fettle-dev/fettle/test/fakenvml"
@@ -79,6 +84,7 @@ func TestNVMLHistorySurvivesRestart(t *testing.T) {
 	a.restartAgent(file, "one")
 	expect("the same after one more restart", gpu.ECCErrors, gpu.NVLinkReduced)
 	a.restartAgent(file, "two")
+	a.setScenario(withoutFabric(faults[1:]...)...)
 	expect("after a reboot", "OK", "OK")
 }
 
@@ -95,4 +101,27 @@ func TestRowRemapFailurePersistsWhileGPUIsUnresponsive(t *testing.T) {
 	expect("one", "7.* 15", gpu.RowRemapFailed)
 	expect("two", "7.nvmlDeviceGetRemappedRows 999", gpu.GPUNotSampled)
 	a.env.Baselines.Close()
+}
+
+func TestLastingHeatSurvivesRestart(t *testing.T) {
+	w := newFixture(t, fakenvml.NewDGX(t, "550.54.15"))
+	file := filepath.Join(t.TempDir(), "baselines.json")
+	hot := protocol.Device{PCI: fakenvml.EightGPUs[0], ClockReasons: new(protocol.ClockHWThermal), Temperature: &protocol.Temperature{GPU: new(91), Slowdown: new(89)}}
+	replayed, err := nvidia.Recording{Reading: &nvidia.Reading{Sample: protocol.Sample{Devices: []protocol.Device{hot}}}}.Replay(w.env.Host)
+	if err != nil {
+		t.Fatal(err)
+	}
+	w.env.NVIDIA = replayed
+	synctest.Test(t, func(t *testing.T) {
+		for _, lasting := range []bool{false, true} {
+			w.restartAgent(file, "one")
+			for _, kind := range []probes.Kind{gpu.Temperature, gpu.Clocks} {
+				if got := kind.Build(w.env, kind.NewOptions()).Run(t.Context()); (got.Reason == gpu.GPUOverheating) != lasting {
+					t.Errorf("%s (lasting: %t): got %+v", kind.Name, lasting, got)
+				}
+			}
+			time.Sleep(5 * time.Minute)
+		}
+		w.env.Baselines.Close()
+	})
 }

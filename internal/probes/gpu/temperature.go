@@ -8,6 +8,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/host/nvidia/protocol"
 	"github.com/fettle-dev/fettle/internal/probes"
+	"github.com/fettle-dev/fettle/internal/probes/baselines"
 	"github.com/fettle-dev/fettle/internal/reasons"
 )
 
@@ -16,6 +17,7 @@ const GPUTooHot = "GPUTooHot"
 
 // temperatureReasons are part of the public API.
 var temperatureReasons = reasons.Table{
+	gpuOverheating,
 	{Name: GPUTooHot, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "a GPU or its memory has reached its slowdown temperature", Action: "check the host's fans, airflow and coolant"},
 	gpuNotSampled, pciUnreadable,
 }
@@ -44,11 +46,23 @@ var Temperature = probes.Define(probes.Kind{
 	Thresholds:  health.Thresholds{Failure: 3, Success: 3},
 	DependsOn:   []string{checkNVML},
 }, func() TemperatureOptions { return TemperatureOptions{Clear: 3} }, func(env probes.Env, o TemperatureOptions) probes.Probe {
-	return &temperatureProbe{sampler: &sampler{machine: env.NVIDIA}, temperatureEvaluator: temperatureEvaluator{TemperatureOptions: o, hot: map[string]bool{}}}
+	p := &temperatureProbe{sampler: &sampler{machine: env.NVIDIA}, baselines: env.Baselines, temperatureEvaluator: temperatureEvaluator{TemperatureOptions: o, hot: map[string]bool{}}}
+	p.baselines.Load(temperatureBaseline, &p.atLimit)
+	for part := range p.atLimit {
+		p.hot[part] = true
+	}
+	return p
 })
+
+// temperatureBaseline is the baseline key for the components that are at their limit.
+const temperatureBaseline = "gpu-temperature"
+
+// serviceAfter is how long heat or constant throttling must last until a GPU needs service.
+const serviceAfter = 5 * time.Minute
 
 type temperatureProbe struct {
 	*sampler
+	baselines *baselines.Store
 	temperatureEvaluator
 }
 
@@ -57,37 +71,47 @@ func (p *temperatureProbe) Run(ctx context.Context) health.Result {
 	if earlyResult != nil {
 		return *earlyResult
 	}
+	result := p.evaluate(sample.Devices, time.Now())
+	p.baselines.Save(temperatureBaseline, p.atLimit)
 	// NVML has two ways to report a GPU's temperature. Ignore failed calls if either one worked.
 	unreported := slices.DeleteFunc(slices.Clone(sample.Devices), func(d protocol.Device) bool { _, reported := degreesLeft(d.Temperature)["GPU"]; return reported })
-	return unknownIfCallsFailed(p.evaluate(sample.Devices), unreported, "nvmlDeviceGetTemperature", "nvmlDeviceGetMarginTemperature", callFields)
+	return unknownIfCallsFailed(temperatureReasons, result, unreported, "nvmlDeviceGetTemperature", "nvmlDeviceGetMarginTemperature", callFields)
 }
 
 // temperatureEvaluator tracks which components are too hot, keyed by component and PCI address.
 type temperatureEvaluator struct {
 	TemperatureOptions
 	hot map[string]bool
+	// atLimit omits the components that are hot only because of the option below.
+	atLimit streaks
 }
 
-func (e *temperatureEvaluator) evaluate(devices []protocol.Device) health.Result {
-	var hot []string
+func (e *temperatureEvaluator) evaluate(devices []protocol.Device, now time.Time) health.Result {
+	var hot, atLimit []string
 	reported := false
 	for _, d := range devices {
-		for part, listener := range degreesLeft(d.Temperature) {
+		for part, left := range degreesLeft(d.Temperature) {
 			reported = true
 			name := part + " " + d.PCI
 			margin := e.Below // 0 means at the limit
 			if e.hot[name] {
 				margin += e.Clear
 			}
-			e.hot[name] = listener <= margin
+			e.hot[name] = left <= margin
 			if e.hot[name] {
 				hot = append(hot, name)
 			}
+			if _, continues := e.atLimit[name]; left <= 0 || continues && left <= e.Clear {
+				atLimit = append(atLimit, name)
+			}
 		}
 	}
-	switch {
+	e.atLimit = e.atLimit.next(atLimit, now)
+	switch lasting := e.atLimit.lasting(serviceAfter, now); {
 	case !reported:
 		return probes.NotApplicable("the GPUs do not report temperature limits")
+	case len(lasting) > 0:
+		return probes.ResultFor(temperatureReasons, GPUOverheating, "at the temperature limit for %s or longer: %s", serviceAfter, joinSorted(lasting)).About(addressesIn(lasting)...)
 	case len(hot) > 0:
 		return probes.ResultFor(temperatureReasons, GPUTooHot, "at or above the temperature limit: %s", joinSorted(hot)).About(addressesIn(hot)...)
 	}
@@ -96,18 +120,18 @@ func (e *temperatureEvaluator) evaluate(devices []protocol.Device) health.Result
 
 // degreesLeft returns the margin to the slowdown temperature for each component that reports one.
 func degreesLeft(t *protocol.Temperature) map[string]int {
-	listener := map[string]int{}
+	left := map[string]int{}
 	if t == nil {
-		return listener
+		return left
 	}
 	switch {
 	case t.Margin != nil && t.SlowdownMargin != nil:
-		listener["GPU"] = *t.Margin - *t.SlowdownMargin
-	case t.GPU != nil && t.Slowdown != nil:
-		listener["GPU"] = *t.Slowdown - *t.GPU
+		left["GPU"] = *t.Margin - *t.SlowdownMargin
+	case t.GPU != nil && t.Slowdown != nil && *t.Slowdown > 0:
+		left["GPU"] = *t.Slowdown - *t.GPU
 	}
 	if t.Memory != nil && t.MemoryMax != nil && *t.MemoryMax > 0 {
-		listener["memory of GPU"] = *t.MemoryMax - *t.Memory
+		left["memory of GPU"] = *t.MemoryMax - *t.Memory
 	}
-	return listener
+	return left
 }

@@ -64,6 +64,8 @@ type Device struct {
 	RemappedRows *RemappedRows `json:"remappedRows,omitempty"`
 	// RetirementPending is true if memory pages are pending retirement. It applies to GPUs older than Ampere.
 	RetirementPending *bool `json:"retirementPending,omitempty"`
+	// RetiredPages is the number of memory pages that such a GPU has retired in its lifetime.
+	RetiredPages int `json:"retiredPages,omitempty"`
 	// SRAMThresholdExceeded is true if the GPU has had more uncorrectable SRAM errors than NVIDIA allows. It applies to
 	// Ampere and newer.
 	SRAMThresholdExceeded *bool `json:"sramThresholdExceeded,omitempty"`
@@ -100,14 +102,16 @@ const (
 	RecoverSystemReboot  Recovery = 7
 )
 
-// ECC holds the counts of a GPU's uncorrected memory errors.
+// ECC holds the counts of a GPU's memory errors.
 type ECC struct {
 	Enabled bool `json:"enabled"`
 	// ChangePending is true if Enabled changes at the next reset.
 	ChangePending bool `json:"changePending,omitempty"`
-	// Volatile counts since the last driver load or GPU reset. Aggregate counts over the GPU's lifetime.
+	// Volatile counts uncorrected errors since the last driver load or GPU reset. Aggregate counts them over the GPU's lifetime.
 	Volatile  *uint64 `json:"volatile,omitempty"`
 	Aggregate *uint64 `json:"aggregate,omitempty"`
+	// Corrected counts corrected errors since the last driver load or GPU reset.
+	Corrected uint64 `json:"corrected,omitempty"`
 }
 
 // RemappedRows describes the memory rows that were replaced by spare rows.
@@ -187,6 +191,7 @@ type ClockReason uint64
 
 // Reasons for reduced clock speeds.
 const (
+	ClockIdle         ClockReason = 0x01
 	ClockHWSlowdown   ClockReason = 0x08
 	ClockSWThermal    ClockReason = 0x20
 	ClockHWThermal    ClockReason = 0x40

@@ -15,18 +15,14 @@ import (
 func (r *deviceReader) readFields() {
 	queried := []nvml.FieldValue{
 		{FieldId: nvml.FI_DEV_GET_GPU_RECOVERY_ACTION},
+		{FieldId: nvml.FI_DEV_ECC_SBE_VOL_TOTAL},
+		{FieldId: nvml.FI_DEV_RETIRED_SBE},
+		{FieldId: nvml.FI_DEV_RETIRED_DBE},
 		{FieldId: nvml.FI_DEV_MEMORY_TEMP},
 		{FieldId: nvml.FI_DEV_TEMPERATURE_SLOWDOWN_TLIMIT},
-		{FieldId: nvml.FI_DEV_NVLINK_CRC_FLIT_ERROR_COUNT_TOTAL},
-		{FieldId: nvml.FI_DEV_NVLINK_CRC_DATA_ERROR_COUNT_TOTAL},
-		{FieldId: nvml.FI_DEV_NVLINK_REPLAY_ERROR_COUNT_TOTAL},
-		{FieldId: nvml.FI_DEV_NVLINK_RECOVERY_ERROR_COUNT_TOTAL},
 	}
-	for link := range r.Links {
-		for _, id := range []uint32{nvml.FI_DEV_NVLINK_ERROR_DL_CRC, nvml.FI_DEV_NVLINK_ERROR_DL_REPLAY, nvml.FI_DEV_NVLINK_ERROR_DL_RECOVERY, nvml.FI_DEV_NVLINK_COUNT_LINK_RECOVERY_EVENTS} {
-			queried = append(queried, nvml.FieldValue{FieldId: id, ScopeId: uint32(link)})
-		}
-	}
+	firstLinkField := len(queried)
+	queried = append(queried, linkFields(len(r.Links))...)
 	if !r.try(func() nvml.Return { return r.handle.GetFieldValues(queried) }, "nvmlDeviceGetFieldValues") {
 		return
 	}
@@ -42,10 +38,9 @@ func (r *deviceReader) readFields() {
 			}
 		}
 	}
+	r.LinkErrors = sumLinkErrors(queried[firstLinkField:])
 }
 
-// setField stores a field's value. GPUs up to Ampere count errors for all links together, Hopper counts them per link,
-// and later GPUs count only recoveries.
 func (r *deviceReader) setField(field uint32, value int64) {
 	switch field {
 	case nvml.FI_DEV_GET_GPU_RECOVERY_ACTION:
@@ -54,20 +49,53 @@ func (r *deviceReader) setField(field uint32, value int64) {
 		r.temperature().Memory = new(int(value))
 	case nvml.FI_DEV_TEMPERATURE_SLOWDOWN_TLIMIT:
 		r.temperature().SlowdownMargin = new(int(value))
-	case nvml.FI_DEV_NVLINK_CRC_FLIT_ERROR_COUNT_TOTAL, nvml.FI_DEV_NVLINK_CRC_DATA_ERROR_COUNT_TOTAL, nvml.FI_DEV_NVLINK_ERROR_DL_CRC:
-		r.linkErrors().CRC += uint64(value)
-	case nvml.FI_DEV_NVLINK_REPLAY_ERROR_COUNT_TOTAL, nvml.FI_DEV_NVLINK_ERROR_DL_REPLAY:
-		r.linkErrors().Replay += uint64(value)
-	case nvml.FI_DEV_NVLINK_RECOVERY_ERROR_COUNT_TOTAL, nvml.FI_DEV_NVLINK_ERROR_DL_RECOVERY, nvml.FI_DEV_NVLINK_COUNT_LINK_RECOVERY_EVENTS:
-		r.linkErrors().Recovery += uint64(value)
+	case nvml.FI_DEV_ECC_SBE_VOL_TOTAL:
+		if r.ECC != nil && r.ECC.Enabled && value > 0 {
+			r.ECC.Corrected = uint64(value)
+		}
+	case nvml.FI_DEV_RETIRED_SBE, nvml.FI_DEV_RETIRED_DBE:
+		r.RetiredPages += int(value)
 	}
 }
 
-func (r *deviceReader) linkErrors() *wire.LinkErrors {
-	if r.LinkErrors == nil {
-		r.LinkErrors = &wire.LinkErrors{}
+// linkFields returns the error counters of a GPU's links. GPUs up to Ampere count errors for all links together, Hopper
+// counts them per link, and later GPUs count only recoveries.
+func linkFields(links int) []nvml.FieldValue {
+	fields := []nvml.FieldValue{
+		{FieldId: nvml.FI_DEV_NVLINK_CRC_FLIT_ERROR_COUNT_TOTAL},
+		{FieldId: nvml.FI_DEV_NVLINK_CRC_DATA_ERROR_COUNT_TOTAL},
+		{FieldId: nvml.FI_DEV_NVLINK_REPLAY_ERROR_COUNT_TOTAL},
+		{FieldId: nvml.FI_DEV_NVLINK_RECOVERY_ERROR_COUNT_TOTAL},
 	}
-	return r.LinkErrors
+	for link := range links {
+		for _, id := range []uint32{nvml.FI_DEV_NVLINK_ERROR_DL_CRC, nvml.FI_DEV_NVLINK_ERROR_DL_REPLAY, nvml.FI_DEV_NVLINK_ERROR_DL_RECOVERY, nvml.FI_DEV_NVLINK_COUNT_LINK_RECOVERY_EVENTS} {
+			fields = append(fields, nvml.FieldValue{FieldId: id, ScopeId: uint32(link)})
+		}
+	}
+	return fields
+}
+
+// sumLinkErrors adds up the values of linkFields. An error that a driver reports in several ways counts once. It
+// returns nil if a counter could not be read this time, because the next complete sum would look like an increase.
+func sumLinkErrors(fields []nvml.FieldValue) *wire.LinkErrors {
+	sums := map[uint32]uint64{}
+	for _, f := range fields {
+		switch wire.Code(f.NvmlReturn) {
+		case wire.Success:
+			sums[f.FieldId] += uint64(valueOf(f))
+		case wire.NotSupported, wire.InvalidArgument, wire.NotFound, wire.NoPermission:
+		default:
+			return nil
+		}
+	}
+	if len(sums) == 0 {
+		return nil
+	}
+	return &wire.LinkErrors{
+		CRC:      max(sums[nvml.FI_DEV_NVLINK_CRC_FLIT_ERROR_COUNT_TOTAL]+sums[nvml.FI_DEV_NVLINK_CRC_DATA_ERROR_COUNT_TOTAL], sums[nvml.FI_DEV_NVLINK_ERROR_DL_CRC]),
+		Replay:   max(sums[nvml.FI_DEV_NVLINK_REPLAY_ERROR_COUNT_TOTAL], sums[nvml.FI_DEV_NVLINK_ERROR_DL_REPLAY]),
+		Recovery: max(sums[nvml.FI_DEV_NVLINK_RECOVERY_ERROR_COUNT_TOTAL], sums[nvml.FI_DEV_NVLINK_ERROR_DL_RECOVERY], sums[nvml.FI_DEV_NVLINK_COUNT_LINK_RECOVERY_EVENTS]),
+	}
 }
 
 // valueOf reads the member of the nvmlValue_t union that ValueType selects.

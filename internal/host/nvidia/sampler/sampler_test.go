@@ -153,6 +153,19 @@ func TestUnreadableRecoveryActionIsFailure(t *testing.T) {
 	}
 }
 
+func TestIncompleteLinkCountersAreOmitted(t *testing.T) {
+	s := completeMock(dgxh100.New())
+	for i, code := range []nvml.Return{nvml.ERROR_NOT_SUPPORTED, nvml.ERROR_TIMEOUT} {
+		s.Devices[i].(*server.Device).GetFieldValuesFunc = func(queried []nvml.FieldValue) nvml.Return {
+			queried[len(queried)-1].NvmlReturn = uint32(code)
+			return nvml.SUCCESS
+		}
+	}
+	if sample, _ := sampleOf(s); sample.Devices[0].LinkErrors == nil || sample.Devices[1].LinkErrors != nil {
+		t.Errorf("got %+v with an unsupported counter, and %+v after a timeout", sample.Devices[0].LinkErrors, sample.Devices[1].LinkErrors)
+	}
+}
+
 func TestUnsupportedLinkDoesNotHideLaterLinks(t *testing.T) {
 	s := completeMock(dgxh100.New())
 	s.Devices[0].(*server.Device).GetNvLinkStateFunc = func(link int) (nvml.EnableState, nvml.Return) {
