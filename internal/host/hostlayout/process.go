@@ -36,7 +36,7 @@ func findProcess(host *hostfs.Root, names []string, accept func(process) bool) (
 	}
 	entries, _ := host.ReadDir("/proc") // without /proc there is no process to find
 	for _, entry := range entries {
-		if entry.Name()[0] < '0' || entry.Name()[0] > '9' {
+		if !isPID(entry.Name()) {
 			continue
 		}
 		dir := path.Join("/proc", entry.Name())

@@ -2,7 +2,6 @@ package cni
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"net"
 	"path"
@@ -56,7 +55,7 @@ type DaemonOptions struct {
 var Daemon = probes.Define(probes.Kind{
 	Name:        "cni-daemon",
 	Condition:   "fettle.dev/NetworkReady",
-	Description: "Queries the daemon of Cilium, Calico, the AWS VPC CNI or Multus, and checks that the plugin's token has not expired.",
+	Description: "Queries the daemon of Cilium, Calico, the AWS VPC CNI, Azure CNI, OVN-Kubernetes or Multus, and checks that the plugin's token has not expired.",
 	Reads:       "the CNI configuration, the plugin's kubeconfig, the daemon's health endpoint and, if that is not found, the list of processes",
 	Needs:       "root and the host's network namespace",
 	Costs:       "a few small file reads, and one local request per daemon",
@@ -227,14 +226,15 @@ func (p *daemonProbe) setDependencies(plugins []*libcni.PluginConfig) {
 }
 
 func (p *daemonProbe) dependenciesOf(plugin *libcni.PluginConfig) (all []*dependency) {
-	const keyPrefix = "cni-daemon/"
-	facts, known := knownPlugins[plugin.Network.Type]
-	if !known {
-		return nil
+	for _, facts := range factsOf(plugin) {
+		all = append(all, p.newDependencies(facts, keysOf(plugin))...)
 	}
-	var keys pluginKeys
-	_ = json.Unmarshal(plugin.Bytes, &keys) // a key of another type stays empty
-	if facts.daemon != "" {
+	return all
+}
+
+func (p *daemonProbe) newDependencies(facts pluginFacts, keys pluginKeys) (all []*dependency) {
+	const keyPrefix = "cni-daemon/"
+	if facts.daemon != "" && len(facts.addresses(keys)) > 0 {
 		client := &daemonClient{host: p.env.Host, dial: p.dial, facts: facts, addresses: facts.addresses(keys)}
 		all = append(all, &dependency{key: keyPrefix + client.addresses[0], client: client, probe: probes.TolerateSlowness(facts.daemon, client)})
 	}

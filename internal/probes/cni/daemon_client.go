@@ -13,6 +13,7 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
+	"github.com/fettle-dev/fettle/internal/host/hostlayout"
 	"github.com/fettle-dev/fettle/internal/probes"
 )
 
@@ -32,8 +33,7 @@ type daemonClient struct {
 	addresses []string
 	// responded is the address at which the daemon last responded in this boot.
 	responded atomic.Pointer[string]
-	// pid is the daemon's last known process ID. It saves listing all processes.
-	pid atomic.Pointer[string]
+	processes hostlayout.ProcessSearch
 }
 
 func (c *daemonClient) Run(ctx context.Context) health.Result {
@@ -102,7 +102,7 @@ func (c *daemonClient) absentResult(what string) health.Result {
 		return c.result(DaemonDown, what)
 	}
 	responded := c.responded.Load() != nil
-	switch running, known := c.findProcess(); {
+	switch running, known := c.processes.Find(c.host, *c.facts.command); {
 	case running && !responded:
 		return probes.OK("%s is running, but its health endpoint was not found", c.facts.daemon)
 	case running:
@@ -125,41 +125,4 @@ func (c *daemonClient) mayListenElsewhere() bool {
 	// The daemon's pod mounts the socket's directory, so the directory exists before the process.
 	_, err := c.host.Stat(path.Dir(c.addresses[0]))
 	return isNotExist(err)
-}
-
-// findProcess reports whether the daemon's process runs. known is false if the agent may not see all processes.
-func (c *daemonClient) findProcess() (running, known bool) {
-	if pid := c.pid.Load(); pid != nil {
-		if is, _ := c.isDaemon(*pid); is { // the search reports an error
-			return true, true
-		}
-	}
-	entries, err := c.host.ReadDir("/proc")
-	_, initErr := c.host.ReadFile("/proc/1/comm")
-	known = err == nil && initErr == nil
-	for _, entry := range entries {
-		if !isInteger(entry.Name()) {
-			continue
-		}
-		is, err := c.isDaemon(entry.Name())
-		if is {
-			c.pid.Store(new(entry.Name()))
-			return true, true
-		}
-		exited := isNotExist(err) || errors.Is(err, syscall.ESRCH)
-		if err != nil && !exited {
-			known = false
-		}
-	}
-	return false, known
-}
-
-// isDaemon compares the name first, because reading the command line of a stuck process can block.
-func (c *daemonClient) isDaemon(pid string) (bool, error) {
-	name, err := c.host.ReadFile("/proc/" + pid + "/comm")
-	if err != nil || !strings.HasPrefix(string(name), c.facts.command.namePrefix) {
-		return false, err
-	}
-	args, err := c.host.ReadFile("/proc/" + pid + "/cmdline")
-	return strings.Contains(string(args), c.facts.command.argumentSuffix+"\x00"), err
 }

@@ -55,6 +55,15 @@ func httpQuery(path string) query {
 	}
 }
 
+// anyHTTPResponse queries a server that has no health endpoint. Rejecting the request shows that it serves requests.
+func anyHTTPResponse(ctx context.Context, conn net.Conn) (string, error) {
+	problem, err := httpQuery("/")(ctx, conn)
+	if errors.Is(err, errUnexpectedResponse) {
+		return "", nil
+	}
+	return problem, err
+}
+
 // ciliumProblem returns the failure in Cilium's status. It ignores warnings, which every start causes.
 func ciliumProblem(body io.Reader) string {
 	var response struct {

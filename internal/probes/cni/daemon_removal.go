@@ -14,7 +14,7 @@ import (
 // removableBaseline is the baseline key for removableDaemon.
 const removableBaseline = "cni-daemon/removable"
 
-// removableDaemon is a daemon that deletes its configuration when it stops. The runtime then uses the next file, so
+// removableDaemon is the daemon of Multus, which deletes its configuration when it stops. The runtime then uses the next file, so
 // pods still start.
 type removableDaemon struct {
 	Name   string `json:"name"`
@@ -23,9 +23,9 @@ type removableDaemon struct {
 	Removed time.Time `json:"removed"`
 }
 
-// trackRemoval records whether such a daemon is part of the current configuration.
+// trackRemoval records whether that daemon is part of the current configuration.
 func (p *daemonProbe) trackRemoval(plugins []*libcni.PluginConfig, now time.Time) {
-	i := slices.IndexFunc(p.dependencies, func(d *dependency) bool { return d.client != nil && d.client.facts.removesConfig })
+	i := slices.IndexFunc(p.dependencies, func(d *dependency) bool { return d.client != nil && d.client.facts.daemon == multusDaemon })
 	switch {
 	case i >= 0:
 		client := p.dependencies[i].client

@@ -36,7 +36,12 @@ var (
 	cilium   = install{`{"type": "cilium-cni"}`, "/run/cilium/cilium.sock", "/v1/healthz"}
 	calico   = install{`{"type": "calico"}`, "127.0.0.1:9099", "/liveness"}
 	multus   = install{`{"type": "multus-shim"}`, "/run/multus/multus.sock", "/healthz"}
+	azure    = install{`{"type": "azure-vnet", "ipam": {"type": "azure-cns"}}`, "127.0.0.1:10090", "/"}
+	ovn      = install{`{"type": "ovn-k8s-cni-overlay", "ipam": {}}`, "/run/ovn-kubernetes/cni/ovn-cni-server.sock", "/"}
 	installs = map[string]install{
+		"Azure":                    azure,
+		"Azure on another port":    {`{"type": "azure-vnet", "cnsurl": "http://127.0.0.1:99", "ipam": {"type": "azure-cns"}}`, "127.0.0.1:99", "/"},
+		"OVN-Kubernetes":           ovn,
 		"Cilium":                   cilium,
 		"chained Cilium":           {`{"type": "ptp"}, ` + cilium.plugins, cilium.address, cilium.path},
 		"Cilium below thin Multus": {`{"type": "multus", "delegates": [` + cilium.plugins + `]}`, cilium.address, cilium.path},
@@ -310,6 +315,11 @@ func TestDaemonThatHasNeverResponded(t *testing.T) {
 		want    string
 	}{
 		"a plugin without a daemon":   {`{"type": "bridge"}`, func(*node) {}, health.ReasonNotApplicable},
+		"Azure without its daemon":    {`{"type": "azure-vnet", "ipam": {"type": "azure-vnet-ipam"}}`, func(*node) {}, health.ReasonNotApplicable},
+		"azure-cns on another host":   {`{"type": "azure-vnet", "cnsurl": "http://192.0.2.1", "ipam": {"type": "azure-cns"}}`, func(*node) {}, health.ReasonNotApplicable},
+		"Cilium without azure-cns":    {`{"type": "cilium-cni", "ipam": {"type": "azure-ipam"}}`, func(n *node) { n.start(cilium) }, DaemonDown},
+		"azure-cns rejects the path":  {azure.plugins, func(n *node) { n.respond(azure, http.StatusNotFound, "") }, health.ReasonOK},
+		"ovnkube-node rejects a GET":  {ovn.plugins, func(n *node) { n.respond(ovn, http.StatusMethodNotAllowed, "") }, health.ReasonOK},
 		"Felix on another port":       {calico.plugins, func(n *node) { n.process(7, "calico-node -felix") }, health.ReasonOK},
 		"newer Felix on another port": {calico.plugins, func(n *node) { n.process(7, "calico component felix") }, health.ReasonOK},
 		"only Felix's probe runs":     {calico.plugins, func(n *node) { n.process(7, "/bin/calico-node -felix-live") }, DaemonDown},
@@ -445,8 +455,8 @@ func FuzzTokenExpiry(f *testing.F) {
 	})
 }
 
-func TestConfigToleratesARestartOfMultusOnly(t *testing.T) {
-	for plugin, tolerated := range map[string]time.Duration{"multus-shim": 90 * time.Second, "ptp": 0} {
+func TestConfigToleratesARestartOnlyOfDaemonsThatRemoveIt(t *testing.T) {
+	for plugin, tolerated := range map[string]time.Duration{"multus-shim": 90 * time.Second, ovnPlugin: 90 * time.Second, "ptp": 0} {
 		simulate(t, `{"type": "`+plugin+`"}`, func(n *node) {
 			n.write("/opt/cni/bin/"+plugin, "x")
 			n.probe = Config.Build(n.env, Config.NewOptions())
@@ -510,4 +520,36 @@ func TestMultusThatLeavesAnotherConfigurationIsDegraded(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestOVNBelowMultusRemovesItsConfigurationWhenItStops(t *testing.T) {
+	for _, file := range []string{"/run/multus/cni/net.d/" + ovnConfig, "/etc/cni/net.d/" + ovnConfig} {
+		simulate(t, `{"type": "multus-shim", "clusterNetwork": "/host`+file+`"}`, func(n *node) {
+			n.write(file, `{"cniVersion": "0.4.0", "name": "ovn-kubernetes", "type": "ovn-k8s-cni-overlay"}`)
+			n.write("/opt/cni/bin/multus-shim", "x")
+			n.write("/opt/cni/bin/"+ovnPlugin, "x")
+			config := Config.Build(n.env, Config.NewOptions())
+			config.Run(n.Context())
+			n.start(multus)
+			stop := n.start(ovn)
+			n.expect(health.ReasonOK)
+			stop()
+			n.remove(file)
+			if r := config.Run(n.Context()); r.Verdict != health.OK {
+				n.Errorf("cni-config fails during a restart: %+v", r)
+			}
+			n.expectFor(90*time.Second, health.ReasonOK)
+			n.expect(DaemonDown)
+		})
+	}
+}
+
+func TestOVNThatIsReplacedIsNotAFault(t *testing.T) {
+	simulate(t, ovn.plugins, func(n *node) {
+		n.write(ovn.address, "")
+		n.start(ovn)
+		n.expect(health.ReasonOK)
+		n.configure(`{"type": "bridge"}`)
+		n.expectFor(5*time.Minute, health.ReasonNotApplicable)
+	})
 }

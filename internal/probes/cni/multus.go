@@ -101,7 +101,8 @@ type removalFilter struct {
 }
 
 func (f *removalFilter) apply(ctx context.Context, c configChecker, r health.Result) health.Result {
-	removed := r.Reason == ConfigMissing && r.Subjects == health.NewSubjects(c.ConfigDir)
+	isRemovable := r.Subjects == health.NewSubjects(c.ConfigDir) || r.Subjects == health.NewSubjects(path.Join(c.ConfigDir, ovnConfig))
+	removed := r.Reason == ConfigMissing && isRemovable
 	switch {
 	case r.Verdict == health.OK:
 		f.expected = c.usesPlugin(func(p pluginFacts) bool { return p.removesConfig })

@@ -79,7 +79,7 @@ func (c configChecker) usesPlugin(match func(pluginFacts) bool) bool {
 		return false
 	}
 	n, _ := c.load(files[0]) // an invalid configuration has no plugins
-	return slices.ContainsFunc(n.configs, func(p *libcni.PluginConfig) bool { return match(knownPlugins[p.Network.Type]) })
+	return slices.ContainsFunc(n.configs, func(p *libcni.PluginConfig) bool { return slices.ContainsFunc(factsOf(p), match) })
 }
 
 // parse turns a file's content into a list of plugins; a *.conf or *.json file holds a single one.
