@@ -25,6 +25,8 @@ const (
 	ServiceRouteMissing       = "ServiceRouteMissing"
 	ServiceNameUnresolved     = "ServiceNameUnresolved"
 	ServiceAddressNotTried    = "ServiceAddressNotTried"
+	KubeProxyDown             = "KubeProxyDown"
+	KubeProxyStalled          = "KubeProxyStalled"
 )
 
 // serviceProxyReasons is part of the public API.
@@ -33,6 +35,8 @@ var serviceProxyReasons = reasons.Table{
 	{Name: ServiceRouteMissing, Severity: reasons.Fatal, Description: "there is no route to the API server's service address, so packets never reach the service proxy's rules", Action: "run ip route get ADDRESS; add a default route or a route for the service network, or remove the route that rejects it"},
 	{Name: ServiceNameUnresolved, External: true, Severity: reasons.Degraded, Description: "the service address is a DNS name that cannot be resolved, so the proxy was not tested", Action: "check the DNS servers, or set address to the cluster IP of the Service named kubernetes"},
 	{Name: ServiceAddressNotTried, Severity: reasons.Unknown, Description: "a local error prevented the connection attempt", Action: "see the message; the host may be out of file descriptors or local ports"},
+	{Name: KubeProxyDown, Severity: reasons.Degraded, Description: "kube-proxy is not running, so its rules keep sending connections to old endpoints", Action: "read the log of kube-proxy on this node; if it was replaced, delete its pod, disable its unit or reboot"},
+	{Name: KubeProxyStalled, Severity: reasons.Degraded, Description: "kube-proxy does not respond, or has not applied changes to Services in time", Action: "search the log of kube-proxy on this node for failed syncs, then restart it"},
 }
 
 // ServiceProxyOptions configures the service-proxy check.
@@ -61,8 +65,11 @@ func (o ServiceProxyOptions) Validate(report func(what, allowed string, keys ...
 
 // ServiceProxy is the "service-proxy" check. It opens a TCP connection to the API server's service address.
 //
-// That address is reachable only if kube-proxy or its replacement works on this node, so a failure means that Services
+// That address is reachable only through the rules of kube-proxy or its replacement, so a failure means that Services
 // are broken here, unless the API server itself is down. The agent must run in the host's network namespace.
+//
+// The rules outlive kube-proxy, so the check also examines kube-proxy itself. Its faults are only degraded: most
+// Services still work, and one Service that cannot be applied stalls every node.
 //
 // Each run opens a new connection and closes it
 // without sending data, because an established connection would survive a proxy failure.
@@ -72,10 +79,10 @@ func (o ServiceProxyOptions) Validate(report func(what, allowed string, keys ...
 var ServiceProxy = probes.Define(probes.Kind{
 	Name:        "service-proxy",
 	Condition:   "fettle.dev/NetworkReady",
-	Description: "Opens a TCP connection to the API server's service address, as a pod would, and checks the route to it if that fails.",
-	Reads:       "the outcome of a TCP connection; after a failure, the route to the address over rtnetlink",
+	Description: "Opens a TCP connection to the API server's service address, as a pod would, and checks that kube-proxy, if the node has it, still updates its rules.",
+	Reads:       "the outcome of a TCP connection; after a failure, the route to the address over rtnetlink; kube-proxy's health port, the names in /var/log/pods and, if the port does not respond, the list of processes",
 	Needs:       "the host's network namespace",
-	Costs:       "one connection; after a failure, two more and one request to the API server",
+	Costs:       "one connection and one local request; after a failure, two more and one request to the API server",
 	Reasons:     serviceProxyReasons,
 	Interval:    30 * time.Second,
 	Timeout:     3 * time.Second,
@@ -85,6 +92,28 @@ var ServiceProxy = probes.Define(probes.Kind{
 }, func() ServiceProxyOptions { return ServiceProxyOptions{} }, newServiceProxy)
 
 func newServiceProxy(env probes.Env, o ServiceProxyOptions) probes.Probe {
+	address := newServiceAddressProbe(env, o)
+	if env.Host == nil {
+		return address
+	}
+	kubeProxy := newKubeProxyProbe(env)
+	return probes.Func(func(ctx context.Context) health.Result {
+		ofAddress := address.Run(ctx)
+		if ofAddress.Verdict != health.OK && ofAddress.Verdict != health.NotApplicable {
+			return ofAddress
+		}
+		switch ofProxy := kubeProxy.Run(ctx); ofProxy.Verdict {
+		case health.NotApplicable:
+			return ofAddress
+		case health.OK:
+			return probes.OK("%s; %s", ofAddress.Message, ofProxy.Message)
+		default:
+			return ofProxy
+		}
+	})
+}
+
+func newServiceAddressProbe(env probes.Env, o ServiceProxyOptions) probes.Probe {
 	address := o.Address
 	if host, port := env.Getenv("KUBERNETES_SERVICE_HOST"), env.Getenv("KUBERNETES_SERVICE_PORT"); address == "" && host != "" && port != "" {
 		address = net.JoinHostPort(host, port)
