@@ -162,6 +162,7 @@ func TestSilentServerLastsUntilItRespondsOrIsUnmounted(t *testing.T) {
 		"a timeout, then a new lease":  {{files: leaseExpiredFor("30")}, hard, quiet, quiet, {files: leaseExpiredFor("0")}},
 		"a timeout without statistics": {hard, quiet, {after: time.Minute}},
 		"soft and hard NFS requests":   {{log: []string{timedOut}, want: ServerSilent}, nfs, quiet},
+		"a Lustre eviction expires":    {{log: []string{"LustreError: fs1-OST0003-osc-ffff8e2c: This client was evicted by fs1-OST0003;"}, want: ClientEvicted}, {after: time.Hour}},
 		"Lustre recovers silently":     {lustre, {files: tree{state: "current_state: CONNECTING\n"}, want: ServerSilent}, quiet, {files: tree{state: "current_state: FULL\nstate_history:\n"}}},
 		"Lustre is unmounted":          {lustre, quiet, {files: tree{mountTable: "2 1 0:77 / /b rw - lustre 192.0.2.7@o2ib:/fs-10 rw\n"}}},
 		"Lustre is mounted again":      {lustre, {files: tree{"/sys/fs/lustre/osc/fs-1-OST000a-osc-ffff8e2c00000000/active": "1"}}},

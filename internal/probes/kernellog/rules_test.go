@@ -144,6 +144,7 @@ var logSamples = []logSample{
 	{since: "4.19", text: "device-mapper: multipath: Failing path 8:32.", check: "storage", reason: PathFailed, objects: "8:32"},
 	{since: "5.10", text: "device-mapper: multipath: 253:3: Failing path 8:32.", check: "storage", reason: PathFailed, objects: "8:32"},
 	{since: "4.19", text: "nfs: server filer.example not responding, still trying", check: "storage", reason: ServerSilent, objects: "filer.example"},
+	{since: "4.19", text: "LustreError: 167-0: fs1-OST0003-osc-ffff8e2c41a3b000: This client was evicted by fs1-OST0003; in progress operations using this service will fail.", check: "storage", reason: ClientEvicted, objects: "fs1-OST0003"},
 	{since: "5.15", text: `CIFS: VFS: \\filer has not responded in 180 seconds. Reconnecting...`, check: "storage", reason: ServerSilent, objects: "filer"},
 
 	{since: "4.19", text: "NETDEV WATCHDOG: eth0 (e1000e): transmit queue 0 timed out", check: "network", reason: TransmitHung, objects: "eth0"},

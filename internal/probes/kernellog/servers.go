@@ -28,14 +28,26 @@ var nfsAndSMBRule = tally.Rule{
 	Ends: &tally.Rule{Texts: []string{"nfs: server "}, Pattern: tally.NewPattern(`^nfs: server (?P<object>\S+) OK`)},
 }
 
+// lustreTag starts each message of Lustre. Some versions add an error number.
+const lustreTag = `^Lustre(?:Error)?: (?:[0-9a-f]+-[0-9a-f]: )?`
+
 // lustrePrefix starts a message about an import, which is a client's connection to one target. The object is its name,
 // such as fs1-OST0003-osc-ffff8e2c41a3b000 or MGC192.0.2.7@tcp.
-const lustrePrefix = `^Lustre(?:Error)?: (?:[0-9a-f]+-[0-9a-f]: )?(?P<object>[^\s/]+): `
+const lustrePrefix = lustreTag + `(?P<object>[^\s/]+): `
 
 var lustreRule = tally.Rule{
 	Reason: ServerSilent, Texts: []string{" was lost; in progress"}, Pattern: tally.NewPattern(lustrePrefix + `Connection to `),
 	Within: serverWithin,
 	Ends:   &tally.Rule{Texts: []string{"Connection restored to "}, Pattern: tally.NewPattern(lustrePrefix + `Connection restored to `)},
+}
+
+// lustreEvictionRule names the target that evicted a client. The reconnection follows at once and does not undo the
+// failed operations, so the fault only expires. Old versions omit the import. Imports between servers, such as
+// fs1-MDT0000-lwp-OST0001, do not count.
+var lustreEvictionRule = tally.Rule{
+	Reason: ClientEvicted, Texts: []string{"This client was evicted by "},
+	Pattern: tally.NewPattern(lustreTag + `(?:\S+-(?:osc|mdc)-[^\sA-Z]+: )?This client was evicted by (?P<object>[^\s;]+)`),
+	Within:  30 * time.Minute,
 }
 
 // fileServers decides which of the servers that the kernel reported are still silent. The log alone does not show that:

@@ -22,6 +22,7 @@ const (
 	IOErrors           = "IOErrors"
 	DeviceResets       = "StorageDeviceResets"
 	ServerSilent       = "FileServerSilent"
+	ClientEvicted      = "LustreClientEvicted"
 	PathFailed         = "MultipathPathFailed"
 	VolumeFailed       = "VolumeFailed"
 	DeviceTimeouts     = "StorageDeviceTimeouts"
@@ -42,6 +43,7 @@ var storageReasons = reasons.Table{
 	{Name: NoPath, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "an NVMe namespace has no usable path, or a remote controller cannot be reconnected", Action: "list the paths with nvme list-subsys, then check the network and the storage server"},
 	{Name: PathFailed, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "multipath disabled a path to a disk because of errors", Action: "find the path with multipath -ll, then check its cable, switch port and controller"},
 	{Name: ServerSilent, External: true, Severity: reasons.Degraded, Class: reasons.NotHardware, Description: "a file server is not responding, so processes that use its mounts are blocked", Action: "check that the server is up and reachable"},
+	{Name: ClientEvicted, External: true, Severity: reasons.Degraded, Class: reasons.NotHardware, Description: "a Lustre server evicted this client, so pending operations failed and unwritten data may be lost", Action: "check the jobs that used the filesystem, and search the server's log for the cause; the client reconnects by itself"},
 	UnreadableReason,
 }
 
@@ -119,6 +121,7 @@ var storageRules = []tally.Rule{
 		Pattern: tally.NewPattern(`^nvme (?P<object>nvme\d+): Device not ready`),
 		Within:  24 * time.Hour,
 	},
+	lustreEvictionRule,
 }
 
 // Storage is the "storage-log" check. It detects disk and filesystem failures in the kernel log.
