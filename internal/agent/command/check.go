@@ -40,14 +40,15 @@ With --kernel-log, only the kernel log checks run, on a saved log instead of thi
 output of dmesg or journalctl, a syslog file, a copy of /dev/kmsg or a mix of these, also compressed with gzip.
 Every boot and host in it counts. A fault clears or expires only if the timestamps show that the following lines
 are later ones of the same boot. Lines in an unknown format are searched too, and counted in the output
-(kernelLog.linesNotUnderstood in JSON). A large log needs temporary space in TMPDIR.
+(kernelLog.linesNotUnderstood in JSON). A log with lines that were cut off, as by a pager, is never healthy
+(kernelLog.linesCutOff). A large log needs temporary space in TMPDIR.
 
 With --record, only the GPU, InfiniBand and kernel log checks run, and what they read is saved with serial
 numbers, addresses and host names replaced. Attach the file to the report of a wrong verdict. With --kernel-log
 too, that log is saved instead of this host's. --replay runs the checks on such a file, and executes nothing.
 
 Exit status: 0 healthy (also when something is degraded); 1 unhealthy; 2 the configuration is invalid, the saved
-log or recording is not recognised, or no check failed but at least one has no result.`,
+log or recording is not recognised, or no check failed but at least one has no result or the log is cut off.`,
 		Args: cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, names []string) error {
 			if output == "table" && len(names) > 0 { // show a named check even if it does not apply
@@ -60,6 +61,9 @@ log or recording is not recognised, or no check failed but at least one has no r
 			p, err := files.check(cmd, names)
 			if err != nil {
 				return err
+			}
+			if p.hasCutLines() && p.Counts.Fatal == 0 {
+				p.Status = "Unknown"
 			}
 			out := cmd.OutOrStdout()
 			if files.record == "-" {
@@ -231,6 +235,9 @@ func overallStatus(r health.Report) string {
 		return "Healthy"
 	}
 }
+
+// hasCutLines reports whether the checks read a saved log that may hide a fault.
+func (p checkReport) hasCutLines() bool { return p.KernelLog != nil && p.KernelLog.CutOff > 0 }
 
 // exitError returns nil for a healthy host, and otherwise the exit status.
 func (p checkReport) exitError() error {

@@ -61,6 +61,9 @@ func writeTable(w io.Writer, p checkReport, all bool) error {
 	if p.KernelLog != nil && p.KernelLog.NotUnderstood > 0 {
 		fmt.Fprintf(&rows, "%s; their text was still searched for faults\n", describeNotUnderstood(*p.KernelLog))
 	}
+	if s := p.KernelLog; p.hasCutLines() {
+		fmt.Fprintf(&rows, "%d of %d lines cut off (first: line %d), which can hide faults; save whole lines with: journalctl -k > FILE\n", s.CutOff, s.Lines, s.FirstCutOff)
+	}
 	t := tabwriter.NewWriter(w, 0, 8, 2, ' ', 0)
 	if _, err := io.WriteString(t, rows.String()); err != nil {
 		return err

@@ -113,7 +113,7 @@ func TestSavedLogIsFatalHoweverItWasCopied(t *testing.T) {
 			log := logCopies[name](strings.Join(lines, "\n"))
 			encoding := random.IntN(len(logEncodings))
 			report, err := checkSavedLog(t, logEncodings[encoding](log))
-			if (report.Counts.Fatal > 0) != (message != linkReady) {
+			if (report.Counts.Fatal > 0) != (message != linkReady) || err == nil && report.KernelLog.CutOff > 0 {
 				t.Errorf("%s, encoding %d: got %q, %v for\n%.1500s", name, encoding, report.Status, err, log)
 			}
 		}
@@ -142,6 +142,39 @@ func TestSavedLogOutput(t *testing.T) {
 		stdout, stderr, code := run(t, "check", "-o", tc.output, "--kernel-log", writeLog(t, nil, tc.log))
 		if code != tc.code || !strings.Contains(stdout, tc.want) {
 			t.Errorf("%s: got exit status %d and\n%s%s", tc.name, code, stdout, stderr)
+		}
+	}
+}
+
+func TestSavedLogWithCutLinesIsNotHealthy(t *testing.T) {
+	const prefix = "Dec 05 03:00:00 ip-192-0-2-117.us-east-2.compute.internal kernel: "
+	logOf := func(messages ...string) string { return prefix + strings.Join(messages, "\n"+prefix) }
+	whole := logOf("Linux version 6.8.0", driverLoaded, "nvme nvme0: Disabling device after reset failure: -19", linkReady)
+	cut := func(mark string) string { return replacing(`(?m)^(.{79}).+`, "${1}"+mark)(whole) }
+	for name, tc := range map[string]struct {
+		log, want string
+		code      int
+	}{
+		"less":                 {cut(">") + "\nlines 1-4/4 (END)", "4 of 5 lines cut off (first: line 1)", 2},
+		"no mark":              {cut(""), "4 of 4 lines cut off", 2},
+		"three dots":           {cut("..."), "4 of 4 lines cut off", 2},
+		"one line":             {logOf("ok", "nvme nvme0: D>"), "(first: line 2)", 2},
+		"an ellipsis":          {logOf("nvme nvme0: D…: -19"), "cut off", 2},
+		"beside whole lines":   {logOf(linkReady) + "\n" + cut(">"), "(first: line 2)", 2},
+		"inside an Xid's code": {logOf(linkReady, "NVRM: Xid (PCI:0000:3b:00): 7"), "(first: line 2)", 2},
+		"a fault still shows":  {logOf(lostGPU[:40] + ">"), "cut off", 1},
+		"brackets":             {logOf("<TASK>", "</TASK>", "sda: sda1 < sda5 >"), "healthy", 0},
+		"an arrow":             {logOf("ACPI: link ->"), "healthy", 0},
+		"the kernel's dots":    {logOf("Unpacking initramfs..."), "healthy", 0},
+		"a short line with >":  {logOf(linkReady, "sda5 >"), "healthy", 0},
+		"similar lines":        {logOf("sda: sda1", "sdb: sdb1", "sdc: sdc1", "sdd: sdd1"), "healthy", 0},
+		"registers":            {logOf("RAX: 00000000", "RDX: 00000000", "CR2: 00000000", "DR0: 00000000"), "healthy", 0},
+		"wrapped":              {replacing(`.{80}`, "$0\n")(logOf("Linux version 6.8.0", driverLoaded, "usb 1-1: new device", linkReady)), "healthy", 0},
+		"a process's line":     {logOf("ok") + "\nDec 05 03:00:01 n1 app[7]: " + linkReady + ">", "healthy", 0},
+	} {
+		stdout, stderr, code := run(t, "check", "--kernel-log", writeLog(t, nil, tc.log))
+		if code != tc.code || !strings.Contains(stdout, tc.want) || strings.Contains(stdout, "\nhealthy") != (code == 0) {
+			t.Errorf("%s: got exit status %d and\n%s%s", name, code, stdout, stderr)
 		}
 	}
 }

@@ -38,6 +38,9 @@ type Summary struct {
 	// NotUnderstood counts the lines in no known format, which are still searched. FirstNotUnderstood is a line number.
 	NotUnderstood      int `json:"linesNotUnderstood" yaml:"linesNotUnderstood"`
 	FirstNotUnderstood int `json:"firstLineNotUnderstood,omitempty" yaml:"firstLineNotUnderstood,omitempty"`
+	// CutOff counts the lines whose end is missing, as in a copy from a pager. FirstCutOff is a line number.
+	CutOff      int `json:"linesCutOff,omitempty" yaml:"linesCutOff,omitempty"`
+	FirstCutOff int `json:"firstLineCutOff,omitempty" yaml:"firstLineCutOff,omitempty"`
 	// Boots is an estimate, which is too high if the lines are out of order.
 	Boots int `json:"boots" yaml:"boots"`
 	// Hosts are the first host names.

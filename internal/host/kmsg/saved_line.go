@@ -13,7 +13,7 @@ import (
 // textFormats are the expressions for the prefixes of lines. They are compiled only if a log is replayed.
 var textFormats = sync.OnceValue(func() (f struct {
 	color, verbose, decoded, uptime, delta, bracketed, wall, unix, kernel, process, host, foreign, wording *regexp.Regexp
-	clock, sender, embedded, marker, dmesgJSON                                                             *regexp.Regexp
+	clock, sender, embedded, marker, dmesgJSON, cutXid, register                                           *regexp.Regexp
 	entities, escapes                                                                                      *strings.Replacer
 },
 ) {
@@ -44,6 +44,8 @@ var textFormats = sync.OnceValue(func() (f struct {
 	// Anything else before a full timestamp comes from a login prompt, grep or a quotation.
 	f.foreign = regexp.MustCompile(`^([^"]{1,120}?)\[ *\d{1,10}\.\d{1,6}\] `)
 	f.wording = regexp.MustCompile(`^(?:Linux version |Command line: |NVRM: |ACPI: |usb \d|EXT4-fs |XFS \(|audit: type=|IPv6: |[\w-]+ [0-9a-f]{4}:[0-9a-f]{2}:[0-9a-f]{2}\.[0-7][: ])`)
+	f.cutXid = regexp.MustCompile(`NVRM: X(?:id?)?(?: \([^)]*(?:\):? ?\d*)?)?[ >$.…]*$`)
+	f.register = regexp.MustCompile(`^\w{2,3} ?: +[0-9a-f]{8}`)
 	return f
 })
 

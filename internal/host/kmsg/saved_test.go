@@ -139,7 +139,7 @@ func FuzzReadSaved(f *testing.F) {
 			return
 		}
 		defer saved.Close()
-		if c := saved.Capture(); c.Error != "" || c.Now < 0 || saved.NotUnderstood > saved.Lines {
+		if c := saved.Capture(); c.Error != "" || c.Now < 0 || max(saved.NotUnderstood, saved.FirstCutOff) > saved.Lines {
 			t.Errorf("got %+v and %+v", saved.Summary, c)
 		}
 	})

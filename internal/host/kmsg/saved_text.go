@@ -40,6 +40,7 @@ type savedParser struct {
 	stamp       entry
 	journal     journalEntry
 	invalidJSON int
+	cuts        cutDetector
 }
 
 func (p *savedParser) parse() error {
@@ -68,6 +69,9 @@ func (p *savedParser) parse() error {
 	p.flushJournal()
 	p.flushText()
 	p.finish()
+	cut := p.cuts.result()
+	p.CutOff = cut.count
+	p.FirstCutOff = cut.first
 	return p.spool.err
 }
 
@@ -120,6 +124,7 @@ func (p *savedParser) parseText(text string) error {
 		}
 		p.shellHost = l.shellHost
 	}
+	p.cuts.observe(p.number, text, l)
 	canContinue := p.hasPending && p.pending.timed && len(p.pending.text) < maxRecord
 	switch {
 	case l.hasTime() && l.uptime == p.stamp.uptime && l.wall.Equal(p.stamp.wall): // the lines of one message

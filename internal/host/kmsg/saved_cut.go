@@ -1,0 +1,119 @@
+package kmsg
+
+import (
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+)
+
+const (
+	// minScreen and maxScreen are the plausible widths of a terminal.
+	minScreen, maxScreen = 40, 500
+	// minMarked lines with a pager's mark in one column were cut, even if the log has longer lines from elsewhere.
+	minMarked = 3
+	// minSources is how many different drivers must end a line in the last column to show a cut without marks. The lines
+	// of one driver often have one length.
+	minSources = 4
+)
+
+// cutDetector finds the lines whose end a pager or a terminal has removed. Such a line can hide a fault.
+type cutDetector struct {
+	widest int
+	// marked holds the lines with a pager's mark, by width.
+	marked [maxScreen + 1]lineSet
+	// full are the lines of the greatest width, and sources their distinct first words.
+	full    lineSet
+	sources []string
+	// xids are the Xid messages that end before their code does.
+	xids lineSet
+	// last is the latest line. The next line shows whether it was only wrapped.
+	last measuredLine
+}
+
+type measuredLine struct {
+	number, width int
+	message       string
+}
+
+// lineSet counts lines, and keeps the number of the first.
+type lineSet struct{ count, first int }
+
+func (s *lineSet) add(number int) {
+	if s.count++; s.count == 1 {
+		s.first = number
+	}
+}
+
+// observe takes each line of text, and its parsed form.
+func (d *cutDetector) observe(number int, text string, l textLine) {
+	if !l.timed && !l.understood() {
+		d.last = measuredLine{}
+		return
+	}
+	d.finishLine()
+	width := utf8.RuneCountInString(strings.TrimRight(text, " "))
+	if width > d.widest {
+		d.widest = width
+		d.full = lineSet{}
+		d.sources = nil
+	}
+	if l.fromProcess {
+		return
+	}
+	d.last = measuredLine{number: number, width: width, message: strings.TrimSpace(l.text)}
+	if isScreenWidth(width) && hasCutMark(d.last.message) {
+		d.marked[width].add(number)
+	}
+}
+
+// finishLine counts the latest line, which no other line continues.
+func (d *cutDetector) finishLine() {
+	l := d.last
+	d.last = measuredLine{}
+	if strings.Contains(l.message, "NVRM: X") && textFormats().cutXid.MatchString(l.message) {
+		d.xids.add(l.number)
+	}
+	if l.width != d.widest || !isScreenWidth(l.width) {
+		return
+	}
+	d.full.add(l.number)
+	source := l.message
+	if end := strings.IndexFunc(source, func(r rune) bool { return !unicode.IsLetter(r) }); end >= 0 {
+		source = source[:end]
+	}
+	source = source[:min(len(source), 2)] // the rest may name a device, as in sda and sdb
+	isRegister := textFormats().register.MatchString
+	if len(d.sources) < minSources && !slices.Contains(d.sources, source) && !isRegister(l.message) {
+		d.sources = append(d.sources, source)
+	}
+}
+
+// result returns the largest set of lines that were cut in one way.
+func (d *cutDetector) result() lineSet {
+	d.finishLine()
+	found := []lineSet{d.xids}
+	for width, marked := range d.marked {
+		if width == d.widest || marked.count >= minMarked {
+			found = append(found, marked)
+		}
+	}
+	if len(d.sources) == minSources {
+		found = append(found, d.full)
+	}
+	return slices.MaxFunc(found, func(a, b lineSet) int { return a.count - b.count })
+}
+
+func isScreenWidth(width int) bool { return width >= minScreen && width <= maxScreen }
+
+// hasCutMark reports whether a message has the > of less or the ellipsis of systemd's tools. The kernel's own > closes
+// a bracket, as in <TASK>, or is part of an arrow.
+func hasCutMark(message string) bool {
+	rest, marked := strings.CutSuffix(message, ">")
+	if !marked {
+		return strings.Contains(message, "…") && !strings.HasPrefix(message, "systemd")
+	}
+	closesBracket := strings.LastIndex(rest, "<") > strings.LastIndex(rest, ">")
+	isArrow := strings.TrimRight(rest, "-=>") != rest
+	return !closesBracket && !isArrow
+}
