@@ -3,8 +3,6 @@ package agent
 import (
 	"context"
 	"fmt"
-	"os"
-	"path/filepath"
 	"strings"
 	"time"
 
@@ -30,8 +28,8 @@ type Finding struct {
 // preflightTimeout limits each request to the host or the API server.
 const preflightTimeout = 10 * time.Second
 
-// Preflight checks the agent's requirements on this host. Its only side effects are to write and remove files in the
-// state and package directories and to run /bin/true on the host. Writes to the API server are dry runs.
+// Preflight checks the agent's requirements on this host. It leaves nothing behind: its files have no name, and it
+// removes the unit in which it runs /bin/true. Writes to the API server are dry runs.
 func Preflight(ctx context.Context, o Options) []Finding {
 	host, err := hostfs.Open(o.Config.HostRoot)
 	if err != nil {
@@ -73,15 +71,7 @@ func checkHostProcesses(host *hostfs.Root) Finding {
 
 func checkStateDir(dir string) Finding {
 	f := Finding{Need: "state directory"} // optional: without it, state is lost on restart
-	path := filepath.Join(dir, "preflight-"+uuid.NewString()+".json")
-	err := os.MkdirAll(dir, 0o700)
-	if err == nil {
-		err = statefile.Write(path, 1, "written by preflight")
-	}
-	if err == nil {
-		err = os.Remove(path)
-	}
-	if err != nil {
+	if err := tryWrite(dir); err != nil {
 		f.Detail = err.Error() + "; pass a writable, persistent directory with --state-dir"
 		return f
 	}

@@ -1,13 +1,6 @@
 package agent
 
 import (
-	"errors"
-	"fmt"
-	"os"
-	"path/filepath"
-
-	"github.com/google/uuid"
-
 	"github.com/fettle-dev/fettle/internal/agent/config"
 	"github.com/fettle-dev/fettle/internal/agent/work"
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
@@ -46,53 +39,16 @@ func tryWriteDir(host *hostfs.Root, dirPath string) error {
 	if err != nil {
 		return err
 	}
-	at := host.Writable(resolved)
-	if err := os.MkdirAll(at, 0o755); err != nil {
-		return err
-	}
-	tried := filepath.Join(at, "preflight-"+uuid.NewString())
-	if err := os.WriteFile(tried, nil, 0o600); err != nil {
-		return err
-	}
-	return os.Remove(tried)
+	return tryWrite(host.Writable(resolved))
 }
 
 // checkFileOwnership checks that the agent can create files with any owner and mode, which it needs to unpack images.
 func checkFileOwnership(dir string) Finding {
 	f := Finding{Need: "files of any owner"}
-	dirPath := filepath.Join(dir, "preflight-"+uuid.NewString())
-	defer func() { _ = os.RemoveAll(dirPath) }()
-	if err := tryOwner(dirPath); err != nil {
+	if err := tryOwner(dir); err != nil {
 		f.Detail = err.Error() + "; unpacking an image preserves the owners of its files"
 		return f
 	}
 	f.OK, f.Detail = true, "can be created and changed"
 	return f
-}
-
-// nonRootID is a user and group ID other than root's.
-const nonRootID = 1
-
-func tryOwner(dirPath string) error {
-	if err := os.MkdirAll(dirPath, 0o700); err != nil {
-		return err
-	}
-	if err := os.Chown(dirPath, nonRootID, nonRootID); err != nil {
-		return fmt.Errorf("%w: requires CAP_CHOWN", err)
-	}
-	file := filepath.Join(dirPath, "file")
-	if err := os.WriteFile(file, nil, 0o600); err != nil {
-		return fmt.Errorf("%w: requires CAP_DAC_OVERRIDE", err)
-	}
-	if err := os.Chown(file, nonRootID, nonRootID); err != nil {
-		return fmt.Errorf("%w: requires CAP_CHOWN", err)
-	}
-	if err := os.Chmod(file, 0o755|os.ModeSetgid); err != nil {
-		return fmt.Errorf("%w: requires CAP_FOWNER", err)
-	}
-	info, err := os.Stat(file)
-	if err == nil && info.Mode()&os.ModeSetgid == 0 {
-		err = errors.New("cannot set the setgid bit on another group's file: requires CAP_FSETID")
-	}
-	return err
 }

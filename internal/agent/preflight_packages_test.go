@@ -10,7 +10,7 @@ import (
 	"github.com/fettle-dev/fettle/test/tier"
 )
 
-// The package checks must leave no files behind, and must report a directory that is not writable.
+// The package checks must leave no files or directories behind, and must report a directory that is not writable.
 func TestPreflightOfPackages(t *testing.T) {
 	tier.Root(t)
 	dir := t.TempDir()
@@ -26,10 +26,11 @@ func TestPreflightOfPackages(t *testing.T) {
 	if f := checkFileOwnership(filepath.Join(dir, "state")); !f.OK || f.Required {
 		t.Errorf("%+v", f)
 	}
-	for _, dirPath := range []string{"packages", "logs", "state"} {
-		if left, err := os.ReadDir(filepath.Join(dir, dirPath)); err != nil || len(left) > 0 {
-			t.Errorf("%s contains %v, %v, want it empty", dirPath, left, err)
-		}
+	if f := checkStateDir(filepath.Join(dir, "var/lib/state")); !f.OK {
+		t.Errorf("%+v", f)
+	}
+	if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {
+		t.Errorf("the host contains %v, %v, want it empty", left, err)
 	}
 	write(t, filepath.Join(dir, "file"), "")
 	c.LogRoot = "/file/logs"
@@ -38,5 +39,18 @@ func TestPreflightOfPackages(t *testing.T) {
 	}
 	if f := checkFileOwnership(filepath.Join(dir, "file")); f.OK || f.Detail == "" {
 		t.Errorf("%+v", f)
+	}
+}
+
+// A file that has a name while it is in use would outlast a killed process.
+func TestPreflightFileHasNoName(t *testing.T) {
+	dir := t.TempDir()
+	file, err := createUnnamed(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+	if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {
+		t.Errorf("the directory contains %v, %v, want it empty", left, err)
 	}
 }

@@ -29,8 +29,8 @@ func newPreflightCommand() *cobra.Command {
 with the same configuration as run. If a cluster is configured, also test the API server, the agent's identity
 and RBAC permissions, and that the agent is restricted to its own node.
 
-The command writes and removes a file in the state directory, and runs /bin/true as a transient unit. Its API
-requests are dry runs.
+The command leaves nothing behind. It writes only unnamed files, creates no directories, and runs /bin/true as
+a transient unit. Its API requests are dry runs.
 
 Exit status: 0 all requirements are met; 1 a requirement is not met; 2 the configuration is invalid.`,
 		Args: cobra.NoArgs,

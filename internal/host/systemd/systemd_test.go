@@ -85,6 +85,17 @@ func TestSystemd(t *testing.T) {
 			t.Errorf("unit was not removed: %s", left)
 		}
 	})
+	t.Run("a command that is interrupted while it starts is removed", func(t *testing.T) {
+		for limit := 100 * time.Microsecond; limit < 100*time.Millisecond; limit *= 2 {
+			if err := bus.Reachable(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			_, err := bus.Try(timeoutContext(t, limit), unit, "/bin/false")
+			if left := exec(t, m, "systemctl", "list-units", "--all", "--plain", "--no-legend", unit); left != "" {
+				t.Fatalf("unit was not removed after %v: %s", err, left)
+			}
+		}
+	})
 	t.Run("a command that exceeds the deadline is stopped", func(t *testing.T) {
 		if _, err := bus.Try(timeoutContext(t, 2*time.Second), unit, "/bin/sleep", "600"); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("got %v", err)

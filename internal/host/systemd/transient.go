@@ -39,6 +39,9 @@ func (b *Bus) Try(ctx context.Context, name string, argv ...string) (Result, err
 	_, err := b.Launch(ctx, Service{
 		Name: name, Argv: argv, Description: "Fettle: " + name, Limit: time.Until(deadline) + stopLimit, StopLimit: stopLimit,
 	})
+	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) { // systemd may have the request
+		b.abandon(context.WithoutCancel(ctx), name)
+	}
 	if err != nil && !errors.Is(err, errStartJobFailed) { // after a failed start job, the unit has the exit status
 		return Result{}, err
 	}
@@ -48,7 +51,7 @@ func (b *Bus) Try(ctx context.Context, name string, argv ...string) (Result, err
 		b.abandon(context.WithoutCancel(ctx), name)
 		return Result{}, fmt.Errorf("run unit %s: %w", name, waitErr)
 	case run.Active == "failed":
-		return Result{Reason: run.Result, ExitCode: run.ExitStatus}, b.Clear(ctx, name)
+		return Result{Reason: run.Result, ExitCode: run.ExitStatus}, b.Clear(context.WithoutCancel(ctx), name)
 	case err != nil:
 		return Result{}, err
 	}
