@@ -45,7 +45,8 @@ are later ones of the same boot. Lines in an unknown format are searched too, an
 
 With --record, only the GPU, InfiniBand and kernel log checks run, and what they read is saved with serial
 numbers, addresses and host names replaced. Attach the file to the report of a wrong verdict. With --kernel-log
-too, that log is saved instead of this host's. --replay runs the checks on such a file, and executes nothing.
+too, that log is saved instead of the kernel's; run this on the node that wrote it.
+--replay runs the checks on such a file, and executes nothing.
 
 Exit status: 0 healthy (also when something is degraded); 1 unhealthy; 2 the configuration is invalid, the saved
 log or recording is not recognised, or no check failed but at least one has no result or the log is cut off.`,

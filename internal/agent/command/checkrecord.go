@@ -36,9 +36,10 @@ func recordChecks(cmd *cobra.Command, files checkFiles, c config.Config, named b
 	}
 	r, err := recording.Record(c.Checks, env, kernelLog, runInto(cmd.Context(), &report, nil, log), log)
 	report.KernelLog = ofFile.KernelLog
-	lostFault := ofFile.Counts.Fatal > 0 && report.Counts.Fatal == 0
-	if err == nil && lostFault && ofFile.KernelLog.NotUnderstood > 0 {
-		err = fmt.Errorf("the fault in the log cannot be recorded, with %s; pass the unchanged output of journalctl -k", describeNotUnderstood(*ofFile.KernelLog))
+	if err == nil {
+		var warnings []string
+		warnings, err = compareWithLog(ofFile, report, r.Hardware)
+		warn(cmd.ErrOrStderr(), warnings...)
 	}
 	if err == nil {
 		err = saveRecording(cmd, r, files.record, log)
@@ -54,7 +55,7 @@ func captureKernelLog(cmd *cobra.Command, file string, host *hostfs.Root, checks
 	if !cmd.Flags().Changed("kernel-log") {
 		return kmsg.CaptureHost(host), checkReport{}, nil
 	}
-	saved, _, err := readKernelLog(cmd, file)
+	saved, _, err := readKernelLog(cmd, file, recording.ReadLog)
 	if err != nil {
 		return kmsg.Capture{}, checkReport{}, err
 	}

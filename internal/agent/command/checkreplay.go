@@ -27,7 +27,7 @@ func replayKernelLog(cmd *cobra.Command, file string, configured []config.Check,
 			return checkReport{}, statusError{exitUsage, fmt.Errorf("flag --kernel-log: check %s does not read the kernel log", c.Settings.Name)}
 		}
 	}
-	saved, name, err := readKernelLog(cmd, file)
+	saved, name, err := readKernelLog(cmd, file, kmsg.ReadSaved)
 	if err != nil {
 		return checkReport{}, err
 	}
@@ -65,8 +65,8 @@ func runOnSavedLog(ctx context.Context, saved *kmsg.Saved, configured []config.C
 }
 
 // readKernelLog reads the file of --kernel-log. It also returns the file's name for messages.
-func readKernelLog(cmd *cobra.Command, file string) (*kmsg.Saved, string, error) {
-	saved, name, err := readInput(cmd, "kernel-log", file, kmsg.ReadSaved)
+func readKernelLog(cmd *cobra.Command, file string, parse func(io.Reader) (*kmsg.Saved, error)) (*kmsg.Saved, string, error) {
+	saved, name, err := readInput(cmd, "kernel-log", file, parse)
 	switch {
 	case err != nil:
 	case len(saved.Hosts) > 1:

@@ -1,7 +1,6 @@
 package recording
 
 import (
-	"encoding/binary"
 	"fmt"
 	"net/netip"
 	"os"
@@ -18,7 +17,7 @@ import (
 type anonymizer struct {
 	labels                       []*regexp.Regexp
 	hex, ipv4, ipv6, commandLine *regexp.Regexp
-	countryName                  *regexp.Regexp
+	countryName, routes          *regexp.Regexp
 	// words maps each learned identifier, in lower case, to its placeholder. longest is the length of the longest.
 	words   map[string]string
 	longest int
@@ -30,7 +29,7 @@ func newAnonymizer() *anonymizer {
 	a := &anonymizer{
 		hex: regexp.MustCompile(hexShape), ipv4: regexp.MustCompile(ipv4Shape), ipv6: regexp.MustCompile(ipv6Shape),
 		commandLine: regexp.MustCompile(commandLineShape), words: map[string]string{}, numbers: map[string]uint32{},
-		countryName: regexp.MustCompile(countryNameShape),
+		countryName: regexp.MustCompile(countryNameShape), routes: regexp.MustCompile(routesShape),
 	}
 	for _, l := range labels {
 		a.labels = append(a.labels, regexp.MustCompile(l.pattern))
@@ -110,6 +109,13 @@ func isIdentifying(kind, word string) bool {
 
 // replace returns a text without the learned identifiers and those that have a shape.
 func (a *anonymizer) replace(text string) string {
+	if a.routes.MatchString(text) {
+		return a.replaceRoutes(text)
+	}
+	return a.replaceInText(text)
+}
+
+func (a *anonymizer) replaceInText(text string) string {
 	text = a.commandLine.ReplaceAllString(text, "$1 (removed)")
 	text = a.replaceWords(text)
 	text = a.ipv6.ReplaceAllStringFunc(text, a.replaceAddress)
@@ -158,6 +164,9 @@ func (a *anonymizer) numberOf(identifier string) uint32 {
 
 // replaceHex replaces the digits of an identifier with its number, and keeps the separators.
 func (a *anonymizer) replaceHex(identifier string) string {
+	if gid, err := netip.ParseAddr(identifier); err == nil && len(identifier) == gidLength {
+		return a.standIn(gid).StringExpanded()
+	}
 	number := a.numberOf(strings.ToLower(identifier))
 	out := []rune(identifier)
 	for i, r := range slices.Backward(out) {
@@ -167,20 +176,6 @@ func (a *anonymizer) replaceHex(identifier string) string {
 		}
 	}
 	return string(out)
-}
-
-// replaceAddress replaces an IP address with one from a reserved range. It returns any other word unchanged.
-func (a *anonymizer) replaceAddress(word string) string {
-	address, err := netip.ParseAddr(word)
-	if err != nil || address.IsLoopback() || address.IsUnspecified() {
-		return word
-	}
-	number := a.numberOf(address.String())
-	if address.Is6() {
-		return fmt.Sprintf("2001:db8::%x:%x", number>>16, number&0xffff)
-	}
-	const reserved = 240 << 24
-	return netip.AddrFrom4([4]byte(binary.BigEndian.AppendUint32(nil, reserved+number))).String()
 }
 
 func isHexDigit(r rune) bool { return strings.ContainsRune("0123456789abcdefABCDEF", r) }

@@ -21,11 +21,12 @@ var identityFiles = []struct{ kind, path string }{
 var commonWords = []string{
 	"localhost", "localdomain", "none", "unknown", "failed", "error", "host", "node", "server", "linux", "kernel", "ubuntu", "debian", "gpu", "nvidia", "amdgpu",
 	"neuron", "infiniband", "nfs", "lustre", "nvme", "dev", "sys", "proc", "pci", "device", "driver", "kubelet", "containerd", "docker",
+	"net", "route", "roce", "rdma", "mlx5", "ethernet",
 	"is", "has", "not", "with", "does", "returned", "reports", "requires", // they follow "server" in messages without a name
 }
 
 // attachedPrefixes can precede an identifier without a separator.
-var attachedPrefixes = []string{"0x", "vol", "enx", "MGC"}
+var attachedPrefixes = []string{"0x", "vol", "enx", "wlx", "ibx", "rocex", "MGC"}
 
 // value is the group that captures a labeled identifier.
 const value = `([[:alnum:]](?:[\w.-]*[[:alnum:]])?)`
@@ -40,7 +41,7 @@ var labels = []struct{ kind, hint, pattern string }{
 	{kindSerial, "", `\b(?:ww(?:id|n|pn|nn)|pdi|sas_addr|eui|naa)[.:=( ]+(?:0x)?([[:xdigit:]]{12,})`},
 	{kindSerial, "", `\b(?:i-|vol-?)([[:xdigit:]]{17})\b`},
 	{kindSerial, "", `^(?:lvm|mpath)-` + value},
-	{kindSerial, "enx", `\benx([[:xdigit:]]{12})\b`},
+	{kindSerial, "x", `(?:\b|_)(?:en|wl|ib|roce)x([[:xdigit:]]{12,16})\b`},
 	{kindSerial, "qn.", `\b[in]qn\.(\d{4}-\d\d\.[\w.:-]*[[:alnum:]])`},
 	{kindNode, "name", `(?:host|node)[ _-]?name(?:(?: set| changed)? to |=|: )["'<]?` + value},
 	{kindHost, "server ", `\b(?:nfs\w*|lockd|statd|rpc|rpcbind): +(?:v4 )?server ` + value},
@@ -67,6 +68,8 @@ const (
 	// ipv4Shape and ipv6Shape match whole words that may be addresses.
 	ipv4Shape = `\d+(?:\.\d+){3,}`
 	ipv6Shape = `\b[[:xdigit:]]{4}(?:::?[[:xdigit:]]{1,4})+\b`
+	// routesShape matches the start of /proc/net/route and /proc/net/ipv6_route.
+	routesShape = `^(?:Iface\s+Destination\s|[[:xdigit:]]{32} [[:xdigit:]]{2} )`
 	// commandLineShape matches the kernel's parameters, which can contain tokens.
 	commandLineShape = `(?is)^((?:unknown )?(?:kernel )?command line(?: parameters)?:?) .*`
 )

@@ -43,19 +43,21 @@ func Record(configured []config.Check, live probes.Env, kernelLog kmsg.Capture, 
 	}
 	verdicts := run(checks, env)
 
+	a := newAnonymizer()
+	a.learnHost(live.Host, live.NodeName)
+	parts := a.learnHardware(live, nvml())
 	assemble := func(change func(string) string) *Recording {
 		return &Recording{
 			Format: formatVersion, Agent: version.String(), Verdicts: verdicts, Omitted: omitted,
+			Hardware:  mapHardware(parts, change),
 			Checks:    encodeChecks(checks, change),
 			Inventory: live.Inventory.Record().MapText(change),
 			Systemd:   units.recorded(change),
 			NVML:      nvml().MapText(change),
-			Files:     files().MapText(change),
+			Files:     withoutProductData(files()).MapText(change),
 			KernelLog: kernelLog.MapText(change),
 		}
 	}
-	a := newAnonymizer()
-	a.learnHost(live.Host, live.NodeName)
 	assemble(a.learn) // an identifier may be labeled in one text, and appear without its label in an earlier one
 	return assemble(a.replace), nil
 }

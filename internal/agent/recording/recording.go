@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"io"
 
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
 	"github.com/fettle-dev/fettle/internal/host/kmsg"
 	"github.com/fettle-dev/fettle/internal/host/nvidia"
@@ -38,6 +39,8 @@ type Recording struct {
 	Verdicts map[string]Verdict `json:"verdicts"`
 	// Omitted names the GPU checks that were enabled, but cannot be recorded.
 	Omitted []string `json:"omitted,omitempty"`
+	// Hardware shows the reader the models and firmware versions. A replay does not use it.
+	Hardware *fettlev1alpha1.HostHardware `json:"hardware,omitempty"`
 	// Checks has entries like those of the key checks in nodeagent.yaml.
 	Checks    []map[string]any    `json:"checks"`
 	Inventory inventory.Recording `json:"inventory"`
@@ -70,11 +73,27 @@ func (r *Recording) Encode() ([]byte, error) {
 }
 
 func checkSize(content []byte) error {
+	var s size
+	_, _ = s.Write(content) // it cannot fail
+	return s.check()
+}
+
+// size measures the JSON that is written to it.
+type size struct{ bytes, objects, values int }
+
+func (s *size) Write(content []byte) (int, error) {
+	s.bytes += len(content)
+	s.objects += bytes.Count(content, []byte("{"))
+	s.values += bytes.Count(content, []byte(","))
+	return len(content), nil
+}
+
+func (s *size) check() error {
 	const fix = "record a shorter kernel log with --kernel-log"
 	switch {
-	case len(content) > MaxSize:
+	case s.bytes > MaxSize:
 		return fmt.Errorf("the recording is larger than %d MiB; %s", MaxSize>>20, fix)
-	case bytes.Count(content, []byte("{")) > maxObjects, bytes.Count(content, []byte(",")) > maxValues:
+	case s.objects > maxObjects, s.values > maxValues:
 		return fmt.Errorf("the recording has more than %d objects or %d values; %s", maxObjects, maxValues, fix)
 	}
 	return nil

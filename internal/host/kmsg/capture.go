@@ -47,7 +47,7 @@ func capture(s source) Capture {
 	for monotonic() < c.Now+maxCaptureTime {
 		switch l, err := s.next(false); {
 		case err == nil:
-			c.add(l)
+			c.Records = append(c.Records, formatRecord(l, len(c.Records)+1))
 		case errors.Is(err, errNoRecord):
 			return c
 		case !errors.Is(err, errOverrun) && !errors.Is(err, errMalformed):
@@ -57,34 +57,50 @@ func capture(s source) Capture {
 	return c
 }
 
-// Capture returns the records of a saved log, as of its last message. It leaves out the text whose identifiers could
-// not be replaced reliably: guesses, and the lines of a syslog file that may come from a process.
+// Capture returns the records of a saved log, as of its last message.
 func (s *Saved) Capture() Capture {
 	c := Capture{Now: s.end, Marks: map[int]uint8{}}
+	err := s.EachRecord(func(record string, marks uint8) bool {
+		if marks != 0 {
+			c.Marks[len(c.Records)] = marks
+		}
+		c.Records = append(c.Records, record)
+		return true
+	})
+	if err != nil {
+		return Capture{Error: err.Error()}
+	}
+	last := len(c.Records) - 1 // the break that ends every log
+	delete(c.Marks, last)
+	c.Records = c.Records[:last]
+	return c
+}
+
+// EachRecord passes the records for a Capture to yield, until it returns false. It leaves out the text whose identifiers
+// could not be replaced reliably: guesses, and the lines of a syslog file that may come from a process.
+func (s *Saved) EachRecord(yield func(record string, marks uint8) bool) error {
+	number := 0
 	for read := s.spool.records(); ; {
 		l, err := read()
 		switch {
 		case errors.Is(err, errNoRecord):
-			last := len(c.Records) - 1 // the break that ends every log
-			delete(c.Marks, last)
-			c.Records = c.Records[:last]
-			return c
+			return nil
 		case err != nil:
-			return Capture{Error: err.Error()}
+			return err
 		case l.marks&markGuess != 0, l.marks&markUnknown != 0 && len(s.Hosts) > 0:
 			continue
 		case l.marks&markBreak != 0:
 			l.text = nil
 		}
-		if l.marks != 0 {
-			c.Marks[len(c.Records)] = uint8(l.marks)
+		number++
+		if !yield(formatRecord(l, number), uint8(l.marks)) {
+			return nil
 		}
-		c.add(l)
 	}
 }
 
-func (c *Capture) add(l line) {
-	c.Records = append(c.Records, fmt.Sprintf("%d,%d,%d;%s", l.priority, len(c.Records)+1, l.at.Microseconds(), unescape(l.text)))
+func formatRecord(l line, number int) string {
+	return fmt.Sprintf("%d,%d,%d;%s", l.priority, number, l.at.Microseconds(), unescape(l.text))
 }
 
 // MapText returns a copy in which change has been applied to the text of every record, and to the error.

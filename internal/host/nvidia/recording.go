@@ -102,6 +102,7 @@ func (r Recording) MapText(change func(string) string) Recording {
 	sample.Devices = slices.Clone(sample.Devices)
 	for i, d := range sample.Devices {
 		sample.Devices[i].UUID = change(d.UUID)
+		sample.Devices[i].Serial = change(d.Serial)
 	}
 	r.Reading = &reading
 	return r
