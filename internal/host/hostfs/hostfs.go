@@ -40,26 +40,17 @@ type backend interface {
 	open(name string) (fs.ReadDirFile, error)
 }
 
-// directory is the backend of a real host. It is the only one that follows links by itself.
-type directory struct{ *os.Root }
-
-func (d directory) open(name string) (fs.ReadDirFile, error) { return d.openFile(name) }
-
-func (d directory) openFile(name string) (*os.File, error) {
-	return d.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0)
-}
-
 // Open opens the directory at which the host's root is mounted. On the host itself, that is "/".
 func Open(dir string) (*Root, error) {
 	dir, err := filepath.Abs(dir)
 	if err != nil {
 		return nil, fmt.Errorf("open host root: %w", err)
 	}
-	root, err := os.OpenRoot(dir)
+	root, err := openDirectory(dir)
 	if err != nil {
 		return nil, fmt.Errorf("open host root: %w", err)
 	}
-	return &Root{dir: dir, root: directory{root}}, nil
+	return &Root{dir: dir, root: root}, nil
 }
 
 // Close closes the root directory.
