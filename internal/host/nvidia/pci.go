@@ -194,14 +194,19 @@ func (m *System) readDevice(address string, kind deviceKind) (PCIDevice, error) 
 // support. If the uplink of a PCIe switch above it is narrower than both that and its own design, it returns the lanes of
 // the uplink. Both are 0 if they are unknown, or if the device is suspended.
 func (m *System) LinkWidth(address string) (current, possible int) {
+	return m.weakestLink(address, m.widthAt)
+}
+
+// weakestLink applies measure to the link of a device and to the uplinks above it.
+func (m *System) weakestLink(address string, measure func(dir string) (current, possible int)) (current, possible int) {
 	device, err := m.kernel.Resolve(path.Join(pciDevices, address))
 	if err != nil {
 		return 0, 0
 	}
-	current, possible = m.widthAt(device)
+	current, possible = measure(device)
 	// The parent of a device is a downstream port, and the parent of that is the upstream port of the switch.
 	for at := path.Dir(path.Dir(device)); strings.Count(path.Base(at), ":") == 2; at = path.Dir(path.Dir(at)) {
-		if used, designed := m.widthAt(at); used < designed && used < current {
+		if used, designed := measure(at); used < designed && used < current {
 			current, possible = used, min(possible, designed)
 		}
 	}

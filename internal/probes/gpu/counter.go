@@ -53,3 +53,12 @@ func joinInts(numbers []int) string {
 	}
 	return strings.Join(parts, " ")
 }
+
+// increase records a count, if it is known, and returns its increase since the last one.
+func (g *counterWindow) increase(count uint64, known bool) (by uint64) {
+	if known && g.Known && count > g.Last {
+		by = count - g.Last
+	}
+	*g = counterWindow{Known: known, Last: count}
+	return by
+}

@@ -222,21 +222,3 @@ func TestUnreachableDevices(t *testing.T) {
 	expectResult(t, "power cable is unplugged", evaluateDevices(both, sample(8), nil), GPUMissing, "failed: insufficient external power (8)")
 	expectResult(t, "an excluded GPU is not expected", evaluateDevices(both[:1], sample(protocol.NoPermission), nil), "OK", "")
 }
-
-func TestPortIsReportedAfterDropAfter(t *testing.T) {
-	j := portsEvaluator{InfiniBandOptions: InfiniBandOptions{DropAfter: 4 * time.Minute, Flaps: 3, FlapWindow: time.Hour}, states: map[string]*portState{}}
-	at := func(minutes int, active bool) health.Result {
-		return j.evaluate([]port{{name: "mlx5_0/1", active: active, physical: "Polling", rate: 400}}, start.Add(time.Duration(minutes)*time.Minute))
-	}
-	expectResult(t, "active", at(0, true), "OK", "")
-	expectResult(t, "down", at(1, false), "OK", "")
-	expectResult(t, "for 3 minutes", at(4, false), "OK", "")
-	expectResult(t, "for 4 minutes", at(5, false), InfiniBandPortDown, "not active for 4m0s or longer: mlx5_0/1")
-	expectResult(t, "back", at(6, true), "OK", "")
-	for i := range 2 {
-		at(7+2*i, false)
-		at(8+2*i, true)
-	}
-	expectResult(t, "third recovery", at(11, true), InfiniBandFlapping, "mlx5_0/1")
-	expectResult(t, "an hour after the first recovery", at(67, true), "OK", "")
-}

@@ -40,13 +40,3 @@ func FuzzSamples(f *testing.F) {
 		}
 	})
 }
-
-func FuzzParseGigabits(f *testing.F) {
-	f.Add("400 Gb/sec (4X NDR)")
-	f.Add("2.5 Gb/sec (1X SDR)")
-	f.Fuzz(func(t *testing.T, text string) {
-		if rate, err := parseGigabits(text); err == nil && (rate < 0 || rate > 1e6) {
-			t.Errorf("%q parsed as %d, which is out of range", text, rate)
-		}
-	})
-}

@@ -2,20 +2,16 @@ package gpu
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
 	"path"
 	"slices"
-	"strconv"
-	"strings"
-	"syscall"
 	"time"
 
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
 	"github.com/fettle-dev/fettle/internal/host/nvidia"
+	"github.com/fettle-dev/fettle/internal/host/rdma"
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/probes/baselines"
 	"github.com/fettle-dev/fettle/internal/probes/inventory"
@@ -24,28 +20,44 @@ import (
 
 // Reasons reported by the infiniband check.
 const (
-	InfiniBandPortsMissing = "InfiniBandPortsMissing"
-	InfiniBandPortDown     = "InfiniBandPortDown"
-	InfiniBandPortsFewer   = "InfiniBandPortsFewer"
-	InfiniBandPortSlow     = "InfiniBandPortSlow"
-	InfiniBandFlapping     = "InfiniBandFlapping"
-	InfiniBandUnreadable   = "InfiniBandUnreadable"
+	InfiniBandDevicesMissing  = "InfiniBandDevicesMissing"
+	InfiniBandPortsMissing    = "InfiniBandPortsMissing"
+	InfiniBandPortLost        = "InfiniBandPortLost"
+	InfiniBandPortDown        = "InfiniBandPortDown"
+	InfiniBandPortsFewer      = "InfiniBandPortsFewer"
+	InfiniBandPortSlow        = "InfiniBandPortSlow"
+	InfiniBandFlapping        = "InfiniBandFlapping"
+	InfiniBandPortErrors      = "InfiniBandPortErrors"
+	InfiniBandOtherPortFaulty = "InfiniBandOtherPortFaulty"
+	InfiniBandUnreadable      = "InfiniBandUnreadable"
+	RoCEGIDMissing            = "RoCEGIDMissing"
+	RoCEGIDMoved              = "RoCEGIDMoved"
+	PCIeLinkSlow              = "PCIeLinkSlow"
 )
 
-// infinibandReasons are part of the public API.
+const cableAction = "run ibstat, search dmesg for mlx5, and check the cable, transceiver and switch port of each port in the message"
+
+// infinibandReasons are part of the public API. The check reports the first that applies.
 var infinibandReasons = reasons.Table{
-	{Name: InfiniBandPortsMissing, Severity: reasons.Fatal, Class: reasons.NeedsService, Description: "fewer InfiniBand or RoCE ports than configured are active at the required rate; a port that was active still counts until it has been down for dropAfter", Action: "run ibstat, search dmesg for mlx5, and check the cable, transceiver and switch port of each port in the message"},
-	{Name: InfiniBandPortDown, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "a previously active InfiniBand or RoCE port has been down for longer than dropAfter", Action: "run ibstat, search dmesg for mlx5, and check the cable, transceiver and switch port"},
-	{Name: InfiniBandPortsFewer, Severity: reasons.Degraded, Class: reasons.NeedsService, Description: "a port has been down since boot although most ports of its kind are active, or fewer ports are active than in an earlier boot", Action: "run ibstat, and check the cable, transceiver and switch port; " + inventory.AcceptHint},
-	{Name: InfiniBandPortSlow, Severity: reasons.Degraded, Class: reasons.NeedsService, Description: "an active port runs at a lower rate than before, or than most ports of its kind", Action: "run ibstat and check the switch port; a lane may have failed, or the link may have retrained at a lower speed"},
+	{Name: InfiniBandDevicesMissing, Severity: reasons.Fatal, Class: reasons.NotHardware, Description: "a number of ports is configured, but the host has no RDMA device", Action: "load the RDMA driver, such as mlx5_ib, and search dmesg for its errors"},
+	{Name: InfiniBandPortsMissing, Severity: reasons.Fatal, Class: reasons.NeedsService, Description: "fewer InfiniBand or RoCE ports than configured are active at the required rate; a port that was active still counts until it has been down for dropAfter", Action: cableAction},
+	{Name: InfiniBandPortLost, Severity: reasons.Fatal, Class: reasons.NeedsService, Description: "a port that serves the GPUs has no link, has not been activated by a subnet manager, or has lost its card", Action: cableAction + "; for INIT, check the subnet manager; " + inventory.AcceptHint},
 	{Name: InfiniBandFlapping, Severity: reasons.Degraded, Class: reasons.NeedsService, Description: "a port went down and recovered at least flaps times within flapWindow", Action: "replace the cable or transceiver, and check the error counters of the switch port"},
+	{Name: InfiniBandPortSlow, Severity: reasons.Degraded, Class: reasons.NeedsService, Description: "an active port runs at a lower rate than before, or than most ports of its kind", Action: "run ibstat and check the switch port; a lane may have failed, or the link may have retrained at a lower speed"},
+	{Name: InfiniBandPortErrors, Severity: reasons.Degraded, Class: reasons.NeedsService, Description: "a counter of a port's physical errors rose too fast within the last hour", Action: "read the error rate with mlxlink -d DEVICE -c, then clean or replace the cable or transceiver"},
+	{Name: RoCEGIDMissing, Severity: reasons.Degraded, Class: reasons.NeedsService, Description: "an active RoCE port lacks the routable GID that it had before, or that most ports of its kind have", Action: "restore the IP address of the port's interface; " + inventory.AcceptHint},
 	pcieLinkNarrow,
+	{Name: PCIeLinkSlow, Severity: reasons.Degraded, Class: reasons.NeedsService, Description: "the PCIe link of a network card, or of a PCIe switch above it, is slower than both of its ends support", Action: pcieLinkNarrow.Action},
+	{Name: InfiniBandPortDown, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "a previously active port has been down for longer than dropAfter, but it does not serve GPUs, was turned off, or has no driver", Action: cableAction},
+	{Name: InfiniBandPortsFewer, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "a port that does not serve GPUs has not been active since boot although it should be, or fewer ports are active than in an earlier boot", Action: cableAction + "; " + inventory.AcceptHint},
+	{Name: RoCEGIDMoved, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "the routable GID of a RoCE port has another index than on the other ports, which fails jobs that set NCCL_IB_GID_INDEX", Action: "use NCCL 2.21 or newer without NCCL_IB_GID_INDEX, or take the interface down and up while no job runs"},
+	{Name: InfiniBandOtherPortFaulty, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "a front-end, storage or management port flaps, is slow, counts errors, or has a slow or narrow PCIe link", Action: "see the message, and check the card, cable and switch port"},
 	{Name: InfiniBandUnreadable, Severity: reasons.Unknown, Description: "the host's InfiniBand devices could not be read", Action: "see the message; the agent needs the host's /sys"},
 }
 
 // InfiniBandOptions configures the infiniband check.
 type InfiniBandOptions struct {
-	Ports      int           `key:"ports" doc:"number of ports that must be active; 0: report degraded if any port that has been active since boot is down" min:"0" max:"128"`
+	Ports      int           `key:"ports" doc:"number of ports that must be active; 0: infer it from the GPUs, identical cards and earlier boots" min:"0" max:"128"`
 	MinRate    int           `key:"minRate" doc:"minimum rate in Gb/s for a port to count as active; 0: any rate" min:"0"`
 	Ignore     []string      `key:"ignore" doc:"glob patterns of devices to ignore, e.g. mlx5_bond_*"`
 	DropAfter  time.Duration `key:"dropAfter" doc:"how long a port must be down before it is reported" min:"0s" max:"24h"`
@@ -62,52 +74,61 @@ func (o InfiniBandOptions) Validate(report func(what, allowed string, keys ...st
 	}
 }
 
-// infinibandClass is the sysfs directory of InfiniBand devices.
-const infinibandClass = "/sys/class/infiniband"
-
-// InfiniBand is the "infiniband" check. It verifies that the InfiniBand and RoCE ports are active.
+// InfiniBand is the "infiniband" check. It verifies that the InfiniBand and RoCE ports work.
 //
-// It reads state, phys_state and rate of each port under /sys/class/infiniband. It reads no counters, because reading
-// some of them makes drivers write to the kernel log. Unless the number of ports is configured, a port that has been
-// down since boot is reported only if it waits for a link while most ports of its kind are active, or if an earlier boot
-// had more active ports. A port that goes down and recovers between two runs is not
-// detected. Port history is kept until reboot, also across agent restarts, so a decommissioned port must be listed in
-// ignore until then. An SR-IOV function that a pod has taken is not a fault.
+// It infers from the host alone which ports serve its GPUs; see assignRoles. Port history is kept until reboot, also across
+// agent restarts. An SR-IOV function that a pod has taken is not a fault.
 var InfiniBand = probes.Define(probes.Kind{
 	Name:        infinibandCheck,
 	Condition:   "fettle.dev/NetworkReady",
-	Description: "Checks that the InfiniBand and RoCE ports are active, keep their rate and do not flap.",
-	Reads:       "state, phys_state and rate of each port under /sys/class/infiniband, and the PCIe link width of its card",
-	Needs:       "the host's /sys",
-	Costs:       "directory listings and a few small file reads per port",
+	Description: "Checks that the InfiniBand and RoCE ports are active, keep their rate and address, and do not flap or count errors.",
+	Reads:       "the state, rate, error counters and GIDs of each port under /sys/class/infiniband, the PCIe link of its card, and the default route",
+	Needs:       "the host's /sys and /proc",
+	Costs:       "directory listings and about 30 small file reads per port",
 	Reasons:     infinibandReasons,
 	Interval:    30 * time.Second,
 	Timeout:     5 * time.Second,
 	Thresholds:  health.Thresholds{Failure: 1, Success: 1},
 }, func() InfiniBandOptions {
-	return InfiniBandOptions{DropAfter: 4 * time.Minute, Flaps: 3, FlapWindow: 12 * time.Hour}
-}, func(env probes.Env, o InfiniBandOptions) probes.Probe {
-	l := &infinibandProbe{host: env.Host, machine: env.NVIDIA, baselines: env.Baselines, inventory: env.Inventory, lanes: newLaneChecker(env), functions: map[string]virtualFunction{}, portsEvaluator: portsEvaluator{InfiniBandOptions: o, states: map[string]*portState{}}}
-	l.baselines.Load(infinibandBaseline, &l.states)
-	l.baselines.Load(functionsBaseline, &l.functions)
-	maps.DeleteFunc(l.states, func(name string, m *portState) bool { return m == nil || l.ignores(path.Dir(name)) })
-	return l
-})
+	return InfiniBandOptions{DropAfter: 25 * time.Second, Flaps: 3, FlapWindow: 12 * time.Hour}
+}, newInfiniBandProbe)
 
-const infinibandCheck = "infiniband"
-
-// infinibandBaseline is the baseline key for the port history.
-const infinibandBaseline = "infiniband"
+const (
+	infinibandCheck = "infiniband"
+	// infinibandBaseline is the baseline key for the port history.
+	infinibandBaseline = "infiniband"
+)
 
 type infinibandProbe struct {
+	InfiniBandOptions
 	host      *hostfs.Root
+	reader    *rdma.Reader
 	machine   *nvidia.System
 	baselines *baselines.Store
 	inventory *inventory.Store
 	lanes     laneChecker
-	// functions holds the SR-IOV function of each port that has one, keyed by the port's name.
+	// states has the history of each port that has been active, and functions the SR-IOV function of each port that has one.
+	// Both are keyed by the port's name.
+	states    map[string]*portState
 	functions map[string]virtualFunction
-	portsEvaluator
+	layout    hostLayout
+	// kinds has the kinds of ports of the last run, and driverLoaded is when one last appeared.
+	kinds        map[portKind]bool
+	driverLoaded time.Time
+	// recheck fires when a port has been down for DropAfter.
+	recheck *time.Timer
+}
+
+func newInfiniBandProbe(env probes.Env, o InfiniBandOptions) probes.Probe {
+	i := &infinibandProbe{
+		InfiniBandOptions: o, host: env.Host, reader: rdma.NewReader(env.Host), machine: env.NVIDIA, baselines: env.Baselines, inventory: env.Inventory,
+		lanes: newLaneChecker(env), functions: map[string]virtualFunction{}, states: map[string]*portState{}, recheck: time.NewTimer(time.Hour),
+	}
+	i.recheck.Stop()
+	i.baselines.Load(infinibandBaseline, &i.states)
+	i.baselines.Load(functionsBaseline, &i.functions)
+	maps.DeleteFunc(i.states, func(name string, m *portState) bool { return m == nil || i.ignores(path.Dir(name)) })
+	return i
 }
 
 // ignores reports whether a device matches an ignore pattern.
@@ -115,201 +136,48 @@ func (i *infinibandProbe) ignores(device string) bool {
 	return slices.ContainsFunc(i.Ignore, func(pattern string) bool { ok, err := path.Match(pattern, device); return err == nil && ok })
 }
 
+// Watch requests a run as soon as a port counts as down, which saves up to one interval.
+func (i *infinibandProbe) Watch(ctx context.Context, trigger func()) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-i.recheck.C:
+			trigger()
+		}
+	}
+}
+
 func (i *infinibandProbe) Run(context.Context) health.Result {
-	ports, err := i.read()
-	switch {
-	case errors.Is(err, fs.ErrNotExist) && i.Ports == 0 && len(i.states) == 0:
-		return i.withInferredFault(probes.NotApplicable("this host has no InfiniBand devices"), nil)
-	case err != nil && !errors.Is(err, fs.ErrNotExist):
+	s, err := i.survey(time.Now())
+	if err != nil {
 		return probes.ResultFor(infinibandReasons, InfiniBandUnreadable, "%v", err)
 	}
-	defer func() { i.baselines.Save(infinibandBaseline, i.states) }()
-	ports = i.withFunctionsInPods(i.withoutRedundantFunctions(ports))
-	return i.withInferredFault(i.evaluate(ports, time.Now()), ports)
-}
-
-// port is the state of one port in sysfs.
-type port struct {
-	name   string // mlx5_0/1
-	active bool
-	// physical is the physical link state, e.g. "LinkUp", "Polling" or "Disabled".
-	physical string
-	rate     int // Gb/s; 0 if the port is not active
-	// kind is the card's model and the link layer. virtual is true for an SR-IOV function.
-	kind    string
-	virtual bool
-}
-
-func (i *infinibandProbe) read() ([]port, error) {
-	devices, err := i.host.ReadDir(infinibandClass)
-	if err != nil {
-		return nil, err
+	defer i.baselines.Save(infinibandBaseline, i.states)
+	if wait := s.untilDropped(i.DropAfter); wait > 0 {
+		i.recheck.Reset(wait)
 	}
-	var ports []port
-	for _, d := range devices {
-		if i.ignores(d.Name()) {
-			continue
-		}
-		devicePorts, err := i.readDevice(d.Name())
-		switch {
-		case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ENODEV): // the device was removed while it was being read
-		case err != nil:
-			return nil, err
-		}
-		ports = append(ports, devicePorts...)
-	}
-	return ports, nil
-}
-
-func (i *infinibandProbe) readDevice(device string) ([]port, error) {
-	dir := path.Join(infinibandClass, device, "ports")
-	numbers, err := i.host.ReadDir(dir)
-	if err != nil {
-		return nil, err
-	}
-	var ports []port
-	for _, n := range numbers {
-		p, err := i.readPort(path.Join(dir, n.Name()))
-		if err != nil {
-			return nil, err
-		}
-		p.name = device + "/" + n.Name()
-		p.kind, p.virtual = i.kindOf(device, n.Name())
-		ports = append(ports, p)
-	}
-	return ports, nil
-}
-
-func (i *infinibandProbe) readPort(dir string) (port, error) {
-	var p port
-	state, err := i.host.ReadFile(dir + "/state")
-	if err != nil {
-		return p, err
-	}
-	physical, err := i.host.ReadFile(dir + "/phys_state")
-	if err != nil {
-		return p, err
-	}
-	if stateName(state) == "" {
-		return p, fmt.Errorf("%s/state: %q is not a port state", dir, strings.TrimSpace(string(state)))
-	}
-	p.active = stateName(state) == "ACTIVE"
-	p.physical = stateName(physical)
-	if !p.active {
-		return p, nil // without a link, reading the rate may fail with EINVAL
-	}
-	rate, err := i.host.ReadFile(dir + "/rate")
-	if err != nil {
-		return p, err
-	}
-	p.rate, err = parseGigabits(string(rate))
-	if err != nil {
-		return p, fmt.Errorf("%s/rate: %w", dir, err)
-	}
-	return p, nil
-}
-
-// stateName returns the name from a sysfs state such as "4: ACTIVE".
-func stateName(content []byte) string {
-	_, word, _ := strings.Cut(strings.TrimSpace(string(content)), ": ")
-	return word
-}
-
-// parseGigabits parses a rate such as "400 Gb/sec (4X NDR)" or "2.5 Gb/sec (1X SDR)".
-func parseGigabits(text string) (int, error) {
-	number, _, found := strings.Cut(strings.TrimSpace(text), " Gb/sec")
-	rate, err := strconv.ParseFloat(number, 64)
-	if !found || err != nil || rate < 0 || rate > 1e6 {
-		return 0, fmt.Errorf("%q is not a valid rate", strings.TrimSpace(text))
-	}
-	return int(rate), nil
-}
-
-// portsEvaluator keeps the history of each port that has been active, keyed by name.
-type portsEvaluator struct {
-	InfiniBandOptions
-	states map[string]*portState
-}
-
-type portState struct {
-	// DownSince is when the port became inactive. It is zero while the port is active.
-	DownSince        time.Time     `json:"down"`
-	Rate             int           `json:"rate"` // highest rate observed
-	RecentRecoveries counterWindow `json:"back"`
-	Recoveries       uint64        `json:"came"` // number of times that the port came back up
-}
-
-func (e *portsEvaluator) evaluate(ports []port, now time.Time) health.Result {
-	active, slow, flapping, inactive := 0, []string{}, []string{}, []string{}
-	present := map[string]bool{}
-	for _, p := range ports {
-		present[p.name] = true
-		counts := p.active && p.rate >= e.MinRate
-		if !counts {
-			inactive = append(inactive, p.describe())
-		} else {
-			active++
-		}
-		m := e.updateState(p, counts, now)
-		if m == nil {
-			continue
-		}
-		if counts && p.rate < m.Rate {
-			slow = append(slow, fmt.Sprintf("%s (%d of %d Gb/s)", p.name, p.rate, m.Rate))
-		}
-		if recoveries := m.RecentRecoveries.observe(m.Recoveries, now, e.FlapWindow); e.Flaps > 0 && recoveries >= uint64(e.Flaps) {
-			flapping = append(flapping, p.name)
+	faults := slices.Concat(i.missingPorts(s), i.impairedPorts(s))
+	for _, reason := range infinibandReasons {
+		if at := slices.IndexFunc(faults, func(r health.Result) bool { return r.Reason == reason.Name }); at >= 0 {
+			return faults[at]
 		}
 	}
-	down := e.downPorts(present, now)
-	if len(e.states)-len(down) < e.Ports { // a port counts once it has been active, until it is down for dropAfter
-		return probes.ResultFor(infinibandReasons, InfiniBandPortsMissing, "%d of %d ports are active; down or too slow: %s", active, e.Ports, orNone(joinSorted(inactive))).About(portsIn(inactive)...)
-	}
-	switch {
-	case len(down) > 0:
-		return probes.ResultFor(infinibandReasons, InfiniBandPortDown, "not active for %s or longer: %s", e.DropAfter, joinSorted(down)).About(down...)
-	case len(flapping) > 0:
-		return probes.ResultFor(infinibandReasons, InfiniBandFlapping, "flapped %d times or more within %s: %s", e.Flaps, e.FlapWindow, joinSorted(flapping)).About(flapping...)
-	case len(slow) > 0:
-		return probes.ResultFor(infinibandReasons, InfiniBandPortSlow, "slower than before: %s", joinSorted(slow)).About(portsIn(slow)...)
-	case len(e.states) == 0:
+	switch serving := s.ports.where(servesGPUs); {
+	case len(s.ports) == 0:
+		return probes.NotApplicable("this host has no InfiniBand devices")
+	case len(i.states) == 0:
 		return probes.NotApplicable("no InfiniBand port has been active")
+	case len(serving) > 0:
+		return probes.OK("no port is faulty; these serve the GPUs: %s", joinSorted(serving.names()))
 	}
 	return probes.OK("all previously active InfiniBand ports are active")
 }
 
-func (p port) describe() string { return p.name + " (" + p.physical + ")" }
-
-// updateState records a port's current state. It returns nil for a port that has never been active.
-func (e *portsEvaluator) updateState(p port, counts bool, now time.Time) *portState {
-	m := e.states[p.name]
-	switch {
-	case m == nil && !counts:
+// portFault returns a result about some ports, or none if there are none. format has one verb, for their descriptions.
+func portFault(reason, format string, faulty ports, detail func(*port) string) []health.Result {
+	if len(faulty) == 0 {
 		return nil
-	case m == nil:
-		m = &portState{}
-		e.states[p.name] = m
-	case !counts && m.DownSince.IsZero():
-		m.DownSince = now
-	case counts && !m.DownSince.IsZero():
-		m.DownSince = time.Time{}
-		m.Recoveries++
 	}
-	m.Rate = max(m.Rate, p.rate)
-	return m
-}
-
-// downPorts returns the previously active ports that have been down for at least DropAfter, including those whose
-// device has disappeared.
-func (e *portsEvaluator) downPorts(present map[string]bool, now time.Time) []string {
-	var down []string
-	for name, m := range e.states {
-		if !present[name] && m.DownSince.IsZero() {
-			m.DownSince = now
-		}
-		if !m.DownSince.IsZero() && now.Sub(m.DownSince) >= e.DropAfter {
-			down = append(down, name)
-		}
-	}
-	return down
+	return []health.Result{probes.ResultFor(infinibandReasons, reason, format, faulty.describe(detail)).About(faulty.names()...)}
 }

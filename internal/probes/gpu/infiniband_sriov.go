@@ -4,6 +4,8 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"github.com/fettle-dev/fettle/internal/host/rdma"
 )
 
 // functionsBaseline is the baseline key for the ports of SR-IOV functions.
@@ -22,13 +24,13 @@ var guestFunctions = []string{"0x15b3:0x1014", "0x15b3:0x1016", "0x15b3:0x1018",
 
 // withoutRedundantFunctions removes the ports of SR-IOV functions, which go down and up as pods come and go. The
 // physical ports show the state of the links. The functions stay if a configured number of ports may include them.
-func (i *infinibandProbe) withoutRedundantFunctions(ports []port) (kept []port) {
-	if i.Ports > 0 || !slices.ContainsFunc(ports, func(p port) bool { return !p.virtual }) {
+func (i *infinibandProbe) withoutRedundantFunctions(ports []rdma.Port) (kept []rdma.Port) {
+	if i.Ports > 0 || !slices.ContainsFunc(ports, func(p rdma.Port) bool { return !p.Virtual }) {
 		return ports
 	}
 	for _, p := range ports {
-		if p.virtual {
-			delete(i.states, p.name)
+		if p.Virtual {
+			delete(i.states, p.Name)
 		} else {
 			kept = append(kept, p)
 		}
@@ -37,15 +39,14 @@ func (i *infinibandProbe) withoutRedundantFunctions(ports []port) (kept []port) 
 }
 
 // withFunctionsInPods adds the ports of the SR-IOV functions that have left the host's network namespace, as active.
-func (i *infinibandProbe) withFunctionsInPods(ports []port) []port {
+func (i *infinibandProbe) withFunctionsInPods(ports []rdma.Port) []rdma.Port {
 	names := map[string]bool{}
 	cards := map[string]bool{}
 	for _, p := range ports {
-		address := i.addressOf(p)
-		names[p.name] = true
-		cards[address] = true
-		if p.virtual || slices.Contains(guestFunctions, i.machine.Model(address)) {
-			i.functions[p.name] = virtualFunction{Address: address, Guest: !p.virtual}
+		names[p.Name] = true
+		cards[p.Address] = true
+		if p.Virtual || slices.ContainsFunc(guestFunctions, func(id string) bool { return strings.HasPrefix(p.Model, id) }) {
+			i.functions[p.Name] = virtualFunction{Address: p.Address, Guest: !p.Virtual}
 		}
 	}
 	for name, f := range i.functions {
@@ -55,7 +56,12 @@ func (i *infinibandProbe) withFunctionsInPods(ports []port) []port {
 			delete(i.functions, name)
 			delete(i.states, name)
 		case i.mayBeInAPod(f):
-			ports = append(ports, port{name: name, active: true, rate: state.Rate, virtual: !f.Guest})
+			p := state.lastSeen(name)
+			p.Active = true
+			p.Rate = state.Rate
+			p.Virtual = !f.Guest
+			p.Off = true
+			ports = append(ports, p)
 		}
 	}
 	i.baselines.Save(functionsBaseline, i.functions)
@@ -68,7 +74,6 @@ func (i *infinibandProbe) mayBeInAPod(f virtualFunction) bool {
 	if !f.Guest {
 		return true
 	}
-	shared, _ := i.host.ReadFile("/sys/module/ib_core/parameters/netns_mode") // older kernels have only the shared mode
 	_, err := i.host.Stat(path.Join("/sys/bus/pci/devices", f.Address, "driver"))
-	return err == nil && strings.TrimSpace(string(shared)) == "N"
+	return err == nil && i.reader.IsExclusive()
 }

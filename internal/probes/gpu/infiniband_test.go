@@ -24,6 +24,7 @@ func TestInfiniBandPorts(t *testing.T) {
 	c.expect("none", "NotApplicable", "no InfiniBand devices")
 	writePort(w.Host, "mlx5_bond_0", "4: ACTIVE", "5: LinkUp", "25 Gb/sec (1X EDR)")
 	writePort(w.Host, "mlx5_2", "1: DOWN", "2: Polling", "2.5 Gb/sec (1X SDR)")
+	c = build(w, gpu.InfiniBand, at)
 	c.expect("a port without a cable", "NotApplicable", "no InfiniBand port has been active")
 	up("mlx5_0")
 	up("mlx5_1")
@@ -46,6 +47,8 @@ func TestInfiniBandPorts(t *testing.T) {
 	c.expect("the port goes down a third time", gpu.InfiniBandPortDown, "")
 	up("mlx5_0")
 	c.expect("the port is flapping", gpu.InfiniBandFlapping, "flapped 3 times or more within 12h0m0s: mlx5_0/1")
+	c = build(w, gpu.InfiniBand, at)
+	c.expect("without the history", "OK", "")
 	w.Remove("/sys/class/infiniband/mlx5_1")
 	c.expect("a device is gone", gpu.InfiniBandPortDown, "mlx5_1/1")
 	w.Write("/sys/class/infiniband/mlx5_0/ports/1/rate", "fast\n")
@@ -59,7 +62,7 @@ func TestInfiniBandPorts(t *testing.T) {
 	writePort(w.Host, "mlx5_2", "4: ACTIVE", "5: LinkUp", "200 Gb/sec (2X NDR)")
 	required.expect("one is too slow", gpu.InfiniBandPortsMissing, "1 of 2 ports are active; down or too slow: mlx5_2/1 (LinkUp)")
 	w.Remove("/sys/class/infiniband")
-	required.expect("all are gone", gpu.InfiniBandPortsMissing, "0 of 2 ports are active; down or too slow: none")
+	required.expect("all are gone", gpu.InfiniBandDevicesMissing, "0 of 2 ports are active")
 }
 
 func TestRequiredPortCountsOnlyAfterBeingActive(t *testing.T) {

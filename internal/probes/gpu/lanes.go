@@ -2,6 +2,7 @@ package gpu
 
 import (
 	"fmt"
+	"strings"
 	"sync"
 
 	"github.com/fettle-dev/fettle/internal/host/nvidia"
@@ -22,20 +23,53 @@ func newLaneChecker(env probes.Env) laneChecker {
 	return laneChecker{machine: env.NVIDIA, inventory: env.Inventory, hidesSlots: sync.OnceValue(func() bool { return profile.IsVirtualOrCloud(env.Host) })}
 }
 
-// pcieLink is the link of one card. have and possible are numbers of lanes.
+// pcieLink is the link of one card. have and possible are numbers of lanes, or PCIe generations.
 type pcieLink struct {
 	address, model string
 	have, possible int
 }
 
-// narrowLinks describes the cards that have fewer PCIe lanes than expected.
-func (c laneChecker) narrowLinks(kind string, cards []string) (narrow []string) {
-	var links []pcieLink
+// links returns the links of those cards that measure knows.
+func (c laneChecker) links(cards []string, measure func(address string) (have, possible int)) (links []pcieLink) {
 	for _, address := range cards {
-		if have, possible := c.machine.LinkWidth(address); have > 0 {
+		if have, possible := measure(address); have > 0 {
 			links = append(links, pcieLink{address: address, model: c.machine.Model(address), have: have, possible: possible})
 		}
 	}
+	return links
+}
+
+// slowLinks describes the network cards whose PCIe link is slower than expected. Firmware settings and hypervisors limit
+// all cards alike, so a card is compared with the fastest of its model.
+func (c laneChecker) slowLinks(cards []string) (slow []string) {
+	links := c.links(cards, c.machine.LinkGeneration)
+	for _, l := range links {
+		fastest := 0
+		for _, other := range links {
+			if other.model == l.model && cardOf(other.address) != cardOf(l.address) {
+				fastest = max(fastest, other.have)
+			}
+		}
+		if fastest == 0 && !c.hidesSlots() {
+			fastest = l.possible
+		}
+		want := min(l.possible, c.inventory.Expect("PCIe generation of network card "+l.address, l.have, min(l.possible, fastest)))
+		if l.have < want {
+			slow = append(slow, fmt.Sprintf("%s (Gen%d of Gen%d)", l.address, l.have, want))
+		}
+	}
+	return slow
+}
+
+// cardOf returns a PCI address without the number of the function.
+func cardOf(address string) string {
+	card, _, _ := strings.Cut(address, ".")
+	return card
+}
+
+// narrowLinks describes the cards that have fewer PCIe lanes than expected.
+func (c laneChecker) narrowLinks(kind string, cards []string) (narrow []string) {
+	links := c.links(cards, c.machine.LinkWidth)
 	for _, l := range links {
 		byDesign := l.possible
 		if l.mayBeHalvedByDesign(links) && c.hidesSlots() {

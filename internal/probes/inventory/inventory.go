@@ -104,7 +104,7 @@ func (s *Store) Expect(kind string, have, byDesign int) int {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if have > 0 || s.seen.Counts[kind] > 0 {
+	if max(have, byDesign, s.seen.Counts[kind]) > 0 {
 		s.current[kind] = have
 	}
 	changed := false

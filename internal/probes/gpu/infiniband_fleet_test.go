@@ -1,0 +1,342 @@
+package gpu_test
+
+import (
+	"fmt"
+	"log/slog"
+	"path/filepath"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/fettle-dev/fettle/internal/health"
+	"github.com/fettle-dev/fettle/internal/probes"
+	"github.com/fettle-dev/fettle/internal/probes/gpu"
+	"github.com/fettle-dev/fettle/internal/probes/inventory"
+	"github.com/fettle-dev/fettle/test/fakenvml"
+)
+
+// server has eight GPUs and the infiniband check with its defaults, in simulated time.
+type server struct {
+	*fixture
+	ports []*fakenvml.Port
+	check *check
+	state string
+}
+
+func onServer(t *testing.T, name string, test func(*server)) {
+	t.Run(name, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			s := &server{fixture: newFixture(t, fakenvml.NewHost(t)), state: t.TempDir()}
+			for _, address := range fakenvml.EightGPUs {
+				s.AddGPU(address)
+			}
+			s.reboot()
+			test(s)
+		})
+	})
+}
+
+func (s *server) reboot() {
+	s.env.Inventory = inventory.Open(s.state, s.env.Host, slog.New(slog.DiscardHandler))
+	s.check = build[gpu.InfiniBandOptions](s.fixture, gpu.InfiniBand, nil)
+}
+
+// add adds cards with the next numbers.
+func (s *server) add(count int, c fakenvml.NIC) {
+	for range count {
+		c.Number = len(s.ports)
+		s.ports = append(s.ports, s.AddNIC(c)...)
+	}
+}
+
+// run runs the check and waits for one interval.
+func (s *server) run() health.Result {
+	defer time.Sleep(30 * time.Second)
+	return s.check.Run(s.t.Context())
+}
+
+// expect verifies the result of the second run from now.
+func (s *server) expect(reason string, subjects ...string) {
+	s.t.Helper()
+	s.run()
+	if got := s.run(); got.Reason != reason || len(subjects) > 0 && got.Subjects != health.NewSubjects(subjects...) {
+		s.t.Errorf("got %+v, want %s %v", got, reason, subjects)
+	}
+}
+
+func (s *server) each(change func(*fakenvml.Port)) {
+	for _, p := range s.ports {
+		change(p)
+	}
+}
+
+func (s *server) routeThrough(name string) {
+	s.Write("/proc/net/route", "Iface\tDestination\tGateway\tFlags\tRefCnt\tUse\tMetric\tMask\n"+name+"\t00000000\t010200C0\t0003\t0\t0\t100\t00000000\n")
+}
+
+const (
+	healthy  = health.ReasonOK
+	portLost = gpu.InfiniBandPortLost
+	portDown = gpu.InfiniBandPortDown
+)
+
+func TestPortFaultsAndTheirLookAlikes(t *testing.T) {
+	type port = fakenvml.Port
+	rail := func(change func(*port)) func(*server) { return func(s *server) { change(s.ports[3]) } }
+	frontEnd := func(change func(*port)) func(*server) { return func(s *server) { change(s.ports[9]) } }
+	all := func(change func(*port)) func(*server) { return func(s *server) { s.each(change) } }
+	set := func(file string, value any) func(*port) { return func(p *port) { p.Set(file, value) } }
+	address := func(index int, ip string) func(*port) { return func(p *port) { p.SetAddress(index, ip) } }
+	const fewer, gen4 = gpu.InfiniBandPortsFewer, "16.0 GT/s PCIe\n"
+	for _, tc := range []struct {
+		name   string
+		roce   bool
+		change func(*server)
+		// The reasons if the change happens while the agent runs, in the boot after that, and for a new agent.
+		running, nextBoot, noHistory string
+	}{
+		{"InfiniBand cable", false, rail((*port).Down), portLost, portLost, portLost},
+		{"RoCE cable", true, rail((*port).Down), portLost, portLost, portLost},
+		{"all cables", true, all((*port).Down), portLost, portLost, health.ReasonNotApplicable},
+		{"front-end cable", true, frontEnd((*port).Down), portDown, fewer, healthy},
+		{"interface turned off", true, rail((*port).TurnOff), portDown, fewer, healthy},
+		{"interface in a pod", true, func(s *server) { s.ports[3].Down(); s.Remove(s.ports[3].Interface) }, portDown, fewer, healthy},
+		{"no subnet manager", false, all(set("state", "2: INIT")), portLost, portLost, portLost},
+		{"card torn down", false, rail((*port).TearDown), portLost, portLost, portLost},
+		{"RoCE card torn down", true, rail((*port).TearDown), portLost, portLost, portLost},
+		{"front-end card torn down", true, frontEnd((*port).TearDown), portDown, fewer, fewer},
+		{"card off the bus", false, rail((*port).Unplug), portLost, portLost, healthy},
+		{"card passed through", false, rail(func(p *port) { p.Rebind("vfio-pci") }), portDown, fewer, healthy},
+		{"no RDMA driver", true, all((*port).RemoveDevice), portDown, fewer, health.ReasonNotApplicable},
+		{"no driver", false, all(func(p *port) { p.Rebind("") }), portDown, fewer, health.ReasonNotApplicable},
+		{"card in a pod", false, func(s *server) {
+			s.Write("/sys/module/ib_core/parameters/netns_mode", "N\n")
+			s.ports[3].RemoveDevice()
+			s.Remove(s.ports[3].Interface)
+		}, portDown, fewer, healthy},
+		{"device renamed", false, func(s *server) {
+			s.Remove("/sys/class/infiniband/mlx5_3")
+			s.Link("/sys/class/infiniband/ibp3s0", s.ports[3].Function+"/infiniband/mlx5_3")
+		}, healthy, healthy, healthy},
+
+		{"half the rate", false, rail(set("rate", "200 Gb/sec")), gpu.InfiniBandPortSlow, gpu.InfiniBandPortSlow, gpu.InfiniBandPortSlow},
+		{"short flaps", false, rail(set("counters/link_downed", 3)), gpu.InfiniBandFlapping, healthy, healthy},
+		{"short flaps of RoCE", true, func(s *server) { s.Write(s.ports[3].Interface+"/carrier_down_count", "4") }, gpu.InfiniBandFlapping, healthy, healthy},
+		{"all interfaces reconfigured", true, func(s *server) {
+			s.each(func(p *port) { s.Write(p.Interface+"/carrier_down_count", "4") })
+		}, healthy, healthy, healthy},
+		{"front-end flaps", false, frontEnd(set("counters/link_downed", 9)), gpu.InfiniBandOtherPortFaulty, healthy, healthy},
+		{"one flap with its errors", false, rail(func(p *port) { p.Set("counters/link_downed", 1); p.Set("counters/symbol_error", 900) }), healthy, healthy, healthy},
+		{"symbol errors", false, rail(set("counters/symbol_error", 900)), gpu.InfiniBandPortErrors, healthy, healthy},
+		{"a few symbol errors", false, rail(set("counters/symbol_error", 120)), healthy, healthy, healthy},
+		{"receive errors", true, rail(set("counters/port_rcv_errors", 900)), gpu.InfiniBandPortErrors, healthy, healthy},
+		{"recoveries", false, rail(set("counters/link_error_recovery", 6)), gpu.InfiniBandPortErrors, healthy, healthy},
+		{"congestion", false, rail(set("counters/port_xmit_wait", 1<<40)), healthy, healthy, healthy},
+		{"no counter", false, rail(set("counters/symbol_error", "N/A (no PMA)")), healthy, healthy, healthy},
+
+		{"address lost", true, rail(address(2, "::")), gpu.RoCEGIDMissing, gpu.RoCEGIDMissing, gpu.RoCEGIDMissing},
+		{"only IPv6 is left", true, rail(address(2, "2001:db8::1")), gpu.RoCEGIDMissing, gpu.RoCEGIDMissing, gpu.RoCEGIDMissing},
+		{"no addresses", true, all(address(2, "::")), gpu.RoCEGIDMissing, healthy, healthy},
+		{"front end without an address", true, frontEnd(address(2, "::")), healthy, healthy, healthy},
+		{"a second address", true, rail(address(4, "198.51.100.1")), healthy, healthy, healthy},
+		{"GID moved", true, rail(func(p *port) { p.SetAddress(2, "::"); p.SetAddress(4, "192.0.2.4") }), gpu.RoCEGIDMoved, gpu.RoCEGIDMoved, gpu.RoCEGIDMoved},
+
+		{"slow uplink", false, func(s *server) { s.Write(s.ports[3].Uplink+"/current_link_speed", gen4) }, gpu.PCIeLinkSlow, gpu.PCIeLinkSlow, gpu.PCIeLinkSlow},
+		{"slow slot", false, func(s *server) {
+			s.Write(s.ports[3].Function+"/current_link_speed", gen4)
+			s.Write(filepath.Dir(s.ports[3].Function)+"/max_link_speed", gen4)
+		}, healthy, healthy, healthy},
+		{"the firmware limits all links", false, func(s *server) {
+			s.each(func(p *port) { s.Write(p.Function+"/current_link_speed", gen4) })
+		}, gpu.PCIeLinkSlow, gpu.PCIeLinkSlow, healthy},
+		{"a front-end cable does not hide a narrow link", false, func(s *server) {
+			s.ports[9].Down()
+			s.Write(s.ports[3].Function+"/current_link_width", "8")
+		}, gpu.PCIeLinkNarrow, gpu.PCIeLinkNarrow, gpu.PCIeLinkNarrow},
+	} {
+		onServer(t, tc.name, func(s *server) {
+			s.ports = s.AddFabric(tc.roce)
+			s.expect(healthy)
+			tc.change(s)
+			s.expect(tc.running)
+			s.reboot()
+			s.expect(tc.nextBoot)
+			s.state = s.t.TempDir()
+			s.reboot()
+			s.expect(tc.noHistory)
+		})
+	}
+}
+
+func TestWhichPortsServeTheGPUs(t *testing.T) {
+	type card = fakenvml.NIC
+	// addFunctions adds cards with several PCI functions.
+	addFunctions := func(s *server, cards, functions int, c card) {
+		for n := range cards * functions {
+			c.Address = fmt.Sprintf("0005:%02x:00.%d", n/functions, n%functions)
+			s.add(1, c)
+		}
+	}
+	keepEvery := func(s *server, step int) {
+		for n, p := range s.ports {
+			if n%step != 0 {
+				p.Down()
+			}
+		}
+	}
+	for _, tc := range []struct {
+		name  string
+		build func(*server)
+		// The reasons after the last port, and then also the first, has lost its cable.
+		last, first string
+	}{
+		{"one card for two GPUs", func(s *server) { s.add(4, card{}) }, portLost, portLost},
+		{"a single card", func(s *server) { s.add(1, card{}) }, portDown, portDown},
+		{"only a front end", func(s *server) { addFunctions(s, 2, 2, card{RoCE: true}) }, portDown, portDown},
+		{"slow Ethernet", func(s *server) { s.add(4, card{RoCE: true, Rate: 25}) }, portDown, portDown},
+		{"storage on another board", func(s *server) { s.add(8, card{}); s.add(2, card{Board: "B"}) }, portDown, portLost},
+		{"slower storage on the same board", func(s *server) { s.add(8, card{}); s.add(1, card{Rate: 200}) }, portDown, portLost},
+		{"storage away from the GPUs", func(s *server) {
+			for _, address := range fakenvml.EightGPUs {
+				s.add(1, card{Root: address})
+			}
+			s.add(2, card{})
+		}, portDown, portLost},
+		{"a spare of the same board", func(s *server) { s.add(9, card{RoCE: true}); s.ports[8].Down() }, healthy, portLost},
+		{"a bonded front end of the same board", func(s *server) {
+			s.add(10, card{RoCE: true})
+			s.routeThrough("bond0")
+			s.Link("/sys/class/net/bond0/lower_net8", "../net8")
+			s.Link("/sys/class/net/bond0/lower_net9", "../net9")
+		}, portDown, portLost},
+		{"the default route uses a GPU's card", func(s *server) { s.add(8, card{}); s.routeThrough("net7") }, portLost, portLost},
+		{"a replacement of another board", func(s *server) { s.add(7, card{}); s.add(1, card{Board: "B"}) }, portLost, portLost},
+		{"one cable in each card of two ports", func(s *server) { addFunctions(s, 8, 2, card{RoCE: true}); keepEvery(s, 2) }, healthy, portLost},
+		{"four of twelve ports", func(s *server) { s.add(4, card{RoCE: true, Ports: 12}); keepEvery(s, 3) }, healthy, portLost},
+		{"representors", func(s *server) { s.add(4, card{RoCE: true, Ports: 18}) }, portDown, portDown},
+		{"planes", func(s *server) {
+			s.add(4, card{Rate: 800})
+			s.add(1, card{Rate: 200, Ports: 4})
+			s.Remove("/sys/class/infiniband/mlx5_4")
+			s.Link("/sys/class/infiniband/smi0", s.ports[4].Function+"/infiniband/mlx5_4")
+		}, portDown, portLost},
+		{"NVSwitch management without a fabric manager", func(s *server) {
+			s.add(3, card{RoCE: true})
+			s.add(4, card{Board: "B"})
+			for _, p := range s.ports[3:] {
+				p.Set("state", "2: INIT")
+				s.Write(p.Function+"/vpd", "\x82\x00SMDL=SW_MNG")
+			}
+		}, healthy, portLost},
+	} {
+		onServer(t, tc.name, func(s *server) {
+			tc.build(s)
+			s.expect(healthy)
+			s.ports[len(s.ports)-1].Down()
+			s.expect(tc.last)
+			s.ports[0].Down()
+			s.expect(tc.first)
+		})
+	}
+}
+
+func TestPortsOverTime(t *testing.T) {
+	scenario := func(name string, test func(*server)) {
+		onServer(t, name, func(s *server) {
+			s.ports = s.AddFabric(true)
+			test(s)
+		})
+	}
+	scenario("a lost port is fatal within a minute", func(s *server) {
+		requested := make(chan struct{})
+		go s.check.Probe.(probes.Watcher).Watch(s.t.Context(), func() { close(requested) })
+		s.check.expect("before", healthy, "these serve the GPUs: mlx5_0/1")
+		s.ports[3].Down()
+		pulled := time.Now()
+		time.Sleep(gpu.InfiniBand.Interval)
+		s.check.expect("the link may be retraining", healthy, "")
+		<-requested
+		s.check.expect("the requested run", portLost, "mlx5_3/1 at 0001:03:00.0 (Disabled)")
+		if took := time.Since(pulled); took >= time.Minute {
+			s.t.Errorf("took %s", took)
+		}
+		s.ports[3].Up()
+		s.expect(healthy)
+	})
+	scenario("ports come up late in a boot", func(s *server) {
+		s.Write("/proc/uptime", "75.0 1\n")
+		s.ports[2].SetAddress(2, "::")
+		s.ports[3].Down()
+		s.expect(healthy)
+		s.Write("/proc/uptime", "300.0 1\n")
+		s.expect(portLost, "mlx5_3/1")
+	})
+	scenario("the driver is replaced three times", func(s *server) {
+		for range 3 {
+			s.expect(healthy)
+			s.each(func(p *fakenvml.Port) { p.Rebind("") })
+			s.expect(portDown)
+			s.ports = s.AddFabric(true)
+			s.each((*fakenvml.Port).Down)
+			s.expect(portDown)
+			s.each((*fakenvml.Port).Up)
+			time.Sleep(5 * time.Minute)
+		}
+		s.expect(healthy)
+	})
+	scenario("an interface is turned on again", func(s *server) {
+		s.expect(healthy)
+		s.ports[3].TurnOff()
+		s.expect(portDown)
+		s.Write(s.ports[3].Interface+"/flags", "0x1003\n")
+		s.expect(portDown)
+		time.Sleep(4 * time.Minute)
+		s.expect(portLost)
+	})
+	scenario("a vanished card is named until it is accepted", func(s *server) {
+		file := filepath.Join(s.state, "baselines.json")
+		restart := func(boot string) {
+			s.restartAgent(file, boot)
+			s.reboot()
+		}
+		restart("one")
+		s.expect(healthy)
+		s.ports[3].Unplug()
+		restart("one")
+		s.expect(portLost, "mlx5_3/1")
+		restart("two")
+		s.expect(portLost, "0001:03:00.0")
+		if _, err := s.env.Inventory.Accept(); err != nil {
+			s.t.Fatal(err)
+		}
+		s.expect(healthy)
+		s.env.Baselines.Close()
+	})
+	scenario("a configured number", func(s *server) {
+		s.ports[3].Down()
+		for number, want := range map[int]string{7: healthy, 8: portLost, 10: gpu.InfiniBandPortsMissing} {
+			s.check = build(s.fixture, gpu.InfiniBand, func(o *gpu.InfiniBandOptions) { o.Ports = number })
+			s.expect(want)
+		}
+	})
+	scenario("errors and flaps expire", func(s *server) {
+		s.expect(healthy)
+		s.ports[2].Set("counters/link_downed", 3)
+		s.expect(gpu.InfiniBandFlapping, "mlx5_2/1")
+		time.Sleep(12 * time.Hour)
+		s.ports[3].Set("counters/symbol_error", 500)
+		s.ports[4].Set("counters/symbol_error", 65535)
+		s.expect(gpu.InfiniBandPortErrors, "mlx5_3/1", "mlx5_4/1")
+		time.Sleep(time.Hour)
+		s.expect(gpu.InfiniBandPortErrors, "mlx5_4/1")
+		s.ports[4].Set("counters/symbol_error", 0)
+		time.Sleep(time.Hour)
+		s.expect(healthy)
+	})
+	scenario("pods bring their own addresses", func(s *server) {
+		s.each(func(p *fakenvml.Port) { p.Set("gid_attrs/ndevs/3", "in-pod") })
+		s.expect(healthy)
+		s.ports[3].SetAddress(2, "::")
+		s.expect(healthy)
+	})
+}

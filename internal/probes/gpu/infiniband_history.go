@@ -1,0 +1,161 @@
+package gpu
+
+import (
+	"math"
+	"path"
+	"slices"
+	"time"
+
+	"github.com/fettle-dev/fettle/internal/host/rdma"
+)
+
+// portState is the history of a port in this boot.
+type portState struct {
+	// DownSince is when the port became inactive. It is zero while the port is active.
+	DownSince        time.Time     `json:"down"`
+	Rate             int           `json:"rate"` // highest rate observed
+	RecentRecoveries counterWindow `json:"back"`
+	Recoveries       uint64        `json:"came"` // number of times that the port came back up
+
+	// Device and Ethernet describe the port after it has vanished.
+	rdma.Device
+	Ethernet bool `json:"ethernet,omitempty"`
+	// DefaultRoute is true if the host's default route has used the port.
+	DefaultRoute bool `json:"defaultRoute,omitempty"`
+	// TurnedOff is true if the port is or was last down for a reason other than its link.
+	TurnedOff bool `json:"turnedOff,omitempty"`
+	// FirstGID is the first one of the best family that the port has had.
+	FirstGID rdma.GID `json:"gid,omitzero"`
+	// Errors is the last counter that exceeded its limit, at ErrorsAt.
+	Errors   string    `json:"errors,omitempty"`
+	ErrorsAt time.Time `json:"errorsAt,omitzero"`
+
+	// lastOff is the last run in which the port was Off.
+	lastOff time.Time
+	// gid is the latest one, and addressChanged is when the port last lost an address or came up.
+	gid            rdma.GID
+	addressChanged time.Time
+	// The counters start again whenever the port comes up. They are not stored, because an increase over an unknown time has no
+	// rate.
+	linkLosses, carrierLosses counterWindow
+	errorCounts               map[string]*counterWindow
+}
+
+func (s *portState) lastSeen(name string) rdma.Port {
+	return rdma.Port{Name: name, Device: s.Device, Ethernet: s.Ethernet}
+}
+
+// updateState records whether a port is up, and sets its state and dropped.
+func (i *infinibandProbe) updateState(p *port, s survey) {
+	if p.up && i.states[p.Name] == nil {
+		i.states[p.Name] = &portState{}
+	}
+	if p.state = i.states[p.Name]; p.state == nil {
+		return
+	}
+	p.state.observe(p, s.now, s.starting)
+	p.state.DefaultRoute = p.state.DefaultRoute || slices.Contains(i.layout.defaultInterfaces, p.Interface)
+	p.dropped = !p.up && s.now.Sub(p.state.DownSince) >= i.DropAfter
+}
+
+func (s *portState) observe(p *port, now time.Time, starting bool) {
+	s.Device = p.Device
+	s.Ethernet = p.Ethernet
+	s.Rate = max(s.Rate, p.Rate)
+	switch {
+	case !p.up && s.DownSince.IsZero():
+		s.DownSince = now
+	case p.up && !s.DownSince.IsZero():
+		if !s.TurnedOff && !starting {
+			s.Recoveries++
+		}
+		s.DownSince = time.Time{}
+		s.addressChanged = now
+	}
+	if p.Off {
+		s.lastOff = now
+		s.FirstGID = rdma.GID{}
+	}
+	s.TurnedOff = p.Off || s.TurnedOff && !p.up
+	if !p.up || p.Off || starting {
+		s.linkLosses = counterWindow{}
+		s.carrierLosses = counterWindow{}
+		s.errorCounts = nil
+	}
+}
+
+// errorLimit is an increase of a counter that shows a bad link.
+type errorLimit struct {
+	file   string
+	count  int
+	within time.Duration
+}
+
+// errorLimits has no counters of congestion, such as port_xmit_wait and port_xmit_discards.
+var errorLimits = []errorLimit{
+	{"counters/symbol_error", 121, time.Hour},
+	{"counters/link_error_recovery", 6, time.Minute},
+	{"counters/port_rcv_errors", 601, time.Minute},
+	// The card counts these only after a series of errors.
+	{"counters/local_link_integrity_errors", 1, time.Minute},
+	{"counters/excessive_buffer_overrun_errors", 1, time.Minute},
+}
+
+// errorsHold is how long a port is reported after a counter last rose above its limit.
+const errorsHold = time.Hour
+
+// isMeasurable reports whether the counters and GIDs of a port are those of a cable that the host uses.
+func isMeasurable(p *port) bool {
+	hasCable := !p.Virtual && !p.Auxiliary
+	return hasCable && p.up && !p.Off
+}
+
+// readActivePorts adds the counters and GIDs to the history.
+func (i *infinibandProbe) readActivePorts(s survey) {
+	active := s.ports.where(isMeasurable)
+	carrierLosses := map[*port]uint64{}
+	for _, p := range active {
+		carrierLosses[p] = p.state.carrierLosses.increase(i.reader.CarrierLosses(p.Port))
+	}
+	lostCarrier := active.where(func(p *port) bool { return carrierLosses[p] > 0 })
+	for _, p := range active {
+		losses := p.state.linkLosses.increase(i.reader.Counter(p.Port, "counters/link_downed"))
+		// Reconfiguring an interface also drops its carrier. Unlike a bad cable, that affects all ports at once.
+		if alike := len(active.like(p)); alike == 1 || len(lostCarrier.like(p)) < alike {
+			losses = max(losses, carrierLosses[p])
+		}
+		p.state.Recoveries += losses
+		if losses > 0 || p.state.errorCounts == nil { // a link counts errors while it goes down
+			p.state.errorCounts = map[string]*counterWindow{}
+		}
+		for _, limit := range errorLimits {
+			if count, known := i.reader.Counter(p.Port, limit.file); known {
+				p.state.observeErrors(limit, count, s.now)
+			}
+		}
+		if p.Ethernet {
+			p.state.observeGID(i.reader.RoutableGID(p.Port), s.now, s.starting)
+		}
+	}
+}
+
+func (s *portState) observeErrors(limit errorLimit, count uint64, now time.Time) {
+	name := path.Base(limit.file)
+	before := s.errorCounts[name]
+	rose := before != nil && count > before.Last
+	saturated := count == math.MaxUint16 && s.Errors == name // such a counter stops
+	if reachedThreshold(s.errorCounts, name, count, now, limit.within, limit.count) && rose || saturated {
+		s.Errors = name
+		s.ErrorsAt = now
+	}
+}
+
+func (s *portState) observeGID(gid rdma.GID, now time.Time, starting bool) {
+	if gid.Family < s.gid.Family {
+		s.addressChanged = now
+	}
+	s.gid = gid
+	if gid.Family > s.FirstGID.Family || starting {
+		s.FirstGID = gid
+	}
+}
