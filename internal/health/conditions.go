@@ -26,8 +26,10 @@ func groupByCondition(checks []Check) []conditionGroup {
 			continue
 		}
 		byType[c.Condition] = append(byType[c.Condition], i)
-		if narrow := c.Faults.Condition; narrow != "" && narrow != c.Condition {
-			byType[narrow] = append(byType[narrow], i)
+		for _, narrow := range c.Faults {
+			if narrow.Condition != c.Condition {
+				byType[narrow.Condition] = append(byType[narrow.Condition], i)
+			}
 		}
 		if c.Condition != AggregateType {
 			byType[AggregateType] = append(byType[AggregateType], i)
@@ -53,8 +55,8 @@ func (e *Engine) conditions() (conditions []Condition, pending []string) {
 		describe := describePassing
 		for _, i := range g.members {
 			s := e.view[i]
-			if g.condition == e.checks[i].Faults.Condition {
-				s = e.faultState(i)
+			if e.checks[i].feedsNarrowly(g.condition) {
+				s = e.faultState(i, g.condition)
 				describe = describeNoFault
 			}
 			switch {

@@ -30,22 +30,54 @@ func TestNarrowConditionShowsOnlySelectedFaults(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			driver := flappingCheck("driver", "x/GPU")
-			driver.Faults = health.Faults{Condition: narrow}
+			driver.Faults = []health.Faults{{Condition: narrow}}
 			card := flappingCheck("card", "x/GPU")
-			card.Faults = health.Faults{Condition: narrow, Reasons: []string{"Broken"}, DroppedBy: []string{"Broken"}}
+			card.Faults = []health.Faults{{Condition: narrow, Reasons: []string{"Broken"}, DroppedBy: []string{"Broken"}}}
 			card.DependsOn = []string{"driver"}
 			card.Clearing = tc.clearing
 			s := newScenario(t, driver, card)
 			s.play(tc.script)
-			var got health.Status
-			for _, c := range s.engine.Report().Conditions {
-				if c.Type == narrow {
-					got = c.Status
-				}
-			}
-			if got != tc.want {
+			if got := statusIn(s.engine.Report(), narrow); got != tc.want {
 				t.Errorf("got %q, want %q", got, tc.want)
 			}
 		})
 	}
+}
+
+func TestNarrowConditionForDegradedFaults(t *testing.T) {
+	const narrow = "x/Service"
+	for _, tc := range []struct {
+		name, script string
+		severity     health.Severity
+		want         health.Status
+	}{
+		{name: "a selected fault", script: "driver=o card=d", want: health.StatusFalse},
+		{name: "it ends", script: "driver=o card=d card=o", want: health.StatusTrue},
+		{name: "the check is only informational", script: "driver=o card=d", severity: health.SeverityInfo, want: health.StatusTrue},
+		{name: "another fault", script: "driver=o card=f", want: health.StatusTrue},
+		{name: "a worse fault hides it", script: "driver=o card=d card=f", want: health.StatusFalse},
+		{name: "no result after a restart", script: "driver=o card=d restart driver=o card=u", want: health.StatusFalse},
+		{name: "no result at all", script: "driver=o card=u", want: health.StatusTrue},
+		{name: "it flaps", script: "driver=o card=o card=d card=o card=d card=o card=d card=o", want: health.StatusFalse},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			card := flappingCheck("card", "x/GPU")
+			card.Faults = []health.Faults{{Condition: "x/Hardware", Reasons: []string{"Broken"}}, {Condition: narrow, Reasons: []string{"Low"}, IncludeDegraded: true}}
+			card.Severity = tc.severity
+			s := newScenario(t, flappingCheck("driver", "x/GPU"), card)
+			s.play(tc.script)
+			if got := statusIn(s.engine.Report(), narrow); got != tc.want {
+				t.Errorf("got %q, want %q", got, tc.want)
+			}
+		})
+	}
+}
+
+func statusIn(report health.Report, condition string) health.Status {
+	for _, c := range report.Conditions {
+		if c.Type == condition {
+			return c.Status
+		}
+	}
+	return ""
 }

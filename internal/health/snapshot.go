@@ -43,8 +43,9 @@ type SavedCheck struct {
 	Changes []Change `json:"changes,omitempty"`
 	// Flapping is the result at which a flapping check is held.
 	Flapping *SavedResult `json:"flapping,omitempty"`
-	// Fault is the last known fault among those that Check.Faults selects.
-	Fault SavedResult `json:"fault,omitzero"`
+	// Fault is the last known fault among those that Check.Faults selects. ServiceFault is the same for Faults.IncludeDegraded.
+	Fault        SavedResult `json:"fault,omitzero"`
+	ServiceFault SavedResult `json:"serviceFault,omitzero"`
 }
 
 // Finding is a verdict with its reason.
@@ -125,8 +126,9 @@ func (s *checkTracker) save(c Check, boot boot) (SavedCheck, bool) {
 	r := SavedCheck{
 		Check: c.Name, Condition: c.Condition, Definition: c.Definition,
 		Verdict: m.reported.Verdict, Reason: m.reported.Reason, Message: m.reported.Message, Subjects: m.reported.Subjects,
-		Since: wallTime(m.since), SinceAge: boot.ageAt(m.since), Exempt: m.exempt && badness(m.found.Verdict) > 0, Fault: s.fault,
+		Since: wallTime(m.since), SinceAge: boot.ageAt(m.since), Exempt: m.exempt && badness(m.found.Verdict) > 0,
 	}
+	s.saveFaults(c, &r)
 	if badness(r.Verdict) > 0 {
 		r.Worsened, r.WorsenedAge = wallTime(m.worsened), boot.ageAt(m.worsened)
 	}
@@ -204,7 +206,7 @@ func (e restorer) restoreTracker(c *Check, r SavedCheck) checkTracker {
 	s.exempt = r.Exempt || c.exemptsFromFlapping(Result{Verdict: s.found.Verdict, Reason: s.found.Reason})
 	if sameBoot {
 		s.lastSettled = s.found.Verdict
-		s.fault = r.Fault
+		s.restoreFaults(c, r)
 	}
 	if r.Latch != nil && c.Clearing == ClearByReboot {
 		s.latched, s.latch = true, *r.Latch

@@ -95,7 +95,8 @@ type Check struct {
 	ExternalReasons []string
 	// SlowFor is how long a passing check is only degraded, with ReasonSlow, if its runs time out without a result.
 	SlowFor time.Duration
-	Faults  Faults
+	// Faults has at most one entry with IncludeDegraded, and one without.
+	Faults []Faults
 	// StaleAfter is how long a verdict stays valid without a completed run. Zero means forever.
 	StaleAfter time.Duration
 	Clearing   Clearing

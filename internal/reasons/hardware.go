@@ -15,6 +15,20 @@ const (
 	NotHardware Class = "not hardware"
 )
 
+// Urgency orders the faults of a check, which can report only one. It is 0 unless the reason is fatal or degraded.
+func (r Reason) Urgency() int {
+	switch {
+	case r.Severity == Fatal:
+		return 3
+	case r.Severity != Degraded:
+		return 0
+	case r.Class == NeedsService:
+		return 2
+	default:
+		return 1
+	}
+}
+
 // OfClass returns the names of the reasons of a class.
 func (t Table) OfClass(class Class) (names []string) {
 	for _, r := range t {

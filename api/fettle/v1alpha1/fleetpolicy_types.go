@@ -126,7 +126,7 @@ type DisruptionPolicy struct {
 // HealthGate defines when a node counts as healthy after its work.
 type HealthGate struct {
 	// conditions are the node conditions that must be no worse than before the work. The default is those that Fettle's agent
-	// publishes.
+	// publishes, except fettle.dev/NoServiceNeeded.
 	// +listType=set
 	// +kubebuilder:validation:MaxItems=32
 	// +kubebuilder:validation:items:MinLength=1

@@ -214,6 +214,8 @@ const (
 	ConditionGPUReady     = "fettle.dev/GPUReady"
 	// ConditionGPUHardwareHealthy is False only for the hardware faults among the causes of GPUReady=False.
 	ConditionGPUHardwareHealthy = "fettle.dev/GPUHardwareHealthy"
+	// ConditionNoServiceNeeded is False while hardware needs service: running jobs may finish, but new ones should not start.
+	ConditionNoServiceNeeded = "fettle.dev/NoServiceNeeded"
 )
 
 // ReasonFlapping is the reason of a check whose runs have improved, but whose verdict has changed too often.

@@ -69,9 +69,7 @@ func Build(checks []config.Check, env probes.Env) ([]scheduler.Check, []health.C
 		if !c.Kind.Template { // the timeout of a user's own check is the user's limit
 			state.SlowFor = probes.HangLimit
 		}
-		if c.Kind.Condition == gpu.PCI.Condition {
-			state.Faults = gpuHardwareFaults
-		}
+		state.Faults = hardwareFaults(c.Kind)
 		states = append(states, state)
 	}
 	return scheduled, states

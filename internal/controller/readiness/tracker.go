@@ -163,6 +163,7 @@ func (s *Tracker) recordConditionTypes(node *corev1.Node, requiredTypes map[stri
 var agentTypes = []string{
 	fettlev1alpha1.ConditionAgentReady, fettlev1alpha1.ConditionHealthy, fettlev1alpha1.ConditionNetworkReady,
 	fettlev1alpha1.ConditionStorageReady, fettlev1alpha1.ConditionGPUReady, fettlev1alpha1.ConditionGPUHardwareHealthy,
+	fettlev1alpha1.ConditionNoServiceNeeded,
 }
 
 // unseen returns the required condition types that were never observed on any node. One of agentTypes is no typo, so it counts

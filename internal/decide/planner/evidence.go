@@ -31,6 +31,9 @@ const (
 // shortageReasons are the degraded results for missing devices. Older agents report no shortages besides them.
 var shortageReasons = []string{"GPUCountLow", "NVSwitchCountLow", "InfiniBandPortsFewer"}
 
+// derivedConditions repeat the results of the checks of other conditions.
+var derivedConditions = []string{fettlev1alpha1.ConditionHealthy, fettlev1alpha1.ConditionGPUHardwareHealthy, fettlev1alpha1.ConditionNoServiceNeeded}
+
 // hostHealth returns the failing checks and the shortages of a Host, or nil if no agent has reported.
 func hostHealth(node *corev1.Node, host *fettlev1alpha1.Host) *fettlev1alpha1.HostBefore {
 	if host == nil || host.Status.Health == nil {
@@ -52,7 +55,7 @@ func withCondition(node *corev1.Node, check fettlev1alpha1.FailingCheck) fettlev
 	}
 	var candidates []string
 	for _, c := range node.Status.Conditions {
-		derived := c.Type == fettlev1alpha1.ConditionHealthy || c.Type == fettlev1alpha1.ConditionGPUHardwareHealthy
+		derived := slices.Contains(derivedConditions, string(c.Type))
 		if c.Status == corev1.ConditionFalse && strings.HasPrefix(string(c.Type), fettlev1alpha1.ConditionPrefix) && !derived {
 			candidates = append(candidates, string(c.Type))
 		}

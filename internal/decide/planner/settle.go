@@ -232,7 +232,7 @@ func (v *VerifyInput) expected() []expectation {
 	return all
 }
 
-// orDefault returns the gate that applies without a FleetPolicy if gate is nil: Ready and all of the agent's conditions.
+// orDefault returns the gate that applies without a FleetPolicy if gate is nil: Ready and the agent's conditions.
 func orDefault(gate *fettlev1alpha1.HealthGate) *fettlev1alpha1.HealthGate {
 	if gate == nil {
 		return &fettlev1alpha1.HealthGate{}
@@ -248,6 +248,8 @@ func gated(gate *fettlev1alpha1.HealthGate, kind string) bool {
 		return true
 	case len(gate.Conditions) > 0:
 		return slices.Contains(gate.Conditions, kind)
+	case kind == fettlev1alpha1.ConditionNoServiceNeeded: // a fan that fails during a drain is not the fault of the work
+		return false
 	}
 	return strings.HasPrefix(kind, fettlev1alpha1.ConditionPrefix)
 }

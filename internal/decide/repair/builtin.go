@@ -52,7 +52,7 @@ type vocabulary struct {
 
 var builtin = sync.OnceValue(func() *vocabulary {
 	v := &vocabulary{kinds: map[string]checkKind{}, conditions: append([]string{
-		fettlev1alpha1.ConditionGPUHardwareHealthy, string(corev1.NodeReady), string(corev1.NodeMemoryPressure),
+		fettlev1alpha1.ConditionGPUHardwareHealthy, fettlev1alpha1.ConditionNoServiceNeeded, string(corev1.NodeReady), string(corev1.NodeMemoryPressure),
 		string(corev1.NodeDiskPressure), string(corev1.NodePIDPressure), string(corev1.NodeNetworkUnavailable),
 	}, maintenance.ProblemConditions...)}
 	for line := range strings.Lines(builtinText) {

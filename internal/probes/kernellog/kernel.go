@@ -30,6 +30,8 @@ const (
 	PCIeError        = "PCIeUncorrectableError"
 	AMDGPUError      = "AMDGPUUncorrectableError"
 	AMDGPUInitFailed = "AMDGPUInitFailed"
+
+	HardwareErrorRecoverable = "HardwareErrorRecoverable"
 )
 
 // kernelReasons is part of the public API.
@@ -42,6 +44,7 @@ var kernelReasons = reasons.Table{
 	{Name: RCUStall, Severity: reasons.Degraded, Class: reasons.NotHardware, Description: "a CPU delayed an RCU grace period for too long", Action: "check whether the kernel log names a driver; in a VM, check whether the hypervisor starves it of CPU time"},
 	{Name: OutOfMemory, Severity: reasons.Degraded, Class: reasons.NotHardware, Description: "the host ran out of memory several times, and the kernel killed processes without a cgroup limit being the cause", Action: "check in the kernel log what was killed and what used the memory; reserve memory for the system (the kubelet's systemReserved), or set pod memory limits"},
 	{Name: HardwareError, Severity: reasons.Degraded, Class: reasons.NeedsService, Description: "the hardware reported an uncorrectable error", Action: "review the machine check in the kernel log and the BMC's event log, then replace the part that they name"},
+	{Name: HardwareErrorRecoverable, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "the firmware reported an error from which the host can recover", Action: "read the record in the kernel log, and have the part that it names inspected if this happens again"},
 	{Name: PCIeError, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "a PCIe device or link had an uncorrectable error, or a port cut it off to contain one", Action: "identify the device with lspci -s ADDRESS and check whether it still works; reseat or replace it or its riser if this happens again"},
 	{Name: AMDGPUError, Severity: reasons.Degraded, Class: reasons.NeedsService, Description: "an AMD GPU reported an uncorrectable error, or could not be reset", Action: "read its error counts with amd-smi metric --ecc, then drain and reboot the node; have the GPU inspected if this happens again"},
 	{Name: AMDGPUInitFailed, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "the driver could not start an AMD compute GPU", Action: amdInitAction},
@@ -77,6 +80,8 @@ var oops = tally.NewPattern(`^(?:` +
 	`Oops: .*, sig: \d+ ` + dieCount + `|` +
 	`Internal error: .*: [0-9a-f]+ ` + dieCount + `)`)
 
+const recoverableEvent = "event severity: recoverable"
+
 // dieCount matches the sequence number of the oops since boot.
 const dieCount = `\[#\d+\](?:$| *[A-Z])`
 
@@ -110,7 +115,8 @@ var kernelRules = []tally.Rule{
 		Count:   3, Within: 10 * time.Minute,
 	},
 	{
-		Reason: HardwareError, Texts: []string{"Machine Check Exception", "Uncorrected hardware memory error", "event severity: fatal", "event severity: recoverable", "Memory failure: "},
+		Reason: HardwareError, Texts: []string{"Machine Check Exception", "Uncorrected hardware memory error", "event severity: fatal", recoverableEvent, "Memory failure: "},
+		Unless:  recoverableEvent,
 		Pattern: tally.NewPattern(`^(?:(?:mce: )?(?:\{\d+\})?\[Hardware Error\]: |mce: Uncorrected|Uncorrected|Memory failure: 0x)`),
 		Within:  24 * time.Hour,
 	},
@@ -143,6 +149,8 @@ var kernelRules = []tally.Rule{
 	{Reason: HardwareError, Texts: []string{" UE "}, Pattern: tally.NewPattern(`^EDAC (?P<object>MC\d+): [1-9]\d* UE `), Within: 24 * time.Hour},
 	amdInitRule(AMDGPUInitFailed),
 	{Reason: AMDGPUError, Texts: []string{"GPU Recovery Failed"}, Pattern: amdUnnamedFailure, Within: 24 * time.Hour},
+	// Firmware also reports harmless PCIe errors in this way. If memory was lost, "Memory failure" follows.
+	{Reason: HardwareErrorRecoverable, Texts: []string{recoverableEvent}, Pattern: tally.NewPattern(`^(?:\{\d+\})?\[Hardware Error\]: `), Within: 24 * time.Hour},
 }
 
 // pciAddress matches the address with which the kernel names a PCI device.

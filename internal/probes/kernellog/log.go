@@ -228,14 +228,13 @@ func (l *Log) forget(f tally.Fault) {
 // evaluate builds a result from the most severe reason, all objects with that reason, and the first matching log
 // message. It returns false if there is no fault.
 func evaluate(table reasons.Table, rules []tally.Rule, faults []tally.Fault) (health.Result, bool) {
-	reason := ""
-	for _, severity := range []reasons.Severity{reasons.Fatal, reasons.Degraded} {
-		for _, f := range faults {
-			if name := rules[f.Rule].Reason; reason == "" && table.Find(name).Severity == severity {
-				reason = name
-			}
+	var worst reasons.Reason
+	for _, f := range faults {
+		if r := table.Find(rules[f.Rule].Reason); r.Urgency() > worst.Urgency() {
+			worst = r
 		}
 	}
+	reason := worst.Name
 	if reason == "" {
 		return health.Result{}, false
 	}

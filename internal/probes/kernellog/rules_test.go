@@ -105,6 +105,7 @@ var logSamples = []logSample{
 	{since: "5.4", text: "Out of memory (oom_kill_allocating_task): Killed process 4711 (stress) total-vm:1048576kB, anon-rss:524288kB", times: 3, check: "kernel", reason: OutOfMemory},
 	{since: "4.19", text: "mce: [Hardware Error]: CPU 0: Machine Check Exception: 5 Bank 4: b200000000070f0f", check: "kernel", reason: HardwareError},
 	{since: "5.15", text: "{1}[Hardware Error]: event severity: fatal", check: "kernel", reason: HardwareError},
+	{since: "5.15", text: "{1}[Hardware Error]: event severity: recoverable", check: "kernel", reason: HardwareErrorRecoverable},
 	{since: "5.15", text: "{1}[Hardware Error]: event severity: corrected"},
 	{since: "4.19", text: "Memory failure: 0x12345: recovery action for dirty LRU page: Recovered", check: "kernel", reason: HardwareError},
 	{since: "4.19", text: "BUG: Bad page state in process kswapd0  pfn:00000", check: "kernel", reason: PagesBad},

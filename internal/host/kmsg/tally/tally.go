@@ -50,6 +50,8 @@ type Rule struct {
 	Key string
 	// Except, if set, excludes the messages that match it.
 	Except *Pattern
+	// Unless excludes the messages that contain it. It narrows a released rule without discarding its saved counts.
+	Unless string
 	// ExceptTexts are to Except what Texts are to Pattern. Set them if Except reads past a number that differs in each
 	// message, because its results cannot be cached then. They must not change a result, so Definition omits them.
 	ExceptTexts []string
@@ -277,6 +279,9 @@ func (r *Rule) match(text string) (object string, ok bool) {
 		return r.Match(text)
 	}
 	if !passes(text, r.Texts) || r.excludes(text) {
+		return "", false
+	}
+	if r.Unless != "" && strings.Contains(text, r.Unless) {
 		return "", false
 	}
 	if r.Pattern == nil {
