@@ -1,6 +1,7 @@
 package systemd_test
 
 import (
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -19,6 +20,14 @@ func TestNVMLWorksInShippedUnit(t *testing.T) {
 	program := programs.Path(t, "nvmlprobe")
 	// The test machine has no GPU, so the agent's hostRoot is a directory that simulates a GPU host.
 	host := fakenvml.NewDGX(t, "550.54.15")
+	card := fakenvml.ConnectX(0)
+	host.AddCard(card)
+	host.SetSystem("PowerEdge XE9680", "J7QX4Z3")
+	for _, rootOnly := range []string{"/sys/class/dmi/id/product_serial", "/sys/bus/pci/devices/" + card.Address + "/vpd"} {
+		if err := os.Chmod(host.Dir+rootOnly, 0o400); err != nil {
+			t.Fatal(err)
+		}
+	}
 	host.Write(library, "")
 	fakenvml.Compile(t, 550, filepath.Join(host.Dir, library))
 	scenario := func(more ...string) {
@@ -47,6 +56,12 @@ checks:
 	f.awaitVerdict(t, "gpu-devices", "fatal")
 	if out := f.exec(t, "sh", "-c", "nodeagent status --output=json || true"); !strings.Contains(out, "lost: GPU 0000:61:00.0") {
 		t.Errorf("the status does not name the lost GPU:\n%s", out)
+	}
+	status := f.exec(t, "sh", "-c", "nodeagent status || true")
+	for part, serial := range map[string]string{"the system": "J7QX4Z3", "the card": card.Serial, "the lost GPU": "1654923000003"} {
+		if !strings.Contains(status, serial) {
+			t.Errorf("the status lacks the serial of %s:\n%s", part, status)
+		}
 	}
 	if out := f.exec(t, "nodeagent", "release-gpus", "--for=1m"); !strings.Contains(out, "released for 1m0s") {
 		t.Errorf("%s", out)

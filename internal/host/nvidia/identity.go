@@ -23,6 +23,9 @@ func (m *System) LastSample() *protocol.Sample {
 
 // DriverIdentity returns the name, UUID and VBIOS version of a GPU as far as /proc has them. It needs no NVML.
 func (m *System) DriverIdentity(address string) (d protocol.Device) {
+	if m.mayHang() {
+		return d
+	}
 	text, _ := m.readTrimmed(path.Join(procDriver, "gpus", address, "information"))
 	fields := map[string]*string{"Model": &d.Name, "GPU UUID": &d.UUID, "Video BIOS": &d.VBIOS}
 	for line := range strings.Lines(text) {
@@ -32,4 +35,12 @@ func (m *System) DriverIdentity(address string) (d protocol.Device) {
 		}
 	}
 	return d
+}
+
+// mayHang reports whether a call may be stuck in the driver, so that reading the driver's files could wait for it.
+func (m *System) mayHang() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	hung := m.last != nil && m.last.Problem != nil && m.last.Problem.Kind == Hung
+	return hung || m.active != nil
 }
