@@ -118,7 +118,7 @@ func TestRecordingReplaysToTheSameVerdicts(t *testing.T) {
 		{reason: "GPUNotDriven", change: func(h *recordedHost) { h.Bind(gpu, "") }},
 		{reason: "DeviceNodeMissing", change: func(h *recordedHost) { h.Remove("/dev/nvidia3") }},
 		{reason: "GPUFellOffTheBus", change: func(h *recordedHost) { h.SetSilent(gpu, true) }},
-		{reason: "InfiniBandPortsFewer", change: func(h *recordedHost) { h.setPort(2, "1: DOWN", "2: Polling") }},
+		{reason: "InfiniBandPortLost", change: func(h *recordedHost) { h.setPort(2, "1: DOWN", "2: Polling") }},
 		{reason: "VolumeFailed", message: "nvme nvme1: Removing after probe failure status: -19", change: func(h *recordedHost) {
 			h.Write("/proc/1/mountinfo", "30 1 259:1 / /var/lib/kubelet/pods/5f3a9c1e-77b2-4d0a-9e11-c0ffee123456/volumes/kubernetes.io~csi/data/mount rw - xfs /dev/nvme1n1 rw\n")
 		}},

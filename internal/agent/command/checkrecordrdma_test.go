@@ -67,6 +67,9 @@ func TestRoCEHostReplaysWithoutItsIdentifiers(t *testing.T) {
 			if err != nil || len(r.Hardware.RDMACards) != 1 {
 				t.Fatalf("the recording does not list the cards: %v", err)
 			}
+			if !strings.Contains(content, `"text": "SW_MNG"`) {
+				t.Error("the recording lacks what the check read from the product data")
+			}
 			texts := []string{content}
 			for _, file := range r.Files {
 				texts = append(texts, string(file.Bytes))
