@@ -27,10 +27,10 @@ var guestFiles embed.FS
 // diskSize is the disk size in the guest, in bytes. The file is sparse.
 const diskSize = 8 << 30
 
-// packages are installed in addition to Debian's minimal base.
+// packages are installed in addition to Debian's minimal base. The cloud kernel has neither IPMI nor soft RoCE.
 var packages = []string{
 	"systemd", "systemd-sysv", "udev", "dbus", "kmod", "procps", "iproute2", "mount", "util-linux", "e2fsprogs", "ca-certificates",
-	"linux-image-cloud-amd64", "initramfs-tools", "qemu-guest-agent",
+	"linux-image-amd64", "initramfs-tools", "qemu-guest-agent",
 	"containerd", "runc", "containernetworking-plugins", "iptables", "nftables", "conntrack", "ipset",
 }
 

@@ -32,7 +32,7 @@ func (v *VM) qemuCommand() []string {
 	if v.opts.Forward != "" {
 		network += ",hostfwd=tcp:" + v.opts.Forward
 	}
-	return []string{
+	return append([]string{
 		// The guest's timeouts run in real time. Without priority, parallel tests would starve it.
 		"chrt", "--other", "0", "nice", "-n", "-15",
 		"qemu-system-x86_64", "-name", v.opts.Name, "-nodefaults", "-no-user-config", "-display", "none",
@@ -52,5 +52,5 @@ func (v *VM) qemuCommand() []string {
 		"-device", "virtserialport,chardev=agent,name=org.qemu.guest_agent.0",
 		"-chardev", "file,id=console,append=on,path=" + v.Console(),
 		"-serial", "chardev:console",
-	}
+	}, v.opts.Devices...)
 }

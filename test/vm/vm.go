@@ -37,6 +37,9 @@ type Options struct {
 	// Forward forwards a host address to a guest port, for example "127.0.0.1:40000-:9443".
 	Forward string
 
+	// Devices are further arguments of QEMU, such as those of test/bmcsim.
+	Devices []string
+
 	// CPUs and MemoryMiB are the guest's resources. The defaults are 1 and 2048. On a busy host a second emulated CPU
 	// slows the guest down, because one CPU spins while the other is not scheduled.
 	CPUs, MemoryMiB int

@@ -48,10 +48,13 @@ func TestUnitOnARealKernel(t *testing.T) {
 	t.Run("the processes of a killed agent are cleaned up", u.killed)
 }
 
-// unit is a VM without a cluster that runs the shipped unit.
+// unit is a VM that runs the shipped unit.
 type unit struct{ vm *vm.VM }
 
-func startUnit(t *testing.T) *unit {
+const unitPath = "/etc/systemd/system/nodeagent.service"
+
+// unitFiles returns the shipped binary and unit.
+func unitFiles(t *testing.T) []vm.File {
 	t.Helper()
 	must(t, programs.Make("bin/nodeagent"))
 	root, err := programs.RepoRoot()
@@ -61,13 +64,18 @@ func startUnit(t *testing.T) *unit {
 		must(t, err)
 		return content
 	}
-	const units = "/etc/systemd/system/nodeagent.service"
-	u := &unit{vm: vm.ForTest(t, vm.Options{Name: "unit1", Files: []vm.File{
+	return []vm.File{
 		{Path: "/usr/bin/nodeagent", Content: load("bin/nodeagent"), Mode: 0o755},
-		{Path: units, Content: load("packaging/systemd/nodeagent.service")},
-		{Path: units + ".d/memory.conf", Content: []byte("[Service]\nMemoryMax=96M\n")},
-		{Path: "/etc/fettle/nodeagent.yaml", Content: []byte(unitConfig)},
-	}})}
+		{Path: unitPath, Content: load("packaging/systemd/nodeagent.service")},
+	}
+}
+
+func startUnit(t *testing.T) *unit {
+	t.Helper()
+	u := &unit{vm: vm.ForTest(t, vm.Options{Name: "unit1", Files: append(unitFiles(t),
+		vm.File{Path: unitPath + ".d/memory.conf", Content: []byte("[Service]\nMemoryMax=96M\n")},
+		vm.File{Path: "/etc/fettle/nodeagent.yaml", Content: []byte(unitConfig)},
+	)})}
 	u.run(t, "truncate --size=16M /var/tmp/disk && mkfs.ext4 -q /var/tmp/disk && mkdir /scratch && mount -o loop /var/tmp/disk /scratch")
 	u.run(t, "systemctl daemon-reload && systemctl start nodeagent.service")
 	return u
@@ -101,7 +109,7 @@ func (u *unit) hasVerdict(check, verdict, reason string) assertion {
 		}
 		var status struct {
 			Health struct {
-				Checks []struct{ Name, Verdict, Reason string }
+				Checks []struct{ Name, Verdict, Reason, Message string }
 			}
 		}
 		if err := json.Unmarshal([]byte(out), &status); err != nil {
@@ -109,7 +117,7 @@ func (u *unit) hasVerdict(check, verdict, reason string) assertion {
 		}
 		for _, c := range status.Health.Checks {
 			if c.Name == check && (c.Verdict != verdict || c.Reason != reason) {
-				return fmt.Errorf("%s is %s %s, want %s %s", check, c.Verdict, c.Reason, verdict, reason)
+				return fmt.Errorf("%s is %s %s (%s), want %s %s", check, c.Verdict, c.Reason, c.Message, verdict, reason)
 			}
 			if c.Name == check {
 				return nil
