@@ -43,7 +43,7 @@ are later ones of the same boot. Lines in an unknown format are searched too, an
 (kernelLog.linesNotUnderstood in JSON). A log with lines that were cut off, as by a pager, is never healthy
 (kernelLog.linesCutOff). A large log needs temporary space in TMPDIR.
 
-With --record, only the GPU, InfiniBand and kernel log checks run, and what they read is saved with serial
+With --record, only the GPU, InfiniBand, BMC and kernel log checks run, and what they read is saved with serial
 numbers, addresses and host names replaced. Attach the file to the report of a wrong verdict. With --kernel-log
 too, that log is saved instead of the kernel's; run this on the node that wrote it.
 --replay runs the checks on such a file, and executes nothing.
@@ -81,7 +81,7 @@ log or recording is not recognised, or no check failed but at least one has no r
 	}
 	config.AddFlags(cmd.Flags(), "nodeName", "hostRoot")
 	cmd.Flags().StringVar(&files.kernelLog, "kernel-log", "", "saved kernel log to check instead of this host, or - for standard input")
-	cmd.Flags().StringVar(&files.record, "record", "", "file in which to save what the GPU, InfiniBand and kernel log checks read, or - for standard output")
+	cmd.Flags().StringVar(&files.record, "record", "", "file in which to save what the GPU, InfiniBand, BMC and kernel log checks read, or - for standard output")
 	cmd.Flags().StringVar(&files.replay, "replay", "", "file from --record to check instead of this host, or - for standard input")
 	cmd.Flags().StringVarP(&output, "output", "o", "table", "table, wide, json or yaml; wide also shows the checks that do not apply")
 	return cmd

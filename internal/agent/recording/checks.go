@@ -10,6 +10,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/agent/catalogue"
 	"github.com/fettle-dev/fettle/internal/agent/config"
 	"github.com/fettle-dev/fettle/internal/probes"
+	"github.com/fettle-dev/fettle/internal/probes/bmc"
 	"github.com/fettle-dev/fettle/internal/probes/gpu"
 	"github.com/fettle-dev/fettle/internal/strictyaml"
 )
@@ -19,7 +20,7 @@ import (
 func Supports(k probes.Kind) bool {
 	return k.Replayable || slices.Contains([]string{
 		gpu.PCI.Name, gpu.Driver.Name, gpu.NVML.Name, gpu.Devices.Name, gpu.Recovery.Name, gpu.Memory.Name, gpu.NVLink.Name,
-		gpu.Fabric.Name, gpu.Clocks.Name, gpu.Temperature.Name, gpu.MIG.Name, gpu.Versions.Name, gpu.InfiniBand.Name,
+		gpu.Fabric.Name, gpu.Clocks.Name, gpu.Temperature.Name, gpu.MIG.Name, gpu.Versions.Name, gpu.InfiniBand.Name, bmc.Check.Name,
 	}, k.Name)
 }
 

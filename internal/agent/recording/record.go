@@ -21,7 +21,7 @@ type RunFunc func(checks []config.Check, env probes.Env) map[string]Verdict
 func Record(configured []config.Check, live probes.Env, kernelLog kmsg.Capture, run RunFunc, log *slog.Logger) (*Recording, error) {
 	checks, omitted := selectChecks(configured)
 	if len(checks) == 0 {
-		return nil, errors.New("all GPU, InfiniBand and kernel log checks are disabled; name the checks to record")
+		return nil, errors.New("all GPU, InfiniBand, BMC and kernel log checks are disabled; name the checks to record")
 	}
 	if !slices.ContainsFunc(checks, func(c config.Check) bool { return c.Kind.Replayable }) {
 		kernelLog = kmsg.Capture{Missing: true}
@@ -36,6 +36,8 @@ func Record(configured []config.Check, live probes.Env, kernelLog kmsg.Capture, 
 	env := probes.Env{Host: host, NodeName: live.NodeName, Getenv: live.Getenv, NVIDIA: nvidia.New(host, live.Getenv), KernelLog: captured, Inventory: live.Inventory}
 	defer env.NVIDIA.Close()
 	nvml := env.NVIDIA.Record()
+	sensors := &bmcRecorder{Source: live.BMC}
+	env.BMC = sensors
 	var units *unitRecorder
 	if live.Systemd != nil {
 		units = newUnitRecorder(live.Systemd)
@@ -52,6 +54,7 @@ func Record(configured []config.Check, live probes.Env, kernelLog kmsg.Capture, 
 			Hardware:  mapHardware(parts, change),
 			Checks:    encodeChecks(checks, change),
 			Inventory: live.Inventory.Record().MapText(change),
+			BMC:       sensors.recorded(change),
 			Systemd:   units.recorded(change),
 			NVML:      nvml().MapText(change),
 			Files:     withoutProductData(files()).MapText(change),

@@ -1,4 +1,4 @@
-// Package recording stores what the GPU, InfiniBand and kernel log checks read on a host, so that they can run again
+// Package recording stores what the GPU, InfiniBand, BMC and kernel log checks read on a host, so that they can run again
 // without that host.
 //
 // A recording is untrusted input. Its replay exists only in memory: it starts no process, and opens no file or socket.
@@ -46,6 +46,7 @@ type Recording struct {
 	Inventory inventory.Recording `json:"inventory"`
 	// Systemd is nil if the host has none.
 	Systemd   *Units           `json:"systemd,omitempty"`
+	BMC       *BMC             `json:"bmc,omitempty"`
 	NVML      nvidia.Recording `json:"nvml"`
 	Files     hostfs.Snapshot  `json:"files"`
 	KernelLog kmsg.Capture     `json:"kernelLog"`

@@ -22,7 +22,7 @@ func (r *Recording) Replay(run RunFunc, log *slog.Logger) (differences []string,
 	for i := range checks {
 		checks[i].Settings.Timeout = replayTimeout
 	}
-	env := probes.Env{Getenv: func(string) string { return "" }, Inventory: r.Inventory.Replay()}
+	env := probes.Env{Getenv: func(string) string { return "" }, Inventory: r.Inventory.Replay(), BMC: r.BMC}
 	if r.Systemd != nil {
 		env.RecordedUnits = r.Systemd
 	}

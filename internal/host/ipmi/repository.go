@@ -39,6 +39,9 @@ func readRecords(bmc transport) (all []record, err error) {
 			return nil, err
 		}
 		all = append(all, parseRecord(data)...)
+		if len(all) > MaxSensors {
+			return nil, ErrTooManySensors
+		}
 		id = next
 	}
 	nameUniquely(all)

@@ -15,9 +15,13 @@ import (
 // DevicePath is the host path of the first BMC.
 const DevicePath = "/dev/ipmi0"
 
+// MaxSensors is the number of sensors that a BMC can address.
+const MaxSensors = 1024
+
 // Errors of Source.Sensors.
 var (
-	ErrNoBMC = errors.New("this host has no " + DevicePath)
+	ErrNoBMC          = errors.New("this host has no " + DevicePath)
+	ErrTooManySensors = errors.New("the BMC lists more sensors than it can address")
 	// ErrPending means that the scan continues, and that a later call returns its result.
 	ErrPending = errors.New("the BMC has not returned all readings yet")
 )
