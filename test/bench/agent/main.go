@@ -2,7 +2,8 @@
 // libraries.
 //
 // Both run as units on one systemd machine with 200 extra mounts and 500 extra processes. The agent uses its default
-// profile and a real API server. The command prints memory, CPU time, forks, and read and write calls next to their
+// profile and a real API server. A second agent runs on such a machine with the hardware of package gpuserver.
+// The command prints memory, CPU time, forks, and read and write calls next to their
 // budgets, but does not enforce the budgets. It requires root and `make build`.
 package main
 
@@ -16,10 +17,12 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"text/tabwriter"
 	"time"
 
+	"github.com/fettle-dev/fettle/test/bench/gpuserver"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
 	"github.com/fettle-dev/fettle/test/machines"
 	"github.com/fettle-dev/fettle/test/programs"
@@ -27,6 +30,7 @@ import (
 
 const (
 	machine          = "bench"
+	gpuMachine       = "gpu-server"
 	referenceMachine = "reference"
 	warmUp           = 30 * time.Second
 	sampleInterval   = 5 * time.Second
@@ -51,11 +55,16 @@ func run(ctx context.Context, w io.Writer, span time.Duration, reference string)
 		return err
 	}
 	defer func() { _ = os.RemoveAll(scratch) }() // best effort: it is a temporary directory
-	nodes := []string{machine}
+	hardware, err := gpuserver.Start(ctx)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, hardware.Close()) }()
+	nodes := []string{machine, gpuMachine}
 	if reference != "" {
 		nodes = append(nodes, referenceMachine)
 	}
-	s, err := stack.Start(ctx, stack.Options{Nodes: nodes})
+	s, err := stack.Start(ctx, stack.Options{Nodes: nodes, Binds: hardware.Binds()})
 	if err != nil {
 		return err
 	}
@@ -64,7 +73,7 @@ func run(ctx context.Context, w io.Writer, span time.Duration, reference string)
 			err = stopped
 		}
 	}()
-	if err := startIdle(ctx, s, scratch); err != nil {
+	if err := errors.Join(startIdle(ctx, s, scratch), hardware.Install(ctx, s, gpuMachine)); err != nil {
 		return err
 	}
 	for _, name := range nodes {
@@ -77,25 +86,13 @@ func run(ctx context.Context, w io.Writer, span time.Duration, reference string)
 			return err
 		}
 	}
-	fmt.Fprintf(w, "one systemd machine with %d extra mounts and %d extra processes; warming up for %s, then measuring for %s ...\n", mounts, processes, warmUp, span)
+	fmt.Fprintf(w, "systemd machines with %d extra mounts and %d extra processes; warming up for %s, then measuring for %s ...\n", mounts, processes, warmUp, span)
 	if err := wait(ctx, warmUp); err != nil {
 		return err
 	}
-	agent, err := subjectOf(ctx, s.Node(machine).Machine, "nodeagent", stack.AgentUnit)
+	subjects, err := findSubjects(ctx, s, reference != "")
 	if err != nil {
 		return err
-	}
-	idle, err := subjectOf(ctx, s.Node(machine).Machine, "idle", "idle.service")
-	if err != nil {
-		return err
-	}
-	subjects := []*subject{agent, idle}
-	if reference != "" {
-		other, err := subjectOf(ctx, s.Node(referenceMachine).Machine, "reference", stack.AgentUnit)
-		if err != nil {
-			return err
-		}
-		subjects = append(subjects, other)
 	}
 	forks, err := watchForks()
 	if err != nil {
@@ -122,6 +119,22 @@ func run(ctx context.Context, w io.Writer, span time.Duration, reference string)
 		fmt.Fprintf(w, "%d kernel events were lost; the fork count may be too low\n", counted.lost)
 	}
 	return print(w, s, subjects, span)
+}
+
+func findSubjects(ctx context.Context, s *stack.Stack, withReference bool) (subjects []*subject, err error) {
+	type unit struct{ label, node, name string }
+	units := []unit{{"nodeagent", machine, stack.AgentUnit}, {"on a GPU server", gpuMachine, stack.AgentUnit}, {"idle", machine, "idle.service"}}
+	if withReference {
+		units = append(units, unit{"reference", referenceMachine, stack.AgentUnit})
+	}
+	for _, u := range units {
+		one, err := subjectOf(ctx, s.Node(u.node).Machine, u.label, u.name)
+		if err != nil {
+			return nil, err
+		}
+		subjects = append(subjects, one)
+	}
+	return subjects, nil
 }
 
 // startIdle builds the idle reference binary and starts it as a unit.
@@ -211,7 +224,7 @@ func print(w io.Writer, s *stack.Stack, subjects []*subject, span time.Duration)
 	row("threads", "", func(one *subject) string { return fmt.Sprint(one.threads) })
 	row("open files", "", func(one *subject) string { return fmt.Sprint(one.files) })
 	if binary, err := os.Stat(s.Program("nodeagent")); err == nil {
-		fmt.Fprintf(t, "binary size, MiB\t%s\t\t40\n", mib(binary.Size()))
+		fmt.Fprintf(t, "binary size, MiB\t%s%s40\n", mib(binary.Size()), strings.Repeat("\t", len(subjects)))
 	}
 	return t.Flush()
 }

@@ -1,6 +1,7 @@
 // Command detection measures the time from a fault to its taint, and from its repair to the untaint.
 //
-// The agents run on a systemd machine and in a network namespace, with the default intervals and thresholds, except that flap detection is off: it would hold the
+// The agents run on a systemd machine with the hardware of package gpuserver, and in a network namespace.
+// They have the default intervals and thresholds, except that flap detection is off: it would hold the
 // taint after the third round. The reference writes a condition directly, so it measures only the controller and the API
 // server. The command requires root and `make build`.
 package main
@@ -13,6 +14,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"os/signal"
+	"slices"
 	"syscall"
 	"text/tabwriter"
 	"time"
@@ -24,6 +26,8 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/backoff"
 	"github.com/fettle-dev/fettle/test/bench/figures"
+	"github.com/fettle-dev/fettle/test/bench/gpuserver"
+	"github.com/fettle-dev/fettle/test/bmcsim"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
 )
 
@@ -34,6 +38,8 @@ const (
 - {name: cni-config, flapping: {changes: 0}}
 - {name: systemd-units, flapping: {changes: 0}}
 - {name: filesystems, flapping: {changes: 0}}
+- {name: infiniband, flapping: {changes: 0}, flaps: 0}
+- {name: bmc, flapping: {changes: 0}}
 `
 )
 
@@ -53,18 +59,23 @@ func main() {
 type row struct {
 	name, node, condition string
 	set                   func(ctx context.Context, broken bool) error
-	// ambiguous is true if the agent must first rule out an ordinary restart. Such a fault has no budget and fewer rounds.
-	ambiguous bool
+	// slowBudget is set if the agent must first rule out a harmless cause, such as a restart. Such a fault has fewer rounds.
+	slowBudget string
 }
 
 func run(ctx context.Context, rounds int) (err error) {
-	s, err := stack.Start(ctx, stack.Options{Nodes: []string{node}, AgentConfig: config})
+	hardware, err := gpuserver.Start(ctx)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, hardware.Close()) }()
+	s, err := stack.Start(ctx, stack.Options{Nodes: []string{node}, AgentConfig: config, Binds: hardware.Binds()})
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, s.Stop()) }()
-	if err := errors.Join(s.Node(node).PrepareFaults(ctx), s.ApplyRules(ctx, []string{node}, referenceCondition,
-		fettlev1alpha1.ConditionNetworkReady, stack.ConditionRuntimeReady, fettlev1alpha1.ConditionStorageReady)); err != nil {
+	if err := errors.Join(hardware.Install(ctx, s, node), s.Node(node).PrepareFaults(ctx), s.ApplyRules(ctx, []string{node}, referenceCondition,
+		fettlev1alpha1.ConditionNetworkReady, stack.ConditionRuntimeReady, fettlev1alpha1.ConditionStorageReady, fettlev1alpha1.ConditionNoServiceNeeded)); err != nil {
 		return err
 	}
 	alone := &isolated{}
@@ -79,10 +90,10 @@ func run(ctx context.Context, rounds int) (err error) {
 	}
 	table := tabwriter.NewWriter(os.Stdout, 0, 8, 2, ' ', 0)
 	fmt.Fprintf(table, "%d rounds, s\ttaint p50\tp95\tuntaint p50\tp95\tbudget p95\n", rounds)
-	for _, r := range append(rows(s), alone.rows()...) {
+	for _, r := range slices.Concat(rows(s), alone.rows(), hardwareRows(hardware)) {
 		count, budget := rounds, "3"
-		if r.ambiguous {
-			count, budget = (rounds+9)/10, "3 for the untaint"
+		if r.slowBudget != "" {
+			count, budget = (rounds+9)/10, r.slowBudget
 		}
 		taint, untaint, err := measure(ctx, s, r, count)
 		if err != nil {
@@ -115,6 +126,23 @@ func rows(s *stack.Stack) []row {
 		}})
 	}
 	return all
+}
+
+func hardwareRows(hardware *gpuserver.Server) []row {
+	const condition = fettlev1alpha1.ConditionNoServiceNeeded
+	return []row{
+		{name: "port of a GPU lost its link", node: node, condition: condition, slowBudget: "60", set: func(_ context.Context, broken bool) error {
+			if broken {
+				hardware.Ports[3].Down()
+			} else {
+				hardware.Ports[3].Up()
+			}
+			return nil
+		}},
+		{name: "fan stopped", node: node, condition: condition, slowBudget: "none", set: func(_ context.Context, broken bool) error {
+			return hardware.BMC.Set(bmcsim.Fan(3), map[bool]bmcsim.Reading{true: bmcsim.FanStopped, false: bmcsim.FanRunning}[broken])
+		}},
+	}
 }
 
 // measure starts each clock before the command that changes the host. The first repair only waits for a healthy node.
