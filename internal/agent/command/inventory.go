@@ -18,7 +18,7 @@ func newInventoryCommand() *cobra.Command {
 	accept := &cobra.Command{
 		Use:   "accept",
 		Short: "Accept the current GPUs, PCIe links, NVLinks and InfiniBand ports as complete",
-		Long: `The agent reports a host as degraded if it has fewer GPUs, PCIe lanes, NVLinks or active InfiniBand ports than
+		Long: `The agent reports a host that has fewer GPUs, PCIe lanes, NVLinks or active InfiniBand ports than
 its board implies, or than it had in an earlier boot. This command makes the current numbers the expected ones.
 A running agent uses them at its next check run, and within a minute stops listing the parts that are gone.
 
