@@ -4,79 +4,149 @@ import (
 	"errors"
 	"io/fs"
 	"os"
-	"path/filepath"
+	"path"
+	"strconv"
 	"strings"
+	"sync"
 
 	"golang.org/x/sys/unix"
 )
 
 // directory is the backend of a real host. It is the only one that follows links by itself.
+//
+// A GPU server's checks read thousands of small files in /sys and /proc per minute, behind deep links. There, directory lets the
+// kernel walk a path in one system call, where os.Root needs dozens.
 type directory struct {
 	*os.Root
-	// top is the same directory as Root, which does not expose its descriptor.
-	top *os.File
+	// topPath is the path of the directory without links.
+	topPath string
+	// top is a descriptor of the directory, or -1 after Close. mu keeps it open.
+	mu  sync.RWMutex
+	top int
 }
 
-func openDirectory(dir string) (directory, error) {
+// errWalk means that os.Root has to walk the path, as on kernels before 5.6.
+var errWalk = errors.New("the kernel cannot walk this path")
+
+func openDirectory(dir string) (*directory, error) {
 	root, err := os.OpenRoot(dir)
 	if err != nil {
-		return directory{}, err
+		return nil, err
 	}
-	top, err := root.Open(".")
+	top, err := unix.Open(dir, unix.O_PATH|unix.O_CLOEXEC, 0)
 	if err != nil {
-		return directory{}, errors.Join(err, root.Close())
+		return nil, errors.Join(err, root.Close())
 	}
-	return directory{Root: root, top: top}, nil
+	return &directory{Root: root, top: top, topPath: pathOf(top)}, nil
 }
 
-func (d directory) Close() error {
-	_ = d.top.Close() // only read from
+// pathOf returns the path of a descriptor, or "" if /proc is not mounted.
+func pathOf(fd int) string {
+	p, _ := os.Readlink("/proc/self/fd/" + strconv.Itoa(fd))
+	return p
+}
+
+func closeFD(fd int) { _ = unix.Close(fd) } // never written to
+
+func (d *directory) Close() error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	closeFD(d.top)
+	d.top = -1
 	return d.Root.Close()
 }
 
-func (d directory) open(name string) (fs.ReadDirFile, error) { return d.openFile(name) }
+const readFlags = unix.O_RDONLY | unix.O_NONBLOCK
 
-func (d directory) openFile(name string) (*os.File, error) {
-	const flags = unix.O_RDONLY | unix.O_NONBLOCK
-	if f, err := d.openInSysfs(name, flags); !errors.Is(err, errors.ErrUnsupported) {
-		return f, err
+func (d *directory) open(name string) (fs.ReadDirFile, error) { return d.openFile(name) }
+
+func (d *directory) openFile(name string) (*os.File, error) {
+	f, err := d.openKernelFile(name, readFlags)
+	if errors.Is(err, errWalk) {
+		return d.OpenFile(name, readFlags, 0)
 	}
-	return d.OpenFile(name, flags, 0)
+	return f, err
 }
 
-func (d directory) Stat(name string) (fs.FileInfo, error) { return d.stat(name, 0, d.Root.Stat) }
-
-func (d directory) Lstat(name string) (fs.FileInfo, error) {
-	return d.stat(name, unix.O_NOFOLLOW, d.Root.Lstat)
-}
-
-func (d directory) stat(name string, flags uint64, walk func(string) (fs.FileInfo, error)) (fs.FileInfo, error) {
-	f, err := d.openInSysfs(name, unix.O_PATH|flags)
-	if errors.Is(err, errors.ErrUnsupported) {
-		return walk(name)
+func (d *directory) Stat(name string) (fs.FileInfo, error) {
+	f, err := d.openKernelFile(name, unix.O_PATH)
+	if errors.Is(err, errWalk) {
+		return d.Root.Stat(name)
 	}
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = f.Close() }() // not even read from
+	defer func() { _ = f.Close() }() // never written to
 	return f.Stat()
 }
 
-// openInSysfs lets the kernel walk a path in one system call, where os.Root needs dozens for the deep links of sysfs. It
-// returns errors.ErrUnsupported if os.Root has to decide, as on kernels before 5.6.
-func (d directory) openInSysfs(name string, flags uint64) (*os.File, error) {
-	top, err := d.top.SyscallConn()
-	if err != nil || !strings.HasPrefix(name, "sys/") {
-		return nil, errors.ErrUnsupported
+func (d *directory) openKernelFile(name string, flags uint64) (*os.File, error) {
+	fd, err := d.openBeneath(name, flags)
+	if err != nil {
+		return nil, err
 	}
-	var fd int
-	how := unix.OpenHow{Flags: flags | unix.O_CLOEXEC, Resolve: unix.RESOLVE_BENEATH | unix.RESOLVE_NO_MAGICLINKS}
-	closed := top.Control(func(dir uintptr) { fd, err = unix.Openat2(int(dir), name, &how) })
-	switch {
-	case errors.Is(err, unix.ENOENT):
-		return nil, &fs.PathError{Op: "open", Path: name, Err: err}
-	case closed != nil || err != nil:
-		return nil, errors.ErrUnsupported
+	return os.NewFile(uintptr(fd), d.Name()+"/"+name), nil
+}
+
+// openBeneath fails with errWalk or ENOENT.
+func (d *directory) openBeneath(name string, flags uint64) (int, error) {
+	if top, _, _ := strings.Cut(name, "/"); top != "sys" && top != "proc" {
+		return -1, errWalk
 	}
-	return os.NewFile(uintptr(fd), filepath.Join(d.Name(), name)), nil
+	d.mu.RLock()
+	defer d.mu.RUnlock()
+	fd, err := unix.Openat2(d.top, name, &unix.OpenHow{Flags: flags | unix.O_CLOEXEC, Resolve: unix.RESOLVE_BENEATH | unix.RESOLVE_NO_MAGICLINKS})
+	if err != nil && !errors.Is(err, unix.ENOENT) {
+		return -1, errWalk
+	}
+	return fd, err
+}
+
+// readKernelFile reads up to limit bytes of a regular file, or fails with errWalk.
+func (r *Root) readKernelFile(p string, limit int) (content []byte, err error) {
+	d, isReal := r.root.(*directory)
+	if !isReal || strings.Contains(p, "..") {
+		return nil, errWalk
+	}
+	fd, err := d.openBeneath(relative(p), readFlags)
+	if errors.Is(err, errWalk) {
+		return nil, err
+	}
+	if err != nil {
+		return nil, pathError(p, err)
+	}
+	defer closeFD(fd)
+	var st unix.Stat_t
+	if unix.Fstat(fd, &st) != nil || st.Mode&unix.S_IFMT != unix.S_IFREG {
+		return nil, errWalk
+	}
+	var buffer [2048]byte
+	for len(content) < limit {
+		n, err := unix.Read(fd, buffer[:min(len(buffer), limit-len(content))])
+		switch {
+		case errors.Is(err, unix.EINTR):
+			continue
+		case err != nil:
+			return nil, &fs.PathError{Op: "read", Path: p, Err: err}
+		case n == 0:
+			return content, nil
+		}
+		content = append(content, buffer[:n]...)
+	}
+	return content, nil
+}
+
+// resolveInSysfs is Resolve for an existing file, if it reports true.
+func (r *Root) resolveInSysfs(p string) (string, bool) {
+	d, isReal := r.root.(*directory)
+	if !isReal || !strings.HasPrefix(p, "/sys/") {
+		return "", false
+	}
+	fd, err := d.openBeneath(p[1:], unix.O_PATH)
+	if err != nil {
+		return "", false
+	}
+	defer closeFD(fd)
+	below, found := strings.CutPrefix(pathOf(fd), path.Join(d.topPath, "sys")+"/")
+	return "/sys/" + below, found && !strings.HasSuffix(below, " (deleted)")
 }

@@ -83,6 +83,17 @@ func (r *Root) Writable(p string) string {
 // ReadFile reads a regular file of at most MaxFile bytes. It rejects pipes and devices, which it opens only to check
 // their type.
 func (r *Root) ReadFile(p string) ([]byte, error) {
+	content, err := r.readKernelFile(p, MaxFile+1)
+	if errors.Is(err, errWalk) {
+		content, err = r.readRegular(p)
+	}
+	if len(content) > MaxFile {
+		return nil, &fs.PathError{Op: "read", Path: p, Err: ErrTooLarge}
+	}
+	return content, err
+}
+
+func (r *Root) readRegular(p string) ([]byte, error) {
 	f, err := callResolved(r, p, r.root.open)
 	if err != nil {
 		return nil, err
@@ -99,14 +110,14 @@ func (r *Root) ReadFile(p string) ([]byte, error) {
 	if err != nil {
 		return nil, pathError(p, err)
 	}
-	if len(content) > MaxFile {
-		return nil, &fs.PathError{Op: "read", Path: p, Err: ErrTooLarge}
-	}
 	return content, nil
 }
 
 // ReadPrefix reads exactly the first length bytes of a file.
 func (r *Root) ReadPrefix(p string, length int) ([]byte, error) {
+	if head, err := r.readKernelFile(p, length); err == nil && len(head) == length {
+		return head, nil
+	}
 	f, err := callResolved(r, p, r.root.open)
 	if err != nil {
 		return nil, err
@@ -143,7 +154,7 @@ func (r *Root) ReadDir(p string) ([]fs.DirEntry, error) {
 // Open opens a file or directory for reading. It does not block on a pipe that has no writer. It fails on a Root
 // that records or replays.
 func (r *Root) Open(p string) (*os.File, error) {
-	d, ok := r.root.(directory)
+	d, ok := r.root.(*directory)
 	if !ok {
 		return nil, pathError(p, errors.ErrUnsupported)
 	}
@@ -156,7 +167,7 @@ func (r *Root) Stat(p string) (fs.FileInfo, error) { return callResolved(r, p, r
 // callResolved calls an os.Root method with a host path. In a single walk, os.Root follows links that stay inside the
 // root and rejects all others. Only then does callResolved fall back to Resolve, which needs one walk per path element.
 func callResolved[T any](r *Root, p string, call func(name string) (T, error)) (found T, err error) {
-	_, followsLinks := r.root.(directory)
+	_, followsLinks := r.root.(*directory)
 	plain := followsLinks && !strings.Contains(p, "..") // cleaning ".." after a link would change its meaning
 	if plain {
 		found, err = call(relative(p))
@@ -177,6 +188,9 @@ func callResolved[T any](r *Root, p string, call func(name string) (T, error)) (
 // Resolve follows every symbolic link in a host path as the host would, and returns the resulting host path. Elements
 // that do not exist are kept, so opening the result reports the error.
 func (r *Root) Resolve(p string) (string, error) {
+	if resolved, ok := r.resolveInSysfs(p); ok {
+		return resolved, nil
+	}
 	done, todo := "/", strings.Split(p, "/")
 	for links := 0; len(todo) > 0; {
 		part := todo[0]

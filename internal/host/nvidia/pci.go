@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // PCI identifiers (the vendor, and base class with subclass) and names in sysfs.
@@ -84,7 +85,8 @@ func (m *System) Inventory() (Inventory, error) {
 	}
 	var found Inventory
 	hasComputeGPU := slices.Contains(slices.Collect(maps.Values(kinds)), gpu)
-	for _, address := range slices.Sorted(maps.Keys(kinds)) {
+	for _, entry := range entries {
+		address := entry.Name()
 		kind := kinds[address]
 		if kind == otherDevice {
 			continue
@@ -108,7 +110,23 @@ func (m *System) Inventory() (Inventory, error) {
 			found.GPUs = append(found.GPUs, d)
 		}
 	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.scanned = found
+	m.scannedAt = time.Now()
 	return found, nil
+}
+
+// RecentInventory is like Inventory, but reuses a scan that found NVIDIA GPUs within maxAge. Callers must not change the result.
+func (m *System) RecentInventory(maxAge time.Duration) (Inventory, error) {
+	m.mu.Lock()
+	found := m.scanned
+	age := time.Since(m.scannedAt)
+	m.mu.Unlock()
+	if len(found.GPUs) > 0 && age < maxAge {
+		return found, nil
+	}
+	return m.Inventory()
 }
 
 // identify returns the kind of each device, using the cache for known devices.
@@ -116,6 +134,10 @@ func (m *System) identify(devices []fs.DirEntry) (map[string]deviceKind, error) 
 	m.mu.Lock()
 	before := m.deviceKinds
 	m.mu.Unlock()
+	isNew := func(device fs.DirEntry) bool { _, known := before[device.Name()]; return !known }
+	if len(devices) == len(before) && !slices.ContainsFunc(devices, isNew) {
+		return before, nil
+	}
 	now := make(map[string]deviceKind, len(devices))
 	for _, device := range devices {
 		address := device.Name()
@@ -169,11 +191,11 @@ func (m *System) readDeviceKind(address string) (deviceKind, error) {
 func (m *System) readDevice(address string, kind deviceKind) (PCIDevice, error) {
 	at := path.Join(pciDevices, address)
 	d := PCIDevice{Address: address}
-	if m.exists(at + "/" + driverLinkName) {
-		driver, err := m.kernel.Resolve(at + "/" + driverLinkName)
-		if err != nil {
-			return d, err
-		}
+	driver, err := m.kernel.Resolve(at + "/" + driverLinkName)
+	if err != nil {
+		return d, err
+	}
+	if path.Base(driver) != driverLinkName { // a link that does not exist resolves to itself
 		d.Driver = path.Base(driver)
 	}
 	if kind == amdGPU {
@@ -233,6 +255,9 @@ func (m *System) widthAt(at string) (current, possible int) {
 		return 0
 	}
 	current, possible = lanes(at+"/current_link_width"), lanes(at+"/max_link_width")
+	if current > 0 && current == possible {
+		return current, possible
+	}
 	if slot := lanes(path.Dir(at) + "/max_link_width"); slot > 0 {
 		possible = min(possible, slot)
 	}

@@ -20,6 +20,8 @@ type System struct {
 
 	mu          sync.Mutex
 	deviceKinds map[string]deviceKind // all devices on the bus at the last scan
+	scanned     Inventory
+	scannedAt   time.Time
 	settings    Settings
 	last        *Reading
 	pending     *pendingSample // nil if no sample is in progress

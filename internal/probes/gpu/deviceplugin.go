@@ -98,7 +98,7 @@ type devicePluginProbe struct {
 }
 
 func (p devicePluginProbe) Run(ctx context.Context) health.Result {
-	if _, earlyResult := findGPUs(p.machine); earlyResult != nil {
+	if _, earlyResult := findRecentGPUs(p.machine, maxSampleAge); earlyResult != nil {
 		return *earlyResult
 	}
 	found, earlyResult := p.findSockets()

@@ -49,7 +49,7 @@ var Processes = probes.Define(probes.Kind{
 	Description: "Detects processes that use a GPU or belong to the driver and are stuck in the kernel.",
 	Reads:       "the processes on each GPU from NVML, and their states under /proc",
 	Needs:       "the same as gpu-nvml, and the host's /proc",
-	Costs:       "one small file read per process on a host with GPUs; it shares the sample of gpu-nvml",
+	Costs:       "one small file read for each thread on a GPU, each new process and a tenth of the others; it shares the sample of gpu-nvml",
 	Reasons:     processesReasons,
 	Interval:    60 * time.Second,
 	Timeout:     sampleTimeout,
@@ -65,7 +65,13 @@ type processesProbe struct {
 	ProcessesOptions
 	// blocked maps each thread in state D to the time since which every run has found it in that state.
 	blocked map[thread]time.Time
+	// unrelated has the processes that did not belong to the driver when they were last read. runs counts the runs.
+	unrelated map[int]bool
+	runs      int
 }
+
+// rereadEvery is the number of runs after which an unrelated process is read again, because it may have executed another binary.
+const rereadEvery = 10
 
 // thread identifies a thread. The start time, in ticks since boot, distinguishes it from a later thread with the same
 // ID.
@@ -128,6 +134,9 @@ func (p *processesProbe) listTasks(devices []protocol.Device) ([]task, error) {
 		gpuPIDs = append(gpuPIDs, d.Processes...)
 	}
 	var found []task
+	skip := p.unrelated
+	p.unrelated = make(map[int]bool, len(skip))
+	p.runs++
 	for _, e := range entries {
 		pid, err := strconv.Atoi(e.Name())
 		if err != nil {
@@ -141,6 +150,10 @@ func (p *processesProbe) listTasks(devices []protocol.Device) ([]task, error) {
 			found = append(found, threads...)
 			continue
 		}
+		if skip[pid] && (pid+p.runs)%rereadEvery != 0 {
+			p.unrelated[pid] = true
+			continue
+		}
 		t, err := p.readTask(fmt.Sprintf("/proc/%d/stat", pid))
 		switch {
 		case isGone(err):
@@ -148,6 +161,8 @@ func (p *processesProbe) listTasks(devices []protocol.Device) ([]task, error) {
 			return nil, err
 		case strings.HasPrefix(t.name, "nvidia"):
 			found = append(found, t)
+		default:
+			p.unrelated[pid] = true
 		}
 	}
 	return found, nil

@@ -106,3 +106,15 @@ func isBlocked(pid int) bool {
 	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	return err == nil && strings.Contains(string(stat), ") D ")
 }
+
+func TestProcessThatBecomesADriverToolIsFound(t *testing.T) {
+	a := newNVMLFixture(t, 550)
+	c := build(a.fixture, gpu.Processes, func(o *gpu.ProcessesOptions) { o.StuckAfter = 0 })
+	a.Write("/proc/19/stat", "19 (sh) D"+strings.Repeat(" 0", 30))
+	c.expect("a shell", "OK", "")
+	a.Write("/proc/19/stat", "19 (nvidia-smi) D"+strings.Repeat(" 0", 30))
+	for range 9 {
+		c.Run(t.Context())
+	}
+	c.expect("ten runs later", gpu.GPUProcessStuck, "nvidia-smi (19)")
+}

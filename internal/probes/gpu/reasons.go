@@ -40,7 +40,12 @@ var (
 
 // findGPUs scans the PCI bus. If the scan fails or finds no GPU to check, earlyResult is the check's result.
 func findGPUs(machine *nvidia.System) (found nvidia.Inventory, earlyResult *health.Result) {
-	found, err := machine.Inventory()
+	return findRecentGPUs(machine, 0)
+}
+
+// findRecentGPUs is findGPUs for a check that can share the scan of gpu-nvml, as it shares the sample.
+func findRecentGPUs(machine *nvidia.System, maxAge time.Duration) (found nvidia.Inventory, earlyResult *health.Result) {
+	found, err := machine.RecentInventory(maxAge)
 	switch {
 	case err != nil:
 		r := probes.ResultFor(reasons.Table{pciUnreadable}, PCIUnreadable, "%v", err)
@@ -81,7 +86,7 @@ func (s *sampler) next(ctx context.Context, age time.Duration) nvidia.Reading {
 
 // sample returns an NVML sample of the host's GPUs. If there is none, earlyResult is the check's result.
 func (s *sampler) sample(ctx context.Context) (sample protocol.Sample, earlyResult *health.Result) {
-	if _, earlyResult := findGPUs(s.machine); earlyResult != nil {
+	if _, earlyResult := findRecentGPUs(s.machine, maxSampleAge); earlyResult != nil {
 		return sample, earlyResult
 	}
 	reading := s.next(ctx, maxSampleAge)
