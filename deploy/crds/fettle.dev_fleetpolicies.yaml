@@ -194,7 +194,7 @@ spec:
                   conditions:
                     description: |-
                       conditions are the node conditions that must be no worse than before the work. The default is those that Fettle's agent
-                      publishes.
+                      publishes, except fettle.dev/NoServiceNeeded.
                     items:
                       maxLength: 316
                       minLength: 1

@@ -52,11 +52,11 @@ func (h *Host) AddNIC(c NIC) (ports []*Port) {
 	if c.RoCE {
 		class, layer = "0x020000", "Ethernet"
 	}
-	h.writeAll(function, map[string]string{"vendor": "0x15b3", "device": "0x1021", "class": class})
+	h.writeAll(function, map[string]string{"vendor": "0x15b3", "device": "0x1021", "class": class, "vpd": ConnectX(c.Number).VPD()})
 	h.mkdir("/sys/bus/pci/drivers/mlx5_core")
 	device := fmt.Sprintf("%s/infiniband/mlx5_%d", function, c.Number)
 	netdev := fmt.Sprintf("%s/net/net%d", function, c.Number)
-	h.writeAll(device, map[string]string{"board_id": cmp.Or(c.Board, "MT_0000000838"), "fw_ver": "28.43.1014", "node_guid": fmt.Sprintf("0200:0000:0000:%04x", c.Number+1)})
+	h.writeAll(device, map[string]string{"board_id": cmp.Or(c.Board, "MT_0000000838"), "fw_ver": "28.43.1014", "node_guid": ConnectX(c.Number).GUID})
 	h.writeAll(netdev, map[string]string{"carrier_down_count": "1"})
 	h.linkInSysfs(function+"/driver", "/sys/bus/pci/drivers/mlx5_core")
 	h.linkInSysfs("/sys/bus/pci/devices/"+c.Address, function)

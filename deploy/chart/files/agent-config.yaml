@@ -155,6 +155,8 @@ pressure:
 memory-errors:
   uncorrected: int; at least 0
   correctedPerHour: int; at least 0
+bmc:
+  ignore: list
 reboot-required:
   file: path
   command: list
