@@ -75,7 +75,7 @@ func (h *hardware) expectOneHandover(t *testing.T) {
 func (h *hardware) defaultPod(t *testing.T) {
 	h.expect(t, "bmc", "ok", "OK")
 	must(t, h.bmc.Set(bmcsim.Supply(2), bmcsim.SupplyFailed))
-	h.await(t, "the condition", h.cluster.Says(nodeName, "fettle.dev/KernelReady", corev1.ConditionTrue, "PowerSupplyFailed"))
+	h.await(t, "the condition", h.cluster.Says(nodeName, "fettle.dev/NoServiceNeeded", corev1.ConditionFalse, "PowerSupplyFailed"))
 	h.expectOneHandover(t)
 }
 
@@ -86,6 +86,7 @@ func (h *hardware) privilegedPod(t *testing.T) {
 	h.await(t, "the first pod to stop", h.succeeds("test ! -e /proc/"+pid))
 	must(t, h.bmc.Set(bmcsim.Supply(2), bmcsim.SupplyFailed|bmcsim.SupplyInputLost))
 	h.expect(t, "bmc", "degraded", "PowerInputLost")
+	h.await(t, "the condition", h.cluster.Says(nodeName, "fettle.dev/NoServiceNeeded", corev1.ConditionTrue, "OK"))
 	h.expectOneHandover(t)
 	must(t, h.bmc.Set(bmcsim.Supply(2), bmcsim.SupplyOK))
 }
