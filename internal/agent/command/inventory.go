@@ -22,7 +22,8 @@ func newInventoryCommand() *cobra.Command {
 its board implies, or than it had in an earlier boot. This command makes the current numbers the expected ones.
 A running agent uses them at its next check run, and within a minute stops listing the parts that are gone.
 
-It does not change configured numbers, and does not clear a fault of hardware that failed during this boot.
+It also clears the past flaps and errors of RDMA ports. It does not change configured numbers, and does not
+clear the fault of a GPU that failed during this boot.
 
 Exit status: 0 the inventory was accepted; 2 it was not.`,
 		Args: cobra.NoArgs,

@@ -39,6 +39,8 @@ type backgroundScan struct {
 }
 
 // New returns the BMC of a host, which need not have one. fallback may be nil.
+//
+//nolint:contextcheck // a scan outlives the run that started it, and ends with Close
 func New(host *hostfs.Root, fallback OpenFunc) *BMC {
 	ctx, stop := context.WithCancel(context.Background())
 	a := &access{host: host, fallback: fallback}

@@ -127,6 +127,7 @@ func TestScansOverTime(t *testing.T) {
 		"a supply is swapped":                 {{good, ok}, {absent, ok}, {absent, ok}, {good, ok}, {absent, ok}},
 		"a slot stays empty":                  {{silent, ok}, {absent, ok}, {absent, ok}, {absent, ok}},
 		"a failed supply is pulled":           {{failed, SupplyFailed}, {silent, SupplyFailed}, {absent, SupplyFailed}, {absent, SupplyFailed}, {absent, SupplyFailed}, {good, ok}},
+		"a failed supply is unplugged":        {{failed, SupplyFailed}, {supply("S", 0x0b), SupplyFailed}, {good, ok}},
 		"no fan has a reading":                {{fan("F", 0), ok}, {unavailable(fan("F", 0)), ok}, {unavailable(fan("F", 0)), ok}, {unavailable(fan("F", 0)), ok}},
 		"redundancy is reduced":               {{redundancy(0x01), ok}, {redundancy(0x08), PowerRedundancyLost}},
 	} {

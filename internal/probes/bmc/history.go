@@ -54,6 +54,9 @@ func (p part) update(all scan, s ipmi.Sensor, now time.Time) part {
 	if isReadable(s) {
 		o = all.observe(s, p.Seen)
 	}
+	if p.Fault == SupplyFailed && has(s, supplyFailed) { // unplugging a failed supply does not repair it
+		o.fault = SupplyFailed
+	}
 	if o.fault == "" && p.Seen && all.isGone(s) {
 		o.fault = PartRemoved
 		if needsService(p.Fault) { // pulling a failed part does not repair the host

@@ -37,14 +37,16 @@ const (
 
 const cableAction = "run ibstat, search dmesg for mlx5, and check the cable, transceiver and switch port of each port in the message"
 
+const afterNewCable = "; afterwards, run: nodeagent inventory accept"
+
 // infinibandReasons are part of the public API. The check reports the first that applies.
 var infinibandReasons = reasons.Table{
 	{Name: InfiniBandDevicesMissing, Severity: reasons.Fatal, Class: reasons.NotHardware, Description: "a number of ports is configured, but the host has no RDMA device", Action: "load the RDMA driver, such as mlx5_ib, and search dmesg for its errors"},
 	{Name: InfiniBandPortsMissing, Severity: reasons.Fatal, Class: reasons.NeedsService, Description: "fewer InfiniBand or RoCE ports than configured are active at the required rate; a port that was active still counts until it has been down for dropAfter", Action: cableAction},
 	{Name: InfiniBandPortLost, Severity: reasons.Fatal, Class: reasons.NeedsService, Description: "a port that serves the GPUs has no link, has not been activated by a subnet manager, or has lost its card", Action: cableAction + "; for INIT, check the subnet manager; " + inventory.AcceptHint},
-	{Name: InfiniBandFlapping, Severity: reasons.Degraded, Class: reasons.NeedsService, Description: "a port went down and recovered at least flaps times within flapWindow", Action: "replace the cable or transceiver, and check the error counters of the switch port"},
+	{Name: InfiniBandFlapping, Severity: reasons.Degraded, Class: reasons.NeedsService, Description: "a port went down and recovered at least flaps times within flapWindow", Action: "replace the cable or transceiver, and check the error counters of the switch port" + afterNewCable},
 	{Name: InfiniBandPortSlow, Severity: reasons.Degraded, Class: reasons.NeedsService, Description: "an active port runs at a lower rate than before, or than most ports of its kind", Action: "run ibstat and check the switch port; a lane may have failed, or the link may have retrained at a lower speed"},
-	{Name: InfiniBandPortErrors, Severity: reasons.Degraded, Class: reasons.NeedsService, Description: "a counter of a port's physical errors rose too fast within the last hour", Action: "read the error rate with mlxlink -d DEVICE -c, then clean or replace the cable or transceiver"},
+	{Name: InfiniBandPortErrors, Severity: reasons.Degraded, Class: reasons.NeedsService, Description: "a counter of a port's physical errors rose too fast within the last hour", Action: "read the error rate with mlxlink -d DEVICE -c, then clean or replace the cable or transceiver" + afterNewCable},
 	{Name: RoCEGIDMissing, Severity: reasons.Degraded, Class: reasons.NeedsService, Description: "an active RoCE port lacks the routable GID that it had before, or that most ports of its kind have", Action: "restore the IP address of the port's interface; " + inventory.AcceptHint},
 	pcieLinkNarrow,
 	{Name: PCIeLinkSlow, Severity: reasons.Degraded, Class: reasons.NeedsService, Description: "the PCIe link of a network card, or of a PCIe switch above it, is slower than both of its ends support", Action: pcieLinkNarrow.Action},
@@ -59,7 +61,7 @@ var infinibandReasons = reasons.Table{
 type InfiniBandOptions struct {
 	Ports      int           `key:"ports" doc:"number of ports that must be active; 0: infer it from the GPUs, identical cards and earlier boots" min:"0" max:"128"`
 	MinRate    int           `key:"minRate" doc:"minimum rate in Gb/s for a port to count as active; 0: any rate" min:"0"`
-	Ignore     []string      `key:"ignore" doc:"glob patterns of devices to ignore, e.g. mlx5_bond_*"`
+	Ignore     []string      `key:"ignore" doc:"glob patterns of the names or PCI addresses of devices to ignore, e.g. mlx5_bond_* or 0000:29:00.*"`
 	DropAfter  time.Duration `key:"dropAfter" doc:"how long a port must be down before it is reported" min:"0s" max:"24h"`
 	Flaps      int           `key:"flaps" doc:"report degraded if a port recovers this many times within flapWindow; 0: off" min:"0"`
 	FlapWindow time.Duration `key:"flapWindow" doc:"time window over which flaps are counted" min:"1m" max:"168h"`
@@ -115,6 +117,7 @@ type infinibandProbe struct {
 	// kinds has the kinds of ports of the last run, and driverLoaded is when one last appeared.
 	kinds        map[portKind]bool
 	driverLoaded time.Time
+	outcome      portsOutcome
 	// recheck fires when a port has been down for DropAfter.
 	recheck *time.Timer
 }
@@ -126,12 +129,17 @@ func newInfiniBandProbe(env probes.Env, o InfiniBandOptions) probes.Probe {
 	}
 	i.recheck.Stop()
 	i.baselines.Load(infinibandBaseline, &i.states)
+	i.outcome.Acceptance = i.inventory.Acceptance()
+	i.baselines.LoadPreviousBoot(outcomeBaseline, &i.outcome)
+	i.baselines.Load(outcomeBaseline, &i.outcome)
 	i.baselines.Load(functionsBaseline, &i.functions)
-	maps.DeleteFunc(i.states, func(name string, m *portState) bool { return m == nil || i.ignores(path.Dir(name)) })
+	maps.DeleteFunc(i.states, func(name string, m *portState) bool {
+		return m == nil || i.ignores(path.Dir(name)) || i.ignores(m.Address)
+	})
 	return i
 }
 
-// ignores reports whether a device matches an ignore pattern.
+// ignores reports whether the name or the address of a device matches an ignore pattern.
 func (i *infinibandProbe) ignores(device string) bool {
 	return slices.ContainsFunc(i.Ignore, func(pattern string) bool { ok, err := path.Match(pattern, device); return err == nil && ok })
 }
@@ -157,19 +165,19 @@ func (i *infinibandProbe) Run(context.Context) health.Result {
 	if wait := s.untilDropped(i.DropAfter); wait > 0 {
 		i.recheck.Reset(wait)
 	}
-	faults := slices.Concat(i.missingPorts(s), i.impairedPorts(s))
-	for _, reason := range infinibandReasons {
-		if at := slices.IndexFunc(faults, func(r health.Result) bool { return r.Reason == reason.Name }); at >= 0 {
-			return faults[at]
-		}
+	i.forgetAcceptedFaults()
+	fault, found := firstFault(infinibandReasons, slices.Concat(i.missingPorts(s), i.impairedPorts(s)))
+	i.recordOutcome(s, fault.Reason)
+	if found {
+		return fault
 	}
-	switch serving := s.ports.where(servesGPUs); {
+	switch serving := s.ports.where(servesGPUs).where(hasBeenUp); {
 	case len(s.ports) == 0:
 		return probes.NotApplicable("this host has no InfiniBand devices")
 	case len(i.states) == 0:
 		return probes.NotApplicable("no InfiniBand port has been active")
 	case len(serving) > 0:
-		return probes.OK("no port is faulty; these serve the GPUs: %s", joinSorted(serving.names()))
+		return probes.OK("no port is faulty; these serve the GPUs: %s", serving.describe(nil))
 	}
 	return probes.OK("all previously active InfiniBand ports are active")
 }

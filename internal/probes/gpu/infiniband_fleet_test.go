@@ -105,7 +105,7 @@ func TestPortFaultsAndTheirLookAlikes(t *testing.T) {
 		{"card torn down", false, rail((*port).TearDown), portLost, portLost, portLost},
 		{"RoCE card torn down", true, rail((*port).TearDown), portLost, portLost, portLost},
 		{"front-end card torn down", true, frontEnd((*port).TearDown), portDown, fewer, fewer},
-		{"card off the bus", false, rail((*port).Unplug), portLost, portLost, healthy},
+		{"card off the bus", false, rail((*port).Unplug), portLost, portLost, fewer},
 		{"card passed through", false, rail(func(p *port) { p.Rebind("vfio-pci") }), portDown, fewer, healthy},
 		{"no RDMA driver", true, all((*port).RemoveDevice), portDown, fewer, health.ReasonNotApplicable},
 		{"no driver", false, all(func(p *port) { p.Rebind("") }), portDown, fewer, health.ReasonNotApplicable},
@@ -203,6 +203,9 @@ func TestWhichPortsServeTheGPUs(t *testing.T) {
 			s.add(2, card{})
 		}, portDown, portLost},
 		{"a spare of the same board", func(s *server) { s.add(9, card{RoCE: true}); s.ports[8].Down() }, healthy, portLost},
+		{"storage and a spare of the same board", func(s *server) { s.add(10, card{}); s.ports[9].Down() }, healthy, portLost},
+		{"further ports without an address", func(s *server) { s.add(9, card{RoCE: true}); s.ports[8].SetAddress(2, "::") }, portDown, portLost},
+		{"storage on one second port", func(s *server) { addFunctions(s, 8, 2, card{}); keepEvery(s, 2); s.ports[15].Up() }, portDown, portLost},
 		{"a bonded front end of the same board", func(s *server) {
 			s.add(10, card{RoCE: true})
 			s.routeThrough("bond0")
@@ -311,6 +314,38 @@ func TestPortsOverTime(t *testing.T) {
 		}
 		s.expect(healthy)
 		s.env.Baselines.Close()
+	})
+	scenario("a reboot does not excuse a lost port", func(s *server) {
+		s.ports[3].Down()
+		for _, boot := range []string{"one", "two", "two", "three"} {
+			s.restartAgent(filepath.Join(s.state, "baselines.json"), boot)
+			s.reboot()
+			s.expect(portLost, "mlx5_3/1")
+			s.Write("/proc/uptime", "40.0 1\n")
+		}
+		s.ports[3].Up()
+		s.expect(healthy)
+		s.env.Baselines.Close()
+	})
+	scenario("a replacement of another board never comes up", func(s *server) {
+		s.AddNIC(fakenvml.NIC{Number: 3, RoCE: true, Board: "B"})[0].Down()
+		s.expect(portLost, "mlx5_3/1")
+	})
+	scenario("a card is ignored by its address", func(s *server) {
+		s.check = build(s.fixture, gpu.InfiniBand, func(o *gpu.InfiniBandOptions) { o.Ignore = []string{"0001:03:*"} })
+		s.expect(healthy)
+		s.ports[3].TearDown()
+		s.expect(healthy)
+	})
+	scenario("two cables are named and replaced", func(s *server) {
+		s.expect(healthy)
+		s.ports[2].Set("counters/link_downed", 3)
+		s.ports[3].Set("counters/symbol_error", 500)
+		s.check.expect("both", gpu.InfiniBandFlapping, "mlx5_2/1 at 0001:02:00.0; also InfiniBandPortErrors on mlx5_3/1")
+		if _, err := s.env.Inventory.Accept(); err != nil {
+			s.t.Fatal(err)
+		}
+		s.expect(healthy)
 	})
 	scenario("a configured number", func(s *server) {
 		s.ports[3].Down()

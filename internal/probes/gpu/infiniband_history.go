@@ -45,6 +45,47 @@ func (s *portState) lastSeen(name string) rdma.Port {
 	return rdma.Port{Name: name, Device: s.Device, Ethernet: s.Ethernet}
 }
 
+// outcomeBaseline is the baseline key for portsOutcome.
+const outcomeBaseline = "infiniband/outcome"
+
+// portsOutcome outlasts a reboot.
+type portsOutcome struct {
+	// Reason is that of the last run in which the ports had had time to start.
+	Reason string `json:"reason,omitempty"`
+	// Acceptance is the last one of the inventory.
+	Acceptance string `json:"acceptance,omitempty"`
+}
+
+func (i *infinibandProbe) recordOutcome(s survey, reason string) {
+	if !s.starting && slices.ContainsFunc(s.ports, isPresent) {
+		i.outcome.Reason = reason
+	}
+	if len(s.ports) > 0 || i.outcome.Reason != "" {
+		i.baselines.Save(outcomeBaseline, i.outcome)
+	}
+}
+
+// isTooEarlyFor reports whether the ports may still be starting. That does not excuse a fault that they had before.
+func (i *infinibandProbe) isTooEarlyFor(reason string, s survey) bool {
+	return s.starting && i.outcome.Reason != reason
+}
+
+// forgetAcceptedFaults clears past flaps and errors after nodeagent inventory accept, because nothing else shows a new cable.
+func (i *infinibandProbe) forgetAcceptedFaults() {
+	if len(i.states) == 0 {
+		return
+	}
+	if latest := i.inventory.Acceptance(); latest != i.outcome.Acceptance {
+		i.outcome.Acceptance = latest
+		for _, state := range i.states {
+			state.RecentRecoveries = counterWindow{}
+			state.Errors = ""
+			state.ErrorsAt = time.Time{}
+			state.errorCounts = nil
+		}
+	}
+}
+
 // updateState records whether a port is up, and sets its state and dropped.
 func (i *infinibandProbe) updateState(p *port, s survey) {
 	if p.up && i.states[p.Name] == nil {

@@ -27,7 +27,11 @@ func (o InfiniBandOptions) inventoryKey(kind string) string {
 // missingPorts returns the faults of ports that should be up.
 func (i *infinibandProbe) missingPorts(s survey) []health.Result {
 	fewer, isShort := i.fewerThanExpected(s)
-	return slices.Concat(i.fewerThanConfigured(s.ports), i.lostGPUPorts(s, isShort), fewer,
+	lost := i.lostGPUPorts(s, isShort)
+	if len(lost) > 0 { // after a renumbering, the overall count would name another port
+		fewer = nil
+	}
+	return slices.Concat(i.fewerThanConfigured(s.ports), lost, fewer,
 		portFault(InfiniBandPortDown, "not active for "+i.DropAfter.String()+" or longer: %s", s.ports.where(isDropped), nil))
 }
 
@@ -51,9 +55,9 @@ func (i *infinibandProbe) fewerThanExpected(s survey) (faults []health.Result, i
 	have := seen.where(isPresent)
 	suspects := downSinceBoot(physical.without(func(p *port) bool { return p.role == sparePort && !p.tornDown || p.Auxiliary }))
 	key := i.inventoryKey(activePortsKind)
-	want, lost := i.inventory.ExpectNamed(key, have.names(), len(have)+len(suspects))
+	want, lost := i.inventory.ExpectNamed(key, have.names(), len(have)+len(suspects)+i.cardsOffTheBus(s))
 	i.inventory.Count(key, inventory.Devices{Name: activePortsKind, Check: infinibandCheck, Present: len(have), SeenSinceBoot: len(seen)})
-	if i.Ports > 0 || len(have) >= want || s.starting {
+	if i.Ports > 0 || len(have) >= want || i.isTooEarlyFor(InfiniBandPortLost, s) {
 		return nil, false
 	}
 	which := ""
@@ -64,12 +68,21 @@ func (i *infinibandProbe) fewerThanExpected(s survey) (faults []health.Result, i
 	return []health.Result{fault.About(append(lost, suspects.names()...)...)}, len(seen) < want
 }
 
+// cardsOffTheBus is 1 if the eight GPUs of a board have seven ports, and the configuration does not explain that.
+func (i *infinibandProbe) cardsOffTheBus(s survey) int {
+	serving := s.ports.where(servesGPUs)
+	if lacksOne := len(i.layout.gpuRoots) == hgxGPUs && len(serving) == hgxGPUs-1; lacksOne && len(i.Ignore)+s.turnedOff(serving) == 0 {
+		return 1
+	}
+	return 0
+}
+
 // lostGPUPorts compares the GPUs' ports with their history and with each other. Roles can change between boots, so an earlier
 // boot counts only if the host isShort of ports overall.
 func (i *infinibandProbe) lostGPUPorts(s survey, isShort bool) []health.Result {
 	serving := s.ports.where(servesGPUs)
 	lost := serving.where(isDropped).where(func(p *port) bool { return s.now.Sub(p.state.lastOff) >= portStartTime })
-	if !s.starting {
+	if !i.isTooEarlyFor(InfiniBandPortLost, s) {
 		lost = append(lost, downSinceBoot(serving)...)
 	}
 	var working []string // names change when a card is missing
@@ -84,7 +97,7 @@ func (i *infinibandProbe) lostGPUPorts(s survey, isShort bool) []health.Result {
 	case len(serving) == 0 || len(working) >= want:
 		return nil
 	case len(lost) > 0:
-		return portFault(InfiniBandPortLost, "the GPUs have lost ports: %s", lost, whyDown)
+		return portFault(InfiniBandPortLost, "the GPUs have lost ports: %s; "+inventory.AcceptHint, lost, whyDown)
 	case !isShort || len(working)+s.turnedOff(serving) >= want:
 		return nil
 	}

@@ -82,9 +82,9 @@ func (all ports) without(drop func(*port) bool) ports {
 
 func (all ports) has(p *port) bool { return slices.Contains(all, p) }
 
-// like returns the ports of the kind of p.
+// like returns the ports of the kind of p. The GPUs' ports count as one kind.
 func (all ports) like(p *port) ports {
-	return all.where(func(other *port) bool { return kindOf(other) == kindOf(p) })
+	return all.where(func(other *port) bool { return kindOf(other) == kindOf(p) || servesGPUs(other) && servesGPUs(p) })
 }
 
 // groupBy keeps the order of the ports.

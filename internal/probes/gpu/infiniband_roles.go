@@ -3,6 +3,8 @@ package gpu
 import (
 	"cmp"
 	"slices"
+
+	"github.com/fettle-dev/fettle/internal/host/rdma"
 )
 
 // portRole determines what a fault of a port means.
@@ -40,6 +42,7 @@ const (
 
 // assignRoles takes the most numerous kind of card to be that of the GPUs, whether its ports are up or not.
 func (l hostLayout) assignRoles(all ports) {
+	all.assign(otherPort)
 	cabled := all.without(func(p *port) bool { return p.Virtual || p.Auxiliary })
 	isFrontEnd := func(p *port) bool {
 		return slices.ContainsFunc(cabled, func(other *port) bool {
@@ -62,7 +65,7 @@ func (l hostLayout) assignRoles(all ports) {
 	}
 	set := l.withReplacements(slices.MaxFunc(candidates, compareKinds), kinds)
 	set.assign(sparePort)
-	l.withoutSurplus(set).assign(gpuPort)
+	l.withoutSurplus(inUsualSockets(set)).assign(gpuPort)
 }
 
 func (all ports) assign(role portRole) {
@@ -104,8 +107,8 @@ func (l hostLayout) withReplacements(set ports, kinds []ports) ports {
 		if len(other) == 0 || set.has(other[0]) || len(set)+len(other) != l.gpus() {
 			continue
 		}
-		sameNetwork := other[0].Ethernet == set[0].Ethernet && other.bestRate() == set.bestRate()
-		if sameNetwork && other.cards() == len(other) {
+		sameRate := other.bestRate() == set.bestRate() || len(other) == 1 && other.bestRate() == 0
+		if sameRate && other[0].Ethernet == set[0].Ethernet && other.cards() == len(other) {
 			return slices.Concat(set, other)
 		}
 	}
@@ -116,6 +119,19 @@ func (l hostLayout) isNextToGPU(p *port) bool {
 	return p.Root != "" && slices.Contains(l.gpuRoots, p.Root)
 }
 
+// inUsualSockets removes the sockets that few of the cards use. Cards with several ports often have fewer cables.
+func inUsualSockets(set ports) ports {
+	cables := map[string]int{}
+	most := 0
+	for _, p := range set {
+		if hasBeenUp(p) || p.AwaitsSubnetManager() {
+			cables[p.socket()]++
+			most = max(most, cables[p.socket()])
+		}
+	}
+	return set.where(func(p *port) bool { return 2*cables[p.socket()] >= most || p.tornDown })
+}
+
 // withoutSurplus removes ports from a set that has more than the GPUs need, if something distinguishes them.
 func (l hostLayout) withoutSurplus(set ports) ports {
 	fits := func(some ports) bool { return len(some) > 0 && (len(some)%l.gpus() == 0 || 2*len(some) == l.gpus()) }
@@ -124,12 +140,16 @@ func (l hostLayout) withoutSurplus(set ports) ports {
 		set,
 		set.where(l.isNextToGPU),
 		set.where(func(p *port) bool { return bestRate(p) == best }),
+		set.where(func(p *port) bool { return hasBeenUp(p) && p.state.FirstGID.Family != rdma.NoAddress }),
 		set.where(hasBeenUp),
 		set.where(func(p *port) bool { return bestRate(p) == best || !hasBeenUp(p) && !p.Off }),
 	} {
 		if fits(subset) {
 			return subset
 		}
+	}
+	if used := set.where(hasBeenUp); len(used) >= l.gpus() {
+		return used
 	}
 	return set
 }

@@ -30,6 +30,7 @@ func (i *infinibandProbe) survey(now time.Time) (survey, error) {
 	if err != nil {
 		return s, err
 	}
+	found = slices.DeleteFunc(found, func(p rdma.Port) bool { return i.ignores(p.Address) })
 	found = i.withFunctionsInPods(i.withoutRedundantFunctions(found))
 	followRenames(i.states, found)
 	for _, p := range found {
@@ -39,7 +40,7 @@ func (i *infinibandProbe) survey(now time.Time) (survey, error) {
 	if len(found)+len(i.states) == 0 && !i.reader.HasMLX5Driver() {
 		return s, nil
 	}
-	s.bare = i.reader.FunctionsWithoutPorts(found)
+	s.bare = slices.DeleteFunc(i.reader.FunctionsWithoutPorts(found), func(f rdma.Function) bool { return i.ignores(f.Address) })
 	s.ports = append(s.ports, s.vanishedPorts(i.states, i.reader.IsExclusive())...)
 	s.ports = append(s.ports, s.portsOfFailedCards()...)
 	i.readLayout()

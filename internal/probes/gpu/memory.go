@@ -131,10 +131,14 @@ func (e *memoryEvaluator) evaluate(devices []protocol.Device, now time.Time) hea
 	e.sramExceeded = slices.Concat(broken[SRAMThresholdExceeded], notReporting(e.sramExceeded, devices, func(d protocol.Device) bool { return d.SRAMThresholdExceeded != nil }))
 	broken[RowRemapFailed] = e.remapFailed
 	broken[SRAMThresholdExceeded] = e.sramExceeded
+	var faults []health.Result
 	for _, r := range memoryReasons {
 		if list := broken[r.Name]; len(list) > 0 {
-			return probes.ResultFor(memoryReasons, r.Name, "GPU %s", joinSorted(list)).About(addressesIn(list)...)
+			faults = append(faults, probes.ResultFor(memoryReasons, r.Name, "GPU %s: %s", joinSorted(list), r.Description).About(addressesIn(list)...))
 		}
+	}
+	if fault, found := firstFault(memoryReasons, faults); found {
+		return fault
 	}
 	return probes.OK("no GPU has a memory fault")
 }

@@ -133,6 +133,27 @@ func unknownIfCallsFailed(table reasons.Table, r health.Result, devices []protoc
 	return probes.ResultFor(reasons.Table{gpuNotSampled}, GPUNotSampled, "NVML error: GPU %s", joinSorted(unresponsive))
 }
 
+// firstFault returns the fault whose reason comes first in table. Its message also names the parts with other faults.
+func firstFault(table reasons.Table, faults []health.Result) (first health.Result, found bool) {
+	var named []string
+	for _, reason := range table {
+		for _, f := range faults {
+			others := slices.DeleteFunc(f.Subjects.List(), func(part string) bool { return slices.Contains(named, part) })
+			switch {
+			case f.Reason != reason.Name:
+				continue
+			case !found:
+				first = f
+				found = true
+			case len(others) > 0:
+				first.Message += "; also " + f.Reason + " on " + joinSorted(others)
+			}
+			named = append(named, others...)
+		}
+	}
+	return first, found
+}
+
 // stopsNewJobs reports whether a result is fatal, or has a reason of table that needs service.
 func stopsNewJobs(table reasons.Table, r health.Result) bool {
 	return r.Verdict == health.Fatal || slices.Contains(table.OfClass(reasons.NeedsService), r.Reason)
