@@ -184,6 +184,8 @@ type Kind struct {
 	FailureSpacing time.Duration
 	// PollWhileFatal makes a check run every second while it is fatal. It is for cheap checks whose repair sends no event.
 	PollWhileFatal bool
+	// NeverSkip keeps a regular run that closely follows an early one, so that runs are at most one interval apart.
+	NeverSkip bool
 	// Replayable is true if the check can evaluate a saved kernel log without the host that wrote it.
 	Replayable bool
 	// Template is true if the kind has no default instance. Each configuration entry that refers to the kind creates a

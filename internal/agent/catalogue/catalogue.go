@@ -61,7 +61,7 @@ func Build(checks []config.Check, env probes.Env) ([]scheduler.Check, []health.C
 		scheduled = append(scheduled, scheduler.Check{
 			Name: c.Settings.Name, Probe: buildProbe(c, env), Definition: definition,
 			Interval: c.Settings.Interval, Timeout: c.Settings.Timeout, FailureSpacing: c.Kind.FailureSpacing,
-			PollWhileFatal: c.Kind.PollWhileFatal, Group: groupOf(c),
+			PollWhileFatal: c.Kind.PollWhileFatal, NeverSkip: c.Kind.NeverSkip, Group: groupOf(c),
 		})
 		state := engineCheck(c.Settings, disabled)
 		state.Definition = definition

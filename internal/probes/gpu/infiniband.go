@@ -89,6 +89,7 @@ var InfiniBand = probes.Define(probes.Kind{
 	Costs:       "directory listings and about 30 small file reads per port",
 	Reasons:     infinibandReasons,
 	Interval:    30 * time.Second,
+	NeverSkip:   true, // the interval and dropAfter must add up to less than a minute
 	Timeout:     5 * time.Second,
 	Thresholds:  health.Thresholds{Failure: 1, Success: 1},
 }, func() InfiniBandOptions {

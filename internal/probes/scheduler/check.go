@@ -22,9 +22,10 @@ type Check struct {
 	Definition string
 	// Interval is the time between runs, and Timeout the time limit of one run.
 	Interval, Timeout time.Duration
-	// FailureSpacing and PollWhileFatal are described at probes.Kind.
+	// FailureSpacing, PollWhileFatal and NeverSkip are described at probes.Kind.
 	FailureSpacing time.Duration
 	PollWhileFatal bool
+	NeverSkip      bool
 	// Group is empty, or shared by checks that often fail together. See Scheduler.TriggerGroup.
 	Group string
 }

@@ -319,8 +319,12 @@ func (p *plan) scheduleNext(now time.Time, unsettled bool, delay time.Duration) 
 	if !unsettled {
 		p.earlyRuns = 0
 	}
-	// Use the first grid point that is at least half an interval away.
-	after := now.Add(p.Interval/2).Sub(p.start) - p.phase
+	// Use the first grid point that is far enough away.
+	gap := p.Interval / 2
+	if p.NeverSkip {
+		gap = 0
+	}
+	after := now.Add(gap).Sub(p.start) - p.phase
 	steps := after/p.Interval + 1
 	if after < 0 {
 		steps = 0

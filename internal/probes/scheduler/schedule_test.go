@@ -532,3 +532,22 @@ func TestPollWhileFatal(t *testing.T) {
 		}
 	})
 }
+
+func TestNeverSkipLimitsTheGapAfterAnEarlyRun(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := &recorder{}
+		c := watchingCheck("a", func(context.Context) health.Result { return ok }, func(ctx context.Context, trigger func()) {
+			for backoff.Sleep(ctx, 97*time.Second) {
+				trigger()
+			}
+		})
+		c.Interval = 30 * time.Second
+		c.NeverSkip = true
+		runFor(t, d, 20*time.Minute, c)
+		for i, run := range d.seen[1:] {
+			if gap := run.at - d.seen[i].at; gap > c.Interval {
+				t.Errorf("no run for %s before %s", gap, run.at)
+			}
+		}
+	})
+}
