@@ -2,12 +2,12 @@
 
 {{/*
 fettle.isDefault is empty unless a field has a default of values.yaml, which templates cannot read. Its argument is
-(list PATH JSON). The hashes are those of the default repair rules of 05541c18 and of this chart.
+(list PATH JSON). The hashes are those of the default repair rules of the released charts and of this one.
 */}}
 {{- define "fettle.isDefault" }}
   {{- $defaults := dict "mode" `"DryRun"` "nodeSelector" `{"matchLabels":{"kubernetes.io/os":"linux"}}`
     "disruption" "{}" "disruption maxUnavailable" `"10%"` "healthGate" "{}" "healthGate timeout" `"10m"` }}
-  {{- if or (eq (get $defaults (first .)) (last .)) (has (last . | sha256sum | trunc 16) (list "65dea259b088f4d6" "92c293e443437493")) }}true{{ end }}
+  {{- if or (eq (get $defaults (first .)) (last .)) (has (last . | sha256sum | trunc 16) (list "65dea259b088f4d6" "92c293e443437493" "66b132c3cf29f720")) }}true{{ end }}
 {{- end }}
 
 {{/*
