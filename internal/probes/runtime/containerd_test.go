@@ -130,7 +130,8 @@ func TestRealContainerdWithoutItsCRIPlugin(t *testing.T) {
 	p := containerRuntime(c.host, nil)
 	c.awaitReason(p, health.ReasonNotApplicable)
 	c.write("/var/lib/kubelet/config.yaml", "")
-	expect(t, runProbe(t, p, longTimeout), health.Fatal, runtime.RuntimeWithoutCRI, "the server on "+containerdSocket+" does not implement CRI v1")
+	// The check is also not applicable while containerd replaces its socket.
+	expect(t, c.awaitReason(p, runtime.RuntimeWithoutCRI), health.Fatal, runtime.RuntimeWithoutCRI, "the server on "+containerdSocket+" does not implement CRI v1")
 }
 
 func read(t *testing.T, path string) string {

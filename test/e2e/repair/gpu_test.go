@@ -70,8 +70,8 @@ spec: {nodeName: %s, reason: test, steps: [{reboot: {}}]}`, name)
 	gpusAre(corev1.ConditionTrue, "OK")
 
 	// Without one, a GPU that fell off the bus leaves only a degraded check after the reboot.
+	m.run("rm -r /srv/bus/pci/devices/0000:15:00.0" + runChecks) // before the rule, whose reboot would cancel the restart
 	m.patch("repairpolicy/runtime", "{mode: Automatic, verify: {soak: 0s}, rules: [{name: gpu, when: [{check: gpu-pci}], steps: [{reboot: {}}]}]}")
-	m.run("rm -r /srv/bus/pci/devices/0000:15:00.0" + runChecks)
 	m.await("the gate of the repair", m.waitsFor("5 of 6 GPUs"), m.Says(name, fettlev1alpha1.ConditionGPUReady, corev1.ConditionTrue, "GPUCountLow"))
 	accept()
 	m.assertBoots(2)
