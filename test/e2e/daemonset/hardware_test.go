@@ -84,11 +84,12 @@ func (h *hardware) privilegedPod(t *testing.T) {
 	must(t, err)
 	h.cluster.kubectl(t, "label", "node", nodeName, "nvidia.com/gpu.present=true")
 	h.await(t, "the first pod to stop", h.succeeds("test ! -e /proc/"+pid))
-	must(t, h.bmc.Set(bmcsim.Supply(2), bmcsim.SupplyFailed|bmcsim.SupplyInputLost))
+	must(t, h.bmc.Set(bmcsim.Supply(2), bmcsim.SupplyOK))
+	must(t, h.bmc.Set(bmcsim.Supply(3), bmcsim.SupplyFailed|bmcsim.SupplyInputLost))
 	h.expect(t, "bmc", "degraded", "PowerInputLost")
 	h.await(t, "the condition", h.cluster.Says(nodeName, "fettle.dev/NoServiceNeeded", corev1.ConditionTrue, "OK"))
 	h.expectOneHandover(t)
-	must(t, h.bmc.Set(bmcsim.Supply(2), bmcsim.SupplyOK))
+	must(t, h.bmc.Set(bmcsim.Supply(3), bmcsim.SupplyOK))
 }
 
 // restartUnit shortens the intervals, and expects a number of RDMA ports.
