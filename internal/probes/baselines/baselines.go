@@ -2,7 +2,8 @@
 // links and counter values. Checks compare later observations with these baselines.
 //
 // Baselines survive an agent restart, so that a restart does not hide a fault. They are discarded on reboot, so that
-// hardware that was removed on purpose is not reported as missing. The package does not depend on any check.
+// hardware that was removed on purpose is not reported as missing; see LoadPreviousBoot for the exception.
+// The package does not depend on any check.
 package baselines
 
 import (
