@@ -3,15 +3,23 @@ package controller
 import (
 	"context"
 	"errors"
+	"strings"
 
 	"github.com/go-logr/logr"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 )
 
-// QuietOnStop returns a logger that logs errors as information once ctx is done, and always those of a canceled request. An
+// QuietOnStop returns a logger that logs errors as information once ctx is done, and always those of an interrupted call. An
 // orderly stop interrupts every loop, and controller-runtime reports even the release of the leader Lease as its loss.
 func QuietOnStop(ctx context.Context, log logr.Logger) logr.Logger {
-	return demoteErrors(log, func(err error) bool { return ctx.Err() != nil || errors.Is(err, context.Canceled) })
+	return demoteErrors(log, func(err error) bool { return ctx.Err() != nil || isInterruption(err) })
+}
+
+// isInterruption reports whether an error says only that its caller stopped waiting. controller-runtime calls that a timeout
+// if a cache was still filling, and has no sentinel error for it.
+func isInterruption(err error) bool {
+	cacheWasFilling := apierrors.IsTimeout(err) && strings.HasSuffix(err.Error(), "Informer to sync")
+	return cacheWasFilling || errors.Is(err, context.Canceled)
 }
 
 // electionLog returns the logger for client-go's leader election, in which all replicas but one lose the race for a write.
