@@ -93,6 +93,8 @@ type Rollout struct {
 	Stop string
 	// Halt describes the harm that has halted the rollout, or is empty. Only Touched members continue.
 	Halt string
+	// HaltUnknown is true while Unknown members may turn out to halt the rollout. No node is admitted before they are known.
+	HaltUnknown bool
 	// PodsUnknown is true until Member.Busy is known. No node is admitted before that.
 	PodsUnknown bool
 	// Disrupts is true if the rollout interrupts nodes, which makes them unavailable.

@@ -283,3 +283,25 @@ func (c *Cluster) ApplyHalt(r *planner.Rollout, h Harm, halt harm.Halt) {
 		m.Touched = m.Touched || slices.ContainsFunc(h.Nodes, func(n HarmedNode) bool { return n.Name == c.Nodes[m.Node].Name && !n.Final && !n.Recovered })
 	}
 }
+
+// IsHaltUnknown reports whether the nodes that have not been reconciled could bring the harmed ones to the limit. After a restart or
+// a recreation, an untouched node can be reconciled before them. Nodes that have just joined do not count, or they would delay each other.
+func (c *Cluster) IsHaltUnknown(f *harm.Fleet, w *NodeWright, rows []Row, h Harm) bool {
+	suspects := len(h.Nodes)
+	for _, row := range rows {
+		if row.Unknown && wasAdmitted(f, c.Nodes[row.Node], w.Object.Name) {
+			if suspects++; suspects >= harm.Limit {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// wasAdmitted reports whether the Node or its HostWork shows work of any NodeWright with this name.
+func wasAdmitted(f *harm.Fleet, node *corev1.Node, nodeWright string) bool {
+	_, hasBaseline := nodemeta.Baselines(node)[nodeWright]
+	return hasBaseline || slices.ContainsFunc(f.Plans(node.Name), func(p fettlev1alpha1.PlannedWork) bool {
+		return p.NodeWright == nodeWright && p.Admission != nil
+	})
+}

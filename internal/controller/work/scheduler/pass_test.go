@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"strconv"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -12,6 +13,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/runtime"
 	toolscache "k8s.io/client-go/tools/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	fakeclient "sigs.k8s.io/controller-runtime/pkg/client/fake"
@@ -21,6 +23,8 @@ import (
 	"github.com/fettle-dev/fettle/internal/controller/work/env"
 	"github.com/fettle-dev/fettle/internal/controller/work/ledger"
 	"github.com/fettle-dev/fettle/internal/controller/work/worktest"
+	"github.com/fettle-dev/fettle/internal/decide/harm"
+	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/view"
 )
@@ -41,6 +45,12 @@ func newPass(t *testing.T, cached client.Reader, fake *worktest.Env, all ...*vie
 	return &pass{o: &s.o, scheduler: s, snapshot: snapshot, cluster: view.Cluster{Snapshot: snapshot, ForeignLease: s.o.Leases.Foreign}}
 }
 
+func readyNode(name string) *corev1.Node {
+	n := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, UID: "uid-1"}}
+	n.Status.Conditions = []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}}
+	return n
+}
+
 // A node that is being deleted counts as unavailable until it is gone. It is not admitted, but keeps its slot while its
 // work is in progress.
 func TestBuildFleetWithDeletingNode(t *testing.T) {
@@ -58,8 +68,7 @@ func TestBuildFleetWithDeletingNode(t *testing.T) {
 		{"deleting and failed", true, planner.Failed, false, true},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			n := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "n0", UID: "uid-1"}}
-			n.Status.Conditions = []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}}
+			n := readyNode("n0")
 			if tc.deleting {
 				n.DeletionTimestamp = new(metav1.NewTime(time.Now()))
 			}
@@ -77,6 +86,56 @@ func TestBuildFleetWithDeletingNode(t *testing.T) {
 			members := p.fleet.Rollouts[0].Members
 			if got := len(members) == 1; got != tc.member || got && members[0].State != tc.state {
 				t.Errorf("unexpected members %+v", members)
+			}
+		})
+	}
+}
+
+func TestNoAdmissionBeforeTheHarmToOtherNodesIsKnown(t *testing.T) {
+	joined := func(*corev1.Node, *fettlev1alpha1.HostWork) {}
+	withBaseline := func(n *corev1.Node, _ *fettlev1alpha1.HostWork) {
+		n.Annotations = map[string]string{nodemeta.BaselineAnnotation: `{"calm":{}}`}
+	}
+	admittedBy := func(name string) func(*corev1.Node, *fettlev1alpha1.HostWork) {
+		return func(_ *corev1.Node, work *fettlev1alpha1.HostWork) {
+			work.Spec.Work = []fettlev1alpha1.PlannedWork{{NodeWright: name, Admission: &fettlev1alpha1.Admission{}}}
+		}
+	}
+	scheme := runtime.NewScheme()
+	if err := fettlev1alpha1.AddToScheme(scheme); err != nil {
+		t.Fatal(err)
+	}
+	for name, tc := range map[string]struct {
+		unreconciled int
+		past         func(*corev1.Node, *fettlev1alpha1.HostWork)
+		admitted     int
+	}{
+		"recreated NodeWright":       {harm.Limit, withBaseline, 0},
+		"new leader":                 {harm.Limit, admittedBy("calm"), 0},
+		"too few for a halt":         {harm.Limit - 1, withBaseline, 1},
+		"work of another NodeWright": {harm.Limit, admittedBy("other"), 1},
+		"new nodes":                  {harm.Limit, joined, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			nodes := []*corev1.Node{readyNode("untouched")}
+			cache := fakeclient.NewClientBuilder().WithScheme(scheme)
+			for i := range tc.unreconciled {
+				n := readyNode("n" + strconv.Itoa(i))
+				work := &fettlev1alpha1.HostWork{ObjectMeta: metav1.ObjectMeta{Name: n.Name}}
+				tc.past(n, work)
+				nodes = append(nodes, n)
+				cache.WithObjects(work)
+			}
+			w := &view.NodeWright{Object: worktest.NodeWright("calm"), NodeSelector: labels.Everything()}
+			w.Layout, _ = planner.NewLayout(&w.Object.Spec, nil)
+			p := newPass(t, cache.Build(), &worktest.Env{}, w)
+			p.cluster.Nodes = nodes
+			p.o.Ledger.Observe("untouched", "calm", ledger.Observation{Compiled: w}, nil)
+			if err := p.buildFleet(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			if got := planner.Admit(p.fleet).Outcomes[0]; len(got.Admitted) != tc.admitted {
+				t.Errorf("got %+v, want %d admitted", got, tc.admitted)
 			}
 		})
 	}

@@ -35,6 +35,7 @@ func (p *pass) addRollout(ctx context.Context, w *view.NodeWright) error {
 		rows[i].Compartment = r.Compartments[r.Members[i].Compartment].Name
 	}
 	p.cluster.ApplyHalt(&r, failures.Harm, halt)
+	r.HaltUnknown = p.cluster.IsHaltUnknown(p.harm, w, members, failures.Harm)
 	p.applyGate(w, &r, view.Describe(regressed))
 	p.fleet.Rollouts = append(p.fleet.Rollouts, r)
 	p.rows = append(p.rows, rows)
