@@ -108,11 +108,13 @@ func (res NodeResult) nodeEvents(completed []*taints.Rule, again bool) []events.
 // transitionEvents returns events for the conditions whose reason has changed, and for newly unseen condition types.
 func transitionEvents(was, is *readinessv1alpha1.NodeReadinessRule, at time.Time) []events.Event {
 	var out []events.Event
+	wasDryRun := was.Status.DryRunResults != nil // its spec is already the new one
 	for _, c := range is.Status.Conditions {
-		info := lookupReason(c.Reason)
+		eventType := eventTypeOf(c.Reason, is.Spec.DryRun)
 		before := apimeta.FindStatusCondition(was.Status.Conditions, c.Type)
-		if info.Event != "" && (before == nil || before.Reason != c.Reason) {
-			out = append(out, ruleEvent(is, EventKind{Reason: c.Reason, Action: evaluateRule, Type: info.Event}, c.Message, at))
+		isNew := before == nil || before.Reason != c.Reason || eventTypeOf(c.Reason, wasDryRun) != eventType
+		if eventType != "" && isNew {
+			out = append(out, ruleEvent(is, EventKind{Reason: c.Reason, Action: evaluateRule, Type: eventType}, c.Message, at))
 		}
 	}
 	var unseen []string
@@ -125,6 +127,15 @@ func transitionEvents(was, is *readinessv1alpha1.NodeReadinessRule, at time.Time
 		out = append(out, ruleEvent(is, eventKindFor(EventConditionTypeUnseen), "no node has reported a condition of type "+strings.Join(unseen, ", "), at))
 	}
 	return out
+}
+
+// eventTypeOf returns the type of the event for a condition's reason, or "". The limit of a dry run is no cause for a warning:
+// every new install reaches it until its agents have reported.
+func eventTypeOf(reason string, dryRun bool) string {
+	if dryRun && reason == ReasonMaxTaintedReached {
+		return corev1.EventTypeNormal
+	}
+	return lookupReason(reason).Event
 }
 
 func ruleEvent(rule *readinessv1alpha1.NodeReadinessRule, n EventKind, message string, at time.Time) events.Event {

@@ -205,8 +205,12 @@ func (s statusBuilder) otherFindings() []Finding {
 		findings = append(findings, Finding{ReasonSelectorUnusable, "the rule changes no node until its nodeSelector is corrected"})
 	}
 	if count := s.view.counts.Spared; count > 0 && !s.api.Spec.Suspend {
-		findings = append(findings, Finding{ReasonMaxTaintedReached, fmt.Sprintf("%d of %s tainted, maxTainted is %s; not ready but left untainted: %s",
-			s.view.counts.Held, formatNodeCount(int(s.view.counts.Selected)), s.api.Spec.MaxTainted, s.describeNodes(count, func(n viewEntry) bool { return n.outcome == spared }))})
+		tainted := "tainted"
+		if s.api.Spec.DryRun {
+			tainted = "would be tainted"
+		}
+		findings = append(findings, Finding{ReasonMaxTaintedReached, fmt.Sprintf("%d of %s %s, maxTainted is %s; not ready but left untainted: %s",
+			s.view.counts.Held, formatNodeCount(int(s.view.counts.Selected)), tainted, s.api.Spec.MaxTainted, s.describeNodes(count, func(n viewEntry) bool { return n.outcome == spared }))})
 	}
 	return findings
 }

@@ -109,7 +109,18 @@ func TestOrdinaryLifeOfTheControllerIsQuiet(t *testing.T) {
 			f.createExampleRule(t, name)
 		}
 		time.Sleep(10 * time.Second)
-		f.sim.StartFleet(fleet.Options{Nodes: 3, Conditions: withoutGPUs()})
+		const nodes = 3
+		unchecked := withoutGPUs()
+		for i := range unchecked {
+			unchecked[i].Status = corev1.ConditionUnknown
+		}
+		agents := f.sim.StartFleet(fleet.Options{Nodes: nodes, Conditions: unchecked})
+		time.Sleep(10 * time.Second) // no node meets the rules before its first checks
+		for i := range nodes {
+			for _, c := range withoutGPUs() {
+				must(t, agents.SetCondition(t.Context(), i, c))
+			}
+		}
 		f.awaitLeader(t, true)
 
 		replicas := []*simcluster.Controller{start(false), start(false)}
