@@ -148,6 +148,7 @@ func (p *pool) must(err error) {
 func (p *pool) await(what string, checks ...check) {
 	p.t.Helper()
 	p.f.eventually(p.t, what, func() (bool, string) {
+		p.f.deliverWrites() // or the checks could each pass on a different state
 		err := stack.All(checks...)(p.t.Context())
 		return err == nil, fmt.Sprint(err)
 	})
