@@ -15,7 +15,7 @@ func QuietOnStop(ctx context.Context, log logr.Logger) logr.Logger {
 	return demoteErrors(log, func(err error) bool { return ctx.Err() != nil || isInterruption(err) })
 }
 
-// isInterruption reports whether an error says only that its caller stopped waiting. controller-runtime calls that a timeout
+// isInterruption reports whether an error means only that its caller stopped waiting. controller-runtime calls that a timeout
 // if a cache was still filling, and has no sentinel error for it.
 func isInterruption(err error) bool {
 	cacheWasFilling := apierrors.IsTimeout(err) && strings.HasSuffix(err.Error(), "Informer to sync")
