@@ -186,11 +186,30 @@ repairPolicy:
       - name: runtime
         when: [{reasons: [RuntimeUnreachable, RuntimeNotReady, RuntimeFailing], for: 2m}]
         steps: [{restartUnits: {units: [container-runtime]}}, {reboot: {}}]
-      # The GPU still works, so the reboot waits for a window and for protected pods.
+      # The remaining rules are for hardware that needs service. It still works, so they let running jobs finish.
+      - name: service-part
+        when:
+          - {reasons: [FanFailed, PowerSupplyFailed, GPUOverheating, GPUPowerBrake], for: 5m}
+          - {reasons: [InfiniBandFlapping, InfiniBandPortErrors, NVLinkRecovering, NVLinkErrors], for: 5m}
+          - reasons: [HardwareError, MemoryErrorsUncorrected, NVMeCriticalWarning, TooManyRowsRemapped, ECCErrorsOverLife]
+        finishJobs: true
+        steps: [{quarantine: {}}]
       - name: gpu-row-remap
-        when: [{reasons: [RowRemapPending]}]
-        urgency: Planned
+        when: [{reasons: [RowRemapPending, PageRetirementPending]}]
+        finishJobs: true
         steps: [{reboot: {}}]
+      - name: service-reboot
+        when:
+          - reasons: [ECCErrors, CorrectedECCStorm, XidResetAdvised, GPUNeedsPeersDrained, AMDGPUUncorrectableError]
+          - {reasons: [GPUCountLow, NVSwitchCountLow, NVLinkReduced, PCIeLinkNarrow, PCIeLinkSlow], for: 10m}
+          - {reasons: [InfiniBandPortLost, InfiniBandPortsMissing, InfiniBandPortSlow, RoCEGIDMissing], for: 10m}
+        finishJobs: true
+        steps: [{reboot: {}}]
+    quarantine:
+      # Drains a quarantined node after its jobs. This needs podNonInterruptLabels, here or in the FleetPolicy.
+      drain: true
+      # Verifies and returns a node when its faulty part has been replaced.
+      autoRelease: true
 
 packages:
   # Lets packages use Secrets and ConfigMaps of fettle-system in their env.

@@ -292,7 +292,7 @@ spec:
               podNonInterruptLabels:
                 description: |-
                   podNonInterruptLabels selects protected pods, which must finish or leave before the node is drained. If it is unset,
-                  rules that are Planned or have whenIdle use that of the FleetPolicy. {} protects no pod.
+                  rules that are Planned or have whenIdle or finishJobs, and quarantines, use that of the FleetPolicy. {} protects no pod.
                 properties:
                   matchExpressions:
                     description: matchExpressions is a list of label selector requirements.
@@ -337,6 +337,20 @@ spec:
                     type: object
                 type: object
                 x-kubernetes-map-type: atomic
+              quarantine:
+                description: quarantine sets what happens to the nodes that the policy
+                  has quarantined. An edit also applies to those that already are.
+                properties:
+                  autoRelease:
+                    description: autoRelease verifies a node when its faulty part
+                      has been replaced, and releases it if it passes.
+                    type: boolean
+                  drain:
+                    description: |-
+                      drain evicts the other pods of a node once its protected pods have ended, within their PodDisruptionBudgets. It evicts nothing
+                      unless this policy or the FleetPolicy sets podNonInterruptLabels.
+                    type: boolean
+                type: object
               rules:
                 description: |-
                   rules map faults to steps. The first rule that matches a node applies, but a Planned rule hides no other fault from
@@ -344,6 +358,12 @@ spec:
                 items:
                   description: RepairRule maps faults to the steps that repair them.
                   properties:
+                    finishJobs:
+                      description: |-
+                        finishJobs is for faults with which running jobs can finish. The node is cordoned, and its drain waits for the protected pods
+                        without a time limit. If podNonInterruptLabels is set nowhere, it waits for all pods. If the fault ends without a reboot, the node
+                        returns, even from quarantine.
+                      type: boolean
                     name:
                       description: name identifies the rule in the status and in its
                         Maintenances.
@@ -406,7 +426,8 @@ spec:
                             type: object
                           quarantine:
                             description: quarantine cordons the node until the Maintenance
-                              is released or deleted. It does not drain the node.
+                              is released or deleted. Only quarantine.drain of a RepairPolicy
+                              drains it.
                             type: object
                           reboot:
                             description: reboot drains the node and reboots it.

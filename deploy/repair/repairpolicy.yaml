@@ -10,6 +10,9 @@ spec:
   nodeSelector:
     matchLabels:
       kubernetes.io/os: linux
+  quarantine:
+    autoRelease: true
+    drain: true
   rules:
   - name: gpu-broken
     steps:
@@ -64,10 +67,58 @@ spec:
       - RuntimeUnreachable
       - RuntimeNotReady
       - RuntimeFailing
-  - name: gpu-row-remap
+  - finishJobs: true
+    name: service-part
+    steps:
+    - quarantine: {}
+    when:
+    - for: 5m
+      reasons:
+      - FanFailed
+      - PowerSupplyFailed
+      - GPUOverheating
+      - GPUPowerBrake
+    - for: 5m
+      reasons:
+      - InfiniBandFlapping
+      - InfiniBandPortErrors
+      - NVLinkRecovering
+      - NVLinkErrors
+    - reasons:
+      - HardwareError
+      - MemoryErrorsUncorrected
+      - NVMeCriticalWarning
+      - TooManyRowsRemapped
+      - ECCErrorsOverLife
+  - finishJobs: true
+    name: gpu-row-remap
     steps:
     - reboot: {}
-    urgency: Planned
     when:
     - reasons:
       - RowRemapPending
+      - PageRetirementPending
+  - finishJobs: true
+    name: service-reboot
+    steps:
+    - reboot: {}
+    when:
+    - reasons:
+      - ECCErrors
+      - CorrectedECCStorm
+      - XidResetAdvised
+      - GPUNeedsPeersDrained
+      - AMDGPUUncorrectableError
+    - for: 10m
+      reasons:
+      - GPUCountLow
+      - NVSwitchCountLow
+      - NVLinkReduced
+      - PCIeLinkNarrow
+      - PCIeLinkSlow
+    - for: 10m
+      reasons:
+      - InfiniBandPortLost
+      - InfiniBandPortsMissing
+      - InfiniBandPortSlow
+      - RoCEGIDMissing

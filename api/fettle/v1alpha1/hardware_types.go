@@ -10,6 +10,10 @@ type HostHardware struct {
 	// +kubebuilder:validation:MaxItems=256
 	// +optional
 	GPUs []DeviceGroup `json:"gpus,omitempty"`
+	// gpuDriver is the version of the GPUs' kernel driver.
+	// +kubebuilder:validation:MaxLength=64
+	// +optional
+	GPUDriver string `json:"gpuDriver,omitempty"`
 	// rdmaCards lists the PCI functions of the RDMA cards, without the virtual functions that this host has created. The
 	// functions of one card have the same serial.
 	// +listType=atomic

@@ -166,6 +166,12 @@ type HostCheck struct {
 	// +kubebuilder:validation:items:MaxLength=256
 	// +optional
 	Subjects []string `json:"subjects,omitempty"`
+	// kernelLog has lines of the kernel log about the fault, oldest first. Each starts with its time.
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=8
+	// +kubebuilder:validation:items:MaxLength=320
+	// +optional
+	KernelLog []string `json:"kernelLog,omitempty"`
 	// since is when the check got this status and reason, by the host's clock.
 	Since metav1.Time `json:"since"`
 	// condition is the type of the node condition that the check feeds. Older agents omit it.

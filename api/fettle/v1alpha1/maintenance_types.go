@@ -97,11 +97,16 @@ type MaintenanceSpec struct {
 	// +optional
 	Approved bool `json:"approved,omitempty"`
 
-	// released ends a hold or a quarantine. After a hold, the node is verified before it is uncordoned. Deleting the Maintenance
-	// has the same effect, unless it is recreated within 30 seconds.
+	// released ends a hold or a quarantine once the node has passed its verification. Deleting the Maintenance releases a hold in the
+	// same way, and a quarantine without verification, unless it is recreated within 30 seconds.
 	// +optional
 	Released bool `json:"released,omitempty"`
-
+	// releaseRequests releases a quarantine again after a failed verification. Set it to status.failedReleases plus one. released
+	// counts as 1.
+	// +kubebuilder:validation:Minimum=0
+	// +kubebuilder:validation:Maximum=10000
+	// +optional
+	ReleaseRequests int32 `json:"releaseRequests,omitempty"`
 	// cancelled stops the Maintenance. A reboot that has started still finishes, and the node is verified. If released is also
 	// true, the node is uncordoned without verification.
 	// +optional
@@ -144,7 +149,7 @@ type MaintenanceStep struct {
 	// by one with the same name.
 	// +optional
 	Hold *EmptyStep `json:"hold,omitempty"`
-	// quarantine cordons the node until the Maintenance is released or deleted. It does not drain the node.
+	// quarantine cordons the node until the Maintenance is released or deleted. Only quarantine.drain of a RepairPolicy drains it.
 	// +optional
 	Quarantine *EmptyStep `json:"quarantine,omitempty"`
 
@@ -302,6 +307,14 @@ type Repair struct {
 	// +kubebuilder:validation:Minimum=0
 	// +optional
 	FirstStep int32 `json:"firstStep,omitempty"`
+	// finishJobs is that of the rule.
+	// +optional
+	FinishJobs bool `json:"finishJobs,omitempty"`
+	// relapseSeconds is how long the node had been back in service when the fault returned. It lengthens the soak of an automatic
+	// release.
+	// +kubebuilder:validation:Minimum=0
+	// +optional
+	RelapseSeconds int32 `json:"relapseSeconds,omitempty"`
 }
 
 // MaintenanceStatus is the progress of a Maintenance. Only the controller writes it.
@@ -338,6 +351,17 @@ type MaintenanceStatus struct {
 	// +optional
 	Trigger *Trigger `json:"trigger,omitempty"`
 
+	// evidence is saved before the first step of a repair, or else when the node is quarantined.
+	// +optional
+	Evidence *Evidence `json:"evidence,omitempty"`
+	// changedParts lists the parts that were replaced between the evidence and the end of the quarantine.
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=64
+	// +optional
+	ChangedParts []PartChange `json:"changedParts,omitempty"`
+	// failedReleases is the value that spec.releaseRequests had when the node last failed the verification of a release.
+	// +optional
+	FailedReleases int32 `json:"failedReleases,omitempty"`
 	// expiryPauseTime is since when the default expiry has been paused, or unset if it runs.
 	// +optional
 	ExpiryPauseTime *metav1.Time `json:"expiryPauseTime,omitempty"`
@@ -354,7 +378,7 @@ type MaintenanceStatus struct {
 	// releaseTime is when a quarantine ended.
 	// +optional
 	ReleaseTime *metav1.Time `json:"releaseTime,omitempty"`
-	// releaseReason is why a quarantine ended: Released by a user, NodeDeleted, Recovered because the node passed its verification,
+	// releaseReason is why a quarantine ended: Released by a user, PartReplaced, NodeDeleted, Recovered because the fault ended,
 	// or Superseded by another repair. Earlier releases did not set it.
 	// +kubebuilder:validation:MaxLength=32
 	// +optional
@@ -384,6 +408,7 @@ type MaintenanceStatus struct {
 	// conditions are Drained, which is True while the node is drained, and Finished. RemovalAnnounced is True if another tool
 	// has announced that it removes the node, and False if the work may be the reason. DrainStarted has the time of the first eviction, and PodsLeft names
 	// the pods that the drain leaves. Reconciling is present while work remains, and Stalled if the request has failed.
+	// SafeToSwitchOff is present during a quarantine, and names the pods that remain.
 	// +listType=map
 	// +listMapKey=type
 	// +optional
@@ -395,10 +420,11 @@ type ReleaseReason string
 
 // Values of ReleaseReason.
 const (
-	ReleasedByUser      ReleaseReason = "Released"
-	ReleasedNodeDeleted ReleaseReason = "NodeDeleted"
-	ReleasedRecovered   ReleaseReason = "Recovered"
-	ReleasedSuperseded  ReleaseReason = "Superseded"
+	ReleasedByUser       ReleaseReason = "Released"
+	ReleasedNodeDeleted  ReleaseReason = "NodeDeleted"
+	ReleasedRecovered    ReleaseReason = "Recovered"
+	ReleasedSuperseded   ReleaseReason = "Superseded"
+	ReleasedPartReplaced ReleaseReason = "PartReplaced"
 )
 
 // MaintenancePhase is the progress of a Maintenance.
@@ -424,6 +450,7 @@ const (
 	MaintenanceDrained          = "Drained"
 	MaintenanceFinished         = "Finished"
 	MaintenanceRemovalAnnounced = "RemovalAnnounced"
+	MaintenanceSafeToSwitchOff  = "SafeToSwitchOff"
 )
 
 // Finished reports whether the Maintenance has ended. A quarantine can still be active.
@@ -474,6 +501,10 @@ type Trigger struct {
 	// since is when the fault began.
 	// +optional
 	Since metav1.Time `json:"since,omitzero"`
+	// bootID is the last boot in which the fault of a rule with finishJobs was seen.
+	// +kubebuilder:validation:MaxLength=64
+	// +optional
+	BootID string `json:"bootID,omitempty"`
 }
 
 // Attempt is one run of a step.

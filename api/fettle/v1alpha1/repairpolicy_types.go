@@ -67,9 +67,23 @@ type RepairPolicySpec struct {
 	DrainConfig *nodewrightv1alpha1.DrainConfig `json:"drainConfig,omitempty"`
 
 	// podNonInterruptLabels selects protected pods, which must finish or leave before the node is drained. If it is unset,
-	// rules that are Planned or have whenIdle use that of the FleetPolicy. {} protects no pod.
+	// rules that are Planned or have whenIdle or finishJobs, and quarantines, use that of the FleetPolicy. {} protects no pod.
 	// +optional
 	PodNonInterruptLabels *metav1.LabelSelector `json:"podNonInterruptLabels,omitempty"`
+	// quarantine sets what happens to the nodes that the policy has quarantined. An edit also applies to those that already are.
+	// +optional
+	Quarantine *QuarantineSettings `json:"quarantine,omitempty"`
+}
+
+// QuarantineSettings prepares quarantined nodes for a technician, and returns them afterwards.
+type QuarantineSettings struct {
+	// drain evicts the other pods of a node once its protected pods have ended, within their PodDisruptionBudgets. It evicts nothing
+	// unless this policy or the FleetPolicy sets podNonInterruptLabels.
+	// +optional
+	Drain bool `json:"drain,omitempty"`
+	// autoRelease verifies a node when its faulty part has been replaced, and releases it if it passes.
+	// +optional
+	AutoRelease bool `json:"autoRelease,omitempty"`
 }
 
 // RepairMode decides whether a RepairPolicy acts.
@@ -113,6 +127,11 @@ type RepairRule struct {
 	// +optional
 	WhenIdle bool `json:"whenIdle,omitempty"`
 
+	// finishJobs is for faults with which running jobs can finish. The node is cordoned, and its drain waits for the protected pods
+	// without a time limit. If podNonInterruptLabels is set nowhere, it waits for all pods. If the fault ends without a reboot, the node
+	// returns, even from quarantine.
+	// +optional
+	FinishJobs bool `json:"finishJobs,omitempty"`
 	// verify overrides the fields of spec.verify that it sets.
 	// +optional
 	Verify *RepairVerification `json:"verify,omitempty"`

@@ -213,6 +213,10 @@ spec:
                   hardware identifies the system, its GPUs and its RDMA cards. As JSON, it takes at most 4 KiB, or 512 bytes for each GPU if
                   that is more.
                 properties:
+                  gpuDriver:
+                    description: gpuDriver is the version of the GPUs' kernel driver.
+                    maxLength: 64
+                    type: string
                   gpus:
                     description: gpus lists the NVIDIA and AMD Instinct GPUs.
                     items:
@@ -409,6 +413,15 @@ spec:
                             that the check feeds. Older agents omit it.
                           maxLength: 316
                           type: string
+                        kernelLog:
+                          description: kernelLog has lines of the kernel log about
+                            the fault, oldest first. Each starts with its time.
+                          items:
+                            maxLength: 320
+                            type: string
+                          maxItems: 8
+                          type: array
+                          x-kubernetes-list-type: atomic
                         message:
                           description: message describes the problem. It leaves out
                             numbers that change with every run.

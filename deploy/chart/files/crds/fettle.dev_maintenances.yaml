@@ -204,14 +204,25 @@ spec:
                 maxLength: 512
                 minLength: 1
                 type: string
+              releaseRequests:
+                description: |-
+                  releaseRequests releases a quarantine again after a failed verification. Set it to status.failedReleases plus one. released
+                  counts as 1.
+                format: int32
+                maximum: 10000
+                minimum: 0
+                type: integer
               released:
                 description: |-
-                  released ends a hold or a quarantine. After a hold, the node is verified before it is uncordoned. Deleting the Maintenance
-                  has the same effect, unless it is recreated within 30 seconds.
+                  released ends a hold or a quarantine once the node has passed its verification. Deleting the Maintenance releases a hold in the
+                  same way, and a quarantine without verification, unless it is recreated within 30 seconds.
                 type: boolean
               repair:
                 description: repair is the fault to repair. A RepairPolicy sets it.
                 properties:
+                  finishJobs:
+                    description: finishJobs is that of the rule.
+                    type: boolean
                   firstStep:
                     description: |-
                       firstStep is the index of the step to start with. It is above 0 after a relapse. Beyond the last step, the node is
@@ -226,6 +237,14 @@ spec:
                     maxLength: 253
                     minLength: 1
                     type: string
+                  relapseSeconds:
+                    description: |-
+                      relapseSeconds is how long the node had been back in service when the fault returned. It lengthens the soak of an automatic
+                      release.
+                    format: int32
+                    maximum: 2147483647
+                    minimum: 0
+                    type: integer
                   rule:
                     description: rule is the name of the rule.
                     maxLength: 63
@@ -352,7 +371,8 @@ spec:
                       type: object
                     quarantine:
                       description: quarantine cordons the node until the Maintenance
-                        is released or deleted. It does not drain the node.
+                        is released or deleted. Only quarantine.drain of a RepairPolicy
+                        drains it.
                       type: object
                     reboot:
                       description: reboot drains the node and reboots it.
@@ -1143,11 +1163,58 @@ spec:
                   saw the request. Any later boot satisfies a requested reboot.
                 maxLength: 64
                 type: string
+              changedParts:
+                description: changedParts lists the parts that were replaced between
+                  the evidence and the end of the quarantine.
+                items:
+                  description: PartChange is a part of the Evidence that has left
+                    the host, and the one that has taken its place.
+                  properties:
+                    address:
+                      description: address is the PCI address that the old part had.
+                      maxLength: 64
+                      type: string
+                    faulty:
+                      description: faulty is true if the old part is one of faultyParts.
+                      type: boolean
+                    kind:
+                      description: kind is GPU, RDMACard or System.
+                      enum:
+                      - GPU
+                      - RDMACard
+                      - System
+                      type: string
+                    new:
+                      description: new is the serial number of the new part, or else
+                        its UUID.
+                      maxLength: 64
+                      type: string
+                    old:
+                      description: old is the serial number of the old part, or else
+                        its UUID.
+                      maxLength: 64
+                      type: string
+                    time:
+                      description: time is when the controller noticed the new part.
+                      format: date-time
+                      maxItems: 0
+                      minItems: 1
+                      pattern: ^([1-8][0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])|9[0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?Z)$
+                      type: string
+                  required:
+                  - kind
+                  - new
+                  - time
+                  type: object
+                maxItems: 64
+                type: array
+                x-kubernetes-list-type: atomic
               conditions:
                 description: |-
                   conditions are Drained, which is True while the node is drained, and Finished. RemovalAnnounced is True if another tool
                   has announced that it removes the node, and False if the work may be the reason. DrainStarted has the time of the first eviction, and PodsLeft names
                   the pods that the drain leaves. Reconciling is present while work remains, and Stalled if the request has failed.
+                  SafeToSwitchOff is present during a quarantine, and names the pods that remain.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -1216,6 +1283,325 @@ spec:
                 minItems: 1
                 pattern: ^([1-8][0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])|9[0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?Z)$
                 type: string
+              evidence:
+                description: evidence is saved before the first step of a repair,
+                  or else when the node is quarantined.
+                properties:
+                  faults:
+                    description: faults are the checks for which the node was taken
+                      out of service.
+                    items:
+                      description: HostCheck is a check that does not pass.
+                      properties:
+                        check:
+                          description: check is the name of the check, such as cni-config.
+                          type: string
+                        condition:
+                          description: condition is the type of the node condition
+                            that the check feeds. Older agents omit it.
+                          maxLength: 316
+                          type: string
+                        kernelLog:
+                          description: kernelLog has lines of the kernel log about
+                            the fault, oldest first. Each starts with its time.
+                          items:
+                            maxLength: 320
+                            type: string
+                          maxItems: 8
+                          type: array
+                          x-kubernetes-list-type: atomic
+                        message:
+                          description: message describes the problem. It leaves out
+                            numbers that change with every run.
+                          maxLength: 1024
+                          type: string
+                        reason:
+                          description: reason is one of the documented reasons of
+                            the check.
+                          type: string
+                        since:
+                          description: since is when the check got this status and
+                            reason, by the host's clock.
+                          format: date-time
+                          maxItems: 0
+                          minItems: 1
+                          pattern: ^([1-8][0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])|9[0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?Z)$
+                          type: string
+                        status:
+                          description: 'status is the verdict: degraded, fatal or
+                            unknown.'
+                          enum:
+                          - degraded
+                          - fatal
+                          - unknown
+                          type: string
+                        subjects:
+                          description: subjects are the faulty things, such as PCI
+                            addresses, systemd units, mount points or interfaces.
+                            They are sorted.
+                          items:
+                            maxLength: 256
+                            type: string
+                          maxItems: 16
+                          type: array
+                          x-kubernetes-list-type: atomic
+                      required:
+                      - check
+                      - reason
+                      - since
+                      - status
+                      type: object
+                    maxItems: 64
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  faultyParts:
+                    description: faultyParts are the GPUs and RDMA cards that the
+                      faults name.
+                    items:
+                      description: Part is a device with the fields of its DeviceGroup.
+                      properties:
+                        address:
+                          description: |-
+                            address is the PCI address, as in the subjects of checks. Another device may have taken the address and the name of a
+                            missing one.
+                          maxLength: 64
+                          type: string
+                        firmware:
+                          description: firmware is the firmware version.
+                          maxLength: 64
+                          type: string
+                        kind:
+                          description: kind is GPU or RDMACard.
+                          enum:
+                          - GPU
+                          - RDMACard
+                          - System
+                          type: string
+                        model:
+                          description: model is the product name.
+                          maxLength: 64
+                          type: string
+                        name:
+                          description: name is the name of the RDMA device, such as
+                            mlx5_3.
+                          maxLength: 64
+                          type: string
+                        partNumber:
+                          description: partNumber is the manufacturer's part number.
+                          maxLength: 64
+                          type: string
+                        serial:
+                          description: serial is the serial number of the board.
+                          maxLength: 64
+                          type: string
+                        slot:
+                          description: slot is a GPU's position on its baseboard,
+                            such as "module 3", or else the firmware's name of the
+                            PCI slot.
+                          maxLength: 64
+                          type: string
+                        state:
+                          description: |-
+                            state is set if the other fields are the last known ones. Missing means that the device has left the PCI bus or does not
+                            respond on it. Unreadable means that a device is at the address but reports no identity, for example without its driver.
+                          enum:
+                          - Missing
+                          - Unreadable
+                          type: string
+                        uuid:
+                          description: |-
+                            uuid is the UUID of an NVIDIA GPU, the unique ID of an AMD GPU, or the node GUID of an RDMA device. To meet the size
+                            limit, a Host first leaves out the GUIDs of cards that have a serial.
+                          maxLength: 64
+                          type: string
+                      required:
+                      - address
+                      - kind
+                      type: object
+                    maxItems: 256
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  gpuDriver:
+                    description: gpuDriver is the version of the GPUs' kernel driver.
+                    maxLength: 64
+                    type: string
+                  kernelVersion:
+                    description: kernelVersion is that of the Node.
+                    maxLength: 128
+                    type: string
+                  otherChecks:
+                    description: otherChecks are the other checks that were fatal
+                      or degraded.
+                    items:
+                      description: HostCheck is a check that does not pass.
+                      properties:
+                        check:
+                          description: check is the name of the check, such as cni-config.
+                          type: string
+                        condition:
+                          description: condition is the type of the node condition
+                            that the check feeds. Older agents omit it.
+                          maxLength: 316
+                          type: string
+                        kernelLog:
+                          description: kernelLog has lines of the kernel log about
+                            the fault, oldest first. Each starts with its time.
+                          items:
+                            maxLength: 320
+                            type: string
+                          maxItems: 8
+                          type: array
+                          x-kubernetes-list-type: atomic
+                        message:
+                          description: message describes the problem. It leaves out
+                            numbers that change with every run.
+                          maxLength: 1024
+                          type: string
+                        reason:
+                          description: reason is one of the documented reasons of
+                            the check.
+                          type: string
+                        since:
+                          description: since is when the check got this status and
+                            reason, by the host's clock.
+                          format: date-time
+                          maxItems: 0
+                          minItems: 1
+                          pattern: ^([1-8][0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])|9[0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?Z)$
+                          type: string
+                        status:
+                          description: 'status is the verdict: degraded, fatal or
+                            unknown.'
+                          enum:
+                          - degraded
+                          - fatal
+                          - unknown
+                          type: string
+                        subjects:
+                          description: subjects are the faulty things, such as PCI
+                            addresses, systemd units, mount points or interfaces.
+                            They are sorted.
+                          items:
+                            maxLength: 256
+                            type: string
+                          maxItems: 16
+                          type: array
+                          x-kubernetes-list-type: atomic
+                      required:
+                      - check
+                      - reason
+                      - since
+                      - status
+                      type: object
+                    maxItems: 64
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  otherParts:
+                    description: otherParts have only their place and identity. They
+                      are removed when the node returns to service.
+                    items:
+                      description: Part is a device with the fields of its DeviceGroup.
+                      properties:
+                        address:
+                          description: |-
+                            address is the PCI address, as in the subjects of checks. Another device may have taken the address and the name of a
+                            missing one.
+                          maxLength: 64
+                          type: string
+                        firmware:
+                          description: firmware is the firmware version.
+                          maxLength: 64
+                          type: string
+                        kind:
+                          description: kind is GPU or RDMACard.
+                          enum:
+                          - GPU
+                          - RDMACard
+                          - System
+                          type: string
+                        model:
+                          description: model is the product name.
+                          maxLength: 64
+                          type: string
+                        name:
+                          description: name is the name of the RDMA device, such as
+                            mlx5_3.
+                          maxLength: 64
+                          type: string
+                        partNumber:
+                          description: partNumber is the manufacturer's part number.
+                          maxLength: 64
+                          type: string
+                        serial:
+                          description: serial is the serial number of the board.
+                          maxLength: 64
+                          type: string
+                        slot:
+                          description: slot is a GPU's position on its baseboard,
+                            such as "module 3", or else the firmware's name of the
+                            PCI slot.
+                          maxLength: 64
+                          type: string
+                        state:
+                          description: |-
+                            state is set if the other fields are the last known ones. Missing means that the device has left the PCI bus or does not
+                            respond on it. Unreadable means that a device is at the address but reports no identity, for example without its driver.
+                          enum:
+                          - Missing
+                          - Unreadable
+                          type: string
+                        uuid:
+                          description: |-
+                            uuid is the UUID of an NVIDIA GPU, the unique ID of an AMD GPU, or the node GUID of an RDMA device. To meet the size
+                            limit, a Host first leaves out the GUIDs of cards that have a serial.
+                          maxLength: 64
+                          type: string
+                      required:
+                      - address
+                      - kind
+                      type: object
+                    maxItems: 256
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  providerID:
+                    description: providerID is that of the Node.
+                    maxLength: 512
+                    type: string
+                  system:
+                    description: system identifies the server or the virtual machine.
+                    properties:
+                      biosVersion:
+                        description: biosVersion is the version of the system firmware.
+                        maxLength: 64
+                        type: string
+                      model:
+                        description: model is the product name. In a cloud, it is
+                          often the instance type.
+                        maxLength: 64
+                        type: string
+                      serial:
+                        description: serial is the serial number of the product.
+                        maxLength: 64
+                        type: string
+                      vendor:
+                        description: vendor is the manufacturer.
+                        maxLength: 64
+                        type: string
+                    type: object
+                  time:
+                    description: time is when the evidence was saved.
+                    format: date-time
+                    maxItems: 0
+                    minItems: 1
+                    pattern: ^([1-8][0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])|9[0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?Z)$
+                    type: string
+                  truncated:
+                    description: truncated is true if items were left out to meet
+                      the size limit.
+                    type: boolean
+                required:
+                - time
+                type: object
               expiryDelaySeconds:
                 description: expiryDelaySeconds is how much earlier pauses have added
                   to the default expiry.
@@ -1229,6 +1615,13 @@ spec:
                 minItems: 1
                 pattern: ^([1-8][0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])|9[0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?Z)$
                 type: string
+              failedReleases:
+                description: failedReleases is the value that spec.releaseRequests
+                  had when the node last failed the verification of a release.
+                format: int32
+                maximum: 2147483647
+                minimum: -2147483648
+                type: integer
               harmed:
                 description: harmed is true if the steps have left the node worse
                   than they found it. That counts towards a halt.
@@ -1350,7 +1743,7 @@ spec:
                 type: object
               releaseReason:
                 description: |-
-                  releaseReason is why a quarantine ended: Released by a user, NodeDeleted, Recovered because the node passed its verification,
+                  releaseReason is why a quarantine ended: Released by a user, PartReplaced, NodeDeleted, Recovered because the fault ended,
                   or Superseded by another repair. Earlier releases did not set it.
                 maxLength: 32
                 type: string
@@ -1372,6 +1765,11 @@ spec:
                 description: trigger is the fault of a repair, as last seen before
                   a step.
                 properties:
+                  bootID:
+                    description: bootID is the last boot in which the fault of a rule
+                      with finishJobs was seen.
+                    maxLength: 64
+                    type: string
                   check:
                     description: check is the name of the failed check.
                     type: string

@@ -1,0 +1,141 @@
+package maintenance
+
+import (
+	"cmp"
+	"encoding/json"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/parts"
+	"github.com/fettle-dev/fettle/internal/decide/planner"
+	"github.com/fettle-dev/fettle/internal/text"
+)
+
+const (
+	// MaxEvidence limits the JSON size of status.evidence.
+	MaxEvidence = 16 << 10
+	// maxProviderID, maxKernelVersion and maxParts are the limits of the CRD.
+	maxProviderID, maxKernelVersion, maxParts = 512, 128, 256
+)
+
+// SavesEvidence reports whether the next status of a Maintenance needs new evidence. A repair saves it when it first sees its fault,
+// and again with its first action or its quarantine, because it may have waited for days. A Planned rule can match a whole fleet,
+// so it saves none for a fault without a subject.
+func SavesEvidence(m *fettlev1alpha1.Maintenance, status *fettlev1alpha1.MaintenanceStatus, h Health) bool {
+	next := &fettlev1alpha1.Maintenance{Status: *status}
+	switch {
+	case h.Node == nil || h.Node.UID != status.NodeUID:
+		return false
+	case status.Evidence == nil && next.Quarantines():
+		return true
+	case m.Spec.Repair == nil, status.Trigger == nil, Acted(m), m.Finished():
+		return false
+	case status.Evidence == nil:
+		return !next.Finished() && (IsUrgent(m) || len(status.Trigger.Subjects) > 0)
+	}
+	return (Acted(next) || next.Quarantines()) && h.Match(m.Spec.Repair.When) != nil
+}
+
+// Collect returns the evidence of a node whose Node and Host are not trimmed. repair may be nil.
+func Collect(h Health, repair *fettlev1alpha1.Repair, now time.Time) *fettlev1alpha1.Evidence {
+	e := &fettlev1alpha1.Evidence{
+		Time:          metav1.NewTime(now.Truncate(time.Second)),
+		ProviderID:    text.Truncate(h.Node.Spec.ProviderID, maxProviderID),
+		KernelVersion: text.Truncate(h.Node.Status.NodeInfo.KernelVersion, maxKernelVersion),
+	}
+	var subjects []string
+	for _, c := range h.Checks {
+		switch {
+		case h.isCause(&c, repair):
+			e.Faults = append(e.Faults, c)
+			subjects = append(subjects, c.Subjects...)
+		case c.Status != planner.CheckUnknown:
+			e.OtherChecks = append(e.OtherChecks, c)
+		}
+	}
+	if hardware := h.Hardware(); hardware != nil {
+		e.System = hardware.System
+		e.GPUDriver = hardware.GPUDriver
+		e.Truncated = hardware.Omitted > 0
+		e.FaultyParts = parts.Named(hardware, subjects)
+		for _, p := range parts.Of(hardware) {
+			if !slices.Contains(e.FaultyParts, p) {
+				e.OtherParts = append(e.OtherParts, fettlev1alpha1.Part{Kind: p.Kind, HostDevice: p.HostDevice})
+			}
+		}
+	}
+	limitEvidence(e)
+	return e
+}
+
+// Hardware returns the identity of the node's parts, or nil. The controller's cache has only those that a check names.
+func (h Health) Hardware() *fettlev1alpha1.HostHardware {
+	return cmp.Or(h.Host, &fettlev1alpha1.Host{}).Status.Hardware
+}
+
+// isCause reports whether a check is why the node is out of service. Unless a rule names checks, any that keeps pods off is.
+func (h Health) isCause(c *fettlev1alpha1.HostCheck, repair *fettlev1alpha1.Repair) bool {
+	if repair != nil {
+		if f := h.Match(repair.When); f == nil || f.Trigger.Condition == "" {
+			return matchesAny(repair.When, c)
+		}
+	}
+	service := h.condition(fettlev1alpha1.ConditionNoServiceNeeded)
+	needsService := service != nil && service.Status == corev1.ConditionFalse && service.Reason == c.Reason
+	return needsService || c.Status == planner.CheckFatal
+}
+
+// limitEvidence keeps the most useful items that fit into MaxEvidence.
+func limitEvidence(e *fettlev1alpha1.Evidence) {
+	const keys = 128 // for the names of the lists
+	all := *e
+	e.Faults = nil
+	e.FaultyParts = nil
+	e.OtherParts = nil
+	e.OtherChecks = nil
+	free := MaxEvidence - keys - jsonSize(e)
+	first := min(len(all.Faults), 1)
+	e.Faults = fitting(all.Faults[:first], &free)
+	e.FaultyParts = fitting(all.FaultyParts, &free)
+	e.Faults = append(e.Faults, fitting(all.Faults[first:], &free)...)
+	e.OtherParts = fitting(all.OtherParts, &free)
+	e.OtherChecks = fitting(all.OtherChecks, &free)
+	e.Truncated = e.Truncated || jsonSize(e) < jsonSize(all)
+}
+
+// fitting returns the items that fit into free bytes, and subtracts their size.
+func fitting[T any](items []T, free *int) (kept []T) {
+	for _, item := range items[:min(len(items), maxParts)] {
+		if size := jsonSize(item) + len(","); size <= *free {
+			*free -= size
+			kept = append(kept, item)
+		}
+	}
+	return kept
+}
+
+func jsonSize(value any) int {
+	encoded, _ := json.Marshal(value) // API types always encode
+	return len(encoded)
+}
+
+// FaultOf returns the fault for which a Maintenance has taken its node, as it was before any step, or nil if it knows none.
+func FaultOf(m *fettlev1alpha1.Maintenance) *fettlev1alpha1.Trigger {
+	trigger := m.Status.Trigger
+	e := m.Status.Evidence
+	if e == nil || len(e.Faults) == 0 || trigger != nil && trigger.Condition != "" {
+		return trigger
+	}
+	fault := *cmp.Or(trigger, &fettlev1alpha1.Trigger{})
+	c := e.Faults[max(slices.IndexFunc(e.Faults, func(c fettlev1alpha1.HostCheck) bool { return c.Check == fault.Check }), 0)]
+	fault.Check = c.Check
+	fault.Reason = c.Reason
+	fault.Message = c.Message
+	fault.Subjects = c.Subjects
+	fault.Since = c.Since
+	return &fault
+}

@@ -1,0 +1,57 @@
+package parts
+
+import (
+	"fmt"
+	"time"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+)
+
+// Failure is a part for whose fault a node was quarantined or replaced.
+type Failure struct {
+	Part                      fettlev1alpha1.Part
+	Node, Maintenance, Reason string
+	Time                      time.Time
+}
+
+// FailuresOf returns the parts that a Maintenance has shown to be faulty. A fault that ended, or that a step cured, shows none.
+func FailuresOf(m *fettlev1alpha1.Maintenance) (all []Failure) {
+	s := &m.Status
+	quarantined := s.Phase == fettlev1alpha1.MaintenanceQuarantined && s.ReleaseReason != fettlev1alpha1.ReleasedRecovered && s.ReleaseReason != fettlev1alpha1.ReleasedSuperseded
+	last := len(s.Attempts) - 1
+	deleted := last >= 0 && s.Attempts[last].Action == fettlev1alpha1.StepReplace && s.Attempts[last].ActionTime != nil
+	failed := quarantined || deleted
+	if !failed || s.Evidence == nil || len(s.Evidence.Faults) == 0 {
+		return nil
+	}
+	for _, p := range s.Evidence.FaultyParts {
+		all = append(all, Failure{Part: p, Node: m.Spec.NodeName, Maintenance: m.Name, Reason: s.Evidence.Faults[0].Reason, Time: s.Evidence.Time.Time})
+	}
+	return all
+}
+
+// Move is a part that has failed on another node. It must only cause a warning, because one node's reports decide nothing for
+// another.
+type Move struct {
+	Failure
+	// Address is where the part is now.
+	Address string
+}
+
+// Moved returns the parts of a node that have failed on other nodes, once each.
+func Moved(node string, hardware *fettlev1alpha1.HostHardware, failures []Failure) (all []Move) {
+	var reported []fettlev1alpha1.Part
+	for _, p := range Present(hardware) {
+		for _, f := range failures {
+			if f.Node != node && Same(p, f.Part) && !Contains(reported, p) {
+				reported = append(reported, p)
+				all = append(all, Move{f, p.Address})
+			}
+		}
+	}
+	return all
+}
+
+func (m Move) String() string {
+	return fmt.Sprintf("%s %s at %s failed on node %s with %s on %s", Noun(m.Part.Kind), ID(m.Part), m.Address, m.Node, m.Reason, m.Time.UTC().Format(time.DateOnly))
+}
