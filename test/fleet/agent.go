@@ -47,13 +47,15 @@ type agent struct {
 	started     time.Time
 	uid         types.UID
 	conditions  []timedCondition
+	flipped     map[string]metav1.Time     // when the checks last changed the status of each condition
 	checks      []fettlev1alpha1.HostCheck // the failing checks, sorted by name
-	fatalChange metav1.Time                // when the first check became fatal, or the last one recovered
 	unpublished bool                       // the conditions have changes that are not published yet
 	silent      bool                       // written with both locks held, so either is enough for reading
 	down        bool                       // the host is rebooting or dead; locked like silent
 	boots       int
 	shortages   []fettlev1alpha1.DeviceShortage
+	hardware    *fettlev1alpha1.HostHardware
+	serials     int                  // how many serial numbers the host has used
 	host        *fettlev1alpha1.Host // last observed version
 }
 
@@ -65,8 +67,10 @@ type timedCondition struct {
 
 func newAgent(f *Fleet, i int) *agent {
 	a := &agent{fleet: f, index: i, name: fmt.Sprintf("%s%05d", f.opts.Prefix, i), started: time.Now(), wake: make(chan struct{}, 1)}
+	a.flipped = map[string]metav1.Time{}
 	a.name = a.node().Name
 	a.id = a.name + "-simulated"
+	a.hardware = a.newHardware()
 	if f.opts.Work != nil {
 		a.work = &worker{agent: a, index: i, opts: f.opts.Work, wake: make(chan struct{}, 1), states: map[string]*workState{}, retired: map[string]*workState{}}
 	}

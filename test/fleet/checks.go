@@ -70,8 +70,10 @@ func (a *agent) changeChecks(ctx context.Context, change func([]fettlev1alpha1.H
 	if equality.Semantic.DeepEqual(checks, a.checks) {
 		return nil
 	}
-	if slices.ContainsFunc(checks, isFatal) != slices.ContainsFunc(a.checks, isFatal) {
-		a.fatalChange = seconds(time.Now())
+	for _, c := range a.conditions {
+		if (a.causeOf(c.Type, checks) == nil) != (a.causeOf(c.Type, a.checks) == nil) {
+			a.flipped[c.Type] = seconds(time.Now())
+		}
 	}
 	a.work.wakeUp()
 	switch {
@@ -89,18 +91,28 @@ func (a *agent) changeChecks(ctx context.Context, change func([]fettlev1alpha1.H
 
 func isFatal(c fettlev1alpha1.HostCheck) bool { return c.Status == string(health.Fatal) }
 
-// currentConditions returns the conditions that the test has set, with the effect of fatal checks. a.mu must be held.
+// causeOf returns the first of the checks that makes a condition False, or nil.
+func (a *agent) causeOf(condition string, checks []fettlev1alpha1.HostCheck) *fettlev1alpha1.HostCheck {
+	for i, c := range checks {
+		if a.falsifies(c, condition) {
+			return &checks[i]
+		}
+	}
+	return nil
+}
+
+// currentConditions returns the conditions that the test has set, with the effect of failing checks. a.mu must be held.
 func (a *agent) currentConditions() []timedCondition {
 	all := slices.Clone(a.conditions)
 	for i, c := range all {
-		if c.Type != fettlev1alpha1.ConditionHealthy || c.Status == corev1.ConditionFalse {
+		if c.Status == corev1.ConditionFalse {
 			continue
 		}
-		if c.since.Before(&a.fatalChange) {
-			all[i].since = a.fatalChange
+		if flipped := a.flipped[c.Type]; c.since.Before(&flipped) {
+			all[i].since = flipped
 		}
-		if at := slices.IndexFunc(a.checks, isFatal); at >= 0 {
-			all[i].Status, all[i].Reason, all[i].Message = corev1.ConditionFalse, a.checks[at].Reason, a.checks[at].Message
+		if cause := a.causeOf(c.Type, a.checks); cause != nil {
+			all[i].Condition = Condition{Type: c.Type, Status: corev1.ConditionFalse, Reason: cause.Reason, Message: cause.Message}
 		}
 	}
 	return all

@@ -42,6 +42,9 @@ type Options struct {
 	LeaseInterval time.Duration
 	// Conditions are the initial conditions of every agent. The default is the three types of a real agent, all True.
 	Conditions []Condition
+	// GPUs is the number of GPUs, and of RDMA cards, in each Host. If it is set, the default conditions include those for hardware,
+	// and failing checks feed all conditions as in the real agent; see Failure. Otherwise they feed only fettle.dev/Healthy.
+	GPUs int
 	// NoLeases disables Leases, so that their cost can be measured separately.
 	NoLeases bool
 	// Work makes the agents run their HostWork, which requires the HostWork CRD. If it is nil, they ignore HostWorks.
@@ -172,7 +175,11 @@ func setDefaults(opts *Options) {
 		opts.LeaseInterval = 10 * time.Second
 	}
 	if opts.Conditions == nil {
-		for _, name := range []string{fettlev1alpha1.ConditionHealthy, fettlev1alpha1.ConditionNetworkReady, fettlev1alpha1.ConditionStorageReady} {
+		names := []string{fettlev1alpha1.ConditionHealthy, fettlev1alpha1.ConditionNetworkReady, fettlev1alpha1.ConditionStorageReady}
+		if opts.GPUs > 0 {
+			names = append(names, hardwareConditions...)
+		}
+		for _, name := range names {
 			opts.Conditions = append(opts.Conditions, Condition{Type: name, Status: corev1.ConditionTrue})
 		}
 	}
