@@ -186,7 +186,7 @@ repairPolicy:
       - name: runtime
         when: [{reasons: [RuntimeUnreachable, RuntimeNotReady, RuntimeFailing], for: 2m}]
         steps: [{restartUnits: {units: [container-runtime]}}, {reboot: {}}]
-      # The remaining rules are for hardware that needs service. It still works, so they let running jobs finish.
+      # The remaining rules are for hardware that needs service; see hardwareService. It still works, so they let jobs finish.
       - name: service-part
         when:
           - {reasons: [FanFailed, PowerSupplyFailed, GPUOverheating, GPUPowerBrake], for: 5m}
@@ -205,11 +205,18 @@ repairPolicy:
           - {reasons: [InfiniBandPortLost, InfiniBandPortsMissing, InfiniBandPortSlow, RoCEGIDMissing], for: 10m}
         finishJobs: true
         steps: [{reboot: {}}]
-    quarantine:
-      # Drains a quarantined node after its jobs. This needs podNonInterruptLabels, here or in the FleetPolicy.
-      drain: true
-      # Verifies and returns a node when its faulty part has been replaced.
-      autoRelease: true
+    # With hardwareService, both of these default to true.
+    # quarantine:
+    #   # Drains a quarantined node after its jobs. This needs podNonInterruptLabels, here or in the FleetPolicy.
+    #   drain: true
+    #   # Verifies and returns a node when its faulty part has been replaced.
+    #   autoRelease: true
+
+# Whether exampleRules.enabled and repairPolicy.spec.mode also cover hardware that needs service. If false, the rule
+# hardware-service stays in dry run, the default repair rules lack service-part and service-reboot, and gpu-row-remap is Planned.
+hardwareService:
+  # If unset, it is true after a first `helm install`, and an upgrade does not change it. `helm template` and Argo CD need the value.
+  enabled: null
 
 packages:
   # Lets packages use Secrets and ConfigMaps of fettle-system in their env.
@@ -239,7 +246,7 @@ newNodes:
   # policy, webhook, or auto: the admission policy if the cluster supports it.
   method: auto
 
-# The rules network-ready, gpu-hardware and storage-bootstrap. Upgrades treat them like the FleetPolicy.
+# The rules network-ready, gpu-hardware, hardware-service and storage-bootstrap. Upgrades treat them like the FleetPolicy.
 exampleRules:
   create: true
   # The rules are in dry run until this is true.

@@ -1,5 +1,5 @@
 # Generated from deploy/chart by `make generate`. Do not edit.
-# Repairs faults of GPUs and of the container runtime. In the mode DryRun, it only counts the nodes that it would repair.
+# Repairs faults of the hardware and of the container runtime. In the mode DryRun, it only counts the nodes that it would repair.
 apiVersion: fettle.dev/v1alpha1
 kind: RepairPolicy
 metadata:

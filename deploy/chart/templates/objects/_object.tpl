@@ -6,6 +6,7 @@ spec (as YAML, with that key), wanted (its fields), and for an example rule also
   {{- $values := .root.Values }}
   {{- with get (include "fettle.exampleRules" . | fromYaml) .id }}
     {{- $rule := dict "fixed" . "selector" $values.agent.nodeSelector "enabled" $values.exampleRules.enabled "newNodes" $values.newNodes.enabled }}
+    {{- if and (eq $.id "hardware-service") (not (include "fettle.hardwareService" $.root)) }}{{ $_ := set $rule "enabled" false }}{{ end }}
     {{- $_ := merge $ (dict "apiVersion" "readiness.node.x-k8s.io/v1alpha1" "kind" "NodeReadinessRule" "name" $.id "key" "exampleRules") }}
     {{- $_ = set $ "rule" $rule }}
     {{- $_ = set $ "create" (and $values.exampleRules.create $values.crds.readiness) }}
@@ -14,11 +15,13 @@ spec (as YAML, with that key), wanted (its fields), and for an example rule also
     {{- include "fettle.exampleRuleFields" (list $.wanted $rule) }}
   {{- else }}
     {{- $policy := get $values .id | default dict }}
+    {{- $spec := $policy.spec | default dict | deepCopy }}
+    {{- if eq .id "repairPolicy" }}{{ include "fettle.applyHardwareService" (list .root $spec) }}{{ end }}
     {{- $_ := merge . (dict "apiVersion" "fettle.dev/v1alpha1" "kind" (title .id) "name" "default" "key" .id) }}
     {{- $_ = set . "create" $policy.create }}
     {{- $_ = set . "labels" (include "fettle.labels" (list .root "controller")) }}
-    {{- $_ = set . "spec" (print "spec:" (toYaml $policy.spec | nindent 2)) }}
-    {{- include "fettle.flatten" (list .wanted "" ($policy.spec | default dict)) }}
+    {{- $_ = set . "spec" (print "spec:" (toYaml $spec | nindent 2)) }}
+    {{- include "fettle.flatten" (list .wanted "" $spec) }}
   {{- end }}
 {{- end }}
 

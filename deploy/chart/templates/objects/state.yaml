@@ -8,6 +8,7 @@ metadata:
   namespace: fettle-system
   labels: {{ include "fettle.labels" (list $) }}
 data:
+  hardwareService: {{ include "fettle.hardwareService" . | quote }}
   {{- range concat (list "fleetPolicy" "repairPolicy") (include "fettle.exampleRules" . | fromYaml | keys | sortAlpha) }}
   {{- $plan := dict "root" $ "id" . }}
   {{- include "fettle.plan" $plan }}

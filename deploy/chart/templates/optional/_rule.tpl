@@ -1,6 +1,7 @@
 {{/* fettle.exampleRules lists what no value changes. With optional, a node passes while it does not have the condition. */}}
 {{- define "fettle.exampleRules" -}}
 gpu-hardware: {condition: fettle.dev/GPUHardwareHealthy, taint: readiness.k8s.io/gpu-hardware, mode: continuous, optional: true}
+hardware-service: {condition: fettle.dev/NoServiceNeeded, taint: readiness.k8s.io/hardware-service, mode: continuous, optional: true, maxTainted: 10%}
 network-ready: {condition: fettle.dev/NetworkReady, taint: readiness.k8s.io/network, mode: continuous}
 storage-bootstrap: {condition: fettle.dev/StorageReady, taint: readiness.k8s.io/storage, mode: bootstrap-only}
 {{- end }}
@@ -9,7 +10,7 @@ storage-bootstrap: {condition: fettle.dev/StorageReady, taint: readiness.k8s.io/
 {{- define "fettle.exampleRuleSpec" -}}
 {{ include "fettle.hashedRuleSpec" . }}
   {{- if eq .fixed.mode "continuous" }}
-  maxTainted: 30%
+  maxTainted: {{ .fixed.maxTainted | default "30%" }}
   {{- end }}
 {{- end }}
 

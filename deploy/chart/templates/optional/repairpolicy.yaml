@@ -1,2 +1,2 @@
 {{ include "fettle.object" (dict "root" . "id" "repairPolicy" "comment" (list
-  "Repairs faults of GPUs and of the container runtime. In the mode DryRun, it only counts the nodes that it would repair.")) }}
+  "Repairs faults of the hardware and of the container runtime. In the mode DryRun, it only counts the nodes that it would repair.")) }}
