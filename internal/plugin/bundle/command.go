@@ -49,7 +49,7 @@ Nodes with problems come first. What cannot be read or does not fit is listed in
 
 The command reads no Secret and no ConfigMap. It removes the values of env and configMap, sealed values, and the
 annotations of other tools. It also removes these values, and text that looks like a credential, from messages and logs.
-Names, labels and addresses stay. Read the archive before you publish it.`, maxAgentLogs),
+Names, labels, addresses and serial numbers stay. Read the archive before you publish it.`, maxAgentLogs),
 		Example: `  kubectl fettle support-bundle
   kubectl fettle support-bundle --node gpu-17 --file gpu-17.tar.gz`,
 		Args: cobra.NoArgs, ValidArgsFunction: cobra.NoFileCompletions,

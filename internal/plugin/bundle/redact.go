@@ -116,7 +116,7 @@ func (r *redactor) messages(value any) {
 				parent[key] = r.text(content)
 			}
 		case []any:
-			for i := 0; i < len(content) && (key == "args" || key == "command"); i++ {
+			for i := 0; i < len(content) && (key == "args" || key == "command" || key == "kernelLog"); i++ {
 				if word, is := content[i].(string); is {
 					content[i] = r.text(word)
 				}

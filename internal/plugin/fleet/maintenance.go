@@ -13,6 +13,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/eviction"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+	"github.com/fettle-dev/fettle/internal/decide/parts"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/status"
 )
@@ -45,6 +46,21 @@ type Maintenance struct {
 	Result     string `json:"result,omitempty"`
 	Message    string `json:"message,omitempty"`
 
+	// Fault is why a repair or a quarantine has the node, as it was before any step.
+	Fault *fettlev1alpha1.Trigger `json:"fault,omitempty"`
+	// FinishJobs is that of the repair's rule.
+	FinishJobs bool `json:"finishJobs,omitempty"`
+	// SafeToSwitchOff is present during a quarantine. Verifying is true while the verification of its node is requested or runs.
+	SafeToSwitchOff Safety `json:"safeToSwitchOff,omitzero"`
+	Verifying       bool   `json:"verifying,omitempty"`
+	// These are as in the status of the Maintenance.
+	Recheck        *fettlev1alpha1.Attempt      `json:"recheck,omitempty"`
+	FailedReleases int32                        `json:"failedReleases,omitempty"`
+	ChangedParts   []fettlev1alpha1.PartChange  `json:"changedParts,omitempty"`
+	ReleaseReason  fettlev1alpha1.ReleaseReason `json:"releaseReason,omitempty"`
+	// PartChanges describes ChangedParts. After a release, it also states if the faulty part is not among them.
+	PartChanges string `json:"-"`
+
 	Created  time.Time `json:"created,omitzero"`
 	Started  time.Time `json:"started,omitzero"`
 	Ended    time.Time `json:"ended,omitzero"`
@@ -59,10 +75,21 @@ func SummarizeMaintenance(m *fettlev1alpha1.Maintenance) Maintenance {
 		Name: m.Name, Node: m.Spec.NodeName, Phase: s.Phase, Open: IsOpen(m), Urgency: m.Spec.Urgency, Reason: m.Spec.Reason,
 		Note: m.Annotations[NoteAnnotation], Steps: Steps(&m.Spec), Attempts: s.Attempts, Result: s.Reason, Message: s.Message,
 		Created: m.CreationTimestamp.Time, Started: timeOf(s.StartTime), Ended: timeOf(s.EndTime), Released: timeOf(s.ReleaseTime),
-		RequestedBy: requester(m),
+		RequestedBy: requester(m), Fault: maintenance.FaultOf(m), Verifying: isVerifying(m), Recheck: s.Recheck,
+		FailedReleases: s.FailedReleases, ChangedParts: s.ChangedParts, ReleaseReason: s.ReleaseReason,
 	}
 	if r := m.Spec.Repair; r != nil {
 		out.Policy, out.Rule = r.Policy, r.Rule
+		out.FinishJobs = r.FinishJobs
+	}
+	if m.Quarantines() {
+		out.SafeToSwitchOff = safetyOf(m)
+	}
+	if len(s.ChangedParts) > 0 || s.FailedReleases > 0 || s.ReleaseReason == fettlev1alpha1.ReleasedByUser {
+		out.PartChanges = parts.DescribeChanges(s.Evidence, s.ChangedParts)
+	}
+	if out.Verifying { // the message is about an earlier failure
+		out.Message = ""
 	}
 	if w := s.WaitingFor; w != nil {
 		out.WaitingFor, out.Message = w.Reason, w.Message
@@ -109,7 +136,11 @@ func (m *Maintenance) Source() string {
 // State returns the phase, and what the Maintenance waits for or why it has ended.
 func (m *Maintenance) State() string {
 	phase := cmp.Or(string(m.Phase), "Pending")
-	switch reason := cmp.Or(m.Result, m.WaitingFor); { // a quarantine also waits while its node is verified
+	switch reason := cmp.Or(m.Result, m.WaitingFor); {
+	case m.Verifying:
+		return phase + " (verifying)"
+	case m.ReleaseReason == fettlev1alpha1.ReleasedNodeDeleted:
+		return phase + " (node deleted)"
 	case !m.Released.IsZero():
 		return phase + " (released)"
 	case reason != "" && reason != phase:
@@ -120,6 +151,16 @@ func (m *Maintenance) State() string {
 
 // Detail returns the message without the command that the controller suggests in it.
 func (m *Maintenance) Detail() string { return withoutAdvice(m.Message) }
+
+// Quarantines reports whether the Maintenance keeps its node in quarantine.
+func (m *Maintenance) Quarantines() bool {
+	return m.Open && m.Phase == fettlev1alpha1.MaintenanceQuarantined
+}
+
+// AwaitsJobs reports whether a repair with finishJobs waits for pods.
+func (m *Maintenance) AwaitsJobs() bool {
+	return m.FinishJobs && m.WaitingFor == planner.NonInterruptPodsRunning
+}
 
 // NeedsApproval reports whether a repair waits for a person to approve it.
 func (m *Maintenance) NeedsApproval() bool {
@@ -192,22 +233,22 @@ func (o *Objects) ListMaintenances(finished bool) []Maintenance {
 // maintenanceFinding returns the verdict of a node that a Maintenance has. The Node shows a quarantine and a cordon even to a user
 // who may not read Maintenances.
 func maintenanceFinding(node *corev1.Node, history []*fettlev1alpha1.Maintenance) (n Node) {
+	if quarantines := quarantinesOf(node, history); len(quarantines) > 0 {
+		return quarantineFinding(quarantines)
+	}
 	for _, m := range history {
-		if m.Status.NodeUID != node.UID || !m.Active() && !m.Quarantines() {
+		if m.Status.NodeUID != node.UID || !m.Active() {
 			continue
 		}
 		s := SummarizeMaintenance(m)
 		n = Node{Verdict: InMaintenance, Reason: string(s.Phase), Source: maintenanceSource(m), Message: s.Reason, Since: s.Started, Maintenance: m.Name}
-		if m.Quarantines() {
-			n.Verdict, n.Reason, n.Since = Quarantined, s.Result, s.Ended
-			return n
-		}
 	}
 	name := node.Annotations[fettlev1alpha1.MaintenanceAnnotation]
 	switch c := condition(node, fettlev1alpha1.ConditionQuarantined); {
 	case n.Verdict != "":
 	case c != nil && c.Status == corev1.ConditionTrue:
 		n = Node{Verdict: Quarantined, Reason: c.Reason, Source: "maintenance", Message: c.Message, Since: c.LastTransitionTime.Time, Maintenance: name}
+		n.quarantinedFor = withoutAdvice(c.Message)
 	case name != "" && node.Spec.Unschedulable:
 		n = Node{Verdict: InMaintenance, Reason: "Cordoned", Source: "maintenance", Message: "cordoned for Maintenance " + name, Maintenance: name}
 	}
@@ -256,6 +297,19 @@ func (o *outage) maintenanceProblems(open []Maintenance, hints Hints) (problems 
 		problems = append(problems, p)
 	}
 	return problems
+}
+
+// finishingJobs returns an entry for each repair that lets the jobs on its node finish.
+func finishingJobs(open []Maintenance, hints Hints) (entries []Problem) {
+	for i := range open {
+		if m := &open[i]; m.AwaitsJobs() {
+			p := aboutNodes([]string{m.Node}, cmp.Or(m.FaultName(), m.WaitingFor), hints)
+			p.Message = "its repair lets the jobs finish" + detail(m.Detail())
+			p.Since = m.Started
+			entries = append(entries, p)
+		}
+	}
+	return entries
 }
 
 // haltedRequests returns one problem for each reason whose requests are halted.

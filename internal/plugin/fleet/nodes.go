@@ -337,8 +337,8 @@ func isRuntimeRequired(t corev1.Taint) bool { return t.Value == "runtime-require
 // GroupByReason returns the causes of all nodes that are not Healthy: the worst verdict first, and then the most nodes.
 func GroupByReason(nodes []Node) []Cause {
 	type key struct {
-		verdict        Verdict
-		reason, source string
+		verdict                        Verdict
+		reason, source, quarantinedFor string
 	}
 	causes, at := []Cause{}, map[key]int{}
 	for i := range nodes {
@@ -346,7 +346,7 @@ func GroupByReason(nodes []Node) []Cause {
 		if n.Verdict == Healthy {
 			continue
 		}
-		k := key{n.Verdict, n.Reason, n.Source}
+		k := key{n.Verdict, n.Reason, n.Source, n.quarantinedFor}
 		if _, known := at[k]; !known {
 			at[k] = len(causes)
 			causes = append(causes, Cause{Verdict: n.Verdict, Reason: n.Reason, Check: n.Check, Source: n.Source, Message: n.Message})
@@ -357,7 +357,7 @@ func GroupByReason(nodes []Node) []Cause {
 			c.Since = n.Since
 		}
 	}
-	slices.SortFunc(causes, func(a, b Cause) int {
+	slices.SortStableFunc(causes, func(a, b Cause) int {
 		return cmp.Or(a.Verdict.compare(b.Verdict), len(b.Nodes)-len(a.Nodes), cmp.Compare(a.Reason, b.Reason), cmp.Compare(a.Source, b.Source))
 	})
 	return causes

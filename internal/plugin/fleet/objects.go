@@ -16,6 +16,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/parts"
 )
 
 // Objects are the API objects of a cluster, or a part of them, in any order. The functions of this package do not change them.
@@ -32,6 +33,8 @@ type Objects struct {
 	// Maintenances and RepairPolicies are empty if the cluster does not have these kinds.
 	Maintenances   []fettlev1alpha1.Maintenance
 	RepairPolicies []fettlev1alpha1.RepairPolicy
+	// OtherFailures are the failed parts of nodes whose Maintenances were not read. Only Loader.LoadFailures sets them.
+	OtherFailures []parts.Failure
 	// Policy is nil if the cluster has no FleetPolicy.
 	Policy *fettlev1alpha1.FleetPolicy
 

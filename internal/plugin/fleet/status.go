@@ -45,6 +45,8 @@ type Status struct {
 	Problems []Problem `json:"problems"`
 	// Expected is what is down and needs no person: nodes in planned downtime, and parts of Fettle that are starting.
 	Expected []Problem `json:"expected"`
+	// Warnings are parts that have failed on another node. They are no problems, because the reports of one node decide nothing for another.
+	Warnings []Problem `json:"warnings,omitempty"`
 }
 
 // FleetVerdict is how the controller acts on silent agents.
@@ -92,7 +94,7 @@ func (o *Objects) Status(hints Hints) Status {
 		Pause: o.Pause(), Components: o.Components(), Leader: o.leader(), AgentVersions: o.AgentVersions(), Budget: o.budget(nodes),
 		Nodes: NodeCounts{Total: len(nodes), Verdicts: map[Verdict]int{}}, Rules: []Rule{}, Rollouts: o.rolloutsWithoutNodes(), Problems: []Problem{},
 		RepairPolicies: o.ListRepairPolicies(), Maintenances: map[fettlev1alpha1.MaintenancePhase]int{}, Windows: o.Windows(),
-		Expected: []Problem{},
+		Expected: []Problem{}, Warnings: o.movedPartWarnings(hints),
 	}
 	for i := range nodes {
 		s.Nodes.Verdicts[nodes[i].Verdict]++
@@ -159,6 +161,7 @@ func (o *outage) addRepairs(s *Status, hints Hints) {
 		}
 	}
 	s.Expected = append(s.Expected, o.maintenanceProblems(draining, hints)...)
+	s.Expected = append(s.Expected, finishingJobs(open, hints)...)
 	s.Problems = append(s.Problems, slices.Concat(o.maintenanceProblems(others, hints), o.windowProblems(hints))...)
 }
 
@@ -196,6 +199,7 @@ func (o *Objects) addNodes(s *Status, nodes []Node, hints Hints) {
 	byName := index(o.Nodes)
 	var faulty []Node
 	var starting []string
+	safety := map[string]Safety{}
 	for i := range nodes {
 		switch n := &nodes[i]; {
 		case n.Verdict.compare(Unknown) > 0 && n.Reason != reasonIgnoredCordoned:
@@ -205,12 +209,20 @@ func (o *Objects) addNodes(s *Status, nodes []Node, hints Hints) {
 			starting = append(starting, n.Name)
 		default:
 			faulty = append(faulty, *n)
+			safety[n.Name] = n.SafeToSwitchOff
 		}
 	}
 	for _, c := range GroupByReason(faulty) {
 		p := aboutNodes(c.Nodes, c.Reason, hints)
 		p.Since = c.Since
 		p.Message = (&Node{Verdict: c.Verdict, Reason: c.Reason, Source: c.Source, Message: c.Message, Since: c.Since}).describe()
+		if c.Verdict == Quarantined && safety[c.Nodes[0]].Status != "" { // otherwise the Maintenance is missing, or the user may not read it
+			p.SwitchOff = describeSafety(c.Nodes, safety)
+			p.Command = hints.Plugin("ticket")
+			if len(c.Nodes) == 1 {
+				p.Command = hints.Plugin("ticket", c.Nodes[0])
+			}
+		}
 		if c.Reason == reasonAccountRecreated {
 			p.Command = hints.rejoin(c.Nodes[0])
 		}

@@ -74,12 +74,16 @@ type Node struct {
 	AgentVersion string                    `json:"agentVersion,omitempty"`
 	// Downtime is absent unless work has planned that the node is down now, or recovers from that.
 	Downtime *Downtime `json:"downtime,omitempty"`
+	// SafeToSwitchOff is present during a quarantine.
+	SafeToSwitchOff Safety `json:"safeToSwitchOff,omitzero"`
 	// Labels is the Node's map, not a copy.
 	Labels map[string]string `json:"-"`
 
 	// notReady and silent are the states of the kubelet and the agent, whatever the verdict is.
 	notReady, silent bool
 	agentStarted     time.Time
+	// quarantinedFor distinguishes quarantines that have the same Reason.
+	quarantinedFor string
 }
 
 // Cause is a verdict and a reason that nodes share.
@@ -215,6 +219,8 @@ type Problem struct {
 	Since time.Time `json:"since,omitzero"`
 	// Deadline is when the first of the nodes must be back from planned downtime.
 	Deadline time.Time `json:"deadline,omitzero"`
+	// SwitchOff states whether quarantined nodes are safe to switch off.
+	SwitchOff string `json:"switchOff,omitempty"`
 	// Command shows more, or helps.
 	Command string `json:"command,omitempty"`
 }

@@ -77,7 +77,9 @@ var nodeSteps = []func(*nodeExplainer){
 	(*nodeExplainer).explainRepairs,
 	(*nodeExplainer).explainCordon,
 	(*nodeExplainer).explainMaintenances,
+	(*nodeExplainer).explainSafety,
 	(*nodeExplainer).explainWork,
+	(*nodeExplainer).explainMovedParts,
 }
 
 // WhyNode explains whether a node takes pods, if it exists. It uses what Loader.LoadNode reads.

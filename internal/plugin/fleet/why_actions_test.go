@@ -79,7 +79,7 @@ func TestBestCommandComesFirst(t *testing.T) {
 		"name for two shells": {texts{agentAsUnit, failingCheck("a b", "Flapping")},
 			texts{"ssh a sudo nodeagent status", `ssh a sudo nodeagent clear-flapping ''\''a b'\'''`}},
 		"quarantine of a faulty node": {texts{agentAsUnit, gpuLost, repairPolicy, policyHalted, requested, asRepair, started, ended, isolated},
-			texts{"ssh a sudo nodeagent status", "kubectl fettle release a", "kubectl fettle repairs resume p"}},
+			texts{"kubectl fettle ticket a", "kubectl fettle release a --wait", "kubectl fettle repairs resume p"}},
 		"reboot in progress": {texts{requested, started, ownCordon}, texts{"kubectl fettle wait a", "kubectl fettle cancel maintenance/m"}},
 	} {
 		x, _ := cluster(t, test.changes...).WhyNode("a", hints)

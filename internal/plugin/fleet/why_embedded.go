@@ -2,6 +2,7 @@ package fleet
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
@@ -64,7 +65,9 @@ func (e *nodeExplainer) adviseOnCheck(c *fettlev1alpha1.HostCheck) {
 			purpose := trailingRun.ReplaceAllString(strings.Replace(clause, match[0], "this command", 1), "run")
 			e.offerOnHost(rankFallback, "For "+c.Reason+": "+purpose, args...)
 		case !embeddedCommand.MatchString(clause):
-			prose = append(prose, clause)
+			if useful := slices.DeleteFunc(strings.Split(clause, ". "), e.repeatsFailedStep); len(useful) > 0 {
+				prose = append(prose, strings.Join(useful, ". "))
+			}
 		}
 	}
 	switch advice := strings.Join(prose, "; "); {

@@ -128,11 +128,7 @@ func (e *nodeExplainer) explainChecks() {
 		return
 	}
 	for _, c := range e.host.Status.Health.Checks {
-		subjects := ""
-		if len(c.Subjects) > 0 {
-			subjects = " (" + strings.Join(c.Subjects, ", ") + ")"
-		}
-		e.link("check", c.Check, c.Reason, "%s%s%s%s", c.Status, e.since(c.Since.Time), detail(c.Message), subjects)
+		e.link("check", c.Check, c.Reason, "%s%s%s%s", c.Status, e.since(c.Since.Time), detail(c.Message), inBrackets(c.Subjects))
 		e.adviseOnCheck(&c)
 	}
 	if len(e.host.Status.Health.Checks) == 0 {

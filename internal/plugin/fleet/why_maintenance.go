@@ -22,8 +22,7 @@ func (e *nodeExplainer) explainMaintenances() {
 		e.link("maintenance", m.Name, m.Result, "%s", e.describeMaintenance(&m))
 		switch explained = true; {
 		case object.Quarantines():
-			e.actRelease()
-			e.explainHalt(m.Policy)
+			e.explainQuarantine(&m)
 		case m.WaitingFor != "":
 			e.explainMaintenanceWait(&m)
 			if m.WaitingFor == planner.NonInterruptPodsRunning {
@@ -38,6 +37,9 @@ func (e *nodeExplainer) explainMaintenances() {
 		e.link("maintenance", e.summary.Maintenance, "", "Quarantined%s%s", e.since(e.summary.Since), detail(withoutAdvice(e.summary.Message)))
 		e.actRelease()
 	}
+	if hasHardwareFault(e.node) && e.RepairsUnread == nil && e.summary.Verdict != Quarantined {
+		e.offerTicket(rankFallback)
+	}
 	if slices.ContainsFunc(e.history, (*fettlev1alpha1.Maintenance).Finished) && !e.summary.InService() {
 		e.offer(rankOptional, "See the node's repairs and reboots", e.hints.Plugin("history", e.node.Name))
 	}
@@ -46,6 +48,12 @@ func (e *nodeExplainer) explainMaintenances() {
 // actPassJobs adds the ways past the protected pods that a Maintenance waits for.
 func (e *nodeExplainer) actPassJobs(m *fettlev1alpha1.Maintenance) {
 	e.act("Wait for the protected pods, or stop them", e.podsCommand())
+	if m.Spec.Repair != nil && m.Spec.Repair.FinishJobs {
+		e.act("The rule has finishJobs, so the repair waits without a time limit and evicts no job", "")
+		if m.Spec.PodNonInterruptLabels == nil && (e.Policy == nil || e.Policy.Spec.PodNonInterruptLabels == nil) {
+			e.act("It waits for all pods, even those that never end. To select the jobs, set podNonInterruptLabels", e.hints.Kubectl("edit", "repairpolicy", m.Spec.Repair.Policy))
+		}
+	}
 	if m.Spec.Repair != nil { // its settings belong to the RepairPolicy
 		return
 	}
@@ -59,13 +67,6 @@ func (e *nodeExplainer) actPassJobs(m *fettlev1alpha1.Maintenance) {
 
 func (e *nodeExplainer) podsCommand() string {
 	return e.hints.Kubectl("get", "pods", "--all-namespaces", "--field-selector=spec.nodeName="+e.node.Name)
-}
-
-func (e *nodeExplainer) actRelease() {
-	if healthFinding(e.host).Verdict == Unhealthy { // a release is not the best command while the fault lasts
-		e.offerAgentStatus(rankFix)
-	}
-	e.act("After you fix the node, end its quarantine", e.hints.Plugin("release", e.node.Name))
 }
 
 func (e *explainer) describeMaintenance(m *Maintenance) string {

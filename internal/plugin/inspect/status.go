@@ -119,7 +119,8 @@ var statusSections = []struct {
 	{"Rollouts", rolloutLines, false},
 	{"Repairs", repairLines, true},
 	{"Maintenance", maintenanceLines, true},
-	{"Expected", expectedLines, true},
+	{"Expected", func(st *fleet.Status) []string { return entryLines(st.Expected) }, true},
+	{"Warnings", func(st *fleet.Status) []string { return entryLines(st.Warnings) }, true},
 }
 
 // Limits that keep the output on one screen, unless it is wide.
@@ -159,7 +160,11 @@ func printStatus(s *session.Session, st *fleet.Status) {
 		}
 		fmt.Fprint(s.Out, "  ")
 		s.Paint(session.Bold, session.OneLine(p.Subject+" ("+p.Reason+")"))
-		fmt.Fprintf(s.Out, ": %s\n    %s\n", brief(s, p.Message, 160), p.Command)
+		fmt.Fprintf(s.Out, ": %s", brief(s, p.Message, 160))
+		if p.SwitchOff != "" {
+			fmt.Fprintf(s.Out, "; %s", brief(s, p.SwitchOff, 160))
+		}
+		fmt.Fprintf(s.Out, "\n    %s\n", p.Command)
 	}
 }
 
@@ -253,9 +258,9 @@ func maintenanceLines(st *fleet.Status) []string {
 	return []string{strings.Join(counts, ", ")}
 }
 
-func expectedLines(st *fleet.Status) (lines []string) {
-	for i := range st.Expected {
-		p := &st.Expected[i]
+func entryLines(entries []fleet.Problem) (lines []string) {
+	for i := range entries {
+		p := &entries[i]
 		lines = append(lines, fmt.Sprintf("%s (%s): %s", p.Subject, p.Reason, p.Message))
 	}
 	return lines

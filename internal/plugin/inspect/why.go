@@ -50,6 +50,7 @@ func explain(ctx context.Context, s *session.Session, t target) (fleet.Explanati
 		if err != nil {
 			return fleet.Explanation{}, err
 		}
+		loader.LoadFailures(ctx, o, t.name)
 		warn(ctx, s, o)
 		x, _ := o.WhyNode(t.name, s.Hints())
 		return x, nil

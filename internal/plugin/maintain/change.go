@@ -1,14 +1,18 @@
 package maintain
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/client-go/util/retry"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
@@ -18,29 +22,39 @@ import (
 	"github.com/fettle-dev/fettle/internal/plugin/session"
 )
 
-// changeVerb is a command that sets a field in the spec of existing Maintenances.
+// changeVerb is a command that changes the spec of existing Maintenances.
 type changeVerb struct {
-	// field is the boolean field. Its name is also the result, such as "released".
-	verb, field          string
+	// done is the participle of the verb, such as "released".
+	verb, done           string
 	short, long, example string
 	// object is what the command applies to, such as "hold or quarantine".
 	object string
 	// pick returns those Maintenances of one node that the command applies to.
 	pick func(history []*fettlev1alpha1.Maintenance) []*fettlev1alpha1.Maintenance
-	goal goal
+	edit func(*fettlev1alpha1.Maintenance) edit
+	// review returns what the user must know about the nodes before confirming. It may be nil.
+	review func(ctx context.Context, s *session.Session, nodes []string) []string
+	// forceFlag is the name of the flag that skips the verification, if there is one.
+	forceFlag string
+	goal      goal
 }
 
 var (
 	release = changeVerb{
-		verb: "release", field: "released", short: "End the hold or the quarantine of nodes",
-		long: `End the hold or the quarantine of nodes. After a hold, a node is uncordoned when it is as healthy as before. After a
-quarantine, it is uncordoned at once, and a RepairPolicy starts with its first step again if the fault is still there.`,
+		verb: "release", done: "released", short: "End the hold or the quarantine of nodes",
+		long: `End the hold or the quarantine of nodes. A node is uncordoned when it has passed its verification.
+
+After a hold, it must be as healthy as before. After a quarantine, its checks run again: the fault must be gone, none
+may be fatal or need service, and no device may be missing. The rule's verify.package must succeed too. A node that
+fails stays in quarantine with the reason; fix it and repeat the command. --wait also reports the parts that changed.`,
 		example: `  kubectl fettle release gpu-17 --reason="DIMM replaced" --wait
-  kubectl fettle release -l example.com/rack=r12`,
+  kubectl fettle release -l example.com/rack=r12
+  kubectl fettle release gpu-17 --force --reason="the check is wrong"`,
 		object: "hold or quarantine", pick: releasable, goal: returned,
+		edit: releaseEdit, review: reviewRelease, forceFlag: "force",
 	}
 	cancel = changeVerb{
-		verb: "cancel", field: "cancelled", short: "Stop the reboots, holds and repairs of nodes",
+		verb: "cancel", done: "cancelled", short: "Stop the reboots, holds and repairs of nodes",
 		long: `Stop the reboots, holds and repairs of nodes. A reboot that has started still finishes. A node on which something was
 done is verified, and quarantined if it is less healthy than before. A cancelled repair is not requested again until the
 fault has ended and returned.`,
@@ -48,37 +62,35 @@ fault has ended and returned.`,
   kubectl fettle cancel maintenance/gpu-17-reboot-x7k2p --reason=postponed
   kubectl fettle cancel --all`,
 		object: "unfinished Maintenance", pick: unfinished, goal: returned,
+		edit: cancelEdit, forceFlag: "no-verify",
 	}
 	approve = changeVerb{
-		verb: "approve", field: "approved", short: "Let repairs start that wait for approval",
+		verb: "approve", done: "approved", short: "Let repairs start that wait for approval",
 		long: `Let repairs start that wait for approval. The approval covers all steps of the repair. Limits and windows still apply.
 
 A repair needs approval if its RepairPolicy has the mode Approve, or if a rollout has failed on the node.`,
 		example: `  kubectl fettle repairs approve gpu-17 --wait
   kubectl fettle repairs approve --all --dry-run`,
 		object: "waiting repair", pick: approvable, goal: succeeded,
+		edit: func(*fettlev1alpha1.Maintenance) edit { return edit{map[string]any{"approved": true}, "approved"} },
 	}
 )
-
-func where(history []*fettlev1alpha1.Maintenance, keep func(*fettlev1alpha1.Maintenance) bool) []*fettlev1alpha1.Maintenance {
-	return slices.DeleteFunc(slices.Clone(history), func(m *fettlev1alpha1.Maintenance) bool { return !keep(m) })
-}
 
 // releasable returns the quarantines and the active hold. Holds that wait behind it belong to someone else's work.
 func releasable(history []*fettlev1alpha1.Maintenance) []*fettlev1alpha1.Maintenance {
 	held := slices.ContainsFunc(history, func(m *fettlev1alpha1.Maintenance) bool { return m.Active() && maintenance.Holds(m) })
-	return where(history, func(m *fettlev1alpha1.Maintenance) bool {
+	return fleet.Where(history, func(m *fettlev1alpha1.Maintenance) bool {
 		return m.Quarantines() || !m.Finished() && maintenance.Holds(m) && m.Active() == held
 	})
 }
 
 func unfinished(history []*fettlev1alpha1.Maintenance) []*fettlev1alpha1.Maintenance {
-	return where(history, func(m *fettlev1alpha1.Maintenance) bool { return !m.Finished() })
+	return fleet.Where(history, func(m *fettlev1alpha1.Maintenance) bool { return !m.Finished() })
 }
 
 // approvable includes a repair that was approved and has started, so that repeating the command can wait for it.
 func approvable(history []*fettlev1alpha1.Maintenance) []*fettlev1alpha1.Maintenance {
-	return where(history, func(m *fettlev1alpha1.Maintenance) bool {
+	return fleet.Where(history, func(m *fettlev1alpha1.Maintenance) bool {
 		return m.Spec.Repair != nil && !m.Finished() && (!m.Active() || m.Spec.Approved)
 	})
 }
@@ -87,7 +99,7 @@ func approvable(history []*fettlev1alpha1.Maintenance) []*fettlev1alpha1.Mainten
 type change struct {
 	changeVerb
 	options
-	noVerify bool
+	force bool
 }
 
 func (v changeVerb) command(s *session.Session) *cobra.Command {
@@ -104,8 +116,8 @@ func (v changeVerb) command(s *session.Session) *cobra.Command {
 	}
 	ch.addFlags(cmd, "A note for the node's history", v.goal.until)
 	cmd.Flags().BoolVar(&ch.all, "all", false, "Select all nodes")
-	if v.field == "cancelled" {
-		cmd.Flags().BoolVar(&ch.noVerify, "no-verify", false, "Uncordon at once, even if the node is unhealthy or still reboots")
+	if v.forceFlag != "" {
+		cmd.Flags().BoolVar(&ch.force, v.forceFlag, false, "Uncordon at once, even if the node is unhealthy or still reboots")
 	}
 	return cmd
 }
@@ -129,20 +141,52 @@ func (ch *change) run(ctx context.Context, s *session.Session) error {
 		fmt.Fprintf(s.ErrOut, "There is no %s to %s.\n", ch.object, ch.verb)
 		return t.finish(nil)
 	}
-	fields := map[string]any{ch.field: true}
 	what := fmt.Sprintf("%s %s of %s", ch.verb, describe(picked), operate.DescribeNodes(nodesOf(picked)))
-	if ch.noVerify {
-		fields["released"], what = true, what+", without verification"
+	if ch.force {
+		what += ", without verification"
 	}
-	if err := s.Confirm("This will " + what + "."); err != nil {
+	var despite []string
+	if ch.review != nil {
+		despite = ch.review(ctx, s, nodesOf(picked))
+	}
+	if err := confirm(s, what, despite); err != nil {
 		return err
 	}
 	for _, m := range picked {
-		if err := t.patch(ctx, m, fields, ch.reason, ch.field); client.IgnoreNotFound(err) != nil {
+		if err := ch.apply(ctx, t, m); client.IgnoreNotFound(err) != nil {
 			return t.finish(fmt.Errorf("%s Maintenance %s: %w", ch.verb, m.Name, err))
 		}
 	}
 	return t.await(ctx, what, nil)
+}
+
+// apply edits a Maintenance. The edit depends on its state, which can change while the user reads the question, so the write is
+// conditional.
+func (ch *change) apply(ctx context.Context, t *tracker, m *fettlev1alpha1.Maintenance) error {
+	uid := m.UID
+	err := retry.RetryOnConflict(retry.DefaultRetry, func() error {
+		e := ch.edit(m)
+		switch {
+		case m.UID != uid:
+			return errors.New("it was deleted and created again; repeat the command")
+		case len(ch.pick([]*fettlev1alpha1.Maintenance{m})) == 0 && m.Finished():
+			t.add(m, "has ended meanwhile")
+			return nil
+		case ch.force:
+			e = forcedEdit(ch.done)
+		}
+		err := t.patch(ctx, m, m.ResourceVersion, e, ch.reason)
+		if !apierrors.IsConflict(err) {
+			return err
+		}
+		key := client.ObjectKeyFromObject(m)
+		m = &fettlev1alpha1.Maintenance{}
+		return cmp.Or(t.c.Get(ctx, key, m), err)
+	})
+	if err != nil && strings.Contains(err.Error(), `unknown field "spec.releaseRequests"`) {
+		return errors.New("the cluster has the CRDs of an earlier release, which does not verify a quarantined node; upgrade Fettle, or add --force")
+	}
+	return err
 }
 
 // warnOfMissing names the selected nodes that stay cordoned for a Maintenance which a restore has not returned.
@@ -165,7 +209,8 @@ func describe(all []*fettlev1alpha1.Maintenance) string {
 	case len(all) > 1:
 		return fleet.Count(len(all), "Maintenance")
 	case m.Quarantines():
-		return fmt.Sprintf("the quarantine (%s)", session.OneLine(m.Spec.Reason))
+		summary := fleet.SummarizeMaintenance(m)
+		return fmt.Sprintf("the quarantine (%s)", session.OneLine(summary.Cause()))
 	default:
 		return fmt.Sprintf("the Maintenance (%s: %s)", fleet.DescribeSteps(fleet.Steps(&m.Spec)), session.OneLine(m.Spec.Reason))
 	}
@@ -208,5 +253,5 @@ func (ch *change) find(ctx context.Context, c client.Client) (picked, others []*
 			}
 		}
 	}
-	return picked, where(slices.Concat(groups...), func(m *fettlev1alpha1.Maintenance) bool { return fleet.IsOpen(m) && !seen[m] }), nil
+	return picked, fleet.Where(slices.Concat(groups...), func(m *fettlev1alpha1.Maintenance) bool { return fleet.IsOpen(m) && !seen[m] }), nil
 }

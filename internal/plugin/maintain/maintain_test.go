@@ -136,7 +136,7 @@ func TestExitCodeOfAWait(t *testing.T) {
 		"answered":                    {succeeded, false, parse("m", active), 0, "kubectl fettle why a"},
 		"rebooted":                    {succeeded, true, parse("m", finished), 0, "a: Succeeded"},
 		"rebooted but still cordoned": {succeeded, true, parse("m", active, finished), 3, "continues"},
-		"reboot failed":               {succeeded, true, parse("m", active, quarantined), 2, "kubectl fettle history a"},
+		"reboot failed":               {succeeded, true, parse("m", active, quarantined), 2, "kubectl fettle ticket a"},
 		"reboot cancelled":            {succeeded, true, parse("m", cancelled), 2, "Cancelled"},
 		"reboot deleted":              {succeeded, true, parse("m", `metadata: {uid: other}`), 2, "deleted"},
 		"hold drains":                 {onHold, true, parse("m", active), 3, "kubectl fettle why a"},

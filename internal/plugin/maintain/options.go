@@ -42,7 +42,7 @@ func (o *options) addFlags(cmd *cobra.Command, reason, until string) {
 // not set.
 func (o *options) parse(cmd *cobra.Command, args []string) (err error) {
 	for _, arg := range args {
-		if kind, name, found := strings.Cut(arg, "/"); found && slices.Contains([]string{"maintenance", "maintenances"}, strings.TrimSuffix(strings.ToLower(kind), ".fettle.dev")) {
+		if name, found := maintenanceName(arg); found {
 			o.names = append(o.names, name)
 		} else {
 			o.patterns = append(o.patterns, arg)
@@ -69,6 +69,12 @@ func (o *options) parse(cmd *cobra.Command, args []string) (err error) {
 		return session.Usagef("--selector: %v", err)
 	}
 	return nil
+}
+
+// maintenanceName parses maintenance/NAME, with the spellings of the kind that kubectl accepts.
+func maintenanceName(arg string) (name string, found bool) {
+	kind, name, found := strings.Cut(arg, "/")
+	return name, found && slices.Contains([]string{"maintenance", "maintenances"}, strings.TrimSuffix(strings.ToLower(kind), ".fettle.dev"))
 }
 
 // nodes returns the sorted names of the nodes that the patterns or the selector match.

@@ -82,12 +82,27 @@ func (l repairList) print(s *session.Session, now time.Time) {
 		}
 		s.PrintColumns(table)
 	}
+	l.printQuarantines(s)
 	for i, note := range l.notes(s.Hints()) {
 		if i == 0 {
 			fmt.Fprintln(s.Out)
 		}
 		fmt.Fprintln(s.Out, session.OneLine(note))
 	}
+}
+
+func (l repairList) printQuarantines(s *session.Session) {
+	quarantines := slices.DeleteFunc(slices.Clone(l.Maintenances), func(m fleet.Maintenance) bool { return !m.Quarantines() })
+	if len(quarantines) == 0 {
+		return
+	}
+	table := session.NewColumns(wide(s, []string{"QUARANTINED", "SAFE TO SWITCH OFF", "FAULT"}, "MESSAGE")...)
+	for i := range quarantines {
+		m := &quarantines[i]
+		table.Add(m.Node, m.SafeToSwitchOff.Word(), m.Cause(), m.SafeToSwitchOff.Message)
+	}
+	fmt.Fprintln(s.Out)
+	s.PrintColumns(table)
 }
 
 // notes returns what the tables do not show, and the next steps.
@@ -112,8 +127,12 @@ func (l repairList) notes(hints fleet.Hints) (notes []string) {
 	if i := slices.IndexFunc(l.Maintenances, func(m fleet.Maintenance) bool { return m.NeedsApproval() }); i >= 0 {
 		notes = append(notes, "To approve a repair, run: "+hints.Plugin("repairs", "approve", l.Maintenances[i].Node))
 	}
-	if i := slices.IndexFunc(l.Maintenances, func(m fleet.Maintenance) bool { return m.Open && m.Phase == fettlev1alpha1.MaintenanceQuarantined }); i >= 0 {
-		notes = append(notes, "To see why a node is quarantined, run: "+hints.Plugin("why", l.Maintenances[i].Node))
+	if i := slices.IndexFunc(l.Maintenances, func(m fleet.Maintenance) bool { return m.Quarantines() }); i >= 0 {
+		notes = append(notes, "To see why a node is quarantined, run: "+hints.Plugin("why", l.Maintenances[i].Node),
+			"To print its ticket, run: "+hints.Plugin("ticket", l.Maintenances[i].Node))
+	}
+	if i := slices.IndexFunc(l.Maintenances, func(m fleet.Maintenance) bool { return m.AwaitsJobs() }); i >= 0 {
+		notes = append(notes, "A repair with finishJobs waits for running jobs without a time limit. To see them, run: "+hints.Plugin("why", l.Maintenances[i].Node))
 	}
 	return notes
 }

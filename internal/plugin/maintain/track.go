@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -13,6 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/operate"
@@ -54,7 +56,8 @@ var (
 		return reachedIf(m.Status.Phase == fettlev1alpha1.MaintenanceOnHold)
 	}}
 	returned = goal{until: "the Maintenances have given their nodes back", deleted: reached, check: func(m *fettlev1alpha1.Maintenance) outcome {
-		if m.Quarantines() && !m.Spec.Released {
+		stays := m.Quarantines() && !maintenance.ReleasePending(m) && !isForced(m)
+		if end := m.Status.ReleaseReason; stays || end == fettlev1alpha1.ReleasedNodeDeleted || end == fettlev1alpha1.ReleasedSuperseded {
 			return missed
 		}
 		return reachedIf(gaveBack(m))
@@ -88,8 +91,8 @@ type tracker struct {
 type entry struct {
 	*fettlev1alpha1.Maintenance
 	outcome outcome
-	// state is what was last printed about it.
-	state string
+	// state and detail are what was last printed about it.
+	state, detail string
 }
 
 func newTracker(s *session.Session, c client.Client, g goal, o *options) *tracker {
@@ -111,24 +114,28 @@ func (t *tracker) add(m *fettlev1alpha1.Maintenance, result string) {
 	}
 }
 
-// patch sets fields of the spec, and the note unless it is empty. It then follows the Maintenance.
-func (t *tracker) patch(ctx context.Context, m *fettlev1alpha1.Maintenance, spec map[string]any, note, result string) error {
+// patch sets fields of the spec, and the note unless it is empty. It then follows the Maintenance. If version is not empty, the
+// stored object must have that resource version.
+func (t *tracker) patch(ctx context.Context, m *fettlev1alpha1.Maintenance, version string, e edit, note string) error {
 	metadata := map[string]any{"uid": m.UID}
+	if version != "" {
+		metadata["resourceVersion"] = version
+	}
 	if note != "" {
 		metadata["annotations"] = map[string]string{fleet.NoteAnnotation: note}
 	}
-	patch, err := json.Marshal(map[string]any{"metadata": metadata, "spec": spec})
+	patch, err := json.Marshal(map[string]any{"metadata": metadata, "spec": e.spec})
 	if err != nil {
 		return err
 	}
 	patched := &fettlev1alpha1.Maintenance{ObjectMeta: metav1.ObjectMeta{Name: m.Name}}
-	if err := t.writer().Patch(ctx, patched, client.RawPatch(types.MergePatchType, patch), operate.FieldOwner); err != nil {
+	if err := t.writer().Patch(ctx, patched, client.RawPatch(types.MergePatchType, patch), operate.FieldOwner, client.FieldValidation(metav1.FieldValidationStrict)); err != nil {
 		return err
 	}
 	if patched.Generation == m.Generation {
-		result += " (no change)"
+		e.result += " (no change)"
 	}
-	t.add(patched, result)
+	t.add(patched, e.result)
 	return nil
 }
 
@@ -161,6 +168,9 @@ func (t *tracker) await(ctx context.Context, what string, fallback *goal) error 
 			open.Name, timeout, hints.Plugin("status")))
 	case errors.Is(err, session.ErrTimeout):
 		err = session.TimedOut(err, timeout, fmt.Sprintf("Maintenance %s is %s, and continues", open.Name, open.state), hints.Plugin("why", open.Spec.NodeName))
+	case err == nil && failed != nil && failed.Quarantines():
+		err = session.Exit(session.ExitAttention, fmt.Errorf("node %s stays in quarantine%s; see: %s",
+			failed.Spec.NodeName, prefixed(": ", failed.detail), hints.Plugin("ticket", failed.Spec.NodeName)))
 	case err == nil && failed != nil:
 		err = session.Exit(session.ExitAttention, fmt.Errorf("the Maintenance %s is %s; see: %s", failed.Name, failed.state, hints.Plugin("history", failed.Spec.NodeName)))
 	case err == nil:
@@ -193,18 +203,31 @@ func (t *tracker) refresh(ctx context.Context, g *goal) error {
 		current[all[i].UID] = &all[i]
 	}
 	for _, e := range open {
-		state, message := "deleted", ""
-		if e.outcome = g.deleted; current[e.UID] != nil {
-			e.Maintenance, e.outcome = current[e.UID], g.check(current[e.UID])
-			m := fleet.SummarizeMaintenance(e.Maintenance)
-			state, message = m.State(), m.Detail()
+		if current[e.UID] == nil {
+			e.outcome = g.deleted
+			e.state = "deleted"
+			t.printf("%s: %s", e.Spec.NodeName, e.state)
+			continue
 		}
-		if state != e.state && (e.Status.Phase != "" || e.outcome != pending) {
-			t.printf("%s: %s%s", e.Spec.NodeName, state, prefixed(": ", message))
-		}
-		e.state = state
+		e.Maintenance = current[e.UID]
+		e.outcome = g.check(e.Maintenance)
+		t.printProgress(e)
 	}
 	return nil
+}
+
+// printProgress prints what has changed. The verification of a quarantined node has one state, so each of its messages is news.
+func (t *tracker) printProgress(e *entry) {
+	m := fleet.SummarizeMaintenance(e.Maintenance)
+	changed := m.State() != e.state || m.Verifying && m.Detail() != e.detail
+	e.state = m.State()
+	e.detail = m.Detail()
+	if changed && (m.Phase != "" || e.outcome != pending) {
+		t.printf("%s: %s%s", m.Node, e.state, prefixed(": ", e.detail))
+	}
+	if e.outcome != pending && !strings.Contains(e.detail, m.PartChanges) {
+		t.printf("%s: %s", m.Node, m.PartChanges)
+	}
 }
 
 func prefixed(prefix, text string) string {

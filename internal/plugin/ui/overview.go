@@ -32,6 +32,7 @@ func newSnapshot(o *fleet.Objects, hints fleet.Hints, stale string) *snapshot {
 			Stale: stale, Pause: status.Pause, Group: defaultGroup(o), Labels: groupingLabels(o.Nodes), Figures: figures(&status),
 			Problems: s.problems(status.Problems[:shown]), MoreProblems: len(status.Problems) - shown, Rollouts: s.rollouts(o.Rollouts()),
 			Repairs: s.repairs(&status), Expected: status.Expected[:min(len(status.Expected), maxProblems)],
+			Warnings: status.Warnings[:min(len(status.Warnings), maxProblems)],
 		}
 	})
 	return s
@@ -49,6 +50,7 @@ type overview struct {
 	Problems     []problem       `json:"problems,omitempty"`
 	MoreProblems int             `json:"moreProblems,omitempty"`
 	Expected     []fleet.Problem `json:"expected,omitempty"`
+	Warnings     []fleet.Problem `json:"warnings,omitempty"`
 	Rollouts     []rollout       `json:"rollouts,omitempty"`
 	Repairs      repairs         `json:"repairs,omitzero"`
 }
@@ -62,14 +64,14 @@ type problem struct {
 }
 
 func (s *snapshot) problems(all []fleet.Problem) (problems []problem) {
-	causes := map[string]fleet.Cause{} // by the command that explains them
+	causes := map[string]fleet.Cause{} // by their first node
 	for _, c := range fleet.GroupByReason(s.nodes()) {
-		causes[s.hints.Plugin("why", c.Nodes[0])] = c
+		causes[c.Nodes[0]] = c
 	}
 	for _, p := range all {
-		c := causes[p.Command]
-		if c.Reason != p.Reason { // a Maintenance of the node has the same command
-			c = fleet.Cause{}
+		var c fleet.Cause
+		if len(p.Nodes) > 0 && causes[p.Nodes[0]].Reason == p.Reason {
+			c = causes[p.Nodes[0]]
 		}
 		linked := problem{Problem: p, Verdict: c.Verdict}
 		if len(c.Nodes) == 1 {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/parts"
 	"github.com/fettle-dev/fettle/internal/decide/repair"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 )
@@ -16,6 +17,7 @@ type repairs struct {
 	Policies []repairPolicy    `json:"policies,omitempty"`
 	Open     []openMaintenance `json:"open,omitempty"`
 	MoreOpen int               `json:"moreOpen,omitempty"`
+	Actions  []fleet.Action    `json:"actions,omitempty"`
 	Windows  []string          `json:"windows,omitempty"`
 }
 
@@ -31,6 +33,8 @@ type openMaintenance struct {
 	Node   string `json:"node"`
 	State  string `json:"state"`
 	Reason string `json:"reason"`
+	// Detail states whether a quarantined node is safe to switch off, or which jobs a repair waits for.
+	Detail string `json:"detail,omitempty"`
 	// Mark is the verdict whose symbol stands for the state.
 	Mark fleet.Verdict `json:"mark"`
 }
@@ -45,14 +49,19 @@ func (s *snapshot) repairs(status *fleet.Status) (view repairs) {
 	}
 	open := s.objects.ListMaintenances(false)
 	for i := range min(len(open), maxMaintenances) {
-		m, mark := &open[i], fleet.InMaintenance
+		m := &open[i]
+		row := openMaintenance{Name: m.Name, Node: m.Node, State: m.State(), Reason: m.Cause(), Mark: fleet.InMaintenance}
 		switch {
-		case m.Phase == fettlev1alpha1.MaintenanceQuarantined:
-			mark = fleet.Quarantined
+		case m.Quarantines():
+			row.Mark = fleet.Quarantined
+			row.Detail = m.SafeToSwitchOff.Message
+			view.Actions = []fleet.Action{{Purpose: "List the nodes that wait for a technician", Command: s.hints.Plugin("ticket")}}
 		case m.Started.IsZero():
-			mark = fleet.Unknown
+			row.Mark = fleet.Unknown
+		case m.AwaitsJobs():
+			row.Detail = m.Detail()
 		}
-		view.Open = append(view.Open, openMaintenance{Name: m.Name, Node: m.Node, State: m.State(), Reason: m.Reason, Mark: mark})
+		view.Open = append(view.Open, row)
 	}
 	view.MoreOpen = len(open) - len(view.Open)
 	for _, w := range status.Windows[:min(len(status.Windows), maxWindows)] {
@@ -73,6 +82,12 @@ func maintenanceEntries(object *fettlev1alpha1.Maintenance) []entry {
 				Warning: a.Result != fettlev1alpha1.AttemptSucceeded && a.Result != fettlev1alpha1.AttemptStopped,
 			})
 		}
+	}
+	for _, c := range m.ChangedParts {
+		entries = append(entries, entry{At: c.Time.Time, Title: "Part changed", Text: parts.DescribeChanges(nil, []fettlev1alpha1.PartChange{c})})
+	}
+	if a := m.Recheck; a != nil && a.EndTime != nil {
+		entries = append(entries, entry{At: a.EndTime.Time, Title: "Verification: " + a.Result, Text: a.Message, Warning: a.Result != fettlev1alpha1.AttemptSucceeded})
 	}
 	return append(entries,
 		entry{At: m.Ended, Title: fmt.Sprintf("Maintenance %s: %s", m.Name, m.Phase), Text: m.Detail(), Warning: m.Phase == fettlev1alpha1.MaintenanceQuarantined},

@@ -4,7 +4,7 @@ import { byID, h, render } from './dom.js';
 import { actions, command, count, mark, message, nodeLink } from './parts.js';
 
 // Each panel is a function of the overview. It returns nothing if it has nothing to show.
-const panels = [attention, expected, repairs, rollouts];
+const panels = [attention, warnings, expected, repairs, rollouts];
 
 // A compartment shows its latest batches, and a node the first pods that block its drain.
 const maxBatches = 24;
@@ -26,17 +26,26 @@ function panel(id, title, total, ...content) {
 function attention({ problems = [], moreProblems = 0 }) {
   return panel('attention', 'Needs a person', problems.length + moreProblems,
     problems.length === 0 && h('p', { class: 'empty' }, 'Nothing needs a person.'),
-    problems.map((problem) => h('article', { 'data-key': `${problem.reason} ${problem.verdict ?? problem.subject}` },
+    problems.map((problem) => h('article', { 'data-key': `${problem.reason} ${problem.verdict ?? problem.subject} ${problem.switchOff ? problem.nodes[0] : ''}` },
       h('h3', {}, mark(problem.verdict ?? 'Failed'), h('span', {}, problem.reason), subject(problem)),
       problem.message && h('p', { class: 'message brief', title: problem.message }, problem.message),
+      message(problem.switchOff),
       command(problem.command))),
     moreProblems > 0 && h('p', { class: 'empty' }, `and ${count(moreProblems)} more`));
 }
 
-function expected({ expected: list }) {
-  return list && panel('expected', 'Expected', list.length,
-    list.map((entry) => h('article', { 'data-key': `${entry.reason} ${entry.subject}` },
-      h('h3', {}, mark('Updating'), h('span', {}, entry.reason),
+function warnings(overview) {
+  return notices('warnings', 'Warnings', 'Degraded', overview.warnings);
+}
+
+function expected(overview) {
+  return notices('expected', 'Expected', 'Updating', overview.expected);
+}
+
+function notices(id, title, shape, list) {
+  return list && panel(id, title, list.length,
+    list.map((entry) => h('article', { 'data-key': `${entry.reason} ${entry.subject} ${entry.message}` },
+      h('h3', {}, mark(shape), h('span', {}, entry.reason),
         entry.nodes?.length === 1 ? nodeLink(entry.nodes[0]) : h('span', { class: 'muted' }, entry.subject)),
       message(entry.message))));
 }
@@ -59,8 +68,8 @@ function repairs({ repairs: view }) {
       p.wouldRepairNodes && h('p', { class: 'message' }, 'Would repair:', p.wouldRepairNodes.map((name) => [' ', nodeLink(name)])),
       actions(p.actions))),
     open.length > 0 && h('article', { 'data-key': 'open' }, h('ul', { class: 'rows' },
-      open.map((m) => h('li', { 'data-key': m.name }, mark(m.mark), nodeLink(m.node), h('span', { class: 'muted' }, m.state), message(m.reason))),
-      moreOpen > 0 && h('li', { class: 'muted' }, `and ${count(moreOpen)} more`))),
+      open.map((m) => h('li', { 'data-key': m.name }, mark(m.mark), nodeLink(m.node), h('span', { class: 'muted' }, m.state), message(m.reason), message(m.detail))),
+      moreOpen > 0 && h('li', { class: 'muted' }, `and ${count(moreOpen)} more`)), actions(view.actions)),
     windows.length > 0 && h('article', { 'data-key': 'windows' }, h('h3', {}, 'Windows'), windows.map((text) => message(text))));
 }
 

@@ -1,0 +1,141 @@
+package fleet
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	apimeta "k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+)
+
+// Safety is whether a node is safe to switch off.
+type Safety struct {
+	// Status is True, False or Unknown.
+	Status metav1.ConditionStatus `json:"status"`
+	// Message is a sentence that names the pods or the work that remain.
+	Message string `json:"message"`
+}
+
+// Word returns yes, no or unknown, or "" for the zero value.
+func (s Safety) Word() string {
+	switch s.Status {
+	case metav1.ConditionTrue:
+		return "yes"
+	case metav1.ConditionFalse:
+		return "no"
+	}
+	return strings.ToLower(string(s.Status))
+}
+
+// safetyOf returns what the controller reports for a quarantine.
+func safetyOf(m *fettlev1alpha1.Maintenance) Safety {
+	if c := apimeta.FindStatusCondition(m.Status.Conditions, fettlev1alpha1.MaintenanceSafeToSwitchOff); c != nil {
+		return Safety{c.Status, c.Message}
+	}
+	return Safety{metav1.ConditionUnknown, "the controller has not reported whether the node is safe to switch off"}
+}
+
+// leastSafe returns the worst answer of a node's quarantines, of which there must be one.
+func leastSafe(quarantines []*fettlev1alpha1.Maintenance) Safety {
+	order := []metav1.ConditionStatus{metav1.ConditionFalse, metav1.ConditionUnknown, metav1.ConditionTrue}
+	return safetyOf(slices.MinFunc(quarantines, func(a, b *fettlev1alpha1.Maintenance) int {
+		return slices.Index(order, safetyOf(a).Status) - slices.Index(order, safetyOf(b).Status)
+	}))
+}
+
+// Where returns the Maintenances for which keep is true.
+func Where(history []*fettlev1alpha1.Maintenance, keep func(*fettlev1alpha1.Maintenance) bool) []*fettlev1alpha1.Maintenance {
+	return slices.DeleteFunc(slices.Clone(history), func(m *fettlev1alpha1.Maintenance) bool { return !keep(m) })
+}
+
+func quarantinesOf(node *corev1.Node, history []*fettlev1alpha1.Maintenance) []*fettlev1alpha1.Maintenance {
+	return Where(history, func(m *fettlev1alpha1.Maintenance) bool { return m.Quarantines() && m.Status.NodeUID == node.UID })
+}
+
+// FaultName returns the fault in one word, such as GPULost or Ready=Unknown, or "" if there is none.
+func (m *Maintenance) FaultName() string {
+	switch f := m.Fault; {
+	case f == nil:
+		return ""
+	case f.Condition != "":
+		return f.Condition + "=" + f.Reason
+	}
+	return m.Fault.Reason
+}
+
+// Cause returns why a Maintenance has its node: the fault and the reason of a request, as far as it has them.
+func (m *Maintenance) Cause() string {
+	switch {
+	case m.Fault == nil:
+		return m.Reason
+	case m.Policy == "":
+		return maintenance.Describe(m.Fault) + "; requested for: " + m.Reason
+	}
+	return maintenance.Describe(m.Fault)
+}
+
+// quarantineFinding returns the verdict of a node with at least one quarantine. The oldest one gives the reason.
+func quarantineFinding(quarantines []*fettlev1alpha1.Maintenance) Node {
+	var causes []string
+	for _, m := range quarantines {
+		s := SummarizeMaintenance(m)
+		causes = append(causes, s.Cause())
+	}
+	first := SummarizeMaintenance(quarantines[0])
+	message := strings.Join(slices.Compact(causes), "; also ")
+	return Node{
+		Verdict: Quarantined, Reason: cmp.Or(first.FaultName(), first.Result), Source: maintenanceSource(quarantines[0]), Message: message,
+		Since: first.Ended, Maintenance: first.Name, SafeToSwitchOff: leastSafe(quarantines), quarantinedFor: message,
+	}
+}
+
+// describeSafety states whether quarantined nodes are safe to switch off.
+func describeSafety(names []string, byNode map[string]Safety) string {
+	if len(names) == 1 {
+		return byNode[names[0]].Message
+	}
+	safe := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return byNode[name].Status != metav1.ConditionTrue })
+	return fmt.Sprintf("safe to switch off: %d of %d", len(safe), len(names))
+}
+
+// isVerifying reports whether the verification of a quarantined node is requested or runs.
+func isVerifying(m *fettlev1alpha1.Maintenance) bool {
+	return maintenance.ReleasePending(m) || maintenance.Rechecking(m) != nil
+}
+
+// RemainingFaults describes what a node still reports that keeps pods off it, or for which it is quarantined.
+func (o *Objects) RemainingFaults(node string) (faults []string) {
+	health := o.healthOf(node)
+	if health.Node == nil {
+		return nil
+	}
+	add := func(t *fettlev1alpha1.Trigger) {
+		if fault := maintenance.Describe(t); !slices.Contains(faults, fault) {
+			faults = append(faults, fault)
+		}
+	}
+	for _, m := range quarantinesOf(health.Node, o.HistoryOf(node)) {
+		if fault := health.Match(cmp.Or(m.Spec.Repair, &fettlev1alpha1.Repair{}).When); fault != nil {
+			add(&fault.Trigger)
+		}
+	}
+	if kubeletFinding(health.Node).Verdict != "" {
+		faults = append(faults, "it is not Ready")
+	}
+	if !health.Reporting {
+		return append(faults, "its agent does not report")
+	}
+	for _, c := range maintenance.Collect(health, nil, o.Now).Faults {
+		add(&fettlev1alpha1.Trigger{Check: c.Check, Reason: c.Reason})
+	}
+	for _, s := range shortagesOf(health) {
+		faults = append(faults, fmt.Sprintf("it has %d of %d %s", s.Present, s.Expected, s.Kind))
+	}
+	return faults
+}

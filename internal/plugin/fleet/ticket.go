@@ -1,0 +1,333 @@
+package fleet
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+	"github.com/fettle-dev/fettle/internal/decide/parts"
+	"github.com/fettle-dev/fettle/internal/decide/planner"
+	"github.com/fettle-dev/fettle/internal/decide/view"
+)
+
+// TicketParts are the parts that Ticket and Tickets use.
+const TicketParts = Nodes | Hosts | Repairs
+
+// Deleted is the state of a Ticket whose Node no longer exists.
+const Deleted Verdict = "Deleted"
+
+// Ticket is what a technician or a cloud provider needs to repair a node.
+type Ticket struct {
+	Node string `json:"node"`
+	// Time is when the cluster was read.
+	Time  time.Time `json:"time"`
+	State Verdict   `json:"state"`
+	// QuarantinedSince and WaitsFor are set during a quarantine. WaitsFor is technician, pods or verification.
+	QuarantinedSince time.Time `json:"quarantinedSince,omitzero"`
+	WaitsFor         string    `json:"waitsFor,omitempty"`
+	SafeToSwitchOff  Safety    `json:"safeToSwitchOff"`
+
+	// These identify the host as it was at the latest fault.
+	ProviderID    string                    `json:"providerID,omitempty"`
+	System        fettlev1alpha1.HostSystem `json:"system,omitzero"`
+	KernelVersion string                    `json:"kernelVersion,omitempty"`
+	GPUDriver     string                    `json:"gpuDriver,omitempty"`
+
+	// Faults are what the ticket is about, and EarlierFaults the others of the node's name. The oldest comes first.
+	Faults        []Incident `json:"faults"`
+	EarlierFaults []Incident `json:"earlierFaults"`
+	// Current is absent if the Node was deleted.
+	Current  *Report  `json:"current,omitempty"`
+	Warnings []string `json:"warnings,omitempty"`
+
+	// ReturnCommand ends the quarantine or the hold, if there is one. Otherwise DrainCommand prepares the node for a technician.
+	ReturnCommand string `json:"returnCommand,omitempty"`
+	DrainCommand  string `json:"drainCommand,omitempty"`
+	// AutoRelease is true if replacing the faulty parts starts the verification without ReturnCommand.
+	AutoRelease bool `json:"autoRelease,omitempty"`
+}
+
+// Incident is one fault of a node, and what was done about it.
+type Incident struct {
+	// Reason is that of the fault, or else that of the request.
+	Reason string    `json:"reason"`
+	Since  time.Time `json:"since,omitzero"`
+	// EvidenceTime is when the checks and the parts were saved. Without it, they are from the agent's last report.
+	EvidenceTime time.Time `json:"evidenceTime,omitzero"`
+	// Checks report the fault, and name the Parts. OtherChecks did not pass either at EvidenceTime.
+	Checks      []fettlev1alpha1.HostCheck `json:"checks,omitempty"`
+	Parts       []fettlev1alpha1.Part      `json:"parts,omitempty"`
+	OtherChecks []fettlev1alpha1.HostCheck `json:"otherChecks,omitempty"`
+	// Truncated is true if the evidence leaves out items to meet its size limit.
+	Truncated bool `json:"truncated,omitempty"`
+	// Maintenance is absent if none has taken the node for the fault.
+	Maintenance *Maintenance `json:"maintenance,omitempty"`
+}
+
+// Report is the last report of a node.
+type Report struct {
+	// Ready is the state of the kubelet. Reporting is false if the agent is silent, so that the rest can be out of date.
+	Ready     bool `json:"ready"`
+	Reporting bool `json:"reporting"`
+	// Checks are those that do not pass, and Parts those that they name or that are missing.
+	Checks    []fettlev1alpha1.HostCheck      `json:"checks,omitempty"`
+	Parts     []fettlev1alpha1.Part           `json:"parts,omitempty"`
+	Shortages []fettlev1alpha1.DeviceShortage `json:"shortages,omitempty"`
+}
+
+// TicketList is the work for technicians.
+type TicketList struct {
+	// Tickets are those of the quarantined nodes, the longest wait first.
+	Tickets []Ticket `json:"tickets"`
+	// NotQuarantined names the other nodes that report a hardware fault.
+	NotQuarantined []string `json:"notQuarantined"`
+}
+
+// Tickets returns the work for technicians.
+func (o *Objects) Tickets(hints Hints) TicketList {
+	all := TicketList{Tickets: []Ticket{}, NotQuarantined: []string{}}
+	quarantined := map[string]bool{}
+	for node, history := range History(o.Maintenances) {
+		if slices.ContainsFunc(history, (*fettlev1alpha1.Maintenance).Quarantines) {
+			quarantined[node] = true
+			all.Tickets = append(all.Tickets, o.Ticket(node, "", hints))
+		}
+	}
+	for i := range o.Nodes {
+		if node := &o.Nodes[i]; !quarantined[node.Name] && hasHardwareFault(node) {
+			all.NotQuarantined = append(all.NotQuarantined, node.Name)
+		}
+	}
+	slices.Sort(all.NotQuarantined)
+	slices.SortFunc(all.Tickets, func(a, b Ticket) int {
+		return cmp.Or(a.QuarantinedSince.Compare(b.QuarantinedSince), cmp.Compare(a.Node, b.Node))
+	})
+	return all
+}
+
+func hasHardwareFault(node *corev1.Node) bool {
+	return slices.ContainsFunc(node.Status.Conditions, func(c corev1.NodeCondition) bool {
+		ofHardware := c.Type == fettlev1alpha1.ConditionNoServiceNeeded || c.Type == fettlev1alpha1.ConditionGPUHardwareHealthy
+		return ofHardware && c.Status == corev1.ConditionFalse
+	})
+}
+
+// healthOf returns the zero value if the Node does not exist.
+func (o *Objects) healthOf(name string) maintenance.Health {
+	node := find(o.Nodes, name)
+	if node == nil {
+		return maintenance.Health{}
+	}
+	return view.Health(node, find(o.Hosts, name))
+}
+
+// Ticket returns the ticket of a node name. If only is not empty, it is about the Maintenance of that name.
+func (o *Objects) Ticket(node, only string, hints Hints) Ticket {
+	t := Ticket{
+		Node: node, Time: o.Now.UTC().Truncate(time.Second), State: Deleted, Faults: []Incident{}, EarlierFaults: []Incident{},
+		SafeToSwitchOff: Safety{metav1.ConditionUnknown, "the Node was deleted, so the cluster does not show what runs on the host"},
+	}
+	history := o.HistoryOf(node)
+	health := o.healthOf(node)
+	subjects := o.ticketSubjects(health, history, only)
+	onThisNode := func(m *fettlev1alpha1.Maintenance) bool { return isAbout(m, health.Node) }
+	if health.Node != nil && len(subjects) > 0 && !slices.ContainsFunc(subjects, onThisNode) {
+		t.Warnings = append(t.Warnings, "another Node now has this name, and can be another host; this ticket is about the deleted one")
+		health = maintenance.Health{}
+	}
+	for _, m := range history {
+		switch {
+		case slices.Contains(subjects, m):
+			t.Faults = append(t.Faults, o.incidentOf(m, health))
+		case hasFault(m) && (only == "" || len(t.Faults) == 0):
+			t.EarlierFaults = append(t.EarlierFaults, o.incidentOf(m, maintenance.Health{}))
+		}
+	}
+	for _, m := range slices.Backward(subjects) {
+		t.identify(m.Status.Evidence)
+	}
+	if quarantines := Where(history, (*fettlev1alpha1.Maintenance).Quarantines); len(quarantines) > 0 && (health.Node != nil || only == "") {
+		t.QuarantinedSince = timeOf(quarantines[0].Status.EndTime)
+		t.WaitsFor = awaitedBy(quarantines)
+	}
+	if health.Node != nil {
+		o.addCurrent(&t, health, history)
+		o.addHandover(&t, health.Node, history, hints)
+	}
+	return t
+}
+
+// isAbout reports whether a Maintenance belongs to a Node, and not to an earlier one of that name. node may be nil.
+func isAbout(m *fettlev1alpha1.Maintenance, node *corev1.Node) bool {
+	return node != nil && cmp.Or(m.Status.NodeUID, node.UID) == node.UID
+}
+
+func hasFault(m *fettlev1alpha1.Maintenance) bool {
+	return m.Spec.Repair != nil || m.Status.Phase == fettlev1alpha1.MaintenanceQuarantined
+}
+
+// endedWithNode reports whether the deletion of its Node has ended a Maintenance.
+func endedWithNode(m *fettlev1alpha1.Maintenance) bool {
+	return maintenance.ReleaseReasonOf(m) == fettlev1alpha1.ReleasedNodeDeleted ||
+		slices.Contains([]string{maintenance.NodeGone, maintenance.NodeLost, maintenance.NodeReplaced, maintenance.StillTerminating}, m.Status.Reason)
+}
+
+// ticketSubjects returns the Maintenances that a ticket is about: the open ones, or else the last of a deleted Node. The fault of a
+// new Node with the same name goes before those.
+func (o *Objects) ticketSubjects(health maintenance.Health, history []*fettlev1alpha1.Maintenance, only string) []*fettlev1alpha1.Maintenance {
+	if only != "" {
+		return Where(history, func(m *fettlev1alpha1.Maintenance) bool { return m.Name == only })
+	}
+	faults := Where(history, hasFault)
+	if open := Where(faults, IsOpen); len(open) > 0 || len(faults) == 0 {
+		return open
+	}
+	last := faults[len(faults)-1]
+	ended := Where(faults, func(m *fettlev1alpha1.Maintenance) bool {
+		return endedWithNode(m) && m.Status.NodeUID == last.Status.NodeUID
+	})
+	switch {
+	case health.Node == nil && len(ended) == 0:
+		return faults[len(faults)-1:]
+	case health.Node == nil, isAbout(last, health.Node):
+		return ended
+	case slices.ContainsFunc(history, IsOpen), kubeletFinding(health.Node).Verdict != "", len(maintenance.Collect(health, nil, o.Now).Faults) > 0:
+		return nil
+	}
+	return ended
+}
+
+// incidentOf describes the fault of a Maintenance. For an open one without evidence, it reads the health, which may be zero.
+func (o *Objects) incidentOf(m *fettlev1alpha1.Maintenance, health maintenance.Health) Incident {
+	s := SummarizeMaintenance(m)
+	fault := cmp.Or(s.Fault, &fettlev1alpha1.Trigger{})
+	in := Incident{Reason: cmp.Or(s.FaultName(), s.Reason), Since: cmp.Or(fault.Since.Time, s.Created), Maintenance: &s}
+	switch e := m.Status.Evidence; {
+	case e != nil:
+		in.EvidenceTime = e.Time.Time
+		in.Checks = e.Faults
+		in.Parts = e.FaultyParts
+		in.OtherChecks = e.OtherChecks
+		in.Truncated = e.Truncated
+	case s.Open && isAbout(m, health.Node):
+		in.Checks = maintenance.Collect(health, m.Spec.Repair, o.Now).Faults
+		in.Parts = parts.Named(health.Hardware(), slices.Concat(fault.Subjects, subjectsOf(in.Checks)))
+	}
+	if len(in.Checks) == 0 && fault.Check != "" {
+		in.Checks = []fettlev1alpha1.HostCheck{{Check: fault.Check, Reason: fault.Reason, Message: fault.Message, Subjects: fault.Subjects, Since: fault.Since}}
+	}
+	return in
+}
+
+func subjectsOf(checks []fettlev1alpha1.HostCheck) (subjects []string) {
+	for i := range checks {
+		subjects = append(subjects, checks[i].Subjects...)
+	}
+	return subjects
+}
+
+// identify sets what the ticket still lacks of the host's identity. e may be nil.
+func (t *Ticket) identify(e *fettlev1alpha1.Evidence) {
+	if e != nil {
+		t.ProviderID = cmp.Or(t.ProviderID, e.ProviderID)
+		t.System = cmp.Or(t.System, e.System)
+		t.KernelVersion = cmp.Or(t.KernelVersion, e.KernelVersion)
+		t.GPUDriver = cmp.Or(t.GPUDriver, e.GPUDriver)
+	}
+}
+
+// addCurrent adds what the Node and the Host show now.
+func (o *Objects) addCurrent(t *Ticket, health maintenance.Health, history []*fettlev1alpha1.Maintenance) {
+	summary := o.summarizeNode(health.Node, health.Host, nil, history)
+	t.State = summary.Verdict
+	live := maintenance.Collect(health, nil, o.Now)
+	t.identify(live)
+	switch kubelet := kubeletFinding(health.Node); {
+	case len(t.Faults) > 0:
+	case len(live.Faults) > 0:
+		t.Faults = []Incident{{Reason: live.Faults[0].Reason, Since: live.Faults[0].Since.Time, Checks: live.Faults, Parts: live.FaultyParts, Truncated: live.Truncated}}
+	case kubelet.Verdict != "":
+		t.Faults = []Incident{{Reason: string(NotReady), Since: kubelet.Since}}
+	}
+	t.Current = &Report{Ready: !summary.notReady, Reporting: health.Reporting, Checks: health.Checks, Shortages: shortagesOf(health)}
+	named := parts.Named(health.Hardware(), subjectsOf(health.Checks))
+	t.Current.Parts = slices.DeleteFunc(parts.Of(health.Hardware()), func(p fettlev1alpha1.Part) bool {
+		return p.State != fettlev1alpha1.DeviceMissing && !slices.Contains(named, p)
+	})
+	for _, move := range o.MovedParts(t.Node) {
+		t.Warnings = append(t.Warnings, move.String())
+	}
+}
+
+func shortagesOf(health maintenance.Health) []fettlev1alpha1.DeviceShortage {
+	if health.Host == nil || health.Host.Status.Health == nil {
+		return nil
+	}
+	return health.Host.Status.Health.Shortages
+}
+
+// addHandover adds whether a technician can start, and how the node returns.
+func (o *Objects) addHandover(t *Ticket, node *corev1.Node, history []*fettlev1alpha1.Maintenance, hints Hints) {
+	quarantines := quarantinesOf(node, history)
+	active := Where(history, (*fettlev1alpha1.Maintenance).Active)
+	switch {
+	case !node.Spec.Unschedulable:
+		t.SafeToSwitchOff = Safety{metav1.ConditionFalse, "the node is not cordoned, and pods can run on it"}
+	case len(quarantines) > 0:
+		t.SafeToSwitchOff = leastSafe(quarantines)
+	case len(active) == 1 && maintenance.IsOnHold(active[0]):
+		t.SafeToSwitchOff = Safety{metav1.ConditionTrue, "the node is drained and on hold"}
+		if left := maintenance.DescribePodsLeft(active[0]); left != "" {
+			t.SafeToSwitchOff = Safety{metav1.ConditionFalse, left}
+		}
+	case len(active) > 0:
+		m := SummarizeMaintenance(active[len(active)-1])
+		t.SafeToSwitchOff = Safety{metav1.ConditionFalse, "Maintenance " + m.Name + " is " + m.State() + detail(m.Detail())}
+	default:
+		t.SafeToSwitchOff = Safety{metav1.ConditionUnknown, "the node is cordoned, but pods can remain on it"}
+	}
+	switch {
+	case len(quarantines) > 0, slices.ContainsFunc(active, maintenance.Holds):
+		t.ReturnCommand = hints.Plugin("release", node.Name, "--wait")
+		t.AutoRelease = o.releasesItself(quarantines) && !slices.ContainsFunc(active, maintenance.Holds)
+	case len(active) == 0 && len(t.Faults) > 0:
+		t.DrainCommand = hints.Plugin("hold", node.Name, "--reason="+t.Faults[0].Reason, "--wait")
+	}
+}
+
+// releasesItself reports whether new parts start the verification of all quarantines of a node. That needs the identity of the old ones.
+func (o *Objects) releasesItself(quarantines []*fettlev1alpha1.Maintenance) bool {
+	for _, m := range quarantines {
+		e := m.Status.Evidence
+		if m.Spec.Repair == nil || e == nil || len(e.FaultyParts) == 0 {
+			return false
+		}
+		policy := find(o.RepairPolicies, m.Spec.Repair.Policy)
+		enabled := policy != nil && policy.Spec.Quarantine != nil && policy.Spec.Quarantine.AutoRelease
+		anonymous := slices.ContainsFunc(e.FaultyParts, func(p fettlev1alpha1.Part) bool { return parts.ID(p) == "" })
+		if !enabled || anonymous || maintenance.PausedBy(policy) != (planner.Wait{}) {
+			return false
+		}
+	}
+	return len(quarantines) > 0
+}
+
+// awaitedBy returns Ticket.WaitsFor.
+func awaitedBy(quarantines []*fettlev1alpha1.Maintenance) string {
+	awaited := "verification"
+	for _, m := range quarantines {
+		switch {
+		case isVerifying(m):
+		case m.Status.Reason == maintenance.DrainTimedOut:
+			awaited = "pods"
+		default:
+			return "technician"
+		}
+	}
+	return awaited
+}

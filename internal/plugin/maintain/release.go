@@ -1,0 +1,81 @@
+package maintain
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/plugin/session"
+)
+
+// spec.released and spec.cancelled together skip the verification, and neither can be undone. Only forcedEdit may therefore add one
+// to the other.
+
+// edit is a change of a Maintenance.
+type edit struct {
+	spec map[string]any
+	// result is printed after the name of the Maintenance.
+	result string
+}
+
+func forcedEdit(result string) edit {
+	return edit{map[string]any{"released": true, "cancelled": true}, result + " without verification"}
+}
+
+func isForced(m *fettlev1alpha1.Maintenance) bool { return m.Spec.Released && m.Spec.Cancelled }
+
+func releaseEdit(m *fettlev1alpha1.Maintenance) edit {
+	e := edit{map[string]any{}, "released"}
+	if !m.Spec.Cancelled {
+		e.spec["released"] = true
+	}
+	if m.Quarantines() && !isForced(m) {
+		e.spec["releaseRequests"] = max(m.Spec.ReleaseRequests, m.Status.FailedReleases+1)
+		e.result = "released; the node returns to service if it passes its verification"
+	}
+	return e
+}
+
+func cancelEdit(m *fettlev1alpha1.Maintenance) edit {
+	if m.Spec.Released && !m.Spec.Cancelled && m.Active() {
+		return edit{map[string]any{}, "is already released, and continues; to end it without verification, add --no-verify"}
+	}
+	return edit{map[string]any{"cancelled": true}, "cancelled"}
+}
+
+// reviewRelease warns of parts that have failed elsewhere, and returns a sentence for each node that still has a fault. The
+// controller verifies the nodes, so an error does not stop the release.
+func reviewRelease(ctx context.Context, s *session.Session, nodes []string) (faulty []string) {
+	o, err := loadFaults(ctx, s, nodes...)
+	if err != nil {
+		s.Warnf("cannot check whether a fault is still there: %s", s.Explain(ctx, err))
+		return nil
+	}
+	for _, node := range nodes {
+		for _, move := range o.MovedParts(node) {
+			s.Warnf("on node %s, %s", node, move)
+		}
+		if faults := o.RemainingFaults(node); len(faults) > 0 {
+			faulty = append(faulty, fmt.Sprintf("node %s still has a fault: %s", node, strings.Join(faults, ", ")))
+		}
+	}
+	if more := len(faulty) - maxNames; more > 0 {
+		return append(faulty[:maxNames], "a fault is also still on "+fleet.Count(more, "other node"))
+	}
+	return faulty
+}
+
+// confirm asks whether to do what, despite some facts. If no question is asked, the facts are warnings.
+func confirm(s *session.Session, what string, despite []string) error {
+	if s.Yes || s.DryRun {
+		for _, fact := range despite {
+			s.Warnf("%s", fact)
+		}
+	}
+	if len(despite) > 0 {
+		what += ". But " + strings.Join(despite, "; ")
+	}
+	return s.Confirm(session.OneLine("This will " + what + "."))
+}

@@ -1,0 +1,109 @@
+package maintain
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/util/validation"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/plugin/session"
+)
+
+func newTicket(s *session.Session) *cobra.Command {
+	return &cobra.Command{
+		Use: "ticket [NODE | maintenance/NAME]", Short: "Print what a technician needs to repair a node, or list the nodes that wait", GroupID: session.GroupInspect,
+		Long: `Print what a technician or a cloud provider needs to repair a node: the identity of the host and the part, the fault
+with its kernel log, what was tried, earlier faults, whether the node is safe to switch off, and how to return it.
+
+The evidence is saved in the Maintenance before the first step, so the node can be dead or deleted. Without saved
+evidence, the ticket has the agent's last report. For the ticket of an earlier fault, name its Maintenance.
+
+Without an argument, it lists the quarantined nodes, the longest wait first. -o json then has all their tickets.`,
+		Example: `  kubectl fettle ticket
+  kubectl fettle ticket gpu-17
+  kubectl fettle ticket gpu-17 -o json`,
+		Args: cobra.MaximumNArgs(1), ValidArgsFunction: session.Positional(s.CompleteNodes),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) == 0 {
+				return listTickets(cmd.Context(), s)
+			}
+			node, only, err := resolveTicket(cmd.Context(), s, args[0])
+			if err != nil {
+				return err
+			}
+			return showTicket(cmd.Context(), s, node, only)
+		},
+	}
+}
+
+// resolveTicket returns the node that an argument stands for, and the Maintenance if it names one.
+func resolveTicket(ctx context.Context, s *session.Session, arg string) (node, only string, _ error) {
+	name, isMaintenance := maintenanceName(arg)
+	if !isMaintenance {
+		name = strings.TrimPrefix(arg, "node/")
+	}
+	if len(validation.IsDNS1123Subdomain(name)) > 0 {
+		return "", "", session.Usagef("%q is neither the name of a node nor maintenance/NAME", arg)
+	}
+	if !isMaintenance {
+		return name, "", nil
+	}
+	c, err := s.Client()
+	if err != nil {
+		return "", "", err
+	}
+	var m fettlev1alpha1.Maintenance
+	if err := c.Get(ctx, client.ObjectKey{Name: name}, &m); err != nil {
+		return "", "", fmt.Errorf("get Maintenance %s: %w", name, err)
+	}
+	return m.Spec.NodeName, name, nil
+}
+
+// loadFaults reads the faults and the parts of nodes, and possibly of others. Without nodes, it reads all.
+func loadFaults(ctx context.Context, s *session.Session, nodes ...string) (*fleet.Objects, error) {
+	loader, err := s.Loader()
+	if err != nil {
+		return nil, err
+	}
+	only := ""
+	if len(nodes) == 1 {
+		only = nodes[0]
+	}
+	o, err := loader.LoadNamed(ctx, fleet.TicketParts, only)
+	if err != nil {
+		return nil, err
+	}
+	loader.LoadFailures(ctx, o, only)
+	for _, err := range o.Unread {
+		s.Warnf("the answer is incomplete: %s", s.Explain(ctx, err))
+	}
+	return o, o.RepairsUnread
+}
+
+func showTicket(ctx context.Context, s *session.Session, node, only string) error {
+	o, err := loadFaults(ctx, s, node)
+	if err != nil {
+		return err
+	}
+	if len(o.Nodes) == 0 && len(o.Maintenances) == 0 {
+		return apierrors.NewNotFound(corev1.Resource("nodes"), node)
+	}
+	ticket := o.Ticket(node, only, s.Hints())
+	return s.Print(ticket, func() { ticketPrinter{s, &ticket}.print() })
+}
+
+func listTickets(ctx context.Context, s *session.Session) error {
+	o, err := loadFaults(ctx, s)
+	if err != nil {
+		return err
+	}
+	list := o.Tickets(s.Hints())
+	return s.Print(list, func() { printTickets(s, list) })
+}
