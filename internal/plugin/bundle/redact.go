@@ -1,11 +1,14 @@
 package bundle
 
 import (
+	"encoding/json"
 	"maps"
 	"regexp"
 	"slices"
 	"strings"
 
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/record"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 )
 
@@ -28,6 +31,9 @@ var credentials = []*regexp.Regexp{
 // ownAnnotations are the prefixes of the annotations that are kept. Others, such as kubectl's copy of the last applied
 // manifest, can contain anything.
 var ownAnnotations = []string{"fettle.dev/", "nodewright.nvidia.com/", "skyhook.nvidia.com/", "readiness.k8s.io/"}
+
+// recordAnnotations have copies of a status, with its messages and its evidence.
+var recordAnnotations = []string{fettlev1alpha1.RecordAnnotation, fettlev1alpha1.MaintenanceRecordsAnnotation, fettlev1alpha1.HaltRecordAnnotation}
 
 // pathVariables are the variables of the agent's pod whose values are kept, because its log names these paths.
 var pathVariables = []any{"FETTLE_HOST_ROOT", "FETTLE_STATE_DIR", "DBUS_SYSTEM_BUS_ADDRESS"}
@@ -115,6 +121,9 @@ func (r *redactor) messages(value any) {
 			if key == "message" || key == "note" || key == "summary" || key == "reason" || key == fleet.NoteAnnotation {
 				parent[key] = r.text(content)
 			}
+			if slices.Contains(recordAnnotations, key) {
+				parent[key] = r.record(content)
+			}
 		case []any:
 			for i := 0; i < len(content) && (key == "args" || key == "command" || key == "kernelLog"); i++ {
 				if word, is := content[i].(string); is {
@@ -123,6 +132,16 @@ func (r *redactor) messages(value any) {
 			}
 		}
 	})
+}
+
+// record applies messages to the JSON of one of recordAnnotations.
+func (r *redactor) record(encoded string) string {
+	var decoded any
+	if json.Unmarshal([]byte(encoded), &decoded) != nil {
+		return r.text(encoded)
+	}
+	r.messages(decoded)
+	return record.Encode(decoded)
 }
 
 // walk calls visit for each key of each map in a decoded value, parents first.

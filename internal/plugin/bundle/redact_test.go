@@ -30,3 +30,17 @@ func TestText(t *testing.T) {
 		}
 	}
 }
+
+func TestEvidenceIsRedactedAlsoInRecords(t *testing.T) {
+	const record = `{"status":{"evidence":{"faults":[{"message":"a\u003clong value","kernelLog":["Xid 79 password=hunter2"]}]}}}`
+	object := map[string]any{
+		"metadata": map[string]any{"annotations": map[string]any{"fettle.dev/record": record, "fettle.dev/maintenance-records": record}},
+		"status":   map[string]any{"kernelLog": []any{"Xid 79 password=hunter2"}},
+	}
+	var r redactor
+	r.hide("a<long value")
+	r.messages(object)
+	if got := fmt.Sprint(object); strings.Contains(got, "hunter2") || strings.Contains(got, "long value") || strings.Count(got, "Xid 79") != 3 {
+		t.Errorf("got %s", got)
+	}
+}
