@@ -211,7 +211,7 @@ func TestPageShowsRepairs(t *testing.T) {
 	s.RepairPolicies[0].Status.Conditions[0].Reason = "Halted"
 	s.Policy.Spec.Freezes = []fettlev1alpha1.Freeze{{Name: "audit", From: ago(time.Hour), Until: ago(-time.Hour)}}
 	web.show(s)
-	p.AwaitText("#repairs", "gpu-nodes", "Halted", "repairs resume gpu-nodes", "Quarantined (StepsFailed)", "Waiting (Approval)", "and 2 more", "the freeze audit")
+	p.AwaitText("#repairs", "gpu-nodes", "Halted", "repairs resume gpu-nodes", "Quarantined (StepsFailed)", "safe to switch off", "Waiting (Approval)", "and 2 more", "fettle ticket", "the freeze audit")
 	p.AwaitText("#attention", "10 Maintenances", "StepsFailed")
 	p.AwaitCount("[data-name=gpu-0000].Maintenance, [data-name=gpu-0001].Quarantined", 2)
 	p.Do(chromedp.Click("#repairs [data-node=gpu-0001]"))

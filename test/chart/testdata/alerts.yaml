@@ -71,6 +71,15 @@ FettleNodesTainted:
     series: {'fettle_rule_nodes{instance="a",rule="r",state="held"}': 1x100, 'fettle_bootstrap_completed_total{instance="a",rule="r"}': 7x100}
     firesAt: 30
     labels: {rule: r, state: held}
+  - name: repairs have the nodes that need service
+    series:
+      'fettle_rule_nodes{instance="a",rule="hardware-service",state="held"}': 2x100
+      'fettle_repair_nodes{instance="a",state="active"}': 1x100
+      'fettle_repair_nodes{instance="a",state="quarantined"}': 1x100
+  - name: no repair has a node that needs service
+    series: {'fettle_rule_nodes{instance="a",rule="hardware-service",state="held"}': 1x100, 'fettle_repair_nodes{instance="a",state="active"}': 0x100}
+    firesAt: 30
+    labels: {rule: hardware-service, state: held}
   - name: new nodes keep joining
     series: {'fettle_rule_nodes{instance="a",rule="r",state="held"}': 3x100, 'fettle_bootstrap_completed_total{instance="a",rule="r"}': 0+1x100}
   - name: the rule is in dry run

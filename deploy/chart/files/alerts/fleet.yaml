@@ -43,13 +43,18 @@ groups:
             The taints of rule {{ $labels.rule }} may be missing or out of date.
             Run: kubectl describe nodereadinessrule {{ $labels.rule }}
           runbook_url: https://github.com/fettle-dev/fettle/blob/main/docs/operations/runbooks.md#fettlerulenotready
-      # A bootstrap-only rule always taints some nodes while new ones keep joining.
+      # A bootstrap-only rule always taints some nodes while new ones keep joining. The taint hardware-service stays for days
+      # while a repair lets jobs finish, and repairs have their own alerts.
       - alert: FettleNodesTainted
         expr: |-
           max without (instance, pod) (
             fettle_rule_nodes{state="held"} > 0
             unless on (instance, rule) fettle_rule_info{dry_run="true"}
             unless on (instance, rule) rate(fettle_bootstrap_completed_total[10m]) > 0
+            unless on (instance, rule) (
+              fettle_rule_nodes{rule="hardware-service",state="held"}
+              <= on (instance) group_left () sum by (instance) (fettle_repair_nodes{state=~"waiting|active|quarantined"})
+            )
           )
         for: 30m
         labels: {severity: warning}

@@ -76,8 +76,8 @@ groups:
         annotations:
           summary: Nodes are quarantined
           description: >-
-            {{ $value }} node(s) stay cordoned until they are released.
-            Run: kubectl fettle repairs list
+            {{ $value }} node(s) stay cordoned until they are repaired and released.
+            Run: kubectl fettle ticket
           runbook_url: https://github.com/fettle-dev/fettle/blob/main/docs/operations/runbooks.md#fettlenodesquarantined
       - alert: FettleRepairNeedsApproval
         expr: max without (instance, pod) (fettle_maintenances_waiting{reason=~"Approval|RolloutFailed"}) > 0
