@@ -20,19 +20,23 @@ import (
 )
 
 // Trim is a cache transform that keeps only what the controller reads from a Host: its node, its agent, its conditions,
-// its failing checks, its shortages and the condition types that the agent publishes. Other objects are returned unchanged.
+// its failing checks and the parts that they name, its shortages and the condition types that the agent publishes.
+// Other objects are returned unchanged.
 func Trim(obj any) (any, error) {
 	host, ok := obj.(*fettlev1alpha1.Host)
 	if !ok {
 		return obj, nil
 	}
 	host.ManagedFields = nil
-	host.Status.Hardware = nil
+	trimParts(host)
 	switch health := host.Status.Health; {
 	case health == nil:
 	case len(health.Checks) == 0 && len(health.Shortages) == 0:
 		host.Status.Health = trimmedHealth
 	default:
+		for i := range health.Checks {
+			health.Checks[i].KernelLog = nil
+		}
 		host.Status.Health = &fettlev1alpha1.HostHealth{Checks: health.Checks, Shortages: health.Shortages}
 	}
 	return host, nil

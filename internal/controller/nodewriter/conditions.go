@@ -35,7 +35,7 @@ func statusPatch(node *corev1.Node, conditions any) ([]byte, error) {
 }
 
 // conditionsPatch builds a patch that sets and removes conditions. It skips conditions that already have the desired
-// status, and returns nil if nothing changes.
+// state, and returns nil if nothing changes.
 func conditionsPatch(node *corev1.Node, conditions []Condition, now time.Time) ([]byte, error) {
 	var patches []any
 	for _, c := range conditions {
@@ -43,7 +43,11 @@ func conditionsPatch(node *corev1.Node, conditions []Condition, now time.Time) (
 		switch {
 		case c.Status == "" && at >= 0:
 			patches = append(patches, map[string]string{"type": c.Type, "$patch": "delete"})
-		case c.Status == "", at >= 0 && node.Status.Conditions[at].Status == c.Status:
+		case c.Status == "":
+		case at >= 0 && node.Status.Conditions[at].Status == c.Status:
+			if tracksMessage(c.Type) && node.Status.Conditions[at].Message != c.Message {
+				patches = append(patches, conditionPatch{Type: c.Type, Reason: c.Reason, Message: c.Message})
+			}
 		default:
 			patches = append(patches, conditionPatch{Type: c.Type, Status: c.Status, Reason: c.Reason, Message: c.Message, LastTransitionTime: &metav1.Time{Time: now}})
 		}

@@ -62,6 +62,9 @@ func Trim(obj any) (any, error) {
 			LastHeartbeatTime:  c.LastHeartbeatTime,
 			LastTransitionTime: c.LastTransitionTime,
 		}
+		if tracksMessage(string(c.Type)) {
+			kept.Message = c.Message
+		}
 		switch c.Reason { // assign constants, so that the node's strings can be garbage collected
 		case fettlev1alpha1.ReasonAgentSilent:
 			kept.Reason = fettlev1alpha1.ReasonAgentSilent
@@ -74,6 +77,11 @@ func Trim(obj any) (any, error) {
 	}
 	shareTaints(trimmed)
 	return trimmed, nil
+}
+
+// tracksMessage reports whether the message of a condition is cached and kept current.
+func tracksMessage(conditionType string) bool {
+	return conditionType == fettlev1alpha1.ConditionQuarantined
 }
 
 // lastTainted is the latest trimmed, tainted node that differed from the one before it.

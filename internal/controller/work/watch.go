@@ -13,6 +13,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/controller/hosts"
 	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
 	"github.com/fettle-dev/fettle/internal/decide/view"
 )
@@ -143,6 +144,9 @@ func (c *Controller) hostChanged(before, after any) {
 	current, okAfter := after.(*fettlev1alpha1.Host)
 	if !okBefore || !okAfter {
 		return
+	}
+	if !hosts.SameParts(previous, current) {
+		c.executor.OnPartsChanged(current.Name)
 	}
 	agentChanged := previous.UID != current.UID || hoststatus.BootID(previous) != hoststatus.BootID(current) || hoststatus.IsReporting(previous) != hoststatus.IsReporting(current) || hoststatus.IsOverdue(previous) != hoststatus.IsOverdue(current)
 	if agentChanged || c.watchesFaults() && !equality.Semantic.DeepEqual(hoststatus.Checks(previous), hoststatus.Checks(current)) {

@@ -250,6 +250,22 @@ func Protected(pods []corev1.Pod, selector labels.Selector) []Remaining {
 	return protected
 }
 
+// PossibleJobs returns the pods that a drain would remove. Any of them may be a job, unless the user has selected those.
+func (c Config) PossibleJobs(pods []corev1.Pod) (all []Remaining) {
+	for i := range pods {
+		if pod := &pods[i]; !c.skips(pod) {
+			all = append(all, RemainingPod(pod, NonInterruptPodsRunning, NoSelectorMessage))
+		}
+	}
+	return all
+}
+
+// NoSelectorMessage explains why a pod that may be a job stays.
+const NoSelectorMessage = "may be a job; to let Fettle evict the other pods, select the jobs with podNonInterruptLabels in the FleetPolicy"
+
+// NotEvicted means that the pod is on a quarantined node whose drain does not run.
+const NotEvicted Reason = "NotEvicted"
+
 // NonInterruptPodsRunning means that the pod is protected and must finish on its own.
 const NonInterruptPodsRunning Reason = "NonInterruptPodsRunning"
 

@@ -101,9 +101,9 @@ func (v *view) drain(a *fettlev1alpha1.Attempt, needed bool) (waits, again bool)
 	switch {
 	case s.Phase == planner.PhaseFailed && a.ActionTime == nil:
 		return true, v.failDrain(a)
-	case v.fleetWait() != planner.Wait{}:
-		s.Reason = string(v.fleetWait().Reason)
-		s.Message = v.fleetWait().Message()
+	case v.FleetWait() != planner.Wait{}:
+		s.Reason = string(v.FleetWait().Reason)
+		s.Message = v.FleetWait().Message()
 	case v.m.Spec.Repair != nil && planner.StaysSchedulable(v.Health.Node):
 		s.Reason = string(planner.Ignored)
 		s.Message = planner.Wait{Reason: planner.Ignored}.Message()
@@ -122,7 +122,7 @@ func (v *view) drainInput() planner.DrainInput {
 	in := drainClock(v.m, v.Health, v.Now)
 	in.Drain = v.Drain
 	in.Protected = v.Protected
-	in.Paused = v.fleetWait() != planner.Wait{}
+	in.Paused = v.FleetWait() != planner.Wait{}
 	in.Wait = v.DrainWait
 	if _, reboots := nextReboot(v.m); reboots && in.Expired() && v.onlyStuckPodsRemain() {
 		in.Timeout = 0 // the next drain step counts them as gone
@@ -156,7 +156,7 @@ func (v *view) act(a *fettlev1alpha1.Attempt) bool {
 		v.waitFor(fettlev1alpha1.MaintenanceDraining, "", "")
 		return false
 	case v.FleetStop != "":
-		v.waitFor(fettlev1alpha1.MaintenanceWorking, string(planner.FleetStopped), v.fleetWait().Message())
+		v.waitFor(fettlev1alpha1.MaintenanceWorking, string(planner.FleetStopped), v.FleetWait().Message())
 		v.requeueAt(v.Now.Add(pollInterval))
 		return false
 	case a.Action == fettlev1alpha1.StepReplace && v.awaitsKubelet():

@@ -2,10 +2,12 @@ package maintenance
 
 import (
 	"fmt"
+	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/parts"
 )
 
 // Event is a change of a Maintenance that is worth an event on its node.
@@ -21,6 +23,8 @@ const (
 	EventFinished    = "MaintenanceFinished"
 	EventQuarantined = "NodeQuarantined"
 	EventReleased    = "QuarantineReleased"
+	EventPartChanged = "PartChanged"
+	EventFailedPart  = "FailedPartInstalled"
 )
 
 // Events returns the events for the change between two versions of a Maintenance.
@@ -34,6 +38,12 @@ func Events(was, is *fettlev1alpha1.Maintenance) []Event {
 		if a.Result != fettlev1alpha1.AttemptSucceeded && a.Result != fettlev1alpha1.AttemptStopped {
 			all = append(all, Event{corev1.EventTypeWarning, EventStepFailed, fmt.Sprintf("%s: %s", a.Action, a.Message)})
 		}
+	}
+	isNew := func(c fettlev1alpha1.PartChange) bool {
+		return !slices.ContainsFunc(was.Status.ChangedParts, func(known fettlev1alpha1.PartChange) bool { return known.New == c.New })
+	}
+	if slices.ContainsFunc(s.ChangedParts, isNew) {
+		all = append(all, Event{corev1.EventTypeNormal, EventPartChanged, parts.DescribeChanges(s.Evidence, s.ChangedParts)})
 	}
 	switch {
 	case was.Quarantines() && Recovered(is):

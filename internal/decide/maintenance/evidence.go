@@ -139,3 +139,10 @@ func FaultOf(m *fettlev1alpha1.Maintenance) *fettlev1alpha1.Trigger {
 	fault.Since = c.Since
 	return &fault
 }
+
+// dropOtherParts removes the largest part of the evidence, which only a quarantine needs.
+func (v *view) dropOtherParts() {
+	if e := v.m.Status.Evidence; e != nil {
+		e.OtherParts = nil
+	}
+}

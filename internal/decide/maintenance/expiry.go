@@ -17,7 +17,7 @@ var expiryPauses = []planner.Reason{planner.FleetPaused, planner.FleetStopped, p
 // pausesExpiry reports whether a freeze, a pause or a halt applies, even if the Maintenance reports another wait.
 func (v *view) pausesExpiry() bool {
 	pauses := func(w planner.Wait) bool { return slices.Contains(expiryPauses, w.Reason) }
-	return v.Frozen && !IsUrgent(v.m) || pauses(v.fleetWait()) || pauses(v.Stop) || pauses(v.Wait)
+	return v.Frozen && !IsUrgent(v.m) || pauses(v.FleetWait()) || pauses(v.Stop) || pauses(v.Wait)
 }
 
 // updateExpiry pauses or resumes the default expiry. A new leader keeps its state until a pass has evaluated the Maintenance.

@@ -9,6 +9,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/observed"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
+	"github.com/fettle-dev/fettle/internal/text"
 )
 
 // maxSubjects is the limit of Trigger.Subjects in the CRD.
@@ -111,6 +112,15 @@ func (h Health) bootID() string {
 		return id
 	}
 	return h.Agent.BootID
+}
+
+// reportedBoot returns the boot that Checks are from, within the limit of the CRD.
+func (h Health) reportedBoot() string {
+	const limit = 64
+	if h.Agent == nil {
+		return text.Truncate(h.bootID(), limit)
+	}
+	return text.Truncate(h.Agent.BootID, limit)
 }
 
 // RunsSteps reports whether the node has an agent that is new enough to run the steps of a Maintenance.

@@ -8,7 +8,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
-	"github.com/fettle-dev/fettle/internal/decide/eviction"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/text"
 )
@@ -59,12 +58,13 @@ type Input struct {
 
 	// OtherWork is true if a rollout or another Maintenance works on a quarantined node.
 	OtherWork bool
-	// Empty is true if the node of a Maintenance that NeedsEmptyNode has no pod left to drain. Superseded is the result of
-	// IsSuperseded.
-	Empty, Superseded bool
-	// Left has the pods that the drain would leave on a node that is Empty.
-	Left []eviction.Remaining
-
+	// Superseded is the result of IsSuperseded.
+	Superseded bool
+	// Pods and Hardware describe a quarantined node. Each is nil if it is not known.
+	Pods     *Pods
+	Hardware *fettlev1alpha1.HostHardware
+	// AutoRelease is that of the policy which has quarantined the node.
+	AutoRelease bool
 	Observed
 }
 
@@ -165,7 +165,7 @@ func (v *view) awaitAdmission() bool {
 	}
 	v.updateExpiry()
 	expires := expiry(v.m)
-	wait := cmp.Or(v.Stop, v.fleetWait(), Precondition(v.m, v.Health), v.Wait)
+	wait := cmp.Or(v.Stop, v.FleetWait(), Precondition(v.m, v.Health), v.Wait)
 	switch {
 	case v.m.Spec.Cancelled, v.m.DeletionTimestamp != nil, v.m.Spec.Released && Holds(v.m):
 		return v.finish(fettlev1alpha1.MaintenanceCancelled, Requested, "cancelled before it started")
@@ -182,7 +182,7 @@ func (v *view) awaitAdmission() bool {
 		if v.m.Spec.Repair != nil && v.Restored.IsZero() {
 			s.BootID = v.Health.bootID()
 		}
-		s.Admission = &fettlev1alpha1.Admission{NotAfter: metav1.NewTime(v.now.Add(planner.AdmissionTime)), Picked: v.now, Before: planner.Before(v.Health.Node, v.Health.Host, v.Gate)}
+		s.Admission = v.newAdmission()
 		v.Unready.Record(s.Admission)
 		v.Granted = false
 		return v.beginStep(firstStep(v.m))
@@ -200,6 +200,10 @@ func (v *view) awaitAdmission() bool {
 	return false
 }
 
+func (v *view) newAdmission() *fettlev1alpha1.Admission {
+	return &fettlev1alpha1.Admission{NotAfter: metav1.NewTime(v.now.Add(planner.AdmissionTime)), Picked: v.now, Before: planner.Before(v.Health.Node, v.Health.Host, v.Gate)}
+}
+
 func previousWait(m *fettlev1alpha1.Maintenance) string {
 	if w := m.Status.WaitingFor; w != nil {
 		return ": " + w.Message
@@ -207,11 +211,12 @@ func previousWait(m *fettlev1alpha1.Maintenance) string {
 	return ""
 }
 
-func (v *view) fleetWait() planner.Wait {
-	if v.paused() || v.FleetStop == "" {
-		return v.Pause
+// FleetWait returns why no node may be disrupted, or the zero Wait.
+func (in *Input) FleetWait() planner.Wait {
+	if in.Pause != (planner.Wait{}) || in.FleetStop == "" {
+		return in.Pause
 	}
-	return planner.Wait{Reason: planner.FleetStopped, Detail: v.FleetStop}
+	return planner.Wait{Reason: planner.FleetStopped, Detail: in.FleetStop}
 }
 
 // rebootedSinceRequest reports whether a requested reboot is no longer needed. For a repair, only the fault decides that.
@@ -251,6 +256,7 @@ func (v *view) recordTrigger() {
 	if f := v.Health.Match(r.When); f != nil {
 		f.Trigger.Policy, f.Trigger.Rule = r.Policy, r.Rule
 		v.m.Status.Trigger = &f.Trigger
+		v.recordFaultBoot()
 	}
 }
 
@@ -303,7 +309,11 @@ func (v *view) finish(phase fettlev1alpha1.MaintenancePhase, reason, message str
 	if phase == fettlev1alpha1.MaintenanceQuarantined { // the node must be no worse than at the admission to return
 		s.Admission.ID = cmp.Or(s.Admission.ID, string(firstUID(v.m)))
 		s.Admission.Drained = false
+		if len(s.Attempts) > 0 { // the release was that of a hold, or came before the failure
+			s.FailedReleases = releaseRequests(v.m)
+		}
 	} else {
+		v.dropOtherParts()
 		v.recordKnownFaults()
 		s.Admission = planner.Remainder(s.Admission) // the gate of waiting Maintenances needs it
 	}
@@ -352,4 +362,5 @@ func (v *view) setConditions() {
 		}
 		apimeta.SetStatusCondition(&s.Conditions, metav1.Condition{Type: c.name, Status: status, Reason: string(s.Phase), LastTransitionTime: v.now})
 	}
+	v.setSafeToSwitchOff()
 }

@@ -82,6 +82,7 @@ func RecordsFor(node *corev1.Node, history []*fettlev1alpha1.Maintenance, now ti
 	var kept []nodeEntry
 	finished := 0
 	for _, entry := range b.entries {
+		entry.Status.Evidence = nil // too large for an object that so many clients watch
 		cordons := entry.keepsNode()
 		if !cordons {
 			finished++
@@ -138,7 +139,8 @@ func (b *recordsBuilder) add(m *fettlev1alpha1.Maintenance) {
 		}
 		return
 	}
-	onlyDeleted := m.DeletionTimestamp != nil && !m.Spec.Released && stored.keepsNode()
+	released := m.Spec.Released && (m.Spec.Cancelled || releaseRequests(m) > m.Status.FailedReleases)
+	onlyDeleted := m.DeletionTimestamp != nil && !released && stored.keepsNode()
 	wasHeld := onlyDeleted && Holds(stored.object()) && !m.Spec.Cancelled
 	switch {
 	case onlyDeleted && m.Status.ReleaseTime != nil:

@@ -7,6 +7,8 @@ import (
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/eviction"
+	"github.com/fettle-dev/fettle/internal/decide/parts"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 )
 
@@ -45,22 +47,34 @@ func IsSuperseded(m *fettlev1alpha1.Maintenance, history []*fettlev1alpha1.Maint
 	})
 }
 
-func (v *view) isEmptied() bool { return AwaitsRepair(v.m) || quarantinesUndrained(v.m) && v.Empty }
+func (v *view) isEmptied() bool { return AwaitsRepair(v.m) || quarantinesUndrained(v.m) && v.isEmpty() }
 
-// NeedsEmptyNode reports whether Next must know if a quarantined node still has pods.
-func NeedsEmptyNode(m *fettlev1alpha1.Maintenance) bool {
+// awaitsEmptyTest reports whether the active test of a recheck has yet to start.
+func awaitsEmptyTest(m *fettlev1alpha1.Maintenance) bool {
 	a := Rechecking(m)
-	startsTest := a != nil && a.Action == fettlev1alpha1.StepVerifyPackage && a.ActionTime == nil
-	return startsTest || AwaitsEmptyNode(m)
+	return a != nil && a.Action == fettlev1alpha1.StepVerifyPackage && a.ActionTime == nil
+}
+
+// NeedsDrain reports whether a quarantine has any use for a drain. It has none if its node may be about to return.
+func NeedsDrain(m *fettlev1alpha1.Maintenance) bool {
+	staysOut := Rechecking(m) == nil && !ReleasePending(m) || awaitsEmptyTest(m)
+	return m.Quarantines() && !isForced(m) && staysOut
 }
 
 // continueQuarantine ends a quarantine, or verifies its node.
 func (v *view) continueQuarantine(nodeGone bool) bool {
-	if v.Empty {
-		RecordPodsLeft(v.m, v.Left, v.Now)
+	s := &v.m.Status
+	if v.isEmpty() && (awaitsEmptyTest(v.m) || AwaitsEmptyNode(v.m)) {
+		left := eviction.Progress{Left: v.Pods.Left}
+		left.Sort()
+		RecordPodsLeft(v.m, left.Left, v.Now)
+	}
+	if !nodeGone {
+		s.ChangedParts = parts.Changes(s.Evidence, v.Hardware, s.ChangedParts, v.now)
+		v.recordFaultBoot()
 	}
 	switch {
-	case isReleased(v.m):
+	case isForced(v.m):
 		v.endQuarantine(fettlev1alpha1.ReleasedByUser)
 	case nodeGone:
 		v.endQuarantine(fettlev1alpha1.ReleasedNodeDeleted)
@@ -76,7 +90,7 @@ func (v *view) continueQuarantine(nodeGone bool) bool {
 
 // needsNoRepair reports whether the fault of a node whose drain timed out has ended with its pods.
 func (v *view) needsNoRepair() bool {
-	if !v.isEmptied() || v.fault() != faultGone {
+	if !v.isEmptied() || v.fault() != faultGone || v.isServiced() {
 		return false
 	}
 	return v.m.Status.Admission == nil || planner.HealthProblems(v.verifyInput()) == ""
@@ -88,6 +102,7 @@ func (v *view) endQuarantine(reason fettlev1alpha1.ReleaseReason) {
 	v.m.Status.ReleaseReason = reason
 	v.recordKnownFaults()
 	if v.m.DeletionTimestamp == nil { // a deleted quarantine may be created again
+		v.dropOtherParts()
 		v.m.Status.Message = strings.TrimSuffix(v.m.Status.Message, releaseHint(v.m))
 	}
 }

@@ -49,10 +49,10 @@ var Results = reasons.Table{
 	{Name: string(planner.Storm), Severity: reasons.Degraded, Description: "the rule matches too many nodes, so the node returned to service instead of escalating", Action: "find the common cause, or correct the check"},
 	{Name: FaultPersists, Severity: reasons.Degraded, Description: "the steps of a Planned rule ran and the node is healthy, but the fault is still reported", Action: "find what sets the fault again; the repair is not repeated for it"},
 	{Name: NotStarted, Severity: reasons.Degraded, Description: "no step could run, for example because the drain timed out or the agent is too old; the node is unchanged", Action: "see the message; a RepairPolicy tries again after an hour"},
-	{Name: StepsFailed, Severity: reasons.Fatal, Description: "no step worked; a node that was away is verified when it returns, and released if it passes", Action: "see `status.attempts`, fix the node, then run `kubectl fettle release NODE`"},
+	{Name: StepsFailed, Severity: reasons.Fatal, Description: "no step worked; a node that was away is verified when it returns, and released if it passes", Action: "fix what `kubectl fettle ticket NODE` shows, then run `kubectl fettle release NODE`"},
 	{Name: DrainTimedOut, Severity: reasons.Fatal, Description: "the node is faulty and its pods did not leave within `drainConfig.timeout`; this is not a failed repair", Action: "wait for the pods or delete them; the node is repaired when it is empty"},
 	{Name: NodeLost, Severity: reasons.Fatal, Description: "the Node was deleted after a step had started, which counts as a failure", Action: "check whether the step broke the node"},
-	{Name: Relapse, Severity: reasons.Fatal, Description: "the fault returned after the last step, or the node reached `limits.perNode`", Action: "check the hardware, then run `kubectl fettle release NODE`"},
+	{Name: Relapse, Severity: reasons.Fatal, Description: "the fault returned after the last step or with the same part after a release, or the node reached `limits.perNode`", Action: "fix what `kubectl fettle ticket NODE` shows, then run `kubectl fettle release NODE`"},
 }
 
 // Waits documents status.waitingFor.reason. During a drain or a step it can also be a reason of the drain or of the HostWork.

@@ -16,15 +16,20 @@ import (
 // startsRecheck reports whether a quarantined node must be verified now. It is asked again after a recheck has failed, so each of
 // its reasons must end with status.recheck.
 func (v *view) startsRecheck() bool {
-	if v.Health.away() || v.Unreported {
+	switch {
+	case ReleasePending(v.m):
+		return true
+	case v.Health.away(), v.Unreported:
 		return false
+	case v.startsAutoRelease():
+		return true
 	}
 	last := v.m.Status.Recheck
 	if last == nil && FailedWhileAway(v.m) {
 		return !v.Health.agentPrecedesBoot(&v.m.Status.Attempts[len(v.m.Status.Attempts)-1])
 	}
 	failedTest := last != nil && last.Action == fettlev1alpha1.StepVerifyPackage
-	return !failedTest && v.sharedFaultHasEnded()
+	return !failedTest && v.faultHasEnded()
 }
 
 // FailedWhileAway reports whether the steps of a quarantined Maintenance failed while its node was away.
@@ -33,10 +38,25 @@ func FailedWhileAway(m *fettlev1alpha1.Maintenance) bool {
 	return s.Reason == StepsFailed && len(s.Attempts) > 0 && s.Attempts[len(s.Attempts)-1].NodeAway
 }
 
-// sharedFaultHasEnded reports whether the node was quarantined for a fault that many nodes had, and now looks healthy.
-func (v *view) sharedFaultHasEnded() bool {
-	mayEnd := HasSharedCause(v.m) && v.m.Status.Reason != DrainTimedOut && !v.activeTestFailed()
-	return mayEnd && v.fault() == faultGone && planner.HealthProblems(v.verifyInput()) == ""
+// faultHasEnded reports whether the node was quarantined for a fault that can end by itself, and now looks healthy. That is one which
+// many nodes had, or one that let jobs finish. A reboot only erases some of the latter, and one that keeps returning needs a person.
+func (v *view) faultHasEnded() bool {
+	s := &v.m.Status
+	sameBoot := s.Trigger != nil && s.Trigger.BootID == v.Health.reportedBoot()
+	mayEnd := HasSharedCause(v.m) || FinishesJobs(v.m) && sameBoot && s.Reason != Relapse
+	otherCause := s.Reason == DrainTimedOut || v.activeTestFailed()
+	return mayEnd && !otherCause && v.looksHealthy()
+}
+
+func (v *view) looksHealthy() bool {
+	return v.fault() == faultGone && planner.HealthProblems(v.verifyInput()) == ""
+}
+
+// recordFaultBoot stores the boot in which the node shows a fault that lets jobs finish.
+func (v *view) recordFaultBoot() {
+	if t := v.m.Status.Trigger; t != nil && FinishesJobs(v.m) && v.ownFault() != nil {
+		t.BootID = v.Health.reportedBoot()
+	}
 }
 
 // Rechecking returns the attempt that verifies a quarantined node now, or nil.
@@ -57,7 +77,15 @@ func HasOtherWork(m *fettlev1alpha1.Maintenance, history []*fettlev1alpha1.Maint
 func (v *view) recheck() bool {
 	a := Rechecking(v.m)
 	switch admission := v.m.Status.Admission; {
-	case admission == nil: // an earlier release has dropped the baseline
+	case admission == nil && ReleasePending(v.m): // an earlier release has dropped the baseline
+		v.m.Status.Admission = v.newAdmission()
+		v.m.Status.Admission.ID = string(firstUID(v.m))
+		return true
+	case admission == nil:
+		return false
+	case v.OtherWork && ReleasePending(v.m):
+		v.abandonRecheck()
+		v.waitFor(fettlev1alpha1.MaintenanceQuarantined, planner.AwaitsHealth, "the node is verified when the other work on it has ended")
 		return false
 	case v.OtherWork, planner.Uncordoned(admission, v.Health.Node):
 		v.abandonRecheck()
@@ -111,16 +139,19 @@ func (v *view) verifyRecheck(a *fettlev1alpha1.Attempt) bool {
 		return v.beginRecheck(fettlev1alpha1.StepVerifyPackage)
 	case next.Action == planner.Close:
 		v.endRecheck(fettlev1alpha1.AttemptSucceeded, "")
-		v.m.Status.Message = "the node passed its verification during the quarantine, and returned to service"
-		v.endQuarantine(fettlev1alpha1.ReleasedRecovered)
+		v.m.Status.Message = "the node passed its verification during the quarantine, and returned to service" + v.describeParts()
+		v.endQuarantine(v.releaseReason())
 		return false
-	case next.Summary.Phase != planner.PhaseFailed:
+	case next.Summary.Phase != planner.PhaseFailed && !v.cannotPass(a, in):
 	case v.FleetStop != "":
 		next.RequeueAfter = pollInterval
+	case v.isServiced() && v.ownFault() != nil:
+		return v.failRecheck(fettlev1alpha1.AttemptFailed, describeGateFailure(in))
 	default:
 		return v.failRecheck(fettlev1alpha1.AttemptNotVerified, describeGateFailure(in))
 	}
 	v.awaitHealth(fettlev1alpha1.MaintenanceQuarantined, in, next)
+	v.requeueAt(a.VerifyTime.Add(firstResultsTime))
 	return false
 }
 
@@ -130,13 +161,13 @@ func (v *view) startTest(a *fettlev1alpha1.Attempt) bool {
 		return v.failRecheck(fettlev1alpha1.AttemptFailed, problem)
 	}
 	v.requeueAt(v.Now.Add(pollInterval))
-	switch stop := cmp.Or(v.fleetWait(), v.Stop); {
+	switch stop := cmp.Or(v.FleetWait(), v.Stop); {
 	case stop != planner.Wait{}:
 		return v.recheckWaitsFor(stop)
 	case !v.Health.Reporting || v.Unreported:
 		v.waitFor(fettlev1alpha1.MaintenanceQuarantined, planner.AgentSilent, agentSilentMessage)
 		return false
-	case !v.Empty || !v.Cordoned:
+	case !v.isEmpty() || !v.Cordoned:
 		v.waitFor(fettlev1alpha1.MaintenanceQuarantined, AwaitsEmpty, "verify.package runs when the node is empty; to speed that up, run: kubectl drain --ignore-daemonsets "+v.m.Spec.NodeName)
 		return false
 	}
@@ -183,7 +214,8 @@ func (v *view) recheckWaitsFor(wait planner.Wait) bool {
 func (v *view) failRecheck(result, message string) bool {
 	v.endRecheck(result, message)
 	s := &v.m.Status
-	s.Message = text.Truncate(fmt.Sprintf("%s during the quarantine: %.650s", s.Recheck.Action, message)+releaseHint(v.m), maxMessage)
+	s.Message = text.Truncate(fmt.Sprintf("%s during the quarantine: %.550s", s.Recheck.Action, message)+v.describeParts()+releaseHint(v.m), maxMessage)
+	s.FailedReleases = max(s.FailedReleases, releaseRequests(v.m))
 	return false
 }
 

@@ -1,7 +1,10 @@
 package maintenance
 
 import (
+	"math"
 	"slices"
+
+	"k8s.io/apimachinery/pkg/api/equality"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/record"
@@ -28,7 +31,8 @@ func recordOf(m *fettlev1alpha1.Maintenance) (_ Record, stored bool) {
 func Annotation(m *fettlev1alpha1.Maintenance, status *fettlev1alpha1.MaintenanceStatus) string {
 	r, stored := recordOf(m)
 	current := stored && milestone(&r.Status) == milestone(status) && sameExpiry(&r.Status, status)
-	if status.Phase == "" || current {
+	sameParts := (r.Status.Evidence == nil) == (status.Evidence == nil) && equality.Semantic.DeepEqual(r.Status.ChangedParts, status.ChangedParts)
+	if status.Phase == "" || current && sameParts {
 		return m.Annotations[fettlev1alpha1.RecordAnnotation]
 	}
 	r.Status = lasting(status)
@@ -45,17 +49,17 @@ func lasting(status *fettlev1alpha1.MaintenanceStatus) fettlev1alpha1.Maintenanc
 }
 
 // milestone grows with each attempt, each action, the end, the result of a recheck and the release. A record is written only
-// when it or the expiry changes.
+// when it, the expiry or the parts change.
 func milestone(s *fettlev1alpha1.MaintenanceStatus) int {
 	const finished = 1000
 	last := len(s.Attempts) - 1
 	switch {
 	case s.ReleaseTime != nil:
-		return finished + 2
+		return math.MaxInt32
 	case s.Recheck != nil && s.Recheck.EndTime != nil:
-		return finished + 1
+		return finished + 2*int(s.FailedReleases) + 1
 	case s.EndTime != nil:
-		return finished
+		return finished + 2*int(s.FailedReleases)
 	case last >= 0 && s.Attempts[last].ActionTime != nil:
 		return 2*len(s.Attempts) + 1
 	}

@@ -1,7 +1,13 @@
 package maintenance
 
 import (
+	"fmt"
+	"slices"
+	"time"
+
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/parts"
+	"github.com/fettle-dev/fettle/internal/decide/planner"
 )
 
 // releaseRequests returns how often a user has released a Maintenance.
@@ -15,4 +21,90 @@ func releaseRequests(m *fettlev1alpha1.Maintenance) int32 {
 // ReleasePending reports whether a user has released a quarantine, and its verification has no result yet.
 func ReleasePending(m *fettlev1alpha1.Maintenance) bool {
 	return m.Quarantines() && releaseRequests(m) > m.Status.FailedReleases
+}
+
+// isForced reports whether a user has ended a quarantine without its verification.
+func isForced(m *fettlev1alpha1.Maintenance) bool {
+	return m.Spec.Released && m.Spec.Cancelled || m.DeletionTimestamp != nil
+}
+
+func (v *view) isPartReplaced() bool {
+	return parts.Replaced(v.m.Status.Evidence, v.m.Status.ChangedParts)
+}
+
+// isServiced reports whether a person has worked on a quarantined node. It must then be fit, and not only as healthy as before.
+func (v *view) isServiced() bool {
+	wasReleased := v.m.Status.FailedReleases > 0 && v.m.Status.Recheck != nil
+	returnsByItself := v.AutoRelease && (wasReleased || v.isPartReplaced())
+	return ReleasePending(v.m) || v.m.Quarantines() && returnsByItself
+}
+
+// startsAutoRelease reports whether a serviced node is verified without a command: after each new part, and when the end of another
+// problem lets it pass. If its own fault has remained, or the active test has failed, a reboot must not count as a cure.
+func (v *view) startsAutoRelease() bool {
+	last := v.m.Status.Recheck
+	if !v.isServiced() {
+		return false
+	}
+	untested := func(c fettlev1alpha1.PartChange) bool { return last == nil || last.StartTime.Before(&c.Time) }
+	if v.isPartReplaced() && slices.ContainsFunc(v.m.Status.ChangedParts, untested) {
+		return true
+	}
+	otherProblem := last.Action == fettlev1alpha1.StepVerify && last.Result == fettlev1alpha1.AttemptNotVerified
+	return otherProblem && v.looksHealthy()
+}
+
+// extraSoak returns how much longer a new part must stay healthy. Its installation took a reboot, which has hidden this fault before.
+func (v *view) extraSoak() time.Duration {
+	const limit = 6 * time.Hour
+	if v.m.Spec.Repair == nil || ReleasePending(v.m) || !v.isServiced() {
+		return 0
+	}
+	return min(2*time.Duration(v.m.Spec.Repair.RelapseSeconds)*time.Second, limit)
+}
+
+// ownFault returns the present form of the fault for which the node was quarantined, or nil.
+func (v *view) ownFault() *Fault {
+	if r := v.m.Spec.Repair; r != nil {
+		return v.Health.Match(r.When)
+	}
+	if t := FaultOf(v.m); t != nil {
+		return v.Health.Match([]fettlev1alpha1.FaultMatch{{Check: t.Check, Reasons: []string{t.Reason}}})
+	}
+	return nil
+}
+
+// cannotPass reports whether a serviced node need not use up its timeout, because more time would change nothing. After a boot, a
+// driver or a link may need all of it.
+func (v *view) cannotPass(a *fettlev1alpha1.Attempt, in planner.VerifyInput) bool {
+	settled := v.Now.Add(-firstResultsTime)
+	recent := a.VerifyTime.After(settled) || v.Health.awaySince(settled)
+	if !v.isServiced() || recent || v.awaitsChecks() {
+		return false
+	}
+	if f := v.ownFault(); f != nil && !f.Due.After(v.Now) {
+		return true
+	}
+	return in.LacksGPUs() || in.Unfit() != "" && !v.Health.awaySince(v.Now.Add(-planner.GateTime(in.Gate)))
+}
+
+// releaseReason returns why a quarantine ends whose node has passed its verification.
+func (v *view) releaseReason() fettlev1alpha1.ReleaseReason {
+	switch {
+	case !ReleasePending(v.m) && v.isPartReplaced():
+		return fettlev1alpha1.ReleasedPartReplaced
+	case v.isServiced():
+		return fettlev1alpha1.ReleasedByUser
+	}
+	return fettlev1alpha1.ReleasedRecovered
+}
+
+// describeParts returns the changes of parts as the end of a message.
+func (v *view) describeParts() string {
+	s := &v.m.Status
+	relevant := len(s.ChangedParts) > 0 || v.isServiced()
+	if changes := parts.DescribeChanges(s.Evidence, s.ChangedParts); relevant && changes != "" {
+		return fmt.Sprintf("; %.250s", changes)
+	}
+	return ""
 }

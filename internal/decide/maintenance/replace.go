@@ -65,7 +65,7 @@ func (v *view) awaitDeletion(a *fettlev1alpha1.Attempt) bool {
 		return true
 	}
 	draining, _ := v.drain(a, drains(a.Action, v.Health))
-	switch stop := cmp.Or(v.fleetWait(), v.stopBeforeAction()); {
+	switch stop := cmp.Or(v.FleetWait(), v.stopBeforeAction()); {
 	case draining, v.awaitsKubelet():
 	case stop != planner.Wait{}:
 		v.waitFor(fettlev1alpha1.MaintenanceWorking, string(stop.Reason), stop.Message())

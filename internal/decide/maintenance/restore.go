@@ -69,6 +69,7 @@ func earlierRecord(m *fettlev1alpha1.Maintenance, node *corev1.Node) (_ Record, 
 	inherited := stored && own.UID != m.UID
 	found = inherited && m.Status.Phase == "" && fits(m, &own.Status)
 	for _, entry := range entriesOf(node) {
+		entry.Status.Evidence = own.Status.Evidence
 		switch {
 		case entry.Key != own.Key || !fits(m, &entry.Status):
 		case moved && endedWithNode:

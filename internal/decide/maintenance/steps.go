@@ -90,6 +90,11 @@ func IsUrgent(m *fettlev1alpha1.Maintenance) bool {
 	return m.Spec.Urgency == fettlev1alpha1.UrgencyUrgent
 }
 
+// FinishesJobs reports whether a Maintenance is the repair of a fault with which running jobs can finish.
+func FinishesJobs(m *fettlev1alpha1.Maintenance) bool {
+	return m.Spec.Repair != nil && m.Spec.Repair.FinishJobs
+}
+
 // KindOf returns the kind of work that a Maintenance is for the planner's guards.
 func KindOf(m *fettlev1alpha1.Maintenance) planner.Kind {
 	switch {

@@ -22,6 +22,9 @@ func (v *view) verifyInput() planner.VerifyInput {
 	if !isStopping(v.m) && v.fault() == faultGone {
 		in.Problem = v.remainingFault(in)
 	}
+	if v.isServiced() && len(in.Regressions()) == 0 {
+		in.Problem = cmp.Or(in.Problem, in.Unfit())
+	}
 	return in
 }
 
@@ -92,6 +95,9 @@ func (v *view) gate(a *fettlev1alpha1.Attempt, soaks bool) *fettlev1alpha1.Healt
 		gate.Soak = cmp.Or(own.Soak, gate.Soak)
 		gate.Timeout = cmp.Or(own.Timeout, gate.Timeout)
 	}
+	if extra := v.extraSoak(); extra > 0 {
+		gate.Soak = &metav1.Duration{Duration: cmp.Or(gate.Soak, &metav1.Duration{}).Duration + extra}
+	}
 	if !soaks {
 		gate.Soak = nil
 	}
@@ -105,17 +111,22 @@ func (v *view) gate(a *fettlev1alpha1.Attempt, soaks bool) *fettlev1alpha1.Healt
 // problem returns what the verification needs besides the health gate, or "". A Planned repair does not wait for its fault to
 // end, because the node is not broken.
 func (v *view) problem() string {
-	pending := func(c fettlev1alpha1.UnverifiedCondition) bool { return c.Status == fettlev1alpha1.VerificationPending }
-	p := v.reported()
-	complete := p != nil && p.Status == nodewrightv1alpha1.StatusComplete
-	// An agent that rejects work never completes the attempt. One that only cannot run packages does.
-	if complete && slices.ContainsFunc(p.Unverified, pending) || !complete && v.Health.RunsSteps() && v.Rejected == nil {
+	if v.awaitsChecks() {
 		return "waiting for the checks to run again"
 	}
 	if isUrgentRepair(v.m) && v.fault() != faultGone {
 		return v.describeRemaining()
 	}
 	return ""
+}
+
+// awaitsChecks reports whether the agent has yet to run its checks for the current attempt.
+func (v *view) awaitsChecks() bool {
+	if p := v.reported(); p != nil && p.Status == nodewrightv1alpha1.StatusComplete {
+		return slices.ContainsFunc(p.Unverified, func(c fettlev1alpha1.UnverifiedCondition) bool { return c.Status == fettlev1alpha1.VerificationPending })
+	}
+	// An agent that rejects work never completes the attempt. One that only cannot run packages does.
+	return v.Health.RunsSteps() && v.Rejected == nil
 }
 
 // remainingFault describes what is still fatal in the conditions of the checks that a repair is for, or returns "".

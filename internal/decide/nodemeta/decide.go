@@ -86,7 +86,7 @@ type Decision struct {
 type Condition struct {
 	Type   string
 	Status corev1.ConditionStatus
-	// Reason and Message are written only when the status changes.
+	// Reason and Message are written only when the status changes, except for a quarantine.
 	Reason, Message string
 }
 

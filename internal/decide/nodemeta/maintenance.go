@@ -1,6 +1,8 @@
 package nodemeta
 
 import (
+	"slices"
+
 	corev1 "k8s.io/api/core/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
@@ -65,8 +67,11 @@ func (d *decisionBuilder) publishQuarantine(m *Maintenance) {
 		return
 	}
 	d.annotate(fettlev1alpha1.MaintenanceRecordsAnnotation, m.Records)
+	current := slices.ContainsFunc(d.node.Status.Conditions, func(c corev1.NodeCondition) bool {
+		return c.Type == fettlev1alpha1.ConditionQuarantined && c.Status == corev1.ConditionTrue && c.Message == m.Quarantine
+	})
 	switch status := statusOf(d.node, fettlev1alpha1.ConditionQuarantined); {
-	case m.Quarantine != "" && status != corev1.ConditionTrue:
+	case m.Quarantine != "" && !current:
 		d.Conditions = append(d.Conditions, Condition{Type: fettlev1alpha1.ConditionQuarantined, Status: corev1.ConditionTrue, Reason: "Quarantined", Message: m.Quarantine})
 	case m.Quarantine == "" && status != "":
 		d.Conditions = append(d.Conditions, Condition{Type: fettlev1alpha1.ConditionQuarantined})

@@ -102,7 +102,7 @@ func (v *VerifyInput) Regressions() []string {
 	var checks, devices []string
 	for _, s := range shortages {
 		if gatesDevices(gate, s.Condition) && hasGrown(s, before.Shortages) {
-			devices = append(devices, fmt.Sprintf("the node has %d of %d %s", s.Present, s.Expected, s.Kind))
+			devices = append(devices, describeShortage(s))
 		}
 	}
 	for _, c := range failing {
@@ -127,6 +127,46 @@ func (v *VerifyInput) Regressions() []string {
 		devices = append(summarize(devices), acceptHint)
 	}
 	return append(devices, summarize(checks)...)
+}
+
+// Unfit describes the missing devices, the fatal checks and the need for service that the gate covers, even if they are not new.
+func (v *VerifyInput) Unfit() string {
+	gate := orDefault(v.Gate)
+	failing, shortages := v.evidence()
+	var devices, checks []string
+	for _, s := range shortages {
+		if gatesDevices(gate, s.Condition) {
+			devices = append(devices, describeShortage(s))
+		}
+	}
+	if len(devices) > 0 {
+		devices = append(summarize(devices), acceptHint)
+	}
+	const service = fettlev1alpha1.ConditionNoServiceNeeded
+	condition, _ := conditionOf(v.Node, service)
+	needsService := condition.Status == corev1.ConditionFalse && !slices.Contains(gate.Ignore, service)
+	if needsService {
+		checks = append(checks, service+" is False")
+	}
+	for _, c := range failing {
+		isFatal := c.Status == CheckFatal && gatesCheck(gate, c.Condition)
+		if isFatal || needsService && c.Status == CheckDegraded {
+			checks = append(checks, describeCheck(c))
+		}
+	}
+	return strings.Join(append(devices, summarize(checks)...), "; ")
+}
+
+// LacksGPUs reports whether GPUs or NVSwitches that the gate covers are missing. They are counted without a driver.
+func (v *VerifyInput) LacksGPUs() bool {
+	_, shortages := v.evidence()
+	return slices.ContainsFunc(shortages, func(s fettlev1alpha1.DeviceShortage) bool {
+		return s.Condition == fettlev1alpha1.ConditionGPUReady && gatesDevices(orDefault(v.Gate), s.Condition)
+	})
+}
+
+func describeShortage(s fettlev1alpha1.DeviceShortage) string {
+	return fmt.Sprintf("the node has %d of %d %s", s.Present, s.Expected, s.Kind)
 }
 
 func describeCheck(c fettlev1alpha1.FailingCheck) string {

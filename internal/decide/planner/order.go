@@ -65,11 +65,12 @@ func (a *admitter) sortMembers(r *Rollout, members []int) {
 	})
 }
 
-// sortRequests sorts requests into admission order within their urgency. Urgent ones start from oldest to newest.
+// sortRequests sorts requests into admission order within their urgency. Urgent ones start from oldest to newest, and those
+// that can wait for jobs last.
 func (a *admitter) sortRequests(requests []int) {
 	precedenceOf := func(r *Request) precedence {
 		if r.Kind.Urgent() {
-			return precedence{}
+			return precedence{busy: r.FinishesJobs}
 		}
 		return a.precedenceOf(r.Node, r.Busy, r.DomainStarted)
 	}

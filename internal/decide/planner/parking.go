@@ -71,6 +71,7 @@ func (q *requestQueue) concurrencyQuotas(r *Request) (quotas []int) {
 func (q *requestQueue) overtakes(r *Request) bool {
 	p := q.fleet.Nodes[r.Node].Parking
 	_, decided := q.decision.Parked[r.Node]
-	yields := p.Waits() && p.Yields && !p.Kind.Urgent()
+	canWait := !p.Kind.Urgent() || cmp.Or(q.active[r.Node], r).FinishesJobs && !r.FinishesJobs
+	yields := p.Waits() && p.Yields && canWait
 	return yields && !decided && r.Kind.Urgent()
 }

@@ -33,6 +33,8 @@ type Request struct {
 	Busy bool
 	// WhenIdle is true if the request leaves its node to other work until it is admitted.
 	WhenIdle bool
+	// FinishesJobs is true for a repair that can wait for jobs, so that other urgent requests go first.
+	FinishesJobs bool
 	// OnlyQuarantines is true if the request runs no step, so that other work need not release the node first.
 	OnlyQuarantines bool
 	// DomainStarted is when planned requests of about the same age last started in the node's domain, or zero.

@@ -10,12 +10,14 @@ import (
 )
 
 // matchDuringWork returns the fault of a rule on a node that other work has, or nil. Work causes many faults, so only a rule that
-// calls for a quarantine matches: the work's reboot would erase its fault.
+// calls for a quarantine matches: the work's reboot would erase its fault. One with finishJobs does not, because a reboot makes
+// links flap, and a fault that outlasts the work is found then.
 func (e *evaluation) matchDuringWork(n *Node, rule int) *maintenance.Fault {
 	rules := e.policy.Spec.Rules
 	history := e.History[n.Node.Name]
 	quarantines := !isPlanned(&rules[rule]) && len(rules[rule].Steps) > 0 && rules[rule].Steps[0].Action() == fettlev1alpha1.StepQuarantine
-	if !quarantines || slices.ContainsFunc(history, (*fettlev1alpha1.Maintenance).Quarantines) {
+	needsRelease := func(m *fettlev1alpha1.Maintenance) bool { return m.Quarantines() && !maintenance.FinishesJobs(m) }
+	if !quarantines || rules[rule].FinishJobs || slices.ContainsFunc(history, needsRelease) {
 		return nil
 	}
 	var claimed []fettlev1alpha1.FaultMatch
@@ -46,7 +48,8 @@ func (e *evaluation) markFaultsDuringWork(n *Node) {
 	for _, m := range e.History[n.Node.Name] {
 		endsWithFault := !m.Finished() || m.Quarantines() && maintenance.HasSharedCause(m)
 		unmarked := e.owns(m) && maintenance.OnlyQuarantines(m) && !maintenance.SeenDuringWork(m)
-		if endsWithFault && unmarked && e.mayEraseFault(n) && n.Match(m.Spec.Repair.When) != nil {
+		needsMark := endsWithFault && unmarked && !maintenance.FinishesJobs(m)
+		if needsMark && e.mayEraseFault(n) && n.Match(m.Spec.Repair.When) != nil {
 			e.Annotations = append(e.Annotations, Annotation{m, fettlev1alpha1.DuringWorkAnnotation, "true"})
 		}
 	}

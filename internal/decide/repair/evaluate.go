@@ -227,7 +227,7 @@ func (e *evaluation) matchNode(n *Node, byRule []map[string]*maintenance.Fault) 
 			fault = e.matchDuringWork(n, r)
 			into = &duringWork
 		} else {
-			fault = n.Match(rules[r].When)
+			fault = e.matchBesideService(n, &rules[r])
 		}
 		if fault == nil {
 			continue
@@ -252,20 +252,39 @@ func (e *evaluation) matchNode(n *Node, byRule []map[string]*maintenance.Fault) 
 	return faultyNode{}
 }
 
+// matchBesideService returns the fault of a rule, apart from one whose jobs the repair of another rule lets finish.
+func (e *evaluation) matchBesideService(n *Node, rule *fettlev1alpha1.RepairRule) *maintenance.Fault {
+	health := n.Health
+	for _, m := range e.History[n.Node.Name] {
+		if !rule.FinishJobs && maintenance.FinishesJobs(m) && e.hasNode(m) {
+			health = health.Without(m.Spec.Repair.When)
+		}
+	}
+	return health.Match(rule.When)
+}
+
 // busyWith returns the Maintenance that keeps a rule off a node, or nil.
 func (e *evaluation) busyWith(n *Node, rule *fettlev1alpha1.RepairRule) *fettlev1alpha1.Maintenance {
 	for _, m := range e.History[n.Node.Name] {
-		if e.hasNode(m) && (isPlanned(rule) || !yieldsToUrgent(m)) {
+		if e.hasNode(m) && !yieldsTo(m, rule) {
 			return m
 		}
 	}
 	return nil
 }
 
-// yieldsToUrgent reports whether a Maintenance gives its node to an urgent repair.
-func yieldsToUrgent(m *fettlev1alpha1.Maintenance) bool {
+// yieldsTo reports whether a Maintenance lets a rule repair its node. Jobs cannot finish on a node that has broken.
+func yieldsTo(m *fettlev1alpha1.Maintenance, rule *fettlev1alpha1.RepairRule) bool {
 	waitsForPods := m.Status.Phase == fettlev1alpha1.MaintenanceDraining && !maintenance.Acted(m)
-	return maintenance.AwaitsRepair(m) || waitsForPods && !maintenance.IsUrgent(m)
+	switch {
+	case isPlanned(rule):
+		return false
+	case maintenance.AwaitsRepair(m):
+		return true
+	case maintenance.FinishesJobs(m) && !rule.FinishJobs:
+		return waitsForPods || maintenance.HasPods(m)
+	}
+	return waitsForPods && !maintenance.IsUrgent(m)
 }
 
 // detectStorms pauses the rules that match too many nodes, until their cooldown has passed.
@@ -390,12 +409,13 @@ func (e *evaluation) firstRule(n faultyNode) (int, *fettlev1alpha1.Maintenance) 
 	return -1, nil
 }
 
-// startsSooner reports whether a rule skips a wait that another has: for a window, or for an idle node.
+// startsSooner reports whether a rule skips a wait that another has: for a window, or for jobs.
 func startsSooner(rule, than *fettlev1alpha1.RepairRule) bool {
 	if isPlanned(rule) != isPlanned(than) {
 		return isPlanned(than)
 	}
-	return than.WhenIdle && !rule.WhenIdle
+	waits := func(r *fettlev1alpha1.RepairRule) bool { return r.WhenIdle || r.FinishJobs }
+	return waits(than) && !waits(rule)
 }
 
 // soonerFaults returns what the rules that start sooner than one rule match on a node, apart from that rule's fault.

@@ -11,6 +11,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+	"github.com/fettle-dev/fettle/internal/decide/parts"
 	"github.com/fettle-dev/fettle/internal/text"
 )
 
@@ -28,21 +29,24 @@ const (
 // one on the node.
 func (e *evaluation) newRepair(n *Node, rule *fettlev1alpha1.RepairRule, fault *maintenance.Fault) (_ *fettlev1alpha1.Maintenance, open bool) {
 	_, probation := verificationOf(&e.policy.Spec, rule)
-	// last is the newest repair of the rule, and cured the newest that has worked. A released quarantine resets the history.
+	// last is the newest repair of the rule, and cured the newest that has worked. A released quarantine resets the history, and
+	// a new part does not have that of the old one.
 	var last, cured *fettlev1alpha1.Maintenance
 	repairs := 0
+	faulty := faultyParts(n, fault)
 	for _, m := range e.History[n.Node.Name] {
 		if e.owns(m) && m.Spec.Repair.Rule == rule.Name {
 			if last = m; !m.Finished() {
 				return nil, true
 			}
-			if m.Status.Phase == fettlev1alpha1.MaintenanceSucceeded && m.Status.Reason == maintenance.Verified {
+			if m.Status.Phase == fettlev1alpha1.MaintenanceSucceeded && m.Status.Reason == maintenance.Verified && !wasForOldPart(m, faulty) {
 				cured = m
 			}
 		}
 		switch start := m.Status.StartTime; {
 		case resetsHistory(m):
 			repairs, cured = 0, nil
+		case wasForOldPart(m, faulty):
 		case e.owns(m) && countsForNode(m) && start != nil && e.Now.Sub(start.Time) < e.limits.Within:
 			repairs++
 		}
@@ -51,9 +55,11 @@ func (e *evaluation) newRepair(n *Node, rule *fettlev1alpha1.RepairRule, fault *
 		return nil, false
 	}
 	first, reason := 0, maintenance.Describe(&fault.Trigger)
+	var returned *metav1.Time // when the node returned to service with the fault hidden
 	if cured != nil && len(cured.Status.Attempts) > 0 && e.Now.Sub(cured.Status.EndTime.Time) < probation {
 		first, reason = lastStep(cured)+1, reason+" again within "+probation.String()+" of its repair"
 		first = max(first, stepAfterReboots(rule.Steps, cured))
+		returned = cured.Status.EndTime
 	}
 	untried := e.firstUntried(n, rule, fault, probation)
 	if untried > first {
@@ -64,7 +70,12 @@ func (e *evaluation) newRepair(n *Node, rule *fettlev1alpha1.RepairRule, fault *
 	if continues {
 		first = max(first, lastStep(last))
 	}
+	part, released := e.unchangedPart(n, rule, faulty)
 	switch {
+	case !isPlanned(rule) && released != nil:
+		first = len(rule.Steps)
+		reason = fmt.Sprintf("%s again after a release, and %s %s has not been replaced", maintenance.Describe(&fault.Trigger), parts.Noun(part.Kind), parts.ID(part))
+		returned = released.Status.ReleaseTime
 	case isPlanned(rule) && untried >= len(rule.Steps):
 		return nil, false
 	case isPlanned(rule) && first >= len(rule.Steps) && cured != nil: // the node is not broken, but must not reboot in a loop
@@ -79,6 +90,9 @@ func (e *evaluation) newRepair(n *Node, rule *fettlev1alpha1.RepairRule, fault *
 		Annotations: map[string]string{fettlev1alpha1.RepairSettingsAnnotation: hashOf(spec)},
 	}}
 	m.Spec.NodeName, m.Spec.Reason, m.Spec.Repair.FirstStep = n.Node.Name, text.Truncate(reason, maxReason), int32(first)
+	if returned != nil {
+		m.Spec.Repair.RelapseSeconds = int32(max(min(fault.Trigger.Since.Sub(returned.Time), e.Now.Sub(returned.Time)), 0) / time.Second)
+	}
 	m.Spec.Approved = continues && last.Spec.Approved
 	return m, false
 }
@@ -94,7 +108,7 @@ func lastStep(m *fettlev1alpha1.Maintenance) int {
 // resetsHistory reports whether a Maintenance shows that a person has fixed or replaced the node.
 func resetsHistory(m *fettlev1alpha1.Maintenance) bool {
 	reason := maintenance.ReleaseReasonOf(m)
-	return reason == fettlev1alpha1.ReleasedByUser || reason == fettlev1alpha1.ReleasedNodeDeleted
+	return reason == fettlev1alpha1.ReleasedByUser || reason == fettlev1alpha1.ReleasedPartReplaced || reason == fettlev1alpha1.ReleasedNodeDeleted
 }
 
 // countsForNode reports whether a repair that has started counts against limits.perNode. One whose fault ended by itself does,

@@ -47,7 +47,7 @@ func (f Fleet) AddRequests(to *planner.Fleet, results map[string]*Result) (all [
 			r := planner.Request{
 				Name: m.Name, Node: at, Created: m.CreationTimestamp.Time, Kind: maintenance.KindOf(m), Active: active,
 				Holds: maintenance.Holds(m), Approved: m.Spec.Approved || m.Spec.Repair == nil, Stalled: n.Stalled, Bulk: m.Spec.Bulk,
-				DuringHold: maintenance.EnclosingHold(m, history), OnlyQuarantines: maintenance.OnlyQuarantines(m),
+				DuringHold: maintenance.EnclosingHold(m, history), OnlyQuarantines: maintenance.OnlyQuarantines(m), FinishesJobs: maintenance.FinishesJobs(m),
 			}
 			node.StaysOnHold = node.StaysOnHold || r.DuringHold != ""
 			stop := b.limit(&r, m, n)
@@ -133,8 +133,9 @@ func (f Fleet) restoreWait(m *fettlev1alpha1.Maintenance) planner.Wait {
 // nodeWait returns why a Maintenance cannot start because of the history or the health of its node.
 func (f Fleet) nodeWait(m *fettlev1alpha1.Maintenance, n *Node) planner.Wait {
 	for _, other := range f.History[n.Node.Name] {
+		passes := maintenance.AwaitsRepair(other) || maintenance.FinishesJobs(other) && maintenance.IsUrgent(m) && !maintenance.FinishesJobs(m)
 		switch {
-		case other.Quarantines() && m.Spec.Repair != nil && !maintenance.AwaitsRepair(other), // a person may still work on a quarantined node
+		case other.Quarantines() && m.Spec.Repair != nil && !passes, // a person may still work on a quarantined node
 			other.Finished() && !other.Quarantines() && slices.Contains(other.Finalizers, fettlev1alpha1.MaintenanceFinalizer): // a remediator is cleaning up
 			return planner.Wait{Reason: planner.MaintenanceOpen, Detail: other.Name}
 		}

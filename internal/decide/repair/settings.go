@@ -109,7 +109,7 @@ func specOf(policy *fettlev1alpha1.RepairPolicy, rule *fettlev1alpha1.RepairRule
 	return &fettlev1alpha1.MaintenanceSpec{
 		Steps: rule.Steps, WhenIdle: rule.WhenIdle, Urgency: cmp.Or(rule.Urgency, fettlev1alpha1.UrgencyUrgent),
 		Verify: verify, DrainConfig: drainConfigOf(&policy.Spec), PodNonInterruptLabels: policy.Spec.PodNonInterruptLabels,
-		Repair: &fettlev1alpha1.Repair{Policy: policy.Name, Rule: rule.Name, When: rule.When},
+		Repair: &fettlev1alpha1.Repair{Policy: policy.Name, Rule: rule.Name, When: rule.When, FinishJobs: rule.FinishJobs},
 	}
 }
 

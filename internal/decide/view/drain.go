@@ -23,6 +23,8 @@ type DrainRules struct {
 	// ProtectedPods selects the pods that must finish without eviction. It may be nil.
 	ProtectedPods labels.Selector
 	Eviction      eviction.Config
+	// protectsAll is true if jobs must finish, and no selector shows which pods they are.
+	protectsAll bool
 	// invalid is why the selector cannot be parsed, or nil.
 	invalid error
 }
@@ -45,6 +47,7 @@ func NewDrainRules(d *nodewrightv1alpha1.DrainConfig, protected *metav1.LabelSel
 // MaintenanceDrainRules returns the rules for the drain of a Maintenance.
 func (s *Snapshot) MaintenanceDrainRules(m *fettlev1alpha1.Maintenance, h maintenance.Health, namespace string, now time.Time) DrainRules {
 	rules := NewDrainRules(m.Spec.DrainConfig, ProtectedFor(m, s.Protected))
+	rules.protectsAll = rules.ProtectedPods == nil && maintenance.FinishesJobs(m)
 	rules.Eviction.Maintenance = maintenance.Eviction(m, h, now)
 	return rules.On(h.Node, namespace)
 }
@@ -57,11 +60,16 @@ func (r DrainRules) On(node *corev1.Node, namespace string) DrainRules {
 }
 
 // Protects reports whether any pod can be protected.
-func (r DrainRules) Protects() bool { return r.ProtectedPods != nil && !r.ProtectedPods.Empty() }
+func (r DrainRules) Protects() bool {
+	return r.protectsAll || r.ProtectedPods != nil && !r.ProtectedPods.Empty()
+}
 
 // Protected returns the pods that must finish before the drain.
 func (r DrainRules) Protected(pods []corev1.Pod) []eviction.Remaining {
 	pods = slices.DeleteFunc(slices.Clone(pods), func(pod corev1.Pod) bool { return r.Eviction.CannotProtect(&pod) })
+	if r.protectsAll {
+		return r.Eviction.PossibleJobs(pods)
+	}
 	protected := eviction.Protected(pods, r.ProtectedPods)
 	for i := range protected {
 		protected[i].Message = cmp.Or(r.problem(), protected[i].Message)

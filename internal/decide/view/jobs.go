@@ -53,7 +53,7 @@ func (j Jobs) Wait(node string) planner.Wait {
 
 // ProtectedFor returns the selector of a Maintenance's protected pods, or nil. fleetDefault is that of the FleetPolicy.
 func ProtectedFor(m *fettlev1alpha1.Maintenance, fleetDefault *metav1.LabelSelector) *metav1.LabelSelector {
-	if maintenance.IsUrgent(m) && !m.Spec.WhenIdle {
+	if maintenance.IsUrgent(m) && !m.Spec.WhenIdle && !maintenance.FinishesJobs(m) {
 		return m.Spec.PodNonInterruptLabels
 	}
 	return cmp.Or(m.Spec.PodNonInterruptLabels, fleetDefault)

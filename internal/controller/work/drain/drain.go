@@ -98,9 +98,8 @@ func (d *Drainer) Step(ctx context.Context, node string, c eviction.Config, mayE
 	if err != nil {
 		return eviction.Progress{}, err
 	}
-	d.evictAll(ctx, todo.Move, c, mayEvict)
 	progress := eviction.Progress{Remaining: todo.Remaining, Left: todo.Left, RetryAfter: pollInterval}
-	progress.Remaining = append(progress.Remaining, d.evictAll(ctx, todo.Evict, c, mayEvict)...)
+	progress.Remaining = append(progress.Remaining, d.Evict(ctx, todo, c, mayEvict)...)
 	if len(progress.Remaining) == 0 {
 		if progress.Remaining, err = d.remainingVolumes(ctx, node, todo.Skipped); err != nil {
 			return eviction.Progress{}, err
@@ -116,6 +115,12 @@ func (d *Drainer) Step(ctx context.Context, node string, c eviction.Config, mayE
 		progress.RetryAfter = blockedInterval
 	}
 	return progress, ctx.Err()
+}
+
+// Evict runs the evictions of a plan. It returns, for each of plan.Evict, why it still exists.
+func (d *Drainer) Evict(ctx context.Context, plan eviction.Plan, c eviction.Config, mayEvict func() bool) []eviction.Remaining {
+	d.evictAll(ctx, plan.Move, c, mayEvict)
+	return d.evictAll(ctx, plan.Evict, c, mayEvict)
 }
 
 // evictAll evicts pods and returns, for each one, why it still exists.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/eviction"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 )
 
@@ -26,6 +27,8 @@ type admissionState struct {
 	delayed, evicted bool
 	// drainRunning is true while a goroutine checks for protected pods or drains the node.
 	drainRunning bool
+	// notEvicted is the result of the last evictions from a quarantined node.
+	notEvicted []eviction.Remaining
 }
 
 // recordDrainStep stores the result of a drain step.

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/eviction"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
@@ -93,13 +95,7 @@ func (r *nodeReconciler) startDrainStep(ctx context.Context, w source, s *admiss
 	name := r.node.Name
 	admission := s.admission
 	r.executor.admissions.update(name, w.key(), func(s *admissionState) { s.drainRunning = true })
-	r.executor.background.Go(func() {
-		select {
-		case r.executor.drainSlots <- struct{}{}:
-			defer func() { <-r.executor.drainSlots }()
-		case <-ctx.Done():
-			return
-		}
+	r.executor.inDrainSlot(ctx, func() {
 		protected, drained, err := r.drainStep(ctx, w, admission, next)
 		r.executor.admissions.update(name, w.key(), func(s *admissionState) {
 			s.drainRunning = false
@@ -124,6 +120,18 @@ func (r *nodeReconciler) startDrainStep(ctx context.Context, w source, s *admiss
 	return nil
 }
 
+// inDrainSlot runs a step of a drain in the background, once a slot is free.
+func (e *Executor) inDrainSlot(ctx context.Context, step func()) {
+	e.background.Go(func() {
+		select {
+		case e.drainSlots <- struct{}{}:
+			defer func() { <-e.drainSlots }()
+			step()
+		case <-ctx.Done():
+		}
+	})
+}
+
 // mustWait reports whether an action must not start yet, and requeues the node if so. disrupts is true for a disruptive
 // action.
 func (r *nodeReconciler) mustWait(disrupts bool) bool {
@@ -144,16 +152,26 @@ func (r *nodeReconciler) isFleetPaused() bool { return r.o.Ledger.Pause() != "" 
 // mayEvict reports whether pods may still be evicted from the node under an admission. It uses the current state,
 // because the work may have been stopped or the node deselected since the drain step started.
 func (r *nodeReconciler) mayEvict(ctx context.Context, w source, admission string) bool {
-	if !r.o.Leadership.IsLeader() || r.o.Agents.FleetStopReason() != "" || r.isFleetPaused() {
-		return false
-	}
-	node, err := r.o.Nodes.LatestNode(ctx, r.node.Name)
-	if err != nil || node == nil || node.UID != r.node.UID {
+	node := r.evictableNode(ctx)
+	if node == nil {
 		return false
 	}
 	s, _ := r.o.Ledger.Get(node.Name, w.key())
 	admitted := r.executor.admissions.get(node.Name, w.key()).admission == admission && s.HoldReason() == ""
-	return admitted && view.ForeignSign(node) == "" && w.hasCordoned(node) && w.isWanted(r.o, node)
+	return admitted && w.hasCordoned(node) && w.isWanted(r.o, node)
+}
+
+// evictableNode returns the latest version of the node, or nil if no work may evict its pods now.
+func (r *nodeReconciler) evictableNode(ctx context.Context) *corev1.Node {
+	if !r.o.Leadership.IsLeader() || r.o.Agents.FleetStopReason() != "" || r.isFleetPaused() {
+		return nil
+	}
+	node, err := r.o.Nodes.LatestNode(ctx, r.node.Name)
+	gone := err != nil || node == nil || node.UID != r.node.UID
+	if gone || view.ForeignSign(node) != "" {
+		return nil
+	}
+	return node
 }
 
 // drainStep returns the protected pods on the node. If there are none, it also evicts as many other pods as allowed and

@@ -56,6 +56,8 @@ type Executor struct {
 	// drainSlots limits the number of concurrent drains. background tracks the running goroutines.
 	drainSlots chan struct{}
 	background sync.WaitGroup
+	// newParts has the names of the nodes whose parts have changed since their last reconcile.
+	newParts sync.Map
 }
 
 // New returns an Executor. It does nothing until Run is called.
@@ -107,6 +109,7 @@ func (e *Executor) runWorker(ctx context.Context) {
 func (e *Executor) forgetNode(node string) {
 	e.o.HostWorks.Forget(node)
 	e.admissions.removeNode(node)
+	e.newParts.Delete(node)
 	e.o.Status.RemoveNode(node, e.o.Ledger.RemoveNode(node))
 	e.o.Triggers.Wake()
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -15,7 +14,6 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller/work/env"
 	"github.com/fettle-dev/fettle/internal/controller/work/ledger"
-	"github.com/fettle-dev/fettle/internal/decide/eviction"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
@@ -23,15 +21,13 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/view"
 )
 
-// emptyPollInterval is the time between checks for pods on a node whose drain has timed out.
-const emptyPollInterval = 15 * time.Second
-
 // reconcileMaintenanceWork reconciles the Maintenances of the node, and queues the changes to its HostWork that follow from them.
 func (r *nodeReconciler) reconcileMaintenanceWork(ctx context.Context) error {
 	if !r.snapshot.Maintenance {
 		return nil
 	}
 	active, err := r.reconcileMaintenances(ctx, r.node.Name)
+	err = errors.Join(err, r.warnOfMovedParts(ctx))
 	r.requeueAfter(maintenance.RecordsFor(r.node, r.o.Ledger.HistoryOf(r.node.Name), r.now).Due.Sub(r.now))
 	current := view.PlannedOf(r.work, fettlev1alpha1.MaintenanceWork)
 	var wanted *fettlev1alpha1.PlannedWork
@@ -134,6 +130,9 @@ func (r *nodeReconciler) reconcileMaintenance(ctx context.Context, record ledger
 		r.requeueAfter(env.StaleCacheRetry)
 		return m, err
 	}
+	if err := r.saveEvidence(ctx, in, &step.Status); err != nil {
+		return m, err
+	}
 	r.requeueAfter(step.RequeueAfter)
 	if !equality.Semantic.DeepEqual(m.Status, step.Status) {
 		r.claims[ledger.KeyOf(m)].MarkSent()
@@ -208,12 +207,13 @@ func (r *nodeReconciler) maintenanceInput(ctx context.Context, record ledger.Mai
 	}
 	in.Observed = r.observedOf(m)
 	in.Rejected = r.rejection()
-	protects := view.NewDrainRules(nil, view.ProtectedFor(m, r.snapshot.Protected)).Protects()
+	protects := r.snapshot.MaintenanceDrainRules(m, in.Health, r.o.Namespace, r.now).Protects()
 	wait, overtaken := r.drainGuards(fettlev1alpha1.MaintenanceWork, maintenance.KindOf(m), m.Status.Admission, protects && a.ActionTime == nil)
 	in.DrainWait = wait
 	in.Stop = cmp.Or(in.Stop, overtaken)
 	jobArrived := in.Protected != nil && in.Protected.Left > 0
-	if jobArrived && m.Spec.WhenIdle && !maintenance.Acted(m) {
+	leavesNode := m.Spec.WhenIdle && !maintenance.FinishesJobs(m)
+	if jobArrived && leavesNode && !maintenance.Acted(m) {
 		in.Stop = cmp.Or(in.Stop, planner.Wait{Reason: planner.NonInterruptPodsRunning, Detail: in.Protected.Message})
 	}
 	var err error
@@ -240,44 +240,6 @@ func (r *nodeReconciler) health(ctx context.Context) maintenance.Health {
 	return h
 }
 
-// quarantineInput completes the input for a Maintenance that keeps the node in quarantine.
-func (r *nodeReconciler) quarantineInput(ctx context.Context, in maintenance.Input) maintenance.Input {
-	m := in.Maintenance
-	history := r.o.Ledger.HistoryOf(r.node.Name)
-	in.Superseded = maintenance.IsSuperseded(m, history)
-	in.OtherWork = maintenance.HasOtherWork(m, history) || r.isInRollout()
-	in.Stop = r.yieldReason(planner.Work{Kind: planner.UrgentRepair}) // no pass evaluates a finished Maintenance, and the node takes no pods
-	in.Cordoned = r.node.Spec.Unschedulable
-	in.Progress = view.ProgressOf(r.work, fettlev1alpha1.MaintenanceWork)
-	in.Unreported = r.unreported
-	in.Rejected = r.rejection()
-	if maintenance.Rechecking(m) != nil && !in.OtherWork {
-		in.Observed = r.observedOf(m)
-	}
-	if maintenance.NeedsEmptyNode(m) {
-		in.Left, in.Empty = r.isEmpty(ctx, in)
-		in.Stop = cmp.Or(in.Stop, r.policyPause(ctx, m))
-	}
-	return in
-}
-
-// policyPause returns why the policy of a finished repair lets no active test begin, or the zero Wait.
-func (r *nodeReconciler) policyPause(ctx context.Context, m *fettlev1alpha1.Maintenance) planner.Wait {
-	policy := &fettlev1alpha1.RepairPolicy{}
-	if m.Spec.Repair == nil || r.o.Cache.Get(ctx, client.ObjectKey{Name: m.Spec.Repair.Policy}, policy) != nil {
-		return planner.Wait{}
-	}
-	return maintenance.PausedBy(policy)
-}
-
-// isInRollout reports whether a NodeWright works on the node.
-func (r *nodeReconciler) isInRollout() bool {
-	return slices.ContainsFunc(r.o.Ledger.NodeWrightsOn(r.node.Name), func(name string) bool {
-		entry, _ := r.o.Ledger.Get(r.node.Name, name)
-		return entry.Observed.State == planner.Working
-	})
-}
-
 // observedOf returns what earlier reconciles have observed during the running attempt of a Maintenance.
 func (r *nodeReconciler) observedOf(m *fettlev1alpha1.Maintenance) maintenance.Observed {
 	state := r.executor.admissions.syncWithPlan(r.node.Name, fettlev1alpha1.MaintenanceWork, maintenance.Admitted(m))
@@ -293,20 +255,6 @@ func (r *nodeReconciler) rejection() *fettlev1alpha1.WaitingFor {
 		return &fettlev1alpha1.WaitingFor{Reason: r.work.Status.Reason, Message: r.work.Status.Message}
 	}
 	return nil
-}
-
-// isEmpty reports whether the drain of a finished Maintenance would wait for no pods, and returns those that it would leave. It
-// evicts none, because only active work may.
-func (r *nodeReconciler) isEmpty(ctx context.Context, in maintenance.Input) (left []eviction.Remaining, empty bool) {
-	m := in.Maintenance
-	w := r.newMaintenanceWork(in, m.Status)
-	r.requeueAfter(emptyPollInterval)
-	protected, others, err := r.drainStep(ctx, w, string(m.UID), planner.Step{Action: planner.RecordDrained})
-	if err != nil { // a release must still work
-		r.o.Log.Error(err, "cannot check the pods of a quarantined node, retrying", "maintenance", m.Name)
-		return nil, false
-	}
-	return w.left, protected.Left == 0 && (others.Left == 0 || others.Detaching)
 }
 
 // nextStep decides on a Maintenance and runs its drain. A drain that has just finished leads to the action in the same write.
@@ -338,7 +286,7 @@ func (r *nodeReconciler) nextStep(ctx context.Context, in maintenance.Input) (ma
 // acts, and before a rebooted or quarantined node returns to service.
 func (r *nodeReconciler) confirmStep(ctx context.Context, in maintenance.Input, step maintenance.Step) (bool, error) {
 	m := in.Maintenance
-	if maintenance.Rechecking(m) != nil && step.Status.ReleaseReason == fettlev1alpha1.ReleasedRecovered {
+	if last := step.Status.Recheck; maintenance.Rechecking(m) != nil && last != nil && last.Result == fettlev1alpha1.AttemptSucceeded {
 		stale, err := r.nodeIsStale(ctx)
 		return !stale && err == nil, err
 	}
@@ -350,11 +298,10 @@ func (r *nodeReconciler) confirmStep(ctx context.Context, in maintenance.Input, 
 	acts := attempts[last].ActionTime != nil && (last >= len(m.Status.Attempts) || m.Status.Attempts[last].ActionTime == nil)
 	switch {
 	case acts && m.Spec.Repair != nil:
-		host := &fettlev1alpha1.Host{}
-		if err := r.o.Live.Get(ctx, client.ObjectKey{Name: r.node.Name}, host); client.IgnoreNotFound(err) != nil {
-			return false, fmt.Errorf("read Host %s before a repair step: %w", r.node.Name, err)
+		live, err := r.liveHealth(ctx, r.node)
+		if err != nil {
+			return false, err
 		}
-		live := view.Health(r.node, host)
 		return (live.Match(m.Spec.Repair.When) == nil) == (in.Health.Match(m.Spec.Repair.When) == nil), nil
 	case step.Status.Phase == fettlev1alpha1.MaintenanceSucceeded && planner.Rebooted(in.Progress):
 		stale, err := r.nodeIsStale(ctx)

@@ -63,7 +63,7 @@ func (e *Executor) maintenanceMetadata(s *view.Snapshot, node *corev1.Node, entr
 		case want == nil, m.Status.NodeUID != node.UID, !maintenance.Cordons(m), maintenance.AwaitsReboot(m, history):
 		case m.Quarantines():
 			want.Cordon = cmp.Or(want.Cordon, m.Name)
-			want.Quarantine = "Maintenance " + m.Name + ": " + m.Status.Message
+			want.Quarantine = maintenance.DescribeQuarantine(m)
 		case m.Status.Admission != nil:
 			want.Cordon = m.Name
 			want.Repair = m.Spec.Repair != nil

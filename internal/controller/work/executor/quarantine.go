@@ -1,0 +1,120 @@
+package executor
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/eviction"
+	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+	"github.com/fettle-dev/fettle/internal/decide/planner"
+	"github.com/fettle-dev/fettle/internal/decide/repair"
+	"github.com/fettle-dev/fettle/internal/decide/view"
+)
+
+// The pods of a quarantined node are not watched. An empty one can only get those that bypass its cordon.
+const busyQuarantinePoll, emptyQuarantinePoll = 15 * time.Second, time.Minute
+
+// quarantineWork names the drain of a quarantine in the admissionStore. No NodeWright can have this name.
+const quarantineWork = "/quarantine"
+
+// quarantineInput completes the input for a Maintenance that keeps the node in quarantine. It only logs errors, because a release
+// must still work.
+func (r *nodeReconciler) quarantineInput(ctx context.Context, in maintenance.Input) maintenance.Input {
+	m := in.Maintenance
+	history := r.o.Ledger.HistoryOf(r.node.Name)
+	in.Superseded = maintenance.IsSuperseded(m, history)
+	in.OtherWork = maintenance.HasOtherWork(m, history) || r.isInRollout()
+	in.Stop = r.yieldReason(planner.Work{Kind: planner.UrgentRepair}) // no pass evaluates a finished Maintenance, and the node takes no pods
+	in.Cordoned = r.node.Spec.Unschedulable
+	in.Progress = view.ProgressOf(r.work, fettlev1alpha1.MaintenanceWork)
+	in.Unreported = r.unreported
+	in.Rejected = r.rejection()
+	if maintenance.Rechecking(m) != nil && !in.OtherWork {
+		in.Observed = r.observedOf(m)
+	}
+	policy := r.policyOf(ctx, m)
+	in.AutoRelease = repair.QuarantineOf(policy, r.node).AutoRelease
+	if policy != nil && !maintenance.ReleasePending(m) {
+		in.Stop = cmp.Or(in.Stop, maintenance.PausedBy(policy))
+	}
+	live, err := r.liveHealth(ctx, r.node)
+	in.Hardware = live.Hardware()
+	if err := cmp.Or(r.tendPods(ctx, &in, policy), err); err != nil && ctx.Err() == nil {
+		r.o.Log.Error(err, "cannot check a quarantined node, retrying", "maintenance", m.Name)
+	}
+	r.requeueAfter(emptyQuarantinePoll)
+	if in.Pods == nil || len(in.Pods.Remaining) > 0 {
+		r.requeueAfter(busyQuarantinePoll)
+	}
+	return in
+}
+
+// policyOf returns the policy of a repair, or nil.
+func (r *nodeReconciler) policyOf(ctx context.Context, m *fettlev1alpha1.Maintenance) *fettlev1alpha1.RepairPolicy {
+	policy := &fettlev1alpha1.RepairPolicy{}
+	if m.Spec.Repair == nil || r.o.Cache.Get(ctx, client.ObjectKey{Name: m.Spec.Repair.Policy}, policy) != nil {
+		return nil
+	}
+	return policy
+}
+
+// isInRollout reports whether a NodeWright works on the node.
+func (r *nodeReconciler) isInRollout() bool {
+	return slices.ContainsFunc(r.o.Ledger.NodeWrightsOn(r.node.Name), func(name string) bool {
+		entry, _ := r.o.Ledger.Get(r.node.Name, name)
+		return entry.Observed.State == planner.Working
+	})
+}
+
+// tendPods adds the pods of a quarantined node to the input, and continues its drain if it has one.
+func (r *nodeReconciler) tendPods(ctx context.Context, in *maintenance.Input, policy *fettlev1alpha1.RepairPolicy) error {
+	m := in.Maintenance
+	drain := r.snapshot.QuarantineDrain(in, policy, r.yieldReason(planner.Work{Kind: maintenance.KindOf(m)}), r.o.Namespace)
+	pods, err := r.executor.drainer.Pods(ctx, r.node.Name)
+	if err != nil {
+		return err
+	}
+	plan, err := r.executor.drainer.Plan(ctx, r.node.Name, drain.Eviction, pods)
+	if err != nil {
+		return err
+	}
+	state := r.executor.admissions.syncWithPlan(r.node.Name, quarantineWork, nil)
+	var evicts bool
+	in.Pods, evicts = drain.Classify(pods, plan, state.notEvicted)
+	switch {
+	case !evicts, state.drainRunning, r.now.Sub(state.lastDrainStep) < drainRetry:
+	case drain.Eviction.Maintenance.Started.IsZero(): // as in recordDrainStart, the evictions wait for this write
+		in.Maintenance = m.DeepCopy()
+		maintenance.RecordDrainStart(in.Maintenance, pods, r.now)
+	default:
+		r.startEvictions(ctx, m, plan, drain.Eviction)
+	}
+	return nil
+}
+
+// startEvictions evicts pods of a quarantined node in the background.
+func (r *nodeReconciler) startEvictions(ctx context.Context, m *fettlev1alpha1.Maintenance, plan eviction.Plan, config eviction.Config) {
+	name := r.node.Name
+	mayEvict := func() bool {
+		wanted := slices.ContainsFunc(r.o.Ledger.HistoryOf(name), func(latest *fettlev1alpha1.Maintenance) bool {
+			return latest.UID == m.UID && maintenance.NeedsDrain(latest)
+		})
+		node := r.evictableNode(ctx)
+		return wanted && node != nil && node.Spec.Unschedulable
+	}
+	r.executor.admissions.update(name, quarantineWork, func(s *admissionState) { s.drainRunning = true })
+	r.executor.inDrainSlot(ctx, func() {
+		remaining := r.executor.drainer.Evict(ctx, plan, config, mayEvict)
+		r.executor.admissions.update(name, quarantineWork, func(s *admissionState) {
+			s.drainRunning = false
+			s.lastDrainStep = time.Now()
+			s.notEvicted = remaining
+		})
+		r.o.Triggers.Enqueue(name)
+	})
+}

@@ -1,0 +1,86 @@
+package maintenance
+
+import (
+	"slices"
+	"strings"
+
+	apimeta "k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/eviction"
+	"github.com/fettle-dev/fettle/internal/decide/planner"
+	"github.com/fettle-dev/fettle/internal/text"
+)
+
+// Reasons of the condition SafeToSwitchOff, besides those of the guards.
+const (
+	NoPodsRemain   = "NoPodsRemain"
+	PodsRemain     = "PodsRemain"
+	PodsUnknown    = "PodsUnknown"
+	WorkInProgress = "WorkInProgress"
+)
+
+// Pods describes the pods of a quarantined node.
+type Pods struct {
+	// Remaining has those that a drain would wait for, and Left those that it would leave.
+	Remaining, Left []eviction.Remaining
+}
+
+// isEmpty reports whether a quarantined node is known to have no pod left to drain.
+func (v *view) isEmpty() bool { return v.Pods != nil && len(v.Pods.Remaining) == 0 }
+
+// switchOff returns the status, the reason and the message of SafeToSwitchOff.
+func (v *view) switchOff() (_ metav1.ConditionStatus, reason, message string) {
+	const unsafe, unknown = "not safe to switch off: ", "it is unknown whether the node is safe to switch off: "
+	if v.Pods == nil || !v.Cordoned {
+		return metav1.ConditionUnknown, PodsUnknown, unknown + "its pods have not been listed since the cordon"
+	}
+	pods := eviction.Progress{Remaining: slices.Concat(v.Pods.Remaining, v.Pods.Left)}
+	pods.Sort()
+	switch {
+	case !pods.Drained() && v.Health.dead(v.Now):
+		return metav1.ConditionUnknown, PodsUnknown, unknown + pods.Fill(maxPodsLeft)
+	case !pods.Drained():
+		return metav1.ConditionFalse, PodsRemain, unsafe + pods.Fill(maxPodsLeft)
+	case v.OtherWork:
+		return metav1.ConditionFalse, WorkInProgress, unsafe + "a rollout or another Maintenance works on the node"
+	case Rechecking(v.m) != nil:
+		return metav1.ConditionFalse, WorkInProgress, unsafe + "the node is being verified, and takes pods if it passes"
+	case v.Stop.Reason == planner.OtherController, v.Stop.Reason == planner.ControlPlaneBusy:
+		return metav1.ConditionFalse, string(v.Stop.Reason), unsafe + v.Stop.Message()
+	}
+	return metav1.ConditionTrue, NoPodsRemain, "safe to switch off: no pods remain besides those of DaemonSets, the kubelet and Fettle"
+}
+
+// setSafeToSwitchOff sets the condition during a quarantine, and removes it afterwards.
+func (v *view) setSafeToSwitchOff() {
+	conditions := &v.m.Status.Conditions
+	if !v.m.Quarantines() {
+		apimeta.RemoveStatusCondition(conditions, fettlev1alpha1.MaintenanceSafeToSwitchOff)
+		return
+	}
+	status, reason, message := v.switchOff()
+	apimeta.SetStatusCondition(conditions, metav1.Condition{
+		Type: fettlev1alpha1.MaintenanceSafeToSwitchOff, Status: status, Reason: reason, Message: text.Truncate(message, maxMessage), LastTransitionTime: v.now,
+	})
+}
+
+// HasPods reports whether pods are known to run on the node of a quarantine.
+func HasPods(m *fettlev1alpha1.Maintenance) bool {
+	c := apimeta.FindStatusCondition(m.Status.Conditions, fettlev1alpha1.MaintenanceSafeToSwitchOff)
+	return c != nil && c.Reason == PodsRemain
+}
+
+// DescribeQuarantine returns the message of the Node's condition.
+func DescribeQuarantine(m *fettlev1alpha1.Maintenance) string {
+	var all []string
+	if fault := FaultOf(m); fault != nil && !strings.Contains(m.Status.Message, Describe(fault)) {
+		all = append(all, Describe(fault))
+	}
+	all = append(all, strings.TrimSuffix(m.Status.Message, releaseHint(m)))
+	if c := apimeta.FindStatusCondition(m.Status.Conditions, fettlev1alpha1.MaintenanceSafeToSwitchOff); c != nil {
+		all = append(all, c.Message)
+	}
+	return "Maintenance " + m.Name + ": " + strings.Join(all, "; ") + releaseHint(m)
+}

@@ -1,0 +1,33 @@
+package repair
+
+import (
+	"cmp"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	apimeta "k8s.io/apimachinery/pkg/api/meta"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+	"github.com/fettle-dev/fettle/internal/decide/planner"
+)
+
+// QuarantineOf returns what a policy does with a node that it has quarantined. policy may be nil.
+func QuarantineOf(policy *fettlev1alpha1.RepairPolicy, node *corev1.Node) fettlev1alpha1.QuarantineSettings {
+	if policy == nil || isDryRun(policy) || !Selector(&policy.Spec)(node) {
+		return fettlev1alpha1.QuarantineSettings{}
+	}
+	return *cmp.Or(policy.Spec.Quarantine, &fettlev1alpha1.QuarantineSettings{})
+}
+
+// DrainStop returns why a policy evicts no pods from the node of a quarantine now, or the zero Wait.
+func DrainStop(policy *fettlev1alpha1.RepairPolicy, m *fettlev1alpha1.Maintenance) planner.Wait {
+	rule := m.Spec.Repair.Rule
+	switch {
+	case apimeta.IsStatusConditionTrue(policy.Status.Conditions, fettlev1alpha1.RepairPolicyHalted):
+		return planner.Wait{Reason: planner.PolicyHalted, Detail: policy.Name}
+	case slices.ContainsFunc(policy.Status.Rules, func(r fettlev1alpha1.RepairRuleStatus) bool { return r.Name == rule && r.Storm }):
+		return planner.Wait{Reason: planner.Storm, Detail: policy.Name + "/" + rule}
+	}
+	return maintenance.PausedBy(policy)
+}
