@@ -3,6 +3,7 @@ package repair
 
 import (
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -82,6 +83,25 @@ func TestEveryFatalReasonIsRepairedOrExplained(t *testing.T) {
 	}
 }
 
+func TestExactlyTheReasonsThatNeedServiceLetJobsFinish(t *testing.T) {
+	var ruled, classed []string
+	for _, rule := range shippedPolicy(t).Spec.Rules {
+		for _, when := range rule.When {
+			if rule.FinishJobs {
+				ruled = append(ruled, when.Reasons...)
+			}
+		}
+	}
+	for _, kind := range catalogue.Kinds() {
+		classed = append(classed, kind.Reasons.OfClass(reasons.NeedsService)...)
+	}
+	slices.Sort(ruled)
+	slices.Sort(classed)
+	if classed = slices.Compact(classed); !slices.Equal(ruled, classed) {
+		t.Errorf("the rules with finishJobs have\n%v\nbut these need service:\n%v", ruled, classed)
+	}
+}
+
 func TestPolicyDecides(t *testing.T) {
 	policy := shippedPolicy(t)
 	const reboot = "Urgent reboot"
@@ -95,7 +115,12 @@ func TestPolicyDecides(t *testing.T) {
 		{gpu.GPUCallFailing, "degraded", 24 * time.Hour, ""},
 		{gpu.GPUMissing, "fatal", 10 * time.Minute, reboot},
 		{gpu.DriverLibraryMismatch, "fatal", 30 * time.Minute, reboot},
-		{gpu.RowRemapPending, "degraded", 0, "Planned reboot"},
+		{gpu.RowRemapPending, "degraded", 0, reboot},
+		// These end an hour after their last event.
+		{gpu.InfiniBandPortErrors, "degraded", 30 * time.Minute, "Urgent quarantine"},
+		{gpu.NVLinkRecovering, "degraded", 30 * time.Minute, "Urgent quarantine"},
+		// A switch is restarting.
+		{gpu.InfiniBandPortLost, "fatal", 5 * time.Minute, ""},
 		// A driver is being installed.
 		{gpu.DriverLibraryMismatch, "fatal", 25 * time.Minute, ""},
 		{gpu.NVMLFailed, "fatal", 25 * time.Minute, ""},

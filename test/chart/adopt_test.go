@@ -42,7 +42,7 @@ func TestAdoptsReleasedManifests(t *testing.T) {
 		c.expect(t, "deployment/controller", "{..tolerations[*].operator}", "Exists Exists Exists Exists")
 		c.expect(t, "configmap/nodeagent-config", `{.data.nodeagent\.yaml}`, "log: {level: debug}")
 		c.expect(t, "fleetpolicy/default", "{.spec.disruption.maxUnavailable}{.spec.healthGate}", "2")
-		c.expect(t, "nodereadinessrules", "{.items[*].spec.dryRun}", "false false false false")
+		c.expect(t, "nodereadinessrules", "{.items[*].spec.dryRun}", "false false false false false")
 		c.expect(t, hostsCRD, `{.metadata.annotations.meta\.helm\.sh/release-name}`, "fettle")
 	})
 }

@@ -31,7 +31,7 @@ func TestLifecycle(t *testing.T) {
 
 		t.Run("the defaults are safe", func(t *testing.T) {
 			c.expect(t, "fleetpolicy/default", "{.spec.disruption.maxUnavailable} {.spec.healthGate.timeout}", "10% 10m")
-			c.expect(t, "nodereadinessrules", "{.items[*].spec.dryRun}", "true true true")
+			c.expect(t, "nodereadinessrules", "{.items[*].spec.dryRun}", "true true true true")
 			c.expect(t, "validatingwebhookconfiguration/nodewrights.fettle.dev", "{.webhooks[0].failurePolicy}", "Fail")
 			if bound := strings.Fields(c.get(t, "clusterrolebindings,rolebindings", "{.items[*].roleRef.name}")); slices.ContainsFunc(bound, func(role string) bool {
 				return slices.Contains([]string{"fettle-viewer", "fettle-on-call", "fettle-operator", "fettle-repair-author"}, role)
@@ -104,7 +104,7 @@ newNodes: {enabled: true}
 webhook: {enabled: false}
 repairPolicy: {spec: {mode: Approve}}
 `))...))
-			c.expect(t, "nodereadinessrules", "{..matchLabels.pool}, {.items[*].spec.taintNewNodes}", "a a a, true true")
+			c.expect(t, "nodereadinessrules", "{..matchLabels.pool}, {.items[*].spec.taintNewNodes}", "a a a a, true true")
 			c.expect(t, "configmap/nodeagent-config", `{.data.nodeagent\.yaml}`, "log:\n  level: debug\nwork:\n  images:\n    maxEntries: 2000000")
 			c.expect(t, "daemonset/nodeagent", "{..imagePullSecrets[0].name} {..containers[0].image} {..containers[0].env[-1].name}",
 				"pull registry.example.com:5000/team/nodeagent:1.2 HTTPS_PROXY")
@@ -122,10 +122,10 @@ repairPolicy: {spec: {mode: Approve}}
 		})
 		t.Run("a rollback returns the example rules to dry run", func(t *testing.T) {
 			must(t, c.helm.Install(ctx, "--reuse-values", "--set=exampleRules.enabled=true"))
-			c.expect(t, "nodereadinessrules", "{.items[*].spec.dryRun}", "false false false")
+			c.expect(t, "nodereadinessrules", "{.items[*].spec.dryRun}", "false false false false")
 			_, err := c.helm.Run(ctx, "rollback", "fettle")
 			must(t, err)
-			c.expect(t, "nodereadinessrules", "{.items[*].spec.dryRun}", "true false true") // network-ready was edited
+			c.expect(t, "nodereadinessrules", "{.items[*].spec.dryRun}", "true true false true") // network-ready was edited
 		})
 
 		t.Run("an uninstall keeps only the CRDs and the user's objects", func(t *testing.T) {

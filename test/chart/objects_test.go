@@ -137,7 +137,7 @@ func TestChangedValuesTakeEffect(t *testing.T) {
 			c.upgradeAdvisedIf(t, c.helm.V3, "repairPolicy.spec.mode", setMode+"Automatic", setBudget+"50%", "--set=agent.nodeSelector.pool=a,commonLabels.team=a")
 			c.expectBudgetAndMode(t, "50% Automatic")
 			c.expect(t, networkRule, "{.spec.nodeSelector.matchLabels.pool} {.spec.regateOnReboot}", "a true")
-			c.expect(t, bothPolicies+",nodereadinessrules", "{.items[*].metadata.labels.team}", "a a a a a")
+			c.expect(t, bothPolicies+",nodereadinessrules", "{.items[*].metadata.labels.team}", "a a a a a a")
 		})
 		t.Run("in a later upgrade and its rollback", func(t *testing.T) {
 			c.upgrade(t, setMode+"DryRun", setBudget+"5%")

@@ -105,7 +105,7 @@ func TestOrdinaryLifeOfTheControllerIsQuiet(t *testing.T) {
 		time.Sleep(3 * time.Second) // Helm creates the Deployments first, and agents start last
 		f.createPolicy(t)
 		f.createRecordsPolicy(t)
-		for _, name := range []string{"gpu-hardware", "network-ready", "storage-bootstrap"} {
+		for _, name := range []string{"gpu-hardware", "hardware-service", "network-ready", "storage-bootstrap"} {
 			f.createExampleRule(t, name)
 		}
 		time.Sleep(10 * time.Second)

@@ -48,6 +48,15 @@ var documentedBehaviour = map[string]func(t *testing.T, f *fixture, selected map
 		f.setCondition(t, "hardware", "fettle.dev/GPUHardwareHealthy", "False")
 		f.waitForTaints(t, "hardware", "readiness.k8s.io/gpu-hardware=pending:NoSchedule")
 	},
+	"hardware-service": func(t *testing.T, f *fixture, selected map[string]string) {
+		f.createLabelledNode(t, "service", selected)
+		f.settle()
+		f.waitForTaints(t, "service")
+		f.setCondition(t, "service", "fettle.dev/NoServiceNeeded", "False")
+		f.waitForTaints(t, "service", "readiness.k8s.io/hardware-service=pending:NoSchedule")
+		f.setCondition(t, "service", "fettle.dev/NoServiceNeeded", "True")
+		f.waitForTaints(t, "service")
+	},
 	"maintenance-planned": func(t *testing.T, f *fixture, selected map[string]string) {
 		n := f.createLabelledNode(t, "planned", selected)
 		f.waitForRuleStatus(t, "maintenance-planned", "True", readiness.ReasonEnforced, readinessv1alpha1.NodeCounts{Selected: 1, Ready: 1})
