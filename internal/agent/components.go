@@ -5,6 +5,7 @@ import (
 	"context"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"time"
 
@@ -16,6 +17,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/agent/config"
 	"github.com/fettle-dev/fettle/internal/agent/config/reload"
 	"github.com/fettle-dev/fettle/internal/agent/credential"
+	"github.com/fettle-dev/fettle/internal/agent/evidence"
 	"github.com/fettle-dev/fettle/internal/agent/hardware"
 	"github.com/fettle-dev/fettle/internal/agent/server"
 	"github.com/fettle-dev/fettle/internal/agent/work"
@@ -25,6 +27,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/probes/baselines"
 	"github.com/fettle-dev/fettle/internal/probes/inventory"
+	"github.com/fettle-dev/fettle/internal/probes/scheduler"
 )
 
 // components holds the parts of a running agent. They are connected only through the callbacks that assemble sets.
@@ -59,6 +62,7 @@ func assemble(o Options, host *hostfs.Root, stateDir string, self fettlev1alpha1
 	p.env, p.closeEnv = NewProbeEnv(host, o.Getenv, o.Log)
 	p.env.NodeName = o.NodeName
 	p.env.Scheduled = true
+	p.env.Replacements = &probes.Replacements{}
 	if stateDir != "" {
 		p.env.KernelLog.PersistTo(filepath.Join(stateDir, "kernel-log.json"), self.BootID)
 		p.env.Baselines = baselines.Open(filepath.Join(stateDir, "baselines.json"), self.BootID, o.Log)
@@ -84,7 +88,7 @@ func assemble(o Options, host *hostfs.Root, stateDir string, self fettlev1alpha1
 	p.hardware = p.newHardwareTracker(stateDir)
 	store, restored := openHealthStore(stateDir, o.Log)
 	p.healthStore = store
-	scheduled, checks := catalogue.Build(o.Config.Checks, p.env)
+	scheduled, checks := p.buildChecks(o.Config.Checks)
 	p.statusStore.SetChecks(checks)
 	p.work.SetChecks(checks)
 	var started time.Time    // start of the check run whose result is being processed
@@ -125,15 +129,27 @@ func assemble(o Options, host *hostfs.Root, stateDir string, self fettlev1alpha1
 		Hardware:      p.hardware.Current,
 		Work:          p.work,
 		GPUs:          p.env.NVIDIA,
-		ClearFlapping: p.health.clearFlapping,
+		ClearFlapping: p.clearFlapping,
 		Log:           o.Log,
 	})
 	return p
 }
 
+// buildChecks is catalogue.Build, with evidence for the faults of hardware.
+func (p *components) buildChecks(configured []config.Check) ([]scheduler.Check, []health.Check) {
+	scheduled, checks := catalogue.Build(configured, p.env)
+	sources := evidence.Sources{Hardware: p.hardware.Current, KernelLog: p.env.KernelLog, Baselines: p.env.Baselines}
+	for i, s := range scheduled {
+		at := slices.IndexFunc(configured, func(c config.Check) bool { return c.Settings.Name == s.Name })
+		scheduled[i].Probe = sources.Wrap(s.Name, configured[at].Kind.Reasons, s.Probe)
+	}
+	return scheduled, checks
+}
+
 func (p *components) newHardwareTracker(stateDir string) *hardware.Tracker {
 	return hardware.NewTracker(hardware.Options{
 		Host: p.env.Host, GPUs: p.env.NVIDIA, StateDir: stateDir, Acceptance: p.env.Inventory.Acceptance, Log: p.o.Log,
+		OnReplace: p.forgetReplaced,
 		OnChange: func(h *fettlev1alpha1.HostHardware) {
 			p.cluster.setHardware(hardware.Fit(h))
 			p.statusStore.Changed()
@@ -177,7 +193,7 @@ func (p *components) apply(c config.Config) {
 	}
 	p.runtime.configure(c)
 	p.work.Configure(c.Work)
-	scheduled, checks := catalogue.Build(c.Checks, p.env)
+	scheduled, checks := p.buildChecks(c.Checks)
 	p.statusStore.SetChecks(checks)
 	p.work.SetChecks(checks)
 	p.health.reconfigure(scheduled, checks, nil)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"os"
 	"path/filepath"
 	"reflect"
 	"slices"
@@ -14,6 +15,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/agent/api"
 	"github.com/fettle-dev/fettle/internal/agent/catalogue"
 	"github.com/fettle-dev/fettle/internal/agent/config"
+	"github.com/fettle-dev/fettle/internal/host/identity"
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/fakenvml"
 	"github.com/fettle-dev/fettle/test/programs"
@@ -59,7 +61,8 @@ func writesHardwareOnlyOnChange(t *testing.T, r *fixture, node string) {
 func TestStandaloneAgentRemembersALostGPU(t *testing.T) {
 	h := fakenvml.NewDGX(t, "550.54.15")
 	h.SetSystem("PowerEdge XE9680", "J7QX4Z3")
-	h.Write(hardwarePath, "4c4c4544-0037-5110-8058-cac04f345a33")
+	h.Write(identity.UUIDPath, "4c4c4544-0037-5110-8058-cac04f345a33")
+	h.Write(identity.MachineIDPath, "0123456789abcdef0123456789abcdef")
 	library := fakenvml.NewLibrary(t, 565)
 	library.Set(append(fakenvml.Healthy(fakenvml.EightGPUs...), "7.serial 1654922006536")...)
 	c, err := config.Parse("test.yaml", fmt.Appendf(nil, "work: {disabled: true}\nchecks: [{name: gpu-nvml, program: %s, library: %s}]",
@@ -102,6 +105,45 @@ func TestStandaloneAgentRemembersALostGPU(t *testing.T) {
 		return len(gpus) == 8 && gpus[7].Serial == "1654922006536" && gpus[7].State == fettlev1alpha1.DeviceMissing
 	})
 
-	h.Write(hardwarePath, "4c4c4544-0037-5110-8058-cac04f345a34")
+	h.Write(identity.UUIDPath, "4c4c4544-0037-5110-8058-cac04f345a34")
+	runUntil("it is missing with a new mainboard", func(gpus []*fettlev1alpha1.HostDevice) bool { return len(gpus) == 8 })
+
+	h.Write(identity.UUIDPath, "4c4c4544-0037-5110-8058-cac04f345a35")
+	h.Write(identity.MachineIDPath, "fedcba9876543210fedcba9876543210")
 	runUntil("a clone of the disk misses nothing", func(gpus []*fettlev1alpha1.HostDevice) bool { return len(gpus) == 7 })
+}
+
+func TestClearFlappingEndsTheFaultOfACable(t *testing.T) {
+	h := fakenvml.NewDGX(t, "550.54.15")
+	ports := h.AddFabric(false)
+	c, err := config.Parse("test.yaml", []byte("work: {disabled: true}\nchecks: [{name: infiniband, interval: 2s, timeout: 1900ms}]"), catalogue.Kinds())
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.Checks = slices.DeleteFunc(c.Checks, func(c config.Check) bool { return c.Settings.Name != "infiniband" })
+	c.StateDir = t.TempDir()
+	c.HostRoot = h.Dir
+	c.Endpoints = config.Endpoints{Socket: filepath.Join(t.TempDir(), "s")}
+	var running sync.WaitGroup
+	t.Cleanup(running.Wait)
+	running.Go(func() {
+		if err := Run(t.Context(), Options{Config: c, NodeName: "n", Getenv: func(string) string { return "" }, Log: slog.New(slog.DiscardHandler)}); err != nil {
+			t.Error(err)
+		}
+	})
+	reports := func(reason string) bool {
+		s, err := api.GetStatus(t.Context(), c.Endpoints.Socket)
+		return err == nil && len(s.Health.Checks) == 1 && s.Health.Checks[0].Reason == reason
+	}
+	await.That(t, "the ports are healthy", func() bool { return reports("OK") })
+	ports[2].Set("counters/next", 3) // a run must not find the counter empty
+	counters := filepath.Join(h.Dir, ports[2].Dir, "counters")
+	if err := os.Rename(counters+"/next", counters+"/link_downed"); err != nil {
+		t.Fatal(err)
+	}
+	await.That(t, "a port flaps", func() bool { return reports("InfiniBandFlapping") })
+	if _, err := api.ClearFlapping(t.Context(), c.Endpoints.Socket, []string{"infiniband"}); err != nil {
+		t.Fatal(err)
+	}
+	await.That(t, "the flaps no longer count", func() bool { return reports("OK") })
 }

@@ -1,18 +1,15 @@
 package agent
 
 import (
-	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
-	"os"
 	"path/filepath"
-	"strings"
+	"slices"
 
 	"github.com/fettle-dev/fettle/internal/agent/hardware"
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
+	"github.com/fettle-dev/fettle/internal/host/identity"
 	"github.com/fettle-dev/fettle/internal/statefile"
 )
 
@@ -22,9 +19,10 @@ const ownerFile = "machine.json"
 
 const ownerFormat = 1
 
-// hostSpecificFiles must not be used on another host: the Lease identities, the check state, the private key and
-// the known parts. All other state files record the node, boot or path that they apply to.
-var hostSpecificFiles = []string{"lease-holder.json", "health.json", "sealing.key", hardware.StateFile}
+// hostSpecificFiles must not be used on another host: the Lease identities, the check state and the private key.
+// Sharing them is worse than losing them, so a new mainboard counts as another host. All other state files record the
+// host, node, boot or path that they apply to.
+var hostSpecificFiles = []string{"lease-holder.json", "health.json", "sealing.key"}
 
 // errStateCopied means that the state came from another host, for example in a cloned disk or image.
 var errStateCopied = errors.New("it was copied from another host")
@@ -39,36 +37,9 @@ type hostIdentity struct {
 	Hardware string `json:"hardware,omitempty"`
 }
 
-// Sources of the host's identity. If transientIDPath exists, the machine ID is valid for this boot only.
-const (
-	machineIDPath   = "/etc/machine-id"
-	transientIDPath = "/run/machine-id"
-	hardwarePath    = "/sys/class/dmi/id/product_uuid"
-)
-
 func readHostIdentity(host *hostfs.Root) hostIdentity {
-	var m hostIdentity
-	if _, err := host.Stat(transientIDPath); errors.Is(err, fs.ErrNotExist) {
-		id, _ := host.ReadFile(machineIDPath) // an unreadable ID counts as unknown
-		m.MachineID = hashID(id)
-	}
-	uuid, err := host.ReadFile(hardwarePath)
-	if err != nil {
-		uuid, _ = os.ReadFile(hardwarePath) // a container may see the host's /sys as empty, so try its own
-	}
-	m.Hardware = hashID(uuid)
-	return m
-}
-
-// hashID hashes an ID. It returns "" for an invalid one, such as "uninitialized" during the first boot. The hashes are
-// stored on disk, so the prefix must not change.
-func hashID(id []byte) string {
-	text := strings.ToLower(strings.ReplaceAll(strings.TrimSpace(string(id)), "-", ""))
-	if raw, err := hex.DecodeString(text); err != nil || len(raw) != 16 {
-		return ""
-	}
-	sum := sha256.Sum256([]byte("fettle state folder " + text))
-	return hex.EncodeToString(sum[:])
+	id := identity.Read(host)
+	return hostIdentity{MachineID: id.MachineID, Hardware: id.UUID}
 }
 
 // conflictsWith reports whether two identities belong to different hosts. It ignores a field that is unknown in either.
@@ -106,7 +77,7 @@ func adoptStateDir(stateDir string, now hostIdentity, log *slog.Logger) (dir str
 	if copied {
 		owner, lost = hostIdentity{}, errStateCopied
 		log.Warn("state directory was copied from another host, removing host-specific files", "stateDir", stateDir, "files", hostSpecificFiles)
-		for _, name := range hostSpecificFiles {
+		for _, name := range slices.Concat(hostSpecificFiles, hardware.FilesWithoutHost(stateDir)) {
 			if err := statefile.Remove(filepath.Join(stateDir, name)); err != nil {
 				log.Warn("cannot clean copied state directory, running without it", "error", err)
 				return "", lost

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
+	"github.com/fettle-dev/fettle/internal/host/identity"
 	"github.com/fettle-dev/fettle/internal/nodewright/sealing"
 	"github.com/fettle-dev/fettle/internal/statefile"
 	"github.com/fettle-dev/fettle/test/tier"
@@ -67,9 +68,9 @@ func TestReadHostIdentity(t *testing.T) {
 		files         map[string]string
 		machine, hard string // IDs whose hashes are expected
 	}{
-		{name: "both", files: map[string]string{machineIDPath: id + "\n", hardwarePath: uuid + "\n"}, machine: id, hard: uuid},
-		{name: "a first boot", files: map[string]string{machineIDPath: "uninitialized\n", hardwarePath: strings.ToLower(uuid)}, hard: uuid},
-		{name: "transient machine ID", files: map[string]string{machineIDPath: id, transientIDPath: id, hardwarePath: "none"}},
+		{name: "both", files: map[string]string{identity.MachineIDPath: id + "\n", identity.UUIDPath: uuid + "\n"}, machine: id, hard: uuid},
+		{name: "a first boot", files: map[string]string{identity.MachineIDPath: "uninitialized\n", identity.UUIDPath: strings.ToLower(uuid)}, hard: uuid},
+		{name: "transient machine ID", files: map[string]string{identity.MachineIDPath: id, identity.TransientIDPath: id, identity.UUIDPath: "none"}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			root := t.TempDir()
@@ -85,7 +86,7 @@ func TestReadHostIdentity(t *testing.T) {
 			}
 			defer host.Close()
 			got := readHostIdentity(host)
-			if got.MachineID != hashID([]byte(tc.machine)) || got.Hardware != hashID([]byte(tc.hard)) {
+			if got.MachineID != identity.HashID([]byte(tc.machine)) || got.Hardware != identity.HashID([]byte(tc.hard)) {
 				t.Errorf("%+v", got)
 			}
 			if strings.Contains(got.MachineID, id) {
@@ -119,7 +120,7 @@ func TestAgentDiscardsCopiedState(t *testing.T) {
 	}
 	l.runUntilVerdict(t, slog.New(slog.NewTextHandler(t.Output(), nil)), "fatal") // the fault is latched
 
-	other := hostIdentity{MachineID: hashID([]byte("fedcba9876543210fedcba9876543210")), Hardware: hashID([]byte("fedcba98-7654-3210-fedc-ba9876543210"))}
+	other := hostIdentity{MachineID: identity.HashID([]byte("fedcba9876543210fedcba9876543210")), Hardware: identity.HashID([]byte("fedcba98-7654-3210-fedc-ba9876543210"))}
 	if err := statefile.Write(filepath.Join(dir, ownerFile), ownerFormat, other); err != nil {
 		t.Fatal(err)
 	}

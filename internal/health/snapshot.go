@@ -26,8 +26,9 @@ type SavedCheck struct {
 	Verdict Verdict `json:"verdict,omitempty"`
 	Reason  string  `json:"reason,omitempty"`
 	Message string  `json:"message,omitempty"`
-	// Subjects belong to the last reported result.
-	Subjects Subjects `json:"subjects,omitempty"`
+	// Subjects and KernelLog belong to the last reported result.
+	Subjects  Subjects  `json:"subjects,omitempty"`
+	KernelLog KernelLog `json:"kernelLog,omitempty"`
 	// Since is when the check reached this verdict and reason. Worsened is when its verdict last got worse.
 	Since       time.Time     `json:"since,omitzero"`
 	SinceAge    time.Duration `json:"sinceAge,omitzero"`
@@ -63,10 +64,11 @@ type SavedResult struct {
 
 // Latch is a fatal finding and the boot in which it was last observed.
 type Latch struct {
-	Reason   string   `json:"reason"`
-	Message  string   `json:"message"`
-	BootID   string   `json:"bootID"`
-	Subjects Subjects `json:"subjects,omitempty"`
+	Reason    string    `json:"reason"`
+	Message   string    `json:"message"`
+	BootID    string    `json:"bootID"`
+	Subjects  Subjects  `json:"subjects,omitempty"`
+	KernelLog KernelLog `json:"kernelLog,omitempty"`
 }
 
 // LostLatch is a latched fault that was discarded without a reboot, because its check was removed, redefined or no
@@ -100,6 +102,7 @@ func (s *checkTracker) fingerprint() fingerprint {
 	m := fingerprint{reported: s.reported, since: s.since, worsened: s.worsened, found: s.found, exempt: s.exempt, worst: s.worst, latched: s.latched, latch: s.latch, changes: len(s.changes)}
 	if badness(m.reported.Verdict) == 0 {
 		m.reported.Message, m.reported.Subjects = "", ""
+		m.reported.KernelLog = ""
 	}
 	if m.changes > 0 {
 		m.lastChange = s.changes[m.changes-1].At
@@ -125,7 +128,7 @@ func (s *checkTracker) save(c Check, boot boot) (SavedCheck, bool) {
 	m := s.fingerprint()
 	r := SavedCheck{
 		Check: c.Name, Condition: c.Condition, Definition: c.Definition,
-		Verdict: m.reported.Verdict, Reason: m.reported.Reason, Message: m.reported.Message, Subjects: m.reported.Subjects,
+		Verdict: m.reported.Verdict, Reason: m.reported.Reason, Message: m.reported.Message, Subjects: m.reported.Subjects, KernelLog: m.reported.KernelLog,
 		Since: wallTime(m.since), SinceAge: boot.ageAt(m.since), Exempt: m.exempt && badness(m.found.Verdict) > 0,
 	}
 	s.saveFaults(c, &r)
@@ -195,7 +198,7 @@ func (e restorer) restoreTracker(c *Check, r SavedCheck) checkTracker {
 	at, sameBoot := e.at, e.sameBoot
 	s := checkTracker{
 		lastCompleted: at, since: e.rebase(r.Since, r.SinceAge), worsened: e.rebase(r.Worsened, r.WorsenedAge), found: r.Found,
-		reported: c.Severity.cap(Result{Verdict: r.Verdict, Reason: r.Reason, Message: Normalise(r.Message), Subjects: r.Subjects}),
+		reported: c.Severity.cap(Result{Verdict: r.Verdict, Reason: r.Reason, Message: Normalise(r.Message), Subjects: r.Subjects, KernelLog: r.KernelLog}),
 	}
 	if !known(s.reported.Verdict) {
 		s.reported, s.since = Result{}, time.Time{}

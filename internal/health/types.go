@@ -27,6 +27,8 @@ type Result struct {
 	Message string
 	// Subjects are the faulty things, if the check can name them.
 	Subjects Subjects
+	// KernelLog has lines about the fault. A message that repeats must not change it.
+	KernelLog KernelLog
 	// TimedOut is true if the run used up its timeout. The scheduler sets it.
 	TimedOut bool
 	// Inconclusive marks a degraded result that shows neither a fault of this host nor its absence. A fatal check stays

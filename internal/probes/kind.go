@@ -105,6 +105,8 @@ type Env struct {
 	Baselines *baselines.Store
 	// Inventory holds the hardware that earlier boots had. It may be nil.
 	Inventory *inventory.Store
+	// Replacements is nil outside the running agent.
+	Replacements *Replacements
 	// APIServerOutage implements InOutage. It may be nil.
 	APIServerOutage func(ctx context.Context) bool
 	// Agent exposes the agent's internal state.

@@ -18,6 +18,7 @@ func newClearFlappingCommand() *cobra.Command {
 		Short: "Make flapping checks report their current results",
 		Long: `A check whose verdict changes too often keeps its worst verdict until it is stable. After you have fixed the
 cause, this command ends that wait for the named checks, or for all. A check that still fails keeps failing.
+For the check infiniband, it also clears the past flaps and errors of the ports. Use that after replacing a cable.
 Run it as root on the host, or in the agent's pod.
 
 Exit status: 0 the checks are no longer flapping; 2 the agent is unreachable or rejected the request.`,

@@ -125,6 +125,14 @@ func TestFaultTypesOfTheManualAreDetected(t *testing.T) {
 				t.Errorf("%s: got %v", row[1], verdictsOf(report))
 			}
 			expectFalse(t, report, fault.condition)
+			subjects := map[string][]string{"GPU": {fakenvml.EightGPUs[3]}, "NIC": {s.ports[3].Address, "mlx5_3/1"}}[row[1][:3]]
+			namesPart := func(c reportCheck) bool {
+				return c.Name == row[2] && slices.Contains(subjects, strings.Join(c.Subjects, " "))
+			}
+			neverSeen := row[3] == "GPUCountLow"
+			if subjects != nil && !neverSeen && !slices.ContainsFunc(report.Checks, namesPart) {
+				t.Errorf("%s: want one of the subjects %v, got %v", row[1], subjects, verdictsOf(report))
+			}
 		})
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/host/identity"
 	"github.com/fettle-dev/fettle/test/fakenvml"
 )
 
@@ -70,7 +71,7 @@ func TestEightGPUsFitInFourKiB(t *testing.T) {
 func TestTextThatGrowsInJSONFits(t *testing.T) {
 	full := largeServer(t, 10, 1)
 	for _, d := range fettlev1alpha1.DevicesIn(full.GPUs, full.RDMACards) {
-		d.Serial = strings.Repeat("<", maxText)
+		d.Serial = strings.Repeat("<", identity.MaxText)
 		d.UUID = d.Serial
 	}
 	if size := sizeOf(t, Fit(full)); size > 4096 {

@@ -90,6 +90,20 @@ func isSamePart(a, b part) bool {
 	return agree(a.Serial, b.Serial) || agree(a.UUID, b.UUID) && !conflict(a.Serial, b.Serial)
 }
 
+// replaced returns the known parts that are no longer listed, and whose address another part has.
+func replaced(known, now []part) (old []fettlev1alpha1.HostDevice) {
+	for _, k := range known {
+		listed := slices.ContainsFunc(now, func(p part) bool { return isSamePart(k, p) })
+		taken := slices.ContainsFunc(now, func(p part) bool {
+			return p.Address == k.Address && (conflict(k.Serial, p.Serial) || conflict(k.UUID, p.UUID))
+		})
+		if taken && !listed {
+			old = append(old, k.HostDevice)
+		}
+	}
+	return old
+}
+
 // sortByAddress keeps the order of parts that have the same address.
 func sortByAddress(parts []part) []part {
 	slices.SortStableFunc(parts, func(a, b part) int { return cmp.Compare(a.Address, b.Address) })

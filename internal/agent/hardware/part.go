@@ -1,7 +1,7 @@
 // Package hardware identifies a host, its GPUs and its RDMA cards, and remembers the parts that have vanished.
 //
-// It reads sysfs and the NVML samples that checks have taken, and produces Host.status.hardware. No verdict depends on
-// it, and it must not import a check.
+// It reads sysfs and the NVML samples that checks have taken, and produces Host.status.hardware. It raises no fault,
+// and must not import a check.
 package hardware
 
 import (

@@ -10,6 +10,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
+	"github.com/fettle-dev/fettle/internal/host/identity"
 	"github.com/fettle-dev/fettle/internal/host/nvidia"
 	"github.com/fettle-dev/fettle/internal/host/nvidia/protocol"
 )
@@ -24,7 +25,9 @@ const (
 func Read(host *hostfs.Root, gpus *nvidia.System, sample *protocol.Sample) (*fettlev1alpha1.HostHardware, error) {
 	s := newScanner(host, gpus)
 	parts, err := s.scan(nil, sample, time.Now())
-	return describe(s.readSystem(), parts), err
+	h := describe(s.readSystem(), parts)
+	h.GPUDriver = s.readGPUDriver(parts)
+	return h, err
 }
 
 // scanner reads the parts of a host. It is not safe for concurrent use.
@@ -53,8 +56,8 @@ func (s *scanner) readSystem() fettlev1alpha1.HostSystem {
 		return cmp.Or(readText(s.host, dmiDir, name), readText(s.kernel, dmiDir, name))
 	}
 	return fettlev1alpha1.HostSystem{
-		Vendor: clean(read("sys_vendor")), Model: clean(read("product_name")),
-		Serial: cleanID(read("product_serial")), BIOSVersion: clean(read("bios_version")),
+		Vendor: identity.Clean(read("sys_vendor")), Model: identity.Clean(read("product_name")),
+		Serial: identity.CleanID(read("product_serial")), BIOSVersion: identity.Clean(read("bios_version")),
 	}
 }
 
@@ -101,7 +104,7 @@ func (s *scanner) readFunction(address string, slots map[string]string) *functio
 	_, noParent := s.kernel.Stat(path.Join(dir, "physfn"))
 	f := &function{virtual: noParent == nil, rdmaCard: isRDMACard(vendor, readText(s.kernel, dir, "class")), slot: slotOf(dir, slots)}
 	if device := readText(s.kernel, dir, "device"); device != "" {
-		f.pciID = clean(strings.ReplaceAll(vendor+":"+device, "0x", ""))
+		f.pciID = identity.Clean(strings.ReplaceAll(vendor+":"+device, "0x", ""))
 	}
 	return f
 }
@@ -112,7 +115,7 @@ func (s *scanner) readSlots() map[string]string {
 	entries, _ := s.list(pciSlots) // the slots are then unknown
 	for _, entry := range entries {
 		if address := readText(s.kernel, pciSlots, entry.Name(), "address"); address != "" {
-			slots[address] = clean(entry.Name())
+			slots[address] = identity.Clean(entry.Name())
 		}
 	}
 	return slots

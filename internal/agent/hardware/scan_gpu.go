@@ -1,11 +1,13 @@
 package hardware
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/host/identity"
 	"github.com/fettle-dev/fettle/internal/host/nvidia"
 	"github.com/fettle-dev/fettle/internal/host/nvidia/protocol"
 )
@@ -41,10 +43,10 @@ func (s *scanner) readNVIDIA(d nvidia.PCIDevice, sample *protocol.Sample) part {
 	if !sampled && !p.awaitsSample {
 		p.State = fettlev1alpha1.DeviceUnreadable // the driver has cached these values
 	}
-	p.Model = clean(reported.Name)
-	p.Serial = cleanID(reported.Serial)
-	p.UUID = clean(reported.UUID)
-	p.Firmware = strings.ToUpper(clean(reported.VBIOS)) // the driver's file and NVML differ in case
+	p.Model = identity.Clean(reported.Name)
+	p.Serial = identity.CleanID(reported.Serial)
+	p.UUID = identity.Clean(reported.UUID)
+	p.Firmware = strings.ToUpper(identity.Clean(reported.VBIOS)) // the driver's file and NVML differ in case
 	if reported.ModuleID > 0 {
 		p.Module = "module " + strconv.Itoa(reported.ModuleID)
 	}
@@ -66,10 +68,19 @@ func deviceAt(sample *protocol.Sample, address string) (protocol.Device, bool) {
 func (s *scanner) readAMD(address string) part {
 	read := func(name string) string { return readText(s.kernel, pciDevices, address, name) }
 	p := s.newPart(kindGPU, address)
-	p.Model = clean(read("product_name"))
-	p.PartNumber = clean(read("product_number"))
-	p.Serial = cleanID(read("serial_number"))
-	p.UUID = cleanID(read("unique_id"))
-	p.Firmware = clean(read("vbios_version"))
+	p.Model = identity.Clean(read("product_name"))
+	p.PartNumber = identity.Clean(read("product_number"))
+	p.Serial = identity.CleanID(read("serial_number"))
+	p.UUID = identity.CleanID(read("unique_id"))
+	p.Firmware = identity.Clean(read("vbios_version"))
 	return p
+}
+
+// readGPUDriver returns "" for the amdgpu that comes with the kernel, which has no version of its own.
+func (s *scanner) readGPUDriver(found []part) string {
+	if !slices.ContainsFunc(found, func(p part) bool { return p.Kind == kindGPU }) {
+		return ""
+	}
+	version, _ := s.gpus.DriverVersion() // gpu-driver reports the error
+	return identity.Clean(cmp.Or(version, readText(s.kernel, "/sys/module/amdgpu/version")))
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/fettle-dev/fettle/internal/host/identity"
 	"github.com/fettle-dev/fettle/internal/host/nvidia"
 )
 
@@ -56,10 +57,10 @@ func (s *scanner) rdmaNames() (map[string]string, error) {
 func (s *scanner) readCard(address, name string, now time.Time) part {
 	p := s.newPart(kindRDMA, address)
 	if name != "" {
-		p.Name = clean(name)
-		p.UUID = cleanID(readText(s.kernel, rdmaDevices, name, "node_guid"))
-		p.Firmware = clean(readText(s.kernel, rdmaDevices, name, "fw_ver"))
-		p.BoardID = clean(readText(s.kernel, rdmaDevices, name, "board_id"))
+		p.Name = identity.Clean(name)
+		p.UUID = identity.CleanID(readText(s.kernel, rdmaDevices, name, "node_guid"))
+		p.Firmware = identity.Clean(readText(s.kernel, rdmaDevices, name, "fw_ver"))
+		p.BoardID = identity.Clean(readText(s.kernel, rdmaDevices, name, "board_id"))
 	}
 	card := s.readVPD(address, p.UUID, now)
 	p.Model = card.model

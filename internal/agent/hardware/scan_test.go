@@ -67,7 +67,8 @@ func TestEachKindOfPartIsRead(t *testing.T) {
 	type devices = []fettlev1alpha1.HostDevice
 	const model, partNumber = "NVIDIA ConnectX-7 HHHL Adapter card", "MCX75310AAS-NEAT"
 	want := &fettlev1alpha1.HostHardware{
-		System: fettlev1alpha1.HostSystem{Vendor: "Dell Inc.", Model: "PowerEdge XE9680", BIOSVersion: "2.2.7"},
+		GPUDriver: "570.133.20",
+		System:    fettlev1alpha1.HostSystem{Vendor: "Dell Inc.", Model: "PowerEdge XE9680", BIOSVersion: "2.2.7"},
 		GPUs: []fettlev1alpha1.DeviceGroup{
 			{Model: "NVIDIA L4", Firmware: "95.04.29.00.0D", Devices: devices{{Address: "0000:1b:00.0", UUID: "GPU-5f3a"}}},
 			{Model: "MI300X", PartNumber: "102-G30211", Firmware: "113-M3", Devices: devices{{Address: "0000:2b:00.0", Serial: "692251001124", UUID: "b3f4"}}},

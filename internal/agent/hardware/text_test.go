@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/fettle-dev/fettle/internal/host/identity"
 	"github.com/fettle-dev/fettle/internal/text"
 	"github.com/fettle-dev/fettle/test/fakenvml"
 )
@@ -14,14 +15,14 @@ func TestPlaceholderSerialsAreUnknown(t *testing.T) {
 		"Not Specified", "Not Applicable", "N/A", "[N/A]", "None", "0", "0000000000000", "0123456789", "1234567890", "123456789012", "XXXXXXXX",
 		"......", "\xff\xff\xff", "0xFFFFFFFF", "0000:0000:0000:0000", "SerNum0", "0123456789ABCDEF",
 	} {
-		if got := cleanID(serial); got != "" {
+		if got := identity.CleanID(serial); got != "" {
 			t.Errorf("%q is the serial %q", serial, got)
 		}
 	}
 	for _, serial := range []string{
 		"J7QX4Z3", "1654922006536", "0000000000017", "1234567X90", "NA12345", "S123456X3A01", "VMware-42 1a 7c 5e 0b 9d 33 f1-8a 27 6c 40 de 15 b2 09",
 	} {
-		if got := cleanID(serial + " \x00\n"); got != serial {
+		if got := identity.CleanID(serial + " \x00\n"); got != serial {
 			t.Errorf("%q became %q", serial, got)
 		}
 	}
@@ -42,7 +43,7 @@ func FuzzVPD(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte) {
 		v := parseVPD(data)
 		for _, value := range []string{v.model, v.partNumber, v.serial} {
-			if len(value) > maxText || text.Escape(value) != value || strings.ContainsAny(value, "\t\n") {
+			if len(value) > identity.MaxText || text.Escape(value) != value || strings.ContainsAny(value, "\t\n") {
 				t.Errorf("got %q", value)
 			}
 		}

@@ -1,6 +1,7 @@
 package hardware
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"path/filepath"
@@ -11,12 +12,13 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/backoff"
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
+	"github.com/fettle-dev/fettle/internal/host/identity"
 	"github.com/fettle-dev/fettle/internal/host/nvidia"
 	"github.com/fettle-dev/fettle/internal/statefile"
 )
 
 const (
-	// StateFile holds the last known parts. It must not be used on another host.
+	// StateFile holds the last known parts.
 	StateFile   = "hardware.json"
 	stateFormat = 1
 	// scanInterval is the time between scans, unless Refresh is called.
@@ -25,10 +27,22 @@ const (
 
 // state is the content of StateFile.
 type state struct {
-	// Model is that of the system. It changes when a cloud instance is resized.
+	Host *identity.Host `json:"host,omitempty"`
+	// Model is that of the system. Earlier releases write and read it instead of Host.
 	Model      string `json:"model,omitempty"`
 	Acceptance string `json:"acceptance,omitempty"`
-	Parts      []part `json:"parts,omitempty"`
+	// GPUDriver is the last known version, because a driver does not load without its GPU.
+	GPUDriver string `json:"gpuDriver,omitempty"`
+	Parts     []part `json:"parts,omitempty"`
+}
+
+// FilesWithoutHost returns StateFile if it does not record its host, so that a Tracker cannot recognize a copy.
+func FilesWithoutHost(stateDir string) []string {
+	var s state
+	if err := statefile.Read(filepath.Join(stateDir, StateFile), stateFormat, &s); err == nil && s.Host == nil {
+		return []string{StateFile}
+	}
+	return nil
 }
 
 // next returns the state after a scan. A new acceptance forgets the parts that have vanished.
@@ -55,7 +69,9 @@ type Options struct {
 	Acceptance func() string
 	// OnChange receives the first identity and each change. It must neither block nor modify its argument.
 	OnChange func(*fettlev1alpha1.HostHardware)
-	Log      *slog.Logger
+	// OnReplace, if set, receives the parts that others have replaced.
+	OnReplace func(context.Context, []fettlev1alpha1.HostDevice)
+	Log       *slog.Logger
 }
 
 // Tracker keeps the identity of a host up to date. Only Run blocks.
@@ -113,9 +129,11 @@ func (t *Tracker) load() {
 			t.saved = state{}
 		}
 	}
-	if !conflict(t.saved.Model, t.system.Model) {
+	host := identity.Read(t.o.Host)
+	if host.Continues(*cmp.Or(t.saved.Host, &identity.Host{Model: t.saved.Model})) {
 		t.state = t.saved
 	}
+	t.state.Host = &host
 	t.state.Model = t.system.Model
 	if len(t.state.Parts) > 0 {
 		t.publish()
@@ -125,10 +143,12 @@ func (t *Tracker) load() {
 func (t *Tracker) refresh(ctx context.Context) error {
 	acceptance := t.o.Acceptance()
 	var found []part
+	var driver string
 	scanned := make(chan error, 1)
 	go func() { // a read that hangs in a driver must not delay the shutdown
 		var err error
 		found, err = t.scanner.scan(t.state.Parts, t.o.GPUs.LastSample(), time.Now())
+		driver = t.scanner.readGPUDriver(found)
 		scanned <- err
 	}()
 	select {
@@ -139,13 +159,20 @@ func (t *Tracker) refresh(ctx context.Context) error {
 			return err
 		}
 	}
+	known := t.state.Parts
 	t.state = t.state.next(found, acceptance)
+	t.state.GPUDriver = cmp.Or(driver, t.state.GPUDriver)
+	if old := replaced(known, t.state.Parts); len(old) > 0 && t.o.OnReplace != nil {
+		t.o.OnReplace(ctx, old) // before the new identity starts a verification
+	}
 	t.publish()
 	return t.save()
 }
 
 func (t *Tracker) publish() {
-	if now := describe(t.system, t.state.Parts); !reflect.DeepEqual(now, t.Current()) {
+	now := describe(t.system, t.state.Parts)
+	now.GPUDriver = t.state.GPUDriver
+	if !reflect.DeepEqual(now, t.Current()) {
 		t.current.Store(now)
 		t.o.OnChange(now)
 	}

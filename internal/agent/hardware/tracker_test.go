@@ -5,11 +5,13 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/host/identity"
 	"github.com/fettle-dev/fettle/internal/probes/inventory"
 	"github.com/fettle-dev/fettle/test/fakenvml"
 )
@@ -23,6 +25,7 @@ type trackedHost struct {
 	tracker  *Tracker
 	stop     func()
 	changes  int
+	replaced []fettlev1alpha1.HostDevice
 }
 
 func testTracker(t *testing.T, test func(*trackedHost)) {
@@ -41,7 +44,8 @@ func (h *trackedHost) restart() {
 	root, gpus := open(h.t, h.Host)
 	h.tracker = NewTracker(Options{
 		Host: root, GPUs: gpus, StateDir: h.stateDir, Acceptance: inventory.Read(h.stateDir, root).Acceptance,
-		OnChange: func(*fettlev1alpha1.HostHardware) { h.changes++ }, Log: slog.New(slog.DiscardHandler),
+		OnReplace: func(_ context.Context, old []fettlev1alpha1.HostDevice) { h.replaced = append(h.replaced, old...) },
+		OnChange:  func(*fettlev1alpha1.HostHardware) { h.changes++ }, Log: slog.New(slog.DiscardHandler),
 	})
 	ctx, stop := context.WithCancel(h.t.Context())
 	h.stop = stop
@@ -144,5 +148,67 @@ func TestVPDIsReadRarely(t *testing.T) {
 		h.Write(file, other.VPD())
 		h.expect(vpdRetryInterval/2, "")
 		h.expect(vpdRetryInterval, other.Serial)
+	})
+}
+
+func TestPartsAndCountsFollowTheSameHost(t *testing.T) {
+	const (
+		uuid, machineID = identity.UUIDPath, identity.MachineIDPath
+		name, model     = "/proc/sys/kernel/hostname", "/sys/class/dmi/id/product_name"
+		cpus            = "/sys/devices/system/cpu/present"
+	)
+	for what, tc := range map[string]struct {
+		vendor  string
+		changed []string
+		kept    bool
+	}{
+		"a new mainboard":                   {"Dell", []string{uuid}, true},
+		"a lost CPU":                        {"Dell", []string{cpus}, true},
+		"a new name":                        {"Dell", []string{name}, true},
+		"a new machine ID":                  {"Dell", []string{machineID}, true},
+		"a clone":                           {"Dell", []string{uuid, machineID}, false},
+		"a clone with the same machine ID":  {"Dell", []string{uuid, name}, false},
+		"a clone with the same UUID":        {"Dell", []string{machineID, name}, false},
+		"the disk in another model":         {"Dell", []string{uuid, model}, false},
+		"the disk in another instance":      {"Google", []string{uuid}, false},
+		"another instance type":             {"Amazon EC2", []string{model}, false},
+		"another size under the same model": {"Google", []string{cpus}, false},
+	} {
+		testTracker(t, func(h *trackedHost) {
+			boot := func(files []string, digit string, gpus int) (expected int) {
+				for _, file := range files {
+					h.Write(file, strings.Repeat(digit, 32))
+				}
+				h.restart()
+				root, _ := open(h.t, h.Host)
+				return inventory.Open(h.stateDir, root, slog.New(slog.DiscardHandler)).Expect("GPUs", gpus, 0)
+			}
+			h.Write("/sys/class/dmi/id/sys_vendor", tc.vendor)
+			boot([]string{uuid, machineID, name, model, cpus}, "a", 8)
+			h.RemoveCard(h.card)
+			for range 2 {
+				expected := boot(tc.changed, "b", 4)
+				if cards := h.tracker.Current().RDMACards; (expected == 8) != tc.kept || (len(cards) == 1) != tc.kept {
+					h.t.Errorf("%s: expects %d GPUs and the cards %v", what, expected, cards)
+				}
+			}
+		})
+	}
+}
+
+func TestOnlyAnotherPartIsAReplacement(t *testing.T) {
+	testTracker(t, func(h *trackedHost) {
+		next := fakenvml.ConnectX(1)
+		next.Address = h.card.Address
+		for want, card := range []fakenvml.Card{h.card, next} {
+			h.RemoveCard(h.card)
+			h.restart()
+			h.AddCard(card)
+			h.restart()
+			h.expect(time.Hour, card.Serial)
+			if len(h.replaced) != want {
+				h.t.Errorf("with %s, these count as replaced: %v", card.Serial, h.replaced)
+			}
+		}
 	})
 }

@@ -3,6 +3,8 @@ package hardware
 import (
 	"encoding/binary"
 	"strings"
+
+	"github.com/fettle-dev/fettle/internal/host/identity"
 )
 
 // vpd is a PCI device's Vital Product Data.
@@ -25,8 +27,8 @@ func parseVPD(data []byte) (v vpd) {
 			data = data[end:]
 		case data[0] == vpdTagReadOnly:
 			fields := data[vpdHeader:min(end, len(data))]
-			v.partNumber = clean(vpdField(fields, "PN"))
-			v.serial = cleanID(vpdField(fields, "SN"))
+			v.partNumber = identity.Clean(vpdField(fields, "PN"))
+			v.serial = identity.CleanID(vpdField(fields, "SN"))
 			return v
 		default:
 			return v
@@ -40,7 +42,7 @@ func productName(description string) string {
 	if end := strings.IndexAny(description, ",;"); end >= 0 {
 		description = description[:end]
 	}
-	return clean(description)
+	return identity.Clean(description)
 }
 
 func vpdField(fields []byte, keyword string) string {

@@ -14,11 +14,12 @@ import (
 )
 
 // Limits of a Host's status. The CRD enforces the counts too. maxHostMessages limits the total bytes of all messages,
-// so that a Host stays below 16 KiB, plus its hardware, however many checks fail.
+// so that a Host stays below 16 KiB, plus its hardware and maxHostKernelLog, however many checks fail.
 const (
 	maxHostChecks         = 64
 	maxHostConditionTypes = 64
 	maxHostMessages       = 4096
+	maxHostKernelLog      = 3072
 )
 
 // Runtime describes whether the agent can reach the host services that it depends on.
@@ -95,7 +96,21 @@ func hostHealth(r health.Report, now time.Time) *fettlev1alpha1.HostHealth {
 			Since:   truncateToSeconds(orNow(s.Since, h.Since.Time)),
 		})
 	}
+	addKernelLogs(h.Checks, failing)
 	return h
+}
+
+// addKernelLogs gives each check one line in turn, as far as they fit into maxHostKernelLog.
+func addKernelLogs(checks []fettlev1alpha1.HostCheck, states []health.CheckState) {
+	free := maxHostKernelLog
+	for n := range health.MaxLogLines {
+		for i, s := range states {
+			if lines := s.KernelLog.List(); n < len(lines) && len(lines[n]) <= free {
+				free -= len(lines[n])
+				checks[i].KernelLog = append(checks[i].KernelLog, lines[n])
+			}
+		}
+	}
 }
 
 func orNow(t, now time.Time) time.Time {

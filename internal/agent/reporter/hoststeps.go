@@ -48,7 +48,7 @@ func (r *Reporter) applyHost(ctx context.Context, now time.Time) error {
 		return err
 	}
 	version, err := r.api.ApplyHostStatus(ctx, r.o.Node, body, kubeclient.ApplyOptions{})
-	if isUnknownField(err) && r.oldCRD.omitMore(now) {
+	if isUnknownField(err) && r.oldCRD.omitMore(status, now) {
 		if r.oldCRD.attempts == 1 {
 			r.o.Log.Warn("Host CRD is older than the agent, omitting newer fields; upgrade the CRDs", "error", err)
 		}
@@ -69,7 +69,7 @@ func (r *Reporter) applyHost(ctx context.Context, now time.Time) error {
 	return nil
 }
 
-// withoutMessages returns a copy of a status with all messages cleared.
+// withoutMessages returns a copy of a status with all messages and kernel log lines cleared.
 func withoutMessages(s fettlev1alpha1.HostStatus) fettlev1alpha1.HostStatus {
 	s = *s.DeepCopy()
 	for i := range s.Conditions {
@@ -78,6 +78,7 @@ func withoutMessages(s fettlev1alpha1.HostStatus) fettlev1alpha1.HostStatus {
 	if s.Health != nil {
 		for i := range s.Health.Checks {
 			s.Health.Checks[i].Message = ""
+			s.Health.Checks[i].KernelLog = nil
 		}
 	}
 	return s

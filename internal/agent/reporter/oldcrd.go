@@ -16,6 +16,15 @@ const (
 
 // newerFields each remove what one release added to the status, starting with the latest.
 var newerFields = []func(*fettlev1alpha1.HostStatus){
+	func(s *fettlev1alpha1.HostStatus) {
+		if s.Hardware != nil {
+			s.Hardware = new(*s.Hardware) // it is shared
+			s.Hardware.GPUDriver = ""
+		}
+		for i := range s.Health.Checks {
+			s.Health.Checks[i].KernelLog = nil
+		}
+	},
 	func(s *fettlev1alpha1.HostStatus) { s.Hardware = nil },
 	func(s *fettlev1alpha1.HostStatus) {
 		s.Health.Shortages = nil
@@ -43,18 +52,21 @@ func (c *oldCRD) omit(status *fettlev1alpha1.HostStatus, now time.Time) {
 	}
 }
 
-// omitMore records that a field was rejected. It returns false if there is nothing more to omit.
-func (c *oldCRD) omitMore(now time.Time) bool {
+// omitMore records that a field of a status was rejected. It returns false if there is nothing more to omit.
+func (c *oldCRD) omitMore(rejected fettlev1alpha1.HostStatus, now time.Time) bool {
 	if !now.Before(c.retryAt) {
 		c.behind = 0
 		c.retryAt = now.Add(backoff.After(c.attempts, oldCRDInterval, maxOldCRDInterval))
 		c.attempts++
 	}
-	if c.behind == len(newerFields) {
-		return false
+	for reduced := rejected.DeepCopy(); c.behind < len(newerFields); {
+		newerFields[c.behind](reduced)
+		c.behind++
+		if !sameStatus(*reduced, rejected) {
+			return true
+		}
 	}
-	c.behind++
-	return true
+	return false
 }
 
 // isUnknownField matches the text, because the API server gives this error no reason.

@@ -148,6 +148,9 @@ func (d *device) rewind() error {
 	d.returned, d.pendingErr = len(d.records), nil
 	var failed error
 	err := d.raw.Control(func(fd uintptr) { _, failed = unix.Seek(int(fd), 0, unix.SEEK_SET) })
+	if errors.Is(failed, unix.ESPIPE) { // a terminal in place of the device has no older records
+		return nil
+	}
 	if err = errors.Join(err, failed); err != nil {
 		return fmt.Errorf("rewind %s: %w", devicePath, err)
 	}

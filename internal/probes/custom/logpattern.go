@@ -152,5 +152,5 @@ func (l logPatternProbe) Run(ctx context.Context) health.Result {
 	case len(faults) == 0:
 		return probes.OK("no matching messages in the kernel log%s", l.DescribeExpired())
 	}
-	return l.result("the kernel", faults)
+	return kernellog.WithEvidence(l.result("the kernel", faults), faults)
 }

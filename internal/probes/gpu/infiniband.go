@@ -37,7 +37,7 @@ const (
 
 const cableAction = "run ibstat, search dmesg for mlx5, and check the cable, transceiver and switch port of each port in the message"
 
-const afterNewCable = "; afterwards, run: nodeagent inventory accept"
+const afterNewCable = "; after a new cable, reboot the node or run on it: nodeagent clear-flapping " + infinibandCheck
 
 // infinibandReasons are part of the public API. The check reports the first that applies.
 var infinibandReasons = reasons.Table{
@@ -104,12 +104,13 @@ const (
 
 type infinibandProbe struct {
 	InfiniBandOptions
-	host      *hostfs.Root
-	reader    *rdma.Reader
-	machine   *nvidia.System
-	baselines *baselines.Store
-	inventory *inventory.Store
-	lanes     laneChecker
+	host         *hostfs.Root
+	reader       *rdma.Reader
+	machine      *nvidia.System
+	baselines    *baselines.Store
+	inventory    *inventory.Store
+	lanes        laneChecker
+	replacements *probes.Replacements
 	// states has the history of each port that has been active, and functions the SR-IOV function of each port that has one.
 	// Both are keyed by the port's name.
 	states    map[string]*portState
@@ -129,6 +130,7 @@ func newInfiniBandProbe(env probes.Env, o InfiniBandOptions) probes.Probe {
 		lanes: newLaneChecker(env), functions: map[string]virtualFunction{}, states: map[string]*portState{}, recheck: time.NewTimer(time.Hour),
 	}
 	i.recheck.Stop()
+	i.replacements = env.Replacements
 	i.baselines.Load(infinibandBaseline, &i.states)
 	i.outcome.Acceptance = i.inventory.Acceptance()
 	i.baselines.LoadPreviousBoot(outcomeBaseline, &i.outcome)
@@ -167,6 +169,7 @@ func (i *infinibandProbe) Run(context.Context) health.Result {
 		i.recheck.Reset(wait)
 	}
 	i.forgetAcceptedFaults()
+	i.forgetReplacedParts()
 	fault, found := firstFault(infinibandReasons, slices.Concat(i.missingPorts(s), i.impairedPorts(s)))
 	i.recordOutcome(s, fault.Reason)
 	if found {

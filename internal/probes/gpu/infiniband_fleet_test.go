@@ -341,11 +341,33 @@ func TestPortsOverTime(t *testing.T) {
 		s.expect(healthy)
 		s.ports[2].Set("counters/link_downed", 3)
 		s.ports[3].Set("counters/symbol_error", 500)
-		s.check.expect("both", gpu.InfiniBandFlapping, "mlx5_2/1 at 0001:02:00.0; also InfiniBandPortErrors on mlx5_3/1")
+		s.check.expect("both", gpu.InfiniBandFlapping, "mlx5_2/1 at 0001:02:00.0; after a new cable, reboot the node or run on it: nodeagent clear-flapping infiniband; also InfiniBandPortErrors on mlx5_3/1")
 		if _, err := s.env.Inventory.Accept(); err != nil {
 			s.t.Fatal(err)
 		}
 		s.expect(healthy)
+	})
+	scenario("a new card or cable has no history, and excuses no other fault", func(s *server) {
+		s.env.Replacements = &probes.Replacements{}
+		s.reboot()
+		s.expect(healthy)
+		s.ports[2].Set("counters/link_downed", 3)
+		s.ports[3].Set("counters/link_downed", 3)
+		s.ports[4].Set("rate", "100 Gb/sec (1X NDR)")
+		s.expect(gpu.InfiniBandFlapping, "mlx5_2/1", "mlx5_3/1")
+		s.env.Replacements.Add(s.ports[2].Address)
+		s.expect(gpu.InfiniBandFlapping, "mlx5_3/1")
+		s.env.Replacements.Add(probes.Cables)
+		s.expect(gpu.InfiniBandPortSlow)
+		s.ports[3].Set("counters/link_downed", 6)
+		s.expect(gpu.InfiniBandFlapping, "mlx5_3/1")
+	})
+	scenario("a configured number blames no port without a cable", func(s *server) {
+		s.ports[9].Down()
+		s.check = build(s.fixture, gpu.InfiniBand, func(o *gpu.InfiniBandOptions) { o.Ports = 9 })
+		s.expect(healthy)
+		s.ports[3].Down()
+		s.expect(gpu.InfiniBandPortsMissing, "mlx5_3/1")
 	})
 	scenario("a configured number", func(s *server) {
 		s.ports[3].Down()

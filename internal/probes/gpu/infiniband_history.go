@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/fettle-dev/fettle/internal/host/rdma"
+	"github.com/fettle-dev/fettle/internal/probes"
 )
 
 // portState is the history of a port in this boot.
@@ -70,7 +71,7 @@ func (i *infinibandProbe) isTooEarlyFor(reason string, s survey) bool {
 	return s.starting && i.outcome.Reason != reason
 }
 
-// forgetAcceptedFaults clears past flaps and errors after nodeagent inventory accept, because nothing else shows a new cable.
+// forgetAcceptedFaults clears past flaps and errors after nodeagent inventory accept.
 func (i *infinibandProbe) forgetAcceptedFaults() {
 	if len(i.states) == 0 {
 		return
@@ -78,12 +79,27 @@ func (i *infinibandProbe) forgetAcceptedFaults() {
 	if latest := i.inventory.Acceptance(); latest != i.outcome.Acceptance {
 		i.outcome.Acceptance = latest
 		for _, state := range i.states {
-			state.RecentRecoveries = counterWindow{}
-			state.Errors = ""
-			state.ErrorsAt = time.Time{}
-			state.errorCounts = nil
+			state.forgetFaults()
 		}
 	}
+}
+
+// forgetReplacedParts clears past flaps and errors. A port that was lost must still come up.
+func (i *infinibandProbe) forgetReplacedParts() {
+	for _, part := range i.replacements.Take(infinibandCheck) {
+		for _, state := range i.states {
+			if part == probes.Cables || part == state.Address {
+				state.forgetFaults()
+			}
+		}
+	}
+}
+
+func (s *portState) forgetFaults() {
+	s.RecentRecoveries = counterWindow{}
+	s.Errors = ""
+	s.ErrorsAt = time.Time{}
+	s.errorCounts = nil
 }
 
 // updateState records whether a port is up, and sets its state and dropped.

@@ -44,16 +44,23 @@ func (o InfiniBandOptions) fewerThanConfigured(all ports) []health.Result {
 		reason = InfiniBandDevicesMissing
 	}
 	down := all.without(isUp)
+	suspects := append(down.where(hasBeenUp), downSinceBoot(all.without(isUnused))...)
+	if len(suspects) == 0 {
+		suspects = down.without(isUnused)
+	}
 	return []health.Result{probes.ResultFor(infinibandReasons, reason, "%d of %d ports are active; down or too slow: %s",
-		len(all.where(isUp)), o.Ports, orNone(down.describe(whyDown))).About(down.names()...)}
+		len(all.where(isUp)), o.Ports, orNone(down.describe(whyDown))).About(suspects.names()...)}
 }
+
+// isUnused reports whether a port need not have a cable.
+func isUnused(p *port) bool { return p.role == sparePort && !p.tornDown || p.Auxiliary }
 
 // fewerThanExpected counts the ports of all roles. isShort is true if fewer have been up in this boot than expected.
 func (i *infinibandProbe) fewerThanExpected(s survey) (faults []health.Result, isShort bool) {
 	physical := s.ports.where(isPhysical)
 	seen := physical.where(hasBeenUp)
 	have := seen.where(isPresent)
-	suspects := downSinceBoot(physical.without(func(p *port) bool { return p.role == sparePort && !p.tornDown || p.Auxiliary }))
+	suspects := downSinceBoot(physical.without(isUnused))
 	key := i.inventoryKey(activePortsKind)
 	want, lost := i.inventory.ExpectNamed(key, have.names(), len(have)+len(suspects)+i.cardsOffTheBus(s))
 	i.inventory.Count(key, inventory.Devices{Name: activePortsKind, Check: infinibandCheck, Present: len(have), SeenSinceBoot: len(seen)})

@@ -5,10 +5,10 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/fettle-dev/fettle/internal/host/identity"
 	"github.com/fettle-dev/fettle/internal/host/nvidia"
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/probes/inventory"
-	"github.com/fettle-dev/fettle/internal/probes/profile"
 )
 
 // laneChecker compares the PCIe lanes of cards with those that they should have.
@@ -20,7 +20,7 @@ type laneChecker struct {
 }
 
 func newLaneChecker(env probes.Env) laneChecker {
-	return laneChecker{machine: env.NVIDIA, inventory: env.Inventory, hidesSlots: sync.OnceValue(func() bool { return profile.IsVirtualOrCloud(env.Host) })}
+	return laneChecker{machine: env.NVIDIA, inventory: env.Inventory, hidesSlots: sync.OnceValue(func() bool { return identity.IsVirtualOrCloud(env.Host) })}
 }
 
 // pcieLink is the link of one card. have and possible are numbers of lanes, or PCIe generations.

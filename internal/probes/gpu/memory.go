@@ -73,6 +73,7 @@ var Memory = probes.Define(probes.Kind{
 	DependsOn:   []string{checkNVML},
 }, func() MemoryOptions { return MemoryOptions{ECCWindow: time.Hour} }, func(env probes.Env, o MemoryOptions) probes.Probe {
 	l := &memoryProbe{sampler: &sampler{machine: env.NVIDIA}, baselines: env.Baselines, memoryEvaluator: memoryEvaluator{MemoryOptions: o, errors: map[string]eccErrors{}}}
+	l.replacements = env.Replacements
 	l.baselines.Load(memoryBaseline, &l.errors)
 	l.baselines.Load(rowsBaseline, &l.remapFailed)
 	l.baselines.Load(sramBaseline, &l.sramExceeded)
@@ -88,7 +89,8 @@ const (
 
 type memoryProbe struct {
 	*sampler
-	baselines *baselines.Store
+	baselines    *baselines.Store
+	replacements *probes.Replacements
 	memoryEvaluator
 }
 
@@ -96,6 +98,9 @@ func (p *memoryProbe) Run(ctx context.Context) health.Result {
 	sample, earlyResult := p.sample(ctx)
 	if earlyResult != nil {
 		return *earlyResult
+	}
+	for _, address := range p.replacements.Take(memoryBaseline) {
+		p.forget(address)
 	}
 	r := p.evaluate(sample.Devices, time.Now())
 	p.baselines.Save(memoryBaseline, p.errors)
@@ -118,6 +123,13 @@ type eccErrors struct {
 	Count uint64 `json:"count"`
 	// LastIncrease is when Count last increased, or zero if it never did.
 	LastIncrease time.Time `json:"grew"`
+}
+
+func (e *memoryEvaluator) forget(address string) {
+	matches := func(other string) bool { return other == address }
+	delete(e.errors, address)
+	e.remapFailed = slices.DeleteFunc(e.remapFailed, matches)
+	e.sramExceeded = slices.DeleteFunc(e.sramExceeded, matches)
 }
 
 func (e *memoryEvaluator) evaluate(devices []protocol.Device, now time.Time) health.Result {

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/fettle-dev/fettle/internal/health"
+	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/probes/gpu"
 )
 
@@ -49,4 +50,21 @@ func TestMemoryCounts(t *testing.T) {
 			c.expectSubjects("0000:61:00.0")
 		}
 	}
+}
+
+func TestNewGPUInheritsNoErrors(t *testing.T) {
+	a := newNVMLFixture(t, 550)
+	a.env.Replacements = &probes.Replacements{}
+	memory := build[gpu.MemoryOptions](a.fixture, gpu.Memory, nil)
+	links := build[gpu.NVLinkOptions](a.fixture, gpu.NVLink, nil)
+	a.setScenario()
+	links.expect("at first", health.ReasonOK, "")
+	for _, scenario := range [][]string{{"3.sram.exceeded 1", "3.field.162 9"}, nil} {
+		a.setScenario(scenario...)
+		links.expect("the old GPU", gpu.NVLinkRecovering, "")
+		memory.expect("the old GPU", gpu.SRAMThresholdExceeded, "")
+	}
+	a.env.Replacements.Add("0000:61:00.0")
+	links.expect("the new GPU", health.ReasonOK, "")
+	memory.expect("the new GPU", health.ReasonOK, "")
 }

@@ -9,12 +9,12 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
+	"github.com/fettle-dev/fettle/internal/host/identity"
 	"github.com/fettle-dev/fettle/internal/host/nvidia"
 	"github.com/fettle-dev/fettle/internal/host/nvidia/protocol"
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/probes/baselines"
 	"github.com/fettle-dev/fettle/internal/probes/inventory"
-	"github.com/fettle-dev/fettle/internal/probes/profile"
 	"github.com/fettle-dev/fettle/internal/reasons"
 )
 
@@ -68,8 +68,9 @@ var NVLink = probes.Define(probes.Kind{
 }, func() NVLinkOptions { return NVLinkOptions{Recoveries: 3, Window: time.Hour} }, func(env probes.Env, o NVLinkOptions) probes.Probe {
 	l := &nvlinkProbe{sampler: &sampler{machine: env.NVIDIA}, baselines: env.Baselines, inventory: env.Inventory, nvlinkEvaluator: newNVLinkEvaluator(o)}
 	l.host = env.Host
+	l.replacements = env.Replacements
 	l.systemd = unitsOf(env)
-	l.isVirtual = sync.OnceValue(func() bool { return profile.IsVirtualOrCloud(env.Host) })
+	l.isVirtual = sync.OnceValue(func() bool { return identity.IsVirtualOrCloud(env.Host) })
 	l.baselines.Load(nvlinkBaseline, &l.nvlinkState)
 	return l
 })
@@ -79,11 +80,12 @@ const nvlinkBaseline = "gpu-nvlink"
 
 type nvlinkProbe struct {
 	*sampler
-	baselines *baselines.Store
-	inventory *inventory.Store
-	systemd   probes.UnitLister
-	host      *hostfs.Root
-	isVirtual func() bool
+	baselines    *baselines.Store
+	inventory    *inventory.Store
+	systemd      probes.UnitLister
+	host         *hostfs.Root
+	isVirtual    func() bool
+	replacements *probes.Replacements
 	// notReadyAt is the time of the last run in which the driver or the fabric was not ready.
 	notReadyAt time.Time
 	*nvlinkEvaluator
@@ -99,6 +101,10 @@ func (p *nvlinkProbe) Run(ctx context.Context) health.Result {
 	if earlyResult != nil {
 		p.notReadyAt = now
 		return *earlyResult
+	}
+	for _, address := range p.replacements.Take(nvlinkBaseline) { // a new GPU still needs all links
+		delete(p.RecentRecoveries, address)
+		delete(p.RecentErrors, address)
 	}
 	result := p.evaluateHost(ctx, found, sample.Devices, now)
 	result = p.allowForTraining(result, sample.Devices, now)

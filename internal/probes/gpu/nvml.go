@@ -142,7 +142,7 @@ func classifyTrouble(t nvidia.Problem) health.Result {
 	}
 	switch t.Kind {
 	case nvidia.Hung, nvidia.InProgress:
-		return result(NVMLHung, "%s does not return", stepOrStarting(t.Step))
+		return result(NVMLHung, "%s does not return", stepOrStarting(t.Step)).About(pciAddress.FindString(t.Step))
 	case nvidia.Exited:
 		// An exit before the first call is a problem of nvmlprobe itself. SIGKILL usually comes from the OOM killer.
 		if t.Step == nvidia.Starting || strings.HasPrefix(t.Detail, "SIGKILL") {

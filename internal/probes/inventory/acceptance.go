@@ -6,7 +6,7 @@ func (s *Store) Acceptance() string {
 		return ""
 	}
 	s.mu.Lock()
-	reader := Store{dir: s.dir, seen: record{Machine: s.seen.Machine}} // checks must not wait for this read
+	reader := Store{dir: s.dir, seen: record{owner: s.seen.owner}} // checks must not wait for this read
 	s.mu.Unlock()
 	if accepted, ok := reader.read(acceptedFile); ok {
 		return accepted.Acceptance

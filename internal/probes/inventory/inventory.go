@@ -1,8 +1,8 @@
 // Package inventory infers how much hardware a host should have, from the design of its boards and from earlier boots.
 //
 // The agent stores the highest count that each check has seen. An operator accepts a lower count by writing a second
-// file, so that neither file has two writers. Both are ignored on another machine, because disks get cloned and cloud
-// instances get resized. The package does not depend on any check.
+// file, so that neither file has two writers. Both are ignored on another host; see identity.Host.Continues.
+// The package does not depend on any check.
 package inventory
 
 import (
@@ -19,6 +19,7 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
+	"github.com/fettle-dev/fettle/internal/host/identity"
 	"github.com/fettle-dev/fettle/internal/statefile"
 )
 
@@ -31,10 +32,32 @@ const (
 // AcceptHint is the advice for a fault that an inferred expectation causes.
 const AcceptHint = "if this is intended, run: nodeagent inventory accept"
 
+// owner is the host that a record applies to.
+type owner struct {
+	Host *identity.Host `json:"host,omitempty"`
+	// Machine is the UUID and the product name. Earlier releases write and read only this.
+	Machine string `json:"machine"`
+}
+
+func ownerOf(host *hostfs.Root) owner {
+	var parts []string
+	for _, name := range []string{"product_uuid", "product_name"} {
+		content, _ := host.ReadFile("/sys/class/dmi/id/" + name) // not every host has DMI
+		parts = append(parts, strings.TrimSpace(string(content)))
+	}
+	return owner{Host: new(identity.Read(host)), Machine: strings.Join(parts, " ")}
+}
+
+func (o owner) continues(earlier owner) bool {
+	if earlier.Host == nil {
+		return o.Machine == earlier.Machine
+	}
+	return o.Host.Continues(*earlier.Host)
+}
+
 // record is the content of either file.
 type record struct {
-	// Machine identifies the hardware.
-	Machine string `json:"machine"`
+	owner
 	// Acceptance identifies the acceptance that the counts start from. It is empty if there was none.
 	Acceptance string `json:"acceptance,omitempty"`
 	// Counts holds the highest count of each kind of hardware.
@@ -64,7 +87,7 @@ type Store struct {
 // Read returns the expectations in a state directory, for a process other than the agent. It never changes them. An
 // unreadable file counts as empty.
 func Read(dir string, host *hostfs.Root) *Store {
-	s := &Store{dir: dir, current: map[string]int{}, seen: record{Machine: machineOf(host), Counts: map[string]int{}}}
+	s := &Store{dir: dir, current: map[string]int{}, seen: record{owner: ownerOf(host), Counts: map[string]int{}}}
 	if stored, ok := s.read(seenFile); ok {
 		s.seen = stored
 	}
@@ -75,17 +98,10 @@ func Read(dir string, host *hostfs.Root) *Store {
 func Open(dir string, host *hostfs.Root, log *slog.Logger) *Store {
 	s := Read(dir, host)
 	s.log = log
-	return s
-}
-
-// machineOf identifies the hardware. In a cloud, the product name is the instance type.
-func machineOf(host *hostfs.Root) string {
-	var parts []string
-	for _, name := range []string{"product_uuid", "product_name"} {
-		content, _ := host.ReadFile("/sys/class/dmi/id/" + name) // not every host has DMI
-		parts = append(parts, strings.TrimSpace(string(content)))
+	if len(s.seen.Counts) > 0 {
+		s.save() // the identity of the host may have changed
 	}
-	return strings.Join(parts, " ")
+	return s
 }
 
 func (s *Store) read(file string) (r record, ok bool) {
@@ -93,7 +109,9 @@ func (s *Store) read(file string) (r record, ok bool) {
 		return r, false
 	}
 	err := statefile.Read(filepath.Join(s.dir, file), formatVersion, &r)
-	return r, err == nil && r.Machine == s.seen.Machine && r.Counts != nil
+	ok = err == nil && s.seen.continues(r.owner) && r.Counts != nil
+	r.owner = s.seen.owner
+	return r, ok
 }
 
 // Expect records how many of a kind of hardware the host has, and returns how many it should have. byDesign is the
@@ -167,7 +185,7 @@ func (s *Store) Accept() (map[string]int, error) {
 	if len(s.current) == 0 {
 		return nil, errors.New("this host has no GPUs or InfiniBand ports, and no record of any")
 	}
-	accepted := record{Machine: s.seen.Machine, Acceptance: uuid.NewString(), Counts: maps.Clone(s.current), Accepted: map[string]bool{}}
+	accepted := record{owner: s.seen.owner, Acceptance: uuid.NewString(), Counts: maps.Clone(s.current), Accepted: map[string]bool{}}
 	for kind := range s.current {
 		accepted.Accepted[kind] = true
 	}

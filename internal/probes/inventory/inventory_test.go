@@ -8,6 +8,7 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
 	"github.com/fettle-dev/fettle/internal/probes/inventory"
+	"github.com/fettle-dev/fettle/internal/statefile"
 )
 
 func machine(t *testing.T, product string) *hostfs.Root {
@@ -52,4 +53,17 @@ func TestExpectations(t *testing.T) {
 	expect("another loss", boot(), 5, 8, 6)
 	expect("a repair", boot(), 8, 8, 8)
 	expect("a loss after the repair", boot(), 6, 8, 8)
+}
+
+func TestRecordWithoutHostStillApplies(t *testing.T) {
+	dir := t.TempDir()
+	stored := map[string]any{"machine": " large", "counts": map[string]int{"GPUs": 8}}
+	if err := statefile.Write(filepath.Join(dir, "inventory.json"), 1, stored); err != nil {
+		t.Fatal(err)
+	}
+	for product, want := range map[string]int{"large": 8, "small": 1} {
+		if got := inventory.Read(dir, machine(t, product)).Expect("GPUs", 1, 0); got != want {
+			t.Errorf("%s: %d GPUs are expected, want %d", product, got, want)
+		}
+	}
 }

@@ -255,7 +255,17 @@ func evaluate(table reasons.Table, rules []tally.Rule, faults []tally.Fault) (he
 		}
 	}
 	faults = slices.DeleteFunc(slices.Clone(faults), func(f tally.Fault) bool { return rules[f.Rule].Reason != reason })
-	return probes.ResultFor(table, reason, "%s", message).About(SubjectsOf(faults)...), true
+	return WithEvidence(probes.ResultFor(table, reason, "%s", message), faults), true
+}
+
+// WithEvidence returns a result with the subjects of its faults, and the lines that raised them.
+func WithEvidence(r health.Result, faults []tally.Fault) health.Result {
+	var lines []health.LogLine
+	for _, f := range faults {
+		lines = append(lines, health.LogLine{At: f.TextAt, Text: f.Text})
+	}
+	r.KernelLog = health.NewKernelLog(lines...)
+	return r.About(SubjectsOf(faults)...)
 }
 
 // nicObject matches the object of a network card, which is its driver and its PCI address.

@@ -239,7 +239,7 @@ func (p policy) evaluate(faults []tally.Fault) health.Result {
 		}
 		if len(devices) > 0 {
 			slices.Sort(devices)
-			return probes.ResultFor(xidReasons, reason.Name, "%s", strings.Join(slices.Compact(devices), "; ")).About(kernellog.SubjectsOf(matching)...)
+			return kernellog.WithEvidence(probes.ResultFor(xidReasons, reason.Name, "%s", strings.Join(slices.Compact(devices), "; ")), matching)
 		}
 	}
 	return probes.OK("the driver has logged no GPU faults")

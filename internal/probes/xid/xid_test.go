@@ -364,3 +364,15 @@ func FuzzResetRecord(f *testing.F) {
 		}
 	})
 }
+
+func TestRepeatedXidKeepsItsFirstLine(t *testing.T) {
+	p := builtinPolicy(t)
+	counter := tally.New(p.rules())
+	for i := range 3 {
+		counter.Observe(kmsg.Record{At: time.Duration(7+i) * time.Second, Text: xid(79, fmt.Sprint("pid=", i))})
+		got := p.evaluate(counter.ActiveFaults(time.Minute))
+		if string(got.KernelLog) != "[7.000000] "+xid(79, "pid=0") || got.Subjects != "0000:05:00.0" {
+			t.Errorf("after line %d: %+v", i, got)
+		}
+	}
+}

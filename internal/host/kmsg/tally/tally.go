@@ -6,6 +6,7 @@
 package tally
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -105,8 +106,9 @@ type Fault struct {
 	Rule int
 	// Object is the faulty object. It is empty if the rule does not extract one.
 	Object string
-	// Text is the first message of the fault.
-	Text string
+	// Text is the first message of the fault, and TextAt is its time.
+	Text   string
+	TextAt time.Duration
 	// Recent holds the latest messages, up to the rule's KeepRecent.
 	Recent []string
 	// First and Last are the times of the oldest and the latest message that count.
@@ -131,6 +133,7 @@ type Counter struct {
 type count struct {
 	Times  []time.Duration `json:"times"`
 	Text   string          `json:"text,omitempty"`
+	TextAt *time.Duration  `json:"textAt,omitempty"`
 	Recent []string        `json:"recent,omitempty"`
 	// duringLoad is true if a message belongs to the current load of the driver. That is brief, so it is not stored.
 	duringLoad bool
@@ -316,6 +319,7 @@ func (t *Counter) add(rule int, object string, r kmsg.Record) {
 	}
 	if within := t.rules[rule].Within; len(c.Times) == 0 || within > 0 && r.At-c.Times[len(c.Times)-1] > within {
 		c.Text = strings.Clone(truncate(r.Text))
+		c.TextAt = new(r.At)
 	}
 	if keepRecent := t.rules[rule].KeepRecent; keepRecent > 0 && !slices.Contains(c.Recent, r.Text) {
 		c.Recent = append(c.Recent[max(len(c.Recent)+1-keepRecent, 0):], strings.Clone(truncate(r.Text)))
@@ -399,7 +403,7 @@ func (t *Counter) ActiveFaults(now time.Duration) []Fault {
 			if len(c.Times) < rule.count() || rule.Within > 0 && now-c.Times[0] > rule.Within {
 				continue
 			}
-			faults = append(faults, Fault{Rule: i, Object: object, Text: c.Text, Recent: slices.Clone(c.Recent), First: c.Times[0], Last: c.last()})
+			faults = append(faults, Fault{Rule: i, Object: object, Text: c.Text, TextAt: *c.TextAt, Recent: slices.Clone(c.Recent), First: c.Times[0], Last: c.last()})
 		}
 		faults = t.appendKept(faults, i)
 		slices.SortFunc(faults[at:], func(a, b Fault) int { return strings.Compare(a.Object, b.Object) })
@@ -426,6 +430,7 @@ func (t *Counter) UnmarshalState(state json.RawMessage) error {
 	for i, counts := range all {
 		for object, c := range counts {
 			if c != nil && len(t.counts[i]) <= maxObjects && len(c.Times) <= t.rules[i].count() {
+				c.TextAt = cmp.Or(c.TextAt, new(c.last())) // earlier releases did not store it
 				t.counts[i][object] = c
 			}
 		}

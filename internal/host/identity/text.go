@@ -1,4 +1,4 @@
-package hardware
+package identity
 
 import (
 	"slices"
@@ -8,8 +8,8 @@ import (
 	"github.com/fettle-dev/fettle/internal/text"
 )
 
-// maxText is the length of the longest value in bytes. The CRD enforces it too.
-const maxText = 64
+// MaxText is the length of the longest value in bytes. The CRD enforces it too.
+const MaxText = 64
 
 // placeholders are what manufacturers leave in unused fields, in the form that alphanumerics returns.
 var placeholders = []string{
@@ -18,21 +18,21 @@ var placeholders = []string{
 	"notsettable", "notsupported", "systemmanufacturer", "systemproductname", "systemname",
 }
 
-// clean makes a text from firmware one short line of printable ASCII. It returns "" for a placeholder.
-func clean(raw string) string {
+// Clean makes a text from firmware one short line of printable ASCII. It returns "" for a placeholder.
+func Clean(raw string) string {
 	line := strings.Join(strings.FieldsFunc(raw, func(r rune) bool { return r <= ' ' || r > '~' }), " ")
 	if key := alphanumerics(line); slices.Contains(placeholders, key) || strings.HasPrefix(key, "tobefilled") {
 		return ""
 	}
-	return text.Truncate(line, maxText)
+	return text.Truncate(line, MaxText)
 }
 
 // sequences are counted up to any length in placeholders, as in 0123456789.
 var sequences = []string{"01234567890123456789012345678901234567890", "0123456789abcdefghijklmnopqrstuvwxyz", "01234567890abcdef", "9876543210"}
 
-// cleanID is clean for a serial number or a GUID. It also returns "" for those that many parts would share.
-func cleanID(raw string) string {
-	id := clean(raw)
+// CleanID is Clean for a serial number or a GUID. It also returns "" for those that many parts would share.
+func CleanID(raw string) string {
+	id := Clean(raw)
 	key := alphanumerics(strings.TrimPrefix(id, "0x"))
 	repeats := key == "" || strings.Trim(key, key[:1]) == ""
 	counts := slices.ContainsFunc(sequences, func(s string) bool { return strings.HasPrefix(s, key) || strings.HasPrefix(s[1:], key) })
