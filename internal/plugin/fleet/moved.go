@@ -7,10 +7,9 @@ import (
 	"k8s.io/apimachinery/pkg/fields"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/parts"
 )
-
-const reasonPartMoved = "FailedPartMoved"
 
 // LoadFailures adds the parts that have failed on other nodes to the objects of one node. That reads all Maintenances, so it does
 // nothing for a node whose parts have no identity. Errors go to o.Unread.
@@ -52,7 +51,7 @@ func (o *Objects) movedPartWarnings(hints Hints) (warnings []Problem) {
 	for i := range o.Hosts {
 		host := &o.Hosts[i]
 		for _, move := range parts.Moved(host.Name, host.Status.Hardware, failures) {
-			p := aboutNodes([]string{host.Name}, reasonPartMoved, hints)
+			p := aboutNodes([]string{host.Name}, maintenance.EventFailedPart, hints)
 			p.Message = move.String()
 			warnings = append(warnings, p)
 		}
@@ -63,7 +62,7 @@ func (o *Objects) movedPartWarnings(hints Hints) (warnings []Problem) {
 
 func (e *nodeExplainer) explainMovedParts() {
 	for _, move := range e.MovedParts(e.node.Name) {
-		e.link("warning", "", reasonPartMoved, "%s", move)
+		e.link("warning", "", maintenance.EventFailedPart, "%s", move)
 		e.offer(rankInspect, "See how the part failed on the other node", e.hints.Plugin("ticket", "maintenance/"+move.Maintenance))
 	}
 }

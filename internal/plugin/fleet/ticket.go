@@ -11,7 +11,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/parts"
-	"github.com/fettle-dev/fettle/internal/decide/planner"
+	"github.com/fettle-dev/fettle/internal/decide/repair"
 	"github.com/fettle-dev/fettle/internal/decide/view"
 )
 
@@ -294,23 +294,22 @@ func (o *Objects) addHandover(t *Ticket, node *corev1.Node, history []*fettlev1a
 	switch {
 	case len(quarantines) > 0, slices.ContainsFunc(active, maintenance.Holds):
 		t.ReturnCommand = hints.Plugin("release", node.Name, "--wait")
-		t.AutoRelease = o.releasesItself(quarantines) && !slices.ContainsFunc(active, maintenance.Holds)
+		t.AutoRelease = o.releasesItself(node, quarantines) && !slices.ContainsFunc(active, maintenance.Holds)
 	case len(active) == 0 && len(t.Faults) > 0:
 		t.DrainCommand = hints.Plugin("hold", node.Name, "--reason="+t.Faults[0].Reason, "--wait")
 	}
 }
 
 // releasesItself reports whether new parts start the verification of all quarantines of a node. That needs the identity of the old ones.
-func (o *Objects) releasesItself(quarantines []*fettlev1alpha1.Maintenance) bool {
+func (o *Objects) releasesItself(node *corev1.Node, quarantines []*fettlev1alpha1.Maintenance) bool {
 	for _, m := range quarantines {
 		e := m.Status.Evidence
 		if m.Spec.Repair == nil || e == nil || len(e.FaultyParts) == 0 {
 			return false
 		}
 		policy := find(o.RepairPolicies, m.Spec.Repair.Policy)
-		enabled := policy != nil && policy.Spec.Quarantine != nil && policy.Spec.Quarantine.AutoRelease
 		anonymous := slices.ContainsFunc(e.FaultyParts, func(p fettlev1alpha1.Part) bool { return parts.ID(p) == "" })
-		if !enabled || anonymous || maintenance.PausedBy(policy) != (planner.Wait{}) {
+		if anonymous || !repair.QuarantineOf(policy, node).AutoRelease {
 			return false
 		}
 	}

@@ -48,10 +48,10 @@ func (e *nodeExplainer) explainMaintenances() {
 // actPassJobs adds the ways past the protected pods that a Maintenance waits for.
 func (e *nodeExplainer) actPassJobs(m *fettlev1alpha1.Maintenance) {
 	e.act("Wait for the protected pods, or stop them", e.podsCommand())
-	if m.Spec.Repair != nil && m.Spec.Repair.FinishJobs {
+	if maintenance.FinishesJobs(m) {
 		e.act("The rule has finishJobs, so the repair waits without a time limit and evicts no job", "")
 		if m.Spec.PodNonInterruptLabels == nil && (e.Policy == nil || e.Policy.Spec.PodNonInterruptLabels == nil) {
-			e.act("It waits for all pods, even those that never end. To select the jobs, set podNonInterruptLabels", e.hints.Kubectl("edit", "repairpolicy", m.Spec.Repair.Policy))
+			e.act("It waits for all pods, even those that never end. To select the jobs, set podNonInterruptLabels", e.jobsCommand(m))
 		}
 	}
 	if m.Spec.Repair != nil { // its settings belong to the RepairPolicy
@@ -63,6 +63,14 @@ func (e *nodeExplainer) actPassJobs(m *fettlev1alpha1.Maintenance) {
 	}
 	e.offer(rankFallback, "If their work may be lost, let the drain evict them",
 		e.hints.Kubectl("patch", "maintenance", m.Name, "--type=json", "-p", `[{"op":"add","path":"/spec/podNonInterruptLabels","value":{}}]`))
+}
+
+// jobsCommand returns the command with which the user selects the jobs for a repair.
+func (e *nodeExplainer) jobsCommand(m *fettlev1alpha1.Maintenance) string {
+	if e.Policy == nil {
+		return e.hints.Kubectl("edit", "repairpolicy", m.Spec.Repair.Policy)
+	}
+	return e.hints.Kubectl("edit", "fleetpolicy", fettlev1alpha1.FleetPolicyName)
 }
 
 func (e *nodeExplainer) podsCommand() string {

@@ -48,6 +48,8 @@ type Request struct {
 	Message    string `json:"message,omitempty"`
 	// Jobs has the protected pods that it would wait for, as NAMESPACE/NAME.
 	Jobs []string `json:"jobs,omitempty"`
+	// WaitsForAllPods is true if it lets jobs finish, and no selector shows which pods they are.
+	WaitsForAllPods bool `json:"waitsForAllPods,omitempty"`
 }
 
 // Maintenance is the forecast for one Maintenance.
@@ -98,7 +100,11 @@ type shownRequest struct {
 // request adds a Maintenance to the history of its node, in place of one with the same name.
 func (r *repairRun) request(m *fettlev1alpha1.Maintenance, forecast *Request) {
 	*forecast = Request{Node: m.Spec.NodeName, Reason: m.Spec.Reason, Steps: fleet.Steps(&m.Spec)}
-	forecast.Jobs = r.view.JobsOf(view.NewDrainRules(nil, view.ProtectedFor(m, r.view.Snapshot.Protected))).ByNode[m.Spec.NodeName]
+	if forecast.Steps[0] != fettlev1alpha1.StepQuarantine || m.Spec.WhenIdle { // a quarantine starts without a drain
+		selector := view.ProtectedFor(m, r.view.Snapshot.Protected)
+		forecast.Jobs = r.view.JobsOf(view.NewDrainRules(nil, selector)).ByNode[m.Spec.NodeName]
+		forecast.WaitsForAllPods = selector == nil && maintenance.FinishesJobs(m)
+	}
 	if m.Spec.Repair != nil {
 		forecast.Rule = m.Spec.Repair.Rule
 	}
@@ -162,6 +168,7 @@ func (r *repairRun) addPolicy(out *RepairPolicy, file *fettlev1alpha1.RepairPoli
 	result := repair.Evaluate(running, r.state)
 	limits := repair.LimitsOf(&policy.Spec, int(result.Status.Nodes))
 	out.Name, out.Action, out.Notes = file.Name, actionOf(existing != nil, out.Changes), policyNotes(policy, &result.Status, len(result.Repairs))
+	out.Notes = append(out.Notes, r.drainNotes(policy, result.Status.Quarantined)...)
 	if ended > 0 {
 		out.Notes = append(out.Notes, "the change cancels "+fleet.Count(ended, "requested repair")+"; those that it requests again are listed")
 	}
@@ -171,6 +178,27 @@ func (r *repairRun) addPolicy(out *RepairPolicy, file *fettlev1alpha1.RepairPoli
 	for i, m := range result.Repairs {
 		r.request(m, &out.Repairs[i])
 	}
+}
+
+// drainNotes describes what finishJobs and quarantine.drain do to pods, which depends on the FleetPolicy too.
+func (r *repairRun) drainNotes(policy *fettlev1alpha1.RepairPolicy, quarantined int32) (notes []string) {
+	const unset = "neither this policy nor the FleetPolicy sets podNonInterruptLabels, so "
+	selector := cmp.Or(policy.Spec.PodNonInterruptLabels, r.view.Snapshot.Protected)
+	switch {
+	case !slices.ContainsFunc(policy.Spec.Rules, func(rule fettlev1alpha1.RepairRule) bool { return rule.FinishJobs }):
+	case selector == nil:
+		notes = append(notes, unset+"rules with finishJobs wait for all pods")
+	case !view.NewDrainRules(nil, selector).Protects():
+		notes = append(notes, "podNonInterruptLabels protects no pod, so rules with finishJobs evict jobs")
+	}
+	switch {
+	case policy.Spec.Quarantine == nil || !policy.Spec.Quarantine.Drain:
+	case selector == nil:
+		notes = append(notes, unset+"quarantine.drain evicts nothing")
+	case quarantined > 0:
+		notes = append(notes, "quarantine.drain also applies to the "+fleet.Count(int(quarantined), "node")+" already in quarantine")
+	}
+	return notes
 }
 
 // dropOutdated removes the repairs that an edit of their policy cancels before they act, and returns their number.

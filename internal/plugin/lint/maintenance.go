@@ -20,7 +20,12 @@ func checkRepairPolicy(policy *fettlev1alpha1.RepairPolicy) (errs field.ErrorLis
 			warnings = append(warnings, rulePath(f.Rule).Child("when").Index(f.Entry).String()+" of "+f.Message)
 		}
 	}
+	jobs := policy.Spec.PodNonInterruptLabels
+	protectsNothing := jobs != nil && len(jobs.MatchLabels)+len(jobs.MatchExpressions) == 0
 	for i := range policy.Spec.Rules {
+		if protectsNothing && policy.Spec.Rules[i].FinishJobs {
+			warnings = append(warnings, rulePath(i).Child("finishJobs").String()+" lets no job finish, because podNonInterruptLabels is empty; select the jobs, or remove that field")
+		}
 		warnings = append(warnings, unreachable(rulePath(i).Child("steps"), policy.Spec.Rules[i].Steps)...)
 	}
 	return repair.Validate(&policy.Spec), warnings

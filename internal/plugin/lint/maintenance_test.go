@@ -60,3 +60,13 @@ func TestRepairKinds(t *testing.T) {
 		}
 	}
 }
+
+func TestFinishJobsNeedsProtectedPods(t *testing.T) {
+	for selector, want := range map[string]int{"": 0, "podNonInterruptLabels: {matchLabels: {a: b}},": 0, "podNonInterruptLabels: {},": 1} {
+		r := check(t, `{apiVersion: fettle.dev/v1alpha1, kind: RepairPolicy, metadata: {name: p}, spec: {nodeSelector: {}, `+selector+`
+  quarantine: {drain: true, autoRelease: true}, rules: [{name: r, finishJobs: true, when: [{reasons: [ECCErrors]}], steps: [{reboot: {}}]}]}}`)
+		if len(r.Errors) > 0 || len(r.Warnings) != want {
+			t.Errorf("%q: got the errors %q and the warnings %q", selector, r.Errors, r.Warnings)
+		}
+	}
+}

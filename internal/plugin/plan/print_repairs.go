@@ -19,6 +19,9 @@ func (p printer) repairPolicy(r *forecast.RepairPolicy) {
 	nodes := map[row][]string{}
 	for _, request := range r.Repairs {
 		start := "at once"
+		if request.WaitsForAllPods {
+			start = "after all pods have ended"
+		}
 		if len(request.Jobs) > 0 {
 			start = "after " + session.Some(request.Jobs, maxNames)
 		}
