@@ -50,7 +50,7 @@ type Maintenance struct {
 	Fault *fettlev1alpha1.Trigger `json:"fault,omitempty"`
 	// FinishJobs is that of the repair's rule.
 	FinishJobs bool `json:"finishJobs,omitempty"`
-	// SafeToSwitchOff is present during a quarantine. Verifying is true while the verification of its node is requested or runs.
+	// SafeToSwitchOff is present during a quarantine. Verifying is true while its node is verified after a release or a new part.
 	SafeToSwitchOff Safety `json:"safeToSwitchOff,omitzero"`
 	Verifying       bool   `json:"verifying,omitempty"`
 	// These are as in the status of the Maintenance.
@@ -75,7 +75,7 @@ func SummarizeMaintenance(m *fettlev1alpha1.Maintenance) Maintenance {
 		Name: m.Name, Node: m.Spec.NodeName, Phase: s.Phase, Open: IsOpen(m), Urgency: m.Spec.Urgency, Reason: m.Spec.Reason,
 		Note: m.Annotations[NoteAnnotation], Steps: Steps(&m.Spec), Attempts: s.Attempts, Result: s.Reason, Message: s.Message,
 		Created: m.CreationTimestamp.Time, Started: timeOf(s.StartTime), Ended: timeOf(s.EndTime), Released: timeOf(s.ReleaseTime),
-		RequestedBy: requester(m), Fault: maintenance.FaultOf(m), Verifying: isVerifying(m), Recheck: s.Recheck,
+		RequestedBy: requester(m), Fault: maintenance.FaultOf(m), Recheck: s.Recheck,
 		FailedReleases: s.FailedReleases, ChangedParts: s.ChangedParts, ReleaseReason: s.ReleaseReason,
 	}
 	if r := m.Spec.Repair; r != nil {
@@ -84,6 +84,7 @@ func SummarizeMaintenance(m *fettlev1alpha1.Maintenance) Maintenance {
 	}
 	if m.Quarantines() {
 		out.SafeToSwitchOff = safetyOf(m)
+		out.Verifying = maintenance.ReleasePending(m) || isVerifying(m) && len(s.ChangedParts) > 0
 	}
 	if len(s.ChangedParts) > 0 || s.FailedReleases > 0 || s.ReleaseReason == fettlev1alpha1.ReleasedByUser {
 		out.PartChanges = parts.DescribeChanges(s.Evidence, s.ChangedParts)

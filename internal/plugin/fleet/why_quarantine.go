@@ -24,7 +24,7 @@ func (e *nodeExplainer) explainQuarantine(m *Maintenance) {
 	case m.Verifying:
 		e.link("release", "", "", "the node returns to service if it passes its verification")
 	case a != nil && a.EndTime != nil:
-		e.link("release", "", a.Result, "the verification failed %s ago%s", Age(a.EndTime.Time, e.Now), detail(a.Message))
+		e.link("release", "", "", "the verification failed %s ago%s", Age(a.EndTime.Time, e.Now), detail(a.Message))
 	}
 	if m.WaitingFor != "" {
 		e.explainMaintenanceWait(m)
