@@ -18,6 +18,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller/nodewrights/takeover"
+	"github.com/fettle-dev/fettle/internal/decide/capacity"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/taints"
 	"github.com/fettle-dev/fettle/test/await"
@@ -192,6 +193,7 @@ func testChanges(t *testing.T, c *cluster) {
 		{"drop the record", annotate(taints.RecordAnnotation, nil), []string{taints.RecordAnnotation}},
 		{"empty the record", annotate(taints.RecordAnnotation, ""), []string{taints.RecordAnnotation}},
 		{"change the list of evaluated rules", annotate(taints.EvaluatedByAnnotation, "[]"), []string{taints.EvaluatedByAnnotation}},
+		{"write the outages", annotate(capacity.LogAnnotation, "{}"), []string{capacity.LogAnnotation}},
 		{"remove the list of evaluated rules", annotate(taints.EvaluatedByAnnotation, nil), []string{taints.EvaluatedByAnnotation}},
 		{"claim a cordon", annotate(nodemeta.CordonRecord, "true"), []string{nodemeta.CordonRecord}},
 		{"name a Maintenance", annotate(fettlev1alpha1.MaintenanceAnnotation, "m"), []string{fettlev1alpha1.MaintenanceAnnotation}},

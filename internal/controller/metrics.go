@@ -34,6 +34,7 @@ func registerMetrics(ctx context.Context, n *node.Reconciler, elected <-chan str
 		Agents:   n.Agents.Counts,
 		Fleet:    n.Agents.Fleet,
 		Liveness: n.Agents.Stats,
+		Capacity: n.Outages.Meter,
 		Rollouts: rollouts.Reports,
 		Repairs: func() metrics.Repairs {
 			report := cmp.Or(rollouts.RepairReport(), &repairpolicy.Report{})

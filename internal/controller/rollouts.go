@@ -13,6 +13,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/controller/metrics"
 	"github.com/fettle-dev/fettle/internal/controller/node"
 	"github.com/fettle-dev/fettle/internal/controller/nodewrights/takeover"
 	"github.com/fettle-dev/fettle/internal/controller/skyhook"
@@ -61,6 +62,7 @@ func (s *setup) addRollouts(ctx context.Context, n *node.Reconciler) (*work.Cont
 		Leases:     peers.NewLeases(s.o.Medik8sLeaseNamespace, config, live, n.Client, s.o.Log.WithName("peers")),
 		Log:        s.o.Log.WithName("rollouts"),
 	})
+	n.Outages = &node.Outages{Maintenances: c.MaintenancesOf, Meter: metrics.NewCapacityMeter(s.leadership.isLeader)}
 	n.Work.Desired = c.DesiredMetadata
 	n.Work.OnWritten = c.OnNodeWritten
 	return c, foreign, nil

@@ -231,6 +231,7 @@ func (s *setup) addComponents(ctx context.Context) error {
 	n.Agents = monitor.New(monitor.Options{
 		Leases: informers[1], Hosts: informers[2], Live: s.mgr.GetAPIReader(), Client: c, Limits: s.o.limits(),
 		PlannedDowntime: rollouts.PlannedDowntime, LastUnreachable: s.leadership.lastUnreachable,
+		Annotate:           n.Outages.StoreCoverage,
 		IsSetAside:         func(node string) bool { return informers[0].HasSynced() && rollouts.IsSetAside(ctx, node) },
 		HasAgentConditions: func(node string) bool { return !informers[0].HasSynced() || n.HasAgentConditions(ctx, node) },
 		Changed:            func(node string) { n.Enqueue(node); rollouts.Enqueue(node) }, Log: s.o.Log.WithName("liveness"),

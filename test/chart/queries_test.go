@@ -42,7 +42,7 @@ func allQueries(t *testing.T) (queries []query) {
 	}
 	for file, text := range monitoringFiles(t, "dashboards") {
 		d := decode[dashboard](t, text)
-		variables := []string{"$__rate_interval", "1m"}
+		variables := []string{"$__rate_interval", "1m", "$__range", "1h"}
 		for _, v := range d.Templating.List {
 			if parts := labelValues.FindStringSubmatch(v.Query); parts != nil {
 				queries = append(queries, query{file + ", variable " + v.Name, parts[1], parts[2:]})

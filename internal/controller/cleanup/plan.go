@@ -9,6 +9,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/capacity"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/taints"
@@ -60,6 +61,7 @@ func planNode(current *corev1.Node, facts nodeFacts) nodePlan {
 	delete(node.Annotations, taints.BootAnnotation)
 	delete(node.Annotations, nodemeta.WithheldAnnotation)
 	delete(node.Annotations, nodemeta.BaselineAnnotation)
+	delete(node.Annotations, capacity.LogAnnotation)
 	delete(node.Annotations, nodemeta.ForeignCordonRecord)
 	delete(node.Annotations, fettlev1alpha1.MaintenanceRecordsAnnotation)
 

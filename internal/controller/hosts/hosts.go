@@ -20,7 +20,7 @@ import (
 )
 
 // Trim is a cache transform that keeps only what the controller reads from a Host: its node, its agent, its conditions,
-// its failing checks and the parts that they name, its shortages and the condition types that the agent publishes.
+// its failing checks and the parts that they name, its number of GPUs, its shortages and the condition types that the agent publishes.
 // Other objects are returned unchanged.
 func Trim(obj any) (any, error) {
 	host, ok := obj.(*fettlev1alpha1.Host)
@@ -28,7 +28,9 @@ func Trim(obj any) (any, error) {
 		return obj, nil
 	}
 	host.ManagedFields = nil
+	gpus := countGPUs(host)
 	trimParts(host)
+	keepGPUCount(host, gpus)
 	switch health := host.Status.Health; {
 	case health == nil:
 	case len(health.Checks) == 0 && len(health.Shortages) == 0:

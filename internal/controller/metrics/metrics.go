@@ -13,6 +13,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/controller/liveness"
 	"github.com/fettle-dev/fettle/internal/controller/liveness/monitor"
 	"github.com/fettle-dev/fettle/internal/decide/breaker"
+	"github.com/fettle-dev/fettle/internal/decide/capacity"
 	"github.com/fettle-dev/fettle/internal/decide/status"
 )
 
@@ -56,6 +57,8 @@ type Cluster struct {
 	Rollouts func() []status.Report
 	// Repairs returns the RepairPolicies and the open Maintenances. It is nil in the same case.
 	Repairs func() Repairs
+	// Capacity has the counters of lost capacity. It may be nil.
+	Capacity *CapacityMeter
 }
 
 // clusterState is the data for one scrape. It is empty on a replica that is not the leader.
@@ -67,6 +70,7 @@ type clusterState struct {
 	liveness monitor.Stats
 	rollouts []status.Report
 	repairs  Repairs
+	losses   map[capacity.Why]loss
 	now      time.Time
 }
 
@@ -166,6 +170,9 @@ func (m *Metrics) readCluster() clusterState {
 	}
 	if c.Repairs != nil {
 		v.repairs, v.now = c.Repairs(), m.now()
+	}
+	if c.Capacity != nil {
+		v.losses = c.Capacity.read()
 	}
 	for _, phase := range finalPhases {
 		m.maintenancesFinished.WithLabelValues(fromPolicy, string(phase))

@@ -58,9 +58,10 @@ func newFixture(t *testing.T) *fixture {
 		t.Fatal(err)
 	}
 	r.SetCluster(Cluster{
-		Leading: func() bool { return r.leading },
-		Rules:   func() []rule { return r.rules },
-		Agents:  func() map[liveness.State]int { return map[liveness.State]int{liveness.Alive: 7} },
+		Capacity: NewCapacityMeter(func() bool { return true }),
+		Leading:  func() bool { return r.leading },
+		Rules:    func() []rule { return r.rules },
+		Agents:   func() map[liveness.State]int { return map[liveness.State]int{liveness.Alive: 7} },
 		Fleet: func() breaker.Report {
 			return breaker.Report{Verdict: breaker.Partial, Agents: 8, Stale: 4, Waiting: 2, PlannedDowntime: 1, WatchdogAge: 1500 * time.Millisecond}
 		},

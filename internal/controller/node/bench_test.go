@@ -47,6 +47,7 @@ func benchmarkNodeEvent(b *testing.B, count, rules, selecting int) {
 		Cache: static, Writer: nodewriter.New(nil, nil), Rules: readiness.NewRules(static, observations), Observations: observations,
 		Agents: monitor.New(monitor.Options{}), Metrics: metrics.New(), Log: logr.Discard(),
 	}
+	n.Outages = &Outages{Maintenances: func(string) []*fettlev1alpha1.Maintenance { return nil }, Meter: metrics.NewCapacityMeter(func() bool { return true })}
 	n.Tracker = readiness.NewTracker(n.Rules, observations)
 	n.Events = events.NewQueue(nil, "bench", func() bool { return false }, logr.Discard())
 	n.Silence = &silence.Marker{Writer: n.Writer, Events: n.Events, Agents: n.Agents, Grace: time.Minute}

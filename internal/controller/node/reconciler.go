@@ -43,6 +43,7 @@ type Reconciler struct {
 	Events       *events.Queue
 	Agents       *monitor.Monitor
 	Silence      *silence.Marker
+	Outages      *Outages
 	Metrics      *metrics.Metrics
 	Log          logr.Logger
 	// Work provides the node metadata that NodeWrights require.
@@ -66,7 +67,7 @@ func (n *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (
 	}
 	silenced, update, silenceErr := n.Silence.MarkNode(ctx, node, host)
 	wroteStatus := silenced.ResourceVersion != node.ResourceVersion
-	node, work, due, writeErr := n.write(ctx, silenced, n.agentState(node, host), since)
+	node, work, due, writeErr := n.write(ctx, silenced, host, since)
 	var workErr error
 	if !wroteStatus && writeErr == nil { // one status write per reconcile; that write triggers the next reconcile
 		workErr = n.setWorkConditions(ctx, node, work)
@@ -113,6 +114,7 @@ func (n *Reconciler) read(ctx context.Context, name string) (*corev1.Node, *fett
 func (n *Reconciler) forget(name string) {
 	n.Writer.Forget(name)
 	n.Silence.Forget(name)
+	n.Outages.forget(name, time.Now())
 	n.hostCreator.Forget(name)
 	if n.Tracker.Forget(name) {
 		n.Status.Wake()
@@ -141,7 +143,8 @@ func (n *Reconciler) agentState(node *corev1.Node, host *fettlev1alpha1.Host) ta
 
 // write applies the changes that rules and NodeWrights require to the node. since is the arrival time of the triggering
 // event, or zero. work is the decision for NodeWrights. again is the requeue delay, or 0 for none.
-func (n *Reconciler) write(ctx context.Context, node *corev1.Node, agent taints.Agent, since time.Time) (_ *corev1.Node, work nodemeta.Decision, again time.Duration, _ error) {
+func (n *Reconciler) write(ctx context.Context, node *corev1.Node, host *fettlev1alpha1.Host, since time.Time) (_ *corev1.Node, work nodemeta.Decision, again time.Duration, _ error) {
+	agent := n.agentState(node, host)
 	rules, err := n.Rules.Current(ctx)
 	if err != nil {
 		return node, work, 0, err
@@ -151,10 +154,14 @@ func (n *Reconciler) write(ctx context.Context, node *corev1.Node, agent taints.
 	}
 	var decision taints.Decision
 	written, err := n.Writer.Write(ctx, node, func(node *corev1.Node) nodewriter.Change {
-		decision = taints.Decide(node, rules, n.Observations.Observe(node, rules, agent, time.Now()))
+		observed := n.Observations.Observe(node, rules, agent, time.Now())
+		decision = taints.Decide(node, rules, observed)
 		work = n.Work.decide(node, decision)
-		return mergeChanges(decision, work)
+		return n.Outages.addToChange(mergeChanges(decision, work), node, outageInput{host: host, rules: rules, isNew: observed.New, now: observed.Now})
 	})
+	if written.UID != "" { // a failed read returns only the name
+		again = n.Outages.observe(written, outageInput{host: host, rules: rules, now: time.Now()})
+	}
 	n.enqueueAll(n.Observations.RecordDecision(written, rules, decision))
 	if ctx.Err() == nil {
 		n.recordResult(readiness.NodeResult{Before: node, Node: written, Rules: rules, Decision: decision, Err: err, At: time.Now()})
@@ -169,7 +176,7 @@ func (n *Reconciler) write(ctx context.Context, node *corev1.Node, agent taints.
 	n.countWrite(ctx, node, decision, rules, since)
 	n.reportWork(node, written, work)
 	if !decision.Due.IsZero() {
-		again = max(time.Until(decision.Due), time.Millisecond)
+		again = earliestRequeue(again, max(time.Until(decision.Due), time.Millisecond))
 	}
 	return written, work, again, nil
 }

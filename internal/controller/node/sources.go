@@ -22,6 +22,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/controller/hosts"
 	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
 )
 
@@ -163,6 +164,7 @@ func nodeChanged(before, after *corev1.Node) bool {
 func hostChanged(before, after *fettlev1alpha1.Host) bool {
 	return before.UID != after.UID ||
 		before.Spec != after.Spec ||
+		hosts.GPUs(before) != hosts.GPUs(after) ||
 		hoststatus.IsUnknown(before) != hoststatus.IsUnknown(after) ||
 		hoststatus.IsOverdue(before) != hoststatus.IsOverdue(after) ||
 		hoststatus.BootID(before) != hoststatus.BootID(after) ||

@@ -29,6 +29,29 @@ func (c Change) Empty() bool {
 	return !c.TaintsChanged && len(c.Annotations) == 0 && len(c.Labels) == 0 && c.Unschedulable == nil
 }
 
+// Preview returns a node with the taints, the cordon and the annotations that it has after the change. It must not be modified.
+func (c Change) Preview(node *corev1.Node) *corev1.Node {
+	if c.Empty() {
+		return node
+	}
+	after := *node
+	if c.TaintsChanged {
+		after.Spec.Taints = c.Taints
+	}
+	if c.Unschedulable != nil {
+		after.Spec.Unschedulable = *c.Unschedulable
+	}
+	after.Annotations = map[string]string{}
+	maps.Copy(after.Annotations, node.Annotations)
+	for key, value := range c.Annotations {
+		delete(after.Annotations, key)
+		if value != nil {
+			after.Annotations[key] = *value
+		}
+	}
+	return &after
+}
+
 const (
 	annotationsPath   = "/metadata/annotations"
 	labelsPath        = "/metadata/labels"

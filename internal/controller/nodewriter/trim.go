@@ -12,6 +12,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/capacity"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 )
 
@@ -24,8 +25,8 @@ var sharedStrings interner
 
 // Trim is a cache transform that keeps only the Node fields that decisions read: identity, labels, the annotations
 // of isRead, Karpenter's finalizer, taints, the cordon, the boot ID, the versions of the kubelet and the runtime,
-// and allocatable resources. Of conditions it keeps the type,
-// status, times, and the reasons that the controller acts on. Apart from heartbeat times, which only show liveness, two
+// allocatable resources, and the capacity while a GPU is unhealthy. Of conditions it keeps the type,
+// status, times, and the reasons that the controller acts on or counts. Apart from heartbeat times, which only show liveness, two
 // trimmed versions of a node differ only in fields that can affect a decision. Other objects are returned unchanged.
 func Trim(obj any) (any, error) {
 	node, ok := obj.(*corev1.Node)
@@ -52,6 +53,11 @@ func Trim(obj any) (any, error) {
 	trimmed.Status.NodeInfo.KubeletVersion = sharedStrings.intern(node.Status.NodeInfo.KubeletVersion)
 	trimmed.Status.NodeInfo.ContainerRuntimeVersion = sharedStrings.intern(node.Status.NodeInfo.ContainerRuntimeVersion)
 	trimmed.Status.Allocatable = node.Status.Allocatable
+	for _, name := range capacity.GPUResources {
+		if total := node.Status.Capacity[name]; total.Cmp(node.Status.Allocatable[name]) > 0 {
+			trimmed.Status.Capacity = node.Status.Capacity
+		}
+	}
 	if all := node.Status.Conditions; len(all) > 0 {
 		trimmed.Status.Conditions = make([]corev1.NodeCondition, 0, len(all))
 	}
@@ -72,6 +78,10 @@ func Trim(obj any) (any, error) {
 			kept.Reason = fettlev1alpha1.ReasonHeartbeatImpaired
 		case fettlev1alpha1.ReasonRequestedByFettle:
 			kept.Reason = fettlev1alpha1.ReasonRequestedByFettle
+		default:
+			if capacity.HasFaultReason(&c) {
+				kept.Reason = c.Reason
+			}
 		}
 		trimmed.Status.Conditions = append(trimmed.Status.Conditions, kept)
 	}

@@ -167,6 +167,11 @@ func (c *Controller) Busy() bool { return c.executor.Busy() }
 // PlannedDowntime returns the deadline for a node's admitted reboot, or the zero time if the node is not rebooting.
 func (c *Controller) PlannedDowntime(node string) time.Time { return c.ledger.Downtime(node) }
 
+// MaintenancesOf returns the Maintenances of a node name. They must not be modified.
+func (c *Controller) MaintenancesOf(node string) []*fettlev1alpha1.Maintenance {
+	return c.ledger.HistoryOf(node)
+}
+
 // IsSetAside reports whether a node was taken out of service on purpose.
 func (c *Controller) IsSetAside(ctx context.Context, name string) bool {
 	var node corev1.Node

@@ -85,6 +85,11 @@ func Holds(m *fettlev1alpha1.Maintenance) bool {
 	return firstAction(m) == fettlev1alpha1.StepHold
 }
 
+// StepCordons reports whether a step cordons its node.
+func StepCordons(action fettlev1alpha1.StepAction) bool {
+	return stepKinds[action].cordons || action == fettlev1alpha1.StepQuarantine
+}
+
 // IsUrgent reports whether a Maintenance ignores windows and freezes.
 func IsUrgent(m *fettlev1alpha1.Maintenance) bool {
 	return m.Spec.Urgency == fettlev1alpha1.UrgencyUrgent

@@ -92,3 +92,8 @@ func reasonNames(table reasons.Table, severities ...reasons.Severity) (names []s
 	}
 	return names
 }
+
+// IsBuiltinReason reports whether a check of Fettle declares a reason.
+func IsBuiltinReason(name string) bool {
+	return builtin().reasons.Has(name) || builtin().common.Has(name)
+}

@@ -14,6 +14,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/capacity"
 )
 
 // RequestedByAnnotation on a Maintenance names the user who created it. The client sets it, so it is no proof.
@@ -23,6 +24,16 @@ const RequestedByAnnotation = "fettle.dev/requested-by"
 type NodeHistory struct {
 	Maintenances []Maintenance  `json:"maintenances"`
 	Rollouts     []Interruption `json:"rollouts"`
+	// Outages are the times in which the Node took no new pods. Those before OutagesFrom, if that is set, were dropped.
+	Outages      []Outage      `json:"outages"`
+	OutagesFrom  time.Time     `json:"outagesFrom,omitzero"`
+	ChangedParts []ChangedPart `json:"changedParts"`
+}
+
+// ChangedPart is a part that was replaced during a Maintenance.
+type ChangedPart struct {
+	fettlev1alpha1.PartChange
+	Maintenance string `json:"maintenance"`
 }
 
 // Interruption is a reboot or a restart of services by a rollout.
@@ -45,11 +56,18 @@ type Interruption struct {
 }
 
 // NodeHistory returns the history of a node name. A HostWork has only the last reboot of each NodeWright, so the node's events
-// supply the other interrupts.
-func (o *Objects) NodeHistory(node string, events []corev1.Event) NodeHistory {
-	h := NodeHistory{Maintenances: []Maintenance{}, Rollouts: []Interruption{}}
+// supply the other interrupts. It leaves out what ended before from.
+func (o *Objects) NodeHistory(node string, events []corev1.Event, from time.Time) NodeHistory {
+	h := NodeHistory{Maintenances: []Maintenance{}, Rollouts: []Interruption{}, Outages: []Outage{}, ChangedParts: []ChangedPart{}}
 	for _, m := range o.HistoryOf(node) {
 		h.Maintenances = append(h.Maintenances, SummarizeMaintenance(m))
+		h.addChangedParts(m)
+	}
+	if object := find(o.Nodes, node); object != nil {
+		h.Outages = append(h.Outages, o.outagesOf(object)...)
+		if lost := capacity.ReadLog(object, o.Now).LostUntil; lost > max(from.Unix(), 0) {
+			h.OutagesFrom = time.Unix(lost, 0).UTC()
+		}
 	}
 	var recorded []Interruption
 	if work := find(o.HostWorks, node); work != nil {
@@ -66,7 +84,28 @@ func (o *Objects) NodeHistory(node string, events []corev1.Event) NodeHistory {
 	}
 	h.Rollouts = append(h.Rollouts, recorded...)
 	slices.SortStableFunc(h.Rollouts, func(a, b Interruption) int { return a.Started.Compare(b.Started) })
+	h.dropBefore(from)
 	return h
+}
+
+// addChangedParts lists each change once, although two quarantines of a node both report it.
+func (h *NodeHistory) addChangedParts(m *fettlev1alpha1.Maintenance) {
+	for _, c := range m.Status.ChangedParts {
+		at := slices.IndexFunc(h.ChangedParts, func(p ChangedPart) bool { return p.Kind == c.Kind && p.Old == c.Old && p.New == c.New })
+		switch {
+		case at < 0:
+			h.ChangedParts = append(h.ChangedParts, ChangedPart{c, m.Name})
+		case c.Faulty:
+			h.ChangedParts[at] = ChangedPart{c, m.Name}
+		}
+	}
+}
+
+func (h *NodeHistory) dropBefore(from time.Time) {
+	h.Maintenances = slices.DeleteFunc(h.Maintenances, func(m Maintenance) bool { return !m.Open && cmp.Or(m.Released, m.Ended).Before(from) })
+	h.Rollouts = slices.DeleteFunc(h.Rollouts, func(in Interruption) bool { return !in.Open && cmp.Or(in.Ended, in.Started).Before(from) })
+	h.Outages = slices.DeleteFunc(h.Outages, func(out Outage) bool { return !out.Ended.IsZero() && out.Ended.Before(from) })
+	h.ChangedParts = slices.DeleteFunc(h.ChangedParts, func(p ChangedPart) bool { return p.Time.Time.Before(from) })
 }
 
 // pickSlack is how far the time of an admission can be ahead, right after a restart of the batches.

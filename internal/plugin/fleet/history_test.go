@@ -3,44 +3,135 @@ package fleet
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
+	"time"
+
+	"github.com/fettle-dev/fettle/internal/decide/capacity"
 )
+
+var historyNow = time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
+
+// logEntry takes minutes before now. An outage that ends at 0 is open.
+func logEntry(from, to int64, cause capacity.Cause, reason string) string {
+	if to != 0 {
+		to = historyNow.Unix() - 60*to
+	}
+	return fmt.Sprintf(`{"from":%d,"to":%d,"cause":%q,"reason":%q}`, historyNow.Unix()-60*from, to, cause, reason)
+}
+
+func logged(entries ...string) string {
+	return withLog(`{"entries":[` + strings.Join(entries, ",") + `]}`)
+}
+
+func withLog(value string) string {
+	return `nodes: [{metadata: {annotations: {fettle.dev/outages: '` + value + `'}}}]`
+}
+
+// covered returns a complete coverage, in which the given JSON members replace others.
+func covered(members string) string {
+	return `watchdog: {metadata: {annotations: {fettle.dev/outage-coverage: '{"from":"2025-01-01T00:00:00Z","until":"2026-01-01T11:59:57Z"` + members + `}'}}}`
+}
 
 func TestRetrospective(t *testing.T) {
 	type texts = []string
 	const (
-		trigger   = `maintenances: [{status: {trigger: {reason: GPULost, since: "2026-01-01T11:00:00Z"}}}]`
-		sameFault = `hosts: [{status: {health: {since: "2026-01-01T11:00:00Z"}}}]`
-		newFault  = `hosts: [{status: {health: {since: "2026-01-01T11:59:00Z"}}}]`
-		rebooting = `hostWorks: [{status: {work: [{interrupt: {type: reboot}}]}}]`
-		longAgo   = `maintenances: [{status: {startTime: "2025-01-01T00:00:00Z", endTime: "2025-01-02T00:00:00Z"}}]`
+		trigger    = `maintenances: [{status: {trigger: {reason: GPULost, since: "2026-01-01T11:00:00Z"}}}]`
+		sameFault  = `hosts: [{status: {health: {since: "2026-01-01T11:00:00Z"}}}]`
+		rebooting  = `hostWorks: [{status: {work: [{interrupt: {type: reboot}}]}}]`
+		longAgo    = `maintenances: [{status: {startTime: "2025-01-01T00:00:00Z", endTime: "2025-01-02T00:00:00Z"}}]`
+		restart    = `maintenances: [{status: {attempts: [{action: restartUnits}]}}]`
+		thenReboot = `maintenances: [{status: {attempts: [{}, {action: reboot, startTime: "2026-01-01T11:55:00Z"}]}}]`
+		down       = `nodes: [{status: {conditions: [{status: Unknown, lastTransitionTime: "2026-01-01T11:40:00Z"}]}}]`
 	)
 	repaired := func(more ...string) texts {
 		return append(texts{requested, asRepair, trigger, started, ended}, more...)
 	}
+	lost := func(from, to int64) string { return logEntry(from, to, capacity.Fault, "GPULost") }
 	for name, test := range map[string]struct {
 		changes texts
 		want    string
 	}{
-		"nothing":                {nil, "0s"},
-		"waiting request":        {texts{requested}, "0s"},
-		"repair":                 {repaired(), "480s, 1 fault 480s, 1 GPULost 480s"},
-		"quarantine":             {repaired(isolated, gpuLost), "600s, 1 fault 600s, 1 GPULost 600s"},
-		"released":               {repaired(isolated, `maintenances: [{status: {releaseTime: "2026-01-01T11:59:00Z"}}]`), "540s, 1 fault 540s, 1 GPULost 540s"},
-		"fault that stayed":      {repaired(gpuLost, sameFault), "480s, 1 fault 480s, 1 GPULost 480s"},
-		"fault that returned":    {repaired(gpuLost, newFault, tainted), "540s, 2 fault 540s, 2 GPULost 540s, 2 a 540s"},
-		"failed rollout":         {texts{admitted, erroring}, "0s, 1 fault 0s, 1 WorkFailed 0s"},
-		"overlap":                {texts{requested, started, admitted, rebooting}, "600s, 1 request 600s, 1 rollout 60s"},
-		"before the period":      {repaired(longAgo), "0s"},
-		"longer than the period": {repaired(longAgo, isolated), "2678400s, 1 fault 2678400s, 1 GPULost 2678400s"},
+		"nothing":                     {nil, "0s"},
+		"waiting request":             {texts{requested}, "0s"},
+		"waiting repair":              {texts{requested, asRepair, trigger}, "0s, 1 fault 0s, 1 GPULost 0s"},
+		"dry run":                     {texts{gpuLost, sameFault}, "0s, 1 fault 0s, 1 GPULost 0s"},
+		"taint only":                  {texts{logged(lost(5, 4))}, "60s, 1 fault 60s, 1 GPULost 60s"},
+		"taint around a repair":       {repaired(logged(lost(30, 1))), "1740s, 1 fault 1740s, 1 GPULost 1740s"},
+		"late taint for an old fault": {texts{gpuLost, sameFault, tainted, logged(lost(1, 0))}, "60s, 1 fault 60s, 1 GPULost 60s"},
+		"repair without a log":        {repaired(), "480s, 1 fault 480s, 1 GPULost 480s"},
+		"repair of a deleted Node":    {repaired(`nodes: []`), "480s, 1 fault 480s, 1 GPULost 480s"},
+		"upgrade during a repair":     {repaired(logged(lost(5, 2))), "480s, 1 fault 480s, 1 GPULost 480s"},
+		"cordon later than its step":  {repaired(covered(""), logged(lost(5, 2))), "180s, 1 fault 180s, 1 GPULost 180s"},
+		"step without a cordon":       {repaired(restart), "0s, 1 fault 0s, 1 GPULost 0s"},
+		"cordon at the second step":   {repaired(restart, thenReboot), "180s, 1 fault 180s, 1 GPULost 180s"},
+		"quarantine":                  {repaired(isolated, gpuLost), "600s, 1 fault 600s, 1 GPULost 600s"},
+		"released":                    {repaired(isolated, `maintenances: [{status: {releaseTime: "2026-01-01T11:59:00Z"}}]`), "540s, 1 fault 540s, 1 GPULost 540s"},
+		"fault that stayed":           {repaired(gpuLost, sameFault), "480s, 1 fault 480s, 1 GPULost 480s"},
+		"fault that returned":         {repaired(gpuLost, tainted, logged(lost(1, 0))), "540s, 2 fault 540s, 2 GPULost 540s, 2 a 540s"},
+		"failed rollout":              {texts{admitted, erroring}, "0s, 1 fault 0s, 1 WorkFailed 0s"},
+		"overlap":                     {texts{requested, started, admitted, rebooting}, "600s, 1 request 600s, 1 rollout 0s"},
+		"request on a dead node":      {texts{requested, started, down}, "1200s, 1 fault 1200s, 1 request 0s, 1 NodeNotReady 1200s"},
+		"joining node":                {texts{down, `nodes: [{metadata: {creationTimestamp: "2026-01-01T11:59:00Z"}}]`}, "0s"},
+		"before the period":           {repaired(longAgo), "0s"},
+		"longer than the period":      {repaired(longAgo, isolated), "2678400s, 1 fault 2678400s, 1 GPULost 2678400s"},
 	} {
-		r := cluster(t, test.changes...).Retrospective()
+		r := cluster(t, test.changes...).Retrospective(time.Time{})
 		got := fmt.Sprintf("%ds", r.Total.OutOfServiceSeconds)
 		for _, tally := range slices.Concat(r.Activities, r.Faults, r.RepeatOffenders) {
 			got += fmt.Sprintf(", %d %s %ds", tally.Count, tally.Name, tally.OutOfServiceSeconds)
 		}
 		if got != test.want {
 			t.Errorf("%s: got %q, want %q", name, got, test.want)
+		}
+	}
+}
+
+func TestHistorySince(t *testing.T) {
+	o := cluster(t, requested, started, ended, logged(logEntry(50, 40, capacity.Fault, "GPULost"), logEntry(10, 2, capacity.Request, "reboot")),
+		`maintenances: [{status: {changedParts: [{kind: GPU, old: A, new: B, time: "2026-01-01T11:56:00Z"}]}}]`)
+	for ago, want := range map[time.Duration]string{
+		time.Hour:       "1080s, 2 outages, 1 Maintenances, 1 parts",
+		5 * time.Minute: "180s, 1 outages, 1 Maintenances, 1 parts",
+		time.Minute:     "0s, 0 outages, 0 Maintenances, 0 parts",
+	} {
+		from := historyNow.Add(-ago)
+		h := o.NodeHistory("a", nil, from)
+		got := fmt.Sprintf("%ds, %d outages, %d Maintenances, %d parts", o.Retrospective(from).Total.OutOfServiceSeconds, len(h.Outages), len(h.Maintenances), len(h.ChangedParts))
+		if got != want {
+			t.Errorf("since %s: got %s, want %s", ago, got, want)
+		}
+	}
+}
+
+func TestRetrospectiveNamesItsGaps(t *testing.T) {
+	const earlier = `"2026-01-01T11:30:00Z"`
+	dropped := withLog(fmt.Sprintf(`{"lostUntil":%d}`, historyNow.Unix()-1800))
+	for name, test := range map[string]struct {
+		change string
+		ago    time.Duration
+		want   string
+	}{
+		"all that is kept":   {"{}", capacity.MaxAge, ""},
+		"more than is kept":  {"{}", capacity.MaxAge + time.Hour, gapRetention},
+		"unreadable Lease":   {"watchdog: null", time.Hour, gapNotRecorded},
+		"before the upgrade": {covered(`,"from":` + earlier), time.Hour, gapNotRecorded},
+		"after the upgrade":  {covered(`,"from":` + earlier), time.Minute, ""},
+		"controller is down": {covered(`,"until":` + earlier), time.Minute, gapNotRecorded},
+		"deleted Node":       {covered(`,"deletedUntil":` + earlier), time.Hour, gapDeleted},
+		"full log":           {dropped, time.Hour, gapDropped},
+		"rest of a full log": {dropped, time.Minute, ""},
+		"malformed log":      {withLog("x"), time.Minute, gapDropped},
+		"unrecorded start":   {tainted, time.Minute, gapNotRecorded},
+		"unrecorded end":     {logged(logEntry(5, 0, capacity.Fault, "GPULost")), time.Minute, gapNotRecorded},
+	} {
+		r := cluster(t, covered(""), test.change).Retrospective(historyNow.Add(-test.ago))
+		got := ""
+		for _, gap := range r.Gaps {
+			got += gap.Reason
+		}
+		if got != test.want || r.Complete != (got == "") {
+			t.Errorf("%s: got %v and complete=%t, want %q", name, r.Gaps, r.Complete, test.want)
 		}
 	}
 }

@@ -62,6 +62,8 @@ const (
 	Operations
 	// Repairs are the Maintenances and the RepairPolicies. They grow with the cluster.
 	Repairs
+	// Watchdog is the controller's watchdog Lease. Components include it.
+	Watchdog
 	// ActiveWork is HostWorks, but only if one of the NodeWrights may work on one of the Nodes.
 	ActiveWork
 
@@ -173,6 +175,7 @@ func (l *Loader) load(ctx context.Context, parts Parts, node, selector string) (
 			return nil
 		}},
 		{Repairs, func() error { return l.loadRepairs(ctx, o, node) }},
+		{Components | Watchdog, func() error { l.loadWatchdog(ctx, o); return nil }},
 		{Components, func() error { l.loadComponents(ctx, o, node); return nil }},
 	}
 	errs := make([]error, len(reads))
@@ -263,13 +266,6 @@ func (l *Loader) loadComponents(ctx context.Context, o *Objects, node string) {
 		}
 		return ignoreNotFound(err)
 	})
-	group.Go(func() error {
-		// The leader Lease usually suffices, so an error is not reported.
-		if found, _ := l.Kube.CoordinationV1().Leases(fettlev1alpha1.LeaseNamespace).Get(ctx, fettlev1alpha1.CanaryLease, metav1.GetOptions{}); found != nil && found.Name != "" {
-			o.Watchdog = found
-		}
-		return nil
-	})
 	if node != "" {
 		group.Go(func() error {
 			found, err := l.Kube.CoreV1().Pods(l.Namespace).List(ctx, metav1.ListOptions{
@@ -286,6 +282,13 @@ func (l *Loader) loadComponents(ctx context.Context, o *Objects, node string) {
 	}
 	if node == "" {
 		l.loadPods(ctx, o)
+	}
+}
+
+// loadWatchdog ignores errors, because the leader Lease usually suffices, and a Retrospective reports the gap.
+func (l *Loader) loadWatchdog(ctx context.Context, o *Objects) {
+	if found, err := l.Kube.CoordinationV1().Leases(fettlev1alpha1.LeaseNamespace).Get(ctx, fettlev1alpha1.CanaryLease, metav1.GetOptions{}); err == nil {
+		o.Watchdog = found
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/capacity"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/taints"
 )
@@ -82,7 +83,7 @@ func (o *Objects) summarizeNode(node *corev1.Node, host *fettlev1alpha1.Host, ho
 		n.Downtime = &last.Downtime
 	}
 	n.Name, n.Labels, n.Cordoned = node.Name, node.Labels, node.Spec.Unschedulable
-	n.TakesPods = !n.notReady && !n.Cordoned && len(problems) == 0
+	n.TakesPods = capacity.TakesPods(node, problems)
 	n.Work = cmp.Or(work.Work, nodewrightv1alpha1.Status(node.Labels[nodewrightv1alpha1.StatusLabel]))
 	for _, t := range problems {
 		n.Taints = append(n.Taints, t.ToString())
@@ -260,7 +261,7 @@ func (o *Objects) taintFinding(node *corev1.Node, problems []corev1.Taint) Node 
 	}
 	t := problems[0]
 	n := Node{Verdict: Held, Source: "taint/" + t.Key, Reason: "Tainted", Message: "tainted with " + t.ToString(), Since: timeOf(t.TimeAdded)}
-	if isRuntimeRequired(t) {
+	if capacity.IsRuntimeRequired(t) {
 		n.Reason = "RuntimeRequired"
 	}
 	return n
@@ -298,41 +299,16 @@ func (o *Objects) leftoverOf(node *corev1.Node, t corev1.Taint) string {
 			continue
 		}
 		compiled, _ := taints.Compile(rule) // an invalid rule has no leftovers
-		if compiled.Completed(node) && slices.Contains(compiled.Leftovers(node), taints.ID{Key: t.Key, Effect: t.Effect}) {
+		if capacity.IsLeftover(compiled, node, t) {
 			return rule.Name
 		}
 	}
 	return ""
 }
 
-// problemPrefixes start the keys of taints with which Kubernetes, readiness rules and autoscalers take a node out of service.
-var problemPrefixes = []string{
-	"node.kubernetes.io/", "node.cloudprovider.kubernetes.io/", "readiness.k8s.io/", "karpenter.sh/", "ToBeDeletedByClusterAutoscaler",
+func (o *Objects) problemTaints(node *corev1.Node) []corev1.Taint {
+	return capacity.ProblemTaints(node, func(t corev1.Taint) bool { return o.leftoverOf(node, t) != "" })
 }
-
-// problemTaints returns the taints that keep pods off a node because of its state, other than that of the cordon.
-func (o *Objects) problemTaints(node *corev1.Node) (problems []corev1.Taint) {
-	if len(node.Spec.Taints) == 0 {
-		return nil
-	}
-	record := taints.ReadRecord(node)
-	for _, t := range node.Spec.Taints {
-		_, owned := record[taints.ID{Key: t.Key, Effect: t.Effect}]
-		known := slices.ContainsFunc(problemPrefixes, func(prefix string) bool { return strings.HasPrefix(t.Key, prefix) })
-		marksProblem := owned || known || isRuntimeRequired(t)
-		if repels(t) && (marksProblem || o.leftoverOf(node, t) != "") {
-			problems = append(problems, t)
-		}
-	}
-	return problems
-}
-
-func repels(t corev1.Taint) bool {
-	return t.Effect != corev1.TaintEffectPreferNoSchedule && t.Key != corev1.TaintNodeUnschedulable
-}
-
-// isRuntimeRequired recognizes the taint by its value, because a flag of the controller can change its key.
-func isRuntimeRequired(t corev1.Taint) bool { return t.Value == "runtime-required" }
 
 // GroupByReason returns the causes of all nodes that are not Healthy: the worst verdict first, and then the most nodes.
 func GroupByReason(nodes []Node) []Cause {

@@ -9,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/duration"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/capacity"
 )
 
 // explainer builds an Explanation.
@@ -119,7 +120,7 @@ func (n *Node) isFaulty() bool {
 func (e *nodeExplainer) summarize() string {
 	n, pods := &e.summary, "takes no new pods"
 	switch {
-	case n.TakesPods && slices.ContainsFunc(e.node.Spec.Taints, repels):
+	case n.TakesPods && slices.ContainsFunc(e.node.Spec.Taints, capacity.Repels):
 		pods = "takes only pods that tolerate its taints"
 	case n.TakesPods:
 		pods = "takes pods"

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/capacity"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 )
@@ -164,7 +165,7 @@ func (e *nodeExplainer) explainPlannedWaits() bool {
 	var wait planner.Wait
 	if i := slices.IndexFunc(e.history, blocksRollouts); i >= 0 {
 		wait = planner.Wait{Reason: planner.MaintenanceOpen, Detail: e.history[i].Name}
-	} else if closed := e.closedFor(e.node); closed != "" && !slices.ContainsFunc(e.node.Spec.Taints, isRuntimeRequired) {
+	} else if closed := e.closedFor(e.node); closed != "" && !slices.ContainsFunc(e.node.Spec.Taints, capacity.IsRuntimeRequired) {
 		wait = planner.Wait{Reason: planner.WindowClosed, Detail: closed}
 	}
 	if wait.Reason != "" {

@@ -11,6 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/capacity"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/taints"
@@ -153,11 +154,11 @@ func (e *nodeExplainer) explainTaints() {
 		switch rules := e.owners(e.node, t); {
 		case len(rules) > 0:
 			e.link("taint", t.ToString(), "", "set by rule %s, which removes it when the node meets the rule", strings.Join(rules, " and "))
-		case !repels(t):
+		case !capacity.Repels(t):
 		case e.leftoverOf(e.node, t) != "":
 			e.link("taint", t.ToString(), reasonLeftoverTaint, "the node has already passed the bootstrap-only rule %s, so the rule does not remove it", e.leftoverOf(e.node, t))
 			e.act("If the node is ready for pods, remove the taint "+t.Key, e.untaint(t))
-		case isRuntimeRequired(t):
+		case capacity.IsRuntimeRequired(t):
 			e.explainRuntimeRequired(t)
 		case strings.HasPrefix(t.Key, "node.kubernetes.io/"):
 			e.link("taint", t.ToString(), "", "set by Kubernetes, not by Fettle")

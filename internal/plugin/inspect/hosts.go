@@ -20,9 +20,13 @@ func newHosts(s *session.Session) *cobra.Command {
 
 The states are Quarantined, Unhealthy, Silent, NotReady, Failed, Tainted, Unknown, Degraded, Maintenance, Updating,
 Cordoned and Healthy. The column PODS shows whether a node takes new pods. With --by reason, nodes that share a cause
-share a line. In JSON and YAML, the state has the key "verdict", and Tainted has the value "Held".`,
+share a line. In JSON and YAML, the state has the key "verdict", and Tainted has the value "Held".
+
+--by hardware lists the nodes whose GPU driver, firmware or number of devices differs from most others with the same
+system model and GPU model. It only reports: a difference changes neither a node nor the exit code.`,
 		Example: `  kubectl fettle hosts
   kubectl fettle hosts --by reason
+  kubectl fettle hosts --by hardware
   kubectl fettle hosts -l topology.kubernetes.io/zone=a -o wide`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) > 0 {
@@ -32,8 +36,8 @@ share a line. In JSON and YAML, the state has the key "verdict", and Tainted has
 		},
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if by != "" && by != "reason" {
-				return session.Usagef("--by must be reason, not %q", by)
+			if by != "" && by != "reason" && by != "hardware" {
+				return session.Usagef("--by must be reason or hardware, not %q", by)
 			}
 			if _, err := labels.Parse(selector); err != nil {
 				return session.Usagef("--selector: %v", err)
@@ -41,6 +45,9 @@ share a line. In JSON and YAML, the state has the key "verdict", and Tainted has
 			loader, err := s.Loader()
 			if err != nil {
 				return err
+			}
+			if by == "hardware" {
+				return showHardware(cmd.Context(), s, loader, selector)
 			}
 			o, err := loader.LoadSelected(cmd.Context(), fleet.Nodes|fleet.Hosts|fleet.ActiveWork|fleet.Rules|fleet.NodeWrights|fleet.Repairs, selector)
 			if err != nil {
@@ -54,9 +61,9 @@ share a line. In JSON and YAML, the state has the key "verdict", and Tainted has
 			return s.Print(map[string]any{"causes": causes}, func() { printCauses(s, causes, len(nodes), o.Now) })
 		},
 	}
-	cmd.Flags().StringVar(&by, "by", "", `Group the nodes that are not healthy; the only value is "reason"`)
+	cmd.Flags().StringVar(&by, "by", "", `Group the nodes that are not healthy ("reason"), or that differ from others of their model ("hardware")`)
 	cmd.Flags().StringVarP(&selector, "selector", "l", "", "Label selector for the nodes")
-	_ = cmd.RegisterFlagCompletionFunc("by", cobra.FixedCompletions([]string{"reason"}, cobra.ShellCompDirectiveNoFileComp)) // the flag exists
+	_ = cmd.RegisterFlagCompletionFunc("by", cobra.FixedCompletions([]string{"reason", "hardware"}, cobra.ShellCompDirectiveNoFileComp)) // the flag exists
 	return cmd
 }
 

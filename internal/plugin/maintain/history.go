@@ -13,15 +13,18 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/util/validation"
 
+	"github.com/fettle-dev/fettle/internal/decide/parts"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
 )
 
 func newHistory(s *session.Session) *cobra.Command {
-	return &cobra.Command{
+	period := &since{}
+	cmd := &cobra.Command{
 		Use: "history [NODE]", Short: "List the repairs, reboots and holds of a node, or summarize the fleet's", GroupID: session.GroupInspect,
 		Long: `List the repairs, reboots and holds of a node, oldest first, with the result of each step. Maintenances are kept by
-name, so the list includes those of a deleted Node. -o wide adds the messages.
+name, so the list includes those of a deleted Node. -o wide adds the messages. Further tables list the times in which
+the node took no new pods, and the parts that were replaced.
 
 Of rollouts, it lists the reboot in each NodeWright's last work on the node. Other interrupts appear until their events
 expire, usually after an hour.
@@ -30,26 +33,30 @@ The column BY has the user who ran "reboot" or "hold", or the RepairPolicy. Othe
 object, such as client/helm. Clients report these names; for proof, use the API server's audit log.
 
 Without a node, it summarizes the fleet: faults by reason, time out of service, and nodes with more than one fault. A
-fault counts if a repair was requested for it, or if a node has it now. A node is out of service from the start of the
-work until its end or the release, and during a current fault if it takes no pods. For a finished rollout, that omits
-the health gate, whose end no object records.`,
+node is out of service while it takes no new pods: it is cordoned, not Ready, or tainted for a problem. Each second
+counts once. A fault also counts, without any time, if a repair was requested for it or a node has it now. Outages are
+kept for 31 days. If data of the period is missing, the output states what, and "complete" is false in JSON.`,
 		Example: `  kubectl fettle history gpu-17
-  kubectl fettle history -o json`,
+  kubectl fettle history --since 7d
+  kubectl fettle history --since 2026-03-01 -o json`,
 		Args: cobra.MaximumNArgs(1), ValidArgsFunction: session.Positional(s.CompleteNodes),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
-				return showRetrospective(cmd.Context(), s)
+				return showRetrospective(cmd.Context(), s, period)
 			}
 			node := strings.TrimPrefix(args[0], "node/")
 			if len(validation.IsDNS1123Subdomain(node)) > 0 {
 				return session.Usagef("%q is not the name of a node", args[0])
 			}
-			return showHistory(cmd.Context(), s, node)
+			return showHistory(cmd.Context(), s, node, period)
 		},
 	}
+	cmd.Flags().Var(period, "since", "Start of the period: a duration such as 12h or 7d, a date in UTC, or an RFC 3339 time")
+	_ = cmd.RegisterFlagCompletionFunc("since", cobra.NoFileCompletions) // the flag exists
+	return cmd
 }
 
-func showHistory(ctx context.Context, s *session.Session, node string) error {
+func showHistory(ctx context.Context, s *session.Session, node string, period *since) error {
 	loader, err := s.Loader()
 	if err != nil {
 		return err
@@ -70,8 +77,12 @@ func showHistory(ctx context.Context, s *session.Session, node string) error {
 	if err != nil {
 		s.Warnf("the answer is incomplete: %s", s.Explain(ctx, err))
 	}
-	history := o.NodeHistory(node, events)
-	return s.Print(history, func() { printHistory(s, node, history, o.Now) })
+	history := o.NodeHistory(node, events, period.from(o.Now))
+	return s.Print(history, func() {
+		printHistory(s, node, history, o.Now)
+		printOutages(s, history, o.Now)
+		printChangedParts(s, history.ChangedParts, o.Now)
+	})
 }
 
 // historyRow is a line of the table, with the time by which it is sorted.
@@ -89,7 +100,7 @@ func printHistory(s *session.Session, node string, history fleet.NodeHistory, no
 		rows = append(rows, rolloutRow(&history.Rollouts[i], now))
 	}
 	if len(rows) == 0 {
-		fmt.Fprintf(s.Out, "Node %s has no recorded repair, reboot or hold.\n", node)
+		fmt.Fprintf(s.Out, "Node %s has no recorded repair, reboot or hold in this period.\n", node)
 		return
 	}
 	slices.SortStableFunc(rows, func(a, b historyRow) int { return a.at.Compare(b.at) })
@@ -97,6 +108,36 @@ func printHistory(s *session.Session, node string, history fleet.NodeHistory, no
 	for _, row := range rows {
 		table.Add(row.cells...)
 	}
+	s.PrintColumns(table)
+}
+
+func printOutages(s *session.Session, history fleet.NodeHistory, now time.Time) {
+	if len(history.Outages) > 0 {
+		table := session.NewColumns("FROM", "UNTIL", "OUT-OF-SERVICE", "CAUSE", "REASON")
+		for _, out := range history.Outages {
+			until := "now"
+			if !out.Ended.IsZero() {
+				until = out.Ended.Format(time.RFC3339)
+			}
+			table.Add(out.Started.Format(time.RFC3339), until, fleet.Age(out.Started, cmp.Or(out.Ended, now)), out.Cause, out.Reason)
+		}
+		fmt.Fprintln(s.Out)
+		s.PrintColumns(table)
+	}
+	if !history.OutagesFrom.IsZero() {
+		fmt.Fprintf(s.Out, "Incomplete: outages before %s were dropped\n", history.OutagesFrom.Format(time.RFC3339))
+	}
+}
+
+func printChangedParts(s *session.Session, changes []fleet.ChangedPart, now time.Time) {
+	if len(changes) == 0 {
+		return
+	}
+	table := session.NewColumns("CHANGED-PART", "AGE", "ADDRESS", "OLD", "NEW", "WAS-FAULTY", "MAINTENANCE")
+	for _, c := range changes {
+		table.Add(parts.Noun(c.Kind), fleet.Age(c.Time.Time, now), c.Address, c.Old, c.New, c.Faulty, c.Maintenance)
+	}
+	fmt.Fprintln(s.Out)
 	s.PrintColumns(table)
 }
 

@@ -8,7 +8,6 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/duration"
 
-	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
 )
@@ -16,7 +15,7 @@ import (
 // maxTallies is the number of rows of each table, unless the output is wide.
 const maxTallies = 10
 
-func showRetrospective(ctx context.Context, s *session.Session) error {
+func showRetrospective(ctx context.Context, s *session.Session, period *since) error {
 	loader, err := s.Loader()
 	if err != nil {
 		return err
@@ -28,25 +27,34 @@ func showRetrospective(ctx context.Context, s *session.Session) error {
 	if o.RepairsUnread != nil {
 		return o.RepairsUnread
 	}
-	r := o.Retrospective()
+	r := o.Retrospective(period.from(o.Now))
 	return s.Print(r, func() { printRetrospective(s, &r) })
 }
 
 func printRetrospective(s *session.Session, r *fleet.Retrospective) {
 	fmt.Fprintf(s.Out, "Period: %s to %s (%s)\n", r.From.Format(time.RFC3339), r.Until.Format(time.RFC3339), fleet.Age(r.From, r.Until))
-	fmt.Fprintf(s.Out, "Covers current faults, up to %d Maintenances per node, and each NodeWright's last reboot of a node.\n", maintenance.MaxHistory)
-	fmt.Fprint(s.Out, "A fault that ended before a repair was requested is not recorded.\n\n")
-	if r.Total.Count == 0 {
-		fmt.Fprintln(s.Out, "No recorded fault, repair, reboot or hold.")
-		return
-	}
-	fmt.Fprintf(s.Out, "Out of service: %s in total; %s affected\n", outOfService(&r.Total), fleet.Count(len(r.Total.Nodes), "node"))
+	printSum(s, r)
 	nodes := func(t *fleet.Tally) []string { return t.Nodes }
 	printTallies(s, r.Activities, r.Until, "CAUSE", "NODES", nodes)
 	printTallies(s, r.Faults, r.Until, "FAULT", "NODES", nodes)
 	printTallies(s, r.RepeatOffenders, r.Until, "REPEAT-OFFENDER", "FAULTS", func(t *fleet.Tally) []string { return t.Reasons })
 	if len(r.RepeatOffenders) > 0 {
 		fmt.Fprintln(s.Out, "\nNext:", s.Hints().Plugin("history", r.RepeatOffenders[0].Name))
+	}
+}
+
+// printSum calls the sum a total only if no data is missing.
+func printSum(s *session.Session, r *fleet.Retrospective) {
+	switch affected := fleet.Count(len(r.Total.Nodes), "node"); {
+	case r.Total.Count == 0:
+		fmt.Fprintln(s.Out, "No recorded fault, repair, reboot or hold.")
+	case r.Complete:
+		fmt.Fprintf(s.Out, "Out of service: %s in total; %s affected\n", outOfService(&r.Total), affected)
+	default:
+		fmt.Fprintf(s.Out, "Out of service: %s recorded, a partial sum; %s affected\n", outOfService(&r.Total), affected)
+	}
+	for _, gap := range r.Gaps {
+		fmt.Fprintf(s.Out, "Incomplete: %s\n", gap.Message)
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
 	"github.com/fettle-dev/fettle/test/fleet"
 )
@@ -41,4 +42,20 @@ func TestHistoryAndBatchesAcrossVersions(t *testing.T) {
   spec: {default: {budget: {count: 1}, strategy: {fixed: {initialBatch: 1, failureThreshold: 1}}}}}`)
 	rollOut("1.2.0", "deploymentPolicy: "+pool)
 	contains(t, c.awaitOutput(t, []string{"rollout", "status", pool}, "is halted: 0 of 3").Stdout, "#1 0/1 (1 failed)")
+}
+
+func TestHistoryOfACordonAndHardwareDifferences(t *testing.T) {
+	t.Parallel()
+	c := shared(t)
+	f := c.addNodes(t, "unlike", fleet.Options{Nodes: 3, GPUs: 8})
+	node := f.Name(0)
+	c.shell(t, "kubectl cordon "+node)
+	t.Log(c.awaitOutput(t, []string{"history", node, "--since=1h"}, "external", "Cordoned").Stdout)
+	c.shell(t, "kubectl uncordon "+node)
+	contains(t, c.must(t, "history", "--since=60d"), "partial sum", "are not kept", "\nexternal ")
+
+	if err := f.ChangeHardware(t.Context(), 0, func(h *fettlev1alpha1.HostHardware) { h.GPUs[0].Devices[0].State = fettlev1alpha1.DeviceMissing }); err != nil {
+		t.Fatal(err)
+	}
+	t.Log(c.awaitOutput(t, []string{"hosts", "--by=hardware", "-l", "pool=unlike"}, "GPU count", "8 (2 nodes)", node).Stdout)
 }

@@ -40,6 +40,8 @@ type Options struct {
 	// PlannedDowntime returns the end of a node's planned downtime, such as a reboot that the controller admitted, or
 	// the zero time. If it is nil, there is no planned downtime. It must not block.
 	PlannedDowntime func(node string) time.Time
+	// Annotate changes the annotations of the watchdog Lease before each renewal. It may be nil.
+	Annotate func(annotations map[string]string, now time.Time)
 	// IsSetAside reports whether a node was taken out of service on purpose. If it is nil, none was. It must not block.
 	IsSetAside func(node string) bool
 	// HasAgentConditions reports whether a Node has agent conditions that marking would set to Unknown. It is called

@@ -190,6 +190,9 @@ func (m *Monitor) renew(ctx context.Context, holder string, at time.Time, saved 
 	default:
 		lease.Annotations[checkpointAnnotation] = *saved
 	}
+	if m.Annotate != nil {
+		m.Annotate(lease.Annotations, at)
+	}
 	if err := m.storeGaps(lease); err != nil {
 		return fmt.Errorf("encode annotation %s: %w", gapsAnnotation, err)
 	}

@@ -1,0 +1,212 @@
+package fleet
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/capacity"
+	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+	"github.com/fettle-dev/fettle/internal/decide/taints"
+)
+
+// episode is one fault, request, interruption by a rollout or external cordon.
+type episode struct {
+	node string
+	capacity.Why
+	began, ended time.Time
+	// out is when the node left service. It is zero if it did not, or if that is unknown.
+	out time.Time
+	// logged is true if the episode is from the Node's log, which is exact.
+	logged bool
+	// seconds is the episode's share of the node's time out of service in the period.
+	seconds int64
+}
+
+// episodes returns what has happened since a time. Several objects can describe one episode, but it appears once, and so does each second.
+func (o *Objects) episodes(from time.Time) (all []episode) {
+	byNode := map[string][]episode{}
+	for _, e := range slices.Concat(o.loggedEpisodes(), o.maintenanceEpisodes(), o.rolloutEpisodes(), o.currentEpisodes()) {
+		if e.ended.After(from) {
+			byNode[e.node] = append(byNode[e.node], e)
+		}
+	}
+	nodes := index(o.Nodes)
+	coverage := o.coverage()
+	for name, episodes := range byNode {
+		shareTime(episodes, from.Unix(), o.loggedFrom(nodes[name], coverage), o.Now.Unix())
+		all = append(all, joinRepeated(episodes)...)
+	}
+	return all
+}
+
+// loggedFrom returns the Unix time from which the log of a node, which may be nil, is the only source of times.
+func (o *Objects) loggedFrom(node *corev1.Node, coverage capacity.Coverage) int64 {
+	if node == nil {
+		return o.Now.Unix()
+	}
+	log := capacity.ReadLog(node, o.Now)
+	switch {
+	case len(log.Entries) == 0:
+		return o.Now.Unix()
+	case coverage.From.IsZero():
+		return log.Entries[0].From
+	}
+	return min(log.Entries[0].From, max(coverage.From.Unix(), log.LostUntil, node.CreationTimestamp.Unix()))
+}
+
+// shareTime sets the seconds of one node's episodes. Where they overlap, the earlier one gets the time.
+func shareTime(episodes []episode, from, loggedFrom, until int64) {
+	slices.SortStableFunc(episodes, func(a, b episode) int { return a.out.Compare(b.out) })
+	for i := range episodes {
+		e := &episodes[i]
+		start := max(e.out.Unix(), from)
+		end := min(e.ended.Unix(), until)
+		if !e.logged {
+			end = min(end, loggedFrom)
+		}
+		if !e.out.IsZero() && end > start {
+			e.seconds = end - start
+			from = end
+		}
+	}
+}
+
+// joinRepeated joins the episodes of one node that have the same reason at the same time.
+func joinRepeated(episodes []episode) (joined []episode) {
+	slices.SortStableFunc(episodes, func(a, b episode) int { return a.began.Compare(b.began) })
+	latest := map[capacity.Why]int{}
+	for _, e := range episodes {
+		at, found := latest[e.Why]
+		if !found || e.began.After(joined[at].ended) {
+			latest[e.Why] = len(joined)
+			joined = append(joined, e)
+			continue
+		}
+		joined[at].seconds += e.seconds
+		if e.ended.After(joined[at].ended) {
+			joined[at].ended = e.ended
+		}
+	}
+	return joined
+}
+
+func (o *Objects) loggedEpisodes() (all []episode) {
+	for i := range o.Nodes {
+		for _, out := range o.outagesOf(&o.Nodes[i]) {
+			all = append(all, episode{node: o.Nodes[i].Name, Why: out.Why, began: out.Started, out: out.Started, ended: cmp.Or(out.Ended, o.Now), logged: true})
+		}
+	}
+	return all
+}
+
+// Outage is a time in which a node took no new pods.
+type Outage struct {
+	capacity.Why
+	Started time.Time `json:"started"`
+	// Ended is absent while the outage lasts.
+	Ended time.Time `json:"ended,omitzero"`
+}
+
+// outagesOf returns the log of a node. An outage whose end the controller has not recorded ends when that last ran.
+func (o *Objects) outagesOf(node *corev1.Node) (all []Outage) {
+	for _, e := range capacity.ReadLog(node, o.Now).Entries {
+		if e.To == 0 && capacity.TakesPods(node, o.problemTaints(node)) {
+			e.To = max(e.From, o.coverage().Until.Unix())
+		}
+		out := Outage{Why: e.Why, Started: time.Unix(e.From, 0).UTC()}
+		if e.To != 0 {
+			out.Ended = time.Unix(e.To, 0).UTC()
+		}
+		all = append(all, out)
+	}
+	return all
+}
+
+func (o *Objects) maintenanceEpisodes() (all []episode) {
+	for i := range o.Maintenances {
+		m, _ := maintenance.WithIdentity(&o.Maintenances[i])
+		e := episode{node: m.Spec.NodeName, Why: capacity.OfMaintenance(m), out: cordonTime(m), ended: o.Now}
+		e.began = e.out
+		if !IsOpen(m) {
+			e.ended = cmp.Or(m.Status.ReleaseTime, m.Status.EndTime).Time
+		}
+		if m.Spec.Repair != nil {
+			e.began = m.CreationTimestamp.Time
+			if fault := maintenance.FaultOf(m); fault != nil && !fault.Since.IsZero() && fault.Since.Time.Before(e.began) {
+				e.began = fault.Since.Time
+			}
+		}
+		if m.Spec.Repair != nil || !e.out.IsZero() {
+			all = append(all, e)
+		}
+	}
+	return all
+}
+
+// cordonTime returns when a Maintenance cordoned its node, or zero if it did not.
+func cordonTime(m *fettlev1alpha1.Maintenance) time.Time {
+	for _, a := range m.Status.Attempts {
+		if maintenance.StepCordons(a.Action) {
+			return cmp.Or(a.StartTime.Time, timeOf(m.Status.StartTime))
+		}
+	}
+	if m.Status.Phase == fettlev1alpha1.MaintenanceQuarantined {
+		return timeOf(m.Status.EndTime)
+	}
+	return time.Time{}
+}
+
+// rolloutEpisodes have no time out of service, because a HostWork does not record when its node was cordoned.
+func (o *Objects) rolloutEpisodes() (all []episode) {
+	for i := range o.HostWorks {
+		for _, in := range o.interruptions(&o.HostWorks[i]) {
+			e := episode{node: o.HostWorks[i].Name, Why: capacity.Updating, began: in.Started, ended: in.Ended}
+			if in.Open {
+				e.ended = o.Now
+			}
+			all = append(all, e)
+		}
+	}
+	return all
+}
+
+// currentEpisodes returns the outages that nodes have now, and the faults that neither an outage nor a repair covers.
+func (o *Objects) currentEpisodes() (all []episode) {
+	history := History(o.Maintenances)
+	nodes := index(o.Nodes)
+	rules := o.compileRules()
+	summaries := o.Summarize()
+	for i := range summaries {
+		n := &summaries[i]
+		node := nodes[n.Name]
+		log := capacity.ReadLog(node, o.Now)
+		why := capacity.Node{Node: node, Rules: rules, Maintenances: history[n.Name], Log: log}.Why(o.Now)
+		if why.Cause == capacity.Startup {
+			continue
+		}
+		if !n.TakesPods {
+			e := episode{node: n.Name, Why: cmp.Or(log.Current(), why), out: capacity.KnownSince(node, o.problemTaints(node), o.Now), ended: o.Now}
+			e.began = e.out
+			all = append(all, e)
+		}
+		inRepair := slices.ContainsFunc(history[n.Name], func(m *fettlev1alpha1.Maintenance) bool { return m.Spec.Repair != nil && IsOpen(m) })
+		isCovered := inRepair || why.Cause == capacity.Fault
+		if !isCovered && (n.isFaulty() || n.Verdict == Failed) {
+			fault := capacity.Why{Cause: capacity.Fault, Reason: cmp.Or(n.Reason, n.Verdict.Label())}
+			all = append(all, episode{node: n.Name, Why: fault, began: n.Since, ended: o.Now})
+		}
+	}
+	return all
+}
+
+func (o *Objects) compileRules() *taints.Rules {
+	all := make([]*taints.Rule, len(o.Rules))
+	for i := range o.Rules {
+		all[i], _ = taints.Compile(&o.Rules[i]) // an invalid rule is frozen
+	}
+	return taints.NewRules(all...)
+}

@@ -1,0 +1,73 @@
+package fleet
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/capacity"
+)
+
+// Gap is a reason why the sums of a period are incomplete.
+type Gap struct {
+	// Reason is BeyondRetention, NotRecorded, NodeDeleted or EntriesDropped.
+	Reason  string `json:"reason"`
+	Message string `json:"message"`
+}
+
+// The reasons of gaps.
+const (
+	gapRetention   = "BeyondRetention"
+	gapNotRecorded = "NotRecorded"
+	gapDeleted     = "NodeDeleted"
+	gapDropped     = "EntriesDropped"
+)
+
+func (o *Objects) coverage() capacity.Coverage {
+	if o.Watchdog == nil {
+		return capacity.Coverage{}
+	}
+	return capacity.ReadCoverage(o.Watchdog.Annotations)
+}
+
+// gaps returns what the objects lack of a period that ends now.
+func (o *Objects) gaps(from, until time.Time) (all []Gap) {
+	add := func(reason, format string, args ...any) { all = append(all, Gap{reason, fmt.Sprintf(format, args...)}) }
+	if kept := until.Add(-capacity.MaxAge); from.Before(kept) {
+		add(gapRetention, "outages that ended before %s are not kept; for longer periods, use the metric fettle_node_out_of_service_seconds_total", timestamp(kept))
+	}
+	coverage := o.coverage()
+	switch {
+	case o.Watchdog == nil:
+		add(gapNotRecorded, "the recorded period is unknown; check that the controller runs, and that you may get the Lease %s/%s", fettlev1alpha1.LeaseNamespace, fettlev1alpha1.CanaryLease)
+	case coverage.From.IsZero():
+		add(gapNotRecorded, "the controller does not record outages; upgrade it")
+	case until.Sub(coverage.Until) > capacity.MaxPause:
+		add(gapNotRecorded, "no controller has recorded outages since %s", timestamp(coverage.Until))
+	}
+	if coverage.From.After(from) {
+		add(gapNotRecorded, "the controller has recorded outages without a pause only since %s", timestamp(coverage.From))
+	}
+	if coverage.DeletedUntil.After(from) {
+		add(gapDeleted, "Nodes with outages until %s were deleted; only their Maintenances count", timestamp(coverage.DeletedUntil))
+	}
+	var dropped, unrecorded []string
+	rules := o.compileRules()
+	for i := range o.Nodes {
+		n := capacity.Node{Node: &o.Nodes[i], Rules: rules, Log: capacity.ReadLog(&o.Nodes[i], o.Now)}
+		if n.Log.LostUntil > max(from.Unix(), 0) {
+			dropped = append(dropped, n.Name)
+		}
+		if why := n.Why(o.Now); why.Cause != capacity.Startup && (why.Cause == "") != (n.Log.Current().Cause == "") {
+			unrecorded = append(unrecorded, n.Name)
+		}
+	}
+	if len(dropped) > 0 {
+		add(gapDropped, "the oldest outages of %s were dropped (first: %s)", Count(len(dropped), "node"), slices.Min(dropped))
+	}
+	if len(unrecorded) > 0 {
+		add(gapNotRecorded, "the present state of %s is not recorded yet (first: %s)", Count(len(unrecorded), "node"), slices.Min(unrecorded))
+	}
+	return all
+}

@@ -1,0 +1,35 @@
+package maintain
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/plugin/session"
+)
+
+func TestSince(t *testing.T) {
+	now := time.Date(2020, 3, 2, 0, 0, 0, 0, time.UTC)
+	for text, hours := range map[string]float64{"90m": 1.5, "1.5h": 1.5, "1d12h": 36, "1w": 168, "2020-03-01": 24, "2020-03-01T08:00:00+02:00": 18} {
+		var s since
+		if err := s.Set(text); err != nil || now.Sub(s.from(now)).Hours() != hours {
+			t.Errorf("%s: got %s and error %v", text, s.from(now), err)
+		}
+	}
+	for _, text := range []string{"", "0", "7", "-1h", "1ms", "yesterday", "9999-01-01", "0001-01-01", "99999999999d"} {
+		if new(since).Set(text) == nil {
+			t.Errorf("%q was accepted", text)
+		}
+	}
+}
+
+func TestOnlyACompleteSumIsATotal(t *testing.T) {
+	for _, complete := range []bool{true, false} {
+		var out strings.Builder
+		printRetrospective(session.New(session.DefaultProgram, strings.NewReader(""), &out, &out), &fleet.Retrospective{Complete: complete, Total: fleet.Tally{Count: 1}})
+		if strings.Contains(out.String(), "total") != complete {
+			t.Errorf("complete=%t: got %s", complete, &out)
+		}
+	}
+}
