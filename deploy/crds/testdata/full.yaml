@@ -77,7 +77,7 @@ status:
     counts: {ok: 1, degraded: 1, fatal: 1, unknown: 1, notApplicable: 1}
     shortages: [{kind: GPUs, check: c, condition: A, present: 1, seenSinceBoot: 1, expected: 2}]
     checks:
-    - {check: c, condition: A, status: fatal, reason: R, message: m, subjects: [s], since: "2024-01-01T00:00:00Z"}
+    - {check: c, condition: A, status: fatal, reason: R, message: m, subjects: [s], kernelLog: [l], since: "2024-01-01T00:00:00Z"}
   conditionTypes: [example.com/A]
   hardware:
     system: {vendor: v, model: m, serial: s, biosVersion: b}
@@ -91,6 +91,7 @@ status:
       partNumber: p
       firmware: f
       devices: [{address: "0000:1b:00.0", name: a, slot: "1", serial: s, uuid: u, state: Unreadable}]
+    gpuDriver: d
     omitted: 1
 ---
 apiVersion: fettle.dev/v1alpha1
@@ -414,9 +415,10 @@ spec:
   verify: {soak: 1m, timeout: 1m, package: *package}
   drainConfig: {disableEviction: true, deleteEmptyDirData: true, force: true, ignoreDaemonSets: true, timeout: 1m, onTimeout: Wait, gracePeriod: 1m}
   podNonInterruptLabels: {matchLabels: {a: b}, matchExpressions: [{key: a, operator: In, values: [b]}]}
-  repair: {policy: a, rule: a, firstStep: 1, when: [{check: a, reasons: [R], for: 1m}, {condition: A, status: "True"}]}
+  repair: {policy: a, rule: a, firstStep: 1, finishJobs: true, relapseSeconds: 1, when: [{check: a, reasons: [R], for: 1m}, {condition: A, status: "True"}]}
   approved: true
   released: true
+  releaseRequests: 2
   cancelled: true
   bulk: true
 status:
@@ -427,7 +429,7 @@ status:
   message: m
   nodeUID: u
   bootID: b
-  trigger: {policy: a, rule: a, check: a, condition: A, reason: R, message: m, subjects: [s], since: "2024-01-01T00:00:00Z"}
+  trigger: {bootID: b, policy: a, rule: a, check: a, condition: A, reason: R, message: m, subjects: [s], since: "2024-01-01T00:00:00Z"}
   startTime: "2024-01-01T00:00:00Z"
   endTime: "2024-01-01T00:00:00Z"
   releaseTime: "2024-01-01T00:00:00Z"
@@ -458,6 +460,19 @@ status:
     bootIDAfter: b
     digest: sha256:a
   releaseReason: Recovered
+  failedReleases: 1
+  changedParts: [{kind: GPU, address: a, old: a, new: b, faulty: true, time: "2024-01-01T00:00:00Z"}]
+  evidence:
+    time: "2024-01-01T00:00:00Z"
+    providerID: p
+    kernelVersion: k
+    gpuDriver: d
+    system: {vendor: v, model: m, serial: s, biosVersion: b}
+    faults: &checks [{check: c, condition: A, status: fatal, reason: R, message: m, subjects: [s], kernelLog: [l], since: "2024-01-01T00:00:00Z"}]
+    otherChecks: *checks
+    faultyParts: &parts [{kind: GPU, address: a, name: a, slot: "1", serial: s, uuid: u, state: Missing, model: m, partNumber: p, firmware: f}]
+    otherParts: *parts
+    truncated: true
   expiryPauseTime: "2024-01-01T00:00:00Z"
   expiryDelaySeconds: 1
   harmed: true
@@ -520,8 +535,10 @@ spec:
     - quarantine: {}
     urgency: Planned
     whenIdle: true
+    finishJobs: true
     verify: &verify {soak: 1m, timeout: 1m, probation: 1m, package: *package}
   verify: *verify
+  quarantine: {drain: true, autoRelease: true}
   limits:
     maxActive: 2%
     maxPerHour: 3

@@ -194,6 +194,8 @@ var kinds = map[string]schema.GroupVersionKind{
 	"operation":    fettlev1alpha1.GroupVersion.WithKind("Operation"),
 	"rule":         readinessv1alpha1.GroupVersion.WithKind("NodeReadinessRule"),
 	"skyhook":      {Group: nodewrightv1alpha1.LegacyGroup, Version: "v1alpha1", Kind: "Skyhook"},
+	"pod":          corev1.SchemeGroupVersion.WithKind("Pod"),
+	"pdb":          {Group: "policy", Version: "v1", Kind: "PodDisruptionBudget"},
 	"powercycle":   {Group: "example.com", Version: "v1", Kind: "PowerCycle"},
 	"repairpolicy": fettlev1alpha1.GroupVersion.WithKind("RepairPolicy"),
 }

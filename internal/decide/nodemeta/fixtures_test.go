@@ -82,7 +82,7 @@ func applyDecision(n *corev1.Node, d Decision) *corev1.Node {
 	for _, c := range d.Conditions {
 		n.Status.Conditions = slices.DeleteFunc(n.Status.Conditions, func(has corev1.NodeCondition) bool { return string(has.Type) == c.Type })
 		if c.Status != "" {
-			n.Status.Conditions = append(n.Status.Conditions, corev1.NodeCondition{Type: corev1.NodeConditionType(c.Type), Status: c.Status, Reason: c.Reason})
+			n.Status.Conditions = append(n.Status.Conditions, corev1.NodeCondition{Type: corev1.NodeConditionType(c.Type), Status: c.Status, Reason: c.Reason, Message: c.Message})
 		}
 	}
 	return n

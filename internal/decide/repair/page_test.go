@@ -53,6 +53,8 @@ var events = [][4]string{
 	{maintenance.EventFinished, "Normal or Warning", "Node", fmt.Sprintf("the Maintenance ended without a quarantine; it is a warning for `%s`, `%s`, `%s` and `%s`", maintenance.FaultPersists, maintenance.NotStarted, maintenance.StillTerminating, maintenance.Expired)},
 	{maintenance.EventQuarantined, "Warning", "Node", "the node was quarantined"},
 	{maintenance.EventReleased, "Normal", "Node", "the quarantine has ended"},
+	{maintenance.EventPartChanged, "Normal", "Node", "a part of a quarantined node was replaced"},
+	{maintenance.EventFailedPart, "Warning", "Node", "the node has a part that has failed on another node"},
 	{"RepairHalted", "Warning", "RepairPolicy", "the condition `Halted` or `RuleHalted` was added"},
 	{"RepairSharedCause", "Warning", "RepairPolicy", "the condition `SharedCause` was added"},
 	{"RepairStorm", "Warning", "RepairPolicy", "the condition `Storm` was added"},

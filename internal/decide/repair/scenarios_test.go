@@ -52,7 +52,7 @@ func TestUselessStepsEndInQuarantine(t *testing.T) {
 	w.run(30 * 24 * time.Hour)
 	w.expect(0, cordoned, did(restarted, rebooted), "Quarantined StepsFailed")
 	h.checks, w.all[0].Spec.Released = nil, true
-	w.run(time.Minute)
+	w.run(5 * time.Minute)
 	w.expect(0, inService, did(restarted, rebooted), "Quarantined StepsFailed")
 }
 
@@ -96,6 +96,7 @@ func TestRepeatOffenderIsQuarantinedUntilReleased(t *testing.T) {
 	}
 	w.expect(0, cordoned, did(rebooted, rebooted, rebooted), verified, verified, verified, "Quarantined Relapse")
 	w.all[3].Spec.Released = true
+	w.all[3].Spec.Cancelled = true
 	w.run(time.Hour)
 	w.expect(0, inService, did(rebooted, rebooted, rebooted, rebooted), verified, verified, verified, "Quarantined Relapse", verified)
 }

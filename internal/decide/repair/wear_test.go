@@ -100,6 +100,7 @@ func TestHaltedRuleStopsNoOtherAndContinuesAfterARelease(t *testing.T) {
 	w.expect(10, inService, did(rebooted), verified)
 	w.hosts[0].checks = nil
 	w.all[0].Spec.Released = true
+	w.all[0].Spec.Cancelled = true
 	w.rest(0)
 	w.rest(0)
 	w.expect(6, cordoned, nil, "Quarantined Requested")
