@@ -37,8 +37,13 @@ func (w *world) join(d dice, nodes ...metav1.ObjectMeta) {
 	}
 	w.AgentConn.SetFaults(memapi.Faults{}) // a fleet does not retry its start
 	defer w.AgentConn.SetFaults(w.network)
+	gpus := 0
+	if w.setup.technicians {
+		gpus = 2
+	}
 	agents := w.StartFleet(fleet.Options{
 		Nodes:         len(nodes),
+		GPUs:          gpus,
 		LeaseInterval: promises.LeaseInterval, // longer than that of a real agent, because renewals would otherwise take most of the CPU time
 		Customize:     func(i int, n *corev1.Node) { n.ObjectMeta = nodes[i] },
 		Work: &fleet.Work{

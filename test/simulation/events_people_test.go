@@ -98,10 +98,24 @@ func (w *world) cancelMaintenance(d dice) {
 	})
 }
 
-// releaseNodes ends all holds and quarantines, and resumes all halted work.
-func (w *world) releaseNodes(dice) {
+// releaseQuarantines sets spec.released only to force a release, which is how the promises recognize that.
+func (w *world) releaseQuarantines(force bool) {
 	for _, m := range w.maintenances() {
-		if !m.Spec.Released && (m.Quarantines() || m.Status.Phase == fettlev1alpha1.MaintenanceOnHold) {
+		switch {
+		case !m.Quarantines():
+		case force:
+			w.edit(m, "spec: {released: true, cancelled: true}")
+		case m.Spec.ReleaseRequests <= m.Status.FailedReleases:
+			w.edit(m, "spec: {releaseRequests: %d}", m.Status.FailedReleases+1)
+		}
+	}
+}
+
+// releaseNodes releases all holds and quarantines, and resumes all halted work.
+func (w *world) releaseNodes(d dice) {
+	w.releaseQuarantines(!w.recovering.Load() && d.oneIn(2))
+	for _, m := range w.maintenances() {
+		if !m.Spec.Released && m.Status.Phase == fettlev1alpha1.MaintenanceOnHold {
 			w.edit(m, "spec: {released: true}")
 		}
 	}

@@ -148,7 +148,11 @@ func (m *machine) report(name string, present bool) {
 	case name == updateDue:
 		_ = agents.SetCheck(ctx, m.index, fettlev1alpha1.HostCheck{Check: name, Status: "degraded", Reason: "RebootRequired"})
 	default:
-		_ = agents.SetCheck(ctx, m.index, fettlev1alpha1.HostCheck{Check: name, Reason: "Simulated", Condition: promises.ConditionOf(name)})
+		check := fettlev1alpha1.HostCheck{Check: name, Reason: "Simulated", Condition: promises.ConditionOf(name)}
+		if check.Condition == fettlev1alpha1.ConditionGPUReady {
+			check.Subjects = []string{fleet.GPUAddress(faultyGPU)}
+		}
+		_ = agents.SetCheck(ctx, m.index, check)
 	}
 }
 

@@ -17,6 +17,10 @@ var (
 
 func (w *world) createPolicies(d dice) {
 	s := w.setup
+	protected := protection(d)
+	if s.technicians {
+		protected = "null"
+	}
 	w.commit(fmt.Sprintf(`
 apiVersion: fettle.dev/v1alpha1
 kind: FleetPolicy
@@ -45,10 +49,11 @@ spec:
   nodeSelector: {}
   mode: Automatic
   podNonInterruptLabels: %s
+  quarantine: {drain: %t, autoRelease: %t}
   verify: {timeout: %s}
   limits: {maxActive: %s, maxPerHour: %d, haltAfterFailures: %s, maxQuarantined: %s, perNode: %s, storm: %s}
   rules: [%s]`,
-		protection(d), s.verifyTimeout, s.maxActive, s.maxPerHour, s.haltAfterFailures, s.maxQuarantined, s.perNode, s.storm, repairRules(d, s)))
+		protected, s.technicians, s.technicians, s.verifyTimeout, s.maxActive, s.maxPerHour, s.haltAfterFailures, s.maxQuarantined, s.perNode, s.storm, repairRules(d, s)))
 }
 
 func repairRules(d dice, s setup) string {
@@ -62,6 +67,10 @@ func repairRules(d dice, s setup) string {
 	if !s.leavesDeadNodes {
 		step := pick(d, externalStep, externalStep, replaceStep)
 		rules = append(rules, fmt.Sprintf("{name: %s, when: [{condition: Ready, status: Unknown, for: 3m}], steps: [%s]}", promises.Dead, step))
+	}
+	if s.technicians {
+		const service = "{name: %s, when: [{check: %[1]s}], finishJobs: true, steps: [%s]}"
+		rules = append(rules, fmt.Sprintf(service, promises.FanFault, quarantineStep), fmt.Sprintf(service, promises.LinkFault, rebootStep))
 	}
 	return strings.Join(rules, ",")
 }

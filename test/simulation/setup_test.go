@@ -28,6 +28,8 @@ type setup struct {
 	verifyTimeout, gpuSteps            string
 	// leavesDeadNodes omits the rule for dead nodes.
 	leavesDeadNodes bool
+	// technicians adds the rules and the settings for hardware that needs service. Only the FleetPolicy then selects jobs.
+	technicians bool
 }
 
 func randomSetup(d dice) setup {

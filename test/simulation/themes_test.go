@@ -74,6 +74,9 @@ var themes = []theme{
 	{protection: promises.ObservedTime, also: promises.LateReturn, opening: (*world).bootSlowlyThroughOutage},
 	{work: harmEvents, events: slices.Concat(gitEvents, controlEvents, peerEvents)},
 	{protection: promises.ForeignNotice, opening: (*world).rebootAfterNotice},
+	{protection: promises.FinishJobs, also: promises.QuarantineDrain, opening: (*world).needServiceUnderJobs, shape: withProtectedJobs},
+	{protection: promises.VerifiedRelease, also: promises.ReplacedPart, opening: (*world).replaceWrongPartFirst, shape: withTechnicians},
+	{work: serviceEvents, events: slices.Concat(workEvents, gitEvents, controlEvents, peopleEvents), shape: withTechnicians},
 }
 
 // withDefaultHalts shapes a cluster in which a few faults are no storm, and only maxQuarantined can halt the whole policy.
@@ -94,10 +97,11 @@ func (th theme) protections() []promises.Protection {
 func themeOf(seed uint64) theme { return themes[(seed-1)%uint64(len(themes))] }
 
 func (th theme) chooseSetup(d dice) setup {
+	choose := permissiveSetup
 	if th.protection == "" {
-		return randomSetup(d)
+		choose = randomSetup
 	}
-	s := permissiveSetup(d)
+	s := choose(d)
 	if th.shape != nil {
 		th.shape(&s)
 	}

@@ -82,7 +82,7 @@ func spendsBudget(h *history, node string, forUrgentWork bool) bool {
 	if forUrgentWork && h.possibly(func(s *state) bool { return s.hasWork(node, s.waitsForPods) }) {
 		return false
 	}
-	if forUrgentWork && h.now().hasWork(node, func(w work) bool { return w.protects && !w.committed }) {
+	if forUrgentWork && h.now().hasWork(node, mayWaitForPods) {
 		return false // it may be waiting for budget again; drainedOnBudget covers its drain
 	}
 	running := h.now().hasWork(node, func(w work) bool { return w.disruptive && !h.possibly(func(s *state) bool { return s.suspended(w) }) })

@@ -59,8 +59,8 @@ func NewChecker() *Checker {
 		reported: sets.New[string](),
 		promises: map[string][]promise{
 			guardsPromise:               {enforcement(guardsPromise), guards{}, newBudget(), &domains{}, cordons{}},
-			"2 (drained means drained)": {drained{}},
-			evidencePromise:             {enforcement(evidencePromise), newEvidence()},
+			"2 (drained means drained)": {drained{}, handover{}},
+			evidencePromise:             {enforcement(evidencePromise), newEvidence(), takeBack{}},
 			"4 (at most once)":          {newAtMostOnce(), newReplacements()},
 			memoryPromise:               {enforcement(memoryPromise), newRemembered()},
 			"6 (progress)":              {progress},

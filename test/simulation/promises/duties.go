@@ -29,6 +29,18 @@ var duties = []duty{
 		q, is := e.(quarantined)
 		return is && repairedFault(q.Maintenance) == QuarantineFault && h.surely(func(s *state) bool { return s.hasWork(q.Spec.NodeName, isDisruptive) })
 	}},
+	{FinishJobs, onStatus(func(h *history, m *fettlev1alpha1.Maintenance) bool {
+		waits := m.Status.Phase == fettlev1alpha1.MaintenanceDraining && m.Status.WaitingFor != nil
+		return waits && finishesJobs(repairedFault(m)) && h.now().runsProtectedPod(m.Spec.NodeName)
+	})},
+	{QuarantineDrain, func(h *history, e event) bool {
+		pod := evictedBy(e)
+		return pod != nil && !h.now().hasWork(pod.Spec.NodeName, isDisruptive)
+	}},
+	{VerifiedRelease, onStatus(func(_ *history, m *fettlev1alpha1.Maintenance) bool { return m.Status.FailedReleases > 0 })},
+	{ReplacedPart, onStatus(func(_ *history, m *fettlev1alpha1.Maintenance) bool {
+		return m.Status.ReleaseReason == fettlev1alpha1.ReleasedPartReplaced
+	})},
 	{ObservedTime, func(h *history, e event) bool {
 		ended, is := e.(timedOut)
 		return is && time.Since(ended.since) > ended.limit+patience && h.unobserved(ended.since) > patience

@@ -85,7 +85,7 @@ type cordonChanged struct {
 // quarantined is the start of a quarantine.
 type quarantined struct{ *fettlev1alpha1.Maintenance }
 
-// released is a person's request to end a quarantine or a hold.
+// released is a person's request to end a hold, a forced release, or the verified return of a quarantined node.
 type released struct{ *fettlev1alpha1.Maintenance }
 
 // returned is the end of a quarantine that no person has ended, on a node that still exists.
@@ -129,10 +129,12 @@ func eventsOf(w written, before, after *state) []event {
 		if m.Quarantines() && !old.Quarantines() {
 			events = append(events, quarantined{m})
 		}
-		if m.Spec.Released && !old.Spec.Released {
+		verified := old.Quarantines() && isVerifiedReturn(m)
+		if verified || m.Spec.Released && !old.Spec.Released {
 			events = append(events, released{m})
 		}
-		if old.Quarantines() && !m.Quarantines() && !m.Spec.Released && after.node(m.Spec.NodeName).UID == m.Status.NodeUID {
+		byPerson := verified || m.Spec.Released
+		if old.Quarantines() && !m.Quarantines() && !byPerson && after.node(m.Spec.NodeName).UID == m.Status.NodeUID {
 			events = append(events, returned{m})
 		}
 		events = append(events, timeouts(old, m)...)

@@ -38,8 +38,7 @@ func (s *state) reaches(count int, limit *intstr.IntOrString) bool {
 // up its slot.
 func (h *history) countRunning(except string, matches func(work) bool) (count int) {
 	for _, w := range h.now().work {
-		mayWaitForPods := w.protects && !w.committed
-		runs := w.open && !mayWaitForPods && matches(w)
+		runs := w.open && !mayWaitForPods(w) && matches(w)
 		if runs && w.node != except && !h.mayBeStuck(w.node) {
 			count++
 		}

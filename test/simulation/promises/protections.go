@@ -52,6 +52,10 @@ const (
 	LateReturn      Protection = "late-return"
 	FaultDuringWork Protection = "fault-during-work"
 	ObservedTime    Protection = "observed-time"
+	FinishJobs      Protection = "finish-jobs"
+	QuarantineDrain Protection = "quarantine-drain"
+	VerifiedRelease Protection = "verified-release"
+	ReplacedPart    Protection = "replaced-part"
 )
 
 // moment is a set of the points at which work goes on.

@@ -48,10 +48,11 @@ func (r *remembered) observeQuarantines(h *history, e event, fail failFunc) {
 			return
 		}
 		mayReturn := away && h.possibly(func(s *state) bool { return !s.machines[e.node].Has(Dead) })
-		shared := anyOf(h.repairs.byName, func(r repair) bool {
-			return r.node == e.node && h.mayBeShared(r.fault) && h.possibly(func(s *state) bool { return !s.machines[e.node].Has(r.fault) })
+		ended := anyOf(h.repairs.byName, func(r repair) bool {
+			mayEnd := h.mayBeShared(r.fault) || finishesJobs(r.fault)
+			return r.node == e.node && mayEnd && h.possibly(func(s *state) bool { return !s.machines[e.node].Has(r.fault) })
 		})
-		if !mayReturn && !shared {
+		if !mayReturn && !ended {
 			fail(e.node, "the quarantine ended without a release")
 		}
 		delete(r.quarantines, e.node)

@@ -25,6 +25,8 @@ type Machine struct {
 	Silent bool
 	// SlowBoot is true during a reboot that takes longer than its timeout may be.
 	SlowBoot bool
+	// PartReplaced is when the faulty GPU was last replaced, or zero.
+	PartReplaced time.Time
 	// Versions has the version of each package that last ran a task.
 	Versions map[string]string
 	// TaskEnded is when the last task succeeded, or zero if another has started since. The checks have new results CheckTime later.

@@ -108,7 +108,7 @@ func (s *state) maintenanceWork(m *fettlev1alpha1.Maintenance) work {
 
 // protects reports whether a Maintenance has a selector of its own, or uses that of the FleetPolicy.
 func (s *state) protects(m *fettlev1alpha1.Maintenance) bool {
-	inherits := m.Spec.Urgency != fettlev1alpha1.UrgencyUrgent || m.Spec.WhenIdle
+	inherits := m.Spec.Urgency != fettlev1alpha1.UrgencyUrgent || m.Spec.WhenIdle || finishesJobs(repairedFault(m))
 	return m.Spec.PodNonInterruptLabels != nil || inherits && s.fleetPolicy.Spec.PodNonInterruptLabels != nil
 }
 
@@ -172,8 +172,13 @@ func isDisruptive(w work) bool { return w.disruptive }
 
 func isCommitted(w work) bool { return w.disruptive && w.committed }
 
+func mayWaitForPods(w work) bool { return (w.protects || finishesJobs(w.fault)) && !w.committed }
+
 // waitsForPods reports whether work only waits for its protected pods.
 func (s *state) waitsForPods(w work) bool {
+	if finishesJobs(w.fault) && !w.protects {
+		return !w.committed && s.runsPods(w.node)
+	}
 	return w.protects && !w.committed && s.runsProtectedPod(w.node)
 }
 

@@ -63,8 +63,12 @@ var trials = []trial{
 	{promises.WornFleet, planner, "admitter.mayExceedBudget", "for i, repairs := range a.repairing { if repairs && i != c.index { return false } }"},
 	{promises.OtherRules, repair, "Result.haltOn", `for i := range r.Status.Rules { if r.Status.Rules[i].Halted != "" { rule = i } }`},
 	{promises.SetAside, view, "IsSetAside", "return false"},
-	{promises.SharedReturn, maintenance, "view.sharedFaultHasEnded", "return false"},
+	{promises.SharedReturn, maintenance, "view.faultHasEnded", "return false"},
 	{promises.LateReturn, maintenance, "FailedWhileAway", "return false"},
 	{promises.FaultDuringWork, repair, "evaluation.matchDuringWork", "return nil"},
 	{promises.ObservedTime, observed, "Gaps.Deadline", "g = nil"},
+	{promises.FinishJobs, maintenance, "FinishesJobs", "return false"},
+	{promises.QuarantineDrain, view, "QuarantineDrain.Classify", "d.ProtectedPods = nil"},
+	{promises.VerifiedRelease, maintenance, "isForced", "if ReleasePending(m) { return true }"},
+	{promises.ReplacedPart, maintenance, "view.isPartReplaced", "return len(v.m.Status.ChangedParts) > 0"},
 }
