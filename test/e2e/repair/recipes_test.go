@@ -114,7 +114,7 @@ func (r recipes) expect(status string, outcomes ...string) {
 	r.await("the outcome of "+status, r.history(name, outcomes...), r.TakesPods(name, status != "Fail"), r.passed(status == "Pass"))
 	r.kubectl("delete", "repairpolicies", "--all")
 	if status == "Fail" {
-		r.patchOpen(name, "{released: true}")
+		r.patchOpen(name, "{released: true, cancelled: true}") // it would fail its verification
 	}
 	r.await("the node to return", r.inService(name))
 	r.kubectl("delete", "maintenances", "--all")
