@@ -179,8 +179,25 @@ func (n *nodeView) firstAction() nextAction {
 	case n.current && n.drain.waitExpired() && n.phase() == PhaseProtecting: // do not renew the admission of a failed node
 		return n.drain.waitForProtected()
 	case n.untilRenewal() <= 0:
+		return n.renew()
+	}
+	return n.proceed()
+}
+
+// renew extends the admission. A node that waits for its protected pods goes on showing that, and leaving the budget to urgent work.
+func (n *nodeView) renew() nextAction {
+	m := n.proceed()
+	if m.parked != ParkedForPods {
 		return nextAction{phase: n.phase(), action: Renew}
-	case n.needsDrain() && n.current && !n.admission.Drained:
+	}
+	m.action = Renew
+	m.requeueAfter = 0
+	return m
+}
+
+// proceed drains the node, or waits for its agent.
+func (n *nodeView) proceed() nextAction {
+	if n.needsDrain() && n.current && !n.admission.Drained {
 		return actionOf(Drain(n.drain))
 	}
 	m := noAction(n.phase(), "", "")

@@ -159,6 +159,8 @@ func TestNext(t *testing.T) {
 			act: planner.ListProtected, phase: planner.PhaseProtecting, status: "in_progress"},
 		{name: "start of a wait with a timeout is recorded", input: waitsForProtected(0, ""),
 			act: planner.RecordWaitStart, phase: planner.PhaseProtecting, status: "in_progress", reason: "NonInterruptPodsRunning"},
+		{name: "wait stays visible during a renewal", input: with(waitsForProtected(time.Minute, "Drain"), func(c *planner.Input) { c.Planned.Admission.NotAfter = *began(0) }),
+			act: planner.Renew, phase: planner.PhaseProtecting, status: "in_progress", reason: "NonInterruptPodsRunning"},
 		{name: "wait continues until the timeout", input: waitsForProtected(time.Hour-time.Second, "Drain"),
 			act: planner.ListProtected, phase: planner.PhaseProtecting, status: "in_progress", reason: "NonInterruptPodsRunning", again: time.Second},
 		{name: "wait clock stops during a pause", input: with(waitsForProtected(time.Minute, ""), stop(planner.Paused)), act: planner.RecordClockStop, phase: planner.PhaseProtecting, status: "paused"},
