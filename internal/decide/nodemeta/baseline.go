@@ -3,6 +3,7 @@ package nodemeta
 import (
 	"encoding/json"
 	"maps"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -31,6 +32,9 @@ func Baselines(node *corev1.Node) (all map[string]Baseline) {
 }
 
 func hasUnverifiedWork(node *corev1.Node) bool {
+	if !strings.Contains(node.Annotations[BaselineAnnotation], `"unverified"`) { // every planning pass asks, and parsing is slow
+		return false
+	}
 	for _, b := range Baselines(node) {
 		if len(b.Unverified) > 0 {
 			return true

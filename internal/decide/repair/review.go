@@ -183,8 +183,13 @@ func (r reviewer) reviewReason(name string) {
 
 // reviewSeverity reports a reason that never comes with the verdict that the entry matches.
 func (r reviewer) reviewSeverity(name string, possible reasons.Table) {
-	fails := slices.Contains(reasonNames(possible, reasons.Fatal, reasons.Degraded), name)
-	isUnknown := slices.Contains(reasonNames(possible, reasons.Unknown), name)
+	var fails, isUnknown bool
+	for i := range possible {
+		if declared := &possible[i]; declared.Name == name {
+			fails = fails || declared.Severity == reasons.Fatal || declared.Severity == reasons.Degraded
+			isUnknown = isUnknown || declared.Severity == reasons.Unknown
+		}
+	}
 	switch wantsUnknown := r.entry.Status == string(corev1.ConditionUnknown); {
 	case name == fettlev1alpha1.ReasonFlapping: // a flapping check keeps any verdict
 	case wantsUnknown && isUnknown, !wantsUnknown && fails, r.matchesNow([]string{name}):
