@@ -12,6 +12,7 @@ import (
 	ctrlmetrics "sigs.k8s.io/controller-runtime/pkg/metrics"
 
 	"github.com/fettle-dev/fettle/internal/controller/liveness"
+	"github.com/fettle-dev/fettle/internal/controller/pace"
 	"github.com/fettle-dev/fettle/internal/decide/breaker"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/objectstatus"
@@ -83,6 +84,9 @@ type Options struct {
 	// Metrics is where the controller registers its metrics while it runs. MetricsBindAddress serves only the default,
 	// which is controller-runtime's registry.
 	Metrics prometheus.Registerer
+
+	// Skipper is nil, except in a simulation that skips quiet periods.
+	Skipper pace.Skipper
 
 	Log logr.Logger
 }

@@ -50,6 +50,7 @@ func (s *setup) addRollouts(ctx context.Context, n *node.Reconciler) (*work.Cont
 		Informers:  n.Cache,
 		Pods:       anyKind,
 		PullSecret: s.o.ImagePullSecret,
+		Skipper:    s.o.Skipper,
 		Workers:    s.o.Concurrency,
 		Discovery:  s,
 		Authority:  authority{isLeader: s.leadership.isLeader, conflict: foreign, importPending: importPending},

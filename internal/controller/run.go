@@ -38,6 +38,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/controller/nodewrights"
 	"github.com/fettle-dev/fettle/internal/controller/nodewrights/takeover"
 	"github.com/fettle-dev/fettle/internal/controller/nodewriter"
+	"github.com/fettle-dev/fettle/internal/controller/pace"
 	"github.com/fettle-dev/fettle/internal/controller/readiness"
 	"github.com/fettle-dev/fettle/internal/controller/readiness/rulecheck"
 	"github.com/fettle-dev/fettle/internal/controller/webhook"
@@ -132,7 +133,7 @@ func newManager(cfg *rest.Config, o Options, stepDown func(), restored restoreDe
 		Scheme:                        scheme,
 		MapperProvider:                func(*rest.Config, *http.Client) (apimeta.RESTMapper, error) { return newRESTMapper(), nil },
 		Logger:                        o.Log,
-		BaseContext:                   func() context.Context { return logr.NewContext(context.Background(), o.Log.WithName("client")) },
+		BaseContext:                   func() context.Context { return baseContext(o) },
 		Cache:                         cacheOptions(decodeErrorLogger{api: live, log: o.Log.WithName("cache")}.watchFailed),
 		LeaderElection:                o.LeaderElect,
 		LeaderElectionID:              LeaderLease,
@@ -151,6 +152,11 @@ func newManager(cfg *rest.Config, o Options, stepDown func(), restored restoreDe
 	}
 	mgr, err := manager.New(cfg, options)
 	return mgr, leader, err
+}
+
+// baseContext returns the context of the manager's components.
+func baseContext(o Options) context.Context {
+	return pace.NewContext(logr.NewContext(context.Background(), o.Log.WithName("client")), o.Skipper)
 }
 
 func newScheme() (*runtime.Scheme, error) {

@@ -242,7 +242,7 @@ func (s *setup) addComponents(ctx context.Context) error {
 	}
 	observations.BlindUntil = n.Agents.LastBlind
 	registerMetrics(ctx, n, s.mgr.Elected(), rollouts)
-	if err := n.SetupWithManager(s.mgr, s.o.Concurrency); err != nil {
+	if err := n.SetupWithManager(s.mgr, s.o.Concurrency, s.o.Skipper); err != nil {
 		return err
 	}
 	policy := &silence.PolicySyncer{Cache: caches, Client: c, Evaluator: n.Agents, Disruption: rollouts.Disruption, Paused: rollouts.Paused, MissingGateObjects: rollouts.MissingGateObjects, Events: queue, Defaults: s.o.Fleet, Log: s.o.Log.WithName("fleet")}

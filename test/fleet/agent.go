@@ -33,6 +33,8 @@ type agent struct {
 
 	// watchedHost is the latest version from the watch. The goroutines that handle its events run in any order.
 	watchedHost atomic.Pointer[fettlev1alpha1.Host]
+	// downSince is nil while the host is up.
+	downSince atomic.Pointer[time.Time]
 
 	// leaseMu is held during a renewal, which therefore blocks no other write, as in a real agent. Lock it before mu.
 	leaseMu sync.Mutex
@@ -132,6 +134,7 @@ func images(count int) []corev1.ContainerImage {
 // runHeartbeat renews the Lease until ctx is done. It starts at a random offset to spread the fleet's renewals.
 func (a *agent) runHeartbeat(ctx context.Context) {
 	interval := a.fleet.opts.LeaseInterval
+	began := time.Now()
 	next := time.NewTimer(rand.N(interval))
 	defer next.Stop()
 	for {
@@ -140,7 +143,9 @@ func (a *agent) runHeartbeat(ctx context.Context) {
 			return
 		case <-a.wake:
 		case <-next.C:
-			next.Reset(interval)
+			if !a.fleet.opts.SkipsHeartbeats || time.Since(began) < interval {
+				next.Reset(interval)
+			}
 		}
 		if !a.fleet.leasesPaused.Load() {
 			_ = a.renew(ctx) // the recorder counts failures, and the next renewal is due soon

@@ -96,7 +96,13 @@ func (a *agent) boot(ctx context.Context, shutdown int, delay time.Duration, boo
 		a.setDown(false)
 		return nil
 	}
-	if !a.runPhase(ctx, shutdown, startKernel) || !a.runPhase(ctx, shutdown, startKubelet) || !sleep(ctx, delay) || !a.runPhase(ctx, shutdown, startAgent) {
+	if !a.runPhase(ctx, shutdown, startKernel) || !a.runPhase(ctx, shutdown, startKubelet) || !sleep(ctx, delay) {
+		return
+	}
+	if notify := a.fleet.opts.Booted; notify != nil {
+		notify(a.index)
+	}
+	if !a.runPhase(ctx, shutdown, startAgent) {
 		return
 	}
 	retryUntilSuccess(ctx, func() error { return a.renew(ctx) })
@@ -137,6 +143,11 @@ func (a *agent) setDown(down bool) {
 	a.mu.Lock()
 	a.down = down
 	a.mu.Unlock()
+	if down {
+		a.downSince.CompareAndSwap(nil, new(time.Now()))
+	} else {
+		a.downSince.Store(nil)
+	}
 }
 
 // setNodeReady writes the node's Ready condition and boot ID, as the kubelet does.

@@ -47,6 +47,10 @@ type Options struct {
 	GPUs int
 	// NoLeases disables Leases, so that their cost can be measured separately.
 	NoLeases bool
+	// SkipsHeartbeats makes an agent renew its Lease only after it has started. The controller then needs LastHeartbeat.
+	SkipsHeartbeats bool
+	// Booted is called when node i has booted, before its agent reports. It may block, and may be nil.
+	Booted func(i int)
 	// Work makes the agents run their HostWork, which requires the HostWork CRD. If it is nil, they ignore HostWorks.
 	Work *Work
 	// PlanFormat is the newest format of a HostWork that the agents run. The default is that of the real agent. With 1 they
@@ -215,6 +219,14 @@ func (f *Fleet) Name(i int) string { return f.agents[i].name }
 
 // Silence stops all writes of agent i until Revive is called.
 func (f *Fleet) Silence(i int) { f.agents[i].setSilent(true) }
+
+// LastHeartbeat returns when the host of a node went down, or the current time if it is up.
+func (f *Fleet) LastHeartbeat(node string) time.Time {
+	if since := f.byName[node].downSince.Load(); since != nil {
+		return *since
+	}
+	return time.Now()
+}
 
 // RestLeases pauses or resumes all Lease renewals. Other writes are not affected.
 func (f *Fleet) RestLeases(rest bool) { f.leasesPaused.Store(rest) }

@@ -52,7 +52,7 @@ const (
 	// retryInterval is the delay before a failed request is retried.
 	retryInterval = time.Second
 	// idleInterval is the timer duration when nothing is due.
-	idleInterval = time.Hour
+	idleInterval = 30 * 24 * time.Hour
 )
 
 // worker runs the work of one host. It keeps its state as long as the fleet runs, like a host's state directory.

@@ -23,6 +23,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller/hosts"
+	"github.com/fettle-dev/fettle/internal/controller/pace"
 	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
 )
 
@@ -35,14 +36,14 @@ type (
 	ruleEvent    = readinessv1alpha1.NodeReadinessRule
 )
 
-// SetupWithManager adds the reconciler and its event sources to the manager.
-func (n *Reconciler) SetupWithManager(mgr manager.Manager, concurrency int) error {
+// SetupWithManager adds the reconciler and its event sources to the manager. skipper may be nil.
+func (n *Reconciler) SetupWithManager(mgr manager.Manager, concurrency int, skipper pace.Skipper) error {
 	options := controller.Options{
 		Reconciler:              reconcile.Func(n.reconcileAfterTakeover),
 		MaxConcurrentReconciles: concurrency,
 		RateLimiter:             workqueue.NewTypedItemExponentialFailureRateLimiter[reconcile.Request](minRetryBackoff, maxRetryBackoff),
 		NewQueue: func(name string, limiter workqueue.TypedRateLimiter[reconcile.Request]) requestQueue {
-			return newNodeQueue(name, limiter, &n.arrivals)
+			return newNodeQueue(pace.QueueName(skipper, name), limiter, &n.arrivals)
 		},
 	}
 	options.DefaultFromConfig(mgr.GetControllerOptions())

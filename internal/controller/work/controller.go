@@ -17,6 +17,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller/nodewrights"
+	"github.com/fettle-dev/fettle/internal/controller/pace"
 	"github.com/fettle-dev/fettle/internal/controller/repairpolicy"
 	"github.com/fettle-dev/fettle/internal/controller/work/env"
 	"github.com/fettle-dev/fettle/internal/controller/work/executor"
@@ -41,7 +42,7 @@ type Discovery interface {
 	ServesMaintenances(context.Context) (bool, error)
 }
 
-// Options configures a Controller. All fields but PullSecret are required.
+// Options configures a Controller. All fields but PullSecret and Skipper are required.
 type Options struct {
 	env.API
 	view.Settings
@@ -65,8 +66,9 @@ type Options struct {
 	// External makes the requests of external steps.
 	External external.Requester
 	// Leases are the node Leases of medik8s.
-	Leases *peers.Leases
-	Log    logr.Logger
+	Leases  *peers.Leases
+	Skipper pace.Skipper
+	Log     logr.Logger
 }
 
 // Controller runs rollouts and Maintenances. Create it with New.
@@ -86,7 +88,7 @@ type Controller struct {
 
 // New returns a Controller. It does nothing until Start is called.
 func New(o Options) *Controller {
-	c := &Controller{o: o, triggers: env.NewTriggers(), ledger: ledger.New(), hostWorks: &ledger.HostWorks{Cache: o.Cache, Live: o.Live}}
+	c := &Controller{o: o, triggers: env.NewTriggers(pace.QueueName(o.Skipper, "rollouts")), ledger: ledger.New(), hostWorks: &ledger.HostWorks{Cache: o.Cache, Live: o.Live}}
 	leadership := &env.Leadership{Of: o.Authority}
 	c.status = nodewrights.NewStatus(nodewrights.StatusOptions{API: o.API, Ledger: c.ledger, Leadership: leadership, Observer: o.Observer, Busy: c.Busy, Log: o.Log})
 	c.executor = executor.New(executor.Options{

@@ -114,6 +114,14 @@ func (a *API) WriteRequests() controlplane.Requests {
 	return slices.Clip(a.writes)
 }
 
+// Prune drops the Events and the record of WriteRequests, which would fill the memory during a long simulation.
+func (a *API) Prune() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.writes = nil
+	clear(a.collections[events].objects)
+}
+
 // SetDown starts or ends an outage for all connections.
 func (a *API) SetDown(down bool) {
 	a.mu.Lock()

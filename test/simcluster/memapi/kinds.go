@@ -50,6 +50,7 @@ func (k kind) resource() schema.GroupVersionResource {
 var (
 	nodes   = corev1.SchemeGroupVersion.WithResource("nodes")
 	pods    = corev1.SchemeGroupVersion.WithResource("pods")
+	events  = eventsv1.SchemeGroupVersion.WithResource("events")
 	budgets = policyv1.SchemeGroupVersion.WithResource("poddisruptionbudgets")
 	crds    = apiextensionsv1.SchemeGroupVersion.WithResource("customresourcedefinitions")
 )

@@ -3,7 +3,6 @@ package memapi
 import (
 	"bytes"
 	"fmt"
-	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -82,11 +81,20 @@ func (q query) render(s *stored) []byte {
 
 // items returns the selected objects, sorted by namespace and name.
 func (q query) items(c *collection) [][]byte {
-	var items [][]byte
-	for _, key := range slices.SortedFunc(maps.Keys(c.objects), func(a, b client.ObjectKey) int { return strings.Compare(a.String(), b.String()) }) {
-		if s := c.objects[key]; q.matches(s) {
-			items = append(items, q.render(s))
+	var keys []client.ObjectKey
+	node, oneNode := q.fields.RequiresExactMatch("spec.nodeName")
+	for key, s := range c.objects {
+		if pod, is := s.object.(*corev1.Pod); is && oneNode && pod.Spec.NodeName != node { // drains poll, and matches is slow
+			continue
 		}
+		if q.matches(s) {
+			keys = append(keys, key)
+		}
+	}
+	slices.SortFunc(keys, func(a, b client.ObjectKey) int { return strings.Compare(a.String(), b.String()) })
+	var items [][]byte
+	for _, key := range keys {
+		items = append(items, q.render(c.objects[key]))
 	}
 	return items
 }

@@ -211,9 +211,11 @@ func (m *Monitor) publishFleet(before breaker.State, report breaker.Report, seen
 	if m.watchdog.unreliable(now) || s.Computed == breaker.Blind && (s.Reason == breaker.ReasonAPIUnreachable || s.Reason == breaker.ReasonWatchStalled) {
 		m.lastBlind = now
 	}
-	if s.Verdict.AllowsMarking() && m.watchdog.verified() && !m.watchdog.unreliable(now) {
+	observes := s.Verdict.AllowsMarking() && m.watchdog.verified() && !m.watchdog.unreliable(now)
+	if observes {
 		m.coverage.observe(now)
 	}
+	m.coverage.continues = m.skipper != nil && observes
 	m.mu.Unlock()
 	if s.Verdict == before.Verdict || before.Verdict == "" && s.Verdict == breaker.Normal {
 		return

@@ -27,6 +27,8 @@ type coverage struct {
 	gaps observed.Gaps
 	// last is the time of the latest observation.
 	last time.Time
+	// continues is true if that observation lasts until the next evaluation, because a simulation skips those in between.
+	continues bool
 }
 
 // resumeCoverage continues the record of the previous leader, whose watchdog Lease is nil if there was none.
@@ -68,7 +70,7 @@ func (c *coverage) observe(now time.Time) {
 
 // at returns the gaps, including one that has not ended.
 func (c *coverage) at(now time.Time) observed.Gaps {
-	if now.Sub(c.last) <= minGap {
+	if c.continues || now.Sub(c.last) <= minGap {
 		return c.gaps
 	}
 	return c.gaps.With(c.last, now.Add(openGapPoll))

@@ -14,6 +14,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller/liveness"
+	"github.com/fettle-dev/fettle/internal/controller/pace"
 	"github.com/fettle-dev/fettle/internal/decide/breaker"
 	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
 )
@@ -66,6 +67,7 @@ type Monitor struct {
 
 	// Only the goroutine of Start accesses the following fields.
 	agents   map[string]*agent // by node name
+	skipper  pace.Skipper      // nil outside a simulation
 	watchdog watchdog
 	state    breaker.State
 	resumed  map[string]lateAgent // from the previous leader's checkpoint, by Host UID
@@ -183,6 +185,7 @@ func (m *Monitor) Fleet() breaker.Report {
 // Start monitors the agents until ctx is canceled.
 func (m *Monitor) Start(ctx context.Context) error {
 	began := time.Now()
+	m.skipper = pace.From(ctx)
 	m.watchdog = newWatchdog(began, m.Limits.Grace)
 	m.takeOver(ctx)
 	close(m.tookOver)
@@ -199,8 +202,7 @@ func (m *Monitor) Start(ctx context.Context) error {
 		}
 	}()
 
-	ticker := time.NewTicker(min(maxEvaluationInterval, m.Limits.Grace/10))
-	defer ticker.Stop()
+	ticks := pace.Tick(ctx, min(maxEvaluationInterval, m.Limits.Grace/10))
 	for {
 		select {
 		case <-ctx.Done():
@@ -213,7 +215,7 @@ func (m *Monitor) Start(ctx context.Context) error {
 			m.watchdog.finishRenewal(b)
 			m.counters.countRenewal(b)
 			m.commitMarks(b.err == nil, time.Now())
-		case <-ticker.C:
+		case <-ticks:
 			// An agent's timer starts when its Host is seen, so the Leases must be synced first.
 			if known == nil && leases.HasSynced() {
 				if known, stopHosts, err = m.subscribe(ctx, m.Hosts, hostEvent); err != nil {
@@ -221,6 +223,7 @@ func (m *Monitor) Start(ctx context.Context) error {
 				}
 			}
 			now := time.Now()
+			m.addSkippedEvaluations(now)
 			// Until all Hosts are synced, the only valid fleet verdict is Blind.
 			if policy := m.policy.Load(); policy != nil && (known != nil && known.HasSynced() || m.watchdog.visibility(now).LostReason != "") {
 				m.evaluateFleet(ctx, *policy, now)
@@ -293,6 +296,7 @@ func (m *Monitor) updateHost(a *agent, host *fettlev1alpha1.Host, now time.Time)
 
 // evaluateAgent computes and publishes an agent's verdict.
 func (m *Monitor) evaluateAgent(a *agent, now time.Time) {
+	m.addSkippedHeartbeats(a)
 	a.history, a.verdict = liveness.Observe(a.history, a.observation(), now, m.limitsOf(a))
 	switch {
 	case !a.verdict.State.TimedOut():

@@ -17,6 +17,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller/events"
 	"github.com/fettle-dev/fettle/internal/controller/nodewriter"
+	"github.com/fettle-dev/fettle/internal/controller/pace"
 	"github.com/fettle-dev/fettle/internal/decide/breaker"
 )
 
@@ -62,8 +63,7 @@ func (p *PolicySyncer) NeedLeaderElection() bool { return true }
 
 // Start syncs periodically until the context is done.
 func (p *PolicySyncer) Start(ctx context.Context) error {
-	ticker := time.NewTicker(policySyncInterval)
-	defer ticker.Stop()
+	ticks := pace.Tick(ctx, policySyncInterval)
 	for {
 		policy, err := p.read(ctx)
 		if err == nil {
@@ -75,7 +75,7 @@ func (p *PolicySyncer) Start(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-ticker.C:
+		case <-ticks:
 		}
 	}
 }

@@ -15,8 +15,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
-	"github.com/fettle-dev/fettle/internal/backoff"
 	"github.com/fettle-dev/fettle/internal/controller/events"
+	"github.com/fettle-dev/fettle/internal/controller/pace"
 )
 
 // checkInterval is the time between checks. It is shorter than a Lease duration, so that a new controller is detected
@@ -82,7 +82,7 @@ func (w *Watch) Start(ctx context.Context) error {
 				w.log.Error(err, "takeover check failed, keeping previous result")
 			}
 		}
-		if !backoff.Sleep(ctx, interval) {
+		if !pace.Sleep(ctx, interval) {
 			return nil
 		}
 	}

@@ -15,8 +15,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/manager"
 
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
-	"github.com/fettle-dev/fettle/internal/backoff"
 	"github.com/fettle-dev/fettle/internal/controller/nodewrights/takeover"
+	"github.com/fettle-dev/fettle/internal/controller/pace"
 )
 
 // upstreamLease is the name of the leader Lease of the upstream node readiness controller, taken from its main.go.
@@ -65,7 +65,7 @@ func (r *Detector) Start(ctx context.Context) error {
 		if err := r.check(ctx, time.Now()); err != nil && ctx.Err() == nil {
 			r.Log.Error(err, "cannot check for the node readiness controller, keeping the last result")
 		}
-		if !backoff.Sleep(ctx, conflictCheckInterval) {
+		if !pace.Sleep(ctx, conflictCheckInterval) {
 			return nil
 		}
 	}

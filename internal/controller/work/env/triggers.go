@@ -28,10 +28,10 @@ type Triggers struct {
 }
 
 // NewTriggers returns Triggers. The caller must shut down their Queue.
-func NewTriggers() *Triggers {
+func NewTriggers(queueName string) *Triggers {
 	retries := workqueue.NewTypedItemExponentialFailureRateLimiter[string](minRetryBackoff, maxRetryBackoff)
 	return &Triggers{
-		Queue: workqueue.NewTypedRateLimitingQueueWithConfig(retries, workqueue.TypedRateLimitingQueueConfig[string]{Name: "rollouts"}),
+		Queue: workqueue.NewTypedRateLimitingQueueWithConfig(retries, workqueue.TypedRateLimitingQueueConfig[string]{Name: queueName}),
 		wakes: make(chan struct{}, 1),
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/go-logr/logr"
 
 	"github.com/fettle-dev/fettle/internal/controller/nodewrights"
+	"github.com/fettle-dev/fettle/internal/controller/pace"
 	"github.com/fettle-dev/fettle/internal/controller/work/drain"
 	"github.com/fettle-dev/fettle/internal/controller/work/env"
 	"github.com/fettle-dev/fettle/internal/controller/work/external"
@@ -98,7 +99,7 @@ func (e *Executor) runWorker(ctx context.Context) {
 		case err == nil:
 			e.o.Triggers.Queue.Forget(node)
 			if delay > 0 {
-				e.o.Triggers.Queue.AddAfter(node, delay)
+				pace.Requeue(ctx, node, delay, e.o.Triggers.Queue.AddAfter)
 			}
 		}
 		e.o.Triggers.Queue.Done(node)

@@ -15,6 +15,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/backoff"
 	"github.com/fettle-dev/fettle/internal/controller/nodewrights"
+	"github.com/fettle-dev/fettle/internal/controller/pace"
 	"github.com/fettle-dev/fettle/internal/controller/repairpolicy"
 	"github.com/fettle-dev/fettle/internal/controller/work/env"
 	"github.com/fettle-dev/fettle/internal/controller/work/jobs"
@@ -91,16 +92,15 @@ func New(o Options) *Scheduler {
 func (s *Scheduler) Run(ctx context.Context, nodes toolscache.Store) {
 	s.nodeStore = nodes
 	stop := s.o.Agents.FleetStopReason()
-	verdict := time.NewTicker(time.Second)
-	defer verdict.Stop()
-	resync := time.NewTicker(resyncInterval)
-	defer resync.Stop()
+	verdict := pace.Tick(ctx, time.Second)
+	resync := pace.Tick(ctx, resyncInterval)
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-s.o.Triggers.Wakes():
-		case <-verdict.C:
+			pace.Gather(ctx, s.o.Triggers.Wakes())
+		case <-verdict:
 			now := s.o.Agents.FleetStopReason()
 			again := s.o.Leadership.Regained()
 			if again { // node metadata writes may have been skipped while leadership was uncertain
@@ -110,7 +110,7 @@ func (s *Scheduler) Run(ctx context.Context, nodes toolscache.Store) {
 				continue
 			}
 			stop = now
-		case <-resync.C:
+		case <-resync:
 		}
 		if err := s.runPass(ctx); err != nil && ctx.Err() == nil {
 			s.o.Log.Error(err, "planning pass failed, retrying")

@@ -25,7 +25,7 @@ func TestTimeBetweenPasses(t *testing.T) {
 		{name: "a pause during the backlog", nodes: 5000, busy: true, edited: true, want: 500 * time.Millisecond},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			s := New(Options{Triggers: env.NewTriggers(), Busy: func() bool { return tc.busy }})
+			s := New(Options{Triggers: env.NewTriggers(""), Busy: func() bool { return tc.busy }})
 			defer s.o.Triggers.Queue.ShutDown()
 			s.nodeStore = toolscache.NewStore(toolscache.MetaNamespaceKeyFunc)
 			for i := range tc.nodes {

@@ -51,7 +51,7 @@ func (e *Env) Enqueue(string) {}
 
 // Triggers returns Triggers that last until the end of the test.
 func Triggers(t *testing.T) *env.Triggers {
-	triggers := env.NewTriggers()
+	triggers := env.NewTriggers("")
 	t.Cleanup(triggers.Queue.ShutDown)
 	return triggers
 }
