@@ -136,6 +136,11 @@ bench-rollout: controlplane ## Benchmark a rollout against a bare loop that make
 bench-availability: ## Benchmark in simulated time how soon nodes with protected jobs finish a reboot.
 	@go test ./test/bench/availability -vet=off -count=1 -timeout=30m -v -run=TestAvailability -full
 
+.PHONY: bench-year
+bench-year: ## Replay a fault trace through the controller in simulated time. TRACE=FILE, or else a generated month; NODES=400 SEED=1; LOG=FILE.
+	@go test -c -vet=off -o bin/bench-year ./test/bench/year
+	@bin/bench-year -full -trace "$(TRACE)" -nodes "$(or $(NODES),0)" -seed "$(or $(SEED),1)" -log "$(LOG)"
+
 .PHONY: bench-repair
 bench-repair: controlplane ## Benchmark simultaneous repairs against a bare loop. NODES=1000 FAULTS=200 ROUNDS=3; PPROF=127.0.0.1:6060.
 	@go run ./test/bench/repair --nodes $(or $(NODES),1000) --faults $(or $(FAULTS),200) --rounds $(or $(ROUNDS),3) --pprof="$(PPROF)"

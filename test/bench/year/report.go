@@ -1,0 +1,97 @@
+package year
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+	"text/tabwriter"
+)
+
+// The targets are for the public trace. That for keptOff is scaled to the number of hardware faults.
+const (
+	targetKeptOff, targetFaults     = 265, 298
+	targetExposed, targetHealthyOut = 0.16, 0.001
+)
+
+// summary is the last line of the report.
+type summary struct {
+	KeptOff            int     `json:"keptOff"`
+	ExposedShare       float64 `json:"exposedShare"`
+	Halts              int     `json:"halts"`
+	RolloutsUnfinished int     `json:"rolloutsUnfinished"`
+	JobsEvicted        int     `json:"jobsEvicted"`
+	BadReturns         int     `json:"badReturns"`
+	HealthyShareOut    float64 `json:"healthyShareOut"`
+}
+
+func (s *score) summary() summary {
+	sum := s.total()
+	return summary{
+		KeptOff: sum.keptOff, ExposedShare: share(sum.exposed, sum.faulty), Halts: len(s.halts), RolloutsUnfinished: len(s.unfinished),
+		JobsEvicted: sum.jobsEvicted, BadReturns: sum.badReturns, HealthyShareOut: share(sum.healthyOut, s.healthy),
+	}
+}
+
+// share rounds to six digits. A share of nothing is 0.
+func share(part, whole float64) float64 { return math.Round(part/cmp.Or(whole, 1)*1e6) / 1e6 }
+
+// print writes the results by fault type, the totals with their targets, and the summary.
+func (s *score) print(w io.Writer) error {
+	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+	s.printTypes(table)
+	for _, line := range slices.Concat(s.halts, s.unfinished) {
+		fmt.Fprintln(table, line)
+	}
+	fmt.Fprintf(table, "Rollouts: %d. They left healthy nodes idle for %.0f of %.0f hours.\n\n", s.rollouts, s.rolloutIdle, s.healthy)
+	s.printTargets(table)
+	if err := table.Flush(); err != nil {
+		return err
+	}
+	return json.NewEncoder(w).Encode(s.summary())
+}
+
+func (s *score) printTypes(w io.Writer) {
+	fmt.Fprintln(w, "FAULT TYPE\tREASON (MODEL-LABELLED)\tFAULTS\tNOT KEPT OFF\tFAULTY H\tEXPOSED H\tEVICTED\tBAD RETURNS\tHEALTHY OUT H")
+	row := func(name, reason string, t tally) {
+		quoted := strconv.Quote(name) // the name is from the trace
+		fmt.Fprintf(w, "%s\t%s\t%d\t%d\t%.0f\t%.0f\t%d\t%d\t%.0f\n",
+			quoted[1:len(quoted)-1], reason, t.faults, t.faults-t.keptOff, t.faulty, t.exposed, t.jobsEvicted, t.badReturns, t.healthyOut)
+	}
+	var others score
+	for _, t := range slices.SortedFunc(maps.Keys(s.byType), func(a, b faultType) int { return cmp.Compare(a.name(), b.name()) }) {
+		switch symptom, known := symptoms[t]; {
+		case known:
+			row(t.name(), cmp.Or(symptom.lasting, symptom.reason, "unseen"), *s.byType[t])
+		case t.isHardware():
+			row(t.name(), "unseen: unknown type", *s.byType[t])
+		default:
+			*others.of(t) = *s.byType[t]
+		}
+	}
+	row("After another event, or none", "", others.total())
+	row("Total", "", s.total())
+	fmt.Fprintln(w)
+}
+
+func (s *score) printTargets(w io.Writer) {
+	fmt.Fprintln(w, "KEY\tMEASURED\tTARGET\tRESULT")
+	row := func(key string, got, target any, met bool) {
+		fmt.Fprintf(w, "%s\t%v\t%v\t%s\n", key, got, target, map[bool]string{true: "met", false: "MISSED"}[met])
+	}
+	got := s.summary()
+	faults := s.total().faults
+	keptOff := (faults*targetKeptOff + targetFaults - 1) / targetFaults
+	row("keptOff", fmt.Sprintf("%d of %d", got.KeptOff, faults), keptOff, got.KeptOff >= keptOff)
+	row("exposedShare", fmt.Sprintf("%.4f", got.ExposedShare), targetExposed, got.ExposedShare <= targetExposed)
+	row("halts", got.Halts, 0, got.Halts == 0)
+	row("rolloutsUnfinished", got.RolloutsUnfinished, 0, got.RolloutsUnfinished == 0)
+	row("jobsEvicted", got.JobsEvicted, 0, got.JobsEvicted == 0)
+	row("badReturns", got.BadReturns, 0, got.BadReturns == 0)
+	row("healthyShareOut", fmt.Sprintf("%.6f", got.HealthyShareOut), targetHealthyOut, got.HealthyShareOut <= targetHealthyOut)
+	fmt.Fprintln(w)
+}

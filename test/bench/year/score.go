@@ -1,0 +1,113 @@
+package year
+
+import "time"
+
+// keepOffTime is how soon a faulty node must be tainted or cordoned.
+const keepOffTime = 15 * time.Minute
+
+// nodeState is what the cluster shows of a node.
+type nodeState struct {
+	ready, tainted, cordoned bool
+	// inRepair is true while a Maintenance works on the node or quarantines it.
+	inRepair bool
+	hasJob   bool
+}
+
+func (s nodeState) isKeptOff() bool { return s.tainted || s.cordoned }
+
+func (s nodeState) isOpen() bool { return s.ready && !s.isKeptOff() }
+
+// tally has the results for one type of fault. Its times are in node-hours.
+type tally struct {
+	faults, keptOff, jobsEvicted, badReturns int
+	faulty, exposed                          float64
+	// healthyOut is the idle time of healthy nodes whose last fault had this type.
+	healthyOut float64
+}
+
+// score is the result of a replay.
+type score struct {
+	// byType has the zero type for nodes that have had no fault.
+	byType map[faultType]*tally
+	// healthy is the node-hours without a fault, and rolloutIdle those of them that were idle only for a rollout.
+	healthy, rolloutIdle float64
+	rollouts             int
+	// halts and unfinished describe each case.
+	halts, unfinished []string
+}
+
+func (s *score) of(t faultType) *tally {
+	if s.byType == nil {
+		s.byType = map[faultType]*tally{}
+	}
+	if s.byType[t] == nil {
+		s.byType[t] = &tally{}
+	}
+	return s.byType[t]
+}
+
+// ofLast returns the tally of the latest of a node's faults.
+func (s *score) ofLast(faults []*fault) *tally {
+	if len(faults) == 0 {
+		return s.of(faultType{})
+	}
+	return s.of(faults[len(faults)-1].faultType)
+}
+
+// add counts a period in which neither a node nor its faults have changed. faults are all that have begun on it, oldest first.
+func (s *score) add(state nodeState, faults []*fault, from, to time.Duration) {
+	if from == to {
+		return
+	}
+	var oldest *fault
+	var down, uncured bool
+	for _, f := range faults {
+		inTime := f.isHardware() && from <= f.start+keepOffTime
+		if inTime && state.isKeptOff() && !f.keptOff {
+			f.keptOff = true
+			s.of(f.faultType).keptOff++
+		}
+		switch {
+		case from >= f.end:
+			uncured = uncured || f.present
+		case !f.isHardware():
+			down = true
+		case oldest == nil:
+			oldest = f
+		}
+	}
+	switch hours := (to - from).Hours(); {
+	case down:
+	case oldest != nil:
+		s.of(oldest.faultType).faulty += hours
+		if state.isOpen() {
+			s.of(oldest.faultType).exposed += hours
+		}
+	case !uncured:
+		s.addHealthy(state, faults, hours)
+	}
+}
+
+func (s *score) addHealthy(state nodeState, faults []*fault, hours float64) {
+	s.healthy += hours
+	switch {
+	case state.hasJob:
+	case state.tainted, state.cordoned && state.inRepair:
+		s.ofLast(faults).healthyOut += hours
+	case state.cordoned:
+		s.rolloutIdle += hours
+	}
+}
+
+func (s *score) total() (sum tally) {
+	for _, t := range s.byType {
+		sum.faults += t.faults
+		sum.keptOff += t.keptOff
+		sum.jobsEvicted += t.jobsEvicted
+		sum.badReturns += t.badReturns
+		sum.faulty += t.faulty
+		sum.exposed += t.exposed
+		sum.healthyOut += t.healthyOut
+	}
+	return sum
+}

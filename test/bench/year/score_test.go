@@ -1,0 +1,54 @@
+package year
+
+import (
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestScoreOfOneHour(t *testing.T) {
+	const from = day
+	lasting := func(t faultType, age time.Duration) *fault {
+		return &fault{incident: incident{faultType: t, start: from - age, end: never}, present: true}
+	}
+	ended := incident{faultType: fan, end: from}
+	open := nodeState{ready: true}
+	tainted := nodeState{ready: true, tainted: true}
+	for name, c := range map[string]struct {
+		state   nodeState
+		faults  []*fault
+		want    tally
+		healthy float64
+	}{
+		"faulty and open":             {open, []*fault{lasting(fan, 0)}, tally{faulty: 1, exposed: 1}, 0},
+		"two faults count once":       {open, []*fault{lasting(fan, 0), lasting(lostGPU, 0)}, tally{faulty: 1, exposed: 1}, 0},
+		"tainted in time":             {tainted, []*fault{lasting(fan, keepOffTime)}, tally{faulty: 1, keptOff: 1}, 0},
+		"tainted late":                {tainted, []*fault{lasting(fan, keepOffTime+time.Second)}, tally{faulty: 1}, 0},
+		"down for another event":      {tainted, []*fault{lasting(fan, day), lasting(outage, 0)}, tally{}, 0},
+		"waiting for a second part":   {tainted, []*fault{{incident: ended, present: true}}, tally{}, 0},
+		"healthy and tainted":         {tainted, []*fault{{incident: ended}}, tally{healthyOut: 1}, 1},
+		"healthy in quarantine":       {nodeState{cordoned: true, inRepair: true}, nil, tally{healthyOut: 1}, 1},
+		"tainted, but still with job": {nodeState{tainted: true, hasJob: true}, nil, tally{}, 1},
+		"idle for a rollout":          {nodeState{cordoned: true}, nil, tally{}, 1},
+	} {
+		var s score
+		s.add(c.state, c.faults, from, from+time.Minute*30)
+		s.add(c.state, c.faults, from+time.Minute*30, from+time.Hour)
+		if got := s.total(); got != c.want || s.healthy != c.healthy {
+			t.Errorf("%s: got %+v and %v healthy hours, want %+v and %v", name, got, s.healthy, c.want, c.healthy)
+		}
+	}
+}
+
+func TestReportEndsWithTheSummary(t *testing.T) {
+	s := score{halts: []string{"a halt"}}
+	*s.of(hardware("Pump", "Leak\x1b[2J")) = tally{faults: 3, keptOff: 2, faulty: 4, exposed: 1}
+	var out strings.Builder
+	if err := s.print(&out); err != nil {
+		t.Fatal(err)
+	}
+	const want = "\n" + `{"keptOff":2,"exposedShare":0.25,"halts":1,"rolloutsUnfinished":0,"jobsEvicted":0,"badReturns":0,"healthyShareOut":0}` + "\n"
+	if got := out.String(); !strings.HasSuffix(got, want) || !strings.Contains(got, `Pump: Leak\x1b[2J`) {
+		t.Errorf("got:\n%s", got)
+	}
+}

@@ -1,0 +1,111 @@
+package year
+
+import (
+	"time"
+
+	"github.com/fettle-dev/fettle/internal/reasons"
+	"github.com/fettle-dev/fettle/test/fleet"
+)
+
+// part is what a technician replaces.
+type part int
+
+const (
+	// internalPart has no serial number, and the host must be off to replace it.
+	internalPart part = iota
+	// hotSwapPart is a fan or a power supply.
+	hotSwapPart
+	// cable has no serial number, and its fault names the card.
+	cable
+	gpu
+	card
+	// mainboard stops the host when it fails.
+	mainboard
+)
+
+func (p part) hasSerial() bool { return p == gpu || p == card || p == mainboard }
+
+func (p part) needsBoot() bool { return p != hotSwapPart && p != cable }
+
+// address returns the PCI address of the part in a slot, or "".
+func (p part) address(slot int) string {
+	switch p {
+	case gpu:
+		return fleet.GPUAddress(slot)
+	case card, cable:
+		return fleet.CardAddress(slot)
+	default:
+		return ""
+	}
+}
+
+// symptom is how a type of fault appears to the agent. No check sees the zero value.
+type symptom struct {
+	part part
+	// row is the fault type in the table of docs/guides/hardware.md, each row of which has a test with the real check.
+	row, check, reason string
+	// lasting replaces the reason after lastingTime in one boot.
+	lasting string
+	// unnamed is true if the check cannot name the part.
+	unnamed bool
+	// missing is the kind of device of which the host has one less.
+	missing string
+}
+
+const (
+	lastingTime = 5 * time.Minute
+	xidCheck    = "gpu-xid"
+)
+
+func hardware(class, desc string) faultType { return faultType{hardwareLevel, class, desc} }
+
+// symptoms is model-labelled, because the trace has no logs.
+var symptoms = map[faultType]symptom{
+	hardware("CPU", "Machine Check Exception ( Uncorrectable )"): {row: "CPU | Uncorrectable machine check", check: "kernel-log", reason: "HardwareError"},
+
+	hardware("Fan", "Speed Critical (Sensor)"): {part: hotSwapPart, row: "Fan | Critical speed", check: "bmc", reason: "FanFailed"},
+	hardware("Fan", "Redundancy Lost"):         {part: hotSwapPart, row: "Fan | Redundancy lost", check: "bmc", reason: "FanRedundancyLost"},
+
+	hardware("GPU", "GPU DBE(Double Bit ECC) > Threshold"): {part: gpu, row: "GPU | Double-bit errors", check: "gpu-memory", reason: "ECCErrors"},
+	hardware("GPU", "GPU SBE(Single Bit ECC) > Threshold"): {part: gpu, row: "GPU | Single-bit errors", check: "gpu-memory", reason: "CorrectedECCStorm"},
+	hardware("GPU", "GPU Lost"):                            {part: gpu, row: "GPU | Lost", check: "gpu-devices", reason: "GPULost"},
+	hardware("GPU", "GPU device not found"):                {part: gpu, row: "GPU | Device not found", check: "gpu-pci", reason: "GPUCountLow", missing: "GPUs"},
+	hardware("GPU", "GPU device unknow error"):             {part: gpu, row: "GPU | Unknown error", check: "gpu-devices", reason: "GPUUnknownError"},
+	hardware("GPU", "GPU xid Error"):                       {part: gpu, row: "GPU | Xid error", check: xidCheck, reason: "XidRebootRequired"},
+	hardware("GPU", "nvidia-smi Timeout"):                  {part: gpu, row: "GPU | `nvidia-smi` timeout", check: "gpu-nvml", reason: "NVMLHung", unnamed: true},
+	hardware("GPU", "GPU PCI link width low"):              {part: gpu, row: "GPU | PCI link width low", check: "gpu-pci", reason: "PCIeLinkNarrow"},
+	hardware("GPU", "GPU Temperature High"):                {part: gpu, row: "GPU | Temperature high", check: "gpu-temperature", reason: "GPUTooHot", lasting: "GPUOverheating"},
+
+	hardware("NIC", "NIC Lost"):               {part: card, row: "NIC | Lost", check: "infiniband", reason: "InfiniBandPortLost", missing: "InfiniBand ports"},
+	hardware("NIC", "NIC Link Speed low"):     {part: card, row: "NIC | Link speed low", check: "infiniband", reason: "InfiniBandPortSlow"},
+	hardware("NIC", "NIC PCI link Width low"): {part: card, row: "NIC | PCI link width low", check: "infiniband", reason: "PCIeLinkNarrow"},
+	hardware("NIC", "Rnic Gid Error"):         {part: card, row: "NIC | GID error", check: "infiniband", reason: "RoCEGIDMissing"},
+
+	hardware("Parameter Plane Cable", "Link Down"): {part: cable, row: "Cable of the GPUs' network | Link down", check: "infiniband", reason: "InfiniBandPortLost"},
+
+	hardware("Power Supply", "Power Supply Failure detected"): {part: hotSwapPart, row: "Power supply | Failure", check: "bmc", reason: "PowerSupplyFailed"},
+	hardware("Power Supply", "Redundancy Lost"):               {part: hotSwapPart, row: "Power supply | Redundancy lost", check: "bmc", reason: "PowerRedundancyLost"},
+
+	hardware("CPU", "Configuration Error"):         {},
+	hardware("GPU", "GPU P2P Bandwidth Low"):       {part: gpu},
+	hardware("GPU", "Silent Data Corruption"):      {part: gpu},
+	hardware("Motherboard", "Motherboard Failed"):  {part: mainboard},
+	hardware("Motherboard Battery", "Low"):         {},
+	hardware("Other Failures", "Unknown Error"):    {},
+	hardware("RAID Card", "Bus Correctable error"): {},
+	hardware("Riser Card", "RiserCard Fault"):      {},
+}
+
+func (s symptom) isSeen() bool { return s.check != "" }
+
+func (s symptom) breaksJobs() bool { return declared(s.check, s.reason).Class == reasons.Broken }
+
+// delay returns how long the check takes to confirm a new fault.
+func (s symptom) delay() time.Duration {
+	kind := fleet.CheckKind(s.check)
+	return kind.Interval * time.Duration(max(kind.Thresholds.Failure, 2))
+}
+
+func declared(check, reason string) reasons.Reason {
+	return fleet.CheckKind(check).Reasons.Find(reason)
+}
