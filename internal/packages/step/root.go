@@ -19,7 +19,8 @@ func imageRoot(image string) (root string, remove func(), err error) {
 	if err := unix.Unshare(unix.CLONE_FS | unix.CLONE_NEWNS); err != nil {
 		return "", nothing, fmt.Errorf("set up image root: unshare mounts: %w", err)
 	}
-	if err := unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, ""); err != nil {
+	// The step sees what the host mounts later, such as a driver container that it waits for. Its own mounts stay private.
+	if err := unix.Mount("", "/", "", unix.MS_REC|unix.MS_SLAVE, ""); err != nil {
 		return "", nothing, fmt.Errorf("set up image root: make mounts private: %w", err)
 	}
 	scratch, err := os.MkdirTemp("/run", "fettle-step-")
