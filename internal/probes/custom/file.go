@@ -1,6 +1,7 @@
 package custom
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"io/fs"
@@ -37,12 +38,13 @@ const maxContent = 64 << 10
 
 // FileOptions configures a file check.
 type FileOptions struct {
-	Path    string        `key:"path" doc:"host path of the file or directory; symlinks are followed" is:"abspath"`
-	State   string        `key:"state" doc:"whether the path must exist or be absent" oneof:"exists,absent"`
-	MaxAge  time.Duration `key:"maxAge" doc:"maximum time since the last modification; 0s: no limit" min:"0s"`
-	MinSize probes.Bytes  `key:"minSize" doc:"minimum size of the file"`
-	Content Pattern       `key:"content" doc:"regular expression that must match within the first 64 KiB; empty: the content is not read"`
-	Reason  Reason        `key:"reason" doc:"custom reason to report for any failure; empty: the built-in reasons"`
+	Path          string        `key:"path" doc:"host path of the file or directory; symlinks are followed" is:"abspath"`
+	State         string        `key:"state" doc:"whether the path must exist or be absent" oneof:"exists,absent"`
+	MaxAge        time.Duration `key:"maxAge" doc:"maximum time since the last modification; 0s: no limit" min:"0s"`
+	MinSize       probes.Bytes  `key:"minSize" doc:"minimum size of the file"`
+	Content       Pattern       `key:"content" doc:"regular expression that must match within the first 64 KiB; empty: the content is not read"`
+	ShowFirstLine bool          `key:"showFirstLine" doc:"if content does not match, publish the first line of the file as the message; do not use it for files with secrets"`
+	Reason        Reason        `key:"reason" doc:"custom reason to report for any failure; empty: the built-in reasons"`
 }
 
 // Validate reports missing or conflicting options.
@@ -52,6 +54,9 @@ func (o FileOptions) Validate(report func(what, allowed string, keys ...string))
 	}
 	if o.State == absent && (o.MaxAge != 0 || o.MinSize != 0 || o.Content != "") {
 		report("cannot be absent when maxAge, minSize or content is set", "state: exists", "state")
+	}
+	if o.ShowFirstLine && o.Content == "" {
+		report("needs content", "a regular expression in content", "showFirstLine")
 	}
 	o.Reason.validate(fileReasons, report)
 }
@@ -122,8 +127,17 @@ func (p fileProbe) check(ctx context.Context) health.Result {
 	case !file.Mode.IsRegular():
 		return probes.ResultFor(fileReasons, FileUnreadable, "%s is not a regular file", p.Path)
 	case !p.Content.compile().Match(file.Content):
-		return probes.ResultFor(fileReasons, FileContent, "%s does not match %q", p.Path, string(p.Content))
+		return p.mismatch(file.Content)
 	default:
 		return probes.OK("%s is as expected", p.Path)
 	}
+}
+
+// mismatch returns the result for content that does not match the pattern.
+func (p fileProbe) mismatch(content []byte) health.Result {
+	if !p.ShowFirstLine {
+		return probes.ResultFor(fileReasons, FileContent, "%s does not match %q", p.Path, string(p.Content))
+	}
+	line, _, _ := bytes.Cut(content, []byte("\n"))
+	return probes.ResultFor(fileReasons, FileContent, "%s: %.500q", p.Path, line)
 }

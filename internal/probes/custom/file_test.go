@@ -25,6 +25,7 @@ func TestFiles(t *testing.T) {
 	}
 	write("fresh", "state: good\nsince: ever\n")
 	write("old", "x")
+	write("escape", "\x1b[2J\xff")
 	write("long", strings.Repeat("x", 64<<10)+"end")
 	if err := os.Chtimes(filepath.Join(root, "old"), time.Time{}, time.Now().Add(-time.Hour)); err != nil {
 		t.Fatal(err)
@@ -57,6 +58,8 @@ func TestFiles(t *testing.T) {
 		{name: "large enough", o: custom.FileOptions{Path: "/old", MinSize: 1}, want: ok("/old is as expected")},
 		{name: "content matches through a symlink", o: custom.FileOptions{Path: "/link", Content: "(?m)^state: good$"}, want: ok("/link is as expected")},
 		{name: "content does not match", o: custom.FileOptions{Path: "/fresh", Content: "state: bad"}, want: bad(custom.FileContent, `/fresh does not match "state: bad"`)},
+		{name: "first line is shown", o: custom.FileOptions{Path: "/fresh", Content: "bad", ShowFirstLine: true}, want: bad(custom.FileContent, `/fresh: "state: good"`)},
+		{name: "first line is escaped", o: custom.FileOptions{Path: "/escape", Content: "bad", ShowFirstLine: true}, want: bad(custom.FileContent, `/escape: "\x1b[2J\xff"`)},
 		{name: "match is beyond the read limit", o: custom.FileOptions{Path: "/long", Content: "end"}, want: bad(custom.FileContent, `/long does not match "end"`)},
 		{name: "a pipe is not read", o: custom.FileOptions{Path: "/pipe", Content: "x"}, want: health.Result{Verdict: health.Unknown, Reason: custom.FileUnreadable, Message: "/pipe is not a regular file"}},
 		{name: "custom reason", o: custom.FileOptions{Path: "/none", Reason: "MarkerGone"}, want: bad("MarkerGone", "/none does not exist")},
