@@ -49,9 +49,14 @@ func (c *Client) ConfigMap(ctx context.Context, namespace, name string) (map[str
 	return found.Data, nil
 }
 
-// NodeMetadata returns the labels and annotations of a Node.
-func (c *Client) NodeMetadata(ctx context.Context, name string) (labels, annotations map[string]string, err error) {
-	var node metav1.PartialObjectMetadata
+// NodeMetadata returns the labels, annotations and taints of a Node. A taint has the form key=value:effect.
+func (c *Client) NodeMetadata(ctx context.Context, name string) (labels, annotations map[string]string, taints []string, err error) {
+	var node struct {
+		Metadata metav1.ObjectMeta
+		Spec     struct {
+			Taints []struct{ Key, Value, Effect string }
+		}
+	}
 	ctx, cancel := c.withTimeout(ctx)
 	defer cancel()
 	raw, err := Body(noRetry(c.core.Get()).Resource("nodes").Name(name).Do(ctx))
@@ -59,7 +64,10 @@ func (c *Client) NodeMetadata(ctx context.Context, name string) (labels, annotat
 		err = json.Unmarshal(raw, &node)
 	}
 	if err != nil {
-		return nil, nil, fmt.Errorf("get node %s: %w", name, err)
+		return nil, nil, nil, fmt.Errorf("get node %s: %w", name, err)
 	}
-	return node.Labels, node.Annotations, nil
+	for _, t := range node.Spec.Taints {
+		taints = append(taints, t.Key+"="+t.Value+":"+t.Effect)
+	}
+	return node.Metadata.Labels, node.Metadata.Annotations, taints, nil
 }

@@ -28,7 +28,7 @@ func TestErrorsIncludeServerMessage(t *testing.T) {
 	}
 	defer c.Close()
 	_, node := c.Node(t.Context(), "n")
-	_, _, metadata := c.NodeMetadata(t.Context(), "n")
+	_, _, _, metadata := c.NodeMetadata(t.Context(), "n")
 	_, configMap := c.ConfigMap(t.Context(), "default", "c")
 	_, host := c.ApplyHostStatus(t.Context(), "n", []byte("{}"), ApplyOptions{})
 	_, work := c.WriteHostWorkStatus(t.Context(), "n", "u", fettlev1alpha1.HostWorkStatus{})

@@ -18,7 +18,7 @@ const (
 	RootDir = "root_dir"
 	// ConfigMapDir contains the plan's configMap, one file per key. Steps may write to it.
 	ConfigMapDir = "configmaps"
-	// MetadataDir contains the node's metadata: annotations.json, labels.json and packages.json.
+	// MetadataDir contains the node's metadata: annotations.json, labels.json, taints.json and packages.json.
 	MetadataDir = "node-metadata"
 )
 

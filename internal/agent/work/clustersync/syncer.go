@@ -27,7 +27,7 @@ type API interface {
 	WatchHostWork(ctx context.Context, name, resourceVersion string, d time.Duration) (watch.Interface, error)
 	WriteHostWorkStatus(ctx context.Context, name string, uid types.UID, status fettlev1alpha1.HostWorkStatus) (resourceVersion string, err error)
 	ConfigMap(ctx context.Context, namespace, name string) (map[string]string, error)
-	NodeMetadata(ctx context.Context, name string) (labels, annotations map[string]string, err error)
+	NodeMetadata(ctx context.Context, name string) (labels, annotations map[string]string, taints []string, err error)
 }
 
 // Worker applies the work to the host. Its methods must not block.
@@ -71,8 +71,9 @@ type Syncer struct {
 
 	// last identifies the last snapshot that was passed on completely, and tried the last one that was attempted.
 	last, tried snapshotKey
-	// labels and annotations are the Node's metadata, read for metadataKey.
+	// labels, annotations and taints are the Node's metadata, read for metadataKey.
 	labels, annotations map[string]string
+	taints              []string
 	metadataKey         string
 	deliveries, writes  retryState
 	// stored is the status in the API server. storedUID and version are the UID and resource version of that HostWork.
@@ -195,6 +196,7 @@ func (c *Syncer) syncSpec(ctx context.Context, work *fettlev1alpha1.HostWork, no
 		d.Configs, configErr = c.readConfigs(ctx, d.Spec)
 	}
 	d.Labels, d.Annotations = c.labels, c.annotations
+	d.Taints = c.taints
 	c.o.Worker.SetHostWork(d, stored)
 	if configErr != nil {
 		return c.retryLater(&c.deliveries, "cannot read ConfigMaps of HostWork, retrying", configErr, now)
@@ -204,7 +206,7 @@ func (c *Syncer) syncSpec(ctx context.Context, work *fettlev1alpha1.HostWork, no
 	return idleInterval
 }
 
-// readNodeMetadata reads the Node's labels and annotations once per revision and admission.
+// readNodeMetadata reads the Node's labels, annotations and taints once per revision and admission.
 func (c *Syncer) readNodeMetadata(ctx context.Context, spec *fettlev1alpha1.HostWorkSpec, node types.UID) error {
 	names := []string{string(node)}
 	for _, w := range spec.Work {
@@ -217,11 +219,12 @@ func (c *Syncer) readNodeMetadata(ctx context.Context, spec *fettlev1alpha1.Host
 	if key == c.metadataKey {
 		return nil
 	}
-	labels, annotations, err := c.api.NodeMetadata(ctx, c.o.Node)
+	labels, annotations, taints, err := c.api.NodeMetadata(ctx, c.o.Node)
 	if err != nil {
 		return err
 	}
 	c.labels, c.annotations, c.metadataKey = labels, annotations, key
+	c.taints = taints
 	return nil
 }
 

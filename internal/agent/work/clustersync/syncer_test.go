@@ -107,10 +107,10 @@ func (f *fixture) ConfigMap(_ context.Context, namespace, name string) (map[stri
 	return data, nil
 }
 
-func (f *fixture) NodeMetadata(context.Context, string) (labels, annotations map[string]string, err error) {
+func (f *fixture) NodeMetadata(context.Context, string) (labels, annotations map[string]string, taints []string, err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return map[string]string{"rack": "a3"}, nil, f.recordCall("get node")
+	return map[string]string{"rack": "a3"}, nil, nil, f.recordCall("get node")
 }
 
 func (f *fixture) MissingConfigs(spec *fettlev1alpha1.HostWorkSpec) []fettlev1alpha1.PlannedConfig {

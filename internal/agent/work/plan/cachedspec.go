@@ -21,9 +21,10 @@ type CachedSpec struct {
 	FormatVersion int32 `json:"formatVersion,omitempty"`
 	// Rejection is why the last spec was rejected as a whole. It is zero if the spec was accepted.
 	Rejection Rejection `json:"refused,omitzero"`
-	// Labels and Annotations are the Node's metadata, which is passed to packages.
+	// Labels, Annotations and Taints are the Node's metadata, which is passed to packages.
 	Labels      map[string]string `json:"labels,omitempty"`
 	Annotations map[string]string `json:"annotations,omitempty"`
+	Taints      []string          `json:"taints,omitempty"`
 	// Work is in execution order. Items that were removed from the spec come last.
 	Work []WorkItem `json:"work,omitempty"`
 }
@@ -66,8 +67,9 @@ type Snapshot struct {
 	Spec *fettlev1alpha1.HostWorkSpec
 	// Configs has the referenced ConfigMaps that were read, by name.
 	Configs map[string]Config
-	// Labels and Annotations are the Node's metadata.
+	// Labels, Annotations and Taints are the Node's metadata.
 	Labels, Annotations map[string]string
+	Taints              []string
 	// MaxFormat, if set, replaces Format. It lets a simulation act as an older agent.
 	MaxFormat int32
 }
@@ -82,7 +84,7 @@ type Config struct {
 // Update returns the cached spec after applying a snapshot. An item that is no longer in the spec becomes Gone. A
 // rejected item keeps its previous content and starts nothing.
 func (o CachedSpec) Update(d Snapshot) CachedSpec {
-	next := CachedSpec{NodeUID: d.Node, FormatVersion: o.FormatVersion, Labels: d.Labels, Annotations: d.Annotations}
+	next := CachedSpec{NodeUID: d.Node, FormatVersion: o.FormatVersion, Labels: d.Labels, Annotations: d.Annotations, Taints: d.Taints}
 	var planned []fettlev1alpha1.PlannedWork
 	switch supported := cmp.Or(d.MaxFormat, Format); {
 	case d.Spec == nil:

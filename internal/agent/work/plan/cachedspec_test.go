@@ -142,6 +142,7 @@ func TestHostWorkIsCompiledToRunnerWork(t *testing.T) {
 		p.Packages[0].Desired = fettlev1alpha1.DesiredUninstalled
 	}))
 	d.Labels, d.Annotations = map[string]string{"gpu": "true"}, map[string]string{"x": "y"}
+	d.Taints = []string{"a=b:NoSchedule"}
 	d.Configs = map[string]plan.Config{"there": {Data: map[string]string{"k": "v"}}}
 	o := plan.CachedSpec{}.Update(d).Advance(nil)
 	result := o.Compile(plan.Facts{Node: "rack1-a"}, plan.DefaultOptions(), nil, start)
@@ -153,7 +154,7 @@ func TestHostWorkIsCompiledToRunnerWork(t *testing.T) {
 	if runnerPkg.LearnedDigest != digest || runnerPkg.Image.Digest != "" || runnerPkg.ConfigMap["k"] != "v" || p.Rerun != (stages.Rerun{ID: "9", Stage: stages.Config}) || !strings.Contains(p.Reopen, "again") || p.Uninstall || len(p.Config) != 1 {
 		t.Errorf("got %+v, %+v", runnerPkg, p)
 	}
-	if got := string(w.Metadata["labels.json"]) + string(w.Metadata["annotations.json"]); got != `{"gpu":"true"}{"x":"y"}` {
+	if got := string(w.Metadata["labels.json"]) + string(w.Metadata["annotations.json"]) + string(w.Metadata["taints.json"]); got != `{"gpu":"true"}{"x":"y"}["a=b:NoSchedule"]` {
 		t.Error(got)
 	}
 	if !result.NodeWrights[1].Work.Plan.Packages[0].Uninstall {

@@ -62,6 +62,7 @@ var Reasons = reasons.Table{
 // Compile returns the plan of a host in a cluster. progress is keyed by NodeWright name.
 func (o CachedSpec) Compile(facts Facts, options Options, progress map[string]Progress, now time.Time) Plan {
 	facts.Labels, facts.Annotations = o.Labels, o.Annotations
+	facts.Taints = o.Taints
 	c := &compiler{facts: facts, o: options, now: now}
 	var plan Plan
 	for _, w := range o.Work {

@@ -21,8 +21,9 @@ type Facts struct {
 	Node string
 	// Labels are matched against nodeSelectors.
 	Labels map[string]string
-	// Annotations are passed to packages.
+	// Annotations and Taints are passed to packages.
 	Annotations map[string]string
+	Taints      []string
 	// ServiceEnv has the variables with the API server's address. It is empty without a cluster.
 	ServiceEnv map[string]string
 }

@@ -34,6 +34,7 @@ func metadata(planned []fettlev1alpha1.PlannedPackage, facts Facts, agent string
 		"annotations.json": mustJSON(orEmpty(facts.Annotations)),
 		"labels.json":      mustJSON(orEmpty(facts.Labels)),
 		"packages.json":    mustJSON(packages),
+		"taints.json":      mustJSON(append([]string{}, facts.Taints...)),
 	}
 }
 

@@ -115,7 +115,7 @@ func TestMetadata(t *testing.T) {
 	o.Agent = "v1"
 	files := compiled(t, e, o).Work.Metadata
 	for name, want := range map[string]string{
-		"annotations.json": `{}`, "labels.json": `{"gpu":"true"}`,
+		"annotations.json": `{}`, "taints.json": `[]`, "labels.json": `{"gpu":"true"}`,
 		"packages.json": `{"agentVersion":"v1","packages":[{"name":"tuning","version":"1.0.0","image":"registry.example/tuning","interrupt":{"type":"noop"}}]}`,
 	} {
 		var got, wanted any
@@ -123,7 +123,7 @@ func TestMetadata(t *testing.T) {
 			t.Errorf("%s: %s", name, files[name])
 		}
 	}
-	if len(files) != 3 {
+	if len(files) != 4 {
 		t.Errorf("got %d files", len(files))
 	}
 }
