@@ -25,12 +25,15 @@ echo "$*" >> "$GPU_RESET_ROOT/calls"
 case ${RESET:-} in
 busy) echo "GPU 00000000:17:00.0: In use by another client"; exit 255 ;;
 busy-once) [ -e "$GPU_RESET_ROOT/tried" ] || { : > "$GPU_RESET_ROOT/tried"; echo "In use by another client"; exit 255; } ;;
+old-driver) echo "GPU 00000000:17:00.0 is currently in use by another process."; exit 255 ;;
 broken) echo "Unknown Error"; exit 255 ;;
 stopped) kill -TERM "$(cat "$GPU_RESET_ROOT/pid")"; exit 143 ;;
 esac
 `
 
+// With DGX, systemctl has the services of NVSM, which all stop with the first.
 const systemctl = `#!/bin/sh
+case "${DGX:-} $*" in "1 is-active --quiet nvsm"*) ! grep -q "stop nvsm" "$GPU_RESET_ROOT/calls"; exit ;; esac
 [ "$1" != is-active ] || { [ "$3" = nvidia-dcgm ] || [ "$3" = nvidia-persistenced ]; exit; }
 echo "$*" >> "$GPU_RESET_ROOT/calls"
 `
@@ -64,6 +67,11 @@ func TestReset(t *testing.T) {
 		{name: "subject is not a GPU", subjects: first + "\n0000:05:00.0", failure: "No devices were found"},
 		{name: "in use for a moment", subjects: first, env: "RESET=busy-once", calls: before + reset + reset + after, kmsg: record},
 		{name: "stays in use", subjects: first, env: "RESET=busy", calls: before + reset + reset + reset + after, failure: "In use by another client"},
+		{name: "in use with an old driver", subjects: first, env: "RESET=old-driver", calls: before + reset + reset + reset + after, failure: "a GPU open: monitor (42)\n"},
+		{name: "DGX", subjects: second, env: "DGX=1", kmsg: "fettle: GPU reset: " + second + "\n",
+			calls: "stop nvsm\nstop nvsm-mqtt\nstop nvsm-core\nstop nvsm-api-gateway\nstop nvsm-notifier\nstop nvidia-dcgm\nstop nvidia-persistenced\n" +
+				"--gpu-reset -i " + second + "\n" +
+				"start nvidia-persistenced\nstart nvidia-dcgm\nstart nvsm-notifier\nstart nvsm-api-gateway\nstart nvsm-core\nstart nvsm-mqtt\nstart nvsm\n"},
 		{name: "reset fails", subjects: first, env: "RESET=broken", calls: before + reset + after, failure: "Unknown Error"},
 		{name: "step is stopped", subjects: first, env: "RESET=stopped", calls: before + reset + after, failure: "resetting"},
 		{name: "check passes", mode: "check", subjects: first},
@@ -93,17 +101,20 @@ func TestReset(t *testing.T) {
 func fakeHost(t *testing.T, smiDir string) string {
 	t.Helper()
 	root := t.TempDir()
-	for name, content := range map[string]string{smiDir + "/nvidia-smi": nvidiaSMI, "bin/systemctl": systemctl, "bin/chroot": chroot, "calls": "", "dev/kmsg": ""} {
+	for name, content := range map[string]string{smiDir + "/nvidia-smi": nvidiaSMI, "bin/systemctl": systemctl, "bin/chroot": chroot, "calls": "", "dev/kmsg": "", "proc/42/comm": "monitor", "proc/42/fd/0": "", "proc/43/fd/0": ""} {
 		file := filepath.Join(root, name)
 		if err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o755), os.WriteFile(file, []byte(content), 0o700)); err != nil {
 			t.Fatal(err)
 		}
 	}
-	for _, tool := range []string{"cat", "grep", "sleep", "tr"} {
+	for _, tool := range []string{"cat", "grep", "readlink", "sleep", "tr"} {
 		at, err := exec.LookPath(tool)
 		if err = errors.Join(err, os.Symlink(at, filepath.Join(root, "bin", tool))); err != nil {
 			t.Fatal(err)
 		}
+	}
+	if err := os.Symlink("/dev/nvidia0", root+"/proc/42/fd/3"); err != nil {
+		t.Fatal(err)
 	}
 	return root
 }

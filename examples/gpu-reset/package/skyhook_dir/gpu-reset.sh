@@ -4,7 +4,8 @@
 set -euf
 
 # Host services that keep GPUs open, in the order in which they are stopped.
-services=${GPU_RESET_SERVICES-nvidia-dcgm-exporter dcgm-exporter nvidia-dcgm dcgm nvidia-persistenced}
+dgx="nvsm nvsm-mqtt nvsm-core nvsm-api-gateway nvsm-notifier nv_peer_mem"
+services=${GPU_RESET_SERVICES-$dgx nvidia-dcgm-exporter dcgm-exporter nvidia-dcgm dcgm nvidia-persistenced}
 # How often to try while a GPU is in use, for example by a pod that is still exiting, and the seconds between tries.
 tries=${GPU_RESET_TRIES:-12}
 pause=${GPU_RESET_PAUSE:-5}
@@ -74,18 +75,36 @@ for gpu in $persistent; do
 	disabled="$disabled $gpu"
 	smi -i "$gpu" -pm 0
 done
+# Stopping one service can stop others, so all are noted first.
+active=
 for service in $services; do
 	if systemctl is-active --quiet "$service"; then
+		active="$active $service"
 		stopped="$service $stopped"
-		systemctl stop "$service"
 	fi
 done
+for service in $active; do
+	systemctl stop "$service"
+done
+
+# clients names the processes that have a GPU open, because no list of services and pods is complete.
+clients() {
+	set +f
+	for process in "$root"/proc/[0-9]*; do
+		if readlink "$process"/fd/* | grep -q '^/dev/nvidia[0-9]'; then
+			printf ' %s (%s)' "$(cat "$process/comm")" "${process##*/}"
+		fi
+	done 2> /dev/null
+}
 
 # One call resets all of them, because GPUs that are linked directly by NVLink can only be reset together.
 until output=$(smi --gpu-reset -i "$(echo "$gpus" | tr ' ' ,)" 2>&1); do
 	tries=$((tries - 1))
 	case $output in
-	*"In use by another client"*) [ "$tries" -gt 0 ] || fail "$output" ;;
+	*[Ii]"n use by another "* | *"being used by one or more other processes"*)
+		[ "$tries" -gt 0 ] || fail "$output
+add the GPU's clients to GPU_RESET_SERVICES or optOutLabels; processes with a GPU open:$(clients)"
+		;;
 	*) fail "$output" ;;
 	esac
 	sleep "$pause"
