@@ -17,7 +17,10 @@ import (
 const dcgmi = `#!/bin/sh
 [ -z "$ENGINE" ] || [ -e "$GPU_TEST_DIR/engine" ] || exit 235
 [ "$*" != "discovery -l" ] || exit 0
+[ "$*" != "diag -r 1 -j" ] || exec cat "$GPU_TEST_DIR/level1"
 [ "$*" = "diag -r 2 -j" ] || exit 255
+: > "$GPU_TEST_DIR/loaded"
+[ -z "$KILL" ] || kill -KILL "$(cat "$GPU_TEST_DIR/pid")"
 [ -z "$HANG" ] || exec sleep 600
 printf '%s' "$REPORT"
 exit "${STATUS:-0}"
@@ -59,6 +62,8 @@ func TestVerdicts(t *testing.T) {
 		"bad setup and bad memory":    {report(fail(5, 3), pass, fail(4, 10)), "STATUS=226", "failed: memory"},
 		"a pending row remap":         {report(fail(6, 10), skip, skip), "STATUS=226", "failed: software"},
 		"isolate without a report":    {"", "STATUS=205", "failed"},
+		"lost without a report":       {"", "STATUS=238", "failed"},
+		"an unknown mode":             {healthy, "GPU_TEST_MODE=x", "not tested: GPU_TEST_MODE"},
 		"persistence mode is off":     {report(fail(5, 3), pass, pass), "STATUS=226", "not tested: software: the cause"},
 		"a CUDA error":                {report(pass, fail(4, 6), `"status": "Fail"`), "STATUS=226", "not tested"},
 		"setup without a severity":    {report(`"status": "Fail", "warnings": "the cause"`, pass, pass), "STATUS=226", "not tested: software: the cause"},
@@ -79,6 +84,51 @@ func TestVerdicts(t *testing.T) {
 		"a timeout that is no number": {healthy, "GPU_TEST_TIMEOUT=soon", "not tested: GPU_TEST_TIMEOUT"},
 	} {
 		t.Run(name, func(t *testing.T) { expect(t, fakeHost(t), test.report, test.env, test.want) })
+	}
+}
+
+// dcgmError returns a result with an error. The callers' numbers are those of DCGM's table of errors.
+func dcgmError(id, severity, category int, text string) string {
+	return fmt.Sprintf(`"status": "Fail", "warnings": [{"warning": %q, "error_id": %d, "error_severity": %d, "error_category": %d}]`, text, id, severity, category)
+}
+
+func TestErrorsBlameTheGPUOrTheSetup(t *testing.T) {
+	tier.Integration(t)
+	load := func(result string) string { return report(pass, pass, result) }
+	deployment := func(result string) string { return report(result, skip, skip) }
+	call := func(text string) string { return load(dcgmError(64, 4, 8, "API call cudaMemcpy failed: '"+text+"'")) }
+	warn := func(result string) string { return report(strings.Replace(result, "Fail", "Warn", 1), pass, pass) }
+	version3 := strings.NewReplacer(`"warning"`, `"warnings"`, "entity_id", "gpu_id").Replace
+	for name, test := range map[string]struct{ report, want string }{
+		"a narrow link":            {load(dcgmError(46, 5, 13, "8X")), "failed: memory: 8X"},
+		"a slow link":              {load(dcgmError(45, 4, 13, "generation 1")), "failed"},
+		"an ECC error in a call":   {call("uncorrectable ECC error encountered"), "failed"},
+		"a launch failure":         {call("unspecified launch failure"), "failed"},
+		"an unknown CUDA error":    {call("unknown error"), "failed"},
+		"a failed stream":          {load(dcgmError(51, 1, 6, "cudaStreamCreate")), "failed"},
+		"an ECC error at cuInit":   {load(dcgmError(51, 1, 6, "cuInit: uncorrectable ECC error encountered")), "failed"},
+		"a GPU lost in a query":    {deployment(dcgmError(27, 1, 16, "query: GPU is lost")), "failed"},
+		"a GPU lost at the start":  {`{"runtime_error": "GPU is lost"}`, "failed"},
+		"an Xid":                   {load(dcgmError(101, 4, 5, "79")), "failed"},
+		"a pending remap":          {deployment(dcgmError(85, 6, 10, "remap")), "failed: software: remap"},
+		"a corrupt InfoROM":        {deployment(dcgmError(9, 4, 15, "checksum")), "failed"},
+		"only a text":              {deployment(`"status": "Fail", "warnings": "A corrupt InfoROM"`), "failed"},
+		"the SRAM threshold":       {warn(dcgmError(118, 2, 10, "SRAM")), "failed"},
+		"no CUDA library":          {warn(dcgmError(22, 4, 4, "libcuda")), "not tested"},
+		"memory in use":            {call("out of memory"), "not tested"},
+		"an old driver":            {call("CUDA driver version is insufficient for CUDA runtime version"), "not tested"},
+		"no fabric manager":        {call("system not yet initialized"), "not tested"},
+		"an exclusive GPU":         {call("CUDA-capable device(s) is/are busy or unavailable"), "not tested"},
+		"CUDA does not start":      {load(dcgmError(51, 1, 6, "cuInit: unknown error")), "not tested"},
+		"ECC is off":               {load(dcgmError(55, 5, 10, "ECC is not enabled")), "not tested"},
+		"a power limit":            {load(dcgmError(72, 5, 14, "limit")), "not tested"},
+		"persistence mode is off":  {deployment(dcgmError(29, 5, 8, "off")), "not tested: software: off"},
+		"a missing helper of DCGM": {load(dcgmError(44, 4, 16, "exec")), "not tested"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			expect(t, fakeHost(t), test.report, "STATUS=226", test.want)
+			expect(t, fakeHost(t), version3(test.report), "STATUS=226", test.want)
+		})
 	}
 }
 
@@ -124,7 +174,7 @@ func fakeHost(t *testing.T) string {
 	programs.TrackSources(t)
 	dir := t.TempDir()
 	err := errors.Join(os.WriteFile(dir+"/dcgmi", []byte(dcgmi), 0o700), os.WriteFile(dir+"/nv-hostengine", []byte(hostEngine), 0o700))
-	for _, tool := range strings.Fields("cat dirname head jq mkdir mv rm sed sh sleep tail timeout") {
+	for _, tool := range strings.Fields("cat dirname find flock grep head jq mkdir mv rm sed sh sleep tail timeout") {
 		at, missing := exec.LookPath(tool)
 		err = errors.Join(err, missing, os.Symlink(at, filepath.Join(dir, tool)))
 	}

@@ -1,4 +1,4 @@
-# Tests each GPU node once. A new node keeps the runtime-required taint until then. Existing nodes are drained for the test.
+# Tests each GPU node that has the runtime-required taint, before that is removed. It drains no node, and tests no other.
 apiVersion: nodewright.nvidia.com/v1alpha1
 kind: NodeWright
 metadata:
@@ -7,10 +7,12 @@ spec:
   nodeSelectors:
     matchLabels: {nvidia.com/gpu.present: "true"}
   runtimeRequired: true
+  # After the NodeWrights that install a driver.
+  priority: 1000
   packages:
     gpu-test:
       image: registry.example.com/gpu-test
-      version: 1.0.0
-      interrupt: {type: noop}
+      version: 1.1.0
       env:
+        - {name: GPU_TEST_MODE, value: new-node}
         - {name: GPU_TEST_DRIVER_WAIT, value: "600"}

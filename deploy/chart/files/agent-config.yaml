@@ -264,6 +264,7 @@ file:
   maxAge: duration; at least 0s
   minSize: string
   content: string
+  showFirstLine: bool
   reason: string
 grpc:
   address: string

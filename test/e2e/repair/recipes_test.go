@@ -5,30 +5,21 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"sigs.k8s.io/yaml"
 
 	"github.com/fettle-dev/fettle/test/e2e/stack"
-	"github.com/fettle-dev/fettle/test/machines"
 )
 
 const (
-	// dcgmi reports the status in /var/lib/diag for one hardware test.
-	dcgmi = `#!/bin/sh
-[ "$1" = diag ] || exit 0
-status=$(cat /var/lib/diag)
-printf '{"DCGM Diagnostic": {"test_categories": [{"category": "Hardware", "tests": [{"name": "memory", "results": [{"entity_id": 0, "status": "%s"}]}]}]}}' $status
-[ $status != Fail ] || exit 226
-`
 	// lostGPU is a check for a fault that a reboot ends.
 	lostGPU         = "- {name: lost, kind: file, path: /run/lost, state: absent, reason: GPULost, interval: 2s, timeout: 1s}\n"
 	runtimeRequired = "nodewright.nvidia.com"
 )
 
-// recipes is a machine with a stand-in for DCGM, and a registry with the package examples/gpu-test.
+// recipes is a machine with a driver container and without DCGM, and a registry with the image of examples/gpu-test.
 type recipes struct {
 	machine
 	image string
@@ -55,25 +46,17 @@ func newRecipes(t *testing.T) recipes {
 	c.must(err)
 	t.Cleanup(func() { c.must(registry.Stop()) })
 	r := recipes{machine{cluster: c}, registry.Repository("gpu-test")}
-	if out, err := exec.CommandContext(t.Context(), c.Program("nodeagent"), "package", "push", c.Path("examples/gpu-test/package"), r.image+":1.0.0").CombinedOutput(); err != nil {
-		t.Fatalf("push the package: %v: %s", err, out)
-	}
+	c.must(registry.Push(t.Context(), "gpu-test", "1.1.0", r.buildImage()))
 	var values map[string]map[string]any
 	c.must(yaml.Unmarshal([]byte(r.file("values.yaml")), &values))
 	config, err := yaml.Marshal(values["agent"]["config"])
 	c.must(err)
-	options := stack.NodeOptions{Name: "recipes", AgentConfig: strings.Replace(string(config), "checks:\n", "checks:\n"+lostGPU, 1)}
-	for _, pattern := range []string{"/usr/bin/jq", "/usr/lib/*/libjq.so.1", "/usr/lib/*/libonig.so.5"} {
-		found, _ := filepath.Glob(pattern)
-		if len(found) == 0 {
-			t.Fatalf("%s is missing; run tools/prepare", pattern)
-		}
-		options.Binds = append(options.Binds, machines.Bind{Source: found[0], Target: found[0]})
-	}
+	faster := strings.NewReplacer("  kind: file\n", "  kind: file\n  interval: 2s\n  timeout: 1s\n  flapping: {changes: 0}\n")
+	options := stack.NodeOptions{Name: "recipes", AgentConfig: strings.Replace(faster.Replace(string(config)), "checks:\n", "checks:\n"+lostGPU, 1)}
 	r.node = c.NodeForTest(t, options)
-	c.must(r.node.Machine.WriteFile(t.Context(), "/usr/bin/dcgmi", dcgmi, 0o755))
+	c.must(r.node.Machine.WriteFile(t.Context(), "/usr/bin/start-driver", startDriver, 0o755))
 	c.kubectl("label", "--overwrite", "node", r.node.Name, "kubernetes.io/os=linux", "nvidia.com/gpu.present=true")
-	r.run("ln -s true /usr/bin/nvidia-smi" + runChecks) // the agent reads the labels when it starts
+	r.run(enableDriver + runChecks) // the agent reads the labels when it starts
 	c.patch("fleetpolicy/default", "{podNonInterruptLabels: {matchLabels: {app: job}}}")
 	c.await("a node that was never tested", r.passed(false))
 	return r
@@ -87,24 +70,37 @@ func (r recipes) file(name string) string {
 	return strings.ReplaceAll(string(text), "registry.example.com/gpu-test", r.image)
 }
 
+func (r recipes) plugin(args ...string) string {
+	r.t.Helper()
+	cmd := exec.CommandContext(r.t.Context(), r.Program("kubectl-fettle"), args...)
+	cmd.Env = append(os.Environ(), "KUBECONFIG="+r.ControlPlane.Kubeconfig())
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		r.t.Fatalf("kubectl fettle %v: %v: %s", args, err, out)
+	}
+	return string(out)
+}
+
 // passed checks what the Host reports about the last test.
-func (r recipes) passed(want bool) check {
+func (r recipes) passed(want bool) check { return r.reports("GPUTestNotPassed", !want) }
+
+func (r recipes) reports(text string, want bool) check {
 	return func(ctx context.Context) error {
 		host, err := r.GetHost(ctx, r.node.Name)
 		if err != nil {
 			return err
 		}
-		if health := fmt.Sprint(host.Status.Health); strings.Contains(health, "GPUTestNotPassed") == want {
+		if health := fmt.Sprint(host.Status.Health); strings.Contains(health, text) != want {
 			return fmt.Errorf("the Host has %s", health)
 		}
 		return nil
 	}
 }
 
-// diagnose sets the result of the next diagnostic, and removes what the earlier cases have left.
+// diagnose sets the result of the next diagnostic.
 func (r recipes) diagnose(status string) {
 	r.t.Helper()
-	r.run("echo " + status + " > /var/lib/diag; rm -f /var/lib/gpu-test/failure; nodeagent clear-flapping gpu-test; nodeagent clear-flapping gpu-test-age")
+	r.run("echo " + status + " > /var/lib/diag")
 }
 
 // expect waits for the outcomes of the node's Maintenances. It then deletes the policy and the history.
@@ -112,11 +108,13 @@ func (r recipes) expect(status string, outcomes ...string) {
 	r.t.Helper()
 	name := r.node.Name
 	r.await("the outcome of "+status, r.history(name, outcomes...), r.TakesPods(name, status != "Fail"), r.passed(status == "Pass"))
-	r.kubectl("delete", "repairpolicies", "--all")
 	if status == "Fail" {
-		r.patchOpen(name, "{released: true, cancelled: true}") // it would fail its verification
+		r.diagnose("Pass")
+		r.patchOpen(name, "{released: true}")
+		r.await("the release to test the node", r.passed(true))
 	}
 	r.await("the node to return", r.inService(name))
+	r.kubectl("delete", "repairpolicies", "--all")
 	r.kubectl("delete", "maintenances", "--all")
 }
 
@@ -140,34 +138,67 @@ func testsWeekly(r recipes) {
 	name := r.node.Name
 	nextWeek := func(status string) {
 		r.diagnose(status)
-		r.run("mkdir -p /var/lib/gpu-test; touch -d '8 days ago' /var/lib/gpu-test/result" + runChecks)
+		r.run("mkdir -p /var/lib/gpu-test; cd /var/lib/gpu-test; touch -d '8 days ago' result started")
 		r.apply("%s", r.file("weekly.yaml"))
+		r.kubectl("wait", "nodewright/gpu-test-probe", "--for=jsonpath={.status.completeNodes}=1/1", "--timeout=3m")
+		r.run("nodeagent recheck") // instead of waiting for the interval
 	}
+	staysInService := func(cause string, history ...string) {
+		r.await("the cause to be reported", r.reports(cause, true), r.reports("GPUTestDue", false), r.passed(false), r.history(name, history...), r.inService(name))
+	}
+	r.run("umount -R /run/nvidia/driver")
+	nextWeek("MIG")
+	staysInService("nvidia-smi is neither")
+	r.run(installHostDriver + "; nodeagent recheck")
+	staysInService("MIG is enabled")
+	if out := r.plugin("why", name); !strings.Contains(out, "MIG is enabled") {
+		r.t.Errorf("why does not show the cause:\n%s", out)
+	}
+	r.run(removeHostDriver + "; start-driver")
+
 	endJob := r.blockDrain(name)
 	r.kubectl("label", "pod", name, "app=job")
 	nextWeek("Skip")
 	r.await("the test to wait for the job", r.history(name, "Waiting/NonInterruptPodsRunning"), r.TakesPods(name, true))
 	endJob()
 	r.await("the untested node to return", r.history(name, notTested), r.inService(name), r.passed(false))
-
-	r.patch("repairpolicy/gpu-test", "{verify: {probation: 0s}}") // it would have ended during the week
 	nextWeek("Pass")
-	r.expect("Pass", notTested, "Succeeded/Verified runPackage=Succeeded")
+	staysInService("to try again", notTested)
+
+	r.plugin("package", "rerun", "gpu-test", "--nodewright", "gpu-test-probe", "--node", name, "-y")
+	r.expect("Pass", notTested, "Succeeded/Verified runPackage=Succeeded verifyPackage=Succeeded")
 
 	nextWeek("Fail")
-	r.expect("Fail", "Quarantined/StepsFailed runPackage=Failed")
+	r.expect("Fail", "Quarantined/StepsFailed runPackage=Succeeded verifyPackage=Failed")
 }
 
 func testsNewNodes(r recipes) {
 	name := r.node.Name
+	// Under another name, the package is new to the host.
+	apply := func(nodeWright string) {
+		r.apply("%s", strings.Replace(r.file("new-nodes.yaml"), "name: gpu-test", "name: "+nodeWright, 1))
+	}
+	awaitStatus := func(nodeWright, status string) {
+		r.kubectl("wait", "nodewright/"+nodeWright, "--for=jsonpath={.status.status}="+status, "--timeout=3m")
+	}
+	// A drain would wait for this pod, and a test would fail.
+	endPod := r.blockDrain(name)
+	r.diagnose("Fail")
+	apply("existing")
+	awaitStatus("existing", "complete")
+	endPod()
+
 	for _, test := range []struct{ status, outcome string }{{"Pass", "complete"}, {"Skip", "complete"}, {"Fail", "erroring"}} {
 		r.kubectl("delete", "nodewrights", "--all")
 		r.diagnose(test.status)
+		r.run("umount -R /run/nvidia/driver")
 		r.kubectl("taint", "node", name, runtimeRequired+"=runtime-required:NoSchedule")
-		// Under another name, the package is new to the host.
 		nodeWright := strings.ToLower(test.status)
-		r.apply("%s", strings.Replace(r.file("new-nodes.yaml"), "name: gpu-test", "name: "+nodeWright, 1))
-		r.kubectl("wait", "nodewright/"+nodeWright, "--for=jsonpath={.status.status}="+test.outcome, "--timeout=3m")
+		apply(nodeWright)
+		r.await("the test to wait for the driver", r.reports("has not finished", true))
+		r.run("start-driver")
+		awaitStatus(nodeWright, test.outcome)
 		r.await("the outcome of "+test.status, r.Tainted(name, runtimeRequired, test.status == "Fail"), r.passed(test.status == "Pass"))
 	}
+	r.run("test ! -e /dev/nvidiactl; test -L /var/run") // the steps have changed only their own root
 }

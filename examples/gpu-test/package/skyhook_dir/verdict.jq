@@ -1,26 +1,53 @@
-# Reduces the report of dcgmi diag to one line that starts with "passed", "failed" or "not tested".
+# Reduces the report of dcgmi diag to one line that starts with "passed", "failed" or "not tested". $status is the exit status of
+# dcgmi, and $level the level that it ran. The IDs, severities and categories of errors are those of dcgm_errors.h.
 
-def warnings: [.. | objects | select(has("warning")), (.warnings | strings | {warning: .})];
-def failed: any(.. | objects; .status == "Fail");
-def describe: map("\(.name): \(warnings | map(.warning) | unique | join(" "))") | join("; ");
+# The text of an error has the key "warnings" in the Deployment tests of DCGM 3.3. Earlier versions have only a text.
+def errors:
+  [.. | objects | ((.warning, .warnings, (.warnings | arrays | .[]) | strings) as $text | .text = $text),
+    (select(has("error_id") and (has("warning") or has("warnings") | not)) | .text = "error \(.error_id)")];
 
-# The numbers are from dcgm_errors.h. Severity 5 is "configuration" and 2 is "isolate". The categories are DCGM's internal errors,
-# and those of software except Xids.
-def blames_setup: .error_severity == 5 or (.error_severity != 2 and (.error_category | IN(3, 4, 6, 7, 8, 16)));
-# Without a severity, only a test that has put load on the GPU counts. $status 203 and 245 mean that dcgmi was stopped.
+# DCGM files every failed CUDA call under software, so only CUDA's text shows the cause.
+def names_hardware: test("uncorrectable (ECC|NVLink|memory) error|ECC_UNCORRECTABLE|double-bit ECC error|illegal (memory access|instruction)"
+  + "|misaligned address|hardware stack error|unspecified launch failure|launch timed out|CUBLAS_STATUS_EXECUTION_FAILED"
+  + "|GPU is lost|fallen off the bus|requires (a )?reset|corrupt InfoROM|row remappings are pending|retired pages? ha|pending page retirements"; "i");
+def names_setup: test("cuInit|out of memory|ALLOC_FAILED|allocate|driver version|version mismatch|not.(yet )?initialized|initialization error"
+  + "|no CUDA-capable|busy or unavailable|already in use|not.supported|unsupported|not permitted|no kernel image|ARCH_MISMATCH|PTX|stub library"
+  + "|forward compatibility|invalid (argument|device)|peer mapping resources|MPS ");
+
+# Severity 2 is "isolate". Error 24 has it too, but is a bad library. The others are memory limits, link errors and recovery actions.
+def must_isolate: (.error_severity == 2 and .error_id != 24) or (.error_id | IN(range(118; 122), range(125; 129), 132));
+def is_failed_call: .error_id | IN(51, 54, 64, 65);
+def is_software: .error_category | IN(3, 4, 6, 7, 8, 16);
+# Severity 5 is "configuration", such as a power limit. With category 13, it is a PCIe link that has lost lanes.
+def is_setting: .error_severity == 5 and .error_category != 13;
+
+def error_blames_gpu($under_load):
+  if must_isolate or (.text | names_hardware) then true
+  elif is_failed_call or (has("error_severity") | not) then $under_load and (.text | names_setup | not)
+  else is_software or is_setting | not
+  end;
+
+# The statuses mean that dcgmi was stopped.
 def blames_gpu:
-  (.active and ($status | IN(124, 203, 245) | not)) as $ran
-  | if warnings == [] then $ran else any(warnings[]; (has("error_severity") or $ran) and (blames_setup | not)) end;
+  (.active and ($status | IN(124, 137, 203, 245) | not)) as $under_load
+  | if .errors == [] then $under_load else any(.errors[]; error_blames_gpu($under_load)) end;
+
+# Some errors come with the status Warn: an exceeded SRAM threshold, and a missing CUDA library (22).
+def failed_results: [.. | objects | select(.status == "Fail" or (.status == "Warn" and any(errors[]; must_isolate or .error_id == 22)))];
+def describe: map("\(.name): \(.errors | map(.text) | unique | join(" "))") | join("; ");
 
 # The tests of the category Deployment put no load on a GPU, and pass even if all others are skipped.
-[.. | objects | .test_categories[]? | (.category != "Deployment") as $active | .tests[]? | .active = $active] as $tests
-| ($tests | map(select(failed))) as $failures
+[.. | objects | .test_categories[]? | (.category != "Deployment") as $active | .tests[]? | objects | .active = $active] as $tests
+| [$tests[] | select(failed_results != []) | {name, active, errors: (failed_results | errors)}] as $failures
 | [.. | objects | .runtime_error | strings] as $errors
-| ([$tests[] | .active as $active | .results[]? | select((.entity_group // "GPU") == "GPU")
-    | select($active or (.entity_id // .gpu_id)) | .active = $active] | group_by(.entity_id // .gpu_id)) as $gpus
+| ([$tests[] | .active as $active | .results[]? | objects | select((.entity_group // "GPU") == "GPU")
+    | {$active, status, id: (.entity_id // .gpu_id // .gpu_ids | tostring)} | select($active or (.id | test("^[0-9]{1,3}$")))]
+    | group_by(.id)) as $gpus
 | if any($failures[]; blames_gpu) then "failed: \($failures | map(select(blames_gpu)) | describe)"
+  elif any($errors[]; names_hardware) then "failed: \($errors | join(" "))"
   elif $failures != [] then "not tested: \($failures | describe)"
   elif $errors != [] then "not tested: \($errors[0])"
+  elif $level == 1 and any($tests[].results[]?; .status | IN("Pass", "Warn")) then "passed"
   elif $gpus == [] then "not tested: the report has no hardware test"
   elif all($gpus[]; any(.[]; .active and (.status | IN("Pass", "Warn")))) then "passed"
   else "not tested: all hardware tests of a GPU were skipped"
