@@ -51,8 +51,10 @@ func TestUselessStepsEndInQuarantine(t *testing.T) {
 	w.run(3 * time.Hour)
 	w.run(30 * 24 * time.Hour)
 	w.expect(0, cordoned, did(restarted, rebooted), "Quarantined StepsFailed")
-	h.checks, w.all[0].Spec.Released = nil, true
-	w.run(5 * time.Minute)
+	h.checks = nil
+	w.all[0].Spec.Released = true
+	w.all[0].Spec.Cancelled = true
+	w.run(time.Minute)
 	w.expect(0, inService, did(restarted, rebooted), "Quarantined StepsFailed")
 }
 
