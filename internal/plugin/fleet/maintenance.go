@@ -84,7 +84,7 @@ func SummarizeMaintenance(m *fettlev1alpha1.Maintenance) Maintenance {
 	}
 	if m.Quarantines() {
 		out.SafeToSwitchOff = safetyOf(m)
-		out.Verifying = maintenance.ReleasePending(m) || isVerifying(m) && len(s.ChangedParts) > 0
+		out.Verifying = isVerifying(m) && (maintenance.ReleasePending(m) || len(s.ChangedParts) > 0)
 	}
 	if len(s.ChangedParts) > 0 || s.FailedReleases > 0 || s.ReleaseReason == fettlev1alpha1.ReleasedByUser {
 		out.PartChanges = parts.DescribeChanges(s.Evidence, s.ChangedParts)

@@ -104,9 +104,12 @@ func describeSafety(names []string, byNode map[string]Safety) string {
 	return fmt.Sprintf("safe to switch off: %d of %d", len(safe), len(names))
 }
 
+// IsForced reports whether the spec of a Maintenance ends it without verification.
+func IsForced(m *fettlev1alpha1.Maintenance) bool { return m.Spec.Released && m.Spec.Cancelled }
+
 // isVerifying reports whether the verification of a quarantined node is requested or runs.
 func isVerifying(m *fettlev1alpha1.Maintenance) bool {
-	return maintenance.ReleasePending(m) || maintenance.Rechecking(m) != nil
+	return !IsForced(m) && (maintenance.ReleasePending(m) || maintenance.Rechecking(m) != nil)
 }
 
 // RemainingFaults describes what a node still reports that keeps pods off it, or for which it is quarantined.

@@ -144,6 +144,7 @@ func TestExitCodeOfAWait(t *testing.T) {
 		"release not processed":       {returned, true, parse("m", active, quarantined, released), 3, ""},
 		"release failed":              {returned, true, parse("m", active, quarantined, released, failedOnce, `status: {message: GPULost}`), 2, "stays in quarantine: GPULost"},
 		"release repeated":            {returned, true, parse("m", active, quarantined, failedOnce, `spec: {releaseRequests: 2}`), 3, "(verifying)"},
+		"forced":                      {returned, true, parse("m", active, quarantined, released, stopping), 3, "a: Quarantined\n"},
 		"forced after a failure":      {returned, true, parse("m", active, quarantined, released, failedOnce, stopping), 3, ""},
 		"node deleted meanwhile":      {returned, true, parse("m", quarantined, released, `status: {releaseTime: "2026-01-01T00:00:00Z", releaseReason: NodeDeleted}`), 2, "node deleted"},
 		"cancel ends in quarantine":   {returned, true, parse("m", active, quarantined), 2, ""},

@@ -24,14 +24,12 @@ func forcedEdit(result string) edit {
 	return edit{map[string]any{"released": true, "cancelled": true}, result + " without verification"}
 }
 
-func isForced(m *fettlev1alpha1.Maintenance) bool { return m.Spec.Released && m.Spec.Cancelled }
-
 func releaseEdit(m *fettlev1alpha1.Maintenance) edit {
 	e := edit{map[string]any{}, "released"}
 	if !m.Spec.Cancelled {
 		e.spec["released"] = true
 	}
-	if m.Quarantines() && !isForced(m) {
+	if m.Quarantines() && !fleet.IsForced(m) {
 		e.spec["releaseRequests"] = max(m.Spec.ReleaseRequests, m.Status.FailedReleases+1)
 		e.result = "released; the node returns to service if it passes its verification"
 	}

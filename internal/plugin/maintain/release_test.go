@@ -11,6 +11,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
 )
 
@@ -53,7 +54,7 @@ func TestOnlyAFlagSkipsTheVerification(t *testing.T) {
 			if err := c.Get(t.Context(), client.ObjectKeyFromObject(stored), stored); err != nil {
 				t.Fatal(err)
 			}
-			if isForced(stored) != force || !force && maintenance.ReleasePending(stored) != stored.Quarantines() {
+			if fleet.IsForced(stored) != force || !force && maintenance.ReleasePending(stored) != stored.Quarantines() {
 				t.Errorf("%s, force %t: got %+v", name, force, stored.Spec)
 			}
 		}
