@@ -53,7 +53,7 @@ func (e *nodeExplainer) adviseOnCheck(c *fettlev1alpha1.HostCheck) {
 		e.offer(rankFallback, "See how to apply a package again", e.hints.Plugin("package", "rerun", "--help"))
 		return
 	}
-	e.offerAgentStatus(rankInspect)
+	e.offerAgentStatus()
 	var prose []string
 	for clause := range strings.SplitSeq(adviceForCheck(c.Check, c.Reason), "; ") {
 		switch match := joinedCommand.FindStringSubmatch(clause); {

@@ -62,7 +62,7 @@ func (e *nodeExplainer) explainAgent() {
 		return
 	case Degraded:
 		e.link("agent", "", f.Reason, "running, but not ready%s%s", e.since(f.Since), detail(f.Message))
-		e.offerAgentStatus(rankInspect)
+		e.offerAgentStatus()
 		return
 	case Silent:
 		e.link("agent", "", f.Reason, "silent%s%s", e.since(f.Since), detail(f.Message))
@@ -119,8 +119,8 @@ func (e *nodeExplainer) agentCommand(args ...string) string {
 	return ""
 }
 
-func (e *nodeExplainer) offerAgentStatus(r rank) {
-	e.offer(r, "See the checks of the node", cmp.Or(e.agentCommand("status"), e.hints.Kubectl("get", "host", e.node.Name, "-o", "yaml")))
+func (e *nodeExplainer) offerAgentStatus() {
+	e.offer(rankInspect, "See the checks of the node", cmp.Or(e.agentCommand("status"), e.hints.Kubectl("get", "host", e.node.Name, "-o", "yaml")))
 }
 
 func (e *nodeExplainer) explainChecks() {
@@ -132,7 +132,7 @@ func (e *nodeExplainer) explainChecks() {
 		e.adviseOnCheck(&c)
 	}
 	if len(e.host.Status.Health.Checks) == 0 {
-		e.offerAgentStatus(rankInspect)
+		e.offerAgentStatus()
 	}
 }
 

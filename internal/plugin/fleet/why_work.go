@@ -60,7 +60,7 @@ func (e *nodeExplainer) explainWork() {
 	}
 	if s := &e.work.Status; s.Reason != "" && len(e.work.Spec.Work) > 0 {
 		e.link("agent", "", s.Reason, "cannot run packages%s", detail(s.Message))
-		e.offerAgentStatus(rankInspect)
+		e.offerAgentStatus()
 	}
 }
 
