@@ -150,3 +150,18 @@ func TestCapacityCountersAgreeWithTheHistory(t *testing.T) {
 		}
 	})
 }
+
+func TestCapacityOfANodeThatNeverEntersService(t *testing.T) {
+	onCapacityPool(t, func(t *testing.T, p *capacityPool) {
+		p.f.addNode(t, "new", p.name)
+		time.Sleep(capacity.StartupTime - time.Minute)
+		if log := p.f.node(t, "new").Annotations[capacity.LogAnnotation]; log != "" {
+			t.Errorf("a joining node has the log %s", log)
+		}
+		time.Sleep(3 * time.Minute)
+		if lost := p.lost("node"); math.Round(lost["startup/Joining"]/60) != capacity.StartupTime.Minutes() {
+			t.Errorf("got %v", lost)
+		}
+		p.assertHistory(1, 120)
+	})
+}
