@@ -3,6 +3,8 @@ package simcluster
 import (
 	"cmp"
 	"context"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -23,6 +25,8 @@ const (
 	restTime = time.Hour
 	// longestPoll is the longest delay that can be a poll.
 	longestPoll = time.Minute
+	// timedPolls limits how late a timeout or a soak ends, as a fraction of its length.
+	timedPolls = 50
 )
 
 // Skipper is a pace.Skipper for agents with fleet.Options.SkipsHeartbeats, on connections without faults. Rollouts must have no
@@ -39,9 +43,8 @@ type Skipper struct {
 
 // poll follows the reconciles of one node.
 type poll struct {
-	// delay is what every reconcile has asked for since a time. The delay for a deadline would have shrunk.
-	delay time.Duration
-	since time.Time
+	// asked has when a reconcile first asked for each delay since the last change. A poll repeats its delay, and a deadline does not.
+	asked map[time.Duration]time.Time
 	// resume ends the postponement. It is nil if there is none.
 	resume func()
 	// open names the Maintenances that have the node, and timed those with a timeout or a soak, which a poll can hide.
@@ -86,25 +89,31 @@ func (s *Skipper) LastHeartbeat(node string) time.Time { return s.agents.LastHea
 
 // Requeue implements pace.Skipper. It postpones a poll that has run once without any change to the objects of its node.
 func (s *Skipper) Requeue(node string, delay time.Duration, add func(string, time.Duration)) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	switch p := s.pollOf(node); {
-	case p.delay != delay:
-		p.delay = delay
-		p.since = time.Now()
-	case delay <= longestPoll && time.Since(p.since) >= delay && len(p.timed) == 0:
-		p.resume = func() { add(node, delay) }
-		if len(p.open) > 0 {
-			add(node, restTime)
-		}
+	if delay > longestPoll {
+		add(node, delay)
 		return
 	}
-	add(node, delay)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	p := s.pollOf(node)
+	p.asked[delay] = cmp.Or(p.asked[delay], time.Now())
+	unchanged := time.Since(p.asked[delay])
+	if unchanged < delay {
+		add(node, delay)
+		return
+	}
+	p.resume = func() { add(node, slices.Min(slices.Collect(maps.Keys(p.asked)))) }
+	switch {
+	case len(p.timed) > 0:
+		add(node, max(delay, unchanged/timedPolls))
+	case len(p.open) > 0:
+		add(node, restTime)
+	}
 }
 
 func (s *Skipper) pollOf(node string) *poll {
 	if s.polls[node] == nil {
-		s.polls[node] = &poll{open: sets.New[string](), timed: sets.New[string]()}
+		s.polls[node] = &poll{asked: map[time.Duration]time.Time{}, open: sets.New[string](), timed: sets.New[string]()}
 	}
 	return s.polls[node]
 }
@@ -135,11 +144,11 @@ func (s *Skipper) observe(w memapi.Write) {
 	default:
 		return
 	}
-	p.since = time.Now()
 	if p.resume != nil {
 		p.resume()
 		p.resume = nil
 	}
+	clear(p.asked)
 }
 
 func isTimed(m *fettlev1alpha1.Maintenance) bool {
