@@ -102,8 +102,8 @@ var repairTable = []*metric{
 	{name: "fettle_halted_requests", kind: gauge, help: "Number of planned requests that wait because those with the same reason have harmed too many nodes.", read: readHaltedRequests},
 	{name: "fettle_maintenances", kind: gauge, labels: []string{"phase"}, help: "Number of Maintenances that have not finished or keep a node in quarantine, by phase: " + listed(openPhases) + ".", read: readMaintenancePhases},
 	{name: "fettle_maintenances_waiting", kind: gauge, labels: []string{"reason"}, help: "Number of Maintenances that wait, by the reason in status.waitingFor: " + waitReasons() + ", and the other reasons of drains and agents.", read: readMaintenanceWaits},
-	{name: "fettle_maintenance_phase_age_seconds", kind: gauge, labels: []string{"phase", "reason"}, help: "Longest time that a Maintenance has been in its phase (" + listed(openPhases) + "), by the reason for which it waits now. The reason is empty, or one of " + waitReasons() + ", and the other reasons of drains and agents.", read: readMaintenanceAges},
-	{name: "fettle_urgent_repair_wait_seconds", kind: gauge, labels: []string{"reason"}, help: "Longest time that an urgent repair has waited for its next step, including the drain, by the reason in status.waitingFor, such as BudgetSpent or SharedCause.", read: readUrgentWaits},
+	{name: "fettle_maintenance_phase_age_seconds", kind: gauge, labels: []string{"phase", "reason"}, help: "Longest time that a Maintenance has been in its phase (" + listed(openPhases) + "), by the reason for which it waits now. The reason is empty, or one of " + waitReasons() + ", and the other reasons of drains and agents. A repair with finishJobs has FinishingJobs in place of NonInterruptPodsRunning.", read: readMaintenanceAges},
+	{name: "fettle_urgent_repair_wait_seconds", kind: gauge, labels: []string{"reason"}, help: "Longest time that an urgent repair without finishJobs has waited for its next step, including the drain, by the reason in status.waitingFor, such as BudgetSpent or SharedCause.", read: readUrgentWaits},
 	maintenancesFinished,
 	maintenanceSteps,
 	maintenanceDuration,
@@ -178,6 +178,9 @@ func readMaintenanceAges(v clusterState, put emit) {
 	ages := map[[2]string]time.Duration{}
 	for _, m := range v.repairs.Open {
 		key := [2]string{string(phaseOf(m)), cmp.Or(m.Status.WaitingFor, &fettlev1alpha1.WaitingFor{}).Reason}
+		if maintenance.FinishesJobs(m) && key[1] == planner.NonInterruptPodsRunning {
+			key[1] = "FinishingJobs" // may take days, so alerts treat it differently
+		}
 		ages[key] = max(ages[key], v.now.Sub(phaseStart(m)))
 	}
 	for key, age := range ages {
@@ -190,7 +193,8 @@ func readUrgentWaits(v clusterState, put emit) {
 	for _, m := range v.repairs.Open {
 		a := maintenance.Current(m)
 		running := a != nil && cmp.Or(a.ActionTime, a.VerifyTime) != nil
-		if maintenance.KindOf(m) != planner.UrgentRepair || m.Finished() || running {
+		broken := maintenance.KindOf(m) == planner.UrgentRepair && !maintenance.FinishesJobs(m)
+		if !broken || m.Finished() || running {
 			continue
 		}
 		since := m.CreationTimestamp.Time

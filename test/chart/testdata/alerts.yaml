@@ -253,6 +253,11 @@ FettleMaintenanceWaitsForProtectedPods:
   - name: a job runs for days
     series: {'fettle_maintenance_phase_age_seconds{phase="Draining",reason="NonInterruptPodsRunning"}': 43230+60x100}
     firesAt: 15
+  - name: a repair lets a job finish for three days
+    series: {'fettle_maintenance_phase_age_seconds{phase="Draining",reason="FinishingJobs"}': 259200+60x100}
+  - name: a repair waits for a pod that never ends
+    series: {'fettle_maintenance_phase_age_seconds{phase="Draining",reason="FinishingJobs"}': 604830+60x100}
+    firesAt: 15
   - name: a job runs for some hours
     series: {'fettle_maintenance_phase_age_seconds{phase="Draining",reason="NonInterruptPodsRunning"}': 7230+60x100}
 FettleRolloutWaitsForProtectedPods:
@@ -272,6 +277,8 @@ FettleMaintenanceStuck:
     series: {'fettle_maintenance_phase_age_seconds{phase="Draining",reason="PodDisruptionBudget"}': 6630+60x100, 'fettle_maintenances{phase="Draining"}': 1x100}
     firesAt: 25
     labels: {phase: Draining, reason: PodDisruptionBudget}
+  - name: a repair lets a job finish
+    series: {'fettle_maintenance_phase_age_seconds{phase="Draining",reason="FinishingJobs"}': 259200+60x100}
   - name: a step waits without a reason
     series: {'fettle_maintenance_phase_age_seconds{phase="Working"}': 7230+60x100}
     firesAt: 15

@@ -95,7 +95,7 @@ groups:
           max without (instance, pod) (
             fettle_maintenance_phase_age_seconds{
               phase!~"OnHold|Quarantined",
-              reason!~"Approval|RolloutFailed|PolicyPaused|PolicyHalted|Halted|Storm|SharedCause|WindowClosed|MaintenanceOpen|MaxActive|MaxPerHour|NonInterruptPodsRunning"
+              reason!~"Approval|RolloutFailed|PolicyPaused|PolicyHalted|Halted|Storm|SharedCause|WindowClosed|MaintenanceOpen|MaxActive|MaxPerHour|NonInterruptPodsRunning|FinishingJobs"
             } > 7200
             unless (
               fettle_maintenance_phase_age_seconds{reason=~"BudgetSpent|OtherDomain|ControlPlaneBusy"}
@@ -122,7 +122,11 @@ groups:
             Run: kubectl fettle repairs list
           runbook_url: https://github.com/fettle-dev/fettle/blob/main/docs/operations/runbooks.md#fettleurgentrepairwaiting
       - alert: FettleMaintenanceWaitsForProtectedPods
-        expr: max without (instance, pod, phase, reason) (fettle_maintenance_phase_age_seconds{reason="NonInterruptPodsRunning"}) > 43200
+        expr: |-
+          max without (instance, pod, phase, reason) (
+            fettle_maintenance_phase_age_seconds{reason="NonInterruptPodsRunning"} > 43200
+            or fettle_maintenance_phase_age_seconds{reason="FinishingJobs"} > 604800
+          )
         for: 15m
         labels: {severity: warning}
         annotations:
