@@ -351,7 +351,7 @@ type MaintenanceStatus struct {
 	// +optional
 	Trigger *Trigger `json:"trigger,omitempty"`
 
-	// evidence is saved before the first step of a repair, or else when the node is quarantined.
+	// evidence is saved before the first step of an urgent repair, or else when the node is quarantined.
 	// +optional
 	Evidence *Evidence `json:"evidence,omitempty"`
 	// changedParts lists the parts that were replaced between the evidence and the end of the quarantine.

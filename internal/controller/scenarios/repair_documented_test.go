@@ -21,7 +21,7 @@ func TestBusyNodeBlocksNoOtherUnderADocumentedPolicy(t *testing.T) {
 		check, reason     string
 	}{
 		"docs/migrate/kured.md":         {"os-updates", "{}", "reboot-required", "RebootRequired"},
-		"examples/gpu-test/weekly.yaml": {"gpu-test", "{podNonInterruptLabels: {matchLabels: {app: training}}}", "gpu-test-age", "FileTooOld"},
+		"examples/gpu-test/weekly.yaml": {"gpu-test", "{podNonInterruptLabels: {matchLabels: {app: training}}}", "gpu-test-due", "GPUTestDue"},
 	} {
 		t.Run(file, func(t *testing.T) {
 			raw, err := os.ReadFile(repoRoot + file)

@@ -84,6 +84,20 @@ func TestReleaseOfARequestedQuarantineNeedsAFitNode(t *testing.T) {
 	}
 }
 
+func TestPendingUpdateIsNotTheFaultOfItsQuarantine(t *testing.T) {
+	onServer(t, func(s *server) {
+		s.patch("repairpolicy/default", "{rules: [{name: update, urgency: Planned, when: [{reasons: [RebootRequired]}], steps: [{reboot: {}}]}]}")
+		s.begin(fleet.Failure("reboot-required", "RebootRequired"))
+		s.await("the reboot", s.history(s.node, "Verifying/*"))
+		s.begin(lostGPU)
+		q := s.quarantine(rebootFailed)
+		s.after(0, s.shows(q, "{..faults[*].reason}", "GPULost"))
+		s.end(lostGPU)
+		s.patch(q, "{released: true}")
+		s.await("the release", s.shows(q, "{.status.releaseReason}", "Released"))
+	})
+}
+
 func TestReplacedPartReturnsTheNode(t *testing.T) {
 	onServer(t, func(s *server) {
 		s.begin(fatalXid)

@@ -22,9 +22,17 @@ const (
 	maxProviderID, maxKernelVersion, maxParts = 512, 128, 256
 )
 
+// RepairOfFault returns the repair of a Maintenance whose node is faulty, or nil. What a Planned rule matches, such as a pending update,
+// is not why its node is quarantined, and must not keep it there.
+func RepairOfFault(m *fettlev1alpha1.Maintenance) *fettlev1alpha1.Repair {
+	if IsUrgent(m) || FinishesJobs(m) {
+		return m.Spec.Repair
+	}
+	return nil
+}
+
 // SavesEvidence reports whether the next status of a Maintenance needs new evidence. A repair saves it when it first sees its fault,
-// and again with its first action or its quarantine, because it may have waited for days. A Planned rule can match a whole fleet,
-// so it saves none for a fault without a subject.
+// and again with its first action or its quarantine, because it may have waited for days. Other work saves it with a quarantine.
 func SavesEvidence(m *fettlev1alpha1.Maintenance, status *fettlev1alpha1.MaintenanceStatus, h Health) bool {
 	next := &fettlev1alpha1.Maintenance{Status: *status}
 	switch {
@@ -32,10 +40,10 @@ func SavesEvidence(m *fettlev1alpha1.Maintenance, status *fettlev1alpha1.Mainten
 		return false
 	case status.Evidence == nil && next.Quarantines():
 		return true
-	case m.Spec.Repair == nil, status.Trigger == nil, Acted(m), m.Finished():
+	case RepairOfFault(m) == nil, status.Trigger == nil, Acted(m), m.Finished():
 		return false
 	case status.Evidence == nil:
-		return !next.Finished() && (IsUrgent(m) || len(status.Trigger.Subjects) > 0)
+		return !next.Finished()
 	}
 	return (Acted(next) || next.Quarantines()) && h.Match(m.Spec.Repair.When) != nil
 }

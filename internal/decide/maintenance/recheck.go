@@ -130,7 +130,8 @@ func (v *view) verifyRecheck(a *fettlev1alpha1.Attempt) bool {
 	}
 	tests := testFollows(v.m, a)
 	in := v.gateInput(a, !tests)
-	if v.fault() != faultGone {
+	mustEnd := RepairOfFault(v.m) != nil || !v.isServiced()
+	if mustEnd && v.fault() != faultGone {
 		in.Problem = cmp.Or(in.Problem, v.describeRemaining())
 	}
 	next := planner.Verify(in)

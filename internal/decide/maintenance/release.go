@@ -65,10 +65,11 @@ func (v *view) extraSoak() time.Duration {
 
 // ownFault returns the present form of the fault for which the node was quarantined, or nil.
 func (v *view) ownFault() *Fault {
-	if r := v.m.Spec.Repair; r != nil {
+	if r := RepairOfFault(v.m); r != nil {
 		return v.Health.Match(r.When)
 	}
-	if t := FaultOf(v.m); t != nil {
+	if e := v.m.Status.Evidence; e != nil && len(e.Faults) > 0 {
+		t := &e.Faults[0]
 		return v.Health.Match([]fettlev1alpha1.FaultMatch{{Check: t.Check, Reasons: []string{t.Reason}}})
 	}
 	return nil

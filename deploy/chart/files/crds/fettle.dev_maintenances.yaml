@@ -1284,8 +1284,8 @@ spec:
                 pattern: ^([1-8][0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])|9[0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?Z)$
                 type: string
               evidence:
-                description: evidence is saved before the first step of a repair,
-                  or else when the node is quarantined.
+                description: evidence is saved before the first step of an urgent
+                  repair, or else when the node is quarantined.
                 properties:
                   faults:
                     description: faults are the checks for which the node was taken

@@ -34,7 +34,7 @@ func (r *nodeReconciler) saveEvidence(ctx context.Context, in maintenance.Input,
 	}
 	health, err := r.liveHealth(ctx, node)
 	if err == nil {
-		status.Evidence = maintenance.Collect(health, in.Maintenance.Spec.Repair, r.now)
+		status.Evidence = maintenance.Collect(health, maintenance.RepairOfFault(in.Maintenance), r.now)
 	}
 	return err
 }
