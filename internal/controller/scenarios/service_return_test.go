@@ -123,6 +123,26 @@ func TestReplacedPartReturnsTheNode(t *testing.T) {
 	})
 }
 
+func TestNewPartWithAWarningSoaksLonger(t *testing.T) {
+	onServer(t, func(s *server) {
+		hot := fleet.Failure("gpu-temperature", "GPUTooHot", fleet.GPUAddress(1))
+		overheating := fleet.Failure(hot.Check, "GPUOverheating", hot.Subjects...)
+		s.begin(overheating)
+		q := s.quarantine(needsPart)
+		allowUncordon := s.forbidUncordon(s.node)
+		s.begin(hot)
+		s.replaceGPU(1)
+		s.after(6 * time.Minute)
+		s.begin(overheating)
+		s.await("the failure", s.shows(q, "{.status.recheck.result}", "Failed"))
+
+		allowUncordon()
+		s.begin(hot)
+		s.replaceGPU(1)
+		s.returns(q, fettlev1alpha1.ReleasedPartReplaced)
+	})
+}
+
 func TestUnchangedPartGoesBackToTheTechnician(t *testing.T) {
 	onServer(t, func(s *server) {
 		s.begin(lostGPU)

@@ -63,6 +63,20 @@ func (v *view) extraSoak() time.Duration {
 	return min(2*time.Duration(v.m.Spec.Repair.RelapseSeconds)*time.Second, limit)
 }
 
+// warningSoak returns how much longer a serviced node must stay healthy while the check that found its fault is degraded. A check
+// reports some faults, such as overheating, only after a milder reason has lasted for minutes.
+func (v *view) warningSoak() time.Duration {
+	const escalationTime = 10 * time.Minute
+	fault := FaultOf(v.m)
+	warns := func(c fettlev1alpha1.HostCheck) bool {
+		return c.Check == fault.Check && c.Status == planner.CheckDegraded
+	}
+	if fault == nil || !v.isServiced() || !slices.ContainsFunc(v.Health.Checks, warns) {
+		return 0
+	}
+	return escalationTime
+}
+
 // ownFault returns the present form of the fault for which the node was quarantined, or nil.
 func (v *view) ownFault() *Fault {
 	if r := RepairOfFault(v.m); r != nil {

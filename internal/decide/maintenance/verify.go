@@ -95,7 +95,7 @@ func (v *view) gate(a *fettlev1alpha1.Attempt, soaks bool) *fettlev1alpha1.Healt
 		gate.Soak = cmp.Or(own.Soak, gate.Soak)
 		gate.Timeout = cmp.Or(own.Timeout, gate.Timeout)
 	}
-	if extra := v.extraSoak(); extra > 0 {
+	if extra := max(v.extraSoak(), v.warningSoak()); extra > 0 {
 		gate.Soak = &metav1.Duration{Duration: cmp.Or(gate.Soak, &metav1.Duration{}).Duration + extra}
 	}
 	if !soaks {
