@@ -22,11 +22,11 @@ const (
 	// awakeTime covers an agent's grace period. alertTime replaces it while the fleet's verdict is not Normal.
 	awakeTime, alertTime = time.Minute, time.Hour
 	// restTime is the interval of a poll that is skipped.
-	restTime = time.Hour
+	restTime = 4 * time.Hour
 	// longestPoll is the longest delay that can be a poll.
 	longestPoll = time.Minute
 	// timedPolls limits how late a timeout or a soak ends, as a fraction of its length.
-	timedPolls = 50
+	timedPolls = 20
 )
 
 // Skipper is a pace.Skipper for agents with fleet.Options.SkipsHeartbeats, on connections without faults. Rollouts must have no
