@@ -191,7 +191,7 @@ repairPolicy:
         when:
           - {reasons: [FanFailed, PowerSupplyFailed, GPUOverheating, GPUPowerBrake], for: 5m}
           - {reasons: [InfiniBandFlapping, InfiniBandPortErrors, NVLinkRecovering, NVLinkErrors], for: 5m}
-          - reasons: [HardwareError, MemoryErrorsUncorrected, NVMeCriticalWarning, TooManyRowsRemapped, ECCErrorsOverLife]
+          - reasons: [NVMeCriticalWarning, TooManyRowsRemapped, ECCErrorsOverLife]
         finishJobs: true
         steps: [{quarantine: {}}]
       - name: gpu-row-remap
@@ -205,6 +205,10 @@ repairPolicy:
           - {reasons: [InfiniBandPortLost, InfiniBandPortsMissing, InfiniBandPortSlow, RoCEGIDMissing], for: 10m}
         finishJobs: true
         steps: [{reboot: {}}]
+      # Time or a reboot clears these records without curing anything, so the node must not return by itself.
+      - name: service-host
+        when: [{reasons: [HardwareError, MemoryErrorsUncorrected]}]
+        steps: [{quarantine: {}}]
     # With hardwareService, both of these default to true.
     # quarantine:
     #   # Drains a quarantined node after its jobs. This needs podNonInterruptLabels, here or in the FleetPolicy.
@@ -213,7 +217,7 @@ repairPolicy:
     #   autoRelease: true
 
 # Whether exampleRules.enabled and repairPolicy.spec.mode also cover hardware that needs service. If false, the rule
-# hardware-service stays in dry run, the default repair rules lack service-part and service-reboot, and gpu-row-remap is Planned.
+# hardware-service stays in dry run, the default repair rules lack those named service-*, and gpu-row-remap is Planned.
 hardwareService:
   # If unset, it is true after a first `helm install`, and an upgrade does not change it. `helm template` and Argo CD need the value.
   enabled: null

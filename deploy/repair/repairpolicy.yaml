@@ -85,8 +85,6 @@ spec:
       - NVLinkRecovering
       - NVLinkErrors
     - reasons:
-      - HardwareError
-      - MemoryErrorsUncorrected
       - NVMeCriticalWarning
       - TooManyRowsRemapped
       - ECCErrorsOverLife
@@ -122,3 +120,10 @@ spec:
       - InfiniBandPortsMissing
       - InfiniBandPortSlow
       - RoCEGIDMissing
+  - name: service-host
+    steps:
+    - quarantine: {}
+    when:
+    - reasons:
+      - HardwareError
+      - MemoryErrorsUncorrected

@@ -87,7 +87,7 @@ func TestExactlyTheReasonsThatNeedServiceLetJobsFinish(t *testing.T) {
 	var ruled, classed []string
 	for _, rule := range shippedPolicy(t).Spec.Rules {
 		for _, when := range rule.When {
-			if rule.FinishJobs {
+			if onlyQuarantines := rule.Steps[0].Quarantine != nil; rule.FinishJobs || onlyQuarantines && strings.HasPrefix(rule.Name, "service-") {
 				ruled = append(ruled, when.Reasons...)
 			}
 		}

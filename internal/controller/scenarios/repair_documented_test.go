@@ -45,6 +45,7 @@ func TestBusyNodeBlocksNoOtherUnderADocumentedPolicy(t *testing.T) {
 					f.create(t, job)
 					for i := range p.Size() { // the busy node has its turn before the other one needs work
 						p.label(p.Name(i), "nvidia.com/gpu.present", "true")
+						time.Sleep(time.Minute) // for the rollout of a probe
 						p.must(p.SetCheck(t.Context(), i, fettlev1alpha1.HostCheck{Check: tc.check, Status: "degraded", Reason: tc.reason}))
 						time.Sleep(5 * time.Minute)
 					}

@@ -58,6 +58,18 @@ func TestServiceFaultThatARebootErasesKeepsItsQuarantine(t *testing.T) {
 	})
 }
 
+func TestMachineCheckThatExpiresKeepsItsQuarantine(t *testing.T) {
+	onServer(t, func(s *server) {
+		machineCheck := fleet.Failure("kernel-log", "HardwareError")
+		s.selectJobs()
+		s.runPod("job", "Job")
+		s.begin(machineCheck)
+		s.quarantine(needsPart)
+		s.end(machineCheck)
+		s.after(10*time.Minute, s.TakesPods(s.node, false), s.runs("job"))
+	})
+}
+
 func TestServiceFaultThatKeepsReturningNeedsAPerson(t *testing.T) {
 	onServer(t, func(s *server) {
 		for range 4 {

@@ -215,7 +215,7 @@ func (o *Objects) incidentOf(m *fettlev1alpha1.Maintenance, health maintenance.H
 		in.OtherChecks = e.OtherChecks
 		in.Truncated = e.Truncated
 	case s.Open && isAbout(m, health.Node):
-		in.Checks = maintenance.Collect(health, m.Spec.Repair, o.Now).Faults
+		in.Checks = maintenance.Collect(health, maintenance.RepairOfFault(m), o.Now).Faults
 		in.Parts = parts.Named(health.Hardware(), slices.Concat(fault.Subjects, subjectsOf(in.Checks)))
 	}
 	if len(in.Checks) == 0 && fault.Check != "" {

@@ -7,7 +7,7 @@ fettle.isDefault is empty unless a field has a default of values.yaml, which tem
 {{- define "fettle.isDefault" }}
   {{- $defaults := dict "mode" `"DryRun"` "nodeSelector" `{"matchLabels":{"kubernetes.io/os":"linux"}}`
     "disruption" "{}" "disruption maxUnavailable" `"10%"` "healthGate" "{}" "healthGate timeout" `"10m"` }}
-  {{- if or (eq (get $defaults (first .)) (last .)) (has (last . | sha256sum | trunc 16) (list "65dea259b088f4d6" "92c293e443437493" "66b132c3cf29f720" "7c34243bb3065cf5")) }}true{{ end }}
+  {{- if or (eq (get $defaults (first .)) (last .)) (has (last . | sha256sum | trunc 16) (list "65dea259b088f4d6" "92c293e443437493" "66b132c3cf29f720" "5017ded97424ef04")) }}true{{ end }}
 {{- end }}
 
 {{/*

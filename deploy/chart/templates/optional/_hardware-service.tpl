@@ -30,7 +30,7 @@ does, and any other keeps its state. helm template cannot distinguish the two, s
   {{- else if include "fettle.isDefault" (list "rules" (toJson $spec.rules)) }}
     {{- $rules := list }}
     {{- range $spec.rules }}
-      {{- if not .finishJobs }}
+      {{- if not (or .finishJobs (hasPrefix "service-" .name)) }}
         {{- $rules = append $rules . }}
       {{- else if eq .name "gpu-row-remap" }}
         {{- $rules = append $rules (fromYaml "{name: gpu-row-remap, when: [{reasons: [RowRemapPending]}], urgency: Planned, steps: [{reboot: {}}]}") }}
