@@ -33,10 +33,9 @@ func TestEvidenceOutlastsTheRebootAndTheNode(t *testing.T) {
 func TestReleaseIsVerified(t *testing.T) {
 	onServer(t, func(s *server) {
 		s.packagesFail.Store(true)
-		s.patch("repairpolicy/default", "{quarantine: null, verify: "+burnIn+"}")
-		s.after(time.Minute)
 		s.begin(lostGPU)
 		q := s.quarantine(rebootFailed)
+		s.patch("repairpolicy/default", "{quarantine: null, verify: "+burnIn+"}")
 		allowUncordon := s.forbidUncordon(s.node)
 		fails := func(count, why string) {
 			s.t.Helper()
@@ -140,6 +139,55 @@ func TestNewPartWithAWarningSoaksLonger(t *testing.T) {
 		s.begin(hot)
 		s.replaceGPU(1)
 		s.returns(q, fettlev1alpha1.ReleasedPartReplaced)
+	})
+}
+
+func TestSecondBrokenGPUKeepsTheNodeOut(t *testing.T) {
+	failedRemap := fleet.Failure("gpu-memory", "RowRemapFailed", fleet.GPUAddress(1))
+	for pattern, first := range map[string]fettlev1alpha1.HostCheck{rebootFailed: lostGPU, needsPart: failedRemap} {
+		t.Run(first.Reason, func(t *testing.T) {
+			onServer(t, func(s *server) {
+				s.begin(first)
+				s.quarantine(pattern)
+				second := fleet.Failure(fatalXid.Check, fatalXid.Reason, fleet.GPUAddress(0))
+				s.begin(second)
+				s.after(5*time.Minute, s.history(s.node, pattern, needsPart), s.shows("repairpolicy/default", "{.status.quarantined}", "1"))
+				s.end(first)
+				s.end(second)
+				s.replaceGPU(1)
+				s.after(10*time.Minute, s.TakesPods(s.node, false))
+				s.replaceGPU(0)
+				s.await("the return", s.inService(s.node))
+			})
+		})
+	}
+}
+
+func TestPartThatFailedAReleaseDoesNotReturnByItself(t *testing.T) {
+	onServer(t, func(s *server) {
+		s.begin(lostGPU)
+		q := s.quarantine(rebootFailed)
+		missing := fleet.Failure("gpu-pci", "GPUCountLow", fleet.GPUAddress(1))
+		s.begin(missing)
+		s.end(lostGPU)
+		s.patch(q, "{released: true}")
+		s.await("the failure", s.shows(q, "{.status.failedReleases}", "1"))
+		s.end(missing)
+		s.after(10*time.Minute, s.TakesPods(s.node, false))
+	})
+}
+
+func TestReleaseContinuesWithoutARemovedPackage(t *testing.T) {
+	onServer(t, func(s *server) {
+		s.runPod("job", "Job")
+		s.begin(fatalXid)
+		q := s.quarantine(needsPart)
+		s.patch("repairpolicy/default", "{verify: "+burnIn+"}")
+		s.end(fatalXid)
+		s.patch(q, "{released: true}")
+		s.await("the test to wait", s.history(s.node, "Quarantined/AwaitsEmptyNode"))
+		s.patch("repairpolicy/default", "{verify: null}")
+		s.returns(q, fettlev1alpha1.ReleasedByUser)
 	})
 }
 

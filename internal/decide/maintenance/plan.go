@@ -1,6 +1,7 @@
 package maintenance
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -35,7 +36,7 @@ func Admitted(m *fettlev1alpha1.Maintenance) *fettlev1alpha1.PlannedWork {
 // has the entry of the current attempt. If it does not, an action that is known to have run is not sent again.
 func Plan(m *fettlev1alpha1.Maintenance, h Health, written bool) *fettlev1alpha1.PlannedWork {
 	a := running(m)
-	if a == nil {
+	if a == nil || lacksTest(m) {
 		return nil
 	}
 	acts := stepKinds[a.Action].agent && a.ActionTime != nil
@@ -85,7 +86,7 @@ func NeedsAmendment(written, wanted *fettlev1alpha1.Admission) bool {
 // packageOf returns the package of an attempt, or nil.
 func packageOf(m *fettlev1alpha1.Maintenance, a *fettlev1alpha1.Attempt) *fettlev1alpha1.MaintenancePackage {
 	if a.Action == fettlev1alpha1.StepVerifyPackage {
-		return m.Spec.Verify.Package
+		return cmp.Or(m.Spec.Verify, &fettlev1alpha1.Verification{}).Package
 	}
 	return m.Spec.Steps[a.Step].RunPackage
 }

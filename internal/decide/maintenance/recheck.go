@@ -68,6 +68,12 @@ func Rechecking(m *fettlev1alpha1.Maintenance) *fettlev1alpha1.Attempt {
 	return nil
 }
 
+// lacksTest reports whether an edit of the policy has removed the package that a recheck runs.
+func lacksTest(m *fettlev1alpha1.Maintenance) bool {
+	a := Rechecking(m)
+	return a != nil && a.Action == fettlev1alpha1.StepVerifyPackage && packageOf(m, a) == nil
+}
+
 // HasOtherWork reports whether another Maintenance in a node's history needs the node's agent.
 func HasOtherWork(m *fettlev1alpha1.Maintenance, history []*fettlev1alpha1.Maintenance) bool {
 	return slices.ContainsFunc(history, func(other *fettlev1alpha1.Maintenance) bool { return other.UID != m.UID && running(other) != nil })
@@ -87,7 +93,7 @@ func (v *view) recheck() bool {
 		v.abandonRecheck()
 		v.waitFor(fettlev1alpha1.MaintenanceQuarantined, planner.AwaitsHealth, "the node is verified when the other work on it has ended")
 		return false
-	case v.OtherWork, planner.Uncordoned(admission, v.Health.Node):
+	case v.OtherWork, lacksTest(v.m), planner.Uncordoned(admission, v.Health.Node):
 		v.abandonRecheck()
 		return false
 	case a == nil:
@@ -146,7 +152,7 @@ func (v *view) verifyRecheck(a *fettlev1alpha1.Attempt) bool {
 	case next.Summary.Phase != planner.PhaseFailed && !v.cannotPass(a, in):
 	case v.FleetStop != "":
 		next.RequeueAfter = pollInterval
-	case v.isServiced() && v.ownFault() != nil:
+	case v.isServiced() && v.faultRemains(in):
 		return v.failRecheck(fettlev1alpha1.AttemptFailed, describeGateFailure(in))
 	default:
 		return v.failRecheck(fettlev1alpha1.AttemptNotVerified, describeGateFailure(in))
@@ -169,7 +175,7 @@ func (v *view) startTest(a *fettlev1alpha1.Attempt) bool {
 		v.waitFor(fettlev1alpha1.MaintenanceQuarantined, planner.AgentSilent, agentSilentMessage)
 		return false
 	case !v.isEmpty() || !v.Cordoned:
-		v.waitFor(fettlev1alpha1.MaintenanceQuarantined, AwaitsEmpty, "verify.package runs when the node is empty; to speed that up, run: kubectl drain --ignore-daemonsets "+v.m.Spec.NodeName)
+		v.waitFor(fettlev1alpha1.MaintenanceQuarantined, AwaitsEmpty, "verify.package runs when the node is empty; to evict all pods, including running jobs, run: kubectl drain --ignore-daemonsets "+v.m.Spec.NodeName)
 		return false
 	}
 	v.m.Status.Admission.Drained = true

@@ -1,6 +1,7 @@
 package maintenance
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -87,6 +88,19 @@ func (v *view) ownFault() *Fault {
 		return v.Health.Match([]fettlev1alpha1.FaultMatch{{Check: t.Check, Reasons: []string{t.Reason}}})
 	}
 	return nil
+}
+
+// faultRemains reports whether the node shows its own fault in any form. After a reboot, a lost GPU is only missing.
+func (v *view) faultRemains(in planner.VerifyInput) bool {
+	faulty := cmp.Or(v.m.Status.Evidence, &fettlev1alpha1.Evidence{}).FaultyParts
+	isFaulty := func(subject string) bool {
+		return slices.ContainsFunc(faulty, func(p fettlev1alpha1.Part) bool { return parts.IsNamed(p.HostDevice, subject) })
+	}
+	namesPart := func(c fettlev1alpha1.HostCheck) bool {
+		return c.Status != planner.CheckUnknown && slices.ContainsFunc(c.Subjects, isFaulty)
+	}
+	otherForm := in.LacksGPUs() || slices.ContainsFunc(v.Health.Checks, namesPart)
+	return v.ownFault() != nil || v.Health.Reporting && otherForm
 }
 
 // cannotPass reports whether a serviced node need not use up its timeout, because more time would change nothing. After a boot, a

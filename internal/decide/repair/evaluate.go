@@ -318,8 +318,11 @@ func (e *evaluation) countRepairs() {
 				continue
 			}
 			e.owned = append(e.owned, m)
-			e.count(m, &e.Status.RepairCounts)
-			if rule := ruleIndex(e.policy, m.Spec.Repair.Rule); rule >= 0 {
+			if !e.repeatsQuarantine(m, e.owns) {
+				e.count(m, &e.Status.RepairCounts)
+			}
+			sameRule := func(other *fettlev1alpha1.Maintenance) bool { return SameCause(m, other) }
+			if rule := ruleIndex(e.policy, m.Spec.Repair.Rule); rule >= 0 && !e.repeatsQuarantine(m, sameRule) {
 				e.count(m, &e.Status.Rules[rule].RepairCounts)
 			}
 			start := m.Status.StartTime

@@ -69,7 +69,10 @@ func (e *evaluation) countsAsQuarantined(m *fettlev1alpha1.Maintenance, resumed 
 	if maintenance.DeletedInQuarantine(m) {
 		return e.Now.Sub(m.Status.ReleaseTime.Time) < deletedNodesCount && resumed.Before(m.Status.ReleaseTime)
 	}
-	return m.Quarantines() && m.Status.Reason != maintenance.DrainTimedOut
+	failed := func(m *fettlev1alpha1.Maintenance) bool {
+		return e.owns(m) && m.Status.Reason != maintenance.DrainTimedOut
+	}
+	return m.Quarantines() && failed(m) && !e.repeatsQuarantine(m, failed)
 }
 
 func byEndTime(a, b *fettlev1alpha1.Maintenance) int {

@@ -31,3 +31,26 @@ func DrainStop(policy *fettlev1alpha1.RepairPolicy, m *fettlev1alpha1.Maintenanc
 	}
 	return maintenance.PausedBy(policy)
 }
+
+// WithCurrentVerification returns a quarantine with the verification that its rule has now, because it may have waited for weeks.
+// policy may be nil. The result shares memory with both, and must not be written.
+func WithCurrentVerification(policy *fettlev1alpha1.RepairPolicy, m *fettlev1alpha1.Maintenance) *fettlev1alpha1.Maintenance {
+	if policy == nil || !m.Quarantines() || isDryRun(policy) {
+		return m
+	}
+	current := *m
+	if rule := ruleIndex(policy, m.Spec.Repair.Rule); rule >= 0 {
+		current.Spec.Verify, _ = verificationOf(&policy.Spec, &policy.Spec.Rules[rule])
+	}
+	return &current
+}
+
+// repeatsQuarantine reports whether m is a quarantine whose node has an earlier one that counts too. Limits count nodes.
+func (f Fleet) repeatsQuarantine(m *fettlev1alpha1.Maintenance, counts func(*fettlev1alpha1.Maintenance) bool) bool {
+	if !m.Quarantines() {
+		return false
+	}
+	history := f.History[m.Spec.NodeName]
+	first := slices.IndexFunc(history, func(other *fettlev1alpha1.Maintenance) bool { return other.Quarantines() && counts(other) })
+	return first >= 0 && history[first] != m
+}

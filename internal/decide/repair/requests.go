@@ -133,7 +133,9 @@ func (f Fleet) restoreWait(m *fettlev1alpha1.Maintenance) planner.Wait {
 // nodeWait returns why a Maintenance cannot start because of the history or the health of its node.
 func (f Fleet) nodeWait(m *fettlev1alpha1.Maintenance, n *Node) planner.Wait {
 	for _, other := range f.History[n.Node.Name] {
-		passes := maintenance.AwaitsRepair(other) || maintenance.FinishesJobs(other) && maintenance.IsUrgent(m) && !maintenance.FinishesJobs(m)
+		broken := maintenance.IsUrgent(m) && !maintenance.FinishesJobs(m)
+		shares := maintenance.FinishesJobs(other) || maintenance.OnlyQuarantines(m)
+		passes := maintenance.AwaitsRepair(other) || broken && shares
 		switch {
 		case other.Quarantines() && m.Spec.Repair != nil && !passes, // a person may still work on a quarantined node
 			other.Finished() && !other.Quarantines() && slices.Contains(other.Finalizers, fettlev1alpha1.MaintenanceFinalizer): // a remediator is cleaning up

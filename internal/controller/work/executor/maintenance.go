@@ -17,6 +17,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
+	"github.com/fettle-dev/fettle/internal/decide/repair"
 	"github.com/fettle-dev/fettle/internal/decide/status"
 	"github.com/fettle-dev/fettle/internal/decide/view"
 )
@@ -32,6 +33,7 @@ func (r *nodeReconciler) reconcileMaintenanceWork(ctx context.Context) error {
 	current := view.PlannedOf(r.work, fettlev1alpha1.MaintenanceWork)
 	var wanted *fettlev1alpha1.PlannedWork
 	if active != nil {
+		active = repair.WithCurrentVerification(r.policyOf(ctx, active), active)
 		wanted = maintenance.Plan(active, r.health(ctx), current != nil && current.Revision == active.Status.Admission.ID)
 	} else if _, known := r.o.Ledger.Get(r.node.Name, fettlev1alpha1.MaintenanceWork); known {
 		r.forget(fettlev1alpha1.MaintenanceWork)

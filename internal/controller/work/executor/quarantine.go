@@ -38,6 +38,7 @@ func (r *nodeReconciler) quarantineInput(ctx context.Context, in maintenance.Inp
 		in.Observed = r.observedOf(m)
 	}
 	policy := r.policyOf(ctx, m)
+	in.Maintenance = repair.WithCurrentVerification(policy, m)
 	in.AutoRelease = repair.QuarantineOf(policy, r.node).AutoRelease
 	if policy != nil && !maintenance.ReleasePending(m) {
 		in.Stop = cmp.Or(in.Stop, maintenance.PausedBy(policy))
