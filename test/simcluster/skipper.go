@@ -139,7 +139,7 @@ func (s *Skipper) observe(w memapi.Write) {
 			p.timed.Insert(o.Name)
 		}
 	case *fettlev1alpha1.FleetPolicy:
-		s.alert = string(o.Status.Verdict) != string(breaker.Normal)
+		s.alert = o.Status.Verdict != string(breaker.Normal)
 		return
 	default:
 		return

@@ -61,7 +61,7 @@ func hardware(class, desc string) faultType { return faultType{hardwareLevel, cl
 
 // symptoms is model-labelled, because the trace has no logs.
 var symptoms = map[faultType]symptom{
-	hardware("CPU", "Machine Check Exception ( Uncorrectable )"): {row: "CPU | Uncorrectable machine check", check: "kernel-log", reason: "HardwareError"},
+	hardware("CPU", "Machine Check Exception ( Uncorrectable )"): {part: internalPart, row: "CPU | Uncorrectable machine check", check: "kernel-log", reason: "HardwareError"},
 
 	hardware("Fan", "Speed Critical (Sensor)"): {part: hotSwapPart, row: "Fan | Critical speed", check: "bmc", reason: "FanFailed"},
 	hardware("Fan", "Redundancy Lost"):         {part: hotSwapPart, row: "Fan | Redundancy lost", check: "bmc", reason: "FanRedundancyLost"},
