@@ -55,6 +55,8 @@ type lastWork struct {
 	source string
 	// started is when the work was admitted.
 	started time.Time
+	// waits is true for a repair that has not acted, and does not expect its node to be down.
+	waits bool
 }
 
 // isOverdue reports whether the planned downtime has ended.
@@ -70,6 +72,10 @@ func (w *lastWork) blame(f Node) Node {
 	wasBack := f.Verdict == NotReady && f.Since.After(w.Deadline)
 	switch {
 	case w.Work == "":
+	case w.waits && f.Verdict == NotReady:
+		f.Reason = reasonDownDuringWork
+		f.Source = w.source
+		f.Message = "before " + w.Work + " has run any step"
 	case w.Reason != "" && !wasBack:
 		f.Reason = reasonReturnOverdue
 		if w.Reason == reasonRebooting {
@@ -193,10 +199,25 @@ func (o *Objects) workOf(m *fettlev1alpha1.Maintenance) lastWork {
 		w.Deadline = maintenance.Deadline(m, a, o.healthGate())
 	}
 	awaitsStep := a == nil || a.EndTime != nil && a.Action != fettlev1alpha1.StepReboot
-	if m.Active() && m.Spec.Repair != nil && awaitsStep { // the node may be down with the fault that the next step treats
+	switch {
+	case !m.Active() || m.Spec.Repair == nil:
+	case w.Reason == "" && expectsRunningNode(m):
+		w.waits = true
+	case awaitsStep: // the node may be down with the fault that the next step treats
 		w.Downtime = Downtime{Reason: reasonInMaintenance, Work: "repair " + m.Name, Since: timeOf(m.Status.StartTime)}
 	}
 	return w
+}
+
+// expectsRunningNode reports whether a repair waits for jobs, or treats a fault with which a node keeps running.
+func expectsRunningNode(m *fettlev1alpha1.Maintenance) bool {
+	if w := m.Status.WaitingFor; w != nil && w.Reason == planner.NonInterruptPodsRunning {
+		return true
+	}
+	if t := m.Status.Trigger; t != nil && t.Condition == string(corev1.NodeReady) {
+		return false
+	}
+	return maintenance.FinishesJobs(m) || !maintenance.IsUrgent(m)
 }
 
 // lastAction returns the last attempt whose action was requested, or nil.

@@ -22,6 +22,8 @@ type episode struct {
 	out time.Time
 	// logged is true if the episode is from the Node's log, which is exact.
 	logged bool
+	// lasts is true if the node is out of service now, even if out is unknown.
+	lasts bool
 	// seconds is the episode's share of the node's time out of service in the period.
 	seconds int64
 }
@@ -87,6 +89,7 @@ func joinRepeated(episodes []episode) (joined []episode) {
 			continue
 		}
 		joined[at].seconds += e.seconds
+		joined[at].lasts = joined[at].lasts || e.lasts
 		if e.ended.After(joined[at].ended) {
 			joined[at].ended = e.ended
 		}
@@ -191,6 +194,7 @@ func (o *Objects) currentEpisodes() (all []episode) {
 		if !n.TakesPods {
 			e := episode{node: n.Name, Why: cmp.Or(log.Current(), why), out: capacity.KnownSince(node, o.problemTaints(node), o.Now), ended: o.Now}
 			e.began = e.out
+			e.lasts = true
 			all = append(all, e)
 		}
 		inRepair := slices.ContainsFunc(history[n.Name], func(m *fettlev1alpha1.Maintenance) bool { return m.Spec.Repair != nil && IsOpen(m) })

@@ -41,6 +41,8 @@ type Tally struct {
 	Reasons []string `json:"reasons,omitempty"`
 	// OutOfServiceSeconds is the sum over the nodes. Each second of a node belongs to one episode.
 	OutOfServiceSeconds int64 `json:"outOfServiceSeconds"`
+	// OutOfServiceNodes counts those of Nodes that are known to have stopped taking pods.
+	OutOfServiceNodes int `json:"outOfServiceNodes"`
 	// Last is when the latest episode began.
 	Last time.Time `json:"last,omitzero"`
 }
@@ -78,9 +80,13 @@ func tallyBy(episodes []episode, key func(episode) string) []Tally {
 func tally(name string, episodes []episode) Tally {
 	t := Tally{Name: name, Count: len(episodes)}
 	nodes := sets.New[string]()
+	out := sets.New[string]()
 	reasons := sets.New[string]()
 	for _, e := range episodes {
 		nodes.Insert(e.node)
+		if e.seconds > 0 || e.lasts {
+			out.Insert(e.node)
+		}
 		if e.Cause == capacity.Fault {
 			reasons.Insert(e.Reason)
 		}
@@ -90,6 +96,7 @@ func tally(name string, episodes []episode) Tally {
 		t.OutOfServiceSeconds += e.seconds
 	}
 	t.Nodes = sets.List(nodes)
+	t.OutOfServiceNodes = out.Len()
 	t.Reasons = sets.List(reasons)
 	return t
 }

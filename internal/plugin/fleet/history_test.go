@@ -135,3 +135,11 @@ func TestRetrospectiveNamesItsGaps(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyNodesThatStoppedTakingPodsAreOutOfService(t *testing.T) {
+	for change, want := range map[string]int{gpuLost: 0, tainted: 1, logged(logEntry(5, 4, capacity.Fault, "GPULost")): 1} {
+		if got := cluster(t, change).Retrospective(time.Time{}).Total; got.OutOfServiceNodes != want || len(got.Nodes) != 1 {
+			t.Errorf("%s: got %+v, want %d out of service", change, got, want)
+		}
+	}
+}

@@ -58,6 +58,8 @@ type Maintenance struct {
 	FailedReleases int32                        `json:"failedReleases,omitempty"`
 	ChangedParts   []fettlev1alpha1.PartChange  `json:"changedParts,omitempty"`
 	ReleaseReason  fettlev1alpha1.ReleaseReason `json:"releaseReason,omitempty"`
+	// Forced is true if a user has ended the quarantine without its verification.
+	Forced bool `json:"forced,omitempty"`
 	// PartChanges describes ChangedParts. After a release, it also states if the faulty part is not among them.
 	PartChanges string `json:"-"`
 
@@ -89,6 +91,8 @@ func SummarizeMaintenance(m *fettlev1alpha1.Maintenance) Maintenance {
 	if len(s.ChangedParts) > 0 || s.FailedReleases > 0 || s.ReleaseReason == fettlev1alpha1.ReleasedByUser {
 		out.PartChanges = parts.DescribeChanges(s.Evidence, s.ChangedParts)
 	}
+	passed := s.Recheck != nil && s.Recheck.Result == fettlev1alpha1.AttemptSucceeded
+	out.Forced = s.ReleaseReason == fettlev1alpha1.ReleasedByUser && IsForced(m) && !passed
 	if out.Verifying { // the message is about an earlier failure
 		out.Message = ""
 	}
@@ -140,14 +144,56 @@ func (m *Maintenance) State() string {
 	switch reason := cmp.Or(m.Result, m.WaitingFor); {
 	case m.Verifying:
 		return phase + " (verifying)"
-	case m.ReleaseReason == fettlev1alpha1.ReleasedNodeDeleted:
-		return phase + " (node deleted)"
 	case !m.Released.IsZero():
-		return phase + " (released)"
+		return phase + " (" + m.Ending() + ")"
 	case reason != "" && reason != phase:
 		return phase + " (" + reason + ")"
 	}
 	return phase
+}
+
+var endings = map[fettlev1alpha1.ReleaseReason]string{
+	fettlev1alpha1.ReleasedNodeDeleted:  "node deleted",
+	fettlev1alpha1.ReleasedPartReplaced: "part replaced",
+	fettlev1alpha1.ReleasedRecovered:    "recovered",
+	fettlev1alpha1.ReleasedSuperseded:   "superseded",
+}
+
+// Ending returns how a quarantine has ended, or "" if none has.
+func (m *Maintenance) Ending() string {
+	switch {
+	case m.Released.IsZero():
+		return ""
+	case m.Forced:
+		return "released by force"
+	}
+	return cmp.Or(endings[m.ReleaseReason], "released")
+}
+
+// Took returns for how long the Maintenance has had its node, including its quarantine, or "" if it never had it.
+func (m *Maintenance) Took(now time.Time) string {
+	if m.Phase == fettlev1alpha1.MaintenanceQuarantined {
+		return Age(cmp.Or(m.Started, m.Ended), cmp.Or(m.Released, now))
+	}
+	return Age(m.Started, cmp.Or(m.Ended, now))
+}
+
+// AttemptStarted reports whether an attempt has got past its drain to its action. A verification and a quarantine request none.
+func AttemptStarted(a *fettlev1alpha1.Attempt) bool {
+	return a.ActionTime != nil || a.Action == fettlev1alpha1.StepVerify || a.Action == fettlev1alpha1.StepQuarantine
+}
+
+// AttemptState returns the result of an attempt, or how far it has come.
+func AttemptState(a *fettlev1alpha1.Attempt) string {
+	switch {
+	case AttemptStarted(a):
+		return cmp.Or(a.Result, "in progress")
+	case a.Result == "":
+		return "not started"
+	case a.Result == fettlev1alpha1.AttemptSucceeded:
+		return "not needed"
+	}
+	return "not started (" + a.Result + ")"
 }
 
 // Detail returns the message without the command that the controller suggests in it.
@@ -300,10 +346,10 @@ func (o *outage) maintenanceProblems(open []Maintenance, hints Hints) (problems 
 	return problems
 }
 
-// finishingJobs returns an entry for each repair that lets the jobs on its node finish.
-func finishingJobs(open []Maintenance, hints Hints) (entries []Problem) {
+// finishingJobs returns an entry for each repair that lets the jobs on its node finish, unless the node is down.
+func (o *outage) finishingJobs(open []Maintenance, hints Hints) (entries []Problem) {
 	for i := range open {
-		if m := &open[i]; m.AwaitsJobs() {
+		if m := &open[i]; m.AwaitsJobs() && !o.down[m.Node] {
 			p := aboutNodes([]string{m.Node}, cmp.Or(m.FaultName(), m.WaitingFor), hints)
 			p.Message = "its repair lets the jobs finish" + detail(m.Detail())
 			p.Since = m.Started

@@ -24,7 +24,7 @@ const (
 	started   = `maintenances: [{status: {phase: Working, startTime: "2026-01-01T11:50:00Z", admission: {id: i}, attempts: [{action: reboot}]}}]`
 	ownCordon = `nodes: [{metadata: {annotations: {fettle.dev/cordoned: "true", fettle.dev/maintenance: m}}, spec: {unschedulable: true}}]`
 	ended     = `maintenances: [{status: {endTime: "2026-01-01T11:58:00Z", admission: null}}]`
-	isolated  = `maintenances: [{status: {phase: Quarantined, reason: StepsFailed, attempts: [{result: NotVerified, message: still broken}]}}]`
+	isolated  = `maintenances: [{status: {phase: Quarantined, reason: StepsFailed, attempts: [{actionTime: "2026-01-01T11:51:00Z", result: NotVerified, message: still broken}]}}]`
 	frozen    = `policy: {spec: {freezes: [{name: f, from: "2026-01-01T00:00:00Z", until: "2026-01-02T00:00:00Z"}]}}`
 )
 

@@ -64,11 +64,12 @@ func (o *Objects) summarizeNode(node *corev1.Node, host *fettlev1alpha1.Host, ho
 	}
 	n := worstOf(findings)
 	interrupted := excused && work.Verdict == Updating
+	unplanned := reach.isOverdue() || reach.Reason == reasonDownDuringWork || isDown && last.waits
 	switch m := maintenanceFinding(node, history); {
 	case m.Verdict == Quarantined && reach.Verdict == NotReady:
 		n = m
 		n.Message = strings.TrimSuffix(reach.describe()+"; "+m.Message, "; ")
-	case m.Verdict == InMaintenance && last.Work != "" && (reach.isOverdue() || reach.Reason == reasonDownDuringWork):
+	case m.Verdict == InMaintenance && last.Work != "" && unplanned:
 		n = reach
 		n.Maintenance = m.Maintenance
 	case m.Verdict != "": // it treats the other findings, or causes them
@@ -249,10 +250,8 @@ func (o *Objects) taintFinding(node *corev1.Node, problems []corev1.Taint) Node 
 	if len(problems) == 0 {
 		return Node{}
 	}
-	for _, t := range problems {
-		if rules := o.owners(node, t); len(rules) > 0 {
-			return Node{Verdict: Held, Source: "rule/" + rules[0], Reason: "RuleNotMet", Message: "tainted with " + t.ToString(), Since: timeOf(t.TimeAdded)}
-		}
+	if n := o.ruleFinding(node, problems); n.Verdict != "" {
+		return n
 	}
 	for _, t := range problems {
 		if rule := o.leftoverOf(node, t); rule != "" {
@@ -265,6 +264,36 @@ func (o *Objects) taintFinding(node *corev1.Node, problems []corev1.Taint) Node 
 		n.Reason = "RuntimeRequired"
 	}
 	return n
+}
+
+// ruleFinding returns the finding of a rule that taints the node. One for which the agent names a fault comes first.
+func (o *Objects) ruleFinding(node *corev1.Node, problems []corev1.Taint) (first Node) {
+	for _, t := range problems {
+		for _, rule := range o.owners(node, t) {
+			n := Node{Verdict: Held, Source: "rule/" + rule, Reason: "RuleNotMet", Message: "tainted with " + t.ToString(), Since: timeOf(t.TimeAdded)}
+			if c := faultyCondition(find(o.Rules, rule), node); c != nil {
+				n.Reason = c.Reason
+				n.Message += detail(withoutCommands(c.Message))
+				return n
+			}
+			if first.Verdict == "" {
+				first = n
+			}
+		}
+	}
+	return first
+}
+
+// faultyCondition returns the first condition of the agent that fails a rule with a fault, or nil.
+func faultyCondition(rule *readinessv1alpha1.NodeReadinessRule, node *corev1.Node) *corev1.NodeCondition {
+	for _, required := range rule.Spec.Conditions {
+		c := condition(node, required.Type)
+		fails := c != nil && c.Status == corev1.ConditionFalse && c.Status != required.RequiredStatus
+		if fails && capacity.HasFaultReason(c) {
+			return c
+		}
+	}
+	return nil
 }
 
 // timeOf returns the zero time for nil.

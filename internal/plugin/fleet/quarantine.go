@@ -12,6 +12,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+	"github.com/fettle-dev/fettle/internal/decide/repair"
 )
 
 // Safety is whether a node is safe to switch off.
@@ -141,4 +142,40 @@ func (o *Objects) RemainingFaults(node string) (faults []string) {
 		faults = append(faults, fmt.Sprintf("it has %d of %d %s", s.Present, s.Expected, s.Kind))
 	}
 	return faults
+}
+
+// NextRepair describes the urgent repair that follows if a node returns as it is, and how to prevent it. It returns "" if none does.
+func (o *Objects) NextRepair(node string, hints Hints) string {
+	health := o.healthOf(node)
+	if health.Node == nil {
+		return ""
+	}
+	for _, policy := range o.orderedRepairPolicies() {
+		if cmp.Or(policy.Spec.Mode, fettlev1alpha1.RepairDryRun) == fettlev1alpha1.RepairDryRun || !repair.Selector(&policy.Spec)(health.Node) {
+			continue
+		}
+		for i := range policy.Spec.Rules {
+			rule := &policy.Spec.Rules[i]
+			if fault := health.Match(rule.When); fault != nil && rule.Urgency != fettlev1alpha1.UrgencyPlanned {
+				return describeNextRepair(policy, rule.Name, fault.Trigger.Check, hints)
+			}
+		}
+	}
+	return ""
+}
+
+// describeNextRepair returns the text of NextRepair. check is empty if the rule matches a condition.
+func describeNextRepair(policy *fettlev1alpha1.RepairPolicy, rule, check string, hints Hints) string {
+	effect := "will repair or quarantine it again"
+	if policy.Spec.Mode != fettlev1alpha1.RepairAutomatic {
+		effect = "will request another repair"
+	}
+	if policy.Spec.Paused || apimeta.IsStatusConditionTrue(policy.Status.Conditions, fettlev1alpha1.RepairPolicyHalted) {
+		effect += " once the policy is resumed"
+	}
+	advice := fmt.Sprintf("If the check is wrong, first add {name: %q, disabled: true} to checks in the agent's configuration (Helm value agent.config)", check)
+	if check == "" {
+		advice = "If the condition is wrong, first correct its reporter, or the rule (" + hints.Kubectl("edit", "repairpolicy", policy.Name) + ")"
+	}
+	return fmt.Sprintf("RepairPolicy %s %s, because its rule %s matches. %s", policy.Name, effect, rule, advice)
 }

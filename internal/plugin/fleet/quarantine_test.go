@@ -22,7 +22,7 @@ const (
 	noNode        = `{nodes: [], hosts: []}`
 	newNode       = `{nodes: [{metadata: {uid: new}}], hosts: [{spec: {nodeUID: new}}]}`
 	kubeletSilent = `nodes: [{status: {conditions: [{status: Unknown}]}}]`
-	drainTimedOut = `maintenances: [{status: {reason: DrainTimedOut, attempts: [{result: TimedOut}]}}]`
+	drainTimedOut = `maintenances: [{status: {reason: DrainTimedOut, attempts: [{actionTime: null, result: TimedOut}]}}]`
 	autoRelease   = `repairPolicies: [{spec: {quarantine: {autoRelease: true}}}]`
 	fanQuarantine = `maintenances: [{}, {metadata: {name: fan, creationTimestamp: "2026-01-01T11:30:00Z"}, spec: {nodeName: a, repair: {policy: p}},
   status: {nodeUID: a, phase: Quarantined, reason: StepsFailed, endTime: "2026-01-01T11:30:00Z", trigger: {check: bmc, reason: FanFailed},
@@ -63,6 +63,8 @@ func TestTicket(t *testing.T) {
 		"no evidence and no node": {inQuarantine(lostItsNode, noNode), texts{"checks:[{check:gpu", "0000:10:00.0"}},
 		"dry run":                 {texts{withHardware, gpuLost, namesGPU}, texts{"status:False", "HOST-NOW", "live line", "GPU-NOW", "earlierFaults", "hold a --reason=GPULost", "!release"}},
 		"dead without a repair":   {texts{withHardware, kubeletSilent}, texts{"HOST-NOW", "reason:NotReady"}},
+		"tainted":                 {texts{tainted}, texts{"status:False", "keeps new pods off", "!pods can run"}},
+		"tainted and dead":        {texts{tainted, kubeletSilent}, texts{"status:False", "not Ready", "!pods can run"}},
 		"back in service":         {inQuarantine(withEvidence, userReleased, passes), texts{"faults:[],earlierFaults:[{reason:GPULost", "!Command"}},
 		"two quarantines":         {inQuarantine(withEvidence, emptied, fanQuarantine), texts{"ns/job remains", "GPULost", "FanFailed", "earlierFaults:[]"}},
 		"uncordoned":              {inQuarantine(emptied, `nodes: [{spec: {unschedulable: false}}]`), texts{"status:False", "faults:"}},
@@ -108,7 +110,7 @@ func TestWhyAQuarantineLasts(t *testing.T) {
 	for name, test := range map[string]struct{ changes, want texts }{
 		"failed reboot":   {nil, texts{"Quarantined (GPULost", "it is gone", "no pod remains", "search dmesg", "ticket a", "release a --wait", "!power-cycle"}},
 		"relapse":         {texts{`maintenances: [{spec: {repair: {firstStep: 1}}, status: {reason: Relapse, attempts: []}}]`}, texts{"ticket a", "!power-cycle"}},
-		"no reboot yet":   {texts{drainTimedOut}, texts{"power-cycle", "get pods", "!release a"}},
+		"no reboot yet":   {texts{drainTimedOut}, texts{"reboot: not started (TimedOut)", "power-cycle", "get pods", "!release a"}},
 		"failed release":  {texts{failedRelease}, texts{"from OTHER to NEW", "(GPU-THEN) has not changed", "still lost", "ticket a"}},
 		"another release": {texts{failedRelease, `maintenances: [{spec: {releaseRequests: 2}}]`}, texts{"if it passes", "!still lost", "!release a"}},
 	} {
@@ -165,5 +167,69 @@ func TestRemainingFaults(t *testing.T) {
 		if got := strings.Join(cluster(t, inQuarantine(change)...).RemainingFaults("a"), ", "); got != want {
 			t.Errorf("%s: got %q, want %q", change, got, want)
 		}
+	}
+}
+
+func TestNodeThatDiesBeforeItsRepairActsNeedsAPerson(t *testing.T) {
+	type texts = []string
+	const finishJobs = `maintenances: [{spec: {repair: {finishJobs: true}}}]`
+	waits := waitsWith("Draining", "NonInterruptPodsRunning", "ns/job")
+	for name, changes := range map[string]texts{
+		"finishJobs":                 {finishJobs, waits},
+		"dead before the start":      {finishJobs, waits, `maintenances: [{status: {startTime: "2026-01-01T11:59:40Z"}}]`},
+		"another wait":               {finishJobs, waitsWith("Draining", "AgentSilent", "")},
+		"urgent with protected pods": {waits},
+		"planned":                    {`maintenances: [{spec: {urgency: Planned}}]`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			o := cluster(t, append(texts{workloads, unreachable, marked, requested, asRepair, withTrigger, started}, changes...)...)
+			inOrder(t, asJSON(t, o.Status(hints)), "problems:", "DownDuringWork", "before repair m has run any step", "expected:[]")
+			x, _ := o.WhyNode("a", hints)
+			inOrder(t, x.flat(), "State: NotReady", "reboot: not started", "Check that the machine runs", "!planned", "!Wait for the protected")
+		})
+	}
+}
+
+func TestTaintShowsItsFault(t *testing.T) {
+	o := cluster(t, tainted, `{rules: [{spec: {conditions: [{type: fettle.dev/NoServiceNeeded}]}}],
+  nodes: [{status: {conditions: [{}, {type: fettle.dev/NoServiceNeeded, status: "False", reason: PowerSupplyFailed, message: PSU2 has failed}]}}]}`)
+	inOrder(t, flatEntries(o.Status(hints).Problems), "node a (PowerSupplyFailed): Tainted, from rule/net", "PSU2 has failed")
+}
+
+func TestOpenFaults(t *testing.T) {
+	type texts = []string
+	const (
+		replaced = `maintenances: [{status: {changedParts: [{kind: GPU, old: GPU-THEN, new: GPU-NOW, faulty: true}]}}]`
+		passes   = `hosts: [{status: {health: {checks: []}}}]`
+		power    = `{hosts: [{status: {health: {checks: [{check: bmc, status: degraded, reason: PowerSupplyFailed, subjects: [PSU2]}]}}}],
+  nodes: [{status: {conditions: [{}, {type: fettle.dev/NoServiceNeeded, status: "False", reason: PowerSupplyFailed}]}}]}`
+	)
+	for name, test := range map[string]struct{ changes, want texts }{
+		"hidden by a reboot":           {texts{passes}, texts{"GPULost", "GPU-THEN"}},
+		"second fault":                 {texts{power}, texts{"GPU-THEN", "PSU2"}},
+		"replaced":                     {texts{replaced, passes}, texts{"null"}},
+		"replaced, with another fault": {texts{replaced, power}, texts{"PowerSupplyFailed", "PSU2", "!GPU"}},
+		"reseated, with another fault": {texts{`maintenances: [{status: {failedReleases: 1}}]`, power}, texts{"PSU2", "!GPU"}},
+		"the new part is faulty":       {texts{replaced}, texts{"GPULost", "GPU-NOW", "!GPU-THEN", "!},{"}},
+		"one of two is replaced":       {texts{replaced, passes, `maintenances: [{status: {evidence: {faultyParts: [{}, {kind: GPU, serial: SECOND}]}}}]`}, texts{"SECOND", "!GPU-THEN"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			list := cluster(t, slices.Concat(inQuarantine(withEvidence), test.changes)...).Tickets(hints)
+			inOrder(t, asJSON(t, list.Tickets[0].OpenFaults), test.want...)
+		})
+	}
+}
+
+func TestNextRepair(t *testing.T) {
+	for change, want := range map[string][]string{
+		`{}`:         {"RepairPolicy p will repair or quarantine it again,", `{name: "gpu", disabled: true}`},
+		policyHalted: {"once the policy is resumed"},
+		`repairPolicies: [{spec: {mode: Approve}}]`:               {"will request another repair"},
+		`repairPolicies: [{spec: {mode: DryRun}}]`:                {"!RepairPolicy"},
+		`repairPolicies: [{spec: {rules: [{urgency: Planned}]}}]`: {"!RepairPolicy"},
+		`nodes: [{metadata: {labels: {pool: other}}}]`:            {"!RepairPolicy"},
+		`hosts: [{status: {health: {checks: []}}}]`:               {"!RepairPolicy"},
+	} {
+		inOrder(t, cluster(t, inQuarantine(change)...).NextRepair("a", hints), want...)
 	}
 }

@@ -161,7 +161,7 @@ func (o *outage) addRepairs(s *Status, hints Hints) {
 		}
 	}
 	s.Expected = append(s.Expected, o.maintenanceProblems(draining, hints)...)
-	s.Expected = append(s.Expected, finishingJobs(open, hints)...)
+	s.Expected = append(s.Expected, o.finishingJobs(open, hints)...)
 	s.Problems = append(s.Problems, slices.Concat(o.maintenanceProblems(others, hints), o.windowProblems(hints))...)
 }
 

@@ -41,6 +41,8 @@ type Ticket struct {
 	// Faults are what the ticket is about, and EarlierFaults the others of the node's name. The oldest comes first.
 	Faults        []Incident `json:"faults"`
 	EarlierFaults []Incident `json:"earlierFaults"`
+	// OpenFaults are what a quarantined node waits for now. They include later faults, and no part that was replaced.
+	OpenFaults []OpenFault `json:"openFaults,omitempty"`
 	// Current is absent if the Node was deleted.
 	Current  *Report  `json:"current,omitempty"`
 	Warnings []string `json:"warnings,omitempty"`
@@ -154,6 +156,7 @@ func (o *Objects) Ticket(node, only string, hints Hints) Ticket {
 	if quarantines := Where(history, (*fettlev1alpha1.Maintenance).Quarantines); len(quarantines) > 0 && (health.Node != nil || only == "") {
 		t.QuarantinedSince = timeOf(quarantines[0].Status.EndTime)
 		t.WaitsFor = awaitedBy(quarantines)
+		t.OpenFaults = o.openFaults(health, quarantines)
 	}
 	if health.Node != nil {
 		o.addCurrent(&t, health, history)
@@ -277,7 +280,7 @@ func (o *Objects) addHandover(t *Ticket, node *corev1.Node, history []*fettlev1a
 	active := Where(history, (*fettlev1alpha1.Maintenance).Active)
 	switch {
 	case !node.Spec.Unschedulable:
-		t.SafeToSwitchOff = Safety{metav1.ConditionFalse, "the node is not cordoned, and pods can run on it"}
+		t.SafeToSwitchOff = Safety{metav1.ConditionFalse, o.describeUncordoned(node)}
 	case len(quarantines) > 0:
 		t.SafeToSwitchOff = leastSafe(quarantines)
 	case len(active) == 1 && maintenance.IsOnHold(active[0]):
@@ -298,6 +301,17 @@ func (o *Objects) addHandover(t *Ticket, node *corev1.Node, history []*fettlev1a
 	case len(active) == 0 && len(t.Faults) > 0:
 		t.DrainCommand = hints.Plugin("hold", node.Name, "--reason="+t.Faults[0].Reason, "--wait")
 	}
+}
+
+// describeUncordoned states why a node without a cordon is not safe to switch off.
+func (o *Objects) describeUncordoned(node *corev1.Node) string {
+	switch {
+	case kubeletFinding(node).Verdict != "":
+		return "the node is not Ready and takes no new pods, but it is not drained, so pods can remain on it"
+	case len(o.problemTaints(node)) > 0:
+		return "a taint keeps new pods off the node, but it is not drained, so pods can remain on it"
+	}
+	return "the node is not cordoned, and pods can run on it"
 }
 
 // releasesItself reports whether new parts start the verification of all quarantines of a node. That needs the identity of the old ones.

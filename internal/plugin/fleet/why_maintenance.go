@@ -48,6 +48,10 @@ func (e *nodeExplainer) explainMaintenances() {
 
 // actPassJobs adds the ways past the protected pods that a Maintenance waits for.
 func (e *nodeExplainer) actPassJobs(m *fettlev1alpha1.Maintenance) {
+	if e.summary.notReady {
+		e.offer(rankInspect, "See the protected pods, which cannot finish while the node is down", e.podsCommand())
+		return
+	}
 	e.act("Wait for the protected pods, or stop them", e.podsCommand())
 	if maintenance.FinishesJobs(m) {
 		e.act("The rule has finishJobs, so the repair waits without a time limit and evicts no job", "")
@@ -84,7 +88,7 @@ func (e *explainer) describeMaintenance(m *Maintenance) string {
 		lines[1] = fmt.Sprintf("rule %s of RepairPolicy %s; %s", m.Rule, m.Policy, lines[1])
 	}
 	for _, a := range m.Attempts {
-		lines = append(lines, fmt.Sprintf("%s: %s%s", a.Action, cmp.Or(a.Result, "in progress"), detail(a.Message)))
+		lines = append(lines, fmt.Sprintf("%s: %s%s", a.Action, AttemptState(&a), detail(a.Message)))
 	}
 	return strings.Join(lines, "\n")
 }

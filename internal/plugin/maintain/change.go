@@ -33,7 +33,7 @@ type changeVerb struct {
 	pick func(history []*fettlev1alpha1.Maintenance) []*fettlev1alpha1.Maintenance
 	edit func(*fettlev1alpha1.Maintenance) edit
 	// review returns what the user must know about the nodes before confirming. It may be nil.
-	review func(ctx context.Context, s *session.Session, nodes []string) []string
+	review func(ctx context.Context, s *session.Session, nodes []string, force bool) []string
 	// forceFlag is the name of the flag that skips the verification, if there is one.
 	forceFlag string
 	goal      goal
@@ -147,7 +147,7 @@ func (ch *change) run(ctx context.Context, s *session.Session) error {
 	}
 	var despite []string
 	if ch.review != nil {
-		despite = ch.review(ctx, s, nodesOf(picked))
+		despite = ch.review(ctx, s, nodesOf(picked), ch.force)
 	}
 	if err := confirm(s, what, despite); err != nil {
 		return err

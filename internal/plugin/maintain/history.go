@@ -144,14 +144,13 @@ func printChangedParts(s *session.Session, changes []fleet.ChangedPart, now time
 func maintenanceRow(s *session.Session, m *fleet.Maintenance, now time.Time) historyRow {
 	var attempts, messages []string
 	for _, a := range m.Attempts {
-		attempts = append(attempts, fmt.Sprintf("%s: %s", a.Action, cmp.Or(a.Result, "in progress")))
+		attempts = append(attempts, fmt.Sprintf("%s: %s", a.Action, fleet.AttemptState(&a)))
 		if a.Message != "" && !strings.Contains(m.Message, a.Message) {
 			messages = append(messages, fmt.Sprintf("%s: %s", a.Action, a.Message))
 		}
 	}
 	message := strings.TrimSuffix(strings.Join(append(messages, m.Detail()), "; "), "; ")
-	took := fleet.Age(m.Started, cmp.Or(m.Ended, now))
-	return historyRow{m.Created, []any{m.Name, fleet.Age(m.Created, now), took, m.State(), m.Source(), m.RequestedBy, strings.Join(attempts, ", "), reasonOf(s, m), message}}
+	return historyRow{m.Created, []any{m.Name, fleet.Age(m.Created, now), m.Took(now), m.State(), m.Source(), m.RequestedBy, strings.Join(attempts, ", "), reasonOf(s, m), message}}
 }
 
 func rolloutRow(in *fleet.Interruption, now time.Time) historyRow {

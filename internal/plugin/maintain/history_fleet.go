@@ -45,7 +45,7 @@ func printRetrospective(s *session.Session, r *fleet.Retrospective) {
 
 // printSum calls the sum a total only if no data is missing.
 func printSum(s *session.Session, r *fleet.Retrospective) {
-	switch affected := fleet.Count(len(r.Total.Nodes), "node"); {
+	switch affected := fleet.Count(r.Total.OutOfServiceNodes, "node"); {
 	case r.Total.Count == 0:
 		fmt.Fprintln(s.Out, "No recorded fault, repair, reboot or hold.")
 	case r.Complete:

@@ -45,7 +45,7 @@ func cancelEdit(m *fettlev1alpha1.Maintenance) edit {
 
 // reviewRelease warns of parts that have failed elsewhere, and returns a sentence for each node that still has a fault. The
 // controller verifies the nodes, so an error does not stop the release.
-func reviewRelease(ctx context.Context, s *session.Session, nodes []string) (faulty []string) {
+func reviewRelease(ctx context.Context, s *session.Session, nodes []string, force bool) (faulty []string) {
 	o, err := loadFaults(ctx, s, nodes...)
 	if err != nil {
 		s.Warnf("cannot check whether a fault is still there: %s", s.Explain(ctx, err))
@@ -55,8 +55,13 @@ func reviewRelease(ctx context.Context, s *session.Session, nodes []string) (fau
 		for _, move := range o.MovedParts(node) {
 			s.Warnf("on node %s, %s", node, move)
 		}
-		if faults := o.RemainingFaults(node); len(faults) > 0 {
-			faulty = append(faulty, fmt.Sprintf("node %s still has a fault: %s", node, strings.Join(faults, ", ")))
+		faults := strings.Join(o.RemainingFaults(node), ", ")
+		next := ""
+		if force {
+			next = o.NextRepair(node, s.Hints())
+		}
+		if faults != "" || next != "" {
+			faulty = append(faulty, fmt.Sprintf("node %s still has a fault%s%s", node, prefixed(": ", faults), prefixed(". ", next)))
 		}
 	}
 	if more := len(faulty) - maxNames; more > 0 {

@@ -60,3 +60,16 @@ func TestOnlyAFlagSkipsTheVerification(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyTheLastQuarantineReturnsTheNode(t *testing.T) {
+	const passed = `status: {releaseTime: "2026-01-01T01:00:00Z", message: returned to service}`
+	for second, want := range map[string]bool{released: false, failedOnce: false, passed: true} {
+		history := []*fettlev1alpha1.Maintenance{parse("fan", quarantined, passed), parse("gpu", quarantined, second)}
+		var out strings.Builder
+		s := session.New(session.DefaultProgram, strings.NewReader(""), &out, &out)
+		newTracker(s, nil, returned, &options{}).printProgress(&entry{Maintenance: history[0]}, history)
+		if got := out.String(); strings.Contains(got, "returned to service") != want || strings.Contains(got, "Maintenance gpu") == want {
+			t.Errorf("%s: got %s", second, got)
+		}
+	}
+}

@@ -22,13 +22,9 @@ func printTickets(s *session.Session, list fleet.TicketList) {
 	var nodes []string
 	for i := range list.Tickets {
 		t := &list.Tickets[i]
-		var faults, faulty []string
-		for j := range t.Faults {
-			faults = append(faults, text.Truncate(t.Faults[j].Reason, briefReason))
-			faulty = append(faulty, partNames(&t.Faults[j])...)
-		}
+		faults, faulty := openWork(t)
 		table.Add(t.Node, fleet.Age(t.QuarantinedSince, t.Time), t.WaitsFor, t.SafeToSwitchOff.Word(), commaList(faults...),
-			session.Some(slices.Compact(faulty), maxListedParts), t.System.Serial, t.ProviderID)
+			session.Some(faulty, maxListedParts), t.System.Serial, t.ProviderID)
 		nodes = append(nodes, t.Node)
 	}
 	if len(nodes) == 0 {
@@ -44,13 +40,36 @@ func printTickets(s *session.Session, list fleet.TicketList) {
 	}
 }
 
+// openWork names the faults and the parts that a quarantined node waits for.
+func openWork(t *fleet.Ticket) (faults, faulty []string) {
+	for _, f := range t.OpenFaults {
+		faults = appendNew(faults, text.Truncate(f.Reason, briefReason))
+		faulty = appendNew(faulty, partNames(f.Parts, f.Subjects)...)
+	}
+	if len(t.OpenFaults) == 0 {
+		for i := range t.Faults {
+			faults = appendNew(faults, text.Truncate(t.Faults[i].Reason, briefReason)+" (part replaced)")
+		}
+	}
+	return faults, faulty
+}
+
+func appendNew(list []string, words ...string) []string {
+	for _, word := range words {
+		if !slices.Contains(list, word) {
+			list = append(list, word)
+		}
+	}
+	return list
+}
+
 // partNames names the faulty parts briefly. A part without an identity, such as a fan, has only the name that its check gives it.
-func partNames(in *fleet.Incident) (names []string) {
-	for _, p := range in.Parts {
+func partNames(faulty []fettlev1alpha1.Part, subjects []string) (names []string) {
+	for _, p := range faulty {
 		names = append(names, parts.Noun(p.Kind)+" "+cmp.Or(parts.ID(p), p.Address))
 	}
-	if len(names) == 0 && len(in.Checks) > 0 {
-		return in.Checks[0].Subjects
+	if len(names) == 0 {
+		return subjects
 	}
 	return names
 }
@@ -93,6 +112,9 @@ func (p ticketPrinter) print() {
 	p.field("State", p.State.Label())
 	p.field("Quarantined since", utc(p.QuarantinedSince))
 	p.field("Waits for", p.WaitsFor)
+	for _, f := range p.OpenFaults {
+		p.field("  Open fault", f.Reason+prefixed(": ", strings.Join(partNames(f.Parts, f.Subjects), ", ")))
+	}
 	p.field("Safe to switch off", p.SafeToSwitchOff.Word())
 	p.field("  Detail", p.SafeToSwitchOff.Message)
 	p.field("Provider ID", p.ProviderID)
@@ -156,14 +178,16 @@ func (p ticketPrinter) printCheck(label string, c *fettlev1alpha1.HostCheck) {
 	}
 }
 
-// tried returns the attempts that were meant to cure or to test the node.
+// tried returns the attempts that have started to cure or to test the node.
 func tried(m *fleet.Maintenance) []fettlev1alpha1.Attempt {
-	return slices.DeleteFunc(slices.Clone(m.Attempts), func(a fettlev1alpha1.Attempt) bool { return a.Action == fettlev1alpha1.StepQuarantine })
+	return slices.DeleteFunc(slices.Clone(m.Attempts), func(a fettlev1alpha1.Attempt) bool {
+		return a.Action == fettlev1alpha1.StepQuarantine || !fleet.AttemptStarted(&a)
+	})
 }
 
 func describeAttempt(a *fettlev1alpha1.Attempt) string {
 	at := cmp.Or(a.ActionTime, &a.StartTime)
-	return fmt.Sprintf("%s at %s: %s%s", a.Action, utc(at.Time), cmp.Or(a.Result, "in progress"), prefixed(": ", a.Message))
+	return fmt.Sprintf("%s at %s: %s%s", a.Action, utc(at.Time), fleet.AttemptState(a), prefixed(": ", a.Message))
 }
 
 func (p ticketPrinter) printWork(m *fleet.Maintenance) {
@@ -171,13 +195,18 @@ func (p ticketPrinter) printWork(m *fleet.Maintenance) {
 	p.field("  Reason", m.Reason)
 	p.field("  Message", m.Detail())
 	p.field("  Note", m.Note)
-	p.field("  Ended", commaList(utc(m.Released), string(m.ReleaseReason)))
+	p.field("  Ended", commaList(utc(m.Released), m.Ending()))
 	attempts := tried(m)
 	if len(attempts) == 0 {
 		p.field("Tried", "no step in this Maintenance")
 	}
 	for i := range attempts {
 		p.field("Tried", describeAttempt(&attempts[i]))
+	}
+	for _, a := range m.Attempts {
+		if !fleet.AttemptStarted(&a) {
+			p.field("Not started", string(a.Action)+prefixed(": ", a.Message))
+		}
 	}
 	for _, c := range m.ChangedParts {
 		change := fmt.Sprintf("%s%s from %s to %s, noticed at %s", parts.Noun(c.Kind), prefixed(" ", c.Address), cmp.Or(c.Old, "unknown"), c.New, utc(c.Time.Time))
@@ -242,11 +271,14 @@ func (p ticketPrinter) printEarlier() {
 	for i := range p.EarlierFaults {
 		in := &p.EarlierFaults[i]
 		m := in.Maintenance
-		var steps []string
+		var steps, subjects []string
+		if len(in.Checks) > 0 {
+			subjects = in.Checks[0].Subjects
+		}
 		for _, a := range tried(m) {
 			steps = append(steps, string(a.Action))
 		}
-		table.Add(utc(in.Since), in.Reason, session.Some(partNames(in), maxListedParts), commaList(steps...), m.State(), m.Name, commaList(m.PartChanges, m.Note))
+		table.Add(utc(in.Since), in.Reason, session.Some(partNames(in.Parts, subjects), maxListedParts), commaList(steps...), m.State(), m.Name, commaList(m.PartChanges, m.Note))
 	}
 	p.s.PrintColumns(table)
 }

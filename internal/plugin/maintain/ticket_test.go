@@ -21,3 +21,19 @@ func TestTextOfANodeStaysInItsField(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 }
+
+func TestTicketSeparatesWhatWasDoneFromWhatRemains(t *testing.T) {
+	m := parse("m", aReboot, quarantined, `status: {attempts: [{action: reboot, result: TimedOut}], changedParts: [{kind: GPU, old: OLD, new: NEW, faulty: true}],
+  evidence: {faults: [{reason: GPULost}], faultyParts: [{kind: GPU, serial: OLD}]}}`)
+	var out strings.Builder
+	s := session.New(session.DefaultProgram, strings.NewReader(""), &out, &out)
+	list := (&fleet.Objects{Maintenances: []fettlev1alpha1.Maintenance{*m}}).Tickets(s.Hints())
+	printTickets(s, list)
+	if got := out.String(); strings.Contains(got, "OLD") || !strings.Contains(got, "GPULost (part replaced)") {
+		t.Errorf("the list is %s", got)
+	}
+	ticketPrinter{s, &list.Tickets[0]}.print()
+	if got := strings.Join(strings.Fields(out.String()), " "); !strings.Contains(got, "Tried: no step in this Maintenance Not started: reboot") {
+		t.Errorf("the ticket is %s", &out)
+	}
+}

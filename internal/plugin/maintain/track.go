@@ -202,6 +202,7 @@ func (t *tracker) refresh(ctx context.Context, g *goal) error {
 	for i := range all {
 		current[all[i].UID] = &all[i]
 	}
+	history := fleet.History(all)
 	for _, e := range open {
 		if current[e.UID] == nil {
 			e.outcome = g.deleted
@@ -211,14 +212,19 @@ func (t *tracker) refresh(ctx context.Context, g *goal) error {
 		}
 		e.Maintenance = current[e.UID]
 		e.outcome = g.check(e.Maintenance)
-		t.printProgress(e)
+		t.printProgress(e, history[e.Spec.NodeName])
 	}
 	return nil
 }
 
 // printProgress prints what has changed. The verification of a quarantined node has one state, so each of its messages is news.
-func (t *tracker) printProgress(e *entry) {
+// history has the Maintenances of the entry's node.
+func (t *tracker) printProgress(e *entry, history []*fettlev1alpha1.Maintenance) {
 	m := fleet.SummarizeMaintenance(e.Maintenance)
+	hasNode := func(other *fettlev1alpha1.Maintenance) bool { return other.Quarantines() || other.Active() }
+	if i := slices.IndexFunc(history, hasNode); i >= 0 && !m.Released.IsZero() {
+		m.Message = fmt.Sprintf("the quarantine %s has ended, but Maintenance %s still has the node", m.Name, history[i].Name)
+	}
 	changed := m.State() != e.state || m.Verifying && m.Detail() != e.detail
 	e.state = m.State()
 	e.detail = m.Detail()

@@ -158,6 +158,7 @@ func (s *simulation) repair(i int, phase fettlev1alpha1.MaintenancePhase) *fettl
 	if phase == fettlev1alpha1.MaintenanceQuarantined {
 		m.Status.EndTime, m.Status.Reason = new(ago(time.Minute)), "StepsFailed"
 		m.Status.Attempts[0].EndTime, m.Status.Attempts[0].Result = m.Status.EndTime, fettlev1alpha1.AttemptNotVerified
+		m.Status.Attempts[0].ActionTime = &m.Status.Attempts[0].StartTime
 	}
 	s.Maintenances = append(s.Maintenances, m)
 	return &s.Maintenances[len(s.Maintenances)-1]

@@ -1,6 +1,7 @@
 package ui
 
 import (
+	"cmp"
 	"fmt"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
@@ -76,9 +77,12 @@ func maintenanceEntries(object *fettlev1alpha1.Maintenance) []entry {
 	m := fleet.SummarizeMaintenance(object)
 	entries := []entry{{At: m.Created, Title: "Maintenance " + m.Name + " requested", Text: m.Reason}}
 	for _, a := range m.Attempts {
-		if entries = append(entries, entry{At: a.StartTime.Time, Title: fmt.Sprintf("Step %s started", a.Action)}); a.EndTime != nil {
+		if fleet.AttemptStarted(&a) {
+			entries = append(entries, entry{At: cmp.Or(a.ActionTime, &a.StartTime).Time, Title: fmt.Sprintf("Step %s started", a.Action)})
+		}
+		if a.EndTime != nil {
 			entries = append(entries, entry{
-				At: a.EndTime.Time, Title: fmt.Sprintf("Step %s: %s", a.Action, a.Result), Text: a.Message,
+				At: a.EndTime.Time, Title: fmt.Sprintf("Step %s: %s", a.Action, fleet.AttemptState(&a)), Text: a.Message,
 				Warning: a.Result != fettlev1alpha1.AttemptSucceeded && a.Result != fettlev1alpha1.AttemptStopped,
 			})
 		}
@@ -91,5 +95,5 @@ func maintenanceEntries(object *fettlev1alpha1.Maintenance) []entry {
 	}
 	return append(entries,
 		entry{At: m.Ended, Title: fmt.Sprintf("Maintenance %s: %s", m.Name, m.Phase), Text: m.Detail(), Warning: m.Phase == fettlev1alpha1.MaintenanceQuarantined},
-		entry{At: m.Released, Title: "Quarantine released", Text: m.Note})
+		entry{At: m.Released, Title: "Quarantine ended: " + m.Ending(), Text: m.Note})
 }

@@ -1,0 +1,62 @@
+package fleet
+
+import (
+	"slices"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+	"github.com/fettle-dev/fettle/internal/decide/parts"
+)
+
+// OpenFault is a fault that a technician has yet to repair.
+type OpenFault struct {
+	Reason string                `json:"reason"`
+	Parts  []fettlev1alpha1.Part `json:"parts,omitempty"`
+	// Subjects are what the check names, such as a fan that has no identity.
+	Subjects []string `json:"subjects,omitempty"`
+}
+
+// openFaults returns the saved faults that nobody has repaired, and those that the node reports now. A reboot can hide a saved
+// fault, so that stays until its part is replaced, or a release fails and the node reports why. health may be zero.
+func (o *Objects) openFaults(health maintenance.Health, quarantines []*fettlev1alpha1.Maintenance) (open []OpenFault) {
+	var current []OpenFault
+	for _, m := range quarantines {
+		s := &m.Status
+		replaced := parts.Replaced(s.Evidence, s.ChangedParts)
+		var reported []OpenFault
+		if isAbout(m, health.Node) && (health.Reporting || replaced) {
+			reported = o.reportedFaults(health, m)
+		}
+		current = append(current, reported...)
+		if replaced || s.FailedReleases > 0 && len(reported) > 0 {
+			continue
+		}
+		in := o.incidentOf(m, health)
+		open = append(open, OpenFault{in.Reason, withoutReplaced(in.Parts, m), subjectsOf(in.Checks)})
+	}
+	for _, f := range current {
+		same := func(known OpenFault) bool {
+			samePart := func(a, b fettlev1alpha1.Part) bool { return !parts.Differ(a, b) }
+			return known.Reason == f.Reason && slices.Equal(known.Subjects, f.Subjects) && slices.EqualFunc(known.Parts, f.Parts, samePart)
+		}
+		if !slices.ContainsFunc(open, same) {
+			open = append(open, f)
+		}
+	}
+	return open
+}
+
+// reportedFaults returns the checks that match the rule of a quarantine, and those that keep pods off its node. A check can be both.
+func (o *Objects) reportedFaults(health maintenance.Health, m *fettlev1alpha1.Maintenance) (all []OpenFault) {
+	own := maintenance.Collect(health, maintenance.RepairOfFault(m), o.Now).Faults
+	for _, c := range slices.Concat(own, maintenance.Collect(health, nil, o.Now).Faults) {
+		all = append(all, OpenFault{c.Reason, withoutReplaced(parts.Named(health.Hardware(), c.Subjects), m), c.Subjects})
+	}
+	return all
+}
+
+func withoutReplaced(all []fettlev1alpha1.Part, m *fettlev1alpha1.Maintenance) []fettlev1alpha1.Part {
+	return slices.DeleteFunc(slices.Clone(all), func(p fettlev1alpha1.Part) bool {
+		return slices.ContainsFunc(m.Status.ChangedParts, func(c fettlev1alpha1.PartChange) bool { return c.Kind == p.Kind && c.Old == parts.ID(p) })
+	})
+}
