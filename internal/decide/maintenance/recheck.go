@@ -146,7 +146,7 @@ func (v *view) verifyRecheck(a *fettlev1alpha1.Attempt) bool {
 		return v.beginRecheck(fettlev1alpha1.StepVerifyPackage)
 	case next.Action == planner.Close:
 		v.endRecheck(fettlev1alpha1.AttemptSucceeded, "")
-		v.m.Status.Message = "the node passed its verification during the quarantine, and returned to service" + v.describeParts()
+		v.m.Status.Message = "the node passed its verification during the quarantine" + v.describeParts()
 		v.endQuarantine(v.releaseReason())
 		return false
 	case next.Summary.Phase != planner.PhaseFailed && !v.cannotPass(a, in):

@@ -272,8 +272,7 @@ func (o *Objects) ruleFinding(node *corev1.Node, problems []corev1.Taint) (first
 		for _, rule := range o.owners(node, t) {
 			n := Node{Verdict: Held, Source: "rule/" + rule, Reason: "RuleNotMet", Message: "tainted with " + t.ToString(), Since: timeOf(t.TimeAdded)}
 			if c := faultyCondition(find(o.Rules, rule), node); c != nil {
-				n.Reason = c.Reason
-				n.Message += detail(withoutCommands(c.Message))
+				n.Message += " for " + c.Reason + detail(withoutCommands(c.Message))
 				return n
 			}
 			if first.Verdict == "" {
