@@ -171,3 +171,20 @@ func TestRequestedQuarantineStaysUndrained(t *testing.T) {
 		s.after(3*time.Minute, s.runs("web"), s.switchOff(q, "False", "default/web"))
 	})
 }
+
+func TestHoldKeepsRolloutsOffAQuarantinedNode(t *testing.T) {
+	onServer(t, func(s *server) {
+		s.begin(fatalXid)
+		q := s.quarantine(needsPart)
+		hold := s.request(s.node, "[{hold: {}}]")
+		s.await("the hold", s.history(s.node, needsPart, "OnHold/*"))
+		s.rollOut(s.node)
+		s.after(10*time.Minute, s.switchOff(q, "True"))
+		s.assertBoots(0)
+
+		s.end(fatalXid)
+		s.replaceGPU(1)
+		s.patch(hold, "{released: true}")
+		s.returns(q, fettlev1alpha1.ReleasedPartReplaced)
+	})
+}

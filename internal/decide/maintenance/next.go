@@ -56,8 +56,8 @@ type Input struct {
 	// Unreported is true if the agent has reported work from a boot for which it has not reported health yet.
 	Unreported bool
 
-	// OtherWork is true if a rollout or another Maintenance works on a quarantined node.
-	OtherWork bool
+	// OtherWork is true if a rollout or another Maintenance works on a quarantined node. Busy leaves out a hold, which runs nothing.
+	OtherWork, Busy bool
 	// Superseded is the result of IsSuperseded.
 	Superseded bool
 	// Pods and Hardware describe a quarantined node. Each is nil if it is not known.

@@ -43,7 +43,7 @@ func (v *view) switchOff() (_ metav1.ConditionStatus, reason, message string) {
 		return metav1.ConditionUnknown, PodsUnknown, unknown + pods.Fill(maxPodsLeft)
 	case !pods.Drained():
 		return metav1.ConditionFalse, PodsRemain, unsafe + pods.Fill(maxPodsLeft)
-	case v.OtherWork:
+	case v.Busy:
 		return metav1.ConditionFalse, WorkInProgress, unsafe + "a rollout or another Maintenance works on the node"
 	case Rechecking(v.m) != nil:
 		return metav1.ConditionFalse, WorkInProgress, unsafe + "the node is being verified, and takes pods if it passes"

@@ -16,7 +16,7 @@ type OpenFault struct {
 	Subjects []string `json:"subjects,omitempty"`
 }
 
-// openFaults returns the saved faults that nobody has repaired, and those that the node reports now. A reboot can hide a saved
+// openFaults returns the saved faults that are not repaired, and those that the node reports now. A reboot can hide a saved
 // fault, so that stays until its part is replaced, or a release fails and the node reports why. health may be zero.
 func (o *Objects) openFaults(health maintenance.Health, quarantines []*fettlev1alpha1.Maintenance) (open []OpenFault) {
 	var current []OpenFault

@@ -28,7 +28,8 @@ func (r *nodeReconciler) quarantineInput(ctx context.Context, in maintenance.Inp
 	m := in.Maintenance
 	history := r.o.Ledger.HistoryOf(r.node.Name)
 	in.Superseded = maintenance.IsSuperseded(m, history)
-	in.OtherWork = maintenance.HasOtherWork(m, history) || r.isInRollout()
+	in.Busy = maintenance.HasOtherWork(m, slices.DeleteFunc(slices.Clone(history), maintenance.IsOnHold)) || r.isInRollout()
+	in.OtherWork = in.Busy || maintenance.HasOtherWork(m, history)
 	in.Stop = r.yieldReason(planner.Work{Kind: planner.UrgentRepair}) // no pass evaluates a finished Maintenance, and the node takes no pods
 	in.Cordoned = r.node.Spec.Unschedulable
 	in.Progress = view.ProgressOf(r.work, fettlev1alpha1.MaintenanceWork)
