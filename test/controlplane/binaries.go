@@ -7,7 +7,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -131,29 +130,5 @@ func link(ctx context.Context, log io.Writer, name, kubernetes string) (string, 
 
 // compile returns a directory with the binaries of a module, in the version that binaries/go.mod pins.
 func compile(ctx context.Context, log io.Writer, name, module string, packages ...string) (string, error) {
-	root, err := RepoRoot()
-	if err != nil {
-		return "", err
-	}
-	source := filepath.Join(root, "test", "controlplane", "binaries")
-	version, err := pinnedVersion(filepath.Join(source, "go.mod"), module)
-	if err != nil {
-		return "", err
-	}
-	return cache.Get(ctx, "compiled", name+"-"+version, func(ctx context.Context, dir string) error {
-		fmt.Fprintf(log, "compiling %s %s (first use only)\n", name, version)
-		return programs.Go(ctx, source, "build", append([]string{"-o", dir}, packages...)...)
-	})
-}
-
-func pinnedVersion(gomod, module string) (string, error) {
-	text, err := os.ReadFile(gomod)
-	if err != nil {
-		return "", fmt.Errorf("read pinned versions: %w", err)
-	}
-	match := regexp.MustCompile(`(?m)^(?:require)?\s*` + regexp.QuoteMeta(module) + ` (v\S+)`).FindSubmatch(text)
-	if match == nil {
-		return "", fmt.Errorf("read pinned versions: %s must require %s", gomod, module)
-	}
-	return string(match[1]), nil
+	return programs.Pinned{Name: name, Dir: "test/controlplane/binaries", Module: module}.Compile(ctx, log, packages...)
 }
