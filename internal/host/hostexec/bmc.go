@@ -19,16 +19,7 @@ import (
 // sendBMCArgument, followed by the path of a socket, makes this binary run sendBMC and exit.
 const sendBMCArgument = "fettle-send-bmc"
 
-func init() {
-	if len(os.Args) != 3 || os.Args[1] != sendBMCArgument {
-		return
-	}
-	if err := sendBMC(os.Args[2]); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		os.Exit(1)
-	}
-	os.Exit(0)
-}
+func init() { serveIfInvokedWith(sendBMCArgument, sendBMC) }
 
 // OpenBMC has the host's systemd run this binary, which opens the BMC's device and sends the open file back. Kubernetes
 // cannot grant a pod one device without a device plugin, so the alternative is a privileged pod on every node. ctx must

@@ -69,6 +69,18 @@ func runService(ctx context.Context, host *hostfs.Root, bus *systemd.Bus, s subp
 	return readOutcome(dir, cmp.Or(s.Output, subprocess.DefaultOutput)), nil
 }
 
+// serveIfInvokedWith calls serve and exits if this process was started with the argument and the path of a socket.
+func serveIfInvokedWith(argument string, serve func(socketPath string) error) {
+	if len(os.Args) != 3 || os.Args[1] != argument {
+		return
+	}
+	if err := serve(os.Args[2]); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+	os.Exit(0)
+}
+
 // writableRunDir prefers this process's own mount of the host's runDir to the one below the read-only root.
 func writableRunDir(host *hostfs.Root) string {
 	own, ownErr := os.Stat(runDir)

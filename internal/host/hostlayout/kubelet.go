@@ -2,8 +2,10 @@ package hostlayout
 
 import (
 	"cmp"
+	"os"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
@@ -62,6 +64,28 @@ func KubeletFlags(host *hostfs.Root) map[string]string {
 		return readArgsFile(host, p.value("kubelet-args-file"))
 	}
 	return readRancher(host, "k3s", p).kubeletFlags()
+}
+
+// KubeletEnvironment returns the environment and the working directory of the running kubelet. It needs CAP_SYS_PTRACE, and
+// returns nothing if they are unknown.
+func KubeletEnvironment(host *hostfs.Root) (env []string, dir string) {
+	p, found := findProcess(host, kubeletProcesses, func(p process) bool { return p.hasTrustedEnvironment(host) })
+	if !found {
+		return nil, ""
+	}
+	// Both calls fail if the kubelet has just exited.
+	content, _ := host.ReadFile(p.dir + "/environ")
+	dir, _ = os.Readlink(host.Path(p.dir + "/cwd"))
+	// A process that changes its title may overwrite this memory.
+	return slices.DeleteFunc(strings.Split(string(content), "\x00"), func(entry string) bool { return !strings.Contains(entry, "=") }), dir
+}
+
+// hasTrustedEnvironment excludes setuid binaries and containers. They run as root with variables that another user chose.
+func (p process) hasTrustedEnvironment(host *hostfs.Root) bool {
+	binary, binaryErr := os.Stat(host.Path(p.dir + "/exe"))
+	root, rootErr := os.Stat(host.Path(p.dir + "/root"))
+	hostRoot, hostErr := os.Stat(host.Path("/"))
+	return cmp.Or(binaryErr, rootErr, hostErr) == nil && binary.Mode()&os.ModeSetuid == 0 && os.SameFile(root, hostRoot)
 }
 
 // readArgsFile returns the kubelet's flags from the file that MicroK8s passes to kubelite, or nil if there is no such file. It

@@ -16,6 +16,8 @@ import (
 type process struct {
 	name string
 	args []string
+	// dir is its directory in /proc.
+	dir string
 }
 
 // lastFound maps a search to the directory in /proc where it last succeeded. It is only a hint, which saves listing all processes.
@@ -67,7 +69,7 @@ func readProcess(host *hostfs.Root, dir string, names []string) (process, bool) 
 	if _, exists := host.Stat(dir); !rootOnHost.Match(status) && (!errors.Is(err, fs.ErrNotExist) || exists != nil) {
 		return process{}, false
 	}
-	return process{name: name, args: strings.Split(string(cmdline), "\x00")}, true
+	return process{name: name, args: strings.Split(string(cmdline), "\x00"), dir: dir}, true
 }
 
 // values returns every value of a flag that has one of the names. The flag may have one dash or two.

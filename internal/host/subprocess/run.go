@@ -40,6 +40,8 @@ type Spec struct {
 	Argv []string
 	// Env holds NAME=value entries in addition to Environment. For duplicate names, the last entry wins.
 	Env []string
+	// OnlyEnv leaves out Environment.
+	OnlyEnv bool
 	// Dir is the working directory. It defaults to "/".
 	Dir string
 	// Root is the root directory of the command, which Argv and Dir are relative to. Any other than "/" needs
@@ -64,9 +66,13 @@ func (s Spec) dir() string {
 
 // environment returns the environment without duplicate names, because binaries differ in which duplicate they use.
 func (s Spec) environment() []string {
-	var env []string
+	lists := [][]string{s.Env}
+	if !s.OnlyEnv {
+		lists = append(lists, Environment)
+	}
+	env := []string{} // nil would select the environment of this process
 	seen := map[string]bool{}
-	for _, list := range [][]string{s.Env, Environment} {
+	for _, list := range lists {
 		for i := len(list) - 1; i >= 0; i-- {
 			if name, _, _ := strings.Cut(list[i], "="); !seen[name] {
 				seen[name], env = true, append(env, list[i])

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/fettle-dev/fettle/internal/host/systemd"
 	"github.com/fettle-dev/fettle/internal/packages/image"
 )
 
@@ -46,7 +47,6 @@ providers:
   args: [/etc/cloud.json, --also=/etc/cloud.json]
   env: [{name: PROFILE, value: gpu}]
 `, registry))
-	n.write("/etc/cloud.json", "host file")
 	n.write(plugin, "#!/bin/sh -e\n"+script)
 }
 
@@ -81,8 +81,35 @@ func TestCredentialProviderPlugin(t *testing.T) {
 		n.write("/etc/pki/tls/certs/ca-bundle.crt", "trust store")
 		n.runKubelet(wildcard, `set -x
 [ "$(cat)" = '{"apiVersion":"credentialprovider.kubelet.k8s.io/v1","image":"`+s.address+`/org/package","kind":"CredentialProviderRequest"}' ]
-[ "$PROFILE, $(cat "$1"), $(cat "${2#--also=}"), $(cat "$SSL_CERT_FILE")" = "gpu, host file, host file, trust store" ]
+[ "$PROFILE, $*, $(cat "$SSL_CERT_FILE")" = "gpu, /etc/cloud.json --also=/etc/cloud.json, trust store" ]
 `+respond(wildcard, "s3cret"))
+		must(t, n.pull(s.address, ""))
+	})
+	t.Run("gets the environment only of the host's own kubelet", func(t *testing.T) {
+		for _, tc := range []struct {
+			mode                os.FileMode
+			root, environ, want string
+		}{
+			{0o755, "/", "REGION=eu\x00PROFILE=other\x00", "eu,gpu,"},
+			{0o755, "/", "\x00\x00", ",gpu,/root"},
+			{0o755 | os.ModeSetuid, "/", "REGION=eu\x00", ",gpu,/root"},
+			{0o755, "/opt", "REGION=eu\x00", ",gpu,/root"},
+		} {
+			n := newNode(t)
+			n.runKubelet(s.address, `echo "<$REGION,$PROFILE,$HOME>" >&2; exit 1`)
+			n.write("/proc/812/environ", tc.environ)
+			n.write("/proc/812/exe", "")
+			must(t, os.Chmod(n.Host.Path("/proc/812/exe"), tc.mode))
+			must(t, os.Symlink(n.Host.Path(tc.root), n.Host.Path("/proc/812/root")))
+			wantError(t, n.pull(s.address, ""), "<"+tc.want+">")
+		}
+	})
+	t.Run("runs as a child if systemd is unreachable", func(t *testing.T) {
+		n := newNode(t)
+		n.Systemd = systemd.NewBus(n.Host.Path("/missing"))
+		n.runKubelet(s.address, "exit 1")
+		wantError(t, n.pull(s.address, ""), plugin, "run it on the host")
+		n.runKubelet(s.address, respond(s.address, "s3cret"))
 		must(t, n.pull(s.address, ""))
 	})
 	t.Run("is tried after expired and invalid Docker credentials", func(t *testing.T) {

@@ -143,54 +143,41 @@ func (n Node) runPlugin(ctx context.Context, binary string, p provider, reposito
 	return image.NewCredentials(response.Auth), nil
 }
 
-// execute runs a plugin as a child process, or on the host if it needs libraries or an interpreter that a pod lacks.
+// execute runs a plugin on the host. If that is not possible, it runs it as a child process, which is enough for a static
+// binary that needs only the network.
 func (n Node) execute(ctx context.Context, binary string, p provider, request []byte) subprocess.Outcome {
-	program, err := hostexec.Inspect(n.Host, binary)
-	if err != nil {
-		return subprocess.Outcome{Err: err}
+	plugin := hostexec.Plugin{Argv: append([]string{binary}, p.Args...), DefaultEnv: defaultPluginEnv(), Stdin: request, Output: maxResponse}
+	for _, variable := range p.Env {
+		plugin.Env = append(plugin.Env, variable.Name+"="+variable.Value)
 	}
-	spec := func(argv []string, translate func(string) string) subprocess.Spec {
-		for _, arg := range p.Args {
-			argv = append(argv, translate(arg))
-		}
-		return subprocess.Spec{Key: "credential-provider\x00" + binary, Argv: argv, Env: n.pluginEnv(p, translate), Stdin: request, Output: maxResponse}
+	if n.Systemd == nil {
+		return n.executeAsChild(ctx, plugin)
 	}
-	asChild := func() subprocess.Outcome { return subprocess.Run(ctx, spec(program.Argv, n.translatePath)) }
-	if program.Static || n.Host.IsProcessRoot() {
-		return asChild()
+	outcome, err := plugin.RunOnHost(ctx, n.Host, n.Systemd)
+	if err == nil {
+		return outcome
 	}
-	return hostexec.Run(ctx, n.Host, n.Systemd, spec([]string{binary}, func(value string) string { return value }), asChild)
+	if outcome = n.executeAsChild(ctx, plugin); outcome.Exit != 0 && ctx.Err() == nil {
+		outcome.Err = fmt.Errorf("run it on the host: %w", err)
+	}
+	return outcome
 }
 
-// pluginEnv returns the environment of a plugin: the host's trust store, the agent's proxy settings, and the provider's own variables.
-func (n Node) pluginEnv(p provider, translate func(string) string) (env []string) {
-	if file, _ := n.trustStore(); file != "" {
-		env = append(env, "SSL_CERT_FILE="+translate(file))
+func (n Node) executeAsChild(ctx context.Context, plugin hostexec.Plugin) subprocess.Outcome {
+	file, _ := n.trustStore() // the agent's image has none
+	if resolved, err := n.Host.Resolve(file); file != "" && err == nil {
+		plugin.Env = append([]string{"SSL_CERT_FILE=" + n.Host.Path(resolved)}, plugin.Env...)
 	}
+	return plugin.RunAsChild(ctx, n.Host)
+}
+
+// defaultPluginEnv returns an environment with root's home directory and the agent's proxy settings.
+func defaultPluginEnv() []string {
+	env := slices.Concat(subprocess.Environment, []string{"HOME=/root"})
 	for _, variable := range []string{"HTTPS_PROXY", "HTTP_PROXY", "NO_PROXY", "https_proxy", "http_proxy", "no_proxy"} {
 		if value, ok := os.LookupEnv(variable); ok {
 			env = append(env, variable+"="+value)
 		}
 	}
-	for _, variable := range p.Env {
-		env = append(env, variable.Name+"="+translate(variable.Value))
-	}
 	return env
-}
-
-// translatePath translates the path of a host file, alone or as the value of a --flag, into the path that this process
-// opens it by. In a pod a static plugin runs in the agent's container, and the one for ACR gets /etc/kubernetes/azure.json
-// as an argument.
-func (n Node) translatePath(value string) string {
-	if flag, file, ok := strings.Cut(value, "="); ok && strings.HasPrefix(flag, "-") {
-		return flag + "=" + n.translatePath(file)
-	}
-	if !path.IsAbs(value) || n.Host.IsProcessRoot() {
-		return value
-	}
-	resolved, err := n.Host.Resolve(value)
-	if _, missing := n.Host.Stat(value); err != nil || missing != nil {
-		return value
-	}
-	return n.Host.Path(resolved)
 }
