@@ -29,6 +29,7 @@ The agent:
   work.images.credentialsFile: path
   work.images.caFile: path
   work.images.ignoreNodeSettings: bool
+  work.images.ignoreSignatures: bool
   work.images.maxSize: string
   work.images.maxEntries: int; at least 1
   work.images.reserve: string

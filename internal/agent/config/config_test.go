@@ -213,7 +213,7 @@ func TestEveryScalarHasAVariableAndAFlag(t *testing.T) {
 		"work.images.reserve": "2Gi", "work.defaults.stageTimeout": "2h", "work.defaults.retries": "5", "work.defaults.failedTTL": "3h", "work.defaults.gracefulShutdown": "4s",
 		"work.defaults.cpuRequest": "100m", "work.defaults.cpuLimit": "2", "work.defaults.memoryRequest": "64Mi", "work.defaults.memoryLimit": "1Gi", "work.recheck.interval": "1h",
 		"work.recheck.reapply": "true", "work.healthLimit": "1m", "work.ignoreInhibitors": "true", "work.images.caFile": "/a", "work.images.ignoreNodeSettings": "true",
-		"work.reapplyOnReboot": "true",
+		"work.reapplyOnReboot": "true", "work.images.ignoreSignatures": "true",
 	}
 	names := map[string][2]string{
 		"nodeName": {"FETTLE_NODE_NAME", "node-name"}, "kubeconfig": {"FETTLE_KUBECONFIG", "kubeconfig"}, "stateDir": {"FETTLE_STATE_DIR", "state-dir"}, "hostRoot": {"FETTLE_HOST_ROOT", "host-root"}, "profile": {"FETTLE_PROFILE", "profile"},
@@ -233,6 +233,7 @@ func TestEveryScalarHasAVariableAndAFlag(t *testing.T) {
 		"work.images.credentialsFile":    {"FETTLE_WORK_IMAGES_CREDENTIALS_FILE", "work-images-credentials-file"},
 		"work.images.caFile":             {"FETTLE_WORK_IMAGES_CA_FILE", "work-images-ca-file"},
 		"work.images.ignoreNodeSettings": {"FETTLE_WORK_IMAGES_IGNORE_NODE_SETTINGS", "work-images-ignore-node-settings"},
+		"work.images.ignoreSignatures":   {"FETTLE_WORK_IMAGES_IGNORE_SIGNATURES", "work-images-ignore-signatures"},
 		"work.images.maxSize":            {"FETTLE_WORK_IMAGES_MAX_SIZE", "work-images-max-size"},
 		"work.images.maxEntries":         {"FETTLE_WORK_IMAGES_MAX_ENTRIES", "work-images-max-entries"},
 		"work.images.reserve":            {"FETTLE_WORK_IMAGES_RESERVE", "work-images-reserve"},

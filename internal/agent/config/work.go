@@ -38,13 +38,14 @@ type Work struct {
 
 // Images configures how package images are pulled.
 type Images struct {
-	Mirrors         []Mirror     `key:"mirrors" doc:"mirrors to try before the registry, in order"`
-	CredentialsFile string       `key:"credentialsFile" doc:"file with pull credentials in the format of ~/.docker/config.json; it is read at every pull" is:"abspath"`
-	CAFile          string       `key:"caFile" doc:"PEM file on the host with CA certificates of registries, trusted in addition to the host's; it is read at every pull" is:"abspath"`
-	IgnoreNode      bool         `key:"ignoreNodeSettings" doc:"do not use the registry settings of containerd or CRI-O, the node's Docker credentials or the kubelet's credential provider plugins"`
-	MaxSize         probes.Bytes `key:"maxSize" doc:"maximum unpacked size of an image"`
-	MaxEntries      int          `key:"maxEntries" doc:"maximum number of files and directories in an image" min:"1"`
-	Reserve         probes.Bytes `key:"reserve" doc:"space to keep free on the file system of the state directory"`
+	Mirrors          []Mirror     `key:"mirrors" doc:"mirrors to try before the registry, in order"`
+	CredentialsFile  string       `key:"credentialsFile" doc:"file with pull credentials in the format of ~/.docker/config.json; it is read at every pull" is:"abspath"`
+	CAFile           string       `key:"caFile" doc:"PEM file on the host with CA certificates of registries, trusted in addition to the host's; it is read at every pull" is:"abspath"`
+	IgnoreNode       bool         `key:"ignoreNodeSettings" doc:"do not use the registry settings of containerd or CRI-O, the node's Docker credentials or the kubelet's credential provider plugins; CRI-O's policy.json still applies"`
+	IgnoreSignatures bool         `key:"ignoreSignatures" doc:"run images for which CRI-O's policy.json requires a signature, which the agent cannot verify; images that it rejects stay rejected"`
+	MaxSize          probes.Bytes `key:"maxSize" doc:"maximum unpacked size of an image"`
+	MaxEntries       int          `key:"maxEntries" doc:"maximum number of files and directories in an image" min:"1"`
+	Reserve          probes.Bytes `key:"reserve" doc:"space to keep free on the file system of the state directory"`
 }
 
 // Mirror is a mirror of an image registry.

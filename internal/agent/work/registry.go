@@ -6,6 +6,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/authn"
 	"github.com/google/go-containerregistry/pkg/name"
 
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/agent/config"
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
 	"github.com/fettle-dev/fettle/internal/host/systemd"
@@ -15,7 +16,11 @@ import (
 
 // newRegistry builds the image registry settings from the configuration. Credentials from the cluster take precedence.
 func newRegistry(c config.Images, host *hostfs.Root, bus *systemd.Bus, version string, cache *specCache) image.Registry {
-	r := image.Registry{UserAgent: "fettle-nodeagent/" + version, Node: nodeconfig.Node{Host: host, Systemd: bus, CAFile: c.CAFile, TrustOnly: c.IgnoreNode}}
+	node := nodeconfig.Node{
+		Host: host, Systemd: bus, CAFile: c.CAFile, TrustOnly: c.IgnoreNode,
+		Namespace: fettlev1alpha1.InstallNamespace, IgnoreSignatures: c.IgnoreSignatures,
+	}
+	r := image.Registry{UserAgent: "fettle-nodeagent/" + version, Node: node}
 	for _, m := range c.Mirrors {
 		r.Mirrors = append(r.Mirrors, image.Mirror{Registry: m.Registry, Endpoint: m.Endpoint})
 	}

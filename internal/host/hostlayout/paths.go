@@ -45,12 +45,19 @@ const (
 	containerdConfig    = "/etc/containerd/config.toml"
 	crioConfig          = "/etc/crio/crio.conf"
 	crioDropIns         = "/etc/crio/crio.conf.d"
+	crioPolicyDir       = "/etc/crio/policies"
 	registriesConfig    = "/etc/containers/registries.conf"
 	registriesDropIns   = "/etc/containers/registries.conf.d"
 	storageConfig       = "/etc/containers/storage.conf"
 	vendorStorageConfig = "/usr/share/containers/storage.conf"
 	dockerConfig        = "/etc/docker/daemon.json"
 )
+
+// defaultPolicies are where CRI-O searches for its image policy if its settings name none, in order.
+var defaultPolicies = []string{"/root/.config/containers/policy.json", "/etc/containers/policy.json", "/usr/share/containers/policy.json"}
+
+// crioEnvFiles hold variables for CRI-O's systemd unit.
+var crioEnvFiles = []string{"/etc/default/crio", "/etc/sysconfig/crio"}
 
 // Default directories for images and logs.
 const (

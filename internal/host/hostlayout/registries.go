@@ -72,15 +72,18 @@ type CRIORegistries struct {
 	AuthFile string
 }
 
+func hasContainerd(host *hostfs.Root) bool {
+	return slices.ContainsFunc(containerdConfigs(host), func(c containerdLayout) bool { return mayExist(host, c.file) })
+}
+
 // FindCRIORegistries returns nothing on a host with another runtime, where registries.conf belongs to Podman.
 func FindCRIORegistries(host *hostfs.Root) CRIORegistries {
 	socket := canonical(host, RuntimeSocket(host))
-	hasContainerd := slices.ContainsFunc(containerdConfigs(host), func(c containerdLayout) bool { return mayExist(host, c.file) })
-	if socket == "" && !hasContainerd {
+	if socket == "" && !hasContainerd(host) {
 		socket = crioSocket
 	}
 	_, crio := readCRIO(host)
-	if socket != crioSocket && socket != canonical(host, crio.socket) {
+	if !crio.listensAt(host, socket) {
 		return CRIORegistries{}
 	}
 	return CRIORegistries{Files: append([]string{registriesConfig}, glob(host, registriesDropIns, "*.conf")...), AuthFile: crio.authFile}

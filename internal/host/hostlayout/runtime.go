@@ -129,7 +129,15 @@ func readRuntimeAt(host *hostfs.Root, socket string) Runtime {
 }
 
 // crioPaths holds the settings of CRI-O that Runtime lacks.
-type crioPaths struct{ socket, authFile string }
+type crioPaths struct {
+	socket, authFile  string
+	policy, policyDir crioSetting
+}
+
+// listensAt reports whether a canonical socket is CRI-O's.
+func (c crioPaths) listensAt(host *hostfs.Root, socket string) bool {
+	return socket == crioSocket || socket != "" && socket == canonical(host, c.socket)
+}
 
 // readCRIO reads the flags of CRI-O, its configuration with the drop-in files, and storage.conf.
 func readCRIO(host *hostfs.Root) (r Runtime, paths crioPaths) {
@@ -144,7 +152,9 @@ func readCRIO(host *hostfs.Root) (r Runtime, paths crioPaths) {
 			Root, ImageStore string
 			API              struct{ Listen string }
 			Image            struct {
-				AuthFile string `toml:"global_auth_file"`
+				AuthFile  string `toml:"global_auth_file"`
+				Policy    string `toml:"signature_policy"`
+				PolicyDir string `toml:"signature_policy_dir"`
 			}
 			Network struct {
 				NetworkDir string   `toml:"network_dir"`
@@ -169,6 +179,8 @@ func readCRIO(host *hostfs.Root) (r Runtime, paths crioPaths) {
 	})
 	paths.socket = cmp.Or(p.value("listen"), config.CRIO.API.Listen, crioSocket)
 	paths.authFile = cleanAbsolute(cmp.Or(p.value("global-auth-file"), config.CRIO.Image.AuthFile))
+	paths.policy = crioSetting{flag: p.value("signature-policy"), config: config.CRIO.Image.Policy}
+	paths.policyDir = crioSetting{flag: p.value("signature-policy-dir"), config: config.CRIO.Image.PolicyDir}
 	return r, paths
 }
 

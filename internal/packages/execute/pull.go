@@ -91,7 +91,13 @@ func (s *execution) pull(ctx context.Context) (release func(), err error) {
 		ref.Digest = ""
 		learned = ""
 	}
-	if release, ok := s.useStoredImage(ref.Digest); ok {
+	if err := s.checkImagePolicy(ref); err != nil {
+		if release, ok := s.useImageToFinish(); ok {
+			return release, nil
+		}
+		return nil, err
+	}
+	if release, ok := s.useAcceptedImage(ref.Digest); ok {
 		return release, nil
 	}
 	before, same := s.previousDigest(ref)
@@ -112,7 +118,7 @@ func (s *execution) pull(ctx context.Context) (release func(), err error) {
 		if learned != "" {
 			return nil, err
 		}
-		if release, ok := s.useStoredImage(before); ok && ctx.Err() == nil {
+		if release, ok := s.useAcceptedImage(before); ok && ctx.Err() == nil {
 			s.TaskLog(s.work, s.task).Warn("cannot look up image, using the cached one", "digest", before, "error", err)
 			return release, nil
 		}

@@ -46,6 +46,9 @@ func (e *Executor) Recheck(ctx context.Context, request RecheckRequest) (Recheck
 		Executor: e, work: request.Work, task: request.Task, pkg: request.Work.Packages[request.Task.Name],
 		unpacked: &image.Unpacked{Digest: request.Digest}, isRecheck: true,
 	}
+	if err := s.checkImagePolicy(s.pkg.Image); err != nil {
+		return Recheck{}, err
+	}
 	s.timeout = s.pkg.StageTimeout
 	s.startedAt = s.Uptime()
 	if s.timeout <= 0 {

@@ -28,6 +28,8 @@ type Node interface {
 	Hosts(registry string) ([]Host, error)
 	// Credentials returns the node's credentials for a repository, in the order to try them. It may return some with an error.
 	Credentials(ctx context.Context, repository name.Repository) ([]authn.Authenticator, error)
+	// CheckPolicy returns an error unless the node may run an image that has these sources.
+	CheckPolicy(sources []Source) error
 }
 
 // ErrBlocked means that the node's settings forbid every location of an image.

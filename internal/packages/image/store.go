@@ -61,6 +61,8 @@ type imageMetadata struct {
 type Unpacked struct {
 	// Root is the directory that the image was unpacked into. Callers must not modify it.
 	Root string
+	// Name is the reference by which the image was first pulled.
+	Name string
 	// Pinned and Digest have the same meaning as in Image.
 	Pinned, Digest string
 	// Env is the environment from the image's configuration, as NAME=value.
@@ -108,7 +110,7 @@ func (s *Store) Get(digest string) (*Unpacked, bool) {
 	if err != nil || json.Unmarshal(content, &a) != nil {
 		return nil, false
 	}
-	return &Unpacked{Root: filepath.Join(s.imagePath(digest), rootDir), Pinned: a.Pinned, Digest: digest, Env: a.Env, NoUninstall: a.NoUninstall}, true
+	return &Unpacked{Root: filepath.Join(s.imagePath(digest), rootDir), Name: a.Name, Pinned: a.Pinned, Digest: digest, Env: a.Env, NoUninstall: a.NoUninstall}, true
 }
 
 // lockDigest waits until no other goroutine is unpacking the digest, and locks it until release is called.

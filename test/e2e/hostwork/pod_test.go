@@ -92,11 +92,30 @@ func containerProperties(t *testing.T, without string) (properties []string) {
 	return properties
 }
 
-// fromAPod checks that the agent can apply a package with only the privileges that the DaemonSet's manifest grants.
-func fromAPod(t *testing.T, m *clusterNode) {
+// preparePod stops the agent's unit and creates the root directory of its container.
+func (m *clusterNode) preparePod() {
 	m.run("systemctl disable --now " + unit + "; rm -rf /var/lib/fettle; mkdir -p /srv/image/host /srv/image/run/dbus /srv/image/run/fettle /srv/image/proc /srv/image/dev /srv/image/etc/fettle " +
 		"/srv/image/var/lib/fettle /srv/image/var/lib/skyhook /srv/image/var/log/skyhook /srv/image/usr/bin /var/lib/fettle /var/lib/skyhook /var/log/skyhook /run/fettle; " +
 		"cp /usr/bin/nodeagent /usr/bin/fettle-step /srv/image/usr/bin/")
+}
+
+// startPod runs the agent as the unit "pod".
+func (m *clusterNode) startPod(t *testing.T) {
+	agent := "[Service]\nExecStart=/usr/bin/nodeagent run --config=/etc/fettle/nodeagent.yaml\n" + strings.Join(containerProperties(t, ""), "\n") + "\n"
+	if err := m.WriteFile(t.Context(), "/etc/systemd/system/pod.service", agent, 0o644); err != nil {
+		t.Fatal(err)
+	}
+	m.run("systemctl daemon-reload; systemctl start pod")
+	t.Cleanup(func() {
+		if t.Failed() {
+			t.Log(m.run("journalctl --no-pager --unit=pod | tail -50"))
+		}
+	})
+}
+
+// fromAPod checks that the agent can apply a package with only the privileges that the DaemonSet's manifest grants.
+func fromAPod(t *testing.T, m *clusterNode) {
+	m.preparePod()
 	preflight := func(t *testing.T, without, need string) (ok bool, detail string) {
 		t.Helper()
 		args := []string{"systemd-run", "--quiet", "--pipe", "--wait"}
@@ -137,16 +156,7 @@ func fromAPod(t *testing.T, m *clusterNode) {
 			t.Errorf("%s: %s", need, detail)
 		}
 	}
-	agent := "[Service]\nExecStart=/usr/bin/nodeagent run --config=/etc/fettle/nodeagent.yaml\n" + strings.Join(containerProperties(t, ""), "\n") + "\n"
-	if err := m.WriteFile(t.Context(), "/etc/systemd/system/pod.service", agent, 0o644); err != nil {
-		t.Fatal(err)
-	}
-	m.run("systemctl daemon-reload; systemctl start pod")
-	t.Cleanup(func() {
-		if t.Failed() {
-			t.Log(m.run("journalctl --no-pager --unit=pod | tail -50"))
-		}
-	})
+	m.startPod(t)
 	work := m.admittedWork("r1", "one", v1alpha1.Interrupt{Type: v1alpha1.InterruptNoop})
 	work.NodeWright, work.UID = "pod", "another"
 	work.Admission.Drained = true

@@ -20,12 +20,16 @@ import (
 // Node implements image.Node for a host.
 type Node struct {
 	Host *hostfs.Root
-	// Systemd runs the plugins that cannot run in a pod. It may be nil.
+	// Systemd runs plugins on the host. It may be nil.
 	Systemd *systemd.Bus
 	// CAFile is a PEM file on the host with more CA certificates to trust. It may be empty.
 	CAFile string
-	// TrustOnly turns off everything but Roots.
+	// TrustOnly turns off everything but Roots and CheckPolicy.
 	TrustOnly bool
+	// Namespace selects one of CRI-O's policies for single namespaces.
+	Namespace string
+	// IgnoreSignatures accepts images for which CRI-O's policy requires a signature.
+	IgnoreSignatures bool
 }
 
 // Roots returns the CA certificates of the host, of this process's own environment and of CAFile. If the host has no trust
