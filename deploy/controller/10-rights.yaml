@@ -24,6 +24,10 @@ rules:
   - apiGroups: [fettle.dev]
     resources: [noderecords]
     verbs: [update]
+  # Whether a NodePool lists the taint of autoTaintNewNodes.
+  - apiGroups: [karpenter.sh]
+    resources: [nodepools]
+    verbs: [get]
   # One Host per Node.
   - apiGroups: [fettle.dev]
     resources: [hosts]

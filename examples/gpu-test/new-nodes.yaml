@@ -1,4 +1,5 @@
 # Tests each GPU node that has the runtime-required taint, before that is removed. It drains no node, and tests no other.
+# Under Karpenter, list that taint in startupTaints of the NodePool; see docs/guides/new-nodes.md.
 apiVersion: nodewright.nvidia.com/v1alpha1
 kind: NodeWright
 metadata:

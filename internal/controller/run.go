@@ -44,6 +44,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/controller/webhook"
 	"github.com/fettle-dev/fettle/internal/controller/work/drain"
 	"github.com/fettle-dev/fettle/internal/controller/work/ledger"
+	"github.com/fettle-dev/fettle/internal/decide/newnodes"
 )
 
 // cacheSyncTimeout is practically unlimited, so that the caches wait out an API server outage.
@@ -201,6 +202,7 @@ func newRESTMapper() apimeta.RESTMapper {
 	mapper.Add(fettlev1alpha1.GroupVersion.WithKind("RepairPolicy"), apimeta.RESTScopeRoot)
 	mapper.Add(nodewrightv1alpha1.GroupVersion.WithKind("NodeWright"), apimeta.RESTScopeRoot)
 	mapper.Add(nodewrightv1alpha1.GroupVersion.WithKind("DeploymentPolicy"), apimeta.RESTScopeRoot)
+	mapper.Add(newnodes.NodePoolKind, apimeta.RESTScopeRoot)
 	mapper.Add(takeover.DefinitionKind, apimeta.RESTScopeRoot)
 	mapper.Add(readinessv1alpha1.GroupVersion.WithKind("NodeReadinessRule"), apimeta.RESTScopeRoot)
 	return mapper

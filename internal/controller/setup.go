@@ -217,7 +217,7 @@ func (s *setup) addComponents(ctx context.Context) error {
 		return err
 	}
 	n := &node.Reconciler{
-		Cache: caches, Client: c, Writer: writer, Rules: rules, Observations: observations, Tracker: tracker,
+		Cache: caches, Client: c, Live: s.mgr.GetAPIReader(), Writer: writer, Rules: rules, Observations: observations, Tracker: tracker,
 		Status: status, Events: queue, Metrics: s.metrics, Log: s.o.Log.WithName("nodes"),
 		Work: node.NodeWrightMetadata{Settings: s.o.nodeMetaSettings()},
 	}

@@ -47,3 +47,9 @@ var GPUHardware = []string{
 	"XidResetRequired", "XidRebootRequired", "XidFatal",
 	"AMDGPULost", "NeuronHardwareError",
 }
+
+// DriverPending names the fatal reasons that a sound node reports until its drivers, and the services that need them, are installed.
+var DriverPending = []string{
+	"DriverNotLoaded", "GPUNotDriven", "DeviceNodeMissing", "NVMLLibraryMissing", "DriverLibraryMismatch", "NVMLFailed", "DriverVersionNotAccepted",
+	"FabricManagerDown", "FabricNotReady", "InfiniBandDevicesMissing", "CSIDriverMissing",
+}

@@ -89,7 +89,7 @@ func (a *agent) newHardware() *fettlev1alpha1.HostHardware {
 
 func (a *agent) newSerial() string {
 	a.serials++
-	return fmt.Sprintf("%s-part-%d", a.name, a.serials)
+	return fmt.Sprintf("%.40s-part-%d", a.name, a.serials) // the CRD allows 64 characters
 }
 
 // ChangeHardware changes the hardware that node i reports. It needs Options.GPUs.

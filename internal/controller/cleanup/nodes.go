@@ -78,7 +78,7 @@ func cleanNode(ctx context.Context, c client.Client, name string, facts nodeFact
 		if err := c.Get(ctx, key, node); err != nil {
 			return err
 		}
-		if _, own := nodemeta.OwnCordon(node); own {
+		if node.Annotations[nodemeta.CordonRecord] != "" {
 			if err := c.Get(ctx, key, &facts.work); ignoreMissing(err) != nil {
 				return fmt.Errorf("read its HostWork: %w", err)
 			}

@@ -10,6 +10,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/capacity"
+	"github.com/fettle-dev/fettle/internal/decide/newnodes"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/taints"
@@ -54,8 +55,11 @@ func planNode(current *corev1.Node, facts nodeFacts) nodePlan {
 	record := taints.ReadRecord(node)
 	node.Spec.Taints = slices.DeleteFunc(node.Spec.Taints, func(t corev1.Taint) bool {
 		_, owned := record[taints.ID{Key: t.Key, Effect: t.Effect}]
-		return owned
+		return owned || nodemeta.IsFailedTaint(t)
 	})
+	plan.endSkippedCordon(current)
+	delete(node.Annotations, newnodes.FailureAnnotation)
+	delete(node.Annotations, nodemeta.FirstServedAnnotation)
 	delete(node.Annotations, taints.RecordAnnotation)
 	delete(node.Annotations, taints.EvaluatedByAnnotation)
 	delete(node.Annotations, taints.BootAnnotation)
@@ -137,6 +141,23 @@ func (p *nodePlan) planCordon(facts *nodeFacts) {
 		}
 	}
 	node.Spec.Unschedulable = false
+	removeCordonRecords(node)
+}
+
+// endSkippedCordon cordons a node that loses the taint which took the place of its cordon, so that planCordon decides on it.
+func (p *nodePlan) endSkippedCordon(current *corev1.Node) {
+	var d nodemeta.Decision
+	d.KeepClosed(current, p.node)
+	if d.Unschedulable != nil {
+		p.node.Spec.Unschedulable = true
+		restore(p.node.Annotations, d.Annotations)
+	} else if _, skipped := nodemeta.SkippedCordon(p.node); skipped {
+		removeCordonRecords(p.node)
+	}
+}
+
+func removeCordonRecords(node *corev1.Node) {
+	nodeWrights, _ := nodemeta.OwnCordon(node)
 	delete(node.Annotations, nodemeta.CordonRecord)
 	delete(node.Annotations, fettlev1alpha1.MaintenanceAnnotation)
 	for _, name := range nodeWrights {

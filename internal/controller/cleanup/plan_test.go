@@ -161,3 +161,21 @@ func TestPlanRemovesOnlyOwnSignsOfMaintenance(t *testing.T) {
 		t.Error(diff)
 	}
 }
+
+func TestPlanOfNewNodeWithoutCordon(t *testing.T) {
+	for key, wantCordon := range map[string]bool{runtimeRequired.Key: false, "readiness.k8s.io/network": true} {
+		node := &corev1.Node{
+			ObjectMeta: metav1.ObjectMeta{Name: "n", Annotations: map[string]string{
+				taints.RecordAnnotation: `[{"key":"readiness.k8s.io/network","effect":"NoSchedule","rules":["u"]}]`,
+				nodemeta.CordonRecord:   "taint:" + key, nodewrightv1alpha1.CordonAnnotation("tuning"): "true",
+				nodemeta.FirstServedAnnotation: "never:", "fettle.dev/startup-failure": "{}",
+			}},
+			Spec: corev1.NodeSpec{Taints: []corev1.Taint{{Key: key, Effect: "NoSchedule"}, {Key: nodemeta.FailedTaintKey, Effect: "NoSchedule"}}},
+		}
+		plan := planNode(node, nodeFacts{runtimeRequired: runtimeRequired})
+		got := []any{plan.node.Spec.Unschedulable, len(plan.node.Annotations) > 0, slices.ContainsFunc(plan.node.Spec.Taints, nodemeta.IsFailedTaint), len(plan.blocks)}
+		if diff := cmp.Diff([]any{wantCordon, wantCordon, false, 1}, got); diff != "" {
+			t.Errorf("with the taint %s: %s", key, diff)
+		}
+	}
+}

@@ -1,7 +1,6 @@
 package node
 
 import (
-	"maps"
 	"sync"
 	"time"
 
@@ -14,6 +13,8 @@ import (
 	"github.com/fettle-dev/fettle/internal/controller/nodewriter"
 	"github.com/fettle-dev/fettle/internal/decide/capacity"
 	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
+	"github.com/fettle-dev/fettle/internal/decide/newnodes"
+	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/taints"
 )
 
@@ -37,28 +38,34 @@ type serviceState struct {
 	uid    types.UID
 	gpus   int
 	served bool
+	// joined is true if this leader saw the node join.
+	joined bool
 	// last is the node's latest outage, if any.
 	last *capacity.Entry
 }
 
 // outageInput is what the decision needs besides the Node.
 type outageInput struct {
-	host  *fettlev1alpha1.Host
-	rules *taints.Rules
+	host     *fettlev1alpha1.Host
+	rules    *taints.Rules
+	settings nodemeta.Settings
 	// isNew is true if the node has just joined, so that the absence of taints means nothing yet.
 	isNew bool
 	now   time.Time
 }
 
-// addToChange adds the node's log to a change, if the node will have another state after it.
+// addToChange adds the node's log and its first service to a change, if the node will have another state after it.
 func (o *Outages) addToChange(change nodewriter.Change, node *corev1.Node, in outageInput) nodewriter.Change {
 	n, gpus := o.read(node, in)
 	n.Served = n.Served || !in.isNew && n.TakesPods()
+	before := n
 	n.Node = change.Preview(node)
+	service := newnodes.Service{Before: before, After: n, Host: in.host, Joined: in.isNew || o.stateOf(node).joined, Settings: in.settings}
+	if value := service.FirstServed(in.now); value != "" {
+		change = change.WithAnnotation(nodemeta.FirstServedAnnotation, &value)
+	}
 	if value := n.Log.Record(n.Why(in.now), gpus, in.now); value != "" {
-		annotations := map[string]*string{capacity.LogAnnotation: &value}
-		maps.Copy(annotations, change.Annotations)
-		change.Annotations = annotations
+		change = change.WithAnnotation(capacity.LogAnnotation, &value)
 	}
 	return change
 }
@@ -68,6 +75,7 @@ func (o *Outages) observe(node *corev1.Node, in outageInput) time.Duration {
 	n, gpus := o.read(node, in)
 	why := n.Why(in.now)
 	state := serviceState{uid: node.UID, gpus: gpus, served: n.Served || why == capacity.Why{}}
+	state.joined = in.isNew || o.stateOf(node).joined
 	if entries := n.Log.Entries; len(entries) > 0 {
 		state.last = new(entries[len(entries)-1])
 	}
@@ -82,13 +90,17 @@ func (o *Outages) observe(node *corev1.Node, in outageInput) time.Duration {
 	return 0
 }
 
-func (o *Outages) read(node *corev1.Node, in outageInput) (_ capacity.Node, gpus int) {
+func (o *Outages) stateOf(node *corev1.Node) serviceState {
 	o.mu.Lock()
-	state := o.nodes[node.Name]
-	o.mu.Unlock()
-	if state.uid != node.UID {
-		state = serviceState{}
+	defer o.mu.Unlock()
+	if state := o.nodes[node.Name]; state.uid == node.UID {
+		return state
 	}
+	return serviceState{}
+}
+
+func (o *Outages) read(node *corev1.Node, in outageInput) (_ capacity.Node, gpus int) {
+	state := o.stateOf(node)
 	if hoststatus.BelongsTo(in.host, node) {
 		gpus = hosts.GPUs(in.host)
 	}

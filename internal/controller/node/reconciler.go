@@ -35,6 +35,7 @@ import (
 type Reconciler struct {
 	Cache        cache.Cache
 	Client       client.Client
+	Live         client.Reader
 	Writer       *nodewriter.Writer
 	Rules        *readiness.Rules
 	Observations *readiness.ObservationCache
@@ -50,6 +51,7 @@ type Reconciler struct {
 	Work NodeWrightMetadata
 
 	arrivals    arrivalTimes
+	extraNodes  extraNodes
 	hostCreator hosts.Creator
 	queue       atomic.Pointer[workqueue.TypedRateLimitingInterface[reconcile.Request]]
 }
@@ -153,14 +155,18 @@ func (n *Reconciler) write(ctx context.Context, node *corev1.Node, host *fettlev
 		return node, work, 0, err
 	}
 	var decision taints.Decision
+	var isNew bool
 	written, err := n.Writer.Write(ctx, node, func(node *corev1.Node) nodewriter.Change {
 		observed := n.Observations.Observe(node, rules, agent, time.Now())
 		decision = taints.Decide(node, rules, observed)
-		work = n.Work.decide(node, decision)
-		return n.Outages.addToChange(mergeChanges(decision, work), node, outageInput{host: host, rules: rules, isNew: observed.New, now: observed.Now})
+		isNew = observed.New
+		want := n.desiredWork(ctx, node)
+		work = n.Work.decide(node, want, decision)
+		change := n.addStartupFailure(mergeChanges(decision, work), node, host, rules, want)
+		return n.Outages.addToChange(change, node, outageInput{host: host, rules: rules, settings: n.Work.Settings, isNew: isNew, now: observed.Now})
 	})
 	if written.UID != "" { // a failed read returns only the name
-		again = n.Outages.observe(written, outageInput{host: host, rules: rules, now: time.Now()})
+		again = n.Outages.observe(written, outageInput{host: host, rules: rules, isNew: isNew, now: time.Now()})
 	}
 	n.enqueueAll(n.Observations.RecordDecision(written, rules, decision))
 	if ctx.Err() == nil {
@@ -175,6 +181,9 @@ func (n *Reconciler) write(ctx context.Context, node *corev1.Node, host *fettlev
 	}
 	n.countWrite(ctx, node, decision, rules, since)
 	n.reportWork(node, written, work)
+	if nodemeta.IsUninitialized(written) {
+		again = earliestRequeue(again, startupInterval)
+	}
 	if !decision.Due.IsZero() {
 		again = earliestRequeue(again, max(time.Until(decision.Due), time.Millisecond))
 	}

@@ -25,16 +25,13 @@ type NodeWrightMetadata struct {
 }
 
 // decide returns the changes that NodeWrights require on a node, on top of the taints that the rules have decided.
-func (w NodeWrightMetadata) decide(node *corev1.Node, rules taints.Decision) nodemeta.Decision {
+func (w NodeWrightMetadata) decide(stored *corev1.Node, want nodemeta.Desired, rules taints.Decision) nodemeta.Decision {
 	if w.Desired == nil {
 		return nodemeta.Decision{}
 	}
-	if rules.TaintsChanged {
-		tainted := *node
-		tainted.Spec.Taints = rules.Taints
-		node = &tainted
-	}
-	decision := nodemeta.Decide(node, w.Desired(node), w.Settings)
+	node := mergeChanges(rules, nodemeta.Decision{}).Preview(stored)
+	decision := nodemeta.Decide(node, want, w.Settings)
+	decision.KeepClosed(stored, node)
 	decision.RecordForeignCordon(node, time.Now())
 	return decision
 }
@@ -75,7 +72,7 @@ func (n *Reconciler) reportWork(was, written *corev1.Node, decision nodemeta.Dec
 	if was.ResourceVersion == written.ResourceVersion {
 		return
 	}
-	for _, note := range decision.Notes {
+	for _, note := range append(startupNotes(was, written), decision.Notes...) {
 		n.Log.Info(note.Message, "node", was.Name)
 		n.Events.Add(events.Event{
 			Regarding: readiness.NodeReference(written), Type: note.Type, Reason: note.Reason, Action: note.Action, Note: note.Message, At: time.Now(),

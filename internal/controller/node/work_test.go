@@ -20,7 +20,7 @@ func TestMergeChangesCombinesTaints(t *testing.T) {
 		return nodemeta.Desired{NodeWrights: []nodemeta.NodeWright{{Name: "tuning", Acknowledged: true, Complete: true, RuntimeRequired: true, Status: nodewrightv1alpha1.StatusComplete}}}
 	}}
 	rules := taints.Decision{Taints: []corev1.Taint{runtime, held}, TaintsChanged: true, Annotations: map[string]*string{taints.RecordAnnotation: new("x")}}
-	change := mergeChanges(rules, w.decide(node, rules))
+	change := mergeChanges(rules, w.decide(node, w.Desired(node), rules))
 	if !change.TaintsChanged || !slices.Equal(change.Taints, []corev1.Taint{held}) {
 		t.Errorf("got taints %v, want only the rule's taint", change.Taints)
 	}
@@ -30,7 +30,7 @@ func TestMergeChangesCombinesTaints(t *testing.T) {
 	if !slices.Equal(node.Spec.Taints, []corev1.Taint{runtime, left}) {
 		t.Errorf("the input node was modified: %v", node.Spec.Taints)
 	}
-	if change := mergeChanges(rules, NodeWrightMetadata{}.decide(node, rules)); !slices.Equal(change.Taints, rules.Taints) || len(change.Labels) > 0 {
+	if change := mergeChanges(rules, NodeWrightMetadata{}.decide(node, nodemeta.Desired{}, rules)); !slices.Equal(change.Taints, rules.Taints) || len(change.Labels) > 0 {
 		t.Errorf("without NodeWrights: got %+v, want only the rules' changes", change)
 	}
 }

@@ -29,6 +29,14 @@ func (c Change) Empty() bool {
 	return !c.TaintsChanged && len(c.Annotations) == 0 && len(c.Labels) == 0 && c.Unschedulable == nil
 }
 
+// WithAnnotation returns a change that also sets an annotation, or removes it if the value is nil.
+func (c Change) WithAnnotation(key string, value *string) Change {
+	annotations := map[string]*string{key: value}
+	maps.Copy(annotations, c.Annotations)
+	c.Annotations = annotations
+	return c
+}
+
 // Preview returns a node with the taints, the cordon and the annotations that it has after the change. It must not be modified.
 func (c Change) Preview(node *corev1.Node) *corev1.Node {
 	if c.Empty() {

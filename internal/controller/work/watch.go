@@ -15,6 +15,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller/hosts"
 	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
+	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/view"
 )
 
@@ -119,7 +120,8 @@ func (c *Controller) nodeChanged(before, after any) {
 	if !okBefore || !okAfter {
 		return
 	}
-	availabilityChanged := previous.Spec.Unschedulable != current.Spec.Unschedulable || view.IsReady(previous) != view.IsReady(current)
+	availabilityChanged := previous.Spec.Unschedulable != current.Spec.Unschedulable || view.IsReady(previous) != view.IsReady(current) ||
+		nodemeta.NeverServed(previous) != nodemeta.NeverServed(current)
 	ownerChanged := !sameForeignWork(previous, current) ||
 		previous.Annotations[fettlev1alpha1.MaintenanceAnnotation] != current.Annotations[fettlev1alpha1.MaintenanceAnnotation]
 	needsPass := previous.UID != current.UID || availabilityChanged || ownerChanged || !maps.Equal(previous.Labels, current.Labels)

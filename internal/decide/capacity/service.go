@@ -20,6 +20,7 @@ const kubernetesPrefix = "node.kubernetes.io/"
 // problemPrefixes start the keys of taints with which Kubernetes, readiness rules and autoscalers take a node out of service.
 var problemPrefixes = []string{
 	kubernetesPrefix, "node.cloudprovider.kubernetes.io/", "readiness.k8s.io/", "karpenter.sh/", "ToBeDeletedByClusterAutoscaler",
+	nodemeta.FailedTaintKey,
 }
 
 // TakesPods reports whether a node is in service. problems is the result of ProblemTaints.

@@ -202,6 +202,8 @@ func (n Node) whyTainted(problems []corev1.Taint, previous Why) (all []Why) {
 			outlasting = cmp.Or(previous, notReady)
 		case strings.HasPrefix(t.Key, kubernetesPrefix):
 			all = append(all, fault(t.Key))
+		case nodemeta.IsFailedTaint(t): // another taint has the cause
+			outlasting = cmp.Or(previous, ruleNotMet)
 		case IsRuntimeRequired(t):
 			all = append(all, runtimeRequired)
 		default:

@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/record"
 )
 
@@ -134,7 +135,7 @@ func (b *recordsBuilder) add(m *fettlev1alpha1.Maintenance) {
 		if stored.Key != "" {
 			b.entries = append(b.entries, stored)
 		}
-		if entry := (nodeEntry{Record: earlier, Name: m.Name}); b.node.Spec.Unschedulable && entry.keepsNode() {
+		if entry := (nodeEntry{Record: earlier, Name: m.Name}); nodemeta.IsClosed(b.node) && entry.keepsNode() {
 			b.keepCordon(&entry)
 		}
 		return
@@ -177,8 +178,8 @@ func updatedEntry(stored nodeEntry, m *fettlev1alpha1.Maintenance) nodeEntry {
 // addMissing keeps the entry of an object that is gone, for as long as the object may return.
 func (b *recordsBuilder) addMissing(entry nodeEntry) {
 	entry.Gone = cmp.Or(entry.Gone, &b.now)
-	entry.Released = entry.Released || entry.keepsNode() && !b.node.Spec.Unschedulable
-	cordoned := entry.keepsNode() && b.node.Spec.Unschedulable
+	entry.Released = entry.Released || entry.keepsNode() && !nodemeta.IsClosed(b.node)
+	cordoned := entry.keepsNode() && nodemeta.IsClosed(b.node)
 	switch {
 	case cordoned && !entry.Released:
 		b.keepCordon(&entry)

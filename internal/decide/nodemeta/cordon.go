@@ -13,7 +13,7 @@ import (
 // CordonRecord is the annotation that records who cordoned a node. It is present while Fettle needs the node cordoned.
 const CordonRecord = "fettle.dev/cordoned"
 
-// Values of CordonRecord. Any other value is treated like others.
+// Values of CordonRecord, besides those with skippedPrefix. Any other value is treated like others.
 const (
 	// ours means that Fettle cordoned a schedulable node. It is uncordoned when no NodeWright needs the cordon any
 	// more.
@@ -36,9 +36,9 @@ func cordonOwner(key string) (name string, found bool) {
 	return strings.CutPrefix(key, nodewrightv1alpha1.LegacyCordonPrefix)
 }
 
-// Cordoned reports whether a node is cordoned for the given NodeWright.
+// Cordoned reports whether a node is cordoned for the given NodeWright, in the sense of IsClosed.
 func Cordoned(node *corev1.Node, nodeWright string) bool {
-	return node.Spec.Unschedulable && node.Annotations[nodewrightv1alpha1.CordonAnnotation(nodeWright)] == annotationTrue
+	return IsClosed(node) && node.Annotations[nodewrightv1alpha1.CordonAnnotation(nodeWright)] == annotationTrue
 }
 
 // OwnCordon returns the sorted NodeWright names in the node's cordon annotations, and whether Fettle may lift the cordon.
@@ -79,19 +79,13 @@ func (d *decisionBuilder) cordon(want Desired, after bool) {
 	}
 	switch {
 	case wanted && !cordoned:
-		if record != "" && d.hasKnownCordonOwner(Desired{NodeWrights: want.NodeWrights}) {
-			d.note(noteUncordoned)
-		}
-		d.setUnschedulable(true)
-		if record = ours; kept {
-			record = others
-		}
+		record = d.closeNode(want, kept)
 	case wanted && record == "":
 		record = others
 	case wanted:
 	case cordoned && want.Foreign: // the other controller may rely on the cordon that it found
 	case d.hasUnknownCordonOwner(), want.Maintenance == nil && d.node.Annotations[fettlev1alpha1.MaintenanceAnnotation] != "":
-		if !cordoned { // a later cordon would not be Fettle's
+		if !cordoned && !d.skipsCordon() { // a later cordon would not be Fettle's
 			record = others
 		}
 	default:
@@ -112,11 +106,32 @@ func (d *decisionBuilder) cordon(want Desired, after bool) {
 	d.annotate(RuntimeCordonAnnotation, value)
 }
 
+// closeNode keeps pods off a schedulable node, and returns its CordonRecord. kept is true if a user must uncordon it.
+func (d *decisionBuilder) closeNode(want Desired, kept bool) (record string) {
+	if key := d.taintForCordon(want); key != "" && !kept {
+		return skippedPrefix + key
+	}
+	wasCordoned := d.node.Annotations[CordonRecord] != "" && !d.skipsCordon()
+	if wasCordoned && d.hasKnownCordonOwner(Desired{NodeWrights: want.NodeWrights}) {
+		d.note(noteUncordoned)
+	}
+	d.setUnschedulable(true)
+	if kept {
+		return others
+	}
+	return ours
+}
+
+func (d *decisionBuilder) skipsCordon() bool {
+	_, skipped := SkippedCordon(d.node)
+	return skipped
+}
+
 // maintenanceCordons reports whether a Maintenance needs the cordon. A person may uncordon an ignored node, unless a
 // Maintenance that a user requested is active on it.
 func (d *decisionBuilder) maintenanceCordons(m *Maintenance, active bool) bool {
 	uncordoned := m.Cordon != "" && !d.node.Spec.Unschedulable && d.node.Annotations[fettlev1alpha1.MaintenanceAnnotation] == m.Cordon
-	if !uncordoned {
+	if !uncordoned || d.skipsCordon() {
 		return m.Cordon != ""
 	}
 	if (!active || m.Repair) && nodewrightv1alpha1.IsIgnored(d.node.Labels) {

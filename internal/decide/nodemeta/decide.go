@@ -28,6 +28,8 @@ type Desired struct {
 	Now time.Time
 	// Foreign is true while another controller works on the node. A cordon is then not lifted.
 	Foreign bool
+	// MayLaunch reports whether Fettle may make Karpenter launch another node in place of this one. A call reserves a slot.
+	MayLaunch func() bool
 	// Maintenance and Disruption are nil if they are not known.
 	Maintenance *Maintenance
 	Disruption  *Disruption

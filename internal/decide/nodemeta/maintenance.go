@@ -14,6 +14,8 @@ type Maintenance struct {
 	Cordon string
 	// Repair is true if that Maintenance is an active repair.
 	Repair bool
+	// Requested is true if a user has requested one of the Maintenances that need the cordon.
+	Requested bool
 	// Quarantine is the message of the node's quarantine, or empty if it has none.
 	Quarantine string
 	// Records is the value of MaintenanceRecordsAnnotation.
@@ -41,9 +43,9 @@ const (
 	Drained               = "Drained"
 )
 
-// CordonedFor reports whether a node is cordoned for the given Maintenance.
+// CordonedFor reports whether a node is cordoned for the given Maintenance, in the sense of IsClosed.
 func CordonedFor(node *corev1.Node, maintenance string) bool {
-	return node.Spec.Unschedulable && node.Annotations[fettlev1alpha1.MaintenanceAnnotation] == maintenance
+	return IsClosed(node) && node.Annotations[fettlev1alpha1.MaintenanceAnnotation] == maintenance
 }
 
 // lifecycleStatus returns the status of a condition that others write too, and whether Fettle has set it.
@@ -104,7 +106,7 @@ func (d *decisionBuilder) setLifecycle(conditionType string, holds bool) {
 
 // IsGoingDown reports whether a node is being drained or has been drained, so that it can reboot or be switched off at any time.
 func IsGoingDown(node *corev1.Node) bool {
-	return node.Spec.Unschedulable && (statusOf(node, DrainInProgress) == corev1.ConditionTrue || IsDrained(node))
+	return IsClosed(node) && (statusOf(node, DrainInProgress) == corev1.ConditionTrue || IsDrained(node))
 }
 
 // IsDrained reports whether the condition Drained is True.

@@ -23,8 +23,11 @@ var (
 	noteUncordonedMaintenance = Note{corev1.EventTypeWarning, "UncordonedInMaintenance", "Cordon", "the node was uncordoned and has been cordoned again; to return it to service, release or cancel the Maintenance "}
 )
 
+// NoteStartupFailed is the event of FailedTaintKey.
+var NoteStartupFailed = Note{corev1.EventTypeWarning, "StartupFailed", "Taint", "tainted the failed new node, so that Karpenter launches another; it costs money until you fix or delete it. Cause: "}
+
 // Notes lists all event templates. They are documented in docs/reference/nodes.md.
-var Notes = []Note{noteTainted, noteUncordoned, noteUncordonedMaintenance, noteKept, noteWithheld, noteEdited}
+var Notes = []Note{noteTainted, noteUncordoned, noteUncordonedMaintenance, noteKept, noteWithheld, noteEdited, NoteStartupFailed}
 
 func (d *decisionBuilder) note(n Note, about ...string) {
 	n.Message += strings.Join(about, ", ")

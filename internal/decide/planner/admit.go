@@ -211,7 +211,7 @@ func (a *admitter) admitMembers(r *Rollout, compartments []compartmentState, o *
 			continue
 		}
 		if r.Disrupts {
-			a.take(m.Node, inProgress)
+			a.take(m.Node, rollingOut)
 			a.budgeted[m.Node] = true
 		}
 		free.slots--

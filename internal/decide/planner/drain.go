@@ -7,6 +7,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/observed"
 )
 
@@ -44,7 +45,7 @@ func Drain(d DrainInput) Step {
 // Uncordoned reports whether another client has uncordoned a drained node. The caller must then run RecordUndrained
 // before any other action.
 func Uncordoned(a *fettlev1alpha1.Admission, node *corev1.Node) bool {
-	return a.Drained && node != nil && !node.Spec.Unschedulable
+	return a.Drained && node != nil && !nodemeta.IsClosed(node)
 }
 
 func (d *DrainInput) phase() Phase {

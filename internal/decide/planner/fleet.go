@@ -50,6 +50,10 @@ type Node struct {
 	Closed string
 	// New is true if the node has the runtime-required taint.
 	New bool
+	// NeverServed is true if the node has taken no pods since it joined. Its absence costs no capacity.
+	NeverServed bool
+	// Multiplies is true if a rollout may have to cordon the node, so that Karpenter launches another that needs the same work.
+	Multiplies bool
 	// Foreign describes how another controller works on the node, or is empty.
 	Foreign string
 	// Notice describes work that another controller has announced without a date, or is empty.

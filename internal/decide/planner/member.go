@@ -8,6 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/taints"
 	"github.com/fettle-dev/fettle/internal/decide/tolerations"
 )
@@ -52,6 +53,7 @@ func BlockingTaint(node *corev1.Node, tolerated []nodewrightv1alpha1.Toleration,
 		switch {
 		case t.Effect != corev1.TaintEffectNoSchedule && t.Effect != corev1.TaintEffectNoExecute,
 			t.Key == corev1.TaintNodeUnschedulable,
+			nodemeta.IsFailedTaint(t),
 			started && (t.Key == corev1.TaintNodeNotReady || t.Key == corev1.TaintNodeUnreachable),
 			matchesAny(t, ours),
 			slices.ContainsFunc(tolerated, func(by nodewrightv1alpha1.Toleration) bool {

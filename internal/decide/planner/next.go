@@ -10,6 +10,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 )
 
 // AdmissionTime is how long an admission permits disruptive work to start. An admission in use is renewed when a third
@@ -235,7 +236,13 @@ func (n *nodeView) unclaimed() bool {
 
 // yields reports whether the node is released instead of being drained. Work that has started on a drained node runs to its end.
 func (n *nodeView) yields() bool {
-	return n.Yield && n.open && n.needsDrain() && !n.admission.Drained && !n.interrupting() && !n.agentFailed() && !n.stopped()
+	return (n.Yield || n.lostExemption()) && n.open && n.needsDrain() && !n.admission.Drained && !n.interrupting() && !n.agentFailed() && !n.stopped()
+}
+
+// lostExemption reports whether the node was admitted before it had ever served, and so without a check of the cluster budget, and
+// has taken pods since.
+func (n *nodeView) lostExemption() bool {
+	return n.open && n.Node != nil && n.admission.Picked.Time.Before(nodemeta.ServedFrom(n.Node))
 }
 
 // becameDisruptive reports whether the node was admitted for work without an interrupt, and so without a check of the
@@ -321,7 +328,7 @@ func (n *nodeView) cordoned() bool {
 
 // StaysSchedulable reports whether a node is ignored and has no cordon, so that no rollout may cordon it.
 func StaysSchedulable(node *corev1.Node) bool {
-	return !node.Spec.Unschedulable && nodewrightv1alpha1.IsIgnored(node.Labels)
+	return !nodemeta.IsClosed(node) && nodewrightv1alpha1.IsIgnored(node.Labels)
 }
 
 // keepsCordon reports whether the node is cordoned and its agent has stopped requesting the drain, as it does while on
@@ -352,7 +359,7 @@ func (n *nodeView) phase() Phase {
 // have its work withdrawn.
 func (n *nodeView) cordonDeferred() bool {
 	if n.obsolete() || n.yields() {
-		return n.Node != nil && !n.Node.Spec.Unschedulable
+		return n.Node != nil && !nodemeta.IsClosed(n.Node)
 	}
 	return n.drain.waitsBeforeCordon()
 }

@@ -26,17 +26,27 @@ const (
 	disrupted
 	// inProgress means that work returns the node by itself.
 	inProgress
+	// rollingOut means that this work is a rollout.
+	rollingOut
 )
 
+// isExempt reports whether a node neither needs nor spends the budget. Only the budget limits a rollout that multiplies nodes.
+func (n *Node) isExempt(inRollout bool) bool {
+	return n.NeverServed && (!inRollout || !n.Multiplies)
+}
+
 func (u *usage) add(index int, n *Node, as impact) {
+	if as >= disrupted && n.ControlPlane {
+		u.controlPlane = append(u.controlPlane, index)
+	}
+	if n.isExempt(as == rollingOut) {
+		return
+	}
 	if !u.unavailable[index] {
 		u.unavailable[index] = true
 		u.count++
 	}
-	if as >= disrupted && n.ControlPlane {
-		u.controlPlane = append(u.controlPlane, index)
-	}
-	if as == inProgress && !n.Quarantined && !n.StaysOnHold { // both outlast the work
+	if as >= inProgress && !n.Quarantined && !n.StaysOnHold { // both outlast the work
 		u.domains[n.Domain]++
 		u.returning[index] = true
 	}
@@ -80,7 +90,7 @@ func (a *admitter) countUnavailable() {
 			for _, m := range r.Members {
 				switch {
 				case m.State == Working:
-					a.count(m.Node, inProgress)
+					a.count(m.Node, rollingOut)
 					a.budgeted[m.Node] = a.budgeted[m.Node] || !m.Unknown
 				case m.State == Failed && !m.Released: // counts even if not cordoned: after a repair it resumes without a budget check
 					a.count(m.Node, disrupted)
@@ -119,7 +129,7 @@ func (a *admitter) overBudget(c candidate) bool {
 
 // isFree reports whether a candidate needs no budget. A cordon does not pay for work that overtakes a parked node.
 func (a *admitter) isFree(c candidate) bool {
-	if a.fleet.Budget == nil || a.hasBudget(c) {
+	if a.fleet.Budget == nil || a.hasBudget(c) || c.isExempt(c.kind == DisruptiveRollout) {
 		return true
 	}
 	if c.kind.Urgent() || c.Parking.State != NotParked {

@@ -7,6 +7,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/parts"
 )
 
@@ -54,7 +55,7 @@ func hasSpread(n *Node, m *fettlev1alpha1.Maintenance) bool {
 // mayEraseFault reports whether other work has cordoned a node, and so may reboot it. A hold runs nothing, but its user may.
 func (e *evaluation) mayEraseFault(n *Node) bool {
 	working := n.InRollout || slices.ContainsFunc(e.History[n.Node.Name], (*fettlev1alpha1.Maintenance).Active)
-	return working && n.Node.Spec.Unschedulable
+	return working && nodemeta.IsClosed(n.Node)
 }
 
 // markFaultsDuringWork marks the repairs of a node that would otherwise end when other work erases their fault.

@@ -99,6 +99,10 @@ func (v *builder) notes(kind string) []Note {
 	if source := sources[kind]; source != nil && (kind != Ready || len(notes) == 0) {
 		notes = append(notes, source()...)
 	}
+	// Other warnings must not hide this reason, nor truncate its command.
+	if urgent := slices.IndexFunc(notes, func(n Note) bool { return n.Reason == StartupTaintMissing }); urgent >= 0 {
+		return notes[urgent : urgent+1]
+	}
 	return notes
 }
 

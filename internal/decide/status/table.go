@@ -69,6 +69,8 @@ const (
 
 	Unsealed = "Unsealed"
 
+	StartupTaintMissing = "StartupTaintMissing"
+
 	Invalid  = "Invalid"
 	TooLarge = "TooLarge"
 	// Denied means that the API server rejects the controller's write of a plan.
@@ -159,8 +161,10 @@ var Conditions = []Condition{
 	}},
 	{Type: DeploymentPolicyNotFound, Description: "the DeploymentPolicy does not exist; no node is admitted", Event: DeploymentPolicyNotFound, Reasons: singleReason(DeploymentPolicyNotFound, reasons.Fatal,
 		"`spec.deploymentPolicy` names a policy that does not exist", "create the policy, or correct the name")},
-	{Type: SpecWarning, Description: "the NodeWright is valid, but has a probable mistake", Event: SpecWarning, Reasons: singleReason(SpecWarning, reasons.Info,
-		"a field, an annotation or the ignore label of a selected node has no effect, or an unlikely value", "change what the message names")},
+	{Type: SpecWarning, Description: "the NodeWright is valid, but has a probable mistake", Event: SpecWarning, Reasons: reasons.Table{
+		{Name: SpecWarning, Severity: reasons.Info, Description: "a field, an annotation or the ignore label of a selected node has no effect, or an unlikely value", Action: "change what the message names"},
+		{Name: StartupTaintMissing, Severity: reasons.Fatal, Description: "`autoTaintNewNodes` is set, and the NodePool of a selected node lacks the taint in `startupTaints`, so Karpenter keeps launching nodes", Action: "run the command in the message; see [Karpenter](../guides/new-nodes.md#karpenter)"},
+	}},
 	{Type: TaintNotTolerable, Description: "selected nodes have taints that the NodeWright does not tolerate", Reasons: singleReason(TaintNotTolerable, reasons.Degraded,
 		"nodes have taints that neither Fettle nor `additionalTolerations` tolerates", "add a toleration, or remove the taint")},
 	{Type: NodesIgnored, Description: "selected nodes have the ignore label", Reasons: singleReason(NodesIgnored, reasons.Info,

@@ -56,7 +56,7 @@ func (c *Cluster) DueAt(t time.Time) {
 func (c *Cluster) Fleet(stillAdmitted func(*corev1.Node) bool) planner.Fleet {
 	policy := c.Snapshot.Disruption
 	windows := c.Snapshot.Calendar.At(c.Now)
-	f := planner.Fleet{Stop: c.Stop, Pause: c.Snapshot.Pause, Budget: budget(policy, len(c.Nodes)), Nodes: make([]planner.Node, len(c.Nodes))}
+	f := planner.Fleet{Stop: c.Stop, Pause: c.Snapshot.Pause, Budget: budget(policy, countServed(c.Nodes)), Nodes: make([]planner.Node, len(c.Nodes))}
 	for i, n := range c.Nodes {
 		lease, expires := c.ForeignLease(n.Name, c.Now)
 		c.DueAt(expires)
@@ -92,6 +92,8 @@ func (s *Settings) Node(n *corev1.Node, lease string, unready planner.Unready, n
 		ForeignCordon: ForeignCordon(n, now),
 		Tainted:       len(unready) > 0 && planner.Tainted(n, s.NodeMeta.Own()...), // it parses JSON, and only the objects need it
 	}
+	node.NeverServed = nodemeta.NeverServed(n)
+	node.Multiplies = nodemeta.NodePool(n) != "" && (!node.New || !nodemeta.IsUninitialized(n))
 	node.OnlyCordoned = nodemeta.CordonedForWork(n) && !node.NotReady && node.Foreign == ""
 	return node
 }
@@ -110,6 +112,16 @@ func IsReady(n *corev1.Node) bool {
 		}
 	}
 	return false
+}
+
+// countServed returns the base of a percentage in the budget. New nodes do not spend the budget, so they must not raise it.
+func countServed(nodes []*corev1.Node) (count int) {
+	for _, n := range nodes {
+		if !nodemeta.NeverServed(n) {
+			count++
+		}
+	}
+	return count
 }
 
 // budget converts a disruption policy to a number of nodes. It returns nil if there is no policy.

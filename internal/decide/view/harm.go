@@ -43,7 +43,7 @@ func (c *Cluster) HarmFleet(
 
 func (c *Cluster) workerOn(n *corev1.Node) harm.Worker {
 	switch lease, _ := c.ForeignLease(n.Name, c.Now); {
-	case n.Spec.Unschedulable && !nodemeta.HasForeignCordon(n):
+	case nodemeta.IsClosed(n) && !nodemeta.HasForeignCordon(n):
 		return harm.Fettle
 	case n.Spec.Unschedulable, lease != "", ForeignSign(n) != "":
 		return harm.Others

@@ -56,7 +56,7 @@ func (o *Objects) summarizeNode(node *corev1.Node, host *fettlev1alpha1.Host, ho
 		reach = last.blame(reach)
 	}
 	findings := []Node{healthFinding(host), reach, work}
-	if work.Verdict != Updating || !node.Spec.Unschedulable { // packages are expected to cause taints
+	if work.Verdict != Updating || !nodemeta.IsClosed(node) { // packages are expected to cause taints
 		findings = append(findings, o.taintFinding(node, problems))
 	}
 	if node.Spec.Unschedulable {

@@ -162,7 +162,7 @@ func (o *Objects) waits(nw *nodewrightv1alpha1.NodeWright) []Wait {
 				continue
 			}
 		case status.HealthGatePending, status.NodesIgnored, status.SpecWarning:
-			w.NeedsPerson = false
+			w.NeedsPerson = c.Reason == status.StartupTaintMissing
 		case status.PolicyHolds:
 			w.NeedsPerson = c.Reason == string(planner.FleetStopped) || c.Reason == string(planner.BudgetSpent) && !o.anyInProgress()
 		case status.DrainBlocked:

@@ -13,6 +13,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/breaker"
+	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/status"
 )
 
@@ -91,7 +92,7 @@ const (
 func (o *Objects) Status(hints Hints) Status {
 	nodes := o.Summarize()
 	s := Status{
-		Pause: o.Pause(), Components: o.Components(), Leader: o.leader(), AgentVersions: o.AgentVersions(), Budget: o.budget(nodes),
+		Pause: o.Pause(), Components: o.Components(), Leader: o.leader(), AgentVersions: o.AgentVersions(), Budget: o.budget(),
 		Nodes: NodeCounts{Total: len(nodes), Verdicts: map[Verdict]int{}}, Rules: []Rule{}, Rollouts: o.rolloutsWithoutNodes(), Problems: []Problem{},
 		RepairPolicies: o.ListRepairPolicies(), Maintenances: map[fettlev1alpha1.MaintenancePhase]int{}, Windows: o.Windows(),
 		Expected: []Problem{}, Warnings: o.movedPartWarnings(hints),
@@ -109,12 +110,15 @@ func (o *Objects) Status(hints Hints) Status {
 	down.addFleet(&s, hints)
 	down.addComponents(&s, hints)
 	down.addRepairs(&s, hints)
+	o.addStartups(&s, hints)
 	o.addNodes(&s, nodes, hints)
 	s.Expected = append(s.Expected, downtimes(nodes, hints)...)
 	down.addRules(&s, hints)
 	for i := range s.Rollouts {
 		r := &s.Rollouts[i]
-		needsPerson := func(w Wait) bool { return w.NeedsPerson && !o.hasEnded(w) && !down.explainsWait(r.Name, w) }
+		needsPerson := func(w Wait) bool {
+			return w.NeedsPerson && !multipliesNodes(w) && !o.hasEnded(w) && !down.explainsWait(r.Name, w)
+		}
 		drains := func(w Wait) bool { return w.Type == status.DrainBlocked && !w.NeedsPerson }
 		s.Problems = append(s.Problems, firstWait(r, needsPerson, hints)...)
 		s.Expected = append(s.Expected, firstWait(r, drains, hints)...)
@@ -176,7 +180,7 @@ func (o *Objects) verdictProblem(hints Hints) *Problem {
 	}
 }
 
-func (o *Objects) budget(nodes []Node) *Budget {
+func (o *Objects) budget() *Budget {
 	if o.Policy == nil || o.Policy.Spec.Disruption == nil {
 		return nil
 	}
@@ -184,13 +188,19 @@ func (o *Objects) budget(nodes []Node) *Budget {
 		return &Budget{Unavailable: int(d.Away), Max: int(d.Max), Waiting: d.Holds}
 	}
 	// The controller counts only while NodeWrights exist.
-	limit, _ := intstr.GetScaledValueFromIntOrPercent(&o.Policy.Spec.Disruption.MaxUnavailable, len(nodes), false) // the CRD validates it
-	b := &Budget{Max: max(limit, 1)}
+	b := &Budget{}
+	served := 0
 	for i := range o.Nodes {
+		if nodemeta.NeverServed(&o.Nodes[i]) {
+			continue
+		}
+		served++
 		if o.Nodes[i].Spec.Unschedulable || kubeletFinding(&o.Nodes[i]).Verdict != "" {
 			b.Unavailable++
 		}
 	}
+	limit, _ := intstr.GetScaledValueFromIntOrPercent(&o.Policy.Spec.Disruption.MaxUnavailable, served, false) // the CRD validates it
+	b.Max = max(limit, 1)
 	return b
 }
 
@@ -325,7 +335,7 @@ func firstWait(r *Rollout, matches func(Wait) bool, hints Hints) []Problem {
 		p.Message = withoutAdvice(w.Message)
 	case w.Type == status.Halted:
 		p.Message = fmt.Sprintf("too many batches failed; %d of %s complete", r.Complete, Count(r.Total, "node"))
-	case w.Type == status.Ready:
+	case w.Type == status.Ready, w.Reason == status.StartupTaintMissing:
 		p.Reason = w.Reason
 	case w.Reason != w.Type && !strings.Contains(w.Message, w.Reason):
 		p.Message = w.Reason + detail(w.Message)

@@ -77,6 +77,7 @@ var nodeSteps = []func(*nodeExplainer){
 	(*nodeExplainer).explainTaints,
 	(*nodeExplainer).explainRepairs,
 	(*nodeExplainer).explainCordon,
+	(*nodeExplainer).explainStartup,
 	(*nodeExplainer).explainMaintenances,
 	(*nodeExplainer).explainSafety,
 	(*nodeExplainer).explainWork,

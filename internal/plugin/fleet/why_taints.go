@@ -12,6 +12,7 @@ import (
 
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/capacity"
+	"github.com/fettle-dev/fettle/internal/decide/newnodes"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/taints"
@@ -155,6 +156,8 @@ func (e *nodeExplainer) explainTaints() {
 		case len(rules) > 0:
 			e.link("taint", t.ToString(), "", "set by rule %s, which removes it when the node meets the rule", strings.Join(rules, " and "))
 		case !capacity.Repels(t):
+		case nodemeta.IsFailedTaint(t):
+			e.link("taint", t.ToString(), "", "set by Fettle while %s", newnodes.ReadFailure(e.node))
 		case e.leftoverOf(e.node, t) != "":
 			e.link("taint", t.ToString(), reasonLeftoverTaint, "the node has already passed the bootstrap-only rule %s, so the rule does not remove it", e.leftoverOf(e.node, t))
 			e.act("If the node is ready for pods, remove the taint "+t.Key, e.untaint(t))

@@ -34,6 +34,7 @@ A node needs to match only one term, so each of the user's terms is combined wit
 {{ .Values.agent.tolerations | default (list (dict "operator" "Exists")) | toYaml }}
 {{- if include "fettle.agentAvoidsTaints" . }}
 - {key: node.kubernetes.io/not-ready, operator: Exists}
+- {key: fettle.dev/startup-failed, operator: Exists}
 - {key: {{ .Values.packages.runtimeRequiredTaint | default "nodewright.nvidia.com" | regexFind "^[^=:]+" | quote }}, operator: Exists}
 {{- end }}
 {{- end }}

@@ -13,6 +13,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/controller/liveness"
 	"github.com/fettle-dev/fettle/internal/controller/liveness/monitor"
 	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
+	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 )
 
 // After a reboot, the kubelet can start pods before the agent has reported, while the conditions are still from the
@@ -82,7 +83,7 @@ func (m *Marker) markRebooted(ctx context.Context, node *corev1.Node, host *fett
 	if !anyAgentCondition(node, host, isReported) && hoststatus.IsUnknown(host) {
 		return node, HostUpdate{}, nil
 	}
-	if left := time.Until(m.PlannedDowntime(node.Name)); left > 0 && node.Spec.Unschedulable {
+	if left := time.Until(m.PlannedDowntime(node.Name)); left > 0 && nodemeta.IsClosed(node) {
 		return node, HostUpdate{RequeueAfter: left}, nil
 	}
 	liveNode, liveHost, err := m.readLive(ctx, node.Name)

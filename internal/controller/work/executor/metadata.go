@@ -32,7 +32,7 @@ func (e *Executor) DesiredMetadata(node *corev1.Node) nodemeta.Desired {
 	}
 	for _, entry := range entries {
 		managed := s.Rollouts || entry.Name == fettlev1alpha1.MaintenanceWork
-		outdated := entry.Observed.Drained && !node.Spec.Unschedulable || entry.Observed.Cordoned && planner.StaysSchedulable(node)
+		outdated := entry.Observed.Drained && !nodemeta.IsClosed(node) || entry.Observed.Cordoned && planner.StaysSchedulable(node)
 		if managed && outdated {
 			return nodemeta.Desired{}
 		}
@@ -63,9 +63,11 @@ func (e *Executor) maintenanceMetadata(s *view.Snapshot, node *corev1.Node, entr
 		case want == nil, m.Status.NodeUID != node.UID, !maintenance.Cordons(m), maintenance.AwaitsReboot(m, history):
 		case m.Quarantines():
 			want.Cordon = cmp.Or(want.Cordon, m.Name)
+			want.Requested = want.Requested || m.Spec.Repair == nil
 			want.Quarantine = maintenance.DescribeQuarantine(m)
 		case m.Status.Admission != nil:
 			want.Cordon = m.Name
+			want.Requested = want.Requested || m.Spec.Repair == nil
 			want.Repair = m.Spec.Repair != nil
 			disruption.Active = true
 			disruption.Acting = maintenance.Acted(m)

@@ -11,6 +11,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/eviction"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/repair"
 	"github.com/fettle-dev/fettle/internal/decide/view"
@@ -31,7 +32,7 @@ func (r *nodeReconciler) quarantineInput(ctx context.Context, in maintenance.Inp
 	in.Busy = maintenance.HasOtherWork(m, slices.DeleteFunc(slices.Clone(history), maintenance.IsOnHold)) || r.isInRollout()
 	in.OtherWork = in.Busy || maintenance.HasOtherWork(m, history)
 	in.Stop = r.yieldReason(planner.Work{Kind: planner.UrgentRepair}) // no pass evaluates a finished Maintenance, and the node takes no pods
-	in.Cordoned = r.node.Spec.Unschedulable
+	in.Cordoned = nodemeta.IsClosed(r.node)
 	in.Progress = view.ProgressOf(r.work, fettlev1alpha1.MaintenanceWork)
 	in.Unreported = r.unreported
 	in.Rejected = r.rejection()
@@ -107,7 +108,7 @@ func (r *nodeReconciler) startEvictions(ctx context.Context, m *fettlev1alpha1.M
 			return latest.UID == m.UID && maintenance.NeedsDrain(latest)
 		})
 		node := r.evictableNode(ctx)
-		return wanted && node != nil && node.Spec.Unschedulable
+		return wanted && node != nil && nodemeta.IsClosed(node)
 	}
 	r.executor.admissions.update(name, quarantineWork, func(s *admissionState) { s.drainRunning = true })
 	r.executor.inDrainSlot(ctx, func() {

@@ -78,9 +78,10 @@ func (s *Scheduler) admitNodes(ctx context.Context) error {
 	p.grantTurns(decision)
 	p.recheckControlPlane()
 	p.announcePlanned()
+	notes := p.checkNodePools(ctx)
 	for i, w := range p.snapshot.NodeWrights {
 		err = errors.Join(err, p.applyOutcome(ctx, w, i, decision.Outcomes[i]))
-		err = errors.Join(err, p.o.NodeWrights.Maintain(ctx, w, p.rows[i], p.failures[i].Notes(p.fleet.Rollouts[i].Halt)))
+		err = errors.Join(err, p.o.NodeWrights.Maintain(ctx, w, p.rows[i], append(p.failures[i].Notes(p.fleet.Rollouts[i].Halt), notes[w.Object.Name]...)))
 	}
 	p.o.NodeWrights.DeleteUnusedConfigs(ctx, p.snapshot, p.now)
 	return err

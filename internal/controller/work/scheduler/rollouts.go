@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/fettle-dev/fettle/internal/controller/work/ledger"
+	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/view"
 )
@@ -93,7 +94,7 @@ func (p *pass) applyOutcome(ctx context.Context, w *view.NodeWright, index int, 
 		p.o.Ledger.Grant(ledger.Key{Node: r.Node.Name, NodeWright: w.Object.Name}, &ledger.Grant{
 			ID:                 ledger.NewID(),
 			Compiled:           w,
-			Slot:               view.Slot{Compartment: r.Compartment, Batch: int32(a.Batch), Picked: p.pickTime(w, r.Compartment)},
+			Slot:               view.Slot{Compartment: r.Compartment, Batch: int32(a.Batch), Picked: p.admissionTime(w, r)},
 			Order:              order + int32(i),
 			AlreadyUnavailable: p.fleet.Budget != nil && view.IsUnavailable(r.Node),
 		})
@@ -118,6 +119,15 @@ func countAdmitted(members []planner.Member) int32 {
 
 func (p *pass) pickTime(w *view.NodeWright, compartment string) time.Time {
 	return p.o.NodeWrights.BatchesOf(w.Object)[compartment].PickTime(p.now)
+}
+
+// admissionTime returns the time of an admission. One before nodemeta.ServedFrom would mean that the budget was not checked.
+func (p *pass) admissionTime(w *view.NodeWright, r *ledger.Row) time.Time {
+	picked := p.pickTime(w, r.Compartment)
+	if served := nodemeta.ServedFrom(r.Node); served.After(picked) {
+		return served
+	}
+	return picked
 }
 
 // recordWait stores why a node waits, and reports whether the status needs an update.

@@ -77,6 +77,8 @@ type Scheduler struct {
 	knownOps map[string]knownOperation
 	// exposures follows the nodes that each NodeWright has changed, by its name.
 	exposures map[string]*view.Exposure
+	// nodePools has the NodePools whose startup taints are checked, by name.
+	nodePools map[string]*nodePool
 	// gated holds when each batch started to wait for its health gate.
 	gated      map[gatedBatch]time.Time
 	disruption atomic.Pointer[fettlev1alpha1.FleetDisruption]
@@ -84,7 +86,7 @@ type Scheduler struct {
 
 // New returns a Scheduler. It does nothing until Run is called.
 func New(o Options) *Scheduler {
-	return &Scheduler{o: o, exposures: map[string]*view.Exposure{}, finishedOps: map[types.UID]fettlev1alpha1.OperationStatus{}, knownOps: map[string]knownOperation{}}
+	return &Scheduler{o: o, nodePools: map[string]*nodePool{}, exposures: map[string]*view.Exposure{}, finishedOps: map[types.UID]fettlev1alpha1.OperationStatus{}, knownOps: map[string]knownOperation{}}
 }
 
 // Run runs a rate-limited planning pass whenever something has changed, until the context is cancelled. nodes is the

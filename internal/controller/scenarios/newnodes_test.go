@@ -1,0 +1,294 @@
+package scenarios
+
+import (
+	"sync/atomic"
+	"testing"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/newnodes"
+	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
+	"github.com/fettle-dev/fettle/internal/packages/stages"
+	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/fleet"
+)
+
+const gpuReady = "fettle.dev/GPUReady"
+
+func runOnPools(t *testing.T, scenarios map[string]func(*pool), around func(p *pool, run func())) {
+	for name, scenario := range scenarios {
+		t.Run(name, func(t *testing.T) { simulate(t, onPool(func(p *pool) { around(p, func() { scenario(p) }) })) })
+	}
+}
+
+func TestNewNodeLosesFailureTaint(t *testing.T) {
+	runOnPools(t, map[string]func(*pool){
+		"the fault is gone":      func(p *pool) { p.must(p.ClearCheck(p.t.Context(), 0, gpuCheck)) },
+		"the rule is deleted":    func(p *pool) { p.must(p.f.Delete(p.t.Context(), p.f.getRule(p.t, gpuRule))) },
+		"the rule is in dry run": func(p *pool) { p.f.editRule(p.t, gpuRule, dryRun) },
+		"only the driver is missing": func(p *pool) {
+			p.failAll("gpu-driver", "DriverNotLoaded")
+			p.stays(p.failedToStart(1))
+			p.must(p.ClearCheck(p.t.Context(), 0, gpuCheck))
+		},
+		"only when a silent agent reports the recovery": func(p *pool) {
+			p.Silence(0)
+			time.Sleep(5 * time.Minute)
+			p.must(p.ClearCheck(p.t.Context(), 0, gpuCheck))
+			p.stays(p.failedToStart(1))
+			p.Revive(0)
+		},
+		"a package cures the fault": func(p *pool) { p.rollOut(p.Name(0)) },
+		"a repair cures the fault":  func(p *pool) { p.policy(rebootsGPUs) },
+	}, func(p *pool, end func()) {
+		p.gateOn(gpuReady)
+		p.launch(1, &fleet.Work{Cures: curedByAnyStep}, ofKarpenter)
+		p.failAll(gpuCheck, "XidFatal")
+		time.Sleep(9 * time.Minute)
+		p.stays(p.failedToStart(0))
+		time.Sleep(time.Minute)
+		p.stays(p.failedToStart(1))
+		p.f.awaitEvent(p.t, p.Name(0), "StartupFailed")
+		end()
+		p.await("the removal", p.failedToStart(0), p.nodesWhere(func(n *corev1.Node) bool { return n.Annotations[newnodes.FailureAnnotation] != "" }, 0))
+	})
+}
+
+func TestNewNodeHasNotFailed(t *testing.T) {
+	runOnPools(t, map[string]func(*pool){
+		"the driver is missing": func(p *pool) { p.failAll("gpu-driver", "DriverNotLoaded") },
+		"a package runs": func(p *pool) {
+			p.rollOut(p.Name(0))
+			p.failAll("gpu-nvml", "NVMLHung")
+		},
+		"the condition is Unknown": func(p *pool) {
+			p.must(p.SetCondition(p.t.Context(), 0, fleet.Condition{Type: gpuReady, Status: corev1.ConditionUnknown, Reason: "Pending"}))
+		},
+		"the agent is silent": func(p *pool) {
+			p.failAll(gpuCheck, "XidFatal")
+			p.Silence(0)
+		},
+		"the rule is in dry run": func(p *pool) {
+			p.f.editRule(p.t, gpuRule, dryRun)
+			p.failAll(gpuCheck, "XidFatal")
+		},
+		"no rule covers the fault": func(p *pool) {
+			p.failAll("gpu-driver", "DriverNotLoaded")
+			p.failAll(diskCheck, "DiskMissing")
+		},
+		"the node is initialized": func(p *pool) {
+			p.label(p.Name(0), "karpenter.sh/initialized", "true")
+			p.failAll(gpuCheck, "XidFatal")
+		},
+	}, func(p *pool, start func()) {
+		p.gateOn(gpuReady)
+		p.launch(1, &fleet.Work{Takes: func(int, stages.Task) time.Duration { return time.Hour }}, ofKarpenter)
+		start()
+		time.Sleep(15 * time.Minute)
+		p.stays(p.failedToStart(0))
+	})
+}
+
+func TestNewNodeLimitSurvivesLeaders(t *testing.T) {
+	simulate(t, func(t *testing.T, f *fixture) {
+		leader := f.startController(t)
+		p := &pool{Stack: &stack.Stack{Client: f}, t: t, f: f, name: "gpus"}
+		p.gateOn(gpuReady)
+		p.launch(9, nil, ofKarpenter)
+		p.label(p.Name(8), nodemeta.NodePoolLabel, "other")
+		p.forbid("too many nodes are tainted", 3, func(n *corev1.Node) bool { return newnodes.IsTainted(n) && n.Name != p.Name(8) })
+		p.failAll(gpuCheck, "XidFatal")
+		for range 2 {
+			time.Sleep(6 * time.Minute)
+			leader.Stop()
+			leader = f.startController(t)
+		}
+		p.stays(p.failedToStart(4))
+		for i := range 8 {
+			if newnodes.IsTainted(f.node(t, p.Name(i))) {
+				p.must(p.ClearCheck(t.Context(), i, gpuCheck))
+				p.await("another node to get the slot", p.Tainted(p.Name(i), nodemeta.FailedTaintKey, false), p.failedToStart(4))
+				break
+			}
+		}
+	})
+}
+
+func TestNewNodeWithFailedPackage(t *testing.T) {
+	simulate(t, func(t *testing.T, f *fixture) {
+		leader := f.startController(t)
+		p := &pool{Stack: &stack.Stack{Client: f}, t: t, f: f, name: "gpus"}
+		var fixed atomic.Bool
+		work := slowWork()
+		work.Fails = func(int, stages.Task) bool { return !fixed.Load() }
+		p.launch(5, work, ofKarpenter, withStartupTaint)
+		p.forbid("too many nodes are tainted", 3, newnodes.IsTainted)
+		p.requireReboot("")
+		p.await("the taints", p.failedToStart(3))
+		leader.Stop()
+		f.startController(t)
+		p.stays(p.failedToStart(3))
+		fixed.Store(true)
+		f.setVersion(t, p.name, "1.0.1")
+		p.await("the fix to run without the taint", p.failedToStart(0), p.rolloutIs("in_progress"))
+		p.await("the end", p.rolloutIs("complete"), p.nodesWhere(func(n *corev1.Node) bool { return len(n.Spec.Taints) == 0 }, 5))
+		p.assertAtMostCordoned(0)
+	})
+}
+
+func TestNewNodeRepairsShareTheLimit(t *testing.T) {
+	simulate(t, onPool(func(p *pool) {
+		p.gateOn(gpuReady)
+		p.launch(24, slowWork(), ofKarpenter)
+		p.liftBudget()
+		p.forbid("Karpenter launches too many nodes", 3, func(n *corev1.Node) bool { return n.Spec.Unschedulable || newnodes.IsTainted(n) })
+		for i := range 3 {
+			p.must(p.SetCheck(p.t.Context(), i, fleet.Failure("gpu-memory", "RowRemapFailed")))
+		}
+		p.await("the taints", p.failedToStart(3))
+		p.policy(rebootsGPUs)
+		p.must(p.SetCheck(p.t.Context(), 3, fleet.Failure(gpuCheck, "XidFatal")))
+		p.await("the quarantine", p.history(p.Name(3), "Quarantined/*"))
+		p.assertBoots(0, 0, 0, 1)
+		p.assertAtMostCordoned(0)
+		p.must(p.ClearCheck(p.t.Context(), 0, "gpu-memory"))
+		p.await("the cordon in the free slot", p.TakesPods(p.Name(3), false))
+	}))
+}
+
+func TestNewNodeIsDrainedWithoutCordon(t *testing.T) {
+	simulate(t, onPool(func(p *pool) {
+		p.launch(1, slowWork(), ofKarpenter, withStartupTaint)
+		node := p.Name(0)
+		unblock := p.blockDrain(node)
+		p.requireReboot("")
+		p.await("the drain", p.evicting(node))
+		time.Sleep(5 * time.Minute)
+		p.assertBoots(0)
+		unblock()
+		p.await("the end", p.rolloutIs("complete"), p.inService(node))
+		p.assertBoots(1)
+		p.assertAtMostCordoned(0)
+	}))
+}
+
+func TestNewNodeIsCordonedLater(t *testing.T) {
+	runOnPools(t, map[string]func(*pool){
+		"a user removes the taint":       func(p *pool) { p.patch("node/"+p.Name(0), "{taints: null}") },
+		"Karpenter initializes the node": func(p *pool) { p.label(p.Name(0), "karpenter.sh/initialized", "true") },
+		"the drain does not end":         func(*pool) { time.Sleep(10 * time.Minute) },
+	}, func(p *pool, change func()) {
+		p.launch(1, slowWork(), ofKarpenter, withStartupTaint)
+		node := p.Name(0)
+		unblock := p.blockDrain(node)
+		p.requireReboot("")
+		p.await("the drain", p.evicting(node), p.TakesPods(node, true))
+		change()
+		p.f.settle()
+		p.stays(p.TakesPods(node, false))
+		unblock()
+		p.await("the end", p.rolloutIs("complete"), p.inService(node))
+		p.assertBoots(1)
+	})
+}
+
+func TestNewNodeIsCordonedWithTheRemovalOfItsTaint(t *testing.T) {
+	simulate(t, onPool(func(p *pool) {
+		p.gateOn("example.com/Network")
+		p.launch(1, slowWork(), ofKarpenter)
+		node := p.Name(0)
+		p.forbid("the node takes pods during its work", 0, func(n *corev1.Node) bool {
+			return len(n.Spec.Taints) == 0 && !n.Spec.Unschedulable && n.Annotations[nodemeta.CordonRecord] != ""
+		})
+		p.rollOut(node)
+		p.await("the drain", p.nodesWhere(nodemeta.IsDrained, 1), p.TakesPods(node, true))
+		p.f.setCondition(p.t, node, "example.com/Network", corev1.ConditionTrue)
+		p.await("the cordon", p.TakesPods(node, false))
+		p.await("the end", p.rolloutIs("complete"), p.inService(node))
+	}))
+}
+
+func TestNewNodeBudget(t *testing.T) {
+	waits := func(p *pool) {
+		p.t.Helper()
+		p.f.awaitReport(p.t, p.name, "BudgetSpent")
+		time.Sleep(10 * time.Minute)
+		p.assertBoots(0)
+	}
+	runOnPools(t, map[string]func(*pool){
+		"a quarantined one spends none": func(p *pool) {
+			p.launch(2, slowWork(), withStartupTaint)
+			p.request(p.Name(0), "[{quarantine: {}}]")
+			p.await("the quarantine", p.nodesWhere(func(n *corev1.Node) bool { return conditionOf(n, fettlev1alpha1.ConditionQuarantined) != nil }, 1))
+			p.patch("node/"+p.Name(1), "{taints: null}")
+			p.await("the other node to serve", p.nodesWhere(nodemeta.NeverServed, 1))
+			p.rollOut(p.Name(1))
+			p.await("the rollout", p.rolloutIs("complete"))
+		},
+		"it needs none, but obeys interruptionBudget": func(p *pool) {
+			p.spendBudget()
+			p.launch(3, slowWork(), withStartupTaint)
+			p.forbid("too many nodes are drained", 2, func(n *corev1.Node) bool { return nodemeta.Cordoned(n, p.name) })
+			p.requireReboot("interruptionBudget: {count: 2}")
+			p.await("the rollout", p.rolloutIs("complete"), p.nodesWhere(nodemeta.NeverServed, 0))
+		},
+		"a node that gets the taint again needs it": func(p *pool) {
+			p.spendBudget()
+			p.launch(1, slowWork(), withStartupTaint)
+			p.patch("node/"+p.Name(0), "{taints: null}")
+			p.f.settle()
+			p.patch("node/"+p.Name(0), "{taints: [{key: nodewright.nvidia.com, value: runtime-required, effect: NoSchedule}]}")
+			p.requireReboot("")
+			waits(p)
+		},
+		"a node that autoTaintNewNodes finds in service needs it": func(p *pool) {
+			p.spendBudget()
+			p.launch(1, slowWork())
+			p.requireReboot("autoTaintNewNodes: true")
+			waits(p)
+		},
+		"a node that serves after its admission needs it": func(p *pool) {
+			p.spendBudget()
+			p.launch(1, slowWork(), ofKarpenter, withStartupTaint)
+			unblock := p.blockDrain(p.Name(0))
+			p.requireReboot("")
+			p.await("the drain", p.evicting(p.Name(0)))
+			p.patch("node/"+p.Name(0), "{taints: null}")
+			p.f.settle()
+			unblock()
+			waits(p)
+		},
+		"a rollout that can multiply nodes needs it": func(p *pool) {
+			p.spendBudget()
+			p.gateOn("example.com/Network")
+			p.launch(1, slowWork(), ofKarpenter)
+			p.rollOut(p.Name(0))
+			waits(p)
+		},
+	}, func(_ *pool, run func()) { run() })
+}
+
+func TestNewNodePoolLacksStartupTaint(t *testing.T) {
+	const nodePool = "{apiVersion: karpenter.sh/v1, kind: NodePool, metadata: {name: gpus}, spec: {template: {spec: {startupTaints: [%s]}}}}"
+	simulate(t, onPool(func(p *pool) {
+		p.apply(`
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata: {name: nodepools.karpenter.sh}
+spec:
+  group: karpenter.sh
+  scope: Cluster
+  names: {plural: nodepools, kind: NodePool}
+  versions: [{name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}}]`)
+		p.apply(nodePool, "")
+		p.requireReboot("autoTaintNewNodes: true")
+		p.launch(1, slowWork(), ofKarpenter)
+		p.f.awaitReport(p.t, p.name, "kubectl patch nodepool gpus")
+		p.remove("node/" + p.Name(0))
+		p.stays(p.shows("nodewright/"+p.name, specWarning, "StartupTaintMissing"))
+		p.apply(nodePool, "{key: nodewright.nvidia.com, effect: NoSchedule}")
+		p.await("the end of the warning", p.shows("nodewright/"+p.name, specWarning, ""))
+	}))
+}
