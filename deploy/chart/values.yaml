@@ -148,6 +148,9 @@ fleetPolicy:
       maxUnavailable: 10%
     healthGate:
       timeout: 10m
+    # Pods that must finish before a drain; examples/jobs/values.yaml covers the common schedulers.
+    # protectedPods:
+    #   - matchExpressions: [{key: batch.kubernetes.io/job-name, operator: Exists}]
     # When rollouts and planned maintenance may start; see docs/guides/maintenance.md.
     # windows:
     #   - {name: weekend, days: [Sat, Sun], start: "22:00", duration: 6h, timeZone: Europe/Berlin}

@@ -348,7 +348,7 @@ spec:
                   drain:
                     description: |-
                       drain evicts the other pods of a node once its protected pods have ended, within their PodDisruptionBudgets. It evicts nothing
-                      unless this policy or the FleetPolicy sets podNonInterruptLabels.
+                      unless this policy or the FleetPolicy selects the protected pods.
                     type: boolean
                 type: object
               rules:
@@ -361,7 +361,7 @@ spec:
                     finishJobs:
                       description: |-
                         finishJobs is for faults with which running jobs can finish. The node is cordoned, and its drain waits for the protected pods
-                        without a time limit. If podNonInterruptLabels is set nowhere, it waits for all pods. If the fault ends without a reboot, the node
+                        without a time limit. If no policy selects them, it waits for all pods. If the fault ends without a reboot, the node
                         returns, even from quarantine.
                       type: boolean
                     name:

@@ -59,6 +59,14 @@ type FleetPolicySpec struct {
 	// +optional
 	PodNonInterruptLabels *metav1.LabelSelector `json:"podNonInterruptLabels,omitempty"`
 
+	// protectedPods is like podNonInterruptLabels, but takes several selectors. A pod is protected if it matches any of them, or
+	// podNonInterruptLabels. While one is invalid, every pod is protected.
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=16
+	// +kubebuilder:validation:items:XValidation:rule="has(self.matchLabels) && size(self.matchLabels) > 0 || has(self.matchExpressions) && size(self.matchExpressions) > 0",message="set matchLabels or matchExpressions, or remove this entry"
+	// +optional
+	ProtectedPods []metav1.LabelSelector `json:"protectedPods,omitempty"`
+
 	// windows are the periods in which NodeWrights and Planned Maintenances may start on a node. A node that no window selects
 	// has no such limit. Nodes with the runtime-required taint do not wait for windows or freezes.
 	// +listType=map
@@ -75,7 +83,8 @@ type FleetPolicySpec struct {
 	Freezes []Freeze `json:"freezes,omitempty"`
 
 	// optOutLabels are set on a node while Fettle drains or reboots it, to keep other controllers away. Their earlier values are
-	// restored afterwards. An example is k8saas.nvidia.com/ManagedByNVSentinel: "false".
+	// restored afterwards. An example is k8saas.nvidia.com/ManagedByNVSentinel: "false". Fettle also sets
+	// nvidia.com/gpu-driver-upgrade.skip by default; "false" for that key makes it leave the label alone.
 	// +kubebuilder:validation:MaxProperties=8
 	// +kubebuilder:validation:XValidation:rule="self.all(key, key.matches('^([a-z0-9]([-a-z0-9.]{0,200}[a-z0-9])?/)?[A-Za-z0-9]([-_.A-Za-z0-9]{0,61}[A-Za-z0-9])?$'))",message="the keys of optOutLabels must be label keys"
 	// +kubebuilder:validation:XValidation:rule="self.all(key, !key.startsWith('nodewright.nvidia.com/') && !key.startsWith('skyhook.nvidia.com/'))",message="Fettle reads the labels of NodeWright itself, so they cannot be opt-out labels"

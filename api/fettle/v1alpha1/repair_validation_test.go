@@ -160,6 +160,9 @@ func testCalendarSchema(t *testing.T, c client.Client) {
 		{"freezes: [{name: f, from: '2026-12-23T00:00:00Z', until: '2027-01-04T00:00:00Z'}]", ""},
 		{"freezes: [{name: f, from: '2026-12-23T00:00:00Z', until: '2026-12-23T00:30:00+01:00'}]", "until must be after from"},
 		{"optOutLabels: {k8saas.nvidia.com/ManagedByNVSentinel: 'false'}", ""},
+		{"protectedPods: [{matchLabels: {a: b}}, {matchExpressions: [{key: c, operator: Exists}]}]", ""},
+		{"protectedPods: [{matchLabels: {a: b}}, {}]", "set matchLabels or matchExpressions"},
+		{"protectedPods: [{matchLabels: {}, matchExpressions: []}]", "set matchLabels or matchExpressions"},
 		{"optOutLabels: {'not a key': a}", "must be label keys"},
 		{"optOutLabels: {nodewright.nvidia.com/ignore: 'true'}", "cannot be opt-out labels"},
 	})

@@ -78,7 +78,7 @@ type RepairPolicySpec struct {
 // QuarantineSettings prepares quarantined nodes for a technician, and returns them afterwards.
 type QuarantineSettings struct {
 	// drain evicts the other pods of a node once its protected pods have ended, within their PodDisruptionBudgets. It evicts nothing
-	// unless this policy or the FleetPolicy sets podNonInterruptLabels.
+	// unless this policy or the FleetPolicy selects the protected pods.
 	// +optional
 	Drain bool `json:"drain,omitempty"`
 	// autoRelease verifies a node when its faulty part has been replaced, and releases it if it passes.
@@ -128,7 +128,7 @@ type RepairRule struct {
 	WhenIdle bool `json:"whenIdle,omitempty"`
 
 	// finishJobs is for faults with which running jobs can finish. The node is cordoned, and its drain waits for the protected pods
-	// without a time limit. If podNonInterruptLabels is set nowhere, it waits for all pods. If the fault ends without a reboot, the node
+	// without a time limit. If no policy selects them, it waits for all pods. If the fault ends without a reboot, the node
 	// returns, even from quarantine.
 	// +optional
 	FinishJobs bool `json:"finishJobs,omitempty"`

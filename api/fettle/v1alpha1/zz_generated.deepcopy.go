@@ -429,6 +429,13 @@ func (in *FleetPolicySpec) DeepCopyInto(out *FleetPolicySpec) {
 		*out = new(v1.LabelSelector)
 		(*in).DeepCopyInto(*out)
 	}
+	if in.ProtectedPods != nil {
+		in, out := &in.ProtectedPods, &out.ProtectedPods
+		*out = make([]v1.LabelSelector, len(*in))
+		for i := range *in {
+			(*in)[i].DeepCopyInto(&(*out)[i])
+		}
+	}
 	if in.Windows != nil {
 		in, out := &in.Windows, &out.Windows
 		*out = make([]Window, len(*in))

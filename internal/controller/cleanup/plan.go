@@ -159,6 +159,7 @@ func (p *nodePlan) endSkippedCordon(current *corev1.Node) {
 func removeCordonRecords(node *corev1.Node) {
 	nodeWrights, _ := nodemeta.OwnCordon(node)
 	delete(node.Annotations, nodemeta.CordonRecord)
+	delete(node.Annotations, nodemeta.FoundCordonedAnnotation)
 	delete(node.Annotations, fettlev1alpha1.MaintenanceAnnotation)
 	for _, name := range nodeWrights {
 		delete(node.Annotations, nodewrightv1alpha1.CordonAnnotation(name))

@@ -13,6 +13,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/eviction"
 	"github.com/fettle-dev/fettle/internal/decide/view"
 	"github.com/fettle-dev/fettle/internal/nodewright"
 )
@@ -49,7 +50,7 @@ func (m *Manager) compile(ctx context.Context, nw *nodewrightv1alpha1.NodeWright
 		return nil, err
 	}
 	source := view.Source{Object: nw, Policy: policy, Configs: configs, Batches: m.BatchesOf(nw), Uninstallable: uninstallable, Forbidden: forbidden}
-	source.Protected = fleet.PodNonInterruptLabels
+	source.Protected = eviction.FleetJobs(fleet)
 	return view.Compile(source, previous), nil
 }
 

@@ -117,7 +117,7 @@ var readPrefixes = []string{"fettle.dev/", nodewrightv1alpha1.Prefix, nodewright
 
 // isRead reports whether a decision reads an annotation.
 func isRead(key string) bool {
-	return nodemeta.IsAutoscalerOptOut(key) || nodemeta.IsSignAnnotation(key) ||
+	return nodemeta.IsNeighbourAnnotation(key) || nodemeta.IsSignAnnotation(key) ||
 		slices.ContainsFunc(readPrefixes, func(prefix string) bool { return strings.HasPrefix(key, prefix) })
 }
 

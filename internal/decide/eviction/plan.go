@@ -235,16 +235,18 @@ var reasonMessages = map[Reason]string{
 	Unconfirmed:      "may still run: neither the kubelet nor the agent reports",
 }
 
-// Protected returns the pods that match the selector and must finish on their own before the node is drained. An empty
-// selector protects no pods.
-func Protected(pods []corev1.Pod, selector labels.Selector) []Remaining {
+// Protected returns the pods that match any of the selectors and must finish on their own before the node is drained.
+func Protected(pods []corev1.Pod, selectors ...labels.Selector) []Remaining {
 	var protected []Remaining
-	if selector == nil || selector.Empty() {
-		return nil
-	}
 	for i := range pods {
-		if pod := &pods[i]; !terminated(pod) && selector.Matches(labels.Set(pod.Labels)) {
-			protected = append(protected, RemainingPod(pod, NonInterruptPodsRunning, "protected by podNonInterruptLabels: waiting for it to finish"))
+		pod := &pods[i]
+		matches := func(s labels.Selector) bool { return s.Matches(labels.Set(pod.Labels)) }
+		switch {
+		case terminated(pod), !slices.ContainsFunc(selectors, matches):
+		case RunsSlurmJobs(pod):
+			protected = append(protected, RemainingPod(pod, NonInterruptPodsRunning, slurmJobsMessage))
+		default:
+			protected = append(protected, RemainingPod(pod, NonInterruptPodsRunning, "protected by podNonInterruptLabels or protectedPods: waiting for it to finish"))
 		}
 	}
 	return protected
@@ -261,12 +263,13 @@ func (c Config) PossibleJobs(pods []corev1.Pod) (all []Remaining) {
 }
 
 // NoSelectorMessage explains why a pod that may be a job stays.
-const NoSelectorMessage = "may be a job; to let Fettle evict the other pods, select the jobs with podNonInterruptLabels in the FleetPolicy"
+const NoSelectorMessage = "may be a job; to let Fettle evict the other pods, select the jobs with protectedPods or podNonInterruptLabels in the FleetPolicy"
 
 // NotEvicted means that the pod is on a quarantined node whose drain does not run.
 const NotEvicted Reason = "NotEvicted"
 
-// NonInterruptPodsRunning means that the pod is protected and must finish on its own.
+// NonInterruptPodsRunning means that the pod is protected and must finish on its own, or that Slinky's budget keeps it until
+// its Slurm jobs have.
 const NonInterruptPodsRunning Reason = "NonInterruptPodsRunning"
 
 // VolumeAttached means that a volume is still attached although its pods have left. Interrupting the node now would

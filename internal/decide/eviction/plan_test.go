@@ -98,13 +98,11 @@ func TestPreviewWaitsForPodsOfANotReadyNode(t *testing.T) {
 func TestProtected(t *testing.T) {
 	pods := []corev1.Pod{pod("a"), pod("b", func(p *corev1.Pod) { p.Labels = nil }), pod("c", func(p *corev1.Pod) { p.Status.Phase = corev1.PodSucceeded }), pod("d", ofDaemonSet)}
 	web := labels.SelectorFromSet(labels.Set{"app": "web"})
-	if got := fmt.Sprint(Protected(pods, web)); got != "[{work a  NonInterruptPodsRunning protected by podNonInterruptLabels: waiting for it to finish} {work d  NonInterruptPodsRunning protected by podNonInterruptLabels: waiting for it to finish}]" {
+	if got := fmt.Sprint(Protected(pods, web)); got != "[{work a  NonInterruptPodsRunning protected by podNonInterruptLabels or protectedPods: waiting for it to finish} {work d  NonInterruptPodsRunning protected by podNonInterruptLabels or protectedPods: waiting for it to finish}]" {
 		t.Error(got)
 	}
-	for _, none := range []labels.Selector{nil, labels.Everything(), labels.Nothing()} {
-		if got := Protected(pods, none); got != nil {
-			t.Errorf("selector %v protects %v, want no pods", none, got)
-		}
+	if got := Protected(pods); got != nil {
+		t.Errorf("got %v without a selector", got)
 	}
 }
 

@@ -2,6 +2,7 @@ package eviction
 
 import (
 	"fmt"
+	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
@@ -28,23 +29,32 @@ func (c Config) Preview(pod *corev1.Pod, budgets []policyv1.PodDisruptionBudget)
 	if c.DisableEviction || pod.Status.Phase == corev1.PodPending { // budgets do not protect pending pods
 		return true, afterEviction
 	}
-	var selecting []*policyv1.PodDisruptionBudget
+	selecting := BudgetsOf(pod, budgets)
+	if len(selecting) > 1 || len(selecting) == 1 && selecting[0].Status.DisruptionsAllowed == 0 {
+		return true, BlockedBy(pod, selecting)
+	}
+	return true, afterEviction
+}
+
+// BudgetsOf returns the budgets that select a pod, among those of its namespace.
+func BudgetsOf(pod *corev1.Pod, budgets []policyv1.PodDisruptionBudget) (selecting []*policyv1.PodDisruptionBudget) {
 	for i := range budgets {
 		if selector, err := metav1.LabelSelectorAsSelector(budgets[i].Spec.Selector); err == nil && selector.Matches(labels.Set(pod.Labels)) {
 			selecting = append(selecting, &budgets[i])
 		}
 	}
-	switch {
-	case len(selecting) > 1:
-		return true, RemainingPod(pod, ManyPodDisruptionBudgets, "cannot be evicted because more than one PodDisruptionBudget selects it")
-	case len(selecting) == 1 && selecting[0].Status.DisruptionsAllowed == 0:
-		return true, BlockedBy(pod, selecting[0])
-	}
-	return true, afterEviction
+	return selecting
 }
 
-// BlockedBy explains a budget that allows no eviction now.
-func BlockedBy(pod *corev1.Pod, b *policyv1.PodDisruptionBudget) Remaining {
+// BlockedBy explains why the budgets that select a pod allow no eviction now. There must be at least one.
+func BlockedBy(pod *corev1.Pod, selecting []*policyv1.PodDisruptionBudget) Remaining {
+	switch {
+	case slices.ContainsFunc(selecting, guardsSlurmJobs):
+		return RemainingPod(pod, NonInterruptPodsRunning, slurmJobsMessage)
+	case len(selecting) > 1:
+		return RemainingPod(pod, ManyPodDisruptionBudgets, "cannot be evicted because more than one PodDisruptionBudget selects it")
+	}
+	b := selecting[0]
 	if b.Status.ObservedGeneration == b.Generation && b.Status.ExpectedPods > 0 && b.Status.ExpectedPods <= b.Status.DesiredHealthy {
 		return RemainingPod(pod, PodDisruptionBudgetDeadlock, fmt.Sprintf("PodDisruptionBudget %s requires %d healthy pods of %d and never allows an eviction: add replicas or change the budget", b.Name, b.Status.DesiredHealthy, b.Status.ExpectedPods))
 	}

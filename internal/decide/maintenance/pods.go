@@ -186,3 +186,10 @@ func PassesStuckPodsAt(m *fettlev1alpha1.Maintenance, h Health, graceEnds time.T
 	_, reboots := rebootFrom(m, firstStep(m))
 	return h.Unobserved.Deadline(graceEnds, stuckAfter+time.Second), !graceEnds.IsZero() && m.Spec.Repair != nil && reboots
 }
+
+// AwaitsProtectedPods reports whether a Maintenance waits for jobs before its drain. During the drain, it is a scheduler's
+// PodDisruptionBudget that makes it wait for them, and no selector changes that.
+func AwaitsProtectedPods(m *fettlev1alpha1.Maintenance) bool {
+	w := m.Status.WaitingFor
+	return w != nil && w.Reason == planner.NonInterruptPodsRunning && !apimeta.IsStatusConditionTrue(m.Status.Conditions, DrainStarted)
+}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/utils/ptr"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
@@ -98,6 +99,9 @@ func (d *decisionBuilder) cordon(want Desired, after bool) {
 		d.note(noteKept)
 		d.setUnschedulable(true)
 	}
+	if cordoned && !d.endsCordoned() {
+		d.annotate(FoundCordonedAnnotation, "")
+	}
 	d.annotate(CordonRecord, record)
 	value := ""
 	if kept {
@@ -147,6 +151,19 @@ func (d *decisionBuilder) setUnschedulable(on bool) {
 	if on != d.node.Spec.Unschedulable {
 		d.Unschedulable = &on
 	}
+}
+
+// endsCordoned reports whether the node is cordoned after the changes that are decided so far.
+func (d *decisionBuilder) endsCordoned() bool {
+	return ptr.Deref(d.Unschedulable, d.node.Spec.Unschedulable)
+}
+
+// decidedAnnotation returns the value of an annotation after the changes that are decided so far.
+func (d *decisionBuilder) decidedAnnotation(key string) string {
+	if value, changed := d.Annotations[key]; changed {
+		return ptr.Deref(value, "")
+	}
+	return d.node.Annotations[key]
 }
 
 // hasKnownCordonOwner reports whether the node has the cordon annotation of a NodeWright in want.

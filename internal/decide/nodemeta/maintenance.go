@@ -33,6 +33,10 @@ type Disruption struct {
 	Draining, Drained, Acting bool
 	// Labels are the opt-out labels to set while Active is true.
 	Labels map[string]string
+	// Reason explains the cordon to the users of Slurm, and SkipDriverUpgrade keeps the GPU Operator from starting an upgrade. Both
+	// apply only while Fettle has the node.
+	Reason            string
+	SkipDriverUpgrade bool
 }
 
 // Node conditions that Kubernetes defines for any controller that maintains a node.

@@ -17,8 +17,10 @@ var autoscalerOptOuts = map[string]string{
 	"cluster-autoscaler.kubernetes.io/scale-down-disabled": annotationTrue,
 }
 
-// IsAutoscalerOptOut reports whether Fettle sets this annotation of an autoscaler.
-func IsAutoscalerOptOut(key string) bool { return autoscalerOptOuts[key] != "" }
+// IsNeighbourAnnotation reports whether Fettle changes this annotation of another controller.
+func IsNeighbourAnnotation(key string) bool {
+	return autoscalerOptOuts[key] != "" || key == SlurmReasonAnnotation || key == FoundCordonedAnnotation
+}
 
 // optOut is an entry of a record. Was is nil if the node did not have the key.
 type optOut struct {
@@ -28,23 +30,33 @@ type optOut struct {
 
 // setOptOuts sets the opt-out labels and annotations during a disruption, and restores them afterwards.
 func (d *decisionBuilder) setOptOuts(w *Disruption) {
-	var labels, annotations map[string]string
+	labels := map[string]string{}
+	annotations := map[string]string{}
 	if w.Active {
-		labels = w.Labels
-		annotations = autoscalerOptOuts
+		maps.Copy(labels, w.Labels)
+		maps.Copy(annotations, autoscalerOptOuts)
+	}
+	d.skipDriverUpgrade(w, labels)
+	if reason := d.slurmReason(w); reason != "" {
+		annotations[SlurmReasonAnnotation] = reason
 	}
 	d.override(OptOutRecord, &d.Labels, d.node.Labels, labels)
 	d.override(OptOutAnnotationRecord, &d.Annotations, d.node.Annotations, annotations)
 }
 
-// override sets each wanted key once. It restores only keys that it has changed and that no one has changed since.
+// readOptOuts returns a record. A malformed one restores nothing.
+func (d *decisionBuilder) readOptOuts(recordKey string) (record map[string]optOut) {
+	_ = json.Unmarshal([]byte(d.node.Annotations[recordKey]), &record)
+	return record
+}
+
+// override sets each wanted key. It updates and restores only keys that it has changed and that no one has changed since.
 func (d *decisionBuilder) override(recordKey string, changes *map[string]*string, has, wanted map[string]string) {
 	stored := d.node.Annotations[recordKey]
 	if len(wanted) == 0 && stored == "" {
 		return
 	}
-	var previous map[string]optOut
-	_ = json.Unmarshal([]byte(stored), &previous) // a malformed record restores nothing
+	previous := d.readOptOuts(recordKey)
 	record := map[string]optOut{}
 	maps.Copy(record, previous)
 	for key, entry := range previous {
@@ -60,11 +72,12 @@ func (d *decisionBuilder) override(recordKey string, changes *map[string]*string
 	}
 	for key, value := range wanted {
 		was, had := has[key]
-		if _, recorded := record[key]; recorded || was == value {
+		entry, recorded := record[key]
+		if recorded && was != entry.Set || was == value {
 			continue
 		}
-		entry := optOut{Set: value}
-		if had {
+		entry.Set = value
+		if had && !recorded {
 			entry.Was = &was
 		}
 		record[key] = entry

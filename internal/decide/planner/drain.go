@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -68,7 +69,9 @@ func (d *DrainInput) evict() nextAction {
 	case last == nil:
 	case last.Left == 0:
 		m.action = RecordDrained
-	case d.Timeout > 0 && d.Admission.DrainBegan == nil && !d.Paused:
+	case d.awaitsJobs() && d.Admission.DrainBegan != nil:
+		m.action = RecordClockStop
+	case d.Timeout > 0 && d.Admission.DrainBegan == nil && !d.Paused && !d.awaitsJobs():
 		m.action = RecordDrainStart
 	default:
 		m.requeueAfter = last.RequeueAfter
@@ -80,6 +83,12 @@ func (d *DrainInput) evict() nextAction {
 		}
 	}
 	return m
+}
+
+// awaitsJobs reports whether a scheduler's PodDisruptionBudget keeps a pod until its jobs have finished. As with protected pods, that
+// time does not count as part of the drain, unless the user's limit for the wait has passed.
+func (d *DrainInput) awaitsJobs() bool {
+	return d.Drain != nil && slices.Contains(d.Drain.Blocked, NonInterruptPodsRunning) && !d.protectionExpired()
 }
 
 // turnInterval is the time between checks for new protected pods while a drain waits for a guard.
@@ -162,15 +171,18 @@ const (
 // abortedMessage is the message for a node that was released after a timeout.
 const abortedMessage = "pods did not leave in time and the node was released; when they can leave, use kubectl fettle retry"
 
-// drainReason returns the reason that a drain has not finished.
+// drainReason returns the reason that a drain has not finished. A wait for jobs hides no reason that needs a user.
 func drainReason(d *DrainProgress) string {
+	blocked := slices.DeleteFunc(slices.Clone(d.Blocked), func(reason string) bool { return reason == NonInterruptPodsRunning })
 	switch {
 	case d.Detaching:
 		return VolumeAttached
 	case len(d.Blocked) == 0:
 		return Draining
-	case len(d.Blocked) == 1:
-		return d.Blocked[0]
+	case len(blocked) == 0:
+		return NonInterruptPodsRunning
+	case len(blocked) == 1:
+		return blocked[0]
 	}
 	return MultipleCauses
 }

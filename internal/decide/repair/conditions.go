@@ -11,6 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/eviction"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/progress"
 	"github.com/fettle-dev/fettle/internal/text"
@@ -130,7 +131,7 @@ func (e *evaluation) setSpecWarning(findings map[string][]string) {
 
 // idleWarnings names the rules whose whenIdle has no effect.
 func (e *evaluation) idleWarnings() (warnings []string) {
-	if s := cmp.Or(e.policy.Spec.PodNonInterruptLabels, e.Protected); s != nil && len(s.MatchLabels)+len(s.MatchExpressions) > 0 {
+	if cmp.Or(eviction.OwnJobs(e.policy.Spec.PodNonInterruptLabels), e.Protected).Protects() {
 		return nil
 	}
 	for i := range e.policy.Spec.Rules {

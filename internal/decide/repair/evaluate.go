@@ -9,6 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/eviction"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/record"
@@ -37,7 +38,7 @@ type Fleet struct {
 	// CannotDelete is why the controller cannot delete Nodes, or empty.
 	CannotDelete string
 	// Protected is the FleetPolicy's selector of protected pods, or nil.
-	Protected *metav1.LabelSelector
+	Protected *eviction.JobSelector
 }
 
 // Node is a node of the cluster.

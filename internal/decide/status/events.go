@@ -39,7 +39,7 @@ var (
 	eventFailed       = EventKind{Reason: "State", Action: "GiveUp", Warning: true, OnNodeWright: true, Description: "the work failed; the node keeps its cordon and its slot"}
 	eventResumed      = EventKind{Reason: "State", Action: "Resume", Description: "the failed work is being retried"}
 	eventWithdrawn    = EventKind{Reason: "State", Action: "Leave", Description: "the NodeWright's work was withdrawn from the node"}
-	eventProtected    = EventKind{Reason: "Drain", Action: planner.NonInterruptPodsRunning, Warning: true, Description: "the drain waits for the pods that `podNonInterruptLabels` protects; the node is cordoned in the meantime, unless `podNonInterruptConfig.beforeCordon` is set"}
+	eventProtected    = EventKind{Reason: "Drain", Action: planner.NonInterruptPodsRunning, Warning: true, Description: "the drain waits for protected pods or Slurm jobs; the node is cordoned in the meantime, unless `podNonInterruptConfig.beforeCordon` is set"}
 	eventWaitTimeout  = EventKind{Reason: planner.NonInterruptTimeout, Action: "Drain", Warning: true, OnNodeWright: true, Description: "`podNonInterruptConfig.timeout` expired and the node failed; the message lists the pods and what happens to the node"}
 	eventDrainBlocked = EventKind{Reason: "Drain", Action: "DrainBlocked", Warning: true, Description: "the drain is blocked; the message lists the pods and the reasons. Not emitted for a PodDisruptionBudget that only slows the drain"}
 	eventDrainTimeout = EventKind{Reason: "DrainTimeout", Action: "Drain", Warning: true, OnNodeWright: true, Description: "`drainConfig.timeout` expired; the message lists the pods and what happens to the node"}
@@ -133,7 +133,9 @@ func persistentBlockers(s planner.NodeSummary) []string {
 	if s.Phase != planner.PhaseDraining {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(s.Blocked), func(reason string) bool { return reason == podDisruptionBudget })
+	return slices.DeleteFunc(slices.Clone(s.Blocked), func(reason string) bool {
+		return reason == podDisruptionBudget || reason == planner.NonInterruptPodsRunning
+	})
 }
 
 // interruptingPackages lists the packages for which a node is being interrupted, or returns "".

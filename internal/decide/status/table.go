@@ -114,7 +114,7 @@ var Conditions = []Condition{
 		"the message lists the conditions that each node waits for", "wait, or fix what the message names")},
 	{Type: Blocked, Description: "nodes need an operator", Reasons: reasons.Table{
 		{Name: DependencyUninstalled, Severity: reasons.Fatal, Description: "a package depends on one that is being uninstalled or was uninstalled", Action: "remove the dependency, or revert the uninstall"},
-		{Name: planner.NonInterruptPodsRunning, Severity: reasons.Degraded, Description: "pods that `podNonInterruptLabels` protects run on these nodes, so the nodes cannot be drained yet", Action: "wait for the pods, or stop them"},
+		{Name: planner.NonInterruptPodsRunning, Severity: reasons.Degraded, Description: "protected pods or Slurm jobs run on these nodes, so the nodes cannot be drained yet", Action: "wait for the jobs, or stop them"},
 		{Name: planner.AgentSilent, Severity: reasons.Degraded, Description: "no agent reports from these nodes; a node is skipped unless its work has started", Action: "start the agent, or exclude the node"},
 		{Name: string(planner.HostWorkUnavailable), Severity: reasons.Degraded, Description: "the agents of these nodes cannot run packages; a node is skipped unless its work has started", Action: "fix what the message names, or exclude the node"},
 		{Name: nodewright.ImagePullFailed, Severity: reasons.Degraded, Description: "these nodes cannot pull an image, and keep trying", Action: "check the image name, the registry and the credentials"},

@@ -7,9 +7,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
-	"k8s.io/apimachinery/pkg/selection"
 	"k8s.io/utils/ptr"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
@@ -20,8 +18,8 @@ import (
 
 // DrainRules configures a drain.
 type DrainRules struct {
-	// ProtectedPods selects the pods that must finish without eviction. It may be nil.
-	ProtectedPods labels.Selector
+	// ProtectedPods has the selectors of the pods that must finish without eviction. One match is enough.
+	ProtectedPods []labels.Selector
 	Eviction      eviction.Config
 	// protectsAll is true if jobs must finish, and no selector shows which pods they are.
 	protectsAll bool
@@ -29,25 +27,20 @@ type DrainRules struct {
 	invalid error
 }
 
-// NewDrainRules returns the rules for the drainConfig and podNonInterruptLabels of a spec. Both may be nil.
-func NewDrainRules(d *nodewrightv1alpha1.DrainConfig, protected *metav1.LabelSelector) DrainRules {
-	rules := DrainRules{Eviction: evictionConfig(d)}
-	if protected == nil {
-		return rules
+// NewDrainRules returns the rules for the drainConfig and the protected pods of a spec. Both may be nil.
+func NewDrainRules(d *nodewrightv1alpha1.DrainConfig, protected *eviction.JobSelector) DrainRules {
+	selectors, errs := protected.Parse()
+	if len(errs) > 0 { // admitted nodes wait until the selector is fixed
+		return DrainRules{Eviction: evictionConfig(d), ProtectedPods: []labels.Selector{labels.Everything()}, invalid: errs[0]}
 	}
-	selector, err := metav1.LabelSelectorAsSelector(protected)
-	if err != nil {
-		selector = allPods() // admitted nodes wait until the selector is fixed
-	}
-	rules.ProtectedPods = selector
-	rules.invalid = err
-	return rules
+	return DrainRules{Eviction: evictionConfig(d), ProtectedPods: selectors}
 }
 
 // MaintenanceDrainRules returns the rules for the drain of a Maintenance.
 func (s *Snapshot) MaintenanceDrainRules(m *fettlev1alpha1.Maintenance, h maintenance.Health, namespace string, now time.Time) DrainRules {
-	rules := NewDrainRules(m.Spec.DrainConfig, ProtectedFor(m, s.Protected))
-	rules.protectsAll = rules.ProtectedPods == nil && maintenance.FinishesJobs(m)
+	selector := ProtectedFor(m, s.Protected)
+	rules := NewDrainRules(m.Spec.DrainConfig, selector)
+	rules.protectsAll = selector == nil && maintenance.FinishesJobs(m)
 	rules.Eviction.Maintenance = maintenance.Eviction(m, h, now)
 	return rules.On(h.Node, namespace)
 }
@@ -61,7 +54,7 @@ func (r DrainRules) On(node *corev1.Node, namespace string) DrainRules {
 
 // Protects reports whether any pod can be protected.
 func (r DrainRules) Protects() bool {
-	return r.protectsAll || r.ProtectedPods != nil && !r.ProtectedPods.Empty()
+	return r.protectsAll || len(r.ProtectedPods) > 0
 }
 
 // Protected returns the pods that must finish before the drain.
@@ -70,7 +63,7 @@ func (r DrainRules) Protected(pods []corev1.Pod) []eviction.Remaining {
 	if r.protectsAll {
 		return r.Eviction.PossibleJobs(pods)
 	}
-	protected := eviction.Protected(pods, r.ProtectedPods)
+	protected := eviction.Protected(pods, r.ProtectedPods...)
 	for i := range protected {
 		protected[i].Message = cmp.Or(r.problem(), protected[i].Message)
 	}
@@ -82,7 +75,7 @@ func (r DrainRules) problem() string {
 	if r.invalid == nil {
 		return ""
 	}
-	return "every pod is protected until you correct podNonInterruptLabels, in the work's spec or in the FleetPolicy: " + r.invalid.Error()
+	return "every pod is protected until you correct podNonInterruptLabels or protectedPods, in the work's spec or in the FleetPolicy: " + r.invalid.Error()
 }
 
 // Preview is like eviction.Config.Preview, but also reports a protected pod as an obstacle.
@@ -106,13 +99,4 @@ func evictionConfig(d *nodewrightv1alpha1.DrainConfig) eviction.Config {
 		c.GracePeriod = &d.GracePeriod.Duration
 	}
 	return c
-}
-
-// allPods returns a non-empty selector that matches every pod. An empty selector would protect none.
-func allPods() labels.Selector {
-	without, err := labels.NewRequirement(nodewrightv1alpha1.Prefix+"unprotected", selection.DoesNotExist, nil)
-	if err != nil {
-		return labels.Everything() // cannot happen: the key is a constant
-	}
-	return labels.NewSelector().Add(*without)
 }

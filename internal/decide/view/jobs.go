@@ -8,10 +8,10 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/eviction"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
@@ -21,7 +21,7 @@ import (
 // ActivePods is the field selector for pods that are bound to a node and have not terminated.
 const ActivePods = "spec.nodeName!=,status.phase!=Succeeded,status.phase!=Failed"
 
-// Jobs has the running pods that one selector protects.
+// Jobs has the running pods that are protected.
 type Jobs struct {
 	// ByNode has their sorted names, as NAMESPACE/NAME.
 	ByNode map[string][]string
@@ -52,16 +52,16 @@ func (j Jobs) Wait(node string) planner.Wait {
 }
 
 // ProtectedFor returns the selector of a Maintenance's protected pods, or nil. fleetDefault is that of the FleetPolicy.
-func ProtectedFor(m *fettlev1alpha1.Maintenance, fleetDefault *metav1.LabelSelector) *metav1.LabelSelector {
+func ProtectedFor(m *fettlev1alpha1.Maintenance, fleetDefault *eviction.JobSelector) *eviction.JobSelector {
 	if maintenance.IsUrgent(m) && !m.Spec.WhenIdle && !maintenance.FinishesJobs(m) {
-		return m.Spec.PodNonInterruptLabels
+		return eviction.OwnJobs(m.Spec.PodNonInterruptLabels)
 	}
-	return cmp.Or(m.Spec.PodNonInterruptLabels, fleetDefault)
+	return cmp.Or(eviction.OwnJobs(m.Spec.PodNonInterruptLabels), fleetDefault)
 }
 
 // ProtectedBy is like ProtectedFor, for a NodeWright. Its API cannot distinguish an empty selector from none.
-func ProtectedBy(nw *nodewrightv1alpha1.NodeWright, fleetDefault *metav1.LabelSelector) *metav1.LabelSelector {
-	if own := &nw.Spec.PodNonInterruptLabels; len(own.MatchLabels)+len(own.MatchExpressions) > 0 {
+func ProtectedBy(nw *nodewrightv1alpha1.NodeWright, fleetDefault *eviction.JobSelector) *eviction.JobSelector {
+	if own := eviction.OwnJobs(&nw.Spec.PodNonInterruptLabels); own.Protects() {
 		return own
 	}
 	return fleetDefault
@@ -75,7 +75,41 @@ func (c *Cluster) JobsOf(rules DrainRules) Jobs {
 	if c.Jobs == nil || !rules.Protects() {
 		return Jobs{}
 	}
-	return c.Jobs(rules.ProtectedPods)
+	var each []Jobs
+	for _, selector := range rules.ProtectedPods {
+		each = append(each, c.Jobs(selector))
+	}
+	return MergeJobs(each)
+}
+
+// MergeJobs returns the pods that any of several selectors protects. It does not change its input.
+func MergeJobs(each []Jobs) Jobs {
+	if len(each) == 1 {
+		return each[0]
+	}
+	all := Jobs{ByNode: map[string][]string{}, GraceEnds: map[string]time.Time{}}
+	running := map[string]bool{}
+	for _, jobs := range each {
+		all.Unknown = all.Unknown || jobs.Unknown
+		all.Overdue = all.Overdue || jobs.Overdue
+		for node, names := range jobs.ByNode {
+			all.ByNode[node] = append(all.ByNode[node], names...)
+			switch ends, terminating := jobs.GraceEnds[node]; {
+			case !terminating:
+				running[node] = true
+			case ends.After(all.GraceEnds[node]):
+				all.GraceEnds[node] = ends
+			}
+		}
+	}
+	for node, names := range all.ByNode {
+		slices.Sort(names)
+		all.ByNode[node] = slices.Compact(names)
+		if running[node] || all.Unknown {
+			delete(all.GraceEnds, node)
+		}
+	}
+	return all
 }
 
 // addJobs marks the busy members of a rollout that still has nodes to drain.
@@ -95,7 +129,7 @@ func (c *Cluster) addJobs(w *NodeWright, r *planner.Rollout) {
 // a busy node waits until it is minAge old, so that those for idle nodes that were made with it can go first.
 func (c *Cluster) OrderRequests(f *planner.Fleet, state repair.Fleet, requests []repair.Request, minAge time.Duration) {
 	started := lastStarts(f, state)
-	bySelector := map[*metav1.LabelSelector]Jobs{}
+	bySelector := map[*eviction.JobSelector]Jobs{}
 	for i := range requests {
 		m := requests[i].Maintenance
 		r := &f.Requests[i]

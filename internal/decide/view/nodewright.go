@@ -13,6 +13,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/eviction"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/status"
@@ -77,8 +78,8 @@ type Source struct {
 	// Policy is nil if the NodeWright names none or the policy does not exist.
 	Policy  *nodewrightv1alpha1.DeploymentPolicy
 	Configs Configs
-	// Protected is the podNonInterruptLabels of the FleetPolicy, or nil.
-	Protected *metav1.LabelSelector
+	// Protected selects the protected pods of the FleetPolicy, or nil.
+	Protected *eviction.JobSelector
 	// Batches is the recorded batch state by compartment.
 	Batches map[string]planner.Batches
 	// Uninstallable and Forbidden are copied to the NodeWright.

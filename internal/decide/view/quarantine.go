@@ -29,7 +29,7 @@ func (s *Snapshot) QuarantineDrain(in *maintenance.Input, policy *fettlev1alpha1
 	selector := ProtectedFor(m, s.Protected)
 	if drains {
 		config = policy.Spec.DrainConfig
-		selector = cmp.Or(policy.Spec.PodNonInterruptLabels, s.Protected)
+		selector = cmp.Or(eviction.OwnJobs(policy.Spec.PodNonInterruptLabels), s.Protected)
 		guard = cmp.Or(in.FleetWait(), guard, repair.DrainStop(policy, m))
 	}
 	d := QuarantineDrain{DrainRules: NewDrainRules(config, selector).On(in.Health.Node, namespace)}

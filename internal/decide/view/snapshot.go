@@ -4,11 +4,10 @@ import (
 	"slices"
 	"time"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-
 	corev1 "k8s.io/api/core/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/eviction"
 
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/calendar"
@@ -34,7 +33,7 @@ type Snapshot struct {
 	Calendar calendar.Calendar
 	OptOut   map[string]string
 	// Protected is the default selector of protected pods, or nil.
-	Protected *metav1.LabelSelector
+	Protected *eviction.JobSelector
 	// Pause is the result of DescribePause.
 	Pause string
 	// nodeSettings identifies the parts of the FleetPolicy that the reconcile of a node reads.
@@ -52,9 +51,9 @@ func NewSnapshot(policy *fettlev1alpha1.FleetPolicySpec, nodeWrights []*NodeWrig
 		Gate:         policy.HealthGate,
 		Calendar:     calendar.New(policy.Windows, policy.Freezes),
 		OptOut:       map[string]string{},
-		nodeSettings: string(MustMarshal([]any{policy.HealthGate, policy.Windows, policy.Freezes, policy.OptOutLabels, policy.PodNonInterruptLabels, policy.Pause})),
+		nodeSettings: string(MustMarshal([]any{policy.HealthGate, policy.Windows, policy.Freezes, policy.OptOutLabels, eviction.FleetJobs(policy), policy.Pause})),
 		Pause:        DescribePause(policy.Pause),
-		Protected:    policy.PodNonInterruptLabels,
+		Protected:    eviction.FleetJobs(policy),
 	}
 	for _, w := range nodeWrights {
 		s.ByName[w.Object.Name] = w

@@ -44,7 +44,7 @@ func TestInvalidSpecBlocksAdmission(t *testing.T) {
 		if got := w.StopMessage(); (got == "") != (tc.wantMessage == "") || !strings.Contains(got, tc.wantMessage) {
 			t.Errorf("%s: got %q, want %q", tc.name, got, tc.wantMessage)
 		}
-		if got := w.ProtectedPods != nil && !w.ProtectedPods.Empty() && w.ProtectedPods.Matches(labels.Set{"a": "b"}); got != tc.protects {
+		if got := w.Protects() && w.ProtectedPods[0].Matches(labels.Set{"a": "b"}); got != tc.protects {
 			t.Errorf("%s: all pods protected = %v, want the opposite", tc.name, got)
 		}
 	}

@@ -297,11 +297,7 @@ func (o *Objects) draining(nodeWright string) (nodes []string) {
 // blockers returns the pods that block the drain of a node. It asks the controller's own rules, because the NodeWright's
 // condition names only the first nodes.
 func (o *Objects) blockers(nw *nodewrightv1alpha1.NodeWright, node string) (found []Blocker) {
-	var fleetDefault *metav1.LabelSelector
-	if o.Policy != nil {
-		fleetDefault = o.Policy.Spec.PodNonInterruptLabels
-	}
-	rules := view.NewDrainRules(nw.Spec.DrainConfig, view.ProtectedBy(nw, fleetDefault))
+	rules := view.NewDrainRules(nw.Spec.DrainConfig, view.ProtectedBy(nw, o.jobSelector()))
 	for i := range o.DrainPods {
 		pod := &o.DrainPods[i]
 		if pod.Spec.NodeName != node {
@@ -309,10 +305,18 @@ func (o *Objects) blockers(nw *nodewrightv1alpha1.NodeWright, node string) (foun
 		}
 		_, obstacle := rules.Preview(pod, inNamespace(o.Budgets, pod.Namespace))
 		if obstacle.Reason != "" {
-			found = append(found, Blocker{Namespace: pod.Namespace, Name: pod.Name, Reason: string(obstacle.Reason), Message: obstacle.Message})
+			found = append(found, Blocker{Namespace: pod.Namespace, Name: pod.Name, Reason: string(obstacle.Reason), Message: obstacle.Message, SlurmJobs: eviction.RunsSlurmJobs(pod)})
 		}
 	}
 	return found
+}
+
+// jobSelector returns the FleetPolicy's selector of protected pods, or nil.
+func (o *Objects) jobSelector() *eviction.JobSelector {
+	if o.Policy == nil {
+		return nil
+	}
+	return eviction.FleetJobs(&o.Policy.Spec)
 }
 
 func inNamespace(budgets []policyv1.PodDisruptionBudget, namespace string) (found []policyv1.PodDisruptionBudget) {

@@ -52,10 +52,14 @@ func (e *nodeExplainer) actPassJobs(m *fettlev1alpha1.Maintenance) {
 		e.offer(rankInspect, "See the protected pods, which cannot finish while the node is down", e.podsCommand())
 		return
 	}
-	e.act("Wait for the protected pods, or stop them", e.podsCommand())
+	if !maintenance.AwaitsProtectedPods(m) {
+		e.act("Wait for the jobs to finish; the drain then continues", e.podsCommand())
+		return
+	}
+	e.act("Wait for the protected pods, or stop their jobs", e.podsCommand())
 	if maintenance.FinishesJobs(m) {
 		e.act("The rule has finishJobs, so the repair waits without a time limit and evicts no job", "")
-		if m.Spec.PodNonInterruptLabels == nil && (e.Policy == nil || e.Policy.Spec.PodNonInterruptLabels == nil) {
+		if m.Spec.PodNonInterruptLabels == nil && e.jobSelector() == nil {
 			e.act("It waits for all pods, even those that never end. To select the jobs, set podNonInterruptLabels", e.jobsCommand(m))
 		}
 	}

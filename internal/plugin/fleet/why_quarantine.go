@@ -33,7 +33,7 @@ func (e *nodeExplainer) explainQuarantine(m *Maintenance) {
 	case m.Verifying:
 		e.offerTicket(rankOptional)
 	case m.Result == maintenance.DrainTimedOut:
-		e.act("Wait for the pods, or stop them; the repair then continues", e.podsCommand())
+		e.act("Wait for the pods, or stop their jobs; the repair then continues", e.podsCommand())
 		e.offerTicket(rankInspect)
 	default:
 		e.offerTicket(rankFix)

@@ -177,6 +177,10 @@ func (e *explainer) explainAdmitted(nw *nodewrightv1alpha1.NodeWright, w *NodeWo
 		e.link(waitsFor, "pod "+b.Namespace+"/"+b.Name, b.Reason, "%s", b.Message)
 		switch eviction.Reason(b.Reason) {
 		case eviction.NonInterruptPodsRunning:
+			if b.SlurmJobs {
+				e.act("Wait for the Slurm jobs to finish; the drain then continues", "")
+				break
+			}
 			e.act("Wait for the protected pod to finish", e.hints.Kubectl("get", "pod", "-n", b.Namespace, b.Name, "--watch"))
 			e.offer(rankFallback, "If its work may be lost, delete it", e.hints.Kubectl("delete", "pod", "-n", b.Namespace, b.Name))
 		case eviction.UnmanagedPod, eviction.EmptyDirData:

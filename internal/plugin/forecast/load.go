@@ -13,6 +13,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/breaker"
+	"github.com/fettle-dev/fettle/internal/decide/eviction"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/repair"
@@ -83,7 +84,7 @@ func (s *simulation) compile(change Change) (all []*view.NodeWright, affected ma
 	for name, nw := range after {
 		all = append(all, view.Compile(view.Source{
 			Object: nw, Policy: policies[nw.Spec.DeploymentPolicy], Configs: view.DesiredConfigs(nw), Batches: view.BatchesIn(nw), Forbidden: s.forbidden(before[name], nw, change.UninstallDisabled[name]),
-			Protected: cmp.Or(change.FleetPolicy, &s.cluster.FleetPolicy).Spec.PodNonInterruptLabels,
+			Protected: eviction.FleetJobs(&cmp.Or(change.FleetPolicy, &s.cluster.FleetPolicy).Spec),
 		}, nil))
 	}
 	return all, affected
@@ -191,7 +192,7 @@ func (s *simulation) addRequests(state repair.Fleet, policies map[string]*fettle
 	s.view.OrderRequests(&s.fleet, state, s.requests, 0)
 	for i, r := range s.fleet.Requests {
 		m := s.requests[i].Maintenance
-		if w := m.Status.WaitingFor; r.Active && w != nil && w.Reason == planner.NonInterruptPodsRunning {
+		if r.Active && maintenance.AwaitsProtectedPods(m) {
 			s.fleet.Nodes[r.Node].Parking = planner.Parking{State: planner.ParkedForPods, Kind: r.Kind, Yields: !maintenance.Acted(m)}
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/eviction"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/repair"
@@ -183,12 +184,12 @@ func (r *repairRun) addPolicy(out *RepairPolicy, file *fettlev1alpha1.RepairPoli
 // drainNotes describes what finishJobs and quarantine.drain do to pods, which depends on the FleetPolicy too.
 func (r *repairRun) drainNotes(policy *fettlev1alpha1.RepairPolicy, quarantined int32) (notes []string) {
 	const unset = "neither this policy nor the FleetPolicy sets podNonInterruptLabels, so "
-	selector := cmp.Or(policy.Spec.PodNonInterruptLabels, r.view.Snapshot.Protected)
+	selector := cmp.Or(eviction.OwnJobs(policy.Spec.PodNonInterruptLabels), r.view.Snapshot.Protected)
 	switch {
 	case !slices.ContainsFunc(policy.Spec.Rules, func(rule fettlev1alpha1.RepairRule) bool { return rule.FinishJobs }):
 	case selector == nil:
 		notes = append(notes, unset+"rules with finishJobs wait for all pods")
-	case !view.NewDrainRules(nil, selector).Protects():
+	case !selector.Protects():
 		notes = append(notes, "podNonInterruptLabels protects no pod, so rules with finishJobs evict jobs")
 	}
 	switch {

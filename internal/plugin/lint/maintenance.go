@@ -8,6 +8,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/calendar"
+	"github.com/fettle-dev/fettle/internal/decide/eviction"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/repair"
 )
@@ -20,8 +21,8 @@ func checkRepairPolicy(policy *fettlev1alpha1.RepairPolicy) (errs field.ErrorLis
 			warnings = append(warnings, rulePath(f.Rule).Child("when").Index(f.Entry).String()+" of "+f.Message)
 		}
 	}
-	jobs := policy.Spec.PodNonInterruptLabels
-	protectsNothing := jobs != nil && len(jobs.MatchLabels)+len(jobs.MatchExpressions) == 0
+	jobs := eviction.OwnJobs(policy.Spec.PodNonInterruptLabels)
+	protectsNothing := jobs != nil && !jobs.Protects()
 	for i := range policy.Spec.Rules {
 		if protectsNothing && policy.Spec.Rules[i].FinishJobs {
 			warnings = append(warnings, rulePath(i).Child("finishJobs").String()+" lets no job finish, because podNonInterruptLabels is empty; select the jobs, or remove that field")
@@ -71,7 +72,7 @@ func checkMaintenance(m *fettlev1alpha1.Maintenance) (field.ErrorList, []string)
 
 func checkFleetPolicy(policy *fettlev1alpha1.FleetPolicy) (errs field.ErrorList, _ []string) {
 	spec := field.NewPath("spec")
-	errs = checkSelector(spec.Child("podNonInterruptLabels"), policy.Spec.PodNonInterruptLabels)
+	_, errs = eviction.FleetJobs(&policy.Spec).Parse()
 	for i := range policy.Spec.Windows {
 		if err := calendar.Validate(&policy.Spec.Windows[i]); err != nil {
 			errs = append(errs, field.Invalid(spec.Child("windows").Index(i), field.OmitValueType{}, err.Error()))

@@ -50,6 +50,8 @@ func TestRepairKinds(t *testing.T) {
 		{"no reason", "  reason: test\n", "", "a:17: spec.reason: Required value"},
 		{"no name", "{generateName: gpu-17-}", "{}", "a:15: metadata.name: Required value"},
 		{"generated name of a policy", "{name: p}", "{generateName: p}", "a:3: metadata.name: Required value"},
+		{"invalid job selector", "  windows:", "  protectedPods: [{matchLabels: {a: b}}, {matchLabels: {'a b': c}}]\n  windows:", "a:26: spec.protectedPods[1]"},
+		{"empty job selector", "  windows:", "  protectedPods: [{}]\n  windows:", "a:26: spec.protectedPods[0]"},
 		{"protected pods", "  windows:", "  podNonInterruptLabels: {matchLabels: {'a b': c}}\n  windows:", "a:26: spec.podNonInterruptLabels"},
 		{"time zone", "Berlin", "Berlni", `a:27: spec.windows[0]: Invalid value: unknown timeZone`},
 		{"misspelled reason", "RebootRequired", "RebootRequird", `a:8: spec.rules[0].when[0] of rule r: "RebootRequird" is not a built-in reason`},

@@ -8,9 +8,11 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/fields"
+	"k8s.io/apimachinery/pkg/labels"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/eviction"
 	"github.com/fettle-dev/fettle/internal/decide/view"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
@@ -24,15 +26,17 @@ const maxBusyNodes = 10
 func (r *request) announceJobs(ctx context.Context, s *session.Session, c client.Client, nodes []string) error {
 	var policy fettlev1alpha1.FleetPolicy
 	err := client.IgnoreNotFound(c.Get(ctx, client.ObjectKey{Name: fettlev1alpha1.FleetPolicyName}, &policy))
-	rules := view.NewDrainRules(nil, policy.Spec.PodNonInterruptLabels)
+	selectors, invalid := eviction.FleetJobs(&policy.Spec).Parse()
 	var jobs view.Jobs
 	switch {
-	case rules.Protects():
-		jobs, err = listJobs(ctx, c, rules, nodes)
+	case len(invalid) > 0:
+		s.Warnf("every pod is protected until you correct the FleetPolicy: %v", invalid[0])
+	case len(selectors) > 0:
+		jobs, err = listJobs(ctx, c, selectors, nodes)
 	case r.whenIdle && err != nil:
 		return fmt.Errorf("read the FleetPolicy for --when-idle: %w", err)
 	case r.whenIdle:
-		return fmt.Errorf("--when-idle would wait for no pod; select your jobs in spec.podNonInterruptLabels of the FleetPolicy: %s",
+		return fmt.Errorf("--when-idle would wait for no pod; select your jobs in spec.protectedPods or spec.podNonInterruptLabels of the FleetPolicy: %s",
 			s.Hints().Kubectl("edit", "fleetpolicy", fettlev1alpha1.FleetPolicyName))
 	}
 	if err != nil { // the controller protects them anyway
@@ -62,19 +66,23 @@ func (r *request) effectOnJobs() string {
 }
 
 // listJobs returns the protected pods of the nodes, and possibly of others.
-func listJobs(ctx context.Context, c client.Client, rules view.DrainRules, nodes []string) (view.Jobs, error) {
+func listJobs(ctx context.Context, c client.Client, selectors []labels.Selector, nodes []string) (view.Jobs, error) {
 	active := view.ActivePods
 	if len(nodes) == 1 {
 		active += "," + fields.OneTermEqualSelector("spec.nodeName", nodes[0]).String()
 	}
-	var pods corev1.PodList
-	if err := c.List(ctx, &pods, &client.ListOptions{LabelSelector: rules.ProtectedPods, Raw: &metav1.ListOptions{FieldSelector: active}}); err != nil {
-		return view.Jobs{}, fmt.Errorf("list Pods: %w", err)
+	var each []view.Jobs
+	for _, selector := range selectors {
+		var pods corev1.PodList
+		if err := c.List(ctx, &pods, &client.ListOptions{LabelSelector: selector, Raw: &metav1.ListOptions{FieldSelector: active}}); err != nil {
+			return view.Jobs{}, fmt.Errorf("list Pods: %w", err)
+		}
+		jobs := view.Jobs{ByNode: map[string][]string{}}
+		for i := range pods.Items {
+			pod := &pods.Items[i]
+			jobs.ByNode[pod.Spec.NodeName] = append(jobs.ByNode[pod.Spec.NodeName], pod.Namespace+"/"+pod.Name)
+		}
+		each = append(each, jobs)
 	}
-	jobs := view.Jobs{ByNode: map[string][]string{}}
-	for i := range pods.Items {
-		pod := &pods.Items[i]
-		jobs.ByNode[pod.Spec.NodeName] = append(jobs.ByNode[pod.Spec.NodeName], pod.Namespace+"/"+pod.Name)
-	}
-	return jobs, nil
+	return view.MergeJobs(each), nil
 }

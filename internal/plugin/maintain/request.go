@@ -32,7 +32,7 @@ const requestHelp = `
 The command creates one Maintenance per node. They start within the budget of the FleetPolicy and, unless they are
 urgent, in its windows. Repeating the command with the same reason creates no second one.
 
-Pods that podNonInterruptLabels of the FleetPolicy selects are protected. The node is cordoned, and drained when they have
+Pods that the FleetPolicy selects as jobs are protected. The node is cordoned, and drained when they have
 finished. With --when-idle, it is not cordoned until then. --urgent without --when-idle evicts them.
 
 If a person or another tool has cordoned a node, the work waits until that cordon is an hour old. It does not wait if it

@@ -272,7 +272,8 @@ spec:
                   type: string
                 description: |-
                   optOutLabels are set on a node while Fettle drains or reboots it, to keep other controllers away. Their earlier values are
-                  restored afterwards. An example is k8saas.nvidia.com/ManagedByNVSentinel: "false".
+                  restored afterwards. An example is k8saas.nvidia.com/ManagedByNVSentinel: "false". Fettle also sets
+                  nvidia.com/gpu-driver-upgrade.skip by default; "false" for that key makes it leave the label alone.
                 maxProperties: 8
                 type: object
                 x-kubernetes-validations:
@@ -356,6 +357,66 @@ spec:
                     type: object
                 type: object
                 x-kubernetes-map-type: atomic
+              protectedPods:
+                description: |-
+                  protectedPods is like podNonInterruptLabels, but takes several selectors. A pod is protected if it matches any of them, or
+                  podNonInterruptLabels. While one is invalid, every pod is protected.
+                items:
+                  description: |-
+                    A label selector is a label query over a set of resources. The result of matchLabels and
+                    matchExpressions are ANDed. An empty label selector matches all objects. A null
+                    label selector matches no objects.
+                  properties:
+                    matchExpressions:
+                      description: matchExpressions is a list of label selector requirements.
+                        The requirements are ANDed.
+                      items:
+                        description: |-
+                          A label selector requirement is a selector that contains values, a key, and an operator that
+                          relates the key and values.
+                        properties:
+                          key:
+                            description: key is the label key that the selector applies
+                              to.
+                            type: string
+                          operator:
+                            description: |-
+                              operator represents a key's relationship to a set of values.
+                              Valid operators are In, NotIn, Exists and DoesNotExist.
+                            type: string
+                          values:
+                            description: |-
+                              values is an array of string values. If the operator is In or NotIn,
+                              the values array must be non-empty. If the operator is Exists or DoesNotExist,
+                              the values array must be empty. This array is replaced during a strategic
+                              merge patch.
+                            items:
+                              type: string
+                            type: array
+                            x-kubernetes-list-type: atomic
+                        required:
+                        - key
+                        - operator
+                        type: object
+                      type: array
+                      x-kubernetes-list-type: atomic
+                    matchLabels:
+                      additionalProperties:
+                        type: string
+                      description: |-
+                        matchLabels is a map of {key,value} pairs. A single {key,value} in the matchLabels
+                        map is equivalent to an element of matchExpressions, whose key field is "key", the
+                        operator is "In", and the values array contains only "value". The requirements are ANDed.
+                      type: object
+                  type: object
+                  x-kubernetes-map-type: atomic
+                  x-kubernetes-validations:
+                  - message: set matchLabels or matchExpressions, or remove this entry
+                    rule: has(self.matchLabels) && size(self.matchLabels) > 0 || has(self.matchExpressions)
+                      && size(self.matchExpressions) > 0
+                maxItems: 16
+                type: array
+                x-kubernetes-list-type: atomic
               silence:
                 description: silence limits how many silent agents the controller
                   acts on.

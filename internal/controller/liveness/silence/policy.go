@@ -19,6 +19,8 @@ import (
 	"github.com/fettle-dev/fettle/internal/controller/nodewriter"
 	"github.com/fettle-dev/fettle/internal/controller/pace"
 	"github.com/fettle-dev/fettle/internal/decide/breaker"
+	"github.com/fettle-dev/fettle/internal/decide/eviction"
+	"github.com/fettle-dev/fettle/internal/text"
 )
 
 const (
@@ -107,7 +109,7 @@ func (p *PolicySyncer) sync(ctx context.Context, policy *fettlev1alpha1.FleetPol
 	status := statusOf(policy, report, now)
 	status.Disruption = p.Disruption()
 	setPaused(&status, p.Paused(), now)
-	setSpecWarning(&status, p.MissingGateObjects(), now)
+	setSpecWarning(&status, &policy.Spec, p.MissingGateObjects(), now)
 	if equality.Semantic.DeepEqual(status, policy.Status) {
 		return nil
 	}
@@ -204,17 +206,28 @@ func statusOf(policy *fettlev1alpha1.FleetPolicy, r breaker.Report, now time.Tim
 	return status
 }
 
-// specWarning is a condition that is present and True while an object of the health gate is missing or unreadable.
-const specWarning, reasonGateObjectMissing = "SpecWarning", "GateObjectMissing"
+// specWarning is a condition that is present and True while a selector of protected pods is invalid, or an object of the health gate is
+// missing or unreadable.
+const specWarning, reasonInvalidSelector, reasonGateObjectMissing = "SpecWarning", "InvalidSelector", "GateObjectMissing"
 
-func setSpecWarning(status *fettlev1alpha1.FleetPolicyStatus, missing []string, now time.Time) {
-	if len(missing) == 0 {
+// maxSelectorError limits an error that quotes the user's input.
+const maxSelectorError = 1024
+
+func setSpecWarning(status *fettlev1alpha1.FleetPolicyStatus, spec *fettlev1alpha1.FleetPolicySpec, missing []string, now time.Time) {
+	var reason, message string
+	switch _, invalid := eviction.FleetJobs(spec).Parse(); {
+	case len(invalid) > 0:
+		reason = reasonInvalidSelector
+		message = "every pod is protected until you correct " + text.Truncate(invalid[0].Error(), maxSelectorError)
+	case len(missing) > 0:
+		reason = reasonGateObjectMissing
+		message = strings.Join(missing, "; ") + "; check spec.healthGate.objects"
+	default:
 		apimeta.RemoveStatusCondition(&status.Conditions, specWarning)
 		return
 	}
 	apimeta.SetStatusCondition(&status.Conditions, metav1.Condition{
-		Type: specWarning, Status: metav1.ConditionTrue, Reason: reasonGateObjectMissing,
-		Message:            strings.Join(missing, "; ") + "; check spec.healthGate.objects",
+		Type: specWarning, Status: metav1.ConditionTrue, Reason: reason, Message: message,
 		ObservedGeneration: status.ObservedGeneration, LastTransitionTime: metav1.NewTime(now.Truncate(time.Second)),
 	})
 }

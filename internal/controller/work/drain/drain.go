@@ -12,7 +12,6 @@ import (
 	policyv1 "k8s.io/api/policy/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/labels"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/fettle-dev/fettle/internal/backoff"
@@ -190,8 +189,10 @@ func (d *Drainer) evict(ctx context.Context, pod *corev1.Pod, c eviction.Config)
 		return c.TerminatingPod(pod)
 	case apierrors.IsTooManyRequests(err):
 		return d.explainBudget(ctx, pod)
-	case apierrors.IsInternalError(err) && !c.DisableEviction && d.countBudgets(ctx, pod) > 1:
-		return eviction.RemainingPod(pod, eviction.ManyPodDisruptionBudgets, "cannot be evicted because more than one PodDisruptionBudget selects it")
+	case apierrors.IsInternalError(err) && !c.DisableEviction:
+		if budgets, unread := d.matchingBudgets(ctx, pod); unread == nil && len(budgets) > 1 {
+			return eviction.BlockedBy(pod, budgets)
+		}
 	}
 	return eviction.RemainingPod(pod, eviction.EvictionRefused, err.Error())
 }
@@ -202,28 +203,14 @@ func (d *Drainer) explainBudget(ctx context.Context, pod *corev1.Pod) eviction.R
 	if err != nil || len(budgets) == 0 { // the API server also returns 429 when it is overloaded
 		return eviction.RemainingPod(pod, eviction.PodDisruptionBudget, "eviction rejected, probably by a PodDisruptionBudget or an overloaded API server; retrying")
 	}
-	return eviction.BlockedBy(pod, &budgets[0])
-}
-
-func (d *Drainer) countBudgets(ctx context.Context, pod *corev1.Pod) int {
-	budgets, err := d.matchingBudgets(ctx, pod)
-	if err != nil {
-		return 0
-	}
-	return len(budgets)
+	return eviction.BlockedBy(pod, budgets)
 }
 
 // matchingBudgets returns the PodDisruptionBudgets that select a pod.
-func (d *Drainer) matchingBudgets(ctx context.Context, pod *corev1.Pod) ([]policyv1.PodDisruptionBudget, error) {
+func (d *Drainer) matchingBudgets(ctx context.Context, pod *corev1.Pod) ([]*policyv1.PodDisruptionBudget, error) {
 	var all policyv1.PodDisruptionBudgetList
 	if err := d.Live.List(ctx, &all, client.InNamespace(pod.Namespace)); err != nil {
 		return nil, err
 	}
-	var selecting []policyv1.PodDisruptionBudget
-	for _, b := range all.Items {
-		if selector, err := metav1.LabelSelectorAsSelector(b.Spec.Selector); err == nil && selector.Matches(labels.Set(pod.Labels)) {
-			selecting = append(selecting, b)
-		}
-	}
-	return selecting, nil
+	return eviction.BudgetsOf(pod, all.Items), nil
 }

@@ -53,6 +53,7 @@ func (e *Executor) maintenanceMetadata(s *view.Snapshot, node *corev1.Node, entr
 	var want *nodemeta.Maintenance
 	disruption := &nodemeta.Disruption{Labels: s.OptOut, Planned: e.o.Ledger.IsPlanned(node)}
 	history := e.o.Ledger.HistoryOf(node.Name)
+	disruption.Reason, disruption.SkipDriverUpgrade = describeCordon(node, history, entries)
 	if s.Maintenance {
 		records := maintenance.RecordsFor(node, history, time.Now())
 		want = &nodemeta.Maintenance{Records: records.Annotation, Cordon: records.Cordon, Quarantine: records.Quarantine}
