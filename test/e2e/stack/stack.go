@@ -48,8 +48,9 @@ type Options struct {
 	ControllerArgs []string
 	// NoController leaves it to the caller to start the controller.
 	NoController bool
-	// Binaries is passed to the control plane.
-	Binaries string
+	// Binaries and APIServerArgs are passed to the control plane.
+	Binaries      string
+	APIServerArgs []string
 	// HelmFlags, if not nil, installs the chart with these flags instead of the plain manifests.
 	HelmFlags []string
 	// Release, if set, is the commit whose chart, controller and agents the stack starts with. It needs HelmFlags.
@@ -133,7 +134,7 @@ func Start(ctx context.Context, opts Options) (_ *Stack, err error) {
 	}
 	plane := controlplane.Options{
 		ControllerManager: true, Scheduler: opts.Scheduler, HostAliases: opts.HostAliases, Audit: opts.Audit,
-		Binaries: opts.Binaries, ServiceBackend: s.WebhookAddress,
+		Binaries: opts.Binaries, ServiceBackend: s.WebhookAddress, ExtraAPIServerArgs: opts.APIServerArgs,
 	}
 	if opts.SimulatedNodes {
 		plane.ExtraControllerManagerArgs = []string{"--node-monitor-grace-period=24h", "--node-startup-grace-period=24h"}
