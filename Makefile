@@ -71,10 +71,7 @@ demo: $(PROGRAMS:%=bin/%) example controlplane ## Show a node that fails, is tai
 .PHONY: generate
 generate: bin/tools/apiref bin/tools/controller-gen bin/tools/decodable bin/tools/helm ## Generate deep copies, CRDs, plain manifests and reference pages.
 	bin/tools/controller-gen object paths=./api/...
-	bin/tools/controller-gen crd paths=./api/fettle/... paths=./api/readiness/... output:crd:dir=deploy/chart/files/crds
-	bin/tools/controller-gen crd paths=./api/nodewright/... output:crd:dir=deploy/chart/files/nodewright
-	bin/tools/decodable deploy/chart/files/crds
-	bin/tools/decodable deploy/chart/files/nodewright
+	tools/generate-crds deploy
 	tools/generate-manifests deploy
 	$(MAKE) --no-print-directory bin/nodeagent bin/controller bin/kubectl-fettle
 	tools/generate-pages deploy docs/reference

@@ -8,3 +8,5 @@ appVersion: dev
 home: https://github.com/fettle-dev/fettle
 sources:
   - https://github.com/fettle-dev/fettle
+dependencies:
+  - {name: crds, version: 0.0.0, condition: crds.enabled}

@@ -29,11 +29,11 @@ image:
   pullSecrets: []
 
 agent:
-  # The content of nodeagent.yaml; see docs/reference/configuration.md. An upgrade applies the keys that you change here, and
-  # keeps other edits to the ConfigMap nodeagent-config. A list counts as one key. After such an edit, Helm 4 needs
-  # --force-conflicts, which keeps the edit but not its comments. The chart checks keys, types and ranges; for a full check, use
-  # `nodeagent config validate FILE`.
+  # The content of nodeagent.yaml; see docs/reference/configuration.md. The chart checks keys, types and ranges; for a full
+  # check, use `nodeagent config validate FILE`.
   config: {}
+  # More files in /etc/fettle of the pod, by name, such as those of node-problem-detector.
+  extraFiles: {}
   # Prefixes of condition types besides fettle.dev/ that your checks publish, for example "example.com/".
   conditionPrefixes: []
   # More environment variables, for example HTTPS_PROXY.
@@ -139,8 +139,8 @@ controller:
 webhook:
   enabled: true
 
-# The FleetPolicy "default" is created if the cluster has none. An upgrade applies the values that you
-# change, and keeps other edits. The chart never deletes the policy, and never changes one that it did not create.
+# The FleetPolicy "default". Set create to false if you write your own. The chart never deletes a policy or a rule.
+# Keep pauses out of the values; kubectl fettle sets and ends them.
 fleetPolicy:
   create: true
   spec:
@@ -160,9 +160,11 @@ fleetPolicy:
     # optOutLabels:
     #   k8saas.nvidia.com/ManagedByNVSentinel: "false"
 
-# The RepairPolicy "default" is created if the cluster has none of that name. Upgrades treat it like the FleetPolicy.
+# The RepairPolicy "default".
 repairPolicy:
   create: true
+  # Fields of single rules by name, because setting spec.rules replaces them all. For example: {runtime: {steps: [{reboot: {}}]}}
+  ruleOverrides: {}
   spec:
     # DryRun only counts the nodes that would be repaired. The other modes are Approve and Automatic.
     mode: DryRun
@@ -253,8 +255,9 @@ newNodes:
   # policy, webhook, or auto: the admission policy if the cluster supports it.
   method: auto
 
-# The rules network-ready, gpu-hardware, hardware-service and storage-bootstrap. Upgrades treat them like the FleetPolicy.
+# The rules network-ready, gpu-hardware, hardware-service and storage-bootstrap.
 exampleRules:
+  # false leaves existing rules as they are, also if they are enforced.
   create: true
   # The rules are in dry run until this is true.
   enabled: false

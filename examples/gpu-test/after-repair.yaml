@@ -1,7 +1,5 @@
-# A patch that tests the GPUs after the hardware repairs of the shipped RepairPolicy, and before their quarantines end:
+# after-repair-values.yaml as a patch, for the RepairPolicy of the plain manifests:
 #   kubectl patch repairpolicy default --type=json --patch-file=after-repair.yaml
-# Without the chart value hardwareService.enabled, the policy has other rules: remove the last four lines.
-# It leaves out service-part. A node whose fan has recovered would stay cordoned until it is empty, even if it cannot be tested.
 - {op: test, path: /spec/rules/0/name, value: gpu-broken}
 - op: add
   path: /spec/rules/0/verify

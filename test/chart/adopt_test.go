@@ -8,18 +8,16 @@ import (
 	"testing"
 
 	"github.com/fettle-dev/fettle/test/await"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // takeOwnership returns the flags with which helm adopts existing objects.
 func (c *cluster) takeOwnership(more ...string) []string {
-	if c.helm.V3 {
-		return append(more, "--take-ownership")
-	}
-	return append(more, "--take-ownership", "--force-conflicts")
+	return c.forcing(append(more, "--take-ownership")...)
 }
 
 func TestAdoptsReleasedManifests(t *testing.T) {
-	onEachVersion(t, func(t *testing.T, c *cluster) {
+	onEachHelm(t, func(t *testing.T, c *cluster) {
 		must(t, c.Apply(t.Context(), "../../deploy/crds", "../../deploy/nodewright"))
 		must(t, c.Apply(t.Context(), "testdata/fb65a5d.yaml", "../../deploy/examples"))
 		c.create(t, "{apiVersion: fettle.dev/v1alpha1, kind: FleetPolicy, metadata: {name: default}, spec: {disruption: {maxUnavailable: 2}}}")
@@ -30,8 +28,8 @@ func TestAdoptsReleasedManifests(t *testing.T) {
 		}
 		before := uids()
 
-		must(t, c.helm.Install(t.Context(), c.takeOwnership("--set=image.tag=new")...))
-		must(t, c.helm.Install(t.Context(), "--set=image.tag=newer"))
+		c.upgradeAsAdvised(t, c.takeOwnership("--set=image.tag=new")...)
+		c.upgrade(t, "--set=image.tag=newer")
 
 		if after := uids(); after != before {
 			t.Errorf("of %s some were recreated: UIDs %s, now %s", objects, before, after)
@@ -40,13 +38,16 @@ func TestAdoptsReleasedManifests(t *testing.T) {
 		c.expect(t, "deployment/controller", "{..tolerations[*].key}",
 			"node.kubernetes.io/not-ready node.kubernetes.io/unreachable node-role.kubernetes.io/control-plane CriticalAddonsOnly")
 		c.expect(t, "deployment/controller", "{..tolerations[*].operator}", "Exists Exists Exists Exists")
-		c.expect(t, "configmap/nodeagent-config", `{.data.nodeagent\.yaml}`, "log: {level: debug}")
+		c.expect(t, "configmap/nodeagent-config", `{.data.nodeagent\.yaml}`, "log:\n  level: debug")
 		c.expect(t, "fleetpolicy/default", "{.spec.disruption.maxUnavailable}{.spec.healthGate}", "2")
 		c.expect(t, "nodereadinessrules", "{.items[*].spec.dryRun}", "false false false false false")
-		c.expect(t, hostsCRD, `{.metadata.annotations.meta\.helm\.sh/release-name}`, "fettle")
+		c.expect(t, rulesCRD, `{.metadata.annotations.meta\.helm\.sh/release-name}`, "fettle")
 	})
 }
 
+const rulesCRD = "crd/nodereadinessrules.readiness.node.x-k8s.io"
+
+// foreignCRD takes the plural, the group, the kind, and "true" or "null" for whether the spec accepts any field.
 const foreignCRD = `---
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
@@ -59,21 +60,21 @@ spec:
     - name: v1alpha1
       served: true
       storage: true
-      schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}
+      schema: {openAPIV3Schema: {type: object, properties: {spec: {type: object, x-kubernetes-preserve-unknown-fields: %[4]s}}}}
 `
 
 // TestTakesOverForeignCRDs installs the chart into its own namespace, beside a release that has the same CRDs.
 func TestTakesOverForeignCRDs(t *testing.T) {
-	onEachVersion(t, func(t *testing.T, c *cluster) {
+	onEachHelm(t, func(t *testing.T, c *cluster) {
 		ctx := t.Context()
 		other := t.TempDir()
 		must(t, os.Mkdir(filepath.Join(other, "templates"), 0o755))
 		must(t, os.WriteFile(filepath.Join(other, "Chart.yaml"), []byte("{apiVersion: v2, name: other, version: 1.0.0}"), 0o600))
 		must(t, os.WriteFile(filepath.Join(other, "templates/all.yaml"), []byte(
 			"{apiVersion: v1, kind: ConfigMap, metadata: {name: other}}\n"+
-				fmt.Sprintf(foreignCRD, "nodewrights", "nodewright.nvidia.com", "NodeWright")+
-				fmt.Sprintf(foreignCRD, "skyhooks", "skyhook.nvidia.com", "Skyhook")+
-				fmt.Sprintf(foreignCRD, "nodereadinessrules", "readiness.node.x-k8s.io", "NodeReadinessRule")), 0o600))
+				fmt.Sprintf(foreignCRD, "nodewrights", "nodewright.nvidia.com", "NodeWright", "true")+
+				fmt.Sprintf(foreignCRD, "skyhooks", "skyhook.nvidia.com", "Skyhook", "true")+
+				fmt.Sprintf(foreignCRD, "nodereadinessrules", "readiness.node.x-k8s.io", "NodeReadinessRule", "null")), 0o600))
 		_, err := c.helm.Run(ctx, "install", "other", other, "--wait")
 		must(t, err)
 		c.kubectl(t, "create", "--filename=../../examples/hello/nodewright.yaml")
@@ -81,6 +82,11 @@ func TestTakesOverForeignCRDs(t *testing.T) {
 		install := func(flags ...string) error {
 			return c.helm.Install(ctx, append(flags, "--namespace=fettle-system", "--create-namespace")...)
 		}
+
+		versions := func() string {
+			return c.kubectl(t, "get", crd, rulesCRD, "--output=jsonpath={..metadata.resourceVersion}")
+		}
+		before := versions()
 
 		t.Run("not without the value", func(t *testing.T) {
 			if err := install(c.takeOwnership()...); err == nil || !strings.Contains(err.Error(), "crds.takeOver=true") {
@@ -93,11 +99,20 @@ func TestTakesOverForeignCRDs(t *testing.T) {
 			if err := install(c.takeOwnership("--reuse-values", "--set=crds.skyhook=true")...); err == nil || !strings.Contains(err.Error(), "crds.skyhook=false") {
 				t.Errorf("with the Skyhook CRDs: got %v, want an error that names the value", err)
 			}
+			if after := versions(); after != before {
+				t.Errorf("the CRDs changed from versions %s to %s", before, after)
+			}
+		})
+		t.Run("a rule with the name of an example is not adopted", func(t *testing.T) {
+			c.create(t, "{apiVersion: readiness.node.x-k8s.io/v1alpha1, kind: NodeReadinessRule, metadata: {name: network-ready}}")
+			c.failedUpgrade(t, "network-ready is your own", c.takeOwnership("--namespace=fettle-system", "--set=crds.takeOver=true,crds.readiness=true")...)
+			c.kubectl(t, "delete", networkRule)
 		})
 		t.Run("the old release cannot delete them afterwards", func(t *testing.T) {
 			must(t, install(c.takeOwnership("--reset-values", "--set=crds.takeOver=true,crds.skyhook=true")...))
 			c.expect(t, crd, categories, "fettle")
-			c.expect(t, crd, "{.spec.versions[0].schema.openAPIV3Schema.properties.spec.type}", "object")
+			c.expect(t, networkRule, "{.spec.maxTainted}", "30%")
+			c.expect(t, crd, "{.spec.versions[0].schema.openAPIV3Schema.properties.spec.properties.packages.type}", "object")
 			must(t, install("--reset-values"))
 			await.That(t, "the CRDs are protected", func() bool {
 				_, err := c.Kubectl(ctx, "delete", crd, "--dry-run=server")
@@ -108,12 +123,29 @@ func TestTakesOverForeignCRDs(t *testing.T) {
 				t.Error(err)
 			}
 			c.expect(t, crd, "{.metadata.deletionTimestamp}", "")
-			c.expect(t, "crd/nodereadinessrules.readiness.node.x-k8s.io", "{.metadata.deletionTimestamp}", "")
+			c.expect(t, rulesCRD, "{.metadata.deletionTimestamp}", "")
 			c.expect(t, "crd/skyhooks.skyhook.nvidia.com", "{.metadata.deletionTimestamp}", "")
 			c.expect(t, "nodewrights", "{.items[*].metadata.name}", "hello")
 			if c.kubectl(t, "get", "configmap", "other", "--namespace=kube-system", "--ignore-not-found") != "" {
 				t.Error("the rest of the old release was not deleted")
 			}
 		})
+	})
+}
+
+func TestCRDsCanComeLater(t *testing.T) {
+	tier.Full(t)
+	onEachHelm(t, func(t *testing.T, c *cluster) {
+		c.upgrade(t, "--skip-crds", "--set=crds.readiness=false")
+		if c.exists(t, rulesCRD) {
+			t.Error("the chart installed the CRD of the rules")
+		}
+		c.upgradeAsAdvised(t, "--set=crds.readiness=true", setBudget+"5%")
+		c.expectBudgetAndMode(t, "5% DryRun")
+		c.expect(t, networkRule, "{.spec.dryRun}", "true")
+		c.upgrade(t, "--set=exampleRules.enabled=true")
+		c.expect(t, networkRule, "{.spec.dryRun}", "false")
+		c.runHelm(t, "rollback", "fettle")
+		c.expect(t, networkRule, "{.spec.dryRun}", "true")
 	})
 }

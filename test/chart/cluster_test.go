@@ -41,12 +41,24 @@ type cluster struct {
 	helm *helm.Client
 }
 
-// onEachVersion runs a test on a new cluster of the current versions and, in the full tier, on one of the oldest.
-func onEachVersion(t *testing.T, test func(*testing.T, *cluster)) {
+// onEachHelm runs a test with Helm 4 and, in the full tier, with Helm 3. Each gets a new cluster.
+func onEachHelm(t *testing.T, test func(*testing.T, *cluster)) {
 	t.Parallel()
-	t.Run("current", func(t *testing.T) { t.Parallel(); test(t, newCluster(t, "")) })
-	t.Run("oldest", func(t *testing.T) {
+	t.Run("helm4", func(t *testing.T) { t.Parallel(); test(t, newCluster(t, "")) })
+	t.Run("helm3", func(t *testing.T) {
 		tier.Full(t)
+		t.Parallel()
+		c := newCluster(t, "")
+		c.helm.UseV3(t)
+		test(t, c)
+	})
+}
+
+// onEachVersion is onEachHelm that also runs the test with the oldest Kubernetes and Helm 3, in the given tier.
+func onEachVersion(t *testing.T, tierOfOldest func(testing.TB), test func(*testing.T, *cluster)) {
+	onEachHelm(t, test)
+	t.Run("oldest", func(t *testing.T) {
+		tierOfOldest(t)
 		t.Parallel()
 		test(t, newCluster(t, controlplane.OldestBinaries(t)))
 	})

@@ -1,11 +1,11 @@
 package chart
 
 import (
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 const (
@@ -17,15 +17,12 @@ const (
 
 // TestLifecycle installs an earlier version of the chart on a strict cluster, upgrades it and uninstalls it.
 func TestLifecycle(t *testing.T) {
-	onEachVersion(t, func(t *testing.T, c *cluster) {
+	onEachVersion(t, tier.Integration, func(t *testing.T, c *cluster) {
 		ctx := t.Context()
 		c.addNode(t, "broken", "", "taints: [{key: readiness.k8s.io/network, effect: NoSchedule}, {key: node.kubernetes.io/not-ready, effect: NoSchedule}]")
 		c.addNode(t, "cordoned", "", "unschedulable: true")
 		c.addNode(t, "gpu", "cloud.google.com/gke-accelerator: nvidia-h100-80gb", "taints: [{key: nvidia.com/gpu, effect: NoSchedule}]")
-		earlier := editedChart(t, c, "files/crds/fettle.dev_hosts.yaml", "name: Age", "name: OldAge")
-		for _, file := range []string{"files/crds/fettle.dev_maintenances.yaml", "files/crds/fettle.dev_repairpolicies.yaml", "templates/optional/repairpolicy.yaml"} {
-			must(t, os.Remove(filepath.Join(earlier, file)))
-		}
+		earlier := editedChart(t, c, "charts/crds/crds/fettle.dev_hosts.yaml", "name: Age", "name: OldAge")
 		_, err := c.helm.Run(ctx, "install", "fettle", earlier)
 		must(t, err)
 
@@ -59,40 +56,26 @@ func TestLifecycle(t *testing.T) {
 			}
 		})
 
-		t.Run("an upgrade replaces the CRDs and keeps the user's edits", func(t *testing.T) {
+		t.Run("an upgrade replaces the CRDs and recreates nothing", func(t *testing.T) {
 			if got := c.get(t, hostsCRD, columns); !strings.Contains(got, "OldAge") {
 				t.Fatalf("the older CRD has the columns %s", got)
 			}
-			c.kubectl(t, "patch", "fleetpolicy", "default", "--type=merge", `--patch={"spec":{"disruption":{"maxUnavailable":3}}}`)
-			c.kubectl(t, "patch", "configmap", "nodeagent-config", "--namespace=fettle-system", `--patch={"data":{"nodeagent.yaml":"log: {level: debug} # <mine>\r\n"}}`)
 			c.kubectl(t, "patch", "validatingwebhookconfiguration", "nodewrights.fettle.dev", "--field-manager=fettle-controller",
 				`--patch={"webhooks":[{"name":"nodewrights.fettle.dev","clientConfig":{"caBundle":"Y2E="}}]}`)
-			c.kubectl(t, "patch", "nodereadinessrule", "network-ready", "--type=merge", `--patch={"spec":{"dryRun":false}}`)
 			rules := c.get(t, "nodereadinessrules", "{.items[*].metadata.uid}")
-			must(t, c.helm.Install(ctx))
+			if c.helm.V3 {
+				c.helm.RunJobDuring(t, "crds", func() error { return c.helm.Install(ctx) })
+			} else {
+				must(t, c.helm.Install(ctx))
+			}
 			if got := c.get(t, hostsCRD, columns); strings.Contains(got, "OldAge") {
 				t.Errorf("the CRD still has the columns %s", got)
 			}
-			c.expect(t, "fleetpolicy/default", "{.spec.disruption.maxUnavailable}", "3")
-			c.expect(t, "configmap/nodeagent-config", `{.data.nodeagent\.yaml}`, "log: {level: debug} # <mine>")
 			c.expect(t, "validatingwebhookconfiguration/nodewrights.fettle.dev", "{.webhooks[0].clientConfig.caBundle}", "Y2E=")
 			c.expect(t, "nodereadinessrules", "{.items[*].metadata.uid}", rules)
 		})
-		t.Run("the upgrade has added a RepairPolicy in dry run, and values change the policies", func(t *testing.T) {
-			c.expect(t, "repairpolicy/default", "{.spec.mode}", "DryRun")
-			c.upgradeAdvisedIf(t, c.helm.V3, "repairPolicy.spec.mode", "--values="+write(t, `
-repairPolicy: {spec: {mode: Approve}}
-fleetPolicy: {spec: {windows: [{name: "it's late", start: "22:00", duration: 6h}]}}
-`))
-			c.expect(t, "repairpolicy/default", "{.spec.mode}", "Approve")
-			c.expect(t, "fleetpolicy/default", "{.spec.windows[*].name} {.spec.disruption.maxUnavailable}", "it's late 3")
-		})
 		t.Run("an upgrade applies values", func(t *testing.T) {
-			var flags []string
-			if !c.helm.V3 {
-				flags = append(flags, "--force-conflicts") // the ConfigMap was edited by hand
-			}
-			must(t, c.helm.Install(ctx, append(flags, "--values="+write(t, `
+			must(t, c.helm.Install(ctx, "--values="+write(t, `
 image: {registry: registry.example.com:5000/team, tag: "1.2", pullSecrets: [pull]}
 agent:
   config: {work: {images: {maxEntries: 2000000}}}
@@ -103,9 +86,9 @@ packages: {imagePullSecret: packages}
 newNodes: {enabled: true}
 webhook: {enabled: false}
 repairPolicy: {spec: {mode: Approve}}
-`))...))
+`)))
 			c.expect(t, "nodereadinessrules", "{..matchLabels.pool}, {.items[*].spec.taintNewNodes}", "a a a a, true true")
-			c.expect(t, "configmap/nodeagent-config", `{.data.nodeagent\.yaml}`, "log:\n  level: debug\nwork:\n  images:\n    maxEntries: 2000000")
+			c.expect(t, "configmap/nodeagent-config", `{.data.nodeagent\.yaml}`, "work:\n  images:\n    maxEntries: 2000000")
 			c.expect(t, "daemonset/nodeagent", "{..imagePullSecrets[0].name} {..containers[0].image} {..containers[0].env[-1].name}",
 				"pull registry.example.com:5000/team/nodeagent:1.2 HTTPS_PROXY")
 			c.expect(t, "deployment/controller-standby", "{..containers[0].args[-1]}", "--image-pull-secret=packages")
@@ -125,7 +108,7 @@ repairPolicy: {spec: {mode: Approve}}
 			c.expect(t, "nodereadinessrules", "{.items[*].spec.dryRun}", "false false false false")
 			_, err := c.helm.Run(ctx, "rollback", "fettle")
 			must(t, err)
-			c.expect(t, "nodereadinessrules", "{.items[*].spec.dryRun}", "true true false true") // network-ready was edited
+			c.expect(t, "nodereadinessrules", "{.items[*].spec.dryRun}", "true true true true")
 		})
 
 		t.Run("an uninstall keeps only the CRDs and the user's objects", func(t *testing.T) {
@@ -146,9 +129,8 @@ repairPolicy: {spec: {mode: Approve}}
 			c.expect(t, "deployments,daemonsets,serviceaccounts", "{.items[*].metadata.name}", "default")
 		})
 		t.Run("it can be installed again, with the release in another namespace", func(t *testing.T) {
-			must(t, c.helm.Install(ctx, "--namespace=default", "--take-ownership", setMode+"Approve"))
-			c.expect(t, "fleetpolicy/default", "{.spec.disruption.maxUnavailable}", "3")
-			c.expect(t, "repairpolicy/default", "{.spec.mode}", "Approve")
+			c.upgradeAsAdvised(t, "--namespace=default", "--take-ownership", setBudget+"3")
+			c.expectBudgetAndMode(t, "3 DryRun")
 		})
 	})
 }

@@ -1,7 +1,6 @@
 package chart
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -11,6 +10,7 @@ import (
 	"k8s.io/client-go/kubernetes"
 
 	"github.com/fettle-dev/fettle/test/await"
+	"github.com/fettle-dev/fettle/test/helm"
 	"github.com/fettle-dev/fettle/test/tier"
 )
 
@@ -18,6 +18,8 @@ const (
 	fleetPolicy  = "fleetpolicy/default"
 	repairPolicy = "repairpolicy/default"
 	networkRule  = "nodereadinessrule/network-ready"
+	agentConfig  = "configmap/nodeagent-config"
+	configFile   = `{.data.nodeagent\.yaml}`
 	bothPolicies = "fleetpolicies,repairpolicies"
 
 	setMode   = "--set=repairPolicy.spec.mode="
@@ -47,28 +49,25 @@ func (c *cluster) failedUpgrade(t *testing.T, want string, flags ...string) stri
 	return out
 }
 
-// upgradeAsAdvised checks that an upgrade fails, runs the commands in its message, and upgrades again.
-func (c *cluster) upgradeAsAdvised(t *testing.T, want string, flags ...string) {
+// upgradeAsAdvised upgrades, follows the chart's advice if there is any, and returns it.
+func (c *cluster) upgradeAsAdvised(t *testing.T, flags ...string) helm.Advice {
 	t.Helper()
-	out := c.failedUpgrade(t, want, flags...)
-	for _, command := range regexp.MustCompile(`(?m)^    kubectl (.*?)(?: --patch='([^']*)')?$`).FindAllStringSubmatch(out, -1) {
-		args := strings.Fields(command[1])
-		if command[2] != "" {
-			args = append(args, "--patch="+command[2])
-		}
-		c.kubectl(t, args...)
-	}
-	c.upgrade(t, flags...)
+	advice, err := c.helm.InstallAsAdvised(t.Context(), append(flags, "--reset-then-reuse-values")...)
+	must(t, err)
+	return advice
 }
 
-// upgradeAdvisedIf is upgradeAsAdvised for a change that only one version of Helm can make itself.
-func (c *cluster) upgradeAdvisedIf(t *testing.T, advised bool, want string, flags ...string) {
-	t.Helper()
-	if advised {
-		c.upgradeAsAdvised(t, want, flags...)
-	} else {
-		c.upgrade(t, flags...)
+// forcing adds the flag with which Helm 4 overwrites an edit.
+func (c *cluster) forcing(flags ...string) []string {
+	if c.helm.V3 {
+		return flags
 	}
+	return append(flags, "--force-conflicts")
+}
+
+func (c *cluster) editConfig(t *testing.T, file, text string) {
+	t.Helper()
+	c.kubectl(t, "patch", agentConfig, "--namespace=fettle-system", "--patch="+encode(t, object{"data": object{file: text}}))
 }
 
 func (c *cluster) editSpec(t *testing.T, what, spec string) {
@@ -125,161 +124,64 @@ func (c *cluster) taintBrokenNode(t *testing.T) (expectStillTainted func(*testin
 }
 
 func TestChangedValuesTakeEffect(t *testing.T) {
-	onEachVersion(t, func(t *testing.T, c *cluster) {
-		c.upgrade(t, "--set=exampleRules.enabled=true")
+	onEachVersion(t, tier.Integration, func(t *testing.T, c *cluster) {
+		c.runHelm(t, "install", "fettle", c.helm.Chart, "--dry-run=server")
+		c.upgrade(t, "--set=exampleRules.enabled=true,repairPolicy.spec.paused=false")
+		expectTexts(t, c.runHelm(t, "get", "manifest", "fettle"), true, "\nkind: FleetPolicy", "\nkind: RepairPolicy")
 		expectStillTainted := c.taintBrokenNode(t)
 		uid := c.get(t, fleetPolicy, "{.metadata.uid}")
 		c.editSpec(t, repairPolicy, "paused: true")
 		c.editSpec(t, fleetPolicy, "pause: {reason: incident}")
-		c.editSpec(t, networkRule, "regateOnReboot: true")
 
 		t.Run("in the first upgrade", func(t *testing.T) {
-			c.upgradeAdvisedIf(t, c.helm.V3, "repairPolicy.spec.mode", setMode+"Automatic", setBudget+"50%", "--set=agent.nodeSelector.pool=a,commonLabels.team=a")
+			c.upgrade(t, setMode+"Automatic", setBudget+"50%", "--set=agent.nodeSelector.pool=a,commonLabels.team=a")
 			c.expectBudgetAndMode(t, "50% Automatic")
-			c.expect(t, networkRule, "{.spec.nodeSelector.matchLabels.pool} {.spec.regateOnReboot}", "a true")
+			c.expect(t, networkRule, "{.spec.nodeSelector.matchLabels.pool}", "a")
 			c.expect(t, bothPolicies+",nodereadinessrules", "{.items[*].metadata.labels.team}", "a a a a a a")
 		})
 		t.Run("in a later upgrade and its rollback", func(t *testing.T) {
-			c.upgrade(t, setMode+"DryRun", setBudget+"5%")
+			c.editSpec(t, networkRule, "regateOnReboot: true")
+			c.upgrade(t, setMode+"DryRun", setBudget+"5%", "--set=agent.nodeSelector.pool=null")
 			c.expectBudgetAndMode(t, "5% DryRun")
+			c.expect(t, networkRule, "{.spec.nodeSelector.matchLabels} {.spec.regateOnReboot}", "true")
 			c.runHelm(t, "rollback", "fettle")
 			c.expectBudgetAndMode(t, "50% Automatic")
-			c.expect(t, repairPolicy, "{.spec.paused}", "true")
+			c.expect(t, networkRule, "{.spec.nodeSelector.matchLabels.pool} {.spec.regateOnReboot}", "a true")
 		})
 		t.Run("in a rollback to the first revision", func(t *testing.T) {
 			c.runHelm(t, "rollback", "fettle", "1")
 			c.expect(t, networkRule, "{.spec.nodeSelector.matchLabels}", "")
-			if c.helm.V3 {
-				c.expectBudgetAndMode(t, "50% DryRun")
-				c.upgradeAsAdvised(t, "fleetPolicy.spec.disruption.maxUnavailable")
-			} else {
-				c.expect(t, repairPolicy, "{.spec.paused}", "true")
-			}
 			c.expectBudgetAndMode(t, "10% DryRun")
 			c.expect(t, fleetPolicy, "{.metadata.uid}", uid)
 		})
-		t.Run("without changing the pause of the fleet", func(t *testing.T) {
-			c.expect(t, fleetPolicy, "{.spec.pause.reason}", "incident")
-			if strings.Contains(c.runHelm(t, "get", "all", "fettle", "--revision=3"), "reason: incident") {
-				t.Error("a rollback to a revision from during the pause would pause the fleet again")
-			}
+		t.Run("without ending a pause", func(t *testing.T) {
+			c.expect(t, bothPolicies, "{..spec.pause.reason} {..spec.paused}", "incident true")
 		})
 		t.Run("without lifting a taint", expectStillTainted)
 		t.Run("rules that are switched off release their nodes", func(t *testing.T) {
-			c.failedUpgrade(t, "would stay enforced", "--set=exampleRules.enabled=false,exampleRules.create=false")
 			c.upgrade(t, "--set=exampleRules.enabled=false")
 			await.That(t, "the node has no taints", func() bool { return c.get(t, "node/broken", "{.spec.taints}") == "" })
 		})
+		t.Run("an edit never enters the release", func(t *testing.T) { testEdits(t, c) })
 	})
 }
 
-func TestChangedValuesMeetEdits(t *testing.T) {
-	tier.Full(t)
-	onEachVersion(t, func(t *testing.T, c *cluster) {
-		c.upgrade(t, "--set=fleetPolicy.spec.optOutLabels.chart=a")
-		c.editSpec(t, fleetPolicy, "disruption: {maxUnavailable: 3}, healthGate: null, optOutLabels: {mine: b}")
-		c.upgrade(t)
-
-		t.Run("a rollback does not undo an edit", func(t *testing.T) {
-			out, err := c.helm.Run(t.Context(), "rollback", "fettle")
-			if !c.helm.V3 {
-				if err == nil || !strings.Contains(out, ".spec.disruption.maxUnavailable") {
-					t.Errorf("want a conflict, got:\n%s", out)
-				}
-				_, err = c.helm.Run(t.Context(), "rollback", "fettle", "1", "--no-hooks")
-			}
-			must(t, err)
-			c.upgrade(t)
-			c.expectBudgetAndMode(t, "3 DryRun")
-		})
-		t.Run("the notes have the command that undoes an edit", func(t *testing.T) {
-			want := `kubectl patch fleetpolicy default --type=json --patch='[{"op":"add","path":"/spec/disruption/maxUnavailable",`
-			if notes := c.runHelm(t, "get", "notes", "fettle"); !strings.Contains(notes, want) {
-				t.Errorf("want %s in:\n%s", want, notes)
-			}
-		})
-		t.Run("a removed value takes only its own field", func(t *testing.T) {
-			must(t, c.helm.Install(t.Context(), "--reset-values"))
-			c.upgrade(t)
-			c.expect(t, fleetPolicy, "{.spec}", `{"disruption":{"maxUnavailable":3},"optOutLabels":{"mine":"b"}}`)
-		})
-		t.Run("a changed value replaces an edit", func(t *testing.T) {
-			c.editSpec(t, fleetPolicy, "disruption: {maxUnavailable: 9}")
-			if c.helm.V3 { // the last manifest has 3 too
-				c.upgradeAsAdvised(t, "the cluster has 9", setBudget+"3")
-			} else {
-				c.failedUpgrade(t, ".spec.disruption.maxUnavailable", setBudget+"3")
-				c.upgrade(t, setBudget+"3", "--force-conflicts")
-			}
-			c.expectBudgetAndMode(t, "3 DryRun")
-		})
-		t.Run("a removed value removes an edit", func(t *testing.T) {
-			c.upgrade(t, "--set=fleetPolicy.spec.optOutLabels.mine=b")
-			c.upgradeAdvisedIf(t, !c.helm.V3, "fleetPolicy.spec.optOutLabels.mine", "--reset-values", setBudget+"3")
-			c.expect(t, fleetPolicy, "{.spec.optOutLabels}", "")
-		})
-		t.Run("the values of a failed upgrade do not stay", func(t *testing.T) {
-			c.failedUpgrade(t, "maxUnavailable", setMode+"Automatic", setBudget+"many")
-			c.upgradeAdvisedIf(t, c.helm.V3, "repairPolicy.spec.mode")
-			c.expectBudgetAndMode(t, "3 DryRun")
-		})
-		t.Run("the user's own policy is not touched", func(t *testing.T) {
-			c.kubectl(t, "delete", fleetPolicy)
-			c.create(t, "{apiVersion: fettle.dev/v1alpha1, kind: FleetPolicy, metadata: {name: default}, spec: {disruption: {maxUnavailable: 2}}}")
-			c.upgradeAsAdvised(t, "Helm would delete it")
-			version := c.get(t, fleetPolicy, "{.metadata.resourceVersion}")
-			c.failedUpgrade(t, "fleetPolicy.create=false", c.takeOwnership(setBudget+"7")...)
-			c.upgrade(t, setBudget+"7", "--set=fleetPolicy.create=false,repairPolicy.create=false")
-			c.expect(t, fleetPolicy, "{.metadata.resourceVersion}", version)
-			c.expectBudgetAndMode(t, "2 DryRun")
-		})
-	})
-}
-
-func TestUpgradeKeepsObjectsOfReleasedChart(t *testing.T) {
-	onEachVersion(t, func(t *testing.T, c *cluster) {
-		c.runHelm(t, "install", "fettle", c.helm.ChartAt(t, "05541c18"), "--set=exampleRules.enabled=true")
-		c.editSpec(t, fleetPolicy, "healthGate: {timeout: 20m}")
-		objects := func() string {
-			return c.kubectl(t, "get", fleetPolicy, repairPolicy, networkRule, "--output=jsonpath={.items[*].metadata.uid} {.items[*].spec}")
-		}
-		before := objects()
-
-		c.failedUpgrade(t, "repairPolicy.spec.mode", setMode+"Automatic")
-		c.failedUpgrade(t, "fleetPolicy.spec.disruption.maxUnavailable", setBudget+"50%")
-		// If this fails for repairPolicy.spec.rules, add the hash of the new default to fettle.isDefault.
-		c.upgrade(t)
-		expectStillTainted := c.taintBrokenNode(t)
-		c.upgrade(t)
-		if after := objects(); after != before {
-			t.Errorf("the objects changed from\n%s\nto\n%s", before, after)
-		}
-
-		c.upgradeAdvisedIf(t, c.helm.V3, "fleetPolicy.spec.disruption.maxUnavailable", setBudget+"5%", "--set=agent.nodeSelector.pool=a")
-		c.expect(t, fleetPolicy, "{.spec.disruption.maxUnavailable} {.spec.healthGate.timeout}", "5% 20m")
-		c.expect(t, networkRule, "{.spec.nodeSelector.matchLabels.pool}", "a")
-
-		c.runHelm(t, "rollback", "fettle", "1")
-		c.expect(t, networkRule, "{.spec.nodeSelector.matchLabels}", "")
-		expectStillTainted(t)
-	})
-}
-
-func TestFirstUpgradeOfReleasedChartAppliesCautiousValues(t *testing.T) {
-	tier.Full(t)
-	onEachVersion(t, func(t *testing.T, c *cluster) {
-		c.runHelm(t, "install", "fettle", c.helm.ChartAt(t, "05541c18"), setMode+"Automatic", setBudget+"50%")
-		c.editSpec(t, networkRule, "dryRun: false")
-		uid := c.get(t, networkRule, "{.metadata.uid}")
-		c.runHelm(t, "upgrade", "fettle", c.helm.Chart, "--reuse-values", "--dry-run=server")
-
-		c.upgradeAdvisedIf(t, c.helm.V3, "agent.nodeSelector", setMode+"DryRun", setBudget+"5%", "--set=agent.nodeSelector.pool=a")
-		c.expectBudgetAndMode(t, "5% DryRun")
-		c.expect(t, networkRule, "{.spec.nodeSelector.matchLabels.pool} {.spec.dryRun} {.metadata.uid}", "a false "+uid)
-
-		c.runHelm(t, "rollback", "fettle", "1")
-		c.failedUpgrade(t, "repairPolicy.spec.mode")
-		c.kubectl(t, "delete", repairPolicy)
-		c.failedUpgrade(t, "does not switch on repairs")
-	})
+func testEdits(t *testing.T, c *cluster) {
+	before := c.runHelm(t, "get", "manifest", "fettle")
+	c.editSpec(t, fleetPolicy, "disruption: {maxUnavailable: 100%}")
+	c.editSpec(t, networkRule, "maxTainted: 7")
+	c.editConfig(t, "nodeagent.yaml", "log: {level: debug}")
+	want := "100% DryRun" // Helm 3 sends only the difference between two manifests of a custom resource
+	if !c.helm.V3 {
+		c.failedUpgrade(t, "conflict")
+		want = "10% DryRun"
+	}
+	c.upgrade(t, c.forcing()...)
+	if c.runHelm(t, "get", "manifest", "fettle") != before {
+		t.Error("the edits changed the manifest")
+	}
+	c.expectBudgetAndMode(t, want)
+	expectTexts(t, c.get(t, agentConfig, configFile), false, "debug")
+	c.upgrade(t, setBudget+"30%")
+	c.expectBudgetAndMode(t, "30% DryRun")
 }

@@ -32,11 +32,13 @@ func TestRejectsInvalidValues(t *testing.T) {
 		"monitoring.enabled=true,monitoring.alerts.overrides.Nope.for=1m":                                "no alert Nope",
 		"monitoring.enabled=true,monitoring.agent.port=9443":                                             "controller.webhookPort",
 		"monitoring.enabled=true,monitoring.agent.dropMetrics=a(":                                        "a(",
-		"monitoring.interval=30":            "interval",
-		"repairPolicy.spec.mode=On":         "mode",
-		"newNodes.method=both":              "method",
-		"controller.replicas=two":           "replicas",
-		"packages.runtimeRequiredTaint=a=b": "runtimeRequiredTaint",
+		"monitoring.interval=30":                       "interval",
+		"repairPolicy.spec.mode=On":                    "mode",
+		"repairPolicy.ruleOverrides.gpu.whenIdle=true": "ruleOverrides.gpu:",
+		`agent.extraFiles.nodeagent\.yaml=a`:           "nodeagent.yaml",
+		"newNodes.method=both":                         "method",
+		"controller.replicas=two":                      "replicas",
+		"packages.runtimeRequiredTaint=a=b":            "runtimeRequiredTaint",
 	} {
 		if out, err := render(t, "--set="+value); err == nil || !strings.Contains(out, named) {
 			t.Errorf("--set %s: error %v, want one that names %s:\n%.500s", value, err, named, out)
@@ -73,6 +75,14 @@ func TestOtherWaysToInstall(t *testing.T) {
 		})
 	}
 
+	t.Run("the values and the patch of the GPU test give the same rules", func(t *testing.T) {
+		const recipe = "../../examples/gpu-test/after-repair"
+		patched := c.kubectl(t, "patch", repairPolicy, "--type=json", "--patch-file="+recipe+".yaml", "--dry-run=server", "--output=jsonpath={.spec}")
+		out, err := render(t, setService+"true", "--values="+recipe+"-values.yaml", "--show-only=templates/optional/repairpolicy.yaml")
+		must(t, err)
+		must(t, c.Apply(t.Context(), write(t, out)))
+		c.expect(t, repairPolicy, "{.spec}", patched)
+	})
 	t.Run("the GPU patch has the privileges of the chart's GPU pods", func(t *testing.T) {
 		out, err := render(t, "--show-only=templates/agent/daemonset.yaml")
 		must(t, err)

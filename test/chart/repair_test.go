@@ -220,7 +220,7 @@ rules: [{apiGroups: [example.com], resources: [fences], verbs: [list, create, de
 // startRepair creates the objects that the controller has during an external step.
 func (c *cluster) startRepair(t *testing.T) {
 	t.Helper()
-	must(t, c.Apply(t.Context(), write(t, strings.Replace(fmt.Sprintf(foreignCRD, "fences", "example.com", "Fence"), "v1alpha1", "v1", 1))))
+	must(t, c.Apply(t.Context(), write(t, strings.Replace(fmt.Sprintf(foreignCRD, "fences", "example.com", "Fence", "true"), "v1alpha1", "v1", 1))))
 	c.create(t, leftByRepair)
 	c.kubectl(t, "patch", "maintenance", "fence", "--subresource=status", "--type=merge", fmt.Sprintf(
 		`--patch={"status":{"nodeUID":%q,"startTime":%[2]q,"attempts":[{"step":1,"action":"external","startTime":%[2]q,"actionTime":%[2]q}]}}`,

@@ -20,7 +20,7 @@ func TestRenderedHardwareService(t *testing.T) {
 	t.Parallel()
 	tier.Integration(t) // it builds helm
 	for name, tc := range map[string]struct{ flags, with, without []string }{
-		// If this fails, add the hash of the new default rules to fettle.isDefault.
+		// If this fails, put the hash of the new default rules in fettle.applyHardwareService.
 		"needs the value": {[]string{enforceAll}, []string{"dryRun: true", "urgency: Planned"}, []string{"finishJobs", "autoRelease", "drain:", "PageRetirement"}},
 		"is enforced with it": {
 			[]string{enforceAll, setService + "true"}, []string{"maxTainted: 10%", "service-part", "autoRelease: true", "drain: true"}, []string{"dryRun: true"},
@@ -49,7 +49,7 @@ func (c *cluster) expectHardwareService(t *testing.T, want bool) {
 
 func TestFirstInstallKeepsHardwareService(t *testing.T) {
 	tier.Full(t)
-	onEachVersion(t, func(t *testing.T, c *cluster) {
+	onEachHelm(t, func(t *testing.T, c *cluster) {
 		c.upgrade(t, enforceAll)
 		c.expectHardwareService(t, true)
 		c.upgrade(t)
@@ -78,10 +78,11 @@ func TestUpgradeEnforcesNothingNew(t *testing.T) {
 			if tc.full {
 				tier.Full(t)
 			}
-			onEachVersion(t, func(t *testing.T, c *cluster) {
+			onEachHelm(t, func(t *testing.T, c *cluster) {
 				c.runHelm(t, append([]string{"install", "fettle", c.helm.ChartAt(t, beforeService)}, tc.flags...)...)
 				c.editSpec(t, repairPolicy, tc.edit)
 				before := c.get(t, repairPolicy, "{.spec}")
+				c.upgradeAsAdvised(t)
 				for _, flag := range []string{"--reuse-values", "--reset-then-reuse-values"} {
 					notes := c.runHelm(t, "upgrade", "fettle", c.helm.Chart, flag)
 					expectTexts(t, notes, true, "--set hardwareService.enabled=true")

@@ -40,7 +40,7 @@ func TestRenderedValues(t *testing.T) {
 			"keep-crds.fettle.dev", "old-prometheus", "45s", ":10262", "old_metric", ":10263", "old-team", "for: 7h", "example.com/old#",
 			"old-grafana", "old-folder", "activeDeadlineSeconds: 240",
 		}},
-		"no CRDs":                   {flags: []string{"--set=crds.enabled=false,crds.skyhook=true"}, without: []string{"kind: CustomResourceDefinition"}},
+		"no CRDs":                   {flags: []string{"--set=crds.enabled=false,crds.skyhook=true", "--include-crds"}, without: []string{"kind: CustomResourceDefinition"}},
 		"OpenShift":                 {flags: []string{openShift}, with: []string{"address=:9439", "targetPort: 9439", "containerPort: 9439"}, without: []string{"9443"}},
 		"another port on OpenShift": {flags: []string{openShift, "--set=controller.webhookPort=9500"}, with: []string{"targetPort: 9500"}, without: []string{"9439"}},
 		"no webhook": {
@@ -99,10 +99,10 @@ func TestObjectMetadata(t *testing.T) {
 	must(t, err)
 	plain, err := filepath.Glob("../../deploy/*/*_*.yaml")
 	must(t, err)
-	expectKept := func(crd metav1.PartialObjectMetadata) {
-		got := crd.Annotations["argocd.argoproj.io/sync-options"] + " " + crd.Annotations["kustomize.toolkit.fluxcd.io/prune"]
+	expectKept := func(o metav1.PartialObjectMetadata) {
+		got := o.Annotations["argocd.argoproj.io/sync-options"] + " " + o.Annotations["kustomize.toolkit.fluxcd.io/prune"]
 		if got != "Prune=false,Delete=false disabled" {
-			t.Errorf("CRD %s can be pruned: %v", crd.Name, crd.Annotations)
+			t.Errorf("%s %s can be pruned: %v", o.Kind, o.Name, o.Annotations)
 		}
 	}
 	for _, path := range plain {
@@ -110,8 +110,12 @@ func TestObjectMetadata(t *testing.T) {
 	}
 	for document := range strings.SplitSeq(rendered, "\n---\n") {
 		o := decode[metav1.PartialObjectMetadata](t, document)
-		if o.Kind == "CustomResourceDefinition" {
+		switch o.Kind {
+		case "CustomResourceDefinition", "FleetPolicy", "RepairPolicy", "NodeReadinessRule":
 			expectKept(o)
+		}
+		if _, found := o.Annotations["helm.sh/hook-output-log-policy"]; found {
+			t.Errorf("%s %s would crash Flux's helm-controller", o.Kind, o.Name)
 		}
 		if o.Kind != "" && o.Labels["team"] != "a" {
 			t.Errorf("%s %s lacks the common label", o.Kind, o.Name)

@@ -1,7 +1,6 @@
 package chart
 
 import (
-	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -20,27 +19,19 @@ import (
 
 // TestWorkloadValues upgrades a release that has only the values of 05541c18, so all newer defaults are absent.
 func TestWorkloadValues(t *testing.T) {
-	onEachVersion(t, func(t *testing.T, c *cluster) {
+	onEachVersion(t, tier.Full, func(t *testing.T, c *cluster) {
 		earlier := t.TempDir()
 		must(t, os.CopyFS(earlier, os.DirFS(c.helm.Chart)))
 		must(t, os.WriteFile(filepath.Join(earlier, "values.yaml"), []byte(read(t, "testdata/defaults-05541c18.yaml")), 0o600))
 		_, err := c.helm.Run(t.Context(), "install", "fettle", earlier, "--set=agent.config.log.level=warn,agent.config.log.format=json,agent.config.work.disabled=true")
 		must(t, err)
-		const edited = "{log: {level: debug, format: json}, work: {disabled: true}} # mine"
-		c.kubectl(t, "patch", "configmap", "nodeagent-config", "--namespace=fettle-system", `--patch={"data":{"nodeagent.yaml":"`+edited+`"}}`)
-		c.upgradeAdvisedIf(t, c.helm.V3, "Helm would skip this change", "--reuse-values", "--values=testdata/workload-values.yaml", "--set=webhook.enabled=false")
+		c.upgrade(t, "--reuse-values", "--values=testdata/workload-values.yaml", "--set=webhook.enabled=false")
 
 		t.Run("the pods have the values", func(t *testing.T) { testPodValues(t, c) })
 		t.Run("the controller needs no webhook permissions", func(t *testing.T) { testWithoutWebhook(t, c) })
-		t.Run("only changed keys replace edits to the agent's configuration", func(t *testing.T) {
-			const config = `{.data.nodeagent\.yaml}`
-			c.expect(t, "configmap/nodeagent-config", config, edited)
-			flags := []string{"--set=agent.config.log.level=warn,agent.config.work.disabled=false,agent.serviceAccount.keep=true"}
-			if !c.helm.V3 {
-				flags = append(flags, "--force-conflicts")
-			}
-			must(t, c.helm.Install(t.Context(), flags...))
-			c.expect(t, "configmap/nodeagent-config", config, "log:\n  level: debug\nwork:\n  disabled: false")
+		t.Run("the values replace the agent's configuration", func(t *testing.T) {
+			must(t, c.helm.Install(t.Context(), "--set=agent.config.work.disabled=false,agent.serviceAccount.keep=true"))
+			c.expect(t, agentConfig, configFile, "work:\n  disabled: false")
 		})
 		t.Run("a kept ServiceAccount works after a reinstall", func(t *testing.T) { testKeptAccount(t, c) })
 	})
@@ -119,17 +110,24 @@ func testKeptAccount(t *testing.T, c *cluster) {
 		t.Errorf("the uninstall kept\n%s\nwant\n%s", got, restrictions)
 	}
 
-	must(t, c.helm.Install(t.Context(), releasedValues, "--set=agent.serviceAccount.keep=true",
-		fmt.Sprintf("--set=fleetPolicy.create=%[1]t,repairPolicy.create=%[1]t", !c.helm.V3))) // Helm 3 cannot change what it adopts
+	c.upgradeAsAdvised(t, releasedValues, "--set=agent.serviceAccount.keep=true")
+	c.expect(t, fleetPolicy, "{.spec.disruption.maxUnavailable}", "7%")
 	c.expect(t, "serviceaccount/nodeagent", "{.metadata.uid}", account)
 	c.kubectl(t, "get", "node/gpu", "--kubeconfig="+kubeconfig)
 }
 
-// installAndWait runs helm, and meanwhile reports the pods on the given nodes as ready.
+// installAndWait runs helm, and meanwhile reports the pods on the given nodes as ready. Helm 4 also waits for the
+// status of the policies, so a first install starts the controller.
 func (c *cluster) installAndWait(t *testing.T, nodes []string, flags ...string) {
 	t.Helper()
+	const last = "deployment/controller-standby"
+	installed := c.exists(t, last)
 	done := make(chan error, 1)
 	go func() { done <- c.helm.Install(t.Context(), flags...) }()
+	if !installed {
+		await.That(t, "helm creates the Deployments", func() bool { return c.exists(t, last) })
+		c.startDefaultController(t)
+	}
 	await.That(t, "helm returns", func() bool {
 		for _, pod := range decode[corev1.PodList](t, c.kubectl(t, "get", "pods", "--namespace=fettle-system", "--output=json")).Items {
 			// The pod can be gone by now, and the next round repeats a request that failed.
@@ -149,7 +147,7 @@ func (c *cluster) installAndWait(t *testing.T, nodes []string, flags ...string) 
 
 // TestUnhealthyNodes uses the real scheduler and workload controllers. The test stands in for the kubelets.
 func TestUnhealthyNodes(t *testing.T) {
-	onEachVersion(t, func(t *testing.T, c *cluster) {
+	onEachVersion(t, tier.Full, func(t *testing.T, c *cluster) {
 		const excluded = "node.kubernetes.io/exclude-from-external-load-balancers"
 		live := []string{"healthy", "no-network"}
 		c.addNode(t, "healthy", "eks.amazonaws.com/nodegroup: a", "")
@@ -183,7 +181,6 @@ func TestUnhealthyNodes(t *testing.T) {
 			tier.Full(t)
 			c.addNode(t, "dead", "", "taints: [{key: node.kubernetes.io/unreachable, effect: NoSchedule}]")
 			c.nodesOf(t, "app.kubernetes.io/name=nodeagent", 3)
-			c.startDefaultController(t) // an upgrade also waits for the status of the policies and rules
 			const list = `[{"key":"readiness.k8s.io/network","operator":"Exists"}]`
 			// The old pod on the dead node never terminates, and counts against maxUnavailable.
 			c.installAndWait(t, live, "--wait", "--set=agent.updateStrategy.rollingUpdate.maxUnavailable=2",

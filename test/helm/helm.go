@@ -16,6 +16,7 @@ import (
 	"k8s.io/client-go/kubernetes"
 
 	"github.com/fettle-dev/fettle/test/await"
+	"github.com/fettle-dev/fettle/test/conda"
 	"github.com/fettle-dev/fettle/test/controlplane"
 	"github.com/fettle-dev/fettle/test/programs"
 )
@@ -26,7 +27,7 @@ type Client struct {
 	binary string
 	// Chart is the path of deploy/chart.
 	Chart string
-	// V3 is true for Helm 3, which comes with controlplane.OldestBinaries. Otherwise the client is the pinned Helm 4.
+	// V3 is true for Helm 3, which comes with controlplane.OldestBinaries or UseV3. Otherwise the client is the pinned Helm 4.
 	V3 bool
 }
 
@@ -43,6 +44,13 @@ func New(plane *controlplane.ControlPlane) (*Client, error) {
 	c.V3 = false
 	c.binary, err = programs.Find("tools/helm")
 	return c, err
+}
+
+// UseV3 switches to the oldest supported Helm. The test is skipped if micromamba is not installed.
+func (c *Client) UseV3(t testing.TB) {
+	t.Helper()
+	c.binary = filepath.Join(conda.ForTest(t, "kubernetes-helm="+controlplane.OldestHelm), "helm")
+	c.V3 = true
 }
 
 // Run runs helm, by default in the namespace kube-system as the README does. It returns all output, also in the error.
@@ -62,9 +70,18 @@ func (c *Client) Install(ctx context.Context, flags ...string) error {
 	return err
 }
 
-// UninstallWithoutKubelet uninstalls the release on a cluster that cannot run pods. It runs the pod of the cleanup Job as a
-// local process with the pod's arguments and ServiceAccount, and returns its output.
+// UninstallWithoutKubelet uninstalls the release on a cluster that cannot run pods, and returns the output of the cleanup Job.
 func (c *Client) UninstallWithoutKubelet(t testing.TB, flags ...string) string {
+	t.Helper()
+	return c.RunJobDuring(t, "cleanup", func() error {
+		_, err := c.Run(t.Context(), append([]string{"uninstall", "fettle"}, flags...)...)
+		return err
+	})
+}
+
+// RunJobDuring calls an operation that waits for a Job of the chart, which has the given label app.kubernetes.io/name. It runs
+// the Job's pod as a local process with the pod's arguments and ServiceAccount, and returns its output.
+func (c *Client) RunJobDuring(t testing.TB, job string, operation func() error) string {
 	t.Helper()
 	ctx := t.Context()
 	must := func(err error) {
@@ -74,19 +91,16 @@ func (c *Client) UninstallWithoutKubelet(t testing.TB, flags ...string) string {
 		}
 	}
 	done := make(chan error, 1)
-	go func() {
-		_, err := c.Run(ctx, append([]string{"uninstall", "fettle"}, flags...)...)
-		done <- err
-	}()
+	go func() { done <- operation() }()
 	clients, err := kubernetes.NewForConfig(c.plane.Config())
 	must(err)
 	pods := clients.CoreV1().Pods("fettle-system")
 	var pod corev1.Pod
-	await.That(t, "the cleanup Job has a pod", func() bool {
+	await.That(t, "the Job has a pod", func() bool {
 		if len(done) > 0 {
-			must(errors.Join(errors.New("helm uninstall did not wait for a cleanup Job"), <-done))
+			must(errors.Join(errors.New("helm did not wait for the Job"), <-done))
 		}
-		list, err := pods.List(ctx, metav1.ListOptions{LabelSelector: "app.kubernetes.io/name=cleanup", FieldSelector: "status.phase=Pending"})
+		list, err := pods.List(ctx, metav1.ListOptions{LabelSelector: "app.kubernetes.io/name=" + job, FieldSelector: "status.phase=Pending"})
 		must(err)
 		if len(list.Items) > 0 {
 			pod = list.Items[0]
@@ -97,7 +111,7 @@ func (c *Client) UninstallWithoutKubelet(t testing.TB, flags ...string) string {
 	must(err)
 	out, err := exec.CommandContext(ctx, programs.Path(t, "controller"), append(pod.Spec.Containers[0].Args, "--kubeconfig="+kubeconfig)...).CombinedOutput()
 	if err != nil {
-		t.Fatalf("the cleanup Job failed: %v\n%s", err, out)
+		t.Fatalf("the Job failed: %v\n%s", err, out)
 	}
 	_, err = c.plane.Kubectl(ctx, "patch", "pod", pod.Name, "--namespace="+pod.Namespace, "--subresource=status", `--patch={"status":{"phase":"Succeeded"}}`)
 	must(err)

@@ -31,3 +31,18 @@ helm.sh/resource-policy: keep
 argocd.argoproj.io/sync-options: Prune=false,Delete=false
 kustomize.toolkit.fluxcd.io/prune: disabled
 {{- end }}
+
+{{/* fettle.ownership renders the annotations with which Helm adopts an object. It also needs the label managed-by. */}}
+{{- define "fettle.ownership" -}}
+meta.helm.sh/release-name: {{ quote .Release.Name }}
+meta.helm.sh/release-namespace: {{ quote .Release.Namespace }}
+{{- end }}
+
+{{/* fettle.serverSide is empty unless Helm writes a live object with server-side apply. Its argument is (list $ KEPT_OBJECT). */}}
+{{- define "fettle.serverSide" }}
+  {{- if not (hasPrefix "v3." (first .).Capabilities.HelmVersion.Version) }}
+    {{- range dig "metadata" "managedFields" list (last .) }}
+      {{- if and (eq .operation "Apply") (contains "f:helm.sh/resource-policy" (toJson .fieldsV1)) }}true{{ end }}
+    {{- end }}
+  {{- end }}
+{{- end }}

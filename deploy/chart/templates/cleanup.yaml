@@ -97,7 +97,8 @@ subjects:
 {{- end }}
 ---
 # The Job runs after Helm has deleted the controller and the agents, so they cannot restore what it removes. It is kept for
-# a day because its log lists the nodes that stay cordoned or tainted.
+# a day because its log lists the nodes that stay cordoned or tainted. Helm could print that log, but Flux's
+# helm-controller panics on the annotation that asks for it.
 apiVersion: batch/v1
 kind: Job
 metadata:
@@ -108,7 +109,6 @@ metadata:
     helm.sh/hook: post-delete
     helm.sh/hook-weight: "1"
     helm.sh/hook-delete-policy: before-hook-creation
-    helm.sh/hook-output-log-policy: hook-succeeded,hook-failed
 spec:
   activeDeadlineSeconds: {{ .Values.cleanup.timeoutSeconds }}
   ttlSecondsAfterFinished: 86400

@@ -22,3 +22,13 @@ metadata:
   name: fettle-node-lease
   labels: {{ include "fettle.labels" (list $) }}
   annotations: {{- include "fettle.keep" . | nindent 4 }}
+    {{- if include "fettle.connected" . }}
+    {{- /* The next revision reads these, also after an uninstall. */}}
+    fettle.dev/hardware-service: {{ include "fettle.hardwareService" . | quote }}
+    {{- if not (include "fettle.lacksKind" (list . "fettle.dev/v1alpha1/RepairPolicy")) }}
+    fettle.dev/objects-adopted: "true"
+    {{- end }}
+    {{- if include "fettle.rulesAreHooks" . }}
+    fettle.dev/rule-hooks: {{ include "fettle.exampleRulesHash" . | quote }}
+    {{- end }}
+    {{- end }}

@@ -56,6 +56,9 @@ func run(ctx context.Context, args []string) error {
 	if len(args) > 0 && args[0] == "cleanup" {
 		return runCleanup(ctx, args[1:], standardOutput, standardError)
 	}
+	if len(args) > 0 && args[0] == "upgrade-crds" {
+		return upgradeCRDs(ctx, args[1:], standardOutput, standardError)
+	}
 	f := newFlags()
 	if err := parseFlags(f.set, args, standardError); err != nil {
 		return err
@@ -106,6 +109,7 @@ const usage = `Usage:
   controller [flags]            Run the controller
   controller validate -f FILE   Check NodeWright manifests without a cluster
   controller cleanup            Remove taints, conditions and finalizers after an uninstall
+  controller upgrade-crds NAME  Upgrade CRDs for Helm 3
 
 Flags:
 `

@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"strings"
 	"testing"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -26,6 +25,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/test/controlplane"
+	"github.com/fettle-dev/fettle/test/helm"
 	"github.com/fettle-dev/fettle/test/simcluster/memapi"
 )
 
@@ -163,7 +163,7 @@ func acceptsTheExamples(t *testing.T, f *fixture) {
 		}
 		for _, block := range blocks {
 			path := filepath.Join(t.TempDir(), "example.yaml")
-			must(t, os.WriteFile(path, []byte(strings.ReplaceAll(block[1], "\n   ---", "\n---")), 0o600))
+			must(t, os.WriteFile(path, []byte(helm.AsManifest(block[1])), 0o600))
 			_, err := f.plane.Kubectl(t.Context(), "apply", "--dry-run=server", "--server-side", "--force-conflicts", "--filename="+path)
 			must(t, err)
 		}

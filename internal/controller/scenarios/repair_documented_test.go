@@ -1,6 +1,7 @@
 package scenarios
 
 import (
+	"cmp"
 	"os"
 	"strings"
 	"testing"
@@ -13,6 +14,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/packages/stages"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/helm"
 )
 
 func TestBusyNodeBlocksNoOtherUnderADocumentedPolicy(t *testing.T) {
@@ -26,10 +28,11 @@ func TestBusyNodeBlocksNoOtherUnderADocumentedPolicy(t *testing.T) {
 		t.Run(file, func(t *testing.T) {
 			raw, err := os.ReadFile(repoRoot + file)
 			must(t, err)
-			manifest := string(raw)
-			if block := yamlBlock.FindStringSubmatch(manifest); block != nil {
-				manifest = strings.ReplaceAll("\n"+block[1], "\n   ", "\n")
+			var manifests []string
+			for _, block := range yamlBlock.FindAllStringSubmatch(string(raw), -1) {
+				manifests = append(manifests, helm.AsManifest(block[1]))
 			}
+			manifest := cmp.Or(strings.Join(manifests, "---\n"), string(raw))
 			untilWindow := 90 * time.Minute // the window of kured.md opens at 01:00 UTC on the first simulated day
 			simulate(t, func(t *testing.T, f *fixture) {
 				time.Sleep(untilWindow)

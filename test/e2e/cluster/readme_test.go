@@ -106,8 +106,9 @@ func uninstall(c cluster) {
 	c.on(tainted, "mv /usr/lib/cni/portmap /root")
 	c.await("the taint", c.Tainted(tainted.Name, networkTaint, true))
 
-	if out := c.run("helm uninstall fettle --namespace kube-system 2>&1"); !strings.Contains(out, "Nodes cleaned up: 3") {
-		c.t.Errorf("helm did not print the report of the cleanup:\n%s", out)
+	c.run("helm uninstall fettle --namespace kube-system")
+	if out := c.run("kubectl logs job/fettle-cleanup --namespace fettle-system"); !strings.Contains(out, "Nodes cleaned up: 3") {
+		c.t.Errorf("the log lacks the report of the cleanup:\n%s", out)
 	}
 	c.on(tainted, "mv /root/portmap /usr/lib/cni")
 	c.await("Fettle's pods to end", func(ctx context.Context) error {

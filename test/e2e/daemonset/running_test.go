@@ -119,10 +119,12 @@ func removal(t *testing.T, w *fixture) {
 	w.kubectl(t, "patch", "nodereadinessrule", "network-ready", "--type=json", `--patch=[{"op":"replace","path":"/spec/conditions/0/requiredStatus","value":"False"}]`)
 	w.await(t, "the taint", w.Tainted(nodeName, networkTaint, true))
 
-	out, err := w.Helm.Run(ctx, "uninstall", "fettle")
+	_, err := w.Helm.Run(ctx, "uninstall", "fettle")
+	must(t, err)
+	out, err := w.ControlPlane.Kubectl(ctx, "logs", "job/fettle-cleanup", "--namespace=fettle-system")
 	must(t, err)
 	if !strings.Contains(out, "Nodes cleaned up: 1") {
-		t.Errorf("helm did not print the report of the cleanup:\n%s", out)
+		t.Errorf("the log lacks the report of the cleanup:\n%s", out)
 	}
 	w.await(t, "the agent's pod to be deleted", func(ctx context.Context) error {
 		pods, err := w.pods(ctx, "nodeagent")

@@ -11,7 +11,8 @@ var agentPrograms = []string{"nodeagent", "fettle-step"}
 // UpgradeChart upgrades the Helm release from the chart of Options.Release to that of the checkout.
 func (s *Stack) UpgradeChart(ctx context.Context) error {
 	s.Helm.Chart = s.Path("deploy/chart")
-	return s.Helm.Install(ctx, "--reset-then-reuse-values")
+	_, err := s.Helm.InstallAsAdvised(ctx, "--reset-then-reuse-values")
+	return err
 }
 
 // UpgradeController replaces the controller of Options.Release with that of the checkout.

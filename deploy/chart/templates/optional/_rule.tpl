@@ -6,50 +6,60 @@ network-ready: {condition: fettle.dev/NetworkReady, taint: readiness.k8s.io/netw
 storage-bootstrap: {condition: fettle.dev/StorageReady, taint: readiness.k8s.io/storage, mode: bootstrap-only}
 {{- end }}
 
-{{/* fettle.exampleRuleSpec renders a spec. Its argument, RULE, is a dict with selector, enabled, newNodes and fixed, an entry above. */}}
+{{/*
+fettle.rulesAreHooks is empty unless this revision installs the CRD of the rules, and so cannot have them in its manifest. Helm
+deletes a hook before it runs it again, and the controller keeps the rule's taints meanwhile.
+*/}}
+{{- define "fettle.rulesAreHooks" }}
+  {{- if .Values.crds.readiness }}{{ include "fettle.lacksKind" (list . "readiness.node.x-k8s.io/v1alpha1/NodeReadinessRule") }}{{ end }}
+{{- end }}
+
+{{/* fettle.exampleRule renders a rule, or nothing. Its argument is a dict with root, name and, optionally, the events of a hook. */}}
+{{- define "fettle.exampleRule" }}
+  {{- if and .root.Values.exampleRules.create .root.Values.crds.readiness }}
+    {{- $events := and (include "fettle.rulesAreHooks" .root) "post-install,post-upgrade,post-rollback" }}
+    {{- include "fettle.object" (merge (dict "apiVersion" "readiness.node.x-k8s.io/v1alpha1" "kind" "NodeReadinessRule"
+      "spec" (include "fettle.exampleRuleSpec" .) "events" $events) .) }}
+  {{- end }}
+{{- end }}
+
+{{/* fettle.exampleRulesHash identifies what the values give for all rules. */}}
+{{- define "fettle.exampleRulesHash" }}
+  {{- $text := include "fettle.commonLabels" . }}
+  {{- range $name, $_ := include "fettle.exampleRules" . | fromYaml }}
+    {{- $text = print $text (include "fettle.exampleRuleSpec" (dict "root" $ "name" $name)) }}
+  {{- end }}
+  {{- sha256sum $text | trunc 16 }}
+{{- end }}
+
 {{- define "fettle.exampleRuleSpec" -}}
-{{ include "fettle.hashedRuleSpec" . }}
-  {{- if eq .fixed.mode "continuous" }}
-  maxTainted: {{ .fixed.maxTainted | default "30%" }}
+{{- $values := .root.Values }}
+{{- $rule := get (include "fettle.exampleRules" . | fromYaml) .name }}
+{{- $covered := or (ne .name "hardware-service") (include "fettle.hardwareService" .root) -}}
+nodeSelector:
+  {{- with omit ($values.agent.nodeSelector | default dict) "kubernetes.io/os" }}
+  matchLabels: {{- toYaml . | nindent 4 }}
   {{- end }}
-{{- end }}
-
-{{/* fettle.exampleRuleFields adds the fields of a spec to a dict. Its argument is (list FIELDS RULE). */}}
-{{- define "fettle.exampleRuleFields" }}
-  {{- $spec := (include "fettle.exampleRuleSpec" (last .) | fromYaml).spec }}
-  {{- include "fettle.flatten" (list (first .) "" (set $spec "dryRun" (not (last .).enabled))) }}
-{{- end }}
-
-{{/* fettle.exampleRuleHash identifies the values of a RULE as the chart of 05541c18 does, so the hashed text must not change. */}}
-{{- define "fettle.exampleRuleHash" }}
-  {{- include "fettle.hashedRuleSpec" . | sha256sum | trunc 16 }}
-{{- end }}
-
-{{- define "fettle.hashedRuleSpec" -}}
-spec:
-  nodeSelector:
-    {{- with omit (.selector | default dict) "kubernetes.io/os" }}
-    matchLabels: {{- toYaml . | nindent 6 }}
+  # Every node that runs the agent.
+  matchExpressions:
+    - {key: kubernetes.io/os, operator: NotIn, values: [windows]}
+    {{- include "fettle.agentlessNodes" . | nindent 4 }}
+conditions:
+  - type: {{ $rule.condition }}
+    requiredStatus: "True"
+    {{- if $rule.optional }}
+    defaultStatus: "True"
     {{- end }}
-    # Every node that runs the agent.
-    matchExpressions:
-      - {key: kubernetes.io/os, operator: NotIn, values: [windows]}
-      {{- include "fettle.agentlessNodes" . | nindent 6 }}
-  conditions:
-    - type: {{ .fixed.condition }}
-      requiredStatus: "True"
-      {{- if .fixed.optional }}
-      defaultStatus: "True"
-      {{- end }}
-  taint:
-    key: {{ .fixed.taint }}
-    value: pending
-    effect: NoSchedule
-  enforcementMode: {{ .fixed.mode }}
-  {{- if and .newNodes (not .fixed.optional) }}
-  taintNewNodes: true
-  {{- end }}
-  {{- if not .enabled }}
-  dryRun: true
-  {{- end }}
+taint:
+  key: {{ $rule.taint }}
+  value: pending
+  effect: NoSchedule
+enforcementMode: {{ $rule.mode }}
+{{- if and $values.newNodes.enabled (not $rule.optional) }}
+taintNewNodes: true
+{{- end }}
+dryRun: {{ not (and $values.exampleRules.enabled $covered) }}
+{{- if eq $rule.mode "continuous" }}
+maxTainted: {{ $rule.maxTainted | default "30%" }}
+{{- end }}
 {{- end }}

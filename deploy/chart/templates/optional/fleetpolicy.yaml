@@ -1,3 +1,7 @@
-{{ include "fettle.object" (dict "root" . "id" "fleetPolicy" "comment" (list
-  "Limits all rollouts together. maxUnavailable counts nodes that are unavailable for any reason, and always allows one. A node"
-  "fails the health gate if its conditions are still worse than before the work when the timeout ends.")) }}
+{{- if (.Values.fleetPolicy).create }}
+{{- $spec := .Values.fleetPolicy.spec | default dict }}
+{{- if kindIs "invalid" $spec.pause }}{{ $spec = omit $spec "pause" }}{{ end }}
+# Limits all rollouts together. maxUnavailable counts nodes that are unavailable for any reason, and always allows one. A node
+# fails the health gate if its conditions are still worse than before the work when the timeout ends.
+{{ include "fettle.policy" (list . "FleetPolicy" $spec) }}
+{{- end }}

@@ -1,2 +1,4 @@
-{{ include "fettle.object" (dict "root" . "id" "network-ready" "comment" (list
-  "Keeps new pods off a node while its network plugin or service network is broken.")) }}
+{{- with include "fettle.exampleRule" (dict "root" . "name" "network-ready") }}
+# Keeps new pods off a node while its network plugin or service network is broken.
+{{ . }}
+{{- end }}

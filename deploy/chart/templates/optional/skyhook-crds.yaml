@@ -3,7 +3,7 @@ The legacy kinds have the fields of the current ones, so their CRDs are derived 
 */}}
 {{- if and (include "fettle.installsCRDs" .) .Values.crds.skyhook }}
 {{- range $from, $kind := dict "nodewrights" "Skyhook" "deploymentpolicies" "DeploymentPolicy" }}
-{{- $crd := $.Files.Get (printf "files/nodewright/nodewright.nvidia.com_%s.yaml" $from) | fromYaml }}
+{{- $crd := $.Files.Get (printf "files/crds/nodewright.nvidia.com_%s.yaml" $from) | fromYaml }}
 {{- $current := $crd.spec.names.kind }}
 {{- $plural := $from | replace "nodewrights" "skyhooks" }}
 {{- $name := printf "%s.skyhook.nvidia.com" $plural }}

@@ -1,2 +1,4 @@
-{{ include "fettle.object" (dict "root" . "id" "storage-bootstrap" "comment" (list
-  "Keeps pods off a new node until its storage has been healthy once.")) }}
+{{- with include "fettle.exampleRule" (dict "root" . "name" "storage-bootstrap") }}
+# Keeps pods off a new node until its storage has been healthy once.
+{{ . }}
+{{- end }}

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/fettle-dev/fettle/internal/decide/planner"
+	"github.com/fettle-dev/fettle/test/helm"
 )
 
 // readGuide returns the text of docs/guides/rollouts.md.
@@ -29,7 +30,7 @@ func (f *fixture) applyExamples(t *testing.T) {
 	blocks := regexp.MustCompile("(?s)```yaml\n(.*?)```").FindAllStringSubmatch(page, -1)
 	for _, block := range blocks {
 		path := filepath.Join(t.TempDir(), "example.yaml")
-		if err := os.WriteFile(path, []byte(block[1]), 0o600); err != nil {
+		if err := os.WriteFile(path, []byte(helm.AsManifest(block[1])), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		if err := f.ControlPlane.Apply(t.Context(), path); err != nil {

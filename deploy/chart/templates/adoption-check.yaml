@@ -1,0 +1,64 @@
+{{- /*
+Earlier charts kept kubectl edits and created hooks. This check runs until the chart has adopted their objects. It also runs
+when Helm 3 installs over kept objects, because Helm 3 does not write a custom resource that it adopts.
+*/}}
+{{- $namespace := lookup "v1" "Namespace" "" "fettle-node-lease" }}
+{{- $serverSide := include "fettle.serverSide" (list $ $namespace) }}
+{{- $adopts := or (not (dig "metadata" "annotations" "fettle.dev/objects-adopted" "" $namespace)) (and .Release.IsInstall (not $serverSide)) }}
+{{- if or $adopts .Values.crds.takeOver }}
+{{- $values := dict }}
+{{- $findings := list }}
+{{- $commands := list }}
+{{- $state := lookup "v1" "ConfigMap" "fettle-system" "fettle-chart" }}
+{{- range $id := concat (list "fleetPolicy" "repairPolicy") (include "fettle.exampleRules" . | fromYaml | keys | sortAlpha) }}
+  {{- $is := dict "api" "fettle.dev/v1alpha1" "kind" (title $id) "name" "default" "key" $id }}
+  {{- $isRule := not (hasSuffix "Policy" $id) }}
+  {{- if $isRule }}{{ $is = dict "api" "readiness.node.x-k8s.io/v1alpha1" "kind" "NodeReadinessRule" "name" $id "key" "exampleRules" }}{{ end }}
+  {{- $live := and ($.Capabilities.APIVersions.Has (print $is.api "/" $is.kind)) (lookup $is.api $is.kind "" $is.name) }}
+  {{- if not $live }}{{ continue }}{{ end }}
+  {{- $name := print (lower $is.kind) " " $is.name }}
+  {{- $wanted := include (printf "%s/optional/%s.yaml" $.Template.BasePath (lower $id)) $ | fromYaml }}
+  {{- $marks := $live.metadata.annotations | default dict }}
+  {{- $inManifest := contains `"rendered"` (dig "data" $id "" $state) }}
+  {{- if and $inManifest (not (hasKey $marks "helm.sh/resource-policy")) }}{{ $commands = append $commands (printf "kubectl annotate %s helm.sh/resource-policy=keep" $name) }}{{ end }}
+  {{- $wasHook := and (hasKey $marks "helm.sh/hook") (eq (dig "labels" "app.kubernetes.io/part-of" "" $live.metadata) "fettle") }}
+  {{- if and $wanted (not (or $wasHook (pick $marks "fettle.dev/chart-spec" "fettle.dev/chart-values"))) }}
+    {{- $findings = append $findings (print $name " is your own, and the chart does not adopt it") }}
+    {{- $_ := set $values $is.key (dict "create" false) }}
+  {{- else if and $wanted $adopts }}
+    {{- $before := include "fettle.earlierSpec" (list $live $wanted.spec) | fromJson }}
+    {{- if $serverSide }}{{ $before = omit $before "pause" "paused" }}{{ end }}
+    {{- $found := include "fettle.compare" (dict "wanted" $wanted.spec "live" $live.spec "before" $before) | fromJson }}
+    {{- with $found.edits }}
+      {{- $findings = append $findings (printf "%s differs from the values in %s" $name (keys . | sortAlpha | join ", ")) }}
+      {{- $_ := set $values $is.key (ternary (dict "create" false) (dict "spec" .) $isRule) }}
+    {{- end }}
+    {{- $patch := dict "metadata" (dict "labels" (dict "app.kubernetes.io/managed-by" "Helm") "annotations" (print (include "fettle.ownership" $) "\n" (include "fettle.keep" $) | fromYaml)) }}
+    {{- if and $found.changes (not $serverSide) (not $inManifest) }}
+      {{- if and (contains "finishJobs" (toJson $found.changes)) (not (contains "finishJobs" (lookup "apiextensions.k8s.io/v1" "CustomResourceDefinition" "" "repairpolicies.fettle.dev" | toJson))) }}
+        {{- fail "nothing was changed. Helm 3 cannot add rules with finishJobs in this upgrade. Upgrade without them and without hardwareService.enabled first." }}
+      {{- end }}
+      {{- $_ := set $patch "spec" $found.changes }}
+      {{- if $isRule }}{{ $_ = merge $patch.metadata.annotations $wanted.metadata.annotations }}{{ end }}
+    {{- end }}
+    {{- if or $patch.spec (not (hasKey $marks "meta.helm.sh/release-name")) }}
+      {{- $commands = append $commands (printf "kubectl patch %s --type=merge --patch='%s'" $name (toJson $patch | replace "'" `\u0027`)) }}
+    {{- end }}
+  {{- end }}
+{{- end }}
+{{- with and $adopts (lookup "v1" "ConfigMap" "fettle-system" "nodeagent-config") }}
+  {{- $live := dig "data" "nodeagent.yaml" "" . | fromYaml }}
+  {{- with $live.Error }}{{ fail (printf "nothing was changed. Correct nodeagent.yaml in ConfigMap fettle-system/nodeagent-config, or delete the ConfigMap: %s" .) }}{{ end }}
+  {{- $marks := .metadata.annotations | default dict }}
+  {{- $before := get $marks "fettle.dev/config-checksums" | default "{}" | fromJson }}
+  {{- if and (not $before) (hasKey $marks "fettle.dev/config-source") }}{{ $before = ternary $.Values.agent.config $live (gt (len .metadata.managedFields) 1) }}{{ end }}
+  {{- $agent := dict }}
+  {{- with (include "fettle.compare" (dict "wanted" $.Values.agent.config "live" $live "before" $before "whole" true) | fromJson).edits }}{{ $_ := set $agent "config" . }}{{ end }}
+  {{- $files := dict "wanted" $.Values.agent.extraFiles "live" (omit (.data | default dict) "nodeagent.yaml") "whole" (not $serverSide) }}
+  {{- with (include "fettle.compare" $files | fromJson).edits }}{{ $_ := set $agent "extraFiles" . }}{{ end }}
+  {{- with $agent }}{{ $findings = append $findings "configmap nodeagent-config differs from the values" }}{{ $_ := set $values "agent" . }}{{ end }}
+{{- end }}
+{{- if or $values $commands }}
+  {{- fail (include "fettle.adoptionAdvice" (dict "findings" $findings "values" $values "commands" $commands "force" (and $serverSide $values))) }}
+{{- end }}
+{{- end }}
