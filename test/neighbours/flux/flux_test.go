@@ -1,0 +1,81 @@
+package flux
+
+import (
+	"strings"
+	"testing"
+
+	"sigs.k8s.io/yaml"
+
+	"github.com/fettle-dev/fettle/test/await"
+	"github.com/fettle-dev/fettle/test/helm"
+)
+
+const (
+	fleetPolicy = "fleetpolicy/default"
+	networkRule = "nodereadinessrule/network-ready"
+	budget      = "{.spec.disruption.maxUnavailable}"
+	budgetInGit = "values: {fleetPolicy: {spec: {disruption: {maxUnavailable: 30%}}}}"
+	wideBudget  = "disruption: {maxUnavailable: 100%}"
+)
+
+func TestGitStaysTheDesiredState(t *testing.T) {
+	for name, serverSide := range map[string]string{"server-side apply": "true", "client-side apply": "false"} {
+		t.Run(name, func(t *testing.T) {
+			c := newCluster(t)
+			c.editSpec(release, budgetInGit+", install: {serverSideApply: "+serverSide+"}")
+			c.publish(c.currentChart())
+			c.reconcile("1")
+			c.editSpec(fleetPolicy, wideBudget+", pause: {reason: incident}")
+			c.editSpec("repairpolicy/default", "paused: true")
+			c.reconcile("1")
+			c.await(fleetPolicy, budget, "30%")
+
+			t.Log("an upgrade happens during an edit")
+			c.editSpec(fleetPolicy, wideBudget)
+			c.editSpec(release, "values: {exampleRules: {enabled: true}}")
+			c.reconcile("2")
+			c.await(networkRule, "{.spec.dryRun}", "false")
+			c.editSpec(networkRule, "dryRun: true")
+			c.reconcile("2")
+			c.await(fleetPolicy, budget, "30%")
+			c.await(networkRule, "{.spec.dryRun}", "false")
+
+			c.uninstall()
+			c.await("fleetpolicies,repairpolicies", "{..spec.pause.reason} {..spec.paused}", "incident true")
+		})
+	}
+}
+
+func TestUpgradeOfReleasedChart(t *testing.T) {
+	c := newCluster(t)
+	c.editSpec(release, budgetInGit)
+	c.publish(c.helm.ChartAt(t, "85d8112f"))
+	c.reconcile("1")
+	uid := c.get(fleetPolicy, "{.metadata.uid}")
+	c.editSpec(fleetPolicy, wideBudget)
+
+	c.publish(c.currentChart())
+	var advice helm.Advice
+	await.That(t, "the HelmRelease has the values that keep the edit", func() bool {
+		advice = helm.AdviceIn(c.get(release, "{.status.conditions[?(@.type=='Ready')].message}"))
+		return strings.Contains(advice.Values, "100%")
+	})
+	values, err := yaml.YAMLToJSON([]byte(advice.Values))
+	c.must(err)
+	c.editSpec(release, "values: "+string(values))
+	c.reconcile("2")
+	c.await(fleetPolicy, budget, "100%")
+	c.editSpec(release, budgetInGit)
+	c.reconcile("3")
+
+	c.uninstall()
+	c.await(fleetPolicy, "{.metadata.uid} "+budget, uid+" 30%")
+}
+
+func (c *cluster) uninstall() {
+	c.t.Helper()
+	c.helm.RunJobDuring(c.t, "cleanup", func() error {
+		_, err := c.plane.Kubectl(c.t.Context(), "delete", release, "--namespace=flux-system", "--timeout=4m")
+		return err
+	})
+}
