@@ -83,9 +83,18 @@ func TestUpgradeOfUneditedRelease(t *testing.T) {
 			flags = append(flags, setBudget+"5%")
 			want = "5% DryRun"
 		}
+		const newField = "--values=../../examples/jobs/values.yaml"
+		skipsWrites := c.helm.V3 && !from.upgraded
+		if skipsWrites {
+			c.failedUpgrade(t, "new field protectedPods", newField)
+			c.failedUpgrade(t, "new field", setService+"true")
+		} else {
+			flags = append(flags, newField)
+		}
 
 		advice := c.upgradeAsAdvised(t, flags...)
-		needsCommands := from.commit == "05541c18" || c.helm.V3 && !from.upgraded
+		expectTexts(t, c.get(t, fleetPolicy, "{.spec}"), !skipsWrites, "volcano.sh/job-name")
+		needsCommands := from.commit == "05541c18" || skipsWrites
 		if advice.Values != "" || needsCommands != (len(advice.Commands) > 0) {
 			t.Errorf("advice %+v, want no values, and commands: %t", advice, needsCommands)
 		}

@@ -35,8 +35,9 @@ when Helm 3 installs over kept objects, because Helm 3 does not write a custom r
     {{- end }}
     {{- $patch := dict "metadata" (dict "labels" (dict "app.kubernetes.io/managed-by" "Helm") "annotations" (print (include "fettle.ownership" $) "\n" (include "fettle.keep" $) | fromYaml)) }}
     {{- if and $found.changes (not $serverSide) (not $inManifest) }}
-      {{- if and (contains "finishJobs" (toJson $found.changes)) (not (contains "finishJobs" (lookup "apiextensions.k8s.io/v1" "CustomResourceDefinition" "" "repairpolicies.fettle.dev" | toJson))) }}
-        {{- fail "nothing was changed. Helm 3 cannot add rules with finishJobs in this upgrade. Upgrade without them and without hardwareService.enabled first." }}
+      {{- $crd := lookup "apiextensions.k8s.io/v1" "CustomResourceDefinition" "" (printf "%ss.%s" (lower $is.kind | replace "policy" "policie") (dir $is.api)) | toJson }}
+      {{- range concat (keys $found.changes) (regexFindAll "finishJobs" (toJson $found.changes) 1) }}
+        {{- if not (contains (printf "%q:" .) $crd) }}{{ fail (printf "Helm 3 cannot add the new field %s while it adopts %s. Upgrade with your earlier values first." . $name) }}{{ end }}
       {{- end }}
       {{- $_ := set $patch "spec" $found.changes }}
       {{- if $isRule }}{{ $_ = merge $patch.metadata.annotations $wanted.metadata.annotations }}{{ end }}
