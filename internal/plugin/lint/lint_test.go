@@ -11,6 +11,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/fettle-dev/fettle/internal/cli"
+	"github.com/fettle-dev/fettle/test/manual"
 )
 
 const rule = `apiVersion: readiness.node.x-k8s.io/v1alpha1
@@ -107,6 +108,14 @@ func TestShippedManifestsAreValid(t *testing.T) {
 		content, err := os.ReadFile(path)
 		if r := check(t, string(content)); err != nil || len(r.Errors) > 0 || r.Objects() == 0 {
 			t.Errorf("%s: %v, %q, %d objects", path, err, r.Errors, r.Objects())
+		}
+	}
+}
+
+func TestRecipesForSchedulersAreValid(t *testing.T) {
+	for _, heading := range []string{"Kueue", "Slinky"} {
+		if r := check(t, manual.YAML(t, "docs/guides/schedulers.md", heading)); len(r.Errors)+len(r.Warnings) > 0 || r.Objects() != 1 {
+			t.Errorf("%s: %q, %q, %d objects", heading, r.Errors, r.Warnings, r.Objects())
 		}
 	}
 }
