@@ -27,8 +27,11 @@ check whether another project owns the CRD.
   {{- else if $outdated }}
     {{- $needsJob = append $needsJob $crd.metadata.name }}
   {{- else if and $.Release.IsInstall (include "fettle.serverSide" (list $ $live)) }}
-    {{- /* This hook adds the CRD to the release. Only server-side apply lets a hook change an object. */}}
-{{ $text | replace "\n  annotations:\n" (printf "\n  annotations:%s\n    helm.sh/hook: pre-install\n" (include "fettle.ownership" $ | nindent 4)) }}
+    {{- /*
+    This hook adds the CRD to the release, which only server-side apply allows. It must not run before the other CRDs exist,
+    because Flux lists the cluster's kinds once, in its first wait.
+    */}}
+{{ $text | replace "\n  annotations:\n" (printf "\n  annotations:%s\n    helm.sh/hook: post-install\n" (include "fettle.ownership" $ | nindent 4)) }}
   {{- end }}
 {{- end }}
 {{- with $needsJob }}
