@@ -251,13 +251,19 @@ func TestNewNodeBudget(t *testing.T) {
 		},
 		"a node that serves after its admission needs it": func(p *pool) {
 			p.spendBudget()
-			p.launch(1, slowWork(), ofKarpenter, withStartupTaint)
-			unblock := p.blockDrain(p.Name(0))
-			p.requireReboot("")
-			p.await("the drain", p.evicting(p.Name(0)))
-			p.patch("node/"+p.Name(0), "{taints: null}")
-			p.f.settle()
-			unblock()
+			p.gateOn("example.com/Network")
+			p.launch(1, slowWork())
+			p.apply(`
+apiVersion: nodewright.nvidia.com/v1alpha1
+kind: NodeWright
+metadata: {name: %[1]s}
+spec:
+  nodeSelectors: {matchLabels: {pool: %[1]s}}
+  packages:
+    first: {version: 1.0.0, image: example.com/first}
+    kernel: {version: 1.0.0, image: example.com/kernel, dependsOn: {first: 1.0.0}, interrupt: {type: reboot}}`, p.name)
+			p.await("the admission", p.rolloutIs("in_progress"))
+			p.f.setCondition(p.t, p.Name(0), "example.com/Network", corev1.ConditionTrue)
 			waits(p)
 		},
 		"a rollout that can multiply nodes needs it": func(p *pool) {
@@ -290,5 +296,39 @@ spec:
 		p.stays(p.shows("nodewright/"+p.name, specWarning, "StartupTaintMissing"))
 		p.apply(nodePool, "{key: nodewright.nvidia.com, effect: NoSchedule}")
 		p.await("the end of the warning", p.shows("nodewright/"+p.name, specWarning, ""))
+	}))
+}
+
+func TestNewNodeWithOtherFailedWork(t *testing.T) {
+	runOnPools(t, map[string]func(*pool){
+		"an optional NodeWright that has drained it counts": func(p *pool) {
+			p.gateOn("example.com/Network")
+			p.launch(1, &fleet.Work{Fails: func(int, stages.Task) bool { return true }}, ofKarpenter)
+			p.rollOut(p.Name(0))
+			p.await("the taint", p.failedToStart(1))
+		},
+		"a health gate that waits for the driver does not": func(p *pool) {
+			p.launch(1, slowWork(), ofKarpenter, withStartupTaint)
+			p.requireReboot("")
+			p.await("the drain", p.nodesWhere(nodemeta.IsDrained, 1))
+			p.failAll("gpu-driver", "DriverNotLoaded")
+			p.await("the failure", p.rolloutIs("erroring"))
+			time.Sleep(11 * time.Minute)
+			p.stays(p.failedToStart(0))
+		},
+	}, func(_ *pool, run func()) { run() })
+}
+
+func TestNewNodeFinishesStartedWorkWithoutBudget(t *testing.T) {
+	simulate(t, onPool(func(p *pool) {
+		p.spendBudget()
+		p.launch(1, slowWork(), ofKarpenter, withStartupTaint)
+		p.requireReboot("")
+		p.await("the drain", p.nodesWhere(nodemeta.IsDrained, 1))
+		time.Sleep(20 * time.Second)
+		p.patch("node/"+p.Name(0), "{taints: null}")
+		p.await("the cordon", p.TakesPods(p.Name(0), false))
+		p.await("the end", p.rolloutIs("complete"), p.inService(p.Name(0)))
+		p.assertBoots(1)
 	}))
 }

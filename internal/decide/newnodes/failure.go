@@ -41,7 +41,7 @@ type Failure struct {
 // String describes the cause.
 func (f Failure) String() string {
 	if f.NodeWright != "" {
-		return "the required NodeWright " + f.NodeWright + " has failed"
+		return "NodeWright " + f.NodeWright + " has failed"
 	}
 	return "rule " + f.Rule + " is not met because of " + f.Reason
 }
@@ -103,19 +103,33 @@ func (s Startup) Decide(now time.Time) (_ Failure, tainted bool) {
 
 func (s Startup) knowsRollouts() bool { return s.Work.Evaluated || len(s.Work.NodeWrights) > 0 }
 
+// failedPackage returns a failed NodeWright that keeps pods off: it is required, precedes a required one, or keeps the node closed.
 func (s Startup) failedPackage(recorded Failure) (f Failure) {
 	switch {
-	case !s.Settings.Tainted(s.Node):
+	case s.Settings.RepellingTaint(s.Node) == "":
 		return f
 	case !s.knowsRollouts():
 		return Failure{NodeWright: recorded.NodeWright}
 	}
+	unprepared := s.Settings.Tainted(s.Node) && slices.ContainsFunc(s.Work.NodeWrights, func(w nodemeta.NodeWright) bool { return w.RuntimeRequired && !w.Complete })
 	for _, w := range s.Work.NodeWrights {
-		if w.RuntimeRequired && !w.Deleting && w.Status == nodewrightv1alpha1.StatusErroring {
+		failed := w.Status == nodewrightv1alpha1.StatusErroring && !w.Deleting && !s.awaitsDriver(w)
+		if failed && (unprepared || w.Cordoned) {
 			f.NodeWright = max(f.NodeWright, w.Name) // they are in any order
 		}
 	}
 	return f
+}
+
+// awaitsDriver reports whether no package has failed, and a driver is missing. The node passes the health gate by itself once the
+// driver's pod runs, and the taint could keep that pod off.
+func (s Startup) awaitsDriver(w nodemeta.NodeWright) bool {
+	for _, p := range w.Packages {
+		if !planner.Finished(p) {
+			return false
+		}
+	}
+	return len(w.Packages) > 0 && slices.ContainsFunc(s.Node.Status.Conditions, func(c corev1.NodeCondition) bool { return slices.Contains(reasons.DriverPending, c.Reason) })
 }
 
 // failedRule returns a fault for which an enforced rule keeps pods off. A lack of reports causes no taint, and removes none.

@@ -240,9 +240,10 @@ func (n *nodeView) yields() bool {
 }
 
 // lostExemption reports whether the node was admitted before it had ever served, and so without a check of the cluster budget, and
-// has taken pods since.
+// has taken pods since. Work whose drain has begun continues.
 func (n *nodeView) lostExemption() bool {
-	return n.open && n.Node != nil && n.admission.Picked.Time.Before(nodemeta.ServedFrom(n.Node))
+	wasExempt := n.open && n.Node != nil && n.admission.Picked.Time.Before(nodemeta.ServedFrom(n.Node))
+	return wasExempt && n.Node.Annotations[nodewrightv1alpha1.CordonAnnotation(n.Planned.NodeWright)] == ""
 }
 
 // becameDisruptive reports whether the node was admitted for work without an interrupt, and so without a check of the
