@@ -53,7 +53,7 @@ func TestNewNodes(t *testing.T) {
 func (p *pool) awaitNineMinutes(nodes int) {
 	p.t.Helper()
 	p.await("the failure", p.has(nodes, failing))
-	p.stays(9*time.Minute, p.hasLaunched(nodes), p.has(0, tainted), p.has(0, cordoned))
+	p.stays(9*time.Minute, p.hasLaunched(nodes), p.has(0, tainted), p.has(0, cordoned), p.hasScheduled(0))
 }
 
 func replacesFaultyNode(p *pool) {

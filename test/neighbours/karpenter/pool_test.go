@@ -87,11 +87,14 @@ func (p *pool) run(ctx context.Context, node *corev1.Node, m machine) error {
 	if err := p.setReady(ctx, node, corev1.ConditionFalse); err != nil {
 		return err
 	}
-	if err := stack.Await(ctx, "the taint of Kubernetes", p.Tainted(node.Name, corev1.TaintNodeNotReady, true)); err != nil {
-		return err
+	// A simulated agent starts without its fault, so the rule for the network keeps pods off until that is reported.
+	network := fleet.Condition{Type: "fettle.dev/NetworkReady", Status: corev1.ConditionUnknown, Reason: "Pending"}
+	conditions := []fleet.Condition{network}
+	for _, name := range []string{"Healthy", "StorageReady", "GPUReady", "GPUHardwareHealthy"} {
+		conditions = append(conditions, fleet.Condition{Type: "fettle.dev/" + name, Status: corev1.ConditionTrue})
 	}
 	agent, err := fleet.Start(ctx, p.ControlPlane.Config(), fleet.Options{
-		Nodes: 1, GPUs: 8, Customize: func(_ int, n *corev1.Node) { n.Name = node.Name },
+		Nodes: 1, GPUs: 8, Conditions: conditions, Customize: func(_ int, n *corev1.Node) { n.Name = node.Name },
 		Work: &fleet.Work{
 			Takes: func(int, stages.Task) time.Duration { return 15 * time.Second },
 			Fails: func(int, stages.Task) bool { return m.failsPackages },
@@ -108,6 +111,9 @@ func (p *pool) run(ctx context.Context, node *corev1.Node, m machine) error {
 		if err := stack.Await(ctx, "the taint of a rule", p.hasRuleTaint(node.Name)); err != nil {
 			return err
 		}
+	}
+	if err := agent.SetCondition(ctx, 0, fleet.Condition{Type: network.Type, Status: corev1.ConditionTrue}); err != nil {
+		return err
 	}
 	if err := p.setReady(ctx, node, corev1.ConditionTrue); err != nil {
 		return err
