@@ -95,7 +95,7 @@ func (p *pass) readNodePool(ctx context.Context, name string, pool *nodePool) {
 	case err != nil:
 		p.o.Log.Error(err, "cannot check the startupTaints of a NodePool, retrying", "nodePool", name)
 	default:
-		pool.problem = newnodes.MissingStartupTaint(name, listed, p.o.Settings.NodeMeta.Runtime)
+		pool.problem = newnodes.MissingStartupTaint(name, listed, p.o.NodeMeta.Runtime)
 	}
 }
 
