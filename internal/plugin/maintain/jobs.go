@@ -60,7 +60,7 @@ func (r *request) effectOnJobs() string {
 	case r.whenIdle:
 		return "the request waits for the protected pods without a cordon"
 	case r.urgent:
-		return "--urgent evicts the protected pods; to let them finish, add --when-idle"
+		return "--urgent evicts the protected pods unless a PodDisruptionBudget keeps them; to let them finish, add --when-idle"
 	}
 	return "the request waits for the protected pods with a cordon"
 }
