@@ -15,10 +15,7 @@ func FindCRIOPolicy(host *hostfs.Root, namespace string) (string, error) {
 	runtime, crio := readCRIO(host)
 	exists := func(file string) bool { return mayExist(host, file) }
 	socket := canonical(host, RuntimeSocket(host))
-	if socket == "" && !hasContainerd(host) && exists(path.Dir(crioConfig)) { // CRI-O has not started yet
-		socket = crioSocket
-	}
-	if socket == "" && runtime.Certainty == Confirmed {
+	if socket == "" && (runtime.Certainty == Confirmed || exists(path.Dir(crioConfig))) { // no runtime has started yet
 		socket = crioSocket
 	}
 	if !crio.listensAt(host, socket) {

@@ -126,6 +126,21 @@ func TestPolicyVerdicts(t *testing.T) {
 	}
 }
 
+func TestPolicyCoversAVersionThatIsNoTag(t *testing.T) {
+	n := newNode(t)
+	n.write(crioSocket, "")
+	n.write(policyFile, policyOf(accept, "docker", "registry.test", reject))
+	n.wantVerdict(t, rejected, "registry.test/package:1.0.0+b1")
+}
+
+func TestPolicyAppliesWhileTheRuntimeIsUnknown(t *testing.T) {
+	n := newNode(t)
+	n.write("/etc/crio/crio.conf", "")
+	n.write("/etc/containerd/config.toml", "")
+	n.write(policyFile, rejectAll)
+	n.wantVerdict(t, rejected, "package:1.0.0")
+}
+
 // skopeo evaluates policies with the same library as CRI-O.
 func TestPolicyVerdictsMatchSkopeo(t *testing.T) {
 	binary := filepath.Join(conda.ForTest(t, "skopeo=1.22.0"), "skopeo")
