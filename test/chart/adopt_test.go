@@ -143,9 +143,22 @@ func TestCRDsCanComeLater(t *testing.T) {
 		c.upgradeAsAdvised(t, "--set=crds.readiness=true", setBudget+"5%")
 		c.expectBudgetAndMode(t, "5% DryRun")
 		c.expect(t, networkRule, "{.spec.dryRun}", "true")
-		c.upgrade(t, "--set=exampleRules.enabled=true")
-		c.expect(t, networkRule, "{.spec.dryRun}", "false")
+		c.editSpec(t, networkRule, "suspend: true")
+		c.upgradeAsAdvised(t, "--set=exampleRules.enabled=true")
+		c.expect(t, "nodereadinessrules", "{.items[*].spec.dryRun}, {..spec.suspend}", "false false false false, true")
 		c.runHelm(t, "rollback", "fettle")
 		c.expect(t, networkRule, "{.spec.dryRun}", "true")
+	})
+}
+
+func TestAdoptsWhatItCreatesAgain(t *testing.T) {
+	tier.Full(t)
+	onEachHelm(t, func(t *testing.T, c *cluster) {
+		c.upgrade(t)
+		c.upgrade(t, "--set=fleetPolicy.create=false,repairPolicy.create=false,exampleRules.create=false", "--values=../../examples/jobs/values.yaml")
+		expectTexts(t, c.runHelm(t, "get", "notes", "fettle"), true, "have no effect: protectedPods")
+		c.upgradeAsAdvised(t, "--set=repairPolicy.create=true,exampleRules.create=true", enforceAll)
+		c.expectBudgetAndMode(t, "10% Automatic")
+		c.expect(t, networkRule, "{.spec.dryRun}", "false")
 	})
 }

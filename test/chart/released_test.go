@@ -63,7 +63,7 @@ func TestUpgradeOfEditedRelease(t *testing.T) {
 		c.expect(t, agentConfig, configFile+` {.data.monitor\.json}`, "log:\n  level: debug\nwork:\n  images:\n    maxEntries: 2000000 {}")
 
 		c.editSpec(t, fleetPolicy, "disruption: {maxUnavailable: 9}") // the check does not run again
-		c.upgrade(t, c.forcing(setBudget+"5%", setMode+"DryRun", "--set=exampleRules.enabled=false")...)
+		c.upgrade(t, c.forcing("--reuse-values", setBudget+"5%", setMode+"DryRun", "--set=exampleRules.enabled=false")...)
 		c.expectBudgetAndMode(t, "5% DryRun")
 		c.expect(t, networkRule, "{.spec.dryRun}", "true")
 		c.expectFieldsOfObjects(t, "metadata.uid", uids)
@@ -115,9 +115,13 @@ func TestUpgradeOfUneditedRelease(t *testing.T) {
 
 func TestUpgradeLeavesTheUsersObjects(t *testing.T) {
 	tier.Full(t)
-	fromEachRelease(t, func(t *testing.T, c *cluster) { c.editSpec(t, networkRule, "dryRun: true") }, func(t *testing.T, c *cluster, _ releasedChart) {
+	fromEachRelease(t, func(t *testing.T, c *cluster) { c.editSpec(t, networkRule, "dryRun: true") }, func(t *testing.T, c *cluster, from releasedChart) {
 		c.kubectl(t, "delete", fleetPolicy)
 		c.create(t, "{apiVersion: fettle.dev/v1alpha1, kind: FleetPolicy, metadata: {name: default}, spec: {disruption: {maxUnavailable: 2}}}")
+		if from.commit != "05541c18" {
+			c.editSpec(t, "nodereadinessrule/gpu-hardware", "maxTainted: null")
+			c.failedUpgrade(t, "gpu-hardware differs from the values in maxTainted")
+		}
 		uids := c.fieldsOfObjects(t, "metadata.uid")
 		c.upgradeAsAdvised(t, c.takeOwnership()...)
 		c.upgrade(t)

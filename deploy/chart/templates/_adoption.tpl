@@ -33,7 +33,8 @@ fettle.earlierSpec is the spec that earlier values gave an object, as JSON. Its 
   {{- $live := first . }}
   {{- $spec := dig "metadata" "annotations" "fettle.dev/chart-spec" "{}" $live | fromJson }}
   {{- $isRule := eq $live.kind "NodeReadinessRule" }}
-  {{- if and (not $spec) $isRule (eq (int $live.metadata.generation) 1) }}
+  {{- $unedited := eq (int $live.metadata.generation) 1 }}
+  {{- if and (not $spec) $isRule $unedited }}
     {{- $spec = pick $live.spec "nodeSelector" "dryRun" "taintNewNodes" }}
   {{- else if not $spec }}
     {{- $spec = omit (last .) "maxTainted" "protectedPods" "quarantine" }}
@@ -43,7 +44,7 @@ fettle.earlierSpec is the spec that earlier values gave an object, as JSON. Its 
     {{- end }}
   {{- end }}
   {{- /* Later charts kept the defaults of 05541c18: no maxTainted, and repair rules that may follow the chart in a dry run. */}}
-  {{- if not ($live.spec).maxTainted }}{{ $_ := unset $spec "maxTainted" }}{{ end }}
+  {{- if and $unedited (not ($live.spec).maxTainted) }}{{ $_ := unset $spec "maxTainted" }}{{ end }}
   {{- if and (eq (toString ($live.spec).mode) "DryRun") (toJson $live.spec.rules | replace `,"urgency":"Urgent"` "" | sha256sum | hasPrefix "65dea259b088f4d6") }}
     {{- $_ := set $spec "rules" $live.spec.rules }}
   {{- end }}
@@ -57,7 +58,7 @@ the release was not changed. With this chart, only the values decide the policie
 - {{ . }}
 {{- end }}
 
-To keep what the cluster has, add these values, and remove any --set that overrides them. A later upgrade can change them.
+To keep what the cluster has, add these values, and remove any --set that overrides them. A later upgrade can change them{{ if $.force }}, with --force-conflicts{{ end }}.
 
 {{ toYaml . }}
 {{- end }}

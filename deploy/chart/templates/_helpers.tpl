@@ -65,3 +65,10 @@ variables spec and oldSpec.
 {{- define "fettle.installsCRDs" -}}
 {{- if ne (toString .Values.crds.enabled) "false" }}true{{ end }}
 {{- end }}
+
+{{/* fettle.dropNulls removes the null values of a nested mapping. Helm leaves those that override no default, as with --reuse-values. */}}
+{{- define "fettle.dropNulls" }}
+  {{- range $key, $value := . }}
+    {{- if kindIs "invalid" $value }}{{ $_ := unset $ $key }}{{ else if kindIs "map" $value }}{{ include "fettle.dropNulls" $value }}{{ end }}
+  {{- end }}
+{{- end }}

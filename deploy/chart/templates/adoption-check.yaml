@@ -1,11 +1,10 @@
 {{- /*
-Earlier charts kept kubectl edits and created hooks. This check runs until the chart has adopted their objects. It also runs
-when Helm 3 installs over kept objects, because Helm 3 does not write a custom resource that it adopts.
+This check covers existing objects that Helm is about to adopt, as in the first upgrade from a chart that kept kubectl edits. Later
+it compares specs only for Helm 3, which does not write a custom resource that it adopts.
 */}}
 {{- $namespace := lookup "v1" "Namespace" "" "fettle-node-lease" }}
 {{- $serverSide := include "fettle.serverSide" (list $ $namespace) }}
-{{- $adopts := or (not (dig "metadata" "annotations" "fettle.dev/objects-adopted" "" $namespace)) (and .Release.IsInstall (not $serverSide)) }}
-{{- if or $adopts .Values.crds.takeOver }}
+{{- $adopted := dig "metadata" "annotations" "fettle.dev/objects-adopted" "{}" $namespace | fromJson }}
 {{- $values := dict }}
 {{- $findings := list }}
 {{- $commands := list }}
@@ -14,6 +13,8 @@ when Helm 3 installs over kept objects, because Helm 3 does not write a custom r
   {{- $is := dict "api" "fettle.dev/v1alpha1" "kind" (title $id) "name" "default" "key" $id }}
   {{- $isRule := not (hasSuffix "Policy" $id) }}
   {{- if $isRule }}{{ $is = dict "api" "readiness.node.x-k8s.io/v1alpha1" "kind" "NodeReadinessRule" "name" $id "key" "exampleRules" }}{{ end }}
+  {{- $inRelease := and $.Release.IsUpgrade (get $adopted $is.key) }}
+  {{- if and $inRelease (not (and $isRule (eq (include "fettle.adoptionOfRule" (list $ $id)) "patch"))) }}{{ continue }}{{ end }}
   {{- $live := and ($.Capabilities.APIVersions.Has (print $is.api "/" $is.kind)) (lookup $is.api $is.kind "" $is.name) }}
   {{- if not $live }}{{ continue }}{{ end }}
   {{- $name := print (lower $is.kind) " " $is.name }}
@@ -25,7 +26,7 @@ when Helm 3 installs over kept objects, because Helm 3 does not write a custom r
   {{- if and $wanted (not (or $wasHook (pick $marks "fettle.dev/chart-spec" "fettle.dev/chart-values"))) }}
     {{- $findings = append $findings (print $name " is your own, and the chart does not adopt it") }}
     {{- $_ := set $values $is.key (dict "create" false) }}
-  {{- else if and $wanted $adopts }}
+  {{- else if and $wanted (not (and $adopted $serverSide)) }}
     {{- $before := include "fettle.earlierSpec" (list $live $wanted.spec) | fromJson }}
     {{- if $serverSide }}{{ $before = omit $before "pause" "paused" }}{{ end }}
     {{- $found := include "fettle.compare" (dict "wanted" $wanted.spec "live" $live.spec "before" $before) | fromJson }}
@@ -47,7 +48,7 @@ when Helm 3 installs over kept objects, because Helm 3 does not write a custom r
     {{- end }}
   {{- end }}
 {{- end }}
-{{- with and $adopts (lookup "v1" "ConfigMap" "fettle-system" "nodeagent-config") }}
+{{- with and (not $adopted) (lookup "v1" "ConfigMap" "fettle-system" "nodeagent-config") }}
   {{- $live := dig "data" "nodeagent.yaml" "" . | fromYaml }}
   {{- with $live.Error }}{{ fail (printf "nothing was changed. Correct nodeagent.yaml in ConfigMap fettle-system/nodeagent-config, or delete the ConfigMap: %s" .) }}{{ end }}
   {{- $marks := .metadata.annotations | default dict }}
@@ -61,5 +62,4 @@ when Helm 3 installs over kept objects, because Helm 3 does not write a custom r
 {{- end }}
 {{- if or $values $commands }}
   {{- fail (include "fettle.adoptionAdvice" (dict "findings" $findings "values" $values "commands" $commands "force" (and $serverSide $values))) }}
-{{- end }}
 {{- end }}

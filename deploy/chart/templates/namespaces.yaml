@@ -26,7 +26,8 @@ metadata:
     {{- /* The next revision reads these, also after an uninstall. */}}
     fettle.dev/hardware-service: {{ include "fettle.hardwareService" . | quote }}
     {{- if not (include "fettle.lacksKind" (list . "fettle.dev/v1alpha1/RepairPolicy")) }}
-    fettle.dev/objects-adopted: "true"
+    fettle.dev/objects-adopted: {{ dict "fleetPolicy" (.Values.fleetPolicy).create "repairPolicy" (.Values.repairPolicy).create
+      "exampleRules" (and .Values.exampleRules.create .Values.crds.readiness) | toJson | quote }}
     {{- end }}
     {{- if include "fettle.rulesAreHooks" . }}
     fettle.dev/rule-hooks: {{ include "fettle.exampleRulesHash" . | quote }}

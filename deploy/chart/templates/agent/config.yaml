@@ -9,7 +9,8 @@ data:
   {{- range $name, $text := .Values.agent.extraFiles }}
   {{ toJson $name }}: {{ toJson $text }}
   {{- end }}
-  {{- with .Values.agent.config }}
+  {{- with .Values.agent.config | default dict | deepCopy }}
+  {{- include "fettle.dropNulls" . }}
   nodeagent.yaml: {{ toYaml . | toJson }}
   {{- else }}
   nodeagent.yaml: |

@@ -28,6 +28,7 @@ spec: {{- .spec | nindent 2 }}
 {{/* fettle.policy renders a default policy. Its argument is (list $ KIND SPEC). The CRD is missing only in a dry run or with --skip-crds. */}}
 {{- define "fettle.policy" }}
   {{- $kind := index . 1 }}
+  {{- include "fettle.dropNulls" (last .) }}
   {{- $events := and (include "fettle.lacksKind" (list (first .) (print "fettle.dev/v1alpha1/" $kind))) "post-install,post-upgrade" }}
   {{- include "fettle.object" (dict "root" (first .) "apiVersion" "fettle.dev/v1alpha1" "kind" $kind "name" "default" "component" "controller"
     "spec" (toYaml (last .)) "events" $events) }}

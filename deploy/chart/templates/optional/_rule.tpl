@@ -23,6 +23,23 @@ deletes a hook before it runs it again, and the controller keeps the rule's tain
   {{- end }}
 {{- end }}
 
+{{/*
+fettle.adoptionOfRule is how changed values reach a rule that was a hook in the previous revision. Without server-side apply, Helm
+does not write a custom resource that it adopts. The result is then "recreate", or "patch" if that would lose an edit. Its argument
+is (list $ NAME).
+*/}}
+{{- define "fettle.adoptionOfRule" }}
+  {{- $root := first . }}
+  {{- $previous := lookup "v1" "Namespace" "" "fettle-node-lease" }}
+  {{- $hash := dig "metadata" "annotations" "fettle.dev/rule-hooks" "" $previous }}
+  {{- $skipsWrites := and $hash (not (include "fettle.serverSide" (list $root $previous))) }}
+  {{- $served := $root.Capabilities.APIVersions.Has "readiness.node.x-k8s.io/v1alpha1/NodeReadinessRule" }}
+  {{- if and $skipsWrites $served (ne $hash (include "fettle.exampleRulesHash" $root)) }}
+    {{- $generation := lookup "readiness.node.x-k8s.io/v1alpha1" "NodeReadinessRule" "" (last .) | dig "metadata" "generation" 1 }}
+    {{- gt (int $generation) 1 | ternary "patch" "recreate" }}
+  {{- end }}
+{{- end }}
+
 {{/* fettle.exampleRulesHash identifies what the values give for all rules. */}}
 {{- define "fettle.exampleRulesHash" }}
   {{- $text := include "fettle.commonLabels" . }}
