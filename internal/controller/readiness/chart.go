@@ -7,6 +7,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/types"
 
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/taints"
 )
@@ -14,8 +15,6 @@ import (
 const (
 	// chartHashAnnotation is on every rule that the Helm chart created.
 	chartHashAnnotation = "fettle.dev/chart-values"
-	// chartSpecAnnotation holds the spec that the chart's values gave, as JSON.
-	chartSpecAnnotation = "fettle.dev/chart-spec"
 
 	// recreateGrace is how long the taints of a deleted rule of the chart stay. Helm deletes a hook just before it creates it.
 	recreateGrace = 15 * time.Second
@@ -35,7 +34,7 @@ func chartStateOf(rule *readinessv1alpha1.NodeReadinessRule) chartState {
 		return chartState{}
 	}
 	var spec readinessv1alpha1.NodeReadinessRuleSpec
-	err := json.Unmarshal([]byte(rule.Annotations[chartSpecAnnotation]), &spec)
+	err := json.Unmarshal([]byte(rule.Annotations[fettlev1alpha1.ChartSpecAnnotation]), &spec)
 	return chartState{created: true, dryRun: err == nil && spec.DryRun}
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/intstr"
 
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/taints"
 )
@@ -93,7 +94,7 @@ func TestDryRunReleasesNodesOnlyIfTheValuesSetIt(t *testing.T) {
 	rule.Spec.DryRun = true
 	rule.Generation++
 	c.expectTainted("a", rule)
-	rule.Annotations[chartSpecAnnotation] = `{"dryRun":true}`
+	rule.Annotations[fettlev1alpha1.ChartSpecAnnotation] = `{"dryRun":true}`
 	c.compiled.Yield("another controller is running")
 	c.expectTainted("a", rule)
 	c.compiled.Yield("")

@@ -96,13 +96,13 @@ func (p *RepairPolicy) Counts() string {
 }
 
 // repairProblems returns the problems of a policy. In dry run, no limit stops anything.
-func repairProblems(p *RepairPolicy, hints Hints) (problems []Problem) {
+func (o *Objects) repairProblems(p *RepairPolicy, hints Hints) (problems []Problem) {
 	subject := "repairpolicy/" + p.Name
 	switch p.State {
 	case repair.Halted:
 		problems = append(problems, Problem{Subject: subject, Reason: p.State, Message: p.Message, Command: hints.Plugin("repairs", "list")})
 	case repair.Invalid:
-		problems = append(problems, Problem{Subject: subject, Reason: p.State, Message: p.Message, Command: hints.Kubectl("edit", "repairpolicy", p.Name)})
+		problems = append(problems, Problem{Subject: subject, Reason: p.State, Message: p.Message, Command: o.editRepairPolicy(p.Name, hints)})
 	}
 	if p.Mode == fettlev1alpha1.RepairDryRun {
 		return problems

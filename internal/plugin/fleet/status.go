@@ -150,7 +150,7 @@ func (o *outage) addFleet(s *Status, hints Hints) {
 // addRepairs adds what keeps faulty nodes from being repaired, and planned work from starting.
 func (o *outage) addRepairs(s *Status, hints Hints) {
 	for i := range s.RepairPolicies {
-		s.Problems = append(s.Problems, repairProblems(&s.RepairPolicies[i], hints)...)
+		s.Problems = append(s.Problems, o.repairProblems(&s.RepairPolicies[i], hints)...)
 	}
 	open := o.ListMaintenances(false)
 	for i := range open {

@@ -77,9 +77,9 @@ func (e *nodeExplainer) actPassJobs(m *fettlev1alpha1.Maintenance) {
 // jobsCommand returns the command with which the user selects the jobs for a repair.
 func (e *nodeExplainer) jobsCommand(m *fettlev1alpha1.Maintenance) string {
 	if e.Policy == nil {
-		return e.hints.Kubectl("edit", "repairpolicy", m.Spec.Repair.Policy)
+		return e.editRepairPolicy(m.Spec.Repair.Policy, e.hints)
 	}
-	return e.hints.Kubectl("edit", "fleetpolicy", fettlev1alpha1.FleetPolicyName)
+	return EditFleetPolicy(e.Policy, e.hints)
 }
 
 func (e *nodeExplainer) podsCommand() string {
@@ -122,7 +122,7 @@ func (e *nodeExplainer) explainMaintenanceWait(m *Maintenance) {
 			e.act("Let the policy continue", e.hints.Plugin("repairs", "resume", m.Policy))
 			break
 		}
-		e.act("Correct the RepairPolicy", e.hints.Kubectl("edit", "repairpolicy", m.Policy))
+		e.act("Correct the RepairPolicy", e.editRepairPolicy(m.Policy, e.hints))
 	case planner.FleetPaused:
 		e.actResumeFleet()
 	case planner.Storm:

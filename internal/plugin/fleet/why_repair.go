@@ -70,7 +70,7 @@ func (e *nodeExplainer) explainPolicy(policy *fettlev1alpha1.RepairPolicy, healt
 	switch storm := stormOf(policy, rule.Name); {
 	case ready != nil && ready.Reason == repair.Invalid:
 		link(ready.Reason, "the policy is invalid%s", detail(ready.Message))
-		e.act("Correct the RepairPolicy", e.hints.Kubectl("edit", "repairpolicy", policy.Name))
+		e.act("Correct the RepairPolicy", e.editRepairPolicy(policy.Name, e.hints))
 	case ready != nil && ready.Reason == repair.Halted:
 		link(ready.Reason, "the policy is halted%s", detail(withoutAdvice(ready.Message)))
 		e.actOnHalt(policy.Name)
@@ -96,7 +96,7 @@ func (e *nodeExplainer) explainPolicy(policy *fettlev1alpha1.RepairPolicy, healt
 	case cmp.Or(policy.Spec.Mode, fettlev1alpha1.RepairDryRun) == fettlev1alpha1.RepairDryRun:
 		link(string(fettlev1alpha1.RepairDryRun), "the policy is in dry run; it would try %s", DescribeSteps(Steps(&wanted.Spec)))
 		e.act("To let the policy repair its nodes, each after your approval, change its mode",
-			e.hints.Kubectl("patch", "repairpolicy", policy.Name, "--type=merge", "-p", `{"spec":{"mode":"Approve"}}`))
+			cmp.Or(inValues(policy, "repairPolicy.spec.mode=Approve"), e.hints.Kubectl("patch", "repairpolicy", policy.Name, "--type=merge", "-p", `{"spec":{"mode":"Approve"}}`)))
 	case e.Pause() != nil:
 		link(reasonFleetPaused, "the fleet is paused")
 		e.actResumeFleet()
@@ -159,7 +159,7 @@ func (e *explainer) explainHalt(name string) {
 func (e *explainer) actOnHalt(policy string) {
 	e.act("See the quarantined nodes", e.hints.Plugin("repairs", "list"))
 	if p := find(e.RepairPolicies, policy); p != nil && NeedsRelease(p) {
-		e.act("Fix and release quarantined nodes, or set limits.maxQuarantined higher", e.hints.Kubectl("edit", "repairpolicy", policy))
+		e.act("Fix and release quarantined nodes, or set limits.maxQuarantined higher", e.editRepairPolicy(policy, e.hints))
 		return
 	}
 	e.actResumePolicy(policy)

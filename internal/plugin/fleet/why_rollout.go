@@ -119,6 +119,8 @@ func (e *explainer) explainWait(nw *nodewrightv1alpha1.NodeWright, w Wait) {
 		e.explainFleetVerdict()
 	case w.Reason == planner.AgentSilent, w.Reason == string(planner.BudgetSpent):
 		e.act("Find the nodes that are silent or unavailable", e.hints.Plugin("hosts", "--by", "reason"))
+	case multipliesNodes(w):
+		e.act("Add the taint to the NodePool, with the command above", "")
 	case w.Type == status.NodesIgnored:
 		e.offer(rankInspect, "List the ignored nodes", e.hints.Plugin("hosts", "-l", nodewrightv1alpha1.IgnoreLabel+"=true"))
 	case slices.Contains([]string{status.NotPossible, status.DeploymentPolicyNotFound, status.TaintNotTolerable, status.SpecWarning}, w.Type):

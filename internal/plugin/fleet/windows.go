@@ -8,7 +8,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/calendar"
 )
 
@@ -74,7 +73,7 @@ func (o *Objects) windowProblems(hints Hints) (problems []Problem) {
 		w := &o.Policy.Spec.Windows[i]
 		if err := calendar.Validate(w); err != nil {
 			problems = append(problems, Problem{
-				Subject: "window/" + w.Name, Reason: "Invalid", Message: err.Error(), Command: hints.Kubectl("edit", "fleetpolicy", fettlev1alpha1.FleetPolicyName),
+				Subject: "window/" + w.Name, Reason: "Invalid", Message: err.Error(), Command: EditFleetPolicy(o.Policy, hints),
 			})
 		}
 	}

@@ -37,7 +37,7 @@ func (r *request) announceJobs(ctx context.Context, s *session.Session, c client
 		return fmt.Errorf("read the FleetPolicy for --when-idle: %w", err)
 	case r.whenIdle:
 		return fmt.Errorf("--when-idle would wait for no pod; select your jobs in spec.protectedPods or spec.podNonInterruptLabels of the FleetPolicy: %s",
-			s.Hints().Kubectl("edit", "fleetpolicy", fettlev1alpha1.FleetPolicyName))
+			fleet.EditFleetPolicy(&policy, s.Hints()))
 	}
 	if err != nil { // the controller protects them anyway
 		s.Warnf("cannot show the protected pods: %v", err)

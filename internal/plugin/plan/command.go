@@ -125,6 +125,11 @@ func makeMerged(ctx context.Context, s *session.Session, change forecast.Change,
 			return Plan{}, err
 		}
 	}
+	for _, nw := range change.NodeWrights {
+		if warning := startupTaintWarning(nw, cluster.Nodes); warning != "" {
+			s.Warnf("%s", warning)
+		}
+	}
 	p := Plan{NodeWrights: []forecast.Rollout{}, Rules: []forecast.Rule{}}
 	p.Pause = cmp.Or(change.FleetPolicy, &cluster.FleetPolicy).Spec.Pause
 	if change.FleetPolicy != nil {
