@@ -8,6 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/newnodes"
 	"github.com/fettle-dev/fettle/internal/decide/taints"
 )
 
@@ -75,7 +76,7 @@ func (m *ObservationCache) Observe(node *corev1.Node, rules *taints.Rules, agent
 	defer m.mu.Unlock()
 	history := m.histories[node.Name].Observe(node, rules, agent, now)
 	m.storeHistory(node.Name, history)
-	return taints.Observed{Now: now, New: m.isNew(node), History: history, Object: m.verdicts(), MayHold: func(rule *taints.Rule) bool {
+	return taints.Observed{Now: now, New: m.isNew(node), Starting: newnodes.IsStarting(node, now), History: history, Object: m.verdicts(), MayHold: func(rule *taints.Rule) bool {
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		return m.limiter.MayHold(rule.UID, node.Name)
@@ -132,7 +133,7 @@ func (m *ObservationCache) Confirm(live *corev1.Node, rules *taints.Rules, now t
 func (m *ObservationCache) View(node *corev1.Node, now time.Time) taints.Observed {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return taints.Observed{Now: now, New: m.isNew(node), History: m.histories[node.Name], Object: m.verdicts(), MayHold: func(rule *taints.Rule) bool {
+	return taints.Observed{Now: now, New: m.isNew(node), Starting: newnodes.IsStarting(node, now), History: m.histories[node.Name], Object: m.verdicts(), MayHold: func(rule *taints.Rule) bool {
 		return !m.Spares(rule.UID, node.Name)
 	}}
 }

@@ -1,6 +1,7 @@
 package scenarios
 
 import (
+	"os"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -10,6 +11,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/newnodes"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
+	"github.com/fettle-dev/fettle/internal/decide/taints"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
 	"github.com/fettle-dev/fettle/test/fleet"
@@ -89,6 +91,32 @@ func TestNewNodeHasNotFailed(t *testing.T) {
 		time.Sleep(15 * time.Minute)
 		p.stays(p.failedToStart(0))
 	})
+}
+
+// The shipped rule passes a node that has not reported yet, and has maxTainted.
+func TestNewNodeIsTaintedBeyondMaxTainted(t *testing.T) {
+	for name, tc := range map[string]struct {
+		change func(*corev1.Node)
+		want   int
+	}{
+		"Karpenter waits for it": {ofKarpenter, 6},
+		"it is not prepared":     {withStartupTaint, 6},
+		"unless it has served":   {func(*corev1.Node) {}, 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, onPool(func(p *pool) {
+				rule, err := os.ReadFile(repoRoot + "deploy/examples/gpu-hardware.yaml")
+				p.must(err)
+				p.apply("%s", rule)
+				time.Sleep(time.Minute)
+				p.launch(6, nil, tc.change)
+				time.Sleep(time.Minute)
+				p.failAll(gpuCheck, "XidFatal")
+				time.Sleep(time.Minute)
+				p.stays(p.nodesWhere(func(n *corev1.Node) bool { return len(taints.ReadRecord(n)) > 0 }, tc.want))
+			}))
+		})
+	}
 }
 
 func TestNewNodeLimitSurvivesLeaders(t *testing.T) {

@@ -24,6 +24,6 @@ func MissingStartupTaint(pool string, startupTaints []corev1.Taint, taint corev1
 		value = []corev1.Taint{taint}
 	}
 	patch, _ := json.Marshal([]map[string]any{{"op": "add", "path": path, "value": value}}) // it has only strings
-	return fmt.Sprintf("Karpenter launches another node for each one that autoTaintNewNodes taints, because NodePool %[1]s lacks the taint in startupTaints. "+
-		"Add it, which makes the pool's nodes drift: kubectl patch nodepool %[1]s --type=json -p '%[2]s'", pool, patch)
+	return fmt.Sprintf("add the taint to startupTaints of NodePool %[1]s, or Karpenter launches another node for each one that autoTaintNewNodes taints. "+
+		"This makes the pool's nodes drift: kubectl patch nodepool %[1]s --type=json -p '%[2]s'", pool, patch)
 }

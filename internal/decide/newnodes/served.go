@@ -3,11 +3,19 @@ package newnodes
 import (
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/capacity"
 	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 )
+
+// IsStarting reports whether Fettle or Karpenter still waits for a node to take its first pods. A node can also run pods without
+// ever being initialized, so that counts only while it is young.
+func IsStarting(node *corev1.Node, now time.Time) bool {
+	return nodemeta.NeverServed(node) || nodemeta.IsUninitialized(node) && now.Sub(node.CreationTimestamp.Time) < capacity.StartupTime
+}
 
 // Service is the input of FirstServed.
 type Service struct {

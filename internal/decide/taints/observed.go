@@ -16,6 +16,8 @@ type Observed struct {
 	// New is true if the controller saw the node join and no rule has fully evaluated it yet. Nothing runs on such a
 	// node, so it is held while a required object is unread.
 	New bool
+	// Starting is true if the node has not taken pods yet. It is then new even to a rule that it has met, as by defaultStatus.
+	Starting bool
 	// History holds the observations of this node up to Now.
 	History History
 	// Object returns the verdict for a required object, and the reason if it is not ready. The verdict is empty until
@@ -52,5 +54,9 @@ func (r *Rule) spares(node *corev1.Node, observed Observed) bool {
 	if !r.BootstrapOnly && r.MayBeRebooting(node) {
 		return false
 	}
-	return r.MaxTainted != nil && observed.MayHold != nil && !r.holds(node) && (r.hasEvaluated(node) || r.isNewerThan(node)) && !observed.MayHold(r)
+	if r.MaxTainted == nil || observed.MayHold == nil || r.holds(node) {
+		return false
+	}
+	isNew := !r.isNewerThan(node) && (observed.Starting || !r.hasEvaluated(node))
+	return !isNew && !observed.MayHold(r)
 }

@@ -28,8 +28,6 @@ func tainted(n corev1.Node) bool {
 // TestNewNodes takes about 14 minutes, because it shortens no timeout. The cases mostly wait, so they all run at once.
 func TestNewNodes(t *testing.T) {
 	c := startCluster(t, "exampleRules.enabled=true,newNodes.enabled=true,controller.deleteNodes=true")
-	// Together, the cases break more nodes than the rule would taint.
-	c.kubectl("patch", "nodereadinessrule", "gpu-hardware", "--type=merge", "-p", `{"spec":{"maxTainted":"100%"}}`)
 	var cases sync.WaitGroup
 	for name, run := range map[string]func(*pool){
 		"fault":      replacesFaultyNode,
@@ -156,7 +154,7 @@ func reportsMissingStartupTaint(p *pool) {
 	p.requirePackage("autoTaintNewNodes: true")
 	p.start("", sound)
 	p.submit(1)
-	p.awaitOutput("status -o wide", "NodePool auto-taint lacks the taint in startupTaints", "kubectl patch nodepool auto-taint", `"NoSchedule"}]}]'`)
+	p.awaitOutput("status -o wide", "startupTaints of NodePool auto-taint", "kubectl patch nodepool auto-taint", `"NoSchedule"}]}]'`)
 	advice, err := p.advice(p.t.Context())
 	p.must(err)
 	_, command, _ := strings.Cut(advice, "kubectl ")
