@@ -14,7 +14,8 @@ import (
 // IsStarting reports whether Fettle or Karpenter still waits for a node to take its first pods. A node can also run pods without
 // ever being initialized, so that counts only while it is young.
 func IsStarting(node *corev1.Node, now time.Time) bool {
-	return nodemeta.NeverServed(node) || nodemeta.IsUninitialized(node) && now.Sub(node.CreationTimestamp.Time) < capacity.StartupTime
+	keptEmpty := nodemeta.NeverServed(node) && len(node.Spec.Taints) > 0
+	return keptEmpty || nodemeta.IsUninitialized(node) && now.Sub(node.CreationTimestamp.Time) < capacity.StartupTime
 }
 
 // Service is the input of FirstServed.
