@@ -198,7 +198,7 @@ func (a *admitter) admitMembers(r *Rollout, compartments []compartmentState, o *
 			o.Waits[i] = free.closed
 		case free.slots == 0:
 			o.Waits[i] = p.slotWait()
-		case r.PodsUnknown, r.HaltUnknown:
+		case r.PodsUnknown, r.HaltUnknown, r.OrderUnknown:
 			o.Waits[i] = Wait{Reason: Turn}
 		default:
 			c := a.candidateOf(r, p, m)

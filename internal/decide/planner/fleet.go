@@ -99,6 +99,8 @@ type Rollout struct {
 	Halt string
 	// HaltUnknown is true while Unknown members may turn out to halt the rollout. No node is admitted before they are known.
 	HaltUnknown bool
+	// OrderUnknown is true in the first pass over a new spec if members are Unknown. Otherwise the one that is read first would go first.
+	OrderUnknown bool
 	// PodsUnknown is true until Member.Busy is known. No node is admitted before that.
 	PodsUnknown bool
 	// Disrupts is true if the rollout interrupts nodes, which makes them unavailable.

@@ -28,6 +28,8 @@ type pass struct {
 	snapshot  *view.Snapshot
 	fleet     planner.Fleet
 	harm      *harm.Fleet
+	// previous is the snapshot of the last pass, or nil.
+	previous *view.Snapshot
 	// rows holds the selected nodes of each NodeWright, in the same order as fleet.
 	rows [][]ledger.Row
 	// failures has an entry for each NodeWright.
@@ -40,8 +42,8 @@ type pass struct {
 }
 
 // admitNodes evaluates all nodes once and admits those that may start.
-func (s *Scheduler) admitNodes(ctx context.Context) error {
-	p := &pass{o: &s.o, scheduler: s, snapshot: s.o.Ledger.Snapshot(), now: time.Now()}
+func (s *Scheduler) admitNodes(ctx context.Context, previous *view.Snapshot) error {
+	p := &pass{o: &s.o, scheduler: s, snapshot: s.o.Ledger.Snapshot(), previous: previous, now: time.Now()}
 	if !p.snapshot.Rollouts {
 		without := *p.snapshot
 		without.NodeWrights = nil

@@ -37,6 +37,8 @@ func (p *pass) addRollout(ctx context.Context, w *view.NodeWright) error {
 	}
 	p.cluster.ApplyHalt(&r, failures.Harm, halt)
 	r.HaltUnknown = p.cluster.IsHaltUnknown(p.harm, w, members, failures.Harm)
+	isNew := p.previous != nil && p.previous.ByName[w.Object.Name] != w
+	r.OrderUnknown = isNew && slices.ContainsFunc(members, func(row view.Row) bool { return row.Unknown })
 	p.applyGate(w, &r, view.Describe(regressed))
 	p.fleet.Rollouts = append(p.fleet.Rollouts, r)
 	p.rows = append(p.rows, rows)

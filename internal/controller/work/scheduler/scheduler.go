@@ -138,7 +138,8 @@ func (s *Scheduler) rest(ctx context.Context) bool {
 
 // runPass refreshes the snapshot if it is stale, and then decides which nodes to admit.
 func (s *Scheduler) runPass(ctx context.Context) error {
-	if s.o.Triggers.TakeInvalidation() || s.o.Ledger.Snapshot() == nil || s.ownerChanged() {
+	previous := s.o.Ledger.Snapshot()
+	if s.o.Triggers.TakeInvalidation() || previous == nil || s.ownerChanged() {
 		s.snapshotStale = true
 	}
 	if s.snapshotStale {
@@ -147,7 +148,7 @@ func (s *Scheduler) runPass(ctx context.Context) error {
 		}
 		s.snapshotStale = false
 	}
-	return s.admitNodes(ctx)
+	return s.admitNodes(ctx, previous)
 }
 
 // nodes returns the informer's own Node objects. Listing them would copy each node several times per second.
