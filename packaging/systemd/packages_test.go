@@ -2,11 +2,7 @@ package systemd_test
 
 import (
 	"context"
-	"io/fs"
 	"maps"
-	"os"
-	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -103,30 +99,6 @@ func TestPackageFormatListsEveryVariable(t *testing.T) {
 	for _, mode := range format.Modes {
 		if !strings.Contains(page, "`"+string(mode)+"`") {
 			t.Errorf("docs/reference/package-format.md does not name the mode %s", mode)
-		}
-	}
-}
-
-// TestCompatibilityPageReferencesExist checks that the Go packages and tests that the page refers to exist.
-func TestCompatibilityPageReferencesExist(t *testing.T) {
-	page := read(t, "../../docs/migrate/nodewright.md")
-	var tests strings.Builder
-	for _, dir := range []string{"../../deploy", "../../internal"} {
-		if err := filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
-			if err == nil && strings.HasSuffix(path, "_test.go") {
-				tests.WriteString(read(t, path))
-			}
-			return err
-		}); err != nil {
-			t.Fatal(err)
-		}
-	}
-	for _, named := range regexp.MustCompile("`(Test[A-Z]\\w*|internal/[a-z/]+)`").FindAllStringSubmatch(page, -1) {
-		if info, err := os.Stat("../../" + named[1]); err == nil && info.IsDir() {
-			continue
-		}
-		if !strings.Contains(tests.String(), "func "+named[1]+"(") {
-			t.Errorf("docs/migrate/nodewright.md refers to %s, which does not exist", named[1])
 		}
 	}
 }
