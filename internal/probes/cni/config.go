@@ -11,6 +11,7 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
+	"github.com/fettle-dev/fettle/internal/host/hostlayout"
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/reasons"
 )
@@ -88,6 +89,8 @@ var Config = probes.Define(probes.Kind{
 type configChecker struct {
 	host *hostfs.Root
 	ConfigOptions
+	// hasPassed is true if an earlier run found a working configuration.
+	hasPassed bool
 }
 
 // evaluate returns the result and, if the configuration is valid, the possible locations of its plugins.
@@ -98,6 +101,8 @@ func (c configChecker) evaluate() (_ health.Result, binaries []string) {
 		return about(c.missingDirResult(), c.ConfigDir), nil
 	case err != nil:
 		return probes.ResultFor(configReasons, ConfigUnreadable, "%v", err).About(c.ConfigDir), nil
+	case len(files) == 0 && !c.expectsKubelet():
+		return probes.NotApplicable("%s has no configuration, and no kubelet is installed", c.ConfigDir), nil
 	case len(files) == 0:
 		return probes.ResultFor(configReasons, ConfigMissing, "no *.conf, *.conflist or *.json in %s", c.ConfigDir).About(c.ConfigDir), nil
 	}
@@ -138,6 +143,24 @@ func (c configChecker) missingDirResult() health.Result {
 		return probes.ResultFor(configReasons, ConfigUnreadable, "%v", err)
 	}
 	return probes.NotApplicable("neither %s nor %s exists", c.ConfigDir, kubeletDir)
+}
+
+// kubernetesPaths show that a host is a node, or is about to join a cluster.
+var kubernetesPaths = []string{
+	kubeletDir, "/etc/kubernetes", "/var/lib/rancher", "/var/lib/k0s", "/usr/bin/kubelet", "/usr/local/bin/kubelet", "/opt/bin/kubelet",
+}
+
+// expectsKubelet reports whether an empty configuration directory is a fault. Podman and containerd also create the default one
+// on hosts without Kubernetes. A node must not pass just because its kubelet has not started yet.
+func (c configChecker) expectsKubelet() bool {
+	if c.Required || c.hasPassed || c.ConfigDir != defaultConfigOptions().ConfigDir {
+		return true
+	}
+	installed := slices.ContainsFunc(kubernetesPaths, func(name string) bool {
+		_, err := c.host.Stat(name)
+		return !isNotExist(err)
+	})
+	return installed || hostlayout.KubeletFlags(c.host) != nil
 }
 
 // configFiles returns the configuration files in the order in which the runtime considers them.

@@ -265,10 +265,18 @@ func TestApplicability(t *testing.T) {
 	if got := m.runConfigCheck(); got.Verdict != health.NotApplicable {
 		t.Errorf("host with plugins but no kubelet: got %+v, want NotApplicable", got)
 	}
-	for _, dir := range []string{"/var/lib/kubelet", "/etc/cni/net.d"} {
+	m.conf("cni.lock", "")
+	if got := m.runConfigCheck(); got.Verdict != health.NotApplicable {
+		t.Errorf("directory left by Podman: got %+v, want NotApplicable", got)
+	}
+	if got := m.runConfigCheck(required); got.Reason != cni.ConfigMissing {
+		t.Errorf("empty directory, CNI required: got %+v, want a missing configuration", got)
+	}
+	for _, dir := range []string{"/var/lib/kubelet", "/etc/kubernetes"} {
 		m := newFakeHost(t, "")
 		m.remove("/var")
 		m.remove("/opt")
+		m.mkdir("/etc/cni/net.d")
 		m.mkdir(dir)
 		if got := m.runConfigCheck(); got.Reason != cni.ConfigMissing {
 			t.Errorf("host with %s: got %+v, want a missing configuration", dir, got)

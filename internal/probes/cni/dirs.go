@@ -68,6 +68,7 @@ func (p *configProbe) Run(ctx context.Context) health.Result {
 	result := p.removal.apply(ctx, l, p.evaluateUnlessWritten(ctx, l, time.Now()))
 	if result.Verdict == health.OK {
 		p.contradicted = false
+		p.hasPassed = true
 	}
 	pluginProblem := slices.Contains([]string{PluginMissing, PluginNotExecutable, PluginUnreadable}, result.Reason)
 	customConfigDir, customBinDirs := p.ConfigDir != defaultConfigOptions().ConfigDir, !slices.Equal(p.BinDirs, defaultConfigOptions().BinDirs)
