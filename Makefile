@@ -44,10 +44,14 @@ $(PROGRAMS:%=bin/%):
 bin/nvmlprobe:
 	CGO_ENABLED=1 CGO_CFLAGS=-Wno-deprecated-declarations go build -ldflags='-s -w -extldflags=-Wl,-z,lazy' -o bin/ ./cmd/nvmlprobe
 
+# The verdicts 1 (unhealthy) and 2 (unknown) describe this host, and are no failures of the target.
 .PHONY: run
 run: ## Build, then check this host once with bin/nodeagent check.
+	@echo 'Compiling bin/nodeagent. The first time takes a few minutes.' >&2
 	@$(MAKE) --silent bin/nodeagent
-	@bin/nodeagent check
+	@bin/nodeagent check || (($$? <= 2))
+	@printf '\n%s\n  %s\n' 'That was this host. Next, see a fault on a simulated GPU server:' \
+		'bin/nodeagent check --replay examples/recordings/gpu-memory.json'
 
 .PHONY: image
 image: build bin/tools/image ## Build container images without a container engine: bin/*-image.tar.

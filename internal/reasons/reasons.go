@@ -8,6 +8,7 @@ package reasons
 import (
 	"fmt"
 	"regexp"
+	"strings"
 )
 
 // Severity determines how a reason affects its condition.
@@ -49,6 +50,13 @@ var upperCamelCase = regexp.MustCompile(`^[A-Z][A-Za-z0-9]*$`)
 // IsValidName reports whether name is UpperCamelCase and within the length limit.
 func IsValidName(name string) bool {
 	return len(name) <= maxNameLength && upperCamelCase.MatchString(name)
+}
+
+var markdownLink = regexp.MustCompile(`\[([^]]*)\]\([^)]*\)`)
+
+// Plain returns a description or an action without the Markdown of the reference pages.
+func Plain(markdown string) string {
+	return strings.ReplaceAll(markdownLink.ReplaceAllString(markdown, "$1"), "`", "")
 }
 
 // Table lists all reasons of one check or component.

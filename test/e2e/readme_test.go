@@ -82,7 +82,7 @@ func TestReadme(t *testing.T) {
 			t.Fatalf("%v\n%s", err, out)
 		}
 		for _, column := range []string{"CHECK", "CONDITION", "VERDICT", "REASON", "MESSAGE"} {
-			if !strings.Contains(strings.SplitN(out, "\n", 2)[0], column) {
+			if !strings.Contains(out, column) {
 				t.Errorf("no column %s in\n%s", column, out)
 			}
 		}

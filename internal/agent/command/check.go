@@ -10,15 +10,18 @@ import (
 
 	"github.com/spf13/cobra"
 
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/agent"
 	"github.com/fettle-dev/fettle/internal/agent/catalogue"
 	"github.com/fettle-dev/fettle/internal/agent/config"
+	"github.com/fettle-dev/fettle/internal/agent/hardware"
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
 	"github.com/fettle-dev/fettle/internal/host/kmsg"
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/probes/inventory"
 	"github.com/fettle-dev/fettle/internal/probes/scheduler"
+	"github.com/fettle-dev/fettle/internal/terminal"
 )
 
 const (
@@ -34,7 +37,7 @@ func newCheckCommand() *cobra.Command {
 		Short: "Run the health checks once, without a cluster",
 		Long: `Run all health checks once, or only the named ones, and print the results. This needs no cluster. Without
 root, a check whose files are unreadable is unknown. That includes the kernel log checks if
-kernel.dmesg_restrict is set.
+kernel.dmesg_restrict is set. On a terminal and with --replay, the part and the fix of each fault follow the table.
 
 With --kernel-log, only the kernel log checks run, on a saved log instead of this host's. The file can be the
 output of dmesg or journalctl, a syslog file, a copy of /dev/kmsg or a mix of these, also compressed with gzip.
@@ -46,7 +49,8 @@ are later ones of the same boot. Lines in an unknown format are searched too, an
 With --record, only the GPU, InfiniBand, BMC and kernel log checks run, and what they read is saved with serial
 numbers, addresses and host names replaced. Attach the file to the report of a wrong verdict. With --kernel-log
 too, that log is saved instead of the kernel's; run this on the node that wrote it.
---replay runs the checks on such a file, and executes nothing.
+--replay runs the checks on such a file, and executes nothing. If it finds a fault, a terminal shows the passing
+checks only with -o wide.
 
 Exit status: 0 healthy (also when something is degraded); 1 unhealthy; 2 the configuration is invalid, the saved
 log or recording is not recognised, or no check failed but at least one has no result or the log is cut off.`,
@@ -74,7 +78,7 @@ log or recording is not recognised, or no check failed but at least one has no r
 				return fmt.Errorf("write report: %w", err)
 			}
 			if p.Counts.Unknown > 0 && os.Geteuid() != 0 && files.replay == "" {
-				fmt.Fprintln(cmd.ErrOrStderr(), "nodeagent: some checks have no result, and may need root; run the command with sudo")
+				printNotice(cmd.ErrOrStderr(), "some checks have no result, and may need root; run nodeagent check with sudo")
 			}
 			return p.exitError()
 		},
@@ -109,8 +113,24 @@ func (f checkFiles) check(cmd *cobra.Command, names []string) (checkReport, erro
 	case cmd.Flags().Changed("kernel-log"):
 		return replayKernelLog(cmd, f.kernelLog, c.Checks, len(names) > 0, log)
 	}
-	report, _, err := runChecksOnce(cmd.Context(), c, log)
-	return report, err
+	return checkHost(cmd, c, log)
+}
+
+// partsTimeout limits how long a verdict waits for slots and serial numbers.
+const partsTimeout = 5 * time.Second
+
+// checkHost runs the checks on this host. It reads the parts only if the output can show them.
+func checkHost(cmd *cobra.Command, c config.Config, log *slog.Logger) (checkReport, error) {
+	env, end, err := openCheckEnv(c, log)
+	if err != nil {
+		return checkReport{}, err
+	}
+	defer end()
+	report := runOnce(cmd.Context(), c.Checks, env, log)
+	if len(report.faults()) > 0 && terminal.Width(cmd.OutOrStdout()) > 0 {
+		report.hardware = hardware.ReadWithin(partsTimeout, env.Host, env.NVIDIA, env.NVIDIA.LastSample())
+	}
+	return report, nil
 }
 
 // checksNamed returns the named checks and enables them. Without names, it returns checks unchanged.
@@ -141,6 +161,10 @@ type checkReport struct {
 	Conditions []reportCondition `json:"conditions" yaml:"conditions"`
 	// KernelLog is set for a saved log.
 	KernelLog *kmsg.Summary `json:"kernelLog,omitempty" yaml:"kernelLog,omitempty"`
+
+	// hardware is nil if the parts were not read.
+	hardware *fettlev1alpha1.HostHardware
+	replayed bool
 }
 
 type reportCounts struct {
@@ -158,6 +182,8 @@ type reportCheck struct {
 	Reason    string   `json:"reason" yaml:"reason"`
 	Message   string   `json:"message" yaml:"message"`
 	Subjects  []string `json:"subjects,omitempty" yaml:"subjects,omitempty"`
+
+	fix string
 }
 
 type reportCondition struct {
@@ -203,7 +229,11 @@ func runOnce(ctx context.Context, configured []config.Check, env probes.Env, log
 	for _, o := range scheduler.RunOnce(ctx, scheduled, log) {
 		engine.Observe(o.Name, o.Result, at)
 	}
-	return newCheckReport(env.NodeName, at, checks, engine.Report())
+	report := newCheckReport(env.NodeName, at, checks, engine.Report())
+	for i, c := range report.Checks {
+		report.Checks[i].fix = fixFor(c, configured)
+	}
+	return report
 }
 
 func newCheckReport(node string, at time.Time, checks []health.Check, r health.Report) checkReport {

@@ -199,7 +199,7 @@ degraded: 1 degraded
 			stdout, stderr, code := run(t, append([]string{"check", "--host-root", hostRoot(t, tc.files), "--config", configFile(t, tc.more)}, tc.args...)...)
 			wantStderr := ""
 			if os.Geteuid() != 0 && strings.Contains(tc.want, " unknown ") {
-				wantStderr = "nodeagent: some checks have no result, and may need root; run the command with sudo\n"
+				wantStderr = "nodeagent: some checks have no result, and may need root; run nodeagent check with sudo\n"
 			}
 			if code != tc.code || stderr != wantStderr {
 				t.Errorf("exit status %d, want %d; stderr %q", code, tc.code, stderr)
@@ -382,7 +382,7 @@ func TestCheckWithoutPrivileges(t *testing.T) {
 	if err := os.Chmod(filepath.Join(root, "etc/cni/net.d"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	if out, code := check(); code != 2 || !strings.Contains(out, "CNIConfigUnreadable  open /etc/cni/net.d: permission denied") || !strings.Contains(out, "may need root; run the command with sudo") {
+	if out, code := check(); code != 2 || !strings.Contains(out, "CNIConfigUnreadable  open /etc/cni/net.d: permission denied") || !strings.Contains(out, "may need root; run nodeagent check with sudo") {
 		t.Errorf("exit status %d\n%s", code, out)
 	}
 }

@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"io"
 	"strings"
-	"text/tabwriter"
 
 	"go.yaml.in/yaml/v3"
 
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/host/kmsg"
+	"github.com/fettle-dev/fettle/internal/terminal"
 )
 
 // writerFor returns the report writer for an output format.
@@ -45,17 +45,26 @@ func writeYAML(w io.Writer, p checkReport) error {
 }
 
 // writeTable puts the message last, because only it can be long. Most hosts have many checks that do not apply, so
-// these are shown only if all is true.
+// these are shown only if all is true. So are, on a terminal, the passing checks of a recording that has a fault.
 func writeTable(w io.Writer, p checkReport, all bool) error {
 	var rows strings.Builder
 	rows.WriteString("CHECK\tCONDITION\tVERDICT\tREASON\tMESSAGE\n")
 	hint := ""
+	onTerminal := terminal.Width(w) > 0
+	onlyFaults := onTerminal && p.replayed && len(p.faults()) > 0
 	for _, c := range p.Checks {
-		if !all && c.Verdict == string(health.NotApplicable) {
+		minor := c.Verdict == string(health.NotApplicable) || onlyFaults && c.Reason == health.ReasonOK
+		if minor && !all {
 			hint = " (-o wide shows them)"
 			continue
 		}
 		fmt.Fprintf(&rows, "%s\t%s\t%s\t%s\t%s\n", c.Name, c.Condition, c.Verdict, c.Reason, c.Message)
+	}
+	if onTerminal || p.replayed {
+		rows.WriteString(p.adviceTables())
+	}
+	if p.replayed && p.hardware != nil && p.hardware.System.Model != "" {
+		fmt.Fprintf(&rows, "\nRecorded on: %s", oneLine(systemLine(p.hardware.System, false)))
 	}
 	fmt.Fprintf(&rows, "\n%s%s\n", p.summary(), hint)
 	if p.KernelLog != nil && p.KernelLog.NotUnderstood > 0 {
@@ -64,11 +73,7 @@ func writeTable(w io.Writer, p checkReport, all bool) error {
 	if s := p.KernelLog; p.hasCutLines() {
 		fmt.Fprintf(&rows, "%d of %d lines cut off (first: line %d), which can hide faults; save whole lines with: journalctl -k > FILE\n", s.CutOff, s.Lines, s.FirstCutOff)
 	}
-	t := tabwriter.NewWriter(w, 0, 8, 2, ' ', 0)
-	if _, err := io.WriteString(t, rows.String()); err != nil {
-		return err
-	}
-	return t.Flush()
+	return terminal.Print(w, rows.String())
 }
 
 // summary returns the report in one line, such as "unhealthy: 1 fatal, 1 ok, 1 not applicable".

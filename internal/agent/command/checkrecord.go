@@ -83,7 +83,7 @@ func saveRecording(cmd *cobra.Command, r *recording.Recording, file string, log 
 		return err
 	}
 	describeReplay(cmd, r, differences)
-	fmt.Fprintln(cmd.ErrOrStderr(), "nodeagent: serial numbers, addresses and host names were replaced, but logs and mount paths can hold other private text; read the recording before you share it")
+	printNotice(cmd.ErrOrStderr(), "serial numbers, addresses and host names were replaced, but logs and mount paths can hold other private text; read the recording before you share it")
 	return nil
 }
 
@@ -107,13 +107,15 @@ func replayRecording(cmd *cobra.Command, file string, names []string, log *slog.
 	if err != nil {
 		return report, fmt.Errorf("%s: %w", source, err)
 	}
+	report.hardware = r.Hardware
+	report.replayed = true
 	describeReplay(cmd, r, differences)
 	return report, nil
 }
 
 func describeReplay(cmd *cobra.Command, r *recording.Recording, differences []string) {
 	if len(r.Omitted) > 0 {
-		fmt.Fprintln(cmd.ErrOrStderr(), "nodeagent: not recorded, because they need a running host:", strings.Join(r.Omitted, ", "))
+		printNotice(cmd.ErrOrStderr(), "not recorded, because they need a running host: "+strings.Join(r.Omitted, ", "))
 	}
 	warn(cmd.ErrOrStderr(), differences...)
 }

@@ -52,6 +52,13 @@ func (h *recordedHost) setPort(i int, state, physical string) {
 
 // record returns the recording and the report. It then deletes the host.
 func (h *recordedHost) record() (content string, report checkReport) {
+	content, report = h.recordAndKeep()
+	h.Remove("/")
+	h.Set()
+	return content, report
+}
+
+func (h *recordedHost) recordAndKeep() (content string, report checkReport) {
 	log := "[ 0.1] Linux version 6.8.0\n"
 	for i, message := range h.messages {
 		log += fmt.Sprintf("[ %d.000000] %s\n", 1000+i, message)
@@ -63,8 +70,6 @@ func (h *recordedHost) record() (content string, report checkReport) {
 	if err != nil {
 		h.t.Fatal(err)
 	}
-	h.Remove("/")
-	h.Set()
 	return string(saved), report
 }
 

@@ -8,13 +8,13 @@ import (
 	"log/slog"
 	"os"
 	"strings"
-	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 
 	"github.com/fettle-dev/fettle/internal/agent"
 	"github.com/fettle-dev/fettle/internal/agent/catalogue"
 	"github.com/fettle-dev/fettle/internal/agent/config"
+	"github.com/fettle-dev/fettle/internal/terminal"
 	"github.com/fettle-dev/fettle/internal/version"
 )
 
@@ -68,15 +68,11 @@ var findingWriters = map[string]func(io.Writer, []agent.Finding) error{
 }
 
 func writeFindingTable(w io.Writer, findings []agent.Finding) error {
-	t := tabwriter.NewWriter(w, 0, 8, 2, ' ', 0)
 	rows := []string{"NEED\tREQUIRED\tRESULT\tDETAIL"}
 	for _, f := range findings {
 		rows = append(rows, strings.Join([]string{f.Need, choose(f.Required, "yes", "no"), choose(f.OK, "ok", "missing"), f.Detail}, "\t"))
 	}
-	if _, err := io.WriteString(t, strings.Join(rows, "\n")+"\n"); err != nil {
-		return err
-	}
-	return t.Flush()
+	return terminal.Print(w, strings.Join(rows, "\n")+"\n")
 }
 
 func choose(cond bool, yes, no string) string {

@@ -4,12 +4,12 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 
 	"github.com/fettle-dev/fettle/internal/agent/catalogue"
 	"github.com/fettle-dev/fettle/internal/probes"
+	"github.com/fettle-dev/fettle/internal/terminal"
 )
 
 func newProbesCommand() *cobra.Command {
@@ -24,7 +24,7 @@ func newProbesCommand() *cobra.Command {
 		Short: "List the available checks",
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			table := tabwriter.NewWriter(cmd.OutOrStdout(), 0, 8, 2, ' ', 0)
+			table := &strings.Builder{}
 			fmt.Fprintln(table, "CHECK\tCONDITION\tDESCRIPTION")
 			for _, k := range catalogue.Kinds() {
 				name := k.Name
@@ -33,7 +33,7 @@ func newProbesCommand() *cobra.Command {
 				}
 				fmt.Fprintf(table, "%s\t%s\t%s\n", name, k.Condition, k.Description)
 			}
-			return table.Flush()
+			return terminal.Print(cmd.OutOrStdout(), table.String())
 		},
 	}, &cobra.Command{
 		Use:   "describe [CHECK ...]",

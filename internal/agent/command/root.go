@@ -5,12 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 
 	"github.com/spf13/cobra"
 
 	"github.com/fettle-dev/fettle/internal/cli"
 	"github.com/fettle-dev/fettle/internal/host/subprocess"
+	"github.com/fettle-dev/fettle/internal/terminal"
 	"github.com/fettle-dev/fettle/internal/text"
 )
 
@@ -105,8 +107,13 @@ func execute(ctx context.Context, root *cobra.Command) int {
 	default:
 		status = 2
 	}
-	_, _ = fmt.Fprintln(root.ErrOrStderr(), "nodeagent:", err) // there is no other place to report it
+	printNotice(root.ErrOrStderr(), err.Error())
 	return int(status)
+}
+
+// printNotice writes a message of the program itself.
+func printNotice(w io.Writer, message string) {
+	fmt.Fprintln(w, terminal.Wrap("", "nodeagent: "+message, terminal.Width(w)))
 }
 
 // exitStatus is an error that only sets the exit status. The command has already printed its output.

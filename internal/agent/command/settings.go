@@ -31,6 +31,6 @@ func adoptUnitSettings(cmd *cobra.Command, _ []string) {
 // warn prints warnings.
 func warn(stderr io.Writer, warnings ...string) {
 	for _, warning := range warnings {
-		fmt.Fprintln(stderr, "nodeagent: warning:", warning)
+		printNotice(stderr, "warning: "+warning)
 	}
 }

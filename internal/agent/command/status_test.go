@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"regexp"
 	"strings"
 	"sync"
 	"syscall"
@@ -20,6 +21,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/agent/api"
 	"github.com/fettle-dev/fettle/internal/agent/server"
 	"github.com/fettle-dev/fettle/internal/health"
+	"github.com/fettle-dev/fettle/test/pty"
 )
 
 // fakeSource provides the agent's state other than health.
@@ -106,6 +108,19 @@ func containsAll(t *testing.T, text string, parts ...string) {
 		if !strings.Contains(text, part) {
 			t.Errorf("no %q in\n%s", part, text)
 		}
+	}
+}
+
+func TestStatusFitsTheTerminal(t *testing.T) {
+	message := strings.Repeat("設定ファイルがありません", 8) + " in " + strings.Repeat("/long-directory", 12)
+	flags := serve(t, joined(), reportOf(health.Fatal, "Long"+strings.Repeat("Reason", 9), message))
+	// The ages change between runs.
+	withoutAges := func(s string) string { return regexp.MustCompile(`(\d+[hms])+`).ReplaceAllString(s, "0s") }
+	piped, _, _ := status(t, flags...)
+	containsAll(t, piped, message)
+	for _, width := range []int{60, 80, 120} {
+		shown := runOnTerminal(t, width, append([]string{"status"}, flags...)...)
+		pty.AssertFits(t, withoutAges(shown), withoutAges(piped), width)
 	}
 }
 

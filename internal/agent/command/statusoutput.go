@@ -8,7 +8,6 @@ import (
 	"io"
 	"slices"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"go.yaml.in/yaml/v3"
@@ -16,6 +15,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/agent/api"
 	"github.com/fettle-dev/fettle/internal/health"
+	"github.com/fettle-dev/fettle/internal/terminal"
 	fettletext "github.com/fettle-dev/fettle/internal/text"
 )
 
@@ -72,11 +72,7 @@ func writeStatusTables(w io.Writer, a statusResult, wide bool) error {
 		fmt.Fprintf(&b, "\n%d not applicable (-o wide shows them)\n", folded)
 	}
 	b.WriteString(hardwareTable(s.Hardware))
-	t := tabwriter.NewWriter(w, 0, 8, 2, ' ', 0)
-	if _, err := io.WriteString(t, b.String()); err != nil {
-		return err
-	}
-	return t.Flush()
+	return terminal.Print(w, b.String())
 }
 
 // hostLine returns a line such as "Unhealthy for 5m0s (CNIConfigMissing): 1 fatal, 2 ok".

@@ -30,6 +30,21 @@ func Read(host *hostfs.Root, gpus *nvidia.System, sample *protocol.Sample) (*fet
 	return h, err
 }
 
+// ReadWithin is Read for a host whose driver may hang. After the timeout, it returns no parts.
+func ReadWithin(timeout time.Duration, host *hostfs.Root, gpus *nvidia.System, sample *protocol.Sample) *fettlev1alpha1.HostHardware {
+	done := make(chan *fettlev1alpha1.HostHardware, 1)
+	go func() {
+		h, _ := Read(host, gpus, sample) // the checks report an unreadable bus
+		done <- h
+	}()
+	select {
+	case h := <-done:
+		return h
+	case <-time.After(timeout):
+		return &fettlev1alpha1.HostHardware{}
+	}
+}
+
 // scanner reads the parts of a host. It is not safe for concurrent use.
 type scanner struct {
 	host, kernel *hostfs.Root

@@ -22,7 +22,7 @@ func (a *anonymizer) learnHardware(live probes.Env, nvml nvidia.Recording) *fett
 			a.add(kindSerial, d.Serial)
 		}
 	}
-	h := readHardware(live, sample)
+	h := hardware.ReadWithin(hardwareTimeout, live.Host, live.NVIDIA, sample)
 	a.learnID(&h.System.Serial)
 	for _, d := range fettlev1alpha1.DevicesIn(h.GPUs, h.RDMACards) {
 		a.learnID(&d.Serial)
@@ -36,20 +36,6 @@ func (a *anonymizer) learnHardware(live probes.Env, nvml nvidia.Recording) *fett
 
 // hardwareTimeout limits the wait for the parts, because a host with a hung driver is worth recording.
 const hardwareTimeout = 30 * time.Second
-
-func readHardware(live probes.Env, sample *protocol.Sample) *fettlev1alpha1.HostHardware {
-	done := make(chan *fettlev1alpha1.HostHardware, 1)
-	go func() {
-		h, _ := hardware.Read(live.Host, live.NVIDIA, sample) // the checks report an unreadable bus
-		done <- h
-	}()
-	select {
-	case h := <-done:
-		return h
-	case <-time.After(hardwareTimeout):
-		return &fettlev1alpha1.HostHardware{}
-	}
-}
 
 // learnID learns an identifier unless it has a shape. It clears one that is too short to be replaced in other texts.
 func (a *anonymizer) learnID(id *string) {

@@ -39,7 +39,7 @@ type Recording struct {
 	Verdicts map[string]Verdict `json:"verdicts"`
 	// Omitted names the GPU checks that were enabled, but cannot be recorded.
 	Omitted []string `json:"omitted,omitempty"`
-	// Hardware shows the reader the models and firmware versions. A replay does not use it.
+	// Hardware shows the reader the models and firmware versions. A replay names the faulty parts from it.
 	Hardware *fettlev1alpha1.HostHardware `json:"hardware,omitempty"`
 	// Checks has entries like those of the key checks in nodeagent.yaml.
 	Checks    []map[string]any    `json:"checks"`

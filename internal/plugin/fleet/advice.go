@@ -2,7 +2,6 @@ package fleet
 
 import (
 	_ "embed" // for checkAdvice
-	"regexp"
 	"strings"
 
 	"github.com/fettle-dev/fettle/internal/reasons"
@@ -22,15 +21,10 @@ func adviceForCheck(check, reason string) (advice string) {
 			advice = fields[2]
 		}
 	}
-	return plain(advice)
+	return reasons.Plain(advice)
 }
 
 // adviceIn returns what to do about a reason, or "" if the table does not have it.
-func adviceIn(table reasons.Table, reason string) string { return plain(table.Find(reason).Action) }
-
-var markdownLink = regexp.MustCompile(`\[([^]]*)\]\([^)]*\)`)
-
-// plain removes the Markdown of the reference pages.
-func plain(markdown string) string {
-	return strings.ReplaceAll(markdownLink.ReplaceAllString(markdown, "$1"), "`", "")
+func adviceIn(table reasons.Table, reason string) string {
+	return reasons.Plain(table.Find(reason).Action)
 }

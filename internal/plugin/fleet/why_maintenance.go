@@ -10,6 +10,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/capacity"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
+	"github.com/fettle-dev/fettle/internal/reasons"
 )
 
 // explainMaintenances explains each Maintenance that has the node or waits for it.
@@ -98,7 +99,7 @@ func (e *explainer) describeMaintenance(m *Maintenance) string {
 }
 
 func (e *nodeExplainer) explainMaintenanceWait(m *Maintenance) {
-	e.link(waitsFor, "", m.WaitingFor, "%s", cmp.Or(strings.TrimPrefix(m.Detail(), m.WaitingFor+": "), plain(maintenance.Waits.Find(m.WaitingFor).Description)))
+	e.link(waitsFor, "", m.WaitingFor, "%s", cmp.Or(strings.TrimPrefix(m.Detail(), m.WaitingFor+": "), reasons.Plain(maintenance.Waits.Find(m.WaitingFor).Description)))
 	switch planner.Reason(m.WaitingFor) {
 	case planner.Approval:
 		e.act("Approve the repair", e.hints.Plugin("repairs", "approve", m.Node))
