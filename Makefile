@@ -3,7 +3,8 @@ SHELL := /bin/bash
 .SHELLFLAGS := -eu -o pipefail -c
 .DEFAULT_GOAL := help
 
-VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo unknown)
+# It is evaluated once, so that all artifacts of a run have the same version.
+override VERSION := $(or $(VERSION),$(shell packaging/version))
 LDFLAGS := -s -w -X github.com/fettle-dev/fettle/internal/version.linked=$(VERSION)
 # The go commands below share these flags, so dependencies are compiled once, and once more for the race detector.
 # test/programs repeats them. grpcnotrace leaves out gRPC's request tracing, which costs 4 MB and keeps the linker from
@@ -53,11 +54,10 @@ run: ## Build, then check this host once with bin/nodeagent check.
 	@printf '\n%s\n  %s\n' 'That was this host. Next, see a fault on a simulated GPU server:' \
 		'bin/nodeagent check --replay examples/recordings/gpu-memory.json'
 
+# The manifests and the chart in deploy/ use the tag dev.
 .PHONY: image
-image: build bin/tools/image ## Build container images without a container engine: bin/*-image.tar.
-	nvmlprobe=$$(tools/nvmlprobe-files bin/nvmlprobe); \
-	bin/tools/image --output bin/nodeagent-image.tar --tag fettle.dev/nodeagent:dev --file bin/nodeagent=/usr/bin/nodeagent --file bin/fettle-step=/usr/bin/fettle-step --entrypoint /usr/bin/nodeagent $$nvmlprobe
-	bin/tools/image --output bin/controller-image.tar --tag fettle.dev/controller:dev --file bin/controller=/usr/bin/controller --entrypoint /usr/bin/controller --user 65532:65532
+image: check-version build bin/tools/image bin/tools/licenses ## Build container images without a container engine: bin/*-image.tar.
+	packaging/build-images $(NATIVE_ARCH) '$(CC)' bin $(VERSION) dev
 
 .PHONY: example
 example: bin/tools/image ## Build the example package image without a container engine: bin/hello-package.tar.
@@ -93,13 +93,21 @@ CGO_PACKAGES := ./cmd/nvmlprobe ./internal/host/nvidia/sampler
 # that checkout's nolint comments, or none if it is gone.
 lint: export GOLANGCI_LINT_CACHE := $(CURDIR)/bin/lint-cache
 .PHONY: lint
-lint: bin/tools/golangci-lint ## Run go vet and the linters in tools/golangci.yml. Needs a C compiler.
+lint: lint-workflows bin/tools/golangci-lint ## Run go vet, actionlint and the linters in tools/golangci.yml. Needs a C compiler.
 	go vet ./...
 	CGO_ENABLED=1 go vet $(CGO_PACKAGES)
 	bin/tools/golangci-lint run --config tools/golangci.yml ./...
 	CGO_ENABLED=1 bin/tools/golangci-lint run --config tools/golangci.yml $(CGO_PACKAGES)
 	go vet -C tools ./...
 	cd tools && ../bin/tools/golangci-lint run --config golangci.yml ./...
+
+.PHONY: lint-workflows
+lint-workflows: bin/tools/actionlint ## Check the GitHub workflows with actionlint.
+	bin/tools/actionlint .github/workflows/*.yaml
+
+.PHONY: govulncheck
+govulncheck: bin/tools/govulncheck ## Report known vulnerabilities in code that the binaries call. Needs a C compiler and access to vuln.go.dev.
+	CGO_ENABLED=1 bin/tools/govulncheck ./cmd/...
 
 include tools/test.mk
 include tools/dist.mk
@@ -192,6 +200,11 @@ bin/tools/gotestsum: tools/go.mod tools/go.sum
 bin/tools/helm: tools/helm/go.mod tools/helm/go.sum
 	$(call download,kubernetes-helm,tools/helm,helm.sh/helm/v4) || \
 		go build -C tools/helm $(UNOPTIMIZED) -ldflags='-s -w' -o ../../bin/tools/ helm.sh/helm/v4/cmd/helm
+bin/tools/actionlint: tools/actionlint/go.mod tools/actionlint/go.sum
+	$(call download,actionlint,tools/actionlint,github.com/rhysd/actionlint) || \
+		go build -C tools/actionlint -ldflags='-s -w' -o ../../bin/tools/ github.com/rhysd/actionlint/cmd/actionlint
+bin/tools/govulncheck: tools/govulncheck/go.mod tools/govulncheck/go.sum
+	go build -C tools/govulncheck -ldflags='-s -w' -o ../../bin/tools/ golang.org/x/vuln/cmd/govulncheck
 bin/tools/apiref: $(wildcard tools/apiref/*.go) tools/go.mod
 	go build -C tools -ldflags='-s -w' -o ../bin/tools/ ./apiref
 bin/tools/decodable: $(wildcard tools/decodable/*.go) tools/go.mod

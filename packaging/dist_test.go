@@ -134,6 +134,8 @@ func checkPackages(t *testing.T, base, arch string) {
 	expect(t, run(t, "rpm", "--query", "--package", base+".rpm"), "fettle-nodeagent-1.2.3~rc.1-1."+architectures[arch].uname)
 	expect(t, run(t, "rpm", "--query", "--package", "--configfiles", base+".rpm"), "/etc/fettle/nodeagent.yaml")
 	run(t, "bash", "-o", "pipefail", "-c", `rpm2archive - <"$0" | tar -xz -C "$1"`, base+".rpm", rpm)
+	expectLicenses(t, deb+"/usr/share/doc/fettle-nodeagent/copyright", binariesIn(deb)...)
+	expectLicenses(t, rpm+"/usr/share/licenses/fettle-nodeagent/LICENSE", binariesIn(rpm)...)
 	for _, root := range []string{deb, rpm} {
 		expectBinaries(t, root, arch, "nodeagent", "fettle-step", "nvmlprobe")
 		expect(t, run(t, "find", root, "-type", "f", "-size", "+0"), "/usr/lib/systemd/system/nodeagent.service", "/etc/fettle/nodeagent.yaml",
@@ -155,6 +157,7 @@ func checkImages(t *testing.T, archive, program string) v1.Hash {
 		for _, layer := range must(must(index.Image(entry.Digest)).Manifest()).Layers {
 			run(t, "tar", "-xzf", filepath.Join(dir, "blobs/sha256", layer.Digest.Hex), "-C", root)
 		}
+		expectImageLicenses(t, root, program)
 		runner := `chroot "$0" `
 		if arch != runtime.GOARCH {
 			runner = "qemu-" + architectures[arch].uname + ` -L "$0" "$0"`

@@ -38,6 +38,8 @@ func checkPlugin(t *testing.T, dist, goos, arch string) string {
 		t.Fatal(err)
 	}
 	expect(t, must(buildinfo.ReadFile(link)).String(), "/cmd/kubectl-fettle\n", "GOOS="+goos, "GOARCH="+arch, "CGO_ENABLED=0")
+	binary := must(filepath.EvalSymlinks(link))
+	expectLicenses(t, filepath.Join(filepath.Dir(binary), "LICENSE"), binary)
 	return link
 }
 
@@ -47,12 +49,11 @@ func TestPluginArchive(t *testing.T) {
 	dist, stage := t.TempDir(), t.TempDir()
 	name := pluginArchive(runtime.GOOS, runtime.GOARCH)
 	archive := filepath.Join(dist, name)
-	run(t, "make", "dist-plugin", "VERSION="+version, "DIST="+dist, "STAGE="+stage, "PLUGIN_SYSTEMS="+runtime.GOOS, "ARCHES="+runtime.GOARCH, "SOURCE_DATE_EPOCH=1700000000")
+	run(t, "make", "dist-plugin", "GITHUB_REPOSITORY=team/fork", "VERSION="+version, "DIST="+dist, "STAGE="+stage, "PLUGIN_SYSTEMS="+runtime.GOOS, "ARCHES="+runtime.GOARCH, "SOURCE_DATE_EPOCH=1700000000")
 
 	t.Run("krew installs it", func(t *testing.T) {
 		expect(t, run(t, "env", "KUBECONFIG=/dev/null", checkPlugin(t, dist, runtime.GOOS, runtime.GOARCH), "--version"), version)
-		expect(t, string(must(os.ReadFile(filepath.Join(dist, "fettle.yaml")))), "uri: https://github.com/fettle-dev/fettle/releases/download/"+version+"/"+name+"\n")
-		expect(t, run(t, "tar", "-tzf", archive), "LICENSE")
+		expect(t, string(must(os.ReadFile(filepath.Join(dist, "fettle.yaml")))), "uri: https://github.com/team/fork/releases/download/"+version+"/"+name+"\n")
 	})
 	t.Run("the time and the mode of the binary do not change the archive", func(t *testing.T) {
 		binary, again := must(filepath.Glob(filepath.Join(stage, "*/kubectl-fettle")))[0], filepath.Join(t.TempDir(), name)

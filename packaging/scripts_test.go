@@ -32,6 +32,7 @@ func run(t *testing.T, command ...string) string {
 }
 
 func TestSemver(t *testing.T) {
+	next := regexp.QuoteMeta(run(t, "cat", "internal/version/next.txt"))
 	for described, want := range map[string]string{
 		"v1.2.3":                    `1\.2\.3`,
 		"1.2.3":                     `1\.2\.3`,
@@ -40,10 +41,10 @@ func TestSemver(t *testing.T) {
 		"v1.2.3-4-g0abc123-dirty":   `1\.2\.4-dev\.4\.g0abc123\.dirty`,
 		"v1.2.3-rc.1":               `1\.2\.3-rc\.1`,
 		"v1.2.3-rc.1-4-g0abc123":    `1\.2\.3-rc\.1\.dev\.4\.g0abc123`,
-		"0123456":                   `0\.0\.0-dev\.\d+\.g0123456`,
-		"0abc123-dirty":             `0\.0\.0-dev\.\d+\.g0abc123\.dirty`,
-		"some_other-tag-4-g0abc123": `0\.0\.0-dev\.\d+\.gsomeothertag`,
-		"unknown":                   `0\.0\.0-dev\.\d+\.gunknown`,
+		"0123456":                   next + `-dev\.\d+\.g0123456`,
+		"0abc123-dirty":             next + `-dev\.\d+\.g0abc123\.dirty`,
+		"some_other-tag-4-g0abc123": next + `-dev\.\d+\.gsomeothertag`,
+		"unknown":                   next + `-dev\.\d+\.gunknown`,
 	} {
 		if got := run(t, "packaging/semver", described); !regexp.MustCompile("^" + want + "$").MatchString(got) {
 			t.Errorf("%s: got %s, want %s", described, got, want)
@@ -60,6 +61,7 @@ func TestMakeRejectsInvalidSettingsBeforeBuilding(t *testing.T) {
 		{"no registry", []string{"--dry-run", "push", "REGISTRY="}, "REGISTRY is not set"},
 		{"registry without a host", []string{"--dry-run", "push", "REGISTRY=team"}, "must be a registry host"},
 		{"registry as a URL", []string{"--dry-run", "push", "REGISTRY=https://example.test"}, "must be a registry host"},
+		{"release without its tag", []string{"release", "VERSION=v99.0.0"}, "check out a version tag"},
 		{"version that is not an image tag", []string{"dist", "ARCHES=", "VERSION=v1.0.0+1"}, "not a valid image tag"},
 		{
 			"no cross compiler", []string{"dist", "ARCHES=arm64", "NATIVE_ARCH=amd64", "CROSS_CC_arm64=missing-gcc"},

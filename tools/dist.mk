@@ -4,13 +4,13 @@ DIST := dist
 ARCHES := amd64 arm64
 # The kubectl plugin is built for each of these systems on each architecture.
 PLUGIN_SYSTEMS := linux darwin windows
+# The repository that `make release` publishes to. GitHub sets this variable in a workflow.
+GITHUB_REPOSITORY ?= fettle-dev/fettle
 # Where the files of dist/ will be published. The krew manifest refers to it.
-RELEASE_URL = https://github.com/fettle-dev/fettle/releases/download/$(VERSION)
+RELEASE_URL = https://github.com/$(GITHUB_REPOSITORY)/releases/download/$(VERSION)
 # The newest glibc that nvmlprobe in a package may need. RHEL 9 and Amazon Linux 2023 have 2.34.
 GLIBC_LIMIT := 2.34
 
-# Evaluate `git describe` once, so that all artifacts of a run have the same version.
-VERSION := $(VERSION)
 SEMVER = $(shell packaging/semver '$(VERSION)')
 IMAGES := nodeagent controller
 ARTIFACTS := fettle-*.{deb,rpm,tar,tgz} kubectl-fettle_*.tar.gz fettle.yaml
@@ -31,6 +31,22 @@ compiler_packages = $(if $(call is_native,$(1)),gcc libc6-dev,$(CROSS_PACKAGES_$
 dist: dist-images dist-packages dist-chart dist-plugin ## Build multi-arch images, deb and rpm packages, the Helm chart, the kubectl plugin and checksums into dist/.
 	cd $(DIST) && sha256sum $(ARTIFACTS) >SHA256SUMS
 	@ls $(DIST)
+
+.PHONY: release check-release prepare-release
+release: check-release ## Run make dist at a version tag, and publish dist/ as a GitHub release. Needs gh.
+	$(MAKE) --no-print-directory dist
+	cd $(DIST) && gh release create $(VERSION) --repo $(GITHUB_REPOSITORY) --verify-tag --prerelease=$(if $(findstring -,$(VERSION)),true,false) \
+		--title $(VERSION) --notes 'Before you upgrade, read https://github.com/$(GITHUB_REPOSITORY)/blob/$(VERSION)/docs/install/upgrade.md' \
+		$(ARTIFACTS) SHA256SUMS
+
+check-release:
+	@[ '$(VERSION)' = "$$(packaging/version)" ] && git show-ref --quiet --verify 'refs/tags/$(VERSION)' || { \
+		echo "cannot release $(VERSION): check out a version tag such as v1.2.3, without uncommitted changes" >&2; exit 1; }
+	@command -v gh >/dev/null || { echo "cannot release $(VERSION): install gh, the GitHub CLI" >&2; exit 1; }
+
+prepare-release: ## Install the C compilers and gh for make release. Needs root on Debian.
+	apt-get update -qq
+	apt-get install -y -qq --no-install-recommends gh $(foreach arch,$(ARCHES),$(call compiler_packages,$(arch)))
 
 # The registry is checked while make reads this file, so that nothing is built first, even with --jobs.
 registry = $(patsubst %/,%,$(strip $(REGISTRY)))
@@ -59,7 +75,7 @@ dist-images: $(ARCHES:%=stage-images-%) dist-directory
 
 # The time of the last commit replaces the time of the build, which makes the packages and the plugin's archives reproducible.
 dist-packages dist-plugin: export SOURCE_DATE_EPOCH ?= $(shell git log -1 --format=%ct 2>/dev/null)
-dist-packages: $(ARCHES:%=stage-binaries-%) $(STAGE)/share bin/tools/nfpm dist-directory
+dist-packages: $(ARCHES:%=stage-binaries-%) $(STAGE)/share bin/tools/nfpm bin/tools/licenses dist-directory
 	for arch in $(ARCHES); do \
 		packaging/check-glibc $(STAGE)/$$arch/nvmlprobe $(GLIBC_LIMIT); \
 		for format in deb rpm; do \
@@ -71,7 +87,7 @@ dist-chart: dist-directory bin/tools/helm
 	bin/tools/helm package deploy/chart --destination $(DIST) --version $(SEMVER) --app-version $(VERSION)
 
 # krew requires the manifest to be named after the plugin.
-dist-plugin: dist-directory ## Build only the kubectl plugin's archives and its krew manifest into dist/.
+dist-plugin: dist-directory bin/tools/licenses ## Build only the kubectl plugin's archives and its krew manifest into dist/.
 	for os in $(PLUGIN_SYSTEMS); do \
 		for arch in $(ARCHES); do \
 			binary=$(STAGE)/$${os}_$$arch/kubectl-fettle$$(GOOS=$$os go env GOEXE); \
@@ -103,12 +119,8 @@ $(ARCHES:%=stage-binaries-%): stage-binaries-%: check-dist
 	GOOS=linux GOARCH=$* CC='$(call compiler,$*)' CGO_ENABLED=1 CGO_CFLAGS=-Wno-deprecated-declarations \
 		go build -ldflags='-s -w -extldflags=-Wl,-z,lazy' -o $(STAGE)/$*/ ./cmd/nvmlprobe
 
-$(ARCHES:%=stage-images-%): stage-images-%: stage-binaries-% bin/tools/image
-	nvmlprobe=$$(tools/nvmlprobe-files $(STAGE)/$*/nvmlprobe '$(call compiler,$*)'); \
-	bin/tools/image --architecture $* --output $(STAGE)/$*/nodeagent-image.tar --tag fettle.dev/nodeagent:$(VERSION) \
-		--file $(STAGE)/$*/nodeagent=/usr/bin/nodeagent --file $(STAGE)/$*/fettle-step=/usr/bin/fettle-step --entrypoint /usr/bin/nodeagent $$nvmlprobe
-	bin/tools/image --architecture $* --output $(STAGE)/$*/controller-image.tar --tag fettle.dev/controller:$(VERSION) \
-		--file $(STAGE)/$*/controller=/usr/bin/controller --entrypoint /usr/bin/controller --user 65532:65532
+$(ARCHES:%=stage-images-%): stage-images-%: stage-binaries-% bin/tools/image bin/tools/licenses
+	packaging/build-images $* '$(call compiler,$*)' $(STAGE)/$* $(VERSION)
 
 # Man pages and shell completions. They are the same for all architectures.
 .PHONY: bin/share $(STAGE)/share
@@ -117,6 +129,8 @@ bin/share $(STAGE)/share:
 	go run -tags=grpcnotrace,manpages ./cmd/nodeagent $@
 	gzip --best --no-name $@/*.8
 
+bin/tools/licenses: $(wildcard packaging/licenses/*.go)
+	go build -o bin/tools/ ./packaging/licenses
 bin/tools/nfpm: tools/nfpm/go.mod tools/nfpm/go.sum
 	go build -C tools/nfpm -o ../../bin/tools/ github.com/goreleaser/nfpm/v2/cmd/nfpm
 bin/tools/krew: tools/krew/go.mod tools/krew/go.sum

@@ -2,8 +2,8 @@ apiVersion: v2
 name: fettle
 description: Node health checks, readiness taints and host package rollouts
 type: application
-# make dist sets both versions.
-version: 0.0.0-dev
+# make generate takes the version from internal/version/next.txt. make dist sets both versions to that of the build.
+version: 0.4.0-dev
 appVersion: dev
 home: https://github.com/fettle-dev/fettle
 sources:

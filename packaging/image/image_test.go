@@ -46,7 +46,8 @@ func TestBuildIsReproducible(t *testing.T) {
 		dir := t.TempDir()
 		binary := source(t, dir, "#!/bin/true\n", 0o700, date)
 		output := filepath.Join(dir, "image.tar")
-		image(t, "--output", output, "--tag", "fettle.dev/a:dev", "--file", binary+"=/usr/bin/a", "--file", binary+"=/usr/bin/b", "--entrypoint", "/usr/bin/a")
+		image(t, "--output", output, "--tag", "fettle.dev/a:dev", "--tag", "fettle.dev/a:1", "--tag", "fettle.dev/a:2",
+			"--file", binary+"=/usr/bin/a", "--file", binary+"=/usr/bin/b", "--entrypoint", "/usr/bin/a")
 		content, err := os.ReadFile(output)
 		if err != nil {
 			t.Fatal(err)

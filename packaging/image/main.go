@@ -33,7 +33,6 @@ import (
 
 	"github.com/google/go-containerregistry/pkg/name"
 	"github.com/google/go-containerregistry/pkg/v1/remote"
-	"github.com/google/go-containerregistry/pkg/v1/tarball"
 	"github.com/google/go-containerregistry/pkg/v1/types"
 
 	"github.com/fettle-dev/fettle/internal/imagebuild"
@@ -55,10 +54,6 @@ func run(args []string, stdout, stderr io.Writer) error {
 	if err != nil {
 		return err
 	}
-	tag, err := name.NewTag(o.tag, name.StrictValidation)
-	if err != nil {
-		return fmt.Errorf("--tag %s: %w", o.tag, err)
-	}
 	ctx := context.Background()
 	// The layer is not compressed, because the result would depend on the compressor's version. The index command
 	// compresses it.
@@ -71,7 +66,7 @@ func run(args []string, stdout, stderr io.Writer) error {
 	if err != nil {
 		return err
 	}
-	if err := imagebuild.WriteFile(ctx, o.output, func(w io.Writer) error { return tarball.Write(tag, built, w) }); err != nil {
+	if err := imagebuild.WriteFile(ctx, o.output, func(w io.Writer) error { return writeArchive(w, built, o.tags) }); err != nil {
 		return err
 	}
 	digest, err := built.Digest()
@@ -84,9 +79,10 @@ func run(args []string, stdout, stderr io.Writer) error {
 
 // options holds the flags that describe a single-layer image.
 type options struct {
-	output, tag string
-	entries     []imagebuild.Entry
-	config      imagebuild.Config
+	output  string
+	tags    []name.Tag
+	entries []imagebuild.Entry
+	config  imagebuild.Config
 }
 
 func parse(args []string, stderr io.Writer) (options, error) {
@@ -95,7 +91,14 @@ func parse(args []string, stderr io.Writer) (options, error) {
 	set := flag.NewFlagSet("image", flag.ContinueOnError)
 	set.SetOutput(stderr)
 	set.StringVar(&o.output, "output", "", "write the tarball to this `file`")
-	set.StringVar(&o.tag, "tag", "", "`name:tag` of the image; a tarball contains one image")
+	set.Func("tag", "`name:tag` of the image; repeatable", func(s string) error {
+		tag, err := name.NewTag(s, name.StrictValidation)
+		if err != nil {
+			return fmt.Errorf("--tag %s: %w", s, err)
+		}
+		o.tags = append(o.tags, tag)
+		return nil
+	})
 	set.StringVar(&o.config.Architecture, "architecture", runtime.GOARCH, "architecture the binaries were built for")
 	set.StringVar(&o.config.User, "user", "", "numeric user[:group] of the entrypoint (default root)")
 	set.Func("file", "add a file as `source=/path/in/image`; an executable gets mode 0755, other files keep theirs; repeatable", func(s string) error {
@@ -131,7 +134,7 @@ func parse(args []string, stderr io.Writer) (options, error) {
 		return options{}, fmt.Errorf("unexpected argument %q: only flags are accepted", set.Arg(0))
 	case o.output == "":
 		return options{}, errors.New("--output is required: specify the tarball to write")
-	case o.tag == "" || empty:
+	case len(o.tags) == 0 || empty:
 		return options{}, errors.New("an image needs a --tag, and at least one --file or a non-empty --folder")
 	}
 	return o, nil

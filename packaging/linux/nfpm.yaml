@@ -30,6 +30,8 @@ contents:
   - {src: "${PACKAGE_SHARE}/nodeagent.zsh", dst: /usr/share/zsh/site-functions/_nodeagent, expand: true, packager: rpm, file_info: {mode: 0o644}}
   - {src: LICENSE, dst: /usr/share/doc/fettle-nodeagent/copyright, packager: deb, file_info: {mode: 0o644}}
   - {src: LICENSE, dst: /usr/share/licenses/fettle-nodeagent/LICENSE, type: license, packager: rpm, file_info: {mode: 0o644}}
+  - {src: "${PACKAGE_LICENSES}/THIRD_PARTY_LICENSES", dst: /usr/share/doc/fettle-nodeagent/THIRD_PARTY_LICENSES, expand: true, packager: deb}
+  - {src: "${PACKAGE_LICENSES}/THIRD_PARTY_LICENSES", dst: /usr/share/licenses/fettle-nodeagent/THIRD_PARTY_LICENSES, expand: true, type: license, packager: rpm, file_info: {mode: 0o644}}
 
 rpm:
   buildhost: localhost # keeps the name of the build host out of the package

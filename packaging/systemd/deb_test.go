@@ -21,7 +21,7 @@ func buildDeb(t *testing.T, dir, version string) {
 
 func buildPackage(t *testing.T, version, output string) {
 	t.Helper()
-	for _, name := range []string{"nodeagent", "fettle-step", "nvmlprobe", "share", "tools/nfpm"} {
+	for _, name := range []string{"nodeagent", "fettle-step", "nvmlprobe", "share", "tools/nfpm", "tools/licenses"} {
 		programs.Path(t, name)
 	}
 	cmd := exec.CommandContext(t.Context(), "packaging/linux/build", runtime.GOARCH, version, "bin", output)

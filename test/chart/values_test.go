@@ -129,7 +129,7 @@ func TestConditionalDependency(t *testing.T) {
 	parent := t.TempDir()
 	must(t, os.CopyFS(filepath.Join(parent, "charts", "fettle"), os.DirFS("../../deploy/chart")))
 	must(t, os.WriteFile(filepath.Join(parent, "Chart.yaml"),
-		[]byte("{apiVersion: v2, name: platform, version: 1.0.0, dependencies: [{name: fettle, version: 0.0.0-dev, condition: fettle.enabled}]}"), 0o600))
+		[]byte("{apiVersion: v2, name: platform, version: 1.0.0, dependencies: [{name: fettle, version: '>=0.0.0-0', condition: fettle.enabled}]}"), 0o600))
 	global := write(t, `global:
   domain: example.com
   commonLabels: {cost: 7, app.kubernetes.io/part-of: platform}

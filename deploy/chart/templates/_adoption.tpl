@@ -27,7 +27,7 @@ others. Fields that only live has count only with whole, because Helm otherwise 
 
 {{/*
 fettle.earlierSpec is the spec that earlier values gave an object, as JSON. Its argument is (list LIVE WANTED_SPEC). The chart of
-05541c18 kept no record, and ignored changes to the values of a policy, so every difference counts as an edit there.
+0.2.0 kept no record, and ignored changes to the values of a policy, so every difference counts as an edit there.
 */}}
 {{- define "fettle.earlierSpec" }}
   {{- $live := first . }}
@@ -43,7 +43,7 @@ fettle.earlierSpec is the spec that earlier values gave an object, as JSON. Its 
       {{- if and (eq .operation "Apply") (dig "metadata" "annotations" "helm.sh/hook" nil $fields | kindIs "map") }}{{ $spec = merge (deepCopy $spec) ($fields.spec | default dict) }}{{ end }}
     {{- end }}
   {{- end }}
-  {{- /* Later charts kept the defaults of 05541c18: no maxTainted, and repair rules that may follow the chart in a dry run. */}}
+  {{- /* Later charts kept the defaults of 0.2.0: no maxTainted, and repair rules that may follow the chart in a dry run. */}}
   {{- if and $unedited (not ($live.spec).maxTainted) }}{{ $_ := unset $spec "maxTainted" }}{{ end }}
   {{- if and (eq (toString ($live.spec).mode) "DryRun") (toJson $live.spec.rules | replace `,"urgency":"Urgent"` "" | sha256sum | hasPrefix "65dea259b088f4d6") }}
     {{- $_ := set $spec "rules" $live.spec.rules }}
