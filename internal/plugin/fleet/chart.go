@@ -2,10 +2,12 @@ package fleet
 
 import (
 	"cmp"
+	"encoding/json"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
 )
 
 // inValues returns a shell comment that names a Helm value, or "" unless the chart created the object. An edit with kubectl would
@@ -23,9 +25,30 @@ func EditFleetPolicy(policy *fettlev1alpha1.FleetPolicy, hints Hints) string {
 }
 
 func (o *Objects) editRepairPolicy(name string, hints Hints) string {
-	command := hints.Kubectl("edit", "repairpolicy", name)
-	if policy := find(o.RepairPolicies, name); policy != nil {
-		return cmp.Or(inValues(policy, "repairPolicy.spec"), command)
+	policy := find(o.RepairPolicies, name)
+	if policy == nil {
+		return hints.Kubectl("edit", "repairpolicy", name)
 	}
-	return command
+	return editRepairPolicy(policy, hints)
+}
+
+func editRepairPolicy(policy *fettlev1alpha1.RepairPolicy, hints Hints) string {
+	return cmp.Or(inValues(policy, "repairPolicy.spec"), hints.Kubectl("edit", "repairpolicy", policy.Name))
+}
+
+// activateRule returns how to turn off suspend and dryRun. The chart has values for dryRun, but never sets suspend.
+func activateRule(rule *readinessv1alpha1.NodeReadinessRule, hints Hints) string {
+	var ofChart readinessv1alpha1.NodeReadinessRuleSpec
+	err := json.Unmarshal([]byte(rule.Annotations[fettlev1alpha1.ChartSpecAnnotation]), &ofChart)
+	switch {
+	case err != nil: // the chart did not create it
+		return hints.Kubectl("edit", "nodereadinessrule", rule.Name)
+	case rule.Spec.Suspend:
+		return hints.Kubectl("patch", "nodereadinessrule", rule.Name, "--type=merge", "-p", `{"spec":{"suspend":null}}`)
+	case !ofChart.DryRun: // this restores what the values give
+		return hints.Kubectl("patch", "nodereadinessrule", rule.Name, "--type=merge", "-p", `{"spec":{"dryRun":false}}`)
+	case rule.Name == "hardware-service":
+		return inValues(rule, "exampleRules.enabled=true and hardwareService.enabled=true")
+	}
+	return inValues(rule, "exampleRules.enabled=true")
 }

@@ -175,7 +175,8 @@ func describeNextRepair(policy *fettlev1alpha1.RepairPolicy, rule, check string,
 	}
 	advice := fmt.Sprintf("If the check is wrong, first add {name: %q, disabled: true} to checks in the agent's configuration (Helm value agent.config)", check)
 	if check == "" {
-		advice = "If the condition is wrong, first correct its reporter, or the rule (" + hints.Kubectl("edit", "repairpolicy", policy.Name) + ")"
+		edit := strings.TrimPrefix(editRepairPolicy(policy, hints), "# ")
+		advice = "If the condition is wrong, first correct its reporter, or the rule (" + edit + ")"
 	}
 	return fmt.Sprintf("RepairPolicy %s %s, because its rule %s matches. %s", policy.Name, effect, rule, advice)
 }

@@ -220,6 +220,15 @@ func TestOpenFaults(t *testing.T) {
 	}
 }
 
+func TestNextRepairAdvisesHelmValuesForTheChartsPolicy(t *testing.T) {
+	for change, want := range map[string]string{
+		`{}`: "(kubectl edit repairpolicy p)",
+		`repairPolicies: [{metadata: {annotations: {fettle.dev/chart-spec: "{}"}}}]`: "(in the Helm values, set repairPolicy.spec)",
+	} {
+		inOrder(t, describeNextRepair(&cluster(t, inQuarantine(change)...).RepairPolicies[0], "r", "", hints), want)
+	}
+}
+
 func TestNextRepair(t *testing.T) {
 	for change, want := range map[string][]string{
 		`{}`:         {"RepairPolicy p will repair or quarantine it again,", `{name: "gpu", disabled: true}`},

@@ -106,7 +106,7 @@ func (e *nodeExplainer) explainRules() {
 		switch {
 		case !r.holds:
 		case r.rule.Spec.Suspend || r.rule.Spec.DryRun:
-			e.act("Turn off suspend and dryRun, so that the rule can remove its taint", e.hints.Kubectl("edit", "nodereadinessrule", r.rule.Name))
+			e.act("Turn off suspend and dryRun, so that the rule can remove its taint", activateRule(r.rule, e.hints))
 		case r.unreported:
 			e.act("Check that the reporter of the condition runs on the node and tolerates the taint, and that the rule spells the type correctly", describe)
 		case len(r.unmetTypes) == 0:
