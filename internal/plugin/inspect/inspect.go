@@ -129,7 +129,7 @@ func pauseLines(p *fleet.Pause) []string {
 
 func printPause(s *session.Session, p *fleet.Pause) {
 	for _, line := range pauseLines(p) {
-		s.Paint(session.Red, line)
-		fmt.Fprint(s.Out, "\n\n")
+		s.Paragraph("", session.Red, line, "")
+		fmt.Fprintln(s.Out)
 	}
 }

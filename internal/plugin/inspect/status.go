@@ -141,7 +141,7 @@ func printStatus(s *session.Session, st *fleet.Status) {
 		}
 		title := section.title + ":"
 		for _, line := range lines {
-			fmt.Fprintf(s.Out, "%-12s %s\n", title, brief(s, line, 140))
+			s.Paragraph(fmt.Sprintf("%-12s ", title), session.Plain, "", brief(s, line, 140))
 			title = ""
 		}
 	}
@@ -158,13 +158,12 @@ func printStatus(s *session.Session, st *fleet.Status) {
 			fmt.Fprintf(s.Out, "  and %d more; -o wide shows all\n", len(st.Problems)-i)
 			break
 		}
-		fmt.Fprint(s.Out, "  ")
-		s.Paint(session.Bold, session.OneLine(p.Subject+" ("+p.Reason+")"))
-		fmt.Fprintf(s.Out, ": %s", brief(s, p.Message, 160))
+		message := ": " + brief(s, p.Message, 160)
 		if p.SwitchOff != "" {
-			fmt.Fprintf(s.Out, "; %s", brief(s, p.SwitchOff, 160))
+			message += "; " + brief(s, p.SwitchOff, 160)
 		}
-		fmt.Fprintf(s.Out, "\n    %s\n", p.Command)
+		s.Paragraph("  ", session.Bold, session.OneLine(p.Subject+" ("+p.Reason+")"), message)
+		s.PrintCommand(session.Plain, p.Command)
 	}
 }
 

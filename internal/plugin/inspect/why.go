@@ -10,6 +10,7 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
+	"github.com/fettle-dev/fettle/internal/text"
 )
 
 // rolloutParts are the parts that describe rollouts.
@@ -82,14 +83,12 @@ func loadNode(ctx context.Context, s *session.Session, loader *fleet.Loader, ver
 }
 
 func printExplanation(s *session.Session, x *fleet.Explanation) {
-	s.Paint(session.Bold, x.Summary)
-	fmt.Fprintln(s.Out)
+	s.Paragraph("", session.Bold, x.Summary, "")
 	if len(x.Chain) > 0 {
 		fmt.Fprintln(s.Out)
 	}
 	const indent = "              "
 	for _, link := range x.Chain {
-		fmt.Fprintf(s.Out, "  %-*s", len(indent)-2, link.Kind)
 		title := link.Name
 		switch {
 		case title == "" || title == link.Reason:
@@ -97,12 +96,15 @@ func printExplanation(s *session.Session, x *fleet.Explanation) {
 		case link.Reason != "":
 			title += " (" + link.Reason + ")"
 		}
+		lines := strings.Split(text.Escape(link.Text), "\n")
 		if title != "" {
-			s.Paint(session.Bold, session.OneLine(title))
-			fmt.Fprint(s.Out, ": ")
+			lines[0] = ": " + lines[0]
 		}
-		// The marker keeps a step's output from passing for a link or a command.
-		fmt.Fprintln(s.Out, strings.ReplaceAll(link.Text, "\n", "\n"+indent+"| "))
+		s.Paragraph(fmt.Sprintf("  %-*s", len(indent)-2, link.Kind), session.Bold, session.OneLine(title), lines[0])
+		for _, line := range lines[1:] {
+			// The marker keeps a step's output from passing for a link or a command.
+			s.Paragraph(indent+"| ", session.Plain, "", line)
+		}
 	}
 	if len(x.Actions) > 0 {
 		fmt.Fprintln(s.Out, "\nWhat to do:")
@@ -110,15 +112,14 @@ func printExplanation(s *session.Session, x *fleet.Explanation) {
 	commands := 0
 	for _, a := range x.Actions {
 		if a.Command == "" {
-			fmt.Fprintf(s.Out, "  %s.\n", session.OneLine(a.Purpose))
+			s.Paragraph("  ", session.Plain, session.OneLine(a.Purpose), ".")
 			continue
 		}
 		commands++
 		if commands == 2 {
 			fmt.Fprintln(s.Out, "\nOther commands:")
 		}
-		fmt.Fprintf(s.Out, "  %s:\n    ", session.OneLine(a.Purpose))
-		s.Paint(session.Bold, session.OneLine(a.Command))
-		fmt.Fprintln(s.Out)
+		s.Paragraph("  ", session.Plain, session.OneLine(a.Purpose), ":")
+		s.PrintCommand(session.Bold, a.Command)
 	}
 }

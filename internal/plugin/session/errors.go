@@ -66,9 +66,9 @@ func (s *Session) Finish(ctx context.Context, command string, err error) int {
 		return ExitInterrupted
 	case errors.As(err, &exit) && exit.err == nil:
 	case exit.code == ExitUsage:
-		fmt.Fprintf(s.ErrOut, "error: %s; see: %s --help\n", OneLine(err.Error()), command)
+		s.printNotice("error", OneLine(err.Error())+"; see: "+command+" --help")
 	default:
-		fmt.Fprintln(s.ErrOut, "error:", s.Explain(ctx, err))
+		s.printNotice("error", s.Explain(ctx, err))
 	}
 	return exit.code
 }

@@ -7,10 +7,12 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"unicode"
 	"unicode/utf8"
 
 	"sigs.k8s.io/yaml"
 
+	"github.com/fettle-dev/fettle/internal/terminal"
 	"github.com/fettle-dev/fettle/internal/text"
 )
 
@@ -80,6 +82,45 @@ const (
 // Paint writes content to Out, in the style if Color is true.
 func (s *Session) Paint(style Style, content string) {
 	fmt.Fprint(text.Unescaped(s.Out), s.styled(style, text.Escape(content)))
+}
+
+// Paragraph writes a title in a style and the rest of its text to Out, within the terminal's width. Further lines are indented by
+// the width of prefix.
+func (s *Session) Paragraph(prefix string, style Style, title, rest string) {
+	wrapped := terminal.Wrap(prefix, title+rest, terminal.Width(s.Out))[len(prefix):]
+	end := endOfTitle(wrapped, title)
+	fmt.Fprint(s.Out, prefix)
+	if end > 0 {
+		s.Paint(style, wrapped[:end])
+	}
+	fmt.Fprintln(s.Out, wrapped[end:])
+}
+
+// endOfTitle returns the length that a title has at the start of a text in which line breaks have replaced spaces.
+func endOfTitle(wrapped, title string) int {
+	remaining := utf8.RuneCountInString(strings.Join(strings.Fields(title), ""))
+	for i, r := range wrapped {
+		if remaining == 0 {
+			return i
+		}
+		if !unicode.IsSpace(r) {
+			remaining--
+		}
+	}
+	return len(wrapped)
+}
+
+// PrintCommand writes an indented shell command to Out, within the terminal's width and ready to paste.
+func (s *Session) PrintCommand(style Style, command string) {
+	const indent = "    "
+	fmt.Fprint(s.Out, indent)
+	s.Paint(style, terminal.Command(indent, OneLine(command), terminal.Width(s.Out))[len(indent):])
+	fmt.Fprintln(s.Out)
+}
+
+// printNotice writes a warning or an error to ErrOut, within the terminal's width.
+func (s *Session) printNotice(label, message string) {
+	fmt.Fprintln(s.ErrOut, terminal.Wrap(label+": ", message, terminal.Width(s.ErrOut)))
 }
 
 func (s *Session) styled(style Style, escaped string) string {

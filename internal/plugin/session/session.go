@@ -176,5 +176,5 @@ func (s *Session) Confirm(what string) error {
 
 // Warnf prints a warning of one line to ErrOut.
 func (s *Session) Warnf(format string, args ...any) {
-	fmt.Fprintln(s.ErrOut, "warning:", OneLine(fmt.Sprintf(format, args...)))
+	s.printNotice("warning", OneLine(fmt.Sprintf(format, args...)))
 }

@@ -2,18 +2,17 @@ package plugin
 
 import (
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
-	"golang.org/x/sys/unix"
 	"sigs.k8s.io/yaml"
 
 	"github.com/fettle-dev/fettle/test/controlplane"
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/programs"
+	"github.com/fettle-dev/fettle/test/pty"
 )
 
 func TestKubectlRunsAndCompletesBothNames(t *testing.T) {
@@ -97,34 +96,17 @@ func TestInspectionReadsOnlyWhatItNeeds(t *testing.T) {
 // onTerminal runs the plugin with a pseudo-terminal as its output.
 func (c *cluster) onTerminal(t *testing.T, env string, args ...string) string {
 	t.Helper()
-	master, err := os.OpenFile("/dev/ptmx", os.O_RDWR|unix.O_NOCTTY, 0)
+	var err error
+	output := pty.Capture(t, 0, func(terminal *os.File) {
+		cmd := command(t, c.Kubeconfig(), args...)
+		cmd.Env = append(cmd.Env, env)
+		cmd.Stdout = terminal
+		err = cmd.Run()
+	})
 	if err != nil {
-		t.Fatal(err)
-	}
-	defer master.Close()
-	number, err := unix.IoctlGetInt(int(master.Fd()), unix.TIOCGPTN)
-	if err == nil {
-		err = unix.IoctlSetPointerInt(int(master.Fd()), unix.TIOCSPTLCK, 0)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	slave, err := os.OpenFile(fmt.Sprint("/dev/pts/", number), os.O_RDWR|unix.O_NOCTTY, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
-	cmd := command(t, c.Kubeconfig(), args...)
-	cmd.Env, cmd.Stdout = append(cmd.Env, env), slave
-	err = cmd.Start()
-	slave.Close()
-	if err != nil {
-		t.Fatal(err)
-	}
-	output, _ := io.ReadAll(master) // ends with EIO
-	if err := cmd.Wait(); err != nil {
 		t.Fatalf("%v:\n%s", err, output)
 	}
-	return string(output)
+	return output
 }
 
 func TestColorNeedsATerminalAndNoObjection(t *testing.T) {
