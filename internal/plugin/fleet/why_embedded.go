@@ -65,7 +65,7 @@ func (e *nodeExplainer) adviseOnCheck(c *fettlev1alpha1.HostCheck) {
 			purpose := trailingRun.ReplaceAllString(strings.Replace(clause, match[0], "this command", 1), "run")
 			e.offerOnHost(rankFallback, "For "+c.Reason+": "+purpose, args...)
 		case !embeddedCommand.MatchString(clause):
-			if useful := slices.DeleteFunc(strings.Split(clause, ". "), e.repeatsFailedStep); len(useful) > 0 {
+			if useful := slices.DeleteFunc(strings.Split(clause, ". "), e.repeatsStep); len(useful) > 0 {
 				prose = append(prose, strings.Join(useful, ". "))
 			}
 		}

@@ -93,8 +93,9 @@ var (
 	advisesReset   = regexp.MustCompile(`\breset\b`)
 )
 
-// repeatsFailedStep reports whether a sentence of advice asks for what has just failed to cure the node.
-func (e *nodeExplainer) repeatsFailedStep(advice string) bool {
+// repeatsStep reports whether a sentence of advice asks for what a Maintenance does now, or what has just failed to cure
+// the node.
+func (e *nodeExplainer) repeatsStep(advice string) bool {
 	repeats := func(action fettlev1alpha1.StepAction) bool {
 		switch action {
 		case fettlev1alpha1.StepRestartUnits:
@@ -105,6 +106,9 @@ func (e *nodeExplainer) repeatsFailedStep(advice string) bool {
 		return maintenance.Reboots(action) && advisesReboot.MatchString(advice)
 	}
 	for i, m := range e.history {
+		if attempts := m.Status.Attempts; m.Active() && len(attempts) > 0 && repeats(attempts[len(attempts)-1].Action) {
+			return true
+		}
 		persists := i == len(e.history)-1 && m.Status.Reason == maintenance.FaultPersists
 		if (IsOpen(m) || persists) && slices.ContainsFunc(failedSteps(m), repeats) {
 			return true
