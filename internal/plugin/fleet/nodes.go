@@ -238,9 +238,11 @@ func statusOnNode(nw *nodewrightv1alpha1.NodeWright, node *corev1.Node) nodewrig
 	return nodewrightv1alpha1.Status(node.Annotations[nodewrightv1alpha1.StatusKey(nw.Name)])
 }
 
+const erroringSuffix = "/Erroring"
+
 // erroringCondition returns the node's condition that shows the failure of a NodeWright, if it is True.
 func erroringCondition(nw *nodewrightv1alpha1.NodeWright, node *corev1.Node) *corev1.NodeCondition {
-	if c := condition(node, nodewrightv1alpha1.Prefix+nw.Name+"/Erroring"); c != nil && c.Status == corev1.ConditionTrue {
+	if c := condition(node, nodewrightv1alpha1.Prefix+nw.Name+erroringSuffix); c != nil && c.Status == corev1.ConditionTrue {
 		return c
 	}
 	return nil
@@ -266,11 +268,13 @@ func (o *Objects) taintFinding(node *corev1.Node, problems []corev1.Taint) Node 
 	return n
 }
 
+const reasonRuleNotMet = "RuleNotMet"
+
 // ruleFinding returns the finding of a rule that taints the node. One for which the agent names a fault comes first.
 func (o *Objects) ruleFinding(node *corev1.Node, problems []corev1.Taint) (first Node) {
 	for _, t := range problems {
 		for _, rule := range o.owners(node, t) {
-			n := Node{Verdict: Held, Source: "rule/" + rule, Reason: "RuleNotMet", Message: "tainted with " + t.ToString(), Since: timeOf(t.TimeAdded)}
+			n := Node{Verdict: Held, Source: "rule/" + rule, Reason: reasonRuleNotMet, Message: "tainted with " + t.ToString(), Since: timeOf(t.TimeAdded)}
 			if c := faultyCondition(find(o.Rules, rule), node); c != nil {
 				n.Message += " for " + c.Reason + detail(withoutCommands(c.Message))
 				return n

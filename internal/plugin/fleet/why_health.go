@@ -139,17 +139,27 @@ func (e *nodeExplainer) explainChecks() {
 // pressureConditions are the conditions for which Kubernetes taints a node while they are True.
 var pressureConditions = []corev1.NodeConditionType{corev1.NodeMemoryPressure, corev1.NodeDiskPressure, corev1.NodePIDPressure, corev1.NodeNetworkUnavailable}
 
+// reportsFault reports whether a condition of the agent does not pass, or one of the kubelet shows pressure.
+func reportsFault(c *corev1.NodeCondition) bool {
+	if strings.HasPrefix(string(c.Type), fettlev1alpha1.ConditionPrefix) {
+		return c.Status != corev1.ConditionTrue
+	}
+	return slices.Contains(pressureConditions, c.Type) && c.Status == corev1.ConditionTrue
+}
+
+func failsRule(c *corev1.NodeCondition, rules []ruleResult) bool {
+	return slices.ContainsFunc(rules, func(r ruleResult) bool { return slices.Contains(r.unmetTypes, string(c.Type)) })
+}
+
 // explainConditions shows the conditions that fail a rule, and those of the agent and the kubelet that report a fault.
 func (e *nodeExplainer) explainConditions() {
 	silent := agentFinding(e.host).Verdict == Silent
 	for _, c := range e.node.Status.Conditions {
 		name := string(c.Type)
 		ours := strings.HasPrefix(name, fettlev1alpha1.ConditionPrefix)
-		required := slices.ContainsFunc(e.rules, func(r ruleResult) bool { return slices.Contains(r.unmetTypes, name) })
 		// fettle.dev/Healthy repeats the other conditions. During silence they are all the same, so it stands for them.
-		faulty := ours && c.Status != corev1.ConditionTrue && (name == fettlev1alpha1.ConditionHealthy) == silent ||
-			slices.Contains(pressureConditions, c.Type) && c.Status == corev1.ConditionTrue
-		if !required && !faulty {
+		repeated := ours && (name == fettlev1alpha1.ConditionHealthy) != silent
+		if !failsRule(&c, e.rules) && (repeated || !reportsFault(&c)) {
 			continue
 		}
 		message := c.Message

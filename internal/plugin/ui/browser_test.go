@@ -193,7 +193,7 @@ func TestTextFromTheClusterStaysText(t *testing.T) {
 	}
 	intact("#notices", "#figures", "#map .title", "#attention", "#repairs", "#rollouts")
 	p.Do(chromedp.Click("[data-name=gpu-0000]"))
-	intact("#readout", ".summary", "[data-key=Why]", "[data-key=Checks]", "[data-key=Timeline]", "[data-key=Conditions]")
+	intact("#readout", ".summary", ".finding", "[data-key=Why]", "[data-key=Checks]", "[data-key=Timeline]", "[data-key=Conditions]")
 }
 
 func TestPageShowsRepairs(t *testing.T) {

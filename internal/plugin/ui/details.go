@@ -31,6 +31,9 @@ type details struct {
 	Conditions  []corev1.NodeCondition     `json:"conditions,omitempty"`
 	Timeline    []entry                    `json:"timeline,omitempty"`
 	EventsError string                     `json:"eventsError,omitempty"`
+
+	Brief             fleet.Brief                `json:"brief"`
+	FailingConditions []corev1.NodeConditionType `json:"failingConditions,omitempty"`
 }
 
 // entry is something that has happened to a node.
@@ -53,9 +56,11 @@ func (s *snapshot) details(name string, own nodeObjects) details {
 	node := find(o.Nodes, func(n *corev1.Node) bool { return n.Name == name })
 	host := find(o.Hosts, func(h *fettlev1alpha1.Host) bool { return h.Name == name && h.Spec.NodeUID == node.UID })
 	work := find(o.HostWorks, func(w *fettlev1alpha1.HostWork) bool { return w.Name == name && w.Spec.NodeUID == node.UID })
+	summary := o.SummarizeNode(node, host)
 	return details{
-		Name: name, Node: new(o.SummarizeNode(node, host)), Explanation: why, Health: host.Status.Health, Conditions: node.Status.Conditions,
+		Name: name, Node: &summary, Explanation: why, Health: host.Status.Health, Conditions: node.Status.Conditions,
 		Timeline: timeline(node, host, work, o.HistoryOf(name), own.events), EventsError: own.eventsError,
+		Brief: o.Brief(&summary, &why), FailingConditions: o.FailingConditions(node),
 	}
 }
 

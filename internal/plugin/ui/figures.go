@@ -9,8 +9,11 @@ import (
 
 	"golang.org/x/text/language"
 	"golang.org/x/text/message"
+	corev1 "k8s.io/api/core/v1"
 
 	"github.com/fettle-dev/fettle/internal/decide/breaker"
+	"github.com/fettle-dev/fettle/internal/decide/capacity"
+	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 )
 
@@ -19,21 +22,29 @@ type figure struct {
 	Label  string `json:"label"`
 	Value  string `json:"value"`
 	Detail string `json:"detail"`
+	// Note explains what the detail counts.
+	Note string `json:"note,omitempty"`
 	// Mark is the node state whose symbol calls attention to the figure.
 	Mark fleet.Verdict `json:"mark,omitempty"`
 }
 
-func figures(s *fleet.Status) []figure {
-	format := message.NewPrinter(language.English).Sprintf
+// format is fmt.Sprintf with separators of thousands.
+func format(layout string, args ...any) string {
+	return message.NewPrinter(language.English).Sprintf(layout, args...)
+}
+
+func figures(s *fleet.Status, all []corev1.Node) []figure {
 	nodes := s.Nodes
 	pods := figure{Label: "Nodes that take pods", Value: format("%d of %d", nodes.TakePods, nodes.Total), Detail: "none is out of service"}
 	if out := nodes.Total - nodes.TakePods; out > 0 {
 		pods.Detail = format("%d out of service", out)
+		pods.Note = explainOutOfService(out, all)
 	}
 
 	budget := figure{Label: "Disruption budget", Value: "No limit", Detail: "the FleetPolicy can set one"}
 	if b := s.Budget; b != nil {
 		budget.Value, budget.Detail = format("%d left", max(b.Max-b.Unavailable, 0)), format("%d unavailable, limit %d", b.Unavailable, b.Max)
+		budget.Note = explainUnavailable(all)
 		if len(b.Waiting) > 0 {
 			budget.Detail, budget.Mark = budget.Detail+"; waiting: "+strings.Join(b.Waiting, ", "), fleet.Held
 		}
@@ -51,6 +62,28 @@ func figures(s *fleet.Status) []figure {
 		agents.Detail = "agents: " + strings.Join(versions, ", ")
 	}
 	return []figure{headline(s), pods, budget, agents, rolloutFigure(s.Rollouts)}
+}
+
+// explainOutOfService divides the nodes that take no pods into those that can count as unavailable, and the others.
+func explainOutOfService(out int, all []corev1.Node) string {
+	closed := 0
+	for i := range all {
+		if !capacity.TakesPods(&all[i], nil) {
+			closed++
+		}
+	}
+	return format("%d cordoned or not Ready, %d only tainted", closed, out-closed)
+}
+
+// explainUnavailable states which nodes the disruption budget counts.
+func explainUnavailable(all []corev1.Node) string {
+	const counted = "cordoned, not Ready or updating; "
+	for i := range all {
+		if nodemeta.NeverServed(&all[i]) {
+			return counted + "taints and new nodes do not count"
+		}
+	}
+	return counted + "taints do not count"
 }
 
 // headline names the most important thing about the fleet.

@@ -35,14 +35,16 @@ func ago(d time.Duration) metav1.Time {
 func nodeName(i int) string { return fmt.Sprintf("gpu-%04d", i) }
 
 // simulate returns healthy nodes in four zones, with 50 nodes per rack.
-func simulate(nodes int) *simulation {
+func simulate(nodes int) *simulation { return simulateNamed(nodes, nodeName) }
+
+func simulateNamed(nodes int, nameOf func(int) string) *simulation {
 	s := &simulation{fleet.Objects{Now: time.Now(), Policy: &fettlev1alpha1.FleetPolicy{
 		Spec:   fettlev1alpha1.FleetPolicySpec{Disruption: &fettlev1alpha1.DisruptionPolicy{MaxUnavailable: intstr.FromString("2%")}},
 		Status: fettlev1alpha1.FleetPolicyStatus{Verdict: "Normal", Message: "agents are reporting"},
 	}}}
 	created := ago(30 * 24 * time.Hour)
 	for i := range nodes {
-		name := nodeName(i)
+		name := nameOf(i)
 		s.Nodes = append(s.Nodes, corev1.Node{
 			ObjectMeta: metav1.ObjectMeta{Name: name, UID: types.UID(name), CreationTimestamp: created, Labels: map[string]string{
 				corev1.LabelHostname: name, corev1.LabelTopologyZone: fmt.Sprintf("zone-%c", 'a'+i*4/nodes), rackLabel: fmt.Sprintf("rack-%d", i/50),
@@ -53,7 +55,7 @@ func simulate(nodes int) *simulation {
 			ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: fettlev1alpha1.HostSpec{NodeUID: types.UID(name)},
 			Status: fettlev1alpha1.HostStatus{
 				Conditions: []metav1.Condition{{Type: fettlev1alpha1.HostReady, Status: metav1.ConditionTrue}},
-				Agent:      &fettlev1alpha1.HostAgent{Version: "v1.0.0", StartedAt: ago(50 * time.Hour)},
+				Agent:      &fettlev1alpha1.HostAgent{Version: "0.4.0", StartedAt: ago(50 * time.Hour)},
 				Health:     &fettlev1alpha1.HostHealth{Status: "Healthy", Counts: fettlev1alpha1.CheckCounts{OK: 41, NotApplicable: 6}},
 			},
 		})
@@ -71,7 +73,7 @@ func (s *simulation) failCheck(i int, check fettlev1alpha1.HostCheck) {
 	if check.Status == "fatal" {
 		health.Status, health.Counts.Degraded, health.Counts.Fatal = "Unhealthy", 0, 1
 		s.taint(i)
-		s.Nodes[i].Status.Conditions = append(slices.Clone(s.Nodes[i].Status.Conditions), corev1.NodeCondition{
+		s.setCondition(i, corev1.NodeCondition{
 			Type: fettlev1alpha1.ConditionHealthy, Status: corev1.ConditionFalse, Reason: check.Reason, Message: check.Message, LastTransitionTime: check.Since,
 		})
 	}
@@ -98,7 +100,7 @@ func (s *simulation) rollOut(name string, first int, sizes ...int) *nodewrightv1
 			admission := &fettlev1alpha1.Admission{ID: "a", Compartment: "training", Batch: int32(batch + 1), Picked: ago(9 * time.Minute), Drained: true}
 			progress := fettlev1alpha1.WorkProgress{NodeWright: name, UID: types.UID(name), AdmissionID: "a", Status: nodewrightv1alpha1.StatusComplete}
 			if batch == len(sizes)-1 {
-				progress.Status, statuses[nodeName(next)], s.Nodes[next].Spec.Unschedulable = nodewrightv1alpha1.StatusInProgress, nodewrightv1alpha1.StatusInProgress, true
+				progress.Status, statuses[s.Nodes[next].Name], s.Nodes[next].Spec.Unschedulable = nodewrightv1alpha1.StatusInProgress, nodewrightv1alpha1.StatusInProgress, true
 				progress.Packages = []fettlev1alpha1.PackageProgress{{Since: ago(3 * time.Minute), PackageStatus: nodewrightv1alpha1.PackageStatus{
 					Name: "driver", Version: "2.1.0", Stage: "interrupt", State: "in_progress",
 				}}}
@@ -106,7 +108,7 @@ func (s *simulation) rollOut(name string, first int, sizes ...int) *nodewrightv1
 				admission.Outcome = fettlev1alpha1.AdmissionSucceeded
 			}
 			s.HostWorks = append(s.HostWorks, fettlev1alpha1.HostWork{
-				ObjectMeta: metav1.ObjectMeta{Name: nodeName(next)},
+				ObjectMeta: metav1.ObjectMeta{Name: s.Nodes[next].Name},
 				Spec:       fettlev1alpha1.HostWorkSpec{NodeUID: s.Nodes[next].UID, Work: []fettlev1alpha1.PlannedWork{{NodeWright: name, UID: types.UID(name), Admission: admission}}},
 				Status:     fettlev1alpha1.HostWorkStatus{Work: []fettlev1alpha1.WorkProgress{progress}},
 			})
@@ -129,7 +131,7 @@ func (s *simulation) rollOut(name string, first int, sizes ...int) *nodewrightv1
 // haltRollout adds a NodeWright that has failed on a node.
 func (s *simulation) haltRollout(name string, node int) {
 	halted := s.rollOut(name, node, 1)
-	halted.Status.Status, halted.Status.NodeStatus[nodeName(node)] = nodewrightv1alpha1.StatusErroring, nodewrightv1alpha1.StatusErroring
+	halted.Status.Status, halted.Status.NodeStatus[s.Nodes[node].Name] = nodewrightv1alpha1.StatusErroring, nodewrightv1alpha1.StatusErroring
 	halted.Status.Conditions = []metav1.Condition{{Type: "Halted", Status: metav1.ConditionTrue, Reason: "BatchesFailed", Message: "compartment training starts no further batch"}}
 	work := &s.HostWorks[len(s.HostWorks)-1].Status.Work[0]
 	work.Status, work.Message, work.Packages[0].State = nodewrightv1alpha1.StatusErroring, "apply.sh exited with status 100", "erroring"
@@ -143,9 +145,9 @@ func (s *simulation) repair(i int, phase fettlev1alpha1.MaintenancePhase) *fettl
 		}}}
 	}
 	m := fettlev1alpha1.Maintenance{
-		ObjectMeta: metav1.ObjectMeta{Name: nodeName(i) + "-5f2c", CreationTimestamp: ago(13 * time.Minute)},
+		ObjectMeta: metav1.ObjectMeta{Name: s.Nodes[i].Name + "-5f2c", CreationTimestamp: ago(13 * time.Minute)},
 		Spec: fettlev1alpha1.MaintenanceSpec{
-			NodeName: nodeName(i), Reason: "interfaces reports InterfaceDown", Steps: []fettlev1alpha1.MaintenanceStep{{Reboot: &fettlev1alpha1.EmptyStep{}}},
+			NodeName: s.Nodes[i].Name, Reason: "interfaces reports InterfaceDown", Steps: []fettlev1alpha1.MaintenanceStep{{Reboot: &fettlev1alpha1.EmptyStep{}}},
 			Repair: &fettlev1alpha1.Repair{Policy: "gpu-nodes", Rule: "link"},
 		},
 		Status: fettlev1alpha1.MaintenanceStatus{Phase: phase, NodeUID: s.Nodes[i].UID},

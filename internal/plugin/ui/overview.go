@@ -29,7 +29,7 @@ func newSnapshot(o *fleet.Objects, hints fleet.Hints, stale string) *snapshot {
 		status := o.Status(hints)
 		shown := min(len(status.Problems), maxProblems)
 		return overview{
-			Stale: stale, Pause: status.Pause, Group: defaultGroup(o), Labels: groupingLabels(o.Nodes), Figures: figures(&status),
+			Stale: stale, Pause: status.Pause, Group: defaultGroup(o), Labels: groupingLabels(o.Nodes), Figures: figures(&status, o.Nodes),
 			Problems: s.problems(status.Problems[:shown]), MoreProblems: len(status.Problems) - shown, Rollouts: s.rollouts(o.Rollouts()),
 			Repairs: s.repairs(&status), Expected: status.Expected[:min(len(status.Expected), maxProblems)],
 			Warnings: status.Warnings[:min(len(status.Warnings), maxProblems)],

@@ -22,8 +22,8 @@ const screenshotPath = "../../../docs/guides/fleet-view.png"
 // The picture is not compared with the page, because fonts differ between machines.
 func TestScreenshotIsSmall(t *testing.T) {
 	if *updateScreenshot {
-		p := browser.Open(t, serve(t, busyDay()).link())
-		p.AwaitCount("#map [role=option]", 5000)
+		p := openFleet(t, gpuDay())
+		openNode(p, nodeName(quarantinedNode))
 		await.That(t, "all nodes fit the window", func() bool { return browser.Eval[bool](p, `map.scrollHeight <= map.clientHeight`) })
 		if err := os.WriteFile(screenshotPath, reduceColors(t, p.Screenshot()), 0o644); err != nil {
 			t.Fatal(err)

@@ -113,3 +113,16 @@ func TestHaltedRolloutIsListedFirst(t *testing.T) {
 	s.haltRollout("tuning", 1)
 	equal(t, "the first rollout", newSnapshot(&s.Objects, testHints, "").overview().Rollouts[0].Name, "tuning")
 }
+
+func TestCountsExplainTheirDifference(t *testing.T) {
+	s := simulate(200)
+	s.taint(0)
+	s.taint(1)
+	s.Nodes[1].Spec.Unschedulable = true
+	s.Nodes[2].Status.Conditions = nil
+	all := newSnapshot(&s.Objects, testHints, "").overview().Figures
+	equal(t, "the counts", []string{all[1].Detail, all[1].Note, all[2].Detail, all[2].Note}, []string{
+		"3 out of service", "2 cordoned or not Ready, 1 only tainted",
+		"2 unavailable, limit 4", "cordoned, not Ready or updating; taints do not count",
+	})
+}

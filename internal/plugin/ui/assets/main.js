@@ -4,6 +4,7 @@ import { byID, h, render, visible } from './dom.js';
 import { applyCells, onlyShown, setFilter, setOpened, startMap } from './map.js';
 import { drawNode } from './node.js';
 import { drawOverview } from './panels.js';
+import { words } from './parts.js';
 import { follow } from './stream.js';
 
 // The fragment of the address has the view, so a reload keeps it.
@@ -73,6 +74,7 @@ function followNode() {
   if (details?.name !== view.node) details = null;
   byID('node').hidden = !view.node;
   byID('panels').hidden = Boolean(view.node);
+  document.body.classList.toggle('opened', Boolean(view.node));
   setOpened(view.node);
   if (!view.node) return;
   drawNode(view.node, details);
@@ -90,7 +92,7 @@ function drawStatus() {
   else if (overview.stale) [state, notice] = ['Out of date', `What you see is out of date: ${overview.stale}`];
   render(byID('connection'), state);
   const paused = overview?.pause && `All work is paused: ${overview.pause.message}`;
-  render(byID('notices'), [notice, paused].map((text) => text && h('p', { class: 'notice' }, text)));
+  render(byID('notices'), [notice, paused].map((text) => text && h('p', { class: 'notice' }, words(text))));
   document.body.classList.toggle('live', !notice);
   if (!overview) return;
   render(byID('cluster'), overview.cluster);
@@ -118,7 +120,8 @@ function openNode(name) {
   writeAddress();
   followNode();
   byID('node').scrollTop = 0;
-  byID('node').focus();
+  byID('node').focus({ preventScroll: true });
+  scrollTo(0, 0);
 }
 
 function closeNode() {
@@ -126,6 +129,11 @@ function closeNode() {
   writeAddress();
   followNode();
   (opener?.isConnected && opener !== document.body ? opener : byID('map')).focus();
+}
+
+function showPanel(panel) {
+  panel.focus();
+  panel.scrollIntoView();
 }
 
 let toastTimer;
@@ -155,6 +163,7 @@ document.addEventListener('click', ({ target }) => {
   if (button.id === 'theme') setTheme(themes[(themes.indexOf(document.documentElement.dataset.theme) + 1) % themes.length]);
   else if ('copy' in data) copy(button.previousSibling);
   else if ('close' in data) closeNode();
+  else if (data.panel) showPanel(byID(data.panel));
   else if (data.node) openNode(data.node);
   else if (data.state) applyFilter({ state: view.state === data.state ? '' : data.state });
   else if (data.verdict) {

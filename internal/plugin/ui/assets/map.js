@@ -13,6 +13,9 @@ const maxNamed = 96;
 // Up to this many nodes take a few lines, so the panels get the rest of the page.
 const maxFew = 24;
 
+// The pixels that the title of a group needs after its name.
+const countWidth = 76;
+
 // The legend filters by a verdict, or by this.
 const noPods = 'NoPods';
 
@@ -114,17 +117,38 @@ function drawGroup(name, list, grouped) {
 
 function resize() {
   const counts = [...map.children].map((group) => group.lastChild.childElementCount);
-  const { size, gap, columns } = fit(counts, box.width, box.height);
+  const titleWidth = widest([...map.querySelectorAll('.title b')].map((title) => title.textContent), 600) + countWidth;
+  const { size, gap, columns } = fit(counts, box.width, box.height, titleWidth);
   document.body.classList.toggle('few', cells.size <= maxFew);
-  map.classList.toggle('named', shown.length <= maxNamed);
   map.style.setProperty('--cell', `${size}px`);
   map.style.setProperty('--gap', `${gap}px`);
   map.style.setProperty('--columns', columns);
-  map.style.setProperty('--named-width', `${Math.min(Math.max(1, ...counts), 4) * 190}px`);
+  map.style.setProperty('--across', Math.min(Math.max(1, ...counts), 4));
+  map.style.setProperty('--title', `${titleWidth}px`);
+  chooseLabels();
+}
+
+// chooseLabels shows names and reasons for a few nodes and for the result of a filter. A larger fleet has only names, so that a
+// new reason moves no cell, and only if they all fit.
+function chooseLabels() {
+  const terse = shown.length > maxFew && shown.length === cells.size;
+  map.classList.toggle('terse', terse);
+  if (!map.classList.toggle('named', shown.length <= maxNamed)) return;
+  map.style.setProperty('--label', `${widest(shown.flatMap((cell) => (terse ? cell.name : [cell.name, cell.element.dataset.status])))}px`);
+  if (terse && map.scrollHeight > map.clientHeight) map.classList.remove('named');
+}
+
+const ruler = new OffscreenCanvas(0, 0).getContext('2d');
+
+// widest returns the width in pixels of the longest text in the font of the map.
+function widest(texts, weight = 400) {
+  const { fontSize, fontFamily } = getComputedStyle(map);
+  ruler.font = `${weight} ${fontSize} ${fontFamily}`;
+  return Math.ceil(Math.max(0, ...texts.map((text) => ruler.measureText(text).width)));
 }
 
 function drawLegend() {
-  render(byID('legend'), Object.entries({ ...verdicts, [noPods]: { label: 'Takes no pods' } }).map(([state, { label }]) => {
+  render(byID('legend'), Object.entries({ ...verdicts, [noPods]: { label: 'Out of service' } }).map(([state, { label }]) => {
     const total = sorted.filter((cell) => hasState(cell, state)).length;
     const pressed = filter.state === state;
     return (total > 0 || pressed) && h('button', { type: 'button', 'data-key': state, 'data-state': state, 'aria-pressed': String(pressed) },
@@ -133,7 +157,7 @@ function drawLegend() {
 }
 
 function readOut(cell) {
-  render(byID('readout'), cell && [mark(cell.verdict), h('b', {}, cell.name), describe(cell)]);
+  render(byID('readout'), cell && [mark(cell.verdict), h('b', {}, cell.name), h('span', {}, describe(cell))]);
 }
 
 function setCursor(cell) {

@@ -1,10 +1,16 @@
 // The panel of one node.
 
 import { byID, h, render } from './dom.js';
-import { actions, age, count, mark, message, verdicts } from './parts.js';
+import { actions, age, count, excerpt, mark, message, state, verdicts, words } from './parts.js';
 
 // Each section is a function of the node's details. It returns nothing if it has nothing to show.
-const sections = [why, nextSteps, checks, timeline, conditions];
+const lead = [brief, nextSteps];
+const evidence = [conditions, why, checks, timeline];
+
+// These limits keep the first command on the screen. The sections below have the rest.
+const maxParts = 2;
+const maxOtherFindings = 4;
+const maxLeadingAdvice = 2;
 
 const checkMarks = { fatal: 'Unhealthy', degraded: 'Degraded', unknown: 'Unknown' };
 
@@ -13,23 +19,58 @@ export function drawNode(name, details) {
   const node = details?.node;
   render(byID('node'),
     h('div', { class: 'heading' },
-      h('h2', { id: 'node-name' }, name),
-      node && h('span', { class: 'badge' }, mark(node.verdict), verdicts[node.verdict].label),
+      h('h2', { id: 'node-name' }, words(name)),
+      node && state(node.verdict, `${verdicts[node.verdict].label}${node.takesPods ? '' : ', takes no new pods'}`),
       h('button', { type: 'button', 'data-close': '' }, 'Close', h('kbd', {}, 'Esc'))),
-    node ? [h('p', { class: 'summary' }, details.explanation.summary), sections.map((draw) => draw(details))]
+    node ? h('div', { class: 'sections' }, [lead, evidence].map((group) => h('div', {}, group.map((draw) => draw(details)))))
       : h('p', { class: 'empty' }, details ? 'This node does not exist.' : 'Loading'));
 }
 
 const section = (title, ...content) => h('section', { 'data-key': title }, h('h3', {}, title), content);
 
-function why({ explanation: { chain } }) {
-  return chain?.length > 0 && section('Why', h('ol', { class: 'chain' }, chain.map((link) => h('li', {},
-    h('span', { class: 'muted' }, link.kind),
-    h('div', {}, link.name && h('b', {}, link.name), message(link.text))))));
+const facts = (list) => list.length > 0
+  && h('dl', { class: 'facts' }, list.map(({ label, text }) => [h('dt', {}, label), h('dd', {}, words(excerpt(text)))]));
+
+const more = (list, shown) => list.length > shown && h('span', { class: 'muted' }, `and ${count(list.length - shown)} more`);
+
+function brief({ brief: { findings = [], progress = [] }, explanation, node }) {
+  const [first, ...others] = findings;
+  if (!first) {
+    const text = node.verdict === 'Healthy' ? 'Nothing is wrong with this node.' : explanation.summary;
+    return section('State', h('p', {}, words(text)), facts(progress));
+  }
+  const { parts = [] } = first;
+  return section('What is wrong',
+    h('div', { class: `finding ${first.verdict}` },
+      h('p', { class: 'line' }, state(first.verdict, excerpt(first.reason)), h('span', { class: 'muted' }, words(excerpt(first.source))), age(first.since)),
+      message(excerpt(first.message)),
+      facts(parts.slice(0, maxParts)), more(parts, maxParts)),
+    others.length > 0 && h('p', { class: 'line' }, h('span', { class: 'muted' }, 'Also'),
+      others.slice(0, maxOtherFindings).map((other) => state(other.verdict, excerpt(other.reason))), more(others, maxOtherFindings)),
+    facts(progress));
 }
 
-function nextSteps({ explanation }) {
-  return explanation.actions?.length > 0 && section('What to do', actions(explanation.actions));
+function nextSteps({ explanation, node }) {
+  const expected = node.downtime?.deadline && !verdicts[node.verdict].problem;
+  const list = [expected && { purpose: 'Nothing yet: the work continues by itself' }, ...explanation.actions ?? []].filter(Boolean);
+  const late = list.filter((action) => !action.command).slice(maxLeadingAdvice);
+  return list.length > 0 && section('What to do', actions([...list.filter((action) => !late.includes(action)), ...late]));
+}
+
+function conditions({ conditions: list = [], failingConditions = [] }) {
+  const { failing = [], others = [] } = Object.groupBy(list, (c) => (failingConditions.includes(c.type) ? 'failing' : 'others'));
+  const row = (c, fails) => h('li', { class: fails ? 'line failing' : 'line muted', 'data-key': c.type, title: c.message },
+    fails && h('span', { class: 'unseen' }, 'Failing'), state(fails ? 'Unhealthy' : 'Event', c.type),
+    h('span', {}, words([c.status, c.reason].filter(Boolean).join(', '))));
+  return list.length > 0 && section('Conditions', h('ul', { class: 'conditions' }, failing.map((c) => row(c, true)), others.map((c) => row(c, false))));
+}
+
+function why({ explanation: { summary, chain } }) {
+  return section('Why',
+    h('p', { class: 'summary' }, words(summary)),
+    chain?.length > 0 && h('ol', { class: 'chain' }, chain.map((link) => h('li', {},
+      h('span', { class: 'muted' }, link.kind),
+      h('div', {}, link.name && h('b', {}, words(link.name)), message(link.text))))));
 }
 
 function checks({ health, node }) {
@@ -40,21 +81,18 @@ function checks({ health, node }) {
   return section('Checks',
     h('p', { class: 'muted' }, node.verdict === 'Silent' && 'Last report: ', totals),
     h('ul', { class: 'entries' }, (health.checks ?? []).map((check) => h('li', { 'data-key': check.check },
-      h('p', {}, mark(checkMarks[check.status]), h('b', {}, check.check), h('span', {}, `${check.status}, ${check.reason}`), age(check.since)),
+      entry(checkMarks[check.status], check.check, `${check.status}, ${check.reason}`, check.since),
       message(check.message),
-      check.subjects && h('p', { class: 'message' }, h('code', {}, check.subjects.join(', ')))))));
+      check.subjects && h('p', { class: 'message' }, h('code', {}, words(check.subjects.join(', '))))))));
 }
 
-function timeline({ timeline: entries = [], eventsError }) {
+function timeline({ timeline: list = [], eventsError }) {
   return section('Timeline',
     message(eventsError && `Events are missing: ${eventsError}`),
-    h('ol', { class: 'entries' }, entries.map((entry) => h('li', {},
-      h('p', {}, entry.warning ? [mark('Degraded'), h('span', { class: 'unseen' }, 'Warning')] : mark('Event'),
-        h('b', {}, entry.title), entry.count > 1 && h('span', {}, `${count(entry.count)} times`), age(entry.at)),
-      message(entry.text)))));
+    h('ol', { class: 'entries' }, list.map((event) => h('li', {},
+      event.warning && h('span', { class: 'unseen' }, 'Warning'),
+      entry(event.warning ? 'Degraded' : 'Event', event.title, event.count > 1 ? `${count(event.count)} times` : '', event.at),
+      message(event.text)))));
 }
 
-function conditions({ conditions: list = [] }) {
-  return list.length > 0 && section('Conditions', h('table', {}, h('tbody', {}, list.map((c) => h('tr', { 'data-key': c.type },
-    h('th', { scope: 'row' }, c.type), h('td', {}, c.status), h('td', { class: 'muted' }, c.reason))))));
-}
+const entry = (shape, title, note, time) => h('p', { class: 'entry' }, mark(shape), h('span', {}, h('b', {}, words(title)), ' ', words(note)), age(time));

@@ -1,7 +1,7 @@
 // The figures above the map and the panels beside it.
 
 import { byID, h, render } from './dom.js';
-import { actions, command, count, mark, message, nodeLink } from './parts.js';
+import { actions, command, count, excerpt, mark, message, nodeLink, state, words } from './parts.js';
 
 // Each panel is a function of the overview. It returns nothing if it has nothing to show.
 const panels = [attention, warnings, expected, repairs, rollouts];
@@ -10,25 +10,38 @@ const panels = [attention, warnings, expected, repairs, rollouts];
 const maxBatches = 24;
 const maxBlockers = 3;
 
+// A figure shows this many characters of its detail.
+const maxDetail = 80;
+
 export function drawOverview(overview) {
   render(byID('figures'), overview.figures.map((figure) => h('div', { class: 'card', 'data-key': figure.label },
     h('dt', {}, figure.label),
     h('dd', { class: 'value' }, figure.mark && mark(figure.mark), figure.value),
-    h('dd', { class: 'muted', title: figure.detail }, figure.detail))));
-  render(byID('panels'), panels.map((panel) => panel(overview)));
+    h('dd', { title: figure.detail }, words(excerpt(figure.detail, maxDetail))),
+    figure.note && h('dd', { class: 'note muted' }, figure.note))));
+  const drawn = panels.map((draw) => draw(overview)).filter(Boolean);
+  render(byID('panels'), index(drawn.slice(1)), drawn);
+}
+
+// index links to the panels that a long list of problems can push off the screen.
+function index(drawn) {
+  return h('nav', { class: 'card line', 'aria-label': 'Panels below' }, h('span', { class: 'muted' }, 'Go to'), drawn.map(({ id, firstChild: title }) => (
+    h('button', { type: 'button', class: 'link', 'data-key': id, 'data-panel': id }, [...title.childNodes].map((part) => part.textContent).join(' ')))));
 }
 
 function panel(id, title, total, ...content) {
-  return h('section', { id, class: 'card', 'data-key': id, 'aria-labelledby': `${id}-title` },
+  return h('section', { id, class: 'card', tabindex: -1, 'data-key': id, 'aria-labelledby': `${id}-title` },
     h('h2', { id: `${id}-title` }, title, total > 0 && h('span', { class: 'muted' }, count(total))), content);
 }
+
+const heading = (...content) => h('h3', { class: 'split' }, content);
 
 function attention({ problems = [], moreProblems = 0 }) {
   return panel('attention', 'Needs a person', problems.length + moreProblems,
     problems.length === 0 && h('p', { class: 'empty' }, 'Nothing needs a person.'),
     problems.map((problem) => h('article', { 'data-key': `${problem.reason} ${problem.verdict ?? problem.subject} ${problem.switchOff ? problem.nodes[0] : ''}` },
-      h('h3', {}, mark(problem.verdict ?? 'Failed'), h('span', {}, problem.reason), subject(problem)),
-      problem.message && h('p', { class: 'message brief', title: problem.message }, problem.message),
+      heading(state(problem.verdict ?? 'Failed', problem.reason), subject(problem)),
+      message(problem.message),
       message(problem.switchOff),
       command(problem.command))),
     moreProblems > 0 && h('p', { class: 'empty' }, `and ${count(moreProblems)} more`));
@@ -45,25 +58,28 @@ function expected(overview) {
 function notices(id, title, shape, list) {
   return list && panel(id, title, list.length,
     list.map((entry) => h('article', { 'data-key': `${entry.reason} ${entry.subject} ${entry.message}` },
-      h('h3', {}, mark(shape), h('span', {}, entry.reason),
-        entry.nodes?.length === 1 ? nodeLink(entry.nodes[0]) : h('span', { class: 'muted' }, entry.subject)),
+      heading(state(shape, entry.reason),
+        entry.nodes?.length === 1 ? nodeLink(entry.nodes[0]) : h('span', { class: 'muted' }, words(entry.subject))),
       message(entry.message))));
 }
 
 function subject(problem) {
   if (problem.node) return nodeLink(problem.node);
-  if (!problem.verdict) return h('span', { class: 'muted' }, problem.subject);
+  if (!problem.verdict) return h('span', { class: 'muted' }, words(problem.subject));
   return h('button', { type: 'button', class: 'link', 'data-verdict': problem.verdict, 'data-reason': problem.reason, title: 'Show these nodes' }, problem.subject);
 }
 
-const policyMarks = { Automatic: 'Healthy', Approve: 'Healthy', DryRun: 'Cordoned', Paused: 'Held', Halted: 'Unhealthy', Invalid: 'Failed' };
+// A policy's state is its mode, or else why it does not run.
+const modes = { Automatic: 'repairs start without approval', Approve: 'each repair waits for approval', DryRun: 'no repair starts' };
+const policyMarks = { Paused: 'Held', Halted: 'Unhealthy', Invalid: 'Failed' };
 
 function repairs({ repairs: view }) {
   if (!view) return null;
   const { policies = [], open = [], moreOpen = 0, windows = [] } = view;
   return panel('repairs', 'Repairs and maintenance', open.length + moreOpen,
     policies.map((p) => h('article', { 'data-key': `policy ${p.name}` },
-      h('h3', {}, h('span', {}, p.name), h('span', { class: 'badge' }, mark(policyMarks[p.state] ?? 'Unknown'), p.state)),
+      heading(h('span', {}, words(`Policy ${p.name}`)), !modes[p.state] && state(policyMarks[p.state] ?? 'Unknown', p.state)),
+      message(modes[p.state] ? `Mode ${p.state}: ${modes[p.state]}` : `Mode ${p.mode}`),
       message(p.counts),
       p.wouldRepairNodes && h('p', { class: 'message' }, 'Would repair:', p.wouldRepairNodes.map((name) => [' ', nodeLink(name)])),
       actions(p.actions))),
@@ -97,8 +113,8 @@ function statusOf({ halted, observed, status }) {
 function rollout(r) {
   const [shape, label] = statusOf(r);
   return h('article', { 'data-key': r.name },
-    h('h3', {}, h('span', {}, r.name), h('span', { class: 'badge' }, mark(shape), label)),
-    h('p', { class: 'split muted' }, h('span', {}, r.packages), h('span', {}, `${count(r.complete)} of ${count(r.total)} nodes`)),
+    heading(h('span', {}, words(r.name)), state(shape, label)),
+    h('p', { class: 'split muted' }, h('span', {}, words(r.packages)), h('span', {}, `${count(r.complete)} of ${count(r.total)} nodes`)),
     h('progress', { max: Math.max(r.total, 1), value: r.complete, 'aria-label': `Complete nodes of ${r.name}` }),
     !r.done && [
       (r.compartments ?? []).map(compartment),
@@ -107,7 +123,7 @@ function rollout(r) {
           h('span', { class: 'muted' }, [n.phase, n.reason || n.stage].filter(Boolean).join(', ')),
           (n.blockers ?? []).slice(0, maxBlockers).map((pod) => message(`Pod ${pod.namespace}/${pod.name}: ${pod.message}`)))),
         r.moreNodes > 0 && h('li', { class: 'muted' }, `and ${count(r.moreNodes)} more`)),
-      (r.waits ?? []).map((wait) => h('p', { class: 'message brief', title: wait.message }, h('b', {}, wait.type), ' ', wait.message)),
+      (r.waits ?? []).map((wait) => h('p', { class: 'message' }, h('b', {}, wait.type), ' ', words(wait.message))),
       actions(r.actions),
     ]);
 }

@@ -21,6 +21,25 @@ export const verdicts = {
 // mark returns the symbol of a verdict. Text next to it must carry the meaning.
 export const mark = (verdict) => h('i', { class: `mark ${verdict}`, 'aria-hidden': 'true' });
 
+// words returns text whose lines break between words. Only a word that is longer than a line breaks, after punctuation if it has any.
+export function words(text = '') {
+  return text.split(/(\s+)/).map((word) => (/[-./:=_]./.test(word)
+    ? h('span', { class: 'word' }, word.split(/(?<=[-./:=_,])\b/).map((piece, i) => [i > 0 && h('wbr'), piece]))
+    : word));
+}
+
+const excerptLines = 4;
+
+// excerpt returns the start of a long text, up to the end of the word at length.
+export function excerpt(text = '', length = 160) {
+  const lines = text.split('\n', excerptLines).join('\n');
+  const start = lines.slice(0, length) + lines.slice(length).match(/^\S{0,60}/)[0];
+  return start.length < text.trimEnd().length ? `${start} …` : start;
+}
+
+// state returns a symbol with its text.
+export const state = (verdict, text) => h('span', { class: 'state' }, mark(verdict), h('span', {}, words(text)));
+
 const numbers = new Intl.NumberFormat('en');
 export const count = (n) => numbers.format(n);
 
@@ -35,16 +54,16 @@ export function age(time) {
   return h('time', { datetime: time, title: new Date(time).toString() }, text);
 }
 
-// command returns a command line with a button that copies it. A line breaks between words, not after a hyphen.
+// command returns a command line with a button that copies it.
 export function command(line) {
   return line && h('div', { class: 'command', 'data-key': line },
-    h('code', {}, line.split(' ').map((word, i) => [i > 0 && ' ', h('span', {}, word)])),
+    h('code', {}, words(line)),
     h('button', { type: 'button', 'data-copy': '', 'aria-label': `Copy ${line}` }, 'Copy'));
 }
 
 export const actions = (list) => (list ?? []).map((action) => h('div', { class: 'action', 'data-key': action.command ?? action.purpose },
-  h('p', {}, action.purpose), command(action.command)));
+  h('p', {}, words(action.purpose)), command(action.command)));
 
-export const nodeLink = (name) => h('button', { type: 'button', class: 'link', 'data-node': name, 'data-key': name }, name);
+export const nodeLink = (name) => h('button', { type: 'button', class: 'link', 'data-node': name, 'data-key': name }, words(name));
 
-export const message = (text) => text && h('p', { class: 'message' }, text);
+export const message = (text) => text && h('p', { class: 'message' }, words(text));

@@ -1,0 +1,254 @@
+package fleet
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/parts"
+)
+
+// Brief is what a reader needs first from the Explanation and the Ticket of a node. It selects from them, and decides nothing.
+type Brief struct {
+	// Findings are what is wrong. The cause of the node's state comes first.
+	Findings []Finding `json:"findings,omitempty"`
+	// Progress is what happens to the node, or why nothing does.
+	Progress []Fact `json:"progress,omitempty"`
+}
+
+// Finding is one thing that is wrong with a node.
+type Finding struct {
+	// Verdict is the state that the finding alone would give the node.
+	Verdict Verdict `json:"verdict"`
+	Reason  string  `json:"reason"`
+	// Source is what reports it, such as "check gpu-memory" or "kubelet".
+	Source  string    `json:"source,omitempty"`
+	Message string    `json:"message,omitempty"`
+	Since   time.Time `json:"since,omitzero"`
+	// Parts has the kind and the identity of each faulty part.
+	Parts []Fact `json:"parts,omitempty"`
+}
+
+// Fact is a text with a label.
+type Fact struct {
+	Label string `json:"label"`
+	Text  string `json:"text"`
+}
+
+// Brief returns the brief of a node, from its summary and its explanation.
+func (o *Objects) Brief(n *Node, why *Explanation) Brief {
+	ticket := o.Ticket(n.Name, "", Hints{})
+	findings := slices.Concat(repairFindings(&ticket), o.checkFindings(n.Name), linkFindings(n, why))
+	var b Brief
+	for _, f := range findings {
+		repeats := func(known Finding) bool {
+			return known.Reason == f.Reason && known.Source == f.Source && (len(f.Parts) == 0 || slices.Equal(known.Parts, f.Parts))
+		}
+		if !slices.ContainsFunc(b.Findings, repeats) {
+			b.Findings = append(b.Findings, f)
+		}
+	}
+	cause := o.rootReason(n)
+	if i := slices.IndexFunc(b.Findings, func(f Finding) bool { return f.Reason == cause }); i > 0 {
+		b.Findings = slices.Concat(b.Findings[i:i+1], b.Findings[:i], b.Findings[i+1:])
+	}
+	b.Progress = o.progress(n, why, &ticket)
+	return b
+}
+
+// rootReason returns the reason of a node's state or, if a rule taints the node, that of the fault that fails the rule.
+func (o *Objects) rootReason(n *Node) string {
+	if rule, tainted := strings.CutPrefix(n.Source, "rule/"); tainted {
+		if c := faultyCondition(find(o.Rules, rule), find(o.Nodes, n.Name)); c != nil {
+			return c.Reason
+		}
+	}
+	return n.Reason
+}
+
+// repairFindings returns the faults that a repair or a quarantine is for. The node need not report them now.
+func repairFindings(t *Ticket) (findings []Finding) {
+	if t.Current == nil { // the ticket is about an earlier Node of this name
+		return nil
+	}
+	checks := slices.Clone(t.Current.Checks)
+	faults := t.OpenFaults
+	for i := range t.Faults {
+		in := &t.Faults[i]
+		checks = append(checks, in.Checks...)
+		if m := in.Maintenance; m != nil && m.Open && !m.Quarantines() {
+			faults = append(faults, OpenFault{in.Reason, in.Parts, subjectsOf(in.Checks)})
+		}
+	}
+	for _, f := range faults {
+		reports := func(c fettlev1alpha1.HostCheck) bool {
+			another := slices.ContainsFunc(c.Subjects, func(subject string) bool { return !slices.Contains(f.Subjects, subject) })
+			return c.Reason == f.Reason && !another
+		}
+		check := fettlev1alpha1.HostCheck{Reason: f.Reason}
+		if i := slices.IndexFunc(checks, reports); i >= 0 {
+			check = checks[i]
+		}
+		findings = append(findings, checkFinding(&check, f.Parts))
+	}
+	return findings
+}
+
+// checkFindings returns the checks that do not pass now.
+func (o *Objects) checkFindings(node string) (findings []Finding) {
+	health := o.healthOf(node)
+	if !health.Reporting {
+		return nil
+	}
+	for _, c := range health.Checks {
+		findings = append(findings, checkFinding(&c, parts.Named(health.Hardware(), c.Subjects)))
+	}
+	return findings
+}
+
+var mildChecks = map[string]Verdict{"degraded": Degraded, "unknown": Unknown}
+
+func checkFinding(c *fettlev1alpha1.HostCheck, faulty []fettlev1alpha1.Part) Finding {
+	f := Finding{
+		Verdict: cmp.Or(mildChecks[c.Status], Unhealthy), Reason: c.Reason, Source: labelled("check", c.Check),
+		Message: withoutCommands(c.Message), Since: c.Since.Time,
+	}
+	for _, p := range faulty {
+		place := joinNonEmpty(", ", p.Model, p.Name, p.Address, labelled("slot", p.Slot))
+		f.Parts = append(f.Parts, Fact{parts.Noun(p.Kind), joinNonEmpty("\n", place, cmp.Or(labelled("serial", p.Serial), p.UUID))})
+	}
+	return f
+}
+
+func joinNonEmpty(separator string, texts ...string) string {
+	return strings.Join(slices.DeleteFunc(texts, func(text string) bool { return text == "" }), separator)
+}
+
+// labelled returns "slot 5", or "" for an empty value.
+func labelled(label, value string) string {
+	if value == "" {
+		return ""
+	}
+	return label + " " + value
+}
+
+// linkFindings returns the causes other than checks.
+func linkFindings(n *Node, why *Explanation) (findings []Finding) {
+	if n.Downtime != nil { // the node is down as planned
+		return nil
+	}
+	for _, l := range why.Chain {
+		f := Finding{Verdict: n.Verdict, Reason: cmp.Or(l.Reason, n.Reason), Source: joinNonEmpty(" ", l.Kind, l.Name), Message: l.Text}
+		switch {
+		case l.causes(n):
+			f.Reason = n.Reason
+		case l.Kind == "kubelet":
+			f.Verdict = NotReady
+		case l.Kind == "agent" && n.silent:
+			f.Verdict = Silent
+		case l.Kind == "agent", l.Kind == "warning":
+			f.Verdict = Degraded
+		case l.Kind == "condition" && n.Verdict == Healthy: // no rule has tainted the node for it
+			f.Verdict = Degraded
+			f.Reason = cmp.Or(l.Reason, l.Name)
+		default:
+			continue
+		}
+		findings = append(findings, f)
+	}
+	return findings
+}
+
+// causes reports whether a link other than a check is the source of a node's problem.
+func (l *Link) causes(n *Node) bool {
+	switch l.Kind {
+	case "downtime", "kubelet", "agent":
+		return l.Reason == n.Reason
+	case "rollout":
+		return n.Verdict == Failed && n.Source == "nodewright/"+l.Name
+	case "rule":
+		return n.Source == "rule/"+l.Name
+	case "taint":
+		return n.Verdict == Held && n.Reason != reasonRuleNotMet && slices.Contains(n.Taints, l.Name)
+	case "maintenance": // only the Node shows the quarantine
+		return n.Verdict == Quarantined && n.SafeToSwitchOff.Status == ""
+	}
+	return false
+}
+
+func (o *Objects) progress(n *Node, why *Explanation, t *Ticket) (facts []Fact) {
+	add := func(label, text string) {
+		if text != "" {
+			facts = append(facts, Fact{label, text})
+		}
+	}
+	first := func(kind string) string {
+		if i := slices.IndexFunc(why.Chain, func(l Link) bool { return l.Kind == kind }); i >= 0 {
+			return joinNonEmpty(": ", why.Chain[i].Name, why.Chain[i].Text)
+		}
+		return ""
+	}
+	add("Controller", first("controller"))
+	open := Where(o.HistoryOf(n.Name), IsOpen)
+	switch {
+	case len(open) > 0:
+		current := max(slices.IndexFunc(open, func(m *fettlev1alpha1.Maintenance) bool { return m.Name == n.Maintenance }), 0)
+		m := SummarizeMaintenance(open[current])
+		if m.Policy == "" {
+			add("Request", joinNonEmpty("\n", describeProgress(&m), m.Reason))
+		} else {
+			add("Repair", describeProgress(&m))
+		}
+		add("Waits for", t.WaitsFor)
+		if m.WaitingFor != "" {
+			add("Delay", cmp.Or(withoutCommands(m.Detail()), m.WaitingFor))
+		}
+	case n.Verdict == Updating, n.Verdict == Healthy:
+		add("Rollout", first("rollout"))
+		add("Waits for", first(waitsFor))
+	case n.Verdict == Cordoned, n.Verdict == InMaintenance:
+		add("Cordon", first("cordon"))
+	}
+	if n.Downtime != nil {
+		add("Downtime", first("downtime"))
+	}
+	add("Policy", first("repair"))
+	add("Parts", first("parts"))
+	add("Release", first("release"))
+	if n.SafeToSwitchOff.Status != "" {
+		add("Power", t.SafeToSwitchOff.Message)
+	}
+	return facts
+}
+
+// describeProgress returns the phase of a Maintenance and the state of each step that it has tried.
+func describeProgress(m *Maintenance) string {
+	var states []string
+	if !m.Quarantines() { // the state of the node has that
+		states = append(states, cmp.Or(string(m.Phase), "Pending"))
+	}
+	for _, a := range m.Attempts {
+		if a.Action != fettlev1alpha1.StepQuarantine {
+			states = append(states, string(a.Action)+": "+AttemptState(&a))
+		}
+	}
+	return strings.Join(states, "; ")
+}
+
+// FailingConditions returns the types of a node's conditions that report a fault, or that fail a rule.
+func (o *Objects) FailingConditions(node *corev1.Node) (failing []corev1.NodeConditionType) {
+	rules := o.evaluateRules(node)
+	for _, c := range node.Status.Conditions {
+		notReady := c.Type == corev1.NodeReady && c.Status != corev1.ConditionTrue
+		ofFailedWork := c.Type == fettlev1alpha1.ConditionQuarantined || strings.HasSuffix(string(c.Type), erroringSuffix)
+		stopped := notReady || ofFailedWork && c.Status == corev1.ConditionTrue
+		if stopped || reportsFault(&c) || failsRule(&c, rules) {
+			failing = append(failing, c.Type)
+		}
+	}
+	return failing
+}
