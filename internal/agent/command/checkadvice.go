@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/agent/config"
 	"github.com/fettle-dev/fettle/internal/decide/parts"
 	"github.com/fettle-dev/fettle/internal/health"
@@ -50,7 +49,7 @@ func (p checkReport) adviceTables() string {
 		field("Fault", c.Reason+" ("+c.Verdict+")")
 		named := parts.Named(p.hardware, c.Subjects)
 		for _, part := range named {
-			field("Part", parts.Noun(part.Kind)+" "+part.Address, part.Name, slotOf(part), "serial "+cmp.Or(part.Serial, "unknown"))
+			field("Part", parts.Place(part), "serial "+cmp.Or(part.Serial, "unknown"))
 			field("Model", part.Model)
 		}
 		if len(named) == 0 {
@@ -63,5 +62,3 @@ func (p checkReport) adviceTables() string {
 
 // oneLine keeps the text of a recording from passing for another field.
 func oneLine(s string) string { return strings.Join(strings.Fields(s), " ") }
-
-func slotOf(part fettlev1alpha1.Part) string { return choose(part.Slot == "", "", "slot "+part.Slot) }

@@ -92,6 +92,18 @@ func Present(hardware *fettlev1alpha1.HostHardware) []fettlev1alpha1.Part {
 	return slices.DeleteFunc(Of(hardware), func(p fettlev1alpha1.Part) bool { return p.State != "" || ID(p) == "" })
 }
 
+// Place tells a technician where a part is, such as "RDMA card 0000:82:00.0, mlx5_2, slot 11".
+func Place(p fettlev1alpha1.Part) string {
+	place := Noun(p.Kind) + " " + p.Address
+	if p.Name != "" {
+		place += ", " + p.Name
+	}
+	if p.Slot != "" {
+		place += ", slot " + p.Slot
+	}
+	return place
+}
+
 // Noun returns a kind as a word in a sentence.
 func Noun(kind fettlev1alpha1.PartKind) string {
 	switch kind {

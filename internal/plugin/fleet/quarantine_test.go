@@ -242,3 +242,14 @@ func TestNextRepair(t *testing.T) {
 		inOrder(t, cluster(t, inQuarantine(change)...).NextRepair("a", hints), want...)
 	}
 }
+
+func TestWhyNamesThePartOfACheck(t *testing.T) {
+	for message, want := range map[string]string{
+		"it is gone":                "it is gone (0000:10:00.0)\nGPU 0000:10:00.0, serial GPU-NOW",
+		"GPU 0000:10:00.0: is gone": "is gone\nGPU 0000:10:00.0, serial GPU-NOW",
+	} {
+		o := cluster(t, withHardware, gpuLost, namesGPU, `hosts: [{status: {health: {checks: [{message: "`+message+`"}]}}}]`)
+		why, _ := o.WhyNode("a", hints)
+		inOrder(t, why.Chain[0].Text, want)
+	}
+}

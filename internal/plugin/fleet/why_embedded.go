@@ -82,7 +82,7 @@ func (e *nodeExplainer) adviseOnCheck(c *fettlev1alpha1.HostCheck) {
 func (e *nodeExplainer) offerOnHost(r rank, purpose string, args ...string) {
 	command := e.agentCommand(args...)
 	if command == "" {
-		purpose += " (in the agent's pod: " + shellLine("nodeagent", args) + ")"
+		purpose += " in the agent's pod: " + shellLine("nodeagent", args)
 	}
 	e.offer(r, purpose, command)
 }

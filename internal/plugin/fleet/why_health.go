@@ -9,6 +9,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/breaker"
+	"github.com/fettle-dev/fettle/internal/decide/parts"
 )
 
 // explainDowntime names the work that has taken the node down.
@@ -128,12 +129,25 @@ func (e *nodeExplainer) explainChecks() {
 		return
 	}
 	for _, c := range e.host.Status.Health.Checks {
-		e.link("check", c.Check, c.Reason, "%s%s%s%s", c.Status, e.since(c.Since.Time), detail(c.Message), inBrackets(c.Subjects))
+		e.link("check", c.Check, c.Reason, "%s%s%s%s", c.Status, e.since(c.Since.Time), detail(c.Message), e.describeSubjects(&c))
 		e.adviseOnCheck(&c)
 	}
 	if len(e.host.Status.Health.Checks) == 0 {
 		e.offerAgentStatus()
 	}
+}
+
+// describeSubjects returns the subjects that the message of a check leaves out, and a line for each of its parts.
+func (e *nodeExplainer) describeSubjects(c *fettlev1alpha1.HostCheck) string {
+	words := strings.Fields(withoutCommands(c.Message))
+	isMentioned := func(subject string) bool {
+		return slices.ContainsFunc(words, func(word string) bool { return strings.TrimRight(word, ":,;") == subject })
+	}
+	lines := []string{inBrackets(slices.DeleteFunc(slices.Clone(c.Subjects), isMentioned))}
+	for _, p := range parts.Named(e.host.Status.Hardware, c.Subjects) {
+		lines = append(lines, joinNonEmpty(", ", parts.Place(p), labelled("serial", p.Serial)))
+	}
+	return strings.Join(lines, "\n")
 }
 
 // pressureConditions are the conditions for which Kubernetes taints a node while they are True.

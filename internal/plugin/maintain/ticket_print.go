@@ -163,7 +163,7 @@ func (p ticketPrinter) printFault(in *fleet.Incident) {
 }
 
 func (p ticketPrinter) printPart(part fettlev1alpha1.Part) {
-	p.field("Part", commaList(parts.Noun(part.Kind)+" "+part.Address, part.Name, prefixed("slot ", part.Slot), strings.ToLower(string(part.State))))
+	p.field("Part", commaList(parts.Place(part), strings.ToLower(string(part.State))))
 	p.field("  Model", commaList(part.Model, prefixed("part number ", part.PartNumber), prefixed("firmware ", part.Firmware)))
 	p.field("  Serial", cmp.Or(part.Serial, "unknown"))
 	p.field("  UUID", part.UUID)
