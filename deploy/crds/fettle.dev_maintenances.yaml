@@ -326,9 +326,9 @@ spec:
                     one action.
                   properties:
                     external:
-                      description: external asks a medik8s remediator, for example
-                        to power cycle the node. The node is drained only if it is
-                        Ready.
+                      description: |-
+                        external asks a medik8s remediator, for example to power cycle the node. The node is drained first, unless neither
+                        its kubelet nor its agent reports.
                       properties:
                         template:
                           description: template is the remediator's template. Its

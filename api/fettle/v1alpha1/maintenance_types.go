@@ -138,7 +138,8 @@ type MaintenanceStep struct {
 	// reboot drains the node and reboots it.
 	// +optional
 	Reboot *EmptyStep `json:"reboot,omitempty"`
-	// external asks a medik8s remediator, for example to power cycle the node. The node is drained only if it is Ready.
+	// external asks a medik8s remediator, for example to power cycle the node. The node is drained first, unless neither
+	// its kubelet nor its agent reports.
 	// +optional
 	External *ExternalStep `json:"external,omitempty"`
 	// replace drains the node and deletes its Node, so that Karpenter replaces the instance. It fails before the drain if Karpenter
