@@ -48,8 +48,7 @@ bin/nvmlprobe:
 # The verdicts 1 (unhealthy) and 2 (unknown) describe this host, and are no failures of the target.
 .PHONY: run
 run: ## Build, then check this host once with bin/nodeagent check.
-	@echo 'Compiling bin/nodeagent. The first time takes a few minutes.' >&2
-	@$(MAKE) --silent bin/nodeagent
+	@tools/progress "Building the agent, which takes a few minutes the first time" $(MAKE) --silent bin/nodeagent
 	@bin/nodeagent check || (($$? <= 2))
 	@printf '\n%s\n  %s\n' 'That was this host. Next, see a fault on a simulated GPU server:' \
 		'bin/nodeagent check --replay examples/recordings/gpu-memory.json'
@@ -67,8 +66,20 @@ example: bin/tools/image ## Build the example package image without a container 
 controlplane: ## Build or find the Kubernetes binaries for the tests, and print their directory as the last line.
 	@go run ./test/controlplane/cmd/controlplane
 
-.PHONY: demo
-demo: $(PROGRAMS:%=bin/%) example controlplane ## Show a node that fails, is tainted and recovers, a rollout that halts, and a repair. Needs root on Debian. HOLD=true keeps the cluster and its registry.
+GET_KUBERNETES = $(if $(shell command -v micromamba),Downloading Kubernetes and compiling etcd,Compiling Kubernetes and etcd; micromamba would download Kubernetes instead)
+.PHONY: demo bin/fettle-demo
+demo: ## Show faults, repairs, a ticket and a rollback on simulated GPU nodes. Needs no root. HOLD=true keeps the cluster.
+	$(if $(filter-out true false,$(HOLD)),$(error HOLD must be true or false, not "$(HOLD)"))
+	@echo "The first run takes minutes for each of these steps. Later runs use a cache."
+	@tools/progress "[1/3] Building the controller" $(MAKE) --silent bin/controller
+	@tools/progress "[2/3] Building the kubectl plugin and the simulated nodes" $(MAKE) --silent bin/kubectl-fettle bin/fettle-demo
+	@tools/progress "[3/3] $(GET_KUBERNETES)" $(MAKE) --silent controlplane >/dev/null
+	@exec bin/fettle-demo play --hold=$(or $(HOLD),false)
+bin/fettle-demo:
+	go build -ldflags='-s -w' -o $@ ./test/demo
+
+.PHONY: demo-reboots
+demo-reboots: $(PROGRAMS:%=bin/%) example controlplane ## Show real agents, packages and reboots on three systemd containers. Needs root on Debian. HOLD=true keeps the cluster and its registry.
 	@tools/prepare demo
 	@go run ./test/e2e/demo --hold=$(or $(HOLD),false)
 

@@ -1,141 +1,143 @@
 package e2e
 
 import (
-	"bufio"
-	"os"
+	"net/http"
+	"net/http/cookiejar"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"strings"
-	"syscall"
 	"testing"
 
-	"github.com/fettle-dev/fettle/test/controlplane"
-	"github.com/fettle-dev/fettle/test/programs"
 	"github.com/fettle-dev/fettle/test/tier"
 )
 
-// TestDemo runs `make demo` twice: once to completion, and once interrupted by Ctrl-C.
 func TestDemo(t *testing.T) {
+	t.Parallel()
+	tier.Integration(t)
+	t.Run("plays the README and lets the user cause a fault", func(t *testing.T) {
+		t.Parallel()
+		demo := startDemo(t, withoutPrivileges, "demo", "HOLD=true")
+		out := demo.readUntil("The faults are:")
+		assertPageShows(t, "README.md", out)
+		assertInOrder(t, out,
+			"Simulated:", "48 of 48 take pods", "reboot: Succeeded", "default/train-gpu-b5", "$ kubectl fettle ticket gpu-b5",
+			"Node gpu-b5 is in service", "SIM-1311   SIM-9001", "gpu-driver is halted", "rolled back to revision 1",
+			"16 of 16 nodes complete", "48 of 48 take pods", "Nothing needs a person")
+		assertServes(t, regexp.MustCompile(`http://127\S+`).FindString(out))
+
+		export := regexp.MustCompile(`export KUBECONFIG=.*`).FindString(out)
+		terminal := func(commands string, want ...string) {
+			t.Helper()
+			cmd := exec.CommandContext(t.Context(), "timeout", "5m", "bash", "-euc", export+"\n"+commands)
+			cmd.Env = append(cmd.Environ(), "HOME="+t.TempDir())
+			out, err := cmd.CombinedOutput()
+			if err != nil {
+				t.Fatalf("%s: %v\n%s", commands, err, out)
+			}
+			assertInOrder(t, string(out), want...)
+		}
+		tutorial := codeBlocks(t, "docs/getting-started.md", "sh")
+		terminal(tutorial[0], "Fault: RowRemapFailed", "SIM-1807")
+		terminal("kubectl wait node/gpu-c2 --for=condition=repair.fettle.dev/Quarantined --timeout=5m") // the user reads the ticket
+		terminal(tutorial[1], "Node gpu-c2 is in service", "SIM-1807   SIM-9002")
+		terminal("! fettle-demo break gpu-z9 fan", "gpu-a1 to gpu-f8")
+		terminal("! fettle-demo break gpu-a1 flood", "the faults are")
+		terminal("! fettle-demo fix gpu-a1", "has no faulty part")
+		terminal("! KUBECONFIG=$HOME/config fettle-demo fix gpu-a1", "not that of a running demo")
+
+		demo.interrupt()
+		demo.readUntil("has stopped its processes")
+		demo.finish()
+	})
+
+	t.Run("cleans up after Ctrl-C during its start", func(t *testing.T) {
+		t.Parallel()
+		demo := startDemo(t, withoutPrivileges, "demo")
+		demo.readUntil("Adding the nodes")
+		demo.interrupt()
+		demo.readUntil("has stopped its processes")
+		demo.finish()
+	})
+}
+
+func TestDemoWithReboots(t *testing.T) {
 	t.Parallel()
 	tier.Root(t)
 	t.Run("runs all steps", func(t *testing.T) {
 		t.Parallel()
-		dir := demoTempDir(t)
-		out, code := runDemo(t, dir, "")
+		out, code := startDemo(t, nil, "demo-reboots").finish()
 		if code != 0 {
-			t.Fatalf("exit status %d\n%s", code, out)
+			t.Fatalf("exit status %d", code)
 		}
-		t.Log(out)
-		rest := out
-		for _, step := range []string{
+		assertInOrder(t, out,
 			"all nodes are healthy", "breaking /etc/cni/net.d/10-bridge.conflist on rack1-b", "its agent reported the fault",
 			"CNIConfigInvalid", "readiness.k8s.io/network=pending:NoSchedule", "repairing it", "the taint is removed",
 			"rolling out package hello", "was cordoned and rebooted, and passed the health gate", "stays cordoned; the rollout is halted before",
 			"repairing it", "is schedulable again", "$ kubectl fettle retry hello", "all nodes are complete",
-			"stopping containerd on rack2-a", "waits for approval", "$ kubectl fettle repairs approve rack2-a", "the agent restarted containerd", "restartUnits: Succeeded",
-		} {
-			_, after, found := strings.Cut(rest, step)
-			if !found {
-				t.Fatalf("%q is missing or out of order in\n%s", step, out)
-			}
-			rest = after
-		}
-		assertTutorialShows(t, out)
-		if left := leftovers(t, dir); len(left) > 0 {
-			t.Errorf("left behind: %v", left)
-		}
+			"stopping containerd on rack2-a", "waits for approval", "$ kubectl fettle repairs approve rack2-a", "the agent restarted containerd", "restartUnits: Succeeded")
+		assertPageShows(t, "docs/host-changes.md", out)
 	})
 
 	t.Run("cleans up after Ctrl-C", func(t *testing.T) {
 		tier.Full(t)
 		t.Parallel()
-		dir := demoTempDir(t)
-		out, code := runDemo(t, dir, "breaking /etc/cni/net.d/10-bridge.conflist")
-		if code == 0 || !strings.Contains(out, "everything is cleaned up") {
-			t.Fatalf("exit status %d\n%s", code, out)
-		}
-		if left := leftovers(t, dir); len(left) > 0 {
-			t.Errorf("left behind: %v", left)
+		demo := startDemo(t, nil, "demo-reboots")
+		demo.readUntil("breaking /etc/cni/net.d/10-bridge.conflist")
+		demo.interrupt()
+		demo.readUntil("everything is cleaned up")
+		if _, code := demo.finish(); code == 0 {
+			t.Error("exit status 0")
 		}
 	})
 }
 
-// assertTutorialShows checks that the demo printed the lines of the tutorial's console blocks, in order. "..." ends a shortened
-// line. Ages and generated names differ between runs, and so does the order of the nodes in the rollout.
-func assertTutorialShows(t *testing.T, out string) {
+func assertInOrder(t *testing.T, out string, want ...string) {
 	t.Helper()
-	varying := regexp.MustCompile(`\b([0-9]+[ms])+\b|rack[0-9]-[a-z](-[0-9a-f]{8})?`)
+	rest := out
+	for _, text := range want {
+		var found bool
+		if _, rest, found = strings.Cut(rest, text); !found {
+			t.Fatalf("%q is missing or out of order in\n%s", text, out)
+		}
+	}
+}
+
+// assertPageShows checks that a demo printed the lines of a page's console blocks, in order. "..." ends a shortened
+// line. Ages and generated names differ between runs, and so does the order of the machines in a rollout.
+func assertPageShows(t *testing.T, page, out string) {
+	t.Helper()
+	varying := regexp.MustCompile(`\b([0-9]+[ms])+\b|rack[0-9]-[a-z]|-[0-9a-f]{8}\b`)
 	normalize := func(text string) string {
 		return strings.Join(strings.Fields(varying.ReplaceAllString(text, "X")), " ")
 	}
-	blocks := regexp.MustCompile("(?s)```console\n(.*?)```").FindAllStringSubmatch(readTutorials(t), -1)
+	var shown []string
+	for line := range strings.Lines(strings.Join(codeBlocks(t, page, "console"), "")) {
+		shown = append(shown, strings.TrimSuffix(normalize(line), "..."))
+	}
+	assertInOrder(t, normalize(out), shown...)
+}
+
+func codeBlocks(t *testing.T, page, language string) (blocks []string) {
+	t.Helper()
+	for _, match := range regexp.MustCompile("(?s)```"+language+"\n(.*?)```").FindAllStringSubmatch(readPage(t, page), -1) {
+		blocks = append(blocks, match[1])
+	}
 	if len(blocks) == 0 {
-		t.Fatal("the tutorial shows no output of the demo")
+		t.Fatalf("%s has no %s block", page, language)
 	}
-	rest := normalize(out)
-	for _, block := range blocks {
-		for line := range strings.Lines(block[1]) {
-			var found bool
-			if _, rest, found = strings.Cut(rest, strings.TrimSuffix(normalize(line), "...")); !found {
-				t.Fatalf("the tutorial's line %q is missing or out of order", line)
-			}
-		}
-	}
+	return blocks
 }
 
-// demoTempDir creates a directory for the demo's temporary files. Its path is short because socket paths have a length
-// limit.
-func demoTempDir(t *testing.T) string {
+func assertServes(t *testing.T, link string) {
 	t.Helper()
-	dir, err := os.MkdirTemp("", "demo-")
+	request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, link, nil)
 	must(t, err)
-	t.Cleanup(func() { _ = os.RemoveAll(dir) })
-	return dir
-}
-
-// runDemo runs `make demo` with dir as TMPDIR. If stopAt is set, it sends SIGINT once the demo has printed that text.
-func runDemo(t *testing.T, dir, stopAt string) (out string, code int) {
-	t.Helper()
-	root, err := controlplane.RepoRoot()
+	cookies, err := cookiejar.New(nil)
 	must(t, err)
-	cmd := exec.CommandContext(t.Context(), "make", "demo")
-	cmd.Dir = root
-	cmd.Env = append(programs.WithoutMake(os.Environ()), "TMPDIR="+dir)
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	read, write, err := os.Pipe()
+	response, err := (&http.Client{Jar: cookies}).Do(request)
 	must(t, err)
-	cmd.Stdout, cmd.Stderr = write, write
-	must(t, cmd.Start())
-	must(t, write.Close())
-	t.Cleanup(func() { _ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) })
-	var all strings.Builder
-	lines := bufio.NewScanner(read)
-	for lines.Scan() {
-		all.WriteString(lines.Text() + "\n")
-		if stopAt != "" && strings.Contains(lines.Text(), stopAt) {
-			if len(leftovers(t, dir)) == 0 {
-				t.Errorf("the running demo has no temporary files in %s", dir)
-			}
-			must(t, syscall.Kill(-cmd.Process.Pid, syscall.SIGINT))
-			stopAt = ""
-		}
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		t.Errorf("%s: %s", link, response.Status)
 	}
-	if err := lines.Err(); err != nil {
-		t.Fatal(err)
-	}
-	_ = cmd.Wait() // the exit status is read below
-	return all.String(), cmd.ProcessState.ExitCode()
-}
-
-// leftovers returns the directories of running control planes and machines.
-func leftovers(t *testing.T, dir string) []string {
-	t.Helper()
-	var all []string
-	for _, kind := range []string{"controlplane", "machine"} {
-		found, err := filepath.Glob(filepath.Join(dir, "fettle-"+kind+"-[0-9]*"))
-		must(t, err)
-		all = append(all, found...)
-	}
-	return all
 }

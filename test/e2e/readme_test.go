@@ -23,10 +23,8 @@ func TestReadme(t *testing.T) {
 	tier.Root(t)
 	root, err := controlplane.RepoRoot()
 	must(t, err)
-	text, err := os.ReadFile(filepath.Join(root, "README.md"))
-	must(t, err)
-	text = append(text, readTutorials(t)...)
-	commands, config := readReadme(string(text))
+	text := readPage(t, "README.md") + readPage(t, "docs/getting-started.md") + readPage(t, "docs/host-changes.md")
+	commands, config := readReadme(text)
 	if len(commands) < 8 {
 		t.Fatalf("found only %d commands: %v", len(commands), commands)
 	}
@@ -34,18 +32,11 @@ func TestReadme(t *testing.T) {
 	work := t.TempDir()
 	etc := filepath.Join(work, "etc")
 
-	// These are the only two differences between a reader's host and the test host.
-	here := strings.NewReplacer(
-		"https://github.com/fettle-dev/fettle", root+" fettle",
-		"/etc/fettle", etc,
-	)
-	dir := work
+	dir := filepath.Join(work, "fettle")
+	must(t, exec.CommandContext(t.Context(), "git", "clone", root, dir).Run())
 	var host *machines.Machine
 	for _, command := range commands {
-		if command == "make run" { // its output format is checked below
-			continue
-		}
-		if strings.HasPrefix(command, "helm ") { // test/e2e/cluster runs it on real nodes
+		if strings.Contains(command, "$REGISTRY") || strings.HasSuffix(command, "status --wait") { // test/e2e/cluster runs these on real nodes
 			continue
 		}
 		if changesHost(command) && host == nil {
@@ -60,53 +51,46 @@ func TestReadme(t *testing.T) {
 			switch {
 			case changesHost(command):
 				out, err = host.Exec(t.Context(), "bash", "-euc", "cd /srv/fettle; "+command)
+			case strings.Contains(command, "--replay"): // the recorded host is unhealthy
+				out, err = shell(t.Context(), c, dir, "status=0; "+command+" || status=$?; ((status == 1))")
 			default:
-				out, err = shell(t.Context(), c, dir, here.Replace(command))
+				out, err = shell(t.Context(), c, dir, strings.ReplaceAll(command, "/etc/fettle", etc))
 			}
 			if err != nil {
 				t.Fatalf("%v\n%s", err, out)
 			}
 			t.Log(out)
-			if changesHost(command) {
-				assertOutputMatches(t, out, documentedOutput(string(text), command))
+			assertOutputMatches(t, out, documentedOutput(text, command))
+			if command == "make run" {
+				assertHostWasChecked(t, out)
 			}
 		})
-		if strings.HasPrefix(command, "git clone") {
-			dir = filepath.Join(work, "fettle")
-		}
 	}
-
-	t.Run("make run", func(t *testing.T) {
-		out, err := shell(t.Context(), c, dir, "make run")
-		if err != nil {
-			t.Fatalf("%v\n%s", err, out)
-		}
-		for _, column := range []string{"CHECK", "CONDITION", "VERDICT", "REASON", "MESSAGE"} {
-			if !strings.Contains(out, column) {
-				t.Errorf("no column %s in\n%s", column, out)
-			}
-		}
-		for _, check := range []string{"interfaces", "root-filesystem", "agent-config"} {
-			if !strings.Contains(out, "\n"+check) {
-				t.Errorf("no %q in\n%s", check, out)
-			}
-		}
-		if !strings.Contains(out, "\nhealthy: ") && !strings.Contains(out, "\ndegraded: ") {
-			t.Errorf("no summary in\n%s", out)
-		}
-	})
 }
 
-// readTutorials returns the text of the tutorials, in reading order.
-func readTutorials(t *testing.T) string {
+func assertHostWasChecked(t *testing.T, out string) {
 	t.Helper()
-	var text strings.Builder
-	for _, name := range []string{"getting-started.md", "host-changes.md"} {
-		page, err := os.ReadFile(filepath.Join("../../docs", name))
-		must(t, err)
-		text.Write(page)
+	for _, column := range []string{"CHECK", "CONDITION", "VERDICT", "REASON", "MESSAGE"} {
+		if !strings.Contains(out, column) {
+			t.Errorf("no column %s in\n%s", column, out)
+		}
 	}
-	return text.String()
+	for _, check := range []string{"interfaces", "root-filesystem", "agent-config"} {
+		if !strings.Contains(out, "\n"+check) {
+			t.Errorf("no %q in\n%s", check, out)
+		}
+	}
+	if !strings.Contains(out, "\nhealthy: ") && !strings.Contains(out, "\ndegraded: ") {
+		t.Errorf("no summary in\n%s", out)
+	}
+}
+
+// readPage returns the text of a file, whose path is relative to the repository.
+func readPage(t *testing.T, path string) string {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join("../..", path))
+	must(t, err)
+	return string(text)
 }
 
 // changesHost reports whether the command changes the host or reads the result of such a change.
@@ -123,7 +107,9 @@ func documentedOutput(text, command string) (lines []string) {
 		if !isCode || strings.HasPrefix(code, "$ ") {
 			return lines
 		}
-		lines = append(lines, code)
+		if code != "..." {
+			lines = append(lines, code)
+		}
 	}
 	return lines
 }
@@ -158,9 +144,7 @@ func TestPlainInstallAndUninstall(t *testing.T) {
 	must(t, err)
 	var commands []string
 	for _, page := range []string{"docs/install/manifests.md", "docs/install/uninstall.md"} {
-		text, err := os.ReadFile(filepath.Join(root, page))
-		must(t, err)
-		found, _ := readReadme(string(text))
+		found, _ := readReadme(readPage(t, page))
 		commands = append(commands, found...)
 	}
 	if len(commands) < 6 {

@@ -117,7 +117,8 @@ func (c cluster) install() {
 	printed := lines[len(lines)-1]
 	readme, err := os.ReadFile(c.Path("README.md"))
 	c.must(err)
-	if command, _, _ := strings.Cut(printed, " --set image.registry="); !strings.Contains(string(readme), "$ "+command+"\n") {
+	expand := strings.NewReplacer("$REGISTRY", realnodes.Registry+"/team", "$(packaging/version)", strings.TrimSpace(c.run("packaging/version")))
+	if !strings.Contains(expand.Replace(string(readme)), "$ "+printed+"\n") {
 		c.t.Errorf("make push prints another command than the README shows: %s", printed)
 	}
 	c.run(printed)

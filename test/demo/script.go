@@ -1,0 +1,84 @@
+package main
+
+import (
+	"fmt"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/planner"
+)
+
+var introduction = fmt.Sprintf(`
+Real:       etcd, the API server, kubectl, and Fettle's controller and plugin.
+Simulated:  %d nodes in %d racks, with their agents, GPUs, jobs, packages and
+            reboots. The command fettle-demo breaks and replaces their parts.
+Settings:   the shipped rules and policies, turned on, with Jobs protected.
+            Their waits take seconds instead of minutes, and more repairs may
+            start in an hour. A default install only reports.
+
+`, nodeCount, racks)
+
+func (c *cluster) script() []step {
+	return []step{
+		say("The fleet is healthy. Racks a to d run training jobs."),
+		c.show("kubectl fettle status --wait"),
+
+		say("1 of 4: A GPU falls off the bus."),
+		c.show("fettle-demo break gpu-a3 gpu"),
+		c.await("the taint", c.nodeIs("gpu-a3", isTainted)),
+		c.await("the repair to start", c.repairIs("gpu-a3", hasStarted)),
+		c.show("kubectl fettle why gpu-a3"),
+		say("Fettle drains the node, reboots it, and checks that the GPU is back."),
+		do(func() { c.jobs.mayStop.Store(true) }),
+		c.show("kubectl fettle wait gpu-a3"),
+		c.await("the repair", c.repairIs("gpu-a3", hasSucceeded)),
+		c.show("kubectl fettle history gpu-a3"),
+
+		say("2 of 4: An InfiniBand link fails. The node takes no new job, but the one", "that runs may finish."),
+		c.show("fettle-demo break gpu-b5 link"),
+		c.await("the taint", c.nodeIs("gpu-b5", isTainted)),
+		c.show("kubectl fettle hosts --by reason"),
+		say("The repair starts when the link has stayed down for a while."),
+		c.await("the repair to wait for the job", c.repairIs("gpu-b5", waitsForJob)),
+		c.show("kubectl fettle why gpu-b5"),
+		say("The job finishes. A reboot does not bring the link back, so Fettle", "quarantines the node and writes the ticket."),
+		do(func() { c.jobs.mayFinish.Store(true) }),
+		c.await("the quarantine", c.repairIs("gpu-b5", isSafeToSwitchOff)),
+		c.show("kubectl fettle ticket gpu-b5"),
+
+		say("3 of 4: The technician replaces the card. Fettle notices the new serial", "number, verifies the node and returns it to service."),
+		c.show("fettle-demo fix gpu-b5"),
+		c.await("the release", c.repairIs("gpu-b5", isReleased)),
+		c.show("kubectl fettle wait gpu-b5"),
+		c.show("kubectl fettle history gpu-b5"),
+
+		say("4 of 4: A new driver goes to the inference racks, and does not load after", "the reboot. The first nodes fail the health gate, and the rollout halts."),
+		c.show("kubectl apply -f " + badDriverFile),
+		c.await("the halt", c.rolloutIs("Halted")),
+		c.show("kubectl fettle why nodewright/" + driverName),
+		say("A rollback repairs those nodes."),
+		c.show("kubectl fettle rollback " + driverName + " --yes"),
+		c.show("kubectl fettle rollout status " + driverName + " --watch"),
+
+		c.await("the budget", c.budgetIsFree),
+		say("All nodes are back in service."),
+		c.show("kubectl fettle status --wait"),
+	}
+}
+
+func hasStarted(s fettlev1alpha1.MaintenanceStatus) bool { return s.StartTime != nil }
+
+func hasSucceeded(s fettlev1alpha1.MaintenanceStatus) bool {
+	return s.Phase == fettlev1alpha1.MaintenanceSucceeded
+}
+
+func isReleased(s fettlev1alpha1.MaintenanceStatus) bool { return s.ReleaseTime != nil }
+
+func waitsForJob(s fettlev1alpha1.MaintenanceStatus) bool {
+	return s.WaitingFor != nil && s.WaitingFor.Reason == planner.NonInterruptPodsRunning
+}
+
+func isSafeToSwitchOff(s fettlev1alpha1.MaintenanceStatus) bool {
+	return meta.IsStatusConditionTrue(s.Conditions, fettlev1alpha1.MaintenanceSafeToSwitchOff)
+}
