@@ -16,6 +16,7 @@ Cause a fault in another terminal, and then be the technician:
 
     export KUBECONFIG=%s PATH=%s:"$PATH"
     fettle-demo break gpu-c2 memory
+    kubectl wait node/gpu-c2 --for=condition=repair.fettle.dev/Quarantined
     kubectl fettle why gpu-c2
     kubectl fettle ticket gpu-c2
     fettle-demo fix gpu-c2

@@ -38,7 +38,6 @@ func TestDemo(t *testing.T) {
 		}
 		tutorial := codeBlocks(t, "docs/getting-started.md", "sh")
 		terminal(tutorial[0], "Fault: RowRemapFailed", "SIM-1807")
-		terminal("kubectl wait node/gpu-c2 --for=condition=repair.fettle.dev/Quarantined --timeout=5m") // the user reads the ticket
 		terminal(tutorial[1], "Node gpu-c2 is in service", "SIM-1807   SIM-9002")
 		terminal("! fettle-demo break gpu-z9 fan", "gpu-a1 to gpu-f8")
 		terminal("! fettle-demo break gpu-a1 flood", "the faults are")
