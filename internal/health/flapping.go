@@ -11,6 +11,9 @@ import (
 // dampenVerdict holds a flapping check at its worst verdict since the first counted change, until there is no change
 // for a full flapping window. While the runs are at least that bad, it returns their result, so that repair rules can
 // match its reason.
+//
+// Within one window, a condition therefore switches between a problem and none at most 3 + 2*sum(ceil(changes/2) - 1) times. The sum
+// is over its checks and those that they depend on. Changes that do not count as flapping are outside this limit.
 func (s *checkTracker) dampenVerdict(c *Check, found Result, at time.Time) Result {
 	before := s.found
 	s.found = Finding{Verdict: found.Verdict, Reason: found.Reason}

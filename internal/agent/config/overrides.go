@@ -127,6 +127,7 @@ type layers struct {
 // layers binds each key to its variable and flag, unless they are unset or ignored. If an ignored source leaves a key without
 // an override, the key gets its safe fallback value, if it has one.
 func (o overrideSet) layers(keys []key) layers {
+	// Viper only decides the precedence. It reports neither the line of an error nor an unknown variable, so strictyaml reads the file.
 	l := layers{values: viper.New(), sources: map[string]string{}}
 	for _, k := range keys {
 		bind := func(source string, binding func() error) {

@@ -22,4 +22,6 @@
 // Pure functions choose the next step from the desired and the known state (plan.go) and build the request bodies
 // (node.go, host.go). Reporter runs the steps. Events have the lowest priority (events.go). The package does not know
 // how checks reach their verdicts.
+//
+// The transitions of checks are events on the Node only. Tools read the Node, and a copy on the Host would double the writes.
 package reporter

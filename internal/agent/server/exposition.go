@@ -13,6 +13,7 @@ import (
 )
 
 // metricsHandler serves the agent's metrics and those of the Go runtime and the process.
+// The latter are the reason to use client_golang, although it costs some memory.
 func (s *Server) metricsHandler() http.Handler {
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(collector{s}, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))

@@ -140,6 +140,7 @@ func (s *healthGate) recordRun(check string, verdict health.Verdict, started tim
 var errUndecided = errors.New("health checks have no verdict yet")
 
 // saveBaseline stores the current verdicts on disk before an interrupt.
+// They are compared check by check afterwards, because a reboot does not have to fix an existing fault.
 func (s *healthGate) saveBaseline(nodeWright string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -77,6 +77,7 @@ spec:
 ---
 # An agent may write only the status of its own Host. The controller sets the condition types listed there to Unknown when
 # the agent stops reporting, so they must be types that the agent may write itself.
+{{- /* It compares the node's name but not its UID: after a Node is recreated, a pod's token has the old UID until it is renewed. */}}
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:

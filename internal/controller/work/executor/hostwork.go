@@ -148,6 +148,7 @@ func buildPatch(previous *fettlev1alpha1.HostWork, edits []planEdit) ([]byte, er
 }
 
 // formatOf returns the lowest format that can hold these plans.
+// Older agents then keep running their packages.
 func formatOf(plans []string) int32 {
 	if slices.Contains(plans, fettlev1alpha1.MaintenanceWork) {
 		return fettlev1alpha1.MaintenanceFormat

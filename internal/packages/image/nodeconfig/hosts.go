@@ -64,6 +64,7 @@ type hostTable struct {
 	SkipVerify   bool `toml:"skip_verify"`
 	OverridePath bool `toml:"override_path"`
 	// Rewrite maps regular expressions to replacements. Only k3s and RKE2 have it.
+	// If several match, the first in alphabetical order applies.
 	Rewrite map[string]string
 }
 
