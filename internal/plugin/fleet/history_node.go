@@ -82,10 +82,23 @@ func (o *Objects) NodeHistory(node string, events []corev1.Event, from time.Time
 			h.Rollouts = append(h.Rollouts, in)
 		}
 	}
-	h.Rollouts = append(h.Rollouts, recorded...)
+	for _, last := range recorded {
+		h.addLastInterruption(last)
+	}
 	slices.SortStableFunc(h.Rollouts, func(a, b Interruption) int { return a.Started.Compare(b.Started) })
 	h.dropBefore(from)
 	return h
+}
+
+// addLastInterruption puts the interrupt in a HostWork after the others of its NodeWright. Its admission can be older than those,
+// because a failed node keeps it for the next version.
+func (h *NodeHistory) addLastInterruption(last Interruption) {
+	for _, other := range h.Rollouts {
+		if other.NodeWright == last.NodeWright && other.Started.After(last.Started) {
+			last.Started = other.Started
+		}
+	}
+	h.Rollouts = append(h.Rollouts, last)
 }
 
 // addChangedParts lists each change once, although two quarantines of a node both report it.

@@ -143,3 +143,15 @@ func TestOnlyNodesThatStoppedTakingPodsAreOutOfService(t *testing.T) {
 		}
 	}
 }
+
+func TestRollbackFollowsTheVersionThatItReplaces(t *testing.T) {
+	admitted := time.Unix(1000, 0)
+	h := NodeHistory{Rollouts: []Interruption{
+		{NodeWright: "driver", Started: admitted.Add(time.Minute)},
+		{NodeWright: "other", Started: admitted.Add(time.Hour)},
+	}}
+	h.addLastInterruption(Interruption{NodeWright: "driver", Started: admitted})
+	if got := h.Rollouts[2].Started.Sub(admitted); got != time.Minute {
+		t.Errorf("the rollback starts %s after the admission, want 1m", got)
+	}
+}
