@@ -253,3 +253,11 @@ func TestWhyNamesThePartOfACheck(t *testing.T) {
 		inOrder(t, why.Chain[0].Text, want)
 	}
 }
+
+func TestFixOfTheFatalFaultComesFirst(t *testing.T) {
+	o := cluster(t, gpuLost, `hosts: [{status: {health: {checks: [
+  {check: bmc, status: degraded, reason: FanFailed}, {check: gpu-memory, status: fatal, reason: RowRemapFailed}]}}}]`)
+	why, _ := o.WhyNode("a", hints)
+	inOrder(t, asJSON(t, why.Actions), "replace the GPU", "replace the fan")
+	inOrder(t, o.Ticket("a", "", hints).Faults[0].Fix, "replace the GPU")
+}

@@ -65,6 +65,8 @@ type Incident struct {
 	Checks      []fettlev1alpha1.HostCheck `json:"checks,omitempty"`
 	Parts       []fettlev1alpha1.Part      `json:"parts,omitempty"`
 	OtherChecks []fettlev1alpha1.HostCheck `json:"otherChecks,omitempty"`
+	// Fix is the advice for the first check. Earlier faults have none.
+	Fix string `json:"fix,omitempty"`
 	// Truncated is true if the evidence leaves out items to meet its size limit.
 	Truncated bool `json:"truncated,omitempty"`
 	// Maintenance is absent if none has taken the node for the fault.
@@ -161,6 +163,11 @@ func (o *Objects) Ticket(node, only string, hints Hints) Ticket {
 	if health.Node != nil {
 		o.addCurrent(&t, health, history)
 		o.addHandover(&t, health.Node, history, hints)
+	}
+	for i, fault := range t.Faults {
+		if len(fault.Checks) > 0 {
+			t.Faults[i].Fix = fixFor(&fault.Checks[0], history)
+		}
 	}
 	return t
 }

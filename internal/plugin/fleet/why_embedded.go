@@ -54,28 +54,34 @@ func (e *nodeExplainer) adviseOnCheck(c *fettlev1alpha1.HostCheck) {
 		return
 	}
 	e.offerAgentStatus()
-	var prose []string
 	for clause := range strings.SplitSeq(adviceForCheck(c.Check, c.Reason), "; ") {
-		switch match := joinedCommand.FindStringSubmatch(clause); {
-		case match != nil:
+		if match := joinedCommand.FindStringSubmatch(clause); match != nil {
 			args := strings.Fields(match[1])
 			if c.Reason == fettlev1alpha1.ReasonFlapping {
 				args = append(args, c.Check)
 			}
 			purpose := trailingRun.ReplaceAllString(strings.Replace(clause, match[0], "this command", 1), "run")
 			e.offerOnHost(rankFallback, "For "+c.Reason+": "+purpose, args...)
-		case !embeddedCommand.MatchString(clause):
-			if useful := slices.DeleteFunc(strings.Split(clause, ". "), e.repeatsStep); len(useful) > 0 {
-				prose = append(prose, strings.Join(useful, ". "))
-			}
 		}
 	}
-	switch advice := strings.Join(prose, "; "); {
+	switch advice := fixFor(c, e.history); {
 	case hostTool.MatchString(advice):
 		e.act("For "+c.Reason+", on the host: "+advice, "")
 	case advice != "":
 		e.act("For "+c.Reason+": "+advice, "")
 	}
+}
+
+// fixFor returns the advice for a check, without Fettle's commands and without the steps in the node's history.
+func fixFor(c *fettlev1alpha1.HostCheck, history []*fettlev1alpha1.Maintenance) string {
+	var prose []string
+	for clause := range strings.SplitSeq(adviceForCheck(c.Check, c.Reason), "; ") {
+		useful := slices.DeleteFunc(strings.Split(clause, ". "), func(advice string) bool { return repeatsStep(advice, history) })
+		if len(useful) > 0 && !embeddedCommand.MatchString(clause) {
+			prose = append(prose, strings.Join(useful, ". "))
+		}
+	}
+	return strings.Join(prose, "; ")
 }
 
 // offerOnHost offers a command of the agent. If the agent's pod is unknown, it can only tell where the command runs.

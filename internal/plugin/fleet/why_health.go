@@ -128,13 +128,25 @@ func (e *nodeExplainer) explainChecks() {
 	if healthFinding(e.host).Verdict == "" { // the results of a silent agent are out of date
 		return
 	}
-	for _, c := range e.host.Status.Health.Checks {
+	for _, c := range fatalFirst(e.host.Status.Health.Checks) {
 		e.link("check", c.Check, c.Reason, "%s%s%s%s", c.Status, e.since(c.Since.Time), detail(c.Message), e.describeSubjects(&c))
 		e.adviseOnCheck(&c)
 	}
 	if len(e.host.Status.Health.Checks) == 0 {
 		e.offerAgentStatus()
 	}
+}
+
+func fatalFirst(checks []fettlev1alpha1.HostCheck) []fettlev1alpha1.HostCheck {
+	var fatal, mild []fettlev1alpha1.HostCheck
+	for _, c := range checks {
+		if _, isMild := mildChecks[c.Status]; isMild {
+			mild = append(mild, c)
+		} else {
+			fatal = append(fatal, c)
+		}
+	}
+	return append(fatal, mild...)
 }
 
 // describeSubjects returns the subjects that the message of a check leaves out, and a line for each of its parts.

@@ -95,7 +95,7 @@ var (
 
 // repeatsStep reports whether a sentence of advice asks for what a Maintenance does now, or what has just failed to cure
 // the node.
-func (e *nodeExplainer) repeatsStep(advice string) bool {
+func repeatsStep(advice string, history []*fettlev1alpha1.Maintenance) bool {
 	repeats := func(action fettlev1alpha1.StepAction) bool {
 		switch action {
 		case fettlev1alpha1.StepRestartUnits:
@@ -105,11 +105,11 @@ func (e *nodeExplainer) repeatsStep(advice string) bool {
 		}
 		return maintenance.Reboots(action) && advisesReboot.MatchString(advice)
 	}
-	for i, m := range e.history {
+	for i, m := range history {
 		if attempts := m.Status.Attempts; m.Active() && len(attempts) > 0 && repeats(attempts[len(attempts)-1].Action) {
 			return true
 		}
-		persists := i == len(e.history)-1 && m.Status.Reason == maintenance.FaultPersists
+		persists := i == len(history)-1 && m.Status.Reason == maintenance.FaultPersists
 		if (IsOpen(m) || persists) && slices.ContainsFunc(failedSteps(m), repeats) {
 			return true
 		}

@@ -108,7 +108,7 @@ func printHistory(s *session.Session, node string, history fleet.NodeHistory, no
 	for _, row := range rows {
 		table.Add(row.cells...)
 	}
-	s.PrintColumns(table)
+	s.FitColumns(table)
 }
 
 func printOutages(s *session.Session, history fleet.NodeHistory, now time.Time) {
@@ -122,7 +122,7 @@ func printOutages(s *session.Session, history fleet.NodeHistory, now time.Time) 
 			table.Add(out.Started.Format(time.RFC3339), until, fleet.Age(out.Started, cmp.Or(out.Ended, now)), out.Cause, out.Reason)
 		}
 		fmt.Fprintln(s.Out)
-		s.PrintColumns(table)
+		s.FitColumns(table)
 	}
 	if !history.OutagesFrom.IsZero() {
 		fmt.Fprintf(s.Out, "Incomplete: outages before %s were dropped\n", history.OutagesFrom.Format(time.RFC3339))
@@ -138,7 +138,7 @@ func printChangedParts(s *session.Session, changes []fleet.ChangedPart, now time
 		table.Add(parts.Noun(c.Kind), fleet.Age(c.Time.Time, now), c.Address, c.Old, c.New, c.Faulty, c.Maintenance)
 	}
 	fmt.Fprintln(s.Out)
-	s.PrintColumns(table)
+	s.FitColumns(table)
 }
 
 func maintenanceRow(s *session.Session, m *fleet.Maintenance, now time.Time) historyRow {

@@ -95,14 +95,13 @@ type ticketPrinter struct {
 
 func (p ticketPrinter) heading(title string) {
 	fmt.Fprintln(p.s.Out)
-	p.s.Paint(session.Bold, session.OneLine(title))
-	fmt.Fprintln(p.s.Out)
+	p.s.Paragraph("", session.Bold, session.OneLine(title), "")
 }
 
-// field prints a value unless it is empty. It takes one line, so that a node's text cannot pass for another field.
+// field prints a value unless it is empty. It stays in its column, so that a node's text cannot pass for another field.
 func (p ticketPrinter) field(label, value string) {
 	if value != "" {
-		fmt.Fprintf(p.s.Out, "  %-20s %s\n", label+":", session.OneLine(value))
+		p.s.Paragraph(fmt.Sprintf("  %-20s ", label+":"), session.Plain, "", session.OneLine(value))
 	}
 }
 
@@ -144,6 +143,7 @@ func (p ticketPrinter) printFault(in *fleet.Incident) {
 	for _, part := range in.Parts {
 		p.printPart(part)
 	}
+	p.field("Fix", in.Fix)
 	for i := range in.Checks {
 		p.printCheck("Check", &in.Checks[i])
 	}
@@ -280,7 +280,7 @@ func (p ticketPrinter) printEarlier() {
 		}
 		table.Add(utc(in.Since), in.Reason, session.Some(partNames(in.Parts, subjects), maxListedParts), commaList(steps...), m.State(), m.Name, commaList(m.PartChanges, m.Note))
 	}
-	p.s.PrintColumns(table)
+	p.s.FitColumns(table)
 }
 
 func (p ticketPrinter) printNextStep() {

@@ -150,10 +150,10 @@ func (r *rollback) printResult() {
 	state := fmt.Sprintf("rolled back to revision %d", r.target.Revision)
 	fmt.Fprintln(out, Switched{Kind: "NodeWright", Name: r.nw.Name, State: state, Changed: true, DryRun: r.s.DryRun})
 	if !uninstalls(r.target.Spec) {
-		fmt.Fprintln(out, "Nothing is uninstalled: what only the later revision changed stays on the hosts.")
+		r.s.Paragraph("", session.Plain, "", "Nothing is uninstalled: what only the later revision changed stays on the hosts.")
 	}
 	if !r.s.DryRun {
-		fmt.Fprintln(out, "If the manifest is in Git, revert it there too, or the next sync undoes the rollback.")
+		r.s.Paragraph("", session.Plain, "", "If the manifest is in Git, revert it there too, or the next sync undoes the rollback.")
 		printFollowHint(r.s, r.nw.Name)
 	}
 }

@@ -57,7 +57,7 @@ func (p Plan) Print(s *session.Session) {
 }
 
 func (p printer) line(format string, args ...any) {
-	fmt.Fprintln(p.Out, "  "+session.OneLine(fmt.Sprintf(format, args...)))
+	p.Paragraph("  ", session.Plain, "", session.OneLine(fmt.Sprintf(format, args...)))
 }
 
 // lines prints a list, shortened unless the output is wide.
@@ -210,7 +210,7 @@ func (p printer) batches(batches []forecast.Batch) {
 			table.Add(b.Compartment, number, p.names(names), describeStages(nodes[0].Work), strings.Join(nodes[0].Interrupts, ", "), describeDrain(nodes))
 		}
 	}
-	p.PrintColumns(table)
+	p.FitColumns(table)
 	p.rest(len(batches))
 }
 
@@ -282,7 +282,7 @@ func (p printer) rule(r forecast.Rule) {
 			table.Add(row...)
 		}
 		fmt.Fprintln(p.Out)
-		p.PrintColumns(table)
+		p.FitColumns(table)
 		p.rest(len(rows))
 		fmt.Fprintln(p.Out)
 	}

@@ -37,7 +37,7 @@ func (p printer) repairPolicy(r *forecast.RepairPolicy) {
 			table.Add(key.rule, p.names(nodes[key]), key.fault, key.steps, key.start)
 		}
 		fmt.Fprintln(p.Out)
-		p.PrintColumns(table)
+		p.FitColumns(table)
 		p.rest(len(rows))
 		fmt.Fprintln(p.Out)
 	}

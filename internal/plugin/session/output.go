@@ -191,3 +191,19 @@ func (s *Session) PrintColumns(c *Columns) {
 	}
 	_, _ = io.WriteString(text.Unescaped(s.Out), out.String()) // a failure to print cannot be reported anywhere
 }
+
+// FitColumns is PrintColumns for a short table without styles. On a terminal, the columns that do not fit continue on the next line.
+func (s *Session) FitColumns(c *Columns) {
+	width := terminal.Width(s.Out)
+	if width == 0 {
+		s.PrintColumns(c)
+		return
+	}
+	var rows []string
+	for _, row := range c.rows {
+		rows = append(rows, strings.Join(row, "\t"))
+	}
+	for line := range strings.SplitSeq(terminal.Fit(strings.Join(rows, "\n"), width-len(c.Indent)), "\n") {
+		fmt.Fprintln(s.Out, c.Indent+line)
+	}
+}
