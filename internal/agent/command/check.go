@@ -113,6 +113,9 @@ func (f checkFiles) check(cmd *cobra.Command, names []string) (checkReport, erro
 	case cmd.Flags().Changed("kernel-log"):
 		return replayKernelLog(cmd, f.kernelLog, c.Checks, len(names) > 0, log)
 	}
+	if os.Geteuid() != 0 { // the results name the missing permissions, which the warnings would repeat
+		log = slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), &slog.HandlerOptions{Level: slog.LevelError}))
+	}
 	return checkHost(cmd, c, log)
 }
 
