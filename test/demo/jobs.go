@@ -11,9 +11,11 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 )
 
-// jobTail is how long a job still runs after its node has stopped taking pods.
+// jobTail is how long a job still runs after its node has stopped taking pods, or has work that waits.
 const jobTail = 15 * time.Second
 
 // jobs keeps one job running on each training node that takes pods. It stands in for the scheduler and the kubelets.
@@ -49,7 +51,7 @@ func (j *jobs) reconcile(ctx context.Context) error {
 		runs := slices.ContainsFunc(pods.Items, func(p corev1.Pod) bool { return p.Name == pod.Name })
 		since, wasClosed := j.closedSince[node.Name]
 		switch {
-		case takesPods(&node):
+		case takesPods(&node) && !awaitsWork(&node):
 			delete(j.closedSince, node.Name)
 			if !runs {
 				errs = append(errs, j.start(ctx, pod))
@@ -90,3 +92,9 @@ func isTainted(node *corev1.Node) bool {
 }
 
 func takesPods(node *corev1.Node) bool { return !node.Spec.Unschedulable && !isTainted(node) }
+
+func awaitsWork(node *corev1.Node) bool {
+	return slices.ContainsFunc(node.Status.Conditions, func(c corev1.NodeCondition) bool {
+		return c.Type == nodemeta.MaintenancePlanned && c.Status == corev1.ConditionTrue
+	})
+}

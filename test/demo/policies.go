@@ -19,6 +19,7 @@ const (
 	// speedup turns the minutes for which the policies wait into seconds.
 	speedup          = 60
 	soak             = 2 * time.Second
+	probation        = 10 * time.Second
 	failedRepairTime = 4 * time.Second
 )
 
@@ -34,7 +35,10 @@ func (c *cluster) createPolicies(ctx context.Context) error {
 		MatchExpressions: []metav1.LabelSelectorRequirement{{Key: batchv1.JobNameLabel, Operator: metav1.LabelSelectorOpExists}},
 	}
 	repair.Spec.Mode = fettlev1alpha1.RepairAutomatic
-	repair.Spec.Limits = &fettlev1alpha1.RepairLimits{MaxPerHour: new(intstr.FromString("100%"))}
+	repair.Spec.Limits = &fettlev1alpha1.RepairLimits{
+		MaxPerHour: new(intstr.FromString("100%")),
+		Storm:      &fettlev1alpha1.StormLimit{Percent: new(int32(100))}, // faults within ten minutes would seem to share a cause
+	}
 	for i, rule := range repair.Spec.Rules {
 		for _, fault := range rule.When {
 			if fault.For != nil {
@@ -45,7 +49,7 @@ func (c *cluster) createPolicies(ctx context.Context) error {
 		if rule.FinishJobs { // no reboot cures the demo's faults of these rules
 			verify.Timeout = &metav1.Duration{Duration: failedRepairTime}
 		}
-		repair.Spec.Rules[i].Verify = &fettlev1alpha1.RepairVerification{Verification: verify}
+		repair.Spec.Rules[i].Verify = &fettlev1alpha1.RepairVerification{Verification: verify, Probation: &metav1.Duration{Duration: probation}}
 	}
 	return errors.Join(c.client.Create(ctx, &fleet), c.client.Create(ctx, &repair))
 }

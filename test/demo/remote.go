@@ -29,15 +29,17 @@ func (c *cluster) serveRemote(ctx context.Context) error {
 		return err
 	}
 	routes := http.NewServeMux()
-	route := func(name string, do func(args url.Values) error) {
+	route := func(name, result string, do func(args url.Values) error) {
 		routes.HandleFunc("POST /"+name, func(w http.ResponseWriter, r *http.Request) {
 			if err := do(r.URL.Query()); err != nil {
 				http.Error(w, err.Error(), http.StatusBadRequest)
+				return
 			}
+			fmt.Fprintln(w, result)
 		})
 	}
-	route("break", func(args url.Values) error { return c.servers.cause(ctx, args.Get("NODE"), args.Get("FAULT")) })
-	route("fix", func(args url.Values) error { return c.servers.fix(ctx, args.Get("NODE")) })
+	route("break", "The simulated part has failed.", func(args url.Values) error { return c.servers.cause(ctx, args.Get("NODE"), args.Get("FAULT")) })
+	route("fix", "The simulated technician has replaced the faulty parts.", func(args url.Values) error { return c.servers.fix(ctx, args.Get("NODE")) })
 	server := &http.Server{Handler: routes, ReadHeaderTimeout: time.Minute}
 	go func() { _ = server.Serve(listener) }()
 	c.stops = append(c.stops, func() { _ = server.Close() })
@@ -81,5 +83,6 @@ func post(ctx context.Context, address string) error {
 	if err == nil && response.StatusCode != http.StatusOK {
 		return errors.New(strings.TrimSpace(string(text)))
 	}
+	fmt.Print(string(text))
 	return err
 }

@@ -1,7 +1,9 @@
 package main
 
 import (
+	"context"
 	"fmt"
+	"strings"
 
 	"k8s.io/apimachinery/pkg/api/meta"
 
@@ -14,8 +16,8 @@ Real:       etcd, the API server, kubectl, and Fettle's controller and plugin.
 Simulated:  %d nodes in %d racks, with their agents, GPUs, jobs, packages and
             reboots. The command fettle-demo breaks and replaces their parts.
 Settings:   the shipped rules and policies, turned on, with Jobs protected.
-            Their waits take seconds instead of minutes, and more repairs may
-            start in an hour. A default install only reports.
+            Their waits take seconds, and the limits for frequent and shared
+            faults are off. A default install only reports.
 
 `, nodeCount, racks)
 
@@ -57,6 +59,7 @@ func (c *cluster) script() []step {
 		c.show("kubectl apply -f " + badDriverFile),
 		c.await("the halt", c.rolloutIs("Halted")),
 		c.show("kubectl fettle why nodewright/" + driverName),
+		c.showBrokenHosts,
 		say("A rollback repairs those nodes."),
 		c.show("kubectl fettle rollback " + driverName + " --yes"),
 		c.show("kubectl fettle rollout status " + driverName + " --watch"),
@@ -65,6 +68,11 @@ func (c *cluster) script() []step {
 		say("All nodes are back in service."),
 		c.show("kubectl fettle status --wait"),
 	}
+}
+
+// showBrokenHosts finds its nodes when it runs, because the controller chooses them.
+func (c *cluster) showBrokenHosts(ctx context.Context) error {
+	return c.show("kubectl get hosts " + strings.Join(c.servers.withBadDriver(), " "))(ctx)
 }
 
 func hasStarted(s fettlev1alpha1.MaintenanceStatus) bool { return s.StartTime != nil }

@@ -103,6 +103,17 @@ func (s *servers) starts(i int, run fleet.Run) {
 	}
 }
 
+func (s *servers) withBadDriver() (nodes []string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for i, version := range s.drivers {
+		if version == badDriverVersion {
+			nodes = append(nodes, s.fleet.Name(i))
+		}
+	}
+	return nodes
+}
+
 // booted applies the effects of a reboot. The agent is still down, so the changes write nothing and cannot fail.
 func (s *servers) booted(ctx context.Context, i int) {
 	s.mu.Lock()

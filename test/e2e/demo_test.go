@@ -21,7 +21,7 @@ func TestDemo(t *testing.T) {
 		assertPageShows(t, "README.md", out)
 		assertInOrder(t, out,
 			"Simulated:", "48 of 48 take pods", "reboot: Succeeded", "default/train-gpu-b5", "$ kubectl fettle ticket gpu-b5",
-			"Node gpu-b5 is in service", "SIM-1311   SIM-9001", "gpu-driver is halted", "rolled back to revision 1",
+			"Node gpu-b5 is in service", "SIM-1311   SIM-9001", "gpu-driver is halted", "DriverNotLoaded", "rolled back to revision 1",
 			"16 of 16 nodes complete", "48 of 48 take pods", "Nothing needs a person")
 		assertServes(t, regexp.MustCompile(`http://127\S+`).FindString(out))
 
@@ -37,8 +37,9 @@ func TestDemo(t *testing.T) {
 			assertInOrder(t, string(out), want...)
 		}
 		tutorial := codeBlocks(t, "docs/getting-started.md", "sh")
-		terminal(tutorial[0], "Fault: RowRemapFailed", "SIM-1807")
+		terminal(tutorial[0], "Safe to switch off:  yes", "Fault: RowRemapFailed", "SIM-1807", "replace the GPU")
 		terminal(tutorial[1], "Node gpu-c2 is in service", "SIM-1807   SIM-9002")
+		terminal("kubectl fettle reboot gpu-a7 --reason=test --when-idle --yes --wait", "Succeeded")
 		terminal("! fettle-demo break gpu-z9 fan", "gpu-a1 to gpu-f8")
 		terminal("! fettle-demo break gpu-a1 flood", "the faults are")
 		terminal("! fettle-demo fix gpu-a1", "has no faulty part")
