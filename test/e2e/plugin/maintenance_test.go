@@ -182,6 +182,8 @@ func TestOnCallRepair(t *testing.T) {
 		t.Errorf("the cordon is shown as someone else's: %s", r)
 	}
 
+	// The short timeout ends right after the boot, so the node is verified once more. That must fail before the fault ends.
+	c.awaitOutput(t, []string{"ticket", node}, "verify during the quarantine")
 	curable.Store(true)
 	c.apply(t, strings.Replace(repairPolicyOn(pool, "Approve"), "timeout: 3s", "timeout: 10m", 1))
 	noError(t, f.SetCheck(t.Context(), 1, runtimeDown))
