@@ -45,13 +45,14 @@ $(PROGRAMS:%=bin/%):
 bin/nvmlprobe:
 	CGO_ENABLED=1 CGO_CFLAGS=-Wno-deprecated-declarations go build -ldflags='-s -w -extldflags=-Wl,-z,lazy' -o bin/ ./cmd/nvmlprobe
 
-# The verdicts 1 (unhealthy) and 2 (unknown) describe this host, and are no failures of the target.
+# Without root, some checks can have no result (status 2). That does not fail the target.
 .PHONY: run
 run: ## Build, then check this host once with bin/nodeagent check.
 	@tools/progress "Building the agent, which takes a few minutes the first time" $(MAKE) --silent bin/nodeagent
-	@bin/nodeagent check || (($$? <= 2))
-	@printf '\n%s\n  %s\n' 'That was this host. Next, see a fault on a simulated GPU server:' \
-		'bin/nodeagent check --replay examples/recordings/gpu-memory.json'
+	@status=0; bin/nodeagent check || status=$$?; \
+	printf '\n%s\n  %s\n' 'That was this host. Next, see a fault on a simulated GPU server:' \
+		'bin/nodeagent check --replay examples/recordings/gpu-memory.json'; \
+	((status == 2 && EUID != 0)) || exit $$status
 
 # The manifests and the chart in deploy/ use the tag dev.
 .PHONY: image

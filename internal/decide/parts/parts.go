@@ -92,7 +92,7 @@ func Present(hardware *fettlev1alpha1.HostHardware) []fettlev1alpha1.Part {
 	return slices.DeleteFunc(Of(hardware), func(p fettlev1alpha1.Part) bool { return p.State != "" || ID(p) == "" })
 }
 
-// Place tells a technician where a part is, such as "RDMA card 0000:82:00.0, mlx5_2, slot 11".
+// Place returns where a part is, such as "RDMA card 0000:82:00.0, mlx5_2, slot 11".
 func Place(p fettlev1alpha1.Part) string {
 	place := Noun(p.Kind) + " " + p.Address
 	if p.Name != "" {
