@@ -30,6 +30,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/controller/liveness/silence"
 	"github.com/fettle-dev/fettle/internal/controller/metrics"
 	"github.com/fettle-dev/fettle/internal/controller/node"
+	"github.com/fettle-dev/fettle/internal/controller/nodestore"
 	"github.com/fettle-dev/fettle/internal/controller/nodewriter"
 	"github.com/fettle-dev/fettle/internal/controller/readiness"
 	"github.com/fettle-dev/fettle/internal/controller/readiness/conflict"
@@ -228,12 +229,17 @@ func (s *setup) addComponents(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	store, err := nodestore.Of(informers[0])
+	if err != nil {
+		return err
+	}
+	nodes := agentNodes{store: store, hasSynced: informers[0].HasSynced, maintenances: rollouts.MaintenancesOf}
 	n.Agents = monitor.New(monitor.Options{
 		Leases: informers[1], Hosts: informers[2], Live: s.mgr.GetAPIReader(), Client: c, Limits: s.o.limits(),
 		PlannedDowntime: rollouts.PlannedDowntime, LastUnreachable: s.leadership.lastUnreachable,
 		Annotate:           n.Outages.StoreCoverage,
-		IsSetAside:         func(node string) bool { return informers[0].HasSynced() && rollouts.IsSetAside(ctx, node) },
-		HasAgentConditions: func(node string) bool { return !informers[0].HasSynced() || n.HasAgentConditions(ctx, node) },
+		IsSetAside:         nodes.isSetAside,
+		HasAgentConditions: nodes.hasAgentConditions,
 		Changed:            func(node string) { n.Enqueue(node); rollouts.Enqueue(node) }, Log: s.o.Log.WithName("liveness"),
 	})
 	n.Silence = &silence.Marker{

@@ -247,9 +247,3 @@ func (n *Reconciler) reconcileHost(ctx context.Context, node *corev1.Node, host 
 	}
 	return 0, n.Silence.MarkHost(ctx, host, s)
 }
-
-// HasAgentConditions reports whether the cached node has conditions that would change if its agent became silent.
-func (n *Reconciler) HasAgentConditions(ctx context.Context, name string) bool {
-	node := &corev1.Node{}
-	return n.Cache.Get(ctx, client.ObjectKey{Name: name}, node) == nil && silence.HasReportedConditions(node)
-}

@@ -60,6 +60,8 @@ type fakeCluster struct {
 	emitted      []events.Event
 	// changed counts the results that may have changed a status.
 	changed int
+	// nodeLists counts the lists of all nodes.
+	nodeLists int
 }
 
 func newFakeCluster(t testing.TB, rules ...*apiRule) *fakeCluster {
@@ -77,6 +79,7 @@ func (c *fakeCluster) List(_ context.Context, list client.ObjectList, _ ...clien
 			list.Items = append(list.Items, *r)
 		}
 	case *corev1.NodeList:
+		c.nodeLists++
 		for _, n := range c.nodes {
 			list.Items = append(list.Items, *n)
 		}

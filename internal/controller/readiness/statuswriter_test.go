@@ -69,7 +69,11 @@ func TestStatusWritesAreRateLimitedByNodeCount(t *testing.T) {
 		rule.Generation++
 		rule.Spec.Conditions[0].RequiredStatus = "False"
 		c.reload()
+		c.nodeLists = 0
 		expect("right after an edit", "generation 4, 1 held")
+		if c.nodeLists > 0 {
+			t.Error("all nodes were listed although some are known to wait for the edit")
+		}
 		c.reconcile(nil, all...)
 		expect("after all nodes are reconciled with the edit", "generation 4, 2000 held")
 

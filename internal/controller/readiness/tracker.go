@@ -196,6 +196,18 @@ func (s *Tracker) updateReconciledVersion(nodes []*corev1.Node, version int) {
 	}
 }
 
+// hasLaggingNode reports whether a known node keeps updateReconciledVersion from finding a newer version.
+func (s *Tracker) hasLaggingNode() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, at := range s.byNode {
+		if at.version <= s.reconciledVersion {
+			return true
+		}
+	}
+	return false
+}
+
 // allReconciledWith reports whether every node is known to have been reconciled with this version of the rules or a
 // newer one.
 func (s *Tracker) allReconciledWith(version int) bool {

@@ -174,13 +174,6 @@ func (c *Controller) MaintenancesOf(node string) []*fettlev1alpha1.Maintenance {
 	return c.ledger.HistoryOf(node)
 }
 
-// IsSetAside reports whether a node was taken out of service on purpose.
-func (c *Controller) IsSetAside(ctx context.Context, name string) bool {
-	var node corev1.Node
-	err := c.o.Cache.Get(ctx, client.ObjectKey{Name: name}, &node, client.UnsafeDisableDeepCopy)
-	return err == nil && view.IsSetAside(&node, c.ledger.HistoryOf(name))
-}
-
 // Disruption returns the usage of the cluster-wide disruption budget, or nil if there is none.
 func (c *Controller) Disruption() *fettlev1alpha1.FleetDisruption { return c.scheduler.Disruption() }
 

@@ -14,6 +14,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller/hosts"
+	"github.com/fettle-dev/fettle/internal/controller/nodestore"
 	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/view"
@@ -76,12 +77,8 @@ func (c *Controller) nodeStore(ctx context.Context) (toolscache.Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("watch nodes: %w", err)
 	}
-	shared, ok := informer.(toolscache.SharedInformer)
-	if !ok {
-		return nil, fmt.Errorf("watch nodes: %T has no store", informer)
-	}
-	toolscache.WaitForCacheSync(ctx.Done(), shared.HasSynced)
-	return shared.GetStore(), nil
+	toolscache.WaitForCacheSync(ctx.Done(), informer.HasSynced)
+	return nodestore.Of(informer)
 }
 
 // invalidatingHandler returns a handler that invalidates the snapshot when an object's desired state changes.

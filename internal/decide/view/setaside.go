@@ -22,10 +22,12 @@ func IsSetAside(node *corev1.Node, history []*fettlev1alpha1.Maintenance) bool {
 		return false
 	case slices.ContainsFunc(history, func(m *fettlev1alpha1.Maintenance) bool { return setsAside(m, node) }):
 		return true
+	case !node.Spec.Unschedulable:
+		return false
 	}
 	nodeWrights, own := nodemeta.OwnCordon(node)
 	forWork := own || len(nodeWrights) > 0
-	return node.Spec.Unschedulable && !forWork
+	return !forWork
 }
 
 // setsAside reports whether a Maintenance is a quarantine or a hold. Neither can start while the fleet is suspended, so it is

@@ -6,13 +6,13 @@ import (
 	"fmt"
 	"slices"
 
-	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/controller/nodestore"
 	"github.com/fettle-dev/fettle/internal/controller/nodewriter"
 	"github.com/fettle-dev/fettle/internal/decide/view"
 	"github.com/fettle-dev/fettle/internal/text"
@@ -79,8 +79,7 @@ func (p *pass) withoutNeedlessReboot(op *fettlev1alpha1.Operation, node string, 
 
 // bootID returns the boot ID of a cached node, or "".
 func (p *pass) bootID(name string) string {
-	cached, _, _ := p.scheduler.nodeStore.GetByKey(name) // an informer's store returns no errors
-	if node, ok := cached.(*corev1.Node); ok {
+	if node := nodestore.Get(p.scheduler.nodeStore, name); node != nil {
 		return node.Status.NodeInfo.BootID
 	}
 	return ""

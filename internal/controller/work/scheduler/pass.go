@@ -11,6 +11,7 @@ import (
 
 	"github.com/go-logr/logr"
 
+	"github.com/fettle-dev/fettle/internal/controller/nodestore"
 	"github.com/fettle-dev/fettle/internal/controller/work/ledger"
 	"github.com/fettle-dev/fettle/internal/decide/harm"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
@@ -57,7 +58,7 @@ func (s *Scheduler) admitNodes(ctx context.Context, previous *view.Snapshot) err
 	noWork := len(p.snapshot.NodeWrights) == 0 && len(policies) == 0 && s.o.Ledger.HasNoMaintenances()
 	p.cluster = view.Cluster{Settings: s.o.Settings, Now: p.now, Snapshot: p.snapshot, ForeignLease: s.o.Leases.Foreign}
 	if !noWork || p.snapshot.Disruption != nil {
-		p.cluster.Nodes = s.nodes()
+		p.cluster.Nodes = nodestore.List(s.nodeStore)
 	}
 	p.cluster.Jobs = func(selector labels.Selector) view.Jobs {
 		return s.o.Jobs.Find(logr.NewContext(ctx, s.o.Log), selector)
@@ -133,7 +134,7 @@ func (p *pass) recheckControlPlane() {
 func (p *pass) announcePlanned() {
 	planned := p.cluster.PlannedNodes(&p.fleet, p.requests, p.o.Ledger.IsPlanned)
 	if p.cluster.AwaitsRollouts() { // a new leader does not know yet which nodes wait for a rollout
-		for _, n := range p.scheduler.nodes() {
+		for _, n := range nodestore.List(p.scheduler.nodeStore) {
 			if p.o.Ledger.IsPlanned(n) {
 				planned[n.Name] = true
 			}
@@ -143,7 +144,7 @@ func (p *pass) announcePlanned() {
 	if previous != nil && maps.Equal(previous, planned) {
 		return
 	}
-	for _, n := range p.scheduler.nodes() {
+	for _, n := range nodestore.List(p.scheduler.nodeStore) {
 		if planned[n.Name] != previous[n.Name] || planned[n.Name] != nodemeta.IsPlanned(n) {
 			p.o.Nodes.Enqueue(n.Name)
 		}

@@ -151,18 +151,6 @@ func (s *Scheduler) runPass(ctx context.Context) error {
 	return s.admitNodes(ctx, previous)
 }
 
-// nodes returns the informer's own Node objects. Listing them would copy each node several times per second.
-func (s *Scheduler) nodes() []*corev1.Node {
-	cached := s.nodeStore.List()
-	nodes := make([]*corev1.Node, 0, len(cached))
-	for _, o := range cached {
-		if node, ok := o.(*corev1.Node); ok {
-			nodes = append(nodes, node)
-		}
-	}
-	return nodes
-}
-
 // runsRollouts reports whether the NodeWrights are known and this controller manages them.
 func (s *Scheduler) runsRollouts() bool {
 	return s.o.Sources.NodeWrights.Load() && s.o.Leadership.Foreign() == ""

@@ -1,0 +1,32 @@
+package controller
+
+import (
+	toolscache "k8s.io/client-go/tools/cache"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/controller/liveness/silence"
+	"github.com/fettle-dev/fettle/internal/controller/nodestore"
+	"github.com/fettle-dev/fettle/internal/decide/view"
+)
+
+// agentNodes describes Nodes to the liveness monitor. While one agent is late, that reads every Node each second.
+type agentNodes struct {
+	store        toolscache.Store
+	hasSynced    func() bool
+	maintenances func(node string) []*fettlev1alpha1.Maintenance
+}
+
+// isSetAside reports whether a node is known to have been taken out of service on purpose.
+func (a agentNodes) isSetAside(name string) bool {
+	node := nodestore.Get(a.store, name)
+	return node != nil && view.IsSetAside(node, a.maintenances(name)) && a.hasSynced()
+}
+
+// hasAgentConditions reports whether a node may have conditions that would change if its agent became silent.
+func (a agentNodes) hasAgentConditions(name string) bool {
+	if !a.hasSynced() {
+		return true
+	}
+	node := nodestore.Get(a.store, name)
+	return node != nil && silence.HasReportedConditions(node)
+}
