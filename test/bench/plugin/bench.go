@@ -30,8 +30,8 @@ type subject struct {
 }
 
 func run(ctx context.Context, out io.Writer, nodes, rounds int) (err error) {
-	if nodes < 2 || rounds < 1 {
-		return errors.New("--nodes must be at least 2, and --rounds at least 1")
+	if nodes < minFailing || rounds < 1 {
+		return fmt.Errorf("--nodes must be at least %d, and --rounds at least 1", minFailing)
 	}
 	plugin, err := programs.Find("kubectl-fettle")
 	if err != nil {
@@ -53,7 +53,7 @@ func run(ctx context.Context, out io.Writer, nodes, rounds int) (err error) {
 		{args: "fettle hosts", want: fmt.Sprintf("sim-%05d", nodes-1)},
 		{args: "fettle hosts --by reason", want: fmt.Sprintf("%d nodes, one cause", failing(nodes))},
 		{args: "fettle why sim-00000", want: "set by rule network"},
-		{args: "fettle why nodewright/tuning", want: "is complete"},
+		{args: "fettle why nodewright/tuning", want: fmt.Sprintf("%d of %[1]d nodes complete", nodes)},
 	}
 	// The commands take turns, so that a slow moment of the host affects all alike. The first round fills kubectl's cache.
 	for range rounds + 1 {

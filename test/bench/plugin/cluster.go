@@ -41,8 +41,11 @@ var cloudLabels = map[string]string{
 	"node-role.kubernetes.io/worker": "", "example.com/pool": "training",
 }
 
-// failing returns how many of the nodes fail a check.
-func failing(nodes int) int { return max(nodes/100, 2) }
+// minFailing is the number of harmed nodes that halts a rollout.
+const minFailing = 3
+
+// failing returns how many of the nodes fail a check. Their faults follow the rollout, which therefore halts, also in a small run.
+func failing(nodes int) int { return max(nodes/100, minFailing) }
 
 // populate creates the nodes, rolls a package out to them, and then breaks the first ones. The agents are stopped afterwards.
 func populate(ctx context.Context, env *ground.Env, nodes int) error {
