@@ -1,5 +1,5 @@
-// Package text converts the encoding of files, escapes output for terminals, and shortens messages to the size limits of
-// API fields and state files.
+// Package text converts the encoding of files, escapes output for terminals, joins the optional parts of messages, and
+// shortens messages to the size limits of API fields and state files.
 package text
 
 import "unicode/utf8"

@@ -2,12 +2,12 @@ package maintenance
 
 import (
 	"slices"
-	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/text"
 )
 
 // DescribeCordon returns why a Maintenance cordons its node. The faults come first, because Slurm's tools cut the text short.
@@ -19,7 +19,7 @@ func DescribeCordon(m *fettlev1alpha1.Maintenance) string {
 		}
 	}
 	parts = append(parts, m.Spec.Reason, "Maintenance "+m.Name)
-	return strings.Join(slices.DeleteFunc(parts, func(part string) bool { return part == "" }), "; ")
+	return text.Join("; ", parts...)
 }
 
 // MayNeedDriver reports whether a Maintenance only waits for its empty node to recover, for which that may need another driver. The

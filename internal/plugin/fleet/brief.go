@@ -10,6 +10,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/parts"
+	"github.com/fettle-dev/fettle/internal/text"
 )
 
 // Brief is what a reader needs first from the Explanation and the Ticket of a node. It selects from them, and decides nothing.
@@ -114,26 +115,14 @@ var mildChecks = map[string]Verdict{"degraded": Degraded, "unknown": Unknown}
 
 func checkFinding(c *fettlev1alpha1.HostCheck, faulty []fettlev1alpha1.Part) Finding {
 	f := Finding{
-		Verdict: cmp.Or(mildChecks[c.Status], Unhealthy), Reason: c.Reason, Source: labelled("check", c.Check),
+		Verdict: cmp.Or(mildChecks[c.Status], Unhealthy), Reason: c.Reason, Source: text.Prefixed("check ", c.Check),
 		Message: withoutCommands(c.Message), Since: c.Since.Time,
 	}
 	for _, p := range faulty {
-		place := joinNonEmpty(", ", p.Model, p.Name, p.Address, labelled("slot", p.Slot))
-		f.Parts = append(f.Parts, Fact{parts.Noun(p.Kind), joinNonEmpty("\n", place, cmp.Or(labelled("serial", p.Serial), p.UUID))})
+		place := text.Join(", ", p.Model, p.Name, p.Address, text.Prefixed("slot ", p.Slot))
+		f.Parts = append(f.Parts, Fact{parts.Noun(p.Kind), text.Join("\n", place, cmp.Or(text.Prefixed("serial ", p.Serial), p.UUID))})
 	}
 	return f
-}
-
-func joinNonEmpty(separator string, texts ...string) string {
-	return strings.Join(slices.DeleteFunc(texts, func(text string) bool { return text == "" }), separator)
-}
-
-// labelled returns "slot 5", or "" for an empty value.
-func labelled(label, value string) string {
-	if value == "" {
-		return ""
-	}
-	return label + " " + value
 }
 
 // linkFindings returns the causes other than checks.
@@ -142,7 +131,7 @@ func linkFindings(n *Node, why *Explanation) (findings []Finding) {
 		return nil
 	}
 	for _, l := range why.Chain {
-		f := Finding{Verdict: n.Verdict, Reason: cmp.Or(l.Reason, n.Reason), Source: joinNonEmpty(" ", l.Kind, l.Name), Message: l.Text}
+		f := Finding{Verdict: n.Verdict, Reason: cmp.Or(l.Reason, n.Reason), Source: text.Join(" ", l.Kind, l.Name), Message: l.Text}
 		switch {
 		case l.causes(n):
 			f.Reason = n.Reason
@@ -181,14 +170,14 @@ func (l *Link) causes(n *Node) bool {
 }
 
 func (o *Objects) progress(n *Node, why *Explanation, t *Ticket) (facts []Fact) {
-	add := func(label, text string) {
-		if text != "" {
-			facts = append(facts, Fact{label, text})
+	add := func(label, value string) {
+		if value != "" {
+			facts = append(facts, Fact{label, value})
 		}
 	}
 	first := func(kind string) string {
 		if i := slices.IndexFunc(why.Chain, func(l Link) bool { return l.Kind == kind }); i >= 0 {
-			return joinNonEmpty(": ", why.Chain[i].Name, why.Chain[i].Text)
+			return text.Join(": ", why.Chain[i].Name, why.Chain[i].Text)
 		}
 		return ""
 	}
@@ -199,7 +188,7 @@ func (o *Objects) progress(n *Node, why *Explanation, t *Ticket) (facts []Fact) 
 		current := max(slices.IndexFunc(open, func(m *fettlev1alpha1.Maintenance) bool { return m.Name == n.Maintenance }), 0)
 		m := SummarizeMaintenance(open[current])
 		if m.Policy == "" {
-			add("Request", joinNonEmpty("\n", describeProgress(&m), m.Reason))
+			add("Request", text.Join("\n", describeProgress(&m), m.Reason))
 		} else {
 			add("Repair", describeProgress(&m))
 		}

@@ -10,6 +10,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/breaker"
 	"github.com/fettle-dev/fettle/internal/decide/parts"
+	"github.com/fettle-dev/fettle/internal/text"
 )
 
 // explainDowntime names the work that has taken the node down.
@@ -157,7 +158,7 @@ func (e *nodeExplainer) describeSubjects(c *fettlev1alpha1.HostCheck) string {
 	}
 	lines := []string{inBrackets(slices.DeleteFunc(slices.Clone(c.Subjects), isMentioned))}
 	for _, p := range parts.Named(e.host.Status.Hardware, c.Subjects) {
-		lines = append(lines, joinNonEmpty(", ", parts.Place(p), labelled("serial", p.Serial)))
+		lines = append(lines, text.Join(", ", parts.Place(p), text.Prefixed("serial ", p.Serial)))
 	}
 	return strings.Join(lines, "\n")
 }

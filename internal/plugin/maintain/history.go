@@ -16,6 +16,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/parts"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
+	"github.com/fettle-dev/fettle/internal/text"
 )
 
 func newHistory(s *session.Session) *cobra.Command {
@@ -158,6 +159,6 @@ func rolloutRow(in *fleet.Interruption, now time.Time) historyRow {
 	if in.Open || !in.Ended.IsZero() {
 		took = fleet.Age(in.Started, cmp.Or(in.Ended, now))
 	}
-	step := in.Type + prefixed(": ", strings.ReplaceAll(string(in.State), "_", " "))
+	step := in.Type + text.Prefixed(": ", strings.ReplaceAll(string(in.State), "_", " "))
 	return historyRow{in.Started, []any{"nodewright/" + in.NodeWright, fleet.Age(in.Started, now), took, in.Phase, "rollout", in.RequestedBy, step, in.Packages, in.Message}}
 }

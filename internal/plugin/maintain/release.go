@@ -8,6 +8,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
+	"github.com/fettle-dev/fettle/internal/text"
 )
 
 // spec.released and spec.cancelled together skip the verification, and neither can be undone. Only forcedEdit may therefore add one
@@ -61,7 +62,7 @@ func reviewRelease(ctx context.Context, s *session.Session, nodes []string, forc
 			next = o.NextRepair(node, s.Hints())
 		}
 		if faults != "" || next != "" {
-			faulty = append(faulty, fmt.Sprintf("node %s still has a fault%s%s", node, prefixed(": ", faults), prefixed(". ", next)))
+			faulty = append(faulty, fmt.Sprintf("node %s still has a fault%s%s", node, text.Prefixed(": ", faults), text.Prefixed(". ", next)))
 		}
 	}
 	if more := len(faulty) - maxNames; more > 0 {

@@ -146,7 +146,7 @@ func wide(s *session.Session, headings []string, more ...string) []string {
 }
 
 func reasonOf(s *session.Session, m *fleet.Maintenance) string {
-	reason := session.OneLine(m.Reason + prefixed("; note: ", m.Note))
+	reason := session.OneLine(m.Reason + text.Prefixed("; note: ", m.Note))
 	if s.Output == session.Wide {
 		return reason
 	}

@@ -76,7 +76,7 @@ func partNames(faulty []fettlev1alpha1.Part, subjects []string) (names []string)
 
 // commaList joins the words that are not empty.
 func commaList(words ...string) string {
-	return strings.Join(slices.DeleteFunc(words, func(word string) bool { return word == "" }), ", ")
+	return text.Join(", ", words...)
 }
 
 // utc formats a time, or returns "" for zero. A ticket is read later and elsewhere, so it has no ages.
@@ -112,14 +112,14 @@ func (p ticketPrinter) print() {
 	p.field("Quarantined since", utc(p.QuarantinedSince))
 	p.field("Waits for", p.WaitsFor)
 	for _, f := range p.OpenFaults {
-		p.field("  Open fault", f.Reason+prefixed(": ", strings.Join(partNames(f.Parts, f.Subjects), ", ")))
+		p.field("  Open fault", f.Reason+text.Prefixed(": ", strings.Join(partNames(f.Parts, f.Subjects), ", ")))
 	}
 	p.field("Safe to switch off", p.SafeToSwitchOff.Word())
 	p.field("  Detail", p.SafeToSwitchOff.Message)
 	p.field("Provider ID", p.ProviderID)
 	p.field("System", strings.TrimSpace(p.System.Vendor+" "+p.System.Model))
 	p.field("System serial", cmp.Or(p.System.Serial, "unknown"))
-	p.field("Versions", commaList(prefixed("BIOS ", p.System.BIOSVersion), prefixed("kernel ", p.KernelVersion), prefixed("GPU driver ", p.GPUDriver)))
+	p.field("Versions", commaList(text.Prefixed("BIOS ", p.System.BIOSVersion), text.Prefixed("kernel ", p.KernelVersion), text.Prefixed("GPU driver ", p.GPUDriver)))
 	p.field("Printed", utc(p.Time))
 	for _, warning := range p.Warnings {
 		p.field("Warning", warning)
@@ -150,7 +150,7 @@ func (p ticketPrinter) printFault(in *fleet.Incident) {
 	for i := range in.OtherChecks {
 		p.printCheck("Other check", &in.OtherChecks[i])
 	}
-	source := cmp.Or(prefixed("saved at ", utc(in.EvidenceTime)), "not saved; any part and kernel log are from the agent's last report")
+	source := cmp.Or(text.Prefixed("saved at ", utc(in.EvidenceTime)), "not saved; any part and kernel log are from the agent's last report")
 	if in.Truncated {
 		source += "; some items are left out to meet the size limit"
 	}
@@ -164,13 +164,13 @@ func (p ticketPrinter) printFault(in *fleet.Incident) {
 
 func (p ticketPrinter) printPart(part fettlev1alpha1.Part) {
 	p.field("Part", commaList(parts.Place(part), strings.ToLower(string(part.State))))
-	p.field("  Model", commaList(part.Model, prefixed("part number ", part.PartNumber), prefixed("firmware ", part.Firmware)))
+	p.field("  Model", commaList(part.Model, text.Prefixed("part number ", part.PartNumber), text.Prefixed("firmware ", part.Firmware)))
 	p.field("  Serial", cmp.Or(part.Serial, "unknown"))
 	p.field("  UUID", part.UUID)
 }
 
 func (p ticketPrinter) printCheck(label string, c *fettlev1alpha1.HostCheck) {
-	p.field(label, commaList(c.Check+" reports "+c.Reason, c.Status, prefixed("since ", utc(c.Since.Time))))
+	p.field(label, commaList(c.Check+" reports "+c.Reason, c.Status, text.Prefixed("since ", utc(c.Since.Time))))
 	p.field("  Message", c.Message)
 	p.field("  Subjects", strings.Join(c.Subjects, ", "))
 	for _, line := range c.KernelLog {
@@ -187,11 +187,11 @@ func tried(m *fleet.Maintenance) []fettlev1alpha1.Attempt {
 
 func describeAttempt(a *fettlev1alpha1.Attempt) string {
 	at := cmp.Or(a.ActionTime, &a.StartTime)
-	return fmt.Sprintf("%s at %s: %s%s", a.Action, utc(at.Time), fleet.AttemptState(a), prefixed(": ", a.Message))
+	return fmt.Sprintf("%s at %s: %s%s", a.Action, utc(at.Time), fleet.AttemptState(a), text.Prefixed(": ", a.Message))
 }
 
 func (p ticketPrinter) printWork(m *fleet.Maintenance) {
-	p.field("Maintenance", commaList(m.Name, m.State(), prefixed("requested by ", m.RequestedBy), prefixed("rule ", m.Rule)))
+	p.field("Maintenance", commaList(m.Name, m.State(), text.Prefixed("requested by ", m.RequestedBy), text.Prefixed("rule ", m.Rule)))
 	p.field("  Reason", m.Reason)
 	p.field("  Message", m.Detail())
 	p.field("  Note", m.Note)
@@ -205,11 +205,11 @@ func (p ticketPrinter) printWork(m *fleet.Maintenance) {
 	}
 	for _, a := range m.Attempts {
 		if !fleet.AttemptStarted(&a) {
-			p.field("Not started", string(a.Action)+prefixed(": ", a.Message))
+			p.field("Not started", string(a.Action)+text.Prefixed(": ", a.Message))
 		}
 	}
 	for _, c := range m.ChangedParts {
-		change := fmt.Sprintf("%s%s from %s to %s, noticed at %s", parts.Noun(c.Kind), prefixed(" ", c.Address), cmp.Or(c.Old, "unknown"), c.New, utc(c.Time.Time))
+		change := fmt.Sprintf("%s%s from %s to %s, noticed at %s", parts.Noun(c.Kind), text.Prefixed(" ", c.Address), cmp.Or(c.Old, "unknown"), c.New, utc(c.Time.Time))
 		if !c.Faulty {
 			change += "; the fault does not name this part"
 		}

@@ -19,6 +19,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/operate"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
+	"github.com/fettle-dev/fettle/internal/text"
 )
 
 // answerTimeout is how long a running controller needs at most to give a Maintenance a phase.
@@ -170,7 +171,7 @@ func (t *tracker) await(ctx context.Context, what string, fallback *goal) error 
 		err = session.TimedOut(err, timeout, fmt.Sprintf("Maintenance %s is %s, and continues", open.Name, open.state), hints.Plugin("why", open.Spec.NodeName))
 	case err == nil && failed != nil && failed.Quarantines():
 		err = session.Exit(session.ExitAttention, fmt.Errorf("node %s stays in quarantine%s; see: %s",
-			failed.Spec.NodeName, prefixed(": ", failed.detail), hints.Plugin("ticket", failed.Spec.NodeName)))
+			failed.Spec.NodeName, text.Prefixed(": ", failed.detail), hints.Plugin("ticket", failed.Spec.NodeName)))
 	case err == nil && failed != nil:
 		err = session.Exit(session.ExitAttention, fmt.Errorf("the Maintenance %s is %s; see: %s", failed.Name, failed.state, hints.Plugin("history", failed.Spec.NodeName)))
 	case err == nil:
@@ -229,18 +230,11 @@ func (t *tracker) printProgress(e *entry, history []*fettlev1alpha1.Maintenance)
 	e.state = m.State()
 	e.detail = m.Detail()
 	if changed && (m.Phase != "" || e.outcome != pending) {
-		t.printf("%s: %s%s", m.Node, e.state, prefixed(": ", e.detail))
+		t.printf("%s: %s%s", m.Node, e.state, text.Prefixed(": ", e.detail))
 	}
 	if e.outcome != pending && !strings.Contains(e.detail, m.PartChanges) {
 		t.printf("%s: %s", m.Node, m.PartChanges)
 	}
-}
-
-func prefixed(prefix, text string) string {
-	if text == "" {
-		return ""
-	}
-	return prefix + text
 }
 
 // printHints prints the next step after a request.
