@@ -45,10 +45,12 @@ $(PROGRAMS:%=bin/%):
 bin/nvmlprobe:
 	CGO_ENABLED=1 CGO_CFLAGS=-Wno-deprecated-declarations go build -ldflags='-s -w -extldflags=-Wl,-z,lazy' -o bin/ ./cmd/nvmlprobe
 
-# Without root, some checks can have no result (status 2). That does not fail the target.
+# Without root, some checks can have no result (status 2). That does not fail the target. An invalid configuration has the same
+# status, so it is checked first.
 .PHONY: run
 run: ## Build, then check this host once with bin/nodeagent check.
 	@tools/progress "Building the agent, which takes a few minutes the first time" $(MAKE) --silent bin/nodeagent
+	@bin/nodeagent config validate >/dev/null
 	@status=0; bin/nodeagent check || status=$$?; \
 	printf '\n%s\n  %s\n' 'That was this host. Next, see a fault on a simulated GPU server:' \
 		'bin/nodeagent check --replay examples/recordings/gpu-memory.json'; \

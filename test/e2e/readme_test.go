@@ -68,6 +68,16 @@ func TestReadme(t *testing.T) {
 	}
 }
 
+func TestMakeRunFailsOnAnInvalidConfiguration(t *testing.T) {
+	t.Parallel()
+	tier.Integration(t)
+	programs.Path(t, "nodeagent")
+	out, code := startDemo(t, withoutPrivileges, "run", "FETTLE_PROFILE=no-such-profile").finish()
+	if code == 0 || !strings.Contains(out, "no-such-profile") || strings.Contains(out, "That was this host") {
+		t.Errorf("got status %d, want a failure that names the profile:\n%s", code, out)
+	}
+}
+
 func assertHostWasChecked(t *testing.T, out string) {
 	t.Helper()
 	for _, column := range []string{"CHECK", "CONDITION", "VERDICT", "REASON", "MESSAGE"} {
