@@ -23,6 +23,7 @@ Settings:   the shipped rules and policies, turned on, with Jobs protected.
 
 func (c *cluster) script() []step {
 	return []step{
+		c.await("the repair policy", c.repairsCoverAllNodes),
 		say("The fleet is healthy. Racks a to d run training jobs."),
 		c.show("kubectl fettle status --wait"),
 

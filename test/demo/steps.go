@@ -97,6 +97,12 @@ func (c *cluster) allAgentsReport(ctx context.Context) (bool, error) {
 	return len(reporting) == nodeCount, err
 }
 
+func (c *cluster) repairsCoverAllNodes(ctx context.Context) (bool, error) {
+	var policies fettlev1alpha1.RepairPolicyList
+	err := c.client.List(ctx, &policies)
+	return slices.ContainsFunc(policies.Items, func(p fettlev1alpha1.RepairPolicy) bool { return p.Status.Nodes == nodeCount }), err
+}
+
 func (c *cluster) nodeIs(name string, holds func(*corev1.Node) bool) wait.ConditionWithContextFunc {
 	return func(ctx context.Context) (bool, error) {
 		var node corev1.Node

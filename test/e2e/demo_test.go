@@ -20,7 +20,8 @@ func TestDemo(t *testing.T) {
 		out := demo.readUntil("The faults are:")
 		assertPageShows(t, "README.md", out)
 		assertInOrder(t, out,
-			"Simulated:", "48 of 48 take pods", "reboot: Succeeded", "default/train-gpu-b5", "$ kubectl fettle ticket gpu-b5",
+			"Simulated:", "48 of 48 take pods", "Automatic, 0 of 48 nodes faulty",
+			"reboot: Succeeded", "default/train-gpu-b5", "$ kubectl fettle ticket gpu-b5",
 			"Node gpu-b5 is in service", "SIM-1311   SIM-9001", "gpu-driver is halted", "DriverNotLoaded", "rolled back to revision 1",
 			"16 of 16 nodes complete", "48 of 48 take pods", "Nothing needs a person")
 		assertServes(t, regexp.MustCompile(`http://127\S+`).FindString(out))
