@@ -987,8 +987,9 @@ spec:
                           x-kubernetes-int-or-string: true
                       type: object
                     stageTimeout:
-                      description: stageTimeout limits each attempt at a stage, and
-                        an interrupt as a whole. The default is 1h. 0 means no limit.
+                      description: |-
+                        stageTimeout limits each attempt at a stage, and an interrupt as a whole. The default is 1h. With 0, a stage has no limit
+                        and an interrupt has two hours.
                       maxLength: 32
                       type: string
                       x-kubernetes-validations:

@@ -72,7 +72,8 @@ type Package struct {
 	// +optional
 	GracefulShutdown *metav1.Duration `json:"gracefulShutdown,omitempty"`
 
-	// stageTimeout limits each attempt at a stage, and an interrupt as a whole. The default is 1h. 0 means no limit.
+	// stageTimeout limits each attempt at a stage, and an interrupt as a whole. The default is 1h. With 0, a stage has no limit
+	// and an interrupt has two hours.
 	// +kubebuilder:validation:Type=string
 	// +kubebuilder:validation:MaxLength=32
 	// +kubebuilder:validation:XValidation:rule="duration(self) >= duration('0s')",message="stageTimeout must not be negative; write a duration such as 30s or 10m"

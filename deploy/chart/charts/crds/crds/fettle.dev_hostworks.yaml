@@ -794,9 +794,9 @@ spec:
                                   rule: has(self.cpuRequest) && has(self.cpuLimit)
                                     && has(self.memoryRequest) && has(self.memoryLimit)
                               stageTimeout:
-                                description: stageTimeout limits each attempt at a
-                                  stage, and an interrupt as a whole. The default
-                                  is 1h. 0 means no limit.
+                                description: |-
+                                  stageTimeout limits each attempt at a stage, and an interrupt as a whole. The default is 1h. With 0, a stage has no limit
+                                  and an interrupt has two hours.
                                 maxLength: 32
                                 type: string
                                 x-kubernetes-validations:
