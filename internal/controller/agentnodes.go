@@ -9,7 +9,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/view"
 )
 
-// agentNodes describes Nodes to the liveness monitor. While one agent is late, that reads every Node each second.
+// agentNodes describes Nodes to the liveness monitor. The monitor reads every Node each second while any agent is late.
 type agentNodes struct {
 	store        toolscache.Store
 	hasSynced    func() bool
