@@ -100,7 +100,10 @@ func TestErrorsBlameTheGPUOrTheSetup(t *testing.T) {
 	warn := func(result string) string { return report(strings.Replace(result, "Fail", "Warn", 1), pass, pass) }
 	version3 := strings.NewReplacer(`"warning"`, `"warnings"`, "entity_id", "gpu_id").Replace
 	for name, test := range map[string]struct{ report, want string }{
-		"a narrow link":            {load(dcgmError(46, 5, 13, "8X")), "failed: memory: 8X"},
+		"a narrow link":            {load(dcgmError(46, 5, 13, "8X")), "passed"},
+		"narrow, with only a text": {load(`"status": "Fail", "warnings": "GPU 1 is running at PCI link width 8X"`), "passed"},
+		"narrow, with a summary":   {strings.Replace(load(dcgmError(46, 5, 13, "8X")), `"memory",`, `"pcie", "test_summary": {"status": "Fail"},`, 1), "passed"},
+		"narrow, and a fault":      {report(pass, dcgmError(46, 5, 13, "8X"), dcgmError(101, 4, 5, "79")), "failed: memory: 79"},
 		"a slow link":              {load(dcgmError(45, 4, 13, "generation 1")), "failed"},
 		"an ECC error in a call":   {call("uncorrectable ECC error encountered"), "failed"},
 		"a launch failure":         {call("unspecified launch failure"), "failed"},

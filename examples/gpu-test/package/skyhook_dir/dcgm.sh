@@ -79,6 +79,7 @@ diagnose() {
 	see="see ${dir#"$host"}/$3"
 	case $status:$verdict in
 	*:failed* | 0:*) ;;
+	226:"passed except"*) verdict=passed ;;
 	205:*) verdict="failed: DCGM reports that a GPU must be isolated; $see" ;;
 	237:* | 238:*) verdict="failed: DCGM reports that a GPU is lost or needs a reset; $see" ;;
 	124:*) verdict="not tested: dcgmi did not finish within $2 seconds" ;;
