@@ -29,7 +29,7 @@ type part struct {
 	BoardID    string `json:"boardID,omitempty"`
 	PartNumber string `json:"partNumber,omitempty"`
 	Firmware   string `json:"firmware,omitempty"`
-	// Module is the position of a GPU on its baseboard.
+	// Module is the position that a GPU reports, even if it is not on a baseboard.
 	Module string `json:"module,omitempty"`
 	// awaitsSample is true for a GPU that has a driver, but no NVML sample.
 	awaitsSample bool
@@ -38,6 +38,24 @@ type part struct {
 func (p part) identified() bool { return p.Serial != "" || p.UUID != "" }
 
 func (p part) missing() bool { return p.State == fettlev1alpha1.DeviceMissing }
+
+// defaultModule is what every PCIe card reports, and also the first GPU of a baseboard.
+const defaultModule = "module 1"
+
+// location returns the firmware's name of the part's slot, and its position if it is on a baseboard. Servers number the
+// two differently.
+func (p part) location(all []part) string {
+	onBaseboard := slices.ContainsFunc(all, func(other part) bool {
+		return other.Model == p.Model && other.Module != "" && other.Module != defaultModule
+	})
+	switch {
+	case p.Module == "" || !onBaseboard:
+		return p.Slot
+	case p.Slot == "":
+		return p.Module
+	}
+	return p.Slot + " (" + p.Module + ")"
+}
 
 // describe returns the API form. Grouping by model keeps it small, because most parts of a host are alike.
 func describe(system fettlev1alpha1.HostSystem, parts []part) *fettlev1alpha1.HostHardware {
@@ -57,7 +75,7 @@ func group(parts []part, of kind) (groups []fettlev1alpha1.DeviceGroup) {
 			at = len(groups)
 			groups = append(groups, fettlev1alpha1.DeviceGroup{Model: model, PartNumber: p.PartNumber, Firmware: p.Firmware})
 		}
-		p.Slot = cmp.Or(p.Module, p.Slot)
+		p.Slot = p.location(parts)
 		groups[at].Devices = append(groups[at].Devices, p.HostDevice)
 	}
 	return groups
