@@ -10,7 +10,7 @@ import (
 var generations = []string{"2.5", "5", "8", "16", "32", "64", "128"}
 
 // LinkGeneration is like LinkWidth for the speed, which it returns as PCIe generations. An idle GPU lowers its speed.
-func (m *System) LinkGeneration(address string) (current, possible int) {
+func (m *System) LinkGeneration(address string) Link {
 	return m.weakestLink(address, m.generationAt)
 }
 

@@ -9,7 +9,6 @@ import (
 	"math"
 	"path"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 )
@@ -212,63 +211,12 @@ func (m *System) readDevice(address string, kind deviceKind) (PCIDevice, error) 
 	return d, nil
 }
 
-// LinkWidth returns the number of PCIe lanes that a device of any vendor uses, and the number that both it and its slot
-// support. If the uplink of a PCIe switch above it is narrower than both that and its own design, it returns the lanes of
-// the uplink. Both are 0 if they are unknown, or if the device is suspended.
-func (m *System) LinkWidth(address string) (current, possible int) {
-	return m.weakestLink(address, m.widthAt)
-}
-
-// weakestLink applies measure to the link of a device and to the uplinks above it.
-func (m *System) weakestLink(address string, measure func(dir string) (current, possible int)) (current, possible int) {
-	device, err := m.kernel.Resolve(path.Join(pciDevices, address))
-	if err != nil {
-		return 0, 0
-	}
-	current, possible = measure(device)
-	// The parent of a device is a downstream port, and the parent of that is the upstream port of the switch.
-	for at := path.Dir(path.Dir(device)); strings.Count(path.Base(at), ":") == 2; at = path.Dir(path.Dir(at)) {
-		if used, designed := measure(at); used < designed && used < current {
-			current, possible = used, min(possible, designed)
-		}
-	}
-	return current, possible
-}
-
 // Model returns the PCI vendor and device IDs of a device, as far as they can be read.
 func (m *System) Model(address string) string {
 	vendor, _ := m.readTrimmed(path.Join(pciDevices, address, "vendor"))
 	device, _ := m.readTrimmed(path.Join(pciDevices, address, "device"))
 	return vendor + ":" + device
 }
-
-// widthAt is LinkWidth for the one link above the device in a directory.
-func (m *System) widthAt(at string) (current, possible int) {
-	if status, err := m.readTrimmed(at + "/power/runtime_status"); err == nil && status == runtimeSuspended {
-		return 0, 0
-	}
-	lanes := func(file string) int {
-		text, _ := m.readTrimmed(file) // virtual devices have no link
-		if n, _ := strconv.Atoi(text); n <= maxLanes {
-			return n
-		}
-		return 0
-	}
-	current, possible = lanes(at+"/current_link_width"), lanes(at+"/max_link_width")
-	if current > 0 && current == possible {
-		return current, possible
-	}
-	if slot := lanes(path.Dir(at) + "/max_link_width"); slot > 0 {
-		possible = min(possible, slot)
-	}
-	if current <= 0 || possible <= 0 {
-		return 0, 0
-	}
-	return current, possible
-}
-
-// maxLanes is the widest PCIe link. A device that does not respond reports more.
-const maxLanes = 32
 
 // ParseAddress converts a PCI address to sysfs format. 17:00.0, 00000000:17:00.0 and 0000:17:00.0 are equivalent.
 func ParseAddress(text string) (string, error) {

@@ -23,17 +23,30 @@ func newLaneChecker(env probes.Env) laneChecker {
 	return laneChecker{machine: env.NVIDIA, inventory: env.Inventory, hidesSlots: sync.OnceValue(func() bool { return identity.IsVirtualOrCloud(env.Host) })}
 }
 
-// pcieLink is the link of one card. have and possible are numbers of lanes, or PCIe generations.
+// pcieLink is the link of one card.
 type pcieLink struct {
 	address, model string
-	have, possible int
+	nvidia.Link
+}
+
+// describe formats a link that falls short of want. It starts with the address of the part to inspect, which is not the
+// card if the link is that of a separate switch.
+func (l pcieLink) describe(unit string, want int) string {
+	shortfall := fmt.Sprintf("%s%d of %s%d", unit, l.Current, unit, want)
+	switch {
+	case l.Switch == "":
+		return fmt.Sprintf("%s (%s)", l.address, shortfall)
+	case l.OnCard:
+		return fmt.Sprintf("%s (%s between its switch %s and port %s)", l.address, shortfall, l.Switch, l.Port)
+	}
+	return fmt.Sprintf("uplink from switch %s to port %s (%s, limits %s)", l.Switch, l.Port, shortfall, l.address)
 }
 
 // links returns the links of those cards that measure knows.
-func (c laneChecker) links(cards []string, measure func(address string) (have, possible int)) (links []pcieLink) {
+func (c laneChecker) links(cards []string, measure func(address string) nvidia.Link) (links []pcieLink) {
 	for _, address := range cards {
-		if have, possible := measure(address); have > 0 {
-			links = append(links, pcieLink{address: address, model: c.machine.Model(address), have: have, possible: possible})
+		if link := measure(address); link.Current > 0 {
+			links = append(links, pcieLink{address: address, model: c.machine.Model(address), Link: link})
 		}
 	}
 	return links
@@ -47,15 +60,15 @@ func (c laneChecker) slowLinks(cards []string) (slow []string) {
 		fastest := 0
 		for _, other := range links {
 			if other.model == l.model && cardOf(other.address) != cardOf(l.address) {
-				fastest = max(fastest, other.have)
+				fastest = max(fastest, other.Current)
 			}
 		}
 		if fastest == 0 && !c.hidesSlots() {
-			fastest = l.possible
+			fastest = l.Possible
 		}
-		want := min(l.possible, c.inventory.Expect("PCIe generation of network card "+l.address, l.have, min(l.possible, fastest)))
-		if l.have < want {
-			slow = append(slow, fmt.Sprintf("%s (Gen%d of Gen%d)", l.address, l.have, want))
+		want := min(l.Possible, c.inventory.Expect("PCIe generation of network card "+l.address, l.Current, min(l.Possible, fastest)))
+		if l.Current < want {
+			slow = append(slow, l.describe("Gen", want))
 		}
 	}
 	return slow
@@ -71,12 +84,12 @@ func cardOf(address string) string {
 func (c laneChecker) narrowLinks(kind string, cards []string) (narrow []string) {
 	links := c.links(cards, c.machine.LinkWidth)
 	for _, l := range links {
-		byDesign := l.possible
+		byDesign := l.Possible
 		if l.mayBeHalvedByDesign(links) && c.hidesSlots() {
-			byDesign = l.have
+			byDesign = l.Current
 		}
-		if want := c.inventory.Expect("PCIe lanes of "+kind+" "+l.address, l.have, byDesign); l.have < want {
-			narrow = append(narrow, fmt.Sprintf("%s (x%d of x%d)", l.address, l.have, want))
+		if want := c.inventory.Expect("PCIe lanes of "+kind+" "+l.address, l.Current, byDesign); l.Current < want {
+			narrow = append(narrow, l.describe("x", want))
 		}
 	}
 	return narrow
@@ -89,12 +102,12 @@ func (l pcieLink) mayBeHalvedByDesign(all []pcieLink) bool {
 	for _, other := range all {
 		switch {
 		case other.model != l.model:
-		case other.have > l.have:
+		case other.Current > l.Current:
 			wider++
 		default:
 			alike++
 		}
 	}
 	isOutlier := wider > alike || wider > 0 && alike == 1
-	return 2*l.have == l.possible && !isOutlier
+	return 2*l.Current == l.Possible && !isOutlier
 }

@@ -23,7 +23,7 @@ const (
 
 var gpuCountLow = reasons.Reason{Name: GPUCountLow, Severity: reasons.Degraded, Class: reasons.NeedsService, Description: "the host has fewer GPUs than its board is built for, or than it had in an earlier boot", Action: "power-cycle the host, and have the board inspected if the GPU is still missing; " + inventory.AcceptHint}
 
-var pcieLinkNarrow = reasons.Reason{Name: PCIeLinkNarrow, Severity: reasons.Degraded, Class: reasons.NeedsService, Description: "the PCIe link of a card, or of a PCIe switch above it, uses fewer lanes than both of its ends support", Action: "find the link with lspci -vv, reseat the card and its riser, and power-cycle the host; " + inventory.AcceptHint}
+var pcieLinkNarrow = reasons.Reason{Name: PCIeLinkNarrow, Severity: reasons.Degraded, Class: reasons.NeedsService, Description: "the PCIe link of a card, or of a PCIe switch above it, uses fewer lanes than both of its ends support", Action: "reseat the card and its riser, or the board and cables of the switch if the message names an uplink, and power-cycle the host; " + inventory.AcceptHint}
 
 // pciReasons are part of the public API.
 var pciReasons = reasons.Table{
