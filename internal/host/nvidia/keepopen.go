@@ -32,6 +32,7 @@ func mustBeClosed(d protocol.Device) bool {
 		d.RecoveryAction != nil && *d.RecoveryAction != protocol.RecoverNothing,
 		d.RemappedRows != nil && (d.RemappedRows.Pending || d.RemappedRows.Failed),
 		d.RetirementPending != nil && *d.RetirementPending,
+		d.RepairPending,
 		d.ECC != nil && d.ECC.ChangePending,
 		d.ECC != nil && d.ECC.Volatile != nil && *d.ECC.Volatile > 0,
 		d.MIG != nil && d.MIG.Enabled != d.MIG.Pending,

@@ -16,6 +16,8 @@ import (
 const (
 	RowRemapFailed        = "RowRemapFailed"
 	SRAMThresholdExceeded = "SRAMThresholdExceeded"
+	GPUMemoryUnrepairable = "GPUMemoryUnrepairable"
+	GPURepairPending      = "GPURepairPending"
 	RowRemapPending       = "RowRemapPending"
 	PageRetirementPending = "PageRetirementPending"
 	ECCErrors             = "ECCErrors"
@@ -38,8 +40,10 @@ const (
 var memoryReasons = reasons.Table{
 	{Name: RowRemapFailed, Severity: reasons.Fatal, Class: reasons.Broken, Description: "a faulty GPU memory row could not be remapped to a spare row", Action: "replace the GPU named in the message; this error qualifies for a return to NVIDIA"},
 	{Name: SRAMThresholdExceeded, Severity: reasons.Fatal, Class: reasons.Broken, Description: "a GPU has had more uncorrectable SRAM errors than NVIDIA's threshold allows", Action: "drain the node, confirm with nvidia-smi -q -d ECC, and have the GPU named in the message tested or replaced"},
+	{Name: GPUMemoryUnrepairable, Severity: reasons.Fatal, Class: reasons.Broken, Description: "a GPU has faulty memory that it cannot replace with a spare", Action: "drain the node, confirm with nvidia-smi -q, and have the GPU named in the message tested or replaced"},
 	{Name: RowRemapPending, Severity: reasons.Degraded, Class: reasons.NeedsService, Description: "a faulty GPU memory row will be remapped at the next reset", Action: "schedule a drain of the node and reset the GPU: nvidia-smi --gpu-reset -i ADDRESS"},
 	{Name: PageRetirementPending, Severity: reasons.Degraded, Class: reasons.NeedsService, Description: "a faulty GPU memory page will be retired at the next reset", Action: "schedule a drain of the node, then reset the GPU or reboot"},
+	{Name: GPURepairPending, Severity: reasons.Degraded, Class: reasons.NeedsService, Description: "a spare will replace a GPU's faulty memory channel or processing unit at the next reset", Action: "schedule a drain of the node and reboot it"},
 	{Name: TooManyRowsRemapped, Severity: reasons.Degraded, Class: reasons.NeedsService, Description: "a GPU has remapped at least 512 memory rows after uncorrectable errors, or has retired at least 63 pages", Action: "schedule a replacement of the GPU named in the message; a reset does not help"},
 	{Name: ECCErrors, Severity: reasons.Degraded, Class: reasons.NeedsService, Description: "a GPU has had uncorrectable (double-bit) memory errors since its last reset", Action: "schedule a drain of the node, then reset the GPU or reboot; workloads on the GPU may have failed. Have the GPU replaced if the errors return"},
 	{Name: ECCErrorsOverLife, Severity: reasons.Degraded, Class: reasons.NeedsService, Description: "a GPU's lifetime count of uncorrectable memory errors has reached the configured limit", Action: "schedule a replacement of the GPU named in the message"},
@@ -57,13 +61,13 @@ type MemoryOptions struct {
 //
 // It reads from NVML pending and failed row remappings (Ampere and newer), pending page retirements (older GPUs), and
 // the counts of uncorrectable errors since the driver was loaded and over the GPU's lifetime. Uncorrectable errors and a
-// storm of corrected ones are reported until the GPU is reset. A failed row remapping or an exceeded SRAM error threshold is
+// storm of corrected ones are reported until the GPU is reset. Each of the permanentFaults is
 // reported until the GPU reports otherwise or the host reboots, even if the GPU stops responding.
 var Memory = probes.Define(probes.Kind{
 	Name:        "gpu-memory",
 	Condition:   condition,
-	Description: "Checks GPU memory for pending, failed or too many row remappings and page retirements, uncorrectable errors, and storms of corrected errors.",
-	Reads:       "remapped rows, retired pages, ECC error counts and the SRAM error status from NVML",
+	Description: "Checks GPU memory for pending, failed or too many row remappings and page retirements, pending repairs, unrepairable memory, uncorrectable errors, and storms of corrected errors.",
+	Reads:       "remapped rows, retired pages, the repair status, ECC error counts and the SRAM error status from NVML",
 	Needs:       "the same as gpu-nvml",
 	Costs:       "no extra sample; it shares that of gpu-nvml",
 	Reasons:     memoryReasons,
@@ -75,17 +79,24 @@ var Memory = probes.Define(probes.Kind{
 	l := &memoryProbe{sampler: &sampler{machine: env.NVIDIA}, baselines: env.Baselines, memoryEvaluator: memoryEvaluator{MemoryOptions: o, errors: map[string]eccErrors{}}}
 	l.replacements = env.Replacements
 	l.baselines.Load(memoryBaseline, &l.errors)
-	l.baselines.Load(rowsBaseline, &l.remapFailed)
-	l.baselines.Load(sramBaseline, &l.sramExceeded)
+	for i, f := range permanentFaults {
+		l.baselines.Load(f.baseline, &l.faulty[i])
+	}
 	return l
 })
 
-// Baseline keys for the error counts and for the GPUs with a permanent fault.
-const (
-	memoryBaseline = "gpu-memory"
-	rowsBaseline   = "gpu-memory/rows"
-	sramBaseline   = "gpu-memory/sram"
-)
+// memoryBaseline is the baseline key for the error counts.
+const memoryBaseline = "gpu-memory"
+
+// permanentFaults are the faults that no reset cures. reports is true if a sample shows whether the GPU has the fault.
+var permanentFaults = [...]struct {
+	reason, baseline string
+	reports          func(protocol.Device) bool
+}{
+	{RowRemapFailed, "gpu-memory/rows", func(d protocol.Device) bool { return d.RemappedRows != nil }},
+	{SRAMThresholdExceeded, "gpu-memory/sram", func(d protocol.Device) bool { return d.SRAMThresholdExceeded != nil }},
+	{GPUMemoryUnrepairable, "gpu-memory/unrepairable", func(d protocol.Device) bool { return d.MemoryUnrepairable != nil }},
+}
 
 type memoryProbe struct {
 	*sampler
@@ -104,8 +115,9 @@ func (p *memoryProbe) Run(ctx context.Context) health.Result {
 	}
 	r := p.evaluate(sample.Devices, time.Now())
 	p.baselines.Save(memoryBaseline, p.errors)
-	p.baselines.Save(rowsBaseline, p.remapFailed)
-	p.baselines.Save(sramBaseline, p.sramExceeded)
+	for i, f := range permanentFaults {
+		p.baselines.Save(f.baseline, p.faulty[i])
+	}
 	return unknownIfCallsFailed(memoryReasons, r, sample.Devices, "nvmlDeviceGetRemappedRows", "nvmlDeviceGetRetiredPages", "nvmlDeviceGetEccMode", "nvmlDeviceGetTotalEccErrors", "nvmlDeviceGetSramEccErrorStatus", callFields)
 }
 
@@ -113,10 +125,8 @@ func (p *memoryProbe) Run(ctx context.Context) health.Result {
 type memoryEvaluator struct {
 	MemoryOptions
 	errors map[string]eccErrors // keyed by PCI address
-	// remapFailed lists the GPUs whose last report was a failed row remapping.
-	remapFailed []string
-	// sramExceeded lists the GPUs whose last report was an exceeded SRAM error threshold.
-	sramExceeded []string
+	// faulty lists, for each of the permanentFaults, the GPUs whose last report had it.
+	faulty [len(permanentFaults)][]string
 }
 
 type eccErrors struct {
@@ -128,8 +138,9 @@ type eccErrors struct {
 func (e *memoryEvaluator) forget(address string) {
 	matches := func(other string) bool { return other == address }
 	delete(e.errors, address)
-	e.remapFailed = slices.DeleteFunc(e.remapFailed, matches)
-	e.sramExceeded = slices.DeleteFunc(e.sramExceeded, matches)
+	for i := range e.faulty {
+		e.faulty[i] = slices.DeleteFunc(e.faulty[i], matches)
+	}
 }
 
 func (e *memoryEvaluator) evaluate(devices []protocol.Device, now time.Time) health.Result {
@@ -139,10 +150,10 @@ func (e *memoryEvaluator) evaluate(devices []protocol.Device, now time.Time) hea
 			broken[reason] = append(broken[reason], d.PCI)
 		}
 	}
-	e.remapFailed = slices.Concat(broken[RowRemapFailed], notReporting(e.remapFailed, devices, func(d protocol.Device) bool { return d.RemappedRows != nil }))
-	e.sramExceeded = slices.Concat(broken[SRAMThresholdExceeded], notReporting(e.sramExceeded, devices, func(d protocol.Device) bool { return d.SRAMThresholdExceeded != nil }))
-	broken[RowRemapFailed] = e.remapFailed
-	broken[SRAMThresholdExceeded] = e.sramExceeded
+	for i, f := range permanentFaults {
+		e.faulty[i] = slices.Concat(broken[f.reason], notReporting(e.faulty[i], devices, f.reports))
+		broken[f.reason] = e.faulty[i]
+	}
 	var faults []health.Result
 	for _, r := range memoryReasons {
 		if list := broken[r.Name]; len(list) > 0 {
@@ -170,6 +181,12 @@ func (e *memoryEvaluator) findProblems(d protocol.Device, now time.Time) []strin
 	}
 	if d.SRAMThresholdExceeded != nil && *d.SRAMThresholdExceeded {
 		problems = append(problems, SRAMThresholdExceeded)
+	}
+	if d.MemoryUnrepairable != nil && *d.MemoryUnrepairable {
+		problems = append(problems, GPUMemoryUnrepairable)
+	}
+	if d.RepairPending {
+		problems = append(problems, GPURepairPending)
 	}
 	if d.RemappedRows != nil && d.RemappedRows.Pending {
 		problems = append(problems, RowRemapPending)

@@ -68,3 +68,21 @@ func TestNewGPUInheritsNoErrors(t *testing.T) {
 	links.expect("the new GPU", health.ReasonOK, "")
 	memory.expect("the new GPU", health.ReasonOK, "")
 }
+
+func TestRepairsWithSpares(t *testing.T) {
+	a := newNVMLFixture(t, 570)
+	file := filepath.Join(t.TempDir(), "baselines.json")
+	for _, step := range []struct{ name, line, want string }{
+		{"the call fails", "nvmlDeviceGetRepairStatus 999", health.ReasonOK},
+		{"a memory channel waits", "3.repair.channel 1", gpu.GPURepairPending},
+		{"a processing unit waits", "3.repair.tpc 1", gpu.GPURepairPending},
+		{"no spare is left", "3.unrepairable 1", gpu.GPUMemoryUnrepairable},
+		{"that GPU stops responding", "3.* 15", gpu.GPUMemoryUnrepairable},
+		{"sound memory", "3.unrepairable 0", health.ReasonOK},
+	} {
+		a.restartAgent(file, "one")
+		a.setScenario("3.repair.channel 0", "3.repair.tpc 0", step.line)
+		build[gpu.MemoryOptions](a.fixture, gpu.Memory, nil).expect(step.name, step.want, "")
+	}
+	a.env.Baselines.Close()
+}

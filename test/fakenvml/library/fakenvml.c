@@ -407,6 +407,26 @@ int nvmlDeviceGetSramEccErrorStatus(device *d, sram_status *s) {
 	return SUCCESS;
 }
 
+#if DRIVER >= 570 /* stands for all later branches */
+typedef struct {
+	unsigned version, channel, tpc;
+} repair_status;
+
+int nvmlDeviceGetRepairStatus(device *d, repair_status *s) {
+	ENTER(d);
+	if (s->version != (sizeof *s | 1u << 24)) return VERSION_MISMATCH;
+	NUMBER(d, "repair.channel", &s->channel);
+	NUMBER(d, "repair.tpc", &s->tpc);
+	return SUCCESS;
+}
+
+int nvmlDeviceGetUnrepairableMemoryFlag_v1(device *d, unsigned *unrepairable) {
+	ENTER(d);
+	NUMBER(d, "unrepairable", unrepairable);
+	return SUCCESS;
+}
+#endif
+
 typedef struct {
 	unsigned version;
 	unsigned char cluster[16];

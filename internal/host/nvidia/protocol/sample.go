@@ -48,8 +48,8 @@ type Device struct {
 	Name string `json:"name,omitempty"`
 	// Serial is the serial number that is printed on the board.
 	Serial string `json:"serial,omitempty"`
-	// ModuleID is the GPU's position on its baseboard, for example that of an SXM module. It is 0 if it is unknown, or
-	// if the GPU is not on a baseboard.
+	// ModuleID is the GPU's position on its baseboard, for example that of an SXM module. It is 0 if it is unknown. A
+	// PCIe card reports 1, or 0 with older drivers.
 	ModuleID int `json:"moduleID,omitempty"`
 	// VBIOS is the firmware version, for example 96.00.74.00.0D.
 	VBIOS string `json:"vbios,omitempty"`
@@ -69,6 +69,10 @@ type Device struct {
 	// SRAMThresholdExceeded is true if the GPU has had more uncorrectable SRAM errors than NVIDIA allows. It applies to
 	// Ampere and newer.
 	SRAMThresholdExceeded *bool `json:"sramThresholdExceeded,omitempty"`
+	// RepairPending is true if a spare replaces a memory channel or a processing unit (TPC) at the next reset.
+	RepairPending bool `json:"repairPending,omitempty"`
+	// MemoryUnrepairable is true if the GPU has faulty memory that it cannot replace. It applies to Hopper and newer.
+	MemoryUnrepairable *bool `json:"memoryUnrepairable,omitempty"`
 
 	// Links has an entry for each NVLink, which is true if the link is active. It is empty if the GPU has no links.
 	Links []bool `json:"links,omitempty"`

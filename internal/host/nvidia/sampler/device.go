@@ -14,6 +14,7 @@ func (r *deviceReader) readAll() {
 	r.readPartIdentity()
 	r.readMemory()
 	r.readSRAM()
+	r.readRepairs()
 	r.readLinks()
 	r.readFields()
 	r.readFabric()
@@ -75,6 +76,18 @@ func (r *deviceReader) readSRAM() {
 		return unsupportedIfRejected(ret)
 	}, "nvmlDeviceGetSramEccErrorStatus") {
 		r.SRAMThresholdExceeded = new(status.BThresholdExceeded != 0)
+	}
+}
+
+// readRepairs makes calls that only recent drivers and GPUs support. A failure is not a fault of the GPU.
+func (r *deviceReader) readRepairs() {
+	var repair nvml.RepairStatus
+	if r.tryOptional(func() (ret nvml.Return) { repair, ret = r.handle.GetRepairStatus(); return ret }, "nvmlDeviceGetRepairStatus") {
+		r.RepairPending = repair.BChannelRepairPending != 0 || repair.BTpcRepairPending != 0
+	}
+	var memory nvml.UnrepairableMemoryStatus_v1
+	if r.tryOptional(func() (ret nvml.Return) { memory, ret = r.handle.GetUnrepairableMemoryFlag_v1(); return ret }, "nvmlDeviceGetUnrepairableMemoryFlag_v1") {
+		r.MemoryUnrepairable = new(memory.BUnrepairableMemory != 0)
 	}
 }
 

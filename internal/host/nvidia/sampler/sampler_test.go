@@ -40,6 +40,8 @@ func completeMock(s *server.Server) *server.Server {
 		d.GetRemappedRowsFunc = func() (int, int, bool, bool, nvml.Return) { return 0, 0, false, false, no }
 		d.GetRetiredPagesPendingStatusFunc = func() (nvml.EnableState, nvml.Return) { return 0, no }
 		d.GetSramEccErrorStatusFunc = func() (nvml.EccSramErrorStatus, nvml.Return) { return nvml.EccSramErrorStatus{}, no }
+		d.GetRepairStatusFunc = func() (nvml.RepairStatus, nvml.Return) { return nvml.RepairStatus{}, no }
+		d.GetUnrepairableMemoryFlag_v1Func = func() (nvml.UnrepairableMemoryStatus_v1, nvml.Return) { return nvml.UnrepairableMemoryStatus_v1{}, no }
 		d.GetSerialFunc = func() (string, nvml.Return) { return "", no }
 		d.GetModuleIdFunc = func() (int, nvml.Return) { return 0, no }
 		d.GetVbiosVersionFunc = func() (string, nvml.Return) { return "", no }
