@@ -47,6 +47,8 @@ type Reading struct {
 	// Library is the loaded library. Driver is the kernel module's version, or "" if unknown.
 	Library Library `json:"library"`
 	Driver  string  `json:"driver,omitempty"`
+	// started is when the sample began, and At is when it finished.
+	started time.Time
 }
 
 // Settings configures sampling.
@@ -88,6 +90,16 @@ func (m *System) Sample(ctx context.Context, maxAge time.Duration) Reading {
 		return m.recordedSample(ctx, maxAge)
 	}
 	return m.liveSample(ctx, maxAge)
+}
+
+// SampleAfter is like Sample, but returns no sample that started before an event. The sample of a recording follows
+// everything in its kernel log.
+func (m *System) SampleAfter(ctx context.Context, event time.Time, maxAge time.Duration) Reading {
+	r := m.Sample(ctx, maxAge)
+	for m.recording == nil && !r.started.IsZero() && r.started.Before(event) {
+		r = m.liveSample(ctx, 0)
+	}
+	return r
 }
 
 func (m *System) liveSample(ctx context.Context, maxAge time.Duration) Reading {
@@ -134,7 +146,9 @@ func (m *System) DropSamples() {
 
 // runSample takes one sample. At most one is in progress at a time.
 func (m *System) runSample(f *pendingSample, settings Settings) {
+	started := time.Now()
 	f.reading = m.takeReading(f, settings)
+	f.reading.started = started
 	m.mu.Lock()
 	if m.pending = nil; !f.outdated {
 		m.last = &f.reading

@@ -80,6 +80,7 @@ func TestNVMLChecksFailAndRecover(t *testing.T) {
 		{name: "a call fails", kind: gpu.Devices, breaks: []string{"0.nvmlDeviceGetMigMode 999"}, reason: gpu.GPUCallFailing, message: "0000:1b:00.0 (nvmlDeviceGetMigMode failed: unknown error (999))"},
 		{name: "a reset is requested", kind: gpu.Recovery, breaks: []string{"4.field.230 1"}, reason: gpu.GPUNeedsReset, message: "GPU 0000:9d:00.0"},
 		{name: "a reboot is requested", kind: gpu.Recovery, breaks: []string{"4.field.230 1", "5.field.230 2"}, reason: gpu.GPUNeedsReboot, message: "GPU 0000:c3:00.0"},
+		{name: "a reset after the jobs is requested", kind: gpu.Recovery, breaks: []string{"4.field.230 4"}, reason: gpu.GPUNeedsDrainAndReset, message: "GPU 0000:9d:00.0"},
 		{name: "peers must be drained", kind: gpu.Recovery, breaks: []string{"4.field.230 3"}, reason: gpu.GPUNeedsPeersDrained, message: "GPU 0000:9d:00.0"},
 		{name: "IMEX must be recovered", kind: gpu.Recovery, breaks: []string{"4.field.230 5"}, reason: gpu.IMEXNeedsRecovery, message: "GPU 0000:9d:00.0"},
 		{name: "an unknown action is requested", kind: gpu.Recovery, breaks: []string{"4.field.230 99"}, reason: gpu.GPUNeedsSomething, message: "GPU 0000:9d:00.0"},

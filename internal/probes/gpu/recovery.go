@@ -1,6 +1,7 @@
 package gpu
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -12,16 +13,18 @@ import (
 
 // Reasons reported by the gpu-recovery check.
 const (
-	GPUNeedsReboot       = "GPUNeedsReboot"
-	IMEXNeedsRecovery    = "IMEXNeedsRecovery"
-	GPUNeedsPeersDrained = "GPUNeedsPeersDrained"
-	GPUNeedsSomething    = "GPUNeedsSomething"
+	GPUNeedsReboot        = "GPUNeedsReboot"
+	GPUNeedsDrainAndReset = "GPUNeedsDrainAndReset"
+	IMEXNeedsRecovery     = "IMEXNeedsRecovery"
+	GPUNeedsPeersDrained  = "GPUNeedsPeersDrained"
+	GPUNeedsSomething     = "GPUNeedsSomething"
 )
 
 // recoveryReasons are part of the public API. They are ordered by priority, worst first.
 var recoveryReasons = reasons.Table{
 	{Name: GPUNeedsReboot, Severity: reasons.Fatal, Class: reasons.Broken, Description: "a GPU reports that it needs a node reboot", Action: "drain the node and reboot it"},
 	gpuNeedsReset,
+	{Name: GPUNeedsDrainAndReset, Severity: reasons.Fatal, Class: reasons.NeedsService, Description: "a GPU reports that it should get no new work, and needs a reset when its present work has finished", Action: "let the jobs on this node finish, then reboot it or reset the GPU: nvidia-smi --gpu-reset -i ADDRESS"},
 	{Name: IMEXNeedsRecovery, Severity: reasons.Fatal, Class: reasons.NotHardware, Description: "a GPU reports that its IMEX domain needs recovery", Action: "restart nvidia-imex on all nodes in the domain: systemctl restart nvidia-imex"},
 	{Name: GPUNeedsPeersDrained, Severity: reasons.Degraded, Class: reasons.NeedsService, Description: "a GPU reports that workloads with peer-to-peer traffic must stop before it can recover", Action: "let the multi-GPU workloads on this node finish, then check whether the GPU needs a reset"},
 	{Name: GPUNeedsSomething, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "a GPU requests a recovery action that this version does not recognise", Action: "see GPU Recovery Action in the output of nvidia-smi -q"},
@@ -55,11 +58,20 @@ func (p recoveryProbe) Run(ctx context.Context) health.Result {
 	return unknownIfCallsFailed(recoveryReasons, evaluateRecovery(sample.Devices), sample.Devices, callFields)
 }
 
-// reasonOfRecovery maps each recovery action to its reason.
-var reasonOfRecovery = map[protocol.Recovery]string{
-	protocol.RecoverReset: GPUNeedsReset, protocol.RecoverDrainAndReset: GPUNeedsReset, protocol.RecoverBusReset: GPUNeedsReset,
-	protocol.RecoverReboot: GPUNeedsReboot, protocol.RecoverSystemReboot: GPUNeedsReboot,
-	protocol.RecoverIMEX: IMEXNeedsRecovery, protocol.RecoverDrainP2P: GPUNeedsPeersDrained,
+var recoveryActions = map[protocol.Recovery]string{
+	protocol.RecoverNothing:       health.ReasonOK,
+	protocol.RecoverReset:         GPUNeedsReset,
+	protocol.RecoverReboot:        GPUNeedsReboot,
+	protocol.RecoverDrainP2P:      GPUNeedsPeersDrained,
+	protocol.RecoverDrainAndReset: GPUNeedsDrainAndReset,
+	protocol.RecoverIMEX:          IMEXNeedsRecovery,
+	protocol.RecoverBusReset:      GPUNeedsReset,
+	protocol.RecoverSystemReboot:  GPUNeedsReboot,
+}
+
+// ReasonOfRecovery returns what a recovery action means, whether NVML or the kernel log reports it.
+func ReasonOfRecovery(action protocol.Recovery) string {
+	return cmp.Or(recoveryActions[action], GPUNeedsSomething)
 }
 
 func evaluateRecovery(devices []protocol.Device) health.Result {
@@ -69,13 +81,7 @@ func evaluateRecovery(devices []protocol.Device) health.Result {
 			continue
 		}
 		reported = true
-		if *d.RecoveryAction == protocol.RecoverNothing {
-			continue
-		}
-		reason, known := reasonOfRecovery[*d.RecoveryAction]
-		if !known {
-			reason = GPUNeedsSomething
-		}
+		reason := ReasonOfRecovery(*d.RecoveryAction)
 		byReason[reason] = append(byReason[reason], d.PCI)
 	}
 	for _, r := range recoveryReasons {

@@ -18,7 +18,7 @@ func TestKeysOfBuiltinRulesAreStable(t *testing.T) {
 	for i := range releasedRules {
 		fmt.Fprintln(sum, p.key(i))
 	}
-	const released = "8d31ce64eb6cfd80" // computed at fb65a5d
+	const released = "5295a2140ac9a2f9" // change it only together with the meaning of a rule
 	if got := fmt.Sprintf("%x", sum.Sum(nil)[:8]); got != released {
 		t.Errorf("got %s, want %s", got, released)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/host/kmsg/pattern"
 	"github.com/fettle-dev/fettle/internal/host/nvidia"
+	"github.com/fettle-dev/fettle/internal/host/nvidia/protocol"
 )
 
 // event is a parsed driver message about a device.
@@ -129,6 +130,18 @@ func (h *header) toEvent(text string) event {
 		}
 	}
 	return event{h, text}
+}
+
+// requestedAction returns the new recovery action of an Xid 154 message, or nil.
+func (e event) requestedAction() *protocol.Recovery {
+	if e.isSwitch || e.code != codeRecoveryAction {
+		return nil
+	}
+	number, _, _ := strings.Cut(e.text, " ")
+	if action, err := strconv.ParseUint(number, 16, 16); err == nil {
+		return new(protocol.Recovery(action))
+	}
+	return nil
 }
 
 // needsNoRecovery reports whether an Xid 154 message sets the recovery action to None.

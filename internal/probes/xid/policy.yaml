@@ -4,6 +4,8 @@
 # A rule reports a fault when one device logs `count` messages in the `within` window. Without `within`, the fault lasts
 # until the host reboots, the driver is reloaded, or Xid 154 reports that no recovery action is needed.
 #
+# For a GPU, `action: reset` is an estimate. If the driver reports a recovery action, that decides; see recovery.go.
+#
 # Editing any field of a rule, including `says`, resets the message counts that agents have stored for that rule.
 rules:
 - {codes: [13, 31, 69], severity: degraded, action: application, count: 10, within: 10m, says: a program uses the GPU wrongly again and again}
@@ -23,7 +25,7 @@ rules:
 - {codes: [92], severity: info, action: application, says: many memory errors that were corrected}
 - {codes: [94], severity: degraded, action: application, within: 1h, says: a memory error that was contained}
 - {codes: [95], severity: fatal, action: reset, says: a memory error that was not contained}
-- {codes: [109], severity: fatal, action: reset, says: switching between programs timed out}
+- {codes: [109], severity: degraded, action: reset, within: 1h, says: switching between programs timed out}
 - {codes: [110], severity: fatal, action: reset, says: security fault}
 - {codes: [119, 120], severity: fatal, action: reset, says: the GPU's system processor does not answer or failed}
 - {codes: [121], severity: degraded, action: contact, within: 24h, says: error of the link between processor and GPU}
@@ -33,15 +35,16 @@ rules:
 - {codes: [142], severity: degraded, action: contact, within: 24h, says: error of the video encoder}
 - {codes: [143], severity: fatal, action: reset, says: the GPU could not be initialised}
 - {codes: [144, 145, 146, 147, 148, 149, 150], text: " Fatal ", severity: fatal, action: reset, says: fatal NVLink error}
-- {codes: [144, 145, 146, 147, 148, 149, 150], severity: degraded, action: reset, within: 1h, says: NVLink error}
+- {codes: [144, 145, 146, 147, 148, 149, 150], severity: degraded, action: contact, within: 1h, says: NVLink error}
 - {codes: [151], severity: fatal, action: reboot, says: the keys of confidential computing are used up}
-- {codes: [152, 153, 157, 160, 161], severity: info, action: contact, says: a notice}
-# These texts also match other names of the same action number; see recoveryActions.
+- {codes: [152, 153], severity: info, action: contact, says: a notice}
+# These texts also match other names of the same action number; see recoveryActions. The reason of an Xid 154 comes from
+# gpu.ReasonOfRecovery.
 - {codes: [154], text: (GPU Reset Required), severity: fatal, action: reset, says: the driver wants the GPU reset}
 - {codes: [154], text: (Drain and Reset), severity: fatal, action: reset, says: the driver wants the GPU drained and reset}
 - {codes: [154], text: (Node Reboot Required), severity: fatal, action: reboot, says: the driver wants the machine rebooted}
 - {codes: [154], text: (Drain P2P), severity: degraded, action: reset, says: the driver wants traffic between GPUs ended}
-- {codes: [155, 156, 158], severity: fatal, action: reset, says: NVLink failed in its software or timed out}
+- {codes: [155, 158], severity: fatal, action: reset, says: NVLink failed in its software or timed out}
 - {codes: [163, 166, 167, 169, 172], severity: degraded, action: contact, within: 24h, says: internal error of the GPU}
 - {codes: [171], severity: info, action: reset, says: details of a memory error}
 # For NVSwitches, the driver marks most fatal errors in the message text, and missingMark marks the others.
@@ -65,3 +68,7 @@ rules:
 - {codes: [175], severity: fatal, action: reset, says: the GPU's system processor timed out because of its memory}
 # Unlike a row, a bank that waits for remapping is not reported by gpu-memory.
 - {codes: [177], severity: degraded, action: reset, says: a memory bank will be remapped at the next reset}
+- {codes: [156], severity: degraded, action: reset, says: a spare will replace a processing unit at the next reset}
+- {codes: [157], severity: fatal, action: contact, says: there is no spare for a faulty processing unit}
+- {codes: [160], severity: degraded, action: reset, says: a spare will replace a memory channel or cache slice at the next reset}
+- {codes: [161], severity: fatal, action: contact, says: there is no spare for a faulty memory channel or cache slice}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -12,6 +11,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/host/kmsg/tally"
 	"github.com/fettle-dev/fettle/internal/host/nvidia"
 	"github.com/fettle-dev/fettle/internal/probes"
+	"github.com/fettle-dev/fettle/internal/probes/gpu"
 	"github.com/fettle-dev/fettle/internal/probes/kernellog"
 	"github.com/fettle-dev/fettle/internal/reasons"
 )
@@ -29,14 +29,18 @@ const (
 	LinkDetectionFailed = "NVLinkDetectionFailed"
 )
 
-// xidReasons are part of the public API. They are ordered by priority, worst first.
+// xidReasons are part of the public API. They are ordered by priority, worst first. XidFatal leads, because the reboot
+// for another reason would erase its message.
 var xidReasons = reasons.Table{
+	{Name: Fatal, Severity: reasons.Fatal, Class: reasons.Broken, Description: "the driver logged a GPU or NVSwitch error that a reset or reboot does not fix", Action: "see the message, and have the hardware inspected"},
 	{Name: RebootRequired, Severity: reasons.Fatal, Class: reasons.Broken, Description: "the driver logged a GPU or NVSwitch error that requires a reboot", Action: "drain the node and power-cycle it; have the hardware inspected if this happens again"},
 	{Name: ResetRequired, Severity: reasons.Fatal, Class: reasons.Broken, Description: "the driver logged a GPU or NVSwitch error that requires a reset", Action: "drain the node, then reboot or reset the GPU (nvidia-smi --gpu-reset -i ADDRESS; for an NVSwitch, reset all GPUs together). " + recordResetAdvice},
-	{Name: Fatal, Severity: reasons.Fatal, Class: reasons.Broken, Description: "the driver logged a GPU or NVSwitch error that a reset or reboot does not fix", Action: "see the message, and have the hardware inspected"},
+	gpu.Recovery.Reasons.Find(gpu.GPUNeedsDrainAndReset),
 	{Name: ResetAdvised, Severity: reasons.Degraded, Class: reasons.NeedsService, Description: "a GPU or NVSwitch still works but should be reset", Action: "schedule a drain of the node, then reboot or reset the GPU. " + recordResetAdvice},
+	{Name: LinkDetectionFailed, Severity: reasons.Degraded, Class: reasons.NeedsService, Description: "the driver repeatedly failed to detect the peers of a GPU's NVLinks, so multi-GPU workloads may hang", Action: "check the fabric manager's log, then drain the node and reset all GPUs or reboot"},
+	gpu.Recovery.Reasons.Find(gpu.IMEXNeedsRecovery),
 	{Name: InitFailed, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "the driver could not start a GPU or NVSwitch, or repeatedly failed to initialise a GPU", Action: "drain the node and power-cycle it; if the failure returns, check the driver's firmware files, and have the GPU inspected"},
-	{Name: LinkDetectionFailed, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "the driver repeatedly failed to detect the peers of a GPU's NVLinks, so multi-GPU workloads may hang", Action: "check the fabric manager's log, then drain the node and reset all GPUs or reboot"},
+	gpu.Recovery.Reasons.Find(gpu.GPUNeedsSomething),
 	{Name: ContactSupport, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "a GPU or NVSwitch reported an internal error", Action: "see the message; if this happens again, report it to NVIDIA with the output of nvidia-bug-report.sh"},
 	{Name: ApplicationFault, Severity: reasons.Degraded, Class: reasons.NotHardware, Description: "applications hit GPU errors, caused by their own bugs or by a contained memory error", Action: "check the pods that use the GPU; if other workloads fail too, test the GPU with dcgmi diag -r 3"},
 	{Name: NotJudged, Severity: reasons.Unknown, Description: "the agent could not determine whether the host has GPUs", Action: "see the message; the agent needs the host's /sys"},
@@ -46,7 +50,7 @@ var xidReasons = reasons.Table{
 // Options configures the gpu-xid check.
 type Options struct {
 	Shipped bool   `key:"shipped" doc:"apply the built-in policy to codes that rules does not list; if false, those codes are ignored"`
-	Rules   []Rule `key:"rules" doc:"rules that replace the built-in policy for the codes that they list"`
+	Rules   []Rule `key:"rules" doc:"rules that replace the built-in policy for the codes that they list; the driver's recovery action does not overrule them"`
 	kernellog.ProcessesOption
 }
 
@@ -55,11 +59,13 @@ type Options struct {
 // It follows the log in the same way as kernel-log, and counts messages per PCI address. A fault clears when its rule's
 // time window passes, the host reboots, the driver is reloaded, the device is enumerated again, or Xid 154 reports that
 // no recovery action is needed. A fault that requires a reset also clears when the reset is recorded; see resetRecord.
+//
+// Where the built-in policy calls for a reset, the recovery action that the driver reports after the error decides instead.
 var Xid = probes.Define(probes.Kind{
-	Name:        "gpu-xid",
+	Name:        checkName,
 	Condition:   "fettle.dev/GPUReady",
 	Description: "Watches the kernel log for GPU (Xid) and NVSwitch (SXid) errors from the NVIDIA driver.",
-	Reads:       "/dev/kmsg, or syslog(2) if that is not accessible",
+	Reads:       "/dev/kmsg, or syslog(2) if that is not accessible; after an error that may need a reset, the recovery action from NVML, if that is available",
 	Needs:       "CAP_SYSLOG",
 	Costs:       "one search per log record, in a reader that all checks share",
 	Reasons:     xidReasons,
@@ -68,10 +74,12 @@ var Xid = probes.Define(probes.Kind{
 	Replayable:  true,
 	Thresholds:  health.Thresholds{Failure: 1, Success: 1},
 }, func() Options { return Options{Shipped: true} }, func(env probes.Env, o Options) probes.Probe {
-	l := &xidProbe{env: env, Options: o, present: make(chan struct{})}
+	l := &xidProbe{env: env, Options: o, nvml: newActionSampler(env), present: make(chan struct{})}
 	env.Baselines.Load(baselineKey, &l.sawDevice)
 	return l
 })
+
+const checkName = "gpu-xid"
 
 // baselineKey is the baseline that records whether the host has had an NVIDIA device since boot.
 const baselineKey = "gpu-xid"
@@ -85,6 +93,7 @@ type xidProbe struct {
 	once    sync.Once
 	log     *kernellog.Log
 	policy  policy
+	nvml    *actionSampler
 }
 
 // version must be incremented when the counting logic changes.
@@ -100,7 +109,7 @@ func (p *xidProbe) follow() {
 		if p.Shipped {
 			rules = append(rules, driverRules...)
 		}
-		p.log = kernellog.NewLog(p.env.KernelLog, "gpu-xid", rules, p.FromProcesses)
+		p.log = kernellog.NewLog(p.env.KernelLog, checkName, rules, p.FromProcesses)
 		close(p.present)
 	})
 }
@@ -134,10 +143,12 @@ func (p *xidProbe) Run(ctx context.Context) health.Result {
 	if !p.env.KernelLog.IsReplay() {
 		faults = p.dropHarmlessLoadFailures(faults, found, now)
 	}
-	result := p.policy.evaluate(faults)
+	findings := p.policy.interpret(faults, len(policy(p.Rules).split()))
 	if !p.env.KernelLog.IsReplay() {
-		p.env.NVIDIA.ExpectReset("gpu-xid", result.Reason == ResetRequired || result.Reason == ResetAdvised)
+		findings = p.nvml.revise(ctx, findings)
+		p.env.NVIDIA.ExpectReset(checkName, slices.ContainsFunc(findings, finding.needsReset))
 	}
+	result := evaluate(findings)
 	if result.Verdict == health.OK {
 		result.Message += p.log.DescribeExpired()
 	}
@@ -172,11 +183,22 @@ func (p policy) rules() []tally.Rule {
 				if !ok {
 					return parseReinit(text)
 				}
-				return e.address, e.code == codeRecoveryAction && (e.needsNoRecovery() || slices.Contains(r.Codes, codeRecoveryAction) && !p.matches(i, e))
+				return e.address, e.code == codeRecoveryAction && p.endsWithAction(i, e)
 			}, Texts: endTexts},
+		}
+		if slices.Contains(r.Codes, codeRecoveryAction) {
+			rules[i].KeepRecent = 1 // each action replaces the one before
 		}
 	}
 	return rules
+}
+
+// endsWithAction reports whether an Xid 154 message ends the fault of a rule.
+func (p policy) endsWithAction(rule int, e event) bool {
+	if slices.Contains(p[rule].Codes, codeRecoveryAction) {
+		return e.needsNoRecovery() || !p.matches(rule, e)
+	}
+	return e.needsNoRecovery() && p[rule].reason() != Fatal
 }
 
 // crashBurst is how long the driver takes to log one application crash, which has a message for each processing unit.
@@ -221,42 +243,4 @@ func (r Rule) reason() string {
 	default:
 		return ResetAdvised
 	}
-}
-
-// evaluate returns the most severe reason, with every device and code that causes it. The indexes of driverRules follow
-// those of the policy.
-func (p policy) evaluate(faults []tally.Fault) health.Result {
-	for _, reason := range xidReasons {
-		var devices []string
-		var matching []tally.Fault
-		for _, f := range faults {
-			switch {
-			case f.Rule < len(p) && p[f.Rule].reason() == reason.Name:
-				devices, matching = append(devices, p[f.Rule].describe(f)), append(matching, f)
-			case f.Rule >= len(p) && driverRules[f.Rule-len(p)].Reason == reason.Name:
-				devices, matching = append(devices, fmt.Sprintf("the driver logged %q", f.Text)), append(matching, f)
-			}
-		}
-		if len(devices) > 0 {
-			slices.Sort(devices)
-			return kernellog.WithEvidence(probes.ResultFor(xidReasons, reason.Name, "%s", strings.Join(slices.Compact(devices), "; ")), matching)
-		}
-	}
-	return probes.OK("the driver has logged no GPU faults")
-}
-
-// describe formats a fault, including the code from its log message.
-func (r Rule) describe(f tally.Fault) string {
-	what := "Xid"
-	if r.Switch {
-		what = "SXid"
-	}
-	message := f.Object
-	if e, ok := parse(f.Text); ok {
-		message += fmt.Sprintf(" %s %d", what, e.code)
-	}
-	if r.Says != "" {
-		message += " (" + r.Says + ")"
-	}
-	return message
 }

@@ -82,6 +82,8 @@ func TestOverrideDoesNotAffectOtherRules(t *testing.T) {
 	}
 }
 
+func (p policy) evaluate(faults []tally.Fault) health.Result { return evaluate(p.interpret(faults, 0)) }
+
 func evaluateMessages(p policy, texts ...string) (health.Result, *tally.Counter) {
 	counts := tally.New(p.rules())
 	for i, text := range texts {
@@ -129,7 +131,7 @@ func TestBuiltinPolicy(t *testing.T) {
 		{name: "pending bank remapping", logged: []string{xid(177, "x")}, reason: ResetAdvised, message: "0000:05:00.0 Xid 177 (a memory bank will be remapped at the next reset)"},
 		{name: "single NVLink error", logged: []string{xid(74, "x")}, reason: ResetAdvised, message: "0000:05:00.0 Xid 74 (NVLink error)"},
 		{name: "two NVLink errors", logged: times(2, xid(74, "x")), reason: ResetRequired, message: "0000:05:00.0 Xid 74 (NVLink error again and again)"},
-		{name: "non-fatal NVLink error with a newer code", logged: []string{xid(149, "NETIR_LINK_EVT Nonfatal XC0 i0 Link 08")}, reason: ResetAdvised, message: "0000:05:00.0 Xid 149 (NVLink error)"},
+		{name: "non-fatal NVLink error with a newer code", logged: []string{xid(149, "NETIR_LINK_EVT Nonfatal XC0 i0 Link 08")}, reason: ContactSupport, message: "0000:05:00.0 Xid 149 (NVLink error)"},
 		{name: "fatal NVLink error with a newer code", logged: []string{xid(149, "NETIR_LINK_EVT Fatal XC1 i0 Link 08")}, reason: ResetRequired, message: "0000:05:00.0 Xid 149 (fatal NVLink error)"},
 		{name: "fatal NVSwitch error", logged: []string{"nvidia-nvswitch3: SXid (PCI:0000:c2:00.0): 24007, Fatal, Link 45 sourcequeue"}, reason: ResetRequired, message: "0000:c2:00.0 SXid 24007 (fatal error of an NVSwitch)"},
 		{name: "non-fatal NVSwitch error", logged: []string{"nvidia-nvswitch3: SXid (PCI:0000:c2:00.0): 20034, Non-fatal, Link 45 LTSSM Fault Up"}, reason: health.ReasonOK, message: "the driver has logged no GPU faults"},

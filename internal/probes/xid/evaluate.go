@@ -1,0 +1,91 @@
+package xid
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/fettle-dev/fettle/internal/health"
+	"github.com/fettle-dev/fettle/internal/host/kmsg/tally"
+	"github.com/fettle-dev/fettle/internal/probes"
+	"github.com/fettle-dev/fettle/internal/probes/kernellog"
+)
+
+// interpret returns what faults mean according to the log alone. The policy starts with the given number of configured
+// rules, which no recovery action overrules. The indexes of driverRules follow those of the policy.
+func (p policy) interpret(faults []tally.Fault, configured int) (findings []finding) {
+	for _, fault := range faults {
+		if fault.Rule >= len(p) {
+			findings = append(findings, finding{Fault: fault, reason: driverRules[fault.Rule-len(p)].Reason, description: fmt.Sprintf("the driver logged %q", fault.Text)})
+			continue
+		}
+		rule := p[fault.Rule]
+		f := rule.interpret(fault, fault.Rule >= configured)
+		isCatchAll := f.requested != nil && rule.Text == ""
+		if isCatchAll && slices.ContainsFunc(findings, func(other finding) bool { return other.requested != nil && other.Object == f.Object }) {
+			continue
+		}
+		findings = append(findings, f)
+	}
+	followLoggedActions(findings)
+	return findings
+}
+
+func (r Rule) interpret(fault tally.Fault, builtin bool) finding {
+	if len(fault.Recent) > 0 && fault.Recent[0] != fault.Text {
+		fault.Text = fault.Recent[0]
+		fault.TextAt = fault.Last
+	}
+	f := finding{Fault: fault, reason: r.reason(), description: r.describe(fault)}
+	e, ok := parse(fault.Text)
+	if !ok || !builtin {
+		return f
+	}
+	f.followsDriver = r.followsDriver(e.code)
+	f.requested = e.requestedAction()
+	if f.requested != nil {
+		f.follow(*f.requested)
+	}
+	return f
+}
+
+// evaluate returns the most severe reason, with every device and code that causes it.
+func evaluate(findings []finding) health.Result {
+	for _, reason := range xidReasons {
+		if message, faults := withReason(findings, reason.Name); len(faults) > 0 {
+			return kernellog.WithEvidence(probes.ResultFor(xidReasons, reason.Name, "%s", message), faults)
+		}
+	}
+	if message, faults := withReason(findings, health.ReasonOK); len(faults) > 0 {
+		return probes.OK("the driver requests no recovery after %s", message)
+	}
+	return probes.OK("the driver has logged no GPU faults")
+}
+
+func withReason(findings []finding, reason string) (message string, faults []tally.Fault) {
+	var descriptions []string
+	for _, f := range findings {
+		if f.reason == reason {
+			descriptions = append(descriptions, f.description)
+			faults = append(faults, f.Fault)
+		}
+	}
+	slices.Sort(descriptions)
+	return strings.Join(slices.Compact(descriptions), "; "), faults
+}
+
+// describe formats a fault, including the code from its log message.
+func (r Rule) describe(f tally.Fault) string {
+	what := "Xid"
+	if r.Switch {
+		what = "SXid"
+	}
+	message := f.Object
+	if e, ok := parse(f.Text); ok {
+		message += fmt.Sprintf(" %s %d", what, e.code)
+	}
+	if r.Says != "" {
+		message += " (" + r.Says + ")"
+	}
+	return message
+}
