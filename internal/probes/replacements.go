@@ -5,6 +5,10 @@ import "sync"
 // Cables stands for the cables of all RDMA ports in Replacements.
 const Cables = "cables"
 
+// Released stands in Replacements for an operator's release of the node. Checks then forget the failed parts that they can no
+// longer observe, because those may have been removed on purpose.
+const Released = "released"
+
 // Replacements lists the parts that were replaced, so that checks discard their history. A nil value lists none. It is safe
 // for concurrent use.
 type Replacements struct {
@@ -14,7 +18,7 @@ type Replacements struct {
 	taken map[string]int
 }
 
-// Add records the PCI address of a replaced part, or Cables.
+// Add records the PCI address of a replaced part, Cables or Released.
 func (r *Replacements) Add(part string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
