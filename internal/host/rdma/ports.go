@@ -49,6 +49,9 @@ type Device struct {
 	Auxiliary bool `json:"auxiliary,omitempty"`
 }
 
+// IsEFA reports whether the device is an Elastic Fabric Adapter, whose driver always reports an active port.
+func (d Device) IsEFA() bool { return strings.HasPrefix(d.Model, "0x1d0f:0xefa") }
+
 type cachedDevice struct {
 	Device
 	parent fs.FileInfo

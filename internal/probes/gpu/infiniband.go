@@ -180,6 +180,8 @@ func (i *infinibandProbe) Run(context.Context) health.Result {
 		return probes.NotApplicable("this host has no InfiniBand devices")
 	case len(i.states) == 0:
 		return probes.NotApplicable("no InfiniBand port has been active")
+	case slices.ContainsFunc(s.ports, (*port).IsEFA):
+		return probes.OK("EFA links are not checked, because the driver always reports them as active; present: %s", s.ports.where(isPresent).describe(nil))
 	case len(serving) > 0:
 		return probes.OK("no port is faulty; these serve the GPUs: %s", serving.describe(nil))
 	}

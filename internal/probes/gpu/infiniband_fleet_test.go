@@ -397,3 +397,16 @@ func TestPortsOverTime(t *testing.T) {
 		s.expect(healthy)
 	})
 }
+
+func TestEFALinksAreNotCalledHealthy(t *testing.T) {
+	onServer(t, "four adapters", func(s *server) {
+		s.add(4, fakenvml.NIC{})
+		s.each(func(p *fakenvml.Port) {
+			s.Write(p.Function+"/vendor", "0x1d0f\n")
+			s.Write(p.Function+"/device", "0xefa1\n")
+		})
+		s.check.expect("all are present", healthy, "EFA links are not checked")
+		s.ports[1].Unplug()
+		s.expect(portLost, "mlx5_1/1")
+	})
+}

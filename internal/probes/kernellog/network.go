@@ -87,9 +87,9 @@ var networkRules = []tally.Rule{
 	},
 	{
 		// The kernel does not log a probe that fails with ENODEV, so the drivers' own messages count too.
-		Reason: NICInitFailed, Texts: append([]string{"_one failed with error", "pci_init failed with error", "abort com init", "device init failed"}, FailedProbeTexts...),
+		Reason: NICInitFailed, Texts: slices.Concat([]string{"_one failed with error", "pci_init failed with error", "device init failed"}, amazonNotReadyTexts, FailedProbeTexts),
 		Pattern: tally.NewPattern(FailedProbe(nicDrivers) + `|^` + nicDrivers + ` ` + pciObject +
-			`.*: (?:mlx5_(?:load_one|init_one|pci_init) failed with error|Device isn't ready, abort com init|(?i:efa|ena) device init failed)`),
+			`.*: (?:mlx5_(?:load_one|init_one|pci_init) failed with error|` + amazonNotReady + `|(?i:efa|ena) device init failed)`),
 		Except: DeferredProbe,
 		Ends: &tally.Rule{
 			// mlx5 logs the firmware version at the start of the next attempt.
@@ -98,14 +98,25 @@ var networkRules = []tally.Rule{
 		},
 	},
 	// An EFA device has no name until it has started.
-	{Reason: NICInitFailed, Texts: []string{"abort com init"}, Pattern: tally.NewPattern(`^(?:infiniband )?\((?:null|NULL ib_device \*)\): Device isn't ready`)},
+	{Reason: NICInitFailed, Texts: amazonNotReadyTexts, Pattern: tally.NewPattern(`^(?:infiniband )?\((?:null|NULL ib_device \*)\): ` + amazonNotReady)},
 	{
 		// The EFA driver closes the queue after a command has failed, and rejects all further commands.
 		Reason: NICFailed, Texts: []string{"Admin queue is closed"},
 		Pattern: tally.NewPattern(`^(?:(?P<object>efa ` + pciAddress + `)|infiniband (?P<object>[\w.-]+): )`),
 		Within:  time.Hour,
 	},
+	{
+		// The reset of a device that had started has failed.
+		Reason: NICFailed, Texts: append([]string{"Reset attempt failed"}, amazonNotReadyTexts...),
+		Pattern: tally.NewPattern(`^infiniband (?P<object>[\w.-]+): |^(?P<object>ena ` + pciAddress + `).*: Reset attempt failed`),
+		Within:  time.Hour,
+	},
 }
+
+// amazonNotReady matches the messages of the EFA and ENA drivers about a device that does not reset or start.
+const amazonNotReady = `(?:Device isn't ready, |Reset indication didn't turn )`
+
+var amazonNotReadyTexts = []string{"Device isn't ready, ", "Reset indication didn't turn "}
 
 // dropStartedCards removes the failed probes of cards that no longer lack a driver.
 func dropStartedCards(log *Log, host *hostfs.Root, faults []tally.Fault, now time.Duration) []tally.Fault {

@@ -100,6 +100,21 @@ func TestFailedNetworkCardProbe(t *testing.T) {
 	})
 }
 
+func TestFailedResetOfAnAmazonCard(t *testing.T) {
+	efa := tree{card + "/vendor": vendorAmazon, card + "/device": "0xefa1"}
+	bound := tree{card + "/driver": "->/drivers/any"}
+	scenarios := map[string][]step{
+		"a running ENA": {{log: []string{"ena 0000:41:00.0: Reset attempt failed. Can not reset the device"}, files: bound, want: NICFailed}},
+	}
+	for _, text := range []string{"Reset indication didn't turn on", "Reset indication didn't turn off", "Device isn't ready, can't reset device"} {
+		for _, prefix := range []string{"efa 0000:41:00.0: ", "efa 0000:41:00.0 efa_0: ", "(null): "} {
+			scenarios[prefix+text] = []step{{log: []string{prefix + text}, files: efa, want: NICInitFailed}, {files: bound}}
+		}
+		scenarios["by name: "+text] = []step{{log: []string{"infiniband rdmap65s0: " + text}, want: NICFailed}}
+	}
+	runScenarios(t, newNetworkProbe, scenarios)
+}
+
 func amdCard(class string) tree { return tree{card + "/vendor": vendorAMD, card + "/class": class} }
 
 func TestOnlyAMDComputeGPUsAreFatal(t *testing.T) {
