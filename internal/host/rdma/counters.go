@@ -2,7 +2,6 @@ package rdma
 
 import (
 	"errors"
-	"path"
 	"strconv"
 	"strings"
 	"syscall"
@@ -10,14 +9,6 @@ import (
 
 // Counter returns a counter from a port's directory, such as counters/symbol_error, and whether it could be read.
 func (r *Reader) Counter(p Port, name string) (uint64, bool) { return r.counter(p.file(name)) }
-
-// CarrierLosses returns how often the interface of an Ethernet port has lost its carrier, and whether that is known.
-func (r *Reader) CarrierLosses(p Port) (uint64, bool) {
-	if !p.Ethernet || p.Interface == "" {
-		return 0, false
-	}
-	return r.counter(path.Join(netClass, p.Interface, "carrier_down_count"))
-}
 
 // counter does not repeat a read that the driver has rejected, because each one writes to the kernel log.
 func (r *Reader) counter(file string) (uint64, bool) {

@@ -10,23 +10,27 @@ import (
 	"syscall"
 )
 
-// interfaceOf returns Port.Interface and Port.Off.
-func (r *Reader) interfaceOf(p Port) (name string, off bool) {
+// readInterface sets the fields of a port that describe its interface.
+func (r *Reader) readInterface(p *Port) {
 	own, err := r.host.ReadDir(path.Join(deviceClass, path.Dir(p.Name), "device/net"))
 	if err == nil && len(own) == 0 {
-		return "", p.Ethernet
+		p.InPod = p.Ethernet
+		p.Off = p.Ethernet
+		return
 	}
 	if p.Ethernet {
-		name = r.text(p.file("gid_attrs/ndevs/0")) // it also names a bond, and the parent of a software device
+		p.Interface = r.text(p.file("gid_attrs/ndevs/0")) // it also names a bond, and the parent of a software device
 	}
-	if name == "" && len(own) == 1 {
-		name = own[0].Name()
+	if p.Interface == "" && len(own) == 1 {
+		p.Interface = own[0].Name()
 	}
-	if !p.Ethernet || p.Active || name == "" {
-		return name, false
+	if !p.Ethernet || p.Interface == "" {
+		return
 	}
-	flags, err := strconv.ParseUint(r.text(path.Join(netClass, name, "flags")), 0, 32)
-	return name, err == nil && flags&syscall.IFF_UP == 0
+	if !p.Active {
+		flags, err := strconv.ParseUint(r.text(path.Join(netClass, p.Interface, "flags")), 0, 32)
+		p.Off = err == nil && flags&syscall.IFF_UP == 0
+	}
 }
 
 // Family is the kind of IP address in a GID. A higher value is preferred.

@@ -70,7 +70,9 @@ type Port struct {
 	Ethernet bool
 	// Interface is the port's network interface on the host, if it is known.
 	Interface string
-	// Off is true if the interface of an Ethernet port is administratively down, or in another network namespace.
+	// InPod is true if the interface of an Ethernet port is in another network namespace, where its flags cannot be read.
+	InPod bool
+	// Off is true if the interface of an Ethernet port is administratively down, or InPod.
 	Off bool
 }
 
@@ -105,7 +107,7 @@ func (r *Reader) Ports(ignores func(device string) bool) (ports []Port, err erro
 		for _, p := range own {
 			p.Device = device.Device
 			if !p.Virtual && !p.Auxiliary {
-				p.Interface, p.Off = r.interfaceOf(p)
+				r.readInterface(&p)
 			}
 			ports = append(ports, p)
 		}

@@ -121,10 +121,8 @@ func TestPortFaultsAndTheirLookAlikes(t *testing.T) {
 
 		{"half the rate", false, rail(set("rate", "200 Gb/sec")), gpu.InfiniBandPortSlow, gpu.InfiniBandPortSlow, gpu.InfiniBandPortSlow},
 		{"short flaps", false, rail(set("counters/link_downed", 3)), gpu.InfiniBandFlapping, healthy, healthy},
-		{"short flaps of RoCE", true, func(s *server) { s.Write(s.ports[3].Interface+"/carrier_down_count", "4") }, gpu.InfiniBandFlapping, healthy, healthy},
-		{"all interfaces reconfigured", true, func(s *server) {
-			s.each(func(p *port) { s.Write(p.Interface+"/carrier_down_count", "4") })
-		}, healthy, healthy, healthy},
+		{"short flaps of RoCE", true, rail(set("counters/link_downed", 3)), gpu.InfiniBandFlapping, healthy, healthy},
+		{"pods take and return an interface between two runs", true, func(s *server) { s.Write(s.ports[3].Interface+"/carrier_down_count", "9") }, healthy, healthy, healthy},
 		{"front-end flaps", false, frontEnd(set("counters/link_downed", 9)), gpu.InfiniBandOtherPortFaulty, healthy, healthy},
 		{"one flap with its errors", false, rail(func(p *port) { p.Set("counters/link_downed", 1); p.Set("counters/symbol_error", 900) }), healthy, healthy, healthy},
 		{"symbol errors", false, rail(set("counters/symbol_error", 900)), gpu.InfiniBandPortErrors, healthy, healthy},

@@ -25,12 +25,16 @@ type portState struct {
 	DefaultRoute bool `json:"defaultRoute,omitempty"`
 	// TurnedOff is true if the port is or was last down for a reason other than its link.
 	TurnedOff bool `json:"turnedOff,omitempty"`
+	// Pods is what happened while pods had its interface.
+	Pods podHistory `json:"pods,omitzero"`
 	// FirstGID is the first one of the best family that the port has had.
 	FirstGID rdma.GID `json:"gid,omitzero"`
 	// Errors is the last counter that exceeded its limit, at ErrorsAt.
 	Errors   string    `json:"errors,omitempty"`
 	ErrorsAt time.Time `json:"errorsAt,omitzero"`
 
+	// wasDropped is true if the port was dropped in the last run.
+	wasDropped bool
 	// lastOff is the last run in which the port was Off.
 	lastOff time.Time
 	// gid is the latest one, and addressChanged is when the port last lost an address or came up.
@@ -38,8 +42,8 @@ type portState struct {
 	addressChanged time.Time
 	// The counters start again whenever the port comes up. They are not stored, because an increase over an unknown time has no
 	// rate.
-	linkLosses, carrierLosses counterWindow
-	errorCounts               map[string]*counterWindow
+	linkLosses  counterWindow
+	errorCounts map[string]*counterWindow
 }
 
 func (s *portState) lastSeen(name string) rdma.Port {
@@ -113,6 +117,8 @@ func (i *infinibandProbe) updateState(p *port, s survey) {
 	p.state.observe(p, s.now, s.starting)
 	p.state.DefaultRoute = p.state.DefaultRoute || slices.Contains(i.layout.defaultInterfaces, p.Interface)
 	p.dropped = !p.up && s.now.Sub(p.state.DownSince) >= i.DropAfter
+	p.state.wasDropped = p.dropped
+	p.state.Pods.observe(p)
 }
 
 func (s *portState) observe(p *port, now time.Time, starting bool) {
@@ -123,7 +129,7 @@ func (s *portState) observe(p *port, now time.Time, starting bool) {
 	case !p.up && s.DownSince.IsZero():
 		s.DownSince = now
 	case p.up && !s.DownSince.IsZero():
-		if !s.TurnedOff && !starting {
+		if !s.wasDownOnPurpose() && !starting {
 			s.Recoveries++
 		}
 		s.DownSince = time.Time{}
@@ -134,11 +140,16 @@ func (s *portState) observe(p *port, now time.Time, starting bool) {
 		s.FirstGID = rdma.GID{}
 	}
 	s.TurnedOff = p.Off || s.TurnedOff && !p.up
-	if !p.up || p.Off || starting {
+	if !hasCounters(p) || starting {
 		s.linkLosses = counterWindow{}
-		s.carrierLosses = counterWindow{}
 		s.errorCounts = nil
 	}
+}
+
+// wasDownOnPurpose reports whether something other than the link explains the outage that has just ended.
+func (s *portState) wasDownOnPurpose() bool {
+	mayHaveMoved := s.Pods.Used && !s.wasDropped
+	return (s.TurnedOff || mayHaveMoved) && !s.Pods.Lost
 }
 
 // errorLimit is an increase of a counter that shows a bad link.
@@ -161,27 +172,24 @@ var errorLimits = []errorLimit{
 // errorsHold is how long a port is reported after a counter last rose above its limit.
 const errorsHold = time.Hour
 
-// isMeasurable reports whether the counters and GIDs of a port are those of a cable that the host uses.
-func isMeasurable(p *port) bool {
+// hasCounters reports whether the counters of a port are those of a cable that the host or a pod uses.
+func hasCounters(p *port) bool {
 	hasCable := !p.Virtual && !p.Auxiliary
-	return hasCable && p.up && !p.Off
+	inUse := !p.Off || p.InPod
+	return hasCable && p.up && inUse
 }
 
-// readActivePorts adds the counters and GIDs to the history.
+// hasHostGIDs reports whether the GIDs of a port are the host's addresses.
+func hasHostGIDs(p *port) bool { return hasCounters(p) && p.Ethernet && !p.InPod }
+
+// readActivePorts adds the counters and GIDs to the history. It does not read carrier_down_count, which also rises whenever
+// an interface is reconfigured or moved.
 func (i *infinibandProbe) readActivePorts(s survey) {
-	active := s.ports.where(isMeasurable)
-	carrierLosses := map[*port]uint64{}
-	for _, p := range active {
-		carrierLosses[p] = p.state.carrierLosses.increase(i.reader.CarrierLosses(p.Port))
-	}
-	lostCarrier := active.where(func(p *port) bool { return carrierLosses[p] > 0 })
-	for _, p := range active {
+	for _, p := range s.ports.where(hasCounters) {
 		losses := p.state.linkLosses.increase(i.reader.Counter(p.Port, "counters/link_downed"))
-		// Reconfiguring an interface also drops its carrier. Unlike a bad cable, that affects all ports at once.
-		if alike := len(active.like(p)); alike == 1 || len(lostCarrier.like(p)) < alike {
-			losses = max(losses, carrierLosses[p])
+		if !p.state.Pods.mayBeMoving {
+			p.state.Recoveries += losses
 		}
-		p.state.Recoveries += losses
 		if losses > 0 || p.state.errorCounts == nil { // a link counts errors while it goes down
 			p.state.errorCounts = map[string]*counterWindow{}
 		}
@@ -190,7 +198,7 @@ func (i *infinibandProbe) readActivePorts(s survey) {
 				p.state.observeErrors(limit, count, s.now)
 			}
 		}
-		if p.Ethernet {
+		if hasHostGIDs(p) {
 			p.state.observeGID(i.reader.RoutableGID(p.Port), s.now, s.starting)
 		}
 	}

@@ -69,7 +69,7 @@ func (i *infinibandProbe) expectedRate(p *port, siblings ports) int {
 
 // gidFaults compares each RoCE port with its history and its siblings, because a host may have no addresses or only IPv6.
 func (i *infinibandProbe) gidFaults(set ports, s survey) []health.Result {
-	set = set.where(isMeasurable).where(func(p *port) bool { return p.Ethernet })
+	set = set.where(hasHostGIDs)
 	if i.isTooEarlyFor(RoCEGIDMissing, s) {
 		return nil
 	}

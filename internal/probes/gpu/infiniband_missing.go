@@ -88,7 +88,7 @@ func (i *infinibandProbe) cardsOffTheBus(s survey) int {
 // boot counts only if the host isShort of ports overall.
 func (i *infinibandProbe) lostGPUPorts(s survey, isShort bool) []health.Result {
 	serving := s.ports.where(servesGPUs)
-	lost := serving.where(isDropped).where(func(p *port) bool { return s.now.Sub(p.state.lastOff) >= portStartTime })
+	lost := serving.where(isDropped).where(func(p *port) bool { return wasLostInPod(p) || s.now.Sub(p.state.lastOff) >= portStartTime })
 	if !i.isTooEarlyFor(InfiniBandPortLost, s) {
 		lost = append(lost, downSinceBoot(serving)...)
 	}

@@ -62,6 +62,10 @@ func whyDown(p *port) string {
 		return "torn down by its driver"
 	case p.absent:
 		return "no RDMA device"
+	case wasLostInPod(p) && p.InPod:
+		return "link lost in a pod"
+	case wasLostInPod(p) && p.Off:
+		return "link lost in a pod; to test it, run: ip link set " + p.Interface + " up"
 	case p.Off:
 		return "interface turned off or in a pod"
 	case p.AwaitsSubnetManager():

@@ -140,7 +140,7 @@ func (l hostLayout) withoutSurplus(set ports) ports {
 		set,
 		set.where(l.isNextToGPU),
 		set.where(func(p *port) bool { return bestRate(p) == best }),
-		set.where(func(p *port) bool { return hasBeenUp(p) && p.state.FirstGID.Family != rdma.NoAddress }),
+		set.where(isConfigured),
 		set.where(hasBeenUp),
 		set.where(func(p *port) bool { return bestRate(p) == best || !hasBeenUp(p) && !p.Off }),
 	} {
@@ -152,4 +152,9 @@ func (l hostLayout) withoutSurplus(set ports) ports {
 		return used
 	}
 	return set
+}
+
+// isConfigured reports whether a RoCE port has had an address on the host, or has been given to a pod.
+func isConfigured(p *port) bool {
+	return hasBeenUp(p) && (p.state.FirstGID.Family != rdma.NoAddress || p.state.Pods.Used)
 }
