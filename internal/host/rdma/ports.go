@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -55,6 +56,8 @@ func (d Device) IsEFA() bool { return strings.HasPrefix(d.Model, "0x1d0f:0xefa")
 type cachedDevice struct {
 	Device
 	parent fs.FileInfo
+	// examined is true once the fields that depend on the card and its ports have been read.
+	examined bool
 }
 
 // Port is the state of one port.
@@ -74,6 +77,8 @@ type Port struct {
 	InPod bool
 	// Off is true if the interface of an Ethernet port is administratively down, or InPod.
 	Off bool
+	// Err is why the state or the rate could not be read. Such a port is not Active.
+	Err error
 }
 
 // AwaitsSubnetManager reports whether the port has a link, but has not been activated.
@@ -84,7 +89,7 @@ func (p Port) file(name string) string {
 	return path.Join(deviceClass, device, "ports", number, name)
 }
 
-// Ports returns the ports of all devices that are not ignored. A host without RDMA support has none.
+// Ports returns the ports of all devices whose name and address are not ignored. A host without RDMA support has none.
 func (r *Reader) Ports(ignores func(device string) bool) (ports []Port, err error) {
 	entries, err := r.host.ReadDir(deviceClass)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -95,14 +100,17 @@ func (r *Reader) Ports(ignores func(device string) bool) (ports []Port, err erro
 		if ignores(entry.Name()) {
 			continue
 		}
-		own, err := r.readPorts(entry.Name())
-		switch {
-		case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ENODEV): // the device was removed while it was being read
+		device := r.locate(entry.Name())
+		devices[entry.Name()] = device
+		if ignores(device.Address) {
 			continue
-		case err != nil:
-			return nil, err
 		}
-		device := r.device(entry.Name(), own)
+		own := r.readPorts(entry.Name())
+		if slices.ContainsFunc(own, wasRemoved) {
+			delete(devices, entry.Name())
+			continue
+		}
+		device = r.examine(entry.Name(), device, own)
 		devices[entry.Name()] = device
 		for _, p := range own {
 			p.Device = device.Device
@@ -116,19 +124,25 @@ func (r *Reader) Ports(ignores func(device string) bool) (ports []Port, err erro
 	return ports, nil
 }
 
-func (r *Reader) readPorts(device string) (ports []Port, err error) {
+// wasRemoved reports whether the device was removed while the port was being read.
+func wasRemoved(p Port) bool {
+	return errors.Is(p.Err, fs.ErrNotExist) || errors.Is(p.Err, syscall.ENODEV)
+}
+
+func (r *Reader) readPorts(device string) (ports []Port) {
 	numbers, err := r.host.ReadDir(path.Join(deviceClass, device, "ports"))
 	if err != nil {
-		return nil, err
+		return []Port{{Name: device + "/1", Err: err}}
 	}
 	for _, number := range numbers {
 		p, err := r.readPort(device + "/" + number.Name())
 		if err != nil {
-			return nil, err
+			p = Port{Name: p.Name, Err: err}
 		}
+		p.Ethernet = r.text(p.file("link_layer")) == "Ethernet"
 		ports = append(ports, p)
 	}
-	return ports, nil
+	return ports
 }
 
 func (r *Reader) readPort(name string) (Port, error) {
@@ -141,7 +155,6 @@ func (r *Reader) readPort(name string) (Port, error) {
 		return p, fmt.Errorf("%s: %q is not a port state", p.file("state"), strings.TrimSpace(string(state)))
 	}
 	p.Active = p.State == "ACTIVE"
-	p.Ethernet = r.text(p.file("link_layer")) == "Ethernet"
 	if !p.Active { // without a link, reading the rate may fail with EINVAL
 		physical, err := r.host.ReadFile(p.file("phys_state"))
 		p.Physical = stateName(physical)
@@ -157,18 +170,28 @@ func (r *Reader) readPort(name string) (Port, error) {
 	return p, nil
 }
 
-// device reads a device again if its name has moved to another function.
-func (r *Reader) device(name string, ports []Port) cachedDevice {
+// locate finds a device on the bus without a call to its driver. It does so again if the name has moved to another function.
+func (r *Reader) locate(name string) cachedDevice {
+	link := path.Join(deviceClass, name, "device")
+	parent, _ := r.host.Stat(link) // a software device has none
+	if d := r.devices[name]; os.SameFile(d.parent, parent) {
+		return d
+	}
+	d := cachedDevice{parent: parent, Device: Device{Virtual: r.exists(link + "/physfn")}}
+	if at, err := r.host.Resolve(link); err == nil && isAddress(path.Base(at)) {
+		d.Address = path.Base(at)
+		d.Model = r.model(at)
+		d.Root = rootPort(at)
+	}
+	return d
+}
+
+// examine adds Board and Auxiliary.
+func (r *Reader) examine(name string, d cachedDevice, ports []Port) cachedDevice {
 	dir := path.Join(deviceClass, name)
-	parent, _ := r.host.Stat(dir + "/device") // a software device has none
-	d := r.devices[name]
-	if !os.SameFile(d.parent, parent) {
-		d = cachedDevice{parent: parent, Device: Device{Board: r.text(dir + "/board_id"), Virtual: r.exists(dir + "/device/physfn")}}
-		if at, err := r.host.Resolve(dir + "/device"); err == nil && isAddress(path.Base(at)) {
-			d.Address = path.Base(at)
-			d.Model = r.model(at)
-			d.Root = rootPort(at)
-		}
+	if !d.examined {
+		d.examined = true
+		d.Board = r.text(dir + "/board_id")
 		d.Auxiliary = strings.HasPrefix(name, "smi") || r.managesNVSwitches(dir, d.Model, ports)
 	}
 	d.Auxiliary = d.Auxiliary || r.hasRepresentors(dir, len(ports))

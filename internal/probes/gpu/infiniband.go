@@ -50,11 +50,11 @@ var infinibandReasons = reasons.Table{
 	{Name: RoCEGIDMissing, Severity: reasons.Degraded, Class: reasons.NeedsService, Description: "an active RoCE port lacks the routable GID that it had before, or that most ports of its kind have", Action: "restore the IP address of the port's interface; " + inventory.AcceptHint},
 	pcieLinkNarrow,
 	{Name: PCIeLinkSlow, Severity: reasons.Degraded, Class: reasons.NeedsService, Description: "the PCIe link of a network card, or of a PCIe switch above it, is slower than both of its ends support", Action: pcieLinkNarrow.Action},
+	{Name: InfiniBandUnreadable, Severity: reasons.Unknown, Description: "the list of RDMA devices, or a port that jobs use, could not be read", Action: "see the message, and search dmesg for errors of the card; the agent needs the host's /sys"},
 	{Name: InfiniBandPortDown, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "a previously active port has been down for longer than dropAfter, but it does not serve GPUs, was turned off, or has no driver", Action: cableAction},
 	{Name: InfiniBandPortsFewer, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "a port that does not serve GPUs has not been active since boot although it should be, or fewer ports are active than in an earlier boot", Action: cableAction + "; " + inventory.AcceptHint},
 	{Name: RoCEGIDMoved, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "the routable GID of a RoCE port has another index than on the other ports, which fails jobs that set NCCL_IB_GID_INDEX", Action: "use NCCL 2.21 or newer without NCCL_IB_GID_INDEX, or take the interface down and up while no job runs"},
-	{Name: InfiniBandOtherPortFaulty, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "a front-end, storage or management port flaps, is slow, counts errors, or has a slow or narrow PCIe link", Action: "see the message, and check the card, cable and switch port"},
-	{Name: InfiniBandUnreadable, Severity: reasons.Unknown, Description: "the host's InfiniBand devices could not be read", Action: "see the message; the agent needs the host's /sys"},
+	{Name: InfiniBandOtherPortFaulty, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "a front-end, storage or management port flaps, is slow, counts errors, cannot be read, or has a slow or narrow PCIe link", Action: "see the message, and check the card, cable and switch port"},
 }
 
 // InfiniBandOptions configures the infiniband check.

@@ -119,6 +119,13 @@ func TestPortFaultsAndTheirLookAlikes(t *testing.T) {
 			s.Link("/sys/class/infiniband/ibp3s0", s.ports[3].Function+"/infiniband/mlx5_3")
 		}, healthy, healthy, healthy},
 
+		{"unreadable port", false, rail(set("state", "")), gpu.InfiniBandUnreadable, gpu.InfiniBandUnreadable, gpu.InfiniBandUnreadable},
+		{"unreadable front end", true, frontEnd(set("state", "")), gpu.InfiniBandOtherPortFaulty, fewer, gpu.InfiniBandOtherPortFaulty},
+		{"an unreadable port does not hide a lost one", false, func(s *server) {
+			s.ports[2].Set("rate", "")
+			s.ports[3].Down()
+		}, portLost, portLost, portLost},
+
 		{"half the rate", false, rail(set("rate", "200 Gb/sec")), gpu.InfiniBandPortSlow, gpu.InfiniBandPortSlow, gpu.InfiniBandPortSlow},
 		{"short flaps", false, rail(set("counters/link_downed", 3)), gpu.InfiniBandFlapping, healthy, healthy},
 		{"short flaps of RoCE", true, rail(set("counters/link_downed", 3)), gpu.InfiniBandFlapping, healthy, healthy},
@@ -332,6 +339,8 @@ func TestPortsOverTime(t *testing.T) {
 	scenario("a card is ignored by its address", func(s *server) {
 		s.check = build(s.fixture, gpu.InfiniBand, func(o *gpu.InfiniBandOptions) { o.Ignore = []string{"0001:03:*"} })
 		s.expect(healthy)
+		s.ports[3].Set("state", "")
+		s.expect(healthy)
 		s.ports[3].TearDown()
 		s.expect(healthy)
 	})
@@ -370,6 +379,13 @@ func TestPortsOverTime(t *testing.T) {
 	scenario("a configured number", func(s *server) {
 		s.ports[3].Down()
 		for number, want := range map[int]string{7: healthy, 8: portLost, 10: gpu.InfiniBandPortsMissing} {
+			s.check = build(s.fixture, gpu.InfiniBand, func(o *gpu.InfiniBandOptions) { o.Ports = number })
+			s.expect(want)
+		}
+	})
+	scenario("an unreadable port may complete a configured number", func(s *server) {
+		s.ports[9].Set("state", "")
+		for number, want := range map[int]string{9: gpu.InfiniBandOtherPortFaulty, 10: gpu.InfiniBandUnreadable, 11: gpu.InfiniBandPortsMissing} {
 			s.check = build(s.fixture, gpu.InfiniBand, func(o *gpu.InfiniBandOptions) { o.Ports = number })
 			s.expect(want)
 		}

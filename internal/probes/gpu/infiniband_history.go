@@ -114,6 +114,11 @@ func (i *infinibandProbe) updateState(p *port, s survey) {
 	if p.state = i.states[p.Name]; p.state == nil {
 		return
 	}
+	if isUnreadable(p) { // that neither starts nor ends an outage
+		p.dropped = p.state.wasDropped
+		p.state.errorCounts = nil
+		return
+	}
 	p.state.observe(p, s.now, s.starting)
 	p.state.DefaultRoute = p.state.DefaultRoute || slices.Contains(i.layout.defaultInterfaces, p.Interface)
 	p.dropped = !p.up && s.now.Sub(p.state.DownSince) >= i.DropAfter

@@ -10,14 +10,20 @@ import (
 	"github.com/fettle-dev/fettle/internal/probes/inventory"
 )
 
-// impairedPorts returns the faults of ports that are up.
+// impairedPorts returns the faults of ports that are up or unreadable.
 func (i *infinibandProbe) impairedPorts(s survey) []health.Result {
 	known := s.ports.where(hasBeenUp)
-	others := i.linkFaults(known.without(servesJobs), s)
+	unreadable := s.ports.where(isUnreadable)
+	others := slices.Concat(i.linkFaults(known.without(servesJobs), s), unreadableFault(unreadable.without(servesJobs)))
 	for at := range others {
 		others[at].Reason = InfiniBandOtherPortFaulty
+		others[at].Verdict = health.Degraded
 	}
-	return slices.Concat(i.linkFaults(known.where(servesJobs), s), i.gidFaults(known.where(servesJobs), s), others)
+	return slices.Concat(i.linkFaults(known.where(servesJobs), s), i.gidFaults(known.where(servesJobs), s), unreadableFault(unreadable.where(servesJobs)), others)
+}
+
+func unreadableFault(set ports) []health.Result {
+	return portFault(InfiniBandUnreadable, "cannot read %s", set, whyDown)
 }
 
 func (i *infinibandProbe) linkFaults(set ports, s survey) []health.Result {

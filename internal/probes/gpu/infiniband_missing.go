@@ -36,8 +36,12 @@ func (i *infinibandProbe) missingPorts(s survey) []health.Result {
 }
 
 func (o InfiniBandOptions) fewerThanConfigured(all ports) []health.Result {
-	if len(all.where(hasBeenUp).without(isDropped)) >= o.Ports {
+	unreadable := all.where(isUnreadable).without(isDropped)
+	switch working := all.where(hasBeenUp).without(isDropped).without(isUnreadable); {
+	case len(working) >= o.Ports:
 		return nil
+	case len(working)+len(unreadable) >= o.Ports:
+		return unreadableFault(unreadable)
 	}
 	reason := InfiniBandPortsMissing
 	if len(all.where(isPresent)) == 0 {

@@ -40,12 +40,15 @@ func (p *port) socket() string {
 	return path.Ext(p.Address) + "/" + cmp.Or(number, "1")
 }
 
-func isUp(p *port) bool       { return p.up }
-func hasBeenUp(p *port) bool  { return p.state != nil }
-func isDropped(p *port) bool  { return p.dropped }
-func isPresent(p *port) bool  { return !p.absent }
-func isPhysical(p *port) bool { return !p.Virtual }
-func isOn(p *port) bool       { return !p.Off }
+func isUp(p *port) bool         { return p.up }
+func hasBeenUp(p *port) bool    { return p.state != nil }
+func isDropped(p *port) bool    { return p.dropped }
+func isPresent(p *port) bool    { return !p.absent }
+func isPhysical(p *port) bool   { return !p.Virtual }
+func isUnreadable(p *port) bool { return p.Err != nil }
+
+// isOn reports whether a port is known to be turned on.
+func isOn(p *port) bool { return !p.Off && !isUnreadable(p) }
 
 // bestRate returns the highest rate of a port in this boot.
 func bestRate(p *port) int {
@@ -58,6 +61,8 @@ func bestRate(p *port) int {
 // whyDown describes the state of a port that is not up.
 func whyDown(p *port) string {
 	switch {
+	case isUnreadable(p):
+		return p.Err.Error()
 	case p.tornDown:
 		return "torn down by its driver"
 	case p.absent:

@@ -30,7 +30,6 @@ func (i *infinibandProbe) survey(now time.Time) (survey, error) {
 	if err != nil {
 		return s, err
 	}
-	found = slices.DeleteFunc(found, func(p rdma.Port) bool { return i.ignores(p.Address) })
 	found = i.withFunctionsInPods(i.withoutRedundantFunctions(found))
 	followRenames(i.states, found)
 	for _, p := range found {
