@@ -27,6 +27,7 @@ func (r *Reader) readInterface(p *Port) {
 	if !p.Ethernet || p.Interface == "" {
 		return
 	}
+	p.Member = r.exists(path.Join(netClass, p.Interface, "master"))
 	if !p.Active {
 		flags, err := strconv.ParseUint(r.text(path.Join(netClass, p.Interface, "flags")), 0, 32)
 		p.Off = err == nil && flags&syscall.IFF_UP == 0

@@ -73,6 +73,8 @@ type Port struct {
 	Ethernet bool
 	// Interface is the port's network interface on the host, if it is known.
 	Interface string
+	// Member is true if the interface of an Ethernet port belongs to a bond or a bridge.
+	Member bool
 	// InPod is true if the interface of an Ethernet port is in another network namespace, where its flags cannot be read.
 	InPod bool
 	// Off is true if the interface of an Ethernet port is administratively down, or InPod.

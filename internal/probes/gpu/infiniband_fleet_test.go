@@ -15,7 +15,7 @@ import (
 	"github.com/fettle-dev/fettle/test/fakenvml"
 )
 
-// server has eight GPUs and the infiniband check with its defaults, in simulated time.
+// server has GPUs and the infiniband check with its defaults, in simulated time.
 type server struct {
 	*fixture
 	ports []*fakenvml.Port
@@ -23,11 +23,13 @@ type server struct {
 	state string
 }
 
-func onServer(t *testing.T, name string, test func(*server)) {
+func onServer(t *testing.T, name string, test func(*server)) { onServerWith(t, name, 8, test) }
+
+func onServerWith(t *testing.T, name string, gpus int, test func(*server)) {
 	t.Run(name, func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			s := &server{fixture: newFixture(t, fakenvml.NewHost(t)), state: t.TempDir()}
-			for _, address := range fakenvml.EightGPUs {
+			for _, address := range fakenvml.EightGPUs[:gpus] {
 				s.AddGPU(address)
 			}
 			s.reboot()
@@ -196,7 +198,7 @@ func TestWhichPortsServeTheGPUs(t *testing.T) {
 		last, first string
 	}{
 		{"one card for two GPUs", func(s *server) { s.add(4, card{}) }, portLost, portLost},
-		{"a single card", func(s *server) { s.add(1, card{}) }, portDown, portDown},
+		{"a single card", func(s *server) { s.add(1, card{}) }, portLost, portLost},
 		{"only a front end", func(s *server) { addFunctions(s, 2, 2, card{RoCE: true}) }, portDown, portDown},
 		{"slow Ethernet", func(s *server) { s.add(4, card{RoCE: true, Rate: 25}) }, portDown, portDown},
 		{"storage on another board", func(s *server) { s.add(8, card{}); s.add(2, card{Board: "B"}) }, portDown, portLost},
@@ -207,6 +209,17 @@ func TestWhichPortsServeTheGPUs(t *testing.T) {
 			}
 			s.add(2, card{})
 		}, portDown, portLost},
+		{"storage away from four cards", func(s *server) {
+			for _, address := range fakenvml.EightGPUs[:4] {
+				s.add(1, card{Root: address})
+			}
+			s.add(2, card{})
+		}, portDown, portLost},
+		{"one of three cards on a root port of its own", func(s *server) {
+			for _, root := range []string{fakenvml.EightGPUs[2], fakenvml.EightGPUs[6], ""} {
+				s.add(1, card{Root: root, Ports: 2})
+			}
+		}, portLost, portLost},
 		{"a spare of the same board", func(s *server) { s.add(9, card{RoCE: true}); s.ports[8].Down() }, healthy, portLost},
 		{"storage and a spare of the same board", func(s *server) { s.add(10, card{}); s.ports[9].Down() }, healthy, portLost},
 		{"further ports without an address", func(s *server) { s.add(9, card{RoCE: true}); s.ports[8].SetAddress(2, "::") }, portDown, portLost},
@@ -246,6 +259,60 @@ func TestWhichPortsServeTheGPUs(t *testing.T) {
 			s.expect(tc.first)
 		})
 	}
+}
+
+func TestSmallNetworks(t *testing.T) {
+	roce := func(board string, rate int) fakenvml.NIC { return fakenvml.NIC{RoCE: true, Board: board, Rate: rate} }
+	type cards = []fakenvml.NIC
+	for _, tc := range []struct {
+		name  string
+		gpus  int
+		cards cards
+		route string
+		// bridged and serves describe the first card.
+		bridged, serves bool
+	}{
+		{name: "two cards for four GPUs", gpus: 4, cards: cards{roce("A", 200), roce("A", 200), roce("B", 100), roce("B", 100)}, route: "net2", serves: true},
+		{name: "one card for two GPUs", gpus: 2, cards: cards{roce("A", 100), roce("B", 100)}, route: "net1", serves: true},
+		{name: "a front end without RDMA", gpus: 2, cards: cards{roce("A", 200)}, route: "eno1", serves: true},
+		{name: "no default route", gpus: 1, cards: cards{roce("A", 200)}, serves: true},
+		{name: "one InfiniBand card", gpus: 8, cards: cards{{Rate: 56}}, serves: true},
+		{name: "a second front-end card", gpus: 2, cards: cards{roce("A", 200), roce("A", 200)}, route: "net1"},
+		{name: "slower than the front end", gpus: 2, cards: cards{roce("A", 100), roce("B", 200)}, route: "net1"},
+		{name: "one Ethernet card for four GPUs", gpus: 4, cards: cards{roce("A", 200), roce("B", 100)}, route: "net1"},
+		{name: "an ordinary data network", gpus: 2, cards: cards{roce("A", 100)}, route: "eno1"},
+		{name: "a front end before it has a route", gpus: 4, cards: cards{roce("A", 200), roce("A", 200)}},
+		{name: "a front end in Open vSwitch", gpus: 2, cards: cards{roce("A", 200), roce("A", 200)}, route: "br-ex", bridged: true},
+	} {
+		onServerWith(t, tc.name, tc.gpus, func(s *server) {
+			for _, c := range tc.cards {
+				s.add(1, c)
+			}
+			if tc.route != "" {
+				s.routeThrough(tc.route)
+			}
+			if tc.bridged {
+				s.Write(s.ports[0].Interface+"/master/flags", "0x1003")
+			}
+			s.expect(healthy)
+			s.ports[0].Down()
+			for _, want := range []string{portDown, gpu.InfiniBandPortsFewer} {
+				if tc.serves {
+					want = portLost
+				}
+				s.expect(want)
+				s.reboot()
+			}
+		})
+	}
+	onServer(t, "a storage card does not replace cards that are passed through", func(s *server) {
+		s.add(8, fakenvml.NIC{RoCE: true})
+		s.AddNIC(fakenvml.NIC{Number: 8})
+		s.expect(healthy)
+		s.each(func(p *fakenvml.Port) { p.Rebind("vfio-pci") })
+		s.reboot()
+		s.expect(gpu.InfiniBandPortsFewer)
+	})
 }
 
 func TestPortsOverTime(t *testing.T) {

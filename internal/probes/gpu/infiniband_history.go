@@ -23,6 +23,8 @@ type portState struct {
 	Ethernet bool `json:"ethernet,omitempty"`
 	// DefaultRoute is true if the host's default route has used the port.
 	DefaultRoute bool `json:"defaultRoute,omitempty"`
+	// Member is true if its interface has belonged to a bond or a bridge.
+	Member bool `json:"member,omitempty"`
 	// TurnedOff is true if the port is or was last down for a reason other than its link.
 	TurnedOff bool `json:"turnedOff,omitempty"`
 	// Pods is what happened while pods had its interface.
@@ -129,6 +131,7 @@ func (i *infinibandProbe) updateState(p *port, s survey) {
 func (s *portState) observe(p *port, now time.Time, starting bool) {
 	s.Device = p.Device
 	s.Ethernet = p.Ethernet
+	s.Member = s.Member || p.Member
 	s.Rate = max(s.Rate, p.Rate)
 	switch {
 	case !p.up && s.DownSince.IsZero():

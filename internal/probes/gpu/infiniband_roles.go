@@ -29,15 +29,19 @@ type hostLayout struct {
 	// gpuRoots has the PCIe root port of each GPU.
 	gpuRoots          []string
 	defaultInterfaces []string
+	// knownGPUPorts has the address of each port that has served the GPUs, in this boot or an earlier one.
+	knownGPUPorts []string
 }
 
 const (
-	// maxGPUsPerCard is the highest number of GPUs that share an InfiniBand card.
+	// maxGPUsPerCard is the highest number of GPUs that share an InfiniBand card, unless the host has no other network for them.
 	maxGPUsPerCard = 4
 	// Most Ethernet cards offer RoCE whether it is used or not, so a network for GPUs needs more evidence: a rate in Gb/s, and
 	// more cards than a front end has.
 	minRoCERate      = 100
 	maxFrontEndCards = 2
+	// minLoneRoCERate applies to fewer cards, if there is no front end to compare them with.
+	minLoneRoCERate = 200
 )
 
 // assignRoles takes the most numerous kind of card to be that of the GPUs, whether its ports are up or not.
@@ -60,6 +64,10 @@ func (l hostLayout) assignRoles(all ports) {
 		}
 	}
 	candidates := slices.DeleteFunc(slices.Clone(kinds), func(kind ports) bool { return !l.canServeGPUs(kind) })
+	if len(candidates) == 0 {
+		frontEnd := cabled.where(isFrontEnd)
+		candidates = slices.DeleteFunc(slices.Clone(kinds), func(kind ports) bool { return !l.isSmallGPUNetwork(kind, frontEnd) })
+	}
 	if len(candidates) == 0 {
 		return
 	}
@@ -95,6 +103,33 @@ func (l hostLayout) canServeGPUs(kind ports) bool {
 	return kind.cards() > maxFrontEndCards || len(kind.where(l.isNextToGPU)) >= l.gpus()
 }
 
+// isSmallGPUNetwork reports whether one or two cards serve the GPUs of a host that has never had a larger network. They must
+// have been used, and be separate from the front end.
+func (l hostLayout) isSmallGPUNetwork(kind, frontEnd ports) bool {
+	isMember := func(p *port) bool { return p.Member || hasBeenUp(p) && p.state.Member }
+	switch {
+	case len(kind) == 0, len(frontEnd.like(kind[0])) > 0, slices.ContainsFunc(kind, isMember):
+		return false
+	case slices.ContainsFunc(kind.where(isPresent), l.hasServedGPUs):
+		return true
+	case len(l.knownGPUPorts) > len(kind), !slices.ContainsFunc(kind, hasBeenUp):
+		return false
+	case !kind[0].Ethernet:
+		return true
+	}
+	minRate := minLoneRoCERate
+	if len(frontEnd) > 0 {
+		minRate = max(minRoCERate, frontEnd.bestRate())
+	}
+	gpusPerCard := 2
+	if len(l.defaultInterfaces) == 0 { // any card may be the front end
+		gpusPerCard = 1
+	}
+	return kind.bestRate() >= minRate && kind.cards()*gpusPerCard >= l.gpus()
+}
+
+func (l hostLayout) hasServedGPUs(p *port) bool { return slices.Contains(l.knownGPUPorts, p.Address) }
+
 // compareKinds orders kinds by how likely they are to serve the GPUs.
 func compareKinds(a, b ports) int {
 	infiniBand := func(kind ports) int { return len(kind.without(func(p *port) bool { return p.Ethernet })) }
@@ -119,6 +154,17 @@ func (l hostLayout) isNextToGPU(p *port) bool {
 	return p.Root != "" && slices.Contains(l.gpuRoots, p.Root)
 }
 
+// localPorts returns the ports that share a PCIe switch with a GPU, or none if the other GPUs probably use further ports.
+func (l hostLayout) localPorts(set ports) ports {
+	local := set.where(l.isNextToGPU)
+	switches := len(groupBy(local, func(p *port) string { return p.Root }))
+	gpuSwitches := len(slices.Compact(slices.Sorted(slices.Values(l.gpuRoots))))
+	if len(local) < l.gpus() && switches < min(gpuSwitches, l.gpus()/2) {
+		return nil
+	}
+	return local
+}
+
 // inUsualSockets removes the sockets that few of the cards use. Cards with several ports often have fewer cables.
 func inUsualSockets(set ports) ports {
 	cables := map[string]int{}
@@ -138,7 +184,7 @@ func (l hostLayout) withoutSurplus(set ports) ports {
 	best := set.bestRate()
 	for _, subset := range []ports{
 		set,
-		set.where(l.isNextToGPU),
+		l.localPorts(set),
 		set.where(func(p *port) bool { return bestRate(p) == best }),
 		set.where(isConfigured),
 		set.where(hasBeenUp),

@@ -125,6 +125,7 @@ func (s survey) portsOfFailedCards() (failed ports) {
 
 // readLayout keeps what it has found, because GPUs and routes can disappear together with a port.
 func (i *infinibandProbe) readLayout() {
+	i.layout.knownGPUPorts = i.inventory.Names(i.inventoryKey(gpuPortsKind))
 	if len(i.layout.gpuRoots) == 0 {
 		found, _ := i.machine.Inventory() // gpu-pci reports the error
 		for _, d := range slices.Concat(found.GPUs, found.AMD) {

@@ -169,6 +169,16 @@ func (s *Store) ExpectNamed(kind string, present []string, byDesign int) (want i
 	return want, nil
 }
 
+// Names returns the devices of a kind from when the host last had the most; see ExpectNamed.
+func (s *Store) Names(kind string) []string {
+	if s == nil {
+		return nil
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Clone(s.seen.Names[kind])
+}
+
 func (s *Store) save() {
 	if s.log == nil {
 		return
