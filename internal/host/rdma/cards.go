@@ -16,7 +16,12 @@ type Function struct {
 	Driver string
 	// TornDown is true if the driver has removed its RDMA device and its interface.
 	TornDown bool
+	// Hidden is true if it has an RDMA device that is ignored, or may have one in a pod.
+	Hidden bool
 }
+
+// IsInfiniBand reports whether the function has the PCI class of an InfiniBand controller.
+func (f Function) IsInfiniBand() bool { return strings.HasSuffix(f.Model, ":0x020700") }
 
 // FunctionsWithoutPorts returns the network functions to which none of the ports belongs, except SR-IOV functions.
 func (r *Reader) FunctionsWithoutPorts(ports []Port) (functions []Function) {
@@ -57,6 +62,7 @@ func (r *Reader) function(address, model string) Function {
 	if driver, err := r.host.Resolve(dir + "/driver"); err == nil && r.exists(driver) {
 		f.Driver = path.Base(driver)
 	}
+	f.Hidden = f.Driver != "" && (len(r.names(dir+"/infiniband")) > 0 || r.IsExclusive())
 	f.TornDown = f.Driver == mlx5Driver && !slices.ContainsFunc(r.names(dir), func(name string) bool {
 		if name == "infiniband" || name == "net" { // these hide what is in other network namespaces
 			return len(r.names(path.Join(dir, name))) > 0 || r.IsExclusive()

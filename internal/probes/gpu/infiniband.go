@@ -21,6 +21,7 @@ import (
 // Reasons reported by the infiniband check.
 const (
 	InfiniBandDevicesMissing  = "InfiniBandDevicesMissing"
+	InfiniBandDriverMissing   = "InfiniBandDriverMissing"
 	InfiniBandPortsMissing    = "InfiniBandPortsMissing"
 	InfiniBandPortLost        = "InfiniBandPortLost"
 	InfiniBandPortDown        = "InfiniBandPortDown"
@@ -41,7 +42,7 @@ const afterNewCable = "; after a new cable, reboot the node or run on it: nodeag
 
 // infinibandReasons are part of the public API. The check reports the first that applies.
 var infinibandReasons = reasons.Table{
-	{Name: InfiniBandDevicesMissing, Severity: reasons.Fatal, Class: reasons.NotHardware, Description: "a number of ports is configured, but the host has no RDMA device", Action: "load the RDMA driver, such as mlx5_ib, and search dmesg for its errors"},
+	{Name: InfiniBandDevicesMissing, Severity: reasons.Fatal, Class: reasons.NotHardware, Description: "a number of ports is configured, but the host or the GPUs' network cards have no RDMA device", Action: "load the RDMA driver, such as mlx5_ib, and search dmesg for its errors"},
 	{Name: InfiniBandPortsMissing, Severity: reasons.Fatal, Class: reasons.NeedsService, Description: "fewer InfiniBand or RoCE ports than configured are active at the required rate; a port that was active still counts until it has been down for dropAfter", Action: cableAction},
 	{Name: InfiniBandPortLost, Severity: reasons.Fatal, Class: reasons.NeedsService, Description: "a port that serves the GPUs has no link, has not been activated by a subnet manager, or has lost its card", Action: cableAction + "; for INIT, check the subnet manager; " + inventory.AcceptHint},
 	{Name: InfiniBandFlapping, Severity: reasons.Degraded, Class: reasons.NeedsService, Description: "a port went down and recovered at least flaps times within flapWindow", Action: "replace the cable or transceiver, and check the error counters of the switch port" + afterNewCable},
@@ -51,6 +52,7 @@ var infinibandReasons = reasons.Table{
 	pcieLinkNarrow,
 	{Name: PCIeLinkSlow, Severity: reasons.Degraded, Class: reasons.NeedsService, Description: "the PCIe link of a network card, or of a PCIe switch above it, is slower than both of its ends support", Action: pcieLinkNarrow.Action},
 	{Name: InfiniBandUnreadable, Severity: reasons.Unknown, Description: "the list of RDMA devices, or a port that jobs use, could not be read", Action: "see the message, and search dmesg for errors of the card; the agent needs the host's /sys"},
+	{Name: InfiniBandDriverMissing, Severity: reasons.Degraded, Class: reasons.NotHardware, Description: "the GPUs' network cards are on the PCI bus, but none has an RDMA device", Action: "load the RDMA driver, such as mlx5_ib, or check the pod that provides it; " + inventory.AcceptHint},
 	{Name: InfiniBandPortDown, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "a previously active port has been down for longer than dropAfter, but it does not serve GPUs, was turned off, or has no driver", Action: cableAction},
 	{Name: InfiniBandPortsFewer, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "a port that does not serve GPUs has not been active since boot although it should be, or fewer ports are active than in an earlier boot", Action: cableAction + "; " + inventory.AcceptHint},
 	{Name: RoCEGIDMoved, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "the routable GID of a RoCE port has another index than on the other ports, which fails jobs that set NCCL_IB_GID_INDEX", Action: "use NCCL 2.21 or newer without NCCL_IB_GID_INDEX, or take the interface down and up while no job runs"},
@@ -116,6 +118,8 @@ type infinibandProbe struct {
 	states    map[string]*portState
 	functions map[string]virtualFunction
 	layout    hostLayout
+	// withoutGPUs saves a host that also has no RDMA driver from further scans of its bus.
+	withoutGPUs bool
 	// kinds has the kinds of ports of the last run, and driverLoaded is when one last appeared.
 	kinds        map[portKind]bool
 	driverLoaded time.Time

@@ -80,6 +80,7 @@ const (
 	healthy  = health.ReasonOK
 	portLost = gpu.InfiniBandPortLost
 	portDown = gpu.InfiniBandPortDown
+	noDriver = gpu.InfiniBandDriverMissing
 )
 
 func TestPortFaultsAndTheirLookAlikes(t *testing.T) {
@@ -109,8 +110,19 @@ func TestPortFaultsAndTheirLookAlikes(t *testing.T) {
 		{"front-end card torn down", true, frontEnd((*port).TearDown), portDown, fewer, fewer},
 		{"card off the bus", false, rail((*port).Unplug), portLost, portLost, fewer},
 		{"card passed through", false, rail(func(p *port) { p.Rebind("vfio-pci") }), portDown, fewer, healthy},
-		{"no RDMA driver", true, all((*port).RemoveDevice), portDown, fewer, health.ReasonNotApplicable},
-		{"no driver", false, all(func(p *port) { p.Rebind("") }), portDown, fewer, health.ReasonNotApplicable},
+		{"no RDMA driver", true, all((*port).RemoveDevice), noDriver, noDriver, health.ReasonNotApplicable},
+		{"no driver", false, all(func(p *port) { p.Rebind("") }), noDriver, noDriver, noDriver},
+		{"no RDMA driver for InfiniBand", false, all((*port).TearDown), noDriver, noDriver, noDriver},
+		{"only the front end has a driver", false, func(s *server) {
+			for _, p := range s.ports[:8] {
+				p.Rebind("")
+			}
+		}, noDriver, noDriver, noDriver},
+		{"all cards passed through", false, all(func(p *port) { p.Rebind("vfio-pci") }), portDown, fewer, health.ReasonNotApplicable},
+		{"all cards in pods", false, func(s *server) {
+			s.Write("/sys/module/ib_core/parameters/netns_mode", "N\n")
+			s.each((*port).RemoveDevice)
+		}, portDown, fewer, health.ReasonNotApplicable},
 		{"card in a pod", false, func(s *server) {
 			s.Write("/sys/module/ib_core/parameters/netns_mode", "N\n")
 			s.ports[3].RemoveDevice()
@@ -350,7 +362,7 @@ func TestPortsOverTime(t *testing.T) {
 		for range 3 {
 			s.expect(healthy)
 			s.each(func(p *fakenvml.Port) { p.Rebind("") })
-			s.expect(portDown)
+			s.expect(noDriver)
 			s.ports = s.AddFabric(true)
 			s.each((*fakenvml.Port).Down)
 			s.expect(portDown)
@@ -489,5 +501,33 @@ func TestEFALinksAreNotCalledHealthy(t *testing.T) {
 		s.check.expect("all are present", healthy, "EFA links are not checked")
 		s.ports[1].Unplug()
 		s.expect(portLost, "mlx5_1/1")
+	})
+}
+
+func TestNewHostWithoutAnRDMADriver(t *testing.T) {
+	addCards := func(s *server, count int) {
+		s.add(count, fakenvml.NIC{})
+		s.each(func(p *fakenvml.Port) { p.Rebind("") })
+		s.Remove("/sys/bus/pci/drivers/mlx5_core")
+	}
+	onServer(t, "two cards may be unused", func(s *server) {
+		addCards(s, 2)
+		s.expect(health.ReasonNotApplicable)
+	})
+	onServer(t, "a card for each GPU is reported until that is accepted", func(s *server) {
+		addCards(s, 8)
+		s.Write("/proc/uptime", "40.0 1\n")
+		if got := s.run(); got.Reason != noDriver || got.Verdict != health.Degraded {
+			s.t.Errorf("got %+v, want a verdict that lets the driver's pod start", got)
+		}
+		if _, err := s.env.Inventory.Accept(); err != nil {
+			s.t.Fatal(err)
+		}
+		s.expect(health.ReasonNotApplicable)
+	})
+	onServer(t, "cards that are ignored by name have a driver", func(s *server) {
+		s.add(8, fakenvml.NIC{})
+		s.check = build(s.fixture, gpu.InfiniBand, func(o *gpu.InfiniBandOptions) { o.Ignore = []string{"mlx5_*"} })
+		s.expect(health.ReasonNotApplicable)
 	})
 }

@@ -31,11 +31,12 @@ func (i *infinibandProbe) missingPorts(s survey) []health.Result {
 	if len(lost) > 0 { // after a renumbering, the overall count would name another port
 		fewer = nil
 	}
-	return slices.Concat(i.fewerThanConfigured(s.ports), lost, fewer,
+	return slices.Concat(i.fewerThanConfigured(s), lost, fewer,
 		portFault(InfiniBandPortDown, "not active for "+i.DropAfter.String()+" or longer: %s", s.ports.where(isDropped), nil))
 }
 
-func (o InfiniBandOptions) fewerThanConfigured(all ports) []health.Result {
+func (o InfiniBandOptions) fewerThanConfigured(s survey) []health.Result {
+	all := s.ports
 	unreadable := all.where(isUnreadable).without(isDropped)
 	switch working := all.where(hasBeenUp).without(isDropped).without(isUnreadable); {
 	case len(working) >= o.Ports:
@@ -44,7 +45,7 @@ func (o InfiniBandOptions) fewerThanConfigured(all ports) []health.Result {
 		return unreadableFault(unreadable)
 	}
 	reason := InfiniBandPortsMissing
-	if len(all.where(isPresent)) == 0 {
+	if len(all.where(isPresent)) == 0 || len(s.driverless) > 0 {
 		reason = InfiniBandDevicesMissing
 	}
 	down := all.without(isUp)
@@ -66,9 +67,14 @@ func (i *infinibandProbe) fewerThanExpected(s survey) (faults []health.Result, i
 	have := seen.where(isPresent)
 	suspects := downSinceBoot(physical.without(isUnused))
 	key := i.inventoryKey(activePortsKind)
-	want, lost := i.inventory.ExpectNamed(key, have.names(), len(have)+len(suspects)+i.cardsOffTheBus(s))
+	want, lost := i.inventory.ExpectNamed(key, have.names(), len(have)+max(len(suspects), len(s.driverless))+i.cardsOffTheBus(s))
 	i.inventory.Count(key, inventory.Devices{Name: activePortsKind, Check: infinibandCheck, Present: len(have), SeenSinceBoot: len(seen)})
-	if i.Ports > 0 || len(have) >= want || i.isTooEarlyFor(InfiniBandPortLost, s) {
+	switch {
+	case i.Ports > 0 || len(have) >= want:
+		return nil, false
+	case len(s.driverless) > 0: // also right after a boot, which must not look like a cure
+		return portFault(InfiniBandDriverMissing, "the GPUs' network cards have no RDMA driver: %s; "+inventory.AcceptHint, s.driverless, nil), false
+	case i.isTooEarlyFor(InfiniBandPortLost, s):
 		return nil, false
 	}
 	which := ""

@@ -19,6 +19,8 @@ type survey struct {
 	ports ports
 	// bare has the network functions without an RDMA device.
 	bare []rdma.Function
+	// driverless has the GPUs' cards while they lack their RDMA driver.
+	driverless ports
 	// starting is true within portStartTime.
 	starting bool
 }
@@ -36,7 +38,8 @@ func (i *infinibandProbe) survey(now time.Time) (survey, error) {
 		s.ports = append(s.ports, &port{Port: p, up: p.Active && p.Rate >= i.MinRate})
 	}
 	s.starting = i.isStarting(s.ports, now)
-	if len(found)+len(i.states) == 0 && !i.reader.HasMLX5Driver() {
+	hasRDMA := len(found)+len(i.states) > 0 || i.reader.HasMLX5Driver()
+	if !hasRDMA && i.withoutGPUs {
 		return s, nil
 	}
 	s.bare = slices.DeleteFunc(i.reader.FunctionsWithoutPorts(found), func(f rdma.Function) bool { return i.ignores(f.Address) })
@@ -48,6 +51,7 @@ func (i *infinibandProbe) survey(now time.Time) (survey, error) {
 	}
 	i.readActivePorts(s)
 	i.layout.assignRoles(s.ports)
+	s.driverless = i.layout.portsWithoutDriver(s)
 	return s, nil
 }
 
@@ -112,7 +116,7 @@ func (s survey) portsOfFailedCards() (failed ports) {
 		if !f.TornDown && !notStarted || slices.Contains(s.ports.addresses(), f.Address) {
 			continue
 		}
-		p := &port{Port: rdma.Port{Name: f.Address, Device: f.Device}, absent: true, tornDown: f.TornDown}
+		p := absentPortOf(f)
 		if len(kinds) > 0 {
 			sibling := slices.MaxFunc(kinds, func(a, b ports) int { return len(a) - len(b) })[0]
 			p.Board = sibling.Board
@@ -123,11 +127,16 @@ func (s survey) portsOfFailedCards() (failed ports) {
 	return failed
 }
 
+func absentPortOf(f rdma.Function) *port {
+	return &port{Port: rdma.Port{Name: f.Address, Device: f.Device}, absent: true, tornDown: f.TornDown}
+}
+
 // readLayout keeps what it has found, because GPUs and routes can disappear together with a port.
 func (i *infinibandProbe) readLayout() {
 	i.layout.knownGPUPorts = i.inventory.Names(i.inventoryKey(gpuPortsKind))
 	if len(i.layout.gpuRoots) == 0 {
-		found, _ := i.machine.Inventory() // gpu-pci reports the error
+		found, err := i.machine.Inventory() // gpu-pci reports the error
+		i.withoutGPUs = err == nil && len(found.GPUs)+len(found.AMD) == 0
 		for _, d := range slices.Concat(found.GPUs, found.AMD) {
 			if !d.PassedThrough() {
 				i.layout.gpuRoots = append(i.layout.gpuRoots, i.reader.RootPort(d.Address))
