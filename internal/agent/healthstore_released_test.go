@@ -2,7 +2,6 @@ package agent
 
 import (
 	"log/slog"
-	"os"
 	"reflect"
 	"testing"
 	"time"
@@ -17,16 +16,18 @@ func TestHealthStateOfARelease(t *testing.T) {
 	}
 }
 
-func restoresReleasedHealth(t *testing.T, release, latchedReason string) {
-	dir := t.TempDir()
-	if err := os.CopyFS(dir, os.DirFS("testdata/"+release)); err != nil {
-		t.Fatal(err)
-	}
-	store, saved := openHealthStore(dir, slog.New(slog.DiscardHandler))
+func openReleasedHealth(t *testing.T, release string) health.Snapshot {
+	t.Helper()
+	store, saved := openHealthStore(stored.AgentState(t, release), slog.New(slog.DiscardHandler))
 	if store.loadErr != nil {
 		t.Fatal(store.loadErr)
 	}
 	stored.EqualState(t, store.path, saved)
+	return saved
+}
+
+func restoresReleasedHealth(t *testing.T, release, latchedReason string) {
+	saved := openReleasedHealth(t, release)
 	faults := saved.Checks[len(saved.Checks)-2:] // a flapping check and a latched one
 	var checks []health.Check
 	for _, c := range faults {

@@ -15,6 +15,11 @@ func Decode(t testing.TB, path string, into any) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	decode(t, path, raw, into)
+}
+
+func decode(t testing.TB, path string, raw []byte, into any) {
+	t.Helper()
 	if err := json.Unmarshal(raw, into); err != nil {
 		t.Fatalf("%s: %v", path, err)
 	}

@@ -12,19 +12,15 @@ func TestReleasedPlansAndReportsOpenWhole(t *testing.T) {
 	const dir = "testdata/05541c18/"
 	stored.Decode(t, dir+"host.json", &fettlev1alpha1.Host{})
 	stored.Decode(t, dir+"hostwork.json", &fettlev1alpha1.HostWork{})
-	cache := &specCache{dir: dir}
-	if err := cache.load(); err != nil {
-		t.Fatal(err)
-	}
-	stored.EqualState(t, dir+SpecCacheFile, cache.current())
 }
 
-// The file has a requested reboot, and a rollout with a config.
-func TestPlansOf85d8112fOpenWhole(t *testing.T) {
-	const dir = "testdata/85d8112f/"
-	cache := &specCache{dir: dir}
-	if err := cache.load(); err != nil {
-		t.Fatal(err)
+// Each file has a requested reboot and a rollout.
+func TestReleasedSpecCachesOpenWhole(t *testing.T) {
+	for _, release := range []string{"05541c18", "85d8112f", "704b3b14"} {
+		cache := &specCache{dir: "testdata/" + release + "/"}
+		if err := cache.load(); err != nil {
+			t.Fatal(err)
+		}
+		stored.EqualState(t, cache.dir+SpecCacheFile, cache.current())
 	}
-	stored.EqualState(t, dir+SpecCacheFile, cache.current())
 }

@@ -14,22 +14,56 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/capacity"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
+	"github.com/fettle-dev/fettle/internal/decide/observed"
 	"github.com/fettle-dev/fettle/internal/decide/record"
 	"github.com/fettle-dev/fettle/internal/decide/status"
 	"github.com/fettle-dev/fettle/internal/decide/taints"
+	"github.com/fettle-dev/fettle/internal/decide/view"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/stored"
 )
 
-// The controller of 85d8112f wrote these files in the first releasedAge of a simulated cluster. Each node is named after its state.
-const (
-	releasedDir = "85d8112f/"
-	releasedAge = 22 * time.Minute
-)
+// releasedCluster describes the objects that the controller of a commit wrote in a simulated cluster. Each node is named after its state.
+type releasedCluster struct {
+	commit string
+	// age is how long the cluster had run.
+	age time.Duration
+	// gpus is the number of GPUs of each node.
+	gpus int
+	// faults has the failing check of each faulty node.
+	faults map[string]fettlev1alpha1.HostCheck
+	// draining is the node with a pod that does not stop, and inRollout the one that the rollout has cordoned.
+	draining, inRollout string
+	// requests are the Maintenances that have manifests.
+	requests    []string
+	assertState func(*restorable)
+}
 
-func TestObjectsOf85d8112fOpenWhole(t *testing.T) {
+func forEachRelease(t *testing.T, test func(*testing.T, releasedCluster)) {
+	broken := fettlev1alpha1.HostCheck{Check: gpuCheck, Reason: "Simulated"}
+	for _, r := range []releasedCluster{{
+		commit: "85d8112f", age: 22 * time.Minute, draining: "draining", inRollout: "harmed", requests: []string{"finished", "hold", "working"},
+		faults: map[string]fettlev1alpha1.HostCheck{
+			"harmed": {Check: "gpu-pci", Status: "degraded", Reason: "GPUCountLow"}, "halted": broken, "resumed": broken, "over-budget": broken,
+		},
+		assertState: (*restorable).assertStateOf85d8112f,
+	}, {
+		commit: "704b3b14", age: 35 * time.Minute, gpus: 2, draining: "rolling", inRollout: "rolling", requests: []string{"finished", "working"},
+		faults: map[string]fettlev1alpha1.HostCheck{
+			"harmed": {Check: diskCheck, Reason: "Simulated"}, "failed-fan": failedFan, "fatal-xid": fatalXid, "lost-gpu": lostGPU,
+		},
+		assertState: (*restorable).assertStateOf704b3b14,
+	}} {
+		t.Run(r.commit, func(t *testing.T) { test(t, r) })
+	}
+}
+
+func TestReleasedObjectsOpenWhole(t *testing.T) { forEachRelease(t, objectsOpenWhole) }
+
+func objectsOpenWhole(t *testing.T, r releasedCluster) {
 	for file, list := range map[string]client.ObjectList{
 		"configmaps":         &corev1.ConfigMapList{},
 		"deploymentpolicies": &nodewrightv1alpha1.DeploymentPolicyList{},
@@ -42,24 +76,40 @@ func TestObjectsOf85d8112fOpenWhole(t *testing.T) {
 		"operations":         &fettlev1alpha1.OperationList{},
 		"repairpolicies":     &fettlev1alpha1.RepairPolicyList{},
 	} {
-		readStored(t, releasedDir+file+".yaml", list)
+		readStored(t, r.commit+"/"+file+".yaml", list)
 	}
 }
 
-func TestRecordsOf85d8112fOpenWhole(t *testing.T) {
-	for _, m := range releasedObjects(t, "maintenances") {
-		assertRecordOpens[fettlev1alpha1.MaintenanceStatus](t, &m)
-	}
-	assertRecordOpens[fettlev1alpha1.OperationStatus](t, &releasedObjects(t, "operations")[0])
+func TestReleasedRecordsOpenWhole(t *testing.T) {
+	forEachRelease(t, func(t *testing.T, r releasedCluster) {
+		for _, m := range releasedObjects(t, r.commit, "maintenances") {
+			assertRecordOpens[fettlev1alpha1.MaintenanceStatus](t, &m)
+		}
+		assertRecordOpens[fettlev1alpha1.OperationStatus](t, &releasedObjects(t, r.commit, "operations")[0])
+		node := releasedNode(t, r.commit, r.inRollout)
+		stored.Equal(t, []byte(node.Annotations[nodemeta.BaselineAnnotation]), nodemeta.Baselines(node))
+		if !nodemeta.Cordoned(node, "tuning") {
+			t.Error("the cordon is not recognized as that of the rollout")
+		}
+	})
+}
 
-	var nodes corev1.NodeList
-	readStored(t, releasedDir+"nodes.yaml", &nodes)
-	harmed := find(nodes.Items, func(n corev1.Node) bool { return n.Name == "harmed" })
-	stored.Equal(t, []byte(harmed.Annotations[nodemeta.BaselineAnnotation]), nodemeta.Baselines(harmed))
-	if !nodemeta.Cordoned(harmed, "tuning") {
-		t.Error("the cordon is not recognized as that of the rollout")
+func TestReleasedOutagesAndHarmOpenWhole(t *testing.T) {
+	const commit = "704b3b14"
+	for _, name := range []string{"finished", "lost-gpu", "rolling"} {
+		node := releasedNode(t, commit, name)
+		stored.Equal(t, []byte(node.Annotations[capacity.LogAnnotation]), capacity.ReadLog(node, node.CreationTimestamp.Add(time.Hour)))
 	}
-	tainted := find(nodes.Items, func(n corev1.Node) bool { return n.Name == "halted" })
+	watchdog := releasedObjects(t, commit, "leases")[0].GetAnnotations()
+	assertOpens[capacity.Coverage](t, watchdog[capacity.CoverageAnnotation])
+	assertOpens[observed.Gaps](t, watchdog["fettle.dev/unobserved"])
+	var configMaps corev1.ConfigMapList
+	readStored(t, commit+"/configmaps.yaml", &configMaps)
+	assertOpens[view.Failures](t, configMaps.Items[0].Data["failures.json"])
+}
+
+func TestReleasedTaintKeepsItsOwner(t *testing.T) {
+	tainted := releasedNode(t, "85d8112f", "halted")
 	if owners := taints.ReadRecord(tainted); len(owners[taints.ID{Key: "r.example.com/network", Effect: corev1.TaintEffectNoSchedule}]) != 1 {
 		t.Errorf("got the taint owners %v, want one rule", owners)
 	}
@@ -67,40 +117,34 @@ func TestRecordsOf85d8112fOpenWhole(t *testing.T) {
 
 func assertRecordOpens[S any](t *testing.T, o client.Object) {
 	t.Helper()
-	raw := []byte(o.GetAnnotations()[fettlev1alpha1.RecordAnnotation])
-	var r record.Record[S]
-	must(t, yaml.Unmarshal(raw, &r))
-	stored.Equal(t, raw, r)
+	assertOpens[record.Record[S]](t, o.GetAnnotations()[fettlev1alpha1.RecordAnnotation])
 }
 
-func TestClusterOf85d8112fKeepsItsState(t *testing.T) {
+func assertOpens[T any](t *testing.T, text string) {
+	t.Helper()
+	var opened T
+	must(t, yaml.Unmarshal([]byte(text), &opened))
+	stored.Equal(t, []byte(text), opened)
+}
+
+func TestReleasedClusterKeepsItsState(t *testing.T) { forEachRelease(t, clusterKeepsItsState) }
+
+func clusterKeepsItsState(t *testing.T, r releasedCluster) {
 	for name, load := range map[string]func(*restorable){
-		"upgraded": func(p *restorable) { p.loadReleased(true) },
-		"restored": func(p *restorable) { p.loadReleased(false) },
+		"upgraded": func(p *restorable) { p.loadReleased(r, true) },
+		"restored": func(p *restorable) { p.loadReleased(r, false) },
 		"requests recreated from their manifests": func(p *restorable) {
-			p.loadReleased(false, "finished", "hold", "working")
+			p.loadReleased(r, false, r.requests...)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulateRestore(t, func(p *restorable) {
 				p.leader.Stop()
-				time.Sleep(releasedAge)
+				time.Sleep(r.age)
 				load(p)
 				p.f.startController(p.t)
 				time.Sleep(2 * time.Minute)
-				const failed, halted = "Quarantined/StepsFailed reboot=Failed", `{.status.conditions[?(@.type=="Halted")].status}`
-				p.stays(stack.All(
-					p.history("finished", rebooted), p.inService("finished"),
-					p.history("self-healed", "SelfHealed/*"), p.history("untouched", "Cancelled/*"),
-					p.history("hold", "OnHold/*"), p.history("draining", "Draining/*"), p.history("working", rebooted),
-					p.history("halted", failed), p.history("resumed", failed),
-					p.history("over-budget", "Verifying/*"), p.shows("maintenance/over-budget-a9c0da85", "{.status.overBudget}", "true"),
-					p.hasCordon("hold"), p.hasCordon("halted"), p.hasCordon("harmed"),
-					p.shows("repairpolicy/halted", halted, "True"), p.shows("repairpolicy/resumed", halted, ""),
-					p.shows("operation/resume", "{.status.phase}", "Done"),
-				))
-				p.f.awaitCondition(p.t, "tuning", status.Halted, status.BatchesFailed)
-				p.f.awaitReport(p.t, "tuning", "deleted after a stage had started: lost")
+				r.assertState(p)
 				p.f.assertNotAdmitted(p.t, "untouched", "tuning")
 				for i := range p.Size() {
 					if p.Boots(i) > 1 {
@@ -112,10 +156,44 @@ func TestClusterOf85d8112fKeepsItsState(t *testing.T) {
 	}
 }
 
-func releasedObjects(t *testing.T, files ...string) (all []unstructured.Unstructured) {
+func (p *restorable) assertStateOf85d8112f() {
+	const failed, halted = "Quarantined/StepsFailed reboot=Failed", `{.status.conditions[?(@.type=="Halted")].status}`
+	p.stays(stack.All(
+		p.history("finished", rebooted), p.inService("finished"),
+		p.history("self-healed", "SelfHealed/*"), p.history("untouched", "Cancelled/*"),
+		p.history("hold", "OnHold/*"), p.history("draining", "Draining/*"), p.history("working", rebooted),
+		p.history("halted", failed), p.history("resumed", failed),
+		p.history("over-budget", "Verifying/*"), p.shows("maintenance/over-budget-a9c0da85", "{.status.overBudget}", "true"),
+		p.hasCordon("hold"), p.hasCordon("halted"), p.hasCordon("harmed"),
+		p.shows("repairpolicy/halted", halted, "True"), p.shows("repairpolicy/resumed", halted, ""),
+		p.shows("operation/resume", "{.status.phase}", "Done"),
+	))
+	p.f.awaitCondition(p.t, "tuning", status.Halted, status.BatchesFailed)
+	p.f.awaitReport(p.t, "tuning", "deleted after a stage had started: lost")
+}
+
+func (p *restorable) assertStateOf704b3b14() {
+	p.stays(stack.All(
+		p.history("finished", rebooted), p.inService("finished"), p.history("working", rebooted),
+		p.history("failed-fan", needsPart), p.history("fatal-xid", needsPart), p.history("lost-gpu", rebootFailed),
+		p.hasCordon("failed-fan"), p.hasCordon("fatal-xid"), p.hasCordon("lost-gpu"), p.hasCordon("rolling"),
+		p.contains("maintenance/lost-gpu-4e0da246", "{..faultyParts[*].serial} {..faults[*].kernelLog[*]}", "lost-gpu"+faultySerial+" NVRM: Xid"),
+		p.contains("node/lost-gpu", `{.metadata.annotations.fettle\.dev/outages}`, `"from":946684803`),
+		p.shows("nodewright/tuning", "{.status.nodeStatus.rolling}", "in_progress"),
+	))
+}
+
+func releasedNode(t *testing.T, commit, name string) *corev1.Node {
+	t.Helper()
+	var nodes corev1.NodeList
+	readStored(t, commit+"/nodes.yaml", &nodes)
+	return find(nodes.Items, func(n corev1.Node) bool { return n.Name == name })
+}
+
+func releasedObjects(t *testing.T, commit string, files ...string) (all []unstructured.Unstructured) {
 	t.Helper()
 	for _, file := range files {
-		raw, err := os.ReadFile("testdata/" + releasedDir + file + ".yaml")
+		raw, err := os.ReadFile("testdata/" + commit + "/" + file + ".yaml")
 		must(t, err)
 		var list unstructured.UnstructuredList
 		must(t, yaml.Unmarshal(raw, &list))
@@ -126,31 +204,27 @@ func releasedObjects(t *testing.T, files ...string) (all []unstructured.Unstruct
 
 // loadReleased creates the stored cluster. With inPlace the objects keep their status, and their references follow the new UIDs.
 // The objects named in bare lose their annotations.
-func (p *restorable) loadReleased(inPlace bool, bare ...string) {
+func (p *restorable) loadReleased(r releasedCluster, inPlace bool, bare ...string) {
 	ctx := p.t.Context()
 	var uids []string // pairs of old and new
 	var nodes corev1.NodeList
-	readStored(p.t, releasedDir+"nodes.yaml", &nodes)
-	p.Fleet = p.f.sim.StartFleet(fleet.Options{Nodes: len(nodes.Items), Work: &fleet.Work{}, Customize: func(i int, n *corev1.Node) {
+	readStored(p.t, r.commit+"/nodes.yaml", &nodes)
+	p.Fleet = p.f.sim.StartFleet(fleet.Options{Nodes: len(nodes.Items), GPUs: r.gpus, Work: &fleet.Work{}, Customize: func(i int, n *corev1.Node) {
 		n.Name = nodes.Items[i].Name
 	}})
 	for i, n := range nodes.Items {
 		if strings.HasSuffix(n.Status.NodeInfo.BootID, "-boot-1") {
 			p.must(p.Reboot(ctx, i, 0))
 		}
-		switch n.Name {
-		case "harmed":
-			p.dropGPU(i)
-		case "halted", "resumed", "over-budget":
-			p.breakCheck(i, gpuCheck)
-		case "draining":
-			p.blockDrain(n.Name)
+		if fault, isFaulty := r.faults[n.Name]; isFaulty {
+			p.must(p.SetCheck(ctx, i, fault))
 		}
 	}
+	p.blockDrain(r.draining)
 	p.remove("fleetpolicy/default")
-	objects := releasedObjects(p.t, "nodes", "fleetpolicies", "deploymentpolicies", "nodewrights", "configmaps", "repairpolicies", "maintenances", "operations")
+	objects := releasedObjects(p.t, r.commit, "nodes", "fleetpolicies", "deploymentpolicies", "nodewrights", "configmaps", "repairpolicies", "maintenances", "operations")
 	if inPlace {
-		objects = append(objects, releasedObjects(p.t, "hostworks")...)
+		objects = append(objects, releasedObjects(p.t, r.commit, "hostworks")...)
 	}
 	for i := range objects {
 		o := &objects[i]

@@ -15,9 +15,9 @@ func TestReleasedStateOpensWhole(t *testing.T) {
 }
 
 // The rollout runs a step after its second reboot. The Maintenance has the reboot of an earlier attempt.
-func TestStateOf85d8112fOpensWhole(t *testing.T) {
-	for _, dir := range []string{"rollout", "maintenance"} {
-		store, err := openStore("testdata/85d8112f/" + dir)
+func TestReleasedStateOfRunningWorkOpensWhole(t *testing.T) {
+	for _, dir := range []string{"85d8112f/rollout", "85d8112f/maintenance", "704b3b14/rollout", "704b3b14/maintenance"} {
+		store, err := openStore("testdata/" + dir)
 		if err != nil || len(store.states) != 1 {
 			t.Fatalf("got %+v and error %v, want the state of one %s", store, err, dir)
 		}

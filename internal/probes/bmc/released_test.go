@@ -1,0 +1,12 @@
+package bmc
+
+import (
+	"testing"
+
+	"github.com/fettle-dev/fettle/test/stored"
+)
+
+func TestReleasedStateOpensWhole(t *testing.T) {
+	dir := stored.AgentState(t, "704b3b14") + "/"
+	stored.DecodeState(t, dir+"baselines.json", &history{}, "seen", checkName)
+}

@@ -1,0 +1,13 @@
+package inventory
+
+import (
+	"testing"
+
+	"github.com/fettle-dev/fettle/test/stored"
+)
+
+func TestReleasedStateOpensWhole(t *testing.T) {
+	dir := stored.AgentState(t, "704b3b14") + "/"
+	stored.DecodeState(t, dir+seenFile, &record{})
+	stored.DecodeState(t, dir+acceptedFile, &record{})
+}
