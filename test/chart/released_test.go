@@ -18,8 +18,7 @@ func fromEachRelease(t *testing.T, edit func(*testing.T, *cluster), test func(*t
 	for name, from := range map[string]releasedChart{"05541c18": {"05541c18", false}, "85d8112f": {"85d8112f", false}, "85d8112f upgraded": {"85d8112f", true}} {
 		t.Run(name, func(t *testing.T) {
 			onEachHelm(t, func(t *testing.T, c *cluster) {
-				chart := c.helm.ChartAt(t, from.commit)
-				c.runHelm(t, "install", "fettle", chart, "--set=exampleRules.enabled=true,agent.config.log.format=json", setBudget+"30%")
+				chart := c.installRelease(t, from.commit)
 				edit(t, c)
 				if from.upgraded {
 					c.runHelm(t, "upgrade", "fettle", chart)
@@ -28,6 +27,13 @@ func fromEachRelease(t *testing.T, edit func(*testing.T, *cluster), test func(*t
 			})
 		})
 	}
+}
+
+func (c *cluster) installRelease(t *testing.T, commit string) (chart string) {
+	t.Helper()
+	chart = c.helm.ChartAt(t, commit)
+	c.runHelm(t, "install", "fettle", chart, "--set=exampleRules.enabled=true,agent.config.log.format=json", setBudget+"30%")
+	return chart
 }
 
 func (c *cluster) fieldsOfObjects(t *testing.T, path string) string {
@@ -128,5 +134,24 @@ func TestUpgradeLeavesTheUsersObjects(t *testing.T) {
 		c.expectFieldsOfObjects(t, "metadata.uid", uids)
 		c.expect(t, fleetPolicy, "{.spec}{.metadata.labels}", `{"disruption":{"maxUnavailable":2}}`)
 		c.expect(t, networkRule, "{.spec.dryRun}", "true")
+	})
+}
+
+// Since 704b3b14 the values own the objects, so an upgrade needs no advice.
+func TestUpgradeOfReleaseThatOwnsItsObjects(t *testing.T) {
+	onEachHelm(t, func(t *testing.T, c *cluster) {
+		c.installRelease(t, "704b3b14")
+		uids := c.fieldsOfObjects(t, "metadata.uid")
+		expectStillTainted := c.taintBrokenNode(t)
+
+		c.upgrade(t, "--reset-then-reuse-values", setMode+"Approve")
+		c.expectBudgetAndMode(t, "30% Approve")
+		c.expectFieldsOfObjects(t, "metadata.uid", uids)
+		expectStillTainted(t)
+
+		c.runHelm(t, "rollback", "fettle", "--no-hooks")
+		c.expectBudgetAndMode(t, "30% DryRun")
+		c.expectFieldsOfObjects(t, "metadata.uid", uids)
+		expectStillTainted(t)
 	})
 }
