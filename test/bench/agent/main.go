@@ -220,7 +220,7 @@ func print(w io.Writer, s *stack.Stack, subjects []*subject, span time.Duration)
 	row("reads and writes per second", "", func(one *subject) string {
 		return fmt.Sprintf("%.1f", float64(one.callsEnd-one.callsStart)/span.Seconds())
 	})
-	row("processes forked", "0", func(one *subject) string { return fmt.Sprint(one.forks) })
+	row("processes forked", "", func(one *subject) string { return fmt.Sprint(one.forks) })
 	row("threads", "", func(one *subject) string { return fmt.Sprint(one.threads) })
 	row("open files", "", func(one *subject) string { return fmt.Sprint(one.files) })
 	if binary, err := os.Stat(s.Program("nodeagent")); err == nil {
