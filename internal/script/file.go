@@ -75,12 +75,17 @@ func (v View) head(name string) ([]byte, error) {
 }
 
 func (v View) exists(interpreter string) bool {
-	found := func(name string) bool {
-		_, _, err := v.stat(name)
-		return !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ENOTDIR)
+	if !strings.Contains(interpreter, "/") {
+		return v.isInPath(interpreter)
 	}
-	if strings.Contains(interpreter, "/") {
-		return found(interpreter)
-	}
-	return slices.ContainsFunc(filepath.SplitList(v.Path), func(dir string) bool { return found(path.Join(dir, interpreter)) })
+	_, _, err := v.stat(interpreter)
+	return !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ENOTDIR)
+}
+
+// isInPath skips the directories that it cannot search, because no command can run from them.
+func (v View) isInPath(command string) bool {
+	return slices.ContainsFunc(filepath.SplitList(v.Path), func(dir string) bool {
+		_, info, err := v.stat(path.Join(dir, command))
+		return err == nil && !info.IsDir()
+	})
 }

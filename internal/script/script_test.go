@@ -82,6 +82,24 @@ func TestExplainNamesWhatTheKernelRejects(t *testing.T) {
 	}
 }
 
+func TestExplainSkipsUnreadableDirectoriesInPath(t *testing.T) {
+	locate := func(name string) (string, error) { // file modes do not restrict root
+		if filepath.Dir(name) == "/private" {
+			return "", syscall.EACCES
+		}
+		return name, nil
+	}
+	for interpreter, isMissing := range map[string]bool{"sh": false, "no-such-shell": true} {
+		name := filepath.Join(t.TempDir(), "step.sh")
+		if err := os.WriteFile(name, []byte("#!/usr/bin/env "+interpreter+"\n"), 0o755); err != nil {
+			t.Fatal(err)
+		}
+		if err := (script.View{Dir: "/", Path: "/private:/bin", Locate: locate}).Explain(name, nil); (err != nil) != isMissing {
+			t.Errorf("%s: got %v, want an error: %t", interpreter, err, isMissing)
+		}
+	}
+}
+
 func TestExplainReadsOnlyRegularFiles(t *testing.T) {
 	dir := t.TempDir()
 	if err := syscall.Mkfifo(filepath.Join(dir, "fifo"), 0o755); err != nil {
