@@ -31,8 +31,9 @@ HAS_CC = $(call can_compile,$(CC)) 2>/dev/null
 has-cc:
 	@$(HAS_CC)
 
-.PHONY: build
-build: $(PROGRAMS:%=bin/%) ## Build the binaries into bin/. Needs Go, and a C compiler for nvmlprobe.
+.PHONY: build nvmlprobe-if-cc
+build: $(PROGRAMS:%=bin/%) nvmlprobe-if-cc ## Build the binaries into bin/. Needs Go, and a C compiler for nvmlprobe.
+nvmlprobe-if-cc:
 	@if $(HAS_CC); then $(MAKE) --no-print-directory bin/nvmlprobe; \
 	else rm -f bin/nvmlprobe; echo "no C compiler ($(CC)) found: skipping nvmlprobe, so NVIDIA GPUs are checked without NVML"; fi
 
@@ -49,7 +50,7 @@ bin/nvmlprobe:
 # status, so it is checked first.
 .PHONY: run
 run: ## Build, then check this host once with bin/nodeagent check.
-	@tools/progress "Building the agent, which takes a few minutes the first time" $(MAKE) --silent bin/nodeagent
+	@tools/progress "Building the agent, which takes a few minutes the first time" $(MAKE) --silent bin/nodeagent nvmlprobe-if-cc
 	@bin/nodeagent config validate >/dev/null
 	@status=0; bin/nodeagent check || status=$$?; \
 	printf '\n%s\n  %s\n' 'That was this host. Next, see a fault on a simulated GPU server:' \
