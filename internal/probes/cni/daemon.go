@@ -55,8 +55,8 @@ type DaemonOptions struct {
 var Daemon = probes.Define(probes.Kind{
 	Name:        "cni-daemon",
 	Condition:   "fettle.dev/NetworkReady",
-	Description: "Queries the daemon of Cilium, Calico, the AWS VPC CNI, Azure CNI, OVN-Kubernetes or Multus, and checks that the plugin's token has not expired.",
-	Reads:       "the CNI configuration, the plugin's kubeconfig, the daemon's health endpoint and, if that is not found, the list of processes",
+	Description: "Queries the daemon of Cilium, Calico, the AWS VPC CNI, Azure CNI, OVN-Kubernetes or Multus. Checks that flannel has started, and that the plugin's token has not expired.",
+	Reads:       "the CNI configuration, the plugin's kubeconfig, flannel's subnet file, the daemon's health endpoint and, if that is not found, the list of processes",
 	Needs:       "root and the host's network namespace",
 	Costs:       "a few small file reads, and one local request per daemon",
 	Reasons:     daemonReasons,
@@ -85,12 +85,12 @@ type daemonProbe struct {
 	removable    removableDaemon
 }
 
-// dependency is a daemon or a token that a plugin needs.
+// dependency is a daemon or a file that a plugin needs.
 type dependency struct {
 	// key identifies the dependency in the baselines.
 	key   string
 	probe probes.Probe
-	// client is nil for a token.
+	// client is nil for a file.
 	client   *daemonClient
 	filter   graceFilter
 	baseline dependencyBaseline
@@ -238,12 +238,16 @@ func (p *daemonProbe) newDependencies(facts pluginFacts, keys pluginKeys) (all [
 		client := &daemonClient{host: p.env.Host, dial: p.dial, facts: facts, addresses: facts.addresses(keys)}
 		all = append(all, &dependency{key: keyPrefix + client.addresses[0], client: client, probe: probes.TolerateSlowness(facts.daemon, client)})
 	}
-	if facts.kubeconfig == nil {
-		return all
+	addFile := func(file string, check func(string) health.Result) {
+		if path.IsAbs(file) {
+			all = append(all, &dependency{key: keyPrefix + file, probe: probes.Func(func(context.Context) health.Result { return check(file) })})
+		}
 	}
-	if file := facts.kubeconfig(keys); path.IsAbs(file) {
-		probe := func(context.Context) health.Result { return checkToken(p.env.Host, file, time.Now()) }
-		all = append(all, &dependency{key: keyPrefix + file, probe: probes.Func(probe)})
+	if facts.kubeconfig != nil {
+		addFile(facts.kubeconfig(keys), func(file string) health.Result { return checkToken(p.env.Host, file, time.Now()) })
+	}
+	if facts.subnetFile != nil {
+		addFile(facts.subnetFile(keys), func(file string) health.Result { return checkFlannel(p.env.Host, file) })
 	}
 	return all
 }

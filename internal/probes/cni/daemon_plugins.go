@@ -14,7 +14,7 @@ import (
 
 // pluginFacts describes what a CNI plugin needs besides its binary.
 type pluginFacts struct {
-	// daemon is the name of the plugin's daemon, or empty if it has none.
+	// daemon is the name of the plugin's daemon, or empty if it has none to query.
 	daemon string
 	// addresses returns where the daemon listens: host paths of Unix sockets, or TCP addresses. One response is enough.
 	// Without an address, the daemon is not checked.
@@ -26,6 +26,8 @@ type pluginFacts struct {
 	command *hostlayout.Command
 	// kubeconfig returns the host path of the kubeconfig whose token the plugin sends for each pod, or "".
 	kubeconfig func(pluginKeys) string
+	// subnetFile returns the host path of the file from which the plugin reads the node's subnets.
+	subnetFile func(pluginKeys) string
 	// removesConfig is true if the daemon deletes its CNI configuration whenever it stops.
 	removesConfig bool
 }
@@ -36,6 +38,7 @@ type pluginKeys struct {
 	CNSURL          string `json:"cnsurl"`
 	DaemonSocketDir string `json:"daemonSocketDir"`
 	Kubeconfig      string `json:"kubeconfig"`
+	SubnetFile      string `json:"subnetFile"`
 	Kubernetes      struct {
 		Kubeconfig string `json:"kubeconfig"`
 	} `json:"kubernetes"`
@@ -83,6 +86,8 @@ var knownPlugins = map[string]pluginFacts{
 			return k.Kubernetes.Kubeconfig
 		},
 	},
+	// github.com/flannel-io/cni-plugin, flannel.go.
+	"flannel": {subnetFile: flannelSubnetFile},
 	// github.com/aws/amazon-vpc-cni-k8s.
 	"aws-cni": {
 		daemon: "aws-node",

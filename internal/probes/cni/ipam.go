@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
 	"math/big"
 	"net/netip"
 	"path"
@@ -67,9 +66,6 @@ type ipamProbe struct {
 	host *hostfs.Root
 	IPAMOptions
 }
-
-// flannelSubnet is where flannel writes the node's range for its plugin.
-const flannelSubnet = "/run/flannel/subnet.env"
 
 func (ip ipamProbe) Run(context.Context) health.Result {
 	pool, found, err := ip.findPool()
@@ -160,7 +156,7 @@ func (ip ipamProbe) poolOf(network string, plugin *libcni.PluginConfig) (pool, b
 		addresses = c.Delegate.IPAM
 		addresses.Type = "host-local"
 		if len(addresses.Ranges) == 0 && addresses.Subnet == "" {
-			subnets, err := ip.flannelRanges()
+			subnets, err := readFlannelRanges(ip.host, flannelSubnetFile(keysOf(plugin)))
 			if err != nil {
 				return pool{}, false, err
 			}
@@ -178,26 +174,6 @@ func (ip ipamProbe) poolOf(network string, plugin *libcni.PluginConfig) (pool, b
 		p.sets = append([]rangeSet{{addresses.addressRange}}, p.sets...)
 	}
 	return p, len(p.sets) > 0, nil
-}
-
-// flannelRanges returns the node's subnets. It returns none if the file is missing, which means that flannel has not
-// started yet.
-func (ip ipamProbe) flannelRanges() ([]rangeSet, error) {
-	content, err := ip.host.ReadFile(flannelSubnet)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, err
-	}
-	var sets []rangeSet
-	for line := range strings.Lines(string(content)) {
-		name, value, _ := strings.Cut(strings.TrimSpace(line), "=")
-		if (name == "FLANNEL_SUBNET" || name == "FLANNEL_IPV6_SUBNET") && value != "" {
-			sets = append(sets, rangeSet{{Subnet: value}})
-		}
-	}
-	return sets, nil
 }
 
 // countAllocated returns the number of allocated addresses in each range set. Each allocation is a file named after the
