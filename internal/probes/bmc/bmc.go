@@ -12,6 +12,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/host/ipmi"
 	"github.com/fettle-dev/fettle/internal/probes"
+	"github.com/fettle-dev/fettle/internal/probes/baselines"
 	"github.com/fettle-dev/fettle/internal/reasons"
 )
 
@@ -37,7 +38,7 @@ var table = reasons.Table{
 	{Name: FanRedundancyLost, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "the fans are not fully redundant", Action: "find the missing or failed fan with ipmitool sdr elist"},
 	{Name: PowerRedundancyLost, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "the power supplies are not fully redundant", Action: "check the supplies and their feeds with ipmitool sdr elist"},
 	// A degraded verdict would fail the health gate of a host whose BMC is slow after a reboot.
-	{Name: Unreadable, Severity: reasons.Info, Description: "the BMC does not respond or cannot be opened, and no fault is known; the verdict is ok", Action: "see the message; reset a BMC that stays silent"},
+	{Name: Unreadable, Severity: reasons.Info, Description: "the BMC does not respond, cannot be opened or has no readings, and no fault is known; the verdict is ok", Action: "see the message; reset a BMC that stays silent"},
 }
 
 const (
@@ -48,7 +49,7 @@ const (
 
 // Options configures the bmc check.
 type Options struct {
-	Ignore []string `key:"ignore" doc:"names of sensors to ignore, as the check's message shows them"`
+	Ignore []string `key:"ignore" doc:"names of sensors to ignore, as the check's message shows them, without the notes in square brackets"`
 }
 
 // Check is the "bmc" check. No result is fatal or unknown.
@@ -65,6 +66,7 @@ var Check = probes.Define(probes.Kind{
 	Thresholds:  health.Thresholds{Failure: 1, Success: 1},
 	Replaceable: true,
 }, func() Options { return Options{} }, func(env probes.Env, o Options) probes.Probe {
+	carryOver(env.Baselines)
 	return &probe{env: env, Options: o, failure: ipmi.ErrPending}
 })
 
@@ -73,6 +75,8 @@ type probe struct {
 	Options
 	// history is nil before the first run.
 	history *history
+	// last is the last scan that succeeded.
+	last scan
 	// failure is the error of the last scan that finished.
 	failure error
 }
@@ -81,16 +85,22 @@ var errNoSensors = errors.New("the BMC has no sensors for fans or power supplies
 
 func (p *probe) Run(ctx context.Context) health.Result {
 	if p.history == nil {
-		p.history = p.loadHistory()
+		p.history = &history{}
+		p.env.Baselines.Load(checkName, p.history)
 	}
 	sensors, err := p.read(ctx)
 	if err == nil {
+		p.last = sensors
 		*p.history = p.history.update(sensors, time.Now())
+	}
+	// A release waits for the scan, or a slow BMC would hide a part that still fails.
+	if !errors.Is(err, ipmi.ErrPending) && slices.Contains(p.env.Replacements.Take(checkName), probes.Released) {
+		*p.history = p.history.release(sensors, time.Now())
 	}
 	if !errors.Is(err, ipmi.ErrPending) || errors.Is(p.failure, ipmi.ErrNoBMC) {
 		p.failure = err
 	}
-	if len(p.history.Parts) > 0 {
+	if p.history.Parts != nil {
 		p.env.Baselines.Save(checkName, p.history)
 	}
 	return p.result()
@@ -108,13 +118,15 @@ func (p *probe) Watch(ctx context.Context, trigger func()) {
 	}
 }
 
-func (p *probe) loadHistory() *history {
+// carryOver saves the history of the previous boot for this one. That cannot wait for the first run, which the agent may not reach.
+func carryOver(store *baselines.Store) {
 	var h history
-	if p.env.Baselines.Load(checkName, &h); h.Parts == nil {
-		p.env.Baselines.LoadPreviousBoot(checkName, &h)
-		h.Scanned = false
+	if store.Load(checkName, &h); h.Parts != nil {
+		return
 	}
-	return &h
+	if store.LoadPreviousBoot(checkName, &h); h.Parts != nil {
+		store.Save(checkName, history{Parts: h.Parts})
+	}
 }
 
 func (p *probe) read(ctx context.Context) ([]ipmi.Sensor, error) {
@@ -127,17 +139,20 @@ func (p *probe) read(ctx context.Context) ([]ipmi.Sensor, error) {
 		defer cancel()
 	}
 	sensors, err := p.env.BMC.Sensors(ctx)
-	if err == nil && len(sensors) == 0 {
+	if err != nil {
+		return nil, err
+	}
+	if len(sensors) == 0 {
 		return nil, errNoSensors
 	}
-	return sensors, err
+	return sensors, nil
 }
 
 func (p *probe) result() health.Result {
 	nothingToRead := errors.Is(p.failure, ipmi.ErrNoBMC) || errors.Is(p.failure, errNoSensors)
 	fault, found := p.describeFaults()
 	switch {
-	case nothingToRead && !p.history.Scanned:
+	case nothingToRead && !p.history.Scanned && !needsService(fault.Reason):
 		return probes.NotApplicable("%v", p.failure)
 	case found && p.failure != nil:
 		fault.Message += "; this is the last known state, because the BMC has no current readings"
@@ -147,7 +162,11 @@ func (p *probe) result() health.Result {
 	case p.failure != nil:
 		return probes.ResultFor(table, Unreadable, "fans and power supplies are not checked: %v", p.failure)
 	}
-	return probes.OK("the BMC reports no fault of a fan or power supply")
+	fans, supplies := p.last.countEvaluated()
+	if fans+supplies == 0 {
+		return probes.ResultFor(table, Unreadable, "fans and power supplies are not checked: none of their sensors has a standard reading")
+	}
+	return probes.OK("the BMC reports no fault; sensors evaluated: %d of fans, %d of power supplies", fans, supplies)
 }
 
 // describeFaults lists all faults in the message. The subjects are the sensors of the reported reason.
@@ -160,6 +179,9 @@ func (p *probe) describeFaults() (r health.Result, found bool) {
 		}
 		if len(clauses) == 0 {
 			r = probes.ResultFor(table, reason.Name, "").About(names...)
+		}
+		for i, name := range names {
+			names[i] = p.last.describe(name)
 		}
 		clauses = append(clauses, reason.Description+": "+strings.Join(names, ", "))
 	}

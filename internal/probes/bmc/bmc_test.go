@@ -41,6 +41,8 @@ func fan(name string, states uint8) ipmi.Sensor { return sensor(name, 0x04, 0x01
 
 func supply(name string, states uint8) ipmi.Sensor { return sensor(name, 0x08, 0x6f, 0x3f, states) }
 
+func availability(states uint8) ipmi.Sensor { return sensor("F", 0x04, 0x0a, 0xff, states) }
+
 func redundancy(states uint8) ipmi.Sensor { return sensor("R", 0x09, 0x0b, 0xff, states) }
 
 func sensor(name string, kind types.SensorType, reads types.EventReadingType, defined, states uint8) ipmi.Sensor {
@@ -66,18 +68,18 @@ func TestOneScan(t *testing.T) {
 		"a critically slow fan":                     {scan{fan("F", 0xc3)}, FanFailed},
 		"a slightly slow fan":                       {scan{fan("F", 0xc1)}, ok},
 		"a fan at full speed":                       {scan{fan("F", 0x18)}, ok},
-		"a header without a reading":                {scan{unavailable(fan("F", 0x07))}, ok},
+		"a header without a reading":                {scan{unavailable(fan("F", 0x07)), fan("G", 0)}, ok},
 		"a header whose thresholds are zero":        {scan{fan("F", 0x3f)}, ok},
 		"a header whose fan is absent":              {scan{fan("F", 0x07), sensor("P", 0x04, 0x08, 0x03, 0x01)}, ok},
 		"a stopped fan that is present":             {scan{fan("F", 0x07), sensor("P", 0x04, 0x08, 0x03, 0x02)}, FanFailed},
 		"a threshold that the fan lacks":            {scan{sensor("F", 0x04, 0x01, 0x02, 0x04)}, ok},
 		"a fan with a critical severity":            {scan{sensor("F", 0x04, 0x07, 0xff, 0x04)}, FanFailed},
 		"a fan with a non-critical severity":        {scan{sensor("F", 0x04, 0x07, 0xff, 0x02)}, ok},
-		"a fan with states of its vendor":           {scan{sensor("F", 0x04, 0x70, 0xff, 0x06)}, ok},
+		"a fan with states of its vendor":           {scan{sensor("F", 0x04, 0x70, 0xff, 0x06)}, Unreadable},
 		"a failed supply":                           {scan{supply("S", 0x03)}, SupplyFailed},
 		"a record that declares no states":          {scan{sensor("S", 0x08, 0x6f, 0, 0x03)}, SupplyFailed},
 		"an undefined failure bit":                  {scan{sensor("S", 0x08, 0x6f, 0x01, 0x83)}, ok},
-		"all bits set":                              {scan{supply("S", 0xff)}, ok},
+		"all bits set":                              {scan{supply("S", 0xff)}, Unreadable},
 		"an empty slot":                             {scan{supply("S", 0)}, ok},
 		"an empty slot without input":               {scan{supply("S", 0x08)}, ok},
 		"a failure with lost input":                 {scan{supply("S", 0x0b), redundancy(0x02)}, InputLost},
@@ -92,12 +94,29 @@ func TestOneScan(t *testing.T) {
 		"a chassis fan while a feed is lost":        {scan{fan("Chipset Fan", 0x07), supply("S", 0x09)}, FanFailed},
 		"lost redundancy":                           {scan{redundancy(0x02)}, PowerRedundancyLost},
 		"a host that was built without redundancy":  {scan{redundancy(0x08)}, ok},
-		"a power unit, whose states mean otherwise": {scan{sensor("U", 0x09, 0x6f, 0xff, 0x02)}, ok},
+		"a power unit, whose states mean otherwise": {scan{sensor("U", 0x09, 0x6f, 0xff, 0x02)}, Unreadable},
+		"no readings":                               {scan{unavailable(fan("F", 0)), unavailable(supply("S", 0))}, Unreadable},
+		"a running fan":                             {scan{availability(0x01)}, ok},
+		"a degraded fan":                            {scan{availability(0x40)}, FanFailed},
+		"a degraded fan that runs":                  {scan{availability(0x41)}, FanFailed},
+		"a fan that is switched off":                {scan{availability(0x04)}, ok},
+		"a fan that is off line":                    {scan{availability(0x10)}, FanFailed},
+		"an empty bay that is off line":             {scan{availability(0x10), sensor("P", 0x04, 0x08, 0x03, 0x01)}, ok},
+		"a bay that redundant fans do not need":     {scan{availability(0x10), sensor("R", 0x04, 0x0b, 0x0b, 0x01)}, ok},
+		"a fan that lags":                           {scan{sensor("F", 0x04, 0x06, 0x03, 0x02)}, FanFailed},
+		"a fan that asserts its failure":            {scan{sensor("Fan1 Fault", 0x04, 0x03, 0x02, 0x02)}, FanFailed},
+		"a fan that asserts something else":         {scan{sensor("Fan1 Good", 0x04, 0x03, 0x02, 0x02), fan("G", 0)}, ok},
+		"a non-recoverable supply":                  {scan{sensor("S", 0x08, 0x07, 0xff, 0x40)}, SupplyFailed},
+		"a critical supply without input":           {scan{supply("S", 0x09), sensor("C", 0x08, 0x07, 0xff, 0x04)}, InputLost},
+		"a critical slot that is empty":             {scan{supply("S", 0), sensor("C", 0x08, 0x07, 0xff, 0x04)}, ok},
+		"a degraded supply":                         {scan{sensor("S", 0x08, 0x0a, 0xff, 0x40)}, SupplyFailed},
+		"a supply on standby":                       {scan{sensor("S", 0x08, 0x0a, 0xff, 0x10)}, ok},
+		"a supply that asserts a prediction":        {scan{sensor("S", 0x08, 0x04, 0x03, 0x02)}, FailurePredicted},
 		"no sensors":                                {nil, health.ReasonNotApplicable},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var subject string
-			if table.Has(c.want) {
+			if table.Has(c.want) && c.want != Unreadable {
 				subject = c.sensors[0].Name
 			}
 			expect(t, newProbe(probes.Env{BMC: &fakeBMC{sensors: c.sensors}}), c.want, subject)
@@ -160,10 +179,11 @@ func TestOnlyAReadingClearsAFault(t *testing.T) {
 		for _, err := range []error{ipmi.ErrPending, ipmi.ErrNoBMC, syscall.EPERM, nil} {
 			runAgent("first", fakeBMC{err: err}, FanFailed, "F")
 		}
-		runAgent("second", fakeBMC{err: ipmi.ErrNoBMC}, health.ReasonNotApplicable)
+		runAgent("second", fakeBMC{err: ipmi.ErrNoBMC}, FanFailed, "F")
 		runAgent("second", fakeBMC{err: ipmi.ErrPending}, FanFailed, "F")
 		runAgent("third", fakeBMC{err: ipmi.ErrPending}, FanFailed, "F")
-		runAgent("third", fakeBMC{sensors: scan{unavailable(fan("F", 0))}}, ok)
+		runAgent("third", fakeBMC{sensors: scan{fan("F", 0)}}, ok)
+		runAgent("fourth", fakeBMC{err: ipmi.ErrNoBMC}, health.ReasonNotApplicable)
 	})
 }
 

@@ -2,6 +2,7 @@ package bmc
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"time"
 
@@ -35,33 +36,49 @@ type part struct {
 	Since   time.Time `json:"since,omitzero"`
 }
 
-// update returns the history after one more scan. The first scan needs no confirmation, because it may be the only one.
+// update returns the history after one more scan. Only a good reading ends a failure, also after a reboot: a BMC that detects its
+// parts when it starts shows a dead one like an empty slot, or does not list it.
 func (h history) update(all scan, now time.Time) history {
 	next := history{Scanned: true, Parts: make(map[string]part, len(all))}
+	for name, p := range h.Parts {
+		if needsService(p.Fault) {
+			next.Parts[name] = part{Fault: p.Fault}
+		}
+	}
 	for _, s := range all {
 		if h.Scanned {
 			next.Parts[s.Name] = h.Parts[s.Name].update(all, s, now)
-			continue
+		} else { // the first scan may be the only one
+			next.Parts[s.Name] = next.Parts[s.Name].update(all, s, now).confirmed()
 		}
-		first := part{}.update(all, s, now)
-		next.Parts[s.Name] = part{Seen: first.Seen, Fault: cmp.Or(first.Suspect, first.Fault)}
 	}
 	return next
 }
+
+// release returns the history without the faults that a scan, which may be empty, does not show by itself.
+func (h history) release(all scan, now time.Time) history {
+	h.Parts = maps.Clone(h.Parts)
+	maps.DeleteFunc(h.Parts, func(_ string, p part) bool { return p.Fault != "" })
+	for _, s := range all {
+		if _, isKept := h.Parts[s.Name]; !isKept {
+			h.Parts[s.Name] = part{}.update(all, s, now).confirmed()
+		}
+	}
+	return h
+}
+
+func (p part) confirmed() part { return part{Seen: p.Seen, Fault: cmp.Or(p.Suspect, p.Fault)} }
 
 func (p part) update(all scan, s ipmi.Sensor, now time.Time) part {
 	o := observation{fault: p.Fault} // a missing reading clears nothing
 	if isReadable(s) {
 		o = all.observe(s, p.Seen)
 	}
-	if p.Fault == SupplyFailed && has(s, supplyFailed) { // unplugging a failed supply does not repair it
-		o.fault = SupplyFailed
+	if needsService(p.Fault) && !o.works { // unplugging or pulling a failed part does not repair the host
+		o.fault = p.Fault
 	}
 	if o.fault == "" && p.Seen && all.isGone(s) {
 		o.fault = PartRemoved
-		if needsService(p.Fault) { // pulling a failed part does not repair the host
-			o.fault = p.Fault
-		}
 	}
 	p.Seen = p.Seen || o.present
 	if o.fault != p.Suspect || now.Before(p.Since) {

@@ -15,9 +15,22 @@ const (
 	criticallyLow   = 1<<1 | 1<<2
 	tooHigh         = 1<<3 | 1<<4 | 1<<5
 
+	readsState       = 0x03
+	readsPrediction  = 0x04
+	readsPerformance = 0x06
+	// These three types have the same two states. Performance lags if it is asserted.
+	deasserted = 1 << 0
+	asserted   = 1 << 1
+
 	readsSeverity    = 0x07
 	severityOK       = 1 << 0
 	severityCritical = 1<<2 | 1<<3 | 1<<5 | 1<<6
+
+	readsAvailability = 0x0a
+	running           = 1<<0 | 1<<3
+	switchedOff       = 1<<2 | 1<<5
+	offLine           = 1 << 4
+	degraded          = 1 << 6
 
 	readsPresence = 0x08
 	deviceAbsent  = 1 << 0
@@ -34,8 +47,11 @@ const (
 	supplyNoInput   = 1<<3 | 1<<4 | 1<<5
 )
 
-// entitySupply is the ID of the entity "power supply".
-const entitySupply = 0x0a
+// IDs of entities, from table 43-13.
+const (
+	entitySupply = 0x0a
+	entityFan    = 0x1d
+)
 
 // supplyName matches names such as PSU1_FAN and "Fan PS 2".
 var supplyName = regexp.MustCompile(`(?i)psu|pws|(^|[^a-z])(p/?s|pwr|power)(fan|[^a-z]|$)`)
@@ -46,6 +62,8 @@ type observation struct {
 	fault string
 	// present is true if the reading proves that the part exists, or that the group is redundant.
 	present bool
+	// works is true if the reading proves that the part has not failed.
+	works bool
 }
 
 // scan holds the readings of all sensors at one time.
@@ -65,6 +83,8 @@ func has(s ipmi.Sensor, states uint8) bool {
 func isSupplyStatus(s ipmi.Sensor) bool {
 	return s.Type == types.SensorTypePowerSupply && s.ReadingType == readsOwnStates
 }
+
+func hasLostInput(s ipmi.Sensor) bool { return isSupplyStatus(s) && has(s, supplyNoInput) }
 
 func isSupplyFan(s ipmi.Sensor) bool {
 	return s.Type == types.SensorTypeFan && (s.Entity.ID == entitySupply || supplyName.MatchString(s.Name))
@@ -90,9 +110,9 @@ func (all scan) observe(s ipmi.Sensor, seen bool) observation {
 	case isSupplyStatus(s):
 		return all.observeSupply(s, seen)
 	case s.Type == types.SensorTypeFan:
-		return all.observeFan(s)
+		return all.observeFan(s, seen)
 	}
-	return observation{}
+	return all.observeGenericSupply(s)
 }
 
 // observeRedundancy accepts the milder states on a host that may have been built without redundancy.
@@ -111,7 +131,7 @@ func observeRedundancy(s ipmi.Sensor, seen bool) observation {
 
 // observeSupply gives a lost input precedence, because many supplies then also report a failure.
 func (all scan) observeSupply(s ipmi.Sensor, seen bool) observation {
-	o := observation{present: has(s, supplyPresent)}
+	o := observation{present: has(s, supplyPresent), works: !isAbsent(s) && !has(s, supplyFailed|supplyNoInput)}
 	switch {
 	case has(s, supplyNoInput) && isAbsent(s) && !seen: // an empty slot has no input
 	case has(s, supplyNoInput):
@@ -128,27 +148,48 @@ func (all scan) observeSupply(s ipmi.Sensor, seen bool) observation {
 // otherSensorLostInput is for BMCs that have one sensor for a supply's failure, and another for its input.
 func (all scan) otherSensorLostInput(s ipmi.Sensor) bool {
 	return s.Defined&supplyNoInput == 0 && slices.ContainsFunc(all, func(other ipmi.Sensor) bool {
-		return other.Entity == s.Entity && isSupplyStatus(other) && has(other, supplyNoInput)
+		return other.Entity == s.Entity && hasLostInput(other)
 	})
 }
 
-func (all scan) observeFan(s ipmi.Sensor) observation {
-	var failed bool
-	switch s.ReadingType {
-	case readsThresholds:
-		failed = has(s, criticallyLow) && !has(s, tooHigh) // both are set if the speed and all thresholds are zero
-	case readsSeverity:
-		failed = has(s, severityCritical) && !has(s, severityOK)
-	default:
-		return observation{}
+// observeGenericSupply accepts a failure only if no feed is lost and the slot is filled, because a generic state has no cause, and
+// its sensor may cover all supplies. A supply that is off line may be a standby.
+func (all scan) observeGenericSupply(s ipmi.Sensor) observation {
+	explains := func(other ipmi.Sensor) bool {
+		return hasLostInput(other) || other.Entity == s.Entity && isAbsent(other)
 	}
-	switch {
+	switch state := decodeGeneric(s); {
+	case state == partWorks:
+		return observation{present: true, works: true}
+	case slices.ContainsFunc(all, explains):
+	case state == partFailed:
+		return observation{fault: SupplyFailed}
+	case state == partWillFail:
+		return observation{fault: FailurePredicted}
+	}
+	return observation{}
+}
+
+func (all scan) observeFan(s ipmi.Sensor, seen bool) observation {
+	switch state := decodeGeneric(s); {
+	case state == partWorks:
+		return observation{present: !isSupplyFan(s), works: true} // the supply's own sensor reports its removal
 	case isSupplyFan(s) && !all.suppliesWork():
-		return observation{}
-	case failed:
+	case state == partFailed, state == partOffLine && (seen || !all.mayBeUnusedBay(s)):
 		return observation{fault: FanFailed}
 	}
-	return observation{present: !isSupplyFan(s)} // the supply's own sensor reports its removal
+	return observation{}
+}
+
+// mayBeUnusedBay reports whether no sensor shows that a fan is installed, and the BMC reports that it misses none.
+func (all scan) mayBeUnusedBay(fan ipmi.Sensor) bool {
+	showsPresence := func(s ipmi.Sensor) bool {
+		return s.Entity == fan.Entity && s.ReadingType == readsPresence && has(s, devicePresent)
+	}
+	missesNone := func(s ipmi.Sensor) bool {
+		return s.Type == types.SensorTypeFan && s.ReadingType == readsRedundancy && !has(s, redundancyLost)
+	}
+	return !slices.ContainsFunc(all, showsPresence) && slices.ContainsFunc(all, missesNone)
 }
 
 // suppliesWork reports whether every supply is known to be powered. Otherwise the fan of one may stand still, and the
