@@ -6,7 +6,7 @@
   value:
     package:
       image: registry.example.com/gpu-test
-      version: 1.1.0
+      version: 1.2.0
       env:
         - {name: GPU_TEST_LEVEL, value: "3"}
         - {name: GPU_TEST_DRIVER_WAIT, value: "600"}

@@ -13,7 +13,7 @@ spec:
   packages:
     gpu-test:
       image: registry.example.com/gpu-test
-      version: 1.1.0
+      version: 1.2.0
       env:
         - {name: GPU_TEST_MODE, value: new-node}
         - {name: GPU_TEST_DRIVER_WAIT, value: "600"}

@@ -14,7 +14,7 @@ spec:
   packages:
     gpu-test:
       image: registry.example.com/gpu-test
-      version: 1.1.0
+      version: 1.2.0
       env:
         - {name: GPU_TEST_MODE, value: probe}
 ---
@@ -36,7 +36,7 @@ spec:
       steps:
         - runPackage:
             image: registry.example.com/gpu-test
-            version: 1.1.0
+            version: 1.2.0
             env:
               - {name: GPU_TEST_MODE, value: record}
               - {name: GPU_TEST_LEVEL, value: "3"}
@@ -44,7 +44,7 @@ spec:
       verify:
         package:
           image: registry.example.com/gpu-test
-          version: 1.1.0
+          version: 1.2.0
           env:
             - {name: GPU_TEST_MODE, value: enforce}
             - {name: GPU_TEST_LEVEL, value: "3"}

@@ -46,7 +46,7 @@ func newRecipes(t *testing.T) recipes {
 	c.must(err)
 	t.Cleanup(func() { c.must(registry.Stop()) })
 	r := recipes{machine{cluster: c}, registry.Repository("gpu-test")}
-	c.must(registry.Push(t.Context(), "gpu-test", "1.1.0", r.buildImage()))
+	c.must(registry.Push(t.Context(), "gpu-test", "1.2.0", r.buildImage()))
 	var values map[string]map[string]any
 	c.must(yaml.Unmarshal([]byte(r.file("values.yaml")), &values))
 	config, err := yaml.Marshal(values["agent"]["config"])
