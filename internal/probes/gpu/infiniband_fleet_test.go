@@ -111,13 +111,13 @@ func TestPortFaultsAndTheirLookAlikes(t *testing.T) {
 		{"card off the bus", false, rail((*port).Unplug), portLost, portLost, fewer},
 		{"card passed through", false, rail(func(p *port) { p.Rebind("vfio-pci") }), portDown, fewer, healthy},
 		{"no RDMA driver", true, all((*port).RemoveDevice), noDriver, noDriver, health.ReasonNotApplicable},
-		{"no driver", false, all(func(p *port) { p.Rebind("") }), noDriver, noDriver, noDriver},
-		{"no RDMA driver for InfiniBand", false, all((*port).TearDown), noDriver, noDriver, noDriver},
+		{"no driver", false, all(func(p *port) { p.Rebind("") }), noDriver, noDriver, gpu.InfiniBandPortsFewer},
+		{"no RDMA driver for InfiniBand", false, all((*port).TearDown), noDriver, noDriver, gpu.InfiniBandPortsFewer},
 		{"only the front end has a driver", false, func(s *server) {
 			for _, p := range s.ports[:8] {
 				p.Rebind("")
 			}
-		}, noDriver, noDriver, noDriver},
+		}, noDriver, noDriver, gpu.InfiniBandPortsFewer},
 		{"all cards passed through", false, all(func(p *port) { p.Rebind("vfio-pci") }), portDown, fewer, health.ReasonNotApplicable},
 		{"all cards in pods", false, func(s *server) {
 			s.Write("/sys/module/ib_core/parameters/netns_mode", "N\n")
@@ -517,7 +517,7 @@ func TestNewHostWithoutAnRDMADriver(t *testing.T) {
 	onServer(t, "a card for each GPU is reported until that is accepted", func(s *server) {
 		addCards(s, 8)
 		s.Write("/proc/uptime", "40.0 1\n")
-		if got := s.run(); got.Reason != noDriver || got.Verdict != health.Degraded {
+		if got := s.run(); got.Reason != gpu.InfiniBandPortsFewer || got.Verdict != health.Degraded {
 			s.t.Errorf("got %+v, want a verdict that lets the driver's pod start", got)
 		}
 		if _, err := s.env.Inventory.Accept(); err != nil {

@@ -72,6 +72,8 @@ func (i *infinibandProbe) fewerThanExpected(s survey) (faults []health.Result, i
 	switch {
 	case i.Ports > 0 || len(have) >= want:
 		return nil, false
+	case len(s.driverless) > 0 && len(i.layout.knownGPUPorts) == 0: // cards that are unused on purpose look the same
+		return portFault(InfiniBandPortsFewer, "network cards have no RDMA driver: %s; "+inventory.AcceptHint, s.driverless, nil), false
 	case len(s.driverless) > 0: // also right after a boot, which must not look like a cure
 		return portFault(InfiniBandDriverMissing, "the GPUs' network cards have no RDMA driver: %s; "+inventory.AcceptHint, s.driverless, nil), false
 	case i.isTooEarlyFor(InfiniBandPortLost, s):
