@@ -5,6 +5,7 @@ package harm
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -19,7 +20,9 @@ const (
 
 // Work is the work of one cause on one node.
 type Work struct {
-	Node    string
+	Node string
+	// NodeID is the same for all work on one node. If it is empty, the node has had no other work.
+	NodeID  string
 	Started time.Time
 	// Harm describes what the work has done to the node, or is empty.
 	Harm string
@@ -28,27 +31,48 @@ type Work struct {
 // Halt is the harmed nodes that halt work, from first to last. It is empty if the work may continue.
 type Halt []Work
 
-// Find returns the harmed nodes that lie within any window of consecutive nodes which has Limit of them. It sorts all.
+// Find returns the harmed nodes that lie within any window of consecutive nodes which has Limit of them. A node counts once,
+// however often it was worked on. It sorts all.
 func Find(all []Work, window int) (halt Halt) {
 	slices.SortFunc(all, func(a, b Work) int { return cmp.Or(a.Started.Compare(b.Started), cmp.Compare(a.Node, b.Node)) })
-	var harmed []int
-	listed := 0
-	for i := range all {
-		if all[i].Harm == "" {
+	halting := map[int]bool{}
+	for last := range all {
+		if all[last].Harm == "" {
 			continue
 		}
-		harmed = append(harmed, i)
-		first := len(harmed) - Limit
-		if first < 0 || i-harmed[first] >= window {
-			continue
+		if harmed := harmedAtEnd(all[:last+1], window); len(harmed) == Limit {
+			for _, i := range harmed {
+				halting[i] = true
+			}
 		}
-		for _, at := range harmed[max(first, listed):] {
-			halt = append(halt, all[at])
+	}
+	for _, i := range slices.Sorted(maps.Keys(halting)) {
+		if !slices.ContainsFunc(halt, all[i].sharesNode) {
+			halt = append(halt, all[i])
 		}
-		listed = len(harmed)
 	}
 	return halt
 }
+
+// harmedAtEnd returns the indexes of up to Limit harmed nodes in the last window of nodes.
+func harmedAtEnd(all []Work, window int) (harmed []int) {
+	var nodes []int
+	for i := len(all) - 1; i >= 0 && len(harmed) < Limit; i-- {
+		isSame := func(other int) bool { return all[i].sharesNode(all[other]) }
+		if !slices.ContainsFunc(nodes, isSame) {
+			nodes = append(nodes, i)
+		}
+		if len(nodes) > window {
+			break
+		}
+		if all[i].Harm != "" && !slices.ContainsFunc(harmed, isSame) {
+			harmed = append(harmed, i)
+		}
+	}
+	return harmed
+}
+
+func (w Work) sharesNode(other Work) bool { return w.NodeID != "" && w.NodeID == other.NodeID }
 
 // Has reports whether some work is one of those that cause the halt.
 func (h Halt) Has(node string, started time.Time) bool {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 )
@@ -50,6 +51,19 @@ func TestUnrelatedFaultsDoNotHaltALargeRollout(t *testing.T) {
 	for rollout := range 100 {
 		if halt := Find(sequence(5000, func(int) bool { return dice.Float64() < chance }), Window); len(halt) > 0 {
 			t.Errorf("rollout %d has %s", rollout, halt)
+		}
+	}
+}
+
+// Each letter is work on that node, and a capital is harm.
+func TestFindCountsNodes(t *testing.T) {
+	for order, want := range map[string]int{"AAA": 0, "ABAB": 0, "AABBC": 3, "AaBbC": 3, "AxBCx": 0, "ABCAD": 4} {
+		all := sequence(len(order), func(i int) bool { return order[i] < 'a' })
+		for i, w := range all {
+			all[i].NodeID = strings.ToLower(string(order[w.Started.Unix()]))
+		}
+		if halt := Find(all, Limit); len(halt) != want {
+			t.Errorf("%s has %s, want %d", order, halt, want)
 		}
 	}
 }
