@@ -32,3 +32,11 @@ func (d *decisionBuilder) skipDriverUpgrade(w *Disruption, wanted map[string]str
 		wanted[SkipDriverUpgradeLabel] = annotationTrue
 	}
 }
+
+// LabelsDuringVerification returns the opt-out labels that still apply while a node is verified.
+func LabelsDuringVerification(optOut map[string]string) map[string]string {
+	if value, set := optOut[SkipDriverUpgradeLabel]; set {
+		return map[string]string{SkipDriverUpgradeLabel: value}
+	}
+	return nil
+}

@@ -53,6 +53,9 @@ func (e *Executor) maintenanceMetadata(s *view.Snapshot, node *corev1.Node, entr
 	var want *nodemeta.Maintenance
 	disruption := &nodemeta.Disruption{Labels: s.OptOut, Planned: e.o.Ledger.IsPlanned(node)}
 	history := e.o.Ledger.HistoryOf(node.Name)
+	if inVerification(history, entries) { // a label can keep the device plugin off, without which the node cannot pass
+		disruption.Labels = nodemeta.LabelsDuringVerification(s.OptOut)
+	}
 	disruption.Reason, disruption.SkipDriverUpgrade = describeCordon(node, history, entries)
 	if s.Maintenance {
 		records := maintenance.RecordsFor(node, history, time.Now())
@@ -91,6 +94,13 @@ func (e *Executor) maintenanceMetadata(s *view.Snapshot, node *corev1.Node, entr
 		}
 	}
 	return want, disruption
+}
+
+// inVerification reports whether work on a node waits for the health gate. A hold outlasts the work that runs during it.
+func inVerification(history []*fettlev1alpha1.Maintenance, entries []ledger.Entry) bool {
+	verifying := func(m *fettlev1alpha1.Maintenance) bool { return m.Status.Phase == fettlev1alpha1.MaintenanceVerifying }
+	settling := func(e ledger.Entry) bool { return e.Observed.Phase == planner.PhaseSettling }
+	return !slices.ContainsFunc(history, maintenance.IsOnHold) && (slices.ContainsFunc(history, verifying) || slices.ContainsFunc(entries, settling))
 }
 
 // rolloutMetadata returns what NodeWrights require on a node with these entries.
