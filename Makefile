@@ -90,12 +90,13 @@ demo-reboots: $(PROGRAMS:%=bin/%) example controlplane ## Show real agents, pack
 .PHONY: generate
 generate: bin/tools/apiref bin/tools/controller-gen bin/tools/decodable bin/tools/helm ## Generate deep copies, CRDs, plain manifests and reference pages.
 	bin/tools/controller-gen object paths=./api/...
+	go test -count=1 -vet=off ./internal/reasons/builtin -run PageIs -update
 	tools/generate-crds deploy
 	tools/generate-manifests deploy
 	$(MAKE) --no-print-directory bin/nodeagent bin/controller bin/kubectl-fettle
 	tools/generate-pages deploy docs/reference
 	tools/generate-config-keys deploy
-	go test -count=1 -vet=off ./internal/controller/readiness ./internal/decide/status ./internal/decide/repair ./internal/controller/metrics ./internal/plugin/fleet \
+	go test -count=1 -vet=off ./internal/controller/readiness ./internal/decide/status ./internal/decide/repair ./internal/controller/metrics \
 		./internal/agent/reporter ./internal/decide/breaker ./test/limits -run PageIs -update
 
 .PHONY: generate-check

@@ -174,7 +174,7 @@ repairPolicy:
     # The first rule that matches a node applies. If its steps do not work, the node is quarantined.
     rules:
       - name: gpu-broken
-        when: [{reasons: [XidFatal, RowRemapFailed, SRAMThresholdExceeded]}]
+        when: [{reasons: [XidFatal, RowRemapFailed, SRAMThresholdExceeded, GPUMemoryUnrepairable]}]
         steps: [{quarantine: {}}]
       - name: gpu-reboot
         when:
@@ -185,7 +185,7 @@ repairPolicy:
         steps: [{reboot: {}}]
       # These also occur while a driver is installed, so the rule waits longer than that takes.
       - name: gpu-driver
-        when: [{reasons: [DriverLibraryMismatch, NVMLFailed, FabricNotReady], for: 30m}]
+        when: [{reasons: [DriverLibraryMismatch, NVMLFailed, FabricNotReady, InfiniBandDriverMissing], for: 30m}]
         steps: [{reboot: {}}]
       # container-runtime stands for the unit that the node uses, such as containerd, crio or rke2-agent.
       - name: runtime
@@ -197,10 +197,11 @@ repairPolicy:
           - {reasons: [FanFailed, PowerSupplyFailed, GPUOverheating, GPUPowerBrake], for: 5m}
           - {reasons: [InfiniBandFlapping, InfiniBandPortErrors, NVLinkRecovering, NVLinkErrors], for: 5m}
           - reasons: [NVMeCriticalWarning, TooManyRowsRemapped, ECCErrorsOverLife]
+          - {reasons: [ArrayFailed, DiskMissing, StorageDeviceLost], for: 5m}
         finishJobs: true
         steps: [{quarantine: {}}]
       - name: gpu-row-remap
-        when: [{reasons: [RowRemapPending, PageRetirementPending]}]
+        when: [{reasons: [RowRemapPending, PageRetirementPending, GPURepairPending, GPUNeedsDrainAndReset]}]
         finishJobs: true
         steps: [{reboot: {}}]
       - name: service-reboot
@@ -208,9 +209,10 @@ repairPolicy:
           - reasons: [ECCErrors, CorrectedECCStorm, XidResetAdvised, GPUNeedsPeersDrained, AMDGPUUncorrectableError]
           - {reasons: [GPUCountLow, NVSwitchCountLow, NVLinkReduced, PCIeLinkNarrow, PCIeLinkSlow], for: 10m}
           - {reasons: [InfiniBandPortLost, InfiniBandPortsMissing, InfiniBandPortSlow, RoCEGIDMissing], for: 10m}
+          - {reasons: [NVLinkDetectionFailed, FabricDegraded], for: 15m}
         finishJobs: true
         steps: [{reboot: {}}]
-      # Time or a reboot clears these records without curing anything, so the node must not return by itself.
+      # Neither time nor a reboot cures these, so the node must not return by itself.
       - name: service-host
         when: [{reasons: [HardwareError, MemoryErrorsUncorrected]}]
         steps: [{quarantine: {}}]

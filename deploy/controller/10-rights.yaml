@@ -28,10 +28,10 @@ rules:
   - apiGroups: [karpenter.sh]
     resources: [nodepools]
     verbs: [get]
-  # One Host per Node.
+  # One Host per Node. A patch passes the release of a quarantine on to the agent.
   - apiGroups: [fettle.dev]
     resources: [hosts]
-    verbs: [get, list, watch, create, delete]
+    verbs: [get, list, watch, create, patch, delete]
   - apiGroups: [fettle.dev]
     resources: [hosts/status]
     verbs: [patch]

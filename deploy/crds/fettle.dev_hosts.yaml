@@ -210,6 +210,96 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              draDriver:
+                description: draDriver is the running driver that offers the node's
+                  GPUs through dynamic resource allocation, such as gpu.nvidia.com.
+                maxLength: 63
+                type: string
+              faults:
+                description: |-
+                  faults lists the open faults, and then those that have ended within about a month. As JSON, it takes at most 8 KiB. The
+                  ended and the mildest ones are left out first. Agents before 0.5.0 omit it.
+                items:
+                  description: HostFault is the record of one reason of one check
+                    on one part. Its times are by the host's clock.
+                  properties:
+                    check:
+                      description: check is the name of the check.
+                      maxLength: 253
+                      type: string
+                    class:
+                      description: class is Broken, NeedsService, NotHardware or ForInformation.
+                        All but the last mean that the node should take no new job.
+                      maxLength: 32
+                      type: string
+                    end:
+                      description: end is when it ended. It is absent while the fault
+                        is open.
+                      format: date-time
+                      maxItems: 0
+                      minItems: 1
+                      pattern: ^([1-8][0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])|9[0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?Z)$
+                      type: string
+                    endedBy:
+                      description: |-
+                        endedBy is Recovered, Rebooted, PartReplaced or Released. It is Superseded if the check reports another fault of the same
+                        weight instead, and Reconfigured if the check was turned off or its severity was lowered.
+                      maxLength: 32
+                      type: string
+                    firstStart:
+                      description: firstStart is when the first occurrence started,
+                        if there were several.
+                      format: date-time
+                      maxItems: 0
+                      minItems: 1
+                      pattern: ^([1-8][0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])|9[0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?Z)$
+                      type: string
+                    part:
+                      description: part is one of the check's subjects, such as a
+                        PCI address. It is empty if the check names none.
+                      maxLength: 256
+                      type: string
+                    reason:
+                      description: reason is the reason of the check.
+                      maxLength: 1024
+                      type: string
+                    releaseID:
+                      description: |-
+                        releaseID is set while the check no longer finds a remembered fault. The agent ends the fault when the Host's annotation
+                        fettle.dev/released-faults lists this ID.
+                      maxLength: 32
+                      type: string
+                    remembered:
+                      description: remembered is true for an open fault that a reboot
+                        hides but cannot cure. It ends with a new part or a release.
+                      type: boolean
+                    repeats:
+                      description: repeats is how often the fault has returned.
+                      format: int32
+                      maximum: 2147483647
+                      minimum: -2147483648
+                      type: integer
+                    serial:
+                      description: serial is the serial number that a GPU or an RDMA
+                        card had during the fault.
+                      maxLength: 64
+                      type: string
+                    start:
+                      description: start is when the latest occurrence started.
+                      format: date-time
+                      maxItems: 0
+                      minItems: 1
+                      pattern: ^([1-8][0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])|9[0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?Z)$
+                      type: string
+                  required:
+                  - check
+                  - class
+                  - reason
+                  - start
+                  type: object
+                maxItems: 64
+                type: array
+                x-kubernetes-list-type: atomic
               hardware:
                 description: |-
                   hardware identifies the system, its GPUs and its RDMA cards. As JSON, it takes at most 4 KiB, or 512 bytes for each GPU if
@@ -247,9 +337,9 @@ spec:
                                 maxLength: 64
                                 type: string
                               slot:
-                                description: slot is a GPU's position on its baseboard,
-                                  such as "module 3", or else the firmware's name
-                                  of the PCI slot.
+                                description: 'slot has the firmware''s name of the
+                                  PCI slot, and a GPU''s position on its baseboard:
+                                  "31", "28 (module 2)" or "module 4".'
                                 maxLength: 64
                                 type: string
                               state:
@@ -330,9 +420,9 @@ spec:
                                 maxLength: 64
                                 type: string
                               slot:
-                                description: slot is a GPU's position on its baseboard,
-                                  such as "module 3", or else the firmware's name
-                                  of the PCI slot.
+                                description: 'slot has the firmware''s name of the
+                                  PCI slot, and a GPU''s position on its baseboard:
+                                  "31", "28 (module 2)" or "module 4".'
                                 maxLength: 64
                                 type: string
                               state:
@@ -409,6 +499,12 @@ spec:
                       properties:
                         check:
                           description: check is the name of the check, such as cni-config.
+                          type: string
+                        class:
+                          description: |-
+                            class is Broken, NeedsService, NotHardware or ForInformation. All but the last mean that the node should take no new job. It is
+                            absent while the status is unknown, and agents before 0.5.0 omit it.
+                          maxLength: 32
                           type: string
                         condition:
                           description: condition is the type of the node condition

@@ -865,6 +865,11 @@ spec:
                                     description: check is the name of the check.
                                     maxLength: 253
                                     type: string
+                                  class:
+                                    description: class is that of the check in the
+                                      Host. Only an admission records it.
+                                    maxLength: 32
+                                    type: string
                                   condition:
                                     description: condition is the type of the node
                                       condition that the check feeds. Older agents
@@ -891,6 +896,11 @@ spec:
                               maxItems: 64
                               type: array
                               x-kubernetes-list-type: atomic
+                            offeredGPUs:
+                              description: offeredGPUs is true if the node offered
+                                GPUs to pods. It must offer some again to pass the
+                                health gate.
+                              type: boolean
                             shortages:
                               description: shortages lists the kinds of physical devices
                                 that were already incomplete.
@@ -1298,6 +1308,12 @@ spec:
                         check:
                           description: check is the name of the check, such as cni-config.
                           type: string
+                        class:
+                          description: |-
+                            class is Broken, NeedsService, NotHardware or ForInformation. All but the last mean that the node should take no new job. It is
+                            absent while the status is unknown, and agents before 0.5.0 omit it.
+                          maxLength: 32
+                          type: string
                         condition:
                           description: condition is the type of the node condition
                             that the check feeds. Older agents omit it.
@@ -1397,9 +1413,9 @@ spec:
                           maxLength: 64
                           type: string
                         slot:
-                          description: slot is a GPU's position on its baseboard,
-                            such as "module 3", or else the firmware's name of the
-                            PCI slot.
+                          description: 'slot has the firmware''s name of the PCI slot,
+                            and a GPU''s position on its baseboard: "31", "28 (module
+                            2)" or "module 4".'
                           maxLength: 64
                           type: string
                         state:
@@ -1439,6 +1455,12 @@ spec:
                       properties:
                         check:
                           description: check is the name of the check, such as cni-config.
+                          type: string
+                        class:
+                          description: |-
+                            class is Broken, NeedsService, NotHardware or ForInformation. All but the last mean that the node should take no new job. It is
+                            absent while the status is unknown, and agents before 0.5.0 omit it.
+                          maxLength: 32
                           type: string
                         condition:
                           description: condition is the type of the node condition
@@ -1539,9 +1561,9 @@ spec:
                           maxLength: 64
                           type: string
                         slot:
-                          description: slot is a GPU's position on its baseboard,
-                            such as "module 3", or else the firmware's name of the
-                            PCI slot.
+                          description: 'slot has the firmware''s name of the PCI slot,
+                            and a GPU''s position on its baseboard: "31", "28 (module
+                            2)" or "module 4".'
                           maxLength: 64
                           type: string
                         state:

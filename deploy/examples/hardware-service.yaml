@@ -1,5 +1,5 @@
 # Generated from deploy/chart by `make generate`. Do not edit.
-# Keeps new pods off a node whose hardware needs service, such as a failed fan or a flapping port. Running pods stay.
+# Keeps new pods off a node whose hardware needs service, such as a failed fan, disk or NVLink fabric. Running pods stay.
 apiVersion: readiness.node.x-k8s.io/v1alpha1
 kind: NodeReadinessRule
 metadata:

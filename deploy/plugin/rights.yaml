@@ -37,6 +37,8 @@ rules:
   - {apiGroups: [fettle.dev], resources: [repairpolicies], verbs: [patch, pause]}
   # reboot, hold, release, cancel and repairs approve
   - {apiGroups: [fettle.dev], resources: [maintenances], verbs: [create, update, patch, delete]}
+  # release of a remembered fault without a quarantine
+  - {apiGroups: [fettle.dev], resources: [hosts], verbs: [patch]}
 ---
 # A user who can write these steps can run commands as root on every node.
 apiVersion: rbac.authorization.k8s.io/v1
@@ -70,6 +72,8 @@ rules:
   - {apiGroups: [fettle.dev], resources: [repairpolicies], verbs: [patch, pause]}
   # reboot, hold, release, cancel and repairs approve
   - {apiGroups: [fettle.dev], resources: [maintenances], verbs: [create, update, patch, delete]}
+  # release of a remembered fault without a quarantine
+  - {apiGroups: [fettle.dev], resources: [hosts], verbs: [patch]}
   # rollback, pause and disable
   - {apiGroups: [nodewright.nvidia.com], resources: [nodewrights], verbs: [patch]}
   # node ignore

@@ -22,6 +22,7 @@ spec:
       - XidFatal
       - RowRemapFailed
       - SRAMThresholdExceeded
+      - GPUMemoryUnrepairable
   - name: gpu-reboot
     steps:
     - reboot: {}
@@ -55,6 +56,7 @@ spec:
       - DriverLibraryMismatch
       - NVMLFailed
       - FabricNotReady
+      - InfiniBandDriverMissing
   - name: runtime
     steps:
     - restartUnits:
@@ -88,6 +90,11 @@ spec:
       - NVMeCriticalWarning
       - TooManyRowsRemapped
       - ECCErrorsOverLife
+    - for: 5m
+      reasons:
+      - ArrayFailed
+      - DiskMissing
+      - StorageDeviceLost
   - finishJobs: true
     name: gpu-row-remap
     steps:
@@ -96,6 +103,8 @@ spec:
     - reasons:
       - RowRemapPending
       - PageRetirementPending
+      - GPURepairPending
+      - GPUNeedsDrainAndReset
   - finishJobs: true
     name: service-reboot
     steps:
@@ -120,6 +129,10 @@ spec:
       - InfiniBandPortsMissing
       - InfiniBandPortSlow
       - RoCEGIDMissing
+    - for: 15m
+      reasons:
+      - NVLinkDetectionFailed
+      - FabricDegraded
   - name: service-host
     steps:
     - quarantine: {}

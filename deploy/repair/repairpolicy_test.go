@@ -94,6 +94,9 @@ func TestExactlyTheReasonsThatNeedServiceLetJobsFinish(t *testing.T) {
 	}
 	for _, kind := range catalogue.Kinds() {
 		classed = append(classed, kind.Reasons.OfClass(reasons.NeedsService)...)
+		if kind.Condition == fettlev1alpha1.ConditionStorageReady { // jobs that use other disks can finish
+			classed = append(classed, kind.Reasons.OfClass(reasons.Broken)...)
+		}
 	}
 	slices.Sort(ruled)
 	slices.Sort(classed)
@@ -119,6 +122,10 @@ func TestPolicyDecides(t *testing.T) {
 		// These end an hour after their last event.
 		{gpu.InfiniBandPortErrors, "degraded", 30 * time.Minute, "Urgent quarantine"},
 		{gpu.NVLinkRecovering, "degraded", 30 * time.Minute, "Urgent quarantine"},
+		{gpu.InfiniBandDriverMissing, "degraded", 30 * time.Minute, reboot},
+		// The operator has lowered the severity.
+		{gpu.NVLinkDown, "degraded", 24 * time.Hour, ""},
+		{"RuntimeFailing", "degraded", 24 * time.Hour, ""},
 		// A switch is restarting.
 		{gpu.InfiniBandPortLost, "fatal", 5 * time.Minute, ""},
 		// A driver is being installed.

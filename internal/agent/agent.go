@@ -58,7 +58,7 @@ func Run(ctx context.Context, o Options) error {
 	if key != nil {
 		self.PublicKey = key.PublicKey()
 	}
-	p := assemble(o, host, stateDir, self, key)
+	p := assemble(o, host, stateDir, self, key) //nolint:contextcheck // its callbacks only queue work for the scheduler
 	defer p.close()
 	if copied != nil {
 		p.healthStore.loadErr = copied

@@ -46,6 +46,8 @@ type clusterOptions struct {
 	// onLabels, if set, is called with the Node's labels after each read of the Node. In standalone mode it is called
 	// once with known set to false. It must not block.
 	onLabels func(labels map[string]string, known bool)
+	// onHost, if set, is called with each version of the node's Host. It must not block.
+	onHost func(*fettlev1alpha1.Host)
 	// awake reports whether the check scheduler is making progress.
 	awake func() bool
 	// onRejections, if set, is called when the set of condition types that the API server rejects changes. It must not
@@ -266,11 +268,17 @@ func (c *cluster) runSession(ctx context.Context, candidate kubeclient.Candidate
 	s.syncer = clustersync.New(workClient, clustersync.Options{
 		Node: c.o.node, NodeUID: s.heldNodeUID, Namespace: fettlev1alpha1.InstallNamespace, Worker: c.o.worker, Log: c.o.log,
 	})
+	setHost := func(host *fettlev1alpha1.Host) {
+		s.setHost(host)
+		if host != nil && c.o.onHost != nil {
+			c.o.onHost(host)
+		}
+	}
 	watch := &reporter.Watch[*fettlev1alpha1.Host]{
 		Name: c.o.node, Kind: "host", List: reportClient.ListHost, Start: reportClient.WatchHost, Log: c.o.log,
-		OnChange: func(host *fettlev1alpha1.Host, _ bool) { s.setHost(host) },
+		OnChange: func(host *fettlev1alpha1.Host, _ bool) { setHost(host) },
 		OnList: func(host *fettlev1alpha1.Host) {
-			s.setHost(host)
+			setHost(host)
 			s.reporter.HostListed()
 		},
 	}

@@ -65,7 +65,7 @@ func assemble(o Options, host *hostfs.Root, stateDir string, self fettlev1alpha1
 	p.env.Replacements = &probes.Replacements{}
 	if stateDir != "" {
 		p.env.KernelLog.PersistTo(filepath.Join(stateDir, "kernel-log.json"), self.BootID)
-		p.env.Baselines = baselines.Open(filepath.Join(stateDir, "baselines.json"), self.BootID, o.Log)
+		p.env.Baselines = baselines.Open(filepath.Join(stateDir, baselinesFile), self.BootID, o.Log)
 		p.env.Inventory = inventory.Open(stateDir, host, o.Log)
 	}
 	p.env.Agent = p.agentState()
@@ -81,6 +81,7 @@ func assemble(o Options, host *hostfs.Root, stateDir string, self fettlev1alpha1
 	p.cluster = newCluster(clusterOptions{
 		node: o.NodeName, self: self, source: sourceOf(o, host), stateDir: stateDir, heartbeat: o.Config.Heartbeat,
 		tokens: p.tokens, progress: progress, onNodeUID: onNodeUID, onLabels: onLabels, awake: awake, worker: p.work, onRejections: p.configChanged.notify, log: o.Log,
+		onHost: p.releaseFaults,
 	})
 	p.notifier = newNotifier(progress, p.cluster.status)
 	p.watchdog = watchdog{progress: progress, onStall: func() { exitStalled(o.Log, os.Stderr, os.Exit) }}
@@ -130,6 +131,7 @@ func assemble(o Options, host *hostfs.Root, stateDir string, self fettlev1alpha1
 		Work:          p.work,
 		GPUs:          p.env.NVIDIA,
 		ClearFlapping: p.clearFlapping,
+		ClearFaults:   p.clearFaults,
 		Log:           o.Log,
 	})
 	return p
@@ -151,6 +153,7 @@ func (p *components) newHardwareTracker(stateDir string) *hardware.Tracker {
 		Host: p.env.Host, GPUs: p.env.NVIDIA, StateDir: stateDir, Acceptance: p.env.Inventory.Acceptance, Log: p.o.Log,
 		OnReplace: p.forgetReplaced,
 		OnChange: func(h *fettlev1alpha1.HostHardware) {
+			p.health.setHardware(h)
 			p.cluster.setHardware(hardware.Fit(h))
 			p.statusStore.Changed()
 		},
@@ -171,6 +174,7 @@ func (p *components) run(ctx context.Context) (err error) {
 	all.Go(func() { p.hardware.Run(ctx) })
 	all.Go(func() { p.server.Run(ctx) })
 	all.Go(func() { p.work.Run(ctx) })
+	go p.watchDRA(ctx) // a hung file system must not delay the shutdown
 	if watcher := p.o.Configuration; watcher != nil {
 		watcher.BeforeReload = p.notifier.reloading
 		watcher.AfterReload = func() {

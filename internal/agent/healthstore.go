@@ -13,6 +13,7 @@ import (
 )
 
 const (
+	healthFile = "health.json"
 	// healthStoreFormat is the version of the on-disk format of health.Snapshot.
 	healthStoreFormat = 1
 	// minSaveInterval is the minimum time between two saves that are not urgent.
@@ -52,7 +53,7 @@ func openHealthStore(stateDir string, log *slog.Logger) (*healthStore, health.Sn
 	if stateDir == "" {
 		return m, health.Snapshot{}
 	}
-	m.path = filepath.Join(stateDir, "health.json")
+	m.path = filepath.Join(stateDir, healthFile)
 	var restored health.Snapshot
 	err := statefile.Read(m.path, healthStoreFormat, &restored)
 	switch {

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/fettle-dev/fettle/internal/agent/hardware"
+	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
 	"github.com/fettle-dev/fettle/internal/host/identity"
 	"github.com/fettle-dev/fettle/internal/statefile"
@@ -19,10 +20,12 @@ const ownerFile = "machine.json"
 
 const ownerFormat = 1
 
+const baselinesFile = "baselines.json"
+
 // hostSpecificFiles must not be used on another host: the Lease identities, the check state and the private key.
 // Sharing them is worse than losing them, so a new mainboard counts as another host. All other state files record the
 // host, node, boot or path that they apply to.
-var hostSpecificFiles = []string{"lease-holder.json", "health.json", "sealing.key"}
+var hostSpecificFiles = []string{"lease-holder.json", healthFile, baselinesFile, "sealing.key"}
 
 // errStateCopied means that the state came from another host, for example in a cloned disk or image.
 var errStateCopied = errors.New("it was copied from another host")
@@ -75,12 +78,18 @@ func isCopiedState(dir string, now hostIdentity) (copied bool, owner hostIdentit
 func adoptStateDir(stateDir string, now hostIdentity, log *slog.Logger) (dir string, lost error) {
 	copied, owner := isCopiedState(stateDir, now)
 	if copied {
+		kept := faultsOfMovedParts(stateDir, owner, now)
 		owner, lost = hostIdentity{}, errStateCopied
 		log.Warn("state directory was copied from another host, removing host-specific files", "stateDir", stateDir, "files", hostSpecificFiles)
 		for _, name := range slices.Concat(hostSpecificFiles, hardware.FilesWithoutHost(stateDir)) {
 			if err := statefile.Remove(filepath.Join(stateDir, name)); err != nil {
 				log.Warn("cannot clean copied state directory, running without it", "error", err)
 				return "", lost
+			}
+		}
+		if len(kept) > 0 {
+			if err := statefile.Write(filepath.Join(stateDir, healthFile), healthStoreFormat, health.Snapshot{Faults: kept}); err != nil {
+				log.Warn("cannot keep remembered faults", "error", err)
 			}
 		}
 	}

@@ -26,9 +26,9 @@ func groupByCondition(checks []Check) []conditionGroup {
 			continue
 		}
 		byType[c.Condition] = append(byType[c.Condition], i)
-		for _, narrow := range c.Faults {
-			if narrow.Condition != c.Condition {
-				byType[narrow.Condition] = append(byType[narrow.Condition], i)
+		for _, narrow := range c.HardwareConditions() {
+			if narrow != c.Condition {
+				byType[narrow] = append(byType[narrow], i)
 			}
 		}
 		if c.Condition != AggregateType {
@@ -55,12 +55,12 @@ func (e *Engine) conditions() (conditions []Condition, pending []string) {
 		describe := describePassing
 		for _, i := range g.members {
 			s := e.view[i]
-			if e.checks[i].feedsNarrowly(g.condition) {
+			if g.condition != AggregateType && g.condition != e.checks[i].Condition {
 				s = e.faultState(i, g.condition)
 				describe = describeNoFault
 			}
 			switch {
-			case !e.decided[i]:
+			case !e.decided[i] && s.Verdict != Fatal:
 				decided = false
 			case s.Verdict == OK && s.Reason == ReasonOK:
 				healthy = append(healthy, s.Name)

@@ -26,6 +26,10 @@ type Engine struct {
 	decided  []bool
 	summary  Summary
 	revision uint64
+
+	record Record
+	// recorded is the revision of record that view reflects.
+	recorded uint64
 }
 
 // NewEngine returns an Engine in which every check is pending. Check names must be unique. A threshold below 1 counts
@@ -75,6 +79,7 @@ func (e *Engine) Reconfigure(checks []Check, at time.Time) (lost []LostLatch) {
 		// A new severity applies immediately, even during MinHold.
 		e.trackers[i].reported = c.Severity.cap(e.trackers[i].reported)
 	}
+	e.record.Configure(e.checks, at)
 	e.settle(at)
 	e.revision++
 	return lost
@@ -128,10 +133,12 @@ func (e *Engine) NextTick() (time.Time, bool) {
 // settle brings all checks up to date in dependency order. It skips a check that has no new result, no expired timer
 // and an unchanged gate, which is the common case.
 func (e *Engine) settle(at time.Time) (changed bool) {
+	sameRecord := e.recorded == e.record.revision
 	for _, i := range e.order {
 		c, s := &e.checks[i], &e.trackers[i]
 		gate, blocker := e.gateOf(i)
-		if s.settled && gate == s.gate && blocker == s.blocker && (s.wake.IsZero() || at.Before(s.wake)) {
+		sameGate := gate == s.gate && blocker == s.blocker && (gate != gateBlocked || !changed) // a blocker can change its reason
+		if s.settled && sameRecord && sameGate && (s.wake.IsZero() || at.Before(s.wake)) {
 			continue
 		}
 		before := s.fingerprint()
@@ -144,11 +151,18 @@ func (e *Engine) settle(at time.Time) (changed bool) {
 			e.revision++
 		}
 		view, decided := s.view(c)
+		e.record.Observe(c, e.observation(i, view), at)
+		view = e.record.Apply(c, view)
+		decided = decided || view.Verdict == Fatal
 		changed = changed || view != e.view[i] || decided != e.decided[i]
 		e.view[i], e.decided[i] = view, decided
 	}
+	if e.recorded != e.record.revision {
+		e.recorded = e.record.revision
+		e.revision++
+		changed = true
+	}
 	if changed {
-		e.updateFaults()
 		e.summarise(at)
 	}
 	return changed
@@ -163,7 +177,7 @@ func (e *Engine) Unsettled(name string) bool {
 
 // Report returns the current health of the host. The result shares no memory with the engine.
 func (e *Engine) Report() Report {
-	report := Report{Decided: true, Checks: slices.Clone(e.view), Summary: e.summary}
+	report := Report{Decided: true, Checks: slices.Clone(e.view), Summary: e.summary, Faults: e.record.List()}
 	report.Conditions, report.Pending = e.conditions()
 	for i, s := range e.view {
 		if s.DryRun {

@@ -3,11 +3,13 @@ package health_test
 import (
 	"testing"
 
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/health"
+	"github.com/fettle-dev/fettle/internal/reasons"
 )
 
 func TestNarrowConditionShowsOnlySelectedFaults(t *testing.T) {
-	const narrow = "x/Hardware"
+	const narrow = fettlev1alpha1.ConditionGPUHardwareHealthy
 	for _, tc := range []struct {
 		name, script string
 		clearing     health.Clearing
@@ -30,9 +32,9 @@ func TestNarrowConditionShowsOnlySelectedFaults(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			driver := flappingCheck("driver", "x/GPU")
-			driver.Faults = []health.Faults{{Condition: narrow}}
-			card := flappingCheck("card", "x/GPU")
-			card.Faults = []health.Faults{{Condition: narrow, Reasons: []string{"Broken"}, DroppedBy: []string{"Broken"}}}
+			driver.DefaultCondition = fettlev1alpha1.ConditionGPUReady
+			driver.Reasons = reasons.Table{{Name: "Broken", Severity: reasons.Fatal, Driver: reasons.DriverAbsent}}
+			card := cardCheck()
 			card.DependsOn = []string{"driver"}
 			card.Clearing = tc.clearing
 			s := newScenario(t, driver, card)
@@ -45,7 +47,7 @@ func TestNarrowConditionShowsOnlySelectedFaults(t *testing.T) {
 }
 
 func TestNarrowConditionForDegradedFaults(t *testing.T) {
-	const narrow = "x/Service"
+	const narrow = fettlev1alpha1.ConditionNoServiceNeeded
 	for _, tc := range []struct {
 		name, script string
 		severity     health.Severity
@@ -61,8 +63,7 @@ func TestNarrowConditionForDegradedFaults(t *testing.T) {
 		{name: "it flaps", script: "driver=o card=o card=d card=o card=d card=o card=d card=o", want: health.StatusFalse},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			card := flappingCheck("card", "x/GPU")
-			card.Faults = []health.Faults{{Condition: "x/Hardware", Reasons: []string{"Broken"}}, {Condition: narrow, Reasons: []string{"Low"}, IncludeDegraded: true}}
+			card := cardCheck()
 			card.Severity = tc.severity
 			s := newScenario(t, flappingCheck("driver", "x/GPU"), card)
 			s.play(tc.script)
@@ -71,6 +72,14 @@ func TestNarrowConditionForDegradedFaults(t *testing.T) {
 			}
 		})
 	}
+}
+
+// cardCheck returns a GPU check whose fatal result is broken, and whose degraded one needs service.
+func cardCheck() health.Check {
+	card := flappingCheck("card", "x/GPU")
+	card.DefaultCondition = fettlev1alpha1.ConditionGPUReady
+	card.Reasons = reasons.Table{{Name: "Broken", Severity: reasons.Fatal, Class: reasons.Broken}, {Name: "Low", Severity: reasons.Degraded, Class: reasons.NeedsService}}
+	return card
 }
 
 func statusIn(report health.Report, condition string) health.Status {

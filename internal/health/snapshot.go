@@ -13,6 +13,7 @@ type Snapshot struct {
 	// BootID identifies the boot in which the snapshot was taken.
 	BootID string       `json:"bootID"`
 	Checks []SavedCheck `json:"checks,omitempty"`
+	Faults []Fault      `json:"faults,omitempty"`
 }
 
 // SavedCheck is the saved state of one check. Times are wall-clock times in UTC. Each is paired with the age of the
@@ -44,7 +45,7 @@ type SavedCheck struct {
 	Changes []Change `json:"changes,omitempty"`
 	// Flapping is the result at which a flapping check is held.
 	Flapping *SavedResult `json:"flapping,omitempty"`
-	// Fault is the last known fault among those that Check.Faults selects. ServiceFault is the same for Faults.IncludeDegraded.
+	// Fault and ServiceFault are the faults of hardware that releases before 0.5.0 saved instead of Snapshot.Faults.
 	Fault        SavedResult `json:"fault,omitzero"`
 	ServiceFault SavedResult `json:"serviceFault,omitzero"`
 }
@@ -115,7 +116,7 @@ func (e *Engine) Revision() uint64 { return e.revision }
 
 // Snapshot returns the state to pass to Restore in the next process. The result shares no memory with the engine.
 func (e *Engine) Snapshot() Snapshot {
-	snapshot := Snapshot{BootID: e.boot.id}
+	snapshot := Snapshot{BootID: e.boot.id, Faults: slices.Clone(e.record.faults)}
 	for i, c := range e.checks {
 		if r, ok := e.trackers[i].save(c, e.boot); ok {
 			snapshot.Checks = append(snapshot.Checks, r)
@@ -131,7 +132,6 @@ func (s *checkTracker) save(c Check, boot boot) (SavedCheck, bool) {
 		Verdict: m.reported.Verdict, Reason: m.reported.Reason, Message: m.reported.Message, Subjects: m.reported.Subjects, KernelLog: m.reported.KernelLog,
 		Since: wallTime(m.since), SinceAge: boot.ageAt(m.since), Exempt: m.exempt && badness(m.found.Verdict) > 0,
 	}
-	s.saveFaults(c, &r)
 	if badness(r.Verdict) > 0 {
 		r.Worsened, r.WorsenedAge = wallTime(m.worsened), boot.ageAt(m.worsened)
 	}
@@ -181,6 +181,7 @@ func (e *Engine) Restore(snapshot Snapshot, this Boot, at time.Time) (lost []Los
 		}
 		e.trackers[i] = loader.restoreTracker(&e.checks[i], r)
 	}
+	e.restoreRecord(snapshot, at)
 	e.settle(at)
 	e.revision++
 	return lost
@@ -209,7 +210,6 @@ func (e restorer) restoreTracker(c *Check, r SavedCheck) checkTracker {
 	s.exempt = r.Exempt || c.exemptsFromFlapping(Result{Verdict: s.found.Verdict, Reason: s.found.Reason})
 	if sameBoot {
 		s.lastSettled = s.found.Verdict
-		s.restoreFaults(c, r)
 	}
 	if r.Latch != nil && c.Clearing == ClearByReboot {
 		s.latched, s.latch = true, *r.Latch

@@ -29,8 +29,6 @@ type checkTracker struct {
 	// latched is true if latch holds a fatal verdict that passing runs do not clear.
 	latched bool
 	latch   Latch
-	// faults has what the check contributes to the conditions of its Faults, by their type.
-	faults map[string]SavedResult
 
 	// reported is the current or last reported result. decided is false if it must not be reported at present.
 	reported Result

@@ -1,6 +1,11 @@
 package health
 
-import "time"
+import (
+	"time"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/reasons"
+)
 
 // Verdict is the outcome of a check.
 type Verdict string
@@ -8,7 +13,7 @@ type Verdict string
 const (
 	// OK means that the check passed.
 	OK Verdict = "ok"
-	// Degraded means that the component works but needs attention. The condition stays True with the check's reason.
+	// Degraded means that the component works, but has a fault. The condition stays True with the check's reason.
 	Degraded Verdict = "degraded"
 	// Fatal means that the component does not work. The condition is False.
 	Fatal Verdict = "fatal"
@@ -29,6 +34,8 @@ type Result struct {
 	Subjects Subjects
 	// KernelLog has lines about the fault. A message that repeats must not change it.
 	KernelLog KernelLog
+	// Hidden is a further fault whose reason outlives a reboot, or nil. The reboot for a worse fault would otherwise erase it.
+	Hidden *Result
 	// TimedOut is true if the run used up its timeout. The scheduler sets it.
 	TimedOut bool
 	// Inconclusive marks a degraded result that shows neither a fault of this host nor its absence. A fatal check stays
@@ -97,8 +104,9 @@ type Check struct {
 	ExternalReasons []string
 	// SlowFor is how long a passing check is only degraded, with ReasonSlow, if its runs time out without a result.
 	SlowFor time.Duration
-	// Faults has at most one entry with IncludeDegraded, and one without.
-	Faults []Faults
+	// Reasons and DefaultCondition are those of the check's kind. They determine what its faults mean.
+	Reasons          reasons.Table
+	DefaultCondition string
 	// StaleAfter is how long a verdict stays valid without a completed run. Zero means forever.
 	StaleAfter time.Duration
 	Clearing   Clearing
@@ -151,6 +159,8 @@ type Condition struct {
 type CheckState struct {
 	Name string
 	Result
+	// Class is empty unless the verdict is degraded or fatal.
+	Class reasons.Class
 	// Since is when the check reached this verdict and reason.
 	Since time.Time
 	// DryRun means that the check is listed but has no effect.
@@ -178,6 +188,10 @@ type Report struct {
 	Summary Summary
 	// Shortages are sorted by kind. They come from the hardware inventory, so the Engine does not set them.
 	Shortages []Shortage
+	// Faults is the result of Record.List.
+	Faults []fettlev1alpha1.HostFault
+	// DRADriver is HostStatus.DRADriver. The Engine does not set it.
+	DRADriver string
 }
 
 // Summary is the overall verdict of all checks.

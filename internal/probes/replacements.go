@@ -5,7 +5,7 @@ import "sync"
 // Cables stands for the cables of all RDMA ports in Replacements.
 const Cables = "cables"
 
-// Released stands in Replacements for an operator's release of the node. Checks then forget the failed parts that they can no
+// Released stands in Replacements for `nodeagent clear-faults bmc`. Checks then forget the failed parts that they can no
 // longer observe, because those may have been removed on purpose.
 const Released = "released"
 

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+	"time"
 )
 
 // Severity determines how a reason affects its condition.
@@ -28,18 +29,28 @@ const (
 // Reason describes one reason that a component can publish.
 type Reason struct {
 	// Name is UpperCamelCase, as conditions require.
-	Name string
+	Name string `json:"name,omitempty"`
 	// Severity determines the verdict of a check that reports this reason.
-	Severity Severity
+	Severity Severity `json:"severity,omitempty"`
 	// Class is required for each fatal or degraded reason of a check that examines hardware.
-	Class Class
+	Class Class `json:"class,omitempty"`
+	// Grace is how long a fault must last before Class applies, because a sound node can have it briefly.
+	Grace time.Duration `json:"grace,omitempty"`
+	// Driver is empty if no driver can explain the reason.
+	Driver Driver `json:"driver,omitempty"`
+	// OutlivesReboot is true if a reboot hides the fault but cannot cure it. The agent then remembers it.
+	OutlivesReboot bool `json:"outlivesReboot,omitempty"`
+	// Shortage is true for a degraded result about missing devices.
+	Shortage bool `json:"shortage,omitempty"`
+	// WithholdsGPUs is true if working GPUs may not be offered to pods.
+	WithholdsGPUs bool `json:"withholdsGPUs,omitempty"`
 	// Description explains what the reason means, as a lower-case clause.
-	Description string
+	Description string `json:"-"`
 	// Action is what an operator can do about it.
-	Action string
+	Action string `json:"action,omitempty"`
 	// External is true if the usual cause is outside what the check tests, such as a server that all nodes use. Such a
 	// failure does not count towards flapping.
-	External bool
+	External bool `json:"-"`
 }
 
 // maxNameLength is the maximum length of a reason name, in bytes.

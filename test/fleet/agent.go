@@ -21,6 +21,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/agent/kubeclient"
+	"github.com/fettle-dev/fettle/internal/health"
 )
 
 type agent struct {
@@ -45,20 +46,24 @@ type agent struct {
 	powerMu   sync.Mutex
 	shutdowns int
 
-	mu          sync.Mutex // serializes all other writes
-	started     time.Time
-	uid         types.UID
-	conditions  []timedCondition
-	flipped     map[string]metav1.Time     // when the checks last changed the status of each condition
-	checks      []fettlev1alpha1.HostCheck // the failing checks, sorted by name
-	unpublished bool                       // the conditions have changes that are not published yet
-	silent      bool                       // written with both locks held, so either is enough for reading
-	down        bool                       // the host is rebooting or dead; locked like silent
-	boots       int
-	shortages   []fettlev1alpha1.DeviceShortage
-	hardware    *fettlev1alpha1.HostHardware
-	serials     int                  // how many serial numbers the host has used
-	host        *fettlev1alpha1.Host // last observed version
+	mu           sync.Mutex // serializes all other writes
+	started      time.Time
+	uid          types.UID
+	conditions   []timedCondition
+	flipped      map[string]metav1.Time     // when the checks last changed the status of each condition
+	checks       []fettlev1alpha1.HostCheck // the failing checks as published, sorted by name
+	found        []fettlev1alpha1.HostCheck // those that the test has set, sorted by name
+	engineChecks map[string]*health.Check   // of every check that has failed
+	faults       health.Record
+	draDriver    string
+	unpublished  bool // the conditions have changes that are not published yet
+	silent       bool // written with both locks held, so either is enough for reading
+	down         bool // the host is rebooting or dead; locked like silent
+	boots        int
+	shortages    []fettlev1alpha1.DeviceShortage
+	hardware     *fettlev1alpha1.HostHardware
+	serials      int                  // how many serial numbers the host has used
+	host         *fettlev1alpha1.Host // last observed version
 }
 
 // timedCondition is a condition with its last transition time.
@@ -70,6 +75,7 @@ type timedCondition struct {
 func newAgent(f *Fleet, i int) *agent {
 	a := &agent{fleet: f, index: i, name: fmt.Sprintf("%s%05d", f.opts.Prefix, i), started: time.Now(), wake: make(chan struct{}, 1)}
 	a.flipped = map[string]metav1.Time{}
+	a.engineChecks = map[string]*health.Check{}
 	a.name = a.node().Name
 	a.id = a.name + "-simulated"
 	a.hardware = a.newHardware()
@@ -85,6 +91,14 @@ func newAgent(f *Fleet, i int) *agent {
 // join creates the Node, publishes the conditions and creates the Lease. An existing Node is reused. It runs before the
 // agent's goroutines start.
 func (a *agent) join(ctx context.Context) error {
+	if err := a.register(ctx); err != nil {
+		return err
+	}
+	return a.renew(ctx)
+}
+
+// register creates the Node and publishes the conditions.
+func (a *agent) register(ctx context.Context) error {
 	nodes := a.fleet.clients.CoreV1().Nodes()
 	node, err := nodes.Create(ctx, a.node(), metav1.CreateOptions{})
 	if apierrors.IsAlreadyExists(err) {
@@ -94,10 +108,7 @@ func (a *agent) join(ctx context.Context) error {
 		return fmt.Errorf("create node %s: %w", a.name, err)
 	}
 	a.uid = node.UID
-	if err := a.applyConditions(ctx); err != nil {
-		return err
-	}
-	return a.renew(ctx)
+	return a.applyConditions(ctx)
 }
 
 func (a *agent) node() *corev1.Node {
@@ -282,6 +293,9 @@ func (a *agent) onHost(ctx context.Context) error {
 		host = nil // the Host belongs to a different Node
 	}
 	a.host = host
+	if host != nil && slices.ContainsFunc(host.Status.Faults, host.Releases) {
+		return a.changeLocked(ctx, func() { a.faults.Release(host.Releases, time.Now()) })
+	}
 	if host == nil || a.writesSuspended() || a.hasOwnStatus(host) {
 		return nil
 	}

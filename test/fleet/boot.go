@@ -107,13 +107,10 @@ func (a *agent) boot(ctx context.Context, shutdown int, delay time.Duration, boo
 	}
 	retryUntilSuccess(ctx, func() error { return a.renew(ctx) })
 	retryUntilSuccess(ctx, func() error {
-		a.mu.Lock()
-		defer a.mu.Unlock()
-		if a.writesSuspended() {
+		return a.change(ctx, func() {
 			a.unpublished = true
-			return nil
-		}
-		return a.publish(ctx)
+			a.runChecksAfterGrace(ctx)
+		})
 	})
 	a.work.wakeUp()
 }

@@ -36,7 +36,7 @@ func (f *Fleet) SetCheck(ctx context.Context, i int, check fettlev1alpha1.HostCh
 	})
 }
 
-// ClearCheck makes a check of node i pass again.
+// ClearCheck makes a check of node i pass again. As in the real agent, a fault that outlives a reboot stays open.
 func (f *Fleet) ClearCheck(ctx context.Context, i int, name string) error {
 	return f.agents[i].clearChecks(ctx, name)
 }
@@ -61,13 +61,29 @@ func (a *agent) clearChecks(ctx context.Context, names ...string) error {
 	})
 }
 
-// changeChecks changes the failing checks, and writes only the objects that this affects.
+// changeChecks changes what the checks find.
 func (a *agent) changeChecks(ctx context.Context, change func([]fettlev1alpha1.HostCheck) []fettlev1alpha1.HostCheck) error {
+	return a.change(ctx, func() {
+		a.found = change(slices.Clone(a.found))
+		for _, c := range a.found {
+			a.engineChecks[c.Check] = engineCheck(c)
+		}
+		a.runChecksAfterGrace(ctx)
+	})
+}
+
+// change changes the state of the host, and writes only the objects that this affects.
+func (a *agent) change(ctx context.Context, change func()) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	checks, conditions := a.checks, a.currentConditions()
-	a.checks = change(slices.Clone(checks))
-	if equality.Semantic.DeepEqual(checks, a.checks) {
+	return a.changeLocked(ctx, change)
+}
+
+func (a *agent) changeLocked(ctx context.Context, change func()) error {
+	checks, conditions, faults := a.checks, a.currentConditions(), a.faults.List()
+	change()
+	a.checks = a.recordFaults()
+	if equality.Semantic.DeepEqual(checks, a.checks) && slices.Equal(faults, a.faults.List()) && !a.unpublished {
 		return nil
 	}
 	for _, c := range a.conditions {

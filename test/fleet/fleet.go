@@ -56,6 +56,8 @@ type Options struct {
 	// PlanFormat is the newest format of a HostWork that the agents run. The default is that of the real agent. With 1 they
 	// act like agents from before Maintenances: they publish no planFormat and reject newer plans.
 	PlanFormat int32
+	// ForgetsFaults makes the agents act like those of 0.4.0, which keep no record of faults and publish no class.
+	ForgetsFaults bool
 	// Images is the number of images in each Node's status. Images account for most of the size of a real Node.
 	Images int
 }
@@ -216,6 +218,14 @@ func (f *Fleet) Size() int { return len(f.agents) }
 
 // Name returns the name of node i.
 func (f *Fleet) Name(i int) string { return f.agents[i].name }
+
+// Rejoin creates the Node of agent i again after its deletion.
+func (f *Fleet) Rejoin(ctx context.Context, i int) error {
+	a := f.agents[i]
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.register(ctx)
+}
 
 // Silence stops all writes of agent i until Revive is called.
 func (f *Fleet) Silence(i int) { f.agents[i].setSilent(true) }

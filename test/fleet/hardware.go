@@ -11,7 +11,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/probes/bmc"
-	"github.com/fettle-dev/fettle/internal/reasons"
+	"github.com/fettle-dev/fettle/internal/reasons/builtin"
 )
 
 // hardwareConditions are the further condition types of a host with GPUs.
@@ -19,16 +19,15 @@ var hardwareConditions = []string{
 	fettlev1alpha1.ConditionGPUReady, fettlev1alpha1.ConditionGPUHardwareHealthy, fettlev1alpha1.ConditionNoServiceNeeded, bmc.Check.Condition,
 }
 
-var checkKinds = sync.OnceValue(func() map[string]probes.Kind {
-	byName := map[string]probes.Kind{}
-	for _, kind := range catalogue.Kinds() {
-		byName[kind.Name] = kind
-	}
-	return byName
-})
+var checkKinds = sync.OnceValue(catalogue.Kinds)
 
 // CheckKind returns a built-in check from the real agent's catalogue, or the zero value.
-func CheckKind(name string) probes.Kind { return checkKinds()[name] }
+func CheckKind(name string) probes.Kind {
+	if i := slices.IndexFunc(checkKinds(), func(k probes.Kind) bool { return k.Name == name }); i >= 0 {
+		return checkKinds()[i]
+	}
+	return probes.Kind{}
+}
 
 // Failure returns a check for SetCheck with the verdict and the condition that the real agent gives it. It panics if the check has
 // no such reason.
@@ -55,11 +54,8 @@ func (a *agent) falsifies(c fettlev1alpha1.HostCheck, condition string) bool {
 	if a.fleet.opts.GPUs == 0 {
 		return false
 	}
-	switch condition {
-	case fettlev1alpha1.ConditionGPUHardwareHealthy:
-		return isFatal(c) && slices.Contains(reasons.GPUHardware, c.Reason)
-	case fettlev1alpha1.ConditionNoServiceNeeded:
-		return CheckKind(c.Check).Reasons.Find(c.Reason).Class == reasons.NeedsService
+	if builtin.ClassOf(c).OfHardware() && builtin.Reason(c.Reason).HardwareCondition(a.engineChecks[c.Check].DefaultCondition) == condition {
+		return true
 	}
 	return isFatal(c) && c.Condition == condition
 }
@@ -95,14 +91,10 @@ func (a *agent) newSerial() string {
 // ChangeHardware changes the hardware that node i reports. It needs Options.GPUs.
 func (f *Fleet) ChangeHardware(ctx context.Context, i int, change func(*fettlev1alpha1.HostHardware)) error {
 	a := f.agents[i]
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	change(a.hardware)
-	if a.writesSuspended() {
+	return a.change(ctx, func() {
+		change(a.hardware)
 		a.unpublished = true
-		return nil
-	}
-	return a.publish(ctx)
+	})
 }
 
 // ReplacePart puts a part with a new serial number at an address of node i. Without an address, the system gets a new serial

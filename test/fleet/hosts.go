@@ -141,9 +141,11 @@ func (a *agent) hostStatus() fettlev1alpha1.HostStatus {
 		Conditions: []metav1.Condition{{
 			Type: fettlev1alpha1.HostReady, Status: metav1.ConditionTrue, Reason: fettlev1alpha1.ReasonHeartbeatReceived, LastTransitionTime: seconds(a.started),
 		}},
-		Agent:    &fettlev1alpha1.HostAgent{Version: "simulated", ID: a.id, Mode: "DaemonSet", BootID: a.bootIDLocked(), StartedAt: seconds(a.started)},
-		Health:   a.health(),
-		Hardware: a.hardware,
+		Agent:     &fettlev1alpha1.HostAgent{Version: "simulated", ID: a.id, Mode: "DaemonSet", BootID: a.bootIDLocked(), StartedAt: seconds(a.started)},
+		Health:    a.health(),
+		Hardware:  a.hardware,
+		Faults:    a.faults.List(),
+		DRADriver: a.draDriver,
 	}
 	if format := a.fleet.opts.PlanFormat; format > fettlev1alpha1.HostWorkFormat {
 		status.Agent.PlanFormat = format

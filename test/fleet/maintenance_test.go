@@ -29,7 +29,7 @@ func TestEachAttemptRunsItsPackageAndCuresChecks(t *testing.T) {
 		ran = append(ran, task.Stage)
 		return []string{"xid"}
 	}})
-	w.agent.checks = []fettlev1alpha1.HostCheck{{Check: "clock", Status: "degraded"}, {Check: "xid", Status: "fatal"}}
+	w.agent.found = []fettlev1alpha1.HostCheck{{Check: "clock", Status: "degraded"}, {Check: "xid", Status: "fatal"}}
 	for _, attempt := range []string{"m-1", "m-2"} {
 		w.observe(repairFor(attempt))
 		w.reconcile(t.Context())

@@ -83,7 +83,7 @@ type FleetPolicySpec struct {
 	Freezes []Freeze `json:"freezes,omitempty"`
 
 	// optOutLabels are set on a node while Fettle drains or reboots it, to keep other controllers away. Their earlier values are
-	// restored afterwards. An example is k8saas.nvidia.com/ManagedByNVSentinel: "false". Fettle also sets
+	// restored before the node is verified. An example is k8saas.nvidia.com/ManagedByNVSentinel: "false". Fettle also sets
 	// nvidia.com/gpu-driver-upgrade.skip by default; "false" for that key makes it leave the label alone.
 	// +kubebuilder:validation:MaxProperties=8
 	// +kubebuilder:validation:XValidation:rule="self.all(key, key.matches('^([a-z0-9]([-a-z0-9.]{0,200}[a-z0-9])?/)?[A-Za-z0-9]([-_.A-Za-z0-9]{0,61}[A-Za-z0-9])?$'))",message="the keys of optOutLabels must be label keys"

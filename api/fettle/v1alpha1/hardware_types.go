@@ -75,7 +75,7 @@ type HostDevice struct {
 	// +kubebuilder:validation:MaxLength=64
 	// +optional
 	Name string `json:"name,omitempty"`
-	// slot is a GPU's position on its baseboard, such as "module 3", or else the firmware's name of the PCI slot.
+	// slot has the firmware's name of the PCI slot, and a GPU's position on its baseboard: "31", "28 (module 2)" or "module 4".
 	// +kubebuilder:validation:MaxLength=64
 	// +optional
 	Slot string `json:"slot,omitempty"`

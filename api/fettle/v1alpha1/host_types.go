@@ -62,6 +62,18 @@ type HostStatus struct {
 	// that is more.
 	// +optional
 	Hardware *HostHardware `json:"hardware,omitempty"`
+
+	// faults lists the open faults, and then those that have ended within about a month. As JSON, it takes at most 8 KiB. The
+	// ended and the mildest ones are left out first. Agents before 0.5.0 omit it.
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=64
+	// +optional
+	Faults []HostFault `json:"faults,omitempty"`
+
+	// draDriver is the running driver that offers the node's GPUs through dynamic resource allocation, such as gpu.nvidia.com.
+	// +kubebuilder:validation:MaxLength=63
+	// +optional
+	DRADriver string `json:"draDriver,omitempty"`
 }
 
 // HostAgent identifies an agent process.
@@ -156,6 +168,10 @@ type HostCheck struct {
 	Status string `json:"status"`
 	// reason is one of the documented reasons of the check.
 	Reason string `json:"reason"`
+	// class is Broken, NeedsService, NotHardware or ForInformation. All but the last mean that the node should take no new job. It is
+	// absent while the status is unknown, and agents before 0.5.0 omit it.
+	// +optional
+	Class FaultClass `json:"class,omitempty"`
 	// message describes the problem. It leaves out numbers that change with every run.
 	// +kubebuilder:validation:MaxLength=1024
 	// +optional
@@ -220,7 +236,7 @@ const (
 	ConditionGPUReady     = "fettle.dev/GPUReady"
 	// ConditionGPUHardwareHealthy is False only for the hardware faults among the causes of GPUReady=False.
 	ConditionGPUHardwareHealthy = "fettle.dev/GPUHardwareHealthy"
-	// ConditionNoServiceNeeded is False while hardware needs service: running jobs may finish, but new ones should not start.
+	// ConditionNoServiceNeeded is False for every other fault that is broken or needs service.
 	ConditionNoServiceNeeded = "fettle.dev/NoServiceNeeded"
 )
 

@@ -326,6 +326,9 @@ type HostBefore struct {
 	// +kubebuilder:validation:MaxItems=16
 	// +optional
 	Shortages []DeviceShortage `json:"shortages,omitempty"`
+	// offeredGPUs is true if the node offered GPUs to pods. It must offer some again to pass the health gate.
+	// +optional
+	OfferedGPUs bool `json:"offeredGPUs,omitempty"`
 }
 
 // HostWorkStatus is the progress of the work. Only the node's agent writes it.
@@ -473,6 +476,14 @@ type FailingCheck struct {
 	// +kubebuilder:validation:MaxLength=316
 	// +optional
 	Condition string `json:"condition,omitempty"`
+	// class is that of the check in the Host. Only an admission records it.
+	// +optional
+	Class FaultClass `json:"class,omitempty"`
+}
+
+// HostCheck returns the check in the form that a Host has.
+func (c FailingCheck) HostCheck() HostCheck {
+	return HostCheck{Check: c.Check, Status: c.Status, Reason: c.Reason, Class: c.Class, Condition: c.Condition}
 }
 
 // UnverifiedCondition is the state of a node condition after the work on the host.

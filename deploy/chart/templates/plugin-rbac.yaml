@@ -119,4 +119,6 @@ rules:
 - {apiGroups: [fettle.dev], resources: [repairpolicies], verbs: [patch, pause]}
 # reboot, hold, release, cancel and repairs approve
 - {apiGroups: [fettle.dev], resources: [maintenances], verbs: [create, update, patch, delete]}
+# release of a remembered fault without a quarantine
+- {apiGroups: [fettle.dev], resources: [hosts], verbs: [patch]}
 {{- end }}

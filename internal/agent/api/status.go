@@ -79,6 +79,8 @@ type Health struct {
 	// Pending lists the condition types without a verdict. They keep their current value on the Node.
 	Pending []string `json:"pending,omitempty"`
 	Checks  []Check  `json:"checks"`
+	// Faults are the open and the recent faults, as in the Host.
+	Faults []fettlev1alpha1.HostFault `json:"faults,omitempty"`
 }
 
 // Counts counts checks by verdict.
@@ -107,6 +109,8 @@ type Check struct {
 	Reason  string    `json:"reason"`
 	Message string    `json:"message,omitempty"`
 	Since   time.Time `json:"since,omitzero"`
+	// Class is what a degraded or fatal verdict means for jobs.
+	Class fettlev1alpha1.FaultClass `json:"class,omitempty"`
 	// Subjects are the faulty things, such as PCI addresses, units or mount points.
 	Subjects []string `json:"subjects,omitempty"`
 	// LastRun is the time at which the last run finished. It is zero before the first run.

@@ -70,7 +70,7 @@ checks:
 	want := health.Check{
 		Name: "raid", Condition: "fettle.dev/StorageReady", Thresholds: health.Thresholds{Failure: 3, Success: 4}, Severity: health.SeverityDegraded,
 		MinHold: 2 * time.Minute, Flapping: health.Flapping{Changes: 5, Within: time.Hour}, StaleAfter: 5 * time.Minute, Clearing: health.ClearByReboot,
-		DependsOn: []string{"disk"}, DryRun: true,
+		DependsOn: []string{"disk"}, DryRun: true, DefaultCondition: "fettle.dev/Healthy",
 	}
 	if !reflect.DeepEqual(checks[2], want) {
 		t.Errorf("got  %+v\nwant %+v", checks[2], want)
@@ -79,7 +79,7 @@ checks:
 	want = health.Check{
 		Name: "disk", Condition: "fettle.dev/StorageReady", Thresholds: health.Thresholds{Failure: 2, Success: 1}, Severity: health.SeverityFatal,
 		Flapping: health.Flapping{Changes: 6, Within: 30 * time.Minute}, StaleAfter: 91 * time.Second, Clearing: health.ClearByReboot, DependsOn: []string{"controller"},
-		SlowFor: probes.HangLimit,
+		SlowFor: probes.HangLimit, DefaultCondition: "fettle.dev/StorageReady",
 	}
 	if !reflect.DeepEqual(checks[0], want) {
 		t.Errorf("got  %+v\nwant %+v", checks[0], want)

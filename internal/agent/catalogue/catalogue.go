@@ -48,7 +48,22 @@ func Kinds() []probes.Kind {
 // Build creates the enabled checks. It returns them in the same order for the scheduler and for the health engine.
 func Build(checks []config.Check, env probes.Env) ([]scheduler.Check, []health.Check) {
 	var scheduled []scheduler.Check
-	var states []health.Check
+	states := EngineChecks(checks)
+	for _, c := range checks {
+		if c.Settings.Disabled {
+			continue
+		}
+		scheduled = append(scheduled, scheduler.Check{
+			Name: c.Settings.Name, Probe: buildProbe(c, env), Definition: states[len(scheduled)].Definition,
+			Interval: c.Settings.Interval, Timeout: c.Settings.Timeout, FailureSpacing: c.Kind.FailureSpacing,
+			PollWhileFatal: c.Kind.PollWhileFatal, NeverSkip: c.Kind.NeverSkip, Group: groupOf(c),
+		})
+	}
+	return scheduled, states
+}
+
+// EngineChecks returns the enabled checks for the health engine.
+func EngineChecks(checks []config.Check) (states []health.Check) {
 	disabled := map[string]bool{}
 	for _, c := range checks {
 		disabled[c.Settings.Name] = c.Settings.Disabled
@@ -57,22 +72,17 @@ func Build(checks []config.Check, env probes.Env) ([]scheduler.Check, []health.C
 		if c.Settings.Disabled {
 			continue
 		}
-		definition := definitionHash(c)
-		scheduled = append(scheduled, scheduler.Check{
-			Name: c.Settings.Name, Probe: buildProbe(c, env), Definition: definition,
-			Interval: c.Settings.Interval, Timeout: c.Settings.Timeout, FailureSpacing: c.Kind.FailureSpacing,
-			PollWhileFatal: c.Kind.PollWhileFatal, NeverSkip: c.Kind.NeverSkip, Group: groupOf(c),
-		})
 		state := engineCheck(c.Settings, disabled)
-		state.Definition = definition
+		state.Definition = definitionHash(c)
 		state.ExternalReasons = c.Kind.Reasons.External()
 		if !c.Kind.Template { // the timeout of a user's own check is the user's limit
 			state.SlowFor = probes.HangLimit
 		}
-		state.Faults = hardwareFaults(c.Kind)
+		state.Reasons = c.Kind.Reasons
+		state.DefaultCondition = c.Kind.Condition
 		states = append(states, state)
 	}
-	return scheduled, states
+	return states
 }
 
 // buildProbe makes the probe of a check. A built-in check of the host is unknown if the host root is not the root of a host:

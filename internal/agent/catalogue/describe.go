@@ -133,11 +133,21 @@ func (p *printer) reasonsOnce(k probes.Kind) {
 }
 
 func reasonRow(r reasons.Reason) string {
-	class := r.Class
-	if class == reasons.NotHardware {
-		class = ""
+	class := classNames[r.ClassAt(r.Severity, r.Grace)]
+	if r.Grace > 0 {
+		class += fmt.Sprintf(" after %.0f minutes", r.Grace.Minutes())
+	}
+	if r.OutlivesReboot {
+		class += ", remembered"
 	}
 	return fmt.Sprintf("| `%s` | %s | %s | %s | %s |\n", r.Name, r.Severity, cell(r.Description), cell(r.Action), class)
+}
+
+var classNames = map[reasons.Class]string{
+	reasons.Broken:         "broken",
+	reasons.NeedsService:   "needs service",
+	reasons.NotHardware:    "not hardware",
+	reasons.ForInformation: "for information",
 }
 
 func (p *printer) reasons(table reasons.Table) {

@@ -35,9 +35,4 @@ func TestEveryHardwareReasonHasOneClass(t *testing.T) {
 			classes[r.Name] = r.Class
 		}
 	}
-	for _, name := range reasons.GPUHardware {
-		if classes[name] != reasons.Broken {
-			t.Errorf("reason %s feeds GPUHardwareHealthy, but has the class %q", name, classes[name])
-		}
-	}
 }

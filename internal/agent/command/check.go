@@ -52,7 +52,7 @@ too, that log is saved instead of the kernel's; run this on the node that wrote 
 --replay runs the checks on such a file, and executes nothing. If it finds a fault, a terminal shows the passing
 checks only with -o wide.
 
-Exit status: 0 healthy (also when something is degraded); 1 unhealthy; 2 the configuration is invalid, the saved
+Exit status: 0 healthy or degraded (it may need service); 1 unhealthy; 2 the configuration is invalid, the saved
 log or recording is not recognised, or no check failed but at least one has no result or the log is cut off.`,
 		Args: cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, names []string) error {
@@ -129,7 +129,7 @@ func checkHost(cmd *cobra.Command, c config.Config, log *slog.Logger) (checkRepo
 		return checkReport{}, err
 	}
 	defer end()
-	report := runOnce(cmd.Context(), c.Checks, env, log)
+	report := runOnce(cmd.Context(), c.Checks, env, log, agent.RememberedFaults(c.StateDir, env.Host)...)
 	if len(report.faults()) > 0 && terminal.Width(cmd.OutOrStdout()) > 0 {
 		report.hardware = hardware.ReadWithin(partsTimeout, env.Host, env.NVIDIA, env.NVIDIA.LastSample())
 	}
@@ -185,6 +185,7 @@ type reportCheck struct {
 	Reason    string   `json:"reason" yaml:"reason"`
 	Message   string   `json:"message" yaml:"message"`
 	Subjects  []string `json:"subjects,omitempty" yaml:"subjects,omitempty"`
+	Class     string   `json:"class,omitempty" yaml:"class,omitempty"`
 
 	fix string
 }
@@ -222,13 +223,14 @@ func openCheckEnv(c config.Config, log *slog.Logger) (env probes.Env, end func()
 	}, nil
 }
 
-// runOnce runs every check once, and takes that single result as its verdict.
-func runOnce(ctx context.Context, configured []config.Check, env probes.Env, log *slog.Logger) checkReport {
+// runOnce runs every check once, and takes that single result as its verdict, unless a remembered fault is worse.
+func runOnce(ctx context.Context, configured []config.Check, env probes.Env, log *slog.Logger, remembered ...health.Fault) checkReport {
 	scheduled, checks := catalogue.Build(configured, env)
 	for i := range checks {
 		checks[i].Thresholds = health.Thresholds{Failure: 1, Success: 1}
 	}
 	engine, at := health.NewEngine(checks), time.Now()
+	engine.Restore(health.Snapshot{Faults: remembered}, health.Boot{}, at)
 	for _, o := range scheduler.RunOnce(ctx, scheduled, log) {
 		engine.Observe(o.Name, o.Result, at)
 	}
@@ -245,7 +247,7 @@ func newCheckReport(node string, at time.Time, checks []health.Check, r health.R
 		Counts: reportCounts(r.Counts), Checks: []reportCheck{}, Conditions: []reportCondition{},
 	}
 	for i, s := range r.Checks {
-		p.Checks = append(p.Checks, reportCheck{Name: s.Name, Condition: checks[i].Condition, Verdict: string(s.Verdict), Reason: s.Reason, Message: s.Message, Subjects: s.Subjects.List()})
+		p.Checks = append(p.Checks, reportCheck{Name: s.Name, Condition: checks[i].Condition, Verdict: string(s.Verdict), Reason: s.Reason, Message: s.Message, Subjects: s.Subjects.List(), Class: string(s.Class)})
 	}
 	for _, c := range r.Conditions {
 		p.Conditions = append(p.Conditions, reportCondition{Type: c.Type, Status: string(c.Status), Reason: c.Reason, Message: c.Message})

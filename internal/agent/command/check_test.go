@@ -236,7 +236,8 @@ func TestCheckJSONAndYAMLMatch(t *testing.T) {
       "message": "/etc/cni/net.d/10-bridge.conflist: the file is empty",
       "subjects": [
         "/etc/cni/net.d/10-bridge.conflist"
-      ]
+      ],
+      "class": "NotHardware"
     },
     {
       "name": "service-proxy",

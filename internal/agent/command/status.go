@@ -34,7 +34,7 @@ its GPUs and its RDMA cards. --output=wide adds images, manifests and the checks
 The command queries the agent's socket. Without root, or if the agent does not respond, it shows the agent's
 status file and its age. That file has no serial numbers.
 
-Exit status: 0 the host is healthy (also when something is degraded) and, in a cluster, that is published; 1
+Exit status: 0 the host is healthy or degraded (it may need service) and, in a cluster, that is published; 1
 the host is unhealthy or its state is not published; 2 no agent responds, or the status file is more than two
 minutes old. Failed packages do not affect the exit status.`,
 		Args: cobra.NoArgs,

@@ -31,7 +31,7 @@ type CheckSettings struct {
 	Condition        ConditionType   `key:"condition" doc:"node condition type that the check affects; every check also affects fettle.dev/Healthy, and that type selects no other" default:"depends on the kind"`
 	Disabled         bool            `key:"disabled" doc:"do not run the check"`
 	DryRun           bool            `key:"dryRun" doc:"run the check and show its result, without affecting any condition"`
-	Severity         health.Severity `key:"severity" doc:"worst effect of the check: fatal makes its condition False, degraded leaves it True with the check's reason, info only shows the result" oneof:"fatal,degraded,info"`
+	Severity         health.Severity `key:"severity" doc:"worst effect of the check: fatal makes its condition False, degraded leaves it True and keeps new jobs off only for reasons that need service, info only shows the result" oneof:"fatal,degraded,info"`
 	Interval         time.Duration   `key:"interval" doc:"time between runs; while a threshold is being counted, runs are one second apart unless the kind sets another time" min:"1s" max:"744h" default:"depends on the kind"`
 	Timeout          time.Duration   `key:"timeout" doc:"time limit of one run" min:"10ms" default:"depends on the kind"`
 	FailureThreshold int             `key:"failureThreshold" doc:"consecutive runs that are not ok before the check is unhealthy" min:"1" max:"10" default:"depends on the kind"`

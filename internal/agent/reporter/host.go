@@ -14,7 +14,7 @@ import (
 )
 
 // Limits of a Host's status. The CRD enforces the counts too. maxHostMessages limits the total bytes of all messages,
-// so that a Host stays below 16 KiB, plus its hardware and maxHostKernelLog, however many checks fail.
+// so that a Host stays below 16 KiB, plus its hardware, its faults and maxHostKernelLog, however many checks fail.
 const (
 	maxHostChecks         = 64
 	maxHostConditionTypes = 64
@@ -42,6 +42,8 @@ func HostStatus(existing fettlev1alpha1.HostStatus, agent fettlev1alpha1.HostAge
 		Agent:          &agent,
 		Health:         hostHealth(r, now),
 		ConditionTypes: types,
+		Faults:         r.Faults,
+		DRADriver:      r.DRADriver,
 	}
 }
 
@@ -91,7 +93,7 @@ func hostHealth(r health.Report, now time.Time) *fettlev1alpha1.HostHealth {
 	}
 	for _, s := range failing {
 		h.Checks = append(h.Checks, fettlev1alpha1.HostCheck{
-			Check: s.Name, Status: string(s.Verdict), Reason: s.Reason, Condition: s.Condition, Subjects: s.Subjects.List(),
+			Check: s.Name, Status: string(s.Verdict), Reason: s.Reason, Class: s.Class, Condition: s.Condition, Subjects: s.Subjects.List(),
 			Message: text.Truncate(health.Normalise(s.Message), maxHostMessages/len(failing)),
 			Since:   truncateToSeconds(orNow(s.Since, h.Since.Time)),
 		})

@@ -120,7 +120,7 @@ func (hs *HealthStore) Health() api.Health {
 	r := hs.report
 	h := api.Health{
 		Decided: r.Decided, Status: overallStatus(r), Reason: r.Summary.Reason, Since: displayTime(r.Summary.Since),
-		Counts: api.Counts(r.Counts), Pending: slices.Clone(r.Pending),
+		Counts: api.Counts(r.Counts), Pending: slices.Clone(r.Pending), Faults: slices.Clone(r.Faults),
 		Conditions: make([]api.Condition, 0, len(r.Conditions)), Checks: make([]api.Check, 0, len(r.Checks)),
 	}
 	for _, c := range r.Conditions {
@@ -129,7 +129,7 @@ func (hs *HealthStore) Health() api.Health {
 	for _, s := range r.Checks {
 		c := api.Check{
 			Name: s.Name, Condition: hs.conditions[s.Name], Verdict: string(s.Verdict), Reason: s.Reason, Message: s.Message,
-			Since: displayTime(s.Since), DryRun: s.DryRun, Subjects: s.Subjects.List(),
+			Since: displayTime(s.Since), DryRun: s.DryRun, Subjects: s.Subjects.List(), Class: s.Class,
 		}
 		if t := hs.stats[s.Name]; t != nil {
 			c.LastRun, c.TookSeconds = displayTime(t.lastRun), t.lastDuration.Round(time.Microsecond).Seconds()

@@ -60,7 +60,9 @@ type Options struct {
 	GPUs GPUs
 	// ClearFlapping discards the flapping history of checks; see health.Engine. If it is nil, that route is not served.
 	ClearFlapping func(ctx context.Context, checks []string) (cleared []string, err error)
-	Log           *slog.Logger
+	// ClearFaults ends the remembered faults of checks. If it is nil, that route is not served.
+	ClearFaults func(ctx context.Context, checks []string) (api.ClearedFaults, error)
+	Log         *slog.Logger
 }
 
 // Server serves the status, metrics and control routes of a running agent.
@@ -145,6 +147,9 @@ func (s *Server) routes(status bool) http.Handler {
 		s.gpuRoutes(mux)
 		if s.o.ClearFlapping != nil {
 			mux.HandleFunc("POST "+api.ClearFlappingRoute, s.clearFlapping)
+		}
+		if s.o.ClearFaults != nil {
+			mux.HandleFunc("POST "+api.ClearFaultsRoute, s.clearFaults)
 		}
 	}
 	return http.MaxBytesHandler(mux, maxBodyBytes)

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"time"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
@@ -111,6 +112,10 @@ func withoutTimes(s api.Status) api.Status {
 
 // withoutSerials removes the serial numbers, because Linux shows those of the system and the cards only to root.
 func withoutSerials(s api.Status) api.Status {
+	s.Health.Faults = slices.Clone(s.Health.Faults)
+	for i := range s.Health.Faults {
+		s.Health.Faults[i].Serial = ""
+	}
 	if s.Hardware == nil {
 		return s
 	}

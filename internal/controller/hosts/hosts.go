@@ -17,10 +17,11 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
 )
 
 // Trim is a cache transform that keeps only what the controller reads from a Host: its node, its agent, its conditions,
-// its failing checks and the parts that they name, its number of GPUs, its shortages and the condition types that the agent publishes.
+// its open faults, its failing checks and the parts that they name, its number of GPUs, its shortages and the condition types that the agent publishes.
 // Other objects are returned unchanged.
 func Trim(obj any) (any, error) {
 	host, ok := obj.(*fettlev1alpha1.Host)
@@ -28,6 +29,7 @@ func Trim(obj any) (any, error) {
 		return obj, nil
 	}
 	host.ManagedFields = nil
+	host.Status.Faults = hoststatus.Faults(host, fettlev1alpha1.HostFault.IsOpen)
 	gpus := countGPUs(host)
 	trimParts(host)
 	keepGPUCount(host, gpus)

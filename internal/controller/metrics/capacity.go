@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/fettle-dev/fettle/internal/decide/capacity"
-	"github.com/fettle-dev/fettle/internal/decide/repair"
+	"github.com/fettle-dev/fettle/internal/reasons/builtin"
 )
 
 // maxCustomReasons limits the series for reasons that Fettle does not define, because nodes choose them.
@@ -93,7 +93,7 @@ func (m *CapacityMeter) lossFor(why capacity.Why) *loss {
 		return l
 	}
 	switch {
-	case why.IsFixed(), why.Cause == capacity.Fault && repair.IsBuiltinReason(why.Reason):
+	case why.IsFixed(), why.Cause == capacity.Fault && builtin.Reason(why.Reason).Name != "":
 	case m.customReasons < maxCustomReasons:
 		m.customReasons++
 	default:

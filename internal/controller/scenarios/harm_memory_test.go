@@ -91,6 +91,7 @@ func TestErasedFaultCountsDuringAHalt(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, onPool(func(p *pool) {
+				p.forgetsFaults = true
 				p.liftBudget()
 				p.startUnderShippedPolicy(tc.nodes, func(int) bool { return true })
 				p.patch("repairpolicy/default", "{limits: "+tc.limits+"}")
@@ -108,6 +109,7 @@ func TestErasedFaultCountsDuringAHalt(t *testing.T) {
 
 func TestPausedPolicyRemembersAnErasedFault(t *testing.T) {
 	simulate(t, onPool(func(p *pool) {
+		p.forgetsFaults = true
 		p.startUnderShippedPolicy(2, func(int) bool { return true })
 		p.patch("repairpolicy/default", "{paused: true}")
 		p.eraseFatalXid()

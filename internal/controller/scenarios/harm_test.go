@@ -454,6 +454,7 @@ func TestFaultForAQuarantineCountsDuringOtherWork(t *testing.T) {
 		for _, mode := range []string{"Automatic", "Approve"} {
 			t.Run(name+" in the mode "+mode, func(t *testing.T) {
 				simulate(t, onPool(func(p *pool) {
+					p.forgetsFaults = true
 					p.start(fleet.Options{Nodes: 2, Work: &fleet.Work{Takes: bootsIn(time.Minute), Cures: func(_ int, task stages.Task) []string {
 						return map[bool][]string{true: {gpuCheck, diskCheck}}[task.Stage == stages.Interrupt]
 					}}})

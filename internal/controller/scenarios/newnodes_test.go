@@ -47,7 +47,7 @@ func TestNewNodeLosesFailureTaint(t *testing.T) {
 	}, func(p *pool, end func()) {
 		p.gateOn(gpuReady)
 		p.launch(1, &fleet.Work{Cures: curedByAnyStep}, ofKarpenter)
-		p.failAll(gpuCheck, "XidFatal")
+		p.failAll(gpuCheck, "XidRebootRequired")
 		time.Sleep(9 * time.Minute)
 		p.stays(p.failedToStart(0))
 		time.Sleep(time.Minute)
@@ -69,12 +69,12 @@ func TestNewNodeHasNotFailed(t *testing.T) {
 			p.must(p.SetCondition(p.t.Context(), 0, fleet.Condition{Type: gpuReady, Status: corev1.ConditionUnknown, Reason: "Pending"}))
 		},
 		"the agent is silent": func(p *pool) {
-			p.failAll(gpuCheck, "XidFatal")
+			p.failAll(gpuCheck, "XidRebootRequired")
 			p.Silence(0)
 		},
 		"the rule is in dry run": func(p *pool) {
 			p.f.editRule(p.t, gpuRule, dryRun)
-			p.failAll(gpuCheck, "XidFatal")
+			p.failAll(gpuCheck, "XidRebootRequired")
 		},
 		"no rule covers the fault": func(p *pool) {
 			p.failAll("gpu-driver", "DriverNotLoaded")
@@ -82,7 +82,7 @@ func TestNewNodeHasNotFailed(t *testing.T) {
 		},
 		"the node is initialized": func(p *pool) {
 			p.label(p.Name(0), "karpenter.sh/initialized", "true")
-			p.failAll(gpuCheck, "XidFatal")
+			p.failAll(gpuCheck, "XidRebootRequired")
 		},
 	}, func(p *pool, start func()) {
 		p.gateOn(gpuReady)
@@ -111,7 +111,7 @@ func TestNewNodeIsTaintedBeyondMaxTainted(t *testing.T) {
 				time.Sleep(time.Minute)
 				p.launch(6, nil, tc.change)
 				time.Sleep(time.Minute)
-				p.failAll(gpuCheck, "XidFatal")
+				p.failAll(gpuCheck, "XidRebootRequired")
 				time.Sleep(time.Minute)
 				p.stays(p.nodesWhere(func(n *corev1.Node) bool { return len(taints.ReadRecord(n)) > 0 }, tc.want))
 			}))
@@ -127,7 +127,7 @@ func TestNewNodeLimitSurvivesLeaders(t *testing.T) {
 		p.launch(9, nil, ofKarpenter)
 		p.label(p.Name(8), nodemeta.NodePoolLabel, "other")
 		p.forbid("too many nodes are tainted", 3, func(n *corev1.Node) bool { return newnodes.IsTainted(n) && n.Name != p.Name(8) })
-		p.failAll(gpuCheck, "XidFatal")
+		p.failAll(gpuCheck, "XidRebootRequired")
 		for range 2 {
 			time.Sleep(6 * time.Minute)
 			leader.Stop()

@@ -69,6 +69,9 @@ type pool struct {
 	t    *testing.T
 	f    *fixture
 	name string
+	// gpus and forgetsFaults are for the fleet.Options of the next start.
+	gpus          int
+	forgetsFaults bool
 
 	mu sync.Mutex
 	// cordoned is the set of cordoned nodes, and mostCordoned its largest size. Guarded by mu.
@@ -86,6 +89,8 @@ func curedByAnyStep(int, stages.Task) []string { return []string{gpuCheck} }
 func (p *pool) start(opts fleet.Options) {
 	p.t.Helper()
 	opts.Prefix, opts.Labels = p.name+"-", map[string]string{"pool": p.name}
+	opts.GPUs = max(opts.GPUs, p.gpus)
+	opts.ForgetsFaults = p.forgetsFaults
 	if p.f.sim != nil {
 		p.Fleet = p.f.sim.StartFleet(opts)
 	} else {

@@ -79,7 +79,7 @@ func TestRuleThatKillsNodesHaltsAlone(t *testing.T) {
 
 func TestSharedFaultIsTriedOnOneNode(t *testing.T) {
 	const nodes, faulty = 30, 6
-	for _, reason := range []string{"GPULost", "XidFatal"} {
+	for _, reason := range []string{"GPULost", "RowRemapFailed"} {
 		t.Run(reason, func(t *testing.T) {
 			simulate(t, withLeaders(func(p *pool, restart func(time.Duration)) {
 				p.startUnderShippedPolicy(nodes, func(int) bool { return false })
@@ -140,6 +140,7 @@ func TestRolloutDoesNotEraseASharedFaultThatCallsForAQuarantine(t *testing.T) {
 	for name, duringDrain := range map[string]bool{"it begins during the drain": true, "it began before the rollout": false} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, onPool(func(p *pool) {
+				p.forgetsFaults = true
 				p.liftBudget()
 				p.startUnderShippedPolicy(nodes, func(int) bool { return true })
 				each := func(do func(i int)) {
@@ -169,7 +170,7 @@ func TestSharedCauseLastsUntilMostNodesHaveRecovered(t *testing.T) {
 	simulate(t, onPool(func(p *pool) {
 		p.startUnderShippedPolicy(25, func(int) bool { return false })
 		for i := range 5 {
-			p.reportGPU(i, "XidFatal")
+			p.reportGPU(i, "RowRemapFailed")
 			p.await("the trial", p.hasQuarantined("1"))
 		}
 		p.await("the incident", p.policyIs(fettlev1alpha1.RepairPolicySharedCause, true))

@@ -12,11 +12,11 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
-	"github.com/fettle-dev/fettle/internal/reasons"
+	"github.com/fettle-dev/fettle/internal/reasons/builtin"
 )
 
 const (
-	// LateTime is how long after its return a new fatal fault of a node counts against the work.
+	// LateTime is how long after its return a new fault of a node counts against the work.
 	LateTime = time.Hour
 	// SameTime is how far apart the beginnings of a fault on several nodes may be if they have one cause.
 	SameTime = 10 * time.Minute
@@ -37,6 +37,9 @@ func (f Fault) matches(known fettlev1alpha1.KnownFault) bool {
 
 // notReady is the fault of a node whose Ready condition is not True.
 var notReady = Fault{Reason: "NotReady"}
+
+// noGPUs is the fault of a node that has stopped offering GPUs to pods.
+var noGPUs = Fault{Reason: planner.NoGPUsOffered}
 
 // FaultOf returns the fault of a repair.
 func FaultOf(t *fettlev1alpha1.Trigger) Fault {
@@ -114,18 +117,28 @@ type Fleet struct {
 // Watches reports whether a node that has returned at a time, which may be zero, is checked for late faults.
 func (f *Fleet) Watches(returned time.Time) bool { return f.Now.Sub(returned) < RecentTime }
 
-// FindLate returns the first new fatal fault that has begun within LateTime of a node's return.
-func (f *Fleet) FindLate(node *corev1.Node, returned time.Time, known []fettlev1alpha1.KnownFault) (_ Record, found bool) {
-	for _, o := range f.onsets(node) {
-		inTime := !o.Since.Before(returned) && !o.Since.After(returned.Add(LateTime))
-		if inTime && !slices.ContainsFunc(known, o.matches) {
+// FindLate returns the first new fault that stops jobs, and has begun within LateTime of a node's return. The health gate does not
+// wait for hardware that needs service, so such a fault counts from the start of the work, even if a repair already has the node.
+func (f *Fleet) FindLate(node *corev1.Node, started, returned time.Time, known []fettlev1alpha1.KnownFault) (_ Record, found bool) {
+	if !mayBeFaulty(node) {
+		return Record{}, false
+	}
+	onsets := slices.DeleteFunc(f.onsets(node), func(o Onset) bool { return o.Since.Before(returned) || o.Since.After(returned.Add(LateTime)) })
+	for _, c := range f.Health(node).Checks {
+		duringWork := !c.Since.Time.Before(started) && !c.Since.After(returned)
+		if duringWork && c.Status != planner.CheckFatal && planner.StopsJobs(f.Gate, c) {
+			onsets = append(onsets, Onset{Fault{c.Check, c.Reason}, c.Since.Time})
+		}
+	}
+	for _, o := range onsets {
+		if !slices.ContainsFunc(known, o.matches) {
 			return Record{Onset: o, Late: true, isNew: true}, true
 		}
 	}
 	return Record{}, false
 }
 
-// onsets returns the fatal faults of a node that no present work explains.
+// onsets returns the faults of a node that stop jobs, and that no present work explains.
 func (f *Fleet) onsets(node *corev1.Node) (all []Onset) {
 	if !mayBeFaulty(node) {
 		return nil
@@ -136,10 +149,14 @@ func (f *Fleet) onsets(node *corev1.Node) (all []Onset) {
 			return []Onset{{notReady, c.LastTransitionTime.Time}}
 		}
 	}
-	for _, c := range f.Health(node).Checks {
-		unexplained := worker == NoWorker || worker == Others && slices.Contains(reasons.GPUHardware, c.Reason)
-		if unexplained && planner.IsGatedFatal(f.Gate, &c) {
+	health := f.Health(node)
+	for _, c := range health.Checks {
+		switch unexplained := worker == NoWorker || worker == Others && builtin.IsGPUHardware(c.Reason); {
+		case !unexplained:
+		case planner.StopsJobs(f.Gate, c):
 			all = append(all, Onset{Fault{c.Check, c.Reason}, c.Since.Time})
+		case builtin.Reason(c.Reason).WithholdsGPUs && planner.HasWithdrawnGPUs(node) && planner.MissesGPUOffer(f.Gate, node, health.Host):
+			all = append(all, Onset{noGPUs, c.Since.Time}) // the Node does not show since when
 		}
 	}
 	return all
@@ -147,7 +164,7 @@ func (f *Fleet) onsets(node *corev1.Node) (all []Onset) {
 
 // mayBeFaulty spares a healthy node the read of its Host.
 func mayBeFaulty(node *corev1.Node) bool {
-	return slices.ContainsFunc(node.Status.Conditions, func(c corev1.NodeCondition) bool {
+	return planner.HasWithdrawnGPUs(node) || slices.ContainsFunc(node.Status.Conditions, func(c corev1.NodeCondition) bool {
 		return c.Status != corev1.ConditionTrue && (c.Type == corev1.NodeReady || strings.HasPrefix(string(c.Type), fettlev1alpha1.ConditionPrefix))
 	})
 }
@@ -184,7 +201,12 @@ func (f *Fleet) Update(name string, r Record, c Cause) (_ Record, keep bool) {
 // hasEnded reports whether a node no longer has the late fault of its record.
 func (f *Fleet) hasEnded(node *corev1.Node, r Record) bool {
 	health := f.Health(node)
-	stillFails := func(c fettlev1alpha1.HostCheck) bool { return c.Check == r.Check && c.Status != planner.CheckDegraded }
+	if r.Fault == noGPUs {
+		return planner.OffersGPUs(node, health.Host)
+	}
+	stillFails := func(c fettlev1alpha1.HostCheck) bool {
+		return c.Check == r.Check && (c.Status == planner.CheckUnknown || builtin.StopsJobs(c))
+	}
 	ready := slices.ContainsFunc(node.Status.Conditions, func(c corev1.NodeCondition) bool {
 		return c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue
 	})

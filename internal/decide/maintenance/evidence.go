@@ -6,12 +6,12 @@ import (
 	"slices"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/parts"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
+	"github.com/fettle-dev/fettle/internal/reasons/builtin"
 	"github.com/fettle-dev/fettle/internal/text"
 )
 
@@ -65,17 +65,7 @@ func Collect(h Health, repair *fettlev1alpha1.Repair, now time.Time) *fettlev1al
 			e.OtherChecks = append(e.OtherChecks, c)
 		}
 	}
-	if hardware := h.Hardware(); hardware != nil {
-		e.System = hardware.System
-		e.GPUDriver = hardware.GPUDriver
-		e.Truncated = hardware.Omitted > 0
-		e.FaultyParts = parts.Named(hardware, subjects)
-		for _, p := range parts.Of(hardware) {
-			if !slices.Contains(e.FaultyParts, p) {
-				e.OtherParts = append(e.OtherParts, fettlev1alpha1.Part{Kind: p.Kind, HostDevice: p.HostDevice})
-			}
-		}
-	}
+	parts.Collect(e, h.Hardware(), subjects)
 	limitEvidence(e)
 	return e
 }
@@ -92,9 +82,7 @@ func (h Health) isCause(c *fettlev1alpha1.HostCheck, repair *fettlev1alpha1.Repa
 			return matchesAny(repair.When, c)
 		}
 	}
-	service := h.condition(fettlev1alpha1.ConditionNoServiceNeeded)
-	needsService := service != nil && service.Status == corev1.ConditionFalse && service.Reason == c.Reason
-	return needsService || c.Status == planner.CheckFatal
+	return builtin.StopsJobs(*c)
 }
 
 // limitEvidence keeps the most useful items that fit into MaxEvidence.

@@ -9,6 +9,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/observed"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
+	"github.com/fettle-dev/fettle/internal/reasons/builtin"
 	"github.com/fettle-dev/fettle/internal/text"
 )
 
@@ -87,6 +88,8 @@ func matchesCheck(m *fettlev1alpha1.FaultMatch, c *fettlev1alpha1.HostCheck) boo
 		return false
 	case m.Status == string(corev1.ConditionUnknown):
 		return c.Status == planner.CheckUnknown
+	case m.Check == "" && builtin.IsLowered(*c):
+		return false
 	}
 	return c.Status == planner.CheckFatal || c.Status == planner.CheckDegraded && len(m.Reasons) > 0
 }

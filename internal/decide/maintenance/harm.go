@@ -7,6 +7,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
+	"github.com/fettle-dev/fettle/internal/reasons/builtin"
 )
 
 // hasHarmed reports whether the steps, all of which have failed, have left the node worse than they found it. A fault that only
@@ -33,17 +34,17 @@ func (v *view) wentDown() bool {
 	return was(string(corev1.NodeReady)) && !v.Health.ready() || was(fettlev1alpha1.ConditionAgentReady) && !v.Health.Reporting
 }
 
-// isUnrelatedFault reports whether a check is newly fatal, and is not another form of the fault. A GPU that has fallen off the bus
+// isUnrelatedFault reports whether a check newly stops jobs, and is not another form of the fault. A GPU that has fallen off the bus
 // is often missing after the reboot.
 func (v *view) isUnrelatedFault(c fettlev1alpha1.HostCheck) bool {
 	before := planner.HostBefore(v.m.Status.Admission)
-	if before == nil || !v.Health.Reporting || !planner.IsGatedFatal(v.Gate, &c) || matchesAny(v.m.Spec.Repair.When, &c) {
+	if before == nil || !v.Health.Reporting || !planner.StopsJobs(v.Gate, c) || matchesAny(v.m.Spec.Repair.When, &c) {
 		return false
 	}
 	return !slices.ContainsFunc(before.Failing, func(b fettlev1alpha1.FailingCheck) bool {
 		isTrigger := v.m.Status.Trigger != nil && v.m.Status.Trigger.Check == b.Check
 		sameSubject := b.Check == c.Check || b.Condition != "" && b.Condition == c.Condition
-		return sameSubject && (b.Status == planner.CheckFatal || isTrigger)
+		return b.Check == c.Check && b.Reason == c.Reason || sameSubject && (b.Status == planner.CheckFatal || isTrigger)
 	})
 }
 
@@ -64,10 +65,19 @@ func OnlyQuarantines(m *fettlev1alpha1.Maintenance) bool {
 // faultWasErased reports whether a fault that calls for a quarantine is gone only because of other work or a reboot. A person
 // may reboot nodes to end a fault that they share.
 func (v *view) faultWasErased() bool {
-	if !OnlyQuarantines(v.m) || FinishesJobs(v.m) || v.Stop.Reason == planner.Storm {
+	if !OnlyQuarantines(v.m) || FinishesJobs(v.m) || v.Stop.Reason == planner.Storm || isRemembered(v.m) {
 		return false
 	}
 	return SeenDuringWork(v.m) || v.rebooted() && !HasSharedCause(v.m)
+}
+
+// isRemembered reports whether the agent keeps the fault of a repair across reboots, so that its end is real. Agents that publish
+// no class keep none.
+func isRemembered(m *fettlev1alpha1.Maintenance) bool {
+	e := m.Status.Evidence
+	return e != nil && len(e.Faults) > 0 && !slices.ContainsFunc(e.Faults, func(c fettlev1alpha1.HostCheck) bool {
+		return c.Class == "" || !builtin.Reason(c.Reason).OutlivesReboot
+	})
 }
 
 // SeenDuringWork reports whether other work may have erased the fault of a repair that only quarantines.

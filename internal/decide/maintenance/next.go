@@ -201,7 +201,11 @@ func (v *view) awaitAdmission() bool {
 }
 
 func (v *view) newAdmission() *fettlev1alpha1.Admission {
-	return &fettlev1alpha1.Admission{NotAfter: metav1.NewTime(v.now.Add(planner.AdmissionTime)), Picked: v.now, Before: planner.Before(v.Health.Node, v.Health.Host, v.Gate)}
+	a := &fettlev1alpha1.Admission{NotAfter: metav1.NewTime(v.now.Add(planner.AdmissionTime)), Picked: v.now, Before: planner.Before(v.Health.Node, v.Health.Host, v.Gate)}
+	if before := planner.HostBefore(a); before != nil && RepairOfFault(v.m) != nil {
+		before.OfferedGPUs = before.OfferedGPUs || planner.HasGPUCapacity(v.Health.Node) // the fault can make all of them unhealthy
+	}
+	return a
 }
 
 func previousWait(m *fettlev1alpha1.Maintenance) string {
@@ -241,7 +245,7 @@ func (v *view) fault() faultState {
 	if p := v.reported(); p != nil && len(p.Failing) > 0 {
 		h.Checks = append([]fettlev1alpha1.HostCheck(nil), h.Checks...)
 		for _, c := range p.Failing {
-			h.Checks = append(h.Checks, fettlev1alpha1.HostCheck{Check: c.Check, Status: c.Status, Reason: c.Reason})
+			h.Checks = append(h.Checks, c.HostCheck())
 		}
 	}
 	return h.faultState(r.When, v.m.Status.Trigger)

@@ -29,6 +29,18 @@ func isForced(m *fettlev1alpha1.Maintenance) bool {
 	return m.Spec.Released && m.Spec.Cancelled || m.DeletionTimestamp != nil
 }
 
+// ReleasesFaults reports whether the remembered faults of a node must end, because a user has released all of its quarantines. A
+// fault from the active test stays. So does that of a deleted quarantine, which may be created again.
+func ReleasesFaults(history []*fettlev1alpha1.Maintenance) bool {
+	keepsFaults := func(m *fettlev1alpha1.Maintenance) bool {
+		a := Rechecking(m)
+		testing := a != nil && a.Action == fettlev1alpha1.StepVerifyPackage
+		released := ReleasePending(m) && !testing || m.Spec.Released && m.Spec.Cancelled
+		return m.Quarantines() && !released
+	}
+	return slices.ContainsFunc(history, (*fettlev1alpha1.Maintenance).Quarantines) && !slices.ContainsFunc(history, keepsFaults)
+}
+
 func (v *view) isPartReplaced() bool {
 	return parts.Replaced(v.m.Status.Evidence, v.m.Status.ChangedParts)
 }

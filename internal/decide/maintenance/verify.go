@@ -84,7 +84,7 @@ func (v *view) awaitHealth(phase fettlev1alpha1.MaintenancePhase, in planner.Ver
 		s.Message = cmp.Or(planner.HealthProblems(in), planner.SoakMessage)
 	}
 	v.waitFor(phase, planner.AwaitsHealth, s.Message)
-	v.step.Recovered = in.Problem == "" && len(in.Regressions()) == 0
+	v.step.Recovered = in.Problem == "" && len(in.Regressions()) == 0 && !in.LostGPUOffer()
 	v.step.RequeueAfter = next.RequeueAfter
 }
 
@@ -136,7 +136,7 @@ func (v *view) remainingFault(in planner.VerifyInput) string {
 		return ""
 	}
 	for _, c := range before.Failing {
-		check := fettlev1alpha1.HostCheck{Check: c.Check, Status: c.Status, Reason: c.Reason}
+		check := c.HostCheck()
 		if !slices.ContainsFunc(v.m.Spec.Repair.When, func(m fettlev1alpha1.FaultMatch) bool { return matchesCheck(&m, &check) }) {
 			continue
 		}

@@ -16,7 +16,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/taints"
 	"github.com/fettle-dev/fettle/internal/decide/view"
-	"github.com/fettle-dev/fettle/internal/reasons"
+	"github.com/fettle-dev/fettle/internal/reasons/builtin"
 )
 
 const (
@@ -129,7 +129,7 @@ func (s Startup) awaitsDriver(w nodemeta.NodeWright) bool {
 			return false
 		}
 	}
-	return len(w.Packages) > 0 && slices.ContainsFunc(s.Node.Status.Conditions, func(c corev1.NodeCondition) bool { return slices.Contains(reasons.DriverPending, c.Reason) })
+	return len(w.Packages) > 0 && slices.ContainsFunc(s.Node.Status.Conditions, func(c corev1.NodeCondition) bool { return builtin.Reason(c.Reason).DriverPending() })
 }
 
 // failedRule returns a fault for which an enforced rule keeps pods off. A lack of reports causes no taint, and removes none.
@@ -190,12 +190,12 @@ func (s Startup) faultOf(c corev1.NodeCondition) string {
 
 // mayBeInstalling reports whether software that is still being installed can explain a reason.
 func (s Startup) mayBeInstalling(reason string) bool {
-	if slices.Contains(reasons.GPUHardware, reason) {
+	if builtin.IsGPUHardware(reason) {
 		return false
 	}
 	inProgress := slices.ContainsFunc(s.Work.NodeWrights, func(w nodemeta.NodeWright) bool { return w.Status == nodewrightv1alpha1.StatusInProgress })
 	if !s.knowsRollouts() {
 		inProgress = s.Node.Labels[nodewrightv1alpha1.StatusLabel] == string(nodewrightv1alpha1.StatusInProgress)
 	}
-	return inProgress || view.ForeignSign(s.Node) != "" || slices.Contains(reasons.DriverPending, reason)
+	return inProgress || view.ForeignSign(s.Node) != "" || builtin.Reason(reason).DriverPending()
 }

@@ -114,3 +114,19 @@ func Noun(kind fettlev1alpha1.PartKind) string {
 	}
 	return string(kind)
 }
+
+// Collect adds the parts of a host to the evidence of a fault with these subjects. hardware may be nil.
+func Collect(e *fettlev1alpha1.Evidence, hardware *fettlev1alpha1.HostHardware, subjects []string) {
+	if hardware == nil {
+		return
+	}
+	e.System = hardware.System
+	e.GPUDriver = hardware.GPUDriver
+	e.Truncated = hardware.Omitted > 0
+	e.FaultyParts = Named(hardware, subjects)
+	for _, p := range Of(hardware) {
+		if !slices.Contains(e.FaultyParts, p) {
+			e.OtherParts = append(e.OtherParts, fettlev1alpha1.Part{Kind: p.Kind, HostDevice: p.HostDevice})
+		}
+	}
+}

@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/reasons/builtin"
 )
 
 // Verdicts of a HostCheck.
@@ -28,9 +29,6 @@ const (
 	acceptHint = "if the hardware was changed on purpose, run on the node: nodeagent inventory accept"
 )
 
-// shortageReasons are the degraded results for missing devices. Older agents report no shortages besides them.
-var shortageReasons = []string{"GPUCountLow", "NVSwitchCountLow", "InfiniBandPortsFewer"}
-
 // derivedConditions repeat the results of the checks of other conditions.
 var derivedConditions = []string{fettlev1alpha1.ConditionHealthy, fettlev1alpha1.ConditionGPUHardwareHealthy, fettlev1alpha1.ConditionNoServiceNeeded}
 
@@ -39,10 +37,11 @@ func hostHealth(node *corev1.Node, host *fettlev1alpha1.Host) *fettlev1alpha1.Ho
 	if host == nil || host.Status.Health == nil {
 		return nil
 	}
-	h := &fettlev1alpha1.HostBefore{Shortages: slices.Clone(host.Status.Health.Shortages)}
+	h := &fettlev1alpha1.HostBefore{Shortages: slices.Clone(host.Status.Health.Shortages), OfferedGPUs: OffersGPUs(node, host)}
 	for _, c := range host.Status.Health.Checks {
 		h.Failing = append(h.Failing, withCondition(node, fettlev1alpha1.FailingCheck{
 			Check: c.Check[:min(len(c.Check), maxCheckLength)], Status: c.Status, Reason: c.Reason[:min(len(c.Reason), maxReasonLength)], Condition: c.Condition,
+			Class: c.Class,
 		}))
 	}
 	return h
@@ -117,7 +116,7 @@ func (v *VerifyInput) Regressions() []string {
 			if c.Status != was.Status && gatesCheck(gate, c.Condition) {
 				checks = append(checks, describeCheck(c))
 			}
-		case !counted && slices.Contains(shortageReasons, c.Reason):
+		case !counted && builtin.Reason(c.Reason).Shortage: // older agents report no shortages
 			if c.Reason != was.Reason && gatesDevices(gate, c.Condition) {
 				devices = append(devices, describeCheck(c))
 			}
@@ -144,13 +143,11 @@ func (v *VerifyInput) Unfit() string {
 	}
 	const service = fettlev1alpha1.ConditionNoServiceNeeded
 	condition, _ := conditionOf(v.Node, service)
-	needsService := condition.Status == corev1.ConditionFalse && !slices.Contains(gate.Ignore, service)
-	if needsService {
+	if condition.Status == corev1.ConditionFalse && !slices.Contains(gate.Ignore, service) { // a check without a result can keep its fault
 		checks = append(checks, service+" is False")
 	}
 	for _, c := range failing {
-		isFatal := c.Status == CheckFatal && gatesCheck(gate, c.Condition)
-		if isFatal || needsService && c.Status == CheckDegraded {
+		if StopsJobs(gate, c.HostCheck()) {
 			checks = append(checks, describeCheck(c))
 		}
 	}
@@ -225,9 +222,14 @@ func (v *VerifyInput) FatalIn(condition string) string {
 	return ""
 }
 
-// IsGatedFatal reports whether a check is fatal and the gate, which may be nil, covers it.
-func IsGatedFatal(gate *fettlev1alpha1.HealthGate, c *fettlev1alpha1.HostCheck) bool {
-	return c.Status == CheckFatal && gatesCheck(orDefault(gate), c.Condition)
+// StopsJobs reports whether a node with this check should take no new job, unless the gate, which may be nil, leaves out its fault.
+func StopsJobs(gate *fettlev1alpha1.HealthGate, c fettlev1alpha1.HostCheck) bool {
+	gate = orDefault(gate)
+	covered := gatesCheck(gate, c.Condition)
+	if c.Status != CheckFatal { // its own condition stays True
+		covered = !slices.Contains(gate.Ignore, fettlev1alpha1.ConditionNoServiceNeeded)
+	}
+	return covered && builtin.StopsJobs(c)
 }
 
 // KnownFaults returns Admission.KnownFaults for a node that returns to service now. A check that does not pass yet is known with
@@ -240,9 +242,12 @@ func KnownFaults(a *fettlev1alpha1.Admission, node *corev1.Node, host *fettlev1a
 		}
 	}
 	for _, c := range cmp.Or(HostBefore(a), healthy).Failing {
-		if c.Status == CheckFatal {
+		if builtin.StopsJobs(c.HostCheck()) {
 			known = append(known, fettlev1alpha1.KnownFault{Check: c.Check, Reason: c.Reason})
 		}
+	}
+	if HasWithdrawnGPUs(node) && !OffersGPUs(node, host) {
+		known = append(known, fettlev1alpha1.KnownFault{Reason: NoGPUsOffered})
 	}
 	return known
 }

@@ -88,7 +88,7 @@ func (v *VerifyInput) settle() nextAction {
 	if soaked > 0 {
 		m.requeueAfter = min(m.requeueAfter, soaked)
 	}
-	if len(v.Regressions()) > 0 {
+	if len(v.Regressions()) > 0 || v.LostGPUOffer() {
 		m.requeueAfter = failedHostPoll
 		if left > 0 {
 			m.requeueAfter = min(left, hostPoll)
@@ -178,6 +178,9 @@ func (v *VerifyInput) healthProblems() (why string, since time.Time) {
 		}
 	}
 	all = append(all, v.Regressions()...)
+	if v.LostGPUOffer() {
+		all = append(all, "the node offers pods no GPUs, but did before; check the pod of its device plugin or DRA driver")
+	}
 	if len(pending) > 0 {
 		all = append(all, "waiting for new check results for "+strings.Join(pending, ", "))
 	}

@@ -76,7 +76,7 @@ func (f Fleet) lateFaultAfter(m *fettlev1alpha1.Maintenance, nodes *harm.Fleet) 
 	late, found := decode[harm.Record](m, fettlev1alpha1.LateFaultAnnotation)
 	if !found && nodes.Watches(returned) {
 		if node := nodes.Nodes()[name]; node != nil && node.UID == m.Status.NodeUID {
-			late, found = nodes.FindLate(node, returned, cmp.Or(m.Status.Admission, &fettlev1alpha1.Admission{}).KnownFaults)
+			late, found = nodes.FindLate(node, m.Status.StartTime.Time, returned, cmp.Or(m.Status.Admission, &fettlev1alpha1.Admission{}).KnownFaults)
 			found = found && late.Since.After(m.Status.StartTime.Time) // times have whole seconds
 		}
 	}
@@ -147,7 +147,7 @@ func (f Fleet) findHalt(all []*fettlev1alpha1.Maintenance, resumed time.Time, wi
 	var work []harm.Work
 	for _, m := range all {
 		if maintenance.Acted(m) && m.Status.StartTime != nil && !m.Status.StartTime.Time.Before(resumed) {
-			work = append(work, harm.Work{Node: m.Spec.NodeName, Started: m.Status.StartTime.Time, Harm: f.harmOf(m)})
+			work = append(work, harm.Work{Node: m.Spec.NodeName, NodeID: string(m.Status.NodeUID), Started: m.Status.StartTime.Time, Harm: f.harmOf(m)})
 		}
 	}
 	return harm.Find(work, window)

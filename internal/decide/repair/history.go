@@ -10,6 +10,7 @@ import (
 	humanize "k8s.io/apimachinery/pkg/util/duration"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/parts"
 	"github.com/fettle-dev/fettle/internal/text"
@@ -18,6 +19,8 @@ import (
 const (
 	// retryDelay is the time before a repair that could not start is requested again.
 	retryDelay = time.Hour
+	// releaseDelay is the time that an agent has to end a remembered fault after a forced release.
+	releaseDelay = time.Minute
 	// postponement is the time before a cancelled Planned repair is requested again. Its fault may never end by itself, and
 	// the node would miss all later updates.
 	postponement = 24 * time.Hour
@@ -52,6 +55,10 @@ func (e *evaluation) newRepair(n *Node, rule *fettlev1alpha1.RepairRule, fault *
 		}
 	}
 	if last != nil && e.suppresses(last, fault, probation) || isPlanned(rule) && n.Agent != nil && !n.RunsSteps() {
+		return nil, false
+	}
+	wasReleased := last != nil && maintenance.ReleaseReasonOf(last) == fettlev1alpha1.ReleasedByUser
+	if wasReleased && len(hoststatus.Releasable(n.Host)) > 0 && e.defers(n.Node.Name, last.Status.ReleaseTime.Add(releaseDelay)) {
 		return nil, false
 	}
 	first, reason := 0, maintenance.Describe(&fault.Trigger)

@@ -31,7 +31,7 @@ func Review(spec *fettlev1alpha1.RepairPolicySpec, nodes []Node) (all []Finding)
 	for i := range spec.Rules {
 		rule := &spec.Rules[i]
 		for j := range rule.When {
-			r := reviewer{vocabulary: builtin(), nodes: nodes, entry: &rule.When[j], report: func(reason, format string, args ...any) {
+			r := reviewer{vocabulary: builtinNames(), nodes: nodes, entry: &rule.When[j], report: func(reason, format string, args ...any) {
 				all = append(all, Finding{Rule: i, Entry: j, Reason: reason, Message: "rule " + rule.Name + ": " + fmt.Sprintf(format, args...)})
 			}}
 			if r.entry.Condition != "" {
@@ -112,17 +112,17 @@ func (r reviewer) otherKey(name string) string {
 
 func (r reviewer) reviewCheck(name string) {
 	kind := r.kinds[name]
-	if kind.isBuiltIn() {
+	if isBuiltIn(kind) {
 		needsFatal := len(r.entry.Reasons) == 0 && r.entry.Status == ""
-		if needsFatal && len(reasonNames(kind.reasons, reasons.Fatal)) == 0 && !r.matchesNow(nil) {
-			r.report(NeverMatches, "the check %s is never fatal; add reasons: [%s]", name, strings.Join(reasonNames(kind.reasons, reasons.Degraded), ", "))
+		if needsFatal && len(reasonNames(kind.Reasons, reasons.Fatal)) == 0 && !r.matchesNow(nil) {
+			r.report(NeverMatches, "the check %s is never fatal; add reasons: [%s]", name, strings.Join(reasonNames(kind.Reasons, reasons.Degraded), ", "))
 		}
 		return
 	}
 	switch guess := cmp.Or(r.otherKey(name), r.guessCheck(name)); {
-	case kind.origin == templateName:
+	case kind.Template && !kind.Replaceable:
 		r.report(NeverMatches, "%s is a kind of check; use the name that your check has in the agent's configuration", name)
-	case kind.origin == freeName, r.isReported(name):
+	case kind.Template, r.isReported(name):
 	case guess != "":
 		r.report(UnknownName, "%q is not a built-in check; did you mean %s?", name, guess)
 	case len(validation.IsDNS1123Label(name)) > 0:
@@ -138,7 +138,7 @@ func (r reviewer) guessCheck(name string) string {
 	for _, reason := range r.entry.Reasons {
 		inTemplate := false
 		for _, kind := range r.kinds {
-			inTemplate = inTemplate || !kind.isBuiltIn() && kind.reasons.Has(reason)
+			inTemplate = inTemplate || !isBuiltIn(kind) && kind.Reasons.Has(reason)
 		}
 		if !inTemplate {
 			guess = cmp.Or(guess, strings.Join(r.checksWith(reason), " or "))
@@ -151,8 +151,8 @@ func (r reviewer) reviewReason(name string) {
 	check := r.entry.Check
 	kind := r.kinds[check]
 	possible := r.reasons
-	if kind.isBuiltIn() {
-		possible = slices.Concat(kind.reasons, r.common)
+	if isBuiltIn(kind) {
+		possible = slices.Concat(kind.Reasons, r.common)
 	} else if check != "" && reasons.IsValidName(name) { // a user's check can report any reason
 		return
 	}
@@ -168,9 +168,9 @@ func (r reviewer) reviewReason(name string) {
 		r.report(NeverMatches, "the check %s never reports %s; did you mean check: %s?", check, name, strings.Join(r.checksWith(name), " or "))
 	case guess != "":
 		r.report(UnknownName, "%q is not a built-in reason; did you mean %s?", name, guess)
-	case kind.origin == fixedName:
-		r.report(NeverMatches, "the check %s never reports %q; its faults are %s", check, name, strings.Join(reasonNames(kind.reasons, reasons.Fatal, reasons.Degraded), ", "))
-	case kind.origin == replaceableName:
+	case isBuiltIn(kind) && !kind.Replaceable:
+		r.report(NeverMatches, "the check %s never reports %q; its faults are %s", check, name, strings.Join(reasonNames(kind.Reasons, reasons.Fatal, reasons.Degraded), ", "))
+	case isBuiltIn(kind):
 		r.report("", "%q is assumed to be your own check, because the built-in one never reports %q", check, name)
 	case r.otherKey(name) != "":
 		r.report(UnknownName, "%q is not a built-in reason; did you mean %s?", name, r.otherKey(name))

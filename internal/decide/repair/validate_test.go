@@ -1,9 +1,7 @@
 package repair
 
 import (
-	"cmp"
 	"flag"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -11,42 +9,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
-	"github.com/fettle-dev/fettle/internal/agent/catalogue"
-	"github.com/fettle-dev/fettle/internal/probes"
-	"github.com/fettle-dev/fettle/internal/reasons"
 )
 
-var update = flag.Bool("update", false, "regenerate the list of built-in names")
-
-func TestBuiltinPageIsUpToDate(t *testing.T) {
-	line := func(name string, of origin, condition string, table reasons.Table) string {
-		fields := []string{name, string(of), cmp.Or(condition, fettlev1alpha1.ConditionHealthy)}
-		for _, r := range table {
-			fields = append(fields, r.Name+"="+string(r.Severity))
-		}
-		return strings.Join(fields, " ") + "\n"
-	}
-	want := line("*", commonReasons, "", probes.Common)
-	for _, kind := range catalogue.Kinds() {
-		of := fixedName
-		switch {
-		case kind.Template && kind.Replaceable:
-			of = freeName
-		case kind.Template:
-			of = templateName
-		case kind.Replaceable:
-			of = replaceableName
-		}
-		want += line(kind.Name, of, kind.Condition, kind.Reasons)
-	}
-	if *update {
-		if err := os.WriteFile("builtin.txt", []byte(want), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	} else if builtinText != want {
-		t.Error("builtin.txt is out of date; run make generate")
-	}
-}
+var update = flag.Bool("update", false, "regenerate the reference page")
 
 func TestValidateNamesTheFields(t *testing.T) {
 	spec := &fettlev1alpha1.RepairPolicySpec{

@@ -170,7 +170,7 @@ func (h *Harm) addNew(c *Cluster, f *harm.Fleet, w *NodeWright, rows []Row, lost
 			place := Place{Name: node.Name, Compartment: w.Layout.Compartments[compartments()[i]].Name}
 			h.add(place, harm.Record{Onset: harm.Onset{Fault: harm.Fault{Reason: planner.HealthNotRestored}, Since: c.Now.Truncate(time.Second)}})
 		case s.State == planner.Complete && f.Watches(s.Returned):
-			if late, found := f.FindLate(node, s.Returned, s.KnownFaults); found {
+			if late, found := f.FindLate(node, s.Picked, s.Returned, s.KnownFaults); found {
 				h.add(placeOf(node.Name, s), late)
 			}
 		}
@@ -237,6 +237,9 @@ func (h *Harm) sequence(w *NodeWright, members map[string]Row) []harm.Work {
 	all := make([]harm.Work, 0, len(members)+len(h.Left))
 	for _, n := range h.Nodes {
 		work := harm.Work{Node: n.Name, Started: n.Picked}
+		if n.Reason != deletedReason { // its successor can have its name
+			work.NodeID = n.Name
+		}
 		overridden := slices.ContainsFunc(w.Layout.Compartments, func(c planner.Compartment) bool {
 			return c.Name == n.Compartment && c.Strategy != nil && c.Strategy.FailureThreshold > 0
 		})
@@ -247,7 +250,7 @@ func (h *Harm) sequence(w *NodeWright, members map[string]Row) []harm.Work {
 	}
 	for name, row := range members {
 		if picked := row.Summary.Picked; !picked.IsZero() && !h.has(name, picked) {
-			all = append(all, harm.Work{Node: name, Started: picked})
+			all = append(all, harm.Work{Node: name, NodeID: name, Started: picked})
 		}
 	}
 	for _, picked := range h.Left {

@@ -11,6 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/repair"
 )
@@ -113,9 +114,22 @@ func isVerifying(m *fettlev1alpha1.Maintenance) bool {
 	return !IsForced(m) && (maintenance.ReleasePending(m) || maintenance.Rechecking(m) != nil)
 }
 
+// healthAfterRelease is healthOf without the checks whose faults a release ends.
+func (o *Objects) healthAfterRelease(node string) maintenance.Health {
+	health := o.healthOf(node)
+	health.Checks = slices.DeleteFunc(slices.Clone(health.Checks), func(c fettlev1alpha1.HostCheck) bool {
+		open := hoststatus.Faults(health.Host, func(f fettlev1alpha1.HostFault) bool { return f.IsOpen() && f.Check == c.Check && f.Reason == c.Reason })
+		return len(open) > 0 && !slices.ContainsFunc(open, isStillFound)
+	})
+	return health
+}
+
+// isStillFound reports whether a release leaves an open fault as it is.
+func isStillFound(f fettlev1alpha1.HostFault) bool { return f.ReleaseID == "" }
+
 // RemainingFaults describes what a node still reports that keeps pods off it, or for which it is quarantined.
 func (o *Objects) RemainingFaults(node string) (faults []string) {
-	health := o.healthOf(node)
+	health := o.healthAfterRelease(node)
 	if health.Node == nil {
 		return nil
 	}
@@ -146,7 +160,7 @@ func (o *Objects) RemainingFaults(node string) (faults []string) {
 
 // NextRepair describes the urgent repair that follows if a node returns as it is, and how to prevent it. It returns "" if none does.
 func (o *Objects) NextRepair(node string, hints Hints) string {
-	health := o.healthOf(node)
+	health := o.healthAfterRelease(node)
 	if health.Node == nil {
 		return ""
 	}

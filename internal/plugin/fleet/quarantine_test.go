@@ -124,11 +124,10 @@ func TestWhyAQuarantineLasts(t *testing.T) {
 
 func TestNoAdviceRepeatsAFailedReboot(t *testing.T) {
 	o := cluster(t, inQuarantine(agentAsUnit)...)
-	for line := range strings.Lines(checkAdvice) {
-		fields := strings.Split(line, "\t")
+	for kind, reason := range everyReason {
 		check := &o.Hosts[0].Status.Health.Checks[0]
-		check.Check = fields[0]
-		check.Reason = fields[1]
+		check.Check = kind
+		check.Reason = reason
 		x, _ := o.WhyNode("a", hints)
 		inOrder(t, fmt.Sprint(x.Actions), "ticket a", "!reboot ", "!reboot}", "!power-cycle", "!--gpu-reset")
 	}
@@ -159,7 +158,9 @@ func TestRemainingFaults(t *testing.T) {
 	for change, want := range map[string]string{
 		`{}`:   "gpu reports GPULost",
 		silent: "its agent does not report",
-		`hosts: [{status: {health: {checks: [{status: degraded}]}}}]`:                                   "gpu reports GPULost",
+		`hosts: [{status: {health: {checks: [{status: degraded}]}}}]`:                                   "",
+		`hosts: [{status: {health: {checks: [{status: degraded, reason: FanFailed}]}}}]`:                "gpu reports FanFailed",
+		`hosts: [{status: {faults: [{check: gpu, reason: GPULost, remembered: true, releaseID: x}]}}]`:  "",
 		`hosts: [{status: {health: {checks: [{reason: Other}]}}}]`:                                      "gpu reports Other",
 		`hosts: [{status: {health: {checks: [{status: degraded, reason: Minor}]}}}]`:                    "",
 		`hosts: [{status: {health: {checks: [], shortages: [{kind: GPUs, present: 7, expected: 8}]}}}]`: "it has 7 of 8 GPUs",

@@ -7,12 +7,15 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/parts"
 	"github.com/fettle-dev/fettle/internal/decide/repair"
 	"github.com/fettle-dev/fettle/internal/decide/view"
+	"github.com/fettle-dev/fettle/internal/reasons/builtin"
 )
 
 // TicketParts are the parts that Ticket and Tickets use.
@@ -65,7 +68,7 @@ type Incident struct {
 	Checks      []fettlev1alpha1.HostCheck `json:"checks,omitempty"`
 	Parts       []fettlev1alpha1.Part      `json:"parts,omitempty"`
 	OtherChecks []fettlev1alpha1.HostCheck `json:"otherChecks,omitempty"`
-	// Fix is the advice for the first check. Earlier faults have none.
+	// Fix is the advice for the worst check. Earlier faults have none.
 	Fix string `json:"fix,omitempty"`
 	// Truncated is true if the evidence leaves out items to meet its size limit.
 	Truncated bool `json:"truncated,omitempty"`
@@ -102,8 +105,13 @@ func (o *Objects) Tickets(hints Hints) TicketList {
 			all.Tickets = append(all.Tickets, o.Ticket(node, "", hints))
 		}
 	}
+	faulty := map[types.UID]bool{}
+	for i := range o.Hosts {
+		host := &o.Hosts[i]
+		faulty[host.Spec.NodeUID] = slices.ContainsFunc(hoststatus.Checks(host), func(c fettlev1alpha1.HostCheck) bool { return builtin.ClassOf(c).OfHardware() })
+	}
 	for i := range o.Nodes {
-		if node := &o.Nodes[i]; !quarantined[node.Name] && hasHardwareFault(node) {
+		if node := &o.Nodes[i]; !quarantined[node.Name] && (faulty[node.UID] || hasHardwareFault(node)) {
 			all.NotQuarantined = append(all.NotQuarantined, node.Name)
 		}
 	}
@@ -114,6 +122,7 @@ func (o *Objects) Tickets(hints Hints) TicketList {
 	return all
 }
 
+// hasHardwareFault also finds the fault of a check that has no result now.
 func hasHardwareFault(node *corev1.Node) bool {
 	return slices.ContainsFunc(node.Status.Conditions, func(c corev1.NodeCondition) bool {
 		ofHardware := c.Type == fettlev1alpha1.ConditionNoServiceNeeded || c.Type == fettlev1alpha1.ConditionGPUHardwareHealthy
@@ -166,7 +175,7 @@ func (o *Objects) Ticket(node, only string, hints Hints) Ticket {
 	}
 	for i, fault := range t.Faults {
 		if len(fault.Checks) > 0 {
-			t.Faults[i].Fix = fixFor(&fault.Checks[0], history)
+			t.Faults[i].Fix = fixFor(&fatalFirst(fault.Checks)[0], history)
 		}
 	}
 	return t

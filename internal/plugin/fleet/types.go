@@ -33,7 +33,7 @@ const (
 	Held Verdict = "Held"
 	// Unknown means that a check has no result, or that no agent has reported yet.
 	Unknown Verdict = "Unknown"
-	// Degraded means that a check found a problem that does not affect pods.
+	// Degraded means that a check found a fault that is not fatal. Its class shows whether the node should take new jobs.
 	Degraded Verdict = "Degraded"
 	// InMaintenance means that a Maintenance repairs, reboots or holds the node.
 	InMaintenance Verdict = "Maintenance"

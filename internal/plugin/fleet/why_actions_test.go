@@ -3,10 +3,11 @@ package fleet
 import (
 	"fmt"
 	"regexp"
-	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/fettle-dev/fettle/internal/reasons/builtin"
 )
 
 // ParseCommand parses a command with the real command trees. It is set only on Linux, where the agent builds.
@@ -46,12 +47,11 @@ func checkedCommands(t *testing.T, x *Explanation) (commands []string) {
 }
 
 func TestAdviceForEveryReasonWorksInACluster(t *testing.T) {
-	for line := range strings.Lines(checkAdvice) {
-		fields := strings.Split(line, "\t")
+	for kind, reason := range everyReason {
 		for _, agent := range []string{agentInPod, agentAsUnit} {
-			x, _ := cluster(t, agent, failingCheck(fields[0], fields[1])).WhyNode("a", hints)
+			x, _ := cluster(t, agent, failingCheck(kind, reason)).WhyNode("a", hints)
 			if len(checkedCommands(t, &x)) == 0 {
-				t.Errorf("no command for %s", fields[1])
+				t.Errorf("no command for %s", reason)
 			}
 		}
 	}
@@ -99,6 +99,17 @@ func TestWithoutCommandsKeepsTheFacts(t *testing.T) {
 	} {
 		if got := withoutCommands(message); got != want {
 			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+// everyReason yields each kind of check with each of its reasons.
+func everyReason(yield func(kind, reason string) bool) {
+	for _, kind := range builtin.Kinds() {
+		for _, r := range kind.Reasons {
+			if !yield(kind.Name, r.Name) {
+				return
+			}
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/reasons/builtin"
 )
 
 // Messages and advice name commands that do not work in the user's shell as they are: those of the agent run on the host, and
@@ -16,7 +17,7 @@ import (
 const joinedCommands = `inventory accept|clear-flapping|config validate|config print|preflight|recover|status(?: -o wide)?`
 
 var (
-	embeddedCommand = regexp.MustCompile(`kubectl (fettle|get) |nodeagent (` + joinedCommands + `|logs|plan|retry|rerun)\b`)
+	embeddedCommand = regexp.MustCompile(`kubectl (fettle|get) |nodeagent (` + joinedCommands + `|clear-faults|logs|plan|retry|rerun)\b`)
 	joinedCommand   = regexp.MustCompile(`nodeagent (` + joinedCommands + `)\b`)
 	trailingRun     = regexp.MustCompile(`run:? this command$`)
 	hostTool        = regexp.MustCompile(`\b(systemctl|journalctl|lspci|ibstat|nvidia-smi|dmesg)\b`)
@@ -54,7 +55,7 @@ func (e *nodeExplainer) adviseOnCheck(c *fettlev1alpha1.HostCheck) {
 		return
 	}
 	e.offerAgentStatus()
-	for clause := range strings.SplitSeq(adviceForCheck(c.Check, c.Reason), "; ") {
+	for clause := range strings.SplitSeq(builtin.Action(c.Check, c.Reason), "; ") {
 		if match := joinedCommand.FindStringSubmatch(clause); match != nil {
 			args := strings.Fields(match[1])
 			if c.Reason == fettlev1alpha1.ReasonFlapping {
@@ -75,7 +76,7 @@ func (e *nodeExplainer) adviseOnCheck(c *fettlev1alpha1.HostCheck) {
 // fixFor returns the advice for a check, without Fettle's commands and without the steps in the node's history.
 func fixFor(c *fettlev1alpha1.HostCheck, history []*fettlev1alpha1.Maintenance) string {
 	var prose []string
-	for clause := range strings.SplitSeq(adviceForCheck(c.Check, c.Reason), "; ") {
+	for clause := range strings.SplitSeq(builtin.Action(c.Check, c.Reason), "; ") {
 		useful := slices.DeleteFunc(strings.Split(clause, ". "), func(advice string) bool { return repeatsStep(advice, history) })
 		if len(useful) > 0 && !embeddedCommand.MatchString(clause) {
 			prose = append(prose, strings.Join(useful, ". "))

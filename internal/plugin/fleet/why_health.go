@@ -9,7 +9,10 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/breaker"
+	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
 	"github.com/fettle-dev/fettle/internal/decide/parts"
+	"github.com/fettle-dev/fettle/internal/reasons"
+	"github.com/fettle-dev/fettle/internal/reasons/builtin"
 	"github.com/fettle-dev/fettle/internal/text"
 )
 
@@ -130,12 +133,35 @@ func (e *nodeExplainer) explainChecks() {
 		return
 	}
 	for _, c := range fatalFirst(e.host.Status.Health.Checks) {
-		e.link("check", c.Check, c.Reason, "%s%s%s%s", c.Status, e.since(c.Since.Time), detail(c.Message), e.describeSubjects(&c))
+		e.link("check", c.Check, c.Reason, "%s%s%s%s", describeWeight(c), e.since(c.Since.Time), detail(c.Message), e.describeSubjects(&c))
 		e.adviseOnCheck(&c)
 	}
 	if len(e.host.Status.Health.Checks) == 0 {
 		e.offerAgentStatus()
 	}
+	e.offerFaultRelease()
+}
+
+// describeWeight returns the verdict of a check, with its class where the verdict alone would mislead.
+func describeWeight(c fettlev1alpha1.HostCheck) string {
+	if builtin.ClassOf(c) == reasons.NeedsService {
+		return c.Status + " (needs service)"
+	}
+	return c.Status
+}
+
+// offerFaultRelease offers the commands that end the faults which the agent remembers. A quarantine offers its own release.
+func (e *nodeExplainer) offerFaultRelease() {
+	remembered := hoststatus.Faults(e.host, func(f fettlev1alpha1.HostFault) bool { return f.Remembered })
+	if len(remembered) == 0 || len(quarantinesOf(e.node, e.history)) > 0 {
+		return
+	}
+	when := "After the repair"
+	if slices.ContainsFunc(remembered, isStillFound) {
+		when += " and a reboot"
+	}
+	e.offer(rankResume, when+", end the remembered fault "+remembered[0].Reason, e.hints.Plugin("release", e.node.Name))
+	e.offerOnHost(rankResume, "Or end it on the host", "clear-faults")
 }
 
 func fatalFirst(checks []fettlev1alpha1.HostCheck) []fettlev1alpha1.HostCheck {

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/client-go/util/retry"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -20,6 +21,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/operate"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
+	"github.com/fettle-dev/fettle/internal/text"
 )
 
 // changeVerb is a command that changes the spec of existing Maintenances.
@@ -27,13 +29,15 @@ type changeVerb struct {
 	// done is the participle of the verb, such as "released".
 	verb, done           string
 	short, long, example string
-	// object is what the command applies to, such as "hold or quarantine".
+	// object is what the command applies to, such as "waiting repair".
 	object string
 	// pick returns those Maintenances of one node that the command applies to.
 	pick func(history []*fettlev1alpha1.Maintenance) []*fettlev1alpha1.Maintenance
 	edit func(*fettlev1alpha1.Maintenance) edit
 	// review returns what the user must know about the nodes before confirming. It may be nil.
 	review func(ctx context.Context, s *session.Session, nodes []string, force bool) []string
+	// endsFaults is true if the command also applies to remembered faults.
+	endsFaults bool
 	// forceFlag is the name of the flag that skips the verification, if there is one.
 	forceFlag string
 	goal      goal
@@ -41,16 +45,19 @@ type changeVerb struct {
 
 var (
 	release = changeVerb{
-		verb: "release", done: "released", short: "End the hold or the quarantine of nodes",
+		verb: "release", done: "released", short: "End the hold, the quarantine or the remembered faults of nodes",
 		long: `End the hold or the quarantine of nodes. A node is uncordoned when it has passed its verification.
 
 After a hold, it must be as healthy as before. After a quarantine, its checks run again: the fault must be gone, none
 may be fatal or need service, and no device may be missing. The rule's verify.package must succeed too. A node that
-fails stays in quarantine with the reason; fix it and repeat the command. --wait also reports the parts that changed.`,
+fails stays in quarantine with the reason; fix it and repeat the command. --wait also reports the parts that changed.
+
+With or without a quarantine, it also ends the faults that the agent remembers across reboots, such as XidFatal. One
+that its check still finds stays open, so reboot the node first. Without a quarantine, the command then exits with 2.`,
 		example: `  kubectl fettle release gpu-17 --reason="DIMM replaced" --wait
   kubectl fettle release -l example.com/rack=r12
   kubectl fettle release gpu-17 --force --reason="the check is wrong"`,
-		object: "hold or quarantine", pick: releasable, goal: returned,
+		object: "hold, quarantine or remembered fault", endsFaults: true, pick: releasable, goal: returned,
 		edit: releaseEdit, review: reviewRelease, forceFlag: "force",
 	}
 	cancel = changeVerb{
@@ -127,29 +134,39 @@ func (ch *change) run(ctx context.Context, s *session.Session) error {
 	if err != nil {
 		return err
 	}
-	picked, others, err := ch.find(ctx, c)
+	nodes, err := ch.nodes(ctx, c)
+	if err != nil {
+		return err
+	}
+	picked, others, err := ch.find(ctx, c, nodes)
+	if err != nil {
+		return err
+	}
+	faults, err := ch.findFaults(ctx, c, nodes, picked)
 	if err != nil {
 		return err
 	}
 	t := newTracker(s, c, ch.goal, &ch.options)
-	if len(ch.patterns)+len(ch.names) > 0 && len(others) > 0 {
+	if len(ch.patterns)+len(ch.names) > 0 && len(others) > 0 && len(faults.hosts) == 0 {
 		m := fleet.SummarizeMaintenance(others[0])
 		s.Warnf("%s leaves Maintenance %s as it is, which is %s; see: %s", ch.verb, m.Name, m.State(), s.Hints().Plugin("why", m.Node))
 	}
-	if len(picked) == 0 {
+	if len(picked)+len(faults.hosts) == 0 {
 		ch.warnOfMissing(ctx, s, c)
-		fmt.Fprintf(s.ErrOut, "There is no %s to %s.\n", ch.object, ch.verb)
-		return t.finish(nil)
+		if len(faults.remaining) == 0 {
+			fmt.Fprintf(s.ErrOut, "There is no %s to %s.\n", ch.object, ch.verb)
+		}
+		return t.finish(faults.failure())
 	}
-	what := fmt.Sprintf("%s %s of %s", ch.verb, describe(picked), operate.DescribeNodes(nodesOf(picked)))
-	if ch.force {
-		what += ", without verification"
-	}
+	what := text.Join(", and ", ch.describeEdit(picked), faults.describe())
 	var despite []string
 	if ch.review != nil {
-		despite = ch.review(ctx, s, nodesOf(picked), ch.force)
+		despite = ch.review(ctx, s, sets.List(sets.New(nodesOf(picked)...).Insert(faults.nodes()...)), ch.force)
 	}
 	if err := confirm(s, what, despite); err != nil {
+		return err
+	}
+	if err := faults.apply(ctx, t); err != nil {
 		return err
 	}
 	for _, m := range picked {
@@ -157,7 +174,22 @@ func (ch *change) run(ctx context.Context, s *session.Session) error {
 			return t.finish(fmt.Errorf("%s Maintenance %s: %w", ch.verb, m.Name, err))
 		}
 	}
-	return t.await(ctx, what, nil)
+	if err := faults.await(ctx, t); err != nil {
+		return t.finish(err)
+	}
+	return cmp.Or(t.await(ctx, what, nil), faults.failure())
+}
+
+// describeEdit completes the sentence "This will", or returns "" for no Maintenances.
+func (ch *change) describeEdit(picked []*fettlev1alpha1.Maintenance) string {
+	if len(picked) == 0 {
+		return ""
+	}
+	what := fmt.Sprintf("%s %s of %s", ch.verb, describe(picked), operate.DescribeNodes(nodesOf(picked)))
+	if ch.force {
+		what += ", without verification"
+	}
+	return what
 }
 
 // apply edits a Maintenance. The edit depends on its state, which can change while the user reads the question, so the write is
@@ -217,11 +249,7 @@ func describe(all []*fettlev1alpha1.Maintenance) string {
 }
 
 // find returns the selected Maintenances that the command applies to, and the other open ones.
-func (ch *change) find(ctx context.Context, c client.Client) (picked, others []*fettlev1alpha1.Maintenance, _ error) {
-	nodes, err := ch.nodes(ctx, c)
-	if err != nil {
-		return nil, nil, err
-	}
+func (ch *change) find(ctx context.Context, c client.Client, nodes []string) (picked, others []*fettlev1alpha1.Maintenance, _ error) {
 	scope := nodes
 	if len(ch.names) > 0 {
 		scope = nil

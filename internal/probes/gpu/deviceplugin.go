@@ -36,9 +36,9 @@ const (
 
 // pluginReasons are part of the public API.
 var pluginReasons = reasons.Table{
-	{Name: DevicePluginMissing, Severity: reasons.Degraded, Description: "the node runs a kubelet but no GPU device plugin, so pods cannot get GPUs", Action: "check that the NVIDIA device plugin pod runs on this node, and read its log"},
-	{Name: DevicePluginDown, Severity: reasons.Degraded, Description: "nothing is listening on the GPU device plugin's socket", Action: "find out why the NVIDIA device plugin pod exited, and delete the pod if it does not restart"},
-	{Name: GPUsNotAllocatable, Severity: reasons.Degraded, Description: "the kubelet has fewer allocatable GPUs than NVML lists", Action: "find the unhealthy GPU in the NVIDIA device plugin's log; the plugin never rechecks a GPU, so restart its pod after the GPU recovers"},
+	{Name: DevicePluginMissing, Severity: reasons.Degraded, WithholdsGPUs: true, Description: "the node runs a kubelet but no GPU device plugin, so pods cannot get GPUs", Action: "check that the NVIDIA device plugin pod runs on this node, and read its log"},
+	{Name: DevicePluginDown, Severity: reasons.Degraded, WithholdsGPUs: true, Description: "nothing is listening on the GPU device plugin's socket", Action: "find out why the NVIDIA device plugin pod exited, and delete the pod if it does not restart"},
+	{Name: GPUsNotAllocatable, Severity: reasons.Degraded, WithholdsGPUs: true, Description: "the kubelet has fewer allocatable GPUs than NVML lists", Action: "find the unhealthy GPU in the NVIDIA device plugin's log; the plugin never rechecks a GPU, so restart its pod after the GPU recovers"},
 	{Name: DevicePluginNotAsked, External: true, Severity: reasons.Degraded, Description: "the device plugin's socket or the kubelet could not be queried", Action: "see the message and the kubelet check; the agent needs root access to the host's /var/lib/kubelet"},
 	gpuNotSampled, pciUnreadable,
 }
@@ -153,10 +153,8 @@ func (p devicePluginProbe) findSockets() ([]string, *health.Result) {
 func (p devicePluginProbe) deadSockets(ctx context.Context, sockets []string) ([]string, error) {
 	var down []string
 	for _, socket := range sockets {
-		conn, err := (&net.Dialer{}).DialContext(ctx, "unix", p.socketPath(socket))
-		switch {
+		switch err := trySocket(ctx, p.host, socket); {
 		case err == nil:
-			conn.Close()
 		case errors.Is(err, syscall.ECONNREFUSED), errors.Is(err, fs.ErrNotExist):
 			down = append(down, socket)
 		default:
@@ -180,7 +178,7 @@ func unwrapErrno(err error) error {
 func (p devicePluginProbe) checkAllocatable(ctx context.Context, devices []protocol.Device) health.Result {
 	var response *podresourcesv1.AllocatableResourcesResponse
 	podResourcesSocket := hostlayout.KubeletPath(p.host, podResourcesFile)
-	dialErr, err := p.sockets.Call(p.socketPath(podResourcesSocket), func(conn grpc.ClientConnInterface) (err error) {
+	dialErr, err := p.sockets.Call(socketPath(p.host, podResourcesSocket), func(conn grpc.ClientConnInterface) (err error) {
 		response, err = podresourcesv1.NewPodResourcesListerClient(conn).GetAllocatableResources(ctx, &podresourcesv1.AllocatableResourcesRequest{})
 		return err
 	})
@@ -229,9 +227,18 @@ func evaluateAllocatable(have int, devices []protocol.Device) health.Result {
 
 // socketPath returns the path at which the agent reaches a socket of the host. On MicroK8s /var/lib/kubelet is an absolute link,
 // which the kernel would resolve inside the agent's container.
-func (p devicePluginProbe) socketPath(socket string) string {
-	if resolved, err := p.host.Resolve(socket); err == nil { // otherwise connecting reports the error
+func socketPath(host *hostfs.Root, socket string) string {
+	if resolved, err := host.Resolve(socket); err == nil { // otherwise connecting reports the error
 		socket = resolved
 	}
-	return p.host.Path(socket)
+	return host.Path(socket)
+}
+
+// trySocket connects to a socket of the host, and disconnects.
+func trySocket(ctx context.Context, host *hostfs.Root, socket string) error {
+	conn, err := (&net.Dialer{}).DialContext(ctx, "unix", socketPath(host, socket))
+	if err != nil {
+		return err
+	}
+	return conn.Close()
 }

@@ -23,8 +23,8 @@ const (
 // driverReasons are part of the public API.
 var driverReasons = reasons.Table{
 	driverNotLoaded,
-	{Name: GPUNotDriven, Severity: reasons.Fatal, Description: "the driver is loaded but does not manage a GPU that is on the PCI bus", Action: "search dmesg for NVRM and the PCI address in the message; the driver may be too old for the GPU, another driver such as nouveau may be bound to it, or the GPU may be broken"},
-	{Name: DeviceNodeMissing, Severity: reasons.Fatal, Class: reasons.NotHardware, Description: "one of the driver's device nodes is missing, so applications cannot use the GPU", Action: "create the device nodes by running nvidia-modprobe -c0 -u or nvidia-smi as root, and make sure that nvidia-persistenced is enabled"},
+	{Name: GPUNotDriven, Severity: reasons.Fatal, Driver: reasons.DriverStarting, Description: "the driver is loaded but does not manage a GPU that is on the PCI bus", Action: "search dmesg for NVRM and the PCI address in the message; the driver may be too old for the GPU, another driver such as nouveau may be bound to it, or the GPU may be broken"},
+	{Name: DeviceNodeMissing, Severity: reasons.Fatal, Class: reasons.NotHardware, Driver: reasons.DriverAbsent, Description: "one of the driver's device nodes is missing, so applications cannot use the GPU", Action: "create the device nodes by running nvidia-modprobe -c0 -u or nvidia-smi as root, and make sure that nvidia-persistenced is enabled"},
 	{Name: DriverModuleMissing, Severity: reasons.Degraded, Description: "a kernel module that the configuration requires is not loaded", Action: "load the module named in the message, and configure it to load at boot"},
 	{Name: DriverUnreadable, Severity: reasons.Unknown, Description: "the driver's state could not be read", Action: "see the message; the agent needs the host's /sys, /proc and /dev"},
 	pciUnreadable,

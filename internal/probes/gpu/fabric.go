@@ -15,6 +15,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/host/nvidia/protocol"
 	"github.com/fettle-dev/fettle/internal/host/systemd"
 	"github.com/fettle-dev/fettle/internal/probes"
+	"github.com/fettle-dev/fettle/internal/probes/baselines"
 	"github.com/fettle-dev/fettle/internal/probes/inventory"
 	"github.com/fettle-dev/fettle/internal/reasons"
 )
@@ -26,6 +27,7 @@ const (
 	FabricFailed             = "FabricFailed"
 	FabricMisconfigured      = "FabricMisconfigured"
 	FabricDegraded           = "FabricDegraded"
+	FabricManagerFailed      = "FabricManagerFailed"
 	IMEXDown                 = "IMEXDown"
 	FabricUnitsUnasked       = "FabricUnitsUnasked"
 	fabricManagerUnit        = "nvidia-fabricmanager.service"
@@ -33,16 +35,20 @@ const (
 	unitLoaded, unitNotFound = "loaded", "not-found"
 )
 
+// fabricGrace is the time in which the fabric manager starts, and in which a sound fabric finishes a recovery.
+const fabricGrace = 5 * time.Minute
+
 // fabricNotReady is shared with gpu-nvlink.
-var fabricNotReady = reasons.Reason{Name: FabricNotReady, Severity: reasons.Fatal, Class: reasons.NotHardware, Description: "a GPU has not finished registering with the NVLink fabric, or its links are not trained yet", Action: "check that the fabric manager is running on this host and, for a multi-node fabric, on the managing host"}
+var fabricNotReady = reasons.Reason{Name: FabricNotReady, Severity: reasons.Fatal, Class: reasons.Broken, Grace: fabricGrace, Driver: reasons.DriverAbsent, Description: "a GPU has not finished registering with the NVLink fabric, or its links are not trained yet", Action: "check that the fabric manager is running on this host and, for a multi-node fabric, on the managing host"}
 
 // fabricReasons are part of the public API. The per-GPU reasons are ordered by priority, worst first.
 var fabricReasons = reasons.Table{
-	{Name: FabricManagerDown, Severity: reasons.Fatal, Class: reasons.NotHardware, Description: "the host has NVSwitches but the fabric manager is not running, so multi-GPU workloads fail", Action: "check systemctl status and the journal of nvidia-fabricmanager, then start it; its version must match the driver's"},
-	{Name: FabricFailed, Severity: reasons.Fatal, Class: reasons.NotHardware, Description: "a GPU failed to register with the NVLink fabric", Action: "check the fabric manager's log and dmesg, then reset the GPUs or reboot"},
-	{Name: FabricMisconfigured, Severity: reasons.Fatal, Class: reasons.NotHardware, Description: "a GPU reports that the NVLink fabric is misconfigured", Action: "see the message for details, and check the fabric manager's configuration"},
+	{Name: FabricManagerDown, Severity: reasons.Fatal, Class: reasons.Broken, Grace: fabricGrace, Driver: reasons.DriverAbsent, Description: "the host has NVSwitches but the fabric manager is not running, so multi-GPU workloads fail", Action: "check systemctl status and the journal of nvidia-fabricmanager, then start it; its version must match the driver's"},
+	{Name: FabricFailed, Severity: reasons.Fatal, Class: reasons.Broken, Driver: reasons.DriverFaulty, Description: "a GPU failed to register with the NVLink fabric", Action: "check the fabric manager's log and dmesg, then reset the GPUs or reboot"},
+	{Name: FabricMisconfigured, Severity: reasons.Fatal, Class: reasons.Broken, Driver: reasons.DriverFaulty, Description: "a GPU reports that the NVLink fabric is misconfigured", Action: "see the message for details, and check the fabric manager's configuration"},
 	fabricNotReady,
-	{Name: FabricDegraded, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "a GPU reports a degraded NVLink fabric: reduced bandwidth, an unhealthy route or a recovery in progress; or the fabric manager of a B200 board has failed", Action: "check the fabric manager's log, and the gpu-nvlink check for inactive links"},
+	{Name: FabricDegraded, Severity: reasons.Degraded, Class: reasons.NeedsService, Grace: fabricGrace, Driver: reasons.DriverFaulty, Description: "a GPU reports a degraded NVLink fabric: reduced bandwidth, an unhealthy route, no partition or a recovery in progress", Action: "check the fabric manager's log, and the gpu-nvlink check for inactive links"},
+	{Name: FabricManagerFailed, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "the fabric manager of a B200 board has failed, but the GPUs are registered and the agent has not seen it run in this boot; a virtual machine may not need it", Action: "check systemctl status and the journal of nvidia-fabricmanager, then start or disable it"},
 	{Name: IMEXDown, Severity: reasons.Degraded, Class: reasons.NotHardware, Description: "the IMEX service, which shares GPU memory between hosts, has failed", Action: "check systemctl status and the journal of nvidia-imex, then start it"},
 	{Name: FabricUnitsUnasked, Severity: reasons.Unknown, Description: "the fabric manager's state could not be read from systemd", Action: "see the message; the agent needs the host's system bus"},
 	gpuCountLow, gpuNotSampled, pciUnreadable,
@@ -68,7 +74,9 @@ var Fabric = probes.Define(probes.Kind{
 	Thresholds:  health.Thresholds{Failure: 3, Success: 2},
 	DependsOn:   []string{checkNVML},
 }, func() NoOptions { return NoOptions{} }, func(env probes.Env, _ NoOptions) probes.Probe {
-	return fabricProbe{sampler: &sampler{machine: env.NVIDIA}, host: env.Host, systemd: unitsOf(env), inventory: env.Inventory}
+	p := &fabricProbe{sampler: &sampler{machine: env.NVIDIA}, host: env.Host, systemd: unitsOf(env), inventory: env.Inventory, baselines: env.Baselines}
+	env.Baselines.Load(managerBaseline, &p.managerRan)
+	return p
 })
 
 // unitsOf returns the live or the recorded units, or nil without either.
@@ -84,9 +92,18 @@ type fabricProbe struct {
 	host      *hostfs.Root
 	systemd   probes.UnitLister
 	inventory *inventory.Store
+	baselines *baselines.Store
+	// managerRan is true once the host's fabric manager has run in this boot. That shows NVSwitches that are no PCI devices.
+	managerRan bool
 }
 
-func (p fabricProbe) Run(ctx context.Context) health.Result {
+const (
+	managerBaseline = "gpu-fabric/manager"
+	// containerManager is the fabric manager in the driver container of the GPU Operator.
+	containerManager = "/run/nvidia/driver/usr/bin/nv-fabricmanager"
+)
+
+func (p *fabricProbe) Run(ctx context.Context) health.Result {
 	found, earlyResult := findGPUs(p.machine)
 	if earlyResult != nil {
 		return *earlyResult
@@ -96,8 +113,12 @@ func (p fabricProbe) Run(ctx context.Context) health.Result {
 		return *earlyResult
 	}
 	units, unitsErr := p.readUnits(ctx)
-	onDemand := !isManagerDown(units) && slices.ContainsFunc(sample.Devices, isRegistering) && p.machine.SharesSwitches()
-	result := evaluateFabric(sample.Devices, len(found.Switches) > 0, onDemand, units)
+	if unit := findUnit(units, fabricManagerUnit); unit != nil && unit.Sub == "running" && slices.ContainsFunc(sample.Devices, isOnFabric) {
+		p.managerRan = true
+		p.baselines.Save(managerBaseline, true)
+	}
+	onDemand := !isManagerDown(units) && slices.ContainsFunc(sample.Devices, awaitsPartition) && p.machine.SharesSwitches()
+	result := evaluateFabric(sample.Devices, len(found.Switches) > 0 || p.managerRan, onDemand, units)
 	if len(found.Switches) == 0 && slices.ContainsFunc(sample.Devices, isOnFabric) {
 		present := append(addresses(found.GPUs), addresses(found.PassedThrough)...)
 		have := len(present)
@@ -113,13 +134,16 @@ func (p fabricProbe) Run(ctx context.Context) health.Result {
 }
 
 // readUnits returns no units on a host without systemd or D-Bus. Only the state that the GPUs report counts there.
-func (p fabricProbe) readUnits(ctx context.Context) ([]systemd.Unit, error) {
+func (p *fabricProbe) readUnits(ctx context.Context) ([]systemd.Unit, error) {
 	if p.systemd == nil {
 		return nil, nil
 	}
 	units, err := p.systemd.Units(ctx, fabricManagerUnit, imexUnit)
 	if errors.Is(err, fs.ErrNotExist) && !hostlayout.HasDBus(p.host) {
 		return nil, nil
+	}
+	if _, absent := p.host.Stat(containerManager); absent == nil { // the host's unit is left over
+		units = slices.DeleteFunc(slices.Clone(units), func(u systemd.Unit) bool { return u.Name == fabricManagerUnit })
 	}
 	return units, err
 }
@@ -136,6 +160,11 @@ func isManagerDown(units []systemd.Unit) bool {
 // isRegistering reports whether a GPU waits for the fabric manager to connect it.
 func isRegistering(d protocol.Device) bool {
 	return d.Fabric != nil && d.Fabric.State == protocol.FabricInProgress
+}
+
+// awaitsPartition reports whether a GPU has the state of an idle one in shared NVSwitch mode.
+func awaitsPartition(d protocol.Device) bool {
+	return isRegistering(d) || d.Fabric != nil && d.Fabric.Status == protocol.Success && d.Fabric.Health.LacksPartition()
 }
 
 // isOnFabric reports whether a GPU is connected to NVSwitches, wherever they are.
@@ -160,7 +189,7 @@ func evaluateFabric(devices []protocol.Device, hasSwitches, onDemand bool, units
 			continue
 		}
 		reporting++
-		if onDemand && isRegistering(d) {
+		if onDemand && awaitsPartition(d) {
 			continue
 		}
 		if reason, detail := fabricFault(*d.Fabric); reason != "" {
@@ -174,7 +203,7 @@ func evaluateFabric(devices []protocol.Device, hasSwitches, onDemand bool, units
 	}
 	// An HGX B200 needs the fabric manager too. A virtual machine on one may not, so this is not fatal.
 	if at := findUnit(units, fabricManagerUnit); reporting == hgxGPUs && at != nil && at.Load == unitLoaded && at.Active == "failed" && !at.Queued {
-		return probes.ResultFor(fabricReasons, FabricDegraded, "%s has failed", fabricManagerUnit).About(fabricManagerUnit)
+		return probes.ResultFor(fabricReasons, FabricManagerFailed, "%s has failed", fabricManagerUnit).About(fabricManagerUnit)
 	}
 	if at := findUnit(units, imexUnit); at != nil && at.Load == unitLoaded && at.Active == "failed" {
 		return probes.ResultFor(fabricReasons, IMEXDown, "%s has failed", imexUnit).About(imexUnit)
@@ -203,6 +232,8 @@ func fabricFault(f protocol.Fabric) (reason, detail string) {
 		return FabricFailed, f.Status.String()
 	case f.Health.Misconfigured() != "":
 		return FabricMisconfigured, f.Health.Misconfigured()
+	case f.Health.LacksPartition():
+		return FabricDegraded, "no partition assigned"
 	case f.Health.RouteUnhealthy():
 		return FabricDegraded, "unhealthy route"
 	case f.Health.DegradedBandwidth():

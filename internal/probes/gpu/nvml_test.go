@@ -95,6 +95,7 @@ func TestNVMLChecksFailAndRecover(t *testing.T) {
 		{name: "fabric registration failed", kind: gpu.Fabric, breaks: []string{"0.fabric.status 999"}, reason: gpu.FabricFailed, message: "0000:1b:00.0 (unknown error (999))"},
 		{name: "the fabric is misconfigured", kind: gpu.Fabric, breaks: []string{"0.fabric.health 0x15aa"}, reason: gpu.FabricMisconfigured, message: "0000:1b:00.0 (insufficient NVLinks)"},
 		{name: "the fabric lost bandwidth", kind: gpu.Fabric, breaks: []string{"0.fabric.health 0x11a9"}, reason: gpu.FabricDegraded, message: "0000:1b:00.0 (reduced bandwidth)"},
+		{name: "a GPU has no partition", kind: gpu.Fabric, breaks: []string{"0.fabric.health 0x21aa"}, reason: gpu.FabricDegraded, message: "no partition"},
 		{name: "a GPU is hot", kind: gpu.Temperature, breaks: []string{"1.temperature 89"}, reason: gpu.GPUTooHot, message: "GPU 0000:43:00.0"},
 		{name: "GPU memory is hot", kind: gpu.Temperature, breaks: []string{"1.field.82 96"}, reason: gpu.GPUTooHot, message: "memory of GPU 0000:43:00.0"},
 		{name: "a newer GPU is hot", kind: gpu.Temperature, breaks: []string{"1.margin -2", "1.field.194 -2"}, reason: gpu.GPUTooHot, message: "GPU 0000:43:00.0"},

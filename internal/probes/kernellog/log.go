@@ -254,8 +254,19 @@ func evaluate(table reasons.Table, rules []tally.Rule, faults []tally.Fault) (he
 			message += " on " + objects
 		}
 	}
-	faults = slices.DeleteFunc(slices.Clone(faults), func(f tally.Fault) bool { return rules[f.Rule].Reason != reason })
-	return WithEvidence(probes.ResultFor(table, reason, "%s", message), faults), true
+	var shown, hidden []tally.Fault
+	for _, f := range faults {
+		if name := rules[f.Rule].Reason; name == reason {
+			shown = append(shown, f)
+		} else if table.Find(name).OutlivesReboot {
+			hidden = append(hidden, f)
+		}
+	}
+	result := WithEvidence(probes.ResultFor(table, reason, "%s", message), shown)
+	if other, found := evaluate(table, rules, hidden); found {
+		result.Hidden = &other
+	}
+	return result, true
 }
 
 // WithEvidence returns a result with the subjects of its faults, and the lines that raised them.

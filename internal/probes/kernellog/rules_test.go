@@ -439,3 +439,13 @@ func TestFailedProbeIsResolvedByADriverOrADetach(t *testing.T) {
 		host.Close()
 	}
 }
+
+func TestWorseFaultDoesNotHideAMachineCheck(t *testing.T) {
+	log := NewLog(nil, "test", kernelRules, false)
+	log.take(kmsg.Record{Text: "EDAC MC1: 1 UE memory read error on DIMM_A1"})
+	log.take(kmsg.Record{Text: "Kernel panic - not syncing: Fatal exception"})
+	r, _ := evaluate(kernelReasons, kernelRules, log.faultsAt(0))
+	if r.Reason != Panic || r.Hidden == nil || r.Hidden.Reason != HardwareError || r.Hidden.Subjects != "MC1" {
+		t.Errorf("got %+v, which hides %+v", r, r.Hidden)
+	}
+}

@@ -32,12 +32,12 @@ const (
 // xidReasons are part of the public API. They are ordered by priority, worst first. XidFatal leads, because the reboot
 // for another reason would erase its message.
 var xidReasons = reasons.Table{
-	{Name: Fatal, Severity: reasons.Fatal, Class: reasons.Broken, Description: "the driver logged a GPU or NVSwitch error that a reset or reboot does not fix", Action: "see the message, and have the hardware inspected"},
+	{Name: Fatal, Severity: reasons.Fatal, Class: reasons.Broken, OutlivesReboot: true, Description: "the driver logged a GPU or NVSwitch error that a reset or reboot does not fix", Action: "see the message, and have the hardware inspected"},
 	{Name: RebootRequired, Severity: reasons.Fatal, Class: reasons.Broken, Description: "the driver logged a GPU or NVSwitch error that requires a reboot", Action: "drain the node and power-cycle it; have the hardware inspected if this happens again"},
 	{Name: ResetRequired, Severity: reasons.Fatal, Class: reasons.Broken, Description: "the driver logged a GPU or NVSwitch error that requires a reset", Action: "drain the node, then reboot or reset the GPU (nvidia-smi --gpu-reset -i ADDRESS; for an NVSwitch, reset all GPUs together). " + recordResetAdvice},
 	gpu.Recovery.Reasons.Find(gpu.GPUNeedsDrainAndReset),
 	{Name: ResetAdvised, Severity: reasons.Degraded, Class: reasons.NeedsService, Description: "a GPU or NVSwitch still works but should be reset", Action: "schedule a drain of the node, then reboot or reset the GPU. " + recordResetAdvice},
-	{Name: LinkDetectionFailed, Severity: reasons.Degraded, Class: reasons.NeedsService, Description: "the driver repeatedly failed to detect the peers of a GPU's NVLinks, so multi-GPU workloads may hang", Action: "check the fabric manager's log, then drain the node and reset all GPUs or reboot"},
+	{Name: LinkDetectionFailed, Severity: reasons.Degraded, Class: reasons.NeedsService, Driver: reasons.DriverStarting, Description: "the driver repeatedly failed to detect the peers of a GPU's NVLinks, so multi-GPU workloads may hang", Action: "check the fabric manager's log, then drain the node and reset all GPUs or reboot"},
 	gpu.Recovery.Reasons.Find(gpu.IMEXNeedsRecovery),
 	{Name: InitFailed, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "the driver could not start a GPU or NVSwitch, or repeatedly failed to initialise a GPU", Action: "drain the node and power-cycle it; if the failure returns, check the driver's firmware files, and have the GPU inspected"},
 	gpu.Recovery.Reasons.Find(gpu.GPUNeedsSomething),

@@ -100,14 +100,19 @@ func (m *machine) cure(f *fault) {
 	m.healthySince = m.r.now()
 }
 
-// release writes what kubectl fettle release writes.
+// release writes what kubectl fettle release writes for a quarantine. Without one, it ends the remembered faults on the host.
 func (m *machine) release() {
+	quarantined := false
 	for _, repair := range m.repairs {
 		if repair.Quarantines() {
+			quarantined = true
 			m.r.logf("%s is released from %s", m.name, repair.Name)
 			patch := fmt.Appendf(nil, `{"spec":{"released":true,"releaseRequests":%d}}`, repair.Status.FailedReleases+1)
 			m.r.must(client.IgnoreNotFound(m.r.Patch(m.r.t.Context(), repair.DeepCopy(), client.RawPatch(types.MergePatchType, patch))))
 		}
+	}
+	if !quarantined {
+		m.after(time.Hour, func() { m.r.must(m.r.agents.ClearFaults(m.r.t.Context(), m.index)) }) // after the boot
 	}
 }
 

@@ -31,7 +31,8 @@ func TestRolesOfTheChart(t *testing.T) {
 		_, err := c.Kubectl(t.Context(), strings.Fields("create "+binding)...)
 		noError(t, err)
 	}
-	node := c.addNodes(t, pool, fleet.Options{Nodes: 1}).Name(0)
+	nodes := c.addNodes(t, pool, fleet.Options{Nodes: 1})
+	node := nodes.Name(0)
 	for _, count := range []int{1, 2} { // two revisions
 		c.apply(t, tuningOn(pool, fmt.Sprintf("interruptionBudget: {count: %d}", count)))
 		c.must(t, "wait", "nodewright/"+pool)
@@ -86,6 +87,9 @@ func TestRolesOfTheChart(t *testing.T) {
 		}
 	}
 
+	noError(t, nodes.SetCheck(t.Context(), 0, fleet.Failure("kernel-log", "HardwareError")))
+	noError(t, nodes.ClearCheck(t.Context(), 0, "kernel-log"))
+	expectCode(t, runAs(operator, "release NODE -y --wait"), 0, "HardwareError")
 	for _, line := range []string{
 		"logs NODE tuning", "support-bundle --file=-", "join NODE", "retry NAME -y", "pause NAME -y", "resume NAME -y",
 		"node ignore NODE -y", "node unignore NODE -y", "rollback NAME -y", "package rerun tuning --nodewright NAME --node NODE -y",

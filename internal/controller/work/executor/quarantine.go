@@ -3,13 +3,16 @@ package executor
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
+	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/eviction"
+	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
@@ -47,7 +50,7 @@ func (r *nodeReconciler) quarantineInput(ctx context.Context, in maintenance.Inp
 	}
 	live, err := r.liveHealth(ctx, r.node)
 	in.Hardware = live.Hardware()
-	if err := cmp.Or(r.tendPods(ctx, &in, policy), err); err != nil && ctx.Err() == nil {
+	if err := cmp.Or(r.tendPods(ctx, &in, policy), r.releaseFaults(ctx, live.Host, history), err); err != nil && ctx.Err() == nil {
 		r.o.Log.Error(err, "cannot check a quarantined node, retrying", "maintenance", m.Name)
 	}
 	r.requeueAfter(emptyQuarantinePoll)
@@ -55,6 +58,18 @@ func (r *nodeReconciler) quarantineInput(ctx context.Context, in maintenance.Inp
 		r.requeueAfter(busyQuarantinePoll)
 	}
 	return in
+}
+
+// releaseFaults passes the release of a quarantine on to the agent, which remembers some faults. host may be nil.
+func (r *nodeReconciler) releaseFaults(ctx context.Context, host *fettlev1alpha1.Host, history []*fettlev1alpha1.Maintenance) error {
+	patch := hoststatus.ReleasePatch(host)
+	if patch == nil || !maintenance.ReleasesFaults(history) {
+		return nil
+	}
+	if err := r.o.Client.Patch(ctx, host.DeepCopy(), client.RawPatch(types.MergePatchType, patch)); err != nil {
+		return fmt.Errorf("release the faults of Host %s: %w", host.Name, err)
+	}
+	return nil
 }
 
 // policyOf returns the policy of a repair, or nil.

@@ -172,6 +172,9 @@ func (h FabricHealth) RouteUnhealthy() bool { return h.field(4, 3) == 1 }
 // AccessTimeoutRecovery reports whether recovery from an access timeout is in progress.
 func (h FabricHealth) AccessTimeoutRecovery() bool { return h.field(6, 3) == 1 }
 
+// LacksPartition reports whether the GPU has no partition. This field is the only one that is false for a fault.
+func (h FabricHealth) LacksPartition() bool { return h.field(12, 3) == 2 }
+
 // misconfigurations describes the configuration values of the health mask. 0 means not supported, and 1 means no error.
 var misconfigurations = map[uint32]string{
 	2: "incorrect system GUID", 3: "incorrect chassis serial number", 4: "no partition", 5: "insufficient NVLinks",

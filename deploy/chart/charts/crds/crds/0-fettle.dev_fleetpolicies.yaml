@@ -275,7 +275,7 @@ spec:
                   type: string
                 description: |-
                   optOutLabels are set on a node while Fettle drains or reboots it, to keep other controllers away. Their earlier values are
-                  restored afterwards. An example is k8saas.nvidia.com/ManagedByNVSentinel: "false". Fettle also sets
+                  restored before the node is verified. An example is k8saas.nvidia.com/ManagedByNVSentinel: "false". Fettle also sets
                   nvidia.com/gpu-driver-upgrade.skip by default; "false" for that key makes it leave the label alone.
                 maxProperties: 8
                 type: object

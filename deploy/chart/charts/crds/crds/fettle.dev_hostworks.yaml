@@ -117,6 +117,12 @@ spec:
                                           description: check is the name of the check.
                                           maxLength: 253
                                           type: string
+                                        class:
+                                          description: class is that of the check
+                                            in the Host. Only an admission records
+                                            it.
+                                          maxLength: 32
+                                          type: string
                                         condition:
                                           description: condition is the type of the
                                             node condition that the check feeds. Older
@@ -144,6 +150,11 @@ spec:
                                     maxItems: 64
                                     type: array
                                     x-kubernetes-list-type: atomic
+                                  offeredGPUs:
+                                    description: offeredGPUs is true if the node offered
+                                      GPUs to pods. It must offer some again to pass
+                                      the health gate.
+                                    type: boolean
                                   shortages:
                                     description: shortages lists the kinds of physical
                                       devices that were already incomplete.
@@ -1015,6 +1026,11 @@ spec:
                           check:
                             description: check is the name of the check.
                             maxLength: 253
+                            type: string
+                          class:
+                            description: class is that of the check in the Host. Only
+                              an admission records it.
+                            maxLength: 32
                             type: string
                           condition:
                             description: condition is the type of the node condition

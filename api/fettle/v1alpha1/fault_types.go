@@ -1,0 +1,105 @@
+package v1alpha1
+
+import (
+	"slices"
+	"strings"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+)
+
+// FaultClass states what a fault means for jobs.
+// +kubebuilder:validation:MaxLength=32
+type FaultClass string
+
+const (
+	// ClassBroken means that hardware does not work, so running jobs are failing.
+	ClassBroken FaultClass = "Broken"
+	// ClassNeedsService means that jobs may finish, but new ones should not start.
+	ClassNeedsService FaultClass = "NeedsService"
+	// ClassNotHardware means that new jobs would fail, and that software or configuration is the usual cause.
+	ClassNotHardware FaultClass = "NotHardware"
+	// ClassForInformation means that the node can take new jobs.
+	ClassForInformation FaultClass = "ForInformation"
+)
+
+// StopsJobs reports whether a node with a fault of this class should take no new job.
+func (c FaultClass) StopsJobs() bool { return c.OfHardware() || c == ClassNotHardware }
+
+// OfHardware reports whether a fault of this class sets GPUHardwareHealthy or NoServiceNeeded to False.
+func (c FaultClass) OfHardware() bool { return c == ClassBroken || c == ClassNeedsService }
+
+// FaultEnd states how a fault has ended.
+// +kubebuilder:validation:MaxLength=32
+type FaultEnd string
+
+// Values of HostFault.endedBy.
+const (
+	FaultRecovered    FaultEnd = "Recovered"
+	FaultRebooted     FaultEnd = "Rebooted"
+	FaultPartReplaced FaultEnd = "PartReplaced"
+	FaultReleased     FaultEnd = "Released"
+	FaultSuperseded   FaultEnd = "Superseded"
+	FaultReconfigured FaultEnd = "Reconfigured"
+)
+
+// ReleasedFaultsAnnotation on a Host has values of HostFault.releaseID, separated by commas. The agent ends these faults.
+const ReleasedFaultsAnnotation = "fettle.dev/released-faults"
+
+// HostFault is the record of one reason of one check on one part. Its times are by the host's clock.
+type HostFault struct {
+	// check is the name of the check.
+	// +kubebuilder:validation:MaxLength=253
+	Check string `json:"check"`
+	// reason is the reason of the check.
+	// +kubebuilder:validation:MaxLength=1024
+	Reason string `json:"reason"`
+	// part is one of the check's subjects, such as a PCI address. It is empty if the check names none.
+	// +kubebuilder:validation:MaxLength=256
+	// +optional
+	Part string `json:"part,omitempty"`
+	// serial is the serial number that a GPU or an RDMA card had during the fault.
+	// +kubebuilder:validation:MaxLength=64
+	// +optional
+	Serial string `json:"serial,omitempty"`
+	// class is Broken, NeedsService, NotHardware or ForInformation. All but the last mean that the node should take no new job.
+	Class FaultClass `json:"class"`
+	// start is when the latest occurrence started.
+	Start metav1.Time `json:"start"`
+	// end is when it ended. It is absent while the fault is open.
+	// +optional
+	End *metav1.Time `json:"end,omitempty"`
+	// endedBy is Recovered, Rebooted, PartReplaced or Released. It is Superseded if the check reports another fault of the same
+	// weight instead, and Reconfigured if the check was turned off or its severity was lowered.
+	// +optional
+	EndedBy FaultEnd `json:"endedBy,omitempty"`
+	// repeats is how often the fault has returned.
+	// +optional
+	Repeats int32 `json:"repeats,omitempty"`
+	// firstStart is when the first occurrence started, if there were several.
+	// +optional
+	FirstStart *metav1.Time `json:"firstStart,omitempty"`
+	// remembered is true for an open fault that a reboot hides but cannot cure. It ends with a new part or a release.
+	// +optional
+	Remembered bool `json:"remembered,omitempty"`
+	// releaseID is set while the check no longer finds a remembered fault. The agent ends the fault when the Host's annotation
+	// fettle.dev/released-faults lists this ID.
+	// +kubebuilder:validation:MaxLength=32
+	// +optional
+	ReleaseID string `json:"releaseID,omitempty"`
+}
+
+// IsOpen reports whether the fault has not ended.
+func (f HostFault) IsOpen() bool { return f.End == nil }
+
+// Describe returns the reason and the part, such as "XidFatal on 0000:1b:00.0".
+func (f HostFault) Describe() string {
+	if f.Part == "" {
+		return f.Reason
+	}
+	return f.Reason + " on " + f.Part
+}
+
+// Releases reports whether the Host's ReleasedFaultsAnnotation lists a fault.
+func (h *Host) Releases(f HostFault) bool {
+	return f.ReleaseID != "" && slices.Contains(strings.Split(h.Annotations[ReleasedFaultsAnnotation], ","), f.ReleaseID)
+}

@@ -1,0 +1,94 @@
+package agent
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"time"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/agent/api"
+	"github.com/fettle-dev/fettle/internal/health"
+	"github.com/fettle-dev/fettle/internal/host/hostfs"
+	"github.com/fettle-dev/fettle/internal/probes"
+	"github.com/fettle-dev/fettle/internal/probes/bmc"
+	"github.com/fettle-dev/fettle/internal/statefile"
+)
+
+// setHardware calls Engine.SetHardware. It returns immediately and may be called from any goroutine.
+func (d *healthLoop) setHardware(h *fettlev1alpha1.HostHardware) {
+	d.scheduler.Do(func() { d.afterUpdate(d.engine.SetHardware(h, time.Now())) })
+}
+
+// release calls Engine.Release.
+func (d *healthLoop) release(selected func(fettlev1alpha1.HostFault) bool) []fettlev1alpha1.HostFault {
+	ended := d.engine.Release(selected, time.Now())
+	for _, f := range ended {
+		d.opts.log.Info("remembered fault was released", "check", f.Check, "reason", f.Reason, "part", f.Part)
+	}
+	return ended
+}
+
+// releaseFaults ends the remembered faults that the node's Host lists as released. It does not block.
+func (p *components) releaseFaults(host *fettlev1alpha1.Host) {
+	if !slices.ContainsFunc(host.Status.Faults, host.Releases) {
+		return
+	}
+	p.health.scheduler.Do(func() {
+		p.health.release(host.Releases)
+		p.health.afterUpdate(true)
+	})
+}
+
+// clearFaults ends the remembered faults of the named checks, or of all. If bmc is named, it forgets the failed parts that have no
+// reading, because they may have been removed for good.
+func (p *components) clearFaults(ctx context.Context, names []string) (api.ClearedFaults, error) {
+	isNamed := func(check string) bool { return len(names) == 0 || slices.Contains(names, check) }
+	var result api.ClearedFaults
+	var rejection error
+	if err := p.health.update(ctx, func() {
+		if i := slices.IndexFunc(names, func(name string) bool { return p.health.conditionOf(name) == "" }); i >= 0 {
+			rejection = fmt.Errorf("unknown check %q", names[i])
+			return
+		}
+		result.Ended = p.health.release(func(f fettlev1alpha1.HostFault) bool { return isNamed(f.Check) })
+		result.Remaining = slices.DeleteFunc(p.health.engine.Report().Faults, func(f fettlev1alpha1.HostFault) bool { return !f.Remembered || !isNamed(f.Check) })
+		if slices.Contains(names, bmc.Check.Name) {
+			p.env.Replacements.Add(probes.Released)
+			p.health.scheduler.Trigger(bmc.Check.Name)
+		}
+	}); err != nil {
+		return api.ClearedFaults{}, err
+	}
+	return result, rejection
+}
+
+// RememberedFaults returns the faults that the agent of this host remembers, or nil if its state cannot be read.
+func RememberedFaults(stateDir string, host *hostfs.Root) []health.Fault {
+	if stateDir == "" {
+		return nil
+	}
+	now := readHostIdentity(host)
+	if copied, owner := isCopiedState(stateDir, now); copied {
+		return faultsOfMovedParts(stateDir, owner, now)
+	}
+	return readRemembered(stateDir)
+}
+
+// faultsOfMovedParts returns the remembered faults of another host that can apply to this one: after a new mainboard, those of
+// parts with a serial number. They end if this host proves to have other parts.
+func faultsOfMovedParts(stateDir string, owner, now hostIdentity) []health.Fault {
+	if owner.MachineID != now.MachineID {
+		return nil
+	}
+	return slices.DeleteFunc(readRemembered(stateDir), func(f health.Fault) bool { return f.Serial == "" })
+}
+
+func readRemembered(stateDir string) []health.Fault {
+	var saved health.Snapshot
+	if statefile.Read(filepath.Join(stateDir, healthFile), healthStoreFormat, &saved) != nil {
+		return nil
+	}
+	return slices.DeleteFunc(saved.Faults, func(f health.Fault) bool { return !f.Remembered })
+}

@@ -1,0 +1,112 @@
+package scenarios
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/test/fleet"
+)
+
+const eightGPUs, noGPUs = `"nvidia.com/gpu":"8"`, `"nvidia.com/gpu":"0"`
+
+// offer sets allocatable resources of a node, as the kubelet does. It may run in any goroutine.
+func (p *pool) offer(node int, resources string) {
+	patch := fmt.Appendf(nil, `{"status":{"capacity":{%s},"allocatable":{%s}}}`, eightGPUs, resources)
+	if err := p.Client.Status().Patch(p.t.Context(), named("node/"+p.Name(node)), client.RawPatch(types.MergePatchType, patch)); err != nil && p.t.Context().Err() == nil {
+		p.t.Error(err)
+	}
+}
+
+func TestRolloutNeedsTheGPUsToBeOfferedAgain(t *testing.T) {
+	const dra = "gpu.nvidia.com"
+	for name, tc := range map[string]struct {
+		before, after       string
+		draBefore, draAfter string
+		fails               bool
+	}{
+		"the device plugin crashes": {before: eightGPUs, after: noGPUs, fails: true},
+		"only network cards remain": {before: eightGPUs, after: noGPUs + `,"nvidia.com/hostdev":"8","rdma/gpu0":"1"`, fails: true},
+		"AMD's plugin crashes":      {before: `"amd.com/gpu":"8"`, after: `"amd.com/gpu":"0"`, fails: true},
+		"the DRA driver crashes":    {draBefore: dra, fails: true},
+		"a change to MIG":           {before: eightGPUs, after: noGPUs + `,"nvidia.com/mig-1g.10gb":"56"`},
+		"a change to sharing":       {before: eightGPUs, after: noGPUs + `,"nvidia.com/gpu.shared":"32"`},
+		"fewer shares":              {before: `"nvidia.com/gpu":"32"`, after: eightGPUs},
+		"a change to DRA":           {before: eightGPUs, after: noGPUs, draAfter: dra},
+		"none before":               {before: noGPUs, after: noGPUs},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, onPool(func(p *pool) {
+				reboots := p.startHarmful(2, func(node, _ int) {
+					p.offer(node, tc.after)
+					_ = p.SetDRADriver(p.t.Context(), node, tc.draAfter) // the heartbeat retries
+				})
+				for node := range p.Size() {
+					p.offer(node, tc.before)
+					p.must(p.SetDRADriver(p.t.Context(), node, tc.draBefore))
+					p.f.settle()
+					p.rollOut(p.Name(node))
+				}
+				if !tc.fails {
+					p.await("the rollout", reboots.has(2), p.rolloutIs(nodewrightv1alpha1.StatusComplete))
+					return
+				}
+				p.await("the failure", p.rolloutIs(nodewrightv1alpha1.StatusErroring), p.TakesPods(p.Name(0), false), reboots.has(1))
+				p.offer(0, eightGPUs)
+				p.assertAfter(2*time.Minute, p.TakesPods(p.Name(0), true))
+			}))
+		})
+	}
+}
+
+func TestDevicePluginThatCrashesAfterTheReturnHaltsTheRollout(t *testing.T) {
+	simulate(t, onPool(func(p *pool) {
+		p.startHarmful(harmedFleet, func(node, _ int) {
+			if p.lasts(6 * time.Minute) {
+				p.offer(node, noGPUs)
+				_ = p.SetCheck(p.t.Context(), node, fleet.Failure("gpu-device-plugin", "DevicePluginDown")) // the heartbeat retries
+			}
+		})
+		for node := range p.Size() {
+			p.offer(node, eightGPUs)
+		}
+		allPlannedWork["rollout"].start(p)
+		p.await("the halt", p.rolloutIsHalted(true))
+	}))
+}
+
+func TestRepairIsNotVerifiedWithoutGPUs(t *testing.T) {
+	onServer(t, func(s *server) {
+		s.offer(0, noGPUs) // the plugin has marked them unhealthy, and does not start after the reboot
+		s.f.settle()
+		s.begin(rebootXid)
+		s.quarantine(rebootFailed)
+	})
+}
+
+func TestOptOutLabelsEndBeforeTheVerification(t *testing.T) {
+	for name, start := range map[string]func(*pool){
+		"rollout": func(p *pool) { p.rollOut(p.Name(0)) },
+		"request": func(p *pool) { p.request(p.Name(0), reboot) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, onPool(func(p *pool) {
+				p.patch("fleetpolicy/default", `{optOutLabels: {plugin: "false"}}`)
+				reboots := p.startHarmful(1, func(node, _ int) { p.offer(node, noGPUs) })
+				node := p.Name(0)
+				p.label(node, "plugin", "true")
+				p.offer(0, eightGPUs)
+				p.f.settle()
+				start(p)
+				p.await("the reboot", reboots.has(1), p.shows("node/"+node, "{.metadata.labels.plugin}", "false"))
+				p.assertAfter(6*time.Minute, p.shows("node/"+node, "{.metadata.labels.plugin}", "true"), p.TakesPods(node, false))
+				p.offer(0, eightGPUs)
+				p.assertAfter(3*time.Minute, p.inService(node))
+			}))
+		})
+	}
+}

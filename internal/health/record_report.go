@@ -1,0 +1,130 @@
+package health
+
+import (
+	"cmp"
+	"encoding/json"
+	"slices"
+	"time"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/reasons"
+	"github.com/fettle-dev/fettle/internal/text"
+)
+
+// Limits of a Record.
+const (
+	// MaxFaults and MaxFaultBytes limit the published list. The first matches the Host CRD.
+	MaxFaults     = 64
+	MaxFaultBytes = 8 << 10
+	// maxStoredFaults limits the open faults too, because a check can keep naming new subjects.
+	maxStoredFaults = 256
+	// faultRetention is how long an ended fault is kept. It is dropped with a later change, so that it causes no write.
+	faultRetention = 31 * 24 * time.Hour
+)
+
+// ClearFaultsCommand ends remembered faults on the host.
+const ClearFaultsCommand = "nodeagent clear-faults"
+
+// Apply returns the state of a check with its class. A remembered fault takes the place of a milder result.
+func (r *Record) Apply(c *Check, state CheckState) CheckState {
+	state.Class = c.reason(state.Reason, state.Verdict).ClassAt(reasons.Severity(state.Verdict), 0)
+	for i := range r.faults {
+		f := &r.faults[i]
+		if f.Check != c.Name || !f.IsOpen() {
+			continue
+		}
+		heldByFlapping := state.Reason == ReasonFlapping && state.Verdict == f.Verdict
+		switch {
+		case f.Remembered && f.Reason == state.Reason:
+			state.Subjects = NewSubjects(append(state.Subjects.List(), f.Part)...)
+		case f.Remembered && badness(f.Verdict) >= badness(state.Verdict) && !state.Class.StopsJobs():
+			state.Result = f.result()
+			state.Since = f.Start.Time
+			state.Class = f.Class
+		case f.Class.StopsJobs() && (f.Reason == state.Reason || heldByFlapping):
+			state.Class = f.Class
+		}
+	}
+	return state
+}
+
+// result returns an open fault as the result of its check.
+func (f *Fault) result() Result {
+	message := f.Message
+	if f.ReleaseID != "" {
+		hint := "; remembered, because a reboot does not cure it; after the repair, run: " + ClearFaultsCommand + " " + f.Check
+		message = text.Truncate(message, MaxMessage-len(hint)) + hint
+	}
+	return Result{Verdict: f.Verdict, Reason: f.Reason, Message: message, Subjects: Subjects(f.Part), KernelLog: f.KernelLog}
+}
+
+// Cause returns the fault with which a check sets a condition for hardware to False. Of several, it prefers the reason that the
+// check reports.
+func (r *Record) Cause(c *Check, condition string, state CheckState) (cause Result, found bool) {
+	for i := range r.faults {
+		f := &r.faults[i]
+		present := f.isKnown() || f.IsOpen() && state.Reason == ReasonFlapping
+		if f.Check != c.Name || !present || !f.Class.OfHardware() || c.reason(f.Reason, f.Verdict).HardwareCondition(c.DefaultCondition) != condition {
+			continue
+		}
+		if f.Reason == state.Reason || state.Reason == ReasonFlapping {
+			return state.Result, true
+		}
+		cause = f.result()
+		found = true
+	}
+	return cause, found
+}
+
+// List returns the most important faults that fit into MaxFaults and MaxFaultBytes, in that order.
+func (r *Record) List() (list []fettlev1alpha1.HostFault) {
+	free := MaxFaultBytes - len("[]")
+	for _, f := range r.ranked() {
+		encoded, _ := json.Marshal(f.HostFault) // API types always encode
+		free -= len(encoded) + len(",")
+		if free < 0 || len(list) == MaxFaults {
+			break
+		}
+		list = append(list, f.HostFault)
+	}
+	return list
+}
+
+// ranked returns the entries by importance: open before ended, then by class, and then the latest first.
+func (r *Record) ranked() []*Fault {
+	all := make([]*Fault, len(r.faults))
+	for i := range r.faults {
+		all[i] = &r.faults[i]
+	}
+	slices.SortStableFunc(all, func(a, b *Fault) int {
+		return cmp.Or(
+			trueFirst(a.IsOpen(), b.IsOpen()),
+			trueFirst(a.Remembered, b.Remembered),
+			trueFirst(a.Class.OfHardware(), b.Class.OfHardware()),
+			trueFirst(a.Class.StopsJobs(), b.Class.StopsJobs()),
+			b.Start.Compare(a.Start.Time),
+		)
+	})
+	return all
+}
+
+func trueFirst(a, b bool) int {
+	switch {
+	case a == b:
+		return 0
+	case a:
+		return -1
+	}
+	return 1
+}
+
+// prune drops the old entries, and the least important ones beyond the limits.
+func (r *Record) prune(at time.Time) {
+	for rank, f := range r.ranked() {
+		outdated := !f.IsOpen() && (rank >= MaxFaults || at.Sub(f.End.Time) > faultRetention)
+		if outdated || rank >= maxStoredFaults {
+			*f = Fault{}
+		}
+	}
+	r.faults = slices.DeleteFunc(r.faults, func(f Fault) bool { return f == Fault{} })
+}

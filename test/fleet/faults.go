@@ -1,0 +1,84 @@
+package fleet
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/health"
+	"github.com/fettle-dev/fettle/internal/probes"
+)
+
+// engineCheck returns the table of reasons for a simulated check. If no kind has its name, that of its reason applies.
+func engineCheck(c fettlev1alpha1.HostCheck) *health.Check {
+	kind := CheckKind(c.Check)
+	if i := slices.IndexFunc(checkKinds(), func(k probes.Kind) bool { return k.Reasons.Has(c.Reason) }); i >= 0 && !kind.Reasons.Has(c.Reason) {
+		kind = checkKinds()[i]
+	}
+	return &health.Check{Name: c.Check, Condition: c.Condition, Reasons: kind.Reasons, DefaultCondition: kind.Condition}
+}
+
+func stateOf(c fettlev1alpha1.HostCheck) health.CheckState {
+	verdict := cmp.Or(health.Verdict(c.Status), health.OK)
+	return health.CheckState{Since: c.Since.Time, Result: health.Result{Verdict: verdict, Reason: c.Reason, Message: c.Message, Subjects: health.NewSubjects(c.Subjects...)}}
+}
+
+// recordFaults passes what the checks find through the real agent's record, and returns the checks to publish. a.mu must be held.
+func (a *agent) recordFaults() (published []fettlev1alpha1.HostCheck) {
+	if a.fleet.opts.ForgetsFaults {
+		return a.found
+	}
+	now := time.Now()
+	a.faults.Boot(a.bootIDLocked(), now)
+	a.faults.SetHardware(a.hardware.DeepCopy(), now)
+	for _, engine := range a.engineChecks {
+		c := fettlev1alpha1.HostCheck{Check: engine.Name, Condition: engine.Condition}
+		if i := slices.IndexFunc(a.found, func(c fettlev1alpha1.HostCheck) bool { return c.Check == engine.Name }); i >= 0 {
+			c = a.found[i]
+		}
+		found := stateOf(c)
+		if !a.down {
+			a.faults.Observe(engine, health.Observation{Result: found.Result}, now)
+		}
+		state := a.faults.Apply(engine, found)
+		c.Class = state.Class
+		if state.Result != found.Result {
+			c.Status = string(state.Verdict)
+			c.Reason = state.Reason
+			c.Message = state.Message
+			c.Subjects = state.Subjects.List()
+			c.Since = seconds(state.Since)
+		}
+		if state.Verdict != health.OK {
+			published = append(published, c)
+		}
+	}
+	slices.SortFunc(published, func(a, b fettlev1alpha1.HostCheck) int { return cmp.Compare(a.Check, b.Check) })
+	return published
+}
+
+// runChecksAfterGrace stands for the regular runs of the checks whose class changes with time. a.mu must be held.
+func (a *agent) runChecksAfterGrace(ctx context.Context) {
+	for _, c := range a.found {
+		if grace := a.engineChecks[c.Check].Reasons.Find(c.Reason).Grace; grace > 0 {
+			time.AfterFunc(grace, func() { _ = a.change(ctx, func() {}) }) // the heartbeat retries a failed write
+		}
+	}
+}
+
+// ClearFaults does on node i what `nodeagent clear-faults` does.
+func (f *Fleet) ClearFaults(ctx context.Context, i int) error {
+	a := f.agents[i]
+	return a.change(ctx, func() { a.faults.Release(func(fettlev1alpha1.HostFault) bool { return true }, time.Now()) })
+}
+
+// SetDRADriver sets the driver through which node i offers its GPUs, or none.
+func (f *Fleet) SetDRADriver(ctx context.Context, i int, driver string) error {
+	a := f.agents[i]
+	return a.change(ctx, func() {
+		a.draDriver = driver
+		a.unpublished = true
+	})
+}
