@@ -51,6 +51,8 @@ func (c *Check) exemptsFromFlapping(r Result) bool {
 		return false
 	case r.Verdict == NotApplicable, r.timedOut(), r.Inconclusive:
 		return true
+	case c.reason(r.Reason, r.Verdict).OutlivesReboot: // the record keeps it, and a hold would outlast its release
+		return true
 	default:
 		return r.Reason == ReasonStale || slices.Contains(c.ExternalReasons, r.Reason)
 	}

@@ -201,6 +201,7 @@ func TestLifeOfAFault(t *testing.T) {
 		"a release":                     {"XidFatal reboot release restart reboot", open, "XidFatal Broken Released"},
 		"a release while it is found":   {"XidFatal release reboot", closed, "XidFatal Broken"},
 		"it returns after a release":    {"XidFatal reboot release XidFatal reboot", closed, "XidFatal Broken +1"},
+		"the third release":             {strings.Repeat("XidFatal reboot release ", 3), open, "XidFatal Broken Released +2"},
 		"its check gets other options":  {"XidFatal reboot edit", closed, "XidFatal Broken"},
 		"its check is disabled":         {"XidFatal reboot disable", open, "XidFatal Broken Reconfigured"},
 		"its severity is lowered":       {"XidFatal reboot gpu-xid=degraded", open, "XidFatal Broken Reconfigured"},
@@ -228,6 +229,9 @@ func TestLifeOfAFault(t *testing.T) {
 			}
 			if got := strings.Join(entries, ", "); got != tc.record || h.isClosed() != tc.closed {
 				t.Errorf("got %q, closed: %t; want %q", got, h.isClosed(), tc.record)
+			}
+			if r := h.engine.Report(); len(r.Failing()) > 0 != slices.ContainsFunc(r.Faults, fettlev1alpha1.HostFault.IsOpen) {
+				t.Errorf("the failing checks disagree with the record: %+v", r.Failing())
 			}
 			before := h.engine.Revision()
 			if h.run(time.Minute); h.engine.Revision() != before {
