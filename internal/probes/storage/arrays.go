@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
 	"github.com/fettle-dev/fettle/internal/probes"
+	"github.com/fettle-dev/fettle/internal/probes/baselines"
 	"github.com/fettle-dev/fettle/internal/reasons"
 )
 
@@ -26,7 +28,7 @@ const (
 
 // arraysReasons is part of the public API.
 var arraysReasons = reasons.Table{
-	{Name: ArrayFailed, Severity: reasons.Fatal, Class: reasons.Broken, Description: "a software RAID array has lost more disks than its level tolerates", Action: "run mdadm --detail for the array, and find out why its disks are missing"},
+	{Name: ArrayFailed, Severity: reasons.Fatal, Class: reasons.Broken, Description: "a software RAID array has lost more disks than its level tolerates, or is inactive since then", Action: "run mdadm --detail for the array, and find out why its disks are missing"},
 	{Name: ArrayDegraded, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "a software RAID array is missing disks", Action: "replace the disk that mdadm --detail shows as failed, and add the new disk to the array"},
 	{Name: ArrayInactive, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "a software RAID array was assembled but not started, usually because disks are missing", Action: "run mdadm --detail for the array; if it does not belong to this host, stop it with mdadm --stop"},
 	{Name: ArrayUnreadable, Severity: reasons.Unknown, Description: "the state of a software RAID array could not be read", Action: "see the message; the agent needs the host's /sys"},
@@ -46,14 +48,35 @@ var Arrays = probes.Define(probes.Kind{
 	Interval:    60 * time.Second,
 	Timeout:     5 * time.Second,
 	Thresholds:  health.Thresholds{Failure: 2, Success: 1},
-}, func() struct{} { return struct{}{} }, func(env probes.Env, _ struct{}) probes.Probe { return arraysProbe{env.Host} })
+}, func() struct{} { return struct{}{} }, func(env probes.Env, _ struct{}) probes.Probe {
+	p := &arraysProbe{host: env.Host, baselines: env.Baselines}
+	env.Baselines.LoadPreviousBoot(arraysBaseline, &p.last)
+	env.Baselines.Load(arraysBaseline, &p.last)
+	if p.last.Failed { // the agent may not reach its first run
+		env.Baselines.Save(arraysBaseline, p.last)
+	}
+	return p
+})
 
 // blockPath contains a directory for each block device except partitions.
 const blockPath = "/sys/block"
 
-type arraysProbe struct{ host *hostfs.Root }
+const arraysBaseline = "raid-arrays"
 
-func (p arraysProbe) Run(context.Context) health.Result {
+type arraysProbe struct {
+	host      *hostfs.Root
+	baselines *baselines.Store
+	last      arraysHistory
+}
+
+// arraysHistory is what the last run found. After a reboot, a failed array is only inactive, and can have another name.
+type arraysHistory struct {
+	Failed bool `json:"failed"`
+	// Inactive names the arrays that were inactive without having failed.
+	Inactive []string `json:"inactive"`
+}
+
+func (p *arraysProbe) Run(context.Context) health.Result {
 	names, err := blockDevices(p.host, "md")
 	if err != nil {
 		return probes.ResultFor(arraysReasons, ArrayUnreadable, "%v", err)
@@ -72,7 +95,15 @@ func (p arraysProbe) Run(context.Context) health.Result {
 		}
 		arrays++
 		reason, detail := a.evaluate()
+		if reason == ArrayInactive && p.last.Failed && !slices.Contains(p.last.Inactive, name) {
+			reason = ArrayFailed
+			detail += " after a failure"
+		}
 		found.add(reason, name, detail)
+	}
+	if _, failed := found[ArrayFailed]; failed || p.last.Failed {
+		p.last = arraysHistory{Failed: failed, Inactive: found[ArrayInactive].subjects}
+		p.baselines.Save(arraysBaseline, p.last)
 	}
 	if arrays == 0 {
 		return probes.NotApplicable("the host has no software RAID array")
@@ -82,7 +113,7 @@ func (p arraysProbe) Run(context.Context) health.Result {
 
 // isContainer reports whether the device is a container for arrays with firmware metadata (Intel IMSM, DDF). A
 // container is always inactive.
-func (p arraysProbe) isContainer(name string) bool {
+func (p *arraysProbe) isContainer(name string) bool {
 	metadata, _ := readSysfs(p.host, path.Join(blockPath, name, "md/metadata_version")) // not a container if the file is unreadable
 	return metadata == "external:imsm" || metadata == "external:ddf"
 }
@@ -93,7 +124,7 @@ type array struct {
 	missing, disks             int
 }
 
-func (p arraysProbe) read(name string) (array, error) {
+func (p *arraysProbe) read(name string) (array, error) {
 	at := path.Join(blockPath, name, "md")
 	a := array{name: name}
 	var err error

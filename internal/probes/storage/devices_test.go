@@ -98,6 +98,7 @@ func TestArrays(t *testing.T) {
 	s.expectRun(p, health.Degraded, ArrayDegraded, "md0 (raid1) is missing disks and is rebuilding")
 	s.set("sys/block/md127/md", "array_state", "broken")
 	s.expectRun(p, health.Fatal, ArrayFailed, "md127 (raid0) has failed")
+	p = Arrays.Build(probes.Env{Host: s.host}, Arrays.NewOptions())
 	s.set("sys/block/md127/md", "array_state", "inactive")
 	s.set("sys/block/md0/md", "degraded", "0", "sync_action", "idle")
 	s.expectRun(p, health.Degraded, ArrayInactive, "md127 is inactive")
@@ -111,6 +112,25 @@ func TestArrays(t *testing.T) {
 	s.expectRun(p, health.OK, health.ReasonOK, okMessage)
 	s.set("sys/block/md0/md", "degraded", "x")
 	s.expectRun(p, health.Unknown, ArrayUnreadable, `/sys/block/md0/md/degraded: "x" is not a number`)
+}
+
+func TestFailedArrayStaysFailedWhileItIsInactive(t *testing.T) {
+	s := newSysfs(t)
+	file := filepath.Join(t.TempDir(), "baselines.json")
+	inBoot := func(id string, verdict health.Verdict, reason, message string) {
+		store := baselines.Open(file, id, slog.New(slog.DiscardHandler))
+		defer store.Close()
+		s.expectRun(Arrays.Build(probes.Env{Host: s.host, Baselines: store}, Arrays.NewOptions()), verdict, reason, message)
+	}
+	s.set("sys/block/md9/md", "array_state", "inactive", "level", "")
+	s.set("sys/block/md0/md", "array_state", "broken", "level", "raid0")
+	inBoot("1", health.Fatal, ArrayFailed, "md0 (raid0) has failed")
+	s.remove("sys/block/md0")
+	s.set("sys/block/md127/md", "array_state", "inactive", "level", "")
+	inBoot("2", health.Fatal, ArrayFailed, "md127 is inactive after a failure")
+	inBoot("3", health.Fatal, ArrayFailed, "md127 is inactive after a failure")
+	s.set("sys/block/md127/md", "array_state", "clean")
+	inBoot("3", health.Degraded, ArrayInactive, "md9 is inactive")
 }
 
 func TestExceedsRedundancy(t *testing.T) {
@@ -275,5 +295,5 @@ func TestUnparsableDeviceStateIsUnknown(t *testing.T) {
 	s.set("sys/block/dm-0/dm", "name", "vg-root", "uuid", "LVM-abc", "suspended", "")
 	s.expectRun(Mappings.Build(probes.Env{Host: s.host}, Mappings.NewOptions()), health.Unknown, MappingUnreadable, `/sys/block/dm-0/dm/suspended: "" is neither 0 nor 1`)
 	s.set("sys/block/md0/md", "array_state", "", "level", "raid1")
-	s.expectRun(arraysProbe{s.host}, health.Unknown, ArrayUnreadable, "/sys/block/md0/md/array_state is empty")
+	s.expectRun(&arraysProbe{host: s.host}, health.Unknown, ArrayUnreadable, "/sys/block/md0/md/array_state is empty")
 }
