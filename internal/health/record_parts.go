@@ -31,7 +31,9 @@ func (r *Record) followParts(at time.Time) {
 		case f.Remembered && (f.Parts == nil || f.ReleaseID == ""):
 			f.Serial = r.serialOf(f)
 			f.Parts = r.partsDuring(f)
-		case !f.Remembered && f.isKnown():
+		case f.Remembered:
+			f.Part = r.addressOf(f)
+		case f.isKnown():
 			f.Serial = r.serialOf(f)
 		}
 	})
@@ -42,6 +44,20 @@ func (r *Record) partsDuring(f *Fault) *fettlev1alpha1.Evidence {
 	e := &fettlev1alpha1.Evidence{Faults: []fettlev1alpha1.HostCheck{{Check: f.Check, Condition: f.Condition}}}
 	parts.Collect(e, r.hardware, []string{f.Part})
 	return e
+}
+
+// addressOf returns where the part of a remembered fault is now. A technician may swap two to find the faulty one.
+func (r *Record) addressOf(f *Fault) string {
+	var addresses []string
+	for _, p := range parts.Present(r.hardware) {
+		if parts.Contains(f.Parts.FaultyParts, p) {
+			addresses = append(addresses, p.Address)
+		}
+	}
+	if len(addresses) != 1 { // GPUs on one board can share its serial number
+		return f.Part
+	}
+	return addresses[0]
 }
 
 // serialOf returns the present serial number of the part that a fault names, or "".

@@ -25,7 +25,7 @@ const (
 // ClearFaultsCommand ends remembered faults on the host.
 const ClearFaultsCommand = "nodeagent clear-faults"
 
-// Apply returns the state of a check with its class. A remembered fault takes the place of a milder result.
+// Apply returns the state of a check with its class. A remembered fault takes the place of any result that is not worse.
 func (r *Record) Apply(c *Check, state CheckState) CheckState {
 	state.Class = c.reason(state.Reason, state.Verdict).ClassAt(reasons.Severity(state.Verdict), 0)
 	for i := range r.faults {
@@ -37,7 +37,7 @@ func (r *Record) Apply(c *Check, state CheckState) CheckState {
 		switch {
 		case f.Remembered && f.Reason == state.Reason:
 			state.Subjects = NewSubjects(append(state.Subjects.List(), f.Part)...)
-		case f.Remembered && badness(f.Verdict) >= badness(state.Verdict) && !state.Class.StopsJobs():
+		case f.Remembered && badness(f.Verdict) >= badness(state.Verdict):
 			state.Result = f.result()
 			state.Since = f.Start.Time
 			state.Class = f.Class

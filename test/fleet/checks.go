@@ -86,8 +86,8 @@ func (a *agent) changeLocked(ctx context.Context, change func()) error {
 	if equality.Semantic.DeepEqual(checks, a.checks) && slices.Equal(faults, a.faults.List()) && !a.unpublished {
 		return nil
 	}
-	for _, c := range a.conditions {
-		if (a.causeOf(c.Type, checks) == nil) != (a.causeOf(c.Type, a.checks) == nil) {
+	for i, c := range a.currentConditions() {
+		if c.Status != conditions[i].Status {
 			a.flipped[c.Type] = seconds(time.Now())
 		}
 	}
@@ -108,10 +108,10 @@ func (a *agent) changeLocked(ctx context.Context, change func()) error {
 func isFatal(c fettlev1alpha1.HostCheck) bool { return c.Status == string(health.Fatal) }
 
 // causeOf returns the first of the checks that makes a condition False, or nil.
-func (a *agent) causeOf(condition string, checks []fettlev1alpha1.HostCheck) *fettlev1alpha1.HostCheck {
-	for i, c := range checks {
+func (a *agent) causeOf(condition string) *fettlev1alpha1.HostCheck {
+	for i, c := range a.checks {
 		if a.falsifies(c, condition) {
-			return &checks[i]
+			return &a.checks[i]
 		}
 	}
 	return nil
@@ -127,7 +127,7 @@ func (a *agent) currentConditions() []timedCondition {
 		if flipped := a.flipped[c.Type]; c.since.Before(&flipped) {
 			all[i].since = flipped
 		}
-		if cause := a.causeOf(c.Type, a.checks); cause != nil {
+		if cause := a.causeOf(c.Type); cause != nil {
 			all[i].Condition = Condition{Type: c.Type, Status: corev1.ConditionFalse, Reason: cause.Reason, Message: cause.Message}
 		}
 	}

@@ -54,10 +54,15 @@ func (a *agent) falsifies(c fettlev1alpha1.HostCheck, condition string) bool {
 	if a.fleet.opts.GPUs == 0 {
 		return false
 	}
-	if builtin.ClassOf(c).OfHardware() && builtin.Reason(c.Reason).HardwareCondition(a.engineChecks[c.Check].DefaultCondition) == condition {
-		return true
+	_, ofHardware := a.faults.Cause(a.engineChecks[c.Check], condition, stateOf(c))
+	switch {
+	case !a.fleet.opts.ForgetsFaults:
+	case condition == fettlev1alpha1.ConditionGPUHardwareHealthy:
+		ofHardware = isFatal(c) && builtin.IsGPUHardware(c.Reason)
+	case condition == fettlev1alpha1.ConditionNoServiceNeeded:
+		ofHardware = builtin.ClassOf(c) == fettlev1alpha1.ClassNeedsService
 	}
-	return isFatal(c) && c.Condition == condition
+	return ofHardware || isFatal(c) && c.Condition == condition
 }
 
 // GPUAddress returns the PCI address of GPU n of any node.

@@ -192,8 +192,8 @@ func TestLifeOfAFault(t *testing.T) {
 		"the driver is missing":         {"XidFatal reboot DriverNotLoaded", closed, "XidFatal Broken, DriverNotLoaded NotHardware"},
 		"its part changes":              {"XidFatal@a reboot new-a", open, "XidFatal a A Broken PartReplaced"},
 		"another part changes":          {"XidFatal@a reboot new-b new-board", closed, "XidFatal a A Broken"},
-		"its part moves":                {"XidFatal@a reboot swap", closed, "XidFatal a A Broken"},
-		"its part changes after a move": {"XidFatal@a reboot swap new-b", open, "XidFatal a A Broken PartReplaced"},
+		"its part moves":                {"XidFatal@a reboot swap", closed, "XidFatal b A Broken"},
+		"its part changes after a move": {"XidFatal@a reboot swap new-b", open, "XidFatal b A Broken PartReplaced"},
 		"one of two parts changes":      {"XidFatal@a reboot XidFatal@b reboot new-b", closed, "XidFatal a A Broken, XidFatal b B Broken PartReplaced"},
 		"the new part fails too":        {"XidFatal@a reboot new-a XidFatal@a", closed, "XidFatal a A' Broken, XidFatal a A Broken PartReplaced"},
 		"a GPU cures no machine check":  {"HardwareError reboot new-a", closed, "HardwareError NeedsService"},
@@ -241,15 +241,15 @@ func TestLifeOfAFault(t *testing.T) {
 	}
 }
 
-func TestRememberedFaultClosesTheNodeBeforeAnyCheckHasRun(t *testing.T) {
-	for _, reason := range []string{"XidFatal", "HardwareError"} {
+func TestRememberedFaultShowsAtOnceAndBeforeMilderOnes(t *testing.T) {
+	for reason, milder := range map[string]string{"XidFatal": "XidResetAdvised", "HardwareError": "AMDGPUUncorrectableError"} {
 		h := newHost(t, "")
 		h.play(reason + "@a@b")
 		before := h.engine.Report().Failing()[0]
 		if h.reboot(); !h.isClosed() {
 			t.Errorf("%s: the node is open", reason)
 		}
-		h.run(time.Minute)
+		h.play(milder)
 		if got := h.engine.Report().Failing()[0]; got.Reason != reason || got.Class != before.Class || got.Subjects != before.Subjects || !got.Since.Equal(before.Since) {
 			t.Errorf("got %+v, and %+v before the reboot", got, before)
 		}
