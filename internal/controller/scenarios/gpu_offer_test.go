@@ -29,15 +29,17 @@ func TestRolloutNeedsTheGPUsToBeOfferedAgain(t *testing.T) {
 		draBefore, draAfter string
 		fails               bool
 	}{
-		"the device plugin crashes": {before: eightGPUs, after: noGPUs, fails: true},
-		"only network cards remain": {before: eightGPUs, after: noGPUs + `,"nvidia.com/hostdev":"8","rdma/gpu0":"1"`, fails: true},
-		"AMD's plugin crashes":      {before: `"amd.com/gpu":"8"`, after: `"amd.com/gpu":"0"`, fails: true},
-		"the DRA driver crashes":    {draBefore: dra, fails: true},
-		"a change to MIG":           {before: eightGPUs, after: noGPUs + `,"nvidia.com/mig-1g.10gb":"56"`},
-		"a change to sharing":       {before: eightGPUs, after: noGPUs + `,"nvidia.com/gpu.shared":"32"`},
-		"fewer shares":              {before: `"nvidia.com/gpu":"32"`, after: eightGPUs},
-		"a change to DRA":           {before: eightGPUs, after: noGPUs, draAfter: dra},
-		"none before":               {before: noGPUs, after: noGPUs},
+		"the device plugin crashes":  {before: eightGPUs, after: noGPUs, fails: true},
+		"only network cards remain":  {before: eightGPUs, after: noGPUs + `,"nvidia.com/hostdev":"8","rdma/gpu0":"1"`, fails: true},
+		"AMD's plugin crashes":       {before: `"amd.com/gpu":"8"`, after: `"amd.com/gpu":"0"`, fails: true},
+		"the DRA driver crashes":     {draBefore: dra, fails: true},
+		"a change to MIG":            {before: eightGPUs, after: noGPUs + `,"nvidia.com/mig-1g.10gb":"56"`},
+		"a change to sharing":        {before: eightGPUs, after: noGPUs + `,"nvidia.com/gpu.shared":"32"`},
+		"shares with their own name": {before: eightGPUs, after: noGPUs + `,"nvidia.com/a100.shared":"32"`},
+		"a change to passthrough":    {before: eightGPUs, after: noGPUs + `,"nvidia.com/GA102GL_A10":"8"`},
+		"fewer shares":               {before: `"nvidia.com/gpu":"32"`, after: eightGPUs},
+		"a change to DRA":            {before: eightGPUs, after: noGPUs, draAfter: dra},
+		"none before":                {before: noGPUs, after: noGPUs},
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, onPool(func(p *pool) {
@@ -76,6 +78,20 @@ func TestDevicePluginThatCrashesAfterTheReturnHaltsTheRollout(t *testing.T) {
 		}
 		allPlannedWork["rollout"].start(p)
 		p.await("the halt", p.rolloutIsHalted(true))
+	}))
+}
+
+func TestFanWhoseTaintKeepsTheDevicePluginOffFailsNoNode(t *testing.T) {
+	simulate(t, onPool(func(p *pool) {
+		p.gpus = 1
+		p.enforceHardwareRules()
+		p.startHarmful(1, func(node, _ int) {
+			p.offer(node, noGPUs)
+			_ = p.SetCheck(p.t.Context(), node, failedFan) // the heartbeat retries
+		})
+		p.offer(0, eightGPUs)
+		p.rollOut(p.Name(0))
+		p.await("the rollout", p.rolloutIs(nodewrightv1alpha1.StatusComplete), p.Tainted(p.Name(0), serviceTaint, true))
 	}))
 }
 

@@ -1,7 +1,9 @@
 package planner
 
 import (
+	"slices"
 	"strings"
+	"unicode"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -30,9 +32,19 @@ func HasWithdrawnGPUs(node *corev1.Node) bool {
 	return listed && !available
 }
 
-// MissesGPUOffer reports whether a node offers no GPUs, and the gate, which may be nil, covers GPUs.
+// MissesGPUOffer reports whether a node offers no GPUs, and the gate, which may be nil, covers GPUs. A taint for its
+// hardware excuses it, because that can keep the pod of the device plugin off.
 func MissesGPUOffer(gate *fettlev1alpha1.HealthGate, node *corev1.Node, host *fettlev1alpha1.Host) bool {
-	return !OffersGPUs(node, host) && gatesCheck(orDefault(gate), fettlev1alpha1.ConditionGPUReady)
+	return !OffersGPUs(node, host) && gatesCheck(orDefault(gate), fettlev1alpha1.ConditionGPUReady) && !isTaintedForHardware(node)
+}
+
+func isTaintedForHardware(node *corev1.Node) bool {
+	service, _ := conditionOf(node, fettlev1alpha1.ConditionNoServiceNeeded)
+	gpus, _ := conditionOf(node, fettlev1alpha1.ConditionGPUHardwareHealthy)
+	faulty := service.Status == corev1.ConditionFalse || gpus.Status == corev1.ConditionFalse
+	return faulty && slices.ContainsFunc(node.Spec.Taints, func(t corev1.Taint) bool {
+		return strings.HasPrefix(t.Key, "readiness.k8s.io/") && t.Effect != corev1.TaintEffectPreferNoSchedule
+	})
 }
 
 // LostGPUOffer reports whether the node cannot pass the gate because it has stopped offering GPUs since the admission.
@@ -51,15 +63,19 @@ func findGPUs(resources corev1.ResourceList) (listed, available bool) {
 	return listed, available
 }
 
-// isGPU recognizes names such as nvidia.com/gpu.shared, volcano.sh/vgpu-number, nvidia.com/mig-1g.10gb and amd.com/cpx_nps4. The
-// vendor alone is not enough, because the resources of network cards have the same domains.
+// isGPU recognizes the resources of GPUs by their names. The vendor alone is not enough, because those of network cards have the
+// same domains.
 func isGPU(resource corev1.ResourceName) bool {
 	domain, name, _ := strings.Cut(string(resource), "/")
-	switch {
-	case domain == "rdma":
+	generic := strings.HasPrefix(name, "gpu") || strings.HasPrefix(name, "vgpu") || strings.HasPrefix(name, "pgpu")
+	switch domain {
+	case "rdma":
 		return false
-	case domain == "nvidia.com" && strings.HasPrefix(name, "mig-"), domain == "amd.com" && strings.Contains(name, "_nps"):
-		return true
+	case "nvidia.com":
+		isProduct := strings.IndexFunc(name, unicode.IsUpper) == 0 // for virtual machines
+		return generic || isProduct || strings.HasPrefix(name, "mig-") || strings.HasSuffix(name, ".shared")
+	case "amd.com":
+		return generic || strings.Contains(name, "_nps") // a partition, such as cpx_nps4
 	}
-	return strings.HasPrefix(name, "gpu") || strings.HasPrefix(name, "vgpu")
+	return generic
 }
