@@ -91,6 +91,9 @@ type HostFault struct {
 // IsOpen reports whether the fault has not ended.
 func (f HostFault) IsOpen() bool { return f.End == nil }
 
+// AwaitsReboot reports whether a remembered fault cannot be released, because its check still finds it.
+func (f HostFault) AwaitsReboot() bool { return f.Remembered && f.ReleaseID == "" }
+
 // Describe returns the reason and the part, such as "XidFatal on 0000:1b:00.0".
 func (f HostFault) Describe() string {
 	if f.Part == "" {

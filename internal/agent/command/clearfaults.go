@@ -3,12 +3,14 @@ package command
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/fettle-dev/fettle/internal/agent/api"
 	"github.com/fettle-dev/fettle/internal/agent/config"
+	"github.com/fettle-dev/fettle/internal/probes/bmc"
 )
 
 func newClearFaultsCommand() *cobra.Command {
@@ -38,7 +40,12 @@ request.`,
 				f := result.Remaining[0]
 				return statusError{statusNotHealthy, fmt.Errorf("check %s still finds %s; reboot the host, then repeat this command", f.Check, f.Describe())}
 			}
-			fmt.Fprintln(cmd.OutOrStdout(), "no remembered fault remains")
+			switch {
+			case slices.Contains(names, bmc.Check.Name):
+				fmt.Fprintln(cmd.OutOrStdout(), "bmc forgets the failed parts that have no reading; see the result with: nodeagent status")
+			case len(result.Ended) == 0:
+				fmt.Fprintln(cmd.OutOrStdout(), "nothing to clear; for a fan or power supply that was removed for good, name the check bmc")
+			}
 			return nil
 		},
 	}

@@ -40,7 +40,7 @@ func TestTroubleshootingQuotesRealMessages(t *testing.T) {
 
 // Script authors need the docs to state the exit status of a degraded host.
 func TestDocsMatchExitStatusesInHelp(t *testing.T) {
-	const degraded = "also when something is degraded"
+	const degraded = "healthy or degraded"
 	for page, command := range map[string]string{"README.md": "check", "docs/install/standalone.md": "status"} {
 		text, err := os.ReadFile("../../../" + page)
 		if err != nil {

@@ -101,6 +101,17 @@ func TestReleaseOfAQuarantineEndsItsHiddenFault(t *testing.T) {
 	}
 }
 
+func TestReleaseBeforeTheRebootEndsNothing(t *testing.T) {
+	onServer(t, func(s *server) {
+		s.begin(fatalXid)
+		quarantine := s.quarantine(needsPart)
+		s.patch(quarantine, "{released: true}")
+		s.await("the failure", s.contains(quarantine, "{.status.message}", "only after a reboot"))
+		s.rebootByHand()
+		s.after(5*time.Minute, s.shows("host/"+s.node, "{.status.faults[0].remembered}", "true"))
+	})
+}
+
 func TestFailedDiskOrFabricClosesItsNode(t *testing.T) {
 	for _, tc := range []struct {
 		fault   fettlev1alpha1.HostCheck

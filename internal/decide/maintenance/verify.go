@@ -10,6 +10,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 )
 
@@ -153,7 +154,11 @@ func (v *view) describeRemaining() string {
 	if f := v.Health.Match(v.m.Spec.Repair.When); f != nil {
 		trigger = &f.Trigger
 	}
-	return "the fault is still there: " + Describe(trigger)
+	message := "the fault is still there: " + Describe(trigger)
+	if found := hoststatus.Faults(v.Health.Host, fettlev1alpha1.HostFault.AwaitsReboot); len(found) > 0 && ReleasePending(v.m) {
+		message += "; a release ends " + found[0].Reason + " only after a reboot"
+	}
+	return message
 }
 
 // Describe names a fault. t may be nil.

@@ -160,8 +160,8 @@ func (e *nodeExplainer) offerFaultRelease() {
 	if slices.ContainsFunc(remembered, isStillFound) {
 		when += " and a reboot"
 	}
-	e.offer(rankResume, when+", end the remembered fault "+remembered[0].Reason, e.hints.Plugin("release", e.node.Name))
-	e.offerOnHost(rankResume, "Or end it on the host", "clear-faults")
+	e.offer(rankResume, when+", end the remembered faults", e.hints.Plugin("release", e.node.Name))
+	e.offerOnHost(rankResume, when+", end the remembered faults on the host", "clear-faults")
 }
 
 func fatalFirst(checks []fettlev1alpha1.HostCheck) []fettlev1alpha1.HostCheck {

@@ -53,7 +53,8 @@ may be fatal or need service, and no device may be missing. The rule's verify.pa
 fails stays in quarantine with the reason; fix it and repeat the command. --wait also reports the parts that changed.
 
 With or without a quarantine, it also ends the faults that the agent remembers across reboots, such as XidFatal. One
-that its check still finds stays open, so reboot the node first. Without a quarantine, the command then exits with 2.`,
+that its check still finds stays open, so reboot the node first. Without a quarantine, the command then exits with 2.
+On a node that is only on hold, the first release ends the hold, and a second one the faults.`,
 		example: `  kubectl fettle release gpu-17 --reason="DIMM replaced" --wait
   kubectl fettle release -l example.com/rack=r12
   kubectl fettle release gpu-17 --force --reason="the check is wrong"`,

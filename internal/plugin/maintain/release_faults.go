@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -23,6 +24,8 @@ type faultRelease struct {
 	hosts []*fettlev1alpha1.Host
 	// remaining describes the faults that it cannot end.
 	remaining []string
+	// held names the nodes that keep their faults, because their hold may have been for other work.
+	held []string
 }
 
 // findFaults reads the remembered faults of the selected nodes. picked are the Maintenances that the command releases.
@@ -32,22 +35,34 @@ func (ch *change) findFaults(ctx context.Context, c client.Client, nodes []strin
 	if !ch.endsFaults || !hasOthers {
 		return r, nil
 	}
+	held := nodesOf(fleet.Where(picked, func(m *fettlev1alpha1.Maintenance) bool { return !m.Spec.Released }))
 	hosts, err := listHosts(ctx, c, nodes)
 	for i := range hosts {
 		host := &hosts[i]
-		if selected := ch.all || slices.Contains(nodes, host.Name); !selected || slices.Contains(quarantined, host.Name) {
-			continue
-		}
-		if len(hoststatus.Releasable(host)) > 0 {
-			r.hosts = append(r.hosts, host)
-		}
-		for _, f := range host.Status.Faults {
-			if f.Remembered && f.ReleaseID == "" {
-				r.remaining = append(r.remaining, fmt.Sprintf("check %s of node %s still finds %s", f.Check, host.Name, f.Describe()))
-			}
+		remembers := slices.ContainsFunc(host.Status.Faults, func(f fettlev1alpha1.HostFault) bool { return f.Remembered })
+		switch selected := ch.all || slices.Contains(nodes, host.Name); {
+		case !selected, !remembers, slices.Contains(quarantined, host.Name):
+		case slices.Contains(held, host.Name):
+			r.held = append(r.held, host.Name)
+		default:
+			r.add(host)
 		}
 	}
+	if apierrors.IsForbidden(err) && len(picked) > 0 { // a role that may only release holds
+		return r, nil
+	}
 	return r, err
+}
+
+func (r *faultRelease) add(host *fettlev1alpha1.Host) {
+	if len(hoststatus.Releasable(host)) > 0 {
+		r.hosts = append(r.hosts, host)
+	}
+	for _, f := range host.Status.Faults {
+		if f.AwaitsReboot() {
+			r.remaining = append(r.remaining, fmt.Sprintf("check %s of node %s still finds %s", f.Check, host.Name, f.Describe()))
+		}
+	}
 }
 
 // listHosts returns the Hosts of the nodes, and possibly others.
@@ -63,7 +78,7 @@ func listHosts(ctx context.Context, c client.Client, nodes []string) ([]fettlev1
 	return list.Items, nil
 }
 
-func (r faultRelease) nodes() (names []string) {
+func (r *faultRelease) nodes() (names []string) {
 	for _, host := range r.hosts {
 		names = append(names, host.Name)
 	}
@@ -71,7 +86,7 @@ func (r faultRelease) nodes() (names []string) {
 }
 
 // describe completes the sentence "This will", or returns "".
-func (r faultRelease) describe() string {
+func (r *faultRelease) describe() string {
 	var reasons []string
 	for _, host := range r.hosts {
 		for _, f := range hoststatus.Releasable(host) {
@@ -86,7 +101,10 @@ func (r faultRelease) describe() string {
 }
 
 // apply requests the end of the faults that the user has confirmed.
-func (r faultRelease) apply(ctx context.Context, t *tracker) error {
+func (r *faultRelease) apply(ctx context.Context, t *tracker) error {
+	for _, node := range r.held {
+		t.s.Warnf("this ends only the hold of node %s, which also has a remembered fault; if that is repaired, also run: %s", node, t.s.Hints().Plugin("release", node))
+	}
 	for _, host := range r.hosts {
 		if patch := hoststatus.ReleasePatch(host); patch != nil {
 			if err := t.writer().Patch(ctx, host.DeepCopy(), client.RawPatch(types.MergePatchType, patch), operate.FieldOwner); err != nil {
@@ -103,7 +121,7 @@ func (r faultRelease) apply(ctx context.Context, t *tracker) error {
 }
 
 // await waits with --wait until the agents have ended the faults.
-func (r faultRelease) await(ctx context.Context, t *tracker) error {
+func (r *faultRelease) await(ctx context.Context, t *tracker) error {
 	if !t.options.wait || t.s.DryRun || len(r.hosts) == 0 {
 		return nil
 	}
@@ -123,7 +141,7 @@ func (r faultRelease) await(ctx context.Context, t *tracker) error {
 }
 
 // failure returns an error if a remembered fault stays open.
-func (r faultRelease) failure() error {
+func (r *faultRelease) failure() error {
 	if len(r.remaining) == 0 {
 		return nil
 	}

@@ -89,7 +89,9 @@ func TestRolesOfTheChart(t *testing.T) {
 
 	noError(t, nodes.SetCheck(t.Context(), 0, fleet.Failure("kernel-log", "HardwareError")))
 	noError(t, nodes.ClearCheck(t.Context(), 0, "kernel-log"))
-	expectCode(t, runAs(operator, "release NODE -y --wait"), 0, "HardwareError")
+	expectCode(t, runAs(operator, "hold NODE --reason=r -y"), 0)
+	expectCode(t, runAs(operator, "release NODE -y"), 0, "only the hold")
+	expectCode(t, runAs(operator, "release NODE -y"), 0, "released from HardwareError")
 	for _, line := range []string{
 		"logs NODE tuning", "support-bundle --file=-", "join NODE", "retry NAME -y", "pause NAME -y", "resume NAME -y",
 		"node ignore NODE -y", "node unignore NODE -y", "rollback NAME -y", "package rerun tuning --nodewright NAME --node NODE -y",
