@@ -20,7 +20,7 @@ func TestRenderedHardwareService(t *testing.T) {
 	t.Parallel()
 	tier.Integration(t) // it builds helm
 	for name, tc := range map[string]struct{ flags, with, without []string }{
-		// If this fails, put the hash of the new default rules in fettle.applyHardwareService.
+		// If this fails, add the hash of the new default rules to fettle.applyHardwareService.
 		"needs the value": {[]string{enforceAll}, []string{"dryRun: true", "urgency: Planned"}, []string{"finishJobs", "autoRelease", "drain:", "PageRetirement"}},
 		"is enforced with it": {
 			[]string{enforceAll, setService + "true"}, []string{"maxTainted: 10%", "service-part", "autoRelease: true", "drain: true"}, []string{"dryRun: true"},
@@ -63,6 +63,9 @@ func TestFirstInstallKeepsHardwareService(t *testing.T) {
 	})
 }
 
+// withoutNewReasons removes the reasons that the existing rules have gained since beforeService. The upgrade page lists them.
+var withoutNewReasons = strings.NewReplacer(`,"GPUMemoryUnrepairable"`, "", `,"InfiniBandDriverMissing"`, "", `,"GPUNeedsDrainAndReset"`, "").Replace
+
 func TestUpgradeEnforcesNothingNew(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct {
@@ -86,7 +89,9 @@ func TestUpgradeEnforcesNothingNew(t *testing.T) {
 				for _, flag := range []string{"--reuse-values", "--reset-then-reuse-values"} {
 					notes := c.runHelm(t, "upgrade", "fettle", c.helm.Chart, flag)
 					expectTexts(t, notes, true, "--set hardwareService.enabled=true")
-					c.expect(t, repairPolicy, "{.spec}", before)
+					if got := withoutNewReasons(c.get(t, repairPolicy, "{.spec}")); got != before {
+						t.Errorf("the policy has changed from\n%s\nto\n%s", before, got)
+					}
 					c.expectHardwareService(t, false)
 				}
 

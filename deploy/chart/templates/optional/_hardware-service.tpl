@@ -17,8 +17,8 @@ does, and any other keeps its state. helm template cannot distinguish the two, s
 {{/* fettle.applyHardwareService changes the defaults in the spec of the RepairPolicy. Its argument is (list $ SPEC). */}}
 {{- define "fettle.applyHardwareService" }}
   {{- $spec := last . }}
-  {{- /* Templates cannot read values.yaml, so a hash identifies its rules. */}}
-  {{- $defaultRules := toJson $spec.rules | sha256sum | hasPrefix "5017ded97424ef04" }}
+  {{- /* Templates cannot read values.yaml, so a hash identifies its rules. --reuse-values keeps those of 0.4.0, the first. */}}
+  {{- $defaultRules := has (toJson $spec.rules | sha256sum | trunc 16) (list "5017ded97424ef04" "3b5adaa0fce31102") }}
   {{- if include "fettle.hardwareService" (first .) }}
     {{- $_ := set $spec "quarantine" (mergeOverwrite (dict "drain" true "autoRelease" true) ($spec.quarantine | default dict)) }}
   {{- else if $defaultRules }}
@@ -27,7 +27,7 @@ does, and any other keeps its state. helm template cannot distinguish the two, s
       {{- if not (or .finishJobs (hasPrefix "service-" .name)) }}
         {{- $rules = append $rules . }}
       {{- else if eq .name "gpu-row-remap" }}
-        {{- $rules = append $rules (fromYaml "{name: gpu-row-remap, when: [{reasons: [RowRemapPending]}], urgency: Planned, steps: [{reboot: {}}]}") }}
+        {{- $rules = append $rules (fromYaml "{name: gpu-row-remap, when: [{reasons: [RowRemapPending, GPUNeedsDrainAndReset]}], urgency: Planned, steps: [{reboot: {}}]}") }}
       {{- end }}
     {{- end }}
     {{- $_ := set $spec "rules" $rules }}
