@@ -69,7 +69,7 @@ func testRBAC(t *testing.T, c *controlplane.ControlPlane) {
 		{"create nodes", false},
 		{"delete nodes", false},
 		{"create hosts.fettle.dev", true},
-		{"patch hosts.fettle.dev", false},
+		{"patch hosts.fettle.dev", true},
 		{"update hosts.fettle.dev", false},
 		{"update nodereadinessrules.readiness.node.x-k8s.io --subresource=status", true},
 		{"create nodereadinessrules.readiness.node.x-k8s.io", false},

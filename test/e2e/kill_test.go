@@ -78,7 +78,7 @@ func awaitLocalStatus(t *testing.T, n *stack.Node, broken bool) {
 	if broken {
 		loop = "until"
 	}
-	_, err := n.Machine.Exec(t.Context(), "timeout", "3m", "sh", "-c", loop+" grep -q CNIConfigInvalid /run/fettle/status.json; do sleep 0.1; done")
+	_, err := n.Machine.Exec(t.Context(), "timeout", "3m", "sh", "-c", loop+` grep -qE '"verdict": ?"fatal"' /run/fettle/status.json; do sleep 0.1; done`)
 	must(t, err)
 }
 

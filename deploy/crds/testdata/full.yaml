@@ -77,8 +77,12 @@ status:
     counts: {ok: 1, degraded: 1, fatal: 1, unknown: 1, notApplicable: 1}
     shortages: [{kind: GPUs, check: c, condition: A, present: 1, seenSinceBoot: 1, expected: 2}]
     checks:
-    - {check: c, condition: A, status: fatal, reason: R, message: m, subjects: [s], kernelLog: [l], since: "2024-01-01T00:00:00Z"}
+    - {check: c, condition: A, status: fatal, reason: R, class: Broken, message: m, subjects: [s], kernelLog: [l], since: "2024-01-01T00:00:00Z"}
   conditionTypes: [example.com/A]
+  draDriver: gpu.nvidia.com
+  faults:
+  - {check: c, reason: R, part: p, serial: s, class: Broken, start: "2024-01-01T00:00:00Z", end: "2024-01-01T00:00:00Z", endedBy: Released,
+     repeats: 1, firstStart: "2024-01-01T00:00:00Z", remembered: true, releaseID: i}
   hardware:
     system: {vendor: v, model: m, serial: s, biosVersion: b}
     gpus:
@@ -213,7 +217,8 @@ spec:
       - type: a
         status: "True"
         host:
-          failing: [{check: c, status: fatal, reason: R, condition: A}]
+          offeredGPUs: true
+          failing: [{check: c, status: fatal, reason: R, class: Broken, condition: A}]
           shortages: [{kind: GPUs, check: c, condition: A, present: 1, seenSinceBoot: 1, expected: 2}]
       outcome: Succeeded
       closed: "2024-01-01T00:00:00Z"
@@ -239,7 +244,7 @@ status:
     status: complete
     needsDrain: true
     needsAdmission: true
-    failing: [{check: c, status: fatal, reason: R, condition: A}]
+    failing: [{check: c, status: fatal, reason: R, class: Broken, condition: A}]
     shortages: [{kind: GPUs, check: c, condition: A, present: 1, seenSinceBoot: 1, expected: 2}]
     unverified: [{type: fettle.dev/GPUReady, status: Pending}]
     reason: R
@@ -469,7 +474,7 @@ status:
     kernelVersion: k
     gpuDriver: d
     system: {vendor: v, model: m, serial: s, biosVersion: b}
-    faults: &checks [{check: c, condition: A, status: fatal, reason: R, message: m, subjects: [s], kernelLog: [l], since: "2024-01-01T00:00:00Z"}]
+    faults: &checks [{check: c, condition: A, status: fatal, reason: R, class: Broken, message: m, subjects: [s], kernelLog: [l], since: "2024-01-01T00:00:00Z"}]
     otherChecks: *checks
     faultyParts: &parts [{kind: GPU, address: a, name: a, slot: "1", serial: s, uuid: u, state: Missing, model: m, partNumber: p, firmware: f}]
     otherParts: *parts
@@ -495,7 +500,8 @@ status:
     - type: a
       status: "True"
       host:
-        failing: [{check: c, status: fatal, reason: R, condition: A}]
+        offeredGPUs: true
+        failing: [{check: c, status: fatal, reason: R, class: Broken, condition: A}]
         shortages: [{kind: GPUs, check: c, condition: A, present: 1, seenSinceBoot: 1, expected: 2}]
     outcome: Succeeded
     closed: "2024-01-01T00:00:00Z"

@@ -85,7 +85,7 @@ func TestFaultTypesOfTheManualAreDetected(t *testing.T) {
 		}},
 		"GPU | Unknown error": {gpuHardware, nvml("3.nvmlDeviceGetTemperature 999", "3.nvmlDeviceGetEccMode 999", "3.nvmlDeviceGetMigMode 999")},
 		"GPU | Xid error":     {gpuHardware, logged("[ 9.0] NVRM: Xid (PCI:0000:61:00): 79, pid=1, GPU has fallen off the bus.")},
-		"GPU | `nvidia-smi` timeout": {"", func(s gpuServer) {
+		"GPU | `nvidia-smi` timeout": {noService, func(s gpuServer) {
 			tier.Integration(s.t)
 			for _, kind := range catalogue.Kinds() {
 				if strings.HasPrefix(kind.Name, "gpu-") {

@@ -82,7 +82,7 @@ func TestRebootHoldAndCancel(t *testing.T) {
 	c.must(t, "cancel", strings.Fields(later)[0], "-y")
 	contains(t, c.must(t, "release", node, "--reason=DIMM replaced", "--wait", "-y"), "released", "Succeeded")
 	c.expectNode(t, f, 0, false, 2)
-	expectCode(t, c.run(t, "release", node), 0, "no hold or quarantine")
+	expectCode(t, c.run(t, "release", node), 0, "no hold, quarantine or remembered fault")
 	contains(t, c.must(t, "history", node), "reboot: Succeeded", "hold: Succeeded", "note: DIMM replaced", "Cancelled (Requested)")
 	if all := c.maintenancesOf(t, node); len(all) != 4 {
 		t.Errorf("got %d Maintenances, want 4", len(all))
