@@ -180,7 +180,7 @@ func TestFansDoNotStopARollout(t *testing.T) {
 		for node := range hadFailedBefore {
 			p.must(p.SetCheck(p.t.Context(), node, failedFan))
 		}
-		p.f.settle()
+		time.Sleep(15 * time.Minute) // or they would excuse each other
 		allPlannedWork["rollout"].start(p)
 		p.await("all nodes", p.rolloutIs(nodewrightv1alpha1.StatusComplete), p.hasBooted(harmedFleet-1, 1))
 	}))
