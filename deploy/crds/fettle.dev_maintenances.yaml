@@ -1221,6 +1221,14 @@ spec:
                 maxItems: 64
                 type: array
                 x-kubernetes-list-type: atomic
+              closeTime:
+                description: closeTime is when a repair that has to wait cordoned
+                  its node.
+                format: date-time
+                maxItems: 0
+                minItems: 1
+                pattern: ^([1-8][0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])|9[0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?Z)$
+                type: string
               conditions:
                 description: |-
                   conditions are Drained, which is True while the node is drained, and Finished. RemovalAnnounced is True if another tool
@@ -1646,6 +1654,14 @@ spec:
                 maximum: 2147483647
                 minimum: -2147483648
                 type: integer
+              handoverTime:
+                description: handoverTime is when the quarantined node was first safe
+                  to switch off. No repair starts on it from then until its release.
+                format: date-time
+                maxItems: 0
+                minItems: 1
+                pattern: ^([1-8][0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])|9[0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?Z)$
+                type: string
               harmed:
                 description: harmed is true if the steps have left the node worse
                   than they found it. That counts towards a halt.

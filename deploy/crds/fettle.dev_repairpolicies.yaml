@@ -137,8 +137,9 @@ spec:
                     anyOf:
                     - type: integer
                     - type: string
-                    description: maxActive is how many nodes may be in repair at once.
-                      One is always allowed. The default is 2%.
+                    description: |-
+                      maxActive is how many repairs may drain their node or run a step at once. One is always allowed. The default is 2%, which each
+                      storm and incident has to itself.
                     maximum: 2147483647
                     minimum: -2147483648
                     x-kubernetes-int-or-string: true
@@ -151,8 +152,8 @@ spec:
                     - type: integer
                     - type: string
                     description: |-
-                      maxPerHour is how many repairs may start within an hour. A percentage allows at least 3, and a number at least 1. The
-                      default is 2%.
+                      maxPerHour is how many repairs may start their drain or first step within an hour. A percentage allows at least 3, and a number
+                      at least 1. The default is 2%, which each storm and incident has to itself.
                     maximum: 2147483647
                     minimum: -2147483648
                     x-kubernetes-int-or-string: true
@@ -164,9 +165,8 @@ spec:
                     anyOf:
                     - type: integer
                     - type: string
-                    description: |-
-                      maxQuarantined halts the policy when more nodes than this are quarantined. One is always allowed. Without it, a rule halts
-                      while it has 15% of the nodes out of service, and at least 4. All rules together take fewer than 25%, or 3 nodes if that is more.
+                    description: maxQuarantined halts the policy when more nodes than
+                      this are quarantined. One is always allowed.
                     maximum: 2147483647
                     minimum: -2147483648
                     x-kubernetes-int-or-string: true
@@ -197,19 +197,20 @@ spec:
                             <= duration('720h')
                     type: object
                   storm:
-                    description: storm pauses a rule that matches too many nodes,
-                      because then the check is probably wrong.
+                    description: |-
+                      storm pauses a rule that matches too many nodes, because then the check is probably wrong. Without it, a storm is one fault
+                      on more than 20% of a pool, and its nodes without jobs are still repaired.
                     properties:
                       atLeast:
                         description: atLeast is the smallest number of nodes that
-                          is a storm or has a shared cause. The default is 3.
+                          is a storm or an incident. The default is 3.
                         format: int32
                         maximum: 2147483647
                         minimum: 1
                         type: integer
                       cooldown:
-                        description: cooldown is how long the rule stays paused after
-                          the storm. The default is 10m.
+                        description: cooldown is how long a storm lasts after it has
+                          fallen below its limit. The default is 10m.
                         maxLength: 32
                         type: string
                         x-kubernetes-validations:
@@ -218,8 +219,8 @@ spec:
                           rule: duration(self) >= duration('0s')
                       percent:
                         description: percent is exceeded in a storm. 100 turns off
-                          the limit and the detection of shared causes. The default
-                          is 20.
+                          the limit and the detection of incidents. The default is
+                          20.
                         format: int32
                         maximum: 100
                         minimum: 0
@@ -347,8 +348,8 @@ spec:
                     type: boolean
                   drain:
                     description: |-
-                      drain evicts the other pods of a node once its protected pods have ended, within their PodDisruptionBudgets. It evicts nothing
-                      unless this policy or the FleetPolicy selects the protected pods.
+                      drain evicts the other pods of a node once its protected pods have ended, within their PodDisruptionBudgets. If no policy
+                      selects protected pods, all but those of Deployments are.
                     type: boolean
                 type: object
               rules:
@@ -361,8 +362,8 @@ spec:
                     finishJobs:
                       description: |-
                         finishJobs is for faults with which running jobs can finish. The node is cordoned, and its drain waits for the protected pods
-                        without a time limit. If no policy selects them, it waits for all pods. If the fault ends without a reboot, the node
-                        returns, even from quarantine.
+                        without a time limit. If no policy selects them, it waits for all pods but those of Deployments. If the fault ends without a
+                        reboot, the node returns, even from quarantine.
                       type: boolean
                     name:
                       description: name identifies the rule in the status and in its
@@ -952,6 +953,11 @@ spec:
                 x-kubernetes-list-map-keys:
                 - name
                 x-kubernetes-list-type: map
+              urgencyByClass:
+                description: |-
+                  urgencyByClass lets the class of a fault decide what its repair waits for. With quarantine.drain, a node that is Broken loses
+                  its jobs in a quarantine too, unless its rule waits for them. The steps of a rule with finishJobs wait for the end of a freeze.
+                type: boolean
               verify:
                 description: verify sets what a node must pass after a step. The default
                   soak is 2m, and the default timeout is 15m.
@@ -1303,14 +1309,15 @@ spec:
                       minimum: -2147483648
                       type: integer
                     sharedCause:
-                      description: sharedCause is the number of nodes whose fault
-                        has a shared cause, until a repair has cured one of them.
+                      description: sharedCause is the number of nodes in incidents
+                        for which no cure is known.
                       format: int32
                       maximum: 2147483647
                       minimum: -2147483648
                       type: integer
                     storm:
-                      description: storm is true while the rule is paused by limits.storm.
+                      description: storm is true while a fault of the rule is a storm,
+                        or the rule is paused by limits.storm.
                       type: boolean
                     stormEnds:
                       description: stormEnds is when the cooldown ends. It is absent
@@ -1349,6 +1356,53 @@ spec:
                 x-kubernetes-list-map-keys:
                 - name
                 x-kubernetes-list-type: map
+              storms:
+                description: storms lists the faults that are storms.
+                items:
+                  description: Storm is a fault that has been on more nodes of a pool
+                    than it may close. No repair evicts a job for it.
+                  properties:
+                    check:
+                      description: check is the name of the check. It is empty if
+                        the fault is a node condition.
+                      type: string
+                    ends:
+                      description: ends is set once the fault is within its limit.
+                        A node whose fault began earlier stays in the storm until
+                        that fault ends.
+                      format: date-time
+                      maxItems: 0
+                      minItems: 1
+                      pattern: ^([1-8][0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])|9[0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?Z)$
+                      type: string
+                    gpuPool:
+                      description: gpuPool is true for the nodes that have or had
+                        GPUs, and false for the others.
+                      type: boolean
+                    limit:
+                      description: limit is how many of them the fault may close.
+                      format: int32
+                      maximum: 2147483647
+                      minimum: -2147483648
+                      type: integer
+                    nodes:
+                      description: nodes is the number of its nodes.
+                      format: int32
+                      maximum: 2147483647
+                      minimum: -2147483648
+                      type: integer
+                    reason:
+                      description: reason is the reason of the check, or describes
+                        the condition.
+                      type: string
+                  required:
+                  - limit
+                  - nodes
+                  - reason
+                  type: object
+                maxItems: 32
+                type: array
+                x-kubernetes-list-type: atomic
               waiting:
                 description: waiting is the number of repairs that have not started.
                 format: int32

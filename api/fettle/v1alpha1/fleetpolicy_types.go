@@ -125,6 +125,11 @@ type DisruptionPolicy struct {
 	// +kubebuilder:validation:XValidation:rule="type(self) == int ? self >= 0 : self.matches('^(100|[0-9]{1,2})%$')",message="maxUnavailable must be a number, or a percentage from 0% to 100%"
 	MaxUnavailable intstr.IntOrString `json:"maxUnavailable"`
 
+	// soundNodesOnly leaves out the nodes that their own fault has closed, and dead nodes with a ticket: they neither need nor spend
+	// the budget. A percentage then also holds among the nodes that have or had GPUs, and among the others.
+	// +optional
+	SoundNodesOnly bool `json:"soundNodesOnly,omitempty"`
+
 	// topologyKey is a node label. If it is set, nodes are disrupted in only one of its domains at a time.
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=317

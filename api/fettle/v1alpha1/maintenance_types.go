@@ -370,6 +370,12 @@ type MaintenanceStatus struct {
 	// +optional
 	ExpiryDelaySeconds int64 `json:"expiryDelaySeconds,omitempty"`
 
+	// closeTime is when a repair that has to wait cordoned its node.
+	// +optional
+	CloseTime *metav1.Time `json:"closeTime,omitempty"`
+	// handoverTime is when the quarantined node was first safe to switch off. No repair starts on it from then until its release.
+	// +optional
+	HandoverTime *metav1.Time `json:"handoverTime,omitempty"`
 	// startTime is when the node was admitted.
 	// +optional
 	StartTime *metav1.Time `json:"startTime,omitempty"`
@@ -583,7 +589,7 @@ const (
 	HaltRecordAnnotation = "fettle.dev/halt-record"
 	// LateFaultAnnotation on a planned Maintenance has the fatal fault that its node got within an hour of its return.
 	LateFaultAnnotation = "fettle.dev/late-fault"
-	// SharedCauseAnnotation on a repair has its fault, if that began on many nodes at once.
+	// SharedCauseAnnotation on a repair has the fault and the beginning of its incident.
 	SharedCauseAnnotation = "fettle.dev/shared-cause"
 	// DuringWorkAnnotation on a repair that only quarantines shows that other work had the node while the fault was there. The node is
 	// then quarantined even if that work erases the fault.

@@ -54,6 +54,11 @@ type RepairPolicySpec struct {
 	// +kubebuilder:validation:MaxItems=16
 	Rules []RepairRule `json:"rules"`
 
+	// urgencyByClass lets the class of a fault decide what its repair waits for. With quarantine.drain, a node that is Broken loses
+	// its jobs in a quarantine too, unless its rule waits for them. The steps of a rule with finishJobs wait for the end of a freeze.
+	// +optional
+	UrgencyByClass bool `json:"urgencyByClass,omitempty"`
+
 	// verify sets what a node must pass after a step. The default soak is 2m, and the default timeout is 15m.
 	// +optional
 	Verify *RepairVerification `json:"verify,omitempty"`
@@ -77,8 +82,8 @@ type RepairPolicySpec struct {
 
 // QuarantineSettings prepares quarantined nodes for a technician, and returns them afterwards.
 type QuarantineSettings struct {
-	// drain evicts the other pods of a node once its protected pods have ended, within their PodDisruptionBudgets. It evicts nothing
-	// unless this policy or the FleetPolicy selects the protected pods.
+	// drain evicts the other pods of a node once its protected pods have ended, within their PodDisruptionBudgets. If no policy
+	// selects protected pods, all but those of Deployments are.
 	// +optional
 	Drain bool `json:"drain,omitempty"`
 	// autoRelease verifies a node when its faulty part has been replaced, and releases it if it passes.
@@ -128,8 +133,8 @@ type RepairRule struct {
 	WhenIdle bool `json:"whenIdle,omitempty"`
 
 	// finishJobs is for faults with which running jobs can finish. The node is cordoned, and its drain waits for the protected pods
-	// without a time limit. If no policy selects them, it waits for all pods. If the fault ends without a reboot, the node
-	// returns, even from quarantine.
+	// without a time limit. If no policy selects them, it waits for all pods but those of Deployments. If the fault ends without a
+	// reboot, the node returns, even from quarantine.
 	// +optional
 	FinishJobs bool `json:"finishJobs,omitempty"`
 	// verify overrides the fields of spec.verify that it sets.
@@ -187,18 +192,20 @@ type RepairVerification struct {
 
 // RepairLimits bounds what a policy does. Percentages are of the selected nodes, rounded down.
 type RepairLimits struct {
-	// maxActive is how many nodes may be in repair at once. One is always allowed. The default is 2%.
+	// maxActive is how many repairs may drain their node or run a step at once. One is always allowed. The default is 2%, which each
+	// storm and incident has to itself.
 	// +kubebuilder:validation:XIntOrString
 	// +kubebuilder:validation:XValidation:rule="type(self) == int ? self >= 0 : self.matches('^(100|[0-9]{1,2})%$')",message="maxActive must be a number, or a percentage from 0% to 100%"
 	// +optional
 	MaxActive *intstr.IntOrString `json:"maxActive,omitempty"`
-	// maxPerHour is how many repairs may start within an hour. A percentage allows at least 3, and a number at least 1. The
-	// default is 2%.
+	// maxPerHour is how many repairs may start their drain or first step within an hour. A percentage allows at least 3, and a number
+	// at least 1. The default is 2%, which each storm and incident has to itself.
 	// +kubebuilder:validation:XIntOrString
 	// +kubebuilder:validation:XValidation:rule="type(self) == int ? self >= 0 : self.matches('^(100|[0-9]{1,2})%$')",message="maxPerHour must be a number, or a percentage from 0% to 100%"
 	// +optional
 	MaxPerHour *intstr.IntOrString `json:"maxPerHour,omitempty"`
-	// storm pauses a rule that matches too many nodes, because then the check is probably wrong.
+	// storm pauses a rule that matches too many nodes, because then the check is probably wrong. Without it, a storm is one fault
+	// on more than 20% of a pool, and its nodes without jobs are still repaired.
 	// +optional
 	Storm *StormLimit `json:"storm,omitempty"`
 	// haltAfterFailures halts the policy after this many consecutive repairs have failed. Without it, a repair that cures nothing does
@@ -206,8 +213,7 @@ type RepairLimits struct {
 	// +kubebuilder:validation:Minimum=1
 	// +optional
 	HaltAfterFailures *int32 `json:"haltAfterFailures,omitempty"`
-	// maxQuarantined halts the policy when more nodes than this are quarantined. One is always allowed. Without it, a rule halts
-	// while it has 15% of the nodes out of service, and at least 4. All rules together take fewer than 25%, or 3 nodes if that is more.
+	// maxQuarantined halts the policy when more nodes than this are quarantined. One is always allowed.
 	// +kubebuilder:validation:XIntOrString
 	// +kubebuilder:validation:XValidation:rule="type(self) == int ? self >= 0 : self.matches('^(100|[0-9]{1,2})%$')",message="maxQuarantined must be a number, or a percentage from 0% to 100%"
 	// +optional
@@ -217,19 +223,18 @@ type RepairLimits struct {
 	PerNode *PerNodeLimit `json:"perNode,omitempty"`
 }
 
-// StormLimit defines when a rule matches too many nodes. Below that limit, a fault that begins on at least 5 nodes and 5% within ten
-// minutes has a shared cause, and is tried on one node first.
+// StormLimit defines when a rule matches too many nodes. It pauses rules only if it sets percent or atLeast.
 type StormLimit struct {
-	// percent is exceeded in a storm. 100 turns off the limit and the detection of shared causes. The default is 20.
+	// percent is exceeded in a storm. 100 turns off the limit and the detection of incidents. The default is 20.
 	// +kubebuilder:validation:Minimum=0
 	// +kubebuilder:validation:Maximum=100
 	// +optional
 	Percent *int32 `json:"percent,omitempty"`
-	// atLeast is the smallest number of nodes that is a storm or has a shared cause. The default is 3.
+	// atLeast is the smallest number of nodes that is a storm or an incident. The default is 3.
 	// +kubebuilder:validation:Minimum=1
 	// +optional
 	AtLeast *int32 `json:"atLeast,omitempty"`
-	// cooldown is how long the rule stays paused after the storm. The default is 10m.
+	// cooldown is how long a storm lasts after it has fallen below its limit. The default is 10m.
 	// +kubebuilder:validation:Type=string
 	// +kubebuilder:validation:MaxLength=32
 	// +kubebuilder:validation:XValidation:rule="duration(self) >= duration('0s')",message="cooldown must not be negative; write a duration such as 30s or 10m"
@@ -269,6 +274,12 @@ type RepairPolicyStatus struct {
 	// +kubebuilder:validation:MaxItems=16
 	// +optional
 	Rules []RepairRuleStatus `json:"rules,omitempty"`
+	// storms lists the faults that are storms.
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=32
+	// +optional
+	Storms []Storm `json:"storms,omitempty"`
+
 	// resumeTime is when the policy was last resumed. Earlier failures no longer count.
 	// +optional
 	ResumeTime *metav1.Time `json:"resumeTime,omitempty"`
@@ -278,6 +289,25 @@ type RepairPolicyStatus struct {
 	// +listMapKey=type
 	// +optional
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
+}
+
+// Storm is a fault that has been on more nodes of a pool than it may close. No repair evicts a job for it.
+type Storm struct {
+	// check is the name of the check. It is empty if the fault is a node condition.
+	// +optional
+	Check string `json:"check,omitempty"`
+	// reason is the reason of the check, or describes the condition.
+	Reason string `json:"reason"`
+	// gpuPool is true for the nodes that have or had GPUs, and false for the others.
+	// +optional
+	GPUPool bool `json:"gpuPool,omitempty"`
+	// nodes is the number of its nodes.
+	Nodes int32 `json:"nodes"`
+	// limit is how many of them the fault may close.
+	Limit int32 `json:"limit"`
+	// ends is set once the fault is within its limit. A node whose fault began earlier stays in the storm until that fault ends.
+	// +optional
+	Ends *metav1.Time `json:"ends,omitempty"`
 }
 
 // RepairCounts counts nodes by the state of their repair.
@@ -312,7 +342,7 @@ type RepairRuleStatus struct {
 	// +kubebuilder:validation:MaxItems=10
 	// +optional
 	WouldRepairNodes []string `json:"wouldRepairNodes,omitempty"`
-	// storm is true while the rule is paused by limits.storm.
+	// storm is true while a fault of the rule is a storm, or the rule is paused by limits.storm.
 	// +optional
 	Storm bool `json:"storm,omitempty"`
 	// stormEnds is when the cooldown ends. It is absent while the rule matches too many nodes.
@@ -322,7 +352,7 @@ type RepairRuleStatus struct {
 	// +kubebuilder:validation:MaxLength=64
 	// +optional
 	Halted string `json:"halted,omitempty"`
-	// sharedCause is the number of nodes whose fault has a shared cause, until a repair has cured one of them.
+	// sharedCause is the number of nodes in incidents for which no cure is known.
 	// +optional
 	SharedCause int32 `json:"sharedCause,omitempty"`
 }

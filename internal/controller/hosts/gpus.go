@@ -8,10 +8,8 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/capacity"
+	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
 )
-
-// gpuCountKey is an annotation that exists only in the cache, which does not keep the list of a Host's GPUs.
-const gpuCountKey = "cache.fettle.dev/gpus"
 
 // countGPUs returns the number of GPUs of a Host that may already be trimmed.
 func countGPUs(host *fettlev1alpha1.Host) int {
@@ -20,12 +18,12 @@ func countGPUs(host *fettlev1alpha1.Host) int {
 
 func keepGPUCount(host *fettlev1alpha1.Host, count int) {
 	if count != GPUs(host) {
-		metav1.SetMetaDataAnnotation(&host.ObjectMeta, gpuCountKey, strconv.Itoa(count))
+		metav1.SetMetaDataAnnotation(&host.ObjectMeta, hoststatus.GPUCountKey, strconv.Itoa(count))
 	}
 }
 
 // GPUs returns the number of GPUs of a cached Host, including lost ones.
 func GPUs(host *fettlev1alpha1.Host) int {
-	count, _ := strconv.Atoi(host.Annotations[gpuCountKey]) // 0 if it is absent
+	count, _ := strconv.Atoi(host.Annotations[hoststatus.GPUCountKey]) // 0 if it is absent
 	return count
 }

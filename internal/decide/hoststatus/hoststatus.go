@@ -3,6 +3,7 @@ package hoststatus
 
 import (
 	"cmp"
+	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
@@ -52,4 +53,18 @@ func IsOverdue(host *fettlev1alpha1.Host) bool {
 // IsReporting reports whether an agent has reported to the Host and is not known to have stopped.
 func IsReporting(host *fettlev1alpha1.Host) bool {
 	return host.Status.Agent != nil && unknownReason(host) == ""
+}
+
+// GPUCountKey is an annotation that exists only in the controller's cache, which does not keep the list of a Host's GPUs.
+const GPUCountKey = "cache.fettle.dev/gpus"
+
+// HasGPUs reports whether a Host, which may be nil, has or had GPUs.
+func HasGPUs(host *fettlev1alpha1.Host) bool {
+	if host == nil {
+		return false
+	}
+	listed := host.Status.Hardware != nil && len(host.Status.Hardware.GPUs) > 0
+	isOfGPUs := func(s fettlev1alpha1.DeviceShortage) bool { return s.Condition == fettlev1alpha1.ConditionGPUReady }
+	lost := host.Status.Health != nil && slices.ContainsFunc(host.Status.Health.Shortages, isOfGPUs)
+	return listed || lost || host.Annotations[GPUCountKey] != ""
 }

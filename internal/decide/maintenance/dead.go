@@ -16,9 +16,17 @@ const deadAfter = 5 * time.Minute
 // firstResultsTime is how long a node may need after its return to report on its work and its checks.
 const firstResultsTime = time.Minute
 
-// DeadAt returns when a silent node counts as dead. A node is silent if neither its kubelet nor its agent reports. Ready=False is
-// a report of the kubelet.
+// DeadAt returns when a silent node counts as dead.
 func (h Health) DeadAt() (at time.Time, silent bool) {
+	since, silent := h.SilentSince()
+	if !silent {
+		return time.Time{}, false
+	}
+	return h.Unobserved.Deadline(since, deadAfter), true
+}
+
+// SilentSince returns since when neither the node's kubelet nor its agent reports. Ready=False is a report of the kubelet.
+func (h Health) SilentSince() (_ time.Time, silent bool) {
 	kubelet := h.condition(string(corev1.NodeReady))
 	if h.Reporting || kubelet == nil || kubelet.Status != corev1.ConditionUnknown {
 		return time.Time{}, false
@@ -30,7 +38,7 @@ func (h Health) DeadAt() (at time.Time, silent bool) {
 			since = agent.LastTransitionTime.Time
 		}
 	}
-	return h.Unobserved.Deadline(since, deadAfter), true
+	return since, true
 }
 
 func (h Health) silent() bool {

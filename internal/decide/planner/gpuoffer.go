@@ -8,6 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
 )
 
 // NoGPUsOffered is the reason of the harm to a node that has stopped offering GPUs to pods.
@@ -18,6 +19,15 @@ const NoGPUsOffered = "NoGPUsOffered"
 func OffersGPUs(node *corev1.Node, host *fettlev1alpha1.Host) bool {
 	_, available := findGPUs(node.Status.Allocatable)
 	return available || host != nil && host.Status.DRADriver != ""
+}
+
+// InGPUPool reports whether a node has or had GPUs. host may be nil.
+func InGPUPool(node *corev1.Node, host *fettlev1alpha1.Host) bool {
+	if hoststatus.HasGPUs(host) {
+		return true
+	}
+	listed, _ := findGPUs(node.Status.Capacity)
+	return listed
 }
 
 // HasGPUCapacity reports whether a device plugin has registered GPUs, even if all are unhealthy.

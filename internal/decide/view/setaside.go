@@ -46,3 +46,16 @@ func setsAside(m *fettlev1alpha1.Maintenance, node *corev1.Node) bool {
 		return notReady && c.LastTransitionTime.Time.Before(m.CreationTimestamp.Add(notReadyDelay))
 	})
 }
+
+// deadTicketAfter is how long a node must be dead to get a ticket. A slow boot takes less.
+const deadTicketAfter = 30 * time.Minute
+
+// DeadTicketAt returns when a node whose kubelet and agent are both silent gets a ticket. found is false if it is not silent, is
+// being removed, or was taken out on purpose. The ticket is not stored, so it needs no policy and ends when the node returns.
+func DeadTicketAt(h maintenance.Health, history []*fettlev1alpha1.Maintenance) (at time.Time, found bool) {
+	since, silent := h.SilentSince()
+	if !silent || IsSetAside(h.Node, history) || ForeignSign(h.Node) != "" {
+		return time.Time{}, false
+	}
+	return h.Unobserved.Deadline(since, deadTicketAfter), true
+}

@@ -92,6 +92,11 @@ spec:
                     - message: maxUnavailable must be a number, or a percentage from
                         0% to 100%
                       rule: 'type(self) == int ? self >= 0 : self.matches(''^(100|[0-9]{1,2})%$'')'
+                  soundNodesOnly:
+                    description: |-
+                      soundNodesOnly leaves out the nodes that their own fault has closed, and dead nodes with a ticket: they neither need nor spend
+                      the budget. A percentage then also holds among the nodes that have or had GPUs, and among the others.
+                    type: boolean
                   topologyKey:
                     description: topologyKey is a node label. If it is set, nodes
                       are disrupted in only one of its domains at a time.

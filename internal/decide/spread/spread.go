@@ -1,0 +1,42 @@
+// Package spread limits how many nodes of a pool one fault closes, because a fault that is everywhere is probably a wrong check.
+// Readiness rules and repairs both use it, so that they close the same nodes. It is pure.
+package spread
+
+import (
+	"cmp"
+	"time"
+)
+
+// Few is the number of nodes that real faults can take from a pool of any size.
+const Few = 3
+
+// Limit returns how many nodes one fault may close in a pool. On more nodes, the fault is a storm.
+func Limit(pool int) int {
+	const percent = 20
+	return min(max(pool*percent/100, Few), (pool+1)/2)
+}
+
+// State is how firmly a faulty node is closed.
+type State uint8
+
+const (
+	// Held means that a rule's taint or a quarantine closes the node. It stays closed, even beyond the limit.
+	Held State = iota
+	// InRepair means that only an unfinished repair closes the node.
+	InRepair
+	// Open means that the node takes new jobs.
+	Open
+)
+
+// Claim is a node that has a fault.
+type Claim struct {
+	Node  string
+	State State
+	// Since is when the repair closed the node, or else when the fault began.
+	Since time.Time
+}
+
+// Compare orders the claims of one fault in one pool. The first Limit of them are closed.
+func Compare(a, b Claim) int {
+	return cmp.Or(cmp.Compare(a.State, b.State), a.Since.Compare(b.Since), cmp.Compare(a.Node, b.Node))
+}
