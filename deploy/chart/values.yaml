@@ -146,6 +146,8 @@ fleetPolicy:
   spec:
     disruption:
       maxUnavailable: 10%
+      # Nodes that their own fault has closed neither need nor spend the budget.
+      soundNodesOnly: true
     healthGate:
       timeout: 10m
     # Pods that must finish before a drain; examples/jobs/values.yaml covers the common schedulers.
@@ -171,6 +173,8 @@ repairPolicy:
     # Control plane nodes are left out unless the selector names their label.
     nodeSelector:
       matchLabels: {kubernetes.io/os: linux}
+    # A broken node is drained at once, even for a quarantine. The reboot of a node that only needs service obeys a freeze.
+    urgencyByClass: true
     # The first rule that matches a node applies. If its steps do not work, the node is quarantined.
     rules:
       - name: gpu-broken
@@ -191,13 +195,16 @@ repairPolicy:
       - name: runtime
         when: [{reasons: [RuntimeUnreachable, RuntimeNotReady, RuntimeFailing], for: 2m}]
         steps: [{restartUnits: {units: [container-runtime]}}, {reboot: {}}]
-      # The remaining rules are for hardware that needs service; see hardwareService. It still works, so they let jobs finish.
+      # The remaining rules are for hardware that needs service; see hardwareService.
+      - name: service-disk
+        when: [{reasons: [ArrayFailed, DiskMissing, StorageDeviceLost], for: 5m}]
+        steps: [{quarantine: {}}]
+      # From here on, the hardware still works, so the rules let jobs finish.
       - name: service-part
         when:
           - {reasons: [FanFailed, PowerSupplyFailed, GPUOverheating, GPUPowerBrake], for: 5m}
           - {reasons: [InfiniBandFlapping, InfiniBandPortErrors, NVLinkRecovering, NVLinkErrors], for: 5m}
           - reasons: [NVMeCriticalWarning, TooManyRowsRemapped, ECCErrorsOverLife]
-          - {reasons: [ArrayFailed, DiskMissing, StorageDeviceLost], for: 5m}
         finishJobs: true
         steps: [{quarantine: {}}]
       - name: gpu-row-remap
@@ -218,7 +225,7 @@ repairPolicy:
         steps: [{quarantine: {}}]
     # With hardwareService, both of these default to true.
     # quarantine:
-    #   # Drains a quarantined node after its jobs. This needs podNonInterruptLabels, here or in the FleetPolicy.
+    #   # Drains a quarantined node after its jobs, or at once if it is broken.
     #   drain: true
     #   # Verifies and returns a node when its faulty part has been replaced.
     #   autoRelease: true

@@ -69,6 +69,15 @@ spec:
       - RuntimeUnreachable
       - RuntimeNotReady
       - RuntimeFailing
+  - name: service-disk
+    steps:
+    - quarantine: {}
+    when:
+    - for: 5m
+      reasons:
+      - ArrayFailed
+      - DiskMissing
+      - StorageDeviceLost
   - finishJobs: true
     name: service-part
     steps:
@@ -90,11 +99,6 @@ spec:
       - NVMeCriticalWarning
       - TooManyRowsRemapped
       - ECCErrorsOverLife
-    - for: 5m
-      reasons:
-      - ArrayFailed
-      - DiskMissing
-      - StorageDeviceLost
   - finishJobs: true
     name: gpu-row-remap
     steps:
@@ -140,3 +144,4 @@ spec:
     - reasons:
       - HardwareError
       - MemoryErrorsUncorrected
+  urgencyByClass: true

@@ -87,21 +87,33 @@ func TestExactlyTheReasonsThatNeedServiceLetJobsFinish(t *testing.T) {
 	var ruled, classed []string
 	for _, rule := range shippedPolicy(t).Spec.Rules {
 		for _, when := range rule.When {
-			if onlyQuarantines := rule.Steps[0].Quarantine != nil; rule.FinishJobs || onlyQuarantines && strings.HasPrefix(rule.Name, "service-") {
+			if rule.FinishJobs || rule.Name == "service-host" { // its quarantine waits for jobs because of the class
 				ruled = append(ruled, when.Reasons...)
 			}
 		}
 	}
 	for _, kind := range catalogue.Kinds() {
 		classed = append(classed, kind.Reasons.OfClass(reasons.NeedsService)...)
-		if kind.Condition == fettlev1alpha1.ConditionStorageReady { // jobs that use other disks can finish
-			classed = append(classed, kind.Reasons.OfClass(reasons.Broken)...)
-		}
 	}
 	slices.Sort(ruled)
 	slices.Sort(classed)
 	if classed = slices.Compact(classed); !slices.Equal(ruled, classed) {
 		t.Errorf("the rules with finishJobs have\n%v\nbut these need service:\n%v", ruled, classed)
+	}
+}
+
+func TestBrokenStorageIsQuarantined(t *testing.T) {
+	policy := shippedPolicy(t)
+	for _, kind := range catalogue.Kinds() {
+		if kind.Condition != fettlev1alpha1.ConditionStorageReady {
+			continue
+		}
+		for _, reason := range kind.Reasons.OfClass(reasons.Broken) {
+			check := fettlev1alpha1.HostCheck{Check: kind.Name, Status: "fatal", Reason: reason}
+			if got := repairOf(policy, check, 5*time.Minute); got != "Urgent quarantine" {
+				t.Errorf("%s: got %q, want a quarantine", reason, got)
+			}
+		}
 	}
 }
 

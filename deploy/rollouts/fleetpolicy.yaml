@@ -1,6 +1,6 @@
 # Generated from deploy/chart by `make generate`. Do not edit.
-# Limits all rollouts together. maxUnavailable counts nodes that are unavailable for any reason, and always allows one. A node
-# fails the health gate if its conditions are still worse than before the work when the timeout ends.
+# Limits all rollouts together. maxUnavailable always allows one node. A node fails the health gate if its conditions are
+# still worse than before the work when the timeout ends.
 apiVersion: fettle.dev/v1alpha1
 kind: FleetPolicy
 metadata:
@@ -9,5 +9,6 @@ metadata:
 spec:
   disruption:
     maxUnavailable: 10%
+    soundNodesOnly: true
   healthGate:
     timeout: 10m

@@ -110,7 +110,7 @@ spec:
     suspendAbovePercent: 30
     cooldown: 1m
     override: {verdict: Normal, until: "2024-01-01T00:00:00Z", reason: r}
-  disruption: {maxUnavailable: 10%, topologyKey: a}
+  disruption: {maxUnavailable: 10%, soundNodesOnly: true, topologyKey: a}
   healthGate:
     conditions: [a]
     soak: 1m
@@ -481,6 +481,8 @@ status:
     truncated: true
   expiryPauseTime: "2024-01-01T00:00:00Z"
   expiryDelaySeconds: 1
+  closeTime: "2024-01-01T00:00:00Z"
+  handoverTime: "2024-01-01T00:00:00Z"
   harmed: true
   overBudget: true
   admission:
@@ -515,6 +517,7 @@ metadata: {name: full}
 spec:
   nodeSelector: {matchLabels: {a: b}, matchExpressions: [{key: a, operator: In, values: [b]}]}
   mode: Approve
+  urgencyByClass: true
   paused: true
   rules:
   - name: a
@@ -565,6 +568,7 @@ status:
   wouldRepair: 1
   rules:
   - {name: a, matching: 1, active: 1, waiting: 1, quarantined: 1, wouldRepair: 1, wouldRepairNodes: [a], halted: NodesHarmed, sharedCause: 5, storm: true, stormEnds: "2024-01-01T00:00:00Z"}
+  storms: [{check: a, reason: A, gpuPool: true, nodes: 4, limit: 3, ends: "2024-01-01T00:00:00Z"}]
   resumeTime: "2024-01-01T00:00:00Z"
   conditions:
   - {type: Ready, status: "True", reason: R, message: m, observedGeneration: 1, lastTransitionTime: "2024-01-01T00:00:00Z"}
