@@ -1,13 +1,11 @@
 package harm
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
@@ -99,7 +97,7 @@ const (
 	Fettle
 )
 
-// Fleet is the present state of the nodes.
+// Fleet is the present state of the nodes. It serves one pass, in one goroutine.
 type Fleet struct {
 	Now time.Time
 	// Gate is the health gate, or nil for the default. What it ignores is no harm.
@@ -112,6 +110,9 @@ type Fleet struct {
 	Plans func(node string) []fettlev1alpha1.PlannedWork
 	// Worker returns who works on a node.
 	Worker func(*corev1.Node) Worker
+
+	// byFault is nil until the first call of nodesWith.
+	byFault map[Fault][]faultyNode
 }
 
 // Watches reports whether a node that has returned at a time, which may be zero, is checked for late faults.
@@ -226,42 +227,5 @@ func (f *Fleet) wasRepaired(node string, since time.Time) bool {
 	return slices.ContainsFunc(f.History(node), func(m *fettlev1alpha1.Maintenance) bool {
 		quarantined := m.Status.Phase == fettlev1alpha1.MaintenanceQuarantined && !m.Status.EndTime.Time.Before(since)
 		return quarantined || slices.ContainsFunc(m.Status.Attempts, acted)
-	})
-}
-
-// hasOtherCause reports whether nodes that the work has not touched got the same fault at about the same time. It judges by the
-// time of the fault, or the harmed nodes would excuse each other after RecentTime. A single such node may have a recurring fault of
-// its own, so it excuses only a few.
-func (f *Fleet) hasOtherCause(o Onset, c Cause) bool {
-	isSame := func(other Onset) bool { return other.Fault == o.Fault && other.Since.Sub(o.Since).Abs() <= SameTime }
-	repairsSame := func(m *fettlev1alpha1.Maintenance) bool {
-		t := m.Status.Trigger
-		return t != nil && isSame(Onset{FaultOf(t), t.Since.Time})
-	}
-	witnesses := 0
-	for name, node := range f.Nodes() {
-		hasFault := slices.ContainsFunc(f.onsets(node), isSame) || slices.ContainsFunc(f.History(name), repairsSame)
-		if hasFault && !c.Touched(name, o.Since.Add(-RecentTime)) && !f.followsPlannedWork(name, o.Since) {
-			witnesses++
-		}
-	}
-	return witnesses > 1 || witnesses == 1 && c.Excused(o.Fault) < Limit
-}
-
-// followsPlannedWork reports whether a fault that began on a node at about a time may count against any planned work. Two pools
-// often get one change from different NodeWrights, which must not excuse each other.
-func (f *Fleet) followsPlannedWork(node string, began time.Time) bool {
-	precedes := func(started time.Time, ended *metav1.Time) bool {
-		return started.Before(began.Add(SameTime)) && (ended == nil || began.Sub(ended.Time) <= LateTime+SameTime)
-	}
-	afterRollout := slices.ContainsFunc(f.Plans(node), func(w fettlev1alpha1.PlannedWork) bool {
-		a := w.Admission
-		runsOrSucceeded := a != nil && (a.Outcome == "" || a.Closed != nil)
-		return w.Maintenance == nil && runsOrSucceeded && precedes(a.Picked.Time, a.Closed)
-	})
-	return afterRollout || slices.ContainsFunc(f.History(node), func(m *fettlev1alpha1.Maintenance) bool {
-		s := &m.Status
-		acted := maintenance.Acted(m) && s.StartTime != nil
-		return acted && !maintenance.IsUrgent(m) && precedes(s.StartTime.Time, cmp.Or(s.ReleaseTime, s.EndTime))
 	})
 }
