@@ -194,6 +194,7 @@ func testChanges(t *testing.T, c *cluster) {
 		{"empty the record", annotate(taints.RecordAnnotation, ""), []string{taints.RecordAnnotation}},
 		{"change the list of evaluated rules", annotate(taints.EvaluatedByAnnotation, "[]"), []string{taints.EvaluatedByAnnotation}},
 		{"write the outages", annotate(capacity.LogAnnotation, "{}"), []string{capacity.LogAnnotation}},
+		{"claim the slot of a fault", annotate(taints.TaintedForAnnotation, "{}"), []string{taints.TaintedForAnnotation}},
 		{"remove the list of evaluated rules", annotate(taints.EvaluatedByAnnotation, nil), []string{taints.EvaluatedByAnnotation}},
 		{"claim a cordon", annotate(nodemeta.CordonRecord, "true"), []string{nodemeta.CordonRecord}},
 		{"name a Maintenance", annotate(fettlev1alpha1.MaintenanceAnnotation, "m"), []string{fettlev1alpha1.MaintenanceAnnotation}},

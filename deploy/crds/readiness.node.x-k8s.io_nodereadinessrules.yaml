@@ -177,6 +177,13 @@ spec:
                 - bootstrap-only
                 - continuous
                 type: string
+              limitPerFault:
+                description: |-
+                  limitPerFault lets one fault close at most 20% of a pool, or three nodes if that is more, but never more than half, rounded up.
+                  A fault is a check and its reason, or else the failing condition or object. A pool is the selected nodes that have or had GPUs,
+                  or the others. Nodes that repairs have cordoned for the fault count. A node is spared only if all its faults are at their
+                  limit. The nodes that are exempt from maxTainted are exempt here too. If both are set, both apply.
+                type: boolean
               maxTainted:
                 anyOf:
                 - type: integer
@@ -868,7 +875,7 @@ spec:
                     type: integer
                   spared:
                     description: spared is the number of nodes that do not meet the
-                      rule and are not tainted because of spec.maxTainted.
+                      rule and are not tainted because of spec.maxTainted or spec.limitPerFault.
                     format: int32
                     maximum: 2147483647
                     minimum: -2147483648

@@ -21,4 +21,4 @@ spec:
     value: pending
     effect: NoSchedule
   enforcementMode: continuous
-  maxTainted: 30%
+  limitPerFault: true

@@ -20,4 +20,4 @@ spec:
     value: pending
     effect: NoSchedule
   enforcementMode: continuous
-  maxTainted: 30%
+  limitPerFault: true

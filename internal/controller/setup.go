@@ -222,6 +222,7 @@ func (s *setup) addComponents(ctx context.Context) error {
 		Status: status, Events: queue, Metrics: s.metrics, Log: s.o.Log.WithName("nodes"),
 		Work: node.NodeWrightMetadata{Settings: s.o.nodeMetaSettings()},
 	}
+	observations.Health = n.HealthOf
 	if err := s.watchObjects(ctx, n); err != nil {
 		return err
 	}

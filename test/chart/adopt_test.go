@@ -111,7 +111,7 @@ func TestTakesOverForeignCRDs(t *testing.T) {
 		t.Run("the old release cannot delete them afterwards", func(t *testing.T) {
 			must(t, install(c.takeOwnership("--reset-values", "--set=crds.takeOver=true,crds.skyhook=true")...))
 			c.expect(t, crd, categories, "fettle")
-			c.expect(t, networkRule, "{.spec.maxTainted}", "30%")
+			c.expect(t, networkRule, ruleLimits, "/true")
 			c.expect(t, crd, "{.spec.versions[0].schema.openAPIV3Schema.properties.spec.properties.packages.type}", "object")
 			must(t, install("--reset-values"))
 			await.That(t, "the CRDs are protected", func() bool {

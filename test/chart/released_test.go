@@ -1,6 +1,7 @@
 package chart
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/fettle-dev/fettle/test/tier"
@@ -64,14 +65,16 @@ func TestUpgradeOfEditedRelease(t *testing.T) {
 		advice := c.upgradeAsAdvised(t)
 		expectTexts(t, advice.Values, false, "pause", "windows", "exampleRules")
 		c.expectFieldsOfObjects(t, "metadata.uid", uids)
-		c.expect(t, fleetPolicy, "{.spec}", fleet)
+		if got := strings.Replace(c.get(t, fleetPolicy, "{.spec}"), `,"soundNodesOnly":true`, "", 1); got != fleet {
+			t.Errorf("the FleetPolicy has changed from\n%s\nto\n%s", fleet, got)
+		}
 		c.expect(t, repairPolicy, "{.spec.mode} {.spec.paused} {.spec.nodeSelector.matchLabels}", `Approve true {"pool":"b"}`)
 		c.expect(t, agentConfig, configFile+` {.data.monitor\.json}`, "log:\n  level: debug\nwork:\n  images:\n    maxEntries: 2000000 {}")
 
 		c.editSpec(t, fleetPolicy, "disruption: {maxUnavailable: 9}") // the check does not run again
 		c.upgrade(t, c.forcing("--reuse-values", setBudget+"5%", setMode+"DryRun", "--set=exampleRules.enabled=false")...)
 		c.expectBudgetAndMode(t, "5% DryRun")
-		c.expect(t, networkRule, "{.spec.dryRun}", "true")
+		c.expect(t, networkRule, "{.spec.dryRun} "+ruleLimits, "true /true")
 		c.expectFieldsOfObjects(t, "metadata.uid", uids)
 	})
 }
@@ -105,7 +108,8 @@ func TestUpgradeOfUneditedRelease(t *testing.T) {
 			t.Errorf("advice %+v, want no values, and commands: %t", advice, needsCommands)
 		}
 		c.expectBudgetAndMode(t, want)
-		c.expect(t, networkRule, "{.spec.nodeSelector.matchLabels.pool} {.spec.maxTainted}", "a 30%")
+		c.expect(t, networkRule, "{.spec.nodeSelector.matchLabels.pool}", "a")
+		c.expectLimitAfterAdoption(t)
 		expectTexts(t, c.get(t, repairPolicy, "{.spec.rules}"), true, "GPUUnknownError")
 		c.expectFieldsOfObjects(t, "metadata.uid", uids)
 		expectStillTainted(t)
@@ -125,7 +129,7 @@ func TestUpgradeLeavesTheUsersObjects(t *testing.T) {
 		c.kubectl(t, "delete", fleetPolicy)
 		c.create(t, "{apiVersion: fettle.dev/v1alpha1, kind: FleetPolicy, metadata: {name: default}, spec: {disruption: {maxUnavailable: 2}}}")
 		if from.commit != "05541c18" {
-			c.editSpec(t, "nodereadinessrule/gpu-hardware", "maxTainted: null")
+			c.editSpec(t, "nodereadinessrule/gpu-hardware", "maxTainted: 7")
 			c.failedUpgrade(t, "gpu-hardware differs from the values in maxTainted")
 		}
 		uids := c.fieldsOfObjects(t, "metadata.uid")
@@ -146,6 +150,8 @@ func TestUpgradeOfReleaseThatOwnsItsObjects(t *testing.T) {
 
 		c.upgrade(t, "--reset-then-reuse-values", setMode+"Approve")
 		c.expectBudgetAndMode(t, "30% Approve")
+		c.expectLimitAfterAdoption(t)
+		c.expect(t, bothPolicies, newDefaults, "true/true")
 		c.expectFieldsOfObjects(t, "metadata.uid", uids)
 		expectStillTainted(t)
 

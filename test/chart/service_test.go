@@ -21,9 +21,9 @@ func TestRenderedHardwareService(t *testing.T) {
 	tier.Integration(t) // it builds helm
 	for name, tc := range map[string]struct{ flags, with, without []string }{
 		// If this fails, add the hash of the new default rules to fettle.applyHardwareService.
-		"needs the value": {[]string{enforceAll}, []string{"dryRun: true", "urgency: Planned"}, []string{"finishJobs", "autoRelease", "drain:", "PageRetirement"}},
+		"needs the value": {[]string{enforceAll}, []string{"dryRun: true", "urgency: Planned"}, []string{"finishJobs", "autoRelease", "drain:", "PageRetirement", "service-disk"}},
 		"is enforced with it": {
-			[]string{enforceAll, setService + "true"}, []string{"maxTainted: 10%", "service-part", "autoRelease: true", "drain: true"}, []string{"dryRun: true"},
+			[]string{enforceAll, setService + "true"}, []string{"limitPerFault: true", "service-disk", "service-part", "autoRelease: true", "drain: true"}, []string{"dryRun: true"},
 		},
 		"only counts with the value alone": {[]string{setService + "true"}, []string{"dryRun: true", "mode: DryRun"}, nil},
 		"yields to the user's quarantine":  {[]string{setService + "true", "--set=repairPolicy.spec.quarantine.drain=false"}, []string{"drain: false"}, nil},
@@ -63,8 +63,9 @@ func TestFirstInstallKeepsHardwareService(t *testing.T) {
 	})
 }
 
-// withoutNewReasons removes the reasons that the existing rules have gained since beforeService. The upgrade page lists them.
-var withoutNewReasons = strings.NewReplacer(`,"GPUMemoryUnrepairable"`, "", `,"InfiniBandDriverMissing"`, "", `,"GPUNeedsDrainAndReset"`, "").Replace
+// withoutNewReasons removes the reasons and the field that the policy has gained since beforeService. The upgrade page lists them.
+var withoutNewReasons = strings.NewReplacer(`,"GPUMemoryUnrepairable"`, "", `,"InfiniBandDriverMissing"`, "", `,"GPUNeedsDrainAndReset"`, "",
+	`,"urgencyByClass":true`, "").Replace
 
 func TestUpgradeEnforcesNothingNew(t *testing.T) {
 	t.Parallel()

@@ -156,7 +156,7 @@ func TestOnlyLocalFaultsTaint(t *testing.T) {
 		must(t, journalContains(n.Machine, "verdict=degraded", cursor)(ctx))
 	}
 
-	must(t, liftMaxTainted(ctx, s))
+	must(t, liftTaintLimit(ctx, s))
 	must(t, one.cilium.Close())
 	proxy.Close()
 	await("the taints for local faults",

@@ -43,7 +43,7 @@ var startShared = sync.OnceValue(func() (err error) {
 	if err := shared.ControlPlane.Apply(ctx, shared.Path("deploy/examples")); err != nil {
 		return err
 	}
-	return liftMaxTainted(ctx, shared)
+	return liftTaintLimit(ctx, shared)
 })
 
 // sharedStack returns a control plane with the controller and the example rules, to which tests add their own nodes.
@@ -89,8 +89,8 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// liftMaxTainted lets the rule network-ready taint every node, for tests that break most nodes of a stack at once.
-func liftMaxTainted(ctx context.Context, s *stack.Stack) error {
-	_, err := s.ControlPlane.Kubectl(ctx, "patch", "nodereadinessrule", "network-ready", "--type=merge", `--patch={"spec":{"maxTainted":null}}`)
+// liftTaintLimit lets the rule network-ready taint every node, for tests that break most nodes of a stack at once.
+func liftTaintLimit(ctx context.Context, s *stack.Stack) error {
+	_, err := s.ControlPlane.Kubectl(ctx, "patch", "nodereadinessrule", "network-ready", "--type=merge", `--patch={"spec":{"limitPerFault":null}}`)
 	return err
 }

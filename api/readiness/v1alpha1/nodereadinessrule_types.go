@@ -90,6 +90,13 @@ type NodeReadinessRuleSpec struct {
 	// +optional
 	MaxTainted *intstr.IntOrString `json:"maxTainted,omitempty"`
 
+	// limitPerFault lets one fault close at most 20% of a pool, or three nodes if that is more, but never more than half, rounded up.
+	// A fault is a check and its reason, or else the failing condition or object. A pool is the selected nodes that have or had GPUs,
+	// or the others. Nodes that repairs have cordoned for the fault count. A node is spared only if all its faults are at their
+	// limit. The nodes that are exempt from maxTainted are exempt here too. If both are set, both apply.
+	// +optional
+	LimitPerFault bool `json:"limitPerFault,omitempty"`
+
 	// regateOnReboot makes a node pass the rule again after every reboot, as shown by status.nodeInfo.bootID. A condition with
 	// a heartbeat time counts only once its reporter has updated it since the reboot. The node is also tainted while it is not
 	// Ready, with NoSchedule in place of NoExecute, so that no pod is bound in the moment when it returns.
@@ -383,7 +390,7 @@ type NodeCounts struct {
 	Held int32 `json:"held"`
 	// failed is the number of nodes that could not be updated.
 	Failed int32 `json:"failed"`
-	// spared is the number of nodes that do not meet the rule and are not tainted because of spec.maxTainted.
+	// spared is the number of nodes that do not meet the rule and are not tainted because of spec.maxTainted or spec.limitPerFault.
 	// +optional
 	Spared int32 `json:"spared,omitempty"`
 	// unknown is the number of nodes that meet the rule only by the last report of an agent that has since stopped reporting. They

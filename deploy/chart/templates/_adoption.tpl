@@ -37,7 +37,8 @@ fettle.earlierSpec is the spec that earlier values gave an object, as JSON. Its 
   {{- if and (not $spec) $isRule $unedited }}
     {{- $spec = pick $live.spec "nodeSelector" "dryRun" "taintNewNodes" }}
   {{- else if not $spec }}
-    {{- $spec = omit (last .) "maxTainted" "protectedPods" "quarantine" }}
+    {{- $spec = omit (last .) "maxTainted" "limitPerFault" "protectedPods" "quarantine" "urgencyByClass" }}
+    {{- with $spec.disruption }}{{ $_ := set $spec "disruption" (omit . "soundNodesOnly") }}{{ end }}
     {{- range $live.metadata.managedFields }}
       {{- $fields := toJson .fieldsV1 | replace `"f:` `"` | fromJson }}
       {{- if and (eq .operation "Apply") (dig "metadata" "annotations" "helm.sh/hook" nil $fields | kindIs "map") }}{{ $spec = merge (deepCopy $spec) ($fields.spec | default dict) }}{{ end }}

@@ -22,6 +22,7 @@ spec:
   - {key: example.com/b, value: a, timeAdded: "2024-01-01T00:00:00Z", effect: NoSchedule}
   allowEviction: true
   maxTainted: 10%
+  limitPerFault: true
   regateOnReboot: false
   taintNewNodes: true
   suspend: true

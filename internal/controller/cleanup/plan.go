@@ -62,6 +62,7 @@ func planNode(current *corev1.Node, facts nodeFacts) nodePlan {
 	delete(node.Annotations, nodemeta.FirstServedAnnotation)
 	delete(node.Annotations, taints.RecordAnnotation)
 	delete(node.Annotations, taints.EvaluatedByAnnotation)
+	delete(node.Annotations, taints.TaintedForAnnotation)
 	delete(node.Annotations, taints.BootAnnotation)
 	delete(node.Annotations, nodemeta.WithheldAnnotation)
 	delete(node.Annotations, nodemeta.BaselineAnnotation)

@@ -22,6 +22,7 @@ func TestPlanRemovesOnlyOwnedMetadata(t *testing.T) {
 	node := &corev1.Node{
 		ObjectMeta: metav1.ObjectMeta{Name: "n", Annotations: map[string]string{
 			taints.RecordAnnotation: `[{"key":"readiness.k8s.io/network","effect":"NoSchedule","rules":["u"]}]`, taints.EvaluatedByAnnotation: `["u"]`,
+			taints.TaintedForAnnotation:              `{"network":[{"reason":"AgentSilent"}]}`,
 			"readiness.k8s.io/bootstrap-completed-u": "{}",
 		}},
 		Spec: corev1.NodeSpec{Taints: append([]corev1.Taint{{Key: "readiness.k8s.io/network", Effect: "NoSchedule"}}, foreignTaints...)},

@@ -10,6 +10,8 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
 	"github.com/fettle-dev/fettle/internal/decide/observed"
+	"github.com/fettle-dev/fettle/internal/decide/taints"
+	"github.com/fettle-dev/fettle/internal/decide/view"
 )
 
 // LatestNode returns the latest known version of a node, or nil if it does not exist.
@@ -28,6 +30,11 @@ func (n *Reconciler) hostOf(node *corev1.Node) *fettlev1alpha1.Host {
 		return nil
 	}
 	return host
+}
+
+// HealthOf returns what rules with limitPerFault need to know about a node.
+func (n *Reconciler) HealthOf(node *corev1.Node) taints.Health {
+	return view.HealthForRules(node, n.hostOf(node))
 }
 
 // IsAgentSilent reports whether the agent of a node is past its grace period.

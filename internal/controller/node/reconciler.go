@@ -168,7 +168,7 @@ func (n *Reconciler) write(ctx context.Context, node *corev1.Node, host *fettlev
 	if written.UID != "" { // a failed read returns only the name
 		again = n.Outages.observe(written, outageInput{host: host, rules: rules, isNew: isNew, now: time.Now()})
 	}
-	n.enqueueAll(n.Observations.RecordDecision(written, rules, decision))
+	n.enqueueAll(n.Observations.RecordDecision(written, rules, decision, time.Now()))
 	if ctx.Err() == nil {
 		n.recordResult(readiness.NodeResult{Before: node, Node: written, Rules: rules, Decision: decision, Err: err, At: time.Now()})
 	}

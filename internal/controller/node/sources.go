@@ -25,6 +25,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/controller/hosts"
 	"github.com/fettle-dev/fettle/internal/controller/pace"
 	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
+	"github.com/fettle-dev/fettle/internal/decide/view"
 )
 
 // The backoff for a node that could not be written stays within these limits.
@@ -60,7 +61,7 @@ func (n *Reconciler) SetupWithManager(mgr manager.Manager, concurrency int, skip
 			}}),
 		source.Kind(n.Cache, &fettlev1alpha1.Host{}, &handler.TypedEnqueueRequestForObject[*fettlev1alpha1.Host]{},
 			predicate.TypedFuncs[*fettlev1alpha1.Host]{UpdateFunc: func(e event.TypedUpdateEvent[*fettlev1alpha1.Host]) bool {
-				return hostChanged(e.ObjectOld, e.ObjectNew)
+				return hostChanged(e.ObjectOld, e.ObjectNew) || faultsChanged(e.ObjectOld, e.ObjectNew)
 			}}),
 		source.Kind(n.Cache, &readinessv1alpha1.NodeReadinessRule{}, ruleFuncs{
 			CreateFunc: func(ctx context.Context, _ event.TypedCreateEvent[*ruleEvent], q requestQueue) {
@@ -170,6 +171,14 @@ func hostChanged(before, after *fettlev1alpha1.Host) bool {
 		hoststatus.IsOverdue(before) != hoststatus.IsOverdue(after) ||
 		hoststatus.BootID(before) != hoststatus.BootID(after) ||
 		!slices.Equal(before.Status.ConditionTypes, after.Status.ConditionTypes)
+}
+
+// faultsChanged reports whether an update of a Host changes what limitPerFault counts.
+func faultsChanged(before, after *fettlev1alpha1.Host) bool {
+	return hoststatus.HasGPUs(before) != hoststatus.HasGPUs(after) ||
+		!slices.EqualFunc(view.ChecksForRules(before), view.ChecksForRules(after), func(a, b fettlev1alpha1.HostCheck) bool {
+			return a.Check == b.Check && a.Reason == b.Reason && a.Status == b.Status && a.Class == b.Class && a.Since.Equal(&b.Since)
+		})
 }
 
 // YieldRules freezes all rules for the given reason. An empty reason resumes them.

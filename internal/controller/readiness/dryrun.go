@@ -16,7 +16,7 @@ import (
 // dryRunEffect is what a rule in dry run would do to a node.
 type dryRunEffect struct {
 	adds, removes uint8
-	// limited is true if the rule would hold the node only while maxTainted has a free slot.
+	// limited is true if the rule would hold the node only while its limits have a free slot.
 	limited bool
 	// missing has one bit per required condition, in order. A bit is set if the condition is missing or stale.
 	missing uint32
@@ -33,9 +33,8 @@ func (res NodeResult) simulate(rule *taints.Rule, is, enforced *taints.Rules, ob
 		return st
 	}
 	st.outcome = res.outcome(rule, would, observed)
-	if rule.MaxTainted != nil {
-		observed.MayHold = func(*taints.Rule) bool { return false }
-		st.dryRun.limited = slices.Contains(taints.Decide(res.Node, enforced, observed).Spared, rule.UID)
+	if rule.HasLimit() && st.outcome == held {
+		st.dryRun.limited = slices.Contains(taints.Decide(res.Node, enforced, observed.AtLimits()).Spared, rule.UID)
 	}
 	for i, result := range rule.Results(res.Node, observed) {
 		if result.Missing || result.Stale {
@@ -55,15 +54,16 @@ func countMissing(a, b []corev1.Taint) (count uint8) {
 	return count
 }
 
-// applyLimit returns the view of a rule in dry run with maxTainted applied. Nodes that are already held keep their
-// slots. The remaining slots are assigned by name, and the other nodes are spared.
-func (v view) applyLimit(maxTainted intstr.IntOrString) view {
-	freeSlots, err := intstr.GetScaledValueFromIntOrPercent(&maxTainted, int(v.counts.Selected), true)
+// applyLimits returns the view of a rule in dry run with its limits applied. Nodes that are already held keep their
+// slots. The remaining slots of maxTainted are assigned by name, and the other nodes are spared.
+func (v view) applyLimits(rule *taints.Rule, faultsAtLimit func(node string) bool) view {
+	maxTainted := intstr.ValueOrDefault(rule.MaxTainted, intstr.FromString("100%"))
+	freeSlots, err := intstr.GetScaledValueFromIntOrPercent(maxTainted, int(v.counts.Selected), true)
 	if err != nil { // the API server rejects invalid values
 		return v
 	}
 	for _, n := range v.nodes {
-		if n.outcome == held && n.dryRun.adds == 0 {
+		if rule.MaxTainted != nil && n.outcome == held && n.dryRun.adds == 0 {
 			freeSlots--
 		}
 	}
@@ -72,7 +72,7 @@ func (v view) applyLimit(maxTainted intstr.IntOrString) view {
 		n := &v.nodes[i]
 		switch {
 		case !n.dryRun.limited:
-		case freeSlots > 0:
+		case freeSlots > 0 && (!rule.PerFault || !faultsAtLimit(n.name)):
 			freeSlots--
 		default:
 			n.outcome, n.dryRun.adds = spared, 0

@@ -110,7 +110,7 @@ func (c *fakeCluster) reconcile(fails error, nodes ...*corev1.Node) {
 			node = applyDecision(was, decision)
 		}
 		c.nodes[node.Name] = node
-		c.observations.RecordDecision(node, rules, decision)
+		c.observations.RecordDecision(node, rules, decision, c.now)
 		nodeEvents, changed := c.tracker.Record(NodeResult{Before: was, Node: node, Rules: rules, Decision: decision, Err: writeErr, At: c.now})
 		c.emitted = append(c.emitted, nodeEvents...)
 		if changed {

@@ -12,7 +12,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/taints"
 )
 
-// ObservationCache holds the history of each node and the counts for maxTainted. It is safe for concurrent use. It is
+// ObservationCache holds the history of each node and the counts for the limits. It is safe for concurrent use. It is
 // lost when the process exits; durable state is stored on the nodes.
 type ObservationCache struct {
 	// Objects provides verdicts for the objects that rules require. It may be nil.
@@ -20,6 +20,8 @@ type ObservationCache struct {
 	// BlindUntil returns the end of the last period in which the controller could not observe the cluster. It may be
 	// nil.
 	BlindUntil func() time.Time
+	// Health returns what rules with limitPerFault need to know about a node. It may be nil.
+	Health func(*corev1.Node) taints.Health
 
 	mu        sync.Mutex
 	histories map[string]taints.History // by node name
@@ -72,25 +74,49 @@ func (m *ObservationCache) isNew(node *corev1.Node) bool {
 // Observe updates the node's history and returns the inputs for a decision. The caller must pass the decision to
 // RecordDecision.
 func (m *ObservationCache) Observe(node *corev1.Node, rules *taints.Rules, agent taints.Agent, now time.Time) taints.Observed {
+	health := m.healthOf(node, rules)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	history := m.histories[node.Name].Observe(node, rules, agent, now)
 	m.storeHistory(node.Name, history)
-	return taints.Observed{Now: now, New: m.isNew(node), Starting: newnodes.IsStarting(node, now), History: history, Object: m.verdicts(), MayHold: func(rule *taints.Rule) bool {
+	observed := m.observed(node, health, now)
+	m.limiter.ObserveFaults(node, rules, observed)
+	observed.MayHold = func(rule *taints.Rule) bool {
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		return m.limiter.MayHold(rule.UID, node.Name)
-	}}
+	}
+	observed.MayHoldFor = func(rule *taints.Rule, fault taints.Fault) bool {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		return m.limiter.MayHoldFor(rule.UID, node.Name, fault)
+	}
+	return observed
+}
+
+// observed returns the observations of a node, without limits. It must be called with mu held.
+func (m *ObservationCache) observed(node *corev1.Node, health taints.Health, now time.Time) taints.Observed {
+	return taints.Observed{Now: now, New: m.isNew(node), Starting: newnodes.IsStarting(node, now), History: m.histories[node.Name], Object: m.verdicts(), Health: health}
+}
+
+// healthOf can wait for a cache to sync, so it must be called without mu.
+func (m *ObservationCache) healthOf(node *corev1.Node, rules *taints.Rules) taints.Health {
+	if m.Health == nil || !rules.NeedsHealth() {
+		return taints.Health{}
+	}
+	return m.Health(node)
 }
 
 // RecordDecision updates the counts for a node after a decision, whether or not the write succeeded. It returns the
 // spared nodes to requeue because a slot is free.
-func (m *ObservationCache) RecordDecision(node *corev1.Node, rules *taints.Rules, decision taints.Decision) (requeue []string) {
+func (m *ObservationCache) RecordDecision(node *corev1.Node, rules *taints.Rules, decision taints.Decision, now time.Time) (requeue []string) {
+	health := m.healthOf(node, rules)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if !decision.Provisional {
 		delete(m.joined, node.Name)
 	}
+	m.limiter.ObserveFaults(node, rules, m.observed(node, health, now))
 	return m.limiter.Update(node, rules, decision.Spared)
 }
 
@@ -133,12 +159,19 @@ func (m *ObservationCache) Confirm(live *corev1.Node, rules *taints.Rules, now t
 func (m *ObservationCache) View(node *corev1.Node, now time.Time) taints.Observed {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return taints.Observed{Now: now, New: m.isNew(node), Starting: newnodes.IsStarting(node, now), History: m.histories[node.Name], Object: m.verdicts(), MayHold: func(rule *taints.Rule) bool {
-		return !m.Spares(rule.UID, node.Name)
-	}}
+	observed := m.observed(node, taints.Health{}, now)
+	observed.MayHold = func(rule *taints.Rule) bool { return !m.Spares(rule.UID, node.Name) }
+	return observed
 }
 
-// Spares reports whether the rule spared the node in the last decision.
+// faultsAtLimit calls taints.Limiter.FaultsAtLimit.
+func (m *ObservationCache) faultsAtLimit(rule types.UID, node string) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.limiter.FaultsAtLimit(rule, node)
+}
+
+// Spares reports whether maxTainted spared the node in the last decision.
 func (m *ObservationCache) Spares(rule types.UID, node string) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -147,9 +180,14 @@ func (m *ObservationCache) Spares(rule types.UID, node string) bool {
 
 // Rebuild replaces the rules and recounts all nodes. The caller must reconcile every node afterwards.
 func (m *ObservationCache) Rebuild(rules *taints.Rules, nodes []*corev1.Node) {
+	health := make(map[string]taints.Health, len(nodes))
+	for _, node := range nodes {
+		health[node.Name] = m.healthOf(node, rules)
+	}
+	now := time.Now()
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.limiter.Rebuild(rules, nodes)
+	m.limiter.Rebuild(rules, nodes, func(node *corev1.Node) taints.Observed { return m.observed(node, health[node.Name], now) })
 }
 
 // Forget removes a deleted node. It returns the spared nodes to requeue because a slot is free.

@@ -107,7 +107,7 @@ func TestSparedNodeIsRequeuedWhenSlotIsFree(t *testing.T) {
 		n.Status.Conditions[0].Status = status
 		d := taints.Decide(n, rules, m.Observe(n, rules, taints.Agent{}, noon))
 		nodes[name] = applyDecision(n, d)
-		return m.RecordDecision(nodes[name], rules, d)
+		return m.RecordDecision(nodes[name], rules, d, time.Now())
 	}
 	for _, name := range []string{"a", "b"} {
 		nodes[name] = nodeNamed(name, "True")
@@ -147,7 +147,7 @@ func TestJoinedNodeIsNewUntilObjectsAreRead(t *testing.T) {
 	m := &ObservationCache{Objects: found}
 	held := func(n *corev1.Node) bool {
 		decision := taints.Decide(n, rules, m.Observe(n, rules, taints.Agent{}, noon))
-		m.RecordDecision(n, rules, decision)
+		m.RecordDecision(n, rules, decision, time.Now())
 		return decision.TaintsChanged
 	}
 	there, joined := nodeNamed("there", "True"), nodeNamed("joined", "True")

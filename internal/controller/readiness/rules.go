@@ -180,16 +180,27 @@ func (r *Rules) Reload(ctx context.Context) (changed bool, err error) {
 	return true, nil
 }
 
-// nodesToCount returns the nodes to count for maxTainted. On the first load they are listed live if any rule has a
+// nodesToCount returns the nodes to count for the limits. On the first load they are listed live if any rule has a
 // limit. Otherwise a new leader could miss its predecessor's last writes and exceed the limit.
 func (r *Rules) nodesToCount(ctx context.Context, set *taints.Rules, first bool) ([]*corev1.Node, error) {
-	limited := slices.ContainsFunc(set.All(), func(rule *taints.Rule) bool { return rule.MaxTainted != nil })
+	limited := slices.ContainsFunc(set.All(), (*taints.Rule).HasLimit)
 	if r.Live == nil || !first || !limited {
 		return listNodes(ctx, r.cache)
 	}
 	nodes, err := listLive(ctx, r.Live)
 	r.liveListAt, r.liveListErr = time.Now(), err
-	return nodes, err
+	if err != nil || !set.NeedsHealth() {
+		return nodes, err
+	}
+	for _, node := range nodes { // its faults and its pool are not in the metadata
+		var cached corev1.Node
+		if err := r.cache.Get(ctx, client.ObjectKeyFromObject(node), &cached); client.IgnoreNotFound(err) != nil {
+			return nil, fmt.Errorf("get node %s: %w", node.Name, err)
+		}
+		node.Spec = cached.Spec
+		node.Status = cached.Status
+	}
+	return nodes, nil
 }
 
 // listLive returns the metadata of all nodes, which has the labels and annotations needed for counting. If the continue

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -29,6 +30,8 @@ type statusBuilder struct {
 	findings []Finding
 	// failure returns the write failure of a node in the view.
 	failure func(node string) *Failure
+	// faultsAtLimit reports whether limitPerFault has no slot for a node in the view.
+	faultsAtLimit func(node string) bool
 	// getNode returns a node in the view and its observations. The node is nil if it was deleted.
 	getNode func(node string) (*corev1.Node, taints.Observed)
 }
@@ -36,8 +39,8 @@ type statusBuilder struct {
 // build computes the rule's status. A timestamp changes only when the entry that it belongs to changes.
 func (s statusBuilder) build(now time.Time) readinessv1alpha1.NodeReadinessRuleStatus {
 	now = now.Truncate(time.Second)
-	if limit := s.api.Spec.MaxTainted; limit != nil && s.api.Spec.DryRun {
-		s.view = s.view.applyLimit(*limit)
+	if s.compiled.HasLimit() && s.api.Spec.DryRun {
+		s.view = s.view.applyLimits(s.compiled, s.faultsAtLimit)
 	}
 	status := readinessv1alpha1.NodeReadinessRuleStatus{
 		ObservedGeneration: s.api.Generation,
@@ -209,10 +212,21 @@ func (s statusBuilder) otherFindings() []Finding {
 		if s.api.Spec.DryRun {
 			tainted = "would be tainted"
 		}
-		findings = append(findings, Finding{ReasonMaxTaintedReached, fmt.Sprintf("%d of %s %s, maxTainted is %s; not ready but left untainted: %s",
-			s.view.counts.Held, formatNodeCount(int(s.view.counts.Selected)), tainted, s.api.Spec.MaxTainted, s.describeNodes(count, func(n viewEntry) bool { return n.outcome == spared }))})
+		findings = append(findings, Finding{ReasonMaxTaintedReached, fmt.Sprintf("%d of %s %s, %s; not ready but left untainted: %s",
+			s.view.counts.Held, formatNodeCount(int(s.view.counts.Selected)), tainted, s.describeLimits(), s.describeNodes(count, func(n viewEntry) bool { return n.outcome == spared }))})
 	}
 	return findings
+}
+
+func (s statusBuilder) describeLimits() string {
+	var limits []string
+	if limit := s.api.Spec.MaxTainted; limit != nil {
+		limits = append(limits, "maxTainted is "+limit.String())
+	}
+	if s.api.Spec.LimitPerFault {
+		limits = append(limits, "limitPerFault applies")
+	}
+	return strings.Join(limits, " and ")
 }
 
 // describeNodes returns the number of matching nodes and the first names.

@@ -217,7 +217,8 @@ func (s *StatusWriter) syncRule(ctx context.Context, rule *readinessv1alpha1.Nod
 	builder := statusBuilder{
 		api: rule, compiled: c.rule, compileErr: c.compileErr, yieldReason: rules.yieldReason, view: view, findings: s.findings(rule, rules),
 		unseen: rule.Status.UnseenConditionTypes, failure: s.tracker.failureOf,
-		getNode: func(node string) (*corev1.Node, taints.Observed) { return s.getNode(ctx, node, now) },
+		faultsAtLimit: func(node string) bool { return s.tracker.observations.faultsAtLimit(rule.UID, node) },
+		getNode:       func(node string) (*corev1.Node, taints.Observed) { return s.getNode(ctx, node, now) },
 	}
 	if view.complete {
 		builder.unseen = s.tracker.unseen(rule.Spec.Conditions)

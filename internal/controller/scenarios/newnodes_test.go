@@ -93,15 +93,15 @@ func TestNewNodeHasNotFailed(t *testing.T) {
 	})
 }
 
-// The shipped rule passes a node that has not reported yet, and has maxTainted.
-func TestNewNodeIsTaintedBeyondMaxTainted(t *testing.T) {
+// The shipped rule passes a node that has not reported yet, and has a limit.
+func TestNewNodeIsTaintedBeyondTheLimit(t *testing.T) {
 	for name, tc := range map[string]struct {
 		change func(*corev1.Node)
 		want   int
 	}{
 		"Karpenter waits for it": {ofKarpenter, 6},
 		"it is not prepared":     {withStartupTaint, 6},
-		"unless it has served":   {func(*corev1.Node) {}, 2},
+		"unless it has served":   {func(*corev1.Node) {}, 3},
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, onPool(func(p *pool) {

@@ -27,7 +27,8 @@ func InGPUPool(node *corev1.Node, host *fettlev1alpha1.Host) bool {
 		return true
 	}
 	listed, _ := findGPUs(node.Status.Capacity)
-	return listed
+	offered, _ := findGPUs(node.Status.Allocatable) // the controller's cache has the capacity only while a GPU is unhealthy
+	return listed || offered
 }
 
 // HasGPUCapacity reports whether a device plugin has registered GPUs, even if all are unhealthy.

@@ -24,7 +24,7 @@ func BenchmarkNodeEvent(b *testing.B) {
 		b.Run(fmt.Sprintf("%d unrelated rules", others), func(b *testing.B) {
 			n := applyDecision(node(has("example.com/Network", "True")), Decide(node(has("example.com/Network", "True")), set, Observed{Now: noon}))
 			var limiter Limiter
-			limiter.Rebuild(set, []*corev1.Node{n})
+			limiter.Rebuild(set, []*corev1.Node{n}, nil)
 			var history History
 			b.ReportAllocs()
 			for b.Loop() {

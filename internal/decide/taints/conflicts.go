@@ -50,7 +50,7 @@ func (s *Rules) Conflicts() []Conflict {
 // equivalentTo reports whether two rules always hold and release a node together.
 func (r *Rule) equivalentTo(other *Rule) bool {
 	return r.AnyOf == other.AnyOf && r.BootstrapOnly == other.BootstrapOnly && r.Regate == other.Regate &&
-		r.MaxTainted == nil && other.MaxTainted == nil &&
+		!r.HasLimit() && !other.HasLimit() &&
 		reflect.DeepEqual(r.Requirements, other.Requirements) && reflect.DeepEqual(r.Objects, other.Objects)
 }
 

@@ -18,8 +18,7 @@ type Decision struct {
 	Annotations map[string]*string
 	// Changes describes what happens to each taint, ordered by key and effect.
 	Changes []Change
-	// Spared lists the rules that the node does not meet, but that do not taint it because they have reached
-	// maxTainted.
+	// Spared lists the rules that the node does not meet, but that do not taint it because they have reached a limit.
 	Spared []types.UID
 	// Unrecorded lists the unmet rules with a taint that is not set because the ownership record is full. Without an
 	// entry in the record, the taint's owner would be unknown later.
@@ -68,6 +67,7 @@ type evaluation struct {
 	// bootstrapRules are the enforced bootstrap-only rules. passed are those for which the node needs a new marker.
 	bootstrapRules, passed []*Rule
 	spared                 []types.UID
+	taintedFor             taintedFor
 	// awaiting lists the rules whose result is not known yet. They leave the node unchanged.
 	awaiting []types.UID
 	// departed lists the deleted rules that may still be recreated. They leave the node unchanged too.
@@ -104,7 +104,7 @@ func (s evaluation) retainedOwners(id ID, owners []types.UID, rules *Rules) []ty
 // node's labels, annotations, taints, conditions and boot ID, and the observations of the node.
 //
 // A taint is set if at least one enforced rule that lists it selects the node and is not met. The first such rule by
-// name sets its value. If all these rules are met, the taint is removed. A rule that has reached maxTainted has no
+// name sets its value. If all these rules are met, the taint is removed. A rule that has reached a limit has no
 // effect on further nodes.
 //
 // A recorded taint that none of the node's enforced rules lists is removed, unless a frozen rule owns it. A taint is
@@ -174,8 +174,7 @@ func evaluateRules(node *corev1.Node, rules *Rules, observed Observed) evaluatio
 		if fulfilled && rule.MayBeRebooting(node) {
 			eval.holdDuringOutage(rule)
 		}
-		if !fulfilled && rule.spares(node, observed) {
-			eval.spared = append(eval.spared, rule.UID)
+		if !fulfilled && !eval.applyLimits(rule, node, observed) {
 			continue
 		}
 		if fulfilled && rule.BootstrapOnly && rule.metNow(node, observed) {
@@ -201,6 +200,17 @@ func evaluateRules(node *corev1.Node, rules *Rules, observed Observed) evaluatio
 		}
 	}
 	return eval
+}
+
+// applyLimits reports whether a rule holds a node that fails it, and records for which faults, or that it spares the node.
+func (s *evaluation) applyLimits(rule *Rule, node *corev1.Node, observed Observed) (holds bool) {
+	faults, holds := rule.takeSlots(node, observed)
+	if holds {
+		s.taintedFor.set(rule, faults)
+	} else {
+		s.spared = append(s.spared, rule.UID)
+	}
+	return holds
 }
 
 // await records that a rule leaves the node unchanged. Other rules then do not remove the taints that it lists.
@@ -303,9 +313,10 @@ func (d *Decision) annotate(node *corev1.Node, record Record, eval evaluation, r
 		}
 	}
 	keep(RecordAnnotation, record.encode())
+	keep(TaintedForAnnotation, eval.encodeTaintedFor(node, record, rules))
 	keep(BootAnnotation, eval.boot)
 	previous := readEvaluatedBy(node)
-	keep(EvaluatedByAnnotation, encodeEvaluatedBy(slices.Concat(eval.evaluated, eval.passiveOwners(previous, rules), withMaxTainted(previous, rules))))
+	keep(EvaluatedByAnnotation, encodeEvaluatedBy(slices.Concat(eval.evaluated, eval.passiveOwners(previous, rules), withLimit(previous, rules))))
 	for _, rule := range eval.bootstrapRules {
 		rule.updateMarker(node, slices.Contains(eval.passed, rule), set)
 	}
@@ -341,12 +352,12 @@ func earliest(a, b time.Time) time.Time {
 	return a
 }
 
-// withMaxTainted returns the rules that have maxTainted. They remember a node that they no longer select. Otherwise,
+// withLimit returns the rules that have a limit. They remember a node that they no longer select. Otherwise,
 // removing and restoring a label would make all nodes count as new, and they would be tainted beyond the limit.
-func withMaxTainted(uids []types.UID, rules *Rules) []types.UID {
+func withLimit(uids []types.UID, rules *Rules) []types.UID {
 	return slices.DeleteFunc(slices.Clone(uids), func(uid types.UID) bool {
 		rule := rules.Get(uid)
-		return rule == nil || rule.MaxTainted == nil
+		return rule == nil || !rule.HasLimit()
 	})
 }
 

@@ -64,7 +64,7 @@ func TestRuleEditsNeverReleaseFailingNode(t *testing.T) {
 			"restart": func(*rapid.T) { limiter, history = Limiter{}, History{} },
 			"": func(t *rapid.T) {
 				rules := compileAll(r)
-				limiter.Rebuild(rules, []*corev1.Node{n})
+				limiter.Rebuild(rules, []*corev1.Node{n}, nil)
 				history = history.Observe(n, rules, Agent{}, now)
 				decision := Decide(n, rules, Observed{Now: now, History: history, MayHold: func(r *Rule) bool { return limiter.MayHold(r.UID, n.Name) }})
 				n = applyDecision(n, decision)

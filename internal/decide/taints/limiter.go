@@ -8,13 +8,17 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 )
 
-// Limiter enforces maxTainted. For each rule with a limit, it counts the selected and the held nodes, so that MayHold
-// does not have to scan the cluster. A held node keeps its slot. A slot that becomes free goes to the first spared node
-// by name. A Limiter is not safe for concurrent use. The zero value has no rules.
+// Limiter enforces maxTainted and limitPerFault. For each rule with a limit, it counts the selected and the held nodes, so
+// that a decision does not have to scan the cluster. A held node keeps its slot. A free slot of maxTainted goes to the first
+// spared node by name, and one of a fault to the first by spread.Compare.
+//
+// A Limiter is not safe for concurrent use. The zero value has no rules.
 type Limiter struct {
 	byRule map[types.UID]*ruleCounter
 	// byNode lists the rules that count each node.
 	byNode map[string][]types.UID
+	// faults has the rules with limitPerFault, as byRule has those with maxTainted.
+	faults map[types.UID]*faultCounter
 }
 
 // slotState is the state of a selected node with respect to a rule's limit.
@@ -38,8 +42,10 @@ type ruleCounter struct {
 	notified int
 }
 
-// Rebuild replaces the rules and recounts all nodes. The caller must reconcile every node afterwards.
-func (l *Limiter) Rebuild(rules *Rules, nodes []*corev1.Node) {
+// Rebuild replaces the rules and recounts all nodes. The caller must reconcile every node afterwards. observe is
+// called only if the rules need Observed.Health.
+func (l *Limiter) Rebuild(rules *Rules, nodes []*corev1.Node, observe func(*corev1.Node) Observed) {
+	l.rebuildFaults(rules, nodes, observe)
 	prev := l.byRule
 	l.byRule, l.byNode = map[types.UID]*ruleCounter{}, map[string][]types.UID{}
 	for _, rule := range rules.byName {
@@ -65,6 +71,89 @@ func (l *Limiter) Rebuild(rules *Rules, nodes []*corev1.Node) {
 	}
 }
 
+func (l *Limiter) rebuildFaults(rules *Rules, nodes []*corev1.Node, observe func(*corev1.Node) Observed) {
+	prev := l.faults
+	l.faults = map[types.UID]*faultCounter{}
+	for _, rule := range rules.byName {
+		if rule.PerFault {
+			l.faults[rule.UID] = newFaultCounter()
+		}
+	}
+	if len(l.faults) == 0 {
+		return
+	}
+	for _, node := range nodes {
+		l.ObserveFaults(node, rules, observe(node))
+		for uid, t := range l.faults {
+			for _, c := range prev[uid].claimsOf(node.Name) {
+				if c.holder != noRule { // its write may be in flight
+					t.reserve(node.Name, c.fault, c.holder)
+				}
+			}
+		}
+	}
+}
+
+// ObserveFaults records the faults of a node, and releases the slots that it has reserved but does not use. It must be called
+// before a decision, and again with the written node before Update.
+func (l *Limiter) ObserveFaults(node *corev1.Node, rules *Rules, observed Observed) {
+	for uid, t := range l.faults {
+		switch rule := rules.Get(uid); {
+		case rule == nil: // the caller has older rules
+		case rule.Selects(node):
+			t.set(node.Name, observed.Health.GPUPool, rule.claims(node, observed))
+		default:
+			t.remove(node.Name)
+		}
+	}
+}
+
+// MayHoldFor reports whether the rule may hold the node for a fault, and reserves a slot if so. The reservation counts in all
+// rules at once, so that concurrent decisions choose the same nodes for each.
+func (l *Limiter) MayHoldFor(rule types.UID, node string, fault Fault) bool {
+	t := l.faults[rule]
+	c := findClaim(t.claimsOf(node), fault)
+	if c == nil { // the rules have changed, and the node will be reconciled again
+		return false
+	}
+	c.denied = !t.nodes[node].pool.hasSlot(c)
+	if c.denied {
+		return false
+	}
+	t.reserve(node, fault, thisRule)
+	for _, other := range l.faults {
+		other.reserve(node, fault, otherRule)
+	}
+	return true
+}
+
+// FaultsAtLimit reports whether the rule has limitPerFault, and no fault for which the node fails it has a slot for the node.
+func (l *Limiter) FaultsAtLimit(rule types.UID, node string) bool {
+	t := l.faults[rule]
+	return t != nil && !slices.ContainsFunc(t.claimsOf(node), func(c *faultClaim) bool { return c.fails && t.nodes[node].pool.hasSlot(c) })
+}
+
+// awaitFaultSlot reports whether a spared node waits for a slot of a fault. It then must not keep others from one of maxTainted.
+func (l *Limiter) awaitFaultSlot(rule types.UID, node string) bool {
+	if !l.FaultsAtLimit(rule, node) {
+		return false
+	}
+	for _, c := range l.faults[rule].claimsOf(node) {
+		c.denied = c.fails
+	}
+	return true
+}
+
+func (l *Limiter) takeFaultRequeues() (requeue []string) {
+	for _, t := range l.faults {
+		for _, pool := range t.pools {
+			requeue = append(requeue, pool.takeRequeues()...)
+		}
+	}
+	slices.Sort(requeue)
+	return slices.Compact(requeue)
+}
+
 // MayHold reports whether the rule may hold the node, and reserves a slot if so. Update releases the slot if it was not
 // used.
 func (l *Limiter) MayHold(rule types.UID, node string) bool {
@@ -83,9 +172,11 @@ func (l *Limiter) MayHold(rule types.UID, node string) bool {
 // Update records the state of a node after a decision. spared lists the rules that spared it. Update returns the spared
 // nodes to requeue because a slot is free.
 func (l *Limiter) Update(node *corev1.Node, rules *Rules, spared []types.UID) (requeue []string) {
+	requeue = l.takeFaultRequeues()
 	if len(l.byRule) == 0 {
-		return nil
+		return requeue
 	}
+	spared = slices.DeleteFunc(slices.Clone(spared), func(uid types.UID) bool { return l.awaitFaultSlot(uid, node.Name) })
 	var selecting []types.UID
 	for _, rule := range rules.Selecting(node) {
 		if l.byRule[rule.UID] != nil {
@@ -106,13 +197,17 @@ func (l *Limiter) Update(node *corev1.Node, rules *Rules, spared []types.UID) (r
 
 // Forget removes a deleted node. It returns the spared nodes to requeue because a slot is free.
 func (l *Limiter) Forget(node string) (requeue []string) {
+	for _, t := range l.faults {
+		t.remove(node)
+	}
+	requeue = l.takeFaultRequeues()
 	for _, uid := range slices.Clone(l.byNode[node]) {
 		requeue = append(requeue, l.removeNode(node, uid)...)
 	}
 	return requeue
 }
 
-// Spares reports whether the rule spared the node in the last decision.
+// Spares reports whether maxTainted spared the node in the last decision.
 func (l *Limiter) Spares(rule types.UID, node string) bool {
 	t := l.byRule[rule]
 	return t != nil && t.states[node] == spared

@@ -20,6 +20,7 @@ import (
 type limiterFixture struct {
 	nodes   map[string]*corev1.Node
 	rules   *Rules
+	health  map[string]Health
 	limiter Limiter
 	queue   []string
 	// pick returns the index of the next queue entry, given the queue's length. Nil picks the first.
@@ -65,8 +66,16 @@ func (f *limiterFixture) setLimit(limit string) { f.setRule(atMost(limit)) }
 // setRule replaces the rule.
 func (f *limiterFixture) setRule(changes ...edit[apiRule]) {
 	f.rules = compileAll(rule(uidA, "network", changes...))
-	f.limiter.Rebuild(f.rules, slices.Collect(maps.Values(f.nodes)))
+	f.limiter.Rebuild(f.rules, slices.Collect(maps.Values(f.nodes)), f.observe)
 	f.queue = slices.Sorted(maps.Keys(f.nodes))
+}
+
+func (f *limiterFixture) observe(n *corev1.Node) Observed {
+	return Observed{
+		Now: noon, Health: f.health[n.Name],
+		MayHold:    func(r *Rule) bool { return f.limiter.MayHold(r.UID, n.Name) },
+		MayHoldFor: func(r *Rule, fault Fault) bool { return f.limiter.MayHoldFor(r.UID, n.Name, fault) },
+	}
 }
 
 // drainQueue reconciles all queued nodes, including those that the limiter requeues.
@@ -82,8 +91,10 @@ func (f *limiterFixture) drainQueue() {
 		if n == nil {
 			continue
 		}
-		d := Decide(n, f.rules, Observed{Now: noon, MayHold: func(r *Rule) bool { return f.limiter.MayHold(r.UID, name) }})
+		f.limiter.ObserveFaults(n, f.rules, f.observe(n))
+		d := Decide(n, f.rules, f.observe(n))
 		f.nodes[name] = applyDecision(n, d)
+		f.limiter.ObserveFaults(f.nodes[name], f.rules, f.observe(n))
 		if more := len(f.nodes[name].Spec.Taints) > len(n.Spec.Taints); more && f.onHeld != nil && slices.Contains(readEvaluatedBy(n), uidA) {
 			f.onHeld(name)
 		}
@@ -219,7 +230,7 @@ func TestLimiter(t *testing.T) {
 			f.setCondition("False", "a", "b", "c")
 			f.drainQueue()
 			f.rules = compileAll(rule(uidA, "network"))
-			f.limiter.Rebuild(f.rules, nil)
+			f.limiter.Rebuild(f.rules, nil, nil)
 			f.queue = slices.Sorted(maps.Keys(f.nodes))
 		}, want: "a b c"},
 		{name: "unselected nodes do not count", limit: "1", do: func(f *limiterFixture) {

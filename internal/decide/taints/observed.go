@@ -1,6 +1,7 @@
 package taints
 
 import (
+	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -26,6 +27,17 @@ type Observed struct {
 	// MayHold reports whether a rule with maxTainted may also hold this node. It is called only for a node that does
 	// not meet the rule, is not new to it, and is not held by it yet. If MayHold is nil, no rule has reached its limit.
 	MayHold func(rule *Rule) bool
+	// MayHoldFor is the same for limitPerFault. It is called for each fault for which the rule does not hold the node yet.
+	MayHoldFor func(rule *Rule, fault Fault) bool
+	// Health is read only by rules with limitPerFault.
+	Health Health
+}
+
+// AtLimits returns the observations for a decision in which no rule has a free slot.
+func (o Observed) AtLimits() Observed {
+	o.MayHold = func(*Rule) bool { return false }
+	o.MayHoldFor = func(*Rule, Fault) bool { return false }
+	return o
 }
 
 // Outdated is the verdict on a DaemonSet whose pod on the node is ready but not of the newest revision. That is not enough to
@@ -47,16 +59,45 @@ func (r *Rule) objectVerdict(node *corev1.Node, required readinessv1alpha1.Objec
 	return corev1.ConditionTrue, ""
 }
 
-// spares reports whether the rule leaves a failing node untainted because it has reached maxTainted. Held nodes stay
-// held, and new nodes are always held. Nodes that existed before the rule's last modification are not new. Otherwise a
-// rule whose reporter is not running yet, or one that has just left dry run, would taint the whole cluster.
-func (r *Rule) spares(node *corev1.Node, observed Observed) bool {
+// takeSlots reports whether the rule's limits let it hold a failing node, and returns the faults whose slots the node uses.
+func (r *Rule) takeSlots(node *corev1.Node, observed Observed) (faults []Fault, holds bool) {
+	if !r.HasLimit() || r.isExempt(node, observed) {
+		return nil, true
+	}
+	wasHeld := r.holds(node)
+	if r.PerFault {
+		recorded := readTaintedFor(node)
+		if wasHeld && len(recorded[r.Name]) == 0 { // it was exempt, or its taint is older than the limit
+			return nil, true
+		}
+		if faults = r.faultsWithSlots(node, observed, recorded); len(faults) == 0 {
+			return nil, false
+		}
+	}
+	return faults, wasHeld || r.MaxTainted == nil || observed.MayHold == nil || observed.MayHold(r)
+}
+
+// faultsWithSlots returns the node's faults for which it has a slot or gets one, sorted.
+func (r *Rule) faultsWithSlots(node *corev1.Node, observed Observed, recorded taintedFor) (faults []Fault) {
+	own := recorded[r.Name]
+	for _, f := range r.faults(node, observed, recorded) {
+		switch at := slices.IndexFunc(own, f.matches); {
+		case at >= 0:
+			faults = append(faults, own[at].refine(f.Fault))
+		case observed.MayHoldFor == nil || observed.MayHoldFor(r, f.Fault):
+			faults = append(faults, f.Fault)
+		}
+	}
+	slices.SortFunc(faults, compareFaults)
+	return faults
+}
+
+// isExempt reports whether no limit applies to a node, because it is new or may be rebooting. Nodes that existed before the
+// rule's last modification are not new. Otherwise a rule whose reporter is not running yet, or one that has just left dry
+// run, would taint the whole cluster.
+func (r *Rule) isExempt(node *corev1.Node, observed Observed) bool {
 	if !r.BootstrapOnly && r.MayBeRebooting(node) {
-		return false
+		return true
 	}
-	if r.MaxTainted == nil || observed.MayHold == nil || r.holds(node) {
-		return false
-	}
-	isNew := !r.isNewerThan(node) && (observed.Starting || !r.hasEvaluated(node))
-	return !isNew && !observed.MayHold(r)
+	return !r.isNewerThan(node) && (observed.Starting || !r.hasEvaluated(node))
 }

@@ -37,7 +37,7 @@ func newClusterFixture(rules *Rules, nodes []*corev1.Node) *clusterFixture {
 		f.nodes[n.Name] = &nodeFixture{node: n, rules: rules}
 		f.alive[n.Name] = true
 	}
-	f.limiter.Rebuild(rules, nodes)
+	f.limiter.Rebuild(rules, nodes, nil)
 	f.advance(time.Second)
 	return f
 }
@@ -182,7 +182,7 @@ func TestFinalStateIsIndependentOfEventOrder(t *testing.T) {
 						w.history = History{}
 						all = append(all, w.node)
 					}
-					f.limiter.Rebuild(rules, all)
+					f.limiter.Rebuild(rules, all, nil)
 				}
 			}
 			f.converge()

@@ -101,7 +101,7 @@ func entrySize(id ID, rules int) int {
 }
 
 // EvaluatedByAnnotation is the Node annotation that lists the UIDs of the rules that have evaluated the node. It
-// includes only rules that treat new nodes differently: those with maxTainted or for.adding. It is written after the
+// includes only rules that treat new nodes differently: those with a limit or for.adding. It is written after the
 // first evaluation and causes no further writes.
 const EvaluatedByAnnotation = "fettle.dev/judged"
 

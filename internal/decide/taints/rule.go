@@ -50,6 +50,8 @@ type Rule struct {
 	Taints []Taint
 	// MaxTainted limits the number of held nodes. Nil means no limit.
 	MaxTainted *intstr.IntOrString
+	// PerFault limits the number of nodes that are held for one fault.
+	PerFault bool
 	// TaintNewNodes sets the taints when a node is created. See ForNewNode.
 	TaintNewNodes bool
 	// Frozen is true for a rule that neither adds nor removes taints. The taints that it owns stay. A rule is frozen if
@@ -81,21 +83,22 @@ type Rule struct {
 func Compile(rule *readinessv1alpha1.NodeReadinessRule) (*Rule, error) {
 	spec := rule.Spec
 	compiled := &Rule{
-		UID:             rule.UID,
-		Name:            rule.Name,
-		Requirements:    slices.Clone(spec.Conditions),
-		AnyOf:           spec.ConditionPolicy == readinessv1alpha1.ConditionPolicyAnyOf,
-		Objects:         slices.Clone(spec.Objects),
-		BootstrapOnly:   spec.EnforcementMode == readinessv1alpha1.EnforcementModeBootstrapOnly,
-		Regate:          spec.RegateOnReboot,
-		MaxTainted:      spec.MaxTainted,
-		TaintNewNodes:   spec.TaintNewNodes,
-		Frozen:          spec.DryRun || spec.Suspend,
-		modifiedAt:      lastModified(rule),
-		tracksEvaluated: spec.MaxTainted != nil,
-		markerKey:       readinessv1alpha1.BootstrapMarkerPrefix + string(rule.UID),
-		oldMarkerKey:    readinessv1alpha1.BootstrapMarkerPrefix + rule.Name,
+		UID:           rule.UID,
+		Name:          rule.Name,
+		Requirements:  slices.Clone(spec.Conditions),
+		AnyOf:         spec.ConditionPolicy == readinessv1alpha1.ConditionPolicyAnyOf,
+		Objects:       slices.Clone(spec.Objects),
+		BootstrapOnly: spec.EnforcementMode == readinessv1alpha1.EnforcementModeBootstrapOnly,
+		Regate:        spec.RegateOnReboot,
+		MaxTainted:    spec.MaxTainted,
+		PerFault:      spec.LimitPerFault,
+		TaintNewNodes: spec.TaintNewNodes,
+		Frozen:        spec.DryRun || spec.Suspend,
+		modifiedAt:    lastModified(rule),
+		markerKey:     readinessv1alpha1.BootstrapMarkerPrefix + string(rule.UID),
+		oldMarkerKey:  readinessv1alpha1.BootstrapMarkerPrefix + rule.Name,
 	}
+	compiled.tracksEvaluated = compiled.HasLimit()
 	compiled.Taints, compiled.withheld = compileTaints(spec)
 	for _, required := range spec.Conditions {
 		if required.For != nil {
@@ -135,7 +138,7 @@ func validateTaints(taints []Taint) error {
 }
 
 // lastModified returns the time of the last write to the rule, excluding its status. Metadata writes count too, which
-// errs on the side of applying maxTainted.
+// errs on the side of applying a limit.
 func lastModified(rule *readinessv1alpha1.NodeReadinessRule) *metav1.Time {
 	last := rule.CreationTimestamp
 	for _, writtenAt := range rule.ManagedFields {
@@ -172,6 +175,9 @@ func compileSelector(from readinessv1alpha1.NodeSelector) (labels.Selector, erro
 	}
 	return metav1.LabelSelectorAsSelector(&selector)
 }
+
+// HasLimit reports whether the rule can spare nodes.
+func (r *Rule) HasLimit() bool { return r.MaxTainted != nil || r.PerFault }
 
 // Selects reports whether the rule's selector matches the node.
 func (r *Rule) Selects(node *corev1.Node) bool {

@@ -20,7 +20,8 @@ type Rules struct {
 	// departed lists the deleted rules that may be recreated. See WithDeparted.
 	departed []Departed
 	// tracked maps each condition type whose reporter must be tracked to its shortest maxAge, or to 0 if it has none.
-	tracked map[string]time.Duration
+	tracked  map[string]time.Duration
+	perFault bool
 }
 
 // NewRules returns a set of the given rules.
@@ -32,6 +33,7 @@ func NewRules(rules ...*Rule) *Rules {
 	for _, r := range set.byName {
 		set.byUID[r.UID] = r
 		set.track(r)
+		set.perFault = set.perFault || r.PerFault
 	}
 	set.index = newIndex(set.byName)
 	return set
@@ -53,6 +55,9 @@ func (s *Rules) track(r *Rule) {
 
 // All returns the rules ordered by name. The caller must not modify the slice.
 func (s *Rules) All() []*Rule { return s.byName }
+
+// NeedsHealth reports whether any rule reads Observed.Health.
+func (s *Rules) NeedsHealth() bool { return s.perFault }
 
 // Get returns the rule with that UID, or nil.
 func (s *Rules) Get(uid types.UID) *Rule { return s.byUID[uid] }

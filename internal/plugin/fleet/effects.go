@@ -60,7 +60,7 @@ func (o *outage) explainsFleetState() bool {
 	return o.explainsSilence && o.Policy != nil && slices.Contains([]string{breaker.ReasonManyStale, breaker.ReasonLimitReached}, o.Policy.Status.Reason)
 }
 
-// explainsLimit reports whether all nodes that a rule leaves untainted because of maxTainted are down or silent.
+// explainsLimit reports whether all nodes that a rule leaves untainted because of a limit are down or silent.
 func (o *outage) explainsLimit(rule *readinessv1alpha1.NodeReadinessRule) bool {
 	spared := 0
 	for i := range o.Nodes {

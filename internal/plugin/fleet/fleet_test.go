@@ -111,6 +111,7 @@ func TestWhyNode(t *testing.T) {
 		{"unready object", texts{tainted, `rules: [{status: {nodeEvaluations: [{nodeName: a, objectResults: [{name: csi, ready: "False", message: no pod}]}]}}]`},
 			texts{"requires csi, which is not ready: no pod"}},
 		{"anyOf is met", texts{`rules: [{spec: {conditionPolicy: anyOf, conditions: [{type: X}, {type: Ready, requiredStatus: "True"}]}}]`}, texts{"!rule net"}},
+		{"spared in a storm", texts{networkDown, `rules: [{spec: {limitPerFault: true}, status: {conditions: [{type: AtBound, status: "True"}]}}]`}, texts{"takes pods", "limitPerFault"}},
 		{"spared", texts{networkDown, `rules: [{status: {conditions: [{type: AtBound, status: "True"}]}}]`}, texts{"takes pods", "maxTainted"}},
 		{"suspended rule keeps its taint", texts{tainted, `rules: [{spec: {suspend: true}}]`}, texts{"suspended", "kubectl edit nodereadinessrule net"}},
 		{"rule that the chart's values disable", texts{tainted, `rules: [{metadata: {annotations: {fettle.dev/chart-spec: '{"dryRun":true}'}}, spec: {dryRun: true}}]`},

@@ -144,9 +144,19 @@ func ruleNote(r *ruleResult) string {
 	case r.holds:
 		return ""
 	case apimeta.IsStatusConditionTrue(r.rule.Status.Conditions, ruleAtBound):
-		return "the node is not tainted, because the rule has reached maxTainted"
+		return "the node is not tainted, because " + describeLimit(&r.rule.Spec)
 	}
 	return "the node is not tainted yet"
+}
+
+func describeLimit(spec *readinessv1alpha1.NodeReadinessRuleSpec) string {
+	switch {
+	case !spec.LimitPerFault:
+		return "the rule has reached maxTainted"
+	case spec.MaxTainted == nil:
+		return "its fault has closed as many nodes as limitPerFault allows"
+	}
+	return "the rule has reached maxTainted or limitPerFault"
 }
 
 func (e *nodeExplainer) explainTaints() {

@@ -216,6 +216,7 @@ func TestRuleEffects(t *testing.T) {
 	}{
 		{"unchanged", "", "", []string{"n1 taint", "n2 taint", "n3 keep"}},
 		{"a held node keeps its slot", "continuous", "continuous, maxTainted: 2", []string{"n1 taint", "n2 spare", "n3 keep"}},
+		{"a fault closes half of a small pool", "continuous", "continuous, limitPerFault: true", []string{"n1 taint", "n2 spare", "n3 keep"}},
 		{"a released node frees its slot", `"True"}]`, `"False"}], maxTainted: 1`, []string{"n0 taint", "n3 untaint"}},
 		{"dry run", "continuous", "continuous, dryRun: true", []string{"n1 taint", "n2 taint", "n3 keep"}},
 		{"suspended", "continuous", "continuous, suspend: true", nil},

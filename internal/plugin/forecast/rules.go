@@ -11,6 +11,7 @@ import (
 
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/taints"
+	"github.com/fettle-dev/fettle/internal/decide/view"
 )
 
 // Rule is the forecast for one NodeReadinessRule.
@@ -43,7 +44,7 @@ const (
 	Untaint = "untaint"
 	// Keep means that the node already has the taints.
 	Keep = "keep"
-	// Spare means that the node is not tainted because of maxTainted.
+	// Spare means that the node is not tainted because of maxTainted or limitPerFault.
 	Spare = "spare"
 	// Unknown means that a required object could not be read.
 	Unknown = "unknown"
@@ -60,7 +61,7 @@ func Rules(c *Cluster, change Change, objects ObjectVerdict, now time.Time) []Ru
 	before, after := byName(c.Rules), byName(c.Rules)
 	for _, file := range change.Rules {
 		rule := &readinessv1alpha1.NodeReadinessRule{Spec: file.Spec}
-		// All nodes are older than the change, so maxTainted applies to them whatever this machine's clock shows.
+		// All nodes are older than the change, so the limits apply to them whatever this machine's clock shows.
 		rule.Name, rule.UID, rule.CreationTimestamp = file.Name, newUID(file.Name), metav1.NewTime(now.AddDate(1, 0, 0))
 		if existing := before[file.Name]; existing != nil {
 			rule.UID = existing.UID
@@ -79,17 +80,24 @@ func Rules(c *Cluster, change Change, objects ObjectVerdict, now time.Time) []Ru
 	for i, file := range change.Rules {
 		results[i] = describeRule(before[file.Name], file, set.Get(after[file.Name].UID), set)
 	}
+	hosts := byName(c.Hosts)
+	observe := func(node *corev1.Node) taints.Observed {
+		return taints.Observed{Now: now, Object: objects, Health: view.HealthForRules(node, hosts[node.Name])}
+	}
 	var limiter taints.Limiter
-	limiter.Rebuild(set, nodes)
-	observed := taints.Observed{Now: now, Object: objects}
+	limiter.Rebuild(set, nodes, observe)
 	for _, node := range nodes { // first free the slots of the nodes that are released
-		observed.MayHold = func(*taints.Rule) bool { return false }
-		if d := taints.Decide(node, set, observed); !d.Empty() {
-			limiter.Update(written(node, d), set, nil)
+		observed := observe(node)
+		if d := taints.Decide(node, set, observed.AtLimits()); !d.Empty() {
+			next := written(node, d)
+			limiter.ObserveFaults(next, set, observed)
+			limiter.Update(next, set, nil)
 		}
 	}
 	for _, node := range nodes {
+		observed := observe(node)
 		observed.MayHold = func(r *taints.Rule) bool { return limiter.MayHold(r.UID, node.Name) }
+		observed.MayHoldFor = func(r *taints.Rule, f taints.Fault) bool { return limiter.MayHoldFor(r.UID, node.Name, f) }
 		decision := taints.Decide(node, set, observed)
 		for i := range results {
 			results[i].add(set.Get(after[results[i].Name].UID), node, decision, observed)

@@ -170,8 +170,8 @@ func checkRule(rule *readinessv1alpha1.NodeReadinessRule) (errs field.ErrorList,
 		case t.Effect != corev1.TaintEffectNoExecute:
 		case !rule.Spec.AllowEviction:
 			warnings = append(warnings, at+".effect is NoExecute, but NoSchedule is used; set allowEviction: true to evict pods")
-		case rule.Spec.MaxTainted == nil:
-			warnings = append(warnings, at+".effect is NoExecute without maxTainted: a faulty reporter can evict the pods of every selected node")
+		case rule.Spec.MaxTainted == nil && !rule.Spec.LimitPerFault:
+			warnings = append(warnings, at+".effect is NoExecute without maxTainted or limitPerFault: a faulty reporter can evict the pods of every selected node")
 		}
 	}
 	return errs, warnings

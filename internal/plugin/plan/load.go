@@ -37,7 +37,7 @@ func load(ctx context.Context, s *session.Session, rollouts, rules bool) (_ *for
 		parts |= fleet.Hosts | fleet.HostWorks | fleet.NodeWrights | fleet.Policy | fleet.Repairs
 	}
 	if rules {
-		parts |= fleet.Rules
+		parts |= fleet.Rules | fleet.Hosts
 	}
 	o, err := loader.Load(ctx, parts)
 	if err != nil {

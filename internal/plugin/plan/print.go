@@ -273,7 +273,7 @@ func (p printer) rule(r forecast.Rule) {
 			rows = append(rows, []any{effect, len(byCause[why]), p.names(byCause[why]), why})
 		}
 	}
-	p.line("%s selected: %d to taint with %s, %d to untaint, %d stay tainted, %d spared by maxTainted.", fleet.Count(r.Selected, "node"),
+	p.line("%s selected: %d to taint with %s, %d to untaint, %d stay tainted, %d spared by its limit.", fleet.Count(r.Selected, "node"),
 		counts[forecast.Taint], strings.Join(r.Taints, " and "), counts[forecast.Untaint], counts[forecast.Keep], counts[forecast.Spare])
 	if len(rows) > 0 {
 		table := session.NewColumns("EFFECT", "COUNT", "NODES", "WHY")

@@ -28,3 +28,12 @@ func IsGPUHardware(reason string) bool {
 	d := declarations()[reason]
 	return d.reason.HardwareCondition(d.kind.Condition) == fettlev1alpha1.ConditionGPUHardwareHealthy
 }
+
+// HardwareCondition returns the condition for hardware that a check sets to False, or "".
+func HardwareCondition(c fettlev1alpha1.HostCheck) string {
+	if !ClassOf(c).OfHardware() {
+		return ""
+	}
+	d := declarations()[c.Reason]
+	return d.reason.HardwareCondition(d.kind.Condition)
+}

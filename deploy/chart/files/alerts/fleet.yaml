@@ -71,6 +71,6 @@ groups:
         annotations:
           summary: Failing nodes still get pods
           description: >-
-            Rule {{ $labels.rule }} has reached maxTainted and leaves {{ $value }} failing node(s) untainted.
+            Rule {{ $labels.rule }} has reached its limit and leaves {{ $value }} failing node(s) untainted.
             Run: kubectl fettle hosts --by reason
           runbook_url: https://github.com/fettle-dev/fettle/blob/main/docs/operations/runbooks.md#fettletaintlimitreached

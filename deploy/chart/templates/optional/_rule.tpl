@@ -1,7 +1,7 @@
 {{/* fettle.exampleRules lists what no value changes. With optional, a node passes while it does not have the condition. */}}
 {{- define "fettle.exampleRules" -}}
 gpu-hardware: {condition: fettle.dev/GPUHardwareHealthy, taint: readiness.k8s.io/gpu-hardware, mode: continuous, optional: true}
-hardware-service: {condition: fettle.dev/NoServiceNeeded, taint: readiness.k8s.io/hardware-service, mode: continuous, optional: true, maxTainted: 10%}
+hardware-service: {condition: fettle.dev/NoServiceNeeded, taint: readiness.k8s.io/hardware-service, mode: continuous, optional: true, earlierMaxTainted: 10%}
 network-ready: {condition: fettle.dev/NetworkReady, taint: readiness.k8s.io/network, mode: continuous}
 storage-bootstrap: {condition: fettle.dev/StorageReady, taint: readiness.k8s.io/storage, mode: bootstrap-only}
 {{- end }}
@@ -77,6 +77,6 @@ taintNewNodes: true
 {{- end }}
 dryRun: {{ not (and $values.exampleRules.enabled $covered) }}
 {{- if eq $rule.mode "continuous" }}
-maxTainted: {{ $rule.maxTainted | default "30%" }}
+{{ include "fettle.ruleLimits" (list .root .name ($rule.earlierMaxTainted | default "30%")) }}
 {{- end }}
 {{- end }}

@@ -10,6 +10,7 @@
 {{- range $rule := $spec.rules }}
   {{- range $key, $value := get $overrides (toString .name) | default dict }}{{ $_ := set $rule $key $value }}{{ end }}
 {{- end }}
+{{- if include "fettle.wouldLoseField" (list . "repairPolicy" "repairpolicies.fettle.dev" "urgencyByClass") }}{{ $spec = omit $spec "urgencyByClass" }}{{ end }}
 {{- /* "paused: false" would let an upgrade or a sync end a pause. */}}
 {{- if not $spec.paused }}{{ $spec = omit $spec "paused" }}{{ end }}
 # Repairs faults of the hardware and of the container runtime. In the mode DryRun, it only counts the nodes that it would repair.

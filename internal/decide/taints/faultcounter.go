@@ -1,0 +1,220 @@
+package taints
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/fettle-dev/fettle/internal/decide/spread"
+)
+
+// faultCounter is the part of the Limiter for one rule with limitPerFault.
+type faultCounter struct {
+	nodes map[string]*faultyNode
+	// pools is indexed by Health.GPUPool.
+	pools map[bool]*faultPool
+}
+
+type faultPool struct {
+	size int
+	// queues has the claims of each fault, sorted with compareClaims.
+	queues map[Fault][]*faultClaim
+	// changed is true if a slot may have become free since the last requeue.
+	changed bool
+}
+
+// faultyNode is a selected node. A sound one has no claims.
+type faultyNode struct {
+	pool   *faultPool
+	claims []*faultClaim
+}
+
+// holder is who taints a node for a fault.
+type holder uint8
+
+const (
+	thisRule holder = iota
+	otherRule
+	noRule
+)
+
+// faultClaim is a node that uses a slot of a fault, or waits for one.
+type faultClaim struct {
+	spread.Claim
+	fault  Fault
+	holder holder
+	// fails is true if the node fails the rule for the fault. Otherwise only a repair or another rule closes it for that.
+	fails bool
+	// denied is true if the node must be requeued when a slot is free.
+	denied bool
+}
+
+func compareClaims(a, b *faultClaim) int {
+	return cmp.Or(cmp.Compare(a.holder, b.holder), spread.Compare(a.Claim, b.Claim))
+}
+
+// addClaim adds a claim to those of a node, or merges it with the one for the same fault.
+func addClaim(claims []*faultClaim, c faultClaim) []*faultClaim {
+	known := findClaim(claims, c.fault)
+	if known == nil {
+		return append(claims, &c)
+	}
+	known.holder = min(known.holder, c.holder)
+	return claims
+}
+
+func findClaim(claims []*faultClaim, f Fault) *faultClaim {
+	if at := slices.IndexFunc(claims, func(c *faultClaim) bool { return c.fault.matches(f) }); at >= 0 {
+		return claims[at]
+	}
+	return nil
+}
+
+// claims returns the faults for which a node fails the rule or is closed. A repair counts even while a reboot hides its fault.
+func (r *Rule) claims(node *corev1.Node, observed Observed) (claims []*faultClaim) {
+	recorded := readTaintedFor(node)
+	add := func(f Fault, since time.Time, by holder, fails bool) {
+		claims = addClaim(claims, faultClaim{Claim: spreadClaim(node, observed.Health, since), fault: f, holder: by, fails: fails})
+	}
+	if !r.Completed(node) && !r.Fulfilled(node, observed) {
+		by := noRule
+		if r.holds(node) && len(recorded[r.Name]) == 0 {
+			by = thisRule
+		}
+		for _, f := range r.faults(node, observed, recorded) {
+			add(f.Fault, f.since, by, true)
+		}
+	}
+	for _, f := range recorded[r.Name] {
+		add(f, time.Time{}, thisRule, false)
+	}
+	for _, f := range recorded.all() {
+		add(f, time.Time{}, otherRule, false)
+	}
+	for _, m := range observed.Health.Repairs {
+		if trigger := m.Status.Trigger; trigger != nil {
+			add(faultOf(trigger), trigger.Since.Time, noRule, false)
+		}
+	}
+	return claims
+}
+
+// spreadClaim returns how firmly a node is closed, for a fault that began at since.
+func spreadClaim(node *corev1.Node, health Health, since time.Time) spread.Claim {
+	c := spread.Claim{Node: node.Name, State: spread.Open, Since: since}
+	if node.Annotations[RecordAnnotation] != "" {
+		c.State = spread.Held
+	}
+	for _, m := range health.Repairs {
+		c.State = min(c.State, spread.InRepair)
+		if m.Quarantines() {
+			c.State = spread.Held
+		}
+		if closed := cmp.Or(m.Status.CloseTime, m.Status.StartTime); closed != nil {
+			c.Since = closed.Time
+		}
+	}
+	return c
+}
+
+func newFaultCounter() *faultCounter {
+	newPool := func() *faultPool { return &faultPool{queues: map[Fault][]*faultClaim{}} }
+	return &faultCounter{nodes: map[string]*faultyNode{}, pools: map[bool]*faultPool{false: newPool(), true: newPool()}}
+}
+
+// claimsOf accepts a nil counter.
+func (t *faultCounter) claimsOf(node string) []*faultClaim {
+	if t == nil || t.nodes[node] == nil {
+		return nil
+	}
+	return t.nodes[node].claims
+}
+
+// set replaces the claims of a node.
+func (t *faultCounter) set(node string, gpuPool bool, claims []*faultClaim) {
+	pool := t.pools[gpuPool]
+	if was := t.nodes[node]; was != nil {
+		for _, c := range claims {
+			before := findClaim(was.claims, c.fault)
+			c.denied = before != nil && before.denied
+		}
+		if was.pool == pool && slices.EqualFunc(was.claims, claims, func(a, b *faultClaim) bool { return *a == *b }) {
+			return
+		}
+	}
+	t.remove(node)
+	t.nodes[node] = &faultyNode{pool: pool, claims: claims}
+	pool.size++
+	pool.changed = true
+	pool.enqueue(claims)
+}
+
+func (t *faultCounter) remove(node string) {
+	if was := t.nodes[node]; was != nil {
+		was.pool.dequeue(was.claims)
+		was.pool.size--
+		was.pool.changed = true
+		delete(t.nodes, node)
+	}
+}
+
+// reserve records that a rule is about to taint a node for a fault.
+func (t *faultCounter) reserve(node string, f Fault, by holder) {
+	if n := t.nodes[node]; n != nil {
+		n.pool.dequeue(n.claims)
+		n.claims = addClaim(n.claims, faultClaim{Claim: spread.Claim{Node: node}, fault: f, holder: by})
+		n.pool.enqueue(n.claims)
+	}
+}
+
+func (p *faultPool) enqueue(claims []*faultClaim) {
+	for _, c := range claims {
+		at, _ := slices.BinarySearchFunc(p.queues[c.fault], c, compareClaims)
+		p.queues[c.fault] = slices.Insert(p.queues[c.fault], at, c)
+	}
+}
+
+func (p *faultPool) dequeue(claims []*faultClaim) {
+	for _, c := range claims {
+		at, _ := slices.BinarySearchFunc(p.queues[c.fault], c, compareClaims)
+		p.queues[c.fault] = slices.Delete(p.queues[c.fault], at, at+1)
+		if len(p.queues[c.fault]) == 0 {
+			delete(p.queues, c.fault)
+		}
+	}
+}
+
+// hasSlot reports whether a claim uses a slot, or is within the limit of its fault.
+func (p *faultPool) hasSlot(c *faultClaim) bool {
+	ahead := 0
+	for fault, queue := range p.queues {
+		if fault.matches(c.fault) {
+			at, _ := slices.BinarySearchFunc(queue, c, compareClaims)
+			ahead += at
+		}
+	}
+	return c.holder == thisRule || ahead < spread.Limit(p.size)
+}
+
+// takeRequeues returns the nodes that were denied a slot which they would now get. It returns each denial only once.
+func (p *faultPool) takeRequeues() (requeue []string) {
+	if !p.changed {
+		return nil
+	}
+	p.changed = false
+	for _, queue := range p.queues {
+		for _, c := range queue[:min(len(queue), spread.Limit(p.size))] {
+			if !c.denied {
+				continue
+			}
+			if !p.hasSlot(c) {
+				break
+			}
+			c.denied = false
+			requeue = append(requeue, c.Node)
+		}
+	}
+	return requeue
+}
