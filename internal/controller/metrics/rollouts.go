@@ -98,7 +98,7 @@ var rolloutTable = []*metric{
 	compartmentMetric("current_batch", "Number of the current batch, starting at 1; 0 if there are no batches.", fromBatchState(func(b *nodewrightv1alpha1.BatchState) float64 { return float64(b.CurrentBatch) })),
 	compartmentMetric("consecutive_failures", "Number of consecutive failed batches.", fromBatchState(func(b *nodewrightv1alpha1.BatchState) float64 { return float64(b.ConsecutiveFailures) })),
 	compartmentMetric("should_stop", "1 while the compartment is halted, because batches have failed or the rollout has harmed too many nodes.", func(c *status.CompartmentReport) float64 { return boolValue(c.Halted) }),
-	{name: "fettle_rollout_ignored_nodes", kind: gauge, labels: []string{nodeWrightLabel}, help: "Number of selected nodes that have the ignore label and are not complete. Their status is blocked.", read: perNodeWright(func(r *status.Report, put emit) {
+	{name: "fettle_rollout_ignored_nodes", kind: gauge, labels: []string{nodeWrightLabel}, help: "Number of selected nodes that have the ignore label or are skipped for a quarantine, and are not complete. Their status is blocked.", read: perNodeWright(func(r *status.Report, put emit) {
 		put(float64(r.Ignored), r.Name)
 	})},
 	{name: "fettle_rollout_nodes_outside_window", kind: gauge, labels: []string{nodeWrightLabel}, help: "Number of selected nodes that wait for a window to open or a freeze to end.", read: perNodeWright(func(r *status.Report, put emit) {

@@ -74,6 +74,7 @@ func deferralReason(w *view.NodeWright, pkg string, rows []ledger.Row) status.No
 				current.Stage, rows[i].Node.Name, w.Object.Name, pkg)
 		}
 		switch {
+		case rows[i].Entry.Observed.Skipped():
 		case found && (current.Stage == "uninstall" || current.Stage == "uninstall-interrupt"):
 			return deferredNote(pkg, status.BeingUninstalled, "it is being uninstalled on node "+rows[i].Node.Name+hint)
 		case found && current.State == nodewrightv1alpha1.StateErroring && takesConfig(current.Stage), found && rows[i].Entry.Observed.Reason == planner.HealthNotRestored,

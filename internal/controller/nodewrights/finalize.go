@@ -44,6 +44,7 @@ func (m *Manager) reconcileFinalizer(ctx context.Context, w *view.NodeWright, ro
 		return []status.Note{{Type: status.DeletionBlocked, Reason: reason, Message: "packages must be uninstalled first, but " + how}}
 	}
 	malformed := slices.IndexFunc(rows, func(r ledger.Row) bool { return r.Entry.Malformed })
+	skipped := slices.IndexFunc(rows, func(r ledger.Row) bool { return r.Entry.Observed.Skipped() })
 	switch {
 	case w.Forbidden != "":
 		return blocked(status.Invalid, "the spec is invalid: "+w.Forbidden), nil
@@ -62,6 +63,8 @@ func (m *Manager) reconcileFinalizer(ctx context.Context, w *view.NodeWright, ro
 		return blocked(status.DisabledWithPendingUninstall, "the NodeWright is disabled"), nil
 	case w.Paused:
 		return blocked(status.PausedWithPendingUninstall, "the NodeWright is paused"), nil
+	case skipped >= 0:
+		return blocked(status.NodesQuarantined, "node "+rows[skipped].Node.Name+" is quarantined"), nil
 	}
 	return nil, nil
 }

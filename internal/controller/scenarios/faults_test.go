@@ -70,8 +70,11 @@ func TestRolloutDoesNotEraseARememberedFault(t *testing.T) {
 				s.patch("repairpolicy/default", "{mode: "+mode+"}")
 				s.eraseFatalXid()
 				s.after(5*time.Minute, s.Tainted(s.node, hardwareTaint, true))
-				if mode == "Automatic" {
-					s.patch(s.quarantine(needsPart), "{released: true}")
+				if mode == "Automatic" { // the quarantine has kept the rollout off the node
+					q := s.quarantine(needsPart)
+					s.request(s.node, reboot)
+					s.after(10*time.Minute, s.hasBooted(0, 1), s.Tainted(s.node, hardwareTaint, true))
+					s.patch(q, "{released: true}")
 				} else {
 					s.releaseFaults()
 				}

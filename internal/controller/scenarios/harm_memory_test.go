@@ -65,7 +65,7 @@ func TestErasedFaultSurvivesAnEditOfThePolicy(t *testing.T) {
 	}))
 }
 
-// eraseFatalXid lets a rollout reboot the first node, which reports XidFatal during its drain.
+// eraseFatalXid lets a rollout reboot the first node, which reports XidFatal during its drain, unless it is quarantined first.
 func (p *pool) eraseFatalXid() {
 	p.t.Helper()
 	node := p.Name(0)
@@ -75,7 +75,7 @@ func (p *pool) eraseFatalXid() {
 	p.reportGPU(0, "XidFatal")
 	time.Sleep(5 * time.Second)
 	unblock()
-	p.await("the reboot", p.hasBooted(0, 1))
+	p.await("the reboot", p.unlessSkipped(0, p.hasBooted(0, 1)))
 	time.Sleep(10 * time.Minute)
 }
 

@@ -469,7 +469,7 @@ func TestFaultForAQuarantineCountsDuringOtherWork(t *testing.T) {
 					p.must(p.SetCheck(p.t.Context(), 0, fettlev1alpha1.HostCheck{Check: gpuCheck, Reason: "XidFatal"}))
 					time.Sleep(5 * time.Second)
 					unblock()
-					p.await("the reboot", p.hasBooted(0, 1))
+					p.await("the reboot", p.unlessSkipped(0, p.hasBooted(0, 1)))
 					if mode == "Approve" {
 						time.Sleep(10 * time.Minute)
 						p.patchOpen(node, "{approved: true}")

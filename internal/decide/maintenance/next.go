@@ -173,7 +173,7 @@ func (v *view) awaitAdmission() bool {
 		return v.finish(fettlev1alpha1.MaintenanceSelfHealed, FaultGone, "the fault ended before the repair started")
 	case firstAction(v.m) == fettlev1alpha1.StepReboot && v.rebootedSinceRequest():
 		return v.finish(fettlev1alpha1.MaintenanceSucceeded, AlreadyRebooted, "the node has rebooted since the request")
-	case v.Stop.Reason == planner.PolicyChanged:
+	case v.Stop.Reason == planner.PolicyChanged, v.Stop.Reason == planner.NodeQuarantined:
 		return v.finish(fettlev1alpha1.MaintenanceCancelled, string(v.Stop.Reason), v.Stop.Message())
 	case !expires.IsZero() && !v.Now.Before(expires):
 		return v.finish(fettlev1alpha1.MaintenanceCancelled, Expired, "expired before it could start"+previousWait(v.Maintenance))

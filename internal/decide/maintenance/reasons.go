@@ -43,6 +43,7 @@ var Results = reasons.Table{
 	{Name: NodeReplaced, Severity: reasons.Info, Description: "the Node was deleted by `replace`, or during an `external` step", Action: "nothing"},
 	{Name: StillTerminating, Severity: reasons.Degraded, Description: "`replace` deleted the Node, but it still existed after the step's timeout; this is not a failed repair", Action: "check the Node's finalizers and Karpenter's log"},
 	{Name: Requested, Severity: reasons.Info, Description: "the Maintenance was cancelled or deleted, or its step is `quarantine`", Action: "nothing; a cancelled repair is not requested again for the same occurrence of the fault, or for 24 hours if it is Planned"},
+	{Name: string(planner.NodeQuarantined), Severity: reasons.Info, Description: "a request with `bulk` skipped the node because it is quarantined", Action: "if the node needs the work, request it for that node alone"},
 	{Name: Expired, Severity: reasons.Degraded, Description: "the Maintenance did not start before `expires`", Action: "remove what it waited for, and request it again"},
 	{Name: NodeGone, Severity: reasons.Info, Description: "the Node does not exist, or was deleted or recreated", Action: "check the name of the node"},
 	{Name: string(planner.PolicyChanged), Severity: reasons.Info, Description: "the RepairPolicy was deleted, is in dry run, no longer selects the node, or has other settings for the rule", Action: "nothing; if a rule still matches, the policy requests a new repair"},

@@ -11,6 +11,14 @@ import (
 // Requests choose first unless their node is busy, and then rollouts in priority order. Within a rollout, previously admitted nodes come first.
 // The others follow by their precedence, and then from oldest to newest.
 func Admit(f Fleet) Decision {
+	d := admitIdleFirst(f)
+	if node, found := nextHandover(f, d); found {
+		d.Parked[node] = Wait{Reason: PlaceTaken}
+	}
+	return d
+}
+
+func admitIdleFirst(f Fleet) Decision {
 	if slices.ContainsFunc(f.Requests, func(r Request) bool { return r.Busy && !r.WhenIdle }) {
 		if d := admit(f, idleFirst{idleWaits: true}); d.admitsIdleMember(&f) { // the busy requests get what is left in the next pass
 			return d
@@ -97,6 +105,8 @@ func (a *admitter) waitReason(r *Rollout, p *compartmentState, m *Member) Wait {
 	switch {
 	case m.State == Complete || m.State == Failed:
 		return Wait{}
+	case m.Skipped():
+		return m.Unable
 	case r.Disabled:
 		return Wait{Reason: Disabled}
 	case r.Paused:
@@ -113,6 +123,8 @@ func (a *admitter) waitReason(r *Rollout, p *compartmentState, m *Member) Wait {
 		return Wait{NotPossible, r.Stop}
 	case m.Unable != Wait{}:
 		return m.Unable
+	case m.Handover == HandingOver: // its own cordon would put it first in the queue
+		return Wait{Reason: Turn}
 	case m.Taint != "": // it may be that of an autoscaler
 		c := a.candidateOf(r, p, m)
 		return cmp.Or(otherController(a, c), foreignNotice(a, c), Wait{TaintNotTolerable, m.Taint})
@@ -141,7 +153,8 @@ func (a *admitter) blockLaterRollouts(r *Rollout) {
 	by := Wait{Earlier, r.Name}
 	for i := range r.Members {
 		m := &r.Members[i]
-		if m.State == Complete && !r.Paused {
+		skipped := m.Skipped() && a.fleet.Nodes[m.Node].Quarantined // the member learns of a release later
+		if (m.State == Complete || skipped) && !r.Paused {
 			continue
 		}
 		if a.barred[m.Node] == (Wait{}) {

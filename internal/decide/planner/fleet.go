@@ -155,9 +155,11 @@ type Member struct {
 	Drained bool
 	// Busy is true if the node runs pods that the rollout protects.
 	Busy bool
+	// Handover is whether a Busy member may leave its slot to an idle node.
+	Handover Handover
 	// Taint is an untolerated taint that blocks admission, or empty.
 	Taint string
-	// Unable is the reason that the node's agent cannot start any work, or zero.
+	// Unable is the reason that the node cannot start any work, or zero.
 	Unable Wait
 }
 
@@ -181,8 +183,8 @@ type Decision struct {
 	Outcomes []Outcome
 	// Requests has the reason that each of Fleet.Requests waits. It is the zero Wait for those that are active or newly admitted.
 	Requests []Wait
-	// Parked has the decisions on parked work by node index. The zero Wait lets its drain start. MaintenanceOpen means that it
-	// must release the node.
+	// Parked has the decisions on parked work by node index. The zero Wait lets its drain start. MaintenanceOpen and
+	// PlaceTaken mean that it must release the node.
 	Parked map[int]Wait
 	// OverBudget names the nodes whose repairs start although the budget is spent.
 	OverBudget []string

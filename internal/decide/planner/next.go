@@ -145,7 +145,7 @@ func (n *nodeView) firstAction() nextAction {
 	switch {
 	case n.open && n.obsolete() && n.awaitsChecks():
 		return nextAction{phase: PhaseSettling, action: NoAction, reason: AwaitsHealth, message: "waiting for new check results", requeueAfter: n.untilChecksTimeOut()}
-	case n.open && (n.obsolete() || n.becameDisruptive() || n.unclaimed() || n.yields()):
+	case n.open && (n.obsolete() || n.becameDisruptive() || n.unclaimed() || n.yields() || n.leavesQuarantined()):
 		return nextAction{phase: n.phase(), action: Close, outcome: fettlev1alpha1.AdmissionWithdrawn}
 	case n.withdrawing():
 		return n.failUnlessAgentReturns(noAction(PhaseWorking, Withdrawn, "waiting for running work to finish"))
@@ -217,9 +217,11 @@ func noAction(phase Phase, reason, message string) nextAction {
 // obsolete reports whether the plan is no longer wanted, or belongs to another NodeWright with the same name.
 func (n *nodeView) obsolete() bool { return n.Wanted == nil || n.Wanted.UID != n.Planned.UID }
 
-// unable returns why the node's agent cannot start any work, or the zero Wait.
+// unable returns why the node cannot start any work, or the zero Wait.
 func (n *nodeView) unable() Wait {
 	switch {
+	case n.Quarantined && !n.open:
+		return Wait{Reason: NodeQuarantined}
 	case n.AgentSilent || n.AgentAbsent:
 		return Wait{Reason: NoAgent}
 	case n.Rejected != "":
@@ -236,7 +238,12 @@ func (n *nodeView) unclaimed() bool {
 
 // yields reports whether the node is released instead of being drained. Work that has started on a drained node runs to its end.
 func (n *nodeView) yields() bool {
-	return (n.Yield || n.lostExemption()) && n.open && n.needsDrain() && !n.admission.Drained && !n.interrupting() && !n.agentFailed() && !n.stopped()
+	return (n.Yield || n.lostExemption()) && n.awaitsDrain() && !n.stopped()
+}
+
+// awaitsDrain reports whether the work cannot continue before the node is drained.
+func (n *nodeView) awaitsDrain() bool {
+	return n.open && n.needsDrain() && !n.admission.Drained && !n.interrupting() && !n.agentFailed()
 }
 
 // lostExemption reports whether the node was admitted before it had ever served, and so without a check of the cluster budget, and
@@ -263,6 +270,9 @@ func interrupts(work *fettlev1alpha1.PlannedWork) bool {
 
 // withdrawing reports whether the admission was withdrawn while disruptive work that started under it may still run.
 func (n *nodeView) withdrawing() bool {
+	if n.Quarantined && n.AgentSilent { // it can be switched off for weeks
+		return false
+	}
 	return n.admission != nil && n.admission.Outcome == fettlev1alpha1.AdmissionWithdrawn && (n.admission.Drained || n.interrupting()) &&
 		(n.reported == nil || !n.reported.Ended)
 }

@@ -60,6 +60,8 @@ type Input struct {
 	// Yield is true if the node must be released unless it is drained, because its window has closed or another controller has
 	// taken it. That is not a failure.
 	Yield bool
+	// Quarantined is true if a quarantine keeps the wanted work off the node.
+	Quarantined bool
 	// Baseline and BaselineVersions are what the Node has recorded of a NodeSummary. HasCordon is true if it is cordoned for this NodeWright.
 	Baseline         []fettlev1alpha1.ConditionBefore
 	BaselineVersions string

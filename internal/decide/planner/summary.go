@@ -116,6 +116,7 @@ var statusByReason = map[Reason]nodewrightv1alpha1.Status{
 	Ignored:             nodewrightv1alpha1.StatusBlocked,
 	NotPossible:         nodewrightv1alpha1.StatusBlocked,
 	TaintNotTolerable:   nodewrightv1alpha1.StatusBlocked,
+	NodeQuarantined:     nodewrightv1alpha1.StatusBlocked,
 	NoAgent:             nodewrightv1alpha1.StatusBlocked,
 	HostWorkUnavailable: nodewrightv1alpha1.StatusBlocked,
 }
@@ -132,6 +133,7 @@ var waitMessages = map[Reason]string{
 	Ignored:                 "the node has the ignore label",
 	NotPossible:             "the NodeWright cannot be applied:",
 	TaintNotTolerable:       "the NodeWright does not tolerate the taint:",
+	NodeQuarantined:         "the node is skipped because it is quarantined",
 	NoAgent:                 "the node is skipped because no agent reports from it",
 	HostWorkUnavailable:     "the node is skipped because its agent cannot run packages:",
 	Halted:                  "the work is halted:",

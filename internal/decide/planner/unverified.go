@@ -69,7 +69,7 @@ func (n *nodeView) ranUnverified() bool {
 // baseline returns what the Node must record, or nil.
 func (n *nodeView) baseline(m nextAction) []fettlev1alpha1.ConditionBefore {
 	switch {
-	case n.touched() && (n.obsolete() || m.phase == PhaseFailed):
+	case n.touched() && (n.obsolete() || n.skipsRevision() || m.phase == PhaseFailed):
 		return n.healthAtAdmission()
 	case m.phase == PhaseComplete:
 		return nil

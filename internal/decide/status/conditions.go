@@ -82,6 +82,7 @@ func (v *builder) notes(kind string) []Note {
 		Ready: v.ready, Halted: v.halted, Blocked: v.blocked, DrainBlocked: v.drainBlocked, PolicyHolds: v.policyHolds,
 		TaintNotTolerable: v.tainted, ApplyPackage: v.applying,
 		NodesIgnored:        v.groupNote(ignored, NodesIgnored, "nodes with the label "+nodewrightv1alpha1.IgnoreLabel+"=true or "+nodewrightv1alpha1.LegacyIgnoreLabel+"=true: "),
+		NodesQuarantined:    v.groupNote(skipped, NodesQuarantined, "skipped until their release from quarantine: "),
 		SpecWarning:         v.groupNote(mistyped, SpecWarning, `the ignore label has no effect unless its value is "true" in lower case; correct it on `),
 		UninstallInProgress: v.groupNote(uninstalling, UninstallInProgress, "packages are being uninstalled on "),
 		UninstallFailed:     v.groupNote(uninstallFailed, UninstallPodFailing, "uninstall is failing on "),
@@ -265,7 +266,7 @@ func (v *builder) dependencies() []Note {
 		u := packages[name].Uninstall
 		return u != nil && u.Enabled && (u.Apply || v.nw.DeletionTimestamp != nil)
 	}
-	if v.counter.total(nodewrightv1alpha1.StatusComplete) == len(v.counter.nodes) {
+	if v.counter.allFinished() {
 		return nil
 	}
 	var parts []string
@@ -305,7 +306,7 @@ func (v *builder) drainBlocked() []Note {
 }
 
 func (v *builder) policyHolds() []Note {
-	if len(v.info.Unready) > 0 && v.counter.total(nodewrightv1alpha1.StatusComplete) == len(v.counter.nodes) { // no node is left whose Wait would report the gate
+	if len(v.info.Unready) > 0 && v.counter.allFinished() { // no node is left whose Wait would report the gate
 		return []Note{{Reason: string(planner.GateClosed), Message: v.gateMessage()}}
 	}
 	var notes []Note

@@ -43,7 +43,7 @@ func (n *Node) Status() nodewrightv1alpha1.Status {
 	switch {
 	case s.State == planner.Complete:
 		return nodewrightv1alpha1.StatusComplete
-	case n.Ignored, s.State == planner.Working && s.Silent, s.State == planner.Idle && n.Obstacle.Reason != "":
+	case n.Ignored, s.Skipped(), s.State == planner.Working && s.Silent, s.State == planner.Idle && n.Obstacle.Reason != "":
 		return nodewrightv1alpha1.StatusBlocked
 	case s.State == planner.Idle && n.Wait != planner.Wait{}:
 		return n.Wait.Status()
@@ -89,6 +89,9 @@ func (n *Node) keys() []groupKey {
 	}
 	s := &n.Summary
 	add(len(s.Packages) > 0, groupKey{kind: started, value: status})
+	if s.Skipped() { // its taints, its pods and its agent delay nothing
+		return append(keys, groupKey{kind: skipped}, groupKey{kind: leftOut})
+	}
 	add(s.State == planner.Failed, groupKey{kind: failedIn, value: n.Compartment})
 	add(s.State == planner.Failed, groupKey{kind: failedAnywhere})
 	add(s.Silent, groupKey{kind: silent})
@@ -246,6 +249,23 @@ func (t *NodeCounter) group(kind, of string) []string {
 // total returns the number of nodes with a status.
 func (t *NodeCounter) total(s nodewrightv1alpha1.Status) int {
 	return len(t.group(withStatus, string(s)))
+}
+
+// unfinished returns the number of nodes with a status that keep the rollout from being complete.
+func (t *NodeCounter) unfinished(s nodewrightv1alpha1.Status) int {
+	switch s {
+	case nodewrightv1alpha1.StatusComplete:
+		return 0
+	case nodewrightv1alpha1.StatusBlocked:
+		return t.total(s) - len(t.group(skipped, ""))
+	default:
+		return t.total(s)
+	}
+}
+
+// allFinished reports whether every node is complete or skipped.
+func (t *NodeCounter) allFinished() bool {
+	return t.total(nodewrightv1alpha1.StatusComplete)+len(t.group(skipped, "")) == len(t.nodes)
 }
 
 // Counts is a snapshot of a NodeCounter, for periodic readers.

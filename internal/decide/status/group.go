@@ -16,7 +16,8 @@ const (
 	started         = "started"      // the node has package state; value is the status
 	failedIn        = "failed"       // value is the compartment
 	ignored         = "ignored"      // the node has the ignore label
-	leftOut         = "leftOut"      // the node has the ignore label and is not complete
+	leftOut         = "leftOut"      // the node is ignored or skipped, and is not complete
+	skipped         = "skipped"      // the work waits for the end of a quarantine
 	mistyped        = "mistyped"     // the ignore label has a value without effect
 	tainted         = "tainted"      // value is the taint
 	drainBlocked    = "drainBlocked" // value is the reason

@@ -20,7 +20,7 @@ type Report struct {
 	Packages      []PackageReport
 	Compartments  []CompartmentReport
 	DrainsBlocked map[string]int
-	// Ignored counts the nodes that have the ignore label and are not complete.
+	// Ignored counts the nodes that have the ignore label or are skipped for a quarantine, and are not complete.
 	Ignored int
 	// OutsideWindow counts the nodes that wait for a window to open or a freeze to end.
 	OutsideWindow int

@@ -26,7 +26,7 @@ var displayOrder = []nodewrightv1alpha1.Status{
 func (t *NodeCounter) sample(nw *nodewrightv1alpha1.NodeWright, s *nodewrightv1alpha1.NodeWrightStatus) {
 	limit := max(maxObjectBytes-objectSize(nw, s), minListBytes)
 	s.NodeStatus = map[string]nodewrightv1alpha1.Status{}
-	statuses := limit / 3
+	statuses := limit / 4
 	t.each(withStatus, func(name string, n *Node) bool {
 		statuses -= len(name) + len(n.Status()) + len(`"":"",`)
 		if statuses >= 0 {
@@ -35,7 +35,7 @@ func (t *NodeCounter) sample(nw *nodewrightv1alpha1.NodeWright, s *nodewrightv1a
 		return statuses >= 0 && len(s.NodeStatus) < maxListedNodes
 	})
 	s.NodeState = map[string]nodewrightv1alpha1.NodeState{}
-	states := limit - limit/3
+	states := limit - limit/4
 	t.each(started, func(name string, n *Node) bool {
 		states -= nodeStateSize(name, n.Summary.Packages)
 		if states >= 0 {

@@ -66,7 +66,7 @@ func overallStatus(nw *nodewrightv1alpha1.NodeWright, t *NodeCounter, w RolloutI
 		return nodewrightv1alpha1.StatusPaused
 	}
 	for _, r := range readiness {
-		if t.total(r.status) > 0 && r.status != nodewrightv1alpha1.StatusComplete {
+		if t.unfinished(r.status) > 0 {
 			return r.status
 		}
 	}

@@ -30,6 +30,7 @@ const (
 	DeploymentPolicyNotFound = "DeploymentPolicyNotFound"
 	TaintNotTolerable        = "TaintNotTolerable"
 	NodesIgnored             = "NodesIgnored"
+	NodesQuarantined         = "NodesQuarantined"
 	ApplyPackage             = "ApplyPackage"
 	UninstallInProgress      = "UninstallInProgress"
 	UninstallFailed          = "UninstallFailed"
@@ -89,7 +90,7 @@ const configWriteAdvice = "check the controller's log for the validation error, 
 
 // Conditions lists all conditions of a NodeWright, in display order.
 var Conditions = []Condition{
-	{Type: Ready, Description: "every selected node is complete", Event: "State", Reasons: reasons.Table{
+	{Type: Ready, Description: "every selected node is complete, or skipped because it is quarantined", Event: "State", Reasons: reasons.Table{
 		{Name: NodesConverged, Severity: reasons.Info, Description: "every selected node is complete", Action: "nothing"},
 		{Name: Progressing, Severity: reasons.Degraded, Description: "work is in progress on nodes", Action: "wait; `status.nodeStatus` lists the nodes"},
 		{Name: Erroring, Severity: reasons.Fatal, Description: "a node has failed, and no other node is in progress", Action: "see the condition `NodesFailed` and [failed nodes](../guides/rollouts.md#failed-nodes)"},
@@ -169,6 +170,8 @@ var Conditions = []Condition{
 		"nodes have taints that neither Fettle nor `additionalTolerations` tolerates", "add a toleration, or remove the taint")},
 	{Type: NodesIgnored, Description: "selected nodes have the ignore label", Reasons: singleReason(NodesIgnored, reasons.Info,
 		"nodes have the label `"+nodewrightv1alpha1.IgnoreLabel+"=true` or `"+nodewrightv1alpha1.LegacyIgnoreLabel+"=true`", "remove the label to include the nodes")},
+	{Type: NodesQuarantined, Description: "the rollout skips quarantined nodes", Reasons: singleReason(NodesQuarantined, reasons.Info,
+		"these nodes are quarantined, and the rollout can complete without them", "nothing; they get the work after their release")},
 	{Type: ApplyPackage, Description: "packages are being applied", Reasons: singleReason(ApplyPackage, reasons.Info, "these packages are being applied or upgraded", "nothing")},
 	{Type: UninstallInProgress, Description: "packages are being uninstalled", Reasons: singleReason(UninstallInProgress, reasons.Info, "packages are being uninstalled on these nodes", "wait")},
 	{Type: UninstallFailed, Description: "an uninstall is failing", Reasons: reasons.Table{
@@ -180,6 +183,7 @@ var Conditions = []Condition{
 	{Type: DeletionBlocked, Description: "the NodeWright cannot be deleted yet", Event: DeletionBlocked, Reasons: reasons.Table{
 		{Name: Invalid, Severity: reasons.Fatal, Description: "the spec no longer describes the installed packages or their nodes", Action: "restore the package or the selector that the message names"},
 		{Name: MalformedNodeState, Severity: reasons.Fatal, Description: "the packages to uninstall cannot be read from a node", Action: "fix or remove the nodeState annotation"},
+		{Name: NodesQuarantined, Severity: reasons.Degraded, Description: "packages must be uninstalled from a quarantined node", Action: "wait for its release, or set `uninstall.enabled` to false"},
 		{Name: PausedWithPendingUninstall, Severity: reasons.Degraded, Description: "the NodeWright is paused, and packages must be uninstalled first", Action: "remove the annotation, or set `uninstall.enabled` to false"},
 		{Name: DisabledWithPendingUninstall, Severity: reasons.Degraded, Description: "the NodeWright is disabled, and packages must be uninstalled first", Action: "remove the annotation, or set `uninstall.enabled` to false"},
 		{Name: planner.MultipleCauses, Severity: reasons.Fatal, Description: "several of these reasons apply", Action: "see the message"},

@@ -9,6 +9,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 )
@@ -18,6 +19,8 @@ type NodeState struct {
 	Node *corev1.Node
 	// Work is the node's HostWork, or nil.
 	Work *fettlev1alpha1.HostWork
+	// History has the node's Maintenances.
+	History []*fettlev1alpha1.Maintenance
 	// AgentSilent and AgentAbsent are as in planner.Input.
 	AgentSilent, AgentAbsent bool
 	// Pins and Requests are as for NodePlan. Only the controller has them.
@@ -61,6 +64,7 @@ func (s *Snapshot) Input(name string, n NodeState, now time.Time) planner.Input 
 	case !w.Deleting || hasUninstallable(wanted, in.Progress) || hasAdoptedUninstallable(n.Node, wanted, in.Progress):
 		in.Wanted = &wanted
 	}
+	in.Quarantined = maintenance.IsNodeQuarantined(n.Node, n.History, now) && !w.rollsBackPossibleCause(&in, n.History)
 	return in
 }
 

@@ -207,7 +207,7 @@ func (c *Cluster) PlannedNodes(f *planner.Fleet, requests []repair.Request, wasP
 			continue
 		}
 		for _, m := range r.Members {
-			queued := m.State == planner.Idle && !r.Compartments[m.Compartment].Batches.Stopped
+			queued := m.State == planner.Idle && !m.Skipped() && !r.Compartments[m.Compartment].Batches.Stopped
 			admitted := m.State == planner.Working && !m.Drained
 			if (queued || admitted) && !f.Nodes[m.Node].Ignored {
 				add(m.Node, m.Busy && !m.Unknown)

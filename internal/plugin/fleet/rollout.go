@@ -161,7 +161,7 @@ func (o *Objects) waits(nw *nodewrightv1alpha1.NodeWright) []Wait {
 			if !slices.Contains([]string{status.ForeignController, status.ForeignPods, status.ForeignSchema}, c.Reason) {
 				continue
 			}
-		case status.HealthGatePending, status.NodesIgnored, status.SpecWarning:
+		case status.HealthGatePending, status.NodesIgnored, status.NodesQuarantined, status.SpecWarning:
 			w.NeedsPerson = c.Reason == status.StartupTaintMissing
 		case status.PolicyHolds:
 			w.NeedsPerson = c.Reason == string(planner.FleetStopped) || c.Reason == string(planner.BudgetSpent) && !o.anyInProgress()

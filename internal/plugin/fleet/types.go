@@ -135,7 +135,7 @@ type Rollout struct {
 	Status nodewrightv1alpha1.Status `json:"status"`
 	// Observed is false until the controller has processed the latest spec. The other fields then describe an earlier one.
 	Observed bool `json:"observed"`
-	// Done is true if every selected node has completed the latest spec.
+	// Done is true if every selected node has completed the latest spec, or is skipped because it is quarantined.
 	Done   bool `json:"done"`
 	Halted bool `json:"halted"`
 	// Stuck is true if no node is in progress, and the rollout cannot finish without a person.

@@ -61,7 +61,11 @@ func (r *Rollout) Headline() string {
 	case r.Halted && !r.Done:
 		state = "halted"
 	}
-	return fmt.Sprintf("NodeWright %s is %s: %d of %s complete", r.Name, state, r.Complete, Count(r.Total, "node"))
+	headline := fmt.Sprintf("NodeWright %s is %s: %d of %s complete", r.Name, state, r.Complete, Count(r.Total, "node"))
+	if at := slices.IndexFunc(r.Waits, func(w Wait) bool { return w.Type == status.NodesQuarantined }); at >= 0 && r.Done {
+		headline += "; " + r.Waits[at].Message
+	}
+	return headline
 }
 
 func readyMessage(nw *nodewrightv1alpha1.NodeWright) string {
@@ -121,6 +125,8 @@ func (e *explainer) explainWait(nw *nodewrightv1alpha1.NodeWright, w Wait) {
 		e.act("Find the nodes that are silent or unavailable", e.hints.Plugin("hosts", "--by", "reason"))
 	case multipliesNodes(w):
 		e.act("Add the taint to the NodePool, with the command above", "")
+	case w.Type == status.NodesQuarantined:
+		e.offer(rankInspect, "List the quarantined nodes", e.hints.Plugin("ticket"))
 	case w.Type == status.NodesIgnored:
 		e.offer(rankInspect, "List the ignored nodes", e.hints.Plugin("hosts", "-l", nodewrightv1alpha1.IgnoreLabel+"=true"))
 	case slices.Contains([]string{status.NotPossible, status.DeploymentPolicyNotFound, status.TaintNotTolerable, status.SpecWarning}, w.Type):

@@ -144,6 +144,11 @@ func (e *explainer) explainSwitches(nw *nodewrightv1alpha1.NodeWright) bool {
 
 // explainIdle explains why a node is not admitted. Only the controller knows the queue, so this shows what delays the rollout.
 func (e *nodeExplainer) explainIdle(nw *nodewrightv1alpha1.NodeWright) {
+	skips := apimeta.IsStatusConditionTrue(nw.Status.Conditions, status.NodesQuarantined)
+	if skips && len(quarantinesOf(e.node, History(e.Maintenances)[e.node.Name])) > 0 {
+		e.link(waitsFor, "", string(planner.NodeQuarantined), "the release of the node")
+		return
+	}
 	links := len(e.out.Chain)
 	if f := agentFinding(e.host); f.Verdict == Silent || f.Verdict == Unknown {
 		e.link(waitsFor, "", planner.AgentSilent, "%s", planner.Wait{Reason: planner.NoAgent}.Message())

@@ -151,6 +151,21 @@ func TestBatches(t *testing.T) {
 	}
 }
 
+func TestOnlyARollbackIsForecastForAQuarantinedNode(t *testing.T) {
+	for version, want := range map[string]string{"2.0.0": "n0", "0.9.0": ""} {
+		c := newCluster(2)
+		install(c, parse[nodewrightv1alpha1.NodeWright]("nw", rebooting))
+		m := parse[fettlev1alpha1.Maintenance]("m", "nodeName: n0, steps: [{quarantine: {}}]")
+		m.CreationTimestamp = metav1.NewTime(now)
+		m.Status = fettlev1alpha1.MaintenanceStatus{NodeUID: "n0", Phase: fettlev1alpha1.MaintenanceQuarantined, EndTime: &m.CreationTimestamp}
+		c.Maintenances = append(c.Maintenances, *m)
+		got := forecastOf(t, c, changeTo(strings.Replace(rebooting, "1.0.0", version, 1)))
+		if strings.Join(got.Skipped, ",") != want || len(got.Blocked) > 0 {
+			t.Errorf("%s: skipped %q and blocked %+v, want to skip %q", version, got.Skipped, got.Blocked, want)
+		}
+	}
+}
+
 func TestFreshForeignCordonDelaysItsNode(t *testing.T) {
 	c := newCluster(2)
 	c.Nodes[0].Spec.Unschedulable = true

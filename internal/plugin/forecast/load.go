@@ -26,6 +26,7 @@ import (
 // newSimulation returns the cluster as it is right after the change, without its Maintenances.
 func newSimulation(c *Cluster, change Change, now time.Time) *simulation {
 	s := &simulation{cluster: c, now: now, hosts: byName(c.Hosts), hostWorks: byName(c.HostWorks), maintained: map[string]bool{}}
+	s.history = fleet.History(c.Maintenances)
 	// The planner admits the oldest nodes first. In this order, its sort in each round is cheap.
 	s.nodes = slices.SortedFunc(maps.Values(byName(c.Nodes)), func(a, b *corev1.Node) int {
 		return cmp.Or(a.CreationTimestamp.Compare(b.CreationTimestamp.Time), cmp.Compare(a.Name, b.Name))
@@ -100,6 +101,7 @@ func applied(existing, file *nodewrightv1alpha1.NodeWright) *nodewrightv1alpha1.
 	nw := existing.DeepCopy()
 	nw.Spec = file.Spec
 	nw.Annotations = file.Annotations
+	nw.Generation = max(nw.Generation, file.Generation) // the annotation of a rollback names the next one
 	return nw
 }
 
@@ -160,7 +162,7 @@ func (s *simulation) add(before *nodewrightv1alpha1.NodeWright, w *view.NodeWrig
 func (s *simulation) stateOf(node *corev1.Node) view.NodeState {
 	host := s.hosts[node.Name]
 	absent := !view.Health(node, host).Reporting
-	state := view.NodeState{Node: node, AgentAbsent: absent, AgentSilent: absent && host != nil}
+	state := view.NodeState{Node: node, History: s.history[node.Name], AgentAbsent: absent, AgentSilent: absent && host != nil}
 	if work := s.hostWorks[node.Name]; work != nil && work.Spec.NodeUID == node.UID {
 		state.Work = work
 	}

@@ -5,8 +5,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/Masterminds/semver/v3"
-
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/view"
 	"github.com/fettle-dev/fettle/internal/nodewright"
@@ -41,7 +39,7 @@ func lastingEffects(before, after *nodewrightv1alpha1.NodeWright) (notes []strin
 		case was.Uninstall != nil && was.Uninstall.Apply:
 		case !kept:
 			notes = append(notes, fmt.Sprintf("package %s is removed from the spec but not uninstalled: its changes stay on the hosts", name))
-		case lower(is.Version, was.Version):
+		case view.IsLowerVersion(is.Version, was.Version):
 			notes = append(notes, fmt.Sprintf("package %s: a lower version does not undo %s. No uninstall step runs. %s is applied over it, "+
 				"so files, packages and settings that only %[2]s wrote stay on the hosts", name, was.Version, is.Version))
 		case is.Version != was.Version:
@@ -59,11 +57,4 @@ func lastingEffects(before, after *nodewrightv1alpha1.NodeWright) (notes []strin
 		notes = append(notes, "nodes that are no longer selected keep their packages")
 	}
 	return notes
-}
-
-// lower reports whether a and b are valid versions and a is lower than b.
-func lower(a, b string) bool {
-	va, errA := semver.NewVersion(a)
-	vb, errB := semver.NewVersion(b)
-	return errA == nil && errB == nil && va.LessThan(vb)
 }

@@ -249,7 +249,9 @@ func (r *repairRun) admit() {
 	r.addRequests(r.state, r.policies)
 	waits := map[*fettlev1alpha1.Maintenance]planner.Wait{}
 	for i, wait := range planner.Admit(r.fleet).Requests {
-		waits[r.requests[i].Maintenance] = wait
+		m := r.requests[i].Maintenance
+		node := r.nodes[r.fleet.Requests[i].Node]
+		waits[m] = cmp.Or(maintenance.SkipReason(m, node, r.history[node.Name], r.now), wait)
 	}
 	for _, shown := range r.shown {
 		shown.forecast.WaitingFor, shown.forecast.Message = string(waits[shown.object].Reason), waits[shown.object].Message()

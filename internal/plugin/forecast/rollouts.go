@@ -36,6 +36,8 @@ type Rollout struct {
 	Batches []Batch `json:"batches"`
 	// Blocked has the nodes that the rollout does not finish without an operator.
 	Blocked []Blocked `json:"blocked,omitempty"`
+	// Skipped has the quarantined nodes, which get the work after their release.
+	Skipped []string `json:"skipped,omitempty"`
 	// Notes describe effects that a user may not expect.
 	Notes []string `json:"notes,omitempty"`
 
@@ -111,6 +113,7 @@ type simulation struct {
 	runs      []*run
 	hosts     map[string]*fettlev1alpha1.Host
 	hostWorks map[string]*fettlev1alpha1.HostWork
+	history   map[string][]*fettlev1alpha1.Maintenance
 	view      view.Cluster
 	// requests are in the order of fleet.Requests.
 	requests []repair.Request
@@ -209,6 +212,10 @@ func (s *simulation) listBlocked(index int) {
 	groups := map[string]Blocked{}
 	for j, m := range s.fleet.Rollouts[index].Members {
 		if m.State == planner.Complete {
+			continue
+		}
+		if m.Skipped() {
+			r.result.Skipped = append(r.result.Skipped, r.inputs[j].Node.Name)
 			continue
 		}
 		wait := cmp.Or(s.last.Outcomes[index].Waits[j], r.summaries[j].Unable, planner.Wait{Reason: planner.NotPossible, Detail: r.result.Rejected})

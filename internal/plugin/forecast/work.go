@@ -11,6 +11,7 @@ import (
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
+	"github.com/fettle-dev/fettle/internal/decide/view"
 	"github.com/fettle-dev/fettle/internal/nodewright"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
 )
@@ -124,7 +125,7 @@ func (f *workForecaster) record(p nodewrightv1alpha1.PackageStatus, previous map
 	r.Configured = slices.Contains([]stages.Stage{stages.Config, stages.Interrupt, stages.PostInterrupt}, r.Stage)
 	wanted := f.after.Spec.Packages[p.Name].ConfigMap
 	planned, wasPlanned := previous[p.Name]
-	r.Replaced = wasPlanned && lower(planned.Spec.Version, p.Version)
+	r.Replaced = wasPlanned && view.IsLowerVersion(planned.Spec.Version, p.Version)
 	switch {
 	case !wasPlanned: // adopted; the host's files tell the agent which configuration ran
 		r.Config = maps.Clone(wanted)

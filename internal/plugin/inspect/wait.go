@@ -19,7 +19,7 @@ func newWait(s *session.Session) *cobra.Command {
 		Long: `Wait until a node is in service, or a rollout is complete.
 
 A node is in service if it takes pods and its state is Healthy or Degraded. A rollout is complete if every selected node
-has completed the latest spec, and no Operation waits.
+has completed the latest spec or is skipped because it is quarantined, and no Operation waits.
 
 It exits with 2 if a rollout cannot finish without a person, and with 3 if the timeout expires.`,
 		Example: `  kubectl fettle wait gpu-17

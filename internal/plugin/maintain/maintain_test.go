@@ -111,6 +111,24 @@ func TestRequestForOneNodeTakesOverItsBulkRequest(t *testing.T) {
 	}
 }
 
+func TestOnlyABulkRebootSkipsAQuarantinedNode(t *testing.T) {
+	for name, test := range map[string]struct {
+		request       request
+		want, warning string
+	}{
+		"a bulk reboot":  {request{requestVerb: reboot, bulk: true}, "", "node a is skipped"},
+		"a bulk hold":    {request{requestVerb: hold, bulk: true}, "a", "node a stays quarantined"},
+		"a named reboot": {request{requestVerb: reboot}, "a", "node a stays quarantined"},
+	} {
+		var out strings.Builder
+		s := session.New(session.DefaultProgram, strings.NewReader(""), &out, &out)
+		got := test.request.skipQuarantined(s, []fettlev1alpha1.Maintenance{*parse("m", aReboot, quarantined)}, []string{"a"})
+		if strings.Join(got, " ") != test.want || !strings.Contains(out.String(), test.warning) {
+			t.Errorf("%s: got the nodes %q, and the output %q", name, got, &out)
+		}
+	}
+}
+
 func TestGeneratedNamesAreValid(t *testing.T) {
 	for _, node := range []string{"a", strings.Repeat("a", 49) + ".example.com", strings.Repeat("a.", 126) + "a"} {
 		name := (&request{requestVerb: reboot}).newMaintenance(node, time.Time{}).GenerateName + "x7k2p"
@@ -138,6 +156,7 @@ func TestExitCodeOfAWait(t *testing.T) {
 		"rebooted but still cordoned": {succeeded, true, parse("m", active, finished), 3, "continues"},
 		"reboot failed":               {succeeded, true, parse("m", active, quarantined), 2, "kubectl fettle ticket a"},
 		"reboot cancelled":            {succeeded, true, parse("m", cancelled), 2, "Cancelled"},
+		"reboot skipped":              {succeeded, true, parse("m", cancelled, `status: {reason: NodeQuarantined}`), 0, "a: Cancelled"},
 		"reboot deleted":              {succeeded, true, parse("m", `metadata: {uid: other}`), 2, "deleted"},
 		"hold drains":                 {onHold, true, parse("m", active), 3, "kubectl fettle why a"},
 		"hold released by another":    {onHold, true, parse("m", active, released, `status: {phase: OnHold}`), 2, ""},

@@ -45,7 +45,7 @@ var (
 	reboot = requestVerb{
 		step:  fettlev1alpha1.MaintenanceStep{Reboot: &fettlev1alpha1.EmptyStep{}},
 		short: "Drain, reboot and verify nodes",
-		long:  "Drain nodes, reboot them, and uncordon each when it is as healthy as before. A node that is not is quarantined.\nA node on hold is rebooted too, and stays on hold.",
+		long:  "Drain nodes, reboot them, and uncordon each when it is as healthy as before. A node that is not is quarantined.\nA node on hold is rebooted too, and stays on hold. A quarantined node is skipped, unless you name only that node.",
 		example: `  kubectl fettle reboot gpu-17 --reason=firmware --wait
   kubectl fettle reboot -l pool=training --reason=kernel --when-idle
   kubectl fettle reboot -l pool=training --reason=CVE-2027-1234 --urgent`,
@@ -112,10 +112,9 @@ func (r *request) run(ctx context.Context, s *session.Session) error {
 	if err != nil {
 		return err
 	}
-	for i := range existing {
-		if node := existing[i].Spec.NodeName; existing[i].Quarantines() && slices.Contains(nodes, node) {
-			s.Warnf("node %s stays quarantined afterwards; to return it to service, run: %s", node, s.Hints().Plugin("release", node))
-		}
+	nodes = r.skipQuarantined(s, existing, nodes)
+	if len(nodes) == 0 {
+		return newTracker(s, c, r.goal, &r.options).finish(nil)
 	}
 	if held := heldNodes(existing, nodes); len(held) > 0 && r.step.Reboot != nil {
 		s.Warnf("the hold of %s does not delay the reboot, and continues afterwards; check that nobody is working there", operate.DescribeNodes(held))
@@ -144,6 +143,23 @@ func (r *request) run(ctx context.Context, s *session.Session) error {
 		}
 	}
 	return t.await(ctx, what, answered)
+}
+
+// skipQuarantined warns of the quarantined nodes, and returns the nodes that get a request.
+func (r *request) skipQuarantined(s *session.Session, existing []fettlev1alpha1.Maintenance, nodes []string) (requested []string) {
+	history := fleet.History(existing)
+	for _, node := range nodes {
+		switch {
+		case !slices.ContainsFunc(history[node], (*fettlev1alpha1.Maintenance).Quarantines):
+		case r.bulk && r.step.Hold == nil:
+			s.Warnf("node %s is skipped because it is quarantined; to %s it anyway, name only that node", node, r.step.Action())
+			continue
+		default:
+			s.Warnf("node %s stays quarantined afterwards; to return it to service, run: %s", node, s.Hints().Plugin("release", node))
+		}
+		requested = append(requested, node)
+	}
+	return requested
 }
 
 // heldNodes returns those of the nodes that are on hold or about to be.

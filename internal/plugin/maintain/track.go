@@ -45,7 +45,8 @@ type goal struct {
 
 var (
 	succeeded = goal{until: "the nodes are verified and uncordoned", deleted: missed, check: func(m *fettlev1alpha1.Maintenance) outcome {
-		if m.Finished() && m.Status.Phase != fettlev1alpha1.MaintenanceSucceeded && m.Status.Phase != fettlev1alpha1.MaintenanceSelfHealed {
+		skipped := m.Status.Reason == string(planner.NodeQuarantined)
+		if m.Finished() && !skipped && m.Status.Phase != fettlev1alpha1.MaintenanceSucceeded && m.Status.Phase != fettlev1alpha1.MaintenanceSelfHealed {
 			return missed
 		}
 		return reachedIf(gaveBack(m))

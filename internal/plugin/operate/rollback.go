@@ -9,10 +9,12 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
+	"github.com/fettle-dev/fettle/internal/decide/view"
 	"github.com/fettle-dev/fettle/internal/plugin/forecast"
 	"github.com/fettle-dev/fettle/internal/plugin/plan"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
@@ -126,6 +128,8 @@ func (r *rollback) plan(ctx context.Context) (_ plan.Plan, staysHalted bool, _ e
 	pending := pendingRollbackOf(r.nw)
 	restored := r.nw.DeepCopy()
 	restored.Spec = r.target.Spec
+	restored.Generation++
+	metav1.SetMetaDataAnnotation(&restored.ObjectMeta, view.RestoredAnnotation, fmt.Sprint(restored.Generation))
 	if pending.Resume {
 		restored.Annotations[nodewrightv1alpha1.PauseAnnotation] = "false"
 	}

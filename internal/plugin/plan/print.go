@@ -129,6 +129,9 @@ func (p printer) rollout(r forecast.Rollout) {
 	for _, b := range r.Blocked {
 		blocked = append(blocked, fmt.Sprintf("Blocked: %s (%s): %s%s", fleet.Count(len(b.Nodes), "node"), p.names(b.Nodes), b.Message, p.nextStep(r, b)))
 	}
+	if len(r.Skipped) > 0 {
+		blocked = append(blocked, fmt.Sprintf("Skipped: %s in quarantine (%s)", fleet.Count(len(r.Skipped), "node"), p.names(r.Skipped)))
+	}
 	p.lines(blocked)
 	notes := slices.Clone(r.Notes)
 	if slices.ContainsFunc(r.Batches, func(b forecast.Batch) bool { return b.Rolling && b.Number > 1 }) {
@@ -162,8 +165,12 @@ func Summary(r forecast.Rollout) string {
 	for _, b := range r.Blocked {
 		blocked += len(b.Nodes)
 	}
-	return fmt.Sprintf("%s selected: %d to change in %s (%d drained, %d rebooted), %d up to date, %d blocked.",
-		fleet.Count(r.Selected, "node"), working, countBatches(len(r.Batches)), drained, rebooted, r.UpToDate, blocked)
+	skipped := ""
+	if len(r.Skipped) > 0 {
+		skipped = fmt.Sprintf(", %d skipped", len(r.Skipped))
+	}
+	return fmt.Sprintf("%s selected: %d to change in %s (%d drained, %d rebooted), %d up to date, %d blocked%s.",
+		fleet.Count(r.Selected, "node"), working, countBatches(len(r.Batches)), drained, rebooted, r.UpToDate, blocked, skipped)
 }
 
 func (p printer) nextStep(r forecast.Rollout, b forecast.Blocked) string {

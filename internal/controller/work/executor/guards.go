@@ -59,7 +59,7 @@ func (r *nodeReconciler) otherMembers(ctx context.Context) ([]planner.Node, erro
 	return members, nil
 }
 
-// drainGuards returns why the drain of an admission must wait, and why its work must release the node for urgent work.
+// drainGuards returns why the drain of an admission must wait, and why its work must release the node for other work.
 // admission is nil if there is no open one.
 func (r *nodeReconciler) drainGuards(name string, kind planner.Kind, admission *fettlev1alpha1.Admission, protects bool) (wait, yield planner.Wait) {
 	pending := admission != nil && !admission.Drained
@@ -72,7 +72,7 @@ func (r *nodeReconciler) drainGuards(name string, kind planner.Kind, admission *
 	if !pending {
 		return wait, yield
 	}
-	if turn.Wait.Reason == planner.MaintenanceOpen {
+	if turn.Wait.Reason == planner.MaintenanceOpen || turn.Wait.Reason == planner.PlaceTaken {
 		yield = turn.Wait
 	}
 	if needsTurn && !turn.Cleared {

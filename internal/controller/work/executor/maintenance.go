@@ -198,6 +198,7 @@ func (r *nodeReconciler) maintenanceInput(ctx context.Context, record ledger.Mai
 		return r.quarantineInput(ctx, in), nil
 	}
 	in.Stop = cmp.Or(in.Stop, r.yieldReason(planner.Work{Kind: maintenance.KindOf(m), Bulk: m.Spec.Bulk, Acted: maintenance.Acted(m)}))
+	in.Stop = cmp.Or(maintenance.SkipReason(m, r.node, r.o.Ledger.HistoryOf(r.node.Name), r.now), in.Stop)
 	in.Progress = view.ProgressOf(r.work, fettlev1alpha1.MaintenanceWork)
 	in.Unreported = r.unreported
 	a := maintenance.Current(m)

@@ -86,6 +86,7 @@ func (r *nodeReconciler) cleanUp(name string, planned *fettlev1alpha1.PlannedWor
 // plannerInput assembles the input for planner.Next. w is nil if the NodeWright is gone or does not select the node.
 func (r *nodeReconciler) plannerInput(name string, w *view.NodeWright, s *ledger.Entry, admission *admissionState) planner.Input {
 	state := view.NodeState{Node: r.node, Work: r.work, AgentSilent: r.o.Agents.IsAgentSilent(r.node), AgentAbsent: r.o.Agents.IsAgentAbsent(r.node), Requests: s.Requests}
+	state.History = r.o.Ledger.HistoryOf(r.node.Name)
 	if w != nil {
 		state.Pins = r.o.Ledger.PinnedDigests(w.Object.UID)
 	}

@@ -117,6 +117,7 @@ func (p *pass) processOperation(ctx context.Context, op *fettlev1alpha1.Operatio
 		return false, errors.Join(err, p.reportWaiting(ctx, op, w, waiting))
 	}
 	message := fmt.Sprintf("delivered to %d of %d nodes; any others have nothing to repeat", delivered, len(nodes))
+	message += p.describeSkipped(w, nodes)
 	if deferred {
 		message += "; the new configMap is deferred and was not used: to use it, repeat the request with --current-config (currentConfig: true)"
 	}
@@ -200,6 +201,8 @@ const (
 	// deliveryPending means that the request is not in the plan yet.
 	deliveryPending
 	deliveryDone
+	// deliverySkipped means that the node is quarantined. It gets the request only if it is released before the Operation ends.
+	deliverySkipped
 )
 
 // deliver queues the requests for a node's plan. They are written with the next admission, or immediately if the node
@@ -228,6 +231,9 @@ func (p *pass) deliver(ctx context.Context, op *fettlev1alpha1.Operation, w *vie
 		return deliveryNotNeeded, nil
 	}
 	all.add(ledger.Key{Node: node, NodeWright: w.Object.Name}, unapplied)
+	if s.Observed.Skipped() {
+		return deliverySkipped, nil
+	}
 	return deliveryPending, nil
 }
 

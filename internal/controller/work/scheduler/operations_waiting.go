@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"k8s.io/apimachinery/pkg/api/equality"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -60,6 +61,16 @@ func (p *pass) describeWait(w *view.NodeWright, nodes []string) string {
 		return fmt.Sprintf("waiting for node %s: %s", nodes[0], why)
 	}
 	return fmt.Sprintf("waiting for %d nodes, such as %s: %s", len(nodes), nodes[0], why)
+}
+
+// describeSkipped returns the end of an Operation's message, which names its quarantined nodes.
+func (p *pass) describeSkipped(w *view.NodeWright, nodes []string) string {
+	const limit = 512
+	skipped := slices.DeleteFunc(slices.Sorted(slices.Values(nodes)), func(node string) bool {
+		s, _ := p.o.Ledger.Get(node, w.Object.Name)
+		return !s.Observed.Skipped()
+	})
+	return text.Prefixed(", or are skipped because they are quarantined: ", text.Truncate(strings.Join(skipped, ", "), limit))
 }
 
 // requestsReboot reports whether an Operation reruns only a reboot and what follows it.

@@ -35,6 +35,7 @@ func (p *pass) addRollout(ctx context.Context, w *view.NodeWright) error {
 	for i := range rows {
 		rows[i].Compartment = r.Compartments[r.Members[i].Compartment].Name
 	}
+	p.cluster.AddHandovers(w, &r)
 	p.cluster.ApplyHalt(&r, failures.Harm, halt)
 	r.HaltUnknown = p.cluster.IsHaltUnknown(p.harm, w, members, failures.Harm)
 	isNew := p.previous != nil && p.previous.ByName[w.Object.Name] != w
@@ -170,7 +171,9 @@ func (p *pass) syncBatches(ctx context.Context, w *view.NodeWright, compartments
 	return p.o.NodeWrights.RecordBatches(ctx, w, changed)
 }
 
-// allComplete reports whether all members of a compartment are complete.
+// allComplete reports whether all members of a compartment are complete or skipped.
 func allComplete(members []planner.Member, compartment int) bool {
-	return !slices.ContainsFunc(members, func(m planner.Member) bool { return m.Compartment == compartment && m.State != planner.Complete })
+	return !slices.ContainsFunc(members, func(m planner.Member) bool {
+		return m.Compartment == compartment && m.State != planner.Complete && !m.Skipped()
+	})
 }

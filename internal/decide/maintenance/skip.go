@@ -1,0 +1,34 @@
+package maintenance
+
+import (
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/planner"
+)
+
+// IsNodeQuarantined reports whether a node has a quarantine in its history, or the record of one that may be created again.
+func IsNodeQuarantined(node *corev1.Node, history []*fettlev1alpha1.Maintenance, now time.Time) bool {
+	quarantines := func(m *fettlev1alpha1.Maintenance) bool { return m.Quarantines() && m.Status.NodeUID == node.UID }
+	return slices.ContainsFunc(history, quarantines) || RecordsFor(node, history, now).Quarantine != ""
+}
+
+// FaultStart returns when the fault of a Maintenance began. Without a known fault, that is the time of the request.
+func FaultStart(m *fettlev1alpha1.Maintenance) time.Time {
+	if fault := FaultOf(m); fault != nil && !fault.Since.IsZero() {
+		return fault.Since.Time
+	}
+	return m.CreationTimestamp.Time
+}
+
+// SkipReason returns why a bulk request must end before it runs anything on its node, or the zero Wait.
+func SkipReason(m *fettlev1alpha1.Maintenance, node *corev1.Node, history []*fettlev1alpha1.Maintenance, now time.Time) planner.Wait {
+	runs := slices.ContainsFunc(m.Spec.Steps, func(s fettlev1alpha1.MaintenanceStep) bool { return s.Hold == nil && s.Quarantine == nil })
+	if m.Spec.Bulk && runs && !Acted(m) && IsNodeQuarantined(node, history, now) {
+		return planner.Wait{Reason: planner.NodeQuarantined}
+	}
+	return planner.Wait{}
+}
