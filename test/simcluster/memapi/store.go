@@ -105,6 +105,9 @@ func (a *API) commit(c *collection, before, after *stored) {
 	if after != nil {
 		write.New = after.object
 		c.objects[client.ObjectKeyFromObject(after.object)] = after
+		for _, owner := range after.object.GetOwnerReferences() {
+			a.owners.Insert(owner.UID)
+		}
 	} else {
 		a.later(collectionDelay, "garbage-collector", func() { a.deleteDependents(before.object) })
 	}
@@ -127,6 +130,9 @@ func (a *API) commit(c *collection, before, after *stored) {
 }
 
 func (a *API) deleteDependents(owner client.Object) {
+	if !a.owners.Has(owner.GetUID()) {
+		return
+	}
 	for _, c := range a.collections {
 		for _, s := range c.objects {
 			if owners := s.object.GetOwnerReferences(); len(owners) == 1 && owners[0].UID == owner.GetUID() {
