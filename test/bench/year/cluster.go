@@ -2,7 +2,6 @@ package year
 
 import (
 	"cmp"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -24,7 +23,7 @@ import (
 	"github.com/fettle-dev/fettle/test/simcluster/memapi"
 )
 
-// install creates the shipped rules and policies. It only enforces the repairs, and selects the jobs.
+// install creates the shipped rules and policies. It only sets the mode of repairs, and selects the jobs.
 func (r *replay) install() {
 	root, err := programs.RepoRoot()
 	r.must(err)
@@ -43,7 +42,7 @@ func (r *replay) install() {
 				continue
 			}
 		case *fettlev1alpha1.RepairPolicy:
-			o.Spec.Mode = fettlev1alpha1.RepairAutomatic
+			o.Spec.Mode = cmp.Or(r.mode, fettlev1alpha1.RepairAutomatic)
 		case *fettlev1alpha1.FleetPolicy:
 			o.Spec.PodNonInterruptLabels = &metav1.LabelSelector{MatchLabels: jobLabels}
 		}
@@ -93,7 +92,7 @@ func (m *machine) observePod(w memapi.Write) {
 
 func (m *machine) observeRepair(repair *fettlev1alpha1.Maintenance, exists bool) {
 	delete(m.repairs, repair.Name)
-	if exists && (repair.Active() || repair.Quarantines()) {
+	if exists && (!repair.Finished() || repair.Quarantines()) {
 		m.repairs[repair.Name] = repair
 	}
 	m.state.inRepair = len(m.repairs) > 0
@@ -111,7 +110,8 @@ func (r *replay) observePolicy(policy *fettlev1alpha1.RepairPolicy) {
 // observeHalt counts the start of a halt. cause is empty while the subject runs.
 func (r *replay) observeHalt(subject, cause string) {
 	if cause != "" && !r.halted[subject] {
-		r.score.halts = append(r.score.halts, fmt.Sprintf("Day %.2f: %s halted: %s", r.days(), subject, cause))
+		r.score.halts++
+		r.notef("halts: %s: %s", subject, cause)
 	}
 	r.halted[subject] = cause != ""
 }

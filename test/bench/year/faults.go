@@ -1,39 +1,48 @@
 package year
 
 import (
-	"fmt"
 	"slices"
 	"testing/synctest"
 	"time"
 
-	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/test/fleet"
 )
 
-const (
-	// transientTime is the length of the longest fault that a reboot cures.
-	transientTime = time.Hour
-	// xidHiddenTime is how long a lasting Xid takes to return after a boot.
-	xidHiddenTime = 2 * time.Hour
-	// One in failsOneIn first replacements cures nothing. The next one follows after secondReplacement.
-	failsOneIn, secondReplacement = 5, day
-)
+// transientTime is the length of the longest fault that a reboot cures.
+const transientTime = time.Hour
 
 // fault is an incident on a machine.
 type fault struct {
 	incident
 	symptom
-	slot          int
-	needsTwoParts bool
+	// node counts across all fleets.
+	node, slot               int
+	needsTwoParts, hangsJobs bool
 
+	// replaced is true after a replacement that has failed.
 	present, replaced bool
-	// visible is the time from which the check reports the fault.
+	// visible is the time from which the check reports the fault. It is never while the fault waits for load.
 	visible time.Duration
-	// keptOff and badReturn are true once the score has them.
-	keptOff, badReturn bool
+	// reported is true while the agent reports or must remember a fault that stops jobs. diagnosed stays true when a reboot hides it.
+	reported, diagnosed bool
+	inStorm             bool
+	// judgedFrom is the start of the report, or the end of its last storm.
+	judgedFrom time.Duration
+	// ticketDue is 0 unless the deadline of the ticket has started.
+	ticketDue   time.Duration
+	partArrives time.Duration
+	// These are true once the score has them.
+	keptOff, badReturn, leftOpen, lateTicket bool
+}
+
+// needsPart reports whether only the technician ends the fault.
+func (f *fault) needsPart() bool { return f.stopsJobs() && !f.endsWithBoot() }
+
+func (f *fault) endsWithBoot() bool {
+	return f.stopsJobs() && f.end-f.start <= transientTime && f.part.needsBoot() && !f.isRemembered()
 }
 
 func (f *fault) stopsHost() bool { return f.present && (!f.isHardware() || f.part == mainboard) }
@@ -52,14 +61,14 @@ func (f *fault) reasonAt(now time.Duration) string {
 func (m *machine) begin(f *fault) {
 	m.r.logf("%s fault %q begins", m.name, f.name())
 	f.present = true
+	f.partArrives = f.end
 	m.faults = append(m.faults, f)
 	if f.isHardware() {
 		m.r.score.of(f.faultType).faults++
 	}
 	m.showAfter(f, f.delay())
-	if f.stopsHost() && !m.off {
-		m.switchOff()
-	}
+	m.updatePower()
+	m.after(f.end-f.start, func() { m.end(f) })
 }
 
 func (m *machine) showAfter(f *fault, delay time.Duration) {
@@ -70,49 +79,45 @@ func (m *machine) showAfter(f *fault, delay time.Duration) {
 	}
 }
 
-// end is the visit of the technician, or the end of an event that needs none.
+// load brings back the faults that a reboot has hidden.
+func (m *machine) load() {
+	for _, f := range m.faults {
+		if f.present && f.visible == never {
+			m.showAfter(f, f.hiddenFor)
+		}
+	}
+}
+
+// end is the end in the trace. For a fault that Fettle must handle, only the way its hours count changes.
 func (m *machine) end(f *fault) {
-	if !f.present {
+	if f.stopsJobs() {
 		return
 	}
-	if f.needsTwoParts && !f.replaced {
-		m.r.logf("%s fault %q outlasts a replacement", m.name, f.name())
-		m.after(secondReplacement, func() { m.end(f) })
-	} else {
-		m.cure(f)
-	}
-	f.replaced = true
-	if f.part.needsBoot() && !slices.ContainsFunc(m.faults, (*fault).stopsHost) {
-		m.boot()
-	}
+	m.cure(f)
+	m.updatePower()
 	m.report()
-	switch {
-	case f.part.hasSerial():
-		m.r.must(m.r.agents.ReplacePart(m.r.t.Context(), m.index, f.part.address(f.slot)))
-	case f.isHardware():
-		m.release()
+	if f.part == mainboard {
+		m.changeSerial(f)
 	}
 }
 
 func (m *machine) cure(f *fault) {
 	m.r.logf("%s fault %q ends", m.name, f.name())
+	if f.stopsHost() || f.stopsJobs() {
+		m.availableSince = m.r.now()
+		m.expectReturn(f)
+	}
 	f.present = false
-	m.healthySince = m.r.now()
+	m.setReported(f, false)
 }
 
-// release writes what kubectl fettle release writes for a quarantine. Without one, it ends the remembered faults on the host.
-func (m *machine) release() {
-	quarantined := false
-	for _, repair := range m.repairs {
-		if repair.Quarantines() {
-			quarantined = true
-			m.r.logf("%s is released from %s", m.name, repair.Name)
-			patch := fmt.Appendf(nil, `{"spec":{"released":true,"releaseRequests":%d}}`, repair.Status.FailedReleases+1)
-			m.r.must(client.IgnoreNotFound(m.r.Patch(m.r.t.Context(), repair.DeepCopy(), client.RawPatch(types.MergePatchType, patch))))
-		}
-	}
-	if !quarantined {
-		m.after(time.Hour, func() { m.r.must(m.r.agents.ClearFaults(m.r.t.Context(), m.index)) }) // after the boot
+// updatePower stops or starts the host, as its faults and the technician require.
+func (m *machine) updatePower() {
+	switch off := m.unplugged || slices.ContainsFunc(m.faults, (*fault).stopsHost); {
+	case off && !m.off:
+		m.switchOff()
+	case !off && m.off:
+		m.boot()
 	}
 }
 
@@ -123,12 +128,11 @@ func (m *machine) switchOff() {
 	m.endJob()
 }
 
-// boot starts or restarts the host in no time. The agent stays down until the present action has ended.
+// boot starts the host in no time. The agent stays down until the present action has ended.
 func (m *machine) boot() {
-	if m.off {
-		m.r.skipper.Wake()
-	}
+	m.r.skipper.Wake()
 	m.off = false
+	m.resetFaults()
 	go func() { _ = m.r.agents.RestoreNode(m.r.t.Context(), m.index) }() // it fails only when the replay ends
 	synctest.Wait()
 	m.endJob(client.GracePeriodSeconds(0))
@@ -140,25 +144,33 @@ func (m *machine) booted() {
 		m.switchOff()
 		return
 	}
+	m.resetFaults()
+	m.report()
+}
+
+// resetFaults cures or hides the faults that a boot affects.
+func (m *machine) resetFaults() {
 	for _, f := range m.faults {
 		switch {
 		case !f.present:
-		case f.end-f.start <= transientTime:
+		case f.endsWithBoot():
 			m.cure(f)
-		case f.check == xidCheck:
-			m.showAfter(f, xidHiddenTime)
-		default:
-			m.showAfter(f, 0)
+		case f.hiddenFor > 0:
+			f.visible = never
+			m.setReported(f, f.reported && f.isRemembered())
 		}
 	}
-	m.report()
 }
 
 // report updates the agent's checks and missing devices.
 func (m *machine) report() {
 	ctx := m.r.t.Context()
+	m.breakJob()
 	failing := m.failingChecks()
 	for _, f := range m.faults {
+		if !m.off && f.stopsJobs() && f.reasonAt(m.r.now()) == f.finalReason() {
+			m.setReported(f, true)
+		}
 		if check, fails := failing[f.check]; fails {
 			m.r.must(m.r.agents.SetCheck(ctx, m.index, check))
 		} else {

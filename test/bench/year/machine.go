@@ -19,22 +19,32 @@ type machine struct {
 	state nodeState
 	// counted is the time up to which the score has this node.
 	counted time.Duration
-	// repairs has the Maintenances that work on the node or quarantine it, by name.
+	// repairs has the Maintenances that are unfinished or quarantine the node, by name.
 	repairs map[string]*fettlev1alpha1.Maintenance
 
 	// faults are all that have begun, oldest first.
-	faults       []*fault
-	healthySince time.Duration
-	// off is true while a fault keeps the host down.
-	off bool
+	faults []*fault
+	// lastCured is the last fault that has ended, until the node takes a job.
+	lastCured *fault
+	// availableSince is the end of the last fault or large job.
+	availableSince time.Duration
+	// off is true while the host is down for a fault, or unplugged by the technician.
+	off, unplugged bool
+	// visit is nil unless the node was in the technician's last list.
+	visit *visit
 
+	job *job
+	// scheduled is true while the start of a job is on the agenda.
+	scheduled bool
+	// lastBusy is the last time at which the node ran a sound job.
+	lastBusy time.Duration
 	// pod is that of the job. It outlasts the job while it terminates.
 	pod *corev1.Pod
 }
 
 func newMachine(r *replay, i int) *machine {
 	return &machine{
-		r: r, index: i, name: r.agents.Name(i), random: rand.New(rand.NewPCG(r.seed, uint64(i)+2)), repairs: map[string]*fettlev1alpha1.Maintenance{},
+		r: r, index: i, name: r.agents.Name(i), random: rand.New(rand.NewPCG(r.seed, uint64(r.first+i)+2)), repairs: map[string]*fettlev1alpha1.Maintenance{},
 	}
 }
 
@@ -42,6 +52,13 @@ func newMachine(r *replay, i int) *machine {
 func (m *machine) count() {
 	now := max(m.r.now(), 0)
 	m.r.score.add(m.state, m.faults, m.counted, now)
+	switch hours := (now - m.counted).Hours(); {
+	case m.runsSoundJob():
+		m.lastBusy = now
+		m.r.score.busy += hours
+	case m.job != nil:
+		m.r.score.hung += hours
+	}
 	m.counted = now
 }
 
@@ -53,7 +70,9 @@ func (m *machine) change(do func()) {
 	if m.state != before {
 		m.r.logf("%s is %+v", m.name, m.state)
 	}
-	if m.takesJob() {
+	m.expectTickets()
+	if m.takesJob() && !m.scheduled {
+		m.scheduled = true
 		m.after(schedulingTime, m.startJob)
 	}
 }

@@ -3,8 +3,6 @@ package year
 import (
 	"cmp"
 	"fmt"
-	"io"
-	"math/rand/v2"
 	"slices"
 	"sync"
 	"testing"
@@ -28,21 +26,13 @@ const (
 	warmUp = 2*time.Minute + 123*time.Millisecond
 )
 
-// scenario is the input of a replay.
-type scenario struct {
-	trace  trace
-	nodes  int
-	seed   uint64
-	length time.Duration
-	// skipsNothing runs every poll and heartbeat.
-	skipsNothing bool
-	// log gets what happens to each node, and progress a line for each month.
-	log, progress io.Writer
-}
-
-// replay is a running scenario. Only the test's goroutine uses it; others call at.
+// replay is one fleet of a running scenario. Only the test's goroutine uses it; others call at.
 type replay struct {
 	scenario
+	// The fleet has size nodes of the scenario, from first on. label starts its lines if there are several fleets.
+	first, size int
+	label       string
+
 	*simcluster.Cluster
 	t        *testing.T
 	agents   *fleet.Fleet
@@ -51,7 +41,9 @@ type replay struct {
 	machines []*machine
 	byName   map[string]*machine
 	halted   map[string]bool
-	score    score
+	lastJob  *job
+	rollouts int
+	score    *score
 
 	wake   chan struct{}
 	mu     sync.Mutex
@@ -63,17 +55,21 @@ type action struct {
 	do  func()
 }
 
-func (s scenario) run(t *testing.T) *score {
-	r := &replay{scenario: s, byName: map[string]*machine{}, halted: map[string]bool{}}
-	simcluster.Run(t, s.seed, func(t *testing.T, c *simcluster.Cluster) {
+func (r *replay) play(t *testing.T) {
+	r.byName = map[string]*machine{}
+	r.halted = map[string]bool{}
+	simcluster.Run(t, r.seed, func(t *testing.T, c *simcluster.Cluster) {
 		r.Cluster = c
 		r.t = t
 		r.wake = make(chan struct{}, 1)
 		r.began = time.Now().Add(warmUp)
 		r.start()
 		r.scheduleFaults()
-		r.scheduleRollouts()
-		for at := day; at < s.length; at += day {
+		r.at(0, r.makeRound)
+		if r.operate != nil {
+			r.operate(r)
+		}
+		for at := day; at < r.length; at += day {
 			r.at(at, c.Prune)
 		}
 		r.runAgenda()
@@ -81,18 +77,17 @@ func (s scenario) run(t *testing.T) *score {
 			m.count()
 		}
 	})
-	return &r.score
 }
 
 func (r *replay) start() {
 	r.OnWrite(r.observe)
 	r.install()
 	r.agents = r.StartFleet(fleet.Options{
-		Nodes: r.nodes, GPUs: gpusPerNode, Labels: map[string]string{corev1.LabelOSStable: "linux"}, SkipsHeartbeats: !r.skipsNothing,
+		Nodes: r.size, GPUs: gpusPerNode, Labels: map[string]string{corev1.LabelOSStable: "linux"}, SkipsHeartbeats: !r.skipsNothing,
 		Booted: func(i int) { r.await(func() { r.machines[i].change(r.machines[i].booted) }) },
 		Work:   &fleet.Work{Takes: taskTime, CheckTime: func(int) time.Duration { return checkTime }},
 	})
-	for i := range r.nodes {
+	for i := range r.size {
 		m := newMachine(r, i)
 		r.machines = append(r.machines, m)
 		r.byName[m.name] = m
@@ -113,25 +108,12 @@ func taskTime(_ int, task stages.Task) time.Duration {
 	return 0
 }
 
-// scheduleFaults gives each server of the trace a random node, and makes one of every five first replacements fail.
 func (r *replay) scheduleFaults() {
-	random := rand.New(rand.NewPCG(r.seed, 1))
-	servers := r.trace.servers()
-	nodes := random.Perm(r.nodes)
-	var lots []int
-	for _, i := range r.trace {
-		server, _ := slices.BinarySearch(servers, i.server)
-		m := r.machines[nodes[server]]
-		f := &fault{incident: i, symptom: symptoms[i.faultType], slot: random.IntN(gpusPerNode)}
-		if i.isHardware() {
-			if len(lots) == 0 {
-				lots = random.Perm(failsOneIn)
-			}
-			f.needsTwoParts = lots[0] == 0
-			lots = lots[1:]
+	for _, f := range r.faults {
+		if i := f.node - r.first; i >= 0 && i < r.size {
+			m := r.machines[i]
+			m.after(f.start-r.now(), func() { m.begin(&f) })
 		}
-		m.after(i.start-r.now(), func() { m.begin(f) })
-		m.after(i.end-r.now(), func() { m.end(f) })
 	}
 }
 
@@ -195,7 +177,14 @@ func (r *replay) takeDue() (do func(), wait time.Duration) {
 func (r *replay) logf(format string, args ...any) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	fmt.Fprintf(r.log, "%.5f %s\n", r.days(), fmt.Sprintf(format, args...))
+	fmt.Fprintf(r.log, "%.5f %s%s\n", r.days(), r.label, fmt.Sprintf(format, args...))
+}
+
+// notef adds a line about a miss to the report and the log.
+func (r *replay) notef(format string, args ...any) {
+	text := fmt.Sprintf(format, args...)
+	r.logf("MISS %s", text)
+	r.score.notes = append(r.score.notes, fmt.Sprintf("Day %.2f: %s%s", r.days(), r.label, text))
 }
 
 func (r *replay) days() float64 { return float64(r.now()) / float64(day) }

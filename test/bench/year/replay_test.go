@@ -1,12 +1,22 @@
 package year
 
 import (
+	"cmp"
+	"encoding/json"
 	"io"
 	"math"
 	"strings"
 	"testing"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
+	pluginfleet "github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/test/simcluster/memapi"
 	"github.com/fettle-dev/fettle/test/tier"
 )
 
@@ -23,15 +33,35 @@ func smallReplay(t *testing.T, s scenario) *score {
 	return s.run(t)
 }
 
+// on returns a fault of a node whose first replacement works, and which makes no job hang.
+func on(node int, t faultType, start, end time.Duration) fault {
+	return fault{incident: incident{faultType: t, start: start, end: end}, symptom: symptoms[t], node: node}
+}
+
+// oneJob runs one job on all nodes first.
+func oneJob(length time.Duration) func(*replay) {
+	return func(r *replay) { r.lastJob = r.submit(r.size, length) }
+}
+
+func (r *replay) mergePatch(o client.Object, name, patch string) {
+	o.SetName(name)
+	r.must(r.Patch(r.t.Context(), o, client.RawPatch(types.MergePatchType, []byte(patch))))
+}
+
+func withoutRules(r *replay) {
+	for _, rule := range memapi.Stored[*readinessv1alpha1.NodeReadinessRule](r.API) {
+		r.must(r.Delete(r.t.Context(), rule.DeepCopy()))
+	}
+}
+
 func TestReplayOfOddFaults(t *testing.T) {
-	unknown := hardware("Pump", "Leak")
-	got := smallReplay(t, scenario{nodes: 20, seed: 1, length: month, trace: trace{
-		{fan, "overlapping", 16 * day, 20 * day},
-		{lostGPU, "overlapping", 19 * day, 21 * day},
-		{outage, "zero length", 22 * day, 22 * day},
-		{unknown, "unseen", 23 * day, 24 * day},
-		{outage, "down", 24 * day, 25 * day},
-		{lostGPU, "unended", 26 * day, never},
+	got := smallReplay(t, scenario{nodes: 20, seed: 1, length: 15 * day, faults: []fault{
+		on(0, fan, day, 5*day),
+		on(0, lostGPU, 4*day, 6*day),
+		on(1, outage, 7*day, 7*day),
+		on(2, hardware("Pump", "Leak"), 8*day, 9*day),
+		on(3, outage, 9*day, 10*day),
+		on(4, lostGPU, 11*day, never),
 	}}).summary()
 	if math.Abs(got.ExposedShare-0.1) > 0.001 || got.HealthyShareOut > 0.0001 {
 		t.Errorf("got %+v, want one of ten faulty days exposed, and almost no idle time", got)
@@ -41,18 +71,130 @@ func TestReplayOfOddFaults(t *testing.T) {
 	}
 }
 
+func TestOutcomes(t *testing.T) {
+	const hour, dryRun = time.Hour, fettlev1alpha1.RepairDryRun
+	type outcome struct {
+		openFaults, lateTickets, lateReturns, jobsEvicted, badReturns, unfinished, parts, holds int
+		storm                                                                                   bool
+	}
+	lost := on(0, lostGPU, hour, 5*hour)
+	hanging := lost
+	hanging.hangsJobs = true
+	doubleBit := on(0, hardware("GPU", "GPU DBE(Double Bit ECC) > Threshold"), hour, 5*hour)
+	twice := doubleBit
+	twice.needsTwoParts = true
+	fatal := on(0, hardware("GPU", "GPU xid Error"), hour, 2*hour)
+	fatal.reason = fatalXid
+	machineCheck := on(0, hardware("CPU", "Machine Check Exception ( Uncorrectable )"), hour, 5*hour)
+	fans := []fault{on(0, fan, hour, day), on(1, fan, hour, day), on(2, fan, hour, day), on(3, fan, hour, day)}
+	setPolicy := func(patch string) func(*replay) {
+		return func(r *replay) { r.mergePatch(&fettlev1alpha1.RepairPolicy{}, "default", patch) }
+	}
+	cordon := func(r *replay) {
+		r.at(hour, func() { r.mergePatch(&corev1.Node{}, r.machines[0].name, `{"spec":{"unschedulable":true}}`) })
+	}
+	rollout := func(fleetPolicy string) func(*replay) {
+		return func(r *replay) {
+			r.mergePatch(&fettlev1alpha1.FleetPolicy{}, "default", fleetPolicy)
+			r.at(0, r.startRollout)
+			r.at(3*day, r.judgeRollout)
+		}
+	}
+	for name, c := range map[string]struct {
+		scenario
+		want outcome
+	}{
+		"a ticket brings the part":       {scenario{faults: []fault{lost}}, outcome{parts: 1}},
+		"no ticket, no part":             {scenario{faults: []fault{lost}, mode: dryRun}, outcome{lateTickets: 1}},
+		"a hung job excuses no ticket":   {scenario{faults: []fault{hanging}, mode: dryRun}, outcome{lateTickets: 1}},
+		"a sound job excuses the ticket": {scenario{faults: fans[:1], mode: dryRun, operate: oneJob(month)}, outcome{}},
+		"nothing closes the node":        {scenario{faults: fans[:1], mode: dryRun, operate: withoutRules}, outcome{openFaults: 1, lateTickets: 1}},
+		"a storm is left out":            {scenario{faults: fans, mode: dryRun, operate: withoutRules}, outcome{storm: true}},
+		"each fleet has its own storms":  {scenario{faults: fans, fleetSize: 3, mode: dryRun, operate: withoutRules}, outcome{openFaults: 1, lateTickets: 1, storm: true}},
+		"a fault for information":        {scenario{faults: []fault{on(0, hardware("Fan", "Redundancy Lost"), hour, never)}}, outcome{}},
+		"a cordon outlasts the fault":    {scenario{faults: []fault{on(0, outage, hour, 2*hour)}, operate: cordon}, outcome{lateReturns: 1}},
+		"a reboot cures a short fault":   {scenario{faults: []fault{on(0, lostGPU, hour, 2*hour)}}, outcome{}},
+		"a fatal Xid needs a part":       {scenario{faults: []fault{fatal}}, outcome{parts: 1}},
+		"a part without a serial number": {scenario{faults: []fault{machineCheck}}, outcome{parts: 1}},
+		"a reboot hides a bad part":      {scenario{faults: []fault{twice}, length: 12 * day}, outcome{badReturns: 1, parts: 2}},
+		"a busy node stays on":           {scenario{faults: []fault{machineCheck}, operate: oneJob(month)}, outcome{}},
+		"a fan is swapped under a job":   {scenario{faults: fans[:1], operate: oneJob(month)}, outcome{parts: 1}},
+		"a rollout finishes":             {scenario{nodes: 2, operate: rollout(`{}`)}, outcome{}},
+		"a rollout is paused":            {scenario{nodes: 2, operate: rollout(`{"spec":{"pause":{"reason":"test"}}}`)}, outcome{unfinished: 1}},
+		"a hung job needs a hold": {
+			scenario{faults: []fault{hanging}, operate: setPolicy(`{"spec":{"rules":[{"name":"a","finishJobs":true,"when":[{"reasons":["GPULost"]}],"steps":[{"quarantine":{}}]}]}}`)},
+			outcome{parts: 1, holds: 1},
+		},
+		"a rule evicts a sound job": {
+			scenario{faults: fans[:1], operate: setPolicy(`{"spec":{"rules":[{"name":"a","when":[{"reasons":["FanFailed"]}],"steps":[{"reboot":{}}]}]}}`)},
+			outcome{jobsEvicted: 1, parts: 1},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c.nodes = cmp.Or(c.nodes, 8)
+			c.seed = 1
+			c.length = cmp.Or(c.length, 3*day)
+			s := smallReplay(t, c.scenario)
+			sum := s.total()
+			got := outcome{sum.openFaults, sum.lateTickets, sum.lateReturns, sum.jobsEvicted, sum.badReturns, s.unfinished, s.replacements, s.holds, s.storm > 0}
+			if got != c.want {
+				t.Errorf("got %+v, want %+v", got, c.want)
+			}
+			if misses := got.openFaults + got.lateTickets + got.lateReturns + got.jobsEvicted + got.badReturns + got.unfinished; len(s.notes) != misses {
+				t.Errorf("got %q, want %d lines", s.notes, misses)
+			}
+		})
+	}
+}
+
+func TestHungJobBlocksAllItsNodes(t *testing.T) {
+	for hangs, want := range map[bool]float64{true: 4 * 23, false: 0} {
+		f := on(0, lostGPU, time.Hour, never)
+		f.hangsJobs = hangs
+		s := smallReplay(t, scenario{nodes: 4, length: day, mode: fettlev1alpha1.RepairDryRun, faults: []fault{f}, operate: oneJob(2 * time.Hour)})
+		if math.Abs(s.hung-want) > 1 {
+			t.Errorf("hangs=%t: got %.1f node-hours with a broken job, want %.0f", hangs, s.hung, want)
+		}
+	}
+}
+
+func TestTicketsAreThoseOfTheCommand(t *testing.T) {
+	compare := func(r *replay) {
+		out, err := r.runPlugin("ticket", "-o", "json")
+		r.must(err)
+		var want pluginfleet.TicketList
+		r.must(json.Unmarshal([]byte(out), &want))
+		got := r.tickets(r.machines...)
+		if len(got) == 0 || len(got) != len(want.Tickets) {
+			r.t.Fatalf("got %d tickets, and the command printed %s", len(got), out)
+		}
+		for _, w := range want.Tickets {
+			if g := got[w.Node]; g == nil || g.SafeToSwitchOff != w.SafeToSwitchOff || g.AutoRelease != w.AutoRelease {
+				r.t.Errorf("got %+v, want %+v", g, w)
+			}
+		}
+	}
+	smallReplay(t, scenario{
+		nodes: 8, length: 5 * time.Hour, faults: []fault{on(0, lostGPU, time.Hour, never), on(1, outage, 3*time.Hour, never)},
+		operate: func(r *replay) { r.at(4*time.Hour, func() { compare(r) }) },
+	})
+}
+
 func TestSkippingChangesNoResult(t *testing.T) {
 	tier.Integration(t)
-	s := scenario{nodes: 8, seed: 1, length: 8 * time.Hour, trace: trace{
-		{lostGPU, "a", 10 * time.Minute, 2 * time.Hour},
-		{outage, "b", 3 * time.Hour, 4 * time.Hour},
-		{fan, "c", 5 * time.Hour, 7 * time.Hour},
+	s := scenario{nodes: 8, seed: 1, length: 8 * time.Hour, operate: (*replay).scheduleRollouts, faults: []fault{
+		on(3, lostGPU, 15*time.Minute, 2*time.Hour),
+		on(4, outage, 3*time.Hour, 4*time.Hour),
+		on(5, fan, 5*time.Hour, 7*time.Hour),
 	}}
 	fast := smallReplay(t, s).total()
 	s.skipsNothing = true
 	exact := smallReplay(t, s).total()
 	const tolerance = 2.0 / 60 // hours
-	sameCounts := fast.keptOff == exact.keptOff && fast.jobsEvicted == exact.jobsEvicted && fast.badReturns == exact.badReturns
+	counts := func(t tally) [6]int {
+		return [6]int{t.keptOff, t.jobsEvicted, t.badReturns, t.openFaults, t.lateTickets, t.lateReturns}
+	}
+	sameCounts := counts(fast) == counts(exact)
 	if !sameCounts || math.Abs(fast.exposed-exact.exposed) > tolerance || math.Abs(fast.healthyOut-exact.healthyOut) > tolerance {
 		t.Errorf("got %+v with skipping, and %+v without", fast, exact)
 	}

@@ -27,13 +27,17 @@ type summary struct {
 	JobsEvicted        int     `json:"jobsEvicted"`
 	BadReturns         int     `json:"badReturns"`
 	HealthyShareOut    float64 `json:"healthyShareOut"`
+	OpenFaults         int     `json:"openFaults"`
+	LateTickets        int     `json:"lateTickets"`
+	LateReturns        int     `json:"lateReturns"`
 }
 
 func (s *score) summary() summary {
 	sum := s.total()
 	return summary{
-		KeptOff: sum.keptOff, ExposedShare: share(sum.exposed, sum.faulty), Halts: len(s.halts), RolloutsUnfinished: len(s.unfinished),
+		KeptOff: sum.keptOff, ExposedShare: share(sum.exposed, sum.faulty), Halts: s.halts, RolloutsUnfinished: s.unfinished,
 		JobsEvicted: sum.jobsEvicted, BadReturns: sum.badReturns, HealthyShareOut: share(sum.healthyOut, s.healthy),
+		OpenFaults: sum.openFaults, LateTickets: sum.lateTickets, LateReturns: sum.lateReturns,
 	}
 }
 
@@ -44,9 +48,13 @@ func share(part, whole float64) float64 { return math.Round(part/cmp.Or(whole, 1
 func (s *score) print(w io.Writer) error {
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	s.printTypes(table)
-	for _, line := range slices.Concat(s.halts, s.unfinished) {
+	for _, line := range s.notes {
 		fmt.Fprintln(table, line)
 	}
+	fmt.Fprintf(table, "Storms: %.0f node-hours, which openFaults and lateTickets leave out.\n", s.storm)
+	fmt.Fprintf(table, "Jobs: they ran for %.0f node-hours, and hung for %.0f.\n", s.busy, s.hung)
+	fmt.Fprintf(table, "Technician: %d parts, %d holds, %d releases with no fault found. Faults outlasted the trace's by %.0f node-hours.\n",
+		s.replacements, s.holds, s.noFaultFound, s.overdue)
 	fmt.Fprintf(table, "Rollouts: %d. They left healthy nodes idle for %.0f of %.0f hours.\n\n", s.rollouts, s.rolloutIdle, s.healthy)
 	s.printTargets(table)
 	if err := table.Flush(); err != nil {
@@ -56,17 +64,18 @@ func (s *score) print(w io.Writer) error {
 }
 
 func (s *score) printTypes(w io.Writer) {
-	fmt.Fprintln(w, "FAULT TYPE\tREASON (MODEL-LABELLED)\tFAULTS\tNOT KEPT OFF\tFAULTY H\tEXPOSED H\tEVICTED\tBAD RETURNS\tHEALTHY OUT H")
+	fmt.Fprintln(w, "FAULT TYPE\tREASON (MODEL-LABELLED)\tFAULTS\tNOT KEPT OFF\tFAULTY H\tEXPOSED H\tEVICTED\tBAD RETURNS\tHEALTHY OUT H\tOPEN\tLATE TICKETS\tLATE RETURNS")
 	row := func(name, reason string, t tally) {
 		quoted := strconv.Quote(name) // the name is from the trace
-		fmt.Fprintf(w, "%s\t%s\t%d\t%d\t%.0f\t%.0f\t%d\t%d\t%.0f\n",
-			quoted[1:len(quoted)-1], reason, t.faults, t.faults-t.keptOff, t.faulty, t.exposed, t.jobsEvicted, t.badReturns, t.healthyOut)
+		fmt.Fprintf(w, "%s\t%s\t%d\t%d\t%.0f\t%.0f\t%d\t%d\t%.0f\t%d\t%d\t%d\n",
+			quoted[1:len(quoted)-1], reason, t.faults, t.faults-t.keptOff, t.faulty, t.exposed, t.jobsEvicted, t.badReturns, t.healthyOut,
+			t.openFaults, t.lateTickets, t.lateReturns)
 	}
 	var others score
 	for _, t := range slices.SortedFunc(maps.Keys(s.byType), func(a, b faultType) int { return cmp.Compare(a.name(), b.name()) }) {
 		switch symptom, known := symptoms[t]; {
 		case known:
-			row(t.name(), cmp.Or(symptom.lasting, symptom.reason, "unseen"), *s.byType[t])
+			row(t.name(), cmp.Or(symptom.finalReason(), "unseen"), *s.byType[t])
 		case t.isHardware():
 			row(t.name(), "unseen: unknown type", *s.byType[t])
 		default:
@@ -93,5 +102,8 @@ func (s *score) printTargets(w io.Writer) {
 	row("jobsEvicted", got.JobsEvicted, 0, got.JobsEvicted == 0)
 	row("badReturns", got.BadReturns, 0, got.BadReturns == 0)
 	row("healthyShareOut", fmt.Sprintf("%.6f", got.HealthyShareOut), targetHealthyOut, got.HealthyShareOut <= targetHealthyOut)
+	row("openFaults", got.OpenFaults, 0, got.OpenFaults == 0)
+	row("lateTickets", got.LateTickets, 0, got.LateTickets == 0)
+	row("lateReturns", got.LateReturns, 0, got.LateReturns == 0)
 	fmt.Fprintln(w)
 }

@@ -2,7 +2,6 @@ package year
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -16,7 +15,7 @@ import (
 
 const (
 	rolloutName = "kernel"
-	// catchUpTime is how long a rollout may need for a node whose fault has ended, because it must wait for the job.
+	// catchUpTime is how long a rollout may need for a node whose fault or large job has ended, because it must wait for the next job.
 	catchUpTime = longestJob + time.Hour
 )
 
@@ -29,6 +28,7 @@ func (r *replay) scheduleRollouts() {
 
 // startRollout rolls out a harmless version that needs a reboot. Only the FleetPolicy limits it.
 func (r *replay) startRollout() {
+	r.rollouts++
 	r.score.rollouts++
 	nw := &nodewrightv1alpha1.NodeWright{ObjectMeta: metav1.ObjectMeta{Name: rolloutName}}
 	_, err := controllerutil.CreateOrPatch(r.t.Context(), r.WithWatch, nw, func() error {
@@ -40,10 +40,10 @@ func (r *replay) startRollout() {
 	r.must(err)
 }
 
-func (r *replay) version() string { return fmt.Sprintf("%d.0.0", r.score.rollouts) }
+func (r *replay) version() string { return fmt.Sprintf("%d.0.0", r.rollouts) }
 
 func (r *replay) judgeRollout() {
-	fmt.Fprintf(r.progress, "replayed %d of %d days\n", r.now()/day, r.length/day)
+	fmt.Fprintf(r.progress, "%sreplayed %d of %d days\n", r.label, r.now()/day, r.length/day)
 	reached := map[string]bool{}
 	for _, work := range memapi.Stored[*fettlev1alpha1.HostWork](r.API) {
 		planned := view.PlannedOf(work, rolloutName)
@@ -51,14 +51,14 @@ func (r *replay) judgeRollout() {
 	}
 	var missed []string
 	for _, m := range r.machines {
-		faulty := slices.ContainsFunc(m.faults, func(f *fault) bool { return f.present })
-		if !reached[m.name] && !faulty && r.now()-m.healthySince > catchUpTime {
+		waitsForJob := m.job != nil && (m.job.size > 1 || m.state.cordoned)
+		if !reached[m.name] && !m.isFaulty() && !waitsForJob && r.now()-m.availableSince > catchUpTime {
 			missed = append(missed, m.name)
 		}
 	}
 	if len(missed) > 0 {
-		r.score.unfinished = append(r.score.unfinished,
-			fmt.Sprintf("Day %.0f: the rollout has not reached %d healthy nodes, such as %v", r.days(), len(missed), missed[:min(len(missed), 3)]))
+		r.score.unfinished++
+		r.notef("rolloutsUnfinished: %d healthy nodes are not updated, such as %v", len(missed), missed[:min(len(missed), 3)])
 	}
 }
 

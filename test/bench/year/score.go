@@ -1,6 +1,9 @@
 package year
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // keepOffTime is how soon a faulty node must be tainted or cordoned.
 const keepOffTime = 15 * time.Minute
@@ -8,7 +11,7 @@ const keepOffTime = 15 * time.Minute
 // nodeState is what the cluster shows of a node.
 type nodeState struct {
 	ready, tainted, cordoned bool
-	// inRepair is true while a Maintenance works on the node or quarantines it.
+	// inRepair is true while a Maintenance of the node is unfinished or quarantines it.
 	inRepair bool
 	hasJob   bool
 }
@@ -20,6 +23,7 @@ func (s nodeState) isOpen() bool { return s.ready && !s.isKeptOff() }
 // tally has the results for one type of fault. Its times are in node-hours.
 type tally struct {
 	faults, keptOff, jobsEvicted, badReturns int
+	openFaults, lateTickets, lateReturns     int
 	faulty, exposed                          float64
 	// healthyOut is the idle time of healthy nodes whose last fault had this type.
 	healthyOut float64
@@ -31,9 +35,13 @@ type score struct {
 	byType map[faultType]*tally
 	// healthy is the node-hours without a fault, and rolloutIdle those of them that were idle only for a rollout.
 	healthy, rolloutIdle float64
-	rollouts             int
-	// halts and unfinished describe each case.
-	halts, unfinished []string
+	// These are the node-hours with a sound job, with a broken one, in a storm, and with a fault that the trace has ended.
+	busy, hung, storm, overdue  float64
+	rollouts, unfinished, halts int
+	// These count what the technician has done.
+	replacements, holds, noFaultFound int
+	// notes describe each miss.
+	notes []string
 }
 
 func (s *score) of(t faultType) *tally {
@@ -76,14 +84,20 @@ func (s *score) add(state nodeState, faults []*fault, from, to time.Duration) {
 			oldest = f
 		}
 	}
-	switch hours := (to - from).Hours(); {
+	hours := (to - from).Hours()
+	if slices.ContainsFunc(faults, func(f *fault) bool { return f.inStorm }) {
+		s.storm += hours
+	}
+	switch {
 	case down:
 	case oldest != nil:
 		s.of(oldest.faultType).faulty += hours
 		if state.isOpen() {
 			s.of(oldest.faultType).exposed += hours
 		}
-	case !uncured:
+	case uncured:
+		s.overdue += hours
+	default:
 		s.addHealthy(state, faults, hours)
 	}
 }
@@ -105,6 +119,9 @@ func (s *score) total() (sum tally) {
 		sum.keptOff += t.keptOff
 		sum.jobsEvicted += t.jobsEvicted
 		sum.badReturns += t.badReturns
+		sum.openFaults += t.openFaults
+		sum.lateTickets += t.lateTickets
+		sum.lateReturns += t.lateReturns
 		sum.faulty += t.faulty
 		sum.exposed += t.exposed
 		sum.healthyOut += t.healthyOut

@@ -41,13 +41,14 @@ func TestScoreOfOneHour(t *testing.T) {
 }
 
 func TestReportEndsWithTheSummary(t *testing.T) {
-	s := score{halts: []string{"a halt"}}
-	*s.of(hardware("Pump", "Leak\x1b[2J")) = tally{faults: 3, keptOff: 2, faulty: 4, exposed: 1}
+	s := score{halts: 1}
+	*s.of(hardware("Pump", "Leak\x1b[2J")) = tally{faults: 3, keptOff: 2, faulty: 4, exposed: 1, openFaults: 3, lateTickets: 4, lateReturns: 5}
 	var out strings.Builder
 	if err := s.print(&out); err != nil {
 		t.Fatal(err)
 	}
-	const want = "\n" + `{"keptOff":2,"exposedShare":0.25,"halts":1,"rolloutsUnfinished":0,"jobsEvicted":0,"badReturns":0,"healthyShareOut":0}` + "\n"
+	const want = "\n" + `{"keptOff":2,"exposedShare":0.25,"halts":1,"rolloutsUnfinished":0,"jobsEvicted":0,"badReturns":0,"healthyShareOut":0,` +
+		`"openFaults":3,"lateTickets":4,"lateReturns":5}` + "\n"
 	if got := out.String(); !strings.HasSuffix(got, want) || !strings.Contains(got, `Pump: Leak\x1b[2J`) {
 		t.Errorf("got:\n%s", got)
 	}

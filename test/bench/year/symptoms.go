@@ -1,6 +1,7 @@
 package year
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/fettle-dev/fettle/internal/reasons"
@@ -46,6 +47,8 @@ type symptom struct {
 	row, check, reason string
 	// lasting replaces the reason after lastingTime in one boot.
 	lasting string
+	// hiddenFor is not 0 if a boot hides the fault. It returns this long after the start of the next job.
+	hiddenFor time.Duration
 	// unnamed is true if the check cannot name the part.
 	unnamed bool
 	// missing is the kind of device of which the host has one less.
@@ -55,26 +58,29 @@ type symptom struct {
 const (
 	lastingTime = 5 * time.Minute
 	xidCheck    = "gpu-xid"
+	fatalXid    = "XidFatal"
+	// errorTime is how long a faulty part takes under load to log or count its next error, and heatTime to become hot.
+	errorTime, heatTime = 2 * time.Hour, 5 * time.Minute
 )
 
 func hardware(class, desc string) faultType { return faultType{hardwareLevel, class, desc} }
 
 // symptoms is model-labelled, because the trace has no logs.
 var symptoms = map[faultType]symptom{
-	hardware("CPU", "Machine Check Exception ( Uncorrectable )"): {part: internalPart, row: "CPU | Uncorrectable machine check", check: "kernel-log", reason: "HardwareError"},
+	hardware("CPU", "Machine Check Exception ( Uncorrectable )"): {part: internalPart, row: "CPU | Uncorrectable machine check", check: "kernel-log", reason: "HardwareError", hiddenFor: errorTime},
 
 	hardware("Fan", "Speed Critical (Sensor)"): {part: hotSwapPart, row: "Fan | Critical speed", check: "bmc", reason: "FanFailed"},
 	hardware("Fan", "Redundancy Lost"):         {part: hotSwapPart, row: "Fan | Redundancy lost", check: "bmc", reason: "FanRedundancyLost"},
 
-	hardware("GPU", "GPU DBE(Double Bit ECC) > Threshold"): {part: gpu, row: "GPU | Double-bit errors", check: "gpu-memory", reason: "ECCErrors"},
-	hardware("GPU", "GPU SBE(Single Bit ECC) > Threshold"): {part: gpu, row: "GPU | Single-bit errors", check: "gpu-memory", reason: "CorrectedECCStorm"},
+	hardware("GPU", "GPU DBE(Double Bit ECC) > Threshold"): {part: gpu, row: "GPU | Double-bit errors", check: "gpu-memory", reason: "ECCErrors", hiddenFor: errorTime},
+	hardware("GPU", "GPU SBE(Single Bit ECC) > Threshold"): {part: gpu, row: "GPU | Single-bit errors", check: "gpu-memory", reason: "CorrectedECCStorm", hiddenFor: errorTime},
 	hardware("GPU", "GPU Lost"):                            {part: gpu, row: "GPU | Lost", check: "gpu-devices", reason: "GPULost"},
 	hardware("GPU", "GPU device not found"):                {part: gpu, row: "GPU | Device not found", check: "gpu-pci", reason: "GPUCountLow", missing: "GPUs"},
 	hardware("GPU", "GPU device unknow error"):             {part: gpu, row: "GPU | Unknown error", check: "gpu-devices", reason: "GPUUnknownError"},
-	hardware("GPU", "GPU xid Error"):                       {part: gpu, row: "GPU | Xid error", check: xidCheck, reason: "XidRebootRequired"},
+	hardware("GPU", "GPU xid Error"):                       {part: gpu, row: "GPU | Xid error", check: xidCheck, reason: "XidRebootRequired", hiddenFor: errorTime},
 	hardware("GPU", "nvidia-smi Timeout"):                  {part: gpu, row: "GPU | `nvidia-smi` timeout", check: "gpu-nvml", reason: "NVMLHung", unnamed: true},
 	hardware("GPU", "GPU PCI link width low"):              {part: gpu, row: "GPU | PCI link width low", check: "gpu-pci", reason: "PCIeLinkNarrow"},
-	hardware("GPU", "GPU Temperature High"):                {part: gpu, row: "GPU | Temperature high", check: "gpu-temperature", reason: "GPUTooHot", lasting: "GPUOverheating"},
+	hardware("GPU", "GPU Temperature High"):                {part: gpu, row: "GPU | Temperature high", check: "gpu-temperature", reason: "GPUTooHot", lasting: "GPUOverheating", hiddenFor: heatTime},
 
 	hardware("NIC", "NIC Lost"):               {part: card, row: "NIC | Lost", check: "infiniband", reason: "InfiniBandPortLost", missing: "InfiniBand ports"},
 	hardware("NIC", "NIC Link Speed low"):     {part: card, row: "NIC | Link speed low", check: "infiniband", reason: "InfiniBandPortSlow"},
@@ -97,6 +103,15 @@ var symptoms = map[faultType]symptom{
 }
 
 func (s symptom) isSeen() bool { return s.check != "" }
+
+func (s symptom) finalReason() string { return cmp.Or(s.lasting, s.reason) }
+
+// stopsJobs reports whether a check sees the fault, and it is not only for information.
+func (s symptom) stopsJobs() bool {
+	return s.isSeen() && declared(s.check, s.finalReason()).Class.StopsJobs()
+}
+
+func (s symptom) isRemembered() bool { return declared(s.check, s.reason).OutlivesReboot }
 
 func (s symptom) breaksJobs() bool { return declared(s.check, s.reason).Class == reasons.Broken }
 
