@@ -301,6 +301,8 @@ type Storm struct {
 	// gpuPool is true for the nodes that have or had GPUs, and false for the others.
 	// +optional
 	GPUPool bool `json:"gpuPool,omitempty"`
+	// since is when the fault became a storm.
+	Since metav1.Time `json:"since"`
 	// nodes is the number of its nodes.
 	Nodes int32 `json:"nodes"`
 	// limit is how many of them the fault may close.

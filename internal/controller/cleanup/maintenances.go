@@ -75,7 +75,7 @@ func maintenanceKeepsCordon(node *corev1.Node, m *fettlev1alpha1.Maintenance) st
 		return "has no record of its progress"
 	case m.Quarantines():
 		return "has quarantined the node"
-	case !m.Active():
+	case !m.Active() && !maintenance.WaitsClosed(m):
 		return ""
 	case maintenance.Holds(m):
 		return "holds the node"

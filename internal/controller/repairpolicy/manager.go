@@ -22,6 +22,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/controller/work/external"
 	"github.com/fettle-dev/fettle/internal/controller/work/ledger"
 	"github.com/fettle-dev/fettle/internal/controller/writecache"
+	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/repair"
 	"github.com/fettle-dev/fettle/internal/decide/view"
 )
@@ -107,7 +108,9 @@ func (p *Manager) Evaluate(ctx context.Context, cluster *view.Cluster, policies 
 
 // createRepairs creates Maintenances, urgent ones first. The watch triggers the pass that admits them and creates the rest.
 func (p *Manager) createRepairs(ctx context.Context, requests []*fettlev1alpha1.Maintenance) error {
-	slices.SortStableFunc(requests, func(a, b *fettlev1alpha1.Maintenance) int { return cmp.Compare(b.Spec.Urgency, a.Spec.Urgency) })
+	slices.SortStableFunc(requests, func(a, b *fettlev1alpha1.Maintenance) int {
+		return cmp.Compare(maintenance.RankOf(a), maintenance.RankOf(b))
+	})
 	var creating errgroup.Group
 	creating.SetLimit(concurrentCreates)
 	for _, m := range requests[:min(len(requests), maxCreatesPerPass)] {

@@ -32,7 +32,8 @@ func (p *Manager) syncPolicyStatus(ctx context.Context, cluster *view.Cluster, p
 	if equality.Semantic.DeepEqual(policy.Status, status) {
 		return nil
 	}
-	sameCooldowns := slices.EqualFunc(policy.Status.Rules, status.Rules, func(a, b fettlev1alpha1.RepairRuleStatus) bool { return a.StormEnds.Equal(b.StormEnds) })
+	sameCooldowns := slices.EqualFunc(policy.Status.Rules, status.Rules, func(a, b fettlev1alpha1.RepairRuleStatus) bool { return a.StormEnds.Equal(b.StormEnds) }) &&
+		slices.EqualFunc(policy.Status.Storms, status.Storms, func(a, b fettlev1alpha1.Storm) bool { return a.Ends.Equal(b.Ends) })
 	if next := p.lastWrite[policy.UID].Add(policyStatusInterval); cluster.Now.Before(next) && sameCooldowns && equality.Semantic.DeepEqual(policy.Status.Conditions, status.Conditions) {
 		cluster.DueAt(next)
 		return nil

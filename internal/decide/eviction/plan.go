@@ -240,26 +240,18 @@ func Protected(pods []corev1.Pod, selectors ...labels.Selector) []Remaining {
 	var protected []Remaining
 	for i := range pods {
 		pod := &pods[i]
-		matches := func(s labels.Selector) bool { return s.Matches(labels.Set(pod.Labels)) }
+		matches := func(s labels.Selector) bool { return IsJob(pod, s) }
 		switch {
 		case terminated(pod), !slices.ContainsFunc(selectors, matches):
 		case RunsSlurmJobs(pod):
 			protected = append(protected, RemainingPod(pod, NonInterruptPodsRunning, slurmJobsMessage))
+		case isGuess(selectors[0]):
+			protected = append(protected, RemainingPod(pod, NonInterruptPodsRunning, NoSelectorMessage))
 		default:
 			protected = append(protected, RemainingPod(pod, NonInterruptPodsRunning, "protected by podNonInterruptLabels or protectedPods: waiting for it to finish"))
 		}
 	}
 	return protected
-}
-
-// PossibleJobs returns the pods that a drain would remove. Any of them may be a job, unless the user has selected those.
-func (c Config) PossibleJobs(pods []corev1.Pod) (all []Remaining) {
-	for i := range pods {
-		if pod := &pods[i]; !c.skips(pod) {
-			all = append(all, RemainingPod(pod, NonInterruptPodsRunning, NoSelectorMessage))
-		}
-	}
-	return all
 }
 
 // NoSelectorMessage explains why a pod that may be a job stays.

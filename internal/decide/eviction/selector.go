@@ -1,6 +1,7 @@
 package eviction
 
 import (
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/util/validation/field"
@@ -64,4 +65,29 @@ func (s *JobSelector) Parse() (parsed []labels.Selector, errs field.ErrorList) {
 
 func isEmpty(s *metav1.LabelSelector) bool {
 	return s == nil || len(s.MatchLabels)+len(s.MatchExpressions) == 0
+}
+
+// PossibleJobs stands for the selector of jobs where the user has written none. Its labels leave out the pods of Deployments and
+// DaemonSets, so that the API server need not send them. Use it with IsJob.
+var PossibleJobs = func() labels.Selector {
+	selector, _ := labels.Parse("!pod-template-hash,!pod-template-generation") // it is valid
+	return guess{selector}
+}()
+
+type guess struct{ labels.Selector }
+
+func isGuess(s labels.Selector) bool {
+	_, is := s.(guess)
+	return is
+}
+
+// IsJob reports whether a selector protects a pod.
+func IsJob(pod *corev1.Pod, selector labels.Selector) bool {
+	if isGuess(selector) {
+		_, mirror := pod.Annotations[corev1.MirrorPodAnnotationKey]
+		if owner := metav1.GetControllerOf(pod); mirror || owner != nil && (owner.Kind == "DaemonSet" || owner.Kind == "ReplicaSet") {
+			return false
+		}
+	}
+	return selector.Matches(labels.Set(pod.Labels))
 }

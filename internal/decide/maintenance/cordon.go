@@ -22,9 +22,12 @@ func DescribeCordon(m *fettlev1alpha1.Maintenance) string {
 	return text.Join("; ", parts...)
 }
 
-// MayNeedDriver reports whether a Maintenance only waits for its empty node to recover, for which that may need another driver. The
-// repair of a hardware fault does not count, because the driver is missing for a while after any reboot.
+// MayNeedDriver reports whether a Maintenance only waits for its turn or for its empty node to recover, so that the node may get another
+// driver. The repair of a hardware fault does not count, because the driver is missing for a while after any reboot.
 func MayNeedDriver(m *fettlev1alpha1.Maintenance) bool {
+	if WaitsClosed(m) {
+		return true
+	}
 	if m.Quarantines() {
 		return apimeta.IsStatusConditionTrue(m.Status.Conditions, fettlev1alpha1.MaintenanceSafeToSwitchOff)
 	}

@@ -136,6 +136,20 @@ func FaultOf(m *fettlev1alpha1.Maintenance) *fettlev1alpha1.Trigger {
 	return &fault
 }
 
+// FaultsFound is like FaultOf, but returns every fault that the rule has matched, without its details.
+func FaultsFound(m *fettlev1alpha1.Maintenance) (all []Fault) {
+	trigger := m.Status.Trigger
+	if e := m.Status.Evidence; e != nil && (trigger == nil || trigger.Condition == "") {
+		for _, c := range e.Faults {
+			all = append(all, Fault{Trigger: fettlev1alpha1.Trigger{Check: c.Check, Reason: c.Reason, Since: c.Since}})
+		}
+	}
+	if len(all) == 0 && trigger != nil {
+		return []Fault{{Trigger: *trigger}}
+	}
+	return all
+}
+
 // dropOtherParts removes the largest part of the evidence, which only a quarantine needs.
 func (v *view) dropOtherParts() {
 	if e := v.m.Status.Evidence; e != nil {

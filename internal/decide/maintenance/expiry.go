@@ -33,14 +33,14 @@ func (v *view) updateExpiry() {
 	}
 }
 
-// expiry returns when a waiting Maintenance expires. It is zero while that time is paused.
+// expiry returns when a waiting Maintenance expires. It is zero while that time is paused, and for a repair that has closed its node.
 func expiry(m *fettlev1alpha1.Maintenance) time.Time {
 	if m.Spec.Expires != nil {
 		return m.Spec.Expires.Time
 	}
 	s := &m.Status
 	at := m.CreationTimestamp.Add(defaultExpiry + time.Duration(s.ExpiryDelaySeconds)*time.Second)
-	if s.ExpiryPauseTime != nil && s.ExpiryPauseTime.Time.Before(at) {
+	if s.CloseTime != nil || s.ExpiryPauseTime != nil && s.ExpiryPauseTime.Time.Before(at) {
 		return time.Time{}
 	}
 	return at

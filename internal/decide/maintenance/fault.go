@@ -41,16 +41,21 @@ type Fault struct {
 
 // Match returns the fault that is due first among those that when describes, or nil. Checks of a silent agent never match.
 func (h Health) Match(when []fettlev1alpha1.FaultMatch) *Fault {
-	var first *Fault
+	if all := h.Matches(when); len(all) > 0 {
+		return &all[0]
+	}
+	return nil
+}
+
+// Matches returns all faults that when describes, in the order in which they are due. The first has the subjects of all.
+func (h Health) Matches(when []fettlev1alpha1.FaultMatch) (all []Fault) {
 	var subjects []string
 	add := func(m *fettlev1alpha1.FaultMatch, t fettlev1alpha1.Trigger, unobserved observed.Gaps) {
-		f := &Fault{Trigger: t}
+		f := Fault{Trigger: t}
 		if m.For != nil && m.For.Duration > 0 {
 			f.Due = unobserved.Deadline(t.Since.Time, m.For.Duration)
 		}
-		if first == nil || f.Due.Before(first.Due) {
-			first = f
-		}
+		all = append(all, f)
 	}
 	for i := range when {
 		m := &when[i]
@@ -64,12 +69,13 @@ func (h Health) Match(when []fettlev1alpha1.FaultMatch) *Fault {
 			}
 		}
 	}
-	if first != nil {
+	if len(all) > 0 {
+		slices.SortStableFunc(all, func(a, b Fault) int { return a.Due.Compare(b.Due) })
 		slices.Sort(subjects)
 		subjects = slices.Compact(subjects)
-		first.Trigger.Subjects = subjects[:min(len(subjects), maxSubjects)]
+		all[0].Trigger.Subjects = subjects[:min(len(subjects), maxSubjects)]
 	}
-	return first
+	return all
 }
 
 // Without returns the health without the checks that when describes.

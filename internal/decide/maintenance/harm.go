@@ -16,7 +16,7 @@ func (v *view) hasHarmed() bool {
 	switch {
 	case !Acted(v.m):
 		return false
-	case isUrgentRepair(v.m):
+	case IsUrgentRepair(v.m):
 		return v.wentDown() || slices.ContainsFunc(v.Health.Checks, v.isUnrelatedFault)
 	}
 	in := v.verifyInput()
@@ -59,7 +59,7 @@ func (v *view) recordKnownFaults() {
 
 // OnlyQuarantines reports whether a Maintenance is an urgent repair that runs no step, so that it can share its node with other work.
 func OnlyQuarantines(m *fettlev1alpha1.Maintenance) bool {
-	return isUrgentRepair(m) && firstAction(m) == fettlev1alpha1.StepQuarantine
+	return IsUrgentRepair(m) && firstAction(m) == fettlev1alpha1.StepQuarantine
 }
 
 // faultWasErased reports whether a fault that calls for a quarantine is gone only because of other work or a reboot. A person
@@ -68,7 +68,14 @@ func (v *view) faultWasErased() bool {
 	if !OnlyQuarantines(v.m) || FinishesJobs(v.m) || v.Stop.Reason == planner.Storm || isRemembered(v.m) {
 		return false
 	}
-	return SeenDuringWork(v.m) || v.rebooted() && !HasSharedCause(v.m)
+	return SeenDuringWork(v.m) || v.rebooted() && !v.endsWithIncident()
+}
+
+// endsWithIncident reports whether the end of a shared fault returns the node. It does not if an agent has only forgotten the fault.
+func (v *view) endsWithIncident() bool {
+	fault := FaultOf(v.m)
+	forgotten := fault != nil && builtin.Reason(fault.Reason).OutlivesReboot && !isRemembered(v.m) && v.rebooted()
+	return HasSharedCause(v.m) && !forgotten
 }
 
 // isRemembered reports whether the agent keeps the fault of a repair across reboots, so that its end is real. Agents that publish

@@ -25,7 +25,7 @@ func (v *view) beginStep(step int) bool {
 		return v.finish(fettlev1alpha1.MaintenanceQuarantined, Relapse, v.m.Spec.Reason+release)
 	case len(s.Attempts) == 0:
 		return v.finish(fettlev1alpha1.MaintenanceQuarantined, Requested, v.m.Spec.Reason+release)
-	case !Acted(v.m) && !isUrgentRepair(v.m) && !v.harmedByReboot(): // nothing shows that the node is broken
+	case !Acted(v.m) && !IsUrgentRepair(v.m) && !v.harmedByReboot(): // nothing shows that the node is broken
 		return v.finish(fettlev1alpha1.MaintenanceCancelled, NotStarted, v.lastFailure())
 	case v.onlyDrainFailed():
 		return v.finish(fettlev1alpha1.MaintenanceQuarantined, DrainTimedOut, v.lastFailure()+"; the node is repaired when it is empty"+release)
@@ -108,7 +108,7 @@ func (v *view) harmedByReboot() bool {
 	return v.rebooted() && planner.HealthProblems(v.verifyInput()) != ""
 }
 
-// returnToWaiting returns a node on which nothing was done, and its slot. The Maintenance waits for another admission.
+// returnToWaiting returns the slot of a node on which nothing was done. The Maintenance waits for another admission.
 func (v *view) returnToWaiting() bool {
 	s := &v.m.Status
 	s.Phase, s.StartTime, s.Admission, s.Attempts = fettlev1alpha1.MaintenanceWaiting, nil, nil, nil

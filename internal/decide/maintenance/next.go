@@ -30,6 +30,8 @@ type Input struct {
 	Wait               planner.Wait
 	// Stop is why no step may begin: the state of the policy, a closed window, or another controller.
 	Stop planner.Wait
+	// Permit is valid if Evaluated is true.
+	Permit Permit
 	// DrainWait is planner.DrainInput.Wait.
 	DrainWait planner.Wait
 	// OverBudget is true if the pass has let the repair start although the budget is spent.
@@ -185,10 +187,14 @@ func (v *view) awaitAdmission() bool {
 		s.Admission = v.newAdmission()
 		v.Unready.Record(s.Admission)
 		v.Granted = false
+		if v.Permit.SkipsSteps && !OnlyQuarantines(v.m) {
+			return v.finish(fettlev1alpha1.MaintenanceQuarantined, string(planner.SharedCause), v.m.Spec.Reason+"; the steps have not cured that on another node, and this one is verified when it ends"+releaseHint(v.m))
+		}
 		return v.beginStep(firstStep(v.m))
 	case v.Evaluated && wait.Reason == planner.WindowClosed && v.m.Spec.Repair == nil: // it can expire before the window opens
 		v.waitFor(fettlev1alpha1.MaintenanceWaiting, string(wait.Reason), wait.Message()+describeExpiry(expires))
 	case v.Evaluated && wait != planner.Wait{}:
+		v.closeNode()
 		v.waitFor(fettlev1alpha1.MaintenanceWaiting, string(wait.Reason), wait.Message())
 	case v.Maintenance.Status.StartTime == nil: // the next pass decides, so a write now would be wasted
 		*s = *v.Maintenance.Status.DeepCopy()

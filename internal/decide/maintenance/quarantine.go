@@ -17,7 +17,7 @@ func (v *view) onlyDrainFailed() bool {
 	a := Current(v.m)
 	timedOut := a.Result == fettlev1alpha1.AttemptTimedOut && a.ActionTime == nil
 	draining := drains(a.Action, v.Health) && !v.m.Status.Admission.Drained
-	if !isUrgentRepair(v.m) || !timedOut || !draining {
+	if !IsUrgentRepair(v.m) || !timedOut || !draining {
 		return false
 	}
 	return !v.activeTestFailed() && (!Acted(v.m) || planner.HealthProblems(v.verifyInput()) == "")
@@ -43,7 +43,7 @@ func IsSuperseded(m *fettlev1alpha1.Maintenance, history []*fettlev1alpha1.Maint
 		start := other.Status.StartTime
 		later := other.UID != m.UID && start != nil && !start.Before(m.Status.EndTime)
 		keepsNode := other.Quarantines() || Acted(other) && Cordons(other)
-		return later && isUrgentRepair(other) && keepsNode
+		return later && IsUrgentRepair(other) && keepsNode
 	})
 }
 

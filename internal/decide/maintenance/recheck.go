@@ -43,7 +43,7 @@ func FailedWhileAway(m *fettlev1alpha1.Maintenance) bool {
 func (v *view) faultHasEnded() bool {
 	s := &v.m.Status
 	sameBoot := s.Trigger != nil && s.Trigger.BootID == v.Health.reportedBoot()
-	mayEnd := HasSharedCause(v.m) || FinishesJobs(v.m) && sameBoot && s.Reason != Relapse
+	mayEnd := v.endsWithIncident() || FinishesJobs(v.m) && sameBoot && s.Reason != Relapse
 	otherCause := s.Reason == DrainTimedOut || v.activeTestFailed()
 	return mayEnd && !otherCause && v.looksHealthy()
 }

@@ -30,7 +30,7 @@ func recordOf(m *fettlev1alpha1.Maintenance) (_ Record, stored bool) {
 // Annotation returns the RecordAnnotation that a Maintenance must have with a status.
 func Annotation(m *fettlev1alpha1.Maintenance, status *fettlev1alpha1.MaintenanceStatus) string {
 	r, stored := recordOf(m)
-	current := stored && milestone(&r.Status) == milestone(status) && sameExpiry(&r.Status, status)
+	current := stored && milestone(&r.Status) == milestone(status) && sameExpiry(&r.Status, status) && r.Status.HandoverTime.Equal(status.HandoverTime)
 	sameParts := (r.Status.Evidence == nil) == (status.Evidence == nil) && equality.Semantic.DeepEqual(r.Status.ChangedParts, status.ChangedParts)
 	if status.Phase == "" || current && sameParts {
 		return m.Annotations[fettlev1alpha1.RecordAnnotation]
@@ -48,8 +48,8 @@ func lasting(status *fettlev1alpha1.MaintenanceStatus) fettlev1alpha1.Maintenanc
 	return s
 }
 
-// milestone grows with each attempt, each action, the end, the result of a recheck and the release. A record is written only
-// when it, the expiry or the parts change.
+// milestone grows with the cordon, each attempt, each action, the end, the result of a recheck and the release. A record is written only
+// when it, the expiry, the handover or the parts change.
 func milestone(s *fettlev1alpha1.MaintenanceStatus) int {
 	const finished = 1000
 	last := len(s.Attempts) - 1
@@ -62,6 +62,8 @@ func milestone(s *fettlev1alpha1.MaintenanceStatus) int {
 		return finished + 2*int(s.FailedReleases)
 	case last >= 0 && s.Attempts[last].ActionTime != nil:
 		return 2*len(s.Attempts) + 1
+	case last < 0 && s.CloseTime != nil:
+		return 1
 	}
 	return 2 * len(s.Attempts)
 }
@@ -79,7 +81,7 @@ func fits(m *fettlev1alpha1.Maintenance, s *fettlev1alpha1.MaintenanceStatus) bo
 	}
 	switch s.Phase {
 	case fettlev1alpha1.MaintenanceWaiting:
-		return s.StartTime == nil && milestone(s) == 0
+		return s.StartTime == nil && milestone(s) <= 1
 	case fettlev1alpha1.MaintenanceDraining, fettlev1alpha1.MaintenanceWorking, fettlev1alpha1.MaintenanceOnHold, fettlev1alpha1.MaintenanceVerifying:
 		return Current(&fettlev1alpha1.Maintenance{Status: *s}) != nil
 	case fettlev1alpha1.MaintenanceSucceeded, fettlev1alpha1.MaintenanceSelfHealed, fettlev1alpha1.MaintenanceCancelled, fettlev1alpha1.MaintenanceQuarantined:

@@ -118,9 +118,7 @@ func (v *view) faultRemains(in planner.VerifyInput) bool {
 // cannotPass reports whether a serviced node need not use up its timeout, because more time would change nothing. After a boot, a
 // driver or a link may need all of it.
 func (v *view) cannotPass(a *fettlev1alpha1.Attempt, in planner.VerifyInput) bool {
-	settled := v.Now.Add(-firstResultsTime)
-	recent := a.VerifyTime.After(settled) || v.Health.awaySince(settled)
-	if !v.isServiced() || recent || v.awaitsChecks() {
+	if !v.isServiced() || !v.hasFirstResults(a) {
 		return false
 	}
 	if f := v.ownFault(); f != nil && !f.Due.After(v.Now) {

@@ -69,7 +69,8 @@ func running(m *fettlev1alpha1.Maintenance) *fettlev1alpha1.Attempt {
 
 // Cordons reports whether a Maintenance needs its node cordoned.
 func Cordons(m *fettlev1alpha1.Maintenance) bool {
-	return m.Quarantines() || m.Active() && slices.ContainsFunc(m.Status.Attempts, func(a fettlev1alpha1.Attempt) bool { return stepKinds[a.Action].cordons })
+	stepCordons := func(a fettlev1alpha1.Attempt) bool { return stepKinds[a.Action].cordons }
+	return m.Quarantines() || !m.Finished() && m.Status.CloseTime != nil || m.Active() && slices.ContainsFunc(m.Status.Attempts, stepCordons)
 }
 
 // Acted reports whether a Maintenance has requested any action.
@@ -100,10 +101,18 @@ func FinishesJobs(m *fettlev1alpha1.Maintenance) bool {
 	return m.Spec.Repair != nil && m.Spec.Repair.FinishJobs
 }
 
+// RankOf returns the rank of a Maintenance.
+func RankOf(m *fettlev1alpha1.Maintenance) planner.Rank {
+	return planner.RankOf(IsUrgent(m), FinishesJobs(m) || m.Spec.WhenIdle)
+}
+
+// StartsWithDrain reports whether the first step that a Maintenance runs needs an empty node.
+func StartsWithDrain(m *fettlev1alpha1.Maintenance) bool { return stepKinds[firstAction(m)].cordons }
+
 // KindOf returns the kind of work that a Maintenance is for the planner's guards.
 func KindOf(m *fettlev1alpha1.Maintenance) planner.Kind {
 	switch {
-	case isUrgentRepair(m):
+	case IsUrgentRepair(m):
 		return planner.UrgentRepair
 	case IsUrgent(m):
 		return planner.UrgentRequest
@@ -113,8 +122,8 @@ func KindOf(m *fettlev1alpha1.Maintenance) planner.Kind {
 	return planner.PlannedRequest
 }
 
-// isUrgentRepair reports whether the node is known to be broken.
-func isUrgentRepair(m *fettlev1alpha1.Maintenance) bool { return m.Spec.Repair != nil && IsUrgent(m) }
+// IsUrgentRepair reports whether a Maintenance repairs a fault, and is not planned work.
+func IsUrgentRepair(m *fettlev1alpha1.Maintenance) bool { return m.Spec.Repair != nil && IsUrgent(m) }
 
 func firstStep(m *fettlev1alpha1.Maintenance) int {
 	if m.Spec.Repair == nil {
@@ -148,14 +157,14 @@ func IsCancelled(m *fettlev1alpha1.Maintenance) bool {
 // isStopping reports whether a cancellation applies. A quarantined node needs the full verification regardless.
 func isStopping(m *fettlev1alpha1.Maintenance) bool { return IsCancelled(m) && !m.Finished() }
 
-// Precondition returns why a Maintenance cannot start on a node in this state, or the zero Wait. Only an urgent repair starts
-// without the agent that all its steps need, because it ends in quarantine.
+// Precondition returns why a Maintenance cannot start on a node in this state, or the zero Wait. Only the repair of a broken
+// node starts without the agent that all its steps need, because it ends in quarantine.
 func Precondition(m *fettlev1alpha1.Maintenance, h Health) planner.Wait {
 	if r := m.Spec.Repair; r != nil && h.faultState(r.When, m.Status.Trigger) == faultUnclear {
 		return planner.Wait{Reason: planner.FaultUnclear, Detail: m.Status.Trigger.Check}
 	}
 	withoutAgent := slices.ContainsFunc(m.Spec.Steps, func(s fettlev1alpha1.MaintenanceStep) bool { return !stepKinds[s.Action()].agent })
-	if !h.Reporting && !withoutAgent && !isUrgentRepair(m) {
+	if !h.Reporting && !withoutAgent && !OnlyQuarantines(m) && (!IsUrgentRepair(m) || FinishesJobs(m)) {
 		return planner.Wait{Reason: planner.NoAgent}
 	}
 	return planner.Wait{}

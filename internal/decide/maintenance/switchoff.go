@@ -1,6 +1,7 @@
 package maintenance
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -45,6 +46,8 @@ func (v *view) switchOff() (_ metav1.ConditionStatus, reason, message string) {
 		return metav1.ConditionFalse, PodsRemain, unsafe + pods.Fill(maxPodsLeft)
 	case v.Busy:
 		return metav1.ConditionFalse, WorkInProgress, unsafe + "a rollout or another Maintenance works on the node"
+	case quarantinesUndrained(v.m) && !v.OtherWork && !IsHandedOver(v.m):
+		return metav1.ConditionFalse, WorkInProgress, unsafe + "its repair continues on the empty node, unless you put it on hold"
 	case Rechecking(v.m) != nil:
 		return metav1.ConditionFalse, WorkInProgress, unsafe + "the node is being verified, and takes pods if it passes"
 	case v.Stop.Reason == planner.OtherController, v.Stop.Reason == planner.ControlPlaneBusy:
@@ -61,13 +64,16 @@ func (v *view) setSafeToSwitchOff() {
 		return
 	}
 	status, reason, message := v.switchOff()
+	if status == metav1.ConditionTrue {
+		v.m.Status.HandoverTime = cmp.Or(v.m.Status.HandoverTime, &v.now)
+	}
 	apimeta.SetStatusCondition(conditions, metav1.Condition{
 		Type: fettlev1alpha1.MaintenanceSafeToSwitchOff, Status: status, Reason: reason, Message: text.Truncate(message, maxMessage), LastTransitionTime: v.now,
 	})
 }
 
-// HasPods reports whether pods are known to run on the node of a quarantine.
-func HasPods(m *fettlev1alpha1.Maintenance) bool {
+// hasPods reports whether pods are known to run on the node of a quarantine.
+func hasPods(m *fettlev1alpha1.Maintenance) bool {
 	c := apimeta.FindStatusCondition(m.Status.Conditions, fettlev1alpha1.MaintenanceSafeToSwitchOff)
 	return c != nil && c.Reason == PodsRemain
 }

@@ -12,6 +12,7 @@ import (
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
+	"github.com/fettle-dev/fettle/internal/reasons/builtin"
 )
 
 // verifyInput returns the input of the health gate for the current attempt.
@@ -46,7 +47,7 @@ func (v *view) verify(a *fettlev1alpha1.Attempt) bool {
 		return false
 	case next.Action == planner.Close:
 		return v.conclude(a, stopped, tests)
-	case next.Summary.Phase != planner.PhaseFailed, a.Action == fettlev1alpha1.StepHold && !stopped: // a hold never ends by itself
+	case next.Summary.Phase != planner.PhaseFailed && (stopped || !v.rebootHasFailed(a, in)), a.Action == fettlev1alpha1.StepHold && !stopped: // a hold never ends by itself
 	case v.FleetStop != "" || v.defersNextStep() || !v.Evaluated:
 		next.RequeueAfter = pollInterval
 	default:
@@ -54,6 +55,35 @@ func (v *view) verify(a *fettlev1alpha1.Attempt) bool {
 	}
 	v.awaitHealth(fettlev1alpha1.MaintenanceVerifying, in, next)
 	return false
+}
+
+// rebootHasFailed reports whether more time would not cure a repair's node: after its reboot it lacks GPUs, or its hardware has had
+// the fault again for as long as the rule waits. Drivers and services may need the whole timeout.
+func (v *view) rebootHasFailed(a *fettlev1alpha1.Attempt, in planner.VerifyInput) bool {
+	rebooted := a.ActionTime != nil && a.BootIDBefore != v.Health.bootID()
+	if !IsUrgentRepair(v.m) || !rebooted || v.Unreported || planner.HealthProblems(in) == "" {
+		return false
+	}
+	v.requeueAt(v.Now.Add(firstResultsTime))
+	if !v.hasFirstResults(a) {
+		return false
+	}
+	hardware := v.Health
+	hardware.Checks = nil
+	for _, c := range v.Health.Checks {
+		if builtin.ClassOf(c).OfHardware() && builtin.Reason(c.Reason).Grace == 0 {
+			c.Since = *a.VerifyTime
+			hardware.Checks = append(hardware.Checks, c)
+		}
+	}
+	fault := hardware.Match(v.m.Spec.Repair.When)
+	return in.LostGPUs() || fault != nil && fault.Trigger.Check != "" && (!fault.Due.After(v.Now) || builtin.Reason(fault.Trigger.Reason).Shortage && in.LacksGPUs())
+}
+
+// hasFirstResults reports whether the node has been back for long enough to report the results of its checks after an attempt.
+func (v *view) hasFirstResults(a *fettlev1alpha1.Attempt) bool {
+	settled := v.Now.Add(-firstResultsTime)
+	return !a.VerifyTime.After(settled) && !v.Health.awaySince(settled) && !v.awaitsChecks()
 }
 
 // testFollows reports whether the active test must run after an attempt.
@@ -86,7 +116,7 @@ func (v *view) awaitHealth(phase fettlev1alpha1.MaintenancePhase, in planner.Ver
 	}
 	v.waitFor(phase, planner.AwaitsHealth, s.Message)
 	v.step.Recovered = in.Problem == "" && len(in.Regressions()) == 0 && !in.LostGPUOffer()
-	v.step.RequeueAfter = next.RequeueAfter
+	v.requeueAt(v.Now.Add(next.RequeueAfter))
 }
 
 // gate returns the health gate of the FleetPolicy with the times of the Maintenance.
@@ -115,7 +145,7 @@ func (v *view) problem() string {
 	if v.awaitsChecks() {
 		return "waiting for the checks to run again"
 	}
-	if isUrgentRepair(v.m) && v.fault() != faultGone {
+	if IsUrgentRepair(v.m) && v.fault() != faultGone {
 		return v.describeRemaining()
 	}
 	return ""

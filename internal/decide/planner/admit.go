@@ -19,7 +19,7 @@ func Admit(f Fleet) Decision {
 }
 
 func admitIdleFirst(f Fleet) Decision {
-	if slices.ContainsFunc(f.Requests, func(r Request) bool { return r.Busy && !r.WhenIdle }) {
+	if slices.ContainsFunc(f.Requests, func(r Request) bool { return r.Busy && !r.WhenIdle && !r.Kind.Urgent() }) {
 		if d := admit(f, idleFirst{idleWaits: true}); d.admitsIdleMember(&f) { // the busy requests get what is left in the next pass
 			return d
 		}
@@ -121,6 +121,8 @@ func (a *admitter) waitReason(r *Rollout, p *compartmentState, m *Member) Wait {
 		return Wait{}
 	case r.Stop != "":
 		return Wait{NotPossible, r.Stop}
+	case r.Storm != Wait{} && !m.Unverified && !a.fleet.Nodes[m.Node].New:
+		return r.Storm
 	case m.Unable != Wait{}:
 		return m.Unable
 	case m.Handover == HandingOver: // its own cordon would put it first in the queue

@@ -162,6 +162,15 @@ func (v *VerifyInput) LacksGPUs() bool {
 	})
 }
 
+// LostGPUs is like LacksGPUs, but only for those whose absence fails the gate.
+func (v *VerifyInput) LostGPUs() bool {
+	before := HostBefore(v.Admission)
+	_, shortages := v.evidence()
+	return before != nil && v.LacksGPUs() && slices.ContainsFunc(shortages, func(s fettlev1alpha1.DeviceShortage) bool {
+		return s.Condition == fettlev1alpha1.ConditionGPUReady && hasGrown(s, before.Shortages)
+	})
+}
+
 func describeShortage(s fettlev1alpha1.DeviceShortage) string {
 	return fmt.Sprintf("the node has %d of %d %s", s.Present, s.Expected, s.Kind)
 }

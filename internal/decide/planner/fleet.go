@@ -66,6 +66,11 @@ type Node struct {
 	Parking Parking
 	// Fatal is true if a check of the node is fatal.
 	Fatal bool
+	// AwaitsRepair is true if a repair that waits for its admission has cordoned the node. It still runs its pods.
+	AwaitsRepair bool
+	// Faulty is true if the node is out for a fault of its own, and GPUPool is the result of InGPUPool. Both are set only with
+	// Budget.SoundOnly.
+	Faulty, GPUPool bool
 }
 
 // OutOfService reports whether the node would stay unavailable if the work on it were withdrawn.
@@ -80,6 +85,9 @@ type Budget struct {
 	Max int
 	// OneDomain restricts disruption to one domain at a time.
 	OneDomain bool
+	// SoundOnly exempts urgent repairs and Faulty nodes. MaxInPool then has a further limit by Node.GPUPool.
+	SoundOnly bool
+	MaxInPool map[bool]int
 }
 
 // Rollout is a NodeWright and its progress.
@@ -97,6 +105,8 @@ type Rollout struct {
 	Stop string
 	// Halt describes the harm that has halted the rollout, or is empty. Only Touched members continue.
 	Halt string
+	// Storm is the wait for a storm that began on the updated nodes, or zero.
+	Storm Wait
 	// HaltUnknown is true while Unknown members may turn out to halt the rollout. No node is admitted before they are known.
 	HaltUnknown bool
 	// OrderUnknown is true in the first pass over a new spec if members are Unknown. Otherwise the one that is read first would go first.
@@ -183,6 +193,8 @@ type Decision struct {
 	Outcomes []Outcome
 	// Requests has the reason that each of Fleet.Requests waits. It is the zero Wait for those that are active or newly admitted.
 	Requests []Wait
+	// MayClose reports for each of Fleet.Requests whether the guards let it cordon its node.
+	MayClose []bool
 	// Parked has the decisions on parked work by node index. The zero Wait lets its drain start. MaintenanceOpen and
 	// PlaceTaken mean that it must release the node.
 	Parked map[int]Wait
@@ -289,9 +301,13 @@ const (
 	PolicyPaused Reason = "PolicyPaused"
 	// PolicyHalted means that the RepairPolicy must be resumed.
 	PolicyHalted Reason = "PolicyHalted"
-	// Storm means that the rule matches too many nodes.
+	// Storm means that the fault is on too many nodes.
 	Storm Reason = "Storm"
-	// SharedCause means that the fault began on many nodes at once, and that no repair has cured it on one of them.
+	// TooManyOutOfService means that faults have closed most of the node's pool.
+	TooManyOutOfService Reason = "TooManyOutOfService"
+	// CordonedByOthers means that a person or another tool cordoned the node before its fault began.
+	CordonedByOthers Reason = "CordonedByOthers"
+	// SharedCause means that the fault is a part of an incident.
 	SharedCause Reason = "SharedCause"
 	// Restoring means that a restore may not have returned all Maintenances yet.
 	Restoring Reason = "Restoring"
@@ -305,7 +321,7 @@ const (
 
 // YieldsToRollouts reports whether a Maintenance that waits for the reason leaves its node to rollouts. One of them may be the fix.
 func (r Reason) YieldsToRollouts() bool {
-	return r == Halted || r == PolicyHalted || r == Storm || r == SharedCause
+	return r == Halted || r == PolicyHalted || r == Storm || r == SharedCause || r == CordonedByOthers
 }
 
 // PutsOnHold reports whether the reason also pauses a node that is already admitted.

@@ -58,6 +58,8 @@ const (
 	beforeAction
 	// beforeEviction is checked until the drain has evicted a pod, because later the drain may be the cause.
 	beforeEviction
+	// beforeClosing is all that a repair needs to cordon or quarantine a faulty node.
+	beforeClosing
 )
 
 // guard is a safety rule. check returns why the work must wait, or the zero Wait.
@@ -70,12 +72,12 @@ type guard struct {
 
 // guards apply to all work that is not exempt. The first wait is reported.
 var guards = []guard{
-	{"fleetPaused", fleetPaused, beforeQueue, nil},
-	{"fleetStopped", fleetStopped, beforeQueue, []Kind{LiveRollout}},
-	{"otherController", otherController, beforeQueue | beforeAction, []Kind{LiveRollout}},
+	{"fleetPaused", fleetPaused, beforeQueue | beforeClosing, nil},
+	{"fleetStopped", fleetStopped, beforeQueue | beforeClosing, []Kind{LiveRollout}},
+	{"otherController", otherController, beforeQueue | beforeAction | beforeClosing, []Kind{LiveRollout}},
 	{"foreignNotice", foreignNotice, beforeQueue | beforeAction, []Kind{LiveRollout, UrgentRequest, UrgentRepair}},
 	{"foreignCordon", foreignCordon, beforeQueue | beforeAction, []Kind{LiveRollout, UrgentRequest, UrgentRepair}},
-	{"controlPlane", controlPlane, withSlot | beforeAction, []Kind{LiveRollout}},
+	{"controlPlane", controlPlane, withSlot | beforeAction | beforeClosing, []Kind{LiveRollout}},
 	// Started work ignores a closed window, so the window must not hide the guards above.
 	{"windowClosed", windowClosed, beforeQueue | beforeAction, []Kind{UrgentRequest, UrgentRepair}},
 	// The node of an urgent repair may be what closed the gate.

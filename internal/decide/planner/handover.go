@@ -48,7 +48,7 @@ func dueForHandover(f *Fleet, d Decision) (due []memberIndex) {
 			case HandingOver:
 				return nil
 			case HandoverDue:
-				if _, decided := d.Parked[m.Node]; !decided && !f.Nodes[m.Node].OutOfService() {
+				if _, decided := d.Parked[m.Node]; !decided && !f.Nodes[m.Node].OutOfService() && !f.Nodes[m.Node].AwaitsRepair {
 					due = append(due, memberIndex{i, j})
 				}
 			}

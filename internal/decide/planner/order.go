@@ -6,6 +6,31 @@ import (
 	"time"
 )
 
+// Rank orders work. A lower one is admitted first, and may take a node from a higher one that only waits.
+type Rank uint8
+
+const (
+	// RankNow is that of urgent work.
+	RankNow Rank = iota
+	// RankAfterJobs is that of urgent work that lets jobs finish.
+	RankAfterJobs
+	// RankPlanned is that of rollouts, and of other work that obeys windows.
+	RankPlanned
+)
+
+// RankOf returns the rank of any work.
+func RankOf(urgent, finishesJobs bool) Rank {
+	switch {
+	case !urgent:
+		return RankPlanned
+	case finishesJobs:
+		return RankAfterJobs
+	}
+	return RankNow
+}
+
+func (r *Request) rank() Rank { return RankOf(r.Kind.Urgent(), r.FinishesJobs) }
+
 // precedence orders the planned work that has not been admitted before.
 type precedence struct {
 	// available is false for a node on which the work costs no capacity, and which it may repair.
@@ -65,19 +90,18 @@ func (a *admitter) sortMembers(r *Rollout, members []int) {
 	})
 }
 
-// sortRequests sorts requests into admission order within their urgency. Urgent ones start from oldest to newest, and those
-// that can wait for jobs last.
+// sortRequests sorts requests into admission order.
 func (a *admitter) sortRequests(requests []int) {
 	precedenceOf := func(r *Request) precedence {
 		if r.Kind.Urgent() {
-			return precedence{busy: r.FinishesJobs}
+			return precedence{busy: r.Busy}
 		}
 		return a.precedenceOf(r.Node, r.Busy, r.DomainStarted)
 	}
 	slices.SortFunc(requests, func(x, y int) int {
 		one := &a.fleet.Requests[x]
 		other := &a.fleet.Requests[y]
-		return cmp.Or(precedenceOf(one).compare(precedenceOf(other)), one.Created.Compare(other.Created), cmp.Compare(one.Name, other.Name))
+		return cmp.Or(cmp.Compare(one.rank(), other.rank()), precedenceOf(one).compare(precedenceOf(other)), one.Created.Compare(other.Created), cmp.Compare(one.Name, other.Name))
 	})
 }
 

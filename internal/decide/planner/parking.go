@@ -71,7 +71,6 @@ func (q *requestQueue) concurrencyQuotas(r *Request) (quotas []int) {
 func (q *requestQueue) overtakes(r *Request) bool {
 	p := q.fleet.Nodes[r.Node].Parking
 	_, decided := q.decision.Parked[r.Node]
-	canWait := !p.Kind.Urgent() || cmp.Or(q.active[r.Node], r).FinishesJobs && !r.FinishesJobs
-	yields := p.Waits() && p.Yields && canWait
-	return yields && !decided && r.Kind.Urgent()
+	parked := RankOf(p.Kind.Urgent(), cmp.Or(q.active[r.Node], &Request{}).FinishesJobs)
+	return p.Waits() && p.Yields && !decided && r.rank() < parked
 }

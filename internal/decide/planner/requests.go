@@ -33,9 +33,9 @@ type Request struct {
 	Busy bool
 	// WhenIdle is true if the request leaves its node to other work until it is admitted.
 	WhenIdle bool
-	// FinishesJobs is true for a repair that can wait for jobs, so that other urgent requests go first.
+	// FinishesJobs is as for RankOf.
 	FinishesJobs bool
-	// OnlyQuarantines is true if the request runs no step, so that other work need not release the node first.
+	// OnlyQuarantines is true if the request runs no step, so that it waits for no other work, quota or budget.
 	OnlyQuarantines bool
 	// DomainStarted is when planned requests of about the same age last started in the node's domain, or zero.
 	DomainStarted time.Time
@@ -94,6 +94,7 @@ func (a *admitter) admitRequests(d *Decision, order idleFirst) {
 	q := requestQueue{admitter: a, decision: d, order: order, active: map[int]*Request{}, quotas: slices.Clone(a.fleet.Quotas), drainedQuotas: slices.Clone(a.fleet.Quotas)}
 	if len(requests) > 0 {
 		d.Requests = make([]Wait, len(requests))
+		d.MayClose = make([]bool, len(requests))
 		q.rollouts = RolloutsOn(a.fleet)
 	}
 	var waiting []int
@@ -108,6 +109,9 @@ func (a *admitter) admitRequests(d *Decision, order idleFirst) {
 			waiting = append(waiting, i)
 		}
 	}
+	for i := range requests {
+		d.MayClose[i] = requests[i].Kind == UrgentRepair && a.checkGuards(beforeClosing, q.candidateFor(&requests[i])) == Wait{}
+	}
 	a.sortRequests(waiting)
 	for _, urgent := range []bool{true, false} {
 		q.resumeParked(urgent)
@@ -117,6 +121,10 @@ func (a *admitter) admitRequests(d *Decision, order idleFirst) {
 			}
 		}
 	}
+}
+
+func (q *requestQueue) candidateFor(r *Request) candidate {
+	return candidate{Node: &q.fleet.Nodes[r.Node], index: r.Node, kind: r.Kind, bulk: r.Bulk, gate: r.Gate}
 }
 
 func (q *requestQueue) countActive(r *Request) {
@@ -136,13 +144,13 @@ func (q *requestQueue) countActive(r *Request) {
 // admit admits a request, or returns why it waits. A request that overtakes parked work keeps its slot while that work
 // releases the node.
 func (q *requestQueue) admit(r *Request) Wait {
-	c := candidate{Node: &q.fleet.Nodes[r.Node], index: r.Node, kind: r.Kind, bulk: r.Bulk, gate: r.Gate}
+	c := q.candidateFor(r)
+	if r.OnlyQuarantines {
+		return q.admitQuarantine(r, c)
+	}
 	taken := nodeTaken(r, q.active[r.Node], q.rollouts[r.Node])
 	if taken != (Wait{}) && !q.overtakes(r) {
-		if !r.OnlyQuarantines {
-			return cmp.Or(r.Wait, taken)
-		}
-		taken = Wait{}
+		return cmp.Or(r.Wait, taken)
 	}
 	quotas := q.quotas
 	if r.Kind.Urgent() {
@@ -165,6 +173,20 @@ func (q *requestQueue) admit(r *Request) Wait {
 		q.drainedQuotas[quota].Free--
 	}
 	return taken
+}
+
+// admitQuarantine is admit for a request that only closes its node.
+func (q *requestQueue) admitQuarantine(r *Request, c candidate) Wait {
+	wait := cmp.Or(r.Wait, q.checkGuards(beforeClosing, c))
+	if wait == (Wait{}) && q.overtakes(r) { // that work would reboot the node once its jobs have ended
+		q.decision.Parked[r.Node] = Wait{MaintenanceOpen, r.Name}
+		return nodeTaken(r, q.active[r.Node], q.rollouts[r.Node])
+	}
+	if wait == (Wait{}) {
+		q.active[r.Node] = cmp.Or(q.active[r.Node], r)
+		q.take(r.Node, disrupted)
+	}
+	return wait
 }
 
 // start counts a candidate that has passed its guards.

@@ -5,6 +5,8 @@ type usage struct {
 	// unavailable flags the unavailable nodes, and count is their number.
 	unavailable []bool
 	count       int
+	// inPool splits count by Node.GPUPool.
+	inPool map[bool]int
 	// returning flags those that their work returns by itself.
 	returning []bool
 	// domains counts the nodes with work in progress, by domain.
@@ -14,7 +16,7 @@ type usage struct {
 }
 
 func newUsage(nodes int) usage {
-	return usage{unavailable: make([]bool, nodes), returning: make([]bool, nodes), domains: map[string]int{}}
+	return usage{unavailable: make([]bool, nodes), returning: make([]bool, nodes), domains: map[string]int{}, inPool: map[bool]int{}}
 }
 
 // impact is how a node counts in a usage. Each includes those before it.
@@ -32,7 +34,7 @@ const (
 
 // isExempt reports whether a node neither needs nor spends the budget. Only the budget limits a rollout that multiplies nodes.
 func (n *Node) isExempt(inRollout bool) bool {
-	return n.NeverServed && (!inRollout || !n.Multiplies)
+	return n.Faulty || n.NeverServed && (!inRollout || !n.Multiplies)
 }
 
 func (u *usage) add(index int, n *Node, as impact) {
@@ -45,6 +47,7 @@ func (u *usage) add(index int, n *Node, as impact) {
 	if !u.unavailable[index] {
 		u.unavailable[index] = true
 		u.count++
+		u.inPool[n.GPUPool]++
 	}
 	if as >= inProgress && !n.Quarantined && !n.StaysOnHold { // both outlast the work
 		u.domains[n.Domain]++
@@ -58,15 +61,15 @@ func (a *admitter) take(node int, as impact) {
 	a.drained.add(node, &a.fleet.Nodes[node], as)
 }
 
-// count counts a node for its present state. A parked node still runs its pods.
+// count counts a node for its present state. A node that is parked or awaits its repair still runs its pods.
 func (a *admitter) count(node int, as impact) {
 	n := &a.fleet.Nodes[node]
 	a.all.add(node, n, as)
-	a.kept[node] = a.kept[node] || as >= disrupted
+	a.kept[node] = a.kept[node] || as >= disrupted || n.AwaitsRepair
 	switch {
 	case n.Parking.Stuck:
 		a.drained.add(node, n, min(as, disrupted))
-	case n.Parking.State == NotParked:
+	case n.Parking.State == NotParked && (!n.AwaitsRepair || as > unavailable):
 		a.drained.add(node, n, as)
 	case n.OutOfService():
 		a.drained.add(node, n, unavailable)
@@ -120,26 +123,27 @@ func (a *admitter) overBudget(c candidate) bool {
 		return false
 	}
 	u := a.usageFor(c)
-	used := u.count
+	own := 0
 	if c.Unavailable && u.unavailable[c.index] { // by a cordon that is about to be lifted
-		used--
+		own = 1
 	}
-	return used >= max(a.fleet.Budget.Max, 1)
+	inPool, limited := a.fleet.Budget.MaxInPool[c.GPUPool]
+	return u.count-own >= max(a.fleet.Budget.Max, 1) || limited && u.inPool[c.GPUPool]-own >= inPool
 }
 
 // isFree reports whether a candidate needs no budget. A cordon does not pay for work that overtakes a parked node.
 func (a *admitter) isFree(c candidate) bool {
-	if a.fleet.Budget == nil || a.hasBudget(c) || c.isExempt(c.kind == DisruptiveRollout) {
+	if a.fleet.Budget == nil || a.hasBudget(c) || c.isExempt(c.kind == DisruptiveRollout) || a.fleet.Budget.SoundOnly && c.kind == UrgentRepair {
 		return true
 	}
-	if c.kind.Urgent() || c.Parking.State != NotParked {
+	if c.kind.Urgent() || c.Parking.State != NotParked || c.AwaitsRepair {
 		return c.OutOfService()
 	}
 	return c.Unavailable
 }
 
-// mayExceedBudget reports whether a candidate runs although the budget is spent. Nodes that wait for parts would otherwise stop all
-// repair. They must spend the budget by themselves, and only other urgent repairs may be in progress.
+// mayExceedBudget reports whether a candidate runs although a budget without SoundOnly is spent. Nodes that wait for parts would
+// otherwise stop all repair. They must spend the budget by themselves, and only other urgent repairs may be in progress.
 func (a *admitter) mayExceedBudget(c candidate) bool {
 	if c.kind != UrgentRepair || !c.Fatal {
 		return false

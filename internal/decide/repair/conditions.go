@@ -87,17 +87,20 @@ func (e *evaluation) setRuleConditions() {
 		messages := slices.Compact(slices.DeleteFunc(slices.Clone(e.halts), func(message string) bool { return message == "" }))
 		e.set(fettlev1alpha1.RepairPolicyRuleHalted, metav1.ConditionTrue, e.Status.Rules[at].Halted, strings.Join(messages, ". "))
 	}
-	if len(e.sharedCauses) > 0 {
-		e.set(fettlev1alpha1.RepairPolicySharedCause, metav1.ConditionTrue, SimultaneousFaults, strings.Join(e.sharedCauses, ". "))
+	if incidents := e.reportIncidents(); len(incidents) > 0 {
+		e.set(fettlev1alpha1.RepairPolicySharedCause, metav1.ConditionTrue, SimultaneousFaults, strings.Join(incidents, ". "))
 	}
 	var storms []string
 	for i := range e.Status.Rules {
-		if e.Status.Rules[i].Storm {
-			storms = append(storms, e.Status.Rules[i].Name)
+		if e.isPaused(i) {
+			storms = append(storms, "rule "+e.Status.Rules[i].Name+" is paused, because it matched more nodes than limits.storm allows")
 		}
 	}
+	for _, s := range e.storms {
+		storms = append(storms, fmt.Sprintf("%s is a storm: it closes at most %d of %d nodes, and only those without jobs are repaired", s.Reason, s.Limit, e.pools[s.GPUPool].nodes))
+	}
 	if len(storms) > 0 {
-		e.set(fettlev1alpha1.RepairPolicyStorm, metav1.ConditionTrue, TooManyMatches, "these rules are paused because they matched too many nodes: "+strings.Join(storms, ", "))
+		e.set(fettlev1alpha1.RepairPolicyStorm, metav1.ConditionTrue, TooManyMatches, strings.Join(storms, ". "))
 	}
 }
 

@@ -11,18 +11,17 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/parts"
 )
 
-// matchDuringWork returns the fault of a rule on a node that other work has, or nil. Work causes many faults, so only a rule that
+// matchDuringWork returns the faults of a rule on a node that other work has. Work causes many faults, so only a rule that
 // calls for a quarantine matches: the work's reboot would erase its fault. One with finishJobs does not, because a reboot makes
 // links flap, and a fault that outlasts the work is found then.
-func (e *evaluation) matchDuringWork(n *Node, rule int) *maintenance.Fault {
+func (e *evaluation) matchDuringWork(n *Node, rule int) []maintenance.Fault {
 	rules := e.policy.Spec.Rules
 	history := e.History[n.Node.Name]
-	quarantines := !isPlanned(&rules[rule]) && len(rules[rule].Steps) > 0 && rules[rule].Steps[0].Action() == fettlev1alpha1.StepQuarantine
 	needsRelease := func(m *fettlev1alpha1.Maintenance) bool {
 		autoReleased := e.owns(m) && QuarantineOf(e.policy, n.Node).AutoRelease
 		return m.Quarantines() && !maintenance.FinishesJobs(m) && !autoReleased
 	}
-	if !quarantines || rules[rule].FinishJobs || slices.ContainsFunc(history, needsRelease) {
+	if !onlyQuarantines(&rules[rule]) || rules[rule].FinishJobs || slices.ContainsFunc(history, needsRelease) {
 		return nil
 	}
 	var claimed []fettlev1alpha1.FaultMatch
@@ -39,7 +38,7 @@ func (e *evaluation) matchDuringWork(n *Node, rule int) *maintenance.Fault {
 		followsFromReboot := entry.Condition == string(corev1.NodeReady) || entry.Status == string(corev1.ConditionUnknown)
 		return followsFromReboot || slices.ContainsFunc(claimed, sameCondition)
 	})
-	return n.Without(claimed).Match(when)
+	return n.Without(claimed).Matches(when)
 }
 
 // hasSpread reports whether the fault of a quarantine now names a further part. Replacing the first one must not return the node.

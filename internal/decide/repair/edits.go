@@ -69,7 +69,7 @@ func wasFor(m *fettlev1alpha1.Maintenance, n *Node, rule *fettlev1alpha1.RepairR
 
 // wasInterrupted reports whether a repair has ended with its fault in a way that gives no reason to try its steps again.
 func wasInterrupted(m *fettlev1alpha1.Maintenance) bool {
-	return slices.Contains([]string{string(planner.PolicyChanged), maintenance.FaultPersists, maintenance.DrainTimedOut}, m.Status.Reason)
+	return slices.Contains([]string{string(planner.PolicyChanged), string(planner.Storm), maintenance.FaultPersists, maintenance.DrainTimedOut}, m.Status.Reason)
 }
 
 // stepAfterReboots returns the index in steps that follows the reboots and power cycles which a repair has used up.

@@ -26,7 +26,7 @@ func Resume(status fettlev1alpha1.RepairPolicyStatus, now time.Time) fettlev1alp
 
 // Resumable reports whether a resume would change anything for a policy.
 func Resumable(status *fettlev1alpha1.RepairPolicyStatus) bool {
-	return slices.ContainsFunc(status.Conditions, func(c metav1.Condition) bool {
+	return len(status.Storms) > 0 || slices.ContainsFunc(status.Conditions, func(c metav1.Condition) bool {
 		return c.Type == fettlev1alpha1.RepairPolicyHalted || c.Type == fettlev1alpha1.RepairPolicyRuleHalted || c.Type == fettlev1alpha1.RepairPolicySharedCause
 	})
 }

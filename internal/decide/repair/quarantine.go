@@ -20,14 +20,10 @@ func QuarantineOf(policy *fettlev1alpha1.RepairPolicy, node *corev1.Node) fettle
 	return *cmp.Or(policy.Spec.Quarantine, &fettlev1alpha1.QuarantineSettings{})
 }
 
-// DrainStop returns why a policy evicts no pods from the node of a quarantine now, or the zero Wait.
-func DrainStop(policy *fettlev1alpha1.RepairPolicy, m *fettlev1alpha1.Maintenance) planner.Wait {
-	rule := m.Spec.Repair.Rule
-	switch {
-	case apimeta.IsStatusConditionTrue(policy.Status.Conditions, fettlev1alpha1.RepairPolicyHalted):
+// DrainStop returns why a policy evicts no pods from quarantined nodes now, or the zero Wait.
+func DrainStop(policy *fettlev1alpha1.RepairPolicy) planner.Wait {
+	if apimeta.IsStatusConditionTrue(policy.Status.Conditions, fettlev1alpha1.RepairPolicyHalted) {
 		return planner.Wait{Reason: planner.PolicyHalted, Detail: policy.Name}
-	case slices.ContainsFunc(policy.Status.Rules, func(r fettlev1alpha1.RepairRuleStatus) bool { return r.Name == rule && r.Storm }):
-		return planner.Wait{Reason: planner.Storm, Detail: policy.Name + "/" + rule}
 	}
 	return maintenance.PausedBy(policy)
 }

@@ -35,7 +35,11 @@ func (e *evaluation) limitLateReplacements() {
 		}
 	}
 	slices.SortFunc(late, func(a, b *fettlev1alpha1.Maintenance) int { return strings.Compare(a.Name, b.Name) })
-	e.beyondHourly = late[min(max(e.Hourly.Free, 0), len(late)):]
+	for i, m := range late {
+		if i >= e.rateFor(m, true).Free {
+			e.beyondHourly = append(e.beyondHourly, m)
+		}
+	}
 }
 
 // replaceWarnings returns why the replace steps of the policy would fail.

@@ -3,6 +3,7 @@ package repair
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 
@@ -21,6 +22,10 @@ type Request struct {
 	Maintenance *fettlev1alpha1.Maintenance
 	// Stop is why its policy or a halt lets no step begin, or zero.
 	Stop planner.Wait
+	// Permit is that of a repair. The guards have yet to allow Closes.
+	Permit maintenance.Permit
+	// IdleFirst is true if only one of several repairs may start.
+	IdleFirst bool
 }
 
 // AddRequests adds the Maintenances of existing nodes and their quotas to the planner's fleet, which must have the same nodes in the
@@ -40,6 +45,7 @@ func (f Fleet) AddRequests(to *planner.Fleet, results map[string]*Result) (all [
 		node.Fatal = slices.ContainsFunc(n.Checks, func(c fettlev1alpha1.HostCheck) bool { return c.Status == planner.CheckFatal })
 		for _, m := range history {
 			node.Quarantined = node.Quarantined || m.Quarantines()
+			node.AwaitsRepair = node.AwaitsRepair || maintenance.WaitsClosed(m)
 			active := m.Active() || f.Occupying[m.Name]
 			if m.Finished() && !active {
 				continue
@@ -47,16 +53,22 @@ func (f Fleet) AddRequests(to *planner.Fleet, results map[string]*Result) (all [
 			r := planner.Request{
 				Name: m.Name, Node: at, Created: m.CreationTimestamp.Time, Kind: maintenance.KindOf(m), Active: active,
 				Holds: maintenance.Holds(m), Approved: m.Spec.Approved || m.Spec.Repair == nil, Stalled: n.Stalled, Bulk: m.Spec.Bulk,
-				DuringHold: maintenance.EnclosingHold(m, history), OnlyQuarantines: maintenance.OnlyQuarantines(m), FinishesJobs: maintenance.FinishesJobs(m),
+				DuringHold: maintenance.EnclosingHold(m, history), OnlyQuarantines: maintenance.OnlyQuarantines(m), FinishesJobs: maintenance.RankOf(m) == planner.RankAfterJobs,
 			}
 			node.StaysOnHold = node.StaysOnHold || r.DuringHold != ""
-			stop := b.limit(&r, m, n)
+			limited := b.limit(&r, m, n)
 			if !r.Active {
-				r.Wait = cmp.Or(stop, r.Wait, f.restoreWait(m), f.nodeWait(m, n))
+				r.Wait = cmp.Or(limited.Stop, r.Wait, f.restoreWait(m), f.nodeWait(m, n))
 				r.Gate = gate.closedFor(m)
 			}
 			to.Requests = append(to.Requests, r)
-			all = append(all, Request{m, stop})
+			all = append(all, limited)
+		}
+	}
+	for _, policy := range slices.Sorted(maps.Keys(results)) {
+		for i := range to.Rollouts {
+			r := &to.Rollouts[i]
+			r.Storm = cmp.Or(r.Storm, results[policy].stormAfter(r, to.Nodes))
 		}
 	}
 	return all
@@ -85,8 +97,8 @@ func (b *requestBuilder) needs(r *planner.Request, quota *planner.Quota) *planne
 	return &b.to.Quotas[at]
 }
 
-// limit adds the quotas and the approval that a Maintenance needs. It returns Request.Stop.
-func (b *requestBuilder) limit(r *planner.Request, m *fettlev1alpha1.Maintenance, n *Node) planner.Wait {
+// limit adds the quotas and the approval that a Maintenance needs.
+func (b *requestBuilder) limit(r *planner.Request, m *fettlev1alpha1.Maintenance, n *Node) Request {
 	of := m.Spec.Repair
 	if of == nil {
 		if b.to.Budget == nil && !r.Holds {
@@ -94,29 +106,31 @@ func (b *requestBuilder) limit(r *planner.Request, m *fettlev1alpha1.Maintenance
 				quota.Free--
 			}
 		}
-		return requestWait(m, b.halts()[causeOf(m).reason])
+		return Request{Maintenance: m, Stop: requestWait(m, b.halts()[causeOf(m).reason])}
 	}
 	result := b.results[of.Policy]
 	if result == nil {
-		return planner.Wait{Reason: planner.PolicyChanged, Detail: of.Policy + " does not exist"}
+		return Request{Maintenance: m, Stop: planner.Wait{Reason: planner.PolicyChanged, Detail: of.Policy + " does not exist"}}
 	}
-	history := b.History[n.Node.Name]
-	if in := result.incidentOf(m); in != nil {
-		b.needs(r, &in.quota)
+	limited := Request{Maintenance: m, Stop: result.stopFor(m, n), Permit: result.permitFor(m, n), IdleFirst: result.occurrenceFor(m).incident != nil}
+	if b.isLeftToOthers(m, n) {
+		limited.Stop = cmp.Or(limited.Stop, planner.Wait{Reason: planner.CordonedByOthers, Detail: n.Node.Name})
 	}
-	if !maintenance.SeenDuringWork(m) { // the work that has the node may use the last slot
-		b.needs(r, &result.Active)
-		if countsPerHour(m) {
-			b.needs(r, &result.Hourly)
+	if limited.Stop == (planner.Wait{}) {
+		limited.Stop = result.delayFor(m, n, limited.Permit)
+	} else {
+		limited.Permit.Closes = false
+	}
+	r.OnlyQuarantines = r.OnlyQuarantines || limited.Permit.SkipsSteps && !m.Active()
+	if !r.OnlyQuarantines {
+		for _, quota := range result.quotasFor(m) {
+			b.needs(r, quota)
 		}
-	}
-	if !b.isOut(history) {
-		b.needs(r, &result.Out)
 	}
 	if result.needsApproval(m) {
 		r.Wait = planner.Wait{Reason: planner.Approval, Detail: n.Node.Name}
 	}
-	return result.stopFor(m, n.Node, history)
+	return limited
 }
 
 // restoreWait delays a Maintenance that was restored or halted until those that may halt it have returned.
@@ -133,9 +147,7 @@ func (f Fleet) restoreWait(m *fettlev1alpha1.Maintenance) planner.Wait {
 // nodeWait returns why a Maintenance cannot start because of the history or the health of its node.
 func (f Fleet) nodeWait(m *fettlev1alpha1.Maintenance, n *Node) planner.Wait {
 	for _, other := range f.History[n.Node.Name] {
-		broken := maintenance.IsUrgent(m) && !maintenance.FinishesJobs(m)
-		shares := maintenance.FinishesJobs(other) || maintenance.OnlyQuarantines(m)
-		passes := maintenance.AwaitsRepair(other) || broken && shares
+		passes := maintenance.GivesWay(other, maintenance.RankOf(m)) || maintenance.OnlyQuarantines(m) && !maintenance.FinishesJobs(m)
 		switch {
 		case other.Quarantines() && m.Spec.Repair != nil && !passes, // a person may still work on a quarantined node
 			other.Finished() && !other.Quarantines() && slices.Contains(other.Finalizers, fettlev1alpha1.MaintenanceFinalizer): // a remediator is cleaning up

@@ -12,6 +12,8 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/planner"
+	"github.com/fettle-dev/fettle/internal/decide/spread"
 )
 
 // Limits are the limits of a policy with the defaults applied and the percentages converted to nodes.
@@ -19,12 +21,10 @@ type Limits struct {
 	MaxActive, MaxPerHour int
 	// MaxQuarantined and HaltAfterFailures halt the whole policy. They are 0 unless the spec sets them.
 	MaxQuarantined, HaltAfterFailures int
-	// MaxOut is how many nodes repairs may keep out of service. One rule halts at MaxOutPerRule, which leaves room for the others.
-	MaxOut, MaxOutPerRule int
-	// Storm is the smallest number of matching nodes that is a storm.
+	// Storm is the smallest number of matching nodes that pauses a rule. It is 0 unless the spec sets it.
 	Storm    int
 	Cooldown time.Duration
-	// SharedCause is the smallest number of nodes on which a fault with a shared cause begins, or 0 if none is detected.
+	// SharedCause is the smallest number of nodes in an incident, or 0 if none is detected.
 	SharedCause int
 	// PerNode is the number of repairs that a node may have Within that time.
 	PerNode int
@@ -33,28 +33,25 @@ type Limits struct {
 
 // LimitsOf returns the limits of a policy that selects this many nodes.
 func LimitsOf(spec *fettlev1alpha1.RepairPolicySpec, nodes int) Limits {
-	const smallFleet = 3
 	set := cmp.Or(spec.Limits, &fettlev1alpha1.RepairLimits{})
 	storm := cmp.Or(set.Storm, &fettlev1alpha1.StormLimit{})
 	perNode := cmp.Or(set.PerNode, &fettlev1alpha1.PerNodeLimit{})
-	atLeast := func(percent int) int { return (nodes*percent + 99) / 100 }
 	l := Limits{
 		MaxActive:         scale(set.MaxActive, "2%", nodes, 1),
 		MaxPerHour:        scale(set.MaxPerHour, "2%", nodes, 3),
 		HaltAfterFailures: number(set.HaltAfterFailures, 0),
-		MaxOut:            max(atLeast(25)-1, smallFleet),
-		MaxOutPerRule:     max(atLeast(15), smallFleet+1),
-		Storm:             max(number(storm.AtLeast, 3), nodes*number(storm.Percent, 20)/100+1),
 		Cooldown:          duration(storm.Cooldown, 10*time.Minute),
 		PerNode:           number(perNode.Count, 3),
 		Within:            duration(perNode.Within, 30*24*time.Hour),
 	}
 	if set.MaxQuarantined != nil {
 		l.MaxQuarantined = scale(set.MaxQuarantined, "", nodes, 1)
-		l.MaxOut = max(l.MaxOut, l.MaxQuarantined+1)
+	}
+	if storm.Percent != nil || storm.AtLeast != nil {
+		l.Storm = max(number(storm.AtLeast, spread.Few), nodes*number(storm.Percent, 20)/100+1)
 	}
 	if number(storm.Percent, 0) < 100 {
-		l.SharedCause = max(5, atLeast(5), number(storm.AtLeast, 0))
+		l.SharedCause = max(spread.Few, number(storm.AtLeast, 0))
 	}
 	return l
 }
@@ -101,6 +98,14 @@ func drainConfigOf(spec *fettlev1alpha1.RepairPolicySpec) *nodewrightv1alpha1.Dr
 
 func isPlanned(rule *fettlev1alpha1.RepairRule) bool {
 	return rule.Urgency == fettlev1alpha1.UrgencyPlanned
+}
+
+func rankOf(rule *fettlev1alpha1.RepairRule) planner.Rank {
+	return planner.RankOf(!isPlanned(rule), rule.FinishJobs || rule.WhenIdle)
+}
+
+func onlyQuarantines(rule *fettlev1alpha1.RepairRule) bool {
+	return !isPlanned(rule) && len(rule.Steps) > 0 && rule.Steps[0].Quarantine != nil
 }
 
 // specOf returns what all repairs of a rule have in common. It shares memory with the policy.

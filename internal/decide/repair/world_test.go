@@ -42,6 +42,7 @@ type world struct {
 }
 
 type memory struct {
+	permit             maintenance.Permit
 	overBudget         bool
 	evaluated, granted bool
 	wait, stop         planner.Wait
@@ -159,7 +160,7 @@ func (w *world) pass() {
 		f.Nodes = append(f.Nodes, Node{Health: h.health(), InRollout: h.rollout == planner.Working && !h.silent, Stalled: h.silent})
 		f.History[h.node.Name] = w.history(h)
 		for _, m := range f.History[h.node.Name] {
-			f.Occupying[m.Name] = w.memoryOf(m).granted || !m.Quarantines() && h.node.Annotations[fettlev1alpha1.MaintenanceAnnotation] == m.Name
+			f.Occupying[m.Name] = w.memoryOf(m).granted || !m.Quarantines() && !maintenance.WaitsClosed(m) && h.node.Annotations[fettlev1alpha1.MaintenanceAnnotation] == m.Name
 		}
 	}
 	fleet.Rollouts = []planner.Rollout{rollout}
@@ -181,6 +182,8 @@ func (w *world) pass() {
 	for i, r := range requests {
 		mem := w.memoryOf(r.Maintenance)
 		mem.evaluated, mem.wait, mem.stop = true, decision.Requests[i], r.Stop
+		mem.permit = r.Permit
+		mem.permit.Closes = r.Permit.Closes && decision.MayClose[i]
 		mem.granted = mem.granted || !fleet.Requests[i].Active && mem.wait == planner.Wait{}
 		if !fleet.Requests[i].Active && mem.wait == (planner.Wait{}) {
 			mem.overBudget = slices.Contains(decision.OverBudget, r.Maintenance.Spec.NodeName)
@@ -197,7 +200,7 @@ func (w *world) reconcile(h *host) {
 		mem := w.memoryOf(m)
 		in := maintenance.Input{
 			Now: w.now, Maintenance: m, Health: h.health(), Cordoned: nodemeta.CordonedFor(h.node, m.Name), FleetStop: w.fleetStop, Unready: w.unready,
-			Evaluated: mem.evaluated, Granted: mem.granted, OverBudget: mem.overBudget, Wait: mem.wait, Stop: mem.stop, Progress: h.progress, Observed: mem.observed,
+			Evaluated: mem.evaluated, Granted: mem.granted, OverBudget: mem.overBudget, Wait: mem.wait, Stop: mem.stop, Permit: mem.permit, Progress: h.progress, Observed: mem.observed,
 		}
 		if in.Request = h.request; in.Stop == (planner.Wait{}) && w.closed != "" && !maintenance.IsUrgent(m) {
 			in.Stop = planner.Wait{Reason: planner.WindowClosed}

@@ -3,10 +3,10 @@ package view
 import (
 	"cmp"
 	"slices"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/utils/ptr"
 
@@ -14,6 +14,7 @@ import (
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/eviction"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+	"github.com/fettle-dev/fettle/internal/decide/planner"
 )
 
 // DrainRules configures a drain.
@@ -21,8 +22,6 @@ type DrainRules struct {
 	// ProtectedPods has the selectors of the pods that must finish without eviction. One match is enough.
 	ProtectedPods []labels.Selector
 	Eviction      eviction.Config
-	// protectsAll is true if jobs must finish, and no selector shows which pods they are.
-	protectsAll bool
 	// invalid is why the selector cannot be parsed, or nil.
 	invalid error
 }
@@ -37,12 +36,32 @@ func NewDrainRules(d *nodewrightv1alpha1.DrainConfig, protected *eviction.JobSel
 }
 
 // MaintenanceDrainRules returns the rules for the drain of a Maintenance.
-func (s *Snapshot) MaintenanceDrainRules(m *fettlev1alpha1.Maintenance, h maintenance.Health, namespace string, now time.Time) DrainRules {
+func (s *Snapshot) MaintenanceDrainRules(m *fettlev1alpha1.Maintenance, in *maintenance.Input, namespace string) DrainRules {
+	rules := s.RulesFor(m, in.Permit.KeepsJobs != planner.Wait{})
+	rules.Eviction.Maintenance = maintenance.Eviction(m, in.Health, in.Now)
+	return rules.On(in.Health.Node, namespace)
+}
+
+// RulesFor returns the part of MaintenanceDrainRules that does not depend on the node. keepsJobs is true if the permit demands that.
+func (s *Snapshot) RulesFor(m *fettlev1alpha1.Maintenance, keepsJobs bool) DrainRules {
 	selector := ProtectedFor(m, s.Protected)
-	rules := NewDrainRules(m.Spec.DrainConfig, selector)
-	rules.protectsAll = selector == nil && maintenance.FinishesJobs(m)
-	rules.Eviction.Maintenance = maintenance.Eviction(m, h, now)
-	return rules.On(h.Node, namespace)
+	if keepsJobs || selector == nil && maintenance.FinishesJobs(m) {
+		return s.keepingJobs(m.Spec.DrainConfig, m.Spec.PodNonInterruptLabels)
+	}
+	return NewDrainRules(m.Spec.DrainConfig, selector)
+}
+
+// keepingJobs returns the rules of a drain that evicts no job: no pod that the work's own selector or the FleetPolicy protects, and
+// without either none that may be one.
+func (s *Snapshot) keepingJobs(d *nodewrightv1alpha1.DrainConfig, own *metav1.LabelSelector) DrainRules {
+	rules := NewDrainRules(d, eviction.OwnJobs(own))
+	fleet := NewDrainRules(d, s.Protected)
+	rules.ProtectedPods = append(rules.ProtectedPods, fleet.ProtectedPods...)
+	rules.invalid = cmp.Or(rules.invalid, fleet.invalid)
+	if len(rules.ProtectedPods) == 0 {
+		rules.ProtectedPods = []labels.Selector{eviction.PossibleJobs}
+	}
+	return rules
 }
 
 // On returns the rules for one node. namespace holds Fettle's own pods.
@@ -54,15 +73,12 @@ func (r DrainRules) On(node *corev1.Node, namespace string) DrainRules {
 
 // Protects reports whether any pod can be protected.
 func (r DrainRules) Protects() bool {
-	return r.protectsAll || len(r.ProtectedPods) > 0
+	return len(r.ProtectedPods) > 0
 }
 
 // Protected returns the pods that must finish before the drain.
 func (r DrainRules) Protected(pods []corev1.Pod) []eviction.Remaining {
 	pods = slices.DeleteFunc(slices.Clone(pods), func(pod corev1.Pod) bool { return r.Eviction.CannotProtect(&pod) })
-	if r.protectsAll {
-		return r.Eviction.PossibleJobs(pods)
-	}
 	protected := eviction.Protected(pods, r.ProtectedPods...)
 	for i := range protected {
 		protected[i].Message = cmp.Or(r.problem(), protected[i].Message)

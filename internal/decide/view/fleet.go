@@ -6,9 +6,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/labels"
-	"k8s.io/apimachinery/pkg/util/intstr"
 
-	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/observed"
@@ -112,26 +110,4 @@ func IsReady(n *corev1.Node) bool {
 		}
 	}
 	return false
-}
-
-// countServed returns the base of a percentage in the budget. New nodes do not spend the budget, so they must not raise it.
-func countServed(nodes []*corev1.Node) (count int) {
-	for _, n := range nodes {
-		if !nodemeta.NeverServed(n) {
-			count++
-		}
-	}
-	return count
-}
-
-// budget converts a disruption policy to a number of nodes. It returns nil if there is no policy.
-func budget(policy *fettlev1alpha1.DisruptionPolicy, nodes int) *planner.Budget {
-	if policy == nil {
-		return nil
-	}
-	most, err := intstr.GetScaledValueFromIntOrPercent(&policy.MaxUnavailable, nodes, false)
-	if err != nil {
-		most = 0 // the schema rejects such values; fall back to one node at a time
-	}
-	return &planner.Budget{Max: max(most, 1), OneDomain: policy.TopologyKey != ""}
 }

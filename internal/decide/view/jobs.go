@@ -129,21 +129,22 @@ func (c *Cluster) addJobs(w *NodeWright, r *planner.Rollout) {
 // a busy node waits until it is minAge old, so that those for idle nodes that were made with it can go first.
 func (c *Cluster) OrderRequests(f *planner.Fleet, state repair.Fleet, requests []repair.Request, minAge time.Duration) {
 	started := lastStarts(f, state)
-	bySelector := map[*eviction.JobSelector]Jobs{}
+	bySelector := map[string]Jobs{}
 	for i := range requests {
 		m := requests[i].Maintenance
 		r := &f.Requests[i]
 		if at := started[f.Nodes[r.Node].Domain]; at.After(r.Created.Add(-repair.CreationSpread)) {
 			r.DomainStarted = at
 		}
-		if r.Active || !m.Spec.WhenIdle && (r.Kind.Urgent() || !startsWithDrain(m)) {
+		if r.Active {
 			continue
 		}
-		selector := ProtectedFor(m, c.Snapshot.Protected)
-		jobs, known := bySelector[selector]
+		rules, mustEnd := c.jobsBefore(&requests[i], r)
+		key := fmt.Sprint(rules.ProtectedPods, rules.invalid)
+		jobs, known := bySelector[key]
 		if !known {
-			jobs = c.JobsOf(NewDrainRules(nil, selector))
-			bySelector[selector] = jobs
+			jobs = c.JobsOf(rules)
+			bySelector[key] = jobs
 		}
 		r.WhenIdle = m.Spec.WhenIdle
 		if at, passes := maintenance.PassesStuckPodsAt(m, state.Nodes[r.Node].Health, jobs.GraceEnds[m.Spec.NodeName]); passes && !c.before(at) {
@@ -154,14 +155,34 @@ func (c *Cluster) OrderRequests(f *planner.Fleet, state repair.Fleet, requests [
 		}
 		r.Busy = len(jobs.ByNode[m.Spec.NodeName]) > 0
 		unordered := jobs.Unknown && !jobs.Overdue || r.Busy && c.before(r.Created.Add(minAge))
-		if r.WhenIdle || unordered {
+		switch keeps := requests[i].Permit.KeepsJobs; {
+		case r.Busy && keeps != planner.Wait{}:
+			keeps.Detail += "; waiting for " + jobs.Wait(m.Spec.NodeName).Detail + "; if a job hangs, run: kubectl drain --ignore-daemonsets " + m.Spec.NodeName
+			r.Wait = cmp.Or(r.Wait, keeps)
+		case mustEnd || unordered:
 			r.Wait = cmp.Or(r.Wait, jobs.Wait(m.Spec.NodeName))
 		}
 	}
 }
 
-func startsWithDrain(m *fettlev1alpha1.Maintenance) bool {
-	return len(m.Spec.Steps) > 0 && m.Spec.Steps[0].RestartUnits == nil && m.Spec.Steps[0].Quarantine == nil
+// jobsBefore returns the rules for the pods that make the node of a waiting request busy. mustEnd is true if it is not admitted while
+// they run, and false if they only decide the order.
+func (c *Cluster) jobsBefore(request *repair.Request, r *planner.Request) (_ DrainRules, mustEnd bool) {
+	m := request.Maintenance
+	drains := maintenance.StartsWithDrain(m)
+	keeps := request.Permit.KeepsJobs.Reason
+	switch rules := c.Snapshot.RulesFor(m, keeps != ""); {
+	case m.Spec.WhenIdle:
+		return rules, true
+	case r.OnlyQuarantines, !drains && keeps == planner.TooManyOutOfService:
+	case keeps != "", r.Kind == planner.UrgentRepair && drains && rules.Protects():
+		return rules, true
+	case request.IdleFirst:
+		return c.Snapshot.RulesFor(m, true), false
+	case !r.Kind.Urgent() && drains:
+		return rules, false
+	}
+	return DrainRules{}, false
 }
 
 // lastStarts returns when a Planned Maintenance last started in each domain.

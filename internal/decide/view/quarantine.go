@@ -3,6 +3,7 @@ package view
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/repair"
+	"github.com/fettle-dev/fettle/internal/reasons/builtin"
 )
 
 // QuarantineDrain is how a quarantined node is drained.
@@ -21,31 +23,49 @@ type QuarantineDrain struct {
 }
 
 // QuarantineDrain returns the drain of a quarantined node. policy may be nil, and guard is the wait of the guards. The node needs no
-// budget, because it counts against that already.
+// budget, because it is out of service already.
 func (s *Snapshot) QuarantineDrain(in *maintenance.Input, policy *fettlev1alpha1.RepairPolicy, guard planner.Wait, namespace string) QuarantineDrain {
 	m := in.Maintenance
 	drains := repair.QuarantineOf(policy, in.Health.Node).Drain
-	config := m.Spec.DrainConfig
-	selector := ProtectedFor(m, s.Protected)
+	rules := NewDrainRules(m.Spec.DrainConfig, ProtectedFor(m, s.Protected))
 	if drains {
-		config = policy.Spec.DrainConfig
-		selector = cmp.Or(eviction.OwnJobs(policy.Spec.PodNonInterruptLabels), s.Protected)
-		guard = cmp.Or(in.FleetWait(), guard, repair.DrainStop(policy, m))
+		rules = s.quarantineRules(in, &policy.Spec)
+		guard = cmp.Or(in.FleetWait(), guard, repair.DrainStop(policy), in.Permit.KeepsPods)
 	}
-	d := QuarantineDrain{DrainRules: NewDrainRules(config, selector).On(in.Health.Node, namespace)}
+	d := QuarantineDrain{DrainRules: rules.On(in.Health.Node, namespace)}
 	d.Eviction.Maintenance = maintenance.Eviction(m, in.Health, in.Now)
 	d.Eviction.DisableEviction = false
 	switch {
 	case !drains:
 		d.Stop = "this quarantine evicts no pods"
-	case selector == nil:
-		d.Stop = eviction.NoSelectorMessage
 	case guard != planner.Wait{}:
 		d.Stop = guard.Message()
-	case in.OtherWork, !in.Cordoned, !maintenance.NeedsDrain(m):
+	case !in.Evaluated, in.OtherWork, !in.Cordoned, !maintenance.NeedsDrain(m):
 		d.Stop = "the drain waits for other work on the node"
 	}
 	return d
+}
+
+// incidentDelay is how long a quarantine leaves the jobs of a broken node alone, because nodes do not report a shared fault at the
+// same moment.
+const incidentDelay = time.Minute
+
+// quarantineRules returns which pods the drain of a quarantine waits for.
+func (s *Snapshot) quarantineRules(in *maintenance.Input, spec *fettlev1alpha1.RepairPolicySpec) DrainRules {
+	m := in.Maintenance
+	own := eviction.OwnJobs(spec.PodNonInterruptLabels)
+	isBroken := func(c fettlev1alpha1.HostCheck) bool {
+		return builtin.ClassOf(c) == fettlev1alpha1.ClassBroken && slices.ContainsFunc(in.Health.Matches(m.Spec.Repair.When), func(f maintenance.Fault) bool { return f.Trigger.Check == c.Check })
+	}
+	urgent := spec.UrgencyByClass && maintenance.RankOf(m) == planner.RankNow && slices.ContainsFunc(in.Health.Checks, isBroken)
+	switch {
+	case in.Permit.KeepsJobs != planner.Wait{}:
+	case own != nil, urgent && in.Now.Sub(m.Status.EndTime.Time) >= incidentDelay:
+		return NewDrainRules(spec.DrainConfig, own)
+	case s.Protected != nil:
+		return NewDrainRules(spec.DrainConfig, s.Protected)
+	}
+	return s.keepingJobs(spec.DrainConfig, spec.PodNonInterruptLabels)
 }
 
 // Classify describes the pods of the node, and reports whether any must be evicted now. plan is that of d.Eviction for them, and

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
@@ -50,6 +51,13 @@ type Maintenances struct {
 // RepairFleet returns the input of the package repair. with is the result of Fleet, with the rollouts added.
 func (c *Cluster) RepairFleet(with *planner.Fleet, in Maintenances) repair.Fleet {
 	f := repair.Fleet{Now: c.Now, Unready: c.Unready, Nodes: make([]repair.Node, len(c.Nodes)), History: in.History, Occupying: map[string]bool{}}
+	jobs := map[*metav1.LabelSelector]Jobs{}
+	f.HasJobs = func(own *metav1.LabelSelector, node string) bool {
+		if _, known := jobs[own]; !known {
+			jobs[own] = c.JobsOf(c.Snapshot.keepingJobs(nil, own))
+		}
+		return jobs[own].Unknown || len(jobs[own].ByNode[node]) > 0
+	}
 	f.HarmMissing = c.before(in.HarmDeleted.Add(repair.RestoreTime))
 	f.Restoring = c.before(in.LastRestore.Add(repair.RestoreTime))
 	abandoned := !c.Snapshot.Rollouts && !c.AwaitsRollouts()
@@ -62,11 +70,17 @@ func (c *Cluster) RepairFleet(with *planner.Fleet, in Maintenances) repair.Fleet
 		}
 		n.Health = Health(node, in.Host(node.Name))
 		n.Unobserved = c.Unobserved
+		n.GPUPool = planner.InGPUPool(node, n.Host)
+		if in.History[node.Name] != nil {
+			var changes time.Time
+			n.Frozen, changes = c.Snapshot.Calendar.Frozen(node.Labels, c.Now)
+			c.DueAt(changes)
+		}
 		rebooting := c.before(in.RebootsUntil[node.Name])
 		n.Stalled = abandoned || !n.Reporting && !rebooting
 		n.InRollout = rollout.Reason == planner.RolloutInProgress && !n.Stalled && !with.Nodes[i].Parking.Yields
 		for _, m := range in.History[node.Name] {
-			if in.Granted[m.Name] || !m.Quarantines() && node.Annotations[fettlev1alpha1.MaintenanceAnnotation] == m.Name {
+			if in.Granted[m.Name] || !m.Quarantines() && !maintenance.WaitsClosed(m) && node.Annotations[fettlev1alpha1.MaintenanceAnnotation] == m.Name {
 				f.Occupying[m.Name] = true
 			}
 		}

@@ -186,6 +186,7 @@ func (s *simulation) repairFleet() repair.Fleet {
 
 // addRequests adds the open Maintenances, within the limits of the policies.
 func (s *simulation) addRequests(state repair.Fleet, policies map[string]*fettlev1alpha1.RepairPolicy) {
+	s.view.NarrowBudget(&s.fleet, func(node string) *fettlev1alpha1.Host { return s.hosts[node] }, func(node string) []*fettlev1alpha1.Maintenance { return state.History[node] })
 	results := map[string]*repair.Result{}
 	for name, policy := range policies {
 		results[name] = repair.Evaluate(policy, state)

@@ -174,7 +174,7 @@ func (r *repairRun) addPolicy(out *RepairPolicy, file *fettlev1alpha1.RepairPoli
 		out.Notes = append(out.Notes, "the change cancels "+fleet.Count(ended, "requested repair")+"; those that it requests again are listed")
 	}
 	out.Selected, out.Matching = int(result.Status.Nodes), int(result.Status.Matching)
-	out.MaxActive, out.MaxPerHour, out.MaxQuarantined = limits.MaxActive, limits.MaxPerHour, cmp.Or(limits.MaxQuarantined, limits.MaxOut)
+	out.MaxActive, out.MaxPerHour, out.MaxQuarantined = limits.MaxActive, limits.MaxPerHour, limits.MaxQuarantined
 	r.policies[file.Name], out.Repairs = running, make([]Request, len(result.Repairs))
 	for i, m := range result.Repairs {
 		r.request(m, &out.Repairs[i])

@@ -155,8 +155,9 @@ func jobLister(ctx context.Context, s *session.Session) func(labels.Selector) vi
 		jobs := view.Jobs{ByNode: map[string][]string{}}
 		listed[selector.String()] = jobs
 		if err := pods.EachListItem(ctx, metav1.ListOptions{LabelSelector: selector.String(), FieldSelector: view.ActivePods}, func(item runtime.Object) error {
-			pod := item.(*corev1.Pod)
-			jobs.ByNode[pod.Spec.NodeName] = append(jobs.ByNode[pod.Spec.NodeName], pod.Namespace+"/"+pod.Name)
+			if pod := item.(*corev1.Pod); eviction.IsJob(pod, selector) {
+				jobs.ByNode[pod.Spec.NodeName] = append(jobs.ByNode[pod.Spec.NodeName], pod.Namespace+"/"+pod.Name)
+			}
 			return nil
 		}); err != nil {
 			s.Warnf("the order of nodes leaves out protected pods: %s", s.Explain(ctx, err))

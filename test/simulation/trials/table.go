@@ -43,7 +43,7 @@ var trials = []trial{
 	{promises.MaxQuarantined, repair, "evaluation.halt", "e.limits.MaxQuarantined = 1000"},
 	{promises.FailureThreshold, planner, "Strategy.Evaluate", "s.FailureThreshold = 0"},
 	{promises.FreshChecks, planner, "VerifyInput.unverified", `return ""`},
-	{promises.FreshChecksOfSteps, maintenance, "view.problem", `if !isUrgentRepair(v.m) { return "" }`},
+	{promises.FreshChecksOfSteps, maintenance, "view.problem", `if !IsUrgentRepair(v.m) { return "" }`},
 	{promises.FreshChecksOfSteps, planner, "VerifyInput.unverified", `return ""`},
 	{promises.StormCooldown, repair, "evaluation.detectStorms", "e.limits.Cooldown = 0"},
 	{promises.ForeignCordon, planner, "foreignCordon", "return Wait{}"},

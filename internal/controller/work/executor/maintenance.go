@@ -71,7 +71,7 @@ func (r *nodeReconciler) reconcileMaintenances(ctx context.Context, node string)
 			errs = append(errs, r.recordUncordon(ctx, m))
 			continue
 		}
-		taken := active != nil && !maintenance.IsOnHold(active) && !maintenance.OnlyQuarantines(m)
+		taken := active != nil && !maintenance.IsOnHold(active) && !maintenance.OnlyQuarantines(m) && !record.Permit.SkipsSteps
 		if (restoring || taken) && record.Grant != nil { // the grant is from a pass that did not know what has the node
 			record.Grant = nil
 			r.o.Ledger.Decline(ledger.KeyOf(m))
@@ -181,7 +181,7 @@ func (r *nodeReconciler) lacksNodeOf(ctx context.Context, m *fettlev1alpha1.Main
 func (r *nodeReconciler) maintenanceInput(ctx context.Context, record ledger.MaintenanceRecord) (maintenance.Input, error) {
 	m := record.Object
 	in := maintenance.Input{
-		Now: r.now, Maintenance: m, Evaluated: record.Evaluated, Wait: record.Wait, Stop: record.Stop, OverBudget: record.OverBudget,
+		Now: r.now, Maintenance: m, Evaluated: record.Evaluated, Wait: record.Wait, Stop: record.Stop, Permit: record.Permit, OverBudget: record.OverBudget,
 		Pause:     planner.RecheckPause(r.o.Ledger.Pause()),
 		FleetStop: r.o.Agents.FleetStopReason(), Gate: r.snapshot.Gate, Unready: r.o.Ledger.Unready(),
 	}
@@ -210,13 +210,14 @@ func (r *nodeReconciler) maintenanceInput(ctx context.Context, record ledger.Mai
 	}
 	in.Observed = r.observedOf(m)
 	in.Rejected = r.rejection()
-	protects := r.snapshot.MaintenanceDrainRules(m, in.Health, r.o.Namespace, r.now).Protects()
-	wait, overtaken := r.drainGuards(fettlev1alpha1.MaintenanceWork, maintenance.KindOf(m), m.Status.Admission, protects && a.ActionTime == nil)
+	protects := r.snapshot.MaintenanceDrainRules(m, &in, r.o.Namespace).Protects()
+	returnsSlot := !maintenance.Acted(m) && (maintenance.IsUrgentRepair(m) || m.Spec.WhenIdle && !maintenance.FinishesJobs(m))
+	parks := protects && a.ActionTime == nil && (maintenance.Acted(m) || !maintenance.IsUrgentRepair(m))
+	wait, overtaken := r.drainGuards(fettlev1alpha1.MaintenanceWork, maintenance.KindOf(m), m.Status.Admission, parks)
 	in.DrainWait = wait
 	in.Stop = cmp.Or(in.Stop, overtaken)
 	jobArrived := in.Protected != nil && in.Protected.Left > 0
-	leavesNode := m.Spec.WhenIdle && !maintenance.FinishesJobs(m)
-	if jobArrived && leavesNode && !maintenance.Acted(m) {
+	if jobArrived && returnsSlot {
 		in.Stop = cmp.Or(in.Stop, planner.Wait{Reason: planner.NonInterruptPodsRunning, Detail: in.Protected.Message})
 	}
 	var err error

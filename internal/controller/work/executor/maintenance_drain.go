@@ -48,7 +48,7 @@ func (w *maintenanceWork) amend(_ *nodeReconciler, change func(*fettlev1alpha1.A
 func (r *nodeReconciler) newMaintenanceWork(in maintenance.Input, status fettlev1alpha1.MaintenanceStatus) *maintenanceWork {
 	w := &maintenanceWork{object: in.Maintenance.DeepCopy()}
 	w.object.Status = status
-	w.DrainRules = r.snapshot.MaintenanceDrainRules(w.object, in.Health, r.o.Namespace, r.now)
+	w.DrainRules = r.snapshot.MaintenanceDrainRules(w.object, &in, r.o.Namespace)
 	return w
 }
 

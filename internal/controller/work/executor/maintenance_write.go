@@ -106,7 +106,7 @@ func hasFinalizer(m *fettlev1alpha1.Maintenance) bool {
 
 // needsFinalizer reports whether a Maintenance has its finalizer or must get it.
 func needsFinalizer(m *fettlev1alpha1.Maintenance) bool {
-	hasNode := m.Active() || m.Quarantines()
+	hasNode := m.Active() || maintenance.Cordons(m)
 	return hasFinalizer(m) || hasNode && m.DeletionTimestamp == nil
 }
 

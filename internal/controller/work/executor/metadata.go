@@ -65,6 +65,8 @@ func (e *Executor) maintenanceMetadata(s *view.Snapshot, node *corev1.Node, entr
 	for _, m := range history {
 		switch {
 		case want == nil, m.Status.NodeUID != node.UID, !maintenance.Cordons(m), maintenance.AwaitsReboot(m, history):
+		case maintenance.WaitsClosed(m):
+			want.Cordon = cmp.Or(want.Cordon, m.Name)
 		case m.Quarantines():
 			want.Cordon = cmp.Or(want.Cordon, m.Name)
 			want.Requested = want.Requested || m.Spec.Repair == nil

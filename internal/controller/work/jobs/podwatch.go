@@ -16,6 +16,7 @@ import (
 	toolscache "k8s.io/client-go/tools/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/fettle-dev/fettle/internal/decide/eviction"
 	"github.com/fettle-dev/fettle/internal/decide/view"
 )
 
@@ -36,7 +37,7 @@ type podWatch struct {
 }
 
 // startPodWatch starts a watch that runs until it is stopped or the context is cancelled.
-func startPodWatch(ctx context.Context, c client.WithWatch, selector labels.Selector, wake func()) *podWatch {
+func startPodWatch(ctx context.Context, c client.WithWatch, selector labels.Selector, namespace string, wake func()) *podWatch {
 	w := &podWatch{started: time.Now()}
 	changed := func(any) {
 		w.changed.Store(true)
@@ -53,7 +54,7 @@ func startPodWatch(ctx context.Context, c client.WithWatch, selector labels.Sele
 	store, informer := toolscache.NewInformerWithOptions(toolscache.InformerOptions{
 		ObjectType: &corev1.Pod{},
 		Handler:    toolscache.ResourceEventHandlerFuncs{AddFunc: changed, UpdateFunc: moved, DeleteFunc: changed},
-		Transform:  trimPod,
+		Transform:  func(object any) (any, error) { return trimPod(object, selector, namespace), nil },
 		ListerWatcher: &toolscache.ListWatch{
 			ListWithContextFunc: func(ctx context.Context, o metav1.ListOptions) (runtime.Object, error) {
 				o.ResourceVersion = "" // with "0", the API server ignores the page size
@@ -80,15 +81,17 @@ func startPodWatch(ctx context.Context, c client.WithWatch, selector labels.Sele
 
 func podOf(object any) *corev1.Pod { return object.(*corev1.Pod) }
 
-func trimPod(object any) (any, error) {
+// trimPod keeps the node only of a pod that a drain would wait for. namespace holds Fettle's own pods.
+func trimPod(object any, selector labels.Selector, namespace string) any {
 	pod, ok := object.(*corev1.Pod)
-	if !ok {
-		return object, nil
+	if !ok || pod.UID == "" { // an informer can transform an object twice
+		return object
 	}
-	return &corev1.Pod{
-		ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: pod.Name, ResourceVersion: pod.ResourceVersion, DeletionTimestamp: pod.DeletionTimestamp},
-		Spec:       corev1.PodSpec{NodeName: pod.Spec.NodeName},
-	}, nil
+	trimmed := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: pod.Name, ResourceVersion: pod.ResourceVersion, DeletionTimestamp: pod.DeletionTimestamp}}
+	if eviction.IsJob(pod, selector) && !(eviction.Config{Namespace: namespace}).IsOwn(pod) {
+		trimmed.Spec.NodeName = pod.Spec.NodeName
+	}
+	return trimmed
 }
 
 func (w *podWatch) jobs() view.Jobs {

@@ -1,5 +1,5 @@
-// Package jobs watches protected pods while work waits for admission, so that idle nodes can go first. The drain does not rely
-// on it, and lists the pods of its node itself.
+// Package jobs watches protected pods while work waits for admission, so that idle nodes go first and a busy one takes no slot
+// of a repair. The drain does not rely on it, and lists the pods of its node itself.
 package jobs
 
 import (
@@ -18,6 +18,8 @@ const linger = 5 * time.Minute
 // Watcher runs one watch for each selector in use. It is not safe for concurrent use.
 type Watcher struct {
 	Client client.WithWatch
+	// Namespace holds Fettle's own pods.
+	Namespace string
 	// Wake is called when a result of Find has changed.
 	Wake    func()
 	watches map[string]*podWatch
@@ -30,7 +32,7 @@ func (w *Watcher) Find(ctx context.Context, selector labels.Selector) view.Jobs 
 	}
 	key := selector.String()
 	if w.watches[key] == nil {
-		w.watches[key] = startPodWatch(ctx, w.Client, selector, w.Wake)
+		w.watches[key] = startPodWatch(ctx, w.Client, selector, w.Namespace, w.Wake)
 	}
 	return w.watches[key].jobs()
 }

@@ -31,6 +31,7 @@ type Verdict struct {
 	Evaluated bool
 	// Wait is why it was not admitted. Stop is why its policy lets no step begin.
 	Wait, Stop planner.Wait
+	Permit     maintenance.Permit
 }
 
 func isWaiting(m *fettlev1alpha1.Maintenance) bool { return !m.Active() && !m.Finished() }

@@ -45,6 +45,11 @@ func (p *pass) addMaintenances(ctx context.Context, policies []*fettlev1alpha1.R
 	results, err := p.o.Policies.Evaluate(ctx, &p.cluster, policies, fleet)
 	p.requests = fleet.AddRequests(&p.fleet, results)
 	p.cluster.OrderRequests(&p.fleet, fleet, p.requests, busyRequestDelay)
+	for _, q := range fleet.Quarantines(results) {
+		if p.o.Ledger.SetVerdict(ledger.KeyOf(q.Maintenance), ledger.Verdict{Evaluated: true, Permit: q.Permit}) {
+			p.o.Triggers.Enqueue(q.Maintenance.Spec.NodeName)
+		}
+	}
 	return errors.Join(lateErr, err, p.o.Policies.Delete(ctx, fleet.Outdated(p.requests, results)))
 }
 
@@ -90,7 +95,8 @@ func (p *pass) grantRequests(d planner.Decision) {
 	waits := d.Requests
 	for i, r := range p.requests {
 		key := ledger.KeyOf(r.Maintenance)
-		changed := p.o.Ledger.SetVerdict(key, ledger.Verdict{Evaluated: true, Wait: waits[i], Stop: r.Stop})
+		r.Permit.Closes = r.Permit.Closes && d.MayClose[i]
+		changed := p.o.Ledger.SetVerdict(key, ledger.Verdict{Evaluated: true, Wait: waits[i], Stop: r.Stop, Permit: r.Permit})
 		admitted := !p.fleet.Requests[i].Active && waits[i] == planner.Wait{}
 		if waits[i] == (planner.Wait{}) && p.fleet.Requests[i].Kind == planner.UrgentRepair && slices.Contains(d.OverBudget, key.Node) {
 			p.o.Ledger.MarkOverBudget(key)

@@ -6,11 +6,11 @@ import (
 	"maps"
 	"time"
 
+	"github.com/go-logr/logr"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
-	"github.com/go-logr/logr"
-
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller/nodestore"
 	"github.com/fettle-dev/fettle/internal/controller/work/ledger"
 	"github.com/fettle-dev/fettle/internal/decide/harm"
@@ -106,6 +106,7 @@ func (p *pass) buildFleet(ctx context.Context) error {
 			return err
 		}
 	}
+	p.cluster.NarrowBudget(&p.fleet, func(node string) *fettlev1alpha1.Host { return p.o.CachedHost(ctx, node) }, p.o.Ledger.HistoryOf)
 	return nil
 }
 

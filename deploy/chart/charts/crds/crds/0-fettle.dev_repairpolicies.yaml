@@ -1396,10 +1396,18 @@ spec:
                       description: reason is the reason of the check, or describes
                         the condition.
                       type: string
+                    since:
+                      description: since is when the fault became a storm.
+                      format: date-time
+                      maxItems: 0
+                      minItems: 1
+                      pattern: ^([1-8][0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])|9[0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?Z)$
+                      type: string
                   required:
                   - limit
                   - nodes
                   - reason
+                  - since
                   type: object
                 maxItems: 32
                 type: array

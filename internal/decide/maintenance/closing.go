@@ -1,0 +1,72 @@
+package maintenance
+
+import (
+	"cmp"
+	"time"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
+	"github.com/fettle-dev/fettle/internal/decide/planner"
+	"github.com/fettle-dev/fettle/internal/reasons/builtin"
+)
+
+// Permit is what the rules for faults let an urgent repair do. The planning pass decides it, because it depends on other nodes.
+type Permit struct {
+	// Closes is true if the repair cordons its node while it waits.
+	Closes bool
+	// SkipsSteps is true if it quarantines the node at once, because its steps have not cured the same fault on another.
+	SkipsSteps bool
+	// KeepsJobs is why it evicts no job, and KeepsPods why its quarantine evicts nothing. Both may be zero.
+	KeepsJobs, KeepsPods planner.Wait
+}
+
+// closeNode cordons the node of a repair that has to wait. It stays closed until the repair ends.
+func (v *view) closeNode() {
+	guarded := v.FleetWait() != planner.Wait{} || v.Stop.Reason == planner.OtherController
+	if v.Permit.Closes && !guarded && v.fault() == faultPresent {
+		v.m.Status.CloseTime = cmp.Or(v.m.Status.CloseTime, &v.now)
+	}
+}
+
+// WaitsClosed reports whether a repair has cordoned its node and waits for its admission.
+func WaitsClosed(m *fettlev1alpha1.Maintenance) bool {
+	return m.Status.CloseTime != nil && !m.Active() && !m.Finished()
+}
+
+// IsHandedOver reports whether a quarantined node has been safe to switch off, so that a technician may be working on it.
+func IsHandedOver(m *fettlev1alpha1.Maintenance) bool {
+	return m.Quarantines() && m.Status.HandoverTime != nil
+}
+
+// ClosedByFault reports whether a repair or a rule's taint keeps jobs off the node for a fault, and when the first such fault began.
+func (h Health) ClosedByFault(history []*fettlev1alpha1.Maintenance) (since time.Time, closed bool) {
+	add := func(began time.Time) {
+		if !closed || began.Before(since) {
+			since = began
+			closed = true
+		}
+	}
+	for _, m := range history {
+		if IsUrgentRepair(m) && (m.Active() || Cordons(m)) {
+			add(cmp.Or(FaultOf(m), &fettlev1alpha1.Trigger{Since: m.CreationTimestamp}).Since.Time)
+		}
+	}
+	for _, c := range h.Checks {
+		if builtin.StopsJobs(c) && !nodemeta.NeverServed(h.Node) && planner.Tainted(h.Node) {
+			add(c.Since.Time)
+		}
+	}
+	return since, closed
+}
+
+// GivesWay reports whether a Maintenance that has its node lets a repair of some rank start there. Jobs cannot finish on a node that
+// has broken.
+func GivesWay(m *fettlev1alpha1.Maintenance, to planner.Rank) bool {
+	switch {
+	case IsHandedOver(m), to == planner.RankPlanned:
+		return false
+	case m.Quarantines():
+		return AwaitsRepair(m) || FinishesJobs(m) && to == planner.RankNow && hasPods(m)
+	}
+	return to < RankOf(m) && m.Status.Phase == fettlev1alpha1.MaintenanceDraining && !Acted(m)
+}

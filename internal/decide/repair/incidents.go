@@ -1,0 +1,217 @@
+package repair
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/harm"
+	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+	"github.com/fettle-dev/fettle/internal/decide/planner"
+	"github.com/fettle-dev/fettle/internal/decide/record"
+)
+
+// incident is a fault that has begun on several nodes at once. One node is tried, and the others follow only if that has cured it.
+type incident struct {
+	harm.Onset
+	members []*occurrence
+	result  outcome
+	// trial is the node that is tried, or empty if that is yet to be chosen.
+	trial string
+	// hasDrained is true once any of its repairs has started, and so may have evicted a job.
+	hasDrained bool
+	// quota is one more than the cured nodes, so that the groups double.
+	quota planner.Quota
+}
+
+// outcome is what the repairs of an incident have achieved.
+type outcome uint8
+
+const (
+	untried outcome = iota
+	beingTried
+	cured
+	notCured
+)
+
+func (in *incident) wait() planner.Wait {
+	then := "one of them is tried first"
+	switch in.result {
+	case cured:
+		then = "a repair has cured it, and the others follow as their jobs end"
+	case notCured:
+		then = "no repair cures it, so they keep their pods and return when it ends"
+	}
+	return planner.Wait{Reason: planner.SharedCause, Detail: fmt.Sprintf("%s began on several nodes from %s; %s", in.Reason, in.Since.Format(time.RFC3339), then)}
+}
+
+// detectIncidents finds the incidents of a fault since the last resume. Their repairs are marked with the incident's beginning, because
+// a reboot gives the fault a new one.
+func (e *evaluation) detectIncidents(fault harm.Fault) {
+	all := slices.DeleteFunc(slices.Clone(e.occurrences[fault]), func(o *occurrence) bool { return !o.Since.After(e.earlier.Resumed.Time) })
+	began := make([]time.Time, len(all))
+	for i, o := range all {
+		began[i] = e.knownIncident(o)
+	}
+	for _, b := range bursts(all, e.limits.SharedCause) {
+		first := all[b.first].Since
+		for _, known := range began[b.first:b.end] {
+			if !known.IsZero() && known.Before(first) {
+				first = known
+			}
+		}
+		copy(began[b.first:], slices.Repeat([]time.Time{first}, b.end-b.first))
+	}
+	members := map[time.Time][]*occurrence{}
+	for i, o := range all {
+		if !began[i].IsZero() {
+			members[began[i]] = append(members[began[i]], o)
+		}
+	}
+	for _, since := range slices.SortedFunc(maps.Keys(members), time.Time.Compare) {
+		in := &incident{Onset: harm.Onset{Fault: fault, Since: since}, members: members[since]}
+		e.judge(in)
+		e.incidents = append(e.incidents, in)
+	}
+}
+
+// burst is a range of occurrences.
+type burst struct{ first, end int }
+
+// bursts returns the ranges of sorted occurrences in which a fault began on at least limit nodes within harm.SameTime.
+func bursts(all []*occurrence, limit int) (found []burst) {
+	inWindow := map[string]int{}
+	first := 0
+	for i, o := range all {
+		inWindow[o.name]++
+		for ; o.Since.Sub(all[first].Since) > harm.SameTime; first++ {
+			if inWindow[all[first].name]--; inWindow[all[first].name] == 0 {
+				delete(inWindow, all[first].name)
+			}
+		}
+		switch last := len(found) - 1; {
+		case len(inWindow) < limit:
+		case last >= 0 && first < found[last].end:
+			found[last].end = i + 1
+		default:
+			found = append(found, burst{first, i + 1})
+		}
+	}
+	return found
+}
+
+// knownIncident returns the beginning of the incident that an occurrence is marked with, or to which it returns within probation.
+func (e *evaluation) knownIncident(o *occurrence) (began time.Time) {
+	for _, m := range e.History[o.name] {
+		mark, found := decode[harm.Onset](m, fettlev1alpha1.SharedCauseAnnotation)
+		switch {
+		case !found || !e.owns(m) || mark.Fault != o.Fault || !mark.Since.After(e.earlier.Resumed.Time):
+		case m == o.repair:
+			return mark.Since.UTC()
+		case resetsHistory(m):
+			began = time.Time{}
+		case !o.hasEnded() && !isOpen(m):
+			_, probation := verificationOf(&e.policy.Spec, &e.policy.Spec.Rules[o.rule])
+			if o.Since.Sub(cmp.Or(m.Status.ReleaseTime, m.Status.EndTime).Time) < probation {
+				began = mark.Since.UTC()
+			}
+		}
+	}
+	return began
+}
+
+// judge finds the trial of an incident and its result. A cure stops counting when it has failed more often than it has worked.
+func (e *evaluation) judge(in *incident) {
+	var started []*fettlev1alpha1.Maintenance
+	present := map[string]*occurrence{}
+	hasStep := false
+	for _, o := range in.members {
+		o.incident = in
+		if !o.hasEnded() {
+			present[o.name] = o
+			hasStep = hasStep || !onlyQuarantines(&e.policy.Spec.Rules[o.rule])
+		}
+		if m := o.repair; m != nil && (len(m.Status.Attempts) > 0 || e.isActive(m) && !m.Finished() && !maintenance.OnlyQuarantines(m)) {
+			started = append(started, m)
+		}
+	}
+	slices.SortFunc(started, e.furthestFirst)
+	byNode := map[string]outcome{}
+	for _, m := range started {
+		if result := outcomeOf(m, present[m.Spec.NodeName]); result != untried {
+			byNode[m.Spec.NodeName] = result
+			in.trial = cmp.Or(in.trial, m.Spec.NodeName)
+		}
+		if !m.Finished() {
+			in.quota.Free--
+		}
+	}
+	count := map[outcome]int{}
+	for _, result := range byNode {
+		count[result]++
+	}
+	in.hasDrained = len(started) > 0
+	in.result = byNode[in.trial]
+	if !hasStep || in.result == cured && count[notCured] > count[cured] {
+		in.result = notCured
+	}
+	in.quota.Free += 1 + count[cured]
+	in.quota.Wait = in.wait()
+}
+
+// outcomeOf returns what a repair that has started shows. now is the fault that its node has now, or nil.
+func outcomeOf(m *fettlev1alpha1.Maintenance, now *occurrence) outcome {
+	s := &m.Status
+	worked := s.Phase == fettlev1alpha1.MaintenanceSucceeded || maintenance.Recovered(m) && maintenance.FailedWhileAway(m)
+	switch {
+	case !m.Finished():
+		return beingTried
+	case worked && now == nil:
+		return cured
+	case worked && lastStep(m)+1 < len(m.Spec.Steps) && (now.repair == nil || !now.repair.Finished()): // the relapse tries the next step
+		return beingTried
+	case worked, s.Reason == string(planner.Storm), s.Phase == fettlev1alpha1.MaintenanceQuarantined && maintenance.Acted(m):
+		return notCured
+	}
+	return untried
+}
+
+// furthestFirst orders repairs by their first action, and those without one by their admission.
+func (e *evaluation) furthestFirst(a, b *fettlev1alpha1.Maintenance) int {
+	never := &metav1.Time{Time: e.Now.Add(time.Hour)}
+	acted := func(m *fettlev1alpha1.Maintenance) (at *metav1.Time) {
+		for i := range m.Status.Attempts {
+			at = cmp.Or(at, m.Status.Attempts[i].ActionTime)
+		}
+		return cmp.Or(at, never)
+	}
+	return cmp.Or(acted(a).Compare(acted(b).Time), cmp.Or(a.Status.StartTime, never).Compare(cmp.Or(b.Status.StartTime, never).Time), cmp.Compare(a.Name, b.Name))
+}
+
+// reportIncidents marks the open repairs of incidents, and describes those for which no cure is known.
+func (e *evaluation) reportIncidents() (descriptions []string) {
+	for _, in := range e.incidents {
+		nodes := 0
+		for _, o := range in.members {
+			if o.hasEnded() || e.occurrenceOf(o.rule, o.name) != o {
+				continue
+			}
+			if m := o.repair; m != nil && m.Annotations[fettlev1alpha1.SharedCauseAnnotation] == "" {
+				e.Annotations = append(e.Annotations, Annotation{m, fettlev1alpha1.SharedCauseAnnotation, record.Encode(in.Onset)})
+			}
+			if status := &e.Status.Rules[o.rule]; in.result != cured && o.storm == nil && !e.isPaused(o.rule) {
+				status.SharedCause++
+				nodes++
+			}
+		}
+		if nodes > 0 {
+			descriptions = append(descriptions, fmt.Sprintf("%s (nodes: %d)", in.wait().Detail, nodes))
+		}
+	}
+	return descriptions
+}

@@ -1,0 +1,108 @@
+package repair
+
+import (
+	"cmp"
+	"slices"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/harm"
+	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+)
+
+// occurrence is one fault on one node. Storms and incidents consist of them.
+type occurrence struct {
+	harm.Onset
+	name string
+	// node is nil if the occurrence has ended.
+	node *Node
+	// repair is nil if the fault has none yet.
+	repair *fettlev1alpha1.Maintenance
+	rule   int
+
+	storm *storm
+	// spared is true if the storm has closed as many other nodes as it may.
+	spared   bool
+	incident *incident
+}
+
+func (o *occurrence) hasEnded() bool { return o.node == nil }
+
+func (o *occurrence) isShared() bool { return o.storm != nil || o.incident != nil }
+
+// ruleOnNode is the index of a rule and the name of a node.
+type ruleOnNode struct {
+	rule int
+	node string
+}
+
+// addOccurrences indexes the faults of a node that an urgent rule matches or repairs. A step hides a fault or changes its form, so a
+// repair that has acted counts with the faults that it found.
+func (e *evaluation) addOccurrences(n *Node, rule int, faults []maintenance.Fault) {
+	var repair *fettlev1alpha1.Maintenance
+	for _, m := range e.History[n.Node.Name] {
+		if isOpen(m) && e.owns(m) && m.Spec.Repair.Rule == e.policy.Spec.Rules[rule].Name {
+			repair = m
+		}
+	}
+	if repair != nil && (len(faults) == 0 || maintenance.Acted(repair)) {
+		faults = maintenance.FaultsFound(repair)
+	}
+	for i := range faults {
+		onset := onsetOf(&faults[i].Trigger)
+		known := e.occurrences[onset.Fault]
+		if len(known) == 0 || known[len(known)-1].node != n { // several rules can match one fault
+			known = append(known, &occurrence{Onset: onset, name: n.Node.Name, node: n, rule: rule})
+			e.occurrences[onset.Fault] = known
+		}
+		o := known[len(known)-1]
+		o.repair = cmp.Or(repair, o.repair)
+		if key := (ruleOnNode{rule, o.name}); i == 0 || !faults[i].Due.After(e.Now) {
+			e.matched[key] = append(e.matched[key], o)
+		}
+		e.dueAt(faults[i].Due)
+	}
+}
+
+// addEndedOccurrences adds the earlier repairs of the faults that some node has now, and sorts all by their beginning.
+func (e *evaluation) addEndedOccurrences() {
+	for _, m := range e.owned {
+		if isOpen(m) || !maintenance.IsUrgent(m) {
+			continue
+		}
+		for _, fault := range maintenance.FaultsFound(m) {
+			if onset := onsetOf(&fault.Trigger); e.occurrences[onset.Fault] != nil {
+				e.occurrences[onset.Fault] = append(e.occurrences[onset.Fault], &occurrence{Onset: onset, name: m.Spec.NodeName, repair: m})
+			}
+		}
+	}
+	for _, all := range e.occurrences {
+		slices.SortStableFunc(all, func(a, b *occurrence) int { return cmp.Or(a.Since.Compare(b.Since), cmp.Compare(a.name, b.name)) })
+	}
+}
+
+// occurrenceOf returns what limits a rule on a node. Of several faults that is the least limited, because a storm or an incident
+// must delay no other. It is empty for a Planned rule.
+func (r *Result) occurrenceOf(rule int, node string) *occurrence {
+	all := r.matched[ruleOnNode{rule, node}]
+	if len(all) == 0 {
+		return &occurrence{}
+	}
+	limits := func(o *occurrence) int {
+		return slices.Index([]bool{!o.isShared(), o.storm == nil, !o.spared, true}, true)
+	}
+	return slices.MinFunc(all, func(a, b *occurrence) int { return cmp.Or(limits(a)-limits(b), compareFaults(a.Fault, b.Fault)) })
+}
+
+func (r *Result) occurrenceFor(m *fettlev1alpha1.Maintenance) *occurrence {
+	return r.occurrenceOf(ruleIndex(r.policy, m.Spec.Repair.Rule), m.Spec.NodeName)
+}
+
+func isOpen(m *fettlev1alpha1.Maintenance) bool { return !m.Finished() || m.Quarantines() }
+
+func onsetOf(t *fettlev1alpha1.Trigger) harm.Onset {
+	return harm.Onset{Fault: harm.FaultOf(t), Since: t.Since.UTC()}
+}
+
+func compareFaults(a, b harm.Fault) int {
+	return cmp.Or(cmp.Compare(a.Check, b.Check), cmp.Compare(a.Reason, b.Reason))
+}

@@ -1,0 +1,104 @@
+package repair
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/harm"
+	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+	"github.com/fettle-dev/fettle/internal/decide/planner"
+)
+
+// rate identifies a quota of limits.maxActive or limits.maxPerHour. By default each storm and incident has its own, so that it delays
+// no other fault.
+type rate struct {
+	hourly bool
+	shared harm.Fault
+}
+
+// rateFor returns the quota of maxActive or of maxPerHour that a repair needs and uses.
+func (r *Result) rateFor(m *fettlev1alpha1.Maintenance, hourly bool) *planner.Quota {
+	key := rate{hourly: hourly}
+	if !r.setsRate(hourly) {
+		key.shared = r.sharedFaultOf(m)
+	}
+	switch {
+	case r.rates[key] != nil:
+	case hourly:
+		r.rates[key] = &planner.Quota{Free: r.limits.MaxPerHour, Wait: limitWait(planner.MaxPerHour, r.policy.Name, "maxPerHour", r.limits.MaxPerHour)}
+	default:
+		r.rates[key] = &planner.Quota{Free: r.limits.MaxActive, Wait: limitWait(planner.MaxActive, r.policy.Name, "maxActive", r.limits.MaxActive), Concurrent: true}
+	}
+	return r.rates[key]
+}
+
+// setsRate reports whether the spec has maxActive or maxPerHour. Such a limit holds for all repairs together.
+func (r *Result) setsRate(hourly bool) bool {
+	set := cmp.Or(r.policy.Spec.Limits, &fettlev1alpha1.RepairLimits{})
+	return hourly && set.MaxPerHour != nil || !hourly && set.MaxActive != nil
+}
+
+// sharedFaultOf returns the fault of a repair if that is a storm or an incident, and otherwise the zero value.
+func (r *Result) sharedFaultOf(m *fettlev1alpha1.Maintenance) harm.Fault {
+	if isOpen(m) {
+		if o := r.occurrenceFor(m); o.isShared() {
+			return o.Fault
+		}
+		return harm.Fault{}
+	}
+	if t := maintenance.FaultOf(m); t != nil && slices.ContainsFunc(r.storms, func(s *storm) bool { return faultOfStorm(s.Storm) == harm.FaultOf(t) }) {
+		return harm.FaultOf(t)
+	}
+	mark, _ := decode[harm.Onset](m, fettlev1alpha1.SharedCauseAnnotation)
+	return mark.Fault
+}
+
+// useRates counts the repairs that drain their node or run a step, and those that have begun to within an hour.
+func (e *evaluation) useRates() {
+	for _, m := range e.owned {
+		if maintenance.OnlyQuarantines(m) || m.Finished() && maintenance.IsUrgent(m) && len(m.Status.Attempts) == 0 {
+			continue
+		}
+		if e.isActive(m) && !maintenance.AwaitsNewNode(m) {
+			e.rateFor(m, false).Free--
+		}
+		start := m.Status.StartTime
+		if deleted := maintenance.DeletionTime(m); !deleted.IsZero() { // the drain may have taken hours
+			start = &metav1.Time{Time: deleted}
+		}
+		switch {
+		case !countsPerHour(m):
+		case start == nil && e.Occupying[m.Name]:
+			e.rateFor(m, true).Free--
+		case start != nil && e.Now.Sub(start.Time) < time.Hour:
+			e.rateFor(m, true).Free--
+			e.dueAt(start.Add(time.Hour))
+		}
+	}
+}
+
+// quotasFor returns the quotas that the steps of a repair need.
+func (r *Result) quotasFor(m *fettlev1alpha1.Maintenance) (all []*planner.Quota) {
+	o := r.occurrenceFor(m)
+	if o.spared {
+		all = append(all, &o.storm.spare)
+	}
+	inGroups := false
+	if o.incident != nil {
+		all = append(all, &o.incident.quota)
+		inGroups = o.incident.result == cured && !slices.ContainsFunc(m.Spec.Steps, func(s fettlev1alpha1.MaintenanceStep) bool {
+			return s.Reboot == nil && s.RestartUnits == nil && s.Quarantine == nil
+		})
+	}
+	if !inGroups || r.setsRate(false) {
+		all = append(all, r.rateFor(m, false))
+	}
+	if countsPerHour(m) && (!inGroups || r.setsRate(true)) {
+		all = append(all, r.rateFor(m, true))
+	}
+	return all
+}

@@ -1,0 +1,189 @@
+package repair
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/harm"
+	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+	"github.com/fettle-dev/fettle/internal/decide/planner"
+	"github.com/fettle-dev/fettle/internal/decide/spread"
+)
+
+// maxStorms is the limit of RepairPolicyStatus.Storms in the CRD.
+const maxStorms = 32
+
+// storm is a fault that has been on more nodes of a pool than it may close.
+type storm struct {
+	fettlev1alpha1.Storm
+	members []*occurrence
+	// spare lets one idle node beyond the limit be repaired while no closed one can be, because their jobs can run for weeks.
+	spare planner.Quota
+	// spareRequested is true if such a node has a repair.
+	spareRequested bool
+}
+
+func (s *storm) wait() planner.Wait {
+	return planner.Wait{Reason: planner.Storm, Detail: s.Reason + " is a storm, so only nodes without jobs are repaired"}
+}
+
+// detectStorm decides whether a fault is a storm in a pool, and which nodes it closes. A node stays in the storm until its fault
+// ends, or the last few would lose their jobs to a wrong check.
+func (e *evaluation) detectStorm(fault harm.Fault, gpuPool bool) {
+	present := slices.DeleteFunc(slices.Clone(e.occurrences[fault]), func(o *occurrence) bool { return o.hasEnded() || o.node.GPUPool != gpuPool })
+	limit := max(spread.Limit(e.pools[gpuPool].nodes), e.limits.Storm-1)
+	lost := e.countLost(fault)
+	now := metav1.NewTime(e.Now.Truncate(time.Second))
+	s := &storm{Storm: fettlev1alpha1.Storm{Check: fault.Check, Reason: fault.Reason, GPUPool: gpuPool, Since: now}}
+	known := slices.IndexFunc(e.policy.Status.Storms, func(was fettlev1alpha1.Storm) bool { return faultOfStorm(was) == fault && was.GPUPool == gpuPool })
+	if known >= 0 {
+		s.Storm = e.policy.Status.Storms[known]
+	}
+	switch {
+	case len(present) > 0 && len(present)+lost > limit:
+		s.Ends = nil
+		s.members = present
+	case known < 0:
+		return
+	default:
+		s.Ends = cmp.Or(s.Ends, new(metav1.NewTime(now.Add(e.limits.Cooldown).Truncate(time.Second))))
+		s.members = slices.DeleteFunc(present, func(o *occurrence) bool {
+			return o.Since.After(s.Ends.Time) || o.repair != nil && maintenance.IsHandedOver(o.repair)
+		})
+		e.dueAt(s.Ends.Time)
+		if len(s.members) == 0 && !e.Now.Before(s.Ends.Time) {
+			return
+		}
+	}
+	s.Nodes = int32(len(s.members))
+	s.Limit = int32(limit)
+	e.chooseNodes(s, limit-lost)
+	e.storms = append(e.storms, s)
+	if len(e.Status.Storms) < maxStorms {
+		e.Status.Storms = append(e.Status.Storms, s.Storm)
+	}
+}
+
+func faultOfStorm(s fettlev1alpha1.Storm) harm.Fault {
+	return harm.Fault{Check: s.Check, Reason: s.Reason}
+}
+
+// chooseNodes spares the members of a storm beyond its places. Without any place, its deleted nodes have used them up.
+func (e *evaluation) chooseNodes(s *storm, places int) {
+	claims := make(map[*occurrence]spread.Claim, len(s.members))
+	for _, o := range s.members {
+		claims[o] = e.claimOf(o)
+	}
+	slices.SortFunc(s.members, func(a, b *occurrence) int { return spread.Compare(claims[a], claims[b]) })
+	s.spare = planner.Quota{Free: min(places, 1), Wait: s.wait()}
+	for i, o := range s.members {
+		o.storm = s
+		o.spared = i >= places && claims[o].State != spread.Held || places <= 0
+		if e.limits.Storm == 0 {
+			e.Status.Rules[o.rule].Storm = true
+		}
+		switch m := o.repair; {
+		case m != nil && e.isActive(m):
+			s.spare.Free = 0
+		case m != nil && (m.Finished() || maintenance.OnlyQuarantines(m)), e.hasJobs(o.name):
+		case !o.spared:
+			s.spare.Free = 0
+		case m != nil:
+			s.spareRequested = true
+		}
+	}
+}
+
+// staysOpen reports whether a storm leaves a node without a repair.
+func (e *evaluation) staysOpen(o *occurrence) bool {
+	if !o.spared {
+		return false
+	}
+	hopeless := onlyQuarantines(&e.policy.Spec.Rules[o.rule]) || o.incident != nil && o.incident.result == notCured
+	return hopeless || o.storm.spare.Free <= 0 || o.storm.spareRequested || e.hasJobs(o.name)
+}
+
+func (e *evaluation) hasJobs(node string) bool {
+	return e.HasJobs != nil && e.HasJobs(e.policy.Spec.PodNonInterruptLabels, node)
+}
+
+// claimOf returns the place of a node in its storm. A reboot causes taints of its own, so those do not count during a repair.
+func (e *evaluation) claimOf(o *occurrence) spread.Claim {
+	claim := spread.Claim{Node: o.name, State: spread.Open, Since: o.Since}
+	switch m := o.repair; {
+	case m != nil && (m.Quarantines() || m.Status.CloseTime != nil):
+		claim.State = spread.Held
+	case m != nil && e.isActive(m):
+		claim.State = spread.InRepair
+		claim.Since = cmp.Or(m.Status.StartTime, &metav1.Time{Time: e.Now}).Time
+	case planner.Tainted(o.node.Node):
+		claim.State = spread.Held
+	}
+	return claim
+}
+
+// countLost counts the nodes that were deleted for a fault within a day and since the last resume. They keep their places, or a wrong
+// check would replace nodes without end.
+func (e *evaluation) countLost(fault harm.Fault) (lost int) {
+	for _, o := range e.occurrences[fault] {
+		if !o.hasEnded() {
+			continue
+		}
+		deleted := maintenance.DeletionTime(o.repair)
+		if maintenance.DeletedInQuarantine(o.repair) {
+			deleted = o.repair.Status.ReleaseTime.Time
+		}
+		if ends := deleted.Add(deletedNodesCount); ends.After(e.Now) && deleted.After(e.earlier.Resumed.Time) {
+			e.dueAt(ends)
+			lost++
+		}
+	}
+	return lost
+}
+
+// stormAfter returns the wait of a rollout that had updated most nodes of a storm before it began, or the zero Wait.
+func (r *Result) stormAfter(rollout *planner.Rollout, nodes []planner.Node) planner.Wait {
+	for _, s := range r.storms {
+		began := make(map[string]time.Time, len(s.members))
+		for _, o := range s.members {
+			began[o.name] = o.Since
+		}
+		updated := 0
+		for i := range rollout.Members {
+			m := &rollout.Members[i]
+			changed := !m.Picked.IsZero() && (m.State == planner.Complete || m.Touched)
+			if changed && m.Picked.Before(s.Since.Time) && m.Picked.Before(began[nodes[m.Node].Name]) {
+				updated++
+			}
+		}
+		if 2*updated > len(s.members) {
+			return planner.Wait{Reason: planner.Storm, Detail: s.Reason + " began on nodes that this NodeWright has updated; end the fault, or roll out another version"}
+		}
+	}
+	return planner.Wait{}
+}
+
+// pool counts the selected nodes that have or had GPUs, or the others.
+type pool struct {
+	nodes int
+	// closed counts those that faults have closed.
+	closed int
+}
+
+func (p pool) isMostlyClosed() bool { return 2*p.closed > p.nodes && p.closed > spread.Few }
+
+// countInPool adds a selected node to its pool. One whose repair is about to close it counts as closed, because faults can arrive together.
+func (e *evaluation) countInPool(n *Node) {
+	p := e.pools[n.GPUPool]
+	p.nodes++
+	history := e.History[n.Node.Name]
+	isNew := func(m *fettlev1alpha1.Maintenance) bool { return maintenance.IsUrgentRepair(m) && m.Status.Phase == "" }
+	if _, closed := n.ClosedByFault(history); closed || slices.ContainsFunc(history, isNew) {
+		p.closed++
+	}
+	e.pools[n.GPUPool] = p
+}

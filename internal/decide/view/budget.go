@@ -1,0 +1,83 @@
+package view
+
+import (
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
+	"github.com/fettle-dev/fettle/internal/decide/planner"
+)
+
+// budget converts a disruption policy to a number of nodes. It returns nil if there is no policy.
+func budget(policy *fettlev1alpha1.DisruptionPolicy, nodes int) *planner.Budget {
+	if policy == nil {
+		return nil
+	}
+	most, err := intstr.GetScaledValueFromIntOrPercent(&policy.MaxUnavailable, nodes, false)
+	if err != nil {
+		most = 0 // the schema rejects such values; fall back to one node at a time
+	}
+	return &planner.Budget{Max: max(most, 1), OneDomain: policy.TopologyKey != "", SoundOnly: policy.SoundNodesOnly}
+}
+
+// countServed returns the base of a percentage in the budget. New nodes do not spend the budget, so they must not raise it.
+func countServed(nodes []*corev1.Node) (count int) {
+	for _, n := range nodes {
+		if !nodemeta.NeverServed(n) {
+			count++
+		}
+	}
+	return count
+}
+
+// NarrowBudget applies disruption.soundNodesOnly to the result of Fleet, once that has its rollouts.
+func (c *Cluster) NarrowBudget(f *planner.Fleet, host func(node string) *fettlev1alpha1.Host, history func(node string) []*fettlev1alpha1.Maintenance) {
+	if f.Budget == nil || !f.Budget.SoundOnly {
+		return
+	}
+	served := map[bool]int{}
+	faultSince := map[int]time.Time{}
+	for i, node := range c.Nodes {
+		n := &f.Nodes[i]
+		h := Health(node, host(node.Name))
+		h.Unobserved = c.Unobserved
+		n.GPUPool = planner.InGPUPool(node, h.Host)
+		if !n.NeverServed {
+			served[n.GPUPool]++
+		}
+		if since, faulty := c.ownFault(h, history(node.Name)); faulty && !n.StillAdmitted {
+			n.Faulty = true
+			faultSince[i] = since
+		}
+	}
+	for i := range f.Rollouts {
+		for j := range f.Rollouts[i].Members {
+			m := &f.Rollouts[i].Members[j]
+			if n := &f.Nodes[m.Node]; n.Faulty {
+				n.Faulty = m.State != planner.Failed && !m.Unverified && (m.State != planner.Working || m.Picked.After(faultSince[m.Node]))
+			}
+		}
+	}
+	f.Budget.MaxInPool = map[bool]int{true: budget(c.Snapshot.Disruption, served[true]).Max, false: budget(c.Snapshot.Disruption, served[false]).Max}
+}
+
+// ownFault reports whether a node is closed by a fault or is dead with a ticket, and since when. That is not its own fault if a person
+// or requested work had taken the node before, or if such work has failed it.
+func (c *Cluster) ownFault(h maintenance.Health, history []*fettlev1alpha1.Maintenance) (since time.Time, found bool) {
+	since, found = h.ClosedByFault(history)
+	if at, dead := DeadTicketAt(h, history); dead && !found && !c.before(at) {
+		since, found = h.SilentSince()
+	}
+	if !found || nodemeta.HasForeignCordon(h.Node) && !nodemeta.ForeignCordonTime(h.Node, c.Now).After(since) {
+		return since, false
+	}
+	return since, !slices.ContainsFunc(history, func(m *fettlev1alpha1.Maintenance) bool {
+		start := m.Status.StartTime
+		return !maintenance.IsUrgentRepair(m) && maintenance.Cordons(m) && (m.Status.Harmed || start != nil && !start.After(since))
+	})
+}
