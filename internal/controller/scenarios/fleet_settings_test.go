@@ -1,0 +1,106 @@
+package scenarios
+
+import (
+	"encoding/json"
+	"fmt"
+	"testing"
+	"time"
+
+	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/yaml"
+)
+
+func TestFleetKeepsAnExplicitMaxActiveInAnIncident(t *testing.T) {
+	fleetSetup{gpuNodes: 20}.run(t, func(g *gpuFleet) {
+		g.patch("repairpolicy/default", "{limits: {maxActive: 1}}")
+		g.failUntilReboot(rebootXid, 0, 1, 2, 3)
+		g.within(2*time.Hour, g.rebooted().number(4), g.closed().none(), g.mostDownAtOnce(1))
+	})
+}
+
+func TestFleetKeepsAnExplicitMaxPerHourInAnIncident(t *testing.T) {
+	fleetSetup{gpuNodes: 20}.run(t, func(g *gpuFleet) {
+		g.patch("repairpolicy/default", "{limits: {maxPerHour: 2}}")
+		g.failUntilReboot(rebootXid, 0, 1, 2, 3)
+		g.after(58*time.Minute, g.rebooted().number(2))
+		g.within(time.Hour, g.rebooted().number(4), g.closed().none())
+	})
+}
+
+func TestFleetKeepsAnExplicitStormLimit(t *testing.T) {
+	fleetSetup{gpuNodes: 16}.run(t, func(g *gpuFleet) {
+		g.patch("repairpolicy/default", "{limits: {storm: {percent: 10, atLeast: 2}}}")
+		g.failUntilReboot(rebootXid, 0)
+		g.failUntilReboot(lostGPU, 1) // this limit counts all faults of a rule
+		g.after(time.Hour, g.rebooted().none(), g.cordons().none())
+		g.endFault(lostGPU, 1)
+		g.within(30*time.Minute, g.rebooted().are(0))
+	})
+}
+
+func TestFleetKeepsAnExplicitMaxQuarantined(t *testing.T) {
+	fleetSetup{gpuNodes: 16}.run(t, func(g *gpuFleet) {
+		g.patch("repairpolicy/default", "{limits: {maxQuarantined: 1}}")
+		g.quarantineFirst(fatalXid, failedRemap)
+		g.failUntilReboot(lostGPU, 2)
+		g.after(2*time.Hour, g.rebooted().none(), g.tainted().include(2))
+	})
+}
+
+func TestFleetKeepsTheMaxTaintedOfAStoredRule(t *testing.T) {
+	fleetSetup{gpuNodes: 8}.run(t, func(g *gpuFleet) {
+		g.remove("rule/hardware-service")
+		g.apply(`{apiVersion: readiness.node.x-k8s.io/v1alpha1, kind: NodeReadinessRule, metadata: {name: hardware-service}, spec: {
+  nodeSelector: {matchLabels: {pool: %s}}, conditions: [{type: fettle.dev/NoServiceNeeded, requiredStatus: "True", defaultStatus: "True"}],
+  taint: {key: %s, value: pending, effect: NoSchedule}, enforcementMode: continuous, maxTainted: 10%%}}`, g.name, serviceTaint)
+		g.quarantineFirst(failedFan)
+		g.fail(wornDisk, 1)
+		g.after(10*time.Minute, g.tainted().are(0))
+	})
+}
+
+// useStoredPolicies gives both policies the specs that 0.4.0 has stored, with its shipped limits.
+func (g *gpuFleet) useStoredPolicies() {
+	for object, file := range map[string]string{"repairpolicy/default": "repairpolicies.yaml", "fleetpolicy/default": "fleetpolicies.yaml"} {
+		var stored struct {
+			Items []struct{ Spec json.RawMessage }
+		}
+		g.must(yaml.Unmarshal([]byte(g.read("internal/controller/scenarios/testdata/704b3b14/"+file)), &stored))
+		patch := fmt.Appendf(nil, `[{"op":"replace","path":"/spec","value":%s}]`, stored.Items[0].Spec)
+		g.must(g.Client.Patch(g.t.Context(), named(object), client.RawPatch(types.JSONPatchType, patch)))
+	}
+	g.patch("repairpolicy/default", "{limits: null}")
+	g.patch("fleetpolicy/default", "{disruption: {maxUnavailable: 10%}}")
+	g.protectCommonJobs()
+	g.after(time.Minute)
+}
+
+func TestFleetKeepsTheMeaningOfStoredPolicies(t *testing.T) {
+	for name, scenario := range map[string]func(*gpuFleet){
+		"a quarantine lets the job run": func(g *gpuFleet) {
+			g.startJobs(0)
+			g.fail(fatalXid, 0)
+			g.after(time.Hour, g.tickets().are(0), g.evicted().none())
+		},
+		"a reboot for service ignores a freeze": func(g *gpuFleet) {
+			g.freeze(time.Hour)
+			g.failUntilReboot(pendingRemap, 0)
+			g.within(repairTime, g.rebooted().are(0))
+		},
+		"quarantined nodes spend the budget": func(g *gpuFleet) {
+			g.quarantineFirst(failedFan, fatalXid)
+			g.rollOutDriver("1.0.0")
+			g.after(time.Hour, g.rebooted().exclude(2, 3))
+		},
+		"the budget is a share of all nodes": func(g *gpuFleet) {
+			g.rollOutDriver("1.0.0")
+			g.within(time.Hour, g.rolloutIsComplete(), g.mostDownAtOnce(2))
+		},
+	} {
+		fleetSetup{gpuNodes: 4, cpuNodes: 16}.runAs(t, name, func(g *gpuFleet) {
+			g.useStoredPolicies()
+			scenario(g)
+		})
+	}
+}
