@@ -77,7 +77,10 @@ func repairFindings(t *Ticket) (findings []Finding) {
 		return nil
 	}
 	checks := slices.Clone(t.Current.Checks)
-	faults := t.OpenFaults
+	var faults []OpenFault
+	if t.DeadSince.IsZero() { // otherwise the kubelet has a finding
+		faults = t.OpenFaults
+	}
 	for i := range t.Faults {
 		in := &t.Faults[i]
 		checks = append(checks, in.Checks...)
@@ -196,6 +199,8 @@ func (o *Objects) progress(n *Node, why *Explanation, t *Ticket) (facts []Fact) 
 		if m.WaitingFor != "" {
 			add("Delay", cmp.Or(withoutCommands(m.Detail()), m.WaitingFor))
 		}
+	case n.dead:
+		add("Waits for", t.WaitsFor)
 	case n.Verdict == Updating, n.Verdict == Healthy:
 		add("Rollout", first("rollout"))
 		add("Waits for", first(waitsFor))

@@ -17,6 +17,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/capacity"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/taints"
+	"github.com/fettle-dev/fettle/internal/decide/view"
 )
 
 // Summarize returns a summary of each Node, worst first and then by name. It uses Nodes, Hosts, HostWorks, Rules,
@@ -79,6 +80,7 @@ func (o *Objects) summarizeNode(node *corev1.Node, host *fettlev1alpha1.Host, ho
 	}
 	n.notReady = kubeletFinding(node).Verdict != ""
 	n.silent = agentFinding(host).Verdict == Silent
+	n.dead = n.notReady && !o.deadSince(view.Health(node, host), history).IsZero()
 	atWork := n.Verdict == InMaintenance || interrupted && n.Verdict != Quarantined
 	if excused && atWork && (isDown || last.Reason != reasonInMaintenance) {
 		n.Downtime = &last.Downtime

@@ -210,8 +210,14 @@ func (o *Objects) addNodes(s *Status, nodes []Node, hints Hints) {
 	var faulty []Node
 	var starting []string
 	safety := map[string]Safety{}
+	dead := map[string]bool{}
 	for i := range nodes {
+		dead[nodes[i].Name] = nodes[i].dead
 		switch n := &nodes[i]; {
+		case n.dead && n.Verdict != NotReady: // work has the node
+			down := kubeletFinding(byName[n.Name])
+			down.Name = n.Name
+			faulty = append(faulty, down)
 		case n.Verdict.compare(Unknown) > 0 && n.Reason != reasonIgnoredCordoned:
 		case n.Downtime != nil: // checks can fail while the node recovers, and the health gate reports those that last
 		case n.Reason == reasonNeverReported && !o.expectsAgent(byName[n.Name]):
@@ -228,11 +234,9 @@ func (o *Objects) addNodes(s *Status, nodes []Node, hints Hints) {
 		p.Message = (&Node{Verdict: c.Verdict, Reason: c.Reason, Source: c.Source, Message: c.Message, Since: c.Since}).describe()
 		if c.Verdict == Quarantined && safety[c.Nodes[0]].Status != "" { // otherwise the Maintenance is missing, or the user may not read it
 			p.SwitchOff = describeSafety(c.Nodes, safety)
-			p.Command = hints.Plugin("ticket")
-			if len(c.Nodes) == 1 {
-				p.Command = hints.Plugin("ticket", c.Nodes[0])
-			}
+			p.Command = ticketCommand(c.Nodes, hints)
 		}
+		p.pointToTickets(dead, hints)
 		if c.Reason == reasonAccountRecreated {
 			p.Command = hints.rejoin(c.Nodes[0])
 		}

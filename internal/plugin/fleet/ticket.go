@@ -24,6 +24,8 @@ const TicketParts = Nodes | Hosts | Repairs
 // Deleted is the state of a Ticket whose Node no longer exists.
 const Deleted Verdict = "Deleted"
 
+const awaitsTechnician = "technician"
+
 // Ticket is what a technician or a cloud provider needs to repair a node.
 type Ticket struct {
 	Node string `json:"node"`
@@ -34,6 +36,8 @@ type Ticket struct {
 	QuarantinedSince time.Time `json:"quarantinedSince,omitzero"`
 	WaitsFor         string    `json:"waitsFor,omitempty"`
 	SafeToSwitchOff  Safety    `json:"safeToSwitchOff"`
+	// DeadSince replaces QuarantinedSince for a node that is listed because its kubelet and its agent are silent.
+	DeadSince time.Time `json:"deadSince,omitzero"`
 
 	// These identify the host as it was at the latest fault.
 	ProviderID    string                    `json:"providerID,omitempty"`
@@ -44,7 +48,7 @@ type Ticket struct {
 	// Faults are what the ticket is about, and EarlierFaults the others of the node's name. The oldest comes first.
 	Faults        []Incident `json:"faults"`
 	EarlierFaults []Incident `json:"earlierFaults"`
-	// OpenFaults are what a quarantined node waits for now. They include later faults, and no part that was replaced.
+	// OpenFaults are what a listed node waits for now. They include later faults, and no part that was replaced.
 	OpenFaults []OpenFault `json:"openFaults,omitempty"`
 	// Current is absent if the Node was deleted.
 	Current  *Report  `json:"current,omitempty"`
@@ -56,6 +60,9 @@ type Ticket struct {
 	// AutoRelease is true if replacing the faulty parts starts the verification without ReturnCommand.
 	AutoRelease bool `json:"autoRelease,omitempty"`
 }
+
+// WaitsSince returns when the node was quarantined or died, or zero.
+func (t *Ticket) WaitsSince() time.Time { return cmp.Or(t.QuarantinedSince, t.DeadSince) }
 
 // Incident is one fault of a node, and what was done about it.
 type Incident struct {
@@ -89,7 +96,7 @@ type Report struct {
 
 // TicketList is the work for technicians.
 type TicketList struct {
-	// Tickets are those of the quarantined nodes, the longest wait first.
+	// Tickets are those of the quarantined and the dead nodes, the longest wait first.
 	Tickets []Ticket `json:"tickets"`
 	// NotQuarantined names the other nodes that report a hardware fault.
 	NotQuarantined []string `json:"notQuarantined"`
@@ -99,7 +106,8 @@ type TicketList struct {
 func (o *Objects) Tickets(hints Hints) TicketList {
 	all := TicketList{Tickets: []Ticket{}, NotQuarantined: []string{}}
 	quarantined := map[string]bool{}
-	for node, history := range History(o.Maintenances) {
+	histories := History(o.Maintenances)
+	for node, history := range histories {
 		if slices.ContainsFunc(history, (*fettlev1alpha1.Maintenance).Quarantines) {
 			quarantined[node] = true
 			all.Tickets = append(all.Tickets, o.Ticket(node, "", hints))
@@ -110,14 +118,19 @@ func (o *Objects) Tickets(hints Hints) TicketList {
 		host := &o.Hosts[i]
 		faulty[host.Spec.NodeUID] = slices.ContainsFunc(hoststatus.Checks(host), func(c fettlev1alpha1.HostCheck) bool { return builtin.ClassOf(c).OfHardware() })
 	}
+	hosts := index(o.Hosts)
 	for i := range o.Nodes {
-		if node := &o.Nodes[i]; !quarantined[node.Name] && (faulty[node.UID] || hasHardwareFault(node)) {
+		switch node := &o.Nodes[i]; {
+		case quarantined[node.Name]:
+		case !o.deadSince(view.Health(node, hosts[node.Name]), histories[node.Name]).IsZero():
+			all.Tickets = append(all.Tickets, o.Ticket(node.Name, "", hints))
+		case faulty[node.UID], hasHardwareFault(node):
 			all.NotQuarantined = append(all.NotQuarantined, node.Name)
 		}
 	}
 	slices.Sort(all.NotQuarantined)
 	slices.SortFunc(all.Tickets, func(a, b Ticket) int {
-		return cmp.Or(a.QuarantinedSince.Compare(b.QuarantinedSince), cmp.Compare(a.Node, b.Node))
+		return cmp.Or(a.WaitsSince().Compare(b.WaitsSince()), cmp.Compare(a.Node, b.Node))
 	})
 	return all
 }
@@ -171,6 +184,9 @@ func (o *Objects) Ticket(node, only string, hints Hints) Ticket {
 	}
 	if health.Node != nil {
 		o.addCurrent(&t, health, history)
+		if since := o.deadSince(health, history); !since.IsZero() && only == "" {
+			t.addDeath(since)
+		}
 		o.addHandover(&t, health.Node, history, hints)
 	}
 	for i, fault := range t.Faults {
@@ -355,7 +371,7 @@ func awaitedBy(quarantines []*fettlev1alpha1.Maintenance) string {
 		case m.Status.Reason == maintenance.DrainTimedOut:
 			awaited = "pods"
 		default:
-			return "technician"
+			return awaitsTechnician
 		}
 	}
 	return awaited

@@ -82,6 +82,8 @@ type Node struct {
 	// notReady and silent are the states of the kubelet and the agent, whatever the verdict is.
 	notReady, silent bool
 	agentStarted     time.Time
+	// dead is true if the node has a ticket because both are silent.
+	dead bool
 	// quarantinedFor distinguishes quarantines that have the same Reason.
 	quarantinedFor string
 }

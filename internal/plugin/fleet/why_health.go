@@ -32,6 +32,9 @@ func (e *nodeExplainer) explainKubelet() {
 		return
 	}
 	e.link("kubelet", "", f.Reason, "not Ready%s%s", e.since(f.Since), detail(f.Message))
+	if e.summary.dead {
+		e.offerTicket(rankFix)
+	}
 	if e.summary.Verdict != Updating && e.summary.Verdict != InMaintenance {
 		e.act("Check that the machine runs, and its kubelet", e.ssh("systemctl", "status", "kubelet"))
 	}

@@ -25,7 +25,8 @@ with its kernel log, what was tried, earlier faults, whether the node is safe to
 The evidence is saved in the Maintenance before the first step, so the node can be dead or deleted. Without saved
 evidence, the ticket has the agent's last report. For the ticket of an earlier fault, name its Maintenance.
 
-Without an argument, it lists the quarantined nodes, the longest wait first. -o json then has all their tickets.`,
+Without an argument, it lists the quarantined nodes and those that have been dead for 30 minutes, the longest wait
+first. -o json then has all their tickets.`,
 		Example: `  kubectl fettle ticket
   kubectl fettle ticket gpu-17
   kubectl fettle ticket gpu-17 -o json`,

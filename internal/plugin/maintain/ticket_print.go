@@ -23,12 +23,12 @@ func printTickets(s *session.Session, list fleet.TicketList) {
 	for i := range list.Tickets {
 		t := &list.Tickets[i]
 		faults, faulty := openWork(t)
-		table.Add(t.Node, fleet.Age(t.QuarantinedSince, t.Time), t.WaitsFor, t.SafeToSwitchOff.Word(), commaList(faults...),
+		table.Add(t.Node, fleet.Age(t.WaitsSince(), t.Time), t.WaitsFor, t.SafeToSwitchOff.Word(), commaList(faults...),
 			session.Some(faulty, maxListedParts), t.System.Serial, t.ProviderID)
 		nodes = append(nodes, t.Node)
 	}
 	if len(nodes) == 0 {
-		fmt.Fprintln(s.Out, "No node is quarantined.")
+		fmt.Fprintln(s.Out, "No node is quarantined or dead.")
 	} else {
 		s.PrintColumns(table)
 	}
@@ -40,7 +40,7 @@ func printTickets(s *session.Session, list fleet.TicketList) {
 	}
 }
 
-// openWork names the faults and the parts that a quarantined node waits for.
+// openWork names the faults and the parts that a listed node waits for.
 func openWork(t *fleet.Ticket) (faults, faulty []string) {
 	for _, f := range t.OpenFaults {
 		faults = appendNew(faults, text.Truncate(f.Reason, briefReason))
@@ -110,6 +110,7 @@ func (p ticketPrinter) print() {
 	fmt.Fprintln(p.s.Out)
 	p.field("State", p.State.Label())
 	p.field("Quarantined since", utc(p.QuarantinedSince))
+	p.field("Dead since", utc(p.DeadSince))
 	p.field("Waits for", p.WaitsFor)
 	for _, f := range p.OpenFaults {
 		p.field("  Open fault", f.Reason+text.Prefixed(": ", strings.Join(partNames(f.Parts, f.Subjects), ", ")))
