@@ -16,6 +16,7 @@ import (
 	"k8s.io/client-go/tools/pager"
 
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/eviction"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/objectstatus"
 	"github.com/fettle-dev/fettle/internal/decide/tolerations"
