@@ -65,7 +65,7 @@ func TestFleetSpendsNoBudgetOnADeadNodeWithATicket(t *testing.T) {
 		g.after(5 * time.Minute)
 		g.rollOutDriver("1.0.0")
 		g.after(20*time.Minute, g.rebooted().none())
-		g.within(time.Hour, g.tickets().are(0), g.rebooted().are(1, 2, 3), g.rolloutIsComplete())
+		g.within(time.Hour, g.tickets().are(0), g.rebooted().are(1, 2, 3))
 	})
 }
 

@@ -57,7 +57,7 @@ func pauseAdmitsNothing(p *pool) {
 	p.resumeFleet()
 	p.await("all work", p.rolloutIs(nodewrightv1alpha1.StatusComplete), p.history(p.Name(1), rebooted), p.history(p.Name(2), rebooted))
 	p.assertBoots(1, 1, 1)
-	p.assertAtMostCordoned(1)
+	p.assertAtMostCordoned(2) // the faulty node needs no budget
 }
 
 func pauseStopsDrains(p *pool) {

@@ -14,6 +14,8 @@ import (
 type Permit struct {
 	// Closes is true if the repair cordons its node while it waits.
 	Closes bool
+	// Spared is true if its storm may close no more nodes, so that a drain that times out returns the node.
+	Spared bool
 	// SkipsSteps is true if it quarantines the node at once, because its steps have not cured the same fault on another.
 	SkipsSteps bool
 	// KeepsJobs is why it evicts no job, and KeepsPods why its quarantine evicts nothing. Both may be zero.

@@ -25,7 +25,7 @@ func (v *view) beginStep(step int) bool {
 		return v.finish(fettlev1alpha1.MaintenanceQuarantined, Relapse, v.m.Spec.Reason+release)
 	case len(s.Attempts) == 0:
 		return v.finish(fettlev1alpha1.MaintenanceQuarantined, Requested, v.m.Spec.Reason+release)
-	case !Acted(v.m) && !IsUrgentRepair(v.m) && !v.harmedByReboot(): // nothing shows that the node is broken
+	case !Acted(v.m) && (!IsUrgentRepair(v.m) || v.Permit.Spared) && !v.harmedByReboot(): // nothing shows that the node is broken
 		return v.finish(fettlev1alpha1.MaintenanceCancelled, NotStarted, v.lastFailure())
 	case v.onlyDrainFailed():
 		return v.finish(fettlev1alpha1.MaintenanceQuarantined, DrainTimedOut, v.lastFailure()+"; the node is repaired when it is empty"+release)

@@ -32,6 +32,7 @@ func admit(f Fleet, requests idleFirst) Decision {
 	a := admitter{fleet: &f, barred: make([]Wait, nodes), all: newUsage(nodes), drained: newUsage(nodes), budgeted: make([]bool, nodes), kept: make([]bool, nodes), repairing: map[int]bool{}}
 	a.countUnavailable()
 	d := Decision{Outcomes: make([]Outcome, len(f.Rollouts)), Parked: map[int]Wait{}}
+	releaseForStorms(&f, &d)
 	a.admitRequests(&d, requests)
 	for _, i := range a.rolloutOrder() {
 		d.Outcomes[i] = a.planRollout(&f.Rollouts[i])
@@ -121,7 +122,7 @@ func (a *admitter) waitReason(r *Rollout, p *compartmentState, m *Member) Wait {
 		return Wait{}
 	case r.Stop != "":
 		return Wait{NotPossible, r.Stop}
-	case r.Storm != Wait{} && !m.Unverified && !a.fleet.Nodes[m.Node].New:
+	case r.Storm != Wait{} && !a.fleet.Nodes[m.Node].New:
 		return r.Storm
 	case m.Unable != Wait{}:
 		return m.Unable

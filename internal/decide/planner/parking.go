@@ -74,3 +74,16 @@ func (q *requestQueue) overtakes(r *Request) bool {
 	parked := RankOf(p.Kind.Urgent(), cmp.Or(q.active[r.Node], &Request{}).FinishesJobs)
 	return p.Waits() && p.Yields && !decided && r.rank() < parked
 }
+
+// releaseForStorms returns the parked nodes of the rollouts that wait for a storm.
+func releaseForStorms(f *Fleet, d *Decision) {
+	for i := range f.Rollouts {
+		r := &f.Rollouts[i]
+		for j := 0; r.Storm != (Wait{}) && j < len(r.Members); j++ {
+			m := &r.Members[j]
+			if n := &f.Nodes[m.Node]; m.State == Working && n.Parking.Yields && n.Parking.Kind == DisruptiveRollout && !n.New {
+				d.Parked[m.Node] = Wait{Reason: PlaceTaken}
+			}
+		}
+	}
+}

@@ -35,7 +35,7 @@ type Request struct {
 	WhenIdle bool
 	// FinishesJobs is as for RankOf.
 	FinishesJobs bool
-	// OnlyQuarantines is true if the request runs no step, so that it waits for no other work, quota or budget.
+	// OnlyQuarantines is true if the request runs no step, so that it waits for no other work and no budget.
 	OnlyQuarantines bool
 	// DomainStarted is when planned requests of about the same age last started in the node's domain, or zero.
 	DomainStarted time.Time
@@ -168,16 +168,20 @@ func (q *requestQueue) admit(r *Request) Wait {
 	q.active[r.Node] = r
 	q.barred[r.Node] = Wait{MaintenanceOpen, r.Name}
 	q.start(c, r.impact())
+	q.useQuotas(r)
+	return taken
+}
+
+func (q *requestQueue) useQuotas(r *Request) {
 	for _, quota := range r.Quotas {
 		q.quotas[quota].Free--
 		q.drainedQuotas[quota].Free--
 	}
-	return taken
 }
 
 // admitQuarantine is admit for a request that only closes its node.
 func (q *requestQueue) admitQuarantine(r *Request, c candidate) Wait {
-	wait := cmp.Or(r.Wait, q.checkGuards(beforeClosing, c))
+	wait := cmp.Or(r.Wait, q.checkGuards(beforeClosing, c), quotaWait(r.Quotas, q.quotas))
 	if wait == (Wait{}) && q.overtakes(r) { // that work would reboot the node once its jobs have ended
 		q.decision.Parked[r.Node] = Wait{MaintenanceOpen, r.Name}
 		return nodeTaken(r, q.active[r.Node], q.rollouts[r.Node])
@@ -185,6 +189,7 @@ func (q *requestQueue) admitQuarantine(r *Request, c candidate) Wait {
 	if wait == (Wait{}) {
 		q.active[r.Node] = cmp.Or(q.active[r.Node], r)
 		q.take(r.Node, disrupted)
+		q.useQuotas(r)
 	}
 	return wait
 }

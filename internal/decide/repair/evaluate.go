@@ -78,6 +78,8 @@ type Result struct {
 	halts  []string
 	limits Limits
 	rates  map[rate]*planner.Quota
+	// quarantines keeps simultaneous quarantines from overshooting limits.maxQuarantined.
+	quarantines planner.Quota
 	// pools is indexed by Node.GPUPool.
 	pools  map[bool]pool
 	storms []*storm

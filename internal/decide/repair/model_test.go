@@ -37,7 +37,7 @@ func TestModel(t *testing.T) {
 				if !m.Finished() && m.Status.WaitingFor == nil {
 					t.Fatalf("%s has neither ended nor a reason to wait: %+v", m.Name, m.Status)
 				}
-				needsCordon = needsCordon || m.Active() || m.Quarantines()
+				needsCordon = needsCordon || m.Active() || m.Quarantines() || !m.Finished() && m.Status.CloseTime != nil
 			}
 			if h.node.Spec.Unschedulable && !needsCordon {
 				t.Fatalf("%s stays cordoned", h.node.Name)

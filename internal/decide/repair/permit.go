@@ -61,6 +61,7 @@ func (r *Result) permitFor(m *fettlev1alpha1.Maintenance, n *Node) (p maintenanc
 	o := r.occurrenceFor(m)
 	in := o.incident
 	p.Closes = !o.spared && !r.needsApproval(m) && (!m.Spec.WhenIdle || m.Active() && maintenance.FinishesJobs(m))
+	p.Spared = o.spared
 	p.SkipsSteps = in != nil && in.result == notCured
 	switch rule := ruleIndex(r.policy, m.Spec.Repair.Rule); {
 	case rule >= 0 && r.isPaused(rule):

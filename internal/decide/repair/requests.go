@@ -126,6 +126,9 @@ func (b *requestBuilder) limit(r *planner.Request, m *fettlev1alpha1.Maintenance
 		for _, quota := range result.quotasFor(m) {
 			b.needs(r, quota)
 		}
+	} else if maintenance.OnlyQuarantines(m) && result.limits.MaxQuarantined > 0 {
+		b.needs(r, &result.quarantines)
+		limited.Permit.Closes = false
 	}
 	if result.needsApproval(m) {
 		r.Wait = planner.Wait{Reason: planner.Approval, Detail: n.Node.Name}

@@ -103,33 +103,34 @@ func TestRepeatOffenderIsQuarantinedUntilReleased(t *testing.T) {
 	w.expect(0, inService, did(rebooted, rebooted, rebooted, rebooted), verified, verified, verified, "Quarantined Relapse", verified)
 }
 
-func TestWrongDetectorDoesNotBlockOtherRepairs(t *testing.T) {
+func TestStormLimitPausesOnlyItsRule(t *testing.T) {
 	w := newWorld(t, 20, newRule("Wrong", reboot), newRule("Real", reboot))
 	w.policy.Spec.Limits.MaxActive = count(2)
-	for i := range 15 { // the first node is rebooted before the storm is visible
+	w.policy.Spec.Limits.Storm = &fettlev1alpha1.StormLimit{Percent: new(int32(20))}
+	for i := range 15 { // the first nodes are rebooted before the storm is visible
 		w.breakHost(i, "Wrong", "")
 		w.run(20 * time.Second)
 	}
 	w.breakHost(14, "Real", rebooted)
 	w.run(time.Hour)
 	w.expect(0, inService, did(rebooted), "Cancelled Storm")
-	w.expect(1, inService, nil, "Waiting Storm")
+	w.expect(2, cordoned, nil, "Waiting Storm")
 	w.expect(13, inService, nil)
 	w.expect(14, inService, did(rebooted), verified)
 
 	for _, h := range w.hosts[1:] {
 		h.checks = nil
 	}
-	w.hosts[0].curedBy = rebooted
 	w.run(5 * time.Minute)
 	w.expect(0, inService, did(rebooted), "Cancelled Storm")
 	w.run(time.Hour)
-	w.expect(0, inService, did(rebooted, rebooted), "Cancelled Storm", verified)
+	w.expect(0, cordoned, did(rebooted), "Cancelled Storm", "Quarantined Relapse")
 }
 
 func TestHaltLatchesAndStillReleasesRecoveredNodes(t *testing.T) {
 	w := newWorld(t, 40, newRule("Xid", reboot))
 	w.policy.Spec.Limits = &fettlev1alpha1.RepairLimits{MaxActive: count(9), MaxPerHour: count(9), HaltAfterFailures: new(int32(3))}
+	w.policy.Spec.Limits.Storm = &fettlev1alpha1.StormLimit{AtLeast: new(int32(5))}
 	for i := range 3 {
 		w.breakHost(i, "Xid", "")
 	}
@@ -191,7 +192,7 @@ func TestRepairAndRolloutShareNodesAndBudget(t *testing.T) {
 	request := w.request(0, reboot)
 	w.run(time.Minute)
 	w.expect(0, inService, nil, "Waiting RolloutInProgress")
-	w.expect(1, inService, nil, "Waiting BudgetSpent")
+	w.expect(1, cordoned, nil, "Waiting BudgetSpent")
 	request.Spec.Cancelled, w.hosts[0].rollout = true, planner.Complete
 	w.run(time.Minute)
 	if w.expect(1, cordoned, did(rebooted), "Verifying AwaitsHealth"); w.hosts[1].rollout != planner.Idle || w.hosts[2].rollout != planner.Idle {
@@ -207,7 +208,7 @@ func TestRepairAfterFailedRolloutNeedsApproval(t *testing.T) {
 	w := newWorld(t, 3, newRule("Xid", reboot))
 	w.breakHost(0, "Xid", rebooted).rollout = planner.Failed
 	w.run(time.Hour)
-	w.expect(0, inService, nil, "Waiting RolloutFailed")
+	w.expect(0, cordoned, nil, "Waiting RolloutFailed")
 	w.all[0].Spec.Approved = true
 	w.run(time.Hour)
 	w.expect(0, inService, did(rebooted), verified)
@@ -446,7 +447,8 @@ func TestRecreatedNodeIsLeftAlone(t *testing.T) {
 }
 
 func TestControlPlaneNeedsItsLabelAndGoesOneAtATime(t *testing.T) {
-	w := newWorld(t, 2, newRule("Xid", reboot))
+	w := newWorld(t, 3, newRule("Xid", reboot))
+	w.hosts[2].node.Labels[planner.ControlPlaneLabel] = ""
 	w.policy.Spec.Limits.MaxActive = count(2)
 	for i := range 2 {
 		w.breakHost(i, "Xid", rebooted).node.Labels[planner.ControlPlaneLabel] = ""

@@ -43,12 +43,12 @@ func TestWornFleetRepairsUpToMaxActiveNodes(t *testing.T) {
 		w.breakHost(i, "Xid", "")
 		w.rest(48 * time.Hour)
 	}
-	for i := 10; i < 13; i++ {
-		w.breakHost(i, "Xid", rebooted)
+	for i, reason := range []string{"Xid", "Runtime", "Runtime"} {
+		w.breakHost(10+i, reason, rebooted)
 	}
 	w.run(10 * time.Second)
-	if got := w.countCordoned(); got != 12 {
-		t.Fatalf("%d nodes are cordoned, want ten in quarantine and two in repair", got)
+	if got := w.policy.Status.Active; got != 2 || w.countCordoned() != 13 {
+		t.Fatalf("%d nodes are in repair and %d cordoned, want 2 and 13", got, w.countCordoned())
 	}
 	w.rest(0)
 	w.rest(0)
@@ -58,7 +58,7 @@ func TestWornFleetRepairsUpToMaxActiveNodes(t *testing.T) {
 	w.expect(20, inService, nil, "Waiting BudgetSpent")
 }
 
-func TestWrongChecksTakeLessThanAQuarter(t *testing.T) {
+func TestSlowWrongChecksCloseTheirShare(t *testing.T) {
 	for _, tc := range []struct {
 		nodes   int
 		reasons []string
@@ -66,11 +66,10 @@ func TestWrongChecksTakeLessThanAQuarter(t *testing.T) {
 		blocked bool
 		want    int
 	}{
-		{nodes: 40, reasons: []string{"Broken"}, every: 72 * time.Hour, want: 6},
-		{nodes: 40, reasons: []string{"Xid"}, every: time.Hour, want: 6},
-		{nodes: 40, reasons: []string{"Xid"}, every: time.Hour, blocked: true, want: 6},
-		{nodes: 40, reasons: []string{"Broken", "Xid", "Runtime"}, every: time.Hour, want: 9},
-		{nodes: 8, reasons: []string{"Broken", "Xid"}, every: time.Hour, want: 3},
+		{nodes: 40, reasons: []string{"Broken"}, every: 72 * time.Hour, want: 8},
+		{nodes: 40, reasons: []string{"Xid"}, every: time.Hour, want: 8},
+		{nodes: 40, reasons: []string{"Xid"}, every: time.Hour, blocked: true, want: 8},
+		{nodes: 12, reasons: []string{"Broken", "Xid"}, every: time.Hour, want: 6},
 	} {
 		t.Run(fmt.Sprintf("%+v", tc), func(t *testing.T) {
 			w := newFleet(t, tc.nodes)
@@ -88,8 +87,8 @@ func TestWrongChecksTakeLessThanAQuarter(t *testing.T) {
 	}
 }
 
-func TestHaltedRuleStopsNoOtherAndContinuesAfterARelease(t *testing.T) {
-	w := newFleet(t, 40)
+func TestStormStopsNoOtherFaultAndClosesTheNextNodeAfterARelease(t *testing.T) {
+	w := newFleet(t, 30)
 	for i := range 7 {
 		w.breakHost(i, "Broken", "")
 		w.rest(time.Hour)
@@ -106,18 +105,15 @@ func TestHaltedRuleStopsNoOtherAndContinuesAfterARelease(t *testing.T) {
 	w.expect(6, cordoned, nil, "Quarantined Requested")
 }
 
-func TestConcurrentRepairsDoNotOvershootTheQuarter(t *testing.T) {
-	w := newFleet(t, 20)
-	w.budget = nil
-	w.policy.Spec.Limits = &fettlev1alpha1.RepairLimits{MaxActive: count(3), MaxPerHour: count(20)}
-	for round := range 2 {
-		for i, reason := range []string{"Broken", "Xid", "Runtime"} {
-			w.breakHost(3*round+i, reason, "")
-		}
-		w.rest(time.Hour)
+func TestSimultaneousQuarantinesDoNotOvershootTheirLimit(t *testing.T) {
+	w := newFleet(t, 40)
+	w.policy.Spec.Limits.MaxQuarantined = count(2)
+	for i := range 7 {
+		w.breakHost(i, "Broken", "")
 	}
-	if got := w.countCordoned(); got != 4 {
-		t.Errorf("%d of 20 nodes are cordoned, want 4", got)
+	w.run(time.Minute)
+	if got := w.countCordoned(); got != 3 {
+		t.Errorf("%d nodes are cordoned, want 3", got)
 	}
 }
 
@@ -136,10 +132,10 @@ func TestSharedCause(t *testing.T) {
 		spread time.Duration
 		shared bool
 	}{
-		"a switch":              {faulty: 16, shared: true},
-		"five within ten":       {faulty: 5, spread: 150 * time.Second, shared: true},
-		"five in more than ten": {faulty: 5, spread: 151 * time.Second},
-		"four":                  {faulty: 4},
+		"a switch":               {faulty: 16, shared: true},
+		"three within ten":       {faulty: 3, spread: 300 * time.Second, shared: true},
+		"three in more than ten": {faulty: 3, spread: 301 * time.Second},
+		"two":                    {faulty: 2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newFleet(t, 100)
@@ -151,8 +147,9 @@ func TestSharedCause(t *testing.T) {
 				w.rest(time.Hour)
 			}
 			want := map[bool]int{true: 1, false: tc.faulty}[tc.shared]
-			if got := w.countCordoned(); got != want {
-				t.Errorf("%d nodes are cordoned, want %d", got, want)
+			tried := len(slices.DeleteFunc(slices.Clone(w.hosts), func(h *host) bool { return len(h.actions) == 0 }))
+			if got := int(w.policy.Status.Quarantined); got != tc.faulty || tried != want {
+				t.Errorf("%d nodes were rebooted and %d quarantined, want %d and %d", tried, got, want, tc.faulty)
 			}
 			w.breakHost(50, "Xid", rebooted)
 			w.rest(0)

@@ -156,6 +156,7 @@ func (w *world) pass() {
 	for i, h := range w.hosts {
 		_, controlPlane := h.node.Labels[planner.ControlPlaneLabel]
 		fleet.Nodes = append(fleet.Nodes, planner.Node{Name: h.node.Name, Unavailable: h.unavailable(), NotReady: h.notReady(), ControlPlane: controlPlane, Closed: w.closed})
+		fleet.Nodes[i].OnlyCordoned = nodemeta.CordonedForWork(h.node) && !h.notReady()
 		rollout.Members = append(rollout.Members, planner.Member{Node: i, State: h.rollout})
 		f.Nodes = append(f.Nodes, Node{Health: h.health(), InRollout: h.rollout == planner.Working && !h.silent, Stalled: h.silent})
 		f.History[h.node.Name] = w.history(h)
@@ -382,7 +383,7 @@ func (w *world) check() {
 			if m.Active() {
 				active++
 			}
-			if m.Spec.Repair == nil {
+			if m.Spec.Repair == nil || len(m.Status.Attempts) == 0 {
 				continue
 			}
 			if m.Active() || !m.Quarantines() && nodemeta.CordonedFor(h.node, m.Name) && m.Status.ReleaseTime == nil {
@@ -399,14 +400,19 @@ func (w *world) check() {
 			taken++
 		}
 	}
-	switch {
-	case len(repairing) > limits.MaxActive:
+	switch set := w.policy.Spec.Limits; {
+	case len(repairing) > limits.MaxActive && (set.MaxActive != nil || !w.hasSharedFault()):
 		w.t.Fatalf("%v are in repair, above maxActive %d", slices.Sorted(maps.Keys(repairing)), limits.MaxActive)
-	case started > limits.MaxPerHour:
+	case started > limits.MaxPerHour && (set.MaxPerHour != nil || !w.hasSharedFault()):
 		w.t.Fatalf("%d repairs started within an hour, above maxPerHour %d", started, limits.MaxPerHour)
 	case w.budget != nil && taken > w.budget.Max+w.unavailableAnyway()+w.allowedExcess():
 		w.t.Fatalf("%d nodes are being worked on, above the budget %d", taken, w.budget.Max)
 	}
+}
+
+// hasSharedFault reports whether a storm or an incident has default rates of its own.
+func (w *world) hasSharedFault() bool {
+	return len(w.policy.Status.Storms) > 0 || slices.ContainsFunc(w.all, maintenance.HasSharedCause)
 }
 
 // allowedExcess counts the urgent repairs that started although the budget was spent.
