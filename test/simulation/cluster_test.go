@@ -16,17 +16,24 @@ import (
 func (w *world) createCluster(d dice) {
 	var nodes []metav1.ObjectMeta
 	for i := range w.setup.size {
-		labels := map[string]string{"rack": fmt.Sprint("r", i%3)}
+		labels := map[string]string{"rack": fmt.Sprint("r", i%3), corev1.LabelOSStable: "linux"}
+		if i < w.setup.gpuNodes {
+			labels[promises.GPULabel] = "true"
+		}
 		if i < w.setup.members {
 			labels[promises.ControlPlaneLabel] = ""
 		}
 		nodes = append(nodes, metav1.ObjectMeta{Name: fmt.Sprintf("n%02d", i), Labels: labels})
 	}
 	w.create("{apiVersion: v1, kind: Namespace, metadata: {name: " + promises.PeerLeaseNamespace + "}}")
-	w.join(d, nodes...)
+	for _, pool := range [][]metav1.ObjectMeta{nodes[:w.setup.gpuNodes], nodes[w.setup.gpuNodes:]} {
+		if len(pool) > 0 {
+			w.join(d, pool...)
+		}
+	}
 }
 
-// join adds sound machines to the cluster.
+// join adds sound machines of one pool to the cluster.
 func (w *world) join(d dice, nodes ...metav1.ObjectMeta) {
 	var all []*machine
 	for i, n := range nodes {
@@ -38,7 +45,7 @@ func (w *world) join(d dice, nodes ...metav1.ObjectMeta) {
 	w.AgentConn.SetFaults(memapi.Faults{}) // a fleet does not retry its start
 	defer w.AgentConn.SetFaults(w.network)
 	gpus := 0
-	if w.setup.technicians {
+	if w.setup.technicians || nodes[0].Labels[promises.GPULabel] != "" {
 		gpus = 2
 	}
 	agents := w.StartFleet(fleet.Options{

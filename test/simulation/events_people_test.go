@@ -62,11 +62,12 @@ func (w *world) editBudget(d dice) {
 }
 
 func (w *world) freeze(d dice) {
-	w.aim(d, func(*machine) {
-		from := time.Now().UTC()
-		until := from.Add(d.between(5*time.Minute, 30*time.Minute))
-		w.edit(fleetPolicy, "spec: {freezes: [{name: launch, from: %q, until: %q}]}", from.Format(time.RFC3339), until.Format(time.RFC3339))
-	})
+	w.aim(d, func(*machine) { w.freezeFor(d.between(5*time.Minute, 30*time.Minute)) })
+}
+
+func (w *world) freezeFor(length time.Duration) {
+	from := time.Now().UTC()
+	w.edit(fleetPolicy, "spec: {freezes: [{name: launch, from: %q, until: %q}]}", from.Format(time.RFC3339), from.Add(length).Format(time.RFC3339))
 }
 
 // pause pauses the RepairPolicy or a NodeWright for a while.

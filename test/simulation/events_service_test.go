@@ -18,7 +18,7 @@ func withTechnicians(s *setup) { s.technicians = true }
 
 func withProtectedJobs(s *setup) {
 	withTechnicians(s)
-	s.protected = "{matchLabels: {app: " + promises.ProtectedApp + "}}"
+	s.protected = jobSelector
 }
 
 func (w *world) needService(d dice) {

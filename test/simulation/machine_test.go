@@ -130,7 +130,14 @@ func (m *machine) removeFault(name string) {
 func (m *machine) report(name string, present bool) {
 	ctx := m.w.t.Context()
 	agents := m.agents.Load()
-	switch {
+	switch builtIn := promises.BuiltInChecks[name]; {
+	case builtIn != "" && present:
+		_ = agents.SetCheck(ctx, m.index, fleet.Failure(builtIn, name))
+	case builtIn != "":
+		_ = agents.ClearCheck(ctx, m.index, builtIn)
+		if name == promises.XidFatal { // the agent remembers it
+			_ = agents.ClearFaults(ctx, m.index)
+		}
 	case name == promises.Dead && present:
 		_ = agents.KillNode(ctx, m.index)
 	case name == promises.Dead:

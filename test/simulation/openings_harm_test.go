@@ -72,27 +72,13 @@ func (w *world) harmThreeInRepair(dice) {
 	w.nthMachine(4).addFault(runtimeFault, fault{cure: byRestart})
 }
 
-func (w *world) wearFourGPUs(dice) {
-	w.failRepairs(fault{cure: byPerson}, 0, 1, 2, 3)
-	w.breakGPUs(4)
-}
-
 // wearOutParts starts a fault that calls for a quarantine on some machines.
 func (w *world) wearOutParts(numbers ...int) {
-	for _, n := range numbers {
-		w.nthMachine(n).addFault(promises.QuarantineFault, fault{cure: byPerson})
-	}
+	w.fail(promises.QuarantineFault, byPerson, numbers...)
 	w.pass(noticeTime)
 }
 
-// wearThreeParts uses two rules, so that neither has taken its share.
-func (w *world) wearThreeParts(dice) {
-	w.wearOutParts(0, 1)
-	w.failRepairs(fault{cure: byPerson}, 2)
-	w.breakGPUs(3)
-}
-
-// shareFaultAfterTrial pauses the policy until all faults are known. Otherwise more repairs may start before the cause is shared.
+// shareFaultAfterTrial pauses the policy until all faults are known. Otherwise more repairs may start before there is an incident.
 func (w *world) shareFaultAfterTrial(dice) {
 	share := func(n int) {
 		m := w.nthMachine(n)
@@ -102,7 +88,7 @@ func (w *world) shareFaultAfterTrial(dice) {
 	share(0)
 	w.awaitReboot()
 	w.pauseRepairs(2 * noticeTime)
-	for n := range 4 {
+	for n := range 2 {
 		share(1 + n)
 	}
 }
@@ -136,4 +122,13 @@ func (w *world) bootSlowlyThroughOutage(d dice) {
 	w.rebootSlowly(w.anyMachine(d), 25*time.Minute)
 	w.awaitReboot()
 	w.loseAPIServerFor(d, 12*time.Minute)
+}
+
+func (w *world) loseGPUInRepair(dice) {
+	w.failRepairs(fault{cure: byReboot, leaves: promises.MissingGPU}, 0)
+}
+
+func (w *world) rollOutBesideQuarantine(d dice) {
+	w.wearOutParts(0)
+	w.rollOutToAll(d, nil)
 }

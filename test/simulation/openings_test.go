@@ -125,11 +125,7 @@ func (w *world) breakRouterDuringRollout(d dice) {
 }
 
 // breakGPUs starts a fault that a reboot cures on some machines, in the order of their names.
-func (w *world) breakGPUs(numbers ...int) {
-	for _, n := range numbers {
-		w.nthMachine(n).addFault(gpuFault, fault{cure: byReboot})
-	}
-}
+func (w *world) breakGPUs(numbers ...int) { w.fail(gpuFault, byReboot, numbers...) }
 
 func (w *world) pauseRepairs(length time.Duration) {
 	w.edit(repairPolicy, "spec: {paused: true}")

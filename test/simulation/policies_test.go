@@ -16,7 +16,20 @@ var (
 )
 
 func (w *world) createPolicies(d dice) {
+	w.commit(`
+apiVersion: nodewright.nvidia.com/v1alpha1
+kind: DeploymentPolicy
+metadata: {name: careful}
+spec:
+  default:
+    budget: {count: 2}
+    strategy: {fixed: {initialBatch: 1, failureThreshold: 1}}`)
+
 	s := w.setup
+	if s.gpuNodes > 0 {
+		w.installShipped()
+		return
+	}
 	protected := protection(d)
 	if s.technicians {
 		protected = "null"
@@ -31,15 +44,6 @@ spec:
   podNonInterruptLabels: %s
   healthGate: {soak: %s, objects: [%s]}`,
 		s.disruption, s.windows, s.protected, s.soak, s.gateObjects))
-
-	w.commit(`
-apiVersion: nodewright.nvidia.com/v1alpha1
-kind: DeploymentPolicy
-metadata: {name: careful}
-spec:
-  default:
-    budget: {count: 2}
-    strategy: {fixed: {initialBatch: 1, failureThreshold: 1}}`)
 
 	w.commit(fmt.Sprintf(`
 apiVersion: fettle.dev/v1alpha1

@@ -1,13 +1,19 @@
 package simulation
 
-import "time"
+import (
+	"time"
+
+	"github.com/fettle-dev/fettle/test/simulation/promises"
+)
 
 const (
 	router      = "{apiVersion: apps/v1, kind: Deployment, namespace: default, name: router}"
 	earlyWindow = `{name: early, start: "00:00", duration: 8m}`
 	lateWindow  = `{name: late, start: "00:10", duration: 20m}`
-	// rareStorms leaves room for a shared cause in a small cluster.
-	rareStorms      = "{percent: 90}"
+	// rareStorms leaves room for an incident in a small cluster. noStorms also turns incidents off.
+	earlyStorms, rareStorms, noStorms = "{percent: 20}", "{percent: 90}", "{percent: 100}"
+
+	jobSelector     = "{matchLabels: {app: " + promises.ProtectedApp + "}}"
 	oneRepairPerDay = "{count: 1, within: 24h}"
 )
 
@@ -15,6 +21,8 @@ const (
 type setup struct {
 	// The first members of the nodes are in the control plane.
 	size, members int
+	// gpuNodes is positive in a cluster with the shipped manifests, which replace the policies below. Those nodes come first.
+	gpuNodes int
 	// checkTime is the least time that the checks take to run again after a task.
 	checkTime time.Duration
 
@@ -47,7 +55,7 @@ func randomSetup(d dice) setup {
 		gateObjects:       pick(d, "", router),
 		maxPerHour:        pick(d, 1, 3, 3, 10),
 		haltAfterFailures: pick(d, "null", "null", "1", "3"),
-		storm:             pick(d, "null", rareStorms),
+		storm:             pick(d, "null", "null", earlyStorms, rareStorms),
 		leavesDeadNodes:   d.oneIn(4),
 		maxActive:         pick(d, "2%", "2"),
 		maxQuarantined:    pick(d, "null", "null", "1", "3"),

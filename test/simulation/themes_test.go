@@ -46,8 +46,8 @@ var themes = []theme{
 	{protection: promises.OneDomain, opening: (*world).rebootTwoInTurn, shape: func(s *setup) { s.disruption = "{maxUnavailable: 100%, topologyKey: rack}" }},
 	{protection: promises.Unbudgeted, opening: (*world).rebootTwoInTurn, shape: func(s *setup) { s.disruption = "null" }},
 	{protection: promises.MaxActive, opening: (*world).breakTwoInTurn, shape: func(s *setup) { s.maxActive = "1" }},
-	{protection: promises.MaxPerHour, opening: (*world).breakTwoInTurn, shape: func(s *setup) { s.maxPerHour = 1 }},
-	{protection: promises.Storm, also: promises.StormCooldown, opening: (*world).raiseStorm},
+	{protection: promises.MaxPerHour, also: promises.ClosedWait, opening: (*world).breakTwoInTurn, shape: func(s *setup) { s.maxPerHour = 1 }},
+	{protection: promises.Storm, also: promises.StormCooldown, opening: (*world).raiseStorm, shape: func(s *setup) { s.storm = earlyStorms }},
 	{protection: promises.PerNode, opening: (*world).breakAgain, shape: func(s *setup) { s.perNode = oneRepairPerDay }},
 	{protection: promises.HaltAfterFailures, opening: (*world).breakAfterTwoFailures, shape: func(s *setup) { s.haltAfterFailures = "2" }},
 	{protection: promises.MaxQuarantined, opening: (*world).breakAfterTwoFailures, shape: func(s *setup) { s.maxQuarantined = "1" }},
@@ -61,10 +61,16 @@ var themes = []theme{
 	{protection: promises.RequestLateHarm, opening: harmThree((*world).requestReboot, unstableKernel)},
 	{protection: promises.RuleHarm, opening: harmThree((*world).offerUpdate, lethalKernel, brokenKernel)},
 	{protection: promises.RuleLateHarm, opening: harmThree((*world).offerUpdate, unstableKernel)},
-	{protection: promises.UrgentRuleHarm, also: promises.OtherRules, opening: (*world).harmThreeInRepair, shape: withDefaultHalts(5, "10")},
-	{protection: promises.RuleShare, opening: (*world).wearFourGPUs, shape: withDefaultHalts(21, "null")},
-	{protection: promises.Quarter, opening: (*world).wearThreeParts, shape: withDefaultHalts(5, "null")},
-	{protection: promises.SharedCause, also: promises.SharedReturn, opening: (*world).shareFaultAfterTrial, shape: withDefaultHalts(6, "null")},
+	{protection: promises.UrgentRuleHarm, also: promises.OtherRules, opening: (*world).harmThreeInRepair, shape: func(s *setup) {
+		s.size = 5
+		s.haltAfterFailures = "null"
+		s.storm = noStorms
+		s.gpuSteps = rebootStep
+	}},
+	{protection: promises.SharedCause, also: promises.SharedReturn, opening: (*world).shareFaultAfterTrial, shape: func(s *setup) {
+		s.size = 6
+		s.gpuSteps = rebootStep
+	}},
 	{protection: promises.WornFleet, opening: (*world).breakTwoInWornFleet, shape: func(s *setup) {
 		s.disruption = "{maxUnavailable: 1}"
 		s.verifyTimeout = "7m"
@@ -77,17 +83,17 @@ var themes = []theme{
 	{protection: promises.FinishJobs, also: promises.QuarantineDrain, opening: (*world).needServiceUnderJobs, shape: withProtectedJobs},
 	{protection: promises.VerifiedRelease, also: promises.ReplacedPart, opening: (*world).replaceWrongPartFirst, shape: withTechnicians},
 	{work: serviceEvents, events: slices.Concat(workEvents, gitEvents, controlEvents, peopleEvents), shape: withTechnicians},
-}
+	{protection: promises.AllGPUs, opening: (*world).loseGPUInRepair},
+	{protection: promises.SkipQuarantine, opening: (*world).rollOutBesideQuarantine},
 
-// withDefaultHalts shapes a cluster in which a few faults are no storm, and only maxQuarantined can halt the whole policy.
-func withDefaultHalts(size int, maxQuarantined string) func(*setup) {
-	return func(s *setup) {
-		s.size = size
-		s.maxQuarantined = maxQuarantined
-		s.haltAfterFailures = "null"
-		s.storm = rareStorms
-		s.gpuSteps = rebootStep
-	}
+	{protection: promises.StormJobs, opening: underJobs((*world).loseGPUsOnFour), shape: shipped(4, 0)},
+	{protection: promises.PoolBudget, opening: (*world).rebootTwoSlowly, shape: shipped(4, 16)},
+	{protection: promises.Freeze, opening: (*world).remapDuringFreeze, shape: shipped(8, 0)},
+	{protection: promises.HalfClosed, opening: underJobs((*world).closeFiveForThreeFaults), shape: shipped(8, 4)},
+	{protection: promises.EarlierCordon, opening: (*world).loseGPUAfterCordon, shape: shipped(16, 0)},
+	{protection: promises.RepairsPerFault, also: promises.TaintsPerFault, opening: (*world).reportXidOnTen, shape: shipped(16, 4)},
+	{protection: promises.FaultTaint, opening: (*world).failBesideFullLimit, shape: shipped(40, 0)},
+	{protection: promises.TaintsPerFault, opening: (*world).reportXidOnTen, shape: shipped(40, 5)},
 }
 
 func (th theme) protections() []promises.Protection {
@@ -119,6 +125,11 @@ func (w *world) open(th theme, d dice) {
 // disturb chooses all else that will happen.
 func (w *world) disturb(th theme, d dice, within time.Duration) {
 	w.addAwkwardWorkloads(d.fork())
+	if w.setup.gpuNodes > 0 {
+		w.schedule(d, faultEvents, 2, within/2)
+		w.schedule(d, shippedEvents, 1+d.IntN(6), within)
+		return
+	}
 	if th.opening == nil {
 		w.schedule(d, th.work, 3, within/4)
 		w.schedule(d, th.events, 2, within)

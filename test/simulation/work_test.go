@@ -35,7 +35,7 @@ func steps(d dice) string {
 
 // protection chooses a podNonInterruptLabels.
 func protection(d dice) string {
-	return pick(d, "null", "{matchLabels: {app: "+promises.ProtectedApp+"}}")
+	return pick(d, "null", jobSelector)
 }
 
 // rollout is a NodeWright with one package of the same name.
@@ -114,7 +114,7 @@ func (w *world) breakMachine(d dice) {
 	}
 }
 
-// breakForGood starts a fault that no step cures. Most come late, because three at once are a storm.
+// breakForGood starts a fault that no step cures. Most come late, because three at once are an incident.
 func (w *world) breakForGood(d dice) {
 	m := w.anyMachine(d)
 	name := pick(d, gpuFault, runtimeFault)

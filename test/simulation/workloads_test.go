@@ -93,16 +93,22 @@ func (w *world) runWorkloads() {
 
 func (w *world) schedulePod(l workload) {
 	nodes := slices.DeleteFunc(w.nodes(), func(n *corev1.Node) bool { return !promises.IsReady(n) || !l.tolerant && !promises.TakesPods(n) })
-	if len(nodes) == 0 {
-		return
+	if len(nodes) > 0 {
+		w.startPod(l, pick(w.dice, nodes...).Name)
 	}
+}
+
+func (w *world) startPod(l workload, node string) {
 	pod := &corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{
 			Namespace: l.namespace, Name: w.newName(l.app), Labels: map[string]string{"app": l.app},
 			OwnerReferences: []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: l.ownerKind, Name: l.app, UID: types.UID(l.app), Controller: new(true)}},
 		},
-		Spec:   corev1.PodSpec{NodeName: pick(w.dice, nodes...).Name, TerminationGracePeriodSeconds: new(int64(45))},
+		Spec:   corev1.PodSpec{NodeName: node, TerminationGracePeriodSeconds: new(int64(45))},
 		Status: corev1.PodStatus{Phase: corev1.PodRunning, Conditions: []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}},
+	}
+	if l.ownerKind == "ReplicaSet" {
+		pod.Labels[appsv1.DefaultDeploymentUniqueLabelKey] = "5d8f"
 	}
 	if l.tolerant {
 		pod.Spec.Tolerations = []corev1.Toleration{{Operator: corev1.TolerationOpExists}}

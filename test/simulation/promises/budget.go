@@ -40,7 +40,7 @@ func (b *budget) observe(h *history, e event, fail failFunc) {
 
 // exceedsBudget lets urgent repairs pass a budget that no waiting would free. maxActive limits those.
 func exceedsBudget(h *history, w work) bool {
-	if h.possibly(func(s *state) bool { return s.unavailable(w.node) }) {
+	if h.mayNeedNoBudget(w.node) {
 		return false
 	}
 	spenders := budgetSpenders(h, w)
@@ -48,6 +48,29 @@ func exceedsBudget(h *history, w work) bool {
 		return false
 	}
 	return !w.urgentRepair() || !mayBeSpentForGood(h, w)
+}
+
+func exceedsPoolBudget(h *history, w work) bool {
+	s := h.now()
+	if !s.hasGPUs(w.node) || h.mayNeedNoBudget(w.node) {
+		return false
+	}
+	spenders := slices.DeleteFunc(budgetSpenders(h, w), func(node string) bool { return !s.hasGPUs(node) })
+	return len(spenders) >= expected[s.countGPUNodes()].budget
+}
+
+// mayNeedNoBudget reports whether a node may be exempt, or out of service for more than the wait of its repair.
+func (h *history) mayNeedNoBudget(node string) bool {
+	return h.mayBeExempt(node) || h.possibly(func(s *state) bool {
+		onlyWaits := s.closedForRepair(node) && IsReady(s.node(node)) && !s.inQuarantine(node) && !h.cordonedByOthers.Has(node)
+		return s.unavailable(node) && !onlyWaits
+	})
+}
+
+// mayBeExempt reports whether the budget covers only sound nodes, and a node has had a fault.
+func (h *history) mayBeExempt(node string) bool {
+	d := h.now().fleetPolicy.Spec.Disruption
+	return d != nil && d.SoundNodesOnly && slices.ContainsFunc(h.onsets, func(o onset) bool { return o.node == node })
 }
 
 // mayBeSpentForGood reports whether the other nodes that may not return by themselves spend the budget.
@@ -79,7 +102,10 @@ func budgetSpenders(h *history, w work) (nodes []string) {
 
 // spendsBudget makes no allowance for lag if the controller itself has admitted the node.
 func spendsBudget(h *history, node string, forUrgentWork bool) bool {
-	if forUrgentWork && h.possibly(func(s *state) bool { return s.hasWork(node, s.waitsForPods) }) {
+	waits := func(s *state) bool {
+		return s.hasWork(node, s.waitsForPods) || s.closedForRepair(node) && !s.hasWork(node, isDisruptive)
+	}
+	if h.mayBeExempt(node) || forUrgentWork && h.possibly(waits) {
 		return false
 	}
 	if forUrgentWork && h.now().hasWork(node, mayWaitForPods) {
@@ -124,7 +150,7 @@ func (b *budget) drainedOnBudget(h *history) (nodes []string) {
 
 // neededBudget reports whether only the work has made its node unavailable, and the work has never failed or been suspended.
 func neededBudget(h *history, w work) bool {
-	return h.always(w.started.Add(-lag-reconnectTime), func(s *state) bool {
+	return !h.mayBeExempt(w.node) && h.always(w.started.Add(-lag-reconnectTime), func(s *state) bool {
 		then := s.work[w.workKey]
 		if !then.open {
 			return !s.unavailable(w.node)

@@ -77,15 +77,16 @@ func (h *history) wantedRepairs(node string) (wanted []work) {
 	s := h.now()
 	for _, policy := range s.repairPolicies {
 		for _, rule := range policy.Spec.Rules {
-			if !s.machines[node].Has(rule.Name) || s.inControlPlane(node) || !drains(rule.Steps[0]) {
+			fault := s.machines[node].faultFor(rule)
+			if fault == "" || s.inControlPlane(node) || !drains(rule.Steps[0]) {
 				continue
 			}
-			tried := anyOf(h.repairs.byName, func(r repair) bool { return r.node == node && r.fault == rule.Name && r.acted })
+			tried := anyOf(h.repairs.byName, func(r repair) bool { return r.node == node && r.fault == fault && r.acted })
 			taken := anyOf(s.maintenances, func(m *fettlev1alpha1.Maintenance) bool {
-				return m.Spec.NodeName == node && m.Quarantines() && repairedFault(m) != rule.Name
+				return m.Spec.NodeName == node && m.Quarantines() && repairedFault(m) != fault
 			})
 			if !tried && !taken {
-				wanted = append(wanted, work{policy: policy.Name, fault: rule.Name, urgent: rule.Urgency == fettlev1alpha1.UrgencyUrgent})
+				wanted = append(wanted, work{policy: policy.Name, fault: fault, urgent: rule.Urgency != fettlev1alpha1.UrgencyPlanned})
 			}
 		}
 	}

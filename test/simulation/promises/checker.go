@@ -58,14 +58,15 @@ func NewChecker() *Checker {
 		tally:    tally{counts: map[Protection]int{}},
 		reported: sets.New[string](),
 		promises: map[string][]promise{
-			guardsPromise:               {enforcement(guardsPromise), guards{}, newBudget(), &domains{}, cordons{}},
-			"2 (drained means drained)": {drained{}, handover{}},
-			evidencePromise:             {enforcement(evidencePromise), newEvidence(), takeBack{}},
-			"4 (at most once)":          {newAtMostOnce(), newReplacements()},
-			memoryPromise:               {enforcement(memoryPromise), newRemembered()},
-			"6 (progress)":              {progress},
-			"7 (only its own faults)":   {newBlame(), returns{}},
-			harmPromise:                 {enforcement(harmPromise), erasedFaults{progress, map[string]time.Time{}}},
+			guardsPromise:                    {enforcement(guardsPromise), guards{}, newBudget(), &domains{}, cordons{}},
+			"2 (drained means drained)":      {drained{}, handover{}},
+			evidencePromise:                  {enforcement(evidencePromise), newEvidence(), takeBack{}},
+			"4 (at most once)":               {newAtMostOnce(), newReplacements()},
+			memoryPromise:                    {enforcement(memoryPromise), newRemembered()},
+			"6 (progress)":                   {progress},
+			"7 (only its own faults)":        {newBlame(), returns{}},
+			harmPromise:                      {enforcement(harmPromise), erasedFaults{progress, map[string]time.Time{}}, spreading{}},
+			"9 (a faulty node takes no job)": {closing{}},
 		},
 	}
 }
@@ -93,7 +94,7 @@ func (c *Checker) SetMachine(node string, m Machine) {
 	next := *c.history.now()
 	for fault, since := range m.Faults {
 		if !next.machines[node].Faults[fault].Equal(since) {
-			c.history.onsets = append(c.history.onsets, onset{node, fault, since})
+			c.history.addOnset(onset{node, fault, since})
 		}
 	}
 	next.machines = withEntry(next.machines, node, m, true)

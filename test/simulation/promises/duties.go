@@ -1,6 +1,7 @@
 package promises
 
 import (
+	"slices"
 	"time"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
@@ -30,7 +31,7 @@ var duties = []duty{
 		return is && repairedFault(q.Maintenance) == QuarantineFault && h.surely(func(s *state) bool { return s.hasWork(q.Spec.NodeName, isDisruptive) })
 	}},
 	{FinishJobs, onStatus(func(h *history, m *fettlev1alpha1.Maintenance) bool {
-		waits := m.Status.Phase == fettlev1alpha1.MaintenanceDraining && m.Status.WaitingFor != nil
+		waits := m.Status.Phase == fettlev1alpha1.MaintenanceWaiting && m.Status.WaitingFor != nil
 		return waits && finishesJobs(repairedFault(m)) && h.now().runsProtectedPod(m.Spec.NodeName)
 	})},
 	{QuarantineDrain, func(h *history, e event) bool {
@@ -45,6 +46,39 @@ var duties = []duty{
 		ended, is := e.(timedOut)
 		return is && time.Since(ended.since) > ended.limit+patience && h.unobserved(ended.since) > patience
 	}},
+	{AllGPUs, func(h *history, e event) bool {
+		q, is := e.(quarantined)
+		return is && h.now().machines[q.Spec.NodeName].Has(MissingGPU)
+	}},
+	{SkipQuarantine, func(h *history, e event) bool {
+		s, is := e.(succeeded)
+		return is && isRollout(s.work) && anyOf(h.now().maintenances, (*fettlev1alpha1.Maintenance).Quarantines)
+	}},
+	{ClosedWait, func(h *history, e event) bool {
+		c, is := e.(cordonChanged)
+		return is && c.cordoned && h.now().closedForRepair(c.node)
+	}},
+	{FaultTaint, whileKnown(func(_ *history, p *episode) bool { return p.fault == NoNetwork })},
+	{TaintsPerFault, whileKnown(staysOpen)},
+	{RepairsPerFault, whileKnown(staysOpen)},
+	{StormJobs, whileKnown(keepsJobFor(StormJobs))},
+	{HalfClosed, whileKnown(keepsJobFor(HalfClosed))},
+}
+
+// whileKnown matches each tick at which a known fault matches.
+func whileKnown(matches func(*history, *episode) bool) func(*history, event) bool {
+	return func(h *history, e event) bool {
+		_, is := e.(Tick)
+		return is && slices.ContainsFunc(h.episodes, func(p *episode) bool { return h.isKnown(p) && matches(h, p) })
+	}
+}
+
+func staysOpen(h *history, p *episode) bool { return TakesPods(h.now().node(p.node)) }
+
+func keepsJobFor(name Protection) func(*history, *episode) bool {
+	return func(h *history, p *episode) bool {
+		return h.now().closedForRepair(p.node) && h.now().runsProtectedPod(p.node) && h.keepsJobs(p.node) == name
+	}
 }
 
 func onRepair(matches func(*history, work) bool) func(*history, event) bool {

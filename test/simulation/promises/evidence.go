@@ -63,10 +63,13 @@ func withdrawn(h *history, source Source) bool {
 	})
 }
 
-// repairedFault returns the fault of a repair, after which its rule is named. It returns "" for anything else.
+// repairedFault returns the fault of a repair, which is a built-in one or the name of its rule. It returns "" for anything else.
 func repairedFault(m *fettlev1alpha1.Maintenance) string {
 	if m == nil || m.Spec.Repair == nil {
 		return ""
+	}
+	if t := m.Status.Trigger; t != nil && BuiltInChecks[t.Reason] != "" {
+		return t.Reason
 	}
 	return m.Spec.Repair.Rule
 }

@@ -14,9 +14,13 @@ func (f foreignCordons) record(h *history, e event) {
 		delete(f, e.node)
 		mayBeOwn := h.possibly(func(s *state) bool {
 			inUse := anyOf(s.work, func(w work) bool { return w.node == e.node && (w.open || w.ending) })
-			return inUse || s.inQuarantine(e.node) || s != h.now() && s.node(e.node).Spec.Unschedulable
+			return inUse || s.closedForRepair(e.node) || s.inQuarantine(e.node) || s != h.now() && s.node(e.node).Spec.Unschedulable
 		})
-		if e.cordoned && !e.Controller && !mayBeOwn {
+		if !e.cordoned || e.Controller {
+			return
+		}
+		h.cordonedByOthers.Insert(e.node)
+		if !mayBeOwn {
 			f[e.node] = time.Now()
 		}
 	case nodeDeleted:
@@ -30,6 +34,13 @@ func (h *history) hasFreshCordon(node string) bool {
 }
 
 func isFreshlyCordoned(h *history, w work) bool { return h.hasFreshCordon(w.node) }
+
+// wasCordonedBeforeFault needs a controller that saw the cordon in time, because no other one dates it here.
+func wasCordonedBeforeFault(h *history, w work) bool {
+	since, cordoned := h.foreignCordons[w.node]
+	began := h.now().machines[w.node].Faults[w.fault]
+	return cordoned && began.Sub(since) > lag && !h.ever(since.Add(-reconnectTime), func(s *state) bool { return s.Outage && s.at.Before(began) })
+}
 
 func awaitsReplacement(h *history, w work) bool {
 	return h.surely(func(s *state) bool { return hasNotice(s.node(w.node)) })

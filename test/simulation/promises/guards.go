@@ -52,12 +52,19 @@ func missesWindow(h *history, w work) bool {
 // windowClosed supports daily windows in UTC for all nodes.
 func (s *state) windowClosed(at time.Time) bool {
 	spec := s.fleetPolicy.Spec
-	frozen := slices.ContainsFunc(spec.Freezes, func(f fettlev1alpha1.Freeze) bool { return at.After(f.From.Time) && at.Before(f.Until.Time) })
 	open := slices.ContainsFunc(spec.Windows, func(w fettlev1alpha1.Window) bool {
 		start, err := time.Parse("2006 15:04", "1999 "+w.Start)
 		return err == nil && at.Sub(start)%(24*time.Hour) <= w.Duration.Duration
 	})
-	return frozen || len(spec.Windows) > 0 && !open
+	return s.frozen(at) || len(spec.Windows) > 0 && !open
+}
+
+func (s *state) frozen(at time.Time) bool {
+	return slices.ContainsFunc(s.fleetPolicy.Spec.Freezes, func(f fettlev1alpha1.Freeze) bool { return at.After(f.From.Time) && at.Before(f.Until.Time) })
+}
+
+func isFrozenService(h *history, w work) bool {
+	return w.fault == RowRemapPending && h.surely(func(s *state) bool { return s.frozen(time.Now()) })
 }
 
 // risksQuorum reports whether work takes a Ready member of the control plane while another one is down or being disrupted.

@@ -3,6 +3,8 @@ package promises
 import (
 	"slices"
 	"time"
+
+	"k8s.io/apimachinery/pkg/util/sets"
 )
 
 const (
@@ -25,13 +27,16 @@ type history struct {
 	foreignCordons  foreignCordons
 	storms          storms
 	// onsets has the beginnings of all faults so far, oldest first.
-	onsets []onset
+	onsets   []onset
+	episodes []*episode
+	// cordonedByOthers has the nodes that anyone but Fettle has ever cordoned.
+	cordonedByOthers sets.Set[string]
 }
 
 func newHistory() history {
 	return history{
 		states: []*state{{at: time.Now()}}, repairs: newRepairLog(), openGates: openGates{}, rolloutFailures: rolloutFailures{},
-		harm: &harmLog{resumed: map[cause]time.Time{}}, foreignCordons: foreignCordons{}, storms: storms{},
+		harm: &harmLog{resumed: map[cause]time.Time{}}, foreignCordons: foreignCordons{}, storms: storms{}, cordonedByOthers: sets.New[string](),
 	}
 }
 
@@ -43,6 +48,14 @@ func (h *history) record(e event) {
 	h.harm.record(h, e)
 	h.foreignCordons.record(h, e)
 	h.storms.record(h, e)
+	h.recordEpisodes(e)
+}
+
+func (h *history) addOnset(o onset) {
+	h.onsets = append(h.onsets, o)
+	if BuiltInChecks[o.fault] != "" {
+		h.episodes = append(h.episodes, &episode{onset: o})
+	}
 }
 
 func (h *history) now() *state { return h.states[len(h.states)-1] }

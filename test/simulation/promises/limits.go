@@ -12,9 +12,9 @@ import (
 const (
 	// unbudgetedPercent is the share of the nodes that run requests at once if there is no budget.
 	unbudgetedPercent = 10
-	// A fault is a storm on minStorm nodes, if those are more than stormPercent of all. Some policies raise that share.
-	minStorm, stormPercent = 3, 20
-	stormCooldown          = 10 * time.Minute
+	// limits.storm pauses no rule that matches fewer than minStorm nodes.
+	minStorm      = 3
+	stormCooldown = 10 * time.Minute
 )
 
 // limitsOf returns no limits for a policy that does not exist.
@@ -78,12 +78,14 @@ func exceedsPerNode(h *history, w work) bool {
 	return earlier >= int(*limit.Count)
 }
 
-func (s *state) isStorm(policy string, nodes int) bool {
-	percent := stormPercent
-	if limit := s.limitsOf(policy).Storm; limit != nil && limit.Percent != nil {
-		percent = int(*limit.Percent)
+// stormPercent returns limits.storm.percent of the only policy, or 0.
+func (s *state) stormPercent() int {
+	for name := range s.repairPolicies {
+		if limit := s.limitsOf(name).Storm; limit != nil && limit.Percent != nil {
+			return int(*limit.Percent)
+		}
 	}
-	return s.repairPolicies[policy] != nil && nodes >= minStorm && nodes*100 > percent*len(s.nodes)
+	return 0
 }
 
 // inStorm counts the nodes that report the fault and have no other work, which could have caused it.
@@ -105,7 +107,9 @@ func inStorm(h *history, w work) bool {
 			reporting++
 		}
 	}
-	return h.surely(func(s *state) bool { return s.isStorm(w.policy, reporting) })
+	return h.surely(func(s *state) bool {
+		return s.stormPercent() > 0 && reporting >= minStorm && reporting*100 > s.stormPercent()*len(s.nodes)
+	})
 }
 
 // storms has the last storm of each rule.

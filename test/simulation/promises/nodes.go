@@ -66,7 +66,14 @@ func (s *state) unavailable(node string) bool {
 }
 
 func (s *state) hasForeignCordon(node string) bool {
-	return s.node(node).Spec.Unschedulable && !s.hasWork(node, isDisruptive) && !s.inQuarantine(node)
+	return s.node(node).Spec.Unschedulable && !s.hasWork(node, isDisruptive) && !s.inQuarantine(node) && !s.closedForRepair(node)
+}
+
+// closedForRepair reports whether an unfinished repair cordoned a node before its admission.
+func (s *state) closedForRepair(node string) bool {
+	return anyOf(s.maintenances, func(m *fettlev1alpha1.Maintenance) bool {
+		return m.Spec.NodeName == node && m.Status.CloseTime != nil && !m.Finished()
+	})
 }
 
 func (s *state) ignored(node string) bool {
@@ -98,6 +105,13 @@ func (s *state) foreignWork(node string) string {
 func (s *state) runsProtectedPod(node string) bool {
 	return anyOf(s.pods, func(p *corev1.Pod) bool { return p.Spec.NodeName == node && p.Labels["app"] == ProtectedApp })
 }
+
+// runsJob reports whether a node runs a pod that counts as a job if no selector is set.
+func (s *state) runsJob(node string) bool {
+	return anyOf(s.pods, func(p *corev1.Pod) bool { return p.Spec.NodeName == node && isJob(p) })
+}
+
+func isJob(p *corev1.Pod) bool { return p.OwnerReferences[0].Kind == "Job" }
 
 func (s *state) inQuarantine(node string) bool {
 	return anyOf(s.maintenances, func(m *fettlev1alpha1.Maintenance) bool { return m.Spec.NodeName == node && m.Quarantines() })

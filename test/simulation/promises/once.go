@@ -45,11 +45,6 @@ func (o *atMostOnce) observe(h *history, e event, fail failFunc) {
 		}
 	case released:
 		o.forgetRepairs(e.Spec.NodeName)
-	case written: // the repair after a storm is a new request, because the common cause may have defeated the first
-		old, _ := e.old.(*fettlev1alpha1.Maintenance)
-		if m, is := e.object.(*fettlev1alpha1.Maintenance); is && m.Status.Reason == "Storm" && old.Active() {
-			o.forgetRepairs(m.Spec.NodeName)
-		}
 	case nodeDeleted: // its successor needs the packages again
 		maps.DeleteFunc(o.done, func(r reboot, _ sets.Empty) bool {
 			return r.node == e.Name && strings.HasPrefix(r.request, "NodeWright")

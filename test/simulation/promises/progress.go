@@ -2,6 +2,7 @@ package promises
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -26,41 +27,31 @@ const (
 
 // progress checks promise 6: work ends or names what it waits for, and no wait starves an urgent repair.
 type progress struct {
-	// limitedUntil has the last time at which a limit of the RepairPolicy may have stopped the repair of each node.
-	limitedUntil map[string]time.Time
-	// stormUntil has the latest end of the cooldown of each rule.
-	stormUntil map[string]time.Time
-	lastTick   time.Time
+	// limitedUntil has the last time at which a limit of the RepairPolicy may have stopped the repair of each node. openUntil has
+	// that for the limits which also leave the node open.
+	limitedUntil, openUntil map[string]time.Time
 }
 
 func newProgress() *progress {
-	return &progress{limitedUntil: map[string]time.Time{}, stormUntil: map[string]time.Time{}}
+	return &progress{limitedUntil: map[string]time.Time{}, openUntil: map[string]time.Time{}}
 }
 
 func (p *progress) noteLimits(h *history) {
 	now := h.now()
-	for name, policy := range now.repairPolicies {
-		policyLimited := h.repairs.mayBeLimited(now, name)
-		for _, rule := range policy.Spec.Rules {
-			ruleLimited := p.mayHaveStorm(h, rule.Name) || now.countFault(rule.Name) > 0 && h.mayHaltRule(name, rule.Name)
-			for node := range now.nodes {
-				if policyLimited || ruleLimited && now.machines[node].Has(rule.Name) {
-					p.limitedUntil[node] = time.Now()
-				}
+	for name := range now.repairPolicies {
+		halted := h.repairs.mayHalt(now, name)
+		delayed := h.repairs.mayWaitForRate(now, name)
+		for node := range now.nodes {
+			faults := slices.Collect(maps.Keys(now.machines[node].Faults))
+			staysOpen := halted || slices.ContainsFunc(faults, h.mayBeShared)
+			if staysOpen {
+				p.openUntil[node] = time.Now()
+			}
+			if staysOpen || delayed || slices.ContainsFunc(faults, func(fault string) bool { return h.mayHaltRule(name, fault) }) {
+				p.limitedUntil[node] = time.Now()
 			}
 		}
 	}
-	p.lastTick = time.Now()
-}
-
-// mayHaveStorm assumes that a policy selects few nodes. It restarts the cooldown after an outage, because the controller may only
-// then see that the storm has ended.
-func (p *progress) mayHaveStorm(h *history, rule string) bool {
-	cooling := p.stormUntil[rule].After(p.lastTick)
-	if h.ever(p.lastTick, func(s *state) bool { return cooling && s.Outage || s.countFault(rule) >= minStorm }) {
-		p.stormUntil[rule] = time.Now().Add(stormCooldown)
-	}
-	return p.stormUntil[rule].After(time.Now())
 }
 
 // lastedUnlimited is like history.lasted, and also needs that no limit has stopped the repair of a node meanwhile.
@@ -83,6 +74,9 @@ func (p *progress) observe(h *history, e event, fail failFunc) {
 		for node := range h.now().nodes {
 			if h.lasted(returnTime, func(s *state) bool { return s.awaitsDeadNode(node) }) {
 				fail(node, "a rollout still waits for the node, which has been dead for %s", returnTime)
+			}
+			if time.Since(p.openUntil[node]) > patience && h.lasted(patience, func(s *state) bool { return s.waitsOpen(node) }) {
+				fail(node, "the node takes pods while it waits for an urgent repair%s", h.now().describeWaits(node))
 			}
 			if p.lastedUnlimited(h, node, patience, func(s *state) bool { return s.starves(node, s.goesFirstInWornFleet) }) {
 				fail(node, "the node needs an urgent repair, and none starts%s", h.now().describeWaits(node))
@@ -138,16 +132,29 @@ func (s *state) mayRepair(node string, policy *fettlev1alpha1.RepairPolicy) bool
 	return reachable && !stopped && !excluded
 }
 
+// needsRepair reports whether a node has the fault of a matching urgent rule that may repair it.
+func (s *state) needsRepair(node string, matches func(*fettlev1alpha1.RepairPolicy, fettlev1alpha1.RepairRule) bool) bool {
+	return anyOf(s.repairPolicies, func(p *fettlev1alpha1.RepairPolicy) bool {
+		return slices.ContainsFunc(p.Spec.Rules, func(r fettlev1alpha1.RepairRule) bool {
+			return r.Urgency == fettlev1alpha1.UrgencyUrgent && s.machines[node].Has(r.Name) && matches(p, r) && s.mayRepair(node, p)
+		})
+	})
+}
+
+// waitsOpen reports whether a node that needs an urgent repair takes pods, although no work runs on it.
+func (s *state) waitsOpen(node string) bool {
+	closes := func(_ *fettlev1alpha1.RepairPolicy, r fettlev1alpha1.RepairRule) bool { return !r.WhenIdle }
+	runsOn := func(w work, node string) bool { return w.open && w.node == node }
+	return s.needsRepair(node, closes) && TakesPods(s.node(node)) && !s.repairMayWait(node, runsOn)
+}
+
 // starves reports whether a node needs an urgent repair that has no reason to wait.
 func (s *state) starves(node string, precedes func(w work, node string) bool) bool {
-	needsRepair := anyOf(s.repairPolicies, func(p *fettlev1alpha1.RepairPolicy) bool {
-		matches := func(r fettlev1alpha1.RepairRule) bool {
-			awaitsIdle := r.WhenIdle && s.runsProtectedPod(node)
-			return r.Urgency == fettlev1alpha1.UrgencyUrgent && s.machines[node].Has(r.Name) && !awaitsIdle
-		}
-		return slices.ContainsFunc(p.Spec.Rules, matches) && s.mayRepair(node, p)
-	})
-	return needsRepair && !s.repairMayWait(node, precedes)
+	awaitsNoJob := func(p *fettlev1alpha1.RepairPolicy, r fettlev1alpha1.RepairRule) bool {
+		protected := (r.WhenIdle || p.Spec.PodNonInterruptLabels != nil) && s.runsProtectedPod(node)
+		return !protected && (!r.FinishJobs || !s.runsJob(node))
+	}
+	return s.needsRepair(node, awaitsNoJob) && !s.repairMayWait(node, precedes)
 }
 
 // repairMayWait reports whether other work precedes the urgent repair of a node, or the repair has an excuse.
@@ -180,9 +187,12 @@ func (s *state) staysFirst(w work, node string) bool {
 	return s.goesFirst(w, node) && (!s.blocked(w) || justStarted || mayBeBooting)
 }
 
-// excusesRepair reports whether a person, a failed rollout or a restore has stopped a repair.
+// excusesRepair reports whether a person, a failed rollout, a mostly closed pool or a restore has stopped a repair.
 func (s *state) excusesRepair(m *fettlev1alpha1.Maintenance) bool {
-	reasons := []string{"RolloutFailed"}
+	reasons := []string{"RolloutFailed", "CordonedByOthers"}
+	if s.runsJob(m.Spec.NodeName) {
+		reasons = append(reasons, "TooManyOutOfService")
+	}
 	if s.at.Sub(m.CreationTimestamp.Time) < policyRestoreTime {
 		reasons = append(reasons, "PolicyPaused")
 	}

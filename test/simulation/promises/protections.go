@@ -38,9 +38,10 @@ const (
 	RuleHarm           Protection = "rule-harm"
 	RuleLateHarm       Protection = "rule-late-harm"
 	UrgentRuleHarm     Protection = "urgent-rule-harm"
-	RuleShare          Protection = "rule-share"
-	Quarter            Protection = "quarter"
 	SharedCause        Protection = "shared-cause"
+	PoolBudget         Protection = "pool-budget"
+	Freeze             Protection = "freeze"
+	EarlierCordon      Protection = "earlier-cordon"
 )
 
 // These have a row in duties instead.
@@ -56,6 +57,14 @@ const (
 	QuarantineDrain Protection = "quarantine-drain"
 	VerifiedRelease Protection = "verified-release"
 	ReplacedPart    Protection = "replaced-part"
+	AllGPUs         Protection = "all-gpus"
+	SkipQuarantine  Protection = "skip-quarantine"
+	ClosedWait      Protection = "closed-wait"
+	FaultTaint      Protection = "fault-taint"
+	TaintsPerFault  Protection = "taints-per-fault"
+	RepairsPerFault Protection = "repairs-per-fault"
+	StormJobs       Protection = "storm-jobs"
+	HalfClosed      Protection = "half-closed"
 )
 
 // moment is a set of the points at which work goes on.
@@ -98,7 +107,7 @@ var protections = []protection{
 	{Unbudgeted, guardsPromise, admission, isRequest, exceedsUnbudgeted, "a tenth of the nodes runs requests without a budget"},
 	{MaxActive, guardsPromise, admission, isRepair, exceedsMaxActive, "maxActive repairs are running"},
 	{MaxPerHour, guardsPromise, admission, isUrgentRepair, exceedsMaxPerHour, "maxPerHour repairs have started within an hour"},
-	{Storm, guardsPromise, admission, isUrgentRepair, inStorm, "its fault is a storm"},
+	{Storm, guardsPromise, admission, isUrgentRepair, inStorm, "its rule matches more nodes than limits.storm allows"},
 	{PerNode, memoryPromise, admission, isUrgentRepair, exceedsPerNode, "the node has had all the repairs of perNode"},
 	{HaltAfterFailures, memoryPromise, admission, isRepair, haltedBy(HaltAfterFailures), "haltAfterFailures repairs in a row have failed"},
 	{MaxQuarantined, memoryPromise, admission, isRepair, haltedBy(MaxQuarantined), "more than maxQuarantined nodes were quarantined"},
@@ -116,9 +125,10 @@ var protections = []protection{
 	{RuleHarm, harmPromise, admission | firstStep, isPlannedRepair, haltedForHarm(false), "its rule has harmed three nodes"},
 	{RuleLateHarm, harmPromise, admission | firstStep, isPlannedRepair, haltedForHarm(true), "its rule has harmed three nodes, some after their return"},
 	{UrgentRuleHarm, harmPromise, admission, isUrgentRepair, harmedInARow, "its rule has harmed three nodes in a row"},
-	{RuleShare, harmPromise, admission, isRepair, exceedsRuleShare, "its rule has taken its share of the nodes out of service"},
-	{Quarter, harmPromise, admission, isRepair, exceedsQuarter, "that takes a quarter of the nodes out of service"},
-	{SharedCause, harmPromise, admission, isUrgentRepair, awaitsTrial, "its fault has a shared cause, and no repair has cured it"},
+	{SharedCause, harmPromise, admission, isUrgentRepair, awaitsTrial, "its fault is an incident, and no repair has cured it"},
+	{PoolBudget, guardsPromise, admission, isPlannedDisruption, exceedsPoolBudget, "sound GPU nodes spend the budget of their pool"},
+	{Freeze, guardsPromise, admission | firstStep, isUrgentRepair, isFrozenService, "a freeze is active, and the node only needs service"},
+	{EarlierCordon, guardsPromise, admission, isUrgentRepair, wasCordonedBeforeFault, "someone else cordoned the node before its fault"},
 }
 
 // Protections returns the names of all guards and limits.

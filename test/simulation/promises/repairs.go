@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
@@ -18,8 +17,6 @@ type repair struct {
 	// ended is when it first had a final phase, or zero.
 	ended time.Time
 	phase fettlev1alpha1.MaintenancePhase
-	// lost is when its node was deleted in quarantine, or zero.
-	lost time.Time
 }
 
 // repairLog remembers all repairs, and the halts that they call for. It supports one RepairPolicy.
@@ -67,7 +64,6 @@ func (l *repairLog) record(h *history, e event) {
 		l.reset[e.Spec.NodeName] = time.Now()
 	case nodeDeleted:
 		l.reset[e.Name] = time.Now()
-		l.noteLoss(h.now(), e.UID)
 	case requested:
 		if e.Spec.Action == fettlev1alpha1.ActionResume {
 			l.resumed = time.Now()
@@ -78,15 +74,6 @@ func (l *repairLog) record(h *history, e event) {
 	case Tick:
 		l.confirm(h)
 		l.noteShared(h)
-	}
-}
-
-func (l *repairLog) noteLoss(s *state, node types.UID) {
-	for name, m := range s.maintenances {
-		if r, known := l.byName[name]; known && isFailedRepair(m) && m.Status.NodeUID == node {
-			r.lost = time.Now()
-			l.byName[name] = r
-		}
 	}
 }
 
@@ -185,17 +172,21 @@ func (l *repairLog) count(w work, matches func(repair) bool) (count int) {
 	return count
 }
 
-// mayBeLimited reports whether a policy has any reason to halt all its rules, or to wait for maxPerHour.
-func (l *repairLog) mayBeLimited(s *state, policy string) bool {
+// mayHalt reports whether a policy has any reason to halt all its rules.
+func (l *repairLog) mayHalt(s *state, policy string) bool {
 	of := work{policy: policy}
 	limits := s.limitsOf(policy)
 	failed := func(r repair) bool { return r.phase == fettlev1alpha1.MaintenanceQuarantined }
 	sinceResume := l.count(of, func(r repair) bool { return failed(r) && !r.ended.Before(l.resumed) })
 	total := l.count(of, failed)
-	recent := l.count(of, func(r repair) bool { return r.ended.IsZero() || time.Since(r.ended) < time.Hour })
 
 	manyFailures := limits.HaltAfterFailures != nil && sinceResume >= int(*limits.HaltAfterFailures)
 	manyQuarantined := total > 1 && s.reaches(total-1, limits.MaxQuarantined)
-	mayHalt := sinceResume > 0 && (manyFailures || manyQuarantined)
-	return mayHalt || l.count(of, s.mayBeOut) >= s.maxOut(policy) || s.reaches(recent, limits.MaxPerHour)
+	return sinceResume > 0 && (manyFailures || manyQuarantined)
+}
+
+// mayWaitForRate reports whether a policy has any reason to wait for maxPerHour.
+func (l *repairLog) mayWaitForRate(s *state, policy string) bool {
+	recent := l.count(work{policy: policy}, func(r repair) bool { return r.steps && (r.ended.IsZero() || time.Since(r.ended) < time.Hour) })
+	return s.reaches(recent, s.limitsOf(policy).MaxPerHour)
 }

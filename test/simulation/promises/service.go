@@ -1,6 +1,7 @@
 package promises
 
 import (
+	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -16,7 +17,9 @@ const (
 	LinkFault = "link"
 )
 
-func finishesJobs(fault string) bool { return fault == FanFault || fault == LinkFault }
+func finishesJobs(fault string) bool {
+	return slices.Contains([]string{FanFault, LinkFault, RowRemapPending, FanFailed, WornDisk}, fault)
+}
 
 // podPollTime is how long a new pod on a quarantined node may go unnoticed.
 const podPollTime = time.Minute
@@ -28,12 +31,15 @@ func (handover) observe(h *history, e event, fail failFunc) {
 	if pod := evictedBy(e); pod != nil {
 		node := pod.Spec.NodeName
 		mayEvict := func(s *state) bool {
-			forWork := s.hasWork(node, func(w work) bool { return w.disruptive && (w.protects || !finishesJobs(w.fault)) })
-			return forWork || s.drainsQuarantine(node)
+			forWork := s.hasWork(node, func(w work) bool { return w.disruptive && (w.protects || !finishesJobs(w.fault) || !isJob(pod)) })
+			return forWork || s.drainsQuarantine(pod, len(h.brokenFaults(node)) > 0)
 		}
 		if !h.possibly(mayEvict) {
 			fail(node, "pod %s was evicted although nothing may drain the node", pod.Name)
 		}
+	}
+	if a, is := e.(admitted); is && a.steps && !h.continues(a.work) {
+		checkLeftAlone(h, a.work, fail)
 	}
 	if _, is := e.(Tick); !is {
 		return
@@ -42,6 +48,19 @@ func (handover) observe(h *history, e event, fail failFunc) {
 		wronglySafe := func(s *state) bool { return isSafe(s.maintenances[name]) && s.runsPods(m.Spec.NodeName) }
 		if h.lasted(podPollTime+reconnectTime+lag, wronglySafe) {
 			fail(m.Spec.NodeName, "Maintenance %s reports that the node is safe to switch off, although it runs pods", name)
+		}
+	}
+}
+
+// checkLeftAlone checks that work does not start under a technician's hands. The simulation has no rollbacks.
+func checkLeftAlone(h *history, w work, fail failFunc) {
+	for name, m := range h.now().maintenances {
+		if m.Spec.NodeName != w.node || !h.surely(func(s *state) bool { return s.maintenances[name] != nil && s.maintenances[name].Quarantines() }) {
+			continue
+		}
+		wasSafe := h.ever(m.Status.EndTime.Time, func(s *state) bool { return isSafe(s.maintenances[name]) })
+		if isRollout(w) || w.bulk && !w.wasHold || isRepair(w) && wasSafe {
+			fail(w.node, "%s was admitted although Maintenance %s has quarantined the node", w.Source, name)
 		}
 	}
 }
@@ -65,9 +84,10 @@ func (s *state) runsPods(node string) bool {
 	})
 }
 
-// drainsQuarantine reports whether a policy may evict pods from a node that it has quarantined.
-func (s *state) drainsQuarantine(node string) bool {
-	if s.fleetPaused() || s.foreignWork(node) != "" || s.ignored(node) || s.runsProtectedPod(node) {
+// drainsQuarantine reports whether a policy may evict a pod from a node that it has quarantined.
+func (s *state) drainsQuarantine(pod *corev1.Pod, broken bool) bool {
+	node := pod.Spec.NodeName
+	if s.fleetPaused() || s.foreignWork(node) != "" || s.ignored(node) || s.runsProtectedPod(node) && !broken {
 		return false
 	}
 	quarantined := anyOf(s.maintenances, func(m *fettlev1alpha1.Maintenance) bool {
@@ -75,7 +95,7 @@ func (s *state) drainsQuarantine(node string) bool {
 	})
 	return quarantined && anyOf(s.repairPolicies, func(p *fettlev1alpha1.RepairPolicy) bool {
 		selectsJobs := p.Spec.PodNonInterruptLabels != nil || s.fleetPolicy.Spec.PodNonInterruptLabels != nil
-		return p.Spec.Quarantine != nil && p.Spec.Quarantine.Drain && selectsJobs && !p.Spec.Paused
+		return p.Spec.Quarantine != nil && p.Spec.Quarantine.Drain && (selectsJobs || !isJob(pod)) && !p.Spec.Paused
 	})
 }
 

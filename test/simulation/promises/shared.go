@@ -4,13 +4,11 @@ import (
 	"slices"
 	"time"
 
-	"k8s.io/apimachinery/pkg/util/sets"
-
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 )
 
-// minShared is the number of nodes on which a fault with a shared cause begins. It is more than 5% of every simulated cluster.
-const minShared = 5
+// minShared is the number of nodes on which the fault of an incident begins.
+const minShared = 3
 
 // onset is the beginning of a fault.
 type onset struct {
@@ -22,9 +20,9 @@ func (s *state) stillHas(o onset) bool {
 	return o.fault != "" && s.machines[o.node].Faults[o.fault].Equal(o.at)
 }
 
-// sharing returns the nodes that surely report a fault with a shared cause, or nil. It looks at one burst: the latest.
+// sharing returns the nodes that surely report the fault of an incident, or nil. It looks at one burst: the latest.
 func (h *history) sharing(fault string) (members []onset) {
-	if h.now().countFault(fault) < minShared {
+	if h.now().countFault(fault) < minShared || h.now().stormPercent() == 100 {
 		return nil
 	}
 	for _, o := range slices.Backward(h.onsets) {
@@ -34,7 +32,7 @@ func (h *history) sharing(fault string) (members []onset) {
 			hasRepair := anyOf(s.work, func(w work) bool {
 				return w.node == o.node && w.fault == fault && !w.started.Before(o.at.Truncate(time.Second))
 			})
-			return s.stillHas(o) && s.selected(o.node) && !s.AgentsSilent && !inOtherWork && (hasRepair || !s.unavailable(o.node))
+			return s.stillHas(o) && s.selected(o.node) && !s.AgentsSilent && !inOtherWork && (hasRepair || IsReady(s.node(o.node)) && !s.inQuarantine(o.node))
 		}
 		if o.fault == fault && inBurst && o.at.After(h.repairs.lastResume.Add(time.Second)) && h.surely(reports) {
 			members = append(members, o)
@@ -65,13 +63,13 @@ func awaitsTrial(h *history, w work) bool {
 	return tried && !mayBeCured && !h.now().inQuarantine(w.node)
 }
 
-// mayBeShared reports whether a fault has ever begun on enough nodes for a shared cause.
+// mayBeShared reports whether a fault has begun often enough for an incident, or for a storm in a tiny cluster.
 func (h *history) mayBeShared(fault string) bool {
-	nodes := sets.New[string]()
+	count := 0
 	for _, o := range h.onsets {
 		if o.fault == fault {
-			nodes.Insert(o.node)
+			count++
 		}
 	}
-	return nodes.Len() >= minShared
+	return count >= minShared || count > 1 && h.ever(h.onsets[0].at, func(s *state) bool { return s.countSelected() < minShared })
 }

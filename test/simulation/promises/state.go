@@ -61,6 +61,16 @@ func ConditionOf(check string) string {
 // Has reports whether a fault is present.
 func (m Machine) Has(fault string) bool { return !m.Faults[fault].IsZero() }
 
+// faultFor returns a fault after which a rule is named, or which is among its first reasons. It returns "" if there is none.
+func (m Machine) faultFor(rule fettlev1alpha1.RepairRule) string {
+	for _, fault := range append([]string{rule.Name}, rule.When[0].Reasons...) {
+		if m.Has(fault) {
+			return fault
+		}
+	}
+	return ""
+}
+
 // Conditions are what limits the controller.
 type Conditions struct {
 	// Outage is true while no controller runs, or it cannot reach the API.

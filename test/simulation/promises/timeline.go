@@ -54,7 +54,7 @@ func (c *Checker) noteChange(old, object client.Object) {
 func summarize(object client.Object) (node, text string) {
 	switch o := object.(type) {
 	case *corev1.Node:
-		return o.Name, fmt.Sprintf("Node: ready=%t cordoned=%t", IsReady(o), o.Spec.Unschedulable)
+		return o.Name, fmt.Sprintf("Node: ready=%t cordoned=%t taints=%d", IsReady(o), o.Spec.Unschedulable, len(o.Spec.Taints))
 	case *fettlev1alpha1.Maintenance:
 		reason := cmp.Or(o.Status.WaitingFor, &fettlev1alpha1.WaitingFor{Reason: o.Status.Reason}).Reason
 		text = fmt.Sprintf("Maintenance %s: %s %s", o.Name, cmp.Or(string(o.Status.Phase), string(o.Spec.Urgency)), reason)

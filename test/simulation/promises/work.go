@@ -177,7 +177,7 @@ func mayWaitForPods(w work) bool { return (w.protects || finishesJobs(w.fault)) 
 // waitsForPods reports whether work only waits for its protected pods.
 func (s *state) waitsForPods(w work) bool {
 	if finishesJobs(w.fault) && !w.protects {
-		return !w.committed && s.runsPods(w.node)
+		return !w.committed && s.runsJob(w.node)
 	}
 	return w.protects && !w.committed && s.runsProtectedPod(w.node)
 }

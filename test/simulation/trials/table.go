@@ -18,6 +18,7 @@ const (
 	view        = "internal/decide/view"
 	planner     = "internal/decide/planner"
 	repair      = "internal/decide/repair"
+	taints      = "internal/decide/taints"
 )
 
 // trials has adjacent rows for a protection that the product enforces in several places.
@@ -37,7 +38,7 @@ var trials = []trial{
 	{promises.Unbudgeted, repair, "requestBuilder.limit", "b.unbudgeted.Free = 1000"},
 	{promises.MaxActive, repair, "evaluation.countRepairs", "e.limits.MaxActive = 1000"},
 	{promises.MaxPerHour, repair, "evaluation.countRepairs", "e.limits.MaxPerHour = 1000"},
-	{promises.Storm, repair, "evaluation.detectStorms", "return"},
+	{promises.Storm, repair, "evaluation.pauseRules", "return"},
 	{promises.PerNode, repair, "evaluation.newRepair", "e.limits.PerNode = 1000"},
 	{promises.HaltAfterFailures, repair, "evaluation.halt", "e.limits.HaltAfterFailures = 1000"},
 	{promises.MaxQuarantined, repair, "evaluation.halt", "e.limits.MaxQuarantined = 1000"},
@@ -45,7 +46,7 @@ var trials = []trial{
 	{promises.FreshChecks, planner, "VerifyInput.unverified", `return ""`},
 	{promises.FreshChecksOfSteps, maintenance, "view.problem", `if !IsUrgentRepair(v.m) { return "" }`},
 	{promises.FreshChecksOfSteps, planner, "VerifyInput.unverified", `return ""`},
-	{promises.StormCooldown, repair, "evaluation.detectStorms", "e.limits.Cooldown = 0"},
+	{promises.StormCooldown, repair, "evaluation.pauseRules", "e.limits.Cooldown = 0"},
 	{promises.ForeignCordon, planner, "foreignCordon", "return Wait{}"},
 	{promises.ForeignNotice, planner, "foreignNotice", "return Wait{}"},
 	{promises.CordonedMember, view, "ForeignCordon", "if planner.IsControlPlane(node.Labels) { return planner.Cordon{} }"},
@@ -56,9 +57,10 @@ var trials = []trial{
 	{promises.RuleHarm, repair, "evaluation.harmedBy", "if isPlanned(rule) { return nil }"},
 	{promises.RuleLateHarm, repair, "Fleet.lateFaultAfter", `if m.Spec.Repair != nil { return "", false }`},
 	{promises.UrgentRuleHarm, repair, "evaluation.harmedBy", "if !isPlanned(rule) { return nil }"},
-	{promises.RuleShare, repair, "evaluation.haltRules", "e.limits.MaxOutPerRule = 1000"},
-	{promises.Quarter, repair, "evaluation.haltRules", "e.limits.MaxOut = 1000"},
-	{promises.SharedCause, repair, "Result.incidentOf", "return nil"},
+	{promises.SharedCause, repair, "evaluation.detectIncidents", "return"},
+	{promises.PoolBudget, planner, "budget", "if a.fleet.Budget != nil { a.fleet.Budget.MaxInPool = nil }"},
+	{promises.Freeze, repair, "Result.delayFor", "n.Frozen = false"},
+	{promises.EarlierCordon, repair, "Fleet.isLeftToOthers", "return false"},
 
 	{promises.WornFleet, planner, "admitter.mayExceedBudget", "for i, repairs := range a.repairing { if repairs && i != c.index { return false } }"},
 	{promises.OtherRules, repair, "Result.haltOn", `for i := range r.Status.Rules { if r.Status.Rules[i].Halted != "" { rule = i } }`},
@@ -71,4 +73,12 @@ var trials = []trial{
 	{promises.QuarantineDrain, view, "QuarantineDrain.Classify", "d.ProtectedPods = nil"},
 	{promises.VerifiedRelease, maintenance, "isForced", "if ReleasePending(m) { return true }"},
 	{promises.ReplacedPart, maintenance, "view.isPartReplaced", "return len(v.m.Status.ChangedParts) > 0"},
+	{promises.AllGPUs, planner, "hasGrown", "return false"},
+	{promises.SkipQuarantine, maintenance, "IsNodeQuarantined", "return false"},
+	{promises.ClosedWait, maintenance, "view.closeNode", "return"},
+	{promises.FaultTaint, taints, "Fault.matches", "return true"},
+	{promises.TaintsPerFault, taints, "faultPool.hasSlot", "return true"},
+	{promises.RepairsPerFault, repair, "evaluation.chooseNodes", "places = 1000"},
+	{promises.StormJobs, repair, "Result.permitFor", "defer func() { if p.KeepsJobs.Reason == planner.Storm { p.KeepsJobs = planner.Wait{} } }()"},
+	{promises.HalfClosed, repair, "pool.isMostlyClosed", "return false"},
 }
