@@ -211,6 +211,7 @@ func (o *Objects) progress(n *Node, why *Explanation, t *Ticket) (facts []Fact) 
 		add("Downtime", first("downtime"))
 	}
 	add("Policy", first("repair"))
+	add("Jobs", first("jobs"))
 	add("Parts", first("parts"))
 	add("Release", first("release"))
 	if n.SafeToSwitchOff.Status != "" {

@@ -175,6 +175,15 @@ func (o *Objects) maintenanceWork(node *corev1.Node, history []*fettlev1alpha1.M
 	return found
 }
 
+// waitingWork returns the work of a repair that has only closed its node, and expects it to keep running.
+func waitingWork(node *corev1.Node, history []*fettlev1alpha1.Maintenance) lastWork {
+	m := closingRepair(node, history)
+	if m == nil || !expectsRunningNode(m) {
+		return lastWork{}
+	}
+	return lastWork{Downtime: Downtime{Work: "repair " + m.Name}, source: maintenanceSource(m), started: m.Status.CloseTime.Time, waits: true}
+}
+
 var downtimeByAction = map[fettlev1alpha1.StepAction]string{
 	fettlev1alpha1.StepReboot:       reasonRebooting,
 	fettlev1alpha1.StepRestartUnits: reasonRestarting,

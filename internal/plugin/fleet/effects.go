@@ -16,29 +16,32 @@ import (
 // outage finds the problems that only repeat that nodes are down. Those nodes have an entry of their own.
 type outage struct {
 	*Objects
+	// limit may be nil.
+	limit *Budget
 	// summaries are by node name.
 	summaries map[string]*Node
 	// down are the nodes that are NotReady or in planned downtime.
 	down map[string]bool
 	// explainsSilence is true if nodes are down, and no agent on another node is silent.
 	explainsSilence bool
-	// explainsBudget is true if nodes are NotReady without a plan, and no other node is cordoned.
+	// explainsBudget is true if nodes are NotReady without a plan, and no other node is cordoned. Exempt nodes do not count.
 	explainsBudget bool
 }
 
-func (o *Objects) newOutage(nodes []Node) *outage {
-	out := &outage{Objects: o, summaries: make(map[string]*Node, len(nodes)), down: map[string]bool{}}
+func (o *Objects) newOutage(nodes []Node, limit *Budget) *outage {
+	out := &outage{Objects: o, limit: limit, summaries: make(map[string]*Node, len(nodes)), down: map[string]bool{}}
 	var dead, silent, cordoned bool
 	for i := range nodes {
 		n := &nodes[i]
 		out.summaries[n.Name] = n
+		counts := !limit.exempts(n.Name)
 		if n.notReady || n.Downtime != nil && n.Downtime.Reason != reasonInMaintenance || n.isOverdue() {
 			out.down[n.Name] = true
-			dead = dead || n.Downtime == nil
+			dead = dead || counts && n.Downtime == nil
 			continue
 		}
 		silent = silent || n.silent
-		cordoned = cordoned || n.Cordoned
+		cordoned = cordoned || counts && n.Cordoned
 	}
 	out.explainsSilence = len(out.down) > 0 && !silent
 	out.explainsBudget = dead && !cordoned
@@ -95,7 +98,7 @@ func (o *outage) explainsWait(nodeWright string, w Wait) bool {
 
 // hasEnded reports whether the cause of a wait is gone. A NodeWright's status lags for a moment between two nodes, and after a
 // change of the leader.
-func (o *Objects) hasEnded(w Wait) bool {
+func (o *outage) hasEnded(w Wait) bool {
 	if w.Type != status.PolicyHolds || o.Policy == nil {
 		return false
 	}
@@ -103,7 +106,7 @@ func (o *Objects) hasEnded(w Wait) bool {
 	case planner.FleetStopped:
 		return o.Policy.Status.Verdict == string(breaker.Normal)
 	case planner.BudgetSpent:
-		return !o.anyNode(view.IsUnavailable)
+		return !o.anyNode(func(n *corev1.Node) bool { return view.IsUnavailable(n) && !o.limit.exempts(n.Name) })
 	}
 	return false
 }

@@ -152,6 +152,9 @@ func (o *Objects) maintenanceEpisodes() (all []episode) {
 
 // cordonTime returns when a Maintenance cordoned its node, or zero if it did not.
 func cordonTime(m *fettlev1alpha1.Maintenance) time.Time {
+	if closed := m.Status.CloseTime; closed != nil {
+		return closed.Time
+	}
 	for _, a := range m.Status.Attempts {
 		if maintenance.StepCordons(a.Action) {
 			return cmp.Or(a.StartTime.Time, timeOf(m.Status.StartTime))

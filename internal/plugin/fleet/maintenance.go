@@ -63,7 +63,9 @@ type Maintenance struct {
 	// PartChanges describes ChangedParts. After a release, it also states if the faulty part is not among them.
 	PartChanges string `json:"-"`
 
-	Created  time.Time `json:"created,omitzero"`
+	Created time.Time `json:"created,omitzero"`
+	// Closed is when a repair that had to wait cordoned its node.
+	Closed   time.Time `json:"closed,omitzero"`
 	Started  time.Time `json:"started,omitzero"`
 	Ended    time.Time `json:"ended,omitzero"`
 	Released time.Time `json:"released,omitzero"`
@@ -77,7 +79,7 @@ func SummarizeMaintenance(m *fettlev1alpha1.Maintenance) Maintenance {
 		Name: m.Name, Node: m.Spec.NodeName, Phase: s.Phase, Open: IsOpen(m), Urgency: m.Spec.Urgency, Reason: m.Spec.Reason,
 		Note: m.Annotations[NoteAnnotation], Steps: Steps(&m.Spec), Attempts: s.Attempts, Result: s.Reason, Message: s.Message,
 		Created: m.CreationTimestamp.Time, Started: timeOf(s.StartTime), Ended: timeOf(s.EndTime), Released: timeOf(s.ReleaseTime),
-		RequestedBy: requester(m), Fault: maintenance.FaultOf(m), Recheck: s.Recheck,
+		RequestedBy: requester(m), Fault: maintenance.FaultOf(m), Recheck: s.Recheck, Closed: timeOf(s.CloseTime),
 		FailedReleases: s.FailedReleases, ChangedParts: s.ChangedParts, ReleaseReason: s.ReleaseReason,
 	}
 	if r := m.Spec.Repair; r != nil {
@@ -173,9 +175,9 @@ func (m *Maintenance) Ending() string {
 // Took returns for how long the Maintenance has had its node, including its quarantine, or "" if it never had it.
 func (m *Maintenance) Took(now time.Time) string {
 	if m.Phase == fettlev1alpha1.MaintenanceQuarantined {
-		return Age(cmp.Or(m.Started, m.Ended), cmp.Or(m.Released, now))
+		return Age(cmp.Or(m.Closed, m.Started, m.Ended), cmp.Or(m.Released, now))
 	}
-	return Age(m.Started, cmp.Or(m.Ended, now))
+	return Age(cmp.Or(m.Closed, m.Started), cmp.Or(m.Ended, now))
 }
 
 // AttemptStarted reports whether an attempt has got past its drain to its action. A verification and a quarantine request none.
@@ -211,7 +213,7 @@ func (m *Maintenance) AwaitsJobs() bool {
 
 // NeedsApproval reports whether a repair waits for a person to approve it.
 func (m *Maintenance) NeedsApproval() bool {
-	return m.WaitingFor == string(planner.Approval) || m.WaitingFor == string(planner.RolloutFailed)
+	return slices.Contains([]planner.Reason{planner.Approval, planner.RolloutFailed, planner.CordonedByOthers}, planner.Reason(m.WaitingFor))
 }
 
 // drainAdvice returns what helps a Maintenance whose drain is blocked, or "" if it is not.
@@ -283,12 +285,16 @@ func maintenanceFinding(node *corev1.Node, history []*fettlev1alpha1.Maintenance
 	if quarantines := quarantinesOf(node, history); len(quarantines) > 0 {
 		return quarantineFinding(quarantines)
 	}
+	if m := closingRepair(node, history); m != nil {
+		n = Node{Verdict: InMaintenance, Reason: string(m.Status.Phase), Source: maintenanceSource(m), Message: m.Spec.Reason, Since: m.Status.CloseTime.Time, Maintenance: m.Name}
+		n.queued = !maintenance.AwaitsProtectedPods(m)
+	}
 	for _, m := range history {
 		if m.Status.NodeUID != node.UID || !m.Active() {
 			continue
 		}
 		s := SummarizeMaintenance(m)
-		n = Node{Verdict: InMaintenance, Reason: string(s.Phase), Source: maintenanceSource(m), Message: s.Reason, Since: s.Started, Maintenance: m.Name}
+		n = Node{Verdict: InMaintenance, Reason: string(s.Phase), Source: maintenanceSource(m), Message: s.Reason, Since: cmp.Or(s.Closed, s.Started), Maintenance: m.Name}
 	}
 	name := node.Annotations[fettlev1alpha1.MaintenanceAnnotation]
 	switch c := condition(node, fettlev1alpha1.ConditionQuarantined); {
@@ -300,6 +306,16 @@ func maintenanceFinding(node *corev1.Node, history []*fettlev1alpha1.Maintenance
 		n = Node{Verdict: InMaintenance, Reason: "Cordoned", Source: "maintenance", Message: "cordoned for Maintenance " + name, Maintenance: name}
 	}
 	return n
+}
+
+// closingRepair returns a repair that has cordoned a node and waits for its admission, or nil.
+func closingRepair(node *corev1.Node, history []*fettlev1alpha1.Maintenance) *fettlev1alpha1.Maintenance {
+	for _, m := range history {
+		if m.Status.NodeUID == node.UID && maintenance.WaitsClosed(m) {
+			return m
+		}
+	}
+	return nil
 }
 
 // maintenanceSource returns the Node.Source of a Maintenance.
@@ -333,8 +349,12 @@ func (o *outage) maintenanceProblems(open []Maintenance, hints Hints) (problems 
 	}
 	problems = haltedRequests(open, hints)
 	for _, reason := range reasons {
+		if reason == string(planner.CordonedByOthers) {
+			problems = append(problems, leftToOthers(stuck[reason], hints))
+			continue
+		}
 		first := stuck[reason][0]
-		p := Problem{Subject: "maintenance/" + first.Name, Reason: reason, Message: first.Message, Command: hints.Plugin("why", first.Node)}
+		p := Problem{Subject: "maintenance/" + first.Name, Reason: reason, Message: o.limit.explain(reason, first.Message), Command: hints.Plugin("why", first.Node)}
 		if first.NeedsApproval() {
 			p.Message = fmt.Sprintf("the repair of %s needs approval: %s", first.Node, first.Reason)
 		}
@@ -346,13 +366,25 @@ func (o *outage) maintenanceProblems(open []Maintenance, hints Hints) (problems 
 	return problems
 }
 
+// leftToOthers returns the problem of repairs whose nodes someone else had cordoned. They are sorted by node.
+func leftToOthers(repairs []*Maintenance, hints Hints) Problem {
+	nodes := make([]string, len(repairs))
+	for i, m := range repairs {
+		nodes[i] = m.Node
+	}
+	p := aboutNodes(slices.Compact(nodes), string(planner.CordonedByOthers), hints)
+	p.Message = "cordoned by a person or another tool before the fault began; the repair waits until you uncordon the node or approve it"
+	p.Command = hints.Plugin("repairs", "approve", nodes[0])
+	return p
+}
+
 // finishingJobs returns an entry for each repair that lets the jobs on its node finish, unless the node is down.
 func (o *outage) finishingJobs(open []Maintenance, hints Hints) (entries []Problem) {
 	for i := range open {
 		if m := &open[i]; m.AwaitsJobs() && !o.down[m.Node] {
 			p := aboutNodes([]string{m.Node}, cmp.Or(m.FaultName(), m.WaitingFor), hints)
 			p.Message = "its repair lets the jobs finish" + detail(m.Detail())
-			p.Since = m.Started
+			p.Since = cmp.Or(m.Closed, m.Started)
 			entries = append(entries, p)
 		}
 	}
@@ -386,7 +418,13 @@ func (o *Objects) failsAfterHold(m *Maintenance) bool {
 	return a.Action == fettlev1alpha1.StepHold && a.VerifyTime != nil && o.Now.Sub(a.VerifyTime.Time) > slowVerification
 }
 
-// returnsNode reports whether a Maintenance is active and gives its node back without a person.
-func returnsNode(m *fettlev1alpha1.Maintenance) bool {
+// returnsBudget reports whether a Maintenance spends the budget, and gives its node back without a person.
+func (o *Objects) returnsBudget(m *fettlev1alpha1.Maintenance) bool {
+	switch {
+	case maintenance.IsUrgentRepair(m) && o.budgetsSoundNodesOnly():
+		return false
+	case maintenance.WaitsClosed(m):
+		return maintenance.AwaitsProtectedPods(m)
+	}
 	return m.Active() && (!maintenance.Holds(m) || m.Status.Phase == fettlev1alpha1.MaintenanceVerifying)
 }

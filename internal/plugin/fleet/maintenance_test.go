@@ -15,7 +15,7 @@ const (
   spec: {nodeSelector: {matchLabels: {pool: gpu}}, mode: Automatic, rules: [{name: r, when: [{reasons: [GPULost]}], steps: [{restartUnits: {units: [u]}}, {reboot: {}}]}]}}]`
 	policyHalted = `repairPolicies: [{status: {conditions: [{status: "False", reason: Halted, message: "3 failed; check them, then run: kubectl fettle repairs resume p"},
   {type: Halted, status: "True", reason: TooManyFailures, message: 3 failed}]}}]`
-	storm     = `repairPolicies: [{status: {rules: [{name: r, storm: true, matching: 8}]}}]`
+	storm     = `repairPolicies: [{spec: {limits: {storm: {percent: 20}}}, status: {rules: [{name: r, storm: true, matching: 8}], conditions: [{}, {type: Storm, message: paused}]}}]`
 	requested = `maintenances: [{metadata: {name: m, creationTimestamp: "2026-01-01T11:00:00Z"}, spec: {nodeName: a, reason: firmware, steps: [{reboot: {}}]},
   status: {nodeUID: a, phase: Waiting}}]`
 	asRepair  = `maintenances: [{spec: {urgency: Urgent, repair: {policy: p, rule: r}}}]`

@@ -49,7 +49,7 @@ func (o *Objects) summarizeNode(node *corev1.Node, host *fettlev1alpha1.Host, ho
 	host = hostOf(node, host)
 	problems := o.problemTaints(node)
 	work := o.workFinding(node)
-	last := cmp.Or(o.maintenanceWork(node, history), o.rolloutWork(node, hostWork))
+	last := cmp.Or(o.maintenanceWork(node, history), o.rolloutWork(node, hostWork), waitingWork(node, history))
 	excused := last.excuses(o.Now)
 	reach := o.reachFinding(node, host)
 	isDown := reach.Verdict == NotReady || reach.Verdict == Silent
@@ -72,6 +72,8 @@ func (o *Objects) summarizeNode(node *corev1.Node, host *fettlev1alpha1.Host, ho
 		n.Message = strings.TrimSuffix(reach.describe()+"; "+m.Message, "; ")
 	case m.Verdict == InMaintenance && last.Work != "" && unplanned:
 		n = reach
+		n.Maintenance = m.Maintenance
+	case m.queued && !interrupted && n.Verdict.compare(Unknown) <= 0: // nothing treats the finding yet
 		n.Maintenance = m.Maintenance
 	case m.Verdict != "": // it treats the other findings, or causes them
 		n = m

@@ -24,12 +24,13 @@ type RepairPolicy struct {
 	// Nodes is the number of selected nodes.
 	Nodes int `json:"nodes"`
 	fettlev1alpha1.RepairCounts
-	// Storms are the rules that are paused because they match too many nodes.
+	// Storms are the rules with a fault that is on too many nodes. Storm describes the effect.
 	Storms []string `json:"storms,omitempty"`
+	Storm  string   `json:"storm,omitempty"`
 	// RuleHalt describes the rules that are halted while the policy runs, and SharedCause the faults that began on many nodes at once.
 	RuleHalt    string `json:"ruleHalt,omitempty"`
 	SharedCause string `json:"sharedCause,omitempty"`
-	// NeedsRelease is true if so many nodes are out of service that a resume does not end RuleHalt.
+	// NeedsRelease is never set. It stays for readers of the JSON.
 	NeedsRelease bool `json:"needsRelease,omitempty"`
 	// WouldRepairNodes names the first nodes of each rule that a policy in dry run would repair.
 	WouldRepairNodes []string `json:"wouldRepairNodes,omitempty"`
@@ -48,7 +49,7 @@ func (o *Objects) ListRepairPolicies() []RepairPolicy {
 		}
 		p.Warning = messageOf(policy, fettlev1alpha1.RepairPolicySpecWarning)
 		p.RuleHalt = withoutAdvice(messageOf(policy, fettlev1alpha1.RepairPolicyRuleHalted))
-		p.NeedsRelease = NeedsRelease(policy)
+		p.Storm = messageOf(policy, fettlev1alpha1.RepairPolicyStorm)
 		p.SharedCause = messageOf(policy, fettlev1alpha1.RepairPolicySharedCause)
 		for i := range s.Rules {
 			if p.WouldRepairNodes = append(p.WouldRepairNodes, s.Rules[i].WouldRepairNodes...); s.Rules[i].Storm {
@@ -58,11 +59,6 @@ func (o *Objects) ListRepairPolicies() []RepairPolicy {
 		all = append(all, p)
 	}
 	return all
-}
-
-// NeedsRelease reports whether all rules of a policy wait until fewer nodes are out of service.
-func NeedsRelease(policy *fettlev1alpha1.RepairPolicy) bool {
-	return slices.ContainsFunc(policy.Status.Rules, func(r fettlev1alpha1.RepairRuleStatus) bool { return r.Halted == repair.TooManyOutOfService })
 }
 
 // messageOf returns the message of a condition, or "" if the policy does not have it.
@@ -109,17 +105,14 @@ func (o *Objects) repairProblems(p *RepairPolicy, hints Hints) (problems []Probl
 	}
 	if p.RuleHalt != "" {
 		command := hints.Plugin("repairs", "resume", p.Name)
-		if p.NeedsRelease {
-			command = hints.Plugin("repairs", "list")
-		}
 		problems = append(problems, Problem{Subject: subject, Reason: fettlev1alpha1.RepairPolicyRuleHalted, Message: p.RuleHalt, Command: command})
 	}
 	if p.SharedCause != "" {
 		problems = append(problems, Problem{Subject: subject, Reason: fettlev1alpha1.RepairPolicySharedCause, Message: p.SharedCause, Command: hints.Plugin("hosts", "--by", "reason")})
 	}
-	if len(p.Storms) > 0 {
+	if p.Storm != "" {
 		problems = append(problems, Problem{
-			Subject: subject, Reason: fettlev1alpha1.RepairPolicyStorm, Message: "too many nodes match, so nothing is repaired for " + strings.Join(p.Storms, ", "),
+			Subject: subject, Reason: fettlev1alpha1.RepairPolicyStorm, Message: p.Storm,
 			Command: hints.Plugin("hosts", "--by", "reason"),
 		})
 	}
@@ -129,7 +122,7 @@ func (o *Objects) repairProblems(p *RepairPolicy, hints Hints) (problems []Probl
 // withoutAdvice removes the command at the end of a controller's message. It lacks the flags that select the user's cluster, so
 // the plugin prints its own.
 func withoutAdvice(message string) string {
-	command := strings.LastIndex(message, "run: kubectl fettle ")
+	command := strings.LastIndex(message, "run: kubectl ")
 	if command < 0 {
 		return message
 	}

@@ -164,7 +164,8 @@ func (o *Objects) waits(nw *nodewrightv1alpha1.NodeWright) []Wait {
 		case status.HealthGatePending, status.NodesIgnored, status.NodesQuarantined, status.SpecWarning:
 			w.NeedsPerson = c.Reason == status.StartupTaintMissing
 		case status.PolicyHolds:
-			w.NeedsPerson = c.Reason == string(planner.FleetStopped) || c.Reason == string(planner.BudgetSpent) && !o.anyInProgress()
+			lasts := c.Reason == string(planner.FleetStopped) || c.Reason == string(planner.Storm)
+			w.NeedsPerson = lasts || c.Reason == string(planner.BudgetSpent) && !o.anyInProgress()
 		case status.DrainBlocked:
 			w.NeedsPerson = !o.awaitsReplacement(c.Reason, c.LastTransitionTime.Time)
 		case status.ConfigHeld:
@@ -196,7 +197,7 @@ func (o *Objects) anyInProgress() bool {
 		}
 	}
 	for i := range o.Maintenances {
-		if returnsNode(&o.Maintenances[i]) {
+		if o.returnsBudget(&o.Maintenances[i]) {
 			return true
 		}
 	}

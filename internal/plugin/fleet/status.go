@@ -8,12 +8,10 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/component-helpers/scheduling/corev1/nodeaffinity"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/breaker"
-	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/status"
 )
 
@@ -57,14 +55,6 @@ type FleetVerdict struct {
 	Message string `json:"message,omitempty"`
 }
 
-// Budget is the cluster-wide limit of unavailable nodes.
-type Budget struct {
-	Unavailable int `json:"unavailable"`
-	Max         int `json:"max"`
-	// Waiting are NodeWrights that wait for the budget.
-	Waiting []string `json:"waiting,omitempty"`
-}
-
 // NodeCounts counts all nodes.
 type NodeCounts struct {
 	Total    int             `json:"total"`
@@ -106,7 +96,7 @@ func (o *Objects) Status(hints Hints) Status {
 	if o.Policy != nil {
 		s.Fleet = &FleetVerdict{Verdict: o.Policy.Status.Verdict, Reason: o.Policy.Status.Reason, Message: o.Policy.Status.Message}
 	}
-	down := o.newOutage(nodes)
+	down := o.newOutage(nodes, s.Budget)
 	down.addFleet(&s, hints)
 	down.addComponents(&s, hints)
 	down.addRepairs(&s, hints)
@@ -116,8 +106,11 @@ func (o *Objects) Status(hints Hints) Status {
 	down.addRules(&s, hints)
 	for i := range s.Rollouts {
 		r := &s.Rollouts[i]
+		for j, w := range r.Waits {
+			r.Waits[j].Message = s.Budget.explain(w.Reason, w.Message)
+		}
 		needsPerson := func(w Wait) bool {
-			return w.NeedsPerson && !multipliesNodes(w) && !o.hasEnded(w) && !down.explainsWait(r.Name, w)
+			return w.NeedsPerson && !multipliesNodes(w) && !down.hasEnded(w) && !down.explainsWait(r.Name, w)
 		}
 		drains := func(w Wait) bool { return w.Type == status.DrainBlocked && !w.NeedsPerson }
 		s.Problems = append(s.Problems, firstWait(r, needsPerson, hints)...)
@@ -166,7 +159,7 @@ func (o *outage) addRepairs(s *Status, hints Hints) {
 	}
 	s.Expected = append(s.Expected, o.maintenanceProblems(draining, hints)...)
 	s.Expected = append(s.Expected, o.finishingJobs(open, hints)...)
-	s.Problems = append(s.Problems, slices.Concat(o.maintenanceProblems(others, hints), o.windowProblems(hints))...)
+	s.Problems = append(s.Problems, slices.Concat(o.keptJobs(hints), o.maintenanceProblems(others, hints), o.windowProblems(hints))...)
 }
 
 func (o *Objects) verdictProblem(hints Hints) *Problem {
@@ -178,30 +171,6 @@ func (o *Objects) verdictProblem(hints Hints) *Problem {
 		Subject: "fleet", Reason: s.Reason, Message: "the fleet state is " + s.Verdict + detail(s.Message),
 		Command: hints.Kubectl("describe", "fleetpolicy", o.Policy.Name),
 	}
-}
-
-func (o *Objects) budget() *Budget {
-	if o.Policy == nil || o.Policy.Spec.Disruption == nil {
-		return nil
-	}
-	if d := o.Policy.Status.Disruption; d != nil {
-		return &Budget{Unavailable: int(d.Away), Max: int(d.Max), Waiting: d.Holds}
-	}
-	// The controller counts only while NodeWrights exist.
-	b := &Budget{}
-	served := 0
-	for i := range o.Nodes {
-		if nodemeta.NeverServed(&o.Nodes[i]) {
-			continue
-		}
-		served++
-		if o.Nodes[i].Spec.Unschedulable || kubeletFinding(&o.Nodes[i]).Verdict != "" {
-			b.Unavailable++
-		}
-	}
-	limit, _ := intstr.GetScaledValueFromIntOrPercent(&o.Policy.Spec.Disruption.MaxUnavailable, served, false) // the CRD validates it
-	b.Max = max(limit, 1)
-	return b
 }
 
 // addNodes adds one entry for each cause that nodes share.

@@ -54,9 +54,11 @@ type Ticket struct {
 	Current  *Report  `json:"current,omitempty"`
 	Warnings []string `json:"warnings,omitempty"`
 
-	// ReturnCommand ends the quarantine or the hold, if there is one. Otherwise DrainCommand prepares the node for a technician.
+	// ReturnCommand ends the quarantine or the hold, if there is one. DrainCommand prepares the node for a technician.
 	ReturnCommand string `json:"returnCommand,omitempty"`
 	DrainCommand  string `json:"drainCommand,omitempty"`
+	// RebootCommand is set if the node was quarantined without a step, because its fault began on several nodes at once.
+	RebootCommand string `json:"rebootCommand,omitempty"`
 	// AutoRelease is true if replacing the faulty parts starts the verification without ReturnCommand.
 	AutoRelease bool `json:"autoRelease,omitempty"`
 }
@@ -310,6 +312,10 @@ func shortagesOf(health maintenance.Health) []fettlev1alpha1.DeviceShortage {
 func (o *Objects) addHandover(t *Ticket, node *corev1.Node, history []*fettlev1alpha1.Maintenance, hints Hints) {
 	quarantines := quarantinesOf(node, history)
 	active := Where(history, (*fettlev1alpha1.Maintenance).Active)
+	working := closingRepair(node, history)
+	if len(active) > 0 {
+		working = active[len(active)-1]
+	}
 	switch {
 	case !node.Spec.Unschedulable:
 		t.SafeToSwitchOff = Safety{metav1.ConditionFalse, o.describeUncordoned(node)}
@@ -320,18 +326,26 @@ func (o *Objects) addHandover(t *Ticket, node *corev1.Node, history []*fettlev1a
 		if left := maintenance.DescribePodsLeft(active[0]); left != "" {
 			t.SafeToSwitchOff = Safety{metav1.ConditionFalse, left}
 		}
-	case len(active) > 0:
-		m := SummarizeMaintenance(active[len(active)-1])
+	case working != nil:
+		m := SummarizeMaintenance(working)
 		t.SafeToSwitchOff = Safety{metav1.ConditionFalse, "Maintenance " + m.Name + " is " + m.State() + detail(m.Detail())}
 	default:
 		t.SafeToSwitchOff = Safety{metav1.ConditionUnknown, "the node is cordoned, but pods can remain on it"}
 	}
-	switch {
-	case len(quarantines) > 0, slices.ContainsFunc(active, maintenance.Holds):
+	if len(quarantines) > 0 || slices.ContainsFunc(active, maintenance.Holds) {
 		t.ReturnCommand = hints.Plugin("release", node.Name, "--wait")
 		t.AutoRelease = o.releasesItself(node, quarantines) && !slices.ContainsFunc(active, maintenance.Holds)
-	case len(active) == 0 && len(t.Faults) > 0:
-		t.DrainCommand = hints.Plugin("hold", node.Name, "--reason="+t.Faults[0].Reason, "--wait")
+	}
+	if len(active) > 0 || len(t.Faults) == 0 {
+		return
+	}
+	reason := "--reason=" + t.Faults[0].Reason
+	inIncident := slices.ContainsFunc(quarantines, isUntriedInIncident)
+	if len(quarantines) == 0 || inIncident && t.SafeToSwitchOff.Status != metav1.ConditionTrue {
+		t.DrainCommand = hints.Plugin("hold", node.Name, reason, "--wait")
+	}
+	if inIncident {
+		t.RebootCommand = hints.Plugin("reboot", node.Name, reason, "--wait")
 	}
 }
 

@@ -47,7 +47,7 @@ const (
 
 // Verdicts lists all verdicts, worst first. A node has the first that applies, with these exceptions. A node that is not Ready is
 // not Silent. One that a rollout has cordoned is not Held, and it is Updating during its Downtime. An active Maintenance replaces
-// all but Quarantined, unless the node is down without a plan or for too long.
+// all but Quarantined, unless the node is down without a plan or for too long. So does a repair that has closed the node and waits for jobs.
 var Verdicts = []Verdict{Quarantined, Unhealthy, Silent, NotReady, Failed, Held, Unknown, Degraded, InMaintenance, Updating, Cordoned, Healthy}
 
 // Node summarizes a Node and its Host.
@@ -82,6 +82,8 @@ type Node struct {
 	// notReady and silent are the states of the kubelet and the agent, whatever the verdict is.
 	notReady, silent bool
 	agentStarted     time.Time
+	// queued is true if a repair has closed the node, and waits for more than its jobs.
+	queued bool
 	// dead is true if the node has a ticket because both are silent.
 	dead bool
 	// quarantinedFor distinguishes quarantines that have the same Reason.

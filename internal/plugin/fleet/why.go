@@ -79,6 +79,7 @@ var nodeSteps = []func(*nodeExplainer){
 	(*nodeExplainer).explainCordon,
 	(*nodeExplainer).explainStartup,
 	(*nodeExplainer).explainMaintenances,
+	(*nodeExplainer).explainKeptJobs,
 	(*nodeExplainer).explainSafety,
 	(*nodeExplainer).explainWork,
 	(*nodeExplainer).explainMovedParts,

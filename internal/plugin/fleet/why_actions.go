@@ -12,8 +12,10 @@ const maxCommands = 3
 type rank int
 
 const (
+	// rankUrgent ends a loss that continues while the user looks for the cause.
+	rankUrgent rank = iota
 	// rankFix finds or removes a cause.
-	rankFix rank = iota
+	rankFix
 	// rankResume lets work continue after a fix.
 	rankResume
 	// rankInspect shows more about what the chain has already named.

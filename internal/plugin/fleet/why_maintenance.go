@@ -25,6 +25,10 @@ func (e *nodeExplainer) explainMaintenances() {
 		switch explained = true; {
 		case object.Quarantines():
 			e.explainQuarantine(&m)
+			if isUntriedInIncident(object) {
+				e.link("incident", "", string(planner.SharedCause), "the fault began on several nodes at once; the ticket shows how to hold, reboot or release this one")
+				e.actIncident()
+			}
 		case m.WaitingFor != "":
 			e.explainMaintenanceWait(&m)
 			if m.WaitingFor == planner.NonInterruptPodsRunning {
@@ -61,7 +65,7 @@ func (e *nodeExplainer) actPassJobs(m *fettlev1alpha1.Maintenance) {
 	if maintenance.FinishesJobs(m) {
 		e.act("The rule has finishJobs, so the repair waits without a time limit and evicts no job", "")
 		if m.Spec.PodNonInterruptLabels == nil && e.jobSelector() == nil {
-			e.act("It waits for all pods, even those that never end. To select the jobs, set podNonInterruptLabels", e.jobsCommand(m))
+			e.act("It waits for all pods but those of Deployments and DaemonSets. To select the jobs, set podNonInterruptLabels", e.jobsCommand(m))
 		}
 	}
 	if m.Spec.Repair != nil { // its settings belong to the RepairPolicy
@@ -105,6 +109,10 @@ func (e *nodeExplainer) explainMaintenanceWait(m *Maintenance) {
 		e.act("Approve the repair", e.hints.Plugin("repairs", "approve", m.Node))
 	case planner.RolloutFailed:
 		e.act("If the rollout has not caused the fault, approve the repair", e.hints.Plugin("repairs", "approve", m.Node))
+	case planner.CordonedByOthers:
+		e.act("If nobody works on the node, approve the repair", e.hints.Plugin("repairs", "approve", m.Node))
+	case planner.TooManyOutOfService:
+		e.act("Return other nodes of the pool to service", e.hints.Plugin("ticket"))
 	case maintenance.AwaitsRelease:
 		e.act("When the work is done, release the node", e.hints.Plugin("release", m.Node))
 	case planner.PolicyHalted:
@@ -116,8 +124,8 @@ func (e *nodeExplainer) explainMaintenanceWait(m *Maintenance) {
 		}
 		e.act("After you fix the cause, resume the requests with this reason", e.hints.Plugin("resume", "maintenance/"+m.Name))
 	case planner.SharedCause:
-		e.act("Find the common cause; the nodes return by themselves when the fault ends", e.hints.Plugin("hosts", "--by", "reason"))
-		e.offer(rankFallback, "If each node has a fault of its own, let the policy repair them all", e.hints.Plugin("repairs", "resume", m.Policy))
+		e.actIncident()
+		e.offer(rankFallback, "If each node has a fault of its own, let the waiting repairs start and the quarantines drain", e.hints.Plugin("repairs", "resume", m.Policy))
 	case planner.PolicyPaused:
 		if policy := find(e.RepairPolicies, m.Policy); policy != nil && policy.Spec.Paused {
 			e.act("Let the policy continue", e.hints.Plugin("repairs", "resume", m.Policy))
@@ -131,7 +139,7 @@ func (e *nodeExplainer) explainMaintenanceWait(m *Maintenance) {
 	case planner.FleetStopped:
 		e.explainFleetVerdict()
 	case planner.BudgetSpent:
-		e.act("Find the nodes that are silent or unavailable", e.hints.Plugin("hosts", "--by", "reason"))
+		e.actOnBudget()
 	case planner.MaxActive, planner.MaxPerHour:
 		e.act("See the work that counts against the limit", e.hints.Plugin("repairs", "list"))
 	case planner.WindowClosed:

@@ -67,7 +67,8 @@ func (e *nodeExplainer) explainPolicy(policy *fettlev1alpha1.RepairPolicy, healt
 		e.link("repair", policy.Name, reason, "rule %s matches, but %s", rule.Name, fmt.Sprintf(format, args...))
 	}
 	ready := apimeta.FindStatusCondition(policy.Status.Conditions, fettlev1alpha1.RepairPolicyReady)
-	switch storm := stormOf(policy, rule.Name); {
+	storm := stormOn(policy, rule, health)
+	switch paused := pausedRule(policy, rule.Name); {
 	case ready != nil && ready.Reason == repair.Invalid:
 		link(ready.Reason, "the policy is invalid%s", detail(ready.Message))
 		e.act("Correct the RepairPolicy", e.editRepairPolicy(policy.Name, e.hints))
@@ -80,10 +81,10 @@ func (e *nodeExplainer) explainPolicy(policy *fettlev1alpha1.RepairPolicy, healt
 	case policy.Spec.Paused:
 		link(repair.Paused, "the policy is paused")
 		e.act("Let the policy continue", e.hints.Plugin("repairs", "resume", policy.Name))
-	case storm != nil && storm.StormEnds != nil:
-		link(string(planner.Storm), "it has matched too many nodes, and is paused until %s", storm.StormEnds.UTC().Format(time.RFC3339))
-	case storm != nil:
-		link(string(planner.Storm), "it is paused, because it matches %d of %s", storm.Matching, Count(int(policy.Status.Nodes), "node"))
+	case paused != nil && paused.StormEnds != nil:
+		link(string(planner.Storm), "it has matched too many nodes, and is paused until %s", paused.StormEnds.UTC().Format(time.RFC3339))
+	case paused != nil:
+		link(string(planner.Storm), "limits.storm has paused it, because it matches %d of %s", paused.Matching, Count(int(policy.Status.Nodes), "node"))
 		e.actStorm()
 	case e.workFinding(e.node).Verdict == Updating && health.Reporting:
 		link(string(planner.RolloutInProgress), "a rollout works on the node")
@@ -103,19 +104,12 @@ func (e *nodeExplainer) explainPolicy(policy *fettlev1alpha1.RepairPolicy, healt
 	case e.Policy != nil && e.Policy.Status.Verdict != "" && !breaker.Verdict(e.Policy.Status.Verdict).AllowsMarking():
 		link(string(planner.FleetStopped), "nothing starts while the fleet state is %s", e.Policy.Status.Verdict)
 		e.explainFleetVerdict()
+	case storm != nil:
+		link(string(planner.Storm), "%s is a storm on %d %s; it closes at most %d, and only nodes without jobs are repaired", storm.Reason, storm.Nodes, poolName(storm.GPUPool), storm.Limit)
+		e.actStorm()
 	default:
 		link("Pending", "the controller has not requested the repair yet")
 	}
-}
-
-// stormOf returns the status of a rule if it is paused by a storm, or nil.
-func stormOf(policy *fettlev1alpha1.RepairPolicy, rule string) *fettlev1alpha1.RepairRuleStatus {
-	for i := range policy.Status.Rules {
-		if r := &policy.Status.Rules[i]; r.Name == rule && r.Storm {
-			return r
-		}
-	}
-	return nil
 }
 
 // wantedRepair returns the Maintenance that the fault and the history of the node call for. Otherwise it returns nil, and
@@ -125,6 +119,7 @@ func (e *nodeExplainer) wantedRepair(policy *fettlev1alpha1.RepairPolicy, health
 	alone := Unstopped(policy, e.Now)
 	alone.Spec.Limits, alone.Status.Rules = cmp.Or(alone.Spec.Limits, &fettlev1alpha1.RepairLimits{}), nil
 	alone.Spec.Limits.Storm = nil
+	alone.Status.Storms = nil
 	result := repair.Evaluate(alone, repair.Fleet{Now: e.Now, Nodes: []repair.Node{{Health: health}}, History: map[string][]*fettlev1alpha1.Maintenance{e.node.Name: e.history}})
 	if len(result.Repairs) == 0 {
 		return nil, result.Deferred[e.node.Name]
@@ -158,17 +153,9 @@ func (e *explainer) explainHalt(name string) {
 
 func (e *explainer) actOnHalt(policy string) {
 	e.act("See the quarantined nodes", e.hints.Plugin("repairs", "list"))
-	if p := find(e.RepairPolicies, policy); p != nil && NeedsRelease(p) {
-		e.act("Fix and release quarantined nodes, or set limits.maxQuarantined higher", e.editRepairPolicy(policy, e.hints))
-		return
-	}
 	e.actResumePolicy(policy)
 }
 
 func (e *explainer) actResumePolicy(policy string) {
 	e.act("When you know the cause, resume the policy", e.hints.Plugin("repairs", "resume", policy))
-}
-
-func (e *explainer) actStorm() {
-	e.act("Find the common cause; the rule continues by itself when fewer nodes match", e.hints.Plugin("hosts", "--by", "reason"))
 }

@@ -121,8 +121,13 @@ func (e *explainer) explainWait(nw *nodewrightv1alpha1.NodeWright, w Wait) {
 		e.actRollback(nw)
 	case w.Reason == string(planner.FleetStopped):
 		e.explainFleetVerdict()
-	case w.Reason == planner.AgentSilent, w.Reason == string(planner.BudgetSpent):
-		e.act("Find the nodes that are silent or unavailable", e.hints.Plugin("hosts", "--by", "reason"))
+	case w.Reason == planner.AgentSilent:
+		e.actFindUnavailable()
+	case w.Reason == string(planner.BudgetSpent):
+		e.actOnBudget()
+	case w.Reason == string(planner.Storm):
+		e.actStorm()
+		e.actRollback(nw)
 	case multipliesNodes(w):
 		e.act("Add the taint to the NodePool, with the command above", "")
 	case w.Type == status.NodesQuarantined:

@@ -48,7 +48,11 @@ func (s *simulation) finishOtherWork() (progress bool) {
 		m := s.requests[i].Maintenance
 		r.Active = s.last.Requests[i] == planner.Wait{}
 		progress = progress || len(r.Quotas) > 0
-		r.Quotas = nil // they only delay a Maintenance
+		r.Quotas = nil                                                                                         // they only delay a Maintenance
+		if r.Kind == planner.UrgentRepair && !r.WhenIdle && r.Wait.Reason == planner.NonInterruptPodsRunning { // a closed node becomes idle
+			r.Wait = planner.Wait{}
+			progress = true
+		}
 		cancelled := maintenance.IsCancelled(m) || s.requests[i].Stop.Reason == planner.PolicyChanged
 		holds := r.Holds && !m.Spec.Released
 		if cancelled || r.Active && !holds {
@@ -71,6 +75,8 @@ func (s *simulation) finishMaintenance(r planner.Request) {
 	if _, own := nodemeta.OwnCordon(node); own && node.Annotations[fettlev1alpha1.MaintenanceAnnotation] == r.Name {
 		s.fleet.Nodes[r.Node].Unavailable = false
 		s.fleet.Nodes[r.Node].NotReady = false
+		s.fleet.Nodes[r.Node].AwaitsRepair = false
+		s.fleet.Nodes[r.Node].Faulty = false
 	}
 }
 

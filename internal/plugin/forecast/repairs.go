@@ -28,7 +28,7 @@ type RepairPolicy struct {
 	// Selected counts the selected nodes, and Matching those that have a fault of a rule.
 	Selected int `json:"selected"`
 	Matching int `json:"matching"`
-	// MaxActive, MaxPerHour and MaxQuarantined are the limits in nodes.
+	// MaxActive, MaxPerHour and MaxQuarantined are the limits in nodes. MaxQuarantined is 0 if there is none.
 	MaxActive      int `json:"maxActive"`
 	MaxPerHour     int `json:"maxPerHour"`
 	MaxQuarantined int `json:"maxQuarantined"`
@@ -49,7 +49,7 @@ type Request struct {
 	Message    string `json:"message,omitempty"`
 	// Jobs has the protected pods that it would wait for, as NAMESPACE/NAME.
 	Jobs []string `json:"jobs,omitempty"`
-	// WaitsForAllPods is true if it lets jobs finish, and no selector shows which pods they are.
+	// WaitsForAllPods is true if it lets jobs finish, and no selector shows which pods they are. A Deployment's pod is no job.
 	WaitsForAllPods bool `json:"waitsForAllPods,omitempty"`
 }
 
@@ -103,7 +103,7 @@ func (r *repairRun) request(m *fettlev1alpha1.Maintenance, forecast *Request) {
 	*forecast = Request{Node: m.Spec.NodeName, Reason: m.Spec.Reason, Steps: fleet.Steps(&m.Spec)}
 	if forecast.Steps[0] != fettlev1alpha1.StepQuarantine || m.Spec.WhenIdle { // a quarantine starts without a drain
 		selector := view.ProtectedFor(m, r.view.Snapshot.Protected)
-		forecast.Jobs = r.view.JobsOf(view.NewDrainRules(nil, selector)).ByNode[m.Spec.NodeName]
+		forecast.Jobs = r.view.JobsOf(r.view.Snapshot.RulesFor(m, false)).ByNode[m.Spec.NodeName]
 		forecast.WaitsForAllPods = selector == nil && maintenance.FinishesJobs(m)
 	}
 	if m.Spec.Repair != nil {
@@ -163,7 +163,7 @@ func (r *repairRun) addPolicy(out *RepairPolicy, file *fettlev1alpha1.RepairPoli
 	}
 	ended := r.dropOutdated(policy)
 	running := fleet.Unstopped(policy, r.now)
-	if !apimeta.IsStatusConditionTrue(policy.Status.Conditions, fettlev1alpha1.RepairPolicyHalted) { // a resume would also hide shared causes
+	if !apimeta.IsStatusConditionTrue(policy.Status.Conditions, fettlev1alpha1.RepairPolicyHalted) { // a resume would also hide incidents
 		running.Status.ResumeTime = policy.Status.ResumeTime
 	}
 	result := repair.Evaluate(running, r.state)
@@ -188,15 +188,20 @@ func (r *repairRun) drainNotes(policy *fettlev1alpha1.RepairPolicy, quarantined 
 	switch {
 	case !slices.ContainsFunc(policy.Spec.Rules, func(rule fettlev1alpha1.RepairRule) bool { return rule.FinishJobs }):
 	case selector == nil:
-		notes = append(notes, unset+"rules with finishJobs wait for all pods")
+		notes = append(notes, unset+"rules with finishJobs wait for all pods but those of Deployments and DaemonSets")
 	case !selector.Protects():
 		notes = append(notes, "podNonInterruptLabels protects no pod, so rules with finishJobs evict jobs")
 	}
+	if policy.Spec.Quarantine == nil || !policy.Spec.Quarantine.Drain {
+		return notes
+	}
 	switch {
-	case policy.Spec.Quarantine == nil || !policy.Spec.Quarantine.Drain:
+	case policy.Spec.UrgencyByClass && policy.Spec.PodNonInterruptLabels == nil:
+		notes = append(notes, "with urgencyByClass, the quarantine of a broken node evicts its jobs, unless the rule lets them finish")
 	case selector == nil:
-		notes = append(notes, unset+"quarantine.drain evicts nothing")
-	case quarantined > 0:
+		notes = append(notes, unset+"quarantine.drain waits for all pods but those of Deployments and DaemonSets")
+	}
+	if quarantined > 0 {
 		notes = append(notes, "quarantine.drain also applies to the "+fleet.Count(int(quarantined), "node")+" already in quarantine")
 	}
 	return notes
@@ -221,18 +226,19 @@ func policyNotes(policy *fettlev1alpha1.RepairPolicy, status *fettlev1alpha1.Rep
 			notes = append(notes, fmt.Sprintf(format, args...))
 		}
 	}
-	storms := false
+	storm := apimeta.FindStatusCondition(status.Conditions, fettlev1alpha1.RepairPolicyStorm)
+	if storm != nil {
+		notes = append(notes, storm.Message)
+	}
 	for _, rule := range status.Rules {
-		storms = storms || rule.Storm
-		note(rule.SharedCause > 0, "the fault of rule %s began on %s at once, so one is tried first", rule.Name, fleet.Count(int(rule.SharedCause), "node"))
-		note(rule.Storm, "rule %s matches %s and is paused by limits.storm", rule.Name, fleet.Count(int(rule.Matching), "node"))
+		note(rule.SharedCause > 0, "the fault of rule %s began on %s at once, so at most one is tried first", rule.Name, fleet.Count(int(rule.SharedCause), "node"))
 	}
 	if c := apimeta.FindStatusCondition(status.Conditions, fettlev1alpha1.RepairPolicySpecWarning); c != nil {
 		note(c.Reason == repair.MatchesHealthy, "%s", c.Message)
 	}
 	note(status.Nodes == 0, "nodeSelector matches no node")
 	note(status.Active+status.Waiting > 0, "not listed: %s that the policy has already requested", fleet.Count(int(status.Active+status.Waiting), "repair"))
-	note(!storms && status.Matching > int32(repairs)+status.Active+status.Waiting, "other faults have not lasted long enough, or their last repair rules out another one")
+	note(storm == nil && status.Matching > int32(repairs)+status.Active+status.Waiting, "other faults have not lasted long enough, or their last repair rules out another one")
 	note(cmp.Or(policy.Spec.Mode, fettlev1alpha1.RepairDryRun) == fettlev1alpha1.RepairDryRun, "the mode is DryRun, so nothing is repaired until you change it")
 	note(policy.Spec.Mode == fettlev1alpha1.RepairApprove, "the mode is Approve, so each repair first waits for approval")
 	note(policy.Spec.Paused, "the policy is paused, so nothing starts")

@@ -7,8 +7,10 @@ import (
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/view"
 )
 
 const ladder = "nodeSelector: {}, rules: [{name: r, urgency: Urgent, when: [{check: gpu}], steps: [{restartUnits: {units: [u]}}, {reboot: {}}]}]"
@@ -39,6 +41,23 @@ func setFleetPolicy(spec string) func(*Cluster) {
 	return func(c *Cluster) { c.FleetPolicy = *parse[fettlev1alpha1.FleetPolicy]("default", spec) }
 }
 
+func runJob(c *Cluster) {
+	c.Jobs = func(labels.Selector) view.Jobs { return view.Jobs{ByNode: map[string][]string{"n0": {"ns/job"}}} }
+}
+
+const afterJobs = "nodeSelector: {}, mode: Automatic, rules: [{name: r, finishJobs: true, when: [{check: gpu}], steps: [{reboot: {}}]}]"
+
+func TestRolloutFollowsARepairThatWaitsForAJob(t *testing.T) {
+	c := faultyCluster(1)
+	runJob(c)
+	c.RepairPolicies = append(c.RepairPolicies, *parse[fettlev1alpha1.RepairPolicy]("p", afterJobs))
+	m := addStarted(c, "urgency: Urgent, steps: [{reboot: {}}], repair: {policy: p, rule: r, finishJobs: true, when: [{check: gpu}]}")
+	m.Status = fettlev1alpha1.MaintenanceStatus{Phase: fettlev1alpha1.MaintenanceWaiting, CloseTime: m.Status.StartTime}
+	if r := forecastOf(t, c, changeTo(rebooting)); len(r.Blocked) > 0 || !strings.Contains(fmt.Sprint(r.Notes), "after an open Maintenance") {
+		t.Errorf("blocked %v, notes %q", r.Blocked, r.Notes)
+	}
+}
+
 const freeze = `freezes: [{name: f, from: "2029-01-01T00:00:00Z", until: "2030-02-01T00:00:00Z"}]`
 
 func TestRepairPolicies(t *testing.T) {
@@ -55,8 +74,12 @@ func TestRepairPolicies(t *testing.T) {
 		{"the cluster's budget", ladder + ", limits: {maxActive: 2}", 2, setFleetPolicy("disruption: {maxUnavailable: 1}"), both + "BudgetSpent;", ""},
 		{"jobs without a selector", strings.Replace(ladder, "when:", "finishJobs: true, when:", 1), 1, nil, first, "wait for all pods"},
 		{"jobs with an empty selector", strings.Replace(ladder, "when:", "finishJobs: true, when:", 1), 1, setFleetPolicy("podNonInterruptLabels: {}"), first, "evict jobs"},
-		{"a drain without a selector", ladder + ", quarantine: {drain: true}", 1, nil, first, "evicts nothing"},
-		{"a storm", ladder, 8, nil, "", "rule r matches 8 nodes"},
+		{"a drain without a selector", ladder + ", quarantine: {drain: true}", 1, nil, first, "but those of Deployments"},
+		{"a drain by class", ladder + ", quarantine: {drain: true}, urgencyByClass: true", 1, nil, first, "evicts its jobs"},
+		{"a budget for sound nodes", ladder + ", limits: {maxActive: 2}", 2, setFleetPolicy("disruption: {maxUnavailable: 1, soundNodesOnly: true}"), both + ";", ""},
+		{"a possible job", afterJobs, 1, runJob, "n0 [reboot] NonInterruptPodsRunning;", ""},
+		{"a storm", ladder, 8, nil, both + "SharedCause;n2 [restartUnits reboot] SharedCause;", "closes at most 3 of 10"},
+		{"a storm limit", ladder + ", limits: {storm: {percent: 20}}", 8, nil, "", "rule r is paused"},
 		{"a shared cause", ladder + ", limits: {maxActive: 9, maxPerHour: 9, storm: {percent: 90}}", 5, nil,
 			both + "SharedCause;n2 [restartUnits reboot] SharedCause;n3 [restartUnits reboot] SharedCause;n4 [restartUnits reboot] SharedCause;", "began on 5 nodes at once"},
 		{"a recent fault", strings.Replace(ladder, "gpu", "gpu, for: 1m", 1), 1, nil, "", "not lasted long enough"},

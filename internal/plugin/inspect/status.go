@@ -204,7 +204,7 @@ func budgetLines(st *fleet.Status) []string {
 	if len(st.Budget.Waiting) > 0 {
 		line += "; waiting: " + strings.Join(st.Budget.Waiting, ", ")
 	}
-	return []string{line}
+	return append([]string{line}, st.Budget.DescribePools()...)
 }
 
 func nodeLines(st *fleet.Status) []string {

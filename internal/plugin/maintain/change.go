@@ -76,7 +76,8 @@ fault has ended and returned.`,
 		verb: "approve", done: "approved", short: "Let repairs start that wait for approval",
 		long: `Let repairs start that wait for approval. The approval covers all steps of the repair. Limits and windows still apply.
 
-A repair needs approval if its RepairPolicy has the mode Approve, or if a rollout has failed on the node.`,
+A repair needs approval if its RepairPolicy has the mode Approve. In any mode, it does if a rollout has failed on the
+node, or if someone else cordoned the node before its fault began. That cordon stays after the repair.`,
 		example: `  kubectl fettle repairs approve gpu-17 --wait
   kubectl fettle repairs approve --all --dry-run`,
 		object: "waiting repair", pick: approvable, goal: succeeded,

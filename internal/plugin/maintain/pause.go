@@ -12,7 +12,6 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/repair"
-	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/operate"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
 )
@@ -31,9 +30,11 @@ The command sets spec.paused. To stop all policies, rollouts and requests, use "
 func newResume(s *session.Session) *cobra.Command {
 	return &cobra.Command{
 		Use: "resume POLICY", Short: "Continue a RepairPolicy that is paused or has halted",
-		Long: `Continue a RepairPolicy that is paused or has halted, or one of whose rules has halted or waits for a shared cause.
-Earlier failures then no longer count, and each node of a shared cause is repaired by itself. Quarantined nodes stay so
-until "kubectl fettle release". If the policy is also paused, run the command again to end the pause.`,
+		Long: `Continue a RepairPolicy that is paused or has halted, or one of whose rules has halted. Earlier failures then no longer
+count. If the policy is also paused, run the command again to end the pause.
+
+It also ends incidents: the repairs that still wait may start, and the quarantines may drain their nodes. Both can evict
+jobs. It releases no quarantined node, and a fault that is still on too many nodes stays a storm.`,
 		Example: "  kubectl fettle repairs resume gpu-nodes",
 		Args:    cobra.ExactArgs(1), ValidArgsFunction: session.Positional(s.CompleteRepairPolicies),
 		RunE: func(cmd *cobra.Command, args []string) error { return resume(cmd.Context(), s, args[0]) },
@@ -63,12 +64,9 @@ func resume(ctx context.Context, s *session.Session, name string) error {
 		return err
 	}
 	what := "let RepairPolicy " + policy.Name + " repair nodes again"
-	if repair.Resumable(&policy.Status) {
+	if needsResumeOperation(policy) {
 		if policy.Spec.Paused {
 			s.Warnf("RepairPolicy %s is paused too; this ends only its halt; to end the pause, run the command again", policy.Name)
-		}
-		if fleet.NeedsRelease(policy) {
-			s.Warnf("too many nodes of RepairPolicy %s are out of service; a resume forgets only the deleted ones, so release others or set limits.maxQuarantined higher", policy.Name)
 		}
 		submitter := operate.Submitter{Session: s}
 		return submitter.Submit(ctx, c, what, fettlev1alpha1.OperationSpec{Action: fettlev1alpha1.ActionResume, RepairPolicy: policy.Name})
@@ -85,6 +83,15 @@ func resume(ctx context.Context, s *session.Session, name string) error {
 	none.APIVersion = "v1"
 	none.Kind = "List"
 	return s.Print(none, func() { fmt.Fprintln(s.Out, result) })
+}
+
+// needsResumeOperation reports whether a resume goes to the controller. A storm outlasts that, so a pause ends first.
+func needsResumeOperation(policy *fettlev1alpha1.RepairPolicy) bool {
+	status := policy.Status
+	if policy.Spec.Paused {
+		status.Storms = nil
+	}
+	return repair.Resumable(&status)
 }
 
 // getRepairPolicy reads a RepairPolicy. The name may have kubectl's form KIND/NAME.

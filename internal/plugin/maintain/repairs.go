@@ -117,11 +117,10 @@ func (l repairList) notes(hints fleet.Hints) (notes []string) {
 		note(p.WouldRepair > 0, "is in dry run, and would repair %s, such as %s.", fleet.Count(int(p.WouldRepair), "node"), strings.Join(p.WouldRepairNodes[:min(len(p.WouldRepairNodes), maxNames)], ", "))
 		note(p.State == repair.Invalid, "is invalid: %s", p.Message)
 		note(p.State == repair.Halted, "is halted: %s. To resume it, run: %s", p.Message, hints.Plugin("repairs", "resume", p.Name))
-		note(p.NeedsRelease, "starts no repair: %s.", p.RuleHalt)
-		note(p.RuleHalt != "" && !p.NeedsRelease, "has a halted rule: %s. To resume it, run: %s", p.RuleHalt, hints.Plugin("repairs", "resume", p.Name))
-		note(p.SharedCause != "", "has found a shared cause: %s.", p.SharedCause)
+		note(p.RuleHalt != "", "has a halted rule: %s. To resume it, run: %s", p.RuleHalt, hints.Plugin("repairs", "resume", p.Name))
+		note(p.SharedCause != "", "has an incident: %s.", p.SharedCause)
 		note(p.State == repair.Paused, "is paused. To resume it, run: %s", hints.Plugin("repairs", "resume", p.Name))
-		note(len(p.Storms) > 0, "has paused these rules, because they match too many nodes: %s.", strings.Join(p.Storms, ", "))
+		note(p.Storm != "", "has a storm: %s.", p.Storm)
 		note(p.Warning != "", "has a warning: %s.", p.Warning)
 	}
 	if i := slices.IndexFunc(l.Maintenances, func(m fleet.Maintenance) bool { return m.NeedsApproval() }); i >= 0 {

@@ -285,15 +285,19 @@ func (p ticketPrinter) printEarlier() {
 }
 
 func (p ticketPrinter) printNextStep() {
-	switch {
-	case p.AutoRelease:
-		p.heading("The node is verified and returns by itself when the faulty part has been replaced. After any other repair, run:")
-	case p.ReturnCommand != "":
-		p.heading("After the repair, verify the node and return it to service:")
-	case p.DrainCommand != "":
-		p.heading("To drain the node for a technician, run:")
-	default:
-		return
+	p.command("The fault began on several nodes at once, and they return when it ends. To try a reboot of this one, run:", p.RebootCommand)
+	p.command("To drain the node for a technician, run:", p.DrainCommand)
+	purpose := "After the repair, verify the node and return it to service:"
+	if p.AutoRelease {
+		purpose = "The node is verified and returns by itself when the faulty part has been replaced. After any other repair, run:"
 	}
-	fmt.Fprintln(p.s.Out, " ", session.OneLine(cmp.Or(p.ReturnCommand, p.DrainCommand)))
+	p.command(purpose, p.ReturnCommand)
+}
+
+// command prints a command unless it is empty.
+func (p ticketPrinter) command(purpose, line string) {
+	if line != "" {
+		p.heading(purpose)
+		fmt.Fprintln(p.s.Out, " ", session.OneLine(line))
+	}
 }

@@ -223,7 +223,7 @@ func (t *tracker) refresh(ctx context.Context, g *goal) error {
 // history has the Maintenances of the entry's node.
 func (t *tracker) printProgress(e *entry, history []*fettlev1alpha1.Maintenance) {
 	m := fleet.SummarizeMaintenance(e.Maintenance)
-	hasNode := func(other *fettlev1alpha1.Maintenance) bool { return other.Quarantines() || other.Active() }
+	hasNode := func(other *fettlev1alpha1.Maintenance) bool { return maintenance.Cordons(other) || other.Active() }
 	if i := slices.IndexFunc(history, hasNode); i >= 0 && !m.Released.IsZero() {
 		m.Message = fmt.Sprintf("the quarantine %s has ended, but Maintenance %s still has the node", m.Name, history[i].Name)
 	}

@@ -12,16 +12,17 @@ import (
 
 // repairPolicy prints one row for the nodes that have the same fault, the same steps and the same wait.
 func (p printer) repairPolicy(r *forecast.RepairPolicy) {
-	p.line("%s selected: %d faulty, %d to repair. Limits: %d at once, %d per hour, %d quarantined.",
-		fleet.Count(r.Selected, "node"), r.Matching, len(r.Repairs), r.MaxActive, r.MaxPerHour, r.MaxQuarantined)
+	quarantined := ""
+	if r.MaxQuarantined > 0 {
+		quarantined = fmt.Sprintf(", %d quarantined", r.MaxQuarantined)
+	}
+	p.line("%s selected: %d faulty, %d to repair. Limits: %d at once, %d per hour%s.",
+		fleet.Count(r.Selected, "node"), r.Matching, len(r.Repairs), r.MaxActive, r.MaxPerHour, quarantined)
 	type row struct{ rule, fault, steps, start string }
 	var rows []row
 	nodes := map[row][]string{}
 	for _, request := range r.Repairs {
 		start := "at once"
-		if request.WaitsForAllPods {
-			start = "after all pods have ended"
-		}
 		if len(request.Jobs) > 0 {
 			start = "after " + session.Some(request.Jobs, maxNames)
 		}

@@ -45,6 +45,9 @@ func figures(s *fleet.Status, all []corev1.Node) []figure {
 	if b := s.Budget; b != nil {
 		budget.Value, budget.Detail = format("%d left", max(b.Max-b.Unavailable, 0)), format("%d unavailable, limit %d", b.Unavailable, b.Max)
 		budget.Note = explainUnavailable(all)
+		if len(b.Pools) > 0 {
+			budget.Note = strings.Join(append(b.DescribePools(), "nodes that their own fault has closed do not count"), "; ")
+		}
 		if len(b.Waiting) > 0 {
 			budget.Detail, budget.Mark = budget.Detail+"; waiting: "+strings.Join(b.Waiting, ", "), fleet.Held
 		}

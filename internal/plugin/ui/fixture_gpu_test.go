@@ -116,7 +116,8 @@ func (s *simulation) rebootForGPU(i int) {
 }
 
 func (s *simulation) awaitJob(i int) {
-	m := s.repairPart(i, portLost, "service-reboot", fettlev1alpha1.MaintenanceDraining)
+	m := s.repairPart(i, portLost, "service-reboot", fettlev1alpha1.MaintenanceWaiting)
+	m.Status.CloseTime = new(ago(12 * time.Minute))
 	m.Spec.Repair.FinishJobs = true
 	m.Spec.PodNonInterruptLabels = &metav1.LabelSelector{MatchLabels: map[string]string{"workload": "training"}}
 	m.Status.WaitingFor = &fettlev1alpha1.WaitingFor{Reason: planner.NonInterruptPodsRunning, Message: "waiting for protected pods to finish: research/pretrain-70b-worker-12"}

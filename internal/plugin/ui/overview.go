@@ -74,8 +74,8 @@ func (s *snapshot) problems(all []fleet.Problem) (problems []problem) {
 			c = causes[p.Nodes[0]]
 		}
 		linked := problem{Problem: p, Verdict: c.Verdict}
-		if len(c.Nodes) == 1 {
-			linked.Node = c.Nodes[0]
+		if len(p.Nodes) == 1 {
+			linked.Node = p.Nodes[0]
 		}
 		problems = append(problems, linked)
 	}

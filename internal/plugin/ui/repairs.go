@@ -34,7 +34,7 @@ type openMaintenance struct {
 	Node   string `json:"node"`
 	State  string `json:"state"`
 	Reason string `json:"reason"`
-	// Detail states whether a quarantined node is safe to switch off, or which jobs a repair waits for.
+	// Detail states whether a quarantined node is safe to switch off, or what the repair of a closed node waits for.
 	Detail string `json:"detail,omitempty"`
 	// Mark is the verdict whose symbol stands for the state.
 	Mark fleet.Verdict `json:"mark"`
@@ -57,9 +57,9 @@ func (s *snapshot) repairs(status *fleet.Status) (view repairs) {
 			row.Mark = fleet.Quarantined
 			row.Detail = m.SafeToSwitchOff.Message
 			view.Actions = []fleet.Action{{Purpose: "List the nodes that wait for a technician", Command: s.hints.Plugin("ticket")}}
-		case m.Started.IsZero():
+		case m.Started.IsZero() && m.Closed.IsZero():
 			row.Mark = fleet.Unknown
-		case m.AwaitsJobs():
+		case m.AwaitsJobs(), m.Started.IsZero():
 			row.Detail = m.Detail()
 		}
 		view.Open = append(view.Open, row)
@@ -75,7 +75,7 @@ func (s *snapshot) repairs(status *fleet.Status) (view repairs) {
 // have no time.
 func maintenanceEntries(object *fettlev1alpha1.Maintenance) []entry {
 	m := fleet.SummarizeMaintenance(object)
-	entries := []entry{{At: m.Created, Title: "Maintenance " + m.Name + " requested", Text: m.Reason}}
+	entries := []entry{{At: m.Created, Title: "Maintenance " + m.Name + " requested", Text: m.Reason}, {At: m.Closed, Title: "Cordoned while the repair waits"}}
 	for _, a := range m.Attempts {
 		if fleet.AttemptStarted(&a) {
 			entries = append(entries, entry{At: cmp.Or(a.ActionTime, &a.StartTime).Time, Title: fmt.Sprintf("Step %s started", a.Action)})

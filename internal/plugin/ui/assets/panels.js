@@ -39,7 +39,7 @@ const heading = (...content) => h('h3', { class: 'split' }, content);
 function attention({ problems = [], moreProblems = 0 }) {
   return panel('attention', 'Needs a person', problems.length + moreProblems,
     problems.length === 0 && h('p', { class: 'empty' }, 'Nothing needs a person.'),
-    problems.map((problem) => h('article', { 'data-key': `${problem.reason} ${problem.verdict ?? problem.subject} ${problem.switchOff ? problem.nodes[0] : ''}` },
+    problems.map((problem) => h('article', { 'data-key': `${problem.reason} ${problem.verdict ?? problem.subject} ${problem.switchOff || !problem.verdict ? problem.nodes?.[0] : ''}` },
       heading(state(problem.verdict ?? 'Failed', problem.reason), subject(problem)),
       message(problem.message),
       message(problem.switchOff),
