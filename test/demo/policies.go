@@ -37,7 +37,7 @@ func (c *cluster) createPolicies(ctx context.Context) error {
 	repair.Spec.Mode = fettlev1alpha1.RepairAutomatic
 	repair.Spec.Limits = &fettlev1alpha1.RepairLimits{
 		MaxPerHour: new(intstr.FromString("100%")),
-		Storm:      &fettlev1alpha1.StormLimit{Percent: new(int32(100))}, // faults within ten minutes would seem to share a cause
+		Storm:      &fettlev1alpha1.StormLimit{Percent: new(int32(100))}, // faults within ten minutes would be an incident
 	}
 	for i, rule := range repair.Spec.Rules {
 		for _, fault := range rule.When {

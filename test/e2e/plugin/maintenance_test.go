@@ -147,7 +147,8 @@ func TestOnCallRepair(t *testing.T) {
 	c := shared(t)
 	const pool = "oncall-repair"
 	var curable atomic.Bool
-	f := c.addNodes(t, pool, fleet.Options{Nodes: 2, Work: &fleet.Work{Cures: func(int, stages.Task) []string {
+	// In a pool of two, the second fault would be a storm.
+	f := c.addNodes(t, pool, fleet.Options{Nodes: 3, Work: &fleet.Work{Cures: func(int, stages.Task) []string {
 		if curable.Load() {
 			return []string{runtimeDown.Check}
 		}
@@ -158,7 +159,7 @@ func TestOnCallRepair(t *testing.T) {
 	noError(t, f.SetCheck(t.Context(), 0, runtimeDown))
 
 	plan := c.must(t, "plan", "-f", manifestFile(t, repairPolicyOn(pool, "DryRun")))
-	inOrder(t, plan, "RepairPolicy "+pool+": create", "2 nodes selected: 1 faulty, 1 to repair", node, "restartUnits; if that fails, reboot", "at once", "DryRun")
+	inOrder(t, plan, "RepairPolicy "+pool+": create", "3 nodes selected: 1 faulty, 1 to repair", node, "restartUnits; if that fails, reboot", "at once", "DryRun")
 	c.apply(t, repairPolicyOn(pool, "DryRun"))
 	c.awaitOutput(t, []string{"repairs", "list"}, "RepairPolicy "+pool+" is in dry run, and would repair 1 node, such as "+node)
 	contains(t, c.must(t, "repairs", "resume", pool), "not halted")

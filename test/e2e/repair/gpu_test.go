@@ -47,11 +47,6 @@ func missesGPUs(m machine) {
 	gpusAre := func(status corev1.ConditionStatus, reason string) {
 		m.await("the GPUs to be counted", m.Says(name, fettlev1alpha1.ConditionGPUReady, status, reason))
 	}
-	accept := func() {
-		m.run("nodeagent inventory accept" + runChecks)
-		m.await("the release", m.history(name, "Succeeded/Verified reboot=Succeeded"), m.inService(name))
-		m.kubectl("delete", "maintenances", "--all")
-	}
 	m.run(addGPUs + runChecks)
 	gpusAre(corev1.ConditionTrue, "OK")
 
@@ -66,13 +61,19 @@ metadata: {name: loses-a-gpu}
 spec: {nodeName: %s, reason: test, steps: [{reboot: {}}]}`, name)
 	m.await("the gate of the request", m.waitsFor("6 of 8 GPUs"))
 	m.run("sed -i /GPU_PCI/d /etc/fettle/nodeagent.env")
-	accept()
+	m.run("nodeagent inventory accept" + runChecks)
+	m.await("the release", m.history(name, "Succeeded/Verified reboot=Succeeded"), m.inService(name))
+	m.kubectl("delete", "maintenances", "--all")
 	gpusAre(corev1.ConditionTrue, "OK")
 
 	// Without one, a GPU that fell off the bus leaves only a degraded check after the reboot.
 	m.run("rm -r /srv/bus/pci/devices/0000:15:00.0" + runChecks) // before the rule, whose reboot would cancel the restart
 	m.patch("repairpolicy/runtime", "{mode: Automatic, verify: {soak: 0s}, rules: [{name: gpu, when: [{check: gpu-pci}], steps: [{reboot: {}}]}]}")
-	m.await("the gate of the repair", m.waitsFor("5 of 6 GPUs"), m.Says(name, fettlev1alpha1.ConditionGPUReady, corev1.ConditionTrue, "GPUCountLow"))
-	accept()
+	m.await("the reboot", m.Says(name, fettlev1alpha1.ConditionGPUReady, corev1.ConditionTrue, "GPUCountLow"))
+	m.await("the quarantine", m.history(name, "Quarantined/* reboot=NotVerified"), m.TakesPods(name, false))
+	m.run("nodeagent inventory accept" + runChecks)
+	gpusAre(corev1.ConditionTrue, "OK")
+	m.patchOpen(name, "{released: true}")
+	m.await("the release", m.inService(name))
 	m.assertBoots(2)
 }
