@@ -90,13 +90,13 @@ var repairTable = []*metric{
 			put(float64(nodes), policy, r.Name, state)
 		}
 	})},
-	{name: "fettle_repair_storm", kind: gauge, labels: []string{repairPolicyLabel, repairRuleLabel}, help: "1 while the rule is paused because it has matched too many nodes.", read: perRepairRule(func(policy string, r *fettlev1alpha1.RepairRuleStatus, put emit) {
+	{name: "fettle_repair_storm", kind: gauge, labels: []string{repairPolicyLabel, repairRuleLabel}, help: "1 while a fault of the rule is a storm, or limits.storm has paused the rule.", read: perRepairRule(func(policy string, r *fettlev1alpha1.RepairRuleStatus, put emit) {
 		put(boolValue(r.Storm), policy, r.Name)
 	})},
-	{name: "fettle_repair_rule_halted", kind: gauge, labels: []string{repairPolicyLabel, repairRuleLabel}, help: "1 while the rule is halted because it has harmed nodes, or because too many are out of service.", read: perRepairRule(func(policy string, r *fettlev1alpha1.RepairRuleStatus, put emit) {
+	{name: "fettle_repair_rule_halted", kind: gauge, labels: []string{repairPolicyLabel, repairRuleLabel}, help: "1 while the rule is halted because it has harmed nodes.", read: perRepairRule(func(policy string, r *fettlev1alpha1.RepairRuleStatus, put emit) {
 		put(boolValue(r.Halted != ""), policy, r.Name)
 	})},
-	{name: "fettle_repair_shared_cause_nodes", kind: gauge, labels: []string{repairPolicyLabel, repairRuleLabel}, help: "Number of nodes on which the rule's fault began at once, until a repair has cured one of them.", read: perRepairRule(func(policy string, r *fettlev1alpha1.RepairRuleStatus, put emit) {
+	{name: "fettle_repair_shared_cause_nodes", kind: gauge, labels: []string{repairPolicyLabel, repairRuleLabel}, help: "Number of nodes in incidents of the rule for which no cure is known. Nodes in a storm do not count.", read: perRepairRule(func(policy string, r *fettlev1alpha1.RepairRuleStatus, put emit) {
 		put(float64(r.SharedCause), policy, r.Name)
 	})},
 	{name: "fettle_halted_requests", kind: gauge, help: "Number of planned requests that wait because those with the same reason have harmed too many nodes.", read: readHaltedRequests},

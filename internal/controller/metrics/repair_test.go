@@ -77,14 +77,14 @@ func TestUrgentWaitsOmitOtherMaintenances(t *testing.T) {
 }
 
 func TestFinishingJobsIsNoUrgentWait(t *testing.T) {
-	m := maintenanceIn("Draining", "NonInterruptPodsRunning", fettlev1alpha1.Attempt{StartTime: *minute(10)})
+	m := maintenanceIn("Waiting", "NonInterruptPodsRunning")
 	m.Spec = fettlev1alpha1.MaintenanceSpec{Urgency: fettlev1alpha1.UrgencyUrgent, Repair: &fettlev1alpha1.Repair{FinishJobs: true}}
 	state := clusterState{repairs: Repairs{Open: []*fettlev1alpha1.Maintenance{m}}, now: minute(60).Time}
 	var got []string
 	put := func(_ float64, labels ...string) { got = append(got, labels...) }
 	readUrgentWaits(state, put)
 	readMaintenanceAges(state, put)
-	if !slices.Equal(got, []string{"Draining", "FinishingJobs"}) {
+	if !slices.Equal(got, []string{"Waiting", "FinishingJobs"}) {
 		t.Errorf("got the labels %q", got)
 	}
 }

@@ -246,7 +246,10 @@ FettleUrgentRepairWaiting:
     series: {'fettle_urgent_repair_wait_seconds{reason="BudgetSpent"}': 30+60x32 stale, 'fettle_urgent_repair_wait_seconds{reason="MaxActive"}': _x33 2010+60x60}
     firesAt: 35
   - name: the fault has a shared cause
+    series: {'fettle_urgent_repair_wait_seconds{reason="SharedCause"}': 2000+60x100, 'fettle_repair_shared_cause_nodes{repair_policy="p",repair_rule="r"}': 3x100}
+  - name: a job stays on a broken node after the cure of its incident
     series: {'fettle_urgent_repair_wait_seconds{reason="SharedCause"}': 2000+60x100}
+    firesAt: 5
   - name: the repair starts after 20 minutes
     series: {'fettle_urgent_repair_wait_seconds{reason="BudgetSpent"}': 0+60x20 stale}
 FettleMaintenanceWaitsForProtectedPods:
@@ -254,9 +257,12 @@ FettleMaintenanceWaitsForProtectedPods:
     series: {'fettle_maintenance_phase_age_seconds{phase="Draining",reason="NonInterruptPodsRunning"}': 43230+60x100}
     firesAt: 15
   - name: a repair lets a job finish for three days
-    series: {'fettle_maintenance_phase_age_seconds{phase="Draining",reason="FinishingJobs"}': 259200+60x100}
+    series: {'fettle_maintenance_phase_age_seconds{phase="Waiting",reason="FinishingJobs"}': 259200+60x100}
   - name: a repair waits for a pod that never ends
-    series: {'fettle_maintenance_phase_age_seconds{phase="Draining",reason="FinishingJobs"}': 604830+60x100}
+    series: {'fettle_maintenance_phase_age_seconds{phase="Waiting",reason="FinishingJobs"}': 604830+60x100}
+    firesAt: 15
+  - name: a pod never ends during an incident
+    series: {'fettle_maintenance_phase_age_seconds{phase="Waiting",reason="SharedCause"}': 604830+60x100}
     firesAt: 15
   - name: a job runs for some hours
     series: {'fettle_maintenance_phase_age_seconds{phase="Draining",reason="NonInterruptPodsRunning"}': 7230+60x100}
@@ -278,7 +284,7 @@ FettleMaintenanceStuck:
     firesAt: 25
     labels: {phase: Draining, reason: PodDisruptionBudget}
   - name: a repair lets a job finish
-    series: {'fettle_maintenance_phase_age_seconds{phase="Draining",reason="FinishingJobs"}': 259200+60x100}
+    series: {'fettle_maintenance_phase_age_seconds{phase="Waiting",reason="FinishingJobs"}': 259200+60x100}
   - name: a step waits without a reason
     series: {'fettle_maintenance_phase_age_seconds{phase="Working"}': 7230+60x100}
     firesAt: 15
@@ -287,6 +293,10 @@ FettleMaintenanceStuck:
     series: {'fettle_maintenance_phase_age_seconds{phase="Waiting",reason="BudgetSpent"}': 7230+60x100, 'fettle_maintenances{phase="Working"}': 0x100}
     firesAt: 15
     labels: {phase: Waiting, reason: BudgetSpent}
+  - name: a repair that lets a job finish has the budget
+    series:
+      'fettle_maintenance_phase_age_seconds{phase="Waiting",reason="BudgetSpent"}': 7230+60x100
+      'fettle_maintenance_phase_age_seconds{phase="Waiting",reason="FinishingJobs"}': 7230+60x100
   - name: a long queue moves
     series: {'fettle_maintenance_phase_age_seconds{phase="Waiting",reason="BudgetSpent"}': 7230+60x100, 'fettle_maintenances{phase="Working"}': 1x40 0x3 1x60}
   - name: the waits are intended

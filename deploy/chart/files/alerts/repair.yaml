@@ -21,7 +21,7 @@ groups:
         annotations:
           summary: A repair rule is halted
           description: >-
-            A rule of RepairPolicy {{ $labels.repair_policy }} has harmed nodes, or too many nodes are out of service.
+            A rule of RepairPolicy {{ $labels.repair_policy }} has harmed nodes.
             Run: kubectl fettle repairs list
           runbook_url: https://github.com/fettle-dev/fettle/blob/main/docs/operations/runbooks.md#fettlerepairrulehalted
       - alert: FettleRequestsHalted
@@ -41,9 +41,9 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: Many nodes got the same fault at once
+          summary: Several nodes got the same fault at once
           description: >-
-            The fault of rule {{ $labels.repair_rule }} of RepairPolicy {{ $labels.repair_policy }} began on {{ $value }} nodes. Only one of them is repaired.
+            The fault of rule {{ $labels.repair_rule }} of RepairPolicy {{ $labels.repair_policy }} began on {{ $value }} nodes, and no repair has cured it.
             Run: kubectl fettle hosts --by reason
           runbook_url: https://github.com/fettle-dev/fettle/blob/main/docs/operations/runbooks.md#fettlerepairsharedcause
       - alert: FettleRepairPolicyInvalid
@@ -64,9 +64,9 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: A repair rule matches too many nodes
+          summary: One fault is on too many nodes
           description: >-
-            The rule {{ $labels.repair_rule }} of RepairPolicy {{ $labels.repair_policy }} is paused. Its nodes have a common fault, or its check is wrong.
+            A fault of rule {{ $labels.repair_rule }} of RepairPolicy {{ $labels.repair_policy }} is a storm. No job is evicted, and faulty nodes can take new jobs.
             Run: kubectl fettle hosts --by reason
           runbook_url: https://github.com/fettle-dev/fettle/blob/main/docs/operations/runbooks.md#fettlerepairstorm
       - alert: FettleNodesQuarantined
@@ -80,7 +80,7 @@ groups:
             Run: kubectl fettle ticket
           runbook_url: https://github.com/fettle-dev/fettle/blob/main/docs/operations/runbooks.md#fettlenodesquarantined
       - alert: FettleRepairNeedsApproval
-        expr: max without (instance, pod) (fettle_maintenances_waiting{reason=~"Approval|RolloutFailed"}) > 0
+        expr: max without (instance, pod) (fettle_maintenances_waiting{reason=~"Approval|RolloutFailed|CordonedByOthers"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -95,11 +95,11 @@ groups:
           max without (instance, pod) (
             fettle_maintenance_phase_age_seconds{
               phase!~"OnHold|Quarantined",
-              reason!~"Approval|RolloutFailed|PolicyPaused|PolicyHalted|Halted|Storm|SharedCause|WindowClosed|MaintenanceOpen|MaxActive|MaxPerHour|NonInterruptPodsRunning|FinishingJobs"
+              reason!~"Approval|RolloutFailed|CordonedByOthers|PolicyPaused|PolicyHalted|Halted|Storm|SharedCause|WindowClosed|MaintenanceOpen|MaxActive|MaxPerHour|NonInterruptPodsRunning|FinishingJobs"
             } > 7200
             unless (
               fettle_maintenance_phase_age_seconds{reason=~"BudgetSpent|OtherDomain|ControlPlaneBusy"}
-              and on () fettle_maintenances{phase=~"Draining|Working|Verifying"} > 0
+              and on () (fettle_maintenances{phase=~"Draining|Working|Verifying"} > 0 or fettle_maintenance_phase_age_seconds{reason="FinishingJobs"})
             )
           )
         for: 15m
@@ -110,9 +110,13 @@ groups:
             A Maintenance has been in the phase {{ $labels.phase }} for {{ $value | humanizeDuration }}.
             Run: kubectl get maintenances
           runbook_url: https://github.com/fettle-dev/fettle/blob/main/docs/operations/runbooks.md#fettlemaintenancestuck
-      # The rule drops the reason, because a change of reason does not end the wait. A shared cause has its own alert.
+      # The rule drops the reason, because a change of reason does not end the wait. An incident has its own alert until a cure is known.
       - alert: FettleUrgentRepairWaiting
-        expr: max without (instance, pod, reason) (fettle_urgent_repair_wait_seconds{reason!="SharedCause"}) > 1800
+        expr: |-
+          max without (instance, pod, reason) (
+            fettle_urgent_repair_wait_seconds
+            unless (fettle_urgent_repair_wait_seconds{reason="SharedCause"} and on () fettle_repair_shared_cause_nodes > 0)
+          ) > 1800
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -125,7 +129,7 @@ groups:
         expr: |-
           max without (instance, pod, phase, reason) (
             fettle_maintenance_phase_age_seconds{reason="NonInterruptPodsRunning"} > 43200
-            or fettle_maintenance_phase_age_seconds{reason="FinishingJobs"} > 604800
+            or fettle_maintenance_phase_age_seconds{reason=~"FinishingJobs|Storm|SharedCause|TooManyOutOfService"} > 604800
           )
         for: 15m
         labels: {severity: warning}
