@@ -2,6 +2,7 @@ package scenarios
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -39,6 +40,15 @@ func (p *pool) setCordon(i int, cordoned bool) {
 	p.patch("node/"+p.Name(i), fmt.Sprintf("{unschedulable: %t}", cordoned))
 }
 
+// cordonAfterFault cordons the first node. For a repair it breaks the node first, because an older cordon would keep that off.
+func (p *pool) cordonAfterFault(work string) {
+	if strings.HasSuffix(work, "repair") {
+		p.breakCheck(0, gpuCheck)
+		time.Sleep(time.Minute)
+	}
+	p.setCordon(0, true)
+}
+
 // setOldCordon cordons a node as if that had happened some time ago in a cluster with kube-controller-manager.
 func (p *pool) setOldCordon(i int, age time.Duration) {
 	added := time.Now().Add(-age).UTC().Format(time.RFC3339)
@@ -68,7 +78,7 @@ func TestPlannedWorkWaitsAnHourAfterAForeignCordon(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			simulateRestore(t, func(p *restorable) {
 				p.start(fleet.Options{Nodes: 1, Work: &fleet.Work{Cures: curedByAnyStep}})
-				p.setCordon(0, true)
+				p.cordonAfterFault(name)
 				time.Sleep(20 * time.Minute)
 				start(p.pool)
 				time.Sleep(20 * time.Minute)
@@ -139,7 +149,7 @@ func TestWorkThatPassesAForeignCordon(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, onPool(func(p *pool) {
 				p.start(fleet.Options{Nodes: 1, Work: &fleet.Work{Cures: curedByAnyStep}})
-				p.setCordon(0, true)
+				p.cordonAfterFault(name)
 				start(p)
 				p.assertAfter(10*time.Minute, p.hasBooted(0, 1), p.hasCordon(p.Name(0)))
 			}))

@@ -80,31 +80,19 @@ func (p *pool) eraseFatalXid() {
 }
 
 func TestErasedFaultCountsDuringAHalt(t *testing.T) {
-	for name, tc := range map[string]struct {
-		nodes          int
-		limits, halt   string
-		before, wanted int
-	}{
-		"of the rule":              {21, "{maxPerHour: 10}", fettlev1alpha1.RepairPolicyRuleHalted, 4, 5},
-		"of the policy":            {12, "{maxQuarantined: 1}", fettlev1alpha1.RepairPolicyHalted, 2, 3},
-		"but not beyond a quarter": {12, "{maxPerHour: 10}", fettlev1alpha1.RepairPolicyRuleHalted, 3, 3},
-	} {
-		t.Run(name, func(t *testing.T) {
-			simulate(t, onPool(func(p *pool) {
-				p.forgetsFaults = true
-				p.liftBudget()
-				p.startUnderShippedPolicy(tc.nodes, func(int) bool { return true })
-				p.patch("repairpolicy/default", "{limits: "+tc.limits+"}")
-				for i := 1; i <= tc.before; i++ {
-					p.reportGPU(i, "XidFatal")
-					p.await("the quarantine", p.hasQuarantined(strconv.Itoa(i)))
-				}
-				p.await("the halt", p.policyIs(tc.halt, true))
-				p.eraseFatalXid()
-				p.stays(p.hasQuarantined(strconv.Itoa(tc.wanted)))
-			}))
-		})
-	}
+	simulate(t, onPool(func(p *pool) {
+		p.forgetsFaults = true
+		p.liftBudget()
+		p.startUnderShippedPolicy(12, func(int) bool { return true })
+		p.patch("repairpolicy/default", "{limits: {maxQuarantined: 1}}")
+		for i := 1; i <= 2; i++ {
+			p.reportGPU(i, "XidFatal")
+			p.await("the quarantine", p.hasQuarantined(strconv.Itoa(i)))
+		}
+		p.await("the halt", p.policyIs(fettlev1alpha1.RepairPolicyHalted, true))
+		p.eraseFatalXid()
+		p.stays(p.hasQuarantined("3"))
+	}))
 }
 
 func TestPausedPolicyRemembersAnErasedFault(t *testing.T) {

@@ -101,6 +101,7 @@ func TestBlockedDrainDelaysAnUrgentRepairOnlyForAWhile(t *testing.T) {
 	for faulty, name := range []string{"on its node", "on another node"} {
 		t.Run(name, func(t *testing.T) {
 			forEachRebootingWork(t, func(p *pool, work rebootingWork) {
+				p.budgetAllNodes()
 				p.startSlow(2)
 				p.runOnFirstNode("job", hangsAfter(time.Second))
 				work.start(p, p.Name(0))

@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
+	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
 	"github.com/fettle-dev/fettle/test/simcluster/memapi"
@@ -68,7 +69,8 @@ func TestLifecycleConditionsAreSetOnce(t *testing.T) {
 					node := p.Name(0)
 					finishJob := p.runJob(node)
 					if c.cordoned {
-						p.setOldCordon(0, 2*time.Hour)
+						p.cordonAfterFault(kind)
+						time.Sleep(planner.CordonTime + time.Minute)
 					}
 					p.f.settle()
 					presence := p.recordConditions(node)

@@ -38,6 +38,7 @@ func (p *pool) park(work rebootingWork) (finishJob func()) {
 
 func TestUrgentWorkTakesTheBudgetOfAParkedNode(t *testing.T) {
 	forEachRebootingWork(t, func(p *pool, work rebootingWork) {
+		p.budgetAllNodes()
 		finishJob := p.park(work)
 		p.request(p.Name(2), reboot)
 		unblock := p.blockDrain(p.Name(1))
@@ -62,7 +63,7 @@ func TestUrgentRepairTakesAParkedNode(t *testing.T) {
 	})
 }
 
-func TestParkedRepairDoesNotCountInMaxActive(t *testing.T) {
+func TestRepairThatWaitsForJobsDoesNotCountInMaxActive(t *testing.T) {
 	simulate(t, onPool(func(p *pool) {
 		p.start(fleet.Options{Nodes: 3, Work: &fleet.Work{Cures: curedByAnyStep}})
 		p.liftBudget()
@@ -70,11 +71,11 @@ func TestParkedRepairDoesNotCountInMaxActive(t *testing.T) {
 		unblock := p.blockDrain(p.Name(1))
 		p.policy(rebootsGPUs, protectsJobs)
 		p.breakCheck(0, gpuCheck)
-		p.await("the first repair to wait", p.history(p.Name(0), "Draining/NonInterruptPodsRunning*"))
+		p.await("the first repair to wait", p.history(p.Name(0), waitsForJobs))
 		p.breakCheck(1, gpuCheck)
 		p.await("the second repair", p.evicting(p.Name(1)))
 		finishJob()
-		p.await("the first repair to need a slot", p.history(p.Name(0), "Draining/MaxActive*"))
+		p.await("the first repair to need a slot", p.history(p.Name(0), "Waiting/MaxActive"))
 		unblock()
 		p.await("both repairs", p.history(p.Name(0), rebooted), p.history(p.Name(1), rebooted))
 	}))

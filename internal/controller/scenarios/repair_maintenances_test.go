@@ -24,6 +24,7 @@ const (
 )
 
 func sharesTheBudget(p *pool) {
+	p.budgetAllNodes()
 	p.start(fleet.Options{Nodes: 2, Work: &fleet.Work{Cures: curedByAnyStep}}) // the shipped budget of 10% allows one node
 	first, second := p.Name(0), p.Name(1)
 	unblock := p.blockDrain(first)

@@ -84,7 +84,7 @@ func survivesAWrongDetector(p *pool) {
 	p.liftBudget()
 	const nodes, wrong, maxActive = 8, 6, 2
 	p.start(fleet.Options{Nodes: nodes, Work: &fleet.Work{Cures: curedByAnyStep}})
-	p.policy("limits: {maxActive: 2}", "rules:",
+	p.policy("limits: {maxActive: 2, storm: {percent: 20}}", "rules:",
 		"- {name: wrong, when: [{check: "+diskCheck+"}], steps: [{reboot: {}}, {reboot: {}}]}",
 		"- {name: gpu, when: [{check: "+gpuCheck+"}], steps: [{reboot: {}}]}")
 	// The first nodes are repaired before the rule matches too many.
@@ -100,7 +100,7 @@ func survivesAWrongDetector(p *pool) {
 	for i := range nodes {
 		p.await("all nodes to be in service", p.inService(p.Name(i)))
 	}
-	p.assertAtMostCordoned(maxActive)
+	p.assertAtMostCordoned(maxActive + 1) // the other fault closes its node while it waits
 	for i := maxActive; i < nodes-1; i++ {
 		if p.Boots(i) > 0 {
 			p.t.Errorf("node %s rebooted during the storm", p.Name(i))

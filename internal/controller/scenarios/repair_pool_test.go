@@ -54,6 +54,11 @@ func onPool(scenario func(*pool)) func(*testing.T, *fixture) {
 // liftBudget lets all nodes be unavailable at once.
 func (p *pool) liftBudget() { p.patch("fleetpolicy/default", "{disruption: {maxUnavailable: 1000}}") }
 
+// budgetAllNodes gives the budget the meaning that it has in a FleetPolicy of 0.4.0.
+func (p *pool) budgetAllNodes() {
+	p.patch("fleetpolicy/default", "{disruption: {soundNodesOnly: null}}")
+}
+
 // inRealTime returns a setting that shortens a wait on a real API server. In simulated time, the default applies.
 func (p *pool) inRealTime(setting string) string {
 	if p.f.sim != nil {

@@ -22,9 +22,9 @@ const (
 	specWarning  = `{.status.conditions[?(@.type=="SpecWarning")].reason}`
 )
 
-// startWithKarpenter creates three nodes that have Karpenter's finalizer, and returns the first.
+// startWithKarpenter creates four nodes that have Karpenter's finalizer, and returns the first.
 func (p *pool) startWithKarpenter() string {
-	p.start(fleet.Options{Nodes: 3})
+	p.start(fleet.Options{Nodes: 4})
 	for i := range p.Size() {
 		p.f.patch(p.t, p.f.node(p.t, p.Name(i)), `{"metadata":{"finalizers":["karpenter.sh/termination"]}}`)
 	}
@@ -85,8 +85,8 @@ func TestReplace(t *testing.T) {
 			p.await("the limit", p.history(node, replaced), p.history(p.Name(1), "Waiting/MaxPerHour*"))
 		},
 		"a repair that has waited for an hour obeys the limit again": func(p *pool, node string) {
-			finishJob := p.runJob(node)
-			p.policy("limits: {maxPerHour: 1}", protectsJobs, replacesGPUs)
+			finishJob := p.blockDrain(node)
+			p.policy("limits: {maxPerHour: 1}", "drainConfig: {timeout: 0s}", replacesGPUs)
 			p.breakCheck(0, gpuCheck)
 			time.Sleep(70 * time.Minute)
 			p.breakCheck(1, gpuCheck)

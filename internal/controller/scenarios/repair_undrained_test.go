@@ -12,7 +12,7 @@ func TestNodeWhoseDrainTimedOutIsRepairedWhenEmpty(t *testing.T) {
 	simulate(t, onPool(func(p *pool) {
 		const timedOut = "Quarantined/DrainTimedOut reboot=TimedOut"
 		p.liftBudget()
-		p.start(fleet.Options{Nodes: 2, Work: &fleet.Work{Cures: curedByAnyStep}})
+		p.start(fleet.Options{Nodes: 3, Work: &fleet.Work{Cures: curedByAnyStep}})
 		p.policy("limits: {haltAfterFailures: 1}", "drainConfig: {timeout: 2m}", rebootsGPUs)
 		var unblock []func()
 		for i := range 2 {

@@ -75,7 +75,7 @@ func TestShippedSelectorsProtectJobs(t *testing.T) {
 func TestRepairsUseProtectedPods(t *testing.T) {
 	for name, begin := range map[string]func(*server){
 		"finishJobs": func(s *server) { s.begin(eccErrors) },
-		"quarantine": func(s *server) { s.begin(fatalXid) },
+		"quarantine": func(s *server) { s.begin(failedFan) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			onServer(t, func(s *server) {

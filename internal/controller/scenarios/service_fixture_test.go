@@ -33,7 +33,7 @@ const (
 	needsPart    = "Quarantined/Requested"
 	rebootFailed = "Quarantined/StepsFailed reboot=NotVerified"
 	relapsed     = "Quarantined/Relapse"
-	waitsForJobs = "Draining/NonInterruptPodsRunning reboot="
+	waitsForJobs = "Waiting/NonInterruptPodsRunning"
 )
 
 // server is the first of some GPU servers for which the shipped RepairPolicy is automatic.

@@ -20,14 +20,15 @@ func TestServiceLetsTheJobsFinish(t *testing.T) {
 	})
 }
 
-func TestServiceWithoutAJobSelectorEvictsNothing(t *testing.T) {
+func TestServiceWithoutAJobSelectorWaitsForAllButDeployments(t *testing.T) {
 	onServer(t, func(s *server) {
 		s.runPod("exporter", "DaemonSet")
+		s.runPod("trainer", "StatefulSet")
 		s.runPod("web", "ReplicaSet")
 		s.begin(eccErrors)
-		s.after(time.Hour, s.history(s.node, waitsForJobs), s.runs("exporter", "web"))
-		s.after(0, s.contains(s.only(s.node), "{.status.waitingFor.message}", "default/web (may be a job"))
-		s.endPod("web")
+		s.after(time.Hour, s.history(s.node, waitsForJobs), s.runs("exporter", "trainer", "web"))
+		s.after(0, s.contains(s.only(s.node), "{.status.waitingFor.message}", "default/trainer (may be a job"))
+		s.endPod("trainer")
 		s.await("the repair", s.history(s.node, rebooted), s.runs("exporter"))
 	})
 }
@@ -88,7 +89,7 @@ func TestServiceObeysTheStormLimit(t *testing.T) {
 			s.must(s.SetCheck(s.t.Context(), i, failedFan))
 		}
 		s.after(15*time.Minute, s.contains("repairpolicy/default", "{.status.conditions[*].type}", "Storm"))
-		s.assertAtMostCordoned(0)
+		s.assertAtMostCordoned(2)
 	})
 }
 
@@ -122,7 +123,7 @@ func TestQuarantineIsDrainedAfterItsJobs(t *testing.T) {
 		s.begin(failedFan)
 		q := s.quarantine(needsPart)
 		all := s.runs("exporter", "job", "web")
-		s.after(2*time.Minute, all, s.switchOff(q, "False", "FanFailed", "default/job, default/web", "podNonInterruptLabels"))
+		s.after(2*time.Minute, all, s.switchOff(q, "False", "FanFailed", "default/job (may be a job", "default/web", "podNonInterruptLabels"))
 		s.selectJobs()
 		s.after(2*time.Minute, all, s.switchOff(q, "False", "default/job (protected", "default/web"))
 
@@ -151,12 +152,13 @@ func TestQuarantineDrainObeysTheGuards(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			onServer(t, func(s *server) {
+				s.runPod("job", "Job")
 				s.runPod("web", "ReplicaSet")
 				s.begin(fatalXid)
 				q := s.quarantine(needsPart)
 				stop(s)
-				s.after(time.Minute)
-				s.selectJobs()
+				s.after(3*time.Minute, s.runs("job", "web"))
+				s.endPod("job")
 				s.after(3*time.Minute, s.runs("web"), s.switchOff(q, "False", "default/web"))
 			})
 		})

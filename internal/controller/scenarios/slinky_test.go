@@ -64,9 +64,9 @@ func TestRepairBehindSlurmJobsStarvesNoOther(t *testing.T) {
 	onServer(t, func(s *server) {
 		_, finish := s.runSlurmJob()
 		s.begin(rebootXid)
-		s.after(15*time.Minute, s.history(s.node, waitsForJobs))
+		s.after(15*time.Minute, s.history(s.node, "Draining/NonInterruptPodsRunning reboot="))
 		s.must(s.SetCheck(s.t.Context(), 1, rebootXid))
-		s.after(30*time.Minute, s.history(s.node, waitsForJobs), s.hasBooted(1, 1))
+		s.after(30*time.Minute, s.history(s.node, "Draining/NonInterruptPodsRunning reboot="), s.hasBooted(1, 1))
 		finish()
 		s.await("the repair", s.history(s.node, "Succeeded/*"))
 	})

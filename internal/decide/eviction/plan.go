@@ -245,7 +245,7 @@ func Protected(pods []corev1.Pod, selectors ...labels.Selector) []Remaining {
 		case terminated(pod), !slices.ContainsFunc(selectors, matches):
 		case RunsSlurmJobs(pod):
 			protected = append(protected, RemainingPod(pod, NonInterruptPodsRunning, slurmJobsMessage))
-		case isGuess(selectors[0]):
+		case IsGuess(selectors[0]):
 			protected = append(protected, RemainingPod(pod, NonInterruptPodsRunning, NoSelectorMessage))
 		default:
 			protected = append(protected, RemainingPod(pod, NonInterruptPodsRunning, "protected by podNonInterruptLabels or protectedPods: waiting for it to finish"))

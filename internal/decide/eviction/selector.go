@@ -76,14 +76,15 @@ var PossibleJobs = func() labels.Selector {
 
 type guess struct{ labels.Selector }
 
-func isGuess(s labels.Selector) bool {
+// IsGuess reports whether a selector is PossibleJobs.
+func IsGuess(s labels.Selector) bool {
 	_, is := s.(guess)
 	return is
 }
 
 // IsJob reports whether a selector protects a pod.
 func IsJob(pod *corev1.Pod, selector labels.Selector) bool {
-	if isGuess(selector) {
+	if IsGuess(selector) {
 		_, mirror := pod.Annotations[corev1.MirrorPodAnnotationKey]
 		if owner := metav1.GetControllerOf(pod); mirror || owner != nil && (owner.Kind == "DaemonSet" || owner.Kind == "ReplicaSet") {
 			return false
