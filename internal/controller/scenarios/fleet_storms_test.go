@@ -139,7 +139,7 @@ func TestFleetRolloutWaitsForAStormOnItsUpdatedNodes(t *testing.T) {
 		g.fail(resetXid, 0, 1, 2, 3)
 		g.after(5 * time.Minute)
 		g.endJobs(4, 5, 6, 7)
-		g.after(time.Hour, g.rebooted().are(0, 1, 2, 3))
+		g.after(time.Hour, g.rebooted().are(0, 1, 2, 3), g.shows("nodewright/"+g.name, `{.status.conditions[?(@.type=="PolicyHolds")].reason}`, "Storm"))
 		g.endFault(resetXid, 0, 1, 2, 3)
 		g.within(time.Hour, g.rolloutIsComplete(), g.rebooted().number(8), g.evicted().none())
 	})

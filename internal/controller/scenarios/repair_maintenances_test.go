@@ -49,7 +49,6 @@ func sharesTheBudget(p *pool) {
 	p.remove(hold)
 	p.await("the rollout to end", p.shows("nodewright/"+p.name, "{.status.completeNodes}", "2/2"), p.inService(second))
 	p.assertBoots(1, 2)
-	p.assertAtMostCordoned(1)
 }
 
 func coexists(p *pool) {

@@ -8,6 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/test/fleet"
@@ -85,14 +86,14 @@ func TestReplace(t *testing.T) {
 			p.await("the limit", p.history(node, replaced), p.history(p.Name(1), "Waiting/MaxPerHour*"))
 		},
 		"a repair that has waited for an hour obeys the limit again": func(p *pool, node string) {
-			finishJob := p.blockDrain(node)
+			slow := p.runOnFirstNode("slow", func(pod *corev1.Pod) { pod.Spec.TerminationGracePeriodSeconds = new(int64(86400)) })
 			p.policy("limits: {maxPerHour: 1}", "drainConfig: {timeout: 0s}", replacesGPUs)
 			p.breakCheck(0, gpuCheck)
 			time.Sleep(70 * time.Minute)
 			p.breakCheck(1, gpuCheck)
 			p.await("the other deletion", p.history(p.Name(1), terminating))
 			p.terminate(1)
-			finishJob()
+			p.must(p.Client.Delete(p.t.Context(), slow, client.GracePeriodSeconds(0)))
 			time.Sleep(50 * time.Minute)
 			p.assertNotDeleted(node)
 			p.await("the next hour", p.history(node, terminating))

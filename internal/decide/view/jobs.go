@@ -164,7 +164,7 @@ func (c *Cluster) OrderRequests(f *planner.Fleet, state repair.Fleet, requests [
 		unordered := jobs.Unknown && !jobs.Overdue || r.Busy && c.before(r.Created.Add(minAge))
 		switch keeps := requests[i].Permit.KeepsJobs; {
 		case r.Busy && keeps != planner.Wait{}:
-			keeps.Detail += "; waiting for " + jobs.Wait(m.Spec.NodeName).Detail + "; if a job hangs, run: kubectl drain --ignore-daemonsets " + m.Spec.NodeName
+			keeps.Detail += "; waiting for " + jobs.Wait(m.Spec.NodeName).Detail + "; if a job hangs, run: kubectl drain --ignore-daemonsets --delete-emptydir-data " + m.Spec.NodeName
 			r.Wait = cmp.Or(r.Wait, keeps)
 		case mustEnd || unordered:
 			r.Wait = cmp.Or(r.Wait, jobs.Wait(m.Spec.NodeName))
