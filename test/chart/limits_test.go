@@ -28,10 +28,9 @@ func TestUpgradeKeepsAnEditedMaxTainted(t *testing.T) {
 	onEachHelm(t, func(t *testing.T, c *cluster) {
 		c.installRelease(t, beforeLimitPerFault)
 		c.editSpec(t, networkRule, "maxTainted: 7")
-		for range 2 { // Helm 3 only adopts the rules in the first upgrade
-			c.upgrade(t, "--reset-then-reuse-values")
-			c.expect(t, networkRule, "{.spec.maxTainted}", "7")
-		}
+		c.upgradeWithCRDs(t)
+		c.expect(t, networkRule, "{.spec.maxTainted}", "7")
+		c.upgrade(t) // Helm 3 has only adopted the rules so far
 		c.expect(t, networkRule, ruleLimits, "7/true")
 		c.expect(t, serviceRule, ruleLimits, "/true")
 	})
@@ -41,7 +40,7 @@ func TestRulesKeepMaxTaintedUnderAnOlderCRD(t *testing.T) {
 	tier.Full(t)
 	onEachHelm(t, func(t *testing.T, c *cluster) {
 		c.installRelease(t, beforeLimitPerFault)
-		c.upgrade(t, "--reset-then-reuse-values", "--set=crds.enabled=false")
+		c.upgrade(t, "--set=crds.enabled=false")
 		c.expect(t, networkRule, ruleLimits, "30%/")
 		c.expect(t, serviceRule, ruleLimits, "10%/")
 

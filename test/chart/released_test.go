@@ -141,6 +141,16 @@ func TestUpgradeLeavesTheUsersObjects(t *testing.T) {
 	})
 }
 
+// upgradeWithCRDs upgrades from 704b3b14. Helm 3 has installed its CRDs outside the release, so a Job upgrades them.
+func (c *cluster) upgradeWithCRDs(t *testing.T, flags ...string) {
+	t.Helper()
+	if !c.helm.V3 {
+		c.upgrade(t, flags...)
+		return
+	}
+	c.helm.RunJobDuring(t, "crds", func() error { return c.helm.Install(t.Context(), append(flags, "--reset-then-reuse-values")...) })
+}
+
 // Since 704b3b14 the values own the objects, so an upgrade needs no advice.
 func TestUpgradeOfReleaseThatOwnsItsObjects(t *testing.T) {
 	onEachHelm(t, func(t *testing.T, c *cluster) {
@@ -148,7 +158,7 @@ func TestUpgradeOfReleaseThatOwnsItsObjects(t *testing.T) {
 		uids := c.fieldsOfObjects(t, "metadata.uid")
 		expectStillTainted := c.taintBrokenNode(t)
 
-		c.upgrade(t, "--reset-then-reuse-values", setMode+"Approve")
+		c.upgradeWithCRDs(t, setMode+"Approve")
 		c.expectBudgetAndMode(t, "30% Approve")
 		c.expectLimitAfterAdoption(t)
 		c.expect(t, bothPolicies, newDefaults, "true/true")
