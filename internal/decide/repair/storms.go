@@ -12,6 +12,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/spread"
+	"github.com/fettle-dev/fettle/internal/decide/taints"
 )
 
 // maxStorms is the limit of RepairPolicyStatus.Storms in the CRD.
@@ -120,7 +121,7 @@ func (e *evaluation) claimOf(o *occurrence) spread.Claim {
 	case m != nil && e.isActive(m):
 		claim.State = spread.InRepair
 		claim.Since = cmp.Or(m.Status.StartTime, &metav1.Time{Time: e.Now}).Time
-	case planner.Tainted(o.node.Node):
+	case planner.Tainted(o.node.Node) && !taints.TaintedOnlyForOthers(o.node.Node, o.Check, o.Reason):
 		claim.State = spread.Held
 	}
 	return claim
