@@ -569,7 +569,7 @@ status:
   wouldRepair: 1
   rules:
   - {name: a, matching: 1, active: 1, waiting: 1, quarantined: 1, wouldRepair: 1, wouldRepairNodes: [a], halted: NodesHarmed, sharedCause: 5, storm: true, stormEnds: "2024-01-01T00:00:00Z"}
-  storms: [{check: a, reason: A, gpuPool: true, nodes: 4, limit: 3, ends: "2024-01-01T00:00:00Z"}]
+  storms: [{check: a, reason: A, gpuPool: true, since: "2024-01-01T00:00:00Z", nodes: 4, limit: 3, ends: "2024-01-01T00:00:00Z"}]
   resumeTime: "2024-01-01T00:00:00Z"
   conditions:
   - {type: Ready, status: "True", reason: R, message: m, observedGeneration: 1, lastTransitionTime: "2024-01-01T00:00:00Z"}

@@ -29,7 +29,8 @@ type Fault struct {
 	Reason string `json:"reason"`
 }
 
-func (f Fault) matches(known fettlev1alpha1.KnownFault) bool {
+// Matches reports whether an admission knows the fault.
+func (f Fault) Matches(known fettlev1alpha1.KnownFault) bool {
 	return known.Check == f.Check && (known.Reason == "" || known.Reason == f.Reason)
 }
 
@@ -121,7 +122,7 @@ func (f *Fleet) Watches(returned time.Time) bool { return f.Now.Sub(returned) < 
 // FindLate returns the first new fault that stops jobs, and has begun within LateTime of a node's return. The health gate does not
 // wait for hardware that needs service, so such a fault counts from the start of the work, even if a repair already has the node.
 func (f *Fleet) FindLate(node *corev1.Node, started, returned time.Time, known []fettlev1alpha1.KnownFault) (_ Record, found bool) {
-	if !mayBeFaulty(node) {
+	if !MayBeFaulty(node) {
 		return Record{}, false
 	}
 	onsets := slices.DeleteFunc(f.onsets(node), func(o Onset) bool { return o.Since.Before(returned) || o.Since.After(returned.Add(LateTime)) })
@@ -132,7 +133,7 @@ func (f *Fleet) FindLate(node *corev1.Node, started, returned time.Time, known [
 		}
 	}
 	for _, o := range onsets {
-		if !slices.ContainsFunc(known, o.matches) {
+		if !slices.ContainsFunc(known, o.Matches) {
 			return Record{Onset: o, Late: true, isNew: true}, true
 		}
 	}
@@ -141,7 +142,7 @@ func (f *Fleet) FindLate(node *corev1.Node, started, returned time.Time, known [
 
 // onsets returns the faults of a node that stop jobs, and that no present work explains.
 func (f *Fleet) onsets(node *corev1.Node) (all []Onset) {
-	if !mayBeFaulty(node) {
+	if !MayBeFaulty(node) {
 		return nil
 	}
 	worker := f.Worker(node)
@@ -163,8 +164,8 @@ func (f *Fleet) onsets(node *corev1.Node) (all []Onset) {
 	return all
 }
 
-// mayBeFaulty spares a healthy node the read of its Host.
-func mayBeFaulty(node *corev1.Node) bool {
+// MayBeFaulty spares a healthy node the read of its Host.
+func MayBeFaulty(node *corev1.Node) bool {
 	return planner.HasWithdrawnGPUs(node) || slices.ContainsFunc(node.Status.Conditions, func(c corev1.NodeCondition) bool {
 		return c.Status != corev1.ConditionTrue && (c.Type == corev1.NodeReady || strings.HasPrefix(string(c.Type), fettlev1alpha1.ConditionPrefix))
 	})

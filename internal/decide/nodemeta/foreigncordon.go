@@ -46,6 +46,11 @@ func ForeignCordonTime(node *corev1.Node, now time.Time) (since time.Time) {
 	return since
 }
 
+// HadForeignCordon reports whether a node has a foreign cordon that is not known to have begun after a time.
+func HadForeignCordon(node *corev1.Node, at, now time.Time) bool {
+	return HasForeignCordon(node) && !ForeignCordonTime(node, now).After(at)
+}
+
 // RecordForeignCordon adds the change of ForeignCordonRecord that a node needs. It does not depend on any work, because the cordon
 // ages before work arrives.
 func (d *Decision) RecordForeignCordon(node *corev1.Node, now time.Time) {

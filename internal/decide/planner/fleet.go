@@ -71,6 +71,8 @@ type Node struct {
 	// Faulty is true if the node is out for a fault of its own, and GPUPool is the result of InGPUPool. Both are set only with
 	// Budget.SoundOnly.
 	Faulty, GPUPool bool
+	// InStorm is true if a fault of the node is a storm. It is probably sound, so other work than its repair needs budget.
+	InStorm bool
 }
 
 // OutOfService reports whether the node would stay unavailable if the work on it were withdrawn.

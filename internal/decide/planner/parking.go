@@ -50,7 +50,7 @@ func (q *requestQueue) resumeParked(urgent bool) {
 		if wait != (Wait{}) {
 			continue
 		}
-		q.start(c, r.impact())
+		q.start(c, q.impactOf(r))
 		for _, quota := range q.concurrencyQuotas(r) {
 			q.drainedQuotas[quota].Free--
 		}

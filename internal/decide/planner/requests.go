@@ -131,7 +131,7 @@ func (q *requestQueue) countActive(r *Request) {
 	if q.active[r.Node] == nil || !r.Holds {
 		q.active[r.Node] = r
 	}
-	q.count(r.Node, r.impact())
+	q.count(r.Node, q.impactOf(r))
 	q.repairing[r.Node] = r.Kind == UrgentRepair
 	if !q.fleet.Nodes[r.Node].Parking.Waits() {
 		return
@@ -167,7 +167,7 @@ func (q *requestQueue) admit(r *Request) Wait {
 	}
 	q.active[r.Node] = r
 	q.barred[r.Node] = Wait{MaintenanceOpen, r.Name}
-	q.start(c, r.impact())
+	q.start(c, q.impactOf(r))
 	q.useQuotas(r)
 	return taken
 }
@@ -203,8 +203,8 @@ func (q *requestQueue) start(c candidate, as impact) {
 	q.repairing[c.index] = c.kind == UrgentRepair
 }
 
-func (r *Request) impact() impact {
-	if r.Holds {
+func (q *requestQueue) impactOf(r *Request) impact {
+	if r.Holds || r.Kind == UrgentRepair && q.fleet.Nodes[r.Node].Faulty {
 		return disrupted
 	}
 	return inProgress

@@ -34,14 +34,14 @@ const (
 
 // isExempt reports whether a node neither needs nor spends the budget. Only the budget limits a rollout that multiplies nodes.
 func (n *Node) isExempt(inRollout bool) bool {
-	return n.Faulty || n.NeverServed && (!inRollout || !n.Multiplies)
+	return n.Faulty && !n.InStorm || n.NeverServed && (!inRollout || !n.Multiplies)
 }
 
 func (u *usage) add(index int, n *Node, as impact) {
 	if as >= disrupted && n.ControlPlane {
 		u.controlPlane = append(u.controlPlane, index)
 	}
-	if n.isExempt(as == rollingOut) {
+	if n.isExempt(as == rollingOut) || n.Faulty && as < inProgress {
 		return
 	}
 	if !u.unavailable[index] {

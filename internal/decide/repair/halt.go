@@ -11,7 +11,6 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
-	"github.com/fettle-dev/fettle/internal/decide/planner"
 )
 
 // deletedNodesCount is how long a quarantined node counts as out of service after its deletion.
@@ -71,7 +70,7 @@ func (e *evaluation) countsAsQuarantined(m *fettlev1alpha1.Maintenance, resumed 
 		return e.Now.Sub(m.Status.ReleaseTime.Time) < deletedNodesCount && resumed.Before(m.Status.ReleaseTime)
 	}
 	failed := func(m *fettlev1alpha1.Maintenance) bool {
-		return e.owns(m) && m.Status.Reason != maintenance.DrainTimedOut && m.Status.Reason != string(planner.SharedCause)
+		return e.owns(m) && m.Status.Reason != maintenance.DrainTimedOut
 	}
 	return m.Quarantines() && failed(m) && !e.repeatsQuarantine(m, failed)
 }

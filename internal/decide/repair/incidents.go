@@ -116,13 +116,24 @@ func (e *evaluation) knownIncident(o *occurrence) (began time.Time) {
 		case resetsHistory(m):
 			began = time.Time{}
 		case !o.hasEnded() && !isOpen(m):
+			began = time.Time{}
 			_, probation := verificationOf(&e.policy.Spec, &e.policy.Spec.Rules[o.rule])
-			if o.Since.Sub(cmp.Or(m.Status.ReleaseTime, m.Status.EndTime).Time) < probation {
+			if o.Since.Sub(cmp.Or(m.Status.ReleaseTime, m.Status.EndTime).Time) < probation && e.othersHadFault(o, m.CreationTimestamp.Time) {
 				began = mark.Since.UTC()
 			}
 		}
 	}
 	return began
+}
+
+// othersHadFault reports whether another node has had the fault of an occurrence in an incident since a time. A node that goes on
+// failing alone has a fault of its own.
+func (e *evaluation) othersHadFault(o *occurrence, since time.Time) bool {
+	return slices.ContainsFunc(e.occurrences[o.Fault], func(other *occurrence) bool {
+		m := other.repair
+		shared := other.name != o.name && m != nil && maintenance.HasSharedCause(m)
+		return shared && (isOpen(m) || cmp.Or(m.Status.ReleaseTime, m.Status.EndTime).After(since))
+	})
 }
 
 // judge finds the trial of an incident and its result. A cure stops counting when it has failed more often than it has worked.

@@ -107,5 +107,5 @@ func (f Fleet) isLeftToOthers(m *fettlev1alpha1.Maintenance, n *Node) bool {
 	if found := n.Match(m.Spec.Repair.When); fault == nil && found != nil {
 		fault = &found.Trigger
 	}
-	return fault != nil && !nodemeta.ForeignCordonTime(n.Node, f.Now).After(fault.Since.Time)
+	return fault != nil && nodemeta.HadForeignCordon(n.Node, fault.Since.Time, f.Now)
 }

@@ -3,7 +3,6 @@ package repair
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"sync"
 
@@ -65,12 +64,6 @@ func (f Fleet) AddRequests(to *planner.Fleet, results map[string]*Result) (all [
 			all = append(all, limited)
 		}
 	}
-	for _, policy := range slices.Sorted(maps.Keys(results)) {
-		for i := range to.Rollouts {
-			r := &to.Rollouts[i]
-			r.Storm = cmp.Or(r.Storm, results[policy].stormAfter(r, to.Nodes))
-		}
-	}
 	return all
 }
 
@@ -126,7 +119,7 @@ func (b *requestBuilder) limit(r *planner.Request, m *fettlev1alpha1.Maintenance
 		for _, quota := range result.quotasFor(m) {
 			b.needs(r, quota)
 		}
-	} else if maintenance.OnlyQuarantines(m) && result.limits.MaxQuarantined > 0 {
+	} else if result.limits.MaxQuarantined > 0 {
 		b.needs(r, &result.quarantines)
 		limited.Permit.Closes = false
 	}

@@ -10,6 +10,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/harm"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/spread"
 	"github.com/fettle-dev/fettle/internal/decide/taints"
@@ -90,7 +91,7 @@ func (e *evaluation) chooseNodes(s *storm, places int) {
 		switch m := o.repair; {
 		case m != nil && e.isActive(m):
 			s.spare.Free = 0
-		case m != nil && (m.Finished() || maintenance.OnlyQuarantines(m)), e.hasJobs(o.name):
+		case m != nil && (m.Finished() || maintenance.OnlyQuarantines(m)), !e.isFree(o):
 		case !o.spared:
 			s.spare.Free = 0
 		case m != nil:
@@ -105,14 +106,18 @@ func (e *evaluation) staysOpen(o *occurrence) bool {
 		return false
 	}
 	hopeless := onlyQuarantines(&e.policy.Spec.Rules[o.rule]) || o.incident != nil && o.incident.result == notCured
-	return hopeless || o.storm.spare.Free <= 0 || o.storm.spareRequested || e.hasJobs(o.name)
+	return hopeless || o.storm.spare.Free <= 0 || o.storm.spareRequested || !e.isFree(o)
 }
 
-func (e *evaluation) hasJobs(node string) bool {
-	return e.HasJobs != nil && e.HasJobs(e.policy.Spec.PodNonInterruptLabels, node)
+// isFree reports whether a repair could start on a node without a wait for its jobs, its agent or other work.
+func (e *evaluation) isFree(o *occurrence) bool {
+	n := o.node
+	taken := n.InRollout || nodemeta.HadForeignCordon(n.Node, o.Since, e.Now) || slices.ContainsFunc(e.History[n.Node.Name], e.hasNode)
+	return n.Reporting && !taken && (e.HasJobs == nil || !e.HasJobs(e.policy.Spec.PodNonInterruptLabels, n.Node.Name))
 }
 
-// claimOf returns the place of a node in its storm. A reboot causes taints of its own, so those do not count during a repair.
+// claimOf returns the place of a node in its storm. A tainted node goes before an open one, but not beyond the limit, because its
+// taint may have another cause.
 func (e *evaluation) claimOf(o *occurrence) spread.Claim {
 	claim := spread.Claim{Node: o.name, State: spread.Open, Since: o.Since}
 	switch m := o.repair; {
@@ -122,7 +127,7 @@ func (e *evaluation) claimOf(o *occurrence) spread.Claim {
 		claim.State = spread.InRepair
 		claim.Since = cmp.Or(m.Status.StartTime, &metav1.Time{Time: e.Now}).Time
 	case planner.Tainted(o.node.Node) && !taints.TaintedOnlyForOthers(o.node.Node, o.Check, o.Reason):
-		claim.State = spread.Held
+		claim.State = spread.InRepair
 	}
 	return claim
 }
@@ -144,28 +149,6 @@ func (e *evaluation) countLost(fault harm.Fault) (lost int) {
 		}
 	}
 	return lost
-}
-
-// stormAfter returns the wait of a rollout that had updated most nodes of a storm before it began, or the zero Wait.
-func (r *Result) stormAfter(rollout *planner.Rollout, nodes []planner.Node) planner.Wait {
-	for _, s := range r.storms {
-		began := make(map[string]time.Time, len(s.members))
-		for _, o := range s.members {
-			began[o.name] = o.Since
-		}
-		updated := 0
-		for i := range rollout.Members {
-			m := &rollout.Members[i]
-			changed := !m.Picked.IsZero() && (m.State == planner.Complete || m.Touched)
-			if changed && m.Picked.Before(s.Since.Time) && m.Picked.Before(began[nodes[m.Node].Name]) {
-				updated++
-			}
-		}
-		if 2*updated > len(s.members) {
-			return planner.Wait{Reason: planner.Storm, Detail: s.Reason + " began on nodes that this NodeWright has updated; end the fault, or roll out another version"}
-		}
-	}
-	return planner.Wait{}
 }
 
 // pool counts the selected nodes that have or had GPUs, or the others.

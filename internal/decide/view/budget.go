@@ -8,6 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/harm"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
@@ -44,12 +45,15 @@ func (c *Cluster) NarrowBudget(f *planner.Fleet, host func(node string) *fettlev
 	faultSince := map[int]time.Time{}
 	for i, node := range c.Nodes {
 		n := &f.Nodes[i]
-		h := Health(node, host(node.Name))
-		h.Unobserved = c.Unobserved
-		n.GPUPool = planner.InGPUPool(node, h.Host)
+		n.GPUPool = inGPUPool(node, host)
 		if !n.NeverServed {
 			served[n.GPUPool]++
 		}
+		if !n.Unavailable && len(node.Spec.Taints) == 0 && !harm.MayBeFaulty(node) {
+			continue
+		}
+		h := Health(node, host(node.Name))
+		h.Unobserved = c.Unobserved
 		if since, faulty := c.ownFault(h, history(node.Name)); faulty && !n.StillAdmitted {
 			n.Faulty = true
 			faultSince[i] = since
@@ -63,6 +67,11 @@ func (c *Cluster) NarrowBudget(f *planner.Fleet, host func(node string) *fettlev
 			}
 		}
 	}
+	for _, s := range c.Storms(host, history) {
+		for node := range s.began {
+			f.Nodes[node].InStorm = true
+		}
+	}
 	f.Budget.MaxInPool = map[bool]int{true: budget(c.Snapshot.Disruption, served[true]).Max, false: budget(c.Snapshot.Disruption, served[false]).Max}
 }
 
@@ -70,10 +79,10 @@ func (c *Cluster) NarrowBudget(f *planner.Fleet, host func(node string) *fettlev
 // or requested work had taken the node before, or if such work has failed it.
 func (c *Cluster) ownFault(h maintenance.Health, history []*fettlev1alpha1.Maintenance) (since time.Time, found bool) {
 	since, found = h.ClosedByFault(history)
-	if at, dead := DeadTicketAt(h, history); dead && !found && !c.before(at) {
+	if at, dead := DeadTicketAt(h, history, c.Now); dead && !found && !c.before(at) {
 		since, found = h.SilentSince()
 	}
-	if !found || nodemeta.HasForeignCordon(h.Node) && !nodemeta.ForeignCordonTime(h.Node, c.Now).After(since) {
+	if !found || nodemeta.HadForeignCordon(h.Node, since, c.Now) {
 		return since, false
 	}
 	return since, !slices.ContainsFunc(history, func(m *fettlev1alpha1.Maintenance) bool {

@@ -52,10 +52,18 @@ const deadTicketAfter = 30 * time.Minute
 
 // DeadTicketAt returns when a node whose kubelet and agent are both silent gets a ticket. found is false if it is not silent, is
 // being removed, or was taken out on purpose. The ticket is not stored, so it needs no policy and ends when the node returns.
-func DeadTicketAt(h maintenance.Health, history []*fettlev1alpha1.Maintenance) (at time.Time, found bool) {
+func DeadTicketAt(h maintenance.Health, history []*fettlev1alpha1.Maintenance, now time.Time) (at time.Time, found bool) {
 	since, silent := h.SilentSince()
-	if !silent || IsSetAside(h.Node, history) || ForeignSign(h.Node) != "" {
+	if !silent || ForeignSign(h.Node) != "" {
 		return time.Time{}, false
 	}
-	return h.Unobserved.Deadline(since, deadTicketAfter), true
+	at = h.Unobserved.Deadline(since, deadTicketAfter)
+	if !IsSetAside(h.Node, history) {
+		return at, true
+	}
+	// A cordon or a hold that follows the ticket is the answer to it.
+	tookItOut := func(m *fettlev1alpha1.Maintenance) bool {
+		return m.Quarantines() || setsAside(m, h.Node) && !m.CreationTimestamp.After(at)
+	}
+	return at, !nodemeta.HadForeignCordon(h.Node, at, now) && !slices.ContainsFunc(history, tookItOut)
 }

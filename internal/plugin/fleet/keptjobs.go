@@ -43,7 +43,7 @@ func (o *Objects) whyJobsStay(health maintenance.Health, history []*fettlev1alph
 		}
 	}
 	if len(open) == 0 && !health.Node.Spec.Unschedulable && o.isInStorm(health) {
-		return "the fault is a storm, so no repair starts while a job runs, and you must uncordon a node that you drain"
+		return "the fault is a storm, so the node stays open, gets no ticket until others return, and keeps any job; uncordon a node that you drain"
 	}
 	return why
 }

@@ -15,7 +15,7 @@ const deadNodeFix = "check the host's power, console and network through its BMC
 
 // deadSince returns since when a node is silent if it has a ticket for that, or else zero. A quarantined node has its own ticket.
 func (o *Objects) deadSince(health maintenance.Health, history []*fettlev1alpha1.Maintenance) time.Time {
-	at, found := view.DeadTicketAt(health, history)
+	at, found := view.DeadTicketAt(health, history, o.Now)
 	mayBeSetAside := o.RepairsUnread != nil || len(quarantinesOf(health.Node, history)) > 0
 	if !found || o.Now.Before(at) || mayBeSetAside {
 		return time.Time{}

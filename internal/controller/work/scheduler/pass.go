@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"sync"
 	"time"
 
 	"github.com/go-logr/logr"
@@ -29,6 +30,7 @@ type pass struct {
 	snapshot  *view.Snapshot
 	fleet     planner.Fleet
 	harm      *harm.Fleet
+	storms    func() []view.Storm
 	// previous is the snapshot of the last pass, or nil.
 	previous *view.Snapshot
 	// rows holds the selected nodes of each NodeWright, in the same order as fleet.
@@ -98,6 +100,8 @@ func (p *pass) buildFleet(ctx context.Context) error {
 	p.cluster.Unready = p.o.Ledger.Unready()
 	p.cluster.Parked = p.o.Ledger.Parked()
 	p.harm = p.harmFleet(ctx)
+	host := func(node string) *fettlev1alpha1.Host { return p.o.CachedHost(ctx, node) }
+	p.storms = sync.OnceValue(func() []view.Storm { return p.cluster.Storms(host, p.o.Ledger.HistoryOf) })
 	p.fleet = p.cluster.Fleet(func(n *corev1.Node) bool {
 		return p.o.Ledger.HasOrphanedWork(n.Name, func(name string) bool { return p.snapshot.Selecting(name, n) != nil })
 	})
@@ -106,7 +110,7 @@ func (p *pass) buildFleet(ctx context.Context) error {
 			return err
 		}
 	}
-	p.cluster.NarrowBudget(&p.fleet, func(node string) *fettlev1alpha1.Host { return p.o.CachedHost(ctx, node) }, p.o.Ledger.HistoryOf)
+	p.cluster.NarrowBudget(&p.fleet, host, p.o.Ledger.HistoryOf)
 	return nil
 }
 

@@ -37,6 +37,7 @@ func (p *pass) addRollout(ctx context.Context, w *view.NodeWright) error {
 	}
 	p.cluster.AddHandovers(w, &r)
 	p.cluster.ApplyHalt(&r, failures.Harm, halt)
+	r.Storm = view.StormAfter(p.storms, members, failures.Harm.Resumed)
 	r.HaltUnknown = p.cluster.IsHaltUnknown(p.harm, w, members, failures.Harm)
 	isNew := p.previous != nil && p.previous.ByName[w.Object.Name] != w
 	r.OrderUnknown = isNew && slices.ContainsFunc(members, func(row view.Row) bool { return row.Unknown })

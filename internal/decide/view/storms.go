@@ -1,0 +1,109 @@
+package view
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/harm"
+	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
+	"github.com/fettle-dev/fettle/internal/decide/planner"
+	"github.com/fettle-dev/fettle/internal/decide/spread"
+)
+
+// Storm is a fault that stops jobs, and is on more nodes of a pool than it may close. It needs no repair rule.
+type Storm struct {
+	harm.Fault
+	// began has the beginning of the fault by index into Cluster.Nodes.
+	began map[int]time.Time
+	// since is when it passed its limit.
+	since time.Time
+}
+
+// Storms returns the storms of the whole fleet, for planned work.
+func (c *Cluster) Storms(host func(node string) *fettlev1alpha1.Host, history func(node string) []*fettlev1alpha1.Maintenance) (storms []Storm) {
+	type faultInPool struct {
+		harm.Fault
+		gpus bool
+	}
+	all := map[faultInPool]map[int]time.Time{}
+	for i, node := range c.Nodes {
+		for _, o := range c.openFaults(node, host, history(node.Name)) {
+			key := faultInPool{o.Fault, inGPUPool(node, host)}
+			if all[key] == nil {
+				all[key] = map[int]time.Time{}
+			}
+			all[key][i] = o.Since
+		}
+	}
+	pools := sync.OnceValue(func() map[bool]int {
+		sizes := map[bool]int{}
+		for _, node := range c.Nodes {
+			sizes[inGPUPool(node, host)]++
+		}
+		return sizes
+	})
+	for key, began := range all {
+		if len(began) > 1 && len(began) > spread.Limit(pools()[key.gpus]) {
+			times := slices.SortedFunc(maps.Values(began), time.Time.Compare)
+			storms = append(storms, Storm{key.Fault, began, times[spread.Limit(pools()[key.gpus])]})
+		}
+	}
+	slices.SortFunc(storms, func(a, b Storm) int { return cmp.Compare(a.Reason, b.Reason) })
+	return storms
+}
+
+// inGPUPool reads the Host only if the Node does not show the pool.
+func inGPUPool(node *corev1.Node, host func(node string) *fettlev1alpha1.Host) bool {
+	return planner.InGPUPool(node, nil) || planner.InGPUPool(node, Health(node, host(node.Name)).Host)
+}
+
+// openFaults returns the faults that a node reports, and those for which a repair has it. A new node, and one that a person works on,
+// report faults that say nothing about the others.
+func (c *Cluster) openFaults(node *corev1.Node, host func(node string) *fettlev1alpha1.Host, history []*fettlev1alpha1.Maintenance) (all []harm.Onset) {
+	if harm.MayBeFaulty(node) && !nodemeta.HasForeignCordon(node) && !nodemeta.NeverServed(node) {
+		for _, check := range Health(node, host(node.Name)).Checks {
+			if planner.StopsJobs(c.Snapshot.Gate, check) {
+				all = append(all, harm.Onset{Fault: harm.Fault{Check: check.Check, Reason: check.Reason}, Since: check.Since.Time})
+			}
+		}
+	}
+	for _, m := range history {
+		if maintenance.IsUrgentRepair(m) && (m.Active() || maintenance.Cordons(m)) {
+			for _, f := range maintenance.FaultsFound(m) {
+				all = append(all, harm.Onset{Fault: harm.FaultOf(&f.Trigger), Since: f.Trigger.Since.Time})
+			}
+		}
+	}
+	return all
+}
+
+// StormAfter returns the wait of a rollout if most of a storm's first nodes got the fault after their update, or the zero Wait. Updates
+// before the last resume do not count.
+func StormAfter(storms func() []Storm, rows []Row, resumed time.Time) planner.Wait {
+	if !slices.ContainsFunc(rows, func(r Row) bool { return r.Summary.State != planner.Complete }) {
+		return planner.Wait{}
+	}
+	for _, s := range storms() {
+		first := maps.Clone(s.began)
+		maps.DeleteFunc(first, func(_ int, began time.Time) bool { return began.Sub(s.since) > harm.SameTime })
+		updated := 0
+		for _, row := range rows {
+			u := row.Summary
+			wasKnown := slices.ContainsFunc(u.KnownFaults, s.Matches)
+			if u.State == planner.Complete && u.Picked.After(resumed) && u.Picked.Before(first[row.Node]) && !wasKnown {
+				updated++
+			}
+		}
+		if 2*updated > len(first) {
+			return planner.Wait{Reason: planner.Storm, Detail: s.Reason + " began on nodes that this NodeWright has updated; end the fault, or roll out another version"}
+		}
+	}
+	return planner.Wait{}
+}
