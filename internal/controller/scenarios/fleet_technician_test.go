@@ -191,3 +191,15 @@ func TestFleetKeepsAQuarantinedNodeClosedThatJoinsAgain(t *testing.T) {
 		g.within(repairTime, g.closed().none(), g.tickets().none())
 	})
 }
+
+func TestFleetDoesNotBothHandOverAndRebootANodeWhenItsJobEnds(t *testing.T) {
+	fleetSetup{gpuNodes: 4}.run(t, func(g *gpuFleet) {
+		g.patch("repairpolicy/default", "{podNonInterruptLabels: {matchLabels: {batch.kubernetes.io/job-name: training-0}}}")
+		g.startJob(0)
+		g.quarantineFirst(failedFan)
+		g.failUntilReboot(lostGPU, 0)
+		g.after(repairTime, g.rebooted().none(), g.safeToSwitchOff().none())
+		g.endJobs(0)
+		g.after(repairTime, g.rebooted().none(), g.safeToSwitchOff().are(0))
+	})
+}

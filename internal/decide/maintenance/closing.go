@@ -72,3 +72,17 @@ func GivesWay(m *fettlev1alpha1.Maintenance, to planner.Rank) bool {
 	}
 	return to < RankOf(m) && m.Status.Phase == fettlev1alpha1.MaintenanceDraining && !Acted(m)
 }
+
+// QuarantineWait returns the wait of a repair for a quarantine in its node's history, or the zero Wait. A person may still request
+// work on a quarantined node.
+func QuarantineWait(m *fettlev1alpha1.Maintenance, history []*fettlev1alpha1.Maintenance) planner.Wait {
+	if m.Spec.Repair == nil || OnlyQuarantines(m) && !FinishesJobs(m) {
+		return planner.Wait{}
+	}
+	for _, other := range history {
+		if other.Quarantines() && !GivesWay(other, RankOf(m)) {
+			return planner.Wait{Reason: planner.MaintenanceOpen, Detail: other.Name}
+		}
+	}
+	return planner.Wait{}
+}

@@ -142,13 +142,11 @@ func (f Fleet) restoreWait(m *fettlev1alpha1.Maintenance) planner.Wait {
 
 // nodeWait returns why a Maintenance cannot start because of the history or the health of its node.
 func (f Fleet) nodeWait(m *fettlev1alpha1.Maintenance, n *Node) planner.Wait {
-	for _, other := range f.History[n.Node.Name] {
-		passes := maintenance.GivesWay(other, maintenance.RankOf(m)) || maintenance.OnlyQuarantines(m) && !maintenance.FinishesJobs(m)
-		switch {
-		case other.Quarantines() && m.Spec.Repair != nil && !passes, // a person may still work on a quarantined node
-			other.Finished() && !other.Quarantines() && slices.Contains(other.Finalizers, fettlev1alpha1.MaintenanceFinalizer): // a remediator is cleaning up
+	history := f.History[n.Node.Name]
+	for _, other := range history {
+		if !isOpen(other) && slices.Contains(other.Finalizers, fettlev1alpha1.MaintenanceFinalizer) { // a remediator is cleaning up
 			return planner.Wait{Reason: planner.MaintenanceOpen, Detail: other.Name}
 		}
 	}
-	return maintenance.Precondition(m, n.Health)
+	return cmp.Or(maintenance.QuarantineWait(m, history), maintenance.Precondition(m, n.Health))
 }
