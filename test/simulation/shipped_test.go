@@ -97,6 +97,8 @@ func (w *world) closeFiveForThreeFaults() {
 	w.fail(promises.GPULost, byReboot, 4)
 }
 
+func (w *world) reportXidOnThree() { w.fail(promises.XidFatal, byPerson, 0, 1, 2) }
+
 func (w *world) reportXidOnTen(dice) {
 	w.fail(promises.XidFatal, byPerson, 0, 1, 2, 3, 4, 5, 6, 7, 8, 9)
 }

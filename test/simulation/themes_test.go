@@ -93,7 +93,7 @@ var themes = []theme{
 	{protection: promises.EarlierCordon, opening: (*world).loseGPUAfterCordon, shape: shipped(16, 0)},
 	{protection: promises.RepairsPerFault, also: promises.TaintsPerFault, opening: (*world).reportXidOnTen, shape: shipped(16, 4)},
 	{protection: promises.FaultTaint, opening: (*world).failBesideFullLimit, shape: shipped(40, 0)},
-	{protection: promises.TaintsPerFault, opening: (*world).reportXidOnTen, shape: shipped(40, 5)},
+	{protection: promises.IncidentJobs, opening: underJobs((*world).reportXidOnThree), shape: shipped(40, 5)},
 }
 
 func (th theme) protections() []promises.Protection {

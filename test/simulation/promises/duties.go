@@ -62,6 +62,7 @@ var duties = []duty{
 	{TaintsPerFault, whileKnown(staysOpen)},
 	{RepairsPerFault, whileKnown(staysOpen)},
 	{StormJobs, whileKnown(keepsJobFor(StormJobs))},
+	{IncidentJobs, whileKnown(keepsJobFor(IncidentJobs))},
 	{HalfClosed, whileKnown(keepsJobFor(HalfClosed))},
 }
 
@@ -77,7 +78,8 @@ func staysOpen(h *history, p *episode) bool { return TakesPods(h.now().node(p.no
 
 func keepsJobFor(name Protection) func(*history, *episode) bool {
 	return func(h *history, p *episode) bool {
-		return h.now().closedForRepair(p.node) && h.now().runsProtectedPod(p.node) && h.keepsJobs(p.node) == name
+		keepsJob := func(s *state) bool { return s.unavailable(p.node) && s.runsProtectedPod(p.node) }
+		return h.lasted(2*closeTime, keepsJob) && h.keepsJobs(p.node) == name
 	}
 }
 

@@ -155,6 +155,8 @@ func (h *history) keepsJobs(node string) Protection {
 		return StormJobs
 	case len(closed) >= expected[h.now().countGPUNodes()].mostlyClosed:
 		return HalfClosed
+	case !slices.Contains(faults, GPULost) && slices.ContainsFunc(h.sharing(XidFatal), func(o onset) bool { return o.node == node }):
+		return IncidentJobs // it has no step to try
 	}
 	return ""
 }

@@ -64,6 +64,7 @@ const (
 	TaintsPerFault  Protection = "taints-per-fault"
 	RepairsPerFault Protection = "repairs-per-fault"
 	StormJobs       Protection = "storm-jobs"
+	IncidentJobs    Protection = "incident-jobs"
 	HalfClosed      Protection = "half-closed"
 )
 

@@ -80,5 +80,6 @@ var trials = []trial{
 	{promises.TaintsPerFault, taints, "faultPool.hasSlot", "return true"},
 	{promises.RepairsPerFault, repair, "evaluation.chooseNodes", "places = 1000"},
 	{promises.StormJobs, repair, "Result.permitFor", "defer func() { if p.KeepsJobs.Reason == planner.Storm { p.KeepsJobs = planner.Wait{} } }()"},
+	{promises.IncidentJobs, repair, "Result.permitFor", "defer func() { p.KeepsPods = planner.Wait{} }()"},
 	{promises.HalfClosed, repair, "pool.isMostlyClosed", "return false"},
 }
