@@ -23,7 +23,8 @@ func OffersGPUs(node *corev1.Node, host *fettlev1alpha1.Host) bool {
 
 // InGPUPool reports whether a node has or had GPUs. host may be nil.
 func InGPUPool(node *corev1.Node, host *fettlev1alpha1.Host) bool {
-	if hoststatus.HasGPUs(host) {
+	_, checksGPUs := conditionOf(node, fettlev1alpha1.ConditionGPUHardwareHealthy) // it outlasts the loss of the Host
+	if checksGPUs || hoststatus.HasGPUs(host) {
 		return true
 	}
 	listed, _ := findGPUs(node.Status.Capacity)
