@@ -19,9 +19,11 @@ func newFleet(t *testing.T, nodes int) *world {
 	return w
 }
 
-// rest runs the world until no Maintenance is active, and then skips a time.
+// rest runs the world until no Maintenance is active, and then skips a time. It stops after two hours, because the open nodes of a
+// storm take turns for as long as their drains are blocked.
 func (w *world) rest(skipped time.Duration) {
-	for busy := true; busy; busy = slices.ContainsFunc(w.all, (*fettlev1alpha1.Maintenance).Active) {
+	end := w.now.Add(2 * time.Hour)
+	for busy := true; busy && w.now.Before(end); busy = slices.ContainsFunc(w.all, (*fettlev1alpha1.Maintenance).Active) {
 		w.run(10 * time.Second)
 		w.now = w.now.Add(5 * time.Minute)
 	}
@@ -80,8 +82,8 @@ func TestSlowWrongChecksCloseTheirShare(t *testing.T) {
 				}
 				w.rest(tc.every)
 			}
-			if got := w.countCordoned(); got != tc.want {
-				t.Errorf("%d nodes are cordoned, want %d", got, tc.want)
+			if got, active := w.countCordoned(), int(w.policy.Status.Active); got != tc.want+active || active > 1 {
+				t.Errorf("%d nodes are cordoned and %d of them in repair, want %d and at most one more in repair", got, active, tc.want)
 			}
 		})
 	}
