@@ -84,3 +84,15 @@ func TestFleetRepairsIdleNodesOfAStormPastOneThatItMustNotTouch(t *testing.T) {
 		g.within(time.Hour, g.rebooted().are(3, 4), g.evicted().none())
 	})
 }
+
+func TestFleetRolloutIsNotBlamedForAGPUThatBreaksWhileItWaitsForTheJob(t *testing.T) {
+	fleetSetup{gpuNodes: 4}.run(t, func(g *gpuFleet) {
+		g.startJobs(g.all()...)
+		g.rollOutDriver("1.0.0")
+		g.after(10*time.Minute, g.cordons().are(0))
+		g.fail(fleet.Failure("gpu-devices", "GPUUnknownError"), 0) // its rule waits for five minutes
+		g.after(time.Minute)
+		g.endJobs(g.all()...)
+		g.within(time.Hour, g.tickets().are(0), g.rolloutIsComplete())
+	})
+}

@@ -32,11 +32,18 @@ func nextHandover(f Fleet, d Decision) (node int, found bool) {
 		trial := withoutAdmissions(f, due[:last+1])
 		return admitIdleFirst(trial).admitsIdleMember(&trial)
 	}
-	if len(due) == 0 || d.admitsIdleMember(&f) || !suffices(len(due)-1) {
+	if len(due) == 0 || !hasIdleMember(&f) || d.admitsIdleMember(&f) || !suffices(len(due)-1) {
 		return 0, false
 	}
 	needed := due[sort.Search(len(due)-1, suffices)]
 	return f.Rollouts[needed.rollout].Members[needed.member].Node, true
+}
+
+// hasIdleMember spares most passes the second plan.
+func hasIdleMember(f *Fleet) bool {
+	return slices.ContainsFunc(f.Rollouts, func(r Rollout) bool {
+		return r.Disrupts && slices.ContainsFunc(r.Members, func(m Member) bool { return m.State == Idle && !m.Busy && m.Unable == Wait{} })
+	})
 }
 
 // dueForHandover returns the members that may be released. There are none during a handover, because its idle node still waits.

@@ -238,7 +238,7 @@ func (n *nodeView) unclaimed() bool {
 
 // yields reports whether the node is released instead of being drained. Work that has started on a drained node runs to its end.
 func (n *nodeView) yields() bool {
-	return (n.Yield || n.lostExemption()) && n.awaitsDrain() && !n.stopped()
+	return (n.Yield || n.lostExemption() || n.brokeUntouched()) && n.awaitsDrain() && !n.stopped()
 }
 
 // awaitsDrain reports whether the work cannot continue before the node is drained.

@@ -13,6 +13,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
+	"github.com/fettle-dev/fettle/internal/reasons/builtin"
 )
 
 // Work can be withdrawn after it has changed a node, for example when its NodeWright is recreated. The node's health from
@@ -84,6 +86,19 @@ func (n *nodeView) healthAtAdmission() []fettlev1alpha1.ConditionBefore {
 // isWorse reports whether the latest results show the node worse than at its admission, after a stage has started.
 func (n *nodeView) isWorse() bool {
 	return n.Node != nil && n.touched() && HealthProblems(VerifyInput{Now: n.Now, Node: n.Node, Host: n.Host, Admission: n.admission, Gate: n.Gate}) != ""
+}
+
+// brokeUntouched reports whether the node's hardware has broken before any stage, as it can during a long wait for jobs. Under this
+// admission, the work would be blamed for it.
+func (n *nodeView) brokeUntouched() bool {
+	if !n.open || n.Host == nil || len(n.Baseline) > 0 || n.touched() {
+		return false
+	}
+	before := HostBefore(n.admission)
+	return before != nil && slices.ContainsFunc(hoststatus.Checks(n.Host), func(c fettlev1alpha1.HostCheck) bool {
+		known := slices.ContainsFunc(before.Failing, func(b fettlev1alpha1.FailingCheck) bool { return b.Check == c.Check && b.Reason == c.Reason })
+		return !known && builtin.ClassOf(c).OfHardware() && (c.Status == CheckFatal || builtin.Reason(c.Reason).Shortage)
+	})
 }
 
 func isObject(b fettlev1alpha1.ConditionBefore) bool { return strings.HasPrefix(b.Type, objectPrefix) }
