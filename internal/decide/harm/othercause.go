@@ -51,7 +51,7 @@ func (f *Fleet) indexFaults() map[Fault][]faultyNode {
 	return byFault
 }
 
-// hasOtherCause reports whether nodes that the work has not touched got the same fault at about the same time. It judges by the
+// hasOtherCause reports whether nodes that the work has not touched got the same fault at about the same time. It uses the
 // time of the fault, or the harmed nodes would excuse each other after RecentTime. A single such node may have a recurring fault of
 // its own, so it excuses only a few.
 func (f *Fleet) hasOtherCause(o Onset, c Cause) bool {

@@ -75,7 +75,7 @@ func (e *evaluation) detectIncidents(fault harm.Fault) {
 	}
 	for _, since := range slices.SortedFunc(maps.Keys(members), time.Time.Compare) {
 		in := &incident{Onset: harm.Onset{Fault: fault, Since: since}, members: members[since]}
-		e.judge(in)
+		e.evaluateTrial(in)
 		e.incidents = append(e.incidents, in)
 	}
 }
@@ -136,8 +136,8 @@ func (e *evaluation) othersHadFault(o *occurrence, since time.Time) bool {
 	})
 }
 
-// judge finds the trial of an incident and its result. A cure stops counting when it has failed more often than it has worked.
-func (e *evaluation) judge(in *incident) {
+// evaluateTrial finds the trial of an incident and its result. A cure stops counting when it has failed more often than it has worked.
+func (e *evaluation) evaluateTrial(in *incident) {
 	var started []*fettlev1alpha1.Maintenance
 	present := map[string]*occurrence{}
 	hasStep := false

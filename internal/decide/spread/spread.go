@@ -20,9 +20,9 @@ func Limit(pool int) int {
 type State uint8
 
 const (
-	// Held means that a rule's taint or a quarantine closes the node. It stays closed, even beyond the limit.
+	// Held means that a quarantine or the caller itself has closed the node. It stays closed, even beyond the limit.
 	Held State = iota
-	// InRepair means that only an unfinished repair closes the node.
+	// InRepair means that the node is closed in another way, such as by a repair's step. It goes before open nodes, within the limit.
 	InRepair
 	// Open means that the node takes new jobs.
 	Open
