@@ -196,10 +196,6 @@ repairPolicy:
         when: [{reasons: [RuntimeUnreachable, RuntimeNotReady, RuntimeFailing], for: 2m}]
         steps: [{restartUnits: {units: [container-runtime]}}, {reboot: {}}]
       # The remaining rules are for hardware that needs service; see hardwareService.
-      - name: service-disk
-        when: [{reasons: [ArrayFailed, DiskMissing, StorageDeviceLost], for: 5m}]
-        steps: [{quarantine: {}}]
-      # From here on, the hardware still works, so the rules let jobs finish.
       - name: service-part
         when:
           - {reasons: [FanFailed, PowerSupplyFailed, GPUOverheating, GPUPowerBrake], for: 5m}
@@ -222,6 +218,9 @@ repairPolicy:
       # Neither time nor a reboot cures these, so the node must not return by itself.
       - name: service-host
         when: [{reasons: [HardwareError, MemoryErrorsUncorrected]}]
+        steps: [{quarantine: {}}]
+      - name: service-disk
+        when: [{reasons: [ArrayFailed, DiskMissing, StorageDeviceLost], for: 5m}]
         steps: [{quarantine: {}}]
     # With hardwareService, both of these default to true.
     # quarantine:

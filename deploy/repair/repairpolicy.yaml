@@ -69,15 +69,6 @@ spec:
       - RuntimeUnreachable
       - RuntimeNotReady
       - RuntimeFailing
-  - name: service-disk
-    steps:
-    - quarantine: {}
-    when:
-    - for: 5m
-      reasons:
-      - ArrayFailed
-      - DiskMissing
-      - StorageDeviceLost
   - finishJobs: true
     name: service-part
     steps:
@@ -144,4 +135,13 @@ spec:
     - reasons:
       - HardwareError
       - MemoryErrorsUncorrected
+  - name: service-disk
+    steps:
+    - quarantine: {}
+    when:
+    - for: 5m
+      reasons:
+      - ArrayFailed
+      - DiskMissing
+      - StorageDeviceLost
   urgencyByClass: true

@@ -44,6 +44,16 @@ func TestPolicyIsInDryRunAndNamesBuiltInReasons(t *testing.T) {
 	}
 }
 
+// Users' JSON patches, like that of examples/gpu-test, address the rules by index.
+func TestRulesKeepTheirPositions(t *testing.T) {
+	rules := shippedPolicy(t).Spec.Rules
+	for i, want := range []string{"gpu-broken", "gpu-reboot", "gpu-driver", "runtime", "service-part", "gpu-row-remap", "service-reboot", "service-host"} {
+		if rules[i].Name != want {
+			t.Errorf("rule %d is %s, want %s; add new rules at the end", i, rules[i].Name, want)
+		}
+	}
+}
+
 // repairOf returns the urgency and the first step of the repair for a fault of some age, or "".
 func repairOf(policy *fettlev1alpha1.RepairPolicy, check fettlev1alpha1.HostCheck, age time.Duration) string {
 	now := time.Now()
