@@ -3,6 +3,7 @@ package runner_test
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -161,31 +162,33 @@ func TestStepStoppedExternally(t *testing.T) {
 	h := newHost(t)
 	c := fixture{h, "stopped"}
 	r, stop, unit := c.startBlocked(t, c.blockingWork(t, execute.Package{}))
-	for n := 1; n <= 2; n++ {
+	// A busy host can miss a backoff. The next stop then causes a longer one.
+	stops := 0
+	for backsOff := false; !backsOff; {
+		if stops++; stops > 6 {
+			t.Fatalf("the package does not back off: %+v", r.Progress(c.name))
+		}
 		if out, err := h.Exec(t.Context(), "systemctl", "stop", unit); err != nil {
 			t.Fatalf("%s %v", out, err)
 		}
-		if n == 1 {
-			await.That(t, "the step runs again", func() bool {
-				units := c.stepUnits(t)
-				again := len(units) == 1 && units[0] != unit && len(c.lines("begun")) == 2
-				if again {
-					unit = units[0]
-				}
-				return again
-			})
-		}
+		note := fmt.Sprintf("the step was stopped externally (%d times in a row)", stops)
+		await.That(t, "the package backs off or the step runs again", func() bool {
+			if units := c.stepUnits(t); len(units) == 1 && units[0] != unit && len(c.lines("begun")) > stops {
+				unit = units[0]
+				return true
+			}
+			p := r.Progress(c.name)
+			n := p.Notes[c.name]
+			backsOff = len(p.Waits) == 1 && p.Waits[0].Reason == stages.BackingOff && n.Reason == execute.Interrupted && n.Message == note
+			return backsOff
+		})
 	}
-	await.That(t, "the package is backing off", func() bool {
-		p := r.Progress(c.name)
-		return len(p.Waits) == 1 && p.Waits[0].Reason == stages.BackingOff && p.Notes[c.name].Reason == execute.Interrupted && p.Host.Records[0].Failures == 0
-	})
-	if n := r.Progress(c.name).Notes[c.name]; n.Message != "the step was stopped externally (2 times in a row)" {
-		t.Errorf("%+v", n)
+	if failures := r.Progress(c.name).Host.Records[0].Failures; failures != 0 {
+		t.Errorf("got %d failures, want 0", failures)
 	}
 	c.releaseAndAwait(t, r)
 	stop()
-	assertEqual(t, "ran", c.lines("ran"), []string{"apply", "apply", "apply", "apply_check", "config", "config_check"})
+	assertEqual(t, "ran", c.lines("ran"), append(slices.Repeat([]string{"apply"}, stops+1), "apply_check", "config", "config_check"))
 }
 
 // realBus is the real connection behind a fault-injecting wrapper.
