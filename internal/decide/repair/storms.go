@@ -105,8 +105,15 @@ func (e *evaluation) staysOpen(o *occurrence) bool {
 	if !o.spared {
 		return false
 	}
-	hopeless := onlyQuarantines(&e.policy.Spec.Rules[o.rule]) || o.incident != nil && o.incident.result == notCured
+	hopeless := onlyQuarantines(&e.policy.Spec.Rules[o.rule]) || o.incident != nil && o.incident.result == notCured || e.couldNotBeDrained(o)
 	return hopeless || o.storm.spare.Free <= 0 || o.storm.spareRequested || !e.isFree(o)
+}
+
+// couldNotBeDrained reports whether a repair has returned the node with its fault, because its pods did not leave.
+func (e *evaluation) couldNotBeDrained(o *occurrence) bool {
+	return slices.ContainsFunc(e.History[o.name], func(m *fettlev1alpha1.Maintenance) bool {
+		return e.owns(m) && m.Status.Reason == maintenance.NotStarted && m.Status.EndTime.After(o.Since)
+	})
 }
 
 // isFree reports whether a repair could start on a node without a wait for its jobs, its agent or other work.

@@ -82,8 +82,11 @@ func TestSlowWrongChecksCloseTheirShare(t *testing.T) {
 				}
 				w.rest(tc.every)
 			}
-			if got, active := w.countCordoned(), int(w.policy.Status.Active); got != tc.want+active || active > 1 {
-				t.Errorf("%d nodes are cordoned and %d of them in repair, want %d and at most one more in repair", got, active, tc.want)
+			w.rest(time.Hour)
+			repairs := len(w.all)
+			w.rest(3 * time.Hour)
+			if got := w.countCordoned(); got != tc.want || len(w.all) > repairs {
+				t.Errorf("got %d cordoned nodes and %d further repairs, want %d and none", got, len(w.all)-repairs, tc.want)
 			}
 		})
 	}
