@@ -96,3 +96,25 @@ func TestFleetRolloutIsNotBlamedForAGPUThatBreaksWhileItWaitsForTheJob(t *testin
 		g.within(time.Hour, g.tickets().are(0), g.rolloutIsComplete())
 	})
 }
+
+func TestFleetRequestIsNotBlamedForAGPUThatBreaksWhileItWaitsForTheJob(t *testing.T) {
+	fleetSetup{gpuNodes: 4}.run(t, func(g *gpuFleet) {
+		g.startJobs(g.all()...)
+		g.requestBulkReboot()
+		g.after(10*time.Minute, g.cordons().number(1))
+		first := g.cordons().list()[0]
+		g.fail(fleet.Failure("gpu-devices", "GPUUnknownError"), first)
+		g.after(time.Minute)
+		g.endJobs(g.all()...)
+		g.within(90*time.Minute, g.tickets().are(first), g.rebooted().number(4), g.closed().are(first))
+	})
+}
+
+func TestFleetDrainsABrokenDiskThatAlsoNeedsAFan(t *testing.T) {
+	fleetSetup{gpuNodes: 4}.run(t, func(g *gpuFleet) {
+		g.startJobs(0)
+		g.fail(failedFan, 0)
+		g.fail(fleet.Failure("raid-arrays", "ArrayFailed"), 0)
+		g.within(15*time.Minute, g.evicted().are(0), g.safeToSwitchOff().are(0))
+	})
+}

@@ -45,7 +45,7 @@ func (v *view) prepare(a *fettlev1alpha1.Attempt) bool {
 	case !v.Evaluated:
 		v.m.Status.WaitingFor = v.Maintenance.Status.WaitingFor
 		return false
-	case !acted && (stop != planner.Wait{} || v.fault() == faultUnclear):
+	case !acted && (stop != planner.Wait{} || v.fault() == faultUnclear || v.brokeDuringWait()):
 		ForgetDrain(v.m)
 		return v.returnToWaiting()
 	case stop != planner.Wait{}:
@@ -68,6 +68,11 @@ func (v *view) stopBeforeAction() planner.Wait {
 		return v.Pause
 	}
 	return cmp.Or(v.Stop, v.Pause)
+}
+
+// brokeDuringWait reports whether hardware has broken while planned work waited for the node's pods.
+func (v *view) brokeDuringWait() bool {
+	return !IsUrgent(v.m) && !Holds(v.m) && !v.rebooted() && planner.BrokeSince(v.m.Status.Admission, v.Health.Host)
 }
 
 // mayBeCuredByReboot reports whether the node of a repair has rebooted before the first action, and no longer shows the fault.

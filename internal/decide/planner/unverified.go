@@ -88,14 +88,15 @@ func (n *nodeView) isWorse() bool {
 	return n.Node != nil && n.touched() && HealthProblems(VerifyInput{Now: n.Now, Node: n.Node, Host: n.Host, Admission: n.admission, Gate: n.Gate}) != ""
 }
 
-// brokeUntouched reports whether the node's hardware has broken before any stage, as it can during a long wait for jobs. Under this
-// admission, the work would be blamed for it.
 func (n *nodeView) brokeUntouched() bool {
-	if !n.open || n.Host == nil || len(n.Baseline) > 0 || n.touched() {
-		return false
-	}
-	before := HostBefore(n.admission)
-	return before != nil && slices.ContainsFunc(hoststatus.Checks(n.Host), func(c fettlev1alpha1.HostCheck) bool {
+	return n.open && len(n.Baseline) == 0 && !n.touched() && BrokeSince(n.admission, n.Host)
+}
+
+// BrokeSince reports whether hardware has broken since an admission, as it can during a long wait for jobs. Work that has not begun
+// needs another admission then, or it would be blamed.
+func BrokeSince(a *fettlev1alpha1.Admission, host *fettlev1alpha1.Host) bool {
+	before := HostBefore(a)
+	return before != nil && host != nil && slices.ContainsFunc(hoststatus.Checks(host), func(c fettlev1alpha1.HostCheck) bool {
 		known := slices.ContainsFunc(before.Failing, func(b fettlev1alpha1.FailingCheck) bool { return b.Check == c.Check && b.Reason == c.Reason })
 		return !known && builtin.ClassOf(c).OfHardware() && (c.Status == CheckFatal || builtin.Reason(c.Reason).Shortage)
 	})
