@@ -1,7 +1,9 @@
 package view
 
 import (
+	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -10,9 +12,11 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/yaml"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/harm"
+	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/repair"
 )
 
@@ -44,13 +48,14 @@ func (tc lateFaultCase) build(rebooted int) *rebootedFleet {
 	}
 	for i := range rebooted + tc.untouched {
 		name := fmt.Sprintf("gpu-%04d", i)
-		node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, UID: types.UID(name)}}
+		node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, UID: types.UID(name), Labels: map[string]string{corev1.LabelOSStable: "linux"}}}
 		node.Status.Conditions = []corev1.NodeCondition{
 			{Type: fettlev1alpha1.ConditionGPUHardwareHealthy, Status: corev1.ConditionTrue},
 			{Type: corev1.NodeReady, Status: corev1.ConditionTrue},
 		}
 		host := &fettlev1alpha1.Host{Spec: fettlev1alpha1.HostSpec{NodeUID: node.UID}}
 		host.Status.Conditions = []metav1.Condition{{Type: fettlev1alpha1.HostReady, Status: metav1.ConditionTrue}}
+		host.Status.Agent = &fettlev1alpha1.HostAgent{}
 		if i >= rebooted || tc.fails && i < rebooted/10 {
 			node.Status.Conditions[0].Status = corev1.ConditionFalse
 			host.Status.Health = &fettlev1alpha1.HostHealth{Checks: []fettlev1alpha1.HostCheck{
@@ -61,7 +66,8 @@ func (tc lateFaultCase) build(rebooted int) *rebootedFleet {
 		f.hosts[name] = host
 		if i < rebooted {
 			f.history[name] = []*fettlev1alpha1.Maintenance{{
-				Spec: fettlev1alpha1.MaintenanceSpec{NodeName: name, Reason: fmt.Sprint("firmware-", i%tc.reasons)},
+				ObjectMeta: metav1.ObjectMeta{Name: name},
+				Spec:       fettlev1alpha1.MaintenanceSpec{NodeName: name, Reason: fmt.Sprint("firmware-", i%tc.reasons)},
 				Status: fettlev1alpha1.MaintenanceStatus{
 					Phase: fettlev1alpha1.MaintenanceSucceeded, NodeUID: node.UID, StartTime: ago(time.Hour), EndTime: ago(30 * time.Minute),
 					Attempts: []fettlev1alpha1.Attempt{{Action: fettlev1alpha1.StepReboot, ActionTime: ago(time.Hour)}},
@@ -114,14 +120,47 @@ func TestManyLateFaultsNeedFewReadsOfHosts(t *testing.T) {
 	}
 }
 
+// decide makes all decisions of one pass, and creates the repairs.
+func (f *rebootedFleet) decide(policy *fettlev1alpha1.RepairPolicy) {
+	c := &f.cluster
+	host := func(node string) *fettlev1alpha1.Host { return f.hosts[node].DeepCopy() }
+	fleet := c.Fleet(func(*corev1.Node) bool { return false })
+	c.NarrowBudget(&fleet, host, func(node string) []*fettlev1alpha1.Maintenance { return slices.Clone(f.history[node]) })
+	state := c.RepairFleet(&fleet, Maintenances{History: f.history, Host: host})
+	f.observe()
+	result := repair.Evaluate(policy, state)
+	results := map[string]*repair.Result{policy.Name: result}
+	requests := state.AddRequests(&fleet, results)
+	c.OrderRequests(&fleet, state, requests, 0)
+	state.Quarantines(results)
+	state.Outdated(requests, results)
+	planner.Admit(fleet)
+	policy.Status = result.Status
+	for _, m := range result.Repairs {
+		f.history[m.Spec.NodeName] = append(f.history[m.Spec.NodeName], m)
+	}
+}
+
 func BenchmarkLateFaultsOn5000Nodes(b *testing.B) {
+	var policy fettlev1alpha1.RepairPolicy
+	var fleetPolicy fettlev1alpha1.FleetPolicy
+	for path, object := range map[string]any{"repair/repairpolicy.yaml": &policy, "rollouts/fleetpolicy.yaml": &fleetPolicy} {
+		text, err := os.ReadFile("../../../deploy/" + path)
+		if err := errors.Join(err, yaml.Unmarshal(text, object)); err != nil {
+			b.Fatal(err)
+		}
+	}
+	policy.Spec.Mode = fettlev1alpha1.RepairAutomatic
 	for _, tc := range []lateFaultCase{noFailures, oneReason, severalReasons, oneUntouched} {
 		b.Run(tc.name, func(b *testing.B) {
 			f := tc.build(5000)
-			f.observe() // writes the records
+			f.cluster.Snapshot = NewSnapshot(&fleetPolicy.Spec, nil)
+			policy := policy.DeepCopy()
+			f.decide(policy) // writes the records
 			for b.Loop() {
-				f.observe()
+				f.decide(policy)
 			}
+			b.ReportMetric(float64(policy.Status.Matching), "faulty")
 		})
 	}
 }
