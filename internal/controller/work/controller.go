@@ -107,7 +107,7 @@ func New(o Options) *Controller {
 		API: o.API, Settings: o.Settings, Log: o.Log,
 		Ledger: c.ledger, HostWorks: c.hostWorks, Triggers: c.triggers, Sources: &c.sources, Leadership: leadership,
 		Nodes: o.Nodes, Agents: o.Agents, Gate: o.Gate, Leases: o.Leases,
-		NodeWrights: c.nodeWrights, Status: c.status, Policies: c.policies, Jobs: jobs.Watcher{Client: o.Pods, Namespace: o.Namespace, Wake: c.triggers.Wake}, Busy: c.Busy,
+		NodeWrights: c.nodeWrights, Status: c.status, Policies: c.policies, Jobs: &jobs.Watcher{Client: o.Pods, Namespace: o.Namespace, Wake: c.triggers.Wake}, Busy: c.Busy,
 	})
 	return c
 }

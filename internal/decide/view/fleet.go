@@ -37,6 +37,8 @@ type Cluster struct {
 	ForeignLease func(node string, now time.Time) (string, time.Time)
 	// Jobs returns the pods that a selector protects. It may be nil.
 	Jobs func(labels.Selector) Jobs
+	// JobsMatter has the nodes whose jobs have affected a result so far.
+	JobsMatter map[string]bool
 	// Parked has the parked work by node name.
 	Parked map[string]planner.Parking
 	// Due is the earliest time at which the passing of time changes a result so far, or zero.

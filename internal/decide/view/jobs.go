@@ -119,6 +119,15 @@ func MergeJobs(each []Jobs) Jobs {
 	return all
 }
 
+// isBusy reports whether a node has jobs, and adds it to JobsMatter.
+func (c *Cluster) isBusy(jobs Jobs, node string) bool {
+	if c.JobsMatter == nil {
+		c.JobsMatter = map[string]bool{}
+	}
+	c.JobsMatter[node] = true
+	return len(jobs.ByNode[node]) > 0
+}
+
 // addJobs marks the busy members of a rollout that still has nodes to drain.
 func (c *Cluster) addJobs(w *NodeWright, r *planner.Rollout) {
 	if !w.Disruptive || w.Invalid || !slices.ContainsFunc(r.Members, func(m planner.Member) bool { return m.State == planner.Idle }) {
@@ -128,7 +137,7 @@ func (c *Cluster) addJobs(w *NodeWright, r *planner.Rollout) {
 	r.PodsUnknown = jobs.Unknown && !jobs.Overdue
 	for i := range r.Members {
 		m := &r.Members[i]
-		m.Busy = len(jobs.ByNode[c.Nodes[m.Node].Name]) > 0
+		m.Busy = m.State != planner.Complete && c.isBusy(jobs, c.Nodes[m.Node].Name)
 	}
 }
 
@@ -154,13 +163,14 @@ func (c *Cluster) OrderRequests(f *planner.Fleet, state repair.Fleet, requests [
 			bySelector[key] = jobs
 		}
 		r.WhenIdle = m.Spec.WhenIdle
+		busy := c.isBusy(jobs, m.Spec.NodeName)
 		if at, passes := maintenance.PassesStuckPodsAt(m, state.Nodes[r.Node].Health, jobs.GraceEnds[m.Spec.NodeName]); passes && !c.before(at) {
 			continue
 		}
 		if at, silent := state.Nodes[r.Node].DeadAt(); silent && !c.before(at) { // its jobs cannot finish
 			continue
 		}
-		r.Busy = len(jobs.ByNode[m.Spec.NodeName]) > 0
+		r.Busy = busy
 		unordered := jobs.Unknown && !jobs.Overdue || r.Busy && c.before(r.Created.Add(minAge))
 		switch keeps := requests[i].Permit.KeepsJobs; {
 		case r.Busy && keeps != planner.Wait{}:

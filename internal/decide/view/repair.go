@@ -56,7 +56,7 @@ func (c *Cluster) RepairFleet(with *planner.Fleet, in Maintenances) repair.Fleet
 		if _, known := jobs[own]; !known {
 			jobs[own] = c.JobsOf(c.Snapshot.keepingJobs(nil, own))
 		}
-		return jobs[own].Unknown || len(jobs[own].ByNode[node]) > 0
+		return c.isBusy(jobs[own], node) || jobs[own].Unknown
 	}
 	f.HarmMissing = c.before(in.HarmDeleted.Add(repair.RestoreTime))
 	f.Restoring = c.before(in.LastRestore.Add(repair.RestoreTime))

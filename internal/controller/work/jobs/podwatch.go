@@ -37,14 +37,15 @@ type podWatch struct {
 }
 
 // startPodWatch starts a watch that runs until it is stopped or the context is cancelled.
-func startPodWatch(ctx context.Context, c client.WithWatch, selector labels.Selector, namespace string, wake func()) *podWatch {
+func startPodWatch(ctx context.Context, owner *Watcher, selector labels.Selector) *podWatch {
 	w := &podWatch{started: time.Now()}
-	changed := func(any) {
+	changed := func(pod any) {
 		w.changed.Store(true)
-		wake()
+		owner.jobsChanged(podOf(pod).Spec.NodeName)
 	}
 	moved := func(was, is any) { // a new list can replace a pod with one of the same name
 		if podOf(was).Spec.NodeName != podOf(is).Spec.NodeName || !podOf(was).DeletionTimestamp.Equal(podOf(is).DeletionTimestamp) {
+			changed(was)
 			changed(is)
 		}
 	}
@@ -54,15 +55,15 @@ func startPodWatch(ctx context.Context, c client.WithWatch, selector labels.Sele
 	store, informer := toolscache.NewInformerWithOptions(toolscache.InformerOptions{
 		ObjectType: &corev1.Pod{},
 		Handler:    toolscache.ResourceEventHandlerFuncs{AddFunc: changed, UpdateFunc: moved, DeleteFunc: changed},
-		Transform:  func(object any) (any, error) { return trimPod(object, selector, namespace), nil },
+		Transform:  func(object any) (any, error) { return trimPod(object, selector, owner.Namespace), nil },
 		ListerWatcher: &toolscache.ListWatch{
 			ListWithContextFunc: func(ctx context.Context, o metav1.ListOptions) (runtime.Object, error) {
 				o.ResourceVersion = "" // with "0", the API server ignores the page size
 				pods := &corev1.PodList{}
-				return pods, c.List(ctx, pods, selection(o))
+				return pods, owner.Client.List(ctx, pods, selection(o))
 			},
 			WatchFuncWithContext: func(ctx context.Context, o metav1.ListOptions) (watch.Interface, error) {
-				return c.Watch(ctx, &corev1.PodList{}, selection(o))
+				return owner.Client.Watch(ctx, &corev1.PodList{}, selection(o))
 			},
 		},
 	})
@@ -71,15 +72,23 @@ func startPodWatch(ctx context.Context, c client.WithWatch, selector labels.Sele
 	ctx, w.stop = context.WithCancel(ctx)
 	go informer.RunWithContext(ctx)
 	go func() {
-		overdue := time.AfterFunc(syncTimeout, wake)
+		overdue := time.AfterFunc(syncTimeout, owner.Wake)
 		defer overdue.Stop()
 		toolscache.WaitForCacheSync(ctx.Done(), informer.HasSynced)
-		wake()
+		owner.Wake()
 	}()
 	return w
 }
 
-func podOf(object any) *corev1.Pod { return object.(*corev1.Pod) }
+func podOf(object any) *corev1.Pod {
+	if missed, ok := object.(toolscache.DeletedFinalStateUnknown); ok {
+		object = missed.Obj
+	}
+	if pod, ok := object.(*corev1.Pod); ok {
+		return pod
+	}
+	return &corev1.Pod{}
+}
 
 // trimPod keeps the node only of a pod that a drain would wait for. namespace holds Fettle's own pods.
 func trimPod(object any, selector labels.Selector, namespace string) any {

@@ -4,6 +4,7 @@ package jobs
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 
 	"k8s.io/apimachinery/pkg/labels"
@@ -20,9 +21,21 @@ type Watcher struct {
 	Client client.WithWatch
 	// Namespace holds Fettle's own pods.
 	Namespace string
-	// Wake is called when a result of Find has changed.
+	// Wake is called when a result of Find has changed for a node that matters.
 	Wake    func()
 	watches map[string]*podWatch
+	// matter is nil during a pass, when any node may come to matter.
+	matter atomic.Pointer[map[string]bool]
+}
+
+// BeginPass must precede the calls of Find.
+func (w *Watcher) BeginPass() { w.matter.Store(nil) }
+
+// jobsChanged may be called by any goroutine. A pass costs time for every node, and jobs start and end all the time in a large fleet.
+func (w *Watcher) jobsChanged(node string) {
+	if matter := w.matter.Load(); matter == nil || (*matter)[node] {
+		w.Wake()
+	}
 }
 
 // Find returns the pods that match a selector. It starts their watch, which ends with the context.
@@ -32,13 +45,14 @@ func (w *Watcher) Find(ctx context.Context, selector labels.Selector) view.Jobs 
 	}
 	key := selector.String()
 	if w.watches[key] == nil {
-		w.watches[key] = startPodWatch(ctx, w.Client, selector, w.Namespace, w.Wake)
+		w.watches[key] = startPodWatch(ctx, w, selector)
 	}
 	return w.watches[key].jobs()
 }
 
-// StopUnused stops the watches that Find has not needed for a while.
-func (w *Watcher) StopUnused() {
+// EndPass limits Wake to the nodes whose jobs matter, and stops the watches that Find has not needed for a while.
+func (w *Watcher) EndPass(matter map[string]bool) {
+	w.matter.Store(&matter)
 	for key, watch := range w.watches {
 		if time.Since(watch.used) > linger {
 			watch.stop()

@@ -65,7 +65,8 @@ func (s *Scheduler) admitNodes(ctx context.Context, previous *view.Snapshot) err
 	p.cluster.Jobs = func(selector labels.Selector) view.Jobs {
 		return s.o.Jobs.Find(logr.NewContext(ctx, s.o.Log), selector)
 	}
-	defer s.o.Jobs.StopUnused()
+	s.o.Jobs.BeginPass()
+	defer func() { s.o.Jobs.EndPass(p.cluster.JobsMatter) }()
 	defer func() { s.o.Triggers.WakeAt(p.cluster.Due) }()
 	waits, err := p.processOperations(ctx, policies)
 	if waits { // poll until the requests are delivered

@@ -21,6 +21,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller/nodewrights"
 	"github.com/fettle-dev/fettle/internal/controller/work/env"
+	"github.com/fettle-dev/fettle/internal/controller/work/jobs"
 	"github.com/fettle-dev/fettle/internal/controller/work/ledger"
 	"github.com/fettle-dev/fettle/internal/controller/work/worktest"
 	"github.com/fettle-dev/fettle/internal/decide/harm"
@@ -39,7 +40,7 @@ func newPass(t *testing.T, cached client.Reader, fake *worktest.Env, all ...*vie
 	s := New(Options{
 		Busy: func() bool { return false },
 		API:  env.API{Cache: cached}, Ledger: ledger.New(), HostWorks: &ledger.HostWorks{Cache: cached}, Triggers: worktest.Triggers(t), Sources: &env.Sources{},
-		Leadership: leadership, Agents: fake, Gate: openGate{}, NodeWrights: nodewrights.NewManager(nodewrights.Options{API: env.API{Cache: fakeclient.NewFakeClient()}, Leadership: leadership}),
+		Leadership: leadership, Agents: fake, Gate: openGate{}, Jobs: &jobs.Watcher{}, NodeWrights: nodewrights.NewManager(nodewrights.Options{API: env.API{Cache: fakeclient.NewFakeClient()}, Leadership: leadership}),
 	})
 	snapshot := view.NewSnapshot(&fettlev1alpha1.FleetPolicySpec{}, all)
 	return &pass{o: &s.o, scheduler: s, snapshot: snapshot, cluster: view.Cluster{Snapshot: snapshot, ForeignLease: s.o.Leases.Foreign}}

@@ -59,7 +59,7 @@ type Options struct {
 	NodeWrights *nodewrights.Manager
 	Status      *nodewrights.Status
 	Policies    *repairpolicy.Manager
-	Jobs        jobs.Watcher
+	Jobs        *jobs.Watcher
 	// Busy reports whether granted nodes wait for the API server.
 	Busy func() bool
 	Log  logr.Logger
