@@ -63,7 +63,8 @@ func exceedsPoolBudget(h *history, w work) bool {
 func (h *history) mayNeedNoBudget(node string) bool {
 	return h.mayBeExempt(node) || h.possibly(func(s *state) bool {
 		onlyWaits := s.closedForRepair(node) && IsReady(s.node(node)) && !s.inQuarantine(node) && !h.cordonedByOthers.Has(node)
-		return s.unavailable(node) && !onlyWaits
+		drainedByRollout := s.hasWork(node, func(w work) bool { return w.NodeWright != "" && isCommitted(w) })
+		return s.unavailable(node) && (!onlyWaits || drainedByRollout)
 	})
 }
 
