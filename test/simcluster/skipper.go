@@ -153,5 +153,6 @@ func (s *Skipper) observe(w memapi.Write) {
 
 func isTimed(m *fettlev1alpha1.Maintenance) bool {
 	waitsForJobs := m.Spec.Repair != nil && m.Spec.Repair.FinishJobs && !maintenance.Acted(m)
-	return m.Active() && !waitsForJobs || maintenance.Rechecking(m) != nil
+	evictsSoon := m.Quarantines() && !maintenance.FinishesJobs(m) && !maintenance.IsHandedOver(m)
+	return m.Active() && !waitsForJobs || evictsSoon || maintenance.Rechecking(m) != nil
 }

@@ -118,3 +118,13 @@ func TestFleetDrainsABrokenDiskThatAlsoNeedsAFan(t *testing.T) {
 		g.within(15*time.Minute, g.evicted().are(0), g.safeToSwitchOff().are(0))
 	})
 }
+
+func TestFleetDrainsANodeThatBreaksWhileItWaitsForService(t *testing.T) {
+	fleetSetup{gpuNodes: 4}.run(t, func(g *gpuFleet) {
+		g.startJobs(0)
+		g.fail(eccErrors, 0)
+		g.after(5*time.Minute, g.cordons().are(0), g.evicted().none())
+		g.fail(fleet.Failure("gpu-xid", "XidFatal"), 0)
+		g.within(3*time.Minute, g.evicted().are(0))
+	})
+}

@@ -158,6 +158,16 @@ func TestHungJobBlocksAllItsNodes(t *testing.T) {
 	}
 }
 
+func TestSkippingDoesNotDelayTheEvictionOfAHungJob(t *testing.T) {
+	f := on(0, hardware("GPU", "GPU xid Error"), time.Hour, never)
+	f.reason = fatalXid
+	f.hangsJobs = true
+	s := smallReplay(t, scenario{nodes: 4, length: 6 * time.Hour, faults: []fault{f}, operate: oneJob(day)})
+	if s.hung == 0 || s.hung > 0.2 {
+		t.Errorf("got %.2f node-hours with a hung job, want at most three minutes on four nodes", s.hung)
+	}
+}
+
 func TestTicketsAreThoseOfTheCommand(t *testing.T) {
 	compare := func(r *replay) {
 		out, err := r.runPlugin("ticket", "-o", "json")
