@@ -70,9 +70,10 @@ func (v *view) stopBeforeAction() planner.Wait {
 	return cmp.Or(v.Stop, v.Pause)
 }
 
-// brokeDuringWait reports whether hardware has broken while planned work waited for the node's pods.
+// brokeDuringWait reports whether hardware has broken while planned work waited for jobs, before it evicted any pod.
 func (v *view) brokeDuringWait() bool {
-	return !IsUrgent(v.m) && !Holds(v.m) && !v.rebooted() && planner.BrokeSince(v.m.Status.Admission, v.Health.Host)
+	untouched := !apimeta.IsStatusConditionTrue(v.m.Status.Conditions, DrainStarted) && !v.rebooted()
+	return untouched && !IsUrgent(v.m) && !Holds(v.m) && planner.BrokeSince(v.m.Status.Admission, v.Health.Host)
 }
 
 // mayBeCuredByReboot reports whether the node of a repair has rebooted before the first action, and no longer shows the fault.
