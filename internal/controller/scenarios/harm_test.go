@@ -341,6 +341,29 @@ func TestRestoreDoesNotPassAHalt(t *testing.T) {
 	})
 }
 
+func TestNewRequestDoesNotPassAHaltWhileAHarmfulOneIsReplaced(t *testing.T) {
+	for _, delay := range []time.Duration{0, 50 * time.Second} {
+		t.Run(delay.String(), func(t *testing.T) {
+			simulate(t, onPool(func(p *pool) {
+				p.patch("fleetpolicy/default", "{disruption: {maxUnavailable: 4}}")
+				reboots := p.startHarmful(4, func(int, int) {})
+				for i := range 3 {
+					p.request(p.Name(i), reboot)
+					p.await("the reboot", p.history(p.Name(i), rebooted))
+				}
+				for i := range 3 {
+					p.failsLater(i, time.Second)
+				}
+				time.Sleep(time.Minute)
+				p.replaceHarmful(p.Name(0))
+				time.Sleep(delay)
+				request := p.request(p.Name(3), reboot)
+				p.assertAfter(3*time.Minute, p.shows(request, "{.status.waitingFor.reason}", "Halted"), reboots.has(3))
+			}))
+		})
+	}
+}
+
 func TestCheckThatHasNeverPassedIsNoLateFault(t *testing.T) {
 	simulate(t, onPool(func(p *pool) {
 		p.startHarmful(3, func(int, int) {})

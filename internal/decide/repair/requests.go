@@ -129,12 +129,12 @@ func (b *requestBuilder) limit(r *planner.Request, m *fettlev1alpha1.Maintenance
 	return limited
 }
 
-// restoreWait delays a Maintenance that was restored or halted until those that may halt it have returned.
+// restoreWait delays a Maintenance until those that may halt it have returned. A repair waits only if it was restored or halted.
 func (f Fleet) restoreWait(m *fettlev1alpha1.Maintenance) planner.Wait {
 	waitedFor := planner.Reason(cmp.Or(m.Status.WaitingFor, &fettlev1alpha1.WaitingFor{}).Reason)
-	wasHalted := waitedFor == planner.Halted || waitedFor == planner.Restoring
+	mayBeHalted := waitedFor == planner.Halted || waitedFor == planner.Restoring || causeOf(m).reason != "" && !maintenance.Holds(m)
 	isRestored := f.Restoring && causeOf(m) != cause{} && maintenance.IsRestored(m)
-	if isRestored || wasHalted && (f.Restoring || f.HarmMissing) {
+	if isRestored || mayBeHalted && (f.Restoring || f.HarmMissing) {
 		return planner.Wait{Reason: planner.Restoring}
 	}
 	return planner.Wait{}
