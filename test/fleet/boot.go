@@ -18,7 +18,9 @@ func (a *agent) bootID() string {
 	return a.bootIDLocked()
 }
 
-func (a *agent) bootIDLocked() string { return fmt.Sprintf("%.40s-boot-%d", a.name, a.boots) }
+func (a *agent) bootIDLocked() string {
+	return fmt.Sprintf("%.40s-boot-%d", a.fleet.opts.Machines+a.name, a.boots)
+}
 
 func (a *agent) nodeUID() types.UID {
 	a.mu.Lock()

@@ -33,6 +33,8 @@ type Options struct {
 	Nodes int
 	// Prefix is the prefix of the node names. The default is "sim-". Fleets in one cluster need different prefixes.
 	Prefix string
+	// Machines is part of the boot IDs. A fleet that reuses the node names of an earlier one needs another value.
+	Machines string
 	// Labels are set on every node.
 	Labels map[string]string
 	// Customize changes Node i before it is created, and may rename it. It may be nil.

@@ -50,6 +50,7 @@ func (w *world) join(d dice, nodes ...metav1.ObjectMeta) {
 	}
 	agents := w.StartFleet(fleet.Options{
 		Nodes:         len(nodes),
+		Machines:      time.Now().Format(time.TimeOnly),
 		GPUs:          gpus,
 		LeaseInterval: promises.LeaseInterval, // longer than that of a real agent, because renewals would otherwise take most of the CPU time
 		Customize:     func(i int, n *corev1.Node) { n.ObjectMeta = nodes[i] },

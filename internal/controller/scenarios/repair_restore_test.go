@@ -4,6 +4,8 @@ import (
 	"testing"
 	"time"
 
+	coordinationv1 "k8s.io/api/coordination/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
@@ -66,6 +68,26 @@ func restoresOneReboot(p *restorable, repairs bool, backupPhase string, atOnce b
 	p.await("the result", p.history(node, result), p.TakesPods(node, !repairs))
 	p.stays(p.history(node, result))
 	p.assertBoots(1)
+}
+
+// The agent of the new machine does not know that the reboot has happened.
+func TestRestoredRequestDoesNotRebootTheSuccessorOfItsNode(t *testing.T) {
+	simulateRestore(t, func(p *restorable) {
+		p.start(fleet.Options{Nodes: 1, Work: rebootsInAMinute})
+		node := p.Name(0)
+		p.request(node, reboot)
+		p.await("the reboot", p.history(node, "Working/*"))
+		time.Sleep(time.Second)
+		saved := p.backUp("Maintenance")
+		p.leader.Stop()
+		p.must(p.KillNode(p.t.Context(), 0))
+		p.remove("node/" + node)
+		p.must(p.Client.Delete(p.t.Context(), &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Namespace: fettlev1alpha1.LeaseNamespace, Name: node}}))
+		p.start(fleet.Options{Nodes: 1, Work: rebootsInAMinute, Machines: "new"})
+		p.restore(saved)
+		p.await("the result", p.history(node, "Succeeded/*"), p.inService(node))
+		p.assertBoots(0)
+	})
 }
 
 func TestCopiedRecordSuppressesNoRequest(t *testing.T) {
