@@ -128,3 +128,18 @@ func TestFleetDrainsANodeThatBreaksWhileItWaitsForService(t *testing.T) {
 		g.within(3*time.Minute, g.evicted().are(0))
 	})
 }
+
+// After each change of a NodeWright, all of its nodes count as working until they are reconciled.
+func TestFleetIncidentEndsBesideARolloutThatSkipsItsNodes(t *testing.T) {
+	fleetSetup{gpuNodes: 8}.run(t, func(g *gpuFleet) {
+		g.startJobs(g.all()...)
+		g.fail(failedRemap, 5, 6, 7)
+		g.after(10*time.Minute, g.tickets().are(5, 6, 7))
+		for _, version := range []string{"1.0.0", "1.0.1", "1.0.2"} {
+			g.rollOutDriver(version)
+			g.after(2*time.Minute, g.evicted().none())
+		}
+		g.endFault(failedRemap, 5, 6, 7)
+		g.within(15*time.Minute, g.tickets().none())
+	})
+}

@@ -158,6 +158,8 @@ type Member struct {
 	// Unknown is true if the node has not been reconciled since the rollout changed. Its State is Working, so that it
 	// occupies a slot as a precaution.
 	Unknown bool
+	// Presumed is true if only that precaution makes the node Working.
+	Presumed bool
 	// Unverified is true if the node is idle after work that did not pass the health gate. It keeps a slot, and is admitted
 	// before the others, even during a halt.
 	Unverified bool

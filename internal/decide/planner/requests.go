@@ -53,8 +53,23 @@ type Quota struct {
 	Concurrent bool
 }
 
-// RolloutsOn returns, for each node, the rollout that works on it or has failed on it, or the zero Wait.
-func RolloutsOn(f *Fleet) []Wait {
+// InRollout reports for each node whether a rollout has admitted it and has not finished. A precaution does not count, because it
+// would hide the faults of all nodes after each change of a NodeWright.
+func InRollout(f *Fleet) []bool {
+	in := make([]bool, len(f.Nodes))
+	for i := range f.Nodes {
+		in[i] = f.Nodes[i].StillAdmitted
+	}
+	for i := range f.Rollouts {
+		for _, m := range f.Rollouts[i].Members {
+			in[m.Node] = in[m.Node] || m.State == Working && !m.Presumed
+		}
+	}
+	return in
+}
+
+// rolloutsOn returns, for each node, the rollout that works on it or has failed on it, or the zero Wait.
+func rolloutsOn(f *Fleet) []Wait {
 	on := make([]Wait, len(f.Nodes))
 	for i := range f.Nodes {
 		if f.Nodes[i].StillAdmitted {
@@ -79,7 +94,7 @@ func RolloutsOn(f *Fleet) []Wait {
 type requestQueue struct {
 	*admitter
 	decision *Decision
-	// active has the request that is active on each node, and rollouts the result of RolloutsOn.
+	// active has the request that is active on each node, and rollouts the result of rolloutsOn.
 	active   map[int]*Request
 	rollouts []Wait
 	// drainedQuotas are like quotas, but do not count parked requests.
@@ -95,7 +110,7 @@ func (a *admitter) admitRequests(d *Decision, order idleFirst) {
 	if len(requests) > 0 {
 		d.Requests = make([]Wait, len(requests))
 		d.MayClose = make([]bool, len(requests))
-		q.rollouts = RolloutsOn(a.fleet)
+		q.rollouts = rolloutsOn(a.fleet)
 	}
 	var waiting []int
 	for i := range requests {

@@ -61,7 +61,7 @@ func (c *Cluster) RepairFleet(with *planner.Fleet, in Maintenances) repair.Fleet
 	f.HarmMissing = c.before(in.HarmDeleted.Add(repair.RestoreTime))
 	f.Restoring = c.before(in.LastRestore.Add(repair.RestoreTime))
 	abandoned := !c.Snapshot.Rollouts && !c.AwaitsRollouts()
-	for i, rollout := range planner.RolloutsOn(with) {
+	for i, inRollout := range planner.InRollout(with) {
 		node := c.Nodes[i]
 		n := &f.Nodes[i]
 		n.Node = node
@@ -78,7 +78,7 @@ func (c *Cluster) RepairFleet(with *planner.Fleet, in Maintenances) repair.Fleet
 		}
 		rebooting := c.before(in.RebootsUntil[node.Name])
 		n.Stalled = abandoned || !n.Reporting && !rebooting
-		n.InRollout = rollout.Reason == planner.RolloutInProgress && !n.Stalled && !with.Nodes[i].Parking.Yields
+		n.InRollout = inRollout && !n.Stalled && !with.Nodes[i].Parking.Yields
 		for _, m := range in.History[node.Name] {
 			if in.Granted[m.Name] || !m.Quarantines() && !maintenance.WaitsClosed(m) && node.Annotations[fettlev1alpha1.MaintenanceAnnotation] == m.Name {
 				f.Occupying[m.Name] = true

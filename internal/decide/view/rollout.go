@@ -20,6 +20,8 @@ type Row struct {
 	OnHold bool
 	// Unknown is true if Summary is not about this version of the NodeWright. Such a node counts as working.
 	Unknown bool
+	// Admitted is true if the HostWork of such a node has an open admission of the NodeWright.
+	Admitted bool
 	// Granted is an admission that is not written yet, or nil. Such a node counts as working.
 	Granted *Slot
 }
@@ -96,6 +98,7 @@ func (c *Cluster) Member(w *NodeWright, r Row, compartment int) planner.Member {
 	}
 	m.OnHold = r.OnHold && !r.Unknown
 	if r.Unknown {
+		m.Presumed = m.State != planner.Working && !r.Admitted
 		m.State = planner.Working
 		m.Unknown = true
 	}

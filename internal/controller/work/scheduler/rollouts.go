@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller/work/ledger"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
@@ -54,10 +55,13 @@ func (p *pass) readRow(w *view.NodeWright, node int, r *ledger.Row) (row view.Ro
 	r.Node = p.cluster.Nodes[node]
 	r.Entry, known = p.o.Ledger.Get(r.Node.Name, w.Object.Name)
 	r.Unknown = !known || r.Entry.Compiled != w || p.o.Ledger.IsReplaced(r.Node)
+	row = view.Row{Node: node, Summary: &r.Entry.Observed, OnHold: r.Entry.HoldReason() != "", Unknown: r.Unknown}
 	if r.Unknown {
 		p.o.Triggers.Enqueue(r.Node.Name)
+		row.Admitted = slices.ContainsFunc(p.harm.Plans(r.Node.Name), func(planned fettlev1alpha1.PlannedWork) bool {
+			return planned.NodeWright == w.Object.Name && view.HasOpenAdmission(&planned)
+		})
 	}
-	row = view.Row{Node: node, Summary: &r.Entry.Observed, OnHold: r.Entry.HoldReason() != "", Unknown: r.Unknown}
 	if g := r.Entry.Grant; g != nil {
 		row.Granted = &g.Slot
 		if r.Entry.Claimed {
