@@ -90,6 +90,21 @@ func TestRestoredRequestDoesNotRebootTheSuccessorOfItsNode(t *testing.T) {
 	})
 }
 
+func TestRestoreDelaysNoNewHoldOrQuarantine(t *testing.T) {
+	for _, action := range []string{"hold", "quarantine"} {
+		t.Run(action, func(t *testing.T) {
+			simulateRestore(t, func(p *restorable) {
+				p.start(fleet.Options{Nodes: 2, Work: &fleet.Work{}})
+				p.request(p.Name(0), reboot)
+				p.await("the reboot", p.history(p.Name(0), rebooted))
+				p.replace("Maintenance", time.Second)
+				p.request(p.Name(1), "[{"+action+": {}}]")
+				p.assertAfter(10*time.Second, p.TakesPods(p.Name(1), false))
+			})
+		})
+	}
+}
+
 func TestCopiedRecordSuppressesNoRequest(t *testing.T) {
 	simulateRestore(t, func(p *restorable) {
 		p.start(fleet.Options{Nodes: 1, Work: &fleet.Work{}})

@@ -86,6 +86,11 @@ func Holds(m *fettlev1alpha1.Maintenance) bool {
 	return firstAction(m) == fettlev1alpha1.StepHold
 }
 
+// OnlyTakesOut reports whether a Maintenance begins with a hold or a quarantine, which change nothing on the host.
+func OnlyTakesOut(m *fettlev1alpha1.Maintenance) bool {
+	return firstAction(m) == fettlev1alpha1.StepHold || firstAction(m) == fettlev1alpha1.StepQuarantine
+}
+
 // StepCordons reports whether a step cordons its node.
 func StepCordons(action fettlev1alpha1.StepAction) bool {
 	return stepKinds[action].cordons || action == fettlev1alpha1.StepQuarantine
