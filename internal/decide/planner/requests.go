@@ -53,7 +53,7 @@ type Quota struct {
 	Concurrent bool
 }
 
-// InRollout reports for each node whether a rollout has admitted it and has not finished. A precaution does not count, because it
+// InRollout reports for each node whether a rollout has admitted it and has not finished. Presumed members do not count, because they
 // would hide the faults of all nodes after each change of a NodeWright.
 func InRollout(f *Fleet) []bool {
 	in := make([]bool, len(f.Nodes))

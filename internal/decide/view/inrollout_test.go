@@ -1,0 +1,32 @@
+package view
+
+import (
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+
+	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/planner"
+)
+
+func TestUnreconciledNodeIsInARolloutOnlyWithEvidence(t *testing.T) {
+	c := &Cluster{Nodes: []*corev1.Node{{}}}
+	w := &NodeWright{Object: &nodewrightv1alpha1.NodeWright{}}
+	w.Layout.Compartments = []planner.Compartment{{}}
+	idle := &planner.NodeSummary{State: planner.Idle}
+	for name, test := range map[string]struct {
+		row  Row
+		want bool
+	}{
+		"no evidence":            {Row{Summary: idle}, false},
+		"an open admission":      {Row{Summary: idle, Admitted: true}, true},
+		"a grant":                {Row{Summary: idle, Granted: &Slot{}}, true},
+		"work before the change": {Row{Summary: &planner.NodeSummary{State: planner.Working}}, true},
+	} {
+		test.row.Unknown = true
+		f := &planner.Fleet{Nodes: make([]planner.Node, 1), Rollouts: []planner.Rollout{{Members: []planner.Member{c.Member(w, test.row, 0)}}}}
+		if got := planner.InRollout(f)[0]; got != test.want {
+			t.Errorf("%s: in a rollout is %t, want %t", name, got, test.want)
+		}
+	}
+}
