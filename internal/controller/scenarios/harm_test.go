@@ -66,14 +66,20 @@ var allPlannedWork = map[string]plannedWork{
 	},
 	"Planned rule": {
 		start: func(p *pool) {
-			p.policy("rules: [{name: updates, urgency: Planned, when: [{reasons: [RebootRequired]}], steps: [{reboot: {}}]}]")
+			p.policy(rebootsForUpdates)
 			for i := range harmedFleet {
-				p.must(p.SetCheck(p.t.Context(), i, fettlev1alpha1.HostCheck{Check: "updates", Status: "degraded", Reason: "RebootRequired"}))
+				p.needsUpdate(i)
 			}
 		},
 		resume: (*pool).resumePolicy,
 		halted: func(p *pool, want bool) check { return p.policyIs(fettlev1alpha1.RepairPolicyRuleHalted, want) },
 	},
+}
+
+const rebootsForUpdates = "rules: [{name: updates, urgency: Planned, when: [{reasons: [RebootRequired]}], steps: [{reboot: {}}]}]"
+
+func (p *pool) needsUpdate(i int) {
+	p.must(p.SetCheck(p.t.Context(), i, fettlev1alpha1.HostCheck{Check: "updates", Status: "degraded", Reason: "RebootRequired"}))
 }
 
 func (p *pool) resumePolicy() {
@@ -354,7 +360,7 @@ func TestNewRequestDoesNotPassAHaltWhileAHarmfulOneIsReplaced(t *testing.T) {
 				for i := range 3 {
 					p.failsLater(i, time.Second)
 				}
-				time.Sleep(time.Minute)
+				p.await("the harm", p.contains("maintenance/"+p.Name(0), "{.metadata.annotations}", fettlev1alpha1.LateFaultAnnotation))
 				p.replaceHarmful(p.Name(0))
 				time.Sleep(delay)
 				request := p.request(p.Name(3), reboot)
@@ -362,6 +368,29 @@ func TestNewRequestDoesNotPassAHaltWhileAHarmfulOneIsReplaced(t *testing.T) {
 			}))
 		})
 	}
+}
+
+func TestPlannedRuleDoesNotPassAHaltWhileAHarmfulRepairIsReplaced(t *testing.T) {
+	simulateRestore(t, func(p *restorable) {
+		p.patch("fleetpolicy/default", "{disruption: {maxUnavailable: 4}}")
+		reboots := p.startHarmful(4, func(int, int) {})
+		p.policy("limits: {maxPerHour: 10}", rebootsForUpdates)
+		for i := range 3 {
+			p.needsUpdate(i)
+			p.await("the reboot", p.history(p.Name(i), rebooted))
+		}
+		for i := range 3 {
+			p.failsLater(i, time.Second)
+		}
+		halted := p.policyIs(fettlev1alpha1.RepairPolicyRuleHalted, true)
+		p.await("the halt", halted)
+		saved := p.backUp("Maintenance")[0]
+		p.remove("maintenance/" + saved.GetName())
+		p.needsUpdate(3)
+		p.assertAfter(30*time.Second, reboots.has(3))
+		p.f.create(p.t, saved)
+		p.assertAfter(3*time.Minute, halted, reboots.has(3))
+	})
 }
 
 func TestCheckThatHasNeverPassedIsNoLateFault(t *testing.T) {

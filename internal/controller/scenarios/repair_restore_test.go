@@ -75,9 +75,8 @@ func TestRestoredRequestDoesNotRebootTheSuccessorOfItsNode(t *testing.T) {
 	simulateRestore(t, func(p *restorable) {
 		p.start(fleet.Options{Nodes: 1, Work: rebootsInAMinute})
 		node := p.Name(0)
-		p.request(node, reboot)
-		p.await("the reboot", p.history(node, "Working/*"))
-		time.Sleep(time.Second)
+		request := p.request(node, reboot)
+		p.await("the reboot", p.history(node, "Working/*"), p.contains(request, "{.metadata.annotations}", "actionTime"))
 		saved := p.backUp("Maintenance")
 		p.leader.Stop()
 		p.must(p.KillNode(p.t.Context(), 0))

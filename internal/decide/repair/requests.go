@@ -129,10 +129,10 @@ func (b *requestBuilder) limit(r *planner.Request, m *fettlev1alpha1.Maintenance
 	return limited
 }
 
-// restoreWait delays a Maintenance until those that may halt it have returned. A repair waits only if it was restored or halted.
+// restoreWait delays a Maintenance until those that may halt it have returned. Urgent work waits only if it was restored or halted.
 func (f Fleet) restoreWait(m *fettlev1alpha1.Maintenance) planner.Wait {
 	waitedFor := planner.Reason(cmp.Or(m.Status.WaitingFor, &fettlev1alpha1.WaitingFor{}).Reason)
-	mayBeHalted := waitedFor == planner.Halted || waitedFor == planner.Restoring || causeOf(m).reason != "" && !maintenance.OnlyTakesOut(m)
+	mayBeHalted := waitedFor == planner.Halted || waitedFor == planner.Restoring || !maintenance.IsUrgent(m) && !maintenance.OnlyTakesOut(m)
 	isRestored := f.Restoring && causeOf(m) != cause{} && maintenance.IsRestored(m)
 	if isRestored || mayBeHalted && (f.Restoring || f.HarmMissing) {
 		return planner.Wait{Reason: planner.Restoring}
