@@ -119,6 +119,8 @@ type LabelValue string
 
 // DisruptionPolicy limits how many nodes are unavailable at once. A node is unavailable if it is not Ready, is cordoned by
 // anyone, or is being interrupted. Work on a node that is already unavailable needs no further budget.
+//
+// +kubebuilder:validation:XValidation:rule="!has(self.wholeRacks) || !self.wholeRacks || has(self.topologyKey)",message="wholeRacks needs topologyKey; set it to the node label that names the rack, such as nvidia.com/gpu.clique"
 type DisruptionPolicy struct {
 	// maxUnavailable is a number of nodes, or a percentage of all nodes, rounded down. The limit is at least one node.
 	// +kubebuilder:validation:XIntOrString
@@ -135,6 +137,11 @@ type DisruptionPolicy struct {
 	// +kubebuilder:validation:MaxLength=317
 	// +optional
 	TopologyKey string `json:"topologyKey,omitempty"`
+
+	// wholeRacks makes each domain of topologyKey a rack, whose nodes work only together. Rollouts and requests for several nodes then
+	// take and return whole racks, maxUnavailable counts racks, and one fault may close a whole rack. Do not set it if the key is a zone.
+	// +optional
+	WholeRacks bool `json:"wholeRacks,omitempty"`
 }
 
 // HealthGate defines when a node counts as healthy after its work.

@@ -131,7 +131,7 @@ spec:
     suspendAbovePercent: 30
     cooldown: 1m
     override: {verdict: Normal, until: "2024-01-01T00:00:00Z", reason: r}
-  disruption: {maxUnavailable: 10%, soundNodesOnly: true, topologyKey: a}
+  disruption: {maxUnavailable: 10%, soundNodesOnly: true, topologyKey: a, wholeRacks: true}
   healthGate:
     conditions: [a]
     soak: 1m

@@ -157,6 +157,10 @@ func (n *Reconciler) write(ctx context.Context, node *corev1.Node, host *fettlev
 	if node, err = n.confirmStale(ctx, node, rules); err != nil {
 		return node, work, 0, err
 	}
+	rackKey, err := n.rackKey(ctx)
+	if err != nil {
+		return node, work, 0, err
+	}
 	var decision taints.Decision
 	var isNew bool
 	written, err := n.Writer.Write(ctx, node, func(node *corev1.Node) nodewriter.Change {
@@ -166,6 +170,7 @@ func (n *Reconciler) write(ctx context.Context, node *corev1.Node, host *fettlev
 		want := n.desiredWork(ctx, node)
 		work = n.Work.decide(node, want, decision)
 		change := n.addStartupFailure(mergeChanges(decision, work), node, host, rules, want)
+		change = addRack(change, node, rackKey)
 		return n.Outages.addToChange(change, node, outageInput{host: host, rules: rules, settings: n.Work.Settings, isNew: isNew, now: observed.Now})
 	})
 	if written.UID != "" { // a failed read returns only the name

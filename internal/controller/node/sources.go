@@ -74,6 +74,7 @@ func (n *Reconciler) SetupWithManager(mgr manager.Manager, concurrency int, skip
 				n.rulesChanged(ctx, q)
 			},
 		}),
+		n.rackKeySource(),
 	} {
 		if err := c.Watch(s); err != nil {
 			return err
@@ -131,6 +132,10 @@ func (n *Reconciler) rulesChanged(ctx context.Context, queue requestQueue) {
 	if err != nil || !changed { // Reload fails only before the first load, when every node is retried anyway, or during shutdown
 		return
 	}
+	n.enqueueEveryNode(ctx, queue)
+}
+
+func (n *Reconciler) enqueueEveryNode(ctx context.Context, queue requestQueue) {
 	var list corev1.NodeList
 	if err := n.Cache.List(ctx, &list, client.UnsafeDisableDeepCopy); err != nil {
 		return

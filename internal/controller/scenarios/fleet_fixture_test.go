@@ -1,6 +1,7 @@
 package scenarios
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"strings"
@@ -50,6 +51,7 @@ const (
 // take the numbers of GPU nodes.
 type gpuFleet struct {
 	*pool
+	setup fleetSetup
 	// fleets has the GPU nodes, and then any others.
 	fleets  []*fleet.Fleet
 	skipper *simcluster.Skipper
@@ -73,6 +75,10 @@ type gpuFleet struct {
 // fleetSetup describes a gpuFleet.
 type fleetSetup struct {
 	gpuNodes, cpuNodes int
+	// nodesPerRack puts the GPU nodes into racks, and sets disruption.wholeRacks.
+	nodesPerRack int
+	// bootTime replaces the constant.
+	bootTime time.Duration
 	// oldAgents act like those of 0.4.0.
 	oldAgents bool
 	// taskFails and beforeInstall may be nil.
@@ -96,7 +102,7 @@ func (s fleetSetup) run(t *testing.T, scenario func(*gpuFleet)) {
 		kube, err := kubernetes.NewForConfig(f.sim.Connect(simcluster.AdminUser).Config())
 		must(t, err)
 		g := &gpuFleet{
-			pool: f.objects(t), loader: &plugin.Loader{Kube: kube, Namespace: namespace},
+			pool: f.objects(t), setup: s, loader: &plugin.Loader{Kube: kube, Namespace: namespace},
 			nodes: map[string]*corev1.Node{}, lostPod: map[string]bool{}, versions: map[int]string{}, atNextBoot: map[int][]func(){},
 		}
 		g.name = "gpus"
@@ -114,8 +120,11 @@ func (s fleetSetup) run(t *testing.T, scenario func(*gpuFleet)) {
 func (g *gpuFleet) startNodes(s fleetSetup) {
 	g.Fleet = g.f.sim.StartFleet(fleet.Options{
 		Nodes: s.gpuNodes, GPUs: 2, Prefix: g.name + "-", Labels: map[string]string{corev1.LabelOSStable: "linux", "pool": g.name},
-		SkipsHeartbeats: true, ForgetsFaults: s.oldAgents, Booted: g.finishBoot, Work: &fleet.Work{Takes: onlyInterruptsTakeTime, Fails: s.taskFails, Starts: g.recordTask},
-		Customize: func(_ int, n *corev1.Node) {
+		SkipsHeartbeats: true, ForgetsFaults: s.oldAgents, Booted: g.finishBoot, Work: &fleet.Work{Takes: s.onlyInterruptsTakeTime, Fails: s.taskFails, Starts: g.recordTask},
+		Customize: func(i int, n *corev1.Node) {
+			if s.nodesPerRack > 0 {
+				n.Labels[cliqueLabel] = rackName(i / s.nodesPerRack)
+			}
 			n.Status.Capacity = corev1.ResourceList{"nvidia.com/gpu": resource.MustParse("2")}
 			n.Status.Allocatable = n.Status.Capacity
 		},
@@ -128,12 +137,12 @@ func (g *gpuFleet) startNodes(s fleetSetup) {
 	g.skipper = g.f.sim.NewSkipper(g.Fleet)
 }
 
-func onlyInterruptsTakeTime(_ int, task stages.Task) time.Duration {
+func (s fleetSetup) onlyInterruptsTakeTime(_ int, task stages.Task) time.Duration {
 	if task.Stage == stages.Interrupt && task.Disruption.Type == stages.Service {
 		return restartTime
 	}
 	if task.Stage == stages.Interrupt {
-		return bootTime
+		return cmp.Or(s.bootTime, bootTime)
 	}
 	return 0
 }
@@ -143,6 +152,9 @@ func (g *gpuFleet) install() {
 	g.apply("%s", g.read("deploy/repair/repairpolicy.yaml"))
 	g.patch("repairpolicy/default", "{mode: Automatic}")
 	g.protectCommonJobs()
+	if g.setup.nodesPerRack > 0 {
+		g.patch("fleetpolicy/default", "{disruption: {wholeRacks: true, topologyKey: "+cliqueLabel+"}}")
+	}
 	for _, rule := range []string{"gpu-hardware", "hardware-service", "network-ready", "storage-bootstrap"} {
 		g.f.createExampleRule(g.t, rule, enforce)
 	}

@@ -103,9 +103,18 @@ spec:
                     maxLength: 317
                     minLength: 1
                     type: string
+                  wholeRacks:
+                    description: |-
+                      wholeRacks makes each domain of topologyKey a rack, whose nodes work only together. Rollouts and requests for several nodes then
+                      take and return whole racks, maxUnavailable counts racks, and one fault may close a whole rack. Do not set it if the key is a zone.
+                    type: boolean
                 required:
                 - maxUnavailable
                 type: object
+                x-kubernetes-validations:
+                - message: wholeRacks needs topologyKey; set it to the node label
+                    that names the rack, such as nvidia.com/gpu.clique
+                  rule: '!has(self.wholeRacks) || !self.wholeRacks || has(self.topologyKey)'
               freezes:
                 description: freezes are periods in which no NodeWright and no Planned
                   Maintenance starts.
