@@ -43,9 +43,10 @@ func newTicketState(f *ticket.Fleet, now time.Time) (s ticketState) {
 // ticketTable lists the metrics of tickets and faults. The last three let other alerts leave out the nodes that have a ticket.
 var ticketTable = []*metric{
 	{
-		name: ticketMetric, kind: gauge, labels: []string{"node", "reason", "part", "ticket_group"}, read: readTickets,
+		name: ticketMetric, kind: gauge, labels: []string{"node", "reason", "part", "ticket_group", "rack"}, read: readTickets,
 		help: fmt.Sprintf("1 for each node that `kubectl fettle ticket` lists, up to the oldest %d, with the fault that opened the ticket. "+
-			"The nodes of an incident share a ticket_group, and so do those that died in one clock hour. Otherwise it is the name of the node.", maxTicketSeries),
+			"The nodes of an incident share a ticket_group, and so do those that died in one clock hour. Otherwise it is the name of the node. "+
+			"The nodes in the ticket of a rack have the label rack, and a group of their own.", maxTicketSeries),
 	},
 	{
 		name: faultMetric, kind: gauge, labels: []string{"node", "check", "reason", "part", "class"}, read: readOpenFaults,
@@ -76,7 +77,11 @@ func labelValue(s string) string {
 
 func readTickets(v clusterState, put emit) {
 	for _, t := range v.tickets {
-		put(1, t.Node, labelValue(t.Reason), labelValue(strings.Join(t.Parts, ", ")), labelValue(t.Group()))
+		rack := ""
+		if t.OnlyInRack {
+			rack = t.Rack.Name
+		}
+		put(1, t.Node, labelValue(t.Reason), labelValue(strings.Join(t.Parts, ", ")), labelValue(t.Group()), labelValue(rack))
 	}
 }
 

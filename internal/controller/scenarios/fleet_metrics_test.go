@@ -34,7 +34,7 @@ func TestFleetKeepsTheSeriesOfATicketUntilTheNodeReturns(t *testing.T) {
 	for name, old := range map[string]bool{"current agents": false, "old agents": true} {
 		fleetSetup{gpuNodes: 4, oldAgents: old}.runAs(t, name, func(g *gpuFleet) {
 			fault := fmt.Sprintf(`part=%q,reason="XidFatal"`, fatalXid.Subjects[0])
-			same := g.exports(fmt.Sprintf("fettle_ticket{node=%[1]q,%[2]s,ticket_group=%[1]q}", g.Name(0), fault), "1")
+			same := g.exports(fmt.Sprintf(`fettle_ticket{node=%[1]q,part=%[2]q,rack="",reason="XidFatal",ticket_group=%[1]q}`, g.Name(0), fatalXid.Subjects[0]), "1")
 			g.quarantineFirst(fatalXid)
 			g.after(0, same, g.withSeries("fettle_open_fault", fault, "Broken").are(0), g.exports(`fettle_rule_tickets{rule="gpu-hardware"}`, "1"), g.exports("fettle_silent_agent_tickets", "0"))
 			g.leading.Stop()

@@ -142,7 +142,14 @@ func (g *gpuFleet) rebooted() nodeSet {
 	return nodeSet{"rebooted", func() []int { return slices.DeleteFunc(g.all(), func(i int) bool { return g.Boots(i) == 0 }) }}
 }
 
-// tickets is the list of `kubectl fettle ticket`.
+// ticketList is the list of `kubectl fettle ticket`.
+func (g *gpuFleet) ticketList() []plugin.Ticket {
+	o, err := g.loader.Load(g.t.Context(), plugin.TicketParts)
+	g.must(err)
+	return o.Tickets(plugin.Hints{}).Tickets
+}
+
+// tickets is the nodes in the ticketList, with those in the ticket of a rack.
 func (g *gpuFleet) tickets() nodeSet {
 	return g.ticketsWhere("in the ticket list", func(plugin.Ticket) bool { return true })
 }
@@ -153,9 +160,13 @@ func (g *gpuFleet) safeToSwitchOff() nodeSet {
 
 func (g *gpuFleet) ticketsWhere(property string, has func(plugin.Ticket) bool) nodeSet {
 	return nodeSet{property, func() []int {
-		o, err := g.loader.Load(g.t.Context(), plugin.TicketParts)
-		g.must(err)
-		tickets := o.Tickets(plugin.Hints{}).Tickets
+		var tickets []plugin.Ticket
+		for _, t := range g.ticketList() {
+			tickets = append(tickets, t)
+			if t.Rack != nil {
+				tickets = append(tickets, t.Rack.Nodes...)
+			}
+		}
 		return slices.DeleteFunc(g.all(), func(i int) bool {
 			return !slices.ContainsFunc(tickets, func(t plugin.Ticket) bool { return t.Node == g.Name(i) && has(t) })
 		})

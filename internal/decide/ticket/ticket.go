@@ -34,6 +34,10 @@ type Ticket struct {
 	Quarantine *fettlev1alpha1.Maintenance
 	// Health is zero if the Node was deleted.
 	Health maintenance.Health
+	// Rack is the ticket of the node's rack if that includes the node, or nil.
+	Rack *Rack
+	// OnlyInRack is true if Rack replaces this ticket. A node with an unrelated fault keeps its own too.
+	OnlyInRack bool
 }
 
 // Fleet is the input of List and OpenFaults.
@@ -72,6 +76,7 @@ func List(f Fleet, now time.Time) (all []Ticket) {
 		}
 	}
 	slices.SortFunc(all, func(a, b Ticket) int { return cmp.Or(a.Since.Compare(b.Since), cmp.Compare(a.Node, b.Node)) })
+	f.joinRacks(all)
 	return all
 }
 
@@ -97,11 +102,13 @@ func DeadSince(h maintenance.Health, history []*fettlev1alpha1.Maintenance, now 
 	return since
 }
 
-// Group names the tickets that belong in one notification: those of an incident, or of the nodes that died in one clock hour.
-// Any other ticket has the name of its node. The result does not depend on other tickets, so it stays when those end.
+// Group names the tickets that belong in one notification: those of a Rack, of an incident, or of the nodes that died in one clock
+// hour. Any other ticket has the name of its node.
 func (t Ticket) Group() string {
-	at := func(reason string, since time.Time) string { return reason + "@" + since.UTC().Format(time.RFC3339) }
+	at := func(name string, since time.Time) string { return name + "@" + since.UTC().Format(time.RFC3339) }
 	switch {
+	case t.OnlyInRack:
+		return at(t.Rack.Name, t.Rack.Since)
 	case t.Quarantine == nil:
 		return at(ReasonDead, t.Since.Truncate(time.Hour))
 	case t.InIncident():

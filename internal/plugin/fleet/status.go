@@ -207,6 +207,7 @@ func (o *Objects) addNodes(s *Status, nodes []Node, hints Hints) {
 			safety[n.Name] = n.SafeToSwitchOff
 		}
 	}
+	faulty = o.addRacks(s, faulty, safety, hints)
 	for _, c := range GroupByReason(faulty) {
 		p := aboutNodes(c.Nodes, c.Reason, hints)
 		p.Since = c.Since

@@ -33,6 +33,8 @@ const (
 // Ticket is what a technician or a cloud provider needs to repair a node.
 type Ticket struct {
 	Node string `json:"node"`
+	// Rack makes this the ticket of a rack. All other fields still describe only Node, which is one of its nodes.
+	Rack *RackTicket `json:"rack,omitempty"`
 	// Time is when the cluster was read.
 	Time  time.Time `json:"time"`
 	State Verdict   `json:"state"`
@@ -115,7 +117,7 @@ type Report struct {
 
 // TicketList is the work for technicians.
 type TicketList struct {
-	// Tickets are those of the quarantined and the dead nodes, the longest wait first.
+	// Tickets are those of the quarantined and the dead nodes, the longest wait first. The nodes of a RackTicket share one.
 	Tickets []Ticket `json:"tickets"`
 	// NotQuarantined names the other nodes that report a hardware fault.
 	NotQuarantined []string `json:"notQuarantined"`
@@ -125,11 +127,16 @@ type TicketList struct {
 func (o *Objects) Tickets(hints Hints) TicketList {
 	all := TicketList{Tickets: []Ticket{}, NotQuarantined: []string{}}
 	listed := map[string]bool{}
-	for _, t := range ticket.List(ticket.Fleet{Nodes: o.Nodes, Hosts: o.Hosts, History: History(o.Maintenances)}, o.Now) {
-		if t.Quarantine != nil || o.RepairsUnread == nil { // as in deadSince
-			listed[t.Node] = true
-			all.Tickets = append(all.Tickets, o.Ticket(t.Node, "", hints))
+	for _, t := range ticket.OnePerRack(o.listTickets()) {
+		listed[t.Node] = true
+		entry := o.Ticket(t.Node, "", hints)
+		if t.OnlyInRack {
+			entry.Rack = o.rackTicket(t.Rack, hints)
+			for _, node := range t.Rack.Nodes {
+				listed[node] = true
+			}
 		}
+		all.Tickets = append(all.Tickets, entry)
 	}
 	faulty := map[types.UID]bool{}
 	for i := range o.Hosts {

@@ -12,6 +12,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/racks"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
 )
@@ -26,7 +27,10 @@ The evidence is saved in the Maintenance before the first step, so the node can 
 evidence, the ticket has the agent's last report. For the ticket of an earlier fault, name its Maintenance.
 
 Without an argument, it lists the quarantined nodes and those that have been dead for 30 minutes, the longest wait
-first. -o json then has all their tickets.`,
+first. -o json then has all their tickets.
+
+With disruption.wholeRacks in the FleetPolicy, the nodes of a rack that have failed together share one ticket. Name any
+of them to print it. In JSON, it has the key "rack", and rack.nodes has the details of each node.`,
 		Example: `  kubectl fettle ticket
   kubectl fettle ticket gpu-17
   kubectl fettle ticket gpu-17 -o json`,
@@ -97,6 +101,14 @@ func showTicket(ctx context.Context, s *session.Session, node, only string) erro
 		return apierrors.NewNotFound(corev1.Resource("nodes"), node)
 	}
 	ticket := o.Ticket(node, only, s.Hints())
+	isListed := only == "" && ticket.WaitsFor != ""
+	if isListed && len(o.Nodes) > 0 && racks.Of(&o.Nodes[0]) != "" {
+		all, err := loadFaults(ctx, s)
+		if err != nil {
+			return err
+		}
+		ticket.Rack = all.RackTicketOf(node, s.Hints())
+	}
 	return s.Print(ticket, func() { printTicket(s, &ticket) })
 }
 

@@ -24,10 +24,15 @@ func printTickets(s *session.Session, list fleet.TicketList) {
 	var nodes []string
 	for i := range list.Tickets {
 		t := &list.Tickets[i]
+		nodes = append(nodes, t.Node)
+		if r := t.Rack; r != nil {
+			table.Add(fmt.Sprintf("%s and %d more", t.Node, len(r.Nodes)-1), fleet.Age(t.WaitsSince(), t.Time), t.WaitsFor, r.CountSafe(),
+				commaList(r.Reasons...), "rack "+r.Name, "", "")
+			continue
+		}
 		faults, faulty := openWork(t)
 		table.Add(t.Node, fleet.Age(t.WaitsSince(), t.Time), t.WaitsFor, t.SafeToSwitchOff.Word(), commaList(faults...),
 			session.Some(faulty, maxListedParts), t.System.Serial, t.ProviderID)
-		nodes = append(nodes, t.Node)
 	}
 	if len(nodes) == 0 {
 		fmt.Fprintln(s.Out, "No node is quarantined or dead.")
@@ -129,6 +134,9 @@ func (p ticketPrinter) field(label, value string) {
 
 func printTicket(s *session.Session, t *fleet.Ticket) {
 	p := ticketPrinter{s, t, map[string]bool{}, map[fettlev1alpha1.Part]bool{}, map[string]bool{}}
+	if t.Rack != nil {
+		p.printRack(t.Rack)
+	}
 	s.Paint(session.Bold, "Node "+p.Node)
 	fmt.Fprintln(s.Out)
 	p.printTasks()

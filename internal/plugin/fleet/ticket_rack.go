@@ -1,0 +1,101 @@
+package fleet
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/fettle-dev/fettle/internal/decide/racks"
+	"github.com/fettle-dev/fettle/internal/decide/ticket"
+)
+
+// RackTicket is the one ticket of the nodes of a rack that have failed together.
+type RackTicket struct {
+	Name string `json:"name"`
+	// Since is when the first fault began.
+	Since   time.Time `json:"since"`
+	Reasons []string  `json:"reasons"`
+	Action  string    `json:"action"`
+	// Nodes have the details of each node, sorted by name. OtherNodes are the rest of the rack, and can run jobs.
+	Nodes      []Ticket `json:"nodes"`
+	OtherNodes []string `json:"otherNodes,omitempty"`
+	// DrainCommand prepares the Nodes for a technician.
+	DrainCommand string `json:"drainCommand,omitempty"`
+}
+
+// CountSafe returns how many of the nodes are safe to switch off, such as "1 of 18".
+func (r *RackTicket) CountSafe() string {
+	safe := 0
+	for i := range r.Nodes {
+		if r.Nodes[i].SafeToSwitchOff.Status == metav1.ConditionTrue {
+			safe++
+		}
+	}
+	return fmt.Sprintf("%d of %d", safe, len(r.Nodes))
+}
+
+// listTickets is ticket.List. It is empty without the Maintenances, as in deadSince.
+func (o *Objects) listTickets() []ticket.Ticket {
+	if o.RepairsUnread != nil {
+		return nil
+	}
+	return ticket.List(ticket.Fleet{Nodes: o.Nodes, Hosts: o.Hosts, History: History(o.Maintenances)}, o.Now)
+}
+
+// RackTicketOf returns the ticket of a rack that includes a node, or nil. o must have all nodes.
+func (o *Objects) RackTicketOf(node string, hints Hints) *RackTicket {
+	for _, t := range o.listTickets() {
+		if t.Node == node && t.Rack != nil {
+			return o.rackTicket(t.Rack, hints)
+		}
+	}
+	return nil
+}
+
+func (o *Objects) rackTicket(rack *ticket.Rack, hints Hints) *RackTicket {
+	r := &RackTicket{
+		Name: rack.Name, Since: rack.Since, Reasons: rack.Reasons,
+		Action: "check what the nodes share before you replace a part of one: the rack's switches, cables, power and cooling",
+	}
+	var undrained []string
+	for _, node := range rack.Nodes {
+		t := o.Ticket(node, "", hints)
+		r.Nodes = append(r.Nodes, t)
+		if t.DrainCommand != "" {
+			undrained = append(undrained, node)
+		}
+	}
+	if len(undrained) > 0 {
+		r.DrainCommand = hints.Plugin(slices.Concat([]string{"hold"}, undrained, []string{"--reason=" + rack.Reasons[0], "--wait"})...)
+	}
+	for i := range o.Nodes {
+		if node := &o.Nodes[i]; racks.Of(node) == rack.Name && !slices.Contains(rack.Nodes, node.Name) {
+			r.OtherNodes = append(r.OtherNodes, node.Name)
+		}
+	}
+	slices.Sort(r.OtherNodes)
+	return r
+}
+
+// addRacks adds a problem for each ticket of a rack. It returns the faulty nodes that need an entry of their own.
+func (o *Objects) addRacks(s *Status, faulty []Node, safety map[string]Safety, hints Hints) []Node {
+	covered := map[string]bool{}
+	all := o.listTickets()
+	for _, t := range all {
+		covered[t.Node] = t.OnlyInRack
+	}
+	for _, t := range ticket.OnePerRack(all) {
+		if !t.OnlyInRack {
+			continue
+		}
+		s.Problems = append(s.Problems, Problem{
+			Subject: "rack " + t.Rack.Name, Reason: t.Reason, Nodes: t.Rack.Nodes, Since: t.Since,
+			Message:   Count(len(t.Rack.Nodes), "node") + " have one ticket for " + strings.Join(t.Rack.Reasons, ", "),
+			SwitchOff: describeSafety(t.Rack.Nodes, safety), Command: hints.Plugin("ticket", t.Node),
+		})
+	}
+	return slices.DeleteFunc(faulty, func(n Node) bool { return covered[n.Name] })
+}
