@@ -126,8 +126,9 @@ const (
 
 // MaintenanceStep is one way to fix a node. It has exactly one action.
 //
-// +kubebuilder:validation:XValidation:rule="[has(self.restartUnits), has(self.runPackage), has(self.reboot), has(self.external), has(self.replace), has(self.hold), has(self.quarantine)].exists_one(set, set)",message="a step must have exactly one of restartUnits, runPackage, reboot, external, replace, hold and quarantine; write reboot: {} for a step without settings"
+// +kubebuilder:validation:XValidation:rule="[has(self.restartUnits), has(self.runPackage), has(self.reboot), has(self.external), has(self.replace), has(self.provider), has(self.hold), has(self.quarantine)].exists_one(set, set)",message="a step must have exactly one of restartUnits, runPackage, reboot, external, replace, provider, hold and quarantine; write reboot: {} for a step without settings"
 // +kubebuilder:validation:XValidation:rule="!has(self.timeout) || !has(self.hold) && !has(self.quarantine)",message="hold and quarantine last until they are released and cannot have a timeout"
+// +kubebuilder:validation:XValidation:rule="!has(self.timeout) || has(self.provider) || duration(self.timeout) <= duration('168h')",message="timeout must be from 1s to 168h; only a provider step may take longer"
 type MaintenanceStep struct {
 	// restartUnits restarts systemd units. The node is neither cordoned nor drained.
 	// +optional
@@ -146,6 +147,11 @@ type MaintenanceStep struct {
 	// does not manage the node, or if the controller may not delete Nodes.
 	// +optional
 	Replace *EmptyStep `json:"replace,omitempty"`
+	// provider drains the node and sets a Node label, once, that asks the cloud provider for a reboot or a repair. It has worked when
+	// the Node is deleted, or has rebooted and passed the verification. It fails before the drain unless the chart value
+	// controller.providerKeys lists its keys.
+	// +optional
+	Provider *ProviderStep `json:"provider,omitempty"`
 	// hold drains the node and keeps it cordoned until the Maintenance is released or deleted, even if the Node is replaced
 	// by one with the same name.
 	// +optional
@@ -155,10 +161,10 @@ type MaintenanceStep struct {
 	Quarantine *EmptyStep `json:"quarantine,omitempty"`
 
 	// timeout limits the action, without the drain and the verification. The default is 5m for restartUnits, 1h for runPackage,
-	// and 30m for reboot, external and replace.
+	// 30m for reboot, external and replace, and 504h (three weeks) for provider.
 	// +kubebuilder:validation:Type=string
 	// +kubebuilder:validation:MaxLength=32
-	// +kubebuilder:validation:XValidation:rule="duration(self) >= duration('1s') && duration(self) <= duration('168h')",message="timeout must be from 1s to 168h; write a duration such as 30s or 10m"
+	// +kubebuilder:validation:XValidation:rule="duration(self) >= duration('1s') && duration(self) <= duration('2160h')",message="timeout must be from 1s to 168h, or to 2160h for a provider step; write a duration such as 30s or 10m"
 	// +optional
 	Timeout *metav1.Duration `json:"timeout,omitempty"`
 }
@@ -174,6 +180,7 @@ const (
 	StepReboot        StepAction = "reboot"
 	StepExternal      StepAction = "external"
 	StepReplace       StepAction = "replace"
+	StepProvider      StepAction = "provider"
 	StepHold          StepAction = "hold"
 	StepQuarantine    StepAction = "quarantine"
 	StepVerifyPackage StepAction = "verifyPackage"
@@ -193,6 +200,8 @@ func (s *MaintenanceStep) Action() StepAction {
 		return StepExternal
 	case s.Replace != nil:
 		return StepReplace
+	case s.Provider != nil:
+		return StepProvider
 	case s.Hold != nil:
 		return StepHold
 	}
@@ -246,6 +255,23 @@ type ExternalStep struct {
 	// template is the remediator's template. Its spec.template.spec becomes the spec of the request.
 	// +kubebuilder:validation:XValidation:rule="self.kind.endsWith('Template') && self.kind != 'Template'",message="the kind of a template must end in Template"
 	Template ObjectReference `json:"template"`
+}
+
+// ProviderStep is a request to a cloud provider.
+type ProviderStep struct {
+	// label is the key of the Node label, such as cloud.google.com/fault-behavior.
+	// +kubebuilder:validation:MaxLength=317
+	// +kubebuilder:validation:Pattern=`^([a-z0-9]([-a-z0-9.]*[a-z0-9])?/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$`
+	Label string `json:"label"`
+	// value is the value of the label. If the Node still has it after the step, the label gets its earlier value or is removed.
+	// +kubebuilder:validation:MaxLength=63
+	// +kubebuilder:validation:Pattern=`^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$`
+	Value string `json:"value"`
+	// faultAnnotation is the key of a Node annotation that describes the fault while the label is set.
+	// +kubebuilder:validation:MaxLength=317
+	// +kubebuilder:validation:Pattern=`^([a-z0-9]([-a-z0-9.]*[a-z0-9])?/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$`
+	// +optional
+	FaultAnnotation string `json:"faultAnnotation,omitempty"`
 }
 
 // ObjectReference refers to an object of any kind.
@@ -541,6 +567,12 @@ type Attempt struct {
 	// actionTime is when the action was requested.
 	// +optional
 	ActionTime *metav1.Time `json:"actionTime,omitempty"`
+	// labelTime is when the Node had received the label of a provider step.
+	// +optional
+	LabelTime *metav1.Time `json:"labelTime,omitempty"`
+	// providerIdleTime is since when nothing has shown that the provider still works on the node. The wait ends an hour later.
+	// +optional
+	ProviderIdleTime *metav1.Time `json:"providerIdleTime,omitempty"`
 	// verifyTime is when the action had finished and the verification started.
 	// +optional
 	VerifyTime *metav1.Time `json:"verifyTime,omitempty"`
@@ -621,6 +653,9 @@ const RepairSettingsAnnotation = "fettle.dev/repair-settings"
 
 // ConditionQuarantined is a Node condition that is present and True while the node is quarantined.
 const ConditionQuarantined = "repair.fettle.dev/Quarantined"
+
+// ReasonNodeReplaced is the status.reason of a Maintenance whose step has led to the deletion of its Node.
+const ReasonNodeReplaced = "NodeReplaced"
 
 // ReasonRequestedByFettle is the reason of the Node conditions MaintenanceInProgress, DrainInProgress and Drained if Fettle has set
 // them.

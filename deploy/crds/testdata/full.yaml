@@ -434,6 +434,7 @@ spec:
   - reboot: {}
   - external: {template: {apiVersion: a/v1, kind: ATemplate, namespace: a, name: a}}
   - replace: {}
+  - provider: {label: example.com/repair, value: now, faultAnnotation: example.com/fault}
   - hold: {}
   - quarantine: {}
   urgency: Urgent
@@ -466,6 +467,8 @@ status:
     startTime: "2024-01-01T00:00:00Z"
     actionTime: "2024-01-01T00:00:00Z"
     verifyTime: "2024-01-01T00:00:00Z"
+    labelTime: "2024-01-01T00:00:00Z"
+    providerIdleTime: "2024-01-01T00:00:00Z"
     endTime: "2024-01-01T00:00:00Z"
     result: Failed
     message: m
@@ -479,6 +482,8 @@ status:
     startTime: "2024-01-01T00:00:00Z"
     actionTime: "2024-01-01T00:00:00Z"
     verifyTime: "2024-01-01T00:00:00Z"
+    labelTime: "2024-01-01T00:00:00Z"
+    providerIdleTime: "2024-01-01T00:00:00Z"
     endTime: "2024-01-01T00:00:00Z"
     result: Failed
     message: m
@@ -563,6 +568,7 @@ spec:
     - reboot: {}
     - external: {template: {apiVersion: a/v1, kind: ATemplate, namespace: a, name: a}}
     - replace: {}
+    - provider: {label: example.com/repair, value: now, faultAnnotation: example.com/fault}
     - hold: {}
     - quarantine: {}
     urgency: Planned

@@ -426,6 +426,36 @@ spec:
                               hold drains the node and keeps it cordoned until the Maintenance is released or deleted, even if the Node is replaced
                               by one with the same name.
                             type: object
+                          provider:
+                            description: |-
+                              provider drains the node and sets a Node label, once, that asks the cloud provider for a reboot or a repair. It has worked when
+                              the Node is deleted, or has rebooted and passed the verification. It fails before the drain unless the chart value
+                              controller.providerKeys lists its keys.
+                            properties:
+                              faultAnnotation:
+                                description: faultAnnotation is the key of a Node
+                                  annotation that describes the fault while the label
+                                  is set.
+                                maxLength: 317
+                                pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
+                                type: string
+                              label:
+                                description: label is the key of the Node label, such
+                                  as cloud.google.com/fault-behavior.
+                                maxLength: 317
+                                pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
+                                type: string
+                              value:
+                                description: value is the value of the label. If the
+                                  Node still has it after the step, the label gets
+                                  its earlier value or is removed.
+                                maxLength: 63
+                                pattern: ^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$
+                                type: string
+                            required:
+                            - label
+                            - value
+                            type: object
                           quarantine:
                             description: quarantine cordons the node until the Maintenance
                               is released or deleted. Only quarantine.drain of a RepairPolicy
@@ -636,25 +666,31 @@ spec:
                           timeout:
                             description: |-
                               timeout limits the action, without the drain and the verification. The default is 5m for restartUnits, 1h for runPackage,
-                              and 30m for reboot, external and replace.
+                              30m for reboot, external and replace, and 504h (three weeks) for provider.
                             maxLength: 32
                             type: string
                             x-kubernetes-validations:
-                            - message: timeout must be from 1s to 168h; write a duration
-                                such as 30s or 10m
+                            - message: timeout must be from 1s to 168h, or to 2160h
+                                for a provider step; write a duration such as 30s
+                                or 10m
                               rule: duration(self) >= duration('1s') && duration(self)
-                                <= duration('168h')
+                                <= duration('2160h')
                         type: object
                         x-kubernetes-validations:
                         - message: 'a step must have exactly one of restartUnits,
-                            runPackage, reboot, external, replace, hold and quarantine;
-                            write reboot: {} for a step without settings'
+                            runPackage, reboot, external, replace, provider, hold
+                            and quarantine; write reboot: {} for a step without settings'
                           rule: '[has(self.restartUnits), has(self.runPackage), has(self.reboot),
-                            has(self.external), has(self.replace), has(self.hold),
-                            has(self.quarantine)].exists_one(set, set)'
+                            has(self.external), has(self.replace), has(self.provider),
+                            has(self.hold), has(self.quarantine)].exists_one(set,
+                            set)'
                         - message: hold and quarantine last until they are released
                             and cannot have a timeout
                           rule: '!has(self.timeout) || !has(self.hold) && !has(self.quarantine)'
+                        - message: timeout must be from 1s to 168h; only a provider
+                            step may take longer
+                          rule: '!has(self.timeout) || has(self.provider) || duration(self.timeout)
+                            <= duration(''168h'')'
                       maxItems: 8
                       minItems: 1
                       type: array
