@@ -10,6 +10,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/fettle-dev/fettle/internal/decide/racks"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 const (
@@ -23,10 +24,15 @@ func rackFleet(count int) fleetSetup {
 	return fleetSetup{gpuNodes: count * rackSize, nodesPerRack: rackSize, bootTime: rackBootTime}
 }
 
-// onRacks runs a subtest with 2, 4 and 21 racks.
+// onRacks runs a subtest with 2 and 4 racks, and in the full tier with 21.
 func onRacks(t *testing.T, scenario func(*gpuFleet)) {
 	for _, count := range []int{2, 4, 21} {
-		rackFleet(count).runAs(t, fmt.Sprint(count, " racks"), scenario)
+		t.Run(fmt.Sprint(count, " racks"), func(t *testing.T) {
+			if count > 4 {
+				tier.Full(t)
+			}
+			rackFleet(count).run(t, scenario)
+		})
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/harm"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
+	"github.com/fettle-dev/fettle/internal/decide/spread"
 )
 
 // maxListedNodes is the limit of RepairRuleStatus.WouldRepairNodes in the CRD.
@@ -98,9 +99,10 @@ func ruleIndex(p *fettlev1alpha1.RepairPolicy, name string) int {
 
 // Evaluate evaluates a policy. It reads the halt, the time of the last resume and the cooldowns from its status and its records.
 func Evaluate(policy *fettlev1alpha1.RepairPolicy, f Fleet) *Result {
-	e := &evaluation{Fleet: f, occurrences: map[harm.Fault][]*occurrence{}, Result: &Result{
+	e := &evaluation{Fleet: f, occurrences: map[harm.Fault][]*occurrence{}, rackOf: map[string]string{}, rackSizes: map[string]int{}, Result: &Result{
 		Deferred: map[string]time.Time{}, policy: policy, selects: Selector(&policy.Spec),
-		rates: map[rate]*planner.Quota{}, pools: map[bool]pool{}, matched: map[ruleOnNode][]*occurrence{},
+		rates: map[rate]*planner.Quota{}, matched: map[ruleOnNode][]*occurrence{},
+		pools: map[bool]pool{false: {closed: spread.Tally{}}, true: {closed: spread.Tally{}}},
 	}}
 	e.Status = fettlev1alpha1.RepairPolicyStatus{ObservedGeneration: policy.Generation}
 	for i := range policy.Spec.Rules {
@@ -136,6 +138,9 @@ type evaluation struct {
 	// occurrences indexes the faults of urgent rules.
 	occurrences map[harm.Fault][]*occurrence
 	incidents   []*incident
+	// rackOf has the racks of the selected nodes by node name, and rackSizes counts those nodes.
+	rackOf    map[string]string
+	rackSizes map[string]int
 	// earlier is the state of the halt before this evaluation.
 	earlier haltRecord
 }

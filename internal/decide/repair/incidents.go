@@ -14,13 +14,16 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/record"
+	"github.com/fettle-dev/fettle/internal/decide/spread"
 )
 
 // incident is a fault that has begun on several nodes at once. One node is tried, and the others follow only if that has cured it.
 type incident struct {
 	harm.Onset
 	members []*occurrence
-	result  outcome
+	// rack is set if the incident is that of a rack. After a cure, its nodes follow at once, because they work only together.
+	rack   string
+	result outcome
 	// trial is the node that is tried, or empty if that is yet to be chosen.
 	trial string
 	// hasDrained is true once any of its repairs has started, and so may have evicted a job.
@@ -39,6 +42,8 @@ const (
 	notCured
 )
 
+func (in *incident) isCuredRack() bool { return in.rack != "" && in.result == cured }
+
 func (in *incident) wait() planner.Wait {
 	then := "one of them is tried first"
 	switch in.result {
@@ -47,7 +52,11 @@ func (in *incident) wait() planner.Wait {
 	case notCured:
 		then = "no repair cures it, so they keep their pods and return when it ends"
 	}
-	return planner.Wait{Reason: planner.SharedCause, Detail: fmt.Sprintf("%s began on several nodes from %s; %s", in.Reason, in.Since.Format(time.RFC3339), then)}
+	where := "several nodes"
+	if in.rack != "" {
+		where += " of the rack " + in.rack
+	}
+	return planner.Wait{Reason: planner.SharedCause, Detail: fmt.Sprintf("%s began on %s from %s; %s", in.Reason, where, in.Since.Format(time.RFC3339), then)}
 }
 
 // detectIncidents finds the incidents of a fault since the last resume. Their repairs are marked with the incident's beginning, because
@@ -74,10 +83,38 @@ func (e *evaluation) detectIncidents(fault harm.Fault) {
 		}
 	}
 	for _, since := range slices.SortedFunc(maps.Keys(members), time.Time.Compare) {
-		in := &incident{Onset: harm.Onset{Fault: fault, Since: since}, members: members[since]}
-		e.evaluateTrial(in)
-		e.incidents = append(e.incidents, in)
+		byRack := e.splitByRack(members[since])
+		for _, rack := range slices.Sorted(maps.Keys(byRack)) {
+			in := &incident{Onset: harm.Onset{Fault: fault, Since: since}, members: byRack[rack], rack: rack}
+			e.evaluateTrial(in)
+			e.incidents = append(e.incidents, in)
+		}
 	}
+}
+
+// splitByRack gives a rack its own incident if it has half of the members, or they are half of it. A trial elsewhere shows nothing
+// about its switches. The other members have the key "", as have all in a storm that spans racks.
+func (e *evaluation) splitByRack(members []*occurrence) map[string][]*occurrence {
+	names := map[string]bool{}
+	inStorm := false
+	for _, o := range members {
+		names[o.name] = true
+		inStorm = inStorm || o.storm != nil
+	}
+	faulty := spread.Tally{}
+	for name := range names {
+		faulty[e.rackOf[name]]++
+	}
+	byRack := map[string][]*occurrence{}
+	for _, o := range members {
+		rack := e.rackOf[o.name]
+		isHit := faulty[rack] >= spread.Few && 2*faulty[rack] >= min(e.rackSizes[rack], len(names))
+		if !isHit || inStorm && len(faulty) > 1 {
+			rack = ""
+		}
+		byRack[rack] = append(byRack[rack], o)
+	}
+	return byRack
 }
 
 // IncidentOf returns the incident that a repair is marked with, or the zero value.

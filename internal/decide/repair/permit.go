@@ -74,7 +74,7 @@ func (r *Result) permitFor(m *fettlev1alpha1.Maintenance, n *Node) (p maintenanc
 		p.KeepsJobs = o.storm.wait()
 	case r.pools[n.GPUPool].isMostlyClosed():
 		p.KeepsJobs = planner.Wait{Reason: planner.TooManyOutOfService, Detail: "no repair evicts a job"}
-	case in != nil && in.hasDrained && in.trial != o.name:
+	case in != nil && in.hasDrained && in.trial != o.name && !in.isCuredRack():
 		p.KeepsJobs = in.wait()
 	}
 	return p

@@ -93,7 +93,9 @@ func (r *Result) quotasFor(m *fettlev1alpha1.Maintenance) (all []*planner.Quota)
 	}
 	inGroups := false
 	if o.incident != nil {
-		all = append(all, &o.incident.quota)
+		if !o.incident.isCuredRack() {
+			all = append(all, &o.incident.quota)
+		}
 		inGroups = o.incident.result == cured && !slices.ContainsFunc(m.Spec.Steps, func(s fettlev1alpha1.MaintenanceStep) bool {
 			return s.Reboot == nil && s.RestartUnits == nil && s.Quarantine == nil
 		})

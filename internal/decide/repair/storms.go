@@ -12,6 +12,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
+	"github.com/fettle-dev/fettle/internal/decide/racks"
 	"github.com/fettle-dev/fettle/internal/decide/spread"
 	"github.com/fettle-dev/fettle/internal/decide/taints"
 	"github.com/fettle-dev/fettle/internal/reasons"
@@ -46,8 +47,13 @@ func (s *storm) silenceHint() string {
 // ends, or the last few would lose their jobs to a wrong check.
 func (e *evaluation) detectStorm(fault harm.Fault, gpuPool bool) {
 	present := slices.DeleteFunc(slices.Clone(e.occurrences[fault]), func(o *occurrence) bool { return o.hasEnded() || o.node.GPUPool != gpuPool })
-	limit := max(spread.Limit(e.pools[gpuPool].nodes), e.limits.Storm-1)
 	lost := e.countLost(fault)
+	tally := spread.Tally{"": lost}
+	for _, o := range present {
+		tally[e.rackOf[o.name]]++
+	}
+	size := e.pools[gpuPool].nodes
+	limit := max(tally.Limit(size), e.limits.Storm-1)
 	now := metav1.NewTime(e.Now.Truncate(time.Second))
 	s := &storm{Storm: fettlev1alpha1.Storm{Check: fault.Check, Reason: fault.Reason, GPUPool: gpuPool, Since: now}}
 	known := slices.IndexFunc(e.policy.Status.Storms, func(was fettlev1alpha1.Storm) bool { return faultOfStorm(was) == fault && was.GPUPool == gpuPool })
@@ -55,7 +61,7 @@ func (e *evaluation) detectStorm(fault harm.Fault, gpuPool bool) {
 		s.Storm = e.policy.Status.Storms[known]
 	}
 	switch {
-	case len(present) > 0 && len(present)+lost > limit:
+	case len(present) > 0 && tally.IsStorm(size) && tally.Total() >= e.limits.Storm:
 		s.Ends = nil
 		s.members = present
 	case known < 0:
@@ -171,19 +177,27 @@ func (e *evaluation) countLost(fault harm.Fault) (lost int) {
 type pool struct {
 	nodes int
 	// closed counts those that faults have closed.
-	closed int
+	closed spread.Tally
 }
 
-func (p pool) isMostlyClosed() bool { return 2*p.closed > p.nodes && p.closed > spread.Few }
+// isMostlyClosed reports whether faults have closed over half of the pool, and more than a rack's fault explains.
+func (p pool) isMostlyClosed() bool {
+	return p.closed.Total() > max(p.nodes/2, spread.Few) && p.closed.IsStorm(p.nodes)
+}
 
-// countInPool adds a selected node to its pool. One whose repair is about to close it counts as closed, because faults can arrive together.
+// countInPool adds a selected node to its pool and rack. One whose repair is about to close it counts as closed, because faults can arrive together.
 func (e *evaluation) countInPool(n *Node) {
 	p := e.pools[n.GPUPool]
 	p.nodes++
+	rack := racks.Of(n.Node)
+	if rack != "" {
+		e.rackOf[n.Node.Name] = rack
+		e.rackSizes[rack]++
+	}
 	history := e.History[n.Node.Name]
 	isNew := func(m *fettlev1alpha1.Maintenance) bool { return maintenance.IsUrgentRepair(m) && m.Status.Phase == "" }
 	if _, closed := n.ClosedByFault(history); closed || slices.ContainsFunc(history, isNew) {
-		p.closed++
+		p.closed[rack]++
 	}
 	e.pools[n.GPUPool] = p
 }

@@ -10,8 +10,8 @@ import (
 // Few is the number of nodes that real faults can take from a pool of any size.
 const Few = 3
 
-// Limit returns how many nodes one fault may close in a pool. On more nodes, the fault is a storm.
-func Limit(pool int) int {
+// share returns how many nodes any fault may close in a pool.
+func share(pool int) int {
 	const percent = 20
 	return min(max(pool*percent/100, Few), (pool+1)/2)
 }
@@ -36,7 +36,7 @@ type Claim struct {
 	Since time.Time
 }
 
-// Compare orders the claims of one fault in one pool. The first Limit of them are closed.
+// Compare orders the claims of one fault in one pool. The first Tally.Limit of them are closed.
 func Compare(a, b Claim) int {
 	return cmp.Or(cmp.Compare(a.State, b.State), a.Since.Compare(b.Since), cmp.Compare(a.Node, b.Node))
 }

@@ -21,6 +21,8 @@ type faultPool struct {
 	size int
 	// queues has the claims of each fault, sorted with compareClaims.
 	queues map[Fault][]*faultClaim
+	// tallies counts the claims of each queue.
+	tallies map[Fault]spread.Tally
 	// changed is true if a slot may have become free since the last requeue.
 	changed bool
 }
@@ -28,6 +30,7 @@ type faultPool struct {
 // faultyNode is a selected node. A sound one has no claims.
 type faultyNode struct {
 	pool   *faultPool
+	rack   string
 	claims []*faultClaim
 }
 
@@ -120,7 +123,9 @@ func spreadClaim(node *corev1.Node, health Health, since time.Time) spread.Claim
 }
 
 func newFaultCounter() *faultCounter {
-	newPool := func() *faultPool { return &faultPool{queues: map[Fault][]*faultClaim{}} }
+	newPool := func() *faultPool {
+		return &faultPool{queues: map[Fault][]*faultClaim{}, tallies: map[Fault]spread.Tally{}}
+	}
 	return &faultCounter{nodes: map[string]*faultyNode{}, pools: map[bool]*faultPool{false: newPool(), true: newPool()}}
 }
 
@@ -133,27 +138,27 @@ func (t *faultCounter) claimsOf(node string) []*faultClaim {
 }
 
 // set replaces the claims of a node.
-func (t *faultCounter) set(node string, gpuPool bool, claims []*faultClaim) {
+func (t *faultCounter) set(node, rack string, gpuPool bool, claims []*faultClaim) {
 	pool := t.pools[gpuPool]
 	if was := t.nodes[node]; was != nil {
 		for _, c := range claims {
 			before := findClaim(was.claims, c.fault)
 			c.denied = before != nil && before.denied
 		}
-		if was.pool == pool && slices.EqualFunc(was.claims, claims, func(a, b *faultClaim) bool { return *a == *b }) {
+		if was.pool == pool && was.rack == rack && slices.EqualFunc(was.claims, claims, func(a, b *faultClaim) bool { return *a == *b }) {
 			return
 		}
 	}
 	t.remove(node)
-	t.nodes[node] = &faultyNode{pool: pool, claims: claims}
+	t.nodes[node] = &faultyNode{pool: pool, rack: rack, claims: claims}
 	pool.size++
 	pool.changed = true
-	pool.enqueue(claims)
+	pool.enqueue(t.nodes[node])
 }
 
 func (t *faultCounter) remove(node string) {
 	if was := t.nodes[node]; was != nil {
-		was.pool.dequeue(was.claims)
+		was.pool.dequeue(was)
 		was.pool.size--
 		was.pool.changed = true
 		delete(t.nodes, node)
@@ -163,27 +168,46 @@ func (t *faultCounter) remove(node string) {
 // reserve records that a rule is about to taint a node for a fault.
 func (t *faultCounter) reserve(node string, f Fault, by holder) {
 	if n := t.nodes[node]; n != nil {
-		n.pool.dequeue(n.claims)
+		n.pool.dequeue(n)
 		n.claims = addClaim(n.claims, faultClaim{Claim: spread.Claim{Node: node}, fault: f, holder: by})
-		n.pool.enqueue(n.claims)
+		n.pool.enqueue(n)
 	}
 }
 
-func (p *faultPool) enqueue(claims []*faultClaim) {
-	for _, c := range claims {
+func (p *faultPool) enqueue(n *faultyNode) {
+	for _, c := range n.claims {
 		at, _ := slices.BinarySearchFunc(p.queues[c.fault], c, compareClaims)
 		p.queues[c.fault] = slices.Insert(p.queues[c.fault], at, c)
+		if p.tallies[c.fault] == nil {
+			p.tallies[c.fault] = spread.Tally{}
+		}
+		p.tallies[c.fault][n.rack]++
 	}
 }
 
-func (p *faultPool) dequeue(claims []*faultClaim) {
-	for _, c := range claims {
+func (p *faultPool) dequeue(n *faultyNode) {
+	for _, c := range n.claims {
 		at, _ := slices.BinarySearchFunc(p.queues[c.fault], c, compareClaims)
 		p.queues[c.fault] = slices.Delete(p.queues[c.fault], at, at+1)
+		p.tallies[c.fault][n.rack]--
 		if len(p.queues[c.fault]) == 0 {
 			delete(p.queues, c.fault)
+			delete(p.tallies, c.fault)
 		}
 	}
+}
+
+// limit returns how many nodes a fault may close.
+func (p *faultPool) limit(f Fault) int {
+	all := spread.Tally{}
+	for fault, tally := range p.tallies {
+		if fault.matches(f) {
+			for rack, count := range tally {
+				all[rack] += count
+			}
+		}
+	}
+	return all.Limit(p.size)
 }
 
 // hasSlot reports whether a claim uses a slot, or is within the limit of its fault.
@@ -195,7 +219,7 @@ func (p *faultPool) hasSlot(c *faultClaim) bool {
 			ahead += at
 		}
 	}
-	return c.holder == thisRule || ahead < spread.Limit(p.size)
+	return c.holder == thisRule || ahead < p.limit(c.fault)
 }
 
 // takeRequeues returns the nodes that were denied a slot which they would now get. It returns each denial only once.
@@ -204,8 +228,8 @@ func (p *faultPool) takeRequeues() (requeue []string) {
 		return nil
 	}
 	p.changed = false
-	for _, queue := range p.queues {
-		for _, c := range queue[:min(len(queue), spread.Limit(p.size))] {
+	for fault, queue := range p.queues {
+		for _, c := range queue[:min(len(queue), p.limit(fault))] {
 			if !c.denied {
 				continue
 			}

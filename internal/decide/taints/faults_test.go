@@ -13,6 +13,7 @@ import (
 	"pgregory.net/rapid"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/racks"
 	"github.com/fettle-dev/fettle/test/property"
 )
 
@@ -99,6 +100,13 @@ func (f *faultFixture) repair(names string) {
 	f.change(names, func(_ *corev1.NodeCondition, h *Health) { h.Repairs = []*fettlev1alpha1.Maintenance{{Status: status}} })
 }
 
+func (f *faultFixture) putInRack(names string) {
+	for name := range strings.SplitSeq(names, "") {
+		metav1.SetMetaDataAnnotation(&f.nodes[name].ObjectMeta, racks.Annotation, "rack=one")
+		f.queue = append(f.queue, name)
+	}
+}
+
 const linkDown, routeLost = "link/Down", "route/Lost"
 
 // Each case starts with a fault on the nodes j, i, h, g and f, in that order.
@@ -123,6 +131,9 @@ var stormCases = map[string]struct {
 	"a silent node keeps its slot":               {func(f *faultFixture) { f.silence("j"); f.onHost("j"); f.restart() }, "h i j"},
 	"a reboot gives no slot":                     {func(f *faultFixture) { f.silence("f"); f.report("f", linkDown) }, "h i j"},
 	"a new node is exempt until it has passed":   {func(f *faultFixture) { f.add("k"); f.silence("k"); f.report("k", linkDown) }, "h i j k"},
+	"a rack closes with two strays":              {func(f *faultFixture) { f.putInRack("hij") }, "f g h i j"},
+	"but not with three":                         {func(f *faultFixture) { f.report("ae", linkDown); f.putInRack("efgh") }, "h i j"},
+	"until one of them recovers":                 {func(f *faultFixture) { f.report("ae", linkDown); f.putInRack("efgh"); f.report("a") }, "e f g h i j"},
 	"the GPU nodes are a pool": {func(f *faultFixture) {
 		f.change("abcd", func(_ *corev1.NodeCondition, h *Health) { h.GPUPool = true })
 		f.report("abcd", linkDown)

@@ -6,6 +6,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/intstr"
+
+	"github.com/fettle-dev/fettle/internal/decide/racks"
 )
 
 // Limiter enforces maxTainted and limitPerFault. For each rule with a limit, it counts the selected and the held nodes, so
@@ -101,7 +103,7 @@ func (l *Limiter) ObserveFaults(node *corev1.Node, rules *Rules, observed Observ
 		switch rule := rules.Get(uid); {
 		case rule == nil: // the caller has older rules
 		case rule.Selects(node):
-			t.set(node.Name, observed.Health.GPUPool, rule.claims(node, observed))
+			t.set(node.Name, racks.Of(node), observed.Health.GPUPool, rule.claims(node, observed))
 		default:
 			t.remove(node.Name)
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
+	"github.com/fettle-dev/fettle/internal/decide/racks"
 	"github.com/fettle-dev/fettle/internal/decide/spread"
 )
 
@@ -50,13 +51,28 @@ func (c *Cluster) Storms(host func(node string) *fettlev1alpha1.Host, history fu
 		return sizes
 	})
 	for key, began := range all {
-		if len(began) > 1 && len(began) > spread.Limit(pools()[key.gpus]) {
-			times := slices.SortedFunc(maps.Values(began), time.Time.Compare)
-			storms = append(storms, Storm{key.Fault, began, times[spread.Limit(pools()[key.gpus])]})
+		if len(began) == 1 {
+			continue
+		}
+		if since, isStorm := c.stormSince(began, pools()[key.gpus]); isStorm {
+			storms = append(storms, Storm{key.Fault, began, since})
 		}
 	}
 	slices.SortFunc(storms, func(a, b Storm) int { return cmp.Compare(a.Reason, b.Reason) })
 	return storms
+}
+
+// stormSince reports whether a fault is a storm, and when it became one. began is as in Storm.
+func (c *Cluster) stormSince(began map[int]time.Time, pool int) (since time.Time, isStorm bool) {
+	nodes := slices.SortedFunc(maps.Keys(began), func(a, b int) int { return began[a].Compare(began[b]) })
+	tally := spread.Tally{}
+	for _, i := range nodes {
+		tally[racks.Of(c.Nodes[i])]++
+		if tally.IsStorm(pool) {
+			return began[i], true
+		}
+	}
+	return time.Time{}, false
 }
 
 // inGPUPool reads the Host only if the Node does not show the pool.
