@@ -1527,6 +1527,30 @@ spec:
                     description: kernelVersion is that of the Node.
                     maxLength: 128
                     type: string
+                  location:
+                    description: location is the place of the host in an NVLink rack.
+                    properties:
+                      chassis:
+                        description: chassis is the serial number of the chassis,
+                          which can hold several cliques.
+                        maxLength: 64
+                        type: string
+                      clique:
+                        description: clique is the NVLink domain, as CLUSTER_UUID.CLIQUE_ID
+                          like the label nvidia.com/gpu.clique.
+                        maxLength: 64
+                        type: string
+                      slot:
+                        description: slot is the number of the slot in the chassis.
+                          It also counts the switch trays.
+                        maxLength: 64
+                        type: string
+                      tray:
+                        description: tray is the index among the compute trays of
+                          the chassis. It can be 0.
+                        maxLength: 64
+                        type: string
+                    type: object
                   otherChecks:
                     description: otherChecks are the other checks that were fatal
                       or degraded.

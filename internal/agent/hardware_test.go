@@ -65,6 +65,9 @@ func TestStandaloneAgentRemembersALostGPU(t *testing.T) {
 	h.Write(identity.MachineIDPath, "0123456789abcdef0123456789abcdef")
 	library := fakenvml.NewLibrary(t, 565)
 	library.Set(append(fakenvml.Healthy(fakenvml.EightGPUs...), "7.serial 1654922006536")...)
+	const cluster = "7f3c1a52-9be4-4d06-8a71-0c5d2e9f4b13"
+	library.Add("7.fabric.cluster "+cluster, "7.fabric.clique 7", "7.platform.chassis 1821325191344", "7.platform.tray 0", "7.platform.slot 10")
+	location := fettlev1alpha1.HostLocation{Clique: cluster + ".7", Chassis: "1821325191344", Tray: "0", Slot: "10"}
 	c, err := config.Parse("test.yaml", fmt.Appendf(nil, "work: {disabled: true}\nchecks: [{name: gpu-nvml, program: %s, library: %s}]",
 		programs.Path(t, "nvmlprobe"), library.Path), catalogue.Kinds())
 	if err != nil {
@@ -86,15 +89,15 @@ func TestStandaloneAgentRemembersALostGPU(t *testing.T) {
 				t.Error(err)
 			}
 		})
-		await.That(t, what, func() bool {
+		await.That(t, fmt.Sprintf("%s, and the location is %v", what, location), func() bool {
 			s, err := api.GetStatus(ctx, c.Endpoints.Socket)
-			return err == nil && s.Hardware != nil && holds(fettlev1alpha1.DevicesIn(s.Hardware.GPUs))
+			return err == nil && s.Hardware != nil && s.Hardware.Location == location && holds(fettlev1alpha1.DevicesIn(s.Hardware.GPUs))
 		})
 	}
 
 	runUntil("the GPU has its serial", func(gpus []*fettlev1alpha1.HostDevice) bool { return gpus[7].Serial == "1654922006536" })
 	file, err := api.ReadFile(c.Endpoints.StatusFile)
-	if err != nil || file.Hardware.System.Serial != "" || file.Hardware.GPUs[0].Devices[7].Serial != "" {
+	if err != nil || file.Hardware.System.Serial != "" || file.Hardware.Location.Chassis != "" || file.Hardware.GPUs[0].Devices[7].Serial != "" {
 		t.Errorf("the world-readable file has %+v, error %v", file.Hardware, err)
 	}
 
@@ -110,6 +113,7 @@ func TestStandaloneAgentRemembersALostGPU(t *testing.T) {
 
 	h.Write(identity.UUIDPath, "4c4c4544-0037-5110-8058-cac04f345a35")
 	h.Write(identity.MachineIDPath, "fedcba9876543210fedcba9876543210")
+	location = fettlev1alpha1.HostLocation{}
 	runUntil("a clone of the disk misses nothing", func(gpus []*fettlev1alpha1.HostDevice) bool { return len(gpus) == 7 })
 }
 

@@ -22,6 +22,9 @@ type Evidence struct {
 	// system identifies the server or the virtual machine.
 	// +optional
 	System HostSystem `json:"system,omitzero"`
+	// location is the place of the host in an NVLink rack.
+	// +optional
+	Location HostLocation `json:"location,omitzero"`
 	// faults are the checks for which the node was taken out of service.
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=64

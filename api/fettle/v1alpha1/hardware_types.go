@@ -5,6 +5,9 @@ type HostHardware struct {
 	// system identifies the server or the virtual machine.
 	// +optional
 	System HostSystem `json:"system,omitzero"`
+	// location is the place of the host in an NVLink rack.
+	// +optional
+	Location HostLocation `json:"location,omitzero"`
 	// gpus lists the NVIDIA and AMD Instinct GPUs.
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=256
@@ -43,6 +46,26 @@ type HostSystem struct {
 	// +kubebuilder:validation:MaxLength=64
 	// +optional
 	BIOSVersion string `json:"biosVersion,omitempty"`
+}
+
+// HostLocation is the place of a host in an NVLink rack, as its GPUs last reported it.
+type HostLocation struct {
+	// clique is the NVLink domain, as CLUSTER_UUID.CLIQUE_ID like the label nvidia.com/gpu.clique.
+	// +kubebuilder:validation:MaxLength=64
+	// +optional
+	Clique string `json:"clique,omitempty"`
+	// chassis is the serial number of the chassis, which can hold several cliques.
+	// +kubebuilder:validation:MaxLength=64
+	// +optional
+	Chassis string `json:"chassis,omitempty"`
+	// tray is the index among the compute trays of the chassis. It can be 0.
+	// +kubebuilder:validation:MaxLength=64
+	// +optional
+	Tray string `json:"tray,omitempty"`
+	// slot is the number of the slot in the chassis. It also counts the switch trays.
+	// +kubebuilder:validation:MaxLength=64
+	// +optional
+	Slot string `json:"slot,omitempty"`
 }
 
 // DeviceGroup lists the devices that have the same model, part number and firmware.

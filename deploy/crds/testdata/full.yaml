@@ -117,6 +117,7 @@ status:
       firmware: f
       devices: [{address: "0000:1b:00.0", name: a, slot: "1", serial: s, uuid: u, state: Unreadable}]
     gpuDriver: d
+    location: {clique: c, chassis: c, tray: "0", slot: "1"}
     omitted: 1
 ---
 apiVersion: fettle.dev/v1alpha1
@@ -500,6 +501,7 @@ status:
     providerID: p
     kernelVersion: k
     gpuDriver: d
+    location: {clique: c, chassis: c, tray: "0", slot: "1"}
     system: {vendor: v, model: m, serial: s, biosVersion: b}
     faults: &checks [{check: c, condition: A, status: fatal, reason: R, class: Broken, message: m, subjects: [s], kernelLog: [l], since: "2024-01-01T00:00:00Z"}]
     otherChecks: *checks

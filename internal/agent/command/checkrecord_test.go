@@ -281,3 +281,14 @@ func TestRecordings(t *testing.T) {
 		})
 	}
 }
+
+func TestRecordingHidesTheRack(t *testing.T) {
+	h := newRecordedHost(t)
+	h.Add("0.fabric.cluster 7f3c1a52-9be4-4d06-8a71-0c5d2e9f4b13", "0.platform.chassis 1821325191344", "0.platform.tray 4", "0.platform.slot 14")
+	content, _ := h.record()
+	for text, want := range map[string]int{"7f3c1a52": 0, "1821325191344": 0, `"clique"`: 2, `"chassis"`: 2} {
+		if got := strings.Count(content, text); got != want {
+			t.Errorf("the recording has %s %d times, want %d", text, got, want)
+		}
+	}
+}

@@ -27,6 +27,7 @@ func Read(host *hostfs.Root, gpus *nvidia.System, sample *protocol.Sample) (*fet
 	parts, err := s.scan(nil, sample, time.Now())
 	h := describe(s.readSystem(), parts)
 	h.GPUDriver = s.readGPUDriver(parts)
+	h.Location = locate(h.Location, sample)
 	return h, err
 }
 

@@ -34,6 +34,8 @@ type state struct {
 	// GPUDriver is the last known version, because a driver does not load without its GPU.
 	GPUDriver string `json:"gpuDriver,omitempty"`
 	Parts     []part `json:"parts,omitempty"`
+	// Location is the last known one, because a faulty GPU or fabric reports none.
+	Location fettlev1alpha1.HostLocation `json:"location,omitzero"`
 }
 
 // FilesWithoutHost returns StateFile if it does not record its host, so that a Tracker cannot recognize a copy.
@@ -144,10 +146,13 @@ func (t *Tracker) refresh(ctx context.Context) error {
 	acceptance := t.o.Acceptance()
 	var found []part
 	var driver string
+	var location fettlev1alpha1.HostLocation
 	scanned := make(chan error, 1)
 	go func() { // a read that hangs in a driver must not delay the shutdown
 		var err error
-		found, err = t.scanner.scan(t.state.Parts, t.o.GPUs.LastSample(), time.Now())
+		sample := t.o.GPUs.LastSample()
+		location = locate(t.state.Location, sample)
+		found, err = t.scanner.scan(t.state.Parts, sample, time.Now())
 		driver = t.scanner.readGPUDriver(found)
 		scanned <- err
 	}()
@@ -162,6 +167,7 @@ func (t *Tracker) refresh(ctx context.Context) error {
 	known := t.state.Parts
 	t.state = t.state.next(found, acceptance)
 	t.state.GPUDriver = cmp.Or(driver, t.state.GPUDriver)
+	t.state.Location = location
 	if old := replaced(known, t.state.Parts); len(old) > 0 && t.o.OnReplace != nil {
 		t.o.OnReplace(ctx, old) // before the new identity starts a verification
 	}
@@ -172,6 +178,7 @@ func (t *Tracker) refresh(ctx context.Context) error {
 func (t *Tracker) publish() {
 	now := describe(t.system, t.state.Parts)
 	now.GPUDriver = t.state.GPUDriver
+	now.Location = t.state.Location
 	if !reflect.DeepEqual(now, t.Current()) {
 		t.current.Store(now)
 		t.o.OnChange(now)

@@ -20,10 +20,12 @@ func (a *anonymizer) learnHardware(live probes.Env, nvml nvidia.Recording) *fett
 		sample = &nvml.Reading.Sample
 		for _, d := range sample.Devices {
 			a.add(kindSerial, d.Serial)
+			a.add(kindSerial, d.Platform.Chassis)
 		}
 	}
 	h := hardware.ReadWithin(hardwareTimeout, live.Host, live.NVIDIA, sample)
 	a.learnID(&h.System.Serial)
+	a.learnID(&h.Location.Chassis)
 	for _, d := range fettlev1alpha1.DevicesIn(h.GPUs, h.RDMACards) {
 		a.learnID(&d.Serial)
 		a.learnID(&d.UUID)
@@ -52,6 +54,8 @@ func (a *anonymizer) learnID(id *string) {
 func mapHardware(h *fettlev1alpha1.HostHardware, change func(string) string) *fettlev1alpha1.HostHardware {
 	h = h.DeepCopy()
 	h.System.Serial = change(h.System.Serial)
+	h.Location.Chassis = change(h.Location.Chassis)
+	h.Location.Clique = change(h.Location.Clique)
 	for _, d := range fettlev1alpha1.DevicesIn(h.GPUs, h.RDMACards) {
 		d.Name = change(d.Name)
 		d.Serial = change(d.Serial)

@@ -45,13 +45,13 @@ func TestCRDWithoutKernelLogGetsTheRest(t *testing.T) {
 		s := runHealthyReporter(t, fettlev1alpha1.HostStatus{})
 		s.advance(time.Minute, func() {
 			s.schema = func(status *fettlev1alpha1.HostStatus) error {
-				if body, _ := hostBody("n", *status); strings.Contains(string(body), "kernelLog") || strings.Contains(string(body), "gpuDriver") {
+				if body, _ := hostBody("n", *status); strings.Contains(string(body), "kernelLog") || strings.Contains(string(body), "location") || strings.Contains(string(body), "gpuDriver") {
 					return errors.New("field not declared in schema")
 				}
 				return nil
 			}
 		})
-		s.reporter.SetHardware(&fettlev1alpha1.HostHardware{GPUDriver: "550.54.15"})
+		s.reporter.SetHardware(&fettlev1alpha1.HostHardware{GPUDriver: "550.54.15", Location: fettlev1alpha1.HostLocation{Tray: "0"}})
 		s.reporter.SetReport(reportWithLongLogs(1))
 		s.advance(10*time.Second, func() {
 			if s.status.Hardware == nil || len(s.status.Health.Checks) != 1 {

@@ -20,6 +20,10 @@ var newerFields = []func(*fettlev1alpha1.HostStatus){
 		s.Faults = nil
 		s.FaultsSince = nil
 		s.DRADriver = ""
+		if s.Hardware != nil {
+			s.Hardware = new(*s.Hardware) // it is shared
+			s.Hardware.Location = fettlev1alpha1.HostLocation{}
+		}
 		for i := range s.Health.Checks {
 			s.Health.Checks[i].Class = ""
 		}

@@ -121,6 +121,7 @@ func Collect(e *fettlev1alpha1.Evidence, hardware *fettlev1alpha1.HostHardware, 
 		return
 	}
 	e.System = hardware.System
+	e.Location = hardware.Location
 	e.GPUDriver = hardware.GPUDriver
 	e.Truncated = hardware.Omitted > 0
 	e.FaultyParts = Named(hardware, subjects)

@@ -61,3 +61,14 @@ func TestSubjectNamesTheMissingPart(t *testing.T) {
 		t.Errorf("got %+v, want only A", got)
 	}
 }
+
+func TestAnotherLocationIsNoNewPart(t *testing.T) {
+	hardware := gpus("1,A")
+	hardware.Location = fettlev1alpha1.HostLocation{Clique: "u.2", Chassis: "C71"}
+	var e fettlev1alpha1.Evidence
+	Collect(&e, hardware, nil)
+	hardware.Location = fettlev1alpha1.HostLocation{Clique: "u.3", Chassis: "C72"}
+	if changes := Changes(&e, hardware, nil, metav1.Time{}); len(changes) > 0 || e.Location.Clique != "u.2" {
+		t.Errorf("got the changes %v since %+v", changes, e.Location)
+	}
+}

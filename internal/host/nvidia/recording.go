@@ -103,6 +103,11 @@ func (r Recording) MapText(change func(string) string) Recording {
 	for i, d := range sample.Devices {
 		sample.Devices[i].UUID = change(d.UUID)
 		sample.Devices[i].Serial = change(d.Serial)
+		sample.Devices[i].Platform.Chassis = change(d.Platform.Chassis)
+		if d.Fabric != nil {
+			sample.Devices[i].Fabric = new(*d.Fabric)
+			sample.Devices[i].Fabric.Clique = change(d.Fabric.Clique)
+		}
 	}
 	r.Reading = &reading
 	return r

@@ -50,6 +50,8 @@ type Ticket struct {
 	System        fettlev1alpha1.HostSystem `json:"system,omitzero"`
 	KernelVersion string                    `json:"kernelVersion,omitempty"`
 	GPUDriver     string                    `json:"gpuDriver,omitempty"`
+	// Location is the latest that is known, because a tray can be moved.
+	Location fettlev1alpha1.HostLocation `json:"location,omitzero"`
 
 	// Faults are what the ticket is about, and EarlierFaults the others of the node's name. The oldest comes first.
 	Faults        []Incident `json:"faults"`
@@ -293,6 +295,7 @@ func (t *Ticket) identify(e *fettlev1alpha1.Evidence) {
 	if e != nil {
 		t.ProviderID = cmp.Or(t.ProviderID, e.ProviderID)
 		t.System = cmp.Or(t.System, e.System)
+		t.Location = cmp.Or(t.Location, e.Location)
 		t.KernelVersion = cmp.Or(t.KernelVersion, e.KernelVersion)
 		t.GPUDriver = cmp.Or(t.GPUDriver, e.GPUDriver)
 	}
@@ -304,6 +307,7 @@ func (o *Objects) addCurrent(t *Ticket, health maintenance.Health, history []*fe
 	t.State = summary.Verdict
 	live := maintenance.Collect(health, nil, o.Now)
 	t.identify(live)
+	t.Location = cmp.Or(live.Location, t.Location)
 	switch kubelet := kubeletFinding(health.Node); {
 	case len(t.Faults) > 0:
 	case len(live.Faults) > 0:

@@ -186,6 +186,8 @@ func (p ticketPrinter) printHost() {
 	p.field("Provider ID", p.ProviderID)
 	p.field("System", strings.TrimSpace(p.System.Vendor+" "+p.System.Model))
 	p.field("System serial", cmp.Or(p.System.Serial, "unknown"))
+	p.field("Location", commaList(text.Prefixed("chassis ", p.Location.Chassis), text.Prefixed("tray ", p.Location.Tray), text.Prefixed("slot ", p.Location.Slot)))
+	p.field("Clique", p.Location.Clique)
 	p.field("Versions", commaList(text.Prefixed("BIOS ", p.System.BIOSVersion), text.Prefixed("kernel ", p.KernelVersion), text.Prefixed("GPU driver ", p.GPUDriver)))
 	p.field("Printed", utc(p.Time))
 }

@@ -10,18 +10,18 @@ import (
 
 // printRack prints the part of a ticket that is the same for all of its nodes.
 func (p ticketPrinter) printRack(r *fleet.RackTicket) {
-	table := session.NewColumns("NODE", "SYSTEM SERIAL", "SAFE TO SWITCH OFF", "FAULT")
+	table := session.NewColumns("NODE", "CHASSIS", "TRAY", "SLOT", "SAFE TO SWITCH OFF", "FAULT")
 	table.Indent = "  "
 	for i := range r.Nodes {
 		t := &r.Nodes[i]
 		faults, _ := openWork(t)
-		table.Add(t.Node, t.System.Serial, t.SafeToSwitchOff.Word(), commaList(faults...))
+		table.Add(t.Node, t.Location.Chassis, t.Location.Tray, t.Location.Slot, t.SafeToSwitchOff.Word(), commaList(faults...))
 	}
 	p.s.Paragraph("", session.Bold, session.OneLine("Rack "+r.Name), "")
 	p.field("Action", r.Action)
 	p.field("Fault", commaList(r.Reasons...))
 	p.field("Began", utc(r.Since))
-	p.field("Safe to switch off", r.CountSafe()+" nodes")
+	p.field("Safe to switch off", r.CountSafe()+" nodes in this ticket")
 	p.field("Warning", text.Prefixed("the rack has other nodes, which can run jobs: ", commaList(r.OtherNodes...)))
 	fmt.Fprintln(p.s.Out)
 	p.s.PrintColumns(table)

@@ -11,11 +11,14 @@ import (
 )
 
 func TestTextOfANodeStaysInItsField(t *testing.T) {
-	m := parse("m", aReboot, quarantined, `status: {evidence: {system: {serial: &text "x\e[2J\nforged"},
+	m := parse("m", aReboot, quarantined, `status: {evidence: {system: {serial: &text "x\e[2J\nforged"}, location: {clique: *text, chassis: *text, tray: *text},
   faults: [{reason: *text, message: *text, subjects: [*text], kernelLog: [*text]}], faultyParts: [{serial: *text, address: *text}]}}`)
 	var out strings.Builder
 	s := session.New(session.DefaultProgram, strings.NewReader(""), &out, &out)
 	list := (&fleet.Objects{Maintenances: []fettlev1alpha1.Maintenance{*m}}).Tickets(s.Hints())
+	printTickets(s, list)
+	member := list.Tickets[0]
+	list.Tickets[0].Rack = &fleet.RackTicket{Name: member.System.Serial, Reasons: []string{member.System.Serial}, Nodes: []fleet.Ticket{member}}
 	printTickets(s, list)
 	printTicket(s, &list.Tickets[0])
 	if got := out.String(); strings.Contains(got, "\x1b") || strings.Contains(got, "\nforged") || !strings.Contains(got, " forged") {

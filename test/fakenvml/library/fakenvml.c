@@ -443,18 +443,39 @@ typedef struct {
 	unsigned health;
 } fabric;
 
-/* fabric is the state, fabric.status is the result code, and fabric.health is the health mask. */
+/* fabric is the state, fabric.status is the result code, and fabric.health is the health mask. fabric.cluster is a UUID. */
 int nvmlDeviceGetGpuFabricInfoV(device *d, fabric *f) {
 	ENTER(d);
 	if (f->version != (sizeof *f | 2u << 24)) return VERSION_MISMATCH;
 	NUMBER(d, "fabric", &f->state);
 	f->status = of(d, "fabric.status") ? atoi(of(d, "fabric.status")) : 0;
 	f->health = of(d, "fabric.health") ? strtoul(of(d, "fabric.health"), NULL, 0) : 0;
+	f->clique = of(d, "fabric.clique") ? atoi(of(d, "fabric.clique")) : 0;
+	const char *uuid = of(d, "fabric.cluster");
+	for (int i = 0; uuid && i < 16; i++, uuid += 2) {
+		if (*uuid == '-') uuid++;
+		if (sscanf(uuid, "%2hhx", &f->cluster[i]) != 1) abort();
+	}
 	return SUCCESS;
 }
 #endif
 
 #if DRIVER >= 565
+typedef struct {
+	unsigned version;
+	char guid[16], chassis[16];
+	unsigned char slot, tray, host, peer, module;
+} platform_info;
+
+/* Versions 1 and 2 have the same layout. */
+int nvmlDeviceGetPlatformInfo(device *d, platform_info *p) {
+	ENTER(d);
+	if (p->version != (sizeof *p | 1u << 24) && p->version != (sizeof *p | 2u << 24)) return VERSION_MISMATCH;
+	NUMBER(d, "platform.slot", &p->slot);
+	NUMBER(d, "platform.tray", &p->tray);
+	return text(of(d, "platform.chassis") ? of(d, "platform.chassis") : "", p->chassis, sizeof p->chassis);
+}
+
 typedef struct {
 	unsigned version;
 	int margin;

@@ -51,6 +51,8 @@ type Device struct {
 	// ModuleID is the GPU's position on its baseboard, for example that of an SXM module. It is 0 if it is unknown. A
 	// PCIe card reports 1, or 0 with older drivers.
 	ModuleID int `json:"moduleID,omitempty"`
+	// Platform is zero if the GPU or its driver does not report it.
+	Platform Platform `json:"platform,omitzero"`
 	// VBIOS is the firmware version, for example 96.00.74.00.0D.
 	VBIOS string `json:"vbios,omitempty"`
 	// Failures lists the calls that failed, at most once per function. Unsupported calls are not failures.
@@ -89,6 +91,13 @@ type Device struct {
 	MIG          *MIG         `json:"mig,omitempty"`
 	// Processes are the PIDs of the compute processes on the GPU, in the host's PID namespace.
 	Processes []int `json:"processes,omitempty"`
+}
+
+// Platform is a GPU's place in a rack (nvmlPlatformInfo_t).
+type Platform struct {
+	Chassis string `json:"chassis,omitempty"`
+	Tray    uint8  `json:"tray"`
+	Slot    uint8  `json:"slot"`
 }
 
 // Recovery is the action that a GPU needs in order to work again (nvmlDeviceGpuRecoveryAction_t).
@@ -153,6 +162,8 @@ type Fabric struct {
 	Status Code `json:"status"`
 	// Health is a set of bit fields. See FabricHealth.
 	Health FabricHealth `json:"health"`
+	// Clique is CLUSTER_UUID.CLIQUE_ID. It is empty if the UUID is zero.
+	Clique string `json:"clique,omitempty"`
 }
 
 // FabricHealth is nvmlGpuFabricInfo_v2_t's healthMask.

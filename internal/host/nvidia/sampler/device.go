@@ -3,6 +3,9 @@
 package sampler
 
 import (
+	"fmt"
+	"strings"
+
 	"github.com/NVIDIA/go-nvml/pkg/nvml"
 
 	wire "github.com/fettle-dev/fettle/internal/host/nvidia/protocol"
@@ -46,6 +49,11 @@ func (r *deviceReader) readPartIdentity() {
 	var module int
 	if r.tryOptional(func() (ret nvml.Return) { module, ret = r.handle.GetModuleId(); return ret }, "nvmlDeviceGetModuleId") {
 		r.ModuleID = module
+	}
+	var platform nvml.PlatformInfo
+	if r.tryOptional(func() (ret nvml.Return) { platform, ret = r.handle.GetPlatformInfo(); return ret }, "nvmlDeviceGetPlatformInfo") {
+		chassis, _, _ := strings.Cut(string(platform.ChassisSerialNumber[:]), "\x00")
+		r.Platform = wire.Platform{Chassis: chassis, Tray: platform.TrayIndex, Slot: platform.SlotNumber}
 	}
 }
 
@@ -146,11 +154,20 @@ func (r *deviceReader) readFabric() {
 		return ret
 	}, symbol) {
 		r.Fabric = &wire.Fabric{State: wire.FabricState(info.State), Status: wire.Code(info.Status), Health: wire.FabricHealth(info.HealthMask)}
+		r.Fabric.Clique = cliqueName(info.ClusterUuid, info.CliqueId)
 	}
 	var old nvml.GpuFabricInfo
 	if !r.s.has(symbol) && r.try(func() (ret nvml.Return) { old, ret = r.handle.GetGpuFabricInfo(); return ret }, "nvmlDeviceGetGpuFabricInfo") {
-		r.Fabric = &wire.Fabric{State: wire.FabricState(old.State), Status: wire.Code(old.Status)}
+		r.Fabric = &wire.Fabric{State: wire.FabricState(old.State), Status: wire.Code(old.Status), Clique: cliqueName(old.ClusterUuid, old.CliqueId)}
 	}
+}
+
+// cliqueName returns wire.Fabric.Clique.
+func cliqueName(cluster [16]byte, id uint32) string {
+	if cluster == [16]byte{} {
+		return ""
+	}
+	return fmt.Sprintf("%x-%x-%x-%x-%x.%d", cluster[:4], cluster[4:6], cluster[6:8], cluster[8:10], cluster[10:], id)
 }
 
 // readClocks falls back to the function name of drivers before 535 if the current one is missing.
