@@ -16,6 +16,7 @@ import (
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/capacity"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
+	"github.com/fettle-dev/fettle/internal/decide/racks"
 	"github.com/fettle-dev/fettle/internal/decide/taints"
 	"github.com/fettle-dev/fettle/internal/decide/view"
 	"github.com/fettle-dev/fettle/internal/reasons"
@@ -89,6 +90,7 @@ func (o *Objects) summarizeNode(node *corev1.Node, host *fettlev1alpha1.Host, ho
 		n.Downtime = &last.Downtime
 	}
 	n.Name, n.Labels, n.Cordoned = node.Name, node.Labels, node.Spec.Unschedulable
+	n.Rack = cmp.Or(racks.ByKey(node, o.RackKey()), racks.Of(node)) // the Policy is optional
 	n.TakesPods = capacity.TakesPods(node, problems)
 	n.Work = cmp.Or(work.Work, nodewrightv1alpha1.Status(node.Labels[nodewrightv1alpha1.StatusLabel]))
 	for _, t := range problems {

@@ -79,6 +79,8 @@ type Node struct {
 	SafeToSwitchOff Safety `json:"safeToSwitchOff,omitzero"`
 	// Labels is the Node's map, not a copy.
 	Labels map[string]string `json:"-"`
+	// Rack is set under disruption.wholeRacks.
+	Rack string `json:"rack,omitempty"`
 
 	// notReady and silent are the states of the kubelet and the agent, whatever the verdict is.
 	notReady, silent bool

@@ -2,6 +2,7 @@ package inspect
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 
 func newHosts(s *session.Session) *cobra.Command {
 	var by, selector string
+	groupings := []string{"reason", "hardware", "rack"}
 	cmd := &cobra.Command{
 		Use: "hosts", Aliases: []string{"host", "nodes"}, Short: "List the nodes with their states, worst first", GroupID: session.GroupInspect,
 		Long: `List the nodes with their states, worst first.
@@ -23,10 +25,14 @@ Cordoned and Healthy. The column PODS shows whether a node takes new pods. With 
 share a line. In JSON and YAML, the state has the key "verdict", and Tainted has the value "Held".
 
 --by hardware lists the nodes whose GPU driver, firmware or number of devices differs from most others with the same
-system model and GPU model. It only reports: a difference changes neither a node nor the exit code.`,
+system model and GPU model. It only reports: a difference changes neither a node nor the exit code.
+
+--by rack shows how many nodes of each rack take pods. With disruption.wholeRacks in the FleetPolicy, a rack is a value
+of its topologyKey. Otherwise it is an NVLink clique.`,
 		Example: `  kubectl fettle hosts
   kubectl fettle hosts --by reason
   kubectl fettle hosts --by hardware
+  kubectl fettle hosts --by rack
   kubectl fettle hosts -l topology.kubernetes.io/zone=a -o wide`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) > 0 {
@@ -36,8 +42,8 @@ system model and GPU model. It only reports: a difference changes neither a node
 		},
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if by != "" && by != "reason" && by != "hardware" {
-				return session.Usagef("--by must be reason or hardware, not %q", by)
+			if by != "" && !slices.Contains(groupings, by) {
+				return session.Usagef("--by must be reason, hardware or rack, not %q", by)
 			}
 			if _, err := labels.Parse(selector); err != nil {
 				return session.Usagef("--selector: %v", err)
@@ -46,7 +52,10 @@ system model and GPU model. It only reports: a difference changes neither a node
 			if err != nil {
 				return err
 			}
-			if by == "hardware" {
+			switch by {
+			case "rack":
+				return showRacks(cmd.Context(), s, loader, selector)
+			case "hardware":
 				return showHardware(cmd.Context(), s, loader, selector)
 			}
 			o, err := loader.LoadSelected(cmd.Context(), fleet.Nodes|fleet.Hosts|fleet.ActiveWork|fleet.Rules|fleet.NodeWrights|fleet.Repairs, selector)
@@ -61,9 +70,9 @@ system model and GPU model. It only reports: a difference changes neither a node
 			return s.Print(map[string]any{"causes": causes}, func() { printCauses(s, causes, len(nodes), o.Now) })
 		},
 	}
-	cmd.Flags().StringVar(&by, "by", "", `Group the nodes that are not healthy ("reason"), or that differ from others of their model ("hardware")`)
+	cmd.Flags().StringVar(&by, "by", "", `Group the nodes that are not healthy ("reason"), that differ from others of their model ("hardware"), or all by "rack"`)
 	cmd.Flags().StringVarP(&selector, "selector", "l", "", "Label selector for the nodes")
-	_ = cmd.RegisterFlagCompletionFunc("by", cobra.FixedCompletions([]string{"reason", "hardware"}, cobra.ShellCompDirectiveNoFileComp)) // the flag exists
+	_ = cmd.RegisterFlagCompletionFunc("by", cobra.FixedCompletions(groupings, cobra.ShellCompDirectiveNoFileComp)) // the flag exists
 	return cmd
 }
 

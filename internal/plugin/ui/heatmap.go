@@ -22,14 +22,17 @@ type cell struct {
 	NoPods  bool          `json:"noPods,omitempty"`
 }
 
-// diffCells returns the cells of the nodes by name, and how they differ from the earlier ones.
-func diffCells(before map[string]cell, nodes []fleet.Node, label string) (after map[string]cell, changed []cell, removed []string) {
+// diffCells returns the cells of the nodes by name, and how they differ from the earlier ones. rackKey is Objects.RackKey.
+func diffCells(before map[string]cell, nodes []fleet.Node, label, rackKey string) (after map[string]cell, changed []cell, removed []string) {
 	after = make(map[string]cell, len(nodes))
 	for i := range nodes {
 		n := &nodes[i]
 		c := cell{Name: n.Name, Verdict: n.Verdict, Reason: n.Reason, NoPods: !n.TakesPods}
 		if value, has := n.Labels[label]; has {
 			c.Group = cmp.Or(value, "(empty)") // not a valid value of a label
+		}
+		if label != "" && label == rackKey {
+			c.Group = n.Rack
 		}
 		if after[c.Name] = c; before[c.Name] != c {
 			changed = append(changed, c)
@@ -43,8 +46,11 @@ func diffCells(before map[string]cell, nodes []fleet.Node, label string) (after 
 	return after, changed, removed
 }
 
-// defaultGroup returns the first of the usual topology labels that a node has, or "".
+// defaultGroup returns the label of the racks, or else the first of the usual topology labels that a node has, or "".
 func defaultGroup(o *fleet.Objects) string {
+	if key := o.RackKey(); key != "" {
+		return key
+	}
 	candidates := []string{corev1.LabelTopologyZone, corev1.LabelTopologyRegion, corev1.LabelInstanceTypeStable}
 	if o.Policy != nil && o.Policy.Spec.Disruption != nil {
 		candidates = slices.Insert(candidates, 0, o.Policy.Spec.Disruption.TopologyKey)

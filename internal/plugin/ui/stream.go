@@ -36,7 +36,7 @@ func (s *server) streamFleet(w http.ResponseWriter, r *http.Request) {
 		if !reflect.DeepEqual(sentOverview, &view) {
 			u.Overview, sentOverview = &view, &view
 		}
-		sentCells, u.Cells, u.Removed = diffCells(sentCells, current.nodes(), view.Group)
+		sentCells, u.Cells, u.Removed = diffCells(sentCells, current.nodes(), view.Group, current.objects.RackKey())
 		var message any
 		if u.Overview != nil || len(u.Cells)+len(u.Removed) > 0 {
 			message = u

@@ -9,6 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/racks"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 )
 
@@ -26,7 +27,7 @@ func TestGrouping(t *testing.T) {
 	}
 	s.Nodes[0].Labels["role"] = ""
 	equal(t, "labels", groupingLabels(s.Nodes), []string{rackLabel, "role", corev1.LabelTopologyZone})
-	cells, _, _ := diffCells(nil, s.Summarize(), "role")
+	cells, _, _ := diffCells(nil, s.Summarize(), "role", "")
 	equal(t, "an empty value and no label", []string{cells["gpu-0000"].Group, cells["gpu-0001"].Group}, []string{"(empty)", ""})
 
 	for key, want := range map[string]string{"": corev1.LabelTopologyZone, "unused": corev1.LabelTopologyZone, rackLabel: rackLabel} {
@@ -34,6 +35,17 @@ func TestGrouping(t *testing.T) {
 		equal(t, "the default with the topologyKey "+key, defaultGroup(&s.Objects), want)
 	}
 	equal(t, "the default without nodes", defaultGroup(&fleet.Objects{}), "")
+}
+
+func TestNodeWithoutTheLabelStaysInTheGroupOfItsRack(t *testing.T) {
+	s := simulate(2)
+	s.Policy.Spec.Disruption.TopologyKey = "clique"
+	s.Policy.Spec.Disruption.WholeRacks = true
+	s.Nodes[0].Annotations = map[string]string{racks.Annotation: "clique=u.2"}
+	equal(t, "the default", defaultGroup(&s.Objects), "clique")
+	s.Nodes[1].Labels["clique"] = "00000000-0000-0000-0000-000000000000.0"
+	cells, _, _ := diffCells(nil, s.Summarize(), "clique", s.RackKey())
+	equal(t, "a lost label and zeros", []string{cells["gpu-0000"].Group, cells["gpu-0001"].Group}, []string{"u.2", ""})
 }
 
 func TestOverviewIsBounded(t *testing.T) {
