@@ -806,6 +806,20 @@ spec:
                     maximum: 2147483647
                     minimum: -2147483648
                     type: integer
+                  maxRacks:
+                    description: maxRacks is the number of racks that may be unavailable
+                      under wholeRacks. away and max then leave out the nodes of racks.
+                    format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
+                    type: integer
+                  unavailableRacks:
+                    description: unavailableRacks is the number of racks that count
+                      against maxRacks.
+                    format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
+                    type: integer
                 required:
                 - away
                 - max

@@ -315,6 +315,12 @@ type FleetDisruption struct {
 	Away int32 `json:"away"`
 	// max is the number of nodes that may be unavailable.
 	Max int32 `json:"max"`
+	// unavailableRacks is the number of racks that count against maxRacks.
+	// +optional
+	UnavailableRacks int32 `json:"unavailableRacks,omitempty"`
+	// maxRacks is the number of racks that may be unavailable under wholeRacks. away and max then leave out the nodes of racks.
+	// +optional
+	MaxRacks int32 `json:"maxRacks,omitempty"`
 	// holds lists the first 16 NodeWrights that wait for this budget.
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=16

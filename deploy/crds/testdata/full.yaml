@@ -154,7 +154,7 @@ status:
   reason: R
   message: m
   agents: {expected: 1, stale: 1, waiting: 1, new: 1, silent: 1, away: 1, neverReported: 1}
-  disruption: {away: 1, max: 1, holds: [a]}
+  disruption: {away: 1, max: 1, unavailableRacks: 1, maxRacks: 1, holds: [a]}
   conditions:
   - {type: Overridden, status: "True", reason: R, message: m, observedGeneration: 1, lastTransitionTime: "2024-01-01T00:00:00Z"}
 ---

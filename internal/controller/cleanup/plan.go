@@ -13,6 +13,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/newnodes"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
+	"github.com/fettle-dev/fettle/internal/decide/racks"
 	"github.com/fettle-dev/fettle/internal/decide/taints"
 )
 
@@ -67,6 +68,7 @@ func planNode(current *corev1.Node, facts nodeFacts) nodePlan {
 	delete(node.Annotations, nodemeta.WithheldAnnotation)
 	delete(node.Annotations, nodemeta.BaselineAnnotation)
 	delete(node.Annotations, capacity.LogAnnotation)
+	delete(node.Annotations, racks.Annotation)
 	delete(node.Annotations, nodemeta.ForeignCordonRecord)
 	delete(node.Annotations, fettlev1alpha1.MaintenanceRecordsAnnotation)
 
@@ -135,6 +137,10 @@ func (p *nodePlan) planCordon(facts *nodeFacts) {
 			return
 		}
 	}
+	if name := racks.ReasonOf(node).NodeWright(); name != "" {
+		keep("its rack has another version of NodeWright " + name)
+		return
+	}
 	for _, name := range nodeWrights {
 		if reason := unsafeToUncordon(node, &facts.work, name); reason != "" {
 			keep("NodeWright " + name + " " + reason)
@@ -161,6 +167,7 @@ func removeCordonRecords(node *corev1.Node) {
 	nodeWrights, _ := nodemeta.OwnCordon(node)
 	delete(node.Annotations, nodemeta.CordonRecord)
 	delete(node.Annotations, nodemeta.FoundCordonedAnnotation)
+	delete(node.Annotations, racks.CordonAnnotation)
 	delete(node.Annotations, fettlev1alpha1.MaintenanceAnnotation)
 	for _, name := range nodeWrights {
 		delete(node.Annotations, nodewrightv1alpha1.CordonAnnotation(name))

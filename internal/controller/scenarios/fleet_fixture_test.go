@@ -79,6 +79,8 @@ type fleetSetup struct {
 	nodesPerRack int
 	// bootTime replaces the constant.
 	bootTime time.Duration
+	// bootsSlowly selects nodes that take twice as long. It may be nil.
+	bootsSlowly func(int) bool
 	// oldAgents act like those of 0.4.0.
 	oldAgents bool
 	// taskFails and beforeInstall may be nil.
@@ -137,9 +139,12 @@ func (g *gpuFleet) startNodes(s fleetSetup) {
 	g.skipper = g.f.sim.NewSkipper(g.Fleet)
 }
 
-func (s fleetSetup) onlyInterruptsTakeTime(_ int, task stages.Task) time.Duration {
+func (s fleetSetup) onlyInterruptsTakeTime(i int, task stages.Task) time.Duration {
 	if task.Stage == stages.Interrupt && task.Disruption.Type == stages.Service {
 		return restartTime
+	}
+	if task.Stage == stages.Interrupt && s.bootsSlowly != nil && s.bootsSlowly(i) {
+		return 2 * bootTime
 	}
 	if task.Stage == stages.Interrupt {
 		return cmp.Or(s.bootTime, bootTime)

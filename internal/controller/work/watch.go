@@ -18,6 +18,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/gpupods"
 	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
+	"github.com/fettle-dev/fettle/internal/decide/racks"
 	"github.com/fettle-dev/fettle/internal/decide/view"
 )
 
@@ -120,7 +121,7 @@ func (c *Controller) nodeChanged(before, after any) {
 	}
 	availabilityChanged := previous.Spec.Unschedulable != current.Spec.Unschedulable || view.IsReady(previous) != view.IsReady(current) ||
 		nodemeta.NeverServed(previous) != nodemeta.NeverServed(current)
-	ownerChanged := !sameForeignWork(previous, current) ||
+	ownerChanged := !sameForeignWork(previous, current) || racks.ReasonOf(previous) != racks.ReasonOf(current) ||
 		previous.Annotations[fettlev1alpha1.MaintenanceAnnotation] != current.Annotations[fettlev1alpha1.MaintenanceAnnotation]
 	needsPass := previous.UID != current.UID || availabilityChanged || ownerChanged || !maps.Equal(previous.Labels, current.Labels)
 	// A pass costs time for every node, and taints change all the time in a large cluster.

@@ -13,6 +13,7 @@ import (
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
+	"github.com/fettle-dev/fettle/internal/decide/racks"
 	"github.com/fettle-dev/fettle/internal/decide/taints"
 	"github.com/fettle-dev/fettle/internal/decide/view"
 )
@@ -163,8 +164,10 @@ func (n Node) whyCordoned(previous Why) Why {
 		return cmp.Or(named, previous, unknownMaintenance)
 	case slices.ContainsFunc(nodeWrights, hasFailed):
 		return workFailed
-	case len(nodeWrights) > 0:
+	case len(nodeWrights) > 0, racks.ReasonOf(n.Node).NodeWright() != "":
 		return Updating
+	case racks.ReasonOf(n.Node) == racks.InProgress:
+		return cmp.Or(previous, Updating)
 	}
 	return cordoned
 }

@@ -79,6 +79,7 @@ var Waits = reasons.Table{
 	{Name: string(planner.BudgetSpent), Severity: reasons.Degraded, Description: "`disruption.maxUnavailable` of the FleetPolicy is reached", Action: "recover unavailable nodes, or raise the limit (Helm value `fleetPolicy.spec.disruption.maxUnavailable`)"},
 	{Name: string(planner.GateClosed), Severity: reasons.Degraded, Description: "an object of `healthGate.objects` was ready when an earlier node started, and is not ready now", Action: "fix the object, or cancel the waiting Maintenances and request them again"},
 	{Name: string(planner.OtherDomain), Severity: reasons.Info, Description: "nodes in another domain are being disrupted", Action: "wait"},
+	{Name: string(planner.WaitingForRack), Severity: reasons.Info, Description: "the node waits for others of its [rack](../guides/racks.md)", Action: "wait"},
 	{Name: string(planner.ControlPlaneBusy), Severity: reasons.Degraded, Description: "another control plane node is being disrupted or is not Ready", Action: "wait, or fix that node"},
 	{Name: string(planner.FleetPaused), Severity: reasons.Degraded, Description: "a user has paused all work", Action: "wait until the incident is over", Command: reasons.Plugin.Run("to continue", "resume --all")},
 	{Name: string(planner.FleetStopped), Severity: reasons.Degraded, Description: "the fleet state is `Suspended` or `Blind`", Action: "see [silent agents](../operations/agent-liveness.md)"},

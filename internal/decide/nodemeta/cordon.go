@@ -9,6 +9,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/racks"
 )
 
 // CordonRecord is the annotation that records who cordoned a node. It is present while Fettle needs the node cordoned.
@@ -78,6 +79,7 @@ func (d *decisionBuilder) cordon(want Desired, after bool) {
 		d.annotate(fettlev1alpha1.MaintenanceAnnotation, m.Cordon)
 		wanted = d.maintenanceCordons(m, want.Disruption != nil && want.Disruption.Active) || wanted
 	}
+	wanted = d.rackCordons(want.Rack, wanted, cordoned && record == ours) || wanted
 	switch {
 	case wanted && !cordoned:
 		record = d.closeNode(want, kept)
@@ -108,6 +110,16 @@ func (d *decisionBuilder) cordon(want Desired, after bool) {
 		value = annotationTrue
 	}
 	d.annotate(RuntimeCordonAnnotation, value)
+}
+
+// rackCordons reports whether only its rack keeps the node cordoned, and records why.
+func (d *decisionBuilder) rackCordons(rack racks.Cordon, otherwiseWanted, hasOwnCordon bool) bool {
+	var reason racks.Reason
+	if !otherwiseWanted && (rack.Closes || hasOwnCordon) {
+		reason = rack.Reason
+	}
+	d.annotate(racks.CordonAnnotation, string(reason))
+	return reason != ""
 }
 
 // closeNode keeps pods off a schedulable node, and returns its CordonRecord. kept is true if a user must uncordon it.
@@ -200,7 +212,7 @@ func (d *decisionBuilder) hasUnknownCordonOwner() bool {
 	return false
 }
 
-// hasDeferredUncordon reports whether the node may have a cordon that was kept for another controller.
+// hasDeferredUncordon reports whether the node may have a cordon that was kept for another controller or for its rack.
 func (d *decisionBuilder) hasDeferredUncordon(want Desired) bool {
 	known := want.Evaluated || want.Maintenance != nil
 	return known && d.node.Annotations[CordonRecord] != ""

@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/racks"
 )
 
 // Desired is the desired state of a node. The zero value leaves the node unchanged, so use it while the desired state
@@ -30,6 +31,8 @@ type Desired struct {
 	Foreign bool
 	// MayLaunch reports whether Fettle may make Karpenter launch another node in place of this one. A call reserves a slot.
 	MayLaunch func() bool
+	// Rack is what the node's rack requires.
+	Rack racks.Cordon
 	// Maintenance and Disruption are nil if they are not known.
 	Maintenance *Maintenance
 	Disruption  *Disruption

@@ -3,6 +3,8 @@ package nodemeta
 import (
 	"encoding/json"
 	"maps"
+
+	"github.com/fettle-dev/fettle/internal/decide/racks"
 )
 
 // These annotations have the opt-out labels and annotations that Fettle has set, with their earlier values.
@@ -34,6 +36,8 @@ func (d *decisionBuilder) setOptOuts(w *Disruption) {
 	annotations := map[string]string{}
 	if w.Active {
 		maps.Copy(labels, w.Labels)
+	}
+	if w.Active || d.decidedAnnotation(racks.CordonAnnotation) == string(racks.InProgress) {
 		maps.Copy(annotations, autoscalerOptOuts)
 	}
 	d.skipDriverUpgrade(w, labels)

@@ -3,6 +3,7 @@ package nodemeta
 import (
 	"strings"
 
+	"github.com/fettle-dev/fettle/internal/decide/racks"
 	"github.com/fettle-dev/fettle/internal/text"
 )
 
@@ -16,6 +17,9 @@ func (d *decisionBuilder) slurmReason(w *Disruption) string {
 	record := d.decidedAnnotation(CordonRecord)
 	kept := d.decidedAnnotation(RuntimeCordonAnnotation) != ""
 	reason := w.Reason
+	if rack := racks.Reason(d.decidedAnnotation(racks.CordonAnnotation)); rack != "" {
+		reason = rack.Describe()
+	}
 	switch {
 	case reason == "", !d.endsCordoned():
 		return ""

@@ -3,6 +3,8 @@ package planner
 import (
 	"cmp"
 	"slices"
+
+	"github.com/fettle-dev/fettle/internal/decide/racks"
 )
 
 // Admit decides which nodes are admitted in this pass. The next call counts a node as started only if Fleet shows it,
@@ -12,7 +14,7 @@ import (
 // The others follow by their precedence, and then from oldest to newest.
 func Admit(f Fleet) Decision {
 	d := admitIdleFirst(f)
-	if node, found := nextHandover(f, d); found {
+	for _, node := range nextHandover(f, d) {
 		d.Parked[node] = Wait{Reason: PlaceTaken}
 	}
 	return d
@@ -29,15 +31,18 @@ func admitIdleFirst(f Fleet) Decision {
 
 func admit(f Fleet, requests idleFirst) Decision {
 	nodes := len(f.Nodes)
-	a := admitter{fleet: &f, barred: make([]Wait, nodes), all: newUsage(nodes), drained: newUsage(nodes), budgeted: make([]bool, nodes), kept: make([]bool, nodes), repairing: map[int]bool{}}
+	a := admitter{fleet: &f, barred: make([]Wait, nodes), all: newUsage(&f), drained: newUsage(&f), budgeted: make([]bool, nodes), kept: make([]bool, nodes), repairing: map[int]bool{}}
+	d := Decision{Outcomes: make([]Outcome, len(f.Rollouts)), Parked: map[int]Wait{}, RackCordons: map[int]racks.Cordon{}}
+	a.surveyRacks(&d)
 	a.countUnavailable()
-	d := Decision{Outcomes: make([]Outcome, len(f.Rollouts)), Parked: map[int]Wait{}}
 	releaseForStorms(&f, &d)
 	a.admitRequests(&d, requests)
 	for _, i := range a.rolloutOrder() {
 		d.Outcomes[i] = a.planRollout(&f.Rollouts[i])
 	}
+	a.returnTogether(&d)
 	d.Unavailable = a.all.count
+	d.UnavailableRacks = a.all.racks.besides("")
 	return d
 }
 
@@ -57,6 +62,7 @@ type admitter struct {
 	kept []bool
 	// repairing flags the nodes that an urgent repair has.
 	repairing map[int]bool
+	racks     rackPlan
 }
 
 func (a *admitter) rolloutOrder() []int {
@@ -175,7 +181,7 @@ func (a *admitter) blockLaterRollouts(r *Rollout) {
 func (a *admitter) resumeMembers(r *Rollout, p *compartmentState, o *Outcome) {
 	a.sortMembers(r, p.returning)
 	for _, i := range p.returning {
-		if p.freeSlots() == 0 {
+		if p.freeSlots() == 0 && a.rackOfMember(r, &r.Members[i]) == nil { // a rack can have more nodes than slots
 			o.Waits[i] = Wait{Reason: PlaceTaken}
 			continue
 		}
@@ -185,55 +191,5 @@ func (a *admitter) resumeMembers(r *Rollout, p *compartmentState, o *Outcome) {
 		for _, i := range p.unresolved {
 			o.Waits[i] = cmp.Or(o.Waits[i], Wait{Reason: PlaceTaken})
 		}
-	}
-}
-
-// admitMembers admits as many members as the limits of their compartments and the guards allow.
-func (a *admitter) admitMembers(r *Rollout, compartments []compartmentState, o *Outcome) {
-	type capacity struct {
-		// batch is the number of places in a new batch, and closed the reason to wait without one.
-		batch, slots int
-		closed       Wait
-	}
-	left := make([]capacity, len(compartments))
-	var ready []int
-	for i := range compartments {
-		left[i].batch, left[i].closed = compartments[i].batchSlots()
-		left[i].slots = compartments[i].freeSlots()
-		ready = append(ready, compartments[i].ready...)
-	}
-	a.sortMembers(r, ready)
-	order := idleFirst{idleWaits: slices.ContainsFunc(r.Members, func(m Member) bool { return m.Unknown && !m.Busy })}
-	for _, i := range ready {
-		m := &r.Members[i]
-		p := &compartments[m.Compartment]
-		free := &left[m.Compartment]
-		again := p.continuesBatch(m)
-		switch {
-		case !again && free.batch == 0:
-			o.Waits[i] = free.closed
-		case free.slots == 0:
-			o.Waits[i] = p.slotWait()
-		case r.PodsUnknown, r.HaltUnknown, r.OrderUnknown:
-			o.Waits[i] = Wait{Reason: Turn}
-		default:
-			c := a.candidateOf(r, p, m)
-			o.Waits[i] = order.apply(c, m.Busy, a.checkGuards(withSlot, c))
-		}
-		if o.Waits[i] != (Wait{}) {
-			if m.Unverified {
-				free.slots = max(free.slots-1, 0)
-			}
-			continue
-		}
-		if r.Disrupts {
-			a.take(m.Node, rollingOut)
-			a.budgeted[m.Node] = true
-		}
-		free.slots--
-		if !again {
-			free.batch--
-		}
-		o.Admitted = append(o.Admitted, Admitted{Member: i, Batch: p.batches.Number + 1})
 	}
 }

@@ -3,6 +3,8 @@ package planner
 import (
 	"slices"
 	"time"
+
+	"github.com/fettle-dev/fettle/internal/decide/racks"
 )
 
 // Fleet is the input of Admit.
@@ -42,6 +44,9 @@ type Node struct {
 	ControlPlane bool
 	// Domain is the node's topology domain. It is used if Budget.OneDomain is set.
 	Domain string
+	// Rack is empty without disruption.wholeRacks. RackCordon is what the Node has recorded of Decision.RackCordons.
+	Rack       string
+	RackCordon racks.Reason
 	// Quarantined is true if a Maintenance keeps the node in quarantine.
 	Quarantined bool
 	// StaysOnHold is true if a hold outlasts the other work on the node.
@@ -90,6 +95,9 @@ type Budget struct {
 	// SoundOnly exempts urgent repairs and Faulty nodes. MaxInPool then has a further limit by Node.GPUPool.
 	SoundOnly bool
 	MaxInPool map[bool]int
+	// RackSizes has the number of nodes of each rack. Only MaxRacks limits these nodes.
+	RackSizes map[string]int
+	MaxRacks  int
 }
 
 // Rollout is a NodeWright and its progress.
@@ -167,8 +175,12 @@ type Member struct {
 	Touched bool
 	// Drained is true if the node's admission permits an interrupt.
 	Drained bool
-	// Busy is true if the node runs pods that the rollout protects.
-	Busy bool
+	// Busy is true if the node or its rack runs pods that the rollout protects. In a rack, HasJobs is true if the node itself may.
+	Busy, HasJobs bool
+	// Preparing is true if the agent may still request a drain.
+	Preparing bool
+	// HasVersions is true if a node of a rack has the wanted version of each package with an interrupt.
+	HasVersions bool
 	// Handover is whether a Busy member may leave its slot to an idle node.
 	Handover Handover
 	// Taint is an untolerated taint that blocks admission, or empty.
@@ -204,8 +216,10 @@ type Decision struct {
 	Parked map[int]Wait
 	// OverBudget names the nodes whose repairs start although the budget is spent.
 	OverBudget []string
-	// Unavailable counts the nodes that are unavailable or about to be.
-	Unavailable int
+	// Unavailable counts the nodes that are unavailable or about to be. Those of racks are in UnavailableRacks instead.
+	Unavailable, UnavailableRacks int
+	// RackCordons has what their racks require of nodes, by node index.
+	RackCordons map[int]racks.Cordon
 }
 
 // BlockedByBudget returns the indexes of the rollouts that wait for the cluster-wide budget.

@@ -24,19 +24,50 @@ const (
 // memberIndex is a position in Fleet.Rollouts and in its Members.
 type memberIndex struct{ rollout, member int }
 
-// nextHandover returns a node that must be released so that an idle one can start. It plans again without the members that are
+// nextHandover returns a node, or those of a rack, that must be released so that an idle one can start. It plans again without the members that are
 // due, so that every limit and guard applies. If several must go, as for a new batch, later passes return the others.
-func nextHandover(f Fleet, d Decision) (node int, found bool) {
-	due := dueForHandover(&f, d)
+func nextHandover(f Fleet, d Decision) (nodes []int) {
+	due := withRacks(&f, dueForHandover(&f, d))
 	suffices := func(last int) bool {
-		trial := withoutAdmissions(f, due[:last+1])
+		trial := withoutAdmissions(f, slices.Concat(due[:last+1]...))
 		return admitIdleFirst(trial).admitsIdleMember(&trial)
 	}
 	if len(due) == 0 || !hasIdleMember(&f) || d.admitsIdleMember(&f) || !suffices(len(due)-1) {
-		return 0, false
+		return nil
 	}
-	needed := due[sort.Search(len(due)-1, suffices)]
-	return f.Rollouts[needed.rollout].Members[needed.member].Node, true
+	for _, needed := range due[sort.Search(len(due)-1, suffices)] {
+		nodes = append(nodes, f.Rollouts[needed.rollout].Members[needed.member].Node)
+	}
+	return nodes
+}
+
+// withRacks returns what is released together with each member. It leaves out a rack in which a node has started.
+func withRacks(f *Fleet, members []memberIndex) (units [][]memberIndex) {
+	seen := map[memberIndex]bool{}
+	for _, at := range members {
+		all := f.Rollouts[at.rollout].Members
+		node := &f.Nodes[all[at.member].Node]
+		if !node.movesWithRack() {
+			units = append(units, []memberIndex{at})
+			continue
+		}
+		if seen[at] {
+			continue
+		}
+		var unit []memberIndex
+		yields := true
+		for i := range all {
+			if n := &f.Nodes[all[i].Node]; all[i].State == Working && n.Rack == node.Rack && n.movesWithRack() {
+				unit = append(unit, memberIndex{at.rollout, i})
+				seen[memberIndex{at.rollout, i}] = true
+				yields = yields && n.Parking.Yields
+			}
+		}
+		if yields {
+			units = append(units, unit)
+		}
+	}
+	return units
 }
 
 // hasIdleMember spares most passes the second plan.

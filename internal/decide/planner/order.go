@@ -58,6 +58,9 @@ func (a *admitter) oneDomain() bool { return a.fleet.Budget != nil && a.fleet.Bu
 
 func (a *admitter) precedenceOf(node int, busy bool, domainStarted time.Time) precedence {
 	p := precedence{available: !a.all.unavailable[node] && !a.fleet.Nodes[node].New, busy: busy}
+	if n := &a.fleet.Nodes[node]; n.movesWithRack() { // one unavailable node must not put a busy rack first
+		p.available = n.RackCordon == ""
+	}
 	if a.oneDomain() {
 		p.domainStarted = domainStarted
 	}

@@ -45,12 +45,13 @@ func (q *requestQueue) resumeParked(urgent bool) {
 		}
 		c := candidate{Node: n, index: i, kind: n.Parking.Kind}
 		r := cmp.Or(q.active[i], &Request{}) // a rollout has no quotas
-		wait := cmp.Or(quotaWait(q.concurrencyQuotas(r), q.drainedQuotas), q.checkGuards(withSlot, c))
+		wait := cmp.Or(q.racks.onNode[i].drainWait(), quotaWait(q.concurrencyQuotas(r), q.drainedQuotas), q.checkGuards(withSlot, c))
 		q.decision.Parked[i] = wait
 		if wait != (Wait{}) {
 			continue
 		}
 		q.start(c, q.impactOf(r))
+		q.racks.onNode[i].start()
 		for _, quota := range q.concurrencyQuotas(r) {
 			q.drainedQuotas[quota].Free--
 		}

@@ -29,8 +29,11 @@ type Request struct {
 	Approved bool
 	// Stalled is true if no rollout can proceed on the node, so that a rollout in progress counts as failed.
 	Stalled bool
-	// Busy is true if the node runs pods that the request protects.
-	Busy bool
+	// Busy and HasJobs are as in Member.
+	Busy, HasJobs bool
+	// RackCause is the same for the requests that take a rack together, and empty for others. Tried is true once they have finished one.
+	RackCause string
+	Tried     bool
 	// WhenIdle is true if the request leaves its node to other work until it is admitted.
 	WhenIdle bool
 	// FinishesJobs is as for RankOf.
@@ -128,6 +131,7 @@ func (a *admitter) admitRequests(d *Decision, order idleFirst) {
 		d.MayClose[i] = requests[i].Kind == UrgentRepair && a.checkGuards(beforeClosing, q.candidateFor(&requests[i])) == Wait{}
 	}
 	a.sortRequests(waiting)
+	waiting = slices.Concat(byRack(waiting, func(i int) *rackWork { return a.rackOfRequest(&requests[i]) })...)
 	for _, urgent := range []bool{true, false} {
 		q.resumeParked(urgent)
 		for _, i := range waiting {
@@ -177,6 +181,10 @@ func (q *requestQueue) admit(r *Request) Wait {
 	if wait := q.order.apply(c, r.Busy, q.checkGuards(withSlot, c)); wait != (Wait{}) {
 		return wait
 	}
+	if wait := q.requestRackWait(r); wait != (Wait{}) {
+		return wait
+	}
+	q.rackOfRequest(r).start()
 	if taken != (Wait{}) {
 		q.decision.Parked[r.Node] = Wait{MaintenanceOpen, r.Name}
 	}

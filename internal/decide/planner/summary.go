@@ -144,6 +144,7 @@ var waitMessages = map[Reason]string{
 	GateClosed:              "the health gate is closed:",
 	BudgetSpent:             "the FleetPolicy's limit of unavailable nodes is reached",
 	OtherDomain:             "work is in progress in another domain:",
+	WaitingForRack:          "the node waits for its rack:",
 	ControlPlaneBusy:        "control plane nodes are interrupted one at a time; waiting for:",
 	FailedFirst:             "failed nodes occupy all slots of the compartment; fix them or add the ignore label",
 	PlaceTaken:              "the work on the node was suspended, and resumes when its compartment has a free slot",
@@ -191,7 +192,7 @@ func (s NodeSummary) WithWait(w Wait) NodeSummary {
 // Guard returns the guard for which an admitted node waits, or the zero Wait.
 func (s NodeSummary) Guard() Wait {
 	switch s.Wait.Reason {
-	case FleetPaused, OtherController, GateClosed, BudgetSpent, OtherDomain, ControlPlaneBusy:
+	case FleetPaused, OtherController, GateClosed, BudgetSpent, OtherDomain, WaitingForRack, ControlPlaneBusy:
 		return s.Wait
 	}
 	return Wait{}

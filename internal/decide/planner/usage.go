@@ -1,5 +1,7 @@
 package planner
 
+import "github.com/fettle-dev/fettle/internal/decide/racks"
+
 // usage counts what work and faults take from the cluster.
 type usage struct {
 	// unavailable flags the unavailable nodes, and count is their number.
@@ -13,10 +15,16 @@ type usage struct {
 	domains map[string]int
 	// controlPlane lists the control plane nodes that work is disrupting or has failed on.
 	controlPlane []int
+	// racks has the nodes of racks, which are not in count and inPool.
+	racks rackUsage
 }
 
-func newUsage(nodes int) usage {
-	return usage{unavailable: make([]bool, nodes), returning: make([]bool, nodes), domains: map[string]int{}, inPool: map[bool]int{}}
+func newUsage(f *Fleet) usage {
+	u := usage{unavailable: make([]bool, len(f.Nodes)), returning: make([]bool, len(f.Nodes)), domains: map[string]int{}, inPool: map[bool]int{}}
+	if f.Budget != nil {
+		u.racks = rackUsage{sizes: f.Budget.RackSizes, shares: map[string]float64{}}
+	}
+	return u
 }
 
 // impact is how a node counts in a usage. Each includes those before it.
@@ -44,14 +52,21 @@ func (u *usage) add(index int, n *Node, as impact) {
 	if n.isExempt(as == rollingOut) || n.Faulty && as < inProgress {
 		return
 	}
-	if !u.unavailable[index] {
-		u.unavailable[index] = true
+	switch {
+	case u.unavailable[index]:
+	case n.Rack != "":
+		u.racks.addNode(n.Rack)
+	default:
 		u.count++
 		u.inPool[n.GPUPool]++
 	}
+	u.unavailable[index] = true
 	if as >= inProgress && !n.Quarantined && !n.StaysOnHold { // both outlast the work
 		u.domains[n.Domain]++
 		u.returning[index] = true
+		if n.Rack != "" {
+			u.racks.add(n.Rack, 1)
+		}
 	}
 }
 
@@ -64,6 +79,9 @@ func (a *admitter) take(node int, as impact) {
 // count counts a node for its present state. A node that is parked or awaits its repair still runs its pods.
 func (a *admitter) count(node int, as impact) {
 	n := &a.fleet.Nodes[node]
+	if a.racks.stragglers[node] { // its rack is back
+		as = min(as, disrupted)
+	}
 	a.all.add(node, n, as)
 	a.kept[node] = a.kept[node] || as >= disrupted || n.AwaitsRepair
 	switch {
@@ -80,7 +98,7 @@ func (a *admitter) count(node int, as impact) {
 func (a *admitter) countUnavailable() {
 	for i := range a.fleet.Nodes {
 		switch n := &a.fleet.Nodes[i]; {
-		case n.StillAdmitted:
+		case n.StillAdmitted, n.RackCordon == racks.InProgress:
 			a.count(i, inProgress)
 		case n.Quarantined:
 			a.count(i, disrupted)
@@ -123,6 +141,9 @@ func (a *admitter) overBudget(c candidate) bool {
 		return false
 	}
 	u := a.usageFor(c)
+	if c.Rack != "" {
+		return u.racks.besides(c.Rack) >= a.fleet.Budget.MaxRacks
+	}
 	own := 0
 	if c.Unavailable && u.unavailable[c.index] { // by a cordon that is about to be lifted
 		own = 1
@@ -136,8 +157,8 @@ func (a *admitter) isFree(c candidate) bool {
 	if a.fleet.Budget == nil || a.hasBudget(c) || c.isExempt(c.kind == DisruptiveRollout) || a.fleet.Budget.SoundOnly && c.kind == UrgentRepair {
 		return true
 	}
-	if c.kind.Urgent() || c.Parking.State != NotParked || c.AwaitsRepair {
-		return c.OutOfService()
+	if c.kind.Urgent() || c.Parking.State != NotParked || c.AwaitsRepair || c.Rack != "" {
+		return c.OutOfService() || a.racks.stragglers[c.index]
 	}
 	return c.Unavailable
 }
@@ -151,7 +172,7 @@ func (a *admitter) mayExceedBudget(c candidate) bool {
 	lasting := 0
 	for i := range a.fleet.Nodes {
 		n := &a.fleet.Nodes[i]
-		awaitsUncordon := n.Unavailable && !n.OutOfService() && !a.kept[i]
+		awaitsUncordon := n.Unavailable && !n.OutOfService() && !a.kept[i] && n.RackCordon == ""
 		switch {
 		case i == c.index, a.drained.returning[i] && a.repairing[i]:
 		case a.drained.returning[i], awaitsUncordon:
@@ -160,5 +181,5 @@ func (a *admitter) mayExceedBudget(c candidate) bool {
 			lasting++
 		}
 	}
-	return lasting >= a.fleet.Budget.Max
+	return lasting >= a.fleet.Budget.Max || c.Rack != ""
 }

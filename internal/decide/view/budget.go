@@ -46,7 +46,7 @@ func (c *Cluster) NarrowBudget(f *planner.Fleet, host func(node string) *fettlev
 	for i, node := range c.Nodes {
 		n := &f.Nodes[i]
 		n.GPUPool = inGPUPool(node, host)
-		if !n.NeverServed {
+		if !n.NeverServed && n.Rack == "" {
 			served[n.GPUPool]++
 		}
 		if !n.Unavailable && len(node.Spec.Taints) == 0 && !harm.MayBeFaulty(node) {

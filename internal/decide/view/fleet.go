@@ -73,6 +73,7 @@ func (c *Cluster) Fleet(stillAdmitted func(*corev1.Node) bool) planner.Fleet {
 			f.Nodes[i].Domain = n.Labels[policy.TopologyKey]
 		}
 	}
+	c.addRacks(&f)
 	return f
 }
 

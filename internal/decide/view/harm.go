@@ -13,6 +13,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
+	"github.com/fettle-dev/fettle/internal/decide/racks"
 	"github.com/fettle-dev/fettle/internal/reasons"
 )
 
@@ -44,9 +45,9 @@ func (c *Cluster) HarmFleet(
 
 func (c *Cluster) workerOn(n *corev1.Node) harm.Worker {
 	switch lease, _ := c.ForeignLease(n.Name, c.Now); {
-	case nodemeta.IsClosed(n) && !nodemeta.HasForeignCordon(n):
+	case nodemeta.IsClosed(n) && !nodemeta.HasForeignCordon(n) && racks.ReasonOf(n) == "": // a node that waits for its rack has left the health gate
 		return harm.Fettle
-	case n.Spec.Unschedulable, lease != "", ForeignSign(n) != "":
+	case nodemeta.HasForeignCordon(n), lease != "", ForeignSign(n) != "":
 		return harm.Others
 	}
 	return harm.NoWorker

@@ -10,7 +10,7 @@ import (
 )
 
 func TestUnreconciledNodeIsInARolloutOnlyWithEvidence(t *testing.T) {
-	c := &Cluster{Nodes: []*corev1.Node{{}}}
+	c := &Cluster{Snapshot: &Snapshot{}, Nodes: []*corev1.Node{{}}}
 	w := &NodeWright{Object: &nodewrightv1alpha1.NodeWright{}}
 	w.Layout.Compartments = []planner.Compartment{{}}
 	idle := &planner.NodeSummary{State: planner.Idle}

@@ -130,7 +130,10 @@ func (c *Cluster) isBusy(jobs Jobs, node string) bool {
 
 // addJobs marks the busy members of a rollout that still has nodes to drain.
 func (c *Cluster) addJobs(w *NodeWright, r *planner.Rollout) {
-	if !w.Disruptive || w.Invalid || !slices.ContainsFunc(r.Members, func(m planner.Member) bool { return m.State == planner.Idle }) {
+	jobsMatter := func(m planner.Member) bool {
+		return m.State == planner.Idle || c.hasRacks() && m.State == planner.Working && !m.Drained
+	}
+	if !w.Disruptive || w.Invalid || !slices.ContainsFunc(r.Members, jobsMatter) {
 		return
 	}
 	jobs := c.JobsOf(w.DrainRules)
@@ -139,13 +142,16 @@ func (c *Cluster) addJobs(w *NodeWright, r *planner.Rollout) {
 		m := &r.Members[i]
 		m.Busy = m.State != planner.Complete && c.isBusy(jobs, c.Nodes[m.Node].Name)
 	}
+	if c.hasRacks() {
+		c.shareJobs(r)
+	}
 }
 
 // OrderRequests adds what decides the order of the waiting requests, which state.AddRequests has added to the fleet. A request for
 // a busy node waits until it is minAge old, so that those for idle nodes that were made with it can go first.
 func (c *Cluster) OrderRequests(f *planner.Fleet, state repair.Fleet, requests []repair.Request, minAge time.Duration) {
 	started := lastStarts(f, state)
-	bySelector := map[string]Jobs{}
+	jobsOf := c.cachedJobs()
 	for i := range requests {
 		m := requests[i].Maintenance
 		r := &f.Requests[i]
@@ -156,12 +162,7 @@ func (c *Cluster) OrderRequests(f *planner.Fleet, state repair.Fleet, requests [
 			continue
 		}
 		rules, mustEnd := c.jobsBefore(&requests[i], r)
-		key := fmt.Sprint(rules.ProtectedPods, rules.invalid)
-		jobs, known := bySelector[key]
-		if !known {
-			jobs = c.JobsOf(rules)
-			bySelector[key] = jobs
-		}
+		jobs := jobsOf(rules)
 		r.WhenIdle = m.Spec.WhenIdle
 		busy := c.isBusy(jobs, m.Spec.NodeName)
 		if at, passes := maintenance.PassesStuckPodsAt(m, state.Nodes[r.Node].Health, jobs.GraceEnds[m.Spec.NodeName]); passes && !c.before(at) {
@@ -179,6 +180,21 @@ func (c *Cluster) OrderRequests(f *planner.Fleet, state repair.Fleet, requests [
 		case mustEnd || unordered:
 			r.Wait = cmp.Or(r.Wait, jobs.Wait(m.Spec.NodeName))
 		}
+	}
+	if c.hasRacks() {
+		c.groupRequests(f, state, requests, minAge, jobsOf)
+	}
+}
+
+// cachedJobs returns a JobsOf that reads each selector once.
+func (c *Cluster) cachedJobs() func(DrainRules) Jobs {
+	bySelector := map[string]Jobs{}
+	return func(rules DrainRules) Jobs {
+		key := fmt.Sprint(rules.ProtectedPods, rules.invalid)
+		if _, known := bySelector[key]; !known {
+			bySelector[key] = c.JobsOf(rules)
+		}
+		return bySelector[key]
 	}
 }
 

@@ -97,7 +97,9 @@ func (c *Cluster) Member(w *NodeWright, r Row, compartment int) planner.Member {
 		}
 	}
 	m.OnHold = r.OnHold && !r.Unknown
+	m.HasVersions = c.hasRacks() && !w.Deleting && w.hasVersions(r.Summary)
 	if r.Unknown {
+		m.Preparing = true
 		m.Presumed = m.State != planner.Working && !r.Admitted
 		m.State = planner.Working
 		m.Unknown = true

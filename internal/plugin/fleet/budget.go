@@ -21,6 +21,8 @@ type Budget struct {
 	Waiting []string `json:"waiting,omitempty"`
 	// Pools is absent without disruption.soundNodesOnly.
 	Pools []PoolBudget `json:"pools,omitempty"`
+	// Racks is absent without disruption.wholeRacks. The other figures then leave out the nodes of racks.
+	Racks *RackBudget `json:"racks,omitempty"`
 
 	// exempt has the nodes that do not count because of their own fault.
 	exempt map[string]bool
@@ -33,6 +35,22 @@ type PoolBudget struct {
 	Max     int  `json:"max"`
 	// Nodes are the unavailable nodes that count.
 	Nodes []string `json:"nodes,omitempty"`
+}
+
+// RackBudget is the limit of unavailable racks.
+type RackBudget struct {
+	Unavailable int `json:"unavailable"`
+	Max         int `json:"max"`
+	// Nodes are the unavailable nodes that count.
+	Nodes []string `json:"nodes,omitempty"`
+}
+
+// Headline returns the main figures, and whether they count each "rack" or each "node".
+func (b *Budget) Headline() (unavailable, limit int, unit string) {
+	if b.Racks != nil {
+		return b.Racks.Unavailable, b.Racks.Max, "rack"
+	}
+	return b.Unavailable, b.Max, "node"
 }
 
 func poolName(gpuPool bool) string {
@@ -48,14 +66,20 @@ func (b *Budget) DescribePools() (lines []string) {
 	if b == nil {
 		return nil
 	}
-	for _, p := range b.Pools {
-		names := strings.Join(p.Nodes[:min(len(p.Nodes), shown)], ", ")
-		if len(p.Nodes) > shown {
+	describe := func(what string, count, limit int, nodes []string) {
+		names := strings.Join(nodes[:min(len(nodes), shown)], ", ")
+		if len(nodes) > shown {
 			names += ", ..."
 		}
 		if names != "" {
-			lines = append(lines, fmt.Sprintf("%s: %d of at most %d (%s)", poolName(p.GPUPool), len(p.Nodes), p.Max, names))
+			lines = append(lines, fmt.Sprintf("%s: %d of at most %d (%s)", what, count, limit, names))
 		}
+	}
+	if r := b.Racks; r != nil {
+		describe("racks", r.Unavailable, r.Max, r.Nodes)
+	}
+	for _, p := range b.Pools {
+		describe(poolName(p.GPUPool), len(p.Nodes), p.Max, p.Nodes)
 	}
 	return lines
 }
@@ -81,12 +105,16 @@ func (o *Objects) budget() *Budget {
 	}
 	f := o.budgetedFleet()
 	b := &Budget{Max: f.Budget.Max, exempt: map[string]bool{}}
+	var inRacks []string
 	counted := map[bool][]string{}
 	for i := range f.Nodes {
 		switch n := &f.Nodes[i]; {
 		case n.Faulty:
 			b.exempt[n.Name] = true
-		case n.Unavailable && !n.NeverServed:
+		case !n.Unavailable, n.NeverServed:
+		case n.Rack != "":
+			inRacks = append(inRacks, n.Name)
+		default:
 			b.Unavailable++
 			counted[n.GPUPool] = append(counted[n.GPUPool], n.Name)
 		}
@@ -101,6 +129,9 @@ func (o *Objects) budget() *Budget {
 		b.Unavailable = int(d.Away)
 		b.Max = int(d.Max)
 		b.Waiting = d.Holds
+		if len(f.Budget.RackSizes) > 0 {
+			b.Racks = &RackBudget{Unavailable: int(d.UnavailableRacks), Max: f.Budget.MaxRacks, Nodes: slices.Sorted(slices.Values(inRacks))}
+		}
 	}
 	return b
 }

@@ -323,7 +323,7 @@ func closingRepair(node *corev1.Node, history []*fettlev1alpha1.Maintenance) *fe
 }
 
 // turnWaits end without a person. A budget that no work will free is a problem of its own.
-var turnWaits = []planner.Reason{planner.MaxActive, planner.MaxPerHour, planner.OtherDomain, planner.BudgetSpent, planner.Restoring}
+var turnWaits = []planner.Reason{planner.MaxActive, planner.MaxPerHour, planner.OtherDomain, planner.WaitingForRack, planner.BudgetSpent, planner.Restoring}
 
 // awaitsTurn reports whether a repair has closed a faulty node, and only waits for other work. m may be nil.
 func awaitsTurn(n *Node, m *fettlev1alpha1.Maintenance) bool {

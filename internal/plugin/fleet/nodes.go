@@ -16,6 +16,7 @@ import (
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/capacity"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
+	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/racks"
 	"github.com/fettle-dev/fettle/internal/decide/taints"
 	"github.com/fettle-dev/fettle/internal/decide/view"
@@ -62,7 +63,9 @@ func (o *Objects) summarizeNode(node *corev1.Node, host *fettlev1alpha1.Host, ho
 	if work.Verdict != Updating || !nodemeta.IsClosed(node) { // packages are expected to cause taints
 		findings = append(findings, o.taintFinding(node, problems))
 	}
-	if node.Spec.Unschedulable {
+	if reason := racks.ReasonOf(node); reason != "" {
+		findings = append(findings, Node{Verdict: Cordoned, Reason: string(planner.WaitingForRack), Message: "the cordon is " + reason.Describe()})
+	} else if node.Spec.Unschedulable {
 		findings = append(findings, Node{Verdict: Cordoned, Reason: "Cordoned"})
 	}
 	n := worstOf(findings)

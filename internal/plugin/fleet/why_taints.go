@@ -15,6 +15,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/newnodes"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
+	"github.com/fettle-dev/fettle/internal/decide/racks"
 	"github.com/fettle-dev/fettle/internal/decide/taints"
 	"github.com/fettle-dev/fettle/internal/decide/view"
 )
@@ -217,7 +218,11 @@ func (e *nodeExplainer) explainCordon() {
 		return
 	}
 	owners, own := nodemeta.OwnCordon(e.node)
-	switch {
+	switch forRack := racks.ReasonOf(e.node); {
+	case forRack != "":
+		e.link("cordon", "", string(planner.WaitingForRack), "%s", forRack.Describe())
+		e.offer(rankFallback, "To return the node without its rack, take it out of all rollouts", e.hints.Plugin("node", "ignore", e.node.Name))
+		return
 	case e.explainMaintenanceCordon(own):
 		return
 	case own && slices.ContainsFunc(owners, func(name string) bool { return find(e.NodeWrights, name) != nil }):

@@ -14,6 +14,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/eviction"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
+	"github.com/fettle-dev/fettle/internal/decide/racks"
 	"github.com/fettle-dev/fettle/internal/decide/status"
 	"github.com/fettle-dev/fettle/internal/reasons"
 )
@@ -42,6 +43,9 @@ func (e *nodeExplainer) explainWork() {
 			}
 			if w.Phase == PhaseDraining && len(w.Blockers) == 0 { // the pods may be unreadable, or a webhook refuses
 				e.explainWaits(nw, status.DrainBlocked)
+			}
+			if w.Phase == PhaseDraining && racks.Of(e.node) != "" {
+				e.explainWaits(nw, status.PolicyHolds)
 			}
 			if w.Phase == PhaseFailed && !nodewrightv1alpha1.IsIgnored(e.node.Labels) {
 				e.actSkip(w.Node)

@@ -13,6 +13,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
+	"github.com/fettle-dev/fettle/internal/decide/racks"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 )
 
@@ -42,6 +43,11 @@ func (s *simulation) finishOtherWork() (progress bool) {
 		progress = progress || s.fleet.Nodes[i].StillAdmitted
 		s.fleet.Nodes[i].StillAdmitted = false
 		s.fleet.Nodes[i].Parking = planner.Parking{}
+		if n := &s.fleet.Nodes[i]; n.RackCordon != "" && s.last.RackCordons[i] == (racks.Cordon{}) {
+			n.RackCordon = ""
+			n.Unavailable = n.OutOfService()
+			progress = true
+		}
 	}
 	kept := 0
 	for i, r := range s.fleet.Requests {

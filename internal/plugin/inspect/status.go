@@ -213,7 +213,8 @@ func budgetLines(st *fleet.Status) []string {
 	if st.Budget == nil {
 		return []string{"no cluster-wide limit"}
 	}
-	line := fmt.Sprintf("%s unavailable, of at most %d", fleet.Count(st.Budget.Unavailable, "node"), st.Budget.Max)
+	unavailable, limit, unit := st.Budget.Headline()
+	line := fmt.Sprintf("%s unavailable, of at most %d", fleet.Count(unavailable, unit), limit)
 	if len(st.Budget.Waiting) > 0 {
 		line += "; waiting: " + strings.Join(st.Budget.Waiting, ", ")
 	}

@@ -43,7 +43,12 @@ func figures(s *fleet.Status, all []corev1.Node) []figure {
 
 	budget := figure{Label: "Disruption budget", Value: "No limit", Detail: "the FleetPolicy can set one"}
 	if b := s.Budget; b != nil {
-		budget.Value, budget.Detail = format("%d left", max(b.Max-b.Unavailable, 0)), format("%d unavailable, limit %d", b.Unavailable, b.Max)
+		unavailable, limit, _ := b.Headline()
+		budget.Value = format("%d left", max(limit-unavailable, 0))
+		budget.Detail = format("%d unavailable, limit %d", unavailable, limit)
+		if b.Racks != nil {
+			budget.Label += ", in racks"
+		}
 		budget.Note = explainUnavailable(all)
 		if len(b.Pools) > 0 {
 			budget.Note = strings.Join(append(b.DescribePools(), "nodes that their own fault has closed do not count"), "; ")

@@ -12,6 +12,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
+	"github.com/fettle-dev/fettle/internal/decide/racks"
 	"github.com/fettle-dev/fettle/internal/decide/view"
 )
 
@@ -43,6 +44,7 @@ func (e *Executor) DesiredMetadata(node *corev1.Node) nodemeta.Desired {
 	}
 	lease, _ := e.o.Leases.Foreign(node.Name, time.Now())
 	want.Foreign = lease != "" || view.ForeignSign(node) != ""
+	want.Rack = e.o.Ledger.RackCordon(node)
 	want.Maintenance, want.Disruption = e.maintenanceMetadata(s, node, entries)
 	return want
 }
@@ -143,7 +145,8 @@ func rolloutMetadata(s *view.Snapshot, entries []ledger.Entry) nodemeta.Desired 
 
 // isCleanedUp reports whether the node has no metadata left from a NodeWright that is gone.
 func (r *nodeReconciler) isCleanedUp(name string) bool {
-	return nodemeta.Decide(r.node, nodemeta.Desired{Gone: []string{name}, Foreign: r.self.Foreign != ""}, r.o.NodeMeta).Empty()
+	recorded := racks.Cordon{Reason: racks.ReasonOf(r.node), Closes: true}
+	return nodemeta.Decide(r.node, nodemeta.Desired{Gone: []string{name}, Foreign: r.self.Foreign != "", Rack: recorded}, r.o.NodeMeta).Empty()
 }
 
 // Withholding reports whether nodemeta.WithheldAnnotation still has to be written to the node.

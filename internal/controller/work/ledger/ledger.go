@@ -16,6 +16,7 @@ import (
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller/writecache"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
+	"github.com/fettle-dev/fettle/internal/decide/racks"
 	"github.com/fettle-dev/fettle/internal/decide/repair"
 	"github.com/fettle-dev/fettle/internal/decide/view"
 )
@@ -45,6 +46,8 @@ type Ledger struct {
 	downtimes map[string]time.Time
 	// planned holds the nodes that need the condition MaintenancePlanned. It is nil before the first pass.
 	planned map[string]bool
+	// rackCordons is by node name. It is nil before the first pass.
+	rackCordons map[string]racks.Cordon
 	// crashPermits is by node name.
 	crashPermits map[string]repair.CrashPermits
 	// interned holds the most recent distinct package states.

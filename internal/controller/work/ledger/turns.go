@@ -88,6 +88,7 @@ func (l *Ledger) SetTurn(node string, wait planner.Wait, cleared bool) (changed 
 	defer l.mu.Unlock()
 	for _, s := range l.nodes[node] {
 		switch turn := &s.turn; {
+		case turn.Wait.Reason == planner.PlaceTaken && turn.parking.Yields: // a later pass must not leave a rack half released
 		case cleared && turn.parking.State == planner.ParkedForTurn:
 			*turn = Turn{admission: turn.admission, Cleared: true}
 			changed = true

@@ -24,6 +24,8 @@ func (p *pass) recordDisruption(d planner.Decision) {
 		}
 	}
 	spent := &fettlev1alpha1.FleetDisruption{Away: int32(d.Unavailable), Max: int32(p.fleet.Budget.Max)}
+	spent.UnavailableRacks = int32(d.UnavailableRacks)
+	spent.MaxRacks = int32(p.fleet.Budget.MaxRacks)
 	for _, i := range d.BlockedByBudget() {
 		if len(spent.Holds) < fettlev1alpha1.MostHolds {
 			spent.Holds = append(spent.Holds, p.fleet.Rollouts[i].Name)

@@ -80,6 +80,7 @@ func (s *Scheduler) admitNodes(ctx context.Context, previous *view.Snapshot) err
 	decision := planner.Admit(p.fleet)
 	p.recordDisruption(decision)
 	p.updateGateTimers(decision)
+	p.keepRackCordons(decision)
 	p.grantRequests(decision)
 	p.grantTurns(decision)
 	p.recheckControlPlane()

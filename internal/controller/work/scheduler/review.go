@@ -64,7 +64,8 @@ func gatedBatches(r *planner.Rollout, rows []ledger.Row) []bool {
 func (p *pass) revoke(w *view.NodeWright, r *ledger.Row, m *planner.Member) {
 	p.o.Ledger.Revoke(ledger.Key{Node: r.Node.Name, NodeWright: w.Object.Name})
 	row, _ := p.readRow(w, m.Node, r)
-	busy := m.Busy
+	before := *m
 	*m = p.cluster.Member(w, row, m.Compartment)
-	m.Busy = busy
+	m.Busy = before.Busy
+	m.HasJobs = before.HasJobs
 }
