@@ -9,22 +9,30 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 )
 
-// ProblemConditions are the well-known condition types of node-problem-detector. False is their healthy status.
-var ProblemConditions = []string{
-	"ContainerRuntimeProblem", "ContainerRuntimeUnhealthy", "CorruptDockerOverlay2", "CperHardwareErrorFatal", "DiskBadBlock",
-	"FilesystemCorruptionProblem", "FrequentContainerdRestart", "FrequentDockerRestart", "FrequentKubeletRestart",
-	"FrequentUnregisterNetDevice", "KernelDeadlock", "KubeProxyUnhealthy", "KubeletProblem", "KubeletUnhealthy", "NTPProblem",
-	"ReadonlyFilesystem", "XfsShutdown",
-}
-
 // IsHealthyMatch reports whether an entry of a rule names the healthy status of a known condition. Such an entry is no fault. The
-// zero Health knows the types of Fettle, Kubernetes and node-problem-detector. A Host adds those that its agent publishes.
+// zero Health knows the types of planner.HealthyStatus. A Host adds those that its agent publishes.
 func (h Health) IsHealthyMatch(m *fettlev1alpha1.FaultMatch) bool {
 	switch corev1.ConditionStatus(m.Status) {
 	case corev1.ConditionTrue:
 		return planner.Unhealthy(m.Condition, corev1.ConditionFalse) || h.Host != nil && slices.Contains(h.Host.Status.ConditionTypes, m.Condition)
 	case corev1.ConditionFalse:
-		return planner.Unhealthy(m.Condition, corev1.ConditionTrue) || slices.Contains(ProblemConditions, m.Condition)
+		return planner.Unhealthy(m.Condition, corev1.ConditionTrue)
 	}
 	return false
+}
+
+// healthBefore returns Admission.Before. The gate rejects every change of a condition whose healthy status it does not know, so
+// one that a repair must change is recorded as Unknown.
+func (v *view) healthBefore() []fettlev1alpha1.ConditionBefore {
+	all := planner.Before(v.Health.Node, v.Health.Host, v.Gate)
+	if v.m.Spec.Repair == nil {
+		return all
+	}
+	for i, b := range all {
+		isFault := func(m fettlev1alpha1.FaultMatch) bool { return m.Condition == b.Type && m.Status == b.Status }
+		if planner.HealthyStatus(b.Type) == "" && slices.ContainsFunc(v.m.Spec.Repair.When, isFault) {
+			all[i].Status = string(corev1.ConditionUnknown)
+		}
+	}
+	return all
 }

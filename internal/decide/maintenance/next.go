@@ -207,7 +207,7 @@ func (v *view) awaitAdmission() bool {
 }
 
 func (v *view) newAdmission() *fettlev1alpha1.Admission {
-	a := &fettlev1alpha1.Admission{NotAfter: metav1.NewTime(v.now.Add(planner.AdmissionTime)), Picked: v.now, Before: planner.Before(v.Health.Node, v.Health.Host, v.Gate)}
+	a := &fettlev1alpha1.Admission{NotAfter: metav1.NewTime(v.now.Add(planner.AdmissionTime)), Picked: v.now, Before: v.healthBefore()}
 	if before := planner.HostBefore(a); before != nil && RepairOfFault(v.m) != nil && !keepsNodeInService(v.m) {
 		before.OfferedGPUs = before.OfferedGPUs || planner.HasGPUCapacity(v.Health.Node) // the fault can make all of them unhealthy
 	}

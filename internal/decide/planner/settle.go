@@ -228,7 +228,9 @@ func (v *VerifyInput) expected() []expectation {
 	}
 	for _, kind := range v.Gate.Conditions {
 		known := slices.ContainsFunc(all, func(e expectation) bool { return e.conditionType == kind })
-		if !known && healthyWhenTrue(kind) && !slices.Contains(v.Gate.Ignore, kind) {
+		_, exists := conditionOf(v.Node, kind)
+		mustBeHealthy := mustExist(kind) || exists && HealthyStatus(kind) != ""
+		if !known && mustBeHealthy && !slices.Contains(v.Gate.Ignore, kind) {
 			all = append(all, expectation{conditionType: kind})
 		}
 	}
@@ -269,8 +271,8 @@ func (e expectation) unmet(now corev1.NodeCondition, is bool) string {
 	before := e.before
 	switch {
 	case before == "":
-		before = string(corev1.ConditionTrue) // only for types that are healthy when True
-	case healthyWhenTrue(e.conditionType), unhealthyWhenTrue(e.conditionType):
+		before = string(HealthyStatus(e.conditionType))
+	case HealthyStatus(e.conditionType) != "":
 	case before == string(corev1.ConditionUnknown):
 		return ""
 	default: // the healthy status of this type is not known
@@ -286,36 +288,6 @@ func (e expectation) unmet(now corev1.NodeCondition, is bool) string {
 		return fmt.Sprintf("%s is %s", e.conditionType, status)
 	}
 	return fmt.Sprintf("%s is %s, and was %s before", e.conditionType, status, before)
-}
-
-// healthRank ranks the status of a condition. Higher is healthier.
-func healthRank(kind, status string) int {
-	switch worst := unhealthyWhenTrue(kind); corev1.ConditionStatus(status) {
-	case corev1.ConditionTrue:
-		return rank(!worst) * 2
-	case corev1.ConditionFalse:
-		return rank(worst) * 2
-	}
-	return 1
-}
-
-// Unhealthy reports whether a status is known not to be the healthy one of a condition type.
-func Unhealthy(kind string, status corev1.ConditionStatus) bool {
-	return status == corev1.ConditionUnknown || (healthyWhenTrue(kind) || unhealthyWhenTrue(kind)) && healthRank(kind, string(status)) == 0
-}
-
-// healthyWhenTrue reports whether True is the healthy status of a condition type.
-func healthyWhenTrue(kind string) bool {
-	return kind == string(corev1.NodeReady) || strings.HasPrefix(kind, fettlev1alpha1.ConditionPrefix)
-}
-
-// unhealthyWhenTrue reports whether True is the unhealthy status of a condition type.
-func unhealthyWhenTrue(kind string) bool {
-	switch corev1.NodeConditionType(kind) {
-	case corev1.NodeMemoryPressure, corev1.NodeDiskPressure, corev1.NodePIDPressure, corev1.NodeNetworkUnavailable:
-		return true
-	}
-	return false
 }
 
 func conditionOf(node *corev1.Node, kind string) (corev1.NodeCondition, bool) {

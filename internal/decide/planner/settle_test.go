@@ -110,19 +110,19 @@ func TestHealthGateComparesWithEarlierConditions(t *testing.T) {
 			setBefore(c, "MemoryPressure", "True")
 			setCondition(c, "MemoryPressure", "False")
 		}, healthy: true},
-		{name: "condition of unknown polarity is unchanged", gate: gate(only("KernelDeadlock")), change: func(c *planner.Input) {
-			setBefore(c, "KernelDeadlock", "True")
-			setCondition(c, "KernelDeadlock", "True")
+		{name: "condition of unknown polarity is unchanged", gate: gate(only("example.com/Busy")), change: func(c *planner.Input) {
+			setBefore(c, "example.com/Busy", "True")
+			setCondition(c, "example.com/Busy", "True")
 		}, healthy: true},
-		{name: "condition of unknown polarity changed", gate: gate(only("KernelDeadlock")), change: func(c *planner.Input) {
-			setBefore(c, "KernelDeadlock", "True")
-			setCondition(c, "KernelDeadlock", "False")
+		{name: "condition of unknown polarity changed", gate: gate(only("example.com/Busy")), change: func(c *planner.Input) {
+			setBefore(c, "example.com/Busy", "True")
+			setCondition(c, "example.com/Busy", "False")
 		}},
-		{name: "condition of unknown polarity was Unknown", gate: gate(only("KernelDeadlock")), change: func(c *planner.Input) {
-			setBefore(c, "KernelDeadlock", "Unknown")
-			setCondition(c, "KernelDeadlock", "False")
+		{name: "condition of unknown polarity was Unknown", gate: gate(only("example.com/Busy")), change: func(c *planner.Input) {
+			setBefore(c, "example.com/Busy", "Unknown")
+			setCondition(c, "example.com/Busy", "False")
 		}, healthy: true},
-		{name: "condition of unknown polarity is new", gate: gate(only("KernelDeadlock")), change: func(c *planner.Input) { setCondition(c, "KernelDeadlock", "True") }, healthy: true},
+		{name: "condition of unknown polarity is new", gate: gate(only("example.com/Busy")), change: func(c *planner.Input) { setCondition(c, "example.com/Busy", "True") }, healthy: true},
 		{name: "checks pending", change: unverified(gpu, "Pending")},
 		{name: "checks pending for a condition that was False", change: func(c *planner.Input) { setBefore(c, gpu, "False"); unverified(gpu, "Pending")(c) }},
 		{name: "checks pending for an ignored condition", gate: gate(ignore), change: unverified(gpu, "Pending"), healthy: true},

@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/fettle-dev/fettle/internal/decide/planner"
 )
 
 // ReportsAnnotation is a DaemonSet annotation with a comma-separated list of the node condition types that its pods
@@ -30,9 +32,7 @@ var knownReporters = []knownReporter{
 		"FrequentKubeletRestart", "FrequentContainerdRestart", "FrequentDockerRestart", "FrequentUnregisterNetDevice",
 		"KubeletUnhealthy", "ContainerRuntimeUnhealthy", "KubeProxyUnhealthy", "NTPProblem",
 	}},
-	{images: []string{"eks-node-monitoring-agent"}, types: []string{
-		"AcceleratedHardwareReady", "ContainerRuntimeReady", "KernelReady", "NetworkingReady", "StorageReady",
-	}},
+	{images: []string{"eks-node-monitoring-agent"}, types: planner.EKSConditions},
 	{images: []string{"calico/node", "flannel", "cilium/cilium"}, types: []string{string(corev1.NodeNetworkUnavailable)}},
 	{images: []string{"node-readiness-reporter"}, env: "CONDITION_TYPE"},
 }
