@@ -20,6 +20,7 @@ contents:
   - {src: "${PACKAGE_BIN}/nodeagent", dst: /usr/bin/nodeagent, expand: true, file_info: {mode: 0o755}}
   - {src: "${PACKAGE_BIN}/fettle-step", dst: /usr/bin/fettle-step, expand: true, file_info: {mode: 0o755}}
   - {src: "${PACKAGE_BIN}/nvmlprobe", dst: /usr/bin/nvmlprobe, expand: true, file_info: {mode: 0o755}}
+  - {src: packaging/linux/fettle-slurm-health-check, dst: /usr/bin/fettle-slurm-health-check, file_info: {mode: 0o755}}
   - {src: packaging/systemd/nodeagent.service, dst: /usr/lib/systemd/system/nodeagent.service, file_info: {mode: 0o644}}
   - {dst: /etc/fettle, type: dir, file_info: {mode: 0o755}}
   - {src: packaging/linux/nodeagent.yaml, dst: /etc/fettle/nodeagent.yaml, type: config|noreplace, file_info: {mode: 0o644}}

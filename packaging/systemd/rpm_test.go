@@ -36,7 +36,7 @@ func TestRPMLifecycle(t *testing.T) {
 		},
 	})}
 
-	f.sh(t, "rpm --install /srv/dist/old.rpm")
+	f.sh(t, "rpm --install /srv/dist/old.rpm; test -x /usr/bin/fettle-slurm-health-check")
 	f.expectUnit(t, "inactive", "disabled")
 	f.sh(t, "systemctl enable --now nodeagent; echo 'nodeName: edited' >/etc/fettle/nodeagent.yaml")
 
