@@ -20,6 +20,10 @@ func (w *world) createCluster(d dice) {
 		if i < w.setup.gpuNodes {
 			labels[promises.GPULabel] = "true"
 		}
+		if i < w.setup.gpuNodes && w.setup.rackSize > 0 {
+			labels[promises.RackLabel] = w.setup.rackOf(i)
+			labels[promises.CliqueLabel] = w.setup.rackOf(i)
+		}
 		if i < w.setup.members {
 			labels[promises.ControlPlaneLabel] = ""
 		}

@@ -13,11 +13,14 @@ import (
 var faultEvents = []event{(*world).failOne, (*world).failOne, (*world).failMany, (*world).failMany, (*world).runJobs}
 
 // shippedEvents are all that happens in such a cluster. None of them adds or removes a node.
-var shippedEvents = slices.Concat(faultEvents, []event{
-	(*world).rollOutWidely, (*world).rebootSeveral, (*world).killMachine, (*world).upgradeDriver, (*world).upgradeKubelet,
+var shippedEvents = slices.Concat(faultEvents, []event{(*world).rollOutWidely, (*world).rebootSeveral}, surroundingEvents)
+
+// surroundingEvents start no planned work.
+var surroundingEvents = []event{
+	(*world).killMachine, (*world).upgradeDriver, (*world).upgradeKubelet,
 	(*world).freeze, (*world).pause, (*world).pauseFleet, (*world).releaseNodes, (*world).uncordonByHand,
 	(*world).changeLeader, (*world).degradeNetwork, (*world).disconnectController, (*world).restore, (*world).replaceObject,
-})
+}
 
 // shipped shapes a cluster with the shipped manifests.
 func shipped(gpuNodes, cpuNodes int) func(*setup) {
@@ -31,7 +34,11 @@ func (w *world) installShipped() {
 		w.must(err)
 		return strings.NewReplacer(replacements...).Replace(string(manifest))
 	}
-	w.commit(read("rollouts/fleetpolicy", "\nspec:", "\nspec:\n  podNonInterruptLabels: "+jobSelector))
+	disruption := "  disruption:"
+	if w.setup.rackSize > 0 {
+		disruption += "\n    wholeRacks: true\n    topologyKey: " + promises.CliqueLabel
+	}
+	w.commit(read("rollouts/fleetpolicy", "  disruption:", disruption, "\nspec:", "\nspec:\n  podNonInterruptLabels: "+jobSelector))
 	w.commit(read("repair/repairpolicy", "name: default", "name: "+repairPolicy.Name, "mode: DryRun", "mode: Automatic"))
 	for _, rule := range []string{"gpu-hardware", "hardware-service", "network-ready", "storage-bootstrap"} {
 		w.commit(read("examples/" + rule))
@@ -49,8 +56,12 @@ func (w *world) failOne(d dice) { w.failSome(d, 1) }
 
 func (w *world) failMany(d dice) { w.failSome(d, pick(d, 3, 3+w.setup.gpuNodes/6, w.setup.gpuNodes)) }
 
-// failSome gives GPU nodes the same fault, at once or over some time. It may end by itself.
 func (w *world) failSome(d dice, count int) {
+	w.failChosen(d, func() []int { return d.Perm(w.setup.gpuNodes)[:count] })
+}
+
+// failChosen gives GPU nodes the same fault, at once or over some time. It may end by itself.
+func (w *world) failChosen(d dice, choose func() []int) {
 	name := pick(d, promises.XidFatal, promises.GPULost, promises.GPULost, promises.RowRemapPending, promises.FanFailed, promises.WornDisk, promises.NoNetwork)
 	cure := byPerson
 	if name == promises.GPULost || name == promises.RowRemapPending {
@@ -58,7 +69,7 @@ func (w *world) failSome(d dice, count int) {
 	}
 	spread := pick(d, time.Second, 2*time.Minute, 20*time.Minute)
 	ends := d.oneIn(3)
-	for _, n := range d.Perm(w.setup.gpuNodes)[:count] {
+	for _, n := range choose() {
 		w.after(d.between(0, spread), func() { w.fail(name, cure, n) })
 		if ends {
 			w.after(spread+d.between(5*time.Minute, 10*time.Minute), func() { w.nthMachine(n).removeFault(name) })

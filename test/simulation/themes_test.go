@@ -94,6 +94,9 @@ var themes = []theme{
 	{protection: promises.RepairsPerFault, also: promises.TaintsPerFault, opening: (*world).reportXidOnTen, shape: shipped(16, 4)},
 	{protection: promises.FaultTaint, opening: (*world).failBesideFullLimit, shape: shipped(40, 0)},
 	{protection: promises.IncidentJobs, opening: underJobs((*world).reportXidOnThree), shape: shipped(40, 5)},
+
+	{protection: promises.RackFault, opening: (*world).failRackBesideStray, shape: inRacks(16, 2, 6)},
+	{shape: inRacks(8, 0, 5)},
 }
 
 func (th theme) protections() []promises.Protection {
@@ -125,6 +128,11 @@ func (w *world) open(th theme, d dice) {
 // disturb chooses all else that will happen.
 func (w *world) disturb(th theme, d dice, within time.Duration) {
 	w.addAwkwardWorkloads(d.fork())
+	if w.setup.rackSize > 0 {
+		w.schedule(d, rackFaultEvents, 2, within/2)
+		w.schedule(d, rackEvents, 1+d.IntN(6), within)
+		return
+	}
 	if w.setup.gpuNodes > 0 {
 		w.schedule(d, faultEvents, 2, within/2)
 		w.schedule(d, shippedEvents, 1+d.IntN(6), within)

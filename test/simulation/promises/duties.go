@@ -61,6 +61,7 @@ var duties = []duty{
 	{FaultTaint, whileKnown(func(_ *history, p *episode) bool { return p.fault == NoNetwork })},
 	{TaintsPerFault, whileKnown(staysOpen)},
 	{RepairsPerFault, whileKnown(staysOpen)},
+	{RackFault, whileKnown(closesRack)},
 	{StormJobs, whileKnown(keepsJobFor(StormJobs))},
 	{IncidentJobs, whileKnown(keepsJobFor(IncidentJobs))},
 	{HalfClosed, whileKnown(keepsJobFor(HalfClosed))},

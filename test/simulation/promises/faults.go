@@ -100,7 +100,7 @@ func (closing) observe(h *history, _ event, fail failFunc) {
 		closed := h.nodesWith(func(other *episode) bool {
 			return other.fault == p.fault && other.node != p.node && h.ever(h.horizon().Add(-closeTime), isClosed(other.node))
 		})
-		if len(closed) < h.perFault() {
+		if len(closed) < h.perFault() || h.isOfRack(p.fault) {
 			fail(p.node, "the node takes jobs although it has the fault %s, which has closed only %v", p.fault, closed)
 		}
 	}
@@ -124,13 +124,13 @@ func (spreading) observe(h *history, e event, fail failFunc) {
 		closed := h.nodesWith(func(p *episode) bool {
 			return p.fault == fault && h.isKnown(p) && !p.mixed && h.lasted(closeTime, isClosed(p.node))
 		})
-		limit := h.perFault()
+		extra := 0
 		inRepair := func(s *state) bool { return anyOf(s.work, func(w work) bool { return w.open && w.fault == fault }) }
-		if len(closed) > limit && h.ever(h.horizon().Add(-closeTime), inRepair) {
-			limit++ // an idle node is repaired while the closed ones run jobs
+		if !h.mayClose(closed, extra) && h.ever(h.horizon().Add(-closeTime), inRepair) {
+			extra++ // an idle node is repaired while the closed ones run jobs
 		}
-		if len(closed) > limit {
-			fail("", "the fault %s has closed %v, with a limit of %d", fault, closed, limit)
+		if !h.mayClose(closed, extra) {
+			fail("", "the fault %s has closed %v, with a limit of %d", fault, closed, h.perFault()+extra)
 		}
 	}
 }
@@ -146,14 +146,14 @@ func (h *history) brokenFaults(node string) []string {
 func (h *history) keepsJobs(node string) Protection {
 	faults := h.brokenFaults(node)
 	isRare := func(fault string) bool {
-		return len(h.nodesWith(func(p *episode) bool { return p.fault == fault && h.isKnown(p) && !p.mixed })) <= h.perFault()
+		return h.mayClose(h.nodesWith(func(p *episode) bool { return p.fault == fault && h.isKnown(p) && !p.mixed }), 0)
 	}
 	closed := h.nodesWith(func(p *episode) bool { return h.isKnown(p) && !p.mixed && h.surely(isClosed(p.node)) })
 	switch {
 	case len(faults) == 0:
 	case !slices.ContainsFunc(faults, isRare):
 		return StormJobs
-	case len(closed) >= expected[h.now().countGPUNodes()].mostlyClosed:
+	case len(closed) >= expected[h.now().countGPUNodes()].mostlyClosed && !h.mayClose(closed, 0):
 		return HalfClosed
 	case !slices.Contains(faults, GPULost) && slices.ContainsFunc(h.sharing(XidFatal), func(o onset) bool { return o.node == node }):
 		return IncidentJobs // it has no step to try

@@ -63,6 +63,7 @@ const (
 	FaultTaint      Protection = "fault-taint"
 	TaintsPerFault  Protection = "taints-per-fault"
 	RepairsPerFault Protection = "repairs-per-fault"
+	RackFault       Protection = "rack-fault"
 	StormJobs       Protection = "storm-jobs"
 	IncidentJobs    Protection = "incident-jobs"
 	HalfClosed      Protection = "half-closed"

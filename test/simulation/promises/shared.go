@@ -44,11 +44,12 @@ func (h *history) sharing(fault string) (members []onset) {
 	return members
 }
 
-// awaitsTrial reports whether another node with the same shared fault is in repair or was not cured, and none was cured.
+// awaitsTrial reports whether another node with the same shared fault is in repair or was not cured, and none was cured. Each rack
+// may have its own trial.
 func awaitsTrial(h *history, w work) bool {
 	members := h.sharing(w.fault)
 	isMember := func(node string) bool {
-		return slices.ContainsFunc(members, func(o onset) bool { return o.node == node })
+		return slices.ContainsFunc(members, func(o onset) bool { return o.node == node }) && h.now().rackOf(node) == h.now().rackOf(w.node)
 	}
 	if !isMember(w.node) {
 		return false

@@ -18,6 +18,7 @@ const (
 	view        = "internal/decide/view"
 	planner     = "internal/decide/planner"
 	repair      = "internal/decide/repair"
+	spread      = "internal/decide/spread"
 	taints      = "internal/decide/taints"
 )
 
@@ -79,6 +80,7 @@ var trials = []trial{
 	{promises.FaultTaint, taints, "Fault.matches", "return true"},
 	{promises.TaintsPerFault, taints, "faultPool.hasSlot", "return true"},
 	{promises.RepairsPerFault, repair, "evaluation.chooseNodes", "places = 1000"},
+	{promises.RackFault, spread, "Tally.isOfOneRack", "return false"},
 	{promises.StormJobs, repair, "Result.permitFor", "defer func() { if p.KeepsJobs.Reason == planner.Storm { p.KeepsJobs = planner.Wait{} } }()"},
 	{promises.IncidentJobs, repair, "Result.permitFor", "defer func() { p.KeepsPods = planner.Wait{} }()"},
 	{promises.HalfClosed, repair, "pool.isMostlyClosed", "return false"},

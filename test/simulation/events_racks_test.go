@@ -1,0 +1,55 @@
+package simulation
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/fettle-dev/fettle/test/simulation/promises"
+)
+
+// rackFaultEvents need a cluster with whole racks.
+var rackFaultEvents = []event{(*world).failRack, (*world).failRack, (*world).failOne}
+
+// rackEvents replace shippedEvents in such a cluster.
+var rackEvents = slices.Concat(faultEvents, surroundingEvents, []event{(*world).failRack, (*world).loseClique})
+
+// inRacks is like shipped, with disruption.wholeRacks. The last rack may be smaller.
+func inRacks(gpuNodes, cpuNodes, rackSize int) func(*setup) {
+	return func(s *setup) {
+		shipped(gpuNodes, cpuNodes)(s)
+		s.rackSize = rackSize
+	}
+}
+
+func (s setup) rackOf(node int) string { return fmt.Sprint("rack-", node/s.rackSize) }
+
+// failRack gives one fault to all of a rack, or to half of it. Those nodes may lose their label.
+func (w *world) failRack(d dice) {
+	rack := w.setup.rackOf(d.IntN(w.setup.gpuNodes))
+	nodes := slices.DeleteFunc(d.Perm(w.setup.gpuNodes), func(n int) bool { return w.setup.rackOf(n) != rack })
+	if d.oneIn(4) {
+		nodes = nodes[len(nodes)/2:]
+	}
+	if d.oneIn(2) {
+		w.hideCliques(d, nodes...)
+	}
+	w.failChosen(d, func() []int { return nodes })
+}
+
+func (w *world) loseClique(d dice) { w.hideCliques(d, d.IntN(w.setup.gpuNodes)) }
+
+// hideCliques removes the label of some nodes for a while, or sets it to zeros.
+func (w *world) hideCliques(d dice, nodes ...int) {
+	for _, n := range nodes {
+		m := w.nthMachine(n)
+		w.label(m, promises.CliqueLabel, pick(d, "null", "null", "00000000-0000-0000-0000-000000000000.0"))
+		w.later(m, d.between(2*time.Minute, 20*time.Minute), func() { w.label(m, promises.CliqueLabel, w.setup.rackOf(n)) })
+	}
+}
+
+// failRackBesideStray needs racks of six.
+func (w *world) failRackBesideStray(d dice) {
+	w.hideCliques(d, 0, 1, 2, 3, 4, 5)
+	w.fail(promises.GPULost, pick(d, byReboot, byPerson), 6, 0, 1, 2, 3, 4, 5)
+}
