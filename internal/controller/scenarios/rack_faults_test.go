@@ -54,7 +54,7 @@ func TestRackClosesForASwitchFault(t *testing.T) {
 		g.setClique("", rack...)
 		g.fail(nvLinkDown, rack...)
 		g.after(time.Minute, g.closed().are(rack...))
-		g.after(45*time.Minute, g.cordons().are(rack...), g.tickets().are(rack...), g.stormsNumber(0))
+		g.after(45*time.Minute, g.cordons().are(rack...), g.ticketCountIs(1), g.rackTicket(1).are(rack...), g.stormsNumber(0))
 		g.endFault(nvLinkDown, rack...)
 		g.within(12*time.Minute, g.closed().none())
 		g.after(0, g.tickets().none(), g.rebooted().number(1), g.evicted().number(1), g.rebooted().exclude(others...), g.evicted().exclude(others...))
@@ -144,7 +144,7 @@ func TestRackThatIsTheWholePoolClosesButKeepsItsJobs(t *testing.T) {
 func TestRackThatIsTheWholePoolReturnsAfterASwitchFault(t *testing.T) {
 	racksOfSix(6).run(t, func(g *gpuFleet) {
 		g.fail(nvLinkDown, g.all()...)
-		g.after(45*time.Minute, g.tickets().are(g.all()...), g.rebooted().number(1))
+		g.after(45*time.Minute, g.ticketCountIs(1), g.rackTicket(0).are(g.all()...), g.rebooted().number(1))
 		g.endFault(nvLinkDown, g.all()...)
 		g.within(12*time.Minute, g.closed().none())
 	})
@@ -184,7 +184,7 @@ func TestRackReturnsAfterAPowerEvent(t *testing.T) {
 		braked := span(0, 4)
 		g.startJob(g.rack(0)...)
 		g.fail(powerBrake, braked...)
-		g.after(10*time.Minute, g.closed().are(braked...), g.tickets().are(braked...), g.stormsNumber(0))
+		g.after(10*time.Minute, g.closed().are(braked...), g.ticketCountIs(1), g.rackTicket(0).are(braked...), g.stormsNumber(0))
 		g.endFault(powerBrake, braked...)
 		g.within(30*time.Minute, g.closed().none(), g.evicted().none(), g.rebooted().none())
 	})
