@@ -33,7 +33,7 @@ checks:
 - {name: file-handles, disabled: true}
 - {name: kernel-taints, disabled: true}
 - {name: gpu-devices, interval: 21s, failureThreshold: 1, successThreshold: 1}
-- {name: own, kind: exec, command: [test, "!", -e, /srv/broken], condition: fettle.dev/NoServiceNeeded,
+- {name: own, kind: exec, command: [test, "!", -e, /srv/broken],
    interval: 2s, timeout: 1900ms, failureThreshold: 1, successThreshold: 1, flapping: {changes: 0}}
 `
 

@@ -24,8 +24,8 @@ func newSlurmHealthCheckCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "slurm-health-check",
 		Short: "Drain this node in Slurm while it should take no new job",
-		Long: `Drain the Slurm node $SLURMD_NODENAME if the running agent reports hardware that is broken or needs service.
-Resume it when no fault stops jobs and every check has a result. A node stays as it is if it is down, failed or
+		Long: `Drain the Slurm node $SLURMD_NODENAME if the running agent reports a fatal check or hardware that needs service.
+Resume it when these have ended and every check has a result. A node stays as it is if it is down, failed or
 rebooting, or drained with a reason that does not start with "` + slurmReasonPrefix + `". The command needs root, and scontrol
 in PATH.
 

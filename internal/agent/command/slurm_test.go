@@ -85,7 +85,6 @@ func TestSlurmHealthCheck(t *testing.T) {
 	unknown := withCheck(api.Check{Verdict: "unknown", Reason: "Stale"})
 	software := withCheck(api.Check{Verdict: "fatal", Reason: "MountMissing", Class: fettlev1alpha1.ClassNotHardware})
 	software.Health.Faults = []fettlev1alpha1.HostFault{{Check: "data", Reason: "MountMissing", Class: fettlev1alpha1.ClassNotHardware}}
-	optedIn := withCheck(api.Check{Verdict: "fatal", Reason: "MountMissing", Condition: fettlev1alpha1.ConditionNoServiceNeeded})
 	remembered := withFault(fettlev1alpha1.HostFault{Class: fettlev1alpha1.ClassBroken, Remembered: true})
 	remembered.Health.Decided = false
 
@@ -110,9 +109,7 @@ func TestSlurmHealthCheck(t *testing.T) {
 		{"stopping agent", drained, ours, api.Status{Health: healthy.Health, Agent: api.Agent{ShuttingDown: true}}, ""},
 		{"unknown check drains nothing", "IDLE", "", unknown, ""},
 		{"unknown check resumes nothing", drained, ours, unknown, drain("fettle: waiting for data (Stale)")},
-		{"software drains nothing", "IDLE", "", software, ""},
-		{"software resumes nothing", drained, ours, software, drain("fettle: waiting for data (MountMissing)")},
-		{"check with the condition for service", "IDLE", "", optedIn, drain("fettle: data (MountMissing)")},
+		{"fault that is not hardware", "IDLE", "", software, drain("fettle: data (MountMissing)")},
 		{"dry run", drained, ours, withCheck(api.Check{Verdict: "unknown", DryRun: true}), resume},
 		{"text stays text", "IDLE", "", statusWithFans("$(id)\n state=down|\x1b\"a\""), drain("fettle: FanFailed on $(id) state=down/ 'a'")},
 	}

@@ -76,8 +76,8 @@ func (n slurmNode) drainFor(cause string) []string {
 	return []string{"state=drain", "reason=" + reason}
 }
 
-// obstaclesToJobs describes the faults that drain a node, and the checks that only keep it drained. A fault that is not hardware
-// drains no node, because it can be on all of them, and nothing here limits a storm.
+// obstaclesToJobs describes the faults that drain a node, and the checks that only keep it drained. Unlike in Kubernetes, a fault that
+// is not hardware closes the node too, because no job brings its fix.
 func obstaclesToJobs(h api.Health) (faults, unverified []string) {
 	for _, f := range h.Faults {
 		if f.IsOpen() && f.Class.OfHardware() {
@@ -88,7 +88,7 @@ func obstaclesToJobs(h api.Health) (faults, unverified []string) {
 		description := c.Name + " (" + c.Reason + ")"
 		switch {
 		case c.DryRun:
-		case c.Condition == fettlev1alpha1.ConditionNoServiceNeeded && c.Verdict == string(health.Fatal):
+		case c.Class == fettlev1alpha1.ClassNotHardware:
 			faults = append(faults, description)
 		case c.Verdict == string(health.Unknown), c.Class.StopsJobs():
 			unverified = append(unverified, description)
