@@ -121,6 +121,8 @@ controller:
   webhookPort: 9443
   # Lets the controller delete Nodes, which the step replace needs.
   deleteNodes: false
+  # The keys of the Node labels and annotations that the step provider may set. A provider's repair can erase local disks.
+  providerKeys: []
   # Lets the controller hold the node Leases of medik8s, so that medik8s does not fence a node that Fettle reboots. This needs
   # cluster-wide permission for Leases, which an admission policy limits.
   medik8sLeases: true

@@ -25,7 +25,7 @@ spec:
         .filter(k, k in ['fettle.dev/taints', 'fettle.dev/judged', 'fettle.dev/verified-boot', 'fettle.dev/cordoned', 'fettle.dev/mirror', 'fettle.dev/nodewright-seen',
           'fettle.dev/runtime-required-withheld', 'fettle.dev/maintenance', 'fettle.dev/opt-out-labels', 'fettle.dev/opt-out-annotations',
           'fettle.dev/health-before', 'fettle.dev/maintenance-records', 'fettle.dev/foreign-cordon-time', 'fettle.dev/outages',
-          'fettle.dev/first-served', 'fettle.dev/startup-failure', 'fettle.dev/tainted-for']
+          'fettle.dev/first-served', 'fettle.dev/provider-request', 'fettle.dev/startup-failure', 'fettle.dev/tainted-for']
         || k.startsWith('readiness.k8s.io/bootstrap-completed-'))
     # The record that is added at admission looks as if the kubelet had sent it. It may therefore claim only taints that the
     # node is created with.
@@ -119,7 +119,7 @@ spec:
         to silence a fault, use kubectl fettle silence
 ---
 # Permission to create Maintenances is enough to reboot, hold and quarantine nodes. A package runs as root, restartUnits can start
-# any unit, and external and replace can destroy a machine. These steps also need permission to use maintenancesteps.fettle.dev, a resource
+# any unit, and external, replace and provider can destroy a machine. These steps also need permission to use maintenancesteps.fettle.dev, a resource
 # that exists only in RBAC and whose names are those of the steps.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
@@ -149,13 +149,17 @@ spec:
       expression: "[variables.spec] + variables.spec.?rules.orValue([])"
     - name: used
       expression: >-
-        variables.sameReach ? [] : ['runPackage', 'restartUnits', 'external', 'replace'].filter(action, variables.parts.exists(part,
+        variables.sameReach ? [] : ['runPackage', 'restartUnits', 'external', 'replace', 'provider'].filter(action, variables.parts.exists(part,
           part.?steps.orValue([]).exists(step, action in step) || action == 'runPackage' && 'package' in part.?verify.orValue({})))
   validations:
     - expression: >-
         !('external' in variables.used) || authorizer.group('fettle.dev').resource('maintenancesteps').name('external').check('use').allowed()
       reason: Forbidden
       message: an external step requires permission to use maintenancesteps.fettle.dev/external, which the ClusterRole fettle-repair-author has
+    - expression: >-
+        !('provider' in variables.used) || authorizer.group('fettle.dev').resource('maintenancesteps').name('provider').check('use').allowed()
+      reason: Forbidden
+      message: a provider step requires permission to use maintenancesteps.fettle.dev/provider, which the ClusterRole fettle-repair-author has
     - expression: >-
         !('replace' in variables.used) || authorizer.group('fettle.dev').resource('maintenancesteps').name('replace').check('use').allowed()
       reason: Forbidden

@@ -71,6 +71,8 @@ type Options struct {
 	RuntimeRequiredTaint string
 	// Medik8sLeaseNamespace holds the node Leases of medik8s.
 	Medik8sLeaseNamespace string
+	// ProviderKeys are the Node labels and annotations that a provider step may set.
+	ProviderKeys []string
 
 	// QPS limits the API requests per second, with a burst of twice that number. A negative value disables the limit
 	// and relies on API Priority and Fairness.
@@ -139,6 +141,11 @@ func (o Options) Validate() error {
 	}
 	if len(validation.IsDNS1123Label(o.Medik8sLeaseNamespace)) > 0 {
 		reject("medik8s-lease-namespace", "the name of a namespace", strconv.Quote(o.Medik8sLeaseNamespace))
+	}
+	for _, key := range o.ProviderKeys {
+		if len(validation.IsQualifiedName(key)) > 0 {
+			reject("provider-keys", "keys of labels or annotations, such as cloud.google.com/fault-behavior", strconv.Quote(key))
+		}
 	}
 	if o.Concurrency < 1 {
 		reject("concurrency", "at least 1", o.Concurrency)

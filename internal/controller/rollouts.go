@@ -46,7 +46,7 @@ func (s *setup) addRollouts(ctx context.Context, n *node.Reconciler) (*work.Cont
 	live := s.mgr.GetAPIReader()
 	c = work.New(work.Options{
 		API:        env.API{Cache: n.Cache, Live: live, Client: n.Client, Namespace: Namespace, Events: n.Events},
-		Settings:   view.Settings{NodeMeta: s.o.nodeMetaSettings(), Comparison: tolerations.Comparison(s.o.TolerationComparison)},
+		Settings:   view.Settings{NodeMeta: s.o.nodeMetaSettings(), Comparison: tolerations.Comparison(s.o.TolerationComparison), ProviderKeys: s.o.ProviderKeys},
 		Informers:  n.Cache,
 		Pods:       anyKind,
 		PullSecret: s.o.ImagePullSecret,

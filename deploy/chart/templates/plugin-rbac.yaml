@@ -137,7 +137,7 @@ metadata:
   labels: {{ include "fettle.labels" (list $) }}
 rules:
   - {apiGroups: [fettle.dev], resources: [maintenances, repairpolicies], verbs: [get, list, watch, create, update, patch, delete]}
-  - {apiGroups: [fettle.dev], resources: [maintenancesteps], resourceNames: [runPackage, restartUnits, external, replace], verbs: [use]}
+  - {apiGroups: [fettle.dev], resources: [maintenancesteps], resourceNames: [runPackage, restartUnits, external, replace, provider], verbs: [use]}
 ---
 # A user who can patch a NodeWright can run commands as root on every node.
 apiVersion: rbac.authorization.k8s.io/v1

@@ -133,6 +133,7 @@ func newFlags() *flags {
 	f.set.BoolVar(&o.TolerationComparison, "toleration-comparison", o.TolerationComparison, "support the toleration operators Lt and Gt; set this if the API server has the feature gate TaintTolerationComparisonOperators")
 	f.set.IntVar(&o.Concurrency, "concurrency", o.Concurrency, "number of nodes updated in parallel; this affects how fast a batch starts, not its size")
 	f.set.StringSliceVar(&o.StatusHintPrefixes, "status-hint-prefixes", o.StatusHintPrefixes, "prefixes of the <prefix>/status-hint annotations to read from the objects that rules require")
+	f.set.StringSliceVar(&o.ProviderKeys, "provider-keys", o.ProviderKeys, "keys of the Node labels and annotations that the step provider may set; with Helm, set controller.providerKeys")
 	f.set.StringVar(&o.Medik8sLeaseNamespace, "medik8s-lease-namespace", o.Medik8sLeaseNamespace, "namespace of the node Leases of medik8s (its LEASE_NAMESPACE); with Helm, set controller.medik8sLeaseNamespace, which also grants the permission")
 	f.set.StringVar(&o.ImagePullSecret, "image-pull-secret", o.ImagePullSecret, "Secret in the controller's namespace with pull credentials for packages; needs the RBAC permissions in deploy/sealed-values")
 	f.set.BoolVar(&o.NodeMirror, "node-mirror", o.NodeMirror, "copy the progress of NodeWrights to node annotations and labels")

@@ -165,7 +165,7 @@ func (v *view) act(a *fettlev1alpha1.Attempt) bool {
 		v.waitFor(fettlev1alpha1.MaintenanceWorking, string(planner.FleetStopped), v.FleetWait().Message())
 		v.requeueAt(v.Now.Add(pollInterval))
 		return false
-	case a.Action == fettlev1alpha1.StepReplace && v.awaitsKubelet():
+	case stepKinds[a.Action].replaces && v.awaitsKubelet():
 		return false
 	case kind.agent && (!v.Health.Reporting || v.Unreported):
 		v.waitFor(fettlev1alpha1.MaintenanceWorking, planner.AgentSilent, agentSilentMessage)

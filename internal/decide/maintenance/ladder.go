@@ -63,8 +63,8 @@ func (v *view) unable(a *fettlev1alpha1.Attempt) string {
 	if stepKinds[a.Action].agent && v.Health.Agent != nil && !v.Health.RunsSteps() {
 		return fmt.Sprintf("the node's agent (version %s) is too old for this step; upgrade it", v.Health.Agent.Version)
 	}
-	if a.Action == fettlev1alpha1.StepReplace {
-		return v.cannotReplace()
+	if stepKinds[a.Action].replaces {
+		return v.cannotReplace(a)
 	}
 	if errs := ValidatePackage(field.NewPath(string(a.Action)), packageOf(v.m, a)); len(errs) > 0 {
 		return errs.ToAggregate().Error()

@@ -8,6 +8,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/text"
 )
@@ -46,6 +47,10 @@ type Input struct {
 	Frozen bool
 	// CannotDelete is why the controller cannot delete Nodes, or empty.
 	CannotDelete string
+	// ProviderKeys are the Node labels and annotations that a provider step may set.
+	ProviderKeys []string
+	// Foreign is planner.Node.Foreign, which another reason can hide in Stop.
+	Foreign string
 	// Gate is the health gate of the FleetPolicy, or nil.
 	Gate *fettlev1alpha1.HealthGate
 	// Unready has the objects of the health gate that are not ready.
@@ -96,6 +101,8 @@ type Step struct {
 	Drain planner.Step
 	// DeletesNode is true if the step replace must delete the Node now.
 	DeletesNode bool
+	// Label has the changes to the Node that a provider step must make now.
+	Label nodemeta.Decision
 	// Recovered is true during the verification while the checks have run again and the fault is gone.
 	Recovered bool
 	// RequeueAfter is when to call Next again if nothing changes; zero means never.
@@ -150,8 +157,10 @@ func (v *view) decide() bool {
 		return v.finish(fettlev1alpha1.MaintenanceCancelled, Requested, "cancelled and released without verification")
 	case a.VerifyTime != nil:
 		return v.verify(a)
-	case IsReplacing(v.m):
-		return v.awaitDeletion(a)
+	case v.recordLabel(a), IsWithProvider(v.m):
+		return v.awaitProvider(a)
+	case IsReplacing(v.m), IsLabeling(v.m):
+		return v.awaitNodeWrite(a)
 	case a.ActionTime != nil:
 		return v.awaitAction(a)
 	}

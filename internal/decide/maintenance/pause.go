@@ -24,7 +24,7 @@ func (v *view) restartTimeoutAfterPause() {
 	case !resumed || a == nil || a.VerifyTime != nil:
 	case a.ActionTime == nil:
 		a.StartTime = v.now
-	case IsReplacing(v.m), v.m.Status.Phase == fettlev1alpha1.MaintenanceDraining:
+	case IsReplacing(v.m), IsLabeling(v.m), v.m.Status.Phase == fettlev1alpha1.MaintenanceDraining:
 		a.ActionTime = &v.now
 	}
 }

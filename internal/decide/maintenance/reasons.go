@@ -1,6 +1,7 @@
 package maintenance
 
 import (
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/eviction"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/reasons"
@@ -11,7 +12,7 @@ const (
 	Verified         = "Verified"
 	FaultGone        = "FaultGone"
 	AlreadyRebooted  = "AlreadyRebooted"
-	NodeReplaced     = "NodeReplaced"
+	NodeReplaced     = fettlev1alpha1.ReasonNodeReplaced
 	Requested        = "Requested"
 	NeedsTechnician  = "NeedsTechnician"
 	Expired          = "Expired"
@@ -34,6 +35,8 @@ const (
 	AwaitsKubelet     = "AwaitsKubelet"
 	DeletingNode      = "DeletingNode"
 	AwaitsTermination = "AwaitsTermination"
+	LabelingNode      = "LabelingNode"
+	AwaitsProvider    = "AwaitsProvider"
 )
 
 // Results documents status.reason.
@@ -41,7 +44,7 @@ var Results = reasons.Table{
 	{Name: Verified, Severity: reasons.Info, Description: "a step worked and the node passed the verification", Action: "nothing"},
 	{Name: FaultGone, Severity: reasons.Info, Description: "the fault ended before the next step", Action: "nothing"},
 	{Name: AlreadyRebooted, Severity: reasons.Info, Description: "the node has rebooted since the request", Action: "nothing"},
-	{Name: NodeReplaced, Severity: reasons.Info, Description: "the Node was deleted by `replace`, or during an `external` step", Action: "nothing"},
+	{Name: NodeReplaced, Severity: reasons.Info, Description: "the Node was deleted by `replace`, or during an `external` or `provider` step", Action: "nothing"},
 	{Name: StillTerminating, Severity: reasons.Degraded, Description: "`replace` deleted the Node, but it still existed after the step's timeout; this is not a failed repair", Action: "check the Node's finalizers and Karpenter's log"},
 	{Name: Requested, Severity: reasons.Info, Description: "the Maintenance was cancelled or deleted, or a user has requested the quarantine", Action: "nothing; a cancelled repair is not requested again for the same occurrence of the fault, or for 24 hours if it is Planned"},
 	{Name: string(planner.NodeQuarantined), Severity: reasons.Info, Description: "a request with `bulk` skipped the node because it is quarantined", Action: "if the node needs the work, request it for that node alone"},
@@ -92,8 +95,10 @@ var Waits = reasons.Table{
 	{Name: AwaitsNode, Severity: reasons.Info, Description: "the Node of a hold was deleted, or the Maintenance was restored before its Node", Action: "wait; work other than a hold ends if the Node is still missing after an hour", Command: reasons.Plugin.Run("to end a hold", "release maintenance/NAME")},
 	{Name: AwaitsEmpty, Severity: reasons.Degraded, Description: "a quarantined node has passed its checks, and still has pods that keep `verify.package` from running", Action: "wait for the pods, or drain the node"},
 	{Name: AwaitsRemediator, Severity: reasons.Info, Description: "the external request has not finished", Action: "wait, or see the request that the message names"},
-	{Name: AwaitsKubelet, Severity: reasons.Info, Description: "`replace` skips the drain only after the kubelet and the agent have not reported for five minutes", Action: "wait"},
+	{Name: AwaitsKubelet, Severity: reasons.Info, Description: "`replace` and `provider` skip the drain only after the kubelet and the agent have not reported for five minutes", Action: "wait"},
 	{Name: DeletingNode, Severity: reasons.Info, Description: "`replace` is deleting the Node", Action: "if this lasts, see the controller's log"},
 	{Name: AwaitsTermination, Severity: reasons.Info, Description: "`replace` has deleted the Node, and Karpenter has not terminated the instance yet", Action: "wait, or see Karpenter's log"},
+	{Name: LabelingNode, Severity: reasons.Info, Description: "`provider` is setting its label", Action: "if this lasts, see the controller's log"},
+	{Name: AwaitsProvider, Severity: reasons.Info, Description: "the cloud provider has the request, and can take weeks", Action: "wait, or ask the provider"},
 	{Name: planner.AwaitsHealth, Severity: reasons.Info, Description: "the node has not passed the verification yet", Action: "wait, or fix what the message names"},
 }

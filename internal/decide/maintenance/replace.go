@@ -16,6 +16,27 @@ func Replaces(steps []fettlev1alpha1.MaintenanceStep) bool {
 	return slices.ContainsFunc(steps, func(s fettlev1alpha1.MaintenanceStep) bool { return s.Replace != nil })
 }
 
+// MayReplace reports whether one of the steps is replace or provider.
+func MayReplace(steps []fettlev1alpha1.MaintenanceStep) bool {
+	return slices.ContainsFunc(steps, func(s fettlev1alpha1.MaintenanceStep) bool { return stepKinds[s.Action()].replaces })
+}
+
+// ReplacementTime returns when a Maintenance last decided to delete its Node or to ask the provider, or zero if it has not.
+func ReplacementTime(m *fettlev1alpha1.Maintenance) time.Time {
+	for _, a := range slices.Backward(m.Status.Attempts) {
+		if stepKinds[a.Action].replaces && a.ActionTime != nil {
+			return a.ActionTime.Time
+		}
+	}
+	return time.Time{}
+}
+
+// PreparesReplacement reports whether the current step is replace or provider, and has yet to act.
+func PreparesReplacement(m *fettlev1alpha1.Maintenance) bool {
+	a := Current(m)
+	return a != nil && stepKinds[a.Action].replaces && a.ActionTime == nil
+}
+
 // DeletionTime returns when the last attempt of a Maintenance decided to delete the Node, or zero if it has not.
 func DeletionTime(m *fettlev1alpha1.Maintenance) time.Time {
 	if all := m.Status.Attempts; len(all) > 0 {
@@ -29,13 +50,16 @@ func DeletionTime(m *fettlev1alpha1.Maintenance) time.Time {
 // IsReplacing reports whether an active Maintenance may have deleted its Node.
 func IsReplacing(m *fettlev1alpha1.Maintenance) bool { return m.Active() && !DeletionTime(m).IsZero() }
 
-// cannotReplace returns why the Node must not or cannot be deleted, or "".
-func (v *view) cannotReplace() string {
+// cannotReplace returns why the Node must not or cannot be deleted or labeled, or "".
+func (v *view) cannotReplace(a *fettlev1alpha1.Attempt) string {
+	provider := v.m.Spec.Steps[a.Step].Provider
 	switch node := v.Health.Node; {
-	case !nodemeta.IsReplaceable(node):
+	case provider == nil && !nodemeta.IsReplaceable(node):
 		return "nothing would replace the node, because it lacks Karpenter's finalizer " + nodemeta.KarpenterFinalizer
 	case node.CreationTimestamp.After(v.m.CreationTimestamp.Time):
 		return "the Node was created after the request, so it may be another machine; check it, and request the step again"
+	case provider != nil:
+		return v.cannotLabel(provider)
 	}
 	return v.CannotDelete
 }
@@ -46,19 +70,24 @@ func (v *view) awaitsKubelet() bool {
 	if v.m.Status.Admission.Drained || !v.Now.Before(dead) {
 		return false
 	}
-	v.waitFor(fettlev1alpha1.MaintenanceDraining, AwaitsKubelet, "neither the kubelet nor the agent reports; unless the node recovers, it is replaced without a drain at "+dead.UTC().Format(time.RFC3339))
+	v.waitFor(fettlev1alpha1.MaintenanceDraining, AwaitsKubelet, "neither the kubelet nor the agent reports; unless the node recovers, the step runs without a drain at "+dead.UTC().Format(time.RFC3339))
 	v.requeueAt(dead)
 	return true
 }
 
-// awaitDeletion calls for the deletion until the Node shows it. The guards apply until then, because an error or a leader change
+// awaitNodeWrite calls for the deletion or the label until the Node shows it. The guards apply until then, because an error or a leader change
 // can delay it.
-func (v *view) awaitDeletion(a *fettlev1alpha1.Attempt) bool {
-	switch problem := v.cannotReplace(); {
-	case v.Health.Node.DeletionTimestamp != nil:
+func (v *view) awaitNodeWrite(a *fettlev1alpha1.Attempt) bool {
+	labels := asksProvider(a)
+	written := "deleted"
+	if labels {
+		written = "labeled"
+	}
+	switch problem := v.cannotReplace(a); {
+	case v.Health.Node.DeletionTimestamp != nil && !labels:
 		return v.awaitTermination(a)
 	case IsCancelled(v.m), v.Stop.Reason == planner.PolicyChanged:
-		return v.fail(fettlev1alpha1.AttemptStopped, "stopped before the Node was deleted")
+		return v.fail(fettlev1alpha1.AttemptStopped, "stopped before the Node was "+written)
 	case problem != "":
 		return v.fail(fettlev1alpha1.AttemptFailed, problem)
 	case v.endEarly():
@@ -69,12 +98,15 @@ func (v *view) awaitDeletion(a *fettlev1alpha1.Attempt) bool {
 	case draining, v.awaitsKubelet():
 	case stop != planner.Wait{}:
 		v.waitFor(fettlev1alpha1.MaintenanceWorking, string(stop.Reason), stop.Message())
-	case v.Evaluated && v.Cordoned:
+	case !v.Evaluated, !v.Cordoned:
+	case labels:
+		v.requestProvider(a)
+	default:
 		v.waitFor(fettlev1alpha1.MaintenanceWorking, DeletingNode, "deleting the Node")
 		v.step.DeletesNode = true
 	}
 	v.requeueAt(v.Now.Add(pollInterval))
-	return v.timeOut(a, a.ActionTime.Time, "the Node could not be deleted; see the controller's log")
+	return v.timeOut(a, a.ActionTime.Time, "the Node could not be "+written+"; see the controller's log")
 }
 
 // awaitTermination waits until a deleted Node disappears. A deletion cannot be undone, so the timeout only frees the slot.
@@ -95,5 +127,5 @@ func (v *view) isSuccessor() bool {
 	pinned := v.m.Status.NodeUID
 	recorded := slices.ContainsFunc(entriesOf(node), func(e nodeEntry) bool { return e.Key == keyOf(v.m) })
 	otherNode := pinned != "" && pinned != node.UID && !recorded
-	return otherNode && !v.m.Finished() && Replaces(v.m.Spec.Steps)
+	return otherNode && !v.m.Finished() && MayReplace(v.m.Spec.Steps)
 }

@@ -31,7 +31,7 @@ func Restore(m *fettlev1alpha1.Maintenance, node *corev1.Node, restoredAt, now t
 	wait = restoredAt.Add(nodeRestoreTime).Sub(now)
 	switch {
 	case restored.Finished() && !restored.Quarantines():
-	case IsReplacing(restored) && (node == nil || v.isSuccessor()):
+	case IsReplacing(restored) && (node == nil || v.isSuccessor()), asksProvider(Current(restored)) && node != nil && v.isSuccessor():
 		v.Health.Node = nil
 		v.finishWithoutNode(Current(restored))
 	case node != nil && v.isSuccessor():
@@ -109,6 +109,10 @@ func (v *view) resume() {
 	if a.ActionTime == nil {
 		a.StartTime = v.now
 		return
+	}
+	if asksProvider(a) { // the Node can be from a backup that precedes the label
+		a.LabelTime = cmp.Or(a.LabelTime, a.ActionTime)
+		a.ProviderIdleTime = nil
 	}
 	a.ActionTime = &v.now                                               // the age of the backup must not use up the step's timeout
 	if a.VerifyTime != nil || a.Action == fettlev1alpha1.StepExternal { // a new request would power cycle the node again

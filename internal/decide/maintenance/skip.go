@@ -11,8 +11,11 @@ import (
 )
 
 // IsNodeQuarantined reports whether a node has a quarantine in its history, or the record of one that may be created again.
+// A node that waits for its provider counts too.
 func IsNodeQuarantined(node *corev1.Node, history []*fettlev1alpha1.Maintenance, now time.Time) bool {
-	quarantines := func(m *fettlev1alpha1.Maintenance) bool { return m.Quarantines() && m.Status.NodeUID == node.UID }
+	quarantines := func(m *fettlev1alpha1.Maintenance) bool {
+		return (m.Quarantines() || IsWithProvider(m)) && m.Status.NodeUID == node.UID
+	}
 	return slices.ContainsFunc(history, quarantines) || RecordsFor(node, history, now).Quarantine != ""
 }
 

@@ -17,6 +17,8 @@ type stepKind struct {
 	cordons bool
 	// reboots is true if the action reboots or power cycles the node.
 	reboots bool
+	// replaces is true if the action can destroy the machine and its local disks.
+	replaces bool
 	// timeout is the default limit for the action, or zero for none.
 	timeout time.Duration
 }
@@ -27,7 +29,8 @@ var stepKinds = map[fettlev1alpha1.StepAction]stepKind{
 	fettlev1alpha1.StepVerifyPackage: {agent: true, cordons: true, timeout: time.Hour},
 	fettlev1alpha1.StepReboot:        {agent: true, cordons: true, reboots: true, timeout: 30 * time.Minute},
 	fettlev1alpha1.StepExternal:      {cordons: true, reboots: true, timeout: 30 * time.Minute},
-	fettlev1alpha1.StepReplace:       {cordons: true, timeout: 30 * time.Minute},
+	fettlev1alpha1.StepReplace:       {cordons: true, replaces: true, timeout: 30 * time.Minute},
+	fettlev1alpha1.StepProvider:      {cordons: true, reboots: true, replaces: true, timeout: 21 * 24 * time.Hour},
 	fettlev1alpha1.StepHold:          {cordons: true},
 }
 
@@ -42,12 +45,15 @@ func endsPods(action fettlev1alpha1.StepAction) bool {
 // drains reports whether an action needs the node drained now. A silent node cannot stop its pods, which must not delay its
 // power cycle or its replacement.
 func drains(action fettlev1alpha1.StepAction, h Health) bool {
-	worksOnDeadNode := action == fettlev1alpha1.StepExternal || action == fettlev1alpha1.StepReplace
+	worksOnDeadNode := action == fettlev1alpha1.StepExternal || stepKinds[action].replaces
 	return stepKinds[action].cordons && (!worksOnDeadNode || !h.silent())
 }
 
 // timeoutOf returns the limit for the action of an attempt.
 func timeoutOf(m *fettlev1alpha1.Maintenance, a *fettlev1alpha1.Attempt) time.Duration {
+	if IsLabeling(m) { // a write that keeps failing must not use a slot for weeks
+		return stepKinds[fettlev1alpha1.StepReplace].timeout
+	}
 	if limit := m.Spec.Steps[a.Step].Timeout; limit != nil && a.Action != fettlev1alpha1.StepVerifyPackage {
 		return limit.Duration
 	}

@@ -23,6 +23,9 @@ func (v *view) finishWithoutNode(a *fettlev1alpha1.Attempt) bool {
 	case a != nil && a.Action == fettlev1alpha1.StepExternal && a.ActionTime != nil:
 		v.endAttempt(fettlev1alpha1.AttemptSucceeded, "")
 		return v.finish(fettlev1alpha1.MaintenanceSucceeded, NodeReplaced, "the Node was deleted during the external step")
+	case asksProvider(a):
+		v.endAttempt(fettlev1alpha1.AttemptSucceeded, "")
+		return v.finish(fettlev1alpha1.MaintenanceSucceeded, NodeReplaced, "the Node was deleted after the request to the provider")
 	case IsReplacing(v.m):
 		v.endAttempt(fettlev1alpha1.AttemptSucceeded, "")
 		return v.finish(fettlev1alpha1.MaintenanceSucceeded, NodeReplaced, "the Node was deleted, so that Karpenter replaces it")
@@ -40,7 +43,7 @@ func AnswersForNode(m *fettlev1alpha1.Maintenance) bool {
 	if a == nil || !Acted(m) || removalOf(m) == nodemeta.UnrelatedRemoval {
 		return false
 	}
-	mayReplace := a.Action == fettlev1alpha1.StepReplace || a.Action == fettlev1alpha1.StepExternal && a.ActionTime != nil
+	mayReplace := a.Action == fettlev1alpha1.StepReplace || asksProvider(a) || a.Action == fettlev1alpha1.StepExternal && a.ActionTime != nil
 	return !mayReplace && !Holds(m)
 }
 

@@ -11,6 +11,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
+	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/reasons/builtin"
 )
@@ -136,6 +137,9 @@ func (v *view) gate(a *fettlev1alpha1.Attempt, soaks bool) *fettlev1alpha1.Healt
 		left := timeoutOf(v.m, a) - v.Health.Unobserved.Between(a.ActionTime.Time, a.VerifyTime.Time)
 		gate.Timeout = &metav1.Duration{Duration: max(planner.GateTime(&gate), left)}
 	}
+	if asksProvider(a) { // the node may have to install its driver again
+		gate.Timeout = &metav1.Duration{Duration: max(planner.GateTime(&gate), providerGrace)}
+	}
 	return &gate
 }
 
@@ -144,6 +148,9 @@ func (v *view) gate(a *fettlev1alpha1.Attempt, soaks bool) *fettlev1alpha1.Healt
 func (v *view) problem() string {
 	if v.awaitsChecks() {
 		return "waiting for the checks to run again"
+	}
+	if r := nodemeta.ProviderRequestOf(v.Health.Node); r.Open {
+		return "the request with the label " + r.Label + " is not withdrawn yet"
 	}
 	if IsUrgentRepair(v.m) && v.fault() != faultGone {
 		return v.describeRemaining()

@@ -2,6 +2,8 @@ package nodemeta
 
 import (
 	"slices"
+	"strconv"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 )
@@ -26,6 +28,8 @@ type Sign struct {
 	Work string
 	// Notice is true if the sign can stay for days while nothing happens to the node.
 	Notice bool
+	// Healthy is the value that ends the sign, if its label must not be removed.
+	Healthy string
 
 	// removes is true if the node will be removed.
 	removes bool
@@ -35,8 +39,13 @@ type Sign struct {
 }
 
 const (
-	removesNode   = "an autoscaler or the cloud provider removes the node"
-	maintainsNode = "the cloud provider maintains the node"
+	removesNode     = "an autoscaler or the cloud provider removes the node"
+	maintainsNode   = "the cloud provider maintains the node"
+	awaitsProvider  = "the cloud provider was asked to reboot or repair the node"
+	hyperPodHealth  = "sagemaker.amazonaws.com/node-health-status"
+	hyperPodHealthy = "Schedulable"
+	// gkeMaintenanceTime is a label with a Unix time.
+	gkeMaintenanceTime = "cloud.google.com/scheduled-maintenance-time"
 	// gracefulShutdown is a condition that Kubernetes defines for the kubelet.
 	gracefulShutdown = "GracefulNodeShutdownInProgress"
 )
@@ -62,6 +71,17 @@ var signs = []Sign{
 	{Field: InTaints, Key: "remediator.kubernetes.azure.com/unschedulable", Work: maintainsNode, removes: true},
 	{Field: InTaints, Key: "medik8s.io/drain", Work: "medik8s maintains the node"},
 	{Field: InLabels, Key: "operation.gke.io/type", Work: "GKE drains the node for an upgrade or a resize", only: "drain", removes: true},
+	{Field: InLabels, Key: "cloud.google.com/active-node-maintenance", Work: maintainsNode},
+	{Field: InLabels, Key: "cloud.google.com/report-and-replace-status", Work: maintainsNode, idle: []string{"OperationDONE", "OperationFAILED", "Error"}, removes: true},
+	{Field: InLabels, Key: "cloud.google.com/fault-behavior", Work: awaitsProvider, removes: true},
+	{Field: InLabels, Key: "cloud.google.com/perform-reboot", Work: awaitsProvider, only: "true"},
+	{Field: InLabels, Key: "cloud.google.com/perform-maintenance", Work: awaitsProvider, only: "true"},
+	{Field: InLabels, Key: hyperPodHealth, Work: "HyperPod replaces the node", only: "UnschedulablePendingReplacement", Healthy: hyperPodHealthy, removes: true},
+	{Field: InLabels, Key: hyperPodHealth, Work: "HyperPod reboots the node", only: "UnschedulablePendingReboot", Healthy: hyperPodHealthy},
+	{Field: InLabels, Key: hyperPodHealth, Work: "HyperPod tests the node", only: "Unschedulable", Healthy: hyperPodHealthy},
+	{Field: InLabels, Key: "oke.oraclecloud.com/node_operation", Work: awaitsProvider},
+	{Field: InLabels, Key: "nke.nvidia.com/reboot", Work: awaitsProvider},
+	{Field: InLabels, Key: "nke.nvidia.com/terminate", Work: removesNode, removes: true},
 	{Field: InLabels, Key: GPUUpgradeStateLabel, Work: "the GPU Operator upgrades the driver", idle: idleUpgradeStates},
 	{Field: InLabels, Key: NetworkUpgradeStateLabel, Work: "the Network Operator upgrades the driver", idle: idleUpgradeStates},
 	{Field: InLabels, Key: "nvidia.com/mig.config.state", Work: "the GPU Operator changes the MIG layout", idle: []string{"success", "failed"}},
@@ -76,6 +96,16 @@ var signs = []Sign{
 	{Field: InConditions, Key: "NebiusMaintenanceScheduled", Work: "Soperator will replace the node", removes: true, Notice: true},
 	{Field: InTaints, Key: "aws-node-termination-handler/rebalance-recommendation", Work: "AWS recommends replacing the spot instance", removes: true, Notice: true},
 	{Field: InTaints, Key: "eks.amazonaws.com/nodegroup", Work: "an update of the EKS node group will replace the node", only: "unschedulable", removes: true, Notice: true},
+	{Field: InConditions, Key: "VMEventScheduled", Work: "Azure has scheduled an event for the node", Notice: true},
+	{Field: InLabels, Key: gkeMaintenanceTime, Work: "GKE has scheduled maintenance of the host", Notice: true},
+}
+
+// HasOnlyDistantNotice reports whether the only sign of a node announces maintenance in more than a day. Work must not wait for weeks
+// on a node that will stay.
+func HasOnlyDistantNotice(node *corev1.Node, now time.Time) bool {
+	sign, value := FirstSign(node)
+	seconds, err := strconv.ParseInt(value, 10, 64)
+	return err == nil && sign.Key == gkeMaintenanceTime && time.Unix(seconds, 0).Sub(now) > 24*time.Hour
 }
 
 // FirstSign returns the most important sign on a node, or nil. value is that of its label or annotation.
@@ -123,7 +153,7 @@ func (s *Sign) find(node *corev1.Node) (value string, found bool) {
 	case InAnnotations:
 		value = node.Annotations[s.Key]
 	}
-	return value, value != "" && s.counts(value)
+	return value, value != "" && s.counts(value) && !HasOwnRequest(node, s.Key)
 }
 
 func (s *Sign) counts(value string) bool {

@@ -22,7 +22,8 @@ func FailuresOf(m *fettlev1alpha1.Maintenance) (all []Failure) {
 	quarantined := s.Phase == fettlev1alpha1.MaintenanceQuarantined && !slices.Contains(withoutService, s.ReleaseReason)
 	last := len(s.Attempts) - 1
 	deleted := last >= 0 && s.Attempts[last].Action == fettlev1alpha1.StepReplace && s.Attempts[last].ActionTime != nil
-	failed := quarantined || deleted
+	replaced := last >= 0 && s.Attempts[last].Action == fettlev1alpha1.StepProvider && s.Reason == fettlev1alpha1.ReasonNodeReplaced
+	failed := quarantined || deleted || replaced
 	if !failed || s.Evidence == nil || len(s.Evidence.Faults) == 0 {
 		return nil
 	}

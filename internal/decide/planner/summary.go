@@ -134,7 +134,7 @@ var waitMessages = map[Reason]string{
 	Ignored:                 "the node has the ignore label",
 	NotPossible:             "the NodeWright cannot be applied:",
 	TaintNotTolerable:       "the NodeWright does not tolerate the taint:",
-	NodeQuarantined:         "the node is skipped because it is quarantined",
+	NodeQuarantined:         "the node is skipped because it is quarantined or waits for its provider",
 	NoAgent:                 "the node is skipped because no agent reports from it",
 	HostWorkUnavailable:     "the node is skipped because its agent cannot run packages:",
 	Halted:                  "the work is halted:",

@@ -34,6 +34,7 @@ const (
 	MatchesHealthy      = "MatchesHealthy"
 	TemplateUnusable    = "TemplateUnusable"
 	CannotReplace       = "CannotReplace"
+	KeyNotAllowed       = "KeyNotAllowed"
 	NoProtectedPods     = "NoProtectedPods"
 )
 
@@ -123,6 +124,10 @@ func (e *evaluation) setSpecWarning(findings map[string][]string) {
 	}
 	if problems := e.replaceWarnings(); len(problems) > 0 {
 		reason = CannotReplace
+		warnings = append(warnings, problems...)
+	}
+	if problems := e.providerWarnings(); len(problems) > 0 {
+		reason = KeyNotAllowed
 		warnings = append(warnings, problems...)
 	}
 	if len(findings[MatchesHealthy]) > 0 {

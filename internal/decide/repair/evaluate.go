@@ -38,6 +38,8 @@ type Fleet struct {
 	Unusable map[fettlev1alpha1.ObjectReference]string
 	// CannotDelete is why the controller cannot delete Nodes, or empty.
 	CannotDelete string
+	// ProviderKeys are the Node labels and annotations that a provider step may set.
+	ProviderKeys []string
 	// Protected is the FleetPolicy's selector of protected pods, or nil.
 	Protected *eviction.JobSelector
 	// HasJobs reports whether a node may run jobs. own is the podNonInterruptLabels of a policy. It may be nil.
@@ -212,7 +214,7 @@ func (e *evaluation) countRepairs() {
 
 func (e *evaluation) count(m *fettlev1alpha1.Maintenance, counts *fettlev1alpha1.RepairCounts) {
 	switch {
-	case maintenance.AwaitsNewNode(m):
+	case maintenance.AwaitsNewNode(m), maintenance.IsWithProvider(m):
 		counts.Waiting++
 	case m.Quarantines():
 		counts.Quarantined++

@@ -42,7 +42,8 @@ func (e *evaluation) newRepair(n *Node, rule *fettlev1alpha1.RepairRule, fault *
 			if last = m; !m.Finished() {
 				return nil, true
 			}
-			if m.Status.Phase == fettlev1alpha1.MaintenanceSucceeded && m.Status.Reason == maintenance.Verified && !wasForOldPart(m, faulty) {
+			worked := m.Status.Reason == maintenance.Verified || maintenance.ReplacedByProvider(m)
+			if m.Status.Phase == fettlev1alpha1.MaintenanceSucceeded && worked && !wasForOldPart(m, faulty) {
 				cured = m
 			}
 		}
@@ -63,10 +64,10 @@ func (e *evaluation) newRepair(n *Node, rule *fettlev1alpha1.RepairRule, fault *
 	}
 	first, reason := 0, maintenance.Describe(&fault.Trigger)
 	var returned *metav1.Time // when the node returned to service with the fault hidden
-	if cured != nil && len(cured.Status.Attempts) > 0 && e.Now.Sub(cured.Status.EndTime.Time) < probation {
+	if cured != nil && len(cured.Status.Attempts) > 0 && e.Now.Sub(probationStart(cured, n).Time) < probation {
 		first, reason = lastStep(cured)+1, reason+" again within "+probation.String()+" of its repair"
 		first = max(first, stepAfterReboots(rule.Steps, cured))
-		returned = cured.Status.EndTime
+		returned = probationStart(cured, n)
 	}
 	untried := e.firstUntried(n, rule, fault, probation)
 	if untried > first {
@@ -86,7 +87,7 @@ func (e *evaluation) newRepair(n *Node, rule *fettlev1alpha1.RepairRule, fault *
 	case isPlanned(rule) && untried >= len(rule.Steps):
 		return nil, false
 	case isPlanned(rule) && first >= len(rule.Steps) && cured != nil: // the node is not broken, but must not reboot in a loop
-		e.defers(n.Node.Name, cured.Status.EndTime.Add(probation))
+		e.defers(n.Node.Name, probationStart(cured, n).Add(probation))
 		return nil, false
 	case !isPlanned(rule) && repairs >= e.limits.PerNode:
 		first, reason = len(rule.Steps), fmt.Sprintf("%s after %d repairs within %s", maintenance.Describe(&fault.Trigger), repairs, humanize.HumanDuration(e.limits.Within))
@@ -102,6 +103,15 @@ func (e *evaluation) newRepair(n *Node, rule *fettlev1alpha1.RepairRule, fault *
 	}
 	m.Spec.Approved = continues && last.Spec.Approved
 	return m, false
+}
+
+// probationStart returns when a node came back from a repair that has worked. A provider can delete the Node, and return the
+// same machine weeks later.
+func probationStart(m *fettlev1alpha1.Maintenance, n *Node) *metav1.Time {
+	if maintenance.ReplacedByProvider(m) {
+		return &n.Node.CreationTimestamp
+	}
+	return m.Status.EndTime
 }
 
 // lastStep returns the index of the last step that a Maintenance has started, or 0.

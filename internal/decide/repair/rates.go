@@ -67,12 +67,12 @@ func (e *evaluation) useRates() {
 		if maintenance.OnlyQuarantines(m) || m.Finished() && maintenance.IsUrgent(m) && len(m.Status.Attempts) == 0 {
 			continue
 		}
-		if e.isActive(m) && !maintenance.AwaitsNewNode(m) {
+		if e.isActive(m) && !maintenance.AwaitsNewNode(m) && !maintenance.IsWithProvider(m) {
 			e.rateFor(m, false).Free--
 		}
 		start := m.Status.StartTime
-		if deleted := maintenance.DeletionTime(m); !deleted.IsZero() { // the drain may have taken hours
-			start = &metav1.Time{Time: deleted}
+		if replaced := maintenance.ReplacementTime(m); !replaced.IsZero() { // the drain may have taken hours
+			start = &metav1.Time{Time: replaced}
 		}
 		switch {
 		case !countsPerHour(m):

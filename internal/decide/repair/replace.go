@@ -19,8 +19,8 @@ func Replaces(policy *fettlev1alpha1.RepairPolicy) bool {
 // countsPerHour reports whether limits.maxPerHour applies to a repair. A replacement has a new name, so no other limit stops a loop
 // of them.
 func countsPerHour(m *fettlev1alpha1.Maintenance) bool {
-	mayReplace := !m.Finished() && maintenance.Replaces(m.Spec.Steps)
-	return maintenance.IsUrgent(m) || mayReplace || !maintenance.DeletionTime(m).IsZero()
+	mayReplace := !m.Finished() && maintenance.MayReplace(m.Spec.Steps)
+	return maintenance.IsUrgent(m) || mayReplace || !maintenance.ReplacementTime(m).IsZero()
 }
 
 // limitLateReplacements applies limits.maxPerHour again to replacements that were admitted more than an hour ago. They reserve no
@@ -28,9 +28,7 @@ func countsPerHour(m *fettlev1alpha1.Maintenance) bool {
 func (e *evaluation) limitLateReplacements() {
 	var late []*fettlev1alpha1.Maintenance
 	for _, m := range e.owned {
-		a := maintenance.Current(m)
-		pending := a != nil && a.Action == fettlev1alpha1.StepReplace && a.ActionTime == nil
-		if pending && e.Now.Sub(m.Status.StartTime.Time) >= time.Hour {
+		if maintenance.PreparesReplacement(m) && e.Now.Sub(m.Status.StartTime.Time) >= time.Hour {
 			late = append(late, m)
 		}
 	}
@@ -61,4 +59,17 @@ func (e *evaluation) replaceWarnings() (warnings []string) {
 			nodemeta.KarpenterFinalizer, slices.Min(unmanaged)))
 	}
 	return warnings
+}
+
+// providerWarnings returns why the provider steps of the policy would fail.
+func (e *evaluation) providerWarnings() (warnings []string) {
+	for i := range e.policy.Spec.Rules {
+		for _, step := range e.policy.Spec.Rules[i].Steps {
+			if problem := maintenance.ForbiddenKeys(step.Provider, e.ProviderKeys); problem != "" {
+				warnings = append(warnings, "the step provider would fail: "+problem)
+			}
+		}
+	}
+	slices.Sort(warnings)
+	return slices.Compact(warnings)
 }

@@ -43,7 +43,7 @@ func (f Fleet) AddRequests(to *planner.Fleet, results map[string]*Result) (all [
 		history := f.History[n.Node.Name]
 		node.Fatal = slices.ContainsFunc(n.Checks, func(c fettlev1alpha1.HostCheck) bool { return c.Status == planner.CheckFatal })
 		for _, m := range history {
-			node.Quarantined = node.Quarantined || m.Quarantines()
+			node.Quarantined = node.Quarantined || m.Quarantines() || maintenance.IsWithProvider(m)
 			node.AwaitsRepair = node.AwaitsRepair || maintenance.WaitsClosed(m)
 			active := m.Active() || f.Occupying[m.Name]
 			if m.Finished() && !active {

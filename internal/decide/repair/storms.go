@@ -162,6 +162,9 @@ func (e *evaluation) countLost(fault harm.Fault) (lost int) {
 			continue
 		}
 		deleted := maintenance.DeletionTime(o.repair)
+		if maintenance.ReplacedByProvider(o.repair) {
+			deleted = o.repair.Status.EndTime.Time
+		}
 		if maintenance.DeletedInQuarantine(o.repair) {
 			deleted = o.repair.Status.ReleaseTime.Time
 		}

@@ -19,6 +19,8 @@ type Settings struct {
 	NodeMeta nodemeta.Settings
 	// Comparison specifies whether tolerations with the operators Lt and Gt match in this cluster.
 	Comparison tolerations.Comparison
+	// ProviderKeys are the Node labels and annotations that a provider step may set.
+	ProviderKeys []string
 }
 
 // Cluster is the state of the fleet at one moment. It is not safe for concurrent use.
@@ -80,6 +82,9 @@ func (c *Cluster) Fleet(stillAdmitted func(*corev1.Node) bool) planner.Fleet {
 // Node returns what the guards read from a Node. lease is the result of ForeignLease.
 func (s *Settings) Node(n *corev1.Node, lease string, unready planner.Unready, now time.Time) planner.Node {
 	work, notice := ForeignSigns(n)
+	if notice != "" && nodemeta.HasOnlyDistantNotice(n, now) {
+		notice = ""
+	}
 	node := planner.Node{
 		Name:          n.Name,
 		Created:       n.CreationTimestamp.Time,

@@ -41,6 +41,9 @@ func removeCommand(sign *nodemeta.Sign, node string) string {
 	if sign.Field == nodemeta.InConditions {
 		return fmt.Sprintf(`patch node %s --subresource=status -p '{"status":{"conditions":[{"type":%q,"status":"False"}]}}'`, node, sign.Key)
 	}
+	if sign.Healthy != "" {
+		return fmt.Sprintf("label node %s --overwrite %s=%s", node, sign.Key, sign.Healthy)
+	}
 	verbs := map[nodemeta.Field]string{nodemeta.InTaints: "taint", nodemeta.InLabels: "label", nodemeta.InAnnotations: "annotate"}
 	return fmt.Sprintf("%s node %s %s-", verbs[sign.Field], node, sign.Key)
 }

@@ -58,6 +58,7 @@ func (c *Cluster) RepairFleet(with *planner.Fleet, in Maintenances) repair.Fleet
 		}
 		return c.isBusy(jobs[own], node) || jobs[own].Unknown
 	}
+	f.ProviderKeys = c.ProviderKeys
 	f.HarmMissing = c.before(in.HarmDeleted.Add(repair.RestoreTime))
 	f.Restoring = c.before(in.LastRestore.Add(repair.RestoreTime))
 	abandoned := !c.Snapshot.Rollouts && !c.AwaitsRollouts()

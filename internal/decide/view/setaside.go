@@ -18,7 +18,7 @@ const notReadyDelay = time.Minute
 // excludes a node that Fettle works on, because the work may be the cause. history has the node's Maintenances.
 func IsSetAside(node *corev1.Node, history []*fettlev1alpha1.Maintenance) bool {
 	switch {
-	case slices.ContainsFunc(history, func(m *fettlev1alpha1.Maintenance) bool { return m.Active() && !maintenance.Holds(m) }):
+	case slices.ContainsFunc(history, func(m *fettlev1alpha1.Maintenance) bool { return m.Active() && !setsAside(m, node) }):
 		return false
 	case slices.ContainsFunc(history, func(m *fettlev1alpha1.Maintenance) bool { return setsAside(m, node) }):
 		return true
@@ -30,13 +30,13 @@ func IsSetAside(node *corev1.Node, history []*fettlev1alpha1.Maintenance) bool {
 	return !forWork
 }
 
-// setsAside reports whether a Maintenance is a quarantine or a hold. Neither can start while the fleet is suspended, so it is
-// enough that a person has requested one for a node that was already off.
+// setsAside reports whether a Maintenance is a quarantine or a hold, or waits for the provider. The first two cannot start while
+// the fleet is suspended, so it is enough that a person has requested one for a node that was already off.
 func setsAside(m *fettlev1alpha1.Maintenance, node *corev1.Node) bool {
 	switch {
-	case m.Quarantines(), m.Active() && maintenance.Holds(m):
+	case m.Quarantines(), m.Active() && maintenance.Holds(m), maintenance.IsWithProvider(m):
 		return true
-	case m.Finished(), m.Spec.Repair != nil, len(m.Spec.Steps) == 0:
+	case m.Active(), m.Finished(), m.Spec.Repair != nil, len(m.Spec.Steps) == 0:
 		return false
 	}
 	first := m.Spec.Steps[0]
@@ -63,7 +63,7 @@ func DeadTicketAt(h maintenance.Health, history []*fettlev1alpha1.Maintenance, n
 	}
 	// A cordon or a hold that follows the ticket is the answer to it.
 	tookItOut := func(m *fettlev1alpha1.Maintenance) bool {
-		return m.Quarantines() || setsAside(m, h.Node) && !m.CreationTimestamp.After(at)
+		return m.Quarantines() || maintenance.IsWithProvider(m) || setsAside(m, h.Node) && !m.CreationTimestamp.After(at)
 	}
 	return at, !nodemeta.HadForeignCordon(h.Node, at, now) && !slices.ContainsFunc(history, tookItOut)
 }

@@ -28,6 +28,7 @@ func (o *Objects) ControllerFlags() (f ControllerFlags) {
 	comparison := flags.Bool("toleration-comparison", false, "")
 	flags.StringVar(&f.LeaseNamespace, "medik8s-lease-namespace", view.LeaseNamespace, "")
 	flags.StringSliceVar(&f.HintPrefixes, "status-hint-prefixes", []string{objectstatus.DefaultAnnotationPrefix}, "")
+	flags.StringSliceVar(&f.ProviderKeys, "provider-keys", nil, "")
 	if len(o.Deployments) > 0 {
 		_ = flags.Parse(o.Deployments[0].Spec.Template.Spec.Containers[0].Args) // the controller does not start with invalid flags
 	}

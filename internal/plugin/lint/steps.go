@@ -10,7 +10,7 @@ import (
 )
 
 // lastResorts are the steps that nobody expects to run after a step that has worked.
-var lastResorts = []fettlev1alpha1.StepAction{fettlev1alpha1.StepReplace, fettlev1alpha1.StepQuarantine}
+var lastResorts = []fettlev1alpha1.StepAction{fettlev1alpha1.StepReplace, fettlev1alpha1.StepProvider, fettlev1alpha1.StepQuarantine}
 
 // fallbacks describes the steps that can be mistaken for the next part of a sequence.
 func fallbacks(at *field.Path, steps []fettlev1alpha1.MaintenanceStep) (all []string) {

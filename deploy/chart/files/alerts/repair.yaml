@@ -99,11 +99,14 @@ groups:
           max without (instance, pod) (
             fettle_maintenance_phase_age_seconds{
               phase!~"OnHold|Quarantined",
-              reason!~"Approval|RolloutFailed|CordonedByOthers|PolicyPaused|PolicyHalted|Halted|Storm|SharedCause|WindowClosed|MaintenanceOpen|MaxActive|MaxPerHour|NonInterruptPodsRunning|FinishingJobs"
+              reason!~"Approval|RolloutFailed|CordonedByOthers|PolicyPaused|PolicyHalted|Halted|Storm|SharedCause|WindowClosed|MaintenanceOpen|MaxActive|MaxPerHour|NonInterruptPodsRunning|FinishingJobs|AwaitsProvider"
             } > 7200
             unless (
               fettle_maintenance_phase_age_seconds{reason=~"BudgetSpent|OtherDomain|ControlPlaneBusy"}
-              and on () (fettle_maintenances{phase=~"Draining|Working|Verifying"} > 0 or fettle_maintenance_phase_age_seconds{reason="FinishingJobs"})
+              and on () (
+                sum(fettle_maintenances{phase=~"Draining|Working|Verifying"}) > (sum(fettle_maintenances_waiting{reason="AwaitsProvider"}) or vector(0))
+                or fettle_maintenance_phase_age_seconds{reason="FinishingJobs"}
+              )
             )
           )
         for: 15m

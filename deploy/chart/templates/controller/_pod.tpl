@@ -58,6 +58,9 @@ lifecycle:
 {{- with .Values.controller.medik8sLeaseNamespace }}
 - --medik8s-lease-namespace={{ . }}
 {{- end }}
+{{- with .Values.controller.providerKeys }}
+- --provider-keys={{ join "," . }}
+{{- end }}
 {{- range .Values.controller.args }}
 - {{ quote . }}
 {{- end }}

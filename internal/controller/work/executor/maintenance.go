@@ -29,6 +29,7 @@ func (r *nodeReconciler) reconcileMaintenanceWork(ctx context.Context) error {
 	}
 	active, err := r.reconcileMaintenances(ctx, r.node.Name)
 	err = errors.Join(err, r.warnOfMovedParts(ctx))
+	r.writeProviderRequest(ctx, maintenance.Withdrawal(r.node, r.o.Ledger.HistoryOf(r.node.Name), r.now))
 	r.requeueAfter(maintenance.RecordsFor(r.node, r.o.Ledger.HistoryOf(r.node.Name), r.now).Due.Sub(r.now))
 	current := view.PlannedOf(r.work, fettlev1alpha1.MaintenanceWork)
 	var wanted *fettlev1alpha1.PlannedWork
@@ -164,6 +165,9 @@ func (r *nodeReconciler) reconcileMaintenance(ctx context.Context, record ledger
 	if step.DeletesNode && maintenance.IsReplacing(m) {
 		r.deleteNode(ctx, m)
 	}
+	if maintenance.IsLabeling(m) {
+		r.writeProviderRequest(ctx, step.Label)
+	}
 	return m, r.syncExternalRequests(ctx, m, step.Recovered)
 }
 
@@ -189,6 +193,8 @@ func (r *nodeReconciler) maintenanceInput(ctx context.Context, record ledger.Mai
 		FleetStop: r.o.Agents.FleetStopReason(), Gate: r.snapshot.Gate, Unready: r.o.Ledger.Unready(),
 	}
 	in.Restored = record.Restored
+	in.ProviderKeys = r.o.ProviderKeys
+	in.Foreign = r.self.Foreign
 	in.Granted = r.claim(ledger.KeyOf(m), record.Grant)
 	if r.node == nil {
 		return in, nil

@@ -24,7 +24,7 @@ import (
 // Maintenance has changed; the node is then reconciled again. A Maintenance gets its finalizer and its record before
 // it takes its node.
 func (r *nodeReconciler) writeMaintenance(ctx context.Context, m *fettlev1alpha1.Maintenance, status fettlev1alpha1.MaintenanceStatus, record string) (*fettlev1alpha1.Maintenance, error) {
-	if stale, err := r.missesDeletion(ctx, m); stale || err != nil {
+	if stale, err := r.missesNodeWrite(ctx, m); stale || err != nil {
 		r.requeueAfter(env.StaleCacheRetry)
 		return nil, err
 	}

@@ -12,6 +12,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller/work/env"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 )
 
 // deleteNode performs the step replace. It deletes only the version of the Node on which the decision was made. A failure is
@@ -31,16 +32,18 @@ func (r *nodeReconciler) deleteNode(ctx context.Context, m *fettlev1alpha1.Maint
 	}
 }
 
-// missesDeletion reports whether a Maintenance has deleted its Node and the cache does not show that yet.
-func (r *nodeReconciler) missesDeletion(ctx context.Context, m *fettlev1alpha1.Maintenance) (bool, error) {
-	if !maintenance.IsReplacing(m) || r.node == nil || r.node.DeletionTimestamp != nil {
+// missesNodeWrite reports whether a Maintenance has deleted or labeled its Node and the cache does not show that yet.
+func (r *nodeReconciler) missesNodeWrite(ctx context.Context, m *fettlev1alpha1.Maintenance) (bool, error) {
+	writes := maintenance.IsReplacing(m) || maintenance.IsLabeling(m)
+	if !writes || r.node == nil || r.node.DeletionTimestamp != nil {
 		return false, nil
 	}
 	live := &corev1.Node{}
 	if err := r.o.Live.Get(ctx, client.ObjectKeyFromObject(r.node), live); client.IgnoreNotFound(err) != nil {
 		return false, fmt.Errorf("read node %s during its replacement: %w", r.node.Name, err)
 	}
-	return live.UID != r.node.UID || live.DeletionTimestamp != nil, nil
+	labeled := live.Annotations[nodemeta.ProviderRecord] != r.node.Annotations[nodemeta.ProviderRecord]
+	return live.UID != r.node.UID || labeled || live.DeletionTimestamp != nil, nil
 }
 
 // deletionProblem returns why the controller cannot delete Nodes, if a Maintenance may be about to need that.

@@ -1,0 +1,23 @@
+# Reports a host to GKE as faulty when no reboot cures its hardware. GKE's repair erases local SSDs.
+# Tested only with a stand-in for GKE. This file does not change the mode of the policy; see docs/guides/clouds.md.
+
+controller:
+  providerKeys: [cloud.google.com/fault-behavior, cloud.google.com/fault-description]
+
+repairPolicy:
+  ruleOverrides:
+    gpu-broken:
+      steps:
+        - provider: {label: cloud.google.com/fault-behavior, value: XID, faultAnnotation: cloud.google.com/fault-description}
+    gpu-reboot:
+      steps:
+        - reboot: {}
+        - &report
+          provider: {label: cloud.google.com/fault-behavior, value: unspecified, faultAnnotation: cloud.google.com/fault-description}
+    # These rules exist with hardwareService.enabled. The first two let jobs finish.
+    service-part:
+      steps: [*report]
+    service-reboot:
+      steps: [{reboot: {}}, *report]
+    service-host:
+      steps: [*report]

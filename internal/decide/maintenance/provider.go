@@ -1,0 +1,165 @@
+package maintenance
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
+	"github.com/fettle-dev/fettle/internal/text"
+)
+
+// providerGrace is how long a provider may still act after the last sign of its work. The end of a request does not show whether
+// it was accepted, and a reboot under an open request may be a crash.
+const providerGrace = time.Hour
+
+// asksProvider reports whether an attempt, which may be nil, may have set the label of a provider step.
+func asksProvider(a *fettlev1alpha1.Attempt) bool {
+	return a != nil && a.Action == fettlev1alpha1.StepProvider && a.ActionTime != nil
+}
+
+// IsLabeling reports whether a provider step has decided to set its label, and the status does not show the label yet.
+func IsLabeling(m *fettlev1alpha1.Maintenance) bool {
+	a := Current(m)
+	return asksProvider(a) && a.LabelTime == nil && a.VerifyTime == nil
+}
+
+// IsWithProvider reports whether a Maintenance waits for the provider. That can take weeks, so other work treats the node like a
+// quarantined one.
+func IsWithProvider(m *fettlev1alpha1.Maintenance) bool {
+	a := Current(m)
+	return asksProvider(a) && a.LabelTime != nil && a.VerifyTime == nil
+}
+
+// ReplacedByProvider reports whether a provider step has ended with the deletion of the Node.
+func ReplacedByProvider(m *fettlev1alpha1.Maintenance) bool {
+	all := m.Status.Attempts
+	return m.Status.Reason == NodeReplaced && len(all) > 0 && asksProvider(&all[len(all)-1])
+}
+
+// ForbiddenKeys returns why the controller may not run a provider step, or "". step may be nil.
+func ForbiddenKeys(step *fettlev1alpha1.ProviderStep, allowed []string) string {
+	if step == nil {
+		return ""
+	}
+	keys := slices.DeleteFunc([]string{step.Label, step.FaultAnnotation}, func(key string) bool { return key == "" || slices.Contains(allowed, key) })
+	if len(keys) == 0 {
+		return ""
+	}
+	return "the controller may not set " + strings.Join(keys, " and ") + " on Nodes; add each key to the chart value controller.providerKeys (flag --provider-keys)"
+}
+
+// cannotLabel returns why a provider step cannot make its request, or "".
+func (v *view) cannotLabel(step *fettlev1alpha1.ProviderStep) string {
+	node := v.Health.Node
+	isSet := node.Labels[step.Label] == step.Value && !nodemeta.HasOwnRequest(node, step.Label)
+	if isSet && v.Foreign == "" {
+		return fmt.Sprintf("the Node already has the label %s=%s; if that request is over, run: kubectl label node %s %[1]s-", step.Label, step.Value, node.Name)
+	}
+	return ForbiddenKeys(step, v.ProviderKeys)
+}
+
+// requestProvider calls for the label of an attempt, once that of an earlier one is withdrawn.
+func (v *view) requestProvider(a *fettlev1alpha1.Attempt) {
+	step := v.m.Spec.Steps[a.Step].Provider
+	v.waitFor(fettlev1alpha1.MaintenanceWorking, LabelingNode, "setting the label "+step.Label)
+	if nodemeta.ProviderRequestOf(v.Health.Node).Open {
+		return
+	}
+	fault := v.m.Spec.Reason
+	if t := v.m.Status.Trigger; t != nil {
+		fault = Describe(t) + text.Prefixed(" on ", strings.Join(t.Subjects, ", ")) + text.Prefixed(": ", t.Message)
+	}
+	request := nodemeta.ProviderRequest{ProviderStep: *step, Maintenance: firstUID(v.m), Step: a.Step, Time: v.now, BootID: v.Health.bootID()}
+	v.step.Label = request.Make(v.Health.Node, text.Truncate(text.Escape(fault), maxMessage))
+}
+
+// recordLabel copies the request of a provider step from the Node to the status. The Node has only its last request, which can
+// have followed that of a restored Maintenance.
+func (v *view) recordLabel(a *fettlev1alpha1.Attempt) bool {
+	if a.Action != fettlev1alpha1.StepProvider || a.LabelTime != nil {
+		return false
+	}
+	r := nodemeta.ProviderRequestOf(v.Health.Node)
+	made := r.Step >= a.Step
+	if r.Maintenance != firstUID(v.m) {
+		made = IsRestored(v.m) && r.Time.After(v.m.CreationTimestamp.Time)
+	}
+	if made {
+		a.ActionTime = cmp.Or(a.ActionTime, &v.now)
+		a.LabelTime = &r.Time
+		a.BootIDBefore = r.BootID
+	}
+	return made
+}
+
+// awaitProvider waits until the node is back from a reboot, or the provider has ended the request without one.
+func (v *view) awaitProvider(a *fettlev1alpha1.Attempt) bool {
+	step := v.m.Spec.Steps[a.Step].Provider
+	pending := nodemeta.HasOwnRequest(v.Health.Node, step.Label)
+	back := v.Health.ready() && v.Health.bootID() != a.BootIDBefore
+	state, working := v.providerState(a, pending, back)
+	state = fmt.Sprintf("asked the provider with %s=%s; %s", step.Label, step.Value, state)
+	a.ProviderIdleTime = cmp.Or(a.ProviderIdleTime, &v.now)
+	graceEnds := v.Health.Unobserved.Deadline(a.ProviderIdleTime.Time, providerGrace)
+	graceOver := !v.Now.Before(graceEnds) && v.Evaluated
+	message := state
+	switch {
+	case working:
+		a.ProviderIdleTime = nil
+	case back && (!pending || graceOver):
+		a.VerifyTime = &v.now
+		return true
+	case graceOver && IsCancelled(v.m):
+		return v.fail(fettlev1alpha1.AttemptStopped, state)
+	case graceOver:
+		return v.fail(fettlev1alpha1.AttemptFailed, state)
+	default:
+		message += "; waiting until " + graceEnds.UTC().Format(time.RFC3339) + " in case the provider still acts"
+		v.requeueAt(graceEnds)
+	}
+	if draining, _ := v.drain(a, v.Health.ready() && v.Foreign == ""); !draining {
+		v.waitFor(fettlev1alpha1.MaintenanceWorking, AwaitsProvider, message)
+	}
+	return v.timeOut(a, a.ActionTime.Time, state)
+}
+
+// providerState describes the request of an attempt, and reports whether to wait for it until the step's timeout.
+func (v *view) providerState(a *fettlev1alpha1.Attempt, pending, back bool) (state string, working bool) {
+	switch {
+	case IsCancelled(v.m):
+		return "the request is cancelled", false
+	case v.Foreign != "":
+		return v.Foreign, true
+	case back:
+		return "the node has rebooted, but still has the label", false
+	case !v.Health.ready() && !v.Health.notReadyBefore(a.LabelTime.Time):
+		return "the node is down", true
+	case pending:
+		return "the label is still set", true
+	}
+	return "the label was removed, but the node has not rebooted", false
+}
+
+// Withdrawal returns the changes that end a node's request to its provider, once the provider has taken the label or no step waits
+// for it. A label that stayed would hide the next request.
+func Withdrawal(node *corev1.Node, history []*fettlev1alpha1.Maintenance, now time.Time) nodemeta.Decision {
+	r := nodemeta.ProviderRequestOf(node)
+	if !r.Open {
+		return nodemeta.Decision{}
+	}
+	waits := func(m *fettlev1alpha1.Maintenance) bool {
+		a := Current(m)
+		return a != nil && firstUID(m) == r.Maintenance && a.Step <= r.Step && a.VerifyTime == nil && !IsCancelled(m)
+	}
+	mayBeRestored := RecordsFor(node, history, now).Cordon != ""
+	if nodemeta.HasOwnRequest(node, r.Label) && (mayBeRestored || slices.ContainsFunc(history, waits)) {
+		return nodemeta.Decision{}
+	}
+	return r.Withdraw(node)
+}
