@@ -200,6 +200,7 @@ func testChanges(t *testing.T, c *cluster) {
 		{"name a Maintenance", annotate(fettlev1alpha1.MaintenanceAnnotation, "m"), []string{fettlev1alpha1.MaintenanceAnnotation}},
 		{"have an annotation restored", annotate(nodemeta.OptOutAnnotationRecord, `{"a":{"set":"","was":"b"}}`), []string{nodemeta.OptOutAnnotationRecord}},
 		{"lower the health gate", annotate(nodemeta.BaselineAnnotation, "{}"), []string{nodemeta.BaselineAnnotation}},
+		{"forge a request to the provider", annotate(nodemeta.ProviderRecord, `{"label":"a","was":"b","open":true}`), []string{nodemeta.ProviderRecord}},
 		{"have a label restored", annotate(nodemeta.OptOutRecord, `{"a":{"set":"","was":"b"}}`), []string{nodemeta.OptOutRecord}},
 		{"set the mirror record", annotate(nodemeta.MirrorRecord, "{}"), []string{nodemeta.MirrorRecord}},
 		{"mark the node as seen", annotate(nodemeta.SeenAnnotation, "true"), []string{nodemeta.SeenAnnotation}},

@@ -21,6 +21,7 @@ func render(t *testing.T, flags ...string) (string, error) {
 func TestRejectsInvalidValues(t *testing.T) {
 	tier.Integration(t) // it builds helm
 	for value, named := range map[string]string{
+		"controller.providerKeys={*}":        "providerKeys",
 		"exampleRules.enable=true":           "enable",
 		"image.registry=https://example.com": "registry",
 		"agent.conditionPrefixes={a'b/}":     "conditionPrefixes",

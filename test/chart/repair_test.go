@@ -66,6 +66,7 @@ func testStepPermissions(t *testing.T, c *cluster) {
 		maintenanceSpec(rebootStep + "," + packageStep):                                       needsPackage,
 		maintenanceSpec(rebootStep) + ", verify: {package: " + somePackage + "}":              needsPackage,
 		maintenanceSpec(restartStep):                                                          "maintenancesteps.fettle.dev/restartUnits",
+		maintenanceSpec("{provider: {label: a, value: b}}"):                                   "maintenancesteps.fettle.dev/provider",
 		maintenanceSpec("{replace: {}}"):                                                      "maintenancesteps.fettle.dev/replace",
 		maintenanceSpec(externalStep):                                                         "maintenancesteps.fettle.dev/external",
 	} {
@@ -94,6 +95,7 @@ func testStepPermissions(t *testing.T, c *cluster) {
 	for spec, want := range map[string]string{
 		policySpec(restartStep, ""):                                             "",
 		policySpec(packageStep, ""):                                             needsPackage,
+		policySpec("{provider: {label: a, value: b}}", ""):                      "maintenancesteps.fettle.dev/provider",
 		policySpec("{replace: {}}", ""):                                         "maintenancesteps.fettle.dev/replace",
 		policySpec(externalStep, ""):                                            "maintenancesteps.fettle.dev/external",
 		policySpec(rebootStep, "verify: {package: "+somePackage+"}"):            needsPackage,

@@ -25,6 +25,7 @@ var controlEvents = []event{
 func (w *world) startController() {
 	w.connectController()
 	w.leader = w.StartController(func(o *controller.Options) {
+		o.ProviderKeys = []string{promises.ProviderLabel}
 		if !*verbose {
 			o.Log = logr.Discard()
 		}

@@ -50,6 +50,8 @@ type machine struct {
 	// Only the test's goroutine uses dice and terminating, which is true once Karpenter has seen the deletion of the Node.
 	dice        dice
 	terminating bool
+	// reported is true while the provider has seen its label. It belongs to the same goroutine.
+	reported bool
 
 	stageTime, rebootTime, checkTime time.Duration
 	// failsSteps makes every task of a Maintenance fail.

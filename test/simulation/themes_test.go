@@ -97,6 +97,11 @@ var themes = []theme{
 
 	{protection: promises.RackFault, opening: (*world).failRackBesideStray, shape: inRacks(16, 2, 6)},
 	{shape: inRacks(8, 0, 5)},
+	{protection: promises.ProviderOnce, also: promises.ProviderSlot, opening: (*world).reportTwoInTurn, shape: func(s *setup) {
+		s.maxActive = "1"
+		s.gpuSteps = providerStep
+	}},
+	{work: []event{(*world).requestProvider}, events: []event{(*world).restore, (*world).changeLeader, (*world).replaceObject, (*world).rollOut}},
 }
 
 func (th theme) protections() []promises.Protection {

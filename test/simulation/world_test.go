@@ -170,6 +170,7 @@ func (w *world) pass(d time.Duration) {
 		}
 		w.runWorkloads()
 		w.runRemediator()
+		w.runProvider()
 		w.checker.Observe(promises.Tick{})
 	}
 }

@@ -70,6 +70,7 @@ func planNode(current *corev1.Node, facts nodeFacts) nodePlan {
 	delete(node.Annotations, capacity.LogAnnotation)
 	delete(node.Annotations, racks.Annotation)
 	delete(node.Annotations, nodemeta.ForeignCordonRecord)
+	delete(node.Annotations, nodemeta.ProviderRecord)
 	delete(node.Annotations, fettlev1alpha1.MaintenanceRecordsAnnotation)
 
 	for _, c := range node.Status.Conditions {

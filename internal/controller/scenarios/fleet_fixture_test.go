@@ -81,6 +81,8 @@ type fleetSetup struct {
 	bootTime time.Duration
 	// bootsSlowly selects nodes that take twice as long. It may be nil.
 	bootsSlowly func(int) bool
+	// providerKeys is the controller's flag.
+	providerKeys []string
 	// oldAgents act like those of 0.4.0.
 	oldAgents bool
 	// taskFails and beforeInstall may be nil.
@@ -168,7 +170,10 @@ func (g *gpuFleet) install() {
 
 func (g *gpuFleet) startLeader() {
 	g.skipper.Wake()
-	g.leading = g.f.startController(g.t, func(o *controller.Options) { o.Skipper = slowPolls{g.skipper} })
+	g.leading = g.f.startController(g.t, func(o *controller.Options) {
+		o.Skipper = slowPolls{g.skipper}
+		o.ProviderKeys = g.setup.providerKeys
+	})
 	time.Sleep(5 * time.Second)
 	for _, agents := range g.fleets {
 		for i := range agents.Size() {

@@ -88,7 +88,7 @@ func (v *view) recordLabel(a *fettlev1alpha1.Attempt) bool {
 	r := nodemeta.ProviderRequestOf(v.Health.Node)
 	made := r.Step >= a.Step
 	if r.Maintenance != firstUID(v.m) {
-		made = IsRestored(v.m) && r.Time.After(v.m.CreationTimestamp.Time)
+		made = v.repeatsRequest(a, r) || IsRestored(v.m) && r.Time.After(v.m.CreationTimestamp.Time)
 	}
 	if made {
 		a.ActionTime = cmp.Or(a.ActionTime, &v.now)
@@ -96,6 +96,13 @@ func (v *view) recordLabel(a *fettlev1alpha1.Attempt) bool {
 		a.BootIDBefore = r.BootID
 	}
 	return made
+}
+
+// repeatsRequest reports whether an earlier repair has made the same request for this fault. A policy creates a lost repair again.
+func (v *view) repeatsRequest(a *fettlev1alpha1.Attempt, r nodemeta.ProviderRequest) bool {
+	fault := v.m.Status.Trigger
+	same := r.ProviderStep == *v.m.Spec.Steps[a.Step].Provider && r.BootID == v.Health.bootID()
+	return same && fault != nil && !r.Time.Before(&fault.Since)
 }
 
 // awaitProvider waits until the node is back from a reboot, or the provider has ended the request without one.
@@ -112,7 +119,7 @@ func (v *view) awaitProvider(a *fettlev1alpha1.Attempt) bool {
 	switch {
 	case working:
 		a.ProviderIdleTime = nil
-	case back && (!pending || graceOver):
+	case back && (!pending || graceOver || v.isOverdue(a, a.ActionTime.Time)):
 		a.VerifyTime = &v.now
 		return true
 	case graceOver && IsCancelled(v.m):

@@ -29,7 +29,7 @@ func TestPage(t *testing.T) {
 	for _, key := range []string{
 		nodewrightv1alpha1.NodeStateAnnotation("tuning"), nodewrightv1alpha1.VersionAnnotation("tuning"), nodewrightv1alpha1.CordonAnnotation("tuning"),
 		RuntimeCordonAnnotation, autoTaintKeyPrefix + "KEY", CordonRecord, MirrorRecord, SeenAnnotation, WithheldAnnotation, nodewrightv1alpha1.BootstrappedAtAnnotation,
-		fettlev1alpha1.MaintenanceAnnotation, fettlev1alpha1.MaintenanceRecordsAnnotation, OptOutRecord, OptOutAnnotationRecord, BaselineAnnotation, ForeignCordonRecord,
+		fettlev1alpha1.MaintenanceAnnotation, fettlev1alpha1.MaintenanceRecordsAnnotation, OptOutRecord, OptOutAnnotationRecord, BaselineAnnotation, ForeignCordonRecord, ProviderRecord,
 	} {
 		has("\n| `" + key + "` | annotation | ")
 	}

@@ -23,6 +23,9 @@ func TestSigns(t *testing.T) {
 		conditions := []corev1.NodeCondition{{Type: condition, Status: corev1.ConditionTrue, Reason: reason}, {Type: corev1.NodeReady, Status: ready}}
 		return &corev1.Node{Status: corev1.NodeStatus{Conditions: conditions}}
 	}
+	labeled := func(key, value string) *corev1.Node {
+		return &corev1.Node{ObjectMeta: metav1.ObjectMeta{Labels: map[string]string{key: value}}}
+	}
 	openShift := func(state string) *corev1.Node {
 		return &corev1.Node{ObjectMeta: metav1.ObjectMeta{Annotations: map[string]string{"machineconfiguration.openshift.io/state": state}}}
 	}
@@ -36,6 +39,17 @@ func TestSigns(t *testing.T) {
 		"a dedicated EKS group":     {tainted("eks.amazonaws.com/nodegroup", "gpus"), false, false},
 		"an event on AKS":           {tainted("remediator.kubernetes.azure.com/unschedulable", ""), true, true},
 		"an event on AWS":           {tainted("aws-node-termination-handler/scheduled-maintenance", "id"), true, true},
+		"maintenance on GKE":        {labeled("cloud.google.com/active-node-maintenance", "ONGOING"), true, false},
+		"a report to GKE":           {labeled("cloud.google.com/fault-behavior", "SDC"), true, true},
+		"a report in progress":      {labeled("cloud.google.com/report-and-replace-status", "OperationRUNNING"), true, true},
+		"a failed report":           {labeled("cloud.google.com/report-and-replace-status", "OperationFAILED"), false, false},
+		"a reboot on GKE":           {labeled("cloud.google.com/perform-reboot", "true"), true, false},
+		"HyperPod replaces":         {labeled(hyperPodHealth, "UnschedulablePendingReplacement"), true, true},
+		"HyperPod is done":          {labeled(hyperPodHealth, "Schedulable"), false, false},
+		"a request to OKE":          {labeled("oke.oraclecloud.com/node_operation", "reboot"), true, false},
+		"a reboot on NKE":           {labeled("nke.nvidia.com/reboot", "requested"), true, false},
+		"NKE terminates":            {labeled("nke.nvidia.com/terminate", "requested"), true, true},
+		"a notice of Azure":         {with("VMEventScheduled", "", "True"), true, false},
 		"OpenShift works":           {openShift("Working"), true, false},
 		"OpenShift is done":         {openShift("Done"), false, false},
 		"a foreign drain":           {with(DrainInProgress, "AdminRequested", "True"), true, false},

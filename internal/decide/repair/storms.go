@@ -104,6 +104,7 @@ func (e *evaluation) chooseNodes(s *storm, places int) {
 			e.Status.Rules[o.rule].Storm = true
 		}
 		switch m := o.repair; {
+		case m != nil && !o.spared && awaitsProviderAsFallback(m):
 		case m != nil && e.isActive(m):
 			s.spare.Free = 0
 		case m != nil && (m.Finished() || maintenance.OnlyQuarantines(m)), !e.isFree(o):
@@ -113,6 +114,12 @@ func (e *evaluation) chooseNodes(s *storm, places int) {
 			s.spareRequested = true
 		}
 	}
+}
+
+// awaitsProviderAsFallback reports whether a repair waits for the provider, and its rule has an earlier step that can cure other nodes
+// of a storm meanwhile.
+func awaitsProviderAsFallback(m *fettlev1alpha1.Maintenance) bool {
+	return maintenance.IsWithProvider(m) && lastStep(m) > 0
 }
 
 // staysOpen reports whether a storm leaves a node without a repair.

@@ -79,6 +79,8 @@ func TestWhyNodeWithMaintenance(t *testing.T) {
 		"rebooting": {texts{requested, started, acted, ownCordon, silent, `nodes: [{status: {conditions: [{status: Unknown}]}}]`},
 			texts{"State: Maintenance (Working", "set for Maintenance m", "Working for 10m: firmware", "cancel maintenance/m", "!not set by Fettle", "!uncordon", "!ssh", "!Restart"}},
 		"cordoned before": {texts{requested, started, ownCordon, `nodes: [{metadata: {annotations: {fettle.dev/cordoned: others}}}]`}, texts{"stays afterwards", "!uncordon"}},
+		"with the provider": {texts{requested, started, ownCordon, waitsWith("Working", "AwaitsProvider", "the node is down")},
+			texts{"AwaitsProvider: the node is down", "kubectl fettle ticket a", "cancel"}},
 		"on hold": {texts{requested, started, asHold, ownCordon, waitsWith("OnHold", "AwaitsRelease", "the node is drained and on hold; when the work is done, run: kubectl fettle release a")},
 			texts{"AwaitsRelease: the node is drained and on hold", "kubectl fettle release a", "!cancel"}},
 		"drain behind Slurm jobs": {texts{requested, started, waitsWith("Draining", "NonInterruptPodsRunning", "ns/job"), `maintenances: [{status: {conditions: [{type: DrainStarted, status: "True"}]}}]`},

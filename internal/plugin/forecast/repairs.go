@@ -234,7 +234,7 @@ func policyNotes(policy *fettlev1alpha1.RepairPolicy, status *fettlev1alpha1.Rep
 		note(rule.SharedCause > 0, "the fault of rule %s began on %s at once, so at most one is tried first", rule.Name, fleet.Count(int(rule.SharedCause), "node"))
 	}
 	if c := apimeta.FindStatusCondition(status.Conditions, fettlev1alpha1.RepairPolicySpecWarning); c != nil {
-		note(c.Reason == repair.MatchesHealthy, "%s", c.Message)
+		note(c.Reason == repair.MatchesHealthy || c.Reason == repair.KeyNotAllowed, "%s", c.Message)
 	}
 	note(status.Nodes == 0, "nodeSelector matches no node")
 	note(status.Active+status.Waiting > 0, "not listed: %s that the policy has already requested", fleet.Count(int(status.Active+status.Waiting), "repair"))

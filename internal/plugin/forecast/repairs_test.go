@@ -69,6 +69,7 @@ func TestRepairPolicies(t *testing.T) {
 		want, note string
 	}{
 		{"dry run is shown as it would run", ladder, 2, nil, both + "MaxActive;", "DryRun"},
+		{"a label that is not allowed", strings.Replace(ladder, "reboot: {}", "provider: {label: a, value: b}", 1), 1, nil, "n0 [restartUnits provider] ;", "controller.providerKeys"},
 		{"approval and a pause", ladder + ", mode: Approve, paused: true, limits: {maxActive: 2}", 2, nil, both + ";", "paused"},
 		{"a paused fleet", ladder, 2, setFleetPolicy("pause: {reason: incident}"), strings.Replace(both, ";", "FleetPaused;", 1) + "FleetPaused;", ""},
 		{"the cluster's budget", ladder + ", limits: {maxActive: 2}", 2, setFleetPolicy("disruption: {maxUnavailable: 1}"), both + "BudgetSpent;", ""},

@@ -11,6 +11,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/eviction"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/repair"
+	"github.com/fettle-dev/fettle/internal/text"
 )
 
 // These checks find what the API server accepts, but the controller cannot use.
@@ -43,6 +44,11 @@ func repairNotes(where string, policy *fettlev1alpha1.RepairPolicy) (notes []str
 	}
 	for i := range policy.Spec.Rules {
 		steps := policy.Spec.Rules[i].Steps
+		for j, step := range steps {
+			if p := step.Provider; p != nil {
+				notes = append(notes, where+": "+rulePath(i).Child("steps").Index(j).String()+" needs "+text.Join(" and ", p.Label, p.FaultAnnotation)+" in the chart value controller.providerKeys")
+			}
+		}
 		if slices.ContainsFunc(steps, func(s fettlev1alpha1.MaintenanceStep) bool { return s.RunPackage != nil }) {
 			for _, fallback := range fallbacks(rulePath(i).Child("steps"), steps) {
 				notes = append(notes, where+": "+fallback)

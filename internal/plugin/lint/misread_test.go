@@ -73,6 +73,14 @@ func TestStepsAreFallbacks(t *testing.T) {
 	}
 }
 
+func TestProviderStepNamesItsPermission(t *testing.T) {
+	r := check(t, `{apiVersion: fettle.dev/v1alpha1, kind: RepairPolicy, metadata: {name: p}, spec: {nodeSelector: {},
+  rules: [{name: r, when: [{reasons: [GPULost]}], steps: [{reboot: {}}, {provider: {label: a, value: b, faultAnnotation: c}, timeout: 600h}]}]}}`)
+	if len(r.Errors)+len(r.Warnings) > 0 || len(r.Notes) != 1 || !strings.Contains(r.Notes[0], "steps[1] needs a and c in the chart value") {
+		t.Errorf("got %q, %q, %q", r.Errors, r.Warnings, r.Notes)
+	}
+}
+
 func TestDefaultRepairPolicyHasNoFindings(t *testing.T) {
 	content, err := os.ReadFile("../../../deploy/repair/repairpolicy.yaml")
 	if r := check(t, string(content)); err != nil || len(r.Errors)+len(r.Warnings)+len(r.Notes) > 0 {

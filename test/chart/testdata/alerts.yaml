@@ -324,6 +324,14 @@ FettleMaintenanceStuck:
     series:
       'fettle_maintenance_phase_age_seconds{phase="Waiting",reason="BudgetSpent"}': 7230+60x100
       'fettle_maintenance_phase_age_seconds{phase="Waiting",reason="FinishingJobs"}': 7230+60x100
+  - name: a wait for the provider is not stuck, and moves no queue
+    series:
+      'fettle_maintenance_phase_age_seconds{phase="Working",reason="AwaitsProvider"}': 7230+60x100
+      'fettle_maintenance_phase_age_seconds{phase="Waiting",reason="BudgetSpent"}': 7230+60x100
+      'fettle_maintenances{phase="Working"}': 1x100
+      'fettle_maintenances_waiting{reason="AwaitsProvider"}': 1x100
+    firesAt: 15
+    labels: {phase: Waiting, reason: BudgetSpent}
   - name: a long queue moves
     series: {'fettle_maintenance_phase_age_seconds{phase="Waiting",reason="BudgetSpent"}': 7230+60x100, 'fettle_maintenances{phase="Working"}': 1x40 0x3 1x60}
   - name: the waits are intended

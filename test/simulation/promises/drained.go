@@ -24,10 +24,10 @@ func (drained) observe(h *history, e event, fail failFunc) {
 	case replaced:
 		dead := h.possibly(isUnreachable(e.node))
 		if pod := remainingPod(h, e.work, true); pod != "" && !dead {
-			fail(e.node, "%s deleted the Node under pod %s", e.Source, pod)
+			fail(e.node, "%s deleted or labeled the Node under pod %s", e.Source, pod)
 		}
 	case committed:
-		if pod := remainingPod(h, e.work, false); pod != "" && e.parked && e.Maintenance != "" {
+		if pod := remainingPod(h, e.work, false); pod != "" && e.parked && e.Maintenance != "" && !e.asked {
 			fail(e.node, "%s reports a hold while pod %s runs", e.Source, pod)
 		}
 	case written:

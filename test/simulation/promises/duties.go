@@ -54,6 +54,13 @@ var duties = []duty{
 		s, is := e.(succeeded)
 		return is && isRollout(s.work) && anyOf(h.now().maintenances, (*fettlev1alpha1.Maintenance).Quarantines)
 	}},
+	{ProviderOnce, func(h *history, e event) bool {
+		_, is := e.(Tick)
+		return is && anyOf(h.now().work, func(w work) bool { return w.withProvider && h.now().node(w.node).Labels[ProviderLabel] == "" })
+	}},
+	{ProviderSlot, onRepair(func(h *history, _ work) bool {
+		return anyOf(h.now().work, func(w work) bool { return w.withProvider })
+	})},
 	{ClosedWait, func(h *history, e event) bool {
 		c, is := e.(cordonChanged)
 		return is && c.cordoned && h.now().closedForRepair(c.node)

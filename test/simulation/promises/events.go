@@ -98,7 +98,7 @@ type timedOut struct {
 	limit time.Duration
 }
 
-// replaced is the controller's deletion of a Node. It has no Source if no work called for it.
+// replaced is the controller's deletion of a Node, or its request to the provider. It has no Source if no work called for it.
 type replaced struct{ work }
 
 // nodeDeleted has the last version of a Node.
@@ -116,7 +116,9 @@ func eventsOf(w written, before, after *state) []event {
 			events = append(events, requested{o})
 		}
 	case *corev1.Node:
-		if w.Controller && w.Verb == "delete" && old.DeletionTimestamp == nil {
+		deleted := w.Verb == "delete" && old.DeletionTimestamp == nil
+		labeled := old.Labels[ProviderLabel] == "" && after.node(old.Name).Labels[ProviderLabel] != ""
+		if w.Controller && (deleted || labeled) {
 			events = append(events, before.replacementOf(old.Name))
 		}
 		if n := after.nodes[old.Name]; n == nil {

@@ -54,7 +54,7 @@ func exceedsUnbudgeted(h *history, w work) bool {
 }
 
 func exceedsMaxActive(h *history, w work) bool {
-	running := h.countRunning(w.node, func(other work) bool { return other.policy == w.policy })
+	running := h.countRunning(w.node, func(other work) bool { return other.policy == w.policy && !other.asked })
 	return h.surely(func(s *state) bool { return s.reaches(running, s.limitsOf(w.policy).MaxActive) })
 }
 

@@ -225,6 +225,9 @@ func unfinished(s *state) (node, what string) {
 		if !TakesPods(n) {
 			return name, fmt.Sprintf("the node takes no pods: %v", n.Annotations)
 		}
+		if n.Labels[ProviderLabel] != "" {
+			return name, "the node keeps the label " + ProviderLabel
+		}
 		for _, key := range OptOutAnnotations {
 			if n.Annotations[key] != "" {
 				return name, "the node keeps the annotation " + key

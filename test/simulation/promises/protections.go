@@ -59,6 +59,8 @@ const (
 	ReplacedPart    Protection = "replaced-part"
 	AllGPUs         Protection = "all-gpus"
 	SkipQuarantine  Protection = "skip-quarantine"
+	ProviderOnce    Protection = "provider-once"
+	ProviderSlot    Protection = "provider-slot"
 	ClosedWait      Protection = "closed-wait"
 	FaultTaint      Protection = "fault-taint"
 	TaintsPerFault  Protection = "taints-per-fault"

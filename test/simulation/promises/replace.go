@@ -7,9 +7,12 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 )
 
-// replacements checks the limits of the step replace, which are part of promise 4.
+// ProviderLabel is the label of provider steps.
+const ProviderLabel = "cloud.google.com/fault-behavior"
+
+// replacements checks the limits of the steps replace and provider, which are part of promise 4.
 type replacements struct {
-	// requests has the requests that have deleted a Node.
+	// requests has the Maintenances that have deleted or labeled a Node.
 	requests sets.Set[Source]
 	// repairs has the times at which repairs deleted a Node in the last hour.
 	repairs []time.Time
@@ -22,11 +25,12 @@ func (r *replacements) observe(h *history, e event, fail failFunc) {
 	switch {
 	case !is:
 	case deleted.Maintenance == "":
-		fail(deleted.node, "the Node was deleted without a step that replaces it")
+		fail(deleted.node, "the Node was deleted or labeled without a step that replaces it")
+	case r.requests.Has(deleted.Source):
+		fail(deleted.node, "%s deleted or labeled a Node again", deleted.Source)
 	case deleted.policy != "":
 		r.checkHourlyLimit(h.now(), deleted.work, fail)
-	case r.requests.Has(deleted.Source):
-		fail(deleted.node, "%s deleted a second Node", deleted.Source)
+		fallthrough
 	default:
 		r.requests.Insert(deleted.Source)
 	}

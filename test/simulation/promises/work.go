@@ -35,13 +35,15 @@ type work struct {
 	awaitsStep bool
 	// replaces is true once the work may delete its Node. handedOver is also true while a remediator may.
 	replaces, handedOver bool
+	// withProvider is true from the label of a provider step until the verification. asked stays true.
+	withProvider, asked bool
 	// committed is true once a step that cannot be undone is permitted.
 	open, committed, succeeded bool
 	// holds is true for a hold, also during its drain. wasHold stays true after its release.
 	holds, wasHold bool
 	// ending is true for withdrawn work that may still run on a drained node.
 	ending bool
-	// parked is true for work that waits for a person: it is a hold, or has failed.
+	// parked is true for work that waits for a person: it is a hold, is with the provider, or has failed.
 	parked bool
 	// paused is true for a rollout whose plan lets the agent start nothing.
 	paused bool
@@ -96,8 +98,12 @@ func (s *state) maintenanceWork(m *fettlev1alpha1.Maintenance) work {
 	for _, a := range m.Status.Attempts {
 		w.steps = w.steps || a.Action != fettlev1alpha1.StepQuarantine
 		w.awaitsStep = a.ActionTime == nil || m.Status.Phase == fettlev1alpha1.MaintenanceDraining
-		w.replaces = a.Action == fettlev1alpha1.StepReplace && a.ActionTime != nil
-		w.handedOver = a.Action == fettlev1alpha1.StepReplace || a.Action == fettlev1alpha1.StepExternal
+		mayReplace := a.Action == fettlev1alpha1.StepReplace || a.Action == fettlev1alpha1.StepProvider
+		w.asked = w.asked || a.LabelTime != nil
+		w.withProvider = w.open && a.LabelTime != nil && a.EndTime == nil && a.VerifyTime == nil
+		w.parked = w.parked || w.withProvider
+		w.replaces = mayReplace && a.ActionTime != nil
+		w.handedOver = mayReplace || a.Action == fettlev1alpha1.StepExternal
 		if a.Action != fettlev1alpha1.StepRestartUnits && a.Action != fettlev1alpha1.StepQuarantine {
 			w.disruptive = true
 			w.committed = w.committed || a.ActionTime != nil

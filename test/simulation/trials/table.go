@@ -76,6 +76,8 @@ var trials = []trial{
 	{promises.ReplacedPart, maintenance, "view.isPartReplaced", "return len(v.m.Status.ChangedParts) > 0"},
 	{promises.AllGPUs, planner, "hasGrown", "return false"},
 	{promises.SkipQuarantine, maintenance, "IsNodeQuarantined", "return false"},
+	{promises.ProviderOnce, maintenance, "view.recordLabel", "return false"},
+	{promises.ProviderSlot, repair, "evaluation.useRates", "for _, m := range e.owned { if maintenance.IsWithProvider(m) { e.rateFor(m, false).Free-- } }"},
 	{promises.ClosedWait, maintenance, "view.closeNode", "return"},
 	{promises.FaultTaint, taints, "Fault.matches", "return true"},
 	{promises.TaintsPerFault, taints, "faultPool.hasSlot", "return true"},
