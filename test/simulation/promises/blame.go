@@ -23,7 +23,7 @@ func (b *blame) observe(h *history, e event, fail failFunc) {
 	switch e := e.(type) {
 	case quarantined:
 		node := e.Spec.NodeName
-		if e.Status.Reason == "StepsFailed" && h.lasted(patience, func(s *state) bool { return s.isSound(node) }) {
+		if e.Status.Reason == "StepsFailed" && !providerDidNothing(e.Maintenance) && h.lasted(patience, func(s *state) bool { return s.isSound(node) }) {
 			fail(node, "Maintenance %s quarantined a node that has no fault of its own: %s", e.Name, e.Status.Message)
 		}
 	case timedOut:
@@ -44,6 +44,12 @@ func (b *blame) observe(h *history, e event, fail failFunc) {
 			}
 		}
 	}
+}
+
+// providerDidNothing reports whether the last step has asked the provider in vain. That needs a ticket even on a sound node.
+func providerDidNothing(m *fettlev1alpha1.Maintenance) bool {
+	last := m.Status.Attempts[len(m.Status.Attempts)-1]
+	return last.LabelTime != nil && last.BootIDAfter == last.BootIDBefore
 }
 
 func (b *blame) checkPins(hostWork *fettlev1alpha1.HostWork, planned fettlev1alpha1.PlannedWork, fail failFunc) {
