@@ -12,7 +12,7 @@ import (
 var rackFaultEvents = []event{(*world).failRack, (*world).failRack, (*world).failOne}
 
 // rackEvents replace shippedEvents in such a cluster.
-var rackEvents = slices.Concat(faultEvents, surroundingEvents, []event{(*world).failRack, (*world).loseClique})
+var rackEvents = slices.Concat(shippedEvents, []event{(*world).rollOutWidely, (*world).rebootAll, (*world).failRack, (*world).loseClique})
 
 // inRacks is like shipped, with disruption.wholeRacks. The last rack may be smaller.
 func inRacks(gpuNodes, cpuNodes, rackSize int) func(*setup) {
@@ -52,4 +52,42 @@ func (w *world) hideCliques(d dice, nodes ...int) {
 func (w *world) failRackBesideStray(d dice) {
 	w.hideCliques(d, 0, 1, 2, 3, 4, 5)
 	w.fail(promises.GPULost, pick(d, byReboot, byPerson), 6, 0, 1, 2, 3, 4, 5)
+}
+
+// inSmallRacks shapes three racks of three nodes, under random policies.
+func inSmallRacks(s *setup) {
+	s.size = 9
+	s.members = 0
+	s.protected = jobSelector
+	s.disruption = "{maxUnavailable: 1, wholeRacks: true, topologyKey: " + promises.RackLabel + "}"
+}
+
+func (w *world) rebootAll(dice) {
+	for _, n := range w.nodes() {
+		w.requestPlanned(w.machines[n.Name], "bulk: true, steps: ["+rebootStep+"]")
+	}
+}
+
+// rollOutBesideJobs gives each small rack one job, and one node that boots slowly.
+func (w *world) rollOutBesideJobs(d dice) {
+	job := workload{app: promises.ProtectedApp, namespace: "default", ownerKind: "Job", replicas: 3, until: time.Now().Add(4 * time.Minute)}
+	w.addWorkload(job)
+	for rack := range 3 {
+		w.startPod(job, w.nthMachine(rack).name)
+		m := w.nthMachine(3 + rack)
+		m.change(func() { m.rebootTime = 4 * time.Minute })
+	}
+	w.after(time.Minute, func() { w.rollOutWidely(d) })
+}
+
+// rollOutPastCordon uncordons a node once the rest of its small rack has returned without it.
+func (w *world) rollOutPastCordon(d dice) {
+	skipped := w.nthMachine(6)
+	w.cordon(skipped)
+	w.pass(noticeTime)
+	w.rollOutWidely(d)
+	w.awaitReboot()
+	w.passUntil(openingTime, func() bool { return promises.TakesPods(w.node(w.nthMachine(0))) })
+	w.pass(noticeTime)
+	w.later(skipped, 0, func() { w.edit(w.node(skipped), "spec: {unschedulable: false}") })
 }

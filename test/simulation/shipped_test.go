@@ -13,14 +13,11 @@ import (
 var faultEvents = []event{(*world).failOne, (*world).failOne, (*world).failMany, (*world).failMany, (*world).runJobs}
 
 // shippedEvents are all that happens in such a cluster. None of them adds or removes a node.
-var shippedEvents = slices.Concat(faultEvents, []event{(*world).rollOutWidely, (*world).rebootSeveral}, surroundingEvents)
-
-// surroundingEvents start no planned work.
-var surroundingEvents = []event{
-	(*world).killMachine, (*world).upgradeDriver, (*world).upgradeKubelet,
+var shippedEvents = slices.Concat(faultEvents, []event{
+	(*world).rollOutWidely, (*world).rebootSeveral, (*world).killMachine, (*world).upgradeDriver, (*world).upgradeKubelet,
 	(*world).freeze, (*world).pause, (*world).pauseFleet, (*world).releaseNodes, (*world).uncordonByHand,
 	(*world).changeLeader, (*world).degradeNetwork, (*world).disconnectController, (*world).restore, (*world).replaceObject,
-}
+})
 
 // shipped shapes a cluster with the shipped manifests.
 func shipped(gpuNodes, cpuNodes int) func(*setup) {

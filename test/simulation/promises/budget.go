@@ -40,7 +40,7 @@ func (b *budget) observe(h *history, e event, fail failFunc) {
 
 // exceedsBudget lets urgent repairs pass a budget that no waiting would free. maxActive limits those.
 func exceedsBudget(h *history, w work) bool {
-	if h.mayNeedNoBudget(w.node) {
+	if h.mayNeedNoBudget(w.node) || h.now().rackOf(w.node) != "" {
 		return false
 	}
 	spenders := budgetSpenders(h, w)
@@ -52,7 +52,7 @@ func exceedsBudget(h *history, w work) bool {
 
 func exceedsPoolBudget(h *history, w work) bool {
 	s := h.now()
-	if !s.hasGPUs(w.node) || h.mayNeedNoBudget(w.node) {
+	if !s.hasGPUs(w.node) || h.mayNeedNoBudget(w.node) || s.rackOf(w.node) != "" {
 		return false
 	}
 	spenders := slices.DeleteFunc(budgetSpenders(h, w), func(node string) bool { return !s.hasGPUs(node) })
@@ -93,7 +93,7 @@ func budgetSpenders(h *history, w work) (nodes []string) {
 	for node := range h.now().nodes {
 		// One pass can admit a hold and then an extra repair, and write them in either order.
 		followsHold := w.holds && h.now().hasWork(node, func(other work) bool { return other.urgentRepair() && time.Since(other.started) < lag })
-		if node != w.node && !followsHold && spendsBudget(h, node, w.urgent) {
+		if node != w.node && !followsHold && h.now().rackOf(node) == "" && spendsBudget(h, node, w.urgent) {
 			nodes = append(nodes, node)
 		}
 	}
@@ -140,7 +140,7 @@ func (s *state) returnsByItself(node string) bool {
 // drainedOnBudget returns the drained nodes that needed budget and will return it.
 func (b *budget) drainedOnBudget(h *history) (nodes []string) {
 	for _, w := range h.now().work {
-		drained := w.open && isCommitted(w) && !b.extra.Has(w.workKey)
+		drained := w.open && isCommitted(w) && !b.extra.Has(w.workKey) && h.now().rackOf(w.node) == ""
 		if drained && h.now().returnsByItself(w.node) && neededBudget(h, w) {
 			nodes = append(nodes, w.node)
 		}

@@ -40,6 +40,7 @@ const (
 	UrgentRuleHarm     Protection = "urgent-rule-harm"
 	SharedCause        Protection = "shared-cause"
 	PoolBudget         Protection = "pool-budget"
+	RackBudget         Protection = "rack-budget"
 	Freeze             Protection = "freeze"
 	EarlierCordon      Protection = "earlier-cordon"
 )
@@ -66,6 +67,9 @@ const (
 	TaintsPerFault  Protection = "taints-per-fault"
 	RepairsPerFault Protection = "repairs-per-fault"
 	RackFault       Protection = "rack-fault"
+	RackJobs        Protection = "rack-jobs"
+	RackReturn      Protection = "rack-return"
+	RackVersion     Protection = "rack-version"
 	StormJobs       Protection = "storm-jobs"
 	IncidentJobs    Protection = "incident-jobs"
 	HalfClosed      Protection = "half-closed"
@@ -131,6 +135,7 @@ var protections = []protection{
 	{UrgentRuleHarm, harmPromise, admission, isUrgentRepair, harmedInARow, "its rule has harmed three nodes in a row"},
 	{SharedCause, harmPromise, admission, isUrgentRepair, awaitsTrial, "its fault is an incident, and no repair has cured it"},
 	{PoolBudget, guardsPromise, admission, isPlannedDisruption, exceedsPoolBudget, "sound GPU nodes spend the budget of their pool"},
+	{RackBudget, guardsPromise, admission, isPlannedDisruption, exceedsRackBudget, "other racks spend the budget"},
 	{Freeze, guardsPromise, admission | firstStep, isUrgentRepair, isFrozenService, "a freeze is active, and the node only needs service"},
 	{EarlierCordon, guardsPromise, admission, isUrgentRepair, wasCordonedBeforeFault, "someone else cordoned the node before its fault"},
 }

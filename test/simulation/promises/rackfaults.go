@@ -5,14 +5,20 @@ import "slices"
 // These name the rack of a GPU node under wholeRacks. Fettle reads CliqueLabel, which can vanish. RackLabel has the truth.
 const (
 	CliqueLabel = "nvidia.com/gpu.clique"
-	RackLabel   = "example.com/rack"
+	RackLabel   = "rack"
 )
 
 // maxStrays is how many nodes of other racks may have the fault of a rack, in pools of the simulated sizes.
 const maxStrays = 2
 
 // rackOf returns "" in a cluster without whole racks.
-func (s *state) rackOf(node string) string { return s.node(node).Labels[RackLabel] }
+func (s *state) rackOf(node string) string {
+	d := s.fleetPolicy.Spec.Disruption
+	if d == nil || !d.WholeRacks || d.TopologyKey == CliqueLabel && !s.hasGPUs(node) {
+		return ""
+	}
+	return s.node(node).Labels[RackLabel]
+}
 
 // inOneRack reports whether a rack has all of the nodes but some strays.
 func (s *state) inOneRack(nodes []string, strays int) bool {

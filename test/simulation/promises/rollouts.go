@@ -51,7 +51,8 @@ func (h *history) hasOldDamage(e Harmed) bool {
 func brokeAnotherNode(h *history, w work) bool {
 	f, failed := h.rolloutFailures[w.NodeWright]
 	isVictim := h.now().node(w.node).UID == f.victim || h.now().machines[w.node].Has(f.Fault) && h.ranVersionBefore(w)
-	return failed && f.Version == w.version && !isVictim
+	sharesRack := h.now().rackOf(w.node) != "" && len(h.now().rackPeers(w)) > 0
+	return failed && f.Version == w.version && !isVictim && !sharesRack
 }
 
 // ranVersionBefore reports whether an earlier admission has run the same version on the node.
