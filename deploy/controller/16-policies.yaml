@@ -25,7 +25,7 @@ spec:
         .filter(k, k in ['fettle.dev/taints', 'fettle.dev/judged', 'fettle.dev/verified-boot', 'fettle.dev/cordoned', 'fettle.dev/mirror', 'fettle.dev/nodewright-seen',
           'fettle.dev/runtime-required-withheld', 'fettle.dev/maintenance', 'fettle.dev/opt-out-labels', 'fettle.dev/opt-out-annotations',
           'fettle.dev/health-before', 'fettle.dev/maintenance-records', 'fettle.dev/foreign-cordon-time', 'fettle.dev/outages',
-          'fettle.dev/first-served', 'fettle.dev/provider-request', 'fettle.dev/startup-failure', 'fettle.dev/tainted-for']
+          'fettle.dev/first-served', 'fettle.dev/provider-request', 'fettle.dev/rack', 'fettle.dev/rack-cordon', 'fettle.dev/startup-failure', 'fettle.dev/tainted-for']
         || k.startsWith('readiness.k8s.io/bootstrap-completed-'))
     # The record that is added at admission looks as if the kubelet had sent it. It may therefore claim only taints that the
     # node is created with.

@@ -20,6 +20,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/controller/nodewrights/takeover"
 	"github.com/fettle-dev/fettle/internal/decide/capacity"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
+	"github.com/fettle-dev/fettle/internal/decide/racks"
 	"github.com/fettle-dev/fettle/internal/decide/taints"
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/controlplane"
@@ -201,6 +202,8 @@ func testChanges(t *testing.T, c *cluster) {
 		{"have an annotation restored", annotate(nodemeta.OptOutAnnotationRecord, `{"a":{"set":"","was":"b"}}`), []string{nodemeta.OptOutAnnotationRecord}},
 		{"lower the health gate", annotate(nodemeta.BaselineAnnotation, "{}"), []string{nodemeta.BaselineAnnotation}},
 		{"forge a request to the provider", annotate(nodemeta.ProviderRecord, `{"label":"a","was":"b","open":true}`), []string{nodemeta.ProviderRecord}},
+		{"join a rack", annotate(racks.Annotation, "rack=a"), []string{racks.Annotation}},
+		{"claim a cordon for a rack", annotate(racks.CordonAnnotation, racks.InProgress), []string{racks.CordonAnnotation}},
 		{"have a label restored", annotate(nodemeta.OptOutRecord, `{"a":{"set":"","was":"b"}}`), []string{nodemeta.OptOutRecord}},
 		{"set the mirror record", annotate(nodemeta.MirrorRecord, "{}"), []string{nodemeta.MirrorRecord}},
 		{"mark the node as seen", annotate(nodemeta.SeenAnnotation, "true"), []string{nodemeta.SeenAnnotation}},
