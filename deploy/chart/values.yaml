@@ -152,6 +152,9 @@ fleetPolicy:
       maxUnavailable: 10%
       # Nodes that their own fault has closed neither need nor spend the budget.
       soundNodesOnly: true
+      # NVLink racks; see docs/guides/racks.md.
+      # topologyKey: nvidia.com/gpu.clique
+      # wholeRacks: true
     healthGate:
       timeout: 10m
     # Pods that must finish before a drain; values-gpu-fleet.yaml covers the common schedulers.

@@ -12,6 +12,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
+	"github.com/fettle-dev/fettle/internal/decide/racks"
 	"github.com/fettle-dev/fettle/internal/decide/taints"
 )
 
@@ -23,6 +24,7 @@ func TestPlanRemovesOnlyOwnedMetadata(t *testing.T) {
 		ObjectMeta: metav1.ObjectMeta{Name: "n", Annotations: map[string]string{
 			taints.RecordAnnotation: `[{"key":"readiness.k8s.io/network","effect":"NoSchedule","rules":["u"]}]`, taints.EvaluatedByAnnotation: `["u"]`,
 			taints.TaintedForAnnotation:              `{"network":[{"reason":"AgentSilent"}]}`,
+			racks.Annotation:                         "rack=a",
 			"readiness.k8s.io/bootstrap-completed-u": "{}",
 		}},
 		Spec: corev1.NodeSpec{Taints: append([]corev1.Taint{{Key: "readiness.k8s.io/network", Effect: "NoSchedule"}}, foreignTaints...)},
@@ -63,6 +65,11 @@ func TestPlanUncordonsOnlyUnchangedOrVerifiedNodes(t *testing.T) {
 			s.progress.Packages = []fettlev1alpha1.PackageProgress{{PackageStatus: nodewrightv1alpha1.PackageStatus{Stage: stage, State: is}}}
 		}
 	}
+	forRack := func(reason racks.Reason) func(state) {
+		return func(s state) {
+			s.node.Annotations = map[string]string{nodemeta.CordonRecord: "true", racks.CordonAnnotation: string(reason)}
+		}
+	}
 	const released, listed, untouched = "released", "listed", "untouched"
 	for name, tc := range map[string]struct {
 		change func(state)
@@ -82,6 +89,8 @@ func TestPlanUncordonsOnlyUnchangedOrVerifiedNodes(t *testing.T) {
 		"a second NodeWright's cordon": {func(s state) { s.node.Annotations[nodewrightv1alpha1.CordonAnnotation("other")] = "true" }, listed},
 		"a Skyhook's cordon":           {func(s state) { s.node.Annotations[nodewrightv1alpha1.LegacyCordonPrefix+"other"] = "true" }, listed},
 		"runtimeRequiredCordonAfter":   {func(s state) { s.node.Annotations[nodemeta.RuntimeCordonAnnotation] = "true" }, listed},
+		"waiting for its rack":         {forRack(racks.InProgress), released},
+		"behind its rack":              {forRack(racks.OtherVersion("tuning")), listed},
 		"cordoned by the user":         {func(s state) { s.node.Annotations[nodemeta.CordonRecord] = "others" }, untouched},
 	} {
 		t.Run(name, func(t *testing.T) {

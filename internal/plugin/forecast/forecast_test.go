@@ -97,6 +97,12 @@ func TestBatches(t *testing.T) {
 		{"the cluster's limit", "", limit("{maxUnavailable: 2}"), "1:n0,n1 2:n2,n3"},
 		{"one zone at a time", "", limit("{maxUnavailable: 4, topologyKey: zone}"), "1:n0,n2 2:n1,n3"},
 		{"a zone is finished before the next", "", limit("{maxUnavailable: 1, topologyKey: zone}"), "1:n0 2:n2 3:n1 4:n3"},
+		{"the limit counts racks", "", limit("{maxUnavailable: 1, topologyKey: zone, wholeRacks: true}"), "1:n0,n2 2:n1,n3"},
+		{"a batch has at least one rack", "deploymentPolicy: p,", limit("{maxUnavailable: 2, topologyKey: zone, wholeRacks: true}"), "1:n0,n2 2:n1,n3"},
+		{"a busy rack goes last", "", func(c *Cluster) {
+			limit("{maxUnavailable: 1, topologyKey: zone, wholeRacks: true}, podNonInterruptLabels: {matchLabels: {a: b}}")(c)
+			c.Jobs = func(labels.Selector) view.Jobs { return view.Jobs{ByNode: map[string][]string{"n2": {"ml/job"}}} }
+		}, "1:n1,n3 2:n0,n2"},
 		{"a busy node goes last", "", func(c *Cluster) {
 			limit("{maxUnavailable: 1}, podNonInterruptLabels: {matchLabels: {a: b}}")(c)
 			c.Jobs = func(labels.Selector) view.Jobs { return view.Jobs{ByNode: map[string][]string{"n0": {"ml/job"}}} }
