@@ -34,7 +34,7 @@ type cloud struct {
 }
 
 // onCloud renders a values file with Helm, and runs each scenario with its policy and its flag.
-func onCloud(t *testing.T, name, idle string, scenarios map[string]func(*cloud)) {
+func (s fleetSetup) onCloud(t *testing.T, name, idle string, scenarios map[string]func(*cloud)) {
 	tier.Integration(t) // it builds helm
 	render := func(template string) string {
 		const chart = repoRoot + "deploy/chart"
@@ -45,8 +45,9 @@ func onCloud(t *testing.T, name, idle string, scenarios map[string]func(*cloud))
 	}
 	policy := render("optional/repairpolicy")
 	keys := strings.Split(regexp.MustCompile(`--provider-keys=(.*)`).FindStringSubmatch(render("controller/deployment"))[1], ",")
+	s.providerKeys = keys
 	for title, scenario := range scenarios {
-		fleetSetup{gpuNodes: 4, providerKeys: keys}.runAs(t, title, func(g *gpuFleet) {
+		s.runAs(t, title, func(g *gpuFleet) {
 			c := &cloud{gpuFleet: g, key: keys[0], idle: idle}
 			g.f.sim.OnWrite(c.recordRequest)
 			for _, i := range g.all() {
@@ -104,10 +105,10 @@ func (c *cloud) report(fault fettlev1alpha1.HostCheck, i int) {
 	c.within(repairTime, c.history(c.Name(i), withProvider))
 }
 
-func (c *cloud) deleteNode(i int) {
-	c.powerOff(i)
-	c.remove("node/" + c.Name(i))
-	c.must(client.IgnoreNotFound(c.Client.Delete(c.t.Context(), named("lease/"+fettlev1alpha1.LeaseNamespace+"/"+c.Name(i)))))
+func (g *gpuFleet) deleteNode(i int) {
+	g.powerOff(i)
+	g.remove("node/" + g.Name(i))
+	g.must(client.IgnoreNotFound(g.Client.Delete(g.t.Context(), named("lease/"+fettlev1alpha1.LeaseNamespace+"/"+g.Name(i)))))
 }
 
 func (c *cloud) backUp() *unstructured.Unstructured {

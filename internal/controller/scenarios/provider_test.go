@@ -3,6 +3,7 @@ package scenarios
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -20,7 +21,7 @@ const (
 
 func TestProviderOnGKE(t *testing.T) {
 	remembered := fleet.Failure("gpu-xid", "XidFatal", fleet.GPUAddress(1))
-	onCloud(t, "gke", "", map[string]func(*cloud){
+	fleetSetup{gpuNodes: 4}.onCloud(t, "gke", "", map[string]func(*cloud){
 		"the drained node returns much later with another GPU": func(c *cloud) {
 			unblock := c.blockDrain(c.Name(0))
 			c.fail(remembered, 0)
@@ -163,7 +164,7 @@ func TestProviderOnGKE(t *testing.T) {
 
 func TestProviderOnHyperPod(t *testing.T) {
 	const reboots, replaces = "UnschedulablePendingReboot", "UnschedulablePendingReplacement"
-	onCloud(t, "hyperpod", "Schedulable", map[string]func(*cloud){
+	fleetSetup{gpuNodes: 4}.onCloud(t, "hyperpod", "Schedulable", map[string]func(*cloud){
 		"a reboot is verified after the deep checks, and HyperPod's own request then stops ours": func(c *cloud) {
 			c.report(lostGPU, 0)
 			c.must(c.Reboot(c.t.Context(), 0, bootTime, lostGPU.Check))
@@ -215,6 +216,39 @@ func TestProviderOnHyperPod(t *testing.T) {
 			c.deleteNode(1)
 			c.fail(pendingRemap, 0)
 			c.after(repairTime, c.is("Waiting/MaxPerHour*"))
+		},
+	})
+}
+
+func TestProviderGetsNoHostOfAnIncident(t *testing.T) {
+	racksOfSix(12).onCloud(t, "gke", "", map[string]func(*cloud){
+		"a reboot cures the rack at once": func(c *cloud) {
+			c.failUntilReboot(nvLinkDown, c.rack(0)...)
+			c.expectRackCured(40*time.Minute, c.rack(0))
+		},
+		"a switch fault has one ticket": func(c *cloud) {
+			c.fail(nvLinkDown, c.rack(0)...)
+			c.after(45*time.Minute, c.ticketCountIs(1), c.rackTicket(0).are(c.rack(0)...), c.asked())
+			c.endFault(nvLinkDown, c.rack(0)...)
+			c.within(12*time.Minute, c.closed().none())
+		},
+		"a power fault has one ticket": func(c *cloud) {
+			c.fail(powerBrake, c.rack(0)...)
+			c.after(15*time.Minute, c.ticketCountIs(1), c.rackTicket(0).are(c.rack(0)...), c.asked())
+		},
+		"the others do not wait for a host that was reported before": func(c *cloud) {
+			c.report(failedRemap, 0)
+			c.fail(failedRemap, 1, 6)
+			c.after(5*time.Minute, c.is(withProvider), c.tickets().are(1, 6), c.asked("XID"))
+		},
+	})
+	racksOfSix(12).onCloud(t, "hyperpod", "Schedulable", map[string]func(*cloud){
+		"the provider's reboot cures the rack at once": func(c *cloud) {
+			c.fail(lostGPU, c.rack(0)...)
+			c.within(repairTime, c.is(withProvider))
+			c.must(c.Reboot(c.t.Context(), 0, bootTime, lostGPU.Check))
+			c.endRequest(0)
+			c.within(repairTime, c.asked(slices.Repeat([]string{"UnschedulablePendingReboot"}, 6)...))
 		},
 	})
 }

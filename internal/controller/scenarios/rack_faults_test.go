@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -91,6 +92,18 @@ func TestRackWithADegradedFabricFinishesItsJob(t *testing.T) {
 		g.after(45*time.Minute, g.rebooted().are(0), g.closed().are(span(1, 6)...), g.evicted().none())
 		g.endJobs(g.rack(0)...)
 		g.expectRackCured(15*time.Minute, g.rack(0))
+	})
+}
+
+func TestRackWithSeveralSymptomsHasOneTicket(t *testing.T) {
+	racksOfSix(12).run(t, func(g *gpuFleet) {
+		g.setClique(strings.TrimSuffix(rackName(0), "2")+"0", 3, 4)
+		g.fail(nvLinkDown, 0, 1, 2, 3)
+		g.fail(fabricFailed, 4, 5)
+		g.after(45*time.Minute, g.ticketCountIs(1), g.rackTicket(0).are(g.rack(0)...))
+		g.endFault(nvLinkDown, 0, 1, 2, 3)
+		g.endFault(fabricFailed, 4, 5)
+		g.within(12*time.Minute, g.closed().none())
 	})
 }
 

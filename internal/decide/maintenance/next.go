@@ -197,7 +197,7 @@ func (v *view) awaitAdmission() bool {
 		v.Unready.Record(s.Admission)
 		v.Granted = false
 		if v.Permit.SkipsSteps && !OnlyQuarantines(v.m) {
-			return v.finish(fettlev1alpha1.MaintenanceQuarantined, string(planner.SharedCause), v.m.Spec.Reason+"; the steps have not cured that on another node, and this one is verified when it ends"+releaseHint(v.m))
+			return v.finish(fettlev1alpha1.MaintenanceQuarantined, string(planner.SharedCause), v.m.Spec.Reason+"; other nodes share that, no step has cured it, and this one is verified when it ends"+releaseHint(v.m))
 		}
 		return v.beginStep(firstStep(v.m))
 	case v.Evaluated && wait.Reason == planner.WindowClosed && v.m.Spec.Repair == nil: // it can expire before the window opens

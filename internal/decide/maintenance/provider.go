@@ -42,6 +42,19 @@ func ReplacedByProvider(m *fettlev1alpha1.Maintenance) bool {
 	return m.Status.Reason == NodeReplaced && len(all) > 0 && asksProvider(&all[len(all)-1])
 }
 
+// ReportsHost reports whether a step, which may be nil, asks the provider for more than a reboot. No node of an incident takes such a
+// step: the cause is probably not in its host, and the others would wait weeks for the result.
+func ReportsHost(step *fettlev1alpha1.ProviderStep) bool {
+	return step != nil && !nodemeta.AsksForReboot(step.Label, step.Value)
+}
+
+// HasReportedHost reports whether a Maintenance has set the label of such a step.
+func HasReportedHost(m *fettlev1alpha1.Maintenance) bool {
+	return slices.ContainsFunc(m.Status.Attempts, func(a fettlev1alpha1.Attempt) bool {
+		return a.LabelTime != nil && int(a.Step) < len(m.Spec.Steps) && ReportsHost(m.Spec.Steps[a.Step].Provider)
+	})
+}
+
 // ForbiddenKeys returns why the controller may not run a provider step, or "". step may be nil.
 func ForbiddenKeys(step *fettlev1alpha1.ProviderStep, allowed []string) string {
 	if step == nil {
@@ -56,6 +69,9 @@ func ForbiddenKeys(step *fettlev1alpha1.ProviderStep, allowed []string) string {
 
 // cannotLabel returns why a provider step cannot make its request, or "".
 func (v *view) cannotLabel(step *fettlev1alpha1.ProviderStep) string {
+	if ReportsHost(step) && HasSharedCause(v.m) {
+		return "the hosts of an incident are not reported one by one; open one support case for all"
+	}
 	node := v.Health.Node
 	isSet := node.Labels[step.Label] == step.Value && !nodemeta.HasOwnRequest(node, step.Label)
 	if isSet && v.Foreign == "" {

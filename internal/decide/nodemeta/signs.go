@@ -33,6 +33,8 @@ type Sign struct {
 
 	// removes is true if the node will be removed.
 	removes bool
+	// reboots is true if the label asks a provider for nothing but a reboot.
+	reboots bool
 	// only is the one value that counts, if it is set. idle lists the values that do not count.
 	only string
 	idle []string
@@ -74,13 +76,13 @@ var signs = []Sign{
 	{Field: InLabels, Key: "cloud.google.com/active-node-maintenance", Work: maintainsNode},
 	{Field: InLabels, Key: "cloud.google.com/report-and-replace-status", Work: maintainsNode, idle: []string{"OperationDONE", "OperationFAILED", "Error"}, removes: true},
 	{Field: InLabels, Key: "cloud.google.com/fault-behavior", Work: awaitsProvider, removes: true},
-	{Field: InLabels, Key: "cloud.google.com/perform-reboot", Work: awaitsProvider, only: "true"},
+	{Field: InLabels, Key: "cloud.google.com/perform-reboot", Work: awaitsProvider, only: "true", reboots: true},
 	{Field: InLabels, Key: "cloud.google.com/perform-maintenance", Work: awaitsProvider, only: "true"},
 	{Field: InLabels, Key: hyperPodHealth, Work: "HyperPod replaces the node", only: "UnschedulablePendingReplacement", Healthy: hyperPodHealthy, removes: true},
-	{Field: InLabels, Key: hyperPodHealth, Work: "HyperPod reboots the node", only: "UnschedulablePendingReboot", Healthy: hyperPodHealthy},
+	{Field: InLabels, Key: hyperPodHealth, Work: "HyperPod reboots the node", only: "UnschedulablePendingReboot", Healthy: hyperPodHealthy, reboots: true},
 	{Field: InLabels, Key: hyperPodHealth, Work: "HyperPod tests the node", only: "Unschedulable", Healthy: hyperPodHealthy},
 	{Field: InLabels, Key: "oke.oraclecloud.com/node_operation", Work: awaitsProvider},
-	{Field: InLabels, Key: "nke.nvidia.com/reboot", Work: awaitsProvider},
+	{Field: InLabels, Key: "nke.nvidia.com/reboot", Work: awaitsProvider, reboots: true},
 	{Field: InLabels, Key: "nke.nvidia.com/terminate", Work: removesNode, removes: true},
 	{Field: InLabels, Key: GPUUpgradeStateLabel, Work: "the GPU Operator upgrades the driver", idle: idleUpgradeStates},
 	{Field: InLabels, Key: NetworkUpgradeStateLabel, Work: "the Network Operator upgrades the driver", idle: idleUpgradeStates},
@@ -125,6 +127,11 @@ func RemovalAnnounced(node *corev1.Node) bool {
 		_, found := s.find(node)
 		return found && s.removes
 	})
+}
+
+// AsksForReboot reports whether a label is known to ask a provider for nothing but a reboot.
+func AsksForReboot(label, value string) bool {
+	return slices.ContainsFunc(signs, func(s Sign) bool { return s.reboots && s.Key == label && s.counts(value) })
 }
 
 // IsSignAnnotation reports whether an annotation can be a sign.

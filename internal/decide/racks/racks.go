@@ -35,13 +35,17 @@ func ByKey(node *corev1.Node, key string) string {
 	if key == "" {
 		return ""
 	}
-	if rack := node.Labels[key]; rack != "" && !strings.HasPrefix(rack, noFabric) {
-		return rack
+	recordedKey, recorded, _ := strings.Cut(node.Annotations[Annotation], "=")
+	if recordedKey != key {
+		recorded = ""
 	}
-	if recordedKey, rack, _ := strings.Cut(node.Annotations[Annotation], "="); recordedKey == key {
-		return rack
+	rack := node.Labels[key]
+	cluster, cliqueIsZero := strings.CutSuffix(rack, ".0")
+	lostClique := cliqueIsZero && strings.HasPrefix(recorded, cluster+".")
+	if rack == "" || strings.HasPrefix(rack, noFabric) || lostClique {
+		return recorded
 	}
-	return ""
+	return rack
 }
 
 // Record returns the value that Annotation should have, or "" if it should be absent. key is the result of Key.

@@ -176,6 +176,7 @@ func (f Fleet) hasNode(m *fettlev1alpha1.Maintenance) bool { return f.isActive(m
 // detectSharedFaults finds the storms and the incidents.
 func (e *evaluation) detectSharedFaults() {
 	e.addEndedOccurrences()
+	e.detectFabricFaults()
 	faults := slices.Collect(maps.Keys(e.occurrences))
 	for _, s := range e.policy.Status.Storms {
 		faults = append(faults, faultOfStorm(s))

@@ -14,7 +14,6 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/record"
-	"github.com/fettle-dev/fettle/internal/decide/spread"
 )
 
 // incident is a fault that has begun on several nodes at once. One node is tried, and the others follow only if that has cured it.
@@ -65,7 +64,7 @@ func (e *evaluation) detectIncidents(fault harm.Fault) {
 	all := slices.DeleteFunc(slices.Clone(e.occurrences[fault]), func(o *occurrence) bool { return !o.Since.After(e.earlier.Resumed.Time) })
 	began := make([]time.Time, len(all))
 	for i, o := range all {
-		began[i] = e.knownIncident(o)
+		began[i] = cmp.Or(e.knownIncident(o), o.fabricFault)
 	}
 	for _, b := range bursts(all, e.limits.SharedCause) {
 		first := all[b.first].Since
@@ -90,31 +89,6 @@ func (e *evaluation) detectIncidents(fault harm.Fault) {
 			e.incidents = append(e.incidents, in)
 		}
 	}
-}
-
-// splitByRack gives a rack its own incident if it has half of the members, or they are half of it. A trial elsewhere shows nothing
-// about its switches. The other members have the key "", as have all in a storm that spans racks.
-func (e *evaluation) splitByRack(members []*occurrence) map[string][]*occurrence {
-	names := map[string]bool{}
-	inStorm := false
-	for _, o := range members {
-		names[o.name] = true
-		inStorm = inStorm || o.storm != nil
-	}
-	faulty := spread.Tally{}
-	for name := range names {
-		faulty[e.rackOf[name]]++
-	}
-	byRack := map[string][]*occurrence{}
-	for _, o := range members {
-		rack := e.rackOf[o.name]
-		isHit := faulty[rack] >= spread.Few && 2*faulty[rack] >= min(e.rackSizes[rack], len(names))
-		if !isHit || inStorm && len(faulty) > 1 {
-			rack = ""
-		}
-		byRack[rack] = append(byRack[rack], o)
-	}
-	return byRack
 }
 
 // IncidentOf returns the incident that a repair is marked with, or the zero value.
@@ -188,7 +162,7 @@ func (e *evaluation) evaluateTrial(in *incident) {
 		o.incident = in
 		if !o.hasEnded() {
 			present[o.name] = o
-			hasStep = hasStep || !onlyQuarantines(&e.policy.Spec.Rules[o.rule])
+			hasStep = hasStep || canBeTried(&e.policy.Spec.Rules[o.rule])
 		}
 		if m := o.repair; m != nil && (len(m.Status.Attempts) > 0 || e.isActive(m) && !m.Finished() && !maintenance.OnlyQuarantines(m)) {
 			started = append(started, m)
@@ -197,7 +171,7 @@ func (e *evaluation) evaluateTrial(in *incident) {
 	slices.SortFunc(started, e.furthestFirst)
 	byNode := map[string]outcome{}
 	for _, m := range started {
-		if result := outcomeOf(m, present[m.Spec.NodeName]); result != untried {
+		if result := in.outcomeOf(m, present[m.Spec.NodeName]); result != untried {
 			byNode[m.Spec.NodeName] = result
 			in.trial = cmp.Or(in.trial, m.Spec.NodeName)
 		}
@@ -218,11 +192,18 @@ func (e *evaluation) evaluateTrial(in *incident) {
 	in.quota.Wait = in.wait()
 }
 
+// canBeTried reports whether the first step of a rule runs in an incident.
+func canBeTried(rule *fettlev1alpha1.RepairRule) bool {
+	return len(rule.Steps) > 0 && !onlyQuarantines(rule) && !maintenance.ReportsHost(rule.Steps[0].Provider)
+}
+
 // outcomeOf returns what a repair that has started shows. now is the fault that its node has now, or nil.
-func outcomeOf(m *fettlev1alpha1.Maintenance, now *occurrence) outcome {
+func (in *incident) outcomeOf(m *fettlev1alpha1.Maintenance, now *occurrence) outcome {
 	s := &m.Status
 	worked := s.Phase == fettlev1alpha1.MaintenanceSucceeded || maintenance.Recovered(m) && maintenance.FailedWhileAway(m)
 	switch {
+	case maintenance.HasReportedHost(m), in.rack != "" && !maintenance.DeletionTime(m).IsZero(): // another host shows nothing about what they share
+		return notCured
 	case !m.Finished():
 		return beingTried
 	case worked && now == nil:

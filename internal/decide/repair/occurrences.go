@@ -3,6 +3,7 @@ package repair
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/harm"
@@ -23,6 +24,8 @@ type occurrence struct {
 	// spared is true if the storm has closed as many other nodes as it may.
 	spared   bool
 	incident *incident
+	// fabricFault is when the fabric of the rack failed, if this is one of its symptoms on several nodes.
+	fabricFault time.Time
 }
 
 func (o *occurrence) hasEnded() bool { return o.node == nil }

@@ -97,7 +97,7 @@ func (r *Result) quotasFor(m *fettlev1alpha1.Maintenance) (all []*planner.Quota)
 			all = append(all, &o.incident.quota)
 		}
 		inGroups = o.incident.result == cured && !slices.ContainsFunc(m.Spec.Steps, func(s fettlev1alpha1.MaintenanceStep) bool {
-			return s.Reboot == nil && s.RestartUnits == nil && s.Quarantine == nil
+			return s.Reboot == nil && s.RestartUnits == nil && s.Quarantine == nil && s.Provider == nil // see maintenance.ReportsHost
 		})
 	}
 	if !inGroups || r.setsRate(false) {

@@ -22,8 +22,9 @@ type RackTicket struct {
 	// Nodes have the details of each node, sorted by name. OtherNodes are the rest of the rack, and can run jobs.
 	Nodes      []Ticket `json:"nodes"`
 	OtherNodes []string `json:"otherNodes,omitempty"`
-	// DrainCommand prepares the Nodes for a technician.
-	DrainCommand string `json:"drainCommand,omitempty"`
+	// DrainCommand prepares the Nodes for a technician, and ReturnCommand verifies and returns them.
+	DrainCommand  string `json:"drainCommand,omitempty"`
+	ReturnCommand string `json:"returnCommand,omitempty"`
 }
 
 // CountSafe returns how many of the nodes are safe to switch off, such as "1 of 18".
@@ -60,13 +61,19 @@ func (o *Objects) rackTicket(rack *ticket.Rack, hints Hints) *RackTicket {
 		Name: rack.Name, Since: rack.Since, Reasons: rack.Reasons,
 		Action: "check what the nodes share before you replace a part of one: the rack's switches, cables, power and cooling",
 	}
-	var undrained []string
+	var undrained, kept []string
 	for _, node := range rack.Nodes {
 		t := o.Ticket(node, "", hints)
 		r.Nodes = append(r.Nodes, t)
 		if t.DrainCommand != "" {
 			undrained = append(undrained, node)
 		}
+		if t.ReturnCommand != "" {
+			kept = append(kept, node)
+		}
+	}
+	if len(kept) > 0 {
+		r.ReturnCommand = hints.Plugin(slices.Concat([]string{"release"}, kept, []string{"--wait"})...)
 	}
 	if len(undrained) > 0 {
 		r.DrainCommand = hints.Plugin(slices.Concat([]string{"hold"}, undrained, []string{"--reason=" + rack.Reasons[0], "--wait"})...)

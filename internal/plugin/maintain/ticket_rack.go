@@ -26,5 +26,6 @@ func (p ticketPrinter) printRack(r *fleet.RackTicket) {
 	fmt.Fprintln(p.s.Out)
 	p.s.PrintColumns(table)
 	p.command("To drain these nodes for a technician, run:", r.DrainCommand)
+	p.command("If you have drained them, return them after the repair with:", r.ReturnCommand)
 	fmt.Fprintln(p.s.Out)
 }

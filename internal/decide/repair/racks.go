@@ -1,0 +1,58 @@
+package repair
+
+import (
+	"slices"
+
+	"github.com/fettle-dev/fettle/internal/decide/spread"
+)
+
+// fabricChecks report the symptoms of a faulty NVLink switch. These differ from node to node.
+var fabricChecks = []string{"gpu-nvlink", "gpu-fabric"}
+
+// detectFabricFaults sets occurrence.fabricFault, so that a rare symptom is a part of its rack's incident too.
+func (e *evaluation) detectFabricFaults() {
+	byRack := map[string][]*occurrence{}
+	for fault, all := range e.occurrences {
+		if !slices.Contains(fabricChecks, fault.Check) {
+			continue
+		}
+		for _, o := range all {
+			if rack := e.rackOf[o.name]; rack != "" && o.Since.After(e.earlier.Resumed.Time) {
+				byRack[rack] = append(byRack[rack], o)
+			}
+		}
+	}
+	for _, all := range byRack {
+		slices.SortFunc(all, func(a, b *occurrence) int { return a.Since.Compare(b.Since) })
+		for _, b := range bursts(all, e.limits.SharedCause) {
+			for _, o := range all[b.first:b.end] {
+				o.fabricFault = all[b.first].Since
+			}
+		}
+	}
+}
+
+// splitByRack gives a rack its own incident if its fabric has failed, it has half of the members, or they are half of it. A trial elsewhere
+// shows nothing about its switches. The other members have the key "", as have all in a storm that spans racks.
+func (e *evaluation) splitByRack(members []*occurrence) map[string][]*occurrence {
+	names := map[string]bool{}
+	inStorm := false
+	for _, o := range members {
+		names[o.name] = true
+		inStorm = inStorm || o.storm != nil
+	}
+	faulty := spread.Tally{}
+	for name := range names {
+		faulty[e.rackOf[name]]++
+	}
+	byRack := map[string][]*occurrence{}
+	for _, o := range members {
+		rack := e.rackOf[o.name]
+		isHit := !o.fabricFault.IsZero() || faulty[rack] >= spread.Few && 2*faulty[rack] >= min(e.rackSizes[rack], len(names))
+		if !isHit || inStorm && len(faulty) > 1 {
+			rack = ""
+		}
+		byRack[rack] = append(byRack[rack], o)
+	}
+	return byRack
+}
