@@ -59,7 +59,7 @@ func TestRolloutTakesWholeRacks(t *testing.T) {
 		g.after(rackBootTime/2, g.closed().are(g.rack(1)...))
 		g.setClique("", g.rack(1)...)
 
-		g.within(time.Duration(count)*rackBootTime, g.rebooted().are(span(rackSize, g.Size())...), g.closed().are(g.rack(0)...))
+		g.within(time.Duration(count+1)*rackBootTime, g.rebooted().are(span(rackSize, g.Size())...), g.closed().are(g.rack(0)...))
 		g.endJobs(g.rack(0)...)
 		g.within(2*rackBootTime, g.rolloutIsComplete(), g.closed().none(), g.evicted().none(), g.firstGroupsAre(rackSize), g.mostDownAtOnce(atOnce))
 	})
@@ -72,6 +72,11 @@ func TestRackWorkHaltsWithinTheFirstRack(t *testing.T) {
 			g.onNextBoot(g.all(), func(i int) error { return g.SetCheck(g.t.Context(), i, lostGPU) })
 			start(g)
 			g.after(time.Hour, g.rebooted().number(5), g.closed().number(5))
+		})
+		racksOfSix(12).runAs(t, name+" that degrades the fabric", func(g *gpuFleet) {
+			g.onNextBoot(g.all(), func(i int) error { return g.SetCheck(g.t.Context(), i, fabricDegraded) })
+			start(g)
+			g.after(45*time.Minute, g.rebooted().are(g.rack(0)...), g.closed().are(g.rack(0)...))
 		})
 		threeRacks().runAs(t, name+" whose nodes fail while they wait", func(g *gpuFleet) {
 			g.liftBudget()
@@ -95,7 +100,7 @@ func TestRackMovesTogether(t *testing.T) {
 			g.startLeader()
 			g.after(40*time.Minute, g.closed().are(g.rack(0)...), g.rebooted().none(), g.whyHas(2, "protected pods run on "+g.Name(0)))
 			g.endJobs(0)
-			g.within(20*time.Minute, g.rebooted().are(g.rack(0)...), g.closed().are(g.rack(1)...), g.firstGroupsAre(5), g.evicted().none())
+			g.within(30*time.Minute, g.rebooted().are(g.rack(0)...), g.closed().are(g.rack(1)...), g.firstGroupsAre(5), g.evicted().none())
 		},
 		"returns with its slowest node": func(g *gpuFleet, start func(*gpuFleet)) {
 			start(g)
@@ -261,7 +266,7 @@ func TestRolloutKeepsOneVersionInEachRack(t *testing.T) {
 			g.startJobs(0, 5, 10)
 			g.forbid("cordoned", 0, func(n *corev1.Node) bool { return n.Spec.Unschedulable })
 			g.patch("nodewright/"+g.name, "{packages: {tuning: {version: 1.0.0, image: example.com/tuning}}}")
-			g.after(10*time.Minute, g.rolloutIsComplete())
+			g.after(15*time.Minute, g.rolloutIsComplete())
 		},
 	} {
 		threeRacks().runAs(t, name, func(g *gpuFleet) {
@@ -269,6 +274,20 @@ func TestRolloutKeepsOneVersionInEachRack(t *testing.T) {
 			scenario(g)
 		})
 	}
+}
+
+func TestNodeThatJoinsAnUpdatedRackCatchesUpAtOnce(t *testing.T) {
+	racksOfSix(12).run(t, func(g *gpuFleet) {
+		g.deleteNode(0)
+		g.startJob(g.rack(1)...)
+		g.rollOutDriver("1.0.0")
+		g.after(30*time.Minute, g.cordons().are(g.rack(1)...))
+		g.startJob(span(1, 6)...)
+		g.must(g.Rejoin(g.t.Context(), 0))
+		g.powerOn(0)
+		g.after(time.Minute, g.cordons().include(0))
+		g.within(20*time.Minute, g.updatedTo("1.0.0").are(g.rack(0)...), g.cordons().are(g.rack(1)...), g.evicted().none())
+	})
 }
 
 func TestRollbackReachesAHaltedRack(t *testing.T) {

@@ -181,6 +181,8 @@ type Member struct {
 	Preparing bool
 	// HasVersions is true if a node of a rack has the wanted version of each package with an interrupt.
 	HasVersions bool
+	// JustReturned is true for FirstRackTime after the work on a node of a rack.
+	JustReturned bool
 	// Handover is whether a Busy member may leave its slot to an idle node.
 	Handover Handover
 	// Taint is an untolerated taint that blocks admission, or empty.

@@ -3,12 +3,16 @@ package planner
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/fettle-dev/fettle/internal/decide/racks"
 )
 
 // WaitingForRack means that the node's work waits for other nodes of its rack.
 const WaitingForRack Reason = "WaitingForRack"
+
+// FirstRackTime is how long the first rack is in service before others follow. A degraded fabric needs five minutes to count as harm.
+const FirstRackTime = 10 * time.Minute
 
 // rackKey identifies a disruptive rollout, or the bulk requests with one cause, in one rack.
 type rackKey struct {
@@ -149,17 +153,22 @@ func (p *rackPlan) siblings(w *rackWork) []*rackWork {
 	return slices.DeleteFunc(slices.Clone(p.works), func(other *rackWork) bool { return other == w || other.kind != w.kind || other.work != w.work })
 }
 
-// firstRackWait keeps work that no rack has finished in one rack, so that its harm stays there.
-func (p *rackPlan) firstRackWait(w *rackWork, tried bool) Wait {
+// firstRackWait keeps work that no rack has finished in one rack, so that its harm stays there. justReturned is a rack in its
+// FirstRackTime, or empty.
+func (p *rackPlan) firstRackWait(w *rackWork, tried bool, justReturned string) Wait {
 	if tried || w.admitted {
 		return Wait{}
 	}
+	first := justReturned
 	for _, other := range p.siblings(w) {
 		if other.admitted {
-			return Wait{OtherDomain, other.rack + "; the first rack goes alone"}
+			first = other.rack
 		}
 	}
-	return Wait{}
+	if first == "" || first == w.rack {
+		return Wait{}
+	}
+	return Wait{OtherDomain, first + "; the first rack goes alone, and others follow ten minutes after its return"}
 }
 
 // memberRackWait returns why the ready members of a rack must not start, besides the guards. w may be nil.
@@ -173,11 +182,23 @@ func (a *admitter) memberRackWait(r *Rollout, w *rackWork, ready []int) Wait {
 	if blocked := a.blockedMajority(r, w, ready); blocked != "" {
 		return Wait{WaitingForRack, "most of its nodes cannot start, such as " + blocked}
 	}
-	tried := slices.ContainsFunc(a.racks.siblings(w), func(other *rackWork) bool {
-		unfinished := slices.DeleteFunc(slices.Clone(other.members), func(i int) bool { return r.Members[i].State == Complete })
-		return !other.running && 2*len(unfinished) < len(other.members)
-	})
-	return a.racks.firstRackWait(w, tried || a.racks.stragglers[r.Members[ready[0]].Node])
+	tried := a.racks.stragglers[r.Members[ready[0]].Node]
+	justReturned := ""
+	for _, other := range a.racks.siblings(w) {
+		finished := 0
+		for _, i := range other.members {
+			if m := &r.Members[i]; m.State == Complete && m.JustReturned {
+				justReturned = other.rack
+			} else if m.State == Complete {
+				finished++
+			}
+		}
+		if !other.running && 2*finished > len(other.members) {
+			tried = true
+			break
+		}
+	}
+	return a.racks.firstRackWait(w, tried, justReturned)
 }
 
 // requestRackWait returns why a request must wait for its rack. Even a node that needs no budget waits until the others have it.
@@ -189,7 +210,7 @@ func (q *requestQueue) requestRackWait(r *Request) Wait {
 	if slices.ContainsFunc(w.members, func(i int) bool { return q.overBudget(q.candidateFor(&q.fleet.Requests[i])) }) {
 		return Wait{Reason: BudgetSpent}
 	}
-	return q.racks.firstRackWait(w, r.Tried || r.Kind.Urgent())
+	return q.racks.firstRackWait(w, r.Tried || r.Kind.Urgent(), r.JustReturned)
 }
 
 // byRack splits a queue into what starts together. A rack takes the place of its first node.

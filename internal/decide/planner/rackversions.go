@@ -78,17 +78,24 @@ func (v rackVersions) isOdd(m *Member, wasOdd bool) bool {
 }
 
 // keepOneVersion keeps the odd nodes of each rack cordoned, and releases the parked ones that would become odd. It closes an open node
-// only while the rollout has the rack, which has then passed the budget.
+// if the rollout has its rack, or if all odd nodes together are at most half of the budget. There can be more when wholeRacks is new.
 func (a *admitter) keepOneVersion(r *Rollout, d *Decision) {
 	if !r.Disrupts || r.Disabled {
 		return
 	}
 	versions := map[string]rackVersions{}
+	oddRacks := 0.0
 	for _, w := range a.racks.works {
-		if w.kind == DisruptiveRollout && w.work == r.Name {
-			versions[w.rack] = a.countVersions(r, w)
+		if w.kind != DisruptiveRollout || w.work != r.Name {
+			continue
+		}
+		v := a.countVersions(r, w)
+		versions[w.rack] = v
+		if !v.interrupted && !v.unknown {
+			oddRacks += float64(min(v.updated, v.behind)) / float64(max(a.fleet.Budget.RackSizes[w.rack], 1))
 		}
 	}
+	areFew := 2*oddRacks <= float64(a.fleet.Budget.MaxRacks)
 	reason := racks.OtherVersion(r.Name)
 	for i := range r.Members {
 		m := &r.Members[i]
@@ -104,7 +111,7 @@ func (a *admitter) keepOneVersion(r *Rollout, d *Decision) {
 		if !v.isOdd(m, wasOdd) {
 			continue
 		}
-		mayClose := v.interrupted && n.movesWithRack() && a.checkGuards(beforeClosing, candidate{Node: n, index: m.Node, kind: DisruptiveRollout}) == Wait{}
+		mayClose := (v.interrupted || areFew && a.couldTakeJobs(m)) && n.movesWithRack() && a.checkGuards(beforeClosing, candidate{Node: n, index: m.Node, kind: DisruptiveRollout}) == Wait{}
 		if !d.RackCordons[m.Node].Closes {
 			d.RackCordons[m.Node] = racks.Cordon{Reason: reason, Closes: wasOdd || mayClose}
 		}

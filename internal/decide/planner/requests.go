@@ -34,6 +34,8 @@ type Request struct {
 	// RackCause is the same for the requests that take a rack together, and empty for others. Tried is true once they have finished one.
 	RackCause string
 	Tried     bool
+	// JustReturned is a rack that they have finished less than FirstRackTime ago, or empty.
+	JustReturned string
 	// WhenIdle is true if the request leaves its node to other work until it is admitted.
 	WhenIdle bool
 	// FinishesJobs is as for RankOf.

@@ -101,7 +101,7 @@ func (c *Cluster) groupRequests(f *planner.Fleet, state repair.Fleet, requests [
 			r.HasJobs = c.isBusy(jobs, n.Name) || jobs.Unknown && !jobs.Overdue
 		}
 	}
-	tried := lastSuccesses(f, state, running)
+	tried, justReturned := c.lastSuccesses(f, state, running)
 	for i := range f.Requests {
 		r := &f.Requests[i]
 		if r.RackCause == "" || r.Active {
@@ -110,6 +110,7 @@ func (c *Cluster) groupRequests(f *planner.Fleet, state repair.Fleet, requests [
 		busy := busyNode[causeInRack{r.RackCause, f.Nodes[r.Node].Rack}]
 		r.Busy = busy != ""
 		r.Tried = tried[r.RackCause].After(r.Created)
+		r.JustReturned = justReturned[r.RackCause]
 		switch {
 		case r.Busy && r.WhenIdle:
 			r.Wait = cmp.Or(r.Wait, planner.Wait{Reason: planner.WaitingForRack, Detail: "protected pods run on " + busy})
@@ -119,19 +120,25 @@ func (c *Cluster) groupRequests(f *planner.Fleet, state repair.Fleet, requests [
 	}
 }
 
-// lastSuccesses returns, by cause, when a bulk request last succeeded in a rack in which none runs any more.
-func lastSuccesses(f *planner.Fleet, state repair.Fleet, running map[causeInRack]bool) map[string]time.Time {
-	last := map[string]time.Time{}
+// lastSuccesses returns, by cause, when a bulk request last succeeded in a rack in which none runs any more. One within
+// planner.FirstRackTime only names its rack in justReturned.
+func (c *Cluster) lastSuccesses(f *planner.Fleet, state repair.Fleet, running map[causeInRack]bool) (last map[string]time.Time, justReturned map[string]string) {
+	last = map[string]time.Time{}
+	justReturned = map[string]string{}
 	for i := range f.Nodes {
 		n := &f.Nodes[i]
 		for _, m := range state.History[n.Name] {
 			succeeded := m.Status.Phase == fettlev1alpha1.MaintenanceSucceeded && m.Status.EndTime != nil && maintenance.Acted(m)
-			if cause := rackCause(m); succeeded && n.Rack != "" && !running[causeInRack{cause, n.Rack}] {
+			switch cause := rackCause(m); {
+			case !succeeded, n.Rack == "", running[causeInRack{cause, n.Rack}]:
+			case c.before(m.Status.EndTime.Add(planner.FirstRackTime)):
+				justReturned[cause] = max(justReturned[cause], n.Rack)
+			default:
 				last[cause] = later(last[cause], m.Status.EndTime.Time)
 			}
 		}
 	}
-	return last
+	return last, justReturned
 }
 
 func later(a, b time.Time) time.Time {

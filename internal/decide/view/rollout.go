@@ -98,6 +98,7 @@ func (c *Cluster) Member(w *NodeWright, r Row, compartment int) planner.Member {
 	}
 	m.OnHold = r.OnHold && !r.Unknown
 	m.HasVersions = c.hasRacks() && !w.Deleting && w.hasVersions(r.Summary)
+	m.JustReturned = c.hasRacks() && c.before(r.Summary.Returned.Add(planner.FirstRackTime))
 	if r.Unknown {
 		m.Preparing = true
 		m.Presumed = m.State != planner.Working && !r.Admitted

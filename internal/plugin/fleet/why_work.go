@@ -44,7 +44,7 @@ func (e *nodeExplainer) explainWork() {
 			if w.Phase == PhaseDraining && len(w.Blockers) == 0 { // the pods may be unreadable, or a webhook refuses
 				e.explainWaits(nw, status.DrainBlocked)
 			}
-			if w.Phase == PhaseDraining && racks.Of(e.node) != "" {
+			if w.Phase == PhaseDraining && len(w.Blockers) == 0 && racks.Of(e.node) != "" {
 				e.explainWaits(nw, status.PolicyHolds)
 			}
 			if w.Phase == PhaseFailed && !nodewrightv1alpha1.IsIgnored(e.node.Labels) {

@@ -36,9 +36,26 @@ func (s *simulation) openWindows() (opened bool) {
 	return opened
 }
 
+// endFirstRackTime lets the racks follow the first one, and reports whether any node had just returned.
+func (s *simulation) endFirstRackTime() (ended bool) {
+	for i := range s.fleet.Rollouts {
+		for j := range s.fleet.Rollouts[i].Members {
+			m := &s.fleet.Rollouts[i].Members[j]
+			ended = ended || m.JustReturned
+			m.JustReturned = false
+		}
+	}
+	for i := range s.fleet.Requests {
+		ended = ended || s.fleet.Requests[i].JustReturned != ""
+		s.fleet.Requests[i].JustReturned = ""
+	}
+	return ended
+}
+
 // finishOtherWork ends the withdrawn rollouts and the Maintenances that ran in the last round, and reports whether there
 // were any. A hold lasts until a person releases it.
 func (s *simulation) finishOtherWork() (progress bool) {
+	progress = s.endFirstRackTime()
 	for i := range s.fleet.Nodes {
 		progress = progress || s.fleet.Nodes[i].StillAdmitted
 		s.fleet.Nodes[i].StillAdmitted = false

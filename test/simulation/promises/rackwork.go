@@ -1,6 +1,7 @@
 package promises
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -34,12 +35,24 @@ func exceedsRackBudget(h *history, w work) bool {
 	taken := sets.New[string]()
 	for node := range s.nodes {
 		all.Insert(s.rackOf(node))
-		if spendsBudget(h, node, w.urgent) && surelyReturns(h, node) && h.surely(func(s *state) bool { return s.hasWork(node, isDrainedForPlan) }) {
+		if spendsBudget(h, node, w.urgent) && !s.hasWork(node, h.mayStraggle) && surelyReturns(h, node) && h.surely(func(s *state) bool { return s.hasWork(node, isDrainedForPlan) }) {
 			taken.Insert(s.rackOf(node))
 		}
 	}
 	limit, _ := intstr.GetScaledValueFromIntOrPercent(&s.fleetPolicy.Spec.Disruption.MaxUnavailable, all.Delete("").Len(), false)
 	return taken.Delete("", s.rackOf(w.node)).Len() >= max(limit, 1)
+}
+
+// mayStraggle reports whether the rack may have finished a rollout without the node of some work. That work then takes no rack.
+func (h *history) mayStraggle(w work) bool {
+	return !h.always(w.started.Add(-lag), func(s *state) bool {
+		for peer := range s.nodes {
+			if s.rackOf(peer) == s.rackOf(w.node) && TakesPods(s.node(peer)) && !maps.Equal(s.machines[peer].Versions, s.machines[w.node].Versions) {
+				return false
+			}
+		}
+		return true
+	})
 }
 
 func isDrainedForPlan(w work) bool { return isCommitted(w) && !w.urgent && !w.wasHold }
@@ -97,7 +110,7 @@ func (wholeRacks) observe(h *history, e event, fail failFunc) {
 func (h *history) leftBehind(w work) string {
 	now := h.now()
 	nw := now.nodeWrights[w.NodeWright]
-	if nw == nil || !w.disruptive || !w.succeeded || now.rackOf(w.node) == "" || nw.Spec.Packages[nw.Name].Version != w.version {
+	if nw == nil || nw.DeletionTimestamp != nil || !w.disruptive || !w.succeeded || now.rackOf(w.node) == "" || nw.Spec.Packages[nw.Name].Version != w.version {
 		return ""
 	}
 	isFree := func(s *state, n *corev1.Node) bool {
