@@ -101,7 +101,9 @@ func planNode(current *corev1.Node, facts nodeFacts) nodePlan {
 
 // endDisruption removes what keeps other controllers off the node: Fettle's lifecycle conditions and opt-outs.
 func (p *nodePlan) endDisruption() {
-	d := nodemeta.Decide(p.node, nodemeta.Desired{Disruption: &nodemeta.Disruption{}}, nodemeta.Settings{})
+	alone := p.node.DeepCopy()
+	delete(alone.Annotations, racks.CordonAnnotation) // it would keep the opt-outs
+	d := nodemeta.Decide(alone, nodemeta.Desired{Disruption: &nodemeta.Disruption{}}, nodemeta.Settings{})
 	restore(p.node.Labels, d.Labels)
 	restore(p.node.Annotations, d.Annotations)
 	for _, c := range d.Conditions {
