@@ -2,7 +2,7 @@
 # starts processes only through internal/host/subprocess, and only nvmlprobe links NVML.
 version: "2"
 run:
-  timeout: 15m
+  timeout: 30m
   tests: true
   relative-path-mode: gomod
 linters:

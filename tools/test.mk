@@ -92,9 +92,9 @@ STARTS_GOROUTINE := ^\s*go \w|\.(Go|AfterFunc)\b
 CONCURRENT = $(sort $(dir $(shell grep -rlE '$(STARTS_GOROUTINE)' --include='*.go' --exclude='*_test.go' --exclude-dir=testdata api cmd internal)))
 # go test starts packages in the order given. The first ones would otherwise run alone at the end.
 UNIT = ./internal/agent ./internal/controller ./internal/packages/runner $(call packages,$(if $(IS_FULL),$(PRODUCT),$(CONCURRENT:%=./%)),$(SCENARIOS))
-# The race detector makes the scenarios several times slower. Outside the full tier, it runs those that use an API server, which make
-# test leaves out, and those that stop and start the controller's loops.
-RACING_SCENARIOS := $(if $(IS_FULL),.,OnRealAPIServer|Leader|RuleModel)
+# The race detector makes the scenarios several times slower. Outside the full tier, it runs those that use an API server or Helm, which
+# make test leaves out, and those that stop and start the controller's loops.
+RACING_SCENARIOS := $(if $(IS_FULL),.,OnRealAPIServer|Provider|Leader|RuleModel)
 # FINISHED are the packages of which make test has run every test. A test needs test/tier to leave itself to a later tier.
 FINISHED = $(SIMULATION) $(call packages,./...,$(LATER) $(TIERED))
 TIERED = $(patsubst %.test,%,$(shell go list -test -f '{{range .Deps}}{{if eq . "github.com/fettle-dev/fettle/test/tier"}}{{$$.ImportPath}}{{end}}{{end}}' ./... | grep '\.test$$')) ./test/tier

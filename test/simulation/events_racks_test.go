@@ -68,19 +68,28 @@ func (w *world) rebootAll(dice) {
 	}
 }
 
+func (w *world) prolongBoot(nth int) {
+	m := w.nthMachine(nth)
+	m.change(func() { m.rebootTime = 4 * time.Minute })
+}
+
+func (w *world) rebootInTwoRacks(d dice) {
+	w.prolongBoot(0)
+	w.rebootTwoInTurn(d)
+}
+
 // rollOutBesideJobs gives each small rack one job, and one node that boots slowly.
 func (w *world) rollOutBesideJobs(d dice) {
 	job := workload{app: promises.ProtectedApp, namespace: "default", ownerKind: "Job", replicas: 3, until: time.Now().Add(4 * time.Minute)}
 	w.addWorkload(job)
 	for rack := range 3 {
 		w.startPod(job, w.nthMachine(rack).name)
-		m := w.nthMachine(3 + rack)
-		m.change(func() { m.rebootTime = 4 * time.Minute })
+		w.prolongBoot(3 + rack)
 	}
 	w.after(time.Minute, func() { w.rollOutWidely(d) })
 }
 
-// rollOutPastCordon uncordons a node once the rest of its small rack has returned without it.
+// rollOutPastCordon uncordons a node once the rest of its small rack has returned without it, and another rack has the budget.
 func (w *world) rollOutPastCordon(d dice) {
 	skipped := w.nthMachine(6)
 	w.cordon(skipped)
@@ -88,6 +97,8 @@ func (w *world) rollOutPastCordon(d dice) {
 	w.rollOutWidely(d)
 	w.awaitReboot()
 	w.passUntil(openingTime, func() bool { return promises.TakesPods(w.node(w.nthMachine(0))) })
+	w.prolongBoot(1)
+	w.reboot(w.nthMachine(1))
 	w.pass(noticeTime)
 	w.later(skipped, 0, func() { w.edit(w.node(skipped), "spec: {unschedulable: false}") })
 }

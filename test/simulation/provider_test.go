@@ -28,17 +28,17 @@ func (w *world) answerReport(m *machine) {
 		w.endStuckPods(m)
 		w.later(m, downtime, func() { m.treat(byPerson, promises.Source{}, "") })
 	}
-	switch {
+	switch answer := pick(m.dice, "repair", "repair", "repair", "delete", "reject", "ignore"); {
 	case w.calm:
 		removeLabel()
 		repair(15 * time.Minute)
-	case m.dice.oneIn(2), w.recovering.Load():
+	case answer == "repair", w.recovering.Load():
 		downtime := pick(m.dice, 2*time.Minute, 15*time.Minute, 30*time.Minute)
 		w.later(m, pick(m.dice, 0, downtime), removeLabel)
 		repair(downtime)
-	case m.dice.oneIn(2):
+	case answer == "delete":
 		w.later(m, time.Minute, func() { w.deleteNode(m.dice, m) })
-	case m.dice.oneIn(2):
+	case answer == "reject":
 		removeLabel()
 	}
 }

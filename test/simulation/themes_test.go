@@ -102,7 +102,7 @@ var themes = []theme{
 		s.gpuSteps = providerStep
 	}},
 	{work: []event{(*world).requestProvider}, events: []event{(*world).restore, (*world).changeLeader, (*world).replaceObject, (*world).rollOut}},
-	{protection: promises.RackBudget, opening: (*world).rebootTwoInTurn, shape: inSmallRacks},
+	{protection: promises.RackBudget, opening: (*world).rebootInTwoRacks, shape: inSmallRacks},
 	{protection: promises.RackJobs, also: promises.RackReturn, opening: (*world).rollOutBesideJobs, shape: inSmallRacks},
 	{protection: promises.RackVersion, opening: (*world).rollOutPastCordon, shape: inSmallRacks},
 	{work: []event{(*world).rollOut, (*world).rebootAll, (*world).submitJobs}, events: slices.Concat(gitEvents, controlEvents, peopleEvents), shape: inSmallRacks},

@@ -1,7 +1,6 @@
 package promises
 
 import (
-	"maps"
 	"slices"
 	"time"
 
@@ -45,13 +44,16 @@ func exceedsRackBudget(h *history, w work) bool {
 
 // mayStraggle reports whether the rack may have finished a rollout without the node of some work. That work then takes no rack.
 func (h *history) mayStraggle(w work) bool {
-	return !h.always(w.started.Add(-lag), func(s *state) bool {
-		for peer := range s.nodes {
-			if s.rackOf(peer) == s.rackOf(w.node) && TakesPods(s.node(peer)) && !maps.Equal(s.machines[peer].Versions, s.machines[w.node].Versions) {
-				return false
+	return h.ever(w.started.Add(-lag), func(s *state) bool {
+		for name := range s.nodeWrights {
+			differs := func(peer *corev1.Node) bool {
+				return s.rackOf(peer.Name) == s.rackOf(w.node) && TakesPods(peer) && s.machines[peer.Name].Versions[name] != s.machines[w.node].Versions[name]
+			}
+			if anyOf(s.nodes, differs) {
+				return true
 			}
 		}
-		return true
+		return false
 	})
 }
 
