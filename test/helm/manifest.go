@@ -1,11 +1,16 @@
 package helm
 
-import "regexp"
+import (
+	"regexp"
+	"strings"
+)
 
-var fleetValues = regexp.MustCompile(`(?m)^( *)fleetPolicy:\n`)
-
-// AsManifest converts an example of the manual that has only the value fleetPolicy.spec into a FleetPolicy. It leaves manifests as
-// they are.
+// AsManifest converts an example of the manual that has only the values fleetPolicy.spec and repairPolicy.spec into those policies. It
+// leaves manifests as they are.
 func AsManifest(example string) string {
-	return fleetValues.ReplaceAllString(example, "$1  apiVersion: fettle.dev/v1alpha1\n$1  kind: FleetPolicy\n$1  metadata: {name: default}\n")
+	for key, kind := range map[string]string{"fleetPolicy": "FleetPolicy", "repairPolicy": "RepairPolicy"} {
+		header := "---\n$1  apiVersion: fettle.dev/v1alpha1\n$1  kind: " + kind + "\n$1  metadata: {name: default}\n"
+		example = regexp.MustCompile(`(?m)^( *)`+key+`:\n`).ReplaceAllString(example, header)
+	}
+	return strings.TrimPrefix(example, "---\n")
 }

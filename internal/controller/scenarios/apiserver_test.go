@@ -154,7 +154,7 @@ func keepsContract(t *testing.T, f *fixture) {
 var yamlBlock = regexp.MustCompile("(?sm)^ *```yaml\n(.*?)^ *```")
 
 func acceptsTheExamples(t *testing.T, f *fixture) {
-	for _, page := range []string{"guides/maintenance.md", "guides/repair.md", "guides/clouds.md", "migrate/kured.md"} {
+	for _, page := range []string{"guides/maintenance.md", "guides/repair.md", "guides/clouds.md", "guides/racks.md", "migrate/kured.md"} {
 		text, err := os.ReadFile(repoRoot + "docs/" + page)
 		must(t, err)
 		blocks := yamlBlock.FindAllStringSubmatch(string(text), -1)
