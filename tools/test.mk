@@ -87,9 +87,10 @@ $(RESULTS):
 # Without this, every process built with the race detector sleeps for a second before it exits.
 export GORACE ?= atexit_sleep_ms=0
 
-# The race detector runs the packages that start goroutines, and in the full tier the whole product.
+# The race detector runs the packages that start goroutines, and in the full tier the whole product. The agent's commands wait for
+# that tier too: their tests mostly replay recorded hosts, which the detector makes several times slower.
 STARTS_GOROUTINE := ^\s*go \w|\.(Go|AfterFunc)\b
-CONCURRENT = $(sort $(dir $(shell grep -rlE '$(STARTS_GOROUTINE)' --include='*.go' --exclude='*_test.go' --exclude-dir=testdata api cmd internal)))
+CONCURRENT = $(filter-out internal/agent/command/,$(sort $(dir $(shell grep -rlE '$(STARTS_GOROUTINE)' --include='*.go' --exclude='*_test.go' --exclude-dir=testdata api cmd internal))))
 # go test starts packages in the order given. The first ones would otherwise run alone at the end.
 UNIT = ./internal/agent ./internal/controller ./internal/packages/runner $(call packages,$(if $(IS_FULL),$(PRODUCT),$(CONCURRENT:%=./%)),$(SCENARIOS))
 # The race detector makes the scenarios several times slower. Outside the full tier, it runs those that use an API server or Helm, which
