@@ -9,7 +9,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/view"
 )
 
-// agentNodes describes Nodes to the liveness monitor. The monitor reads every Node each second while any agent is late.
+// agentNodes describes Nodes to the liveness monitor.
 type agentNodes struct {
 	store        toolscache.Store
 	hasSynced    func() bool

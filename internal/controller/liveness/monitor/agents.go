@@ -1,6 +1,7 @@
 package monitor
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/fettle-dev/fettle/internal/controller/liveness"
@@ -35,8 +36,10 @@ type agent struct {
 	markedAt time.Time
 	// withheld is true if the agent is unmarked only because too many agents are silent.
 	withheld bool
-	// setAside is the last result of Options.IsSetAside.
-	setAside bool
+	standing standing
+	// restsUntil is zero unless the agent is at restIndex in agenda.resting.
+	restsUntil time.Time
+	restIndex  int
 	// confirming is true while a live read of the Lease is in progress.
 	confirming bool
 }
@@ -74,14 +77,18 @@ func (a *agent) unobserved() bool {
 
 func (a *agent) unchangedFor(now time.Time) time.Duration { return now.Sub(a.history.LastChange) }
 
-// stale reports whether the agent's Lease has expired. Without a Lease, it uses the usual ratio of Lease duration to
-// grace period.
-func (a *agent) stale(now time.Time, limits liveness.Limits) bool {
-	duration := a.duration
-	if duration == 0 {
-		duration = limits.Grace * 4 / 5
+// leaseDuration returns how long the agent's Lease lasts. Without a Lease, it uses the usual ratio to the grace period.
+func (a *agent) leaseDuration(limits liveness.Limits) time.Duration {
+	return cmp.Or(a.duration, limits.Grace*4/5)
+}
+
+// lateAt returns the earliest time at which the lack of a heartbeat has any effect.
+func (a *agent) lateAt(limits liveness.Limits) time.Time {
+	wait := min(a.heartbeatTimeout(limits), a.leaseDuration(limits))
+	if !a.history.HeartbeatSeen && !a.history.Reported {
+		wait = min(wait, limits.StartupGrace)
 	}
-	return a.unchangedFor(now) > duration
+	return a.history.LastChange.Add(wait)
 }
 
 // heartbeatTimeout returns how long the agent may take between two heartbeats.

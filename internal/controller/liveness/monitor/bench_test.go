@@ -13,7 +13,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/breaker"
 )
 
-// BenchmarkEvaluateFleet measures one evaluation of all agents, which runs once per second.
+// BenchmarkEvaluateFleet measures one evaluation of a quiet fleet, which runs once per second.
 func BenchmarkEvaluateFleet(b *testing.B) {
 	for _, agents := range []int{1000, 5000} {
 		b.Run(fmt.Sprint(agents), func(b *testing.B) {

@@ -101,9 +101,9 @@ func (m *Monitor) buildCheckpoint(policy breaker.Policy, now time.Time) checkpoi
 	if m.state.Computed == breaker.Blind {
 		return c
 	}
-	for _, a := range m.agents {
+	for a := range m.agenda.dueAt(now) {
 		// Skip agents in planned downtime: the next leader may evaluate them before it knows about the downtime.
-		if a.hostUID == "" || !a.expected() && !a.unrecorded || !a.missedHeartbeat(now, m.Limits) || m.inPlannedDowntime(a, now) {
+		if !a.expected() && !a.unrecorded || !a.missedHeartbeat(now, m.Limits) || m.inPlannedDowntime(a, now) {
 			continue
 		}
 		c.Agents = append(c.Agents, lateAgent{

@@ -1,7 +1,8 @@
 // Package monitor watches the Leases of all agents and publishes whether each agent is alive.
 //
-// One goroutine owns all agent state. It receives Lease and Host events from informers and evaluates all agents once
-// per second. It notifies the controller only when a verdict changes, so thousands of Lease renewals every ten seconds
+// One goroutine owns all agent state. It receives Lease and Host events from informers, and keeps running counts. Once
+// per second it computes the fleet verdict from them, and visits only the agents that had an event or are late.
+// It notifies the controller only when a verdict changes, so thousands of Lease renewals every ten seconds
 // add nothing to the work queue.
 //
 // An agent past its grace period is Overdue. It becomes Silent only if a live read of its Lease also shows no progress

@@ -11,61 +11,40 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/breaker"
 )
 
-// evaluateFleet evaluates all agents, computes the fleet verdict, and starts live reads for the agents that may be
+// evaluateFleet visits the due agents, computes the fleet verdict, and starts live reads for the agents that may be
 // marked.
 func (m *Monitor) evaluateFleet(ctx context.Context, policy breaker.Policy, now time.Time) {
-	report := breaker.Report{WatchdogAge: m.watchdog.age(now)}
-	seen := breaker.Observation{Visibility: m.watchdog.visibility(now)}
-	var expected, waiting, exempt []*agent
-	var all breaker.Counts
-	confirming, recent := 0, 0
-	for _, a := range m.agents {
-		if a.hostUID == "" {
-			continue
-		}
-		m.evaluateAgent(a, now)
-		if a.noLeaseOrReport() && !a.marked && m.HasAgentConditions != nil {
-			a.hasConditions = m.HasAgentConditions(a.node)
-		}
-		due := a.verdict.State.TimedOut() && !a.marked
+	var waiting, exempt []*agent
+	confirming := 0
+	for a := range m.agenda.dueAt(now) {
+		m.visit(a, policy.Limits.Window, now)
 		switch {
-		case m.inPlannedDowntime(a, now):
-			report.PlannedDowntime++
-		case a.neverAppeared():
-			report.NeverReported++
-			if due {
-				exempt = append(exempt, a) // its Node has no conditions that could be out of date
-			}
-		case a.marked || a.alreadyUnknown:
-			report.Silent++
-			// The previous leader may have marked an alreadyUnknown agent within the window.
-			window := policy.Limits.Window
-			markedRecently := now.Sub(a.markedAt) < window || a.alreadyUnknown && now.Sub(a.firstSeen) < window
-			if markedRecently && !m.isSetAside(a) {
-				recent++
-			}
-			if due {
-				exempt = append(exempt, a) // already published by a previous leader
-			}
+		case !a.verdict.State.TimedOut(), a.marked, a.standing.group == inDowntime:
+		case !a.expected(): // its Node has no conditions that could be out of date, or a previous leader has marked it
+			exempt = append(exempt, a)
 		default:
-			expected = append(expected, a)
-			m.count(&all, a, now)
-			if due {
-				waiting = append(waiting, a)
-				if a.confirming {
-					confirming++
-				}
+			waiting = append(waiting, a)
+			if a.confirming {
+				confirming++
 			}
 		}
 	}
-	seen.Agents = all.Agents
-	seen.Stale = all.Stale
-	seen.Unobserved = all.Unobserved
-	seen.Waiting = len(waiting)
-	if all.Stale+all.Unobserved+recent > 0 { // reading every Node each second is needless while all agents report
-		seen.SetAside = m.countSetAside(expected, now)
+	report := breaker.Report{
+		WatchdogAge:     m.watchdog.age(now),
+		PlannedDowntime: m.census.all(inDowntime),
+		NeverReported:   m.census.all(neverReported),
+		Silent:          m.census.all(newlySilent) + m.census.all(longSilent),
 	}
-	seen.Recovered = max(m.state.UsedWithin(now, policy.Limits.Window)-recent, 0)
+	all := countExpected(m.census.all)
+	seen := breaker.Observation{
+		Visibility: m.watchdog.visibility(now),
+		Agents:     all.Agents,
+		Stale:      all.Stale,
+		Unobserved: all.Unobserved,
+		Waiting:    len(waiting),
+		SetAside:   countExpected(m.census.setAside),
+		Recovered:  max(m.state.UsedWithin(now, policy.Limits.Window)-m.census.inService(newlySilent), 0),
+	}
 
 	before := m.state
 	var resetTimers bool
@@ -81,28 +60,6 @@ func (m *Monitor) evaluateFleet(ctx context.Context, policy breaker.Policy, now 
 	m.publishFleet(before, report, seen, policy, now)
 	m.withhold(waiting, now)
 }
-
-// count adds an expected agent to counts.
-func (m *Monitor) count(counts *breaker.Counts, a *agent, now time.Time) {
-	counts.Agents++
-	if a.stale(now, m.Limits) {
-		counts.Stale++
-	} else if a.unobserved() {
-		counts.Unobserved++
-	}
-}
-
-// countSetAside flags and counts the agents whose nodes were taken out of service on purpose.
-func (m *Monitor) countSetAside(agents []*agent, now time.Time) (counts breaker.Counts) {
-	for _, a := range agents {
-		if a.setAside = m.isSetAside(a); a.setAside {
-			m.count(&counts, a, now)
-		}
-	}
-	return counts
-}
-
-func (m *Monitor) isSetAside(a *agent) bool { return m.IsSetAside != nil && m.IsSetAside(a.node) }
 
 // withhold flags the agents that the fleet verdict keeps from being marked, so that they are still visible.
 func (m *Monitor) withhold(waiting []*agent, now time.Time) {
@@ -144,9 +101,9 @@ func (m *Monitor) confirmOldest(ctx context.Context, silent []*agent, n int) {
 	}
 	slices.SortFunc(silent, func(a, b *agent) int {
 		switch {
-		case a.setAside && !b.setAside:
+		case a.standing.setAside && !b.standing.setAside:
 			return 1
-		case b.setAside && !a.setAside:
+		case b.standing.setAside && !a.standing.setAside:
 			return -1
 		}
 		return cmp.Or(a.history.LastChange.Compare(b.history.LastChange), cmp.Compare(a.node, b.node))

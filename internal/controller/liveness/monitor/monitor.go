@@ -19,8 +19,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
 )
 
-// maxEvaluationInterval is the time between evaluations of all agents. Evaluating 5,000 agents takes less than a
-// millisecond. A short grace period reduces the interval.
+// maxEvaluationInterval is the time between evaluations of the fleet. A short grace period reduces it.
 const maxEvaluationInterval = time.Second
 
 // Informer delivers events for objects of one type.
@@ -44,6 +43,7 @@ type Options struct {
 	// Annotate changes the annotations of the watchdog Lease before each renewal. It may be nil.
 	Annotate func(annotations map[string]string, now time.Time)
 	// IsSetAside reports whether a node was taken out of service on purpose. If it is nil, none was. It must not block.
+	// For an agent that is on time, it and PlannedDowntime are called once per heartbeat.
 	IsSetAside func(node string) bool
 	// HasAgentConditions reports whether a Node has agent conditions that marking would set to Unknown. It is called
 	// only for nodes with no other trace of an agent. If it is nil, the result is false. It must not block.
@@ -68,6 +68,8 @@ type Monitor struct {
 	// Only the goroutine of Start accesses the following fields.
 	agents   map[string]*agent // by node name
 	skipper  pace.Skipper      // nil outside a simulation
+	agenda   agenda
+	census   census
 	watchdog watchdog
 	state    breaker.State
 	resumed  map[string]lateAgent // from the previous leader's checkpoint, by Host UID
@@ -116,6 +118,8 @@ func New(o Options) *Monitor {
 		slots:    make(chan struct{}, maxConcurrentConfirms),
 		tookOver: make(chan struct{}),
 		agents:   map[string]*agent{},
+		agenda:   agenda{due: map[*agent]struct{}{}},
+		census:   census{},
 		warned:   map[time.Duration]bool{},
 		verdicts: map[string]publishedVerdict{},
 	}
@@ -256,6 +260,7 @@ func (m *Monitor) handleEvent(s informerEvent, now time.Time) {
 		m.forget(a)
 		return
 	}
+	m.agenda.wake(a)
 	m.evaluateAgent(a, now)
 }
 
@@ -363,6 +368,8 @@ func (m *Monitor) forget(a *agent) {
 	a.history, a.verdict, a.published = liveness.History{}, liveness.Verdict{}, liveness.Verdict{}
 	a.alreadyUnknown = false
 	a.unmark()
+	m.agenda.remove(a)
+	m.census.move(a, standing{group: uncounted})
 	if a.progress == (liveness.Progress{}) && !a.confirming {
 		delete(m.agents, a.node)
 	}
