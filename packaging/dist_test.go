@@ -19,6 +19,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/layout"
 	"github.com/google/go-containerregistry/pkg/v1/remote"
 
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/tier"
 )
 
@@ -34,13 +35,6 @@ var architectures = map[string]struct {
 }{
 	"amd64": {elf.EM_X86_64, "x86_64"},
 	"arm64": {elf.EM_AARCH64, "aarch64"},
-}
-
-func must[T any](value T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return value
 }
 
 func expect(t *testing.T, text string, parts ...string) {
@@ -77,7 +71,7 @@ func TestDist(t *testing.T) {
 
 	t.Run("checksums cover all artifacts and no old ones", func(t *testing.T) {
 		verified := run(t, "env", "--chdir="+dist, "LC_ALL=C", "sha256sum", "--check", "SHA256SUMS")
-		if sums, files := strings.Count(verified, ": OK"), len(must(os.ReadDir(dist))); sums != 14 || files != 15 {
+		if sums, files := strings.Count(verified, ": OK"), len(must.Value(os.ReadDir(dist))); sums != 14 || files != 15 {
 			t.Errorf("%d checksums and %d files, want 14 and 15:\n%s", sums, files, verified)
 		}
 	})
@@ -118,8 +112,8 @@ func TestDist(t *testing.T) {
 			t.Errorf("the output does not end with %q:\n%s", want, out)
 		}
 		for image, digest := range digests {
-			index := must(remote.Index(must(name.NewTag(team+"/"+image+":"+version)), remote.WithTransport(server.Client().Transport)))
-			if pushed := must(index.Digest()); pushed != digest {
+			index := must.Value(remote.Index(must.Value(name.NewTag(team+"/"+image+":"+version)), remote.WithTransport(server.Client().Transport)))
+			if pushed := must.Value(index.Digest()); pushed != digest {
 				t.Errorf("%s: pushed %s, but the archive has %s", image, pushed, digest)
 			}
 		}
@@ -147,14 +141,14 @@ func checkPackages(t *testing.T, base, arch string) {
 func checkImages(t *testing.T, archive, program string) v1.Hash {
 	dir := t.TempDir()
 	run(t, "tar", "-xf", archive, "-C", dir)
-	top := must(layout.ImageIndexFromPath(dir))
-	digest := must(top.IndexManifest()).Manifests[0].Digest
-	index := must(top.ImageIndex(digest))
+	top := must.Value(layout.ImageIndexFromPath(dir))
+	digest := must.Value(top.IndexManifest()).Manifests[0].Digest
+	index := must.Value(top.ImageIndex(digest))
 	var platforms []string
-	for _, entry := range must(index.IndexManifest()).Manifests {
+	for _, entry := range must.Value(index.IndexManifest()).Manifests {
 		platforms = append(platforms, entry.Platform.String())
 		arch, root := entry.Platform.Architecture, t.TempDir()
-		for _, layer := range must(must(index.Image(entry.Digest)).Manifest()).Layers {
+		for _, layer := range must.Value(must.Value(index.Image(entry.Digest)).Manifest()).Layers {
 			run(t, "tar", "-xzf", filepath.Join(dir, "blobs/sha256", layer.Digest.Hex), "-C", root)
 		}
 		expectImageLicenses(t, root, program)

@@ -9,11 +9,12 @@ import (
 	"runtime"
 	"testing"
 
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/programs"
 	"github.com/fettle-dev/fettle/test/tier"
 )
 
-func binariesIn(root string) []string { return must(filepath.Glob(root + "/usr/bin/*")) }
+func binariesIn(root string) []string { return must.Value(filepath.Glob(root + "/usr/bin/*")) }
 
 // expectLicenses checks Fettle's license, and that the file next to it covers exactly the modules that the linker has recorded.
 func expectLicenses(t *testing.T, license string, binaries ...string) {
@@ -21,14 +22,14 @@ func expectLicenses(t *testing.T, license string, binaries ...string) {
 	run(t, "cmp", "LICENSE", license)
 	want := map[string]bool{}
 	for _, binary := range binaries {
-		info := must(buildinfo.ReadFile(binary))
+		info := must.Value(buildinfo.ReadFile(binary))
 		want["Go "+info.GoVersion] = true
 		for _, module := range info.Deps {
 			want[module.Path+" "+module.Version] = true
 		}
 	}
 	got := map[string]bool{}
-	text := must(os.ReadFile(filepath.Join(filepath.Dir(license), "THIRD_PARTY_LICENSES")))
+	text := must.Value(os.ReadFile(filepath.Join(filepath.Dir(license), "THIRD_PARTY_LICENSES")))
 	for _, heading := range regexp.MustCompile(`(?m)^==> (.+) \S+ <==$`).FindAllSubmatch(text, -1) {
 		got[string(heading[1])] = true
 	}

@@ -9,6 +9,7 @@ import (
 	"runtime"
 	"testing"
 
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/programs"
 	"github.com/fettle-dev/fettle/test/tier"
 )
@@ -27,7 +28,7 @@ func krewInstall(t *testing.T, dist, goos, arch string) (link string, err error)
 	if err != nil {
 		return "", fmt.Errorf("%w\n%s", err, out)
 	}
-	return must(filepath.Glob(filepath.Join(root, "bin/kubectl-fettle*")))[0], nil
+	return must.Value(filepath.Glob(filepath.Join(root, "bin/kubectl-fettle*")))[0], nil
 }
 
 // checkPlugin installs the plugin of a platform, and checks that it was built for that platform.
@@ -37,8 +38,8 @@ func checkPlugin(t *testing.T, dist, goos, arch string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	expect(t, must(buildinfo.ReadFile(link)).String(), "/cmd/kubectl-fettle\n", "GOOS="+goos, "GOARCH="+arch, "CGO_ENABLED=0")
-	binary := must(filepath.EvalSymlinks(link))
+	expect(t, must.Value(buildinfo.ReadFile(link)).String(), "/cmd/kubectl-fettle\n", "GOOS="+goos, "GOARCH="+arch, "CGO_ENABLED=0")
+	binary := must.Value(filepath.EvalSymlinks(link))
 	expectLicenses(t, filepath.Join(filepath.Dir(binary), "LICENSE"), binary)
 	return link
 }
@@ -53,14 +54,14 @@ func TestPluginArchive(t *testing.T) {
 
 	t.Run("krew installs it", func(t *testing.T) {
 		expect(t, run(t, "env", "KUBECONFIG=/dev/null", checkPlugin(t, dist, runtime.GOOS, runtime.GOARCH), "--version"), version)
-		expect(t, string(must(os.ReadFile(filepath.Join(dist, "fettle.yaml")))), "uri: https://github.com/team/fork/releases/download/"+version+"/"+name+"\n")
+		expect(t, string(must.Value(os.ReadFile(filepath.Join(dist, "fettle.yaml")))), "uri: https://github.com/team/fork/releases/download/"+version+"/"+name+"\n")
 	})
 	t.Run("the time and the mode of the binary do not change the archive", func(t *testing.T) {
-		binary, again := must(filepath.Glob(filepath.Join(stage, "*/kubectl-fettle")))[0], filepath.Join(t.TempDir(), name)
+		binary, again := must.Value(filepath.Glob(filepath.Join(stage, "*/kubectl-fettle")))[0], filepath.Join(t.TempDir(), name)
 		run(t, "touch", "--date=2001-01-01", binary)
 		run(t, "chmod", "0700", binary)
 		run(t, "env", "SOURCE_DATE_EPOCH=1700000000", "packaging/plugin/archive", binary, again)
-		if !bytes.Equal(must(os.ReadFile(archive)), must(os.ReadFile(again))) {
+		if !bytes.Equal(must.Value(os.ReadFile(archive)), must.Value(os.ReadFile(again))) {
 			t.Error("the archives differ")
 		}
 	})

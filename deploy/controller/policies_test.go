@@ -24,6 +24,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/taints"
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/controlplane"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 const (
@@ -59,7 +60,7 @@ func newCluster(t *testing.T) *cluster {
 		}),
 		clients: map[string]*kubernetes.Clientset{},
 	}
-	c.must(t, c.Apply(t.Context(), "../crds", "00-namespaces.yaml", "10-rights.yaml", "16-policies.yaml"))
+	must.NoError(t, c.Apply(t.Context(), "../crds", "00-namespaces.yaml", "10-rights.yaml", "16-policies.yaml"))
 	for user, groups := range map[string][]string{
 		kubelet: {controlplane.NodesGroup, "system:authenticated"}, master: nil, controller: nil, editor: nil, recorder: nil, clusterAdmin: nil,
 	} {
@@ -68,7 +69,7 @@ func newCluster(t *testing.T) *cluster {
 			config.Impersonate = rest.ImpersonationConfig{UserName: user, Groups: groups}
 		}
 		clients, err := kubernetes.NewForConfig(config)
-		c.must(t, err)
+		must.NoError(t, err)
 		c.clients[user] = clients
 	}
 	for _, args := range [][]string{
@@ -79,26 +80,19 @@ func newCluster(t *testing.T) *cluster {
 		{"clusterrolebinding", "all", "--clusterrole=cluster-admin", "--user=" + clusterAdmin},
 	} {
 		_, err := c.Kubectl(t.Context(), append([]string{"create"}, args...)...)
-		c.must(t, err)
+		must.NoError(t, err)
 	}
 	// kubectl create rejects a resource that exists only in RBAC.
 	_, err := c.Kubectl(t.Context(), "patch", "clusterrole", "noderecords", "--type=json", `--patch=[{"op":"replace","path":"/rules/0/resources","value":["noderecords"]}]`)
-	c.must(t, err)
+	must.NoError(t, err)
 	c.node, err = c.clients[master].CoreV1().Nodes().Create(t.Context(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "n1", Annotations: map[string]string{
 		"example.com/note": "n", taints.RecordAnnotation: `[{"key":"r.example.com/x","effect":"NoSchedule","rules":["` + ruleUID + `"]}]`,
 		taints.EvaluatedByAnnotation: `["` + ruleUID + `"]`, marker: "{}",
 	}}}, metav1.CreateOptions{})
-	c.must(t, err)
+	must.NoError(t, err)
 	await.That(t, "the policy is enforced", func() bool { return c.patch(t, kubelet, annotate(taints.RecordAnnotation, claim)) != nil })
 	await.That(t, "the RBAC permissions are active", func() bool { return c.patch(t, recorder, annotate(taints.RecordAnnotation, claim)) == nil })
 	return c
-}
-
-func (c *cluster) must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 // patch sends a merge patch to node n1 or one of its subresources. All writes here are dry runs, so they do not affect
@@ -106,7 +100,7 @@ func (c *cluster) must(t *testing.T, err error) {
 func (c *cluster) patch(t *testing.T, by string, body any, subresources ...string) error {
 	t.Helper()
 	encoded, err := json.Marshal(body)
-	c.must(t, err)
+	must.NoError(t, err)
 	_, err = c.clients[by].CoreV1().Nodes().Patch(t.Context(), c.node.Name, types.MergePatchType, encoded, metav1.PatchOptions{DryRun: []string{metav1.DryRunAll}}, subresources...)
 	return err
 }
@@ -156,12 +150,12 @@ func TestForeignLeases(t *testing.T) {
 		{"rolebinding", "leases", "--role=leases", "--user=" + tenant, "--user=" + editor},
 	} {
 		_, err := c.Kubectl(t.Context(), append([]string{"create"}, args...)...)
-		c.must(t, err)
+		must.NoError(t, err)
 	}
 	config := rest.CopyConfig(c.Config())
 	config.Impersonate.UserName = tenant
 	clients, err := kubernetes.NewForConfig(config)
-	c.must(t, err)
+	must.NoError(t, err)
 	tenants, editors := clients.CoordinationV1().Leases("default"), c.clients[editor].CoordinationV1().Leases("default")
 	create := func(name string) error {
 		_, err := tenants.Create(t.Context(), &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Name: name}}, metav1.CreateOptions{DryRun: []string{metav1.DryRunAll}})
@@ -174,13 +168,13 @@ func TestForeignLeases(t *testing.T) {
 	for _, name := range []string{readinessLease, takeover.LeaseName} {
 		await.That(t, "the tenant cannot create "+name, func() bool { return byPolicy(create(name)) })
 		lease, err := editors.Create(t.Context(), &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Name: name}}, metav1.CreateOptions{})
-		c.must(t, err)
+		must.NoError(t, err)
 		lease.Spec.HolderIdentity = new("pod-1")
 		if _, err := tenants.Update(t.Context(), lease, metav1.UpdateOptions{}); !byPolicy(err) {
 			t.Errorf("the tenant's renewal of %s: got %v, want the policy to reject it", name, err)
 		}
 		_, err = editors.Update(t.Context(), lease, metav1.UpdateOptions{})
-		c.must(t, err)
+		must.NoError(t, err)
 	}
 }
 
@@ -318,7 +312,7 @@ func testNodeCreation(t *testing.T, c *cluster) {
 // kubelets create.
 func testNewNodes(t *testing.T, c *cluster) {
 	controlplane.NeedsNewest(t)
-	c.must(t, c.Apply(t.Context(), "../new-nodes/policy.yaml"))
+	must.NoError(t, c.Apply(t.Context(), "../new-nodes/policy.yaml"))
 	for _, name := range []string{"one", "two"} {
 		_, err := c.Kubectl(t.Context(), "create", "--filename="+writeObject(t, object{
 			"apiVersion": "readiness.node.x-k8s.io/v1alpha1", "kind": "NodeReadinessRule", "metadata": object{"name": name},
@@ -327,19 +321,19 @@ func testNewNodes(t *testing.T, c *cluster) {
 				"conditions": []any{object{"type": "X", "requiredStatus": "True"}}, "taint": object{"key": "r.example.com/" + name, "effect": "NoSchedule"},
 			},
 		}))
-		c.must(t, err)
+		must.NoError(t, err)
 	}
 	config := rest.CopyConfig(c.Config())
 	config.Impersonate = rest.ImpersonationConfig{UserName: "system:node:n3", Groups: []string{controlplane.NodesGroup, "system:authenticated"}}
 	clients, err := kubernetes.NewForConfig(config)
-	c.must(t, err)
+	must.NoError(t, err)
 	c.clients["system:node:n3"] = clients
 	requested := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "n3", Labels: map[string]string{"pool": "workers"}}}
 	var created *corev1.Node
 	await.That(t, "a new node gets the taints of both rules", func() bool {
 		var err error
 		created, err = c.create(t, "system:node:n3", requested)
-		c.must(t, err)
+		must.NoError(t, err)
 		return len(taints.ReadRecord(created)) == 2
 	})
 	var rules []*taints.Rule
@@ -349,7 +343,7 @@ func testNewNodes(t *testing.T, c *cluster) {
 				ObjectMeta: metav1.ObjectMeta{Name: taint.Key, UID: taints.ReadRecord(created)[taints.ID{Key: taint.Key, Effect: taint.Effect}][0]},
 				Spec:       readinessv1alpha1.NodeReadinessRuleSpec{TaintNewNodes: true, Taint: readinessv1alpha1.TaintSpec{Key: taint.Key, Effect: taint.Effect}},
 			})
-			c.must(t, err)
+			must.NoError(t, err)
 			rules = append(rules, rule)
 		}
 	}
@@ -371,7 +365,7 @@ func testTypes(t *testing.T, c *cluster) {
 	await.That(t, "the policy is type-checked", func() bool {
 		var err error
 		policy, err = c.clients[master].AdmissionregistrationV1().ValidatingAdmissionPolicies().Get(t.Context(), "noderecords.fettle.dev", metav1.GetOptions{})
-		c.must(t, err)
+		must.NoError(t, err)
 		return policy.Status.ObservedGeneration == policy.Generation && policy.Status.TypeChecking != nil
 	})
 	for _, w := range policy.Status.TypeChecking.ExpressionWarnings {

@@ -10,26 +10,21 @@ import (
 
 	"github.com/fettle-dev/fettle/test/controlplane"
 	"github.com/fettle-dev/fettle/test/gitops"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 func TestNewObjectsAreInProgress(t *testing.T) {
 	c := controlplane.ForTest(t, controlplane.Options{})
-	must := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	must(c.Apply(t.Context(), ".", "../nodewright", "../skyhook"))
+	must.NoError(t, c.Apply(t.Context(), ".", "../nodewright", "../skyhook"))
 	apply := func(manifest []byte, flags ...string) *unstructured.Unstructured {
 		t.Helper()
 		file := filepath.Join(t.TempDir(), "object.yaml")
-		must(os.WriteFile(file, manifest, 0o600))
+		must.NoError(t, os.WriteFile(file, manifest, 0o600))
 		out, err := c.Kubectl(t.Context(), append([]string{"apply", "--server-side", "--output=json", "--filename=" + file}, flags...)...)
-		must(err)
+		must.NoError(t, err)
 		object := &unstructured.Unstructured{}
 		_, fields, _ := strings.Cut(out, "{") // a warning precedes a Skyhook
-		must(object.UnmarshalJSON([]byte("{" + fields)))
+		must.NoError(t, object.UnmarshalJSON([]byte("{"+fields)))
 		return object
 	}
 	manifests := [][]byte{[]byte("apiVersion: skyhook.nvidia.com/v1alpha1\nkind: Skyhook\nmetadata: {name: new}")}
@@ -41,16 +36,16 @@ func TestNewObjectsAreInProgress(t *testing.T) {
 	}
 	for _, manifest := range manifests {
 		created := apply(manifest)
-		must(gitops.Check(created, gitops.InProgress))
+		must.NoError(t, gitops.Check(created, gitops.InProgress))
 		again := apply(manifest)
-		must(gitops.Check(again, gitops.InProgress))
+		must.NoError(t, gitops.Check(again, gitops.InProgress))
 		if again.GetGeneration() != 1 {
 			t.Errorf("applying the %s again changed its generation", again.GetKind())
 		}
 	}
 
 	// Agents of every release apply this, which must leave nothing of the default.
-	must(gitops.Check(apply([]byte(`apiVersion: fettle.dev/v1alpha1
+	must.NoError(t, gitops.Check(apply([]byte(`apiVersion: fettle.dev/v1alpha1
 kind: Host
 metadata: {name: full}
 status:
@@ -60,7 +55,7 @@ status:
 	const key = "resource.customizations.health.fettle.dev_RepairPolicy"
 	apply([]byte("apiVersion: v1\nkind: ConfigMap\nmetadata: {name: argocd-cm}\ndata: {url: kept}"))
 	out, err := c.Kubectl(t.Context(), "patch", "configmap", "argocd-cm", "--type=merge", "--patch-file=../gitops/argocd-health.yaml", "--output=yaml")
-	must(err)
+	must.NoError(t, err)
 	if !strings.Contains(out, key+": |") || !strings.Contains(out, "url: kept") {
 		t.Errorf("the patch must add %s and keep other settings:\n%s", key, out)
 	}

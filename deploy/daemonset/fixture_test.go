@@ -19,7 +19,9 @@ import (
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
 
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/controlplane"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 const (
@@ -58,18 +60,18 @@ func newFixture(t *testing.T) *fixture {
 		ControllerManager:          true, // type-checks the expressions; its node controllers would interfere
 		ExtraControllerManagerArgs: []string{"--controllers=*,-node-lifecycle-controller,-taint-eviction-controller,-node-ipam-controller"},
 	})
-	must(t, c.Apply(t.Context(), "../crds", ".", "../controller/10-rights.yaml"))
+	must.NoError(t, c.Apply(t.Context(), "../crds", ".", "../controller/10-rights.yaml"))
 	admin, err := kubernetes.NewForConfig(c.Config())
-	must(t, err)
+	must.NoError(t, err)
 	f := &fixture{ControlPlane: c, admin: admin, nodes: map[string]*corev1.Node{}, agents: map[string]rest.Interface{}}
 	for _, name := range []string{"a", "b"} {
 		f.nodes[name] = f.makeNode(t, name)
 		_, err := c.Kubectl(t.Context(), "create", "--filename="+file(t, fmt.Sprintf(
 			`{"apiVersion":"fettle.dev/v1alpha1","kind":"Host","metadata":{"name":%q},"spec":{"nodeUID":%q}}`, name, f.nodes[name].UID)))
-		must(t, err)
+		must.NoError(t, err)
 		_, err = c.Kubectl(t.Context(), "create", "--filename="+file(t, fmt.Sprintf(
 			`{"apiVersion":"fettle.dev/v1alpha1","kind":"HostWork","metadata":{"name":%q},"spec":{"nodeUID":%q,"formatVersion":1}}`, name, f.nodes[name].UID)))
-		must(t, err)
+		must.NoError(t, err)
 	}
 	for user, bound := range map[string]*authenticationv1.BoundObjectReference{
 		boundToA: {APIVersion: "v1", Kind: "Node", Name: "a", UID: f.nodes["a"].UID},
@@ -89,7 +91,7 @@ func (f *fixture) makeNode(t *testing.T, name string) *corev1.Node {
 	_, err := f.admin.CoreV1().Nodes().Create(t.Context(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{
 		Name: name, Labels: map[string]string{"zone": "z"}, Annotations: map[string]string{"note": "n"}, Finalizers: []string{"example.com/keep"},
 	}}, metav1.CreateOptions{})
-	must(t, err)
+	must.NoError(t, err)
 	at := metav1.Now()
 	status := corev1.NodeStatus{
 		Capacity:    corev1.ResourceList{"cpu": resource.MustParse("4"), "example.com/gpu": resource.MustParse("8")},
@@ -104,7 +106,7 @@ func (f *fixture) makeNode(t *testing.T, name string) *corev1.Node {
 		Images:    []corev1.ContainerImage{{Names: []string{"example.com/image:1"}, SizeBytes: 1}},
 	}
 	node, err := f.admin.CoreV1().Nodes().Patch(t.Context(), name, types.StrategicMergePatchType, encode(t, object{"status": status}), metav1.PatchOptions{}, "status")
-	must(t, err)
+	must.NoError(t, err)
 	return node
 }
 
@@ -118,7 +120,7 @@ func (f *fixture) makePod(t *testing.T, node string) *authenticationv1.BoundObje
 			Containers: []corev1.Container{{Name: "nodeagent", Image: "none"}},
 		},
 	}, metav1.CreateOptions{})
-	must(t, err)
+	must.NoError(t, err)
 	return &authenticationv1.BoundObjectReference{APIVersion: "v1", Kind: "Pod", Name: pod.Name, UID: pod.UID}
 }
 
@@ -126,22 +128,22 @@ func (f *fixture) makePod(t *testing.T, node string) *authenticationv1.BoundObje
 func (f *fixture) as(t *testing.T, serviceAccount string, bound *authenticationv1.BoundObjectReference) rest.Interface {
 	t.Helper()
 	token, err := f.ServiceAccountToken(t.Context(), "fettle-system", serviceAccount, bound)
-	must(t, err)
+	must.NoError(t, err)
 	config := rest.AnonymousClientConfig(f.Config())
 	config.BearerToken, config.QPS = token, -1
 	client, err := kubernetes.NewForConfig(config)
-	must(t, err)
+	must.NoError(t, err)
 	return client.CoreV1().RESTClient()
 }
 
 func (f *fixture) asKubelet(t *testing.T, node string) rest.Interface {
 	t.Helper()
 	path, err := f.KubeconfigFor(controlplane.NodeUser(node), controlplane.NodesGroup)
-	must(t, err)
+	must.NoError(t, err)
 	config, err := clientcmd.BuildConfigFromFlags("", path)
-	must(t, err)
+	must.NoError(t, err)
 	client, err := kubernetes.NewForConfig(config)
-	must(t, err)
+	must.NoError(t, err)
 	return client.CoreV1().RESTClient()
 }
 
@@ -149,14 +151,14 @@ func (f *fixture) asKubelet(t *testing.T, node string) rest.Interface {
 func (f *fixture) awaitPolicies(t *testing.T) {
 	t.Helper()
 	for what, w := range f.ownWrites("a") {
-		err := await(t, func() error {
+		err := await.Within(2*time.Minute).Poll(t.Context(), "the policy to apply", func(context.Context) error {
 			err := do(t.Context(), f.agents[unbound], w)
 			if err == nil || !strings.Contains(err.Error(), "ValidatingAdmissionPolicy") {
 				return fmt.Errorf("%s with an unbound token: %w", what, err)
 			}
 			return nil
 		})
-		must(t, err)
+		must.NoError(t, err)
 	}
 }
 
@@ -230,22 +232,5 @@ func assertRejected(t *testing.T, by rest.Interface, w write, wantMessage string
 	err := do(t.Context(), by, w)
 	if !apierrors.IsForbidden(err) || !strings.Contains(err.Error(), "ValidatingAdmissionPolicy 'nodeagent-") || !strings.Contains(err.Error(), wantMessage) {
 		t.Errorf("got %v, want a policy rejection that contains %q", err, wantMessage)
-	}
-}
-
-// await polls check until it returns nil or two minutes have passed.
-func await(t *testing.T, check func() error) error {
-	t.Helper()
-	err := check()
-	for end := time.Now().Add(2 * time.Minute); err != nil && time.Now().Before(end) && t.Context().Err() == nil; err = check() {
-		time.Sleep(100 * time.Millisecond)
-	}
-	return err
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"maps"
 	"os"
 	"testing"
+
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // with merges over into a copy of under. Lists are replaced, and a nil value removes the field when used as a patch.
@@ -25,7 +27,7 @@ func with(over, under object) object {
 func encode(t *testing.T, v any) []byte {
 	t.Helper()
 	text, err := json.Marshal(v)
-	must(t, err)
+	must.NoError(t, err)
 	return text
 }
 
@@ -34,10 +36,10 @@ func encode(t *testing.T, v any) []byte {
 func file(t *testing.T, content string) string {
 	t.Helper()
 	f, err := os.CreateTemp("", "fettle-object-*.json")
-	must(t, err)
+	must.NoError(t, err)
 	defer f.Close()
 	t.Cleanup(func() { _ = os.Remove(f.Name()) })
 	_, err = f.WriteString(content)
-	must(t, err)
+	must.NoError(t, err)
 	return f.Name()
 }

@@ -1,9 +1,11 @@
 package daemonset
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	coordinationv1 "k8s.io/api/coordination/v1"
@@ -12,7 +14,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/controlplane"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 func TestPolicies(t *testing.T) {
@@ -108,7 +112,7 @@ func testNodeStatus(t *testing.T, f *fixture) {
 			t.Errorf("the spec was changed: %s", response)
 		}
 		node, err := f.admin.CoreV1().Nodes().Get(t.Context(), "a", metav1.GetOptions{})
-		must(t, err)
+		must.NoError(t, err)
 		if node.Spec.Unschedulable {
 			t.Error("the node is unschedulable")
 		}
@@ -182,7 +186,7 @@ func testConditionTypes(t *testing.T, f *fixture) {
 	t.Run("the two policies have the same prefixes", func(t *testing.T) {
 		prefixes := func(policy string) string {
 			p, err := f.admin.AdmissionregistrationV1().ValidatingAdmissionPolicies().Get(t.Context(), policy, metav1.GetOptions{})
-			must(t, err)
+			must.NoError(t, err)
 			for _, v := range p.Spec.Variables {
 				if v.Name == "prefixes" {
 					return v.Expression
@@ -244,7 +248,7 @@ func testSilences(t *testing.T, f *fixture) {
 // testLargeNode checks that a Node as large as kubelets report stays within the cost limit of the expressions.
 func testLargeNode(t *testing.T, f *fixture) {
 	node, err := f.admin.CoreV1().Nodes().Get(t.Context(), "b", metav1.GetOptions{})
-	must(t, err)
+	must.NoError(t, err)
 	large := object{"metadata": object{"labels": object{}, "annotations": object{"long": strings.Repeat("x", 200<<10)}}, "status": object{}}
 	for i := range 200 {
 		large["metadata"].(object)["labels"].(object)[fmt.Sprintf("example.com/label-%d", i)] = strings.Repeat("v", 60)
@@ -260,7 +264,7 @@ func testLargeNode(t *testing.T, f *fixture) {
 	}
 	large["status"] = object{"images": images, "conditions": conditions, "volumesAttached": attached}
 	_, err = f.admin.CoreV1().Nodes().Patch(t.Context(), node.Name, strategicPatch, encode(t, large), metav1.PatchOptions{}, "status")
-	must(t, err)
+	must.NoError(t, err)
 	assertAllowed(t, f.agents[boundToB], f.ownWrites("b")["apply its conditions"])
 	assertRejected(t, f.agents[boundToB], write{"PATCH", "/api/v1/nodes/b/status", strategicPatch, object{"status": object{"phase": "Running"}}}, "in status: phase")
 }
@@ -270,7 +274,7 @@ func testLeases(t *testing.T, f *fixture) {
 	versions := map[string]string{}
 	for _, name := range []string{"a", "b"} {
 		lease, err := leasesOf.Create(t.Context(), &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Name: name}}, metav1.CreateOptions{})
-		must(t, err)
+		must.NoError(t, err)
 		versions[name] = lease.ResourceVersion
 	}
 	body := object{"apiVersion": "coordination.k8s.io/v1", "kind": "Lease", "metadata": object{}, "spec": object{"holderIdentity": "me"}}
@@ -327,7 +331,7 @@ func testLeases(t *testing.T, f *fixture) {
 	t.Run("labels and annotations of other clients may remain", func(t *testing.T) {
 		metadata := object{"metadata": object{"labels": object{"zone": "z"}, "annotations": object{"note": "n"}}}
 		_, err := leasesOf.Patch(t.Context(), "a", types.MergePatchType, encode(t, metadata), metav1.PatchOptions{})
-		must(t, err)
+		must.NoError(t, err)
 		assertAllowed(t, f.agents[boundToA], write{"PATCH", leases + "/a", mergePatch, with(metadata, body)})
 	})
 	t.Run("a generated name", func(t *testing.T) {
@@ -346,16 +350,16 @@ func (f *fixture) grantPatchOfLeases(t *testing.T) {
 		ObjectMeta: metav1.ObjectMeta{Name: name},
 		Rules:      []rbacv1.PolicyRule{{APIGroups: []string{"coordination.k8s.io"}, Resources: []string{"leases"}, Verbs: []string{"patch"}}},
 	}, metav1.CreateOptions{})
-	must(t, err)
+	must.NoError(t, err)
 	_, err = rbac.RoleBindings(namespace).Create(t.Context(), &rbacv1.RoleBinding{
 		ObjectMeta: metav1.ObjectMeta{Name: name},
 		RoleRef:    rbacv1.RoleRef{APIGroup: rbacv1.GroupName, Kind: "Role", Name: name},
 		Subjects:   []rbacv1.Subject{{Kind: rbacv1.ServiceAccountKind, Namespace: "fettle-system", Name: "nodeagent"}},
 	}, metav1.CreateOptions{})
-	must(t, err)
-	must(t, await(t, func() error { // the API server reads RBAC rules from a cache
+	must.NoError(t, err)
+	await.Within(2*time.Minute).For(t, "the expected response", func(context.Context) error { // the API server reads RBAC rules from a cache
 		return do(t.Context(), f.agents[boundToA], write{"PATCH", leases + "/a", mergePatch, object{}})
-	}))
+	})
 }
 
 func testEvents(t *testing.T, f *fixture) {
@@ -368,7 +372,7 @@ func testEvents(t *testing.T, f *fixture) {
 
 	// An agent cannot update an event about another node.
 	_, err := f.Kubectl(t.Context(), "create", "--filename="+file(t, string(encode(t, event("b")))))
-	must(t, err)
+	must.NoError(t, err)
 	change := object{"series": object{"count": 2, "lastObservedTime": "2026-01-02T03:05:05.000000Z"}}
 	assertRejected(t, agent, write{"PATCH", events + "/b.1", mergePatch, change}, "may not write events about Node b")
 	assertAllowed(t, f.agents[boundToB], write{"PATCH", events + "/b.1", mergePatch, change})
@@ -403,16 +407,16 @@ func testTokens(t *testing.T, f *fixture) {
 			`"roleRef":{"apiGroup":"rbac.authorization.k8s.io","kind":"ClusterRole","name":"cluster-admin"},` +
 			`"subjects":[{"kind":"ServiceAccount","name":"nodeagent","namespace":"fettle-system"}]}`
 		_, err := f.Kubectl(t.Context(), "create", "--filename="+file(t, grant))
-		must(t, err)
+		must.NoError(t, err)
 		w := write{"POST", "/api/v1/namespaces/fettle-system/serviceaccounts/controller/token", "application/json", f.tokenRequest("a")}
-		must(t, await(t, func() error {
+		await.Within(2*time.Minute).For(t, "the expected response", func(context.Context) error {
 			if err := do(t.Context(), f.agents[boundToA], w); err == nil || !strings.Contains(err.Error(), "may not get tokens of ServiceAccount fettle-system/controller") {
 				return fmt.Errorf("got %w", err)
 			}
 			return nil
-		}))
+		})
 		_, err = f.Kubectl(t.Context(), "delete", "clusterrolebinding", "too-much")
-		must(t, err)
+		must.NoError(t, err)
 	})
 }
 
@@ -434,7 +438,7 @@ func testOthers(t *testing.T, f *fixture) {
 // testTypes checks the result of kube-controller-manager's type check of every policy.
 func testTypes(t *testing.T, f *fixture) {
 	var policies *admissionregistrationv1.ValidatingAdmissionPolicyList
-	must(t, await(t, func() (err error) {
+	await.Within(2*time.Minute).For(t, "the expected response", func(context.Context) (err error) {
 		policies, err = f.admin.AdmissionregistrationV1().ValidatingAdmissionPolicies().List(t.Context(), metav1.ListOptions{LabelSelector: "app.kubernetes.io/part-of=fettle"})
 		if err != nil {
 			return err
@@ -445,7 +449,7 @@ func testTypes(t *testing.T, f *fixture) {
 			}
 		}
 		return nil
-	}))
+	})
 	if len(policies.Items) != 6 {
 		t.Errorf("%d policies, want 6", len(policies.Items))
 	}

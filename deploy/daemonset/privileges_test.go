@@ -14,6 +14,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/fettle-dev/fettle/internal/agent/catalogue"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // TestPrivilegesMatchDocumentation checks that docs/operations/privileges.md lists every privilege of the pod and what needs it.
@@ -112,9 +113,9 @@ func grantedTo(t *testing.T, pod corev1.PodSpec) map[string]string {
 func podSpec(t *testing.T) corev1.PodSpec {
 	t.Helper()
 	manifest, err := os.ReadFile("30-daemonset.yaml")
-	must(t, err)
+	must.NoError(t, err)
 	var daemonSet appsv1.DaemonSet
-	must(t, yaml.UnmarshalStrict(manifest, &daemonSet))
+	must.NoError(t, yaml.UnmarshalStrict(manifest, &daemonSet))
 	return daemonSet.Spec.Template.Spec
 }
 
@@ -123,7 +124,7 @@ func podSpec(t *testing.T) corev1.PodSpec {
 func privilegeTables(t *testing.T) (privileges, needs map[string]string) {
 	t.Helper()
 	page, err := os.ReadFile("../../docs/operations/privileges.md")
-	must(t, err)
+	must.NoError(t, err)
 	privileges, needs = map[string]string{}, map[string]string{}
 	var into map[string]string
 	row := regexp.MustCompile(`^\| (.+?) \|(.*?)\|`)

@@ -9,6 +9,8 @@ import (
 
 	rbacv1 "k8s.io/api/rbac/v1"
 	"sigs.k8s.io/yaml"
+
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // permissionRow matches a row of the table in docs/operations/security.md: the verbs, the resource, an optional namespace and the
@@ -19,7 +21,7 @@ var permissionRow = regexp.MustCompile("(?m)^\\| ([a-z, ]+) `([a-z/]+)`(?: in `(
 // purpose.
 func TestPermissionsMatchDocumentation(t *testing.T) {
 	page, err := os.ReadFile("../../docs/operations/security.md")
-	must(t, err)
+	must.NoError(t, err)
 	_, section, _ := strings.Cut(string(page), "## Agent permissions")
 	section, _, _ = strings.Cut(section, "\n## ")
 	documented := map[string]string{}
@@ -28,11 +30,11 @@ func TestPermissionsMatchDocumentation(t *testing.T) {
 	}
 
 	manifest, err := os.ReadFile("10-rights.yaml")
-	must(t, err)
+	must.NoError(t, err)
 	granted := map[string]string{}
 	for document := range strings.SplitSeq(string(manifest), "\n---\n") {
 		var role rbacv1.Role // a ClusterRole decodes as a Role without a namespace
-		must(t, yaml.Unmarshal([]byte(document), &role))
+		must.NoError(t, yaml.Unmarshal([]byte(document), &role))
 		for _, rule := range role.Rules {
 			for _, resource := range rule.Resources {
 				granted[strings.TrimSpace(resource+" "+role.Namespace)] = strings.Join(rule.Verbs, ", ")

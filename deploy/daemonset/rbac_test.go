@@ -11,6 +11,8 @@ import (
 	authorizationv1 "k8s.io/api/authorization/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/rest"
+
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // TestEffectivePermissions checks the exact permissions that the API server lists for the agent.
@@ -58,9 +60,9 @@ func permissionsIn(t *testing.T, user rest.Interface, namespace string) map[stri
 	t.Helper()
 	body := encode(t, object{"apiVersion": "authorization.k8s.io/v1", "kind": "SelfSubjectRulesReview", "spec": object{"namespace": namespace}})
 	raw, err := user.Post().AbsPath("/apis/authorization.k8s.io/v1/selfsubjectrulesreviews").SetHeader("Content-Type", "application/json").Body(body).Do(t.Context()).Raw()
-	must(t, err)
+	must.NoError(t, err)
 	var review authorizationv1.SelfSubjectRulesReview
-	must(t, json.Unmarshal(raw, &review))
+	must.NoError(t, json.Unmarshal(raw, &review))
 	if review.Status.Incomplete {
 		t.Fatalf("the list is incomplete: %s", review.Status.EvaluationError)
 	}

@@ -236,7 +236,7 @@ func (f *fixture) createRule(t testing.TB, name, pool string, changes ...func(*r
 
 func (f *fixture) editRule(t testing.TB, name string, change func(*readinessv1alpha1.NodeReadinessRule)) {
 	t.Helper()
-	f.eventually(t, "rule "+name+" can be edited", func() (bool, string) {
+	await.Observed(t, "rule "+name+" can be edited", func() (bool, string) {
 		r := f.getRule(t, name)
 		change(r)
 		err := f.Update(t.Context(), r)
@@ -247,27 +247,11 @@ func (f *fixture) editRule(t testing.TB, name string, change func(*readinessv1al
 // waitTimeout only stops tests that would hang. It is long because test hosts can be very busy.
 const waitTimeout = 4 * time.Minute
 
-// eventually polls check until it succeeds. On timeout it fails the test with the last observation.
-func (f *fixture) eventually(t testing.TB, what string, check func() (holds bool, seen string)) {
-	t.Helper()
-	start := time.Now()
-	for {
-		holds, seen := check()
-		if holds {
-			return
-		}
-		if time.Since(start) > waitTimeout {
-			t.Fatalf("timed out after %s waiting for: %s; last observed: %s", waitTimeout, what, seen)
-		}
-		time.Sleep(await.Interval(start))
-	}
-}
-
 // waitForTaints waits until the node has exactly these taints, in any order.
 func (f *fixture) waitForTaints(t testing.TB, node string, want ...string) {
 	t.Helper()
 	slices.Sort(want)
-	f.eventually(t, fmt.Sprintf("node %s has taints %v", node, want), func() (bool, string) {
+	await.Observed(t, fmt.Sprintf("node %s has taints %v", node, want), func() (bool, string) {
 		got := taintsOf(f.getNode(t, node))
 		return got == strings.Join(want, " "), got
 	})
@@ -346,7 +330,7 @@ func (f *fixture) waitForIdle(t testing.TB) controlplane.Mark {
 	if err != nil {
 		t.Fatal(err)
 	}
-	f.eventually(t, "the controller is idle", func() (bool, string) {
+	await.Observed(t, "the controller is idle", func() (bool, string) {
 		time.Sleep(2500 * time.Millisecond) // longer than the minimum interval between writes of a rule's status
 		since, err := f.RequestsSince(mark)
 		if err != nil {
@@ -403,7 +387,7 @@ func (f *fixture) kubectl(t *testing.T, args ...string) string {
 // waitForKubectl waits until the output of kubectl contains every text. Consecutive white space counts as one space.
 func (f *fixture) waitForKubectl(t *testing.T, command string, texts ...string) {
 	t.Helper()
-	f.eventually(t, fmt.Sprintf("kubectl %s shows %q", command, texts), func() (bool, string) {
+	await.Observed(t, fmt.Sprintf("kubectl %s shows %q", command, texts), func() (bool, string) {
 		out, err := f.Kubectl(t.Context(), strings.Fields(command)...)
 		out = strings.Join(strings.Fields(out), " ")
 		for _, text := range texts {
@@ -430,7 +414,7 @@ func (f *fixture) applyManifest(t *testing.T, manifest string) {
 // waitForEvent waits for an event about the node or rule with the given name.
 func (f *fixture) waitForEvent(t *testing.T, about, reason, action, note string) {
 	t.Helper()
-	f.eventually(t, fmt.Sprintf("event %s about %s containing %q", reason, about, note), func() (bool, string) {
+	await.Observed(t, fmt.Sprintf("event %s about %s containing %q", reason, about, note), func() (bool, string) {
 		var list eventsv1.EventList
 		if err := f.List(t.Context(), &list, client.InNamespace(metav1.NamespaceDefault)); err != nil {
 			t.Fatal(err)

@@ -132,7 +132,7 @@ func (f *fixture) applyAny(ctx context.Context, obj client.Object, content any, 
 func (f *fixture) waitForHost(t *testing.T, node *corev1.Node) *fettlev1alpha1.Host {
 	t.Helper()
 	host := &fettlev1alpha1.Host{}
-	f.eventually(t, "host of node "+node.Name, func() (bool, string) {
+	await.Observed(t, "host of node "+node.Name, func() (bool, string) {
 		err := f.Get(t.Context(), client.ObjectKeyFromObject(node), host)
 		return err == nil && host.Spec.NodeUID == node.UID, fmt.Sprint(err, host.Spec.NodeUID)
 	})
@@ -150,7 +150,7 @@ func (f *fixture) waitForSilent(t *testing.T, node *corev1.Node) {
 
 func (f *fixture) waitForHostReady(t *testing.T, node *corev1.Node, status metav1.ConditionStatus, reason string) {
 	t.Helper()
-	f.eventually(t, fmt.Sprintf("host %s has Ready=%s %s", node.Name, status, reason), func() (bool, string) {
+	await.Observed(t, fmt.Sprintf("host %s has Ready=%s %s", node.Name, status, reason), func() (bool, string) {
 		c := apimeta.FindStatusCondition(f.waitForHost(t, node).Status.Conditions, fettlev1alpha1.HostReady)
 		return c != nil && c.Status == status && c.Reason == reason, fmt.Sprint(c)
 	})

@@ -16,6 +16,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/controlplane"
 )
 
@@ -33,7 +34,7 @@ func TestRolloutWithShippedRBAC(t *testing.T) {
 	if err := w.ControlPlane.Apply(t.Context(), "../../deploy/nodewright/nodewright.nvidia.com_nodewrights.yaml", "../../deploy/nodewright/nodewright.nvidia.com_deploymentpolicies.yaml"); err != nil {
 		t.Fatal(err)
 	}
-	w.eventually(t, "the default ServiceAccount exists", func() (bool, string) {
+	await.Observed(t, "the default ServiceAccount exists", func() (bool, string) {
 		err := w.Get(t.Context(), client.ObjectKey{Namespace: "default", Name: "default"}, &corev1.ServiceAccount{})
 		return err == nil, "none"
 	})
@@ -48,20 +49,20 @@ func TestRolloutWithShippedRBAC(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	w.eventually(t, "the NodeWright is complete", func() (bool, string) {
+	await.Observed(t, "the NodeWright is complete", func() (bool, string) {
 		if err := w.Get(t.Context(), client.ObjectKeyFromObject(nw), nw); err != nil {
 			return false, err.Error()
 		}
 		return nw.Status.Status == nodewrightv1alpha1.StatusComplete && nw.Status.CompleteNodes == "1/1", string(nw.Status.Status)
 	})
-	w.eventually(t, "the node is uncordoned and labelled complete", func() (bool, string) {
+	await.Observed(t, "the node is uncordoned and labelled complete", func() (bool, string) {
 		n := w.getNode(t, "a")
 		return !n.Spec.Unschedulable && n.Labels[nodewrightv1alpha1.StatusKey("tuning")] == "complete" && n.Annotations[nodewrightv1alpha1.CordonAnnotation("tuning")] == "", describe([]*corev1.Node{n})
 	})
 	if err := w.Get(t.Context(), client.ObjectKeyFromObject(pod), pod); client.IgnoreNotFound(err) != nil || err == nil {
 		t.Errorf("the node was interrupted before its pod was evicted (error %v)", err)
 	}
-	w.eventually(t, "the spec is stored in a ControllerRevision", func() (bool, string) {
+	await.Observed(t, "the spec is stored in a ControllerRevision", func() (bool, string) {
 		var kept appsv1.ControllerRevisionList
 		if err := w.List(t.Context(), &kept, client.MatchingLabels{nodewrightv1alpha1.Prefix + "name": nw.Name}); err != nil {
 			return false, err.Error()

@@ -92,7 +92,7 @@ func testFailingWrites(t *testing.T, w *fixture) {
 		t.Fatal(err)
 	}
 	rejected := w.addNode(t, "refused", "refused")
-	w.eventually(t, "the policy is active", func() (bool, string) {
+	await.Observed(t, "the policy is active", func() (bool, string) {
 		err := w.Patch(t.Context(), rejected.DeepCopy(), client.RawPatch("application/merge-patch+json",
 			[]byte(`{"spec":{"taints":[{"key":"r.example.com/refused","effect":"NoSchedule"}]}}`)), client.DryRunAll)
 		return err != nil, "accepted"
@@ -208,7 +208,7 @@ func testDetectsUpstream(t *testing.T, w *fixture) {
 	w.addNode(t, "shared", "shared")
 	r := w.createRule(t, "shared", "shared")
 	w.waitForRuleStatus(t, "shared", "True", readiness.ReasonEnforced, readinessv1alpha1.NodeCounts{Selected: 1, Held: 1})
-	w.eventually(t, "the rule reports the conflicting controller", func() (bool, string) {
+	await.Observed(t, "the rule reports the conflicting controller", func() (bool, string) {
 		patch := fmt.Sprintf(`{"status":{"failedNodes":[{"nodeName":"shared","reason":"Test","lastEvaluationTime":%q}]}}`, time.Now().UTC().Format(time.RFC3339))
 		if err := w.Status().Patch(t.Context(), r.DeepCopy(), client.RawPatch("application/merge-patch+json", []byte(patch)), client.FieldOwner(conflict.UpstreamFieldManager)); err != nil {
 			t.Fatal(err)
@@ -224,7 +224,7 @@ func testDetectsUpstream(t *testing.T, w *fixture) {
 // waitForRuleStatus waits for a rule's Ready condition and node counts.
 func (f *fixture) waitForRuleStatus(t *testing.T, name string, ready metav1.ConditionStatus, reason string, counts readinessv1alpha1.NodeCounts) {
 	t.Helper()
-	f.eventually(t, "status of rule "+name, func() (bool, string) {
+	await.Observed(t, "status of rule "+name, func() (bool, string) {
 		r := f.getRule(t, name)
 		c := apimeta.FindStatusCondition(r.Status.Conditions, readiness.ConditionReady)
 		if c == nil || r.Status.Nodes == nil {
@@ -239,7 +239,7 @@ func (f *fixture) waitForRuleStatus(t *testing.T, name string, ready metav1.Cond
 // waitForRuleCondition waits until a rule has a True condition whose message contains text.
 func (f *fixture) waitForRuleCondition(t *testing.T, rule, conditionType, text string) {
 	t.Helper()
-	f.eventually(t, "condition "+conditionType+" of rule "+rule, func() (bool, string) {
+	await.Observed(t, "condition "+conditionType+" of rule "+rule, func() (bool, string) {
 		c := apimeta.FindStatusCondition(f.getRule(t, rule).Status.Conditions, conditionType)
 		if c == nil {
 			return false, "none"

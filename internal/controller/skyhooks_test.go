@@ -15,6 +15,7 @@ import (
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/backoff"
 	"github.com/fettle-dev/fettle/internal/controller/nodewrights/takeover"
+	"github.com/fettle-dev/fettle/test/await"
 )
 
 // operatorCRD stands in for the CRD of an early Skyhook operator, which has no status blocked.
@@ -107,7 +108,7 @@ func testSkyhooks(t *testing.T, w *fixture) {
 		w.waitForKubectl(t, "get nodewright old -o jsonpath=[{.metadata.labels}]", "[]")
 		w.applyManifest(t, "{apiVersion: fettle.dev/v1alpha1, kind: Operation, metadata: {name: old}, spec: {nodeWright: old, action: Retry, package: failing}}")
 		w.kubectl(t, "wait", "--for=condition=Ready", "--timeout=4m", "skyhook/old")
-		w.eventually(t, "the node is released", func() (bool, string) {
+		await.Observed(t, "the node is released", func() (bool, string) {
 			n := w.getNode(t, "old-00")
 			return !n.Spec.Unschedulable && taintsOf(n) == "" && n.Annotations["skyhook.nvidia.com/cordon_old"] == "", describe([]*corev1.Node{n})
 		})

@@ -16,6 +16,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/controlplane"
 	"github.com/fettle-dev/fettle/test/port"
 	"github.com/fettle-dev/fettle/test/process"
@@ -63,7 +64,7 @@ func TestStart(t *testing.T) {
 	w := &fixture{ControlPlane: c}
 	probe := func(t *testing.T, path string, want int) {
 		t.Helper()
-		w.eventually(t, fmt.Sprintf("%s returns %d", path, want), func() (bool, string) {
+		await.Observed(t, fmt.Sprintf("%s returns %d", path, want), func() (bool, string) {
 			status, body, err := get(t.Context(), "http://"+address+path)
 			if failure := p.Failure(); failure != nil {
 				t.Fatal(failure)
@@ -73,7 +74,7 @@ func TestStart(t *testing.T) {
 	}
 	waitForLog := func(t *testing.T, what string) {
 		t.Helper()
-		w.eventually(t, "the log contains "+what, func() (bool, string) {
+		await.Observed(t, "the log contains "+what, func() (bool, string) {
 			content, err := os.ReadFile(log)
 			return strings.Contains(string(content), what), fmt.Sprint(err, p.LogTail())
 		})

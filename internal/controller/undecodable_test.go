@@ -12,6 +12,8 @@ import (
 	"github.com/go-logr/logr/funcr"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/yaml"
+
+	"github.com/fettle-dev/fettle/test/await"
 )
 
 // TestUndecodableRuleIsLogged stores an undecodable rule while the CRD validates timestamps as loosely as most CRDs do.
@@ -44,7 +46,7 @@ spec:
 `), &bad.Object); err != nil {
 		t.Fatal(err)
 	}
-	w.eventually(t, "the loose schema is active", func() (bool, string) {
+	await.Observed(t, "the loose schema is active", func() (bool, string) {
 		err := w.Create(t.Context(), bad)
 		return err == nil, fmt.Sprint(err)
 	})

@@ -26,18 +26,12 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/validate"
 
 	"github.com/fettle-dev/fettle/internal/imagebuild"
+	"github.com/fettle-dev/fettle/test/must"
 )
-
-func must[T any](value T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return value
-}
 
 func build(ctx context.Context, t *testing.T, dir string) (v1.Image, error) {
 	t.Helper()
-	layer, err := imagebuild.NewLayer(ctx, must(imagebuild.Tree(dir, "/p")), types.DockerLayer, t.TempDir())
+	layer, err := imagebuild.NewLayer(ctx, must.Value(imagebuild.Tree(dir, "/p")), types.DockerLayer, t.TempDir())
 	if err != nil {
 		return nil, err
 	}
@@ -57,7 +51,7 @@ func TestTreeIsWrittenAsItIs(t *testing.T) {
 		t.Fatal(err)
 	}
 	var archive bytes.Buffer
-	if err := imagebuild.WriteTar(t.Context(), &archive, must(imagebuild.Tree(link, "/a/b", "skip"))); err != nil {
+	if err := imagebuild.WriteTar(t.Context(), &archive, must.Value(imagebuild.Tree(link, "/a/b", "skip"))); err != nil {
 		t.Fatal(err)
 	}
 	var got []string
@@ -66,7 +60,7 @@ func TestTreeIsWrittenAsItIs(t *testing.T) {
 		if errors.Is(err, io.EOF) {
 			break
 		}
-		got = append(got, fmt.Sprintf("%s %c%o%s", must(h, err).Name, h.Typeflag, h.Mode, h.Linkname))
+		got = append(got, fmt.Sprintf("%s %c%o%s", must.Value(h, err).Name, h.Typeflag, h.Mode, h.Linkname))
 	}
 	want := []string{"a/ 5755", "a/b/ 5755", "a/b/dangling 2777/absent", "a/b/hard 0600", "a/b/loop 2777.", "a/b/" + long + " 0400", "a/b/su 04750", "a/b/tmp/ 51777", "a/b/\xff 0600"}
 	if !slices.Equal(got, want) {
@@ -97,7 +91,7 @@ func TestContentIsStreamed(t *testing.T) {
 	}
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
-	must(imagebuild.NewLayer(t.Context(), must(imagebuild.Tree(dir, "/p")), types.DockerUncompressedLayer, t.TempDir())).Close()
+	must.Value(imagebuild.NewLayer(t.Context(), must.Value(imagebuild.Tree(dir, "/p")), types.DockerUncompressedLayer, t.TempDir())).Close()
 	runtime.ReadMemStats(&after)
 	if allocated := after.TotalAlloc - before.TotalAlloc; allocated > size/4 {
 		t.Errorf("allocated %d bytes for a file of %d", allocated, size)
@@ -108,12 +102,12 @@ func TestCancellationLeavesNoFile(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	dir := t.TempDir()
-	_, buildErr := imagebuild.NewLayer(ctx, must(imagebuild.Tree(dir, "/p")), types.DockerLayer, dir)
+	_, buildErr := imagebuild.NewLayer(ctx, must.Value(imagebuild.Tree(dir, "/p")), types.DockerLayer, dir)
 	writeErr := imagebuild.WriteFile(ctx, dir+"/out.tar", func(w io.Writer) error {
 		_, err := io.WriteString(w, "x")
 		return err
 	})
-	if left := must(os.ReadDir(dir)); !errors.Is(buildErr, context.Canceled) || !errors.Is(writeErr, context.Canceled) || len(left) > 0 {
+	if left := must.Value(os.ReadDir(dir)); !errors.Is(buildErr, context.Canceled) || !errors.Is(writeErr, context.Canceled) || len(left) > 0 {
 		t.Errorf("errors %v and %v, files %v", buildErr, writeErr, left)
 	}
 }
@@ -139,7 +133,7 @@ func (p plainRegistry) RoundTrip(r *http.Request) (*http.Response, error) {
 func TestPlainHTTPNeedsLoopbackOrConsent(t *testing.T) {
 	t.Setenv("HOME", t.TempDir())
 	t.Setenv("DOCKER_CONFIG", t.TempDir())
-	image := must(build(t.Context(), t, t.TempDir()))
+	image := must.Value(build(t.Context(), t, t.TempDir()))
 	if err := validate.Image(image); err != nil {
 		t.Error(err)
 	}
@@ -151,7 +145,7 @@ func TestPlainHTTPNeedsLoopbackOrConsent(t *testing.T) {
 		{"10.0.0.1:5000", false, false}, {"10.0.0.1:5000", true, true}, {"registry.test", false, false}, {"registry.test", true, true},
 	} {
 		transport := plainRegistry{registry.New(registry.Logger(log.New(io.Discard, "", 0)))}
-		err := imagebuild.Push(t.Context(), must(name.NewTag(tc.host+"/team/a:1")), image, imagebuild.PushOptions{Transport: transport, PlainHTTP: tc.consent})
+		err := imagebuild.Push(t.Context(), must.Value(name.NewTag(tc.host+"/team/a:1")), image, imagebuild.PushOptions{Transport: transport, PlainHTTP: tc.consent})
 		if (err == nil) != tc.pushed || err != nil && !errors.Is(err, http.ErrSchemeMismatch) {
 			t.Errorf("%+v: %v", tc, err)
 		}

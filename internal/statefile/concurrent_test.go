@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/fettle-dev/fettle/internal/statefile"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/tier"
 )
 
@@ -38,7 +39,7 @@ func TestConcurrentWrites(t *testing.T) {
 			}
 			all.Wait()
 			content, err := os.ReadFile(path)
-			must(t, err)
+			must.NoError(t, err)
 			whole := false
 			for w := range writers {
 				whole = whole || strings.Count(string(content), fmt.Sprint(w)) >= 1000*(w+1)

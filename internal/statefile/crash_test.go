@@ -10,6 +10,7 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/statefile"
 	"github.com/fettle-dev/fettle/test/crashfs"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/property"
 )
 
@@ -28,13 +29,13 @@ func forEachCrashState(t *testing.T, f *crashfs.FS, check func(t *testing.T, dir
 		}
 		for i, state := range crashfs.States(ops[:n], statesPerCrash, random.IntN) {
 			dir := filepath.Join(t.TempDir(), fmt.Sprint(i))
-			must(t, os.Mkdir(dir, 0o700))
-			must(t, crashfs.Write(state, dir))
+			must.NoError(t, os.Mkdir(dir, 0o700))
+			must.NoError(t, crashfs.Write(state, dir))
 			check(t, dir, marks)
 			if t.Failed() {
 				t.Fatalf("power failure after %d operations, state %v", n, state)
 			}
-			must(t, os.RemoveAll(dir))
+			must.NoError(t, os.RemoveAll(dir))
 		}
 	}
 }
@@ -44,7 +45,7 @@ func TestWriteSurvivesPowerFailure(t *testing.T) {
 	f := crashfs.Mount(t)
 	path := filepath.Join(f.Path, "note.json")
 	for i := range 4 {
-		must(t, statefile.Write(path, 1, note{fmt.Sprint(i, strings.Repeat("x", i*50))}))
+		must.NoError(t, statefile.Write(path, 1, note{fmt.Sprint(i, strings.Repeat("x", i*50))}))
 		f.Mark("written")
 	}
 	forEachCrashState(t, f, func(t *testing.T, dir string, written int) {
@@ -58,8 +59,8 @@ func TestWriteSurvivesPowerFailure(t *testing.T) {
 			t.Errorf("after %d writes: got %.10q", written, got.Text)
 		}
 		// Leftover files must not prevent another write.
-		must(t, statefile.Write(filepath.Join(dir, "note.json"), 1, note{"again"}))
-		must(t, statefile.Read(filepath.Join(dir, "note.json"), 1, &got))
+		must.NoError(t, statefile.Write(filepath.Join(dir, "note.json"), 1, note{"again"}))
+		must.NoError(t, statefile.Read(filepath.Join(dir, "note.json"), 1, &got))
 	})
 }
 
@@ -67,13 +68,13 @@ func TestWriteSurvivesPowerFailure(t *testing.T) {
 func TestReplaceSurvivesPowerFailure(t *testing.T) {
 	f := crashfs.Mount(t)
 	dir := filepath.Join(f.Path, "flags", "tuning", "1.0.0")
-	must(t, statefile.MkdirAll(dir, 0o755))
+	must.NoError(t, statefile.MkdirAll(dir, 0o755))
 	f.Mark("directory")
-	must(t, statefile.Replace(filepath.Join(dir, "x"), []byte("old"), 0o644))
+	must.NoError(t, statefile.Replace(filepath.Join(dir, "x"), []byte("old"), 0o644))
 	f.Mark("old")
-	must(t, statefile.Replace(filepath.Join(dir, "x"), []byte("newer"), 0o644))
+	must.NoError(t, statefile.Replace(filepath.Join(dir, "x"), []byte("newer"), 0o644))
 	f.Mark("newer")
-	must(t, statefile.Remove(filepath.Join(dir, "x")))
+	must.NoError(t, statefile.Remove(filepath.Join(dir, "x")))
 	f.Mark("removed")
 	want := [][]string{{"", "(no directory)"}, {"", "old"}, {"old", "newer"}, {"newer", ""}, {""}}
 	forEachCrashState(t, f, func(t *testing.T, at string, marks int) {
@@ -99,9 +100,9 @@ func TestReplaceSurvivesPowerFailure(t *testing.T) {
 func TestCrashFSDetectsUnsyncedWrite(t *testing.T) {
 	f := crashfs.Mount(t)
 	path := filepath.Join(f.Path, "x")
-	must(t, statefile.Replace(path, []byte("old"), 0o600))
-	must(t, os.WriteFile(path+".tmp", []byte("newer"), 0o600))
-	must(t, os.Rename(path+".tmp", path))
+	must.NoError(t, statefile.Replace(path, []byte("old"), 0o600))
+	must.NoError(t, os.WriteFile(path+".tmp", []byte("newer"), 0o600))
+	must.NoError(t, os.Rename(path+".tmp", path))
 	ops, neither := f.Ops(), 0
 	for _, state := range crashfs.States(ops, statesPerCrash, property.Rand(t).IntN) {
 		if got := state["x"]; got != "old" && got != "newer" {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/fettle-dev/fettle/internal/statefile"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // Read either returns ErrDamaged or returns content that survives another Write and Read.
@@ -25,7 +26,7 @@ func FuzzRead(f *testing.F) {
 	f.Add([]byte(`{"format": 2}`))
 	f.Fuzz(func(t *testing.T, content []byte) {
 		path := filepath.Join(t.TempDir(), "note.json")
-		must(t, os.WriteFile(path, content, 0o600))
+		must.NoError(t, os.WriteFile(path, content, 0o600))
 		var got note
 		if err := statefile.Read(path, 1, &got); err != nil {
 			if !errors.Is(err, statefile.ErrDamaged) {
@@ -33,9 +34,9 @@ func FuzzRead(f *testing.F) {
 			}
 			return
 		}
-		must(t, statefile.Write(path, 1, got))
+		must.NoError(t, statefile.Write(path, 1, got))
 		var again note
-		must(t, statefile.Read(path, 1, &again))
+		must.NoError(t, statefile.Read(path, 1, &again))
 		if got != again {
 			t.Errorf("%+v became %+v", got, again)
 		}

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/fettle-dev/fettle/internal/statefile"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/tier"
 )
 
@@ -25,68 +26,68 @@ func TestLockReportsDanglingSymlink(t *testing.T) {
 func TestLockIsExclusive(t *testing.T) {
 	dir := t.TempDir()
 	first, err := statefile.Lock(dir)
-	must(t, err)
+	must.NoError(t, err)
 	if _, err := statefile.Lock(dir); !errors.Is(err, statefile.ErrInUse) {
 		t.Fatalf("second Lock returned %v, want ErrInUse", err)
 	}
-	must(t, first.Close())
+	must.NoError(t, first.Close())
 	second, err := statefile.Lock(dir)
 	if err != nil {
 		t.Fatalf("Lock after Close: %v", err)
 	}
-	must(t, second.Close())
+	must.NoError(t, second.Close())
 }
 
 func TestLockSurvivesLockFileRemoval(t *testing.T) {
 	dir := t.TempDir()
 	first, err := statefile.Lock(dir)
-	must(t, err)
-	must(t, os.Remove(filepath.Join(dir, "lock")))
+	must.NoError(t, err)
+	must.NoError(t, os.Remove(filepath.Join(dir, "lock")))
 	for name, lock := range map[string]func(string) (*statefile.DirLock, error){"Lock": statefile.Lock, "LockExisting": statefile.LockExisting} {
 		if _, err := lock(dir); !errors.Is(err, statefile.ErrInUse) {
 			t.Errorf("%s returned %v, want ErrInUse", name, err)
 		}
 	}
-	must(t, first.Close())
+	must.NoError(t, first.Close())
 	second, err := statefile.Lock(dir)
-	must(t, err)
-	must(t, second.Close())
+	must.NoError(t, err)
+	must.NoError(t, second.Close())
 }
 
 // Older agents lock only the file. They and current agents must exclude each other.
 func TestLockFileExcludesOlderAgents(t *testing.T) {
 	dir := t.TempDir()
 	ours, err := statefile.Lock(dir)
-	must(t, err)
+	must.NoError(t, err)
 	older, err := os.Open(filepath.Join(dir, "lock"))
-	must(t, err)
+	must.NoError(t, err)
 	defer older.Close()
 	lockIt := func() error { return syscall.Flock(int(older.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) }
 	if err := lockIt(); !errors.Is(err, syscall.EWOULDBLOCK) {
 		t.Errorf("older agent's flock returned %v, want EWOULDBLOCK", err)
 	}
-	must(t, ours.Close())
-	must(t, lockIt())
+	must.NoError(t, ours.Close())
+	must.NoError(t, lockIt())
 	if _, err := statefile.Lock(dir); !errors.Is(err, statefile.ErrInUse) {
 		t.Errorf("Lock while an older agent holds the file returned %v, want ErrInUse", err)
 	}
-	must(t, older.Close())
+	must.NoError(t, older.Close())
 	again, err := statefile.Lock(dir) // the failed Lock must have released the directory
-	must(t, err)
-	must(t, again.Close())
+	must.NoError(t, err)
+	must.NoError(t, again.Close())
 }
 
 func TestLockExistingCreatesNothing(t *testing.T) {
 	dir := t.TempDir()
 	lock, err := statefile.LockExisting(dir)
-	must(t, err)
+	must.NoError(t, err)
 	if made, err := os.ReadDir(dir); err != nil || len(made) > 0 {
 		t.Errorf("got entries %v, %v; want an empty directory", made, err)
 	}
 	if _, err := statefile.Lock(dir); !errors.Is(err, statefile.ErrInUse) {
 		t.Errorf("second Lock returned %v, want ErrInUse", err)
 	}
-	must(t, lock.Close())
+	must.NoError(t, lock.Close())
 	if _, err := statefile.LockExisting(filepath.Join(dir, "absent")); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("missing directory: got %v, want ErrNotExist", err)
 	}
@@ -98,11 +99,11 @@ func TestLockOnReadOnlyFileSystem(t *testing.T) {
 	tier.Root(t)
 	dir := t.TempDir()
 	mountTmpfs(t, dir)
-	must(t, syscall.Mount("", dir, "", syscall.MS_REMOUNT|syscall.MS_RDONLY, "")) // before the lock file exists
+	must.NoError(t, syscall.Mount("", dir, "", syscall.MS_REMOUNT|syscall.MS_RDONLY, "")) // before the lock file exists
 	first, err := statefile.Lock(dir)
-	must(t, err)
+	must.NoError(t, err)
 	if _, err := statefile.Lock(dir); !errors.Is(err, statefile.ErrInUse) {
 		t.Errorf("second Lock returned %v, want ErrInUse", err)
 	}
-	must(t, first.Close())
+	must.NoError(t, first.Close())
 }

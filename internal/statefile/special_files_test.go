@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/fettle-dev/fettle/internal/statefile"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // Read must neither block nor exhaust memory, whatever is at the path.
@@ -29,7 +30,7 @@ func TestReadRejectsSpecialAndHugeFiles(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			path := filepath.Join(t.TempDir(), "note.json")
-			must(t, tc.put(path))
+			must.NoError(t, tc.put(path))
 			var got note
 			if err := statefile.Read(path, 1, &got); !damaged(err) {
 				t.Errorf("Read returned %v, want ErrDamaged", err)
@@ -53,13 +54,13 @@ func TestWriteReplacesLeftoverTemporaryFile(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			dir := t.TempDir()
 			path, elsewhere := filepath.Join(dir, "note.json"), filepath.Join(dir, "elsewhere")
-			must(t, os.WriteFile(elsewhere, []byte("another's"), 0o600))
-			must(t, tc.put(filepath.Join(dir, ".note.json.tmp"), elsewhere))
-			must(t, statefile.Write(path, 1, note{"text"}))
+			must.NoError(t, os.WriteFile(elsewhere, []byte("another's"), 0o600))
+			must.NoError(t, tc.put(filepath.Join(dir, ".note.json.tmp"), elsewhere))
+			must.NoError(t, statefile.Write(path, 1, note{"text"}))
 			var got note
-			must(t, statefile.Read(path, 1, &got))
+			must.NoError(t, statefile.Read(path, 1, &got))
 			content, err := os.ReadFile(elsewhere)
-			must(t, err)
+			must.NoError(t, err)
 			if got.Text != "text" || string(content) != "another's" {
 				t.Errorf("read %q; the unrelated file contains %q", got.Text, content)
 			}
@@ -93,9 +94,9 @@ func mountTmpfs(t *testing.T, dir string) {
 func TestReadPlain(t *testing.T) {
 	dir := t.TempDir()
 	file, link, pipe := filepath.Join(dir, "file"), filepath.Join(dir, "link"), filepath.Join(dir, "pipe")
-	must(t, os.WriteFile(file, []byte("four"), 0o600))
-	must(t, os.Symlink("file", link))
-	must(t, syscall.Mkfifo(pipe, 0o600))
+	must.NoError(t, os.WriteFile(file, []byte("four"), 0o600))
+	must.NoError(t, os.Symlink("file", link))
+	must.NoError(t, syscall.Mkfifo(pipe, 0o600))
 	for _, tc := range []struct {
 		path string
 		most int64

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/fettle-dev/fettle/internal/statefile"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 type note struct{ Text string }
@@ -46,18 +47,18 @@ func TestReadErrors(t *testing.T) {
 	}{
 		{
 			name:  "a file that was never written",
-			spoil: func(t *testing.T, path string, _ []byte) { must(t, os.Remove(path)) },
+			spoil: func(t *testing.T, path string, _ []byte) { must.NoError(t, os.Remove(path)) },
 			want:  statefile.IsNotExist,
 		},
 		{
 			name:  "an empty file",
-			spoil: func(t *testing.T, path string, _ []byte) { must(t, os.WriteFile(path, nil, 0o600)) },
+			spoil: func(t *testing.T, path string, _ []byte) { must.NoError(t, os.WriteFile(path, nil, 0o600)) },
 			want:  damaged,
 		},
 		{
 			name: "a truncated file",
 			spoil: func(t *testing.T, path string, content []byte) {
-				must(t, os.WriteFile(path, content[:len(content)/2], 0o600))
+				must.NoError(t, os.WriteFile(path, content[:len(content)/2], 0o600))
 			},
 			want: damaged,
 		},
@@ -66,23 +67,23 @@ func TestReadErrors(t *testing.T) {
 			spoil: func(t *testing.T, path string, content []byte) {
 				i := len(content) - 6 // inside the text, before `"}}` and the newline
 				content[i] ^= 1
-				must(t, os.WriteFile(path, content, 0o600))
+				must.NoError(t, os.WriteFile(path, content, 0o600))
 			},
 			want: damaged,
 		},
 		{
 			name: "a different format",
 			spoil: func(t *testing.T, path string, _ []byte) {
-				must(t, statefile.Write(path, 2, note{"from the future"}))
+				must.NoError(t, statefile.Write(path, 2, note{"from the future"}))
 			},
 			want: damaged,
 		},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			path := filepath.Join(t.TempDir(), "note.json")
-			must(t, statefile.Write(path, 1, note{"some text"}))
+			must.NoError(t, statefile.Write(path, 1, note{"some text"}))
 			content, err := os.ReadFile(path)
-			must(t, err)
+			must.NoError(t, err)
 			tc.spoil(t, path, content)
 			var got note
 			if err := statefile.Read(path, 1, &got); !tc.want(err) {
@@ -100,10 +101,3 @@ func TestWriteFailsInMissingDirectory(t *testing.T) {
 }
 
 func damaged(err error) bool { return errors.Is(err, statefile.ErrDamaged) }
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}

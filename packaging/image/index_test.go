@@ -23,14 +23,9 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/remote"
 	"github.com/google/go-containerregistry/pkg/v1/types"
 	"github.com/google/go-containerregistry/pkg/v1/validate"
-)
 
-func must[T any](value T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return value
-}
+	"github.com/fettle-dev/fettle/test/must"
+)
 
 // tarballs builds one image for amd64 and one for arm64.
 func tarballs(t *testing.T) []string {
@@ -51,13 +46,13 @@ func checkIndex(t *testing.T, index v1.ImageIndex) {
 		t.Error(err)
 	}
 	var platforms []string
-	for _, entry := range must(index.IndexManifest()).Manifests {
+	for _, entry := range must.Value(index.IndexManifest()).Manifests {
 		platforms = append(platforms, entry.Platform.String())
-		image := must(index.Image(entry.Digest))
-		if config := must(image.ConfigFile()); config.Architecture != entry.Platform.Architecture || !slices.Equal(config.Config.Entrypoint, []string{"/a"}) {
+		image := must.Value(index.Image(entry.Digest))
+		if config := must.Value(image.ConfigFile()); config.Architecture != entry.Platform.Architecture || !slices.Equal(config.Config.Entrypoint, []string{"/a"}) {
 			t.Errorf("configuration for %s: %+v", entry.Platform, config)
 		}
-		if m := must(image.Manifest()); m.MediaType != types.OCIManifestSchema1 || m.Config.MediaType != types.OCIConfigJSON || m.Layers[0].MediaType != types.OCILayer {
+		if m := must.Value(image.Manifest()); m.MediaType != types.OCIManifestSchema1 || m.Config.MediaType != types.OCIConfigJSON || m.Layers[0].MediaType != types.OCILayer {
 			t.Errorf("manifest for %s has media types other than OCI: %+v", entry.Platform, m)
 		}
 	}
@@ -72,18 +67,18 @@ func TestIndexArchiveIsAReproducibleOCILayout(t *testing.T) {
 	for _, output := range []string{first, second} {
 		image(t, append([]string{"index", "--output", output, "--tag", "a.test/a:1"}, tarballs(t)...)...)
 	}
-	if !bytes.Equal(must(os.ReadFile(first)), must(os.ReadFile(second))) {
+	if !bytes.Equal(must.Value(os.ReadFile(first)), must.Value(os.ReadFile(second))) {
 		t.Error("the second build differs from the first")
 	}
 	if out, err := exec.Command("tar", "-xf", first, "-C", dir).CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	root := must(layout.ImageIndexFromPath(dir))
-	entries := must(root.IndexManifest()).Manifests
+	root := must.Value(layout.ImageIndexFromPath(dir))
+	entries := must.Value(root.IndexManifest()).Manifests
 	if len(entries) != 1 || entries[0].Annotations["io.containerd.image.name"] != "a.test/a:1" {
 		t.Fatalf("entries of the layout: %+v", entries)
 	}
-	checkIndex(t, must(root.ImageIndex(entries[0].Digest)))
+	checkIndex(t, must.Value(root.ImageIndex(entries[0].Digest)))
 }
 
 func TestPushUsesDockerCredentials(t *testing.T) {
@@ -117,10 +112,10 @@ func TestPushUsesDockerCredentials(t *testing.T) {
 	if err := runIndex(args, client, io.Discard, io.Discard); err != nil {
 		t.Fatal(err)
 	}
-	pushed := must(remote.Index(must(name.NewTag(tag)), remote.WithTransport(client), remote.WithAuthFromKeychain(authn.DefaultKeychain)))
+	pushed := must.Value(remote.Index(must.Value(name.NewTag(tag)), remote.WithTransport(client), remote.WithAuthFromKeychain(authn.DefaultKeychain)))
 	checkIndex(t, pushed)
 	archived := image(t, append([]string{"index", "--output", filepath.Join(dir, "a.tar"), "--tag", "a.test/a:1"}, inputs...)...)
-	if digest := must(pushed.Digest()).String(); !strings.HasPrefix(archived, digest) {
+	if digest := must.Value(pushed.Digest()).String(); !strings.HasPrefix(archived, digest) {
 		t.Errorf("pushed %s, but the archive is %s", digest, archived)
 	}
 }

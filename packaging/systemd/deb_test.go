@@ -7,7 +7,9 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/machines"
 	"github.com/fettle-dev/fettle/test/programs"
 	"github.com/fettle-dev/fettle/test/tier"
@@ -88,7 +90,7 @@ func TestDebLifecycle(t *testing.T) {
 	}
 	awaitStatus := func(t *testing.T, want string) {
 		t.Helper()
-		f.await(t, "the status contains "+want, func(ctx context.Context) bool {
+		await.Within(time.Minute).Until(t, "the status contains "+want, func(ctx context.Context) bool {
 			out, _ := f.Exec(ctx, "nodeagent", "status") // the exit status depends on the health of the test host
 			return strings.Contains(out, want)
 		})

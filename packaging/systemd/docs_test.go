@@ -7,7 +7,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/machines"
 	"github.com/fettle-dev/fettle/test/port"
 	"github.com/fettle-dev/fettle/test/programs"
@@ -99,7 +101,7 @@ func (f *fixture) follow(t *testing.T, page map[string]section, heading string, 
 		case s.path != "":
 			f.edit(t, s.path, replacer.Replace(s.text))
 		case strings.HasPrefix(command, "nodeagent status"):
-			f.await(t, command+" succeeds", func(ctx context.Context) bool {
+			await.Within(time.Minute).Until(t, command+" succeeds", func(ctx context.Context) bool {
 				_, err := f.Exec(ctx, "bash", "-euc", command)
 				return err == nil
 			})

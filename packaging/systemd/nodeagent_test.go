@@ -17,6 +17,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
 
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/controlplane"
 	"github.com/fettle-dev/fettle/test/machines"
 	"github.com/fettle-dev/fettle/test/port"
@@ -90,10 +91,10 @@ func TestShippedUnit(t *testing.T) {
 	}
 	f.exec(t, "systemctl", "start", "nodeagent.service") // returns once the agent reports readiness
 
-	f.await(t, "the node has its conditions", func(ctx context.Context) bool {
+	await.Within(time.Minute).Until(t, "the node has its conditions", func(ctx context.Context) bool {
 		return f.condition(ctx, "fettle.dev/StorageReady").Status == corev1.ConditionTrue
 	})
-	f.await(t, "systemd has the agent's status text", func(context.Context) bool {
+	await.Within(time.Minute).Until(t, "systemd has the agent's status text", func(context.Context) bool {
 		return strings.HasSuffix(f.show(t, "StatusText"), "; published")
 	})
 	if fatal := f.exec(t, "sh", "-c", "journalctl -u nodeagent -o json | grep -c '\"FETTLE_CHECK\":\"root-filesystem\"'"); fatal == "0" {
@@ -134,7 +135,7 @@ func TestShippedUnit(t *testing.T) {
 		before := f.lease(t)
 		f.exec(t, "systemctl", "kill", "--signal=KILL", "nodeagent.service")
 		killed := time.Now()
-		f.await(t, "another process holds the lease", func(context.Context) bool {
+		await.Within(time.Minute).Until(t, "another process holds the lease", func(context.Context) bool {
 			return *f.lease(t).Spec.HolderIdentity != *before.Spec.HolderIdentity
 		})
 		if took := time.Since(killed); took > 20*time.Second {
@@ -146,10 +147,10 @@ func TestShippedUnit(t *testing.T) {
 		f.awaitHostReady(t, "True")
 	})
 	t.Run("an agent that hangs is restarted by the watchdog", func(t *testing.T) {
-		f.await(t, "the agent is up", func(context.Context) bool { return f.show(t, "ActiveState") == "active" })
+		await.Within(time.Minute).Until(t, "the agent is up", func(context.Context) bool { return f.show(t, "ActiveState") == "active" })
 		pid := f.show(t, "MainPID")
 		f.exec(t, "kill", "-STOP", pid)
-		f.await(t, "another process runs", func(context.Context) bool {
+		await.Within(time.Minute).Until(t, "another process runs", func(context.Context) bool {
 			now := f.show(t, "MainPID")
 			return now != pid && now != "0" && f.show(t, "ActiveState") == "active"
 		})
@@ -167,7 +168,7 @@ func TestShippedUnit(t *testing.T) {
 		f.awaitHostReady(t, "True")
 		holder := *f.lease(t).Spec.HolderIdentity
 		twin := f.startTwin(t)
-		f.await(t, "the second agent's status names the Lease holder", func(ctx context.Context) bool {
+		await.Within(time.Minute).Until(t, "the second agent's status names the Lease holder", func(ctx context.Context) bool {
 			out, err := f.Exec(ctx, "nodeagent", "status", "--socket="+twin.socket)
 			return err != nil && strings.Contains(out, "Lease          IdentityConflict: lease is held by "+holder) && strings.Contains(out, "Published      NO") &&
 				strings.Contains(out, "\n"+twin.check+" ")
@@ -179,7 +180,7 @@ func TestShippedUnit(t *testing.T) {
 			t.Errorf("unexpected response from /healthz: %d %s", code, body)
 		}
 		renewed := f.lease(t).Spec.RenewTime
-		f.await(t, "the lease is renewed", func(context.Context) bool { return !f.lease(t).Spec.RenewTime.Equal(renewed) })
+		await.Within(time.Minute).Until(t, "the lease is renewed", func(context.Context) bool { return !f.lease(t).Spec.RenewTime.Equal(renewed) })
 		if now := *f.lease(t).Spec.HolderIdentity; now != holder {
 			t.Errorf("the Lease holder is %s, want %s", now, holder)
 		}
@@ -197,7 +198,7 @@ func TestShippedUnit(t *testing.T) {
 		f.exec(t, "kill", "-STOP", bus)
 		f.awaitHostReady(t, "False")
 		renewed := f.lease(t).Spec.RenewTime
-		f.await(t, "the lease is renewed", func(context.Context) bool { return !f.lease(t).Spec.RenewTime.Equal(renewed) })
+		await.Within(time.Minute).Until(t, "the lease is renewed", func(context.Context) bool { return !f.lease(t).Spec.RenewTime.Equal(renewed) })
 		f.exec(t, "kill", "-CONT", bus)
 		f.awaitHostReady(t, "True")
 	})
@@ -280,23 +281,10 @@ func (f *fixture) lease(t *testing.T) *coordinationv1.Lease {
 
 func (f *fixture) awaitHostReady(t *testing.T, want string) {
 	t.Helper()
-	f.await(t, "the Host has Ready="+want, func(ctx context.Context) bool {
+	await.Within(time.Minute).Until(t, "the Host has Ready="+want, func(ctx context.Context) bool {
 		got, err := f.cluster.Kubectl(ctx, "get", "host", node, `-o=jsonpath={.status.conditions[?(@.type=="Ready")].status}`)
 		return err == nil && got == want
 	})
-}
-
-func (f *fixture) await(t *testing.T, what string, done func(context.Context) bool) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	for !done(ctx) {
-		select {
-		case <-ctx.Done():
-			t.Fatalf("timed out waiting until %s", what)
-		case <-time.After(100 * time.Millisecond):
-		}
-	}
 }
 
 func read(t *testing.T, path string) string {

@@ -6,8 +6,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/fettle-dev/fettle/internal/packages/format"
+	"github.com/fettle-dev/fettle/test/await"
 )
 
 // TestPackageGuides follows docs/guides/writing-packages.md to create, apply, change and uninstall a package on a machine with an
@@ -55,7 +57,7 @@ func (f *fixture) defersConfigWhilePaused(t *testing.T) {
 		sed 's/evening/night/' greeter/nodewright.yaml > resumed.yaml
 		sed 's/^metadata:/&\n  annotations: {nodewright.nvidia.com\/pause: "true"}/' resumed.yaml > paused.yaml
 		`+apply+`paused.yaml`)
-	f.await(t, "the change is deferred", func(ctx context.Context) bool {
+	await.Within(time.Minute).Until(t, "the change is deferred", func(ctx context.Context) bool {
 		out, err := f.Exec(ctx, "nodeagent", "status", "--output=json")
 		return err == nil && strings.Contains(out, "the new configMap is deferred while the NodeWright is paused")
 	})

@@ -5,7 +5,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/fakenvml"
 	"github.com/fettle-dev/fettle/test/machines"
 	"github.com/fettle-dev/fettle/test/manual"
@@ -82,7 +84,7 @@ const showSlurmNode = "sinfo --noheader --format='%T %E'"
 // awaitOutput waits until a command prints a text.
 func (f slurmFixture) awaitOutput(t *testing.T, command, want string) {
 	t.Helper()
-	f.await(t, command+" prints "+want, func(ctx context.Context) bool {
+	await.Within(time.Minute).Until(t, command+" prints "+want, func(ctx context.Context) bool {
 		out, _ := f.Exec(ctx, "sh", "-c", command)
 		return strings.Contains(out, want)
 	})

@@ -9,7 +9,9 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/machines"
 	"github.com/fettle-dev/fettle/test/port"
 	"github.com/fettle-dev/fettle/test/programs"
@@ -94,7 +96,7 @@ func (f *fixture) status(t *testing.T, args ...string) (out string, code int) {
 
 func (f *fixture) awaitVerdict(t *testing.T, check, want string) {
 	t.Helper()
-	f.await(t, check+" is "+want, func(context.Context) bool {
+	await.Within(time.Minute).Until(t, check+" is "+want, func(context.Context) bool {
 		out, _ := f.status(t, "--output=json")
 		var got struct {
 			Health struct {
@@ -121,7 +123,7 @@ func (f *fixture) countInJournal(t *testing.T, text string) int {
 
 func (f *fixture) awaitInJournal(t *testing.T, text string, more int) {
 	t.Helper()
-	f.await(t, fmt.Sprintf("the journal entries with %s contain %q more than %d times", cniField, text, more), func(context.Context) bool {
+	await.Within(time.Minute).Until(t, fmt.Sprintf("the journal entries with %s contain %q more than %d times", cniField, text, more), func(context.Context) bool {
 		return f.countInJournal(t, text) > more
 	})
 }
@@ -137,7 +139,7 @@ func TestStandaloneHost(t *testing.T) {
 
 	t.Run("status shows the health, the agent and its configuration", func(t *testing.T) {
 		var out string
-		f.await(t, "the host is healthy", func(context.Context) bool {
+		await.Within(time.Minute).Until(t, "the host is healthy", func(context.Context) bool {
 			var code int
 			out, code = f.status(t)
 			return code == 0
@@ -165,7 +167,7 @@ func TestStandaloneHost(t *testing.T) {
 		if got := f.exec(t, "stat", "--format=%a %U", "/run/fettle", "/run/fettle/agent.sock", "/run/fettle/status.json"); got != "755 root\n600 root\n644 root" {
 			t.Errorf("%s", got)
 		}
-		f.await(t, "an unprivileged user reads a healthy status", func(ctx context.Context) bool {
+		await.Within(time.Minute).Until(t, "an unprivileged user reads a healthy status", func(ctx context.Context) bool {
 			out, err := f.Exec(ctx, "setpriv", "--reuid=65534", "--regid=65534", "--clear-groups", "nodeagent", "status")
 			return err == nil && strings.HasPrefix(out, "Only root can query the agent. This status was written ") && strings.Contains(out, "Host           Healthy")
 		})
@@ -178,7 +180,7 @@ func TestStandaloneHost(t *testing.T) {
 		if code != 1 || !strings.Contains(out, "Host           Unhealthy for ") || !strings.Contains(out, "(CNIConfigInvalid)") {
 			t.Errorf("exit status %d\n%s", code, out)
 		}
-		f.await(t, "the status file has the change", func(ctx context.Context) bool {
+		await.Within(time.Minute).Until(t, "the status file has the change", func(ctx context.Context) bool {
 			text, err := f.ReadFile(ctx, "/run/fettle/status.json")
 			return err == nil && strings.Contains(text, "CNIConfigInvalid")
 		})
@@ -226,7 +228,7 @@ func TestStandaloneHost(t *testing.T) {
 		bus := func() string { return f.exec(t, "systemctl", "show", "-P", "MainPID", "dbus.service") }
 		before := bus()
 		f.exec(t, "systemctl", "kill", "--signal=KILL", "dbus.service")
-		f.await(t, "D-Bus has restarted", func(ctx context.Context) bool {
+		await.Within(time.Minute).Until(t, "D-Bus has restarted", func(ctx context.Context) bool {
 			_, err := f.Exec(ctx, "systemctl", "start", "dbus.service")
 			now := bus()
 			return err == nil && now != before && now != "0"
@@ -251,7 +253,7 @@ func TestStandaloneHost(t *testing.T) {
 		}
 		rewrite(strings.Replace(file, "interval: 1s", "interval: 2s", 1))
 		f.exec(t, "systemctl", "reload", "nodeagent.service")
-		f.await(t, "the second configuration is active", func(context.Context) bool {
+		await.Within(time.Minute).Until(t, "the second configuration is active", func(context.Context) bool {
 			out, _ := f.status(t)
 			return strings.Contains(out, ", generation 2, ")
 		})
@@ -259,16 +261,16 @@ func TestStandaloneHost(t *testing.T) {
 		if out, err := f.Exec(t.Context(), "systemctl", "reload", "nodeagent.service"); err == nil {
 			t.Errorf("the reload of an invalid file succeeded: %s", out)
 		}
-		f.await(t, "status reports the error", func(context.Context) bool {
+		await.Within(time.Minute).Until(t, "status reports the error", func(context.Context) bool {
 			out, _ := f.status(t)
 			return strings.Contains(out, "NOT FULLY APPLIED") && strings.Contains(out, "no-such-check")
 		})
 		rewrite(file)
-		f.await(t, "the error is cleared", func(context.Context) bool {
+		await.Within(time.Minute).Until(t, "the error is cleared", func(context.Context) bool {
 			out, _ := f.status(t)
 			return !strings.Contains(out, "NOT FULLY APPLIED")
 		})
-		f.await(t, "the service is active", func(context.Context) bool { return f.show(t, "ActiveState") == "active" })
+		await.Within(time.Minute).Until(t, "the service is active", func(context.Context) bool { return f.show(t, "ActiveState") == "active" })
 		if now := f.show(t, "MainPID"); now != pid {
 			t.Errorf("the agent's PID is %s, want %s", now, pid)
 		}
@@ -283,7 +285,7 @@ func TestStandaloneHost(t *testing.T) {
 			t.Error("the journal does not explain the error")
 		}
 		f.exec(t, "systemctl", "restart", "nodeagent.service")
-		f.await(t, "status reports the ignored variable", func(context.Context) bool {
+		await.Within(time.Minute).Until(t, "status reports the ignored variable", func(context.Context) bool {
 			out, code := f.status(t)
 			return code == 0 && strings.Contains(out, "NOT FULLY APPLIED") && strings.Contains(out, "FETTLE_LOG_LVEL") &&
 				strings.Contains(out, "using the configuration without the invalid values")
@@ -291,7 +293,7 @@ func TestStandaloneHost(t *testing.T) {
 		f.edit(t, variables, "FETTLE_LOG_FORMAT=journal\n")
 		f.exec(t, "systemctl", "reload", "nodeagent.service")
 		f.exec(t, "systemctl", "restart", "nodeagent.service")
-		f.await(t, "no variable is ignored", func(context.Context) bool {
+		await.Within(time.Minute).Until(t, "no variable is ignored", func(context.Context) bool {
 			out, code := f.status(t)
 			return code == 0 && !strings.Contains(out, "NOT FULLY APPLIED")
 		})
@@ -305,7 +307,7 @@ func TestStandaloneHost(t *testing.T) {
 			}
 			f.exec(t, "systemctl", "restart", "nodeagent.service")
 			f.awaitVerdict(t, "agent-config", "degraded")
-			f.await(t, "status reports the line and the disabled work", func(context.Context) bool {
+			await.Within(time.Minute).Until(t, "status reports the line and the disabled work", func(context.Context) bool {
 				out, _ := f.status(t)
 				return strings.Contains(out, variables+":1: systemd ignores this line, because "+why) && strings.Contains(out, "work.disabled is set")
 			})
@@ -320,7 +322,7 @@ func TestStandaloneHost(t *testing.T) {
 		}{{"0644", true}, {"0600", false}} {
 			f.exec(t, "chmod", tc.mode, key)
 			f.exec(t, "systemctl", "restart", "nodeagent.service")
-			f.await(t, "status is correct for a key with mode "+tc.mode, func(context.Context) bool {
+			await.Within(time.Minute).Until(t, "status is correct for a key with mode "+tc.mode, func(context.Context) bool {
 				out, code := f.status(t)
 				return code == 0 && strings.Contains(out, warning) == tc.warns
 			})
@@ -329,7 +331,7 @@ func TestStandaloneHost(t *testing.T) {
 	t.Run("a killed agent is restarted", func(t *testing.T) {
 		pid := f.show(t, "MainPID")
 		f.exec(t, "systemctl", "kill", "--signal=KILL", "nodeagent.service")
-		f.await(t, "a new process responds", func(context.Context) bool {
+		await.Within(time.Minute).Until(t, "a new process responds", func(context.Context) bool {
 			out, code := f.status(t)
 			return code == 0 && !strings.Contains(out, "PID "+pid+",")
 		})

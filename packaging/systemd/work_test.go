@@ -8,7 +8,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/machines"
 	"github.com/fettle-dev/fettle/test/programs"
 	"github.com/fettle-dev/fettle/test/tier"
@@ -201,7 +203,7 @@ func TestWorkContinuesWhenWaiterExits(t *testing.T) {
 	apply := "bin/nodeagent apply -f /root/slow.yaml --image slow=bin/slow-package.tar --wait"
 	awaitExit := func(status string) {
 		t.Helper()
-		f.await(t, "the waiting command has exited", func(ctx context.Context) bool {
+		await.Within(time.Minute).Until(t, "the waiting command has exited", func(ctx context.Context) bool {
 			out, err := f.Exec(ctx, "systemctl", "show", "--property=SubState", "--value", "waiter")
 			return err == nil && strings.TrimSpace(out) != "running"
 		})
@@ -211,7 +213,7 @@ func TestWorkContinuesWhenWaiterExits(t *testing.T) {
 	}
 	awaitStarts := func(times int) {
 		t.Helper()
-		f.await(t, "the step has started", func(ctx context.Context) bool {
+		await.Within(time.Minute).Until(t, "the step has started", func(ctx context.Context) bool {
 			out, err := f.Exec(ctx, "cat", "/run/begun")
 			return err == nil && strings.Count(out, "begun") == times
 		})
@@ -248,7 +250,7 @@ func TestWorkContinuesWhenWaiterExits(t *testing.T) {
 	})
 	t.Run("while the agent is restarted", func(t *testing.T) {
 		f.startWaiter(t, printed, apply)
-		f.await(t, "the command is waiting", func(ctx context.Context) bool {
+		await.Within(time.Minute).Until(t, "the command is waiting", func(ctx context.Context) bool {
 			out, err := f.Exec(ctx, "cat", printed)
 			return err == nil && strings.Contains(out, "slow/slow 1.0.0 apply in_progress")
 		})
@@ -304,7 +306,7 @@ func TestHostWorkGuide(t *testing.T) {
 	})
 	t.Run("logs --follow prints new output", func(t *testing.T) {
 		f.exec(t, "sh", "-c", "nodeagent logs hello --follow --lines=0 --output=raw > /run/followed 2>&1 & echo $! > /run/follower")
-		f.await(t, "the output of the rerun appears", func(ctx context.Context) bool {
+		await.Within(time.Minute).Until(t, "the output of the rerun appears", func(ctx context.Context) bool {
 			if _, err := f.Exec(ctx, "nodeagent", "rerun", "hello", "--stage=config", "--wait"); err != nil {
 				return false
 			}

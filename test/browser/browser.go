@@ -24,6 +24,7 @@ import (
 	"github.com/chromedp/chromedp/kb"
 
 	"github.com/fettle-dev/fettle/test/await"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/tier"
 )
 
@@ -56,10 +57,10 @@ func Open(t *testing.T, address string) *Page {
 	t.Cleanup(closeTab)
 	p := &Page{t: t, ctx: ctx}
 	parsed, err := url.Parse(address)
-	p.check(err)
+	must.NoError(p.t, err)
 	p.failOnFaults("http://" + parsed.Host + "/")
 	_, err = chromedp.Call(ctx, emulation.SetFocusEmulationEnabled, emulation.SetFocusEmulationEnabledParams{Enabled: true})
-	p.check(err)
+	must.NoError(p.t, err)
 	p.Do(chromedp.Navigate(address))
 	return p
 }
@@ -67,7 +68,7 @@ func Open(t *testing.T, address string) *Page {
 func (p *Page) failOnFaults(origin string) {
 	var mu sync.Mutex
 	var faults []string
-	p.check(chromedp.Listen(p.ctx, func(event any) {
+	must.NoError(p.t, chromedp.Listen(p.ctx, func(event any) {
 		mu.Lock()
 		defer mu.Unlock()
 		switch e := event.(type) {
@@ -93,19 +94,12 @@ func (p *Page) failOnFaults(origin string) {
 	})
 }
 
-func (p *Page) check(err error) {
-	p.t.Helper()
-	if err != nil {
-		p.t.Fatal(err)
-	}
-}
-
 func run[T any](p *Page, action chromedp.Action[T]) T {
 	p.t.Helper()
 	ctx, cancel := context.WithTimeout(p.ctx, patience)
 	defer cancel()
 	value, err := chromedp.Run(ctx, action)
-	p.check(err)
+	must.NoError(p.t, err)
 	return value
 }
 
@@ -127,7 +121,7 @@ func (p *Page) Press(keys ...string) {
 		}
 		for _, event := range events {
 			_, err := chromedp.Call(p.ctx, input.DispatchKeyEvent, *event)
-			p.check(err)
+			must.NoError(p.t, err)
 		}
 	}
 }
@@ -185,7 +179,7 @@ func (p *Page) AwaitText(selector string, texts ...string) {
 func (p *Page) Prefer(feature, value string) {
 	p.t.Helper()
 	_, err := chromedp.Call(p.ctx, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{Features: []*emulation.MediaFeature{{Name: feature, Value: value}}})
-	p.check(err)
+	must.NoError(p.t, err)
 }
 
 // AllowClipboard lets the page write the clipboard, as other browsers do after a key press, and lets the test read it.
@@ -195,7 +189,7 @@ func (p *Page) AllowClipboard() {
 		_, err := chromedp.CallBrowser(p.ctx, cdpbrowser.SetPermission, cdpbrowser.SetPermissionParams{
 			Permission: &cdpbrowser.PermissionDescriptor{Name: name}, Setting: cdpbrowser.PermissionSettingGranted,
 		})
-		p.check(err)
+		must.NoError(p.t, err)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/fettle-dev/fettle/test/await"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/tier"
 )
 
@@ -18,8 +19,8 @@ func (c *cluster) takeOwnership(more ...string) []string {
 
 func TestAdoptsReleasedManifests(t *testing.T) {
 	onEachHelm(t, func(t *testing.T, c *cluster) {
-		must(t, c.Apply(t.Context(), "../../deploy/crds", "../../deploy/nodewright"))
-		must(t, c.Apply(t.Context(), "testdata/fb65a5d.yaml", "../../deploy/examples"))
+		must.NoError(t, c.Apply(t.Context(), "../../deploy/crds", "../../deploy/nodewright"))
+		must.NoError(t, c.Apply(t.Context(), "testdata/fb65a5d.yaml", "../../deploy/examples"))
 		c.create(t, "{apiVersion: fettle.dev/v1alpha1, kind: FleetPolicy, metadata: {name: default}, spec: {disruption: {maxUnavailable: 2}}}")
 		c.kubectl(t, "patch", "configmap", "nodeagent-config", "--namespace=fettle-system", `--patch={"data":{"nodeagent.yaml":"log: {level: debug}"}}`)
 		const objects = "daemonset/nodeagent deployment/controller serviceaccount/nodeagent nodereadinessrule/network-ready"
@@ -68,15 +69,15 @@ func TestTakesOverForeignCRDs(t *testing.T) {
 	onEachHelm(t, func(t *testing.T, c *cluster) {
 		ctx := t.Context()
 		other := t.TempDir()
-		must(t, os.Mkdir(filepath.Join(other, "templates"), 0o755))
-		must(t, os.WriteFile(filepath.Join(other, "Chart.yaml"), []byte("{apiVersion: v2, name: other, version: 1.0.0}"), 0o600))
-		must(t, os.WriteFile(filepath.Join(other, "templates/all.yaml"), []byte(
+		must.NoError(t, os.Mkdir(filepath.Join(other, "templates"), 0o755))
+		must.NoError(t, os.WriteFile(filepath.Join(other, "Chart.yaml"), []byte("{apiVersion: v2, name: other, version: 1.0.0}"), 0o600))
+		must.NoError(t, os.WriteFile(filepath.Join(other, "templates/all.yaml"), []byte(
 			"{apiVersion: v1, kind: ConfigMap, metadata: {name: other}}\n"+
 				fmt.Sprintf(foreignCRD, "nodewrights", "nodewright.nvidia.com", "NodeWright", "true")+
 				fmt.Sprintf(foreignCRD, "skyhooks", "skyhook.nvidia.com", "Skyhook", "true")+
 				fmt.Sprintf(foreignCRD, "nodereadinessrules", "readiness.node.x-k8s.io", "NodeReadinessRule", "null")), 0o600))
 		_, err := c.helm.Run(ctx, "install", "other", other, "--wait")
-		must(t, err)
+		must.NoError(t, err)
 		c.kubectl(t, "create", "--filename=../../examples/hello/nodewright.yaml")
 		const crd, categories = "crd/nodewrights.nodewright.nvidia.com", "{.spec.names.categories[*]}"
 		install := func(flags ...string) error {
@@ -94,7 +95,7 @@ func TestTakesOverForeignCRDs(t *testing.T) {
 			}
 		})
 		t.Run("they can be left alone", func(t *testing.T) {
-			must(t, install("--set=crds.nodewright=false,crds.readiness=false"))
+			must.NoError(t, install("--set=crds.nodewright=false,crds.readiness=false"))
 			c.expect(t, crd, categories, "")
 			if err := install(c.takeOwnership("--reuse-values", "--set=crds.skyhook=true")...); err == nil || !strings.Contains(err.Error(), "crds.skyhook=false") {
 				t.Errorf("with the Skyhook CRDs: got %v, want an error that names the value", err)
@@ -109,11 +110,11 @@ func TestTakesOverForeignCRDs(t *testing.T) {
 			c.kubectl(t, "delete", networkRule)
 		})
 		t.Run("the old release cannot delete them afterwards", func(t *testing.T) {
-			must(t, install(c.takeOwnership("--reset-values", "--set=crds.takeOver=true,crds.skyhook=true")...))
+			must.NoError(t, install(c.takeOwnership("--reset-values", "--set=crds.takeOver=true,crds.skyhook=true")...))
 			c.expect(t, crd, categories, "fettle")
 			c.expect(t, networkRule, ruleLimits, "/true")
 			c.expect(t, crd, "{.spec.versions[0].schema.openAPIV3Schema.properties.spec.properties.packages.type}", "object")
-			must(t, install("--reset-values"))
+			must.NoError(t, install("--reset-values"))
 			await.That(t, "the CRDs are protected", func() bool {
 				_, err := c.Kubectl(ctx, "delete", crd, "--dry-run=server")
 				return err != nil

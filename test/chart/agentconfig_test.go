@@ -7,6 +7,7 @@ import (
 
 	"sigs.k8s.io/yaml"
 
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/programs"
 	"github.com/fettle-dev/fettle/test/tier"
 )
@@ -41,7 +42,7 @@ func TestChartAndAgentAgreeOnTheConfiguration(t *testing.T) {
 			t.Errorf("%s: the agent returned %v:\n%s", config, err, out)
 		}
 		value, err := yaml.YAMLToJSON([]byte(config))
-		must(t, err)
+		must.NoError(t, err)
 		if out, err := render(t, "--set-json=agent.config="+string(value)); (err == nil) != (named == "") || !strings.Contains(out, named) {
 			t.Errorf("%s: the chart returned %v, want it to name %q:\n%.500s", config, err, named, out)
 		}

@@ -17,6 +17,7 @@ import (
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/manual"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/process"
 	"github.com/fettle-dev/fettle/test/programs"
 )
@@ -96,7 +97,7 @@ func TestTicketsReachTheReceiver(t *testing.T) {
 	t.Parallel()
 	prometheusBinary(t)
 	c := newCluster(t, "")
-	must(t, c.helm.Install(t.Context(), "--set=webhook.enabled=false,repairPolicy.spec.mode=Automatic,monitoring.enabled=true,monitoring.alerts.labels.team=gpus",
+	must.NoError(t, c.helm.Install(t.Context(), "--set=webhook.enabled=false,repairPolicy.spec.mode=Automatic,monitoring.enabled=true,monitoring.alerts.labels.team=gpus",
 		"--set=monitoring.alerts.overrides.FettleTicket.for=0s"))
 	targets := []string{"127.0.0.1:" + reservePort(t), "127.0.0.1:" + reservePort(t)}
 	first := c.runController(t, targets[0])
@@ -106,7 +107,7 @@ func TestTicketsReachTheReceiver(t *testing.T) {
 	c.create(t, `{"apiVersion": "v1", "kind": "Node", "metadata": {"name": "dead"},
   "status": {"conditions": [{"type": "Ready", "status": "Unknown", "lastTransitionTime": "2020-01-01T00:00:00Z"}]}}`)
 	for i := range 3 {
-		must(t, nodes.SetCheck(t.Context(), i, fleet.Failure("gpu-xid", "XidFatal", fleet.GPUAddress(1))))
+		must.NoError(t, nodes.SetCheck(t.Context(), i, fleet.Failure("gpu-xid", "XidFatal", fleet.GPUAddress(1))))
 	}
 	await.That(t, "the nodes of the incident are quarantined", func() bool { // in place of the alert's delay
 		out, _ := metricsAt(targets[0])
@@ -120,12 +121,12 @@ func TestTicketsReachTheReceiver(t *testing.T) {
 	r.expect(t, "Node dead is out of service: NotReady. Run: kubectl fettle ticket dead", "firing dead", firing(0)+", "+firing(1)+", "+firing(2))
 
 	for _, i := range []int{3, 4} { // two nodes with one fault are no incident
-		must(t, nodes.SetCheck(t.Context(), i, fleet.Failure("gpu-memory", "RowRemapFailed", fleet.GPUAddress(1))))
+		must.NoError(t, nodes.SetCheck(t.Context(), i, fleet.Failure("gpu-memory", "RowRemapFailed", fleet.GPUAddress(1))))
 		r.expect(t, "RowRemapFailed on "+fleet.GPUAddress(1)+". Run: kubectl fettle ticket "+nodes.Name(i), firing(i))
 	}
 
 	first.Stop(time.Minute)
-	p.await(t, `absent_over_time(fettle_ticket[5s]) and on () count(ALERTS{alertname="FettleTicket"}) == 6`)
+	p.awaitSeries(t, `absent_over_time(fettle_ticket[5s]) and on () count(ALERTS{alertname="FettleTicket"}) == 6`)
 	c.runController(t, targets[1])
 	c.create(t, fmt.Sprintf(`{"apiVersion": "fettle.dev/v1alpha1", "kind": "Maintenance", "metadata": {"name": "request"},
   "spec": {"nodeName": %q, "reason": "<!channel>", "urgency": "Urgent", "steps": [{"quarantine": {}}]}}`, nodes.Name(5)))
@@ -139,7 +140,7 @@ func TestTicketsReachTheReceiver(t *testing.T) {
 func (c *cluster) runController(t *testing.T, metricsAddress string) *process.Process {
 	t.Helper()
 	kubeconfig, err := c.ServiceAccountKubeconfig(t.Context(), "fettle-system", "controller", nil)
-	must(t, err)
+	must.NoError(t, err)
 	return start(t, programs.Path(t, "controller"), "--kubeconfig="+kubeconfig, "--metrics-bind-address="+metricsAddress, "--health-probe-bind-address=0", "--webhook-bind-address=0")
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/tier"
 )
 
@@ -113,7 +114,7 @@ func TestAlertsFire(t *testing.T) {
 	var cases map[string][]alertCase
 	decoder := yaml.NewDecoder(strings.NewReader(read(t, "testdata/alerts.yaml"))) // it keeps 0x10 as text
 	decoder.KnownFields(true)
-	must(t, decoder.Decode(&cases))
+	must.NoError(t, decoder.Decode(&cases))
 	command := []string{"test", "rules"}
 	for name, rule := range rules {
 		var tests []object

@@ -13,6 +13,7 @@ import (
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/controlplane"
 	"github.com/fettle-dev/fettle/test/helm"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/port"
 	"github.com/fettle-dev/fettle/test/tier"
 )
@@ -67,7 +68,7 @@ func onEachVersion(t *testing.T, tierOfOldest func(testing.TB), test func(*testi
 func newCluster(t *testing.T, binaries string) *cluster {
 	t.Helper()
 	unserved, err := port.Reserve(port.ReuseAddress)
-	must(t, err)
+	must.NoError(t, err)
 	t.Cleanup(unserved.Release)
 	plane := controlplane.ForTest(t, controlplane.Options{
 		ControllerManager: true, Scheduler: true, Binaries: binaries, ServiceBackend: "127.0.0.1:" + unserved.String(),
@@ -75,14 +76,14 @@ func newCluster(t *testing.T, binaries string) *cluster {
 		ExtraControllerManagerArgs: []string{"--controllers=*,-node-lifecycle-controller"}, // there are no kubelets
 	})
 	client, err := helm.New(plane)
-	must(t, err)
+	must.NoError(t, err)
 	return &cluster{plane, client}
 }
 
 func (c *cluster) kubectl(t *testing.T, args ...string) string {
 	t.Helper()
 	out, err := c.Kubectl(t.Context(), args...)
-	must(t, err)
+	must.NoError(t, err)
 	return strings.TrimSpace(out)
 }
 
@@ -139,24 +140,17 @@ func (c *cluster) nodesOf(t *testing.T, selector string, count int) string {
 func write(t *testing.T, content string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "file.yaml")
-	must(t, os.WriteFile(path, []byte(content), 0o600))
+	must.NoError(t, os.WriteFile(path, []byte(content), 0o600))
 	return path
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 // editedChart copies the chart and replaces a text in one of its files.
 func editedChart(t *testing.T, c *cluster, file, old, replacement string) string {
 	t.Helper()
 	dir := t.TempDir()
-	must(t, os.CopyFS(dir, os.DirFS(c.helm.Chart)))
+	must.NoError(t, os.CopyFS(dir, os.DirFS(c.helm.Chart)))
 	path := filepath.Join(dir, file)
-	must(t, os.WriteFile(path, []byte(strings.ReplaceAll(read(t, path), old, replacement)), 0o600))
+	must.NoError(t, os.WriteFile(path, []byte(strings.ReplaceAll(read(t, path), old, replacement)), 0o600))
 	return dir
 }
 
@@ -165,20 +159,20 @@ type object = map[string]any
 
 func decode[T any](t *testing.T, text string) (value T) {
 	t.Helper()
-	must(t, yaml.Unmarshal([]byte(text), &value))
+	must.NoError(t, yaml.Unmarshal([]byte(text), &value))
 	return value
 }
 
 func encode(t *testing.T, value any) string {
 	t.Helper()
 	text, err := yaml.Marshal(value)
-	must(t, err)
+	must.NoError(t, err)
 	return string(text)
 }
 
 func read(t *testing.T, path string) string {
 	t.Helper()
 	text, err := os.ReadFile(path)
-	must(t, err)
+	must.NoError(t, err)
 	return string(text)
 }

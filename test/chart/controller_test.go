@@ -13,6 +13,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/backoff"
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/controlplane"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/port"
 	"github.com/fettle-dev/fettle/test/process"
 	"github.com/fettle-dev/fettle/test/programs"
@@ -27,10 +28,10 @@ type replica struct {
 func (c *cluster) startReplica(t *testing.T, deployment, node string) *replica {
 	t.Helper()
 	kubeconfig, err := c.ServiceAccountKubeconfig(t.Context(), "fettle-system", "controller", nil)
-	must(t, err)
+	must.NoError(t, err)
 	address := func() string {
 		reserved, err := port.Reserve(port.ReuseAddress)
-		must(t, err)
+		must.NoError(t, err)
 		t.Cleanup(reserved.Release)
 		return "127.0.0.1:" + reserved.String()
 	}
@@ -39,7 +40,7 @@ func (c *cluster) startReplica(t *testing.T, deployment, node string) *replica {
 	command = append(command, "--kubeconfig="+kubeconfig, "--metrics-bind-address=0", "--health-probe-bind-address="+r.health, "--webhook-bind-address="+r.webhook)
 	variable := c.get(t, deployment, "{..env[?(@.valueFrom.fieldRef.fieldPath=='spec.nodeName')].name}")
 	r.Process, err = process.Start(process.Spec{Command: command, Env: []string{variable + "=" + node}, Log: r.log})
-	must(t, err)
+	must.NoError(t, err)
 	t.Cleanup(r.Kill)
 	r.awaitProbe(t, http.StatusOK)
 	return r
@@ -48,7 +49,7 @@ func (c *cluster) startReplica(t *testing.T, deployment, node string) *replica {
 func (r *replica) awaitProbe(t *testing.T, want int) {
 	t.Helper()
 	request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+r.health+"/readyz", nil)
-	must(t, err)
+	must.NoError(t, err)
 	await.That(t, "the readiness probe gets "+http.StatusText(want), func() bool {
 		response, err := http.DefaultClient.Do(request)
 		if err != nil {
@@ -87,7 +88,7 @@ func (r *replica) stopQuietly(t *testing.T) {
 	t.Helper()
 	r.Stop(time.Minute)
 	log, err := os.ReadFile(r.log)
-	must(t, err)
+	must.NoError(t, err)
 	if r.ExitCode() != 0 || strings.Contains(string(log), `"level":"ERROR"`) {
 		t.Errorf("exit status %d, log:\n%s", r.ExitCode(), log)
 	}
@@ -96,7 +97,7 @@ func (r *replica) stopQuietly(t *testing.T) {
 func TestStandbyHandsOverQuietlyAndLeavesTheWebhook(t *testing.T) {
 	t.Parallel()
 	c := &cluster{ControlPlane: controlplane.ForTest(t, controlplane.Options{})}
-	must(t, c.Apply(t.Context(), "../../deploy/crds"))
+	must.NoError(t, c.Apply(t.Context(), "../../deploy/crds"))
 	c.kubectl(t, "apply", "--server-side", "--kustomize=../../deploy")
 	c.addNode(t, "a", "", "unschedulable: true")
 	c.addNode(t, "b", "", "")

@@ -9,6 +9,7 @@ import (
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/manual"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/programs"
 )
 
@@ -16,7 +17,7 @@ import (
 func TestOwnerOfAnEvictedJobSeesTheCause(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, "")
-	must(t, c.helm.Install(t.Context(), "--set=webhook.enabled=false,repairPolicy.spec.mode=Automatic"))
+	must.NoError(t, c.helm.Install(t.Context(), "--set=webhook.enabled=false,repairPolicy.spec.mode=Automatic"))
 	c.runController(t, "0")
 	nodes := fleet.ForTest(t, c.ControlPlane, fleet.Options{Nodes: 1, GPUs: 2, Labels: map[string]string{"kubernetes.io/os": "linux"}, Work: &fleet.Work{}})
 	node := nodes.Name(0)
@@ -40,10 +41,10 @@ spec:
 		return pod != ""
 	})
 
-	must(t, nodes.SetCheck(t.Context(), 0, fleet.Failure("gpu-pci", "GPUFellOffTheBus", fleet.GPUAddress(1))))
+	must.NoError(t, nodes.SetCheck(t.Context(), 0, fleet.Failure("gpu-pci", "GPUFellOffTheBus", fleet.GPUAddress(1))))
 	await.That(t, "the history names the pod", func() bool {
 		out, err := exec.CommandContext(t.Context(), plugin, "history", node, "--kubeconfig="+c.Kubeconfig()).Output()
-		must(t, err)
+		must.NoError(t, err)
 		return strings.Contains(string(out), "team/"+pod)
 	})
 	var described string
@@ -61,7 +62,7 @@ func TestCrashedPodLeavesWithTheSettingsOfTheGuide(t *testing.T) {
 	const guide = "docs/guides/gpu-fleet.md"
 	t.Parallel()
 	c := newCluster(t, "")
-	must(t, c.helm.Install(t.Context(), "--set=webhook.enabled=false", "--values=../../deploy/chart/values-gpu-fleet.yaml"))
+	must.NoError(t, c.helm.Install(t.Context(), "--set=webhook.enabled=false", "--values=../../deploy/chart/values-gpu-fleet.yaml"))
 	c.runController(t, "0")
 	nodes := fleet.ForTest(t, c.ControlPlane, fleet.Options{Nodes: 1, GPUs: 2, Labels: map[string]string{"kubernetes.io/os": "linux"}, Work: &fleet.Work{}})
 	c.create(t, "apiVersion: batch/v1\nkind: Job\nmetadata: {name: train}\n"+manual.YAML(t, guide, "For the owners of jobs")+`
@@ -81,8 +82,8 @@ func TestCrashedPodLeavesWithTheSettingsOfTheGuide(t *testing.T) {
 	}
 
 	setStatus(`{phase: Running, containerStatuses: [{name: main, state: {terminated: {exitCode: 1, finishedAt: "` + time.Now().Format(time.RFC3339) + `"}}}]}`)
-	must(t, nodes.AssignGPU(t.Context(), 0, fleet.GPUAddress(1), "default/"+pod))
-	must(t, nodes.SetCheck(t.Context(), 0, fleet.Failure("gpu-memory", "RowRemapPending", fleet.GPUAddress(1))))
+	must.NoError(t, nodes.AssignGPU(t.Context(), 0, fleet.GPUAddress(1), "default/"+pod))
+	must.NoError(t, nodes.SetCheck(t.Context(), 0, fleet.Failure("gpu-memory", "RowRemapPending", fleet.GPUAddress(1))))
 	await.That(t, "the Job names the budget", shows("cannot evict this one: PodDisruptionBudget train"))
 	if got := c.kubectl(t, "get", "host", nodes.Name(0), "--output=jsonpath={.status.workloads[*].workload.name}"); got != "train" {
 		t.Errorf("the Host names the workloads %q", got)

@@ -10,6 +10,7 @@ import (
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/controlplane"
 	"github.com/fettle-dev/fettle/test/helm"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/tier"
 )
 
@@ -28,7 +29,7 @@ func TestGitOpsManifests(t *testing.T) {
 	t.Parallel()
 	plane := controlplane.ForTest(t, controlplane.Options{})
 	client, err := helm.New(plane)
-	must(t, err)
+	must.NoError(t, err)
 	c := &cluster{plane, client}
 	page := read(t, "../../docs/install/gitops.md")
 	manifestOf := func(kind string) gitOpsManifest {
@@ -72,7 +73,7 @@ func TestGitOpsManifests(t *testing.T) {
 
 	syncWith := func(t *testing.T, flags ...string) {
 		out, err := render(t, append(flags, "--show-only=templates/optional/*")...)
-		must(t, err)
+		must.NoError(t, err)
 		c.kubectl(t, "apply", "--server-side", "--force-conflicts", "--field-manager=argocd-controller", "--filename="+write(t, out))
 	}
 	t.Run("the values for a GPU fleet", func(t *testing.T) {
@@ -89,7 +90,7 @@ func TestArgoCDKeepsNoCleanupHook(t *testing.T) {
 	t.Parallel()
 	tier.Integration(t) // it builds helm
 	out, err := render(t, openShift, "--show-only=templates/cleanup.yaml")
-	must(t, err)
+	must.NoError(t, err)
 	for text := range strings.SplitSeq(out, "\n---\n") {
 		hook := decode[metav1.PartialObjectMetadata](t, text)
 		byHelm := strings.Contains(hook.Annotations["helm.sh/hook-delete-policy"], "hook-succeeded")

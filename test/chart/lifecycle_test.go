@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/tier"
 )
 
@@ -24,7 +25,7 @@ func TestLifecycle(t *testing.T) {
 		c.addNode(t, "gpu", "cloud.google.com/gke-accelerator: nvidia-h100-80gb", "taints: [{key: nvidia.com/gpu, effect: NoSchedule}]")
 		earlier := editedChart(t, c, "charts/crds/crds/fettle.dev_hosts.yaml", "name: Age", "name: OldAge")
 		_, err := c.helm.Run(ctx, "install", "fettle", earlier)
-		must(t, err)
+		must.NoError(t, err)
 		c.createSilence(t)
 
 		t.Run("the defaults are safe", func(t *testing.T) {
@@ -67,7 +68,7 @@ func TestLifecycle(t *testing.T) {
 			if c.helm.V3 {
 				c.helm.RunJobDuring(t, "crds", func() error { return c.helm.Install(ctx) })
 			} else {
-				must(t, c.helm.Install(ctx))
+				must.NoError(t, c.helm.Install(ctx))
 			}
 			if got := c.get(t, hostsCRD, columns); strings.Contains(got, "OldAge") {
 				t.Errorf("the CRD still has the columns %s", got)
@@ -76,7 +77,7 @@ func TestLifecycle(t *testing.T) {
 			c.expect(t, "nodereadinessrules", "{.items[*].metadata.uid}", rules)
 		})
 		t.Run("an upgrade applies values", func(t *testing.T) {
-			must(t, c.helm.Install(ctx, "--values="+write(t, `
+			must.NoError(t, c.helm.Install(ctx, "--values="+write(t, `
 image: {registry: registry.example.com:5000/team, tag: "1.2", pullSecrets: [pull]}
 agent:
   config: {work: {images: {maxEntries: 2000000}}}
@@ -105,10 +106,10 @@ repairPolicy: {spec: {mode: Approve}}
 			}
 		})
 		t.Run("a rollback returns the example rules to dry run", func(t *testing.T) {
-			must(t, c.helm.Install(ctx, "--reuse-values", "--set=exampleRules.enabled=true"))
+			must.NoError(t, c.helm.Install(ctx, "--reuse-values", "--set=exampleRules.enabled=true"))
 			c.expect(t, "nodereadinessrules", "{.items[*].spec.dryRun}", "false false false false")
 			_, err := c.helm.Run(ctx, "rollback", "fettle")
-			must(t, err)
+			must.NoError(t, err)
 			c.expect(t, "nodereadinessrules", "{.items[*].spec.dryRun}", "true true true true")
 		})
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/helm"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/tier"
 )
 
@@ -29,14 +30,14 @@ const (
 func (c *cluster) runHelm(t *testing.T, args ...string) string {
 	t.Helper()
 	out, err := c.helm.Run(t.Context(), args...)
-	must(t, err)
+	must.NoError(t, err)
 	return out
 }
 
 // upgrade adds flags to the values of the release.
 func (c *cluster) upgrade(t *testing.T, flags ...string) {
 	t.Helper()
-	must(t, c.helm.Install(t.Context(), append(flags, "--reset-then-reuse-values")...))
+	must.NoError(t, c.helm.Install(t.Context(), append(flags, "--reset-then-reuse-values")...))
 }
 
 // failedUpgrade checks that an upgrade fails with a message that contains want, and returns the message.
@@ -53,7 +54,7 @@ func (c *cluster) failedUpgrade(t *testing.T, want string, flags ...string) stri
 func (c *cluster) upgradeAsAdvised(t *testing.T, flags ...string) helm.Advice {
 	t.Helper()
 	advice, err := c.helm.InstallAsAdvised(t.Context(), append(flags, "--reset-then-reuse-values")...)
-	must(t, err)
+	must.NoError(t, err)
 	return advice
 }
 
@@ -103,9 +104,9 @@ func (c *cluster) taintBrokenNode(t *testing.T) (expectStillTainted func(*testin
 	}
 	seen := awaitOwner(t)
 	clients, err := kubernetes.NewForConfig(c.Config())
-	must(t, err)
+	must.NoError(t, err)
 	versions, err := clients.CoreV1().Nodes().Watch(t.Context(), metav1.ListOptions{FieldSelector: "metadata.name=broken", ResourceVersion: seen})
-	must(t, err)
+	must.NoError(t, err)
 	return func(t *testing.T) {
 		t.Helper()
 		for last := awaitOwner(t); seen != last; {

@@ -9,6 +9,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/test/await"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 var fleetPolicies = policyKind{GroupVersionResource: fettlev1alpha1.GroupVersion.WithResource("fleetpolicies"), name: "FleetPolicy"}
@@ -20,8 +21,8 @@ func testPausePermissions(t *testing.T, c *cluster) {
 	await.That(t, "the policy is active", func() bool {
 		return strings.Contains(fmt.Sprint(onCall.create("default", pause+", disruption: {maxUnavailable: 9}", dryRun)), onlyPause)
 	})
-	must(t, onCall.create("default", pause, nil))
-	must(t, c.as(t, fleetPolicies, "admin").patch("default", "{metadata: {labels: {a: b}}, spec: {disruption: {maxUnavailable: 1}}}", nil))
+	must.NoError(t, onCall.create("default", pause, nil))
+	must.NoError(t, c.as(t, fleetPolicies, "admin").patch("default", "{metadata: {labels: {a: b}}, spec: {disruption: {maxUnavailable: 1}}}", nil))
 	for patch, want := range map[string]string{
 		"spec: {pause: null}":                                  "",
 		"spec: {pause: {reason: other}}":                       "",

@@ -18,6 +18,7 @@ import (
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/controlplane"
 	"github.com/fettle-dev/fettle/test/helm"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/tier"
 )
 
@@ -57,7 +58,7 @@ func (c *cluster) impersonate(t *testing.T, kind policyKind, user string, groups
 	config.QPS, config.WarningHandler, config.WarningHandlerWithContext = -1, r, nil
 	config.Impersonate = rest.ImpersonationConfig{UserName: user, Groups: groups}
 	client, err := dynamic.NewForConfig(config)
-	must(t, err)
+	must.NoError(t, err)
 	r.api = client.Resource(kind.GroupVersionResource).Namespace(kind.namespace)
 	return r
 }
@@ -66,7 +67,7 @@ func (r *requester) HandleWarningHeader(_ int, _, text string) { r.warnings += t
 
 func (r *requester) create(name, spec string, dryRun []string) error {
 	object := &unstructured.Unstructured{}
-	must(r.t, yaml.Unmarshal(fmt.Appendf(nil, "{apiVersion: %s, kind: %s, metadata: {name: %s}, spec: {%s}}", r.kind.GroupVersion(), r.kind.name, name, spec), object))
+	must.NoError(r.t, yaml.Unmarshal(fmt.Appendf(nil, "{apiVersion: %s, kind: %s, metadata: {name: %s}, spec: {%s}}", r.kind.GroupVersion(), r.kind.name, name, spec), object))
 	_, err := r.api.Create(r.t.Context(), object, metav1.CreateOptions{DryRun: dryRun})
 	return err
 }
@@ -82,7 +83,7 @@ func (r *requester) supply(fields string) error {
 // patch sends a merge patch in YAML.
 func (r *requester) patch(name, patch string, dryRun []string) error {
 	body, err := yaml.YAMLToJSON([]byte(patch))
-	must(r.t, err)
+	must.NoError(r.t, err)
 	_, err = r.api.Patch(r.t.Context(), name, types.MergePatchType, body, metav1.PatchOptions{DryRun: dryRun})
 	return err
 }
@@ -99,8 +100,8 @@ func expectRejection(t *testing.T, what string, err error, want string) {
 func (c *cluster) applyTemplate(t *testing.T, template, values string) {
 	t.Helper()
 	out, err := c.helm.Run(t.Context(), "template", "fettle", c.helm.Chart, "--kube-version=1.32.0", "--show-only=templates/"+template, "--values="+write(t, values))
-	must(t, err)
-	must(t, c.Apply(t.Context(), write(t, out)))
+	must.NoError(t, err)
+	must.NoError(t, c.Apply(t.Context(), write(t, out)))
 }
 
 func TestAdmissionPolicies(t *testing.T) {
@@ -108,9 +109,9 @@ func TestAdmissionPolicies(t *testing.T) {
 	test := func(t *testing.T, binaries string) {
 		plane := controlplane.ForTest(t, controlplane.Options{Binaries: binaries})
 		client, err := helm.New(plane)
-		must(t, err)
+		must.NoError(t, err)
 		c := &cluster{plane, client}
-		must(t, c.Apply(t.Context(), "../../deploy/crds", "../../deploy/nodewright", "../../deploy/skyhook", "../../deploy/controller/00-namespaces.yaml",
+		must.NoError(t, c.Apply(t.Context(), "../../deploy/crds", "../../deploy/nodewright", "../../deploy/skyhook", "../../deploy/controller/00-namespaces.yaml",
 			"../../deploy/controller/10-rights.yaml", "../../deploy/controller/16-policies.yaml", "../../deploy/controller/17-medik8s.yaml", "../../deploy/plugin"))
 		t.Run("steps", func(t *testing.T) { testStepPermissions(t, c) })
 		t.Run("pauses", func(t *testing.T) { testPausePermissions(t, c) })
@@ -135,10 +136,10 @@ func testMistypedValues(t *testing.T, c *cluster) {
 		if kind == nodes {
 			field = "labels"
 		}
-		must(t, r.create("values", "", nil))
+		must.NoError(t, r.create("values", "", nil))
 		warns := func(key, value string, dryRun []string) bool {
 			r.warnings = ""
-			must(t, r.patch("values", fmt.Sprintf("metadata: {%s: {%s: %q}}", field, key, value), dryRun))
+			must.NoError(t, r.patch("values", fmt.Sprintf("metadata: {%s: {%s: %q}}", field, key, value), dryRun))
 			return strings.Contains(r.warnings, "has no effect")
 		}
 		for _, name := range keys {
@@ -156,7 +157,7 @@ func testMistypedValues(t *testing.T, c *cluster) {
 func documentedPolicy(t *testing.T) string {
 	t.Helper()
 	page, err := os.ReadFile("../../docs/operations/security.md")
-	must(t, err)
+	must.NoError(t, err)
 	found := regexp.MustCompile("(?s)```yaml\n(packagePolicy:.*?)```").FindSubmatch(page)
 	if found == nil {
 		t.Fatal("the page has no example of packagePolicy")
@@ -175,7 +176,7 @@ func testPackagePolicy(t *testing.T, c *cluster) {
 	digest := "sha256:" + strings.Repeat("a", 64)
 	kinds := []policyKind{nodeWrights, skyhooks}
 	for _, kind := range kinds {
-		must(t, c.as(t, kind, "ann").create("earlier", "packages: {old: {version: 1.0.0, image: example.com/old, configMap: {a: b}}, tuning: {version: 1.0.0, "+tuning+"}}", nil))
+		must.NoError(t, c.as(t, kind, "ann").create("earlier", "packages: {old: {version: 1.0.0, image: example.com/old, configMap: {a: b}}, tuning: {version: 1.0.0, "+tuning+"}}", nil))
 	}
 	c.applyTemplate(t, template, documentedPolicy(t))
 	await.That(t, "the policy is enforced", func() bool { return c.as(t, nodeWrights, "ann").supply(tuning) != nil })
@@ -225,7 +226,7 @@ func testPackagePolicy(t *testing.T, c *cluster) {
 		}
 		expectRejection(t, "an uninstall", ann.patch("earlier", "spec: {packages: {old: {uninstall: {enabled: true, apply: true}}}}", nil), "")
 		expectRejection(t, "a reverted uninstall", ann.patch("earlier", "spec: {packages: {old: {uninstall: null}}}", dryRun), notListed)
-		must(t, ann.api.Delete(t.Context(), "earlier", metav1.DeleteOptions{}))
+		must.NoError(t, ann.api.Delete(t.Context(), "earlier", metav1.DeleteOptions{}))
 	}
 
 	t.Run("steps", func(t *testing.T) { testRepairPackages(t, c) })

@@ -11,6 +11,7 @@ import (
 
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/conda"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/port"
 	"github.com/fettle-dev/fettle/test/process"
 )
@@ -46,7 +47,7 @@ func operatorCRDs(t *testing.T) []string {
 func reservePort(t *testing.T) string {
 	t.Helper()
 	reserved, err := port.Reserve(port.ReuseAddress)
-	must(t, err)
+	must.NoError(t, err)
 	t.Cleanup(reserved.Release)
 	return reserved.String()
 }
@@ -55,7 +56,7 @@ func reservePort(t *testing.T) string {
 func start(t *testing.T, command ...string) *process.Process {
 	t.Helper()
 	p, err := process.Start(process.Spec{Command: command, Env: []string{}, Log: filepath.Join(t.TempDir(), "log")})
-	must(t, err)
+	must.NoError(t, err)
 	t.Cleanup(func() {
 		p.Kill()
 		if t.Failed() {
@@ -99,7 +100,7 @@ func runPrometheus(t *testing.T, config object, ruleFiles ...string) prometheus 
 func awaitReady(t *testing.T, address string, p *process.Process) {
 	t.Helper()
 	await.That(t, address+" is ready", func() bool {
-		must(t, p.Failure())
+		must.NoError(t, p.Failure())
 		response, err := http.Get("http://" + address + "/-/ready")
 		if err != nil {
 			return false
@@ -113,7 +114,7 @@ func awaitReady(t *testing.T, address string, p *process.Process) {
 func (p prometheus) query(t *testing.T, expr string) (series []map[string]string) {
 	t.Helper()
 	response, err := http.PostForm("http://"+p.address+"/api/v1/query", url.Values{"query": {expr}})
-	must(t, err)
+	must.NoError(t, err)
 	defer response.Body.Close()
 	var body struct {
 		Error string
@@ -121,7 +122,7 @@ func (p prometheus) query(t *testing.T, expr string) (series []map[string]string
 			Result []struct{ Metric map[string]string }
 		}
 	}
-	must(t, json.NewDecoder(response.Body).Decode(&body))
+	must.NoError(t, json.NewDecoder(response.Body).Decode(&body))
 	if body.Error != "" {
 		t.Fatalf("%s: %s", expr, body.Error)
 	}
@@ -131,8 +132,8 @@ func (p prometheus) query(t *testing.T, expr string) (series []map[string]string
 	return series
 }
 
-// await waits until each query has a result.
-func (p prometheus) await(t *testing.T, exprs ...string) {
+// awaitSeries waits until each query has a result.
+func (p prometheus) awaitSeries(t *testing.T, exprs ...string) {
 	t.Helper()
 	for _, expr := range exprs {
 		await.That(t, expr, func() bool { return len(p.query(t, expr)) > 0 })

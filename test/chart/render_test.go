@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/fettle-dev/fettle/test/controlplane"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/programs"
 	"github.com/fettle-dev/fettle/test/tier"
 )
@@ -55,7 +56,7 @@ func TestRejectsInvalidValues(t *testing.T) {
 func TestOtherWaysToInstall(t *testing.T) {
 	t.Parallel()
 	c := &cluster{ControlPlane: controlplane.ForTest(t, controlplane.Options{})}
-	must(t, c.Apply(t.Context(), "../../deploy/crds"))
+	must.NoError(t, c.Apply(t.Context(), "../../deploy/crds"))
 	c.kubectl(t, "apply", "--server-side", "--kustomize=../../deploy")
 	c.expect(t, "fleetpolicy/default", "{.spec.disruption.maxUnavailable}", "10%")
 	c.expect(t, "repairpolicy/default", "{.spec.mode}", "DryRun")
@@ -85,14 +86,14 @@ func TestOtherWaysToInstall(t *testing.T) {
 		const recipe = "../../examples/gpu-test/after-repair"
 		patched := c.kubectl(t, "patch", repairPolicy, "--type=json", "--patch-file="+recipe+".yaml", "--dry-run=server", "--output=jsonpath={.spec}")
 		out, err := render(t, setService+"true", "--values="+recipe+"-values.yaml", "--show-only=templates/optional/repairpolicy.yaml")
-		must(t, err)
-		must(t, c.Apply(t.Context(), write(t, out)))
+		must.NoError(t, err)
+		must.NoError(t, c.Apply(t.Context(), write(t, out)))
 		c.expect(t, repairPolicy, "{.spec}", patched)
 	})
 	t.Run("the GPU patch has the privileges of the chart's GPU pods", func(t *testing.T) {
 		out, err := render(t, "--show-only=templates/agent/daemonset.yaml")
-		must(t, err)
-		must(t, c.Apply(t.Context(), write(t, out)))
+		must.NoError(t, err)
+		must.NoError(t, c.Apply(t.Context(), write(t, out)))
 		c.kubectl(t, "patch", "daemonset", "nodeagent", "--namespace=fettle-system", "--patch-file=../../deploy/gpus/patch.yaml")
 		const privileges = "{..hostPID} {..containers[0].securityContext} {..volumes[?(@.name=='dev')]} {..volumeMounts[?(@.name=='dev')]}"
 		c.expect(t, "daemonset/nodeagent", privileges, c.get(t, "daemonset/nodeagent-gpu", privileges))
@@ -103,7 +104,7 @@ func TestRepairCanBeLeftOut(t *testing.T) {
 	t.Parallel()
 	tier.Integration(t) // it builds helm
 	out, err := render(t, "--set=repairPolicy.create=false,controller.medik8sLeases=false")
-	must(t, err)
+	must.NoError(t, err)
 	for _, text := range []string{"\nkind: RepairPolicy", "medik8s-leases"} {
 		if strings.Contains(out, text) {
 			t.Errorf("the output has %q", text)
@@ -116,7 +117,7 @@ func TestDeletingNodesIsOptIn(t *testing.T) {
 	tier.Integration(t) // it builds helm
 	for flag, want := range map[string]bool{"--set=repairPolicy.spec.mode=Automatic": false, "--set=controller.deleteNodes=true": true} {
 		out, err := render(t, flag)
-		must(t, err)
+		must.NoError(t, err)
 		if got := strings.Contains(out, "resources: [nodes]\n    verbs: [delete]"); got != want {
 			t.Errorf("%s: the permission is %t, want %t", flag, got, want)
 		}
@@ -146,7 +147,7 @@ func TestMonitoringValues(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			out, err := render(t, tc.flags...)
-			must(t, err)
+			must.NoError(t, err)
 			for _, text := range slices.Concat(tc.with, tc.without) {
 				if want := slices.Contains(tc.with, text); strings.Contains(out, text) != want {
 					t.Errorf("the output has %q: %t, want %t", text, !want, want)
@@ -163,7 +164,7 @@ func TestMonitoringValues(t *testing.T) {
 			}
 		}
 		want, err := render(t, on)
-		must(t, err)
+		must.NoError(t, err)
 		if got, err := render(t, flags...); err != nil || got != want {
 			t.Errorf("error %v, or the output changes with %v", err, flags)
 		}

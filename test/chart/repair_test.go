@@ -12,6 +12,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/test/await"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 var (
@@ -74,7 +75,7 @@ func testStepPermissions(t *testing.T, c *cluster) {
 			expectForbidden(t, user+" creates "+spec, c.impersonate(t, maintenances, user).create("new", spec, dryRun), want)
 		}
 	}
-	must(t, c.impersonate(t, maintenances, author).create("authored", maintenanceSpec(packageStep), nil))
+	must.NoError(t, c.impersonate(t, maintenances, author).create("authored", maintenanceSpec(packageStep), nil))
 	for _, user := range []string{onCall, operator} {
 		r := c.impersonate(t, maintenances, user)
 		expectForbidden(t, user+" approves, releases and cancels", r.patch("authored", "spec: {approved: true, released: true, cancelled: true}", dryRun), "")
@@ -103,7 +104,7 @@ func testStepPermissions(t *testing.T, c *cluster) {
 	} {
 		expectForbidden(t, "a policy with "+spec, r.create("new", spec, dryRun), want)
 	}
-	must(t, c.impersonate(t, repairPolicies, author).create("authored", policySpec(packageStep, "")+", mode: Approve, limits: {maxActive: 1}", nil))
+	must.NoError(t, c.impersonate(t, repairPolicies, author).create("authored", policySpec(packageStep, "")+", mode: Approve, limits: {maxActive: 1}", nil))
 	for patch, want := range map[string]string{
 		"metadata: {labels: {a: b}}":                  "",
 		"spec: {paused: true}":                        "",
@@ -175,9 +176,9 @@ func testControllerLeases(t *testing.T, c *cluster) {
 	} {
 		what, spec, r := tc.namespace+"/"+tc.name, "holderIdentity: "+tc.holder, in(tc.namespace, controllerUser)
 		expectForbidden(t, "create "+what, r.create(tc.name, spec, dryRun), tc.want)
-		must(t, c.as(t, r.kind, "ann").create(tc.name, spec, nil))
+		must.NoError(t, c.as(t, r.kind, "ann").create(tc.name, spec, nil))
 		lease, err := c.as(t, r.kind, "ann").api.Get(t.Context(), tc.name, metav1.GetOptions{})
-		must(t, err)
+		must.NoError(t, err)
 		_, err = r.api.Update(t.Context(), lease, metav1.UpdateOptions{DryRun: dryRun})
 		expectForbidden(t, "update "+what, err, tc.want)
 		expectForbidden(t, "delete "+what, r.api.Delete(t.Context(), tc.name, metav1.DeleteOptions{DryRun: dryRun}), tc.want)
@@ -219,7 +220,7 @@ rules: [{apiGroups: [example.com], resources: [fences], verbs: [list, create, de
 // startRepair creates the objects that the controller has during an external step.
 func (c *cluster) startRepair(t *testing.T) {
 	t.Helper()
-	must(t, c.Apply(t.Context(), write(t, strings.Replace(fmt.Sprintf(foreignCRD, "fences", "example.com", "Fence", "true"), "v1alpha1", "v1", 1))))
+	must.NoError(t, c.Apply(t.Context(), write(t, strings.Replace(fmt.Sprintf(foreignCRD, "fences", "example.com", "Fence", "true"), "v1alpha1", "v1", 1))))
 	c.create(t, leftByRepair)
 	c.kubectl(t, "patch", "maintenance", "fence", "--subresource=status", "--type=merge", fmt.Sprintf(
 		`--patch={"status":{"nodeUID":%q,"startTime":%[2]q,"attempts":[{"step":1,"action":"external","startTime":%[2]q,"actionTime":%[2]q}]}}`,

@@ -9,6 +9,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/test/await"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 var (
@@ -26,7 +27,7 @@ const (
 func (c *cluster) createSilence(t *testing.T) {
 	t.Helper()
 	c.kubectl(t, "wait", "--for=condition=Established", "crd/silences.fettle.dev")
-	must(t, c.as(t, silences, "ann").create("fan", silenceSpec, nil))
+	must.NoError(t, c.as(t, silences, "ann").create("fan", silenceSpec, nil))
 }
 
 // testTechnicianPermissions checks the role together with the policy release-only.fettle.dev. testStepPermissions must have bound
@@ -43,10 +44,10 @@ func testTechnicianPermissions(t *testing.T, c *cluster) {
 		"verifying":   {"released: true", "phase: Verifying"},
 		"waiting":     {"", "phase: Waiting"},
 	} {
-		must(t, admin.create(name, maintenanceSpec("{hold: {}}")+", "+m.spec, nil))
+		must.NoError(t, admin.create(name, maintenanceSpec("{hold: {}}")+", "+m.spec, nil))
 		c.kubectl(t, "patch", "maintenance", name, "--subresource=status", "--type=merge", "--patch=status: {"+m.status+"}")
 	}
-	must(t, admin.patch("quarantined", "metadata: {finalizers: [fettle.dev/maintenance], annotations: {fettle.dev/shared-cause: x}}", nil))
+	must.NoError(t, admin.patch("quarantined", "metadata: {finalizers: [fettle.dev/maintenance], annotations: {fettle.dev/shared-cause: x}}", nil))
 	technician := c.impersonate(t, maintenances, "technician")
 	await.That(t, "the role and the policy are active", func() bool {
 		return strings.Contains(fmt.Sprint(technician.patch("waiting", "spec: {approved: true}", dryRun)), "release-only.fettle.dev")
@@ -118,7 +119,7 @@ func testRecordPermissions(t *testing.T, c *cluster) {
 			expectForbidden(t, user+" sets "+key, r.patch("authored", "metadata: {annotations: {"+key+": x}}", dryRun), want)
 		}
 	}
-	must(t, c.impersonate(t, maintenances, controllerUser).create("repair", repair, nil))
+	must.NoError(t, c.impersonate(t, maintenances, controllerUser).create("repair", repair, nil))
 	expectForbidden(t, "on-call approves a repair", c.impersonate(t, maintenances, "on-call").patch("repair", "spec: {approved: true}", dryRun), "")
 
 	for user, want := range map[string]string{"on-call": reserved, "operator": reserved, controllerUser: "", "restore": ""} {

@@ -11,6 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/fettle-dev/fettle/internal/agent/catalogue"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/programs"
 )
 
@@ -24,15 +25,15 @@ func TestPrometheusScrapes(t *testing.T) {
 	c.addNode(t, "gpu", `nvidia.com/gpu.present: "true"`, "")
 	c.helm.Chart = editedChart(t, c, "templates/controller/deployment.yaml", "8080", reservePort(t))
 	agentPort := reservePort(t)
-	must(t, c.helm.Install(t.Context(), "--set=controller.replicas=1,webhook.enabled=false",
+	must.NoError(t, c.helm.Install(t.Context(), "--set=controller.replicas=1,webhook.enabled=false",
 		"--set=monitoring.enabled=true,monitoring.interval=1s,monitoring.agent.port="+agentPort+",monitoring.standbyPort="+reservePort(t)))
 	c.kubectl(t, "create", "--filename=../../examples/hello/nodewright.yaml")
 	rules := write(t, c.get(t, "configmap/fettle-prometheus", `{.data.alerts\.yaml}`))
 	scrapeConfigs := c.get(t, "configmap/fettle-prometheus", `{.data.scrape\.yaml}`)
 
 	// The chart changes to the operator's objects once the cluster has their CRDs.
-	must(t, c.Apply(t.Context(), operatorCRDs(t)...))
-	must(t, c.helm.Install(t.Context(), "--reuse-values", "--set=monitoring.labels.release=stack"))
+	must.NoError(t, c.Apply(t.Context(), operatorCRDs(t)...))
+	must.NoError(t, c.helm.Install(t.Context(), "--reuse-values", "--set=monitoring.labels.release=stack"))
 	c.expect(t, "podmonitors,prometheusrules", "{.items[*].metadata.labels.release}", "stack stack stack")
 	if c.exists(t, "configmap/fettle-prometheus") {
 		t.Error("the ConfigMap for a plain Prometheus still exists")
@@ -53,24 +54,24 @@ func TestPrometheusScrapes(t *testing.T) {
 
 	t.Run("a standby that leads is scraped", func(t *testing.T) {
 		for _, p := range []prometheus{plain, operator} {
-			p.await(t, fmt.Sprintf(`fettle_controller_leading{pod=%q} == 1`, standbyPod.Name), `absent(ALERTS{alertname="FettleNoLeader"})`)
+			p.awaitSeries(t, fmt.Sprintf(`fettle_controller_leading{pod=%q} == 1`, standbyPod.Name), `absent(ALERTS{alertname="FettleNoLeader"})`)
 		}
 	})
 	c.startController(t, replicaPod)
 	t.Run("every target is up after the standby has handed over", func(t *testing.T) {
 		for _, p := range []prometheus{plain, operator} {
-			p.await(t, fmt.Sprintf(`fettle_controller_leading{pod=%q} == 1`, replicaPod.Name), fmt.Sprintf(`fettle_controller_leading{pod=%q} == 0`, standbyPod.Name),
+			p.awaitSeries(t, fmt.Sprintf(`fettle_controller_leading{pod=%q} == 1`, replicaPod.Name), fmt.Sprintf(`fettle_controller_leading{pod=%q} == 0`, standbyPod.Name),
 				`count(up{job="fettle-controller"} == 1) == 2`, `count(up{job="fettle-agent"} == 1) == 2`, `count(up) == 4`)
 		}
 	})
 	t.Run("the alert names the unhealthy node", func(t *testing.T) {
 		for _, p := range []prometheus{plain, operator, units} {
-			p.await(t, `fettle_condition_status{node="plain",type="fettle.dev/Healthy",status="True"} == 1`, `ALERTS{alertname="FettleNodeUnhealthy",node="gpu"}`,
+			p.awaitSeries(t, `fettle_condition_status{node="plain",type="fettle.dev/Healthy",status="True"} == 1`, `ALERTS{alertname="FettleNodeUnhealthy",node="gpu"}`,
 				`absent(ALERTS{alertname="FettleNodeUnhealthy",node!="gpu"})`, `absent(fettle_check_duration_seconds_bucket)`)
 		}
 	})
 	t.Run("the queries match the scraped series", func(t *testing.T) {
-		plain.await(t, `nodewright_status{nodewright_name="hello"}`, `nodewright_rollout_should_stop`, `fettle_repair_nodes{repair_policy="default"}`, `fettle_rule_nodes`, `fettle_rule_condition_status`, `fettle_api_calls_total{node="gpu"}`)
+		plain.awaitSeries(t, `nodewright_status{nodewright_name="hello"}`, `nodewright_rollout_should_stop`, `fettle_repair_nodes{repair_policy="default"}`, `fettle_rule_nodes`, `fettle_rule_condition_status`, `fettle_api_calls_total{node="gpu"}`)
 		exported := exportedMetrics(t)
 		for _, q := range allQueries(t) {
 			plain.query(t, q.expr)
@@ -125,7 +126,7 @@ func argsOf(pod corev1.Pod) (args []string) {
 func (c *cluster) startController(t *testing.T, pod corev1.Pod) {
 	t.Helper()
 	kubeconfig, err := c.ServiceAccountKubeconfig(t.Context(), pod.Namespace, pod.Spec.ServiceAccountName, nil)
-	must(t, err)
+	must.NoError(t, err)
 	start(t, slices.Concat([]string{programs.Path(t, "controller")}, argsOf(pod),
 		[]string{"--kubeconfig=" + kubeconfig, "--health-probe-bind-address=0", "--webhook-bind-address=0"})...)
 }
@@ -135,7 +136,7 @@ func (c *cluster) startAgent(t *testing.T, pod corev1.Pod, state string) {
 	t.Helper()
 	node := decode[corev1.Node](t, c.kubectl(t, "get", "node", pod.Spec.NodeName, "--output=json"))
 	kubeconfig, err := c.ServiceAccountKubeconfig(t.Context(), pod.Namespace, pod.Spec.ServiceAccountName, &node)
-	must(t, err)
+	must.NoError(t, err)
 	checks := []object{{"name": "marker", "kind": "file", "path": "/marker", "state": state, "failureThreshold": 1}}
 	for _, kind := range catalogue.Kinds() {
 		if !kind.Template {

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/tier"
 )
 
@@ -34,7 +35,7 @@ func TestRenderedHardwareService(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			out, err := render(t, append(tc.flags, "--show-only=templates/optional/repairpolicy.yaml", "--show-only=templates/optional/hardware-service.yaml")...)
-			must(t, err)
+			must.NoError(t, err)
 			expectTexts(t, out, true, tc.with...)
 			expectTexts(t, out, false, tc.without...)
 		})

@@ -10,6 +10,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/programs"
 	"github.com/fettle-dev/fettle/test/tier"
 )
@@ -96,9 +97,9 @@ func TestObjectMetadata(t *testing.T) {
 	t.Parallel()
 	tier.Integration(t) // it builds helm
 	rendered, err := render(t, releasedValues, openShift, "--set=commonLabels.team=a,controller.podDisruptionBudget.enabled=true,monitoring.operator=true")
-	must(t, err)
+	must.NoError(t, err)
 	plain, err := filepath.Glob("../../deploy/*/*_*.yaml")
-	must(t, err)
+	must.NoError(t, err)
 	expectKept := func(o metav1.PartialObjectMetadata) {
 		got := o.Annotations["argocd.argoproj.io/sync-options"] + " " + o.Annotations["kustomize.toolkit.fluxcd.io/prune"]
 		if got != "Prune=false,Delete=false disabled" {
@@ -127,8 +128,8 @@ func TestConditionalDependency(t *testing.T) {
 	t.Parallel()
 	tier.Integration(t) // it builds helm
 	parent := t.TempDir()
-	must(t, os.CopyFS(filepath.Join(parent, "charts", "fettle"), os.DirFS("../../deploy/chart")))
-	must(t, os.WriteFile(filepath.Join(parent, "Chart.yaml"),
+	must.NoError(t, os.CopyFS(filepath.Join(parent, "charts", "fettle"), os.DirFS("../../deploy/chart")))
+	must.NoError(t, os.WriteFile(filepath.Join(parent, "Chart.yaml"),
 		[]byte("{apiVersion: v2, name: platform, version: 1.0.0, dependencies: [{name: fettle, version: '>=0.0.0-0', condition: fettle.enabled}]}"), 0o600))
 	global := write(t, `global:
   domain: example.com

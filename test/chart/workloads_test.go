@@ -11,6 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/fettle-dev/fettle/test/await"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/port"
 	"github.com/fettle-dev/fettle/test/process"
 	"github.com/fettle-dev/fettle/test/programs"
@@ -21,16 +22,16 @@ import (
 func TestWorkloadValues(t *testing.T) {
 	onEachVersion(t, tier.Full, func(t *testing.T, c *cluster) {
 		earlier := t.TempDir()
-		must(t, os.CopyFS(earlier, os.DirFS(c.helm.Chart)))
-		must(t, os.WriteFile(filepath.Join(earlier, "values.yaml"), []byte(read(t, "testdata/defaults-05541c18.yaml")), 0o600))
+		must.NoError(t, os.CopyFS(earlier, os.DirFS(c.helm.Chart)))
+		must.NoError(t, os.WriteFile(filepath.Join(earlier, "values.yaml"), []byte(read(t, "testdata/defaults-05541c18.yaml")), 0o600))
 		_, err := c.helm.Run(t.Context(), "install", "fettle", earlier, "--set=agent.config.log.level=warn,agent.config.log.format=json,agent.config.work.disabled=true")
-		must(t, err)
+		must.NoError(t, err)
 		c.upgrade(t, "--reuse-values", "--values=testdata/workload-values.yaml", "--set=webhook.enabled=false")
 
 		t.Run("the pods have the values", func(t *testing.T) { testPodValues(t, c) })
 		t.Run("the controller needs no webhook permissions", func(t *testing.T) { testWithoutWebhook(t, c) })
 		t.Run("the values replace the agent's configuration", func(t *testing.T) {
-			must(t, c.helm.Install(t.Context(), "--set=agent.config.work.disabled=false,agent.serviceAccount.keep=true"))
+			must.NoError(t, c.helm.Install(t.Context(), "--set=agent.config.work.disabled=false,agent.serviceAccount.keep=true"))
 			c.expect(t, agentConfig, configFile, "work:\n  disabled: false")
 		})
 		t.Run("a kept ServiceAccount works after a reinstall", func(t *testing.T) { testKeptAccount(t, c) })
@@ -71,18 +72,18 @@ func testWithoutWebhook(t *testing.T, c *cluster) {
 		t.Error("the upgrade kept the webhook's permissions")
 	}
 	kubeconfig, err := c.ServiceAccountKubeconfig(t.Context(), "fettle-system", "controller", nil)
-	must(t, err)
+	must.NoError(t, err)
 	health, err := port.Reserve(port.ReuseAddress)
-	must(t, err)
+	must.NoError(t, err)
 	t.Cleanup(health.Release)
 	address := "127.0.0.1:" + health.String()
 	args := append(strings.Fields(c.get(t, "deployment/controller", "{..args[*]}")),
 		"--kubeconfig="+kubeconfig, "--metrics-bind-address=0", "--health-probe-bind-address="+address)
 	controller, err := process.Start(process.Spec{Command: append([]string{programs.Path(t, "controller")}, args...)})
-	must(t, err)
+	must.NoError(t, err)
 	t.Cleanup(controller.Kill)
 	request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+address+"/readyz", nil)
-	must(t, err)
+	must.NoError(t, err)
 	await.That(t, "the controller is ready and creates Hosts", func() bool {
 		response, err := http.DefaultClient.Do(request)
 		if err != nil {
@@ -96,7 +97,7 @@ func testWithoutWebhook(t *testing.T, c *cluster) {
 func testKeptAccount(t *testing.T, c *cluster) {
 	node := decode[corev1.Node](t, c.kubectl(t, "get", "node/gpu", "--output=json"))
 	kubeconfig, err := c.ServiceAccountKubeconfig(t.Context(), "fettle-system", "nodeagent", &node)
-	must(t, err)
+	must.NoError(t, err)
 	account := c.get(t, "serviceaccount/nodeagent", "{.metadata.uid}")
 	const policies = "validatingadmissionpolicies,validatingadmissionpolicybindings"
 	restrictions := c.kubectl(t, "get", policies, "--selector=app.kubernetes.io/name=nodeagent", "--output=name")
@@ -142,7 +143,7 @@ func (c *cluster) installAndWait(t *testing.T, nodes []string, flags ...string) 
 		}
 		return len(done) > 0
 	})
-	must(t, <-done)
+	must.NoError(t, <-done)
 }
 
 // TestUnhealthyNodes uses the real scheduler and workload controllers. The test stands in for the kubelets.

@@ -9,6 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
 
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/controlplane"
 	"github.com/fettle-dev/fettle/test/tier"
 )
@@ -27,7 +28,7 @@ func TestWholeControlPlaneStarts(t *testing.T) {
 	if _, err := clients.CoreV1().Pods("default").Create(t.Context(), pod, metav1.CreateOptions{}); err != nil {
 		t.Fatalf("create pod with the default ServiceAccount: %v", err)
 	}
-	await(t, "the scheduler marks the pod unschedulable", func(ctx context.Context) bool {
+	await.Within(time.Minute).Until(t, "the scheduler marks the pod unschedulable", func(ctx context.Context) bool {
 		got, err := clients.CoreV1().Pods("default").Get(ctx, "waits", metav1.GetOptions{})
 		return err == nil && len(got.Status.Conditions) > 0 && got.Status.Conditions[0].Reason == corev1.PodReasonUnschedulable
 	})
@@ -40,17 +41,4 @@ func clientset(t *testing.T, c *controlplane.ControlPlane) *kubernetes.Clientset
 		t.Fatal(err)
 	}
 	return clients
-}
-
-func await(t *testing.T, what string, holds func(context.Context) bool) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	for !holds(ctx) {
-		select {
-		case <-ctx.Done():
-			t.Fatalf("timed out waiting until: %s", what)
-		case <-time.After(50 * time.Millisecond):
-		}
-	}
 }

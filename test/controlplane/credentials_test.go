@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 	"testing"
+	"time"
 
 	authenticationv1 "k8s.io/api/authentication/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -13,6 +14,7 @@ import (
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
 
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/controlplane"
 	"github.com/fettle-dev/fettle/test/tier"
 )
@@ -123,7 +125,7 @@ func TestCredentials(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		await(t, "the token is in the API server's Secret cache", func(context.Context) bool {
+		await.Within(time.Minute).Until(t, "the token is in the API server's Secret cache", func(context.Context) bool {
 			_, err := clients.ServerVersion()
 			return !apierrors.IsUnauthorized(err)
 		})

@@ -115,7 +115,7 @@ func (c *cluster) startController(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return c.await("the agents to report", c.allAgentsReport)(ctx)
+	return c.waitStep("the agents to report", c.allAgentsReport)(ctx)
 }
 
 // installDriver gives the rollback a revision to return to. No FleetPolicy exists yet, so all nodes work at once.
@@ -123,7 +123,7 @@ func (c *cluster) installDriver(ctx context.Context) error {
 	if _, err := c.plane.Kubectl(ctx, "apply", "--filename", goodDriverFile); err != nil {
 		return err
 	}
-	return c.await("the first rollout", c.rolloutIs("Ready"))(ctx)
+	return c.waitStep("the first rollout", c.rolloutIs("Ready"))(ctx)
 }
 
 // startProcess runs a binary of the checkout in the background until the cluster stops.

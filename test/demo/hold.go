@@ -40,7 +40,7 @@ func (c *cluster) hold(ctx context.Context) error {
 		link = strings.TrimSpace(linkLine.FindString(view.LogTail()))
 		return link != "", view.Failure()
 	}
-	if err := c.await("the web view", hasLink)(ctx); err != nil {
+	if err := c.waitStep("the web view", hasLink)(ctx); err != nil {
 		return err
 	}
 	fmt.Printf(invitation, link, quote(c.plane.Kubeconfig()), quote(c.searchPath()), faultList())

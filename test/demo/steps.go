@@ -74,8 +74,8 @@ func (c *cluster) show(command string) step {
 	}
 }
 
-// await waits until a condition holds. It fails if the controller exits.
-func (c *cluster) await(what string, holds wait.ConditionWithContextFunc) step {
+// waitStep waits until a condition holds. It fails if the controller exits.
+func (c *cluster) waitStep(what string, holds wait.ConditionWithContextFunc) step {
 	return func(ctx context.Context) error {
 		err := wait.PollUntilContextTimeout(ctx, 250*time.Millisecond, stepLimit, true, func(ctx context.Context) (bool, error) {
 			if err := c.controller.Failure(); err != nil {

@@ -10,7 +10,9 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/programs"
 )
 
@@ -70,31 +72,31 @@ func TestPackageGuideFromInitToRollout(t *testing.T) {
 	t.Parallel()
 	s := stack.ForTest(t, stack.Options{Nodes: []string{"worker-1"}})
 	images, err := stack.StartRegistry(t.Context())
-	must(t, err)
-	defer func() { must(t, images.Stop()) }()
+	must.NoError(t, err)
+	defer func() { must.NoError(t, images.Stop()) }()
 	home := t.TempDir()
-	must(t, os.Chmod(filepath.Dir(home), 0o711))
-	must(t, os.Chmod(home, 0o777))
+	must.NoError(t, os.Chmod(filepath.Dir(home), 0o711))
+	must.NoError(t, os.Chmod(home, 0o777))
 	programs.Copy(t, "nodeagent", home)
 	a := author{s, home, strings.NewReplacer("/srv/", home+"/", "registry.example.com/", images.Repository(""))}
 	onNode := func(script string) {
 		t.Helper()
 		_, err := s.Nodes[0].Machine.Exec(t.Context(), "sh", "-euc", script)
-		must(t, err)
+		must.NoError(t, err)
 	}
 	reports := func(kind, jsonPath, want string) {
 		t.Helper()
-		must(t, stack.Await(t.Context(), kind+" to report "+want, func(ctx context.Context) error {
+		await.For(t, kind+" to report "+want, func(ctx context.Context) error {
 			out, err := s.ControlPlane.Kubectl(ctx, "get", kind, "--output=jsonpath="+jsonPath)
 			if err == nil && !strings.Contains(out, want) {
 				err = fmt.Errorf("got %s", out)
 			}
 			return err
-		}))
+		})
 	}
 
 	page, err := os.ReadFile(s.Path("docs/guides/writing-packages.md"))
-	must(t, err)
+	must.NoError(t, err)
 	for _, heading := range []string{"Create the package", "Publish the package", "Roll out the package"} {
 		a.follow(t, string(page), heading)
 	}

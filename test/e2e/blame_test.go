@@ -22,8 +22,10 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/agent/api"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
 	"github.com/fettle-dev/fettle/test/machines"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/tier"
 )
 
@@ -63,7 +65,7 @@ func nodeWithDaemons(t *testing.T, s *stack.Stack, name, serviceURL string) *dae
 	sockets := t.TempDir()
 	listen := func(name string) net.Listener {
 		l, err := net.Listen("unix", filepath.Join(sockets, name))
-		must(t, err)
+		must.NoError(t, err)
 		return l
 	}
 	cri := grpc.NewServer()
@@ -75,12 +77,12 @@ func nodeWithDaemons(t *testing.T, s *stack.Stack, name, serviceURL string) *dae
 	t.Cleanup(func() { _ = d.cilium.Close() })
 	kubelet := httptest.NewServer(d)
 	t.Cleanup(kubelet.Close)
-	must(t, os.Chmod(sockets, 0o755))
+	must.NoError(t, os.Chmod(sockets, 0o755))
 
 	service, err := url.Parse(serviceURL)
-	must(t, err)
+	must.NoError(t, err)
 	d.Node = s.NodeForTest(t, stack.NodeOptions{Name: name, Binds: []machines.Bind{{Source: sockets, Target: "/srv/sockets"}}})
-	must(t, d.StopAgent(t.Context()))
+	must.NoError(t, d.StopAgent(t.Context()))
 	_, err = d.Machine.Exec(t.Context(), "sh", "-ec", fmt.Sprintf(`
 ln -s /srv/sockets /run/cilium; ln -s /srv/sockets /run/containerd
 cp -r /opt/cni/bin /srv/bin; cp /srv/bin/bridge /srv/bin/cilium-cni; mount --bind /srv/bin /opt/cni/bin
@@ -89,8 +91,8 @@ mkdir -p /var/lib/kubelet; echo 'healthzPort: %d' > /var/lib/kubelet/config.yaml
 printf 'KUBERNETES_SERVICE_HOST=%s\nKUBERNETES_SERVICE_PORT=%s\n' >> /etc/fettle/nodeagent.env
 echo FETTLE_CHECKS_FORWARDING_SEVERITY=info >> /etc/fettle/nodeagent.env # it is the test host's setting`,
 		stack.CNIConfigPath, kubelet.Listener.Addr().(*net.TCPAddr).Port, service.Hostname(), service.Port()))
-	must(t, err)
-	must(t, d.StartAgent(t.Context()))
+	must.NoError(t, err)
+	must.NoError(t, d.StartAgent(t.Context()))
 	return d
 }
 
@@ -122,44 +124,40 @@ func TestOnlyLocalFaultsTaint(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
 	s := stack.ForTest(t, stack.Options{})
-	await := func(what string, checks ...func(context.Context) error) {
-		t.Helper()
-		must(t, stack.AwaitWithin(ctx, 6*time.Minute, what, stack.All(checks...)))
-	}
 	proxy := httptest.NewServer(http.NotFoundHandler())
 	defer proxy.Close()
 	one := nodeWithDaemons(t, s, "one", s.ControlPlane.Config().Host)
 	two := nodeWithDaemons(t, s, "two", proxy.URL)
 	queried := []string{"kubelet", "container-runtime", "runtime-network", "cni-daemon"}
 	healthy := func(n *stack.Node) func(context.Context) error {
-		return stack.All(reports(n, "OK", append(queried, "service-proxy")...), networkHealthy(s, n),
+		return await.All(reports(n, "OK", append(queried, "service-proxy")...), networkHealthy(s, n),
 			s.Says(n.Name, stack.ConditionRuntimeReady, corev1.ConditionTrue, ""))
 	}
-	await("healthy nodes", healthy(one.Node), healthy(two.Node))
-	must(t, s.ControlPlane.Apply(ctx, s.Path("deploy/examples/network-ready.yaml")))
-	must(t, s.ApplyRules(ctx, []string{one.Name, two.Name}, stack.ConditionRuntimeReady))
+	await.Within(6*time.Minute).For(t, "healthy nodes", healthy(one.Node), healthy(two.Node))
+	must.NoError(t, s.ControlPlane.Apply(ctx, s.Path("deploy/examples/network-ready.yaml")))
+	must.NoError(t, s.ApplyRules(ctx, []string{one.Name, two.Name}, stack.ConditionRuntimeReady))
 	cursors := map[*daemons]string{one: journalCursor(t, one.Machine), two: journalCursor(t, two.Machine)}
 
 	for range tier.Scale(1, 3) {
 		s.ControlPlane.StopAPIServer()
 		two.busy.Store(true)
-		await("the outage and the load to show", reports(one.Node, "APIServerOutage", "service-proxy"), reports(two.Node, "CheckSlow", queried...))
-		must(t, s.ControlPlane.StartAPIServer(ctx))
-		await("the load to be published", s.Says(two.Name, stack.ConditionRuntimeReady, corev1.ConditionTrue, "CheckSlow"), s.Tainted(two.Name, networkTaint, false))
+		await.Within(6*time.Minute).For(t, "the outage and the load to show", reports(one.Node, "APIServerOutage", "service-proxy"), reports(two.Node, "CheckSlow", queried...))
+		must.NoError(t, s.ControlPlane.StartAPIServer(ctx))
+		await.Within(6*time.Minute).For(t, "the load to be published", s.Says(two.Name, stack.ConditionRuntimeReady, corev1.ConditionTrue, "CheckSlow"), s.Tainted(two.Name, networkTaint, false))
 		two.busy.Store(false)
-		await("healthy nodes", healthy(one.Node), healthy(two.Node))
+		await.Within(6*time.Minute).For(t, "healthy nodes", healthy(one.Node), healthy(two.Node))
 	}
 	for n, cursor := range cursors {
 		if journalContains(n.Machine, "verdict=fatal", cursor)(ctx) == nil || journalContains(n.Machine, "verdict=unknown", cursor)(ctx) == nil {
 			t.Errorf("a check of %s was fatal or unknown", n.Name)
 		}
-		must(t, journalContains(n.Machine, "verdict=degraded", cursor)(ctx))
+		must.NoError(t, journalContains(n.Machine, "verdict=degraded", cursor)(ctx))
 	}
 
-	must(t, liftTaintLimit(ctx, s))
-	must(t, one.cilium.Close())
+	must.NoError(t, liftTaintLimit(ctx, s))
+	must.NoError(t, one.cilium.Close())
 	proxy.Close()
-	await("the taints for local faults",
+	await.Within(6*time.Minute).For(t, "the taints for local faults",
 		s.Says(one.Name, fettlev1alpha1.ConditionNetworkReady, corev1.ConditionFalse, "CNIDaemonDown"), s.Tainted(one.Name, networkTaint, true),
 		s.Says(two.Name, fettlev1alpha1.ConditionNetworkReady, corev1.ConditionFalse, "ServiceAddressUnreachable"), s.Tainted(two.Name, networkTaint, true))
 }
@@ -169,15 +167,15 @@ func TestFlappingIsClearedByOneCommand(t *testing.T) {
 	ctx := t.Context()
 	s, n := healthyNode(t)
 	for _, after := range []string{"OK", "OK", "Flapping", "Flapping"} {
-		must(t, n.BreakCNI(ctx))
+		must.NoError(t, n.BreakCNI(ctx))
 		// The Node can still show the previous round's fault, so only the agent can confirm this one.
-		must(t, stack.Await(ctx, "the real reason", stack.All(reports(n, "CNIConfigInvalid", "cni-config"), networkBroken(s, n))))
-		must(t, n.RepairCNI(ctx))
-		must(t, stack.Await(ctx, "the repair", reports(n, after, "cni-config")))
+		await.For(t, "the real reason", reports(n, "CNIConfigInvalid", "cni-config"), networkBroken(s, n))
+		must.NoError(t, n.RepairCNI(ctx))
+		await.For(t, "the repair", reports(n, after, "cni-config"))
 	}
-	must(t, stack.Await(ctx, "the hold", s.Says(n.Name, fettlev1alpha1.ConditionNetworkReady, corev1.ConditionFalse, "Flapping")))
+	await.For(t, "the hold", s.Says(n.Name, fettlev1alpha1.ConditionNetworkReady, corev1.ConditionFalse, "Flapping"))
 	node, err := s.GetNode(ctx, n.Name)
-	must(t, err)
+	must.NoError(t, err)
 	command := regexp.MustCompile(`nodeagent [^;]+`).FindString(stack.FindCondition(node, fettlev1alpha1.ConditionNetworkReady).Message)
 	if _, err := n.Machine.Exec(ctx, "sh", "-c", command+"-typo"); err == nil || !strings.Contains(err.Error(), "unknown check") {
 		t.Errorf("an unknown check: %v", err)
@@ -185,5 +183,5 @@ func TestFlappingIsClearedByOneCommand(t *testing.T) {
 	if out, err := n.Machine.Exec(ctx, "sh", "-c", command); err != nil || !strings.Contains(out, "cleared cni-config") {
 		t.Fatalf("%s: %q, %v", command, out, err)
 	}
-	must(t, stack.Await(ctx, "the node to be healthy", networkHealthy(s, n)))
+	await.For(t, "the node to be healthy", networkHealthy(s, n))
 }

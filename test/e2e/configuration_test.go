@@ -12,7 +12,9 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 const agentReady = "fettle.dev/AgentReady"
@@ -31,16 +33,16 @@ func newEditedNode(t *testing.T) (*stack.Stack, *editedNode) {
 	t.Helper()
 	s, n := healthyNode(t)
 	good, err := n.Machine.ReadFile(t.Context(), stack.AgentConfigPath)
-	must(t, err)
-	healthy := stack.All(s.Says(n.Name, agentReady, corev1.ConditionTrue, "OK"), networkHealthy(s, n))
-	must(t, stack.Await(t.Context(), "the agent to be ready", healthy))
-	must(t, configurationValid(n, true)(t.Context()))
+	must.NoError(t, err)
+	healthy := await.All(s.Says(n.Name, agentReady, corev1.ConditionTrue, "OK"), networkHealthy(s, n))
+	await.For(t, "the agent to be ready", healthy)
+	must.NoError(t, configurationValid(n, true)(t.Context()))
 	return s, &editedNode{Node: n, t: t, good: good, healthy: healthy}
 }
 
 func (n *editedNode) edit(text string) {
 	n.t.Helper()
-	must(n.t, n.Machine.WriteFile(n.t.Context(), stack.AgentConfigPath, text, 0o644))
+	must.NoError(n.t, n.Machine.WriteFile(n.t.Context(), stack.AgentConfigPath, text, 0o644))
 }
 
 // TestConfigurationIsReloaded makes valid and invalid edits to the configuration of a running agent.
@@ -51,12 +53,12 @@ func TestConfigurationIsReloaded(t *testing.T) {
 		ctx := t.Context()
 		s, one := newEditedNode(t)
 		one.edit(one.good + "checks:\n- name: marker\n  kind: file\n  condition: fettle.dev/RackReady\n  path: /etc/marker\n  interval: 1s\n  timeout: 500ms\n")
-		must(t, stack.Await(ctx, "the new condition", s.Says(one.Name, "fettle.dev/RackReady", corev1.ConditionFalse, "FileMissing")))
-		must(t, one.Machine.WriteFile(ctx, "/etc/marker", "", 0o644))
-		must(t, stack.Await(ctx, "the new condition to be True", s.Says(one.Name, "fettle.dev/RackReady", corev1.ConditionTrue, "OK")))
+		await.For(t, "the new condition", s.Says(one.Name, "fettle.dev/RackReady", corev1.ConditionFalse, "FileMissing"))
+		must.NoError(t, one.Machine.WriteFile(ctx, "/etc/marker", "", 0o644))
+		await.For(t, "the new condition to be True", s.Says(one.Name, "fettle.dev/RackReady", corev1.ConditionTrue, "OK"))
 		one.edit(one.good)
-		must(t, stack.Await(ctx, "the condition to be removed", lacksCondition(s, one.Name, "fettle.dev/RackReady")))
-		must(t, one.healthy(ctx))
+		await.For(t, "the condition to be removed", lacksCondition(s, one.Name, "fettle.dev/RackReady"))
+		must.NoError(t, one.healthy(ctx))
 	})
 
 	t.Run("an invalid configuration is reported and not applied, even after a restart", func(t *testing.T) {
@@ -65,21 +67,21 @@ func TestConfigurationIsReloaded(t *testing.T) {
 		s, one := newEditedNode(t)
 		cursor := journalCursor(t, one.Machine)
 		one.edit(one.good + "checks:\n- name: cni-config\n  interval: often\n")
-		must(t, stack.Await(ctx, "the error to be reported", s.Says(one.Name, agentReady, corev1.ConditionTrue, "ConfigurationInvalid")))
-		must(t, stack.Await(ctx, "the metric to report the error", configurationValid(one.Node, false)))
-		must(t, stack.Await(ctx, "the journal to name the file and line", journalContains(one.Machine, stack.AgentConfigPath+":5", cursor)))
-		must(t, one.BreakCNI(ctx))
-		must(t, stack.Await(ctx, "the checks to keep running", s.Says(one.Name, fettlev1alpha1.ConditionNetworkReady, corev1.ConditionFalse, "CNIConfigInvalid")))
-		must(t, one.StopAgent(ctx))
-		must(t, one.StartAgent(ctx))
-		must(t, one.RepairCNI(ctx))
-		must(t, stack.Await(ctx, "the last valid configuration to be in use", s.Says(one.Name, fettlev1alpha1.ConditionNetworkReady, corev1.ConditionTrue, "OK")))
-		must(t, stack.Await(ctx, "the error to be reported", s.Says(one.Name, agentReady, corev1.ConditionTrue, "ConfigurationInvalid")))
-		must(t, configurationValid(one.Node, false)(ctx))
-		must(t, neverRestarted(one.Machine)(ctx))
+		await.For(t, "the error to be reported", s.Says(one.Name, agentReady, corev1.ConditionTrue, "ConfigurationInvalid"))
+		await.For(t, "the metric to report the error", configurationValid(one.Node, false))
+		await.For(t, "the journal to name the file and line", journalContains(one.Machine, stack.AgentConfigPath+":5", cursor))
+		must.NoError(t, one.BreakCNI(ctx))
+		await.For(t, "the checks to keep running", s.Says(one.Name, fettlev1alpha1.ConditionNetworkReady, corev1.ConditionFalse, "CNIConfigInvalid"))
+		must.NoError(t, one.StopAgent(ctx))
+		must.NoError(t, one.StartAgent(ctx))
+		must.NoError(t, one.RepairCNI(ctx))
+		await.For(t, "the last valid configuration to be in use", s.Says(one.Name, fettlev1alpha1.ConditionNetworkReady, corev1.ConditionTrue, "OK"))
+		await.For(t, "the error to be reported", s.Says(one.Name, agentReady, corev1.ConditionTrue, "ConfigurationInvalid"))
+		must.NoError(t, configurationValid(one.Node, false)(ctx))
+		must.NoError(t, neverRestarted(one.Machine)(ctx))
 		one.edit(one.good)
-		must(t, stack.Await(ctx, "the node to be healthy", one.healthy))
-		must(t, stack.Await(ctx, "the metric to report a valid configuration", configurationValid(one.Node, true)))
+		await.For(t, "the node to be healthy", one.healthy)
+		await.For(t, "the metric to report a valid configuration", configurationValid(one.Node, true))
 	})
 
 	t.Run("systemctl reload rejects an invalid configuration and applies a valid one", func(t *testing.T) {
@@ -93,26 +95,26 @@ func TestConfigurationIsReloaded(t *testing.T) {
 		before := configurationGeneration(t, one.Node)
 		one.edit(one.good + "checks:\n- name: spare\n  kind: mount\n  path: /\n  disabled: true\n")
 		_, err := one.Machine.Exec(ctx, "systemctl", "reload", stack.AgentUnit)
-		must(t, err)
-		must(t, stack.Await(ctx, "a new generation", func(context.Context) error {
+		must.NoError(t, err)
+		await.For(t, "a new generation", func(context.Context) error {
 			if now := configurationGeneration(t, one.Node); now == before {
 				return errors.New("the active configuration is still " + now)
 			}
 			return nil
-		}))
+		})
 		one.edit(one.good)
-		must(t, stack.Await(ctx, "the node to be healthy", one.healthy))
+		await.For(t, "the node to be healthy", one.healthy)
 	})
 
 	t.Run("the file is deleted and restored", func(t *testing.T) {
 		t.Parallel()
 		ctx := t.Context()
 		s, one := newEditedNode(t)
-		must(t, one.Machine.RemoveFile(ctx, stack.AgentConfigPath))
-		must(t, stack.Await(ctx, "the error to be reported", s.Says(one.Name, agentReady, corev1.ConditionTrue, "ConfigurationInvalid")))
-		must(t, stack.Holds(ctx, 3*time.Second, s.Says(one.Name, fettlev1alpha1.ConditionNetworkReady, corev1.ConditionTrue, "OK")))
+		must.NoError(t, one.Machine.RemoveFile(ctx, stack.AgentConfigPath))
+		await.For(t, "the error to be reported", s.Says(one.Name, agentReady, corev1.ConditionTrue, "ConfigurationInvalid"))
+		must.NoError(t, stack.Holds(ctx, 3*time.Second, s.Says(one.Name, fettlev1alpha1.ConditionNetworkReady, corev1.ConditionTrue, "OK")))
 		one.edit(one.good)
-		must(t, stack.Await(ctx, "the node to be healthy", one.healthy))
+		await.For(t, "the node to be healthy", one.healthy)
 	})
 }
 
@@ -137,7 +139,7 @@ func configurationValid(n *stack.Node, want bool) func(context.Context) error {
 func configurationGeneration(t *testing.T, n *stack.Node) string {
 	t.Helper()
 	out, err := n.Machine.Exec(t.Context(), "sh", "-c", "nodeagent status --output=json | grep '\"generation\"'")
-	must(t, err)
+	must.NoError(t, err)
 	return strings.TrimSpace(out)
 }
 

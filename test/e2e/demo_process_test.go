@@ -12,6 +12,7 @@ import (
 
 	"github.com/prometheus/procfs"
 
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/programs"
 )
 
@@ -40,10 +41,10 @@ func startDemo(t *testing.T, restrict func(*syscall.SysProcAttr), args ...string
 		programs.Path(t, program) // parallel demos would otherwise write the same files
 	}
 	dir, err := os.MkdirTemp("", "demo-") // t.TempDir is too long for socket paths
-	must(t, err)
+	must.NoError(t, err)
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
 	read, write, err := os.Pipe()
-	must(t, err)
+	must.NoError(t, err)
 	cmd := exec.CommandContext(t.Context(), "make", args...)
 	cmd.Dir = "../.."
 	cmd.Env = append(programs.WithoutMake(os.Environ()), "TMPDIR="+dir)
@@ -53,8 +54,8 @@ func startDemo(t *testing.T, restrict func(*syscall.SysProcAttr), args ...string
 	if restrict != nil {
 		restrict(cmd.SysProcAttr)
 	}
-	must(t, cmd.Start())
-	must(t, write.Close())
+	must.NoError(t, cmd.Start())
+	must.NoError(t, write.Close())
 	d := &runningDemo{t: t, cmd: cmd, dir: dir, lines: bufio.NewScanner(read)}
 	t.Cleanup(func() {
 		if cmd.ProcessState == nil {
@@ -68,7 +69,7 @@ func startDemo(t *testing.T, restrict func(*syscall.SysProcAttr), args ...string
 
 func (d *runningDemo) readLine() bool {
 	more := d.lines.Scan()
-	must(d.t, d.lines.Err())
+	must.NoError(d.t, d.lines.Err())
 	d.out.WriteString(d.lines.Text() + "\n")
 	return more
 }
@@ -91,7 +92,7 @@ func (d *runningDemo) interrupt() {
 	if len(d.directories()) == 0 || len(d.servers()) == 0 {
 		d.t.Errorf("the running demo has no files or servers in %s", d.dir)
 	}
-	must(d.t, syscall.Kill(-d.cmd.Process.Pid, syscall.SIGINT))
+	must.NoError(d.t, syscall.Kill(-d.cmd.Process.Pid, syscall.SIGINT))
 }
 
 // finish waits for the end of the demo, and checks that it has left nothing behind.
@@ -111,7 +112,7 @@ func (d *runningDemo) finish() (out string, code int) {
 func (d *runningDemo) directories() (all []string) {
 	for _, kind := range []string{"controlplane", "machine"} {
 		found, err := filepath.Glob(filepath.Join(d.dir, "fettle-"+kind+"-[0-9]*"))
-		must(d.t, err)
+		must.NoError(d.t, err)
 		all = append(all, found...)
 	}
 	return all
@@ -120,7 +121,7 @@ func (d *runningDemo) directories() (all []string) {
 // servers returns the names of the processes that have a file of the control plane open, such as their log.
 func (d *runningDemo) servers() (names []string) {
 	processes, err := procfs.AllProcs()
-	must(d.t, err)
+	must.NoError(d.t, err)
 	ofControlPlane := func(path string) bool { return strings.HasPrefix(path, d.dir+"/fettle-controlplane-") }
 	for _, p := range processes {
 		if files, _ := p.FileDescriptorTargets(); slices.ContainsFunc(files, ofControlPlane) { // a process may have exited

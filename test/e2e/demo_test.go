@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/tier"
 )
 
@@ -132,11 +133,11 @@ func codeBlocks(t *testing.T, page, language string) (blocks []string) {
 func assertServes(t *testing.T, link string) {
 	t.Helper()
 	request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, link, nil)
-	must(t, err)
+	must.NoError(t, err)
 	cookies, err := cookiejar.New(nil)
-	must(t, err)
+	must.NoError(t, err)
 	response, err := (&http.Client{Jar: cookies}).Do(request)
-	must(t, err)
+	must.NoError(t, err)
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {
 		t.Errorf("%s: %s", link, response.Status)

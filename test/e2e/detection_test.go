@@ -8,7 +8,9 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // TestEventsDetectFaults sets the intervals to an hour, so that only an event can start a run.
@@ -20,15 +22,15 @@ func TestEventsDetectFaults(t *testing.T) {
 		config += fmt.Sprintf("- {name: %s, interval: 1h, flapping: {changes: 0}}\n", check)
 	}
 	n := s.NodeForTest(t, stack.NodeOptions{AgentConfig: config})
-	must(t, n.PrepareFaults(ctx))
+	must.NoError(t, n.PrepareFaults(ctx))
 	for _, f := range stack.Faults {
 		for _, step := range []struct {
 			command string
 			want    corev1.ConditionStatus
 		}{{"true", corev1.ConditionTrue}, {f.Break, corev1.ConditionFalse}, {f.Repair, corev1.ConditionTrue}} {
 			_, err := n.Machine.Exec(ctx, "sh", "-euc", step.command)
-			must(t, err)
-			must(t, stack.Await(ctx, f.Name+": "+step.command, s.Says(n.Name, f.Condition, step.want, "")))
+			must.NoError(t, err)
+			await.For(t, f.Name+": "+step.command, s.Says(n.Name, f.Condition, step.want, ""))
 		}
 	}
 }
@@ -38,10 +40,10 @@ func TestOrdinaryChangesAreNoFaults(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
 	s, n := healthyNode(t)
-	must(t, n.PrepareFaults(ctx))
-	healthy := stack.All(networkHealthy(s, n), s.Says(n.Name, stack.ConditionRuntimeReady, corev1.ConditionTrue, ""))
-	must(t, stack.Await(ctx, "the node to be healthy", healthy))
-	must(t, stack.Await(ctx, "the agent to see the units", journalContains(n.Machine, "healthy units: containerd.service, kubelet.service")))
+	must.NoError(t, n.PrepareFaults(ctx))
+	healthy := await.All(networkHealthy(s, n), s.Says(n.Name, stack.ConditionRuntimeReady, corev1.ConditionTrue, ""))
+	await.For(t, "the node to be healthy", healthy)
+	await.For(t, "the agent to see the units", journalContains(n.Machine, "healthy units: containerd.service, kubelet.service"))
 	cursor := journalCursor(t, n.Machine)
 	_, err := n.Machine.Exec(ctx, "sh", "-euc", strings.ReplaceAll(`
 systemctl restart containerd kubelet
@@ -50,8 +52,8 @@ systemctl kill --signal=SIGKILL kubelet
 rm FILE; cp /root/conflist FILE
 sleep 4
 systemctl is-active kubelet || sleep 4`, "FILE", stack.CNIConfigPath))
-	must(t, err)
-	must(t, stack.Holds(ctx, 3*time.Second, healthy))
+	must.NoError(t, err)
+	must.NoError(t, stack.Holds(ctx, 3*time.Second, healthy))
 	for _, reason := range []string{"CNIConfig", "UnitNotActive", "UnitFailed"} {
 		if journalContains(n.Machine, reason, cursor)(ctx) == nil {
 			t.Errorf("the agent reported %s", reason)

@@ -13,8 +13,10 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
 	"github.com/fettle-dev/fettle/test/machines"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/tier"
 )
 
@@ -23,33 +25,33 @@ func TestAPIServerOutage(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
 	s := stack.ForTest(t, stack.Options{Nodes: []string{"one"}})
-	must(t, s.ControlPlane.Apply(ctx, s.Path("deploy/examples")))
+	must.NoError(t, s.ControlPlane.Apply(ctx, s.Path("deploy/examples")))
 	one := s.Node("one")
-	must(t, stack.Await(ctx, "the node to be healthy", networkHealthy(s, one)))
+	await.For(t, "the node to be healthy", networkHealthy(s, one))
 
 	t.Run("the node breaks during the outage", func(t *testing.T) {
 		s.ControlPlane.StopAPIServer()
-		must(t, one.BreakCNI(ctx))
-		must(t, stack.Await(ctx, "the agent to detect the fault", journalContains(one.Machine, "CNIConfigInvalid")))
+		must.NoError(t, one.BreakCNI(ctx))
+		await.For(t, "the agent to detect the fault", journalContains(one.Machine, "CNIConfigInvalid"))
 		time.Sleep(tier.Scale(15*time.Second, 5*time.Minute)) // the length of the outage is the subject
-		must(t, neverRestarted(one.Machine)(ctx))
-		must(t, s.ControlPlane.StartAPIServer(ctx))
-		must(t, stack.Await(ctx, "the taint", networkBroken(s, one)))
-		must(t, one.RepairCNI(ctx))
-		must(t, stack.Await(ctx, "the node to be healthy", networkHealthy(s, one)))
+		must.NoError(t, neverRestarted(one.Machine)(ctx))
+		must.NoError(t, s.ControlPlane.StartAPIServer(ctx))
+		await.For(t, "the taint", networkBroken(s, one))
+		must.NoError(t, one.RepairCNI(ctx))
+		await.For(t, "the node to be healthy", networkHealthy(s, one))
 	})
 
 	t.Run("the agent starts during the outage", func(t *testing.T) {
-		must(t, one.StopAgent(ctx))
+		must.NoError(t, one.StopAgent(ctx))
 		s.ControlPlane.StopAPIServer()
-		must(t, one.BreakCNI(ctx))
+		must.NoError(t, one.BreakCNI(ctx))
 		cursor := journalCursor(t, one.Machine)
-		must(t, one.StartAgent(ctx))
-		must(t, stack.Await(ctx, "the agent to detect the fault", journalContains(one.Machine, "CNIConfigInvalid", cursor)))
-		must(t, s.ControlPlane.StartAPIServer(ctx))
-		must(t, stack.Await(ctx, "the taint", networkBroken(s, one)))
-		must(t, one.RepairCNI(ctx))
-		must(t, stack.Await(ctx, "the node to be healthy", networkHealthy(s, one)))
+		must.NoError(t, one.StartAgent(ctx))
+		await.For(t, "the agent to detect the fault", journalContains(one.Machine, "CNIConfigInvalid", cursor))
+		must.NoError(t, s.ControlPlane.StartAPIServer(ctx))
+		await.For(t, "the taint", networkBroken(s, one))
+		must.NoError(t, one.RepairCNI(ctx))
+		await.For(t, "the node to be healthy", networkHealthy(s, one))
 	})
 }
 
@@ -66,22 +68,22 @@ func TestUnusableKubeconfig(t *testing.T) {
 			ctx := t.Context()
 			s, one := healthyNode(t)
 			good, err := one.Machine.ReadFile(ctx, stack.KubeconfigPath)
-			must(t, err)
-			must(t, one.StopAgent(ctx))
+			must.NoError(t, err)
+			must.NoError(t, one.StopAgent(ctx))
 			_, err = one.Machine.Exec(ctx, "sh", "-c", damage)
-			must(t, err)
+			must.NoError(t, err)
 			cursor := journalCursor(t, one.Machine)
-			must(t, one.BreakCNI(ctx))
-			must(t, one.StartAgent(ctx))
-			must(t, stack.Await(ctx, "the agent to name the file", journalContains(one.Machine, stack.KubeconfigPath, cursor)))
-			must(t, stack.Await(ctx, "the checks to run", journalContains(one.Machine, "CNIConfigInvalid", cursor)))
+			must.NoError(t, one.BreakCNI(ctx))
+			must.NoError(t, one.StartAgent(ctx))
+			await.For(t, "the agent to name the file", journalContains(one.Machine, stack.KubeconfigPath, cursor))
+			await.For(t, "the checks to run", journalContains(one.Machine, "CNIConfigInvalid", cursor))
 			_, err = one.Machine.Exec(ctx, "rm", "-rf", stack.KubeconfigPath)
-			must(t, err)
-			must(t, one.Machine.WriteFile(ctx, stack.KubeconfigPath, good, 0o600))
-			must(t, stack.Await(ctx, "the taint", networkBroken(s, one)))
-			must(t, neverRestarted(one.Machine)(ctx))
-			must(t, one.RepairCNI(ctx))
-			must(t, stack.Await(ctx, "the node to be healthy", networkHealthy(s, one)))
+			must.NoError(t, err)
+			must.NoError(t, one.Machine.WriteFile(ctx, stack.KubeconfigPath, good, 0o600))
+			await.For(t, "the taint", networkBroken(s, one))
+			must.NoError(t, neverRestarted(one.Machine)(ctx))
+			must.NoError(t, one.RepairCNI(ctx))
+			await.For(t, "the node to be healthy", networkHealthy(s, one))
 		})
 	}
 }
@@ -91,33 +93,33 @@ func TestRecreatedNode(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
 	s, one := healthyNode(t)
-	must(t, one.BreakCNI(ctx))
-	must(t, stack.Await(ctx, "the taint", networkBroken(s, one)))
+	must.NoError(t, one.BreakCNI(ctx))
+	await.For(t, "the taint", networkBroken(s, one))
 	old, err := s.GetNode(ctx, one.Name)
-	must(t, err)
-	must(t, one.StopKubelet())
-	must(t, s.Client.Delete(ctx, old))
-	must(t, stack.Await(ctx, "the Host to be deleted", func(ctx context.Context) error {
+	must.NoError(t, err)
+	must.NoError(t, one.StopKubelet())
+	must.NoError(t, s.Client.Delete(ctx, old))
+	await.For(t, "the Host to be deleted", func(ctx context.Context) error {
 		_, err := s.GetHost(ctx, one.Name)
 		if err == nil {
 			return errors.New("the Host still exists")
 		}
 		return client.IgnoreNotFound(err)
-	}))
-	must(t, one.StartKubelet(t.Context()))
+	})
+	must.NoError(t, one.StartKubelet(t.Context()))
 	node, err := one.Join(ctx)
-	must(t, err)
+	must.NoError(t, err)
 	if node.UID == old.UID {
 		t.Fatal("the node was not recreated")
 	}
 	// The old token became invalid when its Node was deleted.
 	kubeconfig, err := one.NewKubeconfig(ctx, node)
-	must(t, err)
-	must(t, one.Machine.WriteFile(ctx, stack.KubeconfigPath, kubeconfig, 0o600))
-	must(t, stack.Await(ctx, "the taint on the new node", networkBroken(s, one)))
-	must(t, one.RepairCNI(ctx))
-	must(t, stack.Await(ctx, "the node to be healthy", networkHealthy(s, one)))
-	must(t, neverRestarted(one.Machine)(ctx))
+	must.NoError(t, err)
+	must.NoError(t, one.Machine.WriteFile(ctx, stack.KubeconfigPath, kubeconfig, 0o600))
+	await.For(t, "the taint on the new node", networkBroken(s, one))
+	must.NoError(t, one.RepairCNI(ctx))
+	await.For(t, "the node to be healthy", networkHealthy(s, one))
+	must.NoError(t, neverRestarted(one.Machine)(ctx))
 }
 
 // TestAgentBeforeNode checks that an agent waits for a Node that does not exist yet. It reports once the Node exists
@@ -126,30 +128,30 @@ func TestAgentBeforeNode(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
 	s, one := healthyNode(t)
-	must(t, one.StopAgent(ctx))
-	must(t, one.StopKubelet())
+	must.NoError(t, one.StopAgent(ctx))
+	must.NoError(t, one.StopKubelet())
 	node, err := s.GetNode(ctx, one.Name)
-	must(t, err)
-	must(t, s.Client.Delete(ctx, node))
+	must.NoError(t, err)
+	must.NoError(t, s.Client.Delete(ctx, node))
 
 	// The token is not bound, because there is no Node. It lets the agent read but not write.
 	path, err := s.ControlPlane.ServiceAccountKubeconfig(ctx, "fettle-system", "nodeagent", nil)
-	must(t, err)
-	must(t, one.Machine.CopyIn(ctx, path, stack.KubeconfigPath))
+	must.NoError(t, err)
+	must.NoError(t, one.Machine.CopyIn(ctx, path, stack.KubeconfigPath))
 	cursor := journalCursor(t, one.Machine)
-	must(t, one.StartAgent(ctx))
-	must(t, stack.Await(ctx, "the agent to wait", journalContains(one.Machine, "waiting for the node", cursor)))
-	must(t, one.StartKubelet(t.Context()))
+	must.NoError(t, one.StartAgent(ctx))
+	await.For(t, "the agent to wait", journalContains(one.Machine, "waiting for the node", cursor))
+	must.NoError(t, one.StartKubelet(t.Context()))
 	node, err = one.Join(ctx)
-	must(t, err)
+	must.NoError(t, err)
 	kubeconfig, err := one.NewKubeconfig(ctx, node)
-	must(t, err)
-	must(t, one.Machine.WriteFile(ctx, stack.KubeconfigPath, kubeconfig, 0o600))
-	must(t, stack.Await(ctx, "the report", stack.All(
+	must.NoError(t, err)
+	must.NoError(t, one.Machine.WriteFile(ctx, stack.KubeconfigPath, kubeconfig, 0o600))
+	await.For(t, "the report",
 		s.Says(one.Name, fettlev1alpha1.ConditionNetworkReady, corev1.ConditionTrue, "OK"),
 		s.HostReady(one.Name, metav1.ConditionTrue, fettlev1alpha1.ReasonHeartbeatReceived),
-	)))
-	must(t, neverRestarted(one.Machine)(ctx))
+	)
+	must.NoError(t, neverRestarted(one.Machine)(ctx))
 }
 
 // journalContains checks that the agent's journal contains text, after the cursor if one is given.
@@ -173,7 +175,7 @@ func journalContains(m *machines.Machine, text string, after ...string) func(con
 func journalCursor(t *testing.T, m *machines.Machine) string {
 	t.Helper()
 	out, err := m.Exec(t.Context(), "journalctl", "--no-pager", "--lines=0", "--show-cursor")
-	must(t, err)
+	must.NoError(t, err)
 	_, cursor, found := strings.Cut(strings.TrimSpace(out), "-- cursor: ")
 	if !found {
 		t.Fatalf("no cursor in %q", out)

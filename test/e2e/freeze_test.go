@@ -9,7 +9,9 @@ import (
 	"k8s.io/apimachinery/pkg/fields"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // TestResumedAgentRunsChecksBeforePublishing suspends an agent until it is marked silent, breaks its node, and resumes
@@ -33,35 +35,35 @@ checks:
 	})
 	// A slow API server can make the fleet verdict Blind. The default cooldown would then delay the marking until
 	// systemd's watchdog has restarted the suspended agent.
-	must(t, s.Client.Create(ctx, &fettlev1alpha1.FleetPolicy{
+	must.NoError(t, s.Client.Create(ctx, &fettlev1alpha1.FleetPolicy{
 		ObjectMeta: metav1.ObjectMeta{Name: fettlev1alpha1.FleetPolicyName},
 		Spec:       fettlev1alpha1.FleetPolicySpec{Silence: &fettlev1alpha1.SilencePolicy{Cooldown: &metav1.Duration{Duration: time.Second}}},
 	}))
-	must(t, s.ControlPlane.Apply(ctx, s.Path("deploy/examples")))
-	must(t, stack.Await(ctx, "the node to be healthy", stack.All(
-		s.Says("one", fettlev1alpha1.ConditionNetworkReady, corev1.ConditionTrue, "OK"), s.Tainted("one", networkTaint, false))))
+	must.NoError(t, s.ControlPlane.Apply(ctx, s.Path("deploy/examples")))
+	await.For(t, "the node to be healthy",
+		s.Says("one", fettlev1alpha1.ConditionNetworkReady, corev1.ConditionTrue, "OK"), s.Tainted("one", networkTaint, false))
 
 	one := s.Node("one")
 	signal := func(name string) {
 		t.Helper()
 		_, err := one.Machine.Exec(ctx, "systemctl", "kill", "--signal="+name, stack.AgentUnit)
-		must(t, err)
+		must.NoError(t, err)
 	}
 	signal("SIGSTOP")
-	must(t, stack.Await(ctx, "silence", stack.All(
-		s.Says("one", fettlev1alpha1.ConditionNetworkReady, corev1.ConditionUnknown, fettlev1alpha1.ReasonAgentSilent), s.Tainted("one", networkTaint, true))))
+	await.For(t, "silence",
+		s.Says("one", fettlev1alpha1.ConditionNetworkReady, corev1.ConditionUnknown, fettlev1alpha1.ReasonAgentSilent), s.Tainted("one", networkTaint, true))
 	time.Sleep(5 * time.Second) // long enough for the agent to detect that it was suspended
-	must(t, one.BreakCNI(ctx))
+	must.NoError(t, one.BreakCNI(ctx))
 
 	node, err := s.GetNode(ctx, "one")
-	must(t, err)
+	must.NoError(t, err)
 	versions, err := s.Kube.CoreV1().Nodes().Watch(ctx, metav1.ListOptions{
 		ResourceVersion: node.ResourceVersion, FieldSelector: fields.OneTermEqualSelector("metadata.name", "one").String(),
 	})
-	must(t, err)
+	must.NoError(t, err)
 	defer versions.Stop()
 	signal("SIGCONT")
-	must(t, stack.Await(ctx, "the fault to be reported", s.Says("one", fettlev1alpha1.ConditionNetworkReady, corev1.ConditionFalse, "CNIConfigInvalid")))
+	await.For(t, "the fault to be reported", s.Says("one", fettlev1alpha1.ConditionNetworkReady, corev1.ConditionFalse, "CNIConfigInvalid"))
 	for {
 		var seen *corev1.Node
 		select {
@@ -88,6 +90,6 @@ checks:
 			break
 		}
 	}
-	must(t, one.RepairCNI(ctx))
-	must(t, neverRestarted(one.Machine)(ctx))
+	must.NoError(t, one.RepairCNI(ctx))
+	must.NoError(t, neverRestarted(one.Machine)(ctx))
 }

@@ -13,9 +13,11 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
 	"github.com/fettle-dev/fettle/test/fakenvml"
 	"github.com/fettle-dev/fettle/test/machines"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/programs"
 )
 
@@ -29,36 +31,32 @@ func TestGPURuleNeverBlocksTheDriver(t *testing.T) {
 	)
 	ctx := t.Context()
 	s := stack.ForTest(t, stack.Options{Scheduler: true})
-	must(t, s.ControlPlane.Apply(ctx, s.Path("deploy/examples/gpu-hardware.yaml")))
+	must.NoError(t, s.ControlPlane.Apply(ctx, s.Path("deploy/examples/gpu-hardware.yaml")))
 	host := fakenvml.NewDGX(t, version)
 	host.UnloadDriver()
 	n := s.NodeForTest(t, stack.NodeOptions{AgentConfig: "hostRoot: /srv/host\n", Binds: []machines.Bind{
 		{Source: programs.Path(t, "nvmlprobe"), Target: "/usr/bin/nvmlprobe"}, {Source: host.Dir, Target: "/srv/host"},
 	}})
-	await := func(what string, checks ...func(context.Context) error) {
-		t.Helper()
-		must(t, stack.AwaitWithin(ctx, 5*time.Minute, what, stack.All(checks...)))
-	}
 	// runDriver waits for a new driver pod, and then installs a driver that finds a faulty GPU.
 	runDriver := func(name string) {
 		t.Helper()
-		await("a node without a driver", s.Says(n.Name, fettlev1alpha1.ConditionGPUReady, corev1.ConditionFalse, "DriverNotLoaded"),
+		await.Within(5*time.Minute).For(t, "a node without a driver", s.Says(n.Name, fettlev1alpha1.ConditionGPUReady, corev1.ConditionFalse, "DriverNotLoaded"),
 			s.Says(n.Name, fettlev1alpha1.ConditionGPUHardwareHealthy, corev1.ConditionTrue, ""))
-		await("the driver's pod to be scheduled", newPodIsScheduled(t, s, name, corev1.ConditionTrue))
+		await.Within(5*time.Minute).For(t, "the driver's pod to be scheduled", newPodIsScheduled(t, s, name, corev1.ConditionTrue))
 		host.Write(libraries+"/scenario", strings.Join(append(fakenvml.Healthy(fakenvml.EightGPUs...), "3.remap.failed 1"), "\n")+"\n")
 		fakenvml.Compile(t, 550, filepath.Join(host.Dir, libraries, "libnvidia-ml.so.1"))
 		host.LoadDriver(version)
-		await("the taint", s.Says(n.Name, fettlev1alpha1.ConditionGPUHardwareHealthy, corev1.ConditionFalse, "RowRemapFailed"), s.Tainted(n.Name, taint, true))
+		await.Within(5*time.Minute).For(t, "the taint", s.Says(n.Name, fettlev1alpha1.ConditionGPUHardwareHealthy, corev1.ConditionFalse, "RowRemapFailed"), s.Tainted(n.Name, taint, true))
 	}
 
 	runDriver("first-driver")
-	await("a job to be kept off the node", newPodIsScheduled(t, s, "job", corev1.ConditionFalse))
+	await.Within(5*time.Minute).For(t, "a job to be kept off the node", newPodIsScheduled(t, s, "job", corev1.ConditionFalse))
 
-	must(t, n.StopAgent(ctx))
+	must.NoError(t, n.StopAgent(ctx))
 	host.UnloadDriver()
 	host.Remove("/run/nvidia")
 	_, err := n.Machine.Reboot(ctx)
-	must(t, err)
+	must.NoError(t, err)
 	runDriver("second-driver")
 }
 
@@ -68,7 +66,7 @@ func newPodIsScheduled(t *testing.T, s *stack.Stack, name string, want corev1.Co
 		ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: name},
 		Spec:       corev1.PodSpec{Containers: []corev1.Container{{Name: name, Image: "example.com/" + name}}},
 	}
-	must(t, s.Client.Create(t.Context(), pod))
+	must.NoError(t, s.Client.Create(t.Context(), pod))
 	return func(ctx context.Context) error {
 		if err := s.Client.Get(ctx, client.ObjectKeyFromObject(pod), pod); err != nil {
 			return err

@@ -7,6 +7,7 @@ import (
 
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/machines"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/programs"
 	"github.com/fettle-dev/fettle/test/tier"
 )
@@ -27,7 +28,7 @@ func TestChecksInTheHostsRoot(t *testing.T) {
 	})
 	_, err := m.Exec(t.Context(), "sh", "-euc", "cd /pod; mkdir host proc dev; mount --rbind / host; mount --rbind /proc proc; mount --rbind /dev dev; "+
 		"echo 'valve3 is stuck' | systemd-cat --identifier=pump")
-	must(t, err)
+	must.NoError(t, err)
 	await.That(t, "the message is in the journal", func() bool {
 		out, _ := m.Exec(t.Context(), "journalctl", "--identifier=pump")
 		return strings.Contains(out, "valve3")

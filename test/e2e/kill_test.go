@@ -11,7 +11,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/property"
 	"github.com/fettle-dev/fettle/test/tier"
 )
@@ -28,9 +30,9 @@ func TestKillAtAnyMoment(t *testing.T) {
 		t.Run(fmt.Sprintf("from round %d", first), func(t *testing.T) {
 			t.Parallel()
 			s := stack.ForTest(t, stack.Options{Nodes: []string{"one", "bystander"}})
-			must(t, s.ControlPlane.Apply(t.Context(), s.Path("deploy/examples")))
+			must.NoError(t, s.ControlPlane.Apply(t.Context(), s.Path("deploy/examples")))
 			n := s.Node("one")
-			must(t, stack.Await(t.Context(), "both nodes to be healthy", matches(s, n, false)))
+			await.For(t, "both nodes to be healthy", matches(s, n, false))
 			random := property.Rand(t)
 			for round := first; round < min(first+roundsPerNode, rounds); round++ {
 				killRound(t, s, n, random, round)
@@ -45,9 +47,9 @@ func killRound(t *testing.T, s *stack.Stack, n *stack.Node, random *rand.Rand, r
 	ctx := t.Context()
 	broken, who := round%2 == 0, []string{"agent", "controller", "both"}[round%3]
 	if broken {
-		must(t, n.BreakCNI(ctx))
+		must.NoError(t, n.BreakCNI(ctx))
 	} else {
-		must(t, n.RepairCNI(ctx))
+		must.NoError(t, n.RepairCNI(ctx))
 	}
 	// The agent confirms a change before it publishes it, so a delay from here would seldom hit the publication.
 	since := "the change"
@@ -58,13 +60,13 @@ func killRound(t *testing.T, s *stack.Stack, n *stack.Node, random *rand.Rand, r
 	delay := time.Duration(random.Int64N(int64(1500 * time.Millisecond)))
 	time.Sleep(delay) // the moment of the kill is the subject
 	if who != "controller" {
-		must(t, n.KillAgent(ctx))
+		must.NoError(t, n.KillAgent(ctx))
 	}
 	if who != "agent" {
-		must(t, s.ReplaceController())
+		must.NoError(t, s.ReplaceController())
 	}
 	what := fmt.Sprintf("round %d (broken: %t): %s killed %s after %s", round, broken, who, delay, since)
-	must(t, stack.Await(ctx, what, matches(s, n, broken)))
+	await.For(t, what, matches(s, n, broken))
 	if err := stack.Holds(ctx, 500*time.Millisecond, matches(s, n, broken)); err != nil {
 		t.Fatalf("%s: the result was right and then changed: %v", what, err)
 	}
@@ -79,7 +81,7 @@ func awaitLocalStatus(t *testing.T, n *stack.Node, broken bool) {
 		loop = "until"
 	}
 	_, err := n.Machine.Exec(t.Context(), "timeout", "3m", "sh", "-c", loop+` grep -qE '"verdict": ?"fatal"' /run/fettle/status.json; do sleep 0.1; done`)
-	must(t, err)
+	must.NoError(t, err)
 }
 
 // matches checks that the conditions and taints of n are those of a broken or a healthy node, and that the bystander is healthy.
@@ -88,7 +90,7 @@ func matches(s *stack.Stack, n *stack.Node, broken bool) func(context.Context) e
 	if broken {
 		status, reason = corev1.ConditionFalse, "CNIConfigInvalid"
 	}
-	return stack.All(
+	return await.All(
 		s.Says(n.Name, fettlev1alpha1.ConditionNetworkReady, status, reason),
 		s.Says(n.Name, fettlev1alpha1.ConditionHealthy, status, reason),
 		s.Says(n.Name, fettlev1alpha1.ConditionStorageReady, corev1.ConditionTrue, "OK"),
@@ -105,13 +107,13 @@ func TestNewLeaderTakesOverAfterKill(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
 	s := stack.ForTest(t, stack.Options{Nodes: []string{"one"}})
-	must(t, s.ControlPlane.Apply(ctx, s.Path("deploy/examples")))
-	must(t, stack.Await(ctx, "the node to be healthy", s.Says("one", fettlev1alpha1.ConditionNetworkReady, corev1.ConditionTrue, "OK")))
-	must(t, stack.Await(ctx, "the taint to be removed", s.Tainted("one", networkTaint, false)))
+	must.NoError(t, s.ControlPlane.Apply(ctx, s.Path("deploy/examples")))
+	await.For(t, "the node to be healthy", s.Says("one", fettlev1alpha1.ConditionNetworkReady, corev1.ConditionTrue, "OK"))
+	await.For(t, "the taint to be removed", s.Tainted("one", networkTaint, false))
 	s.KillController()
-	must(t, s.Node("one").BreakCNI(ctx))
-	must(t, stack.Await(ctx, "the condition", s.Says("one", fettlev1alpha1.ConditionNetworkReady, corev1.ConditionFalse, "CNIConfigInvalid")))
-	must(t, s.Tainted("one", networkTaint, false)(ctx)) // no controller is running
-	must(t, s.StartController())
-	must(t, stack.Await(ctx, "the taint", s.Tainted("one", networkTaint, true)))
+	must.NoError(t, s.Node("one").BreakCNI(ctx))
+	await.For(t, "the condition", s.Says("one", fettlev1alpha1.ConditionNetworkReady, corev1.ConditionFalse, "CNIConfigInvalid"))
+	must.NoError(t, s.Tainted("one", networkTaint, false)(ctx)) // no controller is running
+	must.NoError(t, s.StartController())
+	await.For(t, "the taint", s.Tainted("one", networkTaint, true))
 }

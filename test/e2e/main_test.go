@@ -11,7 +11,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/tier"
 )
 
@@ -52,7 +54,7 @@ var startShared = sync.OnceValue(func() (err error) {
 func sharedStack(t *testing.T) *stack.Stack {
 	t.Helper()
 	tier.Root(t)
-	must(t, startShared())
+	must.NoError(t, startShared())
 	return shared
 }
 
@@ -61,13 +63,13 @@ func healthyNode(t *testing.T) (*stack.Stack, *stack.Node) {
 	t.Helper()
 	s := sharedStack(t)
 	n := s.NodeForTest(t, stack.NodeOptions{})
-	must(t, stack.Await(t.Context(), "the node to be healthy", networkHealthy(s, n)))
+	await.For(t, "the node to be healthy", networkHealthy(s, n))
 	return s, n
 }
 
 // networkHealthy checks that the node's agent reports a working network, and that the node has no network taint.
 func networkHealthy(s *stack.Stack, n *stack.Node) func(context.Context) error {
-	return stack.All(
+	return await.All(
 		s.Says(n.Name, fettlev1alpha1.ConditionNetworkReady, corev1.ConditionTrue, "OK"),
 		s.HostReady(n.Name, metav1.ConditionTrue, fettlev1alpha1.ReasonHeartbeatReceived),
 		s.Tainted(n.Name, networkTaint, false),
@@ -76,17 +78,10 @@ func networkHealthy(s *stack.Stack, n *stack.Node) func(context.Context) error {
 
 // networkBroken checks for the condition and the taint that follow BreakCNI.
 func networkBroken(s *stack.Stack, n *stack.Node) func(context.Context) error {
-	return stack.All(
+	return await.All(
 		s.Says(n.Name, fettlev1alpha1.ConditionNetworkReady, corev1.ConditionFalse, "CNIConfigInvalid"),
 		s.Tainted(n.Name, networkTaint, true),
 	)
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 // liftTaintLimit lets the rule network-ready taint every node, for tests that break most nodes of a stack at once.

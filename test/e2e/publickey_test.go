@@ -9,7 +9,8 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/nodewright/sealing"
-	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/await"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // TestPublicKey checks that the Host publishes the public half of a key that is stored on the node. The key survives a
@@ -22,7 +23,7 @@ func TestPublicKey(t *testing.T) {
 	// published waits for a new agent process to report and returns its public key.
 	published := func(when string) string {
 		t.Helper()
-		must(t, stack.Await(ctx, "an agent to report "+when, func(ctx context.Context) error {
+		await.For(t, "an agent to report "+when, func(ctx context.Context) error {
 			host, err := s.GetHost(ctx, one.Name)
 			if err != nil {
 				return err
@@ -32,7 +33,7 @@ func TestPublicKey(t *testing.T) {
 			}
 			last = *host.Status.Agent
 			return nil
-		}))
+		})
 		return last.PublicKey
 	}
 	key := published("for the first time")
@@ -40,18 +41,18 @@ func TestPublicKey(t *testing.T) {
 	t.Run("only the node's private key opens a sealed value", func(t *testing.T) {
 		binding := sealing.Binding{NodeUID: "uid", Work: "work", Name: "name"}
 		sealed, err := sealing.Seal(key, []byte("s3cret"), binding)
-		must(t, err)
+		must.NoError(t, err)
 		keyFile, err := one.Machine.ReadFile(ctx, stateDir+"/sealing.key")
-		must(t, err)
+		must.NoError(t, err)
 		dir := t.TempDir()
-		must(t, os.WriteFile(filepath.Join(dir, "sealing.key"), []byte(keyFile), 0o600))
+		must.NoError(t, os.WriteFile(filepath.Join(dir, "sealing.key"), []byte(keyFile), 0o600))
 		private, err := sealing.Load(dir)
-		must(t, err)
+		must.NoError(t, err)
 		if opened, err := private.Open(sealed, binding); err != nil || string(opened) != "s3cret" {
 			t.Errorf("opened value = %q, error %v", opened, err)
 		}
 		other, err := sealing.LoadOrCreate(t.TempDir())
-		must(t, err)
+		must.NoError(t, err)
 		if opened, err := other.Open(sealed, binding); err == nil {
 			t.Errorf("a different key opened the value: %q", opened)
 		}
@@ -70,7 +71,7 @@ func TestPublicKey(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			boot := last.BootID
-			must(t, tc.end())
+			must.NoError(t, tc.end())
 			switch now := published(tc.name); {
 			case tc.same != (now == key):
 				t.Errorf("got key %q, previous key %q", key, now)

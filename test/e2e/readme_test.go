@@ -12,6 +12,7 @@ import (
 
 	"github.com/fettle-dev/fettle/test/controlplane"
 	"github.com/fettle-dev/fettle/test/machines"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/programs"
 	"github.com/fettle-dev/fettle/test/tier"
 )
@@ -22,7 +23,7 @@ func TestReadme(t *testing.T) {
 	t.Parallel()
 	tier.Root(t)
 	root, err := controlplane.RepoRoot()
-	must(t, err)
+	must.NoError(t, err)
 	text := readPage(t, "README.md") + readPage(t, "docs/getting-started.md") + readPage(t, "docs/host-changes.md")
 	commands, config := readReadme(text)
 	if len(commands) < 8 {
@@ -33,7 +34,7 @@ func TestReadme(t *testing.T) {
 	etc := filepath.Join(work, "etc")
 
 	dir := filepath.Join(work, "fettle")
-	must(t, exec.CommandContext(t.Context(), "git", "clone", root, dir).Run())
+	must.NoError(t, exec.CommandContext(t.Context(), "git", "clone", root, dir).Run())
 	var host *machines.Machine
 	for _, command := range commands {
 		if strings.Contains(command, "$REGISTRY") || strings.HasSuffix(command, "status --wait") { // test/e2e/cluster runs these on real nodes
@@ -44,7 +45,7 @@ func TestReadme(t *testing.T) {
 		}
 		t.Run(command, func(t *testing.T) {
 			if strings.Contains(command, "nodeagent.yaml") { // the reader has created this file by now
-				must(t, os.WriteFile(filepath.Join(etc, "nodeagent.yaml"), []byte(config), 0o644))
+				must.NoError(t, os.WriteFile(filepath.Join(etc, "nodeagent.yaml"), []byte(config), 0o644))
 			}
 			var out string
 			var err error
@@ -99,7 +100,7 @@ func assertHostWasChecked(t *testing.T, out string) {
 func readPage(t *testing.T, path string) string {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join("../..", path))
-	must(t, err)
+	must.NoError(t, err)
 	return string(text)
 }
 
@@ -151,7 +152,7 @@ func assertOutputMatches(t *testing.T, out string, shown []string) {
 func TestPlainInstallAndUninstall(t *testing.T) {
 	t.Parallel()
 	root, err := controlplane.RepoRoot()
-	must(t, err)
+	must.NoError(t, err)
 	var commands []string
 	for _, page := range []string{"docs/install/manifests.md", "docs/install/uninstall.md"} {
 		found, _ := readReadme(readPage(t, page))

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/fettle-dev/fettle/test/machines"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/programs"
 	"github.com/fettle-dev/fettle/test/tier"
 )
@@ -33,13 +34,13 @@ setpriv --no-new-privs --bounding-set=-all,+chown,+dac_override,+fowner,+fsetid 
 		{"echo Config error >&2; exit 1", "RebootNeedUnknown", "Config error"},
 		{"yes", "RebootNeedUnknown", "killed"},
 	} {
-		must(t, m.WriteFile(t.Context(), "/usr/bin/needs-restarting", "#!/bin/sh -e\ndate >>/var/log/dnf.log\n"+tc.script, 0o755))
+		must.NoError(t, m.WriteFile(t.Context(), "/usr/bin/needs-restarting", "#!/bin/sh -e\ndate >>/var/log/dnf.log\n"+tc.script, 0o755))
 		out, err := m.Exec(t.Context(), "unshare", "--mount", "sh", "-e", "/pod/start")
-		must(t, err)
+		must.NoError(t, err)
 		var report struct {
 			Checks []struct{ Reason, Message string }
 		}
-		must(t, json.Unmarshal([]byte(out), &report))
+		must.NoError(t, json.Unmarshal([]byte(out), &report))
 		if len(report.Checks) != 1 || report.Checks[0].Reason != tc.reason || !strings.Contains(report.Checks[0].Message, tc.message) {
 			t.Errorf("%s: got %+v, want %s with %q", tc.script, report.Checks, tc.reason, tc.message)
 		}

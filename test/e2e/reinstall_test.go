@@ -9,7 +9,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/programs"
 	"github.com/fettle-dev/fettle/test/tier"
 )
@@ -34,9 +36,9 @@ func TestReinstallNamesTheLockout(t *testing.T) {
 			binary := programs.Path(t, "kubectl-fettle")
 			s := stack.ForTest(t, stack.Options{Nodes: []string{"unit"}})
 			one := s.Nodes[0]
-			must(t, s.ControlPlane.Apply(ctx, s.Path("deploy/plugin")))
+			must.NoError(t, s.ControlPlane.Apply(ctx, s.Path("deploy/plugin")))
 			_, err := s.ControlPlane.Kubectl(ctx, "create", "clusterrolebinding", "viewer", "--clusterrole=fettle-viewer", "--user=viewer")
-			must(t, err)
+			must.NoError(t, err)
 			plugin := func(args ...string) string {
 				cmd := exec.CommandContext(ctx, binary, args...)
 				cmd.Env = append(os.Environ(), "KUBECONFIG="+s.ControlPlane.Kubeconfig())
@@ -54,19 +56,19 @@ func TestReinstallNamesTheLockout(t *testing.T) {
 					return nil
 				}
 			}
-			must(t, stack.Await(ctx, "a healthy node", networkHealthy(s, one)))
+			await.For(t, "a healthy node", networkHealthy(s, one))
 
 			s.KillController()
 			_, err = s.ControlPlane.Kubectl(ctx, "delete", "--filename="+s.Path("deploy/daemonset/00-namespaces.yaml"))
-			must(t, err)
+			must.NoError(t, err)
 			const hint = "as by a reinstall of Fettle, or the cluster's signing keys changed; provide a new token: kubectl fettle join unit"
-			must(t, stack.Await(ctx, "the agent to name the cause", stack.All(journalContains(one.Machine, hint), statusContains(one, hint))))
+			await.For(t, "the agent to name the cause", journalContains(one.Machine, hint), statusContains(one, hint))
 			if tc.cleanup {
-				must(t, exec.CommandContext(ctx, s.Program("controller"), "cleanup", "--kubeconfig="+s.ControlPlane.Kubeconfig()).Run())
+				must.NoError(t, exec.CommandContext(ctx, s.Program("controller"), "cleanup", "--kubeconfig="+s.ControlPlane.Kubeconfig()).Run())
 			}
-			must(t, s.Install(ctx))
-			must(t, s.StartController())
-			must(t, stack.Await(ctx, "the plugin to name the cause", namesCause(true)))
+			must.NoError(t, s.Install(ctx))
+			must.NoError(t, s.StartController())
+			await.For(t, "the plugin to name the cause", namesCause(true))
 
 			why := plugin("why", one.Name)
 			t.Log(plugin("status"), why)
@@ -75,8 +77,8 @@ func TestReinstallNamesTheLockout(t *testing.T) {
 				t.Fatal("why prints no command that installs a kubeconfig")
 			}
 			_, err = one.Machine.Exec(ctx, "sh", "-c", `printf %s "$0" | `+command[2], plugin(strings.Fields(command[1])...))
-			must(t, err)
-			must(t, stack.Await(ctx, "the agent to report again", stack.All(networkHealthy(s, one), namesCause(false), neverRestarted(one.Machine))))
+			must.NoError(t, err)
+			await.For(t, "the agent to report again", networkHealthy(s, one), namesCause(false), neverRestarted(one.Machine))
 		})
 	}
 }

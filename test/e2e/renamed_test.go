@@ -16,8 +16,10 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/controlplane"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // TestRenamedNode gives an agent a token that is bound to a different node than its configured one. The agent must
@@ -28,7 +30,7 @@ func TestRenamedNode(t *testing.T) {
 	ctx := t.Context()
 	s := stack.ForTest(t, stack.Options{Audit: true})
 	healthy := func(node string) func(context.Context) error {
-		return stack.All(
+		return await.All(
 			s.Says(node, fettlev1alpha1.ConditionNetworkReady, corev1.ConditionTrue, "OK"),
 			s.Says(node, agentReady, corev1.ConditionTrue, "OK"),
 			s.HostReady(node, metav1.ConditionTrue, fettlev1alpha1.ReasonHeartbeatReceived),
@@ -36,74 +38,74 @@ func TestRenamedNode(t *testing.T) {
 	}
 	configure := func(t *testing.T, one *stack.Node, node string) {
 		t.Helper()
-		must(t, one.Machine.WriteFile(ctx, stack.AgentConfigPath, "nodeName: "+node+"\nkubeconfig: "+stack.KubeconfigPath+"\n", 0o644))
+		must.NoError(t, one.Machine.WriteFile(ctx, stack.AgentConfigPath, "nodeName: "+node+"\nkubeconfig: "+stack.KubeconfigPath+"\n", 0o644))
 		_, err := one.Machine.Exec(ctx, "systemctl", "restart", stack.AgentUnit)
-		must(t, err)
+		must.NoError(t, err)
 	}
 	deliver := func(t *testing.T, one *stack.Node, node *corev1.Node) {
 		t.Helper()
 		kubeconfig, err := one.NewKubeconfig(ctx, node)
-		must(t, err)
-		must(t, one.Machine.WriteFile(ctx, stack.KubeconfigPath, kubeconfig, 0o600))
+		must.NoError(t, err)
+		must.NoError(t, one.Machine.WriteFile(ctx, stack.KubeconfigPath, kubeconfig, 0o600))
 	}
 	// Each case has a new node, and they run sequentially because writesNothing counts the requests of all agents.
 	start := func(t *testing.T) (*stack.Node, string) {
 		t.Helper()
 		n := s.NodeForTest(t, stack.NodeOptions{})
-		must(t, stack.Await(ctx, "the node to be healthy", healthy(n.Name)))
+		await.For(t, "the node to be healthy", healthy(n.Name))
 		return n, n.Name
 	}
 	two := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "two"}}
-	must(t, s.Client.Create(ctx, two))
+	must.NoError(t, s.Client.Create(ctx, two))
 
 	t.Run("the configuration names a different node than the token", func(t *testing.T) {
 		one, name := start(t)
 		configure(t, one, "two")
-		must(t, stack.Await(ctx, "the mismatch to be reported", reportsNodeMismatch(one, name, "two")))
+		await.For(t, "the mismatch to be reported", reportsNodeMismatch(one, name, "two"))
 		writesNothing(t, s)
 		out, err := one.Machine.Exec(ctx, "nodeagent", "preflight", "--config="+stack.AgentConfigPath)
 		if err == nil || !strings.Contains(out, "bound to node "+name+" but the agent runs as node two") {
 			t.Errorf("preflight (error %v) does not report the mismatch:\n%s", err, out)
 		}
-		must(t, neverRestarted(one.Machine)(ctx))
+		must.NoError(t, neverRestarted(one.Machine)(ctx))
 		configure(t, one, name)
-		must(t, stack.Await(ctx, "the node to be healthy", healthy(name)))
-		must(t, untouched(s, "two")(ctx))
+		await.For(t, "the node to be healthy", healthy(name))
+		must.NoError(t, untouched(s, "two")(ctx))
 	})
 
 	t.Run("the token belongs to another node", func(t *testing.T) {
 		one, name := start(t)
 		deliver(t, one, two)
-		must(t, stack.Await(ctx, "the mismatch to be reported", reportsNodeMismatch(one, "two", name)))
+		await.For(t, "the mismatch to be reported", reportsNodeMismatch(one, "two", name))
 		writesNothing(t, s)
 		node, err := s.GetNode(ctx, name)
-		must(t, err)
+		must.NoError(t, err)
 		deliver(t, one, node)
-		must(t, stack.Await(ctx, "the node to be healthy", healthy(name)))
-		must(t, neverRestarted(one.Machine)(ctx))
-		must(t, untouched(s, "two")(ctx))
+		await.For(t, "the node to be healthy", healthy(name))
+		must.NoError(t, neverRestarted(one.Machine)(ctx))
+		must.NoError(t, untouched(s, "two")(ctx))
 	})
 
 	t.Run("the Node is renamed", func(t *testing.T) {
 		one, name := start(t)
-		must(t, one.StopKubelet())
+		must.NoError(t, one.StopKubelet())
 		old, err := s.GetNode(ctx, name)
-		must(t, err)
-		must(t, s.Client.Delete(ctx, old))
-		must(t, stack.Await(ctx, "the token to be rejected", statusContains(one, "the API server rejects the agent's token")))
+		must.NoError(t, err)
+		must.NoError(t, s.Client.Delete(ctx, old))
+		await.For(t, "the token to be rejected", statusContains(one, "the API server rejects the agent's token"))
 		one.Name = "three"
-		must(t, one.StartKubelet(t.Context()))
+		must.NoError(t, one.StartKubelet(t.Context()))
 		three, err := one.Join(ctx)
-		must(t, err)
+		must.NoError(t, err)
 		deliver(t, one, three)
-		must(t, stack.Await(ctx, "the mismatch to be reported", reportsNodeMismatch(one, "three", name)))
-		must(t, stack.Await(ctx, "the old node's Lease and Host to be deleted", nodeObjectsDeleted(s, name)))
+		await.For(t, "the mismatch to be reported", reportsNodeMismatch(one, "three", name))
+		await.For(t, "the old node's Lease and Host to be deleted", nodeObjectsDeleted(s, name))
 		writesNothing(t, s)
-		must(t, neverRestarted(one.Machine)(ctx))
+		must.NoError(t, neverRestarted(one.Machine)(ctx))
 		configure(t, one, "three")
-		must(t, stack.Await(ctx, "the renamed node to be healthy", healthy("three")))
-		must(t, neverRestarted(one.Machine)(ctx))
-		must(t, stack.All(nodeObjectsDeleted(s, name), untouched(s, "two"))(ctx))
+		await.For(t, "the renamed node to be healthy", healthy("three"))
+		must.NoError(t, neverRestarted(one.Machine)(ctx))
+		must.NoError(t, await.All(nodeObjectsDeleted(s, name), untouched(s, "two"))(ctx))
 	})
 }
 
@@ -112,7 +114,7 @@ func reportsNodeMismatch(n *stack.Node, bound, configured string) func(context.C
 	fault := fmt.Sprintf("the agent's token is bound to node %s but the agent runs as node %s, so the API server rejects its writes; "+
 		"correct nodeName and restart the agent, or provide a new token: kubectl fettle join %[2]s, or kubectl create token nodeagent --namespace=fettle-system "+
 		"--bound-object-kind=Node --bound-object-name=%[2]s --duration=24h", bound, configured)
-	return stack.All(journalContains(n.Machine, fault), statusContains(n, fault), func(ctx context.Context) error {
+	return await.All(journalContains(n.Machine, fault), statusContains(n, fault), func(ctx context.Context) error {
 		file, err := n.Machine.ReadFile(ctx, "/run/fettle/status.json")
 		if err == nil && !strings.Contains(file, fault) {
 			err = errors.New("the status file does not report the mismatch")
@@ -137,17 +139,17 @@ func statusContains(n *stack.Node, text string) func(context.Context) error {
 func writesNothing(t *testing.T, s *stack.Stack) {
 	t.Helper()
 	mark, err := s.ControlPlane.Mark()
-	must(t, err)
+	must.NoError(t, err)
 	start := time.Now()
 	var requests controlplane.Requests
-	must(t, stack.Await(t.Context(), "the agent to keep trying", func(context.Context) error {
+	await.For(t, "the agent to keep trying", func(context.Context) error {
 		all, err := s.ControlPlane.RequestsSince(mark)
 		requests = all.By("system:serviceaccount:fettle-system:nodeagent")
 		if err == nil && (len(requests) == 0 || time.Since(start) < 15*time.Second) { // longer than the heartbeat interval
 			err = fmt.Errorf("%d requests in %s", len(requests), time.Since(start))
 		}
 		return err
-	}))
+	})
 	for _, r := range requests {
 		if r.Verb != "get" && r.Verb != "list" && r.Verb != "watch" && r.Code < 300 {
 			t.Errorf("the API server accepted %s of %s %s", r.Verb, r.Resource, r.Name)

@@ -17,6 +17,7 @@ import (
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/configmap"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/process"
 	"github.com/fettle-dev/fettle/test/programs"
 	"github.com/fettle-dev/fettle/test/tier"
@@ -50,7 +51,7 @@ func TestAgentRestartsWithoutSupervisor(t *testing.T) {
 			agent, err := process.Start(process.Spec{Log: log, Command: slices.Concat(prefix, []string{
 				binary, "run", "--config", volume.File(), "--host-root", t.TempDir(), "--state-dir", t.TempDir(),
 			})})
-			must(t, err)
+			must.NoError(t, err)
 			defer agent.Kill()
 			pid := awaitStatus("first", false).Agent.PID
 
@@ -58,19 +59,19 @@ func TestAgentRestartsWithoutSupervisor(t *testing.T) {
 			awaitStatus("first", true)
 			configure("second", "log: {format: text}")
 			awaitStatus("second", false)
-			must(t, os.Remove(binary))
+			must.NoError(t, os.Remove(binary))
 			configure("third", "heartbeat: {interval: 20s}")
 			if now := awaitStatus("third", false).Agent.PID; now != pid {
 				t.Errorf("the PID changed from %d to %d", pid, now)
 			}
-			must(t, stack.Holds(t.Context(), 7*time.Second, func(context.Context) error {
+			must.NoError(t, stack.Holds(t.Context(), 7*time.Second, func(context.Context) error {
 				text, err := os.ReadFile(log)
 				if err == nil && strings.Count(string(text), "agent starting") != 3 {
 					return fmt.Errorf("want three starts:\n%s", text)
 				}
 				return err
 			}))
-			must(t, syscall.Kill(-agent.PID(), syscall.SIGTERM))
+			must.NoError(t, syscall.Kill(-agent.PID(), syscall.SIGTERM))
 			<-agent.Done()
 			if agent.ExitCode() != 0 {
 				t.Errorf("exit status %d after SIGTERM:\n%s", agent.ExitCode(), agent.LogTail())
@@ -85,7 +86,7 @@ func TestAgentKeepsRunningWithUnusableSettings(t *testing.T) {
 	s, one := newEditedNode(t)
 	otherKubeconfig := strings.Replace(one.good, stack.KubeconfigPath, "/etc/other", 1)
 	_, err := one.Machine.Exec(ctx, "sh", "-c", "sed 's/token: .*/token: wrong/' "+stack.KubeconfigPath+" > /etc/rejected")
-	must(t, err)
+	must.NoError(t, err)
 	for _, tc := range []struct {
 		config, want string
 		restart      bool
@@ -97,17 +98,17 @@ func TestAgentKeepsRunningWithUnusableSettings(t *testing.T) {
 		{config: otherKubeconfig, want: "/etc/other: no such file", restart: true},
 	} {
 		one.edit(tc.config)
-		reported := stack.All(statusContains(one.Node, tc.want), statusContains(one.Node, "joined at"),
+		reported := await.All(statusContains(one.Node, tc.want), statusContains(one.Node, "joined at"),
 			s.Says(one.Name, agentReady, corev1.ConditionTrue, "ConfigurationNeedsRestart"), networkHealthy(s, one.Node))
-		must(t, stack.Await(ctx, "the cause", reported))
+		await.For(t, "the cause", reported)
 		if tc.restart {
-			must(t, one.StopAgent(ctx))
-			must(t, one.StartAgent(ctx))
-			must(t, stack.Await(ctx, "the cause after a restart", reported))
+			must.NoError(t, one.StopAgent(ctx))
+			must.NoError(t, one.StartAgent(ctx))
+			await.For(t, "the cause after a restart", reported)
 		}
 	}
 	_, err = one.Machine.Exec(ctx, "cp", stack.KubeconfigPath, "/etc/other")
-	must(t, err)
-	must(t, stack.Await(ctx, "the kubeconfig to be used once it exists", one.healthy))
-	must(t, neverRestarted(one.Machine)(ctx))
+	must.NoError(t, err)
+	await.For(t, "the kubeconfig to be used once it exists", one.healthy)
+	must.NoError(t, neverRestarted(one.Machine)(ctx))
 }

@@ -7,7 +7,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 const stateDir = "/var/lib/fettle"
@@ -52,22 +54,22 @@ func TestDamagedStateDirectory(t *testing.T) {
 			run := func(script string) {
 				t.Helper()
 				_, err := one.Machine.Exec(ctx, "sh", "-ec", script)
-				must(t, err)
+				must.NoError(t, err)
 			}
-			must(t, one.StopAgent(ctx))
+			must.NoError(t, one.StopAgent(ctx))
 			run(tc.damage)
-			must(t, one.BreakCNI(ctx))
-			must(t, one.StartAgent(ctx))
-			must(t, stack.Await(ctx, "the taint", broken))
-			must(t, one.KillAgent(ctx))
-			must(t, stack.Await(ctx, "the agent to restart", activeAfterRestarts(one, 1)))
-			must(t, one.RepairCNI(ctx))
-			must(t, stack.Await(ctx, "the node to be healthy", healthy))
-			must(t, activeAfterRestarts(one, 1)(ctx))
-			must(t, one.StopAgent(ctx))
+			must.NoError(t, one.BreakCNI(ctx))
+			must.NoError(t, one.StartAgent(ctx))
+			await.For(t, "the taint", broken)
+			must.NoError(t, one.KillAgent(ctx))
+			await.For(t, "the agent to restart", activeAfterRestarts(one, 1))
+			must.NoError(t, one.RepairCNI(ctx))
+			await.For(t, "the node to be healthy", healthy)
+			must.NoError(t, activeAfterRestarts(one, 1)(ctx))
+			must.NoError(t, one.StopAgent(ctx))
 			run(tc.repair)
-			must(t, one.StartAgent(ctx))
-			must(t, stack.Await(ctx, "the node to be healthy", healthy))
+			must.NoError(t, one.StartAgent(ctx))
+			await.For(t, "the node to be healthy", healthy)
 		})
 	}
 }

@@ -11,8 +11,10 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/controlplane"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // TestSteadyStateWritesLeasesOnly counts the API requests of the agents and the controller in an idle cluster.
@@ -22,23 +24,23 @@ func TestSteadyStateWritesLeasesOnly(t *testing.T) {
 	ctx := t.Context()
 	nodes := []string{"one", "two", "three"}
 	s := stack.ForTest(t, stack.Options{Nodes: nodes, Audit: true})
-	must(t, s.ControlPlane.Apply(ctx, s.Path("deploy/examples")))
+	must.NoError(t, s.ControlPlane.Apply(ctx, s.Path("deploy/examples")))
 	for _, n := range nodes {
-		must(t, stack.Await(ctx, n+" to be healthy", stack.All(
+		await.For(t, n+" to be healthy",
 			s.Says(n, fettlev1alpha1.ConditionHealthy, corev1.ConditionTrue, "OK"),
 			s.HostReady(n, metav1.ConditionTrue, fettlev1alpha1.ReasonHeartbeatReceived),
-		)))
+		)
 	}
 	awaitQuiet(t, s, 15*time.Second)
 
 	mark, err := s.ControlPlane.Mark()
-	must(t, err)
+	must.NoError(t, err)
 	select {
 	case <-time.After(watched): // the measurement period
 	case <-ctx.Done():
 	}
 	requests, err := s.ControlPlane.RequestsSince(mark)
-	must(t, err)
+	must.NoError(t, err)
 	ours := requests.Where(isFromFettle)
 	t.Logf("requests of the agents and the controller in %s with %d nodes:\n%s", watched, len(nodes), ours)
 
@@ -73,14 +75,14 @@ func awaitQuiet(t *testing.T, s *stack.Stack, quiet time.Duration) {
 	ctx := t.Context()
 	for range 20 {
 		mark, err := s.ControlPlane.Mark()
-		must(t, err)
+		must.NoError(t, err)
 		select {
 		case <-time.After(quiet):
 		case <-ctx.Done():
 			t.Fatal(ctx.Err())
 		}
 		requests, err := s.ControlPlane.RequestsSince(mark)
-		must(t, err)
+		must.NoError(t, err)
 		noisy := requests.Where(isFromFettle).Writes().Where(func(r controlplane.Request) bool { return r.Resource != "leases" })
 		if len(noisy) == 0 {
 			return

@@ -18,8 +18,10 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/statefile"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
 	"github.com/fettle-dev/fettle/test/machines"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/relay"
 )
 
@@ -64,42 +66,42 @@ func TestSIGTERMInMidCycle(t *testing.T) {
 	run := func(script string) string {
 		t.Helper()
 		out, err := one.Machine.Exec(ctx, "sh", "-ec", script)
-		must(t, err)
+		must.NoError(t, err)
 		return strings.TrimSpace(out)
 	}
 	path := routeThroughRelay(t, s, one)
 	broken := s.Says(one.Name, fettlev1alpha1.ConditionNetworkReady, corev1.ConditionFalse, "CNIConfigInvalid")
 	latched := s.Says(one.Name, "fettle.dev/RelicReady", corev1.ConditionFalse, "FileMissing")
 
-	must(t, one.StopAgent(ctx))
+	must.NoError(t, one.StopAgent(ctx))
 	freeze()
 	run("rm -f /run/stubborn; systemctl start --no-block " + stack.AgentUnit)
-	must(t, stack.Await(ctx, "the agent to report", stack.All(latched,
-		s.Says(one.Name, fettlev1alpha1.ConditionNetworkReady, corev1.ConditionTrue, ""))))
-	must(t, stack.Await(ctx, "the command and the write check to hang", func(ctx context.Context) error {
+	await.For(t, "the agent to report", latched,
+		s.Says(one.Name, fettlev1alpha1.ConditionNetworkReady, corev1.ConditionTrue, ""))
+	await.For(t, "the command and the write check to hang", func(ctx context.Context) error {
 		_, err := one.Machine.ReadFile(ctx, "/run/stubborn")
 		if all := processes(t, one); err == nil && !strings.Contains(all, "D fettle-prober") {
 			err = errors.New("no prober is in uninterruptible sleep:\n" + all)
 		}
 		return err
-	}))
+	})
 	run("touch /etc/relic")
 	// Make every save fail until just before the stop. A save replaces its temporary file, unless that is a directory
 	// with content. The directory can only be created between two saves.
 	const obstacle = stateDir + "/.health.json.tmp/full"
-	must(t, stack.Await(ctx, "no save to be in progress", func(ctx context.Context) error {
+	await.For(t, "no save to be in progress", func(ctx context.Context) error {
 		_, err := one.Machine.Exec(ctx, "mkdir", "--parents", obstacle)
 		return err
-	}))
-	must(t, one.BreakCNI(ctx))
-	must(t, stack.Await(ctx, "the failed save", journalContains(one.Machine, "cannot save check state")))
-	must(t, stack.Await(ctx, "the change to be published", broken))
+	})
+	must.NoError(t, one.BreakCNI(ctx))
+	await.For(t, "the failed save", journalContains(one.Machine, "cannot save check state"))
+	await.For(t, "the change to be published", broken)
 	path.BlackholeAll()
-	must(t, stack.Await(ctx, "calls to hang", journalContains(one.Machine, "context deadline exceeded")))
+	await.For(t, "calls to hang", journalContains(one.Machine, "context deadline exceeded"))
 
 	pid := run("systemctl show --property=MainPID --value " + stack.AgentUnit)
 	run("rmdir " + obstacle) // the next save removes the empty parent
-	must(t, one.StopAgent(ctx))
+	must.NoError(t, one.StopAgent(ctx))
 	// Code 1 is CLD_EXITED: the process exited and was not killed.
 	ended := run("systemctl show --property=Result,ExecMainPID,ExecMainCode,ExecMainStatus,ActiveState " + stack.AgentUnit)
 	for _, want := range []string{"Result=success", "ExecMainPID=" + pid, "ExecMainCode=1", "ExecMainStatus=0", "ActiveState=inactive"} {
@@ -114,12 +116,12 @@ func TestSIGTERMInMidCycle(t *testing.T) {
 			}
 		}
 		thaw()
-		must(t, stack.Await(ctx, "the prober to exit", func(context.Context) error {
+		await.For(t, "the prober to exit", func(context.Context) error {
 			if left := processes(t, one); left != "" {
 				return errors.New(left)
 			}
 			return nil
-		}))
+		})
 	})
 	t.Run("the state file is intact and has the last verdicts", func(t *testing.T) {
 		known := savedCheckStates(t, one)
@@ -136,13 +138,13 @@ func TestSIGTERMInMidCycle(t *testing.T) {
 	t.Run("the next start restores the state", func(t *testing.T) {
 		path.Cut(false)
 		run("rm -f /run/stubborn; systemctl start --no-block " + stack.AgentUnit)
-		must(t, one.RepairCNI(ctx))
-		must(t, stack.Await(ctx, "the network to be healthy", s.Says(one.Name, fettlev1alpha1.ConditionNetworkReady, corev1.ConditionTrue, "OK")))
-		must(t, stack.Await(ctx, "the write check to succeed", s.Says(one.Name, "fettle.dev/ScratchReady", corev1.ConditionTrue, "OK")))
-		must(t, stack.Holds(ctx, 3*time.Second, latched))
+		must.NoError(t, one.RepairCNI(ctx))
+		await.For(t, "the network to be healthy", s.Says(one.Name, fettlev1alpha1.ConditionNetworkReady, corev1.ConditionTrue, "OK"))
+		await.For(t, "the write check to succeed", s.Says(one.Name, "fettle.dev/ScratchReady", corev1.ConditionTrue, "OK"))
+		must.NoError(t, stack.Holds(ctx, 3*time.Second, latched))
 		_, err := one.Machine.Reboot(ctx)
-		must(t, err)
-		must(t, stack.Await(ctx, "the latched check to clear after a reboot", s.Says(one.Name, "fettle.dev/RelicReady", corev1.ConditionTrue, "OK")))
+		must.NoError(t, err)
+		await.For(t, "the latched check to clear after a reboot", s.Says(one.Name, "fettle.dev/RelicReady", corev1.ConditionTrue, "OK"))
 	})
 }
 
@@ -150,11 +152,11 @@ func TestSIGTERMInMidCycle(t *testing.T) {
 func routeThroughRelay(t *testing.T, s *stack.Stack, n *stack.Node) *relay.Relay {
 	t.Helper()
 	server, err := url.Parse(s.ControlPlane.Config().Host)
-	must(t, err)
+	must.NoError(t, err)
 	path := relay.ForTest(t, server.Host)
 	kubeconfig, err := n.Machine.ReadFile(t.Context(), stack.KubeconfigPath)
-	must(t, err)
-	must(t, n.Machine.WriteFile(t.Context(), stack.KubeconfigPath, strings.Replace(kubeconfig, server.Host, path.Address(), 1), 0o600))
+	must.NoError(t, err)
+	must.NoError(t, n.Machine.WriteFile(t.Context(), stack.KubeconfigPath, strings.Replace(kubeconfig, server.Host, path.Address(), 1), 0o600))
 	return path
 }
 
@@ -167,7 +169,7 @@ func processes(t *testing.T, n *stack.Node) string {
 	echo "$state $(tr '\0' ' ' < $p/cmdline)"
 done 2>/dev/null; true`
 	out, err := n.Machine.Exec(t.Context(), "sh", "-c", script)
-	must(t, err)
+	must.NoError(t, err)
 	var ours []string
 	for line := range strings.Lines(out) {
 		line = strings.TrimSpace(line)
@@ -183,11 +185,11 @@ done 2>/dev/null; true`
 func savedCheckStates(t *testing.T, n *stack.Node) map[string]health.SavedCheck {
 	t.Helper()
 	text, err := n.Machine.ReadFile(t.Context(), stateDir+"/health.json")
-	must(t, err)
+	must.NoError(t, err)
 	copied := filepath.Join(t.TempDir(), "health.json")
-	must(t, os.WriteFile(copied, []byte(text), 0o600))
+	must.NoError(t, os.WriteFile(copied, []byte(text), 0o600))
 	var snapshot health.Snapshot
-	must(t, statefile.Read(copied, 1, &snapshot))
+	must.NoError(t, statefile.Read(copied, 1, &snapshot))
 	known := map[string]health.SavedCheck{}
 	for _, c := range snapshot.Checks {
 		known[c.Check] = c

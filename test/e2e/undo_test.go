@@ -10,7 +10,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/programs"
 )
 
@@ -33,28 +35,28 @@ func TestStopAndUndoABadVersion(t *testing.T) {
 	ctx := t.Context()
 	s := stack.ForTest(t, stack.Options{Nodes: []string{"undo-1", "undo-2"}, HelmFlags: []string{}})
 	images, err := stack.StartRegistry(ctx)
-	must(t, err)
-	defer func() { must(t, images.Stop()) }()
+	must.NoError(t, err)
+	defer func() { must.NoError(t, images.Stop()) }()
 	nodes, err := s.ByAge(ctx)
-	must(t, err)
+	must.NoError(t, err)
 	home := t.TempDir()
 	path := "PATH=" + filepath.Dir(programs.Path(t, "kubectl-fettle")) + ":$PATH; "
 	run := func(command string) string {
 		t.Helper()
 		out, err := shell(ctx, s.ControlPlane, home, path+strings.ReplaceAll(command, "IMAGE", images.Repository("tune")))
 		t.Logf("$ %s\n%s", command, out)
-		must(t, err)
+		must.NoError(t, err)
 		return out
 	}
 	// traces returns the versions that have run on a node, its uninstalls, and the loss of /run in a reboot.
 	traces := func(n *stack.Node) string {
 		out, err := n.Machine.Exec(ctx, "sh", "-c", "cat /var/lib/tune.log; test -e /run/tune || echo rebooted")
-		must(t, err)
+		must.NoError(t, err)
 		return strings.Join(strings.Fields(out), " ")
 	}
 
-	must(t, os.WriteFile(filepath.Join(home, "policy.yaml"), []byte(haltsAtFirstFailure), 0o600))
-	must(t, stack.Await(ctx, "the webhook", func(ctx context.Context) error { return s.ControlPlane.Apply(ctx, filepath.Join(home, "policy.yaml")) }))
+	must.NoError(t, os.WriteFile(filepath.Join(home, "policy.yaml"), []byte(haltsAtFirstFailure), 0o600))
+	await.For(t, "the webhook", func(ctx context.Context) error { return s.ControlPlane.Apply(ctx, filepath.Join(home, "policy.yaml")) })
 	run(`nodeagent package init tune --image IMAGE
 		echo 'echo good >> /var/lib/tune.log; touch /run/tune' >> tune/skyhook_dir/apply.sh
 		echo 'echo uninstalled >> /var/lib/tune.log' >> tune/skyhook_dir/uninstall.sh
@@ -75,7 +77,7 @@ func TestStopAndUndoABadVersion(t *testing.T) {
 	if !strings.Contains(rolledBack, "1 to change") || !strings.Contains(rolledBack, "Nothing is uninstalled") {
 		t.Error("rollback does not announce its effect")
 	}
-	must(t, stack.Holds(ctx, 3*time.Second, func(context.Context) error {
+	must.NoError(t, stack.Holds(ctx, 3*time.Second, func(context.Context) error {
 		if now := traces(nodes[0]); now != before {
 			return errors.New("a stage ran during the pause: " + now)
 		}
@@ -83,7 +85,7 @@ func TestStopAndUndoABadVersion(t *testing.T) {
 	}))
 	resumed := run(printedCommand(t, paused, "resume --all") + " -y")
 	run(printedCommand(t, rolledBack, "rollout status") + " --timeout=5m")
-	must(t, stack.Await(ctx, "both nodes to take pods", stack.All(s.TakesPods(nodes[0].Name, true), s.TakesPods(nodes[1].Name, true))))
+	await.For(t, "both nodes to take pods", s.TakesPods(nodes[0].Name, true), s.TakesPods(nodes[1].Name, true))
 	// status also reports the chart's pods, which do not run in a stack.
 	if out := run(printedCommand(t, resumed, "status") + " || test $? = 2"); !strings.Contains(out, "2 of 2 take pods; 2 Healthy") {
 		t.Error("the fleet is not healthy")

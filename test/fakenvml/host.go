@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // Host is a fake root directory with the NVIDIA-related files of a host. Its methods fail the test on error.
@@ -127,9 +129,9 @@ func (h *Host) UnloadDriver() {
 	h.Remove("/sys/module/nvidia_uvm")
 	h.Remove("/proc/driver/nvidia")
 	nodes, err := filepath.Glob(filepath.Join(h.Dir, "dev/nvidia*"))
-	h.must(err)
+	must.NoError(h.t, err)
 	for _, node := range nodes {
-		h.must(os.Remove(node))
+		must.NoError(h.t, os.Remove(node))
 	}
 }
 
@@ -137,11 +139,11 @@ func (h *Host) UnloadDriver() {
 func (h *Host) boundDevices() []string {
 	h.t.Helper()
 	links, err := filepath.Glob(filepath.Join(h.Dir, "sys/bus/pci/devices/*/driver"))
-	h.must(err)
+	must.NoError(h.t, err)
 	var bound []string
 	for _, link := range links {
 		target, err := os.Readlink(link)
-		h.must(err)
+		must.NoError(h.t, err)
 		if filepath.Base(target) == "nvidia" {
 			bound = append(bound, filepath.Base(filepath.Dir(link)))
 		}
@@ -153,38 +155,31 @@ func (h *Host) boundDevices() []string {
 func (h *Host) Write(path, content string) {
 	h.t.Helper()
 	h.mkdir(filepath.Dir(path))
-	h.must(os.WriteFile(h.path(path), []byte(content), 0o644))
+	must.NoError(h.t, os.WriteFile(h.path(path), []byte(content), 0o644))
 }
 
 // Link creates a symlink and its parent directories.
 func (h *Host) Link(path, target string) {
 	h.t.Helper()
 	h.mkdir(filepath.Dir(path))
-	h.must(os.Symlink(target, h.path(path)))
+	must.NoError(h.t, os.Symlink(target, h.path(path)))
 }
 
 // Remove removes path recursively.
 func (h *Host) Remove(path string) {
 	h.t.Helper()
-	h.must(os.RemoveAll(h.path(path)))
+	must.NoError(h.t, os.RemoveAll(h.path(path)))
 }
 
 func (h *Host) mkdir(path string) {
 	h.t.Helper()
-	h.must(os.MkdirAll(h.path(path), 0o755))
+	must.NoError(h.t, os.MkdirAll(h.path(path), 0o755))
 }
 
 func (h *Host) path(path string) string {
 	h.t.Helper()
 	if strings.Contains(path, "..") {
-		h.must(errors.New("path must not contain '..': " + path))
+		must.NoError(h.t, errors.New("path must not contain '..': "+path))
 	}
 	return filepath.Join(h.Dir, path)
-}
-
-func (h *Host) must(err error) {
-	h.t.Helper()
-	if err != nil {
-		h.t.Fatal(err)
-	}
 }

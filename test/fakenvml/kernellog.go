@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // KernelLog stands in for /dev/kmsg, which containers share with the test host. It is a pseudo-terminal, which also returns one
@@ -23,11 +25,11 @@ type KernelLog struct {
 func (h *Host) NewKernelLog() *KernelLog {
 	h.t.Helper()
 	master, err := os.OpenFile("/dev/ptmx", os.O_RDWR|unix.O_NOCTTY, 0)
-	h.must(err)
-	h.t.Cleanup(func() { h.must(master.Close()) })
-	h.must(unix.IoctlSetPointerInt(int(master.Fd()), unix.TIOCSPTLCK, 0))
+	must.NoError(h.t, err)
+	h.t.Cleanup(func() { must.NoError(h.t, master.Close()) })
+	must.NoError(h.t, unix.IoctlSetPointerInt(int(master.Fd()), unix.TIOCSPTLCK, 0))
 	number, err := unix.IoctlGetInt(int(master.Fd()), unix.TIOCGPTN)
-	h.must(err)
+	must.NoError(h.t, err)
 	return &KernelLog{Path: fmt.Sprint("/dev/pts/", number), host: h, master: master}
 }
 
@@ -35,8 +37,8 @@ func (h *Host) NewKernelLog() *KernelLog {
 func (l *KernelLog) Print(message string) {
 	l.host.t.Helper()
 	var now unix.Timespec
-	l.host.must(unix.ClockGettime(unix.CLOCK_MONOTONIC, &now))
+	must.NoError(l.host.t, unix.ClockGettime(unix.CLOCK_MONOTONIC, &now))
 	_, err := fmt.Fprintf(l.master, "4,%d,%d,-;%s\n", l.sequence, time.Duration(now.Nano()).Microseconds(), message)
-	l.host.must(err)
+	must.NoError(l.host.t, err)
 	l.sequence++
 }

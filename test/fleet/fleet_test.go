@@ -12,6 +12,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/controlplane"
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/tier"
@@ -78,7 +79,7 @@ func TestSilentAgentStopsAndCatchesUp(t *testing.T) {
 	}
 	f.Silence(0)
 	silent, active := renewed(0), renewed(1)
-	await(t, "the other agent has renewed three times", func(context.Context) bool {
+	await.Within(time.Minute).Until(t, "the other agent has renewed three times", func(context.Context) bool {
 		return renewed(1).Sub(active) > 600*time.Millisecond
 	})
 	if got := renewed(0); !got.Equal(silent) {
@@ -99,7 +100,7 @@ func TestSilentAgentStopsAndCatchesUp(t *testing.T) {
 		t.Error("the silent agent wrote a condition")
 	}
 	f.Revive(0)
-	await(t, "the revived agent publishes the pending change", func(context.Context) bool {
+	await.Within(time.Minute).Until(t, "the revived agent publishes the pending change", func(context.Context) bool {
 		return status() == corev1.ConditionFalse && renewed(0).After(silent)
 	})
 }
@@ -140,7 +141,7 @@ func TestAgentRepublishesWhenHostIsUnknown(t *testing.T) {
 		err := hosts.Get(ctx, client.ObjectKeyFromObject(host), host)
 		return err == nil && len(host.Status.Conditions) == 1 && host.Status.Conditions[0].Status == metav1.ConditionTrue
 	}
-	await(t, "the agent reports on its Host", ready)
+	await.Within(time.Minute).Until(t, "the agent reports on its Host", ready)
 	if len(host.Status.ConditionTypes) != 3 || host.Status.Health.Counts.OK != 3 {
 		t.Errorf("got Host status %+v, want 3 condition types and 3 passing checks", host.Status)
 	}
@@ -153,7 +154,7 @@ func TestAgentRepublishesWhenHostIsUnknown(t *testing.T) {
 	if err := hosts.Status().Update(t.Context(), host); err != nil {
 		t.Fatal(err)
 	}
-	await(t, "the agent republishes its conditions and status", func(ctx context.Context) bool {
+	await.Within(time.Minute).Until(t, "the agent republishes its conditions and status", func(ctx context.Context) bool {
 		node, err := clients.CoreV1().Nodes().Get(ctx, f.Name(0), metav1.GetOptions{})
 		return err == nil && condition(node, fettlev1alpha1.ConditionNetworkReady).Status == corev1.ConditionTrue && ready(ctx)
 	})
@@ -166,17 +167,4 @@ func condition(node *corev1.Node, name corev1.NodeConditionType) corev1.NodeCond
 		}
 	}
 	return corev1.NodeCondition{}
-}
-
-func await(t *testing.T, what string, holds func(context.Context) bool) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	for !holds(ctx) {
-		select {
-		case <-ctx.Done():
-			t.Fatalf("timed out waiting until: %s", what)
-		case <-time.After(50 * time.Millisecond):
-		}
-	}
 }

@@ -15,8 +15,10 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/controlplane"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/tier"
 )
 
@@ -107,7 +109,7 @@ func (p *fixture) markDrained(work *fettlev1alpha1.HostWork) {
 func (p *fixture) awaitProgress(work *fettlev1alpha1.HostWork, what string, holds func(fettlev1alpha1.WorkProgress) bool) fettlev1alpha1.WorkProgress {
 	p.t.Helper()
 	var reported fettlev1alpha1.WorkProgress
-	await(p.t, work.Name+" "+what, func(ctx context.Context) bool {
+	await.Within(time.Minute).Until(p.t, work.Name+" "+what, func(ctx context.Context) bool {
 		if err := p.api.Get(ctx, client.ObjectKeyFromObject(work), work); err != nil || len(work.Status.Work) == 0 {
 			return false
 		}
@@ -220,17 +222,10 @@ func (p *fixture) condition(i int, name string) corev1.ConditionStatus {
 func TestAgentsRunMaintenance(t *testing.T) {
 	tier.Full(t)
 	p := newFixture(t, 3, &fleet.Work{Cures: func(int, stages.Task) []string { return []string{"xid"} }})
-	must := func(t *testing.T, err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-
 	t.Run("a reboot cures a check with two status writes", func(t *testing.T) {
 		p := p.withT(t)
-		must(t, p.fleet.SetCheck(t.Context(), 0, fettlev1alpha1.HostCheck{Check: "xid", Reason: "XidRebootRequired"}))
-		must(t, p.fleet.SetCheck(t.Context(), 0, fettlev1alpha1.HostCheck{Check: "clock", Status: "degraded", Reason: "ClockUnsynchronized"}))
+		must.NoError(t, p.fleet.SetCheck(t.Context(), 0, fettlev1alpha1.HostCheck{Check: "xid", Reason: "XidRebootRequired"}))
+		must.NoError(t, p.fleet.SetCheck(t.Context(), 0, fettlev1alpha1.HostCheck{Check: "clock", Status: "degraded", Reason: "ClockUnsynchronized"}))
 		if got := p.condition(0, fettlev1alpha1.ConditionHealthy); got != corev1.ConditionFalse {
 			t.Errorf("Healthy is %s while a check is fatal", got)
 		}
@@ -241,12 +236,12 @@ func TestAgentsRunMaintenance(t *testing.T) {
 			t.Errorf("unexpected progress after %d boots: %+v", p.fleet.Boots(0), reported)
 		}
 		requests, err := p.plane.Requests()
-		must(t, err)
+		must.NoError(t, err)
 		written := requests.Where(func(r controlplane.Request) bool { return r.UserAgent == fleet.UserAgent && r.Resource == "hostworks" })
 		if got := len(written.Writes()); got > 2 {
 			t.Errorf("the agent wrote its progress %d times, want at most 2", got)
 		}
-		must(t, p.fleet.ClearCheck(t.Context(), 0, "clock"))
+		must.NoError(t, p.fleet.ClearCheck(t.Context(), 0, "clock"))
 		p.awaitProgress(work, "has no failing check", func(w fettlev1alpha1.WorkProgress) bool { return len(w.Failing) == 0 })
 	})
 
@@ -254,7 +249,7 @@ func TestAgentsRunMaintenance(t *testing.T) {
 		p := p.withT(t)
 		before, work := p.node(1).Status.NodeInfo.BootID, p.planReboot(1, false)
 		p.awaitProgress(work, "needs a drain", needsDrain)
-		must(t, p.fleet.Reboot(t.Context(), 1, 0))
+		must.NoError(t, p.fleet.Reboot(t.Context(), 1, 0))
 		if reported := p.awaitProgress(work, "is complete", isComplete); reported.Interrupt.BootIDBefore != before || p.fleet.Boots(1) != 1 {
 			t.Errorf("unexpected interrupt after %d boots: %+v", p.fleet.Boots(1), reported.Interrupt)
 		}
@@ -262,11 +257,11 @@ func TestAgentsRunMaintenance(t *testing.T) {
 
 	t.Run("a killed node comes back with a new boot", func(t *testing.T) {
 		p := p.withT(t)
-		must(t, p.fleet.KillNode(t.Context(), 2))
+		must.NoError(t, p.fleet.KillNode(t.Context(), 2))
 		if got := p.condition(2, "Ready"); got != corev1.ConditionUnknown {
 			t.Errorf("Ready is %s on a killed node", got)
 		}
-		must(t, p.fleet.RestoreNode(t.Context(), 2))
+		must.NoError(t, p.fleet.RestoreNode(t.Context(), 2))
 		if got := p.condition(2, "Ready"); got != corev1.ConditionTrue || p.fleet.Boots(2) != 1 {
 			t.Errorf("Ready is %s after %d boots", got, p.fleet.Boots(2))
 		}

@@ -18,6 +18,7 @@ import (
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/conda"
 	"github.com/fettle-dev/fettle/test/controlplane"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/programs"
 )
 
@@ -84,37 +85,31 @@ func (c *Client) UninstallWithoutKubelet(t testing.TB, flags ...string) string {
 func (c *Client) RunJobDuring(t testing.TB, job string, operation func() error) string {
 	t.Helper()
 	ctx := t.Context()
-	must := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	done := make(chan error, 1)
 	go func() { done <- operation() }()
 	clients, err := kubernetes.NewForConfig(c.plane.Config())
-	must(err)
+	must.NoError(t, err)
 	pods := clients.CoreV1().Pods("fettle-system")
 	var pod corev1.Pod
 	await.That(t, "the Job has a pod", func() bool {
 		if len(done) > 0 {
-			must(errors.Join(errors.New("helm did not wait for the Job"), <-done))
+			must.NoError(t, errors.Join(errors.New("helm did not wait for the Job"), <-done))
 		}
 		list, err := pods.List(ctx, metav1.ListOptions{LabelSelector: "app.kubernetes.io/name=" + job, FieldSelector: "status.phase=Pending"})
-		must(err)
+		must.NoError(t, err)
 		if len(list.Items) > 0 {
 			pod = list.Items[0]
 		}
 		return pod.Name != ""
 	})
 	kubeconfig, err := c.plane.ServiceAccountKubeconfig(ctx, pod.Namespace, pod.Spec.ServiceAccountName, nil)
-	must(err)
+	must.NoError(t, err)
 	out, err := exec.CommandContext(ctx, programs.Path(t, "controller"), append(pod.Spec.Containers[0].Args, "--kubeconfig="+kubeconfig)...).CombinedOutput()
 	if err != nil {
 		t.Fatalf("the Job failed: %v\n%s", err, out)
 	}
 	_, err = c.plane.Kubectl(ctx, "patch", "pod", pod.Name, "--namespace="+pod.Namespace, "--subresource=status", `--patch={"status":{"phase":"Succeeded"}}`)
-	must(err)
-	must(<-done)
+	must.NoError(t, err)
+	must.NoError(t, <-done)
 	return string(out)
 }

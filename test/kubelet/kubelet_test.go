@@ -11,6 +11,7 @@ import (
 	"k8s.io/client-go/kubernetes"
 	nodeutil "k8s.io/component-helpers/node/util"
 
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/controlplane"
 	"github.com/fettle-dev/fettle/test/kubelet"
 	"github.com/fettle-dev/fettle/test/machines"
@@ -49,7 +50,7 @@ func TestNodeStatusTracksMachineReboot(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	await(t, "the Node reports the new boot ID", func(ctx context.Context) bool {
+	await.Within(2*time.Minute).Until(t, "the Node reports the new boot ID", func(ctx context.Context) bool {
 		node, err := clients.CoreV1().Nodes().Get(ctx, "machine-1", metav1.GetOptions{})
 		if err != nil || node.Status.NodeInfo.BootID != after {
 			return false
@@ -61,7 +62,7 @@ func TestNodeStatusTracksMachineReboot(t *testing.T) {
 	})
 
 	var first metav1.MicroTime
-	await(t, "the lease is held and owned by the Node", func(ctx context.Context) bool {
+	await.Within(2*time.Minute).Until(t, "the lease is held and owned by the Node", func(ctx context.Context) bool {
 		lease, err := clients.CoordinationV1().Leases(corev1.NamespaceNodeLease).Get(ctx, "machine-1", metav1.GetOptions{})
 		if err != nil || len(lease.OwnerReferences) != 1 {
 			return false
@@ -69,7 +70,7 @@ func TestNodeStatusTracksMachineReboot(t *testing.T) {
 		first = *lease.Spec.RenewTime
 		return *lease.Spec.HolderIdentity == "machine-1" && lease.OwnerReferences[0].UID == node.UID
 	})
-	await(t, "the lease is renewed", func(ctx context.Context) bool {
+	await.Within(2*time.Minute).Until(t, "the lease is renewed", func(ctx context.Context) bool {
 		lease, err := clients.CoordinationV1().Leases(corev1.NamespaceNodeLease).Get(ctx, "machine-1", metav1.GetOptions{})
 		return err == nil && first.Before(lease.Spec.RenewTime)
 	})
@@ -108,7 +109,7 @@ func TestNodeBecomesUnknownWhileMachineIsDown(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	await(t, "the controller manager sets Ready to Unknown", func(ctx context.Context) bool {
+	await.Within(2*time.Minute).Until(t, "the controller manager sets Ready to Unknown", func(ctx context.Context) bool {
 		node, err := clients.CoreV1().Nodes().Get(ctx, "machine-1", metav1.GetOptions{})
 		if err != nil {
 			return false
@@ -116,17 +117,4 @@ func TestNodeBecomesUnknownWhileMachineIsDown(t *testing.T) {
 		_, condition := nodeutil.GetNodeCondition(&node.Status, corev1.NodeReady)
 		return condition.Status == corev1.ConditionUnknown
 	})
-}
-
-func await(t *testing.T, what string, holds func(context.Context) bool) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
-	defer cancel()
-	for !holds(ctx) {
-		select {
-		case <-ctx.Done():
-			t.Fatalf("timed out waiting until: %s", what)
-		case <-time.After(50 * time.Millisecond):
-		}
-	}
 }

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/process"
 )
 
@@ -103,7 +104,7 @@ func TestStopIsGracefulFirst(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	await(t, func() bool { return p.LogTail() == "ready\n" })
+	await.Within(10*time.Second).That(t, "the process is ready", func() bool { return p.LogTail() == "ready\n" })
 	if p.Failure() != nil {
 		t.Errorf("got failure %v for a running process, want nil", p.Failure())
 	}
@@ -122,7 +123,7 @@ func TestStopKillsProcessGroupIfSIGTERMIsIgnored(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	await(t, func() bool { return strings.HasSuffix(p.LogTail(), "\n") })
+	await.Within(10*time.Second).That(t, "the log has a line", func() bool { return strings.HasSuffix(p.LogTail(), "\n") })
 	grandchild, err := strconv.Atoi(strings.TrimSpace(p.LogTail()))
 	if err != nil {
 		t.Fatal(err)
@@ -131,7 +132,7 @@ func TestStopKillsProcessGroupIfSIGTERMIsIgnored(t *testing.T) {
 	if p.ExitCode() != -1 {
 		t.Errorf("got status %d, want -1 (killed)", p.ExitCode())
 	}
-	await(t, func() bool { return !alive(grandchild) })
+	await.Within(10*time.Second).That(t, "the grandchild has ended", func() bool { return !alive(grandchild) })
 	p.Kill() // a no-op after the process has exited
 	p.Signal(syscall.SIGTERM)
 }
@@ -142,14 +143,5 @@ func TestStartFailsWithoutValidCommand(t *testing.T) {
 	}
 	if _, err := process.Start(process.Spec{}); err == nil {
 		t.Error("got no error for an empty command")
-	}
-}
-
-func await(t *testing.T, holds func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(10 * time.Second); !holds(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("timed out after 10 s")
-		}
 	}
 }

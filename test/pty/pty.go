@@ -10,26 +10,22 @@ import (
 
 	"github.com/mattn/go-runewidth"
 	"golang.org/x/sys/unix"
+
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // Capture returns what write prints to a terminal of a width. A terminal of width 0 has no size.
 func Capture(t testing.TB, width int, write func(*os.File)) string {
 	t.Helper()
-	must := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	master, err := os.OpenFile("/dev/ptmx", os.O_RDWR|unix.O_NOCTTY, 0)
-	must(err)
+	must.NoError(t, err)
 	defer master.Close()
 	number, err := unix.IoctlGetInt(int(master.Fd()), unix.TIOCGPTN)
-	must(err)
-	must(unix.IoctlSetPointerInt(int(master.Fd()), unix.TIOCSPTLCK, 0))
-	must(unix.IoctlSetWinsize(int(master.Fd()), unix.TIOCSWINSZ, &unix.Winsize{Col: uint16(width)}))
+	must.NoError(t, err)
+	must.NoError(t, unix.IoctlSetPointerInt(int(master.Fd()), unix.TIOCSPTLCK, 0))
+	must.NoError(t, unix.IoctlSetWinsize(int(master.Fd()), unix.TIOCSWINSZ, &unix.Winsize{Col: uint16(width)}))
 	terminal, err := os.OpenFile(fmt.Sprint("/dev/pts/", number), os.O_RDWR|unix.O_NOCTTY, 0)
-	must(err)
+	must.NoError(t, err)
 	defer terminal.Close()
 	output := make(chan []byte, 1)
 	go func() {
@@ -37,7 +33,7 @@ func Capture(t testing.TB, width int, write func(*os.File)) string {
 		output <- content
 	}()
 	write(terminal)
-	must(terminal.Close())
+	must.NoError(t, terminal.Close())
 	return strings.ReplaceAll(string(<-output), "\r\n", "\n")
 }
 

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/controlplane"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
 	"github.com/fettle-dev/fettle/test/podimage"
@@ -137,7 +138,7 @@ func (c *Cluster) start(ctx context.Context) (err error) {
 			if err := c.boot(ctx, n); err != nil {
 				return err
 			}
-			return stack.Await(ctx, n.Name+" to be Ready", c.Ready(n))
+			return await.Poll(ctx, n.Name+" to be Ready", c.Ready(n))
 		})
 	}
 	return boots.Wait()

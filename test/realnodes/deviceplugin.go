@@ -7,7 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 
-	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/programs"
 )
 
@@ -75,7 +75,7 @@ func (c *Cluster) startDevicePlugin(ctx context.Context) error {
 			offers = append(offers, c.Offers(n, GPUsPerNode))
 		}
 	}
-	return stack.Await(ctx, "the device plugin", stack.All(offers...))
+	return await.Poll(ctx, "the device plugin", offers...)
 }
 
 // Offers returns a check that the node has this many allocatable GPUs.

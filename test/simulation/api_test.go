@@ -12,22 +12,16 @@ import (
 	"sigs.k8s.io/yaml"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/simcluster/memapi"
 )
-
-func (w *world) must(err error) {
-	w.t.Helper()
-	if err != nil {
-		w.t.Fatal(err)
-	}
-}
 
 func (w *world) parse(manifest string) *unstructured.Unstructured {
 	w.t.Helper()
 	object := &unstructured.Unstructured{}
-	w.must(yaml.Unmarshal([]byte(manifest), object))
+	must.NoError(w.t, yaml.Unmarshal([]byte(manifest), object))
 	if typed, err := w.Scheme().New(object.GroupVersionKind()); err == nil {
-		w.must(yaml.UnmarshalStrict([]byte(manifest), typed)) // the API would drop a misspelled field
+		must.NoError(w.t, yaml.UnmarshalStrict([]byte(manifest), typed)) // the API would drop a misspelled field
 	}
 	return object
 }
@@ -35,20 +29,20 @@ func (w *world) parse(manifest string) *unstructured.Unstructured {
 // create creates an object from YAML, unless it exists.
 func (w *world) create(manifest string) {
 	w.t.Helper()
-	w.must(client.IgnoreAlreadyExists(w.Create(w.t.Context(), w.parse(manifest))))
+	must.NoError(w.t, client.IgnoreAlreadyExists(w.Create(w.t.Context(), w.parse(manifest))))
 }
 
 // patch applies a merge patch in YAML, unless the object is gone.
 func (w *world) patch(object client.Object, format string, args ...any) {
 	w.t.Helper()
 	patch, err := yaml.YAMLToJSON(fmt.Appendf(nil, format, args...))
-	w.must(err)
-	w.must(client.IgnoreNotFound(w.Patch(w.t.Context(), clone(object), client.RawPatch(types.MergePatchType, patch))))
+	must.NoError(w.t, err)
+	must.NoError(w.t, client.IgnoreNotFound(w.Patch(w.t.Context(), clone(object), client.RawPatch(types.MergePatchType, patch))))
 }
 
 func (w *world) remove(object client.Object, options ...client.DeleteOption) {
 	w.t.Helper()
-	w.must(client.IgnoreNotFound(w.Delete(w.t.Context(), clone(object), options...)))
+	must.NoError(w.t, client.IgnoreNotFound(w.Delete(w.t.Context(), clone(object), options...)))
 }
 
 // erase deletes an object at once, despite its finalizers.
@@ -84,7 +78,7 @@ func (w *world) taint(m *machine, key string, present bool) {
 		taints = append(taints, corev1.Taint{Key: key, Effect: corev1.TaintEffectNoSchedule})
 	}
 	text, err := json.Marshal(taints)
-	w.must(err)
+	must.NoError(w.t, err)
 	w.patch(w.node(m), "spec: {taints: %s}", text)
 }
 
@@ -92,7 +86,7 @@ func (w *world) taint(m *machine, key string, present bool) {
 func (w *world) dump() (text string) {
 	for _, object := range memapi.Stored[client.Object](w.API) {
 		line, err := json.Marshal(object)
-		w.must(err)
+		must.NoError(w.t, err)
 		text += "\n" + string(line)
 	}
 	return text

@@ -10,6 +10,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/simcluster/memapi"
 )
 
@@ -102,7 +103,7 @@ func (w *world) restoreObject(object client.Object) {
 	if object.GetDeletionTimestamp() == nil {
 		restored := clone(object)
 		restored.SetResourceVersion("")
-		w.must(w.Create(w.t.Context(), restored))
+		must.NoError(w.t, w.Create(w.t.Context(), restored))
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/simcluster/memapi"
 	"github.com/fettle-dev/fettle/test/simulation/promises"
 )
@@ -49,7 +50,7 @@ func (w *world) recoverCluster() {
 func (w *world) fixRollouts() {
 	for _, r := range w.rollouts {
 		nw := r.object()
-		w.must(client.IgnoreNotFound(w.Get(w.t.Context(), client.ObjectKeyFromObject(nw), nw)))
+		must.NoError(w.t, client.IgnoreNotFound(w.Get(w.t.Context(), client.ObjectKeyFromObject(nw), nw)))
 		troubled := func(c metav1.Condition) bool {
 			return c.Status == metav1.ConditionTrue && (c.Type == "Halted" || c.Type == "NodesFailed")
 		}

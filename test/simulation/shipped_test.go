@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/simulation/promises"
 )
 
@@ -28,7 +29,7 @@ func shipped(gpuNodes, cpuNodes int) func(*setup) {
 func (w *world) installShipped() {
 	read := func(name string, replacements ...string) string {
 		manifest, err := os.ReadFile("../../deploy/" + name + ".yaml")
-		w.must(err)
+		must.NoError(w.t, err)
 		return strings.NewReplacer(replacements...).Replace(string(manifest))
 	}
 	disruption := "  disruption:"

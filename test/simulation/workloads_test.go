@@ -10,6 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/simcluster/memapi"
 	"github.com/fettle-dev/fettle/test/simulation/promises"
 )
@@ -116,7 +117,7 @@ func (w *world) startPod(l workload, node string) {
 	if l.hangs {
 		pod.Finalizers = []string{"example.com/hangs"}
 	}
-	w.must(w.Create(w.t.Context(), pod))
+	must.NoError(w.t, w.Create(w.t.Context(), pod))
 }
 
 // endStuckPods removes the terminating pods of a machine that reboots.
@@ -135,5 +136,5 @@ func (w *world) setRouter(available int32) {
 		ObservedGeneration: 1, Replicas: 1, UpdatedReplicas: 1, ReadyReplicas: available, AvailableReplicas: available,
 		Conditions: []appsv1.DeploymentCondition{{Type: appsv1.DeploymentAvailable, Status: corev1.ConditionTrue}},
 	}
-	w.must(w.Status().Update(w.t.Context(), router))
+	must.NoError(w.t, w.Status().Update(w.t.Context(), router))
 }

@@ -184,7 +184,7 @@ func (v *VM) AwaitReboot(ctx context.Context, before string) (string, error) {
 }
 
 func (v *VM) awaitBoot(ctx context.Context, before string) (id string, err error) {
-	err = v.await(ctx, bootLimit, "boot", func(ctx context.Context) (bool, error) {
+	err = v.pollWhileRunning(ctx, bootLimit, "boot", func(ctx context.Context) (bool, error) {
 		id, err = v.BootID(ctx)
 		return err == nil && id != before, err
 	})
@@ -231,9 +231,9 @@ func (v *VM) running() bool {
 	}
 }
 
-// await polls check until it returns true, QEMU exits, or limit expires. An error from check does not stop the wait; it
+// pollWhileRunning polls check until it returns true, QEMU exits, or limit expires. An error from check does not stop the wait; it
 // explains why the condition is not met yet.
-func (v *VM) await(ctx context.Context, limit time.Duration, what string, check func(ctx context.Context) (bool, error)) error {
+func (v *VM) pollWhileRunning(ctx context.Context, limit time.Duration, what string, check func(ctx context.Context) (bool, error)) error {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	tick := time.NewTicker(pollInterval)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/fettle-dev/fettle/test/controlplane"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/podimage"
 	"github.com/fettle-dev/fettle/test/tier"
 )
@@ -89,10 +90,10 @@ func testExec(t *testing.T, _ *controlplane.ControlPlane, v *VM) {
 	if _, err := v.Exec(short, "sleep", "123456"); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("got %v for a command that timed out, want DeadlineExceeded", err)
 	}
-	await(t, v, "the exit of the timed-out command", func(ctx context.Context) (bool, error) {
+	must.NoError(t, v.pollWhileRunning(t.Context(), readyLimit, "the exit of the timed-out command", func(ctx context.Context) (bool, error) {
 		_, err := v.Exec(ctx, "pgrep", "--exact", "--full", "sleep 123456")
 		return errors.As(err, &failed) && failed.Code == 1, err
-	})
+	}))
 }
 
 func testKubeletPort(t *testing.T, _ *controlplane.ControlPlane, v *VM) {
@@ -107,10 +108,10 @@ func testPodRuns(t *testing.T, c *controlplane.ControlPlane, v *VM) {
 }
 
 func testLogsAndExec(t *testing.T, c *controlplane.ControlPlane, v *VM) {
-	await(t, v, "the pod's logs", func(ctx context.Context) (bool, error) {
+	must.NoError(t, v.pollWhileRunning(t.Context(), readyLimit, "the pod's logs", func(ctx context.Context) (bool, error) {
 		logs, err := c.Kubectl(ctx, "logs", agentNamespace, "daemonset/nodeagent")
 		return logs == "workload runs on vm1\n", errors.Join(err, fmt.Errorf("logs are %q", logs))
-	})
+	}))
 	out, err := c.Kubectl(t.Context(), "exec", agentNamespace, "daemonset/nodeagent", "--", workloadPath, "privileges")
 	if err != nil {
 		t.Errorf("the pod's privileges differ from what the agent needs: %v\n%s", err, out)
@@ -199,22 +200,22 @@ func awaitRunningAgain(t *testing.T, c *controlplane.ControlPlane, v *VM, boot s
 // API server's status alone could be from the previous boot.
 func awaitPod(t *testing.T, c *controlplane.ControlPlane, v *VM) {
 	t.Helper()
-	await(t, v, "the DaemonSet's pod", func(ctx context.Context) (bool, error) {
+	must.NoError(t, v.pollWhileRunning(t.Context(), readyLimit, "the DaemonSet's pod", func(ctx context.Context) (bool, error) {
 		tasks, err := v.Exec(ctx, "pgrep", "--exact", "--full", workloadPath+" run --config=/etc/fettle/nodeagent.yaml")
 		if err != nil {
 			return false, fmt.Errorf("find pod process: %w", err)
 		}
 		ready, err := c.Kubectl(ctx, "get", "pods", agentNamespace, "--output=jsonpath={.items[*].status.containerStatuses[*].ready}")
 		return ready == "true", errors.Join(err, fmt.Errorf("process %q, ready %q", tasks, ready))
-	})
+	}))
 }
 
 func awaitServiceAddress(t *testing.T, v *VM) {
 	t.Helper()
-	await(t, v, "a response from the Service address", func(ctx context.Context) (bool, error) {
+	must.NoError(t, v.pollWhileRunning(t.Context(), readyLimit, "a response from the Service address", func(ctx context.Context) (bool, error) {
 		err := dialServiceAddress(ctx, v)
 		return err == nil, err
-	})
+	}))
 }
 
 // dialServiceAddress opens a TCP connection from the guest to the Service kubernetes.default.
@@ -230,13 +231,6 @@ func apiPort(t *testing.T, v *VM) string {
 		t.Fatalf("no port in %s", v.opts.ControlPlane.Config().Host)
 	}
 	return port
-}
-
-func await(t *testing.T, v *VM, what string, check func(context.Context) (bool, error)) {
-	t.Helper()
-	if err := v.await(t.Context(), readyLimit, what, check); err != nil {
-		t.Fatal(err)
-	}
 }
 
 // resident returns a process's resident memory as the kernel prints it.

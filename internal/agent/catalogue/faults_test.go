@@ -20,6 +20,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/reasons"
 	"github.com/fettle-dev/fettle/internal/text"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // host runs the health engine with the shipped checks in simulated time. The test supplies their results.
@@ -46,25 +47,18 @@ func newHost(t *testing.T, entries string) *host {
 	return h
 }
 
-func (h *host) must(err error) {
-	h.t.Helper()
-	if err != nil {
-		h.t.Fatal(err)
-	}
-}
-
 func (h *host) configure(entries string) {
 	c, err := config.Parse("f.yaml", []byte("checks: ["+entries+"]"), catalogue.Kinds())
-	h.must(err)
+	must.NoError(h.t, err)
 	h.checks = catalogue.EngineChecks(c.Checks)
 	h.engine.Reconfigure(h.checks, h.now)
 }
 
 func (h *host) restart() {
 	stored, err := json.Marshal(h.engine.Snapshot())
-	h.must(err)
+	must.NoError(h.t, err)
 	var saved health.Snapshot
-	h.must(json.Unmarshal(stored, &saved))
+	must.NoError(h.t, json.Unmarshal(stored, &saved))
 	h.engine = health.NewEngine(h.checks)
 	h.engine.Restore(saved, health.Boot{ID: strconv.Itoa(h.boots)}, h.now)
 	h.engine.SetHardware(h.hardware.DeepCopy(), h.now)
@@ -144,17 +138,17 @@ func (h *host) play(script string) {
 // isClosed reports whether a shipped rule taints the node while it serves.
 func (h *host) isClosed() bool {
 	files, err := filepath.Glob("../../../deploy/examples/*.yaml")
-	h.must(err)
+	must.NoError(h.t, err)
 	for _, file := range files {
 		manifest, err := os.ReadFile(file)
-		h.must(err)
+		must.NoError(h.t, err)
 		var rule struct {
 			Spec struct {
 				Conditions      []struct{ Type string }
 				EnforcementMode string
 			}
 		}
-		h.must(yaml.Unmarshal(manifest, &rule))
+		must.NoError(h.t, yaml.Unmarshal(manifest, &rule))
 		for _, required := range rule.Spec.Conditions {
 			fails := func(c health.Condition) bool { return c.Type == required.Type && c.Status == health.StatusFalse }
 			if rule.Spec.EnforcementMode == "continuous" && slices.ContainsFunc(h.engine.Report().Conditions, fails) {
@@ -295,7 +289,7 @@ func TestRecordKeepsWhatMattersWithinItsLimits(t *testing.T) {
 	}
 	list := h.engine.Report().Faults
 	encoded, err := json.Marshal(list)
-	h.must(err)
+	must.NoError(h.t, err)
 	if stored := len(h.engine.Snapshot().Faults); len(encoded) > health.MaxFaultBytes || stored > health.MaxFaults || list[0].Reason != "XidFatal" || list[2].Reason != "ECCErrors" {
 		t.Errorf("%d faults are stored, and %d bytes published: %.600s", stored, len(encoded), encoded)
 	}

@@ -29,6 +29,7 @@ import (
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/controlplane"
 	"github.com/fettle-dev/fettle/test/lines"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 var planes = &controlplane.Pool{Manifests: []string{
@@ -49,13 +50,13 @@ func newFixture(t *testing.T) *fixture {
 	t.Helper()
 	c := planes.ForTest(t)
 	admin, err := kubernetes.NewForConfig(c.Config())
-	must(t, err)
+	must.NoError(t, err)
 	node, err := admin.CoreV1().Nodes().Create(t.Context(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "bare"}}, metav1.CreateOptions{})
-	must(t, err)
+	must.NoError(t, err)
 	text, err := os.ReadFile(filepath.Join(c.Dir(), "pki", "sa.key"))
-	must(t, err)
+	must.NoError(t, err)
 	key, err := keyutil.ParsePrivateKeyPEM(text)
-	must(t, err)
+	must.NoError(t, err)
 	return &fixture{c, admin, node, key.(*rsa.PrivateKey)}
 }
 
@@ -65,7 +66,7 @@ func (f *fixture) token(t *testing.T) string {
 	text, err := f.ServiceAccountToken(t.Context(), "fettle-system", "nodeagent", &authenticationv1.BoundObjectReference{
 		APIVersion: "v1", Kind: "Node", Name: f.node.Name, UID: f.node.UID,
 	})
-	must(t, err)
+	must.NoError(t, err)
 	return text
 }
 
@@ -75,16 +76,16 @@ func (f *fixture) tokenIssuedAt(t *testing.T, issued time.Time, lifetime time.Du
 	t.Helper()
 	parts := strings.Split(f.token(t), ".")
 	text, err := base64.RawURLEncoding.DecodeString(parts[1])
-	must(t, err)
+	must.NoError(t, err)
 	var claims map[string]any
-	must(t, json.Unmarshal(text, &claims))
+	must.NoError(t, json.Unmarshal(text, &claims))
 	claims["iat"], claims["nbf"], claims["exp"], claims["jti"] = issued.Unix(), issued.Unix(), issued.Add(lifetime).Unix(), "of-old"
 	text, err = json.Marshal(claims)
-	must(t, err)
+	must.NoError(t, err)
 	signed := parts[0] + "." + base64.RawURLEncoding.EncodeToString(text)
 	sum := sha256.Sum256([]byte(signed))
 	signature, err := rsa.SignPKCS1v15(rand.Reader, f.key, crypto.SHA256, sum[:])
-	must(t, err)
+	must.NoError(t, err)
 	return signed + "." + base64.RawURLEncoding.EncodeToString(signature)
 }
 
@@ -99,7 +100,7 @@ func (f *fixture) configFor(tokenFile string) *rest.Config {
 func credentialID(t *testing.T, config *rest.Config) (id string, err error) {
 	t.Helper()
 	client, err := kubernetes.NewForConfig(config)
-	must(t, err)
+	must.NoError(t, err)
 	review, err := client.AuthenticationV1().SelfSubjectReviews().Create(t.Context(), &authenticationv1.SelfSubjectReview{}, metav1.CreateOptions{})
 	if err != nil {
 		return "", err
@@ -130,7 +131,7 @@ func (f *fixture) start(t *testing.T, stateDir, tokenFile string, ahead *atomic.
 	a.Renewer = credential.New(credential.Options{StateDir: stateDir, Node: "bare", Log: slog.New(slog.NewTextHandler(a.log, nil)), Now: now})
 	a.config = a.Use(f.configFor(tokenFile))
 	client, err := kubeclient.New(a.config, kubeclient.Settings{UserAgent: "test", CallTimeout: 10 * time.Second, CallsPerSecond: 5, Burst: 5})
-	must(t, err)
+	must.NoError(t, err)
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan struct{})
 	go func() { a.Run(ctx, client); close(done) }()
@@ -178,7 +179,7 @@ func TestRenewal(t *testing.T) {
 	})
 	t.Run("saved token is used after a restart", func(t *testing.T) {
 		before, err := credentialID(t, a.config)
-		must(t, err)
+		must.NoError(t, err)
 		a.stop()
 		a = w.start(outer, dir, file, nil)
 		if id, err := credentialID(t, a.config); err != nil || id != before {
@@ -190,7 +191,7 @@ func TestRenewal(t *testing.T) {
 	})
 	t.Run("damaged state falls back to the delivered token and reports the fix", func(t *testing.T) {
 		a.stop()
-		must(t, os.Truncate(filepath.Join(dir, "token.json"), 20))
+		must.NoError(t, os.Truncate(filepath.Join(dir, "token.json"), 20))
 		a = w.start(outer, dir, file, nil)
 		if _, err := credentialID(t, a.config); !apierrors.IsUnauthorized(err) {
 			t.Fatalf("got %v", err)
@@ -241,12 +242,12 @@ func TestNewlyDeliveredTokenIsUsed(t *testing.T) {
 	}
 
 	t.Run("renewed token is used even if it cannot be saved", func(t *testing.T) {
-		must(t, os.RemoveAll(dir))
+		must.NoError(t, os.RemoveAll(dir))
 		ahead.Add(int64(50 * time.Minute))
 		deliver(t, file, w.token(t)) // wakes the Renewer, by whose clock this token is already due
 		await.That(t, "a renewal", func() bool {
 			_, err := credentialID(t, a.config)
-			must(t, err)
+			must.NoError(t, err)
 			return !a.Status().LastRenewal.IsZero()
 		})
 		await.That(t, "a warning about the failed save", func() bool { return strings.Contains(a.log.String(), "cannot save renewed token") })
@@ -260,8 +261,8 @@ func TestNewlyDeliveredTokenIsUsed(t *testing.T) {
 func TestRejectedRenewalIsRetried(t *testing.T) {
 	w := newFixture(t)
 	role, err := w.admin.RbacV1().RoleBindings("fettle-system").Get(t.Context(), "nodeagent", metav1.GetOptions{})
-	must(t, err)
-	must(t, w.admin.RbacV1().RoleBindings("fettle-system").Delete(t.Context(), "nodeagent", metav1.DeleteOptions{}))
+	must.NoError(t, err)
+	must.NoError(t, w.admin.RbacV1().RoleBindings("fettle-system").Delete(t.Context(), "nodeagent", metav1.DeleteOptions{}))
 	file := deliver(t, filepath.Join(t.TempDir(), "token"), w.tokenIssuedAt(t, time.Now().Add(-50*time.Minute), time.Hour))
 	await.That(t, "the permission to be revoked", func() bool {
 		out, _ := w.Kubectl(t.Context(), "auth", "can-i", "create", "serviceaccounts/nodeagent", "--subresource=token", "--namespace=fettle-system", "--as=system:serviceaccount:fettle-system:nodeagent")
@@ -277,7 +278,7 @@ func TestRejectedRenewalIsRetried(t *testing.T) {
 	}
 	role.ResourceVersion, role.UID = "", ""
 	_, err = w.admin.RbacV1().RoleBindings("fettle-system").Create(t.Context(), role, metav1.CreateOptions{})
-	must(t, err)
+	must.NoError(t, err)
 	await.That(t, "a renewal", func() bool { return !a.Status().LastRenewal.IsZero() })
 	if s := a.Status(); s.LastError != "" {
 		t.Errorf("status is %+v", s)
@@ -318,14 +319,7 @@ func TestUnrenewableCredentialsAreLeftUnchanged(t *testing.T) {
 
 func deliver(t *testing.T, path, text string) string {
 	t.Helper()
-	must(t, os.WriteFile(path+".new", []byte(text+"\n"), 0o600))
-	must(t, os.Rename(path+".new", path))
+	must.NoError(t, os.WriteFile(path+".new", []byte(text+"\n"), 0o600))
+	must.NoError(t, os.Rename(path+".new", path))
 	return path
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }

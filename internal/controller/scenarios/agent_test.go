@@ -17,6 +17,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // grace is how long an agent may be silent.
@@ -90,14 +91,14 @@ func (a *fakeAgent) report(t *testing.T) {
 		Agent:          &fettlev1alpha1.HostAgent{Version: "test", ID: a.id, Mode: "Service", BootID: a.boot, StartedAt: now},
 		ConditionTypes: []string{fettlev1alpha1.ConditionHealthy, fettlev1alpha1.ConditionNetworkReady},
 	}}
-	must(t, a.f.Status().Patch(t.Context(), host, client.Merge))
+	must.NoError(t, a.f.Status().Patch(t.Context(), host, client.Merge))
 }
 
 // waitForHost waits for the Host of a node and returns it.
 func (f *fixture) waitForHost(t *testing.T, node *corev1.Node) *fettlev1alpha1.Host {
 	t.Helper()
 	host := &fettlev1alpha1.Host{}
-	f.eventually(t, "host of node "+node.Name, func() (bool, string) {
+	f.waiter().Observed(t, "host of node "+node.Name, func() (bool, string) {
 		err := f.Get(t.Context(), client.ObjectKeyFromObject(node), host)
 		return err == nil && host.Spec.NodeUID == node.UID, fmt.Sprint(err, host.Spec.NodeUID)
 	})
@@ -115,7 +116,7 @@ func (f *fixture) waitForSilent(t *testing.T, node *corev1.Node) {
 
 func (f *fixture) waitForHostReady(t *testing.T, node *corev1.Node, status metav1.ConditionStatus, reason string) {
 	t.Helper()
-	f.eventually(t, fmt.Sprintf("host %s has Ready=%s %s", node.Name, status, reason), func() (bool, string) {
+	f.waiter().Observed(t, fmt.Sprintf("host %s has Ready=%s %s", node.Name, status, reason), func() (bool, string) {
 		c := apimeta.FindStatusCondition(f.waitForHost(t, node).Status.Conditions, fettlev1alpha1.HostReady)
 		return c != nil && c.Status == status && c.Reason == reason, fmt.Sprint(c)
 	})

@@ -26,6 +26,7 @@ import (
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/test/controlplane"
 	"github.com/fettle-dev/fettle/test/helm"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/simcluster/memapi"
 )
 
@@ -41,15 +42,15 @@ func TestOnRealAPIServer(t *testing.T) {
 	for _, manifest := range []string{
 		"crds", "nodewright", "controller/00-namespaces.yaml", "controller/10-rights.yaml", "controller/15-objects.yaml", "controller/16-policies.yaml", "controller/17-medik8s.yaml",
 	} {
-		must(t, plane.Apply(t.Context(), repoRoot+"deploy/"+manifest))
+		must.NoError(t, plane.Apply(t.Context(), repoRoot+"deploy/"+manifest))
 	}
 	admin, err := client.NewWithWatch(plane.Config(), client.Options{Scheme: memapi.NewScheme()})
-	must(t, err)
-	must(t, client.IgnoreAlreadyExists(admin.Create(t.Context(), &corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "default"}})))
+	must.NoError(t, err)
+	must.NoError(t, client.IgnoreAlreadyExists(admin.Create(t.Context(), &corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "default"}})))
 	kubeconfig, err := plane.ServiceAccountKubeconfig(t.Context(), namespace, "controller", nil)
-	must(t, err)
+	must.NoError(t, err)
 	config, err := clientcmd.BuildConfigFromFlags("", kubeconfig)
-	must(t, err)
+	must.NoError(t, err)
 
 	for _, tc := range []struct {
 		name     string
@@ -84,12 +85,12 @@ func (f *fixture) clear(t *testing.T) {
 	t.Helper()
 	ctx := context.Background()
 	for _, list := range []client.ObjectList{&nodewrightv1alpha1.NodeWrightList{}, &fettlev1alpha1.MaintenanceList{}} {
-		must(t, f.List(ctx, list))
-		must(t, apimeta.EachListItem(list, func(o runtime.Object) error {
+		must.NoError(t, f.List(ctx, list))
+		must.NoError(t, apimeta.EachListItem(list, func(o runtime.Object) error {
 			return client.IgnoreNotFound(f.Patch(ctx, o.(client.Object), client.RawPatch(types.MergePatchType, []byte(`{"metadata":{"finalizers":null}}`))))
 		}))
 	}
-	must(t, f.DeleteAllOf(ctx, &coordinationv1.Lease{}, client.InNamespace(fettlev1alpha1.LeaseNamespace)))
+	must.NoError(t, f.DeleteAllOf(ctx, &coordinationv1.Lease{}, client.InNamespace(fettlev1alpha1.LeaseNamespace)))
 	for _, o := range []client.Object{&nodewrightv1alpha1.NodeWright{}, &nodewrightv1alpha1.DeploymentPolicy{}, &fettlev1alpha1.FleetPolicy{},
 		&fettlev1alpha1.RepairPolicy{}, &fettlev1alpha1.Maintenance{}, &fettlev1alpha1.Operation{}, &fettlev1alpha1.HostWork{}, &fettlev1alpha1.Host{}, &corev1.Node{}} {
 		if err := f.DeleteAllOf(ctx, o); err != nil {
@@ -113,15 +114,15 @@ func keepsContract(t *testing.T, f *fixture) {
 	ctx := t.Context()
 	merge := func(patch string) client.Patch { return client.RawPatch(types.MergePatchType, []byte(patch)) }
 	m := &fettlev1alpha1.Maintenance{ObjectMeta: metav1.ObjectMeta{Name: "a", Finalizers: []string{"example.com/stays"}}}
-	must(t, json.Unmarshal([]byte(`{"nodeName":"n0","reason":"test","steps":[{"hold":{}}]}`), &m.Spec))
+	must.NoError(t, json.Unmarshal([]byte(`{"nodeName":"n0","reason":"test","steps":[{"hold":{}}]}`), &m.Spec))
 	f.create(t, m)
 	created := m.DeepCopy()
 	if m.UID == "" || m.CreationTimestamp.IsZero() || m.Spec.Urgency != "Planned" {
 		t.Errorf("got %+v, want a UID, a creation time and the default urgency", m)
 	}
-	must(t, f.Status().Patch(ctx, m, merge(`{"spec":{"released":true},"status":{"message":"a"}}`)))
-	must(t, f.Update(ctx, m)) // changes nothing
-	must(t, f.Patch(ctx, m, merge(`{"spec":{"released":true},"status":{"message":"b"}}`)))
+	must.NoError(t, f.Status().Patch(ctx, m, merge(`{"spec":{"released":true},"status":{"message":"a"}}`)))
+	must.NoError(t, f.Update(ctx, m)) // changes nothing
+	must.NoError(t, f.Patch(ctx, m, merge(`{"spec":{"released":true},"status":{"message":"b"}}`)))
 	if err := f.Update(ctx, created.DeepCopy()); !apierrors.IsConflict(err) {
 		t.Errorf("a stale update returned %v, want a conflict", err)
 	}
@@ -131,11 +132,11 @@ func keepsContract(t *testing.T, f *fixture) {
 	if err := f.Delete(ctx, m, client.Preconditions{UID: new(types.UID("other"))}); !apierrors.IsConflict(err) {
 		t.Errorf("a deletion with another UID returned %v, want a conflict", err)
 	}
-	must(t, f.Delete(ctx, m))
-	must(t, f.Patch(ctx, m, merge(`{"metadata":{"finalizers":null}}`)))
+	must.NoError(t, f.Delete(ctx, m))
+	must.NoError(t, f.Patch(ctx, m, merge(`{"metadata":{"finalizers":null}}`)))
 
 	changes, err := f.Watch(ctx, &fettlev1alpha1.MaintenanceList{}, &client.ListOptions{Raw: &metav1.ListOptions{ResourceVersion: created.ResourceVersion}})
-	must(t, err)
+	must.NoError(t, err)
 	defer changes.Stop()
 	for _, want := range []string{"MODIFIED 1 a", "MODIFIED 2 a", "MODIFIED 3 a", "DELETED 3 a"} {
 		e := <-changes.ResultChan()
@@ -156,16 +157,16 @@ var yamlBlock = regexp.MustCompile("(?sm)^ *```yaml\n(.*?)^ *```")
 func acceptsTheExamples(t *testing.T, f *fixture) {
 	for _, page := range []string{"guides/maintenance.md", "guides/repair.md", "guides/clouds.md", "guides/racks.md", "migrate/kured.md"} {
 		text, err := os.ReadFile(repoRoot + "docs/" + page)
-		must(t, err)
+		must.NoError(t, err)
 		blocks := yamlBlock.FindAllStringSubmatch(string(text), -1)
 		if len(blocks) == 0 {
 			t.Errorf("%s has no example", page)
 		}
 		for _, block := range blocks {
 			path := filepath.Join(t.TempDir(), "example.yaml")
-			must(t, os.WriteFile(path, []byte(helm.AsManifest(block[1])), 0o600))
+			must.NoError(t, os.WriteFile(path, []byte(helm.AsManifest(block[1])), 0o600))
 			_, err := f.plane.Kubectl(t.Context(), "apply", "--dry-run=server", "--server-side", "--force-conflicts", "--filename="+path)
-			must(t, err)
+			must.NoError(t, err)
 		}
 	}
 }

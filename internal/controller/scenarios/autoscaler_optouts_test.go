@@ -8,6 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 const karpenterOptOut, scaleDownOptOut = "karpenter.sh/do-not-disrupt", "cluster-autoscaler.kubernetes.io/scale-down-disabled"
@@ -35,7 +36,7 @@ func TestOptOutsComeWithTheCordon(t *testing.T) {
 					node := p.Name(0)
 					p.f.patch(p.t, p.f.node(p.t, node), fmt.Sprintf(`{"metadata":{"annotations":{%q:%q}}}`, scaleDownOptOut, own))
 					changes, err := p.f.Watch(p.t.Context(), &corev1.NodeList{})
-					p.must(err)
+					must.NoError(p.t, err)
 					go func() {
 						for e := range changes.ResultChan() {
 							if n, ok := e.Object.(*corev1.Node); ok && n.Spec.Unschedulable && n.Annotations[karpenterOptOut] != "true" {
@@ -45,9 +46,9 @@ func TestOptOutsComeWithTheCordon(t *testing.T) {
 					}()
 					unblock := p.blockDrain(node)
 					start(p)
-					p.await("the drain", p.evicting(node), p.optOutsAre("true", "true"))
+					p.awaitState("the drain", p.evicting(node), p.optOutsAre("true", "true"))
 					unblock()
-					p.await("the earlier values", p.inService(node), p.optOutsAre("", own))
+					p.awaitState("the earlier values", p.inService(node), p.optOutsAre("", own))
 				}))
 			})
 		}
@@ -60,9 +61,9 @@ func TestOptOutsEndWithQuarantine(t *testing.T) {
 		node := p.Name(0)
 		p.policy(rebootsGPUs)
 		p.breakCheck(0, gpuCheck)
-		p.await("the repair", p.optOutsAre("true", "true"))
-		p.await("the quarantine", p.history(node, "Quarantined/*"), p.TakesPods(node, false), p.optOutsAre("", ""))
+		p.awaitState("the repair", p.optOutsAre("true", "true"))
+		p.awaitState("the quarantine", p.history(node, "Quarantined/*"), p.TakesPods(node, false), p.optOutsAre("", ""))
 		p.request(node, "[{hold: {}}]")
-		p.await("the hold", p.history(node, "Quarantined/*", "OnHold/*"), p.optOutsAre("true", "true"))
+		p.awaitState("the hold", p.history(node, "Quarantined/*", "OnHold/*"), p.optOutsAre("true", "true"))
 	}))
 }

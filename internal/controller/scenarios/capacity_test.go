@@ -17,6 +17,7 @@ import (
 	pluginfleet "github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/simcluster"
 	"github.com/fettle-dev/fettle/test/simcluster/memapi"
 )
@@ -42,7 +43,7 @@ func onCapacityPool(t *testing.T, scenario func(*testing.T, *capacityPool)) {
 // lost returns the leader's seconds of a unit, which is node or gpu, by cause and reason.
 func (p *capacityPool) lost(unit string) map[string]float64 {
 	families, err := p.leader.Metrics.Gather()
-	p.must(err)
+	must.NoError(p.t, err)
 	seconds := map[string]float64{}
 	for _, family := range families {
 		for _, m := range family.GetMetric() {
@@ -65,9 +66,9 @@ func (p *capacityPool) retrospective() pluginfleet.Retrospective {
 	var nodes corev1.NodeList
 	var maintenances fettlev1alpha1.MaintenanceList
 	var watchdog coordinationv1.Lease
-	p.must(p.f.List(p.t.Context(), &nodes))
-	p.must(p.f.List(p.t.Context(), &maintenances))
-	p.must(p.f.Get(p.t.Context(), client.ObjectKey{Namespace: fettlev1alpha1.LeaseNamespace, Name: fettlev1alpha1.CanaryLease}, &watchdog))
+	must.NoError(p.t, p.f.List(p.t.Context(), &nodes))
+	must.NoError(p.t, p.f.List(p.t.Context(), &maintenances))
+	must.NoError(p.t, p.f.Get(p.t.Context(), client.ObjectKey{Namespace: fettlev1alpha1.LeaseNamespace, Name: fettlev1alpha1.CanaryLease}, &watchdog))
 	o := pluginfleet.Objects{Now: time.Now(), Nodes: nodes.Items, Maintenances: maintenances.Items, Watchdog: &watchdog}
 	return o.Retrospective(p.began)
 }
@@ -88,9 +89,9 @@ func TestCapacityOfATaintWithoutAMaintenance(t *testing.T) {
 				t.Error("the log had a write of its own")
 			}
 		})
-		p.must(p.SetCheck(t.Context(), 0, fleet.Failure("cni-config", "CNIConfigInvalid")))
+		must.NoError(p.t, p.SetCheck(t.Context(), 0, fleet.Failure("cni-config", "CNIConfigInvalid")))
 		time.Sleep(time.Minute)
-		p.must(p.ClearCheck(t.Context(), 0, "cni-config"))
+		must.NoError(p.t, p.ClearCheck(t.Context(), 0, "cni-config"))
 		time.Sleep(time.Minute)
 		p.assertLost("node", map[string]float64{"fault/CNIConfigInvalid": 60})
 		p.assertLost("gpu", map[string]float64{"fault/CNIConfigInvalid": 480})
@@ -103,20 +104,20 @@ func TestCapacityOfOverlappingCausesAcrossLeaders(t *testing.T) {
 		p.breakCheck(0, gpuCheck)
 		time.Sleep(time.Minute)
 		p.request(p.Name(0), "[{hold: {}}]")
-		p.must(p.ChangeHardware(t.Context(), 0, func(h *fettlev1alpha1.HostHardware) { h.GPUs = nil }))
+		must.NoError(p.t, p.ChangeHardware(t.Context(), 0, func(h *fettlev1alpha1.HostHardware) { h.GPUs = nil }))
 		time.Sleep(time.Minute)
 		p.assertLost("node", map[string]float64{"fault/Simulated": 120})
 
 		p.leader.Stop()
 		p.leader = p.f.startController(t)
 		time.Sleep(5 * time.Minute)
-		p.must(p.ClearCheck(t.Context(), 0, gpuCheck))
+		must.NoError(p.t, p.ClearCheck(t.Context(), 0, gpuCheck))
 		time.Sleep(time.Minute)
 		want := map[string]float64{"fault/Simulated": 8 * 300, "request/hold": 8 * 60}
 		p.assertLost("gpu", want)
 		p.assertHistory(2, 480)
 
-		p.must(p.f.Delete(t.Context(), p.f.node(t, p.Name(0))))
+		must.NoError(p.t, p.f.Delete(t.Context(), p.f.node(t, p.Name(0))))
 		time.Sleep(time.Minute)
 		p.assertLost("gpu", want)
 		if p.retrospective().Complete {
@@ -131,9 +132,9 @@ func TestCapacityCountersAgreeWithTheHistory(t *testing.T) {
 		p.breakCheck(0, gpuCheck)
 		p.rollOut(p.Name(1))
 		time.Sleep(15 * time.Minute)
-		p.must(p.KillNode(t.Context(), 2))
+		must.NoError(p.t, p.KillNode(t.Context(), 2))
 		time.Sleep(5 * time.Minute)
-		p.must(p.RestoreNode(t.Context(), 2))
+		must.NoError(p.t, p.RestoreNode(t.Context(), 2))
 		time.Sleep(5 * time.Minute)
 		lost := p.lost("node")
 		if len(lost) != 3 {

@@ -10,6 +10,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/fettle-dev/fettle/test/manual"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // detector stands in for another project's reporter of one condition.
@@ -48,11 +49,11 @@ func (g *gpuFleet) useDetectorRecipe(replace ...string) {
 func rebootCuresDetectedFault(g *gpuFleet, d detector) {
 	g.startJobs(0, 1)
 	g.onNextBoot([]int{0}, d.reports(g, d.healthy))
-	g.must(d.reports(g, d.healthy)(1))
-	g.must(d.reports(g, d.faulty)(0))
+	must.NoError(g.t, d.reports(g, d.healthy)(1))
+	must.NoError(g.t, d.reports(g, d.faulty)(0))
 	g.within(30*time.Minute, g.history(g.Name(0), "Succeeded/*"), g.rebooted().are(0), g.evicted().are(0), g.closed().none())
 
-	g.must(d.reports(g, d.faulty)(0))
+	must.NoError(g.t, d.reports(g, d.faulty)(0))
 	g.within(30*time.Minute, g.tickets().are(0), g.closed().are(0), g.hasBooted(0, 1))
 }
 
@@ -68,13 +69,13 @@ func TestDetectorRecipeServesAnUnknownCondition(t *testing.T) {
 
 func TestDetectorRecipeQuarantinesUntilTheFaultEnds(t *testing.T) {
 	withDetectors(t, func(g *gpuFleet, d detector) {
-		g.must(d.reports(g, d.faulty)(0))
+		must.NoError(g.t, d.reports(g, d.faulty)(0))
 		g.within(time.Hour, g.tickets().are(0), g.hasBooted(0, 1))
 		g.release(0)
 		g.after(30*time.Minute, g.closed().are(0))
-		g.must(d.reports(g, d.healthy)(0))
+		must.NoError(g.t, d.reports(g, d.healthy)(0))
 		repairs, err := g.maintenancesOf(g.t.Context(), g.Name(0))
-		g.must(err)
+		must.NoError(g.t, err)
 		g.patch("maintenance/"+repairs[0].Name, "{releaseRequests: 2}")
 		g.within(30*time.Minute, g.closed().none(), g.tickets().none())
 	})
@@ -83,8 +84,8 @@ func TestDetectorRecipeQuarantinesUntilTheFaultEnds(t *testing.T) {
 func TestDetectorRecipePassesARolloutThatDoesNoHarm(t *testing.T) {
 	withDetectors(t, func(g *gpuFleet, d detector) {
 		g.patch("repairpolicy/default", "{mode: DryRun}")
-		g.must(d.reports(g, d.faulty)(0))
-		g.must(d.reports(g, d.healthy)(1))
+		must.NoError(g.t, d.reports(g, d.faulty)(0))
+		must.NoError(g.t, d.reports(g, d.healthy)(1))
 		g.onNextBoot(span(0, 3), d.reports(g, d.healthy)) // the last node never has the condition
 		g.rollOutDriver("2.0.0")
 		g.within(time.Hour, g.rolloutIsComplete(), g.closed().none())
@@ -96,7 +97,7 @@ func TestDetectorRecipeStopsAHarmfulRollout(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			withDetectors(t, func(g *gpuFleet, d detector) {
 				for _, i := range reported {
-					g.must(d.reports(g, d.healthy)(i))
+					must.NoError(g.t, d.reports(g, d.healthy)(i))
 				}
 				g.onNextBoot(g.all(), d.reports(g, d.faulty))
 				g.rollOutDriver("2.0.0")

@@ -9,8 +9,9 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 const holdStep = "[{hold: {}}]"
@@ -57,12 +58,12 @@ func TestHoldWaitsForPodsOfANotReadyNode(t *testing.T) {
 				p.start(fleet.Options{Nodes: 2, Work: &fleet.Work{}})
 				web := p.runOnFirstNode("web", endsAfter(time.Minute))
 				p.request(p.Name(0), holdStep)
-				p.await("the eviction", p.podRuns(web, false))
+				p.awaitState("the eviction", p.podRuns(web, false))
 				p.setFirstNodeReady(status)
 				time.Sleep(20 * time.Minute)
-				p.must(stack.All(p.history(p.Name(0), "Draining/StuckTerminating*"), p.tellsAbout(web))(p.t.Context()))
+				must.NoError(p.t, await.All(p.history(p.Name(0), "Draining/StuckTerminating*"), p.tellsAbout(web))(p.t.Context()))
 				p.setFirstNodeReady(corev1.ConditionTrue)
-				p.await("the hold", p.history(p.Name(0), "OnHold/*"))
+				p.awaitState("the hold", p.history(p.Name(0), "OnHold/*"))
 			}))
 		})
 	}
@@ -84,13 +85,13 @@ func TestRebootOfANotReadyNodeWaitsFiveMinutes(t *testing.T) {
 					web := p.runOnFirstNode("web", endsAfter(5*time.Second))
 					p.setFirstNodeReady(status)
 					start(p)
-					p.await("the eviction", p.podRuns(web, false))
+					p.awaitState("the eviction", p.podRuns(web, false))
 					time.Sleep(4*time.Minute + 30*time.Second)
-					p.must(p.history(p.Name(0), "Draining/StuckTerminating*")(p.t.Context()))
+					must.NoError(p.t, p.history(p.Name(0), "Draining/StuckTerminating*")(p.t.Context()))
 					p.assertBoots(0)
 					time.Sleep(2 * time.Minute)
 					p.assertBoots(1)
-					p.await("the result", p.history(p.Name(0), rebooted), p.namesAsLeft(web), p.tellsAbout(web))
+					p.awaitState("the result", p.history(p.Name(0), rebooted), p.namesAsLeft(web), p.tellsAbout(web))
 				}))
 			})
 		}
@@ -108,8 +109,8 @@ func TestRemediatorWaitsForTheDrainOfANotReadyNode(t *testing.T) {
 				p.useRemediator("PowerCycle", "{agent: ipmi}")
 				p.breakCheck(0, gpuCheck)
 				time.Sleep(5 * time.Minute)
-				p.must(stack.All(p.history(p.Name(0), "Draining/StuckTerminating*"), p.podRuns(web, false))(p.t.Context()))
-				p.await("the request", p.shows("powercycle/default/"+p.Name(0), "{.spec.agent}", "ipmi"), p.namesAsLeft(web))
+				must.NoError(p.t, await.All(p.history(p.Name(0), "Draining/StuckTerminating*"), p.podRuns(web, false))(p.t.Context()))
+				p.awaitState("the request", p.shows("powercycle/default/"+p.Name(0), "{.spec.agent}", "ipmi"), p.namesAsLeft(web))
 			}))
 		})
 	}
@@ -124,11 +125,11 @@ func TestRepairWhoseDrainTimedOutContinuesOnANotReadyNode(t *testing.T) {
 		p.setFirstNodeReady(corev1.ConditionFalse)
 		p.policy("drainConfig: {timeout: 2m}", rebootsGPUs)
 		p.breakCheck(0, gpuCheck)
-		p.await("the quarantine", p.history(p.Name(0), timedOut))
-		p.must(p.Client.Delete(p.t.Context(), web)) // as the taint manager does
+		p.awaitState("the quarantine", p.history(p.Name(0), timedOut))
+		must.NoError(p.t, p.Client.Delete(p.t.Context(), web)) // as the taint manager does
 		time.Sleep(5 * time.Minute)
-		p.must(p.history(p.Name(0), timedOut)(p.t.Context()))
-		p.await("the repair", p.history(p.Name(0), timedOut, rebooted))
+		must.NoError(p.t, p.history(p.Name(0), timedOut)(p.t.Context()))
+		p.awaitState("the repair", p.history(p.Name(0), timedOut, rebooted))
 	}))
 }
 
@@ -143,19 +144,19 @@ func TestHoldOfADeadNodeNamesItsPods(t *testing.T) {
 				allow := p.forbidEviction(vital)
 				deleted := p.runOnFirstNode("deleted", endsAfter(time.Second))
 				web := p.runOnFirstNode("web", endsAfter(time.Second))
-				p.must(p.KillNode(p.t.Context(), 0))
-				p.must(p.Client.Delete(p.t.Context(), deleted))
+				must.NoError(p.t, p.KillNode(p.t.Context(), 0))
+				must.NoError(p.t, p.Client.Delete(p.t.Context(), deleted))
 				p.request(node, holdStep+settings+", podNonInterruptLabels: {matchLabels: {app.kubernetes.io/name: training}}")
 				time.Sleep(5 * time.Minute)
-				p.must(p.history(node, "*/NonInterruptPodsRunning*")(p.t.Context()))
+				must.NoError(p.t, p.history(node, "*/NonInterruptPodsRunning*")(p.t.Context()))
 				time.Sleep(2 * time.Minute)
-				p.must(stack.All(p.history(node, "OnHold/*"), p.tellsAbout(training, vital, deleted, web), p.podRuns(training, true))(p.t.Context()))
+				must.NoError(p.t, await.All(p.history(node, "OnHold/*"), p.tellsAbout(training, vital, deleted, web), p.podRuns(training, true))(p.t.Context()))
 
-				p.must(p.RestoreNode(p.t.Context(), 0))
-				p.await("a new drain", p.history(node, "Draining/NonInterruptPodsRunning*"))
+				must.NoError(p.t, p.RestoreNode(p.t.Context(), 0))
+				p.awaitState("a new drain", p.history(node, "Draining/NonInterruptPodsRunning*"))
 				allow()
-				p.must(p.Client.Delete(p.t.Context(), training))
-				p.await("the hold", p.history(node, "OnHold/*"), p.podRuns(vital, false), p.podRuns(web, false))
+				must.NoError(p.t, p.Client.Delete(p.t.Context(), training))
+				p.awaitState("the hold", p.history(node, "OnHold/*"), p.podRuns(vital, false), p.podRuns(web, false))
 			}))
 		})
 	}
@@ -171,8 +172,8 @@ func TestNodeIsDeadOnlyAfterItsAgentIsSilentForFiveMinutes(t *testing.T) {
 		time.Sleep(10 * time.Minute)
 		p.Silence(0)
 		time.Sleep(5 * time.Minute)
-		p.must(p.history(p.Name(0), "Draining/StuckTerminating*")(p.t.Context()))
-		p.await("the hold", p.history(p.Name(0), "OnHold/*"), p.tellsAbout(web))
+		must.NoError(p.t, p.history(p.Name(0), "Draining/StuckTerminating*")(p.t.Context()))
+		p.awaitState("the hold", p.history(p.Name(0), "OnHold/*"), p.tellsAbout(web))
 	}))
 }
 
@@ -181,7 +182,7 @@ func TestRolloutWaitsForPodsOfANotReadyNode(t *testing.T) {
 		p.start(fleet.Options{Nodes: 2, Work: &fleet.Work{}})
 		web := p.runOnFirstNode("web", endsAfter(time.Minute))
 		p.rollOut(p.Name(0))
-		p.await("the eviction", p.podRuns(web, false))
+		p.awaitState("the eviction", p.podRuns(web, false))
 		p.setFirstNodeReady(corev1.ConditionFalse)
 		time.Sleep(20 * time.Minute)
 		p.assertBoots(0)

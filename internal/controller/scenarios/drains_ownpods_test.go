@@ -11,6 +11,7 @@ import (
 
 	"github.com/fettle-dev/fettle/test/e2e/stack"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/simcluster/memapi"
 )
 
@@ -53,10 +54,10 @@ func TestOwnPodsAreEvictedLast(t *testing.T) {
 				vital := p.runOnFirstNode("vital", systemCritical)
 				allow := p.forbidEviction(vital)
 				start(p)
-				p.await("the first eviction", p.podRuns(web, false))
+				p.awaitState("the first eviction", p.podRuns(web, false))
 				p.stays(p.podRuns(own, true))
 				allow()
-				p.await("the drain", p.podRuns(vital, false), p.podRuns(own, false))
+				p.awaitState("the drain", p.podRuns(vital, false), p.podRuns(own, false))
 				time.Sleep(10 * time.Minute)
 				p.assertBoots(1)
 			}))
@@ -74,7 +75,7 @@ func TestOwnPodsWaitForEvictionsOnOtherNodes(t *testing.T) {
 		p.request(p.Name(1), holdStep)
 		<-started
 		p.request(p.Name(0), holdStep)
-		p.await("both holds", p.history(p.Name(0), "OnHold/*"), p.history(p.Name(1), "OnHold/*"), p.podRuns(own, false))
+		p.awaitState("both holds", p.history(p.Name(0), "OnHold/*"), p.history(p.Name(1), "OnHold/*"), p.podRuns(own, false))
 	}))
 }
 
@@ -83,8 +84,8 @@ func TestOwnPodsKeepTheirGracePeriod(t *testing.T) {
 		p.start(fleet.Options{Nodes: 2, Work: &fleet.Work{}})
 		own := p.runOnFirstNode("controller", endsAfter(time.Hour))
 		p.request(p.Name(0), holdStep+", drainConfig: {gracePeriod: 0s}")
-		p.await("the hold", p.history(p.Name(0), "OnHold/*"))
-		p.must(p.Client.Get(p.t.Context(), client.ObjectKeyFromObject(own), own))
+		p.awaitState("the hold", p.history(p.Name(0), "OnHold/*"))
+		must.NoError(p.t, p.Client.Get(p.t.Context(), client.ObjectKeyFromObject(own), own))
 		if got := ptr.Deref(own.DeletionGracePeriodSeconds, 0); got != 3600 {
 			p.t.Errorf("the controller has %d seconds to stop, want 3600", got)
 		}
@@ -101,6 +102,6 @@ func TestShutdownFinishesEvictionsInFlight(t *testing.T) {
 		p.request(p.Name(0), holdStep)
 		<-started
 		leader.Stop()
-		p.must(p.podRuns(web, false)(t.Context()))
+		must.NoError(p.t, p.podRuns(web, false)(t.Context()))
 	})
 }

@@ -8,6 +8,7 @@ import (
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // startWithGPUFault starts one node whose tasks take a minute and cure its fault.
@@ -17,7 +18,7 @@ func (p *pool) startWithGPUFault() {
 }
 
 func (p *pool) failIn(condition, check string) {
-	p.must(p.SetCheck(p.t.Context(), 0, fettlev1alpha1.HostCheck{Check: check, Reason: "Simulated", Condition: condition}))
+	must.NoError(p.t, p.SetCheck(p.t.Context(), 0, fettlev1alpha1.HostCheck{Check: check, Reason: "Simulated", Condition: condition}))
 	time.Sleep(time.Second)
 }
 
@@ -26,12 +27,12 @@ func TestRolloutFailsOnANewFaultInAFalseCondition(t *testing.T) {
 		p.startWithGPUFault()
 		p.failIn(fettlev1alpha1.ConditionGPUReady, "gpu-memory")
 		p.rollOut(p.Name(0))
-		p.await("the cordon", p.TakesPods(p.Name(0), false))
+		p.awaitState("the cordon", p.TakesPods(p.Name(0), false))
 		p.failIn(fettlev1alpha1.ConditionGPUReady, "gpu-driver")
 		time.Sleep(20 * time.Minute)
-		p.await("the failure", p.rolloutIs(nodewrightv1alpha1.StatusErroring), p.TakesPods(p.Name(0), false))
-		p.must(p.ClearCheck(p.t.Context(), 0, "gpu-driver"))
-		p.await("the release", p.TakesPods(p.Name(0), true))
+		p.awaitState("the failure", p.rolloutIs(nodewrightv1alpha1.StatusErroring), p.TakesPods(p.Name(0), false))
+		must.NoError(p.t, p.ClearCheck(p.t.Context(), 0, "gpu-driver"))
+		p.awaitState("the release", p.TakesPods(p.Name(0), true))
 	}))
 }
 
@@ -54,12 +55,12 @@ func TestRepairNeedsEvidence(t *testing.T) {
 					p.failIn(tc.otherFaultIn, "other")
 				}
 				p.policy("rules: [{name: gpu, when: [{check: " + gpuCheck + "}], steps: [{reboot: {}}, {reboot: {}}]}]")
-				p.await("the cordon", p.TakesPods(p.Name(0), false))
+				p.awaitState("the cordon", p.TakesPods(p.Name(0), false))
 				if tc.losesGPU {
-					p.must(p.SetCheck(p.t.Context(), 0, fettlev1alpha1.HostCheck{Check: "gpu-pci", Status: "degraded", Reason: "GPUCountLow"}))
+					must.NoError(p.t, p.SetCheck(p.t.Context(), 0, fettlev1alpha1.HostCheck{Check: "gpu-pci", Status: "degraded", Reason: "GPUCountLow"}))
 				}
 				time.Sleep(40 * time.Minute)
-				p.await("the result", p.history(p.Name(0), tc.want), p.TakesPods(p.Name(0), tc.want != failed))
+				p.awaitState("the result", p.history(p.Name(0), tc.want), p.TakesPods(p.Name(0), tc.want != failed))
 			}))
 		})
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // No controller runs for most of the eight days, which keeps the test short.
@@ -19,11 +20,11 @@ func TestFreezeDoesNotUseUpTheDefaultExpiry(t *testing.T) {
 		p.f.settle()
 		p.request(node, reboot)
 		p.patch(p.request(limited, reboot), fmt.Sprintf("{expires: %q}", at(24*time.Hour)))
-		p.await("the requests to wait", p.history(node, "Waiting/WindowClosed"), p.history(limited, "Waiting/WindowClosed"))
+		p.awaitState("the requests to wait", p.history(node, "Waiting/WindowClosed"), p.history(limited, "Waiting/WindowClosed"))
 		p.Fleet.Stop()
 		restart(freeze - 10*time.Minute)
-		p.await("the explicit expiry", p.history(limited, "Cancelled/Expired"))
+		p.awaitState("the explicit expiry", p.history(limited, "Cancelled/Expired"))
 		time.Sleep(20 * time.Minute)
-		p.must(p.history(node, "Waiting/*")(p.t.Context()))
+		must.NoError(p.t, p.history(node, "Waiting/*")(p.t.Context()))
 	}))
 }

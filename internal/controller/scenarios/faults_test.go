@@ -12,6 +12,7 @@ import (
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 const hardwareTaint, serviceTaint = "readiness.k8s.io/gpu-hardware", "readiness.k8s.io/hardware-service"
@@ -21,13 +22,15 @@ func (p *pool) enforceHardwareRules() {
 	p.f.createExampleRule(p.t, "hardware-service", enforce)
 }
 
-func (s *server) rebootByHand() { s.must(s.Reboot(s.t.Context(), 0, time.Minute, fatalXid.Check)) }
+func (s *server) rebootByHand() {
+	must.NoError(s.t, s.Reboot(s.t.Context(), 0, time.Minute, fatalXid.Check))
+}
 
 // releaseFaults writes what `kubectl fettle release` writes for a node without a quarantine.
 func (s *server) releaseFaults() {
 	host, err := s.GetHost(s.t.Context(), s.node)
-	s.must(err)
-	s.must(s.Client.Patch(s.t.Context(), host, client.RawPatch(types.MergePatchType, hoststatus.ReleasePatch(host))))
+	must.NoError(s.t, err)
+	must.NoError(s.t, s.Client.Patch(s.t.Context(), host, client.RawPatch(types.MergePatchType, hoststatus.ReleasePatch(host))))
 }
 
 func TestHiddenFaultKeepsItsNodeClosedWithoutAQuarantine(t *testing.T) {
@@ -39,9 +42,9 @@ func TestHiddenFaultKeepsItsNodeClosedWithoutAQuarantine(t *testing.T) {
 				s.rebootByHand()
 				s.remove("node/" + s.node)
 				time.Sleep(time.Minute)
-				s.must(s.Rejoin(s.t.Context(), 0))
+				must.NoError(s.t, s.Rejoin(s.t.Context(), 0))
 			},
-			end: func(s *server) { s.must(s.ClearFaults(s.t.Context(), 0)) },
+			end: func(s *server) { must.NoError(s.t, s.ClearFaults(s.t.Context(), 0)) },
 		},
 	} {
 		for _, mode := range []string{"DryRun", "Approve"} {
@@ -78,7 +81,7 @@ func TestRolloutDoesNotEraseARememberedFault(t *testing.T) {
 				} else {
 					s.releaseFaults()
 				}
-				s.await("the return", s.rolloutIs(nodewrightv1alpha1.StatusComplete), s.Tainted(s.node, hardwareTaint, false), s.inService(s.node))
+				s.awaitState("the return", s.rolloutIs(nodewrightv1alpha1.StatusComplete), s.Tainted(s.node, hardwareTaint, false), s.inService(s.node))
 			})
 		})
 	}
@@ -109,7 +112,7 @@ func TestReleaseBeforeTheRebootEndsNothing(t *testing.T) {
 		s.begin(fatalXid)
 		quarantine := s.quarantine(needsPart)
 		s.patch(quarantine, "{released: true}")
-		s.await("the failure", s.contains(quarantine, "{.status.message}", "only after a reboot"))
+		s.awaitState("the failure", s.contains(quarantine, "{.status.message}", "only after a reboot"))
 		s.rebootByHand()
 		s.after(5*time.Minute, s.shows("host/"+s.node, "{.status.faults[0].remembered}", "true"))
 	})
@@ -143,7 +146,7 @@ func TestLoweredSeverityEvictsNoJob(t *testing.T) {
 		s.begin(link)
 		s.after(20*time.Minute, s.runs("job"), s.history(s.node))
 		s.patch("repairpolicy/default", "{rules: [{name: own, finishJobs: true, when: [{check: gpu-nvlink, reasons: [NVLinkDown]}], steps: [{reboot: {}}]}]}")
-		s.await("a rule that names the check", s.history(s.node, waitsForJobs))
+		s.awaitState("a rule that names the check", s.history(s.node, waitsForJobs))
 	})
 }
 
@@ -160,10 +163,10 @@ func TestWorkThatMakesNodesNeedServiceHalts(t *testing.T) {
 						}
 					})
 					work.start(p)
-					p.await("the halt", work.halted(p, true))
+					p.awaitState("the halt", work.halted(p, true))
 					p.assertAfter(5*time.Minute, reboots.has(3))
-					p.must(p.ClearCheck(p.t.Context(), reboots.list()[0], "infiniband"))
-					p.await("the next node after a recovery", reboots.has(4))
+					must.NoError(p.t, p.ClearCheck(p.t.Context(), reboots.list()[0], "infiniband"))
+					p.awaitState("the next node after a recovery", reboots.has(4))
 				}))
 			})
 		}
@@ -181,11 +184,11 @@ func TestFansDoNotStopARollout(t *testing.T) {
 			}
 		})
 		for node := range hadFailedBefore {
-			p.must(p.SetCheck(p.t.Context(), node, failedFan))
+			must.NoError(p.t, p.SetCheck(p.t.Context(), node, failedFan))
 		}
 		time.Sleep(15 * time.Minute) // or they would excuse each other
 		allPlannedWork["rollout"].start(p)
-		p.await("all nodes", p.rolloutIs(nodewrightv1alpha1.StatusComplete), p.hasBooted(harmedFleet-1, 1))
+		p.awaitState("all nodes", p.rolloutIs(nodewrightv1alpha1.StatusComplete), p.hasBooted(harmedFleet-1, 1))
 	}))
 }
 
@@ -194,11 +197,11 @@ func TestNodeThatWasRebootedThreeTimesIsHarmedOnce(t *testing.T) {
 		p.startHarmful(2, func(int, int) {})
 		for n := range 3 {
 			p.apply(`{apiVersion: fettle.dev/v1alpha1, kind: Maintenance, metadata: {name: r%d}, spec: {nodeName: %s, reason: test, steps: %s}}`, n, p.Name(0), reboot)
-			p.await("the reboot", p.hasBooted(0, n+1), p.inService(p.Name(0)))
+			p.awaitState("the reboot", p.hasBooted(0, n+1), p.inService(p.Name(0)))
 		}
 		p.failsLater(0, time.Minute)
 		p.f.settle()
 		p.request(p.Name(1), reboot)
-		p.await("the next node", p.hasBooted(1, 1))
+		p.awaitState("the next node", p.hasBooted(1, 1))
 	}))
 }

@@ -15,8 +15,10 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/controlplane"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/simcluster"
 )
 
@@ -70,13 +72,6 @@ func step(t *testing.T, name string, run func()) {
 	run()
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // find returns the first matching item, or nil.
 func find[T any](items []T, matches func(T) bool) *T {
 	if i := slices.IndexFunc(items, matches); i >= 0 {
@@ -106,22 +101,13 @@ func (f *fixture) deliverWrites() {
 	}
 }
 
-// eventually polls check until it succeeds. On timeout it fails the test with the last observation.
-func (f *fixture) eventually(t *testing.T, what string, check func() (holds bool, seen string)) {
-	t.Helper()
+// waiter returns the limits for the fixture's clock. Its interval has no cap, because hours of simulated time would take thousands of polls.
+func (f *fixture) waiter() await.Waiter {
 	limit := simulatedWait
 	if f.sim == nil {
 		limit = realWait
 	}
-	for start := time.Now(); ; time.Sleep(max(time.Since(start)/10, 200*time.Millisecond)) {
-		holds, seen := check()
-		if holds {
-			return
-		}
-		if time.Since(start) > limit {
-			t.Fatalf("timed out after %s waiting for: %s; last observed: %s", limit, what, seen)
-		}
-	}
+	return await.Waiter{Limit: limit, MinInterval: 200 * time.Millisecond, MaxInterval: limit}
 }
 
 func (f *fixture) create(t *testing.T, objects ...client.Object) {
@@ -199,7 +185,7 @@ func (f *fixture) join(t *testing.T, nodes ...*corev1.Node) (agents []*fakeAgent
 		f.create(t, n)
 		f.patch(t, n, `{"spec":{"taints":null}}`) // a real API server taints new nodes
 		host := &fettlev1alpha1.Host{ObjectMeta: metav1.ObjectMeta{Name: n.Name}, Spec: fettlev1alpha1.HostSpec{NodeUID: n.UID}}
-		must(t, client.IgnoreAlreadyExists(f.Create(t.Context(), host)))
+		must.NoError(t, client.IgnoreAlreadyExists(f.Create(t.Context(), host)))
 		agents = append(agents, f.startAgent(t, n))
 	}
 	return agents

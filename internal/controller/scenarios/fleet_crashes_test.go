@@ -17,17 +17,18 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // startOnGPU starts a Job, whose pod has the same name, on one GPU of node i.
 func (g *gpuFleet) startOnGPU(name string, i, gpu int) {
 	g.startPod(name, i, metav1.OwnerReference{APIVersion: "batch/v1", Kind: "Job", Name: name}, map[string]string{"batch.kubernetes.io/job-name": name})
-	g.must(g.AssignGPU(g.t.Context(), i, fleet.GPUAddress(gpu), "default/"+name))
+	must.NoError(g.t, g.AssignGPU(g.t.Context(), i, fleet.GPUAddress(gpu), "default/"+name))
 }
 
 func (g *gpuFleet) podNamed(name string) *corev1.Pod {
 	pod := &corev1.Pod{}
-	g.must(g.Client.Get(g.t.Context(), client.ObjectKey{Namespace: metav1.NamespaceDefault, Name: name}, pod))
+	must.NoError(g.t, g.Client.Get(g.t.Context(), client.ObjectKey{Namespace: metav1.NamespaceDefault, Name: name}, pod))
 	return pod
 }
 
@@ -39,7 +40,7 @@ func (g *gpuFleet) crash(names ...string) {
 			Name: "main", State: corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: "CrashLoopBackOff"}},
 			LastTerminationState: corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{ExitCode: 1, FinishedAt: metav1.Now()}},
 		}}
-		g.must(g.Client.Status().Update(g.t.Context(), pod))
+		must.NoError(g.t, g.Client.Status().Update(g.t.Context(), pod))
 	}
 }
 
@@ -47,7 +48,7 @@ func (g *gpuFleet) crash(names ...string) {
 func (g *gpuFleet) podsAre(want ...string) check {
 	return func(ctx context.Context) error {
 		var list corev1.PodList
-		g.must(g.Client.List(ctx, &list))
+		must.NoError(g.t, g.Client.List(ctx, &list))
 		var got []string
 		for _, pod := range list.Items {
 			if pod.DeletionTimestamp == nil {
@@ -81,7 +82,7 @@ func (g *gpuFleet) jobHas(job string, want int, reason string, texts ...string) 
 func (g *gpuFleet) workloadsAre(i int, want ...string) check {
 	return func(ctx context.Context) error {
 		host := &fettlev1alpha1.Host{}
-		g.must(g.Client.Get(ctx, client.ObjectKey{Name: g.Name(i)}, host))
+		must.NoError(g.t, g.Client.Get(ctx, client.ObjectKey{Name: g.Name(i)}, host))
 		var got []string
 		for _, w := range host.Status.Workloads {
 			got = append(got, w.Workload.String())
@@ -114,7 +115,7 @@ func TestFleetEvictsOnlyThePodThatCrashesOnTheFaultyGPU(t *testing.T) {
 		}
 
 		for _, name := range []string{"buggy", "sharing"} {
-			g.must(g.Client.Delete(g.t.Context(), g.podNamed(name), client.GracePeriodSeconds(0)))
+			must.NoError(g.t, g.Client.Delete(g.t.Context(), g.podNamed(name), client.GracePeriodSeconds(0)))
 		}
 		g.after(repairTime, g.rebooted().are(0), g.closed().none(), g.workloadsAre(0, "Job default/hit", "Job default/sharing"))
 	})
@@ -205,7 +206,7 @@ func TestFleetKeepsACrashedPod(t *testing.T) {
 			g.fail(pendingRemap, 0)
 		},
 		"that another node names": func(g *gpuFleet) {
-			g.must(g.AssignGPU(g.t.Context(), 1, fleet.GPUAddress(1), "default/hit"))
+			must.NoError(g.t, g.AssignGPU(g.t.Context(), 1, fleet.GPUAddress(1), "default/hit"))
 			g.fail(failedFan, 0)
 			g.fail(pendingRemap, 1)
 			g.after(time.Minute, g.workloadsAre(1), g.jobHas("hit", 0, maintenance.EventPodHit))
@@ -263,11 +264,11 @@ func TestFleetTellsTheOwnerOfAPodThatFailedWithAGPU(t *testing.T) {
 			g.startJobs(0)
 			pod := g.podNamed("job-0")
 			pod.Spec.Containers[0].Resources.Limits = corev1.ResourceList{"nvidia.com/gpu": resource.MustParse("1")}
-			g.must(g.Client.Update(g.t.Context(), pod))
+			must.NoError(g.t, g.Client.Update(g.t.Context(), pod))
 			pod.Status = corev1.PodStatus{Phase: corev1.PodFailed, ContainerStatuses: []corev1.ContainerStatus{{
 				Name: "main", State: corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{ExitCode: 1, FinishedAt: metav1.Now()}},
 			}}}
-			g.must(g.Client.Status().Update(g.t.Context(), pod))
+			must.NoError(g.t, g.Client.Status().Update(g.t.Context(), pod))
 			g.after(30 * time.Second)
 			g.fail(fault, 0)
 			g.after(time.Minute, g.jobHas("training-0", 1, maintenance.EventPodHit, fault.Reason), g.whyHas(0, "Job default/training-0 (possibly)"), g.evicted().none())

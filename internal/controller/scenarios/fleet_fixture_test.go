@@ -22,6 +22,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/packages/stages"
 	plugin "github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/simcluster"
 	"github.com/fettle-dev/fettle/test/simcluster/memapi"
 )
@@ -104,7 +105,7 @@ func (s fleetSetup) runAs(t *testing.T, name string, scenario func(*gpuFleet)) {
 func (s fleetSetup) run(t *testing.T, scenario func(*gpuFleet)) {
 	simulate(t, func(t *testing.T, f *fixture) {
 		kube, err := kubernetes.NewForConfig(f.sim.Connect(simcluster.AdminUser).Config())
-		must(t, err)
+		must.NoError(t, err)
 		g := &gpuFleet{
 			pool: f.objects(t), setup: s, loader: &plugin.Loader{Kube: kube, Namespace: namespace},
 			nodes: map[string]*corev1.Node{}, lostPod: map[string]bool{}, versions: map[int]string{}, atNextBoot: map[int][]func(){},
@@ -181,12 +182,12 @@ func (g *gpuFleet) startLeader() {
 		}
 	}
 	time.Sleep(3 * time.Minute)
-	g.must(g.fleetIs("Normal")(g.t.Context()))
+	must.NoError(g.t, g.fleetIs("Normal")(g.t.Context()))
 }
 
 func (g *gpuFleet) read(path string) string {
 	content, err := os.ReadFile(repoRoot + path)
-	g.must(err)
+	must.NoError(g.t, err)
 	return string(content)
 }
 
@@ -272,7 +273,7 @@ func (g *gpuFleet) all() []int { return span(0, g.Size()) }
 // fail begins a fault that no reboot cures.
 func (g *gpuFleet) fail(fault fettlev1alpha1.HostCheck, nodes ...int) {
 	for _, i := range nodes {
-		g.must(g.SetCheck(g.t.Context(), i, fault))
+		must.NoError(g.t, g.SetCheck(g.t.Context(), i, fault))
 	}
 }
 
@@ -283,7 +284,7 @@ func (g *gpuFleet) failUntilReboot(fault fettlev1alpha1.HostCheck, nodes ...int)
 
 func (g *gpuFleet) endFault(fault fettlev1alpha1.HostCheck, nodes ...int) {
 	for _, i := range nodes {
-		g.must(g.ClearCheck(g.t.Context(), i, fault.Check))
+		must.NoError(g.t, g.ClearCheck(g.t.Context(), i, fault.Check))
 	}
 }
 
@@ -297,15 +298,15 @@ func (g *gpuFleet) quarantineFirst(faults ...fettlev1alpha1.HostCheck) {
 	}
 }
 
-func (g *gpuFleet) powerOff(i int) { g.must(g.KillNode(g.t.Context(), i)) }
+func (g *gpuFleet) powerOff(i int) { must.NoError(g.t, g.KillNode(g.t.Context(), i)) }
 
-func (g *gpuFleet) powerOn(i int) { g.must(g.RestoreNode(g.t.Context(), i)) }
+func (g *gpuFleet) powerOn(i int) { must.NoError(g.t, g.RestoreNode(g.t.Context(), i)) }
 
 // service ends a fault while its node is switched off. A GPU that the fault names gets a new serial number.
 func (g *gpuFleet) service(fault fettlev1alpha1.HostCheck, i int) {
 	g.powerOff(i)
 	g.after(bootTime)
-	g.must(g.ReplacePart(g.t.Context(), i, fault.Subjects[0]))
+	must.NoError(g.t, g.ReplacePart(g.t.Context(), i, fault.Subjects[0]))
 	g.endFault(fault, i)
 	g.powerOn(i)
 }
@@ -313,7 +314,7 @@ func (g *gpuFleet) service(fault fettlev1alpha1.HostCheck, i int) {
 // release ends the quarantines and holds of a node, as `kubectl fettle release` does.
 func (g *gpuFleet) release(i int) {
 	all, err := g.maintenancesOf(g.t.Context(), g.Name(i))
-	g.must(err)
+	must.NoError(g.t, err)
 	for _, m := range all {
 		if m.Quarantines() || maintenance.IsOnHold(&m) {
 			g.patch("maintenance/"+m.Name, "{released: true}")
@@ -325,7 +326,7 @@ func (g *gpuFleet) release(i int) {
 func (g *gpuFleet) startPod(name string, i int, owner metav1.OwnerReference, labels map[string]string) {
 	owner.UID = types.UID(owner.Name)
 	owner.Controller = new(true)
-	g.must(client.IgnoreAlreadyExists(g.Client.Create(g.t.Context(), &corev1.Pod{
+	must.NoError(g.t, client.IgnoreAlreadyExists(g.Client.Create(g.t.Context(), &corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceDefault, Name: name, Labels: labels, OwnerReferences: []metav1.OwnerReference{owner}},
 		Spec:       corev1.PodSpec{NodeName: g.Name(i), Containers: []corev1.Container{{Name: "main", Image: "example.com/main"}}},
 		Status:     corev1.PodStatus{Phase: corev1.PodRunning, Conditions: []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}},
@@ -350,7 +351,7 @@ func (g *gpuFleet) startJobs(nodes ...int) {
 
 func (g *gpuFleet) endJobs(nodes ...int) {
 	for _, i := range nodes {
-		g.must(client.IgnoreNotFound(g.Client.Delete(g.t.Context(), named(fmt.Sprint("pod/default/job-", i)), client.GracePeriodSeconds(0))))
+		must.NoError(g.t, client.IgnoreNotFound(g.Client.Delete(g.t.Context(), named(fmt.Sprint("pod/default/job-", i)), client.GracePeriodSeconds(0))))
 	}
 }
 

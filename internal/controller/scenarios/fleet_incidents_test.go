@@ -6,6 +6,7 @@ import (
 	"time"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 func TestFleetTriesOneNodeOfAnIncidentAndThenTheOthers(t *testing.T) {
@@ -116,7 +117,7 @@ func TestFleetReleasesOneNodeOfAnIncident(t *testing.T) {
 		g.startJobs(0, 2)
 		g.failUntilReboot(fatalXid, 0, 1, 2)
 		g.after(20*time.Minute, g.tickets().are(0, 1, 2))
-		g.must(g.Reboot(g.t.Context(), 1, bootTime))
+		must.NoError(g.t, g.Reboot(g.t.Context(), 1, bootTime))
 		g.after(20*time.Minute, g.closed().are(0, 1, 2))
 		g.release(1)
 		g.after(30*time.Minute, g.closed().are(0, 2), g.tickets().are(0, 2), g.evicted().none())

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 func TestFleetRepairsANodeWhileOthersWaitForParts(t *testing.T) {
@@ -40,7 +41,7 @@ func TestFleetSpendsNoHourlyLimitOnQuarantines(t *testing.T) {
 		g.failUntilReboot(lostGPU, 4)
 		g.within(time.Minute, g.tickets().are(0, 1, 3))
 		g.within(repairTime, g.rebooted().are(2, 4), g.closed().are(0, 1, 3))
-		g.must(g.Reboot(g.t.Context(), 3, bootTime, fatalXid.Check)) // this clears the Xid from the kernel log
+		must.NoError(g.t, g.Reboot(g.t.Context(), 3, bootTime, fatalXid.Check)) // this clears the Xid from the kernel log
 		g.after(bootTime+2*time.Minute, g.tickets().are(0, 1, 3), g.closed().are(0, 1, 3))
 	})
 }

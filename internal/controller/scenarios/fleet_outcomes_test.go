@@ -14,6 +14,7 @@ import (
 
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	plugin "github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // after checks the state after a time.
@@ -145,7 +146,7 @@ func (g *gpuFleet) rebooted() nodeSet {
 // ticketList is the list of `kubectl fettle ticket`.
 func (g *gpuFleet) ticketList() []plugin.Ticket {
 	o, err := g.loader.Load(g.t.Context(), plugin.TicketParts)
-	g.must(err)
+	must.NoError(g.t, err)
 	return o.Tickets(plugin.Hints{}).Tickets
 }
 
@@ -177,7 +178,7 @@ func (g *gpuFleet) ticketsWhere(property string, has func(plugin.Ticket) bool) n
 func (g *gpuFleet) problems() nodeSet {
 	return nodeSet{"in the status", func() []int {
 		o, err := g.loader.Load(g.t.Context(), plugin.StatusParts)
-		g.must(err)
+		must.NoError(g.t, err)
 		problems := o.Status(plugin.Hints{}).Problems
 		return slices.DeleteFunc(g.all(), func(i int) bool {
 			return !slices.ContainsFunc(problems, func(p plugin.Problem) bool { return p.Command != "" && slices.Contains(p.Nodes, g.Name(i)) })

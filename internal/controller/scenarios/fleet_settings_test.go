@@ -9,6 +9,8 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/yaml"
+
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 func TestFleetKeepsAnExplicitMaxActiveInAnIncident(t *testing.T) {
@@ -66,9 +68,9 @@ func (g *gpuFleet) useStoredPolicies() {
 		var stored struct {
 			Items []struct{ Spec json.RawMessage }
 		}
-		g.must(yaml.Unmarshal([]byte(g.read("internal/controller/scenarios/testdata/704b3b14/"+file)), &stored))
+		must.NoError(g.t, yaml.Unmarshal([]byte(g.read("internal/controller/scenarios/testdata/704b3b14/"+file)), &stored))
 		patch := fmt.Appendf(nil, `[{"op":"replace","path":"/spec","value":%s}]`, stored.Items[0].Spec)
-		g.must(g.Client.Patch(g.t.Context(), named(object), client.RawPatch(types.JSONPatchType, patch)))
+		must.NoError(g.t, g.Client.Patch(g.t.Context(), named(object), client.RawPatch(types.JSONPatchType, patch)))
 	}
 	g.patch("repairpolicy/default", "{limits: null}")
 	g.patch("fleetpolicy/default", "{disruption: {maxUnavailable: 10%}}")

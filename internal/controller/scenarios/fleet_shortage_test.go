@@ -12,6 +12,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/packages/stages"
 	plugin "github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 const (
@@ -44,7 +45,7 @@ func (g *shortFleet) restarting() nodeSet {
 	return nodeSet{"restarting the kubelet", func() (nodes []int) {
 		for _, i := range g.all() {
 			all, err := g.maintenancesOf(g.t.Context(), g.Name(i))
-			g.must(err)
+			must.NoError(g.t, err)
 			for _, m := range all {
 				if m.Status.Phase == fettlev1alpha1.MaintenanceWorking && m.Spec.Repair.Rule == "gpu-device-plugin" {
 					nodes = append(nodes, i)
@@ -82,7 +83,7 @@ func (g *shortFleet) repairsEnded(count int, reason string) check {
 func (g *gpuFleet) whyHas(i int, want string) check {
 	return func(ctx context.Context) error {
 		o, err := g.loader.LoadNode(ctx, g.Name(i))
-		g.must(err)
+		must.NoError(g.t, err)
 		o.NodePods = g.loader.LoadNodePods(ctx, o, g.Name(i))
 		if x, _ := o.WhyNode(g.Name(i), plugin.Hints{}); !strings.Contains(fmt.Sprint(x), want) {
 			return fmt.Errorf("why lacks %q: %v", want, x)

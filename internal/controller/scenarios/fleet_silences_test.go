@@ -11,6 +11,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/ticket"
 	plugin "github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // silence silences a fault on one node, or on all if there is none.
@@ -23,7 +24,7 @@ func (g *gpuFleet) silence(fault fettlev1alpha1.HostCheck, d time.Duration, node
 		s.Spec.NodeSelector = nil
 		s.Spec.NodeName = g.Name(node[0])
 	}
-	g.must(g.Client.Create(g.t.Context(), s))
+	must.NoError(g.t, g.Client.Create(g.t.Context(), s))
 	return s
 }
 
@@ -31,7 +32,7 @@ func (g *gpuFleet) silence(fault fettlev1alpha1.HostCheck, d time.Duration, node
 func (g *gpuFleet) ticketsOnlyFor(reason, part string) nodeSet {
 	return g.ticketsWhere("with a ticket for "+reason+" on "+part, func(t plugin.Ticket) bool {
 		o, err := g.loader.LoadNamed(g.t.Context(), plugin.TicketParts, t.Node)
-		g.must(err)
+		must.NoError(g.t, err)
 		alert := ticket.List(ticket.Fleet{Nodes: o.Nodes, Hosts: o.Hosts, History: plugin.History(o.Maintenances)}, o.Now)[0]
 		got := slices.Concat([]string{o.Summarize()[0].Reason, alert.Reason}, alert.Parts)
 		for _, task := range t.Tasks {
@@ -62,7 +63,7 @@ func TestSilences(t *testing.T) {
 			g.fail(failedRemap, 0, 1)
 			g.after(9*time.Minute, g.closed().none())
 			g.after(2*time.Minute, g.closed().are(0))
-			g.must(g.Client.Delete(g.t.Context(), deleted))
+			must.NoError(g.t, g.Client.Delete(g.t.Context(), deleted))
 			g.within(10*time.Minute, g.tickets().are(0, 1))
 		},
 		"one silence ends a storm": func(g *gpuFleet) {
@@ -76,7 +77,7 @@ func TestSilences(t *testing.T) {
 		"a node gets the label later": func(g *gpuFleet) {
 			s := g.silence(failedRemap, time.Hour)
 			s.Spec.NodeSelector.MatchLabels = map[string]string{"model": "x"}
-			g.must(g.Client.Update(g.t.Context(), s))
+			must.NoError(g.t, g.Client.Update(g.t.Context(), s))
 			g.fail(failedRemap, 0)
 			g.after(time.Minute, g.closed().are(0))
 			g.label(g.Name(0), "model", "x")
@@ -86,7 +87,7 @@ func TestSilences(t *testing.T) {
 			g.remove("node/" + g.Name(0))
 			g.silence(failedRemap, time.Hour)
 			time.Sleep(time.Minute)
-			g.must(g.Rejoin(g.t.Context(), 0))
+			must.NoError(g.t, g.Rejoin(g.t.Context(), 0))
 			g.fail(failedRemap, 0)
 			g.after(10*time.Minute, g.closed().none(), g.tickets().none())
 		},
@@ -136,10 +137,10 @@ func TestSilences(t *testing.T) {
 		"only a generated one is deleted after a week": func(g *gpuFleet) {
 			old := g.silence(failedFan, -8*24*time.Hour)
 			g.silence(failedFan, -6*24*time.Hour)
-			g.must(g.Client.Create(g.t.Context(), &fettlev1alpha1.Silence{ObjectMeta: metav1.ObjectMeta{Name: "from-git"}, Spec: old.Spec}))
+			must.NoError(g.t, g.Client.Create(g.t.Context(), &fettlev1alpha1.Silence{ObjectMeta: metav1.ObjectMeta{Name: "from-git"}, Spec: old.Spec}))
 			g.after(time.Hour)
 			var left fettlev1alpha1.SilenceList
-			g.must(g.Client.List(g.t.Context(), &left))
+			must.NoError(g.t, g.Client.List(g.t.Context(), &left))
 			if len(left.Items) != 2 || left.Items[0].Name != "from-git" || left.Items[1].Name == old.Name {
 				g.t.Errorf("these remain: %+v", left.Items)
 			}
@@ -162,7 +163,7 @@ func TestNewPartReturnsANodeWhoseOtherPartIsSilenced(t *testing.T) {
 	onServer(t, func(s *server) {
 		s.begin(fleet.Failure("gpu-xid", "XidFatal", fleet.GPUAddress(1), fleet.GPUAddress(0)))
 		quarantine := s.quarantine(needsPart)
-		s.must(s.Client.Create(s.t.Context(), &fettlev1alpha1.Silence{ObjectMeta: metav1.ObjectMeta{Name: "gpu"}, Spec: fettlev1alpha1.SilenceSpec{
+		must.NoError(s.t, s.Client.Create(s.t.Context(), &fettlev1alpha1.Silence{ObjectMeta: metav1.ObjectMeta{Name: "gpu"}, Spec: fettlev1alpha1.SilenceSpec{
 			NodeName: s.node, SilencedFault: fettlev1alpha1.SilencedFault{Reason: "XidFatal", Part: fleet.GPUAddress(0), Expires: metav1.NewTime(time.Now().Add(24 * time.Hour))},
 		}}))
 		s.rebootByHand()

@@ -12,6 +12,7 @@ import (
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/view"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/simcluster/memapi"
 )
 
@@ -181,10 +182,10 @@ func TestFleetRepairsANodeThatWasCordonedAfterItsFault(t *testing.T) {
 func TestFleetKeepsAQuarantinedNodeClosedThatJoinsAgain(t *testing.T) {
 	fleetSetup{gpuNodes: 4}.run(t, func(g *gpuFleet) {
 		g.quarantineFirst(fatalXid)
-		g.must(g.Reboot(g.t.Context(), 0, bootTime, fatalXid.Check))
+		must.NoError(g.t, g.Reboot(g.t.Context(), 0, bootTime, fatalXid.Check))
 		g.remove("node/" + g.Name(0))
 		g.after(time.Minute)
-		g.must(g.Rejoin(g.t.Context(), 0))
+		must.NoError(g.t, g.Rejoin(g.t.Context(), 0))
 		g.powerOn(0)
 		g.after(time.Hour, g.closed().are(0), g.tickets().are(0))
 		g.service(fatalXid, 0)

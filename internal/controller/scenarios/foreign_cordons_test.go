@@ -125,7 +125,7 @@ func TestForeignCordonAfterTheAdmission(t *testing.T) {
 		finishJob := p.runJob(node)
 		p.apply(`{apiVersion: nodewright.nvidia.com/v1alpha1, kind: NodeWright, metadata: {name: %s}, spec: {%s, podNonInterruptConfig: {beforeCordon: true},
   packages: {kernel: {version: 1.0.0, image: example.com/kernel, interrupt: {type: reboot}}}}}`, p.name, protectsJobs)
-		p.await("the wait for the job", rebootingWorks["rollout"].waitsFor(p, node, "NonInterruptPodsRunning"))
+		p.awaitState("the wait for the job", rebootingWorks["rollout"].waitsFor(p, node, "NonInterruptPodsRunning"))
 		p.setCordon(0, true)
 		finishJob()
 		p.assertAfter(5*time.Minute, p.hasBooted(0, 0), p.hasCordon(node), rebootingWorks["rollout"].waitsFor(p, node, "OtherController"))
@@ -137,10 +137,10 @@ func TestForeignCordonBetweenTheStepsOfAPlannedRepair(t *testing.T) {
 		p.start(fleet.Options{Nodes: 1, Work: &fleet.Work{Takes: func(int, stages.Task) time.Duration { return time.Minute }}})
 		p.policy("rules: [{name: gpu, urgency: Planned, when: [{check: " + gpuCheck + "}], steps: [{restartUnits: {units: [dcgm]}}, {reboot: {}}]}]")
 		p.breakCheck(0, gpuCheck)
-		p.await("the restart", p.history(p.Name(0), "Working/* restartUnits="))
+		p.awaitState("the restart", p.history(p.Name(0), "Working/* restartUnits="))
 		p.setCordon(0, true)
 		p.assertAfter(59*time.Minute, p.hasBooted(0, 0))
-		p.await("the next step", p.hasBooted(0, 1))
+		p.awaitState("the next step", p.hasBooted(0, 1))
 	}))
 }
 

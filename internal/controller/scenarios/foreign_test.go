@@ -7,7 +7,7 @@ import (
 	"time"
 
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
-	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/fleet"
 )
 
@@ -80,14 +80,14 @@ func TestAnotherControllerStartsDuringTheDrain(t *testing.T) {
 				node := p.Name(0)
 				unblock := p.blockDrain(node)
 				work.start(p, node)
-				p.await("the drain", p.evicting(node))
+				p.awaitState("the drain", p.evicting(node))
 				p.f.patch(p.t, p.f.node(p.t, node), other.starts)
 				time.Sleep(time.Second)
 				unblock()
-				p.stays(stack.All(p.hasCordon(node), p.hasBooted(0, 0)))
-				p.await("the wait", work.waitsFor(p, node, "OtherController"))
+				p.stays(await.All(p.hasCordon(node), p.hasBooted(0, 0)))
+				p.awaitState("the wait", work.waitsFor(p, node, "OtherController"))
 				p.f.patch(p.t, p.f.node(p.t, node), other.ends)
-				p.await("the reboot", p.hasBooted(0, 1), p.inService(node))
+				p.awaitState("the reboot", p.hasBooted(0, 1), p.inService(node))
 			})
 		})
 	}
@@ -100,12 +100,12 @@ func TestVerificationWaitsForAnotherController(t *testing.T) {
 		upgrade := foreignWork["driver upgrade"]
 		p.patch("fleetpolicy/default", "{healthGate: {soak: 2m}}")
 		work.start(p, node)
-		p.await("the reboot", p.hasBooted(0, 1))
+		p.awaitState("the reboot", p.hasBooted(0, 1))
 		p.f.patch(p.t, p.f.node(p.t, node), upgrade.starts)
 		time.Sleep(2 * gateTimeout)
-		p.stays(stack.All(p.hasCordon(node), work.waitsFor(p, node, "OtherController")))
+		p.stays(await.All(p.hasCordon(node), work.waitsFor(p, node, "OtherController")))
 		p.f.patch(p.t, p.f.node(p.t, node), upgrade.ends)
-		p.await("the node to return", p.inService(node), p.hasBooted(0, 1))
+		p.awaitState("the node to return", p.inService(node), p.hasBooted(0, 1))
 	})
 }
 
@@ -115,13 +115,13 @@ func TestCordonOfCancelledWorkOutlastsAnotherController(t *testing.T) {
 		node := p.Name(0)
 		p.blockDrain(node)
 		request := p.request(node, reboot)
-		p.await("the drain", p.evicting(node))
+		p.awaitState("the drain", p.evicting(node))
 		p.f.patch(p.t, p.f.node(p.t, node), foreignWork["driver upgrade"].starts)
 		time.Sleep(time.Second)
 		p.remove(request)
 		p.stays(p.hasCordon(node))
 		p.f.patch(p.t, p.f.node(p.t, node), foreignWork["driver upgrade"].ends)
-		p.await("the node to return", p.inService(node))
+		p.awaitState("the node to return", p.inService(node))
 	}))
 }
 
@@ -140,7 +140,7 @@ func TestIgnoredNodeStaysUncordoned(t *testing.T) {
 				p.start(fleet.Options{Nodes: 1, Work: &fleet.Work{}})
 				node := p.Name(0)
 				cordon(p, node)
-				p.await("the cordon", p.hasCordon(node))
+				p.awaitState("the cordon", p.hasCordon(node))
 				p.f.settle()
 				p.label(node, nodewrightv1alpha1.IgnoreLabel, "true")
 				p.patch("node/"+node, "{unschedulable: false}")

@@ -9,6 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // Node 0 has had its work, node 1 is draining, node 2 waits, and node 3 has no work.
@@ -37,11 +38,11 @@ func TestGateOfADaemonSetWithADeadNode(t *testing.T) {
 						start(p, p.Name(i))
 						p.f.settle()
 					}
-					p.await("the second node", p.evicting(p.Name(1)))
+					p.awaitState("the second node", p.evicting(p.Name(1)))
 					if tc.patch != "" {
 						p.f.patch(p.t, p.f.node(p.t, p.Name(tc.dead)), tc.patch)
 					}
-					p.must(p.KillNode(p.t.Context(), tc.dead))
+					must.NoError(p.t, p.KillNode(p.t.Context(), tc.dead))
 					setReady(tc.ready)
 					p.liftBudget()
 					unblock()
@@ -65,7 +66,7 @@ func (p *pool) gateOnDaemonSet() (setReady func(pods int32)) {
 		d.Status = appsv1.DaemonSetStatus{
 			ObservedGeneration: d.Generation, DesiredNumberScheduled: all, CurrentNumberScheduled: all, UpdatedNumberScheduled: all, NumberAvailable: pods, NumberReady: pods,
 		}
-		p.must(p.Client.Status().Update(p.t.Context(), d))
+		must.NoError(p.t, p.Client.Status().Update(p.t.Context(), d))
 		p.f.settle()
 	}
 	setReady(all)
@@ -76,8 +77,8 @@ func TestGateObjectThatDoesNotExistIsReported(t *testing.T) {
 	simulate(t, onPool(func(p *pool) {
 		const warning = `{.status.conditions[?(@.type=="SpecWarning")].message}`
 		p.patch("fleetpolicy/default", "{healthGate: {objects: [{apiVersion: apps/v1, kind: Deployment, namespace: inference, name: router}]}}")
-		p.await("the warning", p.shows("fleetpolicy/default", warning, "Deployment inference/router does not exist; check spec.healthGate.objects"))
+		p.awaitState("the warning", p.shows("fleetpolicy/default", warning, "Deployment inference/router does not exist; check spec.healthGate.objects"))
 		p.f.setRouter(p.t, 0)
-		p.await("the warning to end", p.shows("fleetpolicy/default", warning, ""))
+		p.awaitState("the warning to end", p.shows("fleetpolicy/default", warning, ""))
 	}))
 }

@@ -19,10 +19,11 @@ import (
 	"github.com/fettle-dev/fettle/internal/agent/work/plan"
 	"github.com/fettle-dev/fettle/internal/decide/status"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
-	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/gitops"
 	"github.com/fettle-dev/fettle/test/helm"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 const readyReason = `{.status.conditions[?(@.type=="Ready")].reason}`
@@ -41,8 +42,8 @@ func (p *pool) reads(name string, want gitops.Result) check {
 // settlesAs checks that an object reaches a result and keeps it.
 func (p *pool) settlesAs(name string, want gitops.Result, also ...check) {
 	p.t.Helper()
-	state := stack.All(append(also, p.reads(name, want))...)
-	p.await("the result of "+name, state)
+	state := await.All(append(also, p.reads(name, want))...)
+	p.awaitState("the result of "+name, state)
 	p.stays(state)
 }
 
@@ -51,7 +52,7 @@ func (p *restorable) unobserved(name string, change func()) {
 	p.t.Helper()
 	p.leader.Stop()
 	change()
-	p.must(p.reads(name, gitops.InProgress)(p.t.Context()))
+	must.NoError(p.t, p.reads(name, gitops.InProgress)(p.t.Context()))
 	p.leader = p.f.startController(p.t)
 }
 
@@ -61,11 +62,11 @@ func (s *statusRecorder) assertResults(t *testing.T, generation int64, want ...g
 	got := []gitops.Result{gitops.InProgress}
 	for _, nw := range s.forGeneration(generation) {
 		fields, err := runtime.DefaultUnstructuredConverter.ToUnstructured(nw)
-		must(t, err)
+		must.NoError(t, err)
 		object := &unstructured.Unstructured{Object: fields}
 		object.SetGroupVersionKind(kinds["nodewright"])
 		result, err := gitops.Evaluate(object)
-		must(t, err)
+		must.NoError(t, err)
 		if nw.Generation == generation {
 			got = append(got, result)
 		}
@@ -144,8 +145,8 @@ func TestGitOpsResultOfMaintenances(t *testing.T) {
 		p.settlesAs(cancelled, gitops.Current)
 
 		p.unobserved(hold, func() { p.patch(hold, "{released: true}") })
-		p.await("the release", p.reads(hold, gitops.Current))
-		p.must(p.history(p.Name(0), "Succeeded/*")(p.t.Context()))
+		p.awaitState("the release", p.reads(hold, gitops.Current))
+		must.NoError(p.t, p.history(p.Name(0), "Succeeded/*")(p.t.Context()))
 		p.settlesAs(failing, gitops.Failed)
 		p.patch(hold, "{urgency: Urgent}") // an edit after the end
 		p.settlesAs(hold, gitops.Current)
@@ -159,8 +160,8 @@ func TestGitOpsResultOfMaintenances(t *testing.T) {
 		p.restore(p.backUp("Maintenance"))
 		p.settlesAs(hold, gitops.Current, p.reads(failing, gitops.Failed), p.reads(cancelled, gitops.Current))
 		p.leader.Stop()
-		p.must(p.Client.Delete(p.t.Context(), named(failing)))
-		p.must(p.reads(failing, gitops.Terminating)(p.t.Context()))
+		must.NoError(p.t, p.Client.Delete(p.t.Context(), named(failing)))
+		must.NoError(p.t, p.reads(failing, gitops.Terminating)(p.t.Context()))
 	})
 }
 
@@ -186,7 +187,7 @@ func TestGitOpsResultOfReleasedRequests(t *testing.T) {
 		}
 		p.settlesAs("operation/rerun", gitops.Current, p.reads("operation/resume", gitops.Current))
 		for _, unwritten := range []string{"operation/rerun", "maintenance/" + p.Name(0)} {
-			p.must(p.shows(unwritten, "{.status.observedGeneration}", "")(p.t.Context()))
+			must.NoError(p.t, p.shows(unwritten, "{.status.observedGeneration}", "")(p.t.Context()))
 		}
 	})
 }
@@ -248,7 +249,7 @@ func TestGitOpsResultOfHostWorkCostsNoWrite(t *testing.T) {
 		p.start(fleet.Options{Nodes: 1, Work: &fleet.Work{}})
 		node := p.Name(0)
 		versions, err := p.f.Watch(p.t.Context(), &fettlev1alpha1.HostWorkList{})
-		p.must(err)
+		must.NoError(p.t, err)
 		go func() {
 			var last fettlev1alpha1.HostWorkStatus
 			for e := range versions.ResultChan() {
@@ -268,10 +269,10 @@ func TestGitOpsResultOfHostWorkCostsNoWrite(t *testing.T) {
 		p.settlesAs("hostwork/"+node, gitops.Current)
 		for _, edit := range []string{"{packages: {kernel: {version: 1.0.1}}}", "{interruptionBudget: {count: 2}}"} {
 			p.patch("nodewright/"+p.name, edit)
-			p.await("the rollout", p.reads("nodewright/"+p.name, gitops.Current))
+			p.awaitState("the rollout", p.reads("nodewright/"+p.name, gitops.Current))
 			p.settlesAs("hostwork/"+node, gitops.Current)
 		}
-		p.await("the reboot", p.reads(p.request(node, reboot), gitops.Current))
+		p.awaitState("the reboot", p.reads(p.request(node, reboot), gitops.Current))
 		p.settlesAs("hostwork/"+node, gitops.Current)
 	})
 }
@@ -279,9 +280,9 @@ func TestGitOpsResultOfHostWorkCostsNoWrite(t *testing.T) {
 // helmWaitsForRollout needs a real API server.
 func helmWaitsForRollout(t *testing.T, f *fixture) {
 	chart := t.TempDir()
-	must(t, os.Mkdir(filepath.Join(chart, "templates"), 0o700))
-	must(t, os.WriteFile(filepath.Join(chart, "Chart.yaml"), []byte("{apiVersion: v2, name: calm, version: 1.0.0}"), 0o600))
-	must(t, os.WriteFile(filepath.Join(chart, "templates", "calm.yaml"), []byte(`apiVersion: nodewright.nvidia.com/v1alpha1
+	must.NoError(t, os.Mkdir(filepath.Join(chart, "templates"), 0o700))
+	must.NoError(t, os.WriteFile(filepath.Join(chart, "Chart.yaml"), []byte("{apiVersion: v2, name: calm, version: 1.0.0}"), 0o600))
+	must.NoError(t, os.WriteFile(filepath.Join(chart, "templates", "calm.yaml"), []byte(`apiVersion: nodewright.nvidia.com/v1alpha1
 kind: NodeWright
 metadata: {name: calm}
 spec:
@@ -289,7 +290,7 @@ spec:
   packages: {tuning: {image: example.com/tuning, version: "{{ .Values.version }}"}}
 `), 0o600))
 	h, err := helm.New(f.plane)
-	must(t, err)
+	must.NoError(t, err)
 	install := func(version, timeout string) (string, error) {
 		return h.Run(t.Context(), "upgrade", "--install", "calm", chart, "--wait", "--timeout="+timeout, "--set=version="+version)
 	}
@@ -304,7 +305,7 @@ spec:
 		t.Fatalf("with a failing package, want Failed, got: %s", out)
 	}
 	_, err = install("1.0.2", "2m")
-	must(t, err)
+	must.NoError(t, err)
 	if s := f.get(t, "calm").Status; s.CompleteNodes != "2/2" || s.PackageList != "tuning:1.0.2" {
 		t.Errorf("helm succeeded with %s nodes at %s", s.CompleteNodes, s.PackageList)
 	}

@@ -10,6 +10,7 @@ import (
 
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 const eightGPUs, noGPUs = `"nvidia.com/gpu":"8"`, `"nvidia.com/gpu":"0"`
@@ -49,15 +50,15 @@ func TestRolloutNeedsTheGPUsToBeOfferedAgain(t *testing.T) {
 				})
 				for node := range p.Size() {
 					p.offer(node, tc.before)
-					p.must(p.SetDRADriver(p.t.Context(), node, tc.draBefore))
+					must.NoError(p.t, p.SetDRADriver(p.t.Context(), node, tc.draBefore))
 					p.f.settle()
 					p.rollOut(p.Name(node))
 				}
 				if !tc.fails {
-					p.await("the rollout", reboots.has(2), p.rolloutIs(nodewrightv1alpha1.StatusComplete))
+					p.awaitState("the rollout", reboots.has(2), p.rolloutIs(nodewrightv1alpha1.StatusComplete))
 					return
 				}
-				p.await("the failure", p.rolloutIs(nodewrightv1alpha1.StatusErroring), p.TakesPods(p.Name(0), false), reboots.has(1))
+				p.awaitState("the failure", p.rolloutIs(nodewrightv1alpha1.StatusErroring), p.TakesPods(p.Name(0), false), reboots.has(1))
 				p.offer(0, eightGPUs)
 				p.assertAfter(2*time.Minute, p.TakesPods(p.Name(0), true))
 			}))
@@ -77,7 +78,7 @@ func TestDevicePluginThatCrashesAfterTheReturnHaltsTheRollout(t *testing.T) {
 			p.offer(node, eightGPUs)
 		}
 		allPlannedWork["rollout"].start(p)
-		p.await("the halt", p.rolloutIsHalted(true))
+		p.awaitState("the halt", p.rolloutIsHalted(true))
 	}))
 }
 
@@ -91,7 +92,7 @@ func TestFanWhoseTaintKeepsTheDevicePluginOffFailsNoNode(t *testing.T) {
 		})
 		p.offer(0, eightGPUs)
 		p.rollOut(p.Name(0))
-		p.await("the rollout", p.rolloutIs(nodewrightv1alpha1.StatusComplete), p.Tainted(p.Name(0), serviceTaint, true))
+		p.awaitState("the rollout", p.rolloutIs(nodewrightv1alpha1.StatusComplete), p.Tainted(p.Name(0), serviceTaint, true))
 	}))
 }
 
@@ -118,7 +119,7 @@ func TestOptOutLabelsEndBeforeTheVerification(t *testing.T) {
 				p.offer(0, eightGPUs)
 				p.f.settle()
 				start(p)
-				p.await("the reboot", reboots.has(1), p.shows("node/"+node, "{.metadata.labels.plugin}", "false"))
+				p.awaitState("the reboot", reboots.has(1), p.shows("node/"+node, "{.metadata.labels.plugin}", "false"))
 				p.assertAfter(6*time.Minute, p.shows("node/"+node, "{.metadata.labels.plugin}", "true"), p.TakesPods(node, false))
 				p.offer(0, eightGPUs)
 				p.assertAfter(3*time.Minute, p.inService(node))

@@ -11,6 +11,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/manual"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 const upgradeState = "nvidia.com/gpu-driver-upgrade-state"
@@ -24,7 +25,7 @@ func (s *server) skipsUpgrade(want string) check {
 // requireWithCordon fails the test if any version of a cordoned node lacks the GPU Operator's opt-out, or a text in Slurm's reason.
 func (s *server) requireWithCordon(reason string) {
 	changes, err := s.f.Watch(s.t.Context(), &corev1.NodeList{})
-	s.must(err)
+	must.NoError(s.t, err)
 	go func() {
 		for e := range changes.ResultChan() {
 			n, ok := e.Object.(*corev1.Node)
@@ -63,7 +64,7 @@ func TestEveryCordonHasTheOptOutAndAReason(t *testing.T) {
 				s.restart(0)
 				s.endPod("job")
 				s.end(failedFan)
-				s.await("the return", s.inService(s.node), s.skipsUpgrade("false"), s.shows("node/"+s.node, slurmReasonPath, ""),
+				s.awaitState("the return", s.inService(s.node), s.skipsUpgrade("false"), s.shows("node/"+s.node, slurmReasonPath, ""),
 					s.lacks("node/"+s.node, "{.metadata.annotations}", nodemeta.FoundCordonedAnnotation))
 			})
 		})
@@ -100,7 +101,7 @@ func TestRepairOfTheDriverGetsItsUpgrade(t *testing.T) {
 		time.Sleep(5 * time.Minute)
 		s.end(wrongDriver)
 		s.label(s.node, upgradeState, "upgrade-done")
-		s.await("the return", s.history(s.node, "Succeeded/*"), s.inService(s.node), s.skipsUpgrade(""))
+		s.awaitState("the return", s.history(s.node, "Succeeded/*"), s.inService(s.node), s.skipsUpgrade(""))
 	})
 }
 
@@ -122,7 +123,7 @@ func TestRolloutThatBreaksTheDriverAllowsTheUpgrade(t *testing.T) {
 	onServer(t, func(s *server) {
 		unblock := s.blockDrain(s.node)
 		s.rollOut(s.node)
-		s.await("the drain", s.evicting(s.node))
+		s.awaitState("the drain", s.evicting(s.node))
 		s.begin(wrongDriver)
 		unblock()
 		s.after(2*time.Minute, s.skipsUpgrade("true"))

@@ -16,6 +16,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/status"
 	"github.com/fettle-dev/fettle/test/await"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/simcluster/memapi"
 )
 
@@ -93,7 +94,7 @@ func TestControlPlaneMemberFailsDuringTheLastStageOfAnother(t *testing.T) {
 				}
 				fail(t, f)
 				time.Sleep(2 * time.Second)
-				must(t, f.objects(t).shows("hostwork/n0", "{.spec.work[0].hold}", string(planner.ControlPlaneBusy))(t.Context()))
+				must.NoError(t, f.objects(t).shows("hostwork/n0", "{.spec.work[0].hold}", string(planner.ControlPlaneBusy))(t.Context()))
 			})
 		})
 	}

@@ -7,6 +7,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/harm"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // rebootOtherPool reboots the nodes that allPlannedWork leaves out, for another cause.
@@ -38,11 +39,11 @@ func TestNodesThatOtherWorkHasJustChangedExcuseNothing(t *testing.T) {
 				for i := range 2 {
 					rebootOtherPool[tc.other](p, p.Name(harmedFleet+i))
 				}
-				p.await("the other pool", reboots.has(2))
+				p.awaitState("the other pool", reboots.has(2))
 				time.Sleep(tc.between)
 				work := allPlannedWork[tc.work]
 				work.start(p)
-				p.await("four more reboots", reboots.has(6))
+				p.awaitState("four more reboots", reboots.has(6))
 				for _, node := range reboots.list()[:5] {
 					p.failsLater(node, time.Second)
 				}
@@ -60,7 +61,7 @@ func TestForeignCordonExplainsNoHardwareFault(t *testing.T) {
 					reboots := p.startHarmful(harmedFleet, func(int, int) {})
 					work := allPlannedWork[kind]
 					work.start(p)
-					p.await("the fourth reboot", reboots.has(4))
+					p.awaitState("the fourth reboot", reboots.has(4))
 					for _, node := range reboots.list()[:3] {
 						p.setCordon(node, true)
 						p.reportGPU(node, reason)
@@ -90,14 +91,14 @@ func TestOnlyTheReturnOfAFatalFaultIsNotNew(t *testing.T) {
 			simulate(t, onPool(func(p *pool) {
 				reboots := p.startHarmful(harmedFleet, func(int, int) {})
 				for i := range harmedFleet {
-					p.must(p.SetCheck(p.t.Context(), i, fettlev1alpha1.HostCheck{Check: "updates", Status: tc.status, Reason: tc.reason}))
+					must.NoError(p.t, p.SetCheck(p.t.Context(), i, fettlev1alpha1.HostCheck{Check: "updates", Status: tc.status, Reason: tc.reason}))
 				}
 				time.Sleep(harm.SameTime)
 				work := allPlannedWork[tc.work]
 				work.start(p)
-				p.await("the fourth reboot", reboots.has(4))
+				p.awaitState("the fourth reboot", reboots.has(4))
 				for _, node := range reboots.list()[:3] {
-					p.must(p.SetCheck(p.t.Context(), node, fettlev1alpha1.HostCheck{Check: "updates", Reason: "GPULost"}))
+					must.NoError(p.t, p.SetCheck(p.t.Context(), node, fettlev1alpha1.HostCheck{Check: "updates", Reason: "GPULost"}))
 				}
 				p.assertAfter(time.Minute, work.halted(p, tc.halts))
 			}))

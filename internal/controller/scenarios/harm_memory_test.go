@@ -7,6 +7,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // haltByLateFaults returns when the first three nodes of some work have got the same fault within minutes, and the work has halted.
@@ -14,11 +15,11 @@ func (p *pool) haltByLateFaults(work plannedWork) (reboots *rebootLog, count int
 	p.t.Helper()
 	reboots = p.startHarmful(harmedFleet, func(int, int) {})
 	work.start(p)
-	p.await("the fourth reboot", reboots.has(4))
+	p.awaitState("the fourth reboot", reboots.has(4))
 	for _, node := range reboots.list()[:3] {
 		p.failsLater(node, time.Second)
 	}
-	p.await("the halt", work.halted(p, true))
+	p.awaitState("the halt", work.halted(p, true))
 	time.Sleep(10 * time.Minute)
 	return reboots, len(reboots.list())
 }
@@ -49,7 +50,7 @@ func TestHaltForLateFaultsSurvivesTheRecreationOfItsNodeWright(t *testing.T) {
 				p.t.Errorf("the rollout has gone on to node %d", node)
 			}
 		}
-		p.must(rollout.halted(p, true)(p.t.Context()))
+		must.NoError(p.t, rollout.halted(p, true)(p.t.Context()))
 	}))
 }
 
@@ -71,11 +72,11 @@ func (p *pool) eraseFatalXid() {
 	node := p.Name(0)
 	unblock := p.blockDrain(node)
 	p.rollOut(node)
-	p.await("the drain", p.evicting(node))
+	p.awaitState("the drain", p.evicting(node))
 	p.reportGPU(0, "XidFatal")
 	time.Sleep(5 * time.Second)
 	unblock()
-	p.await("the reboot", p.unlessSkipped(0, p.hasBooted(0, 1)))
+	p.awaitState("the reboot", p.unlessSkipped(0, p.hasBooted(0, 1)))
 	time.Sleep(10 * time.Minute)
 }
 
@@ -87,9 +88,9 @@ func TestErasedFaultCountsDuringAHalt(t *testing.T) {
 		p.patch("repairpolicy/default", "{limits: {maxQuarantined: 1}}")
 		for i := 1; i <= 2; i++ {
 			p.reportGPU(i, "XidFatal")
-			p.await("the quarantine", p.hasQuarantined(strconv.Itoa(i)))
+			p.awaitState("the quarantine", p.hasQuarantined(strconv.Itoa(i)))
 		}
-		p.await("the halt", p.policyIs(fettlev1alpha1.RepairPolicyHalted, true))
+		p.awaitState("the halt", p.policyIs(fettlev1alpha1.RepairPolicyHalted, true))
 		p.eraseFatalXid()
 		p.stays(p.hasQuarantined("3"))
 	}))

@@ -15,6 +15,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/status"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // A fleet of this size has a budget of one node, so the work goes through it in order.
@@ -79,7 +80,7 @@ var allPlannedWork = map[string]plannedWork{
 const rebootsForUpdates = "rules: [{name: updates, urgency: Planned, when: [{reasons: [RebootRequired]}], steps: [{reboot: {}}]}]"
 
 func (p *pool) needsUpdate(i int) {
-	p.must(p.SetCheck(p.t.Context(), i, fettlev1alpha1.HostCheck{Check: "updates", Status: "degraded", Reason: "RebootRequired"}))
+	must.NoError(p.t, p.SetCheck(p.t.Context(), i, fettlev1alpha1.HostCheck{Check: "updates", Status: "degraded", Reason: "RebootRequired"}))
 }
 
 func (p *pool) resumePolicy() {
@@ -96,7 +97,7 @@ func (p *pool) rolloutIsHalted(want bool) check {
 
 func (p *pool) allMaintenances() []fettlev1alpha1.Maintenance {
 	var list fettlev1alpha1.MaintenanceList
-	p.must(p.Client.List(p.t.Context(), &list))
+	must.NoError(p.t, p.Client.List(p.t.Context(), &list))
 	return list.Items
 }
 
@@ -172,11 +173,11 @@ func TestWorkThatKillsNodesHaltsUntilItIsResumed(t *testing.T) {
 					_ = p.Client.Delete(p.t.Context(), readyNode(p.Name(node), "", false)) // the assertions notice a failure
 				})
 				work.start(p)
-				p.await("the halt", work.halted(p, true))
+				p.awaitState("the halt", work.halted(p, true))
 				restart(time.Minute)
 				p.assertAfter(10*time.Minute, work.halted(p, true), reboots.has(3))
 				work.resume(p)
-				p.await("the other nodes", work.halted(p, false), reboots.has(harmedFleet))
+				p.awaitState("the other nodes", work.halted(p, false), reboots.has(harmedFleet))
 			}))
 		})
 	}
@@ -199,14 +200,14 @@ func TestAnnouncedRemovalIsHarmOnlyIfTheNodeStayedNotReady(t *testing.T) {
 					reboots := p.startHarmful(harmedFleet, func(int, int) {})
 					work := allPlannedWork[kind]
 					work.start(p)
-					p.await("the reboots", reboots.has(3))
+					p.awaitState("the reboots", reboots.has(3))
 					each := func(do func(node int)) {
 						for _, node := range reboots.list()[:3] {
 							do(node)
 						}
 					}
 					time.Sleep(10 * time.Second)
-					each(func(node int) { p.must(p.KillNode(p.t.Context(), node)) })
+					each(func(node int) { must.NoError(p.t, p.KillNode(p.t.Context(), node)) })
 					time.Sleep(tc.before)
 					each(func(node int) { p.f.patch(p.t, p.f.node(p.t, p.Name(node)), expiry) })
 					time.Sleep(tc.after)
@@ -229,7 +230,7 @@ func TestLateFaultsHaltWorkUntilTheNodesRecover(t *testing.T) {
 					}
 				})
 				work.start(p)
-				p.await("the halt", work.halted(p, true))
+				p.awaitState("the halt", work.halted(p, true))
 				restart(time.Minute)
 				time.Sleep(5 * time.Minute)
 				started := len(reboots.list())
@@ -237,8 +238,8 @@ func TestLateFaultsHaltWorkUntilTheNodesRecover(t *testing.T) {
 					p.t.Fatalf("%d nodes have rebooted; the work must not wait for late faults, and must halt before its end", started)
 				}
 				p.assertAfter(10*time.Minute, work.halted(p, true), reboots.has(started))
-				p.must(p.ClearCheck(p.t.Context(), reboots.list()[0], gpuCheck))
-				p.await("the other nodes", work.halted(p, false), reboots.has(harmedFleet))
+				must.NoError(p.t, p.ClearCheck(p.t.Context(), reboots.list()[0], gpuCheck))
+				p.awaitState("the other nodes", work.halted(p, false), reboots.has(harmedFleet))
 			}))
 		})
 	}
@@ -255,7 +256,7 @@ func TestNodesThatGoDownAfterTheirReturnAreHarmed(t *testing.T) {
 					_ = p.Client.Delete(p.t.Context(), readyNode(p.Name(node), "", false)) // the assertions notice a failure
 				})
 				work.start(p)
-				p.await("the halt", work.halted(p, true))
+				p.awaitState("the halt", work.halted(p, true))
 				p.assertAfter(5*time.Minute, work.halted(p, true))
 			}))
 		})
@@ -268,14 +269,14 @@ func TestLateFaultThatUntouchedNodesShareIsNoHarm(t *testing.T) {
 			simulate(t, onPool(func(p *pool) {
 				reboots := p.startHarmful(harmedFleet+1, func(int, int) {})
 				work.start(p)
-				p.await("the fourth reboot", reboots.has(4))
+				p.awaitState("the fourth reboot", reboots.has(4))
 				for _, node := range append(reboots.list()[:3], harmedFleet) {
 					p.failsLater(node, time.Second)
 				}
 				time.Sleep(time.Minute)
-				p.must(p.ClearCheck(p.t.Context(), harmedFleet, gpuCheck))
+				must.NoError(p.t, p.ClearCheck(p.t.Context(), harmedFleet, gpuCheck))
 				p.stays(work.halted(p, false))
-				p.await("the other nodes", reboots.has(harmedFleet))
+				p.awaitState("the other nodes", reboots.has(harmedFleet))
 			}))
 		})
 	}
@@ -288,7 +289,7 @@ func TestOneUntouchedNodeExcusesOnlyThree(t *testing.T) {
 				reboots := p.startHarmful(harmedFleet+1, func(int, int) {})
 				work := allPlannedWork[kind]
 				work.start(p)
-				p.await("the seventh reboot", reboots.has(7))
+				p.awaitState("the seventh reboot", reboots.has(7))
 				for _, node := range append([]int{harmedFleet}, reboots.list()[:6]...) {
 					p.failsLater(node, time.Second)
 				}
@@ -305,12 +306,12 @@ func TestNodeThatRelapsesHasNotRecovered(t *testing.T) {
 				reboots := p.startHarmful(harmedFleet, func(int, int) {})
 				work := allPlannedWork[kind]
 				work.start(p)
-				p.await("the fourth reboot", reboots.has(4))
+				p.awaitState("the fourth reboot", reboots.has(4))
 				for _, halted := range []bool{false, true} {
 					for _, node := range reboots.list()[:3] {
 						p.failsLater(node, 10*time.Second)
 						time.Sleep(10 * time.Second)
-						p.must(p.ClearCheck(p.t.Context(), node, gpuCheck))
+						must.NoError(p.t, p.ClearCheck(p.t.Context(), node, gpuCheck))
 					}
 					p.assertAfter(time.Minute, work.halted(p, halted))
 				}
@@ -332,7 +333,7 @@ func TestRestoreDoesNotPassAHalt(t *testing.T) {
 		reboots := p.startHarmful(harmedFleet, func(int, int) {})
 		requests := allPlannedWork["requests"]
 		requests.start(p.pool)
-		p.await("the fourth reboot", reboots.has(4))
+		p.awaitState("the fourth reboot", reboots.has(4))
 		for _, node := range reboots.list()[:3] {
 			p.failsLater(node, time.Second)
 		}
@@ -355,12 +356,12 @@ func TestNewRequestDoesNotPassAHaltWhileAHarmfulOneIsReplaced(t *testing.T) {
 				reboots := p.startHarmful(4, func(int, int) {})
 				for i := range 3 {
 					p.request(p.Name(i), reboot)
-					p.await("the reboot", p.history(p.Name(i), rebooted))
+					p.awaitState("the reboot", p.history(p.Name(i), rebooted))
 				}
 				for i := range 3 {
 					p.failsLater(i, time.Second)
 				}
-				p.await("the harm", p.contains("maintenance/"+p.Name(0), "{.metadata.annotations}", fettlev1alpha1.LateFaultAnnotation))
+				p.awaitState("the harm", p.contains("maintenance/"+p.Name(0), "{.metadata.annotations}", fettlev1alpha1.LateFaultAnnotation))
 				p.replaceHarmful(p.Name(0))
 				time.Sleep(delay)
 				request := p.request(p.Name(3), reboot)
@@ -377,13 +378,13 @@ func TestPlannedRuleDoesNotPassAHaltWhileAHarmfulRepairIsReplaced(t *testing.T) 
 		p.policy("limits: {maxPerHour: 10}", rebootsForUpdates)
 		for i := range 3 {
 			p.needsUpdate(i)
-			p.await("the reboot", p.history(p.Name(i), rebooted))
+			p.awaitState("the reboot", p.history(p.Name(i), rebooted))
 		}
 		for i := range 3 {
 			p.failsLater(i, time.Second)
 		}
 		halted := p.policyIs(fettlev1alpha1.RepairPolicyRuleHalted, true)
-		p.await("the halt", halted)
+		p.awaitState("the halt", halted)
 		saved := p.backUp("Maintenance")[0]
 		p.remove("maintenance/" + saved.GetName())
 		p.needsUpdate(3)
@@ -397,10 +398,10 @@ func TestCheckThatHasNeverPassedIsNoLateFault(t *testing.T) {
 	simulate(t, onPool(func(p *pool) {
 		p.startHarmful(3, func(int, int) {})
 		for i := range p.Size() {
-			p.must(p.SetCheck(p.t.Context(), i, fettlev1alpha1.HostCheck{Check: gpuCheck, Status: "unknown", Reason: "Pending"}))
+			must.NoError(p.t, p.SetCheck(p.t.Context(), i, fettlev1alpha1.HostCheck{Check: gpuCheck, Status: "unknown", Reason: "Pending"}))
 			p.rollOut(p.Name(i))
 		}
-		p.await("the rollout", p.shows("nodewright/"+p.name, "{.status.completeNodes}", "3/3"))
+		p.awaitState("the rollout", p.shows("nodewright/"+p.name, "{.status.completeNodes}", "3/3"))
 		for i := range p.Size() {
 			p.failsLater(i, time.Minute)
 		}
@@ -422,7 +423,7 @@ func TestLateFaultsNeedThreeWhateverTheThreshold(t *testing.T) {
 					p.rollOut(p.Name(i))
 				}
 				p.patch("nodewright/"+p.name, "{deploymentPolicy: careful}")
-				p.await("the last node", p.rolloutIs(nodewrightv1alpha1.StatusComplete))
+				p.awaitState("the last node", p.rolloutIs(nodewrightv1alpha1.StatusComplete))
 				want := map[bool]nodewrightv1alpha1.Status{false: nodewrightv1alpha1.StatusComplete, true: nodewrightv1alpha1.StatusBlocked}[harmed == 3]
 				p.assertAfter(45*time.Minute, p.rolloutIsHalted(harmed == 3), p.rolloutIs(want))
 			}))
@@ -438,15 +439,15 @@ func TestRepairDoesNotEndAHaltButANewVersionDoes(t *testing.T) {
 			}
 		})
 		allPlannedWork["rollout"].start(p)
-		p.await("the halt", p.rolloutIsHalted(true))
+		p.awaitState("the halt", p.rolloutIsHalted(true))
 		for _, node := range reboots.list()[:3] {
 			p.request(p.Name(node), "[{restartUnits: {units: [driver]}}]")
-			p.await("the restart", p.history(p.Name(node), "Succeeded/*"))
-			p.must(p.ClearCheck(p.t.Context(), node, gpuCheck))
+			p.awaitState("the restart", p.history(p.Name(node), "Succeeded/*"))
+			must.NoError(p.t, p.ClearCheck(p.t.Context(), node, gpuCheck))
 		}
 		p.assertAfter(5*time.Minute, p.rolloutIsHalted(true))
 		p.patch("nodewright/"+p.name, "{packages: {kernel: {version: 1.0.1}}}")
-		p.await("the fix", p.rolloutIsHalted(false), p.rolloutIs(nodewrightv1alpha1.StatusComplete))
+		p.awaitState("the fix", p.rolloutIsHalted(false), p.rolloutIs(nodewrightv1alpha1.StatusComplete))
 	}))
 }
 
@@ -471,11 +472,11 @@ func TestHaltReleasesANodeThatWaitsForItsDrain(t *testing.T) {
 		reboots := p.startHarmful(harmedFleet, func(int, int) {})
 		unblock := p.blockDrain(p.Name(3))
 		allPlannedWork["rollout"].start(p)
-		p.await("the fourth drain", p.evicting(p.Name(3)))
+		p.awaitState("the fourth drain", p.evicting(p.Name(3)))
 		for i := range 3 {
 			p.failsLater(i, time.Second)
 		}
-		p.await("the release", p.rolloutIsHalted(true), p.TakesPods(p.Name(3), true))
+		p.awaitState("the release", p.rolloutIsHalted(true), p.TakesPods(p.Name(3), true))
 		unblock()
 		p.assertAfter(10*time.Minute, reboots.has(3))
 	}))
@@ -490,9 +491,9 @@ func TestHaltedRequestsLeaveTheirNodesToARollout(t *testing.T) {
 		})
 		requests := allPlannedWork["requests"]
 		requests.start(p)
-		p.await("the halt", requests.halted(p, true))
+		p.awaitState("the halt", requests.halted(p, true))
 		p.f.create(p.t, nodeWright(p.name, func(spec *nodewrightv1alpha1.NodeWrightSpec) { spec.NodeSelectors.MatchLabels["pool"] = p.name }))
-		p.await("the fix", p.rolloutIs(nodewrightv1alpha1.StatusComplete))
+		p.awaitState("the fix", p.rolloutIs(nodewrightv1alpha1.StatusComplete))
 	}))
 }
 
@@ -514,23 +515,23 @@ func TestFaultForAQuarantineCountsDuringOtherWork(t *testing.T) {
 					p.policy(rules)
 					unblock := p.blockDrain(node)
 					start(p)
-					p.await("the drain", p.evicting(node))
+					p.awaitState("the drain", p.evicting(node))
 					if mode == "Approve" {
 						p.patch("repairpolicy/"+p.name, "{mode: Approve}")
 					}
-					p.must(p.SetCheck(p.t.Context(), 0, fettlev1alpha1.HostCheck{Check: gpuCheck, Reason: "XidFatal"}))
+					must.NoError(p.t, p.SetCheck(p.t.Context(), 0, fettlev1alpha1.HostCheck{Check: gpuCheck, Reason: "XidFatal"}))
 					time.Sleep(5 * time.Second)
 					unblock()
-					p.await("the reboot", p.unlessSkipped(0, p.hasBooted(0, 1)))
+					p.awaitState("the reboot", p.unlessSkipped(0, p.hasBooted(0, 1)))
 					if mode == "Approve" {
 						time.Sleep(10 * time.Minute)
 						p.patchOpen(node, "{approved: true}")
-						p.await("the quarantine", p.TakesPods(node, false))
+						p.awaitState("the quarantine", p.TakesPods(node, false))
 					}
 					for range 15 {
 						p.stays(p.TakesPods(node, false))
 					}
-					p.must(p.shows("repairpolicy/"+p.name, "{.status.rules[0].quarantined}", "1")(p.t.Context()))
+					must.NoError(p.t, p.shows("repairpolicy/"+p.name, "{.status.rules[0].quarantined}", "1")(p.t.Context()))
 				}))
 			})
 		}
@@ -542,6 +543,6 @@ func TestRepairIsNotQuarantinedForItsOwnFault(t *testing.T) {
 		p.start(fleet.Options{Nodes: 1, Work: &fleet.Work{Takes: bootsIn(time.Minute), Cures: curedByAnyStep}})
 		p.policy("rules: [{name: known, when: [{reasons: [Simulated]}], steps: [{reboot: {}}]}, {name: other, when: [{check: " + gpuCheck + "}], steps: [{quarantine: {}}]}]")
 		p.breakCheck(0, gpuCheck)
-		p.await("the repair", p.history(p.Name(0), "Succeeded/*"), p.inService(p.Name(0)))
+		p.awaitState("the repair", p.history(p.Name(0), "Succeeded/*"), p.inService(p.Name(0)))
 	}))
 }

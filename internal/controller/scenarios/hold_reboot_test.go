@@ -8,6 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 const onHold, holdEnded = "OnHold/AwaitsRelease hold=", "Succeeded/Verified hold=Succeeded"
@@ -31,7 +32,7 @@ func TestRebootOnHold(t *testing.T) {
 
 func (p *pool) holdFirstNode() (hold string) {
 	hold = p.request(p.Name(0), "[{hold: {}}]")
-	p.await("the hold", p.history(p.Name(0), onHold))
+	p.awaitState("the hold", p.history(p.Name(0), onHold))
 	return hold
 }
 
@@ -46,7 +47,7 @@ func rebootsOnHold(p *pool) {
 	p.patch("node/"+p.Name(1), "{unschedulable: true}") // exceeds the budget
 	var uncordoned atomic.Bool
 	versions, err := p.f.Watch(p.t.Context(), &corev1.NodeList{})
-	p.must(err)
+	must.NoError(p.t, err)
 	go func() {
 		for e := range versions.ResultChan() {
 			if n, ok := e.Object.(*corev1.Node); ok && !n.Spec.Unschedulable {
@@ -55,7 +56,7 @@ func rebootsOnHold(p *pool) {
 		}
 	}()
 	p.rebootFirstNode("first", "Planned")
-	p.await("the first reboot", p.history(node, onHold, rebooted))
+	p.awaitState("the first reboot", p.history(node, onHold, rebooted))
 	p.rebootFirstNode("second", "Urgent")
 	p.assertAfter(10*time.Minute, p.history(node, onHold, rebooted, rebooted))
 	p.assertBoots(2, 0)
@@ -63,17 +64,17 @@ func rebootsOnHold(p *pool) {
 		p.t.Error("the node was uncordoned")
 	}
 	p.patch(hold, "{released: true}")
-	p.await("the release", p.history(node, holdEnded, rebooted, rebooted), p.inService(node))
+	p.awaitState("the release", p.history(node, holdEnded, rebooted, rebooted), p.inService(node))
 }
 
 func releasesDuringAReboot(p *pool) {
 	node := p.Name(0)
 	hold := p.holdFirstNode()
 	p.rebootFirstNode("reboot", "Planned")
-	p.await("the reboot", p.history(node, onHold, "Verifying/*"))
+	p.awaitState("the reboot", p.history(node, onHold, "Verifying/*"))
 	p.patch(hold, "{released: true}")
 	p.stays(p.TakesPods(node, false))
-	p.await("both to end", p.history(node, holdEnded, rebooted), p.inService(node))
+	p.awaitState("both to end", p.history(node, holdEnded, rebooted), p.inService(node))
 	p.assertBoots(1)
 }
 
@@ -81,12 +82,12 @@ func uncordonsDuringAReboot(p *pool) {
 	node := p.Name(0)
 	p.holdFirstNode()
 	p.rebootFirstNode("reboot", "Planned")
-	p.await("the reboot", p.history(node, onHold, "Verifying/*"))
+	p.awaitState("the reboot", p.history(node, onHold, "Verifying/*"))
 	p.patch("node/"+node, "{unschedulable: false}")
 	unblock := p.blockDrain(node)
-	p.await("the drain", p.history(node, "Draining/* hold=", rebooted), p.evicting(node))
+	p.awaitState("the drain", p.history(node, "Draining/* hold=", rebooted), p.evicting(node))
 	unblock()
-	p.await("the hold", p.history(node, onHold, rebooted), p.TakesPods(node, false))
+	p.awaitState("the hold", p.history(node, onHold, rebooted), p.TakesPods(node, false))
 }
 
 func keepsOtherWorkOffAHold(p *pool) {
@@ -97,7 +98,7 @@ func keepsOtherWorkOffAHold(p *pool) {
 	p.patch(p.request(node, "[{hold: {}}]"), "{urgency: Urgent}")
 	p.f.settle()
 	p.resumeFleet()
-	p.await("the hold", p.history(node, onHold, "Waiting/MaintenanceOpen"))
+	p.awaitState("the hold", p.history(node, onHold, "Waiting/MaintenanceOpen"))
 	p.policy(rebootsGPUs)
 	p.breakCheck(0, gpuCheck)
 	time.Sleep(10 * time.Minute)

@@ -7,8 +7,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
-	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 func TestHoldKeepsAReimagedNode(t *testing.T) {
@@ -18,12 +19,12 @@ func TestHoldKeepsAReimagedNode(t *testing.T) {
 				p.start(fleet.Options{Nodes: 1, Work: &fleet.Work{}})
 				node := p.Name(0)
 				hold := p.request(node, "[{hold: {}}]")
-				onHold := stack.All(p.history(node, "OnHold/AwaitsRelease hold="), p.TakesPods(node, false))
-				p.await("the hold", onHold)
+				onHold := await.All(p.history(node, "OnHold/AwaitsRelease hold="), p.TakesPods(node, false))
+				p.awaitState("the hold", onHold)
 				reimage := func() {
 					p.Fleet.Stop()
 					p.remove("node/" + node)
-					p.must(client.IgnoreNotFound(p.Client.Delete(p.t.Context(), named("lease/"+fettlev1alpha1.LeaseNamespace+"/"+node))))
+					must.NoError(p.t, client.IgnoreNotFound(p.Client.Delete(p.t.Context(), named("lease/"+fettlev1alpha1.LeaseNamespace+"/"+node))))
 					time.Sleep(5 * time.Second)
 				}
 				rejoin := func() {
@@ -31,7 +32,7 @@ func TestHoldKeepsAReimagedNode(t *testing.T) {
 				}
 				if absent {
 					reimage()
-					p.await("the hold to wait", p.history(node, "OnHold/AwaitsNode hold="))
+					p.awaitState("the hold to wait", p.history(node, "OnHold/AwaitsNode hold="))
 					restart(2 * time.Hour)
 					p.f.settle()
 					rejoin()
@@ -45,16 +46,16 @@ func TestHoldKeepsAReimagedNode(t *testing.T) {
 					restart(time.Minute)
 					<-replaced
 				}
-				p.await("the hold to take the new Node", onHold, p.shows(hold, "{.status.nodeUID}", string(p.f.node(p.t, node).UID)))
+				p.awaitState("the hold to take the new Node", onHold, p.shows(hold, "{.status.nodeUID}", string(p.f.node(p.t, node).UID)))
 				p.stays(onHold)
 
 				p.breakCheck(0, diskCheck)
 				p.patch(hold, "{released: true}")
-				verifying := stack.All(p.history(node, "Verifying/*"), p.TakesPods(node, false))
-				p.await("the verification", verifying)
+				verifying := await.All(p.history(node, "Verifying/*"), p.TakesPods(node, false))
+				p.awaitState("the verification", verifying)
 				p.stays(verifying)
-				p.must(p.ClearCheck(p.t.Context(), 0, diskCheck))
-				p.await("the release", p.history(node, "Succeeded/Verified hold=Succeeded"), p.inService(node))
+				must.NoError(p.t, p.ClearCheck(p.t.Context(), 0, diskCheck))
+				p.awaitState("the release", p.history(node, "Succeeded/Verified hold=Succeeded"), p.inService(node))
 			}))
 		})
 	}
@@ -68,16 +69,16 @@ func TestHoldWithoutItsNodeBlocksNothingAndCanBeEnded(t *testing.T) {
 				gone, other := p.Name(0), p.Name(1)
 				p.policy("limits: {maxActive: 1}", "rules: [{name: gpu, when: [{check: "+gpuCheck+"}], steps: [{hold: {}}]}]")
 				p.breakCheck(0, gpuCheck)
-				p.await("the hold", p.history(gone, "OnHold/*"))
+				p.awaitState("the hold", p.history(gone, "OnHold/*"))
 				p.deleteNode(0)
 				p.breakCheck(1, gpuCheck)
-				p.await("the next repair", p.history(gone, "OnHold/AwaitsNode *"), p.history(other, "OnHold/AwaitsRelease *"))
+				p.awaitState("the next repair", p.history(gone, "OnHold/AwaitsNode *"), p.history(other, "OnHold/AwaitsRelease *"))
 				if end == "deleted" {
 					p.remove(p.only(gone))
 					return
 				}
 				p.patchOpen(gone, "{"+end+": true}")
-				p.await("the end", p.history(gone, "Cancelled/NodeGone hold=Stopped"), p.shows(p.only(gone), "{.metadata.finalizers}", ""))
+				p.awaitState("the end", p.history(gone, "Cancelled/NodeGone hold=Stopped"), p.shows(p.only(gone), "{.metadata.finalizers}", ""))
 			}))
 		})
 	}

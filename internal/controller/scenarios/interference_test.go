@@ -12,8 +12,9 @@ import (
 	"github.com/fettle-dev/fettle/internal/packages/stages"
 
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
-	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // startSlow starts nodes on which every task takes a minute and cures the GPU.
@@ -24,7 +25,7 @@ func (p *pool) startSlow(nodes int) {
 
 func (p *pool) dropGPU(i int) {
 	p.t.Helper()
-	p.must(p.SetCheck(p.t.Context(), i, fettlev1alpha1.HostCheck{Check: "gpu-pci", Status: "degraded", Reason: "GPUCountLow"}))
+	must.NoError(p.t, p.SetCheck(p.t.Context(), i, fettlev1alpha1.HostCheck{Check: "gpu-pci", Status: "degraded", Reason: "GPUCountLow"}))
 }
 
 func TestNodeThatCrashesDuringItsDrainIsVerified(t *testing.T) {
@@ -46,11 +47,11 @@ func TestNodeThatCrashesDuringItsDrainIsVerified(t *testing.T) {
 				start(p)
 				time.Sleep(2 * time.Minute)
 				p.dropGPU(0)
-				p.must(p.Reboot(p.t.Context(), 0, time.Minute, gpuCheck))
+				must.NoError(p.t, p.Reboot(p.t.Context(), 0, time.Minute, gpuCheck))
 				time.Sleep(2 * time.Minute)
 				unblock()
 				time.Sleep(16 * time.Minute)
-				p.stays(stack.All(p.hasCordon(p.Name(0)), p.history(p.Name(0), "Quarantined/*")))
+				p.stays(await.All(p.hasCordon(p.Name(0)), p.history(p.Name(0), "Quarantined/*")))
 			}))
 		})
 	}
@@ -109,8 +110,8 @@ func TestBlockedDrainDelaysAnUrgentRepairOnlyForAWhile(t *testing.T) {
 				p.policy(rebootsGPUs)
 				p.breakCheck(faulty, gpuCheck)
 				time.Sleep(planner.StuckTime - time.Minute)
-				p.must(p.hasBooted(faulty, 0)(p.t.Context()))
-				p.await("the repair", p.hasBooted(faulty, 1))
+				must.NoError(p.t, p.hasBooted(faulty, 0)(p.t.Context()))
+				p.awaitState("the repair", p.hasBooted(faulty, 1))
 			})
 		})
 	}
@@ -128,9 +129,9 @@ func TestGuardThatClosesDuringAStageDelaysTheInterrupt(t *testing.T) {
 				p.f.settle()
 				p.f.patch(p.t, p.f.node(p.t, p.Name(busy)), foreignWork["driver upgrade"].starts)
 				time.Sleep(5 * time.Minute)
-				p.stays(stack.All(p.hasBooted(0, 0), p.hasCordon(p.Name(0)), rebootingWorks["rollout"].waitsFor(p, p.Name(0), reason)))
+				p.stays(await.All(p.hasBooted(0, 0), p.hasCordon(p.Name(0)), rebootingWorks["rollout"].waitsFor(p, p.Name(0), reason)))
 				p.f.patch(p.t, p.f.node(p.t, p.Name(busy)), foreignWork["driver upgrade"].ends)
-				p.await("the rollout", p.rolloutIs(nodewrightv1alpha1.StatusComplete), p.hasBooted(0, 1))
+				p.awaitState("the rollout", p.rolloutIs(nodewrightv1alpha1.StatusComplete), p.hasBooted(0, 1))
 			}))
 		})
 	}
@@ -140,7 +141,7 @@ func TestRecreatedRequestWithAnotherTimeoutDoesNotRunAgain(t *testing.T) {
 	simulate(t, onPool(func(p *pool) {
 		p.startSlow(1)
 		request := p.request(p.Name(0), reboot)
-		p.await("the reboot", p.history(p.Name(0), rebooted), p.inService(p.Name(0)))
+		p.awaitState("the reboot", p.history(p.Name(0), rebooted), p.inService(p.Name(0)))
 		p.remove(request)
 		p.request(p.Name(0), "[{reboot: {}, timeout: 40m}]")
 		time.Sleep(5 * time.Minute)
@@ -154,7 +155,7 @@ func TestRepairOfAnIgnoredNodeNamesItsWait(t *testing.T) {
 		node := p.Name(0)
 		p.policy("rules: [{name: gpu, when: [{check: " + gpuCheck + "}], steps: [{hold: {}}]}]")
 		p.breakCheck(0, gpuCheck)
-		p.await("the hold", p.history(node, "OnHold/*"))
+		p.awaitState("the hold", p.history(node, "OnHold/*"))
 		p.label(node, nodewrightv1alpha1.IgnoreLabel, "true")
 		p.setCordon(0, false)
 		p.assertAfter(3*time.Minute, p.shows(p.only(node), "{.status.waitingFor.reason}", "Ignored"))

@@ -10,8 +10,9 @@ import (
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/status"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
-	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 const (
@@ -35,7 +36,7 @@ func withLeaders(scenario func(p *pool, restart func(gap time.Duration))) func(*
 		p := f.objects(t)
 		p.name = "gpus"
 		policy, err := os.ReadFile(repoRoot + "deploy/rollouts/fleetpolicy.yaml")
-		p.must(err)
+		must.NoError(p.t, err)
 		p.apply("%s", policy)
 		leader := f.startController(t)
 		scenario(p, func(gap time.Duration) {
@@ -57,7 +58,7 @@ func (p *pool) only(node string) string {
 }
 
 func (p *pool) recovered(node string) check {
-	return stack.All(p.shows(p.only(node), "{.status.releaseReason}", "Recovered"), p.inService(node))
+	return await.All(p.shows(p.only(node), "{.status.releaseReason}", "Recovered"), p.inService(node))
 }
 
 func TestLateNodeReturnsToService(t *testing.T) {
@@ -65,8 +66,8 @@ func TestLateNodeReturnsToService(t *testing.T) {
 		p.start(fleet.Options{Nodes: 1, Work: &fleet.Work{Takes: bootsIn(40 * time.Minute)}})
 		node := p.Name(0)
 		p.request(node, reboot)
-		p.await("the quarantine", p.history(node, timedOut), p.TakesPods(node, false))
-		p.await("the return", p.recovered(node), p.shows("hostwork/"+node, "{.spec.work[*].uid}", ""))
+		p.awaitState("the quarantine", p.history(node, timedOut), p.TakesPods(node, false))
+		p.awaitState("the return", p.recovered(node), p.shows("hostwork/"+node, "{.spec.work[*].uid}", ""))
 		p.assertBoots(1)
 	}))
 }
@@ -79,8 +80,8 @@ func TestNodeWhoseAgentReturnsLateReturnsToService(t *testing.T) {
 		p.request(node, "[{reboot: {}, timeout: 10m}]")
 		time.Sleep(time.Minute)
 		restart(21 * time.Minute)
-		p.await("the quarantine", p.history(node, timedOut), p.TakesPods(node, false))
-		p.await("the return", p.recovered(node))
+		p.awaitState("the quarantine", p.history(node, timedOut), p.TakesPods(node, false))
+		p.awaitState("the return", p.recovered(node))
 	}))
 }
 
@@ -96,24 +97,24 @@ func TestLateNodeIsTestedAndSoakedAcrossLeaders(t *testing.T) {
 		node := p.Name(0)
 		p.policy(rebootsGPUs, "verify: "+burnIn)
 		p.breakCheck(0, gpuCheck)
-		p.await("the quarantine", p.history(node, timedOut))
+		p.awaitState("the quarantine", p.history(node, timedOut))
 		repair := p.only(node)
 		unblock := p.blockDrain(node)
 		waits := p.history(node, "Quarantined/AwaitsEmptyNode *")
-		p.await("the test to wait for the pod", waits)
+		p.awaitState("the test to wait for the pod", waits)
 		p.stays(waits)
 		p.patch("repairpolicy/"+p.name, "{paused: true}")
 		paused := p.history(node, "Quarantined/PolicyPaused *")
-		p.await("the test to wait for the policy", paused)
+		p.awaitState("the test to wait for the policy", paused)
 		unblock()
 		p.stays(paused)
 		p.patch("repairpolicy/"+p.name, "{paused: false}")
-		p.await("the test", p.shows(repair, "{.status.admission.drained}", "true"))
+		p.awaitState("the test", p.shows(repair, "{.status.admission.drained}", "true"))
 		restart(0)
-		soaks := stack.All(p.contains(repair, "{.status.waitingFor.message}", "must stay stable"), p.TakesPods(node, false), p.Says(node, fettlev1alpha1.ConditionQuarantined, "True", ""))
-		p.await("the soak", soaks)
+		soaks := await.All(p.contains(repair, "{.status.waitingFor.message}", "must stay stable"), p.TakesPods(node, false), p.Says(node, fettlev1alpha1.ConditionQuarantined, "True", ""))
+		p.awaitState("the soak", soaks)
 		p.stays(soaks)
-		p.await("the return", p.recovered(node))
+		p.awaitState("the return", p.recovered(node))
 		p.assertBoots(1)
 		if got := tests.Load(); got != 1 {
 			p.t.Errorf("the active test ran %d times, want 1", got)
@@ -132,7 +133,7 @@ func TestLateNodeThatFailsStaysInQuarantine(t *testing.T) {
 		"the test fails":    {cures: true, testFails: true, want: "verifyPackage during the quarantine"},
 		"a new fault":       {cures: true, harm: func(p *pool) { p.breakCheck(0, diskCheck) }, want: "check disks is fatal"},
 		"a missing device": {cures: true, want: "7 of 8", harm: func(p *pool) {
-			p.must(p.SetShortages(p.t.Context(), 0, fettlev1alpha1.DeviceShortage{Kind: "GPUs", Present: 7, Expected: 8}))
+			must.NoError(p.t, p.SetShortages(p.t.Context(), 0, fettlev1alpha1.DeviceShortage{Kind: "GPUs", Present: 7, Expected: 8}))
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -145,14 +146,14 @@ func TestLateNodeThatFailsStaysInQuarantine(t *testing.T) {
 				node := p.Name(0)
 				p.policy(rebootsGPUs, "verify: "+burnIn)
 				p.breakCheck(0, gpuCheck)
-				p.await("the quarantine", p.history(node, timedOut))
+				p.awaitState("the quarantine", p.history(node, timedOut))
 				if tc.harm != nil {
 					tc.harm(p)
 				}
-				failed := stack.All(p.contains(p.only(node), "{.status.message}", tc.want), p.history(node, timedOut), p.TakesPods(node, false))
-				p.await("the verification to fail", failed)
-				p.must(p.ClearCheck(p.t.Context(), 0, gpuCheck))
-				p.must(p.ClearCheck(p.t.Context(), 0, diskCheck))
+				failed := await.All(p.contains(p.only(node), "{.status.message}", tc.want), p.history(node, timedOut), p.TakesPods(node, false))
+				p.awaitState("the verification to fail", failed)
+				must.NoError(p.t, p.ClearCheck(p.t.Context(), 0, gpuCheck))
+				must.NoError(p.t, p.ClearCheck(p.t.Context(), 0, diskCheck))
 				restart(0)
 				p.stays(failed)
 			}))
@@ -169,13 +170,13 @@ func TestLateNodeIsVerifiedAfterItsQuarantineWasRecreated(t *testing.T) {
 			p.request(node, reboot)
 		}
 		for _, node := range []string{healthy, harmed} {
-			p.await("the quarantine", p.history(node, timedOut))
-			p.must(p.Client.Delete(p.t.Context(), named("maintenance/"+node)))
+			p.awaitState("the quarantine", p.history(node, timedOut))
+			must.NoError(p.t, p.Client.Delete(p.t.Context(), named("maintenance/"+node)))
 			time.Sleep(5 * time.Second)
 			p.request(node, reboot)
 		}
 		p.breakCheck(1, diskCheck)
-		p.await("the results", p.recovered(healthy), p.shows("maintenance/"+harmed, "{.status.recheck.result}", "NotVerified"), p.TakesPods(harmed, false))
+		p.awaitState("the results", p.recovered(healthy), p.shows("maintenance/"+harmed, "{.status.recheck.result}", "NotVerified"), p.TakesPods(harmed, false))
 		p.assertBoots(1, 1)
 	}))
 }
@@ -190,11 +191,11 @@ func TestLateNodeOfARolloutReturnsToService(t *testing.T) {
   spec: {default: {budget: {count: 1}, strategy: {fixed: {initialBatch: 1, batchThreshold: 100, failureThreshold: 1, safetyLimit: 100}}}}}`)
 				p.apply(`{apiVersion: nodewright.nvidia.com/v1alpha1, kind: NodeWright, metadata: {name: gpus}, spec: {deploymentPolicy: %q,
   nodeSelectors: {matchLabels: {pool: gpus}}, packages: {kernel: {version: 1.0.0, image: example.com/kernel, interrupt: {type: reboot}}}}}`, policy)
-				p.await("the failure", p.shows("node/"+node, rolloutState, string(nodewrightv1alpha1.StatusErroring)), p.TakesPods(node, false))
+				p.awaitState("the failure", p.shows("node/"+node, rolloutState, string(nodewrightv1alpha1.StatusErroring)), p.TakesPods(node, false))
 				if policy != "" {
 					p.f.awaitCondition(p.t, p.name, status.Halted, status.BatchesFailed)
 				}
-				p.await("the return", p.shows("node/"+node, rolloutState, string(nodewrightv1alpha1.StatusComplete)), p.inService(node))
+				p.awaitState("the return", p.shows("node/"+node, rolloutState, string(nodewrightv1alpha1.StatusComplete)), p.inService(node))
 			}))
 		})
 	}

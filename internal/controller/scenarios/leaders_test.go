@@ -18,6 +18,7 @@ import (
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller"
 	"github.com/fettle-dev/fettle/test/await"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/simcluster"
 	"github.com/fettle-dev/fettle/test/simcluster/memapi"
 )
@@ -45,7 +46,7 @@ func (r *replica) kill() {
 func (f *fixture) leader(t *testing.T) string {
 	t.Helper()
 	lease := &coordinationv1.Lease{}
-	must(t, client.IgnoreNotFound(f.Get(t.Context(), client.ObjectKey{Namespace: namespace, Name: controller.LeaderLease}, lease)))
+	must.NoError(t, client.IgnoreNotFound(f.Get(t.Context(), client.ObjectKey{Namespace: namespace, Name: controller.LeaderLease}, lease)))
 	return ptr.Deref(lease.Spec.HolderIdentity, "")
 }
 
@@ -54,7 +55,7 @@ func TestStandbyLeadsOnlyWhileNoOtherReplicaRuns(t *testing.T) {
 		// waitForLeader also checks that the leader works, by creating a node that it has to taint.
 		waitForLeader := func(node string, standby bool) {
 			t.Helper()
-			f.eventually(t, "the right replica holds the Lease", func() (bool, string) {
+			f.waiter().Observed(t, "the right replica holds the Lease", func() (bool, string) {
 				holder := f.leader(t)
 				return holder != "" && strings.HasPrefix(holder, controller.StandbyPrefix) == standby, holder
 			})
@@ -99,7 +100,7 @@ func TestRolloutSurvivesLeaderFailover(t *testing.T) {
 		finished := sets.New[string]()
 		finishOneNode := func() {
 			t.Helper()
-			f.eventually(t, "another node is drained", func() (bool, string) {
+			f.waiter().Observed(t, "another node is drained", func() (bool, string) {
 				for _, work := range memapi.Stored[*fettlev1alpha1.HostWork](f.sim.API) {
 					if planned := plannedOf(work, "loud"); planned != nil && planned.Admission.Drained && !finished.Has(work.Name) {
 						finished.Insert(work.Name)
@@ -128,7 +129,7 @@ func TestRolloutSurvivesLeaderFailover(t *testing.T) {
 					return nil
 				}})
 			}
-			f.eventually(t, "the other replica leads", func() (bool, string) { return f.leader(t) != former, former })
+			f.waiter().Observed(t, "the other replica leads", func() (bool, string) { return f.leader(t) != former, former })
 			finishOneNode()
 			stalled.Store(false)
 			if err := leader.Wait(); err == nil && !killed {
@@ -155,7 +156,7 @@ func TestRolloutSurvivesLeaderFailover(t *testing.T) {
 func TestIdleLeaderOnlyRenewsItsLeases(t *testing.T) {
 	simulate(t, func(t *testing.T, f *fixture) {
 		for _, crd := range []string{"nodewrights", "deploymentpolicies"} { // with them, it looks for NVIDIA's operator every 10 s
-			must(t, f.Delete(t.Context(), named("crd/"+crd+"."+nodewrightv1alpha1.GroupVersion.Group)))
+			must.NoError(t, f.Delete(t.Context(), named("crd/"+crd+"."+nodewrightv1alpha1.GroupVersion.Group)))
 		}
 		leader := f.startReplica(t)
 		f.startAgents(t, "a", 2)

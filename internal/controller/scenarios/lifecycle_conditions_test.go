@@ -11,7 +11,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/test/await"
-	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/simcluster/memapi"
 )
 
@@ -21,7 +21,7 @@ const catchUpTime = 5 * time.Minute
 // recordConditions watches a node. The result lists whether a condition was present, with one value for each change.
 func (p *pool) recordConditions(name string) func(corev1.NodeConditionType) []bool {
 	nodes, err := p.f.Watch(p.t.Context(), &corev1.NodeList{})
-	p.must(err)
+	must.NoError(p.t, err)
 	versions := []*corev1.Node{p.f.node(p.t, name)}
 	go func() {
 		for e := range nodes.ResultChan() {
@@ -76,7 +76,7 @@ func TestLifecycleConditionsAreSetOnce(t *testing.T) {
 					presence := p.recordConditions(node)
 					p.f.sim.ControllerConn.SetFaults(c.faults)
 					work.start(p.pool, node)
-					p.await("the wait for the job", p.hasCordon(node), work.waitsFor(p.pool, node, "NonInterruptPodsRunning"), p.isPlanned(0, "True"))
+					p.awaitState("the wait for the job", p.hasCordon(node), work.waitsFor(p.pool, node, "NonInterruptPodsRunning"), p.isPlanned(0, "True"))
 					if c.restart {
 						p.leader.Stop()
 						p.leader = p.f.startController(p.t)
@@ -86,11 +86,11 @@ func TestLifecycleConditionsAreSetOnce(t *testing.T) {
 					finishJob()
 					await.That(p.t, "the reboot to begin", func() bool { return len(rebooting()) > 0 })
 					began := time.Now()
-					p.await("MaintenancePlanned to be removed", p.isPlanned(0, ""))
+					p.awaitState("MaintenancePlanned to be removed", p.isPlanned(0, ""))
 					if late := time.Since(began); late > 10*time.Second {
 						p.t.Errorf("MaintenancePlanned stayed for %s of the reboot", late)
 					}
-					p.await("the end of the work", p.hasBooted(0, 1), p.shows("node/"+node, `{.status.conditions[?(@.type=="MaintenanceInProgress")].status}`, ""))
+					p.awaitState("the end of the work", p.hasBooted(0, 1), p.shows("node/"+node, `{.status.conditions[?(@.type=="MaintenanceInProgress")].status}`, ""))
 					p.f.settle()
 					for _, condition := range []corev1.NodeConditionType{nodemeta.MaintenancePlanned, nodemeta.MaintenanceInProgress, nodemeta.DrainInProgress, nodemeta.Drained} {
 						if got, want := presence(condition), []bool{false, true, false}; !slices.Equal(got, want) {
@@ -110,14 +110,14 @@ func TestNewLeaderKeepsMaintenancePlannedOnQueuedNodes(t *testing.T) {
 		p.runJob(p.Name(0))
 		finishJob := p.runJob(p.Name(1))
 		p.startEverywhere(rebootingWorks["rollout"])
-		p.await("the second node to queue", p.hasCordon(p.Name(0)), p.isPlanned(1, "True"))
+		p.awaitState("the second node to queue", p.hasCordon(p.Name(0)), p.isPlanned(1, "True"))
 		finishJob()
 
 		p.leader.Stop()
 		p.f.sim.ControllerConn.SetFaults(delayPodRequests(10 * time.Second)) // rollouts are off until the leader has looked for another operator's pods
 		p.leader = p.f.startController(p.t)
 		time.Sleep(catchUpTime)
-		p.must(stack.All(p.hasBooted(1, 0), p.isPlanned(1, "True"))(p.t.Context()))
+		must.NoError(p.t, await.All(p.hasBooted(1, 0), p.isPlanned(1, "True"))(p.t.Context()))
 	})
 }
 

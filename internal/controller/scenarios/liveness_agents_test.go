@@ -182,7 +182,7 @@ func TestAgents(t *testing.T) {
 // waitForSilentCondition waits until a node condition is Unknown with reason AgentSilent.
 func (f *fixture) waitForSilentCondition(t *testing.T, node, condition string) {
 	t.Helper()
-	f.eventually(t, "the node shows AgentSilent", func() (bool, string) {
+	f.waiter().Observed(t, "the node shows AgentSilent", func() (bool, string) {
 		c := conditionOf(f.node(t, node), corev1.NodeConditionType(condition))
 		return c != nil && c.Status == corev1.ConditionUnknown && c.Reason == fettlev1alpha1.ReasonAgentSilent, fmt.Sprint(c)
 	})

@@ -30,7 +30,7 @@ func (f *fixture) getPolicy(t *testing.T) *fettlev1alpha1.FleetPolicy {
 // waitForFleetVerdict waits for a verdict and reason in the policy's status.
 func (f *fixture) waitForFleetVerdict(t *testing.T, verdict breaker.Verdict, reason string) {
 	t.Helper()
-	f.eventually(t, fmt.Sprintf("the fleet verdict is %s with reason %s", verdict, reason), func() (bool, string) {
+	f.waiter().Observed(t, fmt.Sprintf("the fleet verdict is %s with reason %s", verdict, reason), func() (bool, string) {
 		got := f.getPolicy(t).Status
 		return got.Verdict == string(verdict) && got.Reason == reason, fmt.Sprintf("%+v", got)
 	})

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 func (p *pool) fleetIs(verdict string) check {
@@ -14,7 +15,7 @@ func (p *pool) fleetIs(verdict string) check {
 // switchOff cuts the power of the nodes from first to last.
 func (p *pool) switchOff(first, last int) {
 	for i := first; i <= last; i++ {
-		p.must(p.KillNode(p.t.Context(), i))
+		must.NoError(p.t, p.KillNode(p.t.Context(), i))
 	}
 }
 
@@ -80,7 +81,7 @@ func TestNodesThatDieDuringWorkSuspendTheFleet(t *testing.T) {
 		for i := range 3 {
 			p.runJob(p.Name(i))
 			work.protected(p, p.Name(i))
-			p.await("the cordon", p.hasCordon(p.Name(i)))
+			p.awaitState("the cordon", p.hasCordon(p.Name(i)))
 		}
 		p.switchOff(0, 2)
 		p.assertAfter(4*time.Minute, p.fleetIs("Suspended"))

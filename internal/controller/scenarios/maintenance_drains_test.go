@@ -15,8 +15,10 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 func toleratesEveryTaint(pod *corev1.Pod) {
@@ -43,10 +45,10 @@ func (p *pool) runOnFirstNode(name string, changes ...func(*corev1.Pod)) *corev1
 	for _, change := range changes {
 		change(pod)
 	}
-	p.await("the pod to be accepted", func(ctx context.Context) error { return p.Client.Create(ctx, pod) })
+	p.awaitState("the pod to be accepted", func(ctx context.Context) error { return p.Client.Create(ctx, pod) })
 	pod.Status.Phase = corev1.PodRunning
 	pod.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
-	p.must(client.IgnoreNotFound(p.Client.Status().Update(p.t.Context(), pod)))
+	must.NoError(p.t, client.IgnoreNotFound(p.Client.Status().Update(p.t.Context(), pod)))
 	return pod
 }
 
@@ -59,7 +61,7 @@ func (p *pool) forbidEviction(pod *corev1.Pod) (allow func()) {
 	}
 	p.f.create(p.t, budget)
 	p.f.settle()
-	return func() { p.must(p.Client.Delete(p.t.Context(), budget)) }
+	return func() { must.NoError(p.t, p.Client.Delete(p.t.Context(), budget)) }
 }
 
 func (p *pool) podRuns(pod *corev1.Pod, want bool) check {
@@ -95,8 +97,8 @@ func evictsLikeKubectl(p *pool) {
 	p.forbidEviction(own)
 	allow := p.forbidEviction(job)
 	p.request(node, reboot)
-	blocked := stack.All(p.history(node, "Draining/PodDisruptionBudget*"), p.podRuns(job, true), p.podRuns(dns, false))
-	p.await("the budget to block the drain", blocked)
+	blocked := await.All(p.history(node, "Draining/PodDisruptionBudget*"), p.podRuns(job, true), p.podRuns(dns, false))
+	p.awaitState("the budget to block the drain", blocked)
 	p.stays(blocked)
 	p.assertBoots(0)
 
@@ -106,7 +108,7 @@ func evictsLikeKubectl(p *pool) {
 		p.keepsOnlyPinnedReplacements()
 	}
 	allow()
-	p.await("the reboot", p.history(node, rebooted), p.podRuns(job, false), p.podRuns(late, false), p.podRuns(own, true),
+	p.awaitState("the reboot", p.history(node, rebooted), p.podRuns(job, false), p.podRuns(late, false), p.podRuns(own, true),
 		p.podRuns(replacement, true), p.namesAsLeft(replacement))
 }
 
@@ -120,8 +122,8 @@ func (p *pool) keepsOnlyPinnedReplacements() {
 		pod.Spec.NodeName = ""
 		pod.Spec.SchedulerName = "test"
 	})
-	p.must(p.Client.SubResource("binding").Create(p.t.Context(), bound, &corev1.Binding{Target: corev1.ObjectReference{Name: p.Name(0)}}))
-	p.await("the eviction of the bound pod", p.podRuns(bound, false))
+	must.NoError(p.t, p.Client.SubResource("binding").Create(p.t.Context(), bound, &corev1.Binding{Target: corev1.ObjectReference{Name: p.Name(0)}}))
+	p.awaitState("the eviction of the bound pod", p.podRuns(bound, false))
 	p.stays(p.podRuns(pinned, true))
 }
 
@@ -137,16 +139,16 @@ func TestDrainRecognizesReplacementsAcrossLeaders(t *testing.T) {
 		f.settle()
 		job := p.runOnFirstNode("job", toleratesEveryTaint) // after the cordon, but before the first eviction
 		allow := p.forbidEviction(job)
-		p.must(f.Delete(t.Context(), protected))
-		p.await("the drain", p.history(node, "Draining/PodDisruptionBudget*"))
+		must.NoError(p.t, f.Delete(t.Context(), protected))
+		p.awaitState("the drain", p.history(node, "Draining/PodDisruptionBudget*"))
 		replacement := p.runOnFirstNode("replacement", toleratesEveryTaint)
 		leader.Stop()
 		allow()
 		f.startController(t)
-		p.await("the hold", p.history(node, "OnHold/*"), p.podRuns(job, false), p.podRuns(own, false), p.podRuns(replacement, true), p.namesAsLeft(replacement))
+		p.awaitState("the hold", p.history(node, "OnHold/*"), p.podRuns(job, false), p.podRuns(own, false), p.podRuns(replacement, true), p.namesAsLeft(replacement))
 
 		f.patch(t, f.node(t, node), `{"spec":{"unschedulable":false}}`)
-		p.await("a new drain", p.history(node, "OnHold/*"), p.podRuns(replacement, false))
+		p.awaitState("a new drain", p.history(node, "OnHold/*"), p.podRuns(replacement, false))
 	})
 }
 
@@ -165,7 +167,7 @@ func TestDrainKeepsSystemPodsOnTheLastNode(t *testing.T) {
 				job := p.runOnFirstNode("job")
 				p.f.settle()
 				p.request(p.Name(0), "[{hold: {}}]")
-				p.await("the hold", p.history(p.Name(0), "OnHold/*"), p.podRuns(job, false), p.podRuns(own, true), p.podRuns(dns, true), p.namesAsLeft(dns))
+				p.awaitState("the hold", p.history(p.Name(0), "OnHold/*"), p.podRuns(job, false), p.podRuns(own, true), p.podRuns(dns, true), p.namesAsLeft(dns))
 			}))
 		})
 	}
@@ -197,15 +199,15 @@ func TestDrainWithAPodThatCannotTerminate(t *testing.T) {
 				}
 				p.policy("drainConfig: {timeout: "+tc.timeout+"}", "rules: [{name: gpu, when: [{check: "+gpuCheck+"}], steps: "+tc.steps+"}]")
 				p.breakCheck(0, gpuCheck)
-				p.await("the eviction", p.podRuns(stuck, false))
+				p.awaitState("the eviction", p.podRuns(stuck, false))
 				time.Sleep(cmp.Or(tc.rebootAt, 10*time.Minute) - 40*time.Second)
 				p.assertBoots(0)
 				if tc.rebootAt > 0 {
 					time.Sleep(90 * time.Second)
 					p.assertBoots(1)
-					p.must(p.namesAsLeft(stuck)(p.t.Context()))
+					must.NoError(p.t, p.namesAsLeft(stuck)(p.t.Context()))
 				}
-				p.await("the result", p.history(p.Name(0), tc.want))
+				p.awaitState("the result", p.history(p.Name(0), tc.want))
 			}))
 		})
 	}
@@ -218,7 +220,7 @@ func TestDrainTimeoutKeepsTheGracePeriod(t *testing.T) {
 		slow := p.runOnFirstNode("slow", hangsAfter(10*time.Minute))
 		p.policy("drainConfig: {timeout: 1m}", rebootsGPUs)
 		p.breakCheck(0, gpuCheck)
-		p.await("the eviction", p.podRuns(slow, false))
+		p.awaitState("the eviction", p.podRuns(slow, false))
 		time.Sleep(9 * time.Minute)
 		p.assertBoots(0)
 	}))
@@ -230,6 +232,6 @@ func TestDrainOfARequestWaitsForAStuckPod(t *testing.T) {
 		p.runOnFirstNode("stuck", hangsAfter(time.Second))
 		p.request(p.Name(0), reboot)
 		time.Sleep(10 * time.Minute)
-		p.must(p.history(p.Name(0), "Draining/StuckTerminating*")(p.t.Context()))
+		must.NoError(p.t, p.history(p.Name(0), "Draining/StuckTerminating*")(p.t.Context()))
 	}))
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 const gpuRule, gpuTaint = "gpu", "readiness.k8s.io/gpu"
@@ -64,7 +65,7 @@ spec:
 
 // failAll makes a check fail on all nodes at once.
 func (p *pool) failAll(check, reason string) {
-	p.must(p.Each(func(i int) error { return p.SetCheck(p.t.Context(), i, fleet.Failure(check, reason)) }))
+	must.NoError(p.t, p.Each(func(i int) error { return p.SetCheck(p.t.Context(), i, fleet.Failure(check, reason)) }))
 }
 
 // spendBudget adds a node that has served and is cordoned.
@@ -97,7 +98,7 @@ func (p *pool) failedToStart(want int) check { return p.nodesWhere(newnodes.IsTa
 // forbid fails the test if more than limit nodes ever match at once.
 func (p *pool) forbid(what string, limit int, matches func(*corev1.Node) bool) {
 	changes, err := p.f.Watch(p.t.Context(), &corev1.NodeList{})
-	p.must(err)
+	must.NoError(p.t, err)
 	go func() {
 		matching := map[string]bool{}
 		for e := range changes.ResultChan() {

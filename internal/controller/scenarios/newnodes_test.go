@@ -15,6 +15,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/packages/stages"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 const gpuReady = "fettle.dev/GPUReady"
@@ -27,18 +28,18 @@ func runOnPools(t *testing.T, scenarios map[string]func(*pool), around func(p *p
 
 func TestNewNodeLosesFailureTaint(t *testing.T) {
 	runOnPools(t, map[string]func(*pool){
-		"the fault is gone":      func(p *pool) { p.must(p.ClearCheck(p.t.Context(), 0, gpuCheck)) },
-		"the rule is deleted":    func(p *pool) { p.must(p.f.Delete(p.t.Context(), p.f.getRule(p.t, gpuRule))) },
+		"the fault is gone":      func(p *pool) { must.NoError(p.t, p.ClearCheck(p.t.Context(), 0, gpuCheck)) },
+		"the rule is deleted":    func(p *pool) { must.NoError(p.t, p.f.Delete(p.t.Context(), p.f.getRule(p.t, gpuRule))) },
 		"the rule is in dry run": func(p *pool) { p.f.editRule(p.t, gpuRule, dryRun) },
 		"only the driver is missing": func(p *pool) {
 			p.failAll("gpu-driver", "DriverNotLoaded")
 			p.stays(p.failedToStart(1))
-			p.must(p.ClearCheck(p.t.Context(), 0, gpuCheck))
+			must.NoError(p.t, p.ClearCheck(p.t.Context(), 0, gpuCheck))
 		},
 		"only when a silent agent reports the recovery": func(p *pool) {
 			p.Silence(0)
 			time.Sleep(5 * time.Minute)
-			p.must(p.ClearCheck(p.t.Context(), 0, gpuCheck))
+			must.NoError(p.t, p.ClearCheck(p.t.Context(), 0, gpuCheck))
 			p.stays(p.failedToStart(1))
 			p.Revive(0)
 		},
@@ -54,7 +55,7 @@ func TestNewNodeLosesFailureTaint(t *testing.T) {
 		p.stays(p.failedToStart(1))
 		p.f.awaitEvent(p.t, p.Name(0), "StartupFailed")
 		end()
-		p.await("the removal", p.failedToStart(0), p.nodesWhere(func(n *corev1.Node) bool { return n.Annotations[newnodes.FailureAnnotation] != "" }, 0))
+		p.awaitState("the removal", p.failedToStart(0), p.nodesWhere(func(n *corev1.Node) bool { return n.Annotations[newnodes.FailureAnnotation] != "" }, 0))
 	})
 }
 
@@ -66,7 +67,7 @@ func TestNewNodeHasNotFailed(t *testing.T) {
 			p.failAll("gpu-nvml", "NVMLHung")
 		},
 		"the condition is Unknown": func(p *pool) {
-			p.must(p.SetCondition(p.t.Context(), 0, fleet.Condition{Type: gpuReady, Status: corev1.ConditionUnknown, Reason: "Pending"}))
+			must.NoError(p.t, p.SetCondition(p.t.Context(), 0, fleet.Condition{Type: gpuReady, Status: corev1.ConditionUnknown, Reason: "Pending"}))
 		},
 		"the agent is silent": func(p *pool) {
 			p.failAll(gpuCheck, "XidRebootRequired")
@@ -106,7 +107,7 @@ func TestNewNodeIsTaintedBeyondTheLimit(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, onPool(func(p *pool) {
 				rule, err := os.ReadFile(repoRoot + "deploy/examples/gpu-hardware.yaml")
-				p.must(err)
+				must.NoError(p.t, err)
 				p.apply("%s", rule)
 				time.Sleep(time.Minute)
 				p.launch(6, nil, tc.change)
@@ -136,8 +137,8 @@ func TestNewNodeLimitSurvivesLeaders(t *testing.T) {
 		p.stays(p.failedToStart(4))
 		for i := range 8 {
 			if newnodes.IsTainted(f.node(t, p.Name(i))) {
-				p.must(p.ClearCheck(t.Context(), i, gpuCheck))
-				p.await("another node to get the slot", p.Tainted(p.Name(i), nodemeta.FailedTaintKey, false), p.failedToStart(4))
+				must.NoError(p.t, p.ClearCheck(t.Context(), i, gpuCheck))
+				p.awaitState("another node to get the slot", p.Tainted(p.Name(i), nodemeta.FailedTaintKey, false), p.failedToStart(4))
 				break
 			}
 		}
@@ -154,14 +155,14 @@ func TestNewNodeWithFailedPackage(t *testing.T) {
 		p.launch(5, work, ofKarpenter, withStartupTaint)
 		p.forbid("too many nodes are tainted", 3, newnodes.IsTainted)
 		p.requireReboot("")
-		p.await("the taints", p.failedToStart(3))
+		p.awaitState("the taints", p.failedToStart(3))
 		leader.Stop()
 		f.startController(t)
 		p.stays(p.failedToStart(3))
 		fixed.Store(true)
 		f.setVersion(t, p.name, "1.0.1")
-		p.await("the fix to run without the taint", p.failedToStart(0), p.rolloutIs("in_progress"))
-		p.await("the end", p.rolloutIs("complete"), p.nodesWhere(func(n *corev1.Node) bool { return len(n.Spec.Taints) == 0 }, 5))
+		p.awaitState("the fix to run without the taint", p.failedToStart(0), p.rolloutIs("in_progress"))
+		p.awaitState("the end", p.rolloutIs("complete"), p.nodesWhere(func(n *corev1.Node) bool { return len(n.Spec.Taints) == 0 }, 5))
 		p.assertAtMostCordoned(0)
 	})
 }
@@ -173,16 +174,16 @@ func TestNewNodeRepairsShareTheLimit(t *testing.T) {
 		p.liftBudget()
 		p.forbid("Karpenter launches too many nodes", 3, func(n *corev1.Node) bool { return n.Spec.Unschedulable || newnodes.IsTainted(n) })
 		for i := range 3 {
-			p.must(p.SetCheck(p.t.Context(), i, fleet.Failure("gpu-memory", "RowRemapFailed")))
+			must.NoError(p.t, p.SetCheck(p.t.Context(), i, fleet.Failure("gpu-memory", "RowRemapFailed")))
 		}
-		p.await("the taints", p.failedToStart(3))
+		p.awaitState("the taints", p.failedToStart(3))
 		p.policy(rebootsGPUs)
-		p.must(p.SetCheck(p.t.Context(), 3, fleet.Failure(gpuCheck, "XidFatal")))
-		p.await("the quarantine", p.history(p.Name(3), "Quarantined/*"))
+		must.NoError(p.t, p.SetCheck(p.t.Context(), 3, fleet.Failure(gpuCheck, "XidFatal")))
+		p.awaitState("the quarantine", p.history(p.Name(3), "Quarantined/*"))
 		p.assertBoots(0, 0, 0, 1)
 		p.assertAtMostCordoned(0)
-		p.must(p.ClearCheck(p.t.Context(), 0, "gpu-memory"))
-		p.await("the cordon in the free slot", p.TakesPods(p.Name(3), false))
+		must.NoError(p.t, p.ClearCheck(p.t.Context(), 0, "gpu-memory"))
+		p.awaitState("the cordon in the free slot", p.TakesPods(p.Name(3), false))
 	}))
 }
 
@@ -192,11 +193,11 @@ func TestNewNodeIsDrainedWithoutCordon(t *testing.T) {
 		node := p.Name(0)
 		unblock := p.blockDrain(node)
 		p.requireReboot("")
-		p.await("the drain", p.evicting(node))
+		p.awaitState("the drain", p.evicting(node))
 		time.Sleep(5 * time.Minute)
 		p.assertBoots(0)
 		unblock()
-		p.await("the end", p.rolloutIs("complete"), p.inService(node))
+		p.awaitState("the end", p.rolloutIs("complete"), p.inService(node))
 		p.assertBoots(1)
 		p.assertAtMostCordoned(0)
 	}))
@@ -212,12 +213,12 @@ func TestNewNodeIsCordonedLater(t *testing.T) {
 		node := p.Name(0)
 		unblock := p.blockDrain(node)
 		p.requireReboot("")
-		p.await("the drain", p.evicting(node), p.TakesPods(node, true))
+		p.awaitState("the drain", p.evicting(node), p.TakesPods(node, true))
 		change()
 		p.f.settle()
 		p.stays(p.TakesPods(node, false))
 		unblock()
-		p.await("the end", p.rolloutIs("complete"), p.inService(node))
+		p.awaitState("the end", p.rolloutIs("complete"), p.inService(node))
 		p.assertBoots(1)
 	})
 }
@@ -231,10 +232,10 @@ func TestNewNodeIsCordonedWithTheRemovalOfItsTaint(t *testing.T) {
 			return len(n.Spec.Taints) == 0 && !n.Spec.Unschedulable && n.Annotations[nodemeta.CordonRecord] != ""
 		})
 		p.rollOut(node)
-		p.await("the drain", p.nodesWhere(nodemeta.IsDrained, 1), p.TakesPods(node, true))
+		p.awaitState("the drain", p.nodesWhere(nodemeta.IsDrained, 1), p.TakesPods(node, true))
 		p.f.setCondition(p.t, node, "example.com/Network", corev1.ConditionTrue)
-		p.await("the cordon", p.TakesPods(node, false))
-		p.await("the end", p.rolloutIs("complete"), p.inService(node))
+		p.awaitState("the cordon", p.TakesPods(node, false))
+		p.awaitState("the end", p.rolloutIs("complete"), p.inService(node))
 	}))
 }
 
@@ -249,18 +250,18 @@ func TestNewNodeBudget(t *testing.T) {
 		"a quarantined one spends none": func(p *pool) {
 			p.launch(2, slowWork(), withStartupTaint)
 			p.request(p.Name(0), "[{quarantine: {}}]")
-			p.await("the quarantine", p.nodesWhere(func(n *corev1.Node) bool { return conditionOf(n, fettlev1alpha1.ConditionQuarantined) != nil }, 1))
+			p.awaitState("the quarantine", p.nodesWhere(func(n *corev1.Node) bool { return conditionOf(n, fettlev1alpha1.ConditionQuarantined) != nil }, 1))
 			p.patch("node/"+p.Name(1), "{taints: null}")
-			p.await("the other node to serve", p.nodesWhere(nodemeta.NeverServed, 1))
+			p.awaitState("the other node to serve", p.nodesWhere(nodemeta.NeverServed, 1))
 			p.rollOut(p.Name(1))
-			p.await("the rollout", p.rolloutIs("complete"))
+			p.awaitState("the rollout", p.rolloutIs("complete"))
 		},
 		"it needs none, but obeys interruptionBudget": func(p *pool) {
 			p.spendBudget()
 			p.launch(3, slowWork(), withStartupTaint)
 			p.forbid("too many nodes are drained", 2, func(n *corev1.Node) bool { return nodemeta.Cordoned(n, p.name) })
 			p.requireReboot("interruptionBudget: {count: 2}")
-			p.await("the rollout", p.rolloutIs("complete"), p.nodesWhere(nodemeta.NeverServed, 0))
+			p.awaitState("the rollout", p.rolloutIs("complete"), p.nodesWhere(nodemeta.NeverServed, 0))
 		},
 		"a node that gets the taint again needs it": func(p *pool) {
 			p.spendBudget()
@@ -290,7 +291,7 @@ spec:
   packages:
     first: {version: 1.0.0, image: example.com/first}
     kernel: {version: 1.0.0, image: example.com/kernel, dependsOn: {first: 1.0.0}, interrupt: {type: reboot}}`, p.name)
-			p.await("the admission", p.rolloutIs("in_progress"))
+			p.awaitState("the admission", p.rolloutIs("in_progress"))
 			p.f.setCondition(p.t, p.Name(0), "example.com/Network", corev1.ConditionTrue)
 			waits(p)
 		},
@@ -323,7 +324,7 @@ spec:
 		p.remove("node/" + p.Name(0))
 		p.stays(p.shows("nodewright/"+p.name, specWarning, "StartupTaintMissing"))
 		p.apply(nodePool, "{key: nodewright.nvidia.com, effect: NoSchedule}")
-		p.await("the end of the warning", p.shows("nodewright/"+p.name, specWarning, ""))
+		p.awaitState("the end of the warning", p.shows("nodewright/"+p.name, specWarning, ""))
 	}))
 }
 
@@ -333,14 +334,14 @@ func TestNewNodeWithOtherFailedWork(t *testing.T) {
 			p.gateOn("example.com/Network")
 			p.launch(1, &fleet.Work{Fails: func(int, stages.Task) bool { return true }}, ofKarpenter)
 			p.rollOut(p.Name(0))
-			p.await("the taint", p.failedToStart(1))
+			p.awaitState("the taint", p.failedToStart(1))
 		},
 		"a health gate that waits for the driver does not": func(p *pool) {
 			p.launch(1, slowWork(), ofKarpenter, withStartupTaint)
 			p.requireReboot("")
-			p.await("the drain", p.nodesWhere(nodemeta.IsDrained, 1))
+			p.awaitState("the drain", p.nodesWhere(nodemeta.IsDrained, 1))
 			p.failAll("gpu-driver", "DriverNotLoaded")
-			p.await("the failure", p.rolloutIs("erroring"))
+			p.awaitState("the failure", p.rolloutIs("erroring"))
 			time.Sleep(11 * time.Minute)
 			p.stays(p.failedToStart(0))
 		},
@@ -352,11 +353,11 @@ func TestNewNodeFinishesStartedWorkWithoutBudget(t *testing.T) {
 		p.spendBudget()
 		p.launch(1, slowWork(), ofKarpenter, withStartupTaint)
 		p.requireReboot("")
-		p.await("the drain", p.nodesWhere(nodemeta.IsDrained, 1))
+		p.awaitState("the drain", p.nodesWhere(nodemeta.IsDrained, 1))
 		time.Sleep(20 * time.Second)
 		p.patch("node/"+p.Name(0), "{taints: null}")
-		p.await("the cordon", p.TakesPods(p.Name(0), false))
-		p.await("the end", p.rolloutIs("complete"), p.inService(p.Name(0)))
+		p.awaitState("the cordon", p.TakesPods(p.Name(0), false))
+		p.awaitState("the end", p.rolloutIs("complete"), p.inService(p.Name(0)))
 		p.assertBoots(1)
 	}))
 }

@@ -18,15 +18,16 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/test/controlplane"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/simcluster"
 	"github.com/fettle-dev/fettle/test/simcluster/memapi"
 )
 
 func (f *fixture) awaitEventThat(t *testing.T, what string, matches func(eventsv1.Event) bool) {
 	t.Helper()
-	f.eventually(t, "an event "+what, func() (bool, string) {
+	f.waiter().Observed(t, "an event "+what, func() (bool, string) {
 		var list eventsv1.EventList
-		must(t, f.List(t.Context(), &list, client.InNamespace(metav1.NamespaceDefault)))
+		must.NoError(t, f.List(t.Context(), &list, client.InNamespace(metav1.NamespaceDefault)))
 		var seen []string
 		for _, e := range list.Items {
 			seen = append(seen, fmt.Sprintf("%s about %s: %s", e.Reason, e.Regarding.Name, e.Note))
@@ -48,7 +49,7 @@ func (f *fixture) waitForEvent(t *testing.T, about, reason, action, note string)
 func gauges(t *testing.T, c *simcluster.Controller, name string) (values []float64) {
 	t.Helper()
 	families, err := c.Metrics.Gather()
-	must(t, err)
+	must.NoError(t, err)
 	for _, family := range families {
 		if family.GetName() == name {
 			for _, series := range family.GetMetric() {

@@ -10,8 +10,9 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/fettle-dev/fettle/internal/packages/stages"
-	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // rebootOrder starts nodes whose reboots take a minute. The result lists the nodes that have begun one.
@@ -57,11 +58,11 @@ func TestIdleNodesGoFirst(t *testing.T) {
 		finishShort := p.runJob(p.Name(1))
 		p.startEverywhere(work)
 		time.Sleep(30 * time.Second)
-		p.must(stack.All(p.isPlanned(0, "True"), p.isPlanned(1, "True"), p.isPlanned(3, ""))(p.t.Context()))
+		must.NoError(p.t, await.All(p.isPlanned(0, "True"), p.isPlanned(1, "True"), p.isPlanned(3, ""))(p.t.Context()))
 		finishShort()
-		p.await("the busy node to be cordoned in the end", p.hasCordon(p.Name(0)), work.waitsFor(p, p.Name(0), "NonInterruptPodsRunning"))
+		p.awaitState("the busy node to be cordoned in the end", p.hasCordon(p.Name(0)), work.waitsFor(p, p.Name(0), "NonInterruptPodsRunning"))
 		finishLong()
-		p.await("the last node", p.hasBooted(0, 1), p.inService(p.Name(0)), p.isPlanned(0, ""), p.isPlanned(1, ""))
+		p.awaitState("the last node", p.hasBooted(0, 1), p.inService(p.Name(0)), p.isPlanned(0, ""), p.isPlanned(1, ""))
 		if got, want := order(), []int{2, 1, 3, 0}; !slices.Equal(got, want) {
 			p.t.Errorf("got the order %v, want %v", got, want)
 		}
@@ -79,7 +80,7 @@ func TestDomainIsFinishedBeforeTheNext(t *testing.T) {
 				}
 				p.runJob(p.Name(2))
 				p.startEverywhere(work)
-				p.await("the busy node", p.hasCordon(p.Name(2)))
+				p.awaitState("the busy node", p.hasCordon(p.Name(2)))
 				var racks []int
 				for _, node := range order() {
 					racks = append(racks, node%2)
@@ -107,18 +108,18 @@ func TestWhenIdleTakesNeitherCordonNorBudget(t *testing.T) {
 				finishJob := p.runJob(node)
 				unblock := p.blockDrain(node)
 				request(p)
-				waits := stack.All(p.history(node, "Waiting/NonInterruptPodsRunning"), p.inService(node), p.isPlanned(0, "True"))
-				p.await("the wait", waits)
+				waits := await.All(p.history(node, "Waiting/NonInterruptPodsRunning"), p.inService(node), p.isPlanned(0, "True"))
+				p.awaitState("the wait", waits)
 				p.request(p.Name(1), reboot)
-				p.await("other work to use the slot", p.history(p.Name(1), rebooted), waits)
+				p.awaitState("other work to use the slot", p.history(p.Name(1), rebooted), waits)
 
 				finishJob()
-				p.await("the drain", p.evicting(node))
+				p.awaitState("the drain", p.evicting(node))
 				finishJob = p.runJob(node) // it was bound just before the cordon
-				p.await("the node to be returned", waits)
+				p.awaitState("the node to be returned", waits)
 				finishJob()
 				unblock()
-				p.await("the reboot", p.hasBooted(0, 1))
+				p.awaitState("the reboot", p.hasBooted(0, 1))
 			}))
 		})
 	}
@@ -131,9 +132,9 @@ func TestWaysPastTheDefaultProtection(t *testing.T) {
 				p.rebootOrder(1)
 				p.runJob(p.Name(0))
 				request := p.request(p.Name(0), reboot)
-				p.await("the wait", p.history(p.Name(0), "Draining/NonInterruptPodsRunning*"))
+				p.awaitState("the wait", p.history(p.Name(0), "Draining/NonInterruptPodsRunning*"))
 				p.patch(request, "{"+setting+"}")
-				p.await("the reboot", p.history(p.Name(0), rebooted))
+				p.awaitState("the reboot", p.history(p.Name(0), rebooted))
 			}))
 		})
 	}
@@ -144,7 +145,7 @@ func TestNewNodeDoesNotWaitForTheJobOfAnother(t *testing.T) {
 		p.park(rebootingWorks["request"])
 		p.patch("node/"+p.Name(1), "{taints: [{key: nodewright.nvidia.com, value: runtime-required, effect: NoSchedule}]}")
 		p.rollOut(p.Name(1))
-		p.await("the new node", p.hasBooted(1, 1))
+		p.awaitState("the new node", p.hasBooted(1, 1))
 	}))
 }
 
@@ -155,7 +156,7 @@ func TestBusyRequestFollowsTheIdleNodesOfARollout(t *testing.T) {
 		p.rollOut(p.Name(1))
 		p.rollOut(p.Name(2))
 		p.request(p.Name(0), reboot)
-		p.await("the rollout, and then the cordon", p.hasBooted(1, 1), p.hasBooted(2, 1), p.hasCordon(p.Name(0)))
+		p.awaitState("the rollout, and then the cordon", p.hasBooted(1, 1), p.hasBooted(2, 1), p.hasCordon(p.Name(0)))
 	}))
 }
 
@@ -172,7 +173,7 @@ func TestWaitingWhenIdleRepairBlocksNothing(t *testing.T) {
 		},
 		"its own reboot past a stuck pod": func(p *pool, finishJob func()) {
 			stuck := p.runOnFirstNode("stuck", hangsAfter(time.Second), func(pod *corev1.Pod) { pod.Labels["job"] = "training" })
-			p.must(p.Client.Delete(p.t.Context(), stuck))
+			must.NoError(p.t, p.Client.Delete(p.t.Context(), stuck))
 			finishJob()
 		},
 	} {
@@ -182,9 +183,9 @@ func TestWaitingWhenIdleRepairBlocksNothing(t *testing.T) {
 				finishJob := p.runJob(p.Name(0))
 				p.policy(rules)
 				p.breakCheck(0, diskCheck)
-				p.await("the wait", p.history(p.Name(0), "Waiting/NonInterruptPodsRunning"))
+				p.awaitState("the wait", p.history(p.Name(0), "Waiting/NonInterruptPodsRunning"))
 				then(p, finishJob)
-				p.await("the reboot", p.hasBooted(0, 1))
+				p.awaitState("the reboot", p.hasBooted(0, 1))
 			}))
 		})
 	}

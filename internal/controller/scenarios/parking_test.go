@@ -9,8 +9,8 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/packages/stages"
 	"github.com/fettle-dev/fettle/test/await"
-	"github.com/fettle-dev/fettle/test/e2e/stack"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // runJob starts a pod that protectsJobs selects. finish fails the test if the pod was evicted.
@@ -23,7 +23,7 @@ func (p *pool) runJob(node string) (finish func()) {
 	p.f.create(p.t, pod)
 	return func() {
 		p.t.Helper()
-		p.must(p.Client.Delete(p.t.Context(), pod))
+		must.NoError(p.t, p.Client.Delete(p.t.Context(), pod))
 	}
 }
 
@@ -32,7 +32,7 @@ func (p *pool) park(work rebootingWork) (finishJob func()) {
 	p.start(fleet.Options{Nodes: 3, Work: &fleet.Work{Cures: curedByAnyStep}})
 	finishJob = p.runJob(p.Name(0))
 	work.protected(p, p.Name(0))
-	p.await("the wait for the job", p.hasCordon(p.Name(0)), work.waitsFor(p, p.Name(0), "NonInterruptPodsRunning"))
+	p.awaitState("the wait for the job", p.hasCordon(p.Name(0)), work.waitsFor(p, p.Name(0), "NonInterruptPodsRunning"))
 	return finishJob
 }
 
@@ -44,13 +44,13 @@ func TestUrgentWorkTakesTheBudgetOfAParkedNode(t *testing.T) {
 		unblock := p.blockDrain(p.Name(1))
 		p.policy(rebootsGPUs)
 		p.breakCheck(1, gpuCheck)
-		p.await("only the repair to start", p.evicting(p.Name(1)), p.history(p.Name(2), "Waiting/BudgetSpent"))
+		p.awaitState("only the repair to start", p.evicting(p.Name(1)), p.history(p.Name(2), "Waiting/BudgetSpent"))
 
 		finishJob()
-		p.stays(stack.All(p.hasCordon(p.Name(0)), p.hasBooted(0, 0)))
-		p.await("the parked node to need budget", work.waitsFor(p, p.Name(0), "BudgetSpent"))
+		p.stays(await.All(p.hasCordon(p.Name(0)), p.hasBooted(0, 0)))
+		p.awaitState("the parked node to need budget", work.waitsFor(p, p.Name(0), "BudgetSpent"))
 		unblock()
-		p.await("all work to end", p.hasBooted(0, 1), p.hasBooted(1, 1), p.hasBooted(2, 1), p.inService(p.Name(0)))
+		p.awaitState("all work to end", p.hasBooted(0, 1), p.hasBooted(1, 1), p.hasBooted(2, 1), p.inService(p.Name(0)))
 	})
 }
 
@@ -71,13 +71,13 @@ func TestRepairThatWaitsForJobsDoesNotCountInMaxActive(t *testing.T) {
 		unblock := p.blockDrain(p.Name(1))
 		p.policy(rebootsGPUs, protectsJobs)
 		p.breakCheck(0, gpuCheck)
-		p.await("the first repair to wait", p.history(p.Name(0), waitsForJobs))
+		p.awaitState("the first repair to wait", p.history(p.Name(0), waitsForJobs))
 		p.breakCheck(1, gpuCheck)
-		p.await("the second repair", p.evicting(p.Name(1)))
+		p.awaitState("the second repair", p.evicting(p.Name(1)))
 		finishJob()
-		p.await("the first repair to need a slot", p.history(p.Name(0), "Waiting/MaxActive"))
+		p.awaitState("the first repair to need a slot", p.history(p.Name(0), "Waiting/MaxActive"))
 		unblock()
-		p.await("both repairs", p.history(p.Name(0), rebooted), p.history(p.Name(1), rebooted))
+		p.awaitState("both repairs", p.history(p.Name(0), rebooted), p.history(p.Name(1), rebooted))
 	}))
 }
 
@@ -91,16 +91,16 @@ func TestGateIsCheckedAgainUntilTheFirstEviction(t *testing.T) {
 		p.f.setRouter(p.t, 0)
 		time.Sleep(time.Second)
 		finishJob()
-		p.await("the gate to close", work.waitsFor(p, node, "GateClosed"))
+		p.awaitState("the gate to close", work.waitsFor(p, node, "GateClosed"))
 		if p.evicting(node)(p.t.Context()) == nil {
 			p.t.Fatal("a pod was evicted although the gate is closed")
 		}
 		p.f.setRouter(p.t, 1)
-		p.await("the drain", p.evicting(node))
+		p.awaitState("the drain", p.evicting(node))
 		p.f.setRouter(p.t, 0) // as if the evicted pod were the router
 		p.f.settle()
 		unblock()
-		p.await("the reboot", p.hasBooted(0, 1), p.inService(node))
+		p.awaitState("the reboot", p.hasBooted(0, 1), p.inService(node))
 	})
 }
 
@@ -114,14 +114,14 @@ func TestRepairsRunWhenNoNodeWillFreeTheBudget(t *testing.T) {
 			return curedByAnyStep(node, task)
 		}}})
 		p.request(p.Name(0), "[{quarantine: {}}]")
-		p.await("the quarantine", p.hasCordon(p.Name(0)))
+		p.awaitState("the quarantine", p.hasCordon(p.Name(0)))
 		p.policy(rebootsGPUs)
 		p.breakCheck(1, gpuCheck)
-		p.await("a repair beyond the budget", p.history(p.Name(1), rebooted))
+		p.awaitState("a repair beyond the budget", p.history(p.Name(1), rebooted))
 		p.breakCheck(incurable, gpuCheck)
-		p.await("the next one to fail", p.history(p.Name(incurable), "Quarantined/*"))
+		p.awaitState("the next one to fail", p.history(p.Name(incurable), "Quarantined/*"))
 		p.breakCheck(3, gpuCheck)
-		p.await("the last repair", p.history(p.Name(3), rebooted))
+		p.awaitState("the last repair", p.history(p.Name(3), rebooted))
 		p.assertAtMostCordoned(3)
 	}))
 }

@@ -8,8 +8,9 @@ import (
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/status"
-	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // longPause outlasts the default timeouts of drains, steps and gates in these tests.
@@ -18,7 +19,7 @@ const longPause = 40 * time.Minute
 func (p *pool) pauseFleet() {
 	p.t.Helper()
 	p.patch("fleetpolicy/default", "{pause: {reason: incident}}")
-	p.await("the confirmation", p.shows("fleetpolicy/default", `{.status.conditions[?(@.type=="Paused")].status}`, "True"))
+	p.awaitState("the confirmation", p.shows("fleetpolicy/default", `{.status.conditions[?(@.type=="Paused")].status}`, "True"))
 }
 
 func (p *pool) resumeFleet() { p.patch("fleetpolicy/default", "{pause: null}") }
@@ -27,7 +28,7 @@ func (p *pool) resumeFleet() { p.patch("fleetpolicy/default", "{pause: null}") }
 func (p *pool) assertAfter(d time.Duration, checks ...check) {
 	p.t.Helper()
 	time.Sleep(d)
-	p.must(stack.All(checks...)(p.t.Context()))
+	must.NoError(p.t, await.All(checks...)(p.t.Context()))
 }
 
 func TestFleetPause(t *testing.T) {
@@ -55,7 +56,7 @@ func pauseAdmitsNothing(p *pool) {
 	p.assertBoots(0, 0, 0)
 
 	p.resumeFleet()
-	p.await("all work", p.rolloutIs(nodewrightv1alpha1.StatusComplete), p.history(p.Name(1), rebooted), p.history(p.Name(2), rebooted))
+	p.awaitState("all work", p.rolloutIs(nodewrightv1alpha1.StatusComplete), p.history(p.Name(1), rebooted), p.history(p.Name(2), rebooted))
 	p.assertBoots(1, 1, 1)
 	p.assertAtMostCordoned(2) // the faulty node needs no budget
 }
@@ -67,7 +68,7 @@ func pauseStopsDrains(p *pool) {
 	p.rollOut(p.Name(0))
 	p.patch("nodewright/"+p.name, "{drainConfig: {timeout: 5m}}")
 	p.patch(p.request(p.Name(1), reboot), "{drainConfig: {timeout: 5m}}")
-	p.await("the drains", p.evicting(p.Name(0)), p.evicting(p.Name(1)))
+	p.awaitState("the drains", p.evicting(p.Name(0)), p.evicting(p.Name(1)))
 	p.pauseFleet()
 	p.assertAfter(longPause, p.history(p.Name(1), "Waiting/FleetPaused"), p.inService(p.Name(1)))
 	p.f.awaitCondition(p.t, p.name, status.PolicyHolds, string(planner.FleetPaused))
@@ -81,7 +82,7 @@ func pauseStopsDrains(p *pool) {
 	time.Sleep(planner.AdmissionTime)
 	p.assertBoots(0, 0)
 	p.resumeFleet()
-	p.await("both reboots", p.rolloutIs(nodewrightv1alpha1.StatusComplete), p.history(p.Name(1), rebooted))
+	p.awaitState("both reboots", p.rolloutIs(nodewrightv1alpha1.StatusComplete), p.history(p.Name(1), rebooted))
 	p.assertBoots(1, 1)
 }
 
@@ -91,12 +92,12 @@ func pauseStopsEscalation(p *pool) {
 	p.start(fleet.Options{Nodes: 1, Work: &fleet.Work{}})
 	p.policy(restartsThenReboots)
 	p.breakCheck(0, gpuCheck)
-	p.await("the first step", p.history(p.Name(0), "Verifying/*"))
+	p.awaitState("the first step", p.history(p.Name(0), "Verifying/*"))
 	p.pauseFleet()
 	p.assertAfter(longPause, p.history(p.Name(0), "Verifying/* restartUnits="))
 	p.assertAtMostCordoned(0)
 	p.resumeFleet()
-	p.await("the second step", p.history(p.Name(0), "Verifying/* restartUnits=NotVerified reboot="))
+	p.awaitState("the second step", p.history(p.Name(0), "Verifying/* restartUnits=NotVerified reboot="))
 	p.assertBoots(1)
 }
 
@@ -107,7 +108,7 @@ func pauseStopsALaterDrain(p *pool) {
 	p.policy(restartsThenReboots, "drainConfig: {timeout: 10m}")
 	p.breakCheck(0, gpuCheck)
 	draining := p.history(node, "Draining/PodDisruptionBudget* restartUnits=NotVerified reboot=")
-	p.await("the drain", draining)
+	p.awaitState("the drain", draining)
 	p.pauseFleet()
 	p.assertAfter(longPause, p.history(node, "Draining/FleetPaused *"))
 	p.resumeFleet()
@@ -120,10 +121,10 @@ func pauseLetsNodesReturn(p *pool) {
 	p.start(fleet.Options{Nodes: 2, Work: &fleet.Work{}})
 	p.rollOut(p.Name(0))
 	p.request(p.Name(1), reboot)
-	p.await("the reboot", p.history(p.Name(1), "Verifying/*"))
+	p.awaitState("the reboot", p.history(p.Name(1), "Verifying/*"))
 	p.f.awaitCondition(p.t, p.name, status.HealthGatePending, planner.AwaitsHealth)
 	p.pauseFleet()
-	p.await("both nodes", p.rolloutIs(nodewrightv1alpha1.StatusComplete), p.history(p.Name(1), rebooted), p.inService(p.Name(0)), p.inService(p.Name(1)))
+	p.awaitState("both nodes", p.rolloutIs(nodewrightv1alpha1.StatusComplete), p.history(p.Name(1), rebooted), p.inService(p.Name(0)), p.inService(p.Name(1)))
 }
 
 func TestNewControllerObeysThePauseOfAnInvalidPolicy(t *testing.T) {

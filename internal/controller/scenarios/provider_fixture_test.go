@@ -16,6 +16,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/programs"
 	"github.com/fettle-dev/fettle/test/simcluster"
 	"github.com/fettle-dev/fettle/test/simcluster/memapi"
@@ -40,7 +41,7 @@ func (s fleetSetup) onCloud(t *testing.T, name, idle string, scenarios map[strin
 		const chart = repoRoot + "deploy/chart"
 		out, err := exec.CommandContext(t.Context(), programs.Path(t, "tools/helm"), "template", "fettle", chart, "--show-only=templates/"+template+".yaml",
 			"--values="+chart+"/values-gpu-fleet.yaml", "--values="+chart+"/values-"+name+".yaml").Output()
-		must(t, err)
+		must.NoError(t, err)
 		return strings.TrimPrefix(string(out), "---\n")
 	}
 	policy := render("optional/repairpolicy")
@@ -108,7 +109,7 @@ func (c *cloud) report(fault fettlev1alpha1.HostCheck, i int) {
 func (g *gpuFleet) deleteNode(i int) {
 	g.powerOff(i)
 	g.remove("node/" + g.Name(i))
-	g.must(client.IgnoreNotFound(g.Client.Delete(g.t.Context(), named("lease/"+fettlev1alpha1.LeaseNamespace+"/"+g.Name(i)))))
+	must.NoError(g.t, client.IgnoreNotFound(g.Client.Delete(g.t.Context(), named("lease/"+fettlev1alpha1.LeaseNamespace+"/"+g.Name(i)))))
 }
 
 func (c *cloud) backUp() *unstructured.Unstructured {
@@ -118,7 +119,7 @@ func (c *cloud) backUp() *unstructured.Unstructured {
 // lose removes a Maintenance without the controller's cleanup, and starts a new leader.
 func (c *cloud) lose(saved *unstructured.Unstructured) {
 	c.leading.Stop()
-	c.must(c.Client.Patch(c.t.Context(), saved.DeepCopy(), client.RawPatch(types.MergePatchType, []byte(`{"metadata":{"finalizers":null}}`))))
+	must.NoError(c.t, c.Client.Patch(c.t.Context(), saved.DeepCopy(), client.RawPatch(types.MergePatchType, []byte(`{"metadata":{"finalizers":null}}`))))
 	c.remove("maintenance/" + saved.GetName())
 	c.startLeader()
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/simcluster/memapi"
 	"github.com/fettle-dev/fettle/test/tier"
 )
@@ -57,7 +58,7 @@ func TestProviderOnGKE(t *testing.T) {
 		"a remembered fault on the same GPU ends in a ticket": func(c *cloud) {
 			c.report(remembered, 0)
 			c.endRequest(0)
-			c.must(c.Reboot(c.t.Context(), 0, bootTime, remembered.Check))
+			must.NoError(c.t, c.Reboot(c.t.Context(), 0, bootTime, remembered.Check))
 			c.within(repairTime, c.is("Quarantined/StepsFailed provider=NotVerified"), c.tickets().are(0), c.asked("XID"))
 		},
 		"a failure ends in a ticket, also with a new leader": func(c *cloud) {
@@ -115,7 +116,7 @@ func TestProviderOnGKE(t *testing.T) {
 			c.report(remembered, 0)
 			c.deleteNode(0)
 			c.after(bootTime, c.is(providerReplaced), c.tickets().none())
-			c.must(c.Rejoin(c.t.Context(), 0))
+			must.NoError(c.t, c.Rejoin(c.t.Context(), 0))
 			c.powerOn(0)
 			c.within(repairTime, c.is(providerReplaced, "Quarantined/Relapse*"), c.tickets().are(0), c.asked("XID"))
 		},
@@ -167,7 +168,7 @@ func TestProviderOnHyperPod(t *testing.T) {
 	fleetSetup{gpuNodes: 4}.onCloud(t, "hyperpod", "Schedulable", map[string]func(*cloud){
 		"a reboot is verified after the deep checks, and HyperPod's own request then stops ours": func(c *cloud) {
 			c.report(lostGPU, 0)
-			c.must(c.Reboot(c.t.Context(), 0, bootTime, lostGPU.Check))
+			must.NoError(c.t, c.Reboot(c.t.Context(), 0, bootTime, lostGPU.Check))
 			c.label(c.Name(0), c.key, "Unschedulable")
 			c.after(70*time.Minute, c.is(withProvider))
 			c.endRequest(0)
@@ -179,7 +180,7 @@ func TestProviderOnHyperPod(t *testing.T) {
 		},
 		"a replacement follows a reboot that has not helped": func(c *cloud) {
 			c.report(lostGPU, 0)
-			c.must(c.Reboot(c.t.Context(), 0, bootTime))
+			must.NoError(c.t, c.Reboot(c.t.Context(), 0, bootTime))
 			c.endRequest(0)
 			c.within(repairTime, c.asked(reboots, replaces))
 			c.deleteNode(0)
@@ -198,7 +199,7 @@ func TestProviderOnHyperPod(t *testing.T) {
 		"a rebooted node with the label is verified at a short timeout": func(c *cloud) {
 			c.request(c.Name(0), "[{provider: {label: "+c.key+", value: "+reboots+"}, timeout: 10m}]")
 			c.after(time.Minute, c.asked(reboots))
-			c.must(c.Reboot(c.t.Context(), 0, bootTime))
+			must.NoError(c.t, c.Reboot(c.t.Context(), 0, bootTime))
 			c.within(repairTime, c.is(providerWorked), c.labelIs(c.idle))
 		},
 		"replaced nodes keep their places in the share of their fault": func(c *cloud) {
@@ -246,7 +247,7 @@ func TestProviderGetsNoHostOfAnIncident(t *testing.T) {
 		"the provider's reboot cures the rack at once": func(c *cloud) {
 			c.fail(lostGPU, c.rack(0)...)
 			c.within(repairTime, c.is(withProvider))
-			c.must(c.Reboot(c.t.Context(), 0, bootTime, lostGPU.Check))
+			must.NoError(c.t, c.Reboot(c.t.Context(), 0, bootTime, lostGPU.Check))
 			c.endRequest(0)
 			c.within(repairTime, c.asked(slices.Repeat([]string{"UnschedulablePendingReboot"}, 6)...))
 		},

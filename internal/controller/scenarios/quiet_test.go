@@ -25,6 +25,7 @@ import (
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/simcluster"
 )
 
@@ -56,9 +57,9 @@ func (l *errorLog) elected(standby bool) func(*controller.Options) {
 
 func (f *fixture) awaitLeader(t *testing.T, standby bool) {
 	t.Helper()
-	f.eventually(t, "the right replica leads", func() (bool, string) {
+	f.waiter().Observed(t, "the right replica leads", func() (bool, string) {
 		lease := &coordinationv1.Lease{}
-		must(t, client.IgnoreNotFound(f.Get(t.Context(), client.ObjectKey{Namespace: namespace, Name: controller.LeaderLease}, lease)))
+		must.NoError(t, client.IgnoreNotFound(f.Get(t.Context(), client.ObjectKey{Namespace: namespace, Name: controller.LeaderLease}, lease)))
 		holder := ptr.Deref(lease.Spec.HolderIdentity, "")
 		return holder != "" && strings.HasPrefix(holder, controller.StandbyPrefix) == standby, holder
 	})
@@ -76,9 +77,9 @@ func (f *fixture) createRecordsPolicy(t *testing.T) {
 func (f *fixture) createExampleRule(t *testing.T, name string, changes ...func(*readinessv1alpha1.NodeReadinessRule)) {
 	t.Helper()
 	manifest, err := os.ReadFile(repoRoot + "deploy/examples/" + name + ".yaml")
-	must(t, err)
+	must.NoError(t, err)
 	rule := &readinessv1alpha1.NodeReadinessRule{}
-	must(t, yaml.UnmarshalStrict(manifest, rule))
+	must.NoError(t, yaml.UnmarshalStrict(manifest, rule))
 	rule.Spec.DryRun = true // as in the chart
 	for _, change := range changes {
 		change(rule)
@@ -118,7 +119,7 @@ func TestOrdinaryLifeOfTheControllerIsQuiet(t *testing.T) {
 		time.Sleep(10 * time.Second) // no node meets the rules before its first checks
 		for i := range nodes {
 			for _, c := range withoutGPUs() {
-				must(t, agents.SetCondition(t.Context(), i, c))
+				must.NoError(t, agents.SetCondition(t.Context(), i, c))
 			}
 		}
 		f.awaitLeader(t, true)
@@ -143,7 +144,7 @@ func TestOrdinaryLifeOfTheControllerIsQuiet(t *testing.T) {
 			t.Errorf("errors were logged:\n%s", text)
 		}
 		var events eventsv1.EventList
-		must(t, f.List(t.Context(), &events))
+		must.NoError(t, f.List(t.Context(), &events))
 		for _, e := range events.Items {
 			if e.Type == corev1.EventTypeWarning {
 				t.Errorf("warning %s about %s: %s", e.Reason, e.Regarding.Name, e.Note)
@@ -195,7 +196,7 @@ func TestMissingRecordsPolicyIsAnError(t *testing.T) {
 	simulate(t, func(t *testing.T, f *fixture) {
 		log := &errorLog{}
 		f.startController(t, log.elected(false))
-		f.eventually(t, "the error", func() (bool, string) { return strings.Contains(log.String(), "not protected"), log.String() })
+		f.waiter().Observed(t, "the error", func() (bool, string) { return strings.Contains(log.String(), "not protected"), log.String() })
 	})
 }
 

@@ -12,6 +12,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/tier"
 )
 
@@ -31,7 +32,7 @@ func racksOfSix(nodes int) fleetSetup {
 func (g *gpuFleet) stormsNumber(want int) check {
 	return func(ctx context.Context) error {
 		var policy fettlev1alpha1.RepairPolicy
-		g.must(g.Client.Get(ctx, client.ObjectKey{Name: "default"}, &policy))
+		must.NoError(g.t, g.Client.Get(ctx, client.ObjectKey{Name: "default"}, &policy))
 		if len(policy.Status.Storms) != want {
 			return fmt.Errorf("got the storms %v, want %d", policy.Status.Storms, want)
 		}

@@ -10,6 +10,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/fettle-dev/fettle/internal/decide/racks"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/tier"
 )
 
@@ -54,7 +55,7 @@ func (g *gpuFleet) setClique(value string, nodes ...int) {
 	}
 	patch := client.RawPatch(types.MergePatchType, fmt.Appendf(nil, `{"metadata":{"labels":{%q:%s}}}`, cliqueLabel, encoded))
 	for _, i := range nodes {
-		g.must(g.Client.Patch(g.t.Context(), named("node/"+g.Name(i)), patch))
+		must.NoError(g.t, g.Client.Patch(g.t.Context(), named("node/"+g.Name(i)), patch))
 	}
 }
 

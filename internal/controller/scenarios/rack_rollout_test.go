@@ -12,6 +12,7 @@ import (
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
 	plugin "github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/simcluster/memapi"
 )
 
@@ -283,7 +284,7 @@ func TestNodeThatJoinsAnUpdatedRackCatchesUpAtOnce(t *testing.T) {
 		g.rollOutDriver("1.0.0")
 		g.after(30*time.Minute, g.cordons().are(g.rack(1)...))
 		g.startJob(span(1, 6)...)
-		g.must(g.Rejoin(g.t.Context(), 0))
+		must.NoError(g.t, g.Rejoin(g.t.Context(), 0))
 		g.powerOn(0)
 		g.after(time.Minute, g.cordons().include(0))
 		g.within(20*time.Minute, g.updatedTo("1.0.0").are(g.rack(0)...), g.cordons().are(g.rack(1)...), g.evicted().none())
@@ -315,7 +316,7 @@ func TestWorkOnOneNodeLeavesItsRackOpen(t *testing.T) {
 		}
 		g.after(time.Minute, g.closed().are(0), g.history(g.Name(5), "Waiting/BudgetSpent"), g.shows("fleetpolicy/default", "{.status.disruption.unavailableRacks}", "1"))
 		o, err := g.loader.Load(g.t.Context(), plugin.StatusParts)
-		g.must(err)
+		must.NoError(g.t, err)
 		if unavailable, limit, unit := o.Status(plugin.Hints{}).Budget.Headline(); unavailable != 1 || limit != 1 || unit != "rack" {
 			g.t.Errorf("status shows %d of %d of the unit %s, want one of one rack", unavailable, limit, unit)
 		}

@@ -9,19 +9,20 @@ import (
 	"sigs.k8s.io/yaml"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // readStored decodes objects that a controller has written, and fails if that loses or changes a field.
 func readStored(t *testing.T, file string, into client.ObjectList) {
 	t.Helper()
 	stored, err := os.ReadFile("testdata/" + file)
-	must(t, err)
-	must(t, yaml.UnmarshalStrict(stored, into))
+	must.NoError(t, err)
+	must.NoError(t, yaml.UnmarshalStrict(stored, into))
 	encoded, err := yaml.Marshal(into)
-	must(t, err)
+	must.NoError(t, err)
 	var want, got struct{ Items []any }
-	must(t, yaml.Unmarshal(stored, &want))
-	must(t, yaml.Unmarshal(encoded, &got))
+	must.NoError(t, yaml.Unmarshal(stored, &want))
+	must.NoError(t, yaml.Unmarshal(encoded, &got))
 	if len(want.Items) == 0 || !reflect.DeepEqual(got, want) {
 		t.Fatalf("%s opens as:\n%s", file, encoded)
 	}

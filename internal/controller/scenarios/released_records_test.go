@@ -21,8 +21,9 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/status"
 	"github.com/fettle-dev/fettle/internal/decide/taints"
 	"github.com/fettle-dev/fettle/internal/decide/view"
-	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/stored"
 )
 
@@ -123,7 +124,7 @@ func assertRecordOpens[S any](t *testing.T, o client.Object) {
 func assertOpens[T any](t *testing.T, text string) {
 	t.Helper()
 	var opened T
-	must(t, yaml.Unmarshal([]byte(text), &opened))
+	must.NoError(t, yaml.Unmarshal([]byte(text), &opened))
 	stored.Equal(t, []byte(text), opened)
 }
 
@@ -158,7 +159,7 @@ func clusterKeepsItsState(t *testing.T, r releasedCluster) {
 
 func (p *restorable) assertStateOf85d8112f() {
 	const failed, halted = "Quarantined/StepsFailed reboot=Failed", `{.status.conditions[?(@.type=="Halted")].status}`
-	p.stays(stack.All(
+	p.stays(await.All(
 		p.history("finished", rebooted), p.inService("finished"),
 		p.history("self-healed", "SelfHealed/*"), p.history("untouched", "Cancelled/*"),
 		p.history("hold", "OnHold/*"), p.history("draining", "Draining/*"), p.history("working", rebooted),
@@ -173,7 +174,7 @@ func (p *restorable) assertStateOf85d8112f() {
 }
 
 func (p *restorable) assertStateOf704b3b14() {
-	p.stays(stack.All(
+	p.stays(await.All(
 		p.history("finished", rebooted), p.inService("finished"), p.history("working", rebooted),
 		p.history("failed-fan", "Quarantined/Requested"), p.history("fatal-xid", "Quarantined/Requested"), p.history("lost-gpu", rebootFailed),
 		p.hasCordon("failed-fan"), p.hasCordon("fatal-xid"), p.hasCordon("lost-gpu"), p.hasCordon("rolling"),
@@ -194,9 +195,9 @@ func releasedObjects(t *testing.T, commit string, files ...string) (all []unstru
 	t.Helper()
 	for _, file := range files {
 		raw, err := os.ReadFile("testdata/" + commit + "/" + file + ".yaml")
-		must(t, err)
+		must.NoError(t, err)
 		var list unstructured.UnstructuredList
-		must(t, yaml.Unmarshal(raw, &list))
+		must.NoError(t, yaml.Unmarshal(raw, &list))
 		all = append(all, list.Items...)
 	}
 	return all
@@ -214,10 +215,10 @@ func (p *restorable) loadReleased(r releasedCluster, inPlace bool, bare ...strin
 	}})
 	for i, n := range nodes.Items {
 		if strings.HasSuffix(n.Status.NodeInfo.BootID, "-boot-1") {
-			p.must(p.Reboot(ctx, i, 0))
+			must.NoError(p.t, p.Reboot(ctx, i, 0))
 		}
 		if fault, isFaulty := r.faults[n.Name]; isFaulty {
-			p.must(p.SetCheck(ctx, i, fault))
+			must.NoError(p.t, p.SetCheck(ctx, i, fault))
 		}
 	}
 	p.blockDrain(r.draining)
@@ -231,7 +232,7 @@ func (p *restorable) loadReleased(r releasedCluster, inPlace bool, bare ...strin
 		live := o.DeepCopy()
 		live.SetResourceVersion("")
 		if o.GetKind() == "Node" {
-			p.must(p.Client.Get(ctx, client.ObjectKeyFromObject(o), live))
+			must.NoError(p.t, p.Client.Get(ctx, client.ObjectKeyFromObject(o), live))
 		} else {
 			p.f.create(p.t, live)
 		}
@@ -241,18 +242,18 @@ func (p *restorable) loadReleased(r releasedCluster, inPlace bool, bare ...strin
 		o.SetUID(live.GetUID())
 	}
 	for _, o := range objects {
-		p.must(o.UnmarshalJSON([]byte(strings.NewReplacer(uids...).Replace(record.Encode(o.Object)))))
+		must.NoError(p.t, o.UnmarshalJSON([]byte(strings.NewReplacer(uids...).Replace(record.Encode(o.Object)))))
 		o.SetResourceVersion("") // the agents write too
 		patch := client.RawPatch(types.MergePatchType, []byte(record.Encode(o.Object)))
-		p.must(p.Client.Patch(ctx, o.DeepCopy(), patch))
+		must.NoError(p.t, p.Client.Patch(ctx, o.DeepCopy(), patch))
 		if inPlace && o.Object["status"] != nil && o.GetKind() != "Node" {
-			p.must(p.Client.Status().Patch(ctx, &o, patch))
+			must.NoError(p.t, p.Client.Status().Patch(ctx, &o, patch))
 		}
 	}
 	for _, name := range bare {
 		m := &fettlev1alpha1.Maintenance{}
-		p.must(p.Client.Get(ctx, client.ObjectKey{Name: name}, m))
+		must.NoError(p.t, p.Client.Get(ctx, client.ObjectKey{Name: name}, m))
 		m.Annotations = nil
-		p.must(p.Client.Update(ctx, m))
+		must.NoError(p.t, p.Client.Update(ctx, m))
 	}
 }

@@ -10,8 +10,10 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // useRemediator applies a template of a kind, and a policy that uses it for GPU faults.
@@ -32,18 +34,18 @@ func TestRemediatorRequestIsDeletedBeforeTheVerification(t *testing.T) {
 		p.useRemediator("PowerCycle", "{agent: ipmi}")
 		p.breakCheck(0, gpuCheck)
 		exists := p.shows("powercycle/default/"+node, "{.spec.agent}", "ipmi")
-		p.await("the request", exists)
+		p.awaitState("the request", exists)
 		p.f.setCondition(p.t, node, "Ready", corev1.ConditionUnknown)
 		p.stays(exists)
 		p.apply(`{apiVersion: example.com/v1, kind: PowerCycle, metadata: {namespace: default, name: %s}, status: {conditions: [{type: Succeeded, status: "True"}]}}`, node)
 		p.stays(exists)
 
 		p.f.setCondition(p.t, node, "Ready", corev1.ConditionTrue)
-		deleted := stack.All(p.shows("powercycle/default/"+node, "{.spec.agent}", ""), p.history(node, "Verifying/*"), p.TakesPods(node, false))
-		p.await("the deletion", deleted)
+		deleted := await.All(p.shows("powercycle/default/"+node, "{.spec.agent}", ""), p.history(node, "Verifying/*"), p.TakesPods(node, false))
+		p.awaitState("the deletion", deleted)
 		p.stays(deleted)
-		p.must(p.ClearCheck(p.t.Context(), 0, gpuCheck))
-		p.await("the node to return", p.history(node, "Succeeded/Verified external=Succeeded"), p.inService(node))
+		must.NoError(p.t, p.ClearCheck(p.t.Context(), 0, gpuCheck))
+		p.awaitState("the node to return", p.history(node, "Succeeded/Verified external=Succeeded"), p.inService(node))
 	}))
 }
 
@@ -60,7 +62,7 @@ func TestRemediatorThatCannotWorkIsReportedInDryRun(t *testing.T) {
 				p.useRemediator(tc.kind, tc.payload)
 				p.patch("repairpolicy/"+p.name, "{mode: DryRun}")
 				time.Sleep(3 * time.Minute)
-				p.must(p.policyIs(fettlev1alpha1.RepairPolicySpecWarning, true)(p.t.Context()))
+				must.NoError(p.t, p.policyIs(fettlev1alpha1.RepairPolicySpecWarning, true)(p.t.Context()))
 			}))
 		})
 	}
@@ -77,7 +79,7 @@ func TestRemediatorLeasesInAnotherNamespace(t *testing.T) {
   spec: {holderIdentity: node-maintenance, leaseDurationSeconds: 300, renewTime: %q}}`, node, time.Now().UTC().Format(metav1.RFC3339Micro))
 		f.settle()
 		p.request(node, "[{hold: {}}]")
-		p.await("the request to wait", p.history(node, "Waiting/OtherController"))
-		p.await("the Lease to be taken", p.shows("lease/fencing/node-"+node, "{.spec.holderIdentity}", "fettle"))
+		p.awaitState("the request to wait", p.history(node, "Waiting/OtherController"))
+		p.awaitState("the Lease to be taken", p.shows("lease/fencing/node-"+node, "{.spec.holderIdentity}", "fettle"))
 	})
 }

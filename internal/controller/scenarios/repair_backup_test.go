@@ -13,6 +13,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/simcluster"
 )
 
@@ -26,7 +27,7 @@ func simulateRestore(t *testing.T, scenario func(*restorable)) {
 	simulate(t, func(t *testing.T, f *fixture) {
 		p := &restorable{&pool{Stack: &stack.Stack{Client: f}, t: t, f: f, name: "gpus"}, f.startController(t)}
 		policy, err := os.ReadFile(repoRoot + "deploy/rollouts/fleetpolicy.yaml")
-		p.must(err)
+		must.NoError(p.t, err)
 		p.apply("%s", policy)
 		p.liftBudget()
 		scenario(p)
@@ -41,7 +42,7 @@ func (p *restorable) backUp(kindNames ...string) (saved []*unstructured.Unstruct
 		if kind == "Node" {
 			list.SetAPIVersion("v1")
 		}
-		p.must(p.Client.List(p.t.Context(), list))
+		must.NoError(p.t, p.Client.List(p.t.Context(), list))
 		for _, o := range list.Items {
 			delete(o.Object, "status")
 			for _, field := range []string{"uid", "resourceVersion", "creationTimestamp", "generation", "managedFields"} {
@@ -57,8 +58,8 @@ func (p *restorable) backUp(kindNames ...string) (saved []*unstructured.Unstruct
 func (p *restorable) lose(objects []*unstructured.Unstructured) {
 	p.leader.Stop()
 	for _, o := range objects {
-		p.must(p.Client.Patch(p.t.Context(), o.DeepCopy(), client.RawPatch(types.MergePatchType, []byte(`{"metadata":{"finalizers":null}}`))))
-		p.must(p.Client.Delete(p.t.Context(), o.DeepCopy()))
+		must.NoError(p.t, p.Client.Patch(p.t.Context(), o.DeepCopy(), client.RawPatch(types.MergePatchType, []byte(`{"metadata":{"finalizers":null}}`))))
+		must.NoError(p.t, p.Client.Delete(p.t.Context(), o.DeepCopy()))
 	}
 	p.leader = p.f.startController(p.t)
 }
@@ -75,8 +76,8 @@ func (p *restorable) restore(saved []*unstructured.Unstructured) {
 // replace deletes all objects of a kind, and creates each from its manifest after a delay.
 func (p *restorable) replace(kind string, delay time.Duration) {
 	for _, o := range p.backUp(kind) {
-		p.must(p.Client.Delete(p.t.Context(), o.DeepCopy()))
-		p.f.eventually(p.t, "the deletion", func() (bool, string) {
+		must.NoError(p.t, p.Client.Delete(p.t.Context(), o.DeepCopy()))
+		p.f.waiter().Observed(p.t, "the deletion", func() (bool, string) {
 			return p.Client.Get(p.t.Context(), client.ObjectKeyFromObject(o), o.DeepCopy()) != nil, o.GetName()
 		})
 		time.Sleep(delay)
@@ -89,7 +90,7 @@ func (p *restorable) replace(kind string, delay time.Duration) {
 // forbidUncordon returns a function that fails the test if any version of a node was schedulable in the meantime.
 func (p *pool) forbidUncordon(name string) (end func()) {
 	nodes, err := p.f.Watch(p.t.Context(), &corev1.NodeList{})
-	p.must(err)
+	must.NoError(p.t, err)
 	var uncordoned atomic.Bool
 	go func() {
 		for e := range nodes.ResultChan() {

@@ -12,9 +12,10 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
-	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/helm"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 func TestBusyNodeBlocksNoOtherUnderADocumentedPolicy(t *testing.T) {
@@ -27,7 +28,7 @@ func TestBusyNodeBlocksNoOtherUnderADocumentedPolicy(t *testing.T) {
 	} {
 		t.Run(file, func(t *testing.T) {
 			raw, err := os.ReadFile(repoRoot + file)
-			must(t, err)
+			must.NoError(t, err)
 			var manifests []string
 			for _, block := range yamlBlock.FindAllStringSubmatch(string(raw), -1) {
 				manifests = append(manifests, helm.AsManifest(block[1]))
@@ -49,12 +50,12 @@ func TestBusyNodeBlocksNoOtherUnderADocumentedPolicy(t *testing.T) {
 					for i := range p.Size() { // the busy node has its turn before the other one needs work
 						p.label(p.Name(i), "nvidia.com/gpu.present", "true")
 						time.Sleep(time.Minute) // for the rollout of a probe
-						p.must(p.SetCheck(t.Context(), i, fettlev1alpha1.HostCheck{Check: tc.check, Status: "degraded", Reason: tc.reason}))
+						must.NoError(p.t, p.SetCheck(t.Context(), i, fettlev1alpha1.HostCheck{Check: tc.check, Status: "degraded", Reason: tc.reason}))
 						time.Sleep(5 * time.Minute)
 					}
-					p.stays(stack.All(p.history(p.Name(1), "Succeeded/*"), p.history(p.Name(0), "Waiting/NonInterruptPodsRunning"), p.inService(p.Name(0))))
-					p.must(f.Delete(t.Context(), job))
-					p.await("the work on the first node", p.history(p.Name(0), "Succeeded/*"))
+					p.stays(await.All(p.history(p.Name(1), "Succeeded/*"), p.history(p.Name(0), "Waiting/NonInterruptPodsRunning"), p.inService(p.Name(0))))
+					must.NoError(p.t, f.Delete(t.Context(), job))
+					p.awaitState("the work on the first node", p.history(p.Name(0), "Succeeded/*"))
 				})(t, f)
 			})
 		})

@@ -11,6 +11,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 func TestRequestedRebootsStopAtAClosedGateAcrossLeaders(t *testing.T) {
@@ -39,7 +40,7 @@ func TestRequestedRebootsStopAtAClosedGateAcrossLeaders(t *testing.T) {
 			}
 		}
 		time.Sleep(30 * time.Second)
-		must(t, f.Delete(t.Context(), router))
+		must.NoError(t, f.Delete(t.Context(), router))
 		expectBoots("after the object broke", 1, 0, 0)
 		first.Stop()
 		f.startController(t)

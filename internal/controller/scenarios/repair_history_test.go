@@ -8,6 +8,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 func TestHistoryKeepsWhatAUserNamed(t *testing.T) {
@@ -20,12 +21,12 @@ func TestHistoryKeepsWhatAUserNamed(t *testing.T) {
 			p.f.create(p.t, m, op)
 			p.f.settle() // this leader finishes both
 			key := client.ObjectKey{Name: meta.Name}
-			p.must(p.Client.Get(ctx, key, m))
-			p.must(p.Client.Get(ctx, key, op))
+			must.NoError(p.t, p.Client.Get(ctx, key, m))
+			must.NoError(p.t, p.Client.Get(ctx, key, op))
 			m.Status.EndTime = longAgo
 			op.Status.Ended = longAgo
-			p.must(p.Client.Status().Update(ctx, op))
-			p.must(p.Client.Status().Update(ctx, m))
+			must.NoError(p.t, p.Client.Status().Update(ctx, op))
+			must.NoError(p.t, p.Client.Status().Update(ctx, m))
 			time.Sleep(11 * time.Minute)
 			for _, o := range []client.Object{m, op} {
 				if err := p.Client.Get(ctx, key, o); (err == nil) != (meta.GenerateName == "") {

@@ -13,8 +13,8 @@ import (
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/test/await"
-	"github.com/fettle-dev/fettle/test/e2e/stack"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 const (
@@ -29,25 +29,25 @@ func sharesTheBudget(p *pool) {
 	first, second := p.Name(0), p.Name(1)
 	unblock := p.blockDrain(first)
 	p.rollOut(first)
-	p.await("the rollout to drain", p.evicting(first))
+	p.awaitState("the rollout to drain", p.evicting(first))
 
 	p.request(first, reboot)
 	p.policy(rebootsGPUs)
 	p.breakCheck(1, gpuCheck)
-	p.await("both to wait", p.history(first, "Waiting/RolloutInProgress"), p.history(second, "Waiting/BudgetSpent"))
+	p.awaitState("both to wait", p.history(first, "Waiting/RolloutInProgress"), p.history(second, "Waiting/BudgetSpent"))
 
 	unblock()
-	p.await("all work to end", p.rolloutIs(nodewrightv1alpha1.StatusComplete), p.history(first, "Succeeded/AlreadyRebooted"), p.history(second, rebooted),
+	p.awaitState("all work to end", p.rolloutIs(nodewrightv1alpha1.StatusComplete), p.history(first, "Succeeded/AlreadyRebooted"), p.history(second, rebooted),
 		p.inService(first), p.inService(second))
 	p.assertBoots(1, 1)
 
 	p.remove("maintenance/" + first)
 	hold := p.request(first, "[{hold: {}}]")
-	p.await("the hold", p.history(first, "OnHold/*"))
+	p.awaitState("the hold", p.history(first, "OnHold/*"))
 	p.rollOut(second)
-	p.await("the rollout to wait", p.shows("nodewright/"+p.name, `{.status.conditions[?(@.type=="PolicyHolds")].reason}`, "BudgetSpent"))
+	p.awaitState("the rollout to wait", p.shows("nodewright/"+p.name, `{.status.conditions[?(@.type=="PolicyHolds")].reason}`, "BudgetSpent"))
 	p.remove(hold)
-	p.await("the rollout to end", p.shows("nodewright/"+p.name, "{.status.completeNodes}", "2/2"), p.inService(second))
+	p.awaitState("the rollout to end", p.shows("nodewright/"+p.name, "{.status.completeNodes}", "2/2"), p.inService(second))
 	p.assertBoots(1, 2)
 }
 
@@ -66,15 +66,15 @@ spec: {holderIdentity: node-healthcheck, leaseDurationSeconds: 3600, renewTime: 
 	p.f.settle() // the Lease and the request reach the controller on different watches
 	unblock := p.blockDrain(node)
 	p.request(node, reboot)
-	p.await("the request to wait", p.history(node, "Waiting/OtherController"), p.inService(node))
+	p.awaitState("the request to wait", p.history(node, "Waiting/OtherController"), p.inService(node))
 
 	p.remove(lease)
 	const label = `{.metadata.labels.example\.com/exclude}`
-	p.await("the drain to be announced", p.evicting(node), p.shows(lease, "{.spec.holderIdentity}", "fettle"), p.shows("node/"+node, label, "true"),
+	p.awaitState("the drain to be announced", p.evicting(node), p.shows(lease, "{.spec.holderIdentity}", "fettle"), p.shows("node/"+node, label, "true"),
 		p.Says(node, nodemeta.MaintenanceInProgress, corev1.ConditionTrue, ""), p.Says(node, nodemeta.DrainInProgress, corev1.ConditionTrue, ""))
 
 	unblock()
-	p.await("the node to return", p.history(node, rebooted), p.inService(node), p.shows(lease, "{.spec.holderIdentity}", ""), p.shows("node/"+node, label, "earlier"))
+	p.awaitState("the node to return", p.history(node, rebooted), p.inService(node), p.shows(lease, "{.spec.holderIdentity}", ""), p.shows("node/"+node, label, "earlier"))
 	p.assertBoots(1)
 }
 
@@ -83,20 +83,20 @@ func holds(p *pool) {
 	p.start(fleet.Options{Nodes: 2, Work: &fleet.Work{}})
 	released, deleted := p.Name(0), p.Name(1)
 	for _, node := range []string{released, deleted} {
-		p.await("the drain", p.shows(p.request(node, "[{hold: {}}]"), `{.status.conditions[?(@.type=="Drained")].status}`, "True"))
-		p.await("the hold", p.history(node, "OnHold/AwaitsRelease hold="), p.TakesPods(node, false), p.Says(node, nodemeta.Drained, corev1.ConditionTrue, ""))
+		p.awaitState("the drain", p.shows(p.request(node, "[{hold: {}}]"), `{.status.conditions[?(@.type=="Drained")].status}`, "True"))
+		p.awaitState("the hold", p.history(node, "OnHold/AwaitsRelease hold="), p.TakesPods(node, false), p.Says(node, nodemeta.Drained, corev1.ConditionTrue, ""))
 	}
 
 	p.breakCheck(0, diskCheck)
 	p.patch("maintenance/"+released, "{released: true}")
-	verifying := stack.All(p.history(released, "Verifying/*"), p.TakesPods(released, false))
-	p.await("the verification", verifying)
+	verifying := await.All(p.history(released, "Verifying/*"), p.TakesPods(released, false))
+	p.awaitState("the verification", verifying)
 	p.stays(verifying)
-	p.must(p.ClearCheck(p.t.Context(), 0, diskCheck))
-	p.await("the release", p.history(released, "Succeeded/Verified hold=Succeeded"), p.inService(released))
+	must.NoError(p.t, p.ClearCheck(p.t.Context(), 0, diskCheck))
+	p.awaitState("the release", p.history(released, "Succeeded/Verified hold=Succeeded"), p.inService(released))
 
 	p.remove("maintenance/" + deleted)
-	p.await("the deletion", p.inService(deleted))
+	p.awaitState("the deletion", p.inService(deleted))
 	p.assertBoots(0, 0)
 }
 
@@ -113,12 +113,12 @@ func obeysWindows(p *pool) {
 	unblock := []func(){p.blockDrain(requested), p.blockDrain(rolled)}
 	p.request(requested, reboot)
 	p.rollOut(rolled)
-	p.await("the drains", p.evicting(requested), p.evicting(rolled))
+	p.awaitState("the drains", p.evicting(requested), p.evicting(rolled))
 
 	closeIn(time.Minute)
-	closed := stack.All(p.history(requested, "Waiting/WindowClosed"), p.inService(requested), p.inService(rolled),
+	closed := await.All(p.history(requested, "Waiting/WindowClosed"), p.inService(requested), p.inService(rolled),
 		p.shows("nodewright/"+p.name, `{.status.conditions[?(@.type=="PolicyHolds")].reason}`, "WindowClosed"))
-	p.await("both nodes to be released", closed)
+	p.awaitState("both nodes to be released", closed)
 	for _, do := range unblock {
 		do()
 	}
@@ -126,10 +126,10 @@ func obeysWindows(p *pool) {
 	p.assertBoots(0, 0)
 
 	p.patch("maintenance/"+requested, "{urgency: Urgent}")
-	p.await("the urgent reboot", p.history(requested, rebooted))
+	p.awaitState("the urgent reboot", p.history(requested, rebooted))
 	p.assertBoots(1, 0)
 	closeIn(time.Hour)
-	p.await("the rollout", p.rolloutIs(nodewrightv1alpha1.StatusComplete), p.inService(rolled))
+	p.awaitState("the rollout", p.rolloutIs(nodewrightv1alpha1.StatusComplete), p.inService(rolled))
 	p.assertBoots(1, 1)
 }
 
@@ -139,13 +139,13 @@ func leavesANewNodeAlone(p *pool) {
 	p.blockDrain(node)
 	p.policy(rebootsGPUs)
 	p.breakCheck(0, gpuCheck)
-	p.await("the drain", p.evicting(node))
+	p.awaitState("the drain", p.evicting(node))
 
 	p.Fleet.Stop()
 	p.remove("node/" + node)
-	p.must(p.Client.Create(p.t.Context(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: node, Labels: map[string]string{"pool": p.name}}}))
-	alone := stack.All(p.history(node, "Cancelled/NodeGone reboot=Stopped"), p.inService(node))
-	p.await("the repair to end", alone)
+	must.NoError(p.t, p.Client.Create(p.t.Context(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: node, Labels: map[string]string{"pool": p.name}}}))
+	alone := await.All(p.history(node, "Cancelled/NodeGone reboot=Stopped"), p.inService(node))
+	p.awaitState("the repair to end", alone)
 	p.stays(alone)
 	p.assertBoots(0)
 }
@@ -154,15 +154,15 @@ func sparesAnOldAgent(p *pool) {
 	p.start(fleet.Options{Nodes: 1, PlanFormat: 1, Work: &fleet.Work{}})
 	node := p.Name(0)
 	p.request(node, reboot)
-	p.await("the request to end", p.history(node, "Cancelled/NotStarted reboot=Failed"), p.inService(node))
+	p.awaitState("the request to end", p.history(node, "Cancelled/NotStarted reboot=Failed"), p.inService(node))
 	p.assertAtMostCordoned(0)
 
 	p.remove("maintenance/" + node)
 	hold := p.request(node, "[{hold: {}}]")
-	p.await("a hold, which needs no agent", p.history(node, "OnHold/*"))
+	p.awaitState("a hold, which needs no agent", p.history(node, "OnHold/*"))
 	p.patch(hold, "{released: true}")
 	p.rollOut(node)
-	p.await("the agent to run its other work", p.history(node, "Succeeded/*"), p.rolloutIs(nodewrightv1alpha1.StatusComplete),
+	p.awaitState("the agent to run its other work", p.history(node, "Succeeded/*"), p.rolloutIs(nodewrightv1alpha1.StatusComplete),
 		p.shows("hostwork/"+node, "{.spec.formatVersion}", "1"))
 	p.assertBoots(1)
 }

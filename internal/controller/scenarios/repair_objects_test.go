@@ -24,7 +24,9 @@ import (
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // check returns nil if the cluster is in the expected state.
@@ -36,10 +38,10 @@ func (p *pool) blockDrain(node string) (unblock func()) {
 	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceDefault, Name: node}, Spec: corev1.PodSpec{
 		NodeName: node, TerminationGracePeriodSeconds: new(int64(3600)), Containers: []corev1.Container{{Name: "job", Image: "job"}},
 	}}
-	p.await("the pod to be accepted", func(ctx context.Context) error { return p.Client.Create(ctx, pod) }) // its ServiceAccount may not exist yet
+	p.awaitState("the pod to be accepted", func(ctx context.Context) error { return p.Client.Create(ctx, pod) }) // its ServiceAccount may not exist yet
 	return func() {
 		p.t.Helper()
-		p.must(p.Client.Delete(p.t.Context(), pod, client.GracePeriodSeconds(0)))
+		must.NoError(p.t, p.Client.Delete(p.t.Context(), pod, client.GracePeriodSeconds(0)))
 	}
 }
 
@@ -100,7 +102,7 @@ func (p *pool) history(node string, patterns ...string) check {
 func (p *pool) patchOpen(node, spec string) {
 	p.t.Helper()
 	all, err := p.maintenancesOf(p.t.Context(), node)
-	p.must(err)
+	must.NoError(p.t, err)
 	at := slices.IndexFunc(all, func(m fettlev1alpha1.Maintenance) bool { return !m.Finished() || m.Quarantines() })
 	if at < 0 {
 		p.t.Fatalf("node %s has no open Maintenance", node)
@@ -140,16 +142,11 @@ func (p *pool) request(node, steps string) string {
 	return "maintenance/" + node
 }
 
-func (p *pool) must(err error) {
+func (p *pool) awaitState(what string, checks ...check) {
 	p.t.Helper()
-	must(p.t, err)
-}
-
-func (p *pool) await(what string, checks ...check) {
-	p.t.Helper()
-	p.f.eventually(p.t, what, func() (bool, string) {
+	p.f.waiter().Observed(p.t, what, func() (bool, string) {
 		p.f.deliverWrites() // or the checks could each pass on a different state
-		err := stack.All(checks...)(p.t.Context())
+		err := await.All(checks...)(p.t.Context())
 		return err == nil, fmt.Sprint(err)
 	})
 }
@@ -160,7 +157,7 @@ func (p *pool) stays(state check) {
 	const looks = 20
 	for range looks {
 		time.Sleep(p.f.settleTime() / looks)
-		p.must(state(p.t.Context()))
+		must.NoError(p.t, state(p.t.Context()))
 	}
 }
 
@@ -169,8 +166,8 @@ func (p *pool) apply(format string, args ...any) {
 	p.t.Helper()
 	for document := range strings.SplitSeq(fmt.Sprintf(format, args...), "\n---") {
 		object := &unstructured.Unstructured{}
-		p.must(yaml.Unmarshal([]byte(document), object))
-		p.await("the kind "+object.GetKind(), func(context.Context) error {
+		must.NoError(p.t, yaml.Unmarshal([]byte(document), object))
+		p.awaitState("the kind "+object.GetKind(), func(context.Context) error {
 			_, err := p.Client.RESTMapper().RESTMapping(object.GroupVersionKind().GroupKind(), object.GroupVersionKind().Version)
 			return err
 		})
@@ -178,7 +175,7 @@ func (p *pool) apply(format string, args ...any) {
 		if apierrors.IsAlreadyExists(err) {
 			err = p.Client.Patch(p.t.Context(), object, client.Merge)
 		}
-		p.must(err)
+		must.NoError(p.t, err)
 	}
 }
 
@@ -216,8 +213,8 @@ func named(name string) *unstructured.Unstructured {
 func (p *pool) patch(name, spec string) {
 	p.t.Helper()
 	patch, err := yaml.YAMLToJSON([]byte("spec: " + spec))
-	p.must(err)
-	p.must(p.Client.Patch(p.t.Context(), named(name), client.RawPatch(types.MergePatchType, patch)))
+	must.NoError(p.t, err)
+	must.NoError(p.t, p.Client.Patch(p.t.Context(), named(name), client.RawPatch(types.MergePatchType, patch)))
 }
 
 func (p *pool) label(node, key, value string) {
@@ -228,8 +225,8 @@ func (p *pool) label(node, key, value string) {
 // remove deletes an object and waits for its finalizers.
 func (p *pool) remove(name string) {
 	p.t.Helper()
-	p.must(p.Client.Delete(p.t.Context(), named(name)))
-	p.await("the deletion of "+name, p.shows(name, "{.metadata.deletionTimestamp}", ""))
+	must.NoError(p.t, p.Client.Delete(p.t.Context(), named(name)))
+	p.awaitState("the deletion of "+name, p.shows(name, "{.metadata.deletionTimestamp}", ""))
 }
 
 // shows checks a JSONPath of an object. The fields of a missing object are empty.
@@ -244,7 +241,7 @@ func (p *pool) contains(name, path, want string) check {
 
 func (p *pool) compares(name, path, want string, matches func(got, want string) bool) check {
 	parsed := jsonpath.New(name).AllowMissingKeys(true)
-	p.must(parsed.Parse(path))
+	must.NoError(p.t, parsed.Parse(path))
 	return func(ctx context.Context) error {
 		object := named(name)
 		if err := p.Client.Get(ctx, client.ObjectKeyFromObject(object), object); client.IgnoreNotFound(err) != nil {

@@ -7,8 +7,9 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
-	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/simcluster"
 )
 
@@ -17,7 +18,7 @@ func obeysModes(p *pool) {
 	node, policy := p.Name(0), "repairpolicy/"+p.name
 	p.apply(`{apiVersion: fettle.dev/v1alpha1, kind: RepairPolicy, metadata: {name: %[1]s}, spec: {nodeSelector: {matchLabels: {pool: %[1]s}}, %[2]s}}`, p.name, rebootsGPUs)
 	p.breakCheck(0, gpuCheck)
-	p.await("the count", p.shows(policy, "{.status.nodes} {.status.wouldRepair} {.status.rules[0].wouldRepairNodes[0]}", "2 1 "+node))
+	p.awaitState("the count", p.shows(policy, "{.status.nodes} {.status.wouldRepair} {.status.rules[0].wouldRepairNodes[0]}", "2 1 "+node))
 
 	p.f.settle()
 	mark := p.f.mark()
@@ -26,13 +27,13 @@ func obeysModes(p *pool) {
 	if writes := p.f.writesSince(mark); len(writes) > 0 {
 		p.t.Errorf("an idle policy caused writes:\n%s", writes)
 	}
-	p.must(p.history(node)(p.t.Context()))
+	must.NoError(p.t, p.history(node)(p.t.Context()))
 
 	p.patch(policy, "{mode: Approve}")
-	p.await("the request", p.history(node, "Waiting/Approval"))
+	p.awaitState("the request", p.history(node, "Waiting/Approval"))
 	p.assertAtMostCordoned(0)
 	p.patchOpen(node, "{approved: true}")
-	p.await("the repair", p.history(node, rebooted), p.inService(node))
+	p.awaitState("the repair", p.history(node, rebooted), p.inService(node))
 	p.assertBoots(1, 0)
 }
 
@@ -42,10 +43,10 @@ func healsDuringTheDrain(p *pool) {
 	unblock := p.blockDrain(node)
 	p.policy(rebootsGPUs)
 	p.breakCheck(0, gpuCheck)
-	p.await("the drain", p.evicting(node))
-	p.must(p.ClearCheck(p.t.Context(), 0, gpuCheck))
+	p.awaitState("the drain", p.evicting(node))
+	must.NoError(p.t, p.ClearCheck(p.t.Context(), 0, gpuCheck))
 	unblock()
-	p.await("the node to return", p.history(node, "SelfHealed/FaultGone reboot=Stopped"), p.inService(node))
+	p.awaitState("the node to return", p.history(node, "SelfHealed/FaultGone reboot=Stopped"), p.inService(node))
 	p.assertBoots(0)
 }
 
@@ -55,14 +56,14 @@ func endsInQuarantine(p *pool) {
 	p.policy("rules: [{name: gpu, when: [{check: " + gpuCheck + "}], steps: [{reboot: {}}, {runPackage: {image: example.com/reset, version: 1.0.0}}]}]")
 	p.breakCheck(0, gpuCheck)
 	const failed = "Quarantined/StepsFailed reboot=NotVerified runPackage=NotVerified"
-	quarantined := stack.All(p.history(node, failed), p.TakesPods(node, false), p.Says(node, fettlev1alpha1.ConditionQuarantined, corev1.ConditionTrue, ""))
-	p.await("the quarantine", quarantined)
+	quarantined := await.All(p.history(node, failed), p.TakesPods(node, false), p.Says(node, fettlev1alpha1.ConditionQuarantined, corev1.ConditionTrue, ""))
+	p.awaitState("the quarantine", quarantined)
 	p.stays(quarantined)
 
-	p.must(p.ClearCheck(p.t.Context(), 0, gpuCheck))
+	must.NoError(p.t, p.ClearCheck(p.t.Context(), 0, gpuCheck))
 	p.stays(quarantined)
 	p.patchOpen(node, "{released: true}")
-	p.await("the release", p.history(node, failed), p.inService(node))
+	p.awaitState("the release", p.history(node, failed), p.inService(node))
 	p.assertBoots(1)
 }
 
@@ -71,12 +72,12 @@ func escalatesARelapse(p *pool) {
 	node := p.Name(0)
 	p.policy("rules: [{name: gpu, when: [{check: " + gpuCheck + "}], steps: [{restartUnits: {units: [nvidia-persistenced]}}, {reboot: {}}]}]")
 	p.breakCheck(0, gpuCheck)
-	p.await("the restart", p.history(node, restarted), p.inService(node))
+	p.awaitState("the restart", p.history(node, restarted), p.inService(node))
 	p.assertAtMostCordoned(0)
 	p.breakCheck(0, gpuCheck)
-	p.await("the reboot", p.history(node, restarted, rebooted), p.inService(node))
+	p.awaitState("the reboot", p.history(node, restarted, rebooted), p.inService(node))
 	p.breakCheck(0, gpuCheck)
-	p.await("the quarantine", p.history(node, restarted, rebooted, "Quarantined/Relapse"), p.TakesPods(node, false))
+	p.awaitState("the quarantine", p.history(node, restarted, rebooted, "Quarantined/Relapse"), p.TakesPods(node, false))
 	p.assertBoots(1)
 }
 
@@ -90,15 +91,15 @@ func survivesAWrongDetector(p *pool) {
 	// The first nodes are repaired before the rule matches too many.
 	for i := range maxActive {
 		p.breakCheck(i, diskCheck)
-		p.await("a useless reboot", p.history(p.Name(i), "Verifying/*"))
+		p.awaitState("a useless reboot", p.history(p.Name(i), "Verifying/*"))
 	}
 	for i := maxActive; i < wrong; i++ {
 		p.breakCheck(i, diskCheck)
 	}
 	p.breakCheck(nodes-1, gpuCheck)
-	p.await("the storm and the other repair", p.policyIs(fettlev1alpha1.RepairPolicyStorm, true), p.history(p.Name(nodes-1), rebooted))
+	p.awaitState("the storm and the other repair", p.policyIs(fettlev1alpha1.RepairPolicyStorm, true), p.history(p.Name(nodes-1), rebooted))
 	for i := range nodes {
-		p.await("all nodes to be in service", p.inService(p.Name(i)))
+		p.awaitState("all nodes to be in service", p.inService(p.Name(i)))
 	}
 	p.assertAtMostCordoned(maxActive + 1) // the other fault closes its node while it waits
 	for i := maxActive; i < nodes-1; i++ {
@@ -117,17 +118,17 @@ func haltsAndResumes(p *pool) {
 	}})
 	p.policy("limits: {maxActive: 3, haltAfterFailures: 1}", rebootsGPUs)
 	p.breakCheck(slow, gpuCheck)
-	p.await("the first reboot", p.history(p.Name(slow), "Verifying/*"))
+	p.awaitState("the first reboot", p.history(p.Name(slow), "Verifying/*"))
 	p.breakCheck(broken, gpuCheck)
-	p.await("the halt", p.history(p.Name(broken), "Quarantined/StepsFailed reboot=Failed"), p.policyIs(fettlev1alpha1.RepairPolicyHalted, true))
+	p.awaitState("the halt", p.history(p.Name(broken), "Quarantined/StepsFailed reboot=Failed"), p.policyIs(fettlev1alpha1.RepairPolicyHalted, true))
 
 	p.breakCheck(later, gpuCheck)
-	p.must(p.ClearCheck(p.t.Context(), slow, gpuCheck))
-	p.await("the recovered node to return", p.history(p.Name(slow), rebooted), p.inService(p.Name(slow)))
-	p.stays(stack.All(p.history(p.Name(later)), p.policyIs(fettlev1alpha1.RepairPolicyHalted, true)))
+	must.NoError(p.t, p.ClearCheck(p.t.Context(), slow, gpuCheck))
+	p.awaitState("the recovered node to return", p.history(p.Name(slow), rebooted), p.inService(p.Name(slow)))
+	p.stays(await.All(p.history(p.Name(later)), p.policyIs(fettlev1alpha1.RepairPolicyHalted, true)))
 
 	p.apply(`{apiVersion: fettle.dev/v1alpha1, kind: Operation, metadata: {name: %[1]s}, spec: {action: Resume, repairPolicy: %[1]s}}`, p.name)
-	p.await("the next repair", p.history(p.Name(later), rebooted), p.policyIs(fettlev1alpha1.RepairPolicyHalted, false))
+	p.awaitState("the next repair", p.history(p.Name(later), rebooted), p.policyIs(fettlev1alpha1.RepairPolicyHalted, false))
 	p.assertBoots(1, 0, 1)
 }
 
@@ -148,7 +149,7 @@ func powerCycles(p *pool) {
 	node := p.Name(0)
 	p.policy("rules:", "- name: dead", "  when: [{condition: Ready, status: Unknown}]", "  steps:",
 		"  - external: {template: {apiVersion: example.org/v1, kind: MissingTemplate, name: bmc}}")
-	p.await("the warning about the template", p.policyIs(fettlev1alpha1.RepairPolicySpecWarning, true))
+	p.awaitState("the warning about the template", p.policyIs(fettlev1alpha1.RepairPolicySpecWarning, true))
 	p.apply(remediatorCRD, "powercycles", "PowerCycle")
 	p.apply(remediatorCRD, "powercycletemplates", "PowerCycleTemplate")
 	p.apply(`
@@ -164,7 +165,7 @@ metadata: {name: power-cycle, labels: {rbac.ext-remediation/aggregate-to-ext-rem
 rules:
 - {apiGroups: [example.com], resources: [powercycletemplates], verbs: [get]}
 - {apiGroups: [example.com], resources: [powercycles], verbs: [get, list, watch, create, update, patch, delete]}`)
-		p.await("the remediator's role to apply", func(ctx context.Context) error {
+		p.awaitState("the remediator's role to apply", func(ctx context.Context) error {
 			_, err := p.f.plane.Kubectl(ctx, "get", "powercycles", "--as="+simcluster.ControllerUser)
 			return err
 		})
@@ -172,13 +173,13 @@ rules:
 	p.policy("rules:", "- name: dead", "  when: [{condition: Ready, status: Unknown}]", "  steps:",
 		"  - {restartUnits: {units: [kubelet]}"+p.inRealTime(", timeout: 2s")+"}",
 		"  - external: {template: {apiVersion: example.com/v1, kind: PowerCycleTemplate, namespace: default, name: bmc}}")
-	p.await("the warning to end", p.policyIs(fettlev1alpha1.RepairPolicySpecWarning, false))
+	p.awaitState("the warning to end", p.policyIs(fettlev1alpha1.RepairPolicySpecWarning, false))
 	p.blockDrain(node) // a dead kubelet never stops it
-	p.must(p.KillNode(p.t.Context(), 0))
+	must.NoError(p.t, p.KillNode(p.t.Context(), 0))
 	request := "powercycle/default/" + node
-	p.await("the request", p.history(node, "Working/AwaitsRemediator restartUnits=TimedOut external="), p.shows(request, "{.spec.agent}", "ipmi"), p.TakesPods(node, false))
+	p.awaitState("the request", p.history(node, "Working/AwaitsRemediator restartUnits=TimedOut external="), p.shows(request, "{.spec.agent}", "ipmi"), p.TakesPods(node, false))
 
-	p.must(p.RestoreNode(p.t.Context(), 0))
-	p.await("the node to return", p.history(node, "Succeeded/Verified restartUnits=TimedOut external=Succeeded"), p.inService(node), p.shows(request, "{.spec.agent}", ""))
+	must.NoError(p.t, p.RestoreNode(p.t.Context(), 0))
+	p.awaitState("the node to return", p.history(node, "Succeeded/Verified restartUnits=TimedOut external=Succeeded"), p.inService(node), p.shows(request, "{.spec.agent}", ""))
 	p.assertBoots(1)
 }

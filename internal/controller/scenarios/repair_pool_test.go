@@ -17,6 +17,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/packages/stages"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 func TestMaintenancesAndRepairs(t *testing.T) {
@@ -44,7 +45,7 @@ func onPool(scenario func(*pool)) func(*testing.T, *fixture) {
 	return func(t *testing.T, f *fixture) {
 		p := &pool{Stack: &stack.Stack{Client: f}, t: t, f: f, name: "gpus"}
 		policy, err := os.ReadFile(repoRoot + "deploy/rollouts/fleetpolicy.yaml")
-		p.must(err)
+		must.NoError(p.t, err)
 		p.apply("%s", policy)
 		f.startController(t)
 		scenario(p)
@@ -102,11 +103,11 @@ func (p *pool) start(opts fleet.Options) {
 		p.Fleet = fleet.ForTest(p.t, p.f.plane, opts)
 	}
 	for i := range p.Size() {
-		p.await("the agent to report", p.HostReady(p.Name(i), metav1.ConditionTrue, "HeartbeatReceived"), p.Tainted(p.Name(i), corev1.TaintNodeNotReady, false))
+		p.awaitState("the agent to report", p.HostReady(p.Name(i), metav1.ConditionTrue, "HeartbeatReceived"), p.Tainted(p.Name(i), corev1.TaintNodeNotReady, false))
 	}
 	p.cordoned = map[string]bool{}
 	nodes, err := p.f.Watch(p.t.Context(), &corev1.NodeList{})
-	p.must(err)
+	must.NoError(p.t, err)
 	go func() {
 		for e := range nodes.ResultChan() {
 			if node, ok := e.Object.(*corev1.Node); ok {
@@ -165,7 +166,7 @@ const rebootsGPUs = "rules: [{name: gpu, when: [{check: " + gpuCheck + "}], step
 
 func (p *pool) breakCheck(i int, name string) {
 	p.t.Helper()
-	p.must(p.SetCheck(p.t.Context(), i, fettlev1alpha1.HostCheck{Check: name, Reason: "Simulated", Message: "broken"}))
+	must.NoError(p.t, p.SetCheck(p.t.Context(), i, fettlev1alpha1.HostCheck{Check: name, Reason: "Simulated", Message: "broken"}))
 }
 
 func (p *pool) policyIs(condition string, want bool) check {

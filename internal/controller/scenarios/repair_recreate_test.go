@@ -10,8 +10,9 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
-	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 var failsEveryTask = &fleet.Work{Fails: func(int, stages.Task) bool { return true }}
@@ -34,15 +35,15 @@ func TestCordonSurvivesTheLossOfItsObjects(t *testing.T) {
 					p.start(fleet.Options{Nodes: 3, Work: failsEveryTask})
 					node := p.Name(0)
 					request := p.request(node, "[{"+step+": {}}]")
-					p.await("the cordon", p.history(node, state))
+					p.awaitState("the cordon", p.history(node, state))
 					p.f.settle()
 					end := p.forbidUncordon(node)
 					event(p)
-					p.await("the same state", p.history(node, state))
+					p.awaitState("the same state", p.history(node, state))
 					p.stays(p.history(node, state))
 					end()
 					p.patch(request, "{released: true, cancelled: true}")
-					p.await("the release", p.inService(node))
+					p.awaitState("the release", p.inService(node))
 				})
 			})
 		}
@@ -54,13 +55,13 @@ func TestMissingMaintenanceKeepsItsNodeUntilUncordon(t *testing.T) {
 		p.start(fleet.Options{Nodes: 1, Work: &fleet.Work{Cures: curedByAnyStep}})
 		node := p.Name(0)
 		p.request(node, "[{hold: {}}]")
-		p.await("the hold", p.history(node, "OnHold/*"))
+		p.awaitState("the hold", p.history(node, "OnHold/*"))
 		p.policy(rebootsGPUs)
 		p.breakCheck(0, gpuCheck)
 		p.lose(p.backUp("Maintenance"))
-		p.await("the report", p.Says(node, fettlev1alpha1.ConditionQuarantined, corev1.ConditionTrue, ""), p.TakesPods(node, false), p.history(node))
+		p.awaitState("the report", p.Says(node, fettlev1alpha1.ConditionQuarantined, corev1.ConditionTrue, ""), p.TakesPods(node, false), p.history(node))
 		p.patch("node/"+node, "{unschedulable: false}")
-		p.await("the repair", p.history(node, rebooted), p.inService(node), p.shows("node/"+node, `{.metadata.annotations.fettle\.dev/maintenance-records}`, ""))
+		p.awaitState("the repair", p.history(node, rebooted), p.inService(node), p.shows("node/"+node, `{.metadata.annotations.fettle\.dev/maintenance-records}`, ""))
 	})
 }
 
@@ -69,14 +70,14 @@ func TestRecreatedRequestRunsAgainOnlyAfterAnHour(t *testing.T) {
 		p.start(fleet.Options{Nodes: 1, Work: rebootsInAMinute})
 		node := p.Name(0)
 		p.request(node, reboot)
-		p.await("the reboot", p.history(node, "Working/*"))
+		p.awaitState("the reboot", p.history(node, "Working/*"))
 		time.Sleep(10 * time.Second)
 		for _, tc := range []struct {
 			delay time.Duration
 			boots int
 		}{{0, 1}, {10 * time.Minute, 1}, {61 * time.Minute, 2}, {0, 2}} {
 			p.replace("Maintenance", tc.delay)
-			p.await("the end", p.history(node, "[SC]*/*"), p.inService(node))
+			p.awaitState("the end", p.history(node, "[SC]*/*"), p.inService(node))
 			p.assertBoots(tc.boots)
 		}
 	})
@@ -97,19 +98,19 @@ func TestHaltAndResumeSurviveTheLossOfThePolicy(t *testing.T) {
 				halted := p.policyIs(fettlev1alpha1.RepairPolicyHalted, true)
 				p.policy("limits: {haltAfterFailures: 1}", rebootsGPUs)
 				p.breakCheck(0, gpuCheck)
-				p.await("the halt", halted)
+				p.awaitState("the halt", halted)
 				p.apply(`{apiVersion: fettle.dev/v1alpha1, kind: Operation, metadata: {name: resume}, spec: {action: Resume, repairPolicy: %s}}`, p.name)
 				p.f.settle()
 				event(p)
 				p.stays(p.policyIs(fettlev1alpha1.RepairPolicyHalted, false))
 
 				p.breakCheck(1, gpuCheck)
-				p.await("the second halt", halted)
+				p.awaitState("the second halt", halted)
 				p.breakCheck(2, gpuCheck)
 				p.f.settle()
 				event(p)
 				time.Sleep(2 * time.Minute)
-				p.stays(stack.All(halted, p.history(p.Name(0), "Quarantined/*"), p.history(p.Name(1), "Quarantined/*"), p.history(p.Name(2))))
+				p.stays(await.All(halted, p.history(p.Name(0), "Quarantined/*"), p.history(p.Name(1), "Quarantined/*"), p.history(p.Name(2))))
 			})
 		})
 	}
@@ -123,7 +124,7 @@ func TestOperationRebootsEachNodeOnce(t *testing.T) {
 			p.rollOut(p.Name(i))
 		}
 		complete := p.rolloutIs(nodewrightv1alpha1.StatusComplete)
-		p.await("the rollout", complete)
+		p.awaitState("the rollout", complete)
 		p.apply(`{apiVersion: fettle.dev/v1alpha1, kind: Operation, metadata: {name: again}, spec: {action: Rerun, nodeWright: %s, package: kernel, stage: interrupt}}`, p.name)
 		p.f.settle()
 		unfinished := p.backUp("Operation")
@@ -135,7 +136,7 @@ func TestOperationRebootsEachNodeOnce(t *testing.T) {
 		} {
 			event()
 			time.Sleep(5 * time.Minute)
-			p.await("the reruns", complete)
+			p.awaitState("the reruns", complete)
 			p.assertBoots(2, 2, 2)
 		}
 	})
@@ -147,13 +148,13 @@ func TestStoredRecordsOpen(t *testing.T) {
 		p.start(fleet.Options{Nodes: 3, Work: &fleet.Work{}})
 		p.leader.Stop()
 		backup, err := os.ReadFile("testdata/records.yaml")
-		p.must(err)
+		must.NoError(p.t, err)
 		p.apply("%s", backup)
 		p.f.startController(p.t)
 		p.awaitStoredOutcomes()
 		p.stays(p.policyIs(fettlev1alpha1.RepairPolicyHalted, true))
 		var ops fettlev1alpha1.OperationList
-		p.must(p.Client.List(p.t.Context(), &ops))
+		must.NoError(p.t, p.Client.List(p.t.Context(), &ops))
 		for _, op := range ops.Items {
 			if op.Status.Phase != fettlev1alpha1.OperationDone {
 				p.t.Errorf("Operation %s has the status %+v", op.Name, op.Status)

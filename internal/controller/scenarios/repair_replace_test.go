@@ -12,6 +12,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/simcluster/memapi"
 )
 
@@ -35,7 +36,7 @@ func (p *pool) startWithKarpenter() string {
 
 // terminate ends the instance of a deleted Node, as Karpenter would.
 func (p *pool) terminate(i int) {
-	p.must(p.KillNode(p.t.Context(), i))
+	must.NoError(p.t, p.KillNode(p.t.Context(), i))
 	p.f.patch(p.t, p.f.node(p.t, p.Name(i)), `{"metadata":{"finalizers":null}}`)
 }
 
@@ -63,27 +64,27 @@ func TestReplace(t *testing.T) {
 			unblock := p.blockDrain(node)
 			p.policy("limits: {maxPerHour: 1, haltAfterFailures: 1}", "drainConfig: {timeout: 2h}", replacesGPUs)
 			p.breakCheck(0, gpuCheck)
-			p.await("the drain", p.evicting(node))
+			p.awaitState("the drain", p.evicting(node))
 			time.Sleep(50 * time.Minute)
 			p.assertNotDeleted(node)
 			unblock()
-			p.await("the deletion", p.history(node, terminating))
+			p.awaitState("the deletion", p.history(node, terminating))
 			p.patch("node/"+node, "{taints: [{key: karpenter.sh/disrupted, effect: NoSchedule}]}")
 			p.stays(p.history(node, terminating))
 			p.terminate(0)
-			p.await("the result", p.history(node, replaced), p.policyIs(fettlev1alpha1.RepairPolicySpecWarning, false))
+			p.awaitState("the result", p.history(node, replaced), p.policyIs(fettlev1alpha1.RepairPolicySpecWarning, false))
 			p.breakCheck(1, gpuCheck)
 			time.Sleep(50 * time.Minute)
 			p.stays(p.history(p.Name(1), "Waiting/MaxPerHour*"))
-			p.await("the next hour", p.history(p.Name(1), terminating))
+			p.awaitState("the next hour", p.history(p.Name(1), terminating))
 		},
 		"a Planned rule obeys the hourly limit": func(p *pool, node string) {
 			p.policy("limits: {maxPerHour: 1}", "rules: [{name: gpu, urgency: Planned, when: [{check: "+gpuCheck+"}], steps: "+replaceStep+"}]")
 			p.breakCheck(0, gpuCheck)
-			p.await("the deletion", p.history(node, terminating))
+			p.awaitState("the deletion", p.history(node, terminating))
 			p.terminate(0)
 			p.breakCheck(1, gpuCheck)
-			p.await("the limit", p.history(node, replaced), p.history(p.Name(1), "Waiting/MaxPerHour*"))
+			p.awaitState("the limit", p.history(node, replaced), p.history(p.Name(1), "Waiting/MaxPerHour*"))
 		},
 		"a repair that has waited for an hour obeys the limit again": func(p *pool, node string) {
 			slow := p.runOnFirstNode("slow", func(pod *corev1.Pod) { pod.Spec.TerminationGracePeriodSeconds = new(int64(86400)) })
@@ -91,17 +92,17 @@ func TestReplace(t *testing.T) {
 			p.breakCheck(0, gpuCheck)
 			time.Sleep(70 * time.Minute)
 			p.breakCheck(1, gpuCheck)
-			p.await("the other deletion", p.history(p.Name(1), terminating))
+			p.awaitState("the other deletion", p.history(p.Name(1), terminating))
 			p.terminate(1)
-			p.must(p.Client.Delete(p.t.Context(), slow, client.GracePeriodSeconds(0)))
+			must.NoError(p.t, p.Client.Delete(p.t.Context(), slow, client.GracePeriodSeconds(0)))
 			time.Sleep(50 * time.Minute)
 			p.assertNotDeleted(node)
-			p.await("the next hour", p.history(node, terminating))
+			p.awaitState("the next hour", p.history(node, terminating))
 		},
 		"a Node that lingers stays cordoned and is no failure": func(p *pool, node string) {
 			p.policy("limits: {haltAfterFailures: 1}", replacesGPUs)
 			p.breakCheck(0, gpuCheck)
-			p.await("the timeout", p.history(node, "Cancelled/StillTerminating *"))
+			p.awaitState("the timeout", p.history(node, "Cancelled/StillTerminating *"))
 			p.stays(p.shows("node/"+node, "{.spec.unschedulable}", "true"))
 			p.terminate(0)
 			p.stays(p.policyIs(fettlev1alpha1.RepairPolicyHalted, false))
@@ -110,44 +111,44 @@ func TestReplace(t *testing.T) {
 			p.f.createPod(p.t, "stuck", node, "example.com/stuck")
 			p.policy(replacesGPUs)
 			p.breakCheck(0, gpuCheck)
-			p.await("the deletion", p.history(node, terminating))
+			p.awaitState("the deletion", p.history(node, terminating))
 		},
 		"a dead node needs no drain after five minutes": func(p *pool, node string) {
 			p.blockDrain(node)
-			p.must(p.KillNode(p.t.Context(), 0))
+			must.NoError(p.t, p.KillNode(p.t.Context(), 0))
 			p.f.patch(p.t, p.f.node(p.t, node), `{"status":{"conditions":[{"type":"Ready","status":"Unknown","lastTransitionTime":"`+time.Now().Format(time.RFC3339)+`"}]}}`, "status")
 			p.request(node, replaceStep)
-			p.await("the wait", p.history(node, "Draining/AwaitsKubelet *"))
+			p.awaitState("the wait", p.history(node, "Draining/AwaitsKubelet *"))
 			p.assertNotDeleted(node)
-			p.await("the deletion", p.history(node, terminating))
+			p.awaitState("the deletion", p.history(node, terminating))
 		},
 		"without the finalizer it fails before the drain": func(p *pool, node string) {
 			p.f.patch(p.t, p.f.node(p.t, node), `{"metadata":{"finalizers":null}}`)
 			p.policy(replacesGPUs)
-			p.await("the warning", p.shows("repairpolicy/"+p.name, specWarning, "CannotReplace"))
+			p.awaitState("the warning", p.shows("repairpolicy/"+p.name, specWarning, "CannotReplace"))
 			p.request(node, replaceStep)
-			p.await("the result", p.history(node, "Cancelled/NotStarted replace=Failed"))
+			p.awaitState("the result", p.history(node, "Cancelled/NotStarted replace=Failed"))
 			p.assertAtMostCordoned(0)
 		},
 		"a dry run shows the missing permission until it is granted": func(p *pool, _ string) {
 			p.forbidDeletion("")
 			p.policy(replacesGPUs)
 			p.patch("repairpolicy/"+p.name, "{mode: DryRun}")
-			p.await("the warning", p.shows("repairpolicy/"+p.name, specWarning, "CannotReplace"))
+			p.awaitState("the warning", p.shows("repairpolicy/"+p.name, specWarning, "CannotReplace"))
 			p.f.sim.ControllerConn.SetFaults(memapi.Faults{})
-			p.await("its end", p.policyIs(fettlev1alpha1.RepairPolicySpecWarning, false))
+			p.awaitState("its end", p.policyIs(fettlev1alpha1.RepairPolicySpecWarning, false))
 		},
 		"a rejected deletion times out": func(p *pool, node string) {
 			p.forbidDeletion(node)
 			p.request(node, replaceStep)
-			p.await("the result", p.history(node, "Quarantined/StepsFailed replace=TimedOut"))
+			p.awaitState("the result", p.history(node, "Quarantined/StepsFailed replace=TimedOut"))
 		},
 		"a delayed deletion can be cancelled": func(p *pool, node string) {
 			p.forbidDeletion(node)
 			request := p.request(node, replaceStep)
-			p.await("the attempt", p.history(node, "Working/DeletingNode *"))
+			p.awaitState("the attempt", p.history(node, "Working/DeletingNode *"))
 			p.patch(request, "{cancelled: true}")
-			p.await("the result", p.history(node, "Cancelled/Requested *"), p.inService(node))
+			p.awaitState("the result", p.history(node, "Cancelled/Requested *"), p.inService(node))
 		},
 	} {
 		t.Run(name, func(t *testing.T) { simulate(t, onPool(func(p *pool) { scenario(p, p.startWithKarpenter()) })) })
@@ -162,7 +163,7 @@ func replacesOnlyWithPermission(p *pool) {
 		p.forbidDeletion("")
 	}
 	p.request(node, replaceStep)
-	p.await("the failure", p.history(node, "Cancelled/NotStarted replace=Failed"))
+	p.awaitState("the failure", p.history(node, "Cancelled/NotStarted replace=Failed"))
 	p.assertAtMostCordoned(0)
 
 	if p.f.sim != nil {
@@ -174,11 +175,11 @@ func replacesOnlyWithPermission(p *pool) {
 	}
 	p.f.settle()
 	p.request(p.Name(1), replaceStep)
-	p.await("the deletion", p.history(p.Name(1), terminating))
+	p.awaitState("the deletion", p.history(p.Name(1), terminating))
 	for i := range p.Size() { // a finalizer would keep the other Nodes beyond this test
 		p.terminate(i)
 	}
-	p.await("the result", p.history(p.Name(1), replaced))
+	p.awaitState("the result", p.history(p.Name(1), replaced))
 }
 
 func TestReplaceSparesASuccessor(t *testing.T) {
@@ -188,10 +189,10 @@ func TestReplaceSparesASuccessor(t *testing.T) {
 				node := p.startWithKarpenter()
 				unblock := p.blockDrain(node)
 				p.request(node, replaceStep)
-				p.await("the drain", p.evicting(node))
+				p.awaitState("the drain", p.evicting(node))
 				backups := map[string][]*unstructured.Unstructured{"during the drain": p.backUp("Maintenance")}
 				unblock()
-				p.await("the deletion", p.history(node, terminating))
+				p.awaitState("the deletion", p.history(node, terminating))
 				p.f.settle()
 				backups["after the deletion"] = p.backUp("Maintenance")
 
@@ -201,7 +202,7 @@ func TestReplaceSparesASuccessor(t *testing.T) {
 				successor.Finalizers = []string{"karpenter.sh/termination"}
 				p.f.create(p.t, successor)
 				p.restore(backups[backup])
-				p.await("the result", p.history(node, want), p.inService(node))
+				p.awaitState("the result", p.history(node, want), p.inService(node))
 				p.assertNotDeleted(node)
 			})
 		})

@@ -11,6 +11,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 var rebootsInAMinute = &fleet.Work{Takes: func(int, stages.Task) time.Duration { return time.Minute }}
@@ -44,7 +45,7 @@ func restoresOneReboot(p *restorable, repairs bool, backupPhase string, atOnce b
 	}
 	var restore func()
 	reach := func(phase, state string) {
-		p.await(phase, p.history(node, state))
+		p.awaitState(phase, p.history(node, state))
 		time.Sleep(time.Second)
 		if phase == backupPhase {
 			saved := p.backUp("Maintenance", "RepairPolicy")
@@ -65,7 +66,7 @@ func restoresOneReboot(p *restorable, repairs bool, backupPhase string, atOnce b
 		p.f.patch(p.t, p.f.node(p.t, node), `{"metadata":{"annotations":null},"spec":{"unschedulable":null}}`) // as if it had registered again
 		restore()
 	}
-	p.await("the result", p.history(node, result), p.TakesPods(node, !repairs))
+	p.awaitState("the result", p.history(node, result), p.TakesPods(node, !repairs))
 	p.stays(p.history(node, result))
 	p.assertBoots(1)
 }
@@ -76,15 +77,15 @@ func TestRestoredRequestDoesNotRebootTheSuccessorOfItsNode(t *testing.T) {
 		p.start(fleet.Options{Nodes: 1, Work: rebootsInAMinute})
 		node := p.Name(0)
 		request := p.request(node, reboot)
-		p.await("the reboot", p.history(node, "Working/*"), p.contains(request, "{.metadata.annotations}", "actionTime"))
+		p.awaitState("the reboot", p.history(node, "Working/*"), p.contains(request, "{.metadata.annotations}", "actionTime"))
 		saved := p.backUp("Maintenance")
 		p.leader.Stop()
-		p.must(p.KillNode(p.t.Context(), 0))
+		must.NoError(p.t, p.KillNode(p.t.Context(), 0))
 		p.remove("node/" + node)
-		p.must(p.Client.Delete(p.t.Context(), &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Namespace: fettlev1alpha1.LeaseNamespace, Name: node}}))
+		must.NoError(p.t, p.Client.Delete(p.t.Context(), &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Namespace: fettlev1alpha1.LeaseNamespace, Name: node}}))
 		p.start(fleet.Options{Nodes: 1, Work: rebootsInAMinute, Machines: "new"})
 		p.restore(saved)
-		p.await("the result", p.history(node, "Succeeded/*"), p.inService(node))
+		p.awaitState("the result", p.history(node, "Succeeded/*"), p.inService(node))
 		p.assertBoots(0)
 	})
 }
@@ -95,7 +96,7 @@ func TestRestoreDelaysNoNewHoldOrQuarantine(t *testing.T) {
 			simulateRestore(t, func(p *restorable) {
 				p.start(fleet.Options{Nodes: 2, Work: &fleet.Work{}})
 				p.request(p.Name(0), reboot)
-				p.await("the reboot", p.history(p.Name(0), rebooted))
+				p.awaitState("the reboot", p.history(p.Name(0), rebooted))
 				p.replace("Maintenance", time.Second)
 				p.request(p.Name(1), "[{"+action+": {}}]")
 				p.assertAfter(10*time.Second, p.TakesPods(p.Name(1), false))
@@ -109,16 +110,16 @@ func TestCopiedRecordSuppressesNoRequest(t *testing.T) {
 		p.start(fleet.Options{Nodes: 1, Work: &fleet.Work{}})
 		node := p.Name(0)
 		request := p.request(node, reboot)
-		p.await("the reboot", p.history(node, rebooted), p.inService(node))
+		p.awaitState("the reboot", p.history(node, rebooted), p.inService(node))
 		renamed := p.backUp("Maintenance")[0]
 		edited := renamed.DeepCopy()
 		renamed.SetName("copy")
 		p.f.create(p.t, renamed)
-		p.await("the copy", p.history(node, rebooted, rebooted), p.inService(node))
+		p.awaitState("the copy", p.history(node, rebooted, rebooted), p.inService(node))
 		p.remove(request)
 		edited.Object["spec"].(map[string]any)["reason"] = "another firmware"
 		p.f.create(p.t, edited)
-		p.await("the changed request", p.history(node, rebooted, rebooted))
+		p.awaitState("the changed request", p.history(node, rebooted, rebooted))
 		p.assertBoots(3)
 	})
 }
@@ -141,7 +142,7 @@ func TestReleasedMaintenancesGetTheirRecord(t *testing.T) {
 }
 
 func (p *restorable) awaitStoredOutcomes() {
-	p.await("the outcomes", p.history(p.Name(0), rebooted), p.history(p.Name(1), "Quarantined/StepsFailed reboot=Failed"), p.history(p.Name(2), "OnHold/*"))
+	p.awaitState("the outcomes", p.history(p.Name(0), rebooted), p.history(p.Name(1), "Quarantined/StepsFailed reboot=Failed"), p.history(p.Name(2), "OnHold/*"))
 	p.assertBoots(0, 0, 0)
 }
 
@@ -152,7 +153,7 @@ func (p *restorable) createWithStatus(o client.Object) {
 	p.f.create(p.t, created)
 	o.SetResourceVersion(created.GetResourceVersion())
 	o.SetUID(created.GetUID())
-	p.must(p.Client.Status().Update(p.t.Context(), o))
+	must.NoError(p.t, p.Client.Status().Update(p.t.Context(), o))
 }
 
 func TestRestoredRepairDrainsAgainBeforeItsNextStep(t *testing.T) {
@@ -161,14 +162,14 @@ func TestRestoredRepairDrainsAgainBeforeItsNextStep(t *testing.T) {
 		node := p.Name(0)
 		p.policy("rules: [{name: gpu, when: [{check: " + gpuCheck + "}], steps: [{runPackage: {image: example.com/reset, version: 1.0.0}}, {reboot: {}}]}]")
 		p.breakCheck(0, gpuCheck)
-		p.await("the verification", p.history(node, "Verifying/*"))
+		p.awaitState("the verification", p.history(node, "Verifying/*"))
 		p.patch("node/"+node, "{unschedulable: false}")
 		unblock := p.blockDrain(node)
 		p.f.settle()
 		p.restore(p.backUp("Maintenance"))
-		p.await("the second drain", p.evicting(node))
+		p.awaitState("the second drain", p.evicting(node))
 		p.assertBoots(0)
 		unblock()
-		p.await("the reboot", p.hasBooted(0, 1))
+		p.awaitState("the reboot", p.hasBooted(0, 1))
 	})
 }

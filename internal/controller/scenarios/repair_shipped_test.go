@@ -11,11 +11,12 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 func TestShippedPolicyRestartsTheUnitOfTheRuntime(t *testing.T) {
 	policy, err := os.ReadFile(repoRoot + "deploy/repair/repairpolicy.yaml")
-	must(t, err)
+	must.NoError(t, err)
 	for name, tc := range map[string]struct{ kubelet, runtime, label, want string }{
 		"containerd":                     {"v1.33.1-eks-473151a", "containerd://1.7.27", "", "containerd"},
 		"CRI-O that is down":             {"v1.33.1", "cri-o://Unknown", "", "crio"},
@@ -39,8 +40,8 @@ func TestShippedPolicyRestartsTheUnitOfTheRuntime(t *testing.T) {
 					p.patch("repairpolicy/default", "{nodeSelector: {matchLabels: {"+tc.label+`: "true"}}}`)
 				}
 				p.patch("repairpolicy/default", "{mode: Automatic}")
-				p.must(p.SetCheck(p.t.Context(), 0, fettlev1alpha1.HostCheck{Check: "container-runtime", Reason: "RuntimeUnreachable"}))
-				p.await("the restart", p.history(node, "Working/* restartUnits="))
+				must.NoError(p.t, p.SetCheck(p.t.Context(), 0, fettlev1alpha1.HostCheck{Check: "container-runtime", Reason: "RuntimeUnreachable"}))
+				p.awaitState("the restart", p.history(node, "Working/* restartUnits="))
 				p.f.settle()
 				if got := plannedOf(p.f.work(p.t, node), fettlev1alpha1.MaintenanceWork).Maintenance.Interrupt.Services; len(got) != 1 || got[0] != tc.want {
 					p.t.Errorf("the agent restarts %q, want %s", got, tc.want)
@@ -54,10 +55,10 @@ func TestWhenIdleWithoutProtectedPodsIsAWarning(t *testing.T) {
 	simulate(t, onPool(func(p *pool) {
 		warns := p.shows("repairpolicy/"+p.name, specWarning, "NoProtectedPods")
 		p.policy("rules: [{name: gpu, whenIdle: true, when: [{check: " + gpuCheck + "}], steps: [{reboot: {}}]}]")
-		p.await("the warning", warns)
+		p.awaitState("the warning", warns)
 		p.patch("fleetpolicy/default", "{podNonInterruptLabels: {matchLabels: {job: training}}}")
-		p.await("its end", p.policyIs(fettlev1alpha1.RepairPolicySpecWarning, false))
+		p.awaitState("its end", p.policyIs(fettlev1alpha1.RepairPolicySpecWarning, false))
 		p.patch("repairpolicy/"+p.name, "{podNonInterruptLabels: {}}")
-		p.await("the warning about an empty selector", warns)
+		p.awaitState("the warning about an empty selector", warns)
 	}))
 }

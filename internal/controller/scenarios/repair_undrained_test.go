@@ -4,8 +4,9 @@ import (
 	"testing"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
-	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 func TestNodeWhoseDrainTimedOutIsRepairedWhenEmpty(t *testing.T) {
@@ -18,21 +19,21 @@ func TestNodeWhoseDrainTimedOutIsRepairedWhenEmpty(t *testing.T) {
 		for i := range 2 {
 			unblock = append(unblock, p.blockDrain(p.Name(i)))
 			p.breakCheck(i, gpuCheck)
-			p.await("the quarantine", p.history(p.Name(i), timedOut))
+			p.awaitState("the quarantine", p.history(p.Name(i), timedOut))
 		}
 		node := p.Name(0)
-		p.stays(stack.All(p.history(node, timedOut), p.policyIs(fettlev1alpha1.RepairPolicyHalted, false)))
+		p.stays(await.All(p.history(node, timedOut), p.policyIs(fettlev1alpha1.RepairPolicyHalted, false)))
 		p.patch("fleetpolicy/default", "{disruption: {maxUnavailable: 1}}")
 
 		end := p.forbidUncordon(node)
 		unblock[0]()
-		p.await("the reboot", p.history(node, timedOut, "Verifying/*"))
+		p.awaitState("the reboot", p.history(node, timedOut, "Verifying/*"))
 		end()
-		p.await("the repair", p.history(node, timedOut, rebooted), p.inService(node))
+		p.awaitState("the repair", p.history(node, timedOut, rebooted), p.inService(node))
 
-		p.must(p.ClearCheck(p.t.Context(), 1, gpuCheck))
+		must.NoError(p.t, p.ClearCheck(p.t.Context(), 1, gpuCheck))
 		unblock[1]()
-		p.await("the node that needs no repair", p.history(p.Name(1), timedOut), p.inService(p.Name(1)))
+		p.awaitState("the node that needs no repair", p.history(p.Name(1), timedOut), p.inService(p.Name(1)))
 		p.assertBoots(1, 0)
 	}))
 }
@@ -44,9 +45,9 @@ func TestUrgentRepairOvertakesAPlannedRequestOnItsNode(t *testing.T) {
 		p.apply(`{apiVersion: v1, kind: Pod, metadata: {namespace: default, name: job, labels: {app: training}}, spec: {nodeName: %s, containers: [{name: job, image: job}]}}`, node)
 		p.apply(`{apiVersion: fettle.dev/v1alpha1, kind: Maintenance, metadata: {name: update},
   spec: {nodeName: %s, reason: test, steps: %s, podNonInterruptLabels: {matchLabels: {app: training}}}}`, node, reboot)
-		p.await("the wait for the job", p.history(node, "Draining/?* reboot="))
+		p.awaitState("the wait for the job", p.history(node, "Draining/?* reboot="))
 		p.policy("rules: [{name: gpu, when: [{check: " + gpuCheck + "}], steps: [{restartUnits: {units: [nvidia-persistenced]}}]}]")
 		p.breakCheck(0, gpuCheck)
-		p.await("the repair", p.history(node, restarted, "Draining/*"))
+		p.awaitState("the repair", p.history(node, restarted, "Draining/*"))
 	}))
 }

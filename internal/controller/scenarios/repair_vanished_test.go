@@ -7,12 +7,13 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // deleteNode removes node i as a cloud provider would.
 func (p *pool) deleteNode(i int) {
 	p.t.Helper()
-	p.must(p.KillNode(p.t.Context(), i))
+	must.NoError(p.t, p.KillNode(p.t.Context(), i))
 	p.remove("node/" + p.Name(i))
 }
 
@@ -44,7 +45,7 @@ func TestNodeVanishesDuringARepair(t *testing.T) {
 					p.f.settle()
 				}
 				p.deleteNode(0)
-				p.await("the result", p.history(node, tc.want))
+				p.awaitState("the result", p.history(node, tc.want))
 				p.stays(p.policyIs(fettlev1alpha1.RepairPolicyHalted, tc.want == lost))
 			}))
 		})

@@ -8,6 +8,7 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 func TestIdleRepairPassesAStuckJob(t *testing.T) {
@@ -28,9 +29,9 @@ func TestIdleRepairPassesAStuckJob(t *testing.T) {
 				p.f.create(p.t, job)
 				p.policy("rules: [{name: gpu, whenIdle: true, when: [{check: " + gpuCheck + "}], steps: " + tc.steps + "}]")
 				p.breakCheck(0, gpuCheck)
-				p.await("the repair to wait", p.history(node, "Waiting/NonInterruptPodsRunning"))
-				p.must(p.Client.Delete(p.t.Context(), job))
-				p.await("the repair", p.history(node, tc.want))
+				p.awaitState("the repair to wait", p.history(node, "Waiting/NonInterruptPodsRunning"))
+				must.NoError(p.t, p.Client.Delete(p.t.Context(), job))
+				p.awaitState("the repair", p.history(node, tc.want))
 			}))
 		})
 	}

@@ -13,8 +13,9 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 func TestRestoreKeepsTheGateClosed(t *testing.T) {
@@ -30,7 +31,7 @@ func TestRestoreKeepsTheGateClosed(t *testing.T) {
 					p.request(p.Name(i), reboot)
 				}
 				time.Sleep(30 * time.Second)
-				p.must(p.Client.Delete(p.t.Context(), router))
+				must.NoError(p.t, p.Client.Delete(p.t.Context(), router))
 				time.Sleep(20 * time.Minute)
 				p.assertBoots(1, 0, 0)
 
@@ -42,7 +43,7 @@ func TestRestoreKeepsTheGateClosed(t *testing.T) {
 				time.Sleep(15 * time.Minute)
 				p.assertBoots(1, 0, 0)
 				p.f.create(p.t, router.DeepCopy())
-				p.await("the other reboots", p.hasBooted(1, 1), p.hasBooted(2, 1))
+				p.awaitState("the other reboots", p.hasBooted(1, 1), p.hasBooted(2, 1))
 			})
 		})
 	}
@@ -69,7 +70,7 @@ func TestRestoreKeepsTheOrderOfRequests(t *testing.T) {
 		p.patch("fleetpolicy/default", "{disruption: {maxUnavailable: 1}}")
 		p.start(fleet.Options{Nodes: 3, Work: &fleet.Work{}})
 		hold := p.request(p.Name(0), "[{hold: {}}]")
-		p.await("the hold", p.history(p.Name(0), "OnHold/*"))
+		p.awaitState("the hold", p.history(p.Name(0), "OnHold/*"))
 		p.request(p.Name(2), "[{hold: {}}]")
 		p.f.settle()
 		p.request(p.Name(1), "[{hold: {}}]")
@@ -78,7 +79,7 @@ func TestRestoreKeepsTheOrderOfRequests(t *testing.T) {
 		p.f.settle()
 		p.patch(hold, "{released: true}")
 		time.Sleep(5 * time.Minute)
-		p.stays(stack.All(p.history(p.Name(2), "OnHold/*"), p.history(p.Name(1), "Waiting/*")))
+		p.stays(await.All(p.history(p.Name(2), "OnHold/*"), p.history(p.Name(1), "Waiting/*")))
 	})
 }
 
@@ -87,7 +88,7 @@ func TestRestoredCreationTimeIsNotWritten(t *testing.T) {
 		p.start(fleet.Options{Nodes: 1, Work: rebootsInAMinute})
 		node := p.Name(0)
 		p.request(node, reboot)
-		p.await("the reboot", p.history(node, "Working/*"))
+		p.awaitState("the reboot", p.history(node, "Working/*"))
 		var writes atomic.Int32
 		p.f.config = p.f.observedConfig(func(r *http.Request, _ *http.Response) {
 			if r.GetBody == nil || !strings.Contains(r.URL.Path, "/maintenances/") {
@@ -100,7 +101,7 @@ func TestRestoredCreationTimeIsNotWritten(t *testing.T) {
 			}
 		})
 		p.restore(p.backUp("Maintenance"))
-		p.await("the end", p.history(node, rebooted), p.inService(node))
+		p.awaitState("the end", p.history(node, rebooted), p.inService(node))
 		if writes.Load() == 0 {
 			t.Error("no write was observed")
 		}

@@ -18,6 +18,7 @@ import (
 	"github.com/fettle-dev/fettle/test/simcluster"
 
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // harms makes version 1.0.0 break a node, and any other version cure it.
@@ -38,7 +39,7 @@ func (f *fixture) harms(t *testing.T, node string) {
 // recreateNodeWright does what kubectl replace --force does.
 func (f *fixture) recreateNodeWright(t *testing.T, nw *nodewrightv1alpha1.NodeWright) {
 	t.Helper()
-	must(t, f.Delete(t.Context(), nw.DeepCopy()))
+	must.NoError(t, f.Delete(t.Context(), nw.DeepCopy()))
 	await.That(t, "the deletion", func() bool {
 		return apierrors.IsNotFound(f.Get(t.Context(), client.ObjectKeyFromObject(nw), nw.DeepCopy()))
 	})
@@ -115,7 +116,7 @@ func TestLostNodesWithOneNameHaltTheRollout(t *testing.T) {
 		f.startController(t)
 		for range 3 {
 			time.Sleep(2 * time.Minute)
-			must(t, f.Delete(t.Context(), f.node(t, "n0")))
+			must.NoError(t, f.Delete(t.Context(), f.node(t, "n0")))
 			time.Sleep(time.Minute)
 			f.createNodes(t, 1)
 		}
@@ -149,7 +150,7 @@ func TestVanishedNodeFailsItsBatch(t *testing.T) {
 		f.patch(t, f.node(t, "n0"), foreignWork["Karpenter"].starts)
 		f.settle()
 	}
-	remove := func(t *testing.T, f *fixture) { must(t, f.Delete(t.Context(), f.node(t, "n0"))) }
+	remove := func(t *testing.T, f *fixture) { must.NoError(t, f.Delete(t.Context(), f.node(t, "n0"))) }
 	for name, c := range map[string]struct {
 		vanish  func(*testing.T, *fixture, *fakeAgent, *simcluster.Controller)
 		neutral bool
@@ -191,7 +192,7 @@ func TestVanishedNodeFailsItsBatch(t *testing.T) {
 				}
 				f.awaitCondition(t, "bad", status.Halted, status.BatchesFailed)
 				f.awaitCondition(t, "bad", status.NodesFailed, status.NodesFailed)
-				must(t, client.IgnoreNotFound(f.Delete(t.Context(), agents[0].node)))
+				must.NoError(t, client.IgnoreNotFound(f.Delete(t.Context(), agents[0].node)))
 				f.settle()
 				f.recreateNodeWright(t, nw)
 				f.awaitCondition(t, "bad", status.Halted, status.BatchesFailed)
@@ -214,7 +215,7 @@ func TestDeadNodeFailsAfterItsNodeWrightIsRestored(t *testing.T) {
 		f.settle()
 		f.create(t, nw.DeepCopy())
 		f.settle()
-		must(t, nodes.KillNode(t.Context(), 0))
+		must.NoError(t, nodes.KillNode(t.Context(), 0))
 		leader.Stop()
 		f.edit(t, "bad", func(nw *nodewrightv1alpha1.NodeWright) { nw.Finalizers = nil })
 		f.recreateNodeWright(t, nw)
@@ -222,7 +223,7 @@ func TestDeadNodeFailsAfterItsNodeWrightIsRestored(t *testing.T) {
 		f.awaitStatus(t, "bad", nodewrightv1alpha1.StatusErroring, "0/2")
 		f.assertNotAdmitted(t, nodes.Name(1), "bad")
 
-		must(t, nodes.RestoreNode(t.Context(), 0))
+		must.NoError(t, nodes.RestoreNode(t.Context(), 0))
 		f.awaitStatus(t, "bad", nodewrightv1alpha1.StatusComplete, "2/2")
 	})
 }
@@ -235,7 +236,7 @@ func TestOpenGateSurvivesTheLossOfTheHostWork(t *testing.T) {
 		leader := f.startController(t)
 		time.Sleep(2 * time.Minute)
 		leader.Stop()
-		must(t, f.Delete(t.Context(), f.work(t, "n0")))
+		must.NoError(t, f.Delete(t.Context(), f.work(t, "n0")))
 		f.startController(t)
 		f.assertNotAdmitted(t, "n1", "bad")
 		if !f.node(t, "n0").Spec.Unschedulable {

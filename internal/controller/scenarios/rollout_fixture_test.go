@@ -20,6 +20,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/test/await"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // nodeWright returns a NodeWright with one package.
@@ -68,7 +69,7 @@ func (f *fixture) get(t *testing.T, name string) *nodewrightv1alpha1.NodeWright 
 // awaitStatus waits until a NodeWright has the given status and count of complete nodes.
 func (f *fixture) awaitStatus(t *testing.T, name string, status nodewrightv1alpha1.Status, complete string) {
 	t.Helper()
-	f.eventually(t, fmt.Sprintf("NodeWright %s is %s with %s", name, status, complete), func() (bool, string) {
+	f.waiter().Observed(t, fmt.Sprintf("NodeWright %s is %s with %s", name, status, complete), func() (bool, string) {
 		got := f.get(t, name).Status
 		return got.Status == status && got.CompleteNodes == complete, fmt.Sprint(got.Status, got.NodeStatus, got.Conditions)
 	})
@@ -181,9 +182,9 @@ func (f *fixture) awaitEvent(t *testing.T, node, reason string) {
 // awaitReport waits until the status of a NodeWright contains all texts.
 func (f *fixture) awaitReport(t *testing.T, name string, texts ...string) {
 	t.Helper()
-	f.eventually(t, fmt.Sprintf("NodeWright %s reports %q", name, texts), func() (bool, string) {
+	f.waiter().Observed(t, fmt.Sprintf("NodeWright %s reports %q", name, texts), func() (bool, string) {
 		report, err := json.Marshal(f.get(t, name).Status)
-		must(t, err)
+		must.NoError(t, err)
 		return !slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(string(report), text) }), string(report)
 	})
 }
@@ -191,7 +192,7 @@ func (f *fixture) awaitReport(t *testing.T, name string, texts ...string) {
 // clearReport removes the conditions of a NodeWright, so that those that appear later are from the next leader.
 func (f *fixture) clearReport(t *testing.T, name string) {
 	t.Helper()
-	must(t, f.Status().Patch(t.Context(), f.get(t, name), client.RawPatch(types.MergePatchType, []byte(`{"status":{"conditions":null,"nodeStatus":null}}`))))
+	must.NoError(t, f.Status().Patch(t.Context(), f.get(t, name), client.RawPatch(types.MergePatchType, []byte(`{"status":{"conditions":null,"nodeStatus":null}}`))))
 }
 
 func plannedOf(work *fettlev1alpha1.HostWork, nodeWright string) *fettlev1alpha1.PlannedWork {

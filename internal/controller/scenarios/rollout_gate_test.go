@@ -18,18 +18,19 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/status"
 	"github.com/fettle-dev/fettle/test/await"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // setRouter creates or changes the object that routerGatePolicy requires, and lets the controller see it.
 func (f *fixture) setRouter(t *testing.T, available int32) {
 	t.Helper()
 	router := &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Namespace: "inference", Name: "router"}}
-	must(t, client.IgnoreAlreadyExists(f.Create(t.Context(), router.DeepCopy())))
+	must.NoError(t, client.IgnoreAlreadyExists(f.Create(t.Context(), router.DeepCopy())))
 	router.Status = appsv1.DeploymentStatus{
 		ObservedGeneration: 1, Replicas: 1, UpdatedReplicas: 1, ReadyReplicas: available, AvailableReplicas: available,
 		Conditions: []appsv1.DeploymentCondition{{Type: appsv1.DeploymentAvailable, Status: corev1.ConditionTrue}},
 	}
-	must(t, f.Status().Update(t.Context(), router))
+	must.NoError(t, f.Status().Update(t.Context(), router))
 	synctest.Wait()
 }
 
@@ -119,7 +120,7 @@ func TestClosedObjectGateSurvivesTheLossOfItsOnlyNode(t *testing.T) {
 		f.settle()
 		f.setRouter(t, 0)
 		f.settle()
-		must(t, f.Delete(t.Context(), f.node(t, "n0")))
+		must.NoError(t, f.Delete(t.Context(), f.node(t, "n0")))
 		f.assertNotAdmitted(t, "n1", "bad")
 		f.setRouter(t, 1)
 		f.awaitStatus(t, "bad", nodewrightv1alpha1.StatusComplete, "1/1")
@@ -145,7 +146,7 @@ func TestClosedObjectGateOutlastsItsOnlyNode(t *testing.T) {
 				f.setRouter(t, 0)
 				f.agents.setBehavior(t, "n0", nil)
 				f.awaitStatus(t, "bad", nodewrightv1alpha1.StatusWaiting, "1/2")
-				must(t, f.Delete(t.Context(), f.node(t, "n0")))
+				must.NoError(t, f.Delete(t.Context(), f.node(t, "n0")))
 				f.assertNotAdmitted(t, "n1", "bad")
 				remedy(t, f)
 				f.awaitStatus(t, "bad", nodewrightv1alpha1.StatusComplete, "1/1")

@@ -20,7 +20,7 @@ func (p *pool) parkTwoOfFour(disruption, spec string) (finishJob []func()) {
 	policy.Spec.Default.Strategy.Fixed.InitialBatch = 2
 	p.f.create(p.t, policy)
 	p.installKernel(p.name, rebootInterrupt, protectsJobs+", "+spec)
-	p.await("the wait for the jobs", p.hasCordon(p.Name(0)), p.hasCordon(p.Name(1)))
+	p.awaitState("the wait for the jobs", p.hasCordon(p.Name(0)), p.hasCordon(p.Name(1)))
 	return finishJob
 }
 

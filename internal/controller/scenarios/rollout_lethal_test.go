@@ -12,6 +12,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/status"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 func TestNodeThatDiesUnderADeletedNodeWrightHaltsItsSuccessor(t *testing.T) {
@@ -30,11 +31,11 @@ func TestNodeThatDiesUnderADeletedNodeWrightHaltsItsSuccessor(t *testing.T) {
 					f.settle()
 				}
 				f.settle()
-				must(t, nodes.KillNode(t.Context(), 1))
-				must(t, f.Delete(t.Context(), nw.DeepCopy()))
+				must.NoError(t, nodes.KillNode(t.Context(), 1))
+				must.NoError(t, f.Delete(t.Context(), nw.DeepCopy()))
 				f.settle()
 				if deleted {
-					must(t, f.Delete(t.Context(), f.node(t, nodes.Name(1))))
+					must.NoError(t, f.Delete(t.Context(), f.node(t, nodes.Name(1))))
 				}
 				time.Sleep(50 * time.Minute)
 				leader.Stop()
@@ -46,7 +47,7 @@ func TestNodeThatDiesUnderADeletedNodeWrightHaltsItsSuccessor(t *testing.T) {
 				f.setVersion(t, "bad", "2.0.0")
 				want := "2/2"
 				if !deleted {
-					must(t, nodes.RestoreNode(t.Context(), 1))
+					must.NoError(t, nodes.RestoreNode(t.Context(), 1))
 					want = "3/3"
 				}
 				f.awaitStatus(t, "bad", nodewrightv1alpha1.StatusComplete, want)
@@ -63,9 +64,9 @@ func TestHarmedNodeThatIsDeletedWhileItWaitsHaltsTheRollout(t *testing.T) {
 		p.leader.Stop()
 
 		nw := &nodewrightv1alpha1.NodeWright{}
-		must(t, f.Get(t.Context(), client.ObjectKey{Name: p.name}, nw))
-		must(t, f.Patch(t.Context(), nw, client.RawPatch(types.MergePatchType, []byte(`{"metadata":{"finalizers":null}}`))))
-		must(t, f.Delete(t.Context(), nw))
+		must.NoError(t, f.Get(t.Context(), client.ObjectKey{Name: p.name}, nw))
+		must.NoError(t, f.Patch(t.Context(), nw, client.RawPatch(types.MergePatchType, []byte(`{"metadata":{"finalizers":null}}`))))
+		must.NoError(t, f.Delete(t.Context(), nw))
 		nw = &nodewrightv1alpha1.NodeWright{Spec: nw.Spec, ObjectMeta: metav1.ObjectMeta{
 			Name: p.name, Annotations: map[string]string{nodewrightv1alpha1.PauseAnnotation: "true"},
 		}}
@@ -79,7 +80,7 @@ func TestHarmedNodeThatIsDeletedWhileItWaitsHaltsTheRollout(t *testing.T) {
 
 		p.deleteNode(0)
 		f.settle()
-		must(t, f.Patch(t.Context(), nw, client.RawPatch(types.MergePatchType, []byte(`{"metadata":{"annotations":null}}`))))
+		must.NoError(t, f.Patch(t.Context(), nw, client.RawPatch(types.MergePatchType, []byte(`{"metadata":{"annotations":null}}`))))
 		f.awaitCondition(t, p.name, status.Halted, status.BatchesFailed)
 		f.assertNotAdmitted(t, p.Name(1), p.name)
 	})
@@ -90,14 +91,14 @@ func TestNodeThatFailsAfterItsBatchHaltsTheRollout(t *testing.T) {
 		"the version changes": func(p *pool) { p.f.setVersion(p.t, p.name, "2.0.0") },
 		"it was ignored": func(p *pool) {
 			p.label(p.Name(1), nodewrightv1alpha1.IgnoreLabel, "true")
-			p.await("the third batch", p.hasCordon(p.Name(3)))
+			p.awaitState("the third batch", p.hasCordon(p.Name(3)))
 			p.label(p.Name(1), nodewrightv1alpha1.IgnoreLabel, "false")
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, onPool(func(p *pool) {
 				p.startCarefulRollout(10)
-				p.await("the second batch", p.hasCordon(p.Name(1)))
+				p.awaitState("the second batch", p.hasCordon(p.Name(1)))
 				outlast(p)
 				p.f.settle()
 				p.dropGPU(1)
@@ -112,10 +113,10 @@ func TestNodeThatFailsAfterItsBatchHaltsTheRollout(t *testing.T) {
 func TestFailureAfterItsBatchSurvivesALeaderChange(t *testing.T) {
 	simulate(t, withLeaders(func(p *pool, restart func(time.Duration)) {
 		p.startCarefulRollout(10)
-		p.await("the second batch", p.hasCordon(p.Name(1)))
+		p.awaitState("the second batch", p.hasCordon(p.Name(1)))
 		p.label(p.Name(1), nodewrightv1alpha1.IgnoreLabel, "true")
 		unblock := p.blockDrain(p.Name(3))
-		p.await("the third batch", p.hasCordon(p.Name(3)))
+		p.awaitState("the third batch", p.hasCordon(p.Name(3)))
 		p.label(p.Name(1), nodewrightv1alpha1.IgnoreLabel, "false")
 		p.f.settle()
 		p.dropGPU(1)
@@ -123,7 +124,7 @@ func TestFailureAfterItsBatchSurvivesALeaderChange(t *testing.T) {
 		restart(time.Second)
 		time.Sleep(2 * gateTimeout)
 		unblock()
-		p.await("the end of the third batch", p.inService(p.Name(3)))
+		p.awaitState("the end of the third batch", p.inService(p.Name(3)))
 		p.f.awaitCondition(p.t, p.name, status.Halted, status.BatchesFailed)
 		p.f.assertNotAdmitted(p.t, p.Name(4), p.name)
 	}))
@@ -169,7 +170,7 @@ func TestDamageFromTheOldVersionDoesNotHaltTheNext(t *testing.T) {
 		time.Sleep(gateTimeout)
 		p.f.awaitCondition(p.t, p.name, status.Halted, status.BatchesFailed)
 		p.f.setVersion(p.t, p.name, "2.0.0")
-		p.await("the other node", p.shows("nodewright/"+p.name, "{.status.completeNodes}", "1/2"))
+		p.awaitState("the other node", p.shows("nodewright/"+p.name, "{.status.completeNodes}", "1/2"))
 		p.stays(p.hasCordon(p.Name(0)))
 	}))
 }

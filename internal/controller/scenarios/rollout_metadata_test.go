@@ -11,6 +11,7 @@ import (
 
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/simcluster/memapi"
 )
 
@@ -32,7 +33,7 @@ func TestNodeMetadataFollowsRollout(t *testing.T) {
 		nw := nodeWright("tuning", withInterrupt)
 		nw.Spec.RuntimeRequired = true
 		nw.Spec.PodNonInterruptLabels.MatchLabels = pod.Labels
-		must(t, f.Create(t.Context(), nw))
+		must.NoError(t, f.Create(t.Context(), nw))
 		status, cordon := nodewrightv1alpha1.StatusKey("tuning"), nodewrightv1alpha1.CordonAnnotation("tuning")
 
 		seen := readUntil(t, versions, "the node is cordoned", func(n *corev1.Node) bool { return n.Spec.Unschedulable })
@@ -59,7 +60,7 @@ func TestNodeMetadataFollowsRollout(t *testing.T) {
 		})
 		f.awaitEvent(t, "ours", "MirrorEdited")
 
-		must(t, f.Delete(t.Context(), pod, client.GracePeriodSeconds(0)))
+		must.NoError(t, f.Delete(t.Context(), pod, client.GracePeriodSeconds(0)))
 		seen = readUntil(t, versions, "the node is uncordoned", func(n *corev1.Node) bool { return !n.Spec.Unschedulable })
 		done := seen[len(seen)-1]
 		if done.Annotations[cordon]+done.Annotations[nodemeta.CordonRecord] != "" || done.Annotations[status] != "complete" || done.Labels[status] != "complete" ||
@@ -72,7 +73,7 @@ func TestNodeMetadataFollowsRollout(t *testing.T) {
 			t.Errorf("the complete node has the labels %v and was bootstrapped at %q", done.Labels, bootstrappedAt)
 		}
 		for _, n := range []string{"ours", "theirs"} {
-			f.eventually(t, n+" is not NotReady", func() (bool, string) {
+			f.waiter().Observed(t, n+" is not NotReady", func() (bool, string) {
 				all := workConditionsOf(f.node(t, n))
 				return slices.Equal(all, []string{"Erroring=False Not Erroring", "NotReady=False Complete"}), strings.Join(all, ", ")
 			})
@@ -92,8 +93,8 @@ func TestNodeMetadataFollowsRollout(t *testing.T) {
 			}
 		}
 
-		must(t, f.Delete(t.Context(), nw))
-		f.eventually(t, "the metadata of the deleted NodeWright is removed", func() (bool, string) {
+		must.NoError(t, f.Delete(t.Context(), nw))
+		f.waiter().Observed(t, "the metadata of the deleted NodeWright is removed", func() (bool, string) {
 			n := f.node(t, "ours")
 			if n.Labels[nodewrightv1alpha1.BootstrappedLabel] != "true" || n.Annotations[nodewrightv1alpha1.BootstrappedAtAnnotation] != bootstrappedAt {
 				t.Fatalf("the bootstrap markers have changed: labels %v, annotations %v", n.Labels, n.Annotations)

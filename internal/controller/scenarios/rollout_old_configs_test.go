@@ -16,6 +16,7 @@ import (
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/view"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/simcluster/memapi"
 )
 
@@ -25,7 +26,7 @@ const oldConfigsGone = 81 * time.Minute
 func (f *fixture) assertConfigMaps(t *testing.T, want ...string) {
 	t.Helper()
 	var list corev1.ConfigMapList
-	must(t, f.List(t.Context(), &list, client.InNamespace(namespace)))
+	must.NoError(t, f.List(t.Context(), &list, client.InNamespace(namespace)))
 	var got []string
 	for _, config := range list.Items {
 		got = append(got, config.Name)
@@ -41,7 +42,7 @@ func (p *restorable) startConfigured(nodes int) {
 	p.f.create(p.t, nodeWright("set", withConfig("tuning", "1"), func(spec *nodewrightv1alpha1.NodeWrightSpec) {
 		spec.NodeSelectors = metav1.LabelSelector{}
 	}))
-	p.await("the rollout", p.shows("nodewright/set", "{.status.status}", "complete"))
+	p.awaitState("the rollout", p.shows("nodewright/set", "{.status.status}", "complete"))
 }
 
 func TestOldConfigStaysWhileANodeHasItsVersion(t *testing.T) {
@@ -49,7 +50,7 @@ func TestOldConfigStaysWhileANodeHasItsVersion(t *testing.T) {
 		t := p.t
 		f := p.f
 		p.startConfigured(3)
-		p.must(p.KillNode(t.Context(), 0))
+		must.NoError(p.t, p.KillNode(t.Context(), 0))
 		time.Sleep(10 * time.Minute)
 		for _, version := range []string{"2.0.0", "3.0.0"} {
 			f.setVersion(t, "set", version)
@@ -61,7 +62,7 @@ func TestOldConfigStaysWhileANodeHasItsVersion(t *testing.T) {
 		const lateFault = "set-rollout-failures"
 		f.assertConfigMaps(t, lateFault, "set-tuning-1.0.0", "set-tuning-3.0.0")
 
-		p.must(p.RestoreNode(t.Context(), 0))
+		must.NoError(p.t, p.RestoreNode(t.Context(), 0))
 		f.awaitStatus(t, "set", nodewrightv1alpha1.StatusComplete, "3/3")
 		time.Sleep(oldConfigsGone)
 		f.assertConfigMaps(t, lateFault, "set-tuning-3.0.0")

@@ -16,6 +16,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/status"
 	"github.com/fettle-dev/fettle/test/await"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/simcluster/memapi"
 )
 
@@ -33,7 +34,7 @@ func TestProtectedPodTimeout(t *testing.T) {
 		}))
 		f.startController(t)
 		await.That(t, "the wait to start", func() bool { a := f.admissionOf(t, "n0", "loud"); return a != nil && a.WaitBegan != nil })
-		must(t, f.Delete(t.Context(), other))
+		must.NoError(t, f.Delete(t.Context(), other))
 		time.Sleep(timeout - margin)
 		if f.node(t, "n0").Spec.Unschedulable || f.admissionOf(t, "n1", "loud") != nil {
 			t.Error("the waiting node is cordoned or has lost its slot")
@@ -122,7 +123,7 @@ func TestProtectedPodsAreWatchedInsteadOfPolled(t *testing.T) {
 		expectBlocked("")
 		pod := f.createPod(t, "training", "n1")
 		expectBlocked("n1")
-		must(t, f.Delete(t.Context(), pod, client.GracePeriodSeconds(0)))
+		must.NoError(t, f.Delete(t.Context(), pod, client.GracePeriodSeconds(0)))
 		expectBlocked("")
 		f.edit(t, "loud", func(nw *nodewrightv1alpha1.NodeWright) { nw.Spec.PodNonInterruptLabels.MatchLabels["app"] = "other" })
 		expectBlocked("n0")

@@ -11,8 +11,9 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/view"
 	"github.com/fettle-dev/fettle/internal/nodewright"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
-	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 const rebootInterrupt = "interrupt: {type: reboot}"
@@ -38,7 +39,7 @@ func (p *pool) changeKernel(fields string) {
 func (p *pool) quarantineFirst() (release func()) {
 	p.t.Helper()
 	name := p.request(p.Name(0), "[{quarantine: {}}]")
-	p.await("the quarantine", p.shows(name, "{.status.phase}", "Quarantined"))
+	p.awaitState("the quarantine", p.shows(name, "{.status.phase}", "Quarantined"))
 	return func() { p.patch(name, "{released: true}") }
 }
 
@@ -51,7 +52,7 @@ func (p *pool) skips(name string, i int) check {
 }
 
 func (p *pool) skipsFirst(name string) check {
-	return stack.All(p.isCompleteOn(name, "2/3"), p.skips(name, 0))
+	return await.All(p.isCompleteOn(name, "2/3"), p.skips(name, 0))
 }
 
 // unlessSkipped also passes if a quarantine keeps the pool's rollout off a node.
@@ -93,7 +94,7 @@ func TestUndrainedRolloutLeavesANodeThatIsQuarantined(t *testing.T) {
 		p.startUnbudgeted(fleet.Work{})
 		unblock := p.blockDrain(p.Name(0))
 		p.installKernel(p.name, rebootInterrupt, "interruptionBudget: {count: 1}")
-		p.await("the drain", p.evicting(p.Name(0)))
+		p.awaitState("the drain", p.evicting(p.Name(0)))
 		p.policy("rules: [{name: gpu, when: [{check: " + gpuCheck + "}], steps: [{quarantine: {}}]}]")
 		p.breakCheck(0, gpuCheck)
 		p.assertAfter(10*time.Minute, p.skipsFirst(p.name))
@@ -126,9 +127,9 @@ func TestOnlyARollbackOfItsOwnVersionReachesAQuarantinedNode(t *testing.T) {
 					p.changeKernel("version: " + version)
 				}
 				if c.reaches {
-					p.await("the rollback", p.isCompleteOn(p.name, "3/3"), p.hasBooted(0, 2), p.hasCordon(p.Name(0)))
+					p.awaitState("the rollback", p.isCompleteOn(p.name, "3/3"), p.hasBooted(0, 2), p.hasCordon(p.Name(0)))
 				} else {
-					p.await("the others", p.skipsFirst(p.name), p.hasBooted(0, 1))
+					p.awaitState("the others", p.skipsFirst(p.name), p.hasBooted(0, 1))
 				}
 			}))
 		})
@@ -147,7 +148,7 @@ func TestRollbackOfAConfigReachesAQuarantinedNode(t *testing.T) {
 		})
 		p.assertAfter(5*time.Minute, p.isCompleteOn(p.name, "3/3"))
 		p.changeKernel("configMap: {a: better}")
-		p.await("the others", p.skipsFirst(p.name))
+		p.awaitState("the others", p.skipsFirst(p.name))
 	}))
 }
 
@@ -164,7 +165,7 @@ func TestQuarantineHidesNoFailureOfARollout(t *testing.T) {
 
 				p.changeKernel("version: " + version)
 				if !reaches {
-					p.await("the others", p.skipsFirst(p.name), p.hasBooted(0, 0))
+					p.awaitState("the others", p.skipsFirst(p.name), p.hasBooted(0, 0))
 					release()
 				}
 				p.assertAfter(10*time.Minute, p.isCompleteOn(p.name, "3/3"))
@@ -179,7 +180,7 @@ func TestRetryEndsAHaltWithoutItsQuarantinedNode(t *testing.T) {
 		p.f.create(p.t, batchedPolicy("batched"))
 		p.installKernel(p.name, rebootInterrupt, "deploymentPolicy: batched")
 		halted := p.shows("nodewright/"+p.name, `{.status.conditions[?(@.type=="Halted")].reason}`, "BatchesFailed")
-		p.await("the halt", halted)
+		p.awaitState("the halt", halted)
 		p.quarantineFirst()
 		p.assertAfter(time.Minute, halted)
 		p.f.runOperation(p.t, fettlev1alpha1.OperationSpec{NodeWright: p.name, Action: fettlev1alpha1.ActionResetBatches})
@@ -193,12 +194,12 @@ func TestUninstallWaitsForTheReleaseOfAQuarantinedNode(t *testing.T) {
 		p.installKernel(p.name, "uninstall: {enabled: true, apply: false}", "")
 		p.assertAfter(time.Minute, p.isCompleteOn(p.name, "3/3"))
 		release := p.quarantineFirst()
-		p.must(p.Client.Delete(p.t.Context(), named("nodewright/"+p.name)))
+		must.NoError(p.t, p.Client.Delete(p.t.Context(), named("nodewright/"+p.name)))
 		p.f.awaitCondition(p.t, p.name, "DeletionBlocked", "NodesQuarantined")
 		release()
 		time.Sleep(10 * time.Minute)
 		var left nodewrightv1alpha1.NodeWrightList
-		p.must(p.Client.List(p.t.Context(), &left))
+		must.NoError(p.t, p.Client.List(p.t.Context(), &left))
 		if len(left.Items) > 0 {
 			p.t.Errorf("the NodeWright still exists: %+v", left.Items[0].Status)
 		}
@@ -216,7 +217,7 @@ func TestBulkRequestSkipsAQuarantinedNode(t *testing.T) {
 		}
 		unblock := p.blockDrain(p.Name(0))
 		request("before", reboot, true)
-		p.await("the drain", p.evicting(p.Name(0)))
+		p.awaitState("the drain", p.evicting(p.Name(0)))
 		p.policy("rules: [{name: gpu, when: [{check: " + gpuCheck + "}], steps: [{quarantine: {}}]}]")
 		p.breakCheck(0, gpuCheck)
 		p.assertAfter(5*time.Minute, skipped("before"))
@@ -227,6 +228,6 @@ func TestBulkRequestSkipsAQuarantinedNode(t *testing.T) {
 		request("alone", reboot, false)
 		p.assertAfter(5*time.Minute, p.hasBooted(0, 1))
 		request("hold", "[{hold: {}}]", true)
-		p.await("the hold", p.shows("maintenance/hold", "{.status.phase}", string(fettlev1alpha1.MaintenanceOnHold)))
+		p.awaitState("the hold", p.shows("maintenance/hold", "{.status.phase}", string(fettlev1alpha1.MaintenanceOnHold)))
 	}))
 }

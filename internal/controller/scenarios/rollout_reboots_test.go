@@ -179,7 +179,7 @@ func (f *fixture) rebootByRollout(t *testing.T, name string) (*fakeAgent, <-chan
 // returns true.
 func (f *fixture) reportProgress(t *testing.T, node, boot string, change func(*fettlev1alpha1.Admission, *fettlev1alpha1.WorkProgress) bool) {
 	t.Helper()
-	f.eventually(t, "the agent of "+node+" reports its progress", func() (bool, string) {
+	f.waiter().Observed(t, "the agent of "+node+" reports its progress", func() (bool, string) {
 		work := &fettlev1alpha1.HostWork{}
 		if err := f.Get(t.Context(), client.ObjectKey{Name: node}, work); err != nil {
 			return false, err.Error()

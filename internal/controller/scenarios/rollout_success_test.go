@@ -14,6 +14,7 @@ import (
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/status"
 	"github.com/fettle-dev/fettle/test/await"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 var runtimeRequired = corev1.Taint{Key: "nodewright.nvidia.com", Value: "runtime-required", Effect: "NoSchedule"}
@@ -73,7 +74,7 @@ func TestRolloutsReportNoFalseSuccess(t *testing.T) {
 		})
 		f.create(t, nodeWright("legacy"))
 		p := f.objects(t)
-		p.await("the state", p.shows("hostwork/n0", "{.spec.work[0].adopted}", state))
+		p.awaitState("the state", p.shows("hostwork/n0", "{.spec.work[0].adopted}", state))
 	})
 
 	withController(t, "a deselected node is not counted", func(t *testing.T, f *fixture) {
@@ -118,9 +119,9 @@ func TestRolloutsReportNoFalseSuccess(t *testing.T) {
 			f.startController(t)
 			f.awaitReport(t, "calm", notPossible, "uninstall.apply, and remove it")
 			f.settle()
-			p.must(p.shows("hostwork/n0", versions, "1.0.0 2.0.0")(t.Context()))
+			must.NoError(p.t, p.shows("hostwork/n0", versions, "1.0.0 2.0.0")(t.Context()))
 			f.applyWright(t, "calm", fmt.Sprintf(uninstallable, "3.0.0", true))
-			p.await("the upgrade", p.shows("hostwork/n0", versions, "1.0.0 3.0.0"))
+			p.awaitState("the upgrade", p.shows("hostwork/n0", versions, "1.0.0 3.0.0"))
 		})
 	})
 
@@ -130,10 +131,10 @@ func TestRolloutsReportNoFalseSuccess(t *testing.T) {
 		f.applyWright(t, "calm", fmt.Sprintf(uninstallable, "1.0.0", true))
 		f.awaitStatus(t, "calm", nodewrightv1alpha1.StatusComplete, "1/1")
 		p.patch("nodewright/calm", "{packages: {tuning: null}}")
-		must(t, f.Delete(t.Context(), named("nodewright/calm")))
+		must.NoError(t, f.Delete(t.Context(), named("nodewright/calm")))
 		f.awaitReport(t, "calm", `"type":"DeletionBlocked"`, "spec.packages[tuning]")
 		f.applyWright(t, "calm", fmt.Sprintf(uninstallable, "1.0.0", false))
-		p.await("the deletion", p.shows("nodewright/calm", "{.metadata.uid}", ""))
+		p.awaitState("the deletion", p.shows("nodewright/calm", "{.metadata.uid}", ""))
 	})
 
 	withController(t, "likely mistakes produce a warning", func(t *testing.T, f *fixture) {
@@ -185,12 +186,12 @@ func TestRolloutsReportNoFalseSuccess(t *testing.T) {
 		p.label("n0", nodewrightv1alpha1.IgnoreLabel, "true")
 		f.awaitReport(t, "loud", "NodesIgnored")
 		p.apply("{apiVersion: fettle.dev/v1alpha1, kind: Operation, metadata: {name: again}, spec: {nodeWright: loud, action: Rerun, package: tuning, stage: interrupt}}")
-		p.await("the wait", p.contains("operation/again", "{.status.phase} {.status.message}", "Waiting waiting for node n0: the node has the ignore label"))
+		p.awaitState("the wait", p.contains("operation/again", "{.status.phase} {.status.message}", "Waiting waiting for node n0: the node has the ignore label"))
 		a.boot = "next"
 		a.report(t)
 		f.reportBoot(t, a.node, a.boot)
 		p.label("n0", nodewrightv1alpha1.IgnoreLabel, "false")
-		p.await("the rerun", p.shows("operation/again", "{.status.phase}", "Done"), p.shows("hostwork/n0", "{.spec.work[0].packages[0].rerun.stage}", "post-interrupt"))
+		p.awaitState("the rerun", p.shows("operation/again", "{.status.phase}", "Done"), p.shows("hostwork/n0", "{.spec.work[0].packages[0].rerun.stage}", "post-interrupt"))
 	})
 
 	withController(t, "a gate object that existed at the start pauses the rollout while it is missing", func(t *testing.T, f *fixture) {
@@ -201,8 +202,8 @@ func TestRolloutsReportNoFalseSuccess(t *testing.T) {
 		f.setRouter(t, 1)
 		f.create(t, nodeWright("calm", withBudget(1)))
 		await.That(t, "the first node is admitted", func() bool { return f.admissionOf(t, "n0", "calm") != nil })
-		must(t, f.Delete(t.Context(), &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Namespace: "inference", Name: "router"}}))
-		p.await("the reason", p.contains("nodewright/calm", `{.status.conditions[?(@.type=="`+status.PolicyHolds+`")].message}`, "router does not exist"))
+		must.NoError(t, f.Delete(t.Context(), &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Namespace: "inference", Name: "router"}}))
+		p.awaitState("the reason", p.contains("nodewright/calm", `{.status.conditions[?(@.type=="`+status.PolicyHolds+`")].message}`, "router does not exist"))
 		p.label("n0", nodewrightv1alpha1.IgnoreLabel, "true") // frees its slot
 		p.stays(p.shows("hostwork/n1", "{.spec.work}", ""))
 		f.setRouter(t, 1)

@@ -17,6 +17,7 @@ import (
 
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller/readiness"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // documentedBehaviour has a test for each rule in docs/guides/readiness-rules.md and deploy/examples, by rule name. selected holds
@@ -88,7 +89,7 @@ var documentedBehaviour = map[string]func(t *testing.T, f *fixture, selected map
 		p := f.objects(t)
 
 		p.patch("rule/gpu-ready", "{suspend: true}")
-		p.await("the suspension", p.shows("rule/gpu-ready", readyReason, "Suspended"))
+		p.awaitState("the suspension", p.shows("rule/gpu-ready", readyReason, "Suspended"))
 		f.setCondition(t, "gpu", "gpu.example.com/DriverReady", "True")
 		f.settle()
 		f.waitForTaints(t, "gpu", taint)
@@ -119,13 +120,13 @@ var documentedBehaviour = map[string]func(t *testing.T, f *fixture, selected map
 			f.patch(t, n, fmt.Sprintf(`{"status":{"conditions":[{"type":"KernelDeadlock","status":"False","reason":"Test","message":"test","lastHeartbeatTime":%q}]}}`,
 				at.UTC().Format(time.RFC3339)), "status")
 		}
-		f.eventually(t, "a live reporter releases the node", func() (bool, string) {
+		f.waiter().Observed(t, "a live reporter releases the node", func() (bool, string) {
 			heartbeat(time.Now())
 			got := taintsOf(f.node(t, "kernel"))
 			return got == "", got
 		})
 		f.waitForTaints(t, "kernel", taint) // the reporter has stopped
-		f.eventually(t, "the condition is stale", func() (bool, string) {
+		f.waiter().Observed(t, "the condition is stale", func() (bool, string) {
 			list := f.getRule(t, "kernel-sound").Status.NodeEvaluations
 			return len(list) == 1 && list[0].ConditionResults[0].Stale, fmt.Sprint(list)
 		})
@@ -205,7 +206,7 @@ func TestDocumentedRules(t *testing.T) {
 // documentedRules returns the documented manifests by rule name.
 func documentedRules(t *testing.T) map[string]string {
 	page, err := os.ReadFile(repoRoot + "docs/guides/readiness-rules.md")
-	must(t, err)
+	must.NoError(t, err)
 	var manifests []string
 	for _, block := range regexp.MustCompile("(?ms)^```yaml\n(.*?)^```").FindAllStringSubmatch(string(page), -1) {
 		manifests = append(manifests, block[1])
@@ -216,7 +217,7 @@ func documentedRules(t *testing.T) map[string]string {
 	}
 	for _, file := range files {
 		manifest, err := os.ReadFile(file)
-		must(t, err)
+		must.NoError(t, err)
 		manifests = append(manifests, string(manifest))
 	}
 	rules := map[string]string{}

@@ -11,6 +11,7 @@ import (
 
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/taints"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/simcluster/memapi"
 )
 
@@ -114,7 +115,7 @@ func TestRuleFields(t *testing.T) {
 	withController(t, "maxAge does not hold a node whose reporter is a live agent", func(t *testing.T, f *fixture) {
 		alive := f.startAgent(t, f.addNode(t, "agents-own", "agents"))
 		owns := client.RawPatch(types.MergePatchType, []byte(`{"status":{"conditionTypes":["`+network+`"]}}`))
-		must(t, f.Status().Patch(t.Context(), f.waitForHost(t, alive.node), owns))
+		must.NoError(t, f.Status().Patch(t.Context(), f.waitForHost(t, alive.node), owns))
 		f.addNode(t, "agents-other", "agents")
 		for _, name := range []string{"agents-own", "agents-other"} {
 			f.setCondition(t, name, network, "True")
@@ -153,7 +154,7 @@ func TestRuleFields(t *testing.T) {
 		}
 		f.createRule(t, "bounded", "bounded", maxTainted("20%"))
 		for _, name := range names {
-			f.eventually(t, "node "+name+" is evaluated by the rule", func() (bool, string) {
+			f.waiter().Observed(t, "node "+name+" is evaluated by the rule", func() (bool, string) {
 				evaluatedBy := f.node(t, name).Annotations[taints.EvaluatedByAnnotation]
 				return evaluatedBy != "", evaluatedBy
 			})
@@ -190,7 +191,7 @@ func TestRuleFields(t *testing.T) {
 		key := readinessv1alpha1.BootstrapMarkerPrefix + string(r.UID)
 		marked := func(boot string) {
 			t.Helper()
-			f.eventually(t, "the node has a marker for "+boot, func() (bool, string) {
+			f.waiter().Observed(t, "the node has a marker for "+boot, func() (bool, string) {
 				marker := f.node(t, "rebooted").Annotations[key]
 				return marker == `{"rule-name":"rebooted","boot-id":"`+boot+`"}`, marker
 			})
@@ -219,7 +220,7 @@ func TestRuleFields(t *testing.T) {
 			c.Type, c.RequiredStatus, c.DefaultStatus = "KernelDeadlock", "False", "False"
 		})
 		f.waitForTaints(t, "deadlocked", "r.example.com/deadlocked=pending:NoSchedule")
-		f.eventually(t, "the condition is stale", func() (bool, string) {
+		f.waiter().Observed(t, "the condition is stale", func() (bool, string) {
 			// A label makes the controller write the status again.
 			f.patch(t, f.node(t, "deadlocked"), fmt.Sprintf(`{"metadata":{"labels":{"tick":"%d"}}}`, time.Now().Unix()))
 			status := f.getRule(t, "deadlocked").Status
@@ -240,7 +241,7 @@ func TestOnlyNodesThatJoinedWithoutAControllerAreNew(t *testing.T) {
 		f.addNode(t, "away-held", "away")
 		f.createRule(t, "away", "away", holdFor(time.Hour, time.Hour))
 		f.waitForTaints(t, "away-held", held)
-		f.eventually(t, "the node is evaluated by the rule", func() (bool, string) {
+		f.waiter().Observed(t, "the node is evaluated by the rule", func() (bool, string) {
 			evaluatedBy := f.node(t, "away-known").Annotations[taints.EvaluatedByAnnotation]
 			return evaluatedBy != "", evaluatedBy
 		})
@@ -278,7 +279,7 @@ func TestNodeIsNeverSchedulableBetweenItsRebootAndANewReport(t *testing.T) {
 			versions := f.watchNode(t, name)
 			f.patch(t, node, `{"status":{"nodeInfo":{"bootID":"boot-2"},"conditions":[{"type":"Ready","status":"True"}]}}`, "status")
 			p := f.objects(t)
-			p.await("the condition to be stale", p.shows("rule/"+name, "{.status.nodeEvaluations[0].conditionResults[0].stale}", "true"))
+			p.awaitState("the condition to be stale", p.shows("rule/"+name, "{.status.nodeEvaluations[0].conditionResults[0].stale}", "true"))
 			reported := time.Now().Add(time.Minute).Truncate(time.Second)
 			f.setHeartbeat(t, name, network, reported)
 			seen := readUntil(t, versions, "the taint is removed", func(n *corev1.Node) bool { return taintsOf(n) == "" })

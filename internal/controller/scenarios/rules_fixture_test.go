@@ -53,7 +53,7 @@ func (f *fixture) createRule(t *testing.T, name, pool string, changes ...func(*r
 func (f *fixture) waitForTaints(t *testing.T, node string, want ...string) {
 	t.Helper()
 	slices.Sort(want)
-	f.eventually(t, fmt.Sprintf("node %s has taints %v", node, want), func() (bool, string) {
+	f.waiter().Observed(t, fmt.Sprintf("node %s has taints %v", node, want), func() (bool, string) {
 		got := taintsOf(f.node(t, node))
 		return got == strings.Join(want, " "), got
 	})

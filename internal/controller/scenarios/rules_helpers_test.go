@@ -16,6 +16,7 @@ import (
 
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller/readiness"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 func describeNodes(nodes ...*corev1.Node) string {
@@ -56,7 +57,7 @@ func (f *fixture) setHeartbeat(t *testing.T, node, conditionType string, at time
 // waitForRuleObserved waits until the controller has observed the rule's current generation.
 func (f *fixture) waitForRuleObserved(t *testing.T, name string) {
 	t.Helper()
-	f.eventually(t, "rule "+name+" is observed", func() (bool, string) {
+	f.waiter().Observed(t, "rule "+name+" is observed", func() (bool, string) {
 		r := f.getRule(t, name)
 		return r.Status.ObservedGeneration == r.Generation, fmt.Sprint(r.Status.ObservedGeneration)
 	})
@@ -65,7 +66,7 @@ func (f *fixture) waitForRuleObserved(t *testing.T, name string) {
 func (f *fixture) editRule(t *testing.T, name string, change func(*readinessv1alpha1.NodeReadinessRule)) {
 	t.Helper()
 	f.deliverWrites()
-	f.eventually(t, "rule "+name+" can be edited", func() (bool, string) {
+	f.waiter().Observed(t, "rule "+name+" can be edited", func() (bool, string) {
 		r := f.getRule(t, name)
 		change(r)
 		err := f.Update(t.Context(), r)
@@ -77,14 +78,14 @@ func (f *fixture) editRule(t *testing.T, name string, change func(*readinessv1al
 func (f *fixture) createLabelledNode(t *testing.T, name string, labels map[string]string) *corev1.Node {
 	t.Helper()
 	n := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: labels}}
-	must(t, f.Create(t.Context(), n))
+	must.NoError(t, f.Create(t.Context(), n))
 	return n
 }
 
 // waitForRuleStatus waits for a rule's Ready condition and node counts.
 func (f *fixture) waitForRuleStatus(t *testing.T, name string, ready metav1.ConditionStatus, reason string, counts readinessv1alpha1.NodeCounts) {
 	t.Helper()
-	f.eventually(t, "status of rule "+name, func() (bool, string) {
+	f.waiter().Observed(t, "status of rule "+name, func() (bool, string) {
 		r := f.getRule(t, name)
 		c := apimeta.FindStatusCondition(r.Status.Conditions, readiness.ConditionReady)
 		if c == nil || r.Status.Nodes == nil {
@@ -98,7 +99,7 @@ func (f *fixture) waitForRuleStatus(t *testing.T, name string, ready metav1.Cond
 
 func (f *fixture) waitForDryRun(t *testing.T, name string, want readinessv1alpha1.DryRunResults) {
 	t.Helper()
-	f.eventually(t, "dryRunResults of rule "+name, func() (bool, string) {
+	f.waiter().Observed(t, "dryRunResults of rule "+name, func() (bool, string) {
 		got := f.getRule(t, name).Status.DryRunResults
 		if got == nil {
 			return false, "none"
@@ -110,7 +111,7 @@ func (f *fixture) waitForDryRun(t *testing.T, name string, want readinessv1alpha
 // waitForRuleCondition waits until a rule has a True condition whose message contains text.
 func (f *fixture) waitForRuleCondition(t *testing.T, rule, conditionType, text string) {
 	t.Helper()
-	f.eventually(t, "condition "+conditionType+" of rule "+rule, func() (bool, string) {
+	f.waiter().Observed(t, "condition "+conditionType+" of rule "+rule, func() (bool, string) {
 		c := apimeta.FindStatusCondition(f.getRule(t, rule).Status.Conditions, conditionType)
 		if c == nil {
 			return false, "none"
@@ -121,7 +122,7 @@ func (f *fixture) waitForRuleCondition(t *testing.T, rule, conditionType, text s
 
 func (f *fixture) waitForNoRuleCondition(t *testing.T, rule, conditionType string) {
 	t.Helper()
-	f.eventually(t, "rule "+rule+" has no condition "+conditionType, func() (bool, string) {
+	f.waiter().Observed(t, "rule "+rule+" has no condition "+conditionType, func() (bool, string) {
 		c := apimeta.FindStatusCondition(f.getRule(t, rule).Status.Conditions, conditionType)
 		return c == nil, c.String()
 	})
@@ -131,7 +132,7 @@ func (f *fixture) waitForNoRuleCondition(t *testing.T, rule, conditionType strin
 func (f *fixture) eventsAbout(t *testing.T, obj client.Object, reason string) []eventsv1.Event {
 	t.Helper()
 	var list eventsv1.EventList
-	must(t, f.List(t.Context(), &list, client.InNamespace(corev1.NamespaceDefault)))
+	must.NoError(t, f.List(t.Context(), &list, client.InNamespace(corev1.NamespaceDefault)))
 	var about []eventsv1.Event
 	for _, e := range list.Items {
 		if e.Regarding.UID == obj.GetUID() && e.Reason == reason {

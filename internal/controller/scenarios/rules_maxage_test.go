@@ -66,7 +66,7 @@ func TestAPIServerOutageDoesNotAgeConditions(t *testing.T) {
 		f.createRule(t, "slow", "slow", maxAge(15*time.Minute))
 		f.startController(t)
 		step(t, "the outage ended before the controller started", func() {
-			f.eventually(t, "the node is evaluated", func() (bool, string) {
+			f.waiter().Observed(t, "the node is evaluated", func() (bool, string) {
 				counts := f.getRule(t, "slow").Status.Nodes
 				return counts != nil && counts.Selected == 1, fmt.Sprint(counts)
 			})

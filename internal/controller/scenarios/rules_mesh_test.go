@@ -11,6 +11,7 @@ import (
 
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller/readiness"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // createMeshAgent creates a DaemonSet with the placement of Istio's charts, and its pod on one node.
@@ -26,7 +27,7 @@ func (f *fixture) createMeshAgent(t *testing.T, name, node string) (setReady fun
 	f.create(t, d)
 	status := f.objects(t).Client.Status()
 	d.Status.ObservedGeneration = d.Generation
-	must(t, status.Update(t.Context(), d))
+	must.NoError(t, status.Update(t.Context(), d))
 
 	meta.Labels = map[string]string{"app": name, appsv1.ControllerRevisionHashLabelKey: "first"}
 	meta.OwnerReferences = []metav1.OwnerReference{*metav1.NewControllerRef(d, appsv1.SchemeGroupVersion.WithKind("DaemonSet"))}
@@ -35,14 +36,14 @@ func (f *fixture) createMeshAgent(t *testing.T, name, node string) (setReady fun
 	f.create(t, pod)
 	return func(ready corev1.ConditionStatus) {
 		pod.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: ready}}
-		must(t, status.Update(t.Context(), pod))
+		must.NoError(t, status.Update(t.Context(), pod))
 		f.settle()
 	}
 }
 
 func TestServiceMeshExample(t *testing.T) {
 	manifest, err := os.ReadFile(repoRoot + "examples/service-mesh/istio-ambient.yaml")
-	must(t, err)
+	must.NoError(t, err)
 	withController(t, "a node waits for both agents", func(t *testing.T, f *fixture) {
 		const taint = "readiness.k8s.io/service-mesh:NoSchedule"
 		linux := map[string]string{corev1.LabelOSStable: "linux"}

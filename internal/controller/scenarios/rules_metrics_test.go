@@ -11,6 +11,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/simcluster/memapi"
 )
 
@@ -18,7 +19,7 @@ import (
 func scrape(t *testing.T, registry *prometheus.Registry) map[string]string {
 	t.Helper()
 	families, err := registry.Gather()
-	must(t, err)
+	must.NoError(t, err)
 	var out bytes.Buffer
 	for _, family := range families {
 		if _, err := expfmt.MetricFamilyToText(&out, family); err != nil {
@@ -40,7 +41,7 @@ func TestRuleMetrics(t *testing.T) {
 		leader := f.startController(t)
 		waitForMetrics := func(what string, want map[string]string) {
 			t.Helper()
-			f.eventually(t, what, func() (bool, string) {
+			f.waiter().Observed(t, what, func() (bool, string) {
 				samples := scrape(t, leader.Metrics)
 				for series, value := range want {
 					if samples[series] != value {
@@ -102,9 +103,9 @@ func TestRuleMetrics(t *testing.T) {
 		}
 
 		for _, name := range []string{"net", "boot", "refused"} {
-			must(t, f.Delete(t.Context(), f.getRule(t, name)))
+			must.NoError(t, f.Delete(t.Context(), f.getRule(t, name)))
 		}
-		f.eventually(t, "the series of deleted rules are removed", func() (bool, string) {
+		f.waiter().Observed(t, "the series of deleted rules are removed", func() (bool, string) {
 			for series := range scrape(t, leader.Metrics) {
 				if strings.Contains(series, `rule="`) && !strings.Contains(series, `rule=""`) {
 					return false, series

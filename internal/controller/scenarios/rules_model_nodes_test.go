@@ -11,6 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/fettle-dev/fettle/internal/decide/taints"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // anyNode returns the name of a random existing node, or "" if there is none.
@@ -35,7 +36,7 @@ func (m *model) createNode() bool {
 		initial.taints[taint.Key+":"+string(taint.Effect)] = taint.Value
 	}
 	m.admit(n)
-	m.must(m.Create(m.t.Context(), n))
+	must.NoError(m.t, m.Create(m.t.Context(), n))
 	m.nodes[name] = newNodeOracle(nodeView{pool: pool}, initialStates(initial, pool, m.seen))
 	return m.logStep("node %s joins pool %s with taints %v", name, pool, n.Spec.Taints)
 }
@@ -45,7 +46,7 @@ func (m *model) admit(n *corev1.Node) {
 	var compiled []*taints.Rule
 	for _, r := range m.rules {
 		one, err := taints.Compile(r)
-		m.must(err)
+		must.NoError(m.t, err)
 		compiled = append(compiled, one)
 	}
 	if decision := taints.ForNewNode(n, taints.NewRules(compiled...)); decision.TaintsChanged {
@@ -60,7 +61,7 @@ func (m *model) deleteNode() bool {
 	if name == "" {
 		return false
 	}
-	m.must(m.Delete(m.t.Context(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}}))
+	must.NoError(m.t, m.Delete(m.t.Context(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}}))
 	delete(m.nodes, name)
 	return m.logStep("node %s is deleted", name)
 }
@@ -94,9 +95,9 @@ func (m *model) reboot() bool {
 func (m *model) toggleGate() bool {
 	gate := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceDefault, Name: modelGate}}
 	if m.gate = !m.gate; m.gate {
-		m.must(m.Create(m.t.Context(), gate))
+		must.NoError(m.t, m.Create(m.t.Context(), gate))
 	} else {
-		m.must(m.Delete(m.t.Context(), gate))
+		must.NoError(m.t, m.Delete(m.t.Context(), gate))
 	}
 	m.gates[m.gate] = true
 	return m.logStep("object %s exists: %v", modelGate, m.gate)
@@ -189,7 +190,7 @@ func (m *model) editTaints(name, what, id string, edit func(*corev1.Node), expec
 		if apierrors.IsConflict(err) {
 			continue
 		}
-		m.must(err)
+		must.NoError(m.t, err)
 		break
 	}
 	b := m.nodes[name]

@@ -12,6 +12,7 @@ import (
 
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
 	"github.com/fettle-dev/fettle/test/await"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 func (m *model) randomSpec() readinessv1alpha1.NodeReadinessRuleSpec {
@@ -78,7 +79,7 @@ func (m *model) addRule() bool {
 		return false
 	}
 	r := &rule{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: m.randomSpec()}
-	m.must(m.Create(m.t.Context(), r))
+	must.NoError(m.t, m.Create(m.t.Context(), r))
 	m.names[string(r.UID)] = name
 	m.setRules(append(slices.Clone(m.rules), r))
 	return m.logStep("%s is created: %s", name, specJSON(r.Spec))
@@ -112,7 +113,7 @@ func (m *model) editRule() bool {
 		if apierrors.IsConflict(err) { // the controller wrote its status in the meantime
 			continue
 		}
-		m.must(err)
+		must.NoError(m.t, err)
 		break
 	}
 	next := slices.DeleteFunc(slices.Clone(m.rules), func(r *rule) bool { return r.Name == was.Name })
@@ -125,7 +126,7 @@ func (m *model) deleteRule() bool {
 		return false
 	}
 	gone := pick(m, m.rules)
-	m.must(m.Delete(m.t.Context(), gone.DeepCopy()))
+	must.NoError(m.t, m.Delete(m.t.Context(), gone.DeepCopy()))
 	await.That(m.t, gone.Name+" is gone", func() bool {
 		err := m.Get(m.t.Context(), client.ObjectKeyFromObject(gone), &rule{})
 		return apierrors.IsNotFound(err)

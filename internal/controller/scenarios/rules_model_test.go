@@ -148,7 +148,7 @@ func (m *model) burst(number int) {
 	}
 	for name, b := range m.nodes {
 		state, err := stateOf(m.node(m.t, name))
-		m.must(err)
+		m.failWithHistory(err)
 		m.addCoverage(b, state)
 		b.setState(state)
 	}
@@ -282,7 +282,7 @@ func (m *model) logStep(format string, args ...any) bool {
 }
 
 // must fails the test if one of its own requests failed.
-func (m *model) must(err error) {
+func (m *model) failWithHistory(err error) {
 	m.t.Helper()
 	if err != nil {
 		m.t.Fatalf("%v\nafter\n%s", err, strings.Join(m.history, "\n"))
@@ -319,7 +319,7 @@ func (m *model) handOver() bool {
 func (m *model) killLeader() {
 	m.running.kill()
 	lease := &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: controller.LeaderLease}}
-	m.must(client.IgnoreNotFound(m.Delete(m.t.Context(), lease)))
+	m.failWithHistory(client.IgnoreNotFound(m.Delete(m.t.Context(), lease)))
 }
 
 // startReplica starts a controller whose watches lag, so that it acts on outdated objects.

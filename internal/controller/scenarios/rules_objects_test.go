@@ -15,6 +15,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/controller"
 	"github.com/fettle-dev/fettle/internal/controller/readiness"
 	"github.com/fettle-dev/fettle/test/await"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/simcluster/memapi"
 )
 
@@ -118,7 +119,7 @@ func TestHintsMayUseAnotherPrefix(t *testing.T) {
 		f.createRule(t, "prefixed", "gates", requireObjects(configMapExists("license")))
 		f.waitForHeldByObject(t, "a", "prefixed", "Unknown", "condition Ready is not set yet")
 		license.Annotations = map[string]string{"elsewhere.example.com/status-hint": "has-ready-condition"}
-		must(t, f.Update(t.Context(), license))
+		must.NoError(t, f.Update(t.Context(), license))
 		f.waitForRelease(t, "a", "prefixed")
 	})
 }
@@ -184,7 +185,7 @@ func TestHangingObjectAPIDelaysOnlyItsRules(t *testing.T) {
 		f.createRule(t, "other", "hanging")
 		before(other, waits)
 		f.editRule(t, "other", func(r *rule) { r.Spec.Suspend = true })
-		f.eventually(t, "the other rule is suspended", func() (bool, string) {
+		f.waiter().Observed(t, "the other rule is suspended", func() (bool, string) {
 			r := f.getRule(t, "other")
 			return r.Status.ObservedGeneration == r.Generation, fmt.Sprint(r.Status.Conditions)
 		})

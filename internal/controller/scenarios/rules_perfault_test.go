@@ -11,6 +11,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/controller/readiness"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // limitedPool is a pool of GPU nodes under the shipped continuous rules.
@@ -26,7 +27,7 @@ func onLimitedPool(nodes int, oldAgents bool, scenario func(*limitedPool)) func(
 		p.start(fleet.Options{Nodes: nodes, Work: &fleet.Work{}})
 		for _, name := range []string{"network-ready", "gpu-hardware", "hardware-service"} {
 			rule, err := os.ReadFile(repoRoot + "deploy/examples/" + name + ".yaml")
-			p.must(err)
+			must.NoError(p.t, err)
 			p.apply("%s", rule)
 		}
 		p.expectTainted("network")
@@ -37,7 +38,7 @@ func onLimitedPool(nodes int, oldAgents bool, scenario func(*limitedPool)) func(
 // fail gives the nodes a fault, one after the other.
 func (p *limitedPool) fail(check, reason string, nodes ...int) {
 	for _, i := range nodes {
-		p.must(p.SetCheck(p.t.Context(), i, fleet.Failure(check, reason)))
+		must.NoError(p.t, p.SetCheck(p.t.Context(), i, fleet.Failure(check, reason)))
 		time.Sleep(2 * time.Second)
 	}
 }
@@ -71,26 +72,26 @@ func TestLimitPerFault(t *testing.T) {
 			p.fail("infiniband", "InfiniBandPortLost", 0, 2)
 			p.expectTainted(service, 0, 2, 5, 6, 7)
 			p.changeLeader()
-			p.must(p.ClearCheck(p.t.Context(), 2, "infiniband"))
+			must.NoError(p.t, p.ClearCheck(p.t.Context(), 2, "infiniband"))
 			p.expectTainted(service, 0, 5, 6, 7)
-			p.must(p.ClearCheck(p.t.Context(), 6, "bmc"))
+			must.NoError(p.t, p.ClearCheck(p.t.Context(), 6, "bmc"))
 			p.expectTainted(service, 0, 4, 5, 7)
 		},
 		"a node that is switched off neither loses a slot nor gains one": func(p *limitedPool) {
 			p.fail("bmc", "FanFailed", 7, 6, 5, 4, 3)
-			p.must(p.KillNode(p.t.Context(), 7))
+			must.NoError(p.t, p.KillNode(p.t.Context(), 7))
 			p.expectTainted(service, 5, 6, 7)
-			p.must(p.KillNode(p.t.Context(), 3))
+			must.NoError(p.t, p.KillNode(p.t.Context(), 3))
 			p.expectTainted(service, 3, 5, 6, 7)
 			p.changeLeader()
 			p.fail("gpu-devices", "GPULost", 0, 1, 2)
 			p.expectTainted("gpu-hardware", 0, 1, 2, 3, 7)
-			p.must(p.RestoreNode(p.t.Context(), 3))
-			p.must(p.RestoreNode(p.t.Context(), 7))
+			must.NoError(p.t, p.RestoreNode(p.t.Context(), 3))
+			must.NoError(p.t, p.RestoreNode(p.t.Context(), 7))
 			p.expectTainted(service, 5, 6, 7)
 		},
 		"two rules choose the same nodes": func(p *limitedPool) {
-			p.must(p.Each(func(i int) error {
+			must.NoError(p.t, p.Each(func(i int) error {
 				return p.SetCheck(p.t.Context(), i, fleet.Failure("infiniband", "InfiniBandPortLost"))
 			}))
 			time.Sleep(time.Minute)
@@ -121,7 +122,7 @@ func TestLimitPerFault(t *testing.T) {
 			for i := range 7 { // otherwise the policy sees a storm, and releases the node
 				p.label(p.Name(i), "pool", "unrepaired")
 			}
-			p.must(p.ClearCheck(p.t.Context(), 7, "bmc"))
+			must.NoError(p.t, p.ClearCheck(p.t.Context(), 7, "bmc"))
 			p.stopController()
 			p.fail("bmc", "FanFailed", 4, 3, 2, 1)
 			p.f.startController(p.t)

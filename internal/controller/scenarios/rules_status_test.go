@@ -17,6 +17,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/controller"
 	"github.com/fettle-dev/fettle/internal/controller/readiness"
 	"github.com/fettle-dev/fettle/internal/controller/readiness/rulecheck"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/simcluster/memapi"
 )
 
@@ -26,12 +27,12 @@ func TestRuleStatus(t *testing.T) {
 		p := f.objects(t)
 		f.addNode(t, "awaited", "awaited")
 		f.createRule(t, "awaited", "awaited")
-		p.await("the rule to be Ready", p.shows("rule/awaited", readyReason, readiness.ReasonEnforced))
+		p.awaitState("the rule to be Ready", p.shows("rule/awaited", readyReason, readiness.ReasonEnforced))
 		if got := taintsOf(f.node(t, "awaited")); got != taint {
 			t.Errorf("the rule is Ready while the node has the taints %q", got)
 		}
 		f.editRule(t, "awaited", suspend(true))
-		p.await("the suspension", p.shows("rule/awaited", readyReason, "Suspended"), p.shows("rule/awaited", "{.status.nodes}", ""))
+		p.awaitState("the suspension", p.shows("rule/awaited", readyReason, "Suspended"), p.shows("rule/awaited", "{.status.nodes}", ""))
 		f.waitForTaints(t, "awaited", taint)
 	})
 
@@ -91,10 +92,10 @@ func TestRuleStatus(t *testing.T) {
 			r.Spec.Conditions = append(r.Spec.Conditions, readinessv1alpha1.ConditionRequirement{Type: "example.com/NetworkRdy", RequiredStatus: "True"})
 		})
 		unseen := func() string { return strings.Join(f.getRule(t, "unseen").Status.UnseenConditionTypes, " ") }
-		f.eventually(t, "the misspelled type is listed", func() (bool, string) { return unseen() == "example.com/NetworkRdy", unseen() })
+		f.waiter().Observed(t, "the misspelled type is listed", func() (bool, string) { return unseen() == "example.com/NetworkRdy", unseen() })
 		f.waitForEvent(t, "unseen", "ConditionTypeUnseen", "EvaluateRule", "example.com/NetworkRdy")
 		f.setCondition(t, "elsewhere", "example.com/NetworkRdy", "False")
-		f.eventually(t, "the type is no longer listed", func() (bool, string) { return unseen() == "", unseen() })
+		f.waiter().Observed(t, "the type is no longer listed", func() (bool, string) { return unseen() == "", unseen() })
 	})
 
 	withController(t, "a rule's taint changes are summarized in few events", func(t *testing.T, f *fixture) {
@@ -104,7 +105,7 @@ func TestRuleStatus(t *testing.T) {
 			f.addNode(t, fmt.Sprintf("summed-%02d", i), "summed")
 		}
 		f.waitForRuleStatus(t, "summed", "True", readiness.ReasonEnforced, readinessv1alpha1.NodeCounts{Selected: many, Held: many})
-		f.eventually(t, "the events cover all nodes", func() (bool, string) {
+		f.waiter().Observed(t, "the events cover all nodes", func() (bool, string) {
 			nodes, events := 0, f.eventsAbout(t, f.getRule(t, "summed"), "TaintAdded")
 			for _, e := range events {
 				var n int
@@ -164,7 +165,7 @@ func TestRuleWarnsWhileAReporterDoesNotTolerateItsTaint(t *testing.T) {
 		waitForWarning := func(rule string) {
 			t.Helper()
 			const reason = `{.status.conditions[?(@.type=="` + readiness.ConditionReporterRepelled + `")].reason}`
-			p.await("the warning of rule "+rule, p.shows("rule/"+rule, reason, readiness.ReasonTaintNotTolerated))
+			p.awaitState("the warning of rule "+rule, p.shows("rule/"+rule, reason, readiness.ReasonTaintNotTolerated))
 		}
 		labels := map[string]string{"app": "npd"}
 		ds := &appsv1.DaemonSet{
@@ -177,12 +178,12 @@ func TestRuleWarnsWhileAReporterDoesNotTolerateItsTaint(t *testing.T) {
 				},
 			},
 		}
-		must(t, f.Create(t.Context(), ds))
+		must.NoError(t, f.Create(t.Context(), ds))
 		f.createRule(t, "kernel", "kernel", func(r *rule) { r.Spec.Conditions[0].Type = "KernelDeadlock" })
 		waitForWarning("kernel")
 
 		patch := func(text string) {
-			must(t, f.Patch(t.Context(), ds.DeepCopy(), client.RawPatch(types.MergePatchType, []byte(text))))
+			must.NoError(t, f.Patch(t.Context(), ds.DeepCopy(), client.RawPatch(types.MergePatchType, []byte(text))))
 		}
 		patch(`{"spec":{"template":{"spec":{"tolerations":[{"key":"r.example.com/kernel","operator":"Exists"}]}}}}`)
 		f.waitForNoRuleCondition(t, "kernel", readiness.ConditionReporterRepelled)
@@ -213,7 +214,7 @@ func TestRuleWarnsWhileAReporterDoesNotTolerateItsTaint(t *testing.T) {
 			t.Errorf("got %d events before the restart and %+v after it, want one without a series", eventCount, again)
 		}
 
-		must(t, f.Delete(t.Context(), ds))
+		must.NoError(t, f.Delete(t.Context(), ds))
 		f.waitForNoRuleCondition(t, "declared", readiness.ConditionReporterRepelled)
 	})
 }

@@ -16,6 +16,7 @@ import (
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller/readiness"
 	"github.com/fettle-dev/fettle/internal/decide/taints"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/simcluster/memapi"
 )
 
@@ -45,7 +46,7 @@ func TestRules(t *testing.T) {
 		f.setCondition(t, "listed-2", network, "False")
 		f.createRule(t, "listed", "listed")
 		f.waitForRuleStatus(t, "listed", "True", readiness.ReasonEnforced, readinessv1alpha1.NodeCounts{Selected: 2, Held: 2})
-		f.eventually(t, "evaluations of both nodes", func() (bool, string) {
+		f.waiter().Observed(t, "evaluations of both nodes", func() (bool, string) {
 			status := f.getRule(t, "listed").Status
 			if len(status.NodeEvaluations) != 2 || len(status.AppliedNodes) != 2 {
 				return false, "too few"
@@ -81,8 +82,8 @@ func TestRules(t *testing.T) {
 		f.settle()
 		f.waitForTaints(t, "bootstrap", "r.example.com/bootstrap:NoSchedule")
 
-		must(t, f.Delete(t.Context(), r))
-		f.eventually(t, "the marker is removed with the rule", func() (bool, string) { return !marked(f.node(t, "bootstrap")), marker })
+		must.NoError(t, f.Delete(t.Context(), r))
+		f.waiter().Observed(t, "the marker is removed with the rule", func() (bool, string) { return !marked(f.node(t, "bootstrap")), marker })
 		f.waitForTaints(t, "bootstrap", "r.example.com/bootstrap:NoSchedule")
 	})
 
@@ -112,7 +113,7 @@ func TestRules(t *testing.T) {
 		f.addNode(t, "deleted", "deleted")
 		r := f.createRule(t, "deleted", "deleted")
 		f.waitForTaints(t, "deleted", "r.example.com/deleted=pending:NoSchedule")
-		must(t, f.Delete(t.Context(), r))
+		must.NoError(t, f.Delete(t.Context(), r))
 		f.waitForTaints(t, "deleted")
 	})
 
@@ -148,7 +149,7 @@ func TestRules(t *testing.T) {
 		f.editRule(t, "dry", func(r *rule) { r.Spec.DryRun = false })
 		f.waitForTaints(t, "dry-2", "r.example.com/dry=pending:NoSchedule")
 		f.waitForTaints(t, "dry-3")
-		f.eventually(t, "dryRunResults are gone", func() (bool, string) { return f.getRule(t, "dry").Status.DryRunResults == nil, "still there" })
+		f.waiter().Observed(t, "dryRunResults are gone", func() (bool, string) { return f.getRule(t, "dry").Status.DryRunResults == nil, "still there" })
 
 		f.editRule(t, "dry", dryRun)
 		f.waitForRuleStatus(t, "dry", "True", readiness.ReasonDryRun, readinessv1alpha1.NodeCounts{Selected: 3, Ready: 2, Held: 1})
@@ -160,7 +161,7 @@ func TestRules(t *testing.T) {
 	withController(t, "every entry of a repeated condition type counts", func(t *testing.T, f *fixture) {
 		f.addNode(t, "repeated", "repeated")
 		patch := `{"status":{"conditions":[{"type":"` + network + `","status":"True"},{"type":"` + network + `","status":"False"}]}}`
-		must(t, f.Status().Patch(t.Context(), f.node(t, "repeated"), client.RawPatch(types.MergePatchType, []byte(patch))))
+		must.NoError(t, f.Status().Patch(t.Context(), f.node(t, "repeated"), client.RawPatch(types.MergePatchType, []byte(patch))))
 		f.createRule(t, "repeated", "repeated")
 		f.waitForTaints(t, "repeated", "r.example.com/repeated=pending:NoSchedule")
 	})
@@ -171,7 +172,7 @@ func TestRules(t *testing.T) {
 		f.addNode(t, "a", "a")
 		f.waitForTaints(t, "a", "r.example.com/valid=pending:NoSchedule")
 		p := f.objects(t)
-		p.await("the reason", p.shows("rule/invalid", readyReason, "InvalidTaint"))
+		p.awaitState("the reason", p.shows("rule/invalid", readyReason, "InvalidTaint"))
 	})
 }
 
@@ -230,7 +231,7 @@ func TestTaintRecordOverflow(t *testing.T) {
 		}
 		f.addNode(t, "full", "full")
 		f.startController(t)
-		f.eventually(t, "the first rule holds the node", func() (bool, string) {
+		f.waiter().Observed(t, "the first rule holds the node", func() (bool, string) {
 			r, n := f.getRule(t, name(0)), f.node(t, "full")
 			return taints.ReadRecord(n).HasOwner(r.UID), ""
 		})
@@ -241,12 +242,12 @@ func TestTaintRecordOverflow(t *testing.T) {
 			t.Errorf("got failed nodes %+v, want node full with reason RecordFull", failed)
 		}
 		f.setCondition(t, "full", "example.com/First", "True")
-		f.eventually(t, "a rule that is met still releases the node", func() (bool, string) {
+		f.waiter().Observed(t, "a rule that is met still releases the node", func() (bool, string) {
 			r, n := f.getRule(t, name(0)), f.node(t, "full")
 			return !taints.ReadRecord(n).HasOwner(r.UID), ""
 		})
 		for i := 1; i < many-1; i += 2 {
-			must(t, f.Delete(t.Context(), &rule{ObjectMeta: metav1.ObjectMeta{Name: name(i)}}))
+			must.NoError(t, f.Delete(t.Context(), &rule{ObjectMeta: metav1.ObjectMeta{Name: name(i)}}))
 		}
 		f.waitForRuleStatus(t, failing, "True", readiness.ReasonEnforced, readinessv1alpha1.NodeCounts{Selected: 1, Held: 1})
 		if size := len(f.node(t, "full").Annotations[taints.RecordAnnotation]); size > taints.MaxRecord {

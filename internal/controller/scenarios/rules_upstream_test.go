@@ -13,6 +13,7 @@ import (
 
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller/readiness"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // TestUpstreamRules checks what users of the upstream node readiness controller rely on: its manifests, the resulting taints, its
@@ -20,7 +21,7 @@ import (
 func TestUpstreamRules(t *testing.T) {
 	simulate(t, func(t *testing.T, f *fixture) {
 		rules, err := os.ReadFile("../testdata/upstream/rules.yaml")
-		must(t, err)
+		must.NoError(t, err)
 		f.objects(t).apply("%s", rules)
 		f.startController(t)
 		node := func(t *testing.T, name, group string, taints ...corev1.Taint) *corev1.Node {
@@ -29,7 +30,7 @@ func TestUpstreamRules(t *testing.T) {
 				ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{"upstream": group}},
 				Spec:       corev1.NodeSpec{Taints: taints},
 			}
-			must(t, f.Create(t.Context(), n))
+			must.NoError(t, f.Create(t.Context(), n))
 			return n
 		}
 		const calico, network = "projectcalico.org/CalicoReady", "readiness.k8s.io/projectcalico.org=pending:NoSchedule"
@@ -89,7 +90,7 @@ func TestUpstreamRules(t *testing.T) {
 			f.settle()
 			f.waitForTaints(t, "bootstrap")
 
-			must(t, f.Delete(t.Context(), n))
+			must.NoError(t, f.Delete(t.Context(), n))
 			node(t, "bootstrap", "bootstrap") // a recreated node has not passed any rule
 			f.waitForTaints(t, "bootstrap", taint)
 		})
@@ -111,9 +112,9 @@ func TestUpstreamRules(t *testing.T) {
 		step(t, "a legacy marker with the rule's name is still accepted", func() {
 			n := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "legacy", Labels: map[string]string{"upstream": "bootstrap"},
 				Annotations: map[string]string{"readiness.k8s.io/bootstrap-completed-upstream-bootstrap": "true"}}}
-			must(t, f.Create(t.Context(), n))
+			must.NoError(t, f.Create(t.Context(), n))
 			marker := "readiness.k8s.io/bootstrap-completed-" + string(f.getRule(t, "upstream-bootstrap").UID)
-			f.eventually(t, "the marker moves to the rule's UID", func() (bool, string) {
+			f.waiter().Observed(t, "the marker moves to the rule's UID", func() (bool, string) {
 				annotations := f.node(t, "legacy").Annotations
 				return annotations[marker] == `{"rule-name":"upstream-bootstrap"}` && annotations["readiness.k8s.io/bootstrap-completed-upstream-bootstrap"] == "", "not yet"
 			})
@@ -126,7 +127,7 @@ func TestUpstreamRules(t *testing.T) {
 
 		step(t, "an absent condition counts as its default, or else as Unknown", func() {
 			node(t, "problem", "problem")
-			f.eventually(t, "the rule has evaluated the node", func() (bool, string) {
+			f.waiter().Observed(t, "the rule has evaluated the node", func() (bool, string) {
 				counts := f.getRule(t, "upstream-problem").Status.Nodes
 				return counts != nil && *counts == readinessv1alpha1.NodeCounts{Selected: 1, Ready: 1}, "not yet"
 			})
@@ -145,7 +146,7 @@ func TestUpstreamRules(t *testing.T) {
 
 		step(t, "a dry run reports counts and changes nothing", func() {
 			node(t, "dry-run", "dry-run")
-			f.eventually(t, "the results", func() (bool, string) {
+			f.waiter().Observed(t, "the results", func() (bool, string) {
 				results := f.getRule(t, "upstream-dry-run").Status.DryRunResults
 				return results != nil && results.AffectedNodes == 1 && results.TaintsToAdd == 1 && results.TaintsToRemove == 0 &&
 					results.RiskyOperations == 1 && results.Summary != "", "not yet"
@@ -154,7 +155,7 @@ func TestUpstreamRules(t *testing.T) {
 		})
 
 		step(t, "status has upstream's fields", func() {
-			f.eventually(t, "status of the network rule", func() (bool, string) {
+			f.waiter().Observed(t, "status of the network rule", func() (bool, string) {
 				r := f.getRule(t, "upstream-network")
 				held := ""
 				for _, e := range r.Status.NodeEvaluations {
@@ -171,9 +172,9 @@ func TestUpstreamRules(t *testing.T) {
 			node(t, "finalized", "finalized")
 			f.waitForTaints(t, "finalized", "readiness.k8s.io/storage:NoSchedule")
 			r := f.getRule(t, "upstream-finalized")
-			must(t, f.Delete(t.Context(), r))
+			must.NoError(t, f.Delete(t.Context(), r))
 			f.waitForTaints(t, "finalized")
-			f.eventually(t, "the rule is gone", func() (bool, string) {
+			f.waiter().Observed(t, "the rule is gone", func() (bool, string) {
 				return apierrors.IsNotFound(f.Get(t.Context(), client.ObjectKeyFromObject(r), &rule{})), "still there"
 			})
 		})

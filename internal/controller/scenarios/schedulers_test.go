@@ -13,6 +13,7 @@ import (
 
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/manual"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 const schedulersGuide = "docs/guides/schedulers.md"
@@ -20,7 +21,7 @@ const schedulersGuide = "docs/guides/schedulers.md"
 // setValues changes the default policies as these chart values do.
 func (p *pool) setValues(values string) {
 	var policies map[string]struct{ Spec json.RawMessage }
-	p.must(yaml.UnmarshalStrict([]byte(values), &policies))
+	must.NoError(p.t, yaml.UnmarshalStrict([]byte(values), &policies))
 	for kind, policy := range policies {
 		p.patch(strings.ToLower(kind)+"/default", string(policy.Spec))
 	}
@@ -28,14 +29,14 @@ func (p *pool) setValues(values string) {
 
 func (p *pool) protectCommonJobs() {
 	values, err := os.ReadFile(repoRoot + "examples/jobs/values.yaml")
-	p.must(err)
+	must.NoError(p.t, err)
 	p.setValues(string(values))
 }
 
 // runLabelled starts a pod on the first node. list has the form a=b,c=d.
 func (p *pool) runLabelled(name, list string) *corev1.Pod {
 	set, err := labels.ConvertSelectorToLabelsMap(list)
-	p.must(err)
+	must.NoError(p.t, err)
 	return p.runOnFirstNode(name, func(pod *corev1.Pod) { pod.Labels = set })
 }
 
@@ -63,10 +64,10 @@ func TestShippedSelectorsProtectJobs(t *testing.T) {
 					p.runLabelled(name, neverEnds)
 				}
 				p.startEverywhere(work)
-				p.await("the idle node to go first", p.hasBooted(1, 1), p.hasCordon(p.Name(0)))
+				p.awaitState("the idle node to go first", p.hasBooted(1, 1), p.hasCordon(p.Name(0)))
 				p.assertAfter(time.Minute, p.podRuns(job, true), work.waitsFor(p, p.Name(0), "NonInterruptPodsRunning"))
-				p.must(p.Client.Delete(p.t.Context(), job))
-				p.await("the reboot", p.hasBooted(0, 1))
+				must.NoError(p.t, p.Client.Delete(p.t.Context(), job))
+				p.awaitState("the reboot", p.hasBooted(0, 1))
 			})
 		})
 	}
@@ -84,8 +85,8 @@ func TestRepairsUseProtectedPods(t *testing.T) {
 				s.runPod("web", "ReplicaSet")
 				begin(s)
 				s.after(10*time.Minute, s.hasCordon(s.node), s.runs("job", "web"))
-				s.must(s.Client.Delete(s.t.Context(), job))
-				s.await("the drain", s.runs())
+				must.NoError(s.t, s.Client.Delete(s.t.Context(), job))
+				s.awaitState("the drain", s.runs())
 			})
 		})
 	}
@@ -98,11 +99,11 @@ func TestInvalidEntryProtectsEveryPod(t *testing.T) {
 		p.protectCommonJobs()
 		job := p.runLabelled("job", "volcano.sh/job-name=a")
 		work.start(p, p.Name(0))
-		p.await("the cordon", p.hasCordon(p.Name(0)))
+		p.awaitState("the cordon", p.hasCordon(p.Name(0)))
 		p.patch("fleetpolicy/default", "{protectedPods: [{matchLabels: {a: b}}, {matchExpressions: [{key: a, operator: exists}]}]}")
 		p.assertAfter(5*time.Minute, p.podRuns(job, true), p.contains("fleetpolicy/default", warning, "spec.protectedPods[1]"))
 		p.patch("fleetpolicy/default", "{protectedPods: [{matchLabels: {a: b}}]}")
-		p.await("the reboot", p.hasBooted(0, 1), p.shows("fleetpolicy/default", warning, ""))
+		p.awaitState("the reboot", p.hasBooted(0, 1), p.shows("fleetpolicy/default", warning, ""))
 	})
 }
 
@@ -163,8 +164,8 @@ func TestSoperatorRecipeKeepsTheWorker(t *testing.T) {
 				s.f.settle()
 				start(s)
 				s.after(time.Hour, s.hasCordon(s.node), s.podRuns(worker, true))
-				s.must(s.Client.Delete(s.t.Context(), worker))
-				s.await("the reboot", s.hasBooted(0, 1), s.inService(s.node))
+				must.NoError(s.t, s.Client.Delete(s.t.Context(), worker))
+				s.awaitState("the reboot", s.hasBooted(0, 1), s.inService(s.node))
 			})
 		})
 	}

@@ -15,8 +15,9 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
-	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 var (
@@ -54,7 +55,7 @@ func onServer(t *testing.T, scenario func(*server)) {
 		}
 		p.start(fleet.Options{Nodes: 4, GPUs: 2, LeaseInterval: time.Minute, Work: work, Customize: func(_ int, n *corev1.Node) { n.Spec.ProviderID = "metal://" + n.Name }})
 		policy, err := os.ReadFile(repoRoot + "deploy/repair/repairpolicy.yaml")
-		p.must(err)
+		must.NoError(p.t, err)
 		p.apply("%s", policy)
 		p.patch("repairpolicy/default", "{mode: Automatic, nodeSelector: {matchLabels: null}}")
 		s.node = p.Name(0)
@@ -62,13 +63,17 @@ func onServer(t *testing.T, scenario func(*server)) {
 	}))
 }
 
-func (s *server) begin(fault fettlev1alpha1.HostCheck) { s.must(s.SetCheck(s.t.Context(), 0, fault)) }
-
-func (s *server) end(fault fettlev1alpha1.HostCheck) {
-	s.must(s.ClearCheck(s.t.Context(), 0, fault.Check))
+func (s *server) begin(fault fettlev1alpha1.HostCheck) {
+	must.NoError(s.t, s.SetCheck(s.t.Context(), 0, fault))
 }
 
-func (s *server) replaceGPU(n int) { s.must(s.ReplacePart(s.t.Context(), 0, fleet.GPUAddress(n))) }
+func (s *server) end(fault fettlev1alpha1.HostCheck) {
+	must.NoError(s.t, s.ClearCheck(s.t.Context(), 0, fault.Check))
+}
+
+func (s *server) replaceGPU(n int) {
+	must.NoError(s.t, s.ReplacePart(s.t.Context(), 0, fleet.GPUAddress(n)))
+}
 
 func (s *server) selectJobs() {
 	s.patch("fleetpolicy/default", "{podNonInterruptLabels: {matchLabels: {app: job}}}")
@@ -82,7 +87,7 @@ func (s *server) runPod(name, ownerKind string) {
 }
 
 func (s *server) endPod(name string) {
-	s.must(s.Client.Delete(s.t.Context(), named("pod/default/"+name), client.GracePeriodSeconds(0)))
+	must.NoError(s.t, s.Client.Delete(s.t.Context(), named("pod/default/"+name), client.GracePeriodSeconds(0)))
 }
 
 // runs checks that exactly these pods, in alphabetical order, have not been evicted.
@@ -106,9 +111,9 @@ func (s *server) runs(want ...string) check {
 // quarantine waits for a history, and returns the Maintenance that quarantines the node.
 func (s *server) quarantine(patterns ...string) string {
 	s.t.Helper()
-	s.await("the quarantine", s.history(s.node, patterns...), s.TakesPods(s.node, false))
+	s.awaitState("the quarantine", s.history(s.node, patterns...), s.TakesPods(s.node, false))
 	all, err := s.maintenancesOf(s.t.Context(), s.node)
-	s.must(err)
+	must.NoError(s.t, err)
 	return "maintenance/" + all[slices.IndexFunc(all, func(m fettlev1alpha1.Maintenance) bool { return m.Quarantines() })].Name
 }
 
@@ -118,12 +123,12 @@ func (s *server) switchOff(quarantine, status string, mentions ...string) check 
 	for _, text := range mentions {
 		checks = append(checks, s.contains("node/"+s.node, `{.status.conditions[?(@.reason=="Quarantined")].message}`, text))
 	}
-	return stack.All(checks...)
+	return await.All(checks...)
 }
 
 func (s *server) returns(quarantine string, reason fettlev1alpha1.ReleaseReason) {
 	s.t.Helper()
-	s.await("the return", s.shows(quarantine, "{.status.releaseReason}", string(reason)), s.inService(s.node))
+	s.awaitState("the return", s.shows(quarantine, "{.status.releaseReason}", string(reason)), s.inService(s.node))
 }
 
 // after checks the state after a time.
@@ -131,7 +136,7 @@ func (s *server) after(d time.Duration, checks ...check) {
 	s.t.Helper()
 	time.Sleep(d)
 	s.f.settle()
-	s.must(stack.All(checks...)(s.t.Context()))
+	must.NoError(s.t, await.All(checks...)(s.t.Context()))
 }
 
 // lacks checks that a JSONPath of an object does not contain a text.

@@ -10,6 +10,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // faultySerial is that of GPU 1 of the first server, after its name.
@@ -20,12 +21,12 @@ func TestEvidenceOutlastsTheRebootAndTheNode(t *testing.T) {
 		fault := lostGPU
 		fault.KernelLog = []string{"NVRM: Xid 79"}
 		s.begin(fault)
-		s.await("the reboot", s.history(s.node, "Verifying/*"))
+		s.awaitState("the reboot", s.history(s.node, "Verifying/*"))
 		s.begin(fleet.Failure(lostGPU.Check, "GPUUnknownError"))
 		q := s.quarantine(rebootFailed)
 		s.after(time.Minute, s.switchOff(q, "True", "GPULost"), s.contains(q, "{.metadata.annotations}", "Xid 79"), s.lacks("node/"+s.node, "{.metadata.annotations}", "Xid 79"))
 		s.remove("node/" + s.node)
-		s.await("the evidence", s.shows(q, "{.status.releaseReason} {..evidence.providerID} {..faultyParts[*].serial} {..faults[*].kernelLog[*]}",
+		s.awaitState("the evidence", s.shows(q, "{.status.releaseReason} {..evidence.providerID} {..faultyParts[*].serial} {..faults[*].kernelLog[*]}",
 			"NodeDeleted metal://"+s.node+" "+s.node+faultySerial+" NVRM: Xid 79"))
 	})
 }
@@ -46,16 +47,16 @@ func TestReleaseIsVerified(t *testing.T) {
 		fails("1", faultySerial+") has not changed")
 
 		s.end(lostGPU)
-		s.must(s.SetShortages(s.t.Context(), 0, fettlev1alpha1.DeviceShortage{Kind: "GPUs", Condition: fettlev1alpha1.ConditionGPUReady, Present: 1, Expected: 2}))
+		must.NoError(s.t, s.SetShortages(s.t.Context(), 0, fettlev1alpha1.DeviceShortage{Kind: "GPUs", Condition: fettlev1alpha1.ConditionGPUReady, Present: 1, Expected: 2}))
 		s.patch(q, "{releaseRequests: 2}")
 		fails("2", "1 of 2 GPUs")
 
-		s.must(s.SetShortages(s.t.Context(), 0))
+		must.NoError(s.t, s.SetShortages(s.t.Context(), 0))
 		s.replaceGPU(1)
 		s.restart(0)
 		fails("2", "1 of 2 GPUs")
 		s.patch(q, "{releaseRequests: 3}")
-		s.await("the test to fail", s.shows(q, "{.status.failedReleases} {.status.recheck.action}", "3 verifyPackage"))
+		s.awaitState("the test to fail", s.shows(q, "{.status.failedReleases} {.status.recheck.action}", "3 verifyPackage"))
 
 		allowUncordon()
 		s.packagesFail.Store(false)
@@ -73,7 +74,7 @@ func TestReleaseOfARequestedQuarantineNeedsAFitNode(t *testing.T) {
 				s.after(time.Minute)
 				s.begin(fault)
 				q := s.request(s.node, "[{quarantine: {}}]")
-				s.await("the fault", s.switchOff(q, "True", fault.Reason))
+				s.awaitState("the fault", s.switchOff(q, "True", fault.Reason))
 				s.patch(q, "{released: true}")
 				s.after(3*time.Minute, s.contains(q, "{.status.recheck.message}", fault.Reason), s.TakesPods(s.node, false))
 				s.patch(q, "{cancelled: true}")
@@ -87,13 +88,13 @@ func TestPendingUpdateIsNotTheFaultOfItsQuarantine(t *testing.T) {
 	onServer(t, func(s *server) {
 		s.patch("repairpolicy/default", "{rules: [{name: update, urgency: Planned, when: [{reasons: [RebootRequired]}], steps: [{reboot: {}}]}]}")
 		s.begin(fleet.Failure("reboot-required", "RebootRequired"))
-		s.await("the reboot", s.history(s.node, "Verifying/*"))
+		s.awaitState("the reboot", s.history(s.node, "Verifying/*"))
 		s.begin(lostGPU)
 		q := s.quarantine(rebootFailed)
 		s.after(0, s.shows(q, "{..faults[*].reason}", "GPULost"))
 		s.end(lostGPU)
 		s.patch(q, "{released: true}")
-		s.await("the release", s.shows(q, "{.status.releaseReason}", "Released"))
+		s.awaitState("the release", s.shows(q, "{.status.releaseReason}", "Released"))
 	})
 }
 
@@ -108,14 +109,14 @@ func TestReplacedPartReturnsTheNode(t *testing.T) {
 
 		s.begin(fatalXid)
 		s.replaceGPU(1)
-		s.await("the failure", s.shows(q, "{.status.recheck.result}", "Failed"))
+		s.awaitState("the failure", s.shows(q, "{.status.recheck.result}", "Failed"))
 		s.end(fatalXid)
 		s.restart(0)
 		s.after(10 * time.Minute)
 
 		s.begin(failedFan)
 		s.replaceGPU(1)
-		s.await("the other fault", s.contains(q, "{.status.recheck.message}", "FanFailed"))
+		s.awaitState("the other fault", s.contains(q, "{.status.recheck.message}", "FanFailed"))
 		allowUncordon()
 		s.end(failedFan)
 		s.returns(q, fettlev1alpha1.ReleasedPartReplaced)
@@ -133,7 +134,7 @@ func TestNewPartWithAWarningSoaksLonger(t *testing.T) {
 		s.replaceGPU(1)
 		s.after(6 * time.Minute)
 		s.begin(overheating)
-		s.await("the failure", s.shows(q, "{.status.recheck.result}", "Failed"))
+		s.awaitState("the failure", s.shows(q, "{.status.recheck.result}", "Failed"))
 
 		allowUncordon()
 		s.begin(hot)
@@ -157,7 +158,7 @@ func TestSecondBrokenGPUKeepsTheNodeOut(t *testing.T) {
 				s.replaceGPU(1)
 				s.after(10*time.Minute, s.TakesPods(s.node, false))
 				s.replaceGPU(0)
-				s.await("the return", s.inService(s.node))
+				s.awaitState("the return", s.inService(s.node))
 			})
 		})
 	}
@@ -171,7 +172,7 @@ func TestPartThatFailedAReleaseDoesNotReturnByItself(t *testing.T) {
 		s.begin(missing)
 		s.end(lostGPU)
 		s.patch(q, "{released: true}")
-		s.await("the failure", s.shows(q, "{.status.failedReleases}", "1"))
+		s.awaitState("the failure", s.shows(q, "{.status.failedReleases}", "1"))
 		s.end(missing)
 		s.after(10*time.Minute, s.TakesPods(s.node, false))
 	})
@@ -185,7 +186,7 @@ func TestReleaseContinuesWithoutARemovedPackage(t *testing.T) {
 		s.patch("repairpolicy/default", "{verify: "+burnIn+"}")
 		s.end(fatalXid)
 		s.patch(q, "{released: true}")
-		s.await("the test to wait", s.history(s.node, "Quarantined/AwaitsEmptyNode"))
+		s.awaitState("the test to wait", s.history(s.node, "Quarantined/AwaitsEmptyNode"))
 		s.patch("repairpolicy/default", "{verify: null}")
 		s.returns(q, fettlev1alpha1.ReleasedByUser)
 	})
@@ -208,17 +209,17 @@ func TestUnchangedPartGoesBackToTheTechnician(t *testing.T) {
 		s.replaceGPU(1)
 		s.returns(q, fettlev1alpha1.ReleasedPartReplaced)
 		s.begin(rebootXid)
-		s.await("the reboot of the new part", s.history(s.node, rebootFailed, relapsed, rebooted))
+		s.awaitState("the reboot of the new part", s.history(s.node, rebootFailed, relapsed, rebooted))
 	})
 }
 
 func TestPartReplacedInServiceStartsANewHistory(t *testing.T) {
 	onServer(t, func(s *server) {
 		s.begin(rebootXid)
-		s.await("the repair", s.history(s.node, rebooted), s.inService(s.node))
+		s.awaitState("the repair", s.history(s.node, rebooted), s.inService(s.node))
 		s.replaceGPU(1)
 		s.begin(rebootXid)
-		s.await("another reboot", s.history(s.node, rebooted, rebooted))
+		s.awaitState("another reboot", s.history(s.node, rebooted, rebooted))
 	})
 }
 
@@ -226,7 +227,7 @@ func TestNewPartSoaksForLongerThanARebootHidTheFault(t *testing.T) {
 	onServer(t, func(s *server) {
 		const hidden = 20 * time.Minute
 		s.begin(rebootXid)
-		s.await("the repair", s.history(s.node, rebooted))
+		s.awaitState("the repair", s.history(s.node, rebooted))
 		time.Sleep(hidden)
 		s.begin(rebootXid)
 		q := s.quarantine(rebooted, relapsed)
@@ -242,10 +243,10 @@ func TestFailedPartOnAnotherNodeIsOnlyAWarning(t *testing.T) {
 	onServer(t, func(s *server) {
 		s.begin(fatalXid)
 		s.quarantine(needsPart)
-		s.must(s.ChangeHardware(s.t.Context(), 1, func(h *fettlev1alpha1.HostHardware) { h.GPUs[0].Devices[0].Serial = s.node + faultySerial }))
-		s.await("the warning", func(ctx context.Context) error {
+		must.NoError(s.t, s.ChangeHardware(s.t.Context(), 1, func(h *fettlev1alpha1.HostHardware) { h.GPUs[0].Devices[0].Serial = s.node + faultySerial }))
+		s.awaitState("the warning", func(ctx context.Context) error {
 			var events eventsv1.EventList
-			s.must(s.Client.List(ctx, &events))
+			must.NoError(s.t, s.Client.List(ctx, &events))
 			for i := range events.Items {
 				if e := &events.Items[i]; e.Reason == "FailedPartInstalled" && e.Regarding.Name == s.Name(1) {
 					return nil

@@ -6,6 +6,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 func TestServiceLetsTheJobsFinish(t *testing.T) {
@@ -16,7 +17,7 @@ func TestServiceLetsTheJobsFinish(t *testing.T) {
 		s.begin(eccErrors)
 		s.after(time.Hour, s.history(s.node, waitsForJobs), s.TakesPods(s.node, false), s.runs("job", "web"))
 		s.endPod("job")
-		s.await("the repair", s.history(s.node, rebooted), s.inService(s.node), s.runs())
+		s.awaitState("the repair", s.history(s.node, rebooted), s.inService(s.node), s.runs())
 	})
 }
 
@@ -29,7 +30,7 @@ func TestServiceWithoutAJobSelectorWaitsForAllButDeployments(t *testing.T) {
 		s.after(time.Hour, s.history(s.node, waitsForJobs), s.runs("exporter", "trainer", "web"))
 		s.after(0, s.contains(s.only(s.node), "{.status.waitingFor.message}", "default/trainer (may be a job"))
 		s.endPod("trainer")
-		s.await("the repair", s.history(s.node, rebooted), s.runs("exporter"))
+		s.awaitState("the repair", s.history(s.node, rebooted), s.runs("exporter"))
 	})
 }
 
@@ -42,9 +43,9 @@ func TestServiceFaultThatEndsReturnsTheNode(t *testing.T) {
 					s.runPod("job", "Job")
 				}
 				s.begin(fault)
-				s.await("the cordon", s.history(s.node, pattern), s.TakesPods(s.node, false))
+				s.awaitState("the cordon", s.history(s.node, pattern), s.TakesPods(s.node, false))
 				s.end(fault)
-				s.await("the return", s.inService(s.node))
+				s.awaitState("the return", s.inService(s.node))
 			})
 		})
 	}
@@ -86,7 +87,7 @@ func TestServiceFaultThatKeepsReturningNeedsAPerson(t *testing.T) {
 func TestServiceObeysTheStormLimit(t *testing.T) {
 	onServer(t, func(s *server) {
 		for i := range 3 {
-			s.must(s.SetCheck(s.t.Context(), i, failedFan))
+			must.NoError(s.t, s.SetCheck(s.t.Context(), i, failedFan))
 		}
 		s.after(15*time.Minute, s.contains("repairpolicy/default", "{.status.conditions[*].type}", "Storm"))
 		s.assertAtMostCordoned(2)
@@ -132,12 +133,12 @@ func TestQuarantineIsDrainedAfterItsJobs(t *testing.T) {
 		s.after(2*time.Minute, s.runs("exporter", "web"), s.switchOff(q, "False", "PodDisruptionBudget"))
 		s.restart(0)
 		s.remove("pdb/default/web")
-		s.await("the drain", s.runs("exporter"), s.switchOff(q, "True", "; safe to switch off"))
+		s.awaitState("the drain", s.runs("exporter"), s.switchOff(q, "True", "; safe to switch off"))
 
 		s.runPod("job", "Job")
-		s.await("the new pod", s.switchOff(q, "False", "default/job"))
-		s.must(s.KillNode(s.t.Context(), 0))
-		s.await("the doubt", s.switchOff(q, "Unknown", "default/job"))
+		s.awaitState("the new pod", s.switchOff(q, "False", "default/job"))
+		must.NoError(s.t, s.KillNode(s.t.Context(), 0))
+		s.awaitState("the doubt", s.switchOff(q, "Unknown", "default/job"))
 	})
 }
 
@@ -179,7 +180,7 @@ func TestHoldKeepsRolloutsOffAQuarantinedNode(t *testing.T) {
 		s.begin(fatalXid)
 		q := s.quarantine(needsPart)
 		hold := s.request(s.node, "[{hold: {}}]")
-		s.await("the hold", s.history(s.node, needsPart, "OnHold/*"))
+		s.awaitState("the hold", s.history(s.node, needsPart, "OnHold/*"))
 		s.rollOut(s.node)
 		s.after(10*time.Minute, s.switchOff(q, "True"))
 		s.assertBoots(0)

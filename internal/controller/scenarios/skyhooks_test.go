@@ -6,7 +6,8 @@ import (
 	"testing"
 
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
-	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/await"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/simcluster/memapi"
 )
 
@@ -26,13 +27,13 @@ func TestSkyhooks(t *testing.T) {
 				nw.Annotations = map[string]string{nodewrightv1alpha1.LegacyDisableAnnotation: value}
 			})
 		}
-		p.await("the pause", p.shows("nodewright/keys", "{.status.status}", "paused"), labelled("n0", "paused"), labelled("n1", "paused"))
+		p.awaitState("the pause", p.shows("nodewright/keys", "{.status.status}", "paused"), labelled("n0", "paused"), labelled("n1", "paused"))
 		disable("true")
-		p.await("the disabling", p.shows("nodewright/keys", "{.status.status}", "disabled"))
+		p.awaitState("the disabling", p.shows("nodewright/keys", "{.status.status}", "disabled"))
 		p.stays(p.shows("hostwork/n0", "{.metadata.uid}", ""))
 		disable("True")
 		f.awaitStatus(t, "keys", nodewrightv1alpha1.StatusBlocked, "1/2")
-		p.await("the labels", labelled("n0", "complete"), labelled("n1", "blocked"))
+		p.awaitState("the labels", labelled("n0", "complete"), labelled("n1", "blocked"))
 		f.awaitReport(t, "keys", "NodesIgnored", "SpecWarning", nodewrightv1alpha1.LegacyDisableAnnotation)
 		p.stays(p.shows("hostwork/n1", "{.metadata.uid}", ""))
 		p.label("n1", nodewrightv1alpha1.LegacyIgnoreLabel, "yes")
@@ -45,12 +46,12 @@ func TestSkyhooks(t *testing.T) {
 		f.create(t, nodeWright("own"))
 		p.applySkyhook("own", "2.0.0")
 		p.applySkyhook("edited", "2.0.0")
-		p.await("the import", p.shows("nodewright/edited", version, "2.0.0"))
+		p.awaitState("the import", p.shows("nodewright/edited", version, "2.0.0"))
 		p.patch("nodewright/edited", "{priority: 7}")
 		p.applySkyhook("edited", "3.0.0")
-		p.await("the reasons", p.shows("skyhook/own", "{.status.status} "+imported+".reason}", "blocked NameTaken"),
+		p.awaitState("the reasons", p.shows("skyhook/own", "{.status.status} "+imported+".reason}", "blocked NameTaken"),
 			p.shows("skyhook/edited", imported+".reason} "+imported+".observedGeneration}", "Superseded 2"))
-		p.stays(stack.All(p.shows("nodewright/own", version, "1.0.0"), p.shows("nodewright/edited", version, "2.0.0")))
+		p.stays(await.All(p.shows("nodewright/own", version, "1.0.0"), p.shows("nodewright/edited", version, "2.0.0")))
 	})
 }
 
@@ -61,12 +62,12 @@ func TestRestartDoesNotImportADeletedNodeWrightAgain(t *testing.T) {
 		first := f.startController(t)
 		complete := func(name string) {
 			p.applySkyhook(name, "1.0.0")
-			p.await("the rollout of "+name, p.shows("skyhook/"+name, "{.status.status}", "complete"))
+			p.awaitState("the rollout of "+name, p.shows("skyhook/"+name, "{.status.status}", "complete"))
 		}
 		complete("steady")
 		complete("deleted")
 		p.remove("nodewright/deleted")
-		p.await("the reason", p.shows("skyhook/deleted", imported+".reason}", "NodeWrightDeleted"))
+		p.awaitState("the reason", p.shows("skyhook/deleted", imported+".reason}", "NodeWrightDeleted"))
 		first.Stop()
 		mark := f.mark()
 		f.startController(t)
@@ -88,7 +89,7 @@ const imported = `{.status.conditions[?(@.type=="Imported")]`
 func (f *fixture) installSkyhooks(t *testing.T) *pool {
 	t.Helper()
 	crds, err := os.ReadFile(repoRoot + "deploy/skyhook/crds.yaml")
-	must(t, err)
+	must.NoError(t, err)
 	p := f.objects(t)
 	_, withoutHeader, _ := bytes.Cut(crds, []byte("apiVersion:"))
 	p.apply("apiVersion:%s", withoutHeader)

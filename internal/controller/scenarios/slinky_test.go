@@ -11,6 +11,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/manual"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 const (
@@ -26,7 +27,7 @@ func (p *pool) runSlurmJob() (worker *corev1.Pod, finish func()) {
 	p.f.settle()
 	return worker, func() {
 		worker.Labels = nil
-		p.must(p.Client.Update(p.t.Context(), worker))
+		must.NoError(p.t, p.Client.Update(p.t.Context(), worker))
 	}
 }
 
@@ -46,14 +47,14 @@ func TestSlinkysBudgetIsAWaitForJobs(t *testing.T) {
 					s.restart(0)
 					s.after(15*time.Minute, waits, s.podRuns(worker, true))
 					var events eventsv1.EventList
-					s.must(s.Client.List(s.t.Context(), &events))
+					must.NoError(s.t, s.Client.List(s.t.Context(), &events))
 					for _, e := range events.Items {
 						if e.Action == "DrainBlocked" {
 							s.t.Errorf("got the event %s", e.Note)
 						}
 					}
 					finish()
-					s.await("the reboot", s.podRuns(worker, false), s.hasBooted(0, 1), s.inService(s.node))
+					s.awaitState("the reboot", s.podRuns(worker, false), s.hasBooted(0, 1), s.inService(s.node))
 				})
 			})
 		}
@@ -65,10 +66,10 @@ func TestRepairBehindSlurmJobsStarvesNoOther(t *testing.T) {
 		_, finish := s.runSlurmJob()
 		s.begin(rebootXid)
 		s.after(15*time.Minute, s.history(s.node, "Draining/NonInterruptPodsRunning reboot="))
-		s.must(s.SetCheck(s.t.Context(), 1, rebootXid))
+		must.NoError(s.t, s.SetCheck(s.t.Context(), 1, rebootXid))
 		s.after(30*time.Minute, s.history(s.node, "Draining/NonInterruptPodsRunning reboot="), s.hasBooted(1, 1))
 		finish()
-		s.await("the repair", s.history(s.node, "Succeeded/*"))
+		s.awaitState("the repair", s.history(s.node, "Succeeded/*"))
 	})
 }
 
@@ -97,12 +98,12 @@ func TestSlurmReasonOfOthersStays(t *testing.T) {
 				annotate("before")
 				unblock := p.blockDrain(node)
 				work.start(p, node)
-				p.await("the drain", p.evicting(node))
+				p.awaitState("the drain", p.evicting(node))
 				annotate("during")
 				stays := p.shows("node/"+node, slurmReasonPath, "mine")
 				p.assertAfter(time.Minute, stays)
 				unblock()
-				p.await("the return", p.inService(node), stays)
+				p.awaitState("the return", p.inService(node), stays)
 			})
 		})
 	}
@@ -121,7 +122,7 @@ func TestSlinkyRecipeCordonsForATaintingFault(t *testing.T) {
 				s.begin(fault)
 				s.after(5*time.Minute, s.hasCordon(s.node), s.podRuns(worker, true))
 				s.end(fault)
-				s.await("the return", s.inService(s.node), s.shows("node/"+s.node, slurmReasonPath, ""), s.podRuns(worker, true))
+				s.awaitState("the return", s.inService(s.node), s.shows("node/"+s.node, slurmReasonPath, ""), s.podRuns(worker, true))
 			})
 		})
 	}

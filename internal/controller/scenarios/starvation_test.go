@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/fettle-dev/fettle/internal/decide/planner"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 func TestNewVersionDoesNotProlongTheWaitOfAnUrgentRepair(t *testing.T) {
@@ -18,7 +19,7 @@ func TestNewVersionDoesNotProlongTheWaitOfAnUrgentRepair(t *testing.T) {
 		time.Sleep(planner.StuckTime / 2)
 		p.patch("nodewright/"+p.name, "{packages: {kernel: {version: 2.0.0}}}")
 		time.Sleep(planner.StuckTime/2 + 5*time.Minute)
-		p.must(p.hasBooted(1, 1)(p.t.Context()))
+		must.NoError(p.t, p.hasBooted(1, 1)(p.t.Context()))
 	}))
 }
 
@@ -29,10 +30,10 @@ func TestWorkOnAQuarantinedNodeDelaysNoUrgentRepair(t *testing.T) {
 		p.request(p.Name(0), "[{quarantine: {}}]")
 		p.f.settle()
 		p.apply("{apiVersion: fettle.dev/v1alpha1, kind: Maintenance, metadata: {name: later}, spec: {nodeName: %s, steps: %s}}", p.Name(0), reboot)
-		p.await("the drain", p.shows("maintenance/later", "{.status.phase}", "Draining"))
+		p.awaitState("the drain", p.shows("maintenance/later", "{.status.phase}", "Draining"))
 		p.policy(rebootsGPUs)
 		p.breakCheck(1, gpuCheck)
 		time.Sleep(5 * time.Minute)
-		p.must(p.hasBooted(1, 1)(p.t.Context()))
+		must.NoError(p.t, p.hasBooted(1, 1)(p.t.Context()))
 	}))
 }

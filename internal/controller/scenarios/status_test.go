@@ -10,6 +10,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/packages/stages"
 	plugin "github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/simcluster"
 )
 
@@ -18,12 +19,12 @@ import (
 func (p *pool) assertStatus(d time.Duration, want string) {
 	p.t.Helper()
 	kube, err := kubernetes.NewForConfig(p.f.sim.Connect(simcluster.AdminUser).Config())
-	p.must(err)
+	must.NoError(p.t, err)
 	loader := &plugin.Loader{Kube: kube, Namespace: namespace}
 	var states []string
 	for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(10 * time.Second) {
 		o, err := loader.Load(p.t.Context(), plugin.StatusParts)
-		p.must(err)
+		must.NoError(p.t, err)
 		s := o.Status(plugin.Hints{})
 		var reasons []string
 		for _, entry := range s.Problems {
@@ -47,7 +48,7 @@ func TestStatusFollowsANodeThatGoesDown(t *testing.T) {
 	kill := func(nodes int) func(*pool) {
 		return func(p *pool) {
 			for i := range nodes {
-				p.must(p.KillNode(p.t.Context(), i))
+				must.NoError(p.t, p.KillNode(p.t.Context(), i))
 			}
 		}
 	}

@@ -6,8 +6,9 @@ import (
 
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
-	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/simcluster/memapi"
 )
 
@@ -57,27 +58,27 @@ func TestUnobservedTimeFailsNoWork(t *testing.T) {
 				booting, verifying, draining, rolled := p.Name(0), p.Name(1), p.Name(2), p.Name(3)
 				p.request(verifying, reboot)
 				p.rollOutWith(rolled, "interruptionBudget: {count: 1}")
-				p.await("the reboots", p.history(verifying, "Working/*"), p.shows("hostwork/"+rolled, "{.spec.work[0].admission.drained}", "true"))
+				p.awaitState("the reboots", p.history(verifying, "Working/*"), p.shows("hostwork/"+rolled, "{.spec.work[0].admission.drained}", "true"))
 				p.breakCheck(1, diskCheck)
 				p.breakCheck(3, diskCheck)
-				p.await("the health gates", p.history(verifying, "Verifying/*"), p.shows("hostwork/"+rolled, "{.status.work[0].status}", "complete"))
+				p.awaitState("the health gates", p.history(verifying, "Verifying/*"), p.shows("hostwork/"+rolled, "{.status.work[0].status}", "complete"))
 				unblock := p.blockDrain(draining)
 				p.apply(`{apiVersion: fettle.dev/v1alpha1, kind: Maintenance, metadata: {name: %[1]s},
   spec: {nodeName: %[1]s, reason: test, steps: [{reboot: {}}], drainConfig: {timeout: 10m}}}`, draining)
 				p.request(booting, reboot)
-				p.await("the work", p.evicting(draining), p.history(booting, "Working/*"))
+				p.awaitState("the work", p.evicting(draining), p.history(booting, "Working/*"))
 				time.Sleep(10 * time.Second)
-				p.must(p.KillNode(p.t.Context(), 0))
+				must.NoError(p.t, p.KillNode(p.t.Context(), 0))
 
 				outage(p, restart, 40*time.Minute)
 				time.Sleep(4 * time.Minute)
-				p.must(stack.All(p.history(booting, "Working/*"), p.history(verifying, "Verifying/*"), p.history(draining, "Draining/*"),
+				must.NoError(p.t, await.All(p.history(booting, "Working/*"), p.history(verifying, "Verifying/*"), p.history(draining, "Draining/*"),
 					p.shows("node/"+rolled, rolloutState, string(nodewrightv1alpha1.StatusInProgress)))(p.t.Context()))
 				unblock()
-				p.must(p.ClearCheck(p.t.Context(), 1, diskCheck))
-				p.must(p.ClearCheck(p.t.Context(), 3, diskCheck))
-				p.must(p.RestoreNode(p.t.Context(), 0))
-				p.await("the work to succeed", p.history(booting, rebooted), p.history(verifying, rebooted), p.history(draining, rebooted),
+				must.NoError(p.t, p.ClearCheck(p.t.Context(), 1, diskCheck))
+				must.NoError(p.t, p.ClearCheck(p.t.Context(), 3, diskCheck))
+				must.NoError(p.t, p.RestoreNode(p.t.Context(), 0))
+				p.awaitState("the work to succeed", p.history(booting, rebooted), p.history(verifying, rebooted), p.history(draining, rebooted),
 					p.rolloutIs(nodewrightv1alpha1.StatusComplete))
 			}))
 		})
@@ -99,9 +100,9 @@ func TestUnobservedTimeAbortsNoRollout(t *testing.T) {
 				restart(20 * time.Minute)
 				time.Sleep(7 * time.Minute)
 				const outcome = "{.spec.work[0].admission.outcome}"
-				p.must(p.shows("hostwork/"+node, outcome, "")(p.t.Context()))
+				must.NoError(p.t, p.shows("hostwork/"+node, outcome, "")(p.t.Context()))
 				time.Sleep(3 * time.Minute)
-				p.must(p.shows("hostwork/"+node, outcome, "Aborted")(p.t.Context()))
+				must.NoError(p.t, p.shows("hostwork/"+node, outcome, "Aborted")(p.t.Context()))
 			}))
 		})
 	}
@@ -115,16 +116,16 @@ func TestBrokenNodesTimeOutUnderARestartingController(t *testing.T) {
 		p.request(dead, reboot)
 		p.request(harmed, reboot)
 		p.rollOut(rolled)
-		p.await("the reboots", p.history(dead, "Working/*"), p.history(harmed, "Working/*"), p.shows("hostwork/"+rolled, "{.spec.work[0].admission.drained}", "true"))
+		p.awaitState("the reboots", p.history(dead, "Working/*"), p.history(harmed, "Working/*"), p.shows("hostwork/"+rolled, "{.spec.work[0].admission.drained}", "true"))
 		time.Sleep(10 * time.Second)
-		p.must(p.KillNode(p.t.Context(), 0))
+		must.NoError(p.t, p.KillNode(p.t.Context(), 0))
 		p.breakCheck(1, diskCheck)
-		p.must(p.KillNode(p.t.Context(), 2))
+		must.NoError(p.t, p.KillNode(p.t.Context(), 2))
 		for range 15 {
 			restart(90 * time.Second)
 			time.Sleep(5 * time.Minute)
 		}
-		p.must(stack.All(p.history(dead, timedOut), p.history(harmed, "Quarantined/StepsFailed reboot=NotVerified"),
+		must.NoError(p.t, await.All(p.history(dead, timedOut), p.history(harmed, "Quarantined/StepsFailed reboot=NotVerified"),
 			p.shows("node/"+rolled, rolloutState, string(nodewrightv1alpha1.StatusErroring)))(p.t.Context()))
 	}))
 }
@@ -135,10 +136,10 @@ func TestStepReachesItsAgentAfterALongOutage(t *testing.T) {
 		node := p.Name(0)
 		p.f.sim.AgentConn.SetFaults(memapi.Faults{Cut: true})
 		p.request(node, reboot)
-		p.await("the step", p.shows("hostwork/"+node, "{.spec.work[0].maintenance.name}", node))
+		p.awaitState("the step", p.shows("hostwork/"+node, "{.spec.work[0].maintenance.name}", node))
 		restart(planner.AdmissionTime + time.Hour)
 		p.f.sim.AgentConn.SetFaults(memapi.Faults{})
-		p.await("the reboot", p.history(node, rebooted))
+		p.awaitState("the reboot", p.history(node, rebooted))
 		p.assertBoots(1)
 	}))
 }

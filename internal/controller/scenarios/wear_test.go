@@ -12,6 +12,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // startUnderShippedPolicy starts nodes that the shipped RepairPolicy repairs. A reboot ends the GPU faults for which cures is true.
@@ -22,14 +23,14 @@ func (p *pool) startUnderShippedPolicy(nodes int, cures func(node int) bool) {
 		Work: &fleet.Work{Takes: bootsIn(2 * time.Minute), Cures: func(i int, _ stages.Task) []string { return map[bool][]string{true: {gpuCheck}}[cures(i)] }},
 	})
 	policy, err := os.ReadFile(repoRoot + "deploy/repair/repairpolicy.yaml")
-	p.must(err)
+	must.NoError(p.t, err)
 	p.apply("%s", policy)
 	p.patch("repairpolicy/default", "{mode: Automatic}")
 }
 
 func (p *pool) reportGPU(node int, reason string) {
 	p.t.Helper()
-	p.must(p.SetCheck(p.t.Context(), node, fettlev1alpha1.HostCheck{Check: gpuCheck, Reason: reason}))
+	must.NoError(p.t, p.SetCheck(p.t.Context(), node, fettlev1alpha1.HostCheck{Check: gpuCheck, Reason: reason}))
 }
 
 func (p *pool) hasQuarantined(count string) check {
@@ -48,12 +49,12 @@ func TestIncurableNodesDoNotStopRepair(t *testing.T) {
 		p.startUnderShippedPolicy(20, func(node int) bool { return node == 3 })
 		for i := range 3 {
 			p.reportGPU(i, "GPULost")
-			p.await("the quarantine", p.history(p.Name(i), "Quarantined/StepsFailed *"))
+			p.awaitState("the quarantine", p.history(p.Name(i), "Quarantined/StepsFailed *"))
 			time.Sleep(5 * time.Minute) // or they would be an incident
 		}
 		p.reportGPU(3, "GPULost")
-		p.await("the repair beyond the budget", p.history(p.Name(3), "Succeeded/*"))
-		p.must(p.policyIs(fettlev1alpha1.RepairPolicyHalted, false)(p.t.Context()))
+		p.awaitState("the repair beyond the budget", p.history(p.Name(3), "Succeeded/*"))
+		must.NoError(p.t, p.policyIs(fettlev1alpha1.RepairPolicyHalted, false)(p.t.Context()))
 	}))
 }
 
@@ -68,13 +69,13 @@ func TestRuleThatKillsNodesHaltsAlone(t *testing.T) {
 			"{name: disk, when: [{check: "+diskCheck+"}], steps: [{reboot: {}}]}]")
 		for i := range 3 {
 			p.breakCheck(i, gpuCheck)
-			p.await("the quarantine", p.history(p.Name(i), timedOut))
+			p.awaitState("the quarantine", p.history(p.Name(i), timedOut))
 		}
-		p.await("the halt", p.shows("repairpolicy/"+p.name, "{.status.rules[*].halted}", "NodesHarmed"))
+		p.awaitState("the halt", p.shows("repairpolicy/"+p.name, "{.status.rules[*].halted}", "NodesHarmed"))
 		p.breakCheck(3, gpuCheck)
 		p.breakCheck(4, diskCheck)
-		p.await("the other rule", p.hasBooted(4, 1))
-		p.must(reboots.has(4)(p.t.Context()))
+		p.awaitState("the other rule", p.hasBooted(4, 1))
+		must.NoError(p.t, reboots.has(4)(p.t.Context()))
 	}))
 }
 
@@ -88,16 +89,16 @@ func TestSharedFaultIsTriedOnOneNode(t *testing.T) {
 					p.reportGPU(i, reason)
 					time.Sleep(20 * time.Second)
 				}
-				p.await("the tickets", p.hasQuarantined("6"), p.policyIs(fettlev1alpha1.RepairPolicySharedCause, true))
+				p.awaitState("the tickets", p.hasQuarantined("6"), p.policyIs(fettlev1alpha1.RepairPolicySharedCause, true))
 				restart(time.Minute)
 				p.assertAfter(5*time.Minute, p.hasQuarantined("6"), p.shows("repairpolicy/default", "{.status.active}", "0"))
 				for i := range faulty { // checks do not recover at the same moment
-					p.must(p.ClearCheck(p.t.Context(), i, gpuCheck))
+					must.NoError(p.t, p.ClearCheck(p.t.Context(), i, gpuCheck))
 					time.Sleep(30 * time.Second)
 				}
-				p.await("the return", p.hasQuarantined("0"), p.policyIs(fettlev1alpha1.RepairPolicySharedCause, false))
+				p.awaitState("the return", p.hasQuarantined("0"), p.policyIs(fettlev1alpha1.RepairPolicySharedCause, false))
 				for i := range faulty {
-					p.await("the node to be in service", p.inService(p.Name(i)))
+					p.awaitState("the node to be in service", p.inService(p.Name(i)))
 				}
 				if got := p.totalBoots(); got > 1 {
 					p.t.Errorf("%d nodes were rebooted, want at most one", got)
@@ -120,7 +121,7 @@ func TestSharedFaultIsRepairedEverywhereAfterACureOrAResume(t *testing.T) {
 					p.reportGPU(i, "GPULost")
 				}
 				if !curable {
-					p.await("the trial", p.hasQuarantined("5"))
+					p.awaitState("the trial", p.hasQuarantined("5"))
 					cures.Store(true)
 					p.resumePolicy()
 					p.f.settle()
@@ -131,7 +132,7 @@ func TestSharedFaultIsRepairedEverywhereAfterACureOrAResume(t *testing.T) {
 					}
 				}
 				for i := range faulty {
-					p.await("the reboot", p.hasBooted(i, 1))
+					p.awaitState("the reboot", p.hasBooted(i, 1))
 				}
 				if slices.ContainsFunc(p.allMaintenances(), func(m fettlev1alpha1.Maintenance) bool { return m.Status.Harmed }) {
 					p.t.Error("a reboot that cured nothing counts as harm")
@@ -156,16 +157,16 @@ func TestRolloutDoesNotEraseASharedFaultThatCallsForAQuarantine(t *testing.T) {
 				}
 				if !duringDrain {
 					each(func(i int) { p.reportGPU(i, "XidFatal") })
-					p.await("the incident", p.hasQuarantined("5"), p.policyIs(fettlev1alpha1.RepairPolicySharedCause, true))
+					p.awaitState("the incident", p.hasQuarantined("5"), p.policyIs(fettlev1alpha1.RepairPolicySharedCause, true))
 				}
 				var unblock []func()
 				each(func(i int) { unblock = append(unblock, p.blockDrain(p.Name(i))) })
 				each(func(i int) { p.rollOut(p.Name(i)) })
-				each(func(i int) { p.await("the drain", p.unlessSkipped(i, p.evicting(p.Name(i)))) })
+				each(func(i int) { p.awaitState("the drain", p.unlessSkipped(i, p.evicting(p.Name(i)))) })
 				each(func(i int) { p.reportGPU(i, "XidFatal") })
 				time.Sleep(5 * time.Second)
 				each(func(i int) { unblock[i]() })
-				each(func(i int) { p.await("the reboot", p.unlessSkipped(i, p.hasBooted(i, 1))) })
+				each(func(i int) { p.awaitState("the reboot", p.unlessSkipped(i, p.hasBooted(i, 1))) })
 				p.assertAfter(5*time.Minute, p.hasQuarantined("5"))
 			}))
 		})
@@ -179,7 +180,7 @@ func TestRebootThatErasesAFatalXidReturnsNoNodeOfAnIncident(t *testing.T) {
 		for i := range 3 {
 			p.reportGPU(i, "XidFatal")
 		}
-		p.await("the incident", p.hasQuarantined("3"), p.policyIs(fettlev1alpha1.RepairPolicySharedCause, true))
+		p.awaitState("the incident", p.hasQuarantined("3"), p.policyIs(fettlev1alpha1.RepairPolicySharedCause, true))
 		p.request(p.Name(0), reboot)
 		p.assertAfter(20*time.Minute, p.hasBooted(0, 1), p.hasQuarantined("3"))
 	}))
@@ -193,11 +194,11 @@ func TestTrialOfASharedFaultDoesNotCountAgainstItsNode(t *testing.T) {
 			p.reportGPU(i, "GPULost")
 			time.Sleep(10 * time.Second)
 		}
-		p.await("the trial", p.hasQuarantined("5"), p.hasBooted(0, 1))
+		p.awaitState("the trial", p.hasQuarantined("5"), p.hasBooted(0, 1))
 		for i := range 5 {
-			p.must(p.ClearCheck(p.t.Context(), 4-i, gpuCheck))
+			must.NoError(p.t, p.ClearCheck(p.t.Context(), 4-i, gpuCheck))
 		}
-		p.await("the return", p.inService(p.Name(0)))
+		p.awaitState("the return", p.inService(p.Name(0)))
 		p.reportGPU(0, "GPUNeedsReset")
 		p.assertAfter(5*time.Minute, p.hasBooted(0, 2))
 	}))
@@ -208,7 +209,7 @@ func TestNodeThatLosesAGPUEveryThreeDaysIsQuarantined(t *testing.T) {
 		p.startUnderShippedPolicy(1, func(int) bool { return true })
 		for boots := 1; boots <= 3; boots++ {
 			p.reportGPU(0, "GPULost")
-			p.await("the repair", p.hasBooted(0, boots), p.inService(p.Name(0)))
+			p.awaitState("the repair", p.hasBooted(0, boots), p.inService(p.Name(0)))
 			p.RestLeases(true)
 			restart(72 * time.Hour)
 			p.RestLeases(false)

@@ -27,6 +27,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/controller/webhook/certs"
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/controlplane"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/port"
 )
 
@@ -74,57 +75,57 @@ func TestWebhookWithAPIServer(t *testing.T) {
 	}}}
 	nw := aNodeWright(withPolicy("p"))
 	t.Run("errors that the schema cannot express are rejected", func(t *testing.T) {
-		must(t, checkRejected(admin.Create(ctx, nw), `spec.deploymentPolicy: Not found: "p"`))
+		must.NoError(t, checkRejected(admin.Create(ctx, nw), `spec.deploymentPolicy: Not found: "p"`))
 		cyclic := aNodeWright(func(nw *nodewrightv1alpha1.NodeWright) {
 			p := nw.Spec.Packages["tuning"]
 			p.DependsOn = map[string]nodewrightv1alpha1.PackageVersion{"tuning": "1.2.3"}
 			nw.Spec.Packages["tuning"] = p
 		})
-		must(t, checkRejected(admin.Create(ctx, cyclic), "dependencies must not form a cycle"))
+		must.NoError(t, checkRejected(admin.Create(ctx, cyclic), "dependencies must not form a cycle"))
 		twice := policy.DeepCopy()
 		for _, name := range []string{"a", "b"} {
 			twice.Spec.Compartments = append(twice.Spec.Compartments, nodewrightv1alpha1.Compartment{
 				Name: name, Selector: metav1.LabelSelector{MatchLabels: map[string]string{"x": "y"}}, Budget: policy.Spec.Default.Budget,
 			})
 		}
-		must(t, checkRejected(admin.Create(ctx, twice), "duplicates the selector of compartment a"))
+		must.NoError(t, checkRejected(admin.Create(ctx, twice), "duplicates the selector of compartment a"))
 	})
 	t.Run("a policy in use cannot be deleted", func(t *testing.T) {
-		must(t, admin.Create(ctx, policy))
-		must(t, admin.Create(ctx, nw))
-		must(t, checkRejected(admin.Delete(ctx, policy), "the policy is in use by NodeWright gpu"))
+		must.NoError(t, admin.Create(ctx, policy))
+		must.NoError(t, admin.Create(ctx, nw))
+		must.NoError(t, checkRejected(admin.Delete(ctx, policy), "the policy is in use by NodeWright gpu"))
 	})
 	t.Run("warnings reach the client", func(t *testing.T) {
 		warned = nil
 		everywhere := aNodeWright(func(nw *nodewrightv1alpha1.NodeWright) {
 			nw.Name, nw.Spec.NodeSelectors = "everywhere", metav1.LabelSelector{}
 		})
-		must(t, admin.Create(ctx, everywhere, client.DryRunAll))
+		must.NoError(t, admin.Create(ctx, everywhere, client.DryRunAll))
 		if len(warned) != 1 || !strings.Contains(warned[0], "every node of the cluster is selected") {
 			t.Errorf("%q", warned)
 		}
 	})
 	t.Run("an installed package cannot be removed until it is uninstalled", func(t *testing.T) {
 		work := &fettlev1alpha1.HostWork{ObjectMeta: metav1.ObjectMeta{Name: "n"}, Spec: fettlev1alpha1.HostWorkSpec{NodeUID: "u", FormatVersion: 1}}
-		must(t, admin.Create(ctx, work))
+		must.NoError(t, admin.Create(ctx, work))
 		work.Status.Work = []fettlev1alpha1.WorkProgress{{NodeWright: "gpu", Status: nodewrightv1alpha1.StatusComplete, Packages: []fettlev1alpha1.PackageProgress{
 			{PackageStatus: nodewrightv1alpha1.PackageStatus{Name: "tuning", Version: "1.2.3", Image: "x/tuning", Stage: "config", State: "complete"}},
 		}}}
-		must(t, admin.Status().Update(ctx, work))
+		must.NoError(t, admin.Status().Update(ctx, work))
 		removed := nw.DeepCopy()
 		removed.Spec.Packages = nil
 		await.That(t, "the removal is rejected", func() bool {
 			return checkRejected(admin.Update(ctx, removed.DeepCopy(), client.DryRunAll), "must be uninstalled first") == nil
 		})
 		work.Status.Work[0].Packages = nil
-		must(t, admin.Status().Update(ctx, work))
+		must.NoError(t, admin.Status().Update(ctx, work))
 		await.That(t, "the removal is allowed", func() bool { return admin.Update(ctx, removed.DeepCopy(), client.DryRunAll) == nil })
 	})
 	t.Run("a removed CA bundle is restored", func(t *testing.T) {
 		validation := &admissionregistrationv1.ValidatingWebhookConfiguration{ObjectMeta: metav1.ObjectMeta{Name: Validation}}
-		must(t, admin.Patch(ctx, validation, client.RawPatch(types.JSONPatchType, []byte(`[{"op":"remove","path":"/webhooks/1/clientConfig/caBundle"}]`))))
+		must.NoError(t, admin.Patch(ctx, validation, client.RawPatch(types.JSONPatchType, []byte(`[{"op":"remove","path":"/webhooks/1/clientConfig/caBundle"}]`))))
 		await.That(t, "the CA bundle is restored", func() bool {
-			must(t, admin.Get(ctx, client.ObjectKeyFromObject(validation), validation))
+			must.NoError(t, admin.Get(ctx, client.ObjectKeyFromObject(validation), validation))
 			return len(validation.Webhooks[1].ClientConfig.CABundle) > 0
 		})
 	})
@@ -134,12 +135,12 @@ func TestWebhookWithAPIServer(t *testing.T) {
 			err = admin.Patch(ctx, policy, client.RawPatch(types.MergePatchType, []byte(`{"spec":{"default":{"budget":{"count":3}}}}`)))
 			return checkRejected(err, "failed calling webhook") != nil
 		})
-		must(t, err)
+		must.NoError(t, err)
 	})
 
 	stop()
 	t.Run("only spec changes fail after the webhook stops", func(t *testing.T) {
-		must(t, checkRejected(admin.Patch(ctx, nw.DeepCopy(), client.RawPatch(types.MergePatchType, []byte(`{"spec":{"serial":true}}`))), "failed calling webhook"))
+		must.NoError(t, checkRejected(admin.Patch(ctx, nw.DeepCopy(), client.RawPatch(types.MergePatchType, []byte(`{"spec":{"serial":true}}`))), "failed calling webhook"))
 		for what, patch := range map[string]string{
 			"pause":           `{"metadata":{"annotations":{"nodewright.nvidia.com/pause":"true"}}}`,
 			"add a finalizer": `{"metadata":{"finalizers":["nodewright.nvidia.com/nodewright"]}}`,
@@ -148,10 +149,10 @@ func TestWebhookWithAPIServer(t *testing.T) {
 				t.Errorf("%s: %v", what, err)
 			}
 		}
-		must(t, admin.Status().Patch(ctx, nw.DeepCopy(), client.RawPatch(types.MergePatchType, []byte(`{"status":{"status":"paused"}}`))))
-		must(t, admin.Delete(ctx, policy)) // succeeds although the policy is in use
-		must(t, admin.Delete(ctx, nw))
-		must(t, admin.Patch(ctx, nw.DeepCopy(), client.RawPatch(types.MergePatchType, []byte(`{"metadata":{"finalizers":null}}`))))
+		must.NoError(t, admin.Status().Patch(ctx, nw.DeepCopy(), client.RawPatch(types.MergePatchType, []byte(`{"status":{"status":"paused"}}`))))
+		must.NoError(t, admin.Delete(ctx, policy)) // succeeds although the policy is in use
+		must.NoError(t, admin.Delete(ctx, nw))
+		must.NoError(t, admin.Patch(ctx, nw.DeepCopy(), client.RawPatch(types.MergePatchType, []byte(`{"metadata":{"finalizers":null}}`))))
 		await.That(t, "the NodeWright is deleted", func() bool { return apierrors.IsNotFound(admin.Get(ctx, client.ObjectKeyFromObject(nw), nw)) })
 	})
 }
@@ -160,31 +161,31 @@ func TestWebhookWithAPIServer(t *testing.T) {
 func serve(t *testing.T, c *controlplane.ControlPlane, admin client.Client, scheme *runtime.Scheme) func() {
 	t.Helper()
 	p, err := port.Reserve(port.ReuseAddress)
-	must(t, err)
+	must.NoError(t, err)
 	t.Cleanup(func() { p.Release() })
 	service := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: Service}}
-	must(t, admin.Patch(t.Context(), service, client.RawPatch(types.MergePatchType, []byte(`{"spec":{"type":"ExternalName","externalName":"localhost","clusterIP":null,"clusterIPs":null}}`))))
+	must.NoError(t, admin.Patch(t.Context(), service, client.RawPatch(types.MergePatchType, []byte(`{"spec":{"type":"ExternalName","externalName":"localhost","clusterIP":null,"clusterIPs":null}}`))))
 	var patches []string
 	for _, webhook := range []string{"0", "1", "2"} {
 		patches = append(patches, `{"op":"replace","path":"/webhooks/`+webhook+`/clientConfig/service/port","value":`+p.String()+`},{"op":"replace","path":"/webhooks/`+webhook+`/timeoutSeconds","value":30}`)
 	}
 	validation := &admissionregistrationv1.ValidatingWebhookConfiguration{ObjectMeta: metav1.ObjectMeta{Name: Validation}}
-	must(t, admin.Patch(t.Context(), validation, client.RawPatch(types.JSONPatchType, []byte("["+strings.Join(patches, ",")+"]"))))
+	must.NoError(t, admin.Patch(t.Context(), validation, client.RawPatch(types.JSONPatchType, []byte("["+strings.Join(patches, ",")+"]"))))
 
 	path, err := c.ServiceAccountKubeconfig(t.Context(), namespace, "controller", nil)
-	must(t, err)
+	must.NoError(t, err)
 	config, err := clientcmd.BuildConfigFromFlags("", path)
-	must(t, err)
+	must.NoError(t, err)
 	mgr, err := manager.New(config, manager.Options{
 		Scheme: scheme, Logger: logr.Discard(), Metrics: metricsserver.Options{BindAddress: "0"},
 		Cache: cache.Options{ByObject: CacheOptions(namespace), DefaultUnsafeDisableDeepCopy: new(true)},
 	})
-	must(t, err)
+	must.NoError(t, err)
 	ctx, cancel := context.WithCancel(t.Context())
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", "127.0.0.1:"+p.String())
-	must(t, err)
+	must.NoError(t, err)
 	_, err = Add(ctx, mgr, Options{Listener: listener, Namespace: namespace, Lifetimes: certs.DefaultLifetimes(), Log: logr.Discard()})
-	must(t, err)
+	must.NoError(t, err)
 	ended := make(chan error, 1)
 	go func() { ended <- mgr.Start(ctx) }()
 	stopped := false
@@ -217,11 +218,4 @@ func checkRejected(err error, want string) error {
 		return err
 	}
 	return nil
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/tier"
 )
 
@@ -24,28 +25,21 @@ func newHostTree(t *testing.T, files map[string]string) (host *hostfs.Root, dir 
 	t.Helper()
 	outside := t.TempDir()
 	dir = filepath.Join(outside, "host")
-	must(t, os.Mkdir(dir, 0o755))
-	must(t, os.WriteFile(filepath.Join(outside, "secret"), []byte("outside"), 0o600))
+	must.NoError(t, os.Mkdir(dir, 0o755))
+	must.NoError(t, os.WriteFile(filepath.Join(outside, "secret"), []byte("outside"), 0o600))
 	for name, content := range files {
 		path := filepath.Join(dir, name)
-		must(t, os.MkdirAll(filepath.Dir(path), 0o755))
+		must.NoError(t, os.MkdirAll(filepath.Dir(path), 0o755))
 		if target, link := strings.CutPrefix(content, "-> "); link {
-			must(t, os.Symlink(target, path))
+			must.NoError(t, os.Symlink(target, path))
 			continue
 		}
-		must(t, os.WriteFile(path, []byte(content), 0o644))
+		must.NoError(t, os.WriteFile(path, []byte(content), 0o644))
 	}
 	host, err := hostfs.Open(dir)
-	must(t, err)
-	t.Cleanup(func() { must(t, host.Close()) })
+	must.NoError(t, err)
+	t.Cleanup(func() { must.NoError(t, host.Close()) })
 	return host, dir
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 func TestReadFileResolvesLinksFromHostRoot(t *testing.T) {
@@ -66,7 +60,7 @@ func TestReadFileResolvesLinksFromHostRoot(t *testing.T) {
 		"etc/outside":         "-> ../../secret",
 		"etc/empty-component": "-> //etc//real",
 	})
-	must(t, os.Symlink(filepath.Join(filepath.Dir(dir), "secret"), filepath.Join(dir, "etc/outside-absolute")))
+	must.NoError(t, os.Symlink(filepath.Join(filepath.Dir(dir), "secret"), filepath.Join(dir, "etc/outside-absolute")))
 	for path, want := range map[string]string{
 		"/etc/real": "content", "etc/real": "content", "/etc/../etc/real": "content", "/../../etc/real": "content",
 		"/etc/relative": "content", "/etc/absolute": "content", "/etc/up": "content", "/etc/far-up": "content",
@@ -110,7 +104,7 @@ func TestResolveAndPath(t *testing.T) {
 		t.Error("IsProcessRoot is true for a subdirectory")
 	}
 	own, err := hostfs.Open("/")
-	must(t, err)
+	must.NoError(t, err)
 	defer own.Close()
 	if !own.IsProcessRoot() || own.Path("/etc") != "/etc" {
 		t.Errorf("root /: got IsProcessRoot %t and path %s, want true and /etc", own.IsProcessRoot(), own.Path("/etc"))
@@ -120,7 +114,7 @@ func TestResolveAndPath(t *testing.T) {
 func TestReadDirIsSortedAndStatFollows(t *testing.T) {
 	host, dir := newHostTree(t, map[string]string{"d/b": "", "d/a": "12345", "d/c": "-> /d/a", "link": "-> d"})
 	entries, err := host.ReadDir("/link")
-	must(t, err)
+	must.NoError(t, err)
 	var names []string
 	for _, e := range entries {
 		names = append(names, e.Name())
@@ -134,7 +128,7 @@ func TestReadDirIsSortedAndStatFollows(t *testing.T) {
 	if _, err := host.ReadDir("/d/a"); !errors.Is(err, syscall.ENOTDIR) {
 		t.Errorf("listing a file: %v", err)
 	}
-	must(t, os.Chmod(filepath.Join(dir, "d/a"), 0o755))
+	must.NoError(t, os.Chmod(filepath.Join(dir, "d/a"), 0o755))
 	if st, err := host.Stat("/d/a"); err != nil || st.Mode().Perm() != 0o755 {
 		t.Errorf("Stat returned %v, error %v", st, err)
 	}
@@ -142,8 +136,8 @@ func TestReadDirIsSortedAndStatFollows(t *testing.T) {
 
 func TestReadFileRejectsPipesAndLargeFiles(t *testing.T) {
 	host, dir := newHostTree(t, map[string]string{"large": ""})
-	must(t, unix.Mkfifo(filepath.Join(dir, "pipe"), 0o644))
-	must(t, os.Truncate(filepath.Join(dir, "large"), hostfs.MaxFile+1))
+	must.NoError(t, unix.Mkfifo(filepath.Join(dir, "pipe"), 0o644))
+	must.NoError(t, os.Truncate(filepath.Join(dir, "large"), hostfs.MaxFile+1))
 	done := make(chan error, 1)
 	go func() {
 		_, err := host.ReadFile("/pipe")
@@ -160,7 +154,7 @@ func TestReadFileRejectsPipesAndLargeFiles(t *testing.T) {
 	if _, err := host.ReadFile("/large"); !errors.Is(err, hostfs.ErrTooLarge) {
 		t.Errorf("large: %v", err)
 	}
-	must(t, os.Truncate(filepath.Join(dir, "large"), hostfs.MaxFile))
+	must.NoError(t, os.Truncate(filepath.Join(dir, "large"), hostfs.MaxFile))
 	if content, err := host.ReadFile("/large"); err != nil || len(content) != hostfs.MaxFile {
 		t.Errorf("file of the maximum size: got %d bytes, error %v", len(content), err)
 	}
@@ -169,8 +163,8 @@ func TestReadFileRejectsPipesAndLargeFiles(t *testing.T) {
 func TestPermissionDenied(t *testing.T) {
 	tier.Root(t)
 	host, dir := newHostTree(t, map[string]string{"closed/file": "x", "file": "x"})
-	must(t, os.Chmod(filepath.Join(dir, "closed"), 0))
-	must(t, os.Chmod(filepath.Join(dir, "file"), 0))
+	must.NoError(t, os.Chmod(filepath.Join(dir, "closed"), 0))
+	must.NoError(t, os.Chmod(filepath.Join(dir, "file"), 0))
 	asUnprivilegedUser(t, func() {
 		for _, path := range []string{"/closed/file", "/file"} {
 			if _, err := host.ReadFile(path); !errors.Is(err, fs.ErrPermission) {
@@ -205,7 +199,7 @@ func TestOpen(t *testing.T) {
 		t.Errorf("missing root: %v", err)
 	}
 	file := filepath.Join(t.TempDir(), "file")
-	must(t, os.WriteFile(file, nil, 0o600))
+	must.NoError(t, os.WriteFile(file, nil, 0o600))
 	if _, err := hostfs.Open(file); err == nil || !strings.Contains(err.Error(), file) {
 		t.Errorf("a file as root: %v", err)
 	}

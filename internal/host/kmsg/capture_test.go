@@ -27,7 +27,7 @@ func TestCaptureOfADeviceReplays(t *testing.T) {
 	if err := l.Follow("test", Filter{}, follower).WaitCaughtUp(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	follower.waitFor(t, "two\nlines; \\x41")
+	follower.awaitTexts(t, "two\nlines; \\x41")
 	if now := l.Now(); now.Truncate(time.Hour) != c.Now {
 		t.Errorf("the time is %s, want that of the capture", now)
 	}

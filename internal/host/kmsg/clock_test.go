@@ -29,7 +29,7 @@ func TestNowFollowsRecordTimestamps(t *testing.T) {
 	}
 	assertOffset("after a record of unknown age", l, 0)
 	write(2, ahead, "new")
-	n.waitFor(t, "old", "new")
+	n.awaitTexts(t, "old", "new")
 	assertOffset("after a new record", l, ahead)
 	l.Close()
 

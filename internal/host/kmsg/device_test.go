@@ -64,12 +64,12 @@ func TestHostKernelLog(t *testing.T) {
 	if err := f.WaitCaughtUp(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	n.waitFor(t, mark+": before")
+	n.awaitTexts(t, mark+": before")
 	write("after")
-	n.waitFor(t, mark+": before", mark+": after")
+	n.awaitTexts(t, mark+": before", mark+": after")
 	late := newRecorder()
 	l.Follow("late", Filter{Texts: []string{mark}, Processes: true}, late)
-	late.waitFor(t, mark+": before", mark+": after")
+	late.awaitTexts(t, mark+": before", mark+": after")
 	kernel := newRecorder()
 	if err := l.Follow("kernel", Filter{Texts: []string{"Linux version ", mark}}, kernel).WaitCaughtUp(t.Context()); err != nil {
 		t.Fatal(err)
@@ -79,7 +79,7 @@ func TestHostKernelLog(t *testing.T) {
 			t.Errorf("%q was delivered as a kernel record", text)
 		}
 	}
-	n.waitFor(t, mark+": before", mark+": after")
+	n.awaitTexts(t, mark+": before", mark+": after")
 }
 
 // This is TestHostKernelLog with syslog(2), which is what a container uses.
@@ -109,12 +109,12 @@ func TestHostKernelLogWithSyslog(t *testing.T) {
 			t.Fatal(err)
 		}
 		want := []string{mark + ": 0", mark + ": 1", mark + ": 2"}[:i+1]
-		n.waitFor(t, want...)
+		n.awaitTexts(t, want...)
 	}
 	late := newRecorder()
 	l.Follow("late", Filter{Texts: []string{mark}, Processes: true}, late)
-	late.waitFor(t, mark+": 0", mark+": 1", mark+": 2")
-	n.waitFor(t, mark+": 0", mark+": 1", mark+": 2")
+	late.awaitTexts(t, mark+": 0", mark+": 1", mark+": 2")
+	n.awaitTexts(t, mark+": 0", mark+": 1", mark+": 2")
 }
 
 func TestSyslogNoticesRecordsBetweenPolls(t *testing.T) {

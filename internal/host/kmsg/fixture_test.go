@@ -163,8 +163,8 @@ func (n *recorder) UnmarshalState(kept json.RawMessage) error {
 	return json.Unmarshal(kept, &n.texts)
 }
 
-// waitFor waits until the follower has received exactly these texts.
-func (n *recorder) waitFor(t testing.TB, want ...string) {
+// awaitTexts waits until the follower has received exactly these texts.
+func (n *recorder) awaitTexts(t testing.TB, want ...string) {
 	t.Helper()
 	limit := time.After(time.Minute)
 	for {

@@ -29,19 +29,19 @@ func TestFollowersReceiveMatchingRecords(t *testing.T) {
 	l := newLog(r.source, discardLogger())
 	defer l.Close()
 	disks, _ := follow(t, l, "disks", "disk ")
-	disks.waitFor(t, "disk sda failed")
+	disks.awaitTexts(t, "disk sda failed")
 	all, sub := follow(t, l, "all")
-	all.waitFor(t, "disk sda failed", "nothing", "card eth0 failed")
+	all.awaitTexts(t, "disk sda failed", "nothing", "card eth0 failed")
 	r.write("disk sdb failed", "other")
-	disks.waitFor(t, "disk sda failed", "disk sdb failed")
-	all.waitFor(t, "disk sda failed", "nothing", "card eth0 failed", "disk sdb failed", "other")
+	disks.awaitTexts(t, "disk sda failed", "disk sdb failed")
+	all.awaitTexts(t, "disk sda failed", "nothing", "card eth0 failed", "disk sdb failed", "other")
 	sub.Cancel()
 	cards, _ := follow(t, l, "cards", "card ")
-	cards.waitFor(t, "card eth0 failed")
+	cards.awaitTexts(t, "card eth0 failed")
 	r.write("card eth1 failed")
-	cards.waitFor(t, "card eth0 failed", "card eth1 failed")
-	disks.waitFor(t, "disk sda failed", "disk sdb failed")
-	all.waitFor(t, "disk sda failed", "nothing", "card eth0 failed", "disk sdb failed", "other")
+	cards.awaitTexts(t, "card eth0 failed", "card eth1 failed")
+	disks.awaitTexts(t, "disk sda failed", "disk sdb failed")
+	all.awaitTexts(t, "disk sda failed", "nothing", "card eth0 failed", "disk sdb failed", "other")
 }
 
 func TestProcessRecordsAreOptIn(t *testing.T) {
@@ -53,8 +53,8 @@ func TestProcessRecordsAreOptIn(t *testing.T) {
 	l.Follow("open", Filter{Texts: []string{"failed"}, Processes: true}, open)
 	send(t, write, "12,1,1,-;disk failed from a process\n")
 	send(t, write, "4,2,2,-;disk failed\n")
-	open.waitFor(t, "disk failed from a process", "disk failed")
-	strict.waitFor(t, "disk failed")
+	open.awaitTexts(t, "disk failed from a process", "disk failed")
+	strict.awaitTexts(t, "disk failed")
 }
 
 func TestRestartResumesFromSavedPosition(t *testing.T) {
@@ -67,12 +67,12 @@ func TestRestartResumesFromSavedPosition(t *testing.T) {
 	}
 	r.write("disk sda failed", "nothing")
 	n, l := start("boot 1")
-	n.waitFor(t, "disk sda failed")
+	n.awaitTexts(t, "disk sda failed")
 	l.Close()
 
 	r.write("disk sdb failed")
 	n, l = start("boot 1")
-	n.waitFor(t, "disk sda failed", "disk sdb failed") // no duplicates
+	n.awaitTexts(t, "disk sda failed", "disk sdb failed") // no duplicates
 	l.Close()
 	if n.gaps != 0 || l.LostRecords() != 0 {
 		t.Errorf("got %d gaps and %d lost records", n.gaps, l.LostRecords())
@@ -81,7 +81,7 @@ func TestRestartResumesFromSavedPosition(t *testing.T) {
 	// Records overwritten between two runs are reported as lost, and the earlier state is kept.
 	r.write("a", "b", "disk sdc failed", "c", "d", "e", "f")
 	n, l = start("boot 1")
-	n.waitFor(t, "disk sda failed", "disk sdb failed", "disk sdc failed")
+	n.awaitTexts(t, "disk sda failed", "disk sdb failed", "disk sdc failed")
 	l.Close()
 	if n.gaps != 1 || l.LostRecords() != 2 {
 		t.Errorf("got %d gaps and %d lost records", n.gaps, l.LostRecords())
@@ -89,7 +89,7 @@ func TestRestartResumesFromSavedPosition(t *testing.T) {
 
 	// State from another boot is discarded.
 	n, l = start("boot 2")
-	n.waitFor(t, "disk sdc failed")
+	n.awaitTexts(t, "disk sdc failed")
 	l.Close()
 }
 
@@ -156,12 +156,12 @@ func TestOverwrittenRecordsAreCounted(t *testing.T) {
 	l := newLog(r.source, discardLogger())
 	defer l.Close()
 	n, _ := follow(t, l, "all")
-	n.waitFor(t, "one")
+	n.awaitTexts(t, "one")
 	r.mu.Lock() // simulate a storm while the reader is stalled
 	r.records, r.from = []string{"nine", "ten"}, 8
 	r.mu.Unlock()
 	r.write("eleven")
-	n.waitFor(t, "one", "nine", "ten", "eleven")
+	n.awaitTexts(t, "one", "nine", "ten", "eleven")
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.gaps != 1 || l.LostRecords() != 7 {
@@ -175,13 +175,13 @@ func TestFailedSourceIsReopened(t *testing.T) {
 	l := newLog(r.source, discardLogger())
 	defer l.Close()
 	n, f := follow(t, l, "all")
-	n.waitFor(t, "one")
+	n.awaitTexts(t, "one")
 	r.open[0].broken <- errors.New("the device is gone")
 	for f.WaitCaughtUp(t.Context()) == nil { // until the reader notices the failure
 		runtime.Gosched()
 	}
 	r.write("two")
-	n.waitFor(t, "one", "two") // after the backoff of one second
+	n.awaitTexts(t, "one", "two") // after the backoff of one second
 	if err := f.WaitCaughtUp(t.Context()); err != nil {
 		t.Error(err)
 	}

@@ -2,6 +2,7 @@ package pathwatch
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -10,6 +11,9 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/fettle-dev/fettle/test/await"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // dirReader reads a directory on each reload and keeps the latest result.
@@ -26,7 +30,7 @@ func isYAML(name string) bool { return filepath.Ext(name) == ".yaml" }
 
 func (r *dirReader) files() []string {
 	files, err := filepath.Glob(filepath.Join(r.dir, "*.yaml"))
-	must(r.t, err)
+	must.NoError(r.t, err)
 	return files
 }
 
@@ -46,19 +50,13 @@ func (r *dirReader) reload() bool {
 	return true
 }
 
-func (r *dirReader) await(text string, pathNames ...string) {
+func (r *dirReader) awaitFiles(text string, pathNames ...string) {
 	r.t.Helper()
-	for deadline := time.Now().Add(waitTimeout); ; time.Sleep(5 * time.Millisecond) {
+	await.Within(waitTimeout).Observed(r.t, "the files to be read", func() (bool, string) {
 		r.mu.Lock()
-		got, is := r.fileNames, r.text
-		r.mu.Unlock()
-		if is == text && slices.Equal(got, pathNames) {
-			return
-		}
-		if time.Now().After(deadline) {
-			r.t.Fatalf("got files %q with content %q", got, is)
-		}
-	}
+		defer r.mu.Unlock()
+		return r.text == text && slices.Equal(r.fileNames, pathNames), fmt.Sprintf("files %q with content %q", r.fileNames, r.text)
+	})
 }
 
 // startWatching watches a directory with a dirReader until the test ends.
@@ -77,49 +75,49 @@ func startWatching(t *testing.T, dir string) *dirReader {
 func TestFilesInDirAreWatched(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "etc", "plan.d")
 	l := startWatching(t, dir)
-	l.await("")
-	must(t, os.MkdirAll(dir, 0o755))
+	l.awaitFiles("")
+	must.NoError(t, os.MkdirAll(dir, 0o755))
 	put(t, filepath.Join(dir, "a.yaml"), "a")
-	l.await("a", "a.yaml")
+	l.awaitFiles("a", "a.yaml")
 	put(t, filepath.Join(dir, "b.yaml"), "b")
-	l.await("ab", "a.yaml", "b.yaml")
+	l.awaitFiles("ab", "a.yaml", "b.yaml")
 	put(t, filepath.Join(dir, ".b.yaml.new"), "c")
-	must(t, os.Rename(filepath.Join(dir, ".b.yaml.new"), filepath.Join(dir, "b.yaml")))
-	l.await("ac", "a.yaml", "b.yaml")
-	must(t, os.Remove(filepath.Join(dir, "a.yaml")))
-	l.await("c", "b.yaml")
-	must(t, os.RemoveAll(dir))
-	l.await("")
-	must(t, os.MkdirAll(dir, 0o755))
+	must.NoError(t, os.Rename(filepath.Join(dir, ".b.yaml.new"), filepath.Join(dir, "b.yaml")))
+	l.awaitFiles("ac", "a.yaml", "b.yaml")
+	must.NoError(t, os.Remove(filepath.Join(dir, "a.yaml")))
+	l.awaitFiles("c", "b.yaml")
+	must.NoError(t, os.RemoveAll(dir))
+	l.awaitFiles("")
+	must.NoError(t, os.MkdirAll(dir, 0o755))
 	put(t, filepath.Join(dir, "d.yaml"), "d")
-	l.await("d", "d.yaml")
+	l.awaitFiles("d", "d.yaml")
 }
 
 func TestLinkTargetIsWatched(t *testing.T) {
 	dir, target := t.TempDir(), filepath.Join(t.TempDir(), "real")
 	put(t, target, "a")
-	must(t, os.Symlink(target, filepath.Join(dir, "a.yaml")))
+	must.NoError(t, os.Symlink(target, filepath.Join(dir, "a.yaml")))
 	l := startWatching(t, dir)
-	l.await("a", "a.yaml")
+	l.awaitFiles("a", "a.yaml")
 	put(t, target, "b")
-	l.await("b", "a.yaml")
+	l.awaitFiles("b", "a.yaml")
 }
 
 func TestSymlinkedDirIsWatched(t *testing.T) {
 	root := t.TempDir()
 	for _, name := range []string{"one", "two"} {
-		must(t, os.Mkdir(filepath.Join(root, name), 0o755))
+		must.NoError(t, os.Mkdir(filepath.Join(root, name), 0o755))
 		put(t, filepath.Join(root, name, "a.yaml"), name)
 	}
 	link := filepath.Join(root, "plan.d")
-	must(t, os.Symlink("one", link))
+	must.NoError(t, os.Symlink("one", link))
 	l := startWatching(t, link)
-	l.await("one", "a.yaml")
+	l.awaitFiles("one", "a.yaml")
 	put(t, filepath.Join(root, "one", "b.yaml"), "more")
-	l.await("onemore", "a.yaml", "b.yaml")
-	must(t, os.Symlink("two", link+".new"))
-	must(t, os.Rename(link+".new", link))
-	l.await("two", "a.yaml")
+	l.awaitFiles("onemore", "a.yaml", "b.yaml")
+	must.NoError(t, os.Symlink("two", link+".new"))
+	must.NoError(t, os.Rename(link+".new", link))
+	l.awaitFiles("two", "a.yaml")
 }
 
 // A file that is written in place is incomplete until it is closed.
@@ -128,19 +126,19 @@ func TestReloadWaitsForOpenWriter(t *testing.T) {
 	path := filepath.Join(dir, "a.yaml")
 	put(t, path, "old")
 	l := startWatching(t, dir)
-	l.await("old", "a.yaml")
+	l.awaitFiles("old", "a.yaml")
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_TRUNC, 0)
-	must(t, err)
+	must.NoError(t, err)
 	_, err = f.WriteString("half")
-	must(t, err)
+	must.NoError(t, err)
 	put(t, filepath.Join(dir, "b.yaml"), "another") // triggers a reload
 	if !BeingWritten(path) {
 		t.Fatal("BeingWritten is false for a file that is open for writing")
 	}
 	_, err = f.WriteString(" and half")
-	must(t, err)
-	must(t, f.Close())
-	l.await("half and halfanother", "a.yaml", "b.yaml")
+	must.NoError(t, err)
+	must.NoError(t, f.Close())
+	l.awaitFiles("half and halfanother", "a.yaml", "b.yaml")
 }
 
 func TestFailedReloadIsRetried(t *testing.T) {

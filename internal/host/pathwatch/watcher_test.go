@@ -11,6 +11,7 @@ import (
 	"github.com/fsnotify/fsnotify"
 
 	"github.com/fettle-dev/fettle/test/configmap"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // waitTimeout is generous, because no test asserts on speed.
@@ -18,17 +19,17 @@ const waitTimeout = time.Minute
 
 func TestEntriesOf(t *testing.T) {
 	root, err := filepath.EvalSymlinks(t.TempDir())
-	must(t, err)
+	must.NoError(t, err)
 	at := func(path string) string { return filepath.Join(root, path) }
-	must(t, os.MkdirAll(at("real/deep"), 0o755))
-	must(t, os.Mkdir(at("etc"), 0o755))
+	must.NoError(t, os.MkdirAll(at("real/deep"), 0o755))
+	must.NoError(t, os.Mkdir(at("etc"), 0o755))
 	put(t, at("real/deep/file"), "")
 	put(t, at("etc/plain"), "")
-	must(t, os.Symlink(at("real/deep/file"), at("etc/absolute")))
-	must(t, os.Symlink("../real/./deep/file", at("etc/relative")))
-	must(t, os.Symlink("real", at("link")))
-	must(t, os.Symlink("link", at("chain")))
-	must(t, os.Symlink("loop", at("loop")))
+	must.NoError(t, os.Symlink(at("real/deep/file"), at("etc/absolute")))
+	must.NoError(t, os.Symlink("../real/./deep/file", at("etc/relative")))
+	must.NoError(t, os.Symlink("real", at("link")))
+	must.NoError(t, os.Symlink("link", at("chain")))
+	must.NoError(t, os.Symlink("loop", at("loop")))
 	for path, want := range map[string][]string{
 		"etc/plain":         {"etc/plain"},
 		"etc/absolute":      {"etc/absolute", "real/deep/file"},
@@ -78,12 +79,5 @@ func TestWatchesDoNotAccumulate(t *testing.T) {
 
 func put(t *testing.T, path, content string) {
 	t.Helper()
-	must(t, os.WriteFile(path, []byte(content), 0o600))
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.NoError(t, os.WriteFile(path, []byte(content), 0o600))
 }

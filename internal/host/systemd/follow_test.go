@@ -34,8 +34,8 @@ func follow(t *testing.T, bus *systemd.Bus, units ...string) <-chan struct{} {
 	return changes
 }
 
-// await waits for a change after which the condition is true.
-func await(t *testing.T, changes <-chan struct{}, what string, condition func() bool) {
+// awaitNotification waits for a change after which the condition is true.
+func awaitNotification(t *testing.T, changes <-chan struct{}, what string, condition func() bool) {
 	t.Helper()
 	limit := time.After(time.Minute)
 	for {
@@ -73,26 +73,26 @@ func TestFollow(t *testing.T) {
 	assertFailureIsReported := func(t *testing.T, changes <-chan struct{}) {
 		t.Helper()
 		exec(t, m, "systemctl", "kill", "--signal=KILL", unit)
-		await(t, changes, "the unit failed", func() bool { return state() == "failed" })
+		awaitNotification(t, changes, "the unit failed", func() bool { return state() == "failed" })
 		exec(t, m, "systemctl", "start", unit)
-		await(t, changes, "the unit was started", func() bool { return state() == "active" })
+		awaitNotification(t, changes, "the unit was started", func() bool { return state() == "active" })
 	}
 
 	changes := follow(t, bus, unit, "no-such.service")
-	await(t, changes, "the subscription is active", func() bool { return state() == "active" })
+	awaitNotification(t, changes, "the subscription is active", func() bool { return state() == "active" })
 	assertFailureIsReported(t, changes)
 
 	t.Run("other units cause no notification", func(t *testing.T) {
 		// The unit's previous change may still be in flight. Its signals arrive before those of later changes.
 		exec(t, m, "systemctl", "kill", "--signal=KILL", unit)
-		await(t, changes, "the unit failed", func() bool { return state() == "failed" })
+		awaitNotification(t, changes, "the unit failed", func() bool { return state() == "failed" })
 		install(t, m, "quiet.service", "ExecStart=/bin/true")
 		other := follow(t, bus, "quiet.service")
-		await(t, other, "the subscription is active", func() bool { return true })
+		awaitNotification(t, other, "the subscription is active", func() bool { return true })
 		exec(t, m, "systemctl", "start", "other.service")
 		exec(t, m, "systemctl", "stop", "other.service")
 		exec(t, m, "systemctl", "start", unit)
-		await(t, changes, "the unit was started", func() bool { return state() == "active" })
+		awaitNotification(t, changes, "the unit was started", func() bool { return state() == "active" })
 		select {
 		case <-other:
 			t.Error("got a notification for a unit that is not followed")
@@ -111,9 +111,9 @@ func TestFollow(t *testing.T) {
 		exec(t, m, "systemctl", "restart", "dbus.service")
 		// The unit fails while there is no subscription. The notification after resubscribing reveals the failure.
 		exec(t, m, "systemctl", "kill", "--signal=KILL", unit)
-		await(t, changes, "the unit failed", func() bool { return state() == "failed" })
+		awaitNotification(t, changes, "the unit failed", func() bool { return state() == "failed" })
 		exec(t, m, "systemctl", "start", unit)
-		await(t, changes, "the unit was started", func() bool { return state() == "active" })
+		awaitNotification(t, changes, "the unit was started", func() bool { return state() == "active" })
 	})
 }
 

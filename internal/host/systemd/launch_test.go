@@ -1,12 +1,15 @@
 package systemd_test
 
 import (
+	"context"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/fettle-dev/fettle/internal/host/systemd"
+	"github.com/fettle-dev/fettle/test/await"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // Every version of systemd returns the same error for an unknown property. Launch then omits the property and reports
@@ -27,7 +30,7 @@ func TestLaunchOmitsUnknownProperties(t *testing.T) {
 		t.Errorf("omitted %q, error %v", omitted, err)
 	}
 	exec(t, m, "touch", "/go-on")
-	waitFor(t, bus, "fettle-old.service", "failed")
+	awaitActiveState(t, bus, "fettle-old.service", "failed")
 	if journal := exec(t, m, "journalctl", "-o", "cat", "FETTLE_TEST=1", "+", "UNIT=fettle-old.service"); !strings.Contains(journal, "status=3") {
 		t.Errorf("journal %q", journal)
 	}
@@ -50,24 +53,18 @@ func TestLaunchDisablesJournalRateLimit(t *testing.T) {
 	if _, err := bus.Launch(timeoutContext(t, time.Minute), systemd.Service{Name: "fettle-wordy.service", Argv: []string{"/bin/sh", "-c", "seq 5000; journalctl --sync; exit 3"}, Limit: time.Minute}); err != nil {
 		t.Fatal(err)
 	}
-	waitFor(t, bus, "fettle-wordy.service", "failed")
+	awaitActiveState(t, bus, "fettle-wordy.service", "failed")
 	exec(t, m, "journalctl", "--sync")
 	if lines := strings.Fields(exec(t, m, "journalctl", "-o", "cat", "_SYSTEMD_UNIT=fettle-wordy.service")); len(lines) != 5000 {
 		t.Errorf("got %d lines in the journal, want 5000", len(lines))
 	}
 }
 
-func waitFor(t *testing.T, bus *systemd.Bus, name, active string) {
+func awaitActiveState(t *testing.T, bus *systemd.Bus, name, active string) {
 	t.Helper()
-	ctx := timeoutContext(t, time.Minute)
-	for {
+	await.Within(time.Minute).Until(t, name+" to be "+active, func(ctx context.Context) bool {
 		run, err := bus.Run(ctx, name)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if run.Active == active {
-			return
-		}
-		time.Sleep(10 * time.Millisecond)
-	}
+		must.NoError(t, err)
+		return run.Active == active
+	})
 }

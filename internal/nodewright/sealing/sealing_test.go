@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/fettle-dev/fettle/internal/statefile"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/property"
 )
 
@@ -20,14 +21,14 @@ var binding = Binding{NodeUID: "5f1c", Work: "gpu-driver", Name: "PULL_TOKEN"}
 func newKey(t testing.TB) *Key {
 	t.Helper()
 	key, err := LoadOrCreate(t.TempDir())
-	must(t, err)
+	must.NoError(t, err)
 	return key
 }
 
 func seal(t testing.TB, key *Key, plaintext string, to Binding) string {
 	t.Helper()
 	sealed, err := Seal(key.PublicKey(), []byte(plaintext), to)
-	must(t, err)
+	must.NoError(t, err)
 	return sealed
 }
 
@@ -85,7 +86,7 @@ func TestOpenRejectsModifiedValue(t *testing.T) {
 	key := newKey(t)
 	sealed := seal(t, key, "s3cret", binding)
 	raw, err := decode(sealedPrefix, sealed)
-	must(t, err)
+	must.NoError(t, err)
 	for i := range raw {
 		altered := bytes.Clone(raw)
 		altered[i] ^= 1
@@ -119,15 +120,15 @@ func TestKeyIsCreatedOnce(t *testing.T) {
 		t.Fatalf("got %v, want a missing-file error", err)
 	}
 	first, err := LoadOrCreate(dir)
-	must(t, err)
+	must.NoError(t, err)
 	sealed := seal(t, first, "s3cret", binding)
 	second, err := LoadOrCreate(dir)
-	must(t, err)
+	must.NoError(t, err)
 	if got, err := second.Open(sealed, binding); err != nil || string(got) != "s3cret" || second.PublicKey() != first.PublicKey() {
 		t.Errorf("after a restart: got %q, %v", got, err)
 	}
 	file, err := os.Stat(filepath.Join(dir, "sealing.key"))
-	must(t, err)
+	must.NoError(t, err)
 	if file.Mode().Perm() != 0o600 {
 		t.Errorf("got key mode %04o, want 0600", file.Mode().Perm())
 	}
@@ -139,22 +140,25 @@ func TestUnreadableKeyIsNotReplaced(t *testing.T) {
 		spoil    func(t *testing.T, path string)
 		wantText string
 	}{
-		{"truncated", func(t *testing.T, path string) { must(t, os.Truncate(path, 40)) }, "restore the file, or remove it"},
-		{"empty", func(t *testing.T, path string) { must(t, os.Truncate(path, 0)) }, "restore the file, or remove it"},
-		{"newer format", func(t *testing.T, path string) { must(t, statefile.Write(path, keyFormat+1, keyFile{})) }, "format 2"},
+		{"truncated", func(t *testing.T, path string) { must.NoError(t, os.Truncate(path, 40)) }, "restore the file, or remove it"},
+		{"empty", func(t *testing.T, path string) { must.NoError(t, os.Truncate(path, 0)) }, "restore the file, or remove it"},
+		{"newer format", func(t *testing.T, path string) { must.NoError(t, statefile.Write(path, keyFormat+1, keyFile{})) }, "format 2"},
 		{"another suite", func(t *testing.T, path string) {
-			must(t, statefile.Write(path, keyFormat, keyFile{Suite: "x", Private: make([]byte, 32)}))
+			must.NoError(t, statefile.Write(path, keyFormat, keyFile{Suite: "x", Private: make([]byte, 32)}))
 		}, "restore the file, or remove it"},
 		{"too short", func(t *testing.T, path string) {
-			must(t, statefile.Write(path, keyFormat, keyFile{Suite: keyPrefix, Private: []byte("short")}))
+			must.NoError(t, statefile.Write(path, keyFormat, keyFile{Suite: keyPrefix, Private: []byte("short")}))
 		}, "restore the file, or remove it"},
-		{"readable by others", func(t *testing.T, path string) { must(t, os.Chmod(path, 0o644)) }, "mode 0644"},
-		{"directory", func(t *testing.T, path string) { must(t, os.Remove(path)); must(t, os.Mkdir(path, 0o700)) }, "not a regular file"},
+		{"readable by others", func(t *testing.T, path string) { must.NoError(t, os.Chmod(path, 0o644)) }, "mode 0644"},
+		{"directory", func(t *testing.T, path string) {
+			must.NoError(t, os.Remove(path))
+			must.NoError(t, os.Mkdir(path, 0o700))
+		}, "not a regular file"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			dir := t.TempDir()
 			_, err := LoadOrCreate(dir)
-			must(t, err)
+			must.NoError(t, err)
 			path := filepath.Join(dir, "sealing.key")
 			tc.spoil(t, path)
 			before, _ := os.ReadFile(path)
@@ -188,11 +192,4 @@ func FuzzOpen(f *testing.F) {
 			t.Errorf("%q opened to %q", text, got)
 		}
 	})
-}
-
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }

@@ -11,20 +11,14 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
 	"github.com/fettle-dev/fettle/internal/packages/authoring"
+	"github.com/fettle-dev/fettle/test/must"
 )
-
-func must[T any](value T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return value
-}
 
 // newPackage writes the scaffold, and edits it with a shell script that runs in its directory.
 func newPackage(t *testing.T, edit string) string {
 	t.Helper()
 	dir := t.TempDir()
-	must(authoring.Scaffold{Name: "demo", Version: "1.0.0", Image: "registry.test/demo"}.Write(dir))
+	must.Value(authoring.Scaffold{Name: "demo", Version: "1.0.0", Image: "registry.test/demo"}.Write(dir))
 	cmd := exec.Command("sh", "-euc", "umask 022; "+edit)
 	cmd.Dir = dir
 	if out, err := cmd.CombinedOutput(); err != nil {
@@ -36,10 +30,10 @@ func newPackage(t *testing.T, edit string) string {
 // lint returns each finding as "severity reason file[:line]", where the severity of a fatal error is "fatal".
 func lint(t *testing.T, dir string) (got []string) {
 	t.Helper()
-	host := must(hostfs.Open("/"))
+	host := must.Value(hostfs.Open("/"))
 	defer host.Close()
 	file := filepath.Join(dir, authoring.ManifestFile)
-	for _, f := range must(authoring.Lint(dir, authoring.LintOptions{Host: host, Manifests: []authoring.Manifest{{File: file, Content: must(os.ReadFile(file))}}})) {
+	for _, f := range must.Value(authoring.Lint(dir, authoring.LintOptions{Host: host, Manifests: []authoring.Manifest{{File: file, Content: must.Value(os.ReadFile(file))}}})) {
 		if f.Fatal {
 			f.Severity = "fatal"
 		}
@@ -106,7 +100,7 @@ func TestLint(t *testing.T) {
 }
 
 func TestReferenceListsEveryReason(t *testing.T) {
-	page := string(must(os.ReadFile("../../../docs/reference/package-format.md")))
+	page := string(must.Value(os.ReadFile("../../../docs/reference/package-format.md")))
 	for _, reason := range authoring.Reasons {
 		if !strings.Contains(page, "`"+reason+"`") {
 			t.Errorf("the reference does not name %s", reason)
@@ -117,7 +111,7 @@ func TestReferenceListsEveryReason(t *testing.T) {
 func TestScaffoldIsValidForNamesThatYAMLReadsOtherwise(t *testing.T) {
 	for _, name := range []string{"no", "null", "true"} {
 		dir := t.TempDir()
-		must(authoring.Scaffold{Name: name, Version: "0.1.0-rc1", Image: "localhost:5000/" + name}.Write(dir))
+		must.Value(authoring.Scaffold{Name: name, Version: "0.1.0-rc1", Image: "localhost:5000/" + name}.Write(dir))
 		if got := lint(t, dir); len(got) > 0 {
 			t.Errorf("%s: %q", name, got)
 		}
@@ -127,9 +121,9 @@ func TestScaffoldIsValidForNamesThatYAMLReadsOtherwise(t *testing.T) {
 func TestDigestDependsOnlyOnThePackage(t *testing.T) {
 	for _, artifact := range []bool{false, true} {
 		digest := func(edit string) string {
-			built := must(authoring.Build(t.Context(), newPackage(t, edit), authoring.BuildOptions{Artifact: artifact}))
+			built := must.Value(authoring.Build(t.Context(), newPackage(t, edit), authoring.BuildOptions{Artifact: artifact}))
 			defer built.Close()
-			return must(built.Digest()).String()
+			return must.Value(built.Digest()).String()
 		}
 		base := digest(":")
 		for edit, same := range map[string]bool{

@@ -19,26 +19,20 @@ import (
 	"github.com/fettle-dev/fettle/internal/packages/execute"
 	"github.com/fettle-dev/fettle/internal/packages/image"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
+	"github.com/fettle-dev/fettle/test/must"
 )
-
-func orPanic[T any](value T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return value
-}
 
 // withPermanentPackage returns a runner on whose host base and tuning are complete, and work that uninstalls both. tuning
 // depends on base, and is an artifact that does not support uninstalling. The runner panics if it starts a unit.
 func withPermanentPackage(t *testing.T, adopted bool) (*Runner, execute.Work) {
 	t.Helper()
 	r, dir := newIdleRunner(t, idleUnits{}, nil), t.TempDir()
-	orPanic(authoring.Scaffold{Name: "tuning", Version: "1.0.0", Image: "registry.test/tuning"}.Write(dir))
-	built := orPanic(authoring.Build(t.Context(), dir, authoring.BuildOptions{Artifact: true, Uninstall: artifact.Unsupported}))
+	must.Value(authoring.Scaffold{Name: "tuning", Version: "1.0.0", Image: "registry.test/tuning"}.Write(dir))
+	built := must.Value(authoring.Build(t.Context(), dir, authoring.BuildOptions{Artifact: true, Uninstall: artifact.Unsupported}))
 	defer built.Close()
 	file := r.Host.Path("/tuning.tar")
 	if err := imagebuild.WriteFile(t.Context(), file, func(w io.Writer) error {
-		return imagebuild.WriteOCIArchive(w, orPanic(name.NewTag("registry.test/tuning:1.0.0")), built.Image)
+		return imagebuild.WriteOCIArchive(w, must.Value(name.NewTag("registry.test/tuning:1.0.0")), built.Image)
 	}); err != nil {
 		t.Fatal(err)
 	}
@@ -53,7 +47,7 @@ func withPermanentPackage(t *testing.T, adopted bool) (*Runner, execute.Work) {
 	copies := map[string]execute.PackageCopy{}
 	if !adopted {
 		copies[versionKey("tuning", "1.0.0")] = execute.PackageCopy{
-			Resource: w.Resource(stages.Task{Name: "tuning", Version: "1.0.0"}), Digest: orPanic(r.Images.Unpack(t.Context(), orPanic(image.FromFile(file, ref)))).Digest,
+			Resource: w.Resource(stages.Task{Name: "tuning", Version: "1.0.0"}), Digest: must.Value(r.Images.Unpack(t.Context(), must.Value(image.FromFile(file, ref)))).Digest,
 		}
 	}
 	if err := r.store.update("gpu", func(k nodeWrightState) nodeWrightState {

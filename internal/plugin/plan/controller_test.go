@@ -28,6 +28,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/plugin/plan"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/simcluster"
 )
 
@@ -41,18 +42,11 @@ type trial struct {
 
 func (c *trial) oneIn(n int) bool { return c.random.IntN(n) == 0 }
 
-func (c *trial) must(err error) {
-	c.t.Helper()
-	if err != nil {
-		c.t.Fatal(err)
-	}
-}
-
-func (c *trial) create(object client.Object) { c.must(c.Create(c.t.Context(), object)) }
+func (c *trial) create(object client.Object) { must.NoError(c.t, c.Create(c.t.Context(), object)) }
 
 func (c *trial) patchNode(i int, patch string) {
 	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: c.nodes.Name(i)}}
-	c.must(c.Patch(c.t.Context(), node, client.RawPatch(types.MergePatchType, []byte(patch))))
+	must.NoError(c.t, c.Patch(c.t.Context(), node, client.RawPatch(types.MergePatchType, []byte(patch))))
 }
 
 func (c *trial) label(i int, key, value string) {
@@ -113,7 +107,7 @@ func (c *trial) disturb(i int) {
 	case 8:
 		c.create(c.maintenance("old-", i, fettlev1alpha1.MaintenanceStep{Quarantine: &fettlev1alpha1.EmptyStep{}}, fettlev1alpha1.UrgencyUrgent))
 	case 9:
-		c.must(c.nodes.KillNode(c.t.Context(), i))
+		must.NoError(c.t, c.nodes.KillNode(c.t.Context(), i))
 	}
 }
 
@@ -122,7 +116,7 @@ func (c *trial) admitted() sets.Set[string] {
 	nodes := sets.New[string]()
 	var works fettlev1alpha1.HostWorkList
 	var maintenances fettlev1alpha1.MaintenanceList
-	c.must(errors.Join(c.List(c.t.Context(), &works), c.List(c.t.Context(), &maintenances)))
+	must.NoError(c.t, errors.Join(c.List(c.t.Context(), &works), c.List(c.t.Context(), &maintenances)))
 	for _, work := range works.Items {
 		if view.HasOpenAdmission(view.PlannedOf(&work, "kernel")) {
 			nodes.Insert(work.Name)
@@ -141,7 +135,7 @@ func (c *trial) planned(change forecast.Change, waits sets.Set[string]) sets.Set
 	s := session.New(session.DefaultProgram, strings.NewReader(""), io.Discard, c.t.Output())
 	s.UseConfig(c.Connect(simcluster.AdminUser).Config())
 	p, err := plan.Make(c.t.Context(), s, change)
-	c.must(err)
+	must.NoError(c.t, err)
 	nodes := sets.New[string]()
 	for _, r := range p.NodeWrights {
 		for _, b := range r.Batches {
@@ -186,7 +180,7 @@ func (c *trial) prepare() (change forecast.Change) {
 	}
 	time.Sleep(2 * time.Minute)
 	if c.oneIn(3) {
-		c.must(c.Delete(c.t.Context(), gate))
+		must.NoError(c.t, c.Delete(c.t.Context(), gate))
 	}
 	time.Sleep(5 * time.Second)
 	if !c.oneIn(3) {
@@ -212,7 +206,7 @@ func (c *trial) apply(change forecast.Change) {
 			stored.Spec = nw.Spec
 			return nil
 		})
-		c.must(err)
+		must.NoError(c.t, err)
 	}
 }
 

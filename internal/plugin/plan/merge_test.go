@@ -15,6 +15,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/plugin/forecast"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
 	"github.com/fettle-dev/fettle/test/controlplane"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // mergedKinds has, for each kind, fields of the spec that both files have, that only the first has, and that a patch sets.
@@ -30,18 +31,12 @@ var mergedKinds = []struct{ group, kind, both, first, patch string }{
 
 func TestPlanMergesAsKubectlApply(t *testing.T) {
 	ctx := t.Context()
-	must := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	cp := controlplane.ForTest(t, controlplane.Options{})
-	must(cp.Apply(ctx, "../../../deploy/crds", "../../../deploy/nodewright"))
+	must.NoError(t, cp.Apply(ctx, "../../../deploy/crds", "../../../deploy/nodewright"))
 	kubectl := func(args ...string) {
 		t.Helper()
 		_, err := cp.Kubectl(ctx, args...)
-		must(err)
+		must.NoError(t, err)
 	}
 	var output strings.Builder
 	s := session.New(session.DefaultProgram, strings.NewReader(""), &output, &output)
@@ -52,13 +47,13 @@ func TestPlanMergesAsKubectlApply(t *testing.T) {
 			content += fmt.Sprintf("---\napiVersion: %s/v1alpha1\nkind: %s\nmetadata: {name: default, %s}\nspec: {%s, %s}\n", k.group, k.kind, metadata, k.both, more(k.first, k.patch))
 		}
 		file := filepath.Join(t.TempDir(), "in.yaml")
-		must(os.WriteFile(file, []byte(content), 0o600))
+		must.NoError(t, os.WriteFile(file, []byte(content), 0o600))
 		return file
 	}
 	planFor := func(file string) (forecast.Change, error) {
 		output.Reset()
 		change, documents, err := readChange(ctx, s, cli.Files{}, []string{file})
-		must(err)
+		must.NoError(t, err)
 		p, err := makeMerged(ctx, s, change, documents)
 		p.Print(s)
 		return change, err
@@ -66,7 +61,7 @@ func TestPlanMergesAsKubectlApply(t *testing.T) {
 	compare := func(file string, texts ...string) {
 		t.Helper()
 		planned, err := planFor(file)
-		must(err)
+		must.NoError(t, err)
 		for _, text := range texts {
 			if !strings.Contains(output.String(), text) {
 				t.Errorf("no %q in:\n%s", text, &output)
@@ -74,7 +69,7 @@ func TestPlanMergesAsKubectlApply(t *testing.T) {
 		}
 		kubectl("apply", "-f", file)
 		c, _, err := load(ctx, s, true, true)
-		must(err)
+		must.NoError(t, err)
 		delete(c.NodeWrights[0].Annotations, corev1.LastAppliedConfigAnnotation)
 		if spec := &planned.Policies[0].Spec; spec.ResetBatchStateOnCompletion == nil {
 			spec.ResetBatchStateOnCompletion = new(true) // the planner applies the defaults of this kind

@@ -18,6 +18,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/probes/baselines"
 	"github.com/fettle-dev/fettle/internal/probes/scheduler"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 const ok = health.ReasonOK
@@ -212,7 +213,7 @@ func TestUnreadableBMCKeepsTheConditionsTrue(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), 24*time.Hour)
 			defer cancel()
 			checks := []scheduler.Check{{Name: Check.Name, Probe: p, Interval: Check.Interval, Timeout: Check.Timeout}}
-			must(t, scheduler.New(checks, "seed", observe, slog.New(slog.DiscardHandler)).Run(ctx))
+			must.NoError(t, scheduler.New(checks, "seed", observe, slog.New(slog.DiscardHandler)).Run(ctx))
 			if first == 0 || first > time.Second {
 				t.Errorf("the first result took %s", first)
 			}

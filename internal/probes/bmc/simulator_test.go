@@ -8,23 +8,17 @@ import (
 	"github.com/fettle-dev/fettle/internal/host/ipmi"
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/test/bmcsim"
+	"github.com/fettle-dev/fettle/test/must"
 )
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 func envAt(t *testing.T, root string) probes.Env {
 	t.Helper()
 	host, err := hostfs.Open(root)
-	must(t, err)
+	must.NoError(t, err)
 	source := ipmi.New(host, nil)
 	t.Cleanup(func() {
 		source.Close()
-		must(t, host.Close())
+		must.NoError(t, host.Close())
 	})
 	return probes.Env{Host: host, BMC: source}
 }
@@ -58,7 +52,7 @@ func TestFaultsOfTheSimulator(t *testing.T) {
 			expect(t, newProbe(env), health.ReasonNotApplicable)
 			sim := bmcsim.ForTest(t, root)
 			expect(t, newProbe(env), health.ReasonOK)
-			must(t, sim.Set(c.sensor, c.reading))
+			must.NoError(t, sim.Set(c.sensor, c.reading))
 			before := sim.Requests()
 			expect(t, newProbe(env), c.want, c.sensor.Name)
 			if got := sim.Requests() - before; got != 23 {
@@ -71,7 +65,7 @@ func TestFaultsOfTheSimulator(t *testing.T) {
 func TestHungSimulatorGetsOneRequest(t *testing.T) {
 	root := t.TempDir()
 	sim := bmcsim.ForTest(t, root)
-	must(t, sim.Set(bmcsim.Fan(2), bmcsim.FanStopped))
+	must.NoError(t, sim.Set(bmcsim.Fan(2), bmcsim.FanStopped))
 	env := envAt(t, root)
 	env.Scheduled = true
 	sim.Hang()

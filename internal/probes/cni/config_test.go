@@ -15,6 +15,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/probes/cni"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/tier"
 )
 
@@ -29,10 +30,10 @@ type fakeHost struct {
 func newFakeHost(t *testing.T, fixture string, requiredBinaries ...string) fakeHost {
 	t.Helper()
 	m := fakeHost{t: t, root: t.TempDir()}
-	m.must(os.Chmod(m.root, 0o755))
+	must.NoError(m.t, os.Chmod(m.root, 0o755))
 	m.mkdir("/var/lib/kubelet")
 	if fixture != "" {
-		m.must(os.CopyFS(filepath.Join(m.root, "etc/cni/net.d"), os.DirFS(filepath.Join("testdata", fixture))))
+		must.NoError(m.t, os.CopyFS(filepath.Join(m.root, "etc/cni/net.d"), os.DirFS(filepath.Join("testdata", fixture))))
 	}
 	m.mkdir("/opt/cni/bin")
 	for _, b := range requiredBinaries {
@@ -41,39 +42,34 @@ func newFakeHost(t *testing.T, fixture string, requiredBinaries ...string) fakeH
 	return m
 }
 
-func (m fakeHost) must(err error) {
-	m.t.Helper()
-	if err != nil {
-		m.t.Fatal(err)
-	}
+func (m fakeHost) mkdir(path string) {
+	must.NoError(m.t, os.MkdirAll(filepath.Join(m.root, path), 0o755))
 }
-
-func (m fakeHost) mkdir(path string) { m.must(os.MkdirAll(filepath.Join(m.root, path), 0o755)) }
 
 func (m fakeHost) write(path, content string, mode os.FileMode) {
 	path = filepath.Join(m.root, path)
-	m.must(os.MkdirAll(filepath.Dir(path), 0o755))
-	m.must(os.WriteFile(path, []byte(content), mode))
-	m.must(os.Chmod(path, mode))
+	must.NoError(m.t, os.MkdirAll(filepath.Dir(path), 0o755))
+	must.NoError(m.t, os.WriteFile(path, []byte(content), mode))
+	must.NoError(m.t, os.Chmod(path, mode))
 }
 
 func (m fakeHost) conf(name, content string) { m.write("/etc/cni/net.d/"+name, content, 0o600) }
 
 func (m fakeHost) link(path, target string) {
-	m.must(os.MkdirAll(filepath.Dir(filepath.Join(m.root, path)), 0o755))
-	m.must(os.Symlink(target, filepath.Join(m.root, path)))
+	must.NoError(m.t, os.MkdirAll(filepath.Dir(filepath.Join(m.root, path)), 0o755))
+	must.NoError(m.t, os.Symlink(target, filepath.Join(m.root, path)))
 }
 
-func (m fakeHost) remove(path string) { m.must(os.RemoveAll(filepath.Join(m.root, path))) }
+func (m fakeHost) remove(path string) { must.NoError(m.t, os.RemoveAll(filepath.Join(m.root, path))) }
 
 func (m fakeHost) chmod(path string, mode os.FileMode) {
-	m.must(os.Chmod(filepath.Join(m.root, path), mode))
+	must.NoError(m.t, os.Chmod(filepath.Join(m.root, path), mode))
 }
 
 func (m fakeHost) runConfigCheck(change ...func(*cni.ConfigOptions)) health.Result {
 	m.t.Helper()
 	host, err := hostfs.Open(m.root)
-	m.must(err)
+	must.NoError(m.t, err)
 	defer host.Close()
 	options := cni.Config.NewOptions().(*cni.ConfigOptions)
 	for _, c := range change {
@@ -162,7 +158,7 @@ func TestBrokenConfigurations(t *testing.T) {
 		{name: "symlink loop", mutate: func(m fakeHost) { m.link("/etc/cni/net.d/00-a.conf", "00-a.conf") }, reason: cni.ConfigInvalid,
 			message: "open /etc/cni/net.d/00-a.conf: too many levels of symbolic links"},
 		{name: "a pipe", mutate: func(m fakeHost) {
-			m.must(unix.Mkfifo(filepath.Join(m.root, "etc/cni/net.d/00-pipe.conf"), 0o600))
+			must.NoError(m.t, unix.Mkfifo(filepath.Join(m.root, "etc/cni/net.d/00-pipe.conf"), 0o600))
 		}, reason: cni.ConfigInvalid,
 			message: "read /etc/cni/net.d/00-pipe.conf: not a regular file"},
 		{name: "invalid file in the network's directory", mutate: func(m fakeHost) { m.conf("cbr0/10-extra.conf", "{}") }, reason: cni.ConfigInvalid,
@@ -220,7 +216,7 @@ func TestValidConfigurations(t *testing.T) {
 			m.link("/opt/cni/bin/bridge", "/var/opt/plugins/bridge-1.6")
 		}},
 		{name: "a configuration behind an absolute link", setup: func(m fakeHost) {
-			m.must(os.Rename(filepath.Join(m.root, "etc/cni/net.d"), filepath.Join(m.root, "var/net.d")))
+			must.NoError(m.t, os.Rename(filepath.Join(m.root, "etc/cni/net.d"), filepath.Join(m.root, "var/net.d")))
 			m.link("/etc/cni/net.d", "/var/net.d")
 		}},
 		{name: "directory of another network is ignored", setup: func(m fakeHost) { m.conf("other/10-extra.conf", "{}") }},
@@ -313,7 +309,7 @@ func TestPermissionDeniedIsUnknown(t *testing.T) {
 				t.Fatal(err)
 			}
 			m.chmod("/etc/cni/net.d/10-flannel.conflist", 0o644)
-			m.must(os.Chmod(filepath.Dir(m.root), 0o755))
+			must.NoError(m.t, os.Chmod(filepath.Dir(m.root), 0o755))
 			tc.deny(m)
 			var got health.Result
 			asUnprivilegedUser(t, func() { got = m.runConfigCheck() })

@@ -26,6 +26,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/probes/baselines"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/scratch"
 )
 
@@ -70,13 +71,13 @@ type node struct {
 func newNode(t *testing.T, plugins string) *node {
 	n := &node{T: t}
 	dir, err := scratch.New("cni") // short enough for sockets
-	n.must(err)
-	t.Cleanup(func() { n.must(dir.Remove()) })
+	must.NoError(n, err)
+	t.Cleanup(func() { must.NoError(n, dir.Remove()) })
 	n.env.Host, err = hostfs.Open(dir.Path())
-	n.must(err)
+	must.NoError(n, err)
 	t.Cleanup(func() { n.env.Host.Close() })
 	n.env.APIServerOutage = func(context.Context) bool { return n.outage }
-	n.must(os.Symlink("/run", n.path("/var/run")))
+	must.NoError(n, os.Symlink("/run", n.path("/var/run")))
 	n.process(1, "/sbin/init")
 	n.configure(plugins)
 	n.startAgent()
@@ -93,21 +94,16 @@ func simulateEachInstall(t *testing.T, test func(*node, install)) {
 	}
 }
 
-func (n *node) must(err error) {
-	n.Helper()
-	if err != nil {
-		n.Fatal(err)
-	}
-}
-
 func (n *node) path(p string) string {
-	n.must(os.MkdirAll(filepath.Dir(n.env.Host.Path(p)), 0o755))
+	must.NoError(n, os.MkdirAll(filepath.Dir(n.env.Host.Path(p)), 0o755))
 	return n.env.Host.Path(p)
 }
 
-func (n *node) write(p, content string) { n.must(os.WriteFile(n.path(p), []byte(content), 0o700)) }
+func (n *node) write(p, content string) {
+	must.NoError(n, os.WriteFile(n.path(p), []byte(content), 0o700))
+}
 
-func (n *node) remove(p string) { n.must(os.RemoveAll(n.path(p))) }
+func (n *node) remove(p string) { must.NoError(n, os.RemoveAll(n.path(p))) }
 
 func (n *node) configure(plugins string) {
 	n.write(nodeConfig, `{"cniVersion": "1.1.0", "name": "net", "plugins": [`+plugins+`]}`)
@@ -378,7 +374,7 @@ func TestDaemonOfALeftoverConfigurationIsDroppedOnceTheRuntimeStarts(t *testing.
 func TestDaemonOnARealSocket(t *testing.T) {
 	n := newNode(t, cilium.plugins)
 	l, err := net.ListenUnix("unix", &net.UnixAddr{Name: n.path(cilium.address)})
-	n.must(err)
+	must.NoError(n, err)
 	l.SetUnlinkOnClose(false)
 	stop := n.serve(l, cilium, http.StatusOK, "")
 	n.probe = Daemon.Build(n.env, &DaemonOptions{ConfigDir: "/etc/cni/net.d"})

@@ -9,13 +9,14 @@ import (
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/probes/cni"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // run runs a check of the given kind once.
 func (m fakeHost) run(kind probes.Kind, options any) health.Result {
 	m.t.Helper()
 	host, err := hostfs.Open(m.root)
-	m.must(err)
+	must.NoError(m.t, err)
 	defer host.Close()
 	return kind.Build(probes.Env{Host: host}, options).Run(context.Background())
 }

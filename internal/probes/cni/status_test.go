@@ -14,6 +14,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/probes/cni"
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/frozendisk"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/tier"
 )
 
@@ -97,7 +98,7 @@ func TestStatusUnkillablePlugin(t *testing.T) {
 // runStatusCheck runs cni-status once with the given timeout.
 func (m fakeHost) runStatusCheck(timeout time.Duration) health.Result {
 	host, err := hostfs.Open(m.root)
-	m.must(err)
+	must.NoError(m.t, err)
 	defer host.Close()
 	ctx, cancel := context.WithTimeout(m.t.Context(), timeout)
 	defer cancel()

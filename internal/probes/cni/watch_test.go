@@ -12,13 +12,14 @@ import (
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/probes/cni"
 	"github.com/fettle-dev/fettle/test/await"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 const bridgeConfig = `{"cniVersion": "1.0.0", "name": "n", "plugins": [{"type": "bridge"}]}`
 
 func (m fakeHost) configProbe() probes.Watcher {
 	host, err := hostfs.Open(m.root)
-	m.must(err)
+	must.NoError(m.t, err)
 	m.t.Cleanup(func() { host.Close() })
 	return cni.Config.Build(probes.Env{Host: host}, cni.Config.NewOptions()).(probes.Watcher)
 }
@@ -47,11 +48,11 @@ func TestFileThatIsBeingWrittenIsNotJudged(t *testing.T) {
 	p := m.configProbe()
 	before := p.Run(t.Context())
 	file, err := os.Create(filepath.Join(m.root, "etc/cni/net.d/a.conflist"))
-	m.must(err)
+	must.NoError(m.t, err)
 	if got := p.Run(t.Context()); got != before || got.Verdict != health.OK {
 		t.Errorf("while it is open: got %+v", got)
 	}
-	m.must(file.Close())
+	must.NoError(m.t, file.Close())
 	if got := p.Run(t.Context()); got.Reason != cni.ConfigInvalid {
 		t.Errorf("after it is closed: got %+v", got)
 	}
@@ -65,13 +66,13 @@ func TestPluginThatIsBeingCopiedIsNotJudged(t *testing.T) {
 		p.Run(t.Context())
 		m.remove("/opt/cni/bin/bridge")
 		file, err := os.OpenFile(filepath.Join(m.root, "opt/cni/bin/bridge"), os.O_CREATE|os.O_WRONLY, mode)
-		m.must(err)
+		must.NoError(m.t, err)
 		for range 3 {
 			if got := p.Run(t.Context()); got.Verdict != health.OK {
 				t.Errorf("%s, while it is open: got %+v", name, got)
 			}
 		}
-		m.must(file.Close())
+		must.NoError(m.t, file.Close())
 		if got := p.Run(t.Context()); got.Reason != cni.PluginNotExecutable {
 			t.Errorf("%s, after it is closed: got %+v", name, got)
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/vishvananda/netns"
 
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // BenchmarkRun measures a run on a host with a default route and 110 pods, each with a veth and a route.
@@ -19,40 +20,35 @@ func BenchmarkRun(b *testing.B) {
 		b.Fatal(err)
 	}
 	defer ns.Close()
-	must := func(err error) {
-		if err != nil {
-			b.Fatal(err)
-		}
-	}
 	add := func(name, cidr string) int {
-		must(netlink.LinkAdd(&netlink.Veth{LinkAttrs: netlink.LinkAttrs{Name: name}, PeerName: name + "p"}))
+		must.NoError(b, netlink.LinkAdd(&netlink.Veth{LinkAttrs: netlink.LinkAttrs{Name: name}, PeerName: name + "p"}))
 		l, err := netlink.LinkByName(name)
-		must(err)
+		must.NoError(b, err)
 		peer, err := netlink.LinkByName(name + "p")
-		must(err)
+		must.NoError(b, err)
 		a, err := netlink.ParseAddr(cidr)
-		must(err)
-		must(netlink.AddrAdd(l, a))
-		must(netlink.LinkSetUp(peer))
-		must(netlink.LinkSetUp(l))
+		must.NoError(b, err)
+		must.NoError(b, netlink.AddrAdd(l, a))
+		must.NoError(b, netlink.LinkSetUp(peer))
+		must.NoError(b, netlink.LinkSetUp(l))
 		return l.Attrs().Index
 	}
-	must(netlink.LinkSetUp(&netlink.Device{LinkAttrs: netlink.LinkAttrs{Index: 1, Name: "lo"}}))
+	must.NoError(b, netlink.LinkSetUp(&netlink.Device{LinkAttrs: netlink.LinkAttrs{Index: 1, Name: "lo"}}))
 	uplink := add("up0", "10.9.0.2/24")
 	for pod := range 110 {
 		add(fmt.Sprintf("veth%d", pod), fmt.Sprintf("10.9.%d.1/24", pod+1))
 	}
 	gateway, err := netlink.ParseAddr("10.9.0.1/24")
-	must(err)
-	must(netlink.RouteAdd(&netlink.Route{LinkIndex: uplink, Gw: gateway.IP}))
+	must.NoError(b, err)
+	must.NoError(b, netlink.RouteAdd(&netlink.Route{LinkIndex: uplink, Gw: gateway.IP}))
 	host, err := hostfs.Open(b.TempDir())
-	must(err)
+	must.NoError(b, err)
 	defer host.Close()
 
 	b.Run("interfaces", func(b *testing.B) {
 		p := &interfacesProbe{InterfacesOptions: defaultOptions}
 		runtime.LockOSThread() // a sub-benchmark runs in a separate goroutine
-		must(netns.Set(ns))
+		must.NoError(b, netns.Set(ns))
 		b.ReportAllocs()
 		for b.Loop() {
 			p.Run(b.Context())
@@ -61,7 +57,7 @@ func BenchmarkRun(b *testing.B) {
 	b.Run("default-route", func(b *testing.B) {
 		p := &defaultRouteProbe{host: host, DefaultRouteOptions: DefaultRouteOptions{Families: "any"}}
 		runtime.LockOSThread() // a sub-benchmark runs in a separate goroutine
-		must(netns.Set(ns))
+		must.NoError(b, netns.Set(ns))
 		b.ReportAllocs()
 		for b.Loop() {
 			p.Run(b.Context())

@@ -10,6 +10,7 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/probes"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 func (s testNamespace) defaultRoute(withKubelet bool, o DefaultRouteOptions) probes.Watcher {
@@ -22,8 +23,14 @@ func TestDefaultRouteAddedAndRemoved(t *testing.T) {
 	s.addVethPair("up0", "far0")
 	s.addAddress("up0", "10.9.0.2/24")
 	f := s.follow(s.defaultRoute(true, DefaultRouteOptions{Families: "any"}))
-	missing := func() { t.Helper(); f.await(health.Fatal, DefaultRouteMissing, "no default route for IPv4 or IPv6") }
-	healthy := func() { t.Helper(); f.await(health.OK, health.ReasonOK, "default routes: IPv4 through up0") }
+	missing := func() {
+		t.Helper()
+		f.awaitTriggeredResult(health.Fatal, DefaultRouteMissing, "no default route for IPv4 or IPv6")
+	}
+	healthy := func() {
+		t.Helper()
+		f.awaitTriggeredResult(health.OK, health.ReasonOK, "default routes: IPv4 through up0")
+	}
 	missing()
 	s.addDefault("up0", "10.9.0.1")
 	healthy()
@@ -33,7 +40,7 @@ func TestDefaultRouteAddedAndRemoved(t *testing.T) {
 	s.addDefault("up0", "10.9.0.1")
 	healthy()
 	s.down("far0")
-	f.await(health.Fatal, DefaultRouteDown, "no usable default route for IPv4 or IPv6: up0 has no carrier: lower layer is down")
+	f.awaitTriggeredResult(health.Fatal, DefaultRouteDown, "no usable default route for IPv4 or IPv6: up0 has no carrier: lower layer is down")
 	s.up("far0")
 	healthy()
 
@@ -42,7 +49,7 @@ func TestDefaultRouteAddedAndRemoved(t *testing.T) {
 	s.addAddress("up0", "10.9.0.2/24")
 	s.addDefault("up0", "10.9.0.1")
 	healthy()
-	s.must(netlink.LinkDel(s.link("up0")))
+	must.NoError(s, netlink.LinkDel(s.link("up0")))
 	missing()
 }
 
@@ -52,13 +59,13 @@ func TestRouteThatTheRouterWithdrew(t *testing.T) {
 	s.addVethPair("up0", "far0")
 	s.addAddress("up0", "10.9.0.2/24")
 	route := &netlink.Route{LinkIndex: s.link("up0").Attrs().Index, Gw: net.ParseIP("10.9.0.1"), Protocol: unix.RTPROT_BGP}
-	s.must(netlink.RouteAdd(route))
+	must.NoError(s, netlink.RouteAdd(route))
 	f := s.follow(s.defaultRoute(true, DefaultRouteOptions{Families: "any"}))
-	f.await(health.OK, health.ReasonOK, "default routes: IPv4 through up0")
-	s.must(netlink.RouteDel(route))
-	f.await(health.Degraded, GatewayUnreachable, "no default route for IPv4 or IPv6: the router no longer advertises it")
+	f.awaitTriggeredResult(health.OK, health.ReasonOK, "default routes: IPv4 through up0")
+	must.NoError(s, netlink.RouteDel(route))
+	f.awaitTriggeredResult(health.Degraded, GatewayUnreachable, "no default route for IPv4 or IPv6: the router no longer advertises it")
 	s.down("far0")
-	f.await(health.Fatal, DefaultRouteMissing, "no default route for IPv4 or IPv6")
+	f.awaitTriggeredResult(health.Fatal, DefaultRouteMissing, "no default route for IPv4 or IPv6")
 }
 
 func TestIPv6OnlyHost(t *testing.T) {
@@ -68,20 +75,20 @@ func TestIPv6OnlyHost(t *testing.T) {
 	s.addAddress("up0", "fd00:9::2/64")
 	s.addDefault("up0", "fd00:9::1")
 	anyFamily := s.follow(s.defaultRoute(true, DefaultRouteOptions{Families: "any"}))
-	anyFamily.await(health.OK, health.ReasonOK, "default routes: IPv6 through up0")
+	anyFamily.awaitTriggeredResult(health.OK, health.ReasonOK, "default routes: IPv6 through up0")
 	six := s.follow(s.defaultRoute(true, DefaultRouteOptions{Families: "ipv6"}))
-	six.await(health.OK, health.ReasonOK, "default routes: IPv6 through up0")
+	six.awaitTriggeredResult(health.OK, health.ReasonOK, "default routes: IPv6 through up0")
 	four := s.follow(s.defaultRoute(true, DefaultRouteOptions{Families: "ipv4"}))
-	four.await(health.Fatal, DefaultRouteMissing, "no default route for IPv4")
+	four.awaitTriggeredResult(health.Fatal, DefaultRouteMissing, "no default route for IPv4")
 	both := s.follow(s.defaultRoute(true, DefaultRouteOptions{Families: "both"}))
-	both.await(health.Fatal, DefaultRouteMissing, "no default route for IPv4")
+	both.awaitTriggeredResult(health.Fatal, DefaultRouteMissing, "no default route for IPv4")
 
 	s.addAddress("up0", "10.9.0.2/24")
 	s.addDefault("up0", "10.9.0.1")
-	both.await(health.OK, health.ReasonOK, "default routes: IPv4 through up0, IPv6 through up0")
+	both.awaitTriggeredResult(health.OK, health.ReasonOK, "default routes: IPv4 through up0, IPv6 through up0")
 	s.delDefault("up0", "fd00:9::1")
-	both.await(health.Fatal, DefaultRouteMissing, "no default route for IPv6")
-	anyFamily.await(health.OK, health.ReasonOK, "default routes: IPv4 through up0")
+	both.awaitTriggeredResult(health.Fatal, DefaultRouteMissing, "no default route for IPv6")
+	anyFamily.awaitTriggeredResult(health.OK, health.ReasonOK, "default routes: IPv4 through up0")
 }
 
 func TestUnusableRoutesAreIgnored(t *testing.T) {
@@ -90,14 +97,14 @@ func TestUnusableRoutesAreIgnored(t *testing.T) {
 	s.addVethPair("up0", "far0")
 	s.addAddress("up0", "10.9.0.2/24")
 	_, everything, err := net.ParseCIDR("0.0.0.0/0")
-	s.must(err)
-	s.must(netlink.RouteAdd(&netlink.Route{Dst: everything, Type: 7})) // RTN_UNREACHABLE
+	must.NoError(s, err)
+	must.NoError(s, netlink.RouteAdd(&netlink.Route{Dst: everything, Type: 7})) // RTN_UNREACHABLE
 	_, half, err := net.ParseCIDR("0.0.0.0/1")
-	s.must(err)
-	s.must(netlink.RouteAdd(&netlink.Route{Dst: half, Gw: net.ParseIP("10.9.0.1")}))
-	s.must(netlink.RouteAdd(&netlink.Route{Gw: net.ParseIP("10.9.0.1"), Table: 100}))
+	must.NoError(s, err)
+	must.NoError(s, netlink.RouteAdd(&netlink.Route{Dst: half, Gw: net.ParseIP("10.9.0.1")}))
+	must.NoError(s, netlink.RouteAdd(&netlink.Route{Gw: net.ParseIP("10.9.0.1"), Table: 100}))
 	f := s.follow(s.defaultRoute(true, DefaultRouteOptions{Families: "any"}))
-	f.await(health.Fatal, DefaultRouteMissing, "no default route for IPv4 or IPv6")
+	f.awaitTriggeredResult(health.Fatal, DefaultRouteMissing, "no default route for IPv4 or IPv6")
 }
 
 // A multipath route uses two interfaces, which lose their carrier one after the other.
@@ -109,17 +116,17 @@ func TestRouteWithTwoHops(t *testing.T) {
 	s.addAddress("up0", "10.9.0.2/24")
 	s.addAddress("up1", "10.9.1.2/24")
 	_, everything, err := net.ParseCIDR("0.0.0.0/0")
-	s.must(err)
-	s.must(netlink.RouteAdd(&netlink.Route{Dst: everything, MultiPath: []*netlink.NexthopInfo{
+	must.NoError(s, err)
+	must.NoError(s, netlink.RouteAdd(&netlink.Route{Dst: everything, MultiPath: []*netlink.NexthopInfo{
 		{LinkIndex: s.link("up0").Attrs().Index, Gw: net.ParseIP("10.9.0.1")},
 		{LinkIndex: s.link("up1").Attrs().Index, Gw: net.ParseIP("10.9.1.1")},
 	}}))
 	f := s.follow(s.defaultRoute(true, DefaultRouteOptions{Families: "any"}))
-	f.await(health.OK, health.ReasonOK, "default routes: IPv4 through up0, IPv4 through up1")
+	f.awaitTriggeredResult(health.OK, health.ReasonOK, "default routes: IPv4 through up0, IPv4 through up1")
 	s.down("far1")
-	f.await(health.OK, health.ReasonOK, "default routes: IPv4 through up0")
+	f.awaitTriggeredResult(health.OK, health.ReasonOK, "default routes: IPv4 through up0")
 	s.down("far0")
-	f.await(health.Fatal, DefaultRouteDown, "no usable default route for IPv4 or IPv6: up0 has no carrier: lower layer is down; up1 has no carrier: lower layer is down")
+	f.awaitTriggeredResult(health.Fatal, DefaultRouteDown, "no usable default route for IPv4 or IPv6: up0 has no carrier: lower layer is down; up1 has no carrier: lower layer is down")
 }
 
 // The gateway does not exist. The kernel notices when a packet is sent, and the check reads the failed neighbour entry.
@@ -133,7 +140,7 @@ func TestUnreachableGateway(t *testing.T) {
 	expectResult(t, p.Run(t.Context()), health.OK, health.ReasonOK, "default routes: IPv4 through up0")
 	want := health.Result{Verdict: health.Degraded, Reason: GatewayUnreachable, Message: "gateway 10.9.0.1 on up0 does not respond"}
 	conn, err := net.Dial("udp", "192.0.2.1:9")
-	s.must(err)
+	must.NoError(s, err)
 	defer conn.Close()
 	for deadline := time.Now().Add(waitTimeout); p.Run(t.Context()) != want; time.Sleep(50 * time.Millisecond) {
 		_, _ = conn.Write([]byte("x")) // fails with "no route to host" once ARP has failed
@@ -143,8 +150,8 @@ func TestUnreachableGateway(t *testing.T) {
 	}
 	// Simulate an ARP reply by marking the entry as reachable.
 	hardware, err := net.ParseMAC("02:00:00:00:00:01")
-	s.must(err)
-	s.must(netlink.NeighSet(&netlink.Neigh{LinkIndex: s.link("up0").Attrs().Index, Family: netlink.FAMILY_V4, State: netlink.NUD_REACHABLE, IP: net.ParseIP("10.9.0.1"), HardwareAddr: hardware}))
+	must.NoError(s, err)
+	must.NoError(s, netlink.NeighSet(&netlink.Neigh{LinkIndex: s.link("up0").Attrs().Index, Family: netlink.FAMILY_V4, State: netlink.NUD_REACHABLE, IP: net.ParseIP("10.9.0.1"), HardwareAddr: hardware}))
 	expectResult(t, p.Run(t.Context()), health.OK, health.ReasonOK, "default routes: IPv4 through up0")
 }
 

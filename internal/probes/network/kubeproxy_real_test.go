@@ -11,13 +11,12 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
-
-	"k8s.io/apimachinery/pkg/util/wait"
 
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/probes"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/controlplane"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/process"
 	"github.com/fettle-dev/fettle/test/tier"
 )
@@ -33,7 +32,7 @@ esac
 // forward makes a loopback address of the test process reachable in the namespace.
 func (s testNamespace) forward(address string) {
 	l, err := net.Listen("tcp", address)
-	s.must(err)
+	must.NoError(s, err)
 	s.Cleanup(func() { l.Close() })
 	relay := func(to, from net.Conn) {
 		io.Copy(to, from)
@@ -56,7 +55,7 @@ func (s testNamespace) startKubeProxy(c *controlplane.ControlPlane, dir string) 
 	s.up("lo")
 	s.forward(strings.TrimPrefix(c.Config().Host, "https://"))
 	for _, name := range []string{"iptables", "iptables-save", "iptables-restore"} {
-		s.must(os.WriteFile(filepath.Join(dir, name), []byte(fakeIPTables), 0o700))
+		must.NoError(s, os.WriteFile(filepath.Join(dir, name), []byte(fakeIPTables), 0o700))
 	}
 	proxy, err := process.Start(process.Spec{
 		Command: []string{
@@ -67,7 +66,7 @@ func (s testNamespace) startKubeProxy(c *controlplane.ControlPlane, dir string) 
 		},
 		Env: []string{"PATH=" + dir}, Log: filepath.Join(dir, "log"),
 	})
-	s.must(err)
+	must.NoError(s, err)
 	s.Cleanup(proxy.Kill)
 	return proxy
 }
@@ -83,50 +82,47 @@ func TestRealKubeProxy(t *testing.T) {
 			_, err := c.Kubectl(t.Context(), args...)
 			done <- err
 		}()
-		s.must(<-done)
+		must.NoError(s, <-done)
 	}
 	const node = "apiVersion: v1\nkind: Node\nmetadata: {name: n1}\nstatus: {addresses: [{type: InternalIP, address: 192.0.2.1}]}"
-	s.must(os.WriteFile(dir+"/node.yaml", []byte(node), 0o600))
+	must.NoError(s, os.WriteFile(dir+"/node.yaml", []byte(node), 0o600))
 	kubectl("create", "-f", dir+"/node.yaml")
 	proxy := s.startKubeProxy(c, dir)
 	p := newKubeProxyProbe(probes.Env{Host: proxyPhase{}.host(t)})
-	await := func(what string, done func(context.Context) bool) {
+	awaitProxy := func(what string, done func(context.Context) bool) {
 		t.Helper()
-		err := wait.PollUntilContextTimeout(t.Context(), 100*time.Millisecond, waitTimeout, true, func(ctx context.Context) (bool, error) {
-			ctx, cancel := context.WithTimeout(ctx, ServiceProxy.Timeout)
+		await.Within(waitTimeout).Observed(t, what, func() (bool, string) {
+			ctx, cancel := context.WithTimeout(t.Context(), ServiceProxy.Timeout)
 			defer cancel()
-			return done(ctx), nil
+			return done(ctx), proxy.LogTail()
 		})
-		if err != nil {
-			t.Fatalf("wait for %s: %v\n%s", what, err, proxy.LogTail())
-		}
 	}
 	reports := func(reason string) func(context.Context) bool {
 		return func(ctx context.Context) bool { return p.inspect(queryKubeProxy(ctx, p.dial)).Reason == reason }
 	}
-	await("the start", reports(health.ReasonOK))
+	awaitProxy("the start", reports(health.ReasonOK))
 
 	kubectl("taint", "node", "n1", "ToBeDeletedByClusterAutoscaler=1:NoSchedule")
-	await("/healthz to fail in a scale-down", func(ctx context.Context) bool {
+	awaitProxy("/healthz to fail in a scale-down", func(ctx context.Context) bool {
 		code, _, _ := getProxyHealth(ctx, p.dial, "/healthz")
 		return code == http.StatusServiceUnavailable
 	})
-	await("the check to pass in a scale-down", reports(health.ReasonOK))
+	awaitProxy("the check to pass in a scale-down", reports(health.ReasonOK))
 
-	await("the first sync", func(context.Context) bool {
+	awaitProxy("the first sync", func(context.Context) bool {
 		_, err := os.Stat(dir + "/synced")
 		return err == nil
 	})
-	s.must(os.WriteFile(dir+"/broken", nil, 0o600))
+	must.NoError(s, os.WriteFile(dir+"/broken", nil, 0o600))
 	kubectl("create", "service", "clusterip", "web", "--tcp=80")
-	await("failing syncs", reports(KubeProxyStalled))
-	s.must(os.Remove(dir + "/broken"))
-	await("the recovery", reports(health.ReasonOK))
+	awaitProxy("failing syncs", reports(KubeProxyStalled))
+	must.NoError(s, os.Remove(dir+"/broken"))
+	awaitProxy("the recovery", reports(health.ReasonOK))
 
 	p.env.Host = proxyPhase{process: kubeProxyName}.host(t) // the real /proc also has the proxies of other tests
 	proxy.Signal(syscall.SIGSTOP)
-	await("a frozen process", reports(KubeProxyStalled))
+	awaitProxy("a frozen process", reports(KubeProxyStalled))
 	proxy.Kill()
 	p.env.Host = proxyPhase{}.host(t)
-	await("a dead process", reports(KubeProxyDown))
+	awaitProxy("a dead process", reports(KubeProxyDown))
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/probes/baselines"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 const proxyPod = podLogs + "/kube-system_kube-proxy-x7k2p_0b1c/kube-proxy/0.log"
@@ -162,7 +163,7 @@ func TestServiceProxyReportsKubeProxyUnlessTheAddressFails(t *testing.T) {
 	s := newTestNamespace(t)
 	s.up("lo")
 	l, err := net.Listen("tcp", "127.0.0.1:443")
-	s.must(err)
+	must.NoError(s, err)
 	defer l.Close()
 	env := probes.Env{Host: proxyPhase{file: proxyPod}.host(t), Getenv: func(string) string { return "" }}
 	for address, want := range map[string]string{"": KubeProxyDown, "127.0.0.1:443": KubeProxyDown, "127.0.0.1:444": ServiceAddressUnreachable} {

@@ -15,6 +15,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
 	"github.com/fettle-dev/fettle/internal/probes"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/tier"
 )
 
@@ -59,33 +60,29 @@ func (s testNamespace) runInBackground(run func(ctx context.Context)) (stop func
 	return stop
 }
 
-func (s testNamespace) must(err error) {
-	s.Helper()
-	if err != nil {
-		s.Fatal(err)
-	}
-}
-
 func (s testNamespace) link(name string) netlink.Link {
 	s.Helper()
 	l, err := netlink.LinkByName(name)
-	s.must(err)
+	must.NoError(s, err)
 	return l
 }
 
 func (s testNamespace) up(names ...string) {
 	s.Helper()
 	for _, name := range names {
-		s.must(netlink.LinkSetUp(s.link(name)))
+		must.NoError(s, netlink.LinkSetUp(s.link(name)))
 	}
 }
 
-func (s testNamespace) down(name string) { s.Helper(); s.must(netlink.LinkSetDown(s.link(name))) }
+func (s testNamespace) down(name string) {
+	s.Helper()
+	must.NoError(s, netlink.LinkSetDown(s.link(name)))
+}
 
 // addVethPair creates a veth pair, brings both ends up and waits until the kernel reports a carrier.
 func (s testNamespace) addVethPair(name, peer string) {
 	s.Helper()
-	s.must(netlink.LinkAdd(&netlink.Veth{LinkAttrs: netlink.LinkAttrs{Name: name}, PeerName: peer}))
+	must.NoError(s, netlink.LinkAdd(&netlink.Veth{LinkAttrs: netlink.LinkAttrs{Name: name}, PeerName: peer}))
 	s.up(peer, name)
 	for deadline := time.Now().Add(waitTimeout); s.link(name).Attrs().OperState != netlink.OperUp; time.Sleep(5 * time.Millisecond) {
 		if time.Now().After(deadline) {
@@ -97,29 +94,29 @@ func (s testNamespace) addVethPair(name, peer string) {
 func (s testNamespace) address(cidr string) *netlink.Addr {
 	s.Helper()
 	a, err := netlink.ParseAddr(cidr)
-	s.must(err)
+	must.NoError(s, err)
 	a.Flags = 0x02 // IFA_F_NODAD: there are no other hosts to conflict with
 	return a
 }
 
 func (s testNamespace) addAddress(name, cidr string) {
 	s.Helper()
-	s.must(netlink.AddrReplace(s.link(name), s.address(cidr)))
+	must.NoError(s, netlink.AddrReplace(s.link(name), s.address(cidr)))
 }
 
 func (s testNamespace) delAddress(name, cidr string) {
 	s.Helper()
-	s.must(netlink.AddrDel(s.link(name), s.address(cidr)))
+	must.NoError(s, netlink.AddrDel(s.link(name), s.address(cidr)))
 }
 
 func (s testNamespace) addDefault(name, gateway string) {
 	s.Helper()
-	s.must(netlink.RouteAdd(&netlink.Route{LinkIndex: s.link(name).Attrs().Index, Gw: net.ParseIP(gateway)}))
+	must.NoError(s, netlink.RouteAdd(&netlink.Route{LinkIndex: s.link(name).Attrs().Index, Gw: net.ParseIP(gateway)}))
 }
 
 func (s testNamespace) delDefault(name, gateway string) {
 	s.Helper()
-	s.must(netlink.RouteDel(&netlink.Route{LinkIndex: s.link(name).Attrs().Index, Gw: net.ParseIP(gateway)}))
+	must.NoError(s, netlink.RouteDel(&netlink.Route{LinkIndex: s.link(name).Attrs().Index, Gw: net.ParseIP(gateway)}))
 }
 
 // hostRoot returns a host file system with or without the kubelet's directory.
@@ -127,10 +124,10 @@ func (s testNamespace) hostRoot(withKubelet bool) *hostfs.Root {
 	s.Helper()
 	dir := s.TempDir()
 	if withKubelet {
-		s.must(os.MkdirAll(dir+kubeletDir, 0o755))
+		must.NoError(s, os.MkdirAll(dir+kubeletDir, 0o755))
 	}
 	root, err := hostfs.Open(dir)
-	s.must(err)
+	must.NoError(s, err)
 	s.Cleanup(func() { _ = root.Close() })
 	return root
 }
@@ -156,8 +153,8 @@ func (s testNamespace) follow(p probes.Watcher) *watchedProbe {
 	return f
 }
 
-// await runs the probe on each trigger until it returns the wanted result.
-func (f *watchedProbe) await(verdict health.Verdict, reason, message string, subjects ...string) {
+// awaitTriggeredResult runs the probe on each trigger until it returns the wanted result.
+func (f *watchedProbe) awaitTriggeredResult(verdict health.Verdict, reason, message string, subjects ...string) {
 	f.Helper()
 	limit := time.After(waitTimeout)
 	want, got := health.Result{Verdict: verdict, Reason: reason, Message: message, Subjects: health.NewSubjects(subjects...)}, health.Result{}

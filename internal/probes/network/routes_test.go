@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/fettle-dev/fettle/test/await"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 func TestReadDefaultRoutesListsEveryNextHopOfTheMainTable(t *testing.T) {
@@ -23,9 +24,9 @@ func TestReadDefaultRoutesListsEveryNextHopOfTheMainTable(t *testing.T) {
 	}
 	up0, up1 := s.link("up0").Attrs().Index, s.link("up1").Attrs().Index
 	_, everything, err := net.ParseCIDR("0.0.0.0/0")
-	s.must(err)
+	must.NoError(s, err)
 	_, pods, err := net.ParseCIDR("10.20.0.0/16")
-	s.must(err)
+	must.NoError(s, err)
 	for metric, r := range []netlink.Route{
 		{Gw: net.ParseIP("10.9.0.1")},
 		{Gw: net.ParseIP("fd00:9::1")},
@@ -37,13 +38,13 @@ func TestReadDefaultRoutesListsEveryNextHopOfTheMainTable(t *testing.T) {
 		{Dst: everything, Type: unix.RTN_BLACKHOLE},
 	} {
 		r.Priority = metric + 1
-		s.must(netlink.RouteAdd(&r))
+		must.NoError(s, netlink.RouteAdd(&r))
 	}
 	s.down("far1")
 	for _, f := range []family{ipv4, ipv6} { // the kernel updates the route flags asynchronously
 		await.That(t, "a route over up1 is dead", func() bool {
 			routes, err := netlink.RouteList(nil, int(f))
-			s.must(err)
+			must.NoError(s, err)
 			return slices.ContainsFunc(routes, func(r netlink.Route) bool { return r.LinkIndex == up1 && r.Flags&unusable != 0 })
 		})
 	}
@@ -57,7 +58,7 @@ func TestReadDefaultRoutesListsEveryNextHopOfTheMainTable(t *testing.T) {
 		{family: ipv6, link: up0, gateway: ip("fd00:9::1")},
 	}
 	got, err := readDefaultRoutes()
-	s.must(err)
+	must.NoError(s, err)
 	if !slices.Equal(got, want) {
 		t.Errorf("got\n%+v, want\n%+v", got, want)
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/probes"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 func TestServiceNetworkRoute(t *testing.T) {
@@ -25,19 +26,19 @@ func TestServiceNetworkRoute(t *testing.T) {
 			}
 			expectRun("without a route", ServiceRouteMissing)
 			_, services, err := net.ParseCIDR(cidr)
-			s.must(err)
+			must.NoError(s, err)
 			for name, kind := range map[string]int{"unreachable": unix.RTN_UNREACHABLE, "prohibit": unix.RTN_PROHIBIT, "blackhole": unix.RTN_BLACKHOLE} {
 				route := &netlink.Route{Dst: services, Type: kind}
-				s.must(netlink.RouteAdd(route))
+				must.NoError(s, netlink.RouteAdd(route))
 				expectRun(name, ServiceRouteMissing)
-				s.must(netlink.RouteDel(route))
+				must.NoError(s, netlink.RouteDel(route))
 			}
 			s.addAddress("lo", cidr)
 			// The kernel adds the local route of an IPv6 address asynchronously, so add it here.
-			s.must(netlink.RouteReplace(&netlink.Route{Dst: services, Type: unix.RTN_LOCAL, Table: unix.RT_TABLE_LOCAL, Scope: unix.RT_SCOPE_HOST, LinkIndex: s.link("lo").Attrs().Index}))
+			must.NoError(s, netlink.RouteReplace(&netlink.Route{Dst: services, Type: unix.RTN_LOCAL, Table: unix.RT_TABLE_LOCAL, Scope: unix.RT_SCOPE_HOST, LinkIndex: s.link("lo").Attrs().Index}))
 			expectRun("with a route but no server", ServiceAddressUnreachable)
 			l, err := net.Listen("tcp", address)
-			s.must(err)
+			must.NoError(s, err)
 			defer l.Close()
 			expectRun("with a route and a server", health.ReasonOK)
 		})

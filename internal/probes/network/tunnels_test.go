@@ -8,6 +8,7 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/probes"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // The test uses real VXLAN interfaces and changes the MTU of the underlying interface.
@@ -23,18 +24,18 @@ func TestTunnels(t *testing.T) {
 	const none, healthy = "the host has no VXLAN tunnel that is bound to an interface", "tunnel MTUs fit the underlying interfaces"
 	expectRun(health.NotApplicable, health.ReasonNotApplicable, none)
 	s.addVethPair("up0", "far0")
-	s.must(netlink.LinkAdd(&netlink.Vxlan{LinkAttrs: netlink.LinkAttrs{Name: "free.1"}, VxlanId: 9, Port: 8473, FlowBased: true}))
+	must.NoError(s, netlink.LinkAdd(&netlink.Vxlan{LinkAttrs: netlink.LinkAttrs{Name: "free.1"}, VxlanId: 9, Port: 8473, FlowBased: true}))
 	expectRun(health.NotApplicable, health.ReasonNotApplicable, none)
-	s.must(netlink.LinkAdd(&netlink.Vxlan{
+	must.NoError(s, netlink.LinkAdd(&netlink.Vxlan{
 		LinkAttrs: netlink.LinkAttrs{Name: "flannel.1", MTU: 1450}, VxlanId: 1, Port: 8472, VtepDevIndex: s.link("up0").Attrs().Index, SrcAddr: net.IPv4(10, 9, 0, 2),
 	}))
 	expectRun(health.OK, health.ReasonOK, healthy)
-	s.must(netlink.LinkSetMTU(s.link("up0"), 1400))
-	s.must(netlink.LinkSetMTU(s.link("far0"), 1400))
+	must.NoError(s, netlink.LinkSetMTU(s.link("up0"), 1400))
+	must.NoError(s, netlink.LinkSetMTU(s.link("far0"), 1400))
 	expectRun(health.Degraded, TunnelMTU, "flannel.1 has MTU 1450, but up0 allows at most 1350")
-	s.must(netlink.LinkSetMTU(s.link("flannel.1"), 1350))
+	must.NoError(s, netlink.LinkSetMTU(s.link("flannel.1"), 1350))
 	expectRun(health.OK, health.ReasonOK, healthy)
-	s.must(netlink.LinkDel(s.link("flannel.1")))
+	must.NoError(s, netlink.LinkDel(s.link("flannel.1")))
 	expectRun(health.NotApplicable, health.ReasonNotApplicable, none)
 }
 

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/fettle-dev/fettle/test/await"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 func emptyFilter() *eventFilter { return &eventFilter{} }
@@ -60,8 +61,8 @@ func TestDroppedMessagesTriggerRun(t *testing.T) {
 	awaitTrigger(t, entered, "subscription started")
 	// Irrelevant messages fill the buffer while the trigger is blocked.
 	for range 50 {
-		s.must(netlink.LinkAdd(&netlink.Ifb{LinkAttrs: netlink.LinkAttrs{Name: "pod0"}}))
-		s.must(netlink.LinkDel(s.link("pod0")))
+		must.NoError(s, netlink.LinkAdd(&netlink.Ifb{LinkAttrs: netlink.LinkAttrs{Name: "pod0"}}))
+		must.NoError(s, netlink.LinkDel(s.link("pod0")))
 	}
 	close(release)
 	awaitTrigger(t, entered, "messages were dropped")
@@ -98,9 +99,9 @@ func TestPodChurnTriggersNoRun(t *testing.T) {
 	for range 20 {
 		s.addVethPair("veth0", "eth0")
 		s.addAddress("eth0", "10.9.3.2/24")
-		s.must(netlink.LinkDel(s.link("veth0")))
+		must.NoError(s, netlink.LinkDel(s.link("veth0")))
 	}
-	s.must(netlink.LinkAdd(&netlink.Ifb{LinkAttrs: netlink.LinkAttrs{Name: "last0"}}))
+	must.NoError(s, netlink.LinkAdd(&netlink.Ifb{LinkAttrs: netlink.LinkAttrs{Name: "last0"}}))
 	awaitTrigger(t, done, "the last interface")
 	if n := triggersBefore.Load(); n != 1 {
 		t.Errorf("got %d triggers before the last interface, want only the initial one", n)

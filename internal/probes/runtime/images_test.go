@@ -17,6 +17,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/imagebuild"
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/probes/runtime"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/tier"
 )
 
@@ -36,29 +37,23 @@ func (c *containerd) ctrImages(args ...string) {
 // importImage stores a new image under its tag and its digest, as a pull does.
 func (c *containerd) importImage(repository, tag string) (digest, id string) {
 	c.t.Helper()
-	must := func(err error) {
-		c.t.Helper()
-		if err != nil {
-			c.t.Fatal(err)
-		}
-	}
 	image, err := random.Image(16, 1)
-	must(err)
+	must.NoError(c.t, err)
 	config, err := image.ConfigFile()
-	must(err)
+	must.NoError(c.t, err)
 	config.OS = "linux"
 	config.Architecture = goruntime.GOARCH
 	image, err = mutate.ConfigFile(image, config)
-	must(err)
+	must.NoError(c.t, err)
 	imported, err := name.NewTag("example.com/imported:1")
-	must(err)
+	must.NoError(c.t, err)
 	var archive bytes.Buffer
-	must(imagebuild.WriteOCIArchive(&archive, imported, image))
+	must.NoError(c.t, imagebuild.WriteOCIArchive(&archive, imported, image))
 	c.write("/image.tar", archive.String())
 	manifest, err := image.Manifest()
-	must(err)
+	must.NoError(c.t, err)
 	hash, err := image.Digest()
-	must(err)
+	must.NoError(c.t, err)
 	c.ctrImages("import", "--no-unpack", c.path("/image.tar"))
 	c.ctrImages("tag", imported.String(), repository+"@"+hash.String(), repository+":"+tag)
 	return hash.String(), manifest.Config.Digest.Hex

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"text/tabwriter"
 	"time"
+
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 var full = flag.Bool("full", false, "run the whole benchmark instead of a small case")
@@ -72,5 +74,5 @@ func TestAvailability(t *testing.T) {
 	fmt.Fprintf(table, "new jobs all the time\t%s\t%s\t\t\n", &busyRollout, &busyWhenIdle)
 	fmt.Fprintf(table, "NodeWright relative to oldest first: %.2f (budget: below 1)\n", rollout.mean/oldest.mean)
 	fmt.Fprintf(table, "--when-idle relative to the best schedule: %.2f (budget: 1.1)\n", whenIdle.mean/best.mean)
-	must(t, table.Flush())
+	must.NoError(t, table.Flush())
 }

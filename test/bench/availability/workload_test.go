@@ -16,6 +16,7 @@ import (
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/simcluster"
 )
 
@@ -31,13 +32,6 @@ type workload struct {
 	longestJob time.Duration
 	// arrivals replaces each job that ends with one on a random free node. It ignores MaintenancePlanned.
 	arrivals bool
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 func (w workload) jobLength(random *rand.Rand) time.Duration {
@@ -70,7 +64,7 @@ func (w workload) run(t *testing.T, start func(*cluster)) (done []time.Duration)
 		jobEnds := w.firstJobs(random)
 		for node, end := range jobEnds {
 			if end > 0 {
-				must(t, c.Create(t.Context(), c.job(node)))
+				must.NoError(t, c.Create(t.Context(), c.job(node)))
 			}
 		}
 		start(c)
@@ -98,7 +92,7 @@ func (w workload) run(t *testing.T, start func(*cluster)) (done []time.Duration)
 			if w.arrivals && queued > 0 && len(free) > 0 {
 				node := free[random.IntN(len(free))]
 				jobEnds[node] = now + w.jobLength(random)
-				must(t, c.Create(t.Context(), c.job(node)))
+				must.NoError(t, c.Create(t.Context(), c.job(node)))
 				queued--
 			}
 		}
@@ -113,7 +107,7 @@ func (w workload) run(t *testing.T, start func(*cluster)) (done []time.Duration)
 
 func startCluster(t *testing.T, sim *simcluster.Cluster, nodes int) *cluster {
 	c := &cluster{Cluster: sim, t: t}
-	must(t, c.Create(t.Context(), &fettlev1alpha1.FleetPolicy{
+	must.NoError(t, c.Create(t.Context(), &fettlev1alpha1.FleetPolicy{
 		ObjectMeta: metav1.ObjectMeta{Name: fettlev1alpha1.FleetPolicyName},
 		Spec: fettlev1alpha1.FleetPolicySpec{
 			Disruption:            &fettlev1alpha1.DisruptionPolicy{MaxUnavailable: intstr.FromString(fmt.Sprint(budgetPercent, "%"))},
@@ -129,7 +123,7 @@ func startCluster(t *testing.T, sim *simcluster.Cluster, nodes int) *cluster {
 		return 0
 	}}})
 	changes, err := c.Watch(t.Context(), &corev1.NodeList{})
-	must(t, err)
+	must.NoError(t, err)
 	go func() {
 		for change := range changes.ResultChan() {
 			switch node, ok := change.Object.(*corev1.Node); {
@@ -163,13 +157,13 @@ func rollOut(c *cluster) {
 	nw.Spec.Packages = map[string]nodewrightv1alpha1.Package{
 		"kernel": {Version: "1.0.0", Image: "example.com/kernel", Interrupt: &nodewrightv1alpha1.Interrupt{Type: nodewrightv1alpha1.InterruptReboot}},
 	}
-	must(c.t, c.Create(c.t.Context(), nw))
+	must.NoError(c.t, c.Create(c.t.Context(), nw))
 }
 
 // rebootWhenIdle creates what kubectl fettle reboot --when-idle creates.
 func rebootWhenIdle(c *cluster) {
 	for node := range c.nodes.Size() {
-		must(c.t, c.Create(c.t.Context(), &fettlev1alpha1.Maintenance{
+		must.NoError(c.t, c.Create(c.t.Context(), &fettlev1alpha1.Maintenance{
 			ObjectMeta: metav1.ObjectMeta{GenerateName: c.nodes.Name(node) + "-"},
 			Spec: fettlev1alpha1.MaintenanceSpec{
 				NodeName: c.nodes.Name(node), Reason: "kernel", WhenIdle: true, Steps: []fettlev1alpha1.MaintenanceStep{{Reboot: &fettlev1alpha1.EmptyStep{}}},

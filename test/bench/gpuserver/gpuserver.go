@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/bmcsim"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
 	"github.com/fettle-dev/fettle/test/fakenvml"
@@ -75,7 +76,7 @@ func (s *Server) Install(ctx context.Context, in *stack.Stack, node string) erro
 	if _, err := m.Exec(ctx, "sh", "-euc", install); err != nil {
 		return err
 	}
-	return stack.Await(ctx, "the hardware checks to pass", func(ctx context.Context) error {
+	return await.Poll(ctx, "the hardware checks to pass", func(ctx context.Context) error {
 		out, _ := m.Exec(ctx, "sh", "-c", "nodeagent status -o json || true") // other checks may fail
 		var status struct {
 			Health struct{ Checks []check }

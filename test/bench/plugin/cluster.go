@@ -75,7 +75,7 @@ func populate(ctx context.Context, env *ground.Env, nodes int) error {
 			running.Shutdown()
 		}
 	}()
-	await := func(object, jsonPath, want string) error {
+	awaitField := func(object, jsonPath, want string) error {
 		return ground.Until(ctx, time.Hour, time.Second, func() string {
 			if got, _ := env.Kubectl(ctx, "get", object, "-o", "jsonpath="+jsonPath); strings.TrimSpace(got) != want {
 				return fmt.Sprintf("%s of %s is %q, not %s", jsonPath, object, got, want)
@@ -89,7 +89,7 @@ func populate(ctx context.Context, env *ground.Env, nodes int) error {
 	if err := env.Apply(ctx, path); err != nil {
 		return err
 	}
-	if err := await("nodewright/tuning", "{.status.completeNodes}", fmt.Sprintf("%d/%[1]d", nodes)); err != nil {
+	if err := awaitField("nodewright/tuning", "{.status.completeNodes}", fmt.Sprintf("%d/%[1]d", nodes)); err != nil {
 		return err
 	}
 	for i := range failing(nodes) {
@@ -100,7 +100,7 @@ func populate(ctx context.Context, env *ground.Env, nodes int) error {
 			return err
 		}
 	}
-	if err := await("nodereadinessrule/network", "{.status.taintedNodes}", fmt.Sprint(failing(nodes))); err != nil {
+	if err := awaitField("nodereadinessrule/network", "{.status.taintedNodes}", fmt.Sprint(failing(nodes))); err != nil {
 		return err
 	}
 	running.Shutdown()

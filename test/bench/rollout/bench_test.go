@@ -61,7 +61,7 @@ func TestSmallRollout(t *testing.T) {
 	if err := b.startRollout(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	await := func(what string, holds func(snapshot) bool) snapshot {
+	awaitSnapshot := func(what string, holds func(snapshot) bool) snapshot {
 		t.Helper()
 		if err := b.until(t.Context(), holds); err != nil {
 			t.Fatalf("%s: %v", what, err)
@@ -69,7 +69,7 @@ func TestSmallRollout(t *testing.T) {
 		return b.watcher.snapshot()
 	}
 
-	seen := await("all nodes but one are done", func(s snapshot) bool {
+	seen := awaitSnapshot("all nodes but one are done", func(s snapshot) bool {
 		return s.succeeded == nodes-1 && s.failed == 1 && s.cordoned == 1 && s.nodeWright.Status.CompleteNodes == "59/60"
 	})
 	if seen.maxCordoned > ceiling { // includes failed nodes, which stay cordoned
@@ -100,5 +100,5 @@ func TestSmallRollout(t *testing.T) {
 	if err := b.api.Create(t.Context(), retry); err != nil {
 		t.Fatal(err)
 	}
-	await("the failed node is done too", func(s snapshot) bool { return s.succeeded == nodes && s.cordoned == 0 && isComplete(s.nodeWright) })
+	awaitSnapshot("the failed node is done too", func(s snapshot) bool { return s.succeeded == nodes && s.cordoned == 0 && isComplete(s.nodeWright) })
 }

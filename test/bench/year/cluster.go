@@ -18,6 +18,7 @@ import (
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/status"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/programs"
 	"github.com/fettle-dev/fettle/test/simcluster"
 	"github.com/fettle-dev/fettle/test/simcluster/memapi"
@@ -26,16 +27,16 @@ import (
 // install creates the shipped rules and policies. It only sets the mode of repairs, and selects the jobs.
 func (r *replay) install() {
 	root, err := programs.RepoRoot()
-	r.must(err)
+	must.NoError(r.t, err)
 	deploy := os.DirFS(filepath.Join(root, "deploy"))
 	rules, err := fs.Glob(deploy, "examples/*.yaml")
-	r.must(err)
+	must.NoError(r.t, err)
 	decoder := serializer.NewCodecFactory(r.Scheme(), serializer.EnableStrict).UniversalDeserializer()
 	for _, path := range append(rules, "repair/repairpolicy.yaml", "rollouts/fleetpolicy.yaml") {
 		text, err := fs.ReadFile(deploy, path)
-		r.must(err)
+		must.NoError(r.t, err)
 		object, _, err := decoder.Decode(text, nil, nil)
-		r.must(err)
+		must.NoError(r.t, err)
 		switch o := object.(type) {
 		case *readinessv1alpha1.NodeReadinessRule:
 			if o.Spec.Taint.Effect == corev1.TaintEffectPreferNoSchedule { // it has no effect while jobs wait for every node
@@ -46,7 +47,7 @@ func (r *replay) install() {
 		case *fettlev1alpha1.FleetPolicy:
 			o.Spec.PodNonInterruptLabels = &metav1.LabelSelector{MatchLabels: jobLabels}
 		}
-		r.must(r.Create(r.t.Context(), object.(client.Object)))
+		must.NoError(r.t, r.Create(r.t.Context(), object.(client.Object)))
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // transientTime is the length of the longest fault that a reboot cures.
@@ -124,7 +125,7 @@ func (m *machine) updatePower() {
 func (m *machine) switchOff() {
 	m.off = true
 	m.r.skipper.Wake()
-	m.r.must(m.r.agents.KillNode(m.r.t.Context(), m.index))
+	must.NoError(m.r.t, m.r.agents.KillNode(m.r.t.Context(), m.index))
 	m.endJob()
 }
 
@@ -172,9 +173,9 @@ func (m *machine) report() {
 			m.setReported(f, true)
 		}
 		if check, fails := failing[f.check]; fails {
-			m.r.must(m.r.agents.SetCheck(ctx, m.index, check))
+			must.NoError(m.r.t, m.r.agents.SetCheck(ctx, m.index, check))
 		} else {
-			m.r.must(m.r.agents.ClearCheck(ctx, m.index, f.check))
+			must.NoError(m.r.t, m.r.agents.ClearCheck(ctx, m.index, f.check))
 		}
 	}
 	if slices.ContainsFunc(m.faults, func(f *fault) bool { return f.missing != "" }) {
@@ -213,8 +214,8 @@ func (m *machine) reportMissing() {
 			})
 		}
 	}
-	m.r.must(m.r.agents.SetShortages(m.r.t.Context(), m.index, shortages...))
-	m.r.must(m.r.agents.ChangeHardware(m.r.t.Context(), m.index, func(h *fettlev1alpha1.HostHardware) {
+	must.NoError(m.r.t, m.r.agents.SetShortages(m.r.t.Context(), m.index, shortages...))
+	must.NoError(m.r.t, m.r.agents.ChangeHardware(m.r.t.Context(), m.index, func(h *fettlev1alpha1.HostHardware) {
 		for _, d := range fettlev1alpha1.DevicesIn(h.GPUs, h.RDMACards) {
 			d.State = states[d.Address]
 		}

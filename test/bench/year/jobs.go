@@ -6,6 +6,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 const (
@@ -84,7 +86,7 @@ func (m *machine) startJob() {
 		Spec:   corev1.PodSpec{NodeName: m.name},
 		Status: corev1.PodStatus{Phase: corev1.PodRunning},
 	}
-	m.r.must(m.r.Create(m.r.t.Context(), m.pod))
+	must.NoError(m.r.t, m.r.Create(m.r.t.Context(), m.pod))
 	m.state.hasJob = true
 	m.lastCured = nil
 	m.judgeNewJob()
@@ -121,7 +123,7 @@ func (m *machine) endJob(options ...client.DeleteOption) {
 	m.job = nil
 	m.state.hasJob = false
 	if m.pod != nil {
-		m.r.must(client.IgnoreNotFound(m.r.Delete(m.r.t.Context(), m.pod.DeepCopy(), options...)))
+		must.NoError(m.r.t, client.IgnoreNotFound(m.r.Delete(m.r.t.Context(), m.pod.DeepCopy(), options...)))
 	}
 }
 

@@ -84,7 +84,7 @@ func (r *replay) start() {
 	r.install()
 	r.agents = r.StartFleet(fleet.Options{
 		Nodes: r.size, GPUs: gpusPerNode, Labels: map[string]string{corev1.LabelOSStable: "linux"}, SkipsHeartbeats: !r.skipsNothing,
-		Booted: func(i int) { r.await(func() { r.machines[i].change(r.machines[i].booted) }) },
+		Booted: func(i int) { r.runInLoop(func() { r.machines[i].change(r.machines[i].booted) }) },
 		Work:   &fleet.Work{Takes: taskTime, CheckTime: func(int) time.Duration { return checkTime }},
 	})
 	for i := range r.size {
@@ -132,8 +132,8 @@ func (r *replay) at(due time.Duration, do func()) {
 	}
 }
 
-// await lets another goroutine run an action and wait for it.
-func (r *replay) await(do func()) {
+// runInLoop lets another goroutine run an action and wait for it.
+func (r *replay) runInLoop(do func()) {
 	done := make(chan struct{})
 	r.at(r.now(), func() {
 		do()
@@ -188,10 +188,3 @@ func (r *replay) notef(format string, args ...any) {
 }
 
 func (r *replay) days() float64 { return float64(r.now()) / float64(day) }
-
-func (r *replay) must(err error) {
-	r.t.Helper()
-	if err != nil {
-		r.t.Fatal(err)
-	}
-}

@@ -16,6 +16,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
 	pluginfleet "github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/simcluster/memapi"
 	"github.com/fettle-dev/fettle/test/tier"
 )
@@ -45,12 +46,12 @@ func oneJob(length time.Duration) func(*replay) {
 
 func (r *replay) mergePatch(o client.Object, name, patch string) {
 	o.SetName(name)
-	r.must(r.Patch(r.t.Context(), o, client.RawPatch(types.MergePatchType, []byte(patch))))
+	must.NoError(r.t, r.Patch(r.t.Context(), o, client.RawPatch(types.MergePatchType, []byte(patch))))
 }
 
 func withoutRules(r *replay) {
 	for _, rule := range memapi.Stored[*readinessv1alpha1.NodeReadinessRule](r.API) {
-		r.must(r.Delete(r.t.Context(), rule.DeepCopy()))
+		must.NoError(r.t, r.Delete(r.t.Context(), rule.DeepCopy()))
 	}
 }
 
@@ -171,9 +172,9 @@ func TestSkippingDoesNotDelayTheEvictionOfAHungJob(t *testing.T) {
 func TestTicketsAreThoseOfTheCommand(t *testing.T) {
 	compare := func(r *replay) {
 		out, err := r.runPlugin("ticket", "-o", "json")
-		r.must(err)
+		must.NoError(r.t, err)
 		var want pluginfleet.TicketList
-		r.must(json.Unmarshal([]byte(out), &want))
+		must.NoError(r.t, json.Unmarshal([]byte(out), &want))
 		got := r.tickets(r.machines...)
 		if len(got) == 0 || len(got) != len(want.Tickets) {
 			r.t.Fatalf("got %d tickets, and the command printed %s", len(got), out)

@@ -10,6 +10,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/view"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/simcluster/memapi"
 )
 
@@ -37,7 +38,7 @@ func (r *replay) startRollout() {
 		}}
 		return nil
 	})
-	r.must(err)
+	must.NoError(r.t, err)
 }
 
 func (r *replay) version() string { return fmt.Sprintf("%d.0.0", r.rollouts) }

@@ -7,6 +7,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	pluginfleet "github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 const (
@@ -134,7 +135,7 @@ func (m *machine) swapPart(f *fault) {
 
 func (m *machine) changeSerial(f *fault) {
 	if f.part.hasSerial() {
-		m.r.must(m.r.agents.ReplacePart(m.r.t.Context(), m.index, f.part.address(f.slot)))
+		must.NoError(m.r.t, m.r.agents.ReplacePart(m.r.t.Context(), m.index, f.part.address(f.slot)))
 	}
 }
 

@@ -23,8 +23,10 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/agent/catalogue"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/barekernel"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/tier"
 )
 
@@ -69,22 +71,22 @@ func TestClockJumpsChangeNoCondition(t *testing.T) {
 	}
 	a.start()
 	defer a.stop()
-	a.await("all checks to pass", a.hasConditions("HeldReady=True/OK LatchedReady=True/OK FlappingReady=True/OK WellReady=True/OK"))
+	await.Within(waitTimeout).For(a.t, "all checks to pass", a.hasConditions("HeldReady=True/OK LatchedReady=True/OK FlappingReady=True/OK WellReady=True/OK"))
 	for _, file := range []string{"/held", "/latched", "/flapping"} {
-		must(t, os.Remove(file))
+		must.NoError(t, os.Remove(file))
 	}
-	a.await("the agent to report the missing files", a.hasConditions("HeldReady=False/FileMissing LatchedReady=False/FileMissing FlappingReady=False/FileMissing"))
+	await.Within(waitTimeout).For(a.t, "the agent to report the missing files", a.hasConditions("HeldReady=False/FileMissing LatchedReady=False/FileMissing FlappingReady=False/FileMissing"))
 	write(t, "/flapping")
-	a.await("the agent to report the restored file", a.hasConditions("FlappingReady=True/OK"))
-	must(t, os.Remove("/flapping"))
+	await.Within(waitTimeout).For(a.t, "the agent to report the restored file", a.hasConditions("FlappingReady=True/OK"))
+	must.NoError(t, os.Remove("/flapping"))
 	const all = "HeldReady=False/FileMissing LatchedReady=False/FileMissing FlappingReady=False/Flapping WellReady=True/OK"
-	a.await("the third change", a.hasConditions("FlappingReady=False/FileMissing"))
+	await.Within(waitTimeout).For(a.t, "the third change", a.hasConditions("FlappingReady=False/FileMissing"))
 	for _, file := range []string{"/held", "/latched", "/flapping"} {
 		write(t, file)
 	}
-	a.await("flapping", a.hasConditions(all))
+	await.Within(waitTimeout).For(a.t, "flapping", a.hasConditions(all))
 	a.awaitProgress()
-	must(t, a.hasConditions(all)(t.Context()))
+	must.NoError(t, a.hasConditions(all)(t.Context()))
 
 	w := watch(t, kube)
 	for _, step := range []struct {
@@ -104,7 +106,7 @@ func TestClockJumpsChangeNoCondition(t *testing.T) {
 			a.stop()
 		}
 		now := unix.NsecToTimeval(time.Now().Add(time.Duration(step.hours) * time.Hour).UnixNano())
-		must(t, unix.Settimeofday(&now))
+		must.NoError(t, unix.Settimeofday(&now))
 		if step.stop {
 			a.start()
 		}
@@ -113,10 +115,10 @@ func TestClockJumpsChangeNoCondition(t *testing.T) {
 			t.Errorf("the clock was set %s: %v", step.name, err)
 		}
 	}
-	must(t, a.hasConditions(all)(t.Context()))
-	must(t, os.Remove("/well"))
-	a.await("the agent to report a new fault", a.hasConditions("WellReady=False/FileMissing"))
-	a.await("the watcher to observe the change", func(context.Context) error {
+	must.NoError(t, a.hasConditions(all)(t.Context()))
+	must.NoError(t, os.Remove("/well"))
+	await.Within(waitTimeout).For(a.t, "the agent to report a new fault", a.hasConditions("WellReady=False/FileMissing"))
+	await.Within(waitTimeout).For(a.t, "the watcher to observe the change", func(context.Context) error {
 		if w.changes() == nil {
 			return errors.New("no change observed")
 		}
@@ -131,11 +133,11 @@ func runInVM(t *testing.T) {
 	ctx := t.Context()
 	s := stack.ForTest(t, stack.Options{ControllerArgs: []string{"--host-lifecycle-grace-period=75s"}})
 	joined := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: node}}
-	must(t, s.Client.Create(ctx, joined))
+	must.NoError(t, s.Client.Create(ctx, joined))
 	kubeconfig := func(path string, err error) string {
-		must(t, err)
+		must.NoError(t, err)
 		path, err = s.ControlPlane.KubeconfigVia("10.0.2.2", path)
-		must(t, err)
+		must.NoError(t, err)
 		return path
 	}
 	text := agentConfig
@@ -145,7 +147,7 @@ func runInVM(t *testing.T) {
 		}
 	}
 	config := filepath.Join(t.TempDir(), "nodeagent.yaml")
-	must(t, os.WriteFile(config, []byte(text), 0o600))
+	must.NoError(t, os.WriteFile(config, []byte(text), 0o600))
 	barekernel.RunOn(t, barekernel.Machine{Network: true, Files: map[string]string{
 		agentPath:       s.Program("nodeagent"),
 		configPath:      config,
@@ -157,9 +159,9 @@ func runInVM(t *testing.T) {
 func clients(t *testing.T) kubernetes.Interface {
 	t.Helper()
 	config, err := clientcmd.BuildConfigFromFlags("", adminKubeconfig)
-	must(t, err)
+	must.NoError(t, err)
 	kube, err := kubernetes.NewForConfig(config)
-	must(t, err)
+	must.NoError(t, err)
 	return kube
 }
 
@@ -174,18 +176,13 @@ func (a *agent) start() {
 	a.t.Helper()
 	a.run = exec.Command(agentPath, "run", "--config="+configPath) //nolint:noctx // it lives until stop
 	a.run.Stdout, a.run.Stderr = os.Stdout, os.Stdout
-	must(a.t, a.run.Start())
+	must.NoError(a.t, a.run.Start())
 }
 
 func (a *agent) stop() {
 	a.t.Helper()
-	must(a.t, a.run.Process.Signal(unix.SIGTERM))
-	must(a.t, a.run.Wait())
-}
-
-func (a *agent) await(what string, check func(context.Context) error) {
-	a.t.Helper()
-	must(a.t, stack.AwaitWithin(a.t.Context(), waitTimeout, what, check))
+	must.NoError(a.t, a.run.Process.Signal(unix.SIGTERM))
+	must.NoError(a.t, a.run.Wait())
 }
 
 // hasConditions checks that the Node has every condition in want, a list of Type=Status/Reason.
@@ -222,7 +219,7 @@ func (a *agent) awaitProgress() {
 	a.t.Helper()
 	var renewal metav1.MicroTime
 	for range 4 { // the first renewal may be an old one
-		a.await("a heartbeat", func(ctx context.Context) error {
+		await.Within(waitTimeout).For(a.t, "a heartbeat", func(ctx context.Context) error {
 			lease, err := a.kube.CoordinationV1().Leases(fettlev1alpha1.LeaseNamespace).Get(ctx, node, metav1.GetOptions{})
 			if err == nil && (lease.Spec.RenewTime == nil || lease.Spec.RenewTime.Equal(&renewal)) {
 				err = errors.New("the Lease was not renewed")
@@ -235,7 +232,7 @@ func (a *agent) awaitProgress() {
 	}
 	var lastRuns map[string]time.Time
 	for range 2 {
-		a.await("the checks to run", func(ctx context.Context) error {
+		await.Within(waitTimeout).For(a.t, "the checks to run", func(ctx context.Context) error {
 			now, err := lastCheckRuns(ctx)
 			for check, at := range now {
 				if lastRuns[check].Equal(at) {
@@ -289,11 +286,11 @@ type watcher struct {
 func watch(t *testing.T, kube kubernetes.Interface) *watcher {
 	t.Helper()
 	n, err := kube.CoreV1().Nodes().Get(t.Context(), node, metav1.GetOptions{})
-	must(t, err)
+	must.NoError(t, err)
 	versions, err := kube.CoreV1().Nodes().Watch(t.Context(), metav1.ListOptions{
 		ResourceVersion: n.ResourceVersion, FieldSelector: fields.OneTermEqualSelector("metadata.name", node).String(),
 	})
-	must(t, err)
+	must.NoError(t, err)
 	w := &watcher{previous: fettleConditions(n)}
 	go func() {
 		for event := range versions.ResultChan() {
@@ -333,12 +330,5 @@ func (w *watcher) changes() error {
 
 func write(t *testing.T, path string) {
 	t.Helper()
-	must(t, os.WriteFile(path, nil, 0o644))
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.NoError(t, os.WriteFile(path, nil, 0o644))
 }

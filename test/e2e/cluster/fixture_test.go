@@ -18,7 +18,8 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
-	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/await"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/programs"
 	"github.com/fettle-dev/fettle/test/realnodes"
 )
@@ -57,17 +58,10 @@ func (c cluster) only(nodes ...*realnodes.Node) cluster {
 	return cluster{&view, c.t}
 }
 
-func (c cluster) must(err error) {
-	c.t.Helper()
-	if err != nil {
-		c.t.Fatal(err)
-	}
-}
-
-func (c cluster) await(what string, checks ...check) {
+func (c cluster) logAndAwait(what string, checks ...check) {
 	c.t.Helper()
 	c.t.Log(time.Now().Format(time.TimeOnly), "waiting for", what)
-	c.must(stack.AwaitWithin(c.t.Context(), waitLimit, what, stack.All(checks...)))
+	await.Within(waitLimit).For(c.t, what, checks...)
 }
 
 // expect runs a check once. The test continues if it fails.
@@ -100,7 +94,7 @@ func (c cluster) try(ctx context.Context, command string) (string, error) {
 func (c cluster) run(command string) string {
 	c.t.Helper()
 	out, err := c.try(c.t.Context(), command)
-	c.must(err)
+	must.NoError(c.t, err)
 	return out
 }
 
@@ -121,7 +115,7 @@ func (c cluster) prints(command string, texts ...string) check {
 func (c cluster) manifest(text string) string {
 	c.t.Helper()
 	path := filepath.Join(c.t.TempDir(), "manifest.yaml")
-	c.must(os.WriteFile(path, []byte(text), 0o600))
+	must.NoError(c.t, os.WriteFile(path, []byte(text), 0o600))
 	return path
 }
 
@@ -129,7 +123,7 @@ func (c cluster) manifest(text string) string {
 func (c cluster) on(n *realnodes.Node, script string) string {
 	c.t.Helper()
 	out, err := n.Machine.Exec(c.t.Context(), "sh", "-ec", script)
-	c.must(err)
+	must.NoError(c.t, err)
 	return out
 }
 
@@ -158,14 +152,14 @@ func (c cluster) install() {
 	lines := strings.Split(strings.TrimSpace(out), "\n")
 	printed := lines[len(lines)-1]
 	readme, err := os.ReadFile(c.Path("README.md"))
-	c.must(err)
+	must.NoError(c.t, err)
 	expand := strings.NewReplacer("$REGISTRY", realnodes.Registry+"/team", "$(packaging/version)", strings.TrimSpace(c.run("packaging/version")))
 	if !strings.Contains(expand.Replace(string(readme)), "$ "+printed+"\n") {
 		c.t.Errorf("make push prints another command than the README shows: %s", printed)
 	}
 	c.run(printed)
 	c.run("kubectl fettle status --wait")
-	c.await("a replica to lead", c.replicaLeads)
+	c.logAndAwait("a replica to lead", c.replicaLeads)
 }
 
 // upgrade changes values of the release.
@@ -202,7 +196,7 @@ func (c cluster) inService(ctx context.Context) error {
 		if node.Spec.Unschedulable || len(node.Spec.Taints) > 0 {
 			return fmt.Errorf("node %s has the spec %+v", n.Name, node.Spec)
 		}
-		if err := stack.All(c.Ready(n), c.Says(n.Name, fettlev1alpha1.ConditionHealthy, corev1.ConditionTrue, ""))(ctx); err != nil {
+		if err := await.All(c.Ready(n), c.Says(n.Name, fettlev1alpha1.ConditionHealthy, corev1.ConditionTrue, ""))(ctx); err != nil {
 			return err
 		}
 	}
@@ -238,7 +232,7 @@ func (c cluster) replicaLeads(ctx context.Context) error {
 func (c cluster) standbyNode() *realnodes.Node {
 	c.t.Helper()
 	pods, err := c.pods(c.t.Context(), namespace, client.MatchingLabels{"app.kubernetes.io/component": "standby"})
-	c.must(err)
+	must.NoError(c.t, err)
 	if len(pods) != 1 {
 		c.t.Fatalf("got %d standby pods, want 1", len(pods))
 	}

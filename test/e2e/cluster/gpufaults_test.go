@@ -11,6 +11,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/realnodes"
 )
 
@@ -25,14 +26,14 @@ func rebootCuresLostGPU(c cluster) {
 	c.startDeployment("serve")
 	pod := c.startJobs("train", 1, corev1.RestartPolicyNever)[0]
 
-	c.must(faulty.GPUs.Lose(c.t.Context(), c.gpuOf(pod)))
-	c.await("the taint", c.Tainted(faulty.Name, gpuTaint, true))
+	must.NoError(c.t, faulty.GPUs.Lose(c.t.Context(), c.gpuOf(pod)))
+	c.logAndAwait("the taint", c.Tainted(faulty.Name, gpuTaint, true))
 	c.awaitPods("serve", spare, 1)
 	c.finishJobs(c.awaitPods("train", spare, 1))
 
-	c.await("the repair", c.maintenanceIs(faulty, fettlev1alpha1.MaintenanceSucceeded))
-	c.must(c.Offers(faulty, realnodes.GPUsPerNode)(c.t.Context()))
-	c.await("the node to return", c.inService)
+	c.logAndAwait("the repair", c.maintenanceIs(faulty, fettlev1alpha1.MaintenanceSucceeded))
+	must.NoError(c.t, c.Offers(faulty, realnodes.GPUsPerNode)(c.t.Context()))
+	c.logAndAwait("the node to return", c.inService)
 	c.assertBoots(faulty, boots+1)
 	c.expect(c.describesEvent("job/"+jobOf(pod), "PodHitByFault", pod.Name, faulty.Name))
 	c.expect(c.describesEvent("replicaset --selector=app=serve", "PodEvicted", faulty.Name))
@@ -47,16 +48,16 @@ func onlyCrashingPodLeaves(c cluster) {
 	crashing, sound := pods[0], pods[1:]
 	gpu := c.gpuOf(crashing)
 
-	c.must(faulty.GPUs.RequestDrainAndReset(c.t.Context(), gpu))
+	must.NoError(c.t, faulty.GPUs.RequestDrainAndReset(c.t.Context(), gpu))
 	c.awaitPods("sweep", spare, 1)
 	c.awaitPods("sweep", faulty, len(sound))
-	c.await("the Job to show the cause",
+	c.logAndAwait("the Job to show the cause",
 		c.describesEvent("job/"+jobOf(crashing), "PodEvicted", crashing.Name, faulty.Name, reason),
 		c.describesEvent("job/"+jobOf(sound[0]), "PodAwaited", faulty.Name))
 	c.expect(c.recordsPod(reason, gpu, crashing))
 	c.expect(c.prints("kubectl fettle ticket "+faulty.Name, reason, gpu.Serial, "Job default/"+jobOf(crashing)))
 	// Fettle evicts a pod of a faulty GPU within a minute.
-	c.must(stack.Holds(c.t.Context(), 75*time.Second, c.undisturbed(sound)))
+	must.NoError(c.t, stack.Holds(c.t.Context(), 75*time.Second, c.undisturbed(sound)))
 	c.expect(c.Tainted(faulty.Name, serviceTaint, true))
 	c.assertBoots(faulty, 1)
 }
@@ -84,9 +85,9 @@ func technicianReplacesGPU(c cluster) {
 	pod := c.awaitPods("sweep", faulty, realnodes.GPUsPerNode-1)[0]
 	broken := c.gpuOf(pod)
 
-	c.must(faulty.GPUs.Destroy(ctx, broken))
+	must.NoError(c.t, faulty.GPUs.Destroy(ctx, broken))
 	c.finishJobs(c.awaitPods("sweep", spare, realnodes.GPUsPerNode))
-	c.await("the quarantine", c.Says(faulty.Name, fettlev1alpha1.ConditionQuarantined, corev1.ConditionTrue, ""), c.TakesPods(faulty.Name, false))
+	c.logAndAwait("the quarantine", c.Says(faulty.Name, fettlev1alpha1.ConditionQuarantined, corev1.ConditionTrue, ""), c.TakesPods(faulty.Name, false))
 	c.assertBoots(faulty, 2)
 	ticket := c.follow(technicianGuide, "2. Write the ticket")
 	c.t.Log(ticket)
@@ -98,13 +99,13 @@ func technicianReplacesGPU(c cluster) {
 
 	quarantine := c.run(`kubectl get maintenances --output=jsonpath='{.items[?(@.status.phase=="Quarantined")].metadata.name}'`)
 	c.follow(technicianGuide, "3. Switch the node off", "NAME", quarantine, "48h", waitLimit.String())
-	c.must(faulty.Machine.PowerOff(ctx))
-	c.await("the node to become NotReady", c.notReady(faulty, corev1.ConditionUnknown))
+	must.NoError(c.t, faulty.Machine.PowerOff(ctx))
+	c.logAndAwait("the node to become NotReady", c.notReady(faulty, corev1.ConditionUnknown))
 	c.expect(c.prints("kubectl fettle ticket "+faulty.Name, broken.Serial))
 	part := faulty.GPUs.Install(broken.Address)
-	c.must(faulty.Machine.PowerOn(ctx))
+	must.NoError(c.t, faulty.Machine.PowerOn(ctx))
 
-	c.await("the node to return", c.inService)
+	c.logAndAwait("the node to return", c.inService)
 	c.expect(c.prints("kubectl get maintenance "+quarantine+" --output=jsonpath='{..releaseReason} {..changedParts[?(@.faulty)].new}'", "PartReplaced "+part.Serial))
 	c.assertBoots(faulty, 3)
 	c.finishJobs(c.startJobs("all-gpus", realnodes.GPUsPerNode, corev1.RestartPolicyNever))
@@ -113,7 +114,7 @@ func technicianReplacesGPU(c cluster) {
 func podLeavesBeforeRepair(c cluster) {
 	faulty, spare := c.Nodes[0], c.Nodes[1]
 	sound := c.startJobs("bystander", 1, corev1.RestartPolicyNever)
-	c.must(faulty.GPUs.Lose(c.t.Context(), c.gpuOf(c.startDeployment("infer"))))
+	must.NoError(c.t, faulty.GPUs.Lose(c.t.Context(), c.gpuOf(c.startDeployment("infer"))))
 	c.awaitPods("infer", spare, 1)
 	c.expect(c.maintenanceIs(faulty, fettlev1alpha1.MaintenanceWaiting))
 	c.expect(c.undisturbed(sound))
@@ -123,6 +124,6 @@ func podLeavesBeforeRepair(c cluster) {
 func podFailsBeforeDetection(c cluster) {
 	faulty := c.Nodes[0]
 	pod := c.startJobs("brief", 1, corev1.RestartPolicyNever)[0]
-	c.must(faulty.GPUs.RequestDrainAndReset(c.t.Context(), c.gpuOf(pod)))
-	c.await("the Job to show the cause", c.describesEvent("job/"+jobOf(pod), "PodHitByFault", pod.Name, faulty.Name, "GPUNeedsDrainAndReset"))
+	must.NoError(c.t, faulty.GPUs.RequestDrainAndReset(c.t.Context(), c.gpuOf(pod)))
+	c.logAndAwait("the Job to show the cause", c.describesEvent("job/"+jobOf(pod), "PodHitByFault", pod.Name, faulty.Name, "GPUNeedsDrainAndReset"))
 }

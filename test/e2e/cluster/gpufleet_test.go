@@ -7,6 +7,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/test/manual"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/realnodes"
 	"github.com/fettle-dev/fettle/test/tier"
 )
@@ -36,12 +37,12 @@ func TestGPUFleet(t *testing.T) {
 	if t.Failed() {
 		return
 	}
-	c.await("a healthy fleet", c.inService, c.needsNoPerson)
+	c.logAndAwait("a healthy fleet", c.inService, c.needsNoPerson)
 
 	// The third repair makes all later ones wait, so the remaining parts leave their nodes faulty.
 	last := c.Nodes[2]
-	c.must(last.GPUs.Lose(t.Context(), last.GPUs.Installed()[0]))
-	c.await("the third repair", c.prints("kubectl get maintenances", string(fettlev1alpha1.MaintenanceVerifying)))
+	must.NoError(c.t, last.GPUs.Lose(t.Context(), last.GPUs.Installed()[0]))
+	c.logAndAwait("the third repair", c.prints("kubectl get maintenances", string(fettlev1alpha1.MaintenanceVerifying)))
 	start("a crashing pod leaves while the repair waits", podLeavesBeforeRepair, c.Nodes[3:]...)
 	start("a Job shows a fault that was found after its pod had failed", podFailsBeforeDetection, c.Nodes[0])
 	running.Wait()
@@ -55,7 +56,7 @@ func faultyGPUs(c cluster) {
 }
 
 func reviewAndTurnOn(c cluster) {
-	c.await("healthy nodes", c.inService)
+	c.logAndAwait("healthy nodes", c.inService)
 	c.follow(fleetGuide, "2. Review")
 	c.follow(fleetGuide, "4. Turn on")
 }

@@ -62,7 +62,7 @@ func (c cluster) startDeployment(name string) corev1.Pod {
 // awaitPods waits until a workload has this many running pods on a node, and returns them.
 func (c cluster) awaitPods(app string, n *realnodes.Node, want int) (pods []corev1.Pod) {
 	c.t.Helper()
-	c.await("the pods of "+app+" on "+n.Name, func(ctx context.Context) error {
+	c.logAndAwait("the pods of "+app+" on "+n.Name, func(ctx context.Context) error {
 		all, err := c.pods(ctx, corev1.NamespaceDefault, client.MatchingLabels{"app": app})
 		pods = slices.DeleteFunc(all, func(pod corev1.Pod) bool { return pod.Spec.NodeName != n.Name || pod.Status.Phase != corev1.PodRunning })
 		if err == nil && len(pods) != want {
@@ -78,7 +78,7 @@ func (c cluster) finishJobs(pods []corev1.Pod) {
 	c.t.Helper()
 	wait := "kubectl wait --for=condition=Complete --timeout=5m"
 	for _, pod := range pods {
-		c.await("the end of "+pod.Name, responds(pod))
+		c.logAndAwait("the end of "+pod.Name, responds(pod))
 		wait += " job/" + jobOf(pod)
 	}
 	c.run(wait)
@@ -87,7 +87,7 @@ func (c cluster) finishJobs(pods []corev1.Pod) {
 // gpuOf returns the GPU that the device plugin has given to a pod.
 func (c cluster) gpuOf(pod corev1.Pod) realnodes.GPU {
 	c.t.Helper()
-	c.await("the log of "+pod.Name, c.prints("kubectl logs "+pod.Name, "GPU-"))
+	c.logAndAwait("the log of "+pod.Name, c.prints("kubectl logs "+pod.Name, "GPU-"))
 	uuid := strings.TrimSpace(c.run("kubectl logs " + pod.Name))
 	gpus := c.Node(pod.Spec.NodeName).GPUs.Installed()
 	i := slices.IndexFunc(gpus, func(gpu realnodes.GPU) bool { return gpu.UUID == uuid })

@@ -13,6 +13,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/eviction"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/realnodes"
 	"github.com/fettle-dev/fettle/test/tier"
 )
@@ -32,10 +33,10 @@ func holdWithoutRuntime(c cluster) {
 	ctx := c.t.Context()
 	pod, n := c.someWebPod()
 	c.on(n, "systemctl stop containerd")
-	c.await("the node to become NotReady", c.notReady(n, corev1.ConditionFalse))
+	c.logAndAwait("the node to become NotReady", c.notReady(n, corev1.ConditionFalse))
 	hold := "kubectl fettle hold " + n.Name + " --reason=test --yes"
 	c.run(hold)
-	c.await("the drain to name the pod", func(ctx context.Context) error {
+	c.logAndAwait("the drain to name the pod", func(ctx context.Context) error {
 		m, err := c.maintenanceOf(ctx, n)
 		if err != nil {
 			return err
@@ -49,10 +50,10 @@ func holdWithoutRuntime(c cluster) {
 		}
 		return nil
 	})
-	c.must(responds(pod)(ctx))
-	c.await("status to report the drain", c.hasOneProblem(pod.Name))
+	must.NoError(c.t, responds(pod)(ctx))
+	c.logAndAwait("status to report the drain", c.hasOneProblem(pod.Name))
 	node, err := c.GetNode(ctx, n.Name)
-	c.must(err)
+	must.NoError(c.t, err)
 	if drained := stack.FindCondition(node, nodemeta.Drained); drained != nil && drained.Status == corev1.ConditionTrue {
 		c.t.Errorf("the node has the condition %+v while its pods run", drained)
 	}
@@ -61,30 +62,30 @@ func holdWithoutRuntime(c cluster) {
 	c.run(hold + " --wait --timeout=" + waitLimit.String())
 	c.on(n, "! pgrep --exact web")
 	c.run("kubectl fettle release " + n.Name + " --yes")
-	c.await("the node to return", c.inService)
+	c.logAndAwait("the node to return", c.inService)
 	c.run("kubectl delete maintenances --all")
 }
 
 func holdOfDeadNode(c cluster) {
 	pod, n := c.someWebPod()
 	n.Machine.Kill()
-	c.await("the node to become NotReady", c.notReady(n, corev1.ConditionUnknown))
-	c.await("one entry in status", c.hasOneProblem(n.Name, "NotReady since"))
+	c.logAndAwait("the node to become NotReady", c.notReady(n, corev1.ConditionUnknown))
+	c.logAndAwait("one entry in status", c.hasOneProblem(n.Name, "NotReady since"))
 	out := c.run("kubectl fettle hold " + n.Name + " --reason=test --yes --wait --timeout=" + waitLimit.String() + " 2>&1")
 	if !strings.Contains(out, string(eviction.Unconfirmed)) || !strings.Contains(out, pod.Name) {
 		c.t.Errorf("hold does not name the pod %s as unconfirmed:\n%s", pod.Name, out)
 	}
-	c.must(n.Machine.PowerOn(c.t.Context()))
+	must.NoError(c.t, n.Machine.PowerOn(c.t.Context()))
 	c.run("kubectl fettle release " + n.Name + " --yes")
-	c.await("the node to return", c.inService)
+	c.logAndAwait("the node to return", c.inService)
 }
 
 func killedByAPackage(c cluster) {
 	for _, n := range c.Nodes { // the example package calls cp
-		c.must(n.Machine.WriteFile(c.t.Context(), "/usr/local/sbin/cp", "#!/bin/sh\nexec systemctl poweroff --force\n", 0o755))
+		must.NoError(c.t, n.Machine.WriteFile(c.t.Context(), "/usr/local/sbin/cp", "#!/bin/sh\nexec systemctl poweroff --force\n", 0o755))
 	}
 	c.run("kubectl apply --filename=" + c.hello("null"))
-	c.await("one entry in status", c.hasOneProblem("NotReady since", "NodeWright hello, package hello"))
+	c.logAndAwait("one entry in status", c.hasOneProblem("NotReady since", "NodeWright hello, package hello"))
 }
 
 // hasOneProblem checks that status reports exactly one problem, which contains the texts.

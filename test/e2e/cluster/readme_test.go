@@ -11,6 +11,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/realnodes"
 )
 
@@ -35,7 +36,7 @@ func TestReadme(t *testing.T) {
 
 func cleanInstall(c cluster) {
 	ctx := c.t.Context()
-	c.await("healthy nodes", c.inService, c.needsNoPerson)
+	c.logAndAwait("healthy nodes", c.inService, c.needsNoPerson)
 	if hosts := c.run("kubectl get hosts --no-headers"); strings.Count(hosts, "Healthy")+strings.Count(hosts, "Degraded") != len(c.Nodes) {
 		c.t.Errorf("kubectl get hosts printed:\n%s", hosts)
 	}
@@ -43,7 +44,7 @@ func cleanInstall(c cluster) {
 	c.run("kubectl exec --namespace=" + namespace + " daemonset/nodeagent -- /usr/bin/nodeagent preflight")
 
 	pods, err := c.pods(ctx, namespace, nil)
-	c.must(err)
+	must.NoError(c.t, err)
 	for _, pod := range pods {
 		for line := range strings.Lines(c.run("kubectl logs --namespace=" + namespace + " " + pod.Name)) {
 			var record struct{ Level string }
@@ -66,18 +67,18 @@ func faultAndTaint(c cluster) {
 	c.upgrade("--set exampleRules.enabled=true")
 	broken := c.Nodes[0]
 	c.on(broken, "cp "+realnodes.CNIConfigPath+" /root/cni; printf '{' > "+realnodes.CNIConfigPath)
-	c.await("the taint",
+	c.logAndAwait("the taint",
 		c.Says(broken.Name, fettlev1alpha1.ConditionNetworkReady, corev1.ConditionFalse, "CNIConfigInvalid"),
 		c.Tainted(broken.Name, networkTaint, true))
 	for _, n := range c.Nodes[1:] {
-		c.must(c.Tainted(n.Name, networkTaint, false)(c.t.Context()))
+		must.NoError(c.t, c.Tainted(n.Name, networkTaint, false)(c.t.Context()))
 	}
 	why, _ := c.try(c.t.Context(), "kubectl fettle why "+broken.Name) // the exit status reports the problem
 	if !strings.Contains(why, realnodes.CNIConfigPath) {
 		c.t.Errorf("why does not name the file:\n%s", why)
 	}
 	c.on(broken, "cp /root/cni "+realnodes.CNIConfigPath)
-	c.await("the taint to be removed", c.inService)
+	c.logAndAwait("the taint to be removed", c.inService)
 }
 
 func runtimeRepair(c cluster) {
@@ -85,9 +86,9 @@ func runtimeRepair(c cluster) {
 	pod, broken := c.someWebPod()
 	boots := c.boots(broken)
 	c.on(broken, "systemctl stop containerd")
-	c.await("the fault", c.Says(broken.Name, stack.ConditionRuntimeReady, corev1.ConditionFalse, ""))
-	c.must(responds(pod)(c.t.Context())) // containers outlive the runtime
-	c.await("the repair", c.maintenanceIs(broken, fettlev1alpha1.MaintenanceSucceeded), c.inService, c.webServes(webReplicas))
+	c.logAndAwait("the fault", c.Says(broken.Name, stack.ConditionRuntimeReady, corev1.ConditionFalse, ""))
+	must.NoError(c.t, responds(pod)(c.t.Context())) // containers outlive the runtime
+	c.logAndAwait("the repair", c.maintenanceIs(broken, fettlev1alpha1.MaintenanceSucceeded), c.inService, c.webServes(webReplicas))
 	c.on(broken, "systemctl is-active containerd")
 	if got := c.boots(broken); got != boots {
 		c.t.Errorf("the node rebooted %d times, but a restart of the runtime is enough", got-boots)
@@ -109,14 +110,14 @@ func uninstall(c cluster) {
 	// Without the cleanup, this taint would stay for good.
 	tainted := c.Nodes[0]
 	c.on(tainted, "mv /usr/lib/cni/portmap /root")
-	c.await("the taint", c.Tainted(tainted.Name, networkTaint, true))
+	c.logAndAwait("the taint", c.Tainted(tainted.Name, networkTaint, true))
 
 	c.run("helm uninstall fettle --namespace kube-system")
 	if out := c.run("kubectl logs job/fettle-cleanup --namespace fettle-system"); !strings.Contains(out, "Nodes cleaned up: 3") {
 		c.t.Errorf("the log lacks the report of the cleanup:\n%s", out)
 	}
 	c.on(tainted, "mv /root/portmap /usr/lib/cni")
-	c.await("Fettle's pods to end", func(ctx context.Context) error {
+	c.logAndAwait("Fettle's pods to end", func(ctx context.Context) error {
 		pods, err := c.pods(ctx, namespace, nil)
 		for _, pod := range pods {
 			if pod.Status.Phase != corev1.PodSucceeded {
@@ -127,7 +128,7 @@ func uninstall(c cluster) {
 	})
 	for _, n := range c.Nodes {
 		node, err := c.GetNode(ctx, n.Name)
-		c.must(err)
+		must.NoError(c.t, err)
 		if len(node.Spec.Taints) > 0 || node.Spec.Unschedulable {
 			c.t.Errorf("node %s has the spec %+v", n.Name, node.Spec)
 		}
@@ -144,5 +145,5 @@ func uninstall(c cluster) {
 	if finalizers := c.run("kubectl get nodewright hello --output=jsonpath={.metadata.finalizers}"); finalizers != "" {
 		c.t.Errorf("the NodeWright has the finalizers %s", finalizers)
 	}
-	c.must(c.webServes(webReplicas)(ctx))
+	must.NoError(c.t, c.webServes(webReplicas)(ctx))
 }

@@ -12,6 +12,7 @@ import (
 
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/programs"
 	"github.com/fettle-dev/fettle/test/realnodes"
 )
@@ -25,8 +26,8 @@ const (
 // hello returns the path of a NodeWright that installs the example package with an interrupt.
 func (c cluster) hello(interrupt string) string {
 	c.t.Helper()
-	c.must(programs.Make("example"))
-	c.must(c.Push(c.t.Context(), c.Path("bin/hello-package.tar"), helloImage+":1.0.0"))
+	must.NoError(c.t, programs.Make("example"))
+	must.NoError(c.t, c.Push(c.t.Context(), c.Path("bin/hello-package.tar"), helloImage+":1.0.0"))
 	return c.manifest(`apiVersion: nodewright.nvidia.com/v1alpha1
 kind: NodeWright
 metadata: {name: hello}
@@ -48,8 +49,8 @@ func rebootRollout(c cluster) {
 	manifest := c.hello("{type: reboot}")
 	c.run("kubectl apply --filename=" + manifest)
 
-	c.await("the drain to wait for the PodDisruptionBudget", c.prints("kubectl fettle rollout status hello", "default/web"))
-	c.must(c.webServes(webReplicas)(ctx))
+	c.logAndAwait("the drain to wait for the PodDisruptionBudget", c.prints("kubectl fettle rollout status hello", "default/web"))
+	must.NoError(c.t, c.webServes(webReplicas)(ctx))
 	for _, n := range c.Nodes {
 		if got := c.boots(n); got != 1 {
 			c.t.Fatalf("node %s rebooted although its drain was blocked", n.Name)
@@ -58,7 +59,7 @@ func rebootRollout(c cluster) {
 	c.setMinAvailable(webReplicas - 1)
 	budget := c.meanwhile(c.webServes(webReplicas - 1))
 
-	c.await(slow.Name+" to go down", func(context.Context) error {
+	c.logAndAwait(slow.Name+" to go down", func(context.Context) error {
 		if slow.Machine.IsOn() {
 			return errors.New("it is still on")
 		}
@@ -68,19 +69,19 @@ func rebootRollout(c cluster) {
 	for range 10 {
 		c.run("kubectl apply --dry-run=server --filename=<(sed 's/{name: hello}/{name: other}/' " + manifest + ")")
 	}
-	c.await(slow.Name+" to become NotReady", c.notReady(slow, corev1.ConditionUnknown), c.Tainted(slow.Name, corev1.TaintNodeUnreachable, true))
-	c.await("status to show only the reboot", c.needsNoPerson, c.expectsBack(slow))
-	c.must(slow.Machine.PowerOn(ctx))
+	c.logAndAwait(slow.Name+" to become NotReady", c.notReady(slow, corev1.ConditionUnknown), c.Tainted(slow.Name, corev1.TaintNodeUnreachable, true))
+	c.logAndAwait("status to show only the reboot", c.needsNoPerson, c.expectsBack(slow))
+	must.NoError(c.t, slow.Machine.PowerOn(ctx))
 
-	c.await("the rollout", c.rolloutIs("hello", nodewrightv1alpha1.StatusComplete), c.inService)
-	c.must(budget())
+	c.logAndAwait("the rollout", c.rolloutIs("hello", nodewrightv1alpha1.StatusComplete), c.inService)
+	must.NoError(c.t, budget())
 	for _, n := range c.Nodes {
 		if got := c.boots(n); got != 2 {
 			c.t.Errorf("node %s rebooted %d times, want once", n.Name, got-1)
 		}
 		c.on(n, "grep hello "+messagePath)
 	}
-	c.await("the controller to settle", c.replicaLeads, c.needsNoPerson)
+	c.logAndAwait("the controller to settle", c.replicaLeads, c.needsNoPerson)
 }
 
 // expectsBack checks that status shows the reboot of a node with its deadline.

@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/realnodes"
 )
 
@@ -46,7 +47,7 @@ spec:
 func (c cluster) startWeb() {
 	c.t.Helper()
 	c.run("kubectl apply --filename=" + c.manifest(webManifest))
-	c.await("the web pods", c.webServes(webReplicas))
+	c.logAndAwait("the web pods", c.webServes(webReplicas))
 }
 
 func (c cluster) setMinAvailable(pods int) {
@@ -80,9 +81,9 @@ func (c cluster) webServes(least int) check {
 // someWebPod returns a ready web pod and its node.
 func (c cluster) someWebPod() (corev1.Pod, *realnodes.Node) {
 	c.t.Helper()
-	c.await("the web pods", c.webServes(webReplicas))
+	c.logAndAwait("the web pods", c.webServes(webReplicas))
 	pods, err := c.readyWebPods(c.t.Context())
-	c.must(err)
+	must.NoError(c.t, err)
 	return pods[0], c.Node(pods[0].Spec.NodeName)
 }
 

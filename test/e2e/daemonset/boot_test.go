@@ -11,22 +11,24 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/agent/catalogue"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 func reboot(t *testing.T, w *fixture) {
 	before, node, h := w.agent(t), w.node(t), w.record(t)
 	boot, err := w.vm.Reboot(t.Context())
-	must(t, err)
-	must(t, w.vm.AwaitNodeReady(t.Context()))
-	w.await(t, "the new agent", stack.All(w.newAgentReported(before.ID, node), w.healthy()))
+	must.NoError(t, err)
+	must.NoError(t, w.vm.AwaitNodeReady(t.Context()))
+	await.Within(waitTimeout).For(t, "the new agent", w.newAgentReported(before.ID, node), w.healthy())
 	after := w.agent(t)
 	if after.BootID != boot || before.BootID == boot {
 		t.Errorf("boot ID before the reboot %s, after it %s; the Host reports %s", before.BootID, boot, after.BootID)
 	}
 	assertNoTrueBeforeLease(t, node, before.ID, h.read(t, w))
 	assertCheckedBeforePublishing(t, w)
-	w.await(t, "both replicas of the controller", w.controllerRuns)
+	await.Within(waitTimeout).For(t, "both replicas of the controller", w.controllerRuns)
 	w.logMemory(t)
 }
 
@@ -123,13 +125,13 @@ func deletedNode(t *testing.T, w *fixture, podsCollected bool) {
 	w.guest(t, "systemctl", "stop", "kubelet")
 	w.kubectl(t, "delete", "node", nodeName)
 	if podsCollected {
-		w.await(t, "the old Host to be deleted", func(ctx context.Context) error {
+		await.Within(waitTimeout).For(t, "the old Host to be deleted", func(ctx context.Context) error {
 			if _, err := w.GetHost(ctx, nodeName); !apierrors.IsNotFound(err) {
 				return fmt.Errorf("the Host still exists (error %w)", err)
 			}
 			return nil
 		})
-		w.await(t, "the old pods to be deleted", func(ctx context.Context) error {
+		await.Within(waitTimeout).For(t, "the old pods to be deleted", func(ctx context.Context) error {
 			pods, err := w.pods(ctx, "nodeagent")
 			if err == nil && len(pods) > 0 {
 				err = fmt.Errorf("pod %s still exists", pods[0].Name)
@@ -138,7 +140,7 @@ func deletedNode(t *testing.T, w *fixture, podsCollected bool) {
 		})
 	}
 	w.guest(t, "systemctl", "start", "kubelet")
-	w.await(t, "the node to be registered", func(ctx context.Context) error {
+	await.Within(waitTimeout).For(t, "the node to be registered", func(ctx context.Context) error {
 		_, err := w.GetNode(ctx, nodeName)
 		return err
 	})
@@ -146,13 +148,13 @@ func deletedNode(t *testing.T, w *fixture, podsCollected bool) {
 	if node.UID == old.UID {
 		t.Fatal("the node was not deleted")
 	}
-	must(t, w.vm.AwaitNodeReady(t.Context()))
+	must.NoError(t, w.vm.AwaitNodeReady(t.Context()))
 	notBefore := "" // the same process may continue
 	if podsCollected {
 		notBefore = before.ID
 	}
-	w.await(t, "the agent to report on the new node", stack.All(w.newAgentReported(notBefore, node), w.healthy()))
-	w.await(t, "both replicas of the controller", w.controllerRuns)
+	await.Within(waitTimeout).For(t, "the agent to report on the new node", w.newAgentReported(notBefore, node), w.healthy())
+	await.Within(waitTimeout).For(t, "both replicas of the controller", w.controllerRuns)
 	pod := w.agentPod(t)
 	t.Logf("the same pod: %t, restarts %d; the same process: %t", pod.UID == oldPod.UID, pod.Status.ContainerStatuses[0].RestartCount, w.agent(t).ID == before.ID)
 }

@@ -10,7 +10,9 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/tier"
 )
 
@@ -31,8 +33,8 @@ func TestShippedProduct(t *testing.T) {
 	part("a broken CNI configuration taints the node until it is repaired", brokenNetworkConfiguration)
 	part("the pod starts a unit on the node", startsAUnit)
 	part("the standby starts while the pod network is down", standbyWithoutPodNetwork)
-	must(t, w.StartController()) // it keeps running while the next parts disrupt the node
-	w.configure(t, "")           // turns off flap detection for the checks that this test breaks repeatedly
+	must.NoError(t, w.StartController()) // it keeps running while the next parts disrupt the node
+	w.configure(t, "")                   // turns off flap detection for the checks that this test breaks repeatedly
 	part("a broken service proxy is reported and heartbeats continue", brokenServiceProxy)
 	part("a reboot: no condition becomes True before the new agent has run its checks", reboot)
 	part("a killed agent is replaced without a False condition", killedAgent)
@@ -48,7 +50,7 @@ func TestShippedProduct(t *testing.T) {
 
 func podMatchesManifest(t *testing.T, w *fixture) {
 	ctx := t.Context()
-	w.await(t, "the agent's pod to run", func(ctx context.Context) error {
+	await.Within(waitTimeout).For(t, "the agent's pod to run", func(ctx context.Context) error {
 		pods, err := w.pods(ctx, "nodeagent")
 		if err != nil {
 			return err
@@ -60,7 +62,7 @@ func podMatchesManifest(t *testing.T, w *fixture) {
 		return err
 	})
 	pid, err := w.agentPID(ctx)
-	must(t, err)
+	must.NoError(t, err)
 	if agentNS, hostNS := w.guest(t, "readlink", "/proc/"+pid+"/ns/net"), w.guest(t, "readlink", "/proc/1/ns/net"); agentNS != hostNS {
 		t.Errorf("the agent's network namespace is %s, want the host's %s", agentNS, hostNS)
 	}
@@ -84,11 +86,11 @@ func podMatchesManifest(t *testing.T, w *fixture) {
 }
 
 func reportsAndIsUntainted(t *testing.T, w *fixture) {
-	w.await(t, "the node to be healthy", w.healthy())
-	w.await(t, "both replicas of the controller", w.controllerRuns)
-	w.await(t, "the standby to hand over", w.ledBy("controller-"))
+	await.Within(waitTimeout).For(t, "the node to be healthy", w.healthy())
+	await.Within(waitTimeout).For(t, "both replicas of the controller", w.controllerRuns)
+	await.Within(waitTimeout).For(t, "the standby to hand over", w.ledBy("controller-"))
 	boot, err := w.vm.BootID(t.Context())
-	must(t, err)
+	must.NoError(t, err)
 	if a := w.agent(t); a.Mode != "DaemonSet" || a.BootID != boot {
 		t.Errorf("the Host reports %+v, want mode DaemonSet and boot ID %s", a, boot)
 	}
@@ -98,27 +100,27 @@ func reportsAndIsUntainted(t *testing.T, w *fixture) {
 func brokenNetworkConfiguration(t *testing.T, w *fixture) {
 	ctx := t.Context()
 	good, err := w.vm.ReadFile(ctx, cniConfigPath)
-	must(t, err)
-	must(t, w.vm.WriteFile(ctx, cniConfigPath, []byte("{"), 0o644))
-	w.await(t, "the taint", w.networkBroken("CNIConfigInvalid"))
+	must.NoError(t, err)
+	must.NoError(t, w.vm.WriteFile(ctx, cniConfigPath, []byte("{"), 0o644))
+	await.Within(waitTimeout).For(t, "the taint", w.networkBroken("CNIConfigInvalid"))
 	if message := stack.FindCondition(w.node(t), conditionTypes[0]).Message; !strings.Contains(message, cniConfigPath) {
 		t.Errorf("the message %q does not name %s", message, cniConfigPath)
 	}
-	must(t, w.vm.WriteFile(ctx, cniConfigPath, good, 0o644))
-	w.await(t, "the node to be healthy", w.healthy())
-	must(t, w.vm.AwaitNodeReady(ctx))
+	must.NoError(t, w.vm.WriteFile(ctx, cniConfigPath, good, 0o644))
+	await.Within(waitTimeout).For(t, "the node to be healthy", w.healthy())
+	must.NoError(t, w.vm.AwaitNodeReady(ctx))
 }
 
 // standbyWithoutPodNetwork deletes all controller pods while the node has no CNI configuration.
 func standbyWithoutPodNetwork(t *testing.T, w *fixture) {
 	w.guest(t, "mv", cniConfigPath, "/root/cni")
-	w.await(t, "the taint", w.Tainted(nodeName, networkTaint, true))
+	await.Within(waitTimeout).For(t, "the taint", w.Tainted(nodeName, networkTaint, true))
 	w.kubectl(t, "delete", "pods", "--namespace="+namespace, "--selector=app.kubernetes.io/component=standby")
 	// The replicas stop, but their pods cannot be torn down without the CNI.
 	w.kubectl(t, "delete", "pods", "--wait=false", "--namespace="+namespace, "--selector=app.kubernetes.io/name=controller,app.kubernetes.io/part-of=fettle")
-	w.await(t, "a new standby to lead", w.ledBy("standby/"))
+	await.Within(waitTimeout).For(t, "a new standby to lead", w.ledBy("standby/"))
 	w.guest(t, "cp", "/root/cni", cniConfigPath) // containerd reloads on a write, but not when a file is moved in
-	w.await(t, "the node to be healthy", stack.All(w.healthy(), w.controllerRuns, w.ledBy("controller-")))
+	await.Within(waitTimeout).For(t, "the node to be healthy", w.healthy(), w.controllerRuns, w.ledBy("controller-"))
 }
 
 // brokenServiceProxy checks that the agent reaches the API server without the service proxy, even if it starts while
@@ -129,7 +131,7 @@ func brokenServiceProxy(t *testing.T, w *fixture) {
 	awaitHeartbeats := func(t *testing.T, enough int) {
 		t.Helper()
 		h := w.record(t)
-		w.await(t, "beats", func(context.Context) error {
+		await.Within(waitTimeout).For(t, "beats", func(context.Context) error {
 			h.mu.Lock()
 			defer h.mu.Unlock()
 			if n := countHeartbeats(h.versions); n < enough {
@@ -138,20 +140,20 @@ func brokenServiceProxy(t *testing.T, w *fixture) {
 			return nil
 		})
 		assertNeverSilent(t, h.read(t, w))
-		must(t, broken(ctx))
+		must.NoError(t, broken(ctx))
 	}
 
-	must(t, w.vm.BreakServiceProxy(ctx))
-	w.await(t, "the taint", broken)
+	must.NoError(t, w.vm.BreakServiceProxy(ctx))
+	await.Within(waitTimeout).For(t, "the taint", broken)
 	awaitHeartbeats(t, 7) // 10 s each: more than the controller's grace period of 50 s
 
 	before := w.agent(t)
 	w.killAgent(t)
-	w.await(t, "an agent that joined without a service proxy", stack.All(w.newAgentReported(before.ID, w.node(t)), broken))
+	await.Within(waitTimeout).For(t, "an agent that joined without a service proxy", w.newAgentReported(before.ID, w.node(t)), broken)
 	awaitHeartbeats(t, 3)
 
-	must(t, w.vm.RepairServiceProxy(ctx))
-	w.await(t, "the node to be healthy", w.healthy())
+	must.NoError(t, w.vm.RepairServiceProxy(ctx))
+	await.Within(waitTimeout).For(t, "the node to be healthy", w.healthy())
 }
 
 func startsAUnit(t *testing.T, w *fixture) {
@@ -164,7 +166,7 @@ func startsAUnit(t *testing.T, w *fixture) {
 			OK           bool
 		}
 	}
-	must(t, json.Unmarshal([]byte(out), &response))
+	must.NoError(t, json.Unmarshal([]byte(out), &response))
 	seen := map[string]bool{}
 	for _, f := range response.Findings {
 		seen[f.Need] = true
@@ -179,7 +181,7 @@ func startsAUnit(t *testing.T, w *fixture) {
 	}
 	// Only the guest's systemd (PID 1) writes these lines.
 	var journal string
-	w.await(t, "the unit to appear in the node's journal", func(ctx context.Context) (err error) {
+	await.Within(waitTimeout).For(t, "the unit to appear in the node's journal", func(ctx context.Context) (err error) {
 		journal, err = w.vm.Exec(ctx, "journalctl", "--no-pager", "--after-cursor="+cursor, "--output=cat", "--unit=fettle-preflight-*.service", "_PID=1")
 		if err == nil && !strings.Contains(journal, "Started fettle-preflight-") {
 			err = fmt.Errorf("the journal contains %q", journal)
@@ -194,7 +196,7 @@ func startsAUnit(t *testing.T, w *fixture) {
 func killedAgent(t *testing.T, w *fixture) {
 	before, h := w.agent(t), w.record(t)
 	w.killAgent(t)
-	w.await(t, "a new agent", stack.All(w.newAgentReported(before.ID, w.node(t)), w.healthy()))
+	await.Within(waitTimeout).For(t, "a new agent", w.newAgentReported(before.ID, w.node(t)), w.healthy())
 	for _, v := range h.read(t, w) {
 		if v.node == nil {
 			continue

@@ -18,7 +18,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/programs"
 	"github.com/fettle-dev/fettle/test/vm"
 )
@@ -59,7 +61,7 @@ func startFixture(t *testing.T) *fixture {
 	s := stack.ForTest(t, stack.Options{
 		Scheduler: true, HostAliases: map[string]string{nodeName: "127.0.0.1"}, NoController: true, HelmFlags: []string{"--set=exampleRules.enabled=true"},
 	})
-	must(t, programs.Make("image"))
+	must.NoError(t, programs.Make("image"))
 	images := []string{s.Path("bin/nodeagent-image.tar"), s.Path("bin/controller-image.tar")}
 	taint := func(key string) corev1.Taint {
 		return corev1.Taint{Key: key, Value: "pending", Effect: corev1.TaintEffectNoSchedule}
@@ -86,13 +88,8 @@ func startFixture(t *testing.T) *fixture {
 func (w *fixture) kubectl(t *testing.T, args ...string) string {
 	t.Helper()
 	out, err := w.ControlPlane.Kubectl(t.Context(), args...)
-	must(t, err)
+	must.NoError(t, err)
 	return out
-}
-
-func (w *fixture) await(t *testing.T, what string, assertion assertion) {
-	t.Helper()
-	must(t, stack.AwaitWithin(t.Context(), waitTimeout, what, assertion))
 }
 
 // healthy checks the conditions, the taints and the Host of a node without faults.
@@ -104,12 +101,12 @@ func (w *fixture) healthy() assertion {
 	for _, name := range conditionTypes {
 		assertions = append(assertions, w.Says(nodeName, name, corev1.ConditionTrue, cmp.Or(healthyReasons[name], "OK")))
 	}
-	return stack.All(assertions...)
+	return await.All(assertions...)
 }
 
 // networkBroken checks the conditions, the taints and the Host of a node whose network is broken with the given reason.
 func (w *fixture) networkBroken(reason string) assertion {
-	return stack.All(
+	return await.All(
 		w.Says(nodeName, fettlev1alpha1.ConditionNetworkReady, corev1.ConditionFalse, reason),
 		w.Says(nodeName, fettlev1alpha1.ConditionHealthy, corev1.ConditionFalse, reason),
 		w.Says(nodeName, fettlev1alpha1.ConditionStorageReady, corev1.ConditionTrue, "OK"),
@@ -147,7 +144,7 @@ func (w *fixture) newAgentReported(before string, node *corev1.Node) assertion {
 func (w *fixture) node(t *testing.T) *corev1.Node {
 	t.Helper()
 	node, err := w.GetNode(t.Context(), nodeName)
-	must(t, err)
+	must.NoError(t, err)
 	return node
 }
 
@@ -155,7 +152,7 @@ func (w *fixture) node(t *testing.T) *corev1.Node {
 func (w *fixture) agent(t *testing.T) fettlev1alpha1.HostAgent {
 	t.Helper()
 	host, err := w.GetHost(t.Context(), nodeName)
-	must(t, err)
+	must.NoError(t, err)
 	if host.Status.Agent == nil {
 		t.Fatal("no agent has reported")
 	}
@@ -179,7 +176,7 @@ func (w *fixture) pods(ctx context.Context, program string) ([]corev1.Pod, error
 func (w *fixture) agentPod(t *testing.T) corev1.Pod {
 	t.Helper()
 	pods, err := w.pods(t.Context(), "nodeagent")
-	must(t, err)
+	must.NoError(t, err)
 	if len(pods) != 1 {
 		t.Fatalf("got %d agent pods, want 1", len(pods))
 	}
@@ -252,11 +249,4 @@ func (w *fixture) diagnostics(ctx context.Context) string {
 		fmt.Fprintf(&text, "kubectl %s (error %v):\n%s\n", strings.Join(args, " "), err, out)
 	}
 	return text.String()
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }

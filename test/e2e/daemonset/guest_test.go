@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // agentCommand is the agent's command line that results from the image and the manifest.
@@ -27,14 +29,14 @@ func (w *fixture) agentPID(ctx context.Context) (string, error) {
 func (w *fixture) killAgent(t *testing.T) {
 	t.Helper()
 	pid, err := w.agentPID(t.Context())
-	must(t, err)
+	must.NoError(t, err)
 	w.guest(t, "kill", "-KILL", pid)
 }
 
 func (w *fixture) guest(t *testing.T, args ...string) string {
 	t.Helper()
 	out, err := w.vm.Exec(t.Context(), args...)
-	must(t, err)
+	must.NoError(t, err)
 	return out
 }
 
@@ -64,14 +66,14 @@ func (w *fixture) agentMounts(t *testing.T, pid string) map[string]mount {
 func (w *fixture) logMemory(t *testing.T) {
 	t.Helper()
 	pid, err := w.agentPID(t.Context())
-	must(t, err)
+	must.NoError(t, err)
 	var kilobytes []int
 	status := w.guest(t, "cat", "/proc/"+pid+"/status")
 	for _, name := range []string{"VmRSS", "RssAnon", "VmHWM"} {
 		_, rest, _ := strings.Cut(status, name+":")
 		line, _, _ := strings.Cut(rest, "kB")
 		n, err := strconv.Atoi(strings.TrimSpace(line))
-		must(t, err)
+		must.NoError(t, err)
 		kilobytes = append(kilobytes, n)
 	}
 	t.Logf("the agent's memory: %.1f MiB resident, %.1f MiB anonymous, %.1f MiB peak",

@@ -8,8 +8,10 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/bmcsim"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/programs"
 	"github.com/fettle-dev/fettle/test/tier"
 	"github.com/fettle-dev/fettle/test/vm"
@@ -27,7 +29,7 @@ func TestHardwareThroughRealDrivers(t *testing.T) {
 	part("the default pod reads the BMC", h.defaultPod)
 	part("the pod of a GPU node reads the BMC", h.privilegedPod)
 	h.cluster.kubectl(t, "delete", "daemonsets", "--all", "--namespace="+namespace)
-	h.await(t, "the pod to stop", h.succeeds("! pgrep --exact nodeagent"))
+	await.Within(waitTimeout).For(t, "the pod to stop", h.succeeds("! pgrep --exact nodeagent"))
 	part("the unit reads a BMC whose driver loads later", h.lateDriver)
 	part("a hung BMC keeps its fault", h.hungBMC)
 	part("RoCE ports lose their link and their GID", h.softRoCE)
@@ -41,7 +43,7 @@ type hardware struct {
 }
 
 func startHardware(t *testing.T) *hardware {
-	must(t, programs.Make("image"))
+	must.NoError(t, programs.Make("image"))
 	s := stack.ForTest(t, stack.Options{Scheduler: true, HostAliases: map[string]string{nodeName: "127.0.0.1"}, HelmFlags: []string{}})
 	bmc := bmcsim.ForTest(t, "")
 	node := vm.ForTest(t, vm.Options{
@@ -59,7 +61,7 @@ func (h *hardware) succeeds(script string) assertion {
 
 func (h *hardware) expect(t *testing.T, check, verdict, reason string) {
 	t.Helper()
-	h.await(t, reason, h.hasVerdict(check, verdict, reason))
+	await.Within(waitTimeout).For(t, reason, h.hasVerdict(check, verdict, reason))
 	t.Log(check, verdict, reason)
 }
 
@@ -74,22 +76,22 @@ func (h *hardware) expectOneHandover(t *testing.T) {
 
 func (h *hardware) defaultPod(t *testing.T) {
 	h.expect(t, "bmc", "ok", "OK")
-	must(t, h.bmc.Set(bmcsim.Supply(2), bmcsim.SupplyFailed))
-	h.await(t, "the condition", h.cluster.Says(nodeName, "fettle.dev/NoServiceNeeded", corev1.ConditionFalse, "PowerSupplyFailed"))
+	must.NoError(t, h.bmc.Set(bmcsim.Supply(2), bmcsim.SupplyFailed))
+	await.Within(waitTimeout).For(t, "the condition", h.cluster.Says(nodeName, "fettle.dev/NoServiceNeeded", corev1.ConditionFalse, "PowerSupplyFailed"))
 	h.expectOneHandover(t)
 }
 
 func (h *hardware) privilegedPod(t *testing.T) {
 	pid, err := h.cluster.agentPID(t.Context())
-	must(t, err)
+	must.NoError(t, err)
 	h.cluster.kubectl(t, "label", "node", nodeName, "nvidia.com/gpu.present=true")
-	h.await(t, "the first pod to stop", h.succeeds("test ! -e /proc/"+pid))
-	must(t, h.bmc.Set(bmcsim.Supply(2), bmcsim.SupplyOK))
-	must(t, h.bmc.Set(bmcsim.Supply(3), bmcsim.SupplyFailed|bmcsim.SupplyInputLost))
+	await.Within(waitTimeout).For(t, "the first pod to stop", h.succeeds("test ! -e /proc/"+pid))
+	must.NoError(t, h.bmc.Set(bmcsim.Supply(2), bmcsim.SupplyOK))
+	must.NoError(t, h.bmc.Set(bmcsim.Supply(3), bmcsim.SupplyFailed|bmcsim.SupplyInputLost))
 	h.expect(t, "bmc", "degraded", "PowerInputLost")
-	h.await(t, "the condition", h.cluster.Says(nodeName, "fettle.dev/NoServiceNeeded", corev1.ConditionTrue, "OK"))
+	await.Within(waitTimeout).For(t, "the condition", h.cluster.Says(nodeName, "fettle.dev/NoServiceNeeded", corev1.ConditionTrue, "OK"))
 	h.expectOneHandover(t)
-	must(t, h.bmc.Set(bmcsim.Supply(3), bmcsim.SupplyOK))
+	must.NoError(t, h.bmc.Set(bmcsim.Supply(3), bmcsim.SupplyOK))
 }
 
 // restartUnit shortens the intervals, and expects a number of RDMA ports.
@@ -112,15 +114,15 @@ func (h *hardware) lateDriver(t *testing.T) {
 }
 
 func (h *hardware) hungBMC(t *testing.T) {
-	must(t, h.bmc.Set(bmcsim.Fan(3), bmcsim.FanStopped))
+	must.NoError(t, h.bmc.Set(bmcsim.Fan(3), bmcsim.FanStopped))
 	h.expect(t, "bmc", "degraded", "FanFailed")
 	h.run(t, "nodeagent check bmc | grep 'FanFailed.*FAN3'")
 	h.bmc.Hang()
-	h.await(t, "a scan to fail", h.succeeds("nodeagent status --output=json | grep 'last known state'"))
-	must(t, h.hasVerdict("bmc", "degraded", "FanFailed")(t.Context()))
+	await.Within(waitTimeout).For(t, "a scan to fail", h.succeeds("nodeagent status --output=json | grep 'last known state'"))
+	must.NoError(t, h.hasVerdict("bmc", "degraded", "FanFailed")(t.Context()))
 	h.run(t, "nodeagent check bmc | grep BMCUnreadable")
 	h.bmc.Resume()
-	must(t, h.bmc.Set(bmcsim.Fan(3), bmcsim.FanRunning))
+	must.NoError(t, h.bmc.Set(bmcsim.Fan(3), bmcsim.FanRunning))
 	h.expect(t, "bmc", "ok", "OK")
 }
 

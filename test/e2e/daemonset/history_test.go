@@ -15,7 +15,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // history records every version of the Node, its Host and its Lease, so that a test sees states that polling would
@@ -40,7 +42,7 @@ type version struct {
 func (w *fixture) record(t *testing.T) *history {
 	t.Helper()
 	c, err := client.NewWithWatch(w.ControlPlane.Config(), client.Options{Scheme: w.Client.Scheme()})
-	must(t, err)
+	must.NoError(t, err)
 	h := &history{}
 	named := client.MatchingFields{"metadata.name": nodeName}
 	for list, options := range map[client.ObjectList][]client.ListOption{
@@ -49,7 +51,7 @@ func (w *fixture) record(t *testing.T) *history {
 		&coordinationv1.LeaseList{}: {named, client.InNamespace(fettlev1alpha1.LeaseNamespace)},
 	} {
 		events, err := c.Watch(t.Context(), list, options...)
-		must(t, err)
+		must.NoError(t, err)
 		t.Cleanup(events.Stop)
 		go h.listen(t.Context(), events)
 	}
@@ -108,11 +110,11 @@ func (h *history) catchUp(t *testing.T, w *fixture) {
 	t.Helper()
 	node := w.node(t)
 	host, err := w.GetHost(t.Context(), nodeName)
-	must(t, err)
+	must.NoError(t, err)
 	lease, err := w.lease(t.Context())
-	must(t, err)
+	must.NoError(t, err)
 	for _, object := range []client.Object{node, host, lease} {
-		must(t, stack.Await(t.Context(), "the history to catch up", func(context.Context) error {
+		await.For(t, "the history to catch up", func(context.Context) error {
 			h.mu.Lock()
 			defer h.mu.Unlock()
 			for _, v := range h.versions {
@@ -121,7 +123,7 @@ func (h *history) catchUp(t *testing.T, w *fixture) {
 				}
 			}
 			return fmt.Errorf("%T at revision %s is not in the history (watch errors: %v)", object, object.GetResourceVersion(), h.watchErrors)
-		}))
+		})
 	}
 }
 

@@ -9,7 +9,9 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // memoryHogConfig has a command that uses all available memory. The image contains only the agent, so the command and
@@ -31,15 +33,15 @@ func memoryHog(t *testing.T, w *fixture) {
 	before, restarts := w.agent(t), w.restarts(t)
 	killed := w.oomKills(t)
 	w.configure(t, memoryHogConfig)
-	w.await(t, "the command to be killed", w.Says(nodeName, "fettle.dev/GluttonReady", corev1.ConditionUnknown, "ExecKilled"))
+	await.Within(waitTimeout).For(t, "the command to be killed", w.Says(nodeName, "fettle.dev/GluttonReady", corev1.ConditionUnknown, "ExecKilled"))
 	if now := w.oomKills(t); now == killed {
 		t.Errorf("the kernel did not OOM-kill the command: %s", now)
 	}
 	good, err := w.vm.ReadFile(t.Context(), cniConfigPath)
-	must(t, err)
-	must(t, w.vm.WriteFile(t.Context(), cniConfigPath, []byte("{"), 0o644))
-	w.await(t, "another check to keep running", w.Says(nodeName, conditionTypes[0], corev1.ConditionFalse, "CNIConfigInvalid"))
-	must(t, w.vm.WriteFile(t.Context(), cniConfigPath, good, 0o644))
+	must.NoError(t, err)
+	must.NoError(t, w.vm.WriteFile(t.Context(), cniConfigPath, []byte("{"), 0o644))
+	await.Within(waitTimeout).For(t, "another check to keep running", w.Says(nodeName, conditionTypes[0], corev1.ConditionFalse, "CNIConfigInvalid"))
+	must.NoError(t, w.vm.WriteFile(t.Context(), cniConfigPath, good, 0o644))
 	if now := w.agent(t); now.ID != before.ID || w.restarts(t) != restarts {
 		t.Errorf("got agent %s after %d restarts, want agent %s after %d", now.ID, w.restarts(t), before.ID, restarts)
 	}
@@ -47,13 +49,13 @@ func memoryHog(t *testing.T, w *fixture) {
 	h := w.record(t)
 	// This is the kubelet's default. It affects only this container; the next one gets the kubelet's setting again.
 	w.guest(t, "sh", "-euc", "echo 1 > "+w.agentCgroup(t)+"/memory.oom.group")
-	w.await(t, "the container to be killed and a new agent to report", w.newAgentReported(before.ID, w.node(t)))
+	await.Within(waitTimeout).For(t, "the container to be killed and a new agent to report", w.newAgentReported(before.ID, w.node(t)))
 	status := w.agentPod(t).Status.ContainerStatuses[0]
 	if last := status.LastTerminationState.Terminated; last == nil || last.Reason != "OOMKilled" {
 		t.Errorf("the container was not OOM-killed: %+v", status.LastTerminationState)
 	}
 	w.configure(t, "")
-	w.await(t, "the node to be healthy and the condition to be removed", stack.All(w.healthy(), w.lacksCondition("fettle.dev/GluttonReady")))
+	await.Within(waitTimeout).For(t, "the node to be healthy and the condition to be removed", w.healthy(), w.lacksCondition("fettle.dev/GluttonReady"))
 	for _, v := range h.read(t, w) {
 		if v.node == nil {
 			continue
@@ -74,7 +76,7 @@ func (w *fixture) restarts(t *testing.T) int32 {
 func (w *fixture) agentCgroup(t *testing.T) string {
 	t.Helper()
 	var group string
-	w.await(t, "the agent's cgroup", func(ctx context.Context) error {
+	await.Within(waitTimeout).For(t, "the agent's cgroup", func(ctx context.Context) error {
 		pid, err := w.agentPID(ctx)
 		if err != nil {
 			return err

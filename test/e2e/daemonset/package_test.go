@@ -24,7 +24,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
-	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/await"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // limitedNodeWright has one package, which uses all the memory and CPU time that it can get and then reboots the node.
@@ -64,16 +65,16 @@ func packageWithReboot(t *testing.T, w *fixture) {
 	ctx := t.Context()
 	port := w.serveLimits(t)
 	manifest := filepath.Join(t.TempDir(), "bounded.yaml")
-	must(t, os.WriteFile(manifest, fmt.Appendf(nil, limitedNodeWright, port), 0o600))
+	must.NoError(t, os.WriteFile(manifest, fmt.Appendf(nil, limitedNodeWright, port), 0o600))
 	before, err := w.vm.BootID(ctx)
-	must(t, err)
-	w.await(t, "the webhook to accept the NodeWright", func(ctx context.Context) error {
+	must.NoError(t, err)
+	await.Within(waitTimeout).For(t, "the webhook to accept the NodeWright", func(ctx context.Context) error {
 		_, err := w.ControlPlane.Kubectl(ctx, "apply", "-f", manifest)
 		return err
 	})
 	// The drain evicts both replicas, so the standby has to finish the rollout.
-	w.await(t, "the standby to lead", w.ledBy("standby/"))
-	w.await(t, "the package to be complete", func(ctx context.Context) error {
+	await.Within(waitTimeout).For(t, "the standby to lead", w.ledBy("standby/"))
+	await.Within(waitTimeout).For(t, "the package to be complete", func(ctx context.Context) error {
 		var nw nodewrightv1alpha1.NodeWright
 		if err := w.Client.Get(ctx, client.ObjectKey{Name: "bounded"}, &nw); err != nil {
 			return err
@@ -88,7 +89,7 @@ func packageWithReboot(t *testing.T, w *fixture) {
 		return nil
 	})
 	after, err := w.vm.BootID(ctx)
-	must(t, err)
+	must.NoError(t, err)
 	for file, want := range map[string]string{
 		"memory": "67108864\n", "cpu": "20000 100000\n", "boots": before + "\n" + after + "\n",
 	} {
@@ -102,11 +103,11 @@ func packageWithReboot(t *testing.T, w *fixture) {
 	if killed := w.guest(t, "sh", "-c", "journalctl --no-pager --output=cat --unit='fettle-bounded-*' | grep -c \"Failed with result 'oom-kill'\" || true"); killed != "1\n" && killed != "1" {
 		t.Errorf("got %q OOM-killed steps, want 1", killed)
 	}
-	w.await(t, "the node to be healthy", w.healthy())
+	await.Within(waitTimeout).For(t, "the node to be healthy", w.healthy())
 	if c := node(w.node(t), "nodewright.nvidia.com/bounded/NotReady"); c != corev1.ConditionFalse {
 		t.Errorf("the NodeWright's node condition is %q, want False", c)
 	}
-	w.await(t, "the replicas to return", stack.All(w.controllerRuns, w.ledBy("controller-")))
+	await.Within(waitTimeout).For(t, "the replicas to return", w.controllerRuns, w.ledBy("controller-"))
 }
 
 func node(n *corev1.Node, condition string) corev1.ConditionStatus {
@@ -123,28 +124,28 @@ func node(n *corev1.Node, condition string) corev1.ConditionStatus {
 func (w *fixture) serveLimits(t *testing.T) (port string) {
 	t.Helper()
 	folder := t.TempDir()
-	must(t, os.MkdirAll(filepath.Join(folder, "skyhook_dir"), 0o755))
+	must.NoError(t, os.MkdirAll(filepath.Join(folder, "skyhook_dir"), 0o755))
 	modes := map[string]any{}
 	for mode, script := range map[string]string{
 		"apply": limitsApply, "apply-check": "#!/bin/sh\ntest -s /var/lib/bounded/throttled\n",
 		"post-interrupt": limitsPostInterrupt, "post-interrupt-check": "#!/bin/sh\ntest -s /var/lib/bounded/boots\n",
 	} {
 		file := strings.ReplaceAll(mode, "-", "_") + ".sh"
-		must(t, os.WriteFile(filepath.Join(folder, "skyhook_dir", file), []byte(script), 0o755))
+		must.NoError(t, os.WriteFile(filepath.Join(folder, "skyhook_dir", file), []byte(script), 0o755))
 		modes[mode] = []map[string]any{{"name": mode, "path": file, "arguments": []string{}, "returncodes": []int{0}, "on_host": true, "idempotence": true, "upgrade_step": false}}
 	}
 	text, err := json.Marshal(map[string]any{"schema_version": "v1", "package_name": "limits", "package_version": "1.0.0", "expected_config_files": []string{}, "modes": modes})
-	must(t, err)
-	must(t, os.WriteFile(filepath.Join(folder, "config.json"), text, 0o644))
+	must.NoError(t, err)
+	must.NoError(t, os.WriteFile(filepath.Join(folder, "config.json"), text, 0o644))
 
 	archive := filepath.Join(t.TempDir(), "limits.tar")
 	if out, err := exec.CommandContext(t.Context(), w.Path("bin/tools/image"), "--output", archive, "--tag", "fettle.dev/limits:1.0.0", "--folder", folder+"=/skyhook-package").CombinedOutput(); err != nil {
 		t.Fatalf("build the package image: %v\n%s", err, out)
 	}
 	certificate, key, err := cert.GenerateSelfSignedCertKey("10.0.2.2", []net.IP{net.IPv4(127, 0, 0, 1)}, nil)
-	must(t, err)
+	must.NoError(t, err)
 	pair, err := tls.X509KeyPair(certificate, key)
-	must(t, err)
+	must.NoError(t, err)
 	server := httptest.NewUnstartedServer(registry.New(registry.Logger(log.New(io.Discard, "", 0))))
 	server.TLS = &tls.Config{Certificates: []tls.Certificate{pair}}
 	server.StartTLS()
@@ -153,9 +154,9 @@ func (w *fixture) serveLimits(t *testing.T) (port string) {
 	w.guest(t, "sh", "-c", `printf %s "$1" >> `+trustStore, "sh", string(certificate))
 	port = server.URL[strings.LastIndex(server.URL, ":")+1:]
 	image, err := tarball.ImageFromPath(archive, nil)
-	must(t, err)
+	must.NoError(t, err)
 	at, err := name.ParseReference("127.0.0.1:" + port + "/limits:1.0.0")
-	must(t, err)
-	must(t, remote.Write(at, image, remote.WithContext(t.Context()), remote.WithTransport(server.Client().Transport)))
+	must.NoError(t, err)
+	must.NoError(t, remote.Write(at, image, remote.WithContext(t.Context()), remote.WithTransport(server.Client().Transport)))
 	return port
 }

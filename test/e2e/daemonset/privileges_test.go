@@ -16,6 +16,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/yaml"
+
+	"github.com/fettle-dev/fettle/test/await"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // privilegesConfig has one custom check of each kind that docs/operations/privileges.md lists. The checks that are compared
@@ -139,7 +142,7 @@ func privileges(t *testing.T, w *fixture) {
 func privilegeRows(t *testing.T, w *fixture) map[string][]string {
 	t.Helper()
 	page, err := os.ReadFile(w.Path("docs/operations/privileges.md"))
-	must(t, err)
+	must.NoError(t, err)
 	_, table, found := strings.Cut(string(page), "\n| Check or function | Needs | Without it |\n|---|---|---|\n")
 	if !found {
 		t.Fatal("docs/operations/privileges.md has no table of checks and their privileges")
@@ -188,7 +191,7 @@ var commands = map[string][]string{
 func (w *fixture) runPodsWithout(t *testing.T, removed []string) map[string]podOutput {
 	t.Helper()
 	config := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: "privileges", Namespace: namespace}, Data: map[string]string{"nodeagent.yaml": privilegesConfig}}
-	must(t, w.Client.Create(t.Context(), config))
+	must.NoError(t, w.Client.Create(t.Context(), config))
 	all := map[string]podOutput{}
 	for i, privilege := range removed {
 		all[privilege] = podOutput{w: w}
@@ -203,9 +206,9 @@ func (w *fixture) runPodWithout(t *testing.T, name, privilege string) podOutput 
 	t.Helper()
 	pod := w.podWithout(t, privilege)
 	pod.Name = name
-	must(t, w.Client.Create(t.Context(), pod))
+	must.NoError(t, w.Client.Create(t.Context(), pod))
 	defer func() { _ = w.Client.Delete(context.WithoutCancel(t.Context()), pod, client.GracePeriodSeconds(0)) }()
-	w.await(t, "the commands of the pod without "+privilege, w.commandsFinished(name))
+	await.Within(waitTimeout).For(t, "the commands of the pod without "+privilege, w.commandsFinished(name))
 	s := podOutput{w: w, checks: map[string]check{}}
 	logs := map[string]*string{"check": &s.check, "preflight": &s.preflight, "status": &s.status, "run": &s.run}
 	for _, c := range commands[privilege] {
@@ -237,9 +240,9 @@ func jsonOutput(log string) string {
 func (w *fixture) podWithout(t *testing.T, privilege string) *corev1.Pod {
 	t.Helper()
 	manifest, err := os.ReadFile(w.Path("deploy/daemonset/30-daemonset.yaml"))
-	must(t, err)
+	must.NoError(t, err)
 	var shipped appsv1.DaemonSet
-	must(t, yaml.UnmarshalStrict(manifest, &shipped))
+	must.NoError(t, yaml.UnmarshalStrict(manifest, &shipped))
 	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: namespace}, Spec: shipped.Spec.Template.Spec}
 	pod.Spec.NodeName, pod.Spec.RestartPolicy = nodeName, corev1.RestartPolicyNever
 	for i, v := range pod.Spec.Volumes {

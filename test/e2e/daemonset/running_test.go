@@ -11,7 +11,9 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // clockJumps checks that jumps of the node's clock have no effect. The controller times heartbeats with its own clock,
@@ -21,13 +23,13 @@ func clockJumps(t *testing.T, w *fixture) {
 	for _, jump := range []string{"+2 hours", "-2 hours"} {
 		before := heartbeatsSoFar(h)
 		w.guest(t, "date", "--set", jump)
-		w.await(t, "heartbeats after a jump of "+jump, func(context.Context) error {
+		await.Within(waitTimeout).For(t, "heartbeats after a jump of "+jump, func(context.Context) error {
 			if n := heartbeatsSoFar(h) - before; n < 3 {
 				return fmt.Errorf("got %d heartbeats, want 3", n)
 			}
 			return nil
 		})
-		must(t, w.healthy()(t.Context()))
+		must.NoError(t, w.healthy()(t.Context()))
 	}
 	assertNeverSilent(t, h.read(t, w))
 }
@@ -55,7 +57,7 @@ func statusAndConfigMapEdit(t *testing.T, w *fixture) {
 	queryStatus := func() (s status) {
 		t.Helper()
 		out := w.kubectl(t, "exec", "--namespace="+namespace, "daemonset/nodeagent", "--", "/usr/bin/nodeagent", "status", "--output=json")
-		must(t, json.Unmarshal([]byte(out), &s))
+		must.NoError(t, json.Unmarshal([]byte(out), &s))
 		return s
 	}
 	if s := queryStatus(); s.Agent.ID != w.agent(t).ID || s.Health.Status != "Degraded" || !s.Cluster.Lease.Held || !s.Cluster.Publishing.Current {
@@ -67,18 +69,18 @@ func statusAndConfigMapEdit(t *testing.T, w *fixture) {
 
 	before := w.agent(t)
 	w.configure(t, "checks:\n- name: clock\n  severity: info\n- name: rack\n  kind: file\n  path: /etc/hostname\n  condition: fettle.dev/RackReady\n")
-	w.await(t, "the new condition", stack.All(
+	await.Within(waitTimeout).For(t, "the new condition",
 		w.Says(nodeName, "fettle.dev/RackReady", corev1.ConditionTrue, "OK"),
 		w.Says(nodeName, "fettle.dev/KernelReady", corev1.ConditionTrue, "OK"),
-	))
+	)
 	w.configure(t, "checks:\n- name: clock\n  severity: loud\n")
-	w.await(t, "the error to be reported", w.Says(nodeName, "fettle.dev/AgentReady", corev1.ConditionTrue, "ConfigurationInvalid"))
+	await.Within(waitTimeout).For(t, "the error to be reported", w.Says(nodeName, "fettle.dev/AgentReady", corev1.ConditionTrue, "ConfigurationInvalid"))
 	if message := stack.FindCondition(w.node(t), "fettle.dev/AgentReady").Message; !strings.Contains(message, "/etc/fettle/nodeagent.yaml:3: checks[clock].severity") {
 		t.Errorf("the message does not name the file and line: %s", message)
 	}
-	must(t, w.Says(nodeName, "fettle.dev/RackReady", corev1.ConditionTrue, "OK")(t.Context()))
+	must.NoError(t, w.Says(nodeName, "fettle.dev/RackReady", corev1.ConditionTrue, "OK")(t.Context()))
 	w.configure(t, "")
-	w.await(t, "the node to be healthy and the condition to be removed", stack.All(w.healthy(), w.lacksCondition("fettle.dev/RackReady")))
+	await.Within(waitTimeout).For(t, "the node to be healthy and the condition to be removed", w.healthy(), w.lacksCondition("fettle.dev/RackReady"))
 	if now := w.agent(t); now.ID != before.ID {
 		t.Errorf("got agent %s, want %s to keep running", now.ID, before.ID)
 	}
@@ -99,7 +101,7 @@ func (w *fixture) configure(t *testing.T, text string) {
 		text = "checks:\n"
 	}
 	body, err := json.Marshal(map[string]any{"data": map[string]string{"nodeagent.yaml": text + withoutFlapping() + "# edited\n"}})
-	must(t, err)
+	must.NoError(t, err)
 	w.kubectl(t, "patch", "configmap", "nodeagent-config", "--namespace="+namespace, "--patch="+string(body))
 }
 
@@ -117,16 +119,16 @@ func (w *fixture) lacksCondition(condition string) assertion {
 func removal(t *testing.T, w *fixture) {
 	ctx := t.Context()
 	w.kubectl(t, "patch", "nodereadinessrule", "network-ready", "--type=json", `--patch=[{"op":"replace","path":"/spec/conditions/0/requiredStatus","value":"False"}]`)
-	w.await(t, "the taint", w.Tainted(nodeName, networkTaint, true))
+	await.Within(waitTimeout).For(t, "the taint", w.Tainted(nodeName, networkTaint, true))
 
 	_, err := w.Helm.Run(ctx, "uninstall", "fettle")
-	must(t, err)
+	must.NoError(t, err)
 	out, err := w.ControlPlane.Kubectl(ctx, "logs", "job/fettle-cleanup", "--namespace=fettle-system")
-	must(t, err)
+	must.NoError(t, err)
 	if !strings.Contains(out, "Nodes cleaned up: 1") {
 		t.Errorf("the log lacks the report of the cleanup:\n%s", out)
 	}
-	w.await(t, "the agent's pod to be deleted", func(ctx context.Context) error {
+	await.Within(waitTimeout).For(t, "the agent's pod to be deleted", func(ctx context.Context) error {
 		pods, err := w.pods(ctx, "nodeagent")
 		if err == nil && len(pods) > 0 {
 			err = fmt.Errorf("%d pods of the agent are left", len(pods))

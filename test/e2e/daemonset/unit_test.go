@@ -9,7 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/await"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/programs"
 	"github.com/fettle-dev/fettle/test/tier"
 	"github.com/fettle-dev/fettle/test/vm"
@@ -56,12 +57,12 @@ const unitPath = "/etc/systemd/system/nodeagent.service"
 // unitFiles returns the shipped binary and unit.
 func unitFiles(t *testing.T) []vm.File {
 	t.Helper()
-	must(t, programs.Make("bin/nodeagent"))
+	must.NoError(t, programs.Make("bin/nodeagent"))
 	root, err := programs.RepoRoot()
-	must(t, err)
+	must.NoError(t, err)
 	load := func(path string) []byte {
 		content, err := os.ReadFile(root + "/" + path)
-		must(t, err)
+		must.NoError(t, err)
 		return content
 	}
 	return []vm.File{
@@ -83,21 +84,16 @@ func startUnit(t *testing.T) *unit {
 
 // kernelLog checks that the hardened unit can open the kernel log and receives new messages.
 func (u *unit) kernelLog(t *testing.T) {
-	u.await(t, "the check to pass", u.hasVerdict("asked", "ok", "OK"))
+	await.Within(waitTimeout).For(t, "the check to pass", u.hasVerdict("asked", "ok", "OK"))
 	u.run(t, "echo h > /proc/sysrq-trigger")
-	u.await(t, "the pattern to match", u.hasVerdict("asked", "fatal", "LogPatternMatched"))
+	await.Within(waitTimeout).For(t, "the pattern to match", u.hasVerdict("asked", "fatal", "LogPatternMatched"))
 }
 
 func (u *unit) run(t *testing.T, script string) string {
 	t.Helper()
 	out, err := u.vm.Exec(t.Context(), "sh", "-euc", script)
-	must(t, err)
+	must.NoError(t, err)
 	return strings.TrimSpace(out)
-}
-
-func (u *unit) await(t *testing.T, what string, assertion assertion) {
-	t.Helper()
-	must(t, stack.AwaitWithin(t.Context(), waitTimeout, what, assertion))
 }
 
 // hasVerdict checks the verdict and the reason of a check in `nodeagent status`.
@@ -134,20 +130,20 @@ func (u *unit) show(t *testing.T, properties string) string {
 
 func (u *unit) memoryHog(t *testing.T) {
 	before := u.show(t, "MainPID,NRestarts")
-	u.await(t, "the command to be killed", u.hasVerdict("glutton", "unknown", "ExecKilled"))
+	await.Within(waitTimeout).For(t, "the command to be killed", u.hasVerdict("glutton", "unknown", "ExecKilled"))
 	killed := u.oomKills(t)
 	if killed == "0" {
 		t.Error("the kernel did not OOM-kill the command")
 	}
-	must(t, u.vm.WriteFile(t.Context(), cniConfigPath, []byte("{"), 0o644))
-	u.await(t, "another check to keep running", u.hasVerdict("cni-config", "fatal", "CNIConfigInvalid"))
-	u.await(t, "the command to be killed again", func(context.Context) error {
+	must.NoError(t, u.vm.WriteFile(t.Context(), cniConfigPath, []byte("{"), 0o644))
+	await.Within(waitTimeout).For(t, "another check to keep running", u.hasVerdict("cni-config", "fatal", "CNIConfigInvalid"))
+	await.Within(waitTimeout).For(t, "the command to be killed again", func(context.Context) error {
 		if u.oomKills(t) == killed {
 			return errors.New("no new OOM kill")
 		}
 		return nil
 	})
-	must(t, u.hasVerdict("glutton", "unknown", "ExecKilled")(t.Context()))
+	must.NoError(t, u.hasVerdict("glutton", "unknown", "ExecKilled")(t.Context()))
 	if after := u.show(t, "MainPID,NRestarts"); after != before {
 		t.Errorf("the unit changed from %s to %s", before, after)
 	}
@@ -174,7 +170,7 @@ func (u *unit) hangsAtStop(t *testing.T) {
 		}
 	}
 	defer thaw()
-	u.await(t, "the write to hang", u.hasVerdict("scratch", "fatal", "MountFrozen"))
+	await.Within(waitTimeout).For(t, "the write to hang", u.hasVerdict("scratch", "fatal", "MountFrozen"))
 	pid := u.show(t, "MainPID")
 	u.run(t, "systemctl stop nodeagent.service")
 	// Code 1 is CLD_EXITED: the process exited and was not killed.
@@ -186,14 +182,14 @@ func (u *unit) hangsAtStop(t *testing.T) {
 		t.Errorf("the unit's cgroup has %s: the prober did not hang", left)
 	}
 	u.run(t, "systemctl start nodeagent.service")
-	u.await(t, "the new agent to report the frozen mount", u.hasVerdict("scratch", "fatal", "MountFrozen"))
+	await.Within(waitTimeout).For(t, "the new agent to report the frozen mount", u.hasVerdict("scratch", "fatal", "MountFrozen"))
 	thaw()
-	u.await(t, "the mount to be healthy", u.hasVerdict("scratch", "ok", "OK"))
+	await.Within(waitTimeout).For(t, "the mount to be healthy", u.hasVerdict("scratch", "ok", "OK"))
 }
 
 // killed checks that the processes started by an agent's commands exit when the agent is killed.
 func (u *unit) killed(t *testing.T) {
-	must(t, u.vm.WriteFile(t.Context(), "/etc/fettle/nodeagent.yaml", []byte(`checks:
+	must.NoError(t, u.vm.WriteFile(t.Context(), "/etc/fettle/nodeagent.yaml", []byte(`checks:
 - name: forks
   kind: exec
   command: [/bin/sh, -c, "setsid -f sleep 100001; touch /run/forked; sleep 100002"]
@@ -205,10 +201,10 @@ func (u *unit) killed(t *testing.T) {
 		_, err := u.vm.ReadFile(ctx, "/run/forked")
 		return err
 	}
-	u.await(t, "the command to fork", forked)
+	await.Within(waitTimeout).For(t, "the command to fork", forked)
 	before := u.run(t, "pgrep --full 'sleep 10000[12]'")
 	u.run(t, "rm /run/forked; kill -KILL $(systemctl show -P MainPID nodeagent.service)")
-	u.await(t, "the next agent's command to fork", forked)
+	await.Within(waitTimeout).For(t, "the next agent's command to fork", forked)
 	for pid := range strings.FieldsSeq(before) {
 		if out, err := u.vm.Exec(t.Context(), "cat", "/proc/"+pid+"/cmdline"); err == nil {
 			t.Errorf("process %s of the killed agent is still running: %q", pid, out)

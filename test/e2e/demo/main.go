@@ -20,6 +20,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
 )
 
@@ -99,7 +100,7 @@ func runSteps(ctx context.Context, s *stack.Stack, registry *stack.Registry) err
 				return err
 			}
 		}
-		if err := stack.Await(ctx, step.action, step.done); err != nil {
+		if err := await.Poll(ctx, step.action, step.done); err != nil {
 			return err
 		}
 		fmt.Printf("%s  %s (%.1f s)\n", time.Now().Format(time.TimeOnly), step.result, time.Since(start).Seconds())
@@ -123,12 +124,12 @@ func breakAndRepair(s *stack.Stack) []step {
 	const network = "readiness.k8s.io/network"
 	victim := s.Node("rack1-b")
 	ready := func(status corev1.ConditionStatus, tainted bool) func(context.Context) error {
-		return stack.All(s.Says(victim.Name, fettlev1alpha1.ConditionNetworkReady, status, ""), s.Tainted(victim.Name, network, tainted))
+		return await.All(s.Says(victim.Name, fettlev1alpha1.ConditionNetworkReady, status, ""), s.Tainted(victim.Name, network, tainted))
 	}
 	return []step{
 		{action: "waiting for all nodes to report", result: "all nodes are healthy and schedulable", commands: []string{"status --wait", "hosts"}, done: func(ctx context.Context) error {
 			for _, n := range s.Nodes {
-				if err := stack.All(s.Says(n.Name, fettlev1alpha1.ConditionHealthy, corev1.ConditionTrue, ""), s.Tainted(n.Name, network, false))(ctx); err != nil {
+				if err := await.All(s.Says(n.Name, fettlev1alpha1.ConditionHealthy, corev1.ConditionTrue, ""), s.Tainted(n.Name, network, false))(ctx); err != nil {
 					return err
 				}
 			}

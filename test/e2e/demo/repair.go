@@ -10,6 +10,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
 )
 
@@ -39,7 +40,7 @@ func repairRuntime(s *stack.Stack) []step {
 	}
 	return []step{
 		{action: "stopping containerd on " + victim.Name, do: breakRuntime, result: "the RepairPolicy requested a repair, which waits for approval",
-			done: stack.All(hasMaintenance(s, victim, fettlev1alpha1.MaintenanceWaiting), counted), commands: []string{"repairs list"}},
+			done: await.All(hasMaintenance(s, victim, fettlev1alpha1.MaintenanceWaiting), counted), commands: []string{"repairs list"}},
 		{action: "approving the repair", do: approve, result: "the agent restarted containerd, and the node passed the verification",
 			done: hasMaintenance(s, victim, fettlev1alpha1.MaintenanceSucceeded), commands: []string{"history " + victim.Name, "status --wait"}},
 	}

@@ -12,6 +12,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
 )
 
@@ -57,13 +58,13 @@ func rollOut(ctx context.Context, s *stack.Stack, registry *stack.Registry) ([]s
 	}
 	return []step{
 		{action: "rolling out package hello, which needs a reboot, one node at a time", do: start,
-			result: first.Name + " was cordoned and rebooted, and passed the health gate", done: stack.All(isComplete(s, first), s.TakesPods(first.Name, true)), noPause: true},
+			result: first.Name + " was cordoned and rebooted, and passed the health gate", done: await.All(isComplete(s, first), s.TakesPods(first.Name, true)), noPause: true},
 		{action: "breaking " + stack.CNIConfigPath + " on " + second.Name + " during its reboot",
 			result: second.Name + " failed the health gate and stays cordoned; the rollout is halted before " + third.Name, done: isHalted(s),
 			commands: []string{"why nodewright/" + work}},
 		{action: "repairing it", do: second.RepairCNI, result: second.Name + " is schedulable again", done: s.TakesPods(second.Name, true)},
 		{action: "resuming the rollout", do: resume,
-			result: "all nodes are complete", done: stack.All(isComplete(s, first), isComplete(s, second), isComplete(s, third), s.TakesPods(third.Name, true))},
+			result: "all nodes are complete", done: await.All(isComplete(s, first), isComplete(s, second), isComplete(s, third), s.TakesPods(third.Name, true))},
 	}, nil
 }
 

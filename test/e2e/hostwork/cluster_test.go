@@ -214,7 +214,7 @@ func TestWorkInACluster(t *testing.T) {
 		if restarts := m.run("wc -l < /var/lib/restarts"); restarts != "2" { // the first line is from the initial start
 			t.Errorf("the service was started %s times", restarts)
 		}
-		got := m.until("nodeagent status reports the work as complete", func(w api.Work) bool { n, _ := tuning(w); return n.Status == "complete" })
+		got := m.awaitLocalWork("nodeagent status reports the work as complete", func(w api.Work) bool { n, _ := tuning(w); return n.Status == "complete" })
 		if n, _ := tuning(got); n.Origin != "HostWork" || len(got.Errors) != 1 || !strings.Contains(got.Errors[0].Message, "joined to a cluster") {
 			t.Errorf("%+v", got)
 		}

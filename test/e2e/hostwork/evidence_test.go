@@ -64,7 +64,7 @@ func (h *host) write(name, image string, packages map[string]string) {
 // reaches waits until a NodeWright has a status and at least a generation.
 func (h *host) reaches(name, status string, generation int64) {
 	h.t.Helper()
-	h.until(name+" is "+status, func(w api.Work) bool {
+	h.awaitLocalWork(name+" is "+status, func(w api.Work) bool {
 		return slices.ContainsFunc(w.NodeWrights, func(n api.NodeWright) bool {
 			return n.Name == name && n.Status == status && n.Generation >= generation
 		})
@@ -108,7 +108,7 @@ func TestTakeoverDoesNotAdoptAFailedPackageOfASharedImage(t *testing.T) {
 	})
 	h.reaches("gpu", "erroring", 1)
 	h.run("systemctl stop " + unit + "; rm -r /run/tried " + state + "; systemctl start " + unit)
-	h.until("the work has finished", func(w api.Work) bool {
+	h.awaitLocalWork("the work has finished", func(w api.Work) bool {
 		n, _ := tuning(w)
 		return n.Status == "erroring" || n.Status == "complete"
 	})
@@ -139,7 +139,7 @@ func TestRebootWaitsForAnInhibitor(t *testing.T) {
 	h.run("until systemd-inhibit --list | grep -q nightly-backup; do sleep 0.1; done")
 	before := h.bootID()
 	h.plan("{type: reboot}", nil)
-	h.until("the holder is named", func(w api.Work) bool {
+	h.awaitLocalWork("the holder is named", func(w api.Work) bool {
 		n, _ := tuning(w)
 		return n.Status == "complete" || n.Interrupt != nil && strings.Contains(n.Interrupt.Message, "nightly-backup")
 	})
@@ -150,7 +150,7 @@ func TestRebootWaitsForAnInhibitor(t *testing.T) {
 	if _, err := h.AwaitBoot(t.Context(), before); err != nil {
 		t.Fatal(err)
 	}
-	h.until("the work is complete", h.complete)
+	h.awaitLocalWork("the work is complete", h.complete)
 }
 
 func TestPendingRebootIsDroppedAfterAnotherReboot(t *testing.T) {
@@ -162,7 +162,7 @@ func TestPendingRebootIsDroppedAfterAnotherReboot(t *testing.T) {
 	h.plan("{type: reboot}", scripts, `nodewright.nvidia.com/pause: "true"`)
 	h.reaches("gpu", "paused", 1)
 	h.run("touch /run/go")
-	h.until("the reboot is due", func(w api.Work) bool { _, p := tuning(w); return p.Stage == "config" && p.State == "complete" })
+	h.awaitLocalWork("the reboot is due", func(w api.Work) bool { _, p := tuning(w); return p.Stage == "config" && p.State == "complete" })
 	before := h.bootID()
 	h.causeReboot("systemctl reboot")
 	after, err := h.AwaitBoot(t.Context(), before)

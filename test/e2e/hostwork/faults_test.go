@@ -28,12 +28,12 @@ checks:
 	t.Run("the step directory is mounted noexec", func(t *testing.T) {
 		h.t = t
 		h.plan("{type: service, services: [dbus]}", nil)
-		w := h.until("the problem is reported", func(w api.Work) bool { return w.State == api.WorkBlocked })
+		w := h.awaitLocalWork("the problem is reported", func(w api.Work) bool { return w.State == api.WorkBlocked })
 		if w.Reason != "StepNotExecutable" || !strings.Contains(w.Message, "noexec") || !strings.Contains(w.Message, "work.stepFolder") {
 			t.Errorf("%s: %s", w.Reason, w.Message)
 		}
 		h.run("mount -o remount,exec /run/steps")
-		h.until("the work resumes automatically", h.complete)
+		h.awaitLocalWork("the work resumes automatically", h.complete)
 		if got := h.steps(); !slices.Equal(got, all) {
 			t.Errorf("ran %q", got)
 		}
@@ -52,15 +52,15 @@ checks:
 	t.Run("a recheck detects and reports drift", func(t *testing.T) {
 		h.t = t
 		h.plan("{type: service, services: [dbus]}", map[string]string{"config.sh": "touch /etc/tuned", "config_check.sh": "echo checking; test -e /etc/tuned"})
-		h.until("the work is complete", h.complete)
+		h.awaitLocalWork("the work is complete", h.complete)
 		h.steps()
 		h.run("nodeagent recheck tuning")
-		h.until("the recheck finds no drift", func(w api.Work) bool { _, p := tuning(w); return !p.CheckedAt.IsZero() && p.Drift == nil })
+		h.awaitLocalWork("the recheck finds no drift", func(w api.Work) bool { _, p := tuning(w); return !p.CheckedAt.IsZero() && p.Drift == nil })
 		if got := h.steps(); !slices.Equal(got, []string{"apply_check", "config_check", "post_interrupt_check"}) {
 			t.Errorf("ran %q", got)
 		}
 		h.run("rm /etc/tuned; nodeagent recheck tuning")
-		w := h.until("the drift is reported", func(w api.Work) bool { _, p := tuning(w); return p.Drift != nil })
+		w := h.awaitLocalWork("the drift is reported", func(w api.Work) bool { _, p := tuning(w); return p.Drift != nil })
 		if n, p := tuning(w); n.Status != "complete" || p.Drift.Check != "config-check" || !strings.Contains(p.Drift.Message, "exit status 1") {
 			t.Errorf("%+v %+v", n, p.Drift)
 		}
@@ -69,16 +69,16 @@ checks:
 		}
 		h.run("until nodeagent status --output=json | grep -q HostDrifted; do sleep 0.1; done")
 		h.run("nodeagent rerun tuning --stage config")
-		h.until("the configuration is applied again", func(w api.Work) bool { _, p := tuning(w); return h.complete(w) && p.Drift == nil })
+		h.awaitLocalWork("the configuration is applied again", func(w api.Work) bool { _, p := tuning(w); return h.complete(w) && p.Drift == nil })
 		h.run("test -e /etc/tuned")
 	})
 	t.Run("the work waits for a host that is less healthy after its interrupt", func(t *testing.T) {
 		h.t = t
 		h.steps()
 		h.plan("{type: service, services: [dbus]}", map[string]string{"post_interrupt.sh": "rm -f /etc/relic"})
-		h.until("the configuration is applied without an interrupt", h.complete)
+		h.awaitLocalWork("the configuration is applied without an interrupt", h.complete)
 		h.run("nodeagent rerun tuning --stage interrupt")
-		w := h.until("the work waits for the host to be healthy", func(w api.Work) bool {
+		w := h.awaitLocalWork("the work waits for the host to be healthy", func(w api.Work) bool {
 			n, _ := tuning(w)
 			return n.Reason == "AwaitsHealth" && strings.Contains(n.Message, "relic")
 		})
@@ -86,9 +86,9 @@ checks:
 			t.Errorf("%+v", n)
 		}
 		h.run("systemctl kill --signal=KILL --kill-whom=main " + unit) // the health baseline must survive this
-		h.until("the work is still waiting", func(w api.Work) bool { n, _ := tuning(w); return n.Reason == "AwaitsHealth" })
+		h.awaitLocalWork("the work is still waiting", func(w api.Work) bool { n, _ := tuning(w); return n.Reason == "AwaitsHealth" })
 		h.run("touch /etc/relic")
-		h.until("the work completes after the repair", h.complete)
+		h.awaitLocalWork("the work completes after the repair", h.complete)
 	})
 	for _, lost := range []struct{ name, damage, want string }{
 		{"truncated", "truncate --size=100 " + state + "work.json", "package state of this host is lost"},
@@ -99,7 +99,7 @@ checks:
 			h.t = t
 			h.steps()
 			h.run("systemctl stop " + unit + "; " + lost.damage + "; systemctl start " + unit)
-			w := h.until("the problem is reported", func(w api.Work) bool { return w.State == api.WorkStateLost })
+			w := h.awaitLocalWork("the problem is reported", func(w api.Work) bool { return w.State == api.WorkStateLost })
 			h.plan("{type: reboot}", map[string]string{"apply.sh": "touch /run/done-all-the-same"})
 			h.run("until nodeagent status --output=json | grep -q '\"reason\": \"WorkStateLost\"'; do sleep 0.1; done")
 			if out := h.fails("nodeagent rerun tuning --stage apply"); !strings.Contains(out, lost.want) {
@@ -117,7 +117,7 @@ checks:
 			h.plan("{type: service, services: [dbus]}", nil)
 			h.generation = 0 // generations restart after a recovery
 			h.run("nodeagent recover")
-			h.until("the state is recovered from the host as complete", h.complete)
+			h.awaitLocalWork("the state is recovered from the host as complete", h.complete)
 			if got := h.steps(); slices.Contains(got, "apply") {
 				t.Errorf("ran %q", got)
 			}
@@ -127,7 +127,7 @@ checks:
 	t.Run("the commands in the documentation work", func(t *testing.T) {
 		h.t = t
 		h.run("systemctl stop " + unit + "; truncate --size=100 " + state + "work.json; systemctl start " + unit)
-		h.until("the state is lost", func(w api.Work) bool { return w.State == api.WorkStateLost })
+		h.awaitLocalWork("the state is lost", func(w api.Work) bool { return w.State == api.WorkStateLost })
 		page, err := os.ReadFile("../../../docs/guides/host-packages.md")
 		if err != nil {
 			t.Fatal(err)
@@ -147,7 +147,7 @@ checks:
 				ran++
 				h.run(command)
 				if recovered = recovered || strings.HasPrefix(command, "nodeagent recover"); recovered {
-					h.until("the work is complete after "+command, h.complete)
+					h.awaitLocalWork("the work is complete after "+command, h.complete)
 				}
 			}
 		}
@@ -172,7 +172,7 @@ func TestUnchangedBootIDCausesOnlyOneReboot(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w := h.until("the interrupt has failed permanently", func(w api.Work) bool { n, _ := tuning(w); return n.Status == "erroring" })
+	w := h.awaitLocalWork("the interrupt has failed permanently", func(w api.Work) bool { n, _ := tuning(w); return n.Status == "erroring" })
 	n, p := tuning(w)
 	if n.Interrupt == nil || n.Interrupt.Phase != "Failed" || p.Reason != "RebootDidNotHappen" || !strings.Contains(p.Message, "the kernel did not") {
 		t.Errorf("%+v", n)

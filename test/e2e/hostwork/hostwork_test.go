@@ -143,8 +143,8 @@ func tuning(w api.Work) (api.NodeWright, api.Package) {
 	return api.NodeWright{}, api.Package{}
 }
 
-// until waits until the agent's work status matches, and returns it.
-func (h *host) until(what string, matches func(api.Work) bool) api.Work {
+// awaitLocalWork waits until the agent's work status matches, and returns it.
+func (h *host) awaitLocalWork(what string, matches func(api.Work) bool) api.Work {
 	h.t.Helper()
 	var last api.Work
 	h.t.Cleanup(func() {
@@ -177,7 +177,7 @@ func (h *host) steps() []string {
 func TestWorkWithoutACluster(t *testing.T) {
 	t.Parallel()
 	h := newHost(t, "checks:\n- {name: default-route, disabled: true}\n")
-	h.until("the agent is idle", func(w api.Work) bool { return w.State == api.WorkIdle })
+	h.awaitLocalWork("the agent is idle", func(w api.Work) bool { return w.State == api.WorkIdle })
 
 	t.Run("a package with a reboot", func(t *testing.T) {
 		h.t = t
@@ -191,7 +191,7 @@ func TestWorkWithoutACluster(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		w := h.until("the work is complete", h.complete)
+		w := h.awaitLocalWork("the work is complete", h.complete)
 		h.run("rm /run/reboot-required")
 		n, p := tuning(w)
 		if p.Stage != "post-interrupt" || p.State != "complete" || !p.Done || p.Digest == "" || p.Since.IsZero() || n.Origin != manifest || n.Interrupt != nil {
@@ -221,9 +221,9 @@ func TestWorkWithoutACluster(t *testing.T) {
 				t.Errorf("got step units %q, want one", units)
 			}
 			h.run("systemctl start " + unit)
-			h.until("the agent reattaches to the step", func(w api.Work) bool { _, p := tuning(w); return p.Stage == "config" && p.Running })
+			h.awaitLocalWork("the agent reattaches to the step", func(w api.Work) bool { _, p := tuning(w); return p.Stage == "config" && p.Running })
 			h.run("touch /run/go")
-			h.until("the work is complete", h.complete)
+			h.awaitLocalWork("the work is complete", h.complete)
 			if got := h.steps(); !slices.Equal(got, []string{"config", "config_check"}) {
 				t.Errorf("ran %q", got)
 			}
@@ -243,7 +243,7 @@ func TestWorkWithoutACluster(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		h.until("the work is complete", h.complete)
+		h.awaitLocalWork("the work is complete", h.complete)
 		if got := h.steps(); !slices.Equal(got, []string{"config", "config", "config_check"}) {
 			t.Errorf("ran %q", got)
 		}
@@ -262,7 +262,7 @@ func TestWorkWithoutACluster(t *testing.T) {
 		if err := h.PowerOn(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		h.until("the work is complete", h.complete)
+		h.awaitLocalWork("the work is complete", h.complete)
 		if got := h.steps(); !slices.Equal(got, []string{"config", "config", "config_check"}) {
 			t.Errorf("ran %q", got)
 		}
@@ -277,7 +277,7 @@ func TestWorkWithoutACluster(t *testing.T) {
 		if _, err := h.AwaitBoot(t.Context(), before); err != nil { // the package's interrupt also applies to its uninstall
 			t.Fatal(err)
 		}
-		h.until("the package is uninstalled", func(w api.Work) bool { _, p := tuning(w); return p.Desired == "Uninstalled" && p.Done })
+		h.awaitLocalWork("the package is uninstalled", func(w api.Work) bool { _, p := tuning(w); return p.Desired == "Uninstalled" && p.Done })
 		if got := h.steps(); !slices.Equal(got, []string{"uninstall", "uninstall_check"}) {
 			t.Errorf("ran %q", got)
 		}

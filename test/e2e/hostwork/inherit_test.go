@@ -25,7 +25,7 @@ func TestStepsGetWhatAPodGets(t *testing.T) {
 	}
 	warning := func(t *testing.T, name, reason, message string) {
 		t.Helper()
-		h.until(name+" is complete with the warning "+reason, func(w api.Work) bool {
+		h.awaitLocalWork(name+" is complete with the warning "+reason, func(w api.Work) bool {
 			for _, n := range w.NodeWrights {
 				if n.Name == name && n.Status == "complete" {
 					return n.Packages[0].Reason == reason && strings.Contains(n.Packages[0].Message, message)

@@ -60,13 +60,13 @@ func TestWorkOnNoexecHost(t *testing.T) {
 	if _, err := h.AwaitBoot(t.Context(), before); err != nil {
 		t.Fatal(err)
 	}
-	h.until("the package is complete after its reboot", h.complete)
+	h.awaitLocalWork("the package is complete after its reboot", h.complete)
 	if got := h.steps(); !slices.Equal(got, all) {
 		t.Errorf("ran %q", got)
 	}
 
 	h.plan("{type: reboot}", map[string]string{"config.sh": hardenedScript, "helper.sh": "#!/bin/sh\ntouch /var/lib/helper-ran\n"})
-	h.until("the script has run", h.complete)
+	h.awaitLocalWork("the script has run", h.complete)
 	h.run("test -e /var/lib/helper-ran; test -e /var/lib/binary-ran")
 	if options := h.run("cat /var/lib/step-options"); !strings.Contains(options, "nosuid,nodev") {
 		t.Errorf("the step lost mount flags other than noexec: %s", options)
@@ -81,7 +81,7 @@ func TestWorkOnNoexecHost(t *testing.T) {
 	h.steps()
 	stepIsRunning := func(w api.Work) bool { _, p := tuning(w); return p.Running }
 	h.run("systemctl kill --signal=KILL --kill-whom=main " + unit + "; systemctl restart " + unit)
-	h.until("the step is found after a kill", stepIsRunning)
+	h.awaitLocalWork("the step is found after a kill", stepIsRunning)
 	if n := stepMounts(); n != 1 {
 		t.Errorf("%d bind mounts after a kill, want 1", n)
 	}
@@ -90,9 +90,9 @@ func TestWorkOnNoexecHost(t *testing.T) {
 		t.Errorf("%d bind mounts after a stop, want 0", n)
 	}
 	h.run("systemctl start " + unit)
-	h.until("the step is found after a stop", stepIsRunning)
+	h.awaitLocalWork("the step is found after a stop", stepIsRunning)
 	h.run("touch /run/go")
-	h.until("the step is complete", h.complete)
+	h.awaitLocalWork("the step is complete", h.complete)
 	if got := h.steps(); !slices.Equal(got, []string{"config_check"}) {
 		t.Errorf("ran %q after the restarts", got)
 	}
@@ -109,7 +109,7 @@ func TestHostWithoutDBus(t *testing.T) {
 	t.Parallel()
 	h := newHost(t, withoutDefaultRoute)
 	h.plan("{type: noop}", nil)
-	h.until("the work is complete", h.complete)
+	h.awaitLocalWork("the work is complete", h.complete)
 	// The kubelet creates an empty /run/dbus for the DaemonSet.
 	h.run("systemctl stop " + unit + " dbus.socket dbus.service; mkdir /srv/units; mv /usr/lib/systemd/system/dbus.s* /srv/units; " +
 		"rm -f /run/dbus/system_bus_socket; systemctl daemon-reload")
@@ -117,13 +117,13 @@ func TestHostWithoutDBus(t *testing.T) {
 	assertContains(t, h.run("nodeagent preflight"), "NoDBus")
 
 	h.run("systemctl start " + unit)
-	h.until("work is off", func(w api.Work) bool { return w.State == api.WorkOff && w.Reason == "NoDBus" })
+	h.awaitLocalWork("work is off", func(w api.Work) bool { return w.State == api.WorkOff && w.Reason == "NoDBus" })
 	h.awaitAllConditionsTrue()
 	assertContains(t, h.run("nodeagent status"), "NoDBus")
 	assertContains(t, h.fails("nodeagent apply -f "+manifest), "NoDBus")
 
 	h.run("mv /srv/units/* /usr/lib/systemd/system; systemctl daemon-reload; systemctl start dbus.socket dbus.service")
-	h.until("work resumes once D-Bus is installed", func(w api.Work) bool { return w.State == api.WorkRunning })
+	h.awaitLocalWork("work resumes once D-Bus is installed", func(w api.Work) bool { return w.State == api.WorkRunning })
 }
 
 func TestHostWithoutSystemd(t *testing.T) {
@@ -134,7 +134,7 @@ func TestHostWithoutSystemd(t *testing.T) {
 	// The agent runs in a mount namespace that has no trace of systemd or D-Bus.
 	h.run("systemd-run --property=PrivateMounts=yes sh -ec 'mount -t tmpfs none /run/dbus; mount -t tmpfs none /run/systemd; " +
 		"touch /run/systemd/container; exec nodeagent run --config=/etc/fettle/nodeagent.yaml'")
-	h.until("work is off", func(w api.Work) bool { return w.State == api.WorkOff && w.Reason == "NoSystemd" })
+	h.awaitLocalWork("work is off", func(w api.Work) bool { return w.State == api.WorkOff && w.Reason == "NoSystemd" })
 	h.awaitAllConditionsTrue()
 	assertContains(t, h.run("nodeagent status"), "NoSystemd", "host work is unsupported")
 	assertContains(t, h.fails("nodeagent apply -f "+manifest), "NoSystemd", "host work is unsupported")
@@ -167,7 +167,7 @@ func TestMissingStepBinary(t *testing.T) {
 	assertContains(t, h.run("nodeagent apply -f /root/gpu.yaml 2>&1"), want...)
 
 	h.run("rm " + manifest + "; systemctl start " + unit)
-	h.until("the agent is idle", func(w api.Work) bool { return w.State == api.WorkIdle })
+	h.awaitLocalWork("the agent is idle", func(w api.Work) bool { return w.State == api.WorkIdle })
 	assertContains(t, h.fails("nodeagent apply -f /root/gpu.yaml"), want...)
 	assertContains(t, h.fails("nodeagent apply --wait -f /root/gpu.yaml"), want...)
 }

@@ -54,7 +54,7 @@ func TestCrashAtEveryFaultPointGivesSameResult(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		h.until("the package is done", func(w api.Work) bool { _, p := tuning(w); return p.Done })
+		h.awaitLocalWork("the package is done", func(w api.Work) bool { _, p := tuning(w); return p.Done })
 		if again, err := h.BootID(); err != nil || again != after {
 			t.Errorf("rebooted twice: %q %v", again, err)
 		}

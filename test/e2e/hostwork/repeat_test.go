@@ -34,7 +34,7 @@ func TestReapplyOnReboot(t *testing.T) {
 	h := newHost(t, "work: {reapplyOnReboot: true}\n")
 	awaitOwnReboot := func(what string) {
 		t.Helper()
-		h.until(what, h.complete)
+		h.awaitLocalWork(what, h.complete)
 		if got := h.steps(); !slices.Equal(got, all) {
 			t.Fatalf("%s: ran %q, want each step once", what, got)
 		}

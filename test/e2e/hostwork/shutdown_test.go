@@ -46,7 +46,7 @@ func TestStageInhibitsShutdown(t *testing.T) {
 	if _, err := h.AwaitBoot(t.Context(), before); err != nil {
 		t.Fatal(err)
 	}
-	h.until("the work is complete", h.complete)
+	h.awaitLocalWork("the work is complete", h.complete)
 	if left := h.run("systemd-inhibit --list --no-legend"); strings.Contains(left, "tuning") {
 		t.Errorf("locks were not released: %s", left)
 	}

@@ -94,7 +94,7 @@ func TestUpgradeAndRollbackWhileAStepRuns(t *testing.T) {
 			t.Errorf("at stage %s, the state has the key of the next version: %t", change.at, has)
 		}
 		h.run("install /opt/" + change.to + "/* /usr/bin; systemctl restart " + unit)
-		h.until("the agent reattaches to the step", func(w api.Work) bool { _, p := tuning(w); return p.Stage == change.at && p.Running })
+		h.awaitLocalWork("the agent reattaches to the step", func(w api.Work) bool { _, p := tuning(w); return p.Stage == change.at && p.Running })
 		h.run("cmp /opt/" + change.to + "/nodeagent /proc/$(systemctl show -P MainPID " + unit + ")/exe")
 		h.run("cmp /opt/" + change.from + "/fettle-step /proc/$(cat " + pid + ")/exe")
 		if copies := strings.Fields(h.run("find /var/lib/fettle -name 'fettle-step-*'")); len(copies) != 1 {
@@ -104,7 +104,7 @@ func TestUpgradeAndRollbackWhileAStepRuns(t *testing.T) {
 		}
 		h.run("touch /run/" + change.at + ".go")
 	}
-	h.until("the package is done", func(w api.Work) bool { _, p := tuning(w); return p.Done })
+	h.awaitLocalWork("the package is done", func(w api.Work) bool { _, p := tuning(w); return p.Done })
 	if got := h.steps(); !slices.Equal(got, all) {
 		t.Errorf("ran %q", got)
 	}

@@ -22,23 +22,25 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // writeStepLog appends lines to the log file of a step, all with the same time.
 func (a *agentPod) writeStepLog(t *testing.T, step string, day int, lines ...string) {
 	t.Helper()
 	path := filepath.Join(a.hostRoot, fmt.Sprintf("var/log/skyhook/logs/output/1.0.0/%s-2001-01-%02d-000000.log", step, day))
-	noError(t, os.MkdirAll(filepath.Dir(path), 0o755))
+	must.NoError(t, os.MkdirAll(filepath.Dir(path), 0o755))
 	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
-	noError(t, err)
+	must.NoError(t, err)
 	defer file.Close()
 	var content strings.Builder
 	for _, line := range lines {
 		fmt.Fprintf(&content, "[out]2001-01-%02dT00:00:01.000000 %s\n", day, line)
 	}
 	_, err = file.WriteString(content.String())
-	noError(t, err)
+	must.NoError(t, err)
 }
 
 func TestLogs(t *testing.T) {
@@ -51,13 +53,13 @@ func TestLogs(t *testing.T) {
 	pod := c.addAgentPod(t, node, "")
 	pod.writeStepLog(t, "apply.sh", 1, "applied", "\x1b[2Jcleared")
 	pod.writeStepLog(t, "config.sh", 2, "configured")
-	noError(t, c.Client.Status().Patch(t.Context(), &fettlev1alpha1.Host{ObjectMeta: metav1.ObjectMeta{Name: unit}},
+	must.NoError(t, c.Client.Status().Patch(t.Context(), &fettlev1alpha1.Host{ObjectMeta: metav1.ObjectMeta{Name: unit}},
 		client.RawPatch(types.MergePatchType, []byte(`{"status":{"agent":{"mode":"Service"}}}`))))
 
 	reader := c.viewerWith(t, "logs-reader", `{apiGroups: [""], resources: [pods], verbs: [list]}`, `{apiGroups: [""], resources: [pods/exec], verbs: [create]}`)
 	inOrder(t, mustAs(t, reader, "logs", node, "output").Stdout, "== apply.sh of output 1.0.0 (NodeWright logs)", "applied", `\u001b[2Jcleared`, "== config.sh", "configured")
 	for _, flag := range []string{"--tail=1", "--stage=config"} {
-		if out := c.must(t, "logs", node, "output", flag, "-o", "json"); strings.Count(out, "\n") != 1 || !strings.Contains(out, `"text":"configured"`) {
+		if out := c.outputOf(t, "logs", node, "output", flag, "-o", "json"); strings.Count(out, "\n") != 1 || !strings.Contains(out, `"text":"configured"`) {
 			t.Errorf("%s: %s", flag, out)
 		}
 	}
@@ -73,14 +75,14 @@ func TestLogs(t *testing.T) {
 
 	// Following prints each line once, also after a burst and while the pod was gone.
 	output, err := os.Create(filepath.Join(t.TempDir(), "output"))
-	noError(t, err)
+	must.NoError(t, err)
 	defer output.Close()
 	follow := command(t, c.Kubeconfig(), "logs", node, "output", "-f", "--tail", "1")
 	follow.Stdout, follow.Stderr = output, output
-	noError(t, follow.Start())
+	must.NoError(t, follow.Start())
 	awaitCount := func(text string, want int) {
 		t.Helper()
-		eventually(t, "logs -f prints "+text, func(context.Context) error {
+		await.For(t, "logs -f prints "+text, func(context.Context) error {
 			if printed, _ := os.ReadFile(output.Name()); strings.Count(string(printed), text) != want {
 				return fmt.Errorf("want %d in:\n%s", want, printed)
 			}
@@ -89,7 +91,7 @@ func TestLogs(t *testing.T) {
 	}
 	awaitCount("configured", 1)
 	setPhase := func(phase corev1.PodPhase) {
-		noError(t, c.Client.Status().Patch(t.Context(), &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "fettle-system", Name: "nodeagent-" + node}},
+		must.NoError(t, c.Client.Status().Patch(t.Context(), &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "fettle-system", Name: "nodeagent-" + node}},
 			client.RawPatch(types.MergePatchType, fmt.Appendf(nil, `{"status":{"phase":%q}}`, phase))))
 	}
 	setPhase(corev1.PodPending)
@@ -100,7 +102,7 @@ func TestLogs(t *testing.T) {
 	awaitCount("  back", 1)
 	awaitCount("configured", 501)
 	awaitCount("applied", 0)
-	noError(t, follow.Process.Signal(os.Interrupt))
+	must.NoError(t, follow.Process.Signal(os.Interrupt))
 	if _ = follow.Wait(); follow.ProcessState.ExitCode() != 130 {
 		t.Errorf("after Ctrl-C: %v", follow.ProcessState)
 	}
@@ -116,9 +118,9 @@ func TestJoin(t *testing.T) {
 		t.Errorf("the kubeconfig has the user's credentials:\n%s", r.Stdout)
 	}
 	config, err := clientcmd.RESTConfigFromKubeConfig([]byte(r.Stdout))
-	noError(t, err)
+	must.NoError(t, err)
 	review, err := kubernetes.NewForConfigOrDie(config).AuthenticationV1().SelfSubjectReviews().Create(t.Context(), &authenticationv1.SelfSubjectReview{}, metav1.CreateOptions{})
-	noError(t, err)
+	must.NoError(t, err)
 	if user := review.Status.UserInfo; user.Username != "system:serviceaccount:fettle-system:nodeagent" || fmt.Sprint(user.Extra["authentication.kubernetes.io/node-name"]) != "["+node+"]" {
 		t.Errorf("the kubeconfig authenticates as %+v", user)
 	}
@@ -132,16 +134,16 @@ func TestJoin(t *testing.T) {
 func unpack(t *testing.T, archive io.Reader) (files map[string]string, size int) {
 	t.Helper()
 	unzipped, err := gzip.NewReader(archive)
-	noError(t, err)
+	must.NoError(t, err)
 	files = map[string]string{}
 	for entries := tar.NewReader(unzipped); ; {
 		header, err := entries.Next()
 		if errors.Is(err, io.EOF) {
 			return files, size
 		}
-		noError(t, err)
+		must.NoError(t, err)
 		content, err := io.ReadAll(entries)
-		noError(t, err)
+		must.NoError(t, err)
 		_, name, _ := strings.Cut(header.Name, "/")
 		files[name], size = string(content), size+len(content)
 	}
@@ -153,7 +155,7 @@ func TestSupportBundle(t *testing.T) {
 	node := c.addNodes(t, "bundle", fleet.Options{Nodes: 1}).Name(0)
 	manifest := packagesOn("bundle", "", "private: {version: 1.0.0, env: [{name: LICENSE, value: hidden-in-env}], configMap: {a.conf: hidden-in-config}")
 	_, err := c.Kubectl(t.Context(), "apply", "-f", manifestFile(t, manifest)) // adds a copy of the manifest as an annotation
-	noError(t, err)
+	must.NoError(t, err)
 	c.awaitStatus(t, "bundle", nodewrightv1alpha1.StatusComplete)
 	c.apply(t, strings.Replace(repairPolicyOn("bundle", "DryRun"), "{reboot: {}}", "{runPackage: {image: p, version: 1.0.0, configMap: {a: hidden-in-policy}}}", 1))
 	c.apply(t, `{apiVersion: fettle.dev/v1alpha1, kind: Maintenance, metadata: {name: bundle}, spec: {nodeName: gone, reason: password=hidden-in-reason,
@@ -161,10 +163,10 @@ func TestSupportBundle(t *testing.T) {
 	c.addAgentPod(t, node, strings.Repeat("an early line\n", 30000)+"step printed hidden-in-env and password=hidden-by-pattern\n")
 
 	path := filepath.Join(t.TempDir(), "bundle.tar.gz")
-	contains(t, c.must(t, "support-bundle", "--file", path, "--node", node), "Wrote "+path)
+	contains(t, c.outputOf(t, "support-bundle", "--file", path, "--node", node), "Wrote "+path)
 	failsInOneLine(t, c.Kubeconfig(), []string{"support-bundle", "--file", path}, "already exists")
 	file, err := os.Open(path)
-	noError(t, err)
+	must.NoError(t, err)
 	defer file.Close()
 	if info, _ := file.Stat(); info.Mode().Perm() != 0o600 {
 		t.Errorf("the mode is %v", info.Mode())
@@ -186,7 +188,7 @@ func TestSupportBundle(t *testing.T) {
 		}
 	}
 
-	files, size := unpack(t, strings.NewReader(c.must(t, "support-bundle", "--file", "-", "--node", node, "--max-size", "256Ki")))
+	files, size := unpack(t, strings.NewReader(c.outputOf(t, "support-bundle", "--file", "-", "--node", node, "--max-size", "256Ki")))
 	if contains(t, files["summary.yaml"], "are left out"); size > 256<<10 || !strings.HasSuffix(files[log], "password=[redacted]\n") {
 		t.Errorf("the bundle has %d bytes, or lacks the end of the log", size)
 	}

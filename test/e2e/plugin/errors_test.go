@@ -10,6 +10,7 @@ import (
 	"github.com/fettle-dev/fettle/test/controlplane"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/programs"
 )
 
@@ -76,12 +77,12 @@ func TestErrorsOfClustersWithoutThisFettle(t *testing.T) {
 func worksWithoutTheRepairKinds(t *testing.T, c *cluster, crds string) {
 	t.Helper()
 	_, err := c.Kubectl(t.Context(), "delete", "crd", "hosts.fettle.dev")
-	noError(t, err)
+	must.NoError(t, err)
 	for _, kind := range []string{"hosts", "hostworks", "operations"} {
-		noError(t, c.Apply(t.Context(), filepath.Join(crds, "fettle.dev_"+kind+".yaml")))
+		must.NoError(t, c.Apply(t.Context(), filepath.Join(crds, "fettle.dev_"+kind+".yaml")))
 	}
 	c.Client, err = stack.NewClient(c.Config())
-	noError(t, err)
+	must.NoError(t, err)
 	c.apply(t, "{apiVersion: v1, kind: Node, metadata: {name: a}}")
 	c.awaitOutput(t, []string{"why", "a"}, "State")
 	for _, kubeconfig := range []string{c.Kubeconfig(), c.viewer(t, "earlier-viewer", "list, watch", "events")} {

@@ -8,6 +8,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 func TestReviewOfADryRun(t *testing.T) {
@@ -15,24 +16,24 @@ func TestReviewOfADryRun(t *testing.T) {
 	c := shared(t)
 	const pool = "review"
 	shipped, err := os.ReadFile("../../../deploy/repair/repairpolicy.yaml")
-	noError(t, err)
+	must.NoError(t, err)
 	c.apply(t, strings.NewReplacer("name: default", "name: "+pool, "kubernetes.io/os: linux", "pool: "+pool).Replace(string(shipped)))
 	t.Cleanup(func() { _, _ = c.Kubectl(context.Background(), "delete", "repairpolicy", pool) })
 	f := c.addNodes(t, pool, fleet.Options{Nodes: 4, GPUs: 8})
 	reset := fleet.Failure("gpu-xid", "XidResetRequired", "0000:1b:00.0")
 	for i, check := range []fettlev1alpha1.HostCheck{reset, reset, reset, fleet.Failure("bmc", "FanFailed", "FAN3")} {
-		noError(t, f.SetCheck(t.Context(), i, check))
-		noError(t, f.ClearCheck(t.Context(), i, check.Check))
+		must.NoError(t, f.SetCheck(t.Context(), i, check))
+		must.NoError(t, f.ClearCheck(t.Context(), i, check.Check))
 		c.awaitOutput(t, []string{"faults", f.Name(i)}, check.Reason, check.Subjects[0], "Recovered")
 	}
 
-	contains(t, c.must(t, "repairs", "list"), "run: kubectl fettle faults")
-	list := c.must(t, "faults")
+	contains(t, c.outputOf(t, "repairs", "list"), "run: kubectl fettle faults")
+	list := c.outputOf(t, "faults")
 	contains(t, list, "records go back to", "incident on", "would reboot (review/gpu-reboot)", "review/service-part applies only after 5m")
-	contains(t, c.must(t, "faults", "-o", "wide"), "\n"+f.Name(0), "\n"+f.Name(2))
-	contains(t, c.must(t, "faults", f.Name(0), "-o", "json"), `"outcome": "WouldRepair"`, `"endedBy": "Recovered"`)
-	contains(t, c.must(t, "history", "--since=7d", "-o", "wide"), "\nXidResetRequired ", "\nFanFailed ")
-	contains(t, c.must(t, "history", f.Name(3)), "FanFailed", "FAN3")
+	contains(t, c.outputOf(t, "faults", "-o", "wide"), "\n"+f.Name(0), "\n"+f.Name(2))
+	contains(t, c.outputOf(t, "faults", f.Name(0), "-o", "json"), `"outcome": "WouldRepair"`, `"endedBy": "Recovered"`)
+	contains(t, c.outputOf(t, "history", "--since=7d", "-o", "wide"), "\nXidResetRequired ", "\nFanFailed ")
+	contains(t, c.outputOf(t, "history", f.Name(3)), "FanFailed", "FAN3")
 	failsInOneLine(t, c.Kubeconfig(), []string{"faults", "nope"}, `node "nope" does not exist`)
 }
 
@@ -43,10 +44,10 @@ func TestHistoryOfAFaultThatOnlyTaints(t *testing.T) {
 	f := c.addNodes(t, pool, fleet.Options{Nodes: 1, GPUs: 1})
 	node := f.Name(0)
 	c.apply(t, networkRuleOn(pool))
-	c.must(t, "wait", node)
-	noError(t, f.SetCheck(t.Context(), 0, fleet.Failure("cni-config", "CNIConfigInvalid")))
+	c.outputOf(t, "wait", node)
+	must.NoError(t, f.SetCheck(t.Context(), 0, fleet.Failure("cni-config", "CNIConfigInvalid")))
 	c.awaitOutput(t, []string{"faults", node}, "Open", "no new pods for")
-	noError(t, f.ClearCheck(t.Context(), 0, "cni-config"))
+	must.NoError(t, f.ClearCheck(t.Context(), 0, "cni-config"))
 	c.awaitOutput(t, []string{"faults", node}, "CNIConfigInvalid", "Recovered", "no new pods for", "1 fault on 1 node")
-	contains(t, c.must(t, "history", "-o", "wide"), "\nCNIConfigInvalid ")
+	contains(t, c.outputOf(t, "history", "-o", "wide"), "\nCNIConfigInvalid ")
 }

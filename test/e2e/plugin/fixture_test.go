@@ -21,6 +21,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/controlplane"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
 	"github.com/fettle-dev/fettle/test/fleet"
@@ -186,7 +187,7 @@ func (c *cluster) addNodes(t *testing.T, pool string, opts fleet.Options) *fleet
 		if err := c.Client.Patch(t.Context(), node, client.RawPatch("application/merge-patch+json", []byte(`{"spec":{"taints":null}}`))); err != nil {
 			t.Fatal(err)
 		}
-		eventually(t, "the agent of "+node.Name+" reports", s.HostReady(node.Name, "True", "HeartbeatReceived"))
+		await.For(t, "the agent of "+node.Name+" reports", s.HostReady(node.Name, "True", "HeartbeatReceived"))
 	}
 	return f
 }
@@ -214,14 +215,6 @@ func (c *cluster) apply(t *testing.T, manifests string) {
 		if err := c.Client.Apply(t.Context(), client.ApplyConfigurationFromUnstructured(object), client.FieldOwner("test"), client.ForceOwnership); err != nil {
 			t.Fatal(err)
 		}
-	}
-}
-
-// eventually polls check until it returns nil.
-func eventually(t *testing.T, what string, check func(context.Context) error) {
-	t.Helper()
-	if err := stack.Await(t.Context(), what, check); err != nil {
-		t.Fatal(err)
 	}
 }
 
@@ -263,8 +256,8 @@ func (c *cluster) run(t *testing.T, args ...string) result {
 	return finish(t, command(t, c.Kubeconfig(), args...))
 }
 
-// must runs the plugin, requires exit code 0, and returns its standard output.
-func (c *cluster) must(t *testing.T, args ...string) string {
+// outputOf runs the plugin, requires exit code 0, and returns its standard output.
+func (c *cluster) outputOf(t *testing.T, args ...string) string {
 	t.Helper()
 	r := c.run(t, args...)
 	if r.Code != 0 {
@@ -276,7 +269,7 @@ func (c *cluster) must(t *testing.T, args ...string) string {
 // awaitOutput runs the plugin until its standard output has all the texts, and returns that run.
 func (c *cluster) awaitOutput(t *testing.T, args []string, texts ...string) (r result) {
 	t.Helper()
-	eventually(t, "the output of "+strings.Join(args, " "), func(context.Context) error {
+	await.For(t, "the output of "+strings.Join(args, " "), func(context.Context) error {
 		r = c.run(t, args...)
 		for _, text := range texts {
 			if !strings.Contains(r.Stdout, text) {

@@ -8,13 +8,14 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // failLate gives the first three nodes a fault that begins after their work, which can take less than a second here.
 func failLate(t *testing.T, f *fleet.Fleet, reason string) {
 	t.Helper()
 	for i := range 3 {
-		noError(t, f.SetCheck(t.Context(), i, fettlev1alpha1.HostCheck{Check: "gpu-driver", Reason: reason, Since: metav1.NewTime(time.Now().Add(time.Second))}))
+		must.NoError(t, f.SetCheck(t.Context(), i, fettlev1alpha1.HostCheck{Check: "gpu-driver", Reason: reason, Since: metav1.NewTime(time.Now().Add(time.Second))}))
 	}
 }
 
@@ -23,20 +24,20 @@ func TestOnCallHaltedRequests(t *testing.T) {
 	c := shared(t)
 	const reason = "--reason=kernel $(6.8)"
 	f := c.addNodes(t, "oncall-requests", fleet.Options{Nodes: 4})
-	c.must(t, "reboot", f.Name(0), f.Name(1), f.Name(2), reason, "--wait", "-y")
+	c.outputOf(t, "reboot", f.Name(0), f.Name(1), f.Name(2), reason, "--wait", "-y")
 	failLate(t, f, "AfterRequest")
 	for i := range 3 {
 		c.mustKubectl(t, "wait", "maintenance/"+c.maintenancesOf(t, f.Name(i))[0].Name, `--for=jsonpath={.metadata.annotations.fettle\.dev/late-fault}`, "--timeout=3m")
 	}
 
-	contains(t, c.must(t, "reboot", f.Name(3), reason, "-y"), "Waiting (Halted)")
+	contains(t, c.outputOf(t, "reboot", f.Name(3), reason, "-y"), "Waiting (Halted)")
 	status := c.awaitOutput(t, []string{"status", "-o", "wide"}, `1 request for "kernel $(6.8)" (Halted)`, f.Name(0)+" (AfterRequest after its return)")
 	contains(t, c.run(t, "why", f.Name(3)).Stdout, "harmed 3 nodes", "kubectl fettle resume maintenance/")
 	c.expectNode(t, f, 3, false, 0)
 
 	contains(t, c.follow(t, status, "kubectl fettle resume maintenance/").Stdout, "resumed")
 	c.awaitOutput(t, []string{"history", f.Name(3)}, "reboot: Succeeded")
-	contains(t, c.must(t, "resume", "maintenance/"+c.maintenancesOf(t, f.Name(3))[0].Name), "not halted")
+	contains(t, c.outputOf(t, "resume", "maintenance/"+c.maintenancesOf(t, f.Name(3))[0].Name), "not halted")
 }
 
 func TestOnCallRolloutWithLateFaults(t *testing.T) {
@@ -45,7 +46,7 @@ func TestOnCallRolloutWithLateFaults(t *testing.T) {
 	const pool = "oncall-late"
 	f := c.addNodes(t, pool, fleet.Options{Nodes: 3})
 	c.apply(t, tuningOn(pool, ""))
-	c.must(t, "wait", "nodewright/"+pool)
+	c.outputOf(t, "wait", "nodewright/"+pool)
 	failLate(t, f, "AfterRollout")
 
 	status := c.awaitOutput(t, []string{"status", "-o", "wide"}, "nodewright/"+pool+" (Halted)", f.Name(0)+" (AfterRollout after its return)")

@@ -21,10 +21,10 @@ func TestHistoryAndBatchesAcrossVersions(t *testing.T) {
 	}
 	for _, version := range []string{"1.0.0", "1.1.0"} {
 		rollOut(version, "")
-		c.must(t, "wait", "nodewright/"+pool)
+		c.outputOf(t, "wait", "nodewright/"+pool)
 	}
 	node := f.Name(0)
-	c.must(t, "reboot", node, "--reason=firmware", "--wait", "-y")
+	c.outputOf(t, "reboot", node, "--reason=firmware", "--wait", "-y")
 	user := c.shell(t, "kubectl auth whoami -o jsonpath={.status.userInfo.username}").Stdout
 
 	history := c.awaitOutput(t, []string{"history", node}, "tuning 1.0.0").Stdout
@@ -33,10 +33,10 @@ func TestHistoryAndBatchesAcrossVersions(t *testing.T) {
 	if strings.Count(history, "nodewright/") != 2 {
 		t.Errorf("want each reboot once:\n%s", history)
 	}
-	summary := c.must(t, "history", "-o", "wide")
+	summary := c.outputOf(t, "history", "-o", "wide")
 	t.Log(history, summary)
 	contains(t, summary, "(31d)", "\nrollout ", "\nrequest ", node)
-	contains(t, c.must(t, "history", "-o", "json"), `"from"`, `"outOfServiceSeconds"`, `"repeatOffenders": [`)
+	contains(t, c.outputOf(t, "history", "-o", "json"), `"from"`, `"outOfServiceSeconds"`, `"repeatOffenders": [`)
 
 	c.apply(t, `{apiVersion: nodewright.nvidia.com/v1alpha1, kind: DeploymentPolicy, metadata: {name: versions},
   spec: {default: {budget: {count: 1}, strategy: {fixed: {initialBatch: 1, failureThreshold: 1}}}}}`)
@@ -52,7 +52,7 @@ func TestHistoryOfACordonAndHardwareDifferences(t *testing.T) {
 	c.shell(t, "kubectl cordon "+node)
 	t.Log(c.awaitOutput(t, []string{"history", node, "--since=1h"}, "external", "Cordoned").Stdout)
 	c.shell(t, "kubectl uncordon "+node)
-	contains(t, c.must(t, "history", "--since=60d"), "partial sum", "are not kept", "\nexternal ")
+	contains(t, c.outputOf(t, "history", "--since=60d"), "partial sum", "are not kept", "\nexternal ")
 
 	if err := f.ChangeHardware(t.Context(), 0, func(h *fettlev1alpha1.HostHardware) { h.GPUs[0].Devices[0].State = fettlev1alpha1.DeviceMissing }); err != nil {
 		t.Fatal(err)

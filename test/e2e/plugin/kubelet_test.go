@@ -20,6 +20,7 @@ import (
 	utilexec "k8s.io/utils/exec"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/programs"
 )
 
@@ -39,7 +40,7 @@ func (c *cluster) addAgentPod(t *testing.T, node, log string) *agentPod {
 	t.Cleanup(server.Close)
 	status := fmt.Sprintf(`{"status":{"addresses":[{"type":"InternalIP","address":"127.0.0.1"}],"daemonEndpoints":{"kubeletEndpoint":{"Port":%d}}}}`,
 		server.Listener.Addr().(*net.TCPAddr).Port)
-	noError(t, c.Client.Status().Patch(t.Context(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: node}}, client.RawPatch(types.MergePatchType, []byte(status))))
+	must.NoError(t, c.Client.Status().Patch(t.Context(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: node}}, client.RawPatch(types.MergePatchType, []byte(status))))
 	pod := &corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{Namespace: "fettle-system", Name: "nodeagent-" + node, Labels: map[string]string{"app.kubernetes.io/name": "nodeagent-gpu"}},
 		Spec:       corev1.PodSpec{NodeName: node, ServiceAccountName: "nodeagent", Containers: []corev1.Container{{Name: "nodeagent", Image: "none"}}},
@@ -51,10 +52,10 @@ func (c *cluster) addAgentPod(t *testing.T, node, log string) *agentPod {
 // createRunning creates a pod in the phase Running, and deletes it after the test.
 func (c *cluster) createRunning(t *testing.T, pod *corev1.Pod) {
 	t.Helper()
-	noError(t, c.Client.Create(t.Context(), pod))
+	must.NoError(t, c.Client.Create(t.Context(), pod))
 	t.Cleanup(func() { _ = c.Client.Delete(context.Background(), pod, client.GracePeriodSeconds(0)) })
 	pod.Status.Phase = corev1.PodRunning
-	noError(t, c.Client.Status().Update(t.Context(), pod))
+	must.NoError(t, c.Client.Status().Update(t.Context(), pod))
 }
 
 func (a *agentPod) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -77,11 +78,4 @@ func (a *agentPod) ExecInContainer(ctx context.Context, _, _, _ string, command 
 		return utilexec.CodeExitError{Err: err, Code: exit.ExitCode()}
 	}
 	return err
-}
-
-func noError(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }

@@ -12,8 +12,10 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/browser"
 	"github.com/fettle-dev/fettle/test/controlplane"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/tier"
 )
 
@@ -33,13 +35,13 @@ func TestAdviceWorksWithKubernetesControllers(t *testing.T) {
 		"--controllers=daemonset,statefulset,replicaset,job,podgc,nodelifecycle,taint-eviction-controller,serviceaccount,serviceaccount-token",
 	}})
 	c := &kubeCluster{cluster: &cluster{ControlPlane: plane}, users: map[string]string{}}
-	noError(t, c.install(t.Context(), nil))
+	must.NoError(t, c.install(t.Context(), nil))
 	t.Cleanup(func() { c.controller.Kill() })
-	noError(t, c.Apply(t.Context(), "../../../deploy/plugin"))
+	must.NoError(t, c.Apply(t.Context(), "../../../deploy/plugin"))
 	for _, role := range []string{"fettle-viewer", "fettle-on-call"} {
 		c.sh(t, fmt.Sprintf("kubectl create clusterrolebinding %[1]s --clusterrole=%[1]s --user=%[1]s", role))
 		kubeconfig, err := c.KubeconfigFor(role)
-		noError(t, err)
+		must.NoError(t, err)
 		c.users[role] = kubeconfig
 	}
 	for node, pool := range map[string]string{"faulty": "gpu", "waiting": "gpu", "dead": "dead"} {
@@ -62,7 +64,7 @@ func (c *kubeCluster) sh(t *testing.T, line string) string {
 // awaitGet waits until kubectl get prints a text.
 func (c *kubeCluster) awaitGet(t *testing.T, objects, jsonPath, want string) {
 	t.Helper()
-	eventually(t, objects+" has "+want, func(context.Context) error {
+	await.For(t, objects+" has "+want, func(context.Context) error {
 		if got := c.sh(t, "kubectl get "+objects+" -o 'jsonpath="+jsonPath+"'"); got != want {
 			return fmt.Errorf("got %q", got)
 		}
@@ -74,7 +76,7 @@ func (c *kubeCluster) report(t *testing.T, node, condition, status string) {
 	t.Helper()
 	patch := fmt.Appendf(nil, `{"status": {"allocatable": {"pods": "10"}, "conditions": [{"type": %q, "status": %q}]}}`, condition, status)
 	_, err := c.Kube.CoreV1().Nodes().PatchStatus(t.Context(), node, patch)
-	noError(t, err)
+	must.NoError(t, err)
 }
 
 func (c *kubeCluster) testStalledUpgrade(t *testing.T) {
@@ -127,14 +129,14 @@ spec:
 	}
 	limited := c.viewer(t, "limited", "list", "maintenances, repairpolicies")
 	c.sh(t, "kubectl create rolebinding limited -n fettle-system --clusterrole=fettle-viewer --user=limited")
-	eventually(t, "status works with the DaemonSets of only Fettle's namespace", func(context.Context) error {
+	await.For(t, "status works with the DaemonSets of only Fettle's namespace", func(context.Context) error {
 		if r := finish(t, command(t, limited, "status")); r.Stderr != "" || !strings.Contains(r.Stdout, "Nodes:") {
 			return fmt.Errorf("got %s", r)
 		}
 		return nil
 	})
 
-	_, values, _ := strings.Cut(c.must(t, "why", "waiting"), "daemonsets:\n")
+	_, values, _ := strings.Cut(c.outputOf(t, "why", "waiting"), "daemonsets:\n")
 	values, _, _ = strings.Cut(values, added)
 	c.apply(t, driver+values+added)
 	awaitDesired("2")
@@ -161,7 +163,7 @@ func (c *kubeCluster) testDeadNode(t *testing.T) {
 	const all = "db patient plain tolerant training web"
 	awaitPods := func(node, want string) {
 		t.Helper()
-		eventually(t, "the pods on the node '"+node+"' are "+want, func(ctx context.Context) error {
+		await.For(t, "the pods on the node '"+node+"' are "+want, func(ctx context.Context) error {
 			pods, err := c.Kube.CoreV1().Pods(corev1.NamespaceDefault).List(ctx, metav1.ListOptions{FieldSelector: "spec.nodeName=" + node})
 			if err != nil {
 				return err
@@ -182,7 +184,7 @@ func (c *kubeCluster) testDeadNode(t *testing.T) {
 
 	for role, kubeconfig := range c.users {
 		var why fleet.Explanation
-		noError(t, yaml.Unmarshal([]byte(finish(t, command(t, kubeconfig, "why", "dead", "-o", "json")).Stdout), &why))
+		must.NoError(t, yaml.Unmarshal([]byte(finish(t, command(t, kubeconfig, "why", "dead", "-o", "json")).Stdout), &why))
 		var named []string
 		for _, link := range why.Chain {
 			if app, _, _ := strings.Cut(link.Name, "-"); link.Kind == "cannot move" {

@@ -14,12 +14,13 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 func (c *cluster) maintenancesOf(t *testing.T, node string) []fettlev1alpha1.Maintenance {
 	t.Helper()
 	var list fettlev1alpha1.MaintenanceList
-	noError(t, c.Client.List(t.Context(), &list, client.MatchingFields{"spec.nodeName": node}))
+	must.NoError(t, c.Client.List(t.Context(), &list, client.MatchingFields{"spec.nodeName": node}))
 	return list.Items
 }
 
@@ -27,7 +28,7 @@ func (c *cluster) maintenancesOf(t *testing.T, node string) []fettlev1alpha1.Mai
 func (c *cluster) expectNode(t *testing.T, f *fleet.Fleet, i int, cordoned bool, boots int) {
 	t.Helper()
 	var node corev1.Node
-	noError(t, c.Client.Get(t.Context(), client.ObjectKey{Name: f.Name(i)}, &node))
+	must.NoError(t, c.Client.Get(t.Context(), client.ObjectKey{Name: f.Name(i)}, &node))
 	if node.Spec.Unschedulable != cordoned || f.Boots(i) != boots {
 		t.Fatalf("node %s: cordoned %t after %d reboots, want %t after %d", node.Name, node.Spec.Unschedulable, f.Boots(i), cordoned, boots)
 	}
@@ -53,10 +54,10 @@ func TestRebootHoldAndCancel(t *testing.T) {
 	failsInOneLine(t, c.Kubeconfig(), []string{"hold", "-l", "pool=nope", "--reason=typo", "-y"}, "no node has the labels")
 	failsInOneLine(t, c.Kubeconfig(), []string{"cancel", "maintenance/nope"}, `Maintenance "nope" does not exist`)
 	failsInOneLine(t, c.Kubeconfig(), []string{"history", "nope"}, `node "nope" does not exist`)
-	contains(t, c.must(t, "history", node), "no recorded")
+	contains(t, c.outputOf(t, "history", node), "no recorded")
 
 	var list fettlev1alpha1.MaintenanceList
-	noError(t, json.Unmarshal([]byte(c.must(t, "reboot", "-l", "pool=maintain", "--reason=firmware", "--wait", "-y", "-o", "json")), &list))
+	must.NoError(t, json.Unmarshal([]byte(c.outputOf(t, "reboot", "-l", "pool=maintain", "--reason=firmware", "--wait", "-y", "-o", "json")), &list))
 	if len(list.Items) != 2 || list.Items[1].Status.Phase != fettlev1alpha1.MaintenanceSucceeded {
 		t.Fatalf("got %+v", list.Items)
 	}
@@ -64,36 +65,36 @@ func TestRebootHoldAndCancel(t *testing.T) {
 	c.expectNode(t, f, 1, false, 1)
 
 	pod := c.addGuardedPod(t, "maintain", node)
-	c.must(t, "hold", node, "--reason=replace DIMM", "-y")
+	c.outputOf(t, "hold", node, "--reason=replace DIMM", "-y")
 	c.awaitOutput(t, []string{"why", node}, "State: Maintenance (Draining", "maintain-0", "For PodDisruptionBudget")
 	expectCode(t, c.run(t, "hold", node, "--reason=replace DIMM", "-y", "--wait", "--timeout=1ms"), 3, "exists already", "kubectl fettle why "+node)
-	noError(t, c.Client.Delete(t.Context(), pod, client.GracePeriodSeconds(0)))
-	contains(t, c.must(t, "hold", node, "--reason=replace DIMM", "-y", "--wait"), "OnHold", "kubectl fettle release "+node)
+	must.NoError(t, c.Client.Delete(t.Context(), pod, client.GracePeriodSeconds(0)))
+	contains(t, c.outputOf(t, "hold", node, "--reason=replace DIMM", "-y", "--wait"), "OnHold", "kubectl fettle release "+node)
 	c.expectNode(t, f, 0, true, 1)
 
 	expectCode(t, c.run(t, "reboot", node, "--reason=new DIMM", "-y", "--wait"), 0, "does not delay the reboot", "Succeeded")
 	c.expectNode(t, f, 0, true, 2)
 
 	// Another hold waits behind the first, and can be cancelled by its name.
-	later := c.must(t, "hold", node, "--reason=later", "-y")
+	later := c.outputOf(t, "hold", node, "--reason=later", "-y")
 	contains(t, later, "Waiting (MaintenanceOpen)")
 	why := c.run(t, "why", node)
 	inOrder(t, why.Stdout, "set for Maintenance "+node+"-hold-", "replace DIMM", "AwaitsRelease")
-	c.must(t, "cancel", strings.Fields(later)[0], "-y")
-	contains(t, c.must(t, "release", node, "--reason=DIMM replaced", "--wait", "-y"), "released", "Succeeded")
+	c.outputOf(t, "cancel", strings.Fields(later)[0], "-y")
+	contains(t, c.outputOf(t, "release", node, "--reason=DIMM replaced", "--wait", "-y"), "released", "Succeeded")
 	c.expectNode(t, f, 0, false, 2)
 	expectCode(t, c.run(t, "release", node), 0, "no hold, quarantine or remembered fault")
-	contains(t, c.must(t, "history", node), "reboot: Succeeded", "hold: Succeeded", "note: DIMM replaced", "Cancelled (Requested)")
+	contains(t, c.outputOf(t, "history", node), "reboot: Succeeded", "hold: Succeeded", "note: DIMM replaced", "Cancelled (Requested)")
 	if all := c.maintenancesOf(t, node); len(all) != 4 {
 		t.Errorf("got %d Maintenances, want 4", len(all))
 	}
 
 	// A node that comes back broken stays cordoned until the user skips the verification.
-	c.must(t, "hold", f.Name(1), "--reason=cable", "-y", "--wait")
-	noError(t, f.SetCheck(t.Context(), 1, fettlev1alpha1.HostCheck{Check: "interfaces", Reason: "InterfaceDown"}))
-	c.must(t, "release", f.Name(1), "-y")
+	c.outputOf(t, "hold", f.Name(1), "--reason=cable", "-y", "--wait")
+	must.NoError(t, f.SetCheck(t.Context(), 1, fettlev1alpha1.HostCheck{Check: "interfaces", Reason: "InterfaceDown"}))
+	c.outputOf(t, "release", f.Name(1), "-y")
 	c.awaitOutput(t, []string{"why", f.Name(1)}, "Verifying", "fettle.dev/Healthy")
-	c.must(t, "cancel", "-l", "pool=maintain", "--no-verify", "--wait", "-y")
+	c.outputOf(t, "cancel", "-l", "pool=maintain", "--no-verify", "--wait", "-y")
 	c.expectNode(t, f, 1, false, 1)
 }
 
@@ -106,18 +107,18 @@ func TestFreezeDelaysPlannedWork(t *testing.T) {
 	const policy = `{apiVersion: fettle.dev/v1alpha1, kind: FleetPolicy, metadata: {name: default}, spec: {freezes: [
   {name: audit, nodeSelector: {matchLabels: {pool: frozen}}, from: "2020-01-01T00:00:00Z", until: "2100-01-01T00:00:00Z"}]}}`
 	c.apply(t, policy)
-	inOrder(t, c.must(t, "plan", "-f", manifestFile(t, strings.Replace(policy, "pool: frozen", "pool: typo", 1))),
+	inOrder(t, c.outputOf(t, "plan", "-f", manifestFile(t, strings.Replace(policy, "pool: frozen", "pool: typo", 1))),
 		"FleetPolicy default: update", "the nodeSelector of the freeze audit matches no node")
 	const frozen = "the freeze audit lasts until 2100-01-01T00:00:00Z"
-	contains(t, c.must(t, "plan", "-f", manifestFile(t, tuningOn("frozen", ""))), "1 to change", "does not start now: "+frozen)
+	contains(t, c.outputOf(t, "plan", "-f", manifestFile(t, tuningOn("frozen", ""))), "1 to change", "does not start now: "+frozen)
 	contains(t, c.run(t, "status", "-o", "wide").Stdout, "closed for 1 node: "+frozen)
-	contains(t, c.must(t, "plan", "-f", manifestFile(t, fmt.Sprintf(
+	contains(t, c.outputOf(t, "plan", "-f", manifestFile(t, fmt.Sprintf(
 		"{apiVersion: fettle.dev/v1alpha1, kind: Maintenance, metadata: {generateName: m-}, spec: {nodeName: %s, reason: r, steps: [{reboot: {}}]}}", node))), "It would wait", frozen)
 
-	contains(t, c.must(t, "reboot", node, "--reason=kernel", "-y"), "Waiting (WindowClosed)", frozen, "expiry is paused", "--urgent")
-	contains(t, c.must(t, "why", node), "takes pods", frozen)
+	contains(t, c.outputOf(t, "reboot", node, "--reason=kernel", "-y"), "Waiting (WindowClosed)", frozen, "expiry is paused", "--urgent")
+	contains(t, c.outputOf(t, "why", node), "takes pods", frozen)
 	c.expectNode(t, f, 0, false, 0)
-	contains(t, c.must(t, "reboot", node, "--reason=kernel", "--urgent", "--wait", "-y"), "is now urgent", "Succeeded")
+	contains(t, c.outputOf(t, "reboot", node, "--reason=kernel", "--urgent", "--wait", "-y"), "is now urgent", "Succeeded")
 	c.expectNode(t, f, 0, false, 1)
 }
 
@@ -156,13 +157,13 @@ func TestOnCallRepair(t *testing.T) {
 	}}})
 	node, other := f.Name(0), f.Name(1)
 	t.Cleanup(func() { _, _ = c.Kubectl(context.Background(), "delete", "repairpolicy", pool) })
-	noError(t, f.SetCheck(t.Context(), 0, runtimeDown))
+	must.NoError(t, f.SetCheck(t.Context(), 0, runtimeDown))
 
-	plan := c.must(t, "plan", "-f", manifestFile(t, repairPolicyOn(pool, "DryRun")))
+	plan := c.outputOf(t, "plan", "-f", manifestFile(t, repairPolicyOn(pool, "DryRun")))
 	inOrder(t, plan, "RepairPolicy "+pool+": create", "3 nodes selected: 1 faulty, 1 to repair", node, "restartUnits; if that fails, reboot", "at once", "DryRun")
 	c.apply(t, repairPolicyOn(pool, "DryRun"))
 	c.awaitOutput(t, []string{"repairs", "list"}, "RepairPolicy "+pool+" is in dry run, and would repair 1 node, such as "+node)
-	contains(t, c.must(t, "repairs", "resume", pool), "not halted")
+	contains(t, c.outputOf(t, "repairs", "resume", pool), "not halted")
 	c.follow(t, c.run(t, "why", node), "kubectl patch repairpolicy")
 
 	why := c.awaitOutput(t, []string{"why", node}, "Approval")
@@ -171,7 +172,7 @@ func TestOnCallRepair(t *testing.T) {
 	why = c.awaitOutput(t, []string{"why", node}, "State: Quarantined", "until the quarantine is released", "the policy is halted")
 	inOrder(t, why.Stdout, "restartUnits: NotVerified", "reboot: NotVerified")
 	c.expectNode(t, f, 0, true, 1)
-	contains(t, c.must(t, "hosts", "-l", "pool="+pool), "Quarantined", "repairpolicy/"+pool)
+	contains(t, c.outputOf(t, "hosts", "-l", "pool="+pool), "Quarantined", "repairpolicy/"+pool)
 	for _, verb := range []string{"reboot", "hold"} {
 		expectCode(t, c.run(t, verb, node, "--reason=r", "--dry-run"), 0, "stays quarantined", "kubectl fettle release "+node)
 	}
@@ -187,14 +188,14 @@ func TestOnCallRepair(t *testing.T) {
 	c.awaitOutput(t, []string{"ticket", node, "-o", "json"}, "verify during the quarantine")
 	curable.Store(true)
 	c.apply(t, strings.Replace(repairPolicyOn(pool, "Approve"), "timeout: 3s", "timeout: 10m", 1))
-	noError(t, f.SetCheck(t.Context(), 1, runtimeDown))
+	must.NoError(t, f.SetCheck(t.Context(), 1, runtimeDown))
 	c.follow(t, c.awaitOutput(t, []string{"why", other}, "rule runtime matches, but the policy is halted"), "kubectl fettle repairs resume")
 	c.awaitOutput(t, []string{"repairs", "list"}, other, "Waiting (Approval)")
-	contains(t, c.must(t, "repairs", "approve", "-l", "pool="+pool, "--wait", "-y"), "Succeeded (Verified)")
+	contains(t, c.outputOf(t, "repairs", "approve", "-l", "pool="+pool, "--wait", "-y"), "Succeeded (Verified)")
 	c.expectNode(t, f, 1, false, 0)
 
-	noError(t, f.ClearCheck(t.Context(), 0, runtimeDown.Check))
+	must.NoError(t, f.ClearCheck(t.Context(), 0, runtimeDown.Check))
 	c.follow(t, why, "kubectl fettle release")
-	c.must(t, "wait", node)
-	contains(t, c.must(t, "history", node), "Quarantined (released)", pool+"/runtime", "restartUnits: NotVerified, reboot: NotVerified")
+	c.outputOf(t, "wait", node)
+	contains(t, c.outputOf(t, "history", node), "Quarantined (released)", pool+"/runtime", "restartUnits: NotVerified, reboot: NotVerified")
 }

@@ -19,6 +19,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/lines"
 	"github.com/fettle-dev/fettle/test/programs"
@@ -126,8 +127,8 @@ func TestOnCallFailedPackage(t *testing.T) {
 
 	repaired.Store(true)
 	c.follow(t, why, "kubectl fettle retry")
-	c.must(t, "wait", f.Name(1))
-	contains(t, c.must(t, "wait", "nodewright/oncall-failed"), "2 of 2 nodes complete")
+	c.outputOf(t, "wait", f.Name(1))
+	contains(t, c.outputOf(t, "wait", "nodewright/oncall-failed"), "2 of 2 nodes complete")
 }
 
 func TestOnCallDrainBlockedByBudget(t *testing.T) {
@@ -171,13 +172,13 @@ spec: {minAvailable: 1, selector: {matchLabels: {app: db}}}`)
 		t.Fatal(err)
 	}
 	const blocks = "Pod oncall-drain/db-0 blocks the drain of oncall-drain-00000: PodDisruptionBudget db currently allows no disruptions"
-	eventually(t, "the watch names the pod", func(context.Context) error {
+	await.For(t, "the watch names the pod", func(context.Context) error {
 		if !strings.Contains(watched.String(), blocks) {
 			return errors.New(watched.String())
 		}
 		return nil
 	})
-	contains(t, c.must(t, "rollout", "status", pool), blocks)
+	contains(t, c.outputOf(t, "rollout", "status", pool), blocks)
 	c.awaitOutput(t, []string{"status", "-o", "wide"}, "nodewright/"+pool+" (DrainBlocked)")
 	why := c.awaitOutput(t, []string{"why", f.Name(0)}, "takes no new pods")
 	inOrder(t, why.Stdout, "cordon", "rollout", "Draining", "waits for", "pod oncall-drain/db-0", "PodDisruptionBudget db", "What to do")
@@ -194,7 +195,7 @@ spec: {minAvailable: 1, selector: {matchLabels: {app: db}}}`)
 	setStatus(&policyv1.PodDisruptionBudget{}, "db", `{"currentHealthy":2,"disruptionsAllowed":1}`)
 	why = c.awaitOutput(t, []string{"why", f.Name(0)}, "ignore label")
 	c.follow(t, why, "kubectl fettle node unignore")
-	c.must(t, "wait", f.Name(0), "nodewright/"+pool)
+	c.outputOf(t, "wait", f.Name(0), "nodewright/"+pool)
 	if err := watch.Wait(); err != nil {
 		t.Fatalf("%v:\n%s", err, watched)
 	}
@@ -226,7 +227,7 @@ spec:
 	if status.Code != 2 {
 		t.Errorf("status: %s", status)
 	}
-	contains(t, c.must(t, "rollout", "status", pool), "is halted: 0 of 3 nodes", "#1 0/1 (1 failed), halted")
+	contains(t, c.outputOf(t, "rollout", "status", pool), "is halted: 0 of 3 nodes", "#1 0/1 (1 failed), halted")
 	if r := c.run(t, "wait", "nodewright/"+pool); r.Code != 2 || !strings.Contains(r.Stderr, "why nodewright/"+pool) {
 		t.Errorf("wait for a halted rollout: %s", r)
 	}
@@ -254,7 +255,7 @@ func TestOnCallTaintedNode(t *testing.T) {
 	report(fleet.Condition{Status: corev1.ConditionFalse, Reason: "CNIConfigInvalid", Message: "10-bridge.conflist: \x1b[2Jnot JSON"})
 
 	c.awaitOutput(t, []string{"why", f.Name(1)}, "takes no new pods", "CNIConfigInvalid")
-	inOrder(t, c.must(t, "hosts", "-l", "pool="+pool), f.Name(1), "Unhealthy", f.Name(2), "Unhealthy", f.Name(0), "Healthy")
+	inOrder(t, c.outputOf(t, "hosts", "-l", "pool="+pool), f.Name(1), "Unhealthy", f.Name(2), "Unhealthy", f.Name(0), "Healthy")
 	hosts := c.awaitOutput(t, []string{"hosts", "--by", "reason", "-l", "pool=" + pool}, "2 nodes, one cause")
 	why := c.follow(t, hosts, "kubectl fettle why")
 	inOrder(t, why.Stdout, "check", `10-bridge.conflist: \u001b[2Jnot JSON`, "condition", "fettle.dev/NetworkReady", "rule", pool,
@@ -265,7 +266,7 @@ func TestOnCallTaintedNode(t *testing.T) {
 
 	report(fleet.Condition{Status: corev1.ConditionTrue})
 	c.follow(t, why, "kubectl fettle wait")
-	contains(t, c.must(t, "why", f.Name(1)), "takes pods. State: Healthy.")
+	contains(t, c.outputOf(t, "why", f.Name(1)), "takes pods. State: Healthy.")
 }
 
 // This test has its own cluster, because it shortens the grace period and waits until nothing at all needs a person.
@@ -280,7 +281,7 @@ apiVersion: v1
 kind: Pod
 metadata: {name: nodeagent-x, namespace: fettle-system, labels: {app.kubernetes.io/name: nodeagent}}
 spec: {nodeName: oncall-silent-00000, serviceAccountName: nodeagent, terminationGracePeriodSeconds: 0, containers: [{name: agent, image: agent}]}`)
-	contains(t, c.must(t, "status", "--wait"), "leader: ", "agents simulated (3)", "0 nodes unavailable, of at most 2", "3 of 3 take pods", "Nothing needs a person")
+	contains(t, c.outputOf(t, "status", "--wait"), "leader: ", "agents simulated (3)", "0 nodes unavailable, of at most 2", "3 of 3 take pods", "Nothing needs a person")
 
 	f.Silence(0)
 	c.awaitOutput(t, []string{"why", f.Name(0)}, "takes no new pods", "Silent")
@@ -301,5 +302,5 @@ spec: {nodeName: oncall-silent-00000, serviceAccountName: nodeagent, termination
 		t.Fatal(err)
 	}
 	c.follow(t, why, "kubectl fettle wait")
-	contains(t, c.must(t, "status", "--watch", "--wait"), "Normal", "3 of 3 take pods")
+	contains(t, c.outputOf(t, "status", "--watch", "--wait"), "Normal", "3 of 3 take pods")
 }

@@ -15,7 +15,9 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // hostLog records the tasks that simulated hosts finish, and makes some of them fail.
@@ -46,7 +48,7 @@ func (h *hostLog) breakTasks(text string) {
 func (h *hostLog) expect(t *testing.T, want ...string) {
 	t.Helper()
 	slices.Sort(want)
-	eventually(t, "the tasks run", func(context.Context) error {
+	await.For(t, "the tasks run", func(context.Context) error {
 		h.mu.Lock()
 		defer h.mu.Unlock()
 		if got := slices.Sorted(slices.Values(h.ran)); !slices.Equal(got, want) {
@@ -69,14 +71,14 @@ func packagesOn(pool, extra string, packages ...string) string {
 func (c *cluster) nodeWright(t *testing.T, name string) *nodewrightv1alpha1.NodeWright {
 	t.Helper()
 	nw := &nodewrightv1alpha1.NodeWright{}
-	noError(t, c.Client.Get(t.Context(), client.ObjectKey{Name: name}, nw))
+	must.NoError(t, c.Client.Get(t.Context(), client.ObjectKey{Name: name}, nw))
 	return nw
 }
 
 // awaitStatus waits until the current spec of a NodeWright has the status.
 func (c *cluster) awaitStatus(t *testing.T, name string, want nodewrightv1alpha1.Status) {
 	t.Helper()
-	eventually(t, "NodeWright "+name+" is "+string(want), func(context.Context) error {
+	await.For(t, "NodeWright "+name+" is "+string(want), func(context.Context) error {
 		if nw := c.nodeWright(t, name); nw.Status.ObservedGeneration != nw.Generation || nw.Status.Status != want {
 			return fmt.Errorf("status is %+v", nw.Status)
 		}
@@ -87,7 +89,7 @@ func (c *cluster) awaitStatus(t *testing.T, name string, want nodewrightv1alpha1
 func (c *cluster) operationsOf(t *testing.T, nodeWright string) int {
 	t.Helper()
 	var all fettlev1alpha1.OperationList
-	noError(t, c.Client.List(t.Context(), &all))
+	must.NoError(t, c.Client.List(t.Context(), &all))
 	return len(slices.DeleteFunc(all.Items, func(op fettlev1alpha1.Operation) bool { return op.Spec.NodeWright != nodeWright }))
 }
 
@@ -105,8 +107,8 @@ metadata: {name: %s}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: %[1]s}
 subjects: [{kind: User, name: %[1]s}]`, user))
 	kubeconfig, err := c.KubeconfigFor(user)
-	noError(t, err)
-	eventually(t, "the role applies", func(ctx context.Context) error {
+	must.NoError(t, err)
+	await.For(t, "the role applies", func(ctx context.Context) error {
 		_, err := c.Kubectl(ctx, "auth", "can-i", "list", "nodes", "--as", user)
 		return err
 	})
@@ -130,7 +132,7 @@ func TestRetryResumesAHaltedRollout(t *testing.T) {
 	c, hosts := shared(t), &hostLog{broken: "apply"}
 	f := c.addNodes(t, "retry", fleet.Options{Nodes: 2, Work: hosts.work()})
 	nodes, err := c.Kube.CoreV1().Nodes().List(t.Context(), listPool("retry"))
-	noError(t, err)
+	must.NoError(t, err)
 	first := 0
 	if nodes.Items[1].CreationTimestamp.Before(&nodes.Items[0].CreationTimestamp) {
 		first = 1
@@ -149,8 +151,8 @@ spec: {default: {budget: {count: 1}, strategy: {fixed: {failureThreshold: 1}}}}
 `+packagesOn("retry", "deploymentPolicy: retry", "one: {version: 1.0.0", "two: {version: 1.0.0"))
 	hosts.expect(t, on(first, "apply one", "apply two")...)
 	c.awaitOutput(t, []string{"retry", "retry", "--dry-run"}, "retry package one on node "+f.Name(first), "package two", "resume the halted rollout")
-	contains(t, c.must(t, "logs", f.Name(first), "one"), "apply of one 1.0.0", "state erroring", "simulated failure")
-	contains(t, c.must(t, "retry", "retry", "--node", f.Name(1-first)), "Nothing to retry")
+	contains(t, c.outputOf(t, "logs", f.Name(first), "one"), "apply of one 1.0.0", "state erroring", "simulated failure")
+	contains(t, c.outputOf(t, "retry", "retry", "--node", f.Name(1-first)), "Nothing to retry")
 
 	viewer := c.viewerWith(t, "retry-viewer")
 	failsInOneLine(t, viewer, []string{"retry", "retry", "-y"}, "may not create operations.fettle.dev")
@@ -168,7 +170,7 @@ spec: {default: {budget: {count: 1}, strategy: {fixed: {failureThreshold: 1}}}}
 	contains(t, mustAs(t, operator, "retry", "nodewright/retry", "-y").Stdout, "operation/resetbatches-retry-")
 	hosts.expect(t, on(1-first, "apply one", "apply two", "config one", "config two")...)
 	c.awaitStatus(t, "retry", nodewrightv1alpha1.StatusComplete)
-	inOrder(t, c.must(t, "reset", "retry", "--dry-run", "-o", "yaml"), "action: ResetBatches", "action: Reset\n")
+	inOrder(t, c.outputOf(t, "reset", "retry", "--dry-run", "-o", "yaml"), "action: ResetBatches", "action: Reset\n")
 }
 
 // testRetryOfDrains needs a cluster whose limit has room for two nodes.
@@ -180,8 +182,8 @@ func testRetryOfDrains(t *testing.T, c *cluster) {
 	}
 	for pool, pod := range pods {
 		c.awaitStatus(t, pool, nodewrightv1alpha1.StatusErroring)
-		noError(t, c.Client.Delete(t.Context(), pod, client.GracePeriodSeconds(0)))
-		contains(t, c.must(t, "retry", pool, "-y", "--wait"), "delivered to 1 of 1 nodes")
+		must.NoError(t, c.Client.Delete(t.Context(), pod, client.GracePeriodSeconds(0)))
+		contains(t, c.outputOf(t, "retry", pool, "-y", "--wait"), "delivered to 1 of 1 nodes")
 		c.awaitStatus(t, pool, nodewrightv1alpha1.StatusComplete)
 	}
 }
@@ -198,12 +200,12 @@ func TestRollback(t *testing.T) {
 	roll("undo: {version: 1.0.0", "0 apply undo 1.0.0", "0 config undo 1.0.0")
 	failsInOneLine(t, c.Kubeconfig(), []string{"rollback", "rollback", "-y"}, "no earlier revision")
 	roll("undo: {version: 2.0.0", "0 upgrade undo 2.0.0", "0 config undo 2.0.0")
-	inOrder(t, c.must(t, "rollout", "history", "rollback"), "REVISION", "1", "undo:1.0.0", "2 (current)", "packages.undo.version: 1.0.0 -> 2.0.0")
-	contains(t, c.must(t, "rollout", "history", "rollback", "--revision", "1"), "version: 1.0.0")
+	inOrder(t, c.outputOf(t, "rollout", "history", "rollback"), "REVISION", "1", "undo:1.0.0", "2 (current)", "packages.undo.version: 1.0.0 -> 2.0.0")
+	contains(t, c.outputOf(t, "rollout", "history", "rollback", "--revision", "1"), "version: 1.0.0")
 	failsInOneLine(t, c.Kubeconfig(), []string{"rollback", "rollback", "--to-revision", "7"}, "no revision 7, only 1, 2")
-	contains(t, c.must(t, "rollback", "rollback", "--to-revision", "2"), "already has the spec")
+	contains(t, c.outputOf(t, "rollback", "rollback", "--to-revision", "2"), "already has the spec")
 
-	inOrder(t, c.must(t, "rollback", "rollback", "--dry-run"), "2.0.0 -> 1.0.0", "undo 1.0.0: apply, config", "a lower version does not undo 2.0.0", "(dry run)")
+	inOrder(t, c.outputOf(t, "rollback", "rollback", "--dry-run"), "2.0.0 -> 1.0.0", "undo 1.0.0: apply, config", "a lower version does not undo 2.0.0", "(dry run)")
 	refused := command(t, c.Kubeconfig(), "rollback", "rollback")
 	refused.Stdin = strings.NewReader("n\n")
 	if r := finish(t, refused); r.Code != 1 || c.nodeWright(t, "rollback").Generation != 2 {
@@ -217,12 +219,12 @@ func TestRollback(t *testing.T) {
 
 	c.awaitStatus(t, "rollback", nodewrightv1alpha1.StatusComplete)
 	roll("undo: {version: 3.0.0, uninstall: {enabled: true}", "0 upgrade undo 3.0.0", "0 config undo 3.0.0")
-	c.must(t, "pause", "rollback", "-y")
+	c.outputOf(t, "pause", "rollback", "-y")
 	contains(t, mustAs(t, operator, "rollback", "rollback", "-y").Stderr, "is paused")
 	c.awaitStatus(t, "rollback", nodewrightv1alpha1.StatusPaused)
-	c.must(t, "resume", "rollback", "-y")
+	c.outputOf(t, "resume", "rollback", "-y")
 	hosts.expect(t, "0 apply undo 1.0.0", "0 config undo 1.0.0")
-	contains(t, c.must(t, "rollback", "rollback", "--dry-run"), "to revision 4") // 5 only prepared the downgrade
+	contains(t, c.outputOf(t, "rollback", "rollback", "--dry-run"), "to revision 4") // 5 only prepared the downgrade
 }
 
 func TestCommandsOfNodeWright(t *testing.T) {
@@ -231,26 +233,26 @@ func TestCommandsOfNodeWright(t *testing.T) {
 	f := c.addNodes(t, "verbs", fleet.Options{Nodes: 2, Work: hosts.work()})
 	ignored := func() bool {
 		node := &corev1.Node{}
-		noError(t, c.Client.Get(t.Context(), client.ObjectKey{Name: f.Name(1)}, node))
+		must.NoError(t, c.Client.Get(t.Context(), client.ObjectKey{Name: f.Name(1)}, node))
 		return node.Labels[nodewrightv1alpha1.IgnoreLabel] == "true"
 	}
-	if c.must(t, "node", "ignore", "verbs-.*", "--dry-run"); ignored() || c.run(t, "node", "ignore", "verbs-.*").Code != 1 || ignored() {
+	if c.outputOf(t, "node", "ignore", "verbs-.*", "--dry-run"); ignored() || c.run(t, "node", "ignore", "verbs-.*").Code != 1 || ignored() {
 		t.Fatal("a dry run or an unconfirmed pattern has set the label")
 	}
 	failsInOneLine(t, c.viewerWith(t, "verbs-viewer"), []string{"node", "ignore", f.Name(1)}, "may not patch nodes")
-	if c.must(t, "node", "ignore", f.Name(1)); !ignored() {
+	if c.outputOf(t, "node", "ignore", f.Name(1)); !ignored() {
 		t.Fatal("the label is not set")
 	}
 	c.apply(t, strings.Replace(packagesOn("verbs", "", "verb: {version: 1.0.0"), "{name: verbs}", `{name: verbs, annotations: {skyhook.nvidia.com/pause: "true"}}`, 1))
 	c.awaitStatus(t, "verbs", nodewrightv1alpha1.StatusPaused)
-	contains(t, c.must(t, "resume", "verbs", "-y"), `NodeWright "verbs" resumed`)
+	contains(t, c.outputOf(t, "resume", "verbs", "-y"), `NodeWright "verbs" resumed`)
 	hosts.expect(t, "0 apply verb 1.0.0", "0 config verb 1.0.0")
 	c.awaitOutput(t, []string{"node", "list", "--skyhook", "verbs"}, "2 nodes, 1 blocked, 1 complete")
-	inOrder(t, c.must(t, "package", "status", "verb", "-o", "wide"), "RESTARTS", f.Name(0), "1.0.0", "config", "complete", "registry.example.com/p", f.Name(1))
-	c.must(t, "node", "unignore", f.Name(1))
+	inOrder(t, c.outputOf(t, "package", "status", "verb", "-o", "wide"), "RESTARTS", f.Name(0), "1.0.0", "config", "complete", "registry.example.com/p", f.Name(1))
+	c.outputOf(t, "node", "unignore", f.Name(1))
 	hosts.expect(t, "1 apply verb 1.0.0", "1 config verb 1.0.0")
 	c.awaitStatus(t, "verbs", nodewrightv1alpha1.StatusComplete)
-	inOrder(t, c.must(t, "node", "status", "verbs-0+", "-o", "wide"), "CORDONED", "RUNTIME-REQUIRED-CORDON", "NODE-STATUS", "BOOTSTRAPPED-AT", f.Name(0), "complete", "1/1", "verb ")
+	inOrder(t, c.outputOf(t, "node", "status", "verbs-0+", "-o", "wide"), "CORDONED", "RUNTIME-REQUIRED-CORDON", "NODE-STATUS", "BOOTSTRAPPED-AT", f.Name(0), "complete", "1/1", "verb ")
 
 	for _, tc := range []struct {
 		line, annotation string
@@ -262,7 +264,7 @@ func TestCommandsOfNodeWright(t *testing.T) {
 		{"disable", nodewrightv1alpha1.DisableAnnotation, "true"},
 		{"lifecycle enable", nodewrightv1alpha1.DisableAnnotation, ""},
 	} {
-		c.must(t, append(strings.Fields(tc.line), "verbs", "--confirm")...)
+		c.outputOf(t, append(strings.Fields(tc.line), "verbs", "--confirm")...)
 		if got := c.nodeWright(t, "verbs").Annotations[tc.annotation]; got != tc.want {
 			t.Fatalf("after %s, %s is %q", tc.line, tc.annotation, got)
 		}

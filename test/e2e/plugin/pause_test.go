@@ -5,23 +5,26 @@ import (
 	"errors"
 	"strings"
 	"testing"
+
+	"github.com/fettle-dev/fettle/test/await"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 func (c *cluster) mustKubectl(t *testing.T, args ...string) string {
 	t.Helper()
 	out, err := c.Kubectl(t.Context(), args...)
-	noError(t, err)
+	must.NoError(t, err)
 	return strings.TrimSpace(out)
 }
 
 func TestPauseAll(t *testing.T) {
 	t.Parallel()
 	c := exclusive(t)
-	noError(t, c.Apply(t.Context(), "../../../deploy/plugin", "../../../deploy/repair/repairpolicy.yaml"))
+	must.NoError(t, c.Apply(t.Context(), "../../../deploy/plugin", "../../../deploy/repair/repairpolicy.yaml"))
 	c.mustKubectl(t, "create", "clusterrolebinding", "ann", "--clusterrole=fettle-on-call", "--user=ann")
 	c.mustKubectl(t, "delete", "fleetpolicy/default")
 	onCall, err := c.KubeconfigFor("ann")
-	noError(t, err)
+	must.NoError(t, err)
 	expect := func(t *testing.T, kind, path, want string) {
 		t.Helper()
 		if got := c.mustKubectl(t, "get", kind, "--show-managed-fields", "--output=jsonpath="+path); got != want {
@@ -51,7 +54,7 @@ func TestPauseAll(t *testing.T) {
 	})
 	t.Run("pauses by name are separate", func(t *testing.T) {
 		c.apply(t, tuningOn("none", ""))
-		c.must(t, "pause", "none", "-y")
+		c.outputOf(t, "pause", "none", "-y")
 		mustAs(t, onCall, "repairs", "pause", "default", "-y")
 		mustAs(t, onCall, "resume", "--all", "-y")
 		expect(t, "fleetpolicy/default", "{.spec.pause}", "")
@@ -61,7 +64,7 @@ func TestPauseAll(t *testing.T) {
 		expect(t, "repairpolicy/default", "{.spec.paused}", "")
 	})
 	t.Run("the confirmation of an earlier pause does not count", func(t *testing.T) {
-		c.must(t, "pause", "--all", "--reason=earlier", "-y")
+		c.outputOf(t, "pause", "--all", "--reason=earlier", "-y")
 		c.controller.Kill()
 		for _, line := range []string{"resume", "pause --reason=later"} {
 			if r := c.run(t, strings.Fields(line+" --all --timeout=1ms -y")...); r.Code != 3 || r.Stdout != "" {
@@ -78,8 +81,8 @@ func TestPauseAll(t *testing.T) {
 			}
 			return nil
 		}
-		eventually(t, "the error with a policy", rejected)
+		await.For(t, "the error with a policy", rejected)
 		c.mustKubectl(t, "delete", "fleetpolicy/default")
-		noError(t, rejected(t.Context()))
+		must.NoError(t, rejected(t.Context()))
 	})
 }

@@ -20,7 +20,9 @@ import (
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/plugin/forecast"
 	"github.com/fettle-dev/fettle/internal/plugin/plan"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 func listPool(pool string) metav1.ListOptions {
@@ -30,7 +32,7 @@ func listPool(pool string) metav1.ListOptions {
 func manifestFile(t *testing.T, content string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "manifest.yaml")
-	noError(t, os.WriteFile(path, []byte(content), 0o600))
+	must.NoError(t, os.WriteFile(path, []byte(content), 0o600))
 	return path
 }
 
@@ -41,9 +43,9 @@ func (c *cluster) addGuardedPod(t *testing.T, app, node string) *corev1.Pod {
 	budget := &policyv1.PodDisruptionBudget{
 		ObjectMeta: metav1.ObjectMeta{Namespace: "fettle-system", Name: app}, Spec: policyv1.PodDisruptionBudgetSpec{Selector: &metav1.LabelSelector{MatchLabels: labels}},
 	}
-	noError(t, c.Client.Create(t.Context(), budget))
+	must.NoError(t, c.Client.Create(t.Context(), budget))
 	budget.Status.ObservedGeneration = budget.Generation // otherwise an eviction is retried for minutes
-	noError(t, c.Client.Status().Update(t.Context(), budget))
+	must.NoError(t, c.Client.Status().Update(t.Context(), budget))
 	pod := &corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{Namespace: "fettle-system", Name: app + "-0", Labels: labels},
 		Spec:       corev1.PodSpec{NodeName: node, ServiceAccountName: "nodeagent", Containers: []corev1.Container{{Name: "c", Image: "none"}}},
@@ -58,7 +60,7 @@ func TestPlanMatchesTheRollout(t *testing.T) {
 	t.Parallel()
 	c, hosts := exclusive(t), &hostLog{}
 	f := c.addNodes(t, "plan", fleet.Options{Nodes: 7, Work: hosts.work()})
-	c.must(t, "node", "ignore", f.Name(6))
+	c.outputOf(t, "node", "ignore", f.Name(6))
 	manifests := `apiVersion: fettle.dev/v1alpha1
 kind: FleetPolicy
 metadata: {name: default}
@@ -73,10 +75,10 @@ spec: {default: {budget: {count: 3}, strategy: {exponential: {growthFactor: 4}}}
 	file := manifestFile(t, manifests)
 
 	pod := c.addGuardedPod(t, "web", f.Name(2))
-	shown := c.must(t, "plan", "-f", file)
+	shown := c.outputOf(t, "plan", "-f", file)
 	contains(t, shown, "NodeWright plan: create", "6 to change in 3 batches (6 drained, 6 rebooted)", "yes, 1 pod",
 		"fettle-system/web-0 on "+f.Name(2)+": PodDisruptionBudget web", "kubectl fettle node unignore "+f.Name(6))
-	noError(t, c.Client.Delete(t.Context(), pod, client.GracePeriodSeconds(0)))
+	must.NoError(t, c.Client.Delete(t.Context(), pod, client.GracePeriodSeconds(0)))
 
 	viewer := c.viewerWith(t, "plan-viewer")
 	cmd := command(t, viewer, "plan", "-f", "-", "-o", "json")
@@ -100,7 +102,7 @@ spec: {default: {budget: {count: 3}, strategy: {exponential: {growthFactor: 4}}}
 	c.apply(t, manifests)
 	hosts.expect(t, tasks...)
 	var works fettlev1alpha1.HostWorkList
-	noError(t, c.Client.List(t.Context(), &works))
+	must.NoError(t, c.Client.List(t.Context(), &works))
 	got := map[string]int{}
 	for _, work := range works.Items {
 		got[work.Name] = int(work.Spec.Work[0].Admission.Batch)
@@ -111,7 +113,7 @@ spec: {default: {budget: {count: 3}, strategy: {exponential: {growthFactor: 4}}}
 
 	c.awaitStatus(t, "plan", nodewrightv1alpha1.StatusBlocked)
 	c.awaitOutput(t, []string{"plan", "-f", filepath.Dir(file)}, "NodeWright plan: unchanged", "0 to change", "6 up to date")
-	contains(t, c.must(t, "plan", "-f", manifestFile(t, strings.Replace(manifests, "{a: b}", "{a: c}", 1))),
+	contains(t, c.outputOf(t, "plan", "-f", manifestFile(t, strings.Replace(manifests, "{a: b}", "{a: c}", 1))),
 		"packages.tuning.configMap.a: b -> c", "(0 drained, 0 rebooted)", "tuning 1.0.0: config")
 	if r := c.run(t, "plan", "-f", manifestFile(t, packagesOn("plan", "deploymentPolicy: nope", "tuning: {version: 1.0.0"))); r.Code != 1 {
 		t.Errorf("with a missing policy: %s", r)
@@ -131,12 +133,12 @@ func TestPlanMatchesTheTaints(t *testing.T) {
 	c := shared(t)
 	f := c.addNodes(t, "plan-rule", fleet.Options{Nodes: 3})
 	for i := range 2 {
-		noError(t, f.SetCondition(t.Context(), i, fleet.Condition{Type: fettlev1alpha1.ConditionNetworkReady, Status: corev1.ConditionFalse, Reason: "CNIConfigMissing"}))
+		must.NoError(t, f.SetCondition(t.Context(), i, fleet.Condition{Type: fettlev1alpha1.ConditionNetworkReady, Status: corev1.ConditionFalse, Reason: "CNIConfigMissing"}))
 	}
 	rule := networkRuleOn("plan-rule")
 	effects := func(kubeconfig, manifest string) (all []string) {
 		var p plan.Plan
-		noError(t, json.Unmarshal([]byte(mustAs(t, kubeconfig, "plan", "-f", manifestFile(t, manifest), "-o", "json").Stdout), &p))
+		must.NoError(t, json.Unmarshal([]byte(mustAs(t, kubeconfig, "plan", "-f", manifestFile(t, manifest), "-o", "json").Stdout), &p))
 		for _, n := range p.Rules[0].Nodes {
 			all = append(all, n.Effect)
 		}
@@ -153,10 +155,10 @@ func TestPlanMatchesTheTaints(t *testing.T) {
 	check(viewer, rule+"  maxTainted: 1\n", forecast.Taint, forecast.Spare)
 	check(c.Kubeconfig(), gated, forecast.Taint, forecast.Taint, forecast.Taint)
 	check(viewer, gated, forecast.Taint, forecast.Taint, forecast.Unknown)
-	inOrder(t, c.must(t, "plan", "-f", manifestFile(t, rule)), "3 nodes selected: 2 to taint", f.Name(0)+", "+f.Name(1), "fettle.dev/NetworkReady is False")
+	inOrder(t, c.outputOf(t, "plan", "-f", manifestFile(t, rule)), "3 nodes selected: 2 to taint", f.Name(0)+", "+f.Name(1), "fettle.dev/NetworkReady is False")
 
 	c.apply(t, rule)
-	eventually(t, "the planned nodes are tainted", func(ctx context.Context) error {
+	await.For(t, "the planned nodes are tainted", func(ctx context.Context) error {
 		nodes, err := c.Kube.CoreV1().Nodes().List(ctx, listPool("plan-rule"))
 		for i := 0; err == nil && i < len(nodes.Items); i++ {
 			if taints := nodes.Items[i].Spec.Taints; (len(taints) == 1) != (i < 2) {

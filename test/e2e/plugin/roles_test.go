@@ -12,8 +12,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/controlplane"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // TestRolesOfTheChart runs the plugin as users who have only the chart's roles. It reads the audit log, because some commands
@@ -22,39 +24,39 @@ func TestRolesOfTheChart(t *testing.T) {
 	t.Parallel()
 	c := shared(t)
 	const pool, viewer, operator = "roles", "roles-viewer", "roles-operator"
-	noError(t, c.Apply(t.Context(), "../../../deploy/plugin"))
+	must.NoError(t, c.Apply(t.Context(), "../../../deploy/plugin"))
 	for _, binding := range []string{
 		"clusterrolebinding roles-viewer --clusterrole=fettle-viewer --user=" + viewer,
 		"clusterrolebinding roles-operator --clusterrole=fettle-operator --user=" + operator,
 		"rolebinding roles-operator --namespace=fettle-system --role=fettle-operator --user=" + operator,
 	} {
 		_, err := c.Kubectl(t.Context(), strings.Fields("create "+binding)...)
-		noError(t, err)
+		must.NoError(t, err)
 	}
 	nodes := c.addNodes(t, pool, fleet.Options{Nodes: 1})
 	node := nodes.Name(0)
 	for _, count := range []int{1, 2} { // two revisions
 		c.apply(t, tuningOn(pool, fmt.Sprintf("interruptionBudget: {count: %d}", count)))
-		c.must(t, "wait", "nodewright/"+pool)
+		c.outputOf(t, "wait", "nodewright/"+pool)
 	}
 	c.addAgentPod(t, node, "started\n") // after the rollout, whose drain would evict it
 	manifest := filepath.Join(t.TempDir(), "tuning.yaml")
-	noError(t, os.WriteFile(manifest, []byte(strings.Replace(tuningOn(pool, ""), "1.0.0", "2.0.0", 1)), 0o600))
+	must.NoError(t, os.WriteFile(manifest, []byte(strings.Replace(tuningOn(pool, ""), "1.0.0", "2.0.0", 1)), 0o600))
 	kubeconfigs := map[string]string{}
 	for _, user := range []string{viewer, operator} {
 		var err error
 		kubeconfigs[user], err = c.KubeconfigFor(user)
-		noError(t, err)
+		must.NoError(t, err)
 	}
 	runAs := func(user, line string) result {
 		line = strings.NewReplacer("NODE", node, "NAME", pool, "FILE", manifest).Replace(line)
 		return finish(t, command(t, kubeconfigs[user], strings.Fields(line)...))
 	}
 	mark, err := c.Mark()
-	noError(t, err)
+	must.NoError(t, err)
 	requests := func(user string) controlplane.Requests {
 		all, err := c.RequestsSince(mark)
-		noError(t, err)
+		must.NoError(t, err)
 		return all.By(user)
 	}
 
@@ -67,7 +69,7 @@ func TestRolesOfTheChart(t *testing.T) {
 		}
 	}
 	openNodePage(t, kubeconfigs[viewer], node)
-	eventually(t, "the page watches the node's events and pods", func(context.Context) error {
+	await.For(t, "the page watches the node's events and pods", func(context.Context) error {
 		for _, resource := range []string{"events", "pods"} {
 			if !slices.ContainsFunc(requests(viewer), func(r controlplane.Request) bool { return r.Resource == resource && r.Verb == "watch" }) {
 				return errors.New(requests(viewer).String())
@@ -87,8 +89,8 @@ func TestRolesOfTheChart(t *testing.T) {
 		}
 	}
 
-	noError(t, nodes.SetCheck(t.Context(), 0, fleet.Failure("kernel-log", "HardwareError")))
-	noError(t, nodes.ClearCheck(t.Context(), 0, "kernel-log"))
+	must.NoError(t, nodes.SetCheck(t.Context(), 0, fleet.Failure("kernel-log", "HardwareError")))
+	must.NoError(t, nodes.ClearCheck(t.Context(), 0, "kernel-log"))
 	expectCode(t, runAs(operator, "hold NODE --reason=r -y"), 0)
 	expectCode(t, runAs(operator, "release NODE -y"), 0, "only the hold")
 	expectCode(t, runAs(operator, "release NODE -y"), 0, "released from HardwareError")
@@ -117,16 +119,16 @@ func openNodePage(t *testing.T, kubeconfig, node string) {
 	t.Helper()
 	cmd := command(t, kubeconfig, "ui")
 	out, err := cmd.StdoutPipe()
-	noError(t, err)
-	noError(t, cmd.Start())
+	must.NoError(t, err)
+	must.NoError(t, cmd.Start())
 	t.Cleanup(func() { _ = cmd.Wait() }) // the test's context kills it
 	for lines := bufio.NewScanner(out); lines.Scan(); {
 		if address, token, found := strings.Cut(lines.Text(), "#token="); found {
 			request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, address+"api/node?name="+node, nil)
-			noError(t, err)
+			must.NoError(t, err)
 			request.Header.Set("Authorization", "Bearer "+token)
 			response, err := http.DefaultClient.Do(request) //nolint:bodyclose // the cleanup closes it
-			noError(t, err)
+			must.NoError(t, err)
 			t.Cleanup(func() { response.Body.Close() })
 			return
 		}

@@ -9,7 +9,9 @@ import (
 	"testing"
 
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // TestRollbackReturnsOnlyChangedNodes has one node that completes the bad version, one that fails, and one that never gets it.
@@ -39,7 +41,7 @@ func TestRollbackReturnsOnlyChangedNodes(t *testing.T) {
 			if tc.interrupted {
 				c.interruptRollback(t, pool)
 			}
-			contains(t, c.must(t, "rollback", pool, "-y"), "2 to change", "1 up to date", "rolled back to revision 1", "Nothing is uninstalled", "revert it there too")
+			contains(t, c.outputOf(t, "rollback", pool, "-y"), "2 to change", "1 up to date", "rolled back to revision 1", "Nothing is uninstalled", "revert it there too")
 			c.awaitStatus(t, pool, nodewrightv1alpha1.StatusComplete)
 			ran := hosts.take()
 			contains(t, strings.Join(ran, "\n"), "0 apply back 1.0.0", "1 apply back 1.0.0")
@@ -72,12 +74,12 @@ func TestRollbackOfAConfigMapIsNotDeferred(t *testing.T) {
 	c.mustKubectl(t, "taint", "node", f.Name(1), "example.com/later:NoSchedule")
 	apply("bad")
 	hosts.expect(t, "0 config conf 1.0.0")
-	c.must(t, "pause", pool, "-y")
+	c.outputOf(t, "pause", pool, "-y")
 
-	c.must(t, "rollback", pool, "-y")
+	c.outputOf(t, "rollback", pool, "-y")
 	c.mustKubectl(t, "wait", "--namespace=fettle-system", "configmap/"+pool+"-conf-1.0.0", "--for=jsonpath={.data.a}=good", "--timeout=3m")
 	c.mustKubectl(t, "taint", "node", f.Name(1), "example.com/later-")
-	c.must(t, "resume", pool, "-y")
+	c.outputOf(t, "resume", pool, "-y")
 	c.awaitStatus(t, pool, nodewrightv1alpha1.StatusComplete)
 	hosts.expect(t, "0 config conf 1.0.0")
 }
@@ -100,8 +102,8 @@ func (c *cluster) interruptRollback(t *testing.T, name string) {
 ---
 {apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingAdmissionPolicyBinding, metadata: {name: %[1]s}, spec: {policyName: %[1]s, validationActions: [Deny]}}`, name))
 	user, err := c.KubeconfigFor(name, "system:masters")
-	noError(t, err)
-	eventually(t, "the policy is active", func(context.Context) error {
+	must.NoError(t, err)
+	await.For(t, "the policy is active", func(context.Context) error {
 		if r := finish(t, command(t, user, "pause", name, "--dry-run")); !strings.Contains(r.Stderr, "cut off") {
 			return errors.New(r.String())
 		}

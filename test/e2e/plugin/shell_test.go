@@ -41,7 +41,7 @@ func TestStructuredOutputOfInspection(t *testing.T) {
 	c := shared(t)
 	f := c.addNodes(t, "shell-json", fleet.Options{Nodes: 1})
 	c.apply(t, tuningOn("shell-json", ""))
-	c.must(t, "wait", "nodewright/shell-json")
+	c.outputOf(t, "wait", "nodewright/shell-json")
 	for line, key := range map[string]string{
 		"status": "problems", "hosts": "nodes", "hosts --by reason": "causes", "why " + f.Name(0): "chain", "why nodewright shell-json": "actions",
 		"wait nodewright/shell-json": "waits", "rollout status": "rollouts", "rollout status shell-json -w": "compartments", "version": "agents",

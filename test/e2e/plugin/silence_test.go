@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 func TestSilence(t *testing.T) {
@@ -13,7 +14,7 @@ func TestSilence(t *testing.T) {
 	f := c.addNodes(t, "muted", fleet.Options{Nodes: 2})
 	old := c.addNodes(t, "deaf", fleet.Options{Nodes: 1, ForgetsFaults: true}).Name(0)
 	node := f.Name(0)
-	noError(t, f.SetCheck(t.Context(), 0, fleet.Failure("bmc", "FanFailed", "FAN3", "FAN4")))
+	must.NoError(t, f.SetCheck(t.Context(), 0, fleet.Failure("bmc", "FanFailed", "FAN3", "FAN4")))
 	c.awaitOutput(t, []string{"why", node}, "FanFailed")
 	silence := func(line string) result {
 		return c.run(t, append(strings.Fields("silence "+strings.ReplaceAll(line, "NODE", node)), "-y", "--comment=unused \x1b[31mheader")...)
@@ -47,11 +48,11 @@ func TestSilence(t *testing.T) {
 	if got := names(); len(got) != 1 {
 		t.Fatalf("mistakes, dry runs or the repeat have created Silences: %v", got)
 	}
-	contains(t, c.must(t, "silence", "list"), "FanFailed on FAN3", "in 29d", `unused \u001b[31mheader`)
+	contains(t, c.outputOf(t, "silence", "list"), "FanFailed on FAN3", "in 29d", `unused \u001b[31mheader`)
 	expectCode(t, silence("FanFailed -l pool=muted"), 0)
 	c.awaitOutput(t, []string{"why", node}, "State: Healthy", "FanFailed is silenced until")
 
 	expectCode(t, c.run(t, "silence", "end", "none", "-y"), 1, "silence list")
-	c.must(t, append([]string{"silence", "end", "-y"}, names()...)...)
+	c.outputOf(t, append([]string{"silence", "end", "-y"}, names()...)...)
 	c.awaitOutput(t, []string{"why", node}, "State: Degraded")
 }

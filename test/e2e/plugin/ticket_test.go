@@ -11,6 +11,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	pluginfleet "github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 func TestTicketAndVerifiedRelease(t *testing.T) {
@@ -22,49 +23,49 @@ func TestTicketAndVerifiedRelease(t *testing.T) {
 	other := f.Name(1)
 	lost := fleet.Failure("gpu-devices", "GPULost", fleet.GPUAddress(1))
 	lost.KernelLog = []string{"NVRM: Xid 79"}
-	noError(t, f.SetCheck(t.Context(), 0, lost))
+	must.NoError(t, f.SetCheck(t.Context(), 0, lost))
 	failsInOneLine(t, c.Kubeconfig(), []string{"ticket", "nope"}, `node "nope" does not exist`)
 	failsInOneLine(t, c.Kubeconfig(), []string{"ticket", "maintenance/nope"}, `Maintenance "nope" does not exist`)
 
 	// Without a repair, the ticket comes from the Host.
 	var ticket pluginfleet.Ticket
-	noError(t, json.Unmarshal([]byte(c.must(t, "ticket", node, "-o", "json")), &ticket))
+	must.NoError(t, json.Unmarshal([]byte(c.outputOf(t, "ticket", node, "-o", "json")), &ticket))
 	broken := ticket.Faults[0].Parts[0]
 
 	t.Cleanup(func() { _, _ = c.Kubectl(context.Background(), "delete", "repairpolicy", pool) })
 	c.apply(t, `{apiVersion: fettle.dev/v1alpha1, kind: RepairPolicy, metadata: {name: technician}, spec: {nodeSelector: {matchLabels: {pool: technician}},
   mode: Automatic, rules: [{name: gpu, when: [{reasons: [GPULost]}], steps: [{reboot: {}}]}], verify: {soak: 0s, timeout: 10s}}}`)
 	c.awaitOutput(t, []string{"ticket", node}, broken.Serial, "no pods remain", "Quarantined", "Xid 79", "reboot at", "kubectl fettle release "+node)
-	inOrder(t, c.must(t, "ticket"), node, "technician", "yes", "GPULost", broken.Serial)
-	inOrder(t, c.must(t, "repairs", "list"), "SAFE TO SWITCH OFF", node, "yes", "GPULost", "kubectl fettle ticket")
+	inOrder(t, c.outputOf(t, "ticket"), node, "technician", "yes", "GPULost", broken.Serial)
+	inOrder(t, c.outputOf(t, "repairs", "list"), "SAFE TO SWITCH OFF", node, "yes", "GPULost", "kubectl fettle ticket")
 	expectCode(t, c.run(t, "release", node), 1, "still has a fault: gpu-devices reports GPULost. Continue?")
 	expectCode(t, c.run(t, "release", node, "--force"), 1, "will repair or quarantine it again", "silence "+node+" GPULost --part "+broken.Address, "Continue?")
 
-	noError(t, f.ReplacePart(t.Context(), 0, fleet.GPUAddress(0)))
+	must.NoError(t, f.ReplacePart(t.Context(), 0, fleet.GPUAddress(0)))
 	expectCode(t, c.run(t, "release", node, "--wait", "-y"), 2, "still has a fault", "changed from", "has not changed", "stays in quarantine")
 	expectCode(t, c.run(t, "cancel", node, "-y"), 0, "no unfinished Maintenance")
 	c.expectNode(t, f, 0, true, 1)
-	contains(t, c.must(t, "ticket", node), "Changed part", "Failed releases")
+	contains(t, c.outputOf(t, "ticket", node), "Changed part", "Failed releases")
 
-	noError(t, f.ReplacePart(t.Context(), 0, fleet.GPUAddress(1)))
-	noError(t, f.ClearCheck(t.Context(), 0, lost.Check))
-	contains(t, c.must(t, "release", node, "--wait", "-y"), "changed from "+broken.Serial)
+	must.NoError(t, f.ReplacePart(t.Context(), 0, fleet.GPUAddress(1)))
+	must.NoError(t, f.ClearCheck(t.Context(), 0, lost.Check))
+	contains(t, c.outputOf(t, "release", node, "--wait", "-y"), "changed from "+broken.Serial)
 	c.expectNode(t, f, 0, false, 1)
 
 	// The broken GPU appears on the other node.
-	noError(t, f.ChangeHardware(t.Context(), 1, func(h *fettlev1alpha1.HostHardware) { h.GPUs[0].Devices[1] = broken.HostDevice }))
+	must.NoError(t, f.ChangeHardware(t.Context(), 1, func(h *fettlev1alpha1.HostHardware) { h.GPUs[0].Devices[1] = broken.HostDevice }))
 	moved := "failed on node " + node
 	for _, args := range [][]string{{"status", "-o", "wide"}, {"why", other}, {"ticket", other}} {
 		contains(t, c.run(t, args...).Stdout, moved)
 	}
-	noError(t, f.SetCheck(t.Context(), 1, runtimeDown))
+	must.NoError(t, f.SetCheck(t.Context(), 1, runtimeDown))
 	c.apply(t, `{apiVersion: fettle.dev/v1alpha1, kind: Maintenance, metadata: {name: technician}, spec: {nodeName: `+other+`, reason: smoke, steps: [{quarantine: {}}]}}`)
 	c.awaitOutput(t, []string{"why", other}, "State: Quarantined (RuntimeUnreachable")
 	expectCode(t, c.run(t, "release", other, "--force", "--wait", "-y"), 0, moved, "still has a fault", "without verification")
 	c.expectNode(t, f, 1, false, 0)
 
-	noError(t, c.Client.Delete(t.Context(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: node}}))
+	must.NoError(t, c.Client.Delete(t.Context(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: node}}))
 	for _, arg := range []string{node, "maintenance/" + c.maintenancesOf(t, node)[0].Name} {
-		inOrder(t, c.must(t, "ticket", arg), broken.Serial, "Deleted", ticket.System.Serial, "Xid 79", "reboot at")
+		inOrder(t, c.outputOf(t, "ticket", arg), broken.Serial, "Deleted", ticket.System.Serial, "Xid 79", "reboot at")
 	}
 }

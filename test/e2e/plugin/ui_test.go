@@ -18,6 +18,7 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/packages/stages"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/browser"
 	"github.com/fettle-dev/fettle/test/controlplane"
 	"github.com/fettle-dev/fettle/test/fleet"
@@ -40,7 +41,7 @@ kind: ClusterRoleBinding
 metadata: {name: %[1]s}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: %[1]s}
 subjects: [{apiGroup: rbac.authorization.k8s.io, kind: User, name: %[1]s}]`, user, verbs, extra))
-	eventually(t, "the role of "+user+" applies", func(ctx context.Context) error {
+	await.For(t, "the role of "+user+" applies", func(ctx context.Context) error {
 		_, err := c.Kubectl(ctx, "auth", "can-i", "list", "nodes", "--as="+user)
 		return err
 	})

@@ -14,7 +14,9 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // restarted is a Maintenance whose restart has worked.
@@ -33,34 +35,22 @@ type cluster struct {
 func newCluster(t *testing.T, opts stack.Options) cluster {
 	t.Helper()
 	c := cluster{stack.ForTest(t, opts), t}
-	c.must(c.ControlPlane.Apply(t.Context(), c.Path("deploy/controller/15-objects.yaml"), c.Path("deploy/controller/16-policies.yaml"), c.Path("deploy/rollouts/fleetpolicy.yaml")))
+	must.NoError(c.t, c.ControlPlane.Apply(t.Context(), c.Path("deploy/controller/15-objects.yaml"), c.Path("deploy/controller/16-policies.yaml"), c.Path("deploy/rollouts/fleetpolicy.yaml")))
 	return c
-}
-
-func (c cluster) must(err error) {
-	c.t.Helper()
-	if err != nil {
-		c.t.Fatal(err)
-	}
-}
-
-func (c cluster) await(what string, checks ...check) {
-	c.t.Helper()
-	c.must(stack.Await(c.t.Context(), what, stack.All(checks...)))
 }
 
 func (c cluster) kubectl(args ...string) string {
 	c.t.Helper()
 	out, err := c.ControlPlane.Kubectl(c.t.Context(), args...)
-	c.must(err)
+	must.NoError(c.t, err)
 	return out
 }
 
 func (c cluster) apply(format string, args ...any) {
 	c.t.Helper()
 	path := filepath.Join(c.t.TempDir(), "manifest.yaml")
-	c.must(os.WriteFile(path, fmt.Appendf(nil, format, args...), 0o600))
-	c.must(c.ControlPlane.Apply(c.t.Context(), path))
+	must.NoError(c.t, os.WriteFile(path, fmt.Appendf(nil, format, args...), 0o600))
+	must.NoError(c.t, c.ControlPlane.Apply(c.t.Context(), path))
 }
 
 // patch merges YAML into the spec of an object such as "maintenance/a".
@@ -75,10 +65,10 @@ func (c cluster) blockDrain(node string) (unblock func()) {
 	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceDefault, Name: node}, Spec: corev1.PodSpec{
 		NodeName: node, TerminationGracePeriodSeconds: new(int64(3600)), Containers: []corev1.Container{{Name: "job", Image: "job"}},
 	}}
-	c.await("the pod to be accepted", func(ctx context.Context) error { return c.Client.Create(ctx, pod) }) // its ServiceAccount may not exist yet
+	await.For(c.t, "the pod to be accepted", func(ctx context.Context) error { return c.Client.Create(ctx, pod) }) // its ServiceAccount may not exist yet
 	return func() {
 		c.t.Helper()
-		c.must(c.Client.Delete(c.t.Context(), pod, client.GracePeriodSeconds(0)))
+		must.NoError(c.t, c.Client.Delete(c.t.Context(), pod, client.GracePeriodSeconds(0)))
 	}
 }
 
@@ -139,7 +129,7 @@ func (c cluster) history(node string, patterns ...string) check {
 func (c cluster) patchOpen(node, spec string) {
 	c.t.Helper()
 	all, err := c.maintenancesOf(c.t.Context(), node)
-	c.must(err)
+	must.NoError(c.t, err)
 	at := slices.IndexFunc(all, func(m fettlev1alpha1.Maintenance) bool { return !m.Finished() || m.Quarantines() })
 	if at < 0 {
 		c.t.Fatalf("node %s has no open Maintenance", node)

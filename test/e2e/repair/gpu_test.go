@@ -8,6 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
 )
 
@@ -45,7 +46,7 @@ func (m machine) waitsFor(gpus string) check {
 func missesGPUs(m machine) {
 	name := m.node.Name
 	gpusAre := func(status corev1.ConditionStatus, reason string) {
-		m.await("the GPUs to be counted", m.Says(name, fettlev1alpha1.ConditionGPUReady, status, reason))
+		await.For(m.t, "the GPUs to be counted", m.Says(name, fettlev1alpha1.ConditionGPUReady, status, reason))
 	}
 	m.run(addGPUs + runChecks)
 	gpusAre(corev1.ConditionTrue, "OK")
@@ -59,21 +60,21 @@ apiVersion: fettle.dev/v1alpha1
 kind: Maintenance
 metadata: {name: loses-a-gpu}
 spec: {nodeName: %s, reason: test, steps: [{reboot: {}}]}`, name)
-	m.await("the gate of the request", m.waitsFor("6 of 8 GPUs"))
+	await.For(m.t, "the gate of the request", m.waitsFor("6 of 8 GPUs"))
 	m.run("sed -i /GPU_PCI/d /etc/fettle/nodeagent.env")
 	m.run("nodeagent inventory accept" + runChecks)
-	m.await("the release", m.history(name, "Succeeded/Verified reboot=Succeeded"), m.inService(name))
+	await.For(m.t, "the release", m.history(name, "Succeeded/Verified reboot=Succeeded"), m.inService(name))
 	m.kubectl("delete", "maintenances", "--all")
 	gpusAre(corev1.ConditionTrue, "OK")
 
 	// Without one, a GPU that fell off the bus leaves only a degraded check after the reboot.
 	m.run("rm -r /srv/bus/pci/devices/0000:15:00.0" + runChecks) // before the rule, whose reboot would cancel the restart
 	m.patch("repairpolicy/runtime", "{mode: Automatic, verify: {soak: 0s}, rules: [{name: gpu, when: [{check: gpu-pci}], steps: [{reboot: {}}]}]}")
-	m.await("the reboot", m.Says(name, fettlev1alpha1.ConditionGPUReady, corev1.ConditionTrue, "GPUCountLow"))
-	m.await("the quarantine", m.history(name, "Quarantined/* reboot=NotVerified"), m.TakesPods(name, false))
+	await.For(m.t, "the reboot", m.Says(name, fettlev1alpha1.ConditionGPUReady, corev1.ConditionTrue, "GPUCountLow"))
+	await.For(m.t, "the quarantine", m.history(name, "Quarantined/* reboot=NotVerified"), m.TakesPods(name, false))
 	m.run("nodeagent inventory accept" + runChecks)
 	gpusAre(corev1.ConditionTrue, "OK")
 	m.patchOpen(name, "{released: true}")
-	m.await("the release", m.inService(name))
+	await.For(m.t, "the release", m.inService(name))
 	m.assertBoots(2)
 }

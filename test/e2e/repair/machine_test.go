@@ -9,8 +9,10 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
 	"github.com/fettle-dev/fettle/test/machines"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 const (
@@ -44,7 +46,7 @@ type machine struct {
 func (m machine) run(script string) string {
 	m.t.Helper()
 	out, err := m.node.Machine.Exec(m.t.Context(), "sh", "-ec", script)
-	m.must(err)
+	must.NoError(m.t, err)
 	return out
 }
 
@@ -61,15 +63,15 @@ func newMachine(t *testing.T, name string) machine {
 	t.Helper()
 	c := newCluster(t, stack.Options{})
 	containerd, err := exec.LookPath("containerd")
-	c.must(err)
+	must.NoError(c.t, err)
 	node := c.NodeForTest(t, stack.NodeOptions{Name: name, Binds: []machines.Bind{{Source: containerd, Target: "/usr/bin/containerd"}}})
 	for path, text := range map[string]string{
 		"/etc/systemd/system/containerd.service": containerdUnit, "/etc/containerd/config.toml": containerdConfig, "/etc/systemd/system/boots.service": bootLogUnit,
 	} {
-		c.must(node.Machine.WriteFile(t.Context(), path, text, 0o644))
+		must.NoError(c.t, node.Machine.WriteFile(t.Context(), path, text, 0o644))
 	}
 	machine{c, node}.run("systemctl enable boots; systemctl enable --now containerd; systemctl restart " + stack.AgentUnit)
-	c.await("the node to be healthy", c.Says(node.Name, stack.ConditionRuntimeReady, corev1.ConditionTrue, ""), c.Says(node.Name, fettlev1alpha1.ConditionHealthy, corev1.ConditionTrue, ""))
+	await.For(c.t, "the node to be healthy", c.Says(node.Name, stack.ConditionRuntimeReady, corev1.ConditionTrue, ""), c.Says(node.Name, fettlev1alpha1.ConditionHealthy, corev1.ConditionTrue, ""))
 	return machine{c, node}
 }
 
@@ -107,7 +109,7 @@ spec:
 func restartsTheRuntime(m machine) {
 	name := m.node.Name
 	m.run("systemctl stop containerd")
-	m.await("the repair", m.history(name, restarted), m.inService(name))
+	await.For(m.t, "the repair", m.history(name, restarted), m.inService(name))
 	m.run("systemctl is-active containerd")
 	m.assertBoots(0)
 }
@@ -116,27 +118,27 @@ func rebootsOnceUnderKills(m machine) {
 	name := m.node.Name
 	killBoth := func() {
 		_ = m.node.KillAgent(m.t.Context()) // fails while the machine is rebooting
-		m.must(m.ReplaceController())
+		must.NoError(m.t, m.ReplaceController())
 	}
 	m.patch("repairpolicy/runtime", "{mode: Approve, verify: {soak: 5s}}")
 	unblock := m.blockDrain(name)
 	m.run(breakUntilReboot)
-	m.await("the request", m.history(name, "Waiting/Approval"))
+	await.For(m.t, "the request", m.history(name, "Waiting/Approval"))
 	killBoth()
 	m.patchOpen(name, "{approved: true}")
-	m.await("the restart", m.history(name, "*/* restartUnits=*"))
+	await.For(m.t, "the restart", m.history(name, "*/* restartUnits=*"))
 	killBoth()
-	m.await("the drain", m.history(name, "Draining/* restartUnits=Failed reboot="), m.evicting(name))
+	await.For(m.t, "the drain", m.history(name, "Draining/* restartUnits=Failed reboot="), m.evicting(name))
 	killBoth()
 	unblock()
 	// A slow test can miss a phase, so each wait also ends at any later one.
 	for _, phases := range []string{"[WVS]*", "[VS]*"} {
-		m.await("the next phase", m.history(name, phases+"/* restartUnits=Failed reboot=*"))
+		await.For(m.t, "the next phase", m.history(name, phases+"/* restartUnits=Failed reboot=*"))
 		killBoth()
 	}
-	repaired := stack.All(m.history(name, "Succeeded/Verified restartUnits=Failed reboot=Succeeded"), m.inService(name))
-	m.await("the repair", repaired)
-	m.must(stack.Holds(m.t.Context(), time.Second, repaired))
+	repaired := await.All(m.history(name, "Succeeded/Verified restartUnits=Failed reboot=Succeeded"), m.inService(name))
+	await.For(m.t, "the repair", repaired)
+	must.NoError(m.t, stack.Holds(m.t.Context(), time.Second, repaired))
 	m.run("systemctl is-active containerd")
 	m.assertBoots(1)
 }

@@ -9,6 +9,8 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/empty"
 	"github.com/google/go-containerregistry/pkg/v1/mutate"
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
+
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 const (
@@ -62,16 +64,16 @@ tar -cf ../layer.tar .`
 func (r recipes) buildImage() v1.Image {
 	r.t.Helper()
 	dir := r.t.TempDir()
-	r.must(os.WriteFile(filepath.Join(dir, "dcgmi"), []byte(dcgmi), 0o755))
-	r.must(os.WriteFile(filepath.Join(dir, "nv-hostengine"), []byte(hostEngine), 0o755))
+	must.NoError(r.t, os.WriteFile(filepath.Join(dir, "dcgmi"), []byte(dcgmi), 0o755))
+	must.NoError(r.t, os.WriteFile(filepath.Join(dir, "nv-hostengine"), []byte(hostEngine), 0o755))
 	build := exec.CommandContext(r.t.Context(), "sh", "-ec", buildLayer, r.Path("examples/gpu-test"))
 	build.Dir = dir
 	if out, err := build.CombinedOutput(); err != nil {
 		r.t.Fatalf("build the image (tools/prepare installs jq): %v: %s", err, out)
 	}
 	layer, err := tarball.LayerFromFile(filepath.Join(dir, "layer.tar"))
-	r.must(err)
+	must.NoError(r.t, err)
 	image, err := mutate.AppendLayers(empty.Image, layer)
-	r.must(err)
+	must.NoError(r.t, err)
 	return image
 }

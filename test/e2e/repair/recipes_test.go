@@ -10,7 +10,9 @@ import (
 
 	"sigs.k8s.io/yaml"
 
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 const (
@@ -43,22 +45,22 @@ func newRecipes(t *testing.T) recipes {
 	t.Helper()
 	c := newCluster(t, stack.Options{})
 	registry, err := stack.StartRegistry(t.Context())
-	c.must(err)
-	t.Cleanup(func() { c.must(registry.Stop()) })
+	must.NoError(c.t, err)
+	t.Cleanup(func() { must.NoError(c.t, registry.Stop()) })
 	r := recipes{machine{cluster: c}, registry.Repository("gpu-test")}
-	c.must(registry.Push(t.Context(), "gpu-test", "1.2.0", r.buildImage()))
+	must.NoError(c.t, registry.Push(t.Context(), "gpu-test", "1.2.0", r.buildImage()))
 	var values map[string]map[string]any
-	c.must(yaml.Unmarshal([]byte(r.file("values.yaml")), &values))
+	must.NoError(c.t, yaml.Unmarshal([]byte(r.file("values.yaml")), &values))
 	config, err := yaml.Marshal(values["agent"]["config"])
-	c.must(err)
+	must.NoError(c.t, err)
 	faster := strings.NewReplacer("  kind: file\n", "  kind: file\n  interval: 2s\n  timeout: 1s\n  flapping: {changes: 0}\n")
 	options := stack.NodeOptions{Name: "recipes", AgentConfig: strings.Replace(faster.Replace(string(config)), "checks:\n", "checks:\n"+lostGPU, 1)}
 	r.node = c.NodeForTest(t, options)
-	c.must(r.node.Machine.WriteFile(t.Context(), "/usr/bin/start-driver", startDriver, 0o755))
+	must.NoError(c.t, r.node.Machine.WriteFile(t.Context(), "/usr/bin/start-driver", startDriver, 0o755))
 	c.kubectl("label", "--overwrite", "node", r.node.Name, "kubernetes.io/os=linux", "nvidia.com/gpu.present=true")
 	r.run(enableDriver + runChecks) // the agent reads the labels when it starts
 	c.patch("fleetpolicy/default", "{podNonInterruptLabels: {matchLabels: {app: job}}}")
-	c.await("a node that was never tested", r.passed(false))
+	await.For(c.t, "a node that was never tested", r.passed(false))
 	return r
 }
 
@@ -66,7 +68,7 @@ func newRecipes(t *testing.T) recipes {
 func (r recipes) file(name string) string {
 	r.t.Helper()
 	text, err := os.ReadFile(r.Path("examples/gpu-test/" + name))
-	r.must(err)
+	must.NoError(r.t, err)
 	return strings.ReplaceAll(string(text), "registry.example.com/gpu-test", r.image)
 }
 
@@ -107,13 +109,13 @@ func (r recipes) diagnose(status string) {
 func (r recipes) expect(status string, outcomes ...string) {
 	r.t.Helper()
 	name := r.node.Name
-	r.await("the outcome of "+status, r.history(name, outcomes...), r.TakesPods(name, status != "Fail"), r.passed(status == "Pass"))
+	await.For(r.t, "the outcome of "+status, r.history(name, outcomes...), r.TakesPods(name, status != "Fail"), r.passed(status == "Pass"))
 	if status == "Fail" {
 		r.diagnose("Pass")
 		r.patchOpen(name, "{released: true}")
-		r.await("the release to test the node", r.passed(true))
+		await.For(r.t, "the release to test the node", r.passed(true))
 	}
-	r.await("the node to return", r.inService(name))
+	await.For(r.t, "the node to return", r.inService(name))
 	r.kubectl("delete", "repairpolicies", "--all")
 	r.kubectl("delete", "maintenances", "--all")
 }
@@ -125,7 +127,7 @@ func testsAfterRepair(r recipes) {
 		{"Fail", "Quarantined/StepsFailed reboot=Succeeded verifyPackage=Failed"},
 	} {
 		r.diagnose(test.status)
-		r.must(r.ControlPlane.Apply(r.t.Context(), r.Path("deploy/repair")))
+		must.NoError(r.t, r.ControlPlane.Apply(r.t.Context(), r.Path("deploy/repair")))
 		r.kubectl("patch", "repairpolicy", "default", "--type=json", "--patch="+r.file("after-repair.yaml"))
 		r.patch("repairpolicy/default", "{mode: Automatic, verify: {soak: 0s}}")
 		r.run("touch /run/lost")
@@ -144,7 +146,7 @@ func testsWeekly(r recipes) {
 		r.run("nodeagent recheck") // instead of waiting for the interval
 	}
 	staysInService := func(cause string, history ...string) {
-		r.await("the cause to be reported", r.reports(cause, true), r.reports("GPUTestDue", false), r.passed(false), r.history(name, history...), r.inService(name))
+		await.For(r.t, "the cause to be reported", r.reports(cause, true), r.reports("GPUTestDue", false), r.passed(false), r.history(name, history...), r.inService(name))
 	}
 	r.run("umount -R /run/nvidia/driver")
 	nextWeek("MIG")
@@ -159,9 +161,9 @@ func testsWeekly(r recipes) {
 	endJob := r.blockDrain(name)
 	r.kubectl("label", "pod", name, "app=job")
 	nextWeek("Skip")
-	r.await("the test to wait for the job", r.history(name, "Waiting/NonInterruptPodsRunning"), r.TakesPods(name, true))
+	await.For(r.t, "the test to wait for the job", r.history(name, "Waiting/NonInterruptPodsRunning"), r.TakesPods(name, true))
 	endJob()
-	r.await("the untested node to return", r.history(name, notTested), r.inService(name), r.passed(false))
+	await.For(r.t, "the untested node to return", r.history(name, notTested), r.inService(name), r.passed(false))
 	nextWeek("Pass")
 	staysInService("to try again", notTested)
 
@@ -195,10 +197,10 @@ func testsNewNodes(r recipes) {
 		r.kubectl("taint", "node", name, runtimeRequired+"=runtime-required:NoSchedule")
 		nodeWright := strings.ToLower(test.status)
 		apply(nodeWright)
-		r.await("the test to wait for the driver", r.reports("has not finished", true))
+		await.For(r.t, "the test to wait for the driver", r.reports("has not finished", true))
 		r.run("start-driver")
 		awaitStatus(nodeWright, test.outcome)
-		r.await("the outcome of "+test.status, r.Tainted(name, runtimeRequired, test.status == "Fail"), r.passed(test.status == "Pass"))
+		await.For(r.t, "the outcome of "+test.status, r.Tainted(name, runtimeRequired, test.status == "Fail"), r.passed(test.status == "Pass"))
 	}
 	r.run("test ! -e /dev/nvidiactl; test -L /var/run") // the steps have changed only their own root
 }

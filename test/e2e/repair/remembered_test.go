@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/await"
 )
 
 func TestFaultThatARebootHidesNeedsARelease(t *testing.T) {
@@ -14,13 +14,13 @@ func TestFaultThatARebootHidesNeedsARelease(t *testing.T) {
 	tainted := func(want bool) check { return s.Tainted(name, "readiness.k8s.io/gpu-hardware", want) }
 	fail := func() {
 		s.log.Print("NVRM: Xid (PCI:0000:df:00): 54, pid=4711, Auxiliary power is not connected")
-		s.await("the taint", s.hostHas(`"remembered":true`), tainted(true))
+		await.For(s.t, "the taint", s.hostHas(`"remembered":true`), tainted(true))
 	}
 	hide := func() {
 		s.whileSwitchedOff(func() {})
-		s.await("the hidden fault", s.hostHas(`"releaseID"`), tainted(true))
+		await.For(s.t, "the hidden fault", s.hostHas(`"releaseID"`), tainted(true))
 	}
-	released := stack.All(s.hostHas(`"endedBy":"Released"`), tainted(false), s.inService(name))
+	released := await.All(s.hostHas(`"endedBy":"Released"`), tainted(false), s.inService(name))
 
 	s.patch("repairpolicy/default", "{mode: DryRun}")
 	fail()
@@ -38,17 +38,17 @@ func TestFaultThatARebootHidesNeedsARelease(t *testing.T) {
 	s.fettle("why "+name, 0, "kubectl fettle release "+name, "nodeagent clear-faults")
 	s.fettle("ticket "+name, 0, "replace the device", "kubectl fettle release "+name, "silence "+name+" XidFatal --part 0000:df:00.0")
 	s.fettle("release -l kubernetes.io/os=linux --yes --wait --timeout=1m", 0, "XidFatal on 0000:df:00.0")
-	s.await("the release without a quarantine", released)
+	await.For(s.t, "the release without a quarantine", released)
 
 	fail()
 	hide()
 	s.run("nodeagent clear-faults gpu-xid")
-	s.await("the release on the host", released)
+	await.For(s.t, "the release on the host", released)
 
 	s.patch("repairpolicy/default", "{mode: Automatic, verify: {timeout: 5m}}")
 	fail()
-	s.await("the quarantine", s.history(name, "Quarantined/NeedsTechnician"))
+	await.For(s.t, "the quarantine", s.history(name, "Quarantined/NeedsTechnician"))
 	hide()
 	s.fettle("release "+name+" --yes --wait --timeout=5m", 0)
-	s.await("the release of the quarantine", released)
+	await.For(s.t, "the release of the quarantine", released)
 }

@@ -6,7 +6,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // backUp returns a function that replaces the node's Maintenances with their present metadata and spec. It also removes the HostWork
@@ -14,7 +16,7 @@ import (
 func (m machine) backUp() (restore func()) {
 	name := m.node.Name
 	saved, err := m.maintenancesOf(m.t.Context(), name)
-	m.must(err)
+	must.NoError(m.t, err)
 	return func() {
 		m.KillController()
 		m.kubectl("annotate", "node", name, fettlev1alpha1.MaintenanceRecordsAnnotation+"-")
@@ -23,9 +25,9 @@ func (m machine) backUp() (restore func()) {
 			m.kubectl("patch", "maintenance", was.Name, "--type=merge", `--patch={"metadata":{"finalizers":null}}`)
 			m.kubectl("delete", "maintenance", was.Name)
 			meta := metav1.ObjectMeta{Name: was.Name, Annotations: was.Annotations, Finalizers: was.Finalizers}
-			m.must(m.Client.Create(m.t.Context(), &fettlev1alpha1.Maintenance{ObjectMeta: meta, Spec: was.Spec}))
+			must.NoError(m.t, m.Client.Create(m.t.Context(), &fettlev1alpha1.Maintenance{ObjectMeta: meta, Spec: was.Spec}))
 		}
-		m.must(m.ReplaceController())
+		must.NoError(m.t, m.ReplaceController())
 	}
 }
 
@@ -35,20 +37,20 @@ func survivesRestores(m machine) {
 	name := m.node.Name
 	unblock := m.blockDrain(name)
 	m.apply("---\n"+request, "reboot", name)
-	m.await("the drain", m.evicting(name))
+	await.For(m.t, "the drain", m.evicting(name))
 	restoreDraining := m.backUp()
 	unblock()
-	m.await("the reboot", m.history(name, rebooted), m.inService(name))
+	await.For(m.t, "the reboot", m.history(name, rebooted), m.inService(name))
 	restoreDraining()
-	m.await("the second verification", m.history(name, rebooted), m.inService(name))
+	await.For(m.t, "the second verification", m.history(name, rebooted), m.inService(name))
 
 	m.apply("---\n"+request, "quarantine", name)
-	quarantined := stack.All(m.history(name, rebooted, "Quarantined/Requested"), m.TakesPods(name, false))
-	m.await("the quarantine", quarantined)
+	quarantined := await.All(m.history(name, rebooted, "Quarantined/Requested"), m.TakesPods(name, false))
+	await.For(m.t, "the quarantine", quarantined)
 	m.backUp()()
-	m.await("the restored status", quarantined)
-	m.must(stack.Holds(m.t.Context(), 2*time.Second, quarantined))
+	await.For(m.t, "the restored status", quarantined)
+	must.NoError(m.t, stack.Holds(m.t.Context(), 2*time.Second, quarantined))
 	m.patchOpen(name, "{released: true}")
-	m.await("the release", m.inService(name))
+	await.For(m.t, "the release", m.inService(name))
 	m.assertBoots(1)
 }

@@ -12,9 +12,11 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
 	"github.com/fettle-dev/fettle/test/fakenvml"
 	"github.com/fettle-dev/fettle/test/machines"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/programs"
 	"github.com/fettle-dev/fettle/test/tier"
 )
@@ -51,7 +53,7 @@ func (s gpuServer) report(gpus ...int) {
 // newGPUServer starts a healthy node under the shipped rules and the shipped policy, whose verification is shortened.
 func newGPUServer(t *testing.T) gpuServer {
 	c := newCluster(t, stack.Options{})
-	c.must(c.ControlPlane.Apply(t.Context(), c.Path("deploy/repair"), c.Path("deploy/examples/gpu-hardware.yaml"), c.Path("deploy/examples/hardware-service.yaml")))
+	must.NoError(c.t, c.ControlPlane.Apply(t.Context(), c.Path("deploy/repair"), c.Path("deploy/examples/gpu-hardware.yaml"), c.Path("deploy/examples/hardware-service.yaml")))
 	// With a timeout below a minute, a rebooted node also counts as late, and is verified again in its quarantine.
 	c.patch("repairpolicy/default", "{mode: Automatic, verify: {soak: 1s, timeout: "+tier.Scale("20s", "90s")+"}}")
 	return c.addGPUServer("gpu-17")
@@ -69,9 +71,9 @@ func (c cluster) addGPUServer(name string) gpuServer {
 		{Source: host.Dir, Target: "/srv/host"},
 		{Source: s.log.Path, Target: "/srv/kmsg"},
 	}})}
-	c.must(s.node.Machine.WriteFile(t.Context(), "/etc/systemd/system/boots.service", bootLogUnit, 0o644))
+	must.NoError(c.t, s.node.Machine.WriteFile(t.Context(), "/etc/systemd/system/boots.service", bootLogUnit, 0o644))
 	s.run(simulatedDevices + runChecks)
-	s.await("healthy GPUs", s.hostHas(serialOf(7)), s.Says(s.node.Name, fettlev1alpha1.ConditionGPUReady, corev1.ConditionTrue, "OK"))
+	await.For(s.t, "healthy GPUs", s.hostHas(serialOf(7)), s.Says(s.node.Name, fettlev1alpha1.ConditionGPUReady, corev1.ConditionTrue, "OK"))
 	return s
 }
 
@@ -107,10 +109,10 @@ func (s gpuServer) fettle(args string, status int, texts ...string) {
 }
 
 func (s gpuServer) whileSwitchedOff(work func()) {
-	s.must(s.node.StopAgent(s.t.Context()))
+	must.NoError(s.t, s.node.StopAgent(s.t.Context()))
 	s.node.Machine.Kill()
 	work()
-	s.must(s.node.Machine.PowerOn(s.t.Context()))
+	must.NoError(s.t, s.node.Machine.PowerOn(s.t.Context()))
 }
 
 func TestFromALostGPUToTheTechnicianAndBack(t *testing.T) {
@@ -125,11 +127,11 @@ func TestFromALostGPUToTheTechnicianAndBack(t *testing.T) {
 
 	unblock := s.blockDrain(name)
 	s.log.Print(xid)
-	s.await("the drain", s.hostHas(xid), s.evicting(name))
+	await.For(s.t, "the drain", s.hostHas(xid), s.evicting(name))
 	s.host.RemovePCI(address)
 	s.report(0, 1, 2, 3, 4, 5, 6)
 	unblock()
-	s.await("the reboot to fail", s.history(name, quarantined), s.Tainted(name, "readiness.k8s.io/hardware-service", true))
+	await.For(s.t, "the reboot to fail", s.history(name, quarantined), s.Tainted(name, "readiness.k8s.io/hardware-service", true))
 	s.assertBoots(1)
 	s.fettle("ticket", 0, name, tier.Scale("XidRebootRequired", "technician"))
 
@@ -137,15 +139,15 @@ func TestFromALostGPUToTheTechnicianAndBack(t *testing.T) {
 		s.fettle("ticket "+name, 0, systemSerial, address, serialOf(7), driverVersion, xid, "reboot", "kubectl fettle release "+name)
 		s.report(0, 1, 2, 3, 4, 5, 16) // the technician replaces the wrong GPU
 	})
-	s.await("the new GPU", s.hostHas(serialOf(16)))
+	await.For(s.t, "the new GPU", s.hostHas(serialOf(16)))
 	s.fettle("release "+name+" --yes --wait --timeout=5m", 2, "7 of 8 GPUs", serialOf(16), "has not changed")
-	s.await("the quarantine to continue", s.history(name, quarantined), s.TakesPods(name, false))
+	await.For(s.t, "the quarantine to continue", s.history(name, quarantined), s.TakesPods(name, false))
 
 	s.whileSwitchedOff(func() {
 		s.host.AddGPU(address)
 		s.report(0, 1, 2, 3, 4, 5, 16, 17)
 	})
-	s.await("the node to return", s.inService(name), s.TakesPods(name, true), s.Tainted(name, "readiness.k8s.io/hardware-service", false))
+	await.For(s.t, "the node to return", s.inService(name), s.TakesPods(name, true), s.Tainted(name, "readiness.k8s.io/hardware-service", false))
 	got := s.kubectl("get", "maintenances", "--output=jsonpath={..releaseReason} {..changedParts[?(@.faulty)].new}")
 	if want := "PartReplaced " + serialOf(17); got != want {
 		t.Errorf("got %q, want %q", got, want)

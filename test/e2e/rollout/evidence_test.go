@@ -15,7 +15,8 @@ import (
 
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
-	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/await"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // pause is a script that waits until the test calls resume.
@@ -31,14 +32,14 @@ func (f *fleet) resume(t *testing.T, nodes ...string) {
 // awaitPause returns the first of the nodes whose step has paused, and the others.
 func (f *fleet) awaitPause(t *testing.T, nodes ...string) (paused string, others []string) {
 	t.Helper()
-	must(t, stack.Await(t.Context(), "a step to pause", func(ctx context.Context) (err error) {
+	await.For(t, "a step to pause", func(ctx context.Context) (err error) {
 		for _, paused = range nodes {
 			if _, err = f.Node(paused).Machine.Exec(ctx, "test", "-e", "/run/paused"); err == nil {
 				break
 			}
 		}
 		return err
-	}))
+	})
 	for _, n := range nodes {
 		if n != paused {
 			others = append(others, n)
@@ -50,7 +51,7 @@ func (f *fleet) awaitPause(t *testing.T, nodes ...string) (paused string, others
 func (f *fleet) kubectl(t *testing.T, args ...string) string {
 	t.Helper()
 	out, err := f.ControlPlane.Kubectl(t.Context(), args...)
-	must(t, err)
+	must.NoError(t, err)
 	return out
 }
 
@@ -72,14 +73,14 @@ func checksClones(t *testing.T, f *fleet) {
 		f.kubectl(t, "label", "node", node, "prepared=true")
 	}
 	clone := func(node, dirs string) {
-		must(t, f.Node(node).StopAgent(ctx))
-		must(t, f.Node(node).Machine.WriteFile(ctx, "/root/disk", f.run(t, original, "tar -czC / "+dirs+" | base64"), 0o600))
+		must.NoError(t, f.Node(node).StopAgent(ctx))
+		must.NoError(t, f.Node(node).Machine.WriteFile(ctx, "/root/disk", f.run(t, original, "tar -czC / "+dirs+" | base64"), 0o600))
 		f.run(t, node, "base64 -d /root/disk | tar -xzC /")
-		must(t, f.Node(node).StartAgent(ctx))
+		must.NoError(t, f.Node(node).StartAgent(ctx))
 		join(node)
 	}
-	released := func(node string) { must(t, stack.Await(ctx, node+" to lose its taint", f.Tainted(node, taint, false))) }
-	must(t, f.Client.Create(ctx, &nodewrightv1alpha1.NodeWright{
+	released := func(node string) { await.For(t, node+" to lose its taint", f.Tainted(node, taint, false)) }
+	must.NoError(t, f.Client.Create(ctx, &nodewrightv1alpha1.NodeWright{
 		ObjectMeta: metav1.ObjectMeta{Name: "prepared"},
 		Spec: nodewrightv1alpha1.NodeWrightSpec{
 			NodeSelectors: metav1.LabelSelector{MatchLabels: map[string]string{"prepared": "true"}}, RuntimeRequired: true,
@@ -107,10 +108,10 @@ func waitsAtAMovedTag(t *testing.T, f *fleet) {
 	f.rollPackage(t, "moved", nil, map[string]string{"config.sh": pause})
 	first, others := f.awaitPause(t, f.names...)
 	moved, err := mutate.Config(f.image, v1.Config{Env: []string{"MOVED=true"}})
-	must(t, err)
-	must(t, f.images.Push(ctx, "scripts", version, moved))
+	must.NoError(t, err)
+	must.NoError(t, f.images.Push(ctx, "scripts", version, moved))
 	f.resume(t, f.names...)
-	must(t, stack.Await(ctx, "the next node to wait", func(ctx context.Context) error {
+	await.For(t, "the next node to wait", func(ctx context.Context) error {
 		if f.complete("moved")(ctx) == nil {
 			t.Fatal("all nodes ran the package although its tag moved")
 		}
@@ -118,49 +119,49 @@ func waitsAtAMovedTag(t *testing.T, f *fleet) {
 			return fmt.Errorf("the status does not name containerSHA: %s", status)
 		}
 		return nil
-	}))
+	})
 	for _, n := range others {
 		f.assertRan(t, n, "")
 	}
 	digest, err := f.image.Digest()
-	must(t, err)
+	must.NoError(t, err)
 	f.kubectl(t, "patch", "nodewright", "moved", "--type=merge", fmt.Sprintf("--patch=spec: {packages: {scripts: {containerSHA: %q}}}", digest))
-	must(t, stack.Await(ctx, "all nodes to be complete", f.complete("moved")))
+	await.For(t, "all nodes to be complete", f.complete("moved"))
 	for _, n := range append(others, first) {
 		f.assertRan(t, n, "apply apply_check config config_check")
 	}
-	must(t, f.images.Push(ctx, "scripts", version, f.image))
+	must.NoError(t, f.images.Push(ctx, "scripts", version, f.image))
 }
 
 // survivesARestore restores etcd to a time before the reboot of the first node, while the second one works.
 func survivesARestore(t *testing.T, f *fleet) {
 	ctx := t.Context()
-	must(t, f.ReplaceController())                   // without leader election, it keeps its caches during the outage, like a waiting replica
+	must.NoError(t, f.ReplaceController())           // without leader election, it keeps its caches during the outage, like a waiting replica
 	f.kubectl(t, "delete", "fleetpolicies", "--all") // an earlier part has shortened the health gate
 	const bootLog = "/var/lib/boots"
 	for _, n := range f.names {
-		must(t, f.Node(n).Machine.WriteFile(ctx, "/etc/tmpfiles.d/boots.conf", "w+! "+bootLog+" - - - - boot\n", 0o644))
+		must.NoError(t, f.Node(n).Machine.WriteFile(ctx, "/etc/tmpfiles.d/boots.conf", "w+! "+bootLog+" - - - - boot\n", 0o644))
 		f.run(t, n, ": > "+bootLog+"; rm -f "+ran)
 	}
 	f.roll(t, "restored", nodewrightv1alpha1.Interrupt{Type: nodewrightv1alpha1.InterruptReboot}, map[string]string{"config.sh": pause})
 	first, others := f.awaitPause(t, f.names...)
-	must(t, f.ControlPlane.SnapshotEtcd())
+	must.NoError(t, f.ControlPlane.SnapshotEtcd())
 	// The restored cluster must not reach the old resource versions during the test.
 	filler := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceDefault, Name: "filler"}}
-	must(t, f.Client.Create(ctx, filler))
+	must.NoError(t, f.Client.Create(ctx, filler))
 	for i := range 1000 {
 		filler.Data = map[string]string{"write": strconv.Itoa(i)}
-		must(t, f.Client.Update(ctx, filler))
+		must.NoError(t, f.Client.Update(ctx, filler))
 	}
 	f.resume(t, first)
 	f.awaitPause(t, others...)
 
-	must(t, f.ControlPlane.RestoreEtcd(ctx))
-	must(t, f.Node(first).StopKubelet()) // the stand-in does not notice that its Node has the old boot ID
-	must(t, f.Node(first).StartKubelet(context.WithoutCancel(ctx)))
-	must(t, stack.AwaitWithin(ctx, 3*time.Minute, first+" to be uncordoned again", f.TakesPods(first, true)))
+	must.NoError(t, f.ControlPlane.RestoreEtcd(ctx))
+	must.NoError(t, f.Node(first).StopKubelet()) // the stand-in does not notice that its Node has the old boot ID
+	must.NoError(t, f.Node(first).StartKubelet(context.WithoutCancel(ctx)))
+	must.NoError(t, await.Within(3*time.Minute).Poll(ctx, first+" to be uncordoned again", f.TakesPods(first, true)))
 	f.resume(t, others...)
-	must(t, stack.Await(ctx, "all nodes to be complete", f.complete("restored")))
+	must.NoError(t, await.Poll(ctx, "all nodes to be complete", f.complete("restored")))
 	f.assertRanOnce(t, f.names...)
 	for _, n := range f.names {
 		if got := f.run(t, n, "cat "+bootLog); got != "boot" {

@@ -10,7 +10,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // shows returns a check that the output of kubectl contains every text. Runs of white space count as one space.
@@ -36,7 +38,7 @@ func TestFailuresAreVisible(t *testing.T) {
 	create := func(t *testing.T, node, name string, p nodewrightv1alpha1.Package) {
 		t.Helper()
 		p.Image = f.images.Repository("scripts")
-		must(t, f.Client.Create(t.Context(), &nodewrightv1alpha1.NodeWright{
+		must.NoError(t, f.Client.Create(t.Context(), &nodewrightv1alpha1.NodeWright{
 			ObjectMeta: metav1.ObjectMeta{Name: name},
 			Spec: nodewrightv1alpha1.NodeWrightSpec{
 				NodeSelectors: metav1.LabelSelector{MatchLabels: map[string]string{corev1.LabelHostname: node}},
@@ -47,7 +49,7 @@ func TestFailuresAreVisible(t *testing.T) {
 	kubectl := func(t *testing.T, args ...string) string {
 		t.Helper()
 		out, err := f.ControlPlane.Kubectl(t.Context(), args...)
-		must(t, err)
+		must.NoError(t, err)
 		return out
 	}
 
@@ -58,26 +60,26 @@ func TestFailuresAreVisible(t *testing.T) {
 			Version: "9.9.9", Interrupt: &nodewrightv1alpha1.Interrupt{Type: nodewrightv1alpha1.InterruptService, Services: []string{witness}},
 			ConfigMap: map[string]string{"config.sh": breaksCNIOn("image")},
 		})
-		must(t, stack.Await(ctx, "the pull to fail", f.shows("get nodewright image", "erroring")))
+		await.For(t, "the pull to fail", f.shows("get nodewright image", "erroring"))
 		nodes.mu.Lock()
 		if len(nodes.order) > 0 {
 			t.Errorf("%v were cordoned for an image that does not exist", nodes.order)
 		}
 		nodes.mu.Unlock()
-		must(t, f.hasCondition("image", "NodesFailed", "", "ImagePullFailed", "9.9.9")(ctx))
+		must.NoError(t, f.hasCondition("image", "NodesFailed", "", "ImagePullFailed", "9.9.9")(ctx))
 
 		kubectl(t, "patch", "nodewright", "image", "--type=merge", `--patch={"spec":{"packages":{"scripts":{"version":"`+version+`"}}}}`)
-		must(t, stack.Await(ctx, "the gate to hold the node", stack.All(
-			f.shows("get hostwork image", "verifying"), f.hasCondition("image", "HealthGatePending", "", "NetworkReady is False"), f.TakesPods("image", false))))
-		must(t, f.Node("image").RepairCNI(ctx))
-		must(t, stack.Await(ctx, "the node to pass", stack.All(f.shows("get hostwork image", "complete"), f.TakesPods("image", true))))
+		await.For(t, "the gate to hold the node",
+			f.shows("get hostwork image", "verifying"), f.hasCondition("image", "HealthGatePending", "", "NetworkReady is False"), f.TakesPods("image", false))
+		must.NoError(t, f.Node("image").RepairCNI(ctx))
+		await.For(t, "the node to pass", f.shows("get hostwork image", "complete"), f.TakesPods("image", true))
 	})
 
 	t.Run("a failed step shows its output without Secrets", func(t *testing.T) {
 		t.Parallel()
 		const token = "s3cr3t-t0ken"
 		ctx := t.Context()
-		must(t, f.ControlPlane.Apply(ctx, f.Path("deploy/sealed-values")))
+		must.NoError(t, f.ControlPlane.Apply(ctx, f.Path("deploy/sealed-values")))
 		kubectl(t, "create", "secret", "generic", "mirror", "--namespace=fettle-system", "--from-literal=token="+token)
 		create(t, "step", "step", nodewrightv1alpha1.Package{
 			Version:   version,
@@ -85,12 +87,12 @@ func TestFailuresAreVisible(t *testing.T) {
 			ConfigMap: map[string]string{"apply.sh": `seq 5000; echo "E: login with $TOKEN failed" >&2; exit 100`},
 		})
 		const output = "E: login with [redacted] failed"
-		must(t, stack.Await(ctx, "the step to fail", f.shows("get nodewright step", "erroring")))
-		must(t, stack.Await(ctx, "the output", stack.All(
-			f.shows("get hostwork step -o jsonpath={.status}", "exit status 100", output), f.hasCondition("step", "NodesFailed", "", output), f.shows("get events", output))))
+		await.For(t, "the step to fail", f.shows("get nodewright step", "erroring"))
+		await.For(t, "the output",
+			f.shows("get hostwork step -o jsonpath={.status}", "exit status 100", output), f.hasCondition("step", "NodesFailed", "", output), f.shows("get events", output))
 		if all := kubectl(t, "get", "nodewrights,hostworks,nodes,events", "--output=yaml"); strings.Contains(all, token) {
 			t.Errorf("the Secret is visible:\n%s", all)
 		}
-		must(t, f.shows("get host step -o jsonpath=[{.status.conditions[0].observedGeneration}]", "[1]")(ctx))
+		must.NoError(t, f.shows("get host step -o jsonpath=[{.status.conditions[0].observedGeneration}]", "[1]")(ctx))
 	})
 }

@@ -19,7 +19,9 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/packages"
 )
 
@@ -48,26 +50,26 @@ func newFleet(t *testing.T, options stack.Options) *fleet {
 	t.Helper()
 	ctx := t.Context()
 	images, err := stack.StartRegistry(ctx)
-	must(t, err)
+	must.NoError(t, err)
 	t.Cleanup(func() {
 		if err := images.Stop(); err != nil {
 			t.Error(err)
 		}
 	})
 	imageLayout, err := layout.ImageIndexFromPath(packages.Scripts(t, version, ran))
-	must(t, err)
+	must.NoError(t, err)
 	index, err := imageLayout.IndexManifest()
-	must(t, err)
+	must.NoError(t, err)
 	image, err := imageLayout.Image(index.Manifests[0].Digest)
-	must(t, err)
-	must(t, images.Push(ctx, "scripts", version, image))
+	must.NoError(t, err)
+	must.NoError(t, images.Push(ctx, "scripts", version, image))
 
 	f := &fleet{Stack: stack.ForTest(t, options), images: images, image: image}
 	nodes, err := f.ByAge(ctx)
-	must(t, err)
+	must.NoError(t, err)
 	for _, n := range nodes {
 		f.names = append(f.names, n.Name)
-		must(t, n.Machine.WriteFile(ctx, "/etc/systemd/system/"+witness, witnessUnit, 0o644))
+		must.NoError(t, n.Machine.WriteFile(ctx, "/etc/systemd/system/"+witness, witnessUnit, 0o644))
 		f.run(t, n.Name, "systemctl daemon-reload; systemctl start "+witness)
 	}
 	policy := &nodewrightv1alpha1.DeploymentPolicy{
@@ -80,7 +82,7 @@ func newFleet(t *testing.T, options stack.Options) *fleet {
 		}},
 	}
 	// The webhook, if there is one, may still be starting.
-	must(t, stack.Await(ctx, "the policy to be accepted", func(ctx context.Context) error { return f.Client.Create(ctx, policy) }))
+	await.For(t, "the policy to be accepted", func(ctx context.Context) error { return f.Client.Create(ctx, policy) })
 	t.Cleanup(func() {
 		if t.Failed() {
 			f.logWork(t)
@@ -101,7 +103,7 @@ func (f *fleet) logWork(t *testing.T) {
 func (f *fleet) run(t *testing.T, node, script string) string {
 	t.Helper()
 	out, err := f.Node(node).Machine.Exec(t.Context(), "sh", "-ec", script)
-	must(t, err)
+	must.NoError(t, err)
 	return strings.TrimSpace(out)
 }
 
@@ -114,7 +116,7 @@ func (f *fleet) roll(t *testing.T, name string, interrupt nodewrightv1alpha1.Int
 // rollPackage is roll with an interrupt that may be nil.
 func (f *fleet) rollPackage(t *testing.T, name string, interrupt *nodewrightv1alpha1.Interrupt, scripts map[string]string) {
 	t.Helper()
-	must(t, f.Client.Create(t.Context(), &nodewrightv1alpha1.NodeWright{
+	must.NoError(t, f.Client.Create(t.Context(), &nodewrightv1alpha1.NodeWright{
 		ObjectMeta: metav1.ObjectMeta{Name: name},
 		Spec: nodewrightv1alpha1.NodeWrightSpec{
 			NodeSelectors:    metav1.LabelSelector{MatchExpressions: []metav1.LabelSelectorRequirement{{Key: stack.WorkerLabel, Operator: metav1.LabelSelectorOpExists}}},
@@ -184,14 +186,14 @@ type nodeHistory struct {
 func (f *fleet) watchNodes(t *testing.T) *nodeHistory {
 	t.Helper()
 	list, err := f.Kube.CoreV1().Nodes().List(t.Context(), metav1.ListOptions{LabelSelector: stack.WorkerLabel})
-	must(t, err)
+	must.NoError(t, err)
 	ctx, cancel := context.WithCancel(t.Context())
 	s := &nodeHistory{cancel: cancel, done: make(chan struct{}), cordoned: map[string]bool{}, boots: map[string][]string{}}
 	for i := range list.Items {
 		s.observe(&list.Items[i])
 	}
 	versions, err := f.Kube.CoreV1().Nodes().Watch(ctx, metav1.ListOptions{LabelSelector: stack.WorkerLabel, ResourceVersion: list.ResourceVersion})
-	must(t, err)
+	must.NoError(t, err)
 	go func() {
 		defer close(s.done)
 		defer versions.Stop()
@@ -243,7 +245,7 @@ func (s *nodeHistory) assertOneAtATime(t *testing.T, order []string, boots int) 
 	t.Helper()
 	s.cancel()
 	<-s.done
-	must(t, s.err)
+	must.NoError(t, s.err)
 	if !slices.Equal(s.order, order) || s.maxCordoned != 1 {
 		t.Errorf("cordoned %v, at most %d at a time; want %v, one at a time", s.order, s.maxCordoned, order)
 	}
@@ -293,12 +295,5 @@ func (f *fleet) untouched(name, node string) func(context.Context) error {
 			}
 		}
 		return f.TakesPods(node, true)(ctx)
-	}
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
 	}
 }

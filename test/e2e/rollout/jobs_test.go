@@ -13,43 +13,40 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
-	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/await"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/programs"
 )
 
 // worksAroundJobs runs a Job on the oldest node, which would otherwise go first.
 func worksAroundJobs(t *testing.T, f *fleet) {
 	const taint = "readiness.k8s.io/maintenance-planned"
-	await := func(what string, checks ...func(context.Context) error) {
-		t.Helper()
-		must(t, stack.Await(t.Context(), what, stack.All(checks...)))
-	}
 	maintenanceIs := func(node, state string) func(context.Context) error {
 		return f.shows("get maintenances --output=jsonpath={..status.phase}/{..waitingFor.reason} --field-selector=spec.nodeName="+node, state)
 	}
 	busy := f.names[0]
 	idle := f.names[1]
 	f.kubectl(t, "label", "--overwrite", "nodes", "--all", corev1.LabelOSStable+"=linux") // as a kubelet does
-	must(t, f.ControlPlane.Apply(t.Context(), f.Path("deploy/rollouts/fleetpolicy.yaml"), f.Path("deploy/examples/maintenance-planned.yaml")))
+	must.NoError(t, f.ControlPlane.Apply(t.Context(), f.Path("deploy/rollouts/fleetpolicy.yaml"), f.Path("deploy/examples/maintenance-planned.yaml")))
 	f.kubectl(t, "patch", "fleetpolicy", "default", "--type=merge", "--patch=spec: {podNonInterruptLabels: {matchLabels: {app: training}}}")
 
 	pod := f.startJob(t, "first", busy)
 	nodes := f.watchNodes(t)
 	f.roll(t, "around-jobs", nodewrightv1alpha1.Interrupt{Type: nodewrightv1alpha1.InterruptNoop}, nil)
-	await("only the busy node to remain", f.shows("get nodewright around-jobs --output=yaml", "completeNodes: 2/3", "NonInterruptPodsRunning"), f.TakesPods(busy, false))
-	await("why to name the job", f.pluginPrints(t, "why "+busy, pod))
+	await.For(t, "only the busy node to remain", f.shows("get nodewright around-jobs --output=yaml", "completeNodes: 2/3", "NonInterruptPodsRunning"), f.TakesPods(busy, false))
+	await.For(t, "why to name the job", f.pluginPrints(t, "why "+busy, pod))
 	f.finishJob(t, "first", pod)
-	await("the rollout", f.complete("around-jobs"))
+	await.For(t, "the rollout", f.complete("around-jobs"))
 	nodes.assertOneAtATime(t, []string{idle, f.names[2], busy}, 0)
 	f.assertRanOnce(t, f.names...)
 
 	pod = f.startJob(t, "second", busy)
-	must(t, f.pluginPrints(t, fmt.Sprintf("reboot %s %s --reason=kernel --when-idle -y", busy, idle), "has protected pods: default/"+pod)(t.Context()))
-	await("the idle node to reboot while the busy one stays in service", maintenanceIs(idle, "Succeeded"),
+	must.NoError(t, f.pluginPrints(t, fmt.Sprintf("reboot %s %s --reason=kernel --when-idle -y", busy, idle), "has protected pods: default/"+pod)(t.Context()))
+	await.For(t, "the idle node to reboot while the busy one stays in service", maintenanceIs(idle, "Succeeded"),
 		maintenanceIs(busy, "Waiting/NonInterruptPodsRunning"), f.TakesPods(busy, true), f.Tainted(busy, taint, true))
-	await("why to name the job", f.pluginPrints(t, "why "+busy, pod))
+	await.For(t, "why to name the job", f.pluginPrints(t, "why "+busy, pod))
 	f.finishJob(t, "second", pod)
-	await("the busy node to reboot", maintenanceIs(busy, "Succeeded"), f.TakesPods(busy, true), f.Tainted(busy, taint, false))
+	await.For(t, "the busy node to reboot", maintenanceIs(busy, "Succeeded"), f.TakesPods(busy, true), f.Tainted(busy, taint, false))
 
 	f.kubectl(t, "delete", "jobs,maintenances,fleetpolicies,nodereadinessrules", "--all")
 }
@@ -69,7 +66,7 @@ func (f *fleet) pluginPrints(t *testing.T, command, text string) func(context.Co
 // startJob creates a Job that fails if it loses its pod. It returns the pod's name when the scheduler has bound it to the node.
 func (f *fleet) startJob(t *testing.T, name, node string) string {
 	t.Helper()
-	must(t, f.Client.Create(t.Context(), &batchv1.Job{
+	must.NoError(t, f.Client.Create(t.Context(), &batchv1.Job{
 		ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceDefault, Name: name},
 		Spec: batchv1.JobSpec{BackoffLimit: new(int32(0)), Template: corev1.PodTemplateSpec{
 			ObjectMeta: metav1.ObjectMeta{Labels: map[string]string{"app": "training"}},
@@ -80,13 +77,13 @@ func (f *fleet) startJob(t *testing.T, name, node string) string {
 		}},
 	}))
 	var pods corev1.PodList
-	must(t, stack.Await(t.Context(), "the job to be scheduled", func(ctx context.Context) error {
+	await.For(t, "the job to be scheduled", func(ctx context.Context) error {
 		err := f.Client.List(ctx, &pods, client.MatchingLabels{batchv1.JobNameLabel: name}, client.MatchingFields{"spec.nodeName": node})
 		if err == nil && len(pods.Items) == 0 {
 			return fmt.Errorf("node %s has no pod of Job %s", node, name)
 		}
 		return err
-	}))
+	})
 	f.setPhase(t, pods.Items[0].Name, corev1.PodRunning)
 	return pods.Items[0].Name
 }

@@ -16,8 +16,10 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/controlplane"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 const networkTaint = "readiness.k8s.io/network"
@@ -35,9 +37,9 @@ func TestOldestKubernetes(t *testing.T) {
 
 	t.Run("the README claims these versions", func(t *testing.T) {
 		readme, err := os.ReadFile(f.Path("README.md"))
-		must(t, err)
+		must.NoError(t, err)
 		server, err := f.Kube.Discovery().ServerVersion()
-		must(t, err)
+		must.NoError(t, err)
 		for _, claim := range []string{"Kubernetes " + server.Major + "." + server.Minor + " or newer", "Helm " + controlplane.OldestHelm + " or newer"} {
 			if !strings.Contains(string(readme), claim) {
 				t.Errorf("the README does not contain %q", claim)
@@ -46,17 +48,17 @@ func TestOldestKubernetes(t *testing.T) {
 	})
 	t.Run("the admission policies restrict an agent to its node", func(t *testing.T) {
 		node, err := f.GetNode(ctx, first)
-		must(t, err)
+		must.NoError(t, err)
 		kubeconfig, err := f.ControlPlane.ServiceAccountKubeconfig(ctx, "fettle-system", "nodeagent", node)
-		must(t, err)
+		must.NoError(t, err)
 		config, err := clientcmd.BuildConfigFromFlags("", kubeconfig)
-		must(t, err)
+		must.NoError(t, err)
 		patch := func(node, condition string) error {
 			_, err := kubernetes.NewForConfigOrDie(config).CoreV1().Nodes().Patch(ctx, node, types.StrategicMergePatchType,
 				[]byte(`{"status":{"conditions":[{"type":"`+condition+`","status":"False"}]}}`), metav1.PatchOptions{DryRun: []string{metav1.DryRunAll}}, "status")
 			return err
 		}
-		must(t, patch(first, "fettle.dev/Test"))
+		must.NoError(t, patch(first, "fettle.dev/Test"))
 		for _, err := range []error{patch(second, "fettle.dev/Test"), patch(first, "Ready")} {
 			if err == nil || !strings.Contains(err.Error(), "nodeagent-nodes.fettle.dev") {
 				t.Errorf("got %v, want the policy to reject the write", err)
@@ -65,27 +67,27 @@ func TestOldestKubernetes(t *testing.T) {
 	})
 	t.Run("a rollout completes", func(t *testing.T) {
 		for _, n := range f.names {
-			must(t, stack.Await(ctx, n+" to be healthy", stack.All(f.Says(n, fettlev1alpha1.ConditionHealthy, "True", ""), f.Tainted(n, networkTaint, false))))
+			await.For(t, n+" to be healthy", f.Says(n, fettlev1alpha1.ConditionHealthy, "True", ""), f.Tainted(n, networkTaint, false))
 		}
 		restartsAService(t, f)
 	})
 	t.Run("a rule taints a broken node", func(t *testing.T) {
 		f.roll(t, "slow", restart, map[string]string{"config.sh": "touch /run/step-waits; sleep 600"})
-		must(t, stack.Await(ctx, "the step to run", func(ctx context.Context) error {
+		await.For(t, "the step to run", func(ctx context.Context) error {
 			_, err := f.Node(first).Machine.Exec(ctx, "test", "-e", "/run/step-waits")
 			return err
-		}))
-		must(t, f.Node(second).BreakCNI(ctx))
-		must(t, stack.Await(ctx, "the taint", f.Tainted(second, networkTaint, true)))
+		})
+		must.NoError(t, f.Node(second).BreakCNI(ctx))
+		await.For(t, "the taint", f.Tainted(second, networkTaint, true))
 	})
 	t.Run("an uninstall in mid-rollout keeps only the cordon of the half-changed node", func(t *testing.T) {
 		out := f.Helm.UninstallWithoutKubelet(t)
 		if !strings.Contains(out, "kubectl uncordon "+first) || strings.Contains(out, second) {
 			t.Errorf("want the command that releases %s, and no other node:\n%s", first, out)
 		}
-		must(t, errors.Join(f.TakesPods(first, false)(ctx), f.TakesPods(second, true)(ctx), f.Tainted(second, networkTaint, false)(ctx)))
+		must.NoError(t, errors.Join(f.TakesPods(first, false)(ctx), f.TakesPods(second, true)(ctx), f.Tainted(second, networkTaint, false)(ctx)))
 		var nodes corev1.NodeList
-		must(t, f.Client.List(ctx, &nodes))
+		must.NoError(t, f.Client.List(ctx, &nodes))
 		for _, node := range nodes.Items {
 			for _, c := range node.Status.Conditions {
 				if strings.Contains(string(c.Type), "/") {

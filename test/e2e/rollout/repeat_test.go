@@ -12,7 +12,9 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // TestWhatIsRepeated follows one package through a typo, a recreation of its NodeWright and a foreign reboot.
@@ -24,40 +26,40 @@ func TestWhatIsRepeated(t *testing.T) {
 	restart := nodewrightv1alpha1.Interrupt{Type: nodewrightv1alpha1.InterruptService, Services: []string{witness}}
 	takeSteps := func() []string { return strings.Fields(f.run(t, "one", "touch "+ran+"; cat "+ran+"; rm "+ran)) }
 	retry := func(name string, currentConfig bool) {
-		must(t, f.Client.Create(ctx, &fettlev1alpha1.Operation{
+		must.NoError(t, f.Client.Create(ctx, &fettlev1alpha1.Operation{
 			ObjectMeta: metav1.ObjectMeta{Name: name},
 			Spec:       fettlev1alpha1.OperationSpec{Action: fettlev1alpha1.ActionRetry, NodeWright: "typo", Package: "scripts", CurrentConfig: currentConfig},
 		}))
 	}
 
 	f.roll(t, "typo", restart, map[string]string{"apply.sh": "ture"})
-	must(t, stack.Await(ctx, "apply to fail", f.shows("get nodewright typo", "erroring")))
+	await.For(t, "apply to fail", f.shows("get nodewright typo", "erroring"))
 	_, err := f.ControlPlane.Kubectl(ctx, "patch", "nodewright", "typo", "--type=merge", `--patch={"spec":{"packages":{"scripts":{"configMap":{"apply.sh":"true"}}}}}`)
-	must(t, err)
-	must(t, stack.Await(ctx, "the status to name the fix", f.shows("get nodewright typo -o jsonpath={.status.conditions}", "currentConfig: true")))
+	must.NoError(t, err)
+	await.For(t, "the status to name the fix", f.shows("get nodewright typo -o jsonpath={.status.conditions}", "currentConfig: true"))
 	retry("old", false)
-	must(t, stack.Await(ctx, "the Operation to name the fix", f.shows("get operation old", "Done", "currentConfig: true")))
-	must(t, stack.Await(ctx, "the old script to fail again", func(ctx context.Context) error {
+	await.For(t, "the Operation to name the fix", f.shows("get operation old", "Done", "currentConfig: true"))
+	await.For(t, "the old script to fail again", func(ctx context.Context) error {
 		if f.run(t, "one", "cat "+ran) != "apply\napply" {
 			return errors.New("apply has not run twice")
 		}
 		return f.shows("get hostwork one", "erroring")(ctx)
-	}))
+	})
 	takeSteps()
 	retry("new", true)
-	must(t, stack.Await(ctx, "the corrected script to succeed", f.complete("typo")))
+	await.For(t, "the corrected script to succeed", f.complete("typo"))
 	f.assertRanOnce(t, "one")
 
-	must(t, f.Client.Delete(ctx, &nodewrightv1alpha1.NodeWright{ObjectMeta: metav1.ObjectMeta{Name: "typo"}}))
-	must(t, stack.Await(ctx, "the deletion", func(ctx context.Context) error {
+	must.NoError(t, f.Client.Delete(ctx, &nodewrightv1alpha1.NodeWright{ObjectMeta: metav1.ObjectMeta{Name: "typo"}}))
+	await.For(t, "the deletion", func(ctx context.Context) error {
 		if _, err := f.nodeWright(ctx, "typo"); !apierrors.IsNotFound(err) {
 			return errors.Join(errors.New("the NodeWright still exists"), err)
 		}
 		return nil
-	}))
+	})
 	nodes := f.watchNodes(t)
 	f.roll(t, "typo", restart, map[string]string{"apply.sh": "true"})
-	must(t, stack.Await(ctx, "the recreated NodeWright to be complete", f.complete("typo")))
+	await.For(t, "the recreated NodeWright to be complete", f.complete("typo"))
 	nodes.mu.Lock()
 	cordoned := slices.Clone(nodes.order)
 	nodes.mu.Unlock()
@@ -67,12 +69,12 @@ func TestWhatIsRepeated(t *testing.T) {
 
 	machine := f.Node("one").Machine
 	_, err = machine.Reboot(ctx)
-	must(t, err)
-	must(t, stack.Await(ctx, "the package to be applied again", func(ctx context.Context) error {
+	must.NoError(t, err)
+	await.For(t, "the package to be applied again", func(ctx context.Context) error {
 		if _, err := machine.Exec(ctx, "grep", "-q", "post_interrupt_check", ran); err != nil {
 			return err
 		}
 		return f.complete("typo")(ctx)
-	}))
+	})
 	f.assertRanOnce(t, "one")
 }

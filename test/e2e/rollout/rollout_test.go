@@ -15,7 +15,9 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/property"
 	"github.com/fettle-dev/fettle/test/tier"
 )
@@ -25,7 +27,7 @@ func TestRollouts(t *testing.T) {
 	t.Parallel()
 	f := newFleet(t, stack.Options{Nodes: []string{"one", "two", "three"}, Scheduler: true})
 	for _, n := range f.names {
-		must(t, stack.Await(t.Context(), n+" to be healthy", f.Says(n, fettlev1alpha1.ConditionHealthy, "True", "")))
+		await.For(t, n+" to be healthy", f.Says(n, fettlev1alpha1.ConditionHealthy, "True", ""))
 	}
 	part := func(name string, test func(*testing.T, *fleet)) {
 		if !t.Run(name, func(t *testing.T) { test(t, f) }) {
@@ -39,7 +41,7 @@ func TestRollouts(t *testing.T) {
 	part("a service is restarted, while agents and controller are killed", restartsUnderKills)
 	part("nodes are rebooted once each, while agents and controller are killed", rebootsUnderKills)
 	f.KillController()
-	must(t, f.StartController()) // with leader election again
+	must.NoError(t, f.StartController()) // with leader election again
 	part("without a FleetPolicy or an interrupt, a change that breaks a node stops there", gateIsOnByDefault)
 	part("a node that fails the health gate halts the rollout until it is resumed", haltsAndResumes)
 	part("deleting a NodeWright uncordons its node after the running step finishes", deletionUncordonsNode)
@@ -49,7 +51,7 @@ func TestRollouts(t *testing.T) {
 func restartsAService(t *testing.T, f *fleet) {
 	nodes := f.watchNodes(t)
 	f.roll(t, "service", nodewrightv1alpha1.Interrupt{Type: nodewrightv1alpha1.InterruptService, Services: []string{witness}}, nil)
-	must(t, stack.Await(t.Context(), "all nodes to be complete", f.complete("service")))
+	await.For(t, "all nodes to be complete", f.complete("service"))
 	nodes.assertOneAtATime(t, f.names, 0)
 	f.assertRanOnce(t, f.names...)
 	for _, n := range f.names {
@@ -88,7 +90,7 @@ func underKills(t *testing.T, f *fleet, random *rand.Rand, name string, interrup
 	nodes, killed := f.watchNodes(t), 0
 	f.roll(t, name, interrupt, map[string]string{"config.sh": "sleep 1"})
 	complete := f.complete(name)
-	must(t, stack.AwaitWithin(t.Context(), 10*time.Minute, "all nodes to be complete", func(ctx context.Context) error {
+	await.Within(10*time.Minute).For(t, "all nodes to be complete", func(ctx context.Context) error {
 		err := complete(ctx)
 		if err == nil || killed == maxKills {
 			return err
@@ -100,7 +102,7 @@ func underKills(t *testing.T, f *fleet, random *rand.Rand, name string, interrup
 			return err
 		}
 		return errors.Join(err, f.ReplaceController())
-	}))
+	})
 	t.Logf("%s: %d kills", name, killed)
 	nodes.assertOneAtATime(t, f.names, reboots)
 	f.assertRanOnce(t, f.names...)
@@ -119,14 +121,14 @@ func gateIsOnByDefault(t *testing.T, f *fleet) {
 		f.run(t, n, "touch "+marker)
 	}
 	f.rollPackage(t, "ungated", nil, map[string]string{"config.sh": `[ ! -e ` + marker + ` ] || echo '{' > ` + stack.CNIConfigPath})
-	must(t, stack.Await(ctx, "a node to break", func(ctx context.Context) (err error) {
+	await.For(t, "a node to break", func(ctx context.Context) (err error) {
 		for _, bad = range f.names {
 			if err = f.Says(bad, fettlev1alpha1.ConditionNetworkReady, "False", "CNIConfigInvalid")(ctx); err == nil {
 				break
 			}
 		}
 		return err
-	}))
+	})
 	var others []func(context.Context) error
 	for _, n := range f.names {
 		f.run(t, n, "rm "+marker)
@@ -134,9 +136,9 @@ func gateIsOnByDefault(t *testing.T, f *fleet) {
 			others = append(others, f.untouched("ungated", n))
 		}
 	}
-	must(t, stack.Holds(ctx, 3*time.Second, stack.All(others...)))
-	must(t, f.Node(bad).RepairCNI(ctx))
-	must(t, stack.Await(ctx, "all nodes to be complete", f.complete("ungated")))
+	must.NoError(t, stack.Holds(ctx, 3*time.Second, await.All(others...)))
+	must.NoError(t, f.Node(bad).RepairCNI(ctx))
+	await.For(t, "all nodes to be complete", f.complete("ungated"))
 	for _, n := range f.names {
 		f.run(t, n, "rm -f "+ran)
 	}
@@ -145,7 +147,7 @@ func gateIsOnByDefault(t *testing.T, f *fleet) {
 func haltsAndResumes(t *testing.T, f *fleet) {
 	ctx := t.Context()
 	first, bad, last := f.names[0], f.names[1], f.names[2]
-	must(t, f.Client.Create(ctx, &fettlev1alpha1.FleetPolicy{
+	must.NoError(t, f.Client.Create(ctx, &fettlev1alpha1.FleetPolicy{
 		ObjectMeta: metav1.ObjectMeta{Name: fettlev1alpha1.FleetPolicyName},
 		Spec: fettlev1alpha1.FleetPolicySpec{HealthGate: &fettlev1alpha1.HealthGate{
 			Timeout: &metav1.Duration{Duration: 30 * time.Second},
@@ -155,36 +157,36 @@ func haltsAndResumes(t *testing.T, f *fleet) {
 	f.roll(t, "harm", nodewrightv1alpha1.Interrupt{Type: nodewrightv1alpha1.InterruptService, Services: []string{witness}}, map[string]string{
 		"config.sh": breaksCNIOn(bad),
 	})
-	halted := stack.All(
+	halted := await.All(
 		f.hasCondition("harm", "Halted", "", bad),
 		f.Says(bad, fettlev1alpha1.ConditionNetworkReady, "False", "CNIConfigInvalid"),
 		f.TakesPods(first, true), f.TakesPods(bad, false), f.untouched("harm", last),
 	)
-	must(t, stack.Await(ctx, "the rollout to halt", halted))
-	must(t, stack.Holds(ctx, 3*time.Second, halted))
+	await.For(t, "the rollout to halt", halted)
+	must.NoError(t, stack.Holds(ctx, 3*time.Second, halted))
 	nodes.assertOneAtATime(t, []string{first, bad}, 0)
 	f.assertRanOnce(t, first, bad)
 	nw, err := f.nodeWright(ctx, "harm")
-	must(t, err)
+	must.NoError(t, err)
 	if s := nw.Status; s.Status != nodewrightv1alpha1.StatusErroring || s.NodeStatus[bad] != nodewrightv1alpha1.StatusErroring || s.CompleteNodes != "1/3" {
 		t.Errorf("got status %s, node %s %s, %s complete", s.Status, bad, s.NodeStatus[bad], s.CompleteNodes)
 	}
 	out, err := f.ControlPlane.Kubectl(ctx, "describe", "nodewright", "harm")
-	must(t, err)
+	must.NoError(t, err)
 	for _, want := range []string{fettlev1alpha1.ConditionNetworkReady + " is False", "ResetBatches"} {
 		if !strings.Contains(out, want) {
 			t.Errorf("kubectl describe does not show %s:\n%s", want, out)
 		}
 	}
 
-	must(t, f.Node(bad).RepairCNI(ctx))
-	must(t, stack.Await(ctx, bad+" to be uncordoned", f.TakesPods(bad, true)))
-	must(t, f.untouched("harm", last)(ctx))
-	must(t, f.Client.Create(ctx, &fettlev1alpha1.Operation{
+	must.NoError(t, f.Node(bad).RepairCNI(ctx))
+	await.For(t, bad+" to be uncordoned", f.TakesPods(bad, true))
+	must.NoError(t, f.untouched("harm", last)(ctx))
+	must.NoError(t, f.Client.Create(ctx, &fettlev1alpha1.Operation{
 		ObjectMeta: metav1.ObjectMeta{Name: "go-on"},
 		Spec:       fettlev1alpha1.OperationSpec{Action: fettlev1alpha1.ActionResetBatches, NodeWright: "harm"},
 	}))
-	must(t, stack.Await(ctx, "all nodes to be complete", f.complete("harm")))
+	await.For(t, "all nodes to be complete", f.complete("harm"))
 	f.assertRanOnce(t, last)
 	if nw, err = f.nodeWright(ctx, "harm"); err != nil || slices.ContainsFunc(nw.Status.Conditions, func(c metav1.Condition) bool {
 		return c.Type == "Halted" && c.Status == metav1.ConditionTrue
@@ -198,21 +200,21 @@ func deletionUncordonsNode(t *testing.T, f *fleet) {
 	f.roll(t, "regretted", nodewrightv1alpha1.Interrupt{Type: nodewrightv1alpha1.InterruptService, Services: []string{witness}}, map[string]string{
 		"config.sh": "touch /run/step-waits; until [ -e /run/step-may-end ]; do sleep 0.1; done",
 	})
-	must(t, stack.Await(ctx, "the step to run", func(ctx context.Context) error {
+	await.For(t, "the step to run", func(ctx context.Context) error {
 		_, err := f.Node(first).Machine.Exec(ctx, "test", "-e", "/run/step-waits")
 		return err
-	}))
+	})
 	restarts := f.run(t, first, "cat "+restarted)
-	must(t, f.Client.Delete(ctx, &nodewrightv1alpha1.NodeWright{ObjectMeta: metav1.ObjectMeta{Name: "regretted"}}))
-	must(t, stack.Holds(ctx, 5*time.Second, f.TakesPods(first, false)))
+	must.NoError(t, f.Client.Delete(ctx, &nodewrightv1alpha1.NodeWright{ObjectMeta: metav1.ObjectMeta{Name: "regretted"}}))
+	must.NoError(t, stack.Holds(ctx, 5*time.Second, f.TakesPods(first, false)))
 
 	f.run(t, first, "touch /run/step-may-end")
-	must(t, stack.Await(ctx, "the node to be uncordoned", stack.All(f.TakesPods(first, true), func(ctx context.Context) error {
+	await.For(t, "the node to be uncordoned", f.TakesPods(first, true), func(ctx context.Context) error {
 		if _, err := f.nodeWright(ctx, "regretted"); !apierrors.IsNotFound(err) {
 			return errors.Join(errors.New("the NodeWright still exists"), err)
 		}
 		return nil
-	})))
+	})
 	if now := f.run(t, first, "cat "+restarted); now != restarts {
 		t.Error("the service was restarted for a NodeWright that was deleted")
 	}

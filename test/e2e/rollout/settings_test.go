@@ -13,9 +13,11 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/configmap"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
 	"github.com/fettle-dev/fettle/test/machines"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // TestAgentAppliesHelmValues changes agent.config while a stage runs. The test delivers the ConfigMap as a kubelet does.
@@ -28,24 +30,20 @@ func TestAgentAppliesHelmValues(t *testing.T) {
 		Nodes: []string{node}, HelmFlags: []string{"--set=exampleRules.enabled=true"},
 		Binds: []machines.Bind{{Source: filepath.Dir(volume.File()), Target: "/mnt"}},
 	})
-	await := func(what string, checks ...check) {
-		t.Helper()
-		must(t, stack.Await(ctx, what, stack.All(checks...)))
-	}
 	deliver := func() {
 		config, err := f.Kube.CoreV1().ConfigMaps(fettlev1alpha1.InstallNamespace).Get(ctx, "nodeagent-config", metav1.GetOptions{})
-		must(t, err)
+		must.NoError(t, err)
 		volume.Publish(config.Data["nodeagent.yaml"])
 	}
 	set := func(config string) {
-		must(t, f.Helm.Install(ctx, "--set=exampleRules.enabled=true", "--set-json=agent.config="+config))
+		must.NoError(t, f.Helm.Install(ctx, "--set=exampleRules.enabled=true", "--set-json=agent.config="+config))
 		deliver()
 	}
 	const status, journal = "nodeagent status", "journalctl --output=cat --unit=" + stack.AgentUnit
 	starts := func(n int) check {
-		return stack.All(f.prints(node, journal+" | grep -c '^agent starting'", fmt.Sprintln(n)), f.prints(node, status+" --output=json", `"current": true`))
+		return await.All(f.prints(node, journal+" | grep -c '^agent starting'", fmt.Sprintln(n)), f.prints(node, status+" --output=json", `"current": true`))
 	}
-	await("a healthy node", f.Says(node, fettlev1alpha1.ConditionHealthy, "True", ""), f.Says(node, fettlev1alpha1.ConditionAgentReady, "True", "OK"),
+	await.For(t, "a healthy node", f.Says(node, fettlev1alpha1.ConditionHealthy, "True", ""), f.Says(node, fettlev1alpha1.ConditionAgentReady, "True", "OK"),
 		f.Tainted(node, networkTaint, false), f.Tainted(node, "readiness.k8s.io/storage", false), f.Tainted(node, corev1.TaintNodeNotReady, false))
 	const unitState = "systemctl show --property=MainPID,NRestarts,ActiveState " + stack.AgentUnit
 	unit := f.run(t, node, unitState)
@@ -54,29 +52,29 @@ func TestAgentAppliesHelmValues(t *testing.T) {
 	t.Log("new variables select the ConfigMap and another state directory")
 	deliver()
 	f.run(t, node, "printf 'FETTLE_%s\\n' CONFIG=/mnt/nodeagent.yaml STATE_DIR=/var/lib/other NODE_NAME="+node+" KUBECONFIG="+stack.KubeconfigPath+" >> /etc/fettle/nodeagent.env")
-	await("a restart", starts(2), f.prints(node, status, "/mnt/nodeagent.yaml"))
+	await.For(t, "a restart", starts(2), f.prints(node, status, "/mnt/nodeagent.yaml"))
 	f.run(t, node, "cmp /var/lib/fettle/sealing.key /var/lib/other/sealing.key")
 
 	t.Log("a restart with a busy port keeps the agent and the stage running")
 	f.rollPackage(t, "slow", nil, map[string]string{"apply.sh": blockStep})
-	await("the stage", f.hasRun(node, steps[:1], 0))
+	await.For(t, "the stage", f.hasRun(node, steps[:1], 0))
 	busy, err := new(net.ListenConfig).Listen(ctx, "tcp", "127.0.0.1:0")
-	must(t, err)
+	must.NoError(t, err)
 	defer busy.Close()
 	set(fmt.Sprintf(`{"endpoints":{"metricsAddress":%q},"work":{"logRoot":"/var/log/other","stepFolder":"/opt/step"}}`, busy.Addr()))
-	await("a restart", starts(3), f.prints(node, journal, "address already in use"))
+	await.For(t, "a restart", starts(3), f.prints(node, journal, "address already in use"))
 	assertSteady()
 
 	t.Log("work stops although another key prevents the restart")
 	set(`{"work":{"disabled":true,"stateFolder":"/var/lib/empty"}}`)
-	await("the report", f.prints(node, status, "work.disabled is set"), f.prints(node, status, "move the directory to /var/lib/empty"),
+	await.For(t, "the report", f.prints(node, status, "work.disabled is set"), f.prints(node, status, "move the directory to /var/lib/empty"),
 		f.Says(node, fettlev1alpha1.ConditionAgentReady, "True", "ConfigurationNeedsRestart"))
 	f.run(t, node, "touch "+unblocked+"apply")
-	must(t, stack.Holds(ctx, 4*time.Second, f.hasRun(node, steps[:1], 0)))
+	must.NoError(t, stack.Holds(ctx, 4*time.Second, f.hasRun(node, steps[:1], 0)))
 
 	t.Log("work continues where it stopped")
 	set(`{"work":{"disabled":false}}`)
-	await("the rollout", f.complete("slow"), f.hasRun(node, steps[:4], 0), starts(4), f.Says(node, fettlev1alpha1.ConditionAgentReady, "True", "OK"))
+	await.For(t, "the rollout", f.complete("slow"), f.hasRun(node, steps[:4], 0), starts(4), f.Says(node, fettlev1alpha1.ConditionAgentReady, "True", "OK"))
 	if now := f.run(t, node, unitState); now != unit {
 		t.Errorf("the unit changed from %q to %q", unit, now)
 	}
@@ -106,13 +104,13 @@ func (f *fleet) watchSteady(t *testing.T, name string) (assert func()) {
 		return fmt.Sprint(node.Spec.Taints, conditions)
 	}
 	first, err := f.GetNode(t.Context(), name)
-	must(t, err)
+	must.NoError(t, err)
 	return func() {
 		t.Helper()
 		options := metav1.SingleObject(first.ObjectMeta)
 		options.TimeoutSeconds = new(int64(2))
 		versions, err := f.Kube.CoreV1().Nodes().Watch(t.Context(), options)
-		must(t, err)
+		must.NoError(t, err)
 		defer versions.Stop()
 		for event := range versions.ResultChan() {
 			node, ok := event.Object.(*corev1.Node)

@@ -17,7 +17,9 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/tier"
 )
 
@@ -87,12 +89,12 @@ func newLiveUpgrade(t *testing.T) *liveUpgrade {
 	})
 	u := &liveUpgrade{fleet: f, t: t, early: f.names[3], late: f.names[4]}
 	for _, n := range f.Nodes {
-		must(t, n.Machine.WriteFile(t.Context(), "/etc/systemd/system/boots.service", bootLogUnit, 0o644))
+		must.NoError(t, n.Machine.WriteFile(t.Context(), "/etc/systemd/system/boots.service", bootLogUnit, 0o644))
 		f.run(t, n.Name, "systemctl enable boots")
-		u.await("a healthy node", f.Says(n.Name, fettlev1alpha1.ConditionHealthy, "True", ""), f.runsRelease(n.Name, true))
+		await.For(u.t, "a healthy node", f.Says(n.Name, fettlev1alpha1.ConditionHealthy, "True", ""), f.runsRelease(n.Name, true))
 	}
 	_, err := f.ControlPlane.Kubectl(t.Context(), "label", "node", u.early, u.late, stack.WorkerLabel+"-")
-	must(t, err)
+	must.NoError(t, err)
 	f.names = f.names[:3]
 	u.history = f.watchNodes(t)
 	return u
@@ -105,12 +107,12 @@ func (u *liveUpgrade) startWork() check {
 	u.roll(t, "tuning", nodewrightv1alpha1.Interrupt{Type: nodewrightv1alpha1.InterruptReboot},
 		map[string]string{"config.sh": blockStep, "post_interrupt.sh": blockStep})
 	policy := filepath.Join(t.TempDir(), "policy.yaml")
-	must(t, os.WriteFile(policy, fmt.Appendf(nil, escalatingPolicy, version, u.images.Repository("scripts"), blockStep+"; exit 1"), 0o600))
-	must(t, u.ControlPlane.Apply(t.Context(), policy))
+	must.NoError(t, os.WriteFile(policy, fmt.Appendf(nil, escalatingPolicy, version, u.images.Repository("scripts"), blockStep+"; exit 1"), 0o600))
+	must.NoError(t, u.ControlPlane.Apply(t.Context(), policy))
 	u.unblock(u.early, "apply")
-	must(t, u.Node(u.early).BreakCNI(t.Context()))
-	must(t, u.Node(u.late).BreakCNI(t.Context()))
-	return stack.All(
+	must.NoError(t, u.Node(u.early).BreakCNI(t.Context()))
+	must.NoError(t, u.Node(u.late).BreakCNI(t.Context()))
+	return await.All(
 		u.rolledOut(u.names[0]), u.hasRun(u.names[1], steps[:3], 0), u.TakesPods(u.names[1], false), u.untouched("tuning", u.names[2]),
 		u.verifying(u.early), u.hasRun(u.late, steps[:1], 0), u.repairIs(u.late, "Working runPackage="))
 }
@@ -120,16 +122,16 @@ func (u *liveUpgrade) continueWork() check {
 	u.unblock(u.names[1], "config", "post_interrupt")
 	u.unblock(u.names[2], "config")
 	u.unblock(u.late, "apply")
-	must(u.t, u.Node(u.early).RepairCNI(u.t.Context()))
-	return stack.All(
+	must.NoError(u.t, u.Node(u.early).RepairCNI(u.t.Context()))
+	return await.All(
 		u.rolledOut(u.names[0]), u.rolledOut(u.names[1]), u.hasRun(u.names[2], steps[:5], 1), u.TakesPods(u.names[2], false),
 		u.repaired(u.early), u.verifying(u.late))
 }
 
 func (u *liveUpgrade) finishWork() {
 	u.unblock(u.names[2], "post_interrupt")
-	must(u.t, u.Node(u.late).RepairCNI(u.t.Context()))
-	u.across(nil, stack.All(
+	must.NoError(u.t, u.Node(u.late).RepairCNI(u.t.Context()))
+	u.across(nil, await.All(
 		u.complete("tuning"), u.rolledOut(u.names[0]), u.rolledOut(u.names[1]), u.rolledOut(u.names[2]), u.repaired(u.early), u.repaired(u.late)))
 	u.history.assertOneAtATime(u.t, u.names, 1)
 }
@@ -137,16 +139,11 @@ func (u *liveUpgrade) finishWork() {
 // across waits for a state, and checks that the upgrades do not change it.
 func (u *liveUpgrade) across(upgrades []func(*testing.T, *fleet), state check) {
 	u.t.Helper()
-	u.await("the work to advance", state)
+	await.For(u.t, "the work to advance", state)
 	for _, upgrade := range upgrades {
 		upgrade(u.t, u.fleet)
 	}
-	must(u.t, stack.Holds(u.t.Context(), 5*time.Second, state))
-}
-
-func (u *liveUpgrade) await(what string, checks ...check) {
-	u.t.Helper()
-	must(u.t, stack.Await(u.t.Context(), what, stack.All(checks...)))
+	must.NoError(u.t, stack.Holds(u.t.Context(), 5*time.Second, state))
 }
 
 func (u *liveUpgrade) unblock(node string, steps ...string) {
@@ -178,15 +175,15 @@ func (f *fleet) hasRun(node string, steps []string, reboots int) check {
 }
 
 func (u *liveUpgrade) rolledOut(node string) check {
-	return stack.All(u.TakesPods(node, true), u.hasRun(node, steps, 1))
+	return await.All(u.TakesPods(node, true), u.hasRun(node, steps, 1))
 }
 
 func (u *liveUpgrade) verifying(node string) check {
-	return stack.All(u.repairIs(node, "Verifying runPackage=Failed reboot="), u.hasRun(node, steps[:1], 1), u.TakesPods(node, false), u.Tainted(node, networkTaint, true))
+	return await.All(u.repairIs(node, "Verifying runPackage=Failed reboot="), u.hasRun(node, steps[:1], 1), u.TakesPods(node, false), u.Tainted(node, networkTaint, true))
 }
 
 func (u *liveUpgrade) repaired(node string) check {
-	return stack.All(u.repairIs(node, "Succeeded runPackage=Failed reboot=Succeeded"), u.hasRun(node, steps[:1], 1), u.TakesPods(node, true), u.Tainted(node, networkTaint, false))
+	return await.All(u.repairIs(node, "Succeeded runPackage=Failed reboot=Succeeded"), u.hasRun(node, steps[:1], 1), u.TakesPods(node, true), u.Tainted(node, networkTaint, false))
 }
 
 // repairIs checks that a node has one Maintenance, in the form "Phase action=Result...".
@@ -224,29 +221,29 @@ func (f *fleet) runsRelease(node string, want bool) check {
 	}
 }
 
-func upgradeChart(t *testing.T, f *fleet) { must(t, f.UpgradeChart(t.Context())) }
+func upgradeChart(t *testing.T, f *fleet) { must.NoError(t, f.UpgradeChart(t.Context())) }
 
 func upgradeAgents(t *testing.T, f *fleet) {
 	group, ctx := errgroup.WithContext(t.Context())
 	for _, n := range f.Nodes {
 		group.Go(func() error { return n.UpgradeAgent(ctx) })
-		group.Go(func() error { return stack.Await(ctx, "the new agent", f.runsRelease(n.Name, false)) })
+		group.Go(func() error { return await.Poll(ctx, "the new agent", f.runsRelease(n.Name, false)) })
 	}
-	must(t, group.Wait())
+	must.NoError(t, group.Wait())
 }
 
 func upgradeController(t *testing.T, f *fleet) {
 	leader := func() string {
 		var lease coordinationv1.Lease
-		must(t, f.Client.Get(t.Context(), client.ObjectKey{Namespace: fettlev1alpha1.InstallNamespace, Name: "fettle-controller"}, &lease))
+		must.NoError(t, f.Client.Get(t.Context(), client.ObjectKey{Namespace: fettlev1alpha1.InstallNamespace, Name: "fettle-controller"}, &lease))
 		return ptr.Deref(lease.Spec.HolderIdentity, "")
 	}
 	old := leader()
-	must(t, f.UpgradeController())
-	must(t, stack.Await(t.Context(), "the new controller to lead", func(context.Context) error {
+	must.NoError(t, f.UpgradeController())
+	await.For(t, "the new controller to lead", func(context.Context) error {
 		if leader() == old {
 			return fmt.Errorf("%s holds the Lease", old)
 		}
 		return nil
-	}))
+	})
 }

@@ -12,38 +12,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
-	"github.com/fettle-dev/fettle/test/await"
 )
-
-// awaitLimit is much longer than any expected wait. It only stops a test that hangs.
-const awaitLimit = 3 * time.Minute
-
-// Await polls check until it returns nil. what describes the awaited state in the timeout error.
-func Await(ctx context.Context, what string, check func(context.Context) error) error {
-	return AwaitWithin(ctx, awaitLimit, what, check)
-}
-
-// AwaitWithin is Await with a custom timeout, for slow machines.
-func AwaitWithin(ctx context.Context, limit time.Duration, what string, check func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
-	start := time.Now()
-	var last error
-	for {
-		err := check(ctx)
-		if err == nil {
-			return nil
-		}
-		if ctx.Err() == nil {
-			last = err // otherwise the timeout interrupted the check
-		}
-		select {
-		case <-ctx.Done():
-			return fmt.Errorf("wait for %s: %w: %w", what, ctx.Err(), last)
-		case <-time.After(max(await.Interval(start), 100*time.Millisecond)):
-		}
-	}
-}
 
 // Holds polls check for the given duration and returns its first error.
 func Holds(ctx context.Context, during time.Duration, check func(context.Context) error) error {
@@ -162,18 +131,6 @@ func (s *Stack) HostReady(name string, status metav1.ConditionStatus, reason str
 			}
 		}
 		return fmt.Errorf("host %s has no condition Ready", name)
-	}
-}
-
-// All combines checks into one that returns the first error.
-func All(checks ...func(context.Context) error) func(context.Context) error {
-	return func(ctx context.Context) error {
-		for _, check := range checks {
-			if err := check(ctx); err != nil {
-				return err
-			}
-		}
-		return nil
 	}
 }
 

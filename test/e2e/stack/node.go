@@ -12,6 +12,7 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/controlplane"
 	"github.com/fettle-dev/fettle/test/kubelet"
 	"github.com/fettle-dev/fettle/test/machines"
@@ -182,7 +183,7 @@ func (n *Node) StopKubelet() error {
 // Join waits until the kubelet has registered the Node and adds the worker label, which kubelets may not set.
 func (n *Node) Join(ctx context.Context) (*corev1.Node, error) {
 	var node *corev1.Node
-	err := Await(ctx, "node "+n.Name+" to be registered", func(ctx context.Context) (err error) {
+	err := await.Poll(ctx, "node "+n.Name+" to be registered", func(ctx context.Context) (err error) {
 		node, err = n.stack.GetNode(ctx, n.Name)
 		return err
 	})

@@ -16,6 +16,7 @@ import (
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/controlplane"
 	"github.com/fettle-dev/fettle/test/helm"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/process"
 	"github.com/fettle-dev/fettle/test/programs"
 	"github.com/fettle-dev/fettle/test/tier"
@@ -52,13 +53,13 @@ func newCluster(t *testing.T) *cluster {
 	t.Parallel()
 	c := &cluster{t: t}
 	binaries, err := helmController.Compile(t.Context(), os.Stderr, helmController.Module)
-	c.must(err)
+	must.NoError(c.t, err)
 	module, err := helmController.Source(t.Context())
-	c.must(err)
+	must.NoError(c.t, err)
 	c.plane = controlplane.ForTest(t, controlplane.Options{ControllerManager: true})
 	c.helm, err = helm.New(c.plane)
-	c.must(err)
-	c.must(c.plane.Apply(t.Context(), filepath.Join(module, "config/crd/bases")))
+	must.NoError(c.t, err)
+	must.NoError(c.t, c.plane.Apply(t.Context(), filepath.Join(module, "config/crd/bases")))
 	c.apply(fmt.Sprintf(sourceCRD, "helmcharts", "HelmChart"))
 	c.apply(fmt.Sprintf(sourceCRD, "ocirepositories", "OCIRepository"))
 	c.kubectl("create", "namespace", "flux-system")
@@ -68,7 +69,7 @@ func newCluster(t *testing.T) *cluster {
 		Command: []string{filepath.Join(binaries, "helm-controller"), "--metrics-addr=0", "--health-addr=0"},
 		Env:     []string{"KUBECONFIG=" + c.plane.Kubeconfig(), "HOME=" + t.TempDir()}, Log: log,
 	})
-	c.must(err)
+	must.NoError(c.t, err)
 	t.Cleanup(func() {
 		controller.Kill()
 		if text := c.read(log); t.Failed() || strings.Contains(text, "panic") {
@@ -79,31 +80,24 @@ func newCluster(t *testing.T) *cluster {
 	return c
 }
 
-func (c *cluster) must(err error) {
-	c.t.Helper()
-	if err != nil {
-		c.t.Fatal(err)
-	}
-}
-
 func (c *cluster) read(path string) string {
 	c.t.Helper()
 	text, err := os.ReadFile(path)
-	c.must(err)
+	must.NoError(c.t, err)
 	return string(text)
 }
 
 func (c *cluster) apply(manifest string) {
 	c.t.Helper()
 	path := filepath.Join(c.t.TempDir(), "manifest.yaml")
-	c.must(os.WriteFile(path, []byte(manifest), 0o600))
-	c.must(c.plane.Apply(c.t.Context(), path))
+	must.NoError(c.t, os.WriteFile(path, []byte(manifest), 0o600))
+	must.NoError(c.t, c.plane.Apply(c.t.Context(), path))
 }
 
 func (c *cluster) kubectl(args ...string) string {
 	c.t.Helper()
 	out, err := c.plane.Kubectl(c.t.Context(), append([]string{"--namespace=flux-system"}, args...)...)
-	c.must(err)
+	must.NoError(c.t, err)
 	return strings.TrimSpace(out)
 }
 
@@ -112,7 +106,7 @@ func (c *cluster) get(what, template string) string {
 	return c.kubectl("get", what, "--ignore-not-found", "--output=jsonpath="+template)
 }
 
-func (c *cluster) await(what, template, want string) {
+func (c *cluster) awaitField(what, template, want string) {
 	c.t.Helper()
 	await.That(c.t, fmt.Sprintf("%s of %s is %q", template, what, want), func() bool { return c.get(what, template) == want })
 }
@@ -127,7 +121,7 @@ func (c *cluster) currentChart() string {
 	c.t.Helper()
 	dir := c.t.TempDir()
 	_, err := c.helm.Run(c.t.Context(), "package", c.helm.Chart, "--version=1.0.0", "--destination="+dir)
-	c.must(err)
+	must.NoError(c.t, err)
 	return filepath.Join(dir, "fettle-1.0.0.tgz")
 }
 
@@ -138,8 +132,8 @@ func (c *cluster) publish(archive string) {
 	c.t.Cleanup(server.Close)
 	digest := fmt.Sprintf("sha256:%x", sha256.Sum256([]byte(c.read(archive))))
 	artifact, err := json.Marshal(map[string]string{"url": server.URL, "digest": digest, "revision": digest})
-	c.must(err)
-	c.await(source, "{.metadata.generation}", "1")
+	must.NoError(c.t, err)
+	c.awaitField(source, "{.metadata.generation}", "1")
 	c.kubectl("patch", source, "--subresource=status", "--type=merge", fmt.Sprintf("--patch=status: {observedGeneration: 1, artifact: %s}", artifact))
 }
 
@@ -148,5 +142,5 @@ func (c *cluster) reconcile(revision string) {
 	c.t.Helper()
 	now := time.Now().Format(time.RFC3339Nano)
 	c.kubectl("annotate", release, "--overwrite", "reconcile.fluxcd.io/requestedAt="+now)
-	c.await(release, "{.status.lastHandledReconcileAt} {.status.history[0].version} {.status.conditions[?(@.type=='Ready')].status}", now+" "+revision+" True")
+	c.awaitField(release, "{.status.lastHandledReconcileAt} {.status.history[0].version} {.status.conditions[?(@.type=='Ready')].status}", now+" "+revision+" True")
 }

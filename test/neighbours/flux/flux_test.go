@@ -8,6 +8,7 @@ import (
 
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/helm"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 const (
@@ -28,20 +29,20 @@ func TestGitStaysTheDesiredState(t *testing.T) {
 			c.editSpec(fleetPolicy, wideBudget+", pause: {reason: incident}")
 			c.editSpec("repairpolicy/default", "paused: true")
 			c.reconcile("1")
-			c.await(fleetPolicy, budget, "30%")
+			c.awaitField(fleetPolicy, budget, "30%")
 
 			t.Log("an upgrade happens during an edit")
 			c.editSpec(fleetPolicy, wideBudget)
 			c.editSpec(release, "values: {exampleRules: {enabled: true}}")
 			c.reconcile("2")
-			c.await(networkRule, "{.spec.dryRun}", "false")
+			c.awaitField(networkRule, "{.spec.dryRun}", "false")
 			c.editSpec(networkRule, "dryRun: true")
 			c.reconcile("2")
-			c.await(fleetPolicy, budget, "30%")
-			c.await(networkRule, "{.spec.dryRun}", "false")
+			c.awaitField(fleetPolicy, budget, "30%")
+			c.awaitField(networkRule, "{.spec.dryRun}", "false")
 
 			c.uninstall()
-			c.await("fleetpolicies,repairpolicies", "{..spec.pause.reason} {..spec.paused}", "incident true")
+			c.awaitField("fleetpolicies,repairpolicies", "{..spec.pause.reason} {..spec.paused}", "incident true")
 		})
 	}
 }
@@ -61,15 +62,15 @@ func TestUpgradeOfReleasedChart(t *testing.T) {
 		return strings.Contains(advice.Values, "100%")
 	})
 	values, err := yaml.YAMLToJSON([]byte(advice.Values))
-	c.must(err)
+	must.NoError(c.t, err)
 	c.editSpec(release, "values: "+string(values))
 	c.reconcile("2")
-	c.await(fleetPolicy, budget, "100%")
+	c.awaitField(fleetPolicy, budget, "100%")
 	c.editSpec(release, budgetInGit)
 	c.reconcile("3")
 
 	c.uninstall()
-	c.await(fleetPolicy, "{.metadata.uid} "+budget, uid+" 30%")
+	c.awaitField(fleetPolicy, "{.metadata.uid} "+budget, uid+" 30%")
 }
 
 func TestGPUFleetValues(t *testing.T) {
@@ -78,7 +79,7 @@ func TestGPUFleetValues(t *testing.T) {
 			c := newCluster(t)
 			file := c.helm.Chart + "/values-gpu-fleet.yaml"
 			values, err := yaml.YAMLToJSON([]byte(c.read(file)))
-			c.must(err)
+			must.NoError(c.t, err)
 			if upgrades {
 				c.publish(c.currentChart())
 				c.reconcile("1")

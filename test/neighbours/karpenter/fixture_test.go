@@ -10,7 +10,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/process"
 	"github.com/fettle-dev/fettle/test/programs"
 	"github.com/fettle-dev/fettle/test/tier"
@@ -33,13 +35,13 @@ func startCluster(t *testing.T, values string) cluster {
 	tier.Full(t)
 	c := cluster{t: t}
 	binaries, err := pinned.Compile(t.Context(), os.Stderr, pinned.Module+"/kwok")
-	c.must(err)
+	must.NoError(c.t, err)
 	source, err := pinned.Source(t.Context())
-	c.must(err)
+	must.NoError(c.t, err)
 	c.Stack = stack.ForTest(t, stack.Options{Scheduler: true, SimulatedNodes: true, HelmFlags: []string{"--set", values}})
 	// The controller runs as a process. Karpenter would launch nodes for its pods.
 	c.kubectl("delete", "deployments", "--all", "--namespace=fettle-system", "--cascade=foreground")
-	c.must(c.ControlPlane.Apply(t.Context(), filepath.Join(source, "pkg/apis/crds"), filepath.Join(source, "kwok/apis/crds")))
+	must.NoError(c.t, c.ControlPlane.Apply(t.Context(), filepath.Join(source, "pkg/apis/crds"), filepath.Join(source, "kwok/apis/crds")))
 	c.apply("{apiVersion: karpenter.kwok.sh/v1alpha1, kind: KWOKNodeClass, metadata: {name: default}}")
 	karpenter, err := process.Start(process.Spec{
 		// Karpenter can neither turn these ports off nor bind them to loopback.
@@ -47,7 +49,7 @@ func startCluster(t *testing.T, values string) cluster {
 		Env:     []string{"KUBECONFIG=" + c.ControlPlane.Kubeconfig()},
 		Log:     filepath.Join(t.TempDir(), "karpenter.log"),
 	})
-	c.must(err)
+	must.NoError(c.t, err)
 	t.Cleanup(func() {
 		karpenter.Kill()
 		if t.Failed() {
@@ -57,36 +59,26 @@ func startCluster(t *testing.T, values string) cluster {
 	return c
 }
 
-func (c cluster) must(err error) {
-	c.t.Helper()
-	if err != nil {
-		c.t.Fatal(err)
-	}
-}
-
 func (c cluster) kubectl(args ...string) {
 	c.t.Helper()
 	_, err := c.ControlPlane.Kubectl(c.t.Context(), args...)
-	c.must(err)
+	must.NoError(c.t, err)
 }
 
 func (c cluster) apply(format string, args ...any) {
 	c.t.Helper()
 	path := filepath.Join(c.t.TempDir(), "manifest.yaml")
-	c.must(os.WriteFile(path, fmt.Appendf([]byte("---\n"), format, args...), 0o600))
-	c.await("the manifest to be accepted", func(ctx context.Context) error { return c.ControlPlane.Apply(ctx, path) })
+	must.NoError(c.t, os.WriteFile(path, fmt.Appendf([]byte("---\n"), format, args...), 0o600))
+	await.Within(waitLimit).For(c.t, "the manifest to be accepted", func(ctx context.Context) error { return c.ControlPlane.Apply(ctx, path) })
 }
 
-func (c cluster) await(what string, checks ...check) {
-	c.t.Helper()
-	c.must(stack.AwaitWithin(c.t.Context(), 4*time.Minute, what, stack.All(checks...)))
-}
+const waitLimit = 4 * time.Minute
 
 func (c cluster) stays(during time.Duration, checks ...check) {
 	c.t.Helper()
 	tick := time.Tick(2 * time.Second) // stack.Holds polls too often for minutes
 	for end := time.Now().Add(during); time.Now().Before(end); <-tick {
-		c.must(stack.All(checks...)(c.t.Context()))
+		must.NoError(c.t, await.All(checks...)(c.t.Context()))
 	}
 }
 
@@ -94,7 +86,7 @@ func (c cluster) stays(during time.Duration, checks ...check) {
 func (c cluster) awaitOutput(command string, texts ...string) {
 	c.t.Helper()
 	var out []byte
-	c.await("the output of "+command, func(ctx context.Context) error {
+	await.Within(waitLimit).For(c.t, "the output of "+command, func(ctx context.Context) error {
 		args := append(strings.Fields(command), "--kubeconfig", c.ControlPlane.Kubeconfig())
 		out, _ = exec.CommandContext(ctx, programs.Path(c.t, "kubectl-fettle"), args...).CombinedOutput() // problems set the exit status
 		for _, text := range texts {

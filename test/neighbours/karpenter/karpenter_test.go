@@ -11,6 +11,9 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/fettle-dev/fettle/test/await"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 var (
@@ -50,7 +53,7 @@ func TestNewNodes(t *testing.T) {
 // awaitNineMinutes checks that nothing happens too early.
 func (p *pool) awaitNineMinutes(nodes int) {
 	p.t.Helper()
-	p.await("the failure", p.has(nodes, failing))
+	await.Within(waitLimit).For(p.t, "the failure", p.has(nodes, failing))
 	p.stays(9*time.Minute, p.hasLaunched(nodes), p.has(0, tainted), p.has(0, cordoned), p.hasScheduled(0))
 }
 
@@ -58,12 +61,12 @@ func replacesFaultyNode(p *pool) {
 	p.start("", brokenGPU, sound)
 	p.submit(1)
 	p.awaitNineMinutes(1)
-	p.await("the pod to run on another node", p.has(1, tainted), p.hasScheduled(1))
+	await.Within(waitLimit).For(p.t, "the pod to run on another node", p.has(1, tainted), p.hasScheduled(1))
 	p.awaitOutput("status -o wide", "NodePool fault cost money", "controller.deleteNodes")
 	p.awaitOutput("why "+p.first(), "XidFatal", "costs money", "delete node "+p.first())
 	p.stays(quietTime, p.hasLaunched(2), p.has(2, exists))
 	p.kubectl("delete", "node", p.first(), "--wait=false")
-	p.await("the termination", p.has(1, exists))
+	await.Within(waitLimit).For(p.t, "the termination", p.has(1, exists))
 }
 
 func replacesNodeWithFailedPackage(p *pool) {
@@ -71,18 +74,18 @@ func replacesNodeWithFailedPackage(p *pool) {
 	p.start(startupTaint, machine{failsPackages: true}, sound)
 	p.submit(1)
 	p.awaitNineMinutes(1)
-	p.await("another node", p.has(1, tainted), p.hasLaunched(2))
-	p.await("the pod to run there", p.hasScheduled(1))
+	await.Within(waitLimit).For(p.t, "another node", p.has(1, tainted), p.hasLaunched(2))
+	await.Within(waitLimit).For(p.t, "the pod to run there", p.hasScheduled(1))
 	p.awaitOutput("why "+p.first(), "NodeWright package has failed", "costs money")
 	p.apply("{apiVersion: fettle.dev/v1alpha1, kind: Maintenance, metadata: {name: %s}, spec: {nodeName: %s, reason: failed, steps: [{replace: {}}]}}", p.name, p.first())
-	p.await("the termination", p.has(1, exists), p.hasLaunched(2))
+	await.Within(waitLimit).For(p.t, "the termination", p.has(1, exists), p.hasLaunched(2))
 }
 
 func replacesAtMostThree(p *pool) {
 	p.start("", brokenGPU)
 	p.submit(5)
 	p.awaitNineMinutes(5)
-	p.await("three more nodes", p.has(3, tainted), p.hasLaunched(8))
+	await.Within(waitLimit).For(p.t, "three more nodes", p.has(3, tainted), p.hasLaunched(8))
 	p.awaitOutput("status -o wide", "limit of 3 replacements is reached, so the pods for 2 nodes stay pending")
 	p.stays(quietTime, p.has(3, tainted), p.hasLaunched(8))
 }
@@ -99,7 +102,7 @@ spec:
   taint: {key: readiness.k8s.io/gpu, effect: NoSchedule}`, p.name)
 	p.start("", machine{check: "gpu-driver", reason: "DriverNotLoaded"})
 	p.submit(1)
-	p.await("the node", p.hasLaunched(1))
+	await.Within(waitLimit).For(p.t, "the node", p.hasLaunched(1))
 	p.stays(11*time.Minute, p.hasLaunched(1), p.has(0, tainted), p.hasScheduled(0))
 }
 
@@ -108,8 +111,8 @@ func preparesOneNode(p *pool) {
 	p.kubectl("annotate", "nodewright", p.name, "nodewright.nvidia.com/pause=true")
 	p.start(startupTaint, sound)
 	p.submit(1)
-	p.await("the node", p.hasLaunched(1))
-	p.await("its registration", p.Tainted(p.first(), "karpenter.sh/unregistered", false))
+	await.Within(waitLimit).For(p.t, "the node", p.hasLaunched(1))
+	await.Within(waitLimit).For(p.t, "its registration", p.Tainted(p.first(), "karpenter.sh/unregistered", false))
 	p.apply(`
 apiVersion: v1
 kind: Pod
@@ -117,20 +120,20 @@ metadata: {name: early, namespace: default, labels: {pool: %s}}
 spec: {nodeName: %s, terminationGracePeriodSeconds: 0, containers: [{name: early, image: example.com/early}]}`, p.name, p.first())
 	p.stays(5*time.Second, p.hasScheduled(1))
 	p.kubectl("annotate", "nodewright", p.name, "nodewright.nvidia.com/pause-")
-	p.await("the drain", p.hasScheduled(0))
+	await.Within(waitLimit).For(p.t, "the drain", p.hasScheduled(0))
 	p.stays(quietTime, p.has(0, cordoned))
-	p.await("the pod to run", p.hasScheduled(1), p.hasLaunched(1), p.hasNoAdvice)
+	await.Within(waitLimit).For(p.t, "the pod to run", p.hasScheduled(1), p.hasLaunched(1), p.hasNoAdvice)
 }
 
 func runsTheGPUTest(p *pool) {
 	example, err := os.ReadFile(p.Path("examples/gpu-test/new-nodes.yaml"))
-	p.must(err)
+	must.NoError(p.t, err)
 	p.apply("%s", example)
 	p.start(startupTaint, sound)
 	p.submit(1)
-	p.await("the node", p.hasLaunched(1))
+	await.Within(waitLimit).For(p.t, "the node", p.hasLaunched(1))
 	p.kubectl("label", "node", p.first(), "nvidia.com/gpu.present=true")
-	p.await("the pod to run", p.hasScheduled(1), p.hasLaunched(1))
+	await.Within(waitLimit).For(p.t, "the pod to run", p.hasScheduled(1), p.hasLaunched(1))
 }
 
 func preparesNodeAfterQuarantine(p *pool) {
@@ -138,8 +141,8 @@ func preparesNodeAfterQuarantine(p *pool) {
 	p.repairWith("quarantine")
 	p.start(startupTaint, brokenGPU, sound)
 	p.submit(1)
-	p.await("the quarantine", p.has(1, cordoned))
-	p.await("the pod to run on another node", p.hasScheduled(1))
+	await.Within(waitLimit).For(p.t, "the quarantine", p.has(1, cordoned))
+	await.Within(waitLimit).For(p.t, "the pod to run on another node", p.hasScheduled(1))
 	p.stays(quietTime, p.hasLaunched(2), p.has(1, cordoned))
 }
 
@@ -147,7 +150,7 @@ func deletesFaultyNode(p *pool) {
 	p.repairWith("replace")
 	p.start("", brokenGPU, sound)
 	p.submit(1)
-	p.await("the pod to run on the only node", p.hasScheduled(1), p.has(1, exists), p.hasLaunched(2))
+	await.Within(waitLimit).For(p.t, "the pod to run on the only node", p.hasScheduled(1), p.has(1, exists), p.hasLaunched(2))
 }
 
 func reportsMissingStartupTaint(p *pool) {
@@ -156,10 +159,10 @@ func reportsMissingStartupTaint(p *pool) {
 	p.submit(1)
 	p.awaitOutput("status -o wide", "startupTaints of NodePool auto-taint", "kubectl patch nodepool auto-taint", `"NoSchedule"}]}]'`)
 	advice, err := p.advice(p.t.Context())
-	p.must(err)
+	must.NoError(p.t, err)
 	_, command, _ := strings.Cut(advice, "kubectl ")
 	p.kubectl(strings.Fields(strings.ReplaceAll(command, "'", ""))...)
-	p.await("the printed command to work", p.hasNoAdvice, p.hasScheduled(1))
+	await.Within(waitLimit).For(p.t, "the printed command to work", p.hasNoAdvice, p.hasScheduled(1))
 }
 
 func (p *pool) advice(ctx context.Context) (string, error) {

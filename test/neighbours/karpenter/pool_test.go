@@ -13,7 +13,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/fettle-dev/fettle/internal/packages/stages"
-	"github.com/fettle-dev/fettle/test/e2e/stack"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/fleet"
 )
 
@@ -108,7 +108,7 @@ func (p *pool) run(ctx context.Context, node *corev1.Node, m machine) error {
 		if err := agent.SetCheck(ctx, 0, fleet.Failure(m.check, m.reason, fleet.GPUAddress(0))); err != nil {
 			return err
 		}
-		if err := stack.Await(ctx, "the taint of a rule", p.hasRuleTaint(node.Name)); err != nil {
+		if err := await.Poll(ctx, "the taint of a rule", p.hasRuleTaint(node.Name)); err != nil {
 			return err
 		}
 	}

@@ -14,8 +14,10 @@ import (
 	"k8s.io/client-go/util/cert"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/port"
 	"github.com/fettle-dev/fettle/test/process"
 	"github.com/fettle-dev/fettle/test/programs"
@@ -92,9 +94,9 @@ type fixture struct {
 func start(t *testing.T, nodes int) *fixture {
 	f := &fixture{t: t}
 	binaries, err := pinned.Compile(t.Context(), t.Output(), pinned.Module+"/cmd/kueue")
-	f.must(err)
+	must.NoError(f.t, err)
 	root, err := programs.RepoRoot()
-	f.must(err)
+	must.NoError(f.t, err)
 	f.Stack = stack.ForTest(t, stack.Options{
 		Scheduler: true, SimulatedNodes: true, HelmFlags: []string{"--values", filepath.Join(root, "examples/jobs/values.yaml")},
 		APIServerArgs: []string{"--version=v0.0.0"}, // Kueue cannot parse the placeholder of a server that was compiled without a version
@@ -112,61 +114,49 @@ func start(t *testing.T, nodes int) *fixture {
 
 func (f *fixture) startKueue(binary string) {
 	source, err := pinned.Source(f.t.Context())
-	f.must(err)
-	f.must(f.ControlPlane.Apply(f.t.Context(), filepath.Join(source, "config/components/crd/bases")))
+	must.NoError(f.t, err)
+	must.NoError(f.t, f.ControlPlane.Apply(f.t.Context(), filepath.Join(source, "config/components/crd/bases")))
 	f.apply(kueueObjects)
 	webhook, err := port.Reserve(port.ReuseAddress)
-	f.must(err)
+	must.NoError(f.t, err)
 	f.t.Cleanup(webhook.Release)
 	for _, name := range []string{"localqueues", "clusterqueues", "workloads", "cohorts", "multikueueclusters"} {
 		f.kubectl("patch", "crd", name+".kueue.x-k8s.io", "--type=json", "--patch", fmt.Sprintf(conversionPatch, webhook.Number()))
 	}
 	certificate, key, err := cert.GenerateSelfSignedCertKey("localhost", nil, nil)
-	f.must(err)
+	must.NoError(f.t, err)
 	dir := f.t.TempDir()
 	for name, content := range map[string][]byte{"tls.crt": certificate, "tls.key": key, "config.yaml": fmt.Appendf(nil, kueueConfig, webhook.Number(), dir)} {
-		f.must(os.WriteFile(filepath.Join(dir, name), content, 0o600))
+		must.NoError(f.t, os.WriteFile(filepath.Join(dir, name), content, 0o600))
 	}
 	kueue, err := process.Start(process.Spec{
 		Command: []string{binary, "--config=config.yaml", "--kubeconfig=" + f.ControlPlane.Kubeconfig()}, Env: []string{}, Dir: dir, Log: filepath.Join(dir, "log"),
 	})
-	f.must(err)
+	must.NoError(f.t, err)
 	f.t.Cleanup(func() {
 		kueue.Kill()
 		if f.t.Failed() {
 			f.t.Log("Kueue's log:\n" + kueue.LogTail())
 		}
 	})
-	f.await("Kueue to start", func(ctx context.Context) error {
-		f.must(kueue.Failure())
+	await.For(f.t, "Kueue to start", func(ctx context.Context) error {
+		must.NoError(f.t, kueue.Failure())
 		_, err := f.ControlPlane.Kubectl(ctx, "wait", "clusterqueue/gpus", "--for=condition=Active", "--timeout=5s")
 		return err
 	})
 }
 
-func (f *fixture) must(err error) {
-	f.t.Helper()
-	if err != nil {
-		f.t.Fatal(err)
-	}
-}
-
-func (f *fixture) await(what string, checks ...func(context.Context) error) {
-	f.t.Helper()
-	f.must(stack.Await(f.t.Context(), what, stack.All(checks...)))
-}
-
 func (f *fixture) kubectl(args ...string) string {
 	f.t.Helper()
 	out, err := f.ControlPlane.Kubectl(f.t.Context(), args...)
-	f.must(err)
+	must.NoError(f.t, err)
 	return out
 }
 
 func (f *fixture) apply(manifest string) {
 	f.t.Helper()
 	file := filepath.Join(f.t.TempDir(), "manifest.yaml")
-	f.must(os.WriteFile(file, []byte(manifest), 0o600))
+	must.NoError(f.t, os.WriteFile(file, []byte(manifest), 0o600))
 	f.kubectl("apply", "--filename", file)
 }
 
@@ -179,7 +169,7 @@ func (f *fixture) submit() {
 func (f *fixture) runJobs(node string) []corev1.Pod {
 	f.t.Helper()
 	var pods corev1.PodList
-	f.await("Kueue to fill "+node, func(ctx context.Context) error {
+	await.For(f.t, "Kueue to fill "+node, func(ctx context.Context) error {
 		err := f.Client.List(ctx, &pods, client.HasLabels{batchv1.JobNameLabel}, client.MatchingFields{"spec.nodeName": node})
 		pods.Items = slices.DeleteFunc(pods.Items, func(p corev1.Pod) bool { return p.Status.Phase == corev1.PodSucceeded })
 		if err == nil && len(pods.Items) != gpusPerNode {

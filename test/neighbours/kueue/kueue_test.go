@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/manual"
 	"github.com/fettle-dev/fettle/test/programs"
 	"github.com/fettle-dev/fettle/test/tier"
@@ -31,7 +32,7 @@ func TestRecipeEmptiesNodesThatKueueRefills(t *testing.T) {
 	}
 
 	for i, node := range waiting {
-		f.await("the PreferNoSchedule taint", f.Tainted(node, "readiness.k8s.io/maintenance-planned", true))
+		await.For(f.t, "the PreferNoSchedule taint", f.Tainted(node, "readiness.k8s.io/maintenance-planned", true))
 		for _, pod := range f.runJobs(node) {
 			f.finish(&pod)
 			f.runJobs(node)
@@ -59,7 +60,7 @@ func TestRecipeEmptiesNodesThatKueueRefills(t *testing.T) {
 // awaitOneTainted returns the only one of the nodes that has the recipe's taint.
 func (f *fixture) awaitOneTainted(nodes []string) string {
 	var tainted []string
-	f.await("one tainted node", func(ctx context.Context) error {
+	await.For(f.t, "one tainted node", func(ctx context.Context) error {
 		tainted = slices.DeleteFunc(slices.Clone(nodes), func(node string) bool {
 			return f.Tainted(node, "readiness.k8s.io/maintenance-next", true)(ctx) != nil
 		})

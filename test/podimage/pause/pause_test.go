@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/process"
 	"github.com/fettle-dev/fettle/test/programs"
 	"github.com/fettle-dev/fettle/test/tier"
@@ -29,7 +30,7 @@ func TestReapsOrphansAndExitsOnSIGTERM(t *testing.T) {
 	}
 	t.Cleanup(outer.Kill)
 	var pause int
-	await(t, "pause to start", func() bool {
+	await.Within(time.Minute).That(t, "pause to start", func() bool {
 		found := children(t, outer.PID())
 		if len(found) == 1 {
 			pause = found[0]
@@ -42,8 +43,8 @@ func TestReapsOrphansAndExitsOnSIGTERM(t *testing.T) {
 	if out, err := exec.Command("nsenter", "--target", strconv.Itoa(pause), "--pid", "sh", "-c", "sleep 1 >/dev/null 2>&1 &").CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	await(t, "pause to adopt the orphan", func() bool { return len(children(t, pause)) == 1 })
-	await(t, "the orphan to be reaped", func() bool { return len(children(t, pause)) == 0 })
+	await.Within(time.Minute).That(t, "pause to adopt the orphan", func() bool { return len(children(t, pause)) == 1 })
+	await.Within(time.Minute).That(t, "the orphan to be reaped", func() bool { return len(children(t, pause)) == 0 })
 
 	if err := syscall.Kill(pause, syscall.SIGTERM); err != nil {
 		t.Fatal(err)
@@ -75,18 +76,4 @@ func children(t *testing.T, pid int) []int {
 		}
 	}
 	return found
-}
-
-func await(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	tick := time.NewTicker(10 * time.Millisecond)
-	defer tick.Stop()
-	limit := time.After(time.Minute)
-	for !holds() {
-		select {
-		case <-tick.C:
-		case <-limit:
-			t.Fatalf("timed out waiting for %s", what)
-		}
-	}
 }

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 func TestEnvFileIsWatched(t *testing.T) {
@@ -21,14 +23,14 @@ func TestEnvFileIsWatched(t *testing.T) {
 	r.run()
 
 	put(t, path, level("debug")) // the dropped line does not block the file
-	r.await("level debug", func() bool { return r.level() == "debug" })
+	r.awaitReload("level debug", func() bool { return r.level() == "debug" })
 	r.awaitError("systemd ignores this line")
 
 	put(t, variables, "FETTLE_WORK_DISABLED=true\n")
-	r.await("no error", func() bool { return r.Err() == nil })
+	r.awaitReload("no error", func() bool { return r.Err() == nil })
 
 	put(t, variables, "FETTLE_LOG_LEVEL=error\n")
-	r.await("a restart is needed", func() bool {
+	r.awaitReload("a restart is needed", func() bool {
 		restart, ok := errors.AsType[*RestartNeeded](r.Err())
 		return ok && slices.Equal(restart.Keys, []string{"FETTLE_LOG_LEVEL", "FETTLE_WORK_DISABLED"})
 	})
@@ -40,7 +42,7 @@ func TestEnvFileIsWatched(t *testing.T) {
 
 func TestFileInUTF16IsSavedAsLastGood(t *testing.T) {
 	state := t.TempDir()
-	must(t, saveLastGood(state, "f", []byte("\xff\xfe{\x00}\x00")))
+	must.NoError(t, saveLastGood(state, "f", []byte("\xff\xfe{\x00}\x00")))
 	if got := string(loadLastGood(state, "f")); got != "{}" {
 		t.Errorf("got %q", got)
 	}

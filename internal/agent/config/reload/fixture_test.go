@@ -2,6 +2,7 @@ package reload
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"os"
 	"strings"
@@ -16,7 +17,9 @@ import (
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/probes/custom"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/lines"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 var kinds = []probes.Kind{probes.Define(
@@ -96,24 +99,22 @@ func (r *fixture) applies() int {
 	return len(r.applied)
 }
 
-// await waits until cond returns true.
-func (r *fixture) await(what string, cond func() bool) {
+// awaitReload waits until cond returns true.
+func (r *fixture) awaitReload(what string, cond func() bool) {
 	r.t.Helper()
-	for deadline := time.Now().Add(waitTimeout); !cond(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			r.t.Fatalf("timed out waiting for %s; status %+v, level %s", what, r.Status(), r.level())
-		}
-	}
+	await.Within(waitTimeout).Observed(r.t, what, func() (bool, string) {
+		return cond(), fmt.Sprintf("status %+v, level %s", r.Status(), r.level())
+	})
 }
 
 func (r *fixture) awaitLevel(level string) {
 	r.t.Helper()
-	r.await("level "+level, func() bool { return r.level() == level && r.Err() == nil })
+	r.awaitReload("level "+level, func() bool { return r.level() == level && r.Err() == nil })
 }
 
 func (r *fixture) awaitError(part string) {
 	r.t.Helper()
-	r.await("error "+part, func() bool { return r.Err() != nil && strings.Contains(r.Err().Error(), part) })
+	r.awaitReload("error "+part, func() bool { return r.Err() != nil && strings.Contains(r.Err().Error(), part) })
 }
 
 // reloadAndWait sends SIGHUP to the Watcher and waits for the reload.
@@ -122,7 +123,7 @@ func (r *fixture) reloadAndWait() {
 	const requested, checked = "received signal to reload configuration", "checked configuration file"
 	before := strings.Count(r.log.String(), requested)
 	r.hup <- syscall.SIGHUP
-	r.await("a reload", func() bool {
+	r.awaitReload("a reload", func() bool {
 		log := r.log.String()
 		return strings.Count(log, requested) > before && strings.LastIndex(log, checked) > strings.LastIndex(log, requested)
 	})
@@ -132,19 +133,12 @@ func level(level string) string { return "log: {level: " + level + "}\n" }
 
 func put(t *testing.T, path, content string) {
 	t.Helper()
-	must(t, os.WriteFile(path, []byte(content), 0o600))
+	must.NoError(t, os.WriteFile(path, []byte(content), 0o600))
 }
 
 // replace writes a file atomically by renaming.
 func replace(t *testing.T, path, content string) {
 	t.Helper()
 	put(t, path+".new", content)
-	must(t, os.Rename(path+".new", path))
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.NoError(t, os.Rename(path+".new", path))
 }

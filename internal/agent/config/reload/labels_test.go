@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/fettle-dev/fettle/internal/agent/config"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 const byPool = "overlays: [{name: train, nodeSelector: pool=train, checks: [{name: disk, interval: 20s}]}]\n"
@@ -23,7 +24,7 @@ func (r *fixture) interval() time.Duration {
 
 func (r *fixture) awaitInterval(d time.Duration) {
 	r.t.Helper()
-	r.await("an interval of "+d.String(), func() bool { return r.interval() == d })
+	r.awaitReload("an interval of "+d.String(), func() bool { return r.interval() == d })
 }
 
 // The overlay follows label changes. After a restart, the saved labels select it.
@@ -82,7 +83,7 @@ func TestUnchangedLabelsCauseNoReload(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			path, state := filepath.Join(t.TempDir(), "nodeagent.yaml"), t.TempDir()
 			put(t, path, byPool)
-			must(t, config.SaveLabels(state, tc.kept, tc.kept != nil))
+			must.NoError(t, config.SaveLabels(state, tc.kept, tc.kept != nil))
 			r := start(t, path, state)
 			for range 2 { // the agent calls SetLabels after every read of the Node
 				r.SetLabels(tc.set, tc.set != nil)
@@ -93,7 +94,7 @@ func TestUnchangedLabelsCauseNoReload(t *testing.T) {
 			r.run()
 			const message = "node labels changed"
 			if tc.changed {
-				r.await("the label change is logged", func() bool { return strings.Contains(r.log.String(), message) })
+				r.awaitReload("the label change is logged", func() bool { return strings.Contains(r.log.String(), message) })
 			}
 			r.reloadAndWait()
 			if strings.Contains(r.log.String(), message) != tc.changed {

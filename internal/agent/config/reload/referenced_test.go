@@ -5,6 +5,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // monitor returns a node-problem-detector file with one rule.
@@ -28,7 +30,7 @@ func (r *fixture) checks() (names []string) {
 
 func (r *fixture) awaitChecks(want ...string) {
 	r.t.Helper()
-	r.await(fmt.Sprintf("checks %q, no error", want), func() bool {
+	r.awaitReload(fmt.Sprintf("checks %q, no error", want), func() bool {
 		return fmt.Sprint(r.checks()) == fmt.Sprint(want) && r.Err() == nil
 	})
 }
@@ -51,7 +53,7 @@ func TestReferencedFileChangeIsApplied(t *testing.T) {
 	if got := fmt.Sprint(r.checks()); got != "[disk npd-kernel-monitor-third]" {
 		t.Errorf("got checks %s after an invalid file, want the previous ones", got)
 	}
-	must(t, os.Remove(npd))
+	must.NoError(t, os.Remove(npd))
 	r.awaitError("no such file")
 	put(t, npd, monitor("Fourth"))
 	r.awaitChecks("disk", "npd-kernel-monitor-fourth")
@@ -74,7 +76,7 @@ func TestReloadDetectsProfileAgain(t *testing.T) {
 	if r.applies() != 0 {
 		t.Fatalf("got %d applies without a change, want 0", r.applies())
 	}
-	must(t, os.MkdirAll(filepath.Join(root, "sys/class/iscsi_session/session1"), 0o755))
+	must.NoError(t, os.MkdirAll(filepath.Join(root, "sys/class/iscsi_session/session1"), 0o755))
 	r.reloadAndWait()
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 func TestStart(t *testing.T) {
@@ -34,7 +36,7 @@ func TestStart(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			path, state := filepath.Join(t.TempDir(), "nodeagent.yaml"), t.TempDir()
 			if tc.last != "-" {
-				must(t, saveLastGood(state, path, []byte(tc.last)))
+				must.NoError(t, saveLastGood(state, path, []byte(tc.last)))
 			}
 			if tc.content != "-" {
 				put(t, path, tc.content)
@@ -68,7 +70,7 @@ func TestFixedFileIsAppliedAfterFallback(t *testing.T) {
 	r := start(t, path, state, "--log-format=xml").run()
 	r.reloadAndWait()
 	put(t, path, level("debug"))
-	r.await("level debug", func() bool { return r.level() == "debug" })
+	r.awaitReload("level debug", func() bool { return r.level() == "debug" })
 	r.awaitError("flag --log-format") // only a restart can fix a flag
 	r.reloadAndWait()
 	if r.applies() != 1 || string(loadLastGood(state, path)) != level("debug") {
@@ -78,7 +80,7 @@ func TestFixedFileIsAppliedAfterFallback(t *testing.T) {
 
 func TestStateDirIsReadFromInvalidFile(t *testing.T) {
 	path, state := filepath.Join(t.TempDir(), "nodeagent.yaml"), t.TempDir()
-	must(t, saveLastGood(state, path, []byte(level("warn"))))
+	must.NoError(t, saveLastGood(state, path, []byte(level("warn"))))
 	put(t, path, "stateDir: "+state+"\nlog: {level: loud}\n")
 	t.Setenv("FETTLE_CONFIG", path)
 	if c, w := Start(nil, kinds); c.Log.Level != "warn" || w.Err() == nil {
@@ -88,7 +90,7 @@ func TestStateDirIsReadFromInvalidFile(t *testing.T) {
 
 func TestLastGoodIgnoresOtherPathAndDamage(t *testing.T) {
 	dir, state := t.TempDir(), t.TempDir()
-	must(t, saveLastGood(state, filepath.Join(dir, "other.yaml"), []byte(level("warn"))))
+	must.NoError(t, saveLastGood(state, filepath.Join(dir, "other.yaml"), []byte(level("warn"))))
 	if got := loadLastGood(state, filepath.Join(dir, "nodeagent.yaml")); got != nil {
 		t.Errorf("%q", got)
 	}
@@ -115,8 +117,8 @@ const unreadable = "/proc/sys/vm/drop_caches"
 
 func TestUnreadableFileAtStart(t *testing.T) {
 	path, state := filepath.Join(t.TempDir(), "nodeagent.yaml"), t.TempDir()
-	must(t, os.Symlink(unreadable, path))
-	must(t, saveLastGood(state, path, []byte(level("warn"))))
+	must.NoError(t, os.Symlink(unreadable, path))
+	must.NoError(t, saveLastGood(state, path, []byte(level("warn"))))
 	r := start(t, path, state)
 	if loadErr := r.Err(); r.level() != "warn" || loadErr == nil || !strings.Contains(loadErr.Error(), "permission denied; using the last valid file") {
 		t.Fatalf("level %s, %v", r.level(), loadErr)
@@ -130,13 +132,13 @@ func TestFileBecomesUnreadable(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "nodeagent.yaml")
 	put(t, path, level("warn"))
 	r := start(t, path, t.TempDir())
-	must(t, os.Remove(path))
-	must(t, os.Symlink(unreadable, path))
+	must.NoError(t, os.Remove(path))
+	must.NoError(t, os.Symlink(unreadable, path))
 	r.reload(nil)
 	if loadErr := r.Err(); loadErr == nil || !strings.Contains(loadErr.Error(), "permission denied; using the last valid file") {
 		t.Fatalf("%v", loadErr)
 	}
 	replace(t, path, level("warn"))
 	r.run()
-	r.await("no error", func() bool { return r.Err() == nil })
+	r.awaitReload("no error", func() bool { return r.Err() == nil })
 }

@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/tier"
 )
 
@@ -21,7 +22,7 @@ func TestFallsBackToPolling(t *testing.T) {
 	dir := t.TempDir()
 	path := filepath.Join(dir, "nodeagent.yaml")
 	put(t, path, level("warn"))
-	must(t, os.Chmod(dir, 0o111))
+	must.NoError(t, os.Chmod(dir, 0o111))
 	r := start(t, path, t.TempDir())
 	r.pollInterval = 20 * time.Millisecond
 	r.Watcher.log = slog.New(slog.NewTextHandler(r.log, nil))
@@ -32,7 +33,7 @@ func TestFallsBackToPolling(t *testing.T) {
 		withoutDACOverride(t, func() { r.watch(ctx, r.hup, r.apply) })
 	}()
 	defer func() { cancel(); <-ended }()
-	r.await("the warning", func() bool { return strings.Contains(r.log.String(), "cannot watch configuration") })
+	r.awaitReload("the warning", func() bool { return strings.Contains(r.log.String(), "cannot watch configuration") })
 	put(t, path, level("debug"))
 	r.awaitLevel("debug")
 	put(t, path, level("error"))

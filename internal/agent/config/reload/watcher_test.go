@@ -14,6 +14,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/host/pathwatch"
 	"github.com/fettle-dev/fettle/internal/strictyaml"
 	"github.com/fettle-dev/fettle/test/configmap"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/tier"
 )
 
@@ -25,37 +26,37 @@ func TestChangedFileIsApplied(t *testing.T) {
 		{"written in place", put},
 		{"renamed over", replace},
 		{"removed and recreated", func(t *testing.T, path, content string) {
-			must(t, os.Remove(path))
+			must.NoError(t, os.Remove(path))
 			put(t, path, content)
 		}},
 		{"moved away and recreated, as some editors do", func(t *testing.T, path, content string) {
-			must(t, os.Rename(path, path+"~"))
+			must.NoError(t, os.Rename(path, path+"~"))
 			put(t, path, content)
 		}},
 		{"directory removed and recreated", func(t *testing.T, path, content string) {
-			must(t, os.RemoveAll(filepath.Dir(path)))
-			must(t, os.MkdirAll(filepath.Dir(path), 0o755))
+			must.NoError(t, os.RemoveAll(filepath.Dir(path)))
+			must.NoError(t, os.MkdirAll(filepath.Dir(path), 0o755))
 			put(t, path, content)
 		}},
 		{"directory replaced", func(t *testing.T, path, content string) {
 			dir := filepath.Dir(path)
-			must(t, os.RemoveAll(dir+".old"))
-			must(t, os.Mkdir(dir+".new", 0o755))
+			must.NoError(t, os.RemoveAll(dir+".old"))
+			must.NoError(t, os.Mkdir(dir+".new", 0o755))
 			put(t, filepath.Join(dir+".new", filepath.Base(path)), content)
-			must(t, os.Rename(dir, dir+".old"))
-			must(t, os.Rename(dir+".new", dir))
+			must.NoError(t, os.Rename(dir, dir+".old"))
+			must.NoError(t, os.Rename(dir+".new", dir))
 		}},
 		{"a link to another file", func(t *testing.T, path, content string) {
 			target, err := os.MkdirTemp(t.TempDir(), "")
-			must(t, err)
+			must.NoError(t, err)
 			put(t, filepath.Join(target, "real.yaml"), content)
-			must(t, os.Symlink(filepath.Join(target, "real.yaml"), path+".link"))
-			must(t, os.Rename(path+".link", path))
+			must.NoError(t, os.Symlink(filepath.Join(target, "real.yaml"), path+".link"))
+			must.NoError(t, os.Rename(path+".link", path))
 		}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			path := filepath.Join(t.TempDir(), "fettle", "nodeagent.yaml")
-			must(t, os.Mkdir(filepath.Dir(path), 0o755))
+			must.NoError(t, os.Mkdir(filepath.Dir(path), 0o755))
 			put(t, path, level("warn"))
 			r := start(t, path, t.TempDir()).run()
 			for generation, want := range []string{"debug", "error", "info"} {
@@ -73,7 +74,7 @@ func TestChangedSymlinkTargetIsApplied(t *testing.T) {
 	dir := t.TempDir()
 	target := filepath.Join(t.TempDir(), "real.yaml")
 	put(t, target, level("warn"))
-	must(t, os.Symlink(target, filepath.Join(dir, "nodeagent.yaml")))
+	must.NoError(t, os.Symlink(target, filepath.Join(dir, "nodeagent.yaml")))
 	r := start(t, filepath.Join(dir, "nodeagent.yaml"), t.TempDir()).run()
 	put(t, target, level("debug"))
 	r.awaitLevel("debug")
@@ -104,7 +105,7 @@ func TestFileInNewDirectoryIsApplied(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "etc", "fettle", "nodeagent.yaml")
 	r := start(t, path, t.TempDir()).run()
 	r.awaitError("no such file or directory; using the defaults, because no valid file is known")
-	must(t, os.MkdirAll(filepath.Dir(path), 0o755))
+	must.NoError(t, os.MkdirAll(filepath.Dir(path), 0o755))
 	put(t, path, level("warn"))
 	r.awaitLevel("warn")
 }
@@ -129,7 +130,7 @@ func TestInvalidFileIsNotApplied(t *testing.T) {
 				t.Errorf("%d bytes: %q", len(loadErr), loadErr)
 			}
 			put(t, path, level("warn"))
-			r.await("no error", func() bool { return r.Err() == nil })
+			r.awaitReload("no error", func() bool { return r.Err() == nil })
 			if r.applies() != 0 || r.Status().Generation != 1 {
 				t.Errorf("got %d applies and generation %d for an unchanged file", r.applies(), r.Status().Generation)
 			}
@@ -153,18 +154,18 @@ func TestFileIsNotReadWhileOpenForWriting(t *testing.T) {
 	r := start(t, path, t.TempDir()).run()
 	r.reloadAndWait()
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_TRUNC, 0)
-	must(t, err)
+	must.NoError(t, err)
 	defer f.Close()
 	if !pathwatch.BeingWritten(path) {
 		t.Fatal("BeingWritten is false for a file that is open for writing")
 	}
 	_, err = f.WriteString("log: {level: error}\n")
-	must(t, err)
+	must.NoError(t, err)
 	r.hup <- syscall.SIGHUP // even an explicit reload must wait
-	r.await("the signal is logged", func() bool { return strings.Contains(r.log.String(), "received signal to reload") && len(r.hup) == 0 })
+	r.awaitReload("the signal is logged", func() bool { return strings.Contains(r.log.String(), "received signal to reload") && len(r.hup) == 0 })
 	_, err = f.WriteString("checks: [{name: disk, interval: 2m}]\n")
-	must(t, err)
-	must(t, f.Close())
+	must.NoError(t, err)
+	must.NoError(t, f.Close())
 	r.awaitLevel("error")
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -177,10 +178,10 @@ func TestDeletedFileStaysActive(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "nodeagent.yaml")
 	put(t, path, level("warn"))
 	r := start(t, path, t.TempDir()).run()
-	must(t, os.Remove(path))
+	must.NoError(t, os.Remove(path))
 	r.awaitError("no such file or directory; using the last valid file")
 	put(t, path, level("warn"))
-	r.await("no error", func() bool { return r.Err() == nil })
+	r.awaitReload("no error", func() bool { return r.Err() == nil })
 	if r.applies() != 0 {
 		t.Error("applied")
 	}
@@ -192,7 +193,7 @@ func TestCommentChangeIsNotApplied(t *testing.T) {
 	r := start(t, path, t.TempDir()).run()
 	before := r.Status()
 	put(t, path, "# a comment\n"+level("warn"))
-	r.await("a new hash", func() bool { return r.Status().Hash != before.Hash })
+	r.awaitReload("a new hash", func() bool { return r.Status().Hash != before.Hash })
 	if after := r.Status(); r.applies() != 0 || after.Generation != 1 || after.LoadedAt.Before(before.LoadedAt) || after.Path != path {
 		t.Errorf("%d applied, %+v", r.applies(), after)
 	}
@@ -204,7 +205,7 @@ func TestKeysThatNeedARestartKeepTheirValues(t *testing.T) {
 	r := start(t, path, t.TempDir()).run()
 	put(t, path, "hostRoot: /host\nheartbeat: {interval: 20s}\n"+level("debug"))
 	r.awaitError("restart the agent to apply: hostRoot, heartbeat.interval")
-	r.await("the other keys are applied", func() bool { return r.level() == "debug" })
+	r.awaitReload("the other keys are applied", func() bool { return r.level() == "debug" })
 	r.mu.Lock()
 	if c := r.applied[0]; c.HostRoot != "/" || c.Heartbeat != r.started.Heartbeat {
 		t.Errorf("%+v", c)
@@ -223,7 +224,7 @@ func TestLoadErrorIncludesRestartKeys(t *testing.T) {
 	put(t, path, "hostRoot: /host\n"+level("debug"))
 	r.awaitError("; using the configuration without the invalid values; restart the agent to apply: hostRoot")
 	put(t, path, level("debug"))
-	r.await("no restart is needed", func() bool { return !strings.Contains(r.Err().Error(), "restart") })
+	r.awaitReload("no restart is needed", func() bool { return !strings.Contains(r.Err().Error(), "restart") })
 }
 
 // Mounting over the file causes no inotify event.
@@ -237,11 +238,11 @@ func TestSIGHUP(t *testing.T) {
 	if r.applies() != 0 || r.Status().Generation != 1 {
 		t.Errorf("got %d applies without a change, want 0", r.applies())
 	}
-	must(t, unix.Mount(other, path, "", unix.MS_BIND, ""))
-	t.Cleanup(func() { must(t, unix.Unmount(path, unix.MNT_DETACH)) })
+	must.NoError(t, unix.Mount(other, path, "", unix.MS_BIND, ""))
+	t.Cleanup(func() { must.NoError(t, unix.Unmount(path, unix.MNT_DETACH)) })
 	signal.Notify(r.hup, syscall.SIGHUP)
 	t.Cleanup(func() { signal.Stop(r.hup) })
-	must(t, syscall.Kill(os.Getpid(), syscall.SIGHUP))
+	must.NoError(t, syscall.Kill(os.Getpid(), syscall.SIGHUP))
 	r.awaitLevel("debug")
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/agent/work/plandir"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
 	"github.com/fettle-dev/fettle/test/lines"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/tier"
 )
 
@@ -51,15 +52,15 @@ func (r *fixture) markStarted(name string) {
 
 func (r *fixture) put(name, content string) {
 	r.t.Helper()
-	must(r.t, os.MkdirAll(r.dir, 0o755))
-	must(r.t, os.WriteFile(filepath.Join(r.dir, name), []byte(content), 0o600))
+	must.NoError(r.t, os.MkdirAll(r.dir, 0o755))
+	must.NoError(r.t, os.WriteFile(filepath.Join(r.dir, name), []byte(content), 0o600))
 }
 
 // open opens the directory as a restarted agent would.
 func (r *fixture) open() *plandir.Directory {
 	r.t.Helper()
 	f, err := plandir.Open(r.options())
-	must(r.t, err)
+	must.NoError(r.t, err)
 	return f
 }
 
@@ -77,7 +78,7 @@ func (r *fixture) openAndReload() *plandir.Directory {
 func describePlan(t *testing.T, f *plandir.Directory) string {
 	t.Helper()
 	p, err := f.Plan(plan.Facts{}, plan.DefaultOptions())
-	must(t, err)
+	must.NoError(t, err)
 	var all []string
 	for _, n := range p.NodeWrights {
 		all = append(all, fmt.Sprintf("%s %s %d %s", n.Name, n.Work.Plan.Packages[0].Version, n.Work.Generation, n.State))
@@ -95,13 +96,6 @@ func faults(f *plandir.Directory) string {
 
 func manifest(name, version string) string {
 	return fmt.Sprintf("apiVersion: nodewright.nvidia.com/v1alpha1\nkind: NodeWright\nmetadata: {name: %s}\nspec: {packages: {tuning: {version: %s, image: registry.example/tuning}}}\n", name, version)
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 func expect(t *testing.T, got, want string) {
@@ -124,7 +118,7 @@ func TestOnlyManifestFilesAreRead(t *testing.T) {
 		}
 		r.put(name, content)
 	}
-	must(t, os.Mkdir(filepath.Join(r.dir, "h.yaml"), 0o755))
+	must.NoError(t, os.Mkdir(filepath.Join(r.dir, "h.yaml"), 0o755))
 	f := r.openAndReload()
 	expect(t, describePlan(t, f), "a 1.0.0 1 Active, b 1.0.0 1 Waiting, c 1.0.0 1 Waiting")
 	expect(t, faults(f), "")
@@ -156,13 +150,13 @@ func TestRemovedFileUninstallsNothing(t *testing.T) {
 	r.put("b.yaml", manifest("b", "1.0.0"))
 	f := r.openAndReload()
 	r.markStarted("a")
-	must(t, os.Remove(filepath.Join(r.dir, "a.yaml")))
+	must.NoError(t, os.Remove(filepath.Join(r.dir, "a.yaml")))
 	if changed, err := f.Reload(); err != nil || !changed {
 		t.Fatal(changed, err)
 	}
 	expect(t, describePlan(t, f), "a 1.0.0 1 Gone, b 1.0.0 1 Active")
 	p, err := f.Plan(plan.Facts{}, plan.DefaultOptions())
-	must(t, err)
+	must.NoError(t, err)
 	if w := p.Works()[0]; w.NodeWright != "a" || !w.Plan.Hold || w.Plan.Packages[0].Uninstall {
 		t.Errorf("got %+v", w)
 	}
@@ -174,7 +168,7 @@ func TestUnsafeDirectoryKeepsPlan(t *testing.T) {
 	r := newFixture(t)
 	r.put("a.yaml", manifest("a", "1.0.0"))
 	f := r.openAndReload()
-	must(t, os.Chmod(r.dir, 0o777))
+	must.NoError(t, os.Chmod(r.dir, 0o777))
 	if changed, err := f.Reload(); err == nil || changed || !strings.Contains(err.Error(), "is writable by other users (mode 0777), who could use it to run commands as root; fix with: chmod go-w "+r.dir) {
 		t.Errorf("got %t, %v", changed, err)
 	}
@@ -182,7 +176,7 @@ func TestUnsafeDirectoryKeepsPlan(t *testing.T) {
 	if got := faults(f); !strings.HasPrefix(got, "plan.d: ") || !strings.HasSuffix(got, "[a]") {
 		t.Error(got)
 	}
-	must(t, os.Chmod(r.dir, 0o755))
+	must.NoError(t, os.Chmod(r.dir, 0o755))
 	if _, err := f.Reload(); err != nil || faults(f) != "" {
 		t.Error(err, faults(f))
 	}
@@ -195,10 +189,10 @@ func TestUntrustedFilesAreRejected(t *testing.T) {
 	for _, name := range []string{"a", "b", "c", "d"} {
 		r.put(name+".yaml", manifest(name, "1.0.0"))
 	}
-	must(t, os.Chmod(filepath.Join(r.dir, "a.yaml"), 0o620))
-	must(t, os.Chown(filepath.Join(r.dir, "b.yaml"), 12345, 0))
-	must(t, os.Remove(filepath.Join(r.dir, "c.yaml")))
-	must(t, syscall.Mkfifo(filepath.Join(r.dir, "c.yaml"), 0o600))
+	must.NoError(t, os.Chmod(filepath.Join(r.dir, "a.yaml"), 0o620))
+	must.NoError(t, os.Chown(filepath.Join(r.dir, "b.yaml"), 12345, 0))
+	must.NoError(t, os.Remove(filepath.Join(r.dir, "c.yaml")))
+	must.NoError(t, syscall.Mkfifo(filepath.Join(r.dir, "c.yaml"), 0o600))
 	f := r.openAndReload()
 	expect(t, describePlan(t, f), "d 1.0.0 1 Active")
 	got := faults(f)
@@ -219,7 +213,7 @@ func TestJoinedHostRejectsManifests(t *testing.T) {
 	r.rejectReason = plandir.JoinedToCluster
 	f := r.openAndReload()
 	p, err := f.Plan(plan.Facts{}, plan.DefaultOptions())
-	must(t, err)
+	must.NoError(t, err)
 	if len(p.NodeWrights) != 1 || !p.NodeWrights[0].Work.Plan.Hold || p.NodeWrights[0].Message != plandir.JoinedToCluster || p.NodeWrights[0].Work.Plan.Packages[0].Version != "1.0.0" {
 		t.Errorf("got %+v", p)
 	}
@@ -234,7 +228,7 @@ func TestAdmissionsSurviveRestart(t *testing.T) {
 	r.put("a.yaml", manifest("a", "1.0.0"))
 	admission := func(f *plandir.Directory) string {
 		p, err := f.Plan(plan.Facts{}, plan.DefaultOptions())
-		must(t, err)
+		must.NoError(t, err)
 		return p.NodeWrights[0].Work.Admission
 	}
 	first := admission(r.openAndReload())
@@ -251,10 +245,10 @@ func TestRequestsSurviveRestart(t *testing.T) {
 	r := newFixture(t)
 	r.put("a.yaml", manifest("a", "1.0.0"))
 	f := r.openAndReload()
-	must(t, f.Rerun(plandir.Target{NodeWright: "a", Package: "tuning"}, stages.Config))
-	must(t, f.Retry(plandir.Target{NodeWright: "a", Package: "tuning"}))
+	must.NoError(t, f.Rerun(plandir.Target{NodeWright: "a", Package: "tuning"}, stages.Config))
+	must.NoError(t, f.Retry(plandir.Target{NodeWright: "a", Package: "tuning"}))
 	p, err := r.open().Plan(plan.Facts{}, plan.DefaultOptions())
-	must(t, err)
+	must.NoError(t, err)
 	if got := p.NodeWrights[0].Work.Plan.Packages[0]; got.Rerun.ID == "" || got.Rerun.Stage != stages.Config || got.Reopen == "" {
 		t.Errorf("got %+v", got)
 	}
@@ -267,7 +261,7 @@ func TestDamagedStoreIsMovedAside(t *testing.T) {
 	r := newFixture(t)
 	r.put("a.yaml", manifest("a", "1.0.0"))
 	r.openAndReload()
-	must(t, os.WriteFile(filepath.Join(r.state, "plan.json"), []byte("{"), 0o600))
+	must.NoError(t, os.WriteFile(filepath.Join(r.state, "plan.json"), []byte("{"), 0o600))
 	f, err := plandir.Open(r.options())
 	if err == nil || !strings.Contains(err.Error(), "stored plan is unreadable and was moved to "+filepath.Join(r.state, "plan.json.damaged")) {
 		t.Fatal(err)
@@ -283,11 +277,11 @@ func TestUnwritableStateDirKeepsPlan(t *testing.T) {
 	r.put("a.yaml", manifest("a", "1.0.0"))
 	f := r.openAndReload()
 	r.put("a.yaml", manifest("a", "2.0.0"))
-	must(t, os.RemoveAll(r.state))
+	must.NoError(t, os.RemoveAll(r.state))
 	if changed, err := f.Reload(); err == nil || changed || !strings.Contains(err.Error(), "write stored plan") {
 		t.Errorf("got %t, %v", changed, err)
 	}
-	must(t, os.Mkdir(r.state, 0o700))
+	must.NoError(t, os.Mkdir(r.state, 0o700))
 	if changed, err := f.Reload(); err != nil || !changed {
 		t.Errorf("got %t, %v", changed, err)
 	}
@@ -303,7 +297,7 @@ func TestFaultsAreLoggedOnce(t *testing.T) {
 	o := r.options()
 	o.Log = slog.New(slog.NewTextHandler(&log, nil))
 	f, err := plandir.Open(o)
-	must(t, err)
+	must.NoError(t, err)
 	ctx, cancel := context.WithCancel(t.Context())
 	reloaded := make(chan struct{}, 100)
 	var ended sync.WaitGroup
@@ -332,7 +326,7 @@ func TestDirectoryIsWatched(t *testing.T) {
 	var ended sync.WaitGroup
 	ended.Go(func() { f.Run(ctx, func() { reloaded <- struct{}{} }) })
 	defer func() { cancel(); ended.Wait() }()
-	await := func(want string) {
+	awaitPlan := func(want string) {
 		t.Helper()
 		limit := time.After(time.Minute)
 		for describePlan(t, f) != want {
@@ -344,9 +338,9 @@ func TestDirectoryIsWatched(t *testing.T) {
 		}
 	}
 	r.put("a.yaml", manifest("a", "1.0.0"))
-	await("a 1.0.0 1 Active")
+	awaitPlan("a 1.0.0 1 Active")
 	r.put("a.yaml", manifest("a", "2.0.0"))
-	await("a 2.0.0 2 Active")
-	must(t, os.Remove(filepath.Join(r.dir, "a.yaml")))
-	await("")
+	awaitPlan("a 2.0.0 2 Active")
+	must.NoError(t, os.Remove(filepath.Join(r.dir, "a.yaml")))
+	awaitPlan("")
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/packages/runner"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
 	"github.com/fettle-dev/fettle/internal/statefile"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 var start = time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
@@ -38,12 +39,12 @@ func newFixture(t *testing.T) *fixture {
 	root := t.TempDir()
 	r := &fixture{t: t, root: root}
 	host, err := hostfs.Open(root)
-	must(t, err)
-	t.Cleanup(func() { must(t, host.Close()) })
+	must.NoError(t, err)
+	t.Cleanup(func() { must.NoError(t, host.Close()) })
 	r.Options = preview.Options{PlanDir: filepath.Join(root, "plan.d"), StateDir: filepath.Join(root, "state"), Host: host,
 		PackageRoot: "/var/lib/skyhook", LogRoot: "/var/log/skyhook", Plan: plan.DefaultOptions(), Now: start}
 	for _, dir := range []string{r.PlanDir, r.StateDir} {
-		must(t, os.Mkdir(dir, 0o755))
+		must.NoError(t, os.Mkdir(dir, 0o755))
 	}
 	return r
 }
@@ -51,22 +52,22 @@ func newFixture(t *testing.T) *fixture {
 func (r *fixture) put(name, content string) {
 	r.t.Helper()
 	at := filepath.Join(r.root, name)
-	must(r.t, os.MkdirAll(filepath.Dir(at), 0o755))
-	must(r.t, os.WriteFile(at, []byte(content), 0o644))
+	must.NoError(r.t, os.MkdirAll(filepath.Dir(at), 0o755))
+	must.NoError(r.t, os.WriteFile(at, []byte(content), 0o644))
 }
 
 // writeState writes the progress of a NodeWright in the runner's format.
 func (r *fixture) writeState(name string, records ...stages.Record) {
 	r.t.Helper()
 	kept := map[string]any{name: map[string]any{"uid": nodewright.UIDOf(name), "host": stages.Host{Records: records}}}
-	must(r.t, statefile.Write(filepath.Join(r.StateDir, runner.StateFile), 1, kept))
+	must.NoError(r.t, statefile.Write(filepath.Join(r.StateDir, runner.StateFile), 1, kept))
 }
 
 func (r *fixture) compute() preview.Preview {
 	r.t.Helper()
 	before := r.tree()
 	p, err := preview.Compute(r.Options)
-	must(r.t, err)
+	must.NoError(r.t, err)
 	if after := r.tree(); !slices.Equal(before, after) {
 		r.t.Errorf("files changed from %q to %q", before, after)
 	}
@@ -77,7 +78,7 @@ func (r *fixture) compute() preview.Preview {
 func (r *fixture) tree() []string {
 	r.t.Helper()
 	var all []string
-	must(r.t, filepath.WalkDir(r.root, func(path string, d fs.DirEntry, err error) error {
+	must.NoError(r.t, filepath.WalkDir(r.root, func(path string, d fs.DirEntry, err error) error {
 		if err != nil {
 			return err
 		}
@@ -98,13 +99,6 @@ func steps(p preview.Preview) string {
 
 func manifest(name, version string) string {
 	return fmt.Sprintf("apiVersion: nodewright.nvidia.com/v1alpha1\nkind: NodeWright\nmetadata: {name: %s}\nspec: {packages: {tuning: {version: %s, image: x}}}\n", name, version)
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 func TestCompletedStagesAreNotScheduled(t *testing.T) {
@@ -183,6 +177,6 @@ func TestDamagedStateIsAnError(t *testing.T) {
 		if _, err := preview.Compute(r.Options); !errors.Is(err, statefile.ErrDamaged) || !strings.Contains(err.Error(), want) {
 			t.Error(err)
 		}
-		must(t, os.Remove(filepath.Join(r.StateDir, file)))
+		must.NoError(t, os.Remove(filepath.Join(r.StateDir, file)))
 	}
 }

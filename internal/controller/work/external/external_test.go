@@ -14,14 +14,8 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/test/controlplane"
+	"github.com/fettle-dev/fettle/test/must"
 )
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 // maintenanceOf returns a Maintenance with one external step for each template.
 func maintenanceOf(node string, templates ...string) *fettlev1alpha1.Maintenance {
@@ -40,14 +34,14 @@ type fixture struct{ Requester }
 func (f fixture) ensure(t *testing.T, m *fettlev1alpha1.Maintenance, step int32) (maintenance.Request, *unstructured.Unstructured) {
 	t.Helper()
 	state, err := f.Ensure(t.Context(), m, step)
-	must(t, err)
+	must.NoError(t, err)
 	request, _ := f.find(t.Context(), m, step) // nil if the kind is unusable
 	return state, request
 }
 
 func (f fixture) patch(t *testing.T, request *unstructured.Unstructured, patch string) {
 	t.Helper()
-	must(t, f.Client.Patch(t.Context(), request, client.RawPatch(types.MergePatchType, []byte(patch))))
+	must.NoError(t, f.Client.Patch(t.Context(), request, client.RawPatch(types.MergePatchType, []byte(patch))))
 }
 
 func (f fixture) report(t *testing.T, request *unstructured.Unstructured, conditionType, status string) {
@@ -58,7 +52,7 @@ func (f fixture) report(t *testing.T, request *unstructured.Unstructured, condit
 func (f fixture) expectGone(t *testing.T, m *fettlev1alpha1.Maintenance, nodeDeleted, want bool) {
 	t.Helper()
 	gone, err := f.Remove(t.Context(), m, 0, nodeDeleted)
-	must(t, err)
+	must.NoError(t, err)
 	if request, _ := f.find(t.Context(), m, 0); gone != want || (request == nil) != want {
 		t.Errorf("Remove reports %t, want %t; the request is %v", gone, want, request)
 	}
@@ -66,10 +60,10 @@ func (f fixture) expectGone(t *testing.T, m *fettlev1alpha1.Maintenance, nodeDel
 
 func TestRequester(t *testing.T) {
 	plane := controlplane.ForTest(t, controlplane.Options{})
-	must(t, plane.Apply(t.Context(), "testdata/crds.yaml"))
-	must(t, plane.Apply(t.Context(), "testdata/templates.yaml"))
+	must.NoError(t, plane.Apply(t.Context(), "testdata/crds.yaml"))
+	must.NoError(t, plane.Apply(t.Context(), "testdata/templates.yaml"))
 	c, err := client.New(plane.Config(), client.Options{})
-	must(t, err)
+	must.NoError(t, err)
 	f := fixture{Requester{c}}
 
 	t.Run("a request follows the contract and is created once", func(t *testing.T) {
@@ -89,7 +83,7 @@ func TestRequester(t *testing.T) {
 		for step, result := range []string{"False", "True"} {
 			_, request := f.ensure(t, m, int32(step))
 			f.report(t, request, succeeded, result)
-			must(t, f.Stop(t.Context(), m, int32(step), time.Now()))
+			must.NoError(t, f.Stop(t.Context(), m, int32(step), time.Now()))
 			state, request := f.ensure(t, m, int32(step))
 			failed, stopped := result == "False", request.GetAnnotations()[timedOutAnnotation] != ""
 			if state.Failed != failed || state.Succeeded == failed || stopped != failed || failed && !strings.Contains(state.Message, "no BMC") {
@@ -145,7 +139,7 @@ func TestRequester(t *testing.T) {
 		config := plane.Config()
 		config.Impersonate.UserName = "nobody"
 		limited, err := client.New(config, client.Options{})
-		must(t, err)
+		must.NoError(t, err)
 		if state, _ := (fixture{Requester{limited}}).ensure(t, maintenanceOf("g", "single"), 0); !state.Failed || !strings.Contains(state.Message, "aggregate-to-ext-remediation") {
 			t.Errorf("got %+v", state)
 		}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/controlplane"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 const namespace = "medik8s-leases"
@@ -24,25 +25,19 @@ const namespace = "medik8s-leases"
 func TestLeases(t *testing.T) {
 	ctrllog.SetLogger(logr.Discard())
 	plane, ctx, now := controlplane.ForTest(t, controlplane.Options{}), t.Context(), time.Now()
-	must := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	admin, err := client.New(plane.Config(), client.Options{})
-	must(err)
+	must.NoError(t, err)
 	config := plane.Config()
 	config.Impersonate.UserName = "system:serviceaccount:fettle-system:controller"
 	own, err := client.New(config, client.Options{})
-	must(err)
+	must.NoError(t, err)
 	watch := func() *Leases {
 		t.Helper()
 		l := NewLeases(namespace, config, own, own, logr.Discard())
 		limited, cancel := context.WithTimeout(ctx, 5*time.Minute)
 		t.Cleanup(cancel)
-		must(l.Watch(limited, func(string) {}))
-		must(limited.Err())
+		must.NoError(t, l.Watch(limited, func(string) {}))
+		must.NoError(t, limited.Err())
 		return l
 	}
 	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "a", UID: "u"}}
@@ -55,24 +50,24 @@ func TestLeases(t *testing.T) {
 	stored := func() *coordinationv1.Lease {
 		t.Helper()
 		lease := &coordinationv1.Lease{}
-		must(admin.Get(ctx, client.ObjectKey{Namespace: namespace, Name: "node-a"}, lease))
+		must.NoError(t, admin.Get(ctx, client.ObjectKey{Namespace: namespace, Name: "node-a"}, lease))
 		return lease
 	}
 
 	// Missing permissions must not stop the controller, even if another role lets it read the namespace.
 	hold(watch(), now, true)
-	must(admin.Create(ctx, &rbacv1.ClusterRole{ObjectMeta: metav1.ObjectMeta{Name: "other"}, Rules: []rbacv1.PolicyRule{{APIGroups: []string{""}, Resources: []string{"namespaces"}, Verbs: []string{"get"}}}}))
-	must(admin.Create(ctx, &rbacv1.ClusterRoleBinding{
+	must.NoError(t, admin.Create(ctx, &rbacv1.ClusterRole{ObjectMeta: metav1.ObjectMeta{Name: "other"}, Rules: []rbacv1.PolicyRule{{APIGroups: []string{""}, Resources: []string{"namespaces"}, Verbs: []string{"get"}}}}))
+	must.NoError(t, admin.Create(ctx, &rbacv1.ClusterRoleBinding{
 		ObjectMeta: metav1.ObjectMeta{Name: "other"}, RoleRef: rbacv1.RoleRef{Kind: "ClusterRole", Name: "other"}, Subjects: []rbacv1.Subject{{Kind: "User", Name: config.Impersonate.UserName}},
 	}))
 	await.That(t, "the other role is active", func() bool { return own.Get(ctx, client.ObjectKey{Name: "default"}, &corev1.Namespace{}) == nil })
 	hold(watch(), now, true)
 
-	must(plane.Apply(ctx, "../../../../deploy/controller/17-medik8s.yaml"))
+	must.NoError(t, plane.Apply(ctx, "../../../../deploy/controller/17-medik8s.yaml"))
 	await.That(t, "the permissions are active", func() bool { return own.List(ctx, &coordinationv1.LeaseList{}) == nil })
 	l := watch()
 	hold(l, now, true)
-	must(admin.Create(ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: namespace}}))
+	must.NoError(t, admin.Create(ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: namespace}}))
 	await.That(t, "the new namespace is seen", l.Enabled)
 
 	hold(l, now, true)
@@ -88,17 +83,17 @@ func TestLeases(t *testing.T) {
 	if renewed := stored().Spec; !renewed.RenewTime.After(first.Spec.RenewTime.Time) || !renewed.AcquireTime.Equal(first.Spec.AcquireTime) {
 		t.Errorf("unexpected renewal: %+v", renewed)
 	}
-	must(l.Release(ctx, node.Name))
+	must.NoError(t, l.Release(ctx, node.Name))
 	if err := admin.Get(ctx, client.ObjectKeyFromObject(first), first); !apierrors.IsNotFound(err) {
 		t.Errorf("after Release: got %v, want NotFound", err)
 	}
 
-	must(admin.Create(ctx, &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "node-a"}, Spec: coordinationv1.LeaseSpec{
+	must.NoError(t, admin.Create(ctx, &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "node-a"}, Spec: coordinationv1.LeaseSpec{
 		HolderIdentity: new("node-maintenance"), LeaseDurationSeconds: new(int32(60)), RenewTime: new(metav1.NewMicroTime(now)),
 	}}))
 	await.That(t, "the other holder is seen", func() bool { description, _ := l.Foreign(node.Name, now); return description != "" })
 	hold(l, now, false)
-	if must(l.Release(ctx, node.Name)); *stored().Spec.HolderIdentity != "node-maintenance" {
+	if must.NoError(t, l.Release(ctx, node.Name)); *stored().Spec.HolderIdentity != "node-maintenance" {
 		t.Error("the Lease of another holder was changed")
 	}
 	if description, _ := l.Foreign(node.Name, now.Add(-time.Hour)); description != "" {

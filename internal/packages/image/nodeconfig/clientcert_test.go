@@ -8,18 +8,20 @@ import (
 	"math/big"
 	"testing"
 	"time"
+
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // newClientCertificate returns a self-signed certificate and its key as PEM.
 func newClientCertificate(t *testing.T) (certificate, key string) {
 	t.Helper()
 	public, private, err := ed25519.GenerateKey(rand.Reader)
-	must(t, err)
+	must.NoError(t, err)
 	template := &x509.Certificate{SerialNumber: big.NewInt(1), NotAfter: time.Now().Add(time.Hour), ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}}
 	certificateDER, err := x509.CreateCertificate(rand.Reader, template, template, public, private)
-	must(t, err)
+	must.NoError(t, err)
 	keyDER, err := x509.MarshalPKCS8PrivateKey(private)
-	must(t, err)
+	must.NoError(t, err)
 	return string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certificateDER})),
 		string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: keyDER}))
 }
@@ -59,7 +61,7 @@ func TestClientCertificates(t *testing.T) {
 				n.write(dir+"hosts.toml", "server = '"+s.URL+"'\nca = 'ca.crt'\n"+tc.client)
 			}
 			if err := n.pull(s.address, ""); tc.wantError == "" {
-				must(t, err)
+				must.NoError(t, err)
 			} else {
 				wantError(t, err, tc.wantError)
 			}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/host/systemd"
 	"github.com/fettle-dev/fettle/internal/packages/image"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 func private(next http.Handler) http.Handler {
@@ -60,7 +61,7 @@ func TestDockerConfigOfTheNode(t *testing.T) {
 		n := newNode(t)
 		wantError(t, n.pull(s.address, ""), "401")
 		n.write(file, `{"auths": `+auths(s.address, "s3cret")+`}`)
-		must(t, n.pull(s.address, ""))
+		must.NoError(t, n.pull(s.address, ""))
 		n.TrustOnly = true
 		wantError(t, n.pull(s.address, ""), "401")
 	}
@@ -68,7 +69,7 @@ func TestDockerConfigOfTheNode(t *testing.T) {
 		n := newNode(t)
 		n.runKubelet("other.invalid", "")
 		n.write("/data/kubelet/config.json", `{"auths": `+auths(s.address, "s3cret")+`}`)
-		must(t, n.pull(s.address, ""))
+		must.NoError(t, n.pull(s.address, ""))
 	})
 }
 
@@ -83,7 +84,7 @@ func TestCredentialProviderPlugin(t *testing.T) {
 [ "$(cat)" = '{"apiVersion":"credentialprovider.kubelet.k8s.io/v1","image":"`+s.address+`/org/package","kind":"CredentialProviderRequest"}' ]
 [ "$PROFILE, $*, $(cat "$SSL_CERT_FILE")" = "gpu, /etc/cloud.json --also=/etc/cloud.json, trust store" ]
 `+respond(wildcard, "s3cret"))
-		must(t, n.pull(s.address, ""))
+		must.NoError(t, n.pull(s.address, ""))
 	})
 	t.Run("gets the environment only of the host's own kubelet", func(t *testing.T) {
 		for _, tc := range []struct {
@@ -99,8 +100,8 @@ func TestCredentialProviderPlugin(t *testing.T) {
 			n.runKubelet(s.address, `echo "<$REGION,$PROFILE,$HOME>" >&2; exit 1`)
 			n.write("/proc/812/environ", tc.environ)
 			n.write("/proc/812/exe", "")
-			must(t, os.Chmod(n.Host.Path("/proc/812/exe"), tc.mode))
-			must(t, os.Symlink(n.Host.Path(tc.root), n.Host.Path("/proc/812/root")))
+			must.NoError(t, os.Chmod(n.Host.Path("/proc/812/exe"), tc.mode))
+			must.NoError(t, os.Symlink(n.Host.Path(tc.root), n.Host.Path("/proc/812/root")))
 			wantError(t, n.pull(s.address, ""), "<"+tc.want+">")
 		}
 	})
@@ -110,19 +111,19 @@ func TestCredentialProviderPlugin(t *testing.T) {
 		n.runKubelet(s.address, "exit 1")
 		wantError(t, n.pull(s.address, ""), plugin, "run it on the host")
 		n.runKubelet(s.address, respond(s.address, "s3cret"))
-		must(t, n.pull(s.address, ""))
+		must.NoError(t, n.pull(s.address, ""))
 	})
 	t.Run("is tried after expired and invalid Docker credentials", func(t *testing.T) {
 		n := newNode(t)
 		n.write("/root/.docker/config.json", `{"auths": `+auths(s.address, "expired")+`}`)
 		n.write("/.docker/config.json", "{")
 		n.runKubelet(s.address, respond(s.address, "s3cret"))
-		must(t, n.pull(s.address, ""))
+		must.NoError(t, n.pull(s.address, ""))
 	})
 	t.Run("is not run for a public image", func(t *testing.T) {
 		n, public := newNode(t), newServer(t, serverOptions{})
 		n.runKubelet(public.address, "touch "+n.Host.Path("/ran"))
-		must(t, n.pull(public.address, ""))
+		must.NoError(t, n.pull(public.address, ""))
 		if _, err := n.Host.Stat("/ran"); err == nil {
 			t.Error("the plugin ran")
 		}
@@ -140,7 +141,7 @@ func TestCredentialProviderPlugin(t *testing.T) {
 		t.Run("is named when it "+name, func(t *testing.T) {
 			n := newNode(t)
 			n.runKubelet(s.address, tc.script)
-			must(t, os.Chmod(n.Host.Path(plugin), tc.mode))
+			must.NoError(t, os.Chmod(n.Host.Path(plugin), tc.mode))
 			err := n.pull(s.address, "")
 			wantError(t, err, plugin, tc.want)
 			if f, ok := errors.AsType[*image.Failure](err); !ok || f.Reason != image.Unauthorized || strings.Contains(err.Error(), "s3cret") || strings.Contains(err.Error(), "only-for-pods") {
@@ -158,10 +159,10 @@ func TestEveryMatchingKeyIsTried(t *testing.T) {
 	} {
 		n := newNode(t)
 		n.write(file, content)
-		must(t, n.pull(s.address, ""))
+		must.NoError(t, n.pull(s.address, ""))
 	}
 	secret, err := image.ReadCredentials([]byte(`{"auths": ` + keys + `}`))
-	must(t, err)
+	must.NoError(t, err)
 	_, err = image.Registry{Credentials: secret}.Find(t.Context(), image.Reference{Repository: s.address + "/org/package", Version: "1.0.0"})
-	must(t, err)
+	must.NoError(t, err)
 }

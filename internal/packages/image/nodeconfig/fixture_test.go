@@ -25,6 +25,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
 	"github.com/fettle-dev/fettle/internal/packages/image"
 	"github.com/fettle-dev/fettle/internal/packages/image/nodeconfig"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 func TestMain(m *testing.M) {
@@ -38,13 +39,6 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // node is a host tree in a temporary directory, as a pod sees one.
 type node struct {
 	nodeconfig.Node
@@ -54,15 +48,15 @@ type node struct {
 func newNode(t testing.TB) *node {
 	t.Helper()
 	host, err := hostfs.Open(t.TempDir())
-	must(t, err)
+	must.NoError(t, err)
 	t.Cleanup(func() { host.Close() })
 	return &node{Node: nodeconfig.Node{Host: host}, t: t}
 }
 
 func (n *node) write(file, content string) {
 	n.t.Helper()
-	must(n.t, os.MkdirAll(filepath.Dir(n.Host.Path(file)), 0o755))
-	must(n.t, os.WriteFile(n.Host.Path(file), []byte(content), 0o755))
+	must.NoError(n.t, os.MkdirAll(filepath.Dir(n.Host.Path(file)), 0o755))
+	must.NoError(n.t, os.WriteFile(n.Host.Path(file), []byte(content), 0o755))
 }
 
 // pull pulls org/package:1.0.0, or a digest, from a registry and unpacks it.
@@ -73,7 +67,7 @@ func (n *node) pull(registry, digest string) error {
 		return err
 	}
 	store, err := image.Open(n.t.TempDir(), image.Limits{Bytes: 1 << 20, Entries: 10})
-	must(n.t, err)
+	must.NoError(n.t, err)
 	_, err = store.Unpack(n.t.Context(), found)
 	return err
 }
@@ -116,14 +110,14 @@ func newServer(t *testing.T, o serverOptions) *server {
 	}
 	// The layer is an empty archive, which any user can unpack.
 	content, err := mutate.AppendLayers(empty.Image, static.NewLayer(make([]byte, 1024), types.DockerUncompressedLayer))
-	must(t, err)
+	must.NoError(t, err)
 	digest, err := content.Digest()
-	must(t, err)
+	must.NoError(t, err)
 	open := httptest.NewServer(handler)
 	defer open.Close()
 	tag, err := name.NewTag(open.Listener.Addr().String() + "/" + o.repository + ":1.0.0")
-	must(t, err)
-	must(t, remote.Write(tag, content))
+	must.NoError(t, err)
+	must.NoError(t, remote.Write(tag, content))
 
 	if o.around != nil {
 		handler = o.around(handler)

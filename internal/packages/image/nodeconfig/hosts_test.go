@@ -5,6 +5,8 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 func TestHostsTOML(t *testing.T) {
@@ -34,7 +36,7 @@ func TestHostsTOML(t *testing.T) {
 			if tc.mirror.tls {
 				n.write(dir+"/mirror.pem", mirror.ca())
 			}
-			must(t, n.pull(origin.address, ""))
+			must.NoError(t, n.pull(origin.address, ""))
 			if origin.lastRequest() != nil {
 				t.Fatal("the image came from the registry, not from the mirror")
 			}
@@ -50,7 +52,7 @@ func TestHostsKeepFileOrder(t *testing.T) {
 	n.write("/etc/containerd/certs.d/docker.io/hosts.toml",
 		"server = 'https://registry-1.docker.io'\n[host.'c.invalid']\n[host.'c.invalid'.header]\nx = 'y'\n[host.'a.invalid']\n[host.'push.invalid']\ncapabilities = ['push']\n[host.'http://b.invalid/v2/']\n")
 	hosts, err := n.Hosts("docker.io")
-	must(t, err)
+	must.NoError(t, err)
 	var got []string
 	for _, host := range hosts {
 		got = append(got, host.URL.String())
@@ -63,14 +65,14 @@ func TestHostsKeepFileOrder(t *testing.T) {
 func TestMirrorWithoutResolveServesOnlyDigests(t *testing.T) {
 	n, origin, mirror := newNode(t), newServer(t, serverOptions{}), newServer(t, serverOptions{})
 	n.write("/etc/containerd/certs.d/_default/hosts.toml", fmt.Sprintf("[host.%[1]q]\ncapabilities = ['pull']\n[host.%[1]q.header]\nx-team = 'gpu'", mirror.URL))
-	must(t, n.pull(origin.address, ""))
+	must.NoError(t, n.pull(origin.address, ""))
 	if mirror.lastRequest() != nil {
 		t.Error("the mirror received a request to resolve a tag")
 	}
 	if origin.lastRequest().Header.Get("X-Team") != "" {
 		t.Error("the mirror's header was sent to the registry")
 	}
-	must(t, n.pull(origin.address, mirror.digest))
+	must.NoError(t, n.pull(origin.address, mirror.digest))
 	if got := mirror.lastRequest().Header.Get("X-Team"); got != "gpu" {
 		t.Errorf("header X-Team: %q, want gpu", got)
 	}
@@ -88,7 +90,7 @@ func TestConfigPathSelectsTheDirectory(t *testing.T) {
 	n, mirror := newNode(t), newServer(t, serverOptions{})
 	n.write("/var/lib/rancher/k3s/agent/etc/containerd/config.toml", "[plugins.'io.containerd.cri.v1.images'.registry]\nconfig_path = '/missing:/srv/certs.d'")
 	n.write("/srv/certs.d/_default/hosts.toml", fmt.Sprintf("[host.%q]", mirror.URL))
-	must(t, n.pull("127.0.0.1:1", ""))
+	must.NoError(t, n.pull("127.0.0.1:1", ""))
 	n.TrustOnly = true
 	wantError(t, n.pull("127.0.0.1:1", ""), "connection refused")
 }

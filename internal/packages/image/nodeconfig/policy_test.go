@@ -10,6 +10,7 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/packages/image"
 	"github.com/fettle-dev/fettle/test/conda"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 const (
@@ -172,7 +173,7 @@ func TestPolicyVerdictsMatchSkopeo(t *testing.T) {
 			file := filepath.Join(dir, "image")
 			copyImage(t, acceptAll, "docker://eu.registry.test/org/package:1.0.0", transport+":"+file, accepted)
 			source, err := image.FileSource(file, file)
-			must(t, err)
+			must.NoError(t, err)
 			scopes := map[string]string{"": rejected, dir: rejected, file: rejected, dir + "/im": accepted}
 			if transport == "docker-archive" { // it has no other scopes
 				scopes = map[string]string{"": rejected}

@@ -11,6 +11,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/name"
 
 	"github.com/fettle-dev/fettle/internal/packages/image"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 const (
@@ -54,13 +55,13 @@ func TestMirrorsOfTheRuntimes(t *testing.T) {
 			if tc.mirror.tls {
 				n.write("/ca.pem", mirror.ca())
 			}
-			must(t, n.pull(origin.address, ""))
-			must(t, n.pull(origin.address, mirror.digest))
+			must.NoError(t, n.pull(origin.address, ""))
+			must.NoError(t, n.pull(origin.address, mirror.digest))
 			if origin.lastRequest() != nil {
 				t.Fatal("the image came from the registry, not from the mirror")
 			}
 			n.TrustOnly = true
-			must(t, n.pull(origin.address, ""))
+			must.NoError(t, n.pull(origin.address, ""))
 			if origin.lastRequest() == nil {
 				t.Error("the mirror was used although the node's settings are ignored")
 			}
@@ -110,7 +111,7 @@ func TestSettingsThatTheRuntimeIgnores(t *testing.T) {
 	n.write("/run/containerd/containerd.sock", "")
 	n.write(configTOML, fill("[CRI]\nconfig_path = '/certs.d'\n[CRI.mirrors.'*']\nendpoint = ['URL']", origin, mirror))
 	n.write(registriesConf, fill("[[registry]]\nprefix = 'ORIGIN'\nlocation = 'MIRROR'", origin, mirror))
-	must(t, n.pull(origin.address, ""))
+	must.NoError(t, n.pull(origin.address, ""))
 	if mirror.lastRequest() != nil {
 		t.Error("the mirror was used")
 	}
@@ -145,7 +146,7 @@ func TestLocationsOfRegistriesConf(t *testing.T) {
 		"d.test/app:1":      "later.test/app:1",
 	} {
 		ref, err := name.ParseReference(withDigest(imageName))
-		must(t, err)
+		must.NoError(t, err)
 		locations, err := n.Locations(ref)
 		var got []string
 		for _, l := range locations {

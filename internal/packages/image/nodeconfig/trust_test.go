@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"golang.org/x/crypto/x509roots/fallback/bundle"
+
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 func TestRegistryWithPrivateCA(t *testing.T) {
@@ -29,15 +31,15 @@ func TestRegistryWithPrivateCA(t *testing.T) {
 		t.Run("is trusted through "+name, func(t *testing.T) {
 			n := newNode(t)
 			n.write(file, s.ca())
-			must(t, n.pull(s.address, ""))
+			must.NoError(t, n.pull(s.address, ""))
 		})
 	}
 	t.Run("is trusted through an absolute link on the host", func(t *testing.T) {
 		n := newNode(t)
 		n.write("/srv/bundle.pem", s.ca())
 		n.write("/etc/ssl/README", "")
-		must(t, os.Symlink("/srv/bundle.pem", n.Host.Path("/etc/ssl/cert.pem")))
-		must(t, n.pull(s.address, ""))
+		must.NoError(t, os.Symlink("/srv/bundle.pem", n.Host.Path("/etc/ssl/cert.pem")))
+		must.NoError(t, n.pull(s.address, ""))
 	})
 	t.Run("is trusted through caFile, which is read at every pull", func(t *testing.T) {
 		n := newNode(t)
@@ -46,7 +48,7 @@ func TestRegistryWithPrivateCA(t *testing.T) {
 		n.write(n.CAFile, "not a certificate")
 		wantError(t, n.pull(s.address, ""), "/etc/corp.pem has no PEM certificate")
 		n.write(n.CAFile, "\uFEFF"+strings.ReplaceAll(s.ca(), "\n", "\r\n"))
-		must(t, n.pull(s.address, ""))
+		must.NoError(t, n.pull(s.address, ""))
 	})
 }
 
@@ -56,14 +58,14 @@ func TestBundledRootsAreOnlyAFallback(t *testing.T) {
 		if root.Constraint == nil {
 			var err error
 			public, err = x509.ParseCertificate(root.Certificate)
-			must(t, err)
+			must.NoError(t, err)
 			break
 		}
 	}
 	n := newNode(t)
 	trusted := func() bool {
 		roots, err := n.Roots()
-		must(t, err)
+		must.NoError(t, err)
 		_, err = public.Verify(x509.VerifyOptions{Roots: roots, CurrentTime: public.NotBefore})
 		return err == nil
 	}
@@ -102,11 +104,11 @@ func TestPullThroughAProxy(t *testing.T) {
 	t.Setenv("HTTPS_PROXY", proxy.URL)
 	n := newNode(t)
 	n.write("/etc/containerd/certs.d/registry.invalid/hosts.toml", "skip_verify = true") // the certificate is for another name
-	must(t, n.pull("registry.invalid", ""))
+	must.NoError(t, n.pull("registry.invalid", ""))
 }
 
 func TestCertificatesOfCRIO(t *testing.T) {
 	s, n := newServer(t, serverOptions{tls: true}), newNode(t)
 	n.write("/etc/containers/certs.d/"+s.address+"/ca.crt", s.ca())
-	must(t, n.pull(s.address, ""))
+	must.NoError(t, n.pull(s.address, ""))
 }
