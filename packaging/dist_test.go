@@ -64,6 +64,8 @@ func TestDist(t *testing.T) {
 	tier.Full(t)
 	tier.Root(t)
 	run(t, "tools/prepare")
+	sources := strings.Fields(run(t, "packaging/glibc-source", "packages", "x86_64-linux-gnu-gcc", "aarch64-linux-gnu-gcc"))
+	useMirror(t, sources...)
 	dist, stage := t.TempDir(), t.TempDir()
 	settings := []string{"make", "VERSION=" + version, "DIST=" + dist, "STAGE=" + stage}
 	run(t, "touch", filepath.Join(dist, "fettle-nodeagent_0.0.1_amd64.deb"), filepath.Join(dist, "kubectl-fettle_0.0.1_linux_amd64.tar.gz"))
@@ -71,9 +73,13 @@ func TestDist(t *testing.T) {
 
 	t.Run("checksums cover all artifacts and no old ones", func(t *testing.T) {
 		verified := run(t, "env", "--chdir="+dist, "LC_ALL=C", "sha256sum", "--check", "SHA256SUMS")
-		if sums, files := strings.Count(verified, ": OK"), len(must.Value(os.ReadDir(dist))); sums != 14 || files != 15 {
-			t.Errorf("%d checksums and %d files, want 14 and 15:\n%s", sums, files, verified)
+		if sums, files := strings.Count(verified, ": OK"), len(must.Value(os.ReadDir(dist))); sums != 15 || files != 16 {
+			t.Errorf("%d checksums and %d files, want 15 and 16:\n%s", sums, files, verified)
 		}
+	})
+	t.Run("source of each glibc", func(t *testing.T) {
+		files := run(t, "tar", "-tf", filepath.Join(dist, sourceArchive))
+		expect(t, strings.ReplaceAll(files, "_", "="), sources...)
 	})
 	t.Run("chart", func(t *testing.T) {
 		chart := filepath.Join(dist, "fettle-"+semver+".tgz")
@@ -151,7 +157,7 @@ func checkImages(t *testing.T, archive, program string) v1.Hash {
 		for _, layer := range must.Value(must.Value(index.Image(entry.Digest)).Manifest()).Layers {
 			run(t, "tar", "-xzf", filepath.Join(dir, "blobs/sha256", layer.Digest.Hex), "-C", root)
 		}
-		expectImageLicenses(t, root, program)
+		expectImageLicenses(t, root, program, arch)
 		runner := `chroot "$0" `
 		if arch != runtime.GOARCH {
 			runner = "qemu-" + architectures[arch].uname + ` -L "$0" "$0"`

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"runtime"
+	"strings"
 	"testing"
 
 	"github.com/fettle-dev/fettle/test/must"
@@ -38,11 +39,13 @@ func expectLicenses(t *testing.T, license string, binaries ...string) {
 	}
 }
 
-func expectImageLicenses(t *testing.T, root, program string) {
+func expectImageLicenses(t *testing.T, root, program, arch string) {
 	t.Helper()
 	dir := root + "/usr/share/licenses"
 	expectLicenses(t, dir+"/fettle/LICENSE", binariesIn(root)...)
 	if program == "nodeagent" {
+		sources := run(t, "packaging/glibc-source", "packages", architectures[arch].uname+"-linux-gnu-gcc")
+		expect(t, run(t, "cat", dir+"/glibc/NOTICE"), append(strings.Fields(sources), sourceArchive, "release version 2.")...)
 		run(t, "grep", "-rq", "GNU LESSER GENERAL PUBLIC LICENSE", dir+"/glibc")
 		run(t, "grep", "-rq", "U.S. Government End Users", dir+"/fettle") // nvml.h requires this notice
 	}
@@ -62,7 +65,7 @@ func TestNativeImages(t *testing.T) {
 		root := t.TempDir()
 		manifest := run(t, "sh", "-ec", `cd "$0"; tar -xf "$1"; tar -xf *.tar; cat manifest.json`, root, filepath.Join(dir, program+"-image.tar"))
 		expect(t, manifest, "fettle.dev/"+program+":"+version, "fettle.dev/"+program+":dev")
-		expectImageLicenses(t, root, program)
+		expectImageLicenses(t, root, program, runtime.GOARCH)
 	}
 	if out, err := try(t, "env", "GLIBC_LICENSES="+dir+"/missing", "packaging/build-images", runtime.GOARCH, "cc", dir, "dev"); err == nil {
 		t.Errorf("an image was built without the license of glibc:\n%s", out)

@@ -28,7 +28,7 @@ compiler = $(if $(call is_native,$(1)),$(shell go env CC),$(CROSS_CC_$(1)))
 compiler_packages = $(if $(call is_native,$(1)),gcc libc6-dev,$(CROSS_PACKAGES_$(1)))
 
 .PHONY: dist
-dist: dist-images dist-packages dist-chart dist-plugin ## Build multi-arch images, deb and rpm packages, the Helm chart, the kubectl plugin and checksums into dist/.
+dist: dist-images dist-packages dist-chart dist-plugin ## Build multi-arch images, the source of their glibc, deb and rpm packages, the Helm chart, the kubectl plugin and checksums into dist/.
 	cd $(DIST) && sha256sum $(ARTIFACTS) >SHA256SUMS
 	@ls $(DIST)
 
@@ -67,14 +67,18 @@ push: $(ARCHES:%=stage-images-%) ## Build the multi-arch images and push them. N
 	@echo "To install these images, run:"
 	@echo "helm upgrade --install fettle deploy/chart --namespace kube-system --set image.registry=$(registry) --set-string image.tag=$(VERSION)"
 
-.PHONY: dist-images dist-packages dist-chart dist-plugin dist-directory
-dist-images: $(ARCHES:%=stage-images-%) dist-directory
+.PHONY: dist-images dist-source dist-packages dist-chart dist-plugin dist-directory
+# The agent image must not be published without the source of its glibc.
+dist-images: dist-source $(ARCHES:%=stage-images-%)
 	for image in $(IMAGES); do \
 		bin/tools/image index --output $(DIST)/fettle-$${image}_$(SEMVER)_oci.tar --tag fettle.dev/$$image:$(VERSION) $(ARCHES:%=$(STAGE)/%/$$image-image.tar); \
 	done
 
-# The time of the last commit replaces the time of the build, which makes the packages and the plugin's archives reproducible.
-dist-packages dist-plugin: export SOURCE_DATE_EPOCH ?= $(shell git log -1 --format=%ct 2>/dev/null)
+dist-source: dist-directory
+	packaging/glibc-source archive $(VERSION) $(DIST) $(foreach arch,$(ARCHES),'$(call compiler,$(arch))')
+
+# The time of the last commit replaces the time of the build, which makes the packages and the archives reproducible.
+dist-source dist-packages dist-plugin: export SOURCE_DATE_EPOCH ?= $(shell git log -1 --format=%ct 2>/dev/null)
 dist-packages: $(ARCHES:%=stage-binaries-%) $(STAGE)/share bin/tools/nfpm bin/tools/licenses dist-directory
 	for arch in $(ARCHES); do \
 		packaging/check-glibc $(STAGE)/$$arch/nvmlprobe $(GLIBC_LIMIT); \

@@ -19,6 +19,7 @@ jobs:
       - uses: actions/checkout@v6
         with:
           persist-credentials: false
+      # This also upgrades the container's glibc. The release includes its source, and Debian's mirrors drop old versions.
       - run: make prepare-release
       - run: make release
         env:
