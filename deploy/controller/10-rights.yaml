@@ -130,7 +130,7 @@ rules:
     verbs: [create]
   - apiGroups: [policy]
     resources: [poddisruptionbudgets]
-    verbs: [list]
+    verbs: [list, watch]
   # Drains wait until the volumes of evicted pods are detached.
   - apiGroups: [storage.k8s.io]
     resources: [volumeattachments]

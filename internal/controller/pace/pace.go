@@ -13,8 +13,6 @@ import (
 type Skipper interface {
 	// Rest blocks while the polls of the whole fleet are needless, or until ctx is done.
 	Rest(ctx context.Context)
-	// Requeue schedules the next reconcile of a node with add. It may postpone a poll until the node changes.
-	Requeue(node string, delay time.Duration, add func(node string, delay time.Duration))
 	// LastHeartbeat returns the last time at which a node's agent would have renewed its Lease.
 	LastHeartbeat(node string) time.Time
 }
@@ -69,15 +67,6 @@ func Gather(ctx context.Context, wakes <-chan struct{}) {
 	case <-wakes:
 	default:
 	}
-}
-
-// Requeue schedules the next reconcile of a node with add.
-func Requeue(ctx context.Context, node string, delay time.Duration, add func(node string, delay time.Duration)) {
-	if s := From(ctx); s != nil {
-		s.Requeue(node, delay, add)
-		return
-	}
-	add(node, delay)
 }
 
 // QueueName returns the name of a work queue, or "" if s is not nil. A queue with a name updates its metrics twice a second.

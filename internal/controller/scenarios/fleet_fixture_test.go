@@ -82,7 +82,8 @@ type fleetSetup struct {
 	bootTime time.Duration
 	// bootsSlowly selects nodes that take twice as long. It may be nil.
 	bootsSlowly func(int) bool
-	// providerKeys is the controller's flag.
+	// electsLeader and providerKeys are the controller's flags.
+	electsLeader bool
 	providerKeys []string
 	// oldAgents act like those of 0.4.0.
 	oldAgents bool
@@ -172,7 +173,8 @@ func (g *gpuFleet) install() {
 func (g *gpuFleet) startLeader() {
 	g.skipper.Wake()
 	g.leading = g.f.startController(g.t, func(o *controller.Options) {
-		o.Skipper = slowPolls{g.skipper}
+		o.Skipper = withCPUNodes{g.skipper}
+		o.LeaderElect = g.setup.electsLeader
 		o.ProviderKeys = g.setup.providerKeys
 	})
 	time.Sleep(5 * time.Second)
@@ -191,15 +193,10 @@ func (g *gpuFleet) read(path string) string {
 	return string(content)
 }
 
-// slowPolls postpones the poll of a node by at most two minutes, so that a wait with a time limit still ends.
-type slowPolls struct{ *simcluster.Skipper }
+// withCPUNodes adds the heartbeats of the CPU nodes, which never fail.
+type withCPUNodes struct{ *simcluster.Skipper }
 
-func (s slowPolls) Requeue(node string, delay time.Duration, add func(string, time.Duration)) {
-	s.Skipper.Requeue(node, delay, add)
-	add(node, max(delay, 2*time.Minute))
-}
-
-func (s slowPolls) LastHeartbeat(node string) time.Time {
+func (s withCPUNodes) LastHeartbeat(node string) time.Time {
 	if strings.HasPrefix(node, cpuPrefix) {
 		return time.Now()
 	}

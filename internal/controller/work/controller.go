@@ -49,7 +49,7 @@ type Options struct {
 	// Informers fill API.Cache with Nodes, Hosts, HostWorks (see ledger.Trim), NodeWrights, DeploymentPolicies, FleetPolicies,
 	// Operations, Maintenances, RepairPolicies, the ConfigMaps in Namespace, and VolumeAttachments (see drain.TrimVolume).
 	Informers cache.Informers
-	// Pods watches protected pods, which the informers do not hold.
+	// Pods watches pods and their PodDisruptionBudgets, which the informers do not hold.
 	Pods client.WithWatch
 	// PullSecret and Workers are as in executor.Options.
 	PullSecret string
@@ -95,7 +95,7 @@ func New(o Options) *Controller {
 		API: o.API, Settings: o.Settings, PullSecret: o.PullSecret, Workers: o.Workers, Log: o.Log,
 		Ledger: c.ledger, HostWorks: c.hostWorks, Triggers: c.triggers, Leadership: leadership,
 		Nodes: o.Nodes, Agents: o.Agents, Observer: o.Observer, Leases: o.Leases, External: o.External,
-		Status: c.status,
+		Status: c.status, Watches: o.Pods,
 	})
 	c.nodeWrights = nodewrights.NewManager(nodewrights.Options{
 		API: o.API, Status: c.status, Triggers: c.triggers, Leadership: leadership, Withholding: c.executor.Withholding, Log: o.Log,
@@ -106,7 +106,7 @@ func New(o Options) *Controller {
 	c.scheduler = scheduler.New(scheduler.Options{
 		API: o.API, Settings: o.Settings, Log: o.Log,
 		Ledger: c.ledger, HostWorks: c.hostWorks, Triggers: c.triggers, Sources: &c.sources, Leadership: leadership,
-		Nodes: o.Nodes, Agents: o.Agents, Gate: o.Gate, Leases: o.Leases,
+		Nodes: o.Nodes, Agents: o.Agents, Gate: o.Gate, Leases: o.Leases, WakeWaiting: c.executor.WakeWaiting,
 		NodeWrights: c.nodeWrights, Status: c.status, Policies: c.policies, Jobs: &jobs.Watcher{Client: o.Pods, Namespace: o.Namespace, Wake: c.triggers.Wake}, Busy: c.Busy,
 	})
 	return c

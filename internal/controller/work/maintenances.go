@@ -7,6 +7,7 @@ import (
 	toolscache "k8s.io/client-go/tools/cache"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/repair"
 )
 
 // watchesFaults reports whether a change of a node's health can affect a pass.
@@ -31,7 +32,10 @@ func (c *Controller) watchMaintenances(ctx context.Context) error {
 		}
 	}
 	put := handle(c.ledger.ObserveMaintenance)
-	wake := func(any) { c.triggers.Wake() }
+	wake := func(any) {
+		c.triggers.Wake()
+		c.executor.WakeWaiting()
+	}
 	err := c.watch(ctx, []watchedKind{
 		{&fettlev1alpha1.Maintenance{}, toolscache.ResourceEventHandlerFuncs{AddFunc: put, DeleteFunc: handle(c.ledger.RemoveMaintenance), UpdateFunc: func(previous, current any) {
 			if was, is := previous.(*fettlev1alpha1.Maintenance), current.(*fettlev1alpha1.Maintenance); was.UID != is.UID { // recreated while the watch was down
@@ -39,13 +43,23 @@ func (c *Controller) watchMaintenances(ctx context.Context) error {
 			}
 			put(current)
 		}}},
-		{&fettlev1alpha1.RepairPolicy{}, toolscache.ResourceEventHandlerFuncs{AddFunc: wake, UpdateFunc: func(_, o any) { wake(o) }, DeleteFunc: wake}},
+		{&fettlev1alpha1.RepairPolicy{}, toolscache.ResourceEventHandlerFuncs{AddFunc: wake, UpdateFunc: c.policyChanged, DeleteFunc: wake}},
 	})
 	if err == nil && c.retry(ctx, func() error { return c.catchUpOnMaintenances(ctx) }) {
 		c.sources.Maintenances.Store(true)
 		c.triggers.InvalidateSnapshot()
 	}
 	return err
+}
+
+// policyChanged schedules a pass. It spares the quarantines a change of the counts in the policy's status.
+func (c *Controller) policyChanged(before, after any) {
+	was := before.(*fettlev1alpha1.RepairPolicy)
+	is := after.(*fettlev1alpha1.RepairPolicy)
+	c.triggers.Wake()
+	if !sameDesiredState(was, is) || repair.DrainStop(was) != repair.DrainStop(is) {
+		c.executor.WakeWaiting()
+	}
 }
 
 // catchUpOnMaintenances returns an error unless the latest version of every Maintenance and RepairPolicy is known.

@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	storagev1 "k8s.io/api/storage/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
+	"k8s.io/apimachinery/pkg/api/resource"
 	toolscache "k8s.io/client-go/tools/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -132,14 +133,15 @@ func (c *Controller) nodeChanged(before, after any) {
 	if needsPass || mayUnblock || mayMatchRule {
 		c.triggers.Wake()
 	}
-	statusChanged := conditionsChanged || previous.Status.NodeInfo.BootID != current.Status.NodeInfo.BootID
-	metadataChanged := retainted || !maps.Equal(previous.Annotations, current.Annotations)
+	statusChanged := conditionsChanged || previous.Status.NodeInfo != current.Status.NodeInfo ||
+		!maps.EqualFunc(previous.Status.Allocatable, current.Status.Allocatable, resource.Quantity.Equal)
+	metadataChanged := retainted || !maps.Equal(previous.Annotations, current.Annotations) || !previous.DeletionTimestamp.Equal(current.DeletionTimestamp)
 	if needsPass || statusChanged || metadataChanged {
 		c.triggers.Enqueue(current.Name)
 	}
 }
 
-// hostChanged reconciles a node whose agent has started or stopped reporting, or has reported from a new boot.
+// hostChanged reconciles a node, and schedules a pass if its health or the state of its agent has changed.
 func (c *Controller) hostChanged(before, after any) {
 	previous, okBefore := before.(*fettlev1alpha1.Host)
 	current, okAfter := after.(*fettlev1alpha1.Host)
@@ -153,7 +155,9 @@ func (c *Controller) hostChanged(before, after any) {
 	gpusChanged := !equality.Semantic.DeepEqual(gpupods.Faults(previous), gpupods.Faults(current))
 	if agentChanged || gpusChanged || c.watchesFaults() && !equality.Semantic.DeepEqual(hoststatus.Checks(previous), hoststatus.Checks(current)) {
 		c.healthChanged(current.Name)
+		return
 	}
+	c.triggers.Enqueue(current.Name)
 }
 
 // healthChanged reconciles a node, and lets the RepairPolicies see its health.

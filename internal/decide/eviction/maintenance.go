@@ -89,8 +89,10 @@ func (m *Maintenance) hasOtherNode(pod *corev1.Pod) bool {
 // bypassesCordon reports whether a pod tolerates the cordon, or its controller has chosen the node. The scheduler's binding leaves
 // no entry in managedFields.
 func bypassesCordon(pod *corev1.Pod) bool {
-	setsNode := func(e metav1.ManagedFieldsEntry) bool {
-		return e.FieldsV1 != nil && bytes.Contains(e.FieldsV1.GetRawBytes(), []byte(`"f:nodeName"`))
-	}
-	return toleratesCordon(pod) || metav1.GetControllerOf(pod) != nil && slices.ContainsFunc(pod.ManagedFields, setsNode)
+	return toleratesCordon(pod) || metav1.GetControllerOf(pod) != nil && slices.ContainsFunc(pod.ManagedFields, SetsNode)
+}
+
+// SetsNode reports whether a writer of a pod has chosen its node.
+func SetsNode(e metav1.ManagedFieldsEntry) bool {
+	return e.FieldsV1 != nil && bytes.Contains(e.FieldsV1.GetRawBytes(), []byte(`"f:nodeName"`))
 }

@@ -8,6 +8,7 @@ import (
 	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/utils/ptr"
 )
 
 // Preview reports whether a drain would remove a pod, and what would block that now. obstacle has no reason if nothing would.
@@ -26,14 +27,29 @@ func (c Config) Preview(pod *corev1.Pod, budgets []policyv1.PodDisruptionBudget)
 	if reason := c.blockReason(pod); reason != "" {
 		return true, RemainingPod(pod, reason, reasonMessages[reason])
 	}
-	if c.DisableEviction || pod.Status.Phase == corev1.PodPending { // budgets do not protect pending pods
-		return true, afterEviction
-	}
-	selecting := BudgetsOf(pod, budgets)
-	if len(selecting) > 1 || len(selecting) == 1 && selecting[0].Status.DisruptionsAllowed == 0 {
-		return true, BlockedBy(pod, selecting)
+	if refusal, refused := Refusal(pod, budgets); refused && !c.DisableEviction {
+		return true, refusal
 	}
 	return true, afterEviction
+}
+
+// Refusal reports whether the API server would refuse to evict a pod because of the budgets of its namespace, and explains that.
+func Refusal(pod *corev1.Pod, budgets []policyv1.PodDisruptionBudget) (_ Remaining, refused bool) {
+	selecting := BudgetsOf(pod, budgets)
+	unprotected := len(selecting) == 0 || pod.Status.Phase == corev1.PodPending
+	if unprotected || len(selecting) == 1 && allowsEviction(selecting[0], pod) {
+		return Remaining{}, false
+	}
+	return BlockedBy(pod, selecting), true
+}
+
+func allowsEviction(b *policyv1.PodDisruptionBudget, pod *corev1.Pod) bool {
+	ready := slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
+		return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
+	})
+	enoughHealthy := b.Status.DesiredHealthy > 0 && b.Status.CurrentHealthy >= b.Status.DesiredHealthy
+	freesUnready := enoughHealthy || ptr.Deref(b.Spec.UnhealthyPodEvictionPolicy, "") == policyv1.AlwaysAllow
+	return b.Status.DisruptionsAllowed > 0 || !ready && freesUnready
 }
 
 // BudgetsOf returns the budgets that select a pod, among those of its namespace.

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -18,8 +17,6 @@ type Progress struct {
 	Remaining []Remaining
 	// Left holds the pods of Plan.Left, sorted in the same way.
 	Left []Remaining
-	// RetryAfter is how long to wait before the next step.
-	RetryAfter time.Duration
 }
 
 // Remaining is a pod or a volume that is still on the node. A volume has no namespace.

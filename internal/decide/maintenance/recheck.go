@@ -158,7 +158,7 @@ func (v *view) verifyRecheck(a *fettlev1alpha1.Attempt) bool {
 		return v.failRecheck(fettlev1alpha1.AttemptNotVerified, describeGateFailure(in))
 	}
 	v.awaitHealth(fettlev1alpha1.MaintenanceQuarantined, in, next)
-	v.requeueAt(a.VerifyTime.Add(firstResultsTime))
+	v.requeueAt(v.Now.Add(pollInterval)) // cannotPass has several deadlines
 	return false
 }
 
@@ -167,7 +167,6 @@ func (v *view) startTest(a *fettlev1alpha1.Attempt) bool {
 	if problem := v.unable(a); problem != "" {
 		return v.failRecheck(fettlev1alpha1.AttemptFailed, problem)
 	}
-	v.requeueAt(v.Now.Add(pollInterval))
 	switch stop := cmp.Or(v.FleetWait(), v.Stop); {
 	case stop != planner.Wait{}:
 		return v.recheckWaitsFor(stop)

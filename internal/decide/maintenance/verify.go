@@ -65,7 +65,7 @@ func (v *view) rebootHasFailed(a *fettlev1alpha1.Attempt, in planner.VerifyInput
 	if !IsUrgentRepair(v.m) || !rebooted || v.Unreported || planner.HealthProblems(in) == "" {
 		return false
 	}
-	v.requeueAt(v.Now.Add(firstResultsTime))
+	v.requeueAt(v.Now.Add(pollInterval))
 	if !v.hasFirstResults(a) {
 		return false
 	}

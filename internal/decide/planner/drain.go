@@ -92,12 +92,13 @@ func (d *DrainInput) awaitsJobs() bool {
 	return d.Drain != nil && slices.Contains(d.Drain.Blocked, NonInterruptPodsRunning) && !d.protectionExpired()
 }
 
-// turnInterval is the time between checks for new protected pods while a drain waits for a guard.
-const turnInterval = 5 * time.Second
+// ResyncInterval is the longest time between two decisions on a node that waits for an event, such as the end of a job. It is less
+// than the part of AdmissionTime that remains when a renewal is due.
+const ResyncInterval = AdmissionTime / 4
 
 // waitForTurn delays the drain. Turn lasts only until the next pass, so reporting it would waste a write.
 func (d *DrainInput) waitForTurn() nextAction {
-	m := nextAction{phase: d.phase(), action: ListProtected, requeueAfter: turnInterval, parked: ParkedForTurn}
+	m := nextAction{phase: d.phase(), action: ListProtected, requeueAfter: ResyncInterval, parked: ParkedForTurn}
 	if d.Wait.Reason != Turn {
 		return m.waitingFor(d.Wait)
 	}

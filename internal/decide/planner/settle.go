@@ -19,12 +19,6 @@ const SoakMessage = "health is restored and must stay stable"
 // defaultGateTimeout is how long a node has to regain its previous health if the gate sets no timeout.
 const defaultGateTimeout = 10 * time.Minute
 
-// A check can recover without a change of any condition, so the gate polls the Host: before its timeout, and after it.
-const (
-	hostPoll       = 5 * time.Second
-	failedHostPoll = 30 * time.Second
-)
-
 // maxBefore is the maximum number of conditions that an admission records.
 const maxBefore = 32
 
@@ -87,12 +81,6 @@ func (v *VerifyInput) settle() nextAction {
 	}
 	if soaked > 0 {
 		m.requeueAfter = min(m.requeueAfter, soaked)
-	}
-	if len(v.Regressions()) > 0 || v.LostGPUOffer() {
-		m.requeueAfter = failedHostPoll
-		if left > 0 {
-			m.requeueAfter = min(left, hostPoll)
-		}
 	}
 	return m
 }

@@ -20,6 +20,8 @@ type QuarantineDrain struct {
 	DrainRules
 	// Stop is why no pod may be evicted, or empty.
 	Stop string
+	// Changes is when the rules may change without an event. It can be in the past.
+	Changes time.Time
 }
 
 // QuarantineDrain returns the drain of a quarantined node. policy may be nil, and guard is the wait of the guards. The node needs no
@@ -35,6 +37,9 @@ func (s *Snapshot) QuarantineDrain(in *maintenance.Input, policy *fettlev1alpha1
 	d := QuarantineDrain{DrainRules: rules.On(in.Health.Node, namespace)}
 	d.Eviction.Maintenance = maintenance.Eviction(m, in.Health, in.Now)
 	d.Eviction.DisableEviction = false
+	if end := m.Status.EndTime; end != nil {
+		d.Changes = end.Add(incidentDelay)
+	}
 	switch {
 	case !drains:
 		d.Stop = "this quarantine evicts no pods"

@@ -20,9 +20,6 @@ import (
 )
 
 const (
-	// pollInterval is the time between steps while pods are terminating. blockedInterval applies while the drain is
-	// blocked.
-	pollInterval, blockedInterval = time.Second, 5 * time.Second
 	// maxConcurrentEvictions limits the evictions in flight. They run concurrently because a webhook can make each one
 	// slow.
 	maxConcurrentEvictions = 8
@@ -56,8 +53,6 @@ type Hooks struct {
 	MayEvict func() bool
 	// Evicted is called for each pod that the drain has caused to terminate. It may be nil.
 	Evicted func(*corev1.Pod)
-	// Remain is called by Step with the pods of the node and those that it waits for. It may be nil.
-	Remain func([]corev1.Pod, []eviction.Remaining)
 }
 
 // New returns a Drainer with the given Live, Cache and Client.
@@ -93,22 +88,15 @@ func (d *Drainer) Plan(ctx context.Context, node string, c eviction.Config, pods
 }
 
 // Step evicts the pods that can be evicted now and returns what remains. Call it until nothing remains: first pods,
-// then their volumes, which it only waits for. An error means that the pods or volumes could not be read. Failures for
-// individual pods are reported in Progress.
-func (d *Drainer) Step(ctx context.Context, node string, c eviction.Config, hooks Hooks) (eviction.Progress, error) {
-	pods, err := d.Pods(ctx, node)
-	if err != nil {
-		return eviction.Progress{}, err
-	}
+// then their volumes, which it only waits for. pods is a new result of Pods. An error means that the volumes could not be read.
+// Failures for individual pods are reported in Progress.
+func (d *Drainer) Step(ctx context.Context, node string, pods []corev1.Pod, c eviction.Config, hooks Hooks) (eviction.Progress, error) {
 	todo, err := d.Plan(ctx, node, c, pods)
 	if err != nil {
 		return eviction.Progress{}, err
 	}
-	progress := eviction.Progress{Remaining: todo.Remaining, Left: todo.Left, RetryAfter: pollInterval}
+	progress := eviction.Progress{Remaining: todo.Remaining, Left: todo.Left}
 	progress.Remaining = append(progress.Remaining, d.Evict(ctx, todo, c, hooks)...)
-	if hooks.Remain != nil {
-		hooks.Remain(pods, progress.Remaining)
-	}
 	if len(progress.Remaining) == 0 {
 		if progress.Remaining, err = d.remainingVolumes(ctx, node, todo.Skipped); err != nil {
 			return eviction.Progress{}, err
@@ -120,9 +108,6 @@ func (d *Drainer) Step(ctx context.Context, node string, c eviction.Config, hook
 		}
 	}
 	progress.Sort()
-	if len(progress.Blocked()) > 0 {
-		progress.RetryAfter = blockedInterval
-	}
 	return progress, ctx.Err()
 }
 

@@ -98,7 +98,11 @@ func (c *cluster) finishTermination(ctx context.Context, t *testing.T) {
 
 func (c *cluster) step(t *testing.T, config eviction.Config) eviction.Progress {
 	t.Helper()
-	progress, err := c.Step(t.Context(), node, config, always)
+	pods, err := c.Pods(t.Context(), node)
+	if err != nil {
+		t.Fatal(err)
+	}
+	progress, err := c.Step(t.Context(), node, pods, config, always)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -121,7 +125,7 @@ func TestDrainAgainstAPIServer(t *testing.T) {
 	c.runPod(t, "patient", func(p *corev1.Pod) { p.Spec.TerminationGracePeriodSeconds = new(int64(600)) })
 
 	blocked := c.step(t, eviction.Config{})
-	if got := reasons(blocked); got["web"] != eviction.UnmanagedPod || blocked.RetryAfter != blockedInterval {
+	if got := reasons(blocked); got["web"] != eviction.UnmanagedPod {
 		t.Errorf("without force: %s", blocked)
 	}
 	if pods, err := c.Pods(t.Context(), node); err != nil || slices.ContainsFunc(pods, func(p corev1.Pod) bool { return p.DeletionTimestamp != nil }) {

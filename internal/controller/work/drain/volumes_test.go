@@ -59,7 +59,7 @@ func TestDrainWaitsForVolumeDetach(t *testing.T) {
 	c.finishTermination(t.Context(), t)
 	for range 2 { // the attachment counts both before and after its deletion is requested
 		progress := c.step(t, eviction.DefaultConfig())
-		if got := reasons(progress); len(got) != 1 || got["data"] != eviction.VolumeAttached || !progress.Detaching() || progress.RetryAfter != pollInterval {
+		if got := reasons(progress); len(got) != 1 || got["data"] != eviction.VolumeAttached || !progress.Detaching() {
 			t.Errorf("unexpected progress with an attached volume: %s", progress)
 		}
 		if err := c.Delete(t.Context(), data); err != nil {

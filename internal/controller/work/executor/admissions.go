@@ -27,9 +27,11 @@ type admissionState struct {
 	delayed, evicted bool
 	// drainRunning is true while a goroutine checks for protected pods or drains the node.
 	drainRunning bool
-	// notEvicted is the result of the last evictions from a quarantined node.
+	// notEvicted is the result of the last evictions from a quarantined node or a faulty GPU.
 	notEvicted []eviction.Remaining
-	gpuPoll    gpuPoll
+	// host is from the last live read for a quarantine.
+	host     hostDigest
+	gpuWatch gpuWatch
 }
 
 // recordDrainStep stores the result of a drain step.

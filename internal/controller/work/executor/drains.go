@@ -19,8 +19,8 @@ import (
 const (
 	// maxConcurrentDrains limits how many nodes run a drain step at the same time.
 	maxConcurrentDrains = 32
-	// protectedPodsInterval is the time between checks for protected pods on a node.
-	protectedPodsInterval = 5 * time.Second
+	// terminationInterval is the least time between two drain steps while pods or volumes leave. Otherwise it is drainRetry.
+	terminationInterval = time.Second
 	// detachTimeout is how long to wait for volumes after the last pod has left. Kubernetes waits equally long before
 	// it force-detaches a volume. After that the node counts as drained, because the interrupt may be what releases the
 	// volumes.
@@ -73,7 +73,8 @@ func (r *nodeReconciler) advanceDrain(ctx context.Context, w source, s *admissio
 	return nil
 }
 
-// startDrainStep checks for protected pods or runs a drain step in the background, unless the last step was too recent.
+// startDrainStep checks for protected pods or runs a drain step in the background, unless the last step was too recent or
+// nothing has changed since.
 func (r *nodeReconciler) startDrainStep(ctx context.Context, w source, s *admissionState, next planner.Step) error {
 	if s.drainRunning {
 		return nil // the running step enqueues the node when it finishes
@@ -81,7 +82,11 @@ func (r *nodeReconciler) startDrainStep(ctx context.Context, w source, s *admiss
 	if r.mustWait(true) {
 		return nil
 	}
-	if wait := s.lastDrainStep.Add(next.RequeueAfter).Sub(r.now); !s.lastDrainStep.IsZero() && wait > 0 {
+	interval := drainRetry
+	if s.drain != nil && len(s.drain.Blocked) == 0 {
+		interval = terminationInterval
+	}
+	if wait := s.lastDrainStep.Add(min(interval, next.RequeueAfter)).Sub(r.now); !s.lastDrainStep.IsZero() && wait > 0 {
 		r.requeueAfter(wait)
 		return nil
 	}
@@ -89,6 +94,10 @@ func (r *nodeReconciler) startDrainStep(ctx context.Context, w source, s *admiss
 		if held, err := r.o.Leases.Hold(ctx, r.node, r.now); !held {
 			return err // the Lease's watch enqueues the node
 		}
+	}
+	if r.drainIsUnchanged(ctx, w, s, next) {
+		r.requeueAfter(next.RequeueAfter)
+		return nil
 	}
 	if recorded, err := r.recordDrainStart(ctx, w, next); recorded || err != nil {
 		return err // the write enqueues the node
@@ -178,32 +187,25 @@ func (r *nodeReconciler) evictableNode(ctx context.Context) *corev1.Node {
 // drainStep returns the protected pods on the node. If there are none, it also evicts as many other pods as allowed and
 // returns what remains.
 func (r *nodeReconciler) drainStep(ctx context.Context, w source, admission string, next planner.Step) (protected, drained *planner.DrainProgress, err error) {
-	protected = &planner.DrainProgress{}
 	rules := w.rules().On(r.node, r.o.Namespace)
-	if rules.Protects() && !next.Unprotected {
-		pods, err := r.executor.drainer.Pods(ctx, r.node.Name)
-		if err != nil {
-			return nil, nil, err
-		}
-		jobs := rules.Protected(pods)
-		r.reportAwaited(pods, jobs, w.cause())
-		protected = progressOfDrain(eviction.Progress{Remaining: jobs, RetryAfter: protectedPodsInterval})
+	pods, err := r.executor.drainer.Pods(ctx, r.node.Name)
+	if err != nil {
+		return nil, nil, err
 	}
+	protected = r.awaitedJobs(w, pods, next)
 	if protected.Left > 0 || next.Action == planner.ListProtected {
 		return protected, nil, nil
 	}
 	config := rules.Eviction
 	config.DisableEviction = config.DisableEviction || next.Action == planner.DeleteSlice
-	progress, err := r.executor.drainer.Step(ctx, r.node.Name, config, drain.Hooks{
+	progress, err := r.executor.drainer.Step(ctx, r.node.Name, pods, config, drain.Hooks{
 		MayEvict: func() bool { return r.mayEvict(ctx, w, admission) },
 		Evicted:  func(pod *corev1.Pod) { w.onEvicted(r.executor, pod) },
-		Remain: func(pods []corev1.Pod, remaining []eviction.Remaining) {
-			r.reportAwaited(pods, remaining, w.cause())
-		},
 	})
 	if err != nil {
 		return nil, nil, err
 	}
+	r.reportAwaited(pods, progress.Remaining, w.cause())
 	if progress.Detaching() && r.volumeWaitExpired(w, admission) {
 		r.o.Log.Info("timed out waiting for volume detach, continuing", "node", r.node.Name, "work", w.key(), "volumes", progress.String())
 		progress.Remaining = nil
@@ -212,6 +214,16 @@ func (r *nodeReconciler) drainStep(ctx context.Context, w source, admission stri
 		m.left = progress.Left
 	}
 	return protected, progressOfDrain(progress), nil
+}
+
+// awaitedJobs describes the protected pods, and notifies their owners.
+func (r *nodeReconciler) awaitedJobs(w source, pods []corev1.Pod, next planner.Step) *planner.DrainProgress {
+	var jobs []eviction.Remaining
+	if !next.Unprotected {
+		jobs = w.rules().On(r.node, r.o.Namespace).Protected(pods)
+	}
+	r.reportAwaited(pods, jobs, w.cause())
+	return progressOfDrain(eviction.Progress{Remaining: jobs})
 }
 
 // volumeWaitExpired reports whether detachTimeout has passed since its first call for an admission.
@@ -229,7 +241,7 @@ func (r *nodeReconciler) volumeWaitExpired(w source, admission string) (enough b
 }
 
 func progressOfDrain(p eviction.Progress) *planner.DrainProgress {
-	out := &planner.DrainProgress{Left: len(p.Remaining), Detaching: p.Detaching(), RequeueAfter: p.RetryAfter}
+	out := &planner.DrainProgress{Left: len(p.Remaining), Detaching: p.Detaching(), RequeueAfter: planner.ResyncInterval}
 	if len(p.Remaining) == 0 {
 		return out
 	}

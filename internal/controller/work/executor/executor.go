@@ -11,12 +11,15 @@ import (
 	"time"
 
 	"github.com/go-logr/logr"
+	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/fettle-dev/fettle/internal/controller/nodewrights"
-	"github.com/fettle-dev/fettle/internal/controller/pace"
 	"github.com/fettle-dev/fettle/internal/controller/work/drain"
 	"github.com/fettle-dev/fettle/internal/controller/work/env"
 	"github.com/fettle-dev/fettle/internal/controller/work/external"
+	"github.com/fettle-dev/fettle/internal/controller/work/follow"
 	"github.com/fettle-dev/fettle/internal/controller/work/ledger"
 	"github.com/fettle-dev/fettle/internal/controller/work/peers"
 	"github.com/fettle-dev/fettle/internal/decide/view"
@@ -33,6 +36,8 @@ type Options struct {
 	PullSecret string
 	// Workers is the number of nodes that are reconciled concurrently.
 	Workers int
+	// Watches follows the pods and PodDisruptionBudgets that nodes wait for.
+	Watches client.WithWatch
 
 	Ledger     *ledger.Ledger
 	HostWorks  *ledger.HostWorks
@@ -55,6 +60,9 @@ type Executor struct {
 	admissions admissionStore
 	evictions  *evictionStore
 	drainer    *drain.Drainer
+	pods       *follow.Lists[corev1.Pod]
+	// budgets are never released, because they are few. A watch that no node needs is not renewed.
+	budgets *follow.Lists[policyv1.PodDisruptionBudget]
 	// drainSlots limits the number of concurrent drains. background tracks the running goroutines.
 	drainSlots chan struct{}
 	background sync.WaitGroup
@@ -71,6 +79,8 @@ func New(o Options) *Executor {
 		admissions: admissionStore{nodes: map[string]map[string]*admissionState{}},
 		evictions:  newEvictionStore(o.Ledger),
 		drainer:    drain.New(o.Live, o.Cache, o.Client),
+		pods:       follow.Pods(o.Watches, o.Triggers.Queue.AddAfter),
+		budgets:    follow.Budgets(o.Watches, o.Triggers.Queue.AddAfter),
 		drainSlots: make(chan struct{}, maxConcurrentDrains),
 	}
 }
@@ -101,7 +111,7 @@ func (e *Executor) runWorker(ctx context.Context) {
 		case err == nil:
 			e.o.Triggers.Queue.Forget(node)
 			if delay > 0 {
-				pace.Requeue(ctx, node, delay, e.o.Triggers.Queue.AddAfter)
+				e.o.Triggers.Queue.AddAfter(node, delay)
 			}
 		}
 		e.o.Triggers.Queue.Done(node)
@@ -112,6 +122,7 @@ func (e *Executor) runWorker(ctx context.Context) {
 func (e *Executor) forgetNode(node string) {
 	e.o.HostWorks.Forget(node)
 	e.admissions.removeNode(node)
+	e.pods.Release(node, node)
 	e.newParts.Delete(node)
 	e.o.Status.RemoveNode(node, e.o.Ledger.RemoveNode(node))
 	e.o.Triggers.Wake()

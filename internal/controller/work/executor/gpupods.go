@@ -1,6 +1,7 @@
 package executor
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -11,24 +12,27 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller/hosts"
 	"github.com/fettle-dev/fettle/internal/controller/work/drain"
+	"github.com/fettle-dev/fettle/internal/decide/eviction"
 	"github.com/fettle-dev/fettle/internal/decide/gpupods"
 	"github.com/fettle-dev/fettle/internal/decide/view"
 )
 
 const (
-	// faultyGPUPoll is the time between two lists of a node's pods while one runs on a faulty GPU.
-	faultyGPUPoll = 15 * time.Second
-	// newFaultPolls is the number of lists after any change of the faults, because the status of a pod can arrive later.
-	newFaultPolls = 4
-	// faultyGPUWork names the state of these polls in the admissionStore. No NodeWright can have this name.
+	// newFaultTime is how long the pods are followed after a change of the faults or the end of a hit pod, because the status of a
+	// pod can arrive later.
+	newFaultTime = time.Minute
+	// faultyGPUWork names the gpuWatch in the admissionStore. No NodeWright can have this name.
 	faultyGPUWork = "/gpus"
 )
 
-// gpuPoll is what the last list of pods was for, and how many must follow.
-type gpuPoll struct {
+// gpuWatch is the state of the search for the pods on a node's faulty GPUs.
+type gpuWatch struct {
 	faults []fettlev1alpha1.HostFault
-	left   int
-	next   time.Time
+	// next is the earliest time of the next search, because a node can reject a pod every second.
+	next time.Time
+	// clearSince is since when the searches have found no running pod, or zero.
+	clearSince time.Time
+	ended      bool
 }
 
 // tendFaultyGPUs reports the pods on the node's faulty GPUs, and evicts those that have crashed. It only logs errors, because they
@@ -40,32 +44,45 @@ func (r *nodeReconciler) tendFaultyGPUs(ctx context.Context) {
 		return
 	}
 	state := r.executor.admissions.syncWithPlan(r.node.Name, faultyGPUWork, nil)
-	poll := state.gpuPoll
-	if !equality.Semantic.DeepEqual(poll.faults, faults) {
-		poll = gpuPoll{faults: faults, left: newFaultPolls}
+	watch := state.gpuWatch
+	if !equality.Semantic.DeepEqual(watch.faults, faults) {
+		watch = gpuWatch{faults: faults}
 	}
-	if poll.left > 0 && !r.now.Before(poll.next) {
-		hits, err := r.recordHits(ctx)
-		if err != nil && ctx.Err() == nil {
-			r.o.Log.Error(err, "cannot check the pods of a faulty GPU, retrying", "node", r.node.Name)
-		}
-		if !state.drainRunning {
-			r.evictCrashed(ctx, hits)
-		}
-		if err == nil && !slices.ContainsFunc(hits, gpupods.Hit.Runs) {
-			poll.left--
-		}
-		poll.next = r.now.Add(faultyGPUPoll)
+	if watch.ended {
+		return
 	}
-	r.executor.admissions.update(r.node.Name, faultyGPUWork, func(s *admissionState) { s.gpuPoll = poll })
-	if poll.left > 0 {
-		r.requeueAfter(faultyGPUPoll)
+	r.followsPods = true
+	if r.now.Before(watch.next) {
+		r.requeueAfter(watch.next.Sub(r.now))
+		return
 	}
+	hits, err := r.recordHits(ctx)
+	if !state.drainRunning {
+		err = cmp.Or(err, r.evictCrashed(ctx, hits, state.notEvicted))
+	}
+	if err != nil && ctx.Err() == nil {
+		r.o.Log.Error(err, "cannot check the pods of a faulty GPU, retrying", "node", r.node.Name)
+	}
+	watch.next = r.now.Add(evictionRetry)
+	switch {
+	case err != nil, slices.ContainsFunc(hits, gpupods.Hit.Crashed): // a new permit is no event
+		watch.clearSince = time.Time{}
+		r.requeueAfter(evictionRetry)
+	case slices.ContainsFunc(hits, gpupods.Hit.Runs):
+		watch.clearSince = time.Time{}
+	default:
+		watch.clearSince = cmp.Or(watch.clearSince, r.now)
+		left := newFaultTime - r.now.Sub(watch.clearSince)
+		watch.ended = left <= 0
+		r.followsPods = !watch.ended
+		r.requeueAfter(left)
+	}
+	r.executor.admissions.update(r.node.Name, faultyGPUWork, func(s *admissionState) { s.gpuWatch = watch })
 }
 
 // recordHits notifies the owners of the pods that the faults have hit, and adds their workloads to the Host.
 func (r *nodeReconciler) recordHits(ctx context.Context) ([]gpupods.Hit, error) {
-	pods, err := r.executor.drainer.Pods(ctx, r.node.Name)
+	pods, err := r.watchedPods(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -76,46 +93,66 @@ func (r *nodeReconciler) recordHits(ctx context.Context) ([]gpupods.Hit, error) 
 	return hits, hosts.SetWorkloads(ctx, r.o.Client, r.host, gpupods.Workloads(r.host.Status.Workloads, hits))
 }
 
-// evictCrashed evicts the crashed pods in the background.
-func (r *nodeReconciler) evictCrashed(ctx context.Context, hits []gpupods.Hit) {
+// evictCrashed evicts the crashed pods in the background, unless the watched pods show that it would only leave the same ones as
+// the last time.
+func (r *nodeReconciler) evictCrashed(ctx context.Context, watched []gpupods.Hit, last []eviction.Remaining) error {
 	name := r.node.Name
+	mayLeave := func(hit gpupods.Hit) bool {
+		config, evicts := view.CrashEviction(hit, r.node, r.o.Ledger.CrashPermits(name), r.now)
+		if !evicts {
+			return false
+		}
+		plan, err := r.executor.drainer.Plan(ctx, name, config, []corev1.Pod{*hit.Pod})
+		r.executor.reportBlockedCrash(hit, plan.Remaining)
+		return err == nil && !r.staysRefused(ctx, plan, config, last)
+	}
+	if !slices.ContainsFunc(watched, mayLeave) {
+		return nil
+	}
+	pods, err := r.executor.drainer.Pods(ctx, name)
+	if err != nil {
+		return err
+	}
 	crashed := map[*corev1.Pod]gpupods.Hit{}
-	for _, hit := range slices.Backward(hits) { // the first fault of a pod stays
+	for _, hit := range slices.Backward(gpupods.Hits(r.node, r.host, pods)) { // the first fault of a pod stays
 		if _, evicts := view.CrashEviction(hit, r.node, r.o.Ledger.CrashPermits(name), r.now); evicts {
 			crashed[hit.Pod] = hit
 		}
 	}
-	if len(crashed) == 0 {
-		return
-	}
 	r.executor.admissions.update(name, faultyGPUWork, func(s *admissionState) { s.drainRunning = true })
 	r.executor.inDrainSlot(ctx, func() {
+		var remaining []eviction.Remaining
 		for _, hit := range crashed {
-			r.evictCrashedPod(ctx, hit)
+			remaining = append(remaining, r.evictCrashedPod(ctx, hit)...)
 		}
-		r.executor.admissions.update(name, faultyGPUWork, func(s *admissionState) { s.drainRunning = false })
+		r.executor.admissions.update(name, faultyGPUWork, func(s *admissionState) {
+			s.drainRunning = false
+			s.notEvicted = remaining
+		})
 		r.o.Triggers.Enqueue(name)
 	})
+	return nil
 }
 
-// evictCrashedPod decides again with the latest state, and evicts the pod if a drain would.
-func (r *nodeReconciler) evictCrashedPod(ctx context.Context, hit gpupods.Hit) {
+// evictCrashedPod decides again with the latest state, and evicts the pod if a drain would. It returns the result of Evict.
+func (r *nodeReconciler) evictCrashedPod(ctx context.Context, hit gpupods.Hit) []eviction.Remaining {
 	node := r.evictableNode(ctx)
 	if node == nil {
-		return
+		return nil
 	}
 	config, evicts := view.CrashEviction(hit, node, r.o.Ledger.CrashPermits(node.Name), time.Now())
 	if !evicts {
-		return
+		return nil
 	}
 	pods := []corev1.Pod{*hit.Pod}
 	plan, err := r.executor.drainer.Plan(ctx, node.Name, config, pods)
 	if err != nil {
-		return // the cache has stopped
+		return nil // the cache has stopped
 	}
 	remaining := r.executor.drainer.Evict(ctx, plan, config, drain.Hooks{
 		MayEvict: func() bool { return r.evictableNode(ctx) != nil },
 		Evicted:  func(*corev1.Pod) { r.executor.recordCrashEviction(hit) },
 	})
-	r.executor.reportBlockedCrash(hit, append(remaining, plan.Remaining...))
+	r.executor.reportBlockedCrash(hit, remaining)
+	return remaining
 }

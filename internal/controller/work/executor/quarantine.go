@@ -8,6 +8,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -22,8 +23,8 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/view"
 )
 
-// The pods of a quarantined node are not watched. An empty one can only get those that bypass its cordon.
-const busyQuarantinePoll, emptyQuarantinePoll = 15 * time.Second, time.Minute
+// evictionRetry is the time between attempts to evict a pod outside a drain, or to read what that needs.
+const evictionRetry = 15 * time.Second
 
 // quarantineWork names the drain of a quarantine in the admissionStore. No NodeWright can have this name.
 const quarantineWork = "/quarantine"
@@ -50,16 +51,58 @@ func (r *nodeReconciler) quarantineInput(ctx context.Context, in maintenance.Inp
 	if policy != nil && !maintenance.ReleasePending(m) {
 		in.Stop = cmp.Or(in.Stop, maintenance.PausedBy(policy))
 	}
+	rules := r.snapshot.QuarantineDrain(&in, policy, r.yieldReason(planner.Work{Kind: maintenance.KindOf(m)}), r.o.Namespace)
+	r.requeueAfter(rules.Changes.Sub(r.now))
+	r.requeueAfter(planner.ResyncInterval)
+	if watched, unchanged := r.watchQuarantine(ctx, in, rules); unchanged {
+		return watched
+	}
 	live, err := r.liveHealth(ctx, r.node)
 	in.Hardware = live.Hardware()
-	if err := cmp.Or(r.tendPods(ctx, &in, policy), r.releaseFaults(ctx, live.Host, history), err); err != nil && ctx.Err() == nil {
+	if err := cmp.Or(r.tendPods(ctx, &in, rules), r.releaseFaults(ctx, live.Host, history), err); err != nil && ctx.Err() == nil {
 		r.o.Log.Error(err, "cannot check a quarantined node, retrying", "maintenance", m.Name)
 	}
-	r.requeueAfter(emptyQuarantinePoll)
-	if in.Pods == nil || len(in.Pods.Remaining) > 0 {
-		r.requeueAfter(busyQuarantinePoll)
-	}
+	r.executor.admissions.update(r.node.Name, quarantineWork, func(s *admissionState) { s.host = digestOf(live) })
+	r.requeueAfter(evictionRetry)
 	return in
+}
+
+// hostDigest is what a quarantine needs from one version of a Host, and the cache lacks.
+type hostDigest struct {
+	version  string
+	hardware *fettlev1alpha1.HostHardware
+	// unreleased is true if the agent remembers a fault that a release would end.
+	unreleased bool
+}
+
+func digestOf(live maintenance.Health) hostDigest {
+	return hostDigest{version: versionOf(live.Host), hardware: live.Hardware(), unreleased: hoststatus.ReleasePatch(live.Host) != nil}
+}
+
+func versionOf(host *fettlev1alpha1.Host) string {
+	if host == nil {
+		return ""
+	}
+	return host.ResourceVersion
+}
+
+// watchQuarantine completes the input without live reads, and reports whether it leads to no write and no eviction.
+func (r *nodeReconciler) watchQuarantine(ctx context.Context, in maintenance.Input, rules view.QuarantineDrain) (_ maintenance.Input, unchanged bool) {
+	last := r.executor.admissions.syncWithPlan(r.node.Name, quarantineWork, nil)
+	pods, err := r.watchedPods(ctx)
+	releases := last.host.unreleased && maintenance.ReleasesFaults(r.o.Ledger.HistoryOf(r.node.Name))
+	if err != nil || releases || last.host.version != versionOf(r.host) {
+		return in, false
+	}
+	r.requeueForPods(ctx, rules.Eviction, pods)
+	plan, err := r.executor.drainer.Plan(ctx, r.node.Name, rules.Eviction, pods)
+	var evicts bool
+	in.Pods, evicts = rules.Classify(pods, plan, last.notEvicted)
+	in.Hardware = last.host.hardware
+	if err != nil || evicts && !r.staysRefused(ctx, plan, rules.Eviction, last.notEvicted) {
+		return in, false
+	}
+	return in, equality.Semantic.DeepEqual(maintenance.Next(in).Status, in.Maintenance.Status)
 }
 
 // releaseFaults passes the release of a quarantine on to the agent, which remembers some faults. host may be nil.
@@ -92,9 +135,8 @@ func (r *nodeReconciler) isInRollout() bool {
 }
 
 // tendPods adds the pods of a quarantined node to the input, and continues its drain if it has one.
-func (r *nodeReconciler) tendPods(ctx context.Context, in *maintenance.Input, policy *fettlev1alpha1.RepairPolicy) error {
+func (r *nodeReconciler) tendPods(ctx context.Context, in *maintenance.Input, rules view.QuarantineDrain) error {
 	m := in.Maintenance
-	rules := r.snapshot.QuarantineDrain(in, policy, r.yieldReason(planner.Work{Kind: maintenance.KindOf(m)}), r.o.Namespace)
 	pods, err := r.executor.drainer.Pods(ctx, r.node.Name)
 	if err != nil {
 		return err

@@ -41,6 +41,8 @@ type nodeReconciler struct {
 	// needsNodeWrite is true if the desired node metadata has changed. needsPass is true if another node may have
 	// become admissible.
 	needsNodeWrite, needsPass bool
+	// followsPods is true if the node needs the watch of its pods.
+	followsPods bool
 }
 
 // reconcileNode reconciles all NodeWrights and Maintenances on a node. It returns the requeue delay, or zero to wait for the next event.
@@ -97,6 +99,10 @@ func (e *Executor) reconcileNode(ctx context.Context, name string) (time.Duratio
 	returned := e.o.Ledger.RecordDowntime(name, t.downtimeDeadline())
 	if returned || t.needsNodeWrite || !nodemeta.Decide(node, e.DesiredMetadata(node), e.o.NodeMeta).Empty() { // the writer may have run before the desired metadata was known
 		e.o.Nodes.Enqueue(name)
+	}
+	if !t.followsPods && !node.Spec.Unschedulable { // work on a cordoned node may need the watch again
+		e.pods.Release(name, name)
+		e.admissions.remove(name, quarantineWork)
 	}
 	if t.needsPass {
 		e.o.Triggers.Wake()

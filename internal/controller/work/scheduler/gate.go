@@ -1,6 +1,7 @@
 package scheduler
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -27,7 +28,12 @@ func (p *pass) checkGateObjects() {
 		objects = p.snapshot.Gate.Objects
 		dead = view.UnrelatedDeadNodes(p.cluster.Nodes, p.snapshot.Gate, p.maintenancesOn)
 	}
-	p.o.Ledger.SetUnready(planner.UnreadyOf(objects, p.o.Gate.UnreadyReasons(objects, dead)))
+	was := p.o.Ledger.Unready()
+	is := planner.UnreadyOf(objects, p.o.Gate.UnreadyReasons(objects, dead))
+	p.o.Ledger.SetUnready(is)
+	if !maps.Equal(was, is) {
+		p.o.WakeWaiting()
+	}
 }
 
 func (p *pass) maintenancesOn(node string) (all []*fettlev1alpha1.Maintenance) {

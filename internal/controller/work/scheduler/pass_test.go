@@ -38,8 +38,9 @@ func (openGate) UnreadyReasons([]fettlev1alpha1.GateObject, []*corev1.Node) []st
 func newPass(t *testing.T, cached client.Reader, fake *worktest.Env, all ...*view.NodeWright) *pass {
 	leadership := &env.Leadership{Of: fake}
 	s := New(Options{
-		Busy: func() bool { return false },
-		API:  env.API{Cache: cached}, Ledger: ledger.New(), HostWorks: &ledger.HostWorks{Cache: cached}, Triggers: worktest.Triggers(t), Sources: &env.Sources{},
+		WakeWaiting: func() {},
+		Busy:        func() bool { return false },
+		API:         env.API{Cache: cached}, Ledger: ledger.New(), HostWorks: &ledger.HostWorks{Cache: cached}, Triggers: worktest.Triggers(t), Sources: &env.Sources{},
 		Leadership: leadership, Agents: fake, Gate: openGate{}, Jobs: &jobs.Watcher{}, NodeWrights: nodewrights.NewManager(nodewrights.Options{API: env.API{Cache: fakeclient.NewFakeClient()}, Leadership: leadership}),
 	})
 	snapshot := view.NewSnapshot(&fettlev1alpha1.FleetPolicySpec{}, all)

@@ -62,7 +62,9 @@ type Options struct {
 	Jobs        *jobs.Watcher
 	// Busy reports whether granted nodes wait for the API server.
 	Busy func() bool
-	Log  logr.Logger
+	// WakeWaiting reconciles the nodes that wait for pods or parts.
+	WakeWaiting func()
+	Log         logr.Logger
 }
 
 // Scheduler runs the planning passes. Only Disruption is safe for concurrent use.
@@ -112,6 +114,7 @@ func (s *Scheduler) Run(ctx context.Context, nodes toolscache.Store) {
 				continue
 			}
 			stop = now
+			s.o.WakeWaiting()
 		case <-resync:
 		}
 		if err := s.runPass(ctx); err != nil && ctx.Err() == nil {

@@ -1,0 +1,171 @@
+// Package follow keeps small lists current for the nodes that wait for them, such as the pods of one node. A list costs two requests
+// every few hours. Its content can lag, so a caller may conclude from it only that it must go on waiting.
+//
+// Unlike an informer, a list has no content once its watch has ended, so an outage cannot pass for a quiet node.
+package follow
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	apimeta "k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/util/sets"
+	"k8s.io/apimachinery/pkg/util/wait"
+	"k8s.io/apimachinery/pkg/watch"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+)
+
+const (
+	// watchTime is the shortest life of a watch. The longest is twice that.
+	watchTime = 2 * time.Hour
+	// retryDelay follows the end of a watch. If watches are forbidden, it is the interval of a poll.
+	retryDelay = 5 * time.Second
+)
+
+// Lists follows lists of objects of the type T, such as corev1.Pod. It is safe for concurrent use.
+type Lists[T any] struct {
+	Client client.WithWatch
+	// Select returns an empty list, and the option that selects the objects for a key.
+	Select func(key string) (client.ObjectList, client.ListOption)
+	// Trim returns what is kept of an object, which it may modify.
+	Trim func(*T) T
+	// Wake schedules the reconcile of a node.
+	Wake func(node string, after time.Duration)
+
+	mu sync.Mutex
+	// lists holds the lists by key. It and their fields are guarded by mu.
+	lists map[string]*list[T]
+}
+
+type list[T any] struct {
+	// items holds the objects by namespace and name.
+	items map[string]T
+	nodes sets.Set[string]
+	stop  context.CancelFunc
+}
+
+// Get returns the objects for a key, which must not be modified. From then on, a change of them or the end of their watch wakes the
+// node. The watch also ends with the context.
+func (l *Lists[T]) Get(ctx context.Context, key, node string) ([]T, error) {
+	l.mu.Lock()
+	if known := l.lists[key]; known != nil {
+		defer l.mu.Unlock()
+		return l.subscribe(known, node), nil
+	}
+	l.mu.Unlock()
+
+	fresh, version, err := l.read(ctx, key)
+	if err != nil {
+		return nil, fmt.Errorf("list %T of %s: %w", *new(T), key, err)
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.lists == nil {
+		l.lists = map[string]*list[T]{}
+	}
+	if l.lists[key] == nil { // another node may have been faster
+		l.lists[key] = fresh
+		ctx, fresh.stop = context.WithCancel(ctx)
+		go l.watch(ctx, key, fresh, version)
+	}
+	return l.subscribe(l.lists[key], node), nil
+}
+
+func (l *Lists[T]) subscribe(to *list[T], node string) []T {
+	if !to.nodes.Has(node) {
+		to.nodes.Insert(node)
+		l.Wake(node, 0) // its reconcile may have missed a WakeAll
+	}
+	items := make([]T, 0, len(to.items))
+	for _, name := range slices.Sorted(maps.Keys(to.items)) {
+		items = append(items, to.items[name])
+	}
+	return items
+}
+
+func (l *Lists[T]) read(ctx context.Context, key string) (_ *list[T], version string, _ error) {
+	objects, selection := l.Select(key)
+	if err := l.Client.List(ctx, objects, selection); err != nil {
+		return nil, "", err
+	}
+	fresh := &list[T]{items: map[string]T{}, nodes: sets.New[string]()}
+	return fresh, objects.GetResourceVersion(), apimeta.EachListItem(objects, func(o runtime.Object) error {
+		fresh.items[nameOf(o)] = l.Trim(any(o).(*T))
+		return nil
+	})
+}
+
+func nameOf(o runtime.Object) string { return client.ObjectKeyFromObject(o.(client.Object)).String() }
+
+func (l *Lists[T]) watch(ctx context.Context, key string, followed *list[T], version string) {
+	defer l.drop(key, followed)
+	objects, selection := l.Select(key)
+	seconds := int64(wait.Jitter(watchTime, 1).Seconds())
+	// Bookmarks keep a proxy from closing an idle watch.
+	options := &metav1.ListOptions{ResourceVersion: version, TimeoutSeconds: &seconds, AllowWatchBookmarks: true}
+	events, err := l.Client.Watch(ctx, objects, selection, &client.ListOptions{Raw: options})
+	if err != nil {
+		return // the next Get lists the objects, and reports an outage
+	}
+	defer events.Stop()
+	for event := range events.ResultChan() {
+		if event.Type == watch.Error {
+			return
+		}
+		if event.Type != watch.Bookmark {
+			l.apply(followed, event)
+		}
+	}
+}
+
+func (l *Lists[T]) apply(to *list[T], event watch.Event) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if event.Type == watch.Deleted {
+		delete(to.items, nameOf(event.Object))
+	} else {
+		to.items[nameOf(event.Object)] = l.Trim(any(event.Object).(*T))
+	}
+	l.wake(to, 0)
+}
+
+func (l *Lists[T]) drop(key string, ended *list[T]) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	ended.stop()
+	if l.lists[key] == ended {
+		delete(l.lists, key)
+	}
+	l.wake(ended, retryDelay)
+}
+
+func (l *Lists[T]) wake(of *list[T], after time.Duration) {
+	for node := range of.nodes {
+		l.Wake(node, after)
+	}
+}
+
+// WakeAll wakes the nodes that follow any list.
+func (l *Lists[T]) WakeAll() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, followed := range l.lists {
+		l.wake(followed, 0)
+	}
+}
+
+// Release undoes Get, and stops the watch unless another node follows it.
+func (l *Lists[T]) Release(key, node string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if followed := l.lists[key]; followed != nil && followed.nodes.Delete(node).Len() == 0 {
+		followed.stop()
+		delete(l.lists, key)
+	}
+}

@@ -1,0 +1,64 @@
+package follow
+
+import (
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/fettle-dev/fettle/internal/decide/eviction"
+)
+
+// Pods returns Lists whose keys are node names.
+func Pods(c client.WithWatch, wake func(node string, after time.Duration)) *Lists[corev1.Pod] {
+	return &Lists[corev1.Pod]{Client: c, Wake: wake, Trim: trimPod, Select: func(node string) (client.ObjectList, client.ListOption) {
+		return &corev1.PodList{}, client.MatchingFields{"spec.nodeName": node}
+	}}
+}
+
+// Budgets returns Lists whose keys are namespaces.
+func Budgets(c client.WithWatch, wake func(node string, after time.Duration)) *Lists[policyv1.PodDisruptionBudget] {
+	return &Lists[policyv1.PodDisruptionBudget]{Client: c, Wake: wake, Trim: trimBudget, Select: func(namespace string) (client.ObjectList, client.ListOption) {
+		return &policyv1.PodDisruptionBudgetList{}, client.InNamespace(namespace)
+	}}
+}
+
+func trimBudget(budget *policyv1.PodDisruptionBudget) policyv1.PodDisruptionBudget {
+	budget.ManagedFields = nil
+	return *budget
+}
+
+// trimPod drops the large fields that the packages eviction and gpupods do not read.
+func trimPod(pod *corev1.Pod) corev1.Pod {
+	pod.ManagedFields = only(pod.ManagedFields, eviction.SetsNode)
+	mirror, isMirror := pod.Annotations[corev1.MirrorPodAnnotationKey]
+	pod.Annotations = nil
+	if isMirror {
+		metav1.SetMetaDataAnnotation(&pod.ObjectMeta, corev1.MirrorPodAnnotationKey, mirror)
+	}
+	pod.Spec.Affinity = nil
+	pod.Spec.Volumes = only(pod.Spec.Volumes, func(v corev1.Volume) bool { return v.EmptyDir != nil })
+	for _, containers := range [][]corev1.Container{pod.Spec.InitContainers, pod.Spec.Containers} {
+		for i := range containers {
+			containers[i] = corev1.Container{Name: containers[i].Name, Resources: containers[i].Resources}
+		}
+	}
+	for _, statuses := range [][]corev1.ContainerStatus{pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses} {
+		for i := range statuses {
+			s := &statuses[i]
+			*s = corev1.ContainerStatus{Name: s.Name, State: s.State, LastTerminationState: s.LastTerminationState, Ready: s.Ready, RestartCount: s.RestartCount}
+		}
+	}
+	return *pod
+}
+
+// only returns the first item that matches in a new slice, or nil.
+func only[T any](items []T, matches func(T) bool) []T {
+	if at := slices.IndexFunc(items, matches); at >= 0 {
+		return []T{items[at]}
+	}
+	return nil
+}
