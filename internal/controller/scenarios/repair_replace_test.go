@@ -94,6 +94,7 @@ func TestReplace(t *testing.T) {
 			p.breakCheck(1, gpuCheck)
 			p.awaitState("the other deletion", p.history(p.Name(1), terminating))
 			p.terminate(1)
+			time.Sleep(time.Second) // the next planning pass applies the limit
 			must.NoError(p.t, p.Client.Delete(p.t.Context(), slow, client.GracePeriodSeconds(0)))
 			time.Sleep(50 * time.Minute)
 			p.assertNotDeleted(node)
