@@ -177,6 +177,7 @@ type nodeHistory struct {
 	cordoned    map[string]bool
 	maxCordoned int
 	order       []string
+	uncordons   int
 	// boots lists the boot IDs of each node.
 	boots map[string][]string
 	err   error
@@ -185,14 +186,20 @@ type nodeHistory struct {
 // watchNodes records the workers' history until the test ends or assertOneAtATime is called.
 func (f *fleet) watchNodes(t *testing.T) *nodeHistory {
 	t.Helper()
-	list, err := f.Kube.CoreV1().Nodes().List(t.Context(), metav1.ListOptions{LabelSelector: stack.WorkerLabel})
+	return f.watchNodesWith(t, stack.WorkerLabel)
+}
+
+// watchNodesWith is watchNodes for the nodes of a label selector.
+func (f *fleet) watchNodesWith(t *testing.T, selector string) *nodeHistory {
+	t.Helper()
+	list, err := f.Kube.CoreV1().Nodes().List(t.Context(), metav1.ListOptions{LabelSelector: selector})
 	must.NoError(t, err)
 	ctx, cancel := context.WithCancel(t.Context())
 	s := &nodeHistory{cancel: cancel, done: make(chan struct{}), cordoned: map[string]bool{}, boots: map[string][]string{}}
 	for i := range list.Items {
 		s.observe(&list.Items[i])
 	}
-	versions, err := f.Kube.CoreV1().Nodes().Watch(ctx, metav1.ListOptions{LabelSelector: stack.WorkerLabel, ResourceVersion: list.ResourceVersion})
+	versions, err := f.Kube.CoreV1().Nodes().Watch(ctx, metav1.ListOptions{LabelSelector: selector, ResourceVersion: list.ResourceVersion})
 	must.NoError(t, err)
 	go func() {
 		defer close(s.done)
@@ -225,7 +232,8 @@ func (s *nodeHistory) observe(node *corev1.Node) {
 		}
 		s.maxCordoned = max(s.maxCordoned, len(s.cordoned))
 	}
-	if !node.Spec.Unschedulable {
+	if !node.Spec.Unschedulable && s.cordoned[node.Name] {
+		s.uncordons++
 		delete(s.cordoned, node.Name)
 	}
 	if boot := node.Status.NodeInfo.BootID; boot != "" && !slices.Contains(s.boots[node.Name], boot) {
@@ -253,6 +261,16 @@ func (s *nodeHistory) assertOneAtATime(t *testing.T, order []string, boots int) 
 		if len(s.boots[n]) != 1+boots {
 			t.Errorf("node %s had the boot IDs %v, want %d reboots", n, s.boots[n], boots)
 		}
+	}
+}
+
+// assertNoUncordon ends the history, and fails the test if a node lost its cordon, however briefly.
+func (s *nodeHistory) assertNoUncordon(t *testing.T) {
+	t.Helper()
+	s.cancel()
+	<-s.done
+	if s.err != nil || s.uncordons > 0 {
+		t.Errorf("%v had %d uncordons (error %v), want none", s.order, s.uncordons, s.err)
 	}
 }
 

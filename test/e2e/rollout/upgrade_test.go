@@ -24,7 +24,8 @@ import (
 )
 
 const (
-	released = "05541c18"
+	release020 = "05541c18"
+	release040 = "704b3b14"
 	// bootLog gets a line at every boot.
 	bootLog     = "/var/lib/boots"
 	bootLogUnit = "[Service]\nType=oneshot\nExecStart=/bin/sh -c 'echo boot >> " + bootLog + "'\n[Install]\nWantedBy=multi-user.target\n"
@@ -47,22 +48,28 @@ spec:
 `
 )
 
-// TestLiveUpgrade upgrades a cluster of the last release in two halves. During each, a stage of a rollout runs and a repair is
+// upgradeOrder divides an upgrade into two halves.
+type upgradeOrder struct {
+	name          string
+	first, second half
+}
+
+type half []func(*liveUpgrade)
+
+var (
+	controllerFirst   = upgradeOrder{"controller first", half{upgradeChart, upgradeController}, half{upgradeAgents}}
+	agentsFirst       = upgradeOrder{"agents first", half{upgradeChart, upgradeAgents}, half{upgradeController}}
+	agentsBeforeChart = upgradeOrder{"agents before the chart", half{upgradeAgents}, half{upgradeChart, upgradeController}}
+)
+
+// TestLiveUpgrade upgrades a cluster of 0.2.0 in two halves. During each, a stage of a rollout runs and a repair is
 // open. Between them, with mixed versions, work finishes and further work starts.
 func TestLiveUpgrade(t *testing.T) {
 	tier.Full(t)
 	t.Parallel()
-	type half []func(*testing.T, *fleet)
-	for _, order := range []struct {
-		name          string
-		first, second half
-	}{
-		{"controller first", half{upgradeChart, upgradeController}, half{upgradeAgents}},
-		{"agents first", half{upgradeChart, upgradeAgents}, half{upgradeController}},
-		{"agents before the chart", half{upgradeAgents}, half{upgradeChart, upgradeController}},
-	} {
+	for _, order := range []upgradeOrder{controllerFirst, agentsFirst, agentsBeforeChart} {
 		t.Run(order.name, func(t *testing.T) {
-			u := newLiveUpgrade(t)
+			u := newLiveUpgrade(t, stack.Options{Release: release020})
 			u.across(order.first, u.startWork())
 			u.across(order.second, u.continueWork())
 			u.finishWork()
@@ -73,27 +80,30 @@ func TestLiveUpgrade(t *testing.T) {
 // liveUpgrade is a fleet whose names are the three nodes of a rollout. Two more nodes are repaired.
 type liveUpgrade struct {
 	*fleet
-	t *testing.T
+	t       *testing.T
+	release string
 	// early is rebooted before the upgrade, and late between its halves.
 	early, late string
-	history     *nodeHistory
+	// spares get no work.
+	spares  []string
+	history *nodeHistory
 }
 
 type check = func(context.Context) error
 
-func newLiveUpgrade(t *testing.T) *liveUpgrade {
+// newLiveUpgrade adds its five nodes and its values to the options. As many nodes as the options name become spares.
+func newLiveUpgrade(t *testing.T, options stack.Options) *liveUpgrade {
 	t.Helper()
-	f := newFleet(t, stack.Options{
-		Nodes: []string{"up-a", "up-b", "up-c", "up-d", "up-e"}, Release: released,
-		HelmFlags: []string{"--set=fleetPolicy.spec.disruption.maxUnavailable=100%", "--set=exampleRules.enabled=true"},
-	})
-	u := &liveUpgrade{fleet: f, t: t, early: f.names[3], late: f.names[4]}
+	options.Nodes = append(options.Nodes, "up-a", "up-b", "up-c", "up-d", "up-e")
+	options.HelmFlags = append(options.HelmFlags, "--set=fleetPolicy.spec.disruption.maxUnavailable=100%", "--set=exampleRules.enabled=true")
+	f := newFleet(t, options)
+	u := &liveUpgrade{fleet: f, t: t, release: options.Release, early: f.names[3], late: f.names[4], spares: f.names[5:]}
 	for _, n := range f.Nodes {
 		must.NoError(t, n.Machine.WriteFile(t.Context(), "/etc/systemd/system/boots.service", bootLogUnit, 0o644))
 		f.run(t, n.Name, "systemctl enable boots")
-		await.For(u.t, "a healthy node", f.Says(n.Name, fettlev1alpha1.ConditionHealthy, "True", ""), f.runsRelease(n.Name, true))
+		await.For(u.t, "a healthy node", f.Says(n.Name, fettlev1alpha1.ConditionHealthy, "True", ""), u.runsRelease(n.Name, true))
 	}
-	_, err := f.ControlPlane.Kubectl(t.Context(), "label", "node", u.early, u.late, stack.WorkerLabel+"-")
+	_, err := f.ControlPlane.Kubectl(t.Context(), slices.Concat([]string{"label", "node"}, f.names[3:], []string{stack.WorkerLabel + "-"})...)
 	must.NoError(t, err)
 	f.names = f.names[:3]
 	u.history = f.watchNodes(t)
@@ -137,11 +147,11 @@ func (u *liveUpgrade) finishWork() {
 }
 
 // across waits for a state, and checks that the upgrades do not change it.
-func (u *liveUpgrade) across(upgrades []func(*testing.T, *fleet), state check) {
+func (u *liveUpgrade) across(upgrades half, state check) {
 	u.t.Helper()
 	await.For(u.t, "the work to advance", state)
 	for _, upgrade := range upgrades {
-		upgrade(u.t, u.fleet)
+		upgrade(u)
 	}
 	must.NoError(u.t, stack.Holds(u.t.Context(), 5*time.Second, state))
 }
@@ -208,39 +218,39 @@ func (u *liveUpgrade) repairIs(node, want string) check {
 }
 
 // runsRelease checks whether a node's agent reports the released version.
-func (f *fleet) runsRelease(node string, want bool) check {
+func (u *liveUpgrade) runsRelease(node string, want bool) check {
 	return func(ctx context.Context) error {
-		host, err := f.GetHost(ctx, node)
+		host, err := u.GetHost(ctx, node)
 		if err != nil {
 			return err
 		}
-		if agent := host.Status.Agent; agent == nil || (agent.Version == released) != want {
+		if agent := host.Status.Agent; agent == nil || (agent.Version == u.release) != want {
 			return fmt.Errorf("node %s has the agent %+v", node, agent)
 		}
 		return nil
 	}
 }
 
-func upgradeChart(t *testing.T, f *fleet) { must.NoError(t, f.UpgradeChart(t.Context())) }
+func upgradeChart(u *liveUpgrade) { must.NoError(u.t, u.UpgradeChart(u.t.Context())) }
 
-func upgradeAgents(t *testing.T, f *fleet) {
-	group, ctx := errgroup.WithContext(t.Context())
-	for _, n := range f.Nodes {
+func upgradeAgents(u *liveUpgrade) {
+	group, ctx := errgroup.WithContext(u.t.Context())
+	for _, n := range u.Nodes {
 		group.Go(func() error { return n.UpgradeAgent(ctx) })
-		group.Go(func() error { return await.Poll(ctx, "the new agent", f.runsRelease(n.Name, false)) })
+		group.Go(func() error { return await.Poll(ctx, "the new agent", u.runsRelease(n.Name, false)) })
 	}
-	must.NoError(t, group.Wait())
+	must.NoError(u.t, group.Wait())
 }
 
-func upgradeController(t *testing.T, f *fleet) {
+func upgradeController(u *liveUpgrade) {
 	leader := func() string {
 		var lease coordinationv1.Lease
-		must.NoError(t, f.Client.Get(t.Context(), client.ObjectKey{Namespace: fettlev1alpha1.InstallNamespace, Name: "fettle-controller"}, &lease))
+		must.NoError(u.t, u.Client.Get(u.t.Context(), client.ObjectKey{Namespace: fettlev1alpha1.InstallNamespace, Name: "fettle-controller"}, &lease))
 		return ptr.Deref(lease.Spec.HolderIdentity, "")
 	}
 	old := leader()
-	must.NoError(t, f.UpgradeController())
-	await.For(t, "the new controller to lead", func(context.Context) error {
+	must.NoError(u.t, u.UpgradeController())
+	await.For(u.t, "the new controller to lead", func(context.Context) error {
 		if leader() == old {
 			return fmt.Errorf("%s holds the Lease", old)
 		}
