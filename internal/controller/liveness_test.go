@@ -1,8 +1,6 @@
 package controller
 
 import (
-	"context"
-	"encoding/json"
 	"fmt"
 	"regexp"
 	"slices"
@@ -10,17 +8,17 @@ import (
 	"testing"
 	"time"
 
-	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller/liveness/silence"
 	"github.com/fettle-dev/fettle/internal/decide/breaker"
 	"github.com/fettle-dev/fettle/test/await"
+	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 const (
@@ -36,96 +34,6 @@ func livenessOptions(t testing.TB) Options {
 	// The fleet is small, and a busy test host makes the controller Blind at times, so relax the limits.
 	o.Fleet = breaker.Limits{Window: grace, MaxSilences: 100, MaxSilencesPercent: 100, SuspendAbovePercent: 100, Cooldown: time.Second}
 	return o
-}
-
-// fakeAgent simulates the API requests of an agent: it reports once at startup and renews its Lease. It does not report
-// again when its Host becomes Unknown, because the tests check that the controller does not cause that needlessly.
-type fakeAgent struct {
-	w    *fixture
-	node *corev1.Node
-
-	serial int
-	stop   context.CancelFunc
-	done   chan struct{}
-}
-
-func (a *fakeAgent) start(t *testing.T) {
-	t.Helper()
-	a.w.waitForHost(t, a.node)
-	a.report(t)
-	ctx, stop := context.WithCancel(context.Background())
-	a.stop, a.done = stop, make(chan struct{})
-	go func() {
-		defer close(a.done)
-		tick := time.NewTicker(heartbeatInterval)
-		defer tick.Stop()
-		for {
-			_ = a.renewLease(ctx) // it fails while the namespace is gone
-			select {
-			case <-ctx.Done():
-				return
-			case <-tick.C:
-			}
-		}
-	}()
-	t.Cleanup(a.kill)
-}
-
-// kill stops the agent without a final report.
-func (a *fakeAgent) kill() {
-	a.stop()
-	<-a.done
-}
-
-func (a *fakeAgent) renewLease(ctx context.Context) error {
-	a.serial++
-	// The renewal time runs backwards, to show that the agent's clock does not matter.
-	renewed := metav1.NewMicroTime(time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC).Add(-time.Duration(a.serial) * time.Second))
-	lease := &coordinationv1.Lease{
-		TypeMeta:   metav1.TypeMeta{APIVersion: "coordination.k8s.io/v1", Kind: "Lease"},
-		ObjectMeta: metav1.ObjectMeta{Namespace: fettlev1alpha1.LeaseNamespace, Name: a.node.Name},
-		Spec:       coordinationv1.LeaseSpec{HolderIdentity: new("test"), LeaseDurationSeconds: new(int32(1)), RenewTime: &renewed},
-	}
-	return a.w.apply(ctx, lease, "")
-}
-
-// report applies the agent's status to the Node and then to the Host.
-func (a *fakeAgent) report(t *testing.T) {
-	t.Helper()
-	now := metav1.Now().Rfc3339Copy()
-	node := map[string]any{"apiVersion": "v1", "kind": "Node", "metadata": map[string]any{"name": a.node.Name},
-		"status": map[string]any{"conditions": []corev1.NodeCondition{{Type: fettlev1alpha1.ConditionHealthy, Status: "True", Reason: "OK", Message: "test", LastHeartbeatTime: now, LastTransitionTime: now}}}}
-	host := map[string]any{"apiVersion": "fettle.dev/v1alpha1", "kind": "Host", "metadata": map[string]any{"name": a.node.Name},
-		"status": fettlev1alpha1.HostStatus{
-			Conditions:     []metav1.Condition{{Type: fettlev1alpha1.HostReady, Status: "True", Reason: fettlev1alpha1.ReasonHeartbeatReceived, Message: "test", LastTransitionTime: now}},
-			Agent:          &fettlev1alpha1.HostAgent{Version: "test", ID: "test", Mode: "Service", BootID: "test", StartedAt: now},
-			ConditionTypes: []string{fettlev1alpha1.ConditionHealthy},
-		}}
-	for _, err := range []error{
-		a.w.applyAny(t.Context(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: a.node.Name}}, node, "status"),
-		a.w.applyAny(t.Context(), &fettlev1alpha1.Host{ObjectMeta: metav1.ObjectMeta{Name: a.node.Name}}, host, "status"),
-	} {
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-}
-
-func (f *fixture) apply(ctx context.Context, obj client.Object, subresource string) error {
-	return f.applyAny(ctx, obj.DeepCopyObject().(client.Object), obj, subresource)
-}
-
-// applyAny applies content to the object with server-side apply, as an agent does.
-func (f *fixture) applyAny(ctx context.Context, obj client.Object, content any, subresource string) error {
-	encoded, err := json.Marshal(content)
-	if err != nil {
-		return err
-	}
-	patch := client.RawPatch(types.ApplyPatchType, encoded)
-	if subresource != "" {
-		return f.SubResource(subresource).Patch(ctx, obj, patch, client.FieldOwner("fettle-nodeagent"), client.ForceOwnership)
-	}
-	return f.Patch(ctx, obj, patch, client.FieldOwner("fettle-nodeagent"), client.ForceOwnership)
 }
 
 // waitForHost waits for the Host of a node and returns it.
@@ -169,9 +77,10 @@ func TestLiveness(t *testing.T) {
 	t.Parallel()
 	w := newFixture(t)
 	w.runController(t, livenessOptions(t))
-	agent := &fakeAgent{w: w, node: w.addNode(t, "silent", "hosts")}
-	agent.start(t)
-	outer := t
+	silent := w.addNode(t, "silent", "hosts")
+	w.waitForHost(t, silent)
+	agent := w.startAgent(t, silent.Name, fleet.Options{LeaseInterval: heartbeatInterval, IgnoresHosts: true})
+	must.NoError(t, agent.Report(t.Context(), 0))
 
 	t.Run("a Host belongs to its Node and is replaced with it", func(t *testing.T) {
 		node := w.addNode(t, "a", "hosts")
@@ -189,10 +98,11 @@ func TestLiveness(t *testing.T) {
 	})
 
 	t.Run("a recovered agent owns its conditions again", func(t *testing.T) {
-		agent.kill()
-		w.waitForSilent(t, agent.node)
+		agent.RestLeases(true)
+		w.waitForSilent(t, silent)
 		time.Sleep(time.Second) // within the same second, both would own the equal transition time
-		agent.start(outer)
+		must.NoError(t, agent.Report(t.Context(), 0))
+		agent.RestLeases(false)
 		w.waitForEvent(t, "silent", "AgentBack", "HearAgent", "renews its lease again")
 		managed := w.getNode(t, "silent").ManagedFields
 		for _, m := range managed {
@@ -207,7 +117,7 @@ func TestLiveness(t *testing.T) {
 		defer w.kubectl(t, "delete", "fleetpolicy", fettlev1alpha1.FleetPolicyName)
 		assertNotSilent := func() {
 			t.Helper()
-			if c := conditionOf(w.getNode(t, agent.node.Name), fettlev1alpha1.ConditionHealthy); c.Status != corev1.ConditionTrue {
+			if c := conditionOf(w.getNode(t, silent.Name), fettlev1alpha1.ConditionHealthy); c.Status != corev1.ConditionTrue {
 				t.Errorf("the node of a live agent has %v", c)
 			}
 		}

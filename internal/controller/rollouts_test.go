@@ -1,8 +1,6 @@
 package controller
 
 import (
-	"context"
-	"sync"
 	"testing"
 	"time"
 
@@ -11,13 +9,12 @@ import (
 	storagev1 "k8s.io/api/storage/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/controlplane"
+	"github.com/fettle-dev/fettle/test/fleet"
 )
 
 // TestRolloutWithShippedRBAC rolls out a NodeWright with the whole controller and its shipped RBAC permissions. The
@@ -30,7 +27,7 @@ func TestRolloutWithShippedRBAC(t *testing.T) {
 	o.LeaderElect, o.HostLifecycleGracePeriod = true, time.Hour
 	w.runController(t, o)
 	w.setNodeCondition(t, "a", "Ready", "True")
-	w.startFakeAgents(t)
+	w.startAgent(t, "a", fleet.Options{Work: &fleet.Work{}})
 	if err := w.ControlPlane.Apply(t.Context(), "../../deploy/nodewright/nodewright.nvidia.com_nodewrights.yaml", "../../deploy/nodewright/nodewright.nvidia.com_deploymentpolicies.yaml"); err != nil {
 		t.Fatal(err)
 	}
@@ -83,84 +80,12 @@ func TestRolloutWithShippedRBAC(t *testing.T) {
 	t.Run("Skyhooks", func(t *testing.T) { testSkyhooks(t, w) })
 }
 
-// startFakeAgents simulates the agents of all nodes. They run scriptedProgress until the test ends.
-func (f *fixture) startFakeAgents(t testing.TB) {
+// startAgent starts a simulated agent on an existing node.
+func (f *fixture) startAgent(t testing.TB, node string, options fleet.Options) *fleet.Fleet {
 	t.Helper()
-	f.reportOnHosts(t)
-	ctx, cancel := context.WithCancel(context.Background())
-	watch, err := f.Watch(ctx, &fettlev1alpha1.HostWorkList{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		for e := range watch.ResultChan() {
-			work, is := e.Object.(*fettlev1alpha1.HostWork)
-			if !is || e.Type == "DELETED" {
-				continue
-			}
-			was := work.DeepCopy()
-			work.Status.Work = nil
-			for i := range work.Spec.Work {
-				work.Status.Work = append(work.Status.Work, scriptedProgress(&work.Spec.Work[i]))
-			}
-			_ = f.Status().Patch(ctx, work, client.MergeFrom(was)) // on failure, the watch delivers a later version
-		}
-	}()
-	t.Cleanup(func() {
-		cancel()
-		watch.Stop()
-		<-done
-	})
-}
-
-// scriptedProgress finishes all work immediately. A package named "failing" fails until it is retried.
-func scriptedProgress(p *fettlev1alpha1.PlannedWork) fettlev1alpha1.WorkProgress {
-	progress := fettlev1alpha1.WorkProgress{
-		NodeWright: p.NodeWright, UID: p.UID, Revision: p.Revision, AdmissionID: p.Admission.ID,
-		Status: nodewrightv1alpha1.StatusComplete, Ended: p.Admission.Outcome != "",
-	}
-	for _, pkg := range p.Packages {
-		state := nodewrightv1alpha1.PackageStatus{Name: pkg.Name, Version: pkg.Spec.Version, Image: pkg.Spec.Image, Stage: "config", State: "complete"}
-		switch {
-		case pkg.Spec.Interrupt != nil && !p.Admission.Drained:
-			progress.Status, progress.NeedsDrain = nodewrightv1alpha1.StatusInProgress, true
-			continue
-		case pkg.Name == "failing" && pkg.Retry == "":
-			progress.Status, state.State = nodewrightv1alpha1.StatusErroring, "erroring"
-		}
-		progress.Packages = append(progress.Packages, fettlev1alpha1.PackageProgress{PackageStatus: state})
-	}
-	return progress
-}
-
-// reportOnHosts registers an agent on every Host until the test ends. These agents have no Lease, so the controller needs a long
-// grace period.
-func (f *fixture) reportOnHosts(t testing.TB) {
-	t.Helper()
-	const status = `{"status":{"agent":{"version":"test","id":"test","mode":"Service","bootID":"","startedAt":"2026-01-01T00:00:00Z"}}}`
-	ctx := t.Context()
-	var done sync.WaitGroup
-	done.Go(func() {
-		for ctx.Err() == nil { // the API server may close a watch at any time
-			watch, err := f.Watch(ctx, &fettlev1alpha1.HostList{})
-			for err == nil {
-				e, open := <-watch.ResultChan()
-				if !open {
-					break
-				}
-				if host, ok := e.Object.(*fettlev1alpha1.Host); ok && e.Type == "ADDED" {
-					err = client.IgnoreNotFound(f.Status().Patch(ctx, host, client.RawPatch(types.MergePatchType, []byte(status))))
-				}
-			}
-			if err != nil && ctx.Err() == nil {
-				t.Errorf("report on Hosts: %v", err)
-				return
-			}
-		}
-	})
-	t.Cleanup(done.Wait)
+	options.Nodes = 1
+	options.Customize = func(_ int, n *corev1.Node) { n.Name = node }
+	return fleet.ForTest(t, f.ControlPlane, options)
 }
 
 // undrainedVolume returns a volume on a node and a pod that uses it. The drain does not evict the pod, so it must not

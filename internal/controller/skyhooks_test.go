@@ -3,6 +3,7 @@ package controller
 import (
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -15,7 +16,9 @@ import (
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/backoff"
 	"github.com/fettle-dev/fettle/internal/controller/nodewrights/takeover"
+	"github.com/fettle-dev/fettle/internal/packages/stages"
 	"github.com/fettle-dev/fettle/test/await"
+	"github.com/fettle-dev/fettle/test/fleet"
 )
 
 // operatorCRD stands in for the CRD of an early Skyhook operator, which has no status blocked.
@@ -79,10 +82,13 @@ func testSkyhooks(t *testing.T, w *fixture) {
 		return w.kubectl(t, "get", what, "--ignore-not-found", "--output=name") != ""
 	}
 
+	outer := t // the agents outlive their subtests
 	const state = `{"failing|1.0.0":{"name":"failing","version":"1.0.0","stage":"apply","state":"erroring"}}`
 	t.Run("nothing is imported while the operator runs", func(t *testing.T) {
 		stopOperator := w.runOperator(t)
 		w.addNode(t, "old-00", "old", corev1.Taint{Key: "skyhook.nvidia.com", Value: "runtime-required", Effect: "NoSchedule"})
+		var tries atomic.Int32
+		w.startAgent(outer, "old-00", fleet.Options{Work: &fleet.Work{Fails: func(int, stages.Task) bool { return tries.Add(1) == 1 }}})
 		w.kubectl(t, "annotate", "node", "old-00", "skyhook.nvidia.com/nodeState_old="+state, "skyhook.nvidia.com/cordon_old=true")
 		w.kubectl(t, "cordon", "old-00")
 		w.applyManifest(t, operatorCRD)
@@ -138,6 +144,7 @@ func testSkyhooks(t *testing.T, w *fixture) {
 			t.Fatal(err)
 		}
 		w.addNode(t, "new-00", "new")
+		w.startAgent(outer, "new-00", fleet.Options{Work: &fleet.Work{}})
 		w.applyManifest(t, "{apiVersion: skyhook.nvidia.com/v1alpha1, kind: DeploymentPolicy, metadata: {name: careful}, spec: {default: {budget: {count: 1}, strategy: {fixed: {}}}}}")
 		w.applySkyhook(t, "new", "", `deploymentPolicy: careful, interruptionBudget: {}, pause: false, packages: {tuning: {name: tuning, version: 1.0.0, image: "example.com/a:1.0.0"}}`)
 		w.waitForKubectl(t, "get skyhook new", "complete", "1/1", "careful Imported")

@@ -15,6 +15,7 @@ import (
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/test/await"
+	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/must"
 )
 
@@ -38,7 +39,7 @@ func TestUpgradeOfOnlyTheImage(t *testing.T) {
 	o, registry := testOptions(t), prometheus.NewRegistry()
 	o.HostLifecycleGracePeriod, o.Metrics = time.Hour, registry
 	w.runController(t, o)
-	w.startFakeAgents(t)
+	w.startAgent(t, "a", fleet.Options{Work: &fleet.Work{}})
 	rollOut := func(name string) {
 		t.Helper()
 		nw := &nodewrightv1alpha1.NodeWright{ObjectMeta: metav1.ObjectMeta{Name: name}}

@@ -28,7 +28,7 @@ type agent struct {
 	fleet *Fleet
 	index int
 	name  string
-	id    string
+	id    string        // locked like silent
 	wake  chan struct{} // triggers an immediate renewal
 	work  *worker       // nil if Options.Work is nil
 
@@ -61,6 +61,7 @@ type agent struct {
 	silent       bool // written with both locks held, so either is enough for reading
 	down         bool // the host is rebooting or dead; locked like silent
 	boots        int
+	givenBootID  string // from SetBootID
 	shortages    []fettlev1alpha1.DeviceShortage
 	hardware     *fettlev1alpha1.HostHardware
 	serials      int                  // how many serial numbers the host has used
@@ -90,13 +91,16 @@ func newAgent(f *Fleet, i int) *agent {
 	return a
 }
 
-// join creates the Node, publishes the conditions and creates the Lease. An existing Node is reused. It runs before the
+// join creates the Node, publishes the conditions and creates the Lease. An existing Node or Lease is reused. It runs before the
 // agent's goroutines start.
 func (a *agent) join(ctx context.Context) error {
 	if err := a.register(ctx); err != nil {
 		return err
 	}
-	return a.renew(ctx)
+	if err := a.renew(ctx); !apierrors.IsAlreadyExists(err) {
+		return err
+	}
+	return a.renew(ctx) // the first try has read the Lease
 }
 
 // register creates the Node and publishes the conditions.
@@ -208,7 +212,7 @@ func (a *agent) renewed(lease *coordinationv1.Lease) *coordinationv1.Lease {
 	next := lease.DeepCopy()
 	next.Spec.HolderIdentity = &a.id
 	next.Spec.LeaseDurationSeconds = ptr.To(max(1, int32((4 * a.fleet.opts.LeaseInterval).Seconds())))
-	next.Spec.RenewTime = ptr.To(metav1.NowMicro())
+	next.Spec.RenewTime = ptr.To(metav1.NewMicroTime(a.fleet.opts.LeaseClock()))
 	return next
 }
 

@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -19,7 +20,7 @@ func (a *agent) bootID() string {
 }
 
 func (a *agent) bootIDLocked() string {
-	return fmt.Sprintf("%.40s-boot-%d", a.fleet.opts.Machines+a.name, a.boots)
+	return cmp.Or(a.givenBootID, fmt.Sprintf("%.40s-boot-%d", a.fleet.opts.Machines+a.name, a.boots))
 }
 
 func (a *agent) nodeUID() types.UID {
@@ -89,6 +90,7 @@ func (a *agent) boot(ctx context.Context, shutdown int, delay time.Duration, boo
 		a.mu.Lock()
 		defer a.mu.Unlock()
 		a.boots++
+		a.givenBootID = ""
 		a.started = time.Now()
 		return nil
 	}

@@ -51,6 +51,11 @@ type Options struct {
 	NoLeases bool
 	// SkipsHeartbeats makes an agent renew its Lease only after it has started. The controller then needs LastHeartbeat.
 	SkipsHeartbeats bool
+	// LeaseClock returns the renewal time of a Lease. The default is time.Now.
+	LeaseClock func() time.Time
+	// IgnoresHosts keeps the agents from watching their Hosts. They then do not correct the status Unknown, so a test sees every
+	// needless mark. The first Host status needs Report.
+	IgnoresHosts bool
 	// Booted is called when node i has booted, before its agent reports. It may block, and may be nil.
 	Booted func(i int)
 	// Work makes the agents run their HostWork, which requires the HostWork CRD. If it is nil, they ignore HostWorks.
@@ -154,7 +159,7 @@ func Start(ctx context.Context, config *rest.Config, opts Options) (*Fleet, erro
 		f.running.Wait()
 		return nil, fmt.Errorf("start fleet: %w", err)
 	}
-	if f.hosts != nil {
+	if f.hosts != nil && !opts.IgnoresHosts {
 		f.running.Go(func() { f.watchHosts(running) })
 	}
 	working, stopWork := context.WithCancel(running)
@@ -181,6 +186,9 @@ func setDefaults(opts *Options) {
 	}
 	if opts.LeaseInterval == 0 {
 		opts.LeaseInterval = 10 * time.Second
+	}
+	if opts.LeaseClock == nil {
+		opts.LeaseClock = time.Now
 	}
 	if opts.Conditions == nil {
 		names := []string{fettlev1alpha1.ConditionHealthy, fettlev1alpha1.ConditionNetworkReady, fettlev1alpha1.ConditionStorageReady}

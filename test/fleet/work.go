@@ -39,6 +39,8 @@ type Work struct {
 	// Resolves returns the digest of a version's tag in the registry of node i. If nil, the agents report no digests. A task
 	// fails without running if another node has reported a different digest; a real agent would keep pulling.
 	Resolves func(i int, version string) string
+	// EditsStatus may change the status that node i is about to report for a plan. It does not change what runs, and may be nil.
+	EditsStatus func(i int, spec *fettlev1alpha1.HostWorkSpec, status *fettlev1alpha1.HostWorkStatus)
 	// KeepsPackages keeps the state of work that leaves the plan, as a real host does. A NodeWright that is created again then
 	// inherits the complete stages.
 	KeepsPackages bool
@@ -280,6 +282,9 @@ func (w *worker) reportStatus(ctx context.Context, hostPlan plan.Plan, now time.
 	status := w.spec.Status(plan.HostStatus{BootID: w.boot}, hostPlan, progress, w.reported, now)
 	w.addEvidence(status.Work)
 	w.addDigests(status.Work)
+	if w.opts.EditsStatus != nil {
+		w.opts.EditsStatus(w.index, &w.target.Spec, &status)
+	}
 	status = plan.WithConditions(status, w.reported, w.target, now)
 	w.urgent = plan.IsUrgent(w.reported, status)
 	switch {

@@ -1,97 +1,84 @@
 package scenarios
 
 import (
-	"context"
 	"fmt"
-	"sync"
 	"testing"
 	"time"
 
-	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/util/wait"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller"
+	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/must"
 )
 
 // grace is how long an agent may be silent.
 var grace = controller.DefaultOptions().HostLifecycleGracePeriod
 
-// fakeAgent reports when the test says so, and renews its Lease. Unlike the agents of test/fleet, it does not report again when its
-// Host becomes Unknown, so a test sees every needless mark.
-type fakeAgent struct {
-	f    *fixture
+// agent is a fleet of one node, which reports its health only when the test says so.
+type agent struct {
+	*fleet.Fleet
 	node *corev1.Node
-	boot string
-	// kill stops the agent without a final report.
-	kill func()
-
-	mu sync.Mutex
-	id string // the holder of the Lease; written with mu held
 }
 
-func (f *fixture) startAgent(t *testing.T, node *corev1.Node) *fakeAgent {
+// firstBoot is the boot ID with which an agent starts.
+const firstBoot = "boot-1"
+
+// startAgent starts the agent of an existing node, and lets it report. If work is nil, it ignores its HostWork.
+func (f *fixture) startAgent(t *testing.T, node *corev1.Node, work *fleet.Work) *agent {
 	t.Helper()
-	a := &fakeAgent{f: f, node: node, boot: "test", id: "test"}
-	a.start(t)
+	f.waitForHost(t, node)
+	a := &agent{node: node, Fleet: f.startFleet(t, fleet.Options{
+		Nodes:        1,
+		Customize:    func(_ int, n *corev1.Node) { n.Name = node.Name },
+		Conditions:   []fleet.Condition{{Type: fettlev1alpha1.ConditionHealthy, Status: corev1.ConditionTrue}},
+		IgnoresHosts: true,
+		// The clock runs backwards, to show that it does not matter.
+		LeaseClock: func() time.Time { return time.Unix(1<<32-time.Now().Unix(), 0) },
+		Work:       work,
+	})}
+	a.reportBoot(t, firstBoot)
 	return a
 }
 
 // startAgents creates a pool of nodes, each with an agent that has reported.
-func (f *fixture) startAgents(t *testing.T, pool string, count int) (agents []*fakeAgent) {
+func (f *fixture) startAgents(t *testing.T, pool string, count int) (agents []*agent) {
 	t.Helper()
 	for i := range count {
-		agents = append(agents, f.startAgent(t, f.addNode(t, fmt.Sprintf("%s-%02d", pool, i), pool)))
+		agents = append(agents, f.startAgent(t, f.addNode(t, fmt.Sprintf("%s-%02d", pool, i), pool), nil))
 	}
 	return agents
 }
 
-func (a *fakeAgent) start(t *testing.T) {
+// startFleet starts agents on either kind of API server.
+func (f *fixture) startFleet(t *testing.T, options fleet.Options) *fleet.Fleet {
 	t.Helper()
-	a.f.waitForHost(t, a.node)
-	a.report(t)
-	ctx, stop := context.WithCancel(t.Context())
-	var running sync.WaitGroup
-	running.Go(func() { wait.UntilWithContext(ctx, a.renewLease, 10*time.Second) })
-	a.kill = func() {
-		stop()
-		running.Wait()
+	if f.sim == nil {
+		return fleet.ForTest(t, f.plane, options)
 	}
-	t.Cleanup(a.kill)
+	return f.sim.StartFleet(options)
 }
 
-func (a *fakeAgent) renewLease(ctx context.Context) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	// The renewal time runs backwards, to show that the agent's clock does not matter.
-	renewed := metav1.NewMicroTime(time.Unix(1<<32-time.Now().Unix(), 0))
-	lease := &coordinationv1.Lease{
-		ObjectMeta: metav1.ObjectMeta{Namespace: fettlev1alpha1.LeaseNamespace, Name: a.node.Name},
-		Spec:       coordinationv1.LeaseSpec{HolderIdentity: new(a.id), LeaseDurationSeconds: new(int32(40)), RenewTime: &renewed},
-	}
-	if apierrors.IsNotFound(a.f.Patch(ctx, lease, client.Merge)) {
-		_ = a.f.Create(ctx, lease) // after any failure, the next renewal tries again
-	}
+// kill lets the agent's Lease expire.
+func (a *agent) kill() { a.RestLeases(true) }
+
+// revive makes the agent report and renew its Lease.
+func (a *agent) revive(t *testing.T) {
+	t.Helper()
+	must.NoError(t, a.Report(t.Context(), 0))
+	a.RestLeases(false)
+	a.Revive(0)
 }
 
-// report writes the agent's status to the Node and then to the Host.
-func (a *fakeAgent) report(t *testing.T) {
+// reportBoot makes the agent report with a boot ID, regardless of the kubelet's.
+func (a *agent) reportBoot(t *testing.T, id string) {
 	t.Helper()
-	now := metav1.Now()
-	a.f.patch(t, a.node, fmt.Sprintf(`{"status":{"conditions":[{"type":%q,"status":"True","reason":"OK","message":"test","lastHeartbeatTime":%[2]q,"lastTransitionTime":%[2]q}]}}`,
-		fettlev1alpha1.ConditionHealthy, now.UTC().Format(time.RFC3339)), "status")
-	host := &fettlev1alpha1.Host{ObjectMeta: metav1.ObjectMeta{Name: a.node.Name}, Status: fettlev1alpha1.HostStatus{
-		Conditions:     []metav1.Condition{{Type: fettlev1alpha1.HostReady, Status: "True", Reason: fettlev1alpha1.ReasonHeartbeatReceived, LastTransitionTime: now}},
-		Agent:          &fettlev1alpha1.HostAgent{Version: "test", ID: a.id, Mode: "Service", BootID: a.boot, StartedAt: now},
-		ConditionTypes: []string{fettlev1alpha1.ConditionHealthy, fettlev1alpha1.ConditionNetworkReady},
-	}}
-	must.NoError(t, a.f.Status().Patch(t.Context(), host, client.Merge))
+	a.SetBootID(0, id)
+	must.NoError(t, a.Report(t.Context(), 0))
 }
 
 // waitForHost waits for the Host of a node and returns it.

@@ -36,7 +36,7 @@ type fixture struct {
 	plane *controlplane.ControlPlane
 	// config is the controller's connection.
 	config *rest.Config
-	// agents runs the work of the nodes from join and createNodes.
+	// agents scripts the reports of the nodes from join and createNodes.
 	agents *scriptedWork
 }
 
@@ -163,7 +163,7 @@ func (f *fixture) addNode(t *testing.T, name, pool string, taints ...corev1.Tain
 }
 
 // createNodes joins Ready nodes named n0, n1 and so on.
-func (f *fixture) createNodes(t *testing.T, count int, changes ...func(int, *corev1.Node)) []*fakeAgent {
+func (f *fixture) createNodes(t *testing.T, count int, changes ...func(int, *corev1.Node)) []*agent {
 	t.Helper()
 	nodes := make([]*corev1.Node, count)
 	for i := range nodes {
@@ -176,17 +176,17 @@ func (f *fixture) createNodes(t *testing.T, count int, changes ...func(int, *cor
 }
 
 // join creates nodes whose agents have reported and run scripted work. It needs no running controller.
-func (f *fixture) join(t *testing.T, nodes ...*corev1.Node) (agents []*fakeAgent) {
+func (f *fixture) join(t *testing.T, nodes ...*corev1.Node) (agents []*agent) {
 	t.Helper()
 	if f.agents == nil {
-		f.agents = startScriptedWork(t, f)
+		f.agents = &scriptedWork{f: f, running: map[string]*agent{}}
 	}
 	for _, n := range nodes {
 		f.create(t, n)
 		f.patch(t, n, `{"spec":{"taints":null}}`) // a real API server taints new nodes
 		host := &fettlev1alpha1.Host{ObjectMeta: metav1.ObjectMeta{Name: n.Name}, Spec: fettlev1alpha1.HostSpec{NodeUID: n.UID}}
 		must.NoError(t, client.IgnoreAlreadyExists(f.Create(t.Context(), host)))
-		agents = append(agents, f.startAgent(t, n))
+		agents = append(agents, f.agents.start(t, n))
 	}
 	return agents
 }

@@ -82,7 +82,7 @@ func TestGitOpsResultOfFailedAndFixedRollout(t *testing.T) {
 			simulateRestore(t, func(p *restorable) {
 				const name = "nodewright/calm"
 				p.f.createNodes(p.t, 3)
-				p.f.agents.setBehavior(p.t, "n0", failsVersion("1.0.0"))
+				p.f.agents.setBehavior("n0", failsVersion("1.0.0"))
 				versions := p.f.recordStatuses(p.t)
 				p.unobserved(name, func() { p.f.create(p.t, batchedPolicy("careful"), nodeWright("calm", pace)) })
 				p.settlesAs(name, gitops.Failed, p.shows(name, `{.status.conditions[?(@.type=="Stalled")].reason}`, cause))
@@ -295,7 +295,7 @@ spec:
 		return h.Run(t.Context(), "upgrade", "--install", "calm", chart, "--wait", "--timeout="+timeout, "--set=version="+version)
 	}
 	f.createNodes(t, 2)
-	f.agents.setBehavior(t, "n0", failsVersion("1.0.1"))
+	f.agents.setBehavior("n0", failsVersion("1.0.1"))
 	f.create(t, batchedPolicy("careful"))
 	if out, err := install("1.0.0", "3s"); err == nil || !strings.Contains(out, "deadline exceeded") {
 		t.Fatalf("without a controller, want a timeout, got: %s", out)

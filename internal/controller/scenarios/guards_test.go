@@ -82,7 +82,7 @@ func TestControlPlaneMemberFailsDuringTheLastStageOfAnother(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, func(t *testing.T, f *fixture) {
 				f.createNodes(t, 2, func(_ int, n *corev1.Node) { n.Labels[planner.ControlPlaneLabel] = "" })
-				f.agents.setBehavior(t, "n0", func(planned *fettlev1alpha1.PlannedWork, p *fettlev1alpha1.WorkProgress) {
+				f.agents.setBehavior("n0", func(planned *fettlev1alpha1.PlannedWork, p *fettlev1alpha1.WorkProgress) {
 					neverFinishes(planned, p)
 					p.Interrupt = nil
 				})

@@ -82,7 +82,7 @@ func TestRolloutSurvivesLeaderFailover(t *testing.T) {
 		const nodes, budget = 12, 3
 		f.createNodes(t, nodes)
 		for i := range nodes {
-			f.agents.setBehavior(t, fmt.Sprint("n", i), neverFinishes)
+			f.agents.setBehavior(fmt.Sprint("n", i), neverFinishes)
 		}
 		f.createPolicy(t)
 		f.objects(t).patch("fleetpolicy/default", fmt.Sprintf("{disruption: {maxUnavailable: %d}}", budget))
@@ -104,7 +104,7 @@ func TestRolloutSurvivesLeaderFailover(t *testing.T) {
 				for _, work := range memapi.Stored[*fettlev1alpha1.HostWork](f.sim.API) {
 					if planned := plannedOf(work, "loud"); planned != nil && planned.Admission.Drained && !finished.Has(work.Name) {
 						finished.Insert(work.Name)
-						f.agents.setBehavior(t, work.Name, nil)
+						f.agents.setBehavior(work.Name, nil)
 						return true, ""
 					}
 				}

@@ -6,8 +6,11 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/simcluster/memapi"
 )
 
@@ -17,7 +20,7 @@ func TestAgents(t *testing.T) {
 		stop := f.startController(t).Stop
 
 		silentNode := f.addNode(t, "silent", "agents")
-		silent := f.startAgent(t, silentNode)
+		silent := f.startAgent(t, silentNode, nil)
 		f.createRule(t, "healthy", "agents", func(r *rule) { r.Spec.Conditions[0].Type = fettlev1alpha1.ConditionHealthy })
 
 		step(t, "nothing is written while an agent renews its Lease, regardless of its clock", func() {
@@ -28,6 +31,8 @@ func TestAgents(t *testing.T) {
 			f.waitForTaints(t, "silent")
 		})
 		step(t, "a silent agent becomes Unknown on Node and Host, and its node is held", func() {
+			owns := client.RawPatch(types.MergePatchType, []byte(`{"status":{"conditionTypes":["fettle.dev/Healthy","fettle.dev/NetworkReady"]}}`))
+			must.NoError(t, f.Status().Patch(t.Context(), f.waitForHost(t, silentNode), owns))
 			silent.kill()
 			f.waitForSilent(t, silentNode)
 			f.waitForTaints(t, "silent", "r.example.com/healthy=pending:NoSchedule")
@@ -55,7 +60,7 @@ func TestAgents(t *testing.T) {
 			f.waitForSilent(t, silentNode)
 		})
 		step(t, "a recovered agent restores its status, and the controller only removes the taint", func() {
-			silent.start(t)
+			silent.revive(t)
 			f.waitForTaints(t, "silent")
 			f.waitForEvent(t, "silent", "AgentBack", "HearAgent", "renews its lease again")
 			if writes := f.writesDuring(2 * grace); len(writes) > 0 {
@@ -65,7 +70,7 @@ func TestAgents(t *testing.T) {
 		})
 		step(t, "the HeartbeatImpaired condition of a live agent is not overwritten", func() {
 			n := f.addNode(t, "impaired", "agents")
-			impaired := f.startAgent(t, n)
+			impaired := f.startAgent(t, n, nil)
 			f.waitForTaints(t, "impaired")
 			impaired.kill()
 			f.patch(t, n, `{"status":{"conditions":[{"type":"fettle.dev/AgentReady","status":"False","reason":"HeartbeatImpaired","message":"test"}]}}`, "status")
@@ -78,13 +83,13 @@ func TestAgents(t *testing.T) {
 			if c := conditionOf(f.node(t, "impaired"), "fettle.dev/AgentReady"); c == nil || c.Status != corev1.ConditionFalse || c.Reason != fettlev1alpha1.ReasonHeartbeatImpaired {
 				t.Errorf("got condition %v, want False with reason HeartbeatImpaired", c)
 			}
-			impaired.start(t)
+			impaired.revive(t)
 			f.waitForTaints(t, "impaired")
 		})
 		step(t, "a live agent whose node shows AgentSilent is prompted to report again", func() {
 			f.patch(t, silentNode, `{"status":{"conditions":[{"type":"fettle.dev/Healthy","status":"Unknown","reason":"AgentSilent"}]}}`, "status")
 			f.waitForHostReady(t, silentNode, "Unknown", fettlev1alpha1.ReasonHostStatusUnknown)
-			silent.report(t)
+			must.NoError(t, silent.Report(t.Context(), 0))
 			f.waitForTaints(t, "silent")
 			f.waitForHostReady(t, silentNode, "True", fettlev1alpha1.ReasonHeartbeatReceived)
 		})
@@ -96,7 +101,7 @@ func TestAgents(t *testing.T) {
 			if writes := f.writesSince(mark).Where(toNode); len(writes) > 0 {
 				t.Errorf("unexpected writes:\n%s", writes)
 			}
-			late := f.startAgent(t, bare)
+			late := f.startAgent(t, bare, nil)
 			f.waitForHostReady(t, bare, "True", fettlev1alpha1.ReasonHeartbeatReceived)
 			late.kill()
 			f.waitForSilent(t, bare)
@@ -104,8 +109,7 @@ func TestAgents(t *testing.T) {
 		step(t, "conditions from before a reboot become Unknown while the Lease is still valid", func() {
 			n := f.addNode(t, "rebooting", "agents")
 			f.reportBoot(t, n, "boot-1")
-			a := &fakeAgent{f: f, node: n, boot: "boot-1", id: "test"}
-			a.start(t)
+			a := f.startAgent(t, n, nil)
 			f.waitForHostReady(t, n, "True", fettlev1alpha1.ReasonHeartbeatReceived)
 			f.waitForTaints(t, "rebooting")
 			if writes := f.writesDuring(grace); len(writes) > 0 {
@@ -116,8 +120,7 @@ func TestAgents(t *testing.T) {
 			f.waitForTaints(t, "rebooting", "r.example.com/healthy=pending:NoSchedule")
 			f.waitForEvent(t, "rebooting", "AgentBehindBoot", "SetConditionsUnknown", "has booted")
 
-			a.boot = "boot-2"
-			a.report(t)
+			a.reportBoot(t, "boot-2")
 			f.waitForTaints(t, "rebooting")
 			f.waitForEvent(t, "rebooting", "AgentBack", "HearAgent", "renews its lease again")
 			if writes := f.writesDuring(2 * grace); len(writes) > 0 {
@@ -126,8 +129,7 @@ func TestAgents(t *testing.T) {
 			f.waitForHostReady(t, n, "True", fettlev1alpha1.ReasonHeartbeatReceived)
 
 			versions := f.watchNode(t, "rebooting")
-			a.boot = "boot-3" // the agent reports the boot before the kubelet
-			a.report(t)
+			a.reportBoot(t, "boot-3") // the agent reports the boot before the kubelet
 			f.reportBoot(t, n, "boot-3")
 			f.reportBoot(t, n, "") // a kubelet that reports no boot ID
 			f.settle()
@@ -141,26 +143,21 @@ func TestAgents(t *testing.T) {
 		step(t, "a reboot while no controller ran is detected from the new Lease holder", func() {
 			n := f.addNode(t, "unseen", "agents")
 			f.reportBoot(t, n, "boot-1")
-			a := &fakeAgent{f: f, node: n, boot: "boot-1", id: "first"}
-			a.start(t)
-			ahead := &fakeAgent{f: f, node: f.addNode(t, "ahead", "agents"), boot: "boot-1", id: "first"}
-			f.reportBoot(t, ahead.node, "boot-1")
-			ahead.start(t)
+			a := f.startAgent(t, n, nil)
+			aheadNode := f.addNode(t, "ahead", "agents")
+			f.reportBoot(t, aheadNode, "boot-1")
+			ahead := f.startAgent(t, aheadNode, nil)
 			f.waitForTaints(t, "unseen")
 			f.waitForTaints(t, "ahead")
 			stop()
 			f.reportBoot(t, n, "boot-2")
-			a.mu.Lock()
-			a.id = "second" // it renews the Lease, so the agent is not silent
-			a.mu.Unlock()
-			ahead.boot = "boot-2"
-			ahead.report(t)
+			a.SetAgentID(0, "second") // it renews the Lease, so the agent is not silent
+			ahead.reportBoot(t, "boot-2")
 			mark := f.mark()
 			stop = f.startController(t).Stop
 			f.waitForSilent(t, n)
 			f.waitForEvent(t, "unseen", "AgentBehindBoot", "SetConditionsUnknown", "has booted")
-			a.boot = "boot-2"
-			a.report(t)
+			a.reportBoot(t, "boot-2")
 			f.waitForTaints(t, "unseen")
 			f.settle()
 			toAhead := func(r memapi.Request) bool { return r.Name == "ahead" }

@@ -37,7 +37,7 @@ func (f *fixture) waitForFleetVerdict(t *testing.T, verdict breaker.Verdict, rea
 }
 
 // countSilent counts the nodes that show AgentSilent.
-func (f *fixture) countSilent(t *testing.T, agents []*fakeAgent) int {
+func (f *fixture) countSilent(t *testing.T, agents []*agent) int {
 	t.Helper()
 	n := 0
 	for _, a := range agents {
@@ -145,7 +145,7 @@ func TestFleet(t *testing.T) {
 		})
 		step(t, "any number of recovered agents are released immediately", func() {
 			for _, a := range dead {
-				a.start(t)
+				a.revive(t)
 			}
 			for _, a := range dead {
 				f.waitForTaints(t, a.node.Name)
@@ -168,11 +168,11 @@ func TestFleet(t *testing.T) {
 // reinstalled before them.
 func TestLeftoverConditionsWithoutAgentsSuspendMarking(t *testing.T) {
 	simulate(t, func(t *testing.T, f *fixture) {
-		var gone []*fakeAgent
+		var gone []*agent
 		for i := range 4 {
 			n := f.addNode(t, fmt.Sprint("left-", i), "left")
 			f.setCondition(t, n.Name, fettlev1alpha1.ConditionHealthy, corev1.ConditionTrue)
-			gone = append(gone, &fakeAgent{node: n})
+			gone = append(gone, &agent{node: n})
 		}
 		f.createPolicy(t)
 		f.startController(t)

@@ -70,7 +70,7 @@ func TestSilenceOfAllAgentsIsVisible(t *testing.T) {
 		}
 
 		for _, a := range agents {
-			a.start(t)
+			a.revive(t)
 		}
 		p.awaitState("the recovery", p.shows("rule/healthy", counts, "3 3 0 Enforced"), p.shows("nodewright/calm", "{.status.conditions[*].type}", "Ready"))
 	})

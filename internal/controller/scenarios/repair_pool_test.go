@@ -97,11 +97,7 @@ func (p *pool) start(opts fleet.Options) {
 	opts.Prefix, opts.Labels = p.name+"-", map[string]string{"pool": p.name}
 	opts.GPUs = max(opts.GPUs, p.gpus)
 	opts.ForgetsFaults = p.forgetsFaults
-	if p.f.sim != nil {
-		p.Fleet = p.f.sim.StartFleet(opts)
-	} else {
-		p.Fleet = fleet.ForTest(p.t, p.f.plane, opts)
-	}
+	p.Fleet = p.f.startFleet(p.t, opts)
 	for i := range p.Size() {
 		p.awaitState("the agent to report", p.HostReady(p.Name(i), metav1.ConditionTrue, "HeartbeatReceived"), p.Tainted(p.Name(i), corev1.TaintNodeNotReady, false))
 	}

@@ -29,7 +29,7 @@ func TestBatchStartsAtAPIServerSpeed(t *testing.T) {
 		nodes := []string{"n0", "n1", "n2", "n3", "n4"}
 		f.createNodes(t, len(nodes))
 		for _, node := range nodes {
-			f.agents.setBehavior(t, node, neverFinishes)
+			f.agents.setBehavior(node, neverFinishes)
 		}
 		f.create(t, nodeWright("long", withInterrupt))
 		var inFlight atomic.Int32
@@ -58,7 +58,7 @@ func TestQueuedGrantIsReevaluated(t *testing.T) {
 				n.Labels["pool"] = "later"
 			}
 		})
-		f.agents.setBehavior(t, "n0", neverFinishes)
+		f.agents.setBehavior("n0", neverFinishes)
 		f.create(t, nodeWright("loud", withInterrupt))
 		slow, release := context.WithCancel(t.Context())
 		defer release()
@@ -93,8 +93,8 @@ func TestQueuedGrantIsReevaluated(t *testing.T) {
 
 		f.create(t, &fettlev1alpha1.FleetPolicy{ObjectMeta: metav1.ObjectMeta{Name: fettlev1alpha1.FleetPolicyName},
 			Spec: fettlev1alpha1.FleetPolicySpec{Disruption: &fettlev1alpha1.DisruptionPolicy{MaxUnavailable: intstr.FromInt32(2)}}})
-		f.agents.setBehavior(t, "n1", neverFinishes)
-		f.agents.setBehavior(t, "n5", neverFinishes)
+		f.agents.setBehavior("n1", neverFinishes)
+		f.agents.setBehavior("n5", neverFinishes)
 		f.settle()
 
 		release()

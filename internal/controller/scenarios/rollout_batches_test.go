@@ -18,8 +18,8 @@ func TestRolloutHaltsAndResumes(t *testing.T) { simulate(t, rolloutHaltsAndResum
 
 func rolloutHaltsAndResumes(t *testing.T, f *fixture) {
 	f.createNodes(t, 3)
-	f.agents.setBehavior(t, "n0", failsUntilRetry)
-	f.agents.setBehavior(t, "n1", failsUntilRetry)
+	f.agents.setBehavior("n0", failsUntilRetry)
+	f.agents.setBehavior("n1", failsUntilRetry)
 	f.create(t, batchedPolicy("careful"), nodeWright("calm", withPolicy("careful")))
 	l := f.startController(t)
 	f.awaitCondition(t, "calm", status.Halted, status.BatchesFailed)
@@ -62,7 +62,7 @@ func rolloutHaltsAndResumes(t *testing.T, f *fixture) {
 func TestHaltSurvivesPolicyDeletion(t *testing.T) {
 	simulate(t, func(t *testing.T, f *fixture) {
 		f.createNodes(t, 3)
-		f.agents.setBehavior(t, "n0", failsUntilRetry)
+		f.agents.setBehavior("n0", failsUntilRetry)
 		rack := nodewrightv1alpha1.Compartment{Name: "rack", Selector: metav1.LabelSelector{MatchLabels: map[string]string{"pool": "a"}},
 			Budget: nodewrightv1alpha1.DeploymentBudget{Count: new(int32(2))}, Strategy: &batchedPolicy("").Spec.Default.Strategy}
 		policy := func() *nodewrightv1alpha1.DeploymentPolicy {
@@ -100,7 +100,7 @@ func TestHaltSurvivesPolicyDeletion(t *testing.T) {
 			return apimeta.FindStatusCondition(f.get(t, "calm").Status.Conditions, status.DeploymentPolicyNotFound) == nil
 		})
 		checkHalted("with the recreated policy")
-		f.agents.setBehavior(t, "n0", nil)
+		f.agents.setBehavior("n0", nil)
 		f.runOperation(t, fettlev1alpha1.OperationSpec{Action: fettlev1alpha1.ActionRetry, NodeWright: "calm", Package: "tuning"})
 		f.runOperation(t, fettlev1alpha1.OperationSpec{Action: fettlev1alpha1.ActionResetBatches, NodeWright: "calm"})
 		f.awaitStatus(t, "calm", nodewrightv1alpha1.StatusComplete, "3/3")
@@ -111,7 +111,7 @@ func TestHaltSurvivesPolicyDeletion(t *testing.T) {
 func TestNewVersionResetsBatchesAcrossLeaderChange(t *testing.T) {
 	simulate(t, func(t *testing.T, f *fixture) {
 		f.createNodes(t, 3)
-		f.agents.setBehavior(t, "n0", failsVersion("1.0.0"))
+		f.agents.setBehavior("n0", failsVersion("1.0.0"))
 		f.create(t, batchedPolicy("careful"), nodeWright("calm", withPolicy("careful")))
 		first := f.startController(t)
 		f.awaitCondition(t, "calm", status.Halted, status.BatchesFailed)
@@ -129,8 +129,8 @@ func TestVersionChangeDoesNotStartSecondBatch(t *testing.T) {
 		f.createNodes(t, 4)
 		policy := batchedPolicy("careful")
 		policy.Spec.Default.Budget.Count, policy.Spec.Default.Strategy.Fixed.InitialBatch = new(int32(4)), 2
-		f.agents.setBehavior(t, "n0", failsVersion("1.0.0"))
-		f.agents.setBehavior(t, "n1", neverFinishes)
+		f.agents.setBehavior("n0", failsVersion("1.0.0"))
+		f.agents.setBehavior("n1", neverFinishes)
 		f.create(t, policy, nodeWright("calm", withPolicy("careful")))
 		first := f.startController(t)
 		f.awaitStatus(t, "calm", nodewrightv1alpha1.StatusInProgress, "0/4")
@@ -153,7 +153,7 @@ func TestVersionChangeDoesNotStartSecondBatch(t *testing.T) {
 		if b := f.get(t, "calm").Status.CompartmentStatuses[nodewrightv1alpha1.DefaultCompartment].BatchState; b == nil || b.CurrentBatch != 1 || b.ConsecutiveFailures != 0 {
 			t.Errorf("batch state = %+v, want batch 1 without failures", b)
 		}
-		f.agents.setBehavior(t, "n1", nil)
+		f.agents.setBehavior("n1", nil)
 		f.awaitStatus(t, "calm", nodewrightv1alpha1.StatusComplete, "4/4")
 	})
 }

@@ -115,7 +115,7 @@ func TestFleetPolicyLimitsUnavailableNodes(t *testing.T) {
 		f.create(t, &fettlev1alpha1.FleetPolicy{ObjectMeta: metav1.ObjectMeta{Name: fettlev1alpha1.FleetPolicyName},
 			Spec: fettlev1alpha1.FleetPolicySpec{Disruption: &fettlev1alpha1.DisruptionPolicy{MaxUnavailable: intstr.FromInt32(2)}}})
 		for i := range 4 {
-			f.agents.setBehavior(t, fmt.Sprintf("n%d", i), neverFinishes)
+			f.agents.setBehavior(fmt.Sprintf("n%d", i), neverFinishes)
 		}
 		f.create(t, nodeWright("loud", withInterrupt))
 		f.startController(t)
@@ -127,7 +127,7 @@ func TestFleetPolicyLimitsUnavailableNodes(t *testing.T) {
 			t.Error("more nodes were admitted than maxUnavailable allows")
 		}
 		for i := range 4 {
-			f.agents.setBehavior(t, fmt.Sprintf("n%d", i), nil)
+			f.agents.setBehavior(fmt.Sprintf("n%d", i), nil)
 		}
 		f.awaitStatus(t, "loud", nodewrightv1alpha1.StatusComplete, "4/4")
 		for i := range 3 {
@@ -143,8 +143,8 @@ func TestFleetPolicyLimitsUnavailableNodes(t *testing.T) {
 func TestUnignoredNodeWaitsForSlot(t *testing.T) {
 	simulate(t, func(t *testing.T, f *fixture) {
 		f.createNodes(t, 2)
-		f.agents.setBehavior(t, "n0", neverFinishes)
-		f.agents.setBehavior(t, "n1", neverFinishes)
+		f.agents.setBehavior("n0", neverFinishes)
+		f.agents.setBehavior("n1", neverFinishes)
 		f.create(t, nodeWright("calm", withBudget(1)))
 		f.startController(t)
 		ignore := func(value string) {
@@ -160,7 +160,7 @@ func TestUnignoredNodeWaitsForSlot(t *testing.T) {
 		await.That(t, "the second node to be admitted", func() bool { return f.admissionOf(t, "n1", "calm") != nil })
 		ignore("false")
 		await.That(t, "the first node to wait for a slot", func() bool { return plannedOf(f.work(t, "n0"), "calm").Hold == string(planner.PlaceTaken) })
-		f.agents.setBehavior(t, "n1", nil)
+		f.agents.setBehavior("n1", nil)
 		await.That(t, "the first node to resume", func() bool { return plannedOf(f.work(t, "n0"), "calm").Hold == "" })
 	})
 }
@@ -194,20 +194,17 @@ func TestDisruptionReportsBudgetUsage(t *testing.T) {
 func TestAddedInterruptIsCheckedAgainstBudget(t *testing.T) {
 	simulate(t, func(t *testing.T, f *fixture) {
 		f.createNodes(t, 2)
-		for _, node := range []string{"n0", "n1"} {
-			f.agents.setBehavior(t, node, func(_ *fettlev1alpha1.PlannedWork, p *fettlev1alpha1.WorkProgress) {
-				p.Status = nodewrightv1alpha1.StatusInProgress
-			})
-		}
+		f.agents.slow.Store(true)
 		f.create(t, nodeWright("calm"), &fettlev1alpha1.FleetPolicy{ObjectMeta: metav1.ObjectMeta{Name: fettlev1alpha1.FleetPolicyName},
 			Spec: fettlev1alpha1.FleetPolicySpec{Disruption: &fettlev1alpha1.DisruptionPolicy{MaxUnavailable: intstr.FromInt32(1)}}})
 		f.startController(t)
 		await.That(t, "both nodes to be admitted", func() bool { return f.admissionOf(t, "n0", "calm") != nil && f.admissionOf(t, "n1", "calm") != nil })
-		f.edit(t, "calm", func(nw *nodewrightv1alpha1.NodeWright) { withInterrupt(&nw.Spec) })
+		f.edit(t, "calm", func(nw *nodewrightv1alpha1.NodeWright) {
+			nw.Spec.Packages["tuning"] = nodewrightv1alpha1.Package{Version: "2.0.0", Image: "example.com/tuning"}
+			withInterrupt(&nw.Spec)
+		})
 		await.That(t, "one of them to be drained", func() bool { return f.admissionOf(t, "n0", "calm").Drained != f.admissionOf(t, "n1", "calm").Drained })
 		f.awaitCondition(t, "calm", status.PolicyHolds, "BudgetSpent")
-		f.agents.setBehavior(t, "n0", nil)
-		f.agents.setBehavior(t, "n1", nil)
 		f.awaitStatus(t, "calm", nodewrightv1alpha1.StatusComplete, "2/2")
 	})
 }

@@ -78,7 +78,7 @@ func TestAddingFirstOrRemovingLastConfigKeyIsDeferred(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			simulate(t, func(t *testing.T, f *fixture) {
 				f.createNodes(t, 1)
-				f.agents.setBehavior(t, "n0", func(_ *fettlev1alpha1.PlannedWork, p *fettlev1alpha1.WorkProgress) {
+				f.agents.setBehavior("n0", func(_ *fettlev1alpha1.PlannedWork, p *fettlev1alpha1.WorkProgress) {
 					p.Status = nodewrightv1alpha1.StatusInProgress
 					for i := range p.Packages {
 						p.Packages[i].Stage, p.Packages[i].State = "apply", "in_progress"
@@ -96,7 +96,7 @@ func TestAddingFirstOrRemovingLastConfigKeyIsDeferred(t *testing.T) {
 				if !planned(tc.before) {
 					t.Error("the change was planned while the node is still applying the previous config")
 				}
-				f.agents.setBehavior(t, "n0", nil)
+				f.agents.setBehavior("n0", nil)
 				await.That(t, "the change to be planned", func() bool { return planned(tc.after) })
 			})
 		})
@@ -115,7 +115,7 @@ func configChangeIsDeferred(t *testing.T, f *fixture) {
 			spec.Packages["tuning"] = p
 		}
 	}
-	f.agents.setBehavior(t, "n1", func(_ *fettlev1alpha1.PlannedWork, p *fettlev1alpha1.WorkProgress) {
+	f.agents.setBehavior("n1", func(_ *fettlev1alpha1.PlannedWork, p *fettlev1alpha1.WorkProgress) {
 		p.Status = nodewrightv1alpha1.StatusInProgress
 		for i := range p.Packages {
 			p.Packages[i].Stage, p.Packages[i].State = "apply", "in_progress"
@@ -141,7 +141,7 @@ func configChangeIsDeferred(t *testing.T, f *fixture) {
 		t.Errorf("active config = %q while a node is still applying the previous one", got)
 	}
 	hash := plannedOf(f.work(t, "n0"), "calm").Packages[0].Config.Hash
-	f.agents.setBehavior(t, "n1", nil)
+	f.agents.setBehavior("n1", nil)
 	await.That(t, "the change to be applied on all nodes", func() bool {
 		for _, n := range []string{"n0", "n1"} {
 			if p := plannedOf(f.work(t, n), "calm"); p.Packages[0].Config.Hash == hash || p.Admission.Outcome != fettlev1alpha1.AdmissionSucceeded {
@@ -180,6 +180,9 @@ func TestSecretsAreSealed(t *testing.T) {
 			&corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "token"}, Data: map[string][]byte{"value": []byte("hush")}},
 			&corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "pull"}, Type: corev1.SecretTypeDockerConfigJson,
 				Data: map[string][]byte{corev1.DockerConfigJsonKey: []byte(`{"auths":{}}`)}})
+		f.agents.setBehavior("n0", func(_ *fettlev1alpha1.PlannedWork, p *fettlev1alpha1.WorkProgress) {
+			p.Status = nodewrightv1alpha1.StatusComplete // only the test has the key
+		})
 		previous := host.DeepCopy()
 		host.Status.Agent.PublicKey = key.PublicKey()
 		if err := f.Status().Patch(t.Context(), host, client.MergeFrom(previous)); err != nil {

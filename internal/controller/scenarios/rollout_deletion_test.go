@@ -29,7 +29,7 @@ func TestDeletionUninstallsAdoptedPackages(t *testing.T) {
 					}
 				})
 				var uninstalled atomic.Bool
-				f.agents.setBehavior(t, "n0", func(planned *fettlev1alpha1.PlannedWork, _ *fettlev1alpha1.WorkProgress) {
+				f.agents.setBehavior("n0", func(planned *fettlev1alpha1.PlannedWork, _ *fettlev1alpha1.WorkProgress) {
 					if len(planned.Packages) == 1 && planned.Packages[0].Desired == fettlev1alpha1.DesiredUninstalled && planned.Adopted != "" {
 						uninstalled.Store(true)
 					}
@@ -97,7 +97,7 @@ func TestNodeWrightDeletionUninstallsAndCleansUp(t *testing.T) {
 func TestHaltDoesNotBlockDeletion(t *testing.T) {
 	simulate(t, func(t *testing.T, f *fixture) {
 		f.createNodes(t, 2)
-		f.agents.setBehavior(t, "n1", func(planned *fettlev1alpha1.PlannedWork, p *fettlev1alpha1.WorkProgress) {
+		f.agents.setBehavior("n1", func(planned *fettlev1alpha1.PlannedWork, p *fettlev1alpha1.WorkProgress) {
 			if planned.Packages[0].Desired == fettlev1alpha1.DesiredApplied {
 				failsUntilRetry(planned, p)
 			}

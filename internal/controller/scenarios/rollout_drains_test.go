@@ -93,15 +93,16 @@ func TestDrainWaitsForVolumesUntilTimeout(t *testing.T) {
 func TestUncordonedNodeIsDrainedAgain(t *testing.T) {
 	simulate(t, func(t *testing.T, f *fixture) {
 		f.createNodes(t, 1)
-		f.agents.setBehavior(t, "n0", neverFinishes)
+		f.agents.slow.Store(true)
 		f.create(t, nodeWright("loud", withInterrupt))
 		f.startController(t)
 		drained := func() bool { a := f.admissionOf(t, "n0", "loud"); return a != nil && a.Drained }
 		await.That(t, "the agent to see that the node is drained", func() bool {
 			p := progressOf(f.work(t, "n0"), "loud")
-			return p != nil && p.Interrupt != nil
+			return p != nil && drained() && !p.NeedsDrain
 		})
 		latePod := f.createPod(t, "late", "n0")
+		f.agents.allowsUncordon.Store(true)
 		await.That(t, "the node to be uncordoned", func() bool {
 			n := f.node(t, "n0")
 			n.Spec.Unschedulable = false
@@ -110,9 +111,6 @@ func TestUncordonedNodeIsDrainedAgain(t *testing.T) {
 		await.That(t, "the node to be drained again", func() bool {
 			return f.Get(t.Context(), client.ObjectKeyFromObject(latePod), latePod) != nil && drained() && f.node(t, "n0").Spec.Unschedulable
 		})
-		f.agents.mu.Lock()
-		defer f.agents.mu.Unlock()
-		f.agents.violations = nil // the agents may have seen this test's uncordon
 	})
 }
 

@@ -23,7 +23,7 @@ import (
 
 // harms makes version 1.0.0 break a node, and any other version cure it.
 func (f *fixture) harms(t *testing.T, node string) {
-	f.agents.setBehavior(t, node, func(planned *fettlev1alpha1.PlannedWork, p *fettlev1alpha1.WorkProgress) {
+	f.agents.setBehavior(node, func(planned *fettlev1alpha1.PlannedWork, p *fettlev1alpha1.WorkProgress) {
 		if p.Status != nodewrightv1alpha1.StatusComplete || planned.Admission.Outcome != "" {
 			return
 		}
@@ -111,7 +111,7 @@ func TestDamageBeforeTheRecreationOfANodeWrightHaltsItsSuccessor(t *testing.T) {
 func TestLostNodesWithOneNameHaltTheRollout(t *testing.T) {
 	simulate(t, func(t *testing.T, f *fixture) {
 		f.createNodes(t, 1)
-		f.agents.setBehavior(t, "n0", neverFinishes)
+		f.agents.setBehavior("n0", neverFinishes)
 		f.create(t, nodeWright("bad", withInterrupt))
 		f.startController(t)
 		for range 3 {
@@ -128,7 +128,7 @@ func TestLostNodesWithOneNameHaltTheRollout(t *testing.T) {
 func TestClosedObjectGateSurvivesTheRecreationOfItsNodeWright(t *testing.T) {
 	simulate(t, func(t *testing.T, f *fixture) {
 		f.createNodes(t, 2)
-		f.agents.setBehavior(t, "n0", neverFinishes)
+		f.agents.setBehavior("n0", neverFinishes)
 		f.setRouter(t, 1)
 		nw := nodeWright("bad", withBudget(1))
 		f.create(t, routerGatePolicy(), nw.DeepCopy())
@@ -136,7 +136,7 @@ func TestClosedObjectGateSurvivesTheRecreationOfItsNodeWright(t *testing.T) {
 		f.settle()
 		f.setRouter(t, 0)
 		f.settle()
-		f.agents.setBehavior(t, "n0", nil)
+		f.agents.setBehavior("n0", nil)
 		f.awaitCondition(t, "bad", status.PolicyHolds, string(planner.GateClosed))
 		f.recreateNodeWright(t, nw)
 		f.assertNotAdmitted(t, "n1", "bad")
@@ -152,25 +152,25 @@ func TestVanishedNodeFailsItsBatch(t *testing.T) {
 	}
 	remove := func(t *testing.T, f *fixture) { must.NoError(t, f.Delete(t.Context(), f.node(t, "n0"))) }
 	for name, c := range map[string]struct {
-		vanish  func(*testing.T, *fixture, *fakeAgent, *simcluster.Controller)
+		vanish  func(*testing.T, *fixture, *agent, *simcluster.Controller)
 		neutral bool
 	}{
-		"deleted": {vanish: func(t *testing.T, f *fixture, _ *fakeAgent, _ *simcluster.Controller) { remove(t, f) }},
-		"never returns": {vanish: func(_ *testing.T, _ *fixture, a *fakeAgent, _ *simcluster.Controller) {
+		"deleted": {vanish: func(t *testing.T, f *fixture, _ *agent, _ *simcluster.Controller) { remove(t, f) }},
+		"never returns": {vanish: func(_ *testing.T, _ *fixture, a *agent, _ *simcluster.Controller) {
 			a.kill()
 			time.Sleep(31 * time.Minute)
 		}},
-		"deleted while no controller runs": {vanish: func(t *testing.T, f *fixture, _ *fakeAgent, leader *simcluster.Controller) {
+		"deleted while no controller runs": {vanish: func(t *testing.T, f *fixture, _ *agent, leader *simcluster.Controller) {
 			leader.Stop()
 			remove(t, f)
 			f.startController(t)
 		}},
-		"broken, then removed by an autoscaler": {vanish: func(t *testing.T, f *fixture, _ *fakeAgent, _ *simcluster.Controller) {
+		"broken, then removed by an autoscaler": {vanish: func(t *testing.T, f *fixture, _ *agent, _ *simcluster.Controller) {
 			f.setCondition(t, "n0", "Ready", "False")
 			announce(t, f)
 			remove(t, f)
 		}},
-		"scaled down while healthy": {neutral: true, vanish: func(t *testing.T, f *fixture, _ *fakeAgent, _ *simcluster.Controller) {
+		"scaled down while healthy": {neutral: true, vanish: func(t *testing.T, f *fixture, _ *agent, _ *simcluster.Controller) {
 			announce(t, f)
 			f.setCondition(t, "n0", "Ready", "Unknown")
 			f.settle()
@@ -180,7 +180,7 @@ func TestVanishedNodeFailsItsBatch(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, func(t *testing.T, f *fixture) {
 				agents := f.createNodes(t, 3)
-				f.agents.setBehavior(t, "n0", neverFinishes)
+				f.agents.setBehavior("n0", neverFinishes)
 				nw := nodeWright("bad", withInterrupt, withPolicy("careful"))
 				f.create(t, batchedPolicy("careful"), nw.DeepCopy())
 				leader := f.startController(t)

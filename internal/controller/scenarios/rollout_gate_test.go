@@ -48,14 +48,14 @@ func routerGatePolicy() *fettlev1alpha1.FleetPolicy {
 func TestBrokenGateObjectHaltsRolloutUntilNewVersion(t *testing.T) {
 	simulate(t, func(t *testing.T, f *fixture) {
 		f.createNodes(t, 2)
-		f.agents.setBehavior(t, "n1", neverFinishes)
+		f.agents.setBehavior("n1", neverFinishes)
 		f.create(t, routerGatePolicy(), batchedPolicy("careful"), nodeWright("calm", withPolicy("careful")))
 		f.setRouter(t, 1)
 		l := f.startController(t)
 		await.That(t, "the last node to be admitted", func() bool { return f.admissionOf(t, "n1", "calm") != nil })
 		f.setRouter(t, 0)
 		f.settle()
-		f.agents.setBehavior(t, "n1", nil)
+		f.agents.setBehavior("n1", nil)
 		time.Sleep(gateTimeout)
 		f.awaitCondition(t, "calm", status.Halted, status.BatchesFailed)
 		f.awaitCondition(t, "calm", status.PolicyHolds, string(planner.GateClosed))
@@ -83,7 +83,7 @@ func TestRolloutWaitsForHealthGate(t *testing.T) {
 		f.setCondition(t, "n0", "fettle.dev/Healthy", "True")
 		f.create(t, batchedPolicy("careful"), &fettlev1alpha1.FleetPolicy{ObjectMeta: metav1.ObjectMeta{Name: fettlev1alpha1.FleetPolicyName},
 			Spec: fettlev1alpha1.FleetPolicySpec{HealthGate: &fettlev1alpha1.HealthGate{}}})
-		f.agents.setBehavior(t, "n0", func(planned *fettlev1alpha1.PlannedWork, _ *fettlev1alpha1.WorkProgress) {
+		f.agents.setBehavior("n0", func(planned *fettlev1alpha1.PlannedWork, _ *fettlev1alpha1.WorkProgress) {
 			if planned.Admission.Drained && planned.Admission.Outcome == "" {
 				f.setCondition(t, "n0", "fettle.dev/Healthy", "False")
 				time.Sleep(time.Second) // this agent reports no check results, and watches of different kinds have no order
@@ -102,7 +102,7 @@ func TestRolloutWaitsForHealthGate(t *testing.T) {
 		if f.admissionOf(t, "n1", "loud") != nil {
 			t.Error("the next node was admitted while the previous one is unhealthy")
 		}
-		f.agents.setBehavior(t, "n0", nil)
+		f.agents.setBehavior("n0", nil)
 		f.setCondition(t, "n0", "fettle.dev/Healthy", "True")
 		await.That(t, "the healthy node to be uncordoned", func() bool {
 			return f.admissionOf(t, "n0", "loud").Outcome == fettlev1alpha1.AdmissionSucceeded && !f.node(t, "n0").Spec.Unschedulable
@@ -113,7 +113,7 @@ func TestRolloutWaitsForHealthGate(t *testing.T) {
 func TestClosedObjectGateSurvivesTheLossOfItsOnlyNode(t *testing.T) {
 	simulate(t, func(t *testing.T, f *fixture) {
 		f.createNodes(t, 2)
-		f.agents.setBehavior(t, "n0", neverFinishes)
+		f.agents.setBehavior("n0", neverFinishes)
 		f.setRouter(t, 1)
 		f.create(t, routerGatePolicy(), nodeWright("bad", withInterrupt, withBudget(1)))
 		f.startController(t)
@@ -138,13 +138,13 @@ func TestClosedObjectGateOutlastsItsOnlyNode(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, func(t *testing.T, f *fixture) {
 				f.createNodes(t, 2)
-				f.agents.setBehavior(t, "n0", neverFinishes)
+				f.agents.setBehavior("n0", neverFinishes)
 				f.setRouter(t, 1)
 				f.create(t, routerGatePolicy(), nodeWright("bad", withInterrupt, withBudget(1)))
 				f.startController(t)
 				f.settle()
 				f.setRouter(t, 0)
-				f.agents.setBehavior(t, "n0", nil)
+				f.agents.setBehavior("n0", nil)
 				f.awaitStatus(t, "bad", nodewrightv1alpha1.StatusWaiting, "1/2")
 				must.NoError(t, f.Delete(t.Context(), f.node(t, "n0")))
 				f.assertNotAdmitted(t, "n1", "bad")

@@ -135,7 +135,7 @@ func TestNewVersionResetsBatchesDespiteLeadershipLapse(t *testing.T) {
 			t.Run(fmt.Sprintf("permanent %v, after write %d", permanent, point), func(t *testing.T) {
 				simulate(t, func(t *testing.T, f *fixture) {
 					f.createNodes(t, 2)
-					f.agents.setBehavior(t, "n0", failsVersion("1.0.0"))
+					f.agents.setBehavior("n0", failsVersion("1.0.0"))
 					f.create(t, batchedPolicy("careful"), nodeWright("calm", withPolicy("careful")))
 					var stalled atomic.Bool
 					var writesLeft atomic.Int64

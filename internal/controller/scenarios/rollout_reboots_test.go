@@ -42,16 +42,17 @@ func TestRecreatedNodeStartsOver(t *testing.T) {
 func TestRebootIsPlannedDowntime(t *testing.T) {
 	t.Run("for at most 15 minutes", func(t *testing.T) { checkPlannedDowntime(t, 13*time.Minute, func(*testing.T, *fixture) {}) })
 	t.Run("until the work ends", func(t *testing.T) {
-		checkPlannedDowntime(t, 2*grace, func(t *testing.T, f *fixture) { f.agents.setBehavior(t, "n0", nil) })
+		checkPlannedDowntime(t, 2*grace, func(_ *testing.T, f *fixture) { f.agents.setBehavior("n0", nil) })
 	})
 }
 
 func checkPlannedDowntime(t *testing.T, downtime time.Duration, end func(*testing.T, *fixture)) {
 	simulate(t, func(t *testing.T, f *fixture) {
 		agents := f.createNodes(t, 1)
-		f.agents.setBehavior(t, "n0", func(_ *fettlev1alpha1.PlannedWork, p *fettlev1alpha1.WorkProgress) {
-			if p.Interrupt != nil {
-				p.Interrupt.Type, p.Interrupt.State, p.Status = nodewrightv1alpha1.InterruptReboot, "in_progress", nodewrightv1alpha1.StatusInProgress
+		f.agents.setBehavior("n0", func(planned *fettlev1alpha1.PlannedWork, p *fettlev1alpha1.WorkProgress) {
+			if planned.Admission.Drained {
+				p.Status = nodewrightv1alpha1.StatusInProgress
+				p.Interrupt = &fettlev1alpha1.InterruptProgress{AdmissionID: p.AdmissionID, Type: nodewrightv1alpha1.InterruptReboot, State: "in_progress"}
 			}
 		})
 		f.create(t, nodeWright("loud", withInterrupt))
@@ -79,8 +80,7 @@ func TestRebootedNodeIsNotEvaluatedFromStaleCache(t *testing.T) {
 		a, _ := f.rebootByRollout(t, "n0")
 		frozen.Store(true)
 		f.setCondition(t, "n0", "Ready", "False")
-		a.boot = "boot-2"
-		a.report(t)
+		a.reportBoot(t, "boot-2")
 		f.settle()
 		if outcome := f.admissionOf(t, "n0", "n0").Outcome; outcome != "" {
 			t.Errorf("admission outcome = %s, want none", outcome)
@@ -110,8 +110,7 @@ func TestRolloutRebootWaitsForAgentReport(t *testing.T) {
 
 		step(t, "the node stays cordoned until its agent reports, and never becomes Unknown", func() {
 			a, versions := f.rebootByRollout(t, "reports")
-			a.boot = "boot-2"
-			a.report(t)
+			a.reportBoot(t, "boot-2")
 			for _, seen := range readUntil(t, versions, "the node is uncordoned", func(n *corev1.Node) bool { return !n.Spec.Unschedulable }) {
 				if c := conditionOf(seen, fettlev1alpha1.ConditionHealthy); c.Status != corev1.ConditionTrue {
 					t.Errorf("got condition %v, want True", c)
@@ -127,8 +126,7 @@ func TestRolloutRebootWaitsForAgentReport(t *testing.T) {
 			if !f.node(t, a.node.Name).Spec.Unschedulable {
 				t.Error("the node was uncordoned before any check ran")
 			}
-			a.boot = "boot-2"
-			a.report(t)
+			a.reportBoot(t, "boot-2")
 			readUntil(t, versions, "the node is uncordoned", func(n *corev1.Node) bool { return !n.Spec.Unschedulable })
 		})
 	})
@@ -137,12 +135,11 @@ func TestRolloutRebootWaitsForAgentReport(t *testing.T) {
 // rebootByRollout creates a node and a NodeWright with the given name, and drives the rollout through a reboot. It
 // returns when the work is done, the kubelet has reported the new boot, and the agent has not yet reported the node's
 // health. The channel delivers the node's versions from the cordon onward.
-func (f *fixture) rebootByRollout(t *testing.T, name string) (*fakeAgent, <-chan *corev1.Node) {
+func (f *fixture) rebootByRollout(t *testing.T, name string) (*agent, <-chan *corev1.Node) {
 	t.Helper()
 	n := f.addNode(t, name, name)
 	f.reportBoot(t, n, "boot-1")
-	a := &fakeAgent{f: f, node: n, boot: "boot-1", id: "test"}
-	a.start(t)
+	a := f.startAgent(t, n, nil)
 	nw := &nodewrightv1alpha1.NodeWright{ObjectMeta: metav1.ObjectMeta{Name: name}}
 	nw.Spec.NodeSelectors.MatchLabels = map[string]string{"pool": name}
 	nw.Spec.Packages = map[string]nodewrightv1alpha1.Package{"driver": {Version: "1.0.0", Image: "example.com/driver",

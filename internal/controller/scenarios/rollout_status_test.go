@@ -91,7 +91,7 @@ func TestStatusIsNeverAheadOfNodes(t *testing.T) {
 			}
 		}
 
-		f.agents.setBehavior(t, "n2", func(planned *fettlev1alpha1.PlannedWork, p *fettlev1alpha1.WorkProgress) {
+		f.agents.setBehavior("n2", func(planned *fettlev1alpha1.PlannedWork, p *fettlev1alpha1.WorkProgress) {
 			if planned.Packages[0].Spec.Version == "1.1.0" {
 				p.Status = nodewrightv1alpha1.StatusInProgress
 			}
@@ -108,7 +108,7 @@ func TestStatusIsNeverAheadOfNodes(t *testing.T) {
 				t.Errorf("Ready is True while one node is incomplete: %s, %s", nw.Status.Status, nw.Status.CompleteNodes)
 			}
 		}
-		f.agents.setBehavior(t, "n2", nil)
+		f.agents.setBehavior("n2", nil)
 		f.awaitStatus(t, "calm", nodewrightv1alpha1.StatusComplete, "3/3")
 	})
 }
@@ -148,7 +148,7 @@ func TestImagePullFailedEmitsEventsAndKeepsCordon(t *testing.T) {
 func checkFailureEvents(t *testing.T, verdict, reason, action string) {
 	simulate(t, func(t *testing.T, f *fixture) {
 		f.createNodes(t, 1)
-		f.agents.setBehavior(t, "n0", func(planned *fettlev1alpha1.PlannedWork, p *fettlev1alpha1.WorkProgress) {
+		f.agents.setBehavior("n0", func(planned *fettlev1alpha1.PlannedWork, p *fettlev1alpha1.WorkProgress) {
 			if planned.Admission.Drained {
 				p.Status, p.Reason = nodewrightv1alpha1.StatusErroring, verdict
 			}

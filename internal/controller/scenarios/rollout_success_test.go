@@ -50,7 +50,7 @@ func TestRolloutsReportNoFalseSuccess(t *testing.T) {
 		const other = "runtimeRequired: true, priority: 1, packages: {tuning: {version: 1.0.0, image: example.com/a}}"
 		f.createNodes(t, 2)
 		f.addTaint(t, runtimeRequired, "n0", "n1")
-		f.agents.setBehavior(t, "n0", failsAfterDrain)
+		f.agents.setBehavior("n0", failsAfterDrain)
 		f.applyWright(t, "required", "interruptionBudget: {count: 1}, runtimeRequired: true, "+reboots)
 		f.awaitStatus(t, "required", nodewrightv1alpha1.StatusErroring, "0/2")
 		f.applyWright(t, "base", other)
@@ -87,7 +87,7 @@ func TestRolloutsReportNoFalseSuccess(t *testing.T) {
 
 	withController(t, "an invalid selector neither completes nor uncordons", func(t *testing.T, f *fixture) {
 		f.createNodes(t, 1)
-		f.agents.setBehavior(t, "n0", failsAfterDrain)
+		f.agents.setBehavior("n0", failsAfterDrain)
 		f.applyWright(t, "loud", reboots)
 		f.awaitStatus(t, "loud", nodewrightv1alpha1.StatusErroring, "0/1")
 		f.objects(t).patch("nodewright/loud", "{nodeSelectors: {matchLabels: {not a key: x}}}")
@@ -156,7 +156,7 @@ func TestRolloutsReportNoFalseSuccess(t *testing.T) {
 
 	withController(t, "the advice in Halted resumes the rollout", func(t *testing.T, f *fixture) {
 		f.createNodes(t, 2)
-		f.agents.setBehavior(t, "n0", failsAfterDrain)
+		f.agents.setBehavior("n0", failsAfterDrain)
 		policy := batchedPolicy("careful")
 		policy.Spec.Default.Budget.Count = new(int32(1))
 		f.create(t, policy)
@@ -180,16 +180,15 @@ func TestRolloutsReportNoFalseSuccess(t *testing.T) {
 	withController(t, "a pending reboot is shown and is dropped once the node has rebooted", func(t *testing.T, f *fixture) {
 		p := f.objects(t)
 		a := f.createNodes(t, 1)[0]
-		f.reportBoot(t, a.node, a.boot)
+		f.reportBoot(t, a.node, firstBoot)
 		f.applyWright(t, "loud", reboots)
 		f.awaitStatus(t, "loud", nodewrightv1alpha1.StatusComplete, "1/1")
 		p.label("n0", nodewrightv1alpha1.IgnoreLabel, "true")
 		f.awaitReport(t, "loud", "NodesIgnored")
 		p.apply("{apiVersion: fettle.dev/v1alpha1, kind: Operation, metadata: {name: again}, spec: {nodeWright: loud, action: Rerun, package: tuning, stage: interrupt}}")
 		p.awaitState("the wait", p.contains("operation/again", "{.status.phase} {.status.message}", "Waiting waiting for node n0: the node has the ignore label"))
-		a.boot = "next"
-		a.report(t)
-		f.reportBoot(t, a.node, a.boot)
+		a.reportBoot(t, "next")
+		f.reportBoot(t, a.node, "next")
 		p.label("n0", nodewrightv1alpha1.IgnoreLabel, "false")
 		p.awaitState("the rerun", p.shows("operation/again", "{.status.phase}", "Done"), p.shows("hostwork/n0", "{.spec.work[0].packages[0].rerun.stage}", "post-interrupt"))
 	})
@@ -197,7 +196,7 @@ func TestRolloutsReportNoFalseSuccess(t *testing.T) {
 	withController(t, "a gate object that existed at the start pauses the rollout while it is missing", func(t *testing.T, f *fixture) {
 		p := f.objects(t)
 		f.createNodes(t, 2)
-		f.agents.setBehavior(t, "n0", neverFinishes)
+		f.agents.setBehavior("n0", neverFinishes)
 		f.create(t, routerGatePolicy())
 		f.setRouter(t, 1)
 		f.create(t, nodeWright("calm", withBudget(1)))

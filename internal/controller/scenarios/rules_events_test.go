@@ -56,8 +56,7 @@ func TestEventsAreEmittedDespiteLostResponses(t *testing.T) {
 		})
 		simcluster.StartController(t, cfg)
 
-		a := &fakeAgent{f: f, node: f.addNode(t, "lost", "lost"), boot: "test", id: "test"}
-		a.start(t)
+		a := f.startAgent(t, f.addNode(t, "lost", "lost"), nil)
 		f.createRule(t, "lost", "lost", func(r *rule) { r.Spec.EnforcementMode = readinessv1alpha1.EnforcementModeBootstrapOnly })
 		f.waitForTaints(t, "lost", "r.example.com/lost=pending:NoSchedule")
 		f.waitForEvent(t, "lost", "TaintAdded", "AddTaint", "required by rule lost")

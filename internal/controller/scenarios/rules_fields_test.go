@@ -113,7 +113,7 @@ func TestRuleFields(t *testing.T) {
 	})
 
 	withController(t, "maxAge does not hold a node whose reporter is a live agent", func(t *testing.T, f *fixture) {
-		alive := f.startAgent(t, f.addNode(t, "agents-own", "agents"))
+		alive := f.startAgent(t, f.addNode(t, "agents-own", "agents"), nil)
 		owns := client.RawPatch(types.MergePatchType, []byte(`{"status":{"conditionTypes":["`+network+`"]}}`))
 		must.NoError(t, f.Status().Patch(t.Context(), f.waitForHost(t, alive.node), owns))
 		f.addNode(t, "agents-other", "agents")

@@ -1,162 +1,96 @@
 package scenarios
 
 import (
-	"context"
-	"fmt"
 	"sync"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/packages/stages"
+	"github.com/fettle-dev/fettle/test/fleet"
 )
 
-// scriptedWork simulates agents that complete every plan immediately.
+// A behavior changes what an agent reports about admitted work.
+type behavior func(*fettlev1alpha1.PlannedWork, *fettlev1alpha1.WorkProgress)
+
+// scriptedWork changes the reports of agents whose tasks all succeed.
 type scriptedWork struct {
-	client client.WithWatch
-	mu     sync.Mutex
-	// behaviors modifies the agents' reports, by node name. Guarded by mu.
-	behaviors map[string]func(*fettlev1alpha1.PlannedWork, *fettlev1alpha1.WorkProgress)
-	// unsupported is the node whose agent cannot run packages, or "". Guarded by mu.
-	unsupported string
-	// violations lists the invariant violations that the agents observed. Guarded by mu.
-	violations []string
+	f       *fixture
+	running map[string]*agent
+	// behaviors has a behavior by node name. unsupported has the names of the nodes that cannot run packages.
+	behaviors, unsupported sync.Map
+	// slow makes each task take a minute instead of no time.
+	slow atomic.Bool
+	// allowsUncordon is set by a test that uncordons a drained node.
+	allowsUncordon atomic.Bool
 }
 
-func startScriptedWork(t *testing.T, c client.WithWatch) *scriptedWork {
+// start starts the agent of a node, and stops that of an earlier node with its name.
+func (s *scriptedWork) start(t *testing.T, n *corev1.Node) *agent {
 	t.Helper()
-	a := &scriptedWork{client: c, behaviors: map[string]func(*fettlev1alpha1.PlannedWork, *fettlev1alpha1.WorkProgress){}}
-	ctx, cancel := context.WithCancel(context.Background())
-	watch, err := c.Watch(ctx, &fettlev1alpha1.HostWorkList{})
-	if err != nil {
-		t.Fatal(err)
+	if earlier := s.running[n.Name]; earlier != nil {
+		earlier.Stop()
 	}
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		for e := range watch.ResultChan() {
-			if work, ok := e.Object.(*fettlev1alpha1.HostWork); ok && e.Type != "DELETED" {
-				a.report(ctx, work)
+	name := n.Name
+	s.running[name] = s.f.startAgent(t, n, &fleet.Work{
+		Takes: func(int, stages.Task) time.Duration {
+			if s.slow.Load() {
+				return time.Minute
 			}
-		}
-	}()
-	t.Cleanup(func() {
-		cancel()
-		watch.Stop()
-		<-done
-		for _, v := range a.violations {
-			t.Error(v)
-		}
+			return 0
+		},
+		EditsStatus: func(_ int, spec *fettlev1alpha1.HostWorkSpec, status *fettlev1alpha1.HostWorkStatus) {
+			s.edit(t, name, spec, status)
+		},
 	})
-	return a
+	return s.running[name]
 }
 
-// setBehavior sets a function that modifies the reports of a node's agent.
-func (a *scriptedWork) setBehavior(t *testing.T, node string, change func(*fettlev1alpha1.PlannedWork, *fettlev1alpha1.WorkProgress)) {
-	t.Helper()
-	a.mu.Lock()
-	a.behaviors[node] = change
-	a.mu.Unlock()
-	work := &fettlev1alpha1.HostWork{}
-	switch err := a.client.Get(t.Context(), client.ObjectKey{Name: node}, work); {
-	case err == nil:
-		a.report(t.Context(), work)
-	case !apierrors.IsNotFound(err):
-		t.Fatal(err)
-	}
+// setBehavior sets the behavior of a node's agent, or removes it if change is nil.
+func (s *scriptedWork) setBehavior(node string, change behavior) {
+	s.behaviors.Store(node, change)
+	s.running[node].ReportWork(0)
+	s.f.deliverWrites()
 }
 
 // setUnsupported makes a node's agent report that it cannot run packages.
-func (a *scriptedWork) setUnsupported(node string) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.unsupported = node
-}
+func (s *scriptedWork) setUnsupported(node string) { s.unsupported.Store(node, true) }
 
-// report writes the status for the plans in a HostWork.
-func (a *scriptedWork) report(ctx context.Context, work *fettlev1alpha1.HostWork) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	previous := work.DeepCopy()
-	var all []fettlev1alpha1.WorkProgress
-	for i := range work.Spec.Work {
-		planned := &work.Spec.Work[i]
-		p := a.progress(planned, progressOf(work, planned.NodeWright))
-		if p == nil {
+func (s *scriptedWork) edit(t *testing.T, node string, spec *fettlev1alpha1.HostWorkSpec, status *fettlev1alpha1.HostWorkStatus) {
+	if _, is := s.unsupported.Load(node); is {
+		*status = fettlev1alpha1.HostWorkStatus{Reason: "NoSystemd", Message: "this host does not run systemd"}
+	}
+	stored, _ := s.behaviors.Load(node)
+	change, _ := stored.(behavior)
+	for _, planned := range spec.Work {
+		p := find(status.Work, func(p fettlev1alpha1.WorkProgress) bool { return p.NodeWright == planned.NodeWright })
+		if p == nil || planned.Admission == nil {
 			continue
 		}
-		if change := a.behaviors[work.Name]; change != nil {
-			change(planned, p)
+		if change != nil {
+			change(&planned, p)
 		}
-		all = append(all, *p)
-		if planned.Admission != nil && planned.Admission.Drained {
-			a.checkCordoned(ctx, work.Name, planned)
+		if planned.Admission.Drained && planned.Admission.Outcome == "" && !s.allowsUncordon.Load() {
+			s.checkCordoned(t, node, planned.NodeWright)
 		}
-	}
-	work.Status.Work = all
-	if work.Name == a.unsupported {
-		work.Status = fettlev1alpha1.HostWorkStatus{Reason: "NoSystemd", Message: "this host does not run systemd"}
-	}
-	_ = a.client.Status().Patch(ctx, work, client.MergeFrom(previous)) // a concurrent plan change triggers another event
-}
-
-// checkCordoned records a violation if a node is marked as drained but is not cordoned.
-func (a *scriptedWork) checkCordoned(ctx context.Context, node string, planned *fettlev1alpha1.PlannedWork) {
-	n := &corev1.Node{}
-	if err := a.client.Get(ctx, client.ObjectKey{Name: node}, n); err != nil || planned.Admission.Outcome != "" || n.Spec.Unschedulable {
-		return
-	}
-	now := &fettlev1alpha1.HostWork{}
-	if err := a.client.Get(ctx, client.ObjectKey{Name: node}, now); err != nil {
-		return
-	}
-	if p := plannedOf(now, planned.NodeWright); p != nil && p.Admission != nil && p.Admission.Outcome == "" {
-		a.violations = append(a.violations, fmt.Sprintf("node %s is marked as drained but is not cordoned", node))
 	}
 }
 
-// progress returns the report of an agent that completes everything immediately, or nil if there is nothing to report.
-func (a *scriptedWork) progress(planned *fettlev1alpha1.PlannedWork, previous *fettlev1alpha1.WorkProgress) *fettlev1alpha1.WorkProgress {
-	admission := planned.Admission
-	if admission == nil {
-		return previous
+// checkCordoned fails the test if a drained node is schedulable while its admission is still open.
+func (s *scriptedWork) checkCordoned(t *testing.T, node, nodeWright string) {
+	key := client.ObjectKey{Name: node}
+	n, work := &corev1.Node{}, &fettlev1alpha1.HostWork{}
+	if s.f.Get(t.Context(), key, n) != nil || n.Spec.Unschedulable || s.f.Get(t.Context(), key, work) != nil {
+		return
 	}
-	if admission.Outcome != "" {
-		if previous == nil {
-			return nil
-		}
-		p := previous.DeepCopy()
-		p.Ended = true
-		return p
+	if p := plannedOf(work, nodeWright); p != nil && p.Admission != nil && p.Admission.Outcome == "" {
+		t.Errorf("node %s is marked as drained but is not cordoned", node)
 	}
-	p := &fettlev1alpha1.WorkProgress{NodeWright: planned.NodeWright, UID: planned.UID, Revision: planned.Revision,
-		AdmissionID: admission.ID, Status: nodewrightv1alpha1.StatusComplete}
-	if planned.Hold != "" {
-		p.Status = nodewrightv1alpha1.StatusWaiting
-		return p
-	}
-	for i := range planned.Packages {
-		pkg := &planned.Packages[i]
-		if pkg.Desired == fettlev1alpha1.DesiredUninstalled {
-			continue
-		}
-		report := fettlev1alpha1.PackageProgress{PackageStatus: nodewrightv1alpha1.PackageStatus{
-			Name: pkg.Name, Version: pkg.Spec.Version, Image: pkg.Spec.Image, Stage: "config", State: "complete"}}
-		if pkg.Spec.Interrupt != nil {
-			if !admission.Drained {
-				p.Status, p.NeedsDrain = nodewrightv1alpha1.StatusInProgress, true
-				continue
-			}
-			p.NeedsDrain = true
-			report.Stage = "post-interrupt"
-			p.Interrupt = &fettlev1alpha1.InterruptProgress{AdmissionID: admission.ID, Type: pkg.Spec.Interrupt.Type, Services: pkg.Spec.Interrupt.Services, State: "complete"}
-		}
-		p.Packages = append(p.Packages, report)
-	}
-	return p
 }
 
 // failsUntilRetry makes an agent fail the package until a retry is requested.
@@ -171,7 +105,7 @@ func failsUntilRetry(planned *fettlev1alpha1.PlannedWork, p *fettlev1alpha1.Work
 }
 
 // failsVersion makes an agent fail one version of the package.
-func failsVersion(version string) func(*fettlev1alpha1.PlannedWork, *fettlev1alpha1.WorkProgress) {
+func failsVersion(version string) behavior {
 	return func(planned *fettlev1alpha1.PlannedWork, p *fettlev1alpha1.WorkProgress) {
 		if planned.Packages[0].Spec.Version == version {
 			failsUntilRetry(planned, p)
