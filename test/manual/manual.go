@@ -1,4 +1,5 @@
-// Package manual reads recipes from the documentation, so that tests run them as they are printed.
+// Package manual reads recipes from the documentation, so that tests run them as they are printed, and keeps generated files
+// up to date. It defines the flag -update, which `make generate` sets.
 package manual
 
 import (

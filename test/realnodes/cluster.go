@@ -16,7 +16,7 @@ import (
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/controlplane"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
-	"github.com/fettle-dev/fettle/test/podimage"
+	"github.com/fettle-dev/fettle/test/programs"
 	"github.com/fettle-dev/fettle/test/scratch"
 	"github.com/fettle-dev/fettle/test/tier"
 )
@@ -145,10 +145,10 @@ func (c *Cluster) start(ctx context.Context) (err error) {
 }
 
 func (c *Cluster) pushImages(ctx context.Context) error {
-	web := podimage.Program{Tag: WebImage, Package: "./test/realnodes/web", Path: "/web"}
-	train := podimage.Program{Tag: TrainImage, Package: "./test/realnodes/train", Path: "/train"}
-	for _, program := range []podimage.Program{podimage.Sandbox(sandboxImage), web, train} {
-		archive, err := podimage.Build(ctx, c.dir.Path(), program)
+	web := programs.Image{Tag: WebImage, Package: "./test/realnodes/web", Path: "/web"}
+	train := programs.Image{Tag: TrainImage, Package: "./test/realnodes/train", Path: "/train"}
+	for _, program := range []programs.Image{programs.SandboxImage(sandboxImage), web, train} {
+		archive, err := programs.BuildImage(ctx, c.dir.Path(), program)
 		if err != nil {
 			return err
 		}

@@ -13,7 +13,7 @@ import (
 	"k8s.io/client-go/kubernetes"
 
 	"github.com/fettle-dev/fettle/test/controlplane"
-	"github.com/fettle-dev/fettle/test/podimage"
+	"github.com/fettle-dev/fettle/test/programs"
 )
 
 // hostAddress is the host's address in the guest.
@@ -32,7 +32,7 @@ const (
 func (v *VM) seedFiles(ctx context.Context) ([]File, error) {
 	hosts := fmt.Sprintf("127.0.0.1 localhost\n::1 localhost ip6-localhost\n127.0.1.1 %s\n", v.opts.Name)
 	files := []File{{Path: "/etc/hosts", Content: []byte(hosts)}}
-	sandbox, err := podimage.Build(ctx, v.dir.Path(), podimage.Sandbox("fettle.dev/pause:dev")) // the tag in guest/etc/containerd/config.toml
+	sandbox, err := programs.BuildImage(ctx, v.dir.Path(), programs.SandboxImage("fettle.dev/pause:dev")) // the tag in guest/etc/containerd/config.toml
 	if err != nil {
 		return nil, err
 	}

@@ -13,7 +13,7 @@ import (
 
 	"github.com/fettle-dev/fettle/test/controlplane"
 	"github.com/fettle-dev/fettle/test/must"
-	"github.com/fettle-dev/fettle/test/podimage"
+	"github.com/fettle-dev/fettle/test/programs"
 	"github.com/fettle-dev/fettle/test/tier"
 )
 
@@ -35,7 +35,7 @@ func TestMachine(t *testing.T) {
 	if err := c.Apply(t.Context(), filepath.Join(checkout, "deploy/daemonset")); err != nil {
 		t.Fatal(err)
 	}
-	workload, err := podimage.Build(t.Context(), t.TempDir(), podimage.Program{Tag: "fettle.dev/nodeagent:dev", Package: "./test/vm/workload", Path: workloadPath})
+	workload, err := programs.BuildImage(t.Context(), t.TempDir(), programs.Image{Tag: "fettle.dev/nodeagent:dev", Package: "./test/vm/workload", Path: workloadPath})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,7 +8,7 @@ import (
 	"text/template"
 
 	"github.com/fettle-dev/fettle/internal/agent/kubeclient"
-	"github.com/fettle-dev/fettle/test/generated"
+	"github.com/fettle-dev/fettle/test/manual"
 )
 
 // createHost makes the Host's UID known.
@@ -74,5 +74,5 @@ func TestEventsPageIsUpToDate(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	generated.Check(t, "../../../docs/reference/events.md", page.String())
+	manual.CheckGenerated(t, "../../../docs/reference/events.md", page.String())
 }

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fettle-dev/fettle/test/generated"
+	"github.com/fettle-dev/fettle/test/manual"
 )
 
 func TestReferencePageIsUpToDate(t *testing.T) {
@@ -17,5 +17,5 @@ func TestReferencePageIsUpToDate(t *testing.T) {
 	for _, r := range Reasons {
 		fmt.Fprintf(&page, "| `%s` | %s | %s |\n", r.Name, r.Description, r.Action)
 	}
-	generated.Check(t, "../../../docs/reference/fleet-state.md", page.String())
+	manual.CheckGenerated(t, "../../../docs/reference/fleet-state.md", page.String())
 }

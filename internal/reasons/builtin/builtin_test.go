@@ -11,7 +11,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/agent/catalogue"
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/reasons"
-	"github.com/fettle-dev/fettle/test/generated"
+	"github.com/fettle-dev/fettle/test/manual"
 )
 
 func TestTablePageIsCurrent(t *testing.T) {
@@ -29,7 +29,7 @@ func TestTablePageIsCurrent(t *testing.T) {
 			write(row{Reason: r})
 		}
 	}
-	generated.Check(t, "table.jsonl", want.String())
+	manual.CheckGenerated(t, "table.jsonl", want.String())
 }
 
 func TestReasonMeansTheSameInEveryCheck(t *testing.T) {

@@ -29,8 +29,8 @@ import (
 	"github.com/fettle-dev/fettle/internal/nodewright"
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/controlplane"
+	"github.com/fettle-dev/fettle/test/e2e/stack"
 	"github.com/fettle-dev/fettle/test/machines"
-	"github.com/fettle-dev/fettle/test/packages"
 )
 
 // clusterNode is a host in a cluster whose agent runs as the shipped unit. The test acts as the controller.
@@ -84,7 +84,7 @@ func servePackage(t *testing.T) string {
 	server := httptest.NewServer(registry.New(registry.Logger(log.New(io.Discard, "", 0))))
 	t.Cleanup(server.Close)
 	repository := strings.TrimPrefix(server.URL, "http://") + "/scripts"
-	index, err := layout.ImageIndexFromPath(packages.Scripts(t, "1.1.1", ran))
+	index, err := layout.ImageIndexFromPath(stack.ScriptsPackage(t, "1.1.1", ran))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -11,11 +11,11 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/agent/api"
 	"github.com/fettle-dev/fettle/test/await"
+	"github.com/fettle-dev/fettle/test/e2e/stack"
 	"github.com/fettle-dev/fettle/test/machines"
-	"github.com/fettle-dev/fettle/test/packages"
 )
 
-// flaggedImage returns the files of an image in /images/VERSION. Its package is like packages.Scripts, but has upgrade steps, and
+// flaggedImage returns the files of an image in /images/VERSION. Its package is like stack.ScriptsPackage, but has upgrade steps, and
 // its apply step is skipped once it has left a flag.
 func flaggedImage(t *testing.T, version string) (files []machines.File) {
 	t.Helper()
@@ -28,7 +28,7 @@ func flaggedImage(t *testing.T, version string) (files []machines.File) {
 		modes = append(modes, fmt.Sprintf(`%q: [{"name": %[1]q, "path": "run.sh", "arguments": %s, "returncodes": [0], "on_host": true, "idempotence": false, "upgrade_step": %t}]`,
 			mode, arguments, arguments == "[]"))
 	}
-	layout := os.DirFS(packages.Layout(t, map[string]string{
+	layout := os.DirFS(stack.PackageLayout(t, map[string]string{
 		"config.json":        fmt.Sprintf(`{"schema_version": "v1", "package_name": "flagged", "package_version": %q, "expected_config_files": [], "modes": {%s}}`, version, strings.Join(modes, ", ")),
 		"skyhook_dir/run.sh": "#!/bin/sh\nf=$SKYHOOK_DIR/configmaps/${1:-upgrade}\n[ -f \"$f\" ] || f=$SKYHOOK_DIR/configmaps/any\n[ ! -f \"$f\" ] || . \"$f\"\n",
 	}))

@@ -14,8 +14,8 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/agent/api"
 	"github.com/fettle-dev/fettle/test/await"
+	"github.com/fettle-dev/fettle/test/e2e/stack"
 	"github.com/fettle-dev/fettle/test/machines"
-	"github.com/fettle-dev/fettle/test/packages"
 	"github.com/fettle-dev/fettle/test/programs"
 	"github.com/fettle-dev/fettle/test/tier"
 )
@@ -55,7 +55,7 @@ func newHost(t *testing.T, config string, more ...machines.File) *host {
 		Binds: []machines.Bind{
 			{Source: programs.Path(t, "nodeagent"), Target: "/usr/bin/nodeagent"},
 			{Source: programs.Path(t, "fettle-step"), Target: "/usr/bin/fettle-step"},
-			{Source: packages.Scripts(t, "1.1.1", ran), Target: "/images/scripts"},
+			{Source: stack.ScriptsPackage(t, "1.1.1", ran), Target: "/images/scripts"},
 			{Source: "/usr", Target: "/srv/usr"},
 		},
 		Files: append([]machines.File{

@@ -22,7 +22,6 @@ import (
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
 	"github.com/fettle-dev/fettle/test/must"
-	"github.com/fettle-dev/fettle/test/packages"
 )
 
 const (
@@ -56,7 +55,7 @@ func newFleet(t *testing.T, options stack.Options) *fleet {
 			t.Error(err)
 		}
 	})
-	imageLayout, err := layout.ImageIndexFromPath(packages.Scripts(t, version, ran))
+	imageLayout, err := layout.ImageIndexFromPath(stack.ScriptsPackage(t, version, ran))
 	must.NoError(t, err)
 	index, err := imageLayout.IndexManifest()
 	must.NoError(t, err)

@@ -1,5 +1,4 @@
-// Package limits_test generates docs/reference/limits.md from the code and the CRDs.
-package limits_test
+package manual_test
 
 import (
 	"cmp"
@@ -18,7 +17,7 @@ import (
 
 	"sigs.k8s.io/yaml"
 
-	"github.com/fettle-dev/fettle/test/generated"
+	"github.com/fettle-dev/fettle/test/manual"
 )
 
 const root = "../../"
@@ -47,7 +46,7 @@ func TestPageIsUpToDate(t *testing.T) {
 	if err := layout.Execute(&page, nil); err != nil {
 		t.Fatal(err)
 	}
-	generated.Check(t, root+"docs/reference/limits.md", page.String())
+	manual.CheckGenerated(t, root+"docs/reference/limits.md", page.String())
 }
 
 // count formats a number as in 4,096.

@@ -1,5 +1,4 @@
-// Package packages builds package images for tests, as OCI layouts.
-package packages
+package stack
 
 import (
 	"archive/tar"
@@ -19,8 +18,8 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
 )
 
-// Layout builds an image with the given files under /skyhook-package, and returns the directory of its OCI layout.
-func Layout(t testing.TB, files map[string]string) string {
+// PackageLayout builds an image with the given files under /skyhook-package, and returns the directory of its OCI layout.
+func PackageLayout(t testing.TB, files map[string]string) string {
 	t.Helper()
 	var content bytes.Buffer
 	w := tar.NewWriter(&content)
@@ -58,9 +57,9 @@ func Layout(t testing.TB, files map[string]string) string {
 	return string(path)
 }
 
-// Scripts builds a package similar to shellscript. Each mode has one step, which appends the mode to the host file ran.
+// ScriptsPackage builds a package similar to shellscript. Each mode has one step, which appends the mode to the host file ran.
 // The step then runs the mode's script from the configuration, such as post_interrupt_check.sh, if it exists.
-func Scripts(t testing.TB, version, ran string) string {
+func ScriptsPackage(t testing.TB, version, ran string) string {
 	t.Helper()
 	var modes []string
 	for _, mode := range []string{"apply", "config", "post-interrupt", "uninstall"} {
@@ -69,7 +68,7 @@ func Scripts(t testing.TB, version, ran string) string {
 				m, m, strings.ReplaceAll(m, "-", "_")))
 		}
 	}
-	return Layout(t, map[string]string{
+	return PackageLayout(t, map[string]string{
 		"config.json":        fmt.Sprintf(`{"schema_version": "v1", "package_name": "scripts", "package_version": %q, "expected_config_files": [], "modes": {%s}}`, version, strings.Join(modes, ", ")),
 		"skyhook_dir/run.sh": "#!/bin/sh\necho \"$1\" >> " + ran + "\necho \"$1 on boot $(cat /proc/sys/kernel/random/boot_id)\"\nf=$SKYHOOK_DIR/configmaps/$1.sh\n[ ! -f \"$f\" ] || . \"$f\"\n",
 	})

@@ -1,5 +1,4 @@
-// Package generated keeps the files that tests generate up to date. It defines the flag -update, which `make generate` sets.
-package generated
+package manual
 
 import (
 	"flag"
@@ -9,8 +8,8 @@ import (
 
 var update = flag.Bool("update", false, "rewrite generated files")
 
-// Check fails the test unless the file at path has the content want. With -update, it writes the file first.
-func Check(t *testing.T, path, want string) {
+// CheckGenerated fails the test unless the file at path has the content want. With -update, it writes the file first.
+func CheckGenerated(t *testing.T, path, want string) {
 	t.Helper()
 	if *update {
 		if err := os.WriteFile(path, []byte(want), 0o644); err != nil {
