@@ -150,8 +150,8 @@ bench-controller: controlplane ## Benchmark the controller against a bare loop t
 	@go run ./test/bench/controller --nodes $(or $(NODES),5000) --burst $(or $(BURST),1000) --rules $(or $(RULES),20) --pairs $(or $(PAIRS),3) --span $(or $(SPAN),20s) --only "$(PARTS)"
 
 .PHONY: bench-scale
-bench-scale: controlplane ## Compare the controller's time, CPU and memory at 1,000 nodes and at NODES=15000.
-	@go run ./test/bench/scale --nodes $(or $(NODES),15000)
+bench-scale: controlplane ## Compare the controller's time, CPU and memory at NODES=1000,5000,15000; PPROF=127.0.0.1:6060.
+	@go run ./test/bench/scale $(if $(NODES),--nodes $(NODES)) --pprof $(or $(PPROF),0)
 
 .PHONY: bench-rollout
 bench-rollout: controlplane ## Benchmark a rollout against a bare loop that makes the same writes. NODES=500 WORK=1s BEAT=10s; BATCHES=true REBOOT=true PPROF=127.0.0.1:6060.

@@ -36,7 +36,8 @@ func (c *ControlPlane) startEtcd() (*process.Process, error) {
 		"--advertise-client-urls=http://127.0.0.1:2379",       // these URLs must have a port, but are never dialed: there is
 		"--initial-advertise-peer-urls=http://127.0.0.1:2380", // only one member, and its only client uses the socket
 		"--initial-cluster=etcd=http://127.0.0.1:2380",
-		"--unsafe-no-fsync", // the data need not survive a host crash
+		"--quota-backend-bytes=8589934592", // for the largest benchmark
+		"--unsafe-no-fsync",                // the data need not survive a host crash
 	)
 }
 

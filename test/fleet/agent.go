@@ -94,7 +94,9 @@ func newAgent(f *Fleet, i int) *agent {
 // join creates the Node, publishes the conditions and creates the Lease. An existing Node or Lease is reused. It runs before the
 // agent's goroutines start.
 func (a *agent) join(ctx context.Context) error {
-	if err := a.register(ctx); err != nil {
+	if existing := a.fleet.opts.Existing; existing != nil {
+		a.resume(existing(a.index))
+	} else if err := a.register(ctx); err != nil {
 		return err
 	}
 	if err := a.renew(ctx); !apierrors.IsAlreadyExists(err) {

@@ -67,6 +67,10 @@ type Options struct {
 	ForgetsFaults bool
 	// Images is the number of images in each Node's status. Images account for most of the size of a real Node.
 	Images int
+	// PastFaults returns ended faults that the Host of node i lists after the agent's own. It may be nil.
+	PastFaults func(i int) []fettlev1alpha1.HostFault
+	// Existing returns the state of node i, whose objects the caller has created. Start then writes only Leases. It may be nil.
+	Existing func(i int) Existing
 }
 
 // Condition is a node condition that an agent publishes. Reason defaults to "AllChecksOK".

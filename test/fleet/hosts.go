@@ -151,6 +151,9 @@ func (a *agent) hostStatus() fettlev1alpha1.HostStatus {
 	if !a.fleet.opts.ForgetsFaults {
 		status.FaultsSince = new(seconds(cmp.Or(a.faults.Since(len(status.Faults)), a.started)))
 	}
+	if past := a.fleet.opts.PastFaults; past != nil {
+		status.Faults = append(status.Faults, past(a.index)...)
+	}
 	if format := a.fleet.opts.PlanFormat; format > fettlev1alpha1.HostWorkFormat {
 		status.Agent.PlanFormat = format
 	}

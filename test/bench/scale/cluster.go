@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/go-logr/logr"
+	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/fields"
@@ -31,42 +33,47 @@ const (
 	settleLimit = 30 * time.Minute
 )
 
-// cluster is the benchmark's environment.
+// cluster is the benchmark's environment for one size.
 type cluster struct {
 	options
+	size       int
+	created    time.Time
 	env        *ground.Env
 	api        client.Client
 	controller *ground.Controller
-	// peak is the highest resident memory of the controllers that were stopped, in bytes.
-	peak      uint64
-	fleets    []*fleet.Fleet
-	nodes     []string
+	// peak is the highest resident memory of all controllers so far, in bytes.
+	peak   uint64
+	agents *fleet.Fleet
+	// existing has the state of each node for its agent.
+	existing []fleet.Existing
+	// lease is the original of all Leases.
+	lease     *coordinationv1.Lease
 	stopWatch context.CancelFunc
 	// taints numbers the taints that were added to all nodes.
 	taints int
 
 	mu sync.Mutex
-	// tainted counts the nodes by taint key. Guarded by mu.
-	tainted map[string]int
+	// tainted counts the nodes by taint key, and taintsOf has the taints by node. Guarded by mu.
+	tainted  map[string]int
+	taintsOf map[string][]corev1.Taint
 }
 
-// newCluster starts a cluster without nodes, with one rule for each of three conditions of the agent.
-func newCluster(ctx context.Context, o options) (*cluster, error) {
+// newCluster starts a cluster with its nodes and the shipped rules and policies, but without a controller.
+func newCluster(ctx context.Context, o options, size int) (*cluster, error) {
 	log.SetLogger(logr.Discard())
 	env, err := ground.Start(ctx, controlplane.Options{ExtraAPIServerArgs: []string{"--disable-admission-plugins=TaintNodesByCondition"}}, "crds", "nodewright")
 	if err != nil {
 		return nil, err
 	}
 	watchCtx, stopWatch := context.WithCancel(ctx)
-	c := &cluster{options: o, env: env, stopWatch: stopWatch, tainted: map[string]int{}}
+	c := &cluster{options: o, size: size, created: time.Now(), env: env, stopWatch: stopWatch, tainted: map[string]int{}, taintsOf: map[string][]corev1.Taint{}}
 	scheme := runtime.NewScheme()
-	if err = errors.Join(readinessv1alpha1.AddToScheme(scheme), nodewrightv1alpha1.AddToScheme(scheme), fettlev1alpha1.AddToScheme(scheme)); err == nil {
+	kinds := runtime.NewSchemeBuilder(corev1.AddToScheme, readinessv1alpha1.AddToScheme, nodewrightv1alpha1.AddToScheme, fettlev1alpha1.AddToScheme)
+	if err = kinds.AddToScheme(scheme); err == nil {
 		c.api, err = client.New(env.Config(), client.Options{Scheme: scheme})
 	}
-	for i, condition := range []string{fettlev1alpha1.ConditionNetworkReady, fettlev1alpha1.ConditionStorageReady, fettlev1alpha1.ConditionHealthy} {
-		if err == nil {
-			err = c.createRule(ctx, fmt.Sprint("standing-", i), condition)
-		}
+	if err == nil {
+		err = c.populate(ctx)
 	}
 	if err != nil {
 		return nil, errors.Join(err, c.stop())
@@ -75,11 +82,16 @@ func newCluster(ctx context.Context, o options) (*cluster, error) {
 	return c, nil
 }
 
-func (c *cluster) stop() error {
+// stopClients stops the agents and the watch of the taints.
+func (c *cluster) stopClients() {
 	c.stopWatch()
-	for _, f := range c.fleets {
-		f.Stop()
+	if c.agents != nil {
+		c.agents.Stop()
 	}
+}
+
+func (c *cluster) stop() error {
+	c.stopClients()
 	if c.controller != nil {
 		c.controller.StopWith(c.controller.Kill)
 	}
@@ -91,7 +103,11 @@ func (c *cluster) watchTaints(ctx context.Context) {
 	count := func(o any, by int) {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		for _, t := range o.(*corev1.Node).Spec.Taints {
+		node := o.(*corev1.Node)
+		if by > 0 {
+			c.taintsOf[node.Name] = node.Spec.Taints
+		}
+		for _, t := range node.Spec.Taints {
 			c.tainted[strings.TrimPrefix(t.Key, taintPrefix)] += by
 		}
 	}
@@ -119,6 +135,32 @@ func (c *cluster) awaitTainted(ctx context.Context, name string, want int) error
 	})
 }
 
+// awaitTaint waits until a node has a taint.
+func (c *cluster) awaitTaint(ctx context.Context, node, key string) error {
+	return c.until(ctx, 50*time.Millisecond, func() string {
+		if slices.ContainsFunc(c.taintsOn(node), func(t corev1.Taint) bool { return t.Key == key }) {
+			return ""
+		}
+		return fmt.Sprintf("node %s lacks the taint %s", node, key)
+	})
+}
+
+func (c *cluster) taintsOn(node string) []corev1.Taint {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.taintsOf[node]
+}
+
+// awaitField waits until kubectl prints a value for a JSONPath.
+func (c *cluster) awaitField(ctx context.Context, object, path, want string) error {
+	return c.until(ctx, time.Second, func() string {
+		if got, _ := c.env.Kubectl(ctx, "get", object, "--output=jsonpath="+path); got != want {
+			return fmt.Sprintf("%s of %s is %q, want %q", path, object, got, want)
+		}
+		return ""
+	})
+}
+
 func (c *cluster) until(ctx context.Context, every time.Duration, missing func() string) error {
 	return ground.Until(ctx, settleLimit, every, missing, func(context.Context) error {
 		if c.controller == nil {
@@ -133,7 +175,7 @@ func (c *cluster) createRule(ctx context.Context, name, condition string) error 
 	return c.api.Create(ctx, &readinessv1alpha1.NodeReadinessRule{
 		ObjectMeta: metav1.ObjectMeta{Name: name},
 		Spec: readinessv1alpha1.NodeReadinessRuleSpec{
-			NodeSelector:    readinessv1alpha1.NodeSelector{MatchLabels: map[string]readinessv1alpha1.LabelValue{"example.com/label-0": "some-value"}},
+			NodeSelector:    readinessv1alpha1.NodeSelector{MatchLabels: map[string]readinessv1alpha1.LabelValue{corev1.LabelOSStable: "linux"}},
 			Conditions:      []readinessv1alpha1.ConditionRequirement{{Type: condition, RequiredStatus: corev1.ConditionTrue}},
 			EnforcementMode: readinessv1alpha1.EnforcementModeContinuous,
 			Taint:           readinessv1alpha1.TaintSpec{Key: taintPrefix + name, Effect: corev1.TaintEffectNoSchedule},
@@ -141,55 +183,46 @@ func (c *cluster) createRule(ctx context.Context, name, condition string) error 
 	})
 }
 
-// startController starts the controller unless it runs, and waits until nothing is written any more.
+// startController starts the controller unless it runs, and waits until it has nothing more to do.
 func (c *cluster) startController(ctx context.Context) (err error) {
 	if c.controller == nil {
 		if c.controller, err = c.env.StartController(ctx, "--pprof-bind-address="+c.pprof); err != nil {
 			return err
 		}
-		if err := errors.Join(c.env.WaitForLeader(ctx), ground.Wait(ctx, time.Duration(len(c.nodes))*time.Millisecond/2)); err != nil {
+		// A leader counts only the renewals that it has seen.
+		if err := errors.Join(c.env.WaitForLeader(ctx), c.settle(ctx), c.renewLeases(ctx, 0)); err != nil {
 			return err
 		}
 	}
+	return c.settle(ctx)
+}
+
+// settle waits until only Leases are written, and the controller uses little CPU time.
+func (c *cluster) settle(ctx context.Context) error {
+	const busySeconds = 0.3 // in the three seconds of WaitQuiet
 	return c.env.WaitQuiet(ctx, func(all controlplane.Requests) int {
+		if c.controller.TakeCPUSeconds() > busySeconds {
+			return 1
+		}
 		return len(all.Writes().Where(func(r controlplane.Request) bool { return r.Resource != "leases" }))
 	})
 }
 
-func (c *cluster) stopController() error {
+// notePeak updates peak from the running controller, if any.
+func (c *cluster) notePeak() error {
 	if c.controller == nil {
 		return nil
 	}
 	_, peak, err := c.controller.Memory()
-	c.controller.Shutdown()
-	c.controller, c.peak = nil, max(c.peak, peak)
-	return err
+	c.peak = max(c.peak, peak)
+	return errors.Join(c.controller.Failure(), err)
 }
 
-// grow adds healthy nodes until the cluster has this many.
-func (c *cluster) grow(ctx context.Context, nodes int) error {
-	if err := c.stopController(); err != nil { // the nodes would be tainted until their agents report
-		return err
+func (c *cluster) stopController() error {
+	err := c.notePeak()
+	if c.controller != nil {
+		c.controller.Shutdown()
+		c.controller = nil
 	}
-	for ; c.taints > 0; c.taints-- {
-		rule := &readinessv1alpha1.NodeReadinessRule{ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprintf("new-%d-%d", len(c.nodes), c.taints)}}
-		if err := c.api.Delete(ctx, rule); client.IgnoreNotFound(err) != nil {
-			return err
-		}
-	}
-	labels := map[string]string{}
-	for i := range 20 {
-		labels[fmt.Sprintf("example.com/label-%d", i)] = "some-value"
-	}
-	f, err := fleet.Start(ctx, c.env.Config(), fleet.Options{
-		Nodes: nodes - len(c.nodes), Prefix: fmt.Sprintf("n%d-", len(c.fleets)), Labels: labels, Images: c.images, NoLeases: true, Work: &fleet.Work{Namespace: ground.Namespace},
-	})
-	if err != nil {
-		return err
-	}
-	c.fleets = append(c.fleets, f)
-	for i := range f.Size() {
-		c.nodes = append(c.nodes, f.Name(i))
-	}
-	return c.startController(ctx)
+	return err
 }

@@ -1,8 +1,9 @@
-// Command scale measures how the controller's cost grows with the cluster: the time in which a new rule taints all nodes, the CPU
-// time per node change, and the peak memory during a rollout.
+// Command scale measures how the controller's cost grows with the cluster: its CPU time and requests while idle, the CPU time per
+// node change, the time in which a new rule taints all nodes, and its peak memory from its start to a rollout.
 //
-// The real binary runs against a real API server. The cluster first has 1,000 nodes and then grows to its full size. The agents
-// renew no Leases, because two CPUs cannot serve them. The command prints measurements and budgets, but does not enforce them.
+// The real binary runs against a real API server, with a new cluster for each size. The nodes are copies of a few that the
+// controller has rebooted or quarantined. They and their heartbeats are written to etcd, because two CPUs cannot serve that many
+// writes. The command prints measurements and budgets, but does not enforce them.
 package main
 
 import (
@@ -12,70 +13,110 @@ import (
 	"fmt"
 	"io"
 	"runtime"
-	"text/tabwriter"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/fettle-dev/fettle/test/bench/figures"
 	"github.com/fettle-dev/fettle/test/bench/ground"
 )
 
+// minSize is the smallest cluster in which the benchmark's faults are no storm.
+const minSize = 50
+
 type options struct {
-	small, nodes, images, pairs int
-	span                        time.Duration
-	pprof                       string
+	sizes         string
+	images, pairs int
+	span          time.Duration
+	pprof         string
 }
 
 func main() {
 	var o options
-	flag.IntVar(&o.small, "small", 1000, "number of nodes in the first round")
-	flag.IntVar(&o.nodes, "nodes", 15000, "number of nodes in the second round")
+	flag.StringVar(&o.sizes, "nodes", "1000,5000,15000", "sizes of the clusters; the first is the reference")
 	flag.IntVar(&o.images, "images", 50, "number of images in each Node's status")
-	flag.IntVar(&o.pairs, "pairs", 3, "number of paired runs in the first round; the second round has one")
+	flag.IntVar(&o.pairs, "pairs", 3, "number of paired runs that taint the first cluster; the others have at most one")
 	flag.DurationVar(&o.span, "span", time.Minute, "duration of the node changes, and of the rollout")
 	flag.StringVar(&o.pprof, "pprof", "0", "address on which the controller serves profiles")
 	flag.Parse()
 	ground.Main(func(ctx context.Context, out io.Writer) error { return run(ctx, out, o) })
 }
 
-func run(ctx context.Context, out io.Writer, o options) (err error) {
-	if o.small < 1 || o.nodes <= o.small || o.pairs < 1 {
-		return errors.New("-nodes must exceed -small, and all sizes must be at least 1")
+func run(ctx context.Context, out io.Writer, o options) error {
+	var sizes []int
+	for field := range strings.SplitSeq(o.sizes, ",") {
+		size, err := strconv.Atoi(field)
+		if err != nil || size < minSize {
+			return fmt.Errorf("-nodes must list numbers of at least %d, not %q", minSize, field)
+		}
+		sizes = append(sizes, size)
 	}
-	c, err := newCluster(ctx, o)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, c.stop()) }()
 	fmt.Fprintf(out, "%d images per node, %d CPUs shared by the API server, etcd, the simulated agents and the benchmark\n", o.images, runtime.NumCPU())
-	table := tabwriter.NewWriter(out, 0, 8, 2, ' ', 0)
-	defer func() { err = errors.Join(err, table.Flush()) }()
-	fmt.Fprintln(table, "\tcontroller\treference\tratio\tbudget")
-	var cpu []float64
-	for _, round := range []struct{ nodes, pairs int }{{o.small, o.pairs}, {o.nodes, 1}} {
-		fmt.Fprintf(out, "growing to %d nodes\n", round.nodes)
-		if err := c.grow(ctx, round.nodes); err != nil {
-			return fmt.Errorf("grow to %d nodes: %w", round.nodes, err)
+	fmt.Fprintln(out, "budgets for the peak resident memory: 200 MiB at 5,000 nodes, and two thirds of the chart's limit at 15,000")
+	r := &report{out: out}
+	for _, size := range sizes {
+		fmt.Fprintf(out, "\n%d nodes\n%8s %10s\n", size, "time, s", "peak, MiB")
+		c, err := newCluster(ctx, o, size)
+		if err == nil {
+			err = errors.Join(r.measure(ctx, c), c.stop())
 		}
-		fmt.Fprintln(out, "tainting")
-		ours, theirs, ratio, err := c.compareTainting(ctx, round.pairs)
 		if err != nil {
-			return fmt.Errorf("taint %d nodes: %w", round.nodes, err)
+			return fmt.Errorf("%d nodes: %w", size, err)
 		}
-		fmt.Fprintf(table, "a new rule taints %d nodes, s\t%.1f\t%.1f\t%.2f\t1.20\n", round.nodes, ours, theirs, ratio)
-		fmt.Fprintln(out, "changing conditions")
-		perChange, err := c.cpuPerChange(ctx)
-		if err != nil {
-			return fmt.Errorf("change conditions among %d nodes: %w", round.nodes, err)
-		}
-		cpu = append(cpu, 1000*perChange)
+		o.pairs = min(o.pairs, 1)
 	}
-	fmt.Fprintf(table, "CPU time per node change at %d nodes against %d, ms\t%.2f\t%.2f\t%.2f\t1.25\n", o.nodes, o.small, cpu[1], cpu[0], cpu[1]/cpu[0])
-	fmt.Fprintln(out, "rolling out")
+	return nil
+}
+
+// report prints each figure as soon as it is measured.
+type report struct {
+	out io.Writer
+	// firstPerChange is the CPU time per change in the first cluster.
+	firstPerChange float64
+}
+
+func (r *report) measure(ctx context.Context, c *cluster) error {
+	for _, step := range []func(context.Context, *cluster) (string, error){start, idle, r.change, taint, rollOut} {
+		result, err := step(ctx, c)
+		if err := errors.Join(err, c.notePeak()); err != nil {
+			return err
+		}
+		fmt.Fprintf(r.out, "%8.0f %10s  %s\n", time.Since(c.created).Seconds(), figures.MiB(c.peak), result)
+	}
+	return c.checkState(ctx)
+}
+
+func start(ctx context.Context, c *cluster) (string, error) {
+	if err := c.takeOver(ctx); err != nil {
+		return "", fmt.Errorf("start the controller: %w", err)
+	}
+	return fmt.Sprintf("start: ready after %.1f s, with %d nodes in quarantine", c.controller.Ready.Seconds(), c.quarantines()), nil
+}
+
+func idle(ctx context.Context, c *cluster) (string, error) {
+	without, _, errWithout := c.idle(ctx, false)
+	with, requests, err := c.idle(ctx, true)
+	return fmt.Sprintf("idle: %.2f requests per second; %.0f millicores with a heartbeat per node every %s, and %.0f without",
+		requests, 1000*with, heartbeatInterval, 1000*without), errors.Join(errWithout, err, c.settle(ctx))
+}
+
+func (r *report) change(ctx context.Context, c *cluster) (string, error) {
+	cpu, err := c.cpuPerChange(ctx)
+	if r.firstPerChange == 0 {
+		r.firstPerChange = cpu
+	}
+	return fmt.Sprintf("node changes: %.2f ms of CPU time each; ratio to the first cluster %.2f, budget 1.25", 1000*cpu, cpu/r.firstPerChange), err
+}
+
+func taint(ctx context.Context, c *cluster) (string, error) {
+	if c.pairs < 1 {
+		return "a new rule: skipped", nil
+	}
+	ours, theirs, ratio, err := c.compareTainting(ctx, c.pairs)
+	return fmt.Sprintf("a new rule: taints all nodes in %.1f s, and the bare loop in %.1f s; ratio %.2f, budget 1.20", ours, theirs, ratio), err
+}
+
+func rollOut(ctx context.Context, c *cluster) (string, error) {
 	complete, err := c.rollOut(ctx)
-	if err != nil {
-		return fmt.Errorf("roll out: %w", err)
-	}
-	_, peak, err := c.controller.Memory()
-	fmt.Fprintf(table, "peak resident memory at %d nodes, with a rollout that completed %d, MiB\t%s\t\t\t256\n", o.nodes, complete, figures.MiB(max(peak, c.peak)))
-	return err
+	return fmt.Sprintf("a rollout: %d nodes complete after %s", complete, c.span), err
 }

@@ -18,8 +18,14 @@ import (
 	"github.com/fettle-dev/fettle/test/fleet"
 )
 
-// changesPerSecond is a rate of node changes that does not saturate the host.
-const changesPerSecond = 30
+const (
+	// changesPerSecond is a rate of node changes that does not saturate the host.
+	changesPerSecond = 30
+	// heartbeatInterval is the agent's default.
+	heartbeatInterval = 10 * time.Second
+	// networkTaint is that of the shipped rule network-ready.
+	networkTaint = "readiness.k8s.io/network"
+)
 
 // compareTainting returns the median times in which a new rule and the bare loop taint all nodes, and the median of their ratios.
 // The bare loop runs first in every other pair, and always while the controller is stopped.
@@ -28,7 +34,7 @@ func (c *cluster) compareTainting(ctx context.Context, pairs int) (ours, theirs,
 	var ratios []float64
 	for pair := range pairs {
 		for turn := range 2 {
-			who := (pair + turn + 1) % 2
+			who := (pair + turn) % 2
 			took, err := c.timeTainting(ctx, who == 0)
 			if err != nil {
 				return 0, 0, 0, err
@@ -43,13 +49,10 @@ func (c *cluster) compareTainting(ctx context.Context, pairs int) (ours, theirs,
 // timeTainting adds another taint to all nodes, and returns the time until a watch has seen that.
 func (c *cluster) timeTainting(ctx context.Context, byController bool) (time.Duration, error) {
 	c.taints++
-	name := fmt.Sprintf("new-%d-%d", len(c.nodes), c.taints)
+	name := fmt.Sprint("new-", c.taints)
 	prepare, taint := c.stopController, func() error { return c.bareLoop(ctx, name) }
-	if err := c.startController(ctx); err != nil { // also waits for the events of the last run
-		return 0, err
-	}
 	if byController {
-		prepare, taint = func() error { return nil }, func() error { return c.createRule(ctx, name, "example.com/Missing") }
+		prepare, taint = func() error { return c.startController(ctx) }, func() error { return c.createRule(ctx, name, "example.com/Missing") }
 	}
 	if err := prepare(); err != nil {
 		return 0, err
@@ -58,54 +61,81 @@ func (c *cluster) timeTainting(ctx context.Context, byController bool) (time.Dur
 	if err := taint(); err != nil {
 		return 0, err
 	}
-	err := c.awaitTainted(ctx, name, len(c.nodes))
+	err := c.awaitTainted(ctx, name, c.size)
 	return time.Since(start), err
 }
 
-// bareLoop writes a taint and a record of its owner to every node, as the controller does, without reading anything.
+// bareLoop writes a taint and a record of its owner to every node, as the controller does, without reading anything. Each
+// node must already have a taint.
 func (c *cluster) bareLoop(ctx context.Context, name string) error {
 	taint := fmt.Sprintf(`{"key":%q,"effect":"NoSchedule"}`, taintPrefix+name)
 	record := fmt.Sprintf(`[{"key":%q,"effect":"NoSchedule","rules":["00000000-0000-0000-0000-000000000000"]}]`, taintPrefix+name)
 	var writing errgroup.Group
 	writing.SetLimit(ground.Workers)
-	for i, node := range c.nodes {
+	for i := range c.size {
 		patch := fmt.Sprintf(`[{"op":"add","path":"/spec/taints/-","value":%s},{"op":"add","path":"/metadata/annotations/record","value":%q}]`, taint, record)
-		if isNew := c.taints == 1 && i >= len(c.nodes)-c.fleets[len(c.fleets)-1].Size(); isNew {
-			patch = fmt.Sprintf(`[{"op":"add","path":"/spec/taints","value":[%s]},{"op":"add","path":"/metadata/annotations","value":{"record":%q}}]`, taint, record)
-		}
 		writing.Go(func() error {
-			_, err := c.env.Clients.CoreV1().Nodes().Patch(ctx, node, types.JSONPatchType, []byte(patch), metav1.PatchOptions{FieldManager: "bench"})
+			_, err := c.env.Clients.CoreV1().Nodes().Patch(ctx, nodeName(i), types.JSONPatchType, []byte(patch), metav1.PatchOptions{FieldManager: "bench"})
 			return err
 		})
 	}
 	return writing.Wait()
 }
 
-// cpuPerChange lets agents report a fault or its end at a steady rate, and returns the controller's CPU seconds per report.
-func (c *cluster) cpuPerChange(ctx context.Context) (float64, error) {
-	if err := c.startController(ctx); err != nil {
-		return 0, err
+// idle returns the controller's CPU seconds and requests per second while no node changes.
+func (c *cluster) idle(ctx context.Context, heartbeats bool) (cpu, requests float64, _ error) {
+	mark, err := c.env.Mark(ctx)
+	if err != nil {
+		return 0, 0, err
 	}
 	c.controller.TakeCPUSeconds()
-	f, nodes := c.fleets[0], min(c.small, int(c.span.Seconds())*changesPerSecond/2)
-	tick := time.NewTicker(time.Second / changesPerSecond)
-	defer tick.Stop()
-	for _, step := range []struct {
-		status  corev1.ConditionStatus
-		tainted int
-	}{{corev1.ConditionFalse, nodes}, {corev1.ConditionTrue, 0}} {
-		var reporting errgroup.Group
-		for i := range nodes {
-			<-tick.C
-			reporting.Go(func() error {
-				return f.SetCondition(ctx, i, fleet.Condition{Type: fettlev1alpha1.ConditionNetworkReady, Status: step.status})
-			})
-		}
-		if err := errors.Join(reporting.Wait(), c.awaitTainted(ctx, "standing-0", step.tainted)); err != nil {
-			return 0, err
+	start := time.Now()
+	for err == nil && time.Since(start) < c.span/3 {
+		if heartbeats {
+			err = c.renewLeases(ctx, heartbeatInterval)
+		} else {
+			err = ground.Wait(ctx, c.span/3)
 		}
 	}
-	return c.controller.TakeCPUSeconds() / float64(2*nodes), nil
+	if err != nil {
+		return 0, 0, err
+	}
+	cpu = c.controller.TakeCPUSeconds()
+	took := time.Since(start).Seconds()
+	all, err := c.env.RequestsSince(ctx, mark)
+	return cpu / took, float64(len(all.By(ground.User))) / took, err
+}
+
+// cpuPerChange lets agents report a fault or its end at a steady rate, and returns the controller's CPU seconds per report. Few nodes
+// are faulty at once, because the shipped rule stops tainting in a storm.
+func (c *cluster) cpuPerChange(ctx context.Context) (float64, error) {
+	c.controller.TakeCPUSeconds()
+	tick := time.NewTicker(2 * time.Second / changesPerSecond)
+	defer tick.Stop()
+	var reporting errgroup.Group
+	reporting.SetLimit(min(c.size/10, 2*changesPerSecond))
+	changes := 0
+	for i := 0; i < c.size && changes < int(c.span.Seconds())*changesPerSecond; i++ {
+		if isQuarantined(i) {
+			continue
+		}
+		<-tick.C
+		changes += 2
+		reporting.Go(func() error { return c.failBriefly(ctx, i) })
+	}
+	err := errors.Join(reporting.Wait(), c.awaitTainted(ctx, networkTaint, 0))
+	return c.controller.TakeCPUSeconds() / float64(changes), err
+}
+
+// failBriefly lets the network of node i fail until a second after it is tainted.
+func (c *cluster) failBriefly(ctx context.Context, i int) error {
+	report := func(status corev1.ConditionStatus, reason string) error {
+		return c.agents.SetCondition(ctx, i, fleet.Condition{Type: fettlev1alpha1.ConditionNetworkReady, Status: status, Reason: reason})
+	}
+	if err := report(corev1.ConditionFalse, "CNIConfigMissing"); err != nil {
+		return err
+	}
+	return errors.Join(c.awaitTaint(ctx, nodeName(i), networkTaint), ground.Wait(ctx, time.Second), report(corev1.ConditionTrue, ""))
 }
 
 // rollOut lets a rollout to all nodes run for a while, and returns the number of nodes that it has completed.
@@ -120,7 +150,7 @@ func (c *cluster) rollOut(ctx context.Context) (int, error) {
 			}},
 		},
 	}
-	if err := errors.Join(c.api.Create(ctx, nw), ground.Wait(ctx, c.span), c.controller.Failure()); err != nil {
+	if err := errors.Join(c.startController(ctx), c.api.Create(ctx, nw), ground.Wait(ctx, c.span)); err != nil {
 		return 0, err
 	}
 	nodes, err := c.env.Clients.CoreV1().Nodes().List(ctx, metav1.ListOptions{LabelSelector: nodewrightv1alpha1.StatusKey(nw.Name) + "=complete"})
