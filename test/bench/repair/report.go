@@ -11,8 +11,8 @@ import (
 	"github.com/fettle-dev/fettle/test/controlplane"
 )
 
-// The budgets.
-const maxRatio, maxWrites = 1.3, 20
+// maxRatio is the budget for the time of a repair, relative to the bare loop.
+const maxRatio = 1.3
 
 // writesPerRepair counts as the rollout benchmark does: the accepted writes for a node, with its events. That includes the agent's
 // reports of the fault and of its end.
@@ -36,7 +36,7 @@ func report(out io.Writer, p plan, rounds []round) error {
 			byOperation[fmt.Sprintf("%s (%d)", w.What(), w.Code)]++
 		}
 	}
-	fmt.Fprintf(rows, "median\t\t\t\t\t%.2f\nbudget\t\t\t\t\t%.2f\t%d\t0\n\nwrite (HTTP status)\tper repair\n", figures.Median(ratios), maxRatio, maxWrites)
+	fmt.Fprintf(rows, "median\t\t\t\t\t%.2f\nbudget\t\t\t\t\t%.2f\t\t0\n\nwrite (HTTP status)\tper repair\n", figures.Median(ratios), maxRatio)
 	for _, operation := range slices.Sorted(maps.Keys(byOperation)) {
 		fmt.Fprintf(rows, "%s\t%.2f\n", operation, float64(byOperation[operation])/float64(p.faults*len(rounds)))
 	}

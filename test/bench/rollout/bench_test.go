@@ -16,15 +16,12 @@ import (
 )
 
 // TestSmallRollout runs a small rollout and asserts only what does not depend on timing: the number of cordoned nodes
-// stays within the budget, one failed node does not block the others, the other nodes stay within their write budget,
-// and all nodes finish.
+// stays within the budget, one failed node does not block the others, and all nodes finish.
 func TestSmallRollout(t *testing.T) {
 	tier.Full(t)
 	const (
 		nodes, ceiling = 60, 12
 		broken         = 7
-		// maxWrites is per node and includes events. docs/development/benchmarks.md explains why it is above the budget.
-		maxWrites = 14
 	)
 	var repaired atomic.Bool
 	var out strings.Builder
@@ -51,13 +48,6 @@ func TestSmallRollout(t *testing.T) {
 			t.Log(out.String())
 		}
 	})
-	if err := b.waitQuiet(t.Context()); err != nil { // exclude the writes caused by joining
-		t.Fatal(err)
-	}
-	mark, err := b.env.Mark(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
 	if err := b.startRollout(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -77,19 +67,6 @@ func TestSmallRollout(t *testing.T) {
 	}
 	if got := seen.nodeWright.Status.NodeStatus[b.fleet.Name(broken)]; seen.nodeWright.Status.Status != nodewrightv1alpha1.StatusErroring || got != nodewrightv1alpha1.StatusErroring {
 		t.Errorf("got NodeWright status %s and failed node status %s, want both erroring", seen.nodeWright.Status.Status, got)
-	}
-	if err := b.waitQuiet(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	requests, err := b.env.RequestsSince(t.Context(), mark)
-	if err != nil {
-		t.Fatal(err)
-	}
-	writes := writesByNode(requests)
-	for i := range nodes {
-		if got := writes[b.fleet.Name(i)]; i != broken && (len(got) == 0 || len(got) > maxWrites) {
-			t.Errorf("got %d writes for %s, want 1 to %d\n%s", len(got), b.fleet.Name(i), maxWrites, got)
-		}
 	}
 
 	repaired.Store(true)

@@ -2,10 +2,14 @@ package main
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"text/tabwriter"
 	"time"
 
 	"github.com/fettle-dev/fettle/test/bench/figures"
+	"github.com/fettle-dev/fettle/test/bench/ground"
+	"github.com/fettle-dev/fettle/test/controlplane"
 )
 
 // report prints a table with the columns metric, controller, bare loop and budget.
@@ -39,7 +43,7 @@ func (b *bench) report(ours, theirs result) error {
 	row("max nodes cordoned at once", ours.maxCordoned, theirs.maxCordoned, ceiling)
 	row("controller CPU time, s", fmt.Sprintf("%.2f", ours.cpuSeconds), "", "")
 	row("… per node, ms", fmt.Sprintf("%.1f", 1000*ours.cpuSeconds/float64(b.nodes)), "", "")
-	row("current RSS; peak RSS, MiB", figures.MiB(ours.now)+"; "+figures.MiB(ours.peak), "", "256")
+	row("current RSS; peak RSS, MiB", figures.MiB(ours.now)+"; "+figures.MiB(ours.peak), "", "")
 	for _, kind := range []struct {
 		name   string
 		budget int
@@ -55,29 +59,32 @@ func (b *bench) report(ours, theirs result) error {
 	if err := rows.Flush(); err != nil {
 		return err
 	}
-	b.reportWrites(ours)
+	b.reportRequests(ours)
 	if ours.maxCordoned > ceiling {
 		return fmt.Errorf("%d nodes were cordoned at once, limit is %d", ours.maxCordoned, ceiling)
 	}
 	return nil
 }
 
-// reportWrites prints the writes by client and type, in total and per node.
-func (b *bench) reportWrites(ours result) {
+// reportRequests prints the requests by client and type, in total and per node.
+func (b *bench) reportRequests(ours result) {
 	rows := tabwriter.NewWriter(b.out, 0, 8, 2, ' ', 0)
 	all := writes(ours.requests)
 	fmt.Fprintf(b.out, "\nwrites, excluding Leases\n")
-	fmt.Fprintln(rows, "  \ttotal\tper node\tbudget")
+	fmt.Fprintln(rows, "  \ttotal\tper node")
 	for _, w := range all {
-		fmt.Fprintf(rows, "  %s: %s\t%d\t%s\t\n", w.client, w.operation, w.count, b.formatPerNode(w.count))
-	}
-	limit := 12
-	if b.reboot {
-		limit = 15
+		fmt.Fprintf(rows, "  %s: %s\t%d\t%s\n", w.client, w.operation, w.count, b.formatPerNode(w.count))
 	}
 	median, most := perNode(ours.requests, b.fleet.Name, b.nodes)
-	fmt.Fprintf(rows, "  controller and agent writes per node, median\t\t%d\t%d\n", median, limit)
-	fmt.Fprintf(rows, "  … maximum\t\t%d\t%d\n", most, limit)
+	fmt.Fprintf(rows, "  controller and agent writes per node, median\t\t%d\n", median)
+	fmt.Fprintf(rows, "  … maximum\t\t%d\n", most)
+	fmt.Fprintln(rows, "\nreads and rejected writes of the controller, excluding Leases")
+	others := ours.requests.By(ground.User).Where(func(r controlplane.Request) bool {
+		return r.Resource != "leases" && (r.Verb == "get" || r.Verb == "list" || r.Code >= 300)
+	}).Counts()
+	for _, what := range slices.Sorted(maps.Keys(others)) {
+		fmt.Fprintf(rows, "  %s\t%d\t%s\n", what, others[what], b.formatPerNode(others[what]))
+	}
 	_ = rows.Flush() // writes to standard output
 }
 

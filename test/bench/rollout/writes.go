@@ -63,7 +63,7 @@ func writes(requests controlplane.Requests) []writeCount {
 	return all
 }
 
-// writesByNode groups Fettle's writes by node, including events. The per-node budget applies to these.
+// writesByNode groups Fettle's writes by node, including events.
 func writesByNode(requests controlplane.Requests) map[string]controlplane.Requests {
 	all := map[string]controlplane.Requests{}
 	for _, r := range rolloutWrites(requests) {
