@@ -12,6 +12,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/controller/paging"
 	"github.com/fettle-dev/fettle/internal/controller/work/external"
 	"github.com/fettle-dev/fettle/internal/controller/work/peers"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
@@ -21,7 +22,7 @@ import (
 // history. It must run after the nodes were cleaned up, because one that is being deleted disappears with its finalizer.
 func releaseMaintenances(ctx context.Context, c client.Client) error {
 	var errs []error
-	err := eachPage(ctx, c, func(list *fettlev1alpha1.MaintenanceList) {
+	err := paging.Each(ctx, c, &fettlev1alpha1.MaintenanceList{}, func(list *fettlev1alpha1.MaintenanceList) {
 		for i := range list.Items {
 			if m := &list.Items[i]; controllerutil.ContainsFinalizer(m, fettlev1alpha1.MaintenanceFinalizer) {
 				errs = append(errs, releaseMaintenance(ctx, c, m))

@@ -17,19 +17,18 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/controller/paging"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 )
 
 const (
-	// pageSize limits the memory use of a list.
-	pageSize    = 250
 	concurrency = 16
 )
 
 // cleanNodes cleans up every node. facts holds the inputs that all nodes share.
 func cleanNodes(ctx context.Context, c client.Client, facts nodeFacts) (*Report, error) {
 	conditions := map[string][]string{}
-	err := eachPage(ctx, c, func(hosts *fettlev1alpha1.HostList) {
+	err := paging.Each(ctx, c, &fettlev1alpha1.HostList{}, func(hosts *fettlev1alpha1.HostList) {
 		for i := range hosts.Items {
 			conditions[hosts.Items[i].Name] = hosts.Items[i].Status.ConditionTypes
 		}
@@ -45,7 +44,7 @@ func cleanNodes(ctx context.Context, c client.Client, facts nodeFacts) (*Report,
 		workers errgroup.Group
 	)
 	workers.SetLimit(concurrency)
-	err = eachPage(ctx, c, func(nodes *corev1.NodeList) {
+	err = paging.Each(ctx, c, &corev1.NodeList{}, func(nodes *corev1.NodeList) {
 		for i := range nodes.Items {
 			name, facts := nodes.Items[i].Name, facts
 			facts.agentConditions = conditions[name]
@@ -106,21 +105,4 @@ func cleanNode(ctx context.Context, c client.Client, name string, facts nodeFact
 		err = c.Status().Patch(ctx, plan.node, client.RawPatch(types.StrategicMergePatchType, patch))
 	}
 	return plan.blocks, true, err
-}
-
-// eachPage lists all objects of a kind, one page at a time.
-func eachPage[T any, List interface {
-	*T
-	client.ObjectList
-}](ctx context.Context, c client.Client, visit func(List)) error {
-	for next := ""; ; {
-		page := List(new(T))
-		if err := c.List(ctx, page, client.Limit(pageSize), client.Continue(next)); err != nil {
-			return err
-		}
-		visit(page)
-		if next = page.GetContinue(); next == "" {
-			return nil
-		}
-	}
 }

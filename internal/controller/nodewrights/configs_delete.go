@@ -10,6 +10,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/controller/work/ledger"
 	"github.com/fettle-dev/fettle/internal/decide/view"
 )
 
@@ -58,11 +59,11 @@ func (m *Manager) cachedUnusedConfigs(ctx context.Context, s *view.Snapshot) ([]
 // deleteConfigs deletes those that are also unused according to the API server. A ConfigMap of a current package would be written
 // again, but nothing restores one that only a HostWork needs.
 func (m *Manager) deleteConfigs(ctx context.Context, s *view.Snapshot, configs []corev1.ConfigMap) error {
-	var hostWorks fettlev1alpha1.HostWorkList
-	if err := m.o.Live.List(ctx, &hostWorks); err != nil {
-		return fmt.Errorf("list HostWorks: %w", err)
+	hostWorks, err := ledger.ListHostWorks(ctx, m.o.Live)
+	if err != nil {
+		return err
 	}
-	for _, config := range s.UnusedConfigs(configs, hostWorks.Items) {
+	for _, config := range s.UnusedConfigs(configs, hostWorks) {
 		unchanged := client.Preconditions{UID: &config.UID, ResourceVersion: &config.ResourceVersion}
 		if err := m.o.Client.Delete(ctx, config.DeepCopy(), unchanged); client.IgnoreNotFound(err) != nil {
 			return fmt.Errorf("delete ConfigMap %s/%s: %w", config.Namespace, config.Name, err)

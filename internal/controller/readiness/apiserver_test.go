@@ -9,6 +9,7 @@ import (
 	"k8s.io/client-go/kubernetes/scheme"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/fettle-dev/fettle/internal/controller/paging"
 	"github.com/fettle-dev/fettle/internal/decide/taints"
 	"github.com/fettle-dev/fettle/test/controlplane"
 )
@@ -20,18 +21,18 @@ func TestNodesAreReadLiveInPages(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for i := range livePageSize + 1 {
+	for i := range paging.Size + 1 {
 		n := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprintf("n%04d", i), Labels: map[string]string{"pool": "a"}, Annotations: map[string]string{taints.RecordAnnotation: "[]"}}}
 		if err := api.Create(t.Context(), n); err != nil {
 			t.Fatal(err)
 		}
 	}
-	nodes, err := listLive(t.Context(), api)
-	if err != nil || len(nodes) != livePageSize+1 {
+	nodes, err := listLive(t.Context(), api, nil)
+	if err != nil || len(nodes) != paging.Size+1 {
 		t.Fatalf("got %d nodes, error %v; want one more than a page", len(nodes), err)
 	}
-	last := nodes[livePageSize]
-	if last.Name != fmt.Sprintf("n%04d", livePageSize) || last.Labels["pool"] != "a" || last.Annotations[taints.RecordAnnotation] != "[]" || last.ManagedFields != nil {
+	last := nodes[paging.Size]
+	if last.Name != fmt.Sprintf("n%04d", paging.Size) || last.Labels["pool"] != "a" || last.Annotations[taints.RecordAnnotation] != "[]" || last.ManagedFields != nil {
 		t.Errorf("unexpected metadata of the last node: %+v", last.ObjectMeta)
 	}
 }

@@ -9,10 +9,12 @@ import (
 	"testing/synctest"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/fettle-dev/fettle/internal/controller/paging"
 	"github.com/fettle-dev/fettle/internal/decide/taints"
 )
 
@@ -70,14 +72,15 @@ func TestMaxTaintedHoldsAcrossLeaderChange(t *testing.T) {
 	after := newFakeCluster(t, rule)
 	after.nodes["a"], after.nodes["b"] = a, b // stale cache
 	live := &liveNodes{nodes: []metav1.ObjectMeta{b.ObjectMeta}}
-	for i := range 2 * livePageSize {
+	for i := range 2 * paging.Size {
 		live.nodes = append(live.nodes, nodeNamed(fmt.Sprint("elsewhere-", i), "").ObjectMeta)
 		live.nodes[i+1].Labels = nil
 	}
+	written.ResourceVersion = "2"
 	live.nodes = append(live.nodes, written.ObjectMeta) // on the last page
 	after.compiled.Live = live
 	after.reconcile(nil, b)
-	if live.lists != 3 || live.largest > livePageSize {
+	if live.lists != 3 || live.largest > paging.Size {
 		t.Errorf("%d nodes were read in %d pages of up to %d, want 3 pages", len(live.nodes), live.lists, live.largest)
 	}
 	if len(after.nodes["b"].Spec.Taints) != 0 || !after.observations.Spares(rule.UID, "b") {
@@ -114,4 +117,16 @@ func TestFailedLiveListIsRateLimited(t *testing.T) {
 		time.Sleep(liveRetryInterval)
 		current(nil, 3)
 	})
+}
+
+func TestLiveListKeepsNoCopyOfCurrentNodes(t *testing.T) {
+	current, stale := nodeNamed("a", "False"), nodeNamed("b", "False")
+	live := &liveNodes{nodes: []metav1.ObjectMeta{current.ObjectMeta, {Name: "b", ResourceVersion: "2"}}}
+	nodes, err := listLive(t.Context(), live, []*corev1.Node{current, stale})
+	if err != nil || nodes[0] != current {
+		t.Fatalf("got a copy of the current node, or the error %v", err)
+	}
+	if got := nodes[1]; got.ResourceVersion != "2" || len(got.Status.Conditions) == 0 {
+		t.Errorf("got %v, want the live metadata with the cached status", got)
+	}
 }

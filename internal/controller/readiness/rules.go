@@ -14,6 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/controller/paging"
 	"github.com/fettle-dev/fettle/internal/decide/taints"
 )
 
@@ -37,10 +38,6 @@ type Rules struct {
 // liveRetryInterval is the minimum interval between live lists of nodes after a failure. Without it, every caller that
 // waits for the rules would retry against an overloaded API server.
 const liveRetryInterval = time.Second
-
-// livePageSize is the page size for live lists of nodes. Most of the response is managedFields, which are not needed: a
-// few MiB per page, and tens of MiB for 5,000 nodes.
-const livePageSize = 500
 
 // compiledRules is an immutable snapshot of all rules.
 type compiledRules struct {
@@ -184,44 +181,43 @@ func (r *Rules) Reload(ctx context.Context) (changed bool, err error) {
 // limit. Otherwise a new leader could miss its predecessor's last writes and exceed the limit.
 func (r *Rules) nodesToCount(ctx context.Context, set *taints.Rules, first bool) ([]*corev1.Node, error) {
 	limited := slices.ContainsFunc(set.All(), (*taints.Rule).HasLimit)
-	if r.Live == nil || !first || !limited {
-		return listNodes(ctx, r.cache)
-	}
-	nodes, err := listLive(ctx, r.Live)
-	r.liveListAt, r.liveListErr = time.Now(), err
-	if err != nil || !set.NeedsHealth() {
+	nodes, err := listNodes(ctx, r.cache)
+	if err != nil || r.Live == nil || !first || !limited {
 		return nodes, err
 	}
-	for _, node := range nodes { // its faults and its pool are not in the metadata
-		var cached corev1.Node
-		if err := r.cache.Get(ctx, client.ObjectKeyFromObject(node), &cached); client.IgnoreNotFound(err) != nil {
-			return nil, fmt.Errorf("get node %s: %w", node.Name, err)
+	nodes, err = listLive(ctx, r.Live, nodes)
+	r.liveListAt, r.liveListErr = time.Now(), err
+	return nodes, err
+}
+
+// listLive returns all nodes with their latest metadata, which has the labels and annotations needed for counting. The rest is
+// from the cached nodes, which must be sorted by name.
+func listLive(ctx context.Context, live client.Reader, cached []*corev1.Node) ([]*corev1.Node, error) {
+	var nodes []*corev1.Node
+	kind := &metav1.PartialObjectMetadataList{}
+	kind.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind("NodeList"))
+	err := paging.Each(ctx, live, kind, func(page *metav1.PartialObjectMetadataList) {
+		for i := range page.Items {
+			nodes = append(nodes, withMetadata(cached, page.Items[i].ObjectMeta))
 		}
-		node.Spec = cached.Spec
-		node.Status = cached.Status
+	})
+	if err != nil {
+		return nil, fmt.Errorf("list nodes: %w", err)
 	}
 	return nodes, nil
 }
 
-// listLive returns the metadata of all nodes, which has the labels and annotations needed for counting. If the continue
-// token expires, the list fails, and a retry starts from the beginning.
-func listLive(ctx context.Context, live client.Reader) ([]*corev1.Node, error) {
-	var nodes []*corev1.Node
-	for from := ""; ; {
-		var page metav1.PartialObjectMetadataList
-		page.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind("NodeList"))
-		if err := live.List(ctx, &page, client.Limit(livePageSize), client.Continue(from)); err != nil {
-			return nil, fmt.Errorf("list nodes: %w", err)
-		}
-		for i := range page.Items {
-			meta := page.Items[i].ObjectMeta
-			meta.ManagedFields = nil
-			nodes = append(nodes, &corev1.Node{ObjectMeta: meta})
-		}
-		if from = page.Continue; from == "" {
-			return nodes, nil
-		}
+// withMetadata returns the node that has this metadata. It is the cached one if that is current, because labels take much memory.
+func withMetadata(cached []*corev1.Node, meta metav1.ObjectMeta) *corev1.Node {
+	meta.ManagedFields = nil
+	at, found := slices.BinarySearchFunc(cached, meta.Name, func(n *corev1.Node, name string) int { return cmp.Compare(n.Name, name) })
+	switch {
+	case !found:
+		return &corev1.Node{ObjectMeta: meta}
+	case cached[at].ResourceVersion == meta.ResourceVersion:
+		return cached[at]
 	}
+	return &corev1.Node{ObjectMeta: meta, Spec: cached[at].Spec, Status: cached[at].Status}
 }
 
 // Trim is a cache transform that removes the field sets from an object's managedFields and keeps their timestamps.

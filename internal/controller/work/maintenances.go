@@ -7,6 +7,7 @@ import (
 	toolscache "k8s.io/client-go/tools/cache"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/controller/paging"
 	"github.com/fettle-dev/fettle/internal/decide/repair"
 )
 
@@ -64,14 +65,19 @@ func (c *Controller) policyChanged(before, after any) {
 
 // catchUpOnMaintenances returns an error unless the latest version of every Maintenance and RepairPolicy is known.
 func (c *Controller) catchUpOnMaintenances(ctx context.Context) error {
-	var maintenances fettlev1alpha1.MaintenanceList
-	if err := c.o.Live.List(ctx, &maintenances); err != nil {
+	var stale string
+	err := paging.Each(ctx, c.o.Live, &fettlev1alpha1.MaintenanceList{}, func(page *fettlev1alpha1.MaintenanceList) {
+		for i := range page.Items {
+			if m := &page.Items[i]; !c.ledger.HasObserved(m) {
+				stale = m.Name
+			}
+		}
+	})
+	if err != nil {
 		return fmt.Errorf("list Maintenances: %w", err)
 	}
-	for i := range maintenances.Items {
-		if m := &maintenances.Items[i]; !c.ledger.HasObserved(m) {
-			return fmt.Errorf("cached Maintenance %s is out of date", m.Name)
-		}
+	if stale != "" {
+		return fmt.Errorf("cached Maintenance %s is out of date", stale)
 	}
 	var policies fettlev1alpha1.RepairPolicyList
 	if err := c.o.Live.List(ctx, &policies); err != nil {

@@ -9,6 +9,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/controller/paging"
 	"github.com/fettle-dev/fettle/internal/controller/writecache"
 )
 
@@ -20,6 +21,7 @@ func Trim(obj any) (any, error) {
 		return obj, nil
 	}
 	work.ManagedFields = nil
+	work.OwnerReferences = nil
 	for i := range work.Spec.Work {
 		w := &work.Spec.Work[i]
 		w.Sealed = nil
@@ -72,14 +74,26 @@ func (w *HostWorks) Forget(node string) {
 
 // CatchUp lists all HostWorks from the API server, so that no write by a previous leader is missed.
 func (w *HostWorks) CatchUp(ctx context.Context) ([]fettlev1alpha1.HostWork, error) {
-	var all fettlev1alpha1.HostWorkList
-	if err := w.Live.List(ctx, &all); err != nil {
+	all, err := ListHostWorks(ctx, w.Live)
+	for _, work := range all { // a copy, so that one remembered object does not keep the whole list
+		w.Remember(&work)
+	}
+	return all, err
+}
+
+// ListHostWorks returns all HostWorks from the API server, trimmed.
+func ListHostWorks(ctx context.Context, live client.Reader) ([]fettlev1alpha1.HostWork, error) {
+	var all []fettlev1alpha1.HostWork
+	err := paging.Each(ctx, live, &fettlev1alpha1.HostWorkList{}, func(page *fettlev1alpha1.HostWorkList) {
+		for i := range page.Items {
+			_, _ = Trim(&page.Items[i]) // cannot fail
+		}
+		all = append(all, page.Items...)
+	})
+	if err != nil {
 		return nil, fmt.Errorf("list HostWorks: %w", err)
 	}
-	for i := range all.Items {
-		w.Remember(&all.Items[i])
-	}
-	return all.Items, nil
+	return all, nil
 }
 
 // Refresh reads a HostWork from the API server. It returns nil if it does not exist.
