@@ -39,7 +39,7 @@ func (l listAfterOutage) WrappedRoundTripper() http.RoundTripper { return l.Roun
 type restoreDetector func()
 
 func (restored restoreDetector) newInformer(source toolscache.ListerWatcher, kind runtime.Object, resync time.Duration, indexers toolscache.Indexers) toolscache.SharedIndexInformer {
-	informer := toolscache.NewSharedIndexInformer(source, kind, resync, indexers)
+	informer := newTrimmingInformer(source, kind, resync, indexers)
 	// This fails only for an informer that has stopped.
 	_, _ = informer.AddEventHandler(toolscache.ResourceEventHandlerFuncs{UpdateFunc: func(before, after any) {
 		previous, okBefore := before.(client.Object)
