@@ -9,6 +9,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
@@ -17,6 +18,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/controller/intern"
 	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
 )
 
@@ -29,6 +31,10 @@ func Trim(obj any) (any, error) {
 		return obj, nil
 	}
 	host.ManagedFields = nil
+	host.OwnerReferences = nil
+	if names := host.Status.ConditionTypes; len(names) > 0 {
+		host.Status.ConditionTypes = conditionTypes.Share(strings.Join(names, ","), slices.Clip(names))
+	}
 	host.Status.Faults = hoststatus.Faults(host, fettlev1alpha1.HostFault.IsOpen)
 	gpus := countGPUs(host)
 	trimParts(host)
@@ -45,6 +51,9 @@ func Trim(obj any) (any, error) {
 	}
 	return host, nil
 }
+
+// conditionTypes holds the lists that cached Hosts share.
+var conditionTypes intern.Table[[]string]
 
 // trimmedHealth is the shared placeholder for the health of cached Hosts. It must not be modified.
 var trimmedHealth = &fettlev1alpha1.HostHealth{}

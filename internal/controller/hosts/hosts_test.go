@@ -21,3 +21,14 @@ func TestEndedFaultsAreNotCached(t *testing.T) {
 		t.Errorf("got %+v, error %v", host.Status.Faults, err)
 	}
 }
+
+func TestTrimSharesConditionTypes(t *testing.T) {
+	trim := func(names ...string) []string {
+		host := &fettlev1alpha1.Host{Status: fettlev1alpha1.HostStatus{ConditionTypes: names}}
+		_, _ = Trim(host)
+		return host.Status.ConditionTypes
+	}
+	if a, other, b := trim("A", "B"), trim("A"), trim("A", "B"); &a[0] != &b[0] || len(other) != 1 {
+		t.Errorf("got %q, %q and %q, want that only the equal lists are shared", a, other, b)
+	}
+}

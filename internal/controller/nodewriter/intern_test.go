@@ -1,14 +1,14 @@
 package nodewriter
 
 import (
-	"fmt"
 	"maps"
+	"reflect"
 	"strings"
-	"sync"
 	"testing"
 	"unsafe"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
@@ -72,20 +72,24 @@ func TestTrimKeepsLastTransitionTime(t *testing.T) {
 	}
 }
 
-func TestInternerIsBounded(t *testing.T) {
-	var n interner
-	var wg sync.WaitGroup
-	for range 4 {
-		wg.Go(func() {
-			for i := range maxInterned + 100 {
-				if s := fmt.Sprint(i); n.intern(s) != s {
-					t.Errorf("intern(%s) returned a different string", s)
-				}
-			}
+func TestTrimSharesValuesOfInterleavedPools(t *testing.T) {
+	inPool := func(cpus string) *corev1.Node {
+		n := trimmed(&corev1.Node{
+			ObjectMeta: metav1.ObjectMeta{Labels: map[string]string{"cpus": strings.Clone(cpus)}},
+			Status:     corev1.NodeStatus{Allocatable: corev1.ResourceList{"cpu": resource.MustParse(cpus), "pods": resource.MustParse("110")}},
 		})
+		if got := n.Status.Allocatable.Cpu().String(); got != cpus {
+			t.Errorf("got %s CPUs, want %s", got, cpus)
+		}
+		return n
 	}
-	wg.Wait()
-	if len(n.strings) != maxInterned {
-		t.Errorf("got %d interned strings, want %d", len(n.strings), maxInterned)
+	a := inPool("96")
+	inPool("128")
+	b := inPool("96")
+	if unsafe.StringData(a.Labels["cpus"]) != unsafe.StringData(b.Labels["cpus"]) {
+		t.Error("two nodes do not share a label value")
+	}
+	if reflect.ValueOf(a.Status.Allocatable).Pointer() != reflect.ValueOf(b.Status.Allocatable).Pointer() {
+		t.Error("two nodes do not share their resources")
 	}
 }

@@ -12,6 +12,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/controller/intern"
 	"github.com/fettle-dev/fettle/internal/decide/capacity"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
@@ -20,9 +21,6 @@ import (
 // placeholderAnnotations replaces the annotations of a node that has only unrelated ones, because a patch must know
 // whether the map exists. All nodes share it, so it must not be modified.
 var placeholderAnnotations = map[string]string{"fettle.dev/others": ""}
-
-// sharedStrings holds the strings that trimmed nodes share.
-var sharedStrings interner
 
 // Trim is a cache transform that keeps only the Node fields that decisions read: identity, labels, the annotations
 // of isRead, Karpenter's finalizer, taints, the cordon, the boot ID, the versions of the kubelet and the runtime,
@@ -42,7 +40,7 @@ func Trim(obj any) (any, error) {
 			ResourceVersion:   node.ResourceVersion,
 			CreationTimestamp: node.CreationTimestamp,
 			DeletionTimestamp: node.DeletionTimestamp,
-			Labels:            sharedStrings.internLabels(node.Labels),
+			Labels:            internLabels(node.Labels),
 			Annotations:       trimAnnotations(node.Annotations),
 		},
 		Spec: corev1.NodeSpec{Taints: node.Spec.Taints, Unschedulable: node.Spec.Unschedulable},
@@ -51,9 +49,9 @@ func Trim(obj any) (any, error) {
 		trimmed.Finalizers = []string{nodemeta.KarpenterFinalizer}
 	}
 	trimmed.Status.NodeInfo.BootID = node.Status.NodeInfo.BootID
-	trimmed.Status.NodeInfo.KubeletVersion = sharedStrings.intern(node.Status.NodeInfo.KubeletVersion)
-	trimmed.Status.NodeInfo.ContainerRuntimeVersion = sharedStrings.intern(node.Status.NodeInfo.ContainerRuntimeVersion)
-	trimmed.Status.Allocatable = node.Status.Allocatable
+	trimmed.Status.NodeInfo.KubeletVersion = intern.String(node.Status.NodeInfo.KubeletVersion)
+	trimmed.Status.NodeInfo.ContainerRuntimeVersion = intern.String(node.Status.NodeInfo.ContainerRuntimeVersion)
+	trimmed.Status.Allocatable = internResources(node.Status.Allocatable)
 	if planner.HasUnhealthyGPUs(node) {
 		trimmed.Status.Capacity = node.Status.Capacity
 	}
@@ -62,8 +60,8 @@ func Trim(obj any) (any, error) {
 	}
 	for _, c := range node.Status.Conditions {
 		kept := corev1.NodeCondition{
-			Type:               corev1.NodeConditionType(sharedStrings.intern(string(c.Type))),
-			Status:             corev1.ConditionStatus(sharedStrings.intern(string(c.Status))),
+			Type:               intern.String(c.Type),
+			Status:             intern.String(c.Status),
 			LastHeartbeatTime:  c.LastHeartbeatTime,
 			LastTransitionTime: c.LastTransitionTime,
 		}
@@ -130,7 +128,7 @@ func trimAnnotations(all map[string]string) map[string]string {
 			if ours == nil {
 				ours = map[string]string{}
 			}
-			ours[sharedStrings.intern(key)] = value
+			ours[intern.String(key)] = intern.String(value)
 		}
 	}
 	if ours == nil {
