@@ -7,15 +7,18 @@ package work
 
 import (
 	"context"
+	"fmt"
 	"sync"
 	"time"
 
 	"github.com/go-logr/logr"
 	corev1 "k8s.io/api/core/v1"
+	toolscache "k8s.io/client-go/tools/cache"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/controller/nodestore"
 	"github.com/fettle-dev/fettle/internal/controller/nodewrights"
 	"github.com/fettle-dev/fettle/internal/controller/pace"
 	"github.com/fettle-dev/fettle/internal/controller/repairpolicy"
@@ -78,6 +81,8 @@ type Controller struct {
 	triggers  *env.Triggers
 	ledger    *ledger.Ledger
 	hostWorks *ledger.HostWorks
+	// hosts is the store of the Host informer. It is set before the first pass.
+	hosts toolscache.Store
 
 	scheduler   *scheduler.Scheduler
 	executor    *executor.Executor
@@ -106,7 +111,7 @@ func New(o Options) *Controller {
 	c.scheduler = scheduler.New(scheduler.Options{
 		API: o.API, Settings: o.Settings, Log: o.Log,
 		Ledger: c.ledger, HostWorks: c.hostWorks, Triggers: c.triggers, Sources: &c.sources, Leadership: leadership,
-		Nodes: o.Nodes, Agents: o.Agents, Gate: o.Gate, Leases: o.Leases, WakeWaiting: c.executor.WakeWaiting,
+		Nodes: o.Nodes, Agents: o.Agents, Gate: o.Gate, Host: c.storedHost, Leases: o.Leases, WakeWaiting: c.executor.WakeWaiting,
 		NodeWrights: c.nodeWrights, Status: c.status, Policies: c.policies, Jobs: &jobs.Watcher{Client: o.Pods, Namespace: o.Namespace, Wake: c.triggers.Wake}, Busy: c.Busy,
 	})
 	return c
@@ -130,6 +135,9 @@ func (c *Controller) Start(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if c.hosts, err = c.hostStore(ctx); err != nil {
+		return err
+	}
 	if !c.retry(ctx, func() error { return c.catchUp(ctx) }) {
 		return nil
 	}
@@ -147,6 +155,18 @@ func (c *Controller) Start(ctx context.Context) error {
 	running.Go(func() { c.executor.Run(ctx) })
 	<-ctx.Done()
 	return nil
+}
+
+func (c *Controller) hostStore(ctx context.Context) (toolscache.Store, error) {
+	informer, err := c.o.Informers.GetInformer(ctx, &fettlev1alpha1.Host{}) // waits until it has synced
+	if err != nil {
+		return nil, fmt.Errorf("watch Hosts: %w", err)
+	}
+	return nodestore.Of(informer)
+}
+
+func (c *Controller) storedHost(node string) *fettlev1alpha1.Host {
+	return nodestore.Host(c.hosts, node)
 }
 
 // Enqueue schedules a reconcile of a node.

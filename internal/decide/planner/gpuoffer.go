@@ -78,12 +78,15 @@ func (v *VerifyInput) LostGPUOffer() bool {
 
 func findGPUs(resources corev1.ResourceList) (listed, available bool) {
 	for name, quantity := range resources {
-		if isGPU(name) {
-			listed = true
-			available = available || quantity.Sign() > 0
+		if !isGPU(name) {
+			continue
 		}
+		if quantity.Sign() > 0 {
+			return true, true
+		}
+		listed = true
 	}
-	return listed, available
+	return listed, false
 }
 
 // isGPU recognizes the resources of GPUs by their names. The vendor alone is not enough, because those of network cards have the

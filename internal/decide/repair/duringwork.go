@@ -24,7 +24,7 @@ func (e *evaluation) matchDuringWork(n *Node, rule int) []maintenance.Fault {
 	if !onlyQuarantines(&rules[rule]) || rules[rule].FinishJobs || slices.ContainsFunc(history, needsRelease) {
 		return nil
 	}
-	var claimed []fettlev1alpha1.FaultMatch
+	claimed := make([]fettlev1alpha1.FaultMatch, 0, 32) // on the stack, because each pass gets here for each quarantine
 	for i := range rules[:rule] {
 		claimed = append(claimed, rules[i].When...)
 	}

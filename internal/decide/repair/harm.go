@@ -42,9 +42,14 @@ type Annotation struct {
 }
 
 // decode reads an annotation that has JSON, and reports whether it is valid.
-func decode[T any](m *fettlev1alpha1.Maintenance, key string) (value T, found bool) {
+func decode[T any](m *fettlev1alpha1.Maintenance, key string) (none T, found bool) {
 	stored := m.Annotations[key]
-	return value, stored != "" && json.Unmarshal([]byte(stored), &value) == nil
+	if stored == "" { // before value is allocated, because each pass reads the whole history
+		return none, false
+	}
+	var value T
+	err := json.Unmarshal([]byte(stored), &value)
+	return value, err == nil
 }
 
 // ObserveLateFaults finds the faults that have followed planned Maintenances. It returns the annotations that must be written, and

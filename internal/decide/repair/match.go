@@ -12,6 +12,9 @@ import (
 
 // match counts the selected nodes and those that each rule matches. It returns the nodes that need a repair, sorted by name.
 func (e *evaluation) match() (faulty []faultyNode) {
+	readsConditions := slices.ContainsFunc(e.policy.Spec.Rules, func(r fettlev1alpha1.RepairRule) bool {
+		return slices.ContainsFunc(r.When, func(m fettlev1alpha1.FaultMatch) bool { return m.Condition != "" })
+	})
 	for i := range e.Nodes {
 		n := &e.Nodes[i]
 		if !e.selects(n.Node) || n.Node.DeletionTimestamp != nil {
@@ -19,6 +22,10 @@ func (e *evaluation) match() (faulty []faultyNode) {
 		}
 		e.Status.Nodes++
 		e.countInPool(n)
+		mayMatch := readsConditions || len(n.Checks) > 0 || slices.ContainsFunc(e.History[n.Node.Name], isOpen)
+		if !mayMatch {
+			continue
+		}
 		e.markFaultsDuringWork(n)
 		if open := e.matchNode(n); open.faults != nil {
 			faulty = append(faulty, open)

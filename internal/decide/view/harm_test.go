@@ -78,11 +78,11 @@ func (tc lateFaultCase) build(rebooted int) *rebootedFleet {
 	return f
 }
 
-// observe runs the search for late faults of one pass. Its reads return copies, as in the controller.
+// observe runs the search for late faults of one pass.
 func (f *rebootedFleet) observe() []repair.Annotation {
 	host := func(node string) *fettlev1alpha1.Host {
 		f.hostReads++
-		return f.hosts[node].DeepCopy()
+		return f.hosts[node]
 	}
 	plans := func(string) []fettlev1alpha1.PlannedWork { return nil }
 	history := func(node string) []*fettlev1alpha1.Maintenance { return slices.Clone(f.history[node]) }
@@ -120,10 +120,18 @@ func TestManyLateFaultsNeedFewReadsOfHosts(t *testing.T) {
 	}
 }
 
+func TestSearchForLateFaultsAllocatesNothingPerHealthyNode(t *testing.T) {
+	const nodes = 500
+	f := noFailures.build(nodes)
+	if got := testing.AllocsPerRun(5, func() { f.observe() }); got > nodes/10 {
+		t.Errorf("got %.0f allocations for %d nodes", got, nodes)
+	}
+}
+
 // decide makes all decisions of one pass, and creates the repairs.
 func (f *rebootedFleet) decide(policy *fettlev1alpha1.RepairPolicy) {
 	c := &f.cluster
-	host := func(node string) *fettlev1alpha1.Host { return f.hosts[node].DeepCopy() }
+	host := func(node string) *fettlev1alpha1.Host { return f.hosts[node] }
 	fleet := c.Fleet(func(*corev1.Node) bool { return false })
 	c.NarrowBudget(&fleet, host, func(node string) []*fettlev1alpha1.Maintenance { return slices.Clone(f.history[node]) })
 	state := c.RepairFleet(&fleet, Maintenances{History: f.history, Host: host})

@@ -1,7 +1,11 @@
 package ledger
 
 import (
+	"slices"
+	"strconv"
 	"testing"
+
+	"k8s.io/apimachinery/pkg/types"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
@@ -154,5 +158,24 @@ func TestOnlyAReportOnThePlannedTagPins(t *testing.T) {
 		if pins := l.PinnedDigests(planned.UID); (len(pins) > 0) != (change == nil) {
 			t.Errorf("%s: got the pins %v", name, pins)
 		}
+	}
+}
+
+func TestPassReadsHistoryWithoutAllocatingPerNode(t *testing.T) {
+	const nodes = 500
+	l := New()
+	for i := range 2 * nodes {
+		m := &fettlev1alpha1.Maintenance{Spec: fettlev1alpha1.MaintenanceSpec{NodeName: strconv.Itoa(i % nodes)}}
+		m.Name = strconv.Itoa(i)
+		m.UID = types.UID(m.Name)
+		l.ObserveMaintenance(m)
+	}
+	for node, history := range l.MaintenancesForPass().History {
+		if !slices.Equal(history, l.HistoryOf(node)) || cap(history) != 2 {
+			t.Fatalf("node %s has the history %v with the capacity %d, want only its own", node, history, cap(history))
+		}
+	}
+	if got := testing.AllocsPerRun(5, func() { l.MaintenancesForPass() }); got > nodes/10 {
+		t.Errorf("got %.0f allocations for %d nodes", got, nodes)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/repair"
+	"github.com/fettle-dev/fettle/internal/decide/view"
 )
 
 // MaintenanceRecord is the latest known version of a Maintenance, and what the last pass decided on it.
@@ -152,10 +153,35 @@ func (l *Ledger) MaintenancesOn(node string) []MaintenanceRecord {
 
 // HistoryOf returns the Maintenances of a node, from oldest to newest. They must not be modified.
 func (l *Ledger) HistoryOf(node string) (history []*fettlev1alpha1.Maintenance) {
-	for _, record := range l.MaintenancesOn(node) {
-		history = append(history, record.Object)
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	records := l.maintenances[node]
+	for i := range records {
+		history = append(history, records[i].Object)
 	}
 	return history
+}
+
+// MaintenancesForPass returns what a planning pass needs of all records. Unlike Maintenances, it allocates nothing per node.
+func (l *Ledger) MaintenancesForPass() view.Maintenances {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	in := view.Maintenances{History: make(map[string][]*fettlev1alpha1.Maintenance, len(l.maintenances)), Granted: map[string]bool{}}
+	all := make([]*fettlev1alpha1.Maintenance, 0, len(l.maintenances))
+	for node, records := range l.maintenances {
+		for i := range records {
+			r := &records[i]
+			all = append(all, r.Object)
+			if r.Restored.After(in.LastRestore) {
+				in.LastRestore = r.Restored
+			}
+			if r.Grant != nil {
+				in.Granted[r.Object.Name] = true
+			}
+		}
+		in.History[node] = slices.Clip(all[len(all)-len(records):])
+	}
+	return in
 }
 
 // Maintenances returns a copy of all records.

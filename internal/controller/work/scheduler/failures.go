@@ -12,12 +12,11 @@ import (
 )
 
 func (p *pass) harmFleet(ctx context.Context) *harm.Fleet {
-	host := func(node string) *fettlev1alpha1.Host { return p.o.CachedHost(ctx, node) }
 	plans := func(node string) []fettlev1alpha1.PlannedWork {
 		work, _ := p.o.HostWorks.Latest(ctx, node) // the cache fails only while the controller stops
 		return cmp.Or(work, &fettlev1alpha1.HostWork{}).Spec.Work
 	}
-	return p.cluster.HarmFleet(host, plans, p.o.Ledger.HistoryOf)
+	return p.cluster.HarmFleet(p.o.Host, plans, p.o.Ledger.HistoryOf)
 }
 
 // readFailures returns the recorded failures of a NodeWright with the nodes that it has lost since, and its halt for harm.

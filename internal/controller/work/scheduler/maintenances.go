@@ -40,8 +40,7 @@ func (p *pass) addMaintenances(ctx context.Context, policies []*fettlev1alpha1.R
 			return err
 		}
 	}
-	records := p.o.Ledger.Maintenances()
-	fleet := p.repairFleet(ctx, records, len(policies) > 0)
+	fleet := p.repairFleet(len(policies) > 0)
 	lateErr := p.o.Policies.Annotate(ctx, fleet.ObserveLateFaults(p.harm))
 	results, err := p.o.Policies.Evaluate(ctx, &p.cluster, policies, fleet)
 	p.requests = fleet.AddRequests(&p.fleet, results)
@@ -56,23 +55,12 @@ func (p *pass) addMaintenances(ctx context.Context, policies []*fettlev1alpha1.R
 }
 
 // repairFleet assembles the input of the package repair. Without policies, it reads only the health of nodes with a Maintenance.
-func (p *pass) repairFleet(ctx context.Context, records map[string][]ledger.MaintenanceRecord, everyNode bool) repair.Fleet {
-	in := view.Maintenances{
-		History: map[string][]*fettlev1alpha1.Maintenance{}, Granted: map[string]bool{}, WithoutPolicies: !everyNode, RebootsUntil: p.o.Ledger.Downtimes(),
-		HarmDeleted: p.o.Ledger.HarmDeleted(),
-		Host:        func(node string) *fettlev1alpha1.Host { return p.o.CachedHost(ctx, node) },
-	}
-	for node, onNode := range records {
-		for _, r := range onNode {
-			in.History[node] = append(in.History[node], r.Object)
-			if r.Restored.After(in.LastRestore) {
-				in.LastRestore = r.Restored
-			}
-			if r.Grant != nil {
-				in.Granted[r.Object.Name] = true
-			}
-		}
-	}
+func (p *pass) repairFleet(everyNode bool) repair.Fleet {
+	in := p.o.Ledger.MaintenancesForPass()
+	in.WithoutPolicies = !everyNode
+	in.RebootsUntil = p.o.Ledger.Downtimes()
+	in.HarmDeleted = p.o.Ledger.HarmDeleted()
+	in.Host = p.o.Host
 	return p.cluster.RepairFleet(&p.fleet, in)
 }
 

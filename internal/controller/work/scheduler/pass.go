@@ -11,7 +11,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
-	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller/nodestore"
 	"github.com/fettle-dev/fettle/internal/controller/work/ledger"
 	"github.com/fettle-dev/fettle/internal/decide/harm"
@@ -102,8 +101,7 @@ func (p *pass) buildFleet(ctx context.Context) error {
 	p.cluster.Unready = p.o.Ledger.Unready()
 	p.cluster.Parked = p.o.Ledger.Parked()
 	p.harm = p.harmFleet(ctx)
-	host := func(node string) *fettlev1alpha1.Host { return p.o.CachedHost(ctx, node) }
-	p.storms = sync.OnceValue(func() []view.Storm { return p.cluster.Storms(host, p.o.Ledger.HistoryOf) })
+	p.storms = sync.OnceValue(func() []view.Storm { return p.cluster.Storms(p.o.Host, p.o.Ledger.HistoryOf) })
 	p.fleet = p.cluster.Fleet(func(n *corev1.Node) bool {
 		return p.o.Ledger.HasOrphanedWork(n.Name, func(name string) bool { return p.snapshot.Selecting(name, n) != nil })
 	})
@@ -112,7 +110,7 @@ func (p *pass) buildFleet(ctx context.Context) error {
 			return err
 		}
 	}
-	p.cluster.NarrowBudget(&p.fleet, host, p.o.Ledger.HistoryOf)
+	p.cluster.NarrowBudget(&p.fleet, p.o.Host, p.o.Ledger.HistoryOf)
 	return nil
 }
 

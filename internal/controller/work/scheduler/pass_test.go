@@ -39,6 +39,7 @@ func newPass(t *testing.T, cached client.Reader, fake *worktest.Env, all ...*vie
 	leadership := &env.Leadership{Of: fake}
 	s := New(Options{
 		WakeWaiting: func() {},
+		Host:        func(node string) *fettlev1alpha1.Host { return env.API{Cache: cached}.CachedHost(t.Context(), node) },
 		Busy:        func() bool { return false },
 		API:         env.API{Cache: cached}, Ledger: ledger.New(), HostWorks: &ledger.HostWorks{Cache: cached}, Triggers: worktest.Triggers(t), Sources: &env.Sources{},
 		Leadership: leadership, Agents: fake, Gate: openGate{}, Jobs: &jobs.Watcher{}, NodeWrights: nodewrights.NewManager(nodewrights.Options{API: env.API{Cache: fakeclient.NewFakeClient()}, Leadership: leadership}),

@@ -25,12 +25,15 @@ import (
 )
 
 const (
-	// minPassInterval is the minimum time between two planning passes. With thousands of nodes the interval is
-	// passIntervalPerNode times the node count, which limits the CPU share of the passes.
-	minPassInterval, passIntervalPerNode = 250 * time.Millisecond, 100 * time.Microsecond
-	// backlogIntervals multiplies that interval while granted nodes wait for the API server, because further grants would
-	// only wait too. An edit of the desired state, such as a pause, is not delayed.
-	backlogIntervals = 5
+	// minPassInterval is the minimum time between two planning passes.
+	minPassInterval = 250 * time.Millisecond
+	// passIntervalPerNode, times the node count, is that time in a large cluster. Passes then take no larger share of a CPU than with
+	// 1,000 nodes.
+	passIntervalPerNode = 250 * time.Microsecond
+	// editIntervalPerNode replaces it after an edit of the desired state, such as a pause.
+	editIntervalPerNode = 100 * time.Microsecond
+	// backlogIntervalPerNode replaces it while granted nodes wait for the API server, because further grants would only wait too.
+	backlogIntervalPerNode = 500 * time.Microsecond
 	// resyncInterval is how often a pass runs when nothing has changed, for example to delete expired Operations.
 	resyncInterval = 10 * time.Minute
 )
@@ -60,6 +63,8 @@ type Options struct {
 	Status      *nodewrights.Status
 	Policies    *repairpolicy.Manager
 	Jobs        *jobs.Watcher
+	// Host returns the cached Host of a node without copying it, or nil.
+	Host func(node string) *fettlev1alpha1.Host
 	// Busy reports whether granted nodes wait for the API server.
 	Busy func() bool
 	// WakeWaiting reconciles the nodes that wait for pods or parts.
@@ -129,10 +134,17 @@ func (s *Scheduler) Run(ctx context.Context, nodes toolscache.Store) {
 
 // rest waits for the minimum time between two passes. It returns false if the context is cancelled.
 func (s *Scheduler) rest(ctx context.Context) bool {
-	interval := time.Duration(len(s.nodeStore.ListKeys())) * passIntervalPerNode
-	end := time.Now().Add(backlogIntervals * interval)
-	for backoff.Sleep(ctx, max(minPassInterval, interval)) {
-		if !s.o.Busy() || s.o.Triggers.Invalidated() || !time.Now().Before(end) {
+	nodes := time.Duration(len(s.nodeStore.ListKeys()))
+	start := time.Now()
+	for backoff.Sleep(ctx, minPassInterval) {
+		perNode := passIntervalPerNode
+		switch {
+		case s.o.Triggers.Invalidated():
+			perNode = editIntervalPerNode
+		case s.o.Busy():
+			perNode = backlogIntervalPerNode
+		}
+		if time.Since(start) >= nodes*perNode {
 			return true
 		}
 	}

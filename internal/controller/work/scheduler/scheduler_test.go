@@ -20,7 +20,8 @@ func TestTimeBetweenPasses(t *testing.T) {
 		want         time.Duration
 	}{
 		{name: "a small cluster with a backlog", nodes: 500, busy: true, want: 250 * time.Millisecond},
-		{name: "a large cluster", nodes: 5000, want: 500 * time.Millisecond},
+		{name: "a large cluster", nodes: 5000, want: 1250 * time.Millisecond},
+		{name: "the largest cluster notices the end of a job within ten seconds", nodes: 15000, busy: true, want: 7500 * time.Millisecond},
 		{name: "a large cluster with a backlog", nodes: 5000, busy: true, want: 2500 * time.Millisecond},
 		{name: "a pause during the backlog", nodes: 5000, busy: true, edited: true, want: 500 * time.Millisecond},
 	} {
