@@ -55,7 +55,7 @@ spec:
               valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
           resources:
             limits:
-              memory: 256Mi
+              memory: 1Gi
             requests:
               cpu: 20m
               memory: 64Mi

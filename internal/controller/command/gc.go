@@ -15,12 +15,14 @@ import (
 )
 
 const (
-	// gcPercent lets the heap of a small cluster grow to 2.5 times its live data.
-	gcPercent = 150
+	// headroom is the garbage, in bytes, that may build up between two collections. It is kept between minGCPercent and
+	// maxGCPercent of the live data.
+	headroom                   = 40 << 20
+	minGCPercent, maxGCPercent = 35, 150
 	// containerLimitVariable holds the container's memory limit. The manifests set it through the downward API.
 	containerLimitVariable = "FETTLE_MEMORY_LIMIT"
 	// defaultContainerLimit is the chart's default.
-	defaultContainerLimit = "256Mi"
+	defaultContainerLimit = "1Gi"
 )
 
 // memoryTarget returns the memory of the Go runtime, in bytes, at which collections become more frequent. It leaves a quarter of
@@ -33,17 +35,24 @@ func memoryTarget(containerLimit string) (int64, error) {
 	return limit.Value() / 4 * 3, nil
 }
 
-// tuneGC trades memory for CPU time below the target, until the context is cancelled. GOGC or GOMEMLIMIT turns it off.
+// tuneGC adapts the collector to the live data and the target, until the context is cancelled. GOGC or GOMEMLIMIT turns it off.
 func tuneGC(ctx context.Context, target int64) {
 	if os.Getenv("GOGC") != "" || os.Getenv("GOMEMLIMIT") != "" {
 		return
 	}
-	debug.SetGCPercent(gcPercent)
 	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
 	for ok := true; ok; ok = backoff.Sleep(ctx, time.Second) {
 		metrics.Read(live)
-		debug.SetMemoryLimit(memoryLimit(target, int64(live[0].Value.Uint64())))
+		size := int64(live[0].Value.Uint64())
+		debug.SetGCPercent(gcPercent(size))
+		debug.SetMemoryLimit(memoryLimit(target, size))
 	}
+}
+
+// gcPercent returns the GOGC for this much live data. It does not depend on the container's limit, which is sized for the largest
+// clusters.
+func gcPercent(live int64) int {
+	return int(min(max(100*headroom/max(live, 1), minGCPercent), maxGCPercent))
 }
 
 // memoryLimit returns the soft limit for this much live data. It rises in a cluster that is too large for the target, where a

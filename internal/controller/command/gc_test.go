@@ -10,7 +10,7 @@ func TestMemoryLimitFollowsContainer(t *testing.T) {
 		container  string
 		live, want int64
 	}{
-		"no container":               {"", 10 << 20, 192 << 20},
+		"no container":               {"", 10 << 20, 768 << 20},
 		"a lower limit in bytes":     {"134217728", 10 << 20, 96 << 20},
 		"a higher limit":             {"2Gi", 300 << 20, 1536 << 20},
 		"live data above the target": {"256Mi", 210 << 20, 280 << 20},
@@ -18,6 +18,14 @@ func TestMemoryLimitFollowsContainer(t *testing.T) {
 		target, err := memoryTarget(tc.container)
 		if got := memoryLimit(target, tc.live); err != nil || got != tc.want {
 			t.Errorf("%s: limit %d and error %v, want %d", name, got, err, tc.want)
+		}
+	}
+}
+
+func TestLargeHeapsGrowByASmallerShare(t *testing.T) {
+	for live, want := range map[int64]int{0: 150, 10 << 20: 150, 80 << 20: 50, 300 << 20: 35} {
+		if got := gcPercent(live); got != want {
+			t.Errorf("%d MiB of live data: got %d%%, want %d%%", live>>20, got, want)
 		}
 	}
 }
