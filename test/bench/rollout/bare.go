@@ -42,6 +42,10 @@ func (b *bench) bareLoop(ctx context.Context) (result, error) {
 	}
 	b.watcher.resetTimes()
 	loop := &loop{bench: b, template: template, slots: make(chan struct{}, ground.Workers)}
+	mark, err := b.env.Mark(ctx)
+	if err != nil {
+		return result{}, err
+	}
 	r := result{start: time.Now()}
 	errs := make([]error, len(nodes.Items))
 	var wg sync.WaitGroup
@@ -56,7 +60,8 @@ func (b *bench) bareLoop(ctx context.Context) (result, error) {
 		return result{}, err
 	}
 	r.snapshot = b.watcher.snapshot()
-	return r, nil
+	r.requests, err = b.env.RequestsSince(ctx, mark)
+	return r, err
 }
 
 // loop replays the writes of a rollout.
