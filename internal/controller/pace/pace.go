@@ -1,4 +1,4 @@
-// Package pace lets a simulation skip the controller's polls and the agents' heartbeats, so that months take minutes. The
+// Package pace lets a simulation skip the heartbeats and the loops that check them, so that months take minutes. The
 // controller's binary has no Skipper, and then every function here keeps the ordinary interval.
 package pace
 
@@ -53,20 +53,6 @@ func Tick(ctx context.Context, interval time.Duration) <-chan time.Time {
 		}
 	}()
 	return ticks
-}
-
-// gatherTime is how long a simulation collects changes for one pass over all nodes.
-const gatherTime = 10 * time.Second
-
-// Gather lets a simulation handle a burst of wakeups in one pass. Call it after the first.
-func Gather(ctx context.Context, wakes <-chan struct{}) {
-	if From(ctx) == nil || !backoff.Sleep(ctx, gatherTime) {
-		return
-	}
-	select {
-	case <-wakes:
-	default:
-	}
 }
 
 // QueueName returns the name of a work queue, or "" if s is not nil. A queue with a name updates its metrics twice a second.

@@ -19,7 +19,6 @@ import (
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/backoff"
 	"github.com/fettle-dev/fettle/internal/controller/events"
-	"github.com/fettle-dev/fettle/internal/controller/pace"
 	"github.com/fettle-dev/fettle/internal/controller/writecache"
 	"github.com/fettle-dev/fettle/internal/decide/taints"
 )
@@ -117,7 +116,7 @@ func (s *StatusWriter) Start(ctx context.Context) error {
 		if !s.nextPass.IsZero() {
 			timer = time.After(time.Until(s.nextPass))
 		}
-		if !pace.Sleep(ctx, passInterval) {
+		if !backoff.Sleep(ctx, passInterval) {
 			return nil
 		}
 	}

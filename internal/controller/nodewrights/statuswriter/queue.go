@@ -18,7 +18,6 @@ import (
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller/events"
 	"github.com/fettle-dev/fettle/internal/controller/nodewriter"
-	"github.com/fettle-dev/fettle/internal/controller/pace"
 	"github.com/fettle-dev/fettle/internal/controller/writecache"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/status"
@@ -125,7 +124,6 @@ func (q *Queue) Start(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case <-q.wake:
-			pace.Gather(ctx, q.wake)
 		case <-timer:
 		}
 	}

@@ -102,26 +102,26 @@ func (s *Scheduler) Run(ctx context.Context, nodes toolscache.Store) {
 	s.nodeStore = nodes
 	stop := s.o.Agents.FleetStopReason()
 	verdict := pace.Tick(ctx, time.Second)
-	resync := pace.Tick(ctx, resyncInterval)
+	lastPass := time.Now()
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-s.o.Triggers.Wakes():
-			pace.Gather(ctx, s.o.Triggers.Wakes())
 		case <-verdict:
 			now := s.o.Agents.FleetStopReason()
 			again := s.o.Leadership.Regained()
 			if again { // node metadata writes may have been skipped while leadership was uncertain
 				s.o.Triggers.EnqueueAll(s.nodeStore)
 			}
-			if now == stop && !again && !s.ownerChanged() {
+			if now != stop {
+				s.o.WakeWaiting()
+			} else if !again && !s.ownerChanged() && time.Since(lastPass) < resyncInterval {
 				continue
 			}
 			stop = now
-			s.o.WakeWaiting()
-		case <-resync:
 		}
+		lastPass = time.Now()
 		if err := s.runPass(ctx); err != nil && ctx.Err() == nil {
 			s.o.Log.Error(err, "planning pass failed, retrying")
 			s.o.Triggers.WakeAt(time.Now().Add(time.Second))
