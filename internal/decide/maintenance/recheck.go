@@ -158,7 +158,9 @@ func (v *view) verifyRecheck(a *fettlev1alpha1.Attempt) bool {
 		return v.failRecheck(fettlev1alpha1.AttemptNotVerified, describeGateFailure(in))
 	}
 	v.awaitHealth(fettlev1alpha1.MaintenanceQuarantined, in, next)
-	v.requeueAt(v.Now.Add(pollInterval)) // cannotPass has several deadlines
+	if planner.HealthProblems(in) != "" || !v.hasFirstResults(a) {
+		v.requeueAt(v.Now.Add(pollInterval)) // cannotPass has several deadlines
+	}
 	return false
 }
 
