@@ -17,7 +17,7 @@ func (r *nodeReconciler) syncLease(ctx context.Context) error {
 	case !disruption.Active:
 		return r.o.Leases.Release(ctx, r.node.Name)
 	}
-	r.requeueAfter(peers.RenewInterval)
+	r.requeueAfter(peers.HoldInterval)
 	_, err := r.o.Leases.Hold(ctx, r.node, r.now)
 	return err
 }

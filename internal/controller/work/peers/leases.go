@@ -27,8 +27,10 @@ import (
 const (
 	// Holder is Fettle's identity in a Lease.
 	Holder = view.LeaseHolder
-	// RenewInterval is how often Hold must be called to keep a Lease.
-	RenewInterval = 10 * time.Minute
+	// HoldInterval is how often Hold must be called to keep a Lease.
+	HoldInterval = 5 * time.Minute
+	// renewAge is the age at which Hold renews a Lease. Each waiting node costs a request then.
+	renewAge = 20 * time.Minute
 	// leaseDuration outlasts a slow reboot of the node that runs the controller.
 	leaseDuration = time.Hour
 
@@ -143,7 +145,7 @@ func (l *Leases) Hold(ctx context.Context, node *corev1.Node, now time.Time) (bo
 	switch {
 	case holder != "" && holder != Holder:
 		return false, nil
-	case holder == Holder && now.Sub(current.Spec.RenewTime.Time) < RenewInterval:
+	case holder == Holder && now.Sub(current.Spec.RenewTime.Time) < renewAge:
 		return true, nil
 	}
 	lease := &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Namespace: l.namespace, Name: leasePrefix + node.Name}}

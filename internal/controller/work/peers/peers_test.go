@@ -76,10 +76,10 @@ func TestLeases(t *testing.T) {
 		t.Errorf("unexpected Lease: %+v", first)
 	}
 	l = watch() // a new leader
-	if hold(l, now.Add(RenewInterval/2), true); stored().ResourceVersion != first.ResourceVersion {
+	if hold(l, now.Add(renewAge/2), true); stored().ResourceVersion != first.ResourceVersion {
 		t.Error("the Lease was renewed early")
 	}
-	hold(l, now.Add(2*RenewInterval), true)
+	hold(l, now.Add(2*renewAge), true)
 	if renewed := stored().Spec; !renewed.RenewTime.After(first.Spec.RenewTime.Time) || !renewed.AcquireTime.Equal(first.Spec.AcquireTime) {
 		t.Errorf("unexpected renewal: %+v", renewed)
 	}
