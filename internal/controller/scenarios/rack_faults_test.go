@@ -141,7 +141,7 @@ func TestRacksOfOneIncidentHaveTheirOwnTrials(t *testing.T) {
 	fleetSetup{gpuNodes: 30, nodesPerRack: 3}.run(t, func(g *gpuFleet) {
 		g.failUntilReboot(lostGPU, g.rack(0)...)
 		g.fail(lostGPU, g.rack(1)...)
-		g.after(45*time.Minute, g.closed().are(g.rack(1)...), g.rebooted().number(4))
+		g.after(90*time.Minute, g.closed().are(g.rack(1)...), g.rebooted().number(4)) // the first rack can use up maxPerHour
 	})
 }
 
