@@ -19,7 +19,7 @@ func inRoot(t *testing.T, command ...string) (string, error) {
 
 func packagesWithTests(t *testing.T, patterns ...string) []string {
 	t.Helper()
-	out, err := inRoot(t, append([]string{"go", "list", "-e", "-f", "{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}"}, patterns...)...)
+	out, err := inRoot(t, append([]string{"go", "list", "-e", "-find", "-f", "{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}"}, patterns...)...)
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
@@ -61,8 +61,12 @@ func levelsOfPackages(t *testing.T, tier string) map[string][]string {
 func TestFullTierRunsEveryPackageOnce(t *testing.T) {
 	levels := levelsOfPackages(t, "full")
 	for _, name := range packagesWithTests(t, "./...") {
-		if len(levels[name]) != 1 {
-			t.Errorf("%s is in the levels %v, want exactly one", name, levels[name])
+		want := 1
+		if strings.HasSuffix(name, "/controller/scenarios") {
+			want = 2 // the race detector runs only some of its tests
+		}
+		if len(levels[name]) != want {
+			t.Errorf("%s is in the levels %v, want %d", name, levels[name], want)
 		}
 	}
 }

@@ -7,12 +7,11 @@ TIMEOUT := 40m
 gotestsum = $(CURDIR)/bin/tools/gotestsum --format=pkgname --format-icons=text --format-hide-empty-pkg --hide-summary=skipped \
 	--jsonfile=$(CURDIR)/$(RESULTS)/$(1).json -- $(LEVEL_FLAGS) -vet=off -timeout=$(TIMEOUT)
 # packages lists the packages with tests that match the patterns $(1) and none of the patterns $(2).
-packages = $(filter-out $(shell go list $(2)),$(shell go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' $(1)))
+packages = $(filter-out $(shell go list -find $(2)),$(shell go list -find -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' $(1)))
 
 VM := ./test/vm/... ./test/e2e/daemonset/...
 CLUSTER := ./test/e2e/cluster
 E2E := ./test/e2e/...
-PRODUCT := ./api/... ./cmd/... ./internal/...
 SIMULATION := ./test/simulation
 SCENARIOS := ./internal/controller/scenarios
 
@@ -87,18 +86,25 @@ $(RESULTS):
 # Without this, every process built with the race detector sleeps for a second before it exits.
 export GORACE ?= atexit_sleep_ms=0
 
-# The race detector runs the packages that start goroutines, and in the full tier the whole product. The agent's commands wait for
-# that tier too: their tests mostly replay recorded hosts, which the detector makes several times slower.
+# The race detector runs the packages that start goroutines. The agent's commands are an exception: their tests mostly replay
+# recorded hosts, which the detector makes several times slower. It runs the agent itself and its scheduler of checks.
 STARTS_GOROUTINE := ^\s*go \w|\.(Go|AfterFunc)\b
 CONCURRENT = $(filter-out internal/agent/command/,$(sort $(dir $(shell grep -rlE '$(STARTS_GOROUTINE)' --include='*.go' --exclude='*_test.go' --exclude-dir=testdata api cmd internal))))
 # go test starts packages in the order given. The first ones would otherwise run alone at the end.
-UNIT = ./internal/agent ./internal/controller ./internal/packages/runner $(call packages,$(if $(IS_FULL),$(PRODUCT),$(CONCURRENT:%=./%)),$(SCENARIOS))
-# The race detector makes the scenarios several times slower. Outside the full tier, it runs those that use an API server or Helm, which
-# make test leaves out, and those that stop and start the controller's loops.
-RACING_SCENARIOS := $(if $(IS_FULL),.,OnRealAPIServer|Provider|Leader|RuleModel)
+UNIT = ./internal/agent ./internal/controller ./internal/packages/runner $(call packages,$(CONCURRENT:%=./%),$(SCENARIOS))
+# The race detector makes the scenarios several times slower. It runs those that use an API server or Helm, which
+# make test leaves out, and those that stop and start the controller's loops. In the full tier, ladder runs all scenarios.
+RACING_SCENARIOS := OnRealAPIServer|Provider|Leader|RuleModel
 # FINISHED are the packages of which make test has run every test. A test needs test/tier to leave itself to a later tier.
-FINISHED = $(SIMULATION) $(call packages,./...,$(LATER) $(TIERED))
+FINISHED = $(SIMULATION) $(call packages,./...,$(LATER) $(if $(USES_PASSED),$(SKIPPING),$(TIERED)))
 TIERED = $(patsubst %.test,%,$(shell go list -test -f '{{range .Deps}}{{if eq . "github.com/fettle-dev/fettle/test/tier"}}{{$$.ImportPath}}{{end}}{{end}}' ./... | grep '\.test$$')) ./test/tier
+# PASSED can name the events of a successful make test on the same sources, as .ci/run does. ladder then does not repeat those tests.
+PASSED :=
+USES_PASSED = $(if $(IS_FULL),,$(PASSED))
+SKIPPING = $(sort $(shell sed -n 's/.*"Action":"skip","Package":"\([^"]*\)","Test".*/\1/p' $(PASSED)))
+ifneq ($(USES_PASSED),)
+level-ladder: LEVEL_FLAGS := -count=1 -exec='env -u GOGC $(CURDIR)/tools/skip-passed $(abspath $(PASSED))'
+endif
 
 level-vm:
 	@$(call gotestsum,vm) -p=1 $(VM)
@@ -111,7 +117,7 @@ level-unit:
 # This level has all remaining packages, so a new directory cannot be missed. Outside the full tier, it reports the
 # tests of the VM as skipped. test/chart is the slowest package.
 level-ladder:
-	@$(call gotestsum,ladder) -p=2 -parallel=3 ./test/chart $(if $(IS_FULL),,$(VM)) \
+	@$(call gotestsum,ladder) -p=2 -parallel=3 ./test/chart $(if $(IS_FULL),$(SCENARIOS),$(VM)) \
 		$(call packages,./...,$(VM) $(E2E) $(UNIT) $(SCENARIOS) $(if $(IS_FULL),,$(FINISHED)))
 level-scenarios:
 	@CGO_ENABLED=1 $(call gotestsum,scenarios) -race -run='$(RACING_SCENARIOS)' $(SCENARIOS)
