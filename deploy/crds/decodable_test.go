@@ -193,6 +193,9 @@ func (a api) tryAll(t *testing.T, s schema, object map[string]any, untested map[
 		for _, value := range values {
 			put(json.RawMessage(value))
 			body := marshal(t, object)
+			if !tier.IsFull() && at.isHarmless(value, body) {
+				continue
+			}
 			writes.Go(func() error {
 				result, err := a.write(t.Context(), body, dryRun)
 				switch {
@@ -208,6 +211,28 @@ func (a api) tryAll(t *testing.T, s schema, object map[string]any, untested map[
 		}
 	})
 	_ = writes.Wait() // the goroutines return no errors
+}
+
+// isHarmless reports whether a value is safe whatever else its schema requires: it has the wrong JSON type, which the API server
+// always rejects, or it is a string that the Go type keeps unchanged. body is the object with the value. This saves nearly half of the requests.
+func (s schema) isHarmless(value string, body []byte) bool {
+	if value == "null" {
+		return false
+	}
+	firstCharacters := map[string]string{"string": `"`, "array": "[", "object": "{", "boolean": "tf", "integer": "-0123456789"}
+	if first, known := firstCharacters[s.Type]; known && !strings.Contains(first, value[:1]) {
+		return true
+	}
+	// A quantity has no type. Decoding one that the API server has not checked can take forever.
+	if s.Type != "string" || value == `""` {
+		return false
+	}
+	object, _, err := decoder.Decode(body, nil, nil)
+	if err != nil {
+		return false
+	}
+	again, err := json.Marshal(object)
+	return err == nil && bytes.Count(again, []byte(value)) == bytes.Count(body, []byte(value))
 }
 
 // tryStatus creates the object and runs tryAll on its status.

@@ -62,6 +62,8 @@ func TestOtherWaysToInstall(t *testing.T) {
 	c.expect(t, "repairpolicy/default", "{.spec.mode}", "DryRun")
 	c.expect(t, "deployments,daemonsets", "{.items[*].metadata.name}", "controller controller-standby nodeagent")
 
+	// Most objects are the same in every case, and the large CRDs are slow to validate.
+	validated := map[string]bool{}
 	for name, tc := range map[string]struct{ flag, want string }{
 		"GPUs on every node":         {"--set-json=gpu.nodeLabels=[]", "hostPID: true"},
 		"commands on the host":       {"--set=agent.hostCommands=true", "FSETID, SYS_CHROOT]"},
@@ -78,7 +80,16 @@ func TestOtherWaysToInstall(t *testing.T) {
 			if err != nil || !strings.Contains(out, tc.want) {
 				t.Fatalf("error %v, or no %q in the output:\n%.500s", err, tc.want, out)
 			}
-			c.kubectl(t, "apply", "--server-side", "--dry-run=server", "--filename="+write(t, out))
+			var changed []string
+			for object := range strings.SplitSeq(out, "\n---\n") {
+				if !validated[object] && strings.Contains(object, "\nkind: ") {
+					validated[object] = true
+					changed = append(changed, object)
+				}
+			}
+			if len(changed) > 0 {
+				c.kubectl(t, "apply", "--server-side", "--dry-run=server", "--filename="+write(t, strings.Join(changed, "\n---\n")))
+			}
 		})
 	}
 

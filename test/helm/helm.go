@@ -57,7 +57,7 @@ func (c *Client) UseV3(t testing.TB) {
 // Run runs helm, by default in the namespace kube-system as the README does. It returns all output, also in the error.
 func (c *Client) Run(ctx context.Context, args ...string) (string, error) {
 	cmd := exec.CommandContext(ctx, c.binary, args...)
-	cmd.Env = append(os.Environ(), "KUBECONFIG="+c.plane.Kubeconfig(), "HELM_NAMESPACE=kube-system", "HOME="+filepath.Join(c.plane.Dir(), "helm"))
+	cmd.Env = append(os.Environ(), "GOGC=400", "KUBECONFIG="+c.plane.Kubeconfig(), "HELM_NAMESPACE=kube-system", "HOME="+filepath.Join(c.plane.Dir(), "helm"))
 	out, err := cmd.CombinedOutput()
 	if err != nil {
 		err = fmt.Errorf("helm %s: %w\n%s", strings.Join(args, " "), err, out)
