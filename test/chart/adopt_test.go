@@ -18,6 +18,7 @@ func (c *cluster) takeOwnership(more ...string) []string {
 }
 
 func TestAdoptsReleasedManifests(t *testing.T) {
+	tier.Full(t)
 	onEachHelm(t, func(t *testing.T, c *cluster) {
 		must.NoError(t, c.Apply(t.Context(), "../../deploy/crds", "../../deploy/nodewright"))
 		must.NoError(t, c.Apply(t.Context(), "testdata/fb65a5d.yaml", "../../deploy/examples"))

@@ -55,11 +55,11 @@ func onEachHelm(t *testing.T, test func(*testing.T, *cluster)) {
 	})
 }
 
-// onEachVersion is onEachHelm that also runs the test with the oldest Kubernetes and Helm 3, in the given tier.
-func onEachVersion(t *testing.T, tierOfOldest func(testing.TB), test func(*testing.T, *cluster)) {
+// onEachVersion is onEachHelm that also runs the test with the oldest Kubernetes and Helm 3, in the full tier.
+func onEachVersion(t *testing.T, test func(*testing.T, *cluster)) {
 	onEachHelm(t, test)
 	t.Run("oldest", func(t *testing.T) {
-		tierOfOldest(t)
+		tier.Full(t)
 		t.Parallel()
 		test(t, newCluster(t, controlplane.OldestBinaries(t)))
 	})

@@ -18,7 +18,7 @@ const (
 
 // TestLifecycle installs an earlier version of the chart on a strict cluster, upgrades it and uninstalls it.
 func TestLifecycle(t *testing.T) {
-	onEachVersion(t, tier.Integration, func(t *testing.T, c *cluster) {
+	onEachVersion(t, func(t *testing.T, c *cluster) {
 		ctx := t.Context()
 		c.addNode(t, "broken", "", "taints: [{key: readiness.k8s.io/network, effect: NoSchedule}, {key: node.kubernetes.io/not-ready, effect: NoSchedule}]")
 		c.addNode(t, "cordoned", "", "unschedulable: true")
@@ -106,6 +106,7 @@ repairPolicy: {spec: {mode: Approve}}
 			}
 		})
 		t.Run("a rollback returns the example rules to dry run", func(t *testing.T) {
+			tier.Full(t)
 			must.NoError(t, c.helm.Install(ctx, "--reuse-values", "--set=exampleRules.enabled=true"))
 			c.expect(t, "nodereadinessrules", "{.items[*].spec.dryRun}", "false false false false")
 			_, err := c.helm.Run(ctx, "rollback", "fettle")

@@ -125,7 +125,7 @@ func (c *cluster) taintBrokenNode(t *testing.T) (expectStillTainted func(*testin
 }
 
 func TestChangedValuesTakeEffect(t *testing.T) {
-	onEachVersion(t, tier.Integration, func(t *testing.T, c *cluster) {
+	onEachVersion(t, func(t *testing.T, c *cluster) {
 		c.runHelm(t, "install", "fettle", c.helm.Chart, "--dry-run=server")
 		c.upgrade(t, "--set=exampleRules.enabled=true,repairPolicy.spec.paused=false")
 		expectTexts(t, c.runHelm(t, "get", "manifest", "fettle"), true, "\nkind: FleetPolicy", "\nkind: RepairPolicy")
@@ -141,6 +141,7 @@ func TestChangedValuesTakeEffect(t *testing.T) {
 			c.expect(t, bothPolicies+",nodereadinessrules", "{.items[*].metadata.labels.team}", "a a a a a a")
 		})
 		t.Run("in a later upgrade and its rollback", func(t *testing.T) {
+			tier.Full(t)
 			c.editSpec(t, networkRule, "regateOnReboot: true")
 			c.upgrade(t, setMode+"DryRun", setBudget+"5%", "--set=agent.nodeSelector.pool=null")
 			c.expectBudgetAndMode(t, "5% DryRun")

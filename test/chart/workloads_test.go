@@ -20,7 +20,7 @@ import (
 
 // TestWorkloadValues upgrades a release that has only the values of 05541c18, so all newer defaults are absent.
 func TestWorkloadValues(t *testing.T) {
-	onEachVersion(t, tier.Full, func(t *testing.T, c *cluster) {
+	onEachVersion(t, func(t *testing.T, c *cluster) {
 		earlier := t.TempDir()
 		must.NoError(t, os.CopyFS(earlier, os.DirFS(c.helm.Chart)))
 		must.NoError(t, os.WriteFile(filepath.Join(earlier, "values.yaml"), []byte(read(t, "testdata/defaults-05541c18.yaml")), 0o600))
@@ -34,7 +34,10 @@ func TestWorkloadValues(t *testing.T) {
 			must.NoError(t, c.helm.Install(t.Context(), "--set=agent.config.work.disabled=false,agent.serviceAccount.keep=true"))
 			c.expect(t, agentConfig, configFile, "work:\n  disabled: false")
 		})
-		t.Run("a kept ServiceAccount works after a reinstall", func(t *testing.T) { testKeptAccount(t, c) })
+		t.Run("a kept ServiceAccount works after a reinstall", func(t *testing.T) {
+			tier.Full(t)
+			testKeptAccount(t, c)
+		})
 	})
 }
 
@@ -148,7 +151,7 @@ func (c *cluster) installAndWait(t *testing.T, nodes []string, flags ...string) 
 
 // TestUnhealthyNodes uses the real scheduler and workload controllers. The test stands in for the kubelets.
 func TestUnhealthyNodes(t *testing.T) {
-	onEachVersion(t, tier.Full, func(t *testing.T, c *cluster) {
+	onEachVersion(t, func(t *testing.T, c *cluster) {
 		const excluded = "node.kubernetes.io/exclude-from-external-load-balancers"
 		live := []string{"healthy", "no-network"}
 		c.addNode(t, "healthy", "eks.amazonaws.com/nodegroup: a", "")

@@ -53,6 +53,7 @@ func TestDemo(t *testing.T) {
 	})
 
 	t.Run("cleans up after Ctrl-C during its start", func(t *testing.T) {
+		tier.Full(t)
 		t.Parallel()
 		demo := startDemo(t, withoutPrivileges, "demo")
 		demo.readUntil("Adding the nodes")
@@ -63,6 +64,7 @@ func TestDemo(t *testing.T) {
 }
 
 func TestDemoWithReboots(t *testing.T) {
+	tier.Full(t)
 	t.Parallel()
 	tier.Root(t)
 	t.Run("runs all steps", func(t *testing.T) {
@@ -81,7 +83,6 @@ func TestDemoWithReboots(t *testing.T) {
 	})
 
 	t.Run("cleans up after Ctrl-C", func(t *testing.T) {
-		tier.Full(t)
 		t.Parallel()
 		demo := startDemo(t, nil, "demo-reboots")
 		demo.readUntil("breaking /etc/cni/net.d/10-bridge.conflist")

@@ -20,6 +20,7 @@ import (
 	"github.com/fettle-dev/fettle/test/controlplane"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
 	"github.com/fettle-dev/fettle/test/must"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // TestRenamedNode gives an agent a token that is bound to a different node than its configured one. The agent must
@@ -74,6 +75,7 @@ func TestRenamedNode(t *testing.T) {
 	})
 
 	t.Run("the token belongs to another node", func(t *testing.T) {
+		tier.Full(t)
 		one, name := start(t)
 		deliver(t, one, two)
 		await.For(t, "the mismatch to be reported", reportsNodeMismatch(one, "two", name))

@@ -10,6 +10,7 @@ import (
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
 	"github.com/fettle-dev/fettle/test/must"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 const stateDir = "/var/lib/fettle"
@@ -47,6 +48,9 @@ func TestDamagedStateDirectory(t *testing.T) {
 		{name: "gone", damage: "rm -rf " + stateDir + "/*", repair: "true"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
+			if tc.name != "full" && tc.name != "random content" { // one failure to write, and one to read
+				tier.Full(t)
+			}
 			t.Parallel()
 			ctx := t.Context()
 			s, one := healthyNode(t)
