@@ -95,7 +95,7 @@ controller:
     - {key: CriticalAddonsOnly, operator: Exists}
   resources:
     requests: {cpu: 20m, memory: 64Mi}
-    limits: {memory: 1Gi}
+    limits: {memory: 1280Mi}
   # Overrides of image, which may also set pullPolicy. The repository includes the registry. A digest starts with sha256:.
   image: {repository: "", tag: "", digest: ""}
   podLabels: {}

@@ -74,7 +74,7 @@ spec:
               valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
           resources:
             limits:
-              memory: 1Gi
+              memory: 1280Mi
             requests:
               cpu: 20m
               memory: 64Mi

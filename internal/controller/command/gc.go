@@ -22,7 +22,7 @@ const (
 	// containerLimitVariable holds the container's memory limit. The manifests set it through the downward API.
 	containerLimitVariable = "FETTLE_MEMORY_LIMIT"
 	// defaultContainerLimit is the chart's default.
-	defaultContainerLimit = "1Gi"
+	defaultContainerLimit = "1280Mi"
 )
 
 // memoryTarget returns the memory of the Go runtime, in bytes, at which collections become more frequent. It leaves a quarter of

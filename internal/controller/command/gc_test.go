@@ -1,6 +1,7 @@
 package command
 
 import (
+	"os"
 	"strings"
 	"testing"
 )
@@ -10,7 +11,7 @@ func TestMemoryLimitFollowsContainer(t *testing.T) {
 		container  string
 		live, want int64
 	}{
-		"no container":               {"", 10 << 20, 768 << 20},
+		"no container":               {"", 10 << 20, 960 << 20},
 		"a lower limit in bytes":     {"134217728", 10 << 20, 96 << 20},
 		"a higher limit":             {"2Gi", 300 << 20, 1536 << 20},
 		"live data above the target": {"256Mi", 210 << 20, 280 << 20},
@@ -35,5 +36,12 @@ func TestMemoryTargetRejectsInvalidLimit(t *testing.T) {
 		if _, err := memoryTarget(limit); err == nil || !strings.Contains(err.Error(), containerLimitVariable) {
 			t.Errorf("%s: got error %v, want one that names the variable", limit, err)
 		}
+	}
+}
+
+func TestDefaultLimitIsThatOfTheManifests(t *testing.T) {
+	manifest, err := os.ReadFile("../../../deploy/controller/20-deployment.yaml")
+	if err != nil || !strings.Contains(string(manifest), "memory: "+defaultContainerLimit+"\n") {
+		t.Errorf("the Deployment lacks the limit %s, error %v", defaultContainerLimit, err)
 	}
 }
