@@ -3,6 +3,7 @@ package scenarios
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -20,6 +21,12 @@ const noticeTime = 10 * time.Second
 func (g *gpuFleet) budgetReplicas(maxUnavailable int) {
 	g.apply(`{apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: {name: web, namespace: default},
   spec: {maxUnavailable: %d, selector: {matchLabels: {app: web}}}}`, maxUnavailable)
+}
+
+func (g *gpuFleet) stallPodWatchOf(i int) {
+	g.f.sim.ControllerConn.SetFaults(memapi.Faults{Hangs: func(r memapi.Request) bool {
+		return r.Verb == "watch" && r.Resource == "pods" && strings.Contains(r.Path, g.Name(i))
+	}})
 }
 
 // countRequests returns the controller's requests during a time in which none of its polls is skipped, and those that are about
@@ -93,7 +100,6 @@ func TestManyWaitingNodesCauseFewRequests(t *testing.T) {
 }
 
 func TestQuarantineWithoutAWorkingWatch(t *testing.T) {
-	isWatch := func(r memapi.Request) bool { return r.Verb == "watch" && r.Resource == "pods" }
 	quarantine := func(g *gpuFleet, faults memapi.Faults) {
 		g.f.sim.ControllerConn.SetFaults(faults)
 		g.startJob(0)
@@ -102,7 +108,7 @@ func TestQuarantineWithoutAWorkingWatch(t *testing.T) {
 	}
 	fleetSetup{gpuNodes: 4}.runAs(t, "a forbidden watch becomes a poll", func(g *gpuFleet) {
 		quarantine(g, memapi.Faults{Intercept: func(r memapi.Request) error {
-			if isWatch(r) {
+			if r.Verb == "watch" && r.Resource == "pods" {
 				return apierrors.NewForbidden(schema.GroupResource{Resource: r.Resource}, "", errors.New("no permission"))
 			}
 			return nil
@@ -121,7 +127,7 @@ func TestQuarantineWithoutAWorkingWatch(t *testing.T) {
 	fleetSetup{gpuNodes: 4}.runAs(t, "a job that the watch has not shown keeps the other pods", func(g *gpuFleet) {
 		g.startReplicas(0)
 		g.patch("repairpolicy/default", "{quarantine: {drain: false}}")
-		g.f.sim.ControllerConn.SetFaults(memapi.Faults{Hangs: isWatch})
+		g.stallPodWatchOf(0)
 		g.quarantineFirst(failedSupply)
 		g.startJob(0)
 		g.patch("repairpolicy/default", "{quarantine: {drain: true}}")

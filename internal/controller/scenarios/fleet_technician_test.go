@@ -195,6 +195,7 @@ func TestFleetKeepsAQuarantinedNodeClosedThatJoinsAgain(t *testing.T) {
 
 func TestFleetDoesNotBothHandOverAndRebootANodeWhenItsJobEnds(t *testing.T) {
 	fleetSetup{gpuNodes: 4}.run(t, func(g *gpuFleet) {
+		g.stallPodWatchOf(0) // so that the planning pass learns of the end first
 		g.patch("repairpolicy/default", "{podNonInterruptLabels: {matchLabels: {batch.kubernetes.io/job-name: training-0}}}")
 		g.startJob(0)
 		g.quarantineFirst(failedFan)

@@ -14,6 +14,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller/work/drain"
+	"github.com/fettle-dev/fettle/internal/controller/work/ledger"
 	"github.com/fettle-dev/fettle/internal/decide/eviction"
 	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
@@ -91,7 +92,9 @@ func (r *nodeReconciler) watchQuarantine(ctx context.Context, in maintenance.Inp
 	last := r.executor.admissions.syncWithPlan(r.node.Name, quarantineWork, nil)
 	pods, err := r.watchedPods(ctx)
 	releases := last.host.unreleased && maintenance.ReleasesFaults(r.o.Ledger.HistoryOf(r.node.Name))
-	if err != nil || releases || last.host.version != versionOf(r.host) {
+	// Whether other work may start depends on the pods, and the pass has its own watch of them.
+	admits := slices.ContainsFunc(r.o.Ledger.MaintenancesOn(r.node.Name), func(other ledger.MaintenanceRecord) bool { return other.Grant != nil })
+	if err != nil || releases || admits || last.host.version != versionOf(r.host) {
 		return in, false
 	}
 	r.requeueForPods(ctx, rules.Eviction, pods)
