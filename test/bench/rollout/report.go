@@ -36,7 +36,6 @@ func (b *bench) report(ours, theirs result) error {
 	row("time until all nodes done and uncordoned, s", seconds(ours.lastUncordon.Sub(ours.start)), seconds(theirs.lastUncordon.Sub(theirs.start)), "")
 	row("… relative to the bare loop", fmt.Sprintf("%.2f", ours.lastUncordon.Sub(ours.start).Seconds()/theirs.lastUncordon.Sub(theirs.start).Seconds()), "", "1.25")
 	row("… requests per node in that time, excluding Leases", b.formatPerNode(ours.timedRequests()), b.formatPerNode(theirs.timedRequests()), "")
-	row("… until the last write of a HostWork, s", seconds(ours.untilLastWrite()), seconds(theirs.untilLastWrite()), "")
 	row("… theoretical minimum, s", seconds(least), seconds(b.perNode()), "")
 	row("… until status shows completion, s", seconds(ours.completed.Sub(ours.start)), "", "")
 	row("time until status shows progress, s", seconds(ours.firstProgress.Sub(ours.start)), "", "")

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/fettle-dev/fettle/test/bench/ground"
 	"github.com/fettle-dev/fettle/test/controlplane"
@@ -103,18 +102,8 @@ func perNode(requests controlplane.Requests, name func(i int) string, nodes int)
 	return all[nodes/2], all[nodes-1]
 }
 
-// timedRequests counts the requests of all clients before the last uncordon, except those for Leases.
+// timedRequests counts the requests of all clients before the last uncordon, except those for Leases. The bare loop moves all
+// nodes in step, so the last two writes of most nodes come later.
 func (r result) timedRequests() int {
 	return len(r.requests.Where(func(q controlplane.Request) bool { return q.Resource != "leases" && q.At.Before(r.lastUncordon) }))
-}
-
-// untilLastWrite returns the time until the last write of a HostWork. The bare loop moves all nodes in step, so it makes the last two
-// writes of nearly every node after the last uncordon.
-func (r result) untilLastWrite() (took time.Duration) {
-	for _, w := range rolloutWrites(r.requests) {
-		if w.Resource == "hostworks" {
-			took = max(took, w.At.Sub(r.start))
-		}
-	}
-	return took
 }

@@ -101,11 +101,11 @@ func idle(ctx context.Context, c *cluster) (string, error) {
 }
 
 func (r *report) change(ctx context.Context, c *cluster) (string, error) {
-	cpu, err := c.cpuPerChange(ctx)
+	cpu, rate, err := c.cpuPerChange(ctx)
 	if r.firstPerChange == 0 {
 		r.firstPerChange = cpu
 	}
-	return fmt.Sprintf("node changes: %.2f ms of CPU time each; ratio to the first cluster %.2f, budget 1.25", 1000*cpu, cpu/r.firstPerChange), err
+	return fmt.Sprintf("node changes: %.2f ms of CPU time each, at %.0f per second; ratio to the first cluster %.2f, budget 1.25", 1000*cpu, rate, cpu/r.firstPerChange), err
 }
 
 func taint(ctx context.Context, c *cluster) (string, error) {

@@ -108,7 +108,8 @@ func (c *cluster) idle(ctx context.Context, heartbeats bool) (cpu, requests floa
 
 // cpuPerChange lets agents report a fault or its end at a steady rate, and returns the controller's CPU seconds per report. Few nodes
 // are faulty at once, because the shipped rule stops tainting in a storm.
-func (c *cluster) cpuPerChange(ctx context.Context) (float64, error) {
+func (c *cluster) cpuPerChange(ctx context.Context) (cpu, perSecond float64, _ error) {
+	start := time.Now()
 	c.controller.TakeCPUSeconds()
 	tick := time.NewTicker(2 * time.Second / changesPerSecond)
 	defer tick.Stop()
@@ -124,7 +125,7 @@ func (c *cluster) cpuPerChange(ctx context.Context) (float64, error) {
 		reporting.Go(func() error { return c.failBriefly(ctx, i) })
 	}
 	err := errors.Join(reporting.Wait(), c.awaitTainted(ctx, networkTaint, 0))
-	return c.controller.TakeCPUSeconds() / float64(changes), err
+	return c.controller.TakeCPUSeconds() / float64(changes), float64(changes) / time.Since(start).Seconds(), err
 }
 
 // failBriefly lets the network of node i fail until a second after it is tainted.
