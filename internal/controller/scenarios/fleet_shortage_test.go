@@ -120,8 +120,9 @@ func TestShortageOfGPUsDisruptsNoNode(t *testing.T) {
 			g.cureNext()
 		},
 		"a MIG device is unhealthy": func(g *shortFleet) {
-			g.register(0, "nvidia.com/mig-1g.10gb", 7, 6)
 			g.fail(notAllocatable, 0)
+			g.after(time.Second) // the kubelet reports after the agent
+			g.register(0, "nvidia.com/mig-1g.10gb", 7, 6)
 			g.within(shortageTime, g.restarting().are(0))
 		},
 		"it keeps returning": func(g *shortFleet) {

@@ -127,14 +127,13 @@ func (c *Controller) nodeChanged(before, after any) {
 	needsPass := previous.UID != current.UID || availabilityChanged || ownerChanged || !maps.Equal(previous.Labels, current.Labels)
 	// A pass costs time for every node, and taints change all the time in a large cluster.
 	retainted := !equality.Semantic.DeepEqual(previous.Spec.Taints, current.Spec.Taints)
-	conditionsChanged := !sameConditions(previous, current)
+	healthChanged := !sameConditions(previous, current) || !sameResources(previous, current)
 	mayUnblock := retainted && c.ledger.HasWork(current.Name)
-	mayMatchRule := conditionsChanged && c.watchesFaults()
+	mayMatchRule := healthChanged && c.watchesFaults()
 	if needsPass || mayUnblock || mayMatchRule {
 		c.triggers.Wake()
 	}
-	statusChanged := conditionsChanged || previous.Status.NodeInfo != current.Status.NodeInfo ||
-		!maps.EqualFunc(previous.Status.Allocatable, current.Status.Allocatable, resource.Quantity.Equal)
+	statusChanged := healthChanged || previous.Status.NodeInfo != current.Status.NodeInfo
 	metadataChanged := retainted || !maps.Equal(previous.Annotations, current.Annotations) || !previous.DeletionTimestamp.Equal(current.DeletionTimestamp)
 	if needsPass || statusChanged || metadataChanged {
 		c.triggers.Enqueue(current.Name)
@@ -166,6 +165,11 @@ func (c *Controller) healthChanged(node string) {
 	if c.watchesFaults() {
 		c.triggers.Wake()
 	}
+}
+
+func sameResources(a, b *corev1.Node) bool {
+	return maps.EqualFunc(a.Status.Allocatable, b.Status.Allocatable, resource.Quantity.Equal) &&
+		maps.EqualFunc(a.Status.Capacity, b.Status.Capacity, resource.Quantity.Equal)
 }
 
 func sameConditions(a, b *corev1.Node) bool {
