@@ -188,6 +188,9 @@ func (r *nodeReconciler) evictableNode(ctx context.Context) *corev1.Node {
 // returns what remains.
 func (r *nodeReconciler) drainStep(ctx context.Context, w source, admission string, next planner.Step) (protected, drained *planner.DrainProgress, err error) {
 	rules := w.rules().On(r.node, r.o.Namespace)
+	if next.Action == planner.ListProtected && !rules.Protects() {
+		return progressOfDrain(eviction.Progress{}), nil, nil
+	}
 	pods, err := r.executor.drainer.Pods(ctx, r.node.Name)
 	if err != nil {
 		return nil, nil, err
