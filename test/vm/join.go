@@ -137,7 +137,7 @@ func (v *VM) AwaitNodeReady(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return v.pollWhileRunning(ctx, readyLimit, "readiness", func(ctx context.Context) (bool, error) {
+	return v.pollWhileRunning(ctx, "readiness", func(ctx context.Context) (bool, error) {
 		node, err := clients.CoreV1().Nodes().Get(ctx, v.opts.Name, metav1.GetOptions{})
 		if err != nil {
 			return false, err

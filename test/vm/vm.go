@@ -63,11 +63,10 @@ type VM struct {
 	qemu        *process.Process // nil before the first Boot
 }
 
-// The timeouts are generous, because they only stop a test that hangs. An emulated boot takes about a minute on a busy
+// The timeout is generous, because it only stops a test that hangs. An emulated boot takes about a minute on a busy
 // two-core host.
 const (
-	bootLimit    = 10 * time.Minute
-	readyLimit   = 10 * time.Minute
+	waitLimit    = 10 * time.Minute
 	pollInterval = 250 * time.Millisecond
 )
 
@@ -184,7 +183,7 @@ func (v *VM) AwaitReboot(ctx context.Context, before string) (string, error) {
 }
 
 func (v *VM) awaitBoot(ctx context.Context, before string) (id string, err error) {
-	err = v.pollWhileRunning(ctx, bootLimit, "boot", func(ctx context.Context) (bool, error) {
+	err = v.pollWhileRunning(ctx, "boot", func(ctx context.Context) (bool, error) {
 		id, err = v.BootID(ctx)
 		return err == nil && id != before, err
 	})
@@ -231,10 +230,10 @@ func (v *VM) running() bool {
 	}
 }
 
-// pollWhileRunning polls check until it returns true, QEMU exits, or limit expires. An error from check does not stop the wait; it
+// pollWhileRunning polls check until it returns true, QEMU exits, or waitLimit expires. An error from check does not stop the wait; it
 // explains why the condition is not met yet.
-func (v *VM) pollWhileRunning(ctx context.Context, limit time.Duration, what string, check func(ctx context.Context) (bool, error)) error {
-	ctx, cancel := context.WithTimeout(ctx, limit)
+func (v *VM) pollWhileRunning(ctx context.Context, what string, check func(ctx context.Context) (bool, error)) error {
+	ctx, cancel := context.WithTimeout(ctx, waitLimit)
 	defer cancel()
 	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()

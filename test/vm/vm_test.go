@@ -90,7 +90,7 @@ func testExec(t *testing.T, _ *controlplane.ControlPlane, v *VM) {
 	if _, err := v.Exec(short, "sleep", "123456"); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("got %v for a command that timed out, want DeadlineExceeded", err)
 	}
-	must.NoError(t, v.pollWhileRunning(t.Context(), readyLimit, "the exit of the timed-out command", func(ctx context.Context) (bool, error) {
+	must.NoError(t, v.pollWhileRunning(t.Context(), "the exit of the timed-out command", func(ctx context.Context) (bool, error) {
 		_, err := v.Exec(ctx, "pgrep", "--exact", "--full", "sleep 123456")
 		return errors.As(err, &failed) && failed.Code == 1, err
 	}))
@@ -108,7 +108,7 @@ func testPodRuns(t *testing.T, c *controlplane.ControlPlane, v *VM) {
 }
 
 func testLogsAndExec(t *testing.T, c *controlplane.ControlPlane, v *VM) {
-	must.NoError(t, v.pollWhileRunning(t.Context(), readyLimit, "the pod's logs", func(ctx context.Context) (bool, error) {
+	must.NoError(t, v.pollWhileRunning(t.Context(), "the pod's logs", func(ctx context.Context) (bool, error) {
 		logs, err := c.Kubectl(ctx, "logs", agentNamespace, "daemonset/nodeagent")
 		return logs == "workload runs on vm1\n", errors.Join(err, fmt.Errorf("logs are %q", logs))
 	}))
@@ -200,7 +200,7 @@ func awaitRunningAgain(t *testing.T, c *controlplane.ControlPlane, v *VM, boot s
 // API server's status alone could be from the previous boot.
 func awaitPod(t *testing.T, c *controlplane.ControlPlane, v *VM) {
 	t.Helper()
-	must.NoError(t, v.pollWhileRunning(t.Context(), readyLimit, "the DaemonSet's pod", func(ctx context.Context) (bool, error) {
+	must.NoError(t, v.pollWhileRunning(t.Context(), "the DaemonSet's pod", func(ctx context.Context) (bool, error) {
 		tasks, err := v.Exec(ctx, "pgrep", "--exact", "--full", workloadPath+" run --config=/etc/fettle/nodeagent.yaml")
 		if err != nil {
 			return false, fmt.Errorf("find pod process: %w", err)
@@ -212,7 +212,7 @@ func awaitPod(t *testing.T, c *controlplane.ControlPlane, v *VM) {
 
 func awaitServiceAddress(t *testing.T, v *VM) {
 	t.Helper()
-	must.NoError(t, v.pollWhileRunning(t.Context(), readyLimit, "a response from the Service address", func(ctx context.Context) (bool, error) {
+	must.NoError(t, v.pollWhileRunning(t.Context(), "a response from the Service address", func(ctx context.Context) (bool, error) {
 		err := dialServiceAddress(ctx, v)
 		return err == nil, err
 	}))
