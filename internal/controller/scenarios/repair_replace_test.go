@@ -94,11 +94,28 @@ func TestReplace(t *testing.T) {
 			p.breakCheck(1, gpuCheck)
 			p.awaitState("the other deletion", p.history(p.Name(1), terminating))
 			p.terminate(1)
-			time.Sleep(time.Second) // the next planning pass applies the limit
 			must.NoError(p.t, p.Client.Delete(p.t.Context(), slow, client.GracePeriodSeconds(0)))
 			time.Sleep(50 * time.Minute)
 			p.assertNotDeleted(node)
 			p.awaitState("the next hour", p.history(node, terminating))
+		},
+		"of two late repairs, only one takes the last slot of the hour": func(p *pool, node string) {
+			p.policy("limits: {maxPerHour: 2, maxActive: 2}", "drainConfig: {timeout: 0s}", replacesGPUs)
+			var slow []*corev1.Pod
+			for i := range 2 {
+				slow = append(slow, p.runOnFirstNode(p.Name(i), func(pod *corev1.Pod) {
+					pod.Spec.NodeName = p.Name(i)
+					pod.Spec.TerminationGracePeriodSeconds = new(int64(86400))
+				}))
+				p.breakCheck(i, gpuCheck)
+			}
+			time.Sleep(61 * time.Minute)
+			p.patch("repairpolicy/"+p.name, "{limits: {maxPerHour: 1}}")
+			must.NoError(p.t, p.Client.Delete(p.t.Context(), slow[0], client.GracePeriodSeconds(0)))
+			p.awaitState("the first deletion", p.history(node, terminating))
+			must.NoError(p.t, p.Client.Delete(p.t.Context(), slow[1], client.GracePeriodSeconds(0)))
+			time.Sleep(time.Minute)
+			p.assertNotDeleted(p.Name(1))
 		},
 		"a Node that lingers stays cordoned and is no failure": func(p *pool, node string) {
 			p.policy("limits: {haltAfterFailures: 1}", replacesGPUs)

@@ -167,6 +167,9 @@ func (v *view) act(a *fettlev1alpha1.Attempt) bool {
 		return false
 	case stepKinds[a.Action].replaces && v.awaitsKubelet():
 		return false
+	case IsLateReplacement(v.m, v.Now) && !v.Permit.HourlySlot:
+		v.waitFor(fettlev1alpha1.MaintenanceWorking, string(planner.MaxPerHour), "waiting for a slot of limits.maxPerHour")
+		return false
 	case kind.agent && (!v.Health.Reporting || v.Unreported):
 		v.waitFor(fettlev1alpha1.MaintenanceWorking, planner.AgentSilent, agentSilentMessage)
 		return v.timeOut(a, v.drainedSince(a), agentSilentMessage)

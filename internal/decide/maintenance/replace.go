@@ -31,10 +31,12 @@ func ReplacementTime(m *fettlev1alpha1.Maintenance) time.Time {
 	return time.Time{}
 }
 
-// PreparesReplacement reports whether the current step is replace or provider, and has yet to act.
-func PreparesReplacement(m *fettlev1alpha1.Maintenance) bool {
+// IsLateReplacement reports whether the current step of a repair is replace or provider, has yet to act, and was admitted too long
+// ago to count against limits.maxPerHour.
+func IsLateReplacement(m *fettlev1alpha1.Maintenance, now time.Time) bool {
 	a := Current(m)
-	return a != nil && stepKinds[a.Action].replaces && a.ActionTime == nil
+	prepares := a != nil && stepKinds[a.Action].replaces && a.ActionTime == nil
+	return prepares && m.Spec.Repair != nil && now.Sub(m.Status.StartTime.Time) >= time.Hour
 }
 
 // DeletionTime returns when the last attempt of a Maintenance decided to delete the Node, or zero if it has not.

@@ -75,8 +75,8 @@ type Result struct {
 	selects func(*corev1.Node) bool
 	// stop is why no repair of the policy may begin a step.
 	stop planner.Wait
-	// beyondHourly has the active repairs that must not replace their node yet.
-	beyondHourly []*fettlev1alpha1.Maintenance
+	// beyondHourly has the late replacements that must stop, and withinHourly those that may act now.
+	beyondHourly, withinHourly []*fettlev1alpha1.Maintenance
 	// halts describes the halt of each rule, if any.
 	halts  []string
 	limits Limits

@@ -55,6 +55,7 @@ func (r *Result) delayFor(m *fettlev1alpha1.Maintenance, n *Node, permit mainten
 
 // permitFor returns what an open repair of the policy may do to its node and its pods.
 func (r *Result) permitFor(m *fettlev1alpha1.Maintenance, n *Node) (p maintenance.Permit) {
+	p.HourlySlot = slices.Contains(r.withinHourly, m)
 	if !maintenance.IsUrgent(m) {
 		return p
 	}

@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
+	"github.com/fettle-dev/fettle/internal/decide/planner"
 )
 
 // Replaces reports whether a rule of a policy has the step replace.
@@ -23,19 +23,23 @@ func countsPerHour(m *fettlev1alpha1.Maintenance) bool {
 	return maintenance.IsUrgent(m) || mayReplace || !maintenance.ReplacementTime(m).IsZero()
 }
 
-// limitLateReplacements applies limits.maxPerHour again to replacements that were admitted more than an hour ago. They reserve no
-// slot, because their wait would then starve other repairs.
+// limitLateReplacements applies limits.maxPerHour again to replacements that were admitted more than an hour ago. They take a
+// slot only once they wait for it, because a long drain would otherwise starve other repairs.
 func (e *evaluation) limitLateReplacements() {
 	var late []*fettlev1alpha1.Maintenance
 	for _, m := range e.owned {
-		if maintenance.PreparesReplacement(m) && e.Now.Sub(m.Status.StartTime.Time) >= time.Hour {
+		if maintenance.IsLateReplacement(m, e.Now) {
 			late = append(late, m)
 		}
 	}
 	slices.SortFunc(late, func(a, b *fettlev1alpha1.Maintenance) int { return strings.Compare(a.Name, b.Name) })
-	for i, m := range late {
-		if i >= e.rateFor(m, true).Free {
+	for _, m := range late {
+		switch quota, wait := e.rateFor(m, true), m.Status.WaitingFor; {
+		case quota.Free <= 0:
 			e.beyondHourly = append(e.beyondHourly, m)
+		case wait != nil && wait.Reason == string(planner.MaxPerHour):
+			quota.Free--
+			e.withinHourly = append(e.withinHourly, m)
 		}
 	}
 }
