@@ -47,7 +47,7 @@ func (g *gpuFleet) countRequests(d time.Duration) (all, forNodes int64) {
 	return counted.Load(), perNode.Load()
 }
 
-func TestWaitingNodeCausesNoRequests(t *testing.T) {
+func TestWaitingNodeIsNotPolled(t *testing.T) {
 	works := map[string]func(*gpuFleet){
 		"rollout":    func(g *gpuFleet) { g.liftBudget(); g.rollOutDriver("1.0.0") },
 		"reboot":     func(g *gpuFleet) { g.request(g.Name(0), "[{reboot: {}}]") },
@@ -64,8 +64,8 @@ func TestWaitingNodeCausesNoRequests(t *testing.T) {
 				obstacle.begin(g)
 				start(g)
 				g.after(40*time.Minute, g.cordons().are(0), g.evicted().none())
-				if _, got := g.countRequests(35 * time.Minute); got > 0 {
-					g.t.Errorf("got %d requests, want none", got)
+				if _, got := g.countRequests(35 * time.Minute); got > 4 { // this API sends no bookmarks, so two watches start again
+					g.t.Errorf("got %d requests, want at most 4", got)
 				}
 				obstacle.end(g)
 				g.after(noticeTime, g.evicted().are(0))
@@ -100,24 +100,43 @@ func TestManyWaitingNodesCauseFewRequests(t *testing.T) {
 }
 
 func TestQuarantineWithoutAWorkingWatch(t *testing.T) {
-	quarantine := func(g *gpuFleet, faults memapi.Faults) {
-		g.f.sim.ControllerConn.SetFaults(faults)
+	quarantine := func(g *gpuFleet) {
 		g.startJob(0)
 		g.request(g.Name(0), "[{quarantine: {}}]")
 		g.after(10*time.Minute, g.tickets().are(0), g.safeToSwitchOff().none())
 	}
 	fleetSetup{gpuNodes: 4}.runAs(t, "a forbidden watch becomes a poll", func(g *gpuFleet) {
-		quarantine(g, memapi.Faults{Intercept: func(r memapi.Request) error {
-			if r.Verb == "watch" && r.Resource == "pods" {
+		var lists atomic.Int64
+		g.f.sim.ControllerConn.SetFaults(memapi.Faults{Intercept: func(r memapi.Request) error {
+			switch {
+			case !strings.HasPrefix(r.Resource, "pod"):
+			case r.Verb == "watch":
 				return apierrors.NewForbidden(schema.GroupResource{Resource: r.Resource}, "", errors.New("no permission"))
+			case r.Verb == "list":
+				lists.Add(1)
+				time.Sleep(10 * time.Millisecond)
 			}
 			return nil
 		}})
+		g.startReplicas(0)
+		g.budgetReplicas(0)
+		g.quarantineFirst(failedSupply)
+		lists.Store(0)
+		g.after(time.Minute, g.evicted().none())
+		if got := lists.Load(); got > 30 {
+			g.t.Errorf("got %d lists in a minute, want two every five seconds", got)
+		}
+		g.budgetReplicas(1)
+		g.after(noticeTime, g.evicted().are(0))
+	})
+	fleetSetup{gpuNodes: 4}.runAs(t, "a watch that hangs is replaced", func(g *gpuFleet) {
+		g.stallPodWatchOf(0)
+		quarantine(g)
 		g.endJobs(0)
-		g.after(noticeTime, g.safeToSwitchOff().are(0))
+		g.after(time.Minute, g.safeToSwitchOff().are(0))
 	})
 	fleetSetup{gpuNodes: 4}.runAs(t, "a job ends during an outage", func(g *gpuFleet) {
-		quarantine(g, memapi.Faults{})
+		quarantine(g)
 		g.f.sim.ControllerConn.SetFaults(memapi.Faults{Cut: true})
 		g.endJobs(0)
 		g.after(10 * time.Second)

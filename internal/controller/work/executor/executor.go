@@ -79,8 +79,8 @@ func New(o Options) *Executor {
 		admissions: admissionStore{nodes: map[string]map[string]*admissionState{}},
 		evictions:  newEvictionStore(o.Ledger),
 		drainer:    drain.New(o.Live, o.Cache, o.Client),
-		pods:       follow.Pods(o.Watches, o.Triggers.Queue.AddAfter),
-		budgets:    follow.Budgets(o.Watches, o.Triggers.Queue.AddAfter),
+		pods:       follow.Pods(o.Watches, o.Triggers.Enqueue),
+		budgets:    follow.Budgets(o.Watches, o.Triggers.Enqueue),
 		drainSlots: make(chan struct{}, maxConcurrentDrains),
 	}
 }

@@ -1,7 +1,7 @@
 // Package follow keeps small lists current for the nodes that wait for them, such as the pods of one node. A list costs two requests
 // every few hours. Its content can lag, so a caller may conclude from it only that it must go on waiting.
 //
-// Unlike an informer, a list has no content once its watch has ended, so an outage cannot pass for a quiet node.
+// Unlike an informer, a list is dropped soon after its watch has ended, so an outage cannot pass for a quiet node.
 package follow
 
 import (
@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/go-logr/logr"
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -19,12 +20,16 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/apimachinery/pkg/watch"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/fettle-dev/fettle/internal/backoff"
 )
 
 const (
 	// watchTime is the shortest life of a watch. The longest is twice that.
 	watchTime = 2 * time.Hour
-	// retryDelay follows the end of a watch. If watches are forbidden, it is the interval of a poll.
+	// connectTime and idleTime end a watch that hangs. A server with a watch cache sends a bookmark every minute.
+	connectTime, idleTime = 30 * time.Second, time.Hour
+	// retryDelay is how long a list outlasts its watch. If watches are forbidden, it is the interval of a poll.
 	retryDelay = 5 * time.Second
 )
 
@@ -36,7 +41,10 @@ type Lists[T any] struct {
 	// Trim returns what is kept of an object, which it may modify.
 	Trim func(*T) T
 	// Wake schedules the reconcile of a node.
-	Wake func(node string, after time.Duration)
+	Wake func(node string)
+
+	// warning logs the first failure, because all nodes repeat it.
+	warning sync.Once
 
 	mu sync.Mutex
 	// lists holds the lists by key. It and their fields are guarded by mu.
@@ -72,7 +80,7 @@ func (l *Lists[T]) Get(ctx context.Context, key, node string) ([]T, error) {
 	if l.lists[key] == nil { // another node may have been faster
 		l.lists[key] = fresh
 		ctx, fresh.stop = context.WithCancel(ctx)
-		go l.watch(ctx, key, fresh, version)
+		go l.follow(ctx, key, fresh, version)
 	}
 	return l.subscribe(l.lists[key], node), nil
 }
@@ -80,7 +88,7 @@ func (l *Lists[T]) Get(ctx context.Context, key, node string) ([]T, error) {
 func (l *Lists[T]) subscribe(to *list[T], node string) []T {
 	if !to.nodes.Has(node) {
 		to.nodes.Insert(node)
-		l.Wake(node, 0) // its reconcile may have missed a WakeAll
+		l.Wake(node) // its reconcile may have missed a WakeAll
 	}
 	items := make([]T, 0, len(to.items))
 	for _, name := range slices.Sorted(maps.Keys(to.items)) {
@@ -103,22 +111,36 @@ func (l *Lists[T]) read(ctx context.Context, key string) (_ *list[T], version st
 
 func nameOf(o runtime.Object) string { return client.ObjectKeyFromObject(o.(client.Object)).String() }
 
-func (l *Lists[T]) watch(ctx context.Context, key string, followed *list[T], version string) {
-	defer l.drop(key, followed)
+func (l *Lists[T]) follow(ctx context.Context, key string, followed *list[T], version string) {
+	if err := l.watch(ctx, key, followed, version); err != nil && ctx.Err() == nil {
+		l.warning.Do(func() {
+			logr.FromContextOrDiscard(ctx).Error(err, "watch failed, listing instead; check the controller's role", "key", key)
+		})
+	}
+	backoff.Sleep(ctx, retryDelay)
+	l.drop(key, followed)
+}
+
+// watch applies events until the watch ends. It returns an error if the watch cannot start.
+func (l *Lists[T]) watch(ctx context.Context, key string, followed *list[T], version string) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	hung := time.AfterFunc(connectTime, cancel)
+	defer hung.Stop()
 	objects, selection := l.Select(key)
 	seconds := int64(wait.Jitter(watchTime, 1).Seconds())
-	// Bookmarks keep a proxy from closing an idle watch.
 	options := &metav1.ListOptions{ResourceVersion: version, TimeoutSeconds: &seconds, AllowWatchBookmarks: true}
 	events, err := l.Client.Watch(ctx, objects, selection, &client.ListOptions{Raw: options})
 	if err != nil {
-		return // the next Get lists the objects, and reports an outage
+		return err
 	}
 	defer events.Stop()
-	for event := range events.ResultChan() {
-		if event.Type == watch.Error {
-			return
-		}
-		if event.Type != watch.Bookmark {
+	for {
+		hung.Reset(idleTime)
+		switch event, open := <-events.ResultChan(); {
+		case !open, event.Type == watch.Error:
+			return nil
+		case event.Type != watch.Bookmark:
 			l.apply(followed, event)
 		}
 	}
@@ -132,7 +154,7 @@ func (l *Lists[T]) apply(to *list[T], event watch.Event) {
 	} else {
 		to.items[nameOf(event.Object)] = l.Trim(any(event.Object).(*T))
 	}
-	l.wake(to, 0)
+	l.wake(to)
 }
 
 func (l *Lists[T]) drop(key string, ended *list[T]) {
@@ -142,12 +164,12 @@ func (l *Lists[T]) drop(key string, ended *list[T]) {
 	if l.lists[key] == ended {
 		delete(l.lists, key)
 	}
-	l.wake(ended, retryDelay)
+	l.wake(ended)
 }
 
-func (l *Lists[T]) wake(of *list[T], after time.Duration) {
+func (l *Lists[T]) wake(of *list[T]) {
 	for node := range of.nodes {
-		l.Wake(node, after)
+		l.Wake(node)
 	}
 }
 
@@ -156,7 +178,7 @@ func (l *Lists[T]) WakeAll() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, followed := range l.lists {
-		l.wake(followed, 0)
+		l.wake(followed)
 	}
 }
 

@@ -37,7 +37,7 @@ func TestOnRealAPIServer(t *testing.T) {
 
 func testPods(t *testing.T, c client.WithWatch) {
 	var wakes atomic.Int32
-	pods := Pods(c, func(string, time.Duration) { wakes.Add(1) })
+	pods := Pods(c, func(string) { wakes.Add(1) })
 	shows := func(want string) {
 		t.Helper()
 		await.Observed(t, "the pods "+want, func() (bool, string) {
@@ -69,7 +69,7 @@ func testPods(t *testing.T, c client.WithWatch) {
 }
 
 func testRefusals(t *testing.T, c client.WithWatch) {
-	budgets := Budgets(c, func(string, time.Duration) {})
+	budgets := Budgets(c, func(string) {})
 	pod := newPod("web", "c")
 	budget := &policyv1.PodDisruptionBudget{ObjectMeta: pod.ObjectMeta}
 	budget.Spec.Selector = &metav1.LabelSelector{MatchLabels: pod.Labels}

@@ -2,7 +2,6 @@ package follow
 
 import (
 	"slices"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
@@ -13,14 +12,14 @@ import (
 )
 
 // Pods returns Lists whose keys are node names.
-func Pods(c client.WithWatch, wake func(node string, after time.Duration)) *Lists[corev1.Pod] {
+func Pods(c client.WithWatch, wake func(node string)) *Lists[corev1.Pod] {
 	return &Lists[corev1.Pod]{Client: c, Wake: wake, Trim: trimPod, Select: func(node string) (client.ObjectList, client.ListOption) {
 		return &corev1.PodList{}, client.MatchingFields{"spec.nodeName": node}
 	}}
 }
 
 // Budgets returns Lists whose keys are namespaces.
-func Budgets(c client.WithWatch, wake func(node string, after time.Duration)) *Lists[policyv1.PodDisruptionBudget] {
+func Budgets(c client.WithWatch, wake func(node string)) *Lists[policyv1.PodDisruptionBudget] {
 	return &Lists[policyv1.PodDisruptionBudget]{Client: c, Wake: wake, Trim: trimBudget, Select: func(namespace string) (client.ObjectList, client.ListOption) {
 		return &policyv1.PodDisruptionBudgetList{}, client.InNamespace(namespace)
 	}}
