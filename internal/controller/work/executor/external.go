@@ -41,8 +41,11 @@ func (r *nodeReconciler) removeSucceededRequest(ctx context.Context, m *fettlev1
 		return nil
 	}
 	running, err := r.o.External.RemoveIfSucceeded(ctx, m, step)
-	if running && m.Status.Phase == fettlev1alpha1.MaintenanceVerifying {
+	switch {
+	case running && m.Status.Phase == fettlev1alpha1.MaintenanceVerifying:
 		r.requeueAfter(requestPollInterval)
+	case running && m.Quarantines() && m.Status.EndTime != nil: // a late success gets ever less likely
+		r.requeueAfter(max(time.Minute, r.now.Sub(m.Status.EndTime.Time)/20))
 	}
 	return err
 }

@@ -106,7 +106,7 @@ func (r *nodeReconciler) evictCrashed(ctx context.Context, watched []gpupods.Hit
 		r.executor.reportBlockedCrash(hit, plan.Remaining)
 		return err == nil && !r.staysRefused(ctx, plan, config, last)
 	}
-	if !slices.ContainsFunc(watched, mayLeave) {
+	if !slices.ContainsFunc(watched, mayLeave) || r.evictableNode(ctx) == nil {
 		return nil
 	}
 	pods, err := r.executor.drainer.Pods(ctx, name)
