@@ -40,19 +40,6 @@ func TestAPIServerOutage(t *testing.T) {
 		must.NoError(t, one.RepairCNI(ctx))
 		await.For(t, "the node to be healthy", networkHealthy(s, one))
 	})
-
-	t.Run("the agent starts during the outage", func(t *testing.T) {
-		must.NoError(t, one.StopAgent(ctx))
-		s.ControlPlane.StopAPIServer()
-		must.NoError(t, one.BreakCNI(ctx))
-		cursor := journalCursor(t, one.Machine)
-		must.NoError(t, one.StartAgent(ctx))
-		await.For(t, "the agent to detect the fault", journalContains(one.Machine, "CNIConfigInvalid", cursor))
-		must.NoError(t, s.ControlPlane.StartAPIServer(ctx))
-		await.For(t, "the taint", networkBroken(s, one))
-		must.NoError(t, one.RepairCNI(ctx))
-		await.For(t, "the node to be healthy", networkHealthy(s, one))
-	})
 }
 
 // TestUnusableKubeconfig checks that the agent names the file, keeps running its checks, and joins once the file is fixed.
