@@ -167,3 +167,18 @@ func TestQuarantineFollowsAnEditOfItsPolicy(t *testing.T) {
 		g.after(noticeTime, g.evicted().are(0))
 	})
 }
+
+func TestQuarantineRemovesARequestThatSucceedsLate(t *testing.T) {
+	fleetSetup{gpuNodes: 4}.run(t, func(g *gpuFleet) {
+		g.apply(remediatorCRD, "powercycles", "PowerCycle")
+		g.apply(remediatorCRD, "powercycletemplates", "PowerCycleTemplate")
+		g.apply("{apiVersion: example.com/v1, kind: PowerCycleTemplate, metadata: {namespace: default, name: bmc}, spec: {template: {spec: {agent: ipmi}}}}")
+		g.patch("repairpolicy/default", `{rules: [{name: gpu, when: [{reasons: [GPULost]}], steps: [
+  {timeout: 5m, external: {template: {apiVersion: example.com/v1, kind: PowerCycleTemplate, namespace: default, name: bmc}}}]}]}`)
+		g.fail(lostGPU, 0)
+		request := "powercycle/default/" + g.Name(0)
+		g.after(15*time.Minute, g.tickets().are(0), g.shows(request, "{.spec.agent}", "ipmi"))
+		g.apply(`{apiVersion: example.com/v1, kind: PowerCycle, metadata: {namespace: default, name: %s}, status: {conditions: [{type: Succeeded, status: "True"}]}}`, g.Name(0))
+		g.after(2*time.Minute, g.shows(request, "{.metadata.uid}", ""))
+	})
+}
