@@ -137,6 +137,7 @@ func TestProviderOnGKE(t *testing.T) {
 		},
 		"a rejected request for a dead node ends in a ticket": func(c *cloud) {
 			c.powerOff(0)
+			c.after(time.Minute) // a node that goes down with the request shows that the provider acts
 			c.request(c.Name(0), reportsToGKE)
 			c.within(repairTime, c.is(withProvider))
 			c.endRequest(0)

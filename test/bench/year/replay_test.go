@@ -195,7 +195,7 @@ func TestSkippingChangesNoResult(t *testing.T) {
 	tier.Integration(t)
 	s := scenario{nodes: 8, seed: 1, length: 8 * time.Hour, operate: (*replay).scheduleRollouts, faults: []fault{
 		on(3, lostGPU, 15*time.Minute, 2*time.Hour),
-		on(4, outage, 3*time.Hour, 4*time.Hour),
+		on(0, outage, 3*time.Hour, 4*time.Hour), // the rollout has finished it, so no reboot races with its return
 		on(5, fan, 5*time.Hour, 7*time.Hour),
 	}}
 	fast := smallReplay(t, s).total()
