@@ -36,7 +36,7 @@ type agent struct {
 	markedAt time.Time
 	// withheld is true if the agent is unmarked only because too many agents are silent.
 	withheld bool
-	standing standing
+	bucket   bucket
 	// restsUntil is zero unless the agent is at restIndex in agenda.resting.
 	restsUntil time.Time
 	restIndex  int

@@ -21,34 +21,34 @@ const (
 	// newlySilent agents were marked within the window.
 	newlySilent
 	// The agents of these groups are expected to send heartbeats.
-	heard
+	renewing
 	unobserved
 	stale
 )
 
-// standing is the result of the last visit of an agent.
-type standing struct {
+// bucket is where the last visit has counted an agent.
+type bucket struct {
 	group    group
 	setAside bool
 }
 
-// census counts the agents by their standing.
-type census map[standing]int
+// census counts the agents by their bucket.
+type census map[bucket]int
 
-func (c census) move(a *agent, to standing) {
-	c[a.standing]--
+func (c census) move(a *agent, to bucket) {
+	c[a.bucket]--
 	c[to]++
-	a.standing = to
+	a.bucket = to
 }
 
-func (c census) inService(g group) int { return c[standing{group: g}] }
+func (c census) inService(g group) int { return c[bucket{group: g}] }
 
-func (c census) setAside(g group) int { return c[standing{group: g, setAside: true}] }
+func (c census) setAside(g group) int { return c[bucket{group: g, setAside: true}] }
 
 func (c census) all(g group) int { return c.inService(g) + c.setAside(g) }
 
 func countExpected(count func(group) int) breaker.Counts {
-	return breaker.Counts{Agents: count(heard) + count(unobserved) + count(stale), Stale: count(stale), Unobserved: count(unobserved)}
+	return breaker.Counts{Agents: count(renewing) + count(unobserved) + count(stale), Stale: count(stale), Unobserved: count(unobserved)}
 }
 
 // visit evaluates and counts a due agent, and lets it rest while time alone cannot change the result.
@@ -58,9 +58,9 @@ func (m *Monitor) visit(a *agent, window time.Duration, now time.Time) {
 		a.hasConditions = m.HasAgentConditions(a.node)
 	}
 	g := m.groupOf(a, window, now)
-	m.census.move(a, standing{group: g, setAside: m.IsSetAside != nil && m.IsSetAside(a.node)})
+	m.census.move(a, bucket{group: g, setAside: m.IsSetAside != nil && m.IsSetAside(a.node)})
 	switch late := a.lateAt(m.Limits); {
-	case (g == heard || g == unobserved) && now.Before(late):
+	case (g == renewing || g == unobserved) && now.Before(late):
 		m.agenda.rest(a, late)
 	case (g == longSilent || g == neverReported) && a.marked && !a.unrecorded:
 		m.agenda.rest(a, now.Add(markedRest))
@@ -84,5 +84,5 @@ func (m *Monitor) groupOf(a *agent, window time.Duration, now time.Time) group {
 	case a.unobserved():
 		return unobserved
 	}
-	return heard
+	return renewing
 }

@@ -19,7 +19,7 @@ func (m *Monitor) evaluateFleet(ctx context.Context, policy breaker.Policy, now 
 	for a := range m.agenda.dueAt(now) {
 		m.visit(a, policy.Limits.Window, now)
 		switch {
-		case !a.verdict.State.TimedOut(), a.marked, a.standing.group == inDowntime:
+		case !a.verdict.State.TimedOut(), a.marked, a.bucket.group == inDowntime:
 		case !a.expected(): // its Node has no conditions that could be out of date, or a previous leader has marked it
 			exempt = append(exempt, a)
 		default:
@@ -101,9 +101,9 @@ func (m *Monitor) confirmOldest(ctx context.Context, silent []*agent, n int) {
 	}
 	slices.SortFunc(silent, func(a, b *agent) int {
 		switch {
-		case a.standing.setAside && !b.standing.setAside:
+		case a.bucket.setAside && !b.bucket.setAside:
 			return 1
-		case b.standing.setAside && !a.standing.setAside:
+		case b.bucket.setAside && !a.bucket.setAside:
 			return -1
 		}
 		return cmp.Or(a.history.LastChange.Compare(b.history.LastChange), cmp.Compare(a.node, b.node))

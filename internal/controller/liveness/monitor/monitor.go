@@ -369,7 +369,7 @@ func (m *Monitor) forget(a *agent) {
 	a.alreadyUnknown = false
 	a.unmark()
 	m.agenda.remove(a)
-	m.census.move(a, standing{group: uncounted})
+	m.census.move(a, bucket{group: uncounted})
 	if a.progress == (liveness.Progress{}) && !a.confirming {
 		delete(m.agents, a.node)
 	}
