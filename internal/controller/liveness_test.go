@@ -125,12 +125,16 @@ func TestLiveness(t *testing.T) {
 		if err := w.Delete(t.Context(), &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: fettlev1alpha1.LeaseNamespace}}); err != nil {
 			t.Fatal(err)
 		}
-		await.That(t, "the verdict is Blind", func() bool { return w.getPolicy(t).Status.Verdict == string(breaker.Blind) })
+		// The RBAC objects in the namespace may be deleted first. A busy host can also make the controller Blind, with another reason.
+		await.Observed(t, "the controller is Blind without its Leases", func() (bool, string) {
+			status := w.getPolicy(t).Status
+			lost := status.Reason == breaker.ReasonLeasesMissing || status.Reason == breaker.ReasonLeasesForbidden
+			return lost && status.Verdict == string(breaker.Blind), status.Message
+		})
 		time.Sleep(grace + 2*time.Second) // assert that nothing happens for longer than the grace period
 		assertNotSilent()
-		status := w.getPolicy(t).Status
-		if status.Reason != breaker.ReasonLeasesMissing && status.Reason != breaker.ReasonLeasesForbidden { // the RBAC objects in the namespace may be deleted first
-			t.Errorf("Blind with unexpected reason %s: %s", status.Reason, status.Message)
+		if status := w.getPolicy(t).Status; status.Verdict != string(breaker.Blind) {
+			t.Errorf("got %s, want Blind: %s", status.Verdict, status.Message)
 		}
 		await.That(t, "the namespace is recreated", func() bool {
 			return w.ControlPlane.Apply(t.Context(), "../../deploy/controller/00-namespaces.yaml", "../../deploy/controller/10-rights.yaml") == nil
