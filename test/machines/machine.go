@@ -353,12 +353,16 @@ func (m *Machine) PowerOff(ctx context.Context) error {
 // survive in the host's page cache. PowerOn boots it again.
 func (m *Machine) Kill() {
 	m.mu.Lock()
-	nspawn := m.nspawn
+	nspawn, stayOff := m.nspawn, m.stayOff
+	m.stayOff = true // a reboot can be too far along for the signal to stop it
 	m.mu.Unlock()
 	if err := m.signal(syscall.SIGKILL); err != nil && nspawn != nil { // otherwise nspawn cleans up and exits by itself
 		nspawn.Kill()
 	}
 	<-m.off()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.stayOff = stayOff
 }
 
 // off returns a channel that is closed when the machine is off.

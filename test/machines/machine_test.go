@@ -10,7 +10,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/machines"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/tier"
 )
 
@@ -83,6 +85,24 @@ func TestCommandReturnsAfterItWasStoppedAndContinued(t *testing.T) {
 		kill -STOP $$; echo continued`
 	if out, err := m.Exec(ctx, "sh", "-c", script); err != nil || out != "continued\n" {
 		t.Errorf("output %q, %v", out, err)
+	}
+}
+
+func TestPowerCutAtEndOfShutdown(t *testing.T) {
+	tier.Full(t)
+	m := machines.ForTest(t, machines.Options{})
+	for range 10 { // the moment is short
+		before, err := m.BootID()
+		must.NoError(t, err)
+		var rebooting sync.WaitGroup
+		rebooting.Go(func() { _, _ = m.Reboot(t.Context()) }) // fails when the machine is off
+		for id := before; id == before; id, _ = m.BootID() {
+			time.Sleep(time.Millisecond)
+		}
+		rebooting.Go(m.Kill)
+		await.That(t, "the machine is off", func() bool { return !m.IsOn() })
+		rebooting.Wait()
+		must.NoError(t, m.PowerOn(t.Context()))
 	}
 }
 
