@@ -45,5 +45,8 @@ func TestBondMemberFailure(t *testing.T) {
 	s.down("far0")
 	f.awaitTriggeredResult(health.Degraded, BondDegraded, "bond0: member eth0 is down", "eth0")
 	s.down("far1")
-	f.awaitTriggeredResult(health.Fatal, InterfaceNoCarrier, "vlan7 has no carrier: lower layer is down; bond0: member eth0 is down; bond0: member eth1 is down", "vlan7", "eth0", "eth1")
+	f.awaitTriggeredResult(health.Fatal, InterfaceNoCarrier, "vlan7 has no carrier: lower layer is down; bond0: member eth0 is down; bond0: member eth1 is down", "vlan7")
+	if members := f.probe.Run(t.Context()).Hidden; members == nil || members.Reason != BondDegraded || members.Subjects != health.NewSubjects("eth0", "eth1") {
+		t.Errorf("got the hidden fault %+v, want %s for both members", members, BondDegraded)
+	}
 }
