@@ -108,6 +108,11 @@ func (c *cluster) storeCopy(ctx context.Context, original *nodeObjects, i int, a
 			b.add("fettle.dev/"+strings.ToLower(kind)+"s", fettlev1alpha1.GroupVersion.WithKind(kind), object)
 		}
 	}
+	if isQuarantined(i) {
+		for n := range daemonsPerNode {
+			b.add("pods/"+metav1.NamespaceSystem, corev1.SchemeGroupVersion.WithKind("Pod"), daemonPod(i, n))
+		}
+	}
 	return c.env.Store(ctx, b)
 }
 

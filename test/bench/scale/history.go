@@ -129,7 +129,7 @@ func (c *cluster) takeOver(ctx context.Context) error {
 	return err
 }
 
-// checkState returns an error unless all quarantines and the whole history still exist, and all agents count as alive.
+// checkState returns an error unless all quarantines, their pods and the whole history still exist, and all agents count as alive.
 func (c *cluster) checkState(ctx context.Context) error {
 	var all fettlev1alpha1.MaintenanceList
 	if err := c.api.List(ctx, &all); err != nil {
@@ -143,6 +143,13 @@ func (c *cluster) checkState(ctx context.Context) error {
 	}
 	if len(all.Items) != c.size || quarantines != c.quarantines() {
 		return fmt.Errorf("got %d Maintenances with %d quarantines, want %d with %d", len(all.Items), quarantines, c.size, c.quarantines())
+	}
+	pods, err := c.env.Clients.CoreV1().Pods("").List(ctx, metav1.ListOptions{})
+	if err != nil {
+		return err
+	}
+	if want := quarantines * daemonsPerNode; len(pods.Items) != want {
+		return fmt.Errorf("got %d pods, want %d", len(pods.Items), want)
 	}
 	return c.awaitField(ctx, "fleetpolicy/default", "{.status.verdict} {.status.agents.expected} {.status.agents.stale}", fmt.Sprintf("Normal %d 0", c.size))
 }
