@@ -1,12 +1,14 @@
 package packaging
 
 import (
+	"bytes"
 	"debug/buildinfo"
 	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 
@@ -15,7 +17,12 @@ import (
 	"github.com/fettle-dev/fettle/test/tier"
 )
 
-func binariesIn(root string) []string { return must.Value(filepath.Glob(root + "/usr/bin/*")) }
+// binariesIn returns the programs under root that are not scripts.
+func binariesIn(root string) []string {
+	return slices.DeleteFunc(must.Value(filepath.Glob(root+"/usr/bin/*")), func(file string) bool {
+		return bytes.HasPrefix(must.Value(os.ReadFile(file)), []byte("#!"))
+	})
+}
 
 // expectLicenses checks Fettle's license, and that the file next to it covers exactly the modules that the linker has recorded.
 func expectLicenses(t *testing.T, license string, binaries ...string) {
