@@ -64,6 +64,7 @@ push: $(ARCHES:%=stage-images-%) ## Build the multi-arch images and push them. N
 	for image in $(IMAGES); do \
 		bin/tools/image index --push --tag $(registry)/$$image:$(VERSION) $(ARCHES:%=$(STAGE)/%/$$image-image.tar); \
 	done
+	@echo "If you distribute the agent image, also offer the source of its glibc, which make dist-source downloads."
 	@echo "To install these images, run:"
 	@echo "helm upgrade --install fettle deploy/chart --namespace kube-system --set image.registry=$(registry) --set-string image.tag=$(VERSION)"
 
