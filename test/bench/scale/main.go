@@ -118,5 +118,5 @@ func taint(ctx context.Context, c *cluster) (string, error) {
 
 func rollOut(ctx context.Context, c *cluster) (string, error) {
 	complete, err := c.rollOut(ctx)
-	return fmt.Sprintf("a rollout: %d nodes complete after %s", complete, c.span), err
+	return fmt.Sprintf("a rollout: %s nodes complete after %s", complete, c.span), err
 }

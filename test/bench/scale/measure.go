@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
@@ -139,8 +140,8 @@ func (c *cluster) failBriefly(ctx context.Context, i int) error {
 	return errors.Join(c.awaitTaint(ctx, nodeName(i), networkTaint), ground.Wait(ctx, time.Second), report(corev1.ConditionTrue, ""))
 }
 
-// rollOut lets a rollout to all nodes run for a while, and returns the number of nodes that it has completed.
-func (c *cluster) rollOut(ctx context.Context) (int, error) {
+// rollOut lets a rollout to all nodes run for a while, and returns the completed nodes from its status.
+func (c *cluster) rollOut(ctx context.Context) (string, error) {
 	nw := &nodewrightv1alpha1.NodeWright{
 		ObjectMeta: metav1.ObjectMeta{Name: "tuning"},
 		Spec: nodewrightv1alpha1.NodeWrightSpec{
@@ -152,11 +153,8 @@ func (c *cluster) rollOut(ctx context.Context) (int, error) {
 		},
 	}
 	if err := errors.Join(c.startController(ctx), c.api.Create(ctx, nw), ground.Wait(ctx, c.span)); err != nil {
-		return 0, err
+		return "", err
 	}
-	nodes, err := c.env.Clients.CoreV1().Nodes().List(ctx, metav1.ListOptions{LabelSelector: nodewrightv1alpha1.StatusKey(nw.Name) + "=complete"})
-	if err != nil {
-		return 0, err
-	}
-	return len(nodes.Items), nil
+	err := c.api.Get(ctx, client.ObjectKeyFromObject(nw), nw) // a list of the Nodes can time out on the busy API server
+	return nw.Status.CompleteNodes, err
 }
