@@ -122,4 +122,13 @@ func TestFromCheckToTaint(t *testing.T) {
 		await.For(t, "the node to be healthy",
 			s.Says("one", fettlev1alpha1.ConditionHealthy, corev1.ConditionTrue, "OK"), s.Tainted("one", networkTaint, false))
 	})
+
+	t.Run("a new controller takes over when the Lease of a killed one has expired", func(t *testing.T) {
+		s.KillController()
+		must.NoError(t, s.Node("two").BreakCNI(ctx))
+		await.For(t, "the condition", s.Says("two", fettlev1alpha1.ConditionNetworkReady, corev1.ConditionFalse, "CNIConfigInvalid"))
+		must.NoError(t, s.Tainted("two", networkTaint, false)(ctx)) // no controller is running
+		must.NoError(t, s.StartController())
+		await.For(t, "the taint", s.Tainted("two", networkTaint, true))
+	})
 }

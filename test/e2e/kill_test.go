@@ -100,20 +100,3 @@ func matches(s *stack.Stack, n *stack.Node, broken bool) func(context.Context) e
 		networkHealthy(s, s.Node("bystander")),
 	)
 }
-
-// TestNewLeaderTakesOverAfterKill checks that a new controller takes over once the Lease of a killed leader has
-// expired.
-func TestNewLeaderTakesOverAfterKill(t *testing.T) {
-	t.Parallel()
-	ctx := t.Context()
-	s := stack.ForTest(t, stack.Options{Nodes: []string{"one"}})
-	must.NoError(t, s.ControlPlane.Apply(ctx, s.Path("deploy/examples")))
-	await.For(t, "the node to be healthy", s.Says("one", fettlev1alpha1.ConditionNetworkReady, corev1.ConditionTrue, "OK"))
-	await.For(t, "the taint to be removed", s.Tainted("one", networkTaint, false))
-	s.KillController()
-	must.NoError(t, s.Node("one").BreakCNI(ctx))
-	await.For(t, "the condition", s.Says("one", fettlev1alpha1.ConditionNetworkReady, corev1.ConditionFalse, "CNIConfigInvalid"))
-	must.NoError(t, s.Tainted("one", networkTaint, false)(ctx)) // no controller is running
-	must.NoError(t, s.StartController())
-	await.For(t, "the taint", s.Tainted("one", networkTaint, true))
-}

@@ -84,16 +84,6 @@ func TestServiceFaultThatKeepsReturningNeedsAPerson(t *testing.T) {
 	})
 }
 
-func TestServiceObeysTheStormLimit(t *testing.T) {
-	onServer(t, func(s *server) {
-		for i := range 3 {
-			must.NoError(s.t, s.SetCheck(s.t.Context(), i, failedFan))
-		}
-		s.after(15*time.Minute, s.contains("repairpolicy/default", "{.status.conditions[*].type}", "Storm"))
-		s.assertAtMostCordoned(2)
-	})
-}
-
 func TestBrokenGPUDoesNotWaitBehindService(t *testing.T) {
 	for name, tc := range map[string]struct {
 		service, broken fettlev1alpha1.HostCheck

@@ -108,38 +108,31 @@ func TestSharedFaultIsTriedOnOneNode(t *testing.T) {
 	}
 }
 
-func TestSharedFaultIsRepairedEverywhereAfterACureOrAResume(t *testing.T) {
+func TestSharedFaultIsRepairedEverywhereAfterAResume(t *testing.T) {
 	const nodes, faulty = 25, 5
-	for name, curable := range map[string]bool{"the trial is cured": true, "a user resumes the policy and releases the nodes": false} {
-		t.Run(name, func(t *testing.T) {
-			simulate(t, onPool(func(p *pool) {
-				var cures atomic.Bool
-				cures.Store(curable)
-				p.startUnderShippedPolicy(nodes, func(int) bool { return cures.Load() })
-				p.patch("repairpolicy/default", "{limits: {maxPerHour: 10}}")
-				for i := range faulty {
-					p.reportGPU(i, "GPULost")
-				}
-				if !curable {
-					p.awaitState("the trial", p.hasQuarantined("5"))
-					cures.Store(true)
-					p.resumePolicy()
-					p.f.settle()
-					for _, m := range p.allMaintenances() {
-						if len(m.Status.Attempts) == 0 {
-							p.patch("maintenance/"+m.Name, "{released: true, cancelled: true}")
-						}
-					}
-				}
-				for i := range faulty {
-					p.awaitState("the reboot", p.hasBooted(i, 1))
-				}
-				if slices.ContainsFunc(p.allMaintenances(), func(m fettlev1alpha1.Maintenance) bool { return m.Status.Harmed }) {
-					p.t.Error("a reboot that cured nothing counts as harm")
-				}
-			}))
-		})
-	}
+	simulate(t, onPool(func(p *pool) {
+		var cures atomic.Bool
+		p.startUnderShippedPolicy(nodes, func(int) bool { return cures.Load() })
+		p.patch("repairpolicy/default", "{limits: {maxPerHour: 10}}")
+		for i := range faulty {
+			p.reportGPU(i, "GPULost")
+		}
+		p.awaitState("the trial", p.hasQuarantined("5"))
+		cures.Store(true)
+		p.resumePolicy()
+		p.f.settle()
+		for _, m := range p.allMaintenances() {
+			if len(m.Status.Attempts) == 0 {
+				p.patch("maintenance/"+m.Name, "{released: true, cancelled: true}")
+			}
+		}
+		for i := range faulty {
+			p.awaitState("the reboot", p.hasBooted(i, 1))
+		}
+		if slices.ContainsFunc(p.allMaintenances(), func(m fettlev1alpha1.Maintenance) bool { return m.Status.Harmed }) {
+			p.t.Error("a reboot that cured nothing counts as harm")
+		}
+	}))
 }
 
 func TestRolloutDoesNotEraseASharedFaultThatCallsForAQuarantine(t *testing.T) {

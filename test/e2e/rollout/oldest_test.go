@@ -103,3 +103,16 @@ func TestOldestKubernetes(t *testing.T) {
 		}
 	})
 }
+
+func restartsAService(t *testing.T, f *fleet) {
+	nodes := f.watchNodes(t)
+	f.roll(t, "service", nodewrightv1alpha1.Interrupt{Type: nodewrightv1alpha1.InterruptService, Services: []string{witness}}, nil)
+	await.For(t, "all nodes to be complete", f.complete("service"))
+	nodes.assertOneAtATime(t, f.names, 0)
+	f.assertRanOnce(t, f.names...)
+	for _, n := range f.names {
+		if got := f.run(t, n, "cat "+restarted); got != "started\nstarted" {
+			t.Errorf("node %s: the service logged %q, want two starts", n, got)
+		}
+	}
+}

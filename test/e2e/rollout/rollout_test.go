@@ -37,7 +37,6 @@ func TestRollouts(t *testing.T) {
 	part("a clone keeps its taint until its own checks pass", checksClones)
 	part("a node waits if the tag has moved since the first node", waitsAtAMovedTag)
 	part("a rollout and a reboot wait for a Job, and idle nodes go first", worksAroundJobs)
-	part("a service is restarted, node by node", restartsAService)
 	part("a service is restarted, while agents and controller are killed", restartsUnderKills)
 	part("nodes are rebooted once each, while agents and controller are killed", rebootsUnderKills)
 	f.KillController()
@@ -46,19 +45,6 @@ func TestRollouts(t *testing.T) {
 	part("a node that fails the health gate halts the rollout until it is resumed", haltsAndResumes)
 	part("deleting a NodeWright uncordons its node after the running step finishes", deletionUncordonsNode)
 	part("a rollout continues after a restore of etcd", survivesARestore)
-}
-
-func restartsAService(t *testing.T, f *fleet) {
-	nodes := f.watchNodes(t)
-	f.roll(t, "service", nodewrightv1alpha1.Interrupt{Type: nodewrightv1alpha1.InterruptService, Services: []string{witness}}, nil)
-	await.For(t, "all nodes to be complete", f.complete("service"))
-	nodes.assertOneAtATime(t, f.names, 0)
-	f.assertRanOnce(t, f.names...)
-	for _, n := range f.names {
-		if got := f.run(t, n, "cat "+restarted); got != "started\nstarted" {
-			t.Errorf("node %s: the service logged %q, want two starts", n, got)
-		}
-	}
 }
 
 // maxKills limits the kills per rollout, so that it can finish.
