@@ -280,11 +280,8 @@ const awaitTimeout = 3 * time.Minute
 
 func (r *fixture) awaitConditions(t *testing.T, node, want string) {
 	t.Helper()
-	got := ""
-	for end := time.Now().Add(awaitTimeout); got != want; time.Sleep(50 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("node %s:\ngot  %s\nwant %s", node, got, want)
-		}
-		got = fettleConditions(r.node(t, node))
-	}
+	await.Observed(t, "node "+node+" to have "+want, func() (bool, string) {
+		got := fettleConditions(r.node(t, node))
+		return got == want, got
+	})
 }

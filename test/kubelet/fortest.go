@@ -2,9 +2,9 @@ package kubelet
 
 import (
 	"context"
+	"fmt"
 	"sync"
 	"testing"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -12,6 +12,7 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 	nodeutil "k8s.io/component-helpers/node/util"
 
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/controlplane"
 )
 
@@ -43,15 +44,11 @@ func ForTest(t testing.TB, c *controlplane.ControlPlane, opts Options) (node *co
 	if err != nil {
 		t.Fatal(err)
 	}
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
-		node, err := clients.CoreV1().Nodes().Get(t.Context(), opts.Node, metav1.GetOptions{})
-		if err == nil && ready(node) && hasCurrentBootID(node, opts.BootID) {
-			return node, stop
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("Node %s did not become Ready in a minute: %v", opts.Node, err)
-		}
-	}
+	await.Observed(t, "Node "+opts.Node+" to be Ready", func() (bool, string) {
+		node, err = clients.CoreV1().Nodes().Get(t.Context(), opts.Node, metav1.GetOptions{})
+		return err == nil && ready(node) && hasCurrentBootID(node, opts.BootID), fmt.Sprint(err)
+	})
+	return node, stop
 }
 
 func ready(node *corev1.Node) bool {

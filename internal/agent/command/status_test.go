@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"fmt"
 	"io/fs"
 	"log/slog"
 	"os"
@@ -21,6 +22,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/agent/api"
 	"github.com/fettle-dev/fettle/internal/agent/server"
 	"github.com/fettle-dev/fettle/internal/health"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/pty"
 )
 
@@ -84,16 +86,11 @@ func serve(t *testing.T, source fakeSource, r health.Report) []string {
 	var running sync.WaitGroup
 	running.Go(func() { srv.Run(ctx) })
 	t.Cleanup(func() { stop(); running.Wait() })
-	for end := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) {
+	await.Observed(t, "the socket and the status file", func() (bool, string) {
 		_, queryErr := api.GetStatus(t.Context(), o.Socket)
-		_, read := api.ReadFile(o.StatusFile)
-		if queryErr == nil && read == nil {
-			break
-		}
-		if time.Now().After(end) {
-			t.Fatal(queryErr, read)
-		}
-	}
+		_, readErr := api.ReadFile(o.StatusFile)
+		return queryErr == nil && readErr == nil, fmt.Sprint(queryErr, readErr)
+	})
 	return []string{"--socket", o.Socket, "--status-file", o.StatusFile}
 }
 

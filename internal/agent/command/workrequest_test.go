@@ -2,6 +2,7 @@ package command
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"net/http"
 	"path/filepath"
@@ -10,10 +11,10 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/fettle-dev/fettle/internal/agent/api"
 	"github.com/fettle-dev/fettle/internal/agent/server"
+	"github.com/fettle-dev/fettle/test/await"
 )
 
 // fakeWorker reports a list of states. It advances to the next one each time a client waits for a change.
@@ -78,15 +79,11 @@ func serveWork(t *testing.T, states ...api.Work) (worker *fakeWorker, socket str
 	var running sync.WaitGroup
 	running.Go(func() { srv.Run(ctx) })
 	t.Cleanup(func() { stop(); running.Wait() })
-	for end := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) {
+	await.Observed(t, "the socket", func() (bool, string) {
 		_, err := api.GetStatus(t.Context(), path)
-		if err == nil {
-			return worker, "--socket=" + path
-		}
-		if time.Now().After(end) {
-			t.Fatal(err)
-		}
-	}
+		return err == nil, fmt.Sprint(err)
+	})
+	return worker, "--socket=" + path
 }
 
 var (

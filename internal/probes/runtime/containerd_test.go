@@ -1,6 +1,7 @@
 package runtime_test
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -13,6 +14,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/probes/runtime"
 	"github.com/fettle-dev/fettle/test/await"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/process"
 	"github.com/fettle-dev/fettle/test/tier"
 )
@@ -63,17 +65,16 @@ func (c *containerd) start() {
 }
 
 // awaitReason runs the probe until it reports the reason.
-func (c *containerd) awaitReason(p probes.Probe, reason string) health.Result {
+func (c *containerd) awaitReason(p probes.Probe, reason string) (got health.Result) {
 	c.t.Helper()
-	for deadline := time.Now().Add(2 * time.Minute); ; time.Sleep(20 * time.Millisecond) {
-		got := runProbe(c.t, p, 10*time.Second)
-		if got.Reason == reason {
-			return got
+	await.Observed(c.t, reason, func() (bool, string) {
+		if reason == health.ReasonOK {
+			must.NoError(c.t, c.running.Failure())
 		}
-		if err := c.running.Failure(); err != nil && reason == health.ReasonOK || time.Now().After(deadline) {
-			c.t.Fatalf("got %+v, want %s; %v", got, reason, err)
-		}
-	}
+		got = runProbe(c.t, p, 10*time.Second)
+		return got.Reason == reason, fmt.Sprintf("%+v", got)
+	})
+	return got
 }
 
 // runWithShortTimeout runs a probe that is expected to time out.

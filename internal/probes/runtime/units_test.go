@@ -2,6 +2,7 @@ package runtime_test
 
 import (
 	"context"
+	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/host/systemd"
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/probes/runtime"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/machines"
 )
 
@@ -66,17 +68,13 @@ func (m machine) units(set func(*runtime.UnitsOptions)) probes.Probe {
 }
 
 // awaitReason runs the probe until it reports the reason, because systemd changes state asynchronously.
-func (m machine) awaitReason(p probes.Probe, reason string) health.Result {
+func (m machine) awaitReason(p probes.Probe, reason string) (got health.Result) {
 	m.t.Helper()
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
-		got := runProbe(m.t, p, longTimeout)
-		if got.Reason == reason {
-			return got
-		}
-		if time.Now().After(deadline) {
-			m.t.Fatalf("got %+v, want %s", got, reason)
-		}
-	}
+	await.Observed(m.t, reason, func() (bool, string) {
+		got = runProbe(m.t, p, longTimeout)
+		return got.Reason == reason, fmt.Sprintf("%+v", got)
+	})
+	return got
 }
 
 func TestUnitsWithRealSystemd(t *testing.T) {
