@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"time"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/fettle-dev/fettle/test/bench/figures"
@@ -248,6 +250,13 @@ func (b *bench) restart(ctx context.Context) error {
 	r.row("time until ready, s", fmt.Sprintf("%.2f", figures.Median(ready)), "", "", "5")
 	r.row("… per run", fmt.Sprintf("%.2f", ready), "", "", "")
 	r.row(fmt.Sprintf("writes in the first %s of each run", b.span), requests(since.Writes()), "", "", "Leases only")
+	for _, write := range since.Writes().Where(func(r controlplane.Request) bool { return r.Resource == "events" }) {
+		event, err := b.cluster.Clients.EventsV1().Events(write.Namespace).Get(ctx, write.Name, metav1.GetOptions{})
+		if err != nil {
+			return err
+		}
+		fmt.Fprintf(b.out, "event after a restart: %s: %s\n", event.Reason, event.Note)
+	}
 	return b.reportUsage(r, since, "256")
 }
 
