@@ -11,53 +11,140 @@ import (
 	"testing/synctest"
 	"time"
 
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/agent/catalogue"
 	"github.com/fettle-dev/fettle/internal/agent/config"
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
 	"github.com/fettle-dev/fettle/internal/host/kmsg"
 	"github.com/fettle-dev/fettle/internal/host/nvidia"
+	"github.com/fettle-dev/fettle/internal/nodewright/sealing"
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/probes/baselines"
 	"github.com/fettle-dev/fettle/internal/probes/gpu"
 	"github.com/fettle-dev/fettle/internal/probes/inventory"
 	"github.com/fettle-dev/fettle/internal/probes/xid"
 	"github.com/fettle-dev/fettle/test/fakenvml"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/stored"
 )
 
-// upgradeTime is a few minutes after the agent of 704b3b14 wrote its state.
-var upgradeTime = time.Date(2027, 1, 1, 14, 5, 0, 0, time.UTC)
+// upgradeTimes has a time a few minutes after the agent of each commit wrote its state.
+var upgradeTimes = map[string]time.Time{
+	"704b3b14": time.Date(2027, 1, 1, 14, 5, 0, 0, time.UTC),
+	"44fdc58c": time.Date(2027, 1, 3, 14, 50, 0, 0, time.UTC),
+}
 
-func TestFaultsOfAReleaseAreReportedBeforeTheFirstRun(t *testing.T) {
+// upgradedEngine returns an engine with the default checks that has restored the state of a commit.
+func upgradedEngine(t *testing.T, commit, bootID string) *health.Engine {
+	t.Helper()
 	c, err := config.Parse("nodeagent.yaml", []byte("profile: auto"), catalogue.Kinds())
 	if err != nil {
 		t.Fatal(err)
 	}
 	_, checks := catalogue.Build(c.Checks, probes.Env{Getenv: os.Getenv})
 	engine := health.NewEngine(checks)
-	engine.Restore(openReleasedHealth(t, "704b3b14"), health.Boot{ID: stored.BootID}, upgradeTime)
-	report := engine.Report()
+	engine.Restore(openReleasedHealth(t, commit), health.Boot{ID: bootID}, upgradeTimes[commit])
+	return engine
+}
+
+func TestFaultsOfAReleaseAreReportedBeforeTheFirstRun(t *testing.T) {
+	stored.ForEachGPUServer(t, reportsReleasedFaults)
+}
+
+func reportsReleasedFaults(t *testing.T, commit string) {
+	report := upgradedEngine(t, commit, stored.BootID).Report()
 	for _, condition := range []string{"fettle.dev/GPUHardwareHealthy", "fettle.dev/NoServiceNeeded"} {
 		if !slices.ContainsFunc(report.Conditions, func(c health.Condition) bool { return c.Type == condition && c.Status == health.StatusFalse }) {
 			t.Errorf("%s is not False in %+v", condition, report.Conditions)
 		}
 	}
 	hasEvidence := func(c health.CheckState) bool {
-		return c.Reason == xid.Fatal && c.Subjects == "0000:11:00.0" && c.KernelLog != ""
+		return c.Reason == xid.Fatal && slices.Contains(c.Subjects.List(), "0000:11:00.0") && c.KernelLog != ""
 	}
 	if !slices.ContainsFunc(report.Checks, hasEvidence) {
 		t.Errorf("got %+v, want XidFatal with its GPU and its line", report.Failing())
 	}
 }
 
+func TestRecordOfAReleaseContinues(t *testing.T) {
+	const commit = "44fdc58c"
+	var want []fettlev1alpha1.HostFault
+	for _, f := range openReleasedHealth(t, commit).Faults {
+		want = append(want, f.HostFault)
+	}
+	got := upgradedEngine(t, commit, stored.BootID).Report().Faults
+	for _, f := range want {
+		if !slices.ContainsFunc(got, f.Equal) {
+			t.Errorf("%+v is not in %+v", f, got)
+		}
+	}
+}
+
+func TestReleaseIDOfAReleaseEndsItsFault(t *testing.T) {
+	engine := upgradedEngine(t, "44fdc58c", stored.BootID)
+	ended := engine.Release(func(fettlev1alpha1.HostFault) bool { return true }, upgradeTimes["44fdc58c"])
+	if len(ended) != 1 || ended[0].Describe() != "XidFatal on 0000:13:00.0" {
+		t.Errorf("got %+v, want only the fault of the earlier boot", ended)
+	}
+}
+
+// The agent has not reached the API server yet.
+func TestSilenceOfAReleaseAppliesAfterAReboot(t *testing.T) {
+	for part, silenced := range map[string]bool{"0000:10:00.0": true, "0000:12:00.0": false} {
+		engine := upgradedEngine(t, "44fdc58c", "next")
+		engine.Observe("gpu-xid", health.Result{Verdict: health.Fatal, Reason: xid.Fatal}.About(part), upgradeTimes["44fdc58c"])
+		counts := func(c health.CheckState) bool {
+			return c.Reason == xid.Fatal && slices.Contains(c.Subjects.List(), part)
+		}
+		if failing := engine.Report().Failing(); slices.ContainsFunc(failing, counts) == silenced {
+			t.Errorf("got %+v, want silenced=%t for %s", failing, silenced, part)
+		}
+	}
+}
+
+func TestStateOfAReleaseBelongsToItsHost(t *testing.T) {
+	env := upgradedEnv(t, "44fdc58c")
+	if _, owner := isCopiedState(stored.AgentState(t, "44fdc58c"), hostIdentity{}); owner != readHostIdentity(env.Host) {
+		t.Errorf("got the owner %+v, want %+v", owner, readHostIdentity(env.Host))
+	}
+}
+
+func TestConfigurationOfAReleaseStaysValid(t *testing.T) {
+	dir := stored.AgentState(t, "44fdc58c")
+	var content string
+	stored.DecodeState(t, filepath.Join(dir, "last-good-nodeagent.json"), &content, "content")
+	if c, err := config.Parse("nodeagent.yaml", []byte(content), catalogue.Kinds()); err != nil || len(c.Silences) != 1 {
+		t.Errorf("got the silences %+v and error %v, want one silence", c.Silences, err)
+	}
+	if labels, _ := config.LoadLabels(dir); labels["pool"] != "gpus" {
+		t.Errorf("got the labels %v, want pool=gpus", labels)
+	}
+}
+
+// The key was generated for this test.
+func TestSealingKeyOfAReleaseStays(t *testing.T) {
+	const publicKey = "hpke-x25519:uttB1uQiY8YPbY1TipNlR1oZGrhRpgbQUs5kkmen9Bk="
+	dir := stored.AgentState(t, "44fdc58c")
+	must.NoError(t, os.Chmod(filepath.Join(dir, "sealing.key"), 0o600)) // Git does not store this mode
+	key, err := sealing.Load(dir)
+	must.NoError(t, err)
+	if key.PublicKey() != publicKey {
+		t.Errorf("got the public key %s, want %s", key.PublicKey(), publicKey)
+	}
+}
+
 // Only the history shows these faults: the ports are up, the GPUs are gone, and the log has lost the error.
 func TestChecksContinueTheHistoryOfARelease(t *testing.T) {
+	stored.ForEachGPUServer(t, checksContinueTheHistory)
+}
+
+func checksContinueTheHistory(t *testing.T, commit string) {
 	for reason, kind := range map[string]probes.Kind{gpu.InfiniBandFlapping: gpu.InfiniBand, xid.Fatal: xid.Xid} {
 		t.Run(kind.Name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				time.Sleep(time.Until(upgradeTime))
-				if got := kind.Build(upgradedEnv(t), kind.NewOptions()).Run(t.Context()); got.Reason != reason {
+				time.Sleep(time.Until(upgradeTimes[commit]))
+				if got := kind.Build(upgradedEnv(t, commit), kind.NewOptions()).Run(t.Context()); got.Reason != reason {
 					t.Errorf("got %+v, want %s", got, reason)
 				}
 			})
@@ -66,16 +153,19 @@ func TestChecksContinueTheHistoryOfARelease(t *testing.T) {
 }
 
 func TestAcceptedInventoryOfAReleaseApplies(t *testing.T) {
-	if got := upgradedEnv(t).Inventory.Expect("GPUs", 3, 8); got != 4 {
-		t.Errorf("%d GPUs are expected, want 4", got)
-	}
+	stored.ForEachGPUServer(t, func(t *testing.T, commit string) {
+		if got := upgradedEnv(t, commit).Inventory.Expect("GPUs", 3, 8); got != 4 {
+			t.Errorf("%d GPUs are expected, want 4", got)
+		}
+	})
 }
 
-func upgradedEnv(t *testing.T) probes.Env {
+func upgradedEnv(t *testing.T, commit string) probes.Env {
 	t.Helper()
 	h := fakenvml.NewHost(t)
 	h.SetSystem("GPU Server", "S1234567")
 	h.Write("/sys/class/dmi/id/product_uuid", "4c4c4544-0042-3010-8051-b4c04f4e3233")
+	h.Write("/etc/machine-id", "0123456789abcdef0123456789abcdef")
 	for i := range 4 {
 		for file, value := range map[string]string{"state": "4: ACTIVE", "phys_state": "5: LinkUp", "rate": "400 Gb/sec (4X NDR)"} {
 			h.Write(fmt.Sprintf("/sys/class/infiniband/mlx5_%d/ports/1/%s", i, file), value)
@@ -85,11 +175,11 @@ func upgradedEnv(t *testing.T) probes.Env {
 	if err != nil {
 		t.Fatal(err)
 	}
-	lines, err := kmsg.ReadSaved(strings.NewReader("[900000.000000] eth0: link up\n"))
+	lines, err := kmsg.ReadSaved(strings.NewReader("[9000000.000000] eth0: link up\n"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	dir := stored.AgentState(t, "704b3b14")
+	dir := stored.AgentState(t, commit)
 	log := slog.New(slog.DiscardHandler)
 	env := probes.Env{
 		Host: host, NVIDIA: nvidia.New(host, os.Getenv), KernelLog: kmsg.Replay(lines, log), Inventory: inventory.Open(dir, host, log),

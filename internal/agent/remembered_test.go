@@ -5,14 +5,12 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
-	"time"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
-	"github.com/fettle-dev/fettle/internal/agent/catalogue"
-	"github.com/fettle-dev/fettle/internal/agent/config"
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/statefile"
+	"github.com/fettle-dev/fettle/test/stored"
 )
 
 func TestFaultOfAGPUOutlivesItsMainboard(t *testing.T) {
@@ -34,16 +32,12 @@ func TestFaultOfAGPUOutlivesItsMainboard(t *testing.T) {
 	}
 }
 
-func TestFaultOf704b3b14OutlivesTheRebootOfAnUpgrade(t *testing.T) {
-	c, err := config.Parse("f.yaml", nil, catalogue.Kinds())
-	if err != nil {
-		t.Fatal(err)
-	}
-	checks := catalogue.EngineChecks(c.Checks)
-	engine := health.NewEngine(checks)
-	engine.Restore(openReleasedHealth(t, "704b3b14"), health.Boot{ID: "next"}, time.Now())
-	engine.Observe("gpu-xid", probes.OK("fine"), time.Now())
-	if failing := engine.Report().Failing(); !slices.ContainsFunc(failing, func(s health.CheckState) bool { return s.Reason == "XidFatal" && s.Subjects != "" }) {
-		t.Errorf("got %+v", failing)
-	}
+func TestFaultOfAReleaseOutlivesTheRebootOfAnUpgrade(t *testing.T) {
+	stored.ForEachGPUServer(t, func(t *testing.T, commit string) {
+		engine := upgradedEngine(t, commit, "next")
+		engine.Observe("gpu-xid", probes.OK("fine"), upgradeTimes[commit])
+		if failing := engine.Report().Failing(); !slices.ContainsFunc(failing, func(s health.CheckState) bool { return s.Reason == "XidFatal" && s.Subjects != "" }) {
+			t.Errorf("got %+v", failing)
+		}
+	})
 }

@@ -12,10 +12,21 @@ import (
 // BootID is the boot in which the files of AgentState were written.
 const BootID = "7d0c1f0e-52a1-4c57-9a43-0b6f3a1d8e21"
 
+// ForEachGPUServer runs a subtest for each commit whose AgentState is that of a GPU server.
+func ForEachGPUServer(t *testing.T, test func(t *testing.T, commit string)) {
+	for _, commit := range []string{"704b3b14", "44fdc58c"} {
+		t.Run(commit, func(t *testing.T) { test(t, commit) })
+	}
+}
+
 // AgentState returns a copy of the state directory that the agent of a commit has written.
 //
 // The host of 704b3b14 has four GPUs and four InfiniBand cards. GPU 0000:11:00.0 has logged Xid 54, and 0000:12:00.0 has a failed
 // row remap. Port mlx5_2/1 flaps, and mlx5_3/1 is lost. The second fan and the second power supply have failed.
+//
+// The host of 44fdc58c has the same parts and faults, and is in a rack. Its array md0 has failed. Of its two further RoCE ports, one
+// is in a bond and one in a pod. GPU 0000:10:00.0 has a silenced Xid 54. In the boot before, that GPU had ECC errors, and
+// 0000:12:00.0 and 0000:13:00.0 logged Xid 54. The first of these two faults was released. GPU N has the pod team/N.
 func AgentState(t testing.TB, commit string) string {
 	t.Helper()
 	root, err := programs.RepoRoot()

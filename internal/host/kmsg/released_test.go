@@ -7,6 +7,8 @@ import (
 )
 
 func TestReleasedStateOpensWhole(t *testing.T) {
-	dir := stored.AgentState(t, "704b3b14") + "/"
-	stored.DecodeState(t, dir+"kernel-log.json", &stateFile{})
+	stored.ForEachGPUServer(t, func(t *testing.T, commit string) {
+		dir := stored.AgentState(t, commit) + "/"
+		stored.DecodeState(t, dir+"kernel-log.json", &stateFile{})
+	})
 }

@@ -7,16 +7,25 @@ import (
 )
 
 func TestReleasedStateOpensWhole(t *testing.T) {
-	dir := stored.AgentState(t, "704b3b14") + "/"
-	stored.DecodeState(t, dir+"baselines.json", &history{}, "seen", checkName)
+	stored.ForEachGPUServer(t, func(t *testing.T, commit string) {
+		dir := stored.AgentState(t, commit) + "/"
+		stored.DecodeState(t, dir+"baselines.json", &history{}, "seen", checkName)
+	})
 }
 
 func TestFailuresOfAReleaseOutlastAPowerCycle(t *testing.T) {
-	file := stored.AgentState(t, "704b3b14") + "/baselines.json"
-	s := newServer(t, fan("Fan1", 0), unavailable(fan("Fan2", 0)))
-	s.file = file
-	s.startAgent("next")
-	expect(t, s, FanFailed, "Fan2")
-	s.sensors[1].Unavailable = false
-	expect(t, s, SupplyFailed, "Status (04h 10.2)")
+	for commit, names := range map[string]struct{ goodFan, failedFan, failedSupply string }{
+		"704b3b14": {"Fan1", "Fan2", "Status (04h 10.2)"},
+		"44fdc58c": {"FAN1", "FAN2", "PSU2 Status"},
+	} {
+		t.Run(commit, func(t *testing.T) {
+			file := stored.AgentState(t, commit) + "/baselines.json"
+			s := newServer(t, fan(names.goodFan, 0), unavailable(fan(names.failedFan, 0)))
+			s.file = file
+			s.startAgent("next")
+			expect(t, s, FanFailed, names.failedFan)
+			s.sensors[1].Unavailable = false
+			expect(t, s, SupplyFailed, names.failedSupply)
+		})
+	}
 }

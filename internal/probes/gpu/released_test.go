@@ -7,8 +7,10 @@ import (
 )
 
 func TestReleasedStateOpensWhole(t *testing.T) {
-	dir := stored.AgentState(t, "704b3b14") + "/"
-	stored.DecodeState(t, dir+"baselines.json", &map[string]portState{}, "seen", infinibandBaseline)
-	stored.DecodeState(t, dir+"baselines.json", &portsOutcome{}, "seen", outcomeBaseline)
-	stored.DecodeState(t, dir+"baselines.json", &nvlinkState{}, "seen", nvlinkBaseline)
+	stored.ForEachGPUServer(t, func(t *testing.T, commit string) {
+		dir := stored.AgentState(t, commit) + "/"
+		stored.DecodeState(t, dir+"baselines.json", &map[string]portState{}, "seen", infinibandBaseline)
+		stored.DecodeState(t, dir+"baselines.json", &portsOutcome{}, "seen", outcomeBaseline)
+		stored.DecodeState(t, dir+"baselines.json", &nvlinkState{}, "seen", nvlinkBaseline)
+	})
 }

@@ -7,7 +7,9 @@ import (
 )
 
 func TestReleasedStateOpensWhole(t *testing.T) {
-	dir := stored.AgentState(t, "704b3b14") + "/"
-	stored.DecodeState(t, dir+seenFile, &record{})
-	stored.DecodeState(t, dir+acceptedFile, &record{})
+	stored.ForEachGPUServer(t, func(t *testing.T, commit string) {
+		dir := stored.AgentState(t, commit) + "/"
+		stored.DecodeState(t, dir+seenFile, &record{})
+		stored.DecodeState(t, dir+acceptedFile, &record{})
+	})
 }

@@ -1,0 +1,11 @@
+package storage
+
+import (
+	"testing"
+
+	"github.com/fettle-dev/fettle/test/stored"
+)
+
+func TestReleasedStateOpensWhole(t *testing.T) {
+	stored.DecodeState(t, stored.AgentState(t, "44fdc58c")+"/baselines.json", &arraysHistory{}, "seen", arraysBaseline)
+}
