@@ -2,6 +2,7 @@ package scenarios
 
 import (
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -14,9 +15,14 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/controller"
 	"github.com/fettle-dev/fettle/internal/decide/capacity"
+	"github.com/fettle-dev/fettle/internal/decide/harm"
+	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/observed"
+	"github.com/fettle-dev/fettle/internal/decide/racks"
 	"github.com/fettle-dev/fettle/internal/decide/record"
 	"github.com/fettle-dev/fettle/internal/decide/status"
 	"github.com/fettle-dev/fettle/internal/decide/taints"
@@ -39,9 +45,20 @@ type releasedCluster struct {
 	// draining is the node with a pod that does not stop, and inRollout the one that the rollout has cordoned.
 	draining, inRollout string
 	// requests are the Maintenances that have manifests.
-	requests    []string
+	requests []string
+	// jobs are the nodes with a protected pod.
+	jobs []string
+	// waitsForRack is a node whose work is complete. Its agent ignores its HostWork, because a new simulated host would repeat that work.
+	waitsForRack string
+	// hasRules is true if the cluster has NodeReadinessRules and Silences.
+	hasRules    bool
 	assertState func(*restorable)
+	// assertUpgraded checks what needs the HostWorks, which a restore loses. It may be nil.
+	assertUpgraded func(*restorable)
 }
+
+// releasedProviderKeys are the keys of the provider step in the cluster of 44fdc58c.
+var releasedProviderKeys = []string{"cloud.google.com/fault-behavior", "cloud.google.com/fault-description"}
 
 func forEachRelease(t *testing.T, test func(*testing.T, releasedCluster)) {
 	broken := fettlev1alpha1.HostCheck{Check: gpuCheck, Reason: "Simulated"}
@@ -57,6 +74,14 @@ func forEachRelease(t *testing.T, test func(*testing.T, releasedCluster)) {
 			"harmed": {Check: diskCheck, Reason: "Simulated"}, "failed-fan": failedFan, "fatal-xid": fatalXid, "lost-gpu": lostGPU,
 		},
 		assertState: (*restorable).assertStateOf704b3b14,
+	}, {
+		commit: "44fdc58c", age: 158 * time.Minute, gpus: 2, draining: "rolling", inRollout: "rolling", requests: []string{"finished", "working"},
+		faults: map[string]fettlev1alpha1.HostCheck{
+			"awaits-job": pendingRemap, "fatal-xid": fatalXid, "with-provider": failedRemap,
+			"incident-1": failedFan, "incident-2": failedFan, "incident-3": failedFan, "incident-4": failedFan,
+		},
+		jobs: []string{"awaits-job"}, waitsForRack: "rolled", hasRules: true,
+		assertState: (*restorable).assertStateOf44fdc58c, assertUpgraded: (*restorable).assertRackOf44fdc58c,
 	}} {
 		t.Run(r.commit, func(t *testing.T) { test(t, r) })
 	}
@@ -79,6 +104,10 @@ func objectsOpenWhole(t *testing.T, r releasedCluster) {
 	} {
 		readStored(t, r.commit+"/"+file+".yaml", list)
 	}
+	if r.hasRules {
+		readStored(t, r.commit+"/nodereadinessrules.yaml", &readinessv1alpha1.NodeReadinessRuleList{})
+		readStored(t, r.commit+"/silences.yaml", &fettlev1alpha1.SilenceList{})
+	}
 }
 
 func TestReleasedRecordsOpenWhole(t *testing.T) {
@@ -95,15 +124,23 @@ func TestReleasedRecordsOpenWhole(t *testing.T) {
 	})
 }
 
-func TestReleasedOutagesAndHarmOpenWhole(t *testing.T) {
-	const commit = "704b3b14"
-	for _, name := range []string{"finished", "lost-gpu", "rolling"} {
-		node := releasedNode(t, commit, name)
-		stored.Equal(t, []byte(node.Annotations[capacity.LogAnnotation]), capacity.ReadLog(node, node.CreationTimestamp.Add(time.Hour)))
+func TestReleasedOutagesOpenWhole(t *testing.T) {
+	for commit, nodes := range map[string][]string{
+		"704b3b14": {"finished", "lost-gpu", "rolling"},
+		"44fdc58c": {"awaits-job", "finished", "released", "rolled", "with-provider"},
+	} {
+		for _, name := range nodes {
+			node := releasedNode(t, commit, name)
+			stored.Equal(t, []byte(node.Annotations[capacity.LogAnnotation]), capacity.ReadLog(node, node.CreationTimestamp.Add(3*time.Hour)))
+		}
+		watchdog := releasedObjects(t, commit, "leases")[0].GetAnnotations()
+		assertOpens[capacity.Coverage](t, watchdog[capacity.CoverageAnnotation])
 	}
-	watchdog := releasedObjects(t, commit, "leases")[0].GetAnnotations()
-	assertOpens[capacity.Coverage](t, watchdog[capacity.CoverageAnnotation])
-	assertOpens[observed.Gaps](t, watchdog["fettle.dev/unobserved"])
+}
+
+func TestReleasedGapsAndHarmOpenWhole(t *testing.T) {
+	const commit = "704b3b14"
+	assertOpens[observed.Gaps](t, releasedObjects(t, commit, "leases")[0].GetAnnotations()["fettle.dev/unobserved"])
 	var configMaps corev1.ConfigMapList
 	readStored(t, commit+"/configmaps.yaml", &configMaps)
 	assertOpens[view.Failures](t, configMaps.Items[0].Data["failures.json"])
@@ -113,6 +150,43 @@ func TestReleasedTaintKeepsItsOwner(t *testing.T) {
 	tainted := releasedNode(t, "85d8112f", "halted")
 	if owners := taints.ReadRecord(tainted); len(owners[taints.ID{Key: "r.example.com/network", Effect: corev1.TaintEffectNoSchedule}]) != 1 {
 		t.Errorf("got the taint owners %v, want one rule", owners)
+	}
+}
+
+func TestReleasedFaultsOfATaintOpenWhole(t *testing.T) {
+	node := releasedNode(t, "44fdc58c", "fatal-xid")
+	assertOpens[map[string][]taints.Fault](t, node.Annotations[taints.TaintedForAnnotation])
+	if taints.TaintedOnlyForOthers(node, fatalXid.Check, fatalXid.Reason) || !taints.TaintedOnlyForOthers(node, failedFan.Check, failedFan.Reason) {
+		t.Error("the taint is not recognized as one for XidFatal")
+	}
+}
+
+func TestReleasedProviderRequestOpensWhole(t *testing.T) {
+	node := releasedNode(t, "44fdc58c", "with-provider")
+	stored.Equal(t, []byte(node.Annotations[nodemeta.ProviderRecord]), nodemeta.ProviderRequestOf(node))
+	if !nodemeta.HasOwnRequest(node, releasedProviderKeys[0]) {
+		t.Error("the label is not recognized as that of the provider step")
+	}
+}
+
+func TestReleasedRepairsKeepTheirIncident(t *testing.T) {
+	var list fettlev1alpha1.MaintenanceList
+	readStored(t, "44fdc58c/maintenances.yaml", &list)
+	for _, m := range list.Items {
+		if got := maintenance.HasSharedCause(&m); got != strings.HasPrefix(m.Name, "incident-") {
+			t.Errorf("HasSharedCause is %t for %s", got, m.Name)
+		}
+		if onset := m.Annotations[fettlev1alpha1.SharedCauseAnnotation]; onset != "" {
+			assertOpens[harm.Onset](t, onset)
+		}
+	}
+}
+
+func TestReleasedNodeKeepsItsRack(t *testing.T) {
+	node := releasedNode(t, "44fdc58c", "rolled")
+	delete(node.Labels, cliqueLabel)
+	if rack, reason := racks.ByKey(node, cliqueLabel), racks.ReasonOf(node); rack != rackName(0) || reason != racks.InProgress {
+		t.Errorf("got the rack %q and the cordon %q", rack, reason)
 	}
 }
 
@@ -128,9 +202,13 @@ func assertOpens[T any](t *testing.T, text string) {
 	stored.Equal(t, []byte(text), opened)
 }
 
-func TestReleasedClusterKeepsItsState(t *testing.T) { forEachRelease(t, clusterKeepsItsState) }
+func TestReleasedClusterKeepsItsState(t *testing.T) {
+	t.Parallel()
+	forEachRelease(t, clusterKeepsItsState)
+}
 
 func clusterKeepsItsState(t *testing.T, r releasedCluster) {
+	t.Parallel()
 	for name, load := range map[string]func(*restorable){
 		"upgraded": func(p *restorable) { p.loadReleased(r, true) },
 		"restored": func(p *restorable) { p.loadReleased(r, false) },
@@ -143,9 +221,12 @@ func clusterKeepsItsState(t *testing.T, r releasedCluster) {
 				p.leader.Stop()
 				time.Sleep(r.age)
 				load(p)
-				p.f.startController(p.t)
+				p.f.startController(p.t, func(o *controller.Options) { o.ProviderKeys = releasedProviderKeys })
 				time.Sleep(2 * time.Minute)
 				r.assertState(p)
+				if name == "upgraded" && r.assertUpgraded != nil {
+					r.assertUpgraded(p)
+				}
 				p.f.assertNotAdmitted(p.t, "untouched", "tuning")
 				for i := range p.Size() {
 					if p.Boots(i) > 1 {
@@ -184,6 +265,37 @@ func (p *restorable) assertStateOf704b3b14() {
 	))
 }
 
+func (p *restorable) assertStateOf44fdc58c() {
+	p.setFault("silenced", fatalXid)
+	p.setFault("silenced", failedSupply)
+	p.stays(await.All(
+		p.history("finished", rebooted), p.inService("finished"), p.history("working", rebooted), p.inService("released"),
+		p.history("fatal-xid", needsPart), p.hasCordon("fatal-xid"), p.Tainted("fatal-xid", hardwareTaint, true),
+		p.history("awaits-job", waitsForJobs), p.hasCordon("awaits-job"), p.Tainted("awaits-job", serviceTaint, true),
+		p.history("with-provider", withProvider), p.shows("node/with-provider", `{.metadata.labels.cloud\.google\.com/fault-behavior}`, "XID"),
+		p.history("incident-1", needsPart), p.history("incident-2", needsPart), p.history("incident-3", needsPart),
+		p.Tainted("incident-3", serviceTaint, true), p.Tainted("incident-4", serviceTaint, false), p.inService("incident-4"),
+		p.shows("repairpolicy/default", "{.status.storms[*].reason} {.status.storms[*].nodes}", "FanFailed 4"),
+		p.contains("maintenance/fatal-xid-3249ae59", "{..faultyParts[*].serial} {..faults[*].kernelLog[*]}", "fatal-xid"+faultySerial+" NVRM: Xid"),
+		p.history("silenced"), p.Tainted("silenced", hardwareTaint, false), p.Tainted("silenced", serviceTaint, false),
+		p.hasCordon("rolling"),
+	))
+	p.setFault("silenced", fleet.Failure(fatalXid.Check, fatalXid.Reason, fleet.GPUAddress(0), fleet.GPUAddress(1)))
+	p.awaitState("the taint for the other GPU", p.Tainted("silenced", hardwareTaint, true))
+}
+
+func (p *restorable) assertRackOf44fdc58c() {
+	p.stays(await.All(p.shows("nodewright/tuning", "{.status.nodeStatus.rolled} {.status.nodeStatus.rolling}", "complete in_progress"), p.hasCordon("rolled")))
+}
+
+func (p *restorable) setFault(node string, fault fettlev1alpha1.HostCheck) {
+	for i := range p.Size() {
+		if p.Name(i) == node {
+			must.NoError(p.t, p.SetCheck(p.t.Context(), i, fault))
+		}
+	}
+}
+
 func releasedNode(t *testing.T, commit, name string) *corev1.Node {
 	t.Helper()
 	var nodes corev1.NodeList
@@ -203,6 +315,24 @@ func releasedObjects(t *testing.T, commit string, files ...string) (all []unstru
 	return all
 }
 
+// startReleasedNodes starts agents with the boots and the faults of stored nodes.
+func (p *restorable) startReleasedNodes(r releasedCluster, nodes []corev1.Node, work *fleet.Work) *fleet.Fleet {
+	agents := p.f.startFleet(p.t, fleet.Options{Nodes: len(nodes), GPUs: r.gpus, Work: work, Customize: func(i int, n *corev1.Node) {
+		n.Name = nodes[i].Name
+		n.Status.Capacity = nodes[i].Status.Capacity
+		n.Status.Allocatable = nodes[i].Status.Allocatable
+	}})
+	for i, n := range nodes {
+		if strings.HasSuffix(n.Status.NodeInfo.BootID, "-boot-1") {
+			must.NoError(p.t, agents.Reboot(p.t.Context(), i, 0))
+		}
+		if fault, isFaulty := r.faults[n.Name]; isFaulty {
+			must.NoError(p.t, agents.SetCheck(p.t.Context(), i, fault))
+		}
+	}
+	return agents
+}
+
 // loadReleased creates the stored cluster. With inPlace the objects keep their status, and their references follow the new UIDs.
 // The objects named in bare lose their annotations.
 func (p *restorable) loadReleased(r releasedCluster, inPlace bool, bare ...string) {
@@ -210,22 +340,23 @@ func (p *restorable) loadReleased(r releasedCluster, inPlace bool, bare ...strin
 	var uids []string // pairs of old and new
 	var nodes corev1.NodeList
 	readStored(p.t, r.commit+"/nodes.yaml", &nodes)
-	p.Fleet = p.f.sim.StartFleet(fleet.Options{Nodes: len(nodes.Items), GPUs: r.gpus, Work: &fleet.Work{}, Customize: func(i int, n *corev1.Node) {
-		n.Name = nodes.Items[i].Name
-	}})
-	for i, n := range nodes.Items {
-		if strings.HasSuffix(n.Status.NodeInfo.BootID, "-boot-1") {
-			must.NoError(p.t, p.Reboot(ctx, i, 0))
-		}
-		if fault, isFaulty := r.faults[n.Name]; isFaulty {
-			must.NoError(p.t, p.SetCheck(ctx, i, fault))
-		}
+	if i := slices.IndexFunc(nodes.Items, func(n corev1.Node) bool { return n.Name == r.waitsForRack }); i >= 0 {
+		p.startReleasedNodes(r, []corev1.Node{nodes.Items[i]}, nil)
+		nodes.Items = slices.Delete(nodes.Items, i, i+1)
 	}
+	p.Fleet = p.startReleasedNodes(r, nodes.Items, &fleet.Work{})
 	p.blockDrain(r.draining)
+	for _, node := range r.jobs {
+		p.apply(`{apiVersion: v1, kind: Pod, metadata: {namespace: default, name: training, labels: {batch.kubernetes.io/job-name: training}},
+  spec: {nodeName: %s, containers: [{name: main, image: example.com/main}]}, status: {phase: Running}}`, node)
+	}
 	p.remove("fleetpolicy/default")
 	objects := releasedObjects(p.t, r.commit, "nodes", "fleetpolicies", "deploymentpolicies", "nodewrights", "configmaps", "repairpolicies", "maintenances", "operations")
+	if r.hasRules {
+		objects = append(objects, releasedObjects(p.t, r.commit, "nodereadinessrules", "silences")...)
+	}
 	if inPlace {
-		objects = append(objects, releasedObjects(p.t, r.commit, "hostworks")...)
+		objects = append(objects, releasedObjects(p.t, r.commit, "hosts", "hostworks")...)
 	}
 	for i := range objects {
 		o := &objects[i]
