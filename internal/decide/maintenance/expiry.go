@@ -53,7 +53,3 @@ func describeExpiry(at time.Time) string {
 	}
 	return "; the request expires at " + at.UTC().Format(time.RFC3339)
 }
-
-func sameExpiry(a, b *fettlev1alpha1.MaintenanceStatus) bool {
-	return a.ExpiryDelaySeconds == b.ExpiryDelaySeconds && a.ExpiryPauseTime.Equal(b.ExpiryPauseTime)
-}

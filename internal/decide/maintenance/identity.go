@@ -9,7 +9,7 @@ import (
 // WithIdentity returns a Maintenance with the creation time of the first object that had its request, and reports whether that was
 // another object. All decisions expect its result, which shares memory with m. The UID stays, because writes need it.
 func WithIdentity(m *fettlev1alpha1.Maintenance) (_ *fettlev1alpha1.Maintenance, restored bool) {
-	r, _ := recordOf(m)
+	r, _ := outlineOf(m)
 	if r.UID == m.UID {
 		return m, false
 	}
@@ -20,7 +20,7 @@ func WithIdentity(m *fettlev1alpha1.Maintenance) (_ *fettlev1alpha1.Maintenance,
 
 // firstUID returns the UID that a request had before any restore.
 func firstUID(m *fettlev1alpha1.Maintenance) types.UID {
-	r, _ := recordOf(m)
+	r, _ := outlineOf(m)
 	return r.UID
 }
 

@@ -38,15 +38,19 @@ type nodeEntry struct {
 	Released bool `json:"released,omitempty"`
 }
 
-// entriesOf returns the records on a node, which may be nil. A malformed annotation has none.
-func entriesOf(node *corev1.Node) (entries []nodeEntry) {
-	if node == nil {
-		return nil
-	}
-	if stored := node.Annotations[fettlev1alpha1.MaintenanceRecordsAnnotation]; stored == "" || json.Unmarshal([]byte(stored), &entries) != nil {
+var nodeEntries = record.Parser[[]nodeEntry]{Annotation: fettlev1alpha1.MaintenanceRecordsAnnotation, Parse: func(text string) (entries []nodeEntry) {
+	if json.Unmarshal([]byte(text), &entries) != nil {
 		return nil
 	}
 	return entries
+}}
+
+// entriesOf returns the records on a node, which may be nil. They must not be modified. A malformed annotation has none.
+func entriesOf(node *corev1.Node) []nodeEntry {
+	if node == nil {
+		return nil
+	}
+	return nodeEntries.Get(node)
 }
 
 // object returns a Maintenance that has only the recorded status.
@@ -72,7 +76,7 @@ type NodeRecords struct {
 
 // RecordsFor returns the records of a node with this history.
 func RecordsFor(node *corev1.Node, history []*fettlev1alpha1.Maintenance, now time.Time) NodeRecords {
-	b := &recordsBuilder{node: node, now: metav1.NewTime(now.Truncate(time.Second)), unclaimed: entriesOf(node)}
+	b := &recordsBuilder{node: node, now: metav1.NewTime(now.Truncate(time.Second)), unclaimed: slices.Clone(entriesOf(node))}
 	for _, m := range history {
 		b.add(m)
 	}
@@ -167,8 +171,8 @@ func changedHost(m *fettlev1alpha1.Maintenance) bool {
 }
 
 func updatedEntry(stored nodeEntry, m *fettlev1alpha1.Maintenance) nodeEntry {
-	r, _ := recordOf(m)
-	r.Status = lasting(&m.Status)
+	o, _ := outlineOf(m)
+	r := o.with(&m.Status)
 	if stored.Key == r.Key && milestone(&stored.Status) == milestone(&m.Status) {
 		r.Status = stored.Status
 	}

@@ -1,10 +1,12 @@
 package maintenance
 
 import (
+	"encoding/json"
 	"math"
 	"slices"
 
 	"k8s.io/apimachinery/pkg/api/equality"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/record"
@@ -23,20 +25,63 @@ func keyOf(m *fettlev1alpha1.Maintenance) string {
 	return record.Key(m.Name, s.NodeName, s.Reason, steps, s.Verify, s.Repair, s.Expires)
 }
 
+// recordOf parses the whole record. Frequent callers use outlineOf.
 func recordOf(m *fettlev1alpha1.Maintenance) (_ Record, stored bool) {
 	return record.Of[fettlev1alpha1.MaintenanceStatus](m, keyOf(m))
 }
 
+// outline is a record with only the progress of its status. The controller keeps one for each Maintenance, so it must be small.
+type outline record.Record[recordedProgress]
+
+var outlines = record.Parser[outline]{Annotation: fettlev1alpha1.RecordAnnotation, Parse: func(text string) outline {
+	var r Record
+	if json.Unmarshal([]byte(text), &r) != nil {
+		return outline{}
+	}
+	return outline{Key: r.Key, UID: r.UID, Created: r.Created, Status: progressOf(&r.Status)}
+}}
+
+func outlineOf(m *fettlev1alpha1.Maintenance) (_ outline, stored bool) {
+	key := keyOf(m)
+	if o := outlines.Get(m); o.Key == key {
+		return o, true
+	}
+	return outline(record.New[recordedProgress](m, key)), false
+}
+
+// with returns the record of the same request for a status.
+func (o outline) with(status *fettlev1alpha1.MaintenanceStatus) Record {
+	return Record{Key: o.Key, UID: o.UID, Created: o.Created, Status: lasting(status)}
+}
+
+// recordedProgress is the part of a status whose change needs a new record.
+type recordedProgress struct {
+	Milestone                     int
+	ExpiryDelaySeconds            int64
+	ExpiryPauseTime, HandoverTime *metav1.Time
+	HasEvidence                   bool
+	ChangedParts                  []fettlev1alpha1.PartChange
+}
+
+func progressOf(s *fettlev1alpha1.MaintenanceStatus) recordedProgress {
+	return recordedProgress{
+		Milestone:          milestone(s),
+		ExpiryDelaySeconds: s.ExpiryDelaySeconds,
+		ExpiryPauseTime:    s.ExpiryPauseTime,
+		HandoverTime:       s.HandoverTime,
+		HasEvidence:        s.Evidence != nil,
+		ChangedParts:       s.ChangedParts,
+	}
+}
+
 // Annotation returns the RecordAnnotation that a Maintenance must have with a status.
 func Annotation(m *fettlev1alpha1.Maintenance, status *fettlev1alpha1.MaintenanceStatus) string {
-	r, stored := recordOf(m)
-	current := stored && milestone(&r.Status) == milestone(status) && sameExpiry(&r.Status, status) && r.Status.HandoverTime.Equal(status.HandoverTime)
-	sameParts := (r.Status.Evidence == nil) == (status.Evidence == nil) && equality.Semantic.DeepEqual(r.Status.ChangedParts, status.ChangedParts)
-	if status.Phase == "" || current && sameParts {
+	o, stored := outlineOf(m)
+	isCurrent := stored && equality.Semantic.DeepEqual(o.Status, progressOf(status))
+	if status.Phase == "" || isCurrent {
 		return m.Annotations[fettlev1alpha1.RecordAnnotation]
 	}
-	r.Status = lasting(status)
-	return record.Encode(r)
+	return record.Encode(o.with(status))
 }
 
 // lasting returns a status without the parts that Next derives, and without the evicted pods, which would enlarge the Node.
@@ -49,8 +94,7 @@ func lasting(status *fettlev1alpha1.MaintenanceStatus) fettlev1alpha1.Maintenanc
 	return s
 }
 
-// milestone grows with the cordon, each attempt, each action, the end, the result of a recheck and the release. A record is written only
-// when it, the expiry, the handover or the parts change.
+// milestone grows with the cordon, each attempt, each action, the end, the result of a recheck and the release.
 func milestone(s *fettlev1alpha1.MaintenanceStatus) int {
 	const finished = 1000
 	last := len(s.Attempts) - 1

@@ -48,7 +48,12 @@ func Of[S any](o metav1.Object, key string) (_ Record[S], stored bool) {
 	if err := json.Unmarshal([]byte(o.GetAnnotations()[fettlev1alpha1.RecordAnnotation]), &r); err == nil && r.Key == key {
 		return r, true
 	}
-	return Record[S]{Key: key, UID: o.GetUID(), Created: o.GetCreationTimestamp()}, false
+	return New[S](o, key), false
+}
+
+// New returns the record of an object that is the first with its request.
+func New[S any](o metav1.Object, key string) Record[S] {
+	return Record[S]{Key: key, UID: o.GetUID(), Created: o.GetCreationTimestamp()}
 }
 
 // NotRepeated adds to the message of a finished request that its recreation had no effect.
