@@ -38,8 +38,9 @@ import (
 // kind is a kind that the API serves.
 type kind struct {
 	schema.GroupVersionKind
-	namespaced, hasStatus bool
-	schema                *structural.Structural // nil for a built-in kind
+	namespaced, hasStatus          bool
+	schema                         *structural.Structural // nil for a built-in kind
+	hasDefaults, statusHasDefaults bool
 }
 
 func (k kind) resource() schema.GroupVersionResource {
@@ -140,12 +141,17 @@ func kindOf(crd *apiextensionsv1.CustomResourceDefinition) (kind, error) {
 		return kind{}, err
 	}
 	parsed, err := structural.NewStructural(&properties)
+	if err != nil {
+		return kind{}, err
+	}
 	return kind{
-		GroupVersionKind: schema.GroupVersionKind{Group: crd.Spec.Group, Version: version.Name, Kind: crd.Spec.Names.Kind},
-		namespaced:       crd.Spec.Scope == apiextensionsv1.NamespaceScoped,
-		hasStatus:        version.Subresources != nil && version.Subresources.Status != nil,
-		schema:           parsed,
-	}, err
+		GroupVersionKind:  schema.GroupVersionKind{Group: crd.Spec.Group, Version: version.Name, Kind: crd.Spec.Names.Kind},
+		namespaced:        crd.Spec.Scope == apiextensionsv1.NamespaceScoped,
+		hasStatus:         version.Subresources != nil && version.Subresources.Status != nil,
+		schema:            parsed,
+		hasDefaults:       hasDefaults(*parsed),
+		statusHasDefaults: hasDefaults(parsed.Properties["status"]),
+	}, nil
 }
 
 func (a *API) serveKind(k kind) {
@@ -163,7 +169,7 @@ func (a *API) newObject(k kind) client.Object {
 
 // decode parses an object and fills in the defaults of its CRD.
 func (a *API) decode(k kind, body []byte) (client.Object, error) {
-	if k.schema != nil {
+	if k.needsDefaults(a.current.Subresource) {
 		var content map[string]any
 		if err := json.Unmarshal(body, &content); err != nil {
 			return nil, apierrors.NewBadRequest(err.Error())
@@ -176,6 +182,23 @@ func (a *API) decode(k kind, body []byte) (client.Object, error) {
 		return nil, apierrors.NewBadRequest(err.Error())
 	}
 	return object, nil
+}
+
+// needsDefaults reports whether a write can lack a default. Filling them in takes most of the time of a write.
+func (k kind) needsDefaults(subresource string) bool {
+	if subresource == "status" {
+		return k.statusHasDefaults
+	}
+	return k.hasDefaults
+}
+
+func hasDefaults(s structural.Structural) (found bool) {
+	visitor := structural.Visitor{Structural: func(field *structural.Structural) bool {
+		found = found || field.Default.Object != nil
+		return false // unchanged
+	}}
+	visitor.Visit(&s)
+	return found
 }
 
 // encode returns the JSON of an API value, which cannot fail.

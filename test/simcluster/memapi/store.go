@@ -56,24 +56,26 @@ func (c *collection) get(namespace, name string) (*stored, error) {
 func (a *API) put(c *collection, object client.Object) {
 	object.GetObjectKind().SetGroupVersionKind(c.GroupVersionKind)
 	old := c.objects[client.ObjectKeyFromObject(object)]
-	applied := map[string][]byte{}
+	object.SetResourceVersion(strconv.Itoa(a.version + 1))
 	if old == nil {
 		object.SetUID(uuid.NewUUID())
 		object.SetCreationTimestamp(metav1.Now().Rfc3339Copy())
 		object.SetGeneration(1)
-	} else {
-		applied = old.applied
-		object.SetUID(old.object.GetUID())
-		object.SetCreationTimestamp(old.object.GetCreationTimestamp())
-		object.SetGeneration(nextGeneration(old.object, object))
-		object.SetResourceVersion(old.object.GetResourceVersion())
-		object.SetManagedFields(old.object.GetManagedFields())
-		if bytes.Equal(encode(object), old.json) {
-			return
-		}
+		a.commit(c, nil, &stored{object: object, json: encode(object), applied: map[string][]byte{}})
+		return
 	}
-	object.SetResourceVersion(strconv.Itoa(a.version + 1))
-	a.commit(c, old, &stored{object: object, json: encode(object), applied: applied})
+	object.SetUID(old.object.GetUID())
+	object.SetCreationTimestamp(old.object.GetCreationTimestamp())
+	object.SetGeneration(nextGeneration(old.object, object))
+	object.SetManagedFields(old.object.GetManagedFields())
+	next := &stored{object: object, json: encode(object), applied: old.applied}
+	if !bytes.Equal(next.withoutVersion(), old.withoutVersion()) {
+		a.commit(c, old, next)
+	}
+}
+
+func (s *stored) withoutVersion() []byte {
+	return bytes.Replace(s.json, []byte(`"resourceVersion":"`+s.object.GetResourceVersion()+`"`), nil, 1)
 }
 
 func nextGeneration(old, object client.Object) int64 {
