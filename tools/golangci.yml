@@ -21,6 +21,7 @@ linters:
     - misspell
     - nilerr
     - noctx
+    - paralleltest
     - revive
     - staticcheck
     - unconvert
@@ -90,6 +91,8 @@ linters:
           msg: a pure package gets the time as a parameter
         - pattern: ^log\.Fatal.*$
           msg: only main may exit the process
+    paralleltest:
+      ignore-missing-subtests: true # the fixture makes them parallel
     revive:
       rules:
         - name: blank-imports
@@ -119,6 +122,9 @@ linters:
       - path-except: internal/(health|reasons|controller/liveness|decide/.+)/[^/]+\.go$
         linters: [forbidigo]
         text: a pure package gets the time as a parameter
+      # One serial scenario would leave a CPU idle.
+      - path-except: internal/controller/scenarios/
+        linters: [paralleltest]
       - path: _test\.go$
         linters: [forbidigo, errcheck, noctx, unparam, contextcheck]
       # API types: constants of an enum are documented by their type.

@@ -34,8 +34,8 @@ type agent struct {
 
 	// watchedHost is the latest version from the watch. The goroutines that handle its events run in any order.
 	watchedHost atomic.Pointer[fettlev1alpha1.Host]
-	// downSince is nil while the host is up.
-	downSince atomic.Pointer[time.Time]
+	// heartbeatEnded is nil while the agent would renew its Lease.
+	heartbeatEnded atomic.Pointer[time.Time]
 
 	// leaseMu is held during a renewal, which therefore blocks no other write, as in a real agent. Lock it before mu.
 	leaseMu sync.Mutex
@@ -227,11 +227,25 @@ func (a *agent) setSilent(silent bool) {
 	a.mu.Lock()
 	a.silent = silent
 	a.mu.Unlock()
+	a.noteHeartbeat()
 	if !silent {
-		select {
-		case a.wake <- struct{}{}:
-		default: // a wakeup is already pending
-		}
+		a.renewSoon()
+	}
+}
+
+func (a *agent) renewSoon() {
+	select {
+	case a.wake <- struct{}{}:
+	default: // a wakeup is already pending
+	}
+}
+
+// noteHeartbeat records whether the agent would renew its Lease. a.leaseMu must be held.
+func (a *agent) noteHeartbeat() {
+	if a.writesSuspended() || a.fleet.leasesPaused.Load() {
+		a.heartbeatEnded.CompareAndSwap(nil, new(time.Now()))
+	} else {
+		a.heartbeatEnded.Store(nil)
 	}
 }
 

@@ -144,11 +144,7 @@ func (a *agent) setDown(down bool) {
 	a.mu.Lock()
 	a.down = down
 	a.mu.Unlock()
-	if down {
-		a.downSince.CompareAndSwap(nil, new(time.Now()))
-	} else {
-		a.downSince.Store(nil)
-	}
+	a.noteHeartbeat()
 }
 
 // setNodeReady writes the node's Ready condition and boot ID, as the kubelet does.

@@ -49,7 +49,8 @@ type Options struct {
 	GPUs int
 	// NoLeases disables Leases, so that their cost can be measured separately.
 	NoLeases bool
-	// SkipsHeartbeats makes an agent renew its Lease only after it has started. The controller then needs LastHeartbeat.
+	// SkipsHeartbeats makes an agent renew its Lease only after it has started, and for RenewLeases. The controller then needs
+	// LastHeartbeat.
 	SkipsHeartbeats bool
 	// LeaseClock returns the renewal time of a Lease. The default is time.Now.
 	LeaseClock func() time.Time
@@ -219,6 +220,7 @@ func (f *Fleet) Stop() {
 	f.StopWork()
 	f.stop()
 	f.running.Wait()
+	f.RestLeases(true) // for LastHeartbeat
 }
 
 // StopWork stops the work on all hosts immediately. The agents otherwise keep running.
@@ -244,16 +246,34 @@ func (f *Fleet) Rejoin(ctx context.Context, i int) error {
 // Silence stops all writes of agent i until Revive is called.
 func (f *Fleet) Silence(i int) { f.agents[i].setSilent(true) }
 
-// LastHeartbeat returns when the host of a node went down, or the current time if it is up.
+// LastHeartbeat returns until when the agent of a node would have renewed its Lease, or zero for a node of another fleet.
 func (f *Fleet) LastHeartbeat(node string) time.Time {
-	if since := f.byName[node].downSince.Load(); since != nil {
-		return *since
+	a := f.byName[node]
+	if a == nil {
+		return time.Time{}
+	}
+	if ended := a.heartbeatEnded.Load(); ended != nil {
+		return *ended
 	}
 	return time.Now()
 }
 
+// RenewLeases makes each agent renew its Lease now, if it would renew it at all.
+func (f *Fleet) RenewLeases() {
+	for _, a := range f.agents {
+		a.renewSoon()
+	}
+}
+
 // RestLeases pauses or resumes all Lease renewals. Other writes are not affected.
-func (f *Fleet) RestLeases(rest bool) { f.leasesPaused.Store(rest) }
+func (f *Fleet) RestLeases(rest bool) {
+	f.leasesPaused.Store(rest)
+	for _, a := range f.agents {
+		a.leaseMu.Lock()
+		a.noteHeartbeat()
+		a.leaseMu.Unlock()
+	}
+}
 
 // Revive resumes the writes of agent i after Silence, starting with an immediate Lease renewal.
 func (f *Fleet) Revive(i int) { f.agents[i].setSilent(false) }

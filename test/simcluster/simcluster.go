@@ -13,9 +13,12 @@ import (
 
 	"github.com/go-logr/logr/funcr"
 	"github.com/prometheus/client_golang/prometheus"
+	coordinationv1 "k8s.io/api/coordination/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller"
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/simcluster/memapi"
@@ -36,6 +39,8 @@ type Cluster struct {
 	ControllerConn, AgentConn *memapi.Conn
 
 	t *testing.T
+	// skipper is nil unless SkipIdleTimers was called.
+	skipper *Skipper
 }
 
 // Run runs a test in a new cluster; see memapi.Run. The test cannot call t.Run or t.Parallel.
@@ -50,21 +55,59 @@ func Run(t *testing.T, seed uint64, test func(*testing.T, *Cluster)) {
 	})
 }
 
+// SkipIdleTimers makes the later fleets skip their heartbeats, and the later controllers poll less often the longer nothing is
+// written. That halves the CPU time of waiting. The controller then misses outages, and finds a silent agent late, so tests of
+// liveness must not call it.
+func (c *Cluster) SkipIdleTimers() {
+	c.skipper = c.NewSkipper()
+	c.OnWrite(c.skipper.followWrite)
+}
+
 // StartFleet creates nodes whose agents run until the test ends.
 func (c *Cluster) StartFleet(options fleet.Options) *fleet.Fleet {
 	c.t.Helper()
+	options.SkipsHeartbeats = options.SkipsHeartbeats || c.skipper != nil
 	f, err := fleet.Start(c.t.Context(), c.AgentConn.Config(), options)
 	if err != nil {
 		c.t.Fatal(err)
 	}
 	c.t.Cleanup(f.Stop)
+	if c.skipper != nil {
+		c.skipper.add(f)
+	}
 	return f
 }
 
 // StartController starts a controller that leads at once. For a leader change, stop it and start another. For a crash, cut
 // ControllerConn while it stops.
 func (c *Cluster) StartController(changes ...func(*controller.Options)) *Controller {
-	return StartController(c.t, c.ControllerConn.Config(), changes...)
+	return c.StartControllerOn(c.ControllerConn.Config(), changes...)
+}
+
+// StartControllerOn is StartController with another connection to this cluster.
+func (c *Cluster) StartControllerOn(config *rest.Config, changes ...func(*controller.Options)) *Controller {
+	if c.skipper == nil {
+		return StartController(c.t, config, changes...)
+	}
+	c.skipper.endRest()
+	started := StartController(c.t, config, append(changes, func(o *controller.Options) { o.Skipper = c.skipper })...)
+	stop := started.Stop
+	started.Stop = sync.OnceFunc(func() {
+		stop()
+		c.renewWatchdog()
+	})
+	return started
+}
+
+// renewWatchdog makes the last of the renewals that a controller has skipped. The next leader would count the time since the one
+// before as unobserved.
+func (c *Cluster) renewWatchdog() {
+	lease := &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Namespace: fettlev1alpha1.LeaseNamespace, Name: fettlev1alpha1.CanaryLease}}
+	renewed := lease.DeepCopy()
+	renewed.Spec.RenewTime = new(metav1.NowMicro())
+	if err := c.Patch(context.Background(), renewed, client.MergeFrom(lease)); client.IgnoreNotFound(err) != nil {
+		c.t.Errorf("renew the watchdog Lease: %v", err)
+	}
 }
 
 // Controller is a running controller.

@@ -35,6 +35,7 @@ const repoRoot = "../../../"
 // TestOnRealAPIServer runs scenarios with the shipped permissions and admission policies. All but the first two and the last also run in
 // simulated time, so they check that the simulated API behaves like the real one.
 func TestOnRealAPIServer(t *testing.T) {
+	t.Parallel()
 	plane := controlplane.ForTest(t, controlplane.Options{
 		ControllerManager: true, Scheduler: true,
 		ExtraControllerManagerArgs: []string{"--node-monitor-grace-period=24h", "--node-startup-grace-period=24h"}, // there is no kubelet
@@ -107,7 +108,10 @@ func (f *fixture) clear(t *testing.T) {
 	}
 }
 
-func TestSimulatedAPIKeepsContract(t *testing.T) { simulate(t, keepsContract) }
+func TestSimulatedAPIKeepsContract(t *testing.T) {
+	t.Parallel()
+	simulate(t, keepsContract)
+}
 
 // keepsContract checks the behaviour of the API that the scenarios rely on.
 func keepsContract(t *testing.T, f *fixture) {

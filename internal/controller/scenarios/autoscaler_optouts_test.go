@@ -25,6 +25,7 @@ func (p *pool) optOutsAre(karpenter, scaleDown string) check {
 }
 
 func TestOptOutsComeWithTheCordon(t *testing.T) {
+	t.Parallel()
 	for name, start := range map[string]func(*pool){
 		"rollout": func(p *pool) { p.rollOut(p.Name(0)) },
 		"request": func(p *pool) { p.request(p.Name(0), reboot) },
@@ -56,6 +57,7 @@ func TestOptOutsComeWithTheCordon(t *testing.T) {
 }
 
 func TestOptOutsEndWithQuarantine(t *testing.T) {
+	t.Parallel()
 	simulate(t, onPool(func(p *pool) {
 		p.start(fleet.Options{Nodes: 1, Work: &fleet.Work{}})
 		node := p.Name(0)

@@ -30,7 +30,7 @@ type capacityPool struct {
 }
 
 func onCapacityPool(t *testing.T, scenario func(*testing.T, *capacityPool)) {
-	simulate(t, func(t *testing.T, f *fixture) {
+	simulateAllTimers(t, func(t *testing.T, f *fixture) {
 		p := &capacityPool{pool: &pool{Stack: &stack.Stack{Client: f}, t: t, f: f, name: "gpus"}, leader: f.startController(t)}
 		p.start(fleet.Options{Nodes: 3, GPUs: 8, Work: &fleet.Work{Cures: curedByAnyStep, Takes: func(int, stages.Task) time.Duration { return time.Minute }}})
 		f.createRule(t, "healthy", p.name, func(r *rule) { r.Spec.Conditions[0].Type = fettlev1alpha1.ConditionHealthy })
@@ -81,6 +81,7 @@ func (p *capacityPool) assertHistory(count int, seconds float64) {
 }
 
 func TestCapacityOfATaintWithoutAMaintenance(t *testing.T) {
+	t.Parallel()
 	onCapacityPool(t, func(t *testing.T, p *capacityPool) {
 		p.f.sim.OnWrite(func(w memapi.Write) {
 			was, _ := w.Old.(*corev1.Node)
@@ -100,6 +101,7 @@ func TestCapacityOfATaintWithoutAMaintenance(t *testing.T) {
 }
 
 func TestCapacityOfOverlappingCausesAcrossLeaders(t *testing.T) {
+	t.Parallel()
 	onCapacityPool(t, func(t *testing.T, p *capacityPool) {
 		p.breakCheck(0, gpuCheck)
 		time.Sleep(time.Minute)
@@ -127,6 +129,7 @@ func TestCapacityOfOverlappingCausesAcrossLeaders(t *testing.T) {
 }
 
 func TestCapacityCountersAgreeWithTheHistory(t *testing.T) {
+	t.Parallel()
 	onCapacityPool(t, func(t *testing.T, p *capacityPool) {
 		p.policy(rebootsGPUs)
 		p.breakCheck(0, gpuCheck)
@@ -153,6 +156,7 @@ func TestCapacityCountersAgreeWithTheHistory(t *testing.T) {
 }
 
 func TestCapacityOfANodeThatNeverEntersService(t *testing.T) {
+	t.Parallel()
 	onCapacityPool(t, func(t *testing.T, p *capacityPool) {
 		p.f.addNode(t, "new", p.name)
 		time.Sleep(capacity.StartupTime - time.Minute)

@@ -57,9 +57,13 @@ func rebootCuresDetectedFault(g *gpuFleet, d detector) {
 	g.within(30*time.Minute, g.tickets().are(0), g.closed().are(0), g.hasBooted(0, 1))
 }
 
-func TestDetectorRecipeRebootsOnce(t *testing.T) { withDetectors(t, rebootCuresDetectedFault) }
+func TestDetectorRecipeRebootsOnce(t *testing.T) {
+	t.Parallel()
+	withDetectors(t, rebootCuresDetectedFault)
+}
 
 func TestDetectorRecipeServesAnUnknownCondition(t *testing.T) {
+	t.Parallel()
 	fleetSetup{gpuNodes: 4}.run(t, func(g *gpuFleet) {
 		d := detector{"example.com/Broken", "False", "True"}
 		g.useDetectorRecipe(nvSentinel.condition, d.condition)
@@ -68,6 +72,7 @@ func TestDetectorRecipeServesAnUnknownCondition(t *testing.T) {
 }
 
 func TestDetectorRecipeQuarantinesUntilTheFaultEnds(t *testing.T) {
+	t.Parallel()
 	withDetectors(t, func(g *gpuFleet, d detector) {
 		must.NoError(g.t, d.reports(g, d.faulty)(0))
 		g.within(time.Hour, g.tickets().are(0), g.hasBooted(0, 1))
@@ -82,6 +87,7 @@ func TestDetectorRecipeQuarantinesUntilTheFaultEnds(t *testing.T) {
 }
 
 func TestDetectorRecipePassesARolloutThatDoesNoHarm(t *testing.T) {
+	t.Parallel()
 	withDetectors(t, func(g *gpuFleet, d detector) {
 		g.patch("repairpolicy/default", "{mode: DryRun}")
 		must.NoError(g.t, d.reports(g, d.faulty)(0))
@@ -93,6 +99,7 @@ func TestDetectorRecipePassesARolloutThatDoesNoHarm(t *testing.T) {
 }
 
 func TestDetectorRecipeStopsAHarmfulRollout(t *testing.T) {
+	t.Parallel()
 	for name, reported := range map[string][]int{"healthy before": span(0, 4), "absent before": nil} {
 		t.Run(name, func(t *testing.T) {
 			withDetectors(t, func(g *gpuFleet, d detector) {

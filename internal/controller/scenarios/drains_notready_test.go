@@ -52,6 +52,7 @@ func (p *pool) tellsAbout(pods ...*corev1.Pod) check {
 }
 
 func TestHoldWaitsForPodsOfANotReadyNode(t *testing.T) {
+	t.Parallel()
 	for name, status := range brokenNodes {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, onPool(func(p *pool) {
@@ -70,6 +71,7 @@ func TestHoldWaitsForPodsOfANotReadyNode(t *testing.T) {
 }
 
 func TestRebootOfANotReadyNodeWaitsFiveMinutes(t *testing.T) {
+	t.Parallel()
 	starts := map[string]func(*pool){
 		"a repair": func(p *pool) {
 			p.policy(rebootsGPUs)
@@ -99,6 +101,7 @@ func TestRebootOfANotReadyNodeWaitsFiveMinutes(t *testing.T) {
 }
 
 func TestRemediatorWaitsForTheDrainOfANotReadyNode(t *testing.T) {
+	t.Parallel()
 	for name, status := range brokenNodes {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, onPool(func(p *pool) {
@@ -117,6 +120,7 @@ func TestRemediatorWaitsForTheDrainOfANotReadyNode(t *testing.T) {
 }
 
 func TestRepairWhoseDrainTimedOutContinuesOnANotReadyNode(t *testing.T) {
+	t.Parallel()
 	simulate(t, onPool(func(p *pool) {
 		const timedOut = "Quarantined/DrainTimedOut reboot=TimedOut"
 		p.start(fleet.Options{Nodes: 2, Work: &fleet.Work{Cures: curedByAnyStep}})
@@ -134,6 +138,7 @@ func TestRepairWhoseDrainTimedOutContinuesOnANotReadyNode(t *testing.T) {
 }
 
 func TestHoldOfADeadNodeNamesItsPods(t *testing.T) {
+	t.Parallel()
 	for name, settings := range map[string]string{"at once": "", "when idle": ", whenIdle: true"} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, onPool(func(p *pool) {
@@ -164,6 +169,7 @@ func TestHoldOfADeadNodeNamesItsPods(t *testing.T) {
 
 // An agent that restarts does not make a node with a stopped kubelet dead.
 func TestNodeIsDeadOnlyAfterItsAgentIsSilentForFiveMinutes(t *testing.T) {
+	t.Parallel()
 	simulate(t, onPool(func(p *pool) {
 		p.start(fleet.Options{Nodes: 4, Work: &fleet.Work{}})
 		web := p.runOnFirstNode("web", endsAfter(time.Second))
@@ -178,6 +184,7 @@ func TestNodeIsDeadOnlyAfterItsAgentIsSilentForFiveMinutes(t *testing.T) {
 }
 
 func TestRolloutWaitsForPodsOfANotReadyNode(t *testing.T) {
+	t.Parallel()
 	simulate(t, onPool(func(p *pool) {
 		p.start(fleet.Options{Nodes: 2, Work: &fleet.Work{}})
 		web := p.runOnFirstNode("web", endsAfter(time.Minute))

@@ -42,6 +42,7 @@ func (p *pool) delayEviction(pod *corev1.Pod) <-chan struct{} {
 }
 
 func TestOwnPodsAreEvictedLast(t *testing.T) {
+	t.Parallel()
 	for name, start := range map[string]func(*pool){
 		"a request": func(p *pool) { p.request(p.Name(0), reboot) },
 		"a rollout": func(p *pool) { p.rollOut(p.Name(0)) },
@@ -66,6 +67,7 @@ func TestOwnPodsAreEvictedLast(t *testing.T) {
 }
 
 func TestOwnPodsWaitForEvictionsOnOtherNodes(t *testing.T) {
+	t.Parallel()
 	simulate(t, onPool(func(p *pool) {
 		p.liftBudget()
 		p.start(fleet.Options{Nodes: 3, Work: &fleet.Work{}})
@@ -80,6 +82,7 @@ func TestOwnPodsWaitForEvictionsOnOtherNodes(t *testing.T) {
 }
 
 func TestOwnPodsKeepTheirGracePeriod(t *testing.T) {
+	t.Parallel()
 	simulate(t, onPool(func(p *pool) {
 		p.start(fleet.Options{Nodes: 2, Work: &fleet.Work{}})
 		own := p.runOnFirstNode("controller", endsAfter(time.Hour))
@@ -93,6 +96,7 @@ func TestOwnPodsKeepTheirGracePeriod(t *testing.T) {
 }
 
 func TestShutdownFinishesEvictionsInFlight(t *testing.T) {
+	t.Parallel()
 	simulate(t, func(t *testing.T, f *fixture) {
 		p := &pool{Stack: &stack.Stack{Client: f}, t: t, f: f, name: "gpus"}
 		leader := f.startController(t)

@@ -23,6 +23,7 @@ func (p *pool) failIn(condition, check string) {
 }
 
 func TestRolloutFailsOnANewFaultInAFalseCondition(t *testing.T) {
+	t.Parallel()
 	simulate(t, onPool(func(p *pool) {
 		p.startWithGPUFault()
 		p.failIn(fettlev1alpha1.ConditionGPUReady, "gpu-memory")
@@ -37,6 +38,7 @@ func TestRolloutFailsOnANewFaultInAFalseCondition(t *testing.T) {
 }
 
 func TestRepairNeedsEvidence(t *testing.T) {
+	t.Parallel()
 	const failed = "*/* reboot=NotVerified reboot=NotVerified"
 	for name, tc := range map[string]struct {
 		// otherFaultIn is the condition of a second fault from before the repair.

@@ -11,7 +11,8 @@ import (
 
 // No controller runs for most of the eight days, which keeps the test short.
 func TestFreezeDoesNotUseUpTheDefaultExpiry(t *testing.T) {
-	simulate(t, withLeaders(func(p *pool, restart func(time.Duration)) {
+	t.Parallel()
+	simulate(t, onPool(func(p *pool) {
 		const freeze = 8 * 24 * time.Hour
 		p.start(fleet.Options{Nodes: 2, Work: &fleet.Work{}})
 		node, limited := p.Name(0), p.Name(1)
@@ -22,7 +23,7 @@ func TestFreezeDoesNotUseUpTheDefaultExpiry(t *testing.T) {
 		p.patch(p.request(limited, reboot), fmt.Sprintf("{expires: %q}", at(24*time.Hour)))
 		p.awaitState("the requests to wait", p.history(node, "Waiting/WindowClosed"), p.history(limited, "Waiting/WindowClosed"))
 		p.Fleet.Stop()
-		restart(freeze - 10*time.Minute)
+		p.restart(freeze - 10*time.Minute)
 		p.awaitState("the explicit expiry", p.history(limited, "Cancelled/Expired"))
 		time.Sleep(20 * time.Minute)
 		must.NoError(p.t, p.history(node, "Waiting/*")(p.t.Context()))

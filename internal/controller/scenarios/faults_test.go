@@ -34,6 +34,7 @@ func (s *server) releaseFaults() {
 }
 
 func TestHiddenFaultKeepsItsNodeClosedWithoutAQuarantine(t *testing.T) {
+	t.Parallel()
 	for name, tc := range map[string]struct{ hide, end func(*server) }{
 		"a reboot by hand, then a release":  {(*server).rebootByHand, (*server).releaseFaults},
 		"a reboot by hand, then a new part": {(*server).rebootByHand, func(s *server) { s.replaceGPU(1) }},
@@ -66,6 +67,7 @@ func TestHiddenFaultKeepsItsNodeClosedWithoutAQuarantine(t *testing.T) {
 }
 
 func TestRolloutDoesNotEraseARememberedFault(t *testing.T) {
+	t.Parallel()
 	for _, mode := range []string{"DryRun", "Approve", "Automatic"} {
 		t.Run(mode, func(t *testing.T) {
 			onServer(t, func(s *server) {
@@ -88,6 +90,7 @@ func TestRolloutDoesNotEraseARememberedFault(t *testing.T) {
 }
 
 func TestReleaseOfAQuarantineEndsItsHiddenFault(t *testing.T) {
+	t.Parallel()
 	for name, spec := range map[string]string{"verified": "{released: true}", "forced": "{released: true, cancelled: true}"} {
 		t.Run(name, func(t *testing.T) {
 			onServer(t, func(s *server) {
@@ -108,6 +111,7 @@ func TestReleaseOfAQuarantineEndsItsHiddenFault(t *testing.T) {
 }
 
 func TestReleaseBeforeTheRebootEndsNothing(t *testing.T) {
+	t.Parallel()
 	onServer(t, func(s *server) {
 		s.begin(fatalXid)
 		quarantine := s.quarantine(needsPart)
@@ -119,6 +123,7 @@ func TestReleaseBeforeTheRebootEndsNothing(t *testing.T) {
 }
 
 func TestFailedDiskOrFabricClosesItsNode(t *testing.T) {
+	t.Parallel()
 	for _, tc := range []struct {
 		fault   fettlev1alpha1.HostCheck
 		history []string
@@ -138,6 +143,7 @@ func TestFailedDiskOrFabricClosesItsNode(t *testing.T) {
 }
 
 func TestLoweredSeverityEvictsNoJob(t *testing.T) {
+	t.Parallel()
 	onServer(t, func(s *server) {
 		s.selectJobs()
 		s.runPod("job", "Job")
@@ -151,6 +157,7 @@ func TestLoweredSeverityEvictsNoJob(t *testing.T) {
 }
 
 func TestWorkThatMakesNodesNeedServiceHalts(t *testing.T) {
+	t.Parallel()
 	for name, work := range allPlannedWork {
 		for _, oldAgents := range []bool{false, true} {
 			t.Run(fmt.Sprintf("%s, old agents: %t", name, oldAgents), func(t *testing.T) {
@@ -174,6 +181,7 @@ func TestWorkThatMakesNodesNeedServiceHalts(t *testing.T) {
 }
 
 func TestFansDoNotStopARollout(t *testing.T) {
+	t.Parallel()
 	simulate(t, onPool(func(p *pool) {
 		p.gpus = 1
 		const hadFailedBefore = 3
@@ -193,6 +201,7 @@ func TestFansDoNotStopARollout(t *testing.T) {
 }
 
 func TestNodeThatWasRebootedThreeTimesIsHarmedOnce(t *testing.T) {
+	t.Parallel()
 	simulate(t, onPool(func(p *pool) {
 		p.startHarmful(2, func(int, int) {})
 		for n := range 3 {

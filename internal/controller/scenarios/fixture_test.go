@@ -3,6 +3,7 @@ package scenarios
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -40,9 +41,21 @@ type fixture struct {
 	agents *scriptedWork
 }
 
-// simulate runs a scenario in simulated time.
+// simulate runs a scenario in simulated time, and skips the timers of an idle cluster.
 func simulate(t *testing.T, scenario func(*testing.T, *fixture)) {
 	t.Helper()
+	simulateAllTimers(t, func(t *testing.T, f *fixture) {
+		f.sim.SkipIdleTimers()
+		scenario(t, f)
+	})
+}
+
+// simulateAllTimers is simulate for a scenario about heartbeats, outages or the cost of polls. Subtests run in parallel.
+func simulateAllTimers(t *testing.T, scenario func(*testing.T, *fixture)) {
+	t.Helper()
+	if isSubtest := strings.Contains(t.Name(), "/"); isSubtest {
+		t.Parallel()
+	}
 	simcluster.Run(t, 1, func(t *testing.T, c *simcluster.Cluster) {
 		scenario(t, &fixture{WithWatch: c, sim: c, config: c.ControllerConn.Config()})
 	})
@@ -62,7 +75,7 @@ func withController(t *testing.T, name string, scenario func(*testing.T, *fixtur
 
 // objects returns a pool without nodes, for its methods that apply and check objects.
 func (f *fixture) objects(t *testing.T) *pool {
-	return &pool{Stack: &stack.Stack{Client: f}, t: t, f: f}
+	return &pool{Stack: &stack.Stack{Client: f}, t: t, f: f, name: "gpus"}
 }
 
 // step names one part of a scenario, which cannot have subtests.
@@ -81,7 +94,10 @@ func find[T any](items []T, matches func(T) bool) *T {
 }
 
 func (f *fixture) startController(t *testing.T, changes ...func(*controller.Options)) *simcluster.Controller {
-	return simcluster.StartController(t, f.config, changes...)
+	if f.sim == nil {
+		return simcluster.StartController(t, f.config, changes...)
+	}
+	return f.sim.StartControllerOn(f.config, changes...)
 }
 
 // settleTime is how long a test waits to see that nothing more happens.

@@ -6,6 +6,7 @@ import (
 )
 
 func TestFleetClosesAFaultyNodeWhileAnotherWaitsForAPart(t *testing.T) {
+	t.Parallel()
 	for name, setup := range map[string]fleetSetup{"4 nodes": {gpuNodes: 4}, "8 nodes": {gpuNodes: 8}, "old agents": {gpuNodes: 8, oldAgents: true}} {
 		setup.runAs(t, name, func(g *gpuFleet) {
 			g.quarantineFirst(failedFan)
@@ -20,6 +21,7 @@ func TestFleetClosesAFaultyNodeWhileAnotherWaitsForAPart(t *testing.T) {
 }
 
 func TestFleetTaintsAFaultyNodeWhileAnotherIsSwitchedOff(t *testing.T) {
+	t.Parallel()
 	onFleets(t, []int{3, 4}, func(g *gpuFleet) {
 		g.quarantineFirst(fatalXid)
 		g.powerOff(0)
@@ -30,6 +32,7 @@ func TestFleetTaintsAFaultyNodeWhileAnotherIsSwitchedOff(t *testing.T) {
 }
 
 func TestFleetClosesANodeWhoseRepairWaitsForASlot(t *testing.T) {
+	t.Parallel()
 	fleetSetup{gpuNodes: 16}.run(t, func(g *gpuFleet) {
 		g.blockDrain(g.Name(0))
 		g.failUntilReboot(lostGPU, 0)
@@ -42,6 +45,7 @@ func TestFleetClosesANodeWhoseRepairWaitsForASlot(t *testing.T) {
 }
 
 func TestFleetWritesATicketWhileARolloutWaitsOnTheNode(t *testing.T) {
+	t.Parallel()
 	fleetSetup{gpuNodes: 4}.run(t, func(g *gpuFleet) {
 		g.startJobs(g.all()...)
 		g.rollOutDriver("1.0.0")
@@ -54,6 +58,7 @@ func TestFleetWritesATicketWhileARolloutWaitsOnTheNode(t *testing.T) {
 }
 
 func TestFleetTaintsButDoesNotCordonDuringAPauseOrWithoutAutomaticRepair(t *testing.T) {
+	t.Parallel()
 	for name, tc := range map[string]struct{ object, stop, resume string }{
 		"a pause": {"fleetpolicy/default", "{pause: {reason: incident}}", "{pause: null}"},
 		"DryRun":  {"repairpolicy/default", "{mode: DryRun}", "{mode: Automatic}"},
@@ -74,6 +79,7 @@ func TestFleetTaintsButDoesNotCordonDuringAPauseOrWithoutAutomaticRepair(t *test
 }
 
 func TestFleetListsANodeThatIsDeadForHalfAnHour(t *testing.T) {
+	t.Parallel()
 	onFleets(t, []int{4, 16}, func(g *gpuFleet) {
 		g.powerOff(0)
 		g.after(28*time.Minute, g.tickets().none())
@@ -82,6 +88,7 @@ func TestFleetListsANodeThatIsDeadForHalfAnHour(t *testing.T) {
 }
 
 func TestFleetListsNoNodeThatWasSwitchedOffOnPurpose(t *testing.T) {
+	t.Parallel()
 	for name, takeOut := range map[string]func(*gpuFleet){
 		"a cordon": func(g *gpuFleet) { g.setCordon(0, true) },
 		"a hold":   func(g *gpuFleet) { g.holdFirstNode() },

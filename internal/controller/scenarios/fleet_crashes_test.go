@@ -95,13 +95,14 @@ func (g *gpuFleet) workloadsAre(i int, want ...string) check {
 }
 
 func TestFleetEvictsOnlyThePodThatCrashesOnTheFaultyGPU(t *testing.T) {
+	t.Parallel()
 	onFleets(t, []int{1, 4}, func(g *gpuFleet) {
 		g.startOnGPU("hit", 0, 1)
 		g.startOnGPU("sharing", 0, 1)
 		g.startOnGPU("buggy", 0, 0)
 		g.failUntilReboot(pendingRemap, 0)
 		g.after(10*time.Minute, g.closed().are(0), g.evicted().none())
-		g.leading.Stop()
+		g.leader.Stop()
 		g.startLeader()
 
 		g.crash("hit", "buggy")
@@ -122,6 +123,7 @@ func TestFleetEvictsOnlyThePodThatCrashesOnTheFaultyGPU(t *testing.T) {
 }
 
 func TestFleetEvictsACrashedPodBeforeItsRepairStarts(t *testing.T) {
+	t.Parallel()
 	for name, start := range map[string]func(*gpuFleet){
 		"another node has the slot": func(g *gpuFleet) {
 			g.fail(rebootXid, 1)
@@ -152,6 +154,7 @@ func TestFleetEvictsACrashedPodBeforeItsRepairStarts(t *testing.T) {
 }
 
 func TestFleetKeepsACrashedPodUntilItMayEvict(t *testing.T) {
+	t.Parallel()
 	policy := func(first, then string) func(*gpuFleet) func() {
 		return func(g *gpuFleet) func() {
 			g.patch("repairpolicy/default", first)
@@ -194,6 +197,7 @@ func TestFleetKeepsACrashedPodUntilItMayEvict(t *testing.T) {
 }
 
 func TestFleetKeepsACrashedPod(t *testing.T) {
+	t.Parallel()
 	for name, start := range map[string]func(*gpuFleet){
 		"in a storm": func(g *gpuFleet) {
 			g.fail(pendingRemap, 0)
@@ -227,6 +231,7 @@ func TestFleetKeepsACrashedPod(t *testing.T) {
 }
 
 func TestFleetKeepsACrashedPodWhileItsReplacementCouldReturn(t *testing.T) {
+	t.Parallel()
 	fleetSetup{gpuNodes: 4}.run(t, func(g *gpuFleet) {
 		g.startOnGPU("hit", 0, 1)
 		g.patch("pod/default/hit", "{tolerations: [{key: "+serviceTaint+", operator: Exists}]}")
@@ -238,6 +243,7 @@ func TestFleetKeepsACrashedPodWhileItsReplacementCouldReturn(t *testing.T) {
 }
 
 func TestFleetReportsEachAwaitedPodOnce(t *testing.T) {
+	t.Parallel()
 	for cause, start := range map[string]func(*gpuFleet){
 		"RowRemapPending": func(g *gpuFleet) { g.fail(pendingRemap, 0) },
 		"FanFailed":       func(g *gpuFleet) { g.fail(failedFan, 0) },
@@ -259,6 +265,7 @@ func TestFleetReportsEachAwaitedPodOnce(t *testing.T) {
 }
 
 func TestFleetTellsTheOwnerOfAPodThatFailedWithAGPU(t *testing.T) {
+	t.Parallel()
 	for _, fault := range []fettlev1alpha1.HostCheck{lostGPU, fleet.Failure("gpu-xid", "XidApplicationFault", fleet.GPUAddress(1)), fleet.Failure("gpu-xid", "XidContactSupport", fleet.GPUAddress(1))} {
 		fleetSetup{gpuNodes: 2}.runAs(t, fault.Reason, func(g *gpuFleet) {
 			g.startJobs(0)

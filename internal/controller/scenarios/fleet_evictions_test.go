@@ -13,6 +13,7 @@ import (
 )
 
 func TestFleetReportsEachEvictedPodOnce(t *testing.T) {
+	t.Parallel()
 	pod := []string{"default/web-0"}
 	for name, test := range map[string]struct {
 		start            func(*gpuFleet)

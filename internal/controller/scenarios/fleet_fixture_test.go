@@ -3,8 +3,6 @@ package scenarios
 import (
 	"cmp"
 	"fmt"
-	"os"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -45,19 +43,14 @@ const (
 	repairTime = 12 * time.Minute
 	// incidentGap separates faults that are not one incident.
 	incidentGap = 11 * time.Minute
-	cpuPrefix   = "cpus-"
 )
 
 // gpuFleet is a cluster with the shipped manifests: the rules are enforced, repairs are automatic, and Jobs are protected. Its methods
 // take the numbers of GPU nodes.
 type gpuFleet struct {
 	*pool
-	setup fleetSetup
-	// fleets has the GPU nodes, and then any others.
-	fleets  []*fleet.Fleet
-	skipper *simcluster.Skipper
-	loader  *plugin.Loader
-	leading *simcluster.Controller
+	setup  fleetSetup
+	loader *plugin.Loader
 
 	// stateMu guards the rest.
 	stateMu sync.Mutex
@@ -87,8 +80,11 @@ type fleetSetup struct {
 	providerKeys []string
 	// oldAgents act like those of 0.4.0.
 	oldAgents bool
-	// taskFails and beforeInstall may be nil.
+	// onlyPolicies leaves out the readiness rules and the selectors of jobs.
+	onlyPolicies bool
+	// taskFails, taskCures and beforeInstall may be nil.
 	taskFails     func(int, stages.Task) bool
+	taskCures     func(int, stages.Task) []string
 	beforeInstall func(*gpuFleet)
 }
 
@@ -111,7 +107,7 @@ func (s fleetSetup) run(t *testing.T, scenario func(*gpuFleet)) {
 			pool: f.objects(t), setup: s, loader: &plugin.Loader{Kube: kube, Namespace: namespace},
 			nodes: map[string]*corev1.Node{}, lostPod: map[string]bool{}, versions: map[int]string{}, atNextBoot: map[int][]func(){},
 		}
-		g.name = "gpus"
+		g.repairPolicy = "default"
 		f.sim.OnWrite(g.recordWrite)
 		g.startNodes(s)
 		if s.beforeInstall != nil {
@@ -126,21 +122,19 @@ func (s fleetSetup) run(t *testing.T, scenario func(*gpuFleet)) {
 func (g *gpuFleet) startNodes(s fleetSetup) {
 	g.Fleet = g.f.sim.StartFleet(fleet.Options{
 		Nodes: s.gpuNodes, GPUs: 2, Prefix: g.name + "-", Labels: map[string]string{corev1.LabelOSStable: "linux", "pool": g.name},
-		SkipsHeartbeats: true, ForgetsFaults: s.oldAgents, Booted: g.finishBoot, Work: &fleet.Work{Takes: s.onlyInterruptsTakeTime, Fails: s.taskFails, Starts: g.recordTask},
+		ForgetsFaults: s.oldAgents, Booted: g.finishBoot, Work: &fleet.Work{Takes: s.onlyInterruptsTakeTime, Fails: s.taskFails, Cures: s.taskCures, Starts: g.recordTask},
 		Customize: func(i int, n *corev1.Node) {
 			if s.nodesPerRack > 0 {
 				n.Labels[cliqueLabel] = rackName(i / s.nodesPerRack)
 			}
+			n.Spec.ProviderID = "metal://" + n.Name
 			n.Status.Capacity = corev1.ResourceList{"nvidia.com/gpu": resource.MustParse("2")}
 			n.Status.Allocatable = n.Status.Capacity
 		},
 	})
-	g.fleets = []*fleet.Fleet{g.Fleet}
 	if s.cpuNodes > 0 {
-		others := g.f.sim.StartFleet(fleet.Options{Nodes: s.cpuNodes, Prefix: cpuPrefix, Labels: map[string]string{corev1.LabelOSStable: "linux"}, SkipsHeartbeats: true})
-		g.fleets = append(g.fleets, others)
+		g.f.sim.StartFleet(fleet.Options{Nodes: s.cpuNodes, Prefix: "cpus-", Labels: map[string]string{corev1.LabelOSStable: "linux"}})
 	}
-	g.skipper = g.f.sim.NewSkipper(g.Fleet)
 }
 
 func (s fleetSetup) onlyInterruptsTakeTime(i int, task stages.Task) time.Duration {
@@ -157,50 +151,28 @@ func (s fleetSetup) onlyInterruptsTakeTime(i int, task stages.Task) time.Duratio
 }
 
 func (g *gpuFleet) install() {
-	g.apply("%s", g.read("deploy/rollouts/fleetpolicy.yaml"))
-	g.apply("%s", g.read("deploy/repair/repairpolicy.yaml"))
+	g.applyFile("deploy/rollouts/fleetpolicy.yaml")
+	g.applyFile("deploy/repair/repairpolicy.yaml")
 	g.patch("repairpolicy/default", "{mode: Automatic}")
-	g.protectCommonJobs()
 	if g.setup.nodesPerRack > 0 {
 		g.patch("fleetpolicy/default", "{disruption: {wholeRacks: true, topologyKey: "+cliqueLabel+"}}")
 	}
-	for _, rule := range []string{"gpu-hardware", "hardware-service", "network-ready", "storage-bootstrap"} {
-		g.f.createExampleRule(g.t, rule, enforce)
+	if !g.setup.onlyPolicies {
+		g.protectCommonJobs()
+		for _, rule := range []string{"gpu-hardware", "hardware-service", "network-ready", "storage-bootstrap"} {
+			g.f.createExampleRule(g.t, rule, enforce)
+		}
 	}
 	g.startLeader()
 }
 
 func (g *gpuFleet) startLeader() {
-	g.skipper.Wake()
-	g.leading = g.f.startController(g.t, func(o *controller.Options) {
-		o.Skipper = withCPUNodes{g.skipper}
+	g.leader = g.f.startController(g.t, func(o *controller.Options) {
 		o.LeaderElect = g.setup.electsLeader
 		o.ProviderKeys = g.setup.providerKeys
 	})
-	time.Sleep(5 * time.Second)
-	for _, agents := range g.fleets {
-		for i := range agents.Size() {
-			agents.Revive(i) // the controller must observe one heartbeat
-		}
-	}
 	time.Sleep(3 * time.Minute)
 	must.NoError(g.t, g.fleetIs("Normal")(g.t.Context()))
-}
-
-func (g *gpuFleet) read(path string) string {
-	content, err := os.ReadFile(repoRoot + path)
-	must.NoError(g.t, err)
-	return string(content)
-}
-
-// withCPUNodes adds the heartbeats of the CPU nodes, which never fail.
-type withCPUNodes struct{ *simcluster.Skipper }
-
-func (s withCPUNodes) LastHeartbeat(node string) time.Time {
-	if strings.HasPrefix(node, cpuPrefix) {
-		return time.Now()
-	}
-	return s.Skipper.LastHeartbeat(node)
 }
 
 func (g *gpuFleet) recordWrite(w memapi.Write) {

@@ -10,6 +10,7 @@ import (
 )
 
 func TestFleetTriesOneNodeOfAnIncidentAndThenTheOthers(t *testing.T) {
+	t.Parallel()
 	for size, faulty := range map[int]int{4: 3, 8: 3, 72: 18, 144: 18} {
 		onFleets(t, []int{size}, func(g *gpuFleet) {
 			nodes := span(0, faulty)
@@ -21,6 +22,7 @@ func TestFleetTriesOneNodeOfAnIncidentAndThenTheOthers(t *testing.T) {
 }
 
 func TestFleetRebootsAnIncidentInDoublingGroups(t *testing.T) {
+	t.Parallel()
 	fleetSetup{gpuNodes: 40}.run(t, func(g *gpuFleet) {
 		g.failUntilReboot(rebootXid, span(0, 7)...)
 		g.within(3*repairTime, g.firstGroupsAre(1, 2, 4), g.closed().none())
@@ -30,6 +32,7 @@ func TestFleetRebootsAnIncidentInDoublingGroups(t *testing.T) {
 }
 
 func TestFleetTriesAnIdleNodeFirstAndTheOthersAfterTheirJobs(t *testing.T) {
+	t.Parallel()
 	for _, fault := range []fettlev1alpha1.HostCheck{rebootXid, eccErrors} {
 		fleetSetup{gpuNodes: 16}.runAs(t, fault.Reason, func(g *gpuFleet) {
 			g.startJobs(0, 2)
@@ -44,6 +47,7 @@ func TestFleetTriesAnIdleNodeFirstAndTheOthersAfterTheirJobs(t *testing.T) {
 }
 
 func TestFleetStopsAnIncidentsRebootsWhenTheFaultReturns(t *testing.T) {
+	t.Parallel()
 	fleetSetup{gpuNodes: 16}.run(t, func(g *gpuFleet) {
 		g.startJobs(1, 2)
 		g.failUntilReboot(eccErrors, 0, 1, 2)
@@ -56,6 +60,7 @@ func TestFleetStopsAnIncidentsRebootsWhenTheFaultReturns(t *testing.T) {
 }
 
 func TestFleetReturnsAllNodesWhenTheirSwitchWorksAgain(t *testing.T) {
+	t.Parallel()
 	for size, faulty := range map[int]int{16: 3, 378: 18} {
 		onFleets(t, []int{size}, func(g *gpuFleet) {
 			nodes := span(0, faulty)
@@ -69,6 +74,7 @@ func TestFleetReturnsAllNodesWhenTheirSwitchWorksAgain(t *testing.T) {
 }
 
 func TestFleetReturnsARackThatOverheatedUnderLoad(t *testing.T) {
+	t.Parallel()
 	onFleets(t, []int{16, 40}, func(g *gpuFleet) {
 		for range 5 {
 			loaded := slices.DeleteFunc(g.open().list(), func(i int) bool { return i >= 4 })
@@ -86,6 +92,7 @@ func TestFleetReturnsARackThatOverheatedUnderLoad(t *testing.T) {
 }
 
 func TestFleetListsAllGPUsThatFailedBeforeTheInstall(t *testing.T) {
+	t.Parallel()
 	nodes := span(0, 5)
 	for _, fault := range []fettlev1alpha1.HostCheck{lostGPU, failedRemap} {
 		fleetSetup{gpuNodes: 40, beforeInstall: func(g *gpuFleet) { g.fail(fault, nodes...) }}.runAs(t, fault.Reason, func(g *gpuFleet) {
@@ -99,6 +106,7 @@ func TestFleetListsAllGPUsThatFailedBeforeTheInstall(t *testing.T) {
 }
 
 func TestFleetHoldsOneNodeOfAnIncident(t *testing.T) {
+	t.Parallel()
 	fleetSetup{gpuNodes: 16}.run(t, func(g *gpuFleet) {
 		g.startReplicas(0, 1, 2)
 		g.fail(failedFan, 0, 1, 2)
@@ -113,6 +121,7 @@ func TestFleetHoldsOneNodeOfAnIncident(t *testing.T) {
 }
 
 func TestFleetReleasesOneNodeOfAnIncident(t *testing.T) {
+	t.Parallel()
 	fleetSetup{gpuNodes: 16}.run(t, func(g *gpuFleet) {
 		g.startJobs(0, 2)
 		g.failUntilReboot(fatalXid, 0, 1, 2)

@@ -11,6 +11,7 @@ import (
 )
 
 func TestFleetRepairsANodeWhileOthersWaitForParts(t *testing.T) {
+	t.Parallel()
 	fleetSetup{gpuNodes: 16}.run(t, func(g *gpuFleet) {
 		g.quarantineFirst(failedFan, fatalXid, failedRemap)
 		g.after(time.Hour)
@@ -21,6 +22,7 @@ func TestFleetRepairsANodeWhileOthersWaitForParts(t *testing.T) {
 }
 
 func TestFleetRepairsABrokenNodeWhileOthersWaitForJobs(t *testing.T) {
+	t.Parallel()
 	onFleets(t, []int{8, 16}, func(g *gpuFleet) {
 		g.startJobs(0, 1, 2, 3)
 		for i, fault := range []fettlev1alpha1.HostCheck{eccErrors, pendingRemap, resetXid} {
@@ -33,6 +35,7 @@ func TestFleetRepairsABrokenNodeWhileOthersWaitForJobs(t *testing.T) {
 }
 
 func TestFleetSpendsNoHourlyLimitOnQuarantines(t *testing.T) {
+	t.Parallel()
 	onFleets(t, []int{16, 64}, func(g *gpuFleet) {
 		g.failUntilReboot(rebootXid, 2)
 		g.within(repairTime, g.rebooted().are(2), g.closed().none())
@@ -47,6 +50,7 @@ func TestFleetSpendsNoHourlyLimitOnQuarantines(t *testing.T) {
 }
 
 func TestFleetEndsAVerificationThatHasFailedForCertain(t *testing.T) {
+	t.Parallel()
 	fleetSetup{gpuNodes: 8}.run(t, func(g *gpuFleet) {
 		g.fail(lostGPU, 0)
 		g.within(bootTime+4*time.Minute, g.rebooted().are(0), g.tickets().are(0))
@@ -54,6 +58,7 @@ func TestFleetEndsAVerificationThatHasFailedForCertain(t *testing.T) {
 }
 
 func TestFleetRolloutKeepsTheBudgetWithinTheGPUPool(t *testing.T) {
+	t.Parallel()
 	for size, budget := range map[int]int{4: 1, 20: 2} {
 		fleetSetup{gpuNodes: size, cpuNodes: 40}.runAs(t, fmt.Sprint(size, " GPU nodes"), func(g *gpuFleet) {
 			g.rollOutDriver("1.0.0")
@@ -63,6 +68,7 @@ func TestFleetRolloutKeepsTheBudgetWithinTheGPUPool(t *testing.T) {
 }
 
 func TestFleetSpendsNoBudgetOnADeadNodeWithATicket(t *testing.T) {
+	t.Parallel()
 	fleetSetup{gpuNodes: 4}.run(t, func(g *gpuFleet) {
 		g.powerOff(0)
 		g.after(5 * time.Minute)
@@ -73,6 +79,7 @@ func TestFleetSpendsNoBudgetOnADeadNodeWithATicket(t *testing.T) {
 }
 
 func TestFleetSpendsTheBudgetOnANodeThatWorkHasFailed(t *testing.T) {
+	t.Parallel()
 	for name, start := range fleetWideReboots {
 		fleetSetup{gpuNodes: 8}.runAs(t, name, func(g *gpuFleet) {
 			g.onNextBoot(g.all(), func(i int) error { return g.SetCheck(g.t.Context(), i, lostGPU) })
@@ -83,6 +90,7 @@ func TestFleetSpendsTheBudgetOnANodeThatWorkHasFailed(t *testing.T) {
 }
 
 func TestFleetRolloutGivesTheSlotsOfALongJobToIdleNodes(t *testing.T) {
+	t.Parallel()
 	for size, budget := range map[int]int{8: 1, 24: 2} {
 		onFleets(t, []int{size}, func(g *gpuFleet) {
 			long, short := span(0, 4), span(4, size)
@@ -103,6 +111,7 @@ func TestFleetRolloutGivesTheSlotsOfALongJobToIdleNodes(t *testing.T) {
 }
 
 func TestFleetEvictsAJobThatHangsOnABrokenGPU(t *testing.T) {
+	t.Parallel()
 	for _, fault := range []fettlev1alpha1.HostCheck{fatalXid, failedRemap} {
 		fleetSetup{gpuNodes: 4}.runAs(t, fault.Reason, func(g *gpuFleet) {
 			g.startJobs(g.all()...)
@@ -113,6 +122,7 @@ func TestFleetEvictsAJobThatHangsOnABrokenGPU(t *testing.T) {
 }
 
 func TestFleetMovesDeploymentsWithoutAJobSelector(t *testing.T) {
+	t.Parallel()
 	for _, tc := range []struct {
 		fault   fettlev1alpha1.HostCheck
 		outcome func(*gpuFleet) nodeSet
@@ -135,6 +145,7 @@ func TestFleetMovesDeploymentsWithoutAJobSelector(t *testing.T) {
 }
 
 func TestFleetLetsAJobFinishWithoutAJobSelector(t *testing.T) {
+	t.Parallel()
 	fleetSetup{gpuNodes: 4}.run(t, func(g *gpuFleet) {
 		g.patch("fleetpolicy/default", "{protectedPods: null}")
 		g.startJobs(0)
@@ -144,6 +155,7 @@ func TestFleetLetsAJobFinishWithoutAJobSelector(t *testing.T) {
 }
 
 func TestFleetRebootsOnlyBrokenNodesDuringAFreeze(t *testing.T) {
+	t.Parallel()
 	for _, fault := range []fettlev1alpha1.HostCheck{pendingRemap, eccErrors} {
 		fleetSetup{gpuNodes: 8}.runAs(t, fault.Reason, func(g *gpuFleet) {
 			g.freeze(2 * time.Hour)

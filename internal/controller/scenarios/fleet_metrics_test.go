@@ -13,7 +13,7 @@ import (
 // exports checks the value of a series.
 func (g *gpuFleet) exports(series, want string) check {
 	return func(context.Context) error {
-		if got := scrape(g.t, g.leading.Metrics)[series]; got != want {
+		if got := scrape(g.t, g.leader.Metrics)[series]; got != want {
 			return fmt.Errorf("%s is %q, want %q", series, got, want)
 		}
 		return nil
@@ -23,7 +23,7 @@ func (g *gpuFleet) exports(series, want string) check {
 // withSeries is the nodes that have a series of a metric with all the given texts.
 func (g *gpuFleet) withSeries(metric string, texts ...string) nodeSet {
 	return nodeSet{fmt.Sprint(metric, texts), func() []int {
-		matching := slices.DeleteFunc(slices.Collect(maps.Keys(scrape(g.t, g.leading.Metrics))), func(series string) bool {
+		matching := slices.DeleteFunc(slices.Collect(maps.Keys(scrape(g.t, g.leader.Metrics))), func(series string) bool {
 			return !strings.HasPrefix(series, metric+"{") || slices.ContainsFunc(texts, func(s string) bool { return !strings.Contains(series, s) })
 		})
 		return slices.DeleteFunc(g.all(), func(i int) bool { return !strings.Contains(fmt.Sprint(matching), fmt.Sprintf("node=%q", g.Name(i))) })
@@ -31,13 +31,14 @@ func (g *gpuFleet) withSeries(metric string, texts ...string) nodeSet {
 }
 
 func TestFleetKeepsTheSeriesOfATicketUntilTheNodeReturns(t *testing.T) {
+	t.Parallel()
 	for name, old := range map[string]bool{"current agents": false, "old agents": true} {
 		fleetSetup{gpuNodes: 4, oldAgents: old}.runAs(t, name, func(g *gpuFleet) {
 			fault := fmt.Sprintf(`part=%q,reason="XidFatal"`, fatalXid.Subjects[0])
 			same := g.exports(fmt.Sprintf(`fettle_ticket{node=%[1]q,part=%[2]q,rack="",reason="XidFatal",ticket_group=%[1]q}`, g.Name(0), fatalXid.Subjects[0]), "1")
 			g.quarantineFirst(fatalXid)
 			g.after(0, same, g.withSeries("fettle_open_fault", fault, "Broken").are(0), g.exports(`fettle_rule_tickets{rule="gpu-hardware"}`, "1"), g.exports("fettle_silent_agent_tickets", "0"))
-			g.leading.Stop()
+			g.leader.Stop()
 			g.startLeader()
 			g.after(0, same)
 			g.powerOff(0)
@@ -50,6 +51,7 @@ func TestFleetKeepsTheSeriesOfATicketUntilTheNodeReturns(t *testing.T) {
 }
 
 func TestFleetExportsTheTicketOfADeadNode(t *testing.T) {
+	t.Parallel()
 	fleetSetup{gpuNodes: 16}.run(t, func(g *gpuFleet) {
 		g.setCordon(1, true)
 		g.after(2 * time.Minute)
@@ -57,9 +59,8 @@ func TestFleetExportsTheTicketOfADeadNode(t *testing.T) {
 		g.powerOff(1)
 		g.after(28*time.Minute, g.withSeries("fettle_ticket").none())
 		g.after(5*time.Minute, g.tickets().are(0), g.withSeries("fettle_ticket", `reason="NotReady",ticket_group="NotReady@`).are(0))
-		g.leading.Stop()
-		g.skipper.Wake()
-		g.leading = g.f.startController(g.t)
+		g.leader.Stop()
+		g.leader = g.f.startController(g.t)
 		g.after(time.Minute, g.withSeries("fettle_ticket").are(0))
 		g.after(2*time.Minute, g.withSeries("fettle_ticket").are(0))
 		g.powerOn(0)
@@ -68,6 +69,7 @@ func TestFleetExportsTheTicketOfADeadNode(t *testing.T) {
 }
 
 func TestFleetGroupsTheTicketsOfAnIncident(t *testing.T) {
+	t.Parallel()
 	fleetSetup{gpuNodes: 8}.run(t, func(g *gpuFleet) {
 		const rule = `{repair_policy="default",repair_rule="service-part"}`
 		group := fmt.Sprintf(`ticket_group="FanFailed@%s"`, time.Now().UTC().Format(time.RFC3339))

@@ -11,6 +11,7 @@ import (
 var invalidCNI = fleet.Failure("cni-config", "CNIConfigInvalid")
 
 func TestFleetStormGainsNoNodeThroughAnotherTaint(t *testing.T) {
+	t.Parallel()
 	fleetSetup{gpuNodes: 8}.run(t, func(g *gpuFleet) {
 		g.startJobs(g.all()...)
 		g.fail(failedFan, g.all()...)
@@ -25,6 +26,7 @@ func TestFleetStormGainsNoNodeThroughAnotherTaint(t *testing.T) {
 }
 
 func TestFleetRolloutWaitsForAStormThatNoRuleRepairs(t *testing.T) {
+	t.Parallel()
 	fleetSetup{gpuNodes: 8}.run(t, func(g *gpuFleet) {
 		g.liftBudget()
 		g.startJobs(4, 5, 6, 7)
@@ -41,6 +43,7 @@ func TestFleetRolloutWaitsForAStormThatNoRuleRepairs(t *testing.T) {
 }
 
 func TestFleetStormDoesNotWidenTheBudgetOfARollout(t *testing.T) {
+	t.Parallel()
 	fleetSetup{gpuNodes: 8}.run(t, func(g *gpuFleet) {
 		g.patch("repairpolicy/default", "{mode: DryRun}")
 		g.failUntilReboot(eccErrors, g.all()...)
@@ -51,6 +54,7 @@ func TestFleetStormDoesNotWidenTheBudgetOfARollout(t *testing.T) {
 }
 
 func TestFleetKeepsTheTicketOfADeadNodeThatIsCordonedLater(t *testing.T) {
+	t.Parallel()
 	fleetSetup{gpuNodes: 4}.run(t, func(g *gpuFleet) {
 		g.powerOff(0)
 		g.after(40*time.Minute, g.tickets().are(0))
@@ -62,6 +66,7 @@ func TestFleetKeepsTheTicketOfADeadNodeThatIsCordonedLater(t *testing.T) {
 }
 
 func TestFleetKeepsANodeOutThatGoesOnFailingAloneAfterAnIncident(t *testing.T) {
+	t.Parallel()
 	fleetSetup{gpuNodes: 8}.run(t, func(g *gpuFleet) {
 		for _, nodes := range [][]int{{0, 1, 2}, {0}, {0}, {0}, {0}, {0}} {
 			g.fail(overheating, nodes...)
@@ -74,6 +79,7 @@ func TestFleetKeepsANodeOutThatGoesOnFailingAloneAfterAnIncident(t *testing.T) {
 }
 
 func TestFleetRepairsIdleNodesOfAStormPastOneThatItMustNotTouch(t *testing.T) {
+	t.Parallel()
 	fleetSetup{gpuNodes: 8}.run(t, func(g *gpuFleet) {
 		g.setCordon(0, true)
 		g.startJobs(1, 2)
@@ -86,6 +92,7 @@ func TestFleetRepairsIdleNodesOfAStormPastOneThatItMustNotTouch(t *testing.T) {
 }
 
 func TestFleetRolloutIsNotBlamedForAGPUThatBreaksWhileItWaitsForTheJob(t *testing.T) {
+	t.Parallel()
 	fleetSetup{gpuNodes: 4}.run(t, func(g *gpuFleet) {
 		g.startJobs(g.all()...)
 		g.rollOutDriver("1.0.0")
@@ -98,6 +105,7 @@ func TestFleetRolloutIsNotBlamedForAGPUThatBreaksWhileItWaitsForTheJob(t *testin
 }
 
 func TestFleetRequestIsNotBlamedForAGPUThatBreaksWhileItWaitsForTheJob(t *testing.T) {
+	t.Parallel()
 	fleetSetup{gpuNodes: 4}.run(t, func(g *gpuFleet) {
 		g.startJobs(g.all()...)
 		g.requestBulkReboot()
@@ -111,6 +119,7 @@ func TestFleetRequestIsNotBlamedForAGPUThatBreaksWhileItWaitsForTheJob(t *testin
 }
 
 func TestFleetDrainsABrokenDiskThatAlsoNeedsAFan(t *testing.T) {
+	t.Parallel()
 	fleetSetup{gpuNodes: 4}.run(t, func(g *gpuFleet) {
 		g.startJobs(0)
 		g.fail(failedFan, 0)
@@ -120,6 +129,7 @@ func TestFleetDrainsABrokenDiskThatAlsoNeedsAFan(t *testing.T) {
 }
 
 func TestFleetDrainsANodeThatBreaksWhileItWaitsForService(t *testing.T) {
+	t.Parallel()
 	fleetSetup{gpuNodes: 4}.run(t, func(g *gpuFleet) {
 		g.startJobs(0)
 		g.fail(eccErrors, 0)
@@ -131,6 +141,7 @@ func TestFleetDrainsANodeThatBreaksWhileItWaitsForService(t *testing.T) {
 
 // After each change of a NodeWright, all of its nodes count as working until they are reconciled.
 func TestFleetIncidentEndsBesideARolloutThatSkipsItsNodes(t *testing.T) {
+	t.Parallel()
 	fleetSetup{gpuNodes: 8}.run(t, func(g *gpuFleet) {
 		g.startJobs(g.all()...)
 		g.fail(failedRemap, 5, 6, 7)

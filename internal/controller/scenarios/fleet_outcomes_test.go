@@ -20,7 +20,6 @@ import (
 // after checks the state after a time.
 func (g *gpuFleet) after(d time.Duration, checks ...check) {
 	g.t.Helper()
-	g.skipper.Wake()
 	time.Sleep(d)
 	g.failOn(g.evaluate(checks), d)
 }
@@ -29,7 +28,6 @@ func (g *gpuFleet) after(d time.Duration, checks ...check) {
 func (g *gpuFleet) within(limit time.Duration, checks ...check) {
 	g.t.Helper()
 	const tries = 12
-	g.skipper.Wake()
 	var err error
 	for range tries {
 		time.Sleep(limit / tries)

@@ -48,6 +48,7 @@ func (g *gpuFleet) countRequests(d time.Duration) (all, forNodes int64) {
 }
 
 func TestWaitingNodeIsNotPolled(t *testing.T) {
+	t.Parallel()
 	works := map[string]func(*gpuFleet){
 		"rollout":    func(g *gpuFleet) { g.liftBudget(); g.rollOutDriver("1.0.0") },
 		"reboot":     func(g *gpuFleet) { g.request(g.Name(0), "[{reboot: {}}]") },
@@ -75,6 +76,7 @@ func TestWaitingNodeIsNotPolled(t *testing.T) {
 }
 
 func TestManyWaitingNodesCauseFewRequests(t *testing.T) {
+	t.Parallel()
 	nodes := tier.Scale(30, 500)
 	fleetSetup{gpuNodes: nodes, electsLeader: true}.run(t, func(g *gpuFleet) {
 		g.liftBudget()
@@ -100,6 +102,7 @@ func TestManyWaitingNodesCauseFewRequests(t *testing.T) {
 }
 
 func TestQuarantineWithoutAWorkingWatch(t *testing.T) {
+	t.Parallel()
 	quarantine := func(g *gpuFleet) {
 		g.startJob(0)
 		g.request(g.Name(0), "[{quarantine: {}}]")
@@ -157,6 +160,7 @@ func TestQuarantineWithoutAWorkingWatch(t *testing.T) {
 }
 
 func TestQuarantineFollowsAnEditOfItsPolicy(t *testing.T) {
+	t.Parallel()
 	fleetSetup{gpuNodes: 4}.run(t, func(g *gpuFleet) {
 		g.startReplicas(0)
 		setDrain := func(on bool) { g.patch("repairpolicy/default", fmt.Sprintf("{quarantine: {drain: %t}}", on)) }
@@ -169,6 +173,7 @@ func TestQuarantineFollowsAnEditOfItsPolicy(t *testing.T) {
 }
 
 func TestQuarantineRemovesARequestThatSucceedsLate(t *testing.T) {
+	t.Parallel()
 	fleetSetup{gpuNodes: 4}.run(t, func(g *gpuFleet) {
 		g.apply(remediatorCRD, "powercycles", "PowerCycle")
 		g.apply(remediatorCRD, "powercycletemplates", "PowerCycleTemplate")

@@ -14,6 +14,7 @@ import (
 )
 
 func TestFleetKeepsAnExplicitMaxActiveInAnIncident(t *testing.T) {
+	t.Parallel()
 	fleetSetup{gpuNodes: 20}.run(t, func(g *gpuFleet) {
 		g.patch("repairpolicy/default", "{limits: {maxActive: 1}}")
 		g.failUntilReboot(rebootXid, 0, 1, 2, 3)
@@ -22,6 +23,7 @@ func TestFleetKeepsAnExplicitMaxActiveInAnIncident(t *testing.T) {
 }
 
 func TestFleetKeepsAnExplicitMaxPerHourInAnIncident(t *testing.T) {
+	t.Parallel()
 	fleetSetup{gpuNodes: 20}.run(t, func(g *gpuFleet) {
 		g.patch("repairpolicy/default", "{limits: {maxPerHour: 2}}")
 		g.failUntilReboot(rebootXid, 0, 1, 2, 3)
@@ -31,6 +33,7 @@ func TestFleetKeepsAnExplicitMaxPerHourInAnIncident(t *testing.T) {
 }
 
 func TestFleetKeepsAnExplicitStormLimit(t *testing.T) {
+	t.Parallel()
 	fleetSetup{gpuNodes: 16}.run(t, func(g *gpuFleet) {
 		g.patch("repairpolicy/default", "{limits: {storm: {percent: 10, atLeast: 2}}}")
 		g.failUntilReboot(rebootXid, 0)
@@ -42,6 +45,7 @@ func TestFleetKeepsAnExplicitStormLimit(t *testing.T) {
 }
 
 func TestFleetKeepsAnExplicitMaxQuarantined(t *testing.T) {
+	t.Parallel()
 	fleetSetup{gpuNodes: 16}.run(t, func(g *gpuFleet) {
 		g.patch("repairpolicy/default", "{limits: {maxQuarantined: 1}}")
 		g.quarantineFirst(fatalXid, failedRemap)
@@ -51,6 +55,7 @@ func TestFleetKeepsAnExplicitMaxQuarantined(t *testing.T) {
 }
 
 func TestFleetKeepsTheMaxTaintedOfAStoredRule(t *testing.T) {
+	t.Parallel()
 	fleetSetup{gpuNodes: 8}.run(t, func(g *gpuFleet) {
 		g.remove("rule/hardware-service")
 		g.apply(`{apiVersion: readiness.node.x-k8s.io/v1alpha1, kind: NodeReadinessRule, metadata: {name: hardware-service}, spec: {
@@ -79,6 +84,7 @@ func (g *gpuFleet) useStoredPolicies() {
 }
 
 func TestFleetKeepsTheMeaningOfStoredPolicies(t *testing.T) {
+	t.Parallel()
 	for name, scenario := range map[string]func(*gpuFleet){
 		"a quarantine lets the job run": func(g *gpuFleet) {
 			g.startJobs(0)

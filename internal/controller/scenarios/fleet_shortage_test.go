@@ -101,6 +101,7 @@ func onShortFleet(t *testing.T, name string, size int, scenario func(*shortFleet
 }
 
 func TestShortageOfGPUsDisruptsNoNode(t *testing.T) {
+	t.Parallel()
 	for name, scenario := range map[string]func(*shortFleet){
 		"it is cured after the jobs": func(g *shortFleet) {
 			g.startJobs(0)
@@ -181,6 +182,7 @@ func TestShortageOfGPUsDisruptsNoNode(t *testing.T) {
 }
 
 func TestShortageOfGPUsBesideOtherFaults(t *testing.T) {
+	t.Parallel()
 	for name, scenario := range map[string]func(*shortFleet){
 		"a busy node delays no other": func(g *shortFleet) {
 			g.startJobs(0)

@@ -43,6 +43,7 @@ func (g *gpuFleet) ticketsOnlyFor(reason, part string) nodeSet {
 }
 
 func TestSilenceReturnsOnlyItsNodeWithinSeconds(t *testing.T) {
+	t.Parallel()
 	for _, fault := range []fettlev1alpha1.HostCheck{failedFan, failedRemap, fatalXid} {
 		fleetSetup{gpuNodes: 8}.runAs(t, fault.Reason, func(g *gpuFleet) {
 			g.fail(fault, 0, 1)
@@ -55,6 +56,7 @@ func TestSilenceReturnsOnlyItsNodeWithinSeconds(t *testing.T) {
 }
 
 func TestSilences(t *testing.T) {
+	t.Parallel()
 	for name, scenario := range map[string]func(*gpuFleet){
 		"the fault counts again after the expiry or the deletion": func(g *gpuFleet) {
 			g.silence(failedRemap, 10*time.Minute, 0)
@@ -151,6 +153,7 @@ func TestSilences(t *testing.T) {
 }
 
 func TestSilenceReturnsNoNodeWhoseAgentIgnoresIt(t *testing.T) {
+	t.Parallel()
 	fleetSetup{gpuNodes: 4, oldAgents: true}.run(t, func(g *gpuFleet) {
 		g.fail(fatalXid, 0)
 		g.within(time.Hour, g.tickets().are(0))
@@ -160,6 +163,7 @@ func TestSilenceReturnsNoNodeWhoseAgentIgnoresIt(t *testing.T) {
 }
 
 func TestNewPartReturnsANodeWhoseOtherPartIsSilenced(t *testing.T) {
+	t.Parallel()
 	onServer(t, func(s *server) {
 		s.begin(fleet.Failure("gpu-xid", "XidFatal", fleet.GPUAddress(1), fleet.GPUAddress(0)))
 		quarantine := s.quarantine(needsPart)

@@ -12,6 +12,7 @@ import (
 )
 
 func TestFleetRepairsDifferentFaultsOfOneRuleSeparately(t *testing.T) {
+	t.Parallel()
 	onFleets(t, []int{8, 12}, func(g *gpuFleet) {
 		g.startJobs(0, 1, 2)
 		for i, fault := range []fettlev1alpha1.HostCheck{eccErrors, resetXid, lostPort} {
@@ -27,6 +28,7 @@ func TestFleetRepairsDifferentFaultsOfOneRuleSeparately(t *testing.T) {
 }
 
 func TestFleetKeepsALongJobWhileAFaultSpreadsToAStorm(t *testing.T) {
+	t.Parallel()
 	fleetSetup{gpuNodes: 16}.run(t, func(g *gpuFleet) {
 		g.startJob(g.all()...)
 		for _, i := range []int{9, 5, 7, 2} {
@@ -43,6 +45,7 @@ func TestFleetKeepsALongJobWhileAFaultSpreadsToAStorm(t *testing.T) {
 }
 
 func TestFleetEvictsNoJobOnceAFaultIsAStorm(t *testing.T) {
+	t.Parallel()
 	for _, gap := range []time.Duration{0, 20 * time.Second} {
 		fleetSetup{gpuNodes: 40}.runAs(t, fmt.Sprint(gap, " apart"), func(g *gpuFleet) {
 			const limit = 8
@@ -64,6 +67,7 @@ func TestFleetEvictsNoJobOnceAFaultIsAStorm(t *testing.T) {
 }
 
 func TestFleetHandlesAnotherFaultDuringAStorm(t *testing.T) {
+	t.Parallel()
 	for size, limit := range map[int]int{16: 3, 64: 12} {
 		onFleets(t, []int{size}, func(g *gpuFleet) {
 			hot, broken := size-1, size-2
@@ -79,6 +83,7 @@ func TestFleetHandlesAnotherFaultDuringAStorm(t *testing.T) {
 }
 
 func TestFleetKeepsHalfOfASmallGPUPoolOpen(t *testing.T) {
+	t.Parallel()
 	for name, tc := range map[string]struct {
 		fault fettlev1alpha1.HostCheck
 		gap   time.Duration
@@ -99,6 +104,7 @@ func TestFleetKeepsHalfOfASmallGPUPoolOpen(t *testing.T) {
 }
 
 func TestFleetTaintsAndCordonsTheSameNodesInAStorm(t *testing.T) {
+	t.Parallel()
 	for size, limit := range map[int]int{4: 2, 5: 3, 16: 3, 40: 8} {
 		onFleets(t, []int{size}, func(g *gpuFleet) {
 			g.startJobs(g.all()...)
@@ -113,11 +119,12 @@ func TestFleetTaintsAndCordonsTheSameNodesInAStorm(t *testing.T) {
 }
 
 func TestFleetTaintsNewNodesBeyondTheLimitOfAStorm(t *testing.T) {
+	t.Parallel()
 	fleetSetup{gpuNodes: 8}.run(t, func(g *gpuFleet) {
 		g.startJobs(g.all()...)
 		g.fail(lostGPU, g.all()...)
 		g.after(20 * time.Minute)
-		node := readyNode(cpuPrefix+"new", g.name, false) // the prefix spares it a simulated agent
+		node := readyNode("new", g.name, false)
 		node.Spec.Taints = []corev1.Taint{{Key: hardwareTaint, Value: "pending", Effect: corev1.TaintEffectNoSchedule}}
 		node.Status.Capacity = g.f.node(g.t, g.Name(0)).Status.Capacity
 		node.Status.Conditions = g.f.node(g.t, g.Name(0)).Status.Conditions
@@ -130,6 +137,7 @@ func TestFleetTaintsNewNodesBeyondTheLimitOfAStorm(t *testing.T) {
 }
 
 func TestFleetRolloutWaitsForAStormOnItsUpdatedNodes(t *testing.T) {
+	t.Parallel()
 	fleetSetup{gpuNodes: 8}.run(t, func(g *gpuFleet) {
 		g.liftBudget()
 		g.startJobs(4, 5, 6, 7)
@@ -146,6 +154,7 @@ func TestFleetRolloutWaitsForAStormOnItsUpdatedNodes(t *testing.T) {
 }
 
 func TestFleetRolloutRunsDuringAStormThatBeganBeforeIt(t *testing.T) {
+	t.Parallel()
 	fleetSetup{gpuNodes: 8}.run(t, func(g *gpuFleet) {
 		g.startJobs(4, 5, 6, 7)
 		g.fail(resetXid, 4, 5, 6, 7)
@@ -156,6 +165,7 @@ func TestFleetRolloutRunsDuringAStormThatBeganBeforeIt(t *testing.T) {
 }
 
 func TestFleetEvictsNoJobWhileMostOfAPoolIsClosed(t *testing.T) {
+	t.Parallel()
 	for _, fault := range []fettlev1alpha1.HostCheck{lostGPU, fatalXid} {
 		fleetSetup{gpuNodes: 8, cpuNodes: 8}.runAs(t, fault.Reason, func(g *gpuFleet) {
 			g.startJobs(g.all()...)

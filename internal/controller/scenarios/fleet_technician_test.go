@@ -48,6 +48,7 @@ func (g *gpuFleet) fenceDeadNodes() nodeSet {
 }
 
 func TestFleetRolloutSkipsAQuarantinedNodeUntilItsRelease(t *testing.T) {
+	t.Parallel()
 	onFleets(t, []int{4, 16}, func(g *gpuFleet) {
 		g.quarantineFirst(failedFan)
 		g.rollOutDriver("1.0.0")
@@ -60,6 +61,7 @@ func TestFleetRolloutSkipsAQuarantinedNodeUntilItsRelease(t *testing.T) {
 }
 
 func TestFleetReleasesANodeWithoutARolloutThatIsFrozen(t *testing.T) {
+	t.Parallel()
 	fleetSetup{gpuNodes: 4}.run(t, func(g *gpuFleet) {
 		g.quarantineFirst(fatalXid)
 		g.rollOutDriver("1.0.0")
@@ -72,6 +74,7 @@ func TestFleetReleasesANodeWithoutARolloutThatIsFrozen(t *testing.T) {
 }
 
 func TestFleetLeavesANodeAloneThatTheTechnicianBoots(t *testing.T) {
+	t.Parallel()
 	for name, start := range fleetWideReboots {
 		fleetSetup{gpuNodes: 4}.runAs(t, name, func(g *gpuFleet) {
 			g.quarantineFirst(failedFan)
@@ -88,6 +91,7 @@ func TestFleetLeavesANodeAloneThatTheTechnicianBoots(t *testing.T) {
 }
 
 func TestFleetBulkRequestCompletesWithoutAQuarantinedNode(t *testing.T) {
+	t.Parallel()
 	fleetSetup{gpuNodes: 4}.run(t, func(g *gpuFleet) {
 		g.quarantineFirst(failedFan)
 		g.requestBulkReboot()
@@ -101,6 +105,7 @@ func TestFleetBulkRequestCompletesWithoutAQuarantinedNode(t *testing.T) {
 }
 
 func TestFleetRolloutIsNotHaltedByQuarantinedNodes(t *testing.T) {
+	t.Parallel()
 	needsAllGPUs := func(i int, task stages.Task) bool { return i < 3 && task.Stage == stages.PostInterrupt }
 	for _, size := range []int{16, 40} {
 		fleetSetup{gpuNodes: size, taskFails: needsAllGPUs}.runAs(t, fmt.Sprint(size, " nodes"), func(g *gpuFleet) {
@@ -112,6 +117,7 @@ func TestFleetRolloutIsNotHaltedByQuarantinedNodes(t *testing.T) {
 }
 
 func TestFleetRollbackReachesOnlyTheQuarantinedNodeThatHadTheVersion(t *testing.T) {
+	t.Parallel()
 	fleetSetup{gpuNodes: 4}.run(t, func(g *gpuFleet) {
 		g.liftBudget()
 		g.quarantineFirst(failedFan)
@@ -135,6 +141,7 @@ func TestFleetRollbackReachesOnlyTheQuarantinedNodeThatHadTheVersion(t *testing.
 }
 
 func TestFleetRepairsNoNodeThatAPersonWorksOn(t *testing.T) {
+	t.Parallel()
 	takeOut := map[string]func(*gpuFleet){
 		"drained by hand": func(g *gpuFleet) {
 			g.setCordon(0, true)
@@ -163,6 +170,7 @@ func TestFleetRepairsNoNodeThatAPersonWorksOn(t *testing.T) {
 }
 
 func TestFleetFencesANodeThatDiesInService(t *testing.T) {
+	t.Parallel()
 	fleetSetup{gpuNodes: 8}.run(t, func(g *gpuFleet) {
 		fenced := g.fenceDeadNodes()
 		g.powerOff(0)
@@ -171,6 +179,7 @@ func TestFleetFencesANodeThatDiesInService(t *testing.T) {
 }
 
 func TestFleetRepairsANodeThatWasCordonedAfterItsFault(t *testing.T) {
+	t.Parallel()
 	fleetSetup{gpuNodes: 8}.run(t, func(g *gpuFleet) {
 		g.failUntilReboot(lostPort, 0)
 		g.after(2 * time.Minute)
@@ -180,6 +189,7 @@ func TestFleetRepairsANodeThatWasCordonedAfterItsFault(t *testing.T) {
 }
 
 func TestFleetKeepsAQuarantinedNodeClosedThatJoinsAgain(t *testing.T) {
+	t.Parallel()
 	fleetSetup{gpuNodes: 4}.run(t, func(g *gpuFleet) {
 		g.quarantineFirst(fatalXid)
 		must.NoError(g.t, g.Reboot(g.t.Context(), 0, bootTime, fatalXid.Check))
@@ -194,6 +204,7 @@ func TestFleetKeepsAQuarantinedNodeClosedThatJoinsAgain(t *testing.T) {
 }
 
 func TestFleetDoesNotBothHandOverAndRebootANodeWhenItsJobEnds(t *testing.T) {
+	t.Parallel()
 	fleetSetup{gpuNodes: 4}.run(t, func(g *gpuFleet) {
 		g.stallPodWatchOf(0) // so that the planning pass learns of the end first
 		g.patch("repairpolicy/default", "{podNonInterruptLabels: {matchLabels: {batch.kubernetes.io/job-name: training-0}}}")

@@ -74,6 +74,7 @@ func (f *fixture) cordonLongAgo(t *testing.T, node string) {
 }
 
 func TestPlannedWorkWaitsAnHourAfterAForeignCordon(t *testing.T) {
+	t.Parallel()
 	for name, start := range plannedWorks {
 		t.Run(name, func(t *testing.T) {
 			simulateRestore(t, func(p *restorable) {
@@ -92,6 +93,7 @@ func TestPlannedWorkWaitsAnHourAfterAForeignCordon(t *testing.T) {
 }
 
 func TestNewForeignCordonRestartsTheHour(t *testing.T) {
+	t.Parallel()
 	for name, cordonAgain := range map[string]func(*restorable){
 		"under a leader": func(p *restorable) {
 			p.patch("node/"+p.Name(0), "{unschedulable: false, taints: null}")
@@ -119,6 +121,7 @@ func TestNewForeignCordonRestartsTheHour(t *testing.T) {
 }
 
 func TestForeignCordonAfterTheAdmission(t *testing.T) {
+	t.Parallel()
 	simulate(t, onPool(func(p *pool) {
 		p.start(fleet.Options{Nodes: 1, Work: &fleet.Work{}})
 		node := p.Name(0)
@@ -133,6 +136,7 @@ func TestForeignCordonAfterTheAdmission(t *testing.T) {
 }
 
 func TestForeignCordonBetweenTheStepsOfAPlannedRepair(t *testing.T) {
+	t.Parallel()
 	simulate(t, onPool(func(p *pool) {
 		p.start(fleet.Options{Nodes: 1, Work: &fleet.Work{Takes: func(int, stages.Task) time.Duration { return time.Minute }}})
 		p.policy("rules: [{name: gpu, urgency: Planned, when: [{check: " + gpuCheck + "}], steps: [{restartUnits: {units: [dcgm]}}, {reboot: {}}]}]")
@@ -145,6 +149,7 @@ func TestForeignCordonBetweenTheStepsOfAPlannedRepair(t *testing.T) {
 }
 
 func TestWorkThatPassesAForeignCordon(t *testing.T) {
+	t.Parallel()
 	for name, start := range promptWorks {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, onPool(func(p *pool) {
@@ -158,6 +163,7 @@ func TestWorkThatPassesAForeignCordon(t *testing.T) {
 }
 
 func TestFreshlyCordonedControlPlaneMemberCountsAsDisrupted(t *testing.T) {
+	t.Parallel()
 	works := map[string]func(*pool){"rollout": plannedWorks["rollout"], "request": promptWorks["request for one node"], "urgent request": promptWorks["urgent bulk request"]}
 	for name, start := range works {
 		t.Run(name, func(t *testing.T) {
@@ -176,6 +182,7 @@ func TestFreshlyCordonedControlPlaneMemberCountsAsDisrupted(t *testing.T) {
 }
 
 func TestEveryControlPlaneRoleHasTheQuorumGuard(t *testing.T) {
+	t.Parallel()
 	for _, role := range []string{"etcd", "master"} {
 		t.Run(role, func(t *testing.T) {
 			simulate(t, onPool(func(p *pool) {
@@ -195,6 +202,7 @@ func TestEveryControlPlaneRoleHasTheQuorumGuard(t *testing.T) {
 }
 
 func TestSignsOfOtherToolsStopUrgentRepairs(t *testing.T) {
+	t.Parallel()
 	condition := func(name string) func(*pool) {
 		return func(p *pool) { p.f.setCondition(p.t, p.Name(0), name, corev1.ConditionTrue) }
 	}
@@ -221,6 +229,7 @@ func TestSignsOfOtherToolsStopUrgentRepairs(t *testing.T) {
 }
 
 func TestRebalanceRecommendationDelaysOnlyPlannedWork(t *testing.T) {
+	t.Parallel()
 	simulate(t, onPool(func(p *pool) {
 		p.start(fleet.Options{Nodes: 1, Work: &fleet.Work{}})
 		p.patch("node/"+p.Name(0), "{taints: [{key: aws-node-termination-handler/rebalance-recommendation, effect: NoSchedule}]}")

@@ -73,6 +73,7 @@ func (p *pool) hasBooted(i, times int) check {
 }
 
 func TestAnotherControllerStartsDuringTheDrain(t *testing.T) {
+	t.Parallel()
 	for name, other := range foreignWork {
 		t.Run(name, func(t *testing.T) {
 			forEachRebootingWork(t, func(p *pool, work rebootingWork) {
@@ -94,6 +95,7 @@ func TestAnotherControllerStartsDuringTheDrain(t *testing.T) {
 }
 
 func TestVerificationWaitsForAnotherController(t *testing.T) {
+	t.Parallel()
 	forEachRebootingWork(t, func(p *pool, work rebootingWork) {
 		p.start(fleet.Options{Nodes: 1, Work: &fleet.Work{}})
 		node := p.Name(0)
@@ -110,6 +112,7 @@ func TestVerificationWaitsForAnotherController(t *testing.T) {
 }
 
 func TestCordonOfCancelledWorkOutlastsAnotherController(t *testing.T) {
+	t.Parallel()
 	simulate(t, onPool(func(p *pool) {
 		p.start(fleet.Options{Nodes: 1, Work: &fleet.Work{}})
 		node := p.Name(0)
@@ -126,6 +129,7 @@ func TestCordonOfCancelledWorkOutlastsAnotherController(t *testing.T) {
 }
 
 func TestIgnoredNodeStaysUncordoned(t *testing.T) {
+	t.Parallel()
 	for name, cordon := range map[string]func(*pool, string){
 		"draining": func(p *pool, node string) { p.blockDrain(node); p.rollOut(node) },
 		"in the gate": func(p *pool, node string) {

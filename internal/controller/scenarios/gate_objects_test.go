@@ -14,6 +14,7 @@ import (
 
 // Node 0 has had its work, node 1 is draining, node 2 waits, and node 3 has no work.
 func TestGateOfADaemonSetWithADeadNode(t *testing.T) {
+	t.Parallel()
 	for work, start := range map[string]func(*pool, string){
 		"rollout": (*pool).rollOut,
 		"request": func(p *pool, node string) { p.request(node, reboot) },
@@ -74,6 +75,7 @@ func (p *pool) gateOnDaemonSet() (setReady func(pods int32)) {
 }
 
 func TestGateObjectThatDoesNotExistIsReported(t *testing.T) {
+	t.Parallel()
 	simulate(t, onPool(func(p *pool) {
 		const warning = `{.status.conditions[?(@.type=="SpecWarning")].message}`
 		p.patch("fleetpolicy/default", "{healthGate: {objects: [{apiVersion: apps/v1, kind: Deployment, namespace: inference, name: router}]}}")

@@ -77,6 +77,7 @@ func (s *statusRecorder) assertResults(t *testing.T, generation int64, want ...g
 }
 
 func TestGitOpsResultOfFailedAndFixedRollout(t *testing.T) {
+	t.Parallel()
 	for cause, pace := range map[string]func(*nodewrightv1alpha1.NodeWrightSpec){status.Halted: withPolicy("careful"), status.NodesFailed: withBudget(1)} {
 		t.Run(cause, func(t *testing.T) {
 			simulateRestore(t, func(p *restorable) {
@@ -96,6 +97,7 @@ func TestGitOpsResultOfFailedAndFixedRollout(t *testing.T) {
 }
 
 func TestGitOpsResultOfWaitingRolloutAndOperations(t *testing.T) {
+	t.Parallel()
 	simulateRestore(t, func(p *restorable) {
 		const name = "nodewright/calm"
 		rerun := func(pkg string) {
@@ -128,6 +130,7 @@ func TestGitOpsResultOfWaitingRolloutAndOperations(t *testing.T) {
 }
 
 func TestGitOpsResultOfMaintenances(t *testing.T) {
+	t.Parallel()
 	simulateRestore(t, func(p *restorable) {
 		p.start(fleet.Options{Nodes: 4, Work: &fleet.Work{Fails: func(i int, _ stages.Task) bool { return i == 1 }}})
 		p.patch("fleetpolicy/default", "{disruption: {maxUnavailable: 1}}")
@@ -166,6 +169,7 @@ func TestGitOpsResultOfMaintenances(t *testing.T) {
 }
 
 func TestGitOpsResultOfReleasedRequests(t *testing.T) {
+	t.Parallel()
 	simulateRestore(t, func(p *restorable) {
 		p.start(fleet.Options{Nodes: 3, Work: &fleet.Work{}})
 		p.leader.Stop()
@@ -193,6 +197,7 @@ func TestGitOpsResultOfReleasedRequests(t *testing.T) {
 }
 
 func TestGitOpsResultOfRepairPolicy(t *testing.T) {
+	t.Parallel()
 	simulateRestore(t, func(p *restorable) {
 		name := "repairpolicy/" + p.name
 		p.unobserved(name, func() { p.policy("limits: {haltAfterFailures: 1}", rebootsGPUs) })
@@ -211,6 +216,7 @@ func TestGitOpsResultOfRepairPolicy(t *testing.T) {
 }
 
 func TestGitOpsResultIgnoresTaintedAndSilentNodes(t *testing.T) {
+	t.Parallel()
 	simulateRestore(t, func(p *restorable) {
 		const name = "rule/net"
 		agents := p.f.createNodes(p.t, 10)
@@ -231,6 +237,7 @@ func TestGitOpsResultIgnoresTaintedAndSilentNodes(t *testing.T) {
 }
 
 func TestGitOpsResultOfHostWork(t *testing.T) {
+	t.Parallel()
 	simulateRestore(t, func(p *restorable) {
 		p.start(fleet.Options{Nodes: 2, Work: &fleet.Work{
 			Takes: func(int, stages.Task) time.Duration { return time.Minute },
@@ -245,6 +252,7 @@ func TestGitOpsResultOfHostWork(t *testing.T) {
 }
 
 func TestGitOpsResultOfHostWorkCostsNoWrite(t *testing.T) {
+	t.Parallel()
 	simulateRestore(t, func(p *restorable) {
 		p.start(fleet.Options{Nodes: 1, Work: &fleet.Work{}})
 		node := p.Name(0)

@@ -24,6 +24,7 @@ func (p *pool) offer(node int, resources string) {
 }
 
 func TestRolloutNeedsTheGPUsToBeOfferedAgain(t *testing.T) {
+	t.Parallel()
 	const dra = "gpu.nvidia.com"
 	for name, tc := range map[string]struct {
 		before, after       string
@@ -67,6 +68,7 @@ func TestRolloutNeedsTheGPUsToBeOfferedAgain(t *testing.T) {
 }
 
 func TestDevicePluginThatCrashesAfterTheReturnHaltsTheRollout(t *testing.T) {
+	t.Parallel()
 	simulate(t, onPool(func(p *pool) {
 		p.startHarmful(harmedFleet, func(node, _ int) {
 			if p.lasts(6 * time.Minute) {
@@ -83,6 +85,7 @@ func TestDevicePluginThatCrashesAfterTheReturnHaltsTheRollout(t *testing.T) {
 }
 
 func TestFanWhoseTaintKeepsTheDevicePluginOffFailsNoNode(t *testing.T) {
+	t.Parallel()
 	simulate(t, onPool(func(p *pool) {
 		p.gpus = 1
 		p.enforceHardwareRules()
@@ -97,6 +100,7 @@ func TestFanWhoseTaintKeepsTheDevicePluginOffFailsNoNode(t *testing.T) {
 }
 
 func TestRepairIsNotVerifiedWithoutGPUs(t *testing.T) {
+	t.Parallel()
 	onServer(t, func(s *server) {
 		s.offer(0, noGPUs) // the plugin has marked them unhealthy, and does not start after the reboot
 		s.f.settle()
@@ -106,6 +110,7 @@ func TestRepairIsNotVerifiedWithoutGPUs(t *testing.T) {
 }
 
 func TestOptOutLabelsEndBeforeTheVerification(t *testing.T) {
+	t.Parallel()
 	for name, start := range map[string]func(*pool){
 		"rollout": func(p *pool) { p.rollOut(p.Name(0)) },
 		"request": func(p *pool) { p.request(p.Name(0), reboot) },

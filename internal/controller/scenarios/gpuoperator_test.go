@@ -41,6 +41,7 @@ func (s *server) requireWithCordon(reason string) {
 }
 
 func TestEveryCordonHasTheOptOutAndAReason(t *testing.T) {
+	t.Parallel()
 	for name, tc := range map[string]struct {
 		start  func(*server)
 		reason string
@@ -72,6 +73,7 @@ func TestEveryCordonHasTheOptOutAndAReason(t *testing.T) {
 }
 
 func TestDriverUpgradeOptOutCanBeTurnedOff(t *testing.T) {
+	t.Parallel()
 	for name, turnOff := range map[string]func(*server){
 		"in the values": func(s *server) { s.setValues(manual.YAML(s.t, schedulersGuide, "GPU Operator")) },
 		"on the node": func(s *server) {
@@ -90,6 +92,7 @@ func TestDriverUpgradeOptOutCanBeTurnedOff(t *testing.T) {
 }
 
 func TestRepairOfTheDriverGetsItsUpgrade(t *testing.T) {
+	t.Parallel()
 	onServer(t, func(s *server) {
 		s.label(s.node, upgradeState, "upgrade-required")
 		unblock := s.blockDrain(s.node)
@@ -106,6 +109,7 @@ func TestRepairOfTheDriverGetsItsUpgrade(t *testing.T) {
 }
 
 func TestQuarantineAllowsOnlyAnUpgradeThatMayCure(t *testing.T) {
+	t.Parallel()
 	onServer(t, func(s *server) {
 		s.patch("repairpolicy/default", "{mode: DryRun}")
 		s.runPod("job", "Job")
@@ -120,6 +124,7 @@ func TestQuarantineAllowsOnlyAnUpgradeThatMayCure(t *testing.T) {
 }
 
 func TestRolloutThatBreaksTheDriverAllowsTheUpgrade(t *testing.T) {
+	t.Parallel()
 	onServer(t, func(s *server) {
 		unblock := s.blockDrain(s.node)
 		s.rollOut(s.node)

@@ -21,6 +21,7 @@ import (
 )
 
 func TestUnreadableObjectClosesTheGate(t *testing.T) {
+	t.Parallel()
 	simulate(t, func(t *testing.T, f *fixture) {
 		f.createNodes(t, 1)
 		f.setRouter(t, 1)
@@ -43,6 +44,7 @@ func TestUnreadableObjectClosesTheGate(t *testing.T) {
 }
 
 func TestControlPlaneMemberDiesDuringTheDrainOfAnother(t *testing.T) {
+	t.Parallel()
 	for name, work := range map[string]client.Object{
 		"rollout": nodeWright("loud", withInterrupt, func(spec *nodewrightv1alpha1.NodeWrightSpec) {
 			spec.NodeSelectors = metav1.LabelSelector{MatchLabels: map[string]string{planner.ControlPlaneLabel: "n0"}}
@@ -74,6 +76,7 @@ func TestControlPlaneMemberDiesDuringTheDrainOfAnother(t *testing.T) {
 
 // The drained member reports nothing during a long stage, so only the change of the other one can stop its reboot.
 func TestControlPlaneMemberFailsDuringTheLastStageOfAnother(t *testing.T) {
+	t.Parallel()
 	for name, fail := range map[string]func(*testing.T, *fixture){
 		"it dies":           func(t *testing.T, f *fixture) { f.setCondition(t, "n1", "Ready", "Unknown") },
 		"it is cordoned":    func(t *testing.T, f *fixture) { f.patch(t, f.node(t, "n1"), `{"spec":{"unschedulable":true}}`) },

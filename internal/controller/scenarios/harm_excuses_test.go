@@ -23,6 +23,7 @@ var rebootOtherPool = map[string]func(p *pool, node string){
 }
 
 func TestNodesThatOtherWorkHasJustChangedExcuseNothing(t *testing.T) {
+	t.Parallel()
 	for _, tc := range []struct {
 		work, other string
 		between     time.Duration
@@ -54,6 +55,7 @@ func TestNodesThatOtherWorkHasJustChangedExcuseNothing(t *testing.T) {
 }
 
 func TestForeignCordonExplainsNoHardwareFault(t *testing.T) {
+	t.Parallel()
 	for reason, halts := range map[string]bool{"GPULost": true, "DriverNotLoaded": false} {
 		for _, kind := range []string{"rollout", "requests"} {
 			t.Run(reason+" after "+kind, func(t *testing.T) {
@@ -77,6 +79,7 @@ func TestForeignCordonExplainsNoHardwareFault(t *testing.T) {
 
 // The reboot makes the check pass, and it becomes fatal after the node's return.
 func TestOnlyTheReturnOfAFatalFaultIsNotNew(t *testing.T) {
+	t.Parallel()
 	for _, tc := range []struct {
 		work, status, reason string
 		halts                bool

@@ -25,13 +25,12 @@ func (p *pool) haltByLateFaults(work plannedWork) (reboots *rebootLog, count int
 }
 
 func TestHarmedNodesDoNotExcuseEachOtherAfterADay(t *testing.T) {
+	t.Parallel()
 	for name, work := range allPlannedWork {
 		t.Run(name, func(t *testing.T) {
-			simulate(t, withLeaders(func(p *pool, restart func(time.Duration)) {
+			simulate(t, onPool(func(p *pool) {
 				reboots, count := p.haltByLateFaults(work)
-				p.RestLeases(true)
-				restart(25 * time.Hour)
-				p.RestLeases(false)
+				p.restart(25 * time.Hour)
 				p.assertAfter(10*time.Minute, work.halted(p, true), reboots.has(count))
 			}))
 		})
@@ -39,6 +38,7 @@ func TestHarmedNodesDoNotExcuseEachOtherAfterADay(t *testing.T) {
 }
 
 func TestHaltForLateFaultsSurvivesTheRecreationOfItsNodeWright(t *testing.T) {
+	t.Parallel()
 	simulate(t, onPool(func(p *pool) {
 		rollout := allPlannedWork["rollout"]
 		reboots, count := p.haltByLateFaults(rollout)
@@ -55,6 +55,7 @@ func TestHaltForLateFaultsSurvivesTheRecreationOfItsNodeWright(t *testing.T) {
 }
 
 func TestErasedFaultSurvivesAnEditOfThePolicy(t *testing.T) {
+	t.Parallel()
 	simulate(t, onPool(func(p *pool) {
 		p.start(fleet.Options{Nodes: 2, Work: &fleet.Work{Takes: bootsIn(time.Minute), Cures: curedByAnyStep}})
 		node := p.Name(0)
@@ -81,29 +82,27 @@ func (p *pool) eraseFatalXid() {
 }
 
 func TestErasedFaultCountsDuringAHalt(t *testing.T) {
-	simulate(t, onPool(func(p *pool) {
-		p.forgetsFaults = true
-		p.liftBudget()
-		p.startUnderShippedPolicy(12, func(int) bool { return true })
-		p.patch("repairpolicy/default", "{limits: {maxQuarantined: 1}}")
+	t.Parallel()
+	erasingFleet(12).run(t, func(g *gpuFleet) {
+		g.liftBudget()
+		g.patch("repairpolicy/default", "{limits: {maxQuarantined: 1}}")
 		for i := 1; i <= 2; i++ {
-			p.reportGPU(i, "XidFatal")
-			p.awaitState("the quarantine", p.hasQuarantined(strconv.Itoa(i)))
+			g.reportGPU(i, "XidFatal")
+			g.awaitState("the quarantine", g.hasQuarantined(strconv.Itoa(i)))
 		}
-		p.awaitState("the halt", p.policyIs(fettlev1alpha1.RepairPolicyHalted, true))
-		p.eraseFatalXid()
-		p.stays(p.hasQuarantined("3"))
-	}))
+		g.awaitState("the halt", g.policyIs(fettlev1alpha1.RepairPolicyHalted, true))
+		g.eraseFatalXid()
+		g.stays(g.hasQuarantined("3"))
+	})
 }
 
 func TestPausedPolicyRemembersAnErasedFault(t *testing.T) {
-	simulate(t, onPool(func(p *pool) {
-		p.forgetsFaults = true
-		p.startUnderShippedPolicy(2, func(int) bool { return true })
-		p.patch("repairpolicy/default", "{paused: true}")
-		p.eraseFatalXid()
-		p.stays(p.hasQuarantined("0"))
-		p.patch("repairpolicy/default", "{paused: false}")
-		p.assertAfter(time.Minute, p.hasQuarantined("1"))
-	}))
+	t.Parallel()
+	erasingFleet(2).run(t, func(g *gpuFleet) {
+		g.patch("repairpolicy/default", "{paused: true}")
+		g.eraseFatalXid()
+		g.stays(g.hasQuarantined("0"))
+		g.patch("repairpolicy/default", "{paused: false}")
+		g.assertAfter(time.Minute, g.hasQuarantined("1"))
+	})
 }

@@ -84,7 +84,7 @@ func (p *pool) needsUpdate(i int) {
 }
 
 func (p *pool) resumePolicy() {
-	p.f.runOperation(p.t, fettlev1alpha1.OperationSpec{Action: fettlev1alpha1.ActionResume, RepairPolicy: p.name})
+	p.f.runOperation(p.t, fettlev1alpha1.OperationSpec{Action: fettlev1alpha1.ActionResume, RepairPolicy: p.policyName()})
 }
 
 func (p *pool) rolloutIsHalted(want bool) check {
@@ -163,9 +163,10 @@ func (l *rebootLog) has(count int) check {
 }
 
 func TestWorkThatKillsNodesHaltsUntilItIsResumed(t *testing.T) {
+	t.Parallel()
 	for name, work := range allPlannedWork {
 		t.Run(name, func(t *testing.T) {
-			simulate(t, withLeaders(func(p *pool, restart func(time.Duration)) {
+			simulate(t, onPool(func(p *pool) {
 				reboots := p.startHarmful(harmedFleet, func(node, number int) {
 					if number > 3 || !p.lasts(time.Minute) || p.KillNode(p.t.Context(), node) != nil || !p.lasts(6*time.Minute) {
 						return
@@ -174,7 +175,7 @@ func TestWorkThatKillsNodesHaltsUntilItIsResumed(t *testing.T) {
 				})
 				work.start(p)
 				p.awaitState("the halt", work.halted(p, true))
-				restart(time.Minute)
+				p.restart(time.Minute)
 				p.assertAfter(10*time.Minute, work.halted(p, true), reboots.has(3))
 				work.resume(p)
 				p.awaitState("the other nodes", work.halted(p, false), reboots.has(harmedFleet))
@@ -184,6 +185,7 @@ func TestWorkThatKillsNodesHaltsUntilItIsResumed(t *testing.T) {
 }
 
 func TestAnnouncedRemovalIsHarmOnlyIfTheNodeStayedNotReady(t *testing.T) {
+	t.Parallel()
 	const expiry = `{"spec":{"taints":[{"key":"karpenter.sh/disrupted","effect":"NoSchedule"}]}}`
 	for name, tc := range map[string]struct {
 		before, after time.Duration
@@ -220,9 +222,10 @@ func TestAnnouncedRemovalIsHarmOnlyIfTheNodeStayedNotReady(t *testing.T) {
 }
 
 func TestLateFaultsHaltWorkUntilTheNodesRecover(t *testing.T) {
+	t.Parallel()
 	for name, work := range allPlannedWork {
 		t.Run(name, func(t *testing.T) {
-			simulate(t, withLeaders(func(p *pool, restart func(time.Duration)) {
+			simulate(t, onPool(func(p *pool) {
 
 				reboots := p.startHarmful(harmedFleet, func(node, number int) {
 					if number <= 3 {
@@ -231,7 +234,7 @@ func TestLateFaultsHaltWorkUntilTheNodesRecover(t *testing.T) {
 				})
 				work.start(p)
 				p.awaitState("the halt", work.halted(p, true))
-				restart(time.Minute)
+				p.restart(time.Minute)
 				time.Sleep(5 * time.Minute)
 				started := len(reboots.list())
 				if started < 4 || started == harmedFleet {
@@ -246,6 +249,7 @@ func TestLateFaultsHaltWorkUntilTheNodesRecover(t *testing.T) {
 }
 
 func TestNodesThatGoDownAfterTheirReturnAreHarmed(t *testing.T) {
+	t.Parallel()
 	for name, work := range allPlannedWork {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, onPool(func(p *pool) {
@@ -264,6 +268,7 @@ func TestNodesThatGoDownAfterTheirReturnAreHarmed(t *testing.T) {
 }
 
 func TestLateFaultThatUntouchedNodesShareIsNoHarm(t *testing.T) {
+	t.Parallel()
 	for name, work := range allPlannedWork {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, onPool(func(p *pool) {
@@ -283,6 +288,7 @@ func TestLateFaultThatUntouchedNodesShareIsNoHarm(t *testing.T) {
 }
 
 func TestOneUntouchedNodeExcusesOnlyThree(t *testing.T) {
+	t.Parallel()
 	for _, kind := range []string{"rollout", "requests"} {
 		t.Run(kind, func(t *testing.T) {
 			simulate(t, onPool(func(p *pool) {
@@ -300,6 +306,7 @@ func TestOneUntouchedNodeExcusesOnlyThree(t *testing.T) {
 }
 
 func TestNodeThatRelapsesHasNotRecovered(t *testing.T) {
+	t.Parallel()
 	for _, kind := range []string{"rollout", "requests"} {
 		t.Run(kind, func(t *testing.T) {
 			simulate(t, onPool(func(p *pool) {
@@ -328,6 +335,7 @@ func (p *pool) replaceHarmful(node string) {
 }
 
 func TestRestoreDoesNotPassAHalt(t *testing.T) {
+	t.Parallel()
 	simulateRestore(t, func(p *restorable) {
 		p.patch("fleetpolicy/default", "{disruption: {maxUnavailable: 1}}")
 		reboots := p.startHarmful(harmedFleet, func(int, int) {})
@@ -349,6 +357,7 @@ func TestRestoreDoesNotPassAHalt(t *testing.T) {
 }
 
 func TestNewRequestDoesNotPassAHaltWhileAHarmfulOneIsReplaced(t *testing.T) {
+	t.Parallel()
 	for _, delay := range []time.Duration{0, 50 * time.Second} {
 		t.Run(delay.String(), func(t *testing.T) {
 			simulate(t, onPool(func(p *pool) {
@@ -372,6 +381,7 @@ func TestNewRequestDoesNotPassAHaltWhileAHarmfulOneIsReplaced(t *testing.T) {
 }
 
 func TestPlannedRuleDoesNotPassAHaltWhileAHarmfulRepairIsReplaced(t *testing.T) {
+	t.Parallel()
 	simulateRestore(t, func(p *restorable) {
 		p.patch("fleetpolicy/default", "{disruption: {maxUnavailable: 4}}")
 		reboots := p.startHarmful(4, func(int, int) {})
@@ -395,6 +405,7 @@ func TestPlannedRuleDoesNotPassAHaltWhileAHarmfulRepairIsReplaced(t *testing.T) 
 }
 
 func TestCheckThatHasNeverPassedIsNoLateFault(t *testing.T) {
+	t.Parallel()
 	simulate(t, onPool(func(p *pool) {
 		p.startHarmful(3, func(int, int) {})
 		for i := range p.Size() {
@@ -410,6 +421,7 @@ func TestCheckThatHasNeverPassedIsNoLateFault(t *testing.T) {
 }
 
 func TestLateFaultsNeedThreeWhateverTheThreshold(t *testing.T) {
+	t.Parallel()
 	for _, harmed := range []int{2, 3} {
 		t.Run(fmt.Sprint(harmed), func(t *testing.T) {
 			simulate(t, onPool(func(p *pool) {
@@ -432,6 +444,7 @@ func TestLateFaultsNeedThreeWhateverTheThreshold(t *testing.T) {
 }
 
 func TestRepairDoesNotEndAHaltButANewVersionDoes(t *testing.T) {
+	t.Parallel()
 	simulate(t, onPool(func(p *pool) {
 		reboots := p.startHarmful(harmedFleet, func(node, number int) {
 			if number <= 3 {
@@ -452,6 +465,7 @@ func TestRepairDoesNotEndAHaltButANewVersionDoes(t *testing.T) {
 }
 
 func TestFailedNodesHaltARolloutUnlessItHasAThreshold(t *testing.T) {
+	t.Parallel()
 	for name, threshold := range map[string]*int32{"by default": nil, "with failureThreshold": new(int32(100))} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, onPool(func(p *pool) {
@@ -468,6 +482,7 @@ func TestFailedNodesHaltARolloutUnlessItHasAThreshold(t *testing.T) {
 }
 
 func TestHaltReleasesANodeThatWaitsForItsDrain(t *testing.T) {
+	t.Parallel()
 	simulate(t, onPool(func(p *pool) {
 		reboots := p.startHarmful(harmedFleet, func(int, int) {})
 		unblock := p.blockDrain(p.Name(3))
@@ -483,6 +498,7 @@ func TestHaltReleasesANodeThatWaitsForItsDrain(t *testing.T) {
 }
 
 func TestHaltedRequestsLeaveTheirNodesToARollout(t *testing.T) {
+	t.Parallel()
 	simulate(t, onPool(func(p *pool) {
 		p.startHarmful(harmedFleet, func(node, number int) {
 			if number <= 3 {
@@ -498,6 +514,7 @@ func TestHaltedRequestsLeaveTheirNodesToARollout(t *testing.T) {
 }
 
 func TestFaultForAQuarantineCountsDuringOtherWork(t *testing.T) {
+	t.Parallel()
 	const rules = "rules: [{name: broken, when: [{reasons: [XidFatal]}], steps: [{quarantine: {}}]}, {name: disk, when: [{check: " + diskCheck + "}], steps: [{reboot: {}}]}]"
 	for name, start := range map[string]func(*pool){
 		"rollout": func(p *pool) { p.rollOut(p.Name(0)) },
@@ -539,6 +556,7 @@ func TestFaultForAQuarantineCountsDuringOtherWork(t *testing.T) {
 }
 
 func TestRepairIsNotQuarantinedForItsOwnFault(t *testing.T) {
+	t.Parallel()
 	simulate(t, onPool(func(p *pool) {
 		p.start(fleet.Options{Nodes: 1, Work: &fleet.Work{Takes: bootsIn(time.Minute), Cures: curedByAnyStep}})
 		p.policy("rules: [{name: known, when: [{reasons: [Simulated]}], steps: [{reboot: {}}]}, {name: other, when: [{check: " + gpuCheck + "}], steps: [{quarantine: {}}]}]")

@@ -14,6 +14,7 @@ import (
 const onHold, holdEnded = "OnHold/AwaitsRelease hold=", "Succeeded/Verified hold=Succeeded"
 
 func TestRebootOnHold(t *testing.T) {
+	t.Parallel()
 	for name, scenario := range map[string]func(*pool){
 		"the node stays cordoned and needs no budget": rebootsOnHold,
 		"a release waits for the reboot":              releasesDuringAReboot,

@@ -13,9 +13,10 @@ import (
 )
 
 func TestHoldKeepsAReimagedNode(t *testing.T) {
+	t.Parallel()
 	for name, absent := range map[string]bool{"the name is absent for a while": true, "the Node is replaced between two leaders": false} {
 		t.Run(name, func(t *testing.T) {
-			simulate(t, withLeaders(func(p *pool, restart func(time.Duration)) {
+			simulate(t, onPool(func(p *pool) {
 				p.start(fleet.Options{Nodes: 1, Work: &fleet.Work{}})
 				node := p.Name(0)
 				hold := p.request(node, "[{hold: {}}]")
@@ -33,7 +34,7 @@ func TestHoldKeepsAReimagedNode(t *testing.T) {
 				if absent {
 					reimage()
 					p.awaitState("the hold to wait", p.history(node, "OnHold/AwaitsNode hold="))
-					restart(2 * time.Hour)
+					p.restart(2 * time.Hour)
 					p.f.settle()
 					rejoin()
 				} else {
@@ -43,7 +44,7 @@ func TestHoldKeepsAReimagedNode(t *testing.T) {
 						reimage()
 						rejoin()
 					})
-					restart(time.Minute)
+					p.restart(time.Minute)
 					<-replaced
 				}
 				p.awaitState("the hold to take the new Node", onHold, p.shows(hold, "{.status.nodeUID}", string(p.f.node(p.t, node).UID)))
@@ -62,6 +63,7 @@ func TestHoldKeepsAReimagedNode(t *testing.T) {
 }
 
 func TestHoldWithoutItsNodeBlocksNothingAndCanBeEnded(t *testing.T) {
+	t.Parallel()
 	for _, end := range []string{"released", "cancelled", "deleted"} {
 		t.Run(end, func(t *testing.T) {
 			simulate(t, onPool(func(p *pool) {

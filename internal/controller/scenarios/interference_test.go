@@ -29,6 +29,7 @@ func (p *pool) dropGPU(i int) {
 }
 
 func TestNodeThatCrashesDuringItsDrainIsVerified(t *testing.T) {
+	t.Parallel()
 	repairWith := func(settings ...string) func(*pool) {
 		return func(p *pool) {
 			p.policy(append(settings, rebootsGPUs)...)
@@ -75,6 +76,7 @@ func (p *pool) startCarefulRollout(nodes int) {
 }
 
 func TestHarmIsNotForgotten(t *testing.T) {
+	t.Parallel()
 	for name, interfere := range map[string]func(*pool){
 		"the HostWork is lost": func(p *pool) {
 			p.remove("hostwork/" + p.Name(0))
@@ -99,6 +101,7 @@ func TestHarmIsNotForgotten(t *testing.T) {
 }
 
 func TestBlockedDrainDelaysAnUrgentRepairOnlyForAWhile(t *testing.T) {
+	t.Parallel()
 	for faulty, name := range []string{"on its node", "on another node"} {
 		t.Run(name, func(t *testing.T) {
 			forEachRebootingWork(t, func(p *pool, work rebootingWork) {
@@ -118,6 +121,7 @@ func TestBlockedDrainDelaysAnUrgentRepairOnlyForAWhile(t *testing.T) {
 }
 
 func TestGuardThatClosesDuringAStageDelaysTheInterrupt(t *testing.T) {
+	t.Parallel()
 	for busy, reason := range []string{"OtherController", "ControlPlaneBusy"} {
 		t.Run(reason, func(t *testing.T) {
 			simulate(t, onPool(func(p *pool) {
@@ -138,6 +142,7 @@ func TestGuardThatClosesDuringAStageDelaysTheInterrupt(t *testing.T) {
 }
 
 func TestRecreatedRequestWithAnotherTimeoutDoesNotRunAgain(t *testing.T) {
+	t.Parallel()
 	simulate(t, onPool(func(p *pool) {
 		p.startSlow(1)
 		request := p.request(p.Name(0), reboot)
@@ -150,6 +155,7 @@ func TestRecreatedRequestWithAnotherTimeoutDoesNotRunAgain(t *testing.T) {
 }
 
 func TestRepairOfAnIgnoredNodeNamesItsWait(t *testing.T) {
+	t.Parallel()
 	simulate(t, onPool(func(p *pool) {
 		p.startSlow(1)
 		node := p.Name(0)

@@ -1,7 +1,6 @@
 package scenarios
 
 import (
-	"os"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -30,23 +29,6 @@ func bootsIn(d time.Duration) func(int, stages.Task) time.Duration {
 	}
 }
 
-// withLeaders is like onPool. restart replaces the controller, and leaves the cluster without one for a time.
-func withLeaders(scenario func(p *pool, restart func(gap time.Duration))) func(*testing.T, *fixture) {
-	return func(t *testing.T, f *fixture) {
-		p := f.objects(t)
-		p.name = "gpus"
-		policy, err := os.ReadFile(repoRoot + "deploy/rollouts/fleetpolicy.yaml")
-		must.NoError(p.t, err)
-		p.apply("%s", policy)
-		leader := f.startController(t)
-		scenario(p, func(gap time.Duration) {
-			leader.Stop()
-			time.Sleep(gap)
-			leader = f.startController(t)
-		})
-	}
-}
-
 // only returns the only Maintenance of a node.
 func (p *pool) only(node string) string {
 	p.t.Helper()
@@ -62,6 +44,7 @@ func (p *pool) recovered(node string) check {
 }
 
 func TestLateNodeReturnsToService(t *testing.T) {
+	t.Parallel()
 	simulate(t, onPool(func(p *pool) {
 		p.start(fleet.Options{Nodes: 1, Work: &fleet.Work{Takes: bootsIn(40 * time.Minute)}})
 		node := p.Name(0)
@@ -74,19 +57,21 @@ func TestLateNodeReturnsToService(t *testing.T) {
 
 // The kubelet is Ready after 28 minutes, and the agent after 35. The step times out between them.
 func TestNodeWhoseAgentReturnsLateReturnsToService(t *testing.T) {
-	simulate(t, withLeaders(func(p *pool, restart func(time.Duration)) {
+	t.Parallel()
+	simulate(t, onPool(func(p *pool) {
 		p.start(fleet.Options{Nodes: 1, LeaseInterval: time.Minute, Work: &fleet.Work{Takes: bootsIn(35 * time.Minute)}})
 		node := p.Name(0)
 		p.request(node, "[{reboot: {}, timeout: 10m}]")
 		time.Sleep(time.Minute)
-		restart(21 * time.Minute)
+		p.restart(21 * time.Minute)
 		p.awaitState("the quarantine", p.history(node, timedOut), p.TakesPods(node, false))
 		p.awaitState("the return", p.recovered(node))
 	}))
 }
 
 func TestLateNodeIsTestedAndSoakedAcrossLeaders(t *testing.T) {
-	simulate(t, withLeaders(func(p *pool, restart func(time.Duration)) {
+	t.Parallel()
+	simulate(t, onPool(func(p *pool) {
 		var tests atomic.Int32
 		p.start(fleet.Options{Nodes: 1, Work: &fleet.Work{Takes: bootsIn(40 * time.Minute), Cures: func(_ int, task stages.Task) []string {
 			if task.Stage == stages.Apply {
@@ -110,7 +95,7 @@ func TestLateNodeIsTestedAndSoakedAcrossLeaders(t *testing.T) {
 		p.stays(paused)
 		p.patch("repairpolicy/"+p.name, "{paused: false}")
 		p.awaitState("the test", p.shows(repair, "{.status.admission.drained}", "true"))
-		restart(0)
+		p.restart(0)
 		soaks := await.All(p.contains(repair, "{.status.waitingFor.message}", "must stay stable"), p.TakesPods(node, false), p.Says(node, fettlev1alpha1.ConditionQuarantined, "True", ""))
 		p.awaitState("the soak", soaks)
 		p.stays(soaks)
@@ -123,6 +108,7 @@ func TestLateNodeIsTestedAndSoakedAcrossLeaders(t *testing.T) {
 }
 
 func TestLateNodeThatFailsStaysInQuarantine(t *testing.T) {
+	t.Parallel()
 	for name, tc := range map[string]struct {
 		cures     bool
 		testFails bool
@@ -137,7 +123,7 @@ func TestLateNodeThatFailsStaysInQuarantine(t *testing.T) {
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			simulate(t, withLeaders(func(p *pool, restart func(time.Duration)) {
+			simulate(t, onPool(func(p *pool) {
 				work := &fleet.Work{Takes: bootsIn(35 * time.Minute), Fails: func(_ int, task stages.Task) bool { return tc.testFails && task.Stage == stages.Apply }}
 				if tc.cures {
 					work.Cures = curedByAnyStep
@@ -154,7 +140,7 @@ func TestLateNodeThatFailsStaysInQuarantine(t *testing.T) {
 				p.awaitState("the verification to fail", failed)
 				must.NoError(p.t, p.ClearCheck(p.t.Context(), 0, gpuCheck))
 				must.NoError(p.t, p.ClearCheck(p.t.Context(), 0, diskCheck))
-				restart(0)
+				p.restart(0)
 				p.stays(failed)
 			}))
 		})
@@ -162,6 +148,7 @@ func TestLateNodeThatFailsStaysInQuarantine(t *testing.T) {
 }
 
 func TestLateNodeIsVerifiedAfterItsQuarantineWasRecreated(t *testing.T) {
+	t.Parallel()
 	simulate(t, onPool(func(p *pool) {
 		p.start(fleet.Options{Nodes: 2, Work: &fleet.Work{Takes: bootsIn(40 * time.Minute)}})
 		p.liftBudget()
@@ -182,6 +169,7 @@ func TestLateNodeIsVerifiedAfterItsQuarantineWasRecreated(t *testing.T) {
 }
 
 func TestLateNodeOfARolloutReturnsToService(t *testing.T) {
+	t.Parallel()
 	for name, policy := range map[string]string{"by default": "", "although it has halted the rollout": "strict"} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, onPool(func(p *pool) {

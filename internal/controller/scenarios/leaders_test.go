@@ -51,7 +51,8 @@ func (f *fixture) leader(t *testing.T) string {
 }
 
 func TestStandbyLeadsOnlyWhileNoOtherReplicaRuns(t *testing.T) {
-	simulate(t, func(t *testing.T, f *fixture) {
+	t.Parallel()
+	simulateAllTimers(t, func(t *testing.T, f *fixture) {
 		// waitForLeader also checks that the leader works, by creating a node that it has to taint.
 		waitForLeader := func(node string, standby bool) {
 			t.Helper()
@@ -78,7 +79,8 @@ func TestStandbyLeadsOnlyWhileNoOtherReplicaRuns(t *testing.T) {
 // The leader is killed, or its requests are held back until another replica has taken over. The admitted and cordoned nodes must never
 // exceed the budget, and each node must be admitted once.
 func TestRolloutSurvivesLeaderFailover(t *testing.T) {
-	simulate(t, func(t *testing.T, f *fixture) {
+	t.Parallel()
+	simulateAllTimers(t, func(t *testing.T, f *fixture) {
 		const nodes, budget = 12, 3
 		f.createNodes(t, nodes)
 		for i := range nodes {
@@ -154,7 +156,8 @@ func TestRolloutSurvivesLeaderFailover(t *testing.T) {
 }
 
 func TestIdleLeaderOnlyRenewsItsLeases(t *testing.T) {
-	simulate(t, func(t *testing.T, f *fixture) {
+	t.Parallel()
+	simulateAllTimers(t, func(t *testing.T, f *fixture) {
 		for _, crd := range []string{"nodewrights", "deploymentpolicies"} { // with them, it looks for NVIDIA's operator every 10 s
 			must.NoError(t, f.Delete(t.Context(), named("crd/"+crd+"."+nodewrightv1alpha1.GroupVersion.Group)))
 		}

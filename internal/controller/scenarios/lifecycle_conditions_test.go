@@ -44,6 +44,7 @@ func (p *pool) recordConditions(name string) func(corev1.NodeConditionType) []bo
 
 // Rules and other controllers act on these conditions, so they must not flap while the controller's knowledge catches up.
 func TestLifecycleConditionsAreSetOnce(t *testing.T) {
+	t.Parallel()
 	works := maps.Clone(rebootingWorks)
 	works["repair"] = rebootingWork{
 		start: func(p *pool, _ string) {
@@ -104,6 +105,7 @@ func TestLifecycleConditionsAreSetOnce(t *testing.T) {
 }
 
 func TestNewLeaderKeepsMaintenancePlannedOnQueuedNodes(t *testing.T) {
+	t.Parallel()
 	simulateRestore(t, func(p *restorable) {
 		p.rebootOrder(2)
 		p.patch("fleetpolicy/default", "{disruption: {maxUnavailable: 1}}")

@@ -16,7 +16,8 @@ import (
 
 // TestAgents runs one controller with agents that run, stop and recover.
 func TestAgents(t *testing.T) {
-	simulate(t, func(t *testing.T, f *fixture) {
+	t.Parallel()
+	simulateAllTimers(t, func(t *testing.T, f *fixture) {
 		stop := f.startController(t).Stop
 
 		silentNode := f.addNode(t, "silent", "agents")

@@ -69,7 +69,8 @@ func (f *fixture) watchdogHolder(t *testing.T) string {
 
 // TestFleet runs one controller with a fleet in which most agents stop.
 func TestFleet(t *testing.T) {
-	simulate(t, func(t *testing.T, f *fixture) {
+	t.Parallel()
+	simulateAllTimers(t, func(t *testing.T, f *fixture) {
 		stop := f.startController(t).Stop
 		agents := f.startAgents(t, "fleet", 10)
 		f.createRule(t, "healthy", "fleet", func(r *rule) { r.Spec.Conditions[0].Type = fettlev1alpha1.ConditionHealthy })
@@ -167,7 +168,8 @@ func TestFleet(t *testing.T) {
 // This happens if Fettle was removed without letting the agents remove their conditions, and the controller is
 // reinstalled before them.
 func TestLeftoverConditionsWithoutAgentsSuspendMarking(t *testing.T) {
-	simulate(t, func(t *testing.T, f *fixture) {
+	t.Parallel()
+	simulateAllTimers(t, func(t *testing.T, f *fixture) {
 		var gone []*agent
 		for i := range 4 {
 			n := f.addNode(t, fmt.Sprint("left-", i), "left")
@@ -188,7 +190,8 @@ func TestLeftoverConditionsWithoutAgentsSuspendMarking(t *testing.T) {
 
 // TestAPIServerOutageMarksNoAgent stops the API server for longer than the grace period.
 func TestAPIServerOutageMarksNoAgent(t *testing.T) {
-	simulate(t, func(t *testing.T, f *fixture) {
+	t.Parallel()
+	simulateAllTimers(t, func(t *testing.T, f *fixture) {
 		f.startController(t)
 		agents := f.startAgents(t, "away", 4)
 		f.createPolicy(t)
@@ -208,7 +211,8 @@ func TestAPIServerOutageMarksNoAgent(t *testing.T) {
 
 // TestRestartsDoNotHideADeadAgent restarts the controller at intervals shorter than the grace period.
 func TestRestartsDoNotHideADeadAgent(t *testing.T) {
-	simulate(t, func(t *testing.T, f *fixture) {
+	t.Parallel()
+	simulateAllTimers(t, func(t *testing.T, f *fixture) {
 		stop := f.startController(t).Stop
 		agents := f.startAgents(t, "restart", 3)
 		agents[0].kill()

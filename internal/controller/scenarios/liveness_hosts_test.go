@@ -15,7 +15,8 @@ import (
 )
 
 func TestHostFollowsItsNode(t *testing.T) {
-	simulate(t, func(t *testing.T, f *fixture) {
+	t.Parallel()
+	simulateAllTimers(t, func(t *testing.T, f *fixture) {
 		f.startController(t)
 		node := f.addNode(t, "a", "hosts")
 		host := f.waitForHost(t, node)
@@ -41,7 +42,8 @@ func TestHostFollowsItsNode(t *testing.T) {
 }
 
 func TestSilenceOfAllAgentsIsVisible(t *testing.T) {
-	simulate(t, func(t *testing.T, f *fixture) {
+	t.Parallel()
+	simulateAllTimers(t, func(t *testing.T, f *fixture) {
 		p := f.objects(t)
 		agents := f.createNodes(t, 3)
 		f.startController(t)

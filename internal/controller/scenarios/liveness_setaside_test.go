@@ -20,6 +20,7 @@ func (p *pool) switchOff(first, last int) {
 }
 
 func TestNodesThatWereSetAsideDoNotSuspendTheFleet(t *testing.T) {
+	t.Parallel()
 	cordon := func(p *pool, i int) { p.setCordon(i, true) }
 	hold := func(p *pool, i int) { p.request(p.Name(i), "[{hold: {}}]") }
 	quarantine := func(p *pool, i int) { p.request(p.Name(i), "[{quarantine: {}}]") }
@@ -35,7 +36,7 @@ func TestNodesThatWereSetAsideDoNotSuspendTheFleet(t *testing.T) {
 		"off, then held":        {setAside: hold, offFirst: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			simulate(t, onPool(func(p *pool) {
+			simulateAllTimers(t, onPool(func(p *pool) {
 				p.liftBudget()
 				p.start(fleet.Options{Nodes: 6, Work: &fleet.Work{}})
 				if c.offFirst {
@@ -57,12 +58,13 @@ func TestNodesThatWereSetAsideDoNotSuspendTheFleet(t *testing.T) {
 }
 
 func TestOutageAmongCordonedNodesSuspendsTheFleet(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct{ cordoned, firstOff int }{
 		"the nodes in service stop":        {cordoned: 8, firstOff: 8},
 		"all stop, and one was in service": {cordoned: 10},
 	} {
 		t.Run(name, func(t *testing.T) {
-			simulate(t, onPool(func(p *pool) {
+			simulateAllTimers(t, onPool(func(p *pool) {
 				p.start(fleet.Options{Nodes: 11})
 				for i := range c.cordoned {
 					p.setCordon(i, true)
@@ -75,6 +77,7 @@ func TestOutageAmongCordonedNodesSuspendsTheFleet(t *testing.T) {
 }
 
 func TestNodesThatDieDuringWorkSuspendTheFleet(t *testing.T) {
+	t.Parallel()
 	forEachRebootingWork(t, func(p *pool, work rebootingWork) {
 		p.liftBudget()
 		p.start(fleet.Options{Nodes: 6, Work: &fleet.Work{}})

@@ -86,7 +86,10 @@ func (p *pool) namesAsLeft(pod *corev1.Pod) check {
 	}
 }
 
-func TestDrainEvictsLikeKubectl(t *testing.T) { simulate(t, onPool(evictsLikeKubectl)) }
+func TestDrainEvictsLikeKubectl(t *testing.T) {
+	t.Parallel()
+	simulate(t, onPool(evictsLikeKubectl))
+}
 
 func evictsLikeKubectl(p *pool) {
 	p.start(fleet.Options{Nodes: 2, Work: &fleet.Work{}})
@@ -128,6 +131,7 @@ func (p *pool) keepsOnlyPinnedReplacements() {
 }
 
 func TestDrainRecognizesReplacementsAcrossLeaders(t *testing.T) {
+	t.Parallel()
 	simulate(t, func(t *testing.T, f *fixture) {
 		p := &pool{Stack: &stack.Stack{Client: f}, t: t, f: f, name: "gpus"}
 		leader := f.startController(t)
@@ -153,6 +157,7 @@ func TestDrainRecognizesReplacementsAcrossLeaders(t *testing.T) {
 }
 
 func TestDrainKeepsSystemPodsOnTheLastNode(t *testing.T) {
+	t.Parallel()
 	for name, other := range map[string]string{
 		"cordoned": `{"spec":{"unschedulable":true}}`,
 		"tainted":  `{"spec":{"taints":[{"key":"reserved","effect":"NoSchedule"}]}}`,
@@ -174,6 +179,7 @@ func TestDrainKeepsSystemPodsOnTheLastNode(t *testing.T) {
 }
 
 func TestDrainWithAPodThatCannotTerminate(t *testing.T) {
+	t.Parallel()
 	const broken = "{external: {template: {apiVersion: example.org/v1, kind: MissingTemplate, name: bmc}}}"
 	const reset = "{runPackage: {image: example.com/reset, version: 1.0.0}}"
 	for name, tc := range map[string]struct {
@@ -214,6 +220,7 @@ func TestDrainWithAPodThatCannotTerminate(t *testing.T) {
 }
 
 func TestDrainTimeoutKeepsTheGracePeriod(t *testing.T) {
+	t.Parallel()
 	simulate(t, onPool(func(p *pool) {
 		p.start(fleet.Options{Nodes: 1, Work: &fleet.Work{Cures: curedByAnyStep}})
 		p.runOnFirstNode("stuck", hangsAfter(time.Second))
@@ -227,6 +234,7 @@ func TestDrainTimeoutKeepsTheGracePeriod(t *testing.T) {
 }
 
 func TestDrainOfARequestWaitsForAStuckPod(t *testing.T) {
+	t.Parallel()
 	simulate(t, onPool(func(p *pool) {
 		p.start(fleet.Options{Nodes: 1, Work: &fleet.Work{}})
 		p.runOnFirstNode("stuck", hangsAfter(time.Second))

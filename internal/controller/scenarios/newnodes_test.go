@@ -27,6 +27,7 @@ func runOnPools(t *testing.T, scenarios map[string]func(*pool), around func(p *p
 }
 
 func TestNewNodeLosesFailureTaint(t *testing.T) {
+	t.Parallel()
 	runOnPools(t, map[string]func(*pool){
 		"the fault is gone":      func(p *pool) { must.NoError(p.t, p.ClearCheck(p.t.Context(), 0, gpuCheck)) },
 		"the rule is deleted":    func(p *pool) { must.NoError(p.t, p.f.Delete(p.t.Context(), p.f.getRule(p.t, gpuRule))) },
@@ -60,6 +61,7 @@ func TestNewNodeLosesFailureTaint(t *testing.T) {
 }
 
 func TestNewNodeHasNotFailed(t *testing.T) {
+	t.Parallel()
 	runOnPools(t, map[string]func(*pool){
 		"the driver is missing": func(p *pool) { p.failAll("gpu-driver", "DriverNotLoaded") },
 		"a package runs": func(p *pool) {
@@ -96,6 +98,7 @@ func TestNewNodeHasNotFailed(t *testing.T) {
 
 // The shipped rule passes a node that has not reported yet, and has a limit.
 func TestNewNodeIsTaintedBeyondTheLimit(t *testing.T) {
+	t.Parallel()
 	for name, tc := range map[string]struct {
 		change func(*corev1.Node)
 		want   int
@@ -121,6 +124,7 @@ func TestNewNodeIsTaintedBeyondTheLimit(t *testing.T) {
 }
 
 func TestNewNodeLimitSurvivesLeaders(t *testing.T) {
+	t.Parallel()
 	simulate(t, func(t *testing.T, f *fixture) {
 		leader := f.startController(t)
 		p := &pool{Stack: &stack.Stack{Client: f}, t: t, f: f, name: "gpus"}
@@ -146,6 +150,7 @@ func TestNewNodeLimitSurvivesLeaders(t *testing.T) {
 }
 
 func TestNewNodeWithFailedPackage(t *testing.T) {
+	t.Parallel()
 	simulate(t, func(t *testing.T, f *fixture) {
 		leader := f.startController(t)
 		p := &pool{Stack: &stack.Stack{Client: f}, t: t, f: f, name: "gpus"}
@@ -168,6 +173,7 @@ func TestNewNodeWithFailedPackage(t *testing.T) {
 }
 
 func TestNewNodeRepairsShareTheLimit(t *testing.T) {
+	t.Parallel()
 	simulate(t, onPool(func(p *pool) {
 		p.gateOn(gpuReady)
 		p.launch(24, slowWork(), ofKarpenter)
@@ -188,6 +194,7 @@ func TestNewNodeRepairsShareTheLimit(t *testing.T) {
 }
 
 func TestNewNodeIsDrainedWithoutCordon(t *testing.T) {
+	t.Parallel()
 	simulate(t, onPool(func(p *pool) {
 		p.launch(1, slowWork(), ofKarpenter, withStartupTaint)
 		node := p.Name(0)
@@ -204,6 +211,7 @@ func TestNewNodeIsDrainedWithoutCordon(t *testing.T) {
 }
 
 func TestNewNodeIsCordonedLater(t *testing.T) {
+	t.Parallel()
 	runOnPools(t, map[string]func(*pool){
 		"a user removes the taint":       func(p *pool) { p.patch("node/"+p.Name(0), "{taints: null}") },
 		"Karpenter initializes the node": func(p *pool) { p.label(p.Name(0), "karpenter.sh/initialized", "true") },
@@ -224,6 +232,7 @@ func TestNewNodeIsCordonedLater(t *testing.T) {
 }
 
 func TestNewNodeIsCordonedWithTheRemovalOfItsTaint(t *testing.T) {
+	t.Parallel()
 	simulate(t, onPool(func(p *pool) {
 		p.gateOn("example.com/Network")
 		p.launch(1, slowWork(), ofKarpenter)
@@ -240,6 +249,7 @@ func TestNewNodeIsCordonedWithTheRemovalOfItsTaint(t *testing.T) {
 }
 
 func TestNewNodeBudget(t *testing.T) {
+	t.Parallel()
 	waits := func(p *pool) {
 		p.t.Helper()
 		p.f.awaitReport(p.t, p.name, "BudgetSpent")
@@ -306,6 +316,7 @@ spec:
 }
 
 func TestNewNodePoolLacksStartupTaint(t *testing.T) {
+	t.Parallel()
 	const nodePool = "{apiVersion: karpenter.sh/v1, kind: NodePool, metadata: {name: gpus}, spec: {template: {spec: {startupTaints: [%s]}}}}"
 	simulate(t, onPool(func(p *pool) {
 		p.apply(`
@@ -329,6 +340,7 @@ spec:
 }
 
 func TestNewNodeWithOtherFailedWork(t *testing.T) {
+	t.Parallel()
 	runOnPools(t, map[string]func(*pool){
 		"an optional NodeWright that has drained it counts": func(p *pool) {
 			p.gateOn("example.com/Network")
@@ -349,6 +361,7 @@ func TestNewNodeWithOtherFailedWork(t *testing.T) {
 }
 
 func TestNewNodeFinishesStartedWorkWithoutBudget(t *testing.T) {
+	t.Parallel()
 	simulate(t, onPool(func(p *pool) {
 		p.spendBudget()
 		p.launch(1, slowWork(), ofKarpenter, withStartupTaint)

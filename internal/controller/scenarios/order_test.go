@@ -52,6 +52,7 @@ func (p *pool) isPlanned(i int, want string) check {
 }
 
 func TestIdleNodesGoFirst(t *testing.T) {
+	t.Parallel()
 	forEachRebootingWork(t, func(p *pool, work rebootingWork) {
 		order := p.rebootOrder(4)
 		finishLong := p.runJob(p.Name(0))
@@ -70,6 +71,7 @@ func TestIdleNodesGoFirst(t *testing.T) {
 }
 
 func TestDomainIsFinishedBeforeTheNext(t *testing.T) {
+	t.Parallel()
 	for _, budget := range []int{1, 3} {
 		t.Run(fmt.Sprint("budget ", budget), func(t *testing.T) {
 			forEachRebootingWork(t, func(p *pool, work rebootingWork) {
@@ -94,6 +96,7 @@ func TestDomainIsFinishedBeforeTheNext(t *testing.T) {
 }
 
 func TestWhenIdleTakesNeitherCordonNorBudget(t *testing.T) {
+	t.Parallel()
 	for name, request := range map[string]func(*pool){
 		"request": func(p *pool) { p.request(p.Name(0), reboot+", whenIdle: true") },
 		"repair": func(p *pool) {
@@ -126,6 +129,7 @@ func TestWhenIdleTakesNeitherCordonNorBudget(t *testing.T) {
 }
 
 func TestWaysPastTheDefaultProtection(t *testing.T) {
+	t.Parallel()
 	for _, setting := range []string{"urgency: Urgent", "podNonInterruptLabels: {}", "podNonInterruptLabels: {matchLabels: {other: job}}"} {
 		t.Run(setting, func(t *testing.T) {
 			simulate(t, onPool(func(p *pool) {
@@ -141,6 +145,7 @@ func TestWaysPastTheDefaultProtection(t *testing.T) {
 }
 
 func TestNewNodeDoesNotWaitForTheJobOfAnother(t *testing.T) {
+	t.Parallel()
 	simulate(t, onPool(func(p *pool) {
 		p.park(rebootingWorks["request"])
 		p.patch("node/"+p.Name(1), "{taints: [{key: nodewright.nvidia.com, value: runtime-required, effect: NoSchedule}]}")
@@ -150,6 +155,7 @@ func TestNewNodeDoesNotWaitForTheJobOfAnother(t *testing.T) {
 }
 
 func TestBusyRequestFollowsTheIdleNodesOfARollout(t *testing.T) {
+	t.Parallel()
 	simulate(t, onPool(func(p *pool) {
 		p.rebootOrder(3)
 		p.runJob(p.Name(0))
@@ -161,6 +167,7 @@ func TestBusyRequestFollowsTheIdleNodesOfARollout(t *testing.T) {
 }
 
 func TestWaitingWhenIdleRepairBlocksNothing(t *testing.T) {
+	t.Parallel()
 	const rules = "rules: [{name: disk, whenIdle: true, when: [{check: " + diskCheck + "}], steps: [{reboot: {}}]}, " +
 		"{name: gpu, when: [{check: " + gpuCheck + "}], steps: [{reboot: {}}]}]"
 	for name, then := range map[string]func(p *pool, finishJob func()){
@@ -192,6 +199,7 @@ func TestWaitingWhenIdleRepairBlocksNothing(t *testing.T) {
 }
 
 func TestInvalidDefaultSelectorCordonsNothing(t *testing.T) {
+	t.Parallel()
 	simulate(t, onPool(func(p *pool) {
 		p.rebootOrder(2)
 		p.patch("fleetpolicy/default", "{podNonInterruptLabels: {matchExpressions: [{key: job, operator: exists}]}}")

@@ -37,6 +37,7 @@ func (p *pool) park(work rebootingWork) (finishJob func()) {
 }
 
 func TestUrgentWorkTakesTheBudgetOfAParkedNode(t *testing.T) {
+	t.Parallel()
 	forEachRebootingWork(t, func(p *pool, work rebootingWork) {
 		p.budgetAllNodes()
 		finishJob := p.park(work)
@@ -55,6 +56,7 @@ func TestUrgentWorkTakesTheBudgetOfAParkedNode(t *testing.T) {
 }
 
 func TestUrgentRepairTakesAParkedNode(t *testing.T) {
+	t.Parallel()
 	forEachRebootingWork(t, func(p *pool, work rebootingWork) {
 		p.park(work)
 		p.policy(rebootsGPUs)
@@ -64,6 +66,7 @@ func TestUrgentRepairTakesAParkedNode(t *testing.T) {
 }
 
 func TestRepairThatWaitsForJobsDoesNotCountInMaxActive(t *testing.T) {
+	t.Parallel()
 	simulate(t, onPool(func(p *pool) {
 		p.start(fleet.Options{Nodes: 3, Work: &fleet.Work{Cures: curedByAnyStep}})
 		p.liftBudget()
@@ -82,6 +85,7 @@ func TestRepairThatWaitsForJobsDoesNotCountInMaxActive(t *testing.T) {
 }
 
 func TestGateIsCheckedAgainUntilTheFirstEviction(t *testing.T) {
+	t.Parallel()
 	forEachRebootingWork(t, func(p *pool, work rebootingWork) {
 		p.f.setRouter(p.t, 1)
 		p.patch("fleetpolicy/default", "{healthGate: {objects: [{apiVersion: apps/v1, kind: Deployment, namespace: inference, name: router}]}}")
@@ -105,6 +109,7 @@ func TestGateIsCheckedAgainUntilTheFirstEviction(t *testing.T) {
 }
 
 func TestRepairsRunWhenNoNodeWillFreeTheBudget(t *testing.T) {
+	t.Parallel()
 	simulate(t, onPool(func(p *pool) {
 		const incurable = 2
 		p.start(fleet.Options{Nodes: 4, Work: &fleet.Work{Cures: func(node int, task stages.Task) []string {

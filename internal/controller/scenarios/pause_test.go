@@ -32,6 +32,7 @@ func (p *pool) assertAfter(d time.Duration, checks ...check) {
 }
 
 func TestFleetPause(t *testing.T) {
+	t.Parallel()
 	for name, scenario := range map[string]func(*pool){
 		"no kind of work starts":                     pauseAdmitsNothing,
 		"drains stop and do not time out":            pauseStopsDrains,
@@ -128,6 +129,7 @@ func pauseLetsNodesReturn(p *pool) {
 }
 
 func TestNewControllerObeysThePauseOfAnInvalidPolicy(t *testing.T) {
+	t.Parallel()
 	simulate(t, func(t *testing.T, f *fixture) {
 		f.createNodes(t, 1)
 		policy := &fettlev1alpha1.FleetPolicy{}

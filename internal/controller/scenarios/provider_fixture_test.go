@@ -118,7 +118,7 @@ func (c *cloud) backUp() *unstructured.Unstructured {
 
 // lose removes a Maintenance without the controller's cleanup, and starts a new leader.
 func (c *cloud) lose(saved *unstructured.Unstructured) {
-	c.leading.Stop()
+	c.leader.Stop()
 	must.NoError(c.t, c.Client.Patch(c.t.Context(), saved.DeepCopy(), client.RawPatch(types.MergePatchType, []byte(`{"metadata":{"finalizers":null}}`))))
 	c.remove("maintenance/" + saved.GetName())
 	c.startLeader()

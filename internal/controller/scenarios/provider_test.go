@@ -21,6 +21,7 @@ const (
 )
 
 func TestProviderOnGKE(t *testing.T) {
+	t.Parallel()
 	remembered := fleet.Failure("gpu-xid", "XidFatal", fleet.GPUAddress(1))
 	fleetSetup{gpuNodes: 4}.onCloud(t, "gke", "", map[string]func(*cloud){
 		"the drained node returns much later with another GPU": func(c *cloud) {
@@ -63,7 +64,7 @@ func TestProviderOnGKE(t *testing.T) {
 		},
 		"a failure ends in a ticket, also with a new leader": func(c *cloud) {
 			c.report(failedRemap, 0)
-			c.leading.Stop()
+			c.leader.Stop()
 			c.endRequest(0)
 			c.startLeader()
 			c.after(70*time.Minute, c.is(providerFailed), c.tickets().are(0), c.asked("XID"))
@@ -77,7 +78,7 @@ func TestProviderOnGKE(t *testing.T) {
 			}})
 			c.fail(failedRemap, 0)
 			c.after(3*time.Minute, c.is("Working/LabelingNode *"), c.asked("XID"))
-			c.leading.Stop()
+			c.leader.Stop()
 			c.endRequest(0)
 			c.f.sim.ControllerConn.SetFaults(memapi.Faults{})
 			c.startLeader()
@@ -165,6 +166,7 @@ func TestProviderOnGKE(t *testing.T) {
 }
 
 func TestProviderOnHyperPod(t *testing.T) {
+	t.Parallel()
 	const reboots, replaces = "UnschedulablePendingReboot", "UnschedulablePendingReplacement"
 	fleetSetup{gpuNodes: 4}.onCloud(t, "hyperpod", "Schedulable", map[string]func(*cloud){
 		"a reboot is verified after the deep checks, and HyperPod's own request then stops ours": func(c *cloud) {
@@ -223,6 +225,7 @@ func TestProviderOnHyperPod(t *testing.T) {
 }
 
 func TestProviderGetsNoHostOfAnIncident(t *testing.T) {
+	t.Parallel()
 	racksOfSix(12).onCloud(t, "gke", "", map[string]func(*cloud){
 		"a reboot cures the rack at once": func(c *cloud) {
 			c.failUntilReboot(nvLinkDown, c.rack(0)...)

@@ -98,7 +98,8 @@ func withoutGPUs() (conditions []fleet.Condition) {
 }
 
 func TestOrdinaryLifeOfTheControllerIsQuiet(t *testing.T) {
-	simulate(t, func(t *testing.T, f *fixture) {
+	t.Parallel()
+	simulateAllTimers(t, func(t *testing.T, f *fixture) {
 		log := &errorLog{}
 		start := func(standby bool) *simcluster.Controller { return f.startController(t, log.elected(standby)) }
 
@@ -154,7 +155,8 @@ func TestOrdinaryLifeOfTheControllerIsQuiet(t *testing.T) {
 }
 
 func TestLosingTheRaceForTheLeaderLeaseIsQuiet(t *testing.T) {
-	simulate(t, func(t *testing.T, f *fixture) {
+	t.Parallel()
+	simulateAllTimers(t, func(t *testing.T, f *fixture) {
 		f.createRecordsPolicy(t)
 		log := &errorLog{}
 		slowReads := f.observedConfig(func(r *http.Request, _ *http.Response) {
@@ -173,7 +175,8 @@ func TestLosingTheRaceForTheLeaderLeaseIsQuiet(t *testing.T) {
 }
 
 func TestLossOfTheLeaderLeaseIsAnError(t *testing.T) {
-	simulate(t, func(t *testing.T, f *fixture) {
+	t.Parallel()
+	simulateAllTimers(t, func(t *testing.T, f *fixture) {
 		f.createRecordsPolicy(t)
 		log := &errorLog{}
 		o := controller.DefaultOptions()
@@ -193,7 +196,8 @@ func TestLossOfTheLeaderLeaseIsAnError(t *testing.T) {
 }
 
 func TestMissingRecordsPolicyIsAnError(t *testing.T) {
-	simulate(t, func(t *testing.T, f *fixture) {
+	t.Parallel()
+	simulateAllTimers(t, func(t *testing.T, f *fixture) {
 		log := &errorLog{}
 		f.startController(t, log.elected(false))
 		f.waiter().Observed(t, "the error", func() (bool, string) { return strings.Contains(log.String(), "not protected"), log.String() })
@@ -201,6 +205,7 @@ func TestMissingRecordsPolicyIsAnError(t *testing.T) {
 }
 
 func TestRuleWarnsAboutAConditionThatItCannotGet(t *testing.T) {
+	t.Parallel()
 	for name, change := range map[string]func(*readinessv1alpha1.NodeReadinessRule){
 		"a typo": func(r *readinessv1alpha1.NodeReadinessRule) {
 			r.Spec.Conditions[0].Type = "fettle.dev/GPUHardwareHelthy"
@@ -208,7 +213,7 @@ func TestRuleWarnsAboutAConditionThatItCannotGet(t *testing.T) {
 		"no defaultStatus": func(r *readinessv1alpha1.NodeReadinessRule) { r.Spec.Conditions[0].DefaultStatus = "" },
 	} {
 		t.Run(name, func(t *testing.T) {
-			simulate(t, func(t *testing.T, f *fixture) {
+			simulateAllTimers(t, func(t *testing.T, f *fixture) {
 				f.startController(t)
 				f.createExampleRule(t, "gpu-hardware", change)
 				f.settle()

@@ -48,6 +48,7 @@ func (g *gpuFleet) expectRackCured(limit time.Duration, nodes []int) {
 }
 
 func TestRackClosesForASwitchFault(t *testing.T) {
+	t.Parallel()
 	onRacks(t, func(g *gpuFleet) {
 		rack := g.rack(1)
 		others := slices.Concat(g.rack(0), span(2*rackSize, g.Size()))
@@ -64,6 +65,7 @@ func TestRackClosesForASwitchFault(t *testing.T) {
 }
 
 func TestRackIsWholeAfterAReboot(t *testing.T) {
+	t.Parallel()
 	for _, tc := range []struct {
 		fault fettlev1alpha1.HostCheck
 		limit time.Duration
@@ -87,6 +89,7 @@ func TestRackIsWholeAfterAReboot(t *testing.T) {
 }
 
 func TestRackWithADegradedFabricFinishesItsJob(t *testing.T) {
+	t.Parallel()
 	racksOfSix(12).run(t, func(g *gpuFleet) {
 		g.startJob(span(1, 6)...)
 		g.failUntilReboot(fabricDegraded, g.rack(0)...)
@@ -97,6 +100,7 @@ func TestRackWithADegradedFabricFinishesItsJob(t *testing.T) {
 }
 
 func TestRackWithSeveralSymptomsHasOneTicket(t *testing.T) {
+	t.Parallel()
 	racksOfSix(12).run(t, func(g *gpuFleet) {
 		g.setClique(strings.TrimSuffix(rackName(0), "2")+"0", 3, 4)
 		g.fail(nvLinkDown, 0, 1, 2, 3)
@@ -109,6 +113,7 @@ func TestRackWithSeveralSymptomsHasOneTicket(t *testing.T) {
 }
 
 func TestRackKeepsItsSoundHalf(t *testing.T) {
+	t.Parallel()
 	tier.Full(t)
 	rackFleet(2).run(t, func(g *gpuFleet) {
 		half := span(0, rackSize/2)
@@ -122,6 +127,7 @@ func TestRackKeepsItsSoundHalf(t *testing.T) {
 
 // The racks have six and four nodes, so the fault closes over half of the pool.
 func TestRackIsRepairedBesideStrayNodes(t *testing.T) {
+	t.Parallel()
 	for name, lead := range map[string]time.Duration{"earlier": incidentGap, "in the same incident": time.Minute} {
 		racksOfSix(10).runAs(t, name, func(g *gpuFleet) {
 			g.startJob(g.rack(0)...)
@@ -138,6 +144,7 @@ func TestRackIsRepairedBesideStrayNodes(t *testing.T) {
 }
 
 func TestRacksOfOneIncidentHaveTheirOwnTrials(t *testing.T) {
+	t.Parallel()
 	fleetSetup{gpuNodes: 30, nodesPerRack: 3}.run(t, func(g *gpuFleet) {
 		g.failUntilReboot(lostGPU, g.rack(0)...)
 		g.fail(lostGPU, g.rack(1)...)
@@ -146,6 +153,7 @@ func TestRacksOfOneIncidentHaveTheirOwnTrials(t *testing.T) {
 }
 
 func TestRackThatIsTheWholePoolClosesButKeepsItsJobs(t *testing.T) {
+	t.Parallel()
 	racksOfSix(6).run(t, func(g *gpuFleet) {
 		g.startJob(g.all()...)
 		g.failUntilReboot(nvLinkDown, g.all()...)
@@ -156,6 +164,7 @@ func TestRackThatIsTheWholePoolClosesButKeepsItsJobs(t *testing.T) {
 }
 
 func TestRackThatIsTheWholePoolReturnsAfterASwitchFault(t *testing.T) {
+	t.Parallel()
 	racksOfSix(6).run(t, func(g *gpuFleet) {
 		g.fail(nvLinkDown, g.all()...)
 		g.after(45*time.Minute, g.ticketCountIs(1), g.rackTicket(0).are(g.all()...), g.rebooted().number(1))
@@ -165,6 +174,7 @@ func TestRackThatIsTheWholePoolReturnsAfterASwitchFault(t *testing.T) {
 }
 
 func TestRacksLimitAWrongCheck(t *testing.T) {
+	t.Parallel()
 	for name, tc := range map[string]struct {
 		order  []int
 		closed int
@@ -185,6 +195,7 @@ func TestRacksLimitAWrongCheck(t *testing.T) {
 }
 
 func TestRackIsAStormWithoutWholeRacks(t *testing.T) {
+	t.Parallel()
 	racksOfSix(12).run(t, func(g *gpuFleet) {
 		g.patch("fleetpolicy/default", "{disruption: {wholeRacks: false}}")
 		g.after(time.Minute)
@@ -194,6 +205,7 @@ func TestRackIsAStormWithoutWholeRacks(t *testing.T) {
 }
 
 func TestRackReturnsAfterAPowerEvent(t *testing.T) {
+	t.Parallel()
 	racksOfSix(12).run(t, func(g *gpuFleet) {
 		braked := span(0, 4)
 		g.startJob(g.rack(0)...)
@@ -205,6 +217,7 @@ func TestRackReturnsAfterAPowerEvent(t *testing.T) {
 }
 
 func TestRackNeedsNoRepairForLinksThatAreBrieflyDown(t *testing.T) {
+	t.Parallel()
 	racksOfSix(12).run(t, func(g *gpuFleet) {
 		for rack := range 2 {
 			g.fail(nvLinkDown, g.rack(rack)...)

@@ -6,6 +6,7 @@ import (
 )
 
 func TestNodeStaysInItsRackWithoutTheLabel(t *testing.T) {
+	t.Parallel()
 	const zeros = "00000000-0000-0000-0000-000000000000.0"
 	fleetSetup{gpuNodes: 6, nodesPerRack: 3, beforeInstall: func(g *gpuFleet) { g.setClique(zeros, 5) }}.run(t, func(g *gpuFleet) {
 		g.after(time.Minute, g.inRack(rackName(0)).are(0, 1, 2), g.inRack("").are(5))

@@ -51,6 +51,7 @@ func (g *gpuFleet) forbidTwoVersions() {
 }
 
 func TestRolloutTakesWholeRacks(t *testing.T) {
+	t.Parallel()
 	onRacks(t, func(g *gpuFleet) {
 		count := g.Size() / rackSize
 		atOnce := max(count/10, 1) * rackSize
@@ -67,6 +68,7 @@ func TestRolloutTakesWholeRacks(t *testing.T) {
 }
 
 func TestRackWorkHaltsWithinTheFirstRack(t *testing.T) {
+	t.Parallel()
 	for name, start := range rackWork {
 		threeRacks().runAs(t, name+" that fails", func(g *gpuFleet) {
 			g.liftBudget()
@@ -91,13 +93,14 @@ func TestRackWorkHaltsWithinTheFirstRack(t *testing.T) {
 }
 
 func TestRackMovesTogether(t *testing.T) {
+	t.Parallel()
 	for name, scenario := range map[string]func(g *gpuFleet, start func(*gpuFleet)){
 		"waits for the last job": func(g *gpuFleet, start func(*gpuFleet)) {
 			g.startJobs(0, 3, 5, 10)
 			start(g)
 			g.after(10*time.Minute, g.closed().are(g.rack(0)...))
 			g.endJobs(3)
-			g.leading.Stop()
+			g.leader.Stop()
 			g.startLeader()
 			g.after(40*time.Minute, g.closed().are(g.rack(0)...), g.rebooted().none(), g.whyHas(2, "protected pods run on "+g.Name(0)))
 			g.endJobs(0)
@@ -112,7 +115,7 @@ func TestRackMovesTogether(t *testing.T) {
 			start(g)
 			g.after(2 * time.Minute)
 			allow := g.forbidUncordon(g.Name(0))
-			g.leading.Stop()
+			g.leader.Stop()
 			g.after(4 * time.Minute)
 			g.startLeader()
 			g.after(0, g.closed().are(g.rack(0)...))
@@ -189,13 +192,14 @@ func TestRackMovesTogether(t *testing.T) {
 }
 
 func TestRolloutKeepsOneVersionInEachRack(t *testing.T) {
+	t.Parallel()
 	const untolerated = "{taints: [{key: example.com/team, effect: NoSchedule}]}"
 	for name, scenario := range map[string]func(*gpuFleet){
 		"a skipped node stays closed until it has caught up": func(g *gpuFleet) {
 			g.patch("node/"+g.Name(2), untolerated)
 			g.rollOutDriver("1.0.0")
 			g.within(time.Hour, g.rebooted().number(14), g.cordons().are(2), g.whyHas(2, "the same version"))
-			g.leading.Stop()
+			g.leader.Stop()
 			g.startLeader()
 			g.rollOutDriver("2.0.0")
 			g.within(time.Hour, g.updatedTo("2.0.0").number(14), g.cordons().are(2))
@@ -278,6 +282,7 @@ func TestRolloutKeepsOneVersionInEachRack(t *testing.T) {
 }
 
 func TestNodeThatJoinsAnUpdatedRackCatchesUpAtOnce(t *testing.T) {
+	t.Parallel()
 	racksOfSix(12).run(t, func(g *gpuFleet) {
 		g.deleteNode(0)
 		g.startJob(g.rack(1)...)
@@ -292,6 +297,7 @@ func TestNodeThatJoinsAnUpdatedRackCatchesUpAtOnce(t *testing.T) {
 }
 
 func TestRollbackReachesAHaltedRack(t *testing.T) {
+	t.Parallel()
 	setup := threeRacks()
 	setup.taskFails = func(i int, task stages.Task) bool {
 		return i%5 < 3 && task.Version == "2.0.0" && task.Stage == stages.PostInterrupt
@@ -308,6 +314,7 @@ func TestRollbackReachesAHaltedRack(t *testing.T) {
 }
 
 func TestWorkOnOneNodeLeavesItsRackOpen(t *testing.T) {
+	t.Parallel()
 	threeRacks().run(t, func(g *gpuFleet) {
 		g.startJobs(3)
 		for _, node := range []string{g.Name(0), g.Name(5)} {

@@ -31,6 +31,7 @@ func (g *gpuFleet) ticketCountIs(want int) check {
 }
 
 func TestIncidentInARackHasOneTicket(t *testing.T) {
+	t.Parallel()
 	fleetSetup{gpuNodes: 20, nodesPerRack: 4}.run(t, func(g *gpuFleet) {
 		nodes := g.rack(0)
 		inGroup := g.withSeries("fettle_ticket", `rack="`+rackName(0), `ticket_group="`+rackName(0))
@@ -46,6 +47,7 @@ func TestIncidentInARackHasOneTicket(t *testing.T) {
 }
 
 func TestDeadRackHasOneTicket(t *testing.T) {
+	t.Parallel()
 	fleetSetup{gpuNodes: 8, nodesPerRack: 4}.run(t, func(g *gpuFleet) {
 		for _, i := range g.rack(1) {
 			g.powerOff(i)

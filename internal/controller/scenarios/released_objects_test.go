@@ -29,6 +29,7 @@ func readStored(t *testing.T, file string, into client.ObjectList) {
 }
 
 func TestReleasedRequestsOpenWhole(t *testing.T) {
+	t.Parallel()
 	readStored(t, "05541c18/maintenances.yaml", &fettlev1alpha1.MaintenanceList{})
 	readStored(t, "05541c18/operations.yaml", &fettlev1alpha1.OperationList{})
 	readStored(t, "05541c18/repairpolicies.yaml", &fettlev1alpha1.RepairPolicyList{})

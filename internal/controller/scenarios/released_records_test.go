@@ -87,7 +87,10 @@ func forEachRelease(t *testing.T, test func(*testing.T, releasedCluster)) {
 	}
 }
 
-func TestReleasedObjectsOpenWhole(t *testing.T) { forEachRelease(t, objectsOpenWhole) }
+func TestReleasedObjectsOpenWhole(t *testing.T) {
+	t.Parallel()
+	forEachRelease(t, objectsOpenWhole)
+}
 
 func objectsOpenWhole(t *testing.T, r releasedCluster) {
 	for file, list := range map[string]client.ObjectList{
@@ -111,6 +114,7 @@ func objectsOpenWhole(t *testing.T, r releasedCluster) {
 }
 
 func TestReleasedRecordsOpenWhole(t *testing.T) {
+	t.Parallel()
 	forEachRelease(t, func(t *testing.T, r releasedCluster) {
 		for _, m := range releasedObjects(t, r.commit, "maintenances") {
 			assertRecordOpens[fettlev1alpha1.MaintenanceStatus](t, &m)
@@ -125,6 +129,7 @@ func TestReleasedRecordsOpenWhole(t *testing.T) {
 }
 
 func TestReleasedOutagesOpenWhole(t *testing.T) {
+	t.Parallel()
 	for commit, nodes := range map[string][]string{
 		"704b3b14": {"finished", "lost-gpu", "rolling"},
 		"44fdc58c": {"awaits-job", "finished", "released", "rolled", "with-provider"},
@@ -139,6 +144,7 @@ func TestReleasedOutagesOpenWhole(t *testing.T) {
 }
 
 func TestReleasedGapsAndHarmOpenWhole(t *testing.T) {
+	t.Parallel()
 	const commit = "704b3b14"
 	assertOpens[observed.Gaps](t, releasedObjects(t, commit, "leases")[0].GetAnnotations()["fettle.dev/unobserved"])
 	var configMaps corev1.ConfigMapList
@@ -147,6 +153,7 @@ func TestReleasedGapsAndHarmOpenWhole(t *testing.T) {
 }
 
 func TestReleasedTaintKeepsItsOwner(t *testing.T) {
+	t.Parallel()
 	tainted := releasedNode(t, "85d8112f", "halted")
 	if owners := taints.ReadRecord(tainted); len(owners[taints.ID{Key: "r.example.com/network", Effect: corev1.TaintEffectNoSchedule}]) != 1 {
 		t.Errorf("got the taint owners %v, want one rule", owners)
@@ -154,6 +161,7 @@ func TestReleasedTaintKeepsItsOwner(t *testing.T) {
 }
 
 func TestReleasedFaultsOfATaintOpenWhole(t *testing.T) {
+	t.Parallel()
 	node := releasedNode(t, "44fdc58c", "fatal-xid")
 	assertOpens[map[string][]taints.Fault](t, node.Annotations[taints.TaintedForAnnotation])
 	if taints.TaintedOnlyForOthers(node, fatalXid.Check, fatalXid.Reason) || !taints.TaintedOnlyForOthers(node, failedFan.Check, failedFan.Reason) {
@@ -162,6 +170,7 @@ func TestReleasedFaultsOfATaintOpenWhole(t *testing.T) {
 }
 
 func TestReleasedProviderRequestOpensWhole(t *testing.T) {
+	t.Parallel()
 	node := releasedNode(t, "44fdc58c", "with-provider")
 	stored.Equal(t, []byte(node.Annotations[nodemeta.ProviderRecord]), nodemeta.ProviderRequestOf(node))
 	if !nodemeta.HasOwnRequest(node, releasedProviderKeys[0]) {
@@ -170,6 +179,7 @@ func TestReleasedProviderRequestOpensWhole(t *testing.T) {
 }
 
 func TestReleasedRepairsKeepTheirIncident(t *testing.T) {
+	t.Parallel()
 	var list fettlev1alpha1.MaintenanceList
 	readStored(t, "44fdc58c/maintenances.yaml", &list)
 	for _, m := range list.Items {
@@ -183,6 +193,7 @@ func TestReleasedRepairsKeepTheirIncident(t *testing.T) {
 }
 
 func TestReleasedNodeKeepsItsRack(t *testing.T) {
+	t.Parallel()
 	node := releasedNode(t, "44fdc58c", "rolled")
 	delete(node.Labels, cliqueLabel)
 	if rack, reason := racks.ByKey(node, cliqueLabel), racks.ReasonOf(node); rack != rackName(0) || reason != racks.InProgress {
@@ -208,7 +219,6 @@ func TestReleasedClusterKeepsItsState(t *testing.T) {
 }
 
 func clusterKeepsItsState(t *testing.T, r releasedCluster) {
-	t.Parallel()
 	for name, load := range map[string]func(*restorable){
 		"upgraded": func(p *restorable) { p.loadReleased(r, true) },
 		"restored": func(p *restorable) { p.loadReleased(r, false) },

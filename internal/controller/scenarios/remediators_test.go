@@ -27,6 +27,7 @@ func (p *pool) useRemediator(kind, payload string) {
 
 // The GPU recovers only after the request is deleted, as with a remediator whose taint keeps the driver's pod away.
 func TestRemediatorRequestIsDeletedBeforeTheVerification(t *testing.T) {
+	t.Parallel()
 	simulate(t, onPool(func(p *pool) {
 		p.start(fleet.Options{Nodes: 1, Work: &fleet.Work{}})
 		node := p.Name(0)
@@ -50,6 +51,7 @@ func TestRemediatorRequestIsDeletedBeforeTheVerification(t *testing.T) {
 }
 
 func TestRemediatorThatCannotWorkIsReportedInDryRun(t *testing.T) {
+	t.Parallel()
 	for name, tc := range map[string]struct{ kind, installed, payload string }{
 		"it needs a Machine":             {"Metal3Remediation", "Metal3Remediation", "{}"},
 		"the kind of request is missing": {"PowerCycle", "Other", "{}"},
@@ -69,6 +71,7 @@ func TestRemediatorThatCannotWorkIsReportedInDryRun(t *testing.T) {
 }
 
 func TestRemediatorLeasesInAnotherNamespace(t *testing.T) {
+	t.Parallel()
 	simulate(t, func(t *testing.T, f *fixture) {
 		p := &pool{Stack: &stack.Stack{Client: f}, t: t, f: f, name: "gpus"}
 		f.startController(t, func(o *controller.Options) { o.Medik8sLeaseNamespace = "fencing" })

@@ -1,7 +1,6 @@
 package scenarios
 
 import (
-	"os"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -12,26 +11,17 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
-	"github.com/fettle-dev/fettle/test/e2e/stack"
 	"github.com/fettle-dev/fettle/test/must"
-	"github.com/fettle-dev/fettle/test/simcluster"
 )
 
 // restorable is a pool whose objects can be lost and restored.
-type restorable struct {
-	*pool
-	leader *simcluster.Controller
-}
+type restorable struct{ *pool }
 
 func simulateRestore(t *testing.T, scenario func(*restorable)) {
-	simulate(t, func(t *testing.T, f *fixture) {
-		p := &restorable{&pool{Stack: &stack.Stack{Client: f}, t: t, f: f, name: "gpus"}, f.startController(t)}
-		policy, err := os.ReadFile(repoRoot + "deploy/rollouts/fleetpolicy.yaml")
-		must.NoError(p.t, err)
-		p.apply("%s", policy)
+	simulate(t, onPool(func(p *pool) {
 		p.liftBudget()
-		scenario(p)
-	})
+		scenario(&restorable{p})
+	}))
 }
 
 // backUp returns the metadata and the spec of all objects of some kinds.

@@ -19,6 +19,7 @@ import (
 )
 
 func TestBusyNodeBlocksNoOtherUnderADocumentedPolicy(t *testing.T) {
+	t.Parallel()
 	for file, tc := range map[string]struct {
 		policy, fleetSpec string
 		check, reason     string

@@ -15,6 +15,7 @@ import (
 )
 
 func TestRequestedRebootsStopAtAClosedGateAcrossLeaders(t *testing.T) {
+	t.Parallel()
 	simulate(t, func(t *testing.T, f *fixture) {
 		nodes := f.sim.StartFleet(fleet.Options{Nodes: 3, Work: &fleet.Work{Takes: func(int, stages.Task) time.Duration { return time.Minute }}})
 		router := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "router"}}

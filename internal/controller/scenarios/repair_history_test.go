@@ -12,6 +12,7 @@ import (
 )
 
 func TestHistoryKeepsWhatAUserNamed(t *testing.T) {
+	t.Parallel()
 	simulate(t, onPool(func(p *pool) {
 		ctx := p.t.Context()
 		longAgo := new(metav1.NewTime(time.Now().Add(-40 * 24 * time.Hour)))

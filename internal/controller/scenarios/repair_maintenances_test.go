@@ -168,6 +168,7 @@ func sparesAnOldAgent(p *pool) {
 }
 
 func TestMaintenanceNoticesThatItsNodeVanishedBetweenLeaders(t *testing.T) {
+	t.Parallel()
 	simulate(t, func(t *testing.T, f *fixture) {
 		f.createNodes(t, 2)
 		m := &fettlev1alpha1.Maintenance{

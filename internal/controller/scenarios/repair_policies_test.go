@@ -37,19 +37,6 @@ func obeysModes(p *pool) {
 	p.assertBoots(1, 0)
 }
 
-func healsDuringTheDrain(p *pool) {
-	p.start(fleet.Options{Nodes: 1, Work: &fleet.Work{}})
-	node := p.Name(0)
-	unblock := p.blockDrain(node)
-	p.policy(rebootsGPUs)
-	p.breakCheck(0, gpuCheck)
-	p.awaitState("the drain", p.evicting(node))
-	must.NoError(p.t, p.ClearCheck(p.t.Context(), 0, gpuCheck))
-	unblock()
-	p.awaitState("the node to return", p.history(node, "SelfHealed/FaultGone reboot=Stopped"), p.inService(node))
-	p.assertBoots(0)
-}
-
 func endsInQuarantine(p *pool) {
 	p.start(fleet.Options{Nodes: 1, Work: &fleet.Work{}})
 	node := p.Name(0)
@@ -65,48 +52,6 @@ func endsInQuarantine(p *pool) {
 	p.patchOpen(node, "{released: true}")
 	p.awaitState("the release", p.history(node, failed), p.inService(node))
 	p.assertBoots(1)
-}
-
-func escalatesARelapse(p *pool) {
-	p.start(fleet.Options{Nodes: 1, Work: &fleet.Work{Cures: curedByAnyStep}})
-	node := p.Name(0)
-	p.policy("rules: [{name: gpu, when: [{check: " + gpuCheck + "}], steps: [{restartUnits: {units: [nvidia-persistenced]}}, {reboot: {}}]}]")
-	p.breakCheck(0, gpuCheck)
-	p.awaitState("the restart", p.history(node, restarted), p.inService(node))
-	p.assertAtMostCordoned(0)
-	p.breakCheck(0, gpuCheck)
-	p.awaitState("the reboot", p.history(node, restarted, rebooted), p.inService(node))
-	p.breakCheck(0, gpuCheck)
-	p.awaitState("the quarantine", p.history(node, restarted, rebooted, "Quarantined/Relapse"), p.TakesPods(node, false))
-	p.assertBoots(1)
-}
-
-func survivesAWrongDetector(p *pool) {
-	p.liftBudget()
-	const nodes, wrong, maxActive = 8, 6, 2
-	p.start(fleet.Options{Nodes: nodes, Work: &fleet.Work{Cures: curedByAnyStep}})
-	p.policy("limits: {maxActive: 2, storm: {percent: 20}}", "rules:",
-		"- {name: wrong, when: [{check: "+diskCheck+"}], steps: [{reboot: {}}, {reboot: {}}]}",
-		"- {name: gpu, when: [{check: "+gpuCheck+"}], steps: [{reboot: {}}]}")
-	// The first nodes are repaired before the rule matches too many.
-	for i := range maxActive {
-		p.breakCheck(i, diskCheck)
-		p.awaitState("a useless reboot", p.history(p.Name(i), "Verifying/*"))
-	}
-	for i := maxActive; i < wrong; i++ {
-		p.breakCheck(i, diskCheck)
-	}
-	p.breakCheck(nodes-1, gpuCheck)
-	p.awaitState("the storm and the other repair", p.policyIs(fettlev1alpha1.RepairPolicyStorm, true), p.history(p.Name(nodes-1), rebooted))
-	for i := range nodes {
-		p.awaitState("all nodes to be in service", p.inService(p.Name(i)))
-	}
-	p.assertAtMostCordoned(maxActive + 1) // the other fault closes its node while it waits
-	for i := maxActive; i < nodes-1; i++ {
-		if p.Boots(i) > 0 {
-			p.t.Errorf("node %s rebooted during the storm", p.Name(i))
-		}
-	}
 }
 
 func haltsAndResumes(p *pool) {

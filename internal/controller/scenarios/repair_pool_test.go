@@ -1,11 +1,13 @@
 package scenarios
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
 	"sync"
 	"testing"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
@@ -18,18 +20,17 @@ import (
 	"github.com/fettle-dev/fettle/test/e2e/stack"
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/must"
+	"github.com/fettle-dev/fettle/test/simcluster"
 )
 
 func TestMaintenancesAndRepairs(t *testing.T) {
+	t.Parallel()
 	for name, scenario := range map[string]func(*pool){
 		"a repair and a rollout share nodes and the last slot": sharesTheBudget,
 		"other controllers are told and obeyed":                coexists,
 		"a hold lasts until it is released or deleted":         holds,
 		"dry run only counts and Approve waits":                obeysModes,
-		"the fault clears during the drain":                    healsDuringTheDrain,
 		"steps that cure nothing end in quarantine":            endsInQuarantine,
-		"a relapse starts one step higher":                     escalatesARelapse,
-		"a wrong detector matches most nodes":                  survivesAWrongDetector,
 		"a halted policy still returns a recovered node":       haltsAndResumes,
 		"a dead kubelet gets the external step":                powerCycles,
 		"a window closes during the drain":                     obeysWindows,
@@ -43,14 +44,28 @@ func TestMaintenancesAndRepairs(t *testing.T) {
 // onPool runs a scenario with a controller and the shipped FleetPolicy.
 func onPool(scenario func(*pool)) func(*testing.T, *fixture) {
 	return func(t *testing.T, f *fixture) {
-		p := &pool{Stack: &stack.Stack{Client: f}, t: t, f: f, name: "gpus"}
-		policy, err := os.ReadFile(repoRoot + "deploy/rollouts/fleetpolicy.yaml")
-		must.NoError(p.t, err)
-		p.apply("%s", policy)
-		f.startController(t)
+		p := f.objects(t)
+		p.applyFile("deploy/rollouts/fleetpolicy.yaml")
+		p.leader = f.startController(t)
 		scenario(p)
 	}
 }
+
+// restart replaces the controller, and leaves the cluster without one for a time.
+func (p *pool) restart(gap time.Duration) {
+	p.leader.Stop()
+	time.Sleep(gap)
+	p.leader = p.f.startController(p.t)
+}
+
+// read returns a file, whose path is relative to the repository.
+func (p *pool) read(path string) string {
+	content, err := os.ReadFile(repoRoot + path)
+	must.NoError(p.t, err)
+	return string(content)
+}
+
+func (p *pool) applyFile(path string) { p.apply("%s", p.read(path)) }
 
 // liftBudget lets all nodes be unavailable at once.
 func (p *pool) liftBudget() { p.patch("fleetpolicy/default", "{disruption: {maxUnavailable: 1000}}") }
@@ -75,6 +90,9 @@ type pool struct {
 	t    *testing.T
 	f    *fixture
 	name string
+	// repairPolicy names the RepairPolicy of the nodes if that is not called after the pool.
+	repairPolicy string
+	leader       *simcluster.Controller
 	// gpus and forgetsFaults are for the fleet.Options of the next start.
 	gpus          int
 	forgetsFaults bool
@@ -165,10 +183,12 @@ func (p *pool) breakCheck(i int, name string) {
 	must.NoError(p.t, p.SetCheck(p.t.Context(), i, fettlev1alpha1.HostCheck{Check: name, Reason: "Simulated", Message: "broken"}))
 }
 
+func (p *pool) policyName() string { return cmp.Or(p.repairPolicy, p.name) }
+
 func (p *pool) policyIs(condition string, want bool) check {
 	return func(ctx context.Context) error {
 		policy := &fettlev1alpha1.RepairPolicy{}
-		err := p.Client.Get(ctx, client.ObjectKey{Name: p.name}, policy)
+		err := p.Client.Get(ctx, client.ObjectKey{Name: p.policyName()}, policy)
 		if err == nil && apimeta.IsStatusConditionTrue(policy.Status.Conditions, condition) != want {
 			return fmt.Errorf("want %s to be %t in %+v", condition, want, policy.Status)
 		}

@@ -18,6 +18,7 @@ import (
 var failsEveryTask = &fleet.Work{Fails: func(int, stages.Task) bool { return true }}
 
 func TestCordonSurvivesTheLossOfItsObjects(t *testing.T) {
+	t.Parallel()
 	for name, event := range map[string]func(*restorable){
 		"the Node stays":         func(p *restorable) { p.restore(p.backUp("Maintenance")) },
 		"the Node returns first": func(p *restorable) { p.restore(p.backUp("Node", "Maintenance")) },
@@ -51,6 +52,7 @@ func TestCordonSurvivesTheLossOfItsObjects(t *testing.T) {
 }
 
 func TestMissingMaintenanceKeepsItsNodeUntilUncordon(t *testing.T) {
+	t.Parallel()
 	simulateRestore(t, func(p *restorable) {
 		p.start(fleet.Options{Nodes: 1, Work: &fleet.Work{Cures: curedByAnyStep}})
 		node := p.Name(0)
@@ -66,6 +68,7 @@ func TestMissingMaintenanceKeepsItsNodeUntilUncordon(t *testing.T) {
 }
 
 func TestRecreatedRequestRunsAgainOnlyAfterAnHour(t *testing.T) {
+	t.Parallel()
 	simulateRestore(t, func(p *restorable) {
 		p.start(fleet.Options{Nodes: 1, Work: rebootsInAMinute})
 		node := p.Name(0)
@@ -84,6 +87,7 @@ func TestRecreatedRequestRunsAgainOnlyAfterAnHour(t *testing.T) {
 }
 
 func TestHaltAndResumeSurviveTheLossOfThePolicy(t *testing.T) {
+	t.Parallel()
 	for name, event := range map[string]func(*restorable){
 		"restored first": func(p *restorable) { p.restore(p.backUp("RepairPolicy", "Operation", "Maintenance")) },
 		"restored last":  func(p *restorable) { p.restore(p.backUp("Maintenance", "Operation", "RepairPolicy")) },
@@ -117,6 +121,7 @@ func TestHaltAndResumeSurviveTheLossOfThePolicy(t *testing.T) {
 }
 
 func TestOperationRebootsEachNodeOnce(t *testing.T) {
+	t.Parallel()
 	simulateRestore(t, func(p *restorable) {
 		p.patch("fleetpolicy/default", "{disruption: {maxUnavailable: 1}}")
 		p.start(fleet.Options{Nodes: 3, Work: rebootsInAMinute})
@@ -144,6 +149,7 @@ func TestOperationRebootsEachNodeOnce(t *testing.T) {
 
 // The file is a backup of the objects of 05541c18 after they got their records.
 func TestStoredRecordsOpen(t *testing.T) {
+	t.Parallel()
 	simulateRestore(t, func(p *restorable) {
 		p.start(fleet.Options{Nodes: 3, Work: &fleet.Work{}})
 		p.leader.Stop()

@@ -59,6 +59,7 @@ func (p *pool) forbidDeletion(node string) {
 }
 
 func TestReplace(t *testing.T) {
+	t.Parallel()
 	for name, scenario := range map[string]func(p *pool, node string){
 		"it drains, deletes and counts for an hour": func(p *pool, node string) {
 			unblock := p.blockDrain(node)
@@ -173,7 +174,10 @@ func TestReplace(t *testing.T) {
 	}
 }
 
-func TestReplaceNeedsItsPermission(t *testing.T) { simulate(t, onPool(replacesOnlyWithPermission)) }
+func TestReplaceNeedsItsPermission(t *testing.T) {
+	t.Parallel()
+	simulate(t, onPool(replacesOnlyWithPermission))
+}
 
 func replacesOnlyWithPermission(p *pool) {
 	node := p.startWithKarpenter()
@@ -201,6 +205,7 @@ func replacesOnlyWithPermission(p *pool) {
 }
 
 func TestReplaceSparesASuccessor(t *testing.T) {
+	t.Parallel()
 	for backup, want := range map[string]string{"no backup": replaced, "during the drain": "Cancelled/NodeGone *", "after the deletion": replaced} {
 		t.Run(backup, func(t *testing.T) {
 			simulateRestore(t, func(p *restorable) {

@@ -18,6 +18,7 @@ var rebootsInAMinute = &fleet.Work{Takes: func(int, stages.Task) time.Duration {
 
 // A backup from any phase is restored at once, or after the work has ended.
 func TestRestoreRepeatsNoReboot(t *testing.T) {
+	t.Parallel()
 	for _, kind := range []string{"request", "repair"} {
 		for _, phase := range []string{"Waiting", "Draining", "Working", "finished"} {
 			for _, when := range []string{"at once", "afterwards"} {
@@ -73,6 +74,7 @@ func restoresOneReboot(p *restorable, repairs bool, backupPhase string, atOnce b
 
 // The agent of the new machine does not know that the reboot has happened.
 func TestRestoredRequestDoesNotRebootTheSuccessorOfItsNode(t *testing.T) {
+	t.Parallel()
 	simulateRestore(t, func(p *restorable) {
 		p.start(fleet.Options{Nodes: 1, Work: rebootsInAMinute})
 		node := p.Name(0)
@@ -91,6 +93,7 @@ func TestRestoredRequestDoesNotRebootTheSuccessorOfItsNode(t *testing.T) {
 }
 
 func TestRestoreDelaysNoNewHoldOrQuarantine(t *testing.T) {
+	t.Parallel()
 	for _, action := range []string{"hold", "quarantine"} {
 		t.Run(action, func(t *testing.T) {
 			simulateRestore(t, func(p *restorable) {
@@ -106,6 +109,7 @@ func TestRestoreDelaysNoNewHoldOrQuarantine(t *testing.T) {
 }
 
 func TestCopiedRecordSuppressesNoRequest(t *testing.T) {
+	t.Parallel()
 	simulateRestore(t, func(p *restorable) {
 		p.start(fleet.Options{Nodes: 1, Work: &fleet.Work{}})
 		node := p.Name(0)
@@ -125,6 +129,7 @@ func TestCopiedRecordSuppressesNoRequest(t *testing.T) {
 }
 
 func TestReleasedMaintenancesGetTheirRecord(t *testing.T) {
+	t.Parallel()
 	simulateRestore(t, func(p *restorable) {
 		p.start(fleet.Options{Nodes: 3, Work: &fleet.Work{}})
 		p.leader.Stop()
@@ -157,6 +162,7 @@ func (p *restorable) createWithStatus(o client.Object) {
 }
 
 func TestRestoredRepairDrainsAgainBeforeItsNextStep(t *testing.T) {
+	t.Parallel()
 	simulateRestore(t, func(p *restorable) {
 		p.start(fleet.Options{Nodes: 1, Work: &fleet.Work{}})
 		node := p.Name(0)

@@ -15,6 +15,7 @@ import (
 )
 
 func TestShippedPolicyRestartsTheUnitOfTheRuntime(t *testing.T) {
+	t.Parallel()
 	policy, err := os.ReadFile(repoRoot + "deploy/repair/repairpolicy.yaml")
 	must.NoError(t, err)
 	for name, tc := range map[string]struct{ kubelet, runtime, label, want string }{
@@ -52,6 +53,7 @@ func TestShippedPolicyRestartsTheUnitOfTheRuntime(t *testing.T) {
 }
 
 func TestWhenIdleWithoutProtectedPodsIsAWarning(t *testing.T) {
+	t.Parallel()
 	simulate(t, onPool(func(p *pool) {
 		warns := p.shows("repairpolicy/"+p.name, specWarning, "NoProtectedPods")
 		p.policy("rules: [{name: gpu, whenIdle: true, when: [{check: " + gpuCheck + "}], steps: [{reboot: {}}]}]")

@@ -10,6 +10,7 @@ import (
 )
 
 func TestNodeWhoseDrainTimedOutIsRepairedWhenEmpty(t *testing.T) {
+	t.Parallel()
 	simulate(t, onPool(func(p *pool) {
 		const timedOut = "Quarantined/DrainTimedOut reboot=TimedOut"
 		p.liftBudget()
@@ -39,6 +40,7 @@ func TestNodeWhoseDrainTimedOutIsRepairedWhenEmpty(t *testing.T) {
 }
 
 func TestUrgentRepairOvertakesAPlannedRequestOnItsNode(t *testing.T) {
+	t.Parallel()
 	simulate(t, onPool(func(p *pool) {
 		p.start(fleet.Options{Nodes: 3, Work: &fleet.Work{Cures: curedByAnyStep}})
 		node := p.Name(0)

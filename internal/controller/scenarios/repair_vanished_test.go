@@ -18,6 +18,7 @@ func (p *pool) deleteNode(i int) {
 }
 
 func TestNodeVanishesDuringARepair(t *testing.T) {
+	t.Parallel()
 	const lost, gone = "Quarantined/NodeLost *=Failed", "Cancelled/NodeGone *=Stopped"
 	const slowStep = "{runPackage: {image: example.com/reset, version: 1.0.0}}"
 	for name, tc := range map[string]struct {

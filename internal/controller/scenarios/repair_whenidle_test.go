@@ -12,6 +12,7 @@ import (
 )
 
 func TestIdleRepairPassesAStuckJob(t *testing.T) {
+	t.Parallel()
 	for name, tc := range map[string]struct{ steps, want string }{
 		"replace":               {"[{replace: {}}]", "Working/AwaitsTermination replace="},
 		"runPackage and reboot": {"[{runPackage: {image: example.com/reset, version: 1.0.0}}, {reboot: {}}]", "Succeeded/Verified runPackage=TimedOut reboot=Succeeded"},

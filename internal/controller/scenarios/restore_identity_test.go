@@ -19,6 +19,7 @@ import (
 )
 
 func TestRestoreKeepsTheGateClosed(t *testing.T) {
+	t.Parallel()
 	for name, reversed := range map[string]bool{"the finished request returns first": false, "it returns last": true} {
 		t.Run(name, func(t *testing.T) {
 			simulateRestore(t, func(p *restorable) {
@@ -50,6 +51,7 @@ func TestRestoreKeepsTheGateClosed(t *testing.T) {
 }
 
 func TestRestoredRequestPassesAnObjectThatWasBrokenBefore(t *testing.T) {
+	t.Parallel()
 	simulateRestore(t, func(p *restorable) {
 		p.patch("fleetpolicy/default", "{healthGate: {objects: [{apiVersion: v1, kind: ConfigMap, namespace: default, name: missing}]}}")
 		p.start(fleet.Options{Nodes: 1, Work: &fleet.Work{}})
@@ -66,6 +68,7 @@ func TestRestoredRequestPassesAnObjectThatWasBrokenBefore(t *testing.T) {
 }
 
 func TestRestoreKeepsTheOrderOfRequests(t *testing.T) {
+	t.Parallel()
 	simulateRestore(t, func(p *restorable) {
 		p.patch("fleetpolicy/default", "{disruption: {maxUnavailable: 1}}")
 		p.start(fleet.Options{Nodes: 3, Work: &fleet.Work{}})
@@ -84,6 +87,7 @@ func TestRestoreKeepsTheOrderOfRequests(t *testing.T) {
 }
 
 func TestRestoredCreationTimeIsNotWritten(t *testing.T) {
+	t.Parallel()
 	simulateRestore(t, func(p *restorable) {
 		p.start(fleet.Options{Nodes: 1, Work: rebootsInAMinute})
 		node := p.Name(0)

@@ -25,6 +25,7 @@ func oneSlot(o *controller.Options) { o.Concurrency = 4 }
 
 // Admissions leave most workers free for nodes that have started, but no node waits for another node's work.
 func TestBatchStartsAtAPIServerSpeed(t *testing.T) {
+	t.Parallel()
 	simulate(t, func(t *testing.T, f *fixture) {
 		nodes := []string{"n0", "n1", "n2", "n3", "n4"}
 		f.createNodes(t, len(nodes))
@@ -52,6 +53,7 @@ func TestBatchStartsAtAPIServerSpeed(t *testing.T) {
 
 // Anything that would have prevented a grant also revokes it while the node is queued.
 func TestQueuedGrantIsReevaluated(t *testing.T) {
+	t.Parallel()
 	simulate(t, func(t *testing.T, f *fixture) {
 		f.createNodes(t, 6, func(i int, n *corev1.Node) {
 			if i > 0 {
@@ -115,6 +117,7 @@ func TestQueuedGrantIsReevaluated(t *testing.T) {
 
 // A batch whose admissions could not be written has not started, so a gate that closes in the meantime blocks it.
 func TestUnwritableGrantIsReevaluated(t *testing.T) {
+	t.Parallel()
 	for reason, obstacle := range map[string]struct {
 		pullSecret string
 		faults     memapi.Faults

@@ -14,7 +14,10 @@ import (
 )
 
 // A rollout halts at a failed node, reports why, and resumes on request, also after a leader change.
-func TestRolloutHaltsAndResumes(t *testing.T) { simulate(t, rolloutHaltsAndResumes) }
+func TestRolloutHaltsAndResumes(t *testing.T) {
+	t.Parallel()
+	simulate(t, rolloutHaltsAndResumes)
+}
 
 func rolloutHaltsAndResumes(t *testing.T, f *fixture) {
 	f.createNodes(t, 3)
@@ -60,6 +63,7 @@ func rolloutHaltsAndResumes(t *testing.T, f *fixture) {
 
 // A halt persists while the DeploymentPolicy is missing, across a leader change, and after the policy is recreated.
 func TestHaltSurvivesPolicyDeletion(t *testing.T) {
+	t.Parallel()
 	simulate(t, func(t *testing.T, f *fixture) {
 		f.createNodes(t, 3)
 		f.agents.setBehavior("n0", failsUntilRetry)
@@ -109,6 +113,7 @@ func TestHaltSurvivesPolicyDeletion(t *testing.T) {
 
 // Failures of one version do not count against the next, even if the version changed while there was no leader.
 func TestNewVersionResetsBatchesAcrossLeaderChange(t *testing.T) {
+	t.Parallel()
 	simulate(t, func(t *testing.T, f *fixture) {
 		f.createNodes(t, 3)
 		f.agents.setBehavior("n0", failsVersion("1.0.0"))
@@ -125,6 +130,7 @@ func TestNewVersionResetsBatchesAcrossLeaderChange(t *testing.T) {
 // If the version changes during a batch while there is no leader, the batch continues with the new version. No second
 // batch starts, and failures of the old version do not count.
 func TestVersionChangeDoesNotStartSecondBatch(t *testing.T) {
+	t.Parallel()
 	simulate(t, func(t *testing.T, f *fixture) {
 		f.createNodes(t, 4)
 		policy := batchedPolicy("careful")

@@ -63,6 +63,7 @@ func (f *fixture) trackPeak(t *testing.T, list client.ObjectList, matches func(c
 // With delayed watches and a leader change, the rollout completes and never works on or cordons more nodes than the
 // budget allows.
 func TestBudgetsAreRespectedWithSlowWatches(t *testing.T) {
+	t.Parallel()
 	const nodes, budget = 10, 3
 	simulate(t, func(t *testing.T, f *fixture) {
 		f.sim.ControllerConn.SetFaults(memapi.Faults{MaxWatchDelay: 700 * time.Millisecond})
@@ -110,6 +111,7 @@ func (f *fixture) awaitComplete(t *testing.T, nodeWright string, count int) {
 
 // Nodes that other clients have cordoned count against the limit, and stay cordoned.
 func TestFleetPolicyLimitsUnavailableNodes(t *testing.T) {
+	t.Parallel()
 	simulate(t, func(t *testing.T, f *fixture) {
 		f.createNodes(t, 4, withOldCordon(3))
 		f.create(t, &fettlev1alpha1.FleetPolicy{ObjectMeta: metav1.ObjectMeta{Name: fettlev1alpha1.FleetPolicyName},
@@ -141,6 +143,7 @@ func TestFleetPolicyLimitsUnavailableNodes(t *testing.T) {
 
 // An ignored node releases its slot, and must wait for a new one when the label is removed.
 func TestUnignoredNodeWaitsForSlot(t *testing.T) {
+	t.Parallel()
 	simulate(t, func(t *testing.T, f *fixture) {
 		f.createNodes(t, 2)
 		f.agents.setBehavior("n0", neverFinishes)
@@ -166,6 +169,7 @@ func TestUnignoredNodeWaitsForSlot(t *testing.T) {
 }
 
 func TestDisruptionReportsBudgetUsage(t *testing.T) {
+	t.Parallel()
 	simulate(t, func(t *testing.T, f *fixture) {
 		f.createNodes(t, 3, withOldCordon(0))
 		policy := &fettlev1alpha1.FleetPolicy{ObjectMeta: metav1.ObjectMeta{Name: fettlev1alpha1.FleetPolicyName},
@@ -192,6 +196,7 @@ func TestDisruptionReportsBudgetUsage(t *testing.T) {
 
 // Nodes that were admitted for non-disruptive work are not all drained at once when an interrupt is added.
 func TestAddedInterruptIsCheckedAgainstBudget(t *testing.T) {
+	t.Parallel()
 	simulate(t, func(t *testing.T, f *fixture) {
 		f.createNodes(t, 2)
 		f.agents.slow.Store(true)

@@ -31,6 +31,7 @@ func withConfig(pkg, value string) func(*nodewrightv1alpha1.NodeWrightSpec) {
 }
 
 func TestConfigMapWriteFailureBlocksOnlyItsNodeWright(t *testing.T) {
+	t.Parallel()
 	simulate(t, func(t *testing.T, f *fixture) {
 		f.createNodes(t, 1)
 		f.sim.ControllerConn.SetFaults(denyWrites("configmaps"))
@@ -52,6 +53,7 @@ func TestConfigMapWriteFailureBlocksOnlyItsNodeWright(t *testing.T) {
 
 // If two packages map to the same ConfigMap name, the first keeps it for as long as it maps to that name.
 func TestPackagesDoNotShareConfigMap(t *testing.T) {
+	t.Parallel()
 	simulate(t, func(t *testing.T, f *fixture) {
 		f.createNodes(t, 1)
 		checkValue := func(want string) {
@@ -74,6 +76,7 @@ func TestPackagesDoNotShareConfigMap(t *testing.T) {
 }
 
 func TestAddingFirstOrRemovingLastConfigKeyIsDeferred(t *testing.T) {
+	t.Parallel()
 	for _, tc := range []struct{ name, before, after string }{{"add the first key", "", "1"}, {"remove the last key", "1", ""}} {
 		t.Run(tc.name, func(t *testing.T) {
 			simulate(t, func(t *testing.T, f *fixture) {
@@ -104,7 +107,10 @@ func TestAddingFirstOrRemovingLastConfigKeyIsDeferred(t *testing.T) {
 }
 
 // A config change waits until every node has finished with the previous config, and the status reports that.
-func TestConfigChangeIsDeferred(t *testing.T) { simulate(t, configChangeIsDeferred) }
+func TestConfigChangeIsDeferred(t *testing.T) {
+	t.Parallel()
+	simulate(t, configChangeIsDeferred)
+}
 
 func configChangeIsDeferred(t *testing.T, f *fixture) {
 	f.createNodes(t, 2)
@@ -154,6 +160,7 @@ func configChangeIsDeferred(t *testing.T, f *fixture) {
 
 // Only the agent on the target host can read the values that a package takes from a Secret.
 func TestSecretsAreSealed(t *testing.T) {
+	t.Parallel()
 	simulate(t, func(t *testing.T, f *fixture) {
 		f.createNodes(t, 1)
 		key, err := sealing.LoadOrCreate(t.TempDir())

@@ -17,6 +17,7 @@ import (
 // Deleting a NodeWright also uninstalls packages that another controller installed, if uninstall is enabled. This
 // includes nodes that this controller never admitted.
 func TestDeletionUninstallsAdoptedPackages(t *testing.T) {
+	t.Parallel()
 	for _, tc := range []struct {
 		name    string
 		enabled bool
@@ -62,6 +63,7 @@ func TestDeletionUninstallsAdoptedPackages(t *testing.T) {
 // A deleted NodeWright remains until its packages are uninstalled, which a pause blocks. Afterwards no metadata, plans
 // or metrics are left.
 func TestNodeWrightDeletionUninstallsAndCleansUp(t *testing.T) {
+	t.Parallel()
 	simulate(t, func(t *testing.T, f *fixture) {
 		f.createNodes(t, 2)
 		f.create(t, nodeWright("loud", withInterrupt, func(spec *nodewrightv1alpha1.NodeWrightSpec) {
@@ -95,6 +97,7 @@ func TestNodeWrightDeletionUninstallsAndCleansUp(t *testing.T) {
 
 // This also applies if the policy never resets the batch state.
 func TestHaltDoesNotBlockDeletion(t *testing.T) {
+	t.Parallel()
 	simulate(t, func(t *testing.T, f *fixture) {
 		f.createNodes(t, 2)
 		f.agents.setBehavior("n1", func(planned *fettlev1alpha1.PlannedWork, p *fettlev1alpha1.WorkProgress) {

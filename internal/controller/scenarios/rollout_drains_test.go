@@ -30,6 +30,7 @@ const (
 )
 
 func TestDrainTimeoutSurvivesLeaderChange(t *testing.T) {
+	t.Parallel()
 	simulate(t, func(t *testing.T, f *fixture) {
 		f.createNodes(t, 1)
 		f.createPod(t, "stays", "n0", "example.com/stays")
@@ -69,6 +70,7 @@ func TestDrainTimeoutSurvivesLeaderChange(t *testing.T) {
 
 // A node is not interrupted while volumes of evicted pods are attached. The wait has a timeout.
 func TestDrainWaitsForVolumesUntilTimeout(t *testing.T) {
+	t.Parallel()
 	simulate(t, func(t *testing.T, f *fixture) {
 		f.createNodes(t, 1)
 		volume := &storagev1.VolumeAttachment{ObjectMeta: metav1.ObjectMeta{Name: "csi-data"}, Spec: storagev1.VolumeAttachmentSpec{
@@ -91,6 +93,7 @@ func TestDrainWaitsForVolumesUntilTimeout(t *testing.T) {
 
 // Pods that were scheduled while the node was uncordoned must be evicted too.
 func TestUncordonedNodeIsDrainedAgain(t *testing.T) {
+	t.Parallel()
 	simulate(t, func(t *testing.T, f *fixture) {
 		f.createNodes(t, 1)
 		f.agents.slow.Store(true)
@@ -116,6 +119,7 @@ func TestUncordonedNodeIsDrainedAgain(t *testing.T) {
 
 // If a PodDisruptionBudget blocks the drain, onTimeout decides what happens to the node after the timeout.
 func TestDrainTimeout(t *testing.T) {
+	t.Parallel()
 	gone := func(t *testing.T, f *fixture, p *corev1.Pod) bool {
 		return apierrors.IsNotFound(f.Get(t.Context(), client.ObjectKeyFromObject(p), &corev1.Pod{}))
 	}
@@ -195,6 +199,7 @@ func TestDrainTimeout(t *testing.T) {
 
 // A pause stops the drain timer, and the next leader continues from the elapsed time.
 func TestPauseSuspendsDrainTimeout(t *testing.T) {
+	t.Parallel()
 	simulate(t, func(t *testing.T, f *fixture) {
 		f.createNodes(t, 1)
 		f.createUnevictablePod(t, "vital", "n0")
@@ -223,6 +228,7 @@ func TestPauseSuspendsDrainTimeout(t *testing.T) {
 
 // Reset restarts all packages at apply, and restarts the timeout of a drain that has timed out.
 func TestResetRestartsDrainTimeout(t *testing.T) {
+	t.Parallel()
 	simulate(t, func(t *testing.T, f *fixture) {
 		f.createNodes(t, 1)
 		pod := f.createUnevictablePod(t, "vital", "n0")
@@ -242,7 +248,10 @@ func TestResetRestartsDrainTimeout(t *testing.T) {
 }
 
 // The next node was cordoned by another client, so its cordon must stay.
-func TestNodeDeletedDuringDrainFreesSlot(t *testing.T) { simulate(t, nodeDeletedDuringDrainFreesSlot) }
+func TestNodeDeletedDuringDrainFreesSlot(t *testing.T) {
+	t.Parallel()
+	simulate(t, nodeDeletedDuringDrainFreesSlot)
+}
 
 func nodeDeletedDuringDrainFreesSlot(t *testing.T, f *fixture) {
 	f.createNodes(t, 2)

@@ -56,6 +56,7 @@ func (f *fixture) assertNotAdmitted(t *testing.T, node, nodeWright string) {
 }
 
 func TestFailedGateSurvivesTheRecreationOfItsNodeWright(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		nw    *nodewrightv1alpha1.NodeWright
 		after time.Duration
@@ -92,6 +93,7 @@ func TestFailedGateSurvivesTheRecreationOfItsNodeWright(t *testing.T) {
 }
 
 func TestDamageBeforeTheRecreationOfANodeWrightHaltsItsSuccessor(t *testing.T) {
+	t.Parallel()
 	simulate(t, func(t *testing.T, f *fixture) {
 		f.createNodes(t, 4)
 		for _, node := range []string{"n0", "n1", "n2"} {
@@ -109,6 +111,7 @@ func TestDamageBeforeTheRecreationOfANodeWrightHaltsItsSuccessor(t *testing.T) {
 }
 
 func TestLostNodesWithOneNameHaltTheRollout(t *testing.T) {
+	t.Parallel()
 	simulate(t, func(t *testing.T, f *fixture) {
 		f.createNodes(t, 1)
 		f.agents.setBehavior("n0", neverFinishes)
@@ -126,6 +129,7 @@ func TestLostNodesWithOneNameHaltTheRollout(t *testing.T) {
 }
 
 func TestClosedObjectGateSurvivesTheRecreationOfItsNodeWright(t *testing.T) {
+	t.Parallel()
 	simulate(t, func(t *testing.T, f *fixture) {
 		f.createNodes(t, 2)
 		f.agents.setBehavior("n0", neverFinishes)
@@ -146,6 +150,7 @@ func TestClosedObjectGateSurvivesTheRecreationOfItsNodeWright(t *testing.T) {
 }
 
 func TestVanishedNodeFailsItsBatch(t *testing.T) {
+	t.Parallel()
 	announce := func(t *testing.T, f *fixture) {
 		f.patch(t, f.node(t, "n0"), foreignWork["Karpenter"].starts)
 		f.settle()
@@ -206,6 +211,7 @@ func TestVanishedNodeFailsItsBatch(t *testing.T) {
 }
 
 func TestDeadNodeFailsAfterItsNodeWrightIsRestored(t *testing.T) {
+	t.Parallel()
 	simulate(t, func(t *testing.T, f *fixture) {
 		nodes := f.sim.StartFleet(fleet.Options{
 			Nodes: 2, Labels: map[string]string{"pool": "a"}, Work: &fleet.Work{Takes: func(int, stages.Task) time.Duration { return time.Minute }},
@@ -229,6 +235,7 @@ func TestDeadNodeFailsAfterItsNodeWrightIsRestored(t *testing.T) {
 }
 
 func TestOpenGateSurvivesTheLossOfTheHostWork(t *testing.T) {
+	t.Parallel()
 	simulate(t, func(t *testing.T, f *fixture) {
 		f.createNodes(t, 2)
 		f.harms(t, "n0")

@@ -46,6 +46,7 @@ func routerGatePolicy() *fettlev1alpha1.FleetPolicy {
 
 // A gate object that the last batch breaks halts the rollout, but does not block the version that fixes it.
 func TestBrokenGateObjectHaltsRolloutUntilNewVersion(t *testing.T) {
+	t.Parallel()
 	simulate(t, func(t *testing.T, f *fixture) {
 		f.createNodes(t, 2)
 		f.agents.setBehavior("n1", neverFinishes)
@@ -78,6 +79,7 @@ func TestBrokenGateObjectHaltsRolloutUntilNewVersion(t *testing.T) {
 // The next node waits until the previous ones are as healthy as before and the gate's objects are ready. A node that
 // times out fails and stays cordoned.
 func TestRolloutWaitsForHealthGate(t *testing.T) {
+	t.Parallel()
 	simulate(t, func(t *testing.T, f *fixture) {
 		f.createNodes(t, 2)
 		f.setCondition(t, "n0", "fettle.dev/Healthy", "True")
@@ -111,6 +113,7 @@ func TestRolloutWaitsForHealthGate(t *testing.T) {
 }
 
 func TestClosedObjectGateSurvivesTheLossOfItsOnlyNode(t *testing.T) {
+	t.Parallel()
 	simulate(t, func(t *testing.T, f *fixture) {
 		f.createNodes(t, 2)
 		f.agents.setBehavior("n0", neverFinishes)
@@ -128,6 +131,7 @@ func TestClosedObjectGateSurvivesTheLossOfItsOnlyNode(t *testing.T) {
 }
 
 func TestClosedObjectGateOutlastsItsOnlyNode(t *testing.T) {
+	t.Parallel()
 	remedies := map[string]func(*testing.T, *fixture){
 		"until the object recovers": func(t *testing.T, f *fixture) { f.setRouter(t, 1) },
 		"until the batches are reset": func(t *testing.T, f *fixture) {

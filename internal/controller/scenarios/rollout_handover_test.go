@@ -29,6 +29,7 @@ func (p *pool) keepsAdmission(i int) check {
 }
 
 func TestNodeThatWaitsForJobsGivesItsSlotToAnIdleOne(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		disruption, spec string
 		bothYield        bool
@@ -61,6 +62,7 @@ func TestNodeThatWaitsForJobsGivesItsSlotToAnIdleOne(t *testing.T) {
 }
 
 func TestNodeThatWaitsForJobsKeepsItsSlot(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct{ disruption, spec, idleNode string }{
 		"without soundNodesOnly":     {"soundNodesOnly: false", "", "{}"},
 		"its wait has a timeout":     {"", "podNonInterruptConfig: {timeout: 3h}", "{}"},

@@ -23,7 +23,8 @@ import (
 )
 
 func TestRolloutCompletesAndSurvivesLeaderChange(t *testing.T) {
-	simulate(t, rolloutCompletesAndSurvivesLeaderChange)
+	t.Parallel()
+	simulateAllTimers(t, rolloutCompletesAndSurvivesLeaderChange)
 }
 
 func rolloutCompletesAndSurvivesLeaderChange(t *testing.T, f *fixture) {
@@ -87,7 +88,8 @@ func (f *fixture) startElected(t *testing.T, stalled *atomic.Bool, written func(
 // Nothing is disrupted while the fleet verdict forbids it or leadership is uncertain. The wait for protected pods is
 // shown in the status.
 func TestNoDisruptionUntilAllowed(t *testing.T) {
-	simulate(t, func(t *testing.T, f *fixture) {
+	t.Parallel()
+	simulateAllTimers(t, func(t *testing.T, f *fixture) {
 		f.createNodes(t, 1)
 		training := f.createPod(t, "training", "n0")
 		other := f.createPod(t, "other", "n0")
@@ -129,11 +131,12 @@ func TestNoDisruptionUntilAllowed(t *testing.T) {
 
 // A new version resets the batches no matter at which point leadership is lost, briefly or permanently.
 func TestNewVersionResetsBatchesDespiteLeadershipLapse(t *testing.T) {
+	t.Parallel()
 	const points = 6 // writes after the edit; more than happen before nodes are admitted
 	for _, permanent := range []bool{false, true} {
 		for point := range points {
 			t.Run(fmt.Sprintf("permanent %v, after write %d", permanent, point), func(t *testing.T) {
-				simulate(t, func(t *testing.T, f *fixture) {
+				simulateAllTimers(t, func(t *testing.T, f *fixture) {
 					f.createNodes(t, 2)
 					f.agents.setBehavior("n0", failsVersion("1.0.0"))
 					f.create(t, batchedPolicy("careful"), nodeWright("calm", withPolicy("careful")))

@@ -16,6 +16,7 @@ import (
 )
 
 func TestNodeThatDiesUnderADeletedNodeWrightHaltsItsSuccessor(t *testing.T) {
+	t.Parallel()
 	for name, deleted := range map[string]bool{"it never returns": false, "it is deleted": true} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, func(t *testing.T, f *fixture) {
@@ -57,6 +58,7 @@ func TestNodeThatDiesUnderADeletedNodeWrightHaltsItsSuccessor(t *testing.T) {
 }
 
 func TestHarmedNodeThatIsDeletedWhileItWaitsHaltsTheRollout(t *testing.T) {
+	t.Parallel()
 	simulateRestore(t, func(p *restorable) {
 		t := p.t
 		f := p.f
@@ -87,6 +89,7 @@ func TestHarmedNodeThatIsDeletedWhileItWaitsHaltsTheRollout(t *testing.T) {
 }
 
 func TestNodeThatFailsAfterItsBatchHaltsTheRollout(t *testing.T) {
+	t.Parallel()
 	for name, outlast := range map[string]func(*pool){
 		"the version changes": func(p *pool) { p.f.setVersion(p.t, p.name, "2.0.0") },
 		"it was ignored": func(p *pool) {
@@ -111,7 +114,8 @@ func TestNodeThatFailsAfterItsBatchHaltsTheRollout(t *testing.T) {
 }
 
 func TestFailureAfterItsBatchSurvivesALeaderChange(t *testing.T) {
-	simulate(t, withLeaders(func(p *pool, restart func(time.Duration)) {
+	t.Parallel()
+	simulate(t, onPool(func(p *pool) {
 		p.startCarefulRollout(10)
 		p.awaitState("the second batch", p.hasCordon(p.Name(1)))
 		p.label(p.Name(1), nodewrightv1alpha1.IgnoreLabel, "true")
@@ -121,7 +125,7 @@ func TestFailureAfterItsBatchSurvivesALeaderChange(t *testing.T) {
 		p.f.settle()
 		p.dropGPU(1)
 		time.Sleep(2 * gateTimeout)
-		restart(time.Second)
+		p.restart(time.Second)
 		time.Sleep(2 * gateTimeout)
 		unblock()
 		p.awaitState("the end of the third batch", p.inService(p.Name(3)))
@@ -131,6 +135,7 @@ func TestFailureAfterItsBatchSurvivesALeaderChange(t *testing.T) {
 }
 
 func TestNextVersionHaltsIfItAlsoFailsOnTheFailedNode(t *testing.T) {
+	t.Parallel()
 	simulate(t, onPool(func(p *pool) {
 		p.start(fleet.Options{Nodes: 4, Work: &fleet.Work{
 			Takes: func(int, stages.Task) time.Duration { return time.Minute }, Fails: func(int, stages.Task) bool { return true },
@@ -147,7 +152,8 @@ func TestNextVersionHaltsIfItAlsoFailsOnTheFailedNode(t *testing.T) {
 }
 
 func TestNewLeaderKnowsThatTheNextVersionHarmedTheFailedNode(t *testing.T) {
-	simulate(t, withLeaders(func(p *pool, restart func(time.Duration)) {
+	t.Parallel()
+	simulate(t, onPool(func(p *pool) {
 		p.start(fleet.Options{Nodes: 4, Work: &fleet.Work{
 			Takes: func(int, stages.Task) time.Duration { return time.Minute }, Fails: func(_ int, task stages.Task) bool { return task.Version == "1.0.0" },
 		}})
@@ -158,13 +164,14 @@ func TestNewLeaderKnowsThatTheNextVersionHarmedTheFailedNode(t *testing.T) {
 		p.f.setVersion(p.t, p.name, "2.0.0")
 		time.Sleep(30 * time.Second)
 		p.breakCheck(0, gpuCheck)
-		restart(time.Second)
+		p.restart(time.Second)
 		time.Sleep(2 * gateTimeout)
 		p.f.assertNotAdmitted(p.t, p.Name(1), p.name)
 	}))
 }
 
 func TestDamageFromTheOldVersionDoesNotHaltTheNext(t *testing.T) {
+	t.Parallel()
 	simulate(t, onPool(func(p *pool) {
 		p.harmFirstNode()
 		time.Sleep(gateTimeout)

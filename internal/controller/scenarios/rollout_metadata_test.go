@@ -17,6 +17,7 @@ import (
 
 // TestNodeMetadataFollowsRollout checks the two node writes of a rollout, and how manual edits in between are handled.
 func TestNodeMetadataFollowsRollout(t *testing.T) {
+	t.Parallel()
 	simulate(t, func(t *testing.T, f *fixture) {
 		f.join(t, readyNode("ours", "a", false), readyNode("theirs", "a", false))
 		f.addTaint(t, runtimeRequired, "ours", "theirs")

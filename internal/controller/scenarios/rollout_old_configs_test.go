@@ -46,6 +46,7 @@ func (p *restorable) startConfigured(nodes int) {
 }
 
 func TestOldConfigStaysWhileANodeHasItsVersion(t *testing.T) {
+	t.Parallel()
 	simulateRestore(t, func(p *restorable) {
 		t := p.t
 		f := p.f
@@ -75,6 +76,7 @@ func TestOldConfigStaysWhileANodeHasItsVersion(t *testing.T) {
 }
 
 func TestOnlyUnusedPackageConfigsAreDeleted(t *testing.T) {
+	t.Parallel()
 	simulateRestore(t, func(p *restorable) {
 		t := p.t
 		f := p.f

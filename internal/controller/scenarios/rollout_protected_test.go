@@ -23,6 +23,7 @@ import (
 // A node that waits before its cordon stays schedulable and keeps its slot. onTimeout decides what happens after the
 // timeout.
 func TestProtectedPodTimeout(t *testing.T) {
+	t.Parallel()
 	waitOut := func(t *testing.T, f *fixture, then nodewrightv1alpha1.OnTimeout) *corev1.Pod {
 		f.createNodes(t, 2)
 		pod := f.createPod(t, "training", "n0")
@@ -74,7 +75,10 @@ func TestProtectedPodTimeout(t *testing.T) {
 	})
 }
 
-func TestProtectedPodsAreReportedBeforeAdmission(t *testing.T) { simulate(t, reportsProtectedPods) }
+func TestProtectedPodsAreReportedBeforeAdmission(t *testing.T) {
+	t.Parallel()
+	simulate(t, reportsProtectedPods)
+}
 
 func reportsProtectedPods(t *testing.T, f *fixture) {
 	f.createNodes(t, 2)
@@ -94,6 +98,7 @@ func reportsProtectedPods(t *testing.T, f *fixture) {
 }
 
 func TestProtectedPodsAreWatchedInsteadOfPolled(t *testing.T) {
+	t.Parallel()
 	simulate(t, func(t *testing.T, f *fixture) {
 		var lists atomic.Int32
 		f.sim.ControllerConn.SetFaults(memapi.Faults{Intercept: func(r memapi.Request) error {

@@ -66,7 +66,8 @@ func (p *pool) unlessSkipped(i int, progress check) check {
 }
 
 func TestRolloutsCompleteWithoutAQuarantinedNodeWhichCatchesUp(t *testing.T) {
-	simulate(t, withLeaders(func(p *pool, restart func(time.Duration)) {
+	t.Parallel()
+	simulate(t, onPool(func(p *pool) {
 		p.startUnbudgeted(fleet.Work{})
 		release := p.quarantineFirst()
 		p.f.create(p.t, batchedPolicy("batched"))
@@ -80,7 +81,7 @@ func TestRolloutsCompleteWithoutAQuarantinedNodeWhichCatchesUp(t *testing.T) {
 			}
 		}
 		p.changeKernel("configMap: {a: new}")
-		restart(time.Minute)
+		p.restart(time.Minute)
 		p.assertAfter(5*time.Minute, p.skipsFirst(p.name), p.hasBooted(0, 0), p.shows("hostwork/"+p.Name(1), "{.spec.work[0].packages[0].config.hash}", nodewright.ConfigHash(map[string]string{"a": "new"})))
 
 		release()
@@ -90,6 +91,7 @@ func TestRolloutsCompleteWithoutAQuarantinedNodeWhichCatchesUp(t *testing.T) {
 }
 
 func TestUndrainedRolloutLeavesANodeThatIsQuarantined(t *testing.T) {
+	t.Parallel()
 	simulate(t, onPool(func(p *pool) {
 		p.startUnbudgeted(fleet.Work{})
 		unblock := p.blockDrain(p.Name(0))
@@ -104,6 +106,7 @@ func TestUndrainedRolloutLeavesANodeThatIsQuarantined(t *testing.T) {
 }
 
 func TestOnlyARollbackOfItsOwnVersionReachesAQuarantinedNode(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		faultFirst, reaches bool
 		versions            []string
@@ -137,6 +140,7 @@ func TestOnlyARollbackOfItsOwnVersionReachesAQuarantinedNode(t *testing.T) {
 }
 
 func TestRollbackOfAConfigReachesAQuarantinedNode(t *testing.T) {
+	t.Parallel()
 	simulate(t, onPool(func(p *pool) {
 		p.startUnbudgeted(fleet.Work{})
 		p.installKernel(p.name, "configMap: {a: bad}", "")
@@ -153,6 +157,7 @@ func TestRollbackOfAConfigReachesAQuarantinedNode(t *testing.T) {
 }
 
 func TestQuarantineHidesNoFailureOfARollout(t *testing.T) {
+	t.Parallel()
 	for version, reaches := range map[string]bool{"0.9.0": true, "1.1.0": false} {
 		t.Run("followed by "+version, func(t *testing.T) {
 			simulate(t, onPool(func(p *pool) {
@@ -175,6 +180,7 @@ func TestQuarantineHidesNoFailureOfARollout(t *testing.T) {
 }
 
 func TestRetryEndsAHaltWithoutItsQuarantinedNode(t *testing.T) {
+	t.Parallel()
 	simulate(t, onPool(func(p *pool) {
 		p.startUnbudgeted(fleet.Work{Fails: func(node int, _ stages.Task) bool { return node == 0 }})
 		p.f.create(p.t, batchedPolicy("batched"))
@@ -189,6 +195,7 @@ func TestRetryEndsAHaltWithoutItsQuarantinedNode(t *testing.T) {
 }
 
 func TestUninstallWaitsForTheReleaseOfAQuarantinedNode(t *testing.T) {
+	t.Parallel()
 	simulate(t, onPool(func(p *pool) {
 		p.startUnbudgeted(fleet.Work{})
 		p.installKernel(p.name, "uninstall: {enabled: true, apply: false}", "")
@@ -207,6 +214,7 @@ func TestUninstallWaitsForTheReleaseOfAQuarantinedNode(t *testing.T) {
 }
 
 func TestBulkRequestSkipsAQuarantinedNode(t *testing.T) {
+	t.Parallel()
 	simulate(t, onPool(func(p *pool) {
 		p.startUnbudgeted(fleet.Work{})
 		request := func(name, steps string, bulk bool) {

@@ -15,10 +15,10 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/test/await"
-	"github.com/fettle-dev/fettle/test/simcluster"
 )
 
 func TestRecreatedNodeStartsOver(t *testing.T) {
+	t.Parallel()
 	simulate(t, func(t *testing.T, f *fixture) {
 		f.createNodes(t, 1)
 		f.create(t, nodeWright("calm"))
@@ -40,6 +40,7 @@ func TestRecreatedNodeStartsOver(t *testing.T) {
 
 // An admitted reboot counts as planned downtime, so the agent is not marked silent.
 func TestRebootIsPlannedDowntime(t *testing.T) {
+	t.Parallel()
 	t.Run("for at most 15 minutes", func(t *testing.T) { checkPlannedDowntime(t, 13*time.Minute, func(*testing.T, *fixture) {}) })
 	t.Run("until the work ends", func(t *testing.T) {
 		checkPlannedDowntime(t, 2*grace, func(_ *testing.T, f *fixture) { f.agents.setBehavior("n0", nil) })
@@ -47,7 +48,7 @@ func TestRebootIsPlannedDowntime(t *testing.T) {
 }
 
 func checkPlannedDowntime(t *testing.T, downtime time.Duration, end func(*testing.T, *fixture)) {
-	simulate(t, func(t *testing.T, f *fixture) {
+	simulateAllTimers(t, func(t *testing.T, f *fixture) {
 		agents := f.createNodes(t, 1)
 		f.agents.setBehavior("n0", func(planned *fettlev1alpha1.PlannedWork, p *fettlev1alpha1.WorkProgress) {
 			if planned.Admission.Drained {
@@ -70,9 +71,10 @@ func checkPlannedDowntime(t *testing.T, downtime time.Duration, end func(*testin
 
 // After a reboot, the agent's Node update can reach the cache later than its HostWork update.
 func TestRebootedNodeIsNotEvaluatedFromStaleCache(t *testing.T) {
+	t.Parallel()
 	simulate(t, func(t *testing.T, f *fixture) {
 		var frozen atomic.Bool
-		simcluster.StartController(t, f.observedConfig(func(r *http.Request, response *http.Response) {
+		f.sim.StartControllerOn(f.observedConfig(func(r *http.Request, response *http.Response) {
 			if r.URL.Path == "/api/v1/nodes" {
 				response.Body = freezingBody{response.Body, &frozen, t.Context().Done()}
 			}
@@ -105,6 +107,7 @@ func (b freezingBody) Read(into []byte) (int, error) {
 
 // TestRolloutRebootWaitsForAgentReport lets kubelets come back from a reboot before their agents have run any checks.
 func TestRolloutRebootWaitsForAgentReport(t *testing.T) {
+	t.Parallel()
 	simulate(t, func(t *testing.T, f *fixture) {
 		f.startController(t)
 

@@ -68,6 +68,7 @@ func ready(nw *nodewrightv1alpha1.NodeWright) bool {
 // A NodeWright is never reported as complete before all its nodes are, and a complete one does not regress while a new
 // leader starts.
 func TestStatusIsNeverAheadOfNodes(t *testing.T) {
+	t.Parallel()
 	simulate(t, func(t *testing.T, f *fixture) {
 		f.createNodes(t, 3)
 		f.create(t, nodeWright("calm"))
@@ -115,6 +116,7 @@ func TestStatusIsNeverAheadOfNodes(t *testing.T) {
 
 // Malformed state that another controller left on a node is reported until it is fixed.
 func TestMalformedNodeStateIsReported(t *testing.T) {
+	t.Parallel()
 	simulate(t, func(t *testing.T, f *fixture) {
 		f.createNodes(t, 1, func(_ int, n *corev1.Node) {
 			n.Annotations = map[string]string{nodewrightv1alpha1.NodeStateAnnotation("calm"): "{"}
@@ -137,10 +139,12 @@ func TestMalformedNodeStateIsReported(t *testing.T) {
 }
 
 func TestRestartLimitExceededEmitsEventsAndKeepsCordon(t *testing.T) {
+	t.Parallel()
 	checkFailureEvents(t, "RestartLimitExceeded", "Interrupt", "RestartLimitExceeded")
 }
 
 func TestImagePullFailedEmitsEventsAndKeepsCordon(t *testing.T) {
+	t.Parallel()
 	checkFailureEvents(t, "ImagePullFailed", "ImagePullFailed", "Apply")
 }
 
@@ -170,6 +174,7 @@ func checkFailureEvents(t *testing.T, verdict, reason, action string) {
 
 // The most recent revisions of a spec are kept, including those that a previous leader saved.
 func TestRevisionsAreKept(t *testing.T) {
+	t.Parallel()
 	simulate(t, func(t *testing.T, f *fixture) {
 		const revisionHistoryLimit = 10
 		nw := nodeWright("calm")

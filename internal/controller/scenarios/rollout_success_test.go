@@ -41,6 +41,7 @@ func (f *fixture) applyWright(t *testing.T, name, spec string) {
 
 // TestRolloutsReportNoFalseSuccess runs a controller without the webhook, which would reject some of these specs.
 func TestRolloutsReportNoFalseSuccess(t *testing.T) {
+	t.Parallel()
 	const (
 		reboots       = "packages: {tuning: {version: 1.0.0, image: example.com/a, interrupt: {type: reboot}}}"
 		uninstallable = "packages: {other: {version: 1.0.0, image: example.com/a}, tuning: {version: %s, image: example.com/a, uninstall: {enabled: %t}}}"

@@ -181,6 +181,7 @@ var documentedBehaviour = map[string]func(t *testing.T, f *fixture, selected map
 
 // TestDocumentedRules applies every rule in docs/guides/readiness-rules.md and deploy/examples and checks the documented behaviour.
 func TestDocumentedRules(t *testing.T) {
+	t.Parallel()
 	documented := documentedRules(t)
 	if got, want := slices.Sorted(maps.Keys(documented)), slices.Sorted(maps.Keys(documentedBehaviour)); !slices.Equal(got, want) {
 		t.Fatalf("rules %v are documented, but %v have a test", got, want)

@@ -49,7 +49,8 @@ func (l *lossyTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 
 // The controller must emit its events even if only a later read shows that a write succeeded.
 func TestEventsAreEmittedDespiteLostResponses(t *testing.T) {
-	simulate(t, func(t *testing.T, f *fixture) {
+	t.Parallel()
+	simulateAllTimers(t, func(t *testing.T, f *fixture) {
 		cfg := rest.CopyConfig(f.config)
 		cfg.Wrap(func(inner http.RoundTripper) http.RoundTripper {
 			return &lossyTransport{RoundTripper: inner, lost: map[[sha256.Size]byte]bool{}}

@@ -17,6 +17,7 @@ import (
 
 // TestRuleFields tests the fields that the upstream node readiness controller lacks.
 func TestRuleFields(t *testing.T) {
+	t.Parallel()
 	withController(t, "suspend leaves nodes unchanged until it is unset", func(t *testing.T, f *fixture) {
 		f.addNode(t, "suspend-1", "suspend")
 		f.addNode(t, "suspend-2", "suspend")
@@ -233,6 +234,7 @@ func TestRuleFields(t *testing.T) {
 }
 
 func TestOnlyNodesThatJoinedWithoutAControllerAreNew(t *testing.T) {
+	t.Parallel()
 	simulate(t, func(t *testing.T, f *fixture) {
 		stop := f.startController(t).Stop
 		const held = "r.example.com/away=pending:NoSchedule"
@@ -258,6 +260,7 @@ func TestOnlyNodesThatJoinedWithoutAControllerAreNew(t *testing.T) {
 }
 
 func TestNodeIsNeverSchedulableBetweenItsRebootAndANewReport(t *testing.T) {
+	t.Parallel()
 	for _, mode := range []readinessv1alpha1.EnforcementMode{readinessv1alpha1.EnforcementModeBootstrapOnly, readinessv1alpha1.EnforcementModeContinuous} {
 		withController(t, string(mode), func(t *testing.T, f *fixture) {
 			name := string(mode)

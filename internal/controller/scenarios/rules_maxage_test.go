@@ -60,8 +60,9 @@ func (f *fixture) simulatePastOutage(t *testing.T, node string, lasted time.Dura
 // TestAPIServerOutageDoesNotAgeConditions makes the API server unreachable for longer than maxAge, but not long enough
 // for the verdict Blind.
 func TestAPIServerOutageDoesNotAgeConditions(t *testing.T) {
+	t.Parallel()
 	const age, outageDuration = 8 * time.Second, 12 * time.Second // the controller becomes Blind after 25 s
-	simulate(t, func(t *testing.T, f *fixture) {
+	simulateAllTimers(t, func(t *testing.T, f *fixture) {
 		f.simulatePastOutage(t, "slow", 20*time.Minute)
 		f.createRule(t, "slow", "slow", maxAge(15*time.Minute))
 		f.startController(t)

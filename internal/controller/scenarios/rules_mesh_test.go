@@ -42,6 +42,7 @@ func (f *fixture) createMeshAgent(t *testing.T, name, node string) (setReady fun
 }
 
 func TestServiceMeshExample(t *testing.T) {
+	t.Parallel()
 	manifest, err := os.ReadFile(repoRoot + "examples/service-mesh/istio-ambient.yaml")
 	must.NoError(t, err)
 	withController(t, "a node waits for both agents", func(t *testing.T, f *fixture) {

@@ -37,6 +37,7 @@ func scrape(t *testing.T, registry *prometheus.Registry) map[string]string {
 
 // TestRuleMetrics checks the metrics while a node passes a continuous and a bootstrap-only rule, and after the rules are deleted.
 func TestRuleMetrics(t *testing.T) {
+	t.Parallel()
 	simulate(t, func(t *testing.T, f *fixture) {
 		leader := f.startController(t)
 		waitForMetrics := func(what string, want map[string]string) {

@@ -69,6 +69,7 @@ func configMapExists(name string) readinessv1alpha1.ObjectRequirement {
 }
 
 func TestRuleObjects(t *testing.T) {
+	t.Parallel()
 	withController(t, "an invalid hint is reported immediately", func(t *testing.T, f *fixture) {
 		f.addNode(t, "a", "gates")
 		f.create(t, configMap("license"))
@@ -108,6 +109,7 @@ func TestRuleObjects(t *testing.T) {
 }
 
 func TestHintsMayUseAnotherPrefix(t *testing.T) {
+	t.Parallel()
 	simulate(t, func(t *testing.T, f *fixture) {
 		f.startController(t, func(o *controller.Options) {
 			o.StatusHintPrefixes = append(o.StatusHintPrefixes, "operator.example.com")
@@ -125,6 +127,7 @@ func TestHintsMayUseAnotherPrefix(t *testing.T) {
 }
 
 func TestUnreadObjectDoesNotTaintAReadyNode(t *testing.T) {
+	t.Parallel()
 	simulate(t, func(t *testing.T, f *fixture) {
 		f.sim.ControllerConn.SetFaults(memapi.Faults{Intercept: func(r memapi.Request) error {
 			if r.Resource == "configmaps" {
@@ -162,6 +165,7 @@ func TestUnreadObjectDoesNotTaintAReadyNode(t *testing.T) {
 
 // Only the rules that need the hanging API wait, and only for a limited time. A ready node is not tainted in the meantime.
 func TestHangingObjectAPIDelaysOnlyItsRules(t *testing.T) {
+	t.Parallel()
 	simulate(t, func(t *testing.T, f *fixture) {
 		f.sim.ControllerConn.SetFaults(memapi.Faults{Hangs: func(r memapi.Request) bool { return r.Resource == "statefulsets" }})
 		stop := f.startController(t).Stop

@@ -63,6 +63,7 @@ func (p *limitedPool) changeLeader() {
 }
 
 func TestLimitPerFault(t *testing.T) {
+	t.Parallel()
 	const service = "hardware-service"
 	for name, scenario := range map[string]func(*limitedPool){
 		"a storm delays no other fault": func(p *limitedPool) {

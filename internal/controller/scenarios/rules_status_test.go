@@ -22,6 +22,7 @@ import (
 )
 
 func TestRuleStatus(t *testing.T) {
+	t.Parallel()
 	withController(t, "a rule is Ready once its taints are set, and has no counts while it is suspended", func(t *testing.T, f *fixture) {
 		const taint = "r.example.com/awaited=pending:NoSchedule"
 		p := f.objects(t)
@@ -126,6 +127,7 @@ func TestRuleStatus(t *testing.T) {
 }
 
 func TestRestartRewritesNothing(t *testing.T) {
+	t.Parallel()
 	simulate(t, func(t *testing.T, f *fixture) {
 		elected := func(o *controller.Options) { o.LeaderElect = true }
 		first := f.startController(t, elected)
@@ -159,6 +161,7 @@ func TestRestartRewritesNothing(t *testing.T) {
 }
 
 func TestRuleWarnsWhileAReporterDoesNotTolerateItsTaint(t *testing.T) {
+	t.Parallel()
 	simulate(t, func(t *testing.T, f *fixture) {
 		stop := f.startController(t).Stop
 		p := f.objects(t)

@@ -21,6 +21,7 @@ import (
 )
 
 func TestRules(t *testing.T) {
+	t.Parallel()
 	withController(t, "a node is held while its condition is not met", func(t *testing.T, f *fixture) {
 		f.addNode(t, "held", "held")
 		f.createRule(t, "held", "held")
@@ -177,6 +178,7 @@ func TestRules(t *testing.T) {
 }
 
 func TestForeignTaintSurvivesAConcurrentWrite(t *testing.T) {
+	t.Parallel()
 	simulate(t, func(t *testing.T, f *fixture) {
 		const foreign = "foreign.example.com/a"
 		n := f.addNode(t, "contested", "contested")
@@ -210,6 +212,7 @@ func TestForeignTaintSurvivesAConcurrentWrite(t *testing.T) {
 // Sixty rules with eight maximum-length taint keys each exceed the size limit of node annotations. Rules that do not fit report the
 // failure and do not block other rules.
 func TestTaintRecordOverflow(t *testing.T) {
+	t.Parallel()
 	simulate(t, func(t *testing.T, f *fixture) {
 		const many = 60
 		name := func(i int) string { return fmt.Sprintf("full-%02d", i) }

@@ -19,6 +19,7 @@ import (
 // TestUpstreamRules checks what users of the upstream node readiness controller rely on: its manifests, the resulting taints, its
 // events and its annotations. docs/migrate/node-readiness-controller.md lists the differences.
 func TestUpstreamRules(t *testing.T) {
+	t.Parallel()
 	simulate(t, func(t *testing.T, f *fixture) {
 		rules, err := os.ReadFile("../testdata/upstream/rules.yaml")
 		must.NoError(t, err)

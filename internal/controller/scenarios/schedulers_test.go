@@ -41,6 +41,7 @@ func (p *pool) runLabelled(name, list string) *corev1.Pod {
 }
 
 func TestShippedSelectorsProtectJobs(t *testing.T) {
+	t.Parallel()
 	const kubeflow = "training.kubeflow.org/job-name=a,training.kubeflow.org/operator-name="
 	for name, jobLabels := range map[string]string{
 		"Job":                   "batch.kubernetes.io/job-name=a",
@@ -74,6 +75,7 @@ func TestShippedSelectorsProtectJobs(t *testing.T) {
 }
 
 func TestRepairsUseProtectedPods(t *testing.T) {
+	t.Parallel()
 	for name, begin := range map[string]func(*server){
 		"finishJobs": func(s *server) { s.begin(eccErrors) },
 		"quarantine": func(s *server) { s.begin(failedFan) },
@@ -93,6 +95,7 @@ func TestRepairsUseProtectedPods(t *testing.T) {
 }
 
 func TestInvalidEntryProtectsEveryPod(t *testing.T) {
+	t.Parallel()
 	forEachRebootingWork(t, func(p *pool, work rebootingWork) {
 		const warning = `{.status.conditions[?(@.reason=="InvalidSelector")].message}`
 		p.start(fleet.Options{Nodes: 1, Work: &fleet.Work{}})
@@ -109,6 +112,7 @@ func TestInvalidEntryProtectsEveryPod(t *testing.T) {
 
 // Like Kueue in a full cluster, the test lets a node become idle only while it has a NoSchedule taint or a cordon.
 func TestKueueRecipeReachesEveryNode(t *testing.T) {
+	t.Parallel()
 	for name, work := range map[string]rebootingWork{
 		"whenIdle": {start: func(p *pool, node string) { p.request(node, reboot+", whenIdle: true") }},
 		"rollout":  rebootingWorks["rollout"],
@@ -152,6 +156,7 @@ func TestKueueRecipeReachesEveryNode(t *testing.T) {
 }
 
 func TestSoperatorRecipeKeepsTheWorker(t *testing.T) {
+	t.Parallel()
 	for name, start := range map[string]func(*server){
 		"rollout":       func(s *server) { s.rollOut(s.node) },
 		"request":       func(s *server) { s.request(s.node, reboot) },

@@ -3,7 +3,6 @@ package scenarios
 import (
 	"context"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -37,39 +36,29 @@ const (
 	waitsForJobs = "Waiting/NonInterruptPodsRunning"
 )
 
-// server is the first of some GPU servers for which the shipped RepairPolicy is automatic.
+// server is the first node of a gpuFleet that has only the policies, and reboots quickly.
 type server struct {
-	*pool
+	*gpuFleet
 	node         string
 	packagesFail atomic.Bool
-	// restart replaces the controller.
-	restart func(gap time.Duration)
 }
 
 func onServer(t *testing.T, scenario func(*server)) {
-	simulate(t, withLeaders(func(p *pool, restart func(time.Duration)) {
-		s := &server{pool: p, restart: restart}
-		work := &fleet.Work{
-			Fails: func(_ int, task stages.Task) bool { return task.Stage == stages.Apply && s.packagesFail.Load() },
-			Cures: func(int, stages.Task) []string { return []string{eccErrors.Check, rebootXid.Check} },
-		}
-		p.start(fleet.Options{Nodes: 4, GPUs: 2, LeaseInterval: time.Minute, Work: work, Customize: func(_ int, n *corev1.Node) { n.Spec.ProviderID = "metal://" + n.Name }})
-		policy, err := os.ReadFile(repoRoot + "deploy/repair/repairpolicy.yaml")
-		must.NoError(p.t, err)
-		p.apply("%s", policy)
-		p.patch("repairpolicy/default", "{mode: Automatic, nodeSelector: {matchLabels: null}}")
-		s.node = p.Name(0)
+	s := &server{}
+	fleetSetup{
+		gpuNodes: 4, bootTime: time.Second, onlyPolicies: true,
+		taskFails: func(_ int, task stages.Task) bool { return task.Stage == stages.Apply && s.packagesFail.Load() },
+		taskCures: func(int, stages.Task) []string { return []string{eccErrors.Check, rebootXid.Check} },
+	}.run(t, func(g *gpuFleet) {
+		s.gpuFleet = g
+		s.node = g.Name(0)
 		scenario(s)
-	}))
+	})
 }
 
-func (s *server) begin(fault fettlev1alpha1.HostCheck) {
-	must.NoError(s.t, s.SetCheck(s.t.Context(), 0, fault))
-}
+func (s *server) begin(fault fettlev1alpha1.HostCheck) { s.fail(fault, 0) }
 
-func (s *server) end(fault fettlev1alpha1.HostCheck) {
-	must.NoError(s.t, s.ClearCheck(s.t.Context(), 0, fault.Check))
-}
+func (s *server) end(fault fettlev1alpha1.HostCheck) { s.endFault(fault, 0) }
 
 func (s *server) replaceGPU(n int) {
 	must.NoError(s.t, s.ReplacePart(s.t.Context(), 0, fleet.GPUAddress(n)))
@@ -129,14 +118,6 @@ func (s *server) switchOff(quarantine, status string, mentions ...string) check 
 func (s *server) returns(quarantine string, reason fettlev1alpha1.ReleaseReason) {
 	s.t.Helper()
 	s.awaitState("the return", s.shows(quarantine, "{.status.releaseReason}", string(reason)), s.inService(s.node))
-}
-
-// after checks the state after a time.
-func (s *server) after(d time.Duration, checks ...check) {
-	s.t.Helper()
-	time.Sleep(d)
-	s.f.settle()
-	must.NoError(s.t, await.All(checks...)(s.t.Context()))
 }
 
 // lacks checks that a JSONPath of an object does not contain a text.

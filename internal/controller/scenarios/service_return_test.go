@@ -17,6 +17,7 @@ import (
 const faultySerial = "-part-3"
 
 func TestEvidenceOutlastsTheRebootAndTheNode(t *testing.T) {
+	t.Parallel()
 	onServer(t, func(s *server) {
 		fault := lostGPU
 		fault.KernelLog = []string{"NVRM: Xid 79"}
@@ -32,6 +33,7 @@ func TestEvidenceOutlastsTheRebootAndTheNode(t *testing.T) {
 }
 
 func TestReleaseIsVerified(t *testing.T) {
+	t.Parallel()
 	onServer(t, func(s *server) {
 		s.packagesFail.Store(true)
 		s.begin(lostGPU)
@@ -67,6 +69,7 @@ func TestReleaseIsVerified(t *testing.T) {
 }
 
 func TestReleaseOfARequestedQuarantineNeedsAFitNode(t *testing.T) {
+	t.Parallel()
 	for _, fault := range []fettlev1alpha1.HostCheck{lostGPU, failedFan} {
 		t.Run(fault.Reason, func(t *testing.T) {
 			onServer(t, func(s *server) {
@@ -85,6 +88,7 @@ func TestReleaseOfARequestedQuarantineNeedsAFitNode(t *testing.T) {
 }
 
 func TestPendingUpdateIsNotTheFaultOfItsQuarantine(t *testing.T) {
+	t.Parallel()
 	onServer(t, func(s *server) {
 		s.patch("repairpolicy/default", "{rules: [{name: update, urgency: Planned, when: [{reasons: [RebootRequired]}], steps: [{reboot: {}}]}]}")
 		s.begin(fleet.Failure("reboot-required", "RebootRequired"))
@@ -99,6 +103,7 @@ func TestPendingUpdateIsNotTheFaultOfItsQuarantine(t *testing.T) {
 }
 
 func TestReplacedPartReturnsTheNode(t *testing.T) {
+	t.Parallel()
 	onServer(t, func(s *server) {
 		s.begin(fatalXid)
 		q := s.quarantine(needsPart)
@@ -124,6 +129,7 @@ func TestReplacedPartReturnsTheNode(t *testing.T) {
 }
 
 func TestNewPartWithAWarningSoaksLonger(t *testing.T) {
+	t.Parallel()
 	onServer(t, func(s *server) {
 		hot := fleet.Failure("gpu-temperature", "GPUTooHot", fleet.GPUAddress(1))
 		overheating := fleet.Failure(hot.Check, "GPUOverheating", hot.Subjects...)
@@ -144,6 +150,7 @@ func TestNewPartWithAWarningSoaksLonger(t *testing.T) {
 }
 
 func TestSecondBrokenGPUKeepsTheNodeOut(t *testing.T) {
+	t.Parallel()
 	failedRemap := fleet.Failure("gpu-memory", "RowRemapFailed", fleet.GPUAddress(1))
 	for pattern, first := range map[string]fettlev1alpha1.HostCheck{rebootFailed: lostGPU, needsPart: failedRemap} {
 		t.Run(first.Reason, func(t *testing.T) {
@@ -165,6 +172,7 @@ func TestSecondBrokenGPUKeepsTheNodeOut(t *testing.T) {
 }
 
 func TestPartThatFailedAReleaseDoesNotReturnByItself(t *testing.T) {
+	t.Parallel()
 	onServer(t, func(s *server) {
 		s.begin(lostGPU)
 		q := s.quarantine(rebootFailed)
@@ -179,6 +187,7 @@ func TestPartThatFailedAReleaseDoesNotReturnByItself(t *testing.T) {
 }
 
 func TestReleaseContinuesWithoutARemovedPackage(t *testing.T) {
+	t.Parallel()
 	onServer(t, func(s *server) {
 		s.runPod("job", "Job")
 		s.begin(fatalXid)
@@ -193,6 +202,7 @@ func TestReleaseContinuesWithoutARemovedPackage(t *testing.T) {
 }
 
 func TestUnchangedPartGoesBackToTheTechnician(t *testing.T) {
+	t.Parallel()
 	onServer(t, func(s *server) {
 		s.begin(lostGPU)
 		q := s.quarantine(rebootFailed)
@@ -214,6 +224,7 @@ func TestUnchangedPartGoesBackToTheTechnician(t *testing.T) {
 }
 
 func TestPartReplacedInServiceStartsANewHistory(t *testing.T) {
+	t.Parallel()
 	onServer(t, func(s *server) {
 		s.begin(rebootXid)
 		s.awaitState("the repair", s.history(s.node, rebooted), s.inService(s.node))
@@ -224,6 +235,7 @@ func TestPartReplacedInServiceStartsANewHistory(t *testing.T) {
 }
 
 func TestNewPartSoaksForLongerThanARebootHidTheFault(t *testing.T) {
+	t.Parallel()
 	onServer(t, func(s *server) {
 		const hidden = 20 * time.Minute
 		s.begin(rebootXid)
@@ -240,6 +252,7 @@ func TestNewPartSoaksForLongerThanARebootHidTheFault(t *testing.T) {
 }
 
 func TestFailedPartOnAnotherNodeIsOnlyAWarning(t *testing.T) {
+	t.Parallel()
 	onServer(t, func(s *server) {
 		s.begin(fatalXid)
 		s.quarantine(needsPart)

@@ -10,6 +10,7 @@ import (
 )
 
 func TestServiceLetsTheJobsFinish(t *testing.T) {
+	t.Parallel()
 	onServer(t, func(s *server) {
 		s.selectJobs()
 		s.runPod("job", "Job")
@@ -22,6 +23,7 @@ func TestServiceLetsTheJobsFinish(t *testing.T) {
 }
 
 func TestServiceWithoutAJobSelectorWaitsForAllButDeployments(t *testing.T) {
+	t.Parallel()
 	onServer(t, func(s *server) {
 		s.runPod("exporter", "DaemonSet")
 		s.runPod("trainer", "StatefulSet")
@@ -35,6 +37,7 @@ func TestServiceWithoutAJobSelectorWaitsForAllButDeployments(t *testing.T) {
 }
 
 func TestServiceFaultThatEndsReturnsTheNode(t *testing.T) {
+	t.Parallel()
 	lostPort := fleet.Failure("infiniband", "InfiniBandPortLost", "mlx5_1/1")
 	for pattern, fault := range map[string]fettlev1alpha1.HostCheck{waitsForJobs: eccErrors, needsPart: failedFan, rebootFailed: lostPort} {
 		t.Run(fault.Reason, func(t *testing.T) {
@@ -52,6 +55,7 @@ func TestServiceFaultThatEndsReturnsTheNode(t *testing.T) {
 }
 
 func TestServiceFaultThatARebootErasesKeepsItsQuarantine(t *testing.T) {
+	t.Parallel()
 	onServer(t, func(s *server) {
 		s.begin(fleet.Failure(eccErrors.Check, "TooManyRowsRemapped"))
 		s.quarantine(needsPart)
@@ -61,6 +65,7 @@ func TestServiceFaultThatARebootErasesKeepsItsQuarantine(t *testing.T) {
 }
 
 func TestMachineCheckThatExpiresKeepsItsQuarantine(t *testing.T) {
+	t.Parallel()
 	onServer(t, func(s *server) {
 		machineCheck := fleet.Failure("kernel-log", "HardwareError")
 		s.selectJobs()
@@ -73,6 +78,7 @@ func TestMachineCheckThatExpiresKeepsItsQuarantine(t *testing.T) {
 }
 
 func TestServiceFaultThatKeepsReturningNeedsAPerson(t *testing.T) {
+	t.Parallel()
 	onServer(t, func(s *server) {
 		for range 4 {
 			s.begin(failedFan)
@@ -85,6 +91,7 @@ func TestServiceFaultThatKeepsReturningNeedsAPerson(t *testing.T) {
 }
 
 func TestBrokenGPUDoesNotWaitBehindService(t *testing.T) {
+	t.Parallel()
 	for name, tc := range map[string]struct {
 		service, broken fettlev1alpha1.HostCheck
 		want            []string
@@ -107,6 +114,7 @@ func TestBrokenGPUDoesNotWaitBehindService(t *testing.T) {
 }
 
 func TestQuarantineIsDrainedAfterItsJobs(t *testing.T) {
+	t.Parallel()
 	onServer(t, func(s *server) {
 		s.runPod("exporter", "DaemonSet")
 		s.runPod("job", "Job")
@@ -133,6 +141,7 @@ func TestQuarantineIsDrainedAfterItsJobs(t *testing.T) {
 }
 
 func TestQuarantineDrainObeysTheGuards(t *testing.T) {
+	t.Parallel()
 	for name, stop := range map[string]func(*server){
 		"a paused fleet":     func(s *server) { s.patch("fleetpolicy/default", "{pause: {reason: incident}}") },
 		"a paused policy":    func(s *server) { s.patch("repairpolicy/default", "{paused: true}") },
@@ -157,6 +166,7 @@ func TestQuarantineDrainObeysTheGuards(t *testing.T) {
 }
 
 func TestRequestedQuarantineStaysUndrained(t *testing.T) {
+	t.Parallel()
 	onServer(t, func(s *server) {
 		s.selectJobs()
 		s.runPod("web", "ReplicaSet")
@@ -166,6 +176,7 @@ func TestRequestedQuarantineStaysUndrained(t *testing.T) {
 }
 
 func TestHoldKeepsRolloutsOffAQuarantinedNode(t *testing.T) {
+	t.Parallel()
 	onServer(t, func(s *server) {
 		s.begin(fatalXid)
 		q := s.quarantine(needsPart)

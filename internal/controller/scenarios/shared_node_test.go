@@ -10,6 +10,7 @@ import (
 )
 
 func TestEarlierNodeWrightDrainsANodeThatALaterOneHasDrained(t *testing.T) {
+	t.Parallel()
 	simulate(t, onPool(func(p *pool) {
 		p.start(fleet.Options{Nodes: 1, Work: &fleet.Work{Takes: func(int, stages.Task) time.Duration { return time.Minute }}})
 		p.label(p.Name(0), "pool", "a")

@@ -12,6 +12,7 @@ import (
 )
 
 func TestSkyhooks(t *testing.T) {
+	t.Parallel()
 	withController(t, "the legacy label and annotations are obeyed without the CRDs", func(t *testing.T, f *fixture) {
 		p := f.objects(t)
 		f.createNodes(t, 2)
@@ -56,6 +57,7 @@ func TestSkyhooks(t *testing.T) {
 }
 
 func TestRestartDoesNotImportADeletedNodeWrightAgain(t *testing.T) {
+	t.Parallel()
 	simulate(t, func(t *testing.T, f *fixture) {
 		p := f.installSkyhooks(t)
 		p.apply("{apiVersion: skyhook.nvidia.com/v1alpha1, kind: DeploymentPolicy, metadata: {name: careful}, spec: {default: {budget: {count: 1}, strategy: {fixed: {}}}}}")

@@ -32,6 +32,7 @@ func (p *pool) runSlurmJob() (worker *corev1.Pod, finish func()) {
 }
 
 func TestSlinkysBudgetIsAWaitForJobs(t *testing.T) {
+	t.Parallel()
 	for _, onTimeout := range []string{"Wait", "Abort", "Delete"} {
 		config := "drainConfig: {timeout: 5m, onTimeout: " + onTimeout + "}"
 		for name, start := range map[string]func(*server){
@@ -62,6 +63,7 @@ func TestSlinkysBudgetIsAWaitForJobs(t *testing.T) {
 }
 
 func TestRepairBehindSlurmJobsStarvesNoOther(t *testing.T) {
+	t.Parallel()
 	onServer(t, func(s *server) {
 		_, finish := s.runSlurmJob()
 		s.begin(rebootXid)
@@ -74,6 +76,7 @@ func TestRepairBehindSlurmJobsStarvesNoOther(t *testing.T) {
 }
 
 func TestSlurmJobsHideNoOtherBudget(t *testing.T) {
+	t.Parallel()
 	onServer(t, func(s *server) {
 		_, finish := s.runSlurmJob()
 		s.forbidEviction(s.runOnFirstNode("web"))
@@ -85,6 +88,7 @@ func TestSlurmJobsHideNoOtherBudget(t *testing.T) {
 }
 
 func TestSlurmReasonOfOthersStays(t *testing.T) {
+	t.Parallel()
 	for _, when := range []string{"before", "during"} {
 		t.Run(when+" the cordon", func(t *testing.T) {
 			forEachRebootingWork(t, func(p *pool, work rebootingWork) {
@@ -110,6 +114,7 @@ func TestSlurmReasonOfOthersStays(t *testing.T) {
 }
 
 func TestSlinkyRecipeCordonsForATaintingFault(t *testing.T) {
+	t.Parallel()
 	for reason, check := range map[string]string{"FanFailed": "bmc", "GPULost": "gpu-devices", "RuntimeNetworkNotReady": "runtime-network"} {
 		t.Run(reason, func(t *testing.T) {
 			onServer(t, func(s *server) {

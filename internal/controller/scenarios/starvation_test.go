@@ -9,6 +9,7 @@ import (
 )
 
 func TestNewVersionDoesNotProlongTheWaitOfAnUrgentRepair(t *testing.T) {
+	t.Parallel()
 	simulate(t, onPool(func(p *pool) {
 		p.startSlow(2)
 		p.blockDrain(p.Name(0))
@@ -24,6 +25,7 @@ func TestNewVersionDoesNotProlongTheWaitOfAnUrgentRepair(t *testing.T) {
 }
 
 func TestWorkOnAQuarantinedNodeDelaysNoUrgentRepair(t *testing.T) {
+	t.Parallel()
 	simulate(t, onPool(func(p *pool) {
 		p.startSlow(2)
 		p.blockDrain(p.Name(0))

@@ -43,6 +43,7 @@ func (p *pool) assertStatus(d time.Duration, want string) {
 }
 
 func TestStatusFollowsANodeThatGoesDown(t *testing.T) {
+	t.Parallel()
 	rollOut := func(p *pool) { p.rollOut(p.Name(0)) }
 	request := func(p *pool) { p.request(p.Name(0), reboot) }
 	kill := func(nodes int) func(*pool) {
@@ -67,7 +68,7 @@ func TestStatusFollowsANodeThatGoesDown(t *testing.T) {
 		"it is switched off on hold":  {func(p *pool) { p.holdFirstNode(); kill(1)(p) }, 0, "(DownForMaintenance)"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			simulate(t, onPool(func(p *pool) {
+			simulateAllTimers(t, onPool(func(p *pool) {
 				p.f.createExampleRule(p.t, "network-ready", enforce)
 				p.start(fleet.Options{Nodes: 6, Conditions: withoutGPUs(), Work: &fleet.Work{Takes: func(_ int, task stages.Task) time.Duration {
 					if task.Stage != stages.Interrupt {

@@ -24,35 +24,36 @@ func (p *pool) rollOutWith(node, fields string) {
 }
 
 // outages lists the ways in which the controller misses some time. Each returns when the controller can see again.
-var outages = map[string]func(p *pool, restart func(time.Duration), d time.Duration){
-	"the API server is down": func(p *pool, _ func(time.Duration), d time.Duration) {
+var outages = map[string]func(p *pool, d time.Duration){
+	"the API server is down": func(p *pool, d time.Duration) {
 		p.f.sim.SetDown(true)
 		time.Sleep(d)
 		p.f.sim.SetDown(false)
 	},
-	"the controller is cut off": func(p *pool, _ func(time.Duration), d time.Duration) {
+	"the controller is cut off": func(p *pool, d time.Duration) {
 		p.f.sim.ControllerConn.SetFaults(memapi.Faults{Cut: true})
 		time.Sleep(d)
 		p.f.sim.ControllerConn.SetFaults(memapi.Faults{})
 	},
-	"no controller runs, and the agents reconnect after it": func(p *pool, restart func(time.Duration), d time.Duration) {
+	"no controller runs, and the agents reconnect after it": func(p *pool, d time.Duration) {
 		p.f.sim.AgentConn.SetFaults(memapi.Faults{Cut: true})
-		restart(d)
+		p.restart(d)
 		time.Sleep(20 * time.Second)
 		p.f.sim.AgentConn.SetFaults(memapi.Faults{})
 	},
-	"the fleet is Suspended, and a new leader follows": func(p *pool, restart func(time.Duration), d time.Duration) {
+	"the fleet is Suspended, and a new leader follows": func(p *pool, d time.Duration) {
 		p.f.sim.AgentConn.SetFaults(memapi.Faults{Cut: true})
 		time.Sleep(d)
 		p.f.sim.AgentConn.SetFaults(memapi.Faults{})
-		restart(0)
+		p.restart(0)
 	},
 }
 
 func TestUnobservedTimeFailsNoWork(t *testing.T) {
+	t.Parallel()
 	for name, outage := range outages {
 		t.Run(name, func(t *testing.T) {
-			simulate(t, withLeaders(func(p *pool, restart func(time.Duration)) {
+			simulateAllTimers(t, onPool(func(p *pool) {
 				p.liftBudget()
 				p.start(fleet.Options{Nodes: 7, Work: &fleet.Work{Takes: bootsIn(2 * time.Minute)}})
 				booting, verifying, draining, rolled := p.Name(0), p.Name(1), p.Name(2), p.Name(3)
@@ -70,7 +71,7 @@ func TestUnobservedTimeFailsNoWork(t *testing.T) {
 				time.Sleep(10 * time.Second)
 				must.NoError(p.t, p.KillNode(p.t.Context(), 0))
 
-				outage(p, restart, 40*time.Minute)
+				outage(p, 40*time.Minute)
 				time.Sleep(4 * time.Minute)
 				must.NoError(p.t, await.All(p.history(booting, "Working/*"), p.history(verifying, "Verifying/*"), p.history(draining, "Draining/*"),
 					p.shows("node/"+rolled, rolloutState, string(nodewrightv1alpha1.StatusInProgress)))(p.t.Context()))
@@ -86,18 +87,19 @@ func TestUnobservedTimeFailsNoWork(t *testing.T) {
 }
 
 func TestUnobservedTimeAbortsNoRollout(t *testing.T) {
+	t.Parallel()
 	for name, fields := range map[string]string{
 		"drain":          "drainConfig: {timeout: 10m, onTimeout: Abort}",
 		"protected pods": "podNonInterruptLabels: {matchExpressions: [{key: none, operator: DoesNotExist}]}, podNonInterruptConfig: {timeout: 10m, onTimeout: Abort}",
 	} {
 		t.Run(name, func(t *testing.T) {
-			simulate(t, withLeaders(func(p *pool, restart func(time.Duration)) {
+			simulateAllTimers(t, onPool(func(p *pool) {
 				p.start(fleet.Options{Nodes: 1, Work: &fleet.Work{}})
 				node := p.Name(0)
 				p.blockDrain(node)
 				p.rollOutWith(node, fields)
 				time.Sleep(2 * time.Minute)
-				restart(20 * time.Minute)
+				p.restart(20 * time.Minute)
 				time.Sleep(7 * time.Minute)
 				const outcome = "{.spec.work[0].admission.outcome}"
 				must.NoError(p.t, p.shows("hostwork/"+node, outcome, "")(p.t.Context()))
@@ -109,7 +111,8 @@ func TestUnobservedTimeAbortsNoRollout(t *testing.T) {
 }
 
 func TestBrokenNodesTimeOutUnderARestartingController(t *testing.T) {
-	simulate(t, withLeaders(func(p *pool, restart func(time.Duration)) {
+	t.Parallel()
+	simulateAllTimers(t, onPool(func(p *pool) {
 		p.liftBudget()
 		p.start(fleet.Options{Nodes: 4, Work: &fleet.Work{Takes: bootsIn(2 * time.Minute)}})
 		dead, harmed, rolled := p.Name(0), p.Name(1), p.Name(2)
@@ -122,7 +125,7 @@ func TestBrokenNodesTimeOutUnderARestartingController(t *testing.T) {
 		p.breakCheck(1, diskCheck)
 		must.NoError(p.t, p.KillNode(p.t.Context(), 2))
 		for range 15 {
-			restart(90 * time.Second)
+			p.restart(90 * time.Second)
 			time.Sleep(5 * time.Minute)
 		}
 		must.NoError(p.t, await.All(p.history(dead, timedOut), p.history(harmed, "Quarantined/StepsFailed reboot=NotVerified"),
@@ -131,13 +134,14 @@ func TestBrokenNodesTimeOutUnderARestartingController(t *testing.T) {
 }
 
 func TestStepReachesItsAgentAfterALongOutage(t *testing.T) {
-	simulate(t, withLeaders(func(p *pool, restart func(time.Duration)) {
+	t.Parallel()
+	simulateAllTimers(t, onPool(func(p *pool) {
 		p.start(fleet.Options{Nodes: 1, Work: &fleet.Work{}})
 		node := p.Name(0)
 		p.f.sim.AgentConn.SetFaults(memapi.Faults{Cut: true})
 		p.request(node, reboot)
 		p.awaitState("the step", p.shows("hostwork/"+node, "{.spec.work[0].maintenance.name}", node))
-		restart(planner.AdmissionTime + time.Hour)
+		p.restart(planner.AdmissionTime + time.Hour)
 		p.f.sim.AgentConn.SetFaults(memapi.Faults{})
 		p.awaitState("the reboot", p.history(node, rebooted))
 		p.assertBoots(1)

@@ -68,6 +68,7 @@ func (p *pool) startWithStandbyReadiness() (ready, readyAtReboot *atomic.Bool) {
 }
 
 func TestStandbyStopsServingBeforeItsNodeReboots(t *testing.T) {
+	t.Parallel()
 	for work, start := range map[string]func(*pool){
 		"rollout": func(p *pool) { p.rollOut(p.Name(0)) },
 		"request": func(p *pool) { p.request(p.Name(0), reboot) },
@@ -102,6 +103,7 @@ func TestStandbyStopsServingBeforeItsNodeReboots(t *testing.T) {
 }
 
 func TestStandbyServesWhileItsNodeWaitsForAJob(t *testing.T) {
+	t.Parallel()
 	forEachRebootingWork(t, func(p *pool, work rebootingWork) {
 		ready, readyAtReboot := p.startWithStandbyReadiness()
 		finishJob := p.runJob(p.Name(0))
