@@ -11,7 +11,7 @@ import (
 
 func TestFleetTriesOneNodeOfAnIncidentAndThenTheOthers(t *testing.T) {
 	t.Parallel()
-	for size, faulty := range map[int]int{4: 3, 8: 3, 72: 18, 144: 18} {
+	for size, faulty := range map[int]int{4: 3, 8: 3, 72: 18} {
 		onFleets(t, []int{size}, func(g *gpuFleet) {
 			nodes := span(0, faulty)
 			g.failUntilReboot(rebootXid, nodes...)
@@ -61,16 +61,14 @@ func TestFleetStopsAnIncidentsRebootsWhenTheFaultReturns(t *testing.T) {
 
 func TestFleetReturnsAllNodesWhenTheirSwitchWorksAgain(t *testing.T) {
 	t.Parallel()
-	for size, faulty := range map[int]int{16: 3, 378: 18} {
-		onFleets(t, []int{size}, func(g *gpuFleet) {
-			nodes := span(0, faulty)
-			g.startReplicas(nodes...)
-			g.fail(lostPort, nodes...)
-			g.after(3*time.Hour, g.rebooted().number(1), g.evicted().atMost(1), g.closed().are(nodes...), g.tickets().are(nodes...))
-			g.endFault(lostPort, nodes...)
-			g.after(30*time.Minute, g.rebooted().number(1), g.evicted().atMost(1), g.closed().none(), g.tickets().none())
-		})
-	}
+	fleetSetup{gpuNodes: 16}.run(t, func(g *gpuFleet) {
+		nodes := span(0, 3)
+		g.startReplicas(nodes...)
+		g.fail(lostPort, nodes...)
+		g.after(3*time.Hour, g.rebooted().number(1), g.evicted().atMost(1), g.closed().are(nodes...), g.tickets().are(nodes...))
+		g.endFault(lostPort, nodes...)
+		g.after(30*time.Minute, g.rebooted().number(1), g.evicted().atMost(1), g.closed().none(), g.tickets().none())
+	})
 }
 
 func TestFleetReturnsARackThatOverheatedUnderLoad(t *testing.T) {

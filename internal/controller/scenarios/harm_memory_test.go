@@ -26,8 +26,9 @@ func (p *pool) haltByLateFaults(work plannedWork) (reboots *rebootLog, count int
 
 func TestHarmedNodesDoNotExcuseEachOtherAfterADay(t *testing.T) {
 	t.Parallel()
-	for name, work := range allPlannedWork {
-		t.Run(name, func(t *testing.T) {
+	for _, kind := range []string{"rollout", "requests"} {
+		t.Run(kind, func(t *testing.T) {
+			work := allPlannedWork[kind]
 			simulate(t, onPool(func(p *pool) {
 				reboots, count := p.haltByLateFaults(work)
 				p.restart(25 * time.Hour)

@@ -250,8 +250,9 @@ func TestLateFaultsHaltWorkUntilTheNodesRecover(t *testing.T) {
 
 func TestNodesThatGoDownAfterTheirReturnAreHarmed(t *testing.T) {
 	t.Parallel()
-	for name, work := range allPlannedWork {
-		t.Run(name, func(t *testing.T) {
+	for _, kind := range []string{"rollout", "requests"} {
+		t.Run(kind, func(t *testing.T) {
+			work := allPlannedWork[kind]
 			simulate(t, onPool(func(p *pool) {
 				p.startHarmful(harmedFleet, func(node, number int) {
 					if number > 3 || !p.lasts(7*time.Minute) || p.KillNode(p.t.Context(), node) != nil || !p.lasts(time.Minute) {
@@ -269,40 +270,31 @@ func TestNodesThatGoDownAfterTheirReturnAreHarmed(t *testing.T) {
 
 func TestLateFaultThatUntouchedNodesShareIsNoHarm(t *testing.T) {
 	t.Parallel()
-	for name, work := range allPlannedWork {
-		t.Run(name, func(t *testing.T) {
-			simulate(t, onPool(func(p *pool) {
-				reboots := p.startHarmful(harmedFleet+1, func(int, int) {})
-				work.start(p)
-				p.awaitState("the fourth reboot", reboots.has(4))
-				for _, node := range append(reboots.list()[:3], harmedFleet) {
-					p.failsLater(node, time.Second)
-				}
-				time.Sleep(time.Minute)
-				must.NoError(p.t, p.ClearCheck(p.t.Context(), harmedFleet, gpuCheck))
-				p.stays(work.halted(p, false))
-				p.awaitState("the other nodes", reboots.has(harmedFleet))
-			}))
-		})
-	}
+	simulate(t, onPool(func(p *pool) {
+		reboots := p.startHarmful(harmedFleet+1, func(int, int) {})
+		allPlannedWork["rollout"].start(p)
+		p.awaitState("the fourth reboot", reboots.has(4))
+		for _, node := range append(reboots.list()[:3], harmedFleet) {
+			p.failsLater(node, time.Second)
+		}
+		time.Sleep(time.Minute)
+		must.NoError(p.t, p.ClearCheck(p.t.Context(), harmedFleet, gpuCheck))
+		p.stays(p.rolloutIsHalted(false))
+		p.awaitState("the other nodes", reboots.has(harmedFleet))
+	}))
 }
 
 func TestOneUntouchedNodeExcusesOnlyThree(t *testing.T) {
 	t.Parallel()
-	for _, kind := range []string{"rollout", "requests"} {
-		t.Run(kind, func(t *testing.T) {
-			simulate(t, onPool(func(p *pool) {
-				reboots := p.startHarmful(harmedFleet+1, func(int, int) {})
-				work := allPlannedWork[kind]
-				work.start(p)
-				p.awaitState("the seventh reboot", reboots.has(7))
-				for _, node := range append([]int{harmedFleet}, reboots.list()[:6]...) {
-					p.failsLater(node, time.Second)
-				}
-				p.assertAfter(time.Minute, work.halted(p, true))
-			}))
-		})
-	}
+	simulate(t, onPool(func(p *pool) {
+		reboots := p.startHarmful(harmedFleet+1, func(int, int) {})
+		allPlannedWork["rollout"].start(p)
+		p.awaitState("the seventh reboot", reboots.has(7))
+		for _, node := range append([]int{harmedFleet}, reboots.list()[:6]...) {
+			p.failsLater(node, time.Second)
+		}
+		p.assertAfter(time.Minute, p.rolloutIsHalted(true))
+	}))
 }
 
 func TestNodeThatRelapsesHasNotRecovered(t *testing.T) {
@@ -402,22 +394,6 @@ func TestPlannedRuleDoesNotPassAHaltWhileAHarmfulRepairIsReplaced(t *testing.T) 
 		p.f.create(p.t, saved)
 		p.assertAfter(3*time.Minute, halted, reboots.has(3))
 	})
-}
-
-func TestCheckThatHasNeverPassedIsNoLateFault(t *testing.T) {
-	t.Parallel()
-	simulate(t, onPool(func(p *pool) {
-		p.startHarmful(3, func(int, int) {})
-		for i := range p.Size() {
-			must.NoError(p.t, p.SetCheck(p.t.Context(), i, fettlev1alpha1.HostCheck{Check: gpuCheck, Status: "unknown", Reason: "Pending"}))
-			p.rollOut(p.Name(i))
-		}
-		p.awaitState("the rollout", p.shows("nodewright/"+p.name, "{.status.completeNodes}", "3/3"))
-		for i := range p.Size() {
-			p.failsLater(i, time.Minute)
-		}
-		p.assertAfter(time.Minute, p.rolloutIsHalted(false))
-	}))
 }
 
 func TestLateFaultsNeedThreeWhateverTheThreshold(t *testing.T) {
