@@ -1,6 +1,7 @@
 package tools
 
 import (
+	"maps"
 	"os"
 	"os/exec"
 	"slices"
@@ -46,11 +47,11 @@ func packagesOf(t *testing.T, target string, variables ...string) []string {
 func levelsOfPackages(t *testing.T, tier string) map[string][]string {
 	t.Helper()
 	levels := map[string][]string{}
-	selected := []string{"cluster", "e2e", "unit", "ladder", "scenarios"}
-	if tier == "full" {
-		selected = append(selected, "vm")
+	selected, err := inRoot(t, "make", "--silent", "--eval=selected: ; @echo $(filter-out tools,$(SELECTED))", "selected", "FETTLE_TEST_TIER="+tier)
+	if err != nil {
+		t.Fatalf("%v\n%s", err, selected)
 	}
-	for _, level := range selected {
+	for level := range strings.FieldsSeq(selected) {
 		for _, name := range packagesOf(t, "level-"+level, "FETTLE_TEST_TIER="+tier) {
 			levels[name] = append(levels[name], level)
 		}
@@ -73,22 +74,41 @@ func TestFullTierRunsEveryPackageOnce(t *testing.T) {
 
 func TestFirstTwoTiersRunEveryPackage(t *testing.T) {
 	first := packagesOf(t, "test")
-	levels := levelsOfPackages(t, "")
-	for _, name := range packagesWithTests(t, "./...") {
-		if len(levels[name]) > 1 || len(levels[name]) == 0 && !slices.Contains(first, name) {
-			t.Errorf("%s is in the levels %v, and in make test: %t", name, levels[name], slices.Contains(first, name))
+	for tier, differences := range map[string]map[string]string{
+		"": {
+			"internal/controller/scenarios": "ladder scenarios", // some of them again with the race detector
+			"internal/probes/scheduler":     "unit",             // starts goroutines
+		},
+		"ci": {"internal/controller/scenarios": "ladder"},
+	} {
+		want := map[string]string{
+			"test/vm":             "ladder", // to report its tests as skipped
+			"internal/controller": "unit",   // starts goroutines, and has tests with an API server
+			"api/fettle/v1alpha1": "ladder", // has tests with an API server
+			"deploy/crds":         "ladder", // make test does not compile it
+			"test/bench/year":     "ladder", // nor that
+			"internal/version":    "",       // make test has run all its tests
+		}
+		maps.Copy(want, differences)
+		levels := levelsOfPackages(t, tier)
+		for _, name := range packagesWithTests(t, "./...") {
+			got := levels[name]
+			expected, isListed := want[strings.TrimPrefix(name, "github.com/fettle-dev/fettle/")]
+			switch {
+			case isListed && strings.Join(got, " ") != expected:
+				t.Errorf("tier %q: %s is in the levels %v, want %q", tier, name, got, expected)
+			case !isListed && len(got) > 1, len(got) == 0 && !slices.Contains(first, name):
+				t.Errorf("tier %q: %s is in the levels %v, and in make test: %t", tier, name, got, slices.Contains(first, name))
+			}
 		}
 	}
-	for name, want := range map[string]string{
-		"internal/controller/scenarios": "scenarios", // with the race detector
-		"test/vm":                       "ladder",    // to report its tests as skipped
-		"internal/probes/scheduler":     "unit",      // starts goroutines
-		"api/fettle/v1alpha1":           "ladder",    // has tests with an API server
-		"deploy/crds":                   "ladder",    // make test does not compile it
-		"internal/version":              "",          // make test has run all its tests
-	} {
-		if got := strings.Join(levels["github.com/fettle-dev/fettle/"+name], " "); got != want {
-			t.Errorf("%s is in the level %q, want %q", name, got, want)
+}
+
+func TestOnlyCILeavesOutTheRaceDetector(t *testing.T) {
+	for tier, want := range map[string]bool{"ci": false, "": true, "full": true} {
+		out, err := inRoot(t, "make", "--dry-run", "--old-file=bin/tools/gotestsum", "level-unit", "FETTLE_TEST_TIER="+tier)
+		if got := strings.Contains(out, " -race "); err != nil || got != want {
+			t.Errorf("tier %q: got %v and\n%s\nwant the race detector: %t", tier, err, out, want)
 		}
 	}
 }

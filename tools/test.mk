@@ -15,15 +15,17 @@ E2E := ./test/e2e/...
 SIMULATION := ./test/simulation
 SCENARIOS := ./internal/controller/scenarios
 
-# make test does not compile these packages, whose tests are about servers. The next tier runs all their tests.
+# make test does not compile these packages, whose tests are about servers or benchmarks. The next tier runs all their tests.
 LATER := $(VM) $(E2E) $(addprefix ./deploy/,controller crds gpus new-nodes nodewright rollouts) \
-	$(addprefix ./test/,controlplane kubelet machines bench/controller bench/plugin bench/repair bench/rollout)
+	$(addprefix ./test/,controlplane kubelet machines bench/...)
 
-# go test starts packages in the order given. The slowest come first, because they would otherwise run alone at the end.
+# go test starts packages in the order given. The slowest come first, because they would otherwise run alone at the end. Several of
+# them mostly wait for the disk, so more run at a time than there are cores.
+SLOWEST := ./internal/agent/command $(SCENARIOS) $(SIMULATION) ./internal/probes/gpu ./internal/agent ./packaging
 .PHONY: test test-short
-test: bin/tools/gotestsum ## Run the unit tests, the scenarios and the simulation. Needs no root and starts no servers.
+test: bin/tools/gotestsum ## Run the unit tests, the quick scenarios and the simulation. Needs no root and starts no servers.
 	@rm -rf $(RESULTS); mkdir -p $(RESULTS); status=0; levels=$(RESULTS)/short.json; \
-	$(call gotestsum,short) -short -p=4 $(SCENARIOS) $(SIMULATION) $(call packages,./...,$(LATER)) || status=$$?; \
+	$(call gotestsum,short) -short -p=6 $(SLOWEST) $(call packages,./...,$(LATER)) || status=$$?; \
 	if $(HAS_CC); then \
 		CGO_ENABLED=1 $(call gotestsum,cgo) -short $(CGO_PACKAGES) || status=$$?; levels+=" $(RESULTS)/cgo.json"; \
 	else echo "no C compiler ($(CC)) found: skipping the tests of nvmlprobe"; fi; \
@@ -35,7 +37,9 @@ test-short: test ## Another name for test.
 # CPU time.
 LEVELS := vm cluster e2e unit ladder scenarios tools
 IS_FULL := $(filter full,$(FETTLE_TEST_TIER))
-SELECTED := $(filter-out $(FETTLE_LEAVE_OUT) $(if $(IS_FULL),,vm),$(LEVELS))
+# .ci/run leaves out the race detector, and the tests that call tier.BeyondCI.
+IS_CI := $(filter ci,$(FETTLE_TEST_TIER))
+SELECTED := $(filter-out $(FETTLE_LEAVE_OUT) $(if $(IS_FULL),,vm) $(if $(IS_CI),scenarios),$(LEVELS))
 UNKNOWN := $(filter-out $(LEVELS),$(FETTLE_LEAVE_OUT))
 # Under the batch policy, a process that wakes up does not preempt the running one. The tests run dozens of servers with
 # frequent timers, which would otherwise keep evicting each other from the CPU's caches.
@@ -43,7 +47,7 @@ BATCH := chrt --batch 0
 
 # Two jobs keep the CPUs busy during downloads and links. chown returns bin/ to the owner of the checkout, who may have used sudo.
 .PHONY: test-integration
-test-integration: check-leave-out ## Run the tests with servers and real nodes, and the race detector. Needs root on Debian. FETTLE_LEAVE_OUT="e2e" skips levels.
+test-integration: check-leave-out ## Run the slow scenarios, the tests with servers and real nodes, and the race detector. Needs root on Debian. FETTLE_LEAVE_OUT="e2e" skips levels.
 	@$(BATCH) $(MAKE) --no-print-directory --jobs=2 prepare bin/nodeagent
 	@$(BATCH) $(MAKE) --no-print-directory --jobs=2 systems test-inputs
 	@rm -rf $(RESULTS)
@@ -92,18 +96,20 @@ STARTS_GOROUTINE := ^\s*go \w|\.(Go|AfterFunc)\b
 CONCURRENT = $(filter-out internal/agent/command/,$(sort $(dir $(shell grep -rlE '$(STARTS_GOROUTINE)' --include='*.go' --exclude='*_test.go' --exclude-dir=testdata api cmd internal))))
 # go test starts packages in the order given. The first ones would otherwise run alone at the end.
 UNIT = ./internal/agent ./internal/controller ./internal/packages/runner $(call packages,$(CONCURRENT:%=./%),$(SCENARIOS))
-# The race detector makes the scenarios several times slower. It runs those that use an API server or Helm, which
-# make test leaves out, and those that stop and start the controller's loops. In the full tier, ladder runs all scenarios.
+# The race detector makes the scenarios several times slower. It runs those that use an API server or Helm, and
+# those that stop and start the controller's loops. ladder runs all scenarios without it.
 RACING_SCENARIOS := OnRealAPIServer|Provider|Leader|RuleModel
 # FINISHED are the packages of which make test has run every test. A test needs test/tier to leave itself to a later tier.
 FINISHED = $(SIMULATION) $(call packages,./...,$(LATER) $(if $(USES_PASSED),$(SKIPPING),$(TIERED)))
 TIERED = $(patsubst %.test,%,$(shell go list -test -f '{{range .Deps}}{{if eq . "github.com/fettle-dev/fettle/test/tier"}}{{$$.ImportPath}}{{end}}{{end}}' ./... | grep '\.test$$')) ./test/tier
-# PASSED can name the events of a successful make test on the same sources, as .ci/run does. ladder then does not repeat those tests.
+# PASSED can name the events of a successful make test on the same sources, as .ci/run does. Only the race detector then
+# repeats those tests.
 PASSED :=
 USES_PASSED = $(if $(IS_FULL),,$(PASSED))
 SKIPPING = $(sort $(shell sed -n 's/.*"Action":"skip","Package":"\([^"]*\)","Test".*/\1/p' $(PASSED)))
+test-scenarios: LEVEL_FLAGS := -count=1
 ifneq ($(USES_PASSED),)
-level-ladder: LEVEL_FLAGS := -count=1 -exec='env -u GOGC $(CURDIR)/tools/skip-passed $(abspath $(PASSED))'
+level-ladder test-scenarios $(if $(IS_CI),level-unit): LEVEL_FLAGS := -count=1 -exec='env -u GOGC $(CURDIR)/tools/skip-passed $(abspath $(PASSED))'
 endif
 
 level-vm:
@@ -113,13 +119,21 @@ level-cluster:
 level-e2e:
 	@$(call gotestsum,e2e) -p=2 -parallel=8 $(call packages,$(E2E),$(VM) $(CLUSTER))
 level-unit:
+ifeq ($(IS_CI),)
 	@CGO_ENABLED=1 $(call gotestsum,unit) -race -p=4 -parallel=4 $(UNIT)
+else
+	@$(call gotestsum,unit) -p=4 -parallel=4 $(call packages,$(UNIT),$(FINISHED))
+endif
 # This level has all remaining packages, so a new directory cannot be missed. Outside the full tier, it reports the
 # tests of the VM as skipped. test/chart is the slowest package.
 level-ladder:
-	@$(call gotestsum,ladder) -p=2 -parallel=3 ./test/chart $(if $(IS_FULL),$(SCENARIOS),$(VM)) \
+	@$(call gotestsum,ladder) -p=2 -parallel=3 ./test/chart $(SCENARIOS) $(if $(IS_FULL),,$(VM)) \
 		$(call packages,./...,$(VM) $(E2E) $(UNIT) $(SCENARIOS) $(if $(IS_FULL),,$(FINISHED)))
 level-scenarios:
 	@CGO_ENABLED=1 $(call gotestsum,scenarios) -race -run='$(RACING_SCENARIOS)' $(SCENARIOS)
 level-tools:
 	@cd tools && $(call gotestsum,tools) ./...
+
+.PHONY: test-scenarios
+test-scenarios: bin/tools/gotestsum | $(RESULTS) ## Run all scenarios of the controller, also those with an API server or Helm. Needs no root.
+	@$(call gotestsum,all-scenarios) $(SCENARIOS)

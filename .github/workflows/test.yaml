@@ -9,7 +9,7 @@ permissions:
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 90
     steps:
       - uses: actions/checkout@v6
         with:
@@ -20,5 +20,6 @@ jobs:
           go-version: "1.26"
           check-latest: true
       - run: make test
+      - run: make test-scenarios PASSED=bin/test-results/short.json
       - run: make lint
       - run: make generate-check

@@ -67,6 +67,7 @@ spec:
 
 // TestTakesOverForeignCRDs installs the chart into its own namespace, beside a release that has the same CRDs.
 func TestTakesOverForeignCRDs(t *testing.T) {
+	tier.BeyondCI(t)
 	onEachHelm(t, func(t *testing.T, c *cluster) {
 		ctx := t.Context()
 		other := t.TempDir()

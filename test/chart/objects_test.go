@@ -125,6 +125,7 @@ func (c *cluster) taintBrokenNode(t *testing.T) (expectStillTainted func(*testin
 }
 
 func TestChangedValuesTakeEffect(t *testing.T) {
+	tier.BeyondCI(t)
 	onEachVersion(t, func(t *testing.T, c *cluster) {
 		c.runHelm(t, "install", "fettle", c.helm.Chart, "--dry-run=server")
 		c.upgrade(t, "--set=exampleRules.enabled=true,repairPolicy.spec.paused=false")

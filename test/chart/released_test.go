@@ -50,6 +50,7 @@ func (c *cluster) expectFieldsOfObjects(t *testing.T, path, want string) {
 }
 
 func TestUpgradeOfEditedRelease(t *testing.T) {
+	tier.BeyondCI(t)
 	fromEachRelease(t, func(t *testing.T, c *cluster) {
 		c.editSpec(t, fleetPolicy, `disruption: {maxUnavailable: 2}, healthGate: null, pause: {reason: incident}, windows: [{name: "it's late", start: "22:00", duration: 6h}]`)
 		c.editSpec(t, repairPolicy, "mode: Approve, paused: true, nodeSelector: {matchLabels: {kubernetes.io/os: null, pool: b}}")

@@ -69,6 +69,7 @@ var withoutNewReasons = strings.NewReplacer(`,"GPUMemoryUnrepairable"`, "", `,"I
 	`,"urgencyByClass":true`, "").Replace
 
 func TestUpgradeEnforcesNothingNew(t *testing.T) {
+	tier.BeyondCI(t)
 	t.Parallel()
 	for name, tc := range map[string]struct {
 		flags []string

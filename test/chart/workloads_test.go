@@ -151,6 +151,7 @@ func (c *cluster) installAndWait(t *testing.T, nodes []string, flags ...string) 
 
 // TestUnhealthyNodes uses the real scheduler and workload controllers. The test stands in for the kubelets.
 func TestUnhealthyNodes(t *testing.T) {
+	tier.BeyondCI(t)
 	onEachVersion(t, func(t *testing.T, c *cluster) {
 		const excluded = "node.kubernetes.io/exclude-from-external-load-balancers"
 		live := []string{"healthy", "no-network"}

@@ -9,11 +9,12 @@ package tier
 
 import (
 	"os"
+	"slices"
 	"strconv"
 	"testing"
 )
 
-// Variable selects the full tier when it is set to "full".
+// Variable selects the full tier when it is set to "full". With "ci", it selects the part of the second tier that CI runs.
 const Variable = "FETTLE_TEST_TIER"
 
 // Integration skips the test in the short tier. Use it for a test that starts a server or takes more than a few seconds.
@@ -33,13 +34,28 @@ func Root(t testing.TB) {
 	}
 }
 
+// BeyondCI is Integration for a test that CI leaves out. Use it only for further cases with Helm or real nodes.
+func BeyondCI(t testing.TB) {
+	t.Helper()
+	Integration(t)
+	if selection(t) == "ci" {
+		t.Skip("not in CI; run it with: make test-integration")
+	}
+}
+
+func selection(t testing.TB) string {
+	t.Helper()
+	value := os.Getenv(Variable)
+	if !slices.Contains([]string{"", "ci", "full"}, value) {
+		t.Fatalf(`%s=%q: must be "full", "ci" or empty`, Variable, value)
+	}
+	return value
+}
+
 // Full skips the test unless the full tier is selected.
 func Full(t testing.TB) {
 	t.Helper()
-	if value := os.Getenv(Variable); value != "" && value != "full" {
-		t.Fatalf(`%s=%q: must be "full" or empty`, Variable, value)
-	}
-	if !IsFull() {
+	if selection(t) != "full" || testing.Short() {
 		t.Skip("only in the full tier; run it with: make test-full")
 	}
 }

@@ -15,6 +15,7 @@ func TestEachTierIncludesTheOnesBelowIt(t *testing.T) {
 	const child = "TIER_TEST_CHILD"
 	if os.Getenv(child) != "" {
 		t.Run("integration", func(t *testing.T) { tier.Integration(t) })
+		t.Run("further", func(t *testing.T) { tier.BeyondCI(t) })
 		t.Run("full", func(t *testing.T) { tier.Full(t) })
 		t.Run(tier.Scale("few", "many"), func(*testing.T) {})
 		return
@@ -26,8 +27,9 @@ func TestEachTierIncludesTheOnesBelowIt(t *testing.T) {
 		want                  []string
 	}{
 		{"short", "true", "", []string{"few"}},
-		{"default", "false", "", []string{"integration", "few"}},
-		{"full", "false", "full", []string{"integration", "full", "many"}},
+		{"ci", "false", "ci", []string{"integration", "few"}},
+		{"default", "false", "", []string{"integration", "further", "few"}},
+		{"full", "false", "full", []string{"integration", "further", "full", "many"}},
 		{"-short overrides the variable", "true", "full", []string{"few"}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/fettle-dev/fettle/test/manual"
 	"github.com/fettle-dev/fettle/test/must"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // detector stands in for another project's reporter of one condition.
@@ -73,6 +74,7 @@ func TestDetectorRecipeServesAnUnknownCondition(t *testing.T) {
 
 func TestDetectorRecipeQuarantinesUntilTheFaultEnds(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	withDetectors(t, func(g *gpuFleet, d detector) {
 		must.NoError(g.t, d.reports(g, d.faulty)(0))
 		g.within(time.Hour, g.tickets().are(0), g.hasBooted(0, 1))
@@ -88,6 +90,7 @@ func TestDetectorRecipeQuarantinesUntilTheFaultEnds(t *testing.T) {
 
 func TestDetectorRecipePassesARolloutThatDoesNoHarm(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	withDetectors(t, func(g *gpuFleet, d detector) {
 		g.patch("repairpolicy/default", "{mode: DryRun}")
 		must.NoError(g.t, d.reports(g, d.faulty)(0))
@@ -100,6 +103,7 @@ func TestDetectorRecipePassesARolloutThatDoesNoHarm(t *testing.T) {
 
 func TestDetectorRecipeStopsAHarmfulRollout(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	for name, reported := range map[string][]int{"healthy before": span(0, 4), "absent before": nil} {
 		t.Run(name, func(t *testing.T) {
 			withDetectors(t, func(g *gpuFleet, d detector) {

@@ -13,6 +13,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/must"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 const hardwareTaint, serviceTaint = "readiness.k8s.io/gpu-hardware", "readiness.k8s.io/hardware-service"
@@ -35,6 +36,7 @@ func (s *server) releaseFaults() {
 
 func TestHiddenFaultKeepsItsNodeClosedWithoutAQuarantine(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	for name, tc := range map[string]struct{ hide, end func(*server) }{
 		"a reboot by hand, then a release":  {(*server).rebootByHand, (*server).releaseFaults},
 		"a reboot by hand, then a new part": {(*server).rebootByHand, func(s *server) { s.replaceGPU(1) }},
@@ -68,6 +70,7 @@ func TestHiddenFaultKeepsItsNodeClosedWithoutAQuarantine(t *testing.T) {
 
 func TestRolloutDoesNotEraseARememberedFault(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	for _, mode := range []string{"DryRun", "Approve", "Automatic"} {
 		t.Run(mode, func(t *testing.T) {
 			onServer(t, func(s *server) {
@@ -158,6 +161,7 @@ func TestLoweredSeverityEvictsNoJob(t *testing.T) {
 
 func TestWorkThatMakesNodesNeedServiceHalts(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	for name, work := range allPlannedWork {
 		for _, oldAgents := range []bool{false, true} {
 			t.Run(fmt.Sprintf("%s, old agents: %t", name, oldAgents), func(t *testing.T) {
@@ -182,6 +186,7 @@ func TestWorkThatMakesNodesNeedServiceHalts(t *testing.T) {
 
 func TestFansDoNotStopARollout(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	simulate(t, onPool(func(p *pool) {
 		p.gpus = 1
 		const hadFailedBefore = 3

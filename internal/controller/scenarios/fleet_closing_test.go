@@ -3,10 +3,13 @@ package scenarios
 import (
 	"testing"
 	"time"
+
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 func TestFleetClosesAFaultyNodeWhileAnotherWaitsForAPart(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	for name, setup := range map[string]fleetSetup{"4 nodes": {gpuNodes: 4}, "8 nodes": {gpuNodes: 8}, "old agents": {gpuNodes: 8, oldAgents: true}} {
 		setup.runAs(t, name, func(g *gpuFleet) {
 			g.quarantineFirst(failedFan)
@@ -59,6 +62,7 @@ func TestFleetWritesATicketWhileARolloutWaitsOnTheNode(t *testing.T) {
 
 func TestFleetTaintsButDoesNotCordonDuringAPauseOrWithoutAutomaticRepair(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	for name, tc := range map[string]struct{ object, stop, resume string }{
 		"a pause": {"fleetpolicy/default", "{pause: {reason: incident}}", "{pause: null}"},
 		"DryRun":  {"repairpolicy/default", "{mode: DryRun}", "{mode: Automatic}"},

@@ -18,6 +18,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/must"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // startOnGPU starts a Job, whose pod has the same name, on one GPU of node i.
@@ -96,6 +97,7 @@ func (g *gpuFleet) workloadsAre(i int, want ...string) check {
 
 func TestFleetEvictsOnlyThePodThatCrashesOnTheFaultyGPU(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	onFleets(t, []int{1, 4}, func(g *gpuFleet) {
 		g.startOnGPU("hit", 0, 1)
 		g.startOnGPU("sharing", 0, 1)
@@ -124,6 +126,7 @@ func TestFleetEvictsOnlyThePodThatCrashesOnTheFaultyGPU(t *testing.T) {
 
 func TestFleetEvictsACrashedPodBeforeItsRepairStarts(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	for name, start := range map[string]func(*gpuFleet){
 		"another node has the slot": func(g *gpuFleet) {
 			g.fail(rebootXid, 1)
@@ -155,6 +158,7 @@ func TestFleetEvictsACrashedPodBeforeItsRepairStarts(t *testing.T) {
 
 func TestFleetKeepsACrashedPodUntilItMayEvict(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	policy := func(first, then string) func(*gpuFleet) func() {
 		return func(g *gpuFleet) func() {
 			g.patch("repairpolicy/default", first)
@@ -198,6 +202,7 @@ func TestFleetKeepsACrashedPodUntilItMayEvict(t *testing.T) {
 
 func TestFleetKeepsACrashedPod(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	for name, start := range map[string]func(*gpuFleet){
 		"in a storm": func(g *gpuFleet) {
 			g.fail(pendingRemap, 0)
@@ -244,6 +249,7 @@ func TestFleetKeepsACrashedPodWhileItsReplacementCouldReturn(t *testing.T) {
 
 func TestFleetReportsEachAwaitedPodOnce(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	for cause, start := range map[string]func(*gpuFleet){
 		"RowRemapPending": func(g *gpuFleet) { g.fail(pendingRemap, 0) },
 		"FanFailed":       func(g *gpuFleet) { g.fail(failedFan, 0) },

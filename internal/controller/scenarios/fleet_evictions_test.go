@@ -10,10 +10,12 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 func TestFleetReportsEachEvictedPodOnce(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	pod := []string{"default/web-0"}
 	for name, test := range map[string]struct {
 		start            func(*gpuFleet)

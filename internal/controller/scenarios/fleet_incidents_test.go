@@ -7,10 +7,12 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/test/must"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 func TestFleetTriesOneNodeOfAnIncidentAndThenTheOthers(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	for size, faulty := range map[int]int{4: 3, 8: 3, 72: 18} {
 		onFleets(t, []int{size}, func(g *gpuFleet) {
 			nodes := span(0, faulty)
@@ -23,6 +25,7 @@ func TestFleetTriesOneNodeOfAnIncidentAndThenTheOthers(t *testing.T) {
 
 func TestFleetRebootsAnIncidentInDoublingGroups(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	fleetSetup{gpuNodes: 40}.run(t, func(g *gpuFleet) {
 		g.failUntilReboot(rebootXid, span(0, 7)...)
 		g.within(3*repairTime, g.firstGroupsAre(1, 2, 4), g.closed().none())
@@ -48,6 +51,7 @@ func TestFleetTriesAnIdleNodeFirstAndTheOthersAfterTheirJobs(t *testing.T) {
 
 func TestFleetStopsAnIncidentsRebootsWhenTheFaultReturns(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	fleetSetup{gpuNodes: 16}.run(t, func(g *gpuFleet) {
 		g.startJobs(1, 2)
 		g.failUntilReboot(eccErrors, 0, 1, 2)
@@ -61,6 +65,7 @@ func TestFleetStopsAnIncidentsRebootsWhenTheFaultReturns(t *testing.T) {
 
 func TestFleetReturnsAllNodesWhenTheirSwitchWorksAgain(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	fleetSetup{gpuNodes: 16}.run(t, func(g *gpuFleet) {
 		nodes := span(0, 3)
 		g.startReplicas(nodes...)
@@ -73,6 +78,7 @@ func TestFleetReturnsAllNodesWhenTheirSwitchWorksAgain(t *testing.T) {
 
 func TestFleetReturnsARackThatOverheatedUnderLoad(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	onFleets(t, []int{16, 40}, func(g *gpuFleet) {
 		for range 5 {
 			loaded := slices.DeleteFunc(g.open().list(), func(i int) bool { return i >= 4 })
@@ -91,6 +97,7 @@ func TestFleetReturnsARackThatOverheatedUnderLoad(t *testing.T) {
 
 func TestFleetListsAllGPUsThatFailedBeforeTheInstall(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	nodes := span(0, 5)
 	for _, fault := range []fettlev1alpha1.HostCheck{lostGPU, failedRemap} {
 		fleetSetup{gpuNodes: 40, beforeInstall: func(g *gpuFleet) { g.fail(fault, nodes...) }}.runAs(t, fault.Reason, func(g *gpuFleet) {
@@ -105,6 +112,7 @@ func TestFleetListsAllGPUsThatFailedBeforeTheInstall(t *testing.T) {
 
 func TestFleetHoldsOneNodeOfAnIncident(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	fleetSetup{gpuNodes: 16}.run(t, func(g *gpuFleet) {
 		g.startReplicas(0, 1, 2)
 		g.fail(failedFan, 0, 1, 2)

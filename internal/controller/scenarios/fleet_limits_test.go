@@ -8,6 +8,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/test/must"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 func TestFleetRepairsANodeWhileOthersWaitForParts(t *testing.T) {
@@ -36,6 +37,7 @@ func TestFleetRepairsABrokenNodeWhileOthersWaitForJobs(t *testing.T) {
 
 func TestFleetSpendsNoHourlyLimitOnQuarantines(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	onFleets(t, []int{16, 64}, func(g *gpuFleet) {
 		g.failUntilReboot(rebootXid, 2)
 		g.within(repairTime, g.rebooted().are(2), g.closed().none())
@@ -59,6 +61,7 @@ func TestFleetEndsAVerificationThatHasFailedForCertain(t *testing.T) {
 
 func TestFleetRolloutKeepsTheBudgetWithinTheGPUPool(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	for size, budget := range map[int]int{4: 1, 20: 2} {
 		fleetSetup{gpuNodes: size, cpuNodes: 40}.runAs(t, fmt.Sprint(size, " GPU nodes"), func(g *gpuFleet) {
 			g.rollOutDriver("1.0.0")
@@ -91,6 +94,7 @@ func TestFleetSpendsTheBudgetOnANodeThatWorkHasFailed(t *testing.T) {
 
 func TestFleetRolloutGivesTheSlotsOfALongJobToIdleNodes(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	for size, budget := range map[int]int{8: 1, 24: 2} {
 		onFleets(t, []int{size}, func(g *gpuFleet) {
 			long, short := span(0, 4), span(4, size)
@@ -156,6 +160,7 @@ func TestFleetLetsAJobFinishWithoutAJobSelector(t *testing.T) {
 
 func TestFleetRebootsOnlyBrokenNodesDuringAFreeze(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	for _, fault := range []fettlev1alpha1.HostCheck{pendingRemap, eccErrors} {
 		fleetSetup{gpuNodes: 8}.runAs(t, fault.Reason, func(g *gpuFleet) {
 			g.freeze(2 * time.Hour)

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // exports checks the value of a series.
@@ -32,6 +34,7 @@ func (g *gpuFleet) withSeries(metric string, texts ...string) nodeSet {
 
 func TestFleetKeepsTheSeriesOfATicketUntilTheNodeReturns(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	for name, old := range map[string]bool{"current agents": false, "old agents": true} {
 		fleetSetup{gpuNodes: 4, oldAgents: old}.runAs(t, name, func(g *gpuFleet) {
 			fault := fmt.Sprintf(`part=%q,reason="XidFatal"`, fatalXid.Subjects[0])
@@ -52,6 +55,7 @@ func TestFleetKeepsTheSeriesOfATicketUntilTheNodeReturns(t *testing.T) {
 
 func TestFleetExportsTheTicketOfADeadNode(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	fleetSetup{gpuNodes: 16}.run(t, func(g *gpuFleet) {
 		g.setCordon(1, true)
 		g.after(2 * time.Minute)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // invalidCNI taints its node, and no shipped repair rule matches it.
@@ -27,6 +28,7 @@ func TestFleetStormGainsNoNodeThroughAnotherTaint(t *testing.T) {
 
 func TestFleetRolloutWaitsForAStormThatNoRuleRepairs(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	fleetSetup{gpuNodes: 8}.run(t, func(g *gpuFleet) {
 		g.liftBudget()
 		g.startJobs(4, 5, 6, 7)
@@ -67,6 +69,7 @@ func TestFleetKeepsTheTicketOfADeadNodeThatIsCordonedLater(t *testing.T) {
 
 func TestFleetKeepsANodeOutThatGoesOnFailingAloneAfterAnIncident(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	fleetSetup{gpuNodes: 8}.run(t, func(g *gpuFleet) {
 		for _, nodes := range [][]int{{0, 1, 2}, {0}, {0}, {0}, {0}, {0}} {
 			g.fail(overheating, nodes...)
@@ -106,6 +109,7 @@ func TestFleetRolloutIsNotBlamedForAGPUThatBreaksWhileItWaitsForTheJob(t *testin
 
 func TestFleetRequestIsNotBlamedForAGPUThatBreaksWhileItWaitsForTheJob(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	fleetSetup{gpuNodes: 4}.run(t, func(g *gpuFleet) {
 		g.startJobs(g.all()...)
 		g.requestBulkReboot()

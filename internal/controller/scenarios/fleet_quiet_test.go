@@ -49,6 +49,7 @@ func (g *gpuFleet) countRequests(d time.Duration) (all, forNodes int64) {
 
 func TestWaitingNodeIsNotPolled(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	works := map[string]func(*gpuFleet){
 		"rollout":    func(g *gpuFleet) { g.liftBudget(); g.rollOutDriver("1.0.0") },
 		"reboot":     func(g *gpuFleet) { g.request(g.Name(0), "[{reboot: {}}]") },
@@ -77,6 +78,7 @@ func TestWaitingNodeIsNotPolled(t *testing.T) {
 
 func TestManyWaitingNodesCauseFewRequests(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	nodes := tier.Scale(30, 500)
 	fleetSetup{gpuNodes: nodes, electsLeader: true}.run(t, func(g *gpuFleet) {
 		g.liftBudget()
@@ -103,6 +105,7 @@ func TestManyWaitingNodesCauseFewRequests(t *testing.T) {
 
 func TestQuarantineWithoutAWorkingWatch(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	quarantine := func(g *gpuFleet) {
 		g.startJob(0)
 		g.request(g.Name(0), "[{quarantine: {}}]")

@@ -11,10 +11,12 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/fettle-dev/fettle/test/must"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 func TestFleetKeepsAnExplicitMaxActiveInAnIncident(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	fleetSetup{gpuNodes: 20}.run(t, func(g *gpuFleet) {
 		g.patch("repairpolicy/default", "{limits: {maxActive: 1}}")
 		g.failUntilReboot(rebootXid, 0, 1, 2, 3)
@@ -24,6 +26,7 @@ func TestFleetKeepsAnExplicitMaxActiveInAnIncident(t *testing.T) {
 
 func TestFleetKeepsAnExplicitMaxPerHourInAnIncident(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	fleetSetup{gpuNodes: 20}.run(t, func(g *gpuFleet) {
 		g.patch("repairpolicy/default", "{limits: {maxPerHour: 2}}")
 		g.failUntilReboot(rebootXid, 0, 1, 2, 3)
@@ -85,6 +88,7 @@ func (g *gpuFleet) useStoredPolicies() {
 
 func TestFleetKeepsTheMeaningOfStoredPolicies(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	for name, scenario := range map[string]func(*gpuFleet){
 		"a quarantine lets the job run": func(g *gpuFleet) {
 			g.startJobs(0)

@@ -13,6 +13,7 @@ import (
 	plugin "github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/must"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 const (
@@ -102,6 +103,7 @@ func onShortFleet(t *testing.T, name string, size int, scenario func(*shortFleet
 
 func TestShortageOfGPUsDisruptsNoNode(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	for name, scenario := range map[string]func(*shortFleet){
 		"it is cured after the jobs": func(g *shortFleet) {
 			g.startJobs(0)
@@ -183,6 +185,7 @@ func TestShortageOfGPUsDisruptsNoNode(t *testing.T) {
 
 func TestShortageOfGPUsBesideOtherFaults(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	for name, scenario := range map[string]func(*shortFleet){
 		"a busy node delays no other": func(g *shortFleet) {
 			g.startJobs(0)

@@ -12,6 +12,7 @@ import (
 	plugin "github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/must"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // silence silences a fault on one node, or on all if there is none.
@@ -44,6 +45,7 @@ func (g *gpuFleet) ticketsOnlyFor(reason, part string) nodeSet {
 
 func TestSilenceReturnsOnlyItsNodeWithinSeconds(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	for _, fault := range []fettlev1alpha1.HostCheck{failedFan, failedRemap, fatalXid} {
 		fleetSetup{gpuNodes: 8}.runAs(t, fault.Reason, func(g *gpuFleet) {
 			g.fail(fault, 0, 1)
@@ -57,6 +59,7 @@ func TestSilenceReturnsOnlyItsNodeWithinSeconds(t *testing.T) {
 
 func TestSilences(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	for name, scenario := range map[string]func(*gpuFleet){
 		"the fault counts again after the expiry or the deletion": func(g *gpuFleet) {
 			g.silence(failedRemap, 10*time.Minute, 0)

@@ -9,10 +9,12 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 func TestFleetRepairsDifferentFaultsOfOneRuleSeparately(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	onFleets(t, []int{8, 12}, func(g *gpuFleet) {
 		g.startJobs(0, 1, 2)
 		for i, fault := range []fettlev1alpha1.HostCheck{eccErrors, resetXid, lostPort} {
@@ -29,6 +31,7 @@ func TestFleetRepairsDifferentFaultsOfOneRuleSeparately(t *testing.T) {
 
 func TestFleetKeepsALongJobWhileAFaultSpreadsToAStorm(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	fleetSetup{gpuNodes: 16}.run(t, func(g *gpuFleet) {
 		g.startJob(g.all()...)
 		for _, i := range []int{9, 5, 7, 2} {
@@ -46,6 +49,7 @@ func TestFleetKeepsALongJobWhileAFaultSpreadsToAStorm(t *testing.T) {
 
 func TestFleetEvictsNoJobOnceAFaultIsAStorm(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	for _, gap := range []time.Duration{0, 20 * time.Second} {
 		fleetSetup{gpuNodes: 40}.runAs(t, fmt.Sprint(gap, " apart"), func(g *gpuFleet) {
 			const limit = 8
@@ -68,6 +72,7 @@ func TestFleetEvictsNoJobOnceAFaultIsAStorm(t *testing.T) {
 
 func TestFleetHandlesAnotherFaultDuringAStorm(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	for size, limit := range map[int]int{16: 3, 64: 12} {
 		onFleets(t, []int{size}, func(g *gpuFleet) {
 			hot, broken := size-1, size-2
@@ -105,6 +110,7 @@ func TestFleetKeepsHalfOfASmallGPUPoolOpen(t *testing.T) {
 
 func TestFleetTaintsAndCordonsTheSameNodesInAStorm(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	for size, limit := range map[int]int{4: 2, 5: 3, 16: 3, 40: 8} {
 		onFleets(t, []int{size}, func(g *gpuFleet) {
 			g.startJobs(g.all()...)
@@ -166,6 +172,7 @@ func TestFleetRolloutRunsDuringAStormThatBeganBeforeIt(t *testing.T) {
 
 func TestFleetEvictsNoJobWhileMostOfAPoolIsClosed(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	for _, fault := range []fettlev1alpha1.HostCheck{lostGPU, fatalXid} {
 		fleetSetup{gpuNodes: 8, cpuNodes: 8}.runAs(t, fault.Reason, func(g *gpuFleet) {
 			g.startJobs(g.all()...)

@@ -14,6 +14,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/packages/stages"
 	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/simcluster/memapi"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // fleetWideReboots has the planned work that reboots all GPU nodes.
@@ -49,6 +50,7 @@ func (g *gpuFleet) fenceDeadNodes() nodeSet {
 
 func TestFleetRolloutSkipsAQuarantinedNodeUntilItsRelease(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	onFleets(t, []int{4, 16}, func(g *gpuFleet) {
 		g.quarantineFirst(failedFan)
 		g.rollOutDriver("1.0.0")
@@ -106,6 +108,7 @@ func TestFleetBulkRequestCompletesWithoutAQuarantinedNode(t *testing.T) {
 
 func TestFleetRolloutIsNotHaltedByQuarantinedNodes(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	needsAllGPUs := func(i int, task stages.Task) bool { return i < 3 && task.Stage == stages.PostInterrupt }
 	for _, size := range []int{16, 40} {
 		fleetSetup{gpuNodes: size, taskFails: needsAllGPUs}.runAs(t, fmt.Sprint(size, " nodes"), func(g *gpuFleet) {
@@ -118,6 +121,7 @@ func TestFleetRolloutIsNotHaltedByQuarantinedNodes(t *testing.T) {
 
 func TestFleetRollbackReachesOnlyTheQuarantinedNodeThatHadTheVersion(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	fleetSetup{gpuNodes: 4}.run(t, func(g *gpuFleet) {
 		g.liftBudget()
 		g.quarantineFirst(failedFan)
@@ -142,6 +146,7 @@ func TestFleetRollbackReachesOnlyTheQuarantinedNodeThatHadTheVersion(t *testing.
 
 func TestFleetRepairsNoNodeThatAPersonWorksOn(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	takeOut := map[string]func(*gpuFleet){
 		"drained by hand": func(g *gpuFleet) {
 			g.setCordon(0, true)

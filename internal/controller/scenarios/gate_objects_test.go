@@ -10,11 +10,13 @@ import (
 
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/must"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // Node 0 has had its work, node 1 is draining, node 2 waits, and node 3 has no work.
 func TestGateOfADaemonSetWithADeadNode(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	for work, start := range map[string]func(*pool, string){
 		"rollout": (*pool).rollOut,
 		"request": func(p *pool, node string) { p.request(node, reboot) },

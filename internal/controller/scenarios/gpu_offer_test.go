@@ -11,6 +11,7 @@ import (
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/must"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 const eightGPUs, noGPUs = `"nvidia.com/gpu":"8"`, `"nvidia.com/gpu":"0"`
@@ -25,6 +26,7 @@ func (p *pool) offer(node int, resources string) {
 
 func TestRolloutNeedsTheGPUsToBeOfferedAgain(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	const dra = "gpu.nvidia.com"
 	for name, tc := range map[string]struct {
 		before, after       string

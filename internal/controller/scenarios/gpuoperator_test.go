@@ -12,6 +12,7 @@ import (
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/manual"
 	"github.com/fettle-dev/fettle/test/must"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 const upgradeState = "nvidia.com/gpu-driver-upgrade-state"
@@ -42,6 +43,7 @@ func (s *server) requireWithCordon(reason string) {
 
 func TestEveryCordonHasTheOptOutAndAReason(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	for name, tc := range map[string]struct {
 		start  func(*server)
 		reason string

@@ -7,6 +7,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/harm"
 	"github.com/fettle-dev/fettle/test/must"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 func TestNodesThatOtherWorkHasJustChangedExcuseNothing(t *testing.T) {
@@ -30,6 +31,7 @@ func TestNodesThatOtherWorkHasJustChangedExcuseNothing(t *testing.T) {
 
 func TestForeignCordonExplainsNoHardwareFault(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	for reason, halts := range map[string]bool{"GPULost": true, "DriverNotLoaded": false} {
 		t.Run(reason, func(t *testing.T) {
 			simulate(t, onPool(func(p *pool) {

@@ -8,6 +8,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/must"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // haltByLateFaults returns when the first three nodes of some work have got the same fault within minutes, and the work has halted.
@@ -26,6 +27,7 @@ func (p *pool) haltByLateFaults(work plannedWork) (reboots *rebootLog, count int
 
 func TestHarmedNodesDoNotExcuseEachOtherAfterADay(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	for _, kind := range []string{"rollout", "requests"} {
 		t.Run(kind, func(t *testing.T) {
 			work := allPlannedWork[kind]

@@ -16,6 +16,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/packages/stages"
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/must"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // A fleet of this size has a budget of one node, so the work goes through it in order.
@@ -186,6 +187,7 @@ func TestWorkThatKillsNodesHaltsUntilItIsResumed(t *testing.T) {
 
 func TestAnnouncedRemovalIsHarmOnlyIfTheNodeStayedNotReady(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	const expiry = `{"spec":{"taints":[{"key":"karpenter.sh/disrupted","effect":"NoSchedule"}]}}`
 	for name, tc := range map[string]struct {
 		before, after time.Duration
@@ -223,6 +225,7 @@ func TestAnnouncedRemovalIsHarmOnlyIfTheNodeStayedNotReady(t *testing.T) {
 
 func TestLateFaultsHaltWorkUntilTheNodesRecover(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	for name, work := range allPlannedWork {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, onPool(func(p *pool) {
@@ -250,6 +253,7 @@ func TestLateFaultsHaltWorkUntilTheNodesRecover(t *testing.T) {
 
 func TestNodesThatGoDownAfterTheirReturnAreHarmed(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	for _, kind := range []string{"rollout", "requests"} {
 		t.Run(kind, func(t *testing.T) {
 			work := allPlannedWork[kind]
@@ -270,6 +274,7 @@ func TestNodesThatGoDownAfterTheirReturnAreHarmed(t *testing.T) {
 
 func TestLateFaultThatUntouchedNodesShareIsNoHarm(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	simulate(t, onPool(func(p *pool) {
 		reboots := p.startHarmful(harmedFleet+1, func(int, int) {})
 		allPlannedWork["rollout"].start(p)
@@ -299,6 +304,7 @@ func TestOneUntouchedNodeExcusesOnlyThree(t *testing.T) {
 
 func TestNodeThatRelapsesHasNotRecovered(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	for _, kind := range []string{"rollout", "requests"} {
 		t.Run(kind, func(t *testing.T) {
 			simulate(t, onPool(func(p *pool) {
@@ -398,6 +404,7 @@ func TestPlannedRuleDoesNotPassAHaltWhileAHarmfulRepairIsReplaced(t *testing.T) 
 
 func TestLateFaultsNeedThreeWhateverTheThreshold(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	for _, harmed := range []int{2, 3} {
 		t.Run(fmt.Sprint(harmed), func(t *testing.T) {
 			simulate(t, onPool(func(p *pool) {
@@ -421,6 +428,7 @@ func TestLateFaultsNeedThreeWhateverTheThreshold(t *testing.T) {
 
 func TestRepairDoesNotEndAHaltButANewVersionDoes(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	simulate(t, onPool(func(p *pool) {
 		reboots := p.startHarmful(harmedFleet, func(node, number int) {
 			if number <= 3 {
@@ -491,6 +499,7 @@ func TestHaltedRequestsLeaveTheirNodesToARollout(t *testing.T) {
 
 func TestFaultForAQuarantineCountsDuringOtherWork(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	const rules = "rules: [{name: broken, when: [{reasons: [XidFatal]}], steps: [{quarantine: {}}]}, {name: disk, when: [{check: " + diskCheck + "}], steps: [{reboot: {}}]}]"
 	for name, start := range map[string]func(*pool){
 		"rollout": func(p *pool) { p.rollOut(p.Name(0)) },

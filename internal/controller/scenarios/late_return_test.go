@@ -12,6 +12,7 @@ import (
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/must"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 const (
@@ -109,6 +110,7 @@ func TestLateNodeIsTestedAndSoakedAcrossLeaders(t *testing.T) {
 
 func TestLateNodeThatFailsStaysInQuarantine(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	for name, tc := range map[string]struct {
 		cures     bool
 		testFails bool

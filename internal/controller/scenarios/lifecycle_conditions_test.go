@@ -13,6 +13,7 @@ import (
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/simcluster/memapi"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // catchUpTime is the simulated time in which a condition must not change. It outlasts the grace periods of a new leader.
@@ -45,6 +46,7 @@ func (p *pool) recordConditions(name string) func(corev1.NodeConditionType) []bo
 // Rules and other controllers act on these conditions, so they must not flap while the controller's knowledge catches up.
 func TestLifecycleConditionsAreSetOnce(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	works := maps.Clone(rebootingWorks)
 	works["repair"] = rebootingWork{
 		start: func(p *pool, _ string) {

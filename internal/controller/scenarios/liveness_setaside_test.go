@@ -6,6 +6,7 @@ import (
 
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/must"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 func (p *pool) fleetIs(verdict string) check {
@@ -21,6 +22,7 @@ func (p *pool) switchOff(first, last int) {
 
 func TestNodesThatWereSetAsideDoNotSuspendTheFleet(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	cordon := func(p *pool, i int) { p.setCordon(i, true) }
 	hold := func(p *pool, i int) { p.request(p.Name(i), "[{hold: {}}]") }
 	quarantine := func(p *pool, i int) { p.request(p.Name(i), "[{quarantine: {}}]") }

@@ -19,6 +19,7 @@ import (
 	"github.com/fettle-dev/fettle/test/e2e/stack"
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/must"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 func toleratesEveryTaint(pod *corev1.Pod) {
@@ -180,6 +181,7 @@ func TestDrainKeepsSystemPodsOnTheLastNode(t *testing.T) {
 
 func TestDrainWithAPodThatCannotTerminate(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	const broken = "{external: {template: {apiVersion: example.org/v1, kind: MissingTemplate, name: bmc}}}"
 	const reset = "{runPackage: {image: example.com/reset, version: 1.0.0}}"
 	for name, tc := range map[string]struct {

@@ -16,6 +16,7 @@ import (
 	"github.com/fettle-dev/fettle/test/e2e/stack"
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/must"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 const gpuReady = "fettle.dev/GPUReady"
@@ -28,6 +29,7 @@ func runOnPools(t *testing.T, scenarios map[string]func(*pool), around func(p *p
 
 func TestNewNodeLosesFailureTaint(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	runOnPools(t, map[string]func(*pool){
 		"the fault is gone":      func(p *pool) { must.NoError(p.t, p.ClearCheck(p.t.Context(), 0, gpuCheck)) },
 		"the rule is deleted":    func(p *pool) { must.NoError(p.t, p.f.Delete(p.t.Context(), p.f.getRule(p.t, gpuRule))) },
@@ -250,6 +252,7 @@ func TestNewNodeIsCordonedWithTheRemovalOfItsTaint(t *testing.T) {
 
 func TestNewNodeBudget(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	waits := func(p *pool) {
 		p.t.Helper()
 		p.f.awaitReport(p.t, p.name, "BudgetSpent")

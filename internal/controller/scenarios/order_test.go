@@ -13,6 +13,7 @@ import (
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/must"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // rebootOrder starts nodes whose reboots take a minute. The result lists the nodes that have begun one.
@@ -72,6 +73,7 @@ func TestIdleNodesGoFirst(t *testing.T) {
 
 func TestDomainIsFinishedBeforeTheNext(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	for _, budget := range []int{1, 3} {
 		t.Run(fmt.Sprint("budget ", budget), func(t *testing.T) {
 			forEachRebootingWork(t, func(p *pool, work rebootingWork) {

@@ -11,6 +11,7 @@ import (
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/must"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // longPause outlasts the default timeouts of drains, steps and gates in these tests.
@@ -33,6 +34,7 @@ func (p *pool) assertAfter(d time.Duration, checks ...check) {
 
 func TestFleetPause(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	for name, scenario := range map[string]func(*pool){
 		"no kind of work starts":                     pauseAdmitsNothing,
 		"drains stop and do not time out":            pauseStopsDrains,

@@ -49,6 +49,7 @@ func (g *gpuFleet) expectRackCured(limit time.Duration, nodes []int) {
 
 func TestRackClosesForASwitchFault(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	onRacks(t, func(g *gpuFleet) {
 		rack := g.rack(1)
 		others := slices.Concat(g.rack(0), span(2*rackSize, g.Size()))
@@ -66,6 +67,7 @@ func TestRackClosesForASwitchFault(t *testing.T) {
 
 func TestRackIsWholeAfterAReboot(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	for _, tc := range []struct {
 		fault fettlev1alpha1.HostCheck
 		limit time.Duration
@@ -101,6 +103,7 @@ func TestRackWithADegradedFabricFinishesItsJob(t *testing.T) {
 
 func TestRackWithSeveralSymptomsHasOneTicket(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	racksOfSix(12).run(t, func(g *gpuFleet) {
 		g.setClique(strings.TrimSuffix(rackName(0), "2")+"0", 3, 4)
 		g.fail(nvLinkDown, 0, 1, 2, 3)
@@ -128,6 +131,7 @@ func TestRackKeepsItsSoundHalf(t *testing.T) {
 // The racks have six and four nodes, so the fault closes over half of the pool.
 func TestRackIsRepairedBesideStrayNodes(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	for name, lead := range map[string]time.Duration{"earlier": incidentGap, "in the same incident": time.Minute} {
 		racksOfSix(10).runAs(t, name, func(g *gpuFleet) {
 			g.startJob(g.rack(0)...)
@@ -175,6 +179,7 @@ func TestRackThatIsTheWholePoolReturnsAfterASwitchFault(t *testing.T) {
 
 func TestRacksLimitAWrongCheck(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	for name, tc := range map[string]struct {
 		order  []int
 		closed int

@@ -14,6 +14,7 @@ import (
 	plugin "github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/simcluster/memapi"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // rackWork is the work that takes whole racks.
@@ -52,6 +53,7 @@ func (g *gpuFleet) forbidTwoVersions() {
 
 func TestRolloutTakesWholeRacks(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	onRacks(t, func(g *gpuFleet) {
 		count := g.Size() / rackSize
 		atOnce := max(count/10, 1) * rackSize
@@ -69,6 +71,7 @@ func TestRolloutTakesWholeRacks(t *testing.T) {
 
 func TestRackWorkHaltsWithinTheFirstRack(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	for name, start := range rackWork {
 		threeRacks().runAs(t, name+" that fails", func(g *gpuFleet) {
 			g.liftBudget()
@@ -94,6 +97,7 @@ func TestRackWorkHaltsWithinTheFirstRack(t *testing.T) {
 
 func TestRackMovesTogether(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	for name, scenario := range map[string]func(g *gpuFleet, start func(*gpuFleet)){
 		"waits for the last job": func(g *gpuFleet, start func(*gpuFleet)) {
 			g.startJobs(0, 3, 5, 10)
@@ -193,6 +197,7 @@ func TestRackMovesTogether(t *testing.T) {
 
 func TestRolloutKeepsOneVersionInEachRack(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	const untolerated = "{taints: [{key: example.com/team, effect: NoSchedule}]}"
 	for name, scenario := range map[string]func(*gpuFleet){
 		"a skipped node stays closed until it has caught up": func(g *gpuFleet) {
@@ -298,6 +303,7 @@ func TestNodeThatJoinsAnUpdatedRackCatchesUpAtOnce(t *testing.T) {
 
 func TestRollbackReachesAHaltedRack(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	setup := threeRacks()
 	setup.taskFails = func(i int, task stages.Task) bool {
 		return i%5 < 3 && task.Version == "2.0.0" && task.Stage == stages.PostInterrupt

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	plugin "github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // rackTicket is the nodes in the ticket of a rack. It is empty unless the rack has exactly one.
@@ -32,6 +33,7 @@ func (g *gpuFleet) ticketCountIs(want int) check {
 
 func TestIncidentInARackHasOneTicket(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	fleetSetup{gpuNodes: 20, nodesPerRack: 4}.run(t, func(g *gpuFleet) {
 		nodes := g.rack(0)
 		inGroup := g.withSeries("fettle_ticket", `rack="`+rackName(0), `ticket_group="`+rackName(0))

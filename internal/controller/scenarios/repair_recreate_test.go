@@ -13,12 +13,14 @@ import (
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/must"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 var failsEveryTask = &fleet.Work{Fails: func(int, stages.Task) bool { return true }}
 
 func TestCordonSurvivesTheLossOfItsObjects(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	for name, event := range map[string]func(*restorable){
 		"the Node stays":         func(p *restorable) { p.restore(p.backUp("Maintenance")) },
 		"the Node returns first": func(p *restorable) { p.restore(p.backUp("Node", "Maintenance")) },
@@ -88,6 +90,7 @@ func TestRecreatedRequestRunsAgainOnlyAfterAnHour(t *testing.T) {
 
 func TestHaltAndResumeSurviveTheLossOfThePolicy(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	for name, event := range map[string]func(*restorable){
 		"restored first": func(p *restorable) { p.restore(p.backUp("RepairPolicy", "Operation", "Maintenance")) },
 		"restored last":  func(p *restorable) { p.restore(p.backUp("Maintenance", "Operation", "RepairPolicy")) },

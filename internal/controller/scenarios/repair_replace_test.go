@@ -14,6 +14,7 @@ import (
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/simcluster/memapi"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 const (
@@ -60,6 +61,7 @@ func (p *pool) forbidDeletion(node string) {
 
 func TestReplace(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	for name, scenario := range map[string]func(p *pool, node string){
 		"it drains, deletes and counts for an hour": func(p *pool, node string) {
 			unblock := p.blockDrain(node)

@@ -12,6 +12,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/packages/stages"
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/must"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 var rebootsInAMinute = &fleet.Work{Takes: func(int, stages.Task) time.Duration { return time.Minute }}
@@ -19,6 +20,7 @@ var rebootsInAMinute = &fleet.Work{Takes: func(int, stages.Task) time.Duration {
 // A backup from any phase is restored at once, or after the work has ended.
 func TestRestoreRepeatsNoReboot(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	for _, kind := range []string{"request", "repair"} {
 		for _, phase := range []string{"Waiting", "Draining", "Working", "finished"} {
 			for _, when := range []string{"at once", "afterwards"} {

@@ -12,10 +12,12 @@ import (
 	"github.com/fettle-dev/fettle/internal/packages/stages"
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/must"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 func TestShippedPolicyRestartsTheUnitOfTheRuntime(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	policy, err := os.ReadFile(repoRoot + "deploy/repair/repairpolicy.yaml")
 	must.NoError(t, err)
 	for name, tc := range map[string]struct{ kubelet, runtime, label, want string }{

@@ -19,6 +19,7 @@ import (
 
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/test/must"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // harms makes version 1.0.0 break a node, and any other version cure it.
@@ -57,6 +58,7 @@ func (f *fixture) assertNotAdmitted(t *testing.T, node, nodeWright string) {
 
 func TestFailedGateSurvivesTheRecreationOfItsNodeWright(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	for name, c := range map[string]struct {
 		nw    *nodewrightv1alpha1.NodeWright
 		after time.Duration
@@ -151,6 +153,7 @@ func TestClosedObjectGateSurvivesTheRecreationOfItsNodeWright(t *testing.T) {
 
 func TestVanishedNodeFailsItsBatch(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	announce := func(t *testing.T, f *fixture) {
 		f.patch(t, f.node(t, "n0"), foreignWork["Karpenter"].starts)
 		f.settle()

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 const twoSlots = "interruptionBudget: {count: 2}"
@@ -30,6 +31,7 @@ func (p *pool) keepsAdmission(i int) check {
 
 func TestNodeThatWaitsForJobsGivesItsSlotToAnIdleOne(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	for name, c := range map[string]struct {
 		disruption, spec string
 		bothYield        bool

@@ -20,6 +20,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/status"
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/simcluster"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 func TestRolloutCompletesAndSurvivesLeaderChange(t *testing.T) {
@@ -132,6 +133,7 @@ func TestNoDisruptionUntilAllowed(t *testing.T) {
 // A new version resets the batches no matter at which point leadership is lost, briefly or permanently.
 func TestNewVersionResetsBatchesDespiteLeadershipLapse(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	const points = 6 // writes after the edit; more than happen before nodes are admitted
 	for _, permanent := range []bool{false, true} {
 		for point := range points {

@@ -13,10 +13,12 @@ import (
 	"github.com/fettle-dev/fettle/internal/packages/stages"
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/must"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 func TestNodeThatDiesUnderADeletedNodeWrightHaltsItsSuccessor(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	for name, deleted := range map[string]bool{"it never returns": false, "it is deleted": true} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, func(t *testing.T, f *fixture) {

@@ -14,6 +14,7 @@ import (
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/must"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 const rebootInterrupt = "interrupt: {type: reboot}"
@@ -107,6 +108,7 @@ func TestUndrainedRolloutLeavesANodeThatIsQuarantined(t *testing.T) {
 
 func TestOnlyARollbackOfItsOwnVersionReachesAQuarantinedNode(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	for name, c := range map[string]struct {
 		faultFirst, reaches bool
 		versions            []string

@@ -15,6 +15,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/status"
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/must"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 var runtimeRequired = corev1.Taint{Key: "nodewright.nvidia.com", Value: "runtime-required", Effect: "NoSchedule"}
@@ -42,6 +43,7 @@ func (f *fixture) applyWright(t *testing.T, name, spec string) {
 // TestRolloutsReportNoFalseSuccess runs a controller without the webhook, which would reject some of these specs.
 func TestRolloutsReportNoFalseSuccess(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	const (
 		reboots       = "packages: {tuning: {version: 1.0.0, image: example.com/a, interrupt: {type: reboot}}}"
 		uninstallable = "packages: {other: {version: 1.0.0, image: example.com/a}, tuning: {version: %s, image: example.com/a, uninstall: {enabled: %t}}}"

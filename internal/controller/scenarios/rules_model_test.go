@@ -48,6 +48,7 @@ const (
 // FETTLE_MODEL_SEED repeats a run, apart from timing. FETTLE_MODEL_BURSTS sets the number of bursts.
 func TestRuleModel(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	seed, bursts := uint64(tier.Rounds(t, "FETTLE_MODEL_SEED", 1, 1)), tier.Rounds(t, "FETTLE_MODEL_BURSTS", 6, 12)
 	t.Logf("FETTLE_MODEL_SEED=%d", seed)
 	simulateAllTimers(t, func(t *testing.T, f *fixture) { runModel(t, f, seed, bursts) })

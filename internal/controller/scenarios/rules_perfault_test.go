@@ -12,6 +12,7 @@ import (
 	"github.com/fettle-dev/fettle/test/e2e/stack"
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/must"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // limitedPool is a pool of GPU nodes under the shipped continuous rules.
@@ -64,6 +65,7 @@ func (p *limitedPool) changeLeader() {
 
 func TestLimitPerFault(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	const service = "hardware-service"
 	for name, scenario := range map[string]func(*limitedPool){
 		"a storm delays no other fault": func(p *limitedPool) {

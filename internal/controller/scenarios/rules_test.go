@@ -18,6 +18,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/taints"
 	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/simcluster/memapi"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 func TestRules(t *testing.T) {
@@ -213,6 +214,7 @@ func TestForeignTaintSurvivesAConcurrentWrite(t *testing.T) {
 // failure and do not block other rules.
 func TestTaintRecordOverflow(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	simulate(t, func(t *testing.T, f *fixture) {
 		const many = 60
 		name := func(i int) string { return fmt.Sprintf("full-%02d", i) }

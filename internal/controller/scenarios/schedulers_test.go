@@ -14,6 +14,7 @@ import (
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/manual"
 	"github.com/fettle-dev/fettle/test/must"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 const schedulersGuide = "docs/guides/schedulers.md"
@@ -42,6 +43,7 @@ func (p *pool) runLabelled(name, list string) *corev1.Pod {
 
 func TestShippedSelectorsProtectJobs(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	const kubeflow = "training.kubeflow.org/job-name=a,training.kubeflow.org/operator-name="
 	for name, jobLabels := range map[string]string{
 		"Job":                   "batch.kubernetes.io/job-name=a",
@@ -113,6 +115,7 @@ func TestInvalidEntryProtectsEveryPod(t *testing.T) {
 // Like Kueue in a full cluster, the test lets a node become idle only while it has a NoSchedule taint or a cordon.
 func TestKueueRecipeReachesEveryNode(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	for name, work := range map[string]rebootingWork{
 		"whenIdle": {start: func(p *pool, node string) { p.request(node, reboot+", whenIdle: true") }},
 		"rollout":  rebootingWorks["rollout"],

@@ -11,6 +11,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/must"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // faultySerial is that of GPU 1 of the first server, after its name.
@@ -151,6 +152,7 @@ func TestNewPartWithAWarningSoaksLonger(t *testing.T) {
 
 func TestSecondBrokenGPUKeepsTheNodeOut(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	failedRemap := fleet.Failure("gpu-memory", "RowRemapFailed", fleet.GPUAddress(1))
 	for pattern, first := range map[string]fettlev1alpha1.HostCheck{rebootFailed: lostGPU, needsPart: failedRemap} {
 		t.Run(first.Reason, func(t *testing.T) {

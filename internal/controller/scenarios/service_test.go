@@ -7,6 +7,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/must"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 func TestServiceLetsTheJobsFinish(t *testing.T) {
@@ -92,6 +93,7 @@ func TestServiceFaultThatKeepsReturningNeedsAPerson(t *testing.T) {
 
 func TestBrokenGPUDoesNotWaitBehindService(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	for name, tc := range map[string]struct {
 		service, broken fettlev1alpha1.HostCheck
 		want            []string
@@ -142,6 +144,7 @@ func TestQuarantineIsDrainedAfterItsJobs(t *testing.T) {
 
 func TestQuarantineDrainObeysTheGuards(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	for name, stop := range map[string]func(*server){
 		"a paused fleet":     func(s *server) { s.patch("fleetpolicy/default", "{pause: {reason: incident}}") },
 		"a paused policy":    func(s *server) { s.patch("repairpolicy/default", "{paused: true}") },

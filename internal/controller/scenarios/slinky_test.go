@@ -12,6 +12,7 @@ import (
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/manual"
 	"github.com/fettle-dev/fettle/test/must"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 const (
@@ -33,6 +34,7 @@ func (p *pool) runSlurmJob() (worker *corev1.Pod, finish func()) {
 
 func TestSlinkysBudgetIsAWaitForJobs(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	for _, onTimeout := range []string{"Wait", "Abort", "Delete"} {
 		config := "drainConfig: {timeout: 5m, onTimeout: " + onTimeout + "}"
 		for name, start := range map[string]func(*server){

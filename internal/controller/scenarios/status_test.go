@@ -12,6 +12,7 @@ import (
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/simcluster"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // assertStatus follows `kubectl fettle status` for a time. want is the sequence of its states, each with the reasons of its entries.
@@ -44,6 +45,7 @@ func (p *pool) assertStatus(d time.Duration, want string) {
 
 func TestStatusFollowsANodeThatGoesDown(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	rollOut := func(p *pool) { p.rollOut(p.Name(0)) }
 	request := func(p *pool) { p.request(p.Name(0), reboot) }
 	kill := func(nodes int) func(*pool) {

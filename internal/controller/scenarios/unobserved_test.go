@@ -10,6 +10,7 @@ import (
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/simcluster/memapi"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // rolloutState is the path of the state that the NodeWright of a pool has on a Node.
@@ -51,6 +52,7 @@ var outages = map[string]func(p *pool, d time.Duration){
 
 func TestUnobservedTimeFailsNoWork(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	for name, outage := range outages {
 		t.Run(name, func(t *testing.T) {
 			simulateAllTimers(t, onPool(func(p *pool) {
@@ -112,6 +114,7 @@ func TestUnobservedTimeAbortsNoRollout(t *testing.T) {
 
 func TestBrokenNodesTimeOutUnderARestartingController(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	simulateAllTimers(t, onPool(func(p *pool) {
 		p.liftBudget()
 		p.start(fleet.Options{Nodes: 4, Work: &fleet.Work{Takes: bootsIn(2 * time.Minute)}})

@@ -9,6 +9,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
 	"github.com/fettle-dev/fettle/test/must"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // rebootCures is a fleet that has only the policies. A reboot ends the GPU faults of the nodes for which cures is true.
@@ -82,6 +83,7 @@ func TestRuleThatKillsNodesHaltsAlone(t *testing.T) {
 
 func TestSharedFaultIsTriedOnOneNode(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	const nodes, faulty = 30, 6
 	for _, reason := range []string{"GPULost", "RowRemapFailed"} {
 		t.Run(reason, func(t *testing.T) {
@@ -138,6 +140,7 @@ func TestSharedFaultIsRepairedEverywhereAfterAResume(t *testing.T) {
 
 func TestRolloutDoesNotEraseASharedFaultThatCallsForAQuarantine(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	const nodes, faulty = 40, 5
 	for name, duringDrain := range map[string]bool{"it begins during the drain": true, "it began before the rollout": false} {
 		t.Run(name, func(t *testing.T) {
@@ -180,6 +183,7 @@ func TestRebootThatErasesAFatalXidReturnsNoNodeOfAnIncident(t *testing.T) {
 
 func TestTrialOfASharedFaultDoesNotCountAgainstItsNode(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	rebootCures(25, func(int) bool { return false }).run(t, func(g *gpuFleet) {
 		g.patch("repairpolicy/default", "{limits: {perNode: {count: 1}}}")
 		for i := range 5 {
