@@ -2,12 +2,14 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/fettle-dev/fettle/test/must"
@@ -47,7 +49,21 @@ spec:
 func (c cluster) startWeb() {
 	c.t.Helper()
 	c.run("kubectl apply --filename=" + c.manifest(webManifest))
-	c.logAndAwait("the web pods", c.webServes(webReplicas))
+	c.logAndAwait("the web pods", c.webServes(webReplicas), c.spreadWeb)
+}
+
+// spreadWeb checks that no node has two web pods, and otherwise deletes one. The scheduler doubles them up if it has not yet seen
+// that another node has lost its taint.
+func (c cluster) spreadWeb(ctx context.Context) error {
+	pods, err := c.readyWebPods(ctx)
+	nodes := sets.New[string]()
+	for i := range pods {
+		if nodes.Has(pods[i].Spec.NodeName) {
+			return errors.Join(fmt.Errorf("node %s has two web pods", pods[i].Spec.NodeName), c.Client.Delete(ctx, &pods[i]))
+		}
+		nodes.Insert(pods[i].Spec.NodeName)
+	}
+	return err
 }
 
 func (c cluster) setMinAvailable(pods int) {
