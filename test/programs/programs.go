@@ -33,7 +33,7 @@ func runMake(target string) error {
 	if err != nil {
 		return err
 	}
-	if err := trackSources(root); err != nil {
+	if err := trackInputs(root, target); err != nil {
 		return err
 	}
 	// The lock keeps the test processes of several packages from writing the same binary at once.
@@ -54,7 +54,8 @@ func runMake(target string) error {
 }
 
 // TrackSources makes Go's cached result of the test's package expire when a source file or a script changes. Go tracks
-// what a test opens, but not what TestMain or a child process opens. Make, Find, Path and Copy have the same effect.
+// what a test opens, but not what TestMain or a child process opens. Make, Find, Path and Copy do that for the sources of
+// their target.
 func TrackSources(t testing.TB) {
 	t.Helper()
 	root, err := RepoRoot()
@@ -74,6 +75,47 @@ func trackSources(root string) error {
 		}
 	}
 	return nil
+}
+
+// trackInputs is trackSources for one target. For a shipped binary it tracks only the packages that it links, so that a change of
+// the controller does not repeat the tests of the agent.
+func trackInputs(root, target string) error {
+	command := filepath.Join(root, "cmd", strings.TrimPrefix(target, "bin/"))
+	if _, err := os.Stat(command); err != nil {
+		return trackSources(root)
+	}
+	inputs, err := inputsOf(command)
+	if err != nil {
+		return err
+	}
+	for _, path := range append(inputs, filepath.Join(root, "go.mod")) {
+		if err := track(path); err != nil {
+			return fmt.Errorf("list the sources of %s: %w", target, err)
+		}
+	}
+	return nil
+}
+
+func track(path string) error {
+	file, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	return file.Close()
+}
+
+// inputsOf returns the directories and the embedded files of this module's packages that a command links.
+func inputsOf(command string) ([]string, error) {
+	const format = `{{if and .Module .Module.Main}}{{println .Dir}}{{range .EmbedFiles}}{{$.Dir}}/{{println .}}{{end}}{{end}}`
+	cmd := exec.Command("go", "list", "-deps", "-f", format) //nolint:noctx // other tests share the result
+	cmd.Dir = command
+	cmd.Env = append(os.Environ(), "CGO_ENABLED=1") // for nvmlprobe
+	cmd.Stderr = os.Stderr
+	out, err := cmd.Output()
+	if err != nil {
+		return nil, fmt.Errorf("list the packages of %s: %w", command, err)
+	}
+	return strings.FieldsFunc(string(out), func(r rune) bool { return r == '\n' }), nil
 }
 
 // WithoutMake removes the variables through which a calling make passes its options to sub-makes.
