@@ -107,7 +107,8 @@ generate-check: bin/nodeagent bin/controller bin/kubectl-fettle bin/tools/apiref
 CGO_PACKAGES := ./cmd/nvmlprobe ./internal/host/nvidia/sampler
 # golangci-lint caches findings by file content, but with absolute paths. A cache shared with another checkout therefore applies
 # that checkout's nolint comments, or none if it is gone.
-lint: export GOLANGCI_LINT_CACHE := $(CURDIR)/bin/lint-cache
+LINT_CACHE := $(CURDIR)/bin/lint-cache
+lint: export GOLANGCI_LINT_CACHE := $(LINT_CACHE)
 .PHONY: lint
 lint: lint-workflows bin/tools/golangci-lint ## Run go vet, actionlint and the linters in tools/golangci.yml. Needs a C compiler.
 	go vet ./...
