@@ -35,7 +35,7 @@ test-short: test ## Another name for test.
 # A level is a group of packages. Two levels run at a time, in this order, because the VM needs a whole CPU while the cluster
 # and the end-to-end tests mostly wait. More parallelism would not be faster on two cores, because idle control planes also use
 # CPU time.
-LEVELS := vm cluster e2e unit ladder scenarios tools
+LEVELS := vm cluster e2e ladder unit scenarios tools
 IS_FULL := $(filter full,$(FETTLE_TEST_TIER))
 # .ci/run leaves out the race detector, and the tests that call tier.BeyondCI.
 IS_CI := $(filter ci,$(FETTLE_TEST_TIER))

@@ -20,6 +20,7 @@ import (
 	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/simcluster"
 	"github.com/fettle-dev/fettle/test/simcluster/memapi"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // capacityPool has three nodes with eight GPUs, and a rule that taints the unhealthy ones.
@@ -130,6 +131,7 @@ func TestCapacityOfOverlappingCausesAcrossLeaders(t *testing.T) {
 
 func TestCapacityCountersAgreeWithTheHistory(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	onCapacityPool(t, func(t *testing.T, p *capacityPool) {
 		p.policy(rebootsGPUs)
 		p.breakCheck(0, gpuCheck)

@@ -12,6 +12,7 @@ import (
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/must"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 const holdStep = "[{hold: {}}]"
@@ -72,6 +73,7 @@ func TestHoldWaitsForPodsOfANotReadyNode(t *testing.T) {
 
 func TestRebootOfANotReadyNodeWaitsFiveMinutes(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	starts := map[string]func(*pool){
 		"a repair": func(p *pool) {
 			p.policy(rebootsGPUs)

@@ -25,6 +25,7 @@ func TestFleetClosesAFaultyNodeWhileAnotherWaitsForAPart(t *testing.T) {
 
 func TestFleetTaintsAFaultyNodeWhileAnotherIsSwitchedOff(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	onFleets(t, []int{3, 4}, func(g *gpuFleet) {
 		g.quarantineFirst(fatalXid)
 		g.powerOff(0)

@@ -128,6 +128,7 @@ func TestFleetHoldsOneNodeOfAnIncident(t *testing.T) {
 
 func TestFleetReleasesOneNodeOfAnIncident(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	fleetSetup{gpuNodes: 16}.run(t, func(g *gpuFleet) {
 		g.startJobs(0, 2)
 		g.failUntilReboot(fatalXid, 0, 1, 2)

@@ -83,6 +83,7 @@ func TestFleetSpendsNoBudgetOnADeadNodeWithATicket(t *testing.T) {
 
 func TestFleetSpendsTheBudgetOnANodeThatWorkHasFailed(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	for name, start := range fleetWideReboots {
 		fleetSetup{gpuNodes: 8}.runAs(t, name, func(g *gpuFleet) {
 			g.onNextBoot(g.all(), func(i int) error { return g.SetCheck(g.t.Context(), i, lostGPU) })
@@ -127,6 +128,7 @@ func TestFleetEvictsAJobThatHangsOnABrokenGPU(t *testing.T) {
 
 func TestFleetMovesDeploymentsWithoutAJobSelector(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	for _, tc := range []struct {
 		fault   fettlev1alpha1.HostCheck
 		outcome func(*gpuFleet) nodeSet

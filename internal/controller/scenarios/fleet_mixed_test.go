@@ -96,6 +96,7 @@ func TestFleetRepairsIdleNodesOfAStormPastOneThatItMustNotTouch(t *testing.T) {
 
 func TestFleetRolloutIsNotBlamedForAGPUThatBreaksWhileItWaitsForTheJob(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	fleetSetup{gpuNodes: 4}.run(t, func(g *gpuFleet) {
 		g.startJobs(g.all()...)
 		g.rollOutDriver("1.0.0")

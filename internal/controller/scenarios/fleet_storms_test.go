@@ -144,6 +144,7 @@ func TestFleetTaintsNewNodesBeyondTheLimitOfAStorm(t *testing.T) {
 
 func TestFleetRolloutWaitsForAStormOnItsUpdatedNodes(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	fleetSetup{gpuNodes: 8}.run(t, func(g *gpuFleet) {
 		g.liftBudget()
 		g.startJobs(4, 5, 6, 7)

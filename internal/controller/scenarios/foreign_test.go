@@ -9,6 +9,7 @@ import (
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // foreignWork has the patches with which another controller starts and ends its work on a node.
@@ -74,6 +75,7 @@ func (p *pool) hasBooted(i, times int) check {
 
 func TestAnotherControllerStartsDuringTheDrain(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	for name, other := range foreignWork {
 		t.Run(name, func(t *testing.T) {
 			forEachRebootingWork(t, func(p *pool, work rebootingWork) {

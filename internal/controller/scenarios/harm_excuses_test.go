@@ -53,6 +53,7 @@ func TestForeignCordonExplainsNoHardwareFault(t *testing.T) {
 // The reboot makes the check pass, and it becomes fatal after the node's return.
 func TestReturnOfAFatalFaultIsNotNew(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	for _, kind := range []string{"rollout", "requests"} {
 		t.Run(kind, func(t *testing.T) {
 			simulate(t, onPool(func(p *pool) {

@@ -291,6 +291,7 @@ func TestLateFaultThatUntouchedNodesShareIsNoHarm(t *testing.T) {
 
 func TestOneUntouchedNodeExcusesOnlyThree(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	simulate(t, onPool(func(p *pool) {
 		reboots := p.startHarmful(harmedFleet+1, func(int, int) {})
 		allPlannedWork["rollout"].start(p)

@@ -9,12 +9,14 @@ import (
 
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/must"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 const onHold, holdEnded = "OnHold/AwaitsRelease hold=", "Succeeded/Verified hold=Succeeded"
 
 func TestRebootOnHold(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	for name, scenario := range map[string]func(*pool){
 		"the node stays cordoned and needs no budget": rebootsOnHold,
 		"a release waits for the reboot":              releasesDuringAReboot,

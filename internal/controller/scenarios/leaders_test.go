@@ -21,6 +21,7 @@ import (
 	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/simcluster"
 	"github.com/fettle-dev/fettle/test/simcluster/memapi"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // replica is a controller with leader election and a connection of its own.
@@ -80,6 +81,7 @@ func TestStandbyLeadsOnlyWhileNoOtherReplicaRuns(t *testing.T) {
 // exceed the budget, and each node must be admitted once.
 func TestRolloutSurvivesLeaderFailover(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	simulateAllTimers(t, func(t *testing.T, f *fixture) {
 		const nodes, budget = 12, 3
 		f.createNodes(t, nodes)

@@ -80,6 +80,7 @@ func TestOutageAmongCordonedNodesSuspendsTheFleet(t *testing.T) {
 
 func TestNodesThatDieDuringWorkSuspendTheFleet(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	forEachRebootingWork(t, func(p *pool, work rebootingWork) {
 		p.liftBudget()
 		p.start(fleet.Options{Nodes: 6, Work: &fleet.Work{}})

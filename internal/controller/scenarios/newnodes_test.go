@@ -64,6 +64,7 @@ func TestNewNodeLosesFailureTaint(t *testing.T) {
 
 func TestNewNodeHasNotFailed(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	runOnPools(t, map[string]func(*pool){
 		"the driver is missing": func(p *pool) { p.failAll("gpu-driver", "DriverNotLoaded") },
 		"a package runs": func(p *pool) {
@@ -153,6 +154,7 @@ func TestNewNodeLimitSurvivesLeaders(t *testing.T) {
 
 func TestNewNodeWithFailedPackage(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	simulate(t, func(t *testing.T, f *fixture) {
 		leader := f.startController(t)
 		p := &pool{Stack: &stack.Stack{Client: f}, t: t, f: f, name: "gpus"}
@@ -176,6 +178,7 @@ func TestNewNodeWithFailedPackage(t *testing.T) {
 
 func TestNewNodeRepairsShareTheLimit(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	simulate(t, onPool(func(p *pool) {
 		p.gateOn(gpuReady)
 		p.launch(24, slowWork(), ofKarpenter)

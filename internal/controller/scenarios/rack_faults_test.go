@@ -92,6 +92,7 @@ func TestRackIsWholeAfterAReboot(t *testing.T) {
 
 func TestRackWithADegradedFabricFinishesItsJob(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	racksOfSix(12).run(t, func(g *gpuFleet) {
 		g.startJob(span(1, 6)...)
 		g.failUntilReboot(fabricDegraded, g.rack(0)...)
@@ -149,6 +150,7 @@ func TestRackIsRepairedBesideStrayNodes(t *testing.T) {
 
 func TestRacksOfOneIncidentHaveTheirOwnTrials(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	fleetSetup{gpuNodes: 30, nodesPerRack: 3}.run(t, func(g *gpuFleet) {
 		g.failUntilReboot(lostGPU, g.rack(0)...)
 		g.fail(lostGPU, g.rack(1)...)
@@ -158,6 +160,7 @@ func TestRacksOfOneIncidentHaveTheirOwnTrials(t *testing.T) {
 
 func TestRackThatIsTheWholePoolClosesButKeepsItsJobs(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	racksOfSix(6).run(t, func(g *gpuFleet) {
 		g.startJob(g.all()...)
 		g.failUntilReboot(nvLinkDown, g.all()...)
@@ -169,6 +172,7 @@ func TestRackThatIsTheWholePoolClosesButKeepsItsJobs(t *testing.T) {
 
 func TestRackThatIsTheWholePoolReturnsAfterASwitchFault(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	racksOfSix(6).run(t, func(g *gpuFleet) {
 		g.fail(nvLinkDown, g.all()...)
 		g.after(45*time.Minute, g.ticketCountIs(1), g.rackTicket(0).are(g.all()...), g.rebooted().number(1))

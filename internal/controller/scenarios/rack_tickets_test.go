@@ -50,6 +50,7 @@ func TestIncidentInARackHasOneTicket(t *testing.T) {
 
 func TestDeadRackHasOneTicket(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	fleetSetup{gpuNodes: 8, nodesPerRack: 4}.run(t, func(g *gpuFleet) {
 		for _, i := range g.rack(1) {
 			g.powerOff(i)

@@ -16,10 +16,12 @@ import (
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/must"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 func TestRestoreKeepsTheGateClosed(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	for name, reversed := range map[string]bool{"the finished request returns first": false, "it returns last": true} {
 		t.Run(name, func(t *testing.T) {
 			simulateRestore(t, func(p *restorable) {

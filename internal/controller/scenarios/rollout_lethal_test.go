@@ -92,6 +92,7 @@ func TestHarmedNodeThatIsDeletedWhileItWaitsHaltsTheRollout(t *testing.T) {
 
 func TestNodeThatFailsAfterItsBatchHaltsTheRollout(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	for name, outlast := range map[string]func(*pool){
 		"the version changes": func(p *pool) { p.f.setVersion(p.t, p.name, "2.0.0") },
 		"it was ignored": func(p *pool) {

@@ -160,6 +160,7 @@ func TestRollbackOfAConfigReachesAQuarantinedNode(t *testing.T) {
 
 func TestQuarantineHidesNoFailureOfARollout(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	for version, reaches := range map[string]bool{"0.9.0": true, "1.1.0": false} {
 		t.Run("followed by "+version, func(t *testing.T) {
 			simulate(t, onPool(func(p *pool) {

@@ -18,6 +18,7 @@ import (
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller/readiness"
 	"github.com/fettle-dev/fettle/test/must"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // documentedBehaviour has a test for each rule in docs/guides/readiness-rules.md and deploy/examples, by rule name. selected holds
@@ -182,6 +183,7 @@ var documentedBehaviour = map[string]func(t *testing.T, f *fixture, selected map
 // TestDocumentedRules applies every rule in docs/guides/readiness-rules.md and deploy/examples and checks the documented behaviour.
 func TestDocumentedRules(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	documented := documentedRules(t)
 	if got, want := slices.Sorted(maps.Keys(documented)), slices.Sorted(maps.Keys(documentedBehaviour)); !slices.Equal(got, want) {
 		t.Fatalf("rules %v are documented, but %v have a test", got, want)

@@ -160,6 +160,7 @@ func TestKueueRecipeReachesEveryNode(t *testing.T) {
 
 func TestSoperatorRecipeKeepsTheWorker(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	for name, start := range map[string]func(*server){
 		"rollout":       func(s *server) { s.rollOut(s.node) },
 		"request":       func(s *server) { s.request(s.node, reboot) },

@@ -35,6 +35,7 @@ func TestEvidenceOutlastsTheRebootAndTheNode(t *testing.T) {
 
 func TestReleaseIsVerified(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	onServer(t, func(s *server) {
 		s.packagesFail.Store(true)
 		s.begin(lostGPU)

@@ -39,6 +39,7 @@ func TestServiceWithoutAJobSelectorWaitsForAllButDeployments(t *testing.T) {
 
 func TestServiceFaultThatEndsReturnsTheNode(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	lostPort := fleet.Failure("infiniband", "InfiniBandPortLost", "mlx5_1/1")
 	for pattern, fault := range map[string]fettlev1alpha1.HostCheck{waitsForJobs: eccErrors, needsPart: failedFan, rebootFailed: lostPort} {
 		t.Run(fault.Reason, func(t *testing.T) {

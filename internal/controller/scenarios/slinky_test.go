@@ -117,6 +117,7 @@ func TestSlurmReasonOfOthersStays(t *testing.T) {
 
 func TestSlinkyRecipeCordonsForATaintingFault(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	for reason, check := range map[string]string{"FanFailed": "bmc", "GPULost": "gpu-devices", "RuntimeNetworkNotReady": "runtime-network"} {
 		t.Run(reason, func(t *testing.T) {
 			onServer(t, func(s *server) {

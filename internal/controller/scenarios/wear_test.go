@@ -47,6 +47,7 @@ func (p *pool) totalBoots() (total int) {
 
 func TestIncurableNodesDoNotStopRepair(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	rebootCures(20, func(node int) bool { return node == 3 }).run(t, func(g *gpuFleet) {
 		for i := range 3 {
 			g.reportGPU(i, "GPULost")
@@ -113,6 +114,7 @@ func TestSharedFaultIsTriedOnOneNode(t *testing.T) {
 
 func TestSharedFaultIsRepairedEverywhereAfterAResume(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	const nodes, faulty = 25, 5
 	var cures atomic.Bool
 	rebootCures(nodes, func(int) bool { return cures.Load() }).run(t, func(g *gpuFleet) {

@@ -14,6 +14,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/controller/work/drain"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // probeDelay is how long the chart's readiness probe takes to fail.
@@ -69,6 +70,7 @@ func (p *pool) startWithStandbyReadiness() (ready, readyAtReboot *atomic.Bool) {
 
 func TestStandbyStopsServingBeforeItsNodeReboots(t *testing.T) {
 	t.Parallel()
+	tier.Integration(t)
 	for work, start := range map[string]func(*pool){
 		"rollout": func(p *pool) { p.rollOut(p.Name(0)) },
 		"request": func(p *pool) { p.request(p.Name(0), reboot) },
