@@ -106,7 +106,7 @@ generate-check: bin/nodeagent bin/controller bin/kubectl-fettle bin/tools/apiref
 # The packages of nvmlprobe are the only ones that need cgo. For all others, the linters reuse what make test compiles.
 CGO_PACKAGES := ./cmd/nvmlprobe ./internal/host/nvidia/sampler
 # golangci-lint caches findings by file content, but with absolute paths. A cache shared with another checkout therefore applies
-# that checkout's nolint comments, or none if it is gone.
+# that checkout's nolint comments, or none if it is gone. Only checkouts at the same path may share one.
 LINT_CACHE := $(CURDIR)/bin/lint-cache
 lint: export GOLANGCI_LINT_CACHE := $(LINT_CACHE)
 .PHONY: lint

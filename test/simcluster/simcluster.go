@@ -63,6 +63,13 @@ func (c *Cluster) SkipIdleTimers() {
 	c.OnWrite(c.skipper.followWrite)
 }
 
+// Wake makes the controller skip no poll for a minute, despite SkipIdleTimers.
+func (c *Cluster) Wake() {
+	if c.skipper != nil {
+		c.skipper.Wake()
+	}
+}
+
 // StartFleet creates nodes whose agents run until the test ends.
 func (c *Cluster) StartFleet(options fleet.Options) *fleet.Fleet {
 	c.t.Helper()

@@ -32,6 +32,7 @@ func (g *gpuFleet) stallPodWatchOf(i int) {
 // countRequests returns the controller's requests during a time in which none of its polls is skipped, and those that are about
 // single nodes.
 func (g *gpuFleet) countRequests(d time.Duration) (all, forNodes int64) {
+	g.f.sim.Wake()
 	g.after(30 * time.Second) // for the writes that the skipped polls have delayed
 	var counted, perNode atomic.Int64
 	g.f.sim.ControllerConn.SetFaults(memapi.Faults{Intercept: func(r memapi.Request) error {
@@ -42,6 +43,7 @@ func (g *gpuFleet) countRequests(d time.Duration) (all, forNodes int64) {
 		return nil
 	}})
 	for end := time.Now().Add(d); time.Now().Before(end); {
+		g.f.sim.Wake()
 		g.after(30 * time.Second)
 	}
 	return counted.Load(), perNode.Load()
@@ -143,6 +145,7 @@ func TestQuarantineWithoutAWorkingWatch(t *testing.T) {
 	})
 	fleetSetup{gpuNodes: 4}.runAs(t, "a job ends during an outage", func(g *gpuFleet) {
 		quarantine(g)
+		g.f.sim.Wake()
 		g.f.sim.ControllerConn.SetFaults(memapi.Faults{Cut: true})
 		g.endJobs(0)
 		g.after(10 * time.Second)

@@ -81,15 +81,19 @@ func TestOutageAmongCordonedNodesSuspendsTheFleet(t *testing.T) {
 func TestNodesThatDieDuringWorkSuspendTheFleet(t *testing.T) {
 	t.Parallel()
 	tier.Integration(t)
-	forEachRebootingWork(t, func(p *pool, work rebootingWork) {
-		p.liftBudget()
-		p.start(fleet.Options{Nodes: 6, Work: &fleet.Work{}})
-		for i := range 3 {
-			p.runJob(p.Name(i))
-			work.protected(p, p.Name(i))
-			p.awaitState("the cordon", p.hasCordon(p.Name(i)))
-		}
-		p.switchOff(0, 2)
-		p.assertAfter(4*time.Minute, p.fleetIs("Suspended"))
-	})
+	for name, work := range rebootingWorks {
+		t.Run(name, func(t *testing.T) {
+			simulateAllTimers(t, onPool(func(p *pool) {
+				p.liftBudget()
+				p.start(fleet.Options{Nodes: 6, Work: &fleet.Work{}})
+				for i := range 3 {
+					p.runJob(p.Name(i))
+					work.protected(p, p.Name(i))
+					p.awaitState("the cordon", p.hasCordon(p.Name(i)))
+				}
+				p.switchOff(0, 2)
+				p.assertAfter(4*time.Minute, p.fleetIs("Suspended"))
+			}))
+		})
+	}
 }

@@ -128,7 +128,7 @@ func TestRuleStatus(t *testing.T) {
 
 func TestRestartRewritesNothing(t *testing.T) {
 	t.Parallel()
-	simulate(t, func(t *testing.T, f *fixture) {
+	simulateAllTimers(t, func(t *testing.T, f *fixture) {
 		elected := func(o *controller.Options) { o.LeaderElect = true }
 		first := f.startController(t, elected)
 		f.startAgents(t, "a", 2)
