@@ -17,6 +17,7 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+	"time"
 )
 
 // made maps each make target to a function that builds it once.
@@ -50,7 +51,21 @@ func runMake(target string) error {
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("make %s: %w\n%s", target, err, out)
 	}
+	if _, shipped := commandOf(root, target); !shipped {
+		return nil
+	}
+	// go build touches a binary that is up to date, which would expire the cached result of every test that has run it.
+	if err := os.Chtimes(filepath.Join(root, target), time.Time{}, time.Unix(0, 0)); err != nil {
+		return fmt.Errorf("make %s: %w", target, err)
+	}
 	return nil
+}
+
+// commandOf returns the main package of a target that is a shipped binary.
+func commandOf(root, target string) (dir string, shipped bool) {
+	dir = filepath.Join(root, "cmd", strings.TrimPrefix(target, "bin/"))
+	_, err := os.Stat(dir)
+	return dir, err == nil
 }
 
 // TrackSources makes Go's cached result of the test's package expire when a source file or a script changes. Go tracks
@@ -80,8 +95,8 @@ func trackSources(root string) error {
 // trackInputs is trackSources for one target. For a shipped binary it tracks only the packages that it links, so that a change of
 // the controller does not repeat the tests of the agent.
 func trackInputs(root, target string) error {
-	command := filepath.Join(root, "cmd", strings.TrimPrefix(target, "bin/"))
-	if _, err := os.Stat(command); err != nil {
+	command, shipped := commandOf(root, target)
+	if !shipped {
 		return trackSources(root)
 	}
 	inputs, err := inputsOf(command)
