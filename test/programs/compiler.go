@@ -1,11 +1,19 @@
 package programs
 
-import "testing"
+import (
+	"sync"
+	"testing"
+)
+
+var hasCompiler = sync.OnceValue(func() bool {
+	root, err := RepoRoot()
+	return err == nil && runMake(root, "has-cc") == nil
+})
 
 // NeedsCompiler skips the test on a host without a C compiler. Path calls it for nvmlprobe.
 func NeedsCompiler(t testing.TB) {
 	t.Helper()
-	if err := Make("has-cc"); err != nil {
+	if !hasCompiler() {
 		t.Skip("needs a C compiler")
 	}
 }

@@ -6,6 +6,7 @@ package programs
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io/fs"
 	"os"
@@ -25,18 +26,28 @@ var made sync.Map
 
 // Make brings a make target up to date, once per process.
 func Make(target string) error {
-	once, _ := made.LoadOrStore(target, sync.OnceValue(func() error { return runMake(target) }))
+	once, _ := made.LoadOrStore(target, sync.OnceValue(func() error { return build(target) }))
 	return once.(func() error)()
 }
 
-func runMake(target string) error {
+// build runs make for a target, and makes the cached result of the test depend on the target's sources.
+func build(target string) error {
 	root, err := RepoRoot()
 	if err != nil {
 		return err
 	}
-	if err := trackInputs(root, target); err != nil {
+	command := filepath.Join(root, "cmd", strings.TrimPrefix(target, "bin/"))
+	if _, err := os.Stat(command); err != nil { // not a shipped binary
+		return errors.Join(trackSources(root), runMake(root, target))
+	}
+	if err := errors.Join(trackInputs(root, command), runMake(root, target)); err != nil {
 		return err
 	}
+	// go build touches a binary that is up to date, which would expire the cached result of every test that has run it.
+	return os.Chtimes(filepath.Join(root, target), time.Time{}, time.Unix(0, 0))
+}
+
+func runMake(root, target string) error {
 	// The lock keeps the test processes of several packages from writing the same binary at once.
 	lock, err := os.Open(filepath.Join(root, "Makefile"))
 	if err != nil {
@@ -51,21 +62,7 @@ func runMake(target string) error {
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("make %s: %w\n%s", target, err, out)
 	}
-	if _, shipped := commandOf(root, target); !shipped {
-		return nil
-	}
-	// go build touches a binary that is up to date, which would expire the cached result of every test that has run it.
-	if err := os.Chtimes(filepath.Join(root, target), time.Time{}, time.Unix(0, 0)); err != nil {
-		return fmt.Errorf("make %s: %w", target, err)
-	}
 	return nil
-}
-
-// commandOf returns the main package of a target that is a shipped binary.
-func commandOf(root, target string) (dir string, shipped bool) {
-	dir = filepath.Join(root, "cmd", strings.TrimPrefix(target, "bin/"))
-	_, err := os.Stat(dir)
-	return dir, err == nil
 }
 
 // TrackSources makes Go's cached result of the test's package expire when a source file or a script changes. Go tracks
@@ -92,20 +89,16 @@ func trackSources(root string) error {
 	return nil
 }
 
-// trackInputs is trackSources for one target. For a shipped binary it tracks only the packages that it links, so that a change of
-// the controller does not repeat the tests of the agent.
-func trackInputs(root, target string) error {
-	command, shipped := commandOf(root, target)
-	if !shipped {
-		return trackSources(root)
-	}
+// trackInputs tracks only the packages that a command links, so that a change of the controller does not repeat the tests of the
+// agent.
+func trackInputs(root, command string) error {
 	inputs, err := inputsOf(command)
 	if err != nil {
 		return err
 	}
 	for _, path := range append(inputs, filepath.Join(root, "go.mod")) {
 		if err := track(path); err != nil {
-			return fmt.Errorf("list the sources of %s: %w", target, err)
+			return fmt.Errorf("list the sources of %s: %w", command, err)
 		}
 	}
 	return nil
