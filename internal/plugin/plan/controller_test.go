@@ -30,6 +30,7 @@ import (
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/simcluster"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // trial is a random cluster under the real controller. Its work takes an hour, so no node finishes.
@@ -211,6 +212,7 @@ func (c *trial) apply(change forecast.Change) {
 }
 
 func TestPlanAndControllerAdmitTheSameFirstNodes(t *testing.T) {
+	tier.Integration(t)
 	const seeds = 40
 	waits := sets.New[string]()
 	ran := 0
