@@ -25,6 +25,8 @@ type hostLog struct {
 	mu     sync.Mutex
 	ran    []string
 	broken string
+	// spared is the number of broken tasks that still succeed.
+	spared int
 }
 
 // work returns the options for hosts that use the log. A task is described as "NODE STAGE PACKAGE VERSION".
@@ -33,15 +35,20 @@ func (h *hostLog) work() *fleet.Work {
 		h.mu.Lock()
 		defer h.mu.Unlock()
 		h.ran = append(h.ran, fmt.Sprint(i, " ", task))
-		return h.broken != "" && strings.Contains(h.ran[len(h.ran)-1], h.broken)
+		if h.broken == "" || !strings.Contains(h.ran[len(h.ran)-1], h.broken) {
+			return false
+		}
+		h.spared--
+		return h.spared < 0
 	}}
 }
 
-// breakTasks makes the tasks fail whose description contains the text, or none.
-func (h *hostLog) breakTasks(text string) {
+// breakTasks makes the tasks fail whose description contains the text, or none. The first spared of them succeed.
+func (h *hostLog) breakTasks(text string, spared int) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.broken = text
+	h.spared = spared
 }
 
 // expect waits until exactly these tasks have run since the last call, in any order.
@@ -163,7 +170,7 @@ spec: {default: {budget: {count: 1}, strategy: {fixed: {failureThreshold: 1}}}}
 		t.Fatalf("without confirmation: %s", r)
 	}
 
-	hosts.breakTasks("")
+	hosts.breakTasks("", 0)
 	operator := c.viewerWith(t, "retry-operator", createOperations)
 	contains(t, mustAs(t, operator, "retry", "retry", "--node", f.Name(first), "-y", "--wait").Stderr, "stays halted")
 	hosts.expect(t, on(first, "apply one", "apply two", "config one", "config two")...)

@@ -15,6 +15,7 @@ import (
 )
 
 // TestRollbackReturnsOnlyChangedNodes has one node that completes the bad version, one that fails, and one that never gets it.
+// Their order varies: a node that is still returning from the first version goes first.
 func TestRollbackReturnsOnlyChangedNodes(t *testing.T) {
 	t.Parallel()
 	for pool, tc := range map[string]struct{ resetsBatches, interrupted bool }{
@@ -33,10 +34,14 @@ func TestRollbackReturnsOnlyChangedNodes(t *testing.T) {
 			}
 			apply("1.0.0")
 			c.awaitStatus(t, pool, nodewrightv1alpha1.StatusComplete)
-			hosts.breakTasks("1 upgrade back 1.1.0")
+			hosts.breakTasks("upgrade back 1.1.0", 1)
 			apply("1.1.0")
 			c.mustKubectl(t, "wait", "nodewright/"+pool, "--for=condition=Halted", "--timeout=3m")
-			hosts.take()
+			changed := nodesThatRan(hosts.take(), "upgrade back 1.1.0")
+			if len(changed) != 2 {
+				t.Fatalf("the bad version has reached the nodes %v, want two", changed)
+			}
+			unchanged := 0 + 1 + 2 - changed[0] - changed[1]
 
 			if tc.interrupted {
 				c.interruptRollback(t, pool)
@@ -44,12 +49,11 @@ func TestRollbackReturnsOnlyChangedNodes(t *testing.T) {
 			contains(t, c.outputOf(t, "rollback", pool, "-y"), "2 to change", "1 up to date", "rolled back to revision 1", "Nothing is uninstalled", "revert it there too")
 			c.awaitStatus(t, pool, nodewrightv1alpha1.StatusComplete)
 			ran := hosts.take()
-			contains(t, strings.Join(ran, "\n"), "0 apply back 1.0.0", "1 apply back 1.0.0")
 			unwanted := func(task string) bool {
-				return strings.HasPrefix(task, "2 ") || strings.Contains(task, "1.1.0") || strings.Contains(task, "uninstall")
+				return strings.HasPrefix(task, fmt.Sprint(unchanged, " ")) || strings.Contains(task, "1.1.0") || strings.Contains(task, "uninstall")
 			}
-			if slices.ContainsFunc(ran, unwanted) || f.Boots(2) != 1 {
-				t.Errorf("the rollback ran %q, and the unchanged node has rebooted %d times in total", ran, f.Boots(2))
+			if !slices.Equal(nodesThatRan(ran, "apply back 1.0.0"), changed) || slices.ContainsFunc(ran, unwanted) || f.Boots(unchanged) != 1 {
+				t.Errorf("the rollback of the nodes %v ran %q, and the unchanged node has rebooted %d times in total", changed, ran, f.Boots(unchanged))
 			}
 			if nw := c.nodeWright(t, pool); !nw.Spec.Packages["back"].Uninstall.Enabled || nw.Annotations["fettle.dev/rollback"] != "" {
 				t.Errorf("the first write is not undone: %v %+v", nw.Annotations, nw.Spec)
@@ -82,6 +86,11 @@ func TestRollbackOfAConfigMapIsNotDeferred(t *testing.T) {
 	c.outputOf(t, "resume", pool, "-y")
 	c.awaitStatus(t, pool, nodewrightv1alpha1.StatusComplete)
 	hosts.expect(t, "0 config conf 1.0.0")
+}
+
+// nodesThatRan returns those of three nodes that have run a task, in ascending order.
+func nodesThatRan(ran []string, task string) []int {
+	return slices.DeleteFunc([]int{0, 1, 2}, func(i int) bool { return !slices.Contains(ran, fmt.Sprint(i, " ", task)) })
 }
 
 // take returns the tasks that have run since the last call.
