@@ -202,7 +202,7 @@ repairPolicy:
       - name: runtime
         when: [{reasons: [RuntimeUnreachable, RuntimeNotReady, RuntimeFailing], for: 2m}]
         steps: [{restartUnits: {units: [container-runtime]}}, {reboot: {}}]
-      # The remaining rules are for hardware that needs service; see hardwareService.
+      # The remaining rules are for nodes that need service; see hardwareService.
       - name: service-part
         when:
           - {reasons: [FanFailed, PowerSupplyFailed, GPUOverheating, GPUPowerBrake], for: 5m}
@@ -224,10 +224,10 @@ repairPolicy:
         steps: [{reboot: {}}]
       # Neither time nor a reboot cures these, so the node must not return by itself.
       - name: service-host
-        when: [{reasons: [HardwareError, MemoryErrorsUncorrected]}]
+        when: [{reasons: [HardwareError, MemoryErrorsUncorrected]}, {reasons: [SystemDiskFailed], for: 5m}]
         steps: [{quarantine: {}}]
       - name: service-disk
-        when: [{reasons: [ArrayFailed, DiskMissing, StorageDeviceLost], for: 5m}]
+        when: [{reasons: [ArrayFailed, DiskMissing, StorageDeviceLost, DataDiskFailed], for: 5m}]
         steps: [{quarantine: {}}]
       # NVIDIA's device plugin withholds a GPU after most Xids, even harmless ones, until it or the kubelet restarts. The node
       # works, so it stays open, and a relapse only waits for the end of the probation.
@@ -238,6 +238,16 @@ repairPolicy:
         finishJobs: true
         steps: [{restartUnits: {units: [kubelet]}}]
         verify: {probation: 1h}
+      # A reboot checks a filesystem and mounts it again. Jobs do not work without that of the kubelet or the images.
+      - name: service-filesystem
+        when: [{reasons: [DataFilesystemFailed], for: 2m}]
+        steps: [{reboot: {}}]
+      - name: service-kernel
+        when:
+          - reasons: [KernelOops, KernelUnreliable]
+          - {reasons: [SystemFilesystemFailed], for: 2m}
+        finishJobs: true
+        steps: [{reboot: {}}]
     # With hardwareService, both of these default to true.
     # quarantine:
     #   # Drains a quarantined node after its jobs, or at once if it is broken.

@@ -327,8 +327,8 @@ spec:
                       minimum: -2147483648
                       type: integer
                     serial:
-                      description: serial is the serial number that a GPU or an RDMA
-                        card had during the fault.
+                      description: serial is the serial number that a GPU, an RDMA
+                        card or a disk had during the fault.
                       maxLength: 64
                       type: string
                     silenced:
@@ -366,6 +366,81 @@ spec:
                   hardware identifies the system, its GPUs and its RDMA cards. As JSON, it takes at most 4 KiB, or 512 bytes for each GPU if
                   that is more.
                 properties:
+                  disks:
+                    description: disks lists the disks under the root filesystem,
+                      and under the directories of the kubelet and the container runtime.
+                    items:
+                      description: DeviceGroup lists the devices that have the same
+                        model, part number and firmware.
+                      properties:
+                        devices:
+                          description: devices are sorted by address.
+                          items:
+                            description: HostDevice is a GPU, a disk, or one PCI function
+                              of an RDMA card.
+                            properties:
+                              address:
+                                description: |-
+                                  address is the PCI address or the SCSI address, as in the subjects of checks. Another device may have taken the address and
+                                  the name of a missing one.
+                                maxLength: 64
+                                type: string
+                              name:
+                                description: name is the name of the RDMA device or
+                                  the disk, such as mlx5_3 or nvme0n1.
+                                maxLength: 64
+                                type: string
+                              serial:
+                                description: serial is the serial number of the board.
+                                maxLength: 64
+                                type: string
+                              slot:
+                                description: 'slot has the firmware''s name of the
+                                  PCI slot, and a GPU''s position on its baseboard:
+                                  "31", "28 (module 2)" or "module 4".'
+                                maxLength: 64
+                                type: string
+                              state:
+                                description: |-
+                                  state is set if the other fields are the last known ones. Missing means that the device has left the PCI bus or does not
+                                  respond on it. Unreadable means that a device is at the address but reports no identity, for example without its driver.
+                                enum:
+                                - Missing
+                                - Unreadable
+                                type: string
+                              uuid:
+                                description: |-
+                                  uuid is the UUID of an NVIDIA GPU, the unique ID of an AMD GPU, or the node GUID of an RDMA device. To meet the size
+                                  limit, a Host first leaves out the GUIDs of cards that have a serial.
+                                maxLength: 64
+                                type: string
+                            required:
+                            - address
+                            type: object
+                          maxItems: 256
+                          type: array
+                          x-kubernetes-list-type: atomic
+                        firmware:
+                          description: firmware is the firmware version. For a GPU,
+                            it is that of the VBIOS.
+                          maxLength: 64
+                          type: string
+                        model:
+                          description: model is the product name, or else the board
+                            ID, or else the PCI vendor and device IDs.
+                          maxLength: 64
+                          type: string
+                        partNumber:
+                          description: partNumber is the manufacturer's part number
+                            of an RDMA card or an AMD GPU.
+                          maxLength: 64
+                          type: string
+                      required:
+                      - devices
+                      type: object
+                    maxItems: 256
+                    type: array
+                    x-kubernetes-list-type: atomic
                   gpuDriver:
                     description: gpuDriver is the version of the GPUs' kernel driver.
                     maxLength: 64
@@ -379,18 +454,18 @@ spec:
                         devices:
                           description: devices are sorted by address.
                           items:
-                            description: HostDevice is a GPU, or one PCI function
+                            description: HostDevice is a GPU, a disk, or one PCI function
                               of an RDMA card.
                             properties:
                               address:
                                 description: |-
-                                  address is the PCI address, as in the subjects of checks. Another device may have taken the address and the name of a
-                                  missing one.
+                                  address is the PCI address or the SCSI address, as in the subjects of checks. Another device may have taken the address and
+                                  the name of a missing one.
                                 maxLength: 64
                                 type: string
                               name:
-                                description: name is the name of the RDMA device,
-                                  such as mlx5_3.
+                                description: name is the name of the RDMA device or
+                                  the disk, such as mlx5_3 or nvme0n1.
                                 maxLength: 64
                                 type: string
                               serial:
@@ -486,18 +561,18 @@ spec:
                         devices:
                           description: devices are sorted by address.
                           items:
-                            description: HostDevice is a GPU, or one PCI function
+                            description: HostDevice is a GPU, a disk, or one PCI function
                               of an RDMA card.
                             properties:
                               address:
                                 description: |-
-                                  address is the PCI address, as in the subjects of checks. Another device may have taken the address and the name of a
-                                  missing one.
+                                  address is the PCI address or the SCSI address, as in the subjects of checks. Another device may have taken the address and
+                                  the name of a missing one.
                                 maxLength: 64
                                 type: string
                               name:
-                                description: name is the name of the RDMA device,
-                                  such as mlx5_3.
+                                description: name is the name of the RDMA device or
+                                  the disk, such as mlx5_3 or nvme0n1.
                                 maxLength: 64
                                 type: string
                               serial:

@@ -1240,10 +1240,11 @@ spec:
                       description: faulty is true if the old part is one of faultyParts.
                       type: boolean
                     kind:
-                      description: kind is GPU, RDMACard or System.
+                      description: kind is GPU, RDMACard, Disk or System.
                       enum:
                       - GPU
                       - RDMACard
+                      - Disk
                       - System
                       type: string
                     new:
@@ -1460,8 +1461,8 @@ spec:
                       properties:
                         address:
                           description: |-
-                            address is the PCI address, as in the subjects of checks. Another device may have taken the address and the name of a
-                            missing one.
+                            address is the PCI address or the SCSI address, as in the subjects of checks. Another device may have taken the address and
+                            the name of a missing one.
                           maxLength: 64
                           type: string
                         firmware:
@@ -1469,10 +1470,11 @@ spec:
                           maxLength: 64
                           type: string
                         kind:
-                          description: kind is GPU or RDMACard.
+                          description: kind is GPU, RDMACard or Disk.
                           enum:
                           - GPU
                           - RDMACard
+                          - Disk
                           - System
                           type: string
                         model:
@@ -1480,8 +1482,8 @@ spec:
                           maxLength: 64
                           type: string
                         name:
-                          description: name is the name of the RDMA device, such as
-                            mlx5_3.
+                          description: name is the name of the RDMA device or the
+                            disk, such as mlx5_3 or nvme0n1.
                           maxLength: 64
                           type: string
                         partNumber:
@@ -1632,8 +1634,8 @@ spec:
                       properties:
                         address:
                           description: |-
-                            address is the PCI address, as in the subjects of checks. Another device may have taken the address and the name of a
-                            missing one.
+                            address is the PCI address or the SCSI address, as in the subjects of checks. Another device may have taken the address and
+                            the name of a missing one.
                           maxLength: 64
                           type: string
                         firmware:
@@ -1641,10 +1643,11 @@ spec:
                           maxLength: 64
                           type: string
                         kind:
-                          description: kind is GPU or RDMACard.
+                          description: kind is GPU, RDMACard or Disk.
                           enum:
                           - GPU
                           - RDMACard
+                          - Disk
                           - System
                           type: string
                         model:
@@ -1652,8 +1655,8 @@ spec:
                           maxLength: 64
                           type: string
                         name:
-                          description: name is the name of the RDMA device, such as
-                            mlx5_3.
+                          description: name is the name of the RDMA device or the
+                            disk, such as mlx5_3 or nvme0n1.
                           maxLength: 64
                           type: string
                         partNumber:

@@ -1,5 +1,5 @@
 # Generated from deploy/chart by `make generate`. Do not edit.
-# Keeps new pods off a node whose hardware needs service, such as a failed fan, disk or NVLink fabric. Running pods stay.
+# Keeps new pods off a node that needs service, such as for a failed fan or disk, or that cannot run pods. Running pods stay.
 apiVersion: readiness.node.x-k8s.io/v1alpha1
 kind: NodeReadinessRule
 metadata:

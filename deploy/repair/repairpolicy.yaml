@@ -135,6 +135,9 @@ spec:
     - reasons:
       - HardwareError
       - MemoryErrorsUncorrected
+    - for: 5m
+      reasons:
+      - SystemDiskFailed
   - name: service-disk
     steps:
     - quarantine: {}
@@ -144,6 +147,7 @@ spec:
       - ArrayFailed
       - DiskMissing
       - StorageDeviceLost
+      - DataDiskFailed
   - finishJobs: true
     name: gpu-device-plugin
     steps:
@@ -158,4 +162,22 @@ spec:
       reasons:
       - GPUsNotAllocatable
     whenIdle: true
+  - name: service-filesystem
+    steps:
+    - reboot: {}
+    when:
+    - for: 2m
+      reasons:
+      - DataFilesystemFailed
+  - finishJobs: true
+    name: service-kernel
+    steps:
+    - reboot: {}
+    when:
+    - reasons:
+      - KernelOops
+      - KernelUnreliable
+    - for: 2m
+      reasons:
+      - SystemFilesystemFailed
   urgencyByClass: true

@@ -47,7 +47,8 @@ func TestPolicyIsInDryRunAndNamesBuiltInReasons(t *testing.T) {
 // Users' JSON patches, like that of examples/gpu-test, address the rules by index.
 func TestRulesKeepTheirPositions(t *testing.T) {
 	rules := shippedPolicy(t).Spec.Rules
-	for i, want := range []string{"gpu-broken", "gpu-reboot", "gpu-driver", "runtime", "service-part", "gpu-row-remap", "service-reboot", "service-host", "service-disk", "gpu-device-plugin"} {
+	for i, want := range []string{"gpu-broken", "gpu-reboot", "gpu-driver", "runtime", "service-part", "gpu-row-remap", "service-reboot", "service-host", "service-disk", "gpu-device-plugin",
+		"service-filesystem", "service-kernel"} {
 		if rules[i].Name != want {
 			t.Errorf("rule %d is %s, want %s; add new rules at the end", i, rules[i].Name, want)
 		}
@@ -97,7 +98,8 @@ func TestExactlyTheReasonsThatNeedServiceLetJobsFinish(t *testing.T) {
 	var ruled, classed []string
 	for _, rule := range shippedPolicy(t).Spec.Rules {
 		for _, when := range rule.When {
-			if rule.FinishJobs && !rule.WhenIdle || rule.Name == "service-host" { // its quarantine waits for jobs because of the class
+			letsJobsFinish := rule.FinishJobs && !rule.WhenIdle || rule.Name == "service-host" // its quarantine waits because of the class
+			if letsJobsFinish && rule.Name != "service-kernel" {                               // its reasons are not hardware
 				ruled = append(ruled, when.Reasons...)
 			}
 		}
@@ -145,6 +147,15 @@ func TestPolicyDecides(t *testing.T) {
 		{gpu.InfiniBandPortErrors, "degraded", 30 * time.Minute, "Urgent quarantine"},
 		{gpu.NVLinkRecovering, "degraded", 30 * time.Minute, "Urgent quarantine"},
 		{gpu.InfiniBandDriverMissing, "degraded", 30 * time.Minute, reboot},
+		{"KernelOops", "fatal", 0, reboot},
+		{"DataFilesystemFailed", "fatal", 2 * time.Minute, reboot},
+		{"SystemFilesystemFailed", "fatal", 2 * time.Minute, reboot},
+		{"SystemDiskFailed", "fatal", 5 * time.Minute, "Urgent quarantine"},
+		// These only close the node.
+		{"SystemFilesystemFull", "fatal", 24 * time.Hour, ""},
+		{"SpaceExhausted", "fatal", 24 * time.Hour, ""},
+		{"ProcessIDsExhausted", "fatal", 24 * time.Hour, ""},
+		{runtime.PodsCannotStart, "fatal", 24 * time.Hour, ""},
 		// The operator has lowered the severity.
 		{gpu.NVLinkDown, "degraded", 24 * time.Hour, ""},
 		{"RuntimeFailing", "degraded", 24 * time.Hour, ""},

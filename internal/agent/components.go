@@ -68,6 +68,7 @@ func assemble(o Options, host *hostfs.Root, stateDir string, self fettlev1alpha1
 		p.env.KernelLog.PersistTo(filepath.Join(stateDir, "kernel-log.json"), self.BootID)
 		p.env.Baselines = baselines.Open(filepath.Join(stateDir, baselinesFile), self.BootID, o.Log)
 		p.env.Inventory = inventory.Open(stateDir, host, o.Log)
+		p.env.StateDir = stateDir
 	}
 	p.env.Agent = p.agentState()
 	p.env.APIServerOutage = func(ctx context.Context) bool { return p.cluster.inOutage(ctx) }
@@ -154,7 +155,7 @@ func (p *components) buildChecks(configured []config.Check) ([]scheduler.Check, 
 func (p *components) newHardwareTracker(stateDir string) *hardware.Tracker {
 	return hardware.NewTracker(hardware.Options{
 		Host: p.env.Host, GPUs: p.env.NVIDIA, StateDir: stateDir, Acceptance: p.env.Inventory.Acceptance, Log: p.o.Log,
-		OnReplace: p.forgetReplaced,
+		Inventory: p.env.Inventory, OnReplace: p.forgetReplaced,
 		OnChange: func(h *fettlev1alpha1.HostHardware) {
 			p.health.setHardware(h)
 			p.cluster.setHardware(hardware.Fit(h))

@@ -21,11 +21,13 @@ func (d *healthLoop) setHardware(h *fettlev1alpha1.HostHardware) {
 	d.scheduler.Do(func() { d.afterUpdate(d.engine.SetHardware(h, time.Now())) })
 }
 
-// release calls Engine.Release.
-func (d *healthLoop) release(selected func(fettlev1alpha1.HostFault) bool) []fettlev1alpha1.HostFault {
-	ended := d.engine.Release(selected, time.Now())
+// release calls Engine.Release, and lets the checks forget the parts. It must run in the health loop.
+func (p *components) release(selected func(fettlev1alpha1.HostFault) bool) []fettlev1alpha1.HostFault {
+	ended := p.health.engine.Release(selected, time.Now())
 	for _, f := range ended {
-		d.opts.log.Info("remembered fault was released", "check", f.Check, "reason", f.Reason, "part", f.Part)
+		p.o.Log.Info("remembered fault was released", "check", f.Check, "reason", f.Reason, "part", f.Part)
+		p.env.Replacements.Add(probes.ReleasedPart(f.Part))
+		p.health.scheduler.Trigger(f.Check)
 	}
 	return ended
 }
@@ -36,7 +38,7 @@ func (p *components) releaseFaults(host *fettlev1alpha1.Host) {
 		return
 	}
 	p.health.scheduler.Do(func() {
-		p.health.release(host.Releases)
+		p.release(host.Releases)
 		p.health.afterUpdate(true)
 	})
 }
@@ -52,7 +54,7 @@ func (p *components) clearFaults(ctx context.Context, names []string) (api.Clear
 			rejection = fmt.Errorf("unknown check %q", names[i])
 			return
 		}
-		result.Ended = p.health.release(func(f fettlev1alpha1.HostFault) bool { return isNamed(f.Check) })
+		result.Ended = p.release(func(f fettlev1alpha1.HostFault) bool { return isNamed(f.Check) })
 		result.Remaining = slices.DeleteFunc(p.health.engine.Report().Faults, func(f fettlev1alpha1.HostFault) bool { return !f.Remembered || !isNamed(f.Check) })
 		if slices.Contains(names, bmc.Check.Name) {
 			p.env.Replacements.Add(probes.Released)

@@ -26,7 +26,7 @@ func groupByCondition(checks []Check) []conditionGroup {
 			continue
 		}
 		byType[c.Condition] = append(byType[c.Condition], i)
-		for _, narrow := range c.HardwareConditions() {
+		for _, narrow := range c.ClosingConditions() {
 			if narrow != c.Condition {
 				byType[narrow] = append(byType[narrow], i)
 			}

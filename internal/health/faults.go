@@ -8,20 +8,20 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 )
 
-// HardwareConditions returns the conditions for hardware that a check feeds besides its own.
-func (c *Check) HardwareConditions() (types []string) {
+// ClosingConditions returns the conditions that a check feeds besides its own; see reasons.Reason.ClosingCondition.
+func (c *Check) ClosingConditions() (types []string) {
 	if c.DefaultCondition == fettlev1alpha1.ConditionGPUReady {
 		types = append(types, fettlev1alpha1.ConditionGPUHardwareHealthy)
 	}
 	for _, r := range c.Reasons {
-		if t := r.HardwareCondition(c.DefaultCondition); t != "" && !slices.Contains(types, t) {
+		if t := r.ClosingCondition(c.DefaultCondition); t != "" && !slices.Contains(types, t) {
 			types = append(types, t)
 		}
 	}
 	return types
 }
 
-// faultState returns the state with which check i counts in a condition for hardware. That is False while the record has a
+// faultState returns the state with which check i counts in a closing condition. That is False while the record has a
 // fault for it, and otherwise True.
 func (e *Engine) faultState(i int, condition string) CheckState {
 	state := e.view[i]
@@ -58,6 +58,7 @@ func (e *Engine) observation(i int, state CheckState) Observation {
 		o.Result = pending()
 	default:
 		o.Hidden = runs.Hidden
+		o.Remembered = runs.Remembered
 	}
 	return o
 }
@@ -79,9 +80,15 @@ func (e *Engine) NotePods(byPart map[string][]string, at time.Time) (changed boo
 	return e.settle(at)
 }
 
-// Release calls Record.Release.
+// Release calls Record.Release. A check that reports a released fault from its own memory needs new runs.
 func (e *Engine) Release(selected func(fettlev1alpha1.HostFault) bool, at time.Time) []fettlev1alpha1.HostFault {
 	ended := e.record.Release(selected, at)
+	for _, f := range ended {
+		if i, configured := e.index[f.Check]; configured && e.trackers[i].runs.Settled().Remembered {
+			e.trackers[i].clearFlapping()
+			e.trackers[i].reset(&e.checks[i], at)
+		}
+	}
 	e.settle(at)
 	return ended
 }

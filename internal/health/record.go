@@ -35,7 +35,7 @@ type Fault struct {
 	Verdict Verdict `json:"verdict,omitempty"`
 	// Condition is the default condition of the check.
 	Condition string `json:"condition,omitempty"`
-	// Message is kept for an open fault of hardware, and KernelLog for a remembered one.
+	// Message is kept for an open fault that closes the node, and KernelLog for a remembered one.
 	Message   string    `json:"message,omitempty"`
 	KernelLog KernelLog `json:"kernelLog,omitempty"`
 	// BootID is the boot in which the check last found the fault, or in which it ended.
@@ -175,11 +175,15 @@ func (r *Record) open(c *Check, found Result, at time.Time) {
 			f.Confirmed = wallTime(at)
 		}
 		f.Class = reason.ClassAt(reasons.Severity(found.Verdict), at.Sub(f.Confirmed))
-		f.Remembered = reason.OutlivesReboot && f.Class.StopsJobs()
-		f.ReleaseID = ""
+		f.Remembered = (reason.OutlivesReboot || found.Remembered) && f.Class.StopsJobs()
+		if found.Remembered {
+			f.allowRelease(at)
+		} else {
+			f.ReleaseID = ""
+		}
 		f.AllGPUs = c.stopsAllGPUs(reason, part)
 		r.adoptPods(f)
-		if f.Class.OfHardware() {
+		if reason.ClosesAs(f.Class) {
 			f.Message = Normalise(found.Message)
 		}
 		if f.Remembered {
@@ -222,7 +226,7 @@ func (r *Record) miss(c *Check, f *Fault, o Observation, at time.Time) {
 	}
 	complete := o.hasFinding() && !o.Partial
 	switch {
-	case f.Remembered:
+	case f.Remembered && own.OutlivesReboot:
 		if complete {
 			f.allowRelease(at)
 		}

@@ -58,13 +58,16 @@ func (f *Fault) result() Result {
 	return Result{Verdict: f.Verdict, Reason: f.Reason, Message: message, Subjects: Subjects(f.Part), KernelLog: f.KernelLog}
 }
 
-// Cause returns the fault with which a check sets a condition for hardware to False. Of several, it prefers the reason that the
+// Cause returns the fault with which a check sets a closing condition to False. Of several, it prefers the reason that the
 // check reports.
 func (r *Record) Cause(c *Check, condition string, state CheckState) (cause Result, found bool) {
 	for i := range r.faults {
 		f := &r.faults[i]
 		present := f.isKnown() || f.IsOpen() && state.Reason == ReasonFlapping
-		if f.Check != c.Name || !present || !f.Class.OfHardware() || c.reason(f.Reason, f.Verdict).HardwareCondition(c.DefaultCondition) != condition {
+		if f.Check != c.Name || !present {
+			continue
+		}
+		if reason := c.reason(f.Reason, f.Verdict); !reason.ClosesAs(f.Class) || reason.ClosingCondition(c.DefaultCondition) != condition {
 			continue
 		}
 		if f.Reason == state.Reason || state.Reason == ReasonFlapping {

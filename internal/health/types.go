@@ -36,6 +36,9 @@ type Result struct {
 	KernelLog KernelLog
 	// Occurrences is required for a reason that outlives a reboot.
 	Occurrences Occurrences
+	// Remembered is true if the check can no longer observe the fault, and reports it from its own memory. A release then ends
+	// it, and the check must forget its subjects.
+	Remembered bool
 	// Hidden is the failing result that the check would report without this one, or nil; see First.
 	Hidden *Result
 	// TimedOut is true if the run used up its timeout. The scheduler sets it.

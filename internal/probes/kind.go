@@ -105,6 +105,8 @@ type Env struct {
 	Baselines *baselines.Store
 	// Inventory holds the hardware that earlier boots had. It may be nil.
 	Inventory *inventory.Store
+	// StateDir is the agent's state directory, or "". In a container, it may be the only writable path on its filesystem.
+	StateDir string
 	// Replacements is nil outside the running agent.
 	Replacements *Replacements
 	// APIServerOutage implements InOutage. It may be nil.

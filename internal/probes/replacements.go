@@ -9,6 +9,9 @@ const Cables = "cables"
 // longer observe, because those may have been removed on purpose.
 const Released = "released"
 
+// ReleasedPart stands in Replacements for the release of a remembered fault; see health.Result.Remembered.
+func ReleasedPart(part string) string { return Released + " " + part }
+
 // Replacements lists the parts that were replaced, so that checks discard their history. A nil value lists none. It is safe
 // for concurrent use.
 type Replacements struct {
@@ -18,7 +21,7 @@ type Replacements struct {
 	taken map[string]int
 }
 
-// Add records the PCI address of a replaced part, Cables or Released.
+// Add records the PCI address of a replaced part, Cables, Released or a ReleasedPart.
 func (r *Replacements) Add(part string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -31,6 +31,13 @@ const (
 	DriverAbsent Driver = "absent"
 )
 
+// Values of Reason.StaysOpen that several checks share.
+const (
+	PodMayFix  = "a pod may bring the fix, and a taint would keep it off the node"
+	AnyStorage = "it can be any mount or device, and `node-storage` closes a node whose own storage fails"
+	Configured = "it depends on what you have configured, so add a rule for its condition"
+)
+
 // DriverPending reports whether a sound node has the reason until its drivers, and the services that need them, are installed.
 func (r Reason) DriverPending() bool { return r.Driver == DriverStarting || r.Driver == DriverAbsent }
 
@@ -53,11 +60,16 @@ func (r Reason) ClassAt(verdict Severity, lasted time.Duration) Class {
 	return NotHardware
 }
 
-// HardwareCondition returns the condition for hardware that a fault with this reason sets to False, or "". own is the default
-// condition of its check.
-func (r Reason) HardwareCondition(own string) string {
+// ClosesAs reports whether a fault with this reason and class sets ClosingCondition to False.
+func (r Reason) ClosesAs(class Class) bool {
+	return class.OfHardware() || r.Closes && class.StopsJobs()
+}
+
+// ClosingCondition returns the condition with which a fault with this reason closes a node in service, or "". It is set
+// besides own, the default condition of its check.
+func (r Reason) ClosingCondition(own string) string {
 	switch {
-	case !r.Class.OfHardware():
+	case !r.Class.OfHardware() && !r.Closes:
 		return ""
 	case r.Class == Broken && r.Driver == "" && own == fettlev1alpha1.ConditionGPUReady:
 		return fettlev1alpha1.ConditionGPUHardwareHealthy

@@ -34,6 +34,10 @@ type Reason struct {
 	Severity Severity `json:"severity,omitempty"`
 	// Class is required for each fatal or degraded reason of a check that examines hardware.
 	Class Class `json:"class,omitempty"`
+	// Closes is true for a fault that is not hardware, but keeps pods from running and needs no pod for its fix.
+	Closes bool `json:"closes,omitempty"`
+	// StaysOpen is why a fatal reason closes no node in service, as a lower-case clause.
+	StaysOpen string `json:"-"`
 	// Grace is how long a fault must last before Class applies, because a sound node can have it briefly.
 	Grace time.Duration `json:"grace,omitempty"`
 	// Driver is empty if no driver can explain the reason.

@@ -29,7 +29,7 @@ const diskSize = 8 << 30
 
 // packages are installed in addition to Debian's minimal base. The cloud kernel has neither IPMI nor soft RoCE.
 var packages = []string{
-	"systemd", "systemd-sysv", "udev", "dbus", "kmod", "procps", "iproute2", "mount", "util-linux", "e2fsprogs", "ca-certificates",
+	"systemd", "systemd-sysv", "udev", "dbus", "kmod", "procps", "iproute2", "mount", "util-linux", "e2fsprogs", "mdadm", "ca-certificates",
 	"linux-image-amd64", "initramfs-tools", "qemu-guest-agent",
 	"containerd", "runc", "containernetworking-plugins", "iptables", "nftables", "conntrack", "ipset",
 }

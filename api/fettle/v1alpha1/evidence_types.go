@@ -51,19 +51,20 @@ type Evidence struct {
 }
 
 // PartKind is a kind of hardware that reports its identity.
-// +kubebuilder:validation:Enum=GPU;RDMACard;System
+// +kubebuilder:validation:Enum=GPU;RDMACard;Disk;System
 type PartKind string
 
 // Values of PartKind.
 const (
 	PartGPU      PartKind = "GPU"
 	PartRDMACard PartKind = "RDMACard"
+	PartDisk     PartKind = "Disk"
 	PartSystem   PartKind = "System"
 )
 
 // Part is a device with the fields of its DeviceGroup.
 type Part struct {
-	// kind is GPU or RDMACard.
+	// kind is GPU, RDMACard or Disk.
 	Kind PartKind `json:"kind"`
 
 	HostDevice `json:",inline"`
@@ -84,7 +85,7 @@ type Part struct {
 
 // PartChange is a part of the Evidence that has left the host, and the one that has taken its place.
 type PartChange struct {
-	// kind is GPU, RDMACard or System.
+	// kind is GPU, RDMACard, Disk or System.
 	Kind PartKind `json:"kind"`
 	// address is the PCI address that the old part had.
 	// +kubebuilder:validation:MaxLength=64

@@ -25,7 +25,7 @@ const (
 // StopsJobs reports whether a node with a fault of this class should take no new job.
 func (c FaultClass) StopsJobs() bool { return c.OfHardware() || c == ClassNotHardware }
 
-// OfHardware reports whether a fault of this class sets GPUHardwareHealthy or NoServiceNeeded to False.
+// OfHardware reports whether a fault of this class is one of hardware. It sets GPUHardwareHealthy or NoServiceNeeded to False.
 func (c FaultClass) OfHardware() bool { return c == ClassBroken || c == ClassNeedsService }
 
 // FaultEnd states how a fault has ended.
@@ -58,7 +58,7 @@ type HostFault struct {
 	// +kubebuilder:validation:MaxLength=256
 	// +optional
 	Part string `json:"part,omitempty"`
-	// serial is the serial number that a GPU or an RDMA card had during the fault.
+	// serial is the serial number that a GPU, an RDMA card or a disk had during the fault.
 	// +kubebuilder:validation:MaxLength=64
 	// +optional
 	Serial string `json:"serial,omitempty"`

@@ -23,6 +23,11 @@ type HostHardware struct {
 	// +kubebuilder:validation:MaxItems=256
 	// +optional
 	RDMACards []DeviceGroup `json:"rdmaCards,omitempty"`
+	// disks lists the disks under the root filesystem, and under the directories of the kubelet and the container runtime.
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=256
+	// +optional
+	Disks []DeviceGroup `json:"disks,omitempty"`
 	// omitted is the number of devices that are left out to meet the size limit. `nodeagent status` lists them.
 	// +optional
 	Omitted int32 `json:"omitted,omitempty"`
@@ -88,13 +93,13 @@ type DeviceGroup struct {
 	Devices []HostDevice `json:"devices"`
 }
 
-// HostDevice is a GPU, or one PCI function of an RDMA card.
+// HostDevice is a GPU, a disk, or one PCI function of an RDMA card.
 type HostDevice struct {
-	// address is the PCI address, as in the subjects of checks. Another device may have taken the address and the name of a
-	// missing one.
+	// address is the PCI address or the SCSI address, as in the subjects of checks. Another device may have taken the address and
+	// the name of a missing one.
 	// +kubebuilder:validation:MaxLength=64
 	Address string `json:"address"`
-	// name is the name of the RDMA device, such as mlx5_3.
+	// name is the name of the RDMA device or the disk, such as mlx5_3 or nvme0n1.
 	// +kubebuilder:validation:MaxLength=64
 	// +optional
 	Name string `json:"name,omitempty"`

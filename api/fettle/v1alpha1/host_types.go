@@ -250,7 +250,7 @@ const (
 	ConditionGPUReady     = "fettle.dev/GPUReady"
 	// ConditionGPUHardwareHealthy is False only for the hardware faults among the causes of GPUReady=False.
 	ConditionGPUHardwareHealthy = "fettle.dev/GPUHardwareHealthy"
-	// ConditionNoServiceNeeded is False for every other fault that is broken or needs service.
+	// ConditionNoServiceNeeded is False for every other fault that is broken or needs service, and for a host that cannot run pods.
 	ConditionNoServiceNeeded = "fettle.dev/NoServiceNeeded"
 )
 

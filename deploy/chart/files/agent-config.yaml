@@ -105,6 +105,7 @@ root-filesystem:
   inodesDegradedPercent: int; from 0 to 97
   inodesFatalPercent: int; from 0 to 97
   expectReadOnly: bool
+node-storage:
 filesystems:
   fstab: path
   ignore: list
@@ -228,6 +229,8 @@ runtime-network:
 kubelet:
   address: string
   required: bool
+pod-sandboxes:
+  endpoint: string
 systemd-units:
   units: list
   installedUnits: list

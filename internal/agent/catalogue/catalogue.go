@@ -32,13 +32,13 @@ import (
 func Kinds() []probes.Kind {
 	return []probes.Kind{
 		cni.Config, cni.Daemon, cni.IPAM, cni.Forwarding, network.ServiceProxy, network.Interfaces, network.DefaultRoute, network.Tunnels,
-		storage.RootFilesystem, storage.Filesystems, storage.Mount, storage.Disks, storage.Arrays, storage.Mappings, storage.ISCSI, storage.CSI,
+		storage.RootFilesystem, storage.Node, storage.Filesystems, storage.Mount, storage.Disks, storage.Arrays, storage.Mappings, storage.ISCSI, storage.CSI,
 		kernel.Clock, kernel.ProcessIDs, kernel.FileHandles, kernel.Conntrack, kernel.NeighbourTable,
 		kernel.Taints, kernel.Pressure, kernel.MemoryErrors, bmc.Check, kernel.Reboot,
 		kernellog.Kernel, kernellog.Storage, kernellog.Network, xid.Xid, kernellog.Accelerator,
 		gpu.PCI, gpu.Driver, gpu.NVML, gpu.Devices, gpu.Recovery, gpu.Memory, gpu.NVLink, gpu.Fabric, gpu.Clocks, gpu.Temperature, gpu.MIG, gpu.Versions, gpu.Processes, gpu.DevicePlugin,
 		gpu.InfiniBand,
-		runtime.ContainerRuntime, runtime.RuntimeNetwork, runtime.Kubelet, runtime.Units,
+		runtime.ContainerRuntime, runtime.RuntimeNetwork, runtime.Kubelet, runtime.Sandboxes, runtime.Units,
 		selfcheck.Config, selfcheck.Heartbeat, selfcheck.Work,
 		custom.Exec, custom.HTTP, custom.TCP, custom.File, custom.GRPC, custom.DNS, custom.LogPattern, custom.JournalPattern, custom.FilePattern, cni.Status,
 		storage.NVMe, storage.LVM, runtime.Images,

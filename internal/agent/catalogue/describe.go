@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/reasons"
@@ -36,7 +37,7 @@ func describe(w io.Writer, kinds []probes.Kind, writeOptions func(*printer, prob
 			p.printf(" While it is fatal, it runs every second.")
 		}
 		if k.FailureSpacing > 0 {
-			p.printf(" After a passing run, failed runs are %s apart, so that a restart does not count as a fault.", k.FailureSpacing)
+			p.printf(" After a passing run, failed runs are %s apart, so that a brief interruption does not count as a fault.", k.FailureSpacing)
 		}
 		if k.Clearing == health.ClearByReboot {
 			p.printf(" A fatal verdict stays until the host reboots.")
@@ -62,7 +63,7 @@ func describe(w io.Writer, kinds []probes.Kind, writeOptions func(*printer, prob
 func DescribeCommon(w io.Writer) error {
 	p := printer{w: w}
 	p.printf("## Every check\n\n")
-	p.reasons(probes.Common)
+	p.reasons(probes.Kind{}, probes.Common)
 	return p.err
 }
 
@@ -117,22 +118,22 @@ func (p *printer) reasonsOnce(k probes.Kind) {
 	var own reasons.Table
 	var links []string
 	for _, r := range k.Reasons {
-		if first, ok := p.describedIn[reasonRow(r)]; ok {
+		if first, ok := p.describedIn[reasonRow(k, r)]; ok {
 			links = append(links, fmt.Sprintf("[`%s`](#%s)", r.Name, first))
 			continue
 		}
-		p.describedIn[reasonRow(r)] = k.Name
+		p.describedIn[reasonRow(k, r)] = k.Name
 		own = append(own, r)
 	}
 	if len(own) > 0 {
-		p.reasons(own)
+		p.reasons(k, own)
 	}
 	if len(links) > 0 {
 		p.printf("Shared reasons: %s.\n\n", strings.Join(links, ", "))
 	}
 }
 
-func reasonRow(r reasons.Reason) string {
+func reasonRow(k probes.Kind, r reasons.Reason) string {
 	class := classNames[r.ClassAt(r.Severity, r.Grace)]
 	if r.Grace > 0 {
 		class += fmt.Sprintf(" after %.0f minutes", r.Grace.Minutes())
@@ -140,7 +141,25 @@ func reasonRow(r reasons.Reason) string {
 	if r.OutlivesReboot {
 		class += ", remembered"
 	}
+	if why := WhyOpen(k, r); why != "" {
+		class += "; closes no node: " + why
+	}
 	return fmt.Sprintf("| `%s` | %s | %s | %s | %s |\n", r.Name, r.Severity, cell(r.Description), cell(r.Advice()), class)
+}
+
+// WhyOpen returns why a fatal reason of a kind closes no node in service. It returns "" for any other reason.
+func WhyOpen(k probes.Kind, r reasons.Reason) string {
+	switch {
+	case r.Severity != reasons.Fatal, r.ClosingCondition(k.Condition) != "", k.Condition == fettlev1alpha1.ConditionNetworkReady:
+		return ""
+	case k.Template:
+		return "the check is your own, so add a rule for its condition"
+	case k.Condition == fettlev1alpha1.ConditionAgentReady:
+		return "pods do not need the agent"
+	case r.Driver != "":
+		return reasons.PodMayFix
+	}
+	return r.StaysOpen
 }
 
 var classNames = map[reasons.Class]string{
@@ -150,10 +169,10 @@ var classNames = map[reasons.Class]string{
 	reasons.ForInformation: "for information",
 }
 
-func (p *printer) reasons(table reasons.Table) {
-	p.printf("| Reason | Severity | When | What to do | Hardware class |\n|---|---|---|---|---|\n")
+func (p *printer) reasons(k probes.Kind, table reasons.Table) {
+	p.printf("| Reason | Severity | When | What to do | Class |\n|---|---|---|---|---|\n")
 	for _, r := range table {
-		p.printf("%s", reasonRow(r))
+		p.printf("%s", reasonRow(k, r))
 	}
 	p.printf("\n")
 }

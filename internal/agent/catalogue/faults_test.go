@@ -110,7 +110,16 @@ func (h *host) play(script string) {
 		"expire":    func() { h.run(silenceLength) },
 		"unsilence": func() { h.engine.SetSilences(nil, h.now) },
 		"reboot":    h.reboot,
-		"release":   func() { h.engine.Release(func(fettlev1alpha1.HostFault) bool { return true }, h.now) },
+		"release": func() {
+			for _, f := range h.engine.Release(func(fettlev1alpha1.HostFault) bool { return true }, h.now) {
+				delete(h.results, f.Check)
+			}
+		},
+		"unmount": func() {
+			r := h.results["node-storage"]
+			r.Remembered = true
+			h.results["node-storage"] = r
+		},
 		"new-a":     func() { gpus[0].Serial += "'" },
 		"new-b":     func() { gpus[1].Serial += "'" },
 		"new-board": func() { h.hardware.System.Serial += "'" },
@@ -186,6 +195,25 @@ func TestShippedRuleClosesTheNodeForEveryHardwareFault(t *testing.T) {
 	}
 }
 
+func TestEveryFatalReasonClosesTheNodeOrStatesWhyNot(t *testing.T) {
+	for _, kind := range catalogue.Kinds() {
+		for _, r := range kind.Reasons {
+			if r.Severity != reasons.Fatal || kind.Template || r.Class.OfHardware() {
+				continue
+			}
+			h := newHost(t, "")
+			h.results[kind.Name] = probes.ResultFor(kind.Reasons, r.Name, "found")
+			h.run(time.Minute)
+			if why := catalogue.WhyOpen(kind, r); h.isClosed() == (why != "") {
+				t.Errorf("%s of %s: closed: %t, and why not: %q; set either Closes or StaysOpen", r.Name, kind.Name, h.isClosed(), why)
+			}
+			if class := h.engine.Report().Failing()[0].Class; class.OfHardware() {
+				t.Errorf("%s of %s has the class %s", r.Name, kind.Name, class)
+			}
+		}
+	}
+}
+
 func TestLifeOfAFault(t *testing.T) {
 	const closed, open = true, false
 	for name, tc := range map[string]struct {
@@ -194,6 +222,15 @@ func TestLifeOfAFault(t *testing.T) {
 		record string
 	}{
 		"it ends by itself":             {"FanFailed@f pass", open, "FanFailed f NeedsService Recovered"},
+		"an oops closes the node":       {"KernelOops", closed, "KernelOops NotHardware"},
+		"a reboot ends an oops":         {"KernelOops reboot", open, "KernelOops NotHardware Rebooted"},
+		"a lowered oops":                {"kernel-log=degraded KernelOops", open, "KernelOops ForInformation"},
+		"process IDs run out":           {"ProcessIDsExhausted", closed, "ProcessIDsExhausted NotHardware"},
+		"process IDs are freed":         {"ProcessIDsExhausted pass", open, "ProcessIDsExhausted NotHardware Recovered"},
+		"file handles run out":          {"FileHandlesExhausted", closed, "FileHandlesExhausted NotHardware"},
+		"a critical task hangs":         {"CriticalTaskHung", closed, "CriticalTaskHung NotHardware"},
+		"the root is read-only":         {"FilesystemReadOnly", closed, "FilesystemReadOnly NotHardware"},
+		"the kubelet's space runs out":  {"SpaceExhausted", open, "SpaceExhausted NotHardware"},
 		"each part has its own":         {"FanFailed@f@g FanFailed@g", closed, "FanFailed g NeedsService, FanFailed f NeedsService Recovered"},
 		"repeats are merged":            {"FanFailed pass FanFailed", closed, "FanFailed NeedsService +1"},
 		"a restart is no repeat":        {"FanFailed restart", closed, "FanFailed NeedsService"},
@@ -215,6 +252,9 @@ func TestLifeOfAFault(t *testing.T) {
 		"a GPU cures no machine check":  {"HardwareError reboot new-a", closed, "HardwareError NeedsService"},
 		"a new system does":             {"HardwareError reboot new-board", open, "HardwareError NeedsService PartReplaced"},
 		"a release":                     {"XidFatal reboot release restart reboot", open, "XidFatal Broken Released"},
+		"a lost disk is mounted again":  {"DataDiskFailed@d unmount pass", open, "DataDiskFailed d Broken Recovered"},
+		"a lost disk is released":       {"DataDiskFailed@d unmount restart release", open, "DataDiskFailed d Broken Released"},
+		"a dead disk is still mounted":  {"DataDiskFailed@d release", closed, "DataDiskFailed d Broken"},
 		"a release while it is found":   {"XidFatal release reboot", closed, "XidFatal Broken"},
 		"it returns after a release":    {"XidFatal reboot release XidFatal reboot", closed, "XidFatal Broken +1"},
 		"the third release":             {strings.Repeat("XidFatal reboot release ", 3), open, "XidFatal Broken Released +2"},

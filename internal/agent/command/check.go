@@ -216,6 +216,7 @@ func openCheckEnv(c config.Config, log *slog.Logger) (env probes.Env, end func()
 	env, endProbes := agent.NewProbeEnv(host, os.Getenv, log)
 	env.NodeName = c.NodeOrHostName()
 	env.Inventory = inventory.Read(c.StateDir, host)
+	env.StateDir = c.StateDir
 	env.APIServerOutage = agent.DetectOutage(c, host, os.Getenv)
 	return env, func() {
 		endProbes()

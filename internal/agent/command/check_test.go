@@ -268,6 +268,12 @@ func TestCheckJSONAndYAMLMatch(t *testing.T) {
       "message": "cni-config: /etc/cni/net.d/10-bridge.conflist: the file is empty"
     },
     {
+      "type": "fettle.dev/NoServiceNeeded",
+      "status": "True",
+      "reason": "OK",
+      "message": "no check reports a fault of this kind"
+    },
+    {
       "type": "fettle.dev/StorageReady",
       "status": "True",
       "reason": "OK",

@@ -15,12 +15,13 @@ func systemLine(s fettlev1alpha1.HostSystem, fromFile bool) string {
 	return model + ", " + serial + ", BIOS " + cmp.Or(s.BIOSVersion, "unknown")
 }
 
-// hardwareTable returns a table of the GPUs and RDMA cards, or "" if there are none.
+// hardwareTable returns a table of the GPUs, RDMA cards and disks, or "" if there are none.
 func hardwareTable(h *fettlev1alpha1.HostHardware) string {
-	if h == nil || len(h.GPUs)+len(h.RDMACards) == 0 {
+	if h == nil || len(h.GPUs)+len(h.RDMACards)+len(h.Disks) == 0 {
 		return ""
 	}
-	return "\nDEVICE\tADDRESS\tSTATE\tSLOT\tSERIAL\tUUID\tFIRMWARE\tMODEL\n" + deviceRows("GPU", h.GPUs) + deviceRows("RDMA", h.RDMACards)
+	return "\nDEVICE\tADDRESS\tSTATE\tSLOT\tSERIAL\tUUID\tFIRMWARE\tMODEL\n" + deviceRows("GPU", h.GPUs) + deviceRows("RDMA", h.RDMACards) +
+		deviceRows("disk", h.Disks)
 }
 
 func deviceRows(kind string, groups []fettlev1alpha1.DeviceGroup) string {

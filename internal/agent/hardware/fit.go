@@ -14,12 +14,17 @@ const (
 	maxSize       = 4 << 10
 	maxSizePerGPU = 512
 	maxDevices    = 256
+	// maxDisks is a limit of its own, so that disks do not displace other parts.
+	maxDisks = 32
 )
 
 // Fit returns a copy that meets the limits of a Host. If necessary, it leaves out the GUIDs of cards that have a serial,
 // and then devices.
 func Fit(full *fettlev1alpha1.HostHardware) *fettlev1alpha1.HostHardware {
 	h := full.DeepCopy()
+	for len(fettlev1alpha1.DevicesIn(h.Disks)) > maxDisks {
+		h.Disks = omitOne(h.Disks)
+	}
 	limit := max(maxSize, maxSizePerGPU*len(fettlev1alpha1.DevicesIn(h.GPUs)))
 	if fits(h, limit) {
 		return h
@@ -39,7 +44,9 @@ func Fit(full *fettlev1alpha1.HostHardware) *fettlev1alpha1.HostHardware {
 }
 
 func fits(h *fettlev1alpha1.HostHardware, limit int) bool {
-	encoded, _ := json.Marshal(h) // it has only strings and numbers
+	withoutDisks := *h
+	withoutDisks.Disks = nil
+	encoded, _ := json.Marshal(withoutDisks) // it has only strings and numbers
 	return len(encoded) <= limit && len(fettlev1alpha1.DevicesIn(h.GPUs, h.RDMACards)) <= maxDevices
 }
 

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/probes/inventory"
 )
 
 // kind is a kind of part. Its values are stored.
@@ -17,6 +18,8 @@ type kind string
 const (
 	kindGPU  kind = "gpu"
 	kindRDMA kind = "rdma"
+	// kindDisk is not stored here, but in the inventory.
+	kindDisk kind = "disk"
 )
 
 // part is one PCI function. Its JSON form is stored in the state directory.
@@ -60,6 +63,19 @@ func (p part) location(all []part) string {
 // describe returns the API form. Grouping by model keeps it small, because most parts of a host are alike.
 func describe(system fettlev1alpha1.HostSystem, parts []part) *fettlev1alpha1.HostHardware {
 	return &fettlev1alpha1.HostHardware{System: system, GPUs: group(parts, kindGPU), RDMACards: group(parts, kindRDMA)}
+}
+
+// describeDisks returns the API form of disks.
+func describeDisks(disks []inventory.Disk) []fettlev1alpha1.DeviceGroup {
+	var all []part
+	for _, d := range disks {
+		p := part{Kind: kindDisk, Model: d.Model, HostDevice: fettlev1alpha1.HostDevice{Address: d.Address, Name: d.Name, Slot: d.Slot, Serial: d.Serial}}
+		if d.Failure == inventory.Vanished {
+			p.State = fettlev1alpha1.DeviceMissing
+		}
+		all = append(all, p)
+	}
+	return group(sortByAddress(all), kindDisk)
 }
 
 func group(parts []part, of kind) (groups []fettlev1alpha1.DeviceGroup) {

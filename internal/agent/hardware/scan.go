@@ -13,12 +13,12 @@ import (
 	"github.com/fettle-dev/fettle/internal/host/identity"
 	"github.com/fettle-dev/fettle/internal/host/nvidia"
 	"github.com/fettle-dev/fettle/internal/host/nvidia/protocol"
+	"github.com/fettle-dev/fettle/internal/host/pcislots"
 )
 
 const (
 	dmiDir     = "/sys/class/dmi/id"
 	pciDevices = "/sys/bus/pci/devices"
-	pciSlots   = "/sys/bus/pci/slots"
 )
 
 // Read returns the present hardware of a host. sample may be nil.
@@ -98,13 +98,13 @@ func (s *scanner) listFunctions() error {
 	if err != nil {
 		return err
 	}
-	var slots map[string]string
+	var slots pcislots.Names
 	functions := make(map[string]*function, len(entries))
 	for _, entry := range entries {
 		f := s.functions[entry.Name()]
 		if f == nil {
 			if slots == nil {
-				slots = s.readSlots()
+				slots = pcislots.Read(s.kernel)
 			}
 			f = s.readFunction(entry.Name(), slots)
 		}
@@ -114,38 +114,15 @@ func (s *scanner) listFunctions() error {
 	return nil
 }
 
-func (s *scanner) readFunction(address string, slots map[string]string) *function {
+func (s *scanner) readFunction(address string, slots pcislots.Names) *function {
 	dir, _ := s.kernel.Resolve(path.Join(pciDevices, address)) // the device may just have been removed
 	vendor := readText(s.kernel, dir, "vendor")
 	_, noParent := s.kernel.Stat(path.Join(dir, "physfn"))
-	f := &function{virtual: noParent == nil, rdmaCard: isRDMACard(vendor, readText(s.kernel, dir, "class")), slot: slotOf(dir, slots)}
+	f := &function{virtual: noParent == nil, rdmaCard: isRDMACard(vendor, readText(s.kernel, dir, "class")), slot: slots.Of(dir)}
 	if device := readText(s.kernel, dir, "device"); device != "" {
 		f.pciID = identity.Clean(strings.ReplaceAll(vendor+":"+device, "0x", ""))
 	}
 	return f
-}
-
-// readSlots returns the names of the PCI slots, by the address without its function.
-func (s *scanner) readSlots() map[string]string {
-	slots := map[string]string{}
-	entries, _ := s.list(pciSlots) // the slots are then unknown
-	for _, entry := range entries {
-		if address := readText(s.kernel, pciSlots, entry.Name(), "address"); address != "" {
-			slots[address] = identity.Clean(entry.Name())
-		}
-	}
-	return slots
-}
-
-// slotOf returns the slot of the device in a directory, or of the nearest bridge above it: a card can have its own switch.
-func slotOf(dir string, slots map[string]string) string {
-	for ; len(dir) > 1; dir = path.Dir(dir) {
-		address, _, _ := strings.Cut(path.Base(dir), ".")
-		if slot := slots[address]; slot != "" {
-			return slot
-		}
-	}
-	return ""
 }
 
 func (s *scanner) newPart(of kind, address string) part {

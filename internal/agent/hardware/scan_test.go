@@ -86,13 +86,6 @@ func TestEachKindOfPartIsRead(t *testing.T) {
 	}
 }
 
-func TestCardBehindItsOwnSwitchHasTheNearestSlot(t *testing.T) {
-	slots := map[string]string{"0000:10:00": "riser", "0000:12:00": "4"}
-	if got := slotOf("/sys/devices/pci0000:00/0000:10:00.0/0000:11:01.0/0000:12:00.0/0000:13:00.0/0000:14:00.1", slots); got != "4" {
-		t.Errorf("got %q", got)
-	}
-}
-
 func TestGPUKeepsItsIdentity(t *testing.T) {
 	gpu := sampleOfEight().Devices[7]
 	seven := &protocol.Sample{Devices: sampleOfEight().Devices[:7]}

@@ -14,6 +14,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
 	"github.com/fettle-dev/fettle/internal/host/identity"
 	"github.com/fettle-dev/fettle/internal/host/nvidia"
+	"github.com/fettle-dev/fettle/internal/probes/inventory"
 	"github.com/fettle-dev/fettle/internal/statefile"
 )
 
@@ -69,6 +70,8 @@ type Options struct {
 	StateDir string
 	// Acceptance returns a text that changes whenever an operator accepts the inventory, or "" if it is unknown.
 	Acceptance func() string
+	// Inventory has the disks. It may be nil.
+	Inventory *inventory.Store
 	// OnChange receives the first identity and each change. It must neither block nor modify its argument.
 	OnChange func(*fettlev1alpha1.HostHardware)
 	// OnReplace, if set, receives the parts that others have replaced.
@@ -179,6 +182,7 @@ func (t *Tracker) publish() {
 	now := describe(t.system, t.state.Parts)
 	now.GPUDriver = t.state.GPUDriver
 	now.Location = t.state.Location
+	now.Disks = describeDisks(t.o.Inventory.Disks())
 	if !reflect.DeepEqual(now, t.Current()) {
 		t.current.Store(now)
 		t.o.OnChange(now)

@@ -122,7 +122,7 @@ func withoutSerials(s api.Status) api.Status {
 	s.Hardware = s.Hardware.DeepCopy()
 	s.Hardware.System.Serial = ""
 	s.Hardware.Location.Chassis = ""
-	for _, d := range fettlev1alpha1.DevicesIn(s.Hardware.GPUs, s.Hardware.RDMACards) {
+	for _, d := range fettlev1alpha1.DevicesIn(s.Hardware.GPUs, s.Hardware.RDMACards, s.Hardware.Disks) {
 		d.Serial = ""
 	}
 	return s

@@ -117,7 +117,7 @@ func unverified(checks []health.Check, report health.Report, runs map[string]che
 	for _, c := range checks {
 		if run := runs[c.Name]; !c.DryRun && (!run.settled || run.started.Before(since)) {
 			statuses[c.Condition], statuses[health.AggregateType] = fettlev1alpha1.VerificationPending, fettlev1alpha1.VerificationPending
-			for _, narrow := range c.HardwareConditions() {
+			for _, narrow := range c.ClosingConditions() {
 				statuses[narrow] = fettlev1alpha1.VerificationPending
 			}
 		}

@@ -29,8 +29,11 @@ func trimParts(host *fettlev1alpha1.Host) {
 		subjects = append(subjects, c.Subjects...)
 	}
 	host.Status.Hardware = nil
-	if named := (fettlev1alpha1.HostHardware{GPUs: namedIn(hardware.GPUs, subjects), RDMACards: namedIn(hardware.RDMACards, subjects)}); len(named.GPUs)+len(named.RDMACards) > 0 {
-		host.Status.Hardware = &named
+	named := &fettlev1alpha1.HostHardware{
+		GPUs: namedIn(hardware.GPUs, subjects), RDMACards: namedIn(hardware.RDMACards, subjects), Disks: namedIn(hardware.Disks, subjects),
+	}
+	if len(parts.Of(named)) > 0 {
+		host.Status.Hardware = named
 	}
 }
 

@@ -45,6 +45,9 @@ type Move struct {
 func Moved(node string, hardware *fettlev1alpha1.HostHardware, failures []Failure) (all []Move) {
 	var reported []fettlev1alpha1.Part
 	for _, p := range Present(hardware) {
+		if p.Kind == fettlev1alpha1.PartDisk { // virtual disks can have the same serial number on every node
+			continue
+		}
 		for _, f := range failures {
 			if f.Node != node && Same(p, f.Part) && !Contains(reported, p) {
 				reported = append(reported, p)

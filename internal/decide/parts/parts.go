@@ -1,5 +1,5 @@
-// Package parts follows GPUs and RDMA cards by their identity: which ones a fault names, which were replaced, and where a failed one
-// is now. It is pure.
+// Package parts follows GPUs, RDMA cards and disks by their identity: which ones a fault names, which were replaced, and where a
+// failed one is now. It is pure.
 package parts
 
 import (
@@ -24,6 +24,7 @@ func Of(hardware *fettlev1alpha1.HostHardware) (all []fettlev1alpha1.Part) {
 	}
 	add(fettlev1alpha1.PartGPU, hardware.GPUs)
 	add(fettlev1alpha1.PartRDMACard, hardware.RDMACards)
+	add(fettlev1alpha1.PartDisk, hardware.Disks)
 	return all
 }
 
@@ -76,6 +77,9 @@ func Named(hardware *fettlev1alpha1.HostHardware, subjects []string) (named []fe
 	for _, subject := range subjects {
 		var found *fettlev1alpha1.Part
 		for i, p := range all {
+			if p.Kind == fettlev1alpha1.PartDisk { // the next boot can give its name to any other disk
+				p.Name = ""
+			}
 			if IsNamed(p.HostDevice, subject) && (found == nil || p.State == fettlev1alpha1.DeviceMissing) {
 				found = &all[i]
 			}
@@ -109,6 +113,8 @@ func Noun(kind fettlev1alpha1.PartKind) string {
 	switch kind {
 	case fettlev1alpha1.PartRDMACard:
 		return "RDMA card"
+	case fettlev1alpha1.PartDisk:
+		return "disk"
 	case fettlev1alpha1.PartSystem:
 		return "system"
 	}

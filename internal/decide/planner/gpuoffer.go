@@ -55,13 +55,13 @@ func HasWithdrawnGPUs(node *corev1.Node) bool {
 	return listed && !available
 }
 
-// MissesGPUOffer reports whether a node offers no GPUs, and the gate, which may be nil, covers GPUs. A taint for its
-// hardware excuses it, because that can keep the pod of the device plugin off.
+// MissesGPUOffer reports whether a node offers no GPUs, and the gate, which may be nil, covers GPUs. A taint for a
+// fault excuses it, because that can keep the pod of the device plugin off.
 func MissesGPUOffer(gate *fettlev1alpha1.HealthGate, node *corev1.Node, host *fettlev1alpha1.Host) bool {
-	return !OffersGPUs(node, host) && gatesCheck(orDefault(gate), fettlev1alpha1.ConditionGPUReady) && !isTaintedForHardware(node)
+	return !OffersGPUs(node, host) && gatesCheck(orDefault(gate), fettlev1alpha1.ConditionGPUReady) && !isTaintedForFault(node)
 }
 
-func isTaintedForHardware(node *corev1.Node) bool {
+func isTaintedForFault(node *corev1.Node) bool {
 	service, _ := conditionOf(node, fettlev1alpha1.ConditionNoServiceNeeded)
 	gpus, _ := conditionOf(node, fettlev1alpha1.ConditionGPUHardwareHealthy)
 	faulty := service.Status == corev1.ConditionFalse || gpus.Status == corev1.ConditionFalse

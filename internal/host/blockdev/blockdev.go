@@ -23,7 +23,8 @@ func Mounts(host *hostfs.Root) ([]*mountinfo.Info, error) {
 	return mountinfo.GetMountsFromReader(bytes.NewReader(content), nil)
 }
 
-// MountedFrom returns the mounts of disks, of their partitions, and of the RAID and LVM devices on them.
+// MountedFrom returns the mounts that need disks: those of the disks, of their partitions, and of the RAID and LVM devices on
+// them that have no redundancy.
 func MountedFrom(host *hostfs.Root, mounts []*mountinfo.Info, disks ...string) []*mountinfo.Info {
 	names := stackedOn(host, disks)
 	return slices.DeleteFunc(slices.Clone(mounts), func(m *mountinfo.Info) bool {
@@ -41,7 +42,7 @@ func IsNetworkFilesystem(fsType string) bool { return slices.Contains(overNetwor
 
 var overNetwork = []string{"nfs", "nfs4", "cifs", "smb3", "ceph", "glusterfs", "lustre", "gpfs", "beegfs", "wekafs", "afs", "9p", "orangefs", "pvfs2"}
 
-// stackedOn returns the paths and device numbers of disks, their partitions, and the RAID and LVM devices on them.
+// stackedOn returns the paths and device numbers of disks, their partitions, and the devices that need them.
 func stackedOn(host *hostfs.Root, disks []string) (names []string) {
 	for i := 0; i < len(disks); i++ {
 		dir := "/sys/class/block/" + disks[i]
@@ -52,7 +53,8 @@ func stackedOn(host *hostfs.Root, disks []string) (names []string) {
 			}
 		}
 		partitions := slices.DeleteFunc(Entries(host, dir), func(name string) bool { return !strings.HasPrefix(name, disks[i]) })
-		for _, name := range append(partitions, Entries(host, dir+"/holders")...) {
+		holders := slices.DeleteFunc(Entries(host, dir+"/holders"), func(name string) bool { return isRedundant(host, "/sys/class/block/"+name) })
+		for _, name := range append(partitions, holders...) {
 			if !slices.Contains(disks, name) {
 				disks = append(disks, name)
 			}

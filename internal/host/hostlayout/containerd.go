@@ -37,6 +37,7 @@ type containerdInstance struct {
 	Containerd
 	registries ContainerdRegistries
 	address    string
+	state      string
 	certainty  Certainty
 	// err names the files that cannot be read or parsed.
 	err error
@@ -79,7 +80,9 @@ func runningContainerd(host *hostfs.Root, socket string) (c containerdInstance, 
 	_, found = findProcess(host, []string{"containerd"}, func(p process) bool {
 		file := p.value("config", "c")
 		c = readContainerdFiles(host, cmp.Or(file, containerdConfig))
-		c.Root, c.certainty = cmp.Or(cleanAbsolute(p.value("root")), c.Root), Confirmed
+		c.Root = cmp.Or(cleanAbsolute(p.value("root")), c.Root)
+		c.state = cmp.Or(cleanAbsolute(p.value("state")), c.state)
+		c.certainty = Confirmed
 		if file != "" && (!path.IsAbs(file) || !mayExist(host, file)) {
 			c.err = fmt.Errorf("containerd's configuration %s was not found", file)
 		}
@@ -92,12 +95,17 @@ func runningContainerd(host *hostfs.Root, socket string) (c containerdInstance, 
 func readContainerdFiles(host *hostfs.Root, first string) containerdInstance {
 	c := containerdInstance{Containerd: Containerd{RegistryDirs: slices.Clone(defaultRegistryDirs)}, registries: newContainerdRegistries(), certainty: Likely}
 	files := absolute([]string{first})
+	var version int // an import without a version has that of the first file
 	for i := 0; i < min(len(files), maxConfigFiles); i++ {
 		var file containerdFile
 		if err := readTOML(host, files[i], &file); err != nil {
 			c.err = cmp.Or(c.err, err)
 			continue
 		}
+		if i == 0 {
+			version = file.Version
+		}
+		file.Version = cmp.Or(file.Version, version)
 		file.applyTo(&c)
 		c.address = cmp.Or(file.Plugins.V4Server.Address, file.GRPC.Address, c.address)
 		files = appendMatches(files, host, path.Dir(files[i]), file.Imports)
@@ -139,6 +147,8 @@ func glob(host *hostfs.Root, dir, pattern string) (files []string) {
 type containerdFile struct {
 	Imports []string
 	Root    string
+	State   string
+	Version int
 	GRPC    struct{ Address string }
 	Plugins struct {
 		V1        criPlugin `toml:"cri"`
@@ -160,10 +170,13 @@ type criPlugin struct {
 }
 
 func (f containerdFile) applyTo(c *containerdInstance) {
-	if path.IsAbs(f.Root) {
-		c.Root = path.Clean(f.Root)
+	c.Root = cmp.Or(cleanAbsolute(f.Root), c.Root)
+	c.state = cmp.Or(cleanAbsolute(f.State), c.state)
+	plugins := []criPlugin{f.Plugins.V3Runtime, f.Plugins.V3Images}
+	if f.Version < 3 { // containerd 2 converts only the older formats, and otherwise ignores their tables
+		plugins = append([]criPlugin{f.Plugins.V1, f.Plugins.V2}, plugins...)
 	}
-	for _, plugin := range []criPlugin{f.Plugins.V1, f.Plugins.V2, f.Plugins.V3Runtime, f.Plugins.V3Images} {
+	for _, plugin := range plugins {
 		c.CNI.override(plugin.CNI.ConfDir, append(plugin.CNI.BinDirs, plugin.CNI.BinDir))
 		c.registries.merge(plugin.Registry)
 		if dirs := absolute(strings.Split(plugin.Registry.ConfigPath, ":")); len(dirs) > 0 {

@@ -106,6 +106,21 @@ func TestCNIDirsComeFromActiveRuntime(t *testing.T) {
 	}
 }
 
+func TestContainerdIgnoresOldTablesInVersion3(t *testing.T) {
+	const old = "[plugins.'io.containerd.grpc.v1.cri'.cni]\nconf_dir = '/old'"
+	for name, tc := range map[string]struct{ main, imported, want string }{
+		"version 2":                   {"version = 2\n" + old, "", "/old"},
+		"version 3":                   {"version = 3\n" + old, "", ""},
+		"an import without a version": {"version = 3", old, ""},
+		"an import in version 2":      {"version = 3", "version = 2\n" + old, "/old"},
+	} {
+		host := hostWith(t, map[string]string{"/etc/containerd/config.toml": "imports = ['/more.toml']\n" + tc.main, "/more.toml": tc.imported})
+		if got := hostlayout.ReadContainerd(host).CNI.ConfigDir; got != tc.want {
+			t.Errorf("%s: got %q, want %q", name, got, tc.want)
+		}
+	}
+}
+
 func TestLibraryDirs(t *testing.T) {
 	got := hostlayout.LibraryDirs(hostWith(t, map[string]string{
 		"/etc/ld.so.conf":          "# /commented\n/first\r\ninclude ld.so.conf.d/*.conf\n",
@@ -140,7 +155,7 @@ func TestMicroK8s(t *testing.T) {
 	if got := hostlayout.ReadRuntime(host).CNI.ConfigDir; got != "/var/snap/microk8s/7/args/cni-network" {
 		t.Errorf("CNI directory %q", got)
 	}
-	if dirs, _ := hostlayout.DataDirs(host); !slices.Contains(dirs, common+"/var/lib/containerd") {
+	if dirs, _ := hostlayout.ReadDirs(host).Data(); !slices.Contains(dirs, common+"/var/lib/containerd") {
 		t.Errorf("the image directory is not in %q", dirs)
 	}
 }

@@ -89,6 +89,8 @@ type Runtime struct {
 	CNI           CNIDirs
 	// ImageDirs hold images and the writable layers of containers. It is empty if they are unknown.
 	ImageDirs []string
+	// StateDir holds the state of containers. It is empty unless the configuration sets it.
+	StateDir string
 	// Certainty applies to CNI and ImageDirs, including the defaults of fields that are empty.
 	Certainty Certainty
 	// Err is set if a configuration file could not be read or parsed. Certainty is then Guessed.
@@ -120,7 +122,7 @@ func readRuntimeAt(host *hostfs.Root, socket string) Runtime {
 			return r
 		}
 	}
-	r := Runtime{CNI: c.CNI, Certainty: c.certainty, Err: c.err}
+	r := Runtime{CNI: c.CNI, StateDir: c.state, Certainty: c.certainty, Err: c.err}
 	if c.Root != "" || socket != "" && c.certainty != Guessed {
 		root := cmp.Or(c.Root, containerdRoot)
 		r.ImageDirs = []string{root, root + "/io.containerd.content.v1.content", root + "/io.containerd.snapshotter.v1.overlayfs"}
@@ -147,11 +149,11 @@ func readCRIO(host *hostfs.Root) (r Runtime, paths crioPaths) {
 		r.Certainty = Confirmed
 	}
 	var config struct { // each file replaces only the keys that it sets
-		Storage struct{ GraphRoot, ImageStore string }
+		Storage struct{ GraphRoot, RunRoot, ImageStore string }
 		CRIO    struct {
-			Root, ImageStore string
-			API              struct{ Listen string }
-			Image            struct {
+			Root, RunRoot, ImageStore string
+			API                       struct{ Listen string }
+			Image                     struct {
 				AuthFile  string `toml:"global_auth_file"`
 				Policy    string `toml:"signature_policy"`
 				PolicyDir string `toml:"signature_policy_dir"`
@@ -159,6 +161,7 @@ func readCRIO(host *hostfs.Root) (r Runtime, paths crioPaths) {
 			Network struct {
 				NetworkDir string   `toml:"network_dir"`
 				PluginDirs []string `toml:"plugin_dirs"`
+				Default    string   `toml:"cni_default_network"`
 			}
 		}
 	}
@@ -173,10 +176,13 @@ func readCRIO(host *hostfs.Root) (r Runtime, paths crioPaths) {
 	}
 	r.CNI.override(config.CRIO.Network.NetworkDir, config.CRIO.Network.PluginDirs)
 	r.CNI.override(p.value("cni-config-dir"), p.values("cni-plugin-dir"))
+	r.CNI.SkipsUnusable = true
+	r.CNI.Network = cmp.Or(p.value("cni-default-network"), config.CRIO.Network.Default)
 	r.ImageDirs = absolute([]string{
 		cmp.Or(p.value("root", "r"), config.CRIO.Root, config.Storage.GraphRoot, crioRoot),
 		cmp.Or(p.value("imagestore"), config.CRIO.ImageStore, config.Storage.ImageStore),
 	})
+	r.StateDir = cleanAbsolute(cmp.Or(p.value("runroot"), config.CRIO.RunRoot, config.Storage.RunRoot))
 	paths.socket = cmp.Or(p.value("listen"), config.CRIO.API.Listen, crioSocket)
 	paths.authFile = cleanAbsolute(cmp.Or(p.value("global-auth-file"), config.CRIO.Image.AuthFile))
 	paths.policy = crioSetting{flag: p.value("signature-policy"), config: config.CRIO.Image.Policy}
@@ -213,6 +219,9 @@ func readDocker(host *hostfs.Root, socket string) Runtime {
 type CNIDirs struct {
 	ConfigDir string
 	BinDirs   []string
+	// SkipsUnusable is true for CRI-O, which uses the first file that it can. Network is the name that this file must have, or "".
+	SkipsUnusable bool
+	Network       string
 }
 
 // override replaces the directories with those of the arguments that are absolute paths.
@@ -223,27 +232,6 @@ func (d *CNIDirs) override(configDir string, binDirs []string) {
 	if dirs := absolute(binDirs); len(dirs) > 0 {
 		d.BinDirs = dirs
 	}
-}
-
-// DataDirs returns the directories that hold the data of the kubelet, images and logs. If the runtime's directories are not
-// known, guessed lists the candidates. Some of the directories may not exist. It returns none on a host where no kubelet has run.
-func DataDirs(host *hostfs.Root) (known, guessed []string) {
-	if !mayExist(host, defaultKubeletRoot) {
-		return nil, nil
-	}
-	config, _ := ReadKubeletConfig(host) // the default applies to nearly every kubelet
-	known = []string{ReadKubelet(host).RootDir, cmp.Or(cleanAbsolute(config.PodLogsDir), podLogDir)}
-	r := ReadRuntime(host)
-	if r.Certainty != Guessed && len(r.ImageDirs) > 0 {
-		return append(known, r.ImageDirs...), nil
-	}
-	guessed = slices.Concat(r.ImageDirs, []string{containerdRoot, crioRoot, dockerRoot})
-	for _, config := range containerdConfigs(host) {
-		if config.root != "" {
-			guessed = append(guessed, config.root)
-		}
-	}
-	return known, guessed
 }
 
 // HasDBus reports whether the system bus is installed on a host with systemd. It is not on the nodes of kind.

@@ -122,7 +122,7 @@ func TestRuntimeDiscovery(t *testing.T) {
 			if got := hostlayout.ReadRuntime(host); got.Socket != tc.socket || got.CNI.ConfigDir != tc.configDir || got.Certainty != tc.certainty {
 				t.Errorf("got %+v, want socket %s, directory %q and certainty %d", got, tc.socket, tc.configDir, tc.certainty)
 			}
-			dirs, guessed := hostlayout.DataDirs(host)
+			dirs, guessed := hostlayout.ReadDirs(host).Data()
 			if tc.certainty == hostlayout.Guessed {
 				dirs = guessed
 			}
@@ -146,10 +146,10 @@ func TestCRIODropInReplacesPluginDirs(t *testing.T) {
 }
 
 func TestDataDirsUseK3sKubeletSettings(t *testing.T) {
-	known, _ := hostlayout.DataDirs(nodeWith(t, map[string]string{
+	known, _ := hostlayout.ReadDirs(nodeWith(t, map[string]string{
 		"/etc/rancher/k3s/config.yaml": "kubelet-arg: [root-dir=/data/kubelet, config=/k.yaml]",
 		"/k.yaml":                      "podLogsDir: /data/logs",
-	}, "k3s-server"))
+	}, "k3s-server")).Data()
 	if want := []string{"/data/kubelet", "/data/logs"}; !slices.Equal(known, want) {
 		t.Errorf("got %q, want %q", known, want)
 	}

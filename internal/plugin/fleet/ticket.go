@@ -158,7 +158,7 @@ func (o *Objects) Tickets(hints Hints) TicketList {
 func hasHardwareFault(node *corev1.Node) bool {
 	return slices.ContainsFunc(node.Status.Conditions, func(c corev1.NodeCondition) bool {
 		ofHardware := c.Type == fettlev1alpha1.ConditionNoServiceNeeded || c.Type == fettlev1alpha1.ConditionGPUHardwareHealthy
-		return ofHardware && c.Status == corev1.ConditionFalse
+		return ofHardware && c.Status == corev1.ConditionFalse && !builtin.Reason(c.Reason).Closes
 	})
 }
 

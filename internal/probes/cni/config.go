@@ -29,7 +29,7 @@ const (
 // configReasons are part of the public API.
 var configReasons = reasons.Table{
 	{Name: ConfigMissing, Severity: reasons.Fatal, Description: "there is no CNI configuration, so pod networking cannot be set up", Action: "check that the network plugin's DaemonSet runs on this node; it usually writes the file"},
-	{Name: ConfigInvalid, Severity: reasons.Fatal, Description: "the first CNI configuration file, which the runtime uses, is invalid", Action: "fix or remove the file named in the message"},
+	{Name: ConfigInvalid, Severity: reasons.Fatal, Description: "the CNI configuration file that the runtime uses is invalid", Action: "fix or remove the file named in the message"},
 	{Name: ConfigUnreadable, Severity: reasons.Unknown, Description: "the CNI configuration could not be read", Action: "see the message; give the agent permission to read the file, or check for I/O errors"},
 	{Name: PluginMissing, Severity: reasons.Fatal, Description: "a plugin binary required by the CNI configuration is missing", Action: "install the binary named in the message; the network plugin's DaemonSet usually does this"},
 	{Name: PluginNotExecutable, Severity: reasons.Fatal, Description: "a plugin binary required by the CNI configuration is not executable", Action: "reinstall the binary named in the message; the copy may be incomplete"},
@@ -57,9 +57,9 @@ func (o ConfigOptions) Validate(report func(what, allowed string, keys ...string
 //
 // It follows containerd, which uses only the first *.conf, *.conflist or *.json file in configDir, sorted by name
 // (go-cni 1.1, loadFromConfDir). If that file is invalid, containerd has no network regardless of later files, so the
-// verdict is Fatal. CRI-O falls back to the next valid file, so with CRI-O the check reports an invalid first file
-// although pods may still start. A list without loadOnlyInlinedPlugins also includes the *.conf files in the directory
-// named after the network (libcni 1.3, NetworkConfFromFile).
+// verdict is Fatal. CRI-O skips a file that is invalid or lacks a plugin (cri-o/ocicni, loadNetworks). A list without
+// loadOnlyInlinedPlugins also includes the *.conf files in the directory named after the network (libcni 1.3,
+// NetworkConfFromFile).
 //
 // A change in configDir or binDirs triggers a run. A file that is open for writing, or that changes again within two
 // seconds, is not judged for up to 30 seconds.
@@ -75,7 +75,7 @@ var Config = probes.Define(probes.Kind{
 	Name:        "cni-config",
 	Condition:   "fettle.dev/NetworkReady",
 	Description: "Parses the CNI configuration that the container runtime uses and checks that its plugin binaries are installed.",
-	Reads:       "the runtime's command line and configuration, the first configuration file in configDir, the file modes of its plugins in binDirs and, after a failure, the runtime's Status",
+	Reads:       "the runtime's command line and configuration, the file in configDir that it uses, the file modes of its plugins in binDirs and, after a failure, the runtime's Status",
 	Needs:       "root, if only root can read these files",
 	Costs:       "a directory listing and a few small file reads",
 	Reasons:     configReasons,
@@ -89,6 +89,9 @@ var Config = probes.Define(probes.Kind{
 type configChecker struct {
 	host *hostfs.Root
 	ConfigOptions
+	// skipsUnusable and network are those of hostlayout.CNIDirs.
+	skipsUnusable bool
+	network       string
 	// hasPassed is true if an earlier run found a working configuration.
 	hasPassed bool
 }
@@ -163,7 +166,7 @@ func (c configChecker) expectsKubelet() bool {
 	return installed || hostlayout.KubeletFlags(c.host) != nil
 }
 
-// configFiles returns the configuration files in the order in which the runtime considers them.
+// configFiles returns the configuration files in the runtime's order, starting with the one that it uses.
 func (c configChecker) configFiles() ([]string, error) {
 	entries, err := c.host.ReadDir(c.ConfigDir)
 	if err != nil {
@@ -175,7 +178,28 @@ func (c configChecker) configFiles() ([]string, error) {
 			files = append(files, path.Join(c.ConfigDir, e.Name()))
 		}
 	}
+	if c.skipsUnusable && len(files) > 1 {
+		files = files[max(0, slices.IndexFunc(files, c.isUsable)):]
+	}
 	return files, nil
+}
+
+// isUsable reports whether CRI-O accepts a file. It verifies the listed plugins, but not those that they call.
+func (c configChecker) isUsable(file string) bool {
+	content, failure := c.read(file)
+	if failure != nil {
+		return failure.Reason == ConfigUnreadable // only for the agent
+	}
+	list, err := parse(file, content)
+	if err != nil || c.network != "" && list.Name != c.network {
+		return false
+	}
+	var listed network
+	for _, p := range list.Plugins {
+		listed.plugins = append(listed.plugins, p.Network.Type)
+	}
+	failure = c.findPlugins(listed)
+	return len(listed.plugins) > 0 && (failure == nil || failure.Reason == PluginUnreadable)
 }
 
 // read returns the content of a file, or a failing result. The result is Fatal if the runtime could not read the file

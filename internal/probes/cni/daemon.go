@@ -48,14 +48,14 @@ type DaemonOptions struct {
 	RestartGrace time.Duration `key:"restartGrace" doc:"how long a daemon that has worked may be down, or its token expired, before the check fails" min:"0s" max:"1h"`
 }
 
-// Daemon is the "cni-daemon" check. It verifies the daemons and tokens of the plugins in knownPlugins, including chained
+// Daemon is the "cni-daemon" check. It verifies the daemons of knownPlugins and the tokens of all plugins, including chained
 // plugins and the delegates of Multus.
 //
 // A daemon that has not worked in this boot fails at once. For one that has, graceFilter replaces the failure threshold.
 var Daemon = probes.Define(probes.Kind{
 	Name:        "cni-daemon",
 	Condition:   "fettle.dev/NetworkReady",
-	Description: "Queries the daemon of Cilium, Calico, the AWS VPC CNI, Azure CNI, OVN-Kubernetes or Multus. Checks that flannel has started, and that the plugin's token has not expired.",
+	Description: "Queries the daemon of Cilium, Calico, the AWS VPC CNI, Azure CNI, OVN-Kubernetes or Multus. Checks that flannel has started, and that no plugin's token has expired.",
 	Reads:       "the CNI configuration, the plugin's kubeconfig, flannel's subnet file, the daemon's health endpoint and, if that is not found, the list of processes",
 	Needs:       "root and the host's network namespace",
 	Costs:       "a few small file reads, and one local request per daemon",

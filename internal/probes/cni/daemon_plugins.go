@@ -32,7 +32,7 @@ type pluginFacts struct {
 	removesConfig bool
 }
 
-// pluginKeys holds the keys of a plugin's configuration that knownPlugins uses.
+// pluginKeys holds the keys of a plugin's configuration that pluginFacts use.
 type pluginKeys struct {
 	ClusterNetwork  string `json:"clusterNetwork"`
 	CNSURL          string `json:"cnsurl"`
@@ -42,6 +42,11 @@ type pluginKeys struct {
 	Kubernetes      struct {
 		Kubeconfig string `json:"kubeconfig"`
 	} `json:"kubernetes"`
+	IPAM struct {
+		Kubernetes struct {
+			Kubeconfig string `json:"kubeconfig"`
+		} `json:"kubernetes"`
+	} `json:"ipam"`
 	Policy struct {
 		Token string `json:"k8s_auth_token"`
 	} `json:"policy"`
@@ -132,12 +137,14 @@ var knownPlugins = map[string]pluginFacts{
 		// pkg/server/config/manager.go
 		removesConfig: true,
 	},
-	// The thin plugin of the same project sets up pods without a daemon.
-	"multus": {
-		// cmd/thin_entrypoint/main.go
-		kubeconfig: func(k pluginKeys) string { return k.Kubeconfig },
-	},
 }
+
+// otherPlugin and otherIPAM have the keys in which most plugins name their kubeconfig, such as Linkerd, the thin plugin of Multus
+// and Whereabouts.
+var (
+	otherPlugin = pluginFacts{kubeconfig: func(k pluginKeys) string { return cmp.Or(k.Kubeconfig, k.Kubernetes.Kubeconfig) }}
+	otherIPAM   = pluginFacts{kubeconfig: func(k pluginKeys) string { return k.IPAM.Kubernetes.Kubeconfig }}
+)
 
 func fixedAddresses(addresses ...string) func(pluginKeys) []string {
 	return func(pluginKeys) []string { return addresses }
@@ -164,7 +171,7 @@ func keysOf(plugin *libcni.PluginConfig) (keys pluginKeys) {
 	return keys
 }
 
-// factsOf returns the facts of a plugin and of the plugins that it calls, as far as they are known.
+// factsOf returns the facts of a plugin and of the plugins that it calls.
 func factsOf(plugin *libcni.PluginConfig) (all []pluginFacts) {
 	types := []string{plugin.Network.Type, plugin.Network.IPAM.Type}
 	if isMultus(plugin) && path.Base(keysOf(plugin).ClusterNetwork) == ovnConfig { // the file is missing while its daemon is down
@@ -175,5 +182,8 @@ func factsOf(plugin *libcni.PluginConfig) (all []pluginFacts) {
 			all = append(all, facts)
 		}
 	}
-	return all
+	if _, known := knownPlugins[plugin.Network.Type]; !known {
+		all = append(all, otherPlugin)
+	}
+	return append(all, otherIPAM)
 }

@@ -398,7 +398,11 @@ func kubeconfigFor(user string) string {
 const thinMultus = `{"type": "multus", "kubeconfig": "/etc/kubeconfig", "delegates": [{"type": "ptp"}]}`
 
 func TestTokenExpiresAndIsRenewed(t *testing.T) {
-	for _, plugins := range []string{thinMultus, `{"type": "calico", "kubernetes": {"kubeconfig": "/etc/kubeconfig"}}`} {
+	for _, plugins := range []string{
+		thinMultus, `{"type": "calico", "kubernetes": {"kubeconfig": "/etc/kubeconfig"}}`,
+		`{"type": "ptp"}, {"type": "linkerd-cni", "policy": {"k8s_auth_token": "unused"}, "kubernetes": {"kubeconfig": "/etc/kubeconfig"}}`,
+		`{"type": "ptp", "ipam": {"type": "whereabouts", "kubernetes": {"kubeconfig": "/etc/kubeconfig"}}}`,
+	} {
 		simulate(t, plugins, func(n *node) {
 			renew := func() {
 				n.write("/etc/kubeconfig", kubeconfigFor("token: "+jwt(fmt.Sprintf(`{"exp": %d}`, time.Now().Unix()+29))))

@@ -25,6 +25,11 @@ func (c configChecker) withDirs(configured hostlayout.CNIDirs) configChecker {
 	if configured.ConfigDir != "" && c.ConfigDir == defaults.ConfigDir {
 		c.ConfigDir = configured.ConfigDir
 	}
+	if len(c.BinDirs) == 0 { // the check has no such option
+		c.BinDirs = defaults.BinDirs
+	}
+	c.skipsUnusable = configured.SkipsUnusable
+	c.network = configured.Network
 	if len(configured.BinDirs) > 0 && slices.Equal(c.BinDirs, defaults.BinDirs) {
 		c.BinDirs = configured.BinDirs
 	}

@@ -102,3 +102,27 @@ func TestBuiltInIPAMNeedsNoBinary(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyCRIOSkipsAnUnusableFile(t *testing.T) {
+	const crio, containerd = "/run/crio/crio.sock", "/run/containerd/containerd.sock"
+	const leftover = `{"name": "old", "type": "cilium-cni"}`
+	for name, tc := range map[string]struct{ socket, first, setting, want string }{
+		"containerd":                  {containerd, leftover, "", cni.PluginMissing},
+		"a missing plugin":            {crio, leftover, "", health.ReasonOK},
+		"an invalid file":             {crio, "{", "", health.ReasonOK},
+		"a missing plugin for IPAM":   {crio, `{"name": "old", "type": "ptp", "ipam": {"type": "gone"}}`, "", cni.PluginMissing},
+		"the network that is named":   {crio, `{"name": "old", "type": "ptp", "ipam": {"type": "gone"}}`, "pods", health.ReasonOK},
+		"the named network is broken": {crio, leftover, "old", cni.PluginMissing},
+	} {
+		t.Run(name, func(t *testing.T) {
+			m := newFakeHost(t, "", "ptp")
+			m.write(tc.socket, "", 0o600)
+			m.write("/etc/crio/crio.conf", "[crio.network]\ncni_default_network = '"+tc.setting+"'", 0o600)
+			m.conf("05-first.conf", tc.first)
+			m.conf("10-pods.conf", `{"name": "pods", "type": "ptp"}`)
+			if got := m.runConfigCheck(); got.Reason != tc.want {
+				t.Errorf("got %+v, want %s", got, tc.want)
+			}
+		})
+	}
+}

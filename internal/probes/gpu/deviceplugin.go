@@ -46,8 +46,7 @@ var pluginReasons = reasons.Table{
 
 // Kubelet paths for device plugins, dynamic resource allocation drivers and the pod resources API.
 const (
-	pluginDir        = "/var/lib/kubelet/device-plugins"
-	draDriver        = "/var/lib/kubelet/plugins/gpu.nvidia.com"
+	pluginDir        = hostlayout.DevicePluginDir
 	podResourcesFile = "pod-resources/kubelet.sock" // relative to the kubelet's root directory
 	resourcePrefix   = "nvidia.com/"
 )
@@ -142,7 +141,7 @@ func (p devicePluginProbe) findSockets() ([]string, *health.Result) {
 	if len(found) > 0 {
 		return found, nil
 	}
-	if _, err := p.host.Stat(draDriver); err == nil {
+	if _, err := p.host.Stat(hostlayout.NVIDIADRADir); err == nil {
 		r = probes.NotApplicable("the GPUs are managed by dynamic resource allocation")
 	} else {
 		r = probes.ResultFor(pluginReasons, DevicePluginMissing, "no device plugin socket in %s", pluginDir)

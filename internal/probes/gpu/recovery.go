@@ -25,7 +25,7 @@ var recoveryReasons = reasons.Table{
 	{Name: GPUNeedsReboot, Severity: reasons.Fatal, Class: reasons.Broken, Description: "a GPU reports that it needs a node reboot", Remedy: reasons.Reboot("drain the node and reboot it"), Action: "test or replace the GPU"},
 	gpuNeedsReset,
 	{Name: GPUNeedsDrainAndReset, Severity: reasons.Fatal, Class: reasons.NeedsService, Description: "a GPU reports that it should get no new work, and needs a reset when its present work has finished", Remedy: reasons.Reset("let the jobs on this node finish, then reboot it or reset the GPU: nvidia-smi --gpu-reset -i ADDRESS"), Action: "test or replace the GPU"},
-	{Name: IMEXNeedsRecovery, Severity: reasons.Fatal, Class: reasons.NotHardware, Description: "a GPU reports that its IMEX domain needs recovery", Action: "restart nvidia-imex on all nodes in the domain: systemctl restart nvidia-imex"},
+	{Name: IMEXNeedsRecovery, Severity: reasons.Fatal, Class: reasons.NotHardware, StaysOpen: reasons.PodMayFix, Description: "a GPU reports that its IMEX domain needs recovery", Action: "restart nvidia-imex on all nodes in the domain: systemctl restart nvidia-imex"},
 	{Name: GPUNeedsPeersDrained, Severity: reasons.Degraded, Class: reasons.NeedsService, Description: "a GPU reports that workloads with peer-to-peer traffic must stop before it can recover", Remedy: reasons.Reset("let the multi-GPU workloads on this node finish, then check whether the GPU needs a reset"), Action: "test or replace the GPU"},
 	{Name: GPUNeedsSomething, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "a GPU requests a recovery action that this version does not recognise", Action: "see GPU Recovery Action in the output of nvidia-smi -q"},
 	gpuNotSampled, pciUnreadable,

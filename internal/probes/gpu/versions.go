@@ -24,7 +24,7 @@ const (
 // versionsReasons are part of the public API.
 var versionsReasons = reasons.Table{
 	{Name: DriverVersionNotAccepted, Severity: reasons.Fatal, Driver: reasons.DriverStarting, Description: "the version of the NVIDIA driver is not in the configured list", Action: "install an accepted driver, or add the version in the message to the check's driver option"},
-	{Name: VBIOSVersionNotAccepted, Severity: reasons.Fatal, Description: "the VBIOS version of a GPU is not in the configured list", Action: "update the firmware of the GPU named in the message, or add its version to the check's vbios option"},
+	{Name: VBIOSVersionNotAccepted, Severity: reasons.Fatal, StaysOpen: reasons.Configured, Description: "the VBIOS version of a GPU is not in the configured list", Action: "update the firmware of the GPU named in the message, or add its version to the check's vbios option"},
 	gpuNotSampled, pciUnreadable,
 }
 

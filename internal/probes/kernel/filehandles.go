@@ -20,7 +20,7 @@ const (
 
 // fileHandlesReasons is part of the public API.
 var fileHandlesReasons = reasons.Table{
-	{Name: FileHandlesExhausted, Severity: reasons.Fatal, Description: "the host has almost no file handles left for files and sockets", Action: "find the processes with many open files (lsof, /proc/PID/fd), or raise fs.file-max"},
+	{Name: FileHandlesExhausted, Severity: reasons.Fatal, Closes: true, Description: "the host has almost no file handles left for files and sockets", Action: "find the processes with many open files (lsof, /proc/PID/fd), or raise fs.file-max"},
 	{Name: FileHandlesLow, Severity: reasons.Degraded, Description: "the host is running low on file handles for files and sockets", Action: "find the processes with many open files (lsof, /proc/PID/fd), or raise fs.file-max, before the handles run out"},
 	{Name: FileHandlesUnreadable, Severity: reasons.Unknown, Description: "the number of open files or its limit could not be read", Action: "see the message; the agent needs the host's /proc"},
 }

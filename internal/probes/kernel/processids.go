@@ -24,7 +24,7 @@ const (
 
 // processIDsReasons is part of the public API.
 var processIDsReasons = reasons.Table{
-	{Name: ProcessIDsExhausted, Severity: reasons.Fatal, Description: "almost no process IDs are left for new processes and threads", Action: "find the process with many threads (ps -eLf, or pids.current under /sys/fs/cgroup), then stop it or raise the limit named in the message"},
+	{Name: ProcessIDsExhausted, Severity: reasons.Fatal, Closes: true, Description: "almost no process IDs are left for new processes and threads", Action: "find the process with many threads (ps -eLf, or pids.current under /sys/fs/cgroup), then stop it or raise the limit named in the message"},
 	{Name: ProcessIDsLow, Severity: reasons.Degraded, Description: "process IDs for new processes and threads are running low", Action: "find the process with many threads before the IDs run out: ps -eLf, or pids.current under /sys/fs/cgroup"},
 	{Name: ProcessIDsUnreadable, Severity: reasons.Unknown, Description: "the number of threads or its limit could not be read", Action: "see the message; the agent needs the host's /proc and /sys"},
 }

@@ -36,9 +36,9 @@ const (
 
 // kernelReasons is part of the public API.
 var kernelReasons = reasons.Table{
-	{Name: Oops, Severity: reasons.Fatal, Class: reasons.NotHardware, Description: "the kernel hit an internal error and killed the running task; locks and resources held by that task are never released", Diagnosis: "save the kernel log for the maintainers of the kernel or of the module named in it", Remedy: reasons.Reboot("reboot the host")},
-	{Name: Panic, Severity: reasons.Fatal, Class: reasons.NotHardware, Description: "the kernel stopped the host; only a saved log can show this", Action: "read the messages before the panic for its cause, and check the BMC's event log"},
-	{Name: CriticalTaskHung, Severity: reasons.Fatal, Class: reasons.NotHardware, Description: "a task that the node needs to run pods is blocked in the kernel, and nothing points to a storage server as the cause", Diagnosis: "check in the kernel log what the task is waiting for, usually an unresponsive mount or disk", Remedy: reasons.Reboot("a reboot may be required")},
+	{Name: Oops, Severity: reasons.Fatal, Class: reasons.NotHardware, Closes: true, Description: "the kernel hit an internal error and killed the running task; locks and resources held by that task are never released", Diagnosis: "save the kernel log for the maintainers of the kernel or of the module named in it", Remedy: reasons.Reboot("reboot the host")},
+	{Name: Panic, Severity: reasons.Fatal, Class: reasons.NotHardware, StaysOpen: "a running host cannot have it", Description: "the kernel stopped the host; only a saved log can show this", Action: "read the messages before the panic for its cause, and check the BMC's event log"},
+	{Name: CriticalTaskHung, Severity: reasons.Fatal, Class: reasons.NotHardware, Closes: true, Description: "a task that the node needs to run pods is blocked in the kernel, and nothing points to a storage server as the cause", Diagnosis: "check in the kernel log what the task is waiting for, usually an unresponsive mount or disk", Remedy: reasons.Reboot("a reboot may be required")},
 	{Name: TaskHung, Severity: reasons.Degraded, Class: reasons.NotHardware, Description: "a task is or recently was blocked in the kernel", Action: "check in the kernel log what the task is waiting for, usually an unresponsive mount or disk"},
 	{Name: Lockup, Severity: reasons.Degraded, Class: reasons.NotHardware, Description: "a CPU was stuck in the kernel for longer than the watchdog threshold", Action: "check whether the kernel log names a driver; in a VM, check whether the hypervisor starves it of CPU time"},
 	{Name: RCUStall, Severity: reasons.Degraded, Class: reasons.NotHardware, Description: "a CPU delayed an RCU grace period for too long", Action: "check whether the kernel log names a driver; in a VM, check whether the hypervisor starves it of CPU time"},
@@ -151,7 +151,17 @@ var kernelRules = []tally.Rule{
 	{Reason: AMDGPUError, Texts: []string{"GPU Recovery Failed"}, Pattern: amdUnnamedFailure, Within: 24 * time.Hour},
 	// Firmware also reports harmless PCIe errors in this way. If memory was lost, "Memory failure" follows.
 	{Reason: HardwareErrorRecoverable, Texts: []string{recoverableEvent}, Pattern: tally.NewPattern(`^(?:\{\d+\})?\[Hardware Error\]: `), Within: 24 * time.Hour},
+	{
+		// A fatal machine check stops the host, and the next boot finds it in a bank of the CPU. The second form is AMD's.
+		Reason: HardwareError, Texts: []string{"Machine Check: ", "_STATUS["},
+		Pattern: tally.NewPattern(`^(?:mce: )?\[Hardware Error\]: CPU(?: \d+: Machine Check: [0-9a-f]+ Bank \d+: |:\d+ .*_STATUS\[.*\]: 0x)` + uncorrectedStatus),
+		Within:  24 * time.Hour,
+	},
 }
+
+// uncorrectedStatus matches the status of a machine check with the bits valid (63), uncorrected (61) and enabled (60), whatever the
+// overflow bit (62). The harmless records that firmware leaves are not enabled.
+const uncorrectedStatus = `[bf][0-9a-f]{15}\b`
 
 // pciAddress matches the address with which the kernel names a PCI device.
 const pciAddress = `[0-9a-f]{4,}:[0-9a-f]{2}:[0-9a-f]{2}\.[0-7]`

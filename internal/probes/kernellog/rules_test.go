@@ -104,6 +104,16 @@ var logSamples = []logSample{
 	{since: "5.4", text: "Memory cgroup out of memory: Killed process 4711 (stress) total-vm:1048576kB, anon-rss:524288kB", times: 30},
 	{since: "5.4", text: "Out of memory (oom_kill_allocating_task): Killed process 4711 (stress) total-vm:1048576kB, anon-rss:524288kB", times: 3, check: "kernel", reason: OutOfMemory},
 	{since: "4.19", text: "mce: [Hardware Error]: CPU 0: Machine Check Exception: 5 Bank 4: b200000000070f0f", check: "kernel", reason: HardwareError},
+	{since: "6.12", text: "mce: [Hardware Error]: CPU 0: Machine Check: 0 Bank 1: b200000000000175", check: "kernel", reason: HardwareError},
+	{since: "4.19", text: "mce: [Hardware Error]: CPU 12: Machine Check: 0 Bank 5: fa00000000400405", check: "kernel", reason: HardwareError},
+	{since: "4.19", text: "[Hardware Error]: CPU:0 (19:1:1) MC27_STATUS[-|UE|MiscV|-|PCC|TCC|SyndV|-|-|-]: 0xbaa000000002080b", check: "kernel", reason: HardwareError},
+	{since: "4.19", text: "mce: [Hardware Error]: CPU 0: Machine Check: 0 Bank 6: ee0000000040110a"}, // not enabled
+	{since: "4.19", text: "mce: [Hardware Error]: CPU 0: Machine Check: 0 Bank 4: a600000000020408"},
+	{since: "4.19", text: "mce: [Hardware Error]: CPU 3: Machine Check: 0 Bank 7: 9c00004001010091"}, // corrected
+	{since: "4.19", text: "mce: [Hardware Error]: CPU 3: Machine Check: 0 Bank 7: 3200000000000175"}, // not valid
+	{since: "4.19", text: "ceph: mds0 reconnect denied", check: "storage", reason: CephEvicted},
+	{since: "6.7", text: "ceph: [5d6c1c9e-0a3b-4f5e-9c1d-2b7a8e4f6a10 4711]: mds1 rejected session", check: "storage", reason: CephEvicted},
+	{since: "4.19", text: "ceph: mds0 reconnect success"},
 	{since: "5.15", text: "{1}[Hardware Error]: event severity: fatal", check: "kernel", reason: HardwareError},
 	{since: "5.15", text: "{1}[Hardware Error]: event severity: recoverable", check: "kernel", reason: HardwareErrorRecoverable},
 	{since: "5.15", text: "{1}[Hardware Error]: event severity: corrected"},
@@ -274,6 +284,7 @@ func TestRecoveryMessageClearsFault(t *testing.T) {
 		{"storage", "XFS (dm-0): Filesystem has been shut down due to log error (0x2).", "XFS (dm-0): Unmounting Filesystem 7d2b"},
 		{"storage", "BTRFS info (device sdb: state EA): forced readonly", "BTRFS info (device sdb): first mount of filesystem 1234"},
 		{"storage", "device-mapper: multipath: 253:3: Failing path 8:32.", "device-mapper: multipath: 253:3: Reinstating path 8:32."},
+		{"storage", "ceph: mds0 reconnect denied", "ceph: auto reconnect after blocklisted"},
 		{"kernel", "CPU3: Package temperature above threshold, cpu clock throttled (total events = 1)", "CPU3: Package temperature/speed normal"},
 		{"kernel", "CPU3: Package temperature is above threshold, cpu clock is throttled (total events = 1)", "CPU3: Package temperature/speed normal (total events = 1)"},
 	} {

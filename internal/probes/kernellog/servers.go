@@ -50,6 +50,22 @@ var lustreEvictionRule = tally.Rule{
 	Within:  30 * time.Minute,
 }
 
+// cephPrefix starts a message of the CephFS client. Since Linux 6.7, it names the cluster and the client.
+const cephPrefix = `^ceph: (?:\[[^]]*\]:? )?`
+
+// cephEvictionRule expires, because the kernel does not log a new mount.
+var cephEvictionRule = tally.Rule{
+	Reason: CephEvicted, Texts: []string{" reconnect denied", " rejected session"}, Pattern: tally.NewPattern(cephPrefix + `mds\d+ re`),
+	Within: 24 * time.Hour,
+	Ends:   &tally.Rule{Texts: []string{"auto reconnect after "}, Pattern: tally.NewPattern(cephPrefix + `auto reconnect`)},
+}
+
+// lacksCephMount reports whether the host is known to have no CephFS mount.
+func lacksCephMount(host *hostfs.Root) bool {
+	mounts, err := blockdev.Mounts(host)
+	return err == nil && !slices.ContainsFunc(mounts, func(m *mountinfo.Info) bool { return m.FSType == "ceph" })
+}
+
 // fileServers decides which of the servers that the kernel reported are still silent. The log alone does not show that:
 // the kernel reports an outage once per request or connection, and can omit the recovery because of rate limits or
 // because the waiting process was killed.

@@ -23,6 +23,7 @@ const (
 	DeviceResets       = "StorageDeviceResets"
 	ServerSilent       = "FileServerSilent"
 	ClientEvicted      = "LustreClientEvicted"
+	CephEvicted        = "CephClientEvicted"
 	PathFailed         = "MultipathPathFailed"
 	VolumeFailed       = "VolumeFailed"
 	DeviceTimeouts     = "StorageDeviceTimeouts"
@@ -32,9 +33,9 @@ const (
 
 // storageReasons is part of the public API.
 var storageReasons = reasons.Table{
-	{Name: FilesystemShutDown, Severity: reasons.Fatal, Class: reasons.NotHardware, Description: "a filesystem shut down after an error and is unusable until it is remounted", Diagnosis: "search the kernel log for earlier errors of its device", Action: "unmount, check and remount the filesystem"},
+	{Name: FilesystemShutDown, Severity: reasons.Fatal, Class: reasons.NotHardware, StaysOpen: reasons.AnyStorage, Description: "a filesystem shut down after an error and is unusable until it is remounted", Diagnosis: "search the kernel log for earlier errors of its device", Action: "unmount, check and remount the filesystem"},
 	{Name: DeviceLost, Severity: reasons.Fatal, Class: reasons.Broken, Description: "the kernel took a disk offline", Diagnosis: "check whether the disk is still present (lsblk, nvme list)", Action: "replace the disk; the fault clears when the disk works again, a SCSI disk is removed, or the host reboots"},
-	{Name: VolumeFailed, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "a disk was lost or a filesystem shut down, but it contains only pod volumes or is not mounted", Action: "find the pod that uses the device (lsblk, findmnt) and check its volume; other pods are not affected"},
+	{Name: VolumeFailed, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "a disk was lost or a filesystem shut down, but it contains only pod volumes, is one of a mirror, or is not mounted", Action: "find what uses the device (lsblk, findmnt), and check that pod's volume or replace the mirror's disk; other pods are not affected"},
 	{Name: FilesystemDamaged, Severity: reasons.Degraded, Class: reasons.NotHardware, Description: "a filesystem detected corruption in its metadata, or could not write its journal", Action: "unmount and check the filesystem (fsck, xfs_repair, btrfs check); check its device for errors"},
 	{Name: IOErrors, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "reads or writes on a device failed repeatedly", Diagnosis: "check the device's health (smartctl, nvme smart-log), cables and path", Action: "replace the device before it fails"},
 	{Name: DeviceResets, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "a disk or its controller repeatedly timed out and was reset", Action: "check the device's health, cables, firmware and path"},
@@ -44,6 +45,7 @@ var storageReasons = reasons.Table{
 	{Name: PathFailed, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "multipath disabled a path to a disk because of errors", Action: "find the path with multipath -ll, then check its cable, switch port and controller"},
 	{Name: ServerSilent, External: true, Severity: reasons.Degraded, Class: reasons.NotHardware, Description: "a file server is not responding, so processes that use its mounts are blocked", Action: "check that the server is up and reachable"},
 	{Name: ClientEvicted, External: true, Severity: reasons.Degraded, Class: reasons.NotHardware, Description: "a Lustre server evicted this client, so pending operations failed and unwritten data may be lost", Action: "check the jobs that used the filesystem, and search the server's log for the cause; the client reconnects by itself"},
+	{Name: CephEvicted, External: true, Severity: reasons.Degraded, Class: reasons.NotHardware, Description: "a Ceph metadata server evicted this client, so its CephFS mounts fail until they are mounted again", Action: "restart the pods that use the filesystem, and search the server's log for the cause; the mount option recover_session=clean reconnects by itself"},
 	UnreadableReason,
 }
 
@@ -122,6 +124,7 @@ var storageRules = []tally.Rule{
 		Within:  24 * time.Hour,
 	},
 	lustreEvictionRule,
+	cephEvictionRule,
 }
 
 // Storage is the "storage-log" check. It detects disk and filesystem failures in the kernel log.
@@ -192,6 +195,8 @@ func isResolved(host *hostfs.Root, f tally.Fault) bool {
 	case reason == DeviceLost:
 		device := scsiDevices + "/" + f.Object + "/device"
 		return readAttribute(host, device+"/state") == "running" || isMissing(host, scsiDevices, f.Object) || isMultipathMember(host, device)
+	case reason == CephEvicted:
+		return lacksCephMount(host)
 	case reason == PathFailed:
 		return isMissing(host, "/sys/dev/block", f.Object)
 	case reason == FilesystemShutDown && strings.HasPrefix(f.Text, "XFS"):

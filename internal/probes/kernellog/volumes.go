@@ -12,7 +12,7 @@ import (
 )
 
 // isNonCriticalDevice reports whether the node can still run pods after a disk is lost or a filesystem shuts down. That
-// is the case if it contains only pod volumes, or is a disk with nothing mounted. Without a mount table, only a
+// is the case if it contains only pod volumes, or is a disk that no mount needs, such as one of a mirror. Without a mount table, only a
 // detached NVMe volume qualifies.
 func isNonCriticalDevice(host *hostfs.Root, reason, object string) bool {
 	mounts, err := blockdev.Mounts(host)

@@ -17,6 +17,12 @@ func TestIsNonCriticalDevice(t *testing.T) {
 		"sys/class/block/sdb1/holders/dm-3":                  "",
 		"sys/class/block/dm-3/dev":                           "253:3\n",
 		"sys/class/block/dm-3/dm/name":                       "vg-data\n",
+		"sys/class/nvme/nvme3/nvme3n1/size":                  "",
+		"sys/class/block/nvme3n1/holders/md0":                "",
+		"sys/class/block/md0/md/level":                       "raid1\n",
+		"sys/class/nvme/nvme4/nvme4n1/size":                  "",
+		"sys/class/block/nvme4n1/holders/md1":                "",
+		"sys/class/block/md1/md/level":                       "raid0\n",
 		"sys/class/nvme/nvme1/nvme7c1n1/size":                "",
 	}
 	mounted := func(number, at, source string) string {
@@ -30,6 +36,8 @@ func TestIsNonCriticalDevice(t *testing.T) {
 		{"a pod's filesystem", FilesystemShutDown, "sdb", root + mounted("8:16", volume, "/dev/sdb"), true},
 		{"a disk with nothing mounted", DeviceLost, "2:0:0:1", root, true},
 		{"a detached NVMe volume", DeviceLost, "nvme2", root + mounted("259:9", "/var", "/dev/nvme20n1"), true},
+		{"a disk of the node's mirror", DeviceLost, "nvme3", root + mounted("9:0", "/var", "/dev/md0"), true},
+		{"a disk of the node's stripe", DeviceLost, "nvme4", root + mounted("9:1", "/var", "/dev/md1"), false},
 		{"a disk under the node's LVM volume", DeviceLost, "2:0:0:1", root + mounted("253:3", "/var", "/dev/vg/data"), false},
 		{"a disk under the node's Btrfs", DeviceLost, "2:0:0:1", root + mounted("0:40", "/var", "/dev/mapper/vg-data"), false},
 		{"the node's NVMe disk, which is gone", DeviceLost, "nvme2", root + mounted("259:4", "/var/lib/containerd", "/dev/nvme2n1p1"), false},

@@ -53,17 +53,18 @@ const kubeletDir = "/var/lib/kubelet"
 // on the host and no default route has existed since the agent started. The pair 0.0.0.0/1 and 128.0.0.0/1, which some
 // VPNs install, does not count as a default route.
 var DefaultRoute = probes.Define(probes.Kind{
-	Name:        "default-route",
-	Condition:   "fettle.dev/NetworkReady",
-	Description: "Checks that the main table has a default route through an operational interface and that its gateway is reachable; changes are detected immediately.",
-	Reads:       "routes, links and neighbours over rtnetlink",
-	Needs:       "the host's network namespace",
-	Costs:       "netlink dumps that grow with the number of pods, and one subscription",
-	Reasons:     defaultRouteReasons,
-	Interval:    60 * time.Second,
-	Timeout:     5 * time.Second,
-	Thresholds:  health.Thresholds{Failure: 2, Success: 1},
-	DependsOn:   []string{"interfaces"},
+	Name:           "default-route",
+	Condition:      "fettle.dev/NetworkReady",
+	Description:    "Checks that the main table has a default route through an operational interface and that its gateway is reachable; changes are detected immediately, and count after ten seconds.",
+	Reads:          "routes, links and neighbours over rtnetlink",
+	Needs:          "the host's network namespace",
+	Costs:          "netlink dumps that grow with the number of pods, and one subscription",
+	Reasons:        defaultRouteReasons,
+	Interval:       60 * time.Second,
+	Timeout:        5 * time.Second,
+	Thresholds:     health.Thresholds{Failure: blipRuns, Success: 1},
+	FailureSpacing: blipSpacing,
+	DependsOn:      []string{"interfaces"},
 }, func() DefaultRouteOptions { return DefaultRouteOptions{Families: "any"} }, func(env probes.Env, o DefaultRouteOptions) probes.Probe {
 	return &defaultRouteProbe{host: env.Host, DefaultRouteOptions: o}
 })

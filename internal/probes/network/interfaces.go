@@ -11,7 +11,9 @@ import (
 	"time"
 
 	"github.com/fettle-dev/fettle/internal/health"
+	"github.com/fettle-dev/fettle/internal/host/hostfs"
 	"github.com/fettle-dev/fettle/internal/probes"
+	"github.com/fettle-dev/fettle/internal/probes/baselines"
 	"github.com/fettle-dev/fettle/internal/reasons"
 )
 
@@ -21,6 +23,7 @@ const (
 	InterfaceMissing        = "InterfaceMissing"
 	InterfaceDown           = "InterfaceDown"
 	InterfaceNoCarrier      = "InterfaceNoCarrier"
+	NetworkCardLost         = "NetworkCardLost"
 	InterfaceNoAddress      = "InterfaceNoAddress"
 	InterfaceRedundancyLost = "InterfaceRedundancyLost"
 	BondDegraded            = "BondDegraded"
@@ -33,9 +36,10 @@ var interfacesReasons = reasons.Table{
 	{Name: InterfaceMissing, Severity: reasons.Fatal, Class: reasons.NotHardware, Description: "a required network interface does not exist", Action: "check that its driver is loaded, that an update has not renamed it, and that the card is still present (lspci)"},
 	{Name: InterfaceDown, Severity: reasons.Fatal, Class: reasons.NotHardware, Description: "a required network interface is administratively down or dormant", Action: "run ip link set NAME up; a dormant interface is waiting for 802.1X authentication"},
 	{Name: InterfaceNoCarrier, Severity: reasons.Fatal, Class: reasons.Broken, Description: "a required network interface has no carrier", Action: "check the cable, the transceiver and the switch port"},
+	{Name: NetworkCardLost, Severity: reasons.Fatal, Class: reasons.Broken, Description: "the card of a required network interface has left the bus", Diagnosis: "check whether the card is detected (lspci)", Remedy: reasons.Reboot("power-cycle the host"), Action: "reseat or replace the card"},
 	{Name: InterfaceNoAddress, Severity: reasons.Fatal, Class: reasons.NotHardware, Description: "a required network interface has no address", Action: "check the DHCP client or the network configuration"},
 	{Name: InterfaceRedundancyLost, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "some, but not all, of the interfaces with a default route have failed", Action: "see the message for the interface and the cause"},
-	{Name: BondDegraded, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "a member of a bond is down", Action: "check /proc/net/bonding, and the cable, transceiver and switch port of the member named in the message"},
+	{Name: BondDegraded, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "a member of a bond is down, or its card has left the bus", Action: "check /proc/net/bonding, and the cable, transceiver and switch port of the member named in the message"},
 	{Name: InterfacesUnreadable, Severity: reasons.Unknown, Description: "the host's network interfaces could not be listed", Action: "see the message; the agent needs netlink sockets and the host's network namespace"},
 }
 
@@ -67,23 +71,38 @@ func (o InterfacesOptions) Validate(report func(what, allowed string, keys ...st
 // An interface needs no address if the loopback or a dummy interface has one, or if its default route has a source
 // address. This is common on hosts that use BGP over unnumbered links.
 var Interfaces = probes.Define(probes.Kind{
-	Name:        "interfaces",
-	Condition:   "fettle.dev/NetworkReady",
-	Description: "Checks that the loopback, the interfaces with a default route and the configured interfaces are up and have a carrier and an address; changes are detected immediately.",
-	Reads:       "links, addresses and routes over rtnetlink",
-	Needs:       "the host's network namespace",
-	Costs:       "netlink dumps that grow with the number of pods, and one subscription",
-	Reasons:     interfacesReasons,
-	Interval:    60 * time.Second,
-	Timeout:     5 * time.Second,
-	Thresholds:  health.Thresholds{Failure: 2, Success: 2},
+	Name:           "interfaces",
+	Condition:      "fettle.dev/NetworkReady",
+	Description:    "Checks that the loopback, the interfaces with a default route and the configured interfaces are up and have a carrier and an address; changes are detected immediately, and count after ten seconds.",
+	Reads:          "links, addresses and routes over rtnetlink",
+	Needs:          "the host's network namespace",
+	Costs:          "netlink dumps that grow with the number of pods, and one subscription",
+	Reasons:        interfacesReasons,
+	Interval:       60 * time.Second,
+	Timeout:        5 * time.Second,
+	Thresholds:     health.Thresholds{Failure: blipRuns, Success: 2},
+	FailureSpacing: blipSpacing,
 }, func() InterfacesOptions {
 	return InterfacesOptions{DefaultRoute: true, Addresses: true}
-}, func(_ probes.Env, o InterfacesOptions) probes.Probe { return &interfacesProbe{InterfacesOptions: o} })
+}, func(env probes.Env, o InterfacesOptions) probes.Probe {
+	p := &interfacesProbe{host: env.Host, baselines: env.Baselines, InterfacesOptions: o}
+	p.baselines.Load(cardsBaseline, &p.cards)
+	return p
+})
+
+// A link that renegotiates is down for a few seconds. A fault must last for three runs within ten seconds, so that two such
+// blips do not count as one.
+const (
+	blipRuns    = 3
+	blipSpacing = 5 * time.Second
+)
 
 type interfacesProbe struct {
+	host      *hostfs.Root
+	baselines *baselines.Store
 	InterfacesOptions
 	uplinks []string
+	cards   []card
 	filter  atomic.Pointer[eventFilter] // read by Watch
 }
 
@@ -106,7 +125,9 @@ func (p *interfacesProbe) Run(context.Context) health.Result {
 	}
 	p.uplinks = uplinks(p.uplinks, links, routes)
 	p.filter.Store(p.newFilter(links, p.uplinks))
-	return p.evaluate(links, p.uplinks)
+	p.cards = p.followCards(links)
+	p.baselines.Save(cardsBaseline, p.cards)
+	return p.evaluate(links, p.uplinks, p.cards...)
 }
 
 // Watch triggers a run when a checked interface or a default route changes.
@@ -175,8 +196,9 @@ func lowerLinks(links []link, top link) []link {
 type fault struct{ reason, subject, detail string }
 
 // evaluate returns the result for the host's interfaces. uplinks names those that have a default route.
-func (o InterfacesOptions) evaluate(links []link, uplinks []string) health.Result {
+func (o InterfacesOptions) evaluate(links []link, uplinks []string, cards ...card) health.Result {
 	faults := slices.Concat(o.checkLoopback(links), o.checkConfigured(links), o.checkUplinks(links, uplinks), o.checkBonds(links, uplinks))
+	faults = explainByCards(faults, cards)
 	if len(faults) == 0 {
 		checked := slices.Concat([]string{"loopback"}, uplinks, o.Interfaces)
 		return probes.OK("interfaces are up: %s", strings.Join(unique(checked), ", "))

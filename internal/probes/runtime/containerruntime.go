@@ -26,10 +26,10 @@ const (
 
 // containerRuntimeReasons is part of the public API.
 var containerRuntimeReasons = reasons.Table{
-	{Name: RuntimeUnreachable, Severity: reasons.Fatal, Description: "the container runtime does not respond on its socket", Action: "check that its service is running, and read its journal (journalctl -u containerd, or -u crio)"},
-	{Name: RuntimeNotReady, Severity: reasons.Fatal, Description: "the container runtime reports that it is not ready to run containers", Action: "see the runtime's error in the message, and read its journal"},
-	{Name: RuntimeFailing, Severity: reasons.Fatal, Description: "the container runtime returns an error for the Version or Status call", Action: "see the runtime's error in the message, and read its journal"},
-	{Name: RuntimeWithoutCRI, Severity: reasons.Fatal, Description: "the server on the socket does not implement v1 of the Container Runtime Interface, which the kubelet requires", Action: "check in containerd's journal whether the \"cri\" plugin failed to load or is disabled in its configuration; upgrade a runtime that supports only v1alpha2"},
+	{Name: RuntimeUnreachable, Severity: reasons.Fatal, Closes: true, Description: "the container runtime does not respond on its socket", Action: "check that its service is running, and read its journal (journalctl -u containerd, or -u crio)"},
+	{Name: RuntimeNotReady, Severity: reasons.Fatal, Closes: true, Description: "the container runtime reports that it is not ready to run containers", Action: "see the runtime's error in the message, and read its journal"},
+	{Name: RuntimeFailing, Severity: reasons.Fatal, Closes: true, Description: "the container runtime returns an error for the Version or Status call", Action: "see the runtime's error in the message, and read its journal"},
+	{Name: RuntimeWithoutCRI, Severity: reasons.Fatal, StaysOpen: "Kubernetes taints a node whose kubelet has no runtime", Description: "the server on the socket does not implement v1 of the Container Runtime Interface, which the kubelet requires", Action: "check in containerd's journal whether the \"cri\" plugin failed to load or is disabled in its configuration; upgrade a runtime that supports only v1alpha2"},
 	{Name: RuntimeNotAsked, Severity: reasons.Unknown, Description: "an error on the agent's side prevented it from querying the container runtime", Action: "see the message; allow the agent to connect to the socket, or configure a unix:// endpoint; the host may also be out of file descriptors"},
 }
 

@@ -24,15 +24,17 @@ import (
 
 // Reasons reported by the kubelet check.
 const (
-	KubeletUnreachable = "KubeletUnreachable"
-	KubeletUnhealthy   = "KubeletUnhealthy"
-	KubeletNotAsked    = "KubeletNotAsked"
+	KubeletUnreachable        = "KubeletUnreachable"
+	KubeletUnhealthy          = "KubeletUnhealthy"
+	KubeletNotAsked           = "KubeletNotAsked"
+	KubeletCertificateExpired = "KubeletCertificateExpired"
 )
 
 // kubeletReasons is part of the public API.
 var kubeletReasons = reasons.Table{
-	{Name: KubeletUnreachable, Severity: reasons.Fatal, Description: "the kubelet does not respond on its healthz address", Action: "check that its service is running, and read its journal (journalctl -u kubelet)"},
-	{Name: KubeletUnhealthy, Severity: reasons.Fatal, Description: "the kubelet reports that it is unhealthy", Action: "see the kubelet's error in the message, and read its journal; syncloop fails when the container runtime has not responded to the kubelet for minutes"},
+	{Name: KubeletUnreachable, Severity: reasons.Fatal, StaysOpen: "Kubernetes taints a node whose kubelet has stopped", Description: "the kubelet does not respond on its healthz address", Action: "check that its service is running, and read its journal (journalctl -u kubelet)"},
+	{Name: KubeletUnhealthy, Severity: reasons.Fatal, Closes: true, Description: "the kubelet reports that it is unhealthy", Action: "see the kubelet's error in the message, and read its journal; syncloop fails when the container runtime has not responded to the kubelet for minutes"},
+	{Name: KubeletCertificateExpired, Severity: reasons.Degraded, Description: "the kubelet's client certificate has expired, so the API server rejects the kubelet and the Node is not Ready", Action: "check the host's clock, and that the kubelet's certificate signing requests are approved; then join the node again, or give the kubelet a new kubeconfig"},
 	{Name: KubeletNotAsked, Severity: reasons.Unknown, Description: "an error on the agent's side prevented it from querying the kubelet", Action: "see the message; the host may be out of file descriptors or local ports"},
 }
 
@@ -65,8 +67,8 @@ func (o KubeletOptions) Validate(report func(what, allowed string, keys ...strin
 var Kubelet = probes.Define(probes.Kind{
 	Name:           "kubelet",
 	Condition:      "fettle.dev/RuntimeReady",
-	Description:    "Queries the kubelet's local healthz endpoint.",
-	Reads:          "the kubelet's configuration and its /healthz",
+	Description:    "Queries the kubelet's local healthz endpoint, and checks that its client certificate has not expired.",
+	Reads:          "the kubelet's configuration, its /healthz, and every ten minutes its kubeconfig and certificate",
 	Needs:          "the host's network namespace",
 	Costs:          "a few small files and one request",
 	Reasons:        kubeletReasons,
@@ -80,7 +82,8 @@ var Kubelet = probes.Define(probes.Kind{
 		Transport:     &http.Transport{DisableKeepAlives: true, DisableCompression: true, MaxResponseHeaderBytes: 16 << 10},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}}
-	return tolerateRestarts(probes.TolerateSlowness("the kubelet", probe), env.Systemd, kubeletUnits)
+	certificate := &certificateFilter{host: env.Host, probe: probes.TolerateSlowness("the kubelet", probe)}
+	return tolerateRestarts(certificate, env.Systemd, kubeletUnits)
 })
 
 type kubeletProbe struct {

@@ -1,15 +1,21 @@
 package runtime_test
 
 import (
+	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/x509"
+	"encoding/pem"
 	"fmt"
 	"net"
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/probes/runtime"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // serveHealth serves HTTP on a loopback address and returns the bound address. Port 0 selects a free port.
@@ -149,4 +155,25 @@ func TestKubeletAddressDiscovery(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestKubeletCertificateExpiresAndIsRenewed(t *testing.T) {
+	h := newHost(t)
+	h.write("/proc/800/comm", "kubelet\n")
+	h.write("/proc/800/cmdline", "/usr/bin/kubelet\x00--kubeconfig=/etc/kubernetes/kubelet.conf\x00")
+	h.write("/etc/kubernetes/kubelet.conf", "{current-context: c, contexts: [{name: c, context: {user: u}}], users: [{name: u, user: {client-certificate: current.pem}}]}")
+	issue := func(end time.Time) {
+		public, private, err := ed25519.GenerateKey(nil)
+		must.NoError(t, err)
+		template := &x509.Certificate{NotAfter: end}
+		certificate, err := x509.CreateCertificate(rand.Reader, template, template, public, private)
+		must.NoError(t, err)
+		key := pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private})
+		h.write("/etc/kubernetes/current.pem", string(key)+string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certificate})))
+	}
+	p := kubelet(h, serveHealth(t, "127.0.0.1:0", func(http.ResponseWriter, *http.Request) {}))
+	issue(time.Date(2025, 1, 1, 0, 0, 0, 0, time.UTC))
+	expect(t, runProbe(t, p, longTimeout), health.Degraded, runtime.KubeletCertificateExpired, "the certificate in /etc/kubernetes/current.pem expired at 2025-01-01T00:00:00Z")
+	issue(time.Now().AddDate(1, 0, 0))
+	expect(t, runProbe(t, p, longTimeout), health.OK, health.ReasonOK, "the kubelet is healthy")
 }

@@ -36,9 +36,9 @@ const maxNamed = 5
 
 // unitReasons is part of the public API.
 var unitReasons = reasons.Table{
-	{Name: UnitFailed, Severity: reasons.Fatal, Description: "a required unit has failed", Action: "check systemctl status and the journal of the unit named in the message"},
-	{Name: UnitNotActive, Severity: reasons.Fatal, Description: "a required unit is not running: it is stopped, or has exited and is waiting for systemd to restart it", Diagnosis: "check systemctl status of the unit named in the message", Remedy: reasons.Restart("start the unit")},
-	{Name: UnitNotFound, Severity: reasons.Fatal, Description: "a required unit cannot be loaded: it is not installed, is masked, or has an invalid unit file", Action: "install or unmask the unit named in the message, or remove it from the agent's configuration"},
+	{Name: UnitFailed, Severity: reasons.Fatal, StaysOpen: "pods may not need the unit, and other checks cover the kubelet and the runtime", Description: "a required unit has failed", Action: "check systemctl status and the journal of the unit named in the message"},
+	{Name: UnitNotActive, Severity: reasons.Fatal, StaysOpen: "pods may not need the unit, and other checks cover the kubelet and the runtime", Description: "a required unit is not running: it is stopped, or has exited and is waiting for systemd to restart it", Diagnosis: "check systemctl status of the unit named in the message", Remedy: reasons.Restart("start the unit")},
+	{Name: UnitNotFound, Severity: reasons.Fatal, StaysOpen: "pods may not need the unit, and other checks cover the kubelet and the runtime", Description: "a required unit cannot be loaded: it is not installed, is masked, or has an invalid unit file", Action: "install or unmask the unit named in the message, or remove it from the agent's configuration"},
 	{Name: UnitRestarting, Severity: reasons.Degraded, Description: "systemd has restarted a unit at least restartsDegraded times within restartsWindow", Action: "find out in the unit's journal why it exits; the reason clears once the unit has run long enough"},
 	{Name: UnitStuck, Severity: reasons.Degraded, Description: "a unit has been starting or stopping for longer than stuckAfter", Action: "check systemctl status and systemctl list-jobs; the unit may be waiting for another unit"},
 	{Name: OptionalUnitDown, Severity: reasons.Degraded, Description: "an optional unit has failed, is not running, or cannot be loaded", Action: "check systemctl status of the unit named in the message"},

@@ -29,8 +29,8 @@ const (
 
 // mappingsReasons is part of the public API.
 var mappingsReasons = reasons.Table{
-	{Name: MultipathDead, Severity: reasons.Fatal, Description: "a multipath device with one of the node's own filesystems has no working path", Action: "run multipath -ll, and check that the fabric and the storage are up"},
-	{Name: MappingSuspended, Severity: reasons.Fatal, Description: "a device mapper device (LVM, multipath, encryption) has been suspended for more than a minute, which blocks its I/O", Action: "find what suspended it, usually an LVM command that was killed, then run dmsetup resume"},
+	{Name: MultipathDead, Severity: reasons.Fatal, StaysOpen: reasons.AnyStorage, Description: "a multipath device with one of the node's own filesystems has no working path", Action: "run multipath -ll, and check that the fabric and the storage are up"},
+	{Name: MappingSuspended, Severity: reasons.Fatal, StaysOpen: reasons.AnyStorage, Description: "a device mapper device (LVM, multipath, encryption) has been suspended for more than a minute, which blocks its I/O", Action: "find what suspended it, usually an LVM command that was killed, then run dmsetup resume"},
 	{Name: MultipathVolumeDead, External: true, Severity: reasons.Degraded, Description: "a multipath device has no working path, but it contains only pod volumes or is not mounted", Action: "check the storage server and the fabric (multipath -ll); only the pods that use the device are affected"},
 	{Name: MultipathDegraded, Severity: reasons.Degraded, Description: "a multipath device has fewer working paths than expected", Action: "find the failed path with multipath -ll, then check its cable, switch port and controller"},
 	{Name: MappingUnreadable, Severity: reasons.Unknown, Description: "the state of the device mapper could not be read", Action: "see the message; the agent needs the host's /sys"},

@@ -200,7 +200,7 @@ func evaluateStatfs(fsType string, st unix.Statfs_t, err error) (reason, detail 
 		return "", ""
 	case errors.Is(err, probes.ErrHung):
 		return Hung, "statfs hangs"
-	case slices.ContainsFunc(backendErrors, func(e error) bool { return errors.Is(err, e) }):
+	case isAny(err, backendErrors...):
 		return Failing, fmt.Sprintf("statfs: %v", cause(err))
 	default:
 		return Unreadable, fmt.Sprintf("statfs: %v", cause(err))

@@ -94,14 +94,14 @@ func (t table) at(mountpoint string) *mountinfo.Info {
 	return nil
 }
 
-// readOnlyOption returns the option that prevents writes to a mount, or "" if there is none.
+// readOnlyOption returns the option that prevents writes to a mount, or "" if there is none. It is "ro" only without another.
 func (t table) readOnlyOption(m *mountinfo.Info) string {
 	options := strings.Split(m.VFSOptions, ",")
 	if !t.selfNamespace {
 		options = append(options, strings.Split(m.Options, ",")...)
 	}
-	for _, o := range options {
-		if slices.Contains(readOnlyOptions, o) {
+	for _, o := range slices.Backward(readOnlyOptions) {
+		if slices.Contains(options, o) {
 			return o
 		}
 	}

@@ -103,8 +103,7 @@ func (v mountView) find(device uint64) (mount, error) {
 // readOnlyOptions lists the mount options of a filesystem that rejects writes.
 var readOnlyOptions = []string{"ro", "emergency_ro", "shutdown"}
 
-// containingMount returns the mount with the longest mount point that contains path. Of several mounts at that point,
-// it returns the last, which hides the others.
+// containingMount returns the innermost mount of a table that contains path.
 func containingMount(table []byte, path string) (*mountinfo.Info, error) {
 	mounts, err := mountinfo.GetMountsFromReader(bytes.NewReader(table), func(m *mountinfo.Info) (skip, stop bool) {
 		return !within(path, m.Mountpoint), false
@@ -112,16 +111,21 @@ func containingMount(table []byte, path string) (*mountinfo.Info, error) {
 	if err != nil {
 		return nil, err
 	}
-	var best *mountinfo.Info
+	if best := innermost(mounts, path); best != nil {
+		return best, nil
+	}
+	return nil, errors.New("no mount point contains the path")
+}
+
+// innermost returns the mount with the longest mount point that contains path, or nil. Of several mounts at that point, it
+// returns the last, which hides the others.
+func innermost(mounts []*mountinfo.Info, path string) (best *mountinfo.Info) {
 	for _, m := range mounts {
-		if best == nil || len(m.Mountpoint) >= len(best.Mountpoint) {
+		if within(path, m.Mountpoint) && (best == nil || len(m.Mountpoint) >= len(best.Mountpoint)) {
 			best = m
 		}
 	}
-	if best == nil {
-		return nil, errors.New("no mount point contains the path")
-	}
-	return best, nil
+	return best
 }
 
 func within(path, mountpoint string) bool {

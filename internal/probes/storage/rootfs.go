@@ -18,7 +18,14 @@ import (
 )
 
 // rootReasons is part of the public API.
-var rootReasons = slices.Concat(reasons.Table{readOnly}, usageReasons, reasons.Table{unreadable, hung, unresponsive})
+var rootReasons = slices.Concat(reasons.Table{closing(readOnly)}, usageReasons, reasons.Table{unreadable, hung, unresponsive})
+
+// closing returns a shared reason for a filesystem without which no pod can start.
+func closing(r reasons.Reason) reasons.Reason {
+	r.Closes = true
+	r.StaysOpen = ""
+	return r
+}
 
 // RootOptions configures the root-filesystem check. A threshold of 0 is disabled. As in df, percentages exclude the
 // blocks reserved for root.
@@ -85,7 +92,7 @@ func (p *rootProbe) Run(ctx context.Context) health.Result {
 		return result
 	}
 	seen := []uint64{at.device}
-	known, guessed := hostlayout.DataDirs(p.host)
+	known, guessed := hostlayout.ReadDirs(p.host).Data()
 	for i, dir := range slices.Concat(known, guessed) {
 		path, at, err := p.locate(dir)
 		if errors.Is(err, fs.ErrNotExist) || err == nil && (slices.Contains(seen, at.device) || at.readOnly != "") {

@@ -65,5 +65,6 @@ var declarations = sync.OnceValue(func() map[string]declaration {
 	return byName
 })
 
-// Reason returns a reason without its description, or the zero value if no check declares it. It means the same in every check.
+// Reason returns a reason without its description, or the zero value if no check declares it. Only Closes can differ
+// between checks.
 func Reason(name string) reasons.Reason { return declarations()[name].reason }

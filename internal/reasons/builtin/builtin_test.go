@@ -36,9 +36,18 @@ func TestReasonMeansTheSameInEveryCheck(t *testing.T) {
 	for _, k := range Kinds() {
 		for _, r := range k.Reasons {
 			first := Reason(r.Name)
+			first.Closes = r.Closes
 			if r != first {
 				t.Errorf("check %s declares %+v, and another %+v", k.Name, r, first)
 			}
+		}
+	}
+}
+
+func TestSharedReasonClosesOnlyInTheCheckThatDeclaresIt(t *testing.T) {
+	for check, want := range map[string]string{"root-filesystem": fettlev1alpha1.ConditionNoServiceNeeded, "filesystems": "", "my-mount": ""} {
+		if got := ClosingCondition(fettlev1alpha1.HostCheck{Check: check, Status: "fatal", Reason: "FilesystemReadOnly"}); got != want {
+			t.Errorf("%s: got %q, want %q", check, got, want)
 		}
 	}
 }

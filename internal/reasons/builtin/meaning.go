@@ -28,16 +28,17 @@ func IsLowered(c fettlev1alpha1.HostCheck) bool {
 // IsGPUHardware reports whether a reason shows a broken GPU, which no driver can explain.
 func IsGPUHardware(reason string) bool {
 	d := declarations()[reason]
-	return d.reason.HardwareCondition(d.kind.Condition) == fettlev1alpha1.ConditionGPUHardwareHealthy
+	return d.reason.ClosingCondition(d.kind.Condition) == fettlev1alpha1.ConditionGPUHardwareHealthy
 }
 
-// HardwareCondition returns the condition for hardware that a check sets to False, or "".
-func HardwareCondition(c fettlev1alpha1.HostCheck) string {
-	if !ClassOf(c).OfHardware() {
+// ClosingCondition returns the condition that a check sets to False besides its own, or "".
+func ClosingCondition(c fettlev1alpha1.HostCheck) string {
+	d := declarations()[c.Reason]
+	d.reason.Closes = kindOf(c.Check).Reasons.Find(c.Reason).Closes // it depends on what the check examines
+	if !d.reason.ClosesAs(ClassOf(c)) {
 		return ""
 	}
-	d := declarations()[c.Reason]
-	return d.reason.HardwareCondition(d.kind.Condition)
+	return d.reason.ClosingCondition(d.kind.Condition)
 }
 
 // FalseConditions returns the node conditions that a check sets to False.
@@ -45,19 +46,27 @@ func FalseConditions(c fettlev1alpha1.HostCheck) (types []string) {
 	if reasons.Severity(c.Status) == reasons.Fatal {
 		types = append(types, fettlev1alpha1.ConditionHealthy, c.Condition)
 	}
-	return slices.DeleteFunc(append(types, HardwareCondition(c)), func(name string) bool { return name == "" })
+	return slices.DeleteFunc(append(types, ClosingCondition(c)), func(name string) bool { return name == "" })
 }
 
 // CheckDuring returns what the check of a recorded fault has reported. A record has neither the verdict nor the condition, so they
 // are the defaults for its reason and class.
 func CheckDuring(f fettlev1alpha1.HostFault) fettlev1alpha1.HostCheck {
 	d := declarations()[f.Reason]
-	if i := slices.IndexFunc(Kinds(), func(k Kind) bool { return k.Name == f.Check }); i >= 0 {
-		d.kind = Kinds()[i]
+	if kind := kindOf(f.Check); kind.Name != "" {
+		d.kind = kind
 	}
 	verdict := reasons.Fatal
 	if !f.Class.StopsJobs() || d.reason.Severity == reasons.Degraded {
 		verdict = reasons.Degraded
 	}
 	return fettlev1alpha1.HostCheck{Check: f.Check, Status: string(verdict), Reason: f.Reason, Class: f.Class, Since: f.Start, Condition: d.kind.Condition}
+}
+
+// kindOf returns the kind that has the name of a check, or the zero value.
+func kindOf(check string) Kind {
+	if i := slices.IndexFunc(Kinds(), func(k Kind) bool { return k.Name == check }); i >= 0 {
+		return Kinds()[i]
+	}
+	return Kind{}
 }

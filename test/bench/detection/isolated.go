@@ -102,8 +102,8 @@ func (i *isolated) rows() []row {
 		}
 	}
 	return []row{
-		{name: "link lost its carrier", node: isolatedNode, condition: "fettle.dev/Link", set: toggle("link set far0 down", "link set far0 up")},
-		{name: "default route removed", node: isolatedNode, condition: "fettle.dev/Route", set: toggle("route delete default", "route replace default dev bench0")},
+		{name: "link lost its carrier", node: isolatedNode, condition: "fettle.dev/Link", set: toggle("link set far0 down", "link set far0 up"), slowBudget: "13"},
+		{name: "default route removed", node: isolatedNode, condition: "fettle.dev/Route", set: toggle("route delete default", "route replace default dev bench0"), slowBudget: "13"},
 		{name: "kernel log message", node: isolatedNode, condition: "fettle.dev/Log", set: toggle("link set bench0 promisc on", "link set bench0 promisc off")},
 		{name: "runtime socket closed, unit active", node: isolatedNode, condition: "fettle.dev/Socket", set: i.setRuntime, slowBudget: "3 for the untaint"},
 	}

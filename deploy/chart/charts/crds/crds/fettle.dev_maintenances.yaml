@@ -1241,10 +1241,11 @@ spec:
                       description: faulty is true if the old part is one of faultyParts.
                       type: boolean
                     kind:
-                      description: kind is GPU, RDMACard or System.
+                      description: kind is GPU, RDMACard, Disk or System.
                       enum:
                       - GPU
                       - RDMACard
+                      - Disk
                       - System
                       type: string
                     new:
@@ -1461,8 +1462,8 @@ spec:
                       properties:
                         address:
                           description: |-
-                            address is the PCI address, as in the subjects of checks. Another device may have taken the address and the name of a
-                            missing one.
+                            address is the PCI address or the SCSI address, as in the subjects of checks. Another device may have taken the address and
+                            the name of a missing one.
                           maxLength: 64
                           type: string
                         firmware:
@@ -1470,10 +1471,11 @@ spec:
                           maxLength: 64
                           type: string
                         kind:
-                          description: kind is GPU or RDMACard.
+                          description: kind is GPU, RDMACard or Disk.
                           enum:
                           - GPU
                           - RDMACard
+                          - Disk
                           - System
                           type: string
                         model:
@@ -1481,8 +1483,8 @@ spec:
                           maxLength: 64
                           type: string
                         name:
-                          description: name is the name of the RDMA device, such as
-                            mlx5_3.
+                          description: name is the name of the RDMA device or the
+                            disk, such as mlx5_3 or nvme0n1.
                           maxLength: 64
                           type: string
                         partNumber:
@@ -1633,8 +1635,8 @@ spec:
                       properties:
                         address:
                           description: |-
-                            address is the PCI address, as in the subjects of checks. Another device may have taken the address and the name of a
-                            missing one.
+                            address is the PCI address or the SCSI address, as in the subjects of checks. Another device may have taken the address and
+                            the name of a missing one.
                           maxLength: 64
                           type: string
                         firmware:
@@ -1642,10 +1644,11 @@ spec:
                           maxLength: 64
                           type: string
                         kind:
-                          description: kind is GPU or RDMACard.
+                          description: kind is GPU, RDMACard or Disk.
                           enum:
                           - GPU
                           - RDMACard
+                          - Disk
                           - System
                           type: string
                         model:
@@ -1653,8 +1656,8 @@ spec:
                           maxLength: 64
                           type: string
                         name:
-                          description: name is the name of the RDMA device, such as
-                            mlx5_3.
+                          description: name is the name of the RDMA device or the
+                            disk, such as mlx5_3 or nvme0n1.
                           maxLength: 64
                           type: string
                         partNumber:

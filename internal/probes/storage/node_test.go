@@ -1,0 +1,405 @@
+package storage
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"maps"
+	"os"
+	"path"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/fettle-dev/fettle/internal/health"
+	"github.com/fettle-dev/fettle/internal/host/kmsg"
+	"github.com/fettle-dev/fettle/internal/probes"
+	"github.com/fettle-dev/fettle/internal/probes/inventory"
+	"github.com/fettle-dev/fettle/test/must"
+)
+
+const (
+	kubeletDir = "/var/lib/kubelet"
+	imageDir   = "/var/lib/containerd"
+)
+
+// Linux 6.12 has logged these lines in a VM.
+const (
+	mediumError = "critical medium error, dev nvme1n1, sector 41392 op 0x1:(WRITE) flags 0x800 phys_seg 16 prio class 2"
+	lostWrite   = "Buffer I/O error on dev nvme1n1, logical block 0, lost sync page write"
+	ext4Error   = "EXT4-fs error (device nvme1n1): trigger_test_error:129: comm dash: test"
+)
+
+// diskHost is a node with the root on nvme0n1 and three more disks. Its sysfs has the layout of Linux 6.12.
+type diskHost struct {
+	sysfs
+	// mounts has the rest of a line of the mount table, by mount point, and devices the directories of the block devices.
+	mounts, devices map[string]string
+	errors          map[string]error
+	log             []string
+	boots           int
+	env             probes.Env
+	probe           *nodeProbe
+	last            health.Result
+}
+
+func newDiskHost(t *testing.T) *diskHost {
+	h := &diskHost{sysfs: newSysfs(t), mounts: map[string]string{}, devices: map[string]string{}, errors: map[string]error{}}
+	for _, dir := range []string{kubeletDir, imageDir, "/var/log/pods", "/run", "/sys/dev/block"} {
+		must.NoError(t, os.MkdirAll(h.dir+dir, 0o755))
+	}
+	for slot := range 4 {
+		h.insert(slot, fmt.Sprint("SERIAL-", slot))
+	}
+	h.mounts["/"] = "0:1 / / rw - btrfs /dev/nvme0n1 rw" // the device number of Btrfs need not be the directory's
+	h.mounts["/run"] = "0:2 / /run rw - tmpfs tmpfs rw"
+	h.env = probes.Env{Host: h.host, StateDir: t.TempDir(), Replacements: &probes.Replacements{}}
+	h.reboot()
+	return h
+}
+
+func (h *diskHost) addDevice(name, dir string) {
+	h.devices[name] = dir
+	h.set(dir, "size", "655360", "ro", "0")
+	for _, link := range []string{"/sys/block/" + name, "/sys/class/block/" + name, "/sys/dev/block/" + numberOf(name)} {
+		h.remove(link)
+		h.link(link, dir)
+	}
+}
+
+func numberOf(device string) string {
+	return fmt.Sprint("259:", slices.Index([]string{"nvme0n1", "nvme1n1", "nvme2n1", "nvme3n1", "nvme1n1p1", "md0", "dm-0", "dm-1"}, device))
+}
+
+func (h *diskHost) insert(slot int, serial string) {
+	controller := fmt.Sprintf("/sys/devices/pci0000:00/0000:00:1%d.0/0000:0%d:00.0/nvme/nvme%d", slot, slot+1, slot)
+	name := fmt.Sprintf("nvme%dn1", slot)
+	h.set(controller, "serial", serial+"    ", "model", "QEMU NVMe Ctrl", "state", "live")
+	h.set(fmt.Sprint("/sys/bus/pci/slots/", slot), "address", fmt.Sprintf("0000:0%d:00", slot+1))
+	h.addDevice(name, controller+"/"+name)
+	h.link(controller+"/"+name+"/device", controller)
+}
+
+// pull leaves the links of stacked devices dangling, as the kernel does.
+func (h *diskHost) pull(name string) {
+	h.remove(path.Dir(h.devices[name]))
+	for _, link := range []string{"/sys/block/" + name, "/sys/class/block/" + name, "/sys/dev/block/" + numberOf(name)} {
+		h.remove(link)
+	}
+}
+
+// stack builds an array of a level, or a logical volume of a name.
+func (h *diskHost) stack(name, kind string, lower ...string) {
+	dir := "/sys/devices/virtual/block/" + name
+	h.remove(dir)
+	h.addDevice(name, dir)
+	h.set(dir, map[bool]string{true: "md/level", false: "dm/name"}[name == "md0"], kind)
+	for _, device := range lower {
+		h.link(dir+"/slaves/"+device, h.devices[device])
+		h.set(h.devices[device], "holders/"+name, "")
+	}
+}
+
+// mount also lists the mount in fstab, with nofail.
+func (h *diskHost) mount(device, dir string) {
+	h.mounts[dir] = fmt.Sprintf("%s / %s rw,relatime - ext4 /dev/%s rw", numberOf(device), dir, device)
+	h.set("/etc", "fstab", "LABEL=data "+dir+" ext4 nofail 0 0")
+	delete(h.errors, dir)
+	h.run()
+}
+
+func (h *diskHost) reboot() {
+	h.boots++
+	h.set("/proc/sys/kernel/random", "boot_id", fmt.Sprint(h.boots))
+	maps.DeleteFunc(h.mounts, func(dir, _ string) bool { return dir != "/" && dir != "/run" })
+	clear(h.errors)
+	h.log = nil
+}
+
+// run starts a new agent each time, so that every step also tests the stored state.
+func (h *diskHost) run() {
+	var table string
+	for _, dir := range slices.Sorted(maps.Keys(h.mounts)) {
+		table += "1 1 " + h.mounts[dir] + "\n"
+	}
+	h.set("/proc/1", "mountinfo", strings.TrimSpace(table))
+	saved, err := kmsg.ReadSaved(strings.NewReader("[    1.000000] " + strings.Join(append([]string{"Linux version 6.12"}, h.log...), "\n[    2.000000] ") + "\n"))
+	must.NoError(h.t, err)
+	defer saved.Close()
+	log := slog.New(slog.DiscardHandler)
+	h.env.KernelLog = kmsg.Replay(saved, log)
+	defer h.env.KernelLog.Close()
+	h.env.Inventory = inventory.Open(h.env.StateDir, h.host, log)
+	h.probe = newNodeProbe(h.env)
+	h.probe.tester.write = func(dir, _ string) (writeState, error) {
+		if err := h.errors[path.Join("/", strings.TrimPrefix(dir, h.dir))]; err != nil {
+			return stateAfter(err), err
+		}
+		return writable, nil
+	}
+	h.last = h.probe.Run(h.t.Context())
+	must.NoError(h.t, Node.ValidateResult(h.last))
+}
+
+// expect takes the reason and the subjects, and "remembered" if a release can end the fault.
+func (h *diskHost) expect(want string) {
+	h.t.Helper()
+	h.run()
+	got := strings.Join(append([]string{h.last.Reason}, h.last.Subjects.List()...), " ")
+	if h.last.Remembered {
+		got += " remembered"
+	}
+	if got != want {
+		h.t.Fatalf("got %q, want %q: %s", got, want, h.last.Message)
+	}
+}
+
+const (
+	healthy        = health.ReasonOK
+	dataDisk       = DataDiskFailed + " 0000:02:00.0"
+	rememberedDisk = dataDisk + " remembered"
+)
+
+func TestNodeStorage(t *testing.T) {
+	loseImageDisk := func(h *diskHost) {
+		h.mount("nvme1n1", imageDir)
+		h.pull("nvme1n1")
+		h.errors[imageDir] = unix.EIO
+		h.expect(dataDisk)
+	}
+	for name, test := range map[string]func(*diskHost){
+		"a filesystem fails while the table shows rw": func(h *diskHost) {
+			h.mount("nvme1n1", kubeletDir)
+			h.errors[kubeletDir] = unix.EROFS
+			h.log = []string{ext4Error}
+			h.expect(DataFilesystemFailed + " " + kubeletDir)
+			h.mount("nvme1n1", kubeletDir)
+			h.expect(healthy)
+		},
+		"a root that holds the data fails": func(h *diskHost) {
+			h.errors["/"] = unix.EIO
+			h.expect(DataFilesystemFailed + " /")
+		},
+		"a root without data fails": func(h *diskHost) {
+			h.mount("nvme1n1", "/var")
+			h.mounts["/"] = "0:1 / / rw - btrfs /dev/nvme0n1 ro"
+			h.expect(SystemFilesystemFailed + " /")
+		},
+		"a root is read-only by design": func(h *diskHost) {
+			h.mounts["/"] = "0:1 / / ro - btrfs /dev/nvme0n1 ro"
+			h.errors["/"] = unix.EROFS
+			h.mount("nvme1n1", "/var")
+			h.expect(healthy)
+		},
+		"the disk of the logs fails": func(h *diskHost) {
+			h.mount("nvme1n1", "/var/log")
+			h.pull("nvme1n1")
+			h.expect(SystemDiskFailed + " 0000:02:00.0")
+		},
+		"the runtime's state is full": func(h *diskHost) {
+			h.errors["/run"] = unix.ENOSPC
+			h.expect(SystemFilesystemFull + " /run")
+		},
+		"the kubelet manages its space, also through another mount": func(h *diskHost) {
+			h.mount("nvme1n1", kubeletDir)
+			h.mount("nvme1n1", "/var/log/pods")
+			h.errors[kubeletDir] = unix.ENOSPC
+			h.errors["/var/log/pods"] = unix.EDQUOT
+			h.expect(healthy)
+		},
+		"the agent has no file handles": func(h *diskHost) {
+			h.errors["/"] = unix.ENFILE
+			h.expect(Unreadable + " /")
+		},
+		"a pod's volume and a scratch disk fail": func(h *diskHost) {
+			h.mount("nvme1n1", kubeletDir+"/pods/1/volumes/a/b")
+			h.mount("nvme2n1", "/scratch")
+			h.pull("nvme1n1")
+			h.pull("nvme2n1")
+			h.expect(healthy)
+		},
+		"a file server holds the images": func(h *diskHost) {
+			h.mounts[imageDir] = "0:9 / " + imageDir + " rw - nfs4 filer:/images rw"
+			h.errors[imageDir] = unix.EIO
+			h.expect(healthy)
+		},
+		"a disk fails writes": func(h *diskHost) {
+			h.mount("nvme1n1", imageDir)
+			h.log = []string{mediumError}
+			h.expect(healthy)
+			h.errors[imageDir] = unix.EIO
+			h.expect(dataDisk)
+			if !strings.Contains(string(h.last.KernelLog), mediumError) {
+				h.t.Errorf("the evidence is %q", h.last.KernelLog)
+			}
+			h.reboot()
+			h.expect(rememberedDisk)
+			h.mount("nvme1n1", imageDir)
+			h.expect(healthy)
+		},
+		"a disk vanishes for good": func(h *diskHost) {
+			loseImageDisk(h)
+			h.reboot()
+			h.expect(rememberedDisk)
+			h.reboot()
+			h.expect(rememberedDisk)
+			if d := h.env.Inventory.Disks()[1]; d.Serial != "SERIAL-1" || d.Slot != "1" || d.Failure != inventory.Vanished {
+				h.t.Errorf("the inventory has %+v", d)
+			}
+		},
+		"a new disk is not enough until it is mounted": func(h *diskHost) {
+			loseImageDisk(h)
+			h.reboot()
+			h.insert(1, "NEW")
+			h.expect(rememberedDisk)
+			h.mount("nvme1n1", imageDir)
+			h.expect(healthy)
+		},
+		"the filesystem moves to another disk": func(h *diskHost) {
+			loseImageDisk(h)
+			h.mount("nvme2n1", imageDir)
+			h.expect(healthy)
+		},
+		"a release": func(h *diskHost) {
+			loseImageDisk(h)
+			h.reboot()
+			h.env.Replacements.Add(probes.ReleasedPart("0000:02:00.0"))
+			h.expect(healthy)
+			h.expect(healthy)
+		},
+		"the disk of a partition vanishes": func(h *diskHost) {
+			h.addDevice("nvme1n1p1", h.devices["nvme1n1"]+"/nvme1n1p1")
+			h.set(h.devices["nvme1n1p1"], "partition", "1")
+			h.mount("nvme1n1p1", imageDir)
+			h.pull("nvme1n1")
+			h.expect(dataDisk)
+		},
+		"a disk vanishes before the agent starts": func(h *diskHost) {
+			h.pull("nvme1n1")
+			h.mount("nvme1n1", imageDir)
+			h.expect(DataDiskFailed + " nvme1n1")
+		},
+		"a disk does not return from a reboot": func(h *diskHost) {
+			h.mount("nvme1n1", imageDir)
+			h.reboot()
+			h.pull("nvme1n1")
+			h.expect(rememberedDisk)
+		},
+		"a disk is taken out with its line in fstab": func(h *diskHost) {
+			h.mount("nvme1n1", imageDir)
+			h.reboot()
+			h.remove("/etc/fstab")
+			h.pull("nvme1n1")
+			h.expect(healthy)
+		},
+		"a cloud gives the host new local disks": func(h *diskHost) {
+			h.mount("nvme1n1", imageDir)
+			h.reboot()
+			h.pull("nvme1n1")
+			h.insert(1, "NEW")
+			h.expect(healthy)
+		},
+		"a disk leaves use without errors": func(h *diskHost) {
+			h.mount("nvme1n1", imageDir)
+			delete(h.mounts, imageDir)
+			h.pull("nvme1n1")
+			h.expect(healthy)
+			h.reboot()
+			h.expect(healthy)
+		},
+		"systemd unmounts a disk that has vanished": func(h *diskHost) {
+			h.mount("nvme1n1", imageDir)
+			delete(h.mounts, imageDir)
+			h.pull("nvme1n1")
+			h.log = []string{lostWrite}
+			h.expect(rememberedDisk)
+		},
+		"a volume loses one of its disks, and still takes the test's write": func(h *diskHost) {
+			h.stack("dm-0", "data-kubelet", "nvme1n1", "nvme2n1")
+			h.mount("dm-0", kubeletDir)
+			h.set(path.Dir(h.devices["nvme1n1"]), "state", "resetting")
+			h.expect(healthy)
+			h.set(path.Dir(h.devices["nvme1n1"]), "state", "dead")
+			h.expect(dataDisk)
+			h.pull("nvme1n1")
+			h.expect(dataDisk)
+		},
+		"a mirror under a volume loses one disk, and then the other": func(h *diskHost) {
+			h.stack("md0", "raid1", "nvme1n1", "nvme2n1")
+			h.stack("dm-0", "data-images", "md0")
+			h.mount("dm-0", imageDir)
+			h.pull("nvme2n1")
+			h.expect(healthy)
+			h.pull("nvme1n1")
+			h.errors[imageDir] = unix.EIO
+			h.expect(dataDisk + " nvme2n1")
+		},
+		"a mirror of LVM loses a disk": func(h *diskHost) {
+			h.stack("dm-1", "data-images_rimage_0", "nvme1n1")
+			h.stack("dm-0", "data-images", "dm-1")
+			h.mount("dm-0", imageDir)
+			h.pull("nvme1n1")
+			h.expect(healthy)
+		},
+		"a stripe is rebuilt": func(h *diskHost) {
+			h.stack("md0", "raid0", "nvme1n1", "nvme2n1")
+			h.mount("md0", kubeletDir)
+			h.pull("nvme1n1")
+			h.expect(dataDisk)
+			delete(h.mounts, kubeletDir)
+			h.insert(1, "NEW")
+			h.expect(rememberedDisk)
+			h.stack("md0", "raid0", "nvme1n1", "nvme2n1")
+			h.expect(healthy)
+		},
+		"a runtime that has stopped no longer shows its directory": func(h *diskHost) {
+			h.set("/etc/containerd", "config.toml", "root = '/data/images'")
+			h.set("/data/images", "meta.db", "")
+			h.mount("nvme1n1", "/data")
+			h.remove("/etc/containerd")
+			h.errors["/data"] = unix.EIO
+			h.expect(DataFilesystemFailed + " /data")
+		},
+	} {
+		t.Run(name, func(t *testing.T) { test(newDiskHost(t)) })
+	}
+}
+
+func TestSlowWriteCountsAfterFiveMinutes(t *testing.T) {
+	h := newDiskHost(t)
+	h.run()
+	synctest.Test(t, func(t *testing.T) {
+		p := newNodeProbe(probes.Env{Host: h.host})
+		thawed := make(chan struct{})
+		p.tester.write = func(string, string) (writeState, error) {
+			<-thawed
+			return writable, nil
+		}
+		expectAfter := func(wait time.Duration, want string) {
+			t.Helper()
+			time.Sleep(wait)
+			ctx, cancel := context.WithTimeout(t.Context(), Node.Timeout)
+			defer cancel()
+			if got := p.Run(ctx); got.Reason != want {
+				t.Errorf("got %+v, want %s", got, want)
+			}
+		}
+		expectAfter(0, healthy)
+		expectAfter(4*time.Minute, healthy)
+		expectAfter(time.Minute, SystemFilesystemFailed)
+		close(thawed)
+		expectAfter(time.Minute, healthy)
+	})
+}
+
+func TestWriteLeavesNoFile(t *testing.T) {
+	dir := t.TempDir()
+	state, err := tryWriting(dir, "")
+	if entries, _ := os.ReadDir(dir); state != writable || err != nil || len(entries) > 0 {
+		t.Errorf("got the state %d, %v, and the files %v", state, err, entries)
+	}
+}
