@@ -142,7 +142,7 @@ func TestUpgradeLeavesTheUsersObjects(t *testing.T) {
 	})
 }
 
-// upgradeWithCRDs upgrades from 704b3b14. Helm 3 has installed its CRDs outside the release, so a Job upgrades them.
+// upgradeWithCRDs upgrades from 704b3b14 or later. Helm 3 has installed its CRDs outside the release, so a Job upgrades them.
 func (c *cluster) upgradeWithCRDs(t *testing.T, flags ...string) {
 	t.Helper()
 	if !c.helm.V3 {
@@ -174,5 +174,20 @@ func TestUpgradeOfReleaseThatOwnsItsObjects(t *testing.T) {
 
 		c.upgrade(t)
 		c.expect(t, fanSilence, "{.spec.reason}", "FanFailed")
+	})
+}
+
+func TestUpgradeOfLastReleaseAddsTheRulesForHosts(t *testing.T) {
+	tier.BeyondCI(t)
+	onEachHelm(t, func(t *testing.T, c *cluster) {
+		c.installRelease(t, "44fdc58c")
+		uids := c.fieldsOfObjects(t, "metadata.uid")
+		expectStillTainted := c.taintBrokenNode(t)
+
+		c.upgradeWithCRDs(t)
+		expectTexts(t, c.get(t, repairPolicy, "{.spec.rules}"), true, "service-filesystem", "service-kernel", "DataDiskFailed")
+		c.expectBudgetAndMode(t, "30% DryRun")
+		c.expectFieldsOfObjects(t, "metadata.uid", uids)
+		expectStillTainted(t)
 	})
 }

@@ -57,7 +57,10 @@ func startStorage(t *testing.T) *storage {
 	must.NoError(t, programs.Make("image"))
 	s := stack.ForTest(t, stack.Options{
 		Scheduler: true, HostAliases: map[string]string{nodeName: "127.0.0.1"},
-		HelmFlags: []string{"--set=exampleRules.enabled=true,hardwareService.enabled=true,repairPolicy.spec.mode=Automatic"},
+		HelmFlags: []string{
+			"--set=exampleRules.enabled=true,hardwareService.enabled=true,repairPolicy.spec.mode=Automatic",
+			`--set-json=repairPolicy.ruleOverrides={"service-filesystem":{"steps":[{"reboot":{},"timeout":"2m"}]}}`, // see breakRoot
+		},
 	})
 	dir := t.TempDir()
 	monitor := filepath.Join(dir, "monitor")
@@ -171,7 +174,7 @@ func (s *storage) pullImageDisk(t *testing.T) {
 	must.NoError(t, err)
 	s.pull(t, imageDisk)
 	await.Within(waitTimeout).For(t, "the taint", s.isClosedFor("DataDiskFailed"))
-	await.Within(waitTimeout).For(t, "the ticket", s.prints(t, "ticket "+nodeName, "Quarantined", "DataDiskFailed", imageDisk, disk.Address, "slot "+disk.Slot))
+	await.Within(waitTimeout).For(t, "the ticket", s.prints(t, "ticket "+nodeName, "Quarantined since", "DataDiskFailed", imageDisk, disk.Address, "slot "+disk.Slot))
 }
 
 func (s *storage) rebootAndRelease(t *testing.T) {
@@ -179,14 +182,15 @@ func (s *storage) rebootAndRelease(t *testing.T) {
 	_, err := s.vm.Reboot(t.Context())
 	must.NoError(t, err)
 	await.Within(waitTimeout).For(t, "the new agent", s.newAgentReported(before.ID, s.node(t)), s.isClosedFor("DataDiskFailed"),
-		s.prints(t, "ticket "+nodeName, "Quarantined", imageDisk, "mount the filesystem again"))
+		s.prints(t, "ticket "+nodeName, "Quarantined since", imageDisk, "mount the filesystem again"))
 	must.NoError(t, s.prints(t, "release "+nodeName+" --yes", "released")(t.Context()))
 	await.Within(waitTimeout).For(t, "the node to return", s.TakesPods(nodeName, true))
 }
 
-// breakRoot leaves the mount table at "rw". The pod may not write to the host's root, which now holds the images.
+// breakRoot leaves the mount table at "rw". The pod may not write to the host's root, which now holds the images. The agent
+// cannot record a reboot there either, so that step times out.
 func (s *storage) breakRoot(t *testing.T) {
 	s.guest(t, "sh", "-c", "echo test >/sys/fs/ext4/vda/trigger_fs_error; grep /dev/vda /proc/mounts")
-	await.Within(waitTimeout).For(t, "the taint", s.isClosedFor(""), s.prints(t, "why "+nodeName, "DataFilesystemFailed"))
-	await.Within(3*waitTimeout).For(t, "the ticket", s.prints(t, "ticket "+nodeName, "Quarantined", "DataFilesystemFailed"))
+	await.Within(waitTimeout).For(t, "the taint", s.isClosedFor("DataFilesystemFailed"))
+	await.Within(2*waitTimeout).For(t, "the ticket", s.prints(t, "ticket "+nodeName, "Quarantined since", "rule default/service-filesystem"))
 }
