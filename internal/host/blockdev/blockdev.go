@@ -28,7 +28,11 @@ func Mounts(host *hostfs.Root) ([]*mountinfo.Info, error) {
 func MountedFrom(host *hostfs.Root, mounts []*mountinfo.Info, disks ...string) []*mountinfo.Info {
 	names := stackedOn(host, disks)
 	return slices.DeleteFunc(slices.Clone(mounts), func(m *mountinfo.Info) bool {
-		return !slices.Contains(names, m.Source) && !slices.Contains(names, fmt.Sprintf("%d:%d", m.Major, m.Minor))
+		if !slices.Contains(names, m.Source) && !slices.Contains(names, fmt.Sprintf("%d:%d", m.Major, m.Minor)) {
+			return true
+		}
+		_, isMirrored := findBtrfs(host, m)
+		return isMirrored
 	})
 }
 
@@ -52,9 +56,8 @@ func stackedOn(host *hostfs.Root, disks []string) (names []string) {
 				names = append(names, prefix+strings.TrimSpace(string(content)))
 			}
 		}
-		partitions := slices.DeleteFunc(Entries(host, dir), func(name string) bool { return !strings.HasPrefix(name, disks[i]) })
 		holders := slices.DeleteFunc(Entries(host, dir+"/holders"), func(name string) bool { return isRedundant(host, "/sys/class/block/"+name) })
-		for _, name := range append(partitions, holders...) {
+		for _, name := range append(partitionsOf(host, dir), holders...) {
 			if !slices.Contains(disks, name) {
 				disks = append(disks, name)
 			}

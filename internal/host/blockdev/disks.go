@@ -64,7 +64,7 @@ type Member struct {
 	State State
 	// Redundant is true if the filesystem may work without the disk.
 	Redundant bool
-	// Held is true if a RAID or LVM device is built on the disk.
+	// Held is true if a RAID or LVM device is built on the disk or on one of its partitions.
 	Held bool
 }
 
@@ -78,10 +78,10 @@ func Under(host *hostfs.Root, m *mountinfo.Info, known []Disk) []Member {
 	switch {
 	case m.Major != 0 && exists(host, "/sys/dev/block"):
 		w.visit(fmt.Sprintf("/sys/dev/block/%d:%d", m.Major, m.Minor), path.Base(m.Source), false, 0)
-	case m.FSType == "btrfs": // its device number is virtual, and it can have mirrors of its own
-		source, _ := host.Resolve(m.Source) // an unknown source has no disks
-		if link := "/sys/class/block/" + path.Base(source); exists(host, link) {
-			w.visit(link, "", true, 0)
+	case m.FSType == "btrfs": // its device number is virtual
+		dir, redundant := findBtrfs(host, m)
+		for _, name := range Entries(host, dir+"/devices") {
+			w.visit(dir+"/devices/"+name, name, redundant, 0)
 		}
 	}
 	return w.members
@@ -140,7 +140,7 @@ func (w *walker) add(dir string, redundant bool) {
 		w.members[i].Redundant = w.members[i].Redundant && redundant
 		return
 	}
-	held := len(Entries(w.host, dir+"/holders")) > 0
+	held := slices.ContainsFunc(append(partitionsOf(w.host, dir), "."), func(part string) bool { return len(Entries(w.host, path.Join(dir, part, "holders"))) > 0 })
 	w.members = append(w.members, Member{Disk: w.identify(dir, device), State: stateOf(w.host, dir), Redundant: redundant, Held: held})
 }
 
@@ -217,6 +217,25 @@ func isRedundant(host *hostfs.Root, dir string) bool {
 		return strings.HasPrefix(attribute(host, dir+"/dm/uuid"), "mpath-") || mirrorLeg.MatchString(attribute(host, dir+"/dm/name"))
 	}
 	return slices.Contains([]string{"raid1", "raid4", "raid5", "raid6", "raid10"}, attribute(host, dir+"/md/level"))
+}
+
+// findBtrfs returns the directory of a mounted Btrfs in sysfs, and whether it stores its data redundantly. The directory of an
+// unknown one has no devices.
+func findBtrfs(host *hostfs.Root, m *mountinfo.Info) (dir string, redundant bool) {
+	const all = "/sys/fs/btrfs"
+	source, _ := host.Resolve(m.Source) // an unknown source matches no device
+	for _, uuid := range Entries(host, all) {
+		if dir := path.Join(all, uuid); slices.Contains(Entries(host, dir+"/devices"), path.Base(source)) {
+			profiles := Entries(host, dir+"/allocation/data")
+			return dir, slices.ContainsFunc(profiles, func(name string) bool { return strings.HasPrefix(name, "raid") && name != "raid0" })
+		}
+	}
+	return all, false
+}
+
+// partitionsOf returns the names of the partitions of the block device in a directory.
+func partitionsOf(host *hostfs.Root, dir string) []string {
+	return slices.DeleteFunc(Entries(host, dir), func(name string) bool { return !strings.HasPrefix(name, path.Base(dir)) })
 }
 
 // attribute returns the content of a file in sysfs, or "" if it cannot be read.

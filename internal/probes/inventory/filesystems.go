@@ -14,7 +14,9 @@ type Filesystem struct {
 	HoldsData bool `json:"holdsData,omitempty"`
 	// BootID is the boot in which it was last mounted.
 	BootID string `json:"bootID,omitempty"`
-	Disks  []Disk `json:"disks"`
+	Disks  []Disk `json:"disks,omitempty"`
+	// Failed is true if it has rejected writes although it was mounted as writable, and no disk explains that.
+	Failed bool `json:"failed,omitempty"`
 }
 
 // Disk is a disk under a Filesystem.

@@ -11,7 +11,13 @@ import (
 
 const cardsBaseline = "interfaces/cards"
 
-// card is the hardware under a required interface. Its JSON form is stored for one boot.
+// savedCards is stored for one boot.
+type savedCards struct {
+	Uplinks []string `json:"uplinks,omitempty"`
+	Cards   []card   `json:"cards,omitempty"`
+}
+
+// card is the hardware under a required interface.
 type card struct {
 	// Interface is the card's own, and Required is that or one above it, such as a VLAN. Bond has it as a member, or is "".
 	Interface string `json:"interface"`

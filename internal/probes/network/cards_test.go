@@ -1,12 +1,15 @@
 package network
 
 import (
+	"log/slog"
 	"os"
 	"strings"
 	"testing"
 
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
+	"github.com/fettle-dev/fettle/internal/probes"
+	"github.com/fettle-dev/fettle/internal/probes/baselines"
 	"github.com/fettle-dev/fettle/test/must"
 )
 
@@ -44,6 +47,10 @@ func TestVanishedInterface(t *testing.T) {
 			if !tc.staysOnBus {
 				must.NoError(t, os.Remove(root+"/sys/devices/card-eth0"))
 			}
+			store := baselines.Open(t.TempDir()+"/baselines.json", "boot", slog.New(slog.DiscardHandler))
+			defer store.Close()
+			store.Save(cardsBaseline, savedCards{Uplinks: p.uplinks, Cards: p.cards})
+			p = newInterfacesProbe(probes.Env{Host: host, Baselines: store}, InterfacesOptions{DefaultRoute: true})
 			p.cards = p.followCards(tc.after)
 			r := p.evaluate(append(tc.after, lo()), p.uplinks, p.cards...)
 			if got := strings.Join(append([]string{r.Reason}, r.Subjects.List()...), " "); got != tc.want {

@@ -84,11 +84,18 @@ var Interfaces = probes.Define(probes.Kind{
 	FailureSpacing: blipSpacing,
 }, func() InterfacesOptions {
 	return InterfacesOptions{DefaultRoute: true, Addresses: true}
-}, func(env probes.Env, o InterfacesOptions) probes.Probe {
+}, func(env probes.Env, o InterfacesOptions) probes.Probe { return newInterfacesProbe(env, o) })
+
+func newInterfacesProbe(env probes.Env, o InterfacesOptions) *interfacesProbe {
 	p := &interfacesProbe{host: env.Host, baselines: env.Baselines, InterfacesOptions: o}
-	p.baselines.Load(cardsBaseline, &p.cards)
+	var saved savedCards
+	p.baselines.Load(cardsBaseline, &saved)
+	p.cards = saved.Cards
+	if o.DefaultRoute {
+		p.uplinks = saved.Uplinks
+	}
 	return p
-})
+}
 
 // A link that renegotiates is down for a few seconds. A fault must last for three runs within ten seconds, so that two such
 // blips do not count as one.
@@ -126,7 +133,7 @@ func (p *interfacesProbe) Run(context.Context) health.Result {
 	p.uplinks = uplinks(p.uplinks, links, routes)
 	p.filter.Store(p.newFilter(links, p.uplinks))
 	p.cards = p.followCards(links)
-	p.baselines.Save(cardsBaseline, p.cards)
+	p.baselines.Save(cardsBaseline, savedCards{Uplinks: p.uplinks, Cards: p.cards})
 	return p.evaluate(links, p.uplinks, p.cards...)
 }
 

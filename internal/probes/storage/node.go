@@ -35,7 +35,7 @@ const (
 // nodeReasons is part of the public API. It is ordered by priority.
 var nodeReasons = reasons.Table{
 	{Name: DataDiskFailed, Severity: reasons.Fatal, Class: reasons.Broken, Description: "a disk under the kubelet's directory or the images has vanished or fails writes; the fault lasts until the filesystem is mounted and writable again, or until a release", Diagnosis: diskDiagnosis, Action: diskAction},
-	{Name: DataFilesystemFailed, Severity: reasons.Fatal, Class: reasons.NotHardware, Closes: true, Description: "the filesystem of the kubelet's directory or the images rejects writes or is shut down", Diagnosis: fsDiagnosis, Remedy: reasons.Reboot(fsRemedy), Action: fsAction},
+	{Name: DataFilesystemFailed, Severity: reasons.Fatal, Class: reasons.NotHardware, Closes: true, Description: "the filesystem of the kubelet's directory or the images rejects writes or is shut down; the fault lasts until it is mounted and writable again, or until a release", Diagnosis: fsDiagnosis, Remedy: reasons.Reboot(fsRemedy), Action: fsAction},
 	{Name: SystemDiskFailed, Severity: reasons.Fatal, Class: reasons.NeedsService, Description: "a disk under the root, the pods' logs or the runtime's state has vanished or fails writes, but holds neither the kubelet's directory nor the images", Diagnosis: diskDiagnosis, Action: diskAction},
 	{Name: SystemFilesystemFailed, Severity: reasons.Fatal, Class: reasons.NotHardware, Closes: true, Description: "the filesystem of the root, the pods' logs or the runtime's state rejects writes or is shut down, or a write to any of the node's filesystems hangs for five minutes", Diagnosis: fsDiagnosis, Remedy: reasons.Reboot(fsRemedy), Action: fsAction},
 	{Name: SystemFilesystemFull, Severity: reasons.Fatal, Class: reasons.NotHardware, Closes: true, Description: "the filesystem of the root, the pods' logs or the runtime's state has no space or inodes left, and the kubelet does not manage it", Action: "find what fills the filesystem (du -x), and remove it"},
@@ -67,8 +67,9 @@ type nodeProbe struct {
 	log    kernellog.WriteErrors
 	tester *tester
 	// known is the result of the last run, or of the last agent.
-	known     []inventory.Filesystem
-	isFailing atomic.Bool
+	known []inventory.Filesystem
+	// mountsChanged and kernelLogged are the causes of the next run.
+	mountsChanged, kernelLogged atomic.Bool
 }
 
 func newNodeProbe(env probes.Env) *nodeProbe {
@@ -78,17 +79,22 @@ func newNodeProbe(env probes.Env) *nodeProbe {
 	}
 }
 
-// Watch triggers a run when the kernel logs a failed write. A mount does so only during a fault, because every pod has some.
+// Watch triggers a run when the kernel logs a failed write, and when the mounts change.
 func (p *nodeProbe) Watch(ctx context.Context, trigger func()) {
-	var wg sync.WaitGroup
-	wg.Go(func() { p.log.Watch(ctx, trigger) })
-	watchMounts(ctx, p.env.Host, func() {
-		if p.isFailing.Load() {
+	because := func(cause *atomic.Bool) func() {
+		return func() {
+			cause.Store(true)
 			trigger()
 		}
-	})
+	}
+	var wg sync.WaitGroup
+	wg.Go(func() { p.log.Watch(ctx, because(&p.kernelLogged)) })
+	watchMounts(ctx, p.env.Host, because(&p.mountsChanged))
 	wg.Wait()
 }
+
+// recentTest is how long a passing test counts for the runs that mounts cause, because every pod has some.
+const recentTest = 30 * time.Second
 
 func (p *nodeProbe) Run(ctx context.Context) health.Result {
 	t, err := hostMountTable(p.env.Host)
@@ -96,6 +102,10 @@ func (p *nodeProbe) Run(ctx context.Context) health.Result {
 		return probes.ResultFor(nodeReasons, Unreadable, "%v", err)
 	}
 	p.forgetReleased()
+	p.tester.maxAge = 0
+	if mounts, logged := p.mountsChanged.Swap(false), p.kernelLogged.Swap(false); mounts && !logged {
+		p.tester.maxAge = recentTest
+	}
 	mounted := p.tester.test(ctx, findOwnMounts(p.env.Host, t, p.known), p.known)
 	facts := p.readFacts(ctx, mounted)
 	p.known = rememberDisks(p.known, mounted, facts)
@@ -103,15 +113,14 @@ func (p *nodeProbe) Run(ctx context.Context) health.Result {
 	if len(mounted) == 0 && len(p.known) == 0 {
 		return probes.NotApplicable("the node has no writable local filesystem")
 	}
-	result := evaluateNode(p.known, mounted, facts.writeErrors)
-	p.isFailing.Store(result.Verdict == health.Fatal)
-	return result
+	return evaluateNode(p.known, mounted, facts.writeErrors)
 }
 
 func (p *nodeProbe) forgetReleased() {
 	released := p.env.Replacements.Take(nodeCheck)
 	p.known = slices.Clone(p.known)
 	for i, f := range p.known {
+		p.known[i].Failed = f.Failed && !slices.Contains(released, probes.ReleasedPart(f.Mountpoint))
 		p.known[i].Disks = slices.DeleteFunc(slices.Clone(f.Disks), func(d inventory.Disk) bool {
 			return d.Failure != "" && slices.Contains(released, probes.ReleasedPart(d.Address))
 		})

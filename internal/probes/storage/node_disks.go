@@ -22,7 +22,7 @@ type diskFacts struct {
 	fstab   []fstabEntry
 }
 
-// rememberDisks returns the node's filesystems with their disks. One that is no longer in use stays only for its failed disks.
+// rememberDisks returns the node's filesystems with their disks. One that is no longer in use stays only if it or a disk has failed.
 func rememberDisks(known []inventory.Filesystem, mounted []ownMount, facts diskFacts) (all []inventory.Filesystem) {
 	for _, m := range mounted {
 		var last inventory.Filesystem
@@ -30,6 +30,7 @@ func rememberDisks(known []inventory.Filesystem, mounted []ownMount, facts diskF
 			last = known[i]
 		}
 		now := inventory.Filesystem{Mountpoint: m.Mountpoint, HoldsData: m.holdsData, BootID: facts.bootID, Disks: facts.disksUnder(m, last.Disks)}
+		now.Failed = m.state == dead && isMountedWritable(m.Info) && !slices.ContainsFunc(now.Disks, hasFailed)
 		switch {
 		case m.state == pending, m.state == untested:
 			all = append(all, last)
@@ -40,10 +41,11 @@ func rememberDisks(known []inventory.Filesystem, mounted []ownMount, facts diskF
 	for _, f := range known {
 		if findMount(mounted, f.Mountpoint) == nil {
 			f.Disks = facts.failedDisksOf(f)
+			f.Failed = f.Failed && len(f.Disks) == 0
 			all = append(all, f)
 		}
 	}
-	all = slices.DeleteFunc(all, func(f inventory.Filesystem) bool { return len(f.Disks) == 0 })
+	all = slices.DeleteFunc(all, func(f inventory.Filesystem) bool { return len(f.Disks) == 0 && !f.Failed })
 	slices.SortFunc(all, func(a, b inventory.Filesystem) int { return cmp.Compare(a.Mountpoint, b.Mountpoint) })
 	return all
 }
@@ -128,41 +130,44 @@ var failureTexts = map[inventory.Failure]string{inventory.Vanished: "is missing"
 
 // evaluateNode returns the result of the node-storage check. A failed disk stands for its filesystem.
 func evaluateNode(known []inventory.Filesystem, mounted []ownMount, writeErrors map[string]health.LogLine) health.Result {
+	const hint = "; mount the filesystem again, or run: " + health.ClearFaultsCommand + " " + nodeCheck
 	found := findings{}
-	var lines []health.LogLine
-	var explained []string
+	lines := map[string][]health.LogLine{}
 	isObserved := map[string]bool{}
+	isExplained := map[string]bool{}
 	for _, f := range known {
-		reason := SystemDiskFailed
+		diskReason, ownReason := SystemDiskFailed, SystemFilesystemFailed
 		if f.HoldsData {
-			reason = DataDiskFailed
+			diskReason, ownReason = DataDiskFailed, DataFilesystemFailed
+		}
+		isMounted := findMount(mounted, f.Mountpoint) != nil
+		if f.Failed && !isMounted {
+			found.add(ownReason, f.Mountpoint, f.Mountpoint+" has rejected writes, and is no longer in use"+hint)
 		}
 		for _, d := range f.Disks {
 			if !hasFailed(d) {
 				continue
 			}
 			detail := fmt.Sprintf("%s under %s %s", describeDisk(d.Disk), f.Mountpoint, failureTexts[d.Failure])
-			if findMount(mounted, f.Mountpoint) == nil {
-				detail += "; mount the filesystem again, or run: " + health.ClearFaultsCommand + " " + nodeCheck
-			} else {
-				isObserved[reason] = true
+			if !isMounted {
+				detail += hint
 			}
-			found.add(reason, d.Address, detail)
-			lines = append(lines, linesAbout(d.Disk, writeErrors)...)
-			explained = append(explained, f.Mountpoint)
+			found.add(diskReason, d.Address, detail)
+			lines[diskReason] = append(lines[diskReason], linesAbout(d.Disk, writeErrors)...)
+			isObserved[diskReason] = isObserved[diskReason] || isMounted
+			isExplained[f.Mountpoint] = true
 		}
 	}
 	for _, m := range mounted {
-		if !slices.Contains(explained, m.Mountpoint) {
+		if !isExplained[m.Mountpoint] {
 			found.add(m.reason(), m.Mountpoint, m.Mountpoint+" "+m.detail)
+			isObserved[m.reason()] = true
 		}
 	}
 	all := found.result(nodeReasons, "the node's own filesystems accept writes").All()
 	for i, r := range all {
-		if r.Reason == DataDiskFailed || r.Reason == SystemDiskFailed {
-			all[i].Remembered = !isObserved[r.Reason]
-			all[i].KernelLog = health.NewKernelLog(lines...)
-		}
+		all[i].Remembered = r.Verdict == health.Fatal && !isObserved[r.Reason]
+		all[i].KernelLog = health.NewKernelLog(lines[r.Reason]...)
 	}
 	return health.First(all...)
 }

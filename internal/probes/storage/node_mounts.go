@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 	"slices"
@@ -20,7 +21,7 @@ type ownMount struct {
 	readOnly string
 	// holdsData is true if its filesystem holds the kubelet's directory or the images. The kubelet then manages its space.
 	holdsData bool
-	// isFormer is true if it is only remembered. A runtime that has stopped no longer shows its directories.
+	// isFormer is true if it is only remembered.
 	isFormer bool
 	testResult
 }
@@ -32,52 +33,80 @@ func findMount(mounts []ownMount, mountpoint string) *ownMount {
 	return nil
 }
 
-// findOwnMounts returns the node's own local mounts, and those of known that are still there.
-//
-// A root with the option "ro" counts only if it is known to hold data, or if an error has made it read-only since it was in use.
-// Otherwise the root-filesystem check decides whether that is intended.
-func findOwnMounts(host *hostfs.Root, t table, known []inventory.Filesystem) (own []ownMount) {
-	dataDevices := map[string]bool{}
-	add := func(m *mountinfo.Info, holdsData, isCertain bool) {
-		if m == nil || mayHang(m.FSType) || m.Mountpoint == "/" && !isCertain && t.readOnlyOption(m) == "ro" {
-			return
-		}
-		dataDevices[deviceOf(m)] = dataDevices[deviceOf(m)] || holdsData
-		if findMount(own, m.Mountpoint) == nil {
-			own = append(own, ownMount{Info: m, readOnly: t.readOnlyOption(m)})
-		}
-	}
+// findOwnMounts returns the node's own local mounts. While a directory cannot be located, it adds those of known that are still
+// there: a runtime that has stopped no longer shows its directories, and a filesystem that is shut down fails every lookup.
+func findOwnMounts(host *hostfs.Root, t table, known []inventory.Filesystem) []ownMount {
+	f := mountFinder{host: host, table: t, known: known, dataDevices: map[string]bool{}}
 	dirs := hostlayout.ReadDirs(host)
 	for _, dir := range append([]string{dirs.Kubelet}, dirs.Images...) {
-		add(t.holding(host, dir), true, true)
+		f.add(f.holding(dir), true)
 	}
 	for _, dir := range dirs.GuessedImages {
-		add(t.holding(host, dir), true, false)
+		f.addUnlessReadOnly(f.holding(dir), true)
 	}
 	for _, dir := range append([]string{"/", dirs.PodLogs}, dirs.State...) {
-		add(t.holding(host, dir), false, false)
+		f.addUnlessReadOnly(f.holding(dir), false)
 	}
-	current := len(own)
-	for _, f := range known {
-		if m := t.at(f.Mountpoint); m != nil && findMount(own, f.Mountpoint) == nil {
-			add(m, f.HoldsData, slices.Contains(strings.Split(m.Options, ","), "rw"))
+	current := len(f.own)
+	for _, last := range known {
+		if m := t.at(last.Mountpoint); m != nil && isMountedWritable(m) && (f.hasFailed || len(dirs.Images) == 0) {
+			f.add(m, last.HoldsData && findMount(f.own, m.Mountpoint) == nil)
 		}
 	}
-	for i := range own {
-		own[i].holdsData = dataDevices[deviceOf(own[i].Info)]
-		own[i].isFormer = i >= current
+	for i := range f.own {
+		f.own[i].holdsData = f.dataDevices[deviceOf(f.own[i].Info)]
+		f.own[i].isFormer = i >= current
 	}
-	return own
+	return f.own
 }
 
-// holding returns the mount that holds a directory, or nil if that is empty or does not exist. A filesystem that is shut down
-// fails every lookup, so links are then not followed.
-func (t table) holding(host *hostfs.Root, dir string) (holder *mountinfo.Info) {
-	if _, err := host.Stat(dir); dir == "" || errors.Is(err, fs.ErrNotExist) {
+// mountFinder collects the node's own mounts.
+type mountFinder struct {
+	host  *hostfs.Root
+	table table
+	known []inventory.Filesystem
+
+	own         []ownMount
+	dataDevices map[string]bool
+	// hasFailed is true if the links in a directory could not be followed.
+	hasFailed bool
+}
+
+// holding returns the mount that holds a directory, or nil if that is empty or does not exist.
+func (f *mountFinder) holding(dir string) *mountinfo.Info {
+	if _, err := f.host.Stat(dir); dir == "" || errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	if resolved, err := host.Resolve(dir); err == nil {
-		dir = resolved
+	resolved, err := f.host.Resolve(dir)
+	f.hasFailed = f.hasFailed || err != nil
+	return innermost(f.table.mounts, cmp.Or(resolved, dir))
+}
+
+// add adds a mount, which may be nil.
+func (f *mountFinder) add(m *mountinfo.Info, holdsData bool) {
+	if m == nil || mayHang(m.FSType) {
+		return
 	}
-	return innermost(t.mounts, dir)
+	f.dataDevices[deviceOf(m)] = f.dataDevices[deviceOf(m)] || holdsData
+	if findMount(f.own, m.Mountpoint) == nil {
+		f.own = append(f.own, ownMount{Info: m, readOnly: f.table.readOnlyOption(m)})
+	}
+}
+
+// addUnlessReadOnly is add for a mount that may be read-only on purpose. With the option "ro", it counts only if it has been in
+// use. A root must also still be mounted as writable, as after an error; otherwise the root-filesystem check decides.
+func (f *mountFinder) addUnlessReadOnly(m *mountinfo.Info, holdsData bool) {
+	if m == nil {
+		return
+	}
+	wasInUse := slices.ContainsFunc(f.known, func(k inventory.Filesystem) bool { return k.Mountpoint == m.Mountpoint })
+	hasStopped := wasInUse && (m.Mountpoint != "/" || isMountedWritable(m))
+	if f.table.readOnlyOption(m) != "ro" || hasStopped {
+		f.add(m, holdsData)
+	}
+}
+
+// isMountedWritable reports whether a mount has the option rw, whatever the state of its filesystem.
+func isMountedWritable(m *mountinfo.Info) bool {
+	return slices.Contains(strings.Split(m.Options, ","), "rw")
 }

@@ -55,6 +55,7 @@ func newDiskHost(t *testing.T) *diskHost {
 	for slot := range 4 {
 		h.insert(slot, fmt.Sprint("SERIAL-", slot))
 	}
+	h.link("/sys/fs/btrfs/root/devices/nvme0n1", h.devices["nvme0n1"])
 	h.mounts["/"] = "0:1 / / rw - btrfs /dev/nvme0n1 rw" // the device number of Btrfs need not be the directory's
 	h.mounts["/run"] = "0:2 / /run rw - tmpfs tmpfs rw"
 	h.env = probes.Env{Host: h.host, StateDir: t.TempDir(), Replacements: &probes.Replacements{}}
@@ -179,6 +180,43 @@ func TestNodeStorage(t *testing.T) {
 			h.expect(DataFilesystemFailed + " " + kubeletDir)
 			h.mount("nvme1n1", kubeletDir)
 			h.expect(healthy)
+		},
+		"a failed filesystem does not mount after the reboot": func(h *diskHost) {
+			h.mount("nvme1n1", imageDir)
+			h.errors[imageDir] = unix.EIO
+			h.run()
+			h.reboot()
+			h.expect(DataFilesystemFailed + " " + imageDir + " remembered")
+			h.env.Replacements.Add(probes.ReleasedPart(imageDir))
+			h.expect(healthy)
+		},
+		"the images have moved, and their old filesystem is read-only": func(h *diskHost) {
+			h.remove(imageDir)
+			h.set("/old", "meta.db", "")
+			h.link(imageDir, "/old")
+			h.mount("nvme1n1", "/old")
+			h.mounts["/old"] = strings.ReplaceAll(h.mounts["/old"], "rw", "ro")
+			h.expect(DataFilesystemFailed + " /old")
+			h.remove(imageDir)
+			h.mount("nvme2n1", imageDir)
+			h.expect(healthy)
+		},
+		"an unused directory of another runtime is read-only": func(h *diskHost) {
+			h.set("/var/lib/docker", "old", "")
+			h.mounts["/var/lib/docker"] = "259:2 / /var/lib/docker ro - ext4 /dev/nvme2n1 ro"
+			h.expect(healthy)
+		},
+		"a mirror of Btrfs loses one disk, and then the other": func(h *diskHost) {
+			h.set("/sys/fs/btrfs/images/allocation/data/raid1", "used_bytes", "1")
+			h.link("/sys/fs/btrfs/images/devices/nvme1n1", h.devices["nvme1n1"])
+			h.link("/sys/fs/btrfs/images/devices/nvme2n1", h.devices["nvme2n1"])
+			h.mounts[imageDir] = "0:7 / " + imageDir + " rw - btrfs /dev/nvme2n1 rw"
+			h.run()
+			h.pull("nvme2n1")
+			h.expect(healthy)
+			h.pull("nvme1n1")
+			h.errors[imageDir] = unix.EIO
+			h.expect(dataDisk + " nvme2n1")
 		},
 		"a root that holds the data fails": func(h *diskHost) {
 			h.errors["/"] = unix.EIO

@@ -47,7 +47,9 @@ type tester struct {
 	host     *hostfs.Root
 	stateDir string
 	// write is tryWriting, except in tests.
-	write    func(dir, alias string) (writeState, error)
+	write func(dir, alias string) (writeState, error)
+	// maxAge is how long a passing test need not be repeated.
+	maxAge   time.Duration
 	attempts map[string]*attempt
 }
 
@@ -93,11 +95,11 @@ func (t *tester) test(ctx context.Context, mounts []ownMount, known []inventory.
 	return mounts
 }
 
-// start starts a test, unless the last one, which may be nil, is still running.
+// start starts a test, unless the last one, which may be nil, is still running or has just passed.
 func (t *tester) start(m ownMount, last *attempt, known []blockdev.Disk) *attempt {
 	a := &attempt{started: time.Now(), done: make(chan struct{})}
 	if last != nil {
-		if !last.isDone() {
+		if !last.isDone() || last.result.state == writable && m.readOnly == "" && time.Since(last.started) < t.maxAge {
 			return last
 		}
 		a.earlier = last.result

@@ -182,7 +182,7 @@ func (s *storage) rebootAndRelease(t *testing.T) {
 	_, err := s.vm.Reboot(t.Context())
 	must.NoError(t, err)
 	await.Within(waitTimeout).For(t, "the new agent", s.newAgentReported(before.ID, s.node(t)), s.isClosedFor("DataDiskFailed"),
-		s.prints(t, "ticket "+nodeName, "Quarantined since", imageDisk, "mount the filesystem again"))
+		s.prints(t, "ticket "+nodeName, "Quarantined since", imageDisk))
 	must.NoError(t, s.prints(t, "release "+nodeName+" --yes", "released")(t.Context()))
 	await.Within(waitTimeout).For(t, "the node to return", s.TakesPods(nodeName, true))
 }
