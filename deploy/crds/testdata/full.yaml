@@ -116,6 +116,11 @@ status:
       partNumber: p
       firmware: f
       devices: [{address: "0000:1b:00.0", name: a, slot: "1", serial: s, uuid: u, state: Unreadable}]
+    disks:
+    - model: m
+      partNumber: p
+      firmware: f
+      devices: [{address: "0000:1c:00.0", name: a, slot: "1", serial: s, uuid: u, state: Missing}]
     gpuDriver: d
     location: {clique: c, chassis: c, tray: "0", slot: "1"}
     omitted: 1

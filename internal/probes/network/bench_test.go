@@ -46,7 +46,7 @@ func BenchmarkRun(b *testing.B) {
 	defer host.Close()
 
 	b.Run("interfaces", func(b *testing.B) {
-		p := &interfacesProbe{InterfacesOptions: defaultOptions}
+		p := &interfacesProbe{host: host, InterfacesOptions: defaultOptions}
 		runtime.LockOSThread() // a sub-benchmark runs in a separate goroutine
 		must.NoError(b, netns.Set(ns))
 		b.ReportAllocs()

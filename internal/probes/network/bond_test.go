@@ -33,7 +33,7 @@ func TestBondMemberFailure(t *testing.T) {
 	must.NoError(s, netlink.LinkAdd(&netlink.Vlan{LinkAttrs: netlink.LinkAttrs{Name: "vlan7", ParentIndex: s.link("bond0").Attrs().Index}, VlanId: 7, VlanProtocol: netlink.VLAN_PROTOCOL_8021Q}))
 	s.up("vlan7")
 	s.addAddress("vlan7", "10.9.0.2/24")
-	f := s.follow(newInterfacesWatcher(defaultOptions))
+	f := s.follow(s.interfaces(defaultOptions))
 	f.awaitTriggeredResult(health.OK, health.ReasonOK, "interfaces are up: loopback")
 	s.addDefault("vlan7", "10.9.0.1")
 	f.awaitTriggeredResult(health.OK, health.ReasonOK, "interfaces are up: loopback, vlan7")

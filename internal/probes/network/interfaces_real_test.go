@@ -12,15 +12,15 @@ import (
 	"github.com/fettle-dev/fettle/test/must"
 )
 
-func newInterfacesWatcher(o InterfacesOptions) probes.Watcher {
-	return Interfaces.Build(probes.Env{}, &o).(probes.Watcher)
+func (s testNamespace) interfaces(o InterfacesOptions) probes.Watcher {
+	return Interfaces.Build(probes.Env{Host: s.hostRoot(false)}, &o).(probes.Watcher)
 }
 
 var defaultOptions = *Interfaces.NewOptions().(*InterfacesOptions)
 
 func TestEmptyNamespace(t *testing.T) {
 	s := newTestNamespace(t)
-	f := s.follow(newInterfacesWatcher(defaultOptions))
+	f := s.follow(s.interfaces(defaultOptions))
 	f.awaitTriggeredResult(health.Fatal, LoopbackDown, "lo is down", "lo")
 	s.up("lo")
 	f.awaitTriggeredResult(health.OK, health.ReasonOK, "interfaces are up: loopback")
@@ -36,7 +36,7 @@ func TestInterfaceWithTheDefaultRoute(t *testing.T) {
 	s.up("lo")
 	s.addVethPair("up0", "far0")
 	s.addAddress("up0", "10.9.0.2/24")
-	f := s.follow(newInterfacesWatcher(defaultOptions))
+	f := s.follow(s.interfaces(defaultOptions))
 	f.awaitTriggeredResult(health.OK, health.ReasonOK, "interfaces are up: loopback")
 	s.addDefault("up0", "10.9.0.1")
 	healthy := func() {
@@ -76,7 +76,7 @@ func TestRedundantUplinks(t *testing.T) {
 		s.addAddress(end.name, end.address)
 		s.addDefault(end.name, end.gateway)
 	}
-	f := s.follow(newInterfacesWatcher(defaultOptions))
+	f := s.follow(s.interfaces(defaultOptions))
 	f.awaitTriggeredResult(health.OK, health.ReasonOK, "interfaces are up: loopback, up0, up1")
 	s.down("far0")
 	f.awaitTriggeredResult(health.Degraded, InterfaceRedundancyLost, "up0 has no carrier: lower layer is down", "up0")
@@ -91,7 +91,7 @@ func TestConfiguredInterfaces(t *testing.T) {
 	s.up("lo")
 	o := defaultOptions
 	o.Interfaces = []string{"rdma[0-9]", "tun7"}
-	f := s.follow(newInterfacesWatcher(o))
+	f := s.follow(s.interfaces(o))
 	f.awaitTriggeredResult(health.Fatal, InterfaceMissing, "no interface matches rdma[0-9]; no interface matches tun7", "rdma[0-9]", "tun7")
 	s.addVethPair("rdma0", "far0")
 	f.awaitTriggeredResult(health.Fatal, InterfaceNoAddress, "rdma0 has no address; no interface matches tun7", "rdma0")
@@ -120,7 +120,7 @@ func TestUnnumberedInterface(t *testing.T) {
 	o := defaultOptions
 	o.Interfaces = []string{"up0"}
 	s.addVethPair("up0", "far0")
-	f := s.follow(newInterfacesWatcher(o))
+	f := s.follow(s.interfaces(o))
 	f.awaitTriggeredResult(health.Fatal, InterfaceNoAddress, "up0 has no address", "up0")
 	s.addAddress("up0", "fe80::9/64")
 	s.addAddress("lo", "10.99.0.1/32")
@@ -135,7 +135,7 @@ func TestUplinkMayUseRouteSourceAddress(t *testing.T) {
 	s.addAddress("node0", "10.99.0.1/32")
 	route := &netlink.Route{LinkIndex: s.link("up0").Attrs().Index, Dst: &net.IPNet{IP: net.IPv4zero, Mask: net.CIDRMask(0, 32)}}
 	must.NoError(s, netlink.RouteAdd(route))
-	f := s.follow(newInterfacesWatcher(defaultOptions))
+	f := s.follow(s.interfaces(defaultOptions))
 	f.awaitTriggeredResult(health.Fatal, InterfaceNoAddress, "up0 has no address", "up0")
 	route.Src = net.IPv4(10, 99, 0, 1)
 	must.NoError(s, netlink.RouteReplace(route))
