@@ -97,7 +97,7 @@ func (l *podLogs) readPod(name string) (podState, bool) {
 	return podState{namespace: fields[0], name: fields[1], uid: fields[2], since: info.ModTime(), hasRun: slices.ContainsFunc(entries, fs.DirEntry.IsDir)}, true
 }
 
-// hasEnded reports whether the kubelet has given up a pod, such as one that has passed its deadline. Its log directory stays
+// hasEnded reports whether the kubelet has ended a pod, such as one that has passed its deadline. Its log directory stays
 // until the pod is deleted, but its volumes are removed.
 func (l *podLogs) hasEnded(pod podState) bool {
 	pods := hostlayout.KubeletPath(l.host, "pods")

@@ -37,7 +37,7 @@ type testResult struct {
 	disks  []blockdev.Member
 }
 
-// writeHangLimit is how long a write may take. It is longer than the kernel needs to give up a dead disk, and than a busy
+// writeHangLimit is how long a write may take. It is longer than the kernel needs to disable a dead disk, and than a busy
 // disk needs to commit its journal.
 const writeHangLimit = 5 * time.Minute
 
