@@ -7,6 +7,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/gpunames"
 )
 
 const (
@@ -17,9 +18,6 @@ const (
 	// gpuCountLabel is set by NVIDIA's GPU Feature Discovery. Time slicing multiplies the resource, but not this label.
 	gpuCountLabel = "nvidia.com/gpu.count"
 )
-
-// gpuResources are the resources that the device plugins of GPUs advertise.
-var gpuResources = []corev1.ResourceName{"nvidia.com/gpu", "amd.com/gpu"}
 
 // InstalledGPUs returns the number of GPUs that a Host reports, including lost ones.
 func InstalledGPUs(status *fettlev1alpha1.HostStatus) int {
@@ -56,9 +54,9 @@ func (n Node) advertisedGPUs() (count int) {
 	if labelled, err := strconv.Atoi(n.Labels[gpuCountLabel]); err == nil && labelled > 0 {
 		return labelled
 	}
-	for _, name := range gpuResources {
-		capacity := n.Status.Capacity[name]
-		allocatable := n.Status.Allocatable[name]
+	for _, name := range gpunames.WholeGPUs {
+		capacity := n.Status.Capacity[corev1.ResourceName(name)]
+		allocatable := n.Status.Allocatable[corev1.ResourceName(name)]
 		count += int(min(max(capacity.Value(), allocatable.Value(), 0), MaxGPUs))
 	}
 	return count
