@@ -8,6 +8,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
+	"github.com/fettle-dev/fettle/internal/decide/podstate"
 	"github.com/fettle-dev/fettle/internal/decide/tolerations"
 )
 
@@ -74,7 +75,7 @@ var unschedulableTaint = corev1.Taint{Key: corev1.TaintNodeUnschedulable, Effect
 // criticalPriority is the lowest priority of system-critical pods (scheduling.SystemCriticalPriority).
 const criticalPriority = 2_000_000_000
 
-// skips reports whether a drain leaves a pod on the node because it has terminated, belongs to the node, or would
+// skips reports whether a drain leaves a pod on the node because it has ended, belongs to the node, or would
 // return immediately.
 func (c Config) skips(pod *corev1.Pod) bool {
 	_, mirror := pod.Annotations[corev1.MirrorPodAnnotationKey]
@@ -82,7 +83,7 @@ func (c Config) skips(pod *corev1.Pod) bool {
 	daemon := c.IgnoreDaemonSets && owner != nil && owner.Kind == "DaemonSet"
 	belongsToNode := mirror || daemon
 	exempt := c.Maintenance == nil && (pod.Namespace == metav1.NamespaceSystem || toleratesCordon(pod))
-	return terminated(pod) || belongsToNode || exempt
+	return podstate.HasEnded(pod) || belongsToNode || exempt
 }
 
 // IsOwn reports whether a pod is part of Fettle.
@@ -97,11 +98,6 @@ func toleratesCordon(pod *corev1.Pod) bool {
 
 func graceEndedBefore(pod *corev1.Pod, t time.Time) bool {
 	return pod.DeletionTimestamp != nil && pod.DeletionTimestamp.Time.Before(t)
-}
-
-// terminated reports whether all containers of a pod have exited and will not restart.
-func terminated(pod *corev1.Pod) bool {
-	return pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed
 }
 
 // blockReason returns why a pod must not be evicted, or "" if it may be.
@@ -135,7 +131,7 @@ type Plan struct {
 // setAside adds a pod to the plan if the drain does not wait for it, and reports whether it did.
 func (c Config) setAside(p *Plan, pod *corev1.Pod) bool {
 	switch reason := c.Maintenance.exemption(pod); {
-	case terminated(pod):
+	case podstate.HasEnded(pod):
 		return true
 	case c.skips(pod):
 	case c.Maintenance != nil && c.IsOwn(pod):
@@ -242,7 +238,7 @@ func Protected(pods []corev1.Pod, selectors ...labels.Selector) []Remaining {
 		pod := &pods[i]
 		matches := func(s labels.Selector) bool { return IsJob(pod, s) }
 		switch {
-		case terminated(pod), !slices.ContainsFunc(selectors, matches):
+		case !slices.ContainsFunc(selectors, matches):
 		case RunsSlurmJobs(pod):
 			protected = append(protected, RemainingPod(pod, NonInterruptPodsRunning, slurmJobsMessage))
 		case IsGuess(selectors[0]):

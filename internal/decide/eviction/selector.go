@@ -7,6 +7,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/podstate"
 )
 
 // JobSelector selects the pods that match any of its label selectors. A nil JobSelector means that the user has not chosen the
@@ -82,7 +83,7 @@ func IsGuess(s labels.Selector) bool {
 	return is
 }
 
-// IsJob reports whether a selector protects a pod.
+// IsJob reports whether a selector protects a pod. One that has ended is no job.
 func IsJob(pod *corev1.Pod, selector labels.Selector) bool {
 	if IsGuess(selector) {
 		_, mirror := pod.Annotations[corev1.MirrorPodAnnotationKey]
@@ -90,5 +91,5 @@ func IsJob(pod *corev1.Pod, selector labels.Selector) bool {
 			return false
 		}
 	}
-	return selector.Matches(labels.Set(pod.Labels))
+	return selector.Matches(labels.Set(pod.Labels)) && !podstate.HasEnded(pod)
 }

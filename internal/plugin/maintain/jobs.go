@@ -79,8 +79,9 @@ func listJobs(ctx context.Context, c client.Client, selectors []labels.Selector,
 		}
 		jobs := view.Jobs{ByNode: map[string][]string{}}
 		for i := range pods.Items {
-			pod := &pods.Items[i]
-			jobs.ByNode[pod.Spec.NodeName] = append(jobs.ByNode[pod.Spec.NodeName], pod.Namespace+"/"+pod.Name)
+			if pod := &pods.Items[i]; eviction.IsJob(pod, selector) {
+				jobs.ByNode[pod.Spec.NodeName] = append(jobs.ByNode[pod.Spec.NodeName], pod.Namespace+"/"+pod.Name)
+			}
 		}
 		each = append(each, jobs)
 	}

@@ -30,7 +30,7 @@ func trimBudget(budget *policyv1.PodDisruptionBudget) policyv1.PodDisruptionBudg
 	return *budget
 }
 
-// trimPod drops the large fields that the packages eviction and gpupods do not read.
+// trimPod drops the large fields that the packages eviction, gpupods and podstate do not read.
 func trimPod(pod *corev1.Pod) corev1.Pod {
 	pod.ManagedFields = only(pod.ManagedFields, eviction.SetsNode)
 	mirror, isMirror := pod.Annotations[corev1.MirrorPodAnnotationKey]
@@ -42,7 +42,8 @@ func trimPod(pod *corev1.Pod) corev1.Pod {
 	pod.Spec.Volumes = only(pod.Spec.Volumes, func(v corev1.Volume) bool { return v.EmptyDir != nil })
 	for _, containers := range [][]corev1.Container{pod.Spec.InitContainers, pod.Spec.Containers} {
 		for i := range containers {
-			containers[i] = corev1.Container{Name: containers[i].Name, Resources: containers[i].Resources}
+			c := &containers[i]
+			*c = corev1.Container{Name: c.Name, Resources: c.Resources, RestartPolicy: c.RestartPolicy, RestartPolicyRules: c.RestartPolicyRules}
 		}
 	}
 	for _, statuses := range [][]corev1.ContainerStatus{pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses} {
