@@ -26,8 +26,8 @@ type healthLoop struct {
 	revision uint64
 	timer    *time.Timer // fires when the engine's next tick is due
 	timerAt  time.Time
-	// draDriver is Report.DRADriver.
-	draDriver string
+	// dra is Report.DRA.
+	dra health.DRA
 }
 
 // healthLoopOptions holds the inputs and callbacks of a healthLoop.
@@ -196,7 +196,7 @@ func (d *healthLoop) afterUpdate(changed bool) {
 		before := d.last
 		d.last = d.engine.Report()
 		d.last.Shortages = shortages
-		d.last.DRADriver = d.draDriver
+		d.last.DRA = d.dra
 		if d.opts.waitSaved != nil && slices.ContainsFunc(d.last.Checks, d.isNewFault) {
 			d.opts.waitSaved()
 		}

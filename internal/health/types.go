@@ -199,8 +199,8 @@ type Report struct {
 	Faults []fettlev1alpha1.HostFault
 	// FaultsSince is the result of Record.Since.
 	FaultsSince time.Time
-	// DRADriver is HostStatus.DRADriver. The Engine does not set it.
-	DRADriver string
+	// DRA is not set by the Engine.
+	DRA DRA
 }
 
 // Summary is the overall verdict of all checks.
@@ -214,3 +214,6 @@ type Summary struct {
 	// pending. It is zero before the first run.
 	Since time.Time
 }
+
+// DRA has HostStatus.DRADriver and HostStatus.StoppedDRADriver. At most one is set.
+type DRA struct{ Offering, Stopped string }

@@ -56,7 +56,7 @@ type agent struct {
 	engineChecks map[string]*health.Check   // of every check that has failed
 	faults       health.Record
 	gpuPods      map[string][]string // by the GPU's address
-	draDriver    string
+	dra          health.DRA
 	unpublished  bool // the conditions have changes that are not published yet
 	silent       bool // written with both locks held, so either is enough for reading
 	down         bool // the host is rebooting or dead; locked like silent

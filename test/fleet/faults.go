@@ -80,11 +80,15 @@ func (f *Fleet) ClearFaults(ctx context.Context, i int) error {
 	return a.change(ctx, func() { a.faults.Release(func(fettlev1alpha1.HostFault) bool { return true }, time.Now()) })
 }
 
-// SetDRADriver sets the driver through which node i offers its GPUs, or none.
+// SetDRADriver sets the driver through which node i offers its GPUs. With "", its driver stops.
 func (f *Fleet) SetDRADriver(ctx context.Context, i int, driver string) error {
 	a := f.agents[i]
 	return a.change(ctx, func() {
-		a.draDriver = driver
+		if driver == "" {
+			a.dra = health.DRA{Stopped: cmp.Or(a.dra.Offering, a.dra.Stopped)}
+		} else {
+			a.dra = health.DRA{Offering: driver}
+		}
 		a.unpublished = true
 	})
 }

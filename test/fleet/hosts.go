@@ -146,7 +146,7 @@ func (a *agent) hostStatus() fettlev1alpha1.HostStatus {
 		Health:    a.health(),
 		Hardware:  a.hardware,
 		Faults:    a.faults.List(),
-		DRADriver: a.draDriver,
+		DRADriver: a.dra.Offering, StoppedDRADriver: a.dra.Stopped,
 	}
 	if !a.fleet.opts.ForgetsFaults {
 		status.FaultsSince = new(seconds(cmp.Or(a.faults.Since(len(status.Faults)), a.started)))

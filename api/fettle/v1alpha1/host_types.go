@@ -88,6 +88,11 @@ type HostStatus struct {
 	// +kubebuilder:validation:MaxLength=63
 	// +optional
 	DRADriver string `json:"draDriver,omitempty"`
+	// stoppedDRADriver is the driver that has offered the node's GPUs through dynamic resource allocation, and offers none now. It
+	// does not run, or CDI is off in the container runtime. Agents before 0.6.0 omit it.
+	// +kubebuilder:validation:MaxLength=63
+	// +optional
+	StoppedDRADriver string `json:"stoppedDRADriver,omitempty"`
 }
 
 // HostAgent identifies an agent process.

@@ -99,6 +99,7 @@ status:
     - {check: c, condition: A, status: fatal, reason: R, class: Broken, message: m, subjects: [s], kernelLog: [l], since: "2024-01-01T00:00:00Z"}
   conditionTypes: [example.com/A]
   draDriver: gpu.nvidia.com
+  stoppedDRADriver: gpu.nvidia.com
   faults:
   - {check: c, reason: R, part: p, serial: s, class: Broken, start: "2024-01-01T00:00:00Z", end: "2024-01-01T00:00:00Z", endedBy: Released,
      repeats: 1, firstStart: "2024-01-01T00:00:00Z", remembered: true, releaseID: i, silenced: true, pods: [a/b]}

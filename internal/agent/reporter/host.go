@@ -38,12 +38,13 @@ func HostStatus(existing fettlev1alpha1.HostStatus, agent fettlev1alpha1.HostAge
 		types = types[:maxHostConditionTypes]
 	}
 	status := fettlev1alpha1.HostStatus{
-		Conditions:     []metav1.Condition{hostReady(existing.Conditions, runtime, now)},
-		Agent:          &agent,
-		Health:         hostHealth(r, now),
-		ConditionTypes: types,
-		Faults:         r.Faults,
-		DRADriver:      r.DRADriver,
+		Conditions:       []metav1.Condition{hostReady(existing.Conditions, runtime, now)},
+		Agent:            &agent,
+		Health:           hostHealth(r, now),
+		ConditionTypes:   types,
+		Faults:           r.Faults,
+		DRADriver:        r.DRA.Offering,
+		StoppedDRADriver: r.DRA.Stopped,
 	}
 	if !r.FaultsSince.IsZero() {
 		status.FaultsSince = new(truncateToSeconds(r.FaultsSince))

@@ -17,6 +17,13 @@ const (
 // newerFields each remove what one release added to the status, starting with the latest.
 var newerFields = []func(*fettlev1alpha1.HostStatus){
 	func(s *fettlev1alpha1.HostStatus) {
+		s.StoppedDRADriver = ""
+		if s.Hardware != nil {
+			s.Hardware = new(*s.Hardware) // it is shared
+			s.Hardware.Disks = nil
+		}
+	},
+	func(s *fettlev1alpha1.HostStatus) {
 		s.Faults = nil
 		s.FaultsSince = nil
 		s.DRADriver = ""

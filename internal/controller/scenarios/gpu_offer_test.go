@@ -16,6 +16,10 @@ import (
 
 const eightGPUs, noGPUs = `"nvidia.com/gpu":"8"`, `"nvidia.com/gpu":"0"`
 
+const dra = "gpu.nvidia.com"
+
+var pluginDown = fleet.Failure("gpu-device-plugin", "DevicePluginDown")
+
 // offer sets allocatable resources of a node, as the kubelet does. It may run in any goroutine.
 func (p *pool) offer(node int, resources string) {
 	patch := fmt.Appendf(nil, `{"status":{"capacity":{%s},"allocatable":{%s}}}`, eightGPUs, resources)
@@ -27,7 +31,6 @@ func (p *pool) offer(node int, resources string) {
 func TestRolloutNeedsTheGPUsToBeOfferedAgain(t *testing.T) {
 	t.Parallel()
 	tier.Integration(t)
-	const dra = "gpu.nvidia.com"
 	for name, tc := range map[string]struct {
 		before, after       string
 		draBefore, draAfter string
@@ -75,7 +78,7 @@ func TestDevicePluginThatCrashesAfterTheReturnHaltsTheRollout(t *testing.T) {
 		p.startHarmful(harmedFleet, func(node, _ int) {
 			if p.lasts(6 * time.Minute) {
 				p.offer(node, noGPUs)
-				_ = p.SetCheck(p.t.Context(), node, fleet.Failure("gpu-device-plugin", "DevicePluginDown")) // the heartbeat retries
+				_ = p.SetCheck(p.t.Context(), node, pluginDown) // the heartbeat retries
 			}
 		})
 		for node := range p.Size() {

@@ -5,7 +5,6 @@ package gpupods
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -13,6 +12,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
 	"github.com/fettle-dev/fettle/internal/decide/parts"
+	"github.com/fettle-dev/fettle/internal/decide/podstate"
 )
 
 const (
@@ -65,7 +65,7 @@ func Hits(node *corev1.Node, host *fettlev1alpha1.Host, pods []corev1.Pod) (all 
 	for _, fault := range Faults(host) {
 		var hits []Hit
 		for i := range pods {
-			if link, linked := linkOf(&pods[i], fault); linked && pods[i].Spec.NodeName == node.Name {
+			if link, linked := linkOf(&pods[i], fault, hoststatus.UsesDRA(host)); linked && pods[i].Spec.NodeName == node.Name {
 				hits = append(hits, Hit{&pods[i], fault, link})
 			}
 		}
@@ -77,12 +77,12 @@ func Hits(node *corev1.Node, host *fettlev1alpha1.Host, pods []corev1.Pod) (all 
 	return all
 }
 
-func linkOf(pod *corev1.Pod, fault fettlev1alpha1.HostFault) (_ Link, linked bool) {
+func linkOf(pod *corev1.Pod, fault fettlev1alpha1.HostFault, usesDRA bool) (_ Link, linked bool) {
 	earliest := fault.Start.Add(-detectionDelay)
 	switch {
 	case slices.Contains(fault.Pods, pod.Namespace+"/"+pod.Name):
 		return HasGPU, !endedBefore(pod, earliest) // before Kubernetes 1.34, the kubelet can name such pods
-	case pod.Status.Phase != corev1.PodFailed, len(gpuContainers(pod)) == 0:
+	case pod.Status.Phase != corev1.PodFailed, !mayHaveGPU(pod, usesDRA):
 		return 0, false
 	case pod.Status.Reason == admissionError:
 		return Rejected, fault.Class.StopsJobs() && !startOf(pod).Before(earliest)
@@ -98,7 +98,7 @@ func (h Hit) hadGPUAtStart() bool {
 }
 
 // Runs reports whether the pod still has the GPU, and is not about to leave.
-func (h Hit) Runs() bool { return !hasEnded(h.Pod) && h.Pod.DeletionTimestamp == nil }
+func (h Hit) Runs() bool { return !podstate.HasEnded(h.Pod) && h.Pod.DeletionTimestamp == nil }
 
 // Crashed reports whether a container has failed on the GPU since the fault began, and the pod keeps that GPU.
 func (h Hit) Crashed() bool {
@@ -144,9 +144,4 @@ func heldAloneSince(node *corev1.Node, hits []Hit) (_ time.Time, alone bool) {
 		return time.Time{}, false
 	}
 	return startOf(holders[0].Pod), true
-}
-
-// isGPUResource reports whether a resource is a whole or a shared GPU of NVIDIA's device plugin.
-func isGPUResource(name corev1.ResourceName) bool {
-	return strings.HasPrefix(string(name), "nvidia.com/gpu") || name == "nvidia.com/pgpu"
 }

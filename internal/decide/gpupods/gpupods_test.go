@@ -84,7 +84,7 @@ func TestHitsAndTheirWorkloads(t *testing.T) {
 		"failures at other times":            {nil, "", []corev1.Pod{newPod("a", failed(-time.Hour)), newPod("b", failed(time.Minute))}, "", ""},
 		"a failure on another GPU":           {a, "none", []corev1.Pod{newPod("a"), newPod("b", failed(0))}, "a", "a"},
 		"a failure beside a surviving pod":   {a, "time-slicing", []corev1.Pod{newPod("a"), newPod("b", failed(0))}, "ab", "ab"},
-		"a failure on a MIG device":          {nil, "", []corev1.Pod{newPod("a", failed(0), onMIG)}, "", ""},
+		"a failure on a MIG device":          {nil, "", []corev1.Pod{newPod("a", failed(0), onMIG)}, "a", "a"},
 		"rejections during and before that":  {nil, "", []corev1.Pod{newPod("a", rejected, startedLater), newPod("b", rejected)}, "a", ""},
 	} {
 		node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "gpu-1", Labels: map[string]string{sharingLabel: test.sharing}}}
@@ -168,5 +168,46 @@ func TestWorkloadsAreLimitedAndStable(t *testing.T) {
 	hits[0].Fault.Start.Time = start.Add(2 * keepTime)
 	if later := Workloads(first, hits[:1]); len(later) != 1 {
 		t.Errorf("two months later, the workloads are %v", later)
+	}
+}
+
+var claim = corev1.ResourceRequirements{Claims: []corev1.ResourceClaim{{Name: "gpu"}}}
+
+func TestOnlyTheContainerWithTheGPUCrashes(t *testing.T) {
+	for name, resources := range map[string][2]corev1.ResourceRequirements{
+		"AMD":                      {limitOf("amd.com/gpu")},
+		"MIG":                      {limitOf("nvidia.com/mig-1g.10gb")},
+		"a name of the user's own": {limitOf("nvidia.com/a100"), limitOf("memory")},
+		"a claim":                  {claim},
+		"a sidecar with a claim":   {limitOf("nvidia.com/gpu"), claim},
+	} {
+		for container, want := range map[string]bool{"main": true, "logs": false} {
+			pod := newPod("a")
+			pod.Spec.Containers[0].Resources = resources[0]
+			pod.Spec.Containers[1].Resources = resources[1]
+			pod.Status.ContainerStatuses = []corev1.ContainerStatus{{Name: container, State: exit(1, time.Minute)}}
+			if got := (Hit{Pod: &pod, Fault: hostWith().Status.Faults[0]}).Crashed(); got != want {
+				t.Errorf("%s: after an exit of %s, crashed is %t", name, container, got)
+			}
+		}
+	}
+}
+
+func TestPodWithAClaim(t *testing.T) {
+	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "gpu-1"}}
+	pod := newPod("a", failed(0))
+	pod.Spec.RestartPolicy = corev1.RestartPolicyNever
+	pod.Spec.Containers = []corev1.Container{{Name: "main", Resources: claim}}
+	host := hostWith()
+	if hits := Hits(node, host, []corev1.Pod{pod}); len(hits) > 0 {
+		t.Errorf("where no GPU is claimed: got %v", hits)
+	}
+	host.Status.DRADriver = "gpu.nvidia.com"
+	if hits := Hits(node, host, []corev1.Pod{pod}); len(hits) != 1 || hits[0].Link != FailedWithGPU {
+		t.Errorf("with a DRA driver: got %v", hits)
+	}
+	pod.Status.Phase = corev1.PodRunning // the driver is away
+	if hits := Hits(node, hostWith("team/a"), []corev1.Pod{pod}); len(hits) != 1 || hits[0].Crashed() {
+		t.Errorf("got %v, want one pod that is not evicted", hits)
 	}
 }

@@ -122,7 +122,7 @@ func (f *Fleet) Watches(returned time.Time) bool { return f.Now.Sub(returned) < 
 // FindLate returns the first new fault that stops jobs, and has begun within LateTime of a node's return. The health gate does not
 // wait for hardware that needs service, so such a fault counts from the start of the work, even if a repair already has the node.
 func (f *Fleet) FindLate(node *corev1.Node, started, returned time.Time, known []fettlev1alpha1.KnownFault) (_ Record, found bool) {
-	if !MayBeFaulty(node) {
+	if !mayBeHarmed(node) {
 		return Record{}, false
 	}
 	onsets := slices.DeleteFunc(f.onsets(node), func(o Onset) bool { return o.Since.Before(returned) || o.Since.After(returned.Add(LateTime)) })
@@ -142,7 +142,7 @@ func (f *Fleet) FindLate(node *corev1.Node, started, returned time.Time, known [
 
 // onsets returns the faults of a node that stop jobs, and that no present work explains.
 func (f *Fleet) onsets(node *corev1.Node) (all []Onset) {
-	if !MayBeFaulty(node) {
+	if !mayBeHarmed(node) {
 		return nil
 	}
 	worker := f.Worker(node)
@@ -157,16 +157,21 @@ func (f *Fleet) onsets(node *corev1.Node) (all []Onset) {
 		case !unexplained:
 		case planner.StopsJobs(f.Gate, c):
 			all = append(all, Onset{Fault{c.Check, c.Reason}, c.Since.Time})
-		case builtin.Reason(c.Reason).WithholdsGPUs && planner.HasWithdrawnGPUs(node) && planner.MissesGPUOffer(f.Gate, node, health.Host):
+		case builtin.Reason(c.Reason).WithholdsGPUs && planner.HasWithdrawnGPUs(node, health.Host) && planner.MissesGPUOffer(f.Gate, node, health.Host):
 			all = append(all, Onset{noGPUs, c.Since.Time}) // the Node does not show since when
 		}
 	}
 	return all
 }
 
+// mayBeHarmed is also true for a node with GPUs that shows no offer of them, because only its Host shows that of a DRA driver.
+func mayBeHarmed(node *corev1.Node) bool {
+	return MayBeFaulty(node) || !planner.OffersGPUs(node, nil) && planner.InGPUPool(node, nil)
+}
+
 // MayBeFaulty spares a healthy node the read of its Host.
 func MayBeFaulty(node *corev1.Node) bool {
-	return planner.HasWithdrawnGPUs(node) || slices.ContainsFunc(node.Status.Conditions, func(c corev1.NodeCondition) bool {
+	return slices.ContainsFunc(node.Status.Conditions, func(c corev1.NodeCondition) bool {
 		return c.Status != corev1.ConditionTrue && (c.Type == corev1.NodeReady || strings.HasPrefix(string(c.Type), fettlev1alpha1.ConditionPrefix))
 	})
 }

@@ -68,3 +68,8 @@ func HasGPUs(host *fettlev1alpha1.Host) bool {
 	lost := host.Status.Health != nil && slices.ContainsFunc(host.Status.Health.Shortages, isOfGPUs)
 	return listed || lost || host.Annotations[GPUCountKey] != ""
 }
+
+// UsesDRA reports whether the node of a Host, which may be nil, offers or has offered its GPUs through dynamic resource allocation.
+func UsesDRA(host *fettlev1alpha1.Host) bool {
+	return host != nil && (host.Status.DRADriver != "" || host.Status.StoppedDRADriver != "")
+}

@@ -218,7 +218,7 @@ func (v *view) awaitAdmission() bool {
 func (v *view) newAdmission() *fettlev1alpha1.Admission {
 	a := &fettlev1alpha1.Admission{NotAfter: metav1.NewTime(v.now.Add(planner.AdmissionTime)), Picked: v.now, Before: v.healthBefore()}
 	if before := planner.HostBefore(a); before != nil && RepairOfFault(v.m) != nil && !keepsNodeInService(v.m) {
-		before.OfferedGPUs = before.OfferedGPUs || planner.HasGPUCapacity(v.Health.Node) // the fault can make all of them unhealthy
+		before.OfferedGPUs = before.OfferedGPUs || v.Health.offeredGPUsUntil(v.m.Status.Trigger)
 	}
 	return a
 }

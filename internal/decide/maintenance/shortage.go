@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/reasons/builtin"
 )
@@ -18,4 +19,13 @@ func (h Health) IsExplainedShortage(c *fettlev1alpha1.HostCheck) bool {
 		return false
 	}
 	return !planner.HasUnhealthyGPUs(h.Node) || slices.ContainsFunc(h.Checks, builtin.StopsJobs)
+}
+
+// offeredGPUsUntil reports whether a node may have offered GPUs until a fault, which can make all of them unhealthy or stop the DRA
+// driver. fault may be nil.
+func (h Health) offeredGPUsUntil(fault *fettlev1alpha1.Trigger) bool {
+	stoppedEarlier := func(c fettlev1alpha1.HostCheck) bool {
+		return builtin.Reason(c.Reason).WithholdsGPUs && fault != nil && c.Since.Before(&fault.Since)
+	}
+	return planner.HasGPUCapacity(h.Node) || hoststatus.UsesDRA(h.Host) && !slices.ContainsFunc(h.Checks, stoppedEarlier)
 }

@@ -255,7 +255,7 @@ func KnownFaults(a *fettlev1alpha1.Admission, node *corev1.Node, host *fettlev1a
 			known = append(known, fettlev1alpha1.KnownFault{Check: c.Check, Reason: c.Reason})
 		}
 	}
-	if HasWithdrawnGPUs(node) && !OffersGPUs(node, host) {
+	if HasWithdrawnGPUs(node, host) {
 		known = append(known, fettlev1alpha1.KnownFault{Reason: NoGPUsOffered})
 	}
 	return known

@@ -3,12 +3,12 @@ package planner
 import (
 	"slices"
 	"strings"
-	"unicode"
 
 	corev1 "k8s.io/api/core/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
+	"github.com/fettle-dev/fettle/internal/gpunames"
 )
 
 // NoGPUsOffered is the reason of the harm to a node that has stopped offering GPUs to pods.
@@ -42,17 +42,18 @@ func HasGPUCapacity(node *corev1.Node) bool {
 // leaves out are not in the capacity either.
 func HasUnhealthyGPUs(node *corev1.Node) bool {
 	for name, registered := range node.Status.Capacity {
-		if isGPU(name) && registered.Cmp(node.Status.Allocatable[name]) > 0 {
+		if gpunames.IsResource(name) && registered.Cmp(node.Status.Allocatable[name]) > 0 {
 			return true
 		}
 	}
 	return false
 }
 
-// HasWithdrawnGPUs reports whether a device plugin has offered GPUs, and offers none now. The kubelet keeps their resource at zero.
-func HasWithdrawnGPUs(node *corev1.Node) bool {
-	listed, available := findGPUs(node.Status.Allocatable)
-	return listed && !available
+// HasWithdrawnGPUs reports whether a node has offered GPUs, and offers none now. The kubelet keeps the resource of a device plugin
+// at zero, and the agent remembers a DRA driver. host may be nil.
+func HasWithdrawnGPUs(node *corev1.Node, host *fettlev1alpha1.Host) bool {
+	listed, _ := findGPUs(node.Status.Allocatable)
+	return (listed || hoststatus.UsesDRA(host)) && !OffersGPUs(node, host)
 }
 
 // MissesGPUOffer reports whether a node offers no GPUs, and the gate, which may be nil, covers GPUs. A taint for a
@@ -78,7 +79,7 @@ func (v *VerifyInput) LostGPUOffer() bool {
 
 func findGPUs(resources corev1.ResourceList) (listed, available bool) {
 	for name, quantity := range resources {
-		if !isGPU(name) {
+		if !gpunames.IsResource(name) {
 			continue
 		}
 		if quantity.Sign() > 0 {
@@ -87,21 +88,4 @@ func findGPUs(resources corev1.ResourceList) (listed, available bool) {
 		listed = true
 	}
 	return listed, false
-}
-
-// isGPU recognizes the resources of GPUs by their names. The vendor alone is not enough, because those of network cards have the
-// same domains.
-func isGPU(resource corev1.ResourceName) bool {
-	domain, name, _ := strings.Cut(string(resource), "/")
-	generic := strings.HasPrefix(name, "gpu") || strings.HasPrefix(name, "vgpu") || strings.HasPrefix(name, "pgpu")
-	switch domain {
-	case "rdma":
-		return false
-	case "nvidia.com":
-		isProduct := strings.IndexFunc(name, unicode.IsUpper) == 0 // for virtual machines
-		return generic || isProduct || strings.HasPrefix(name, "mig-") || strings.HasSuffix(name, ".shared")
-	case "amd.com":
-		return generic || strings.Contains(name, "_nps") // a partition, such as cpx_nps4
-	}
-	return generic
 }

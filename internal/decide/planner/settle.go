@@ -167,7 +167,7 @@ func (v *VerifyInput) healthProblems() (why string, since time.Time) {
 	}
 	all = append(all, v.Regressions()...)
 	if v.LostGPUOffer() {
-		all = append(all, "the node offers pods no GPUs, but did before; check the pod of its device plugin or DRA driver")
+		all = append(all, "the node offers pods no GPUs, but did before; check the pod of its device plugin or DRA driver, and that DRA has CDI in the runtime")
 	}
 	if len(pending) > 0 {
 		all = append(all, "waiting for new check results for "+strings.Join(pending, ", "))

@@ -46,17 +46,6 @@ func KubeletPath(host *hostfs.Root, name string) string {
 	return path.Join(ReadKubelet(host).RootDir, name)
 }
 
-// The directories in which plugins offer GPUs to the kubelet.
-const (
-	DevicePluginDir = defaultKubeletRoot + "/device-plugins"
-	NVIDIADRADir    = defaultKubeletRoot + "/plugins/gpu.nvidia.com"
-)
-
-// HasGPUPlugin reports whether NVIDIA's device plugin or its DRA driver has started on the host.
-func HasGPUPlugin(host *hostfs.Root) bool {
-	return len(glob(host, DevicePluginDir, "nvidia*")) > 0 || mayExist(host, NVIDIADRADir)
-}
-
 // podVolume matches the mount points of volumes below any root directory of the kubelet.
 var podVolume = regexp.MustCompile(`/pods/[^/]+/(volumes|volume-subpaths|volumeDevices)/|/plugins/kubernetes\.io/`)
 

@@ -87,8 +87,8 @@ func (g *tolerationGap) describe(op *driverOperator) (reason, message string) {
 	return reasonUpgradesStalled, fmt.Sprintf("the %s can upgrade no node, because its driver does not tolerate %s on %s", op.name, strings.Join(g.present, ", "), nodes)
 }
 
-// addDrivers adds a problem for a driver whose upgrades a taint has stalled, and a warning if one can. An operator can have a
-// DaemonSet for each kernel, so those with the same fix share an entry.
+// addDrivers adds a problem for a driver whose upgrades a taint has stalled, and a warning if one can, or if it can keep a
+// DRA driver off a node. An operator can have a DaemonSet for each kernel, so those with the same fix share an entry.
 func (o *Objects) addDrivers(s *Status, hints Hints) {
 	var stalled, atRisk []Problem
 	for op, d := range o.drivers() {
@@ -100,6 +100,17 @@ func (o *Objects) addDrivers(s *Status, hints Hints) {
 			stalled = append(stalled, p)
 		} else if len(gap.possible) > 0 {
 			atRisk = append(atRisk, p)
+		}
+	}
+	for i := range o.OtherDaemonSets {
+		d := &o.OtherDaemonSets[i]
+		if !isDRAPlugin(d) {
+			continue
+		}
+		if gap := o.tolerationGapOf(d, o.Nodes); len(gap.possible) > 0 {
+			atRisk = append(atRisk, Problem{Subject: "daemonset/" + d.Name, Reason: reasonTaintNotTolerated, Fix: gap.fix,
+				Message: "an upgrade of the DRA driver removes it from tainted nodes, where pods with claims then cannot end; it does not tolerate " + strings.Join(gap.possible, ", "),
+			})
 		}
 	}
 	shown := map[Action]bool{}
@@ -145,22 +156,25 @@ func (e *nodeExplainer) explainDrivers() {
 	}
 }
 
-// explainDevicePlugin explains a device plugin that is absent from a tainted node. One that runs needs no toleration.
+// explainDevicePlugin explains a device plugin or DRA driver that is absent from a tainted node.
 func (e *nodeExplainer) explainDevicePlugin() {
 	isAbsent := func(c fettlev1alpha1.HostCheck) bool {
-		return c.Reason == "DevicePluginMissing" || c.Reason == "DevicePluginDown"
+		return slices.Contains([]string{"DevicePluginMissing", "DevicePluginDown", "ComputeDomainDriverDown"}, c.Reason)
 	}
-	if health := e.healthOf(e.node.Name); !health.Reporting || !slices.ContainsFunc(health.Checks, isAbsent) {
+	if health := e.healthOf(e.node.Name); !health.Reporting || !slices.ContainsFunc(health.Checks, isAbsent) && stoppedDRADriver(health) == "" {
 		return
 	}
 	for i := range e.OtherDaemonSets {
 		d := &e.OtherDaemonSets[i]
-		if !isDevicePlugin(d) {
+		plugin := "device plugin"
+		if isDRAPlugin(d) {
+			plugin = "DRA driver"
+		} else if !isDevicePlugin(d) {
 			continue
 		}
 		if gap := e.tolerationGapOf(d, []corev1.Node{*e.node}); len(gap.tainted) > 0 {
 			e.link(daemonSetLink, qualifiedName(d), reasonTaintNotTolerated,
-				"no new pod of the device plugin can start on this node, because it does not tolerate %s", strings.Join(gap.present, ", "))
+				"no new pod of the %s can start on this node, because it does not tolerate %s", plugin, strings.Join(gap.present, ", "))
 			e.offerAction(rankPrevent, gap.fix)
 		}
 	}

@@ -58,6 +58,13 @@ func isDevicePlugin(d *appsv1.DaemonSet) bool {
 	})
 }
 
+// isDRAPlugin recognizes the DaemonSet of NVIDIA's DRA driver. Its chart can change the start of the name, and leave out either container.
+func isDRAPlugin(d *appsv1.DaemonSet) bool {
+	return strings.Contains(d.Name, "kubelet-plugin") && slices.ContainsFunc(d.Spec.Template.Spec.Containers, func(c corev1.Container) bool {
+		return c.Name == "gpus" || c.Name == "compute-domains"
+	})
+}
+
 // controllerOf returns the zero value for an object without a controller.
 func controllerOf(object metav1.Object) metav1.OwnerReference {
 	if owner := metav1.GetControllerOfNoCopy(object); owner != nil {
@@ -80,6 +87,8 @@ func setTolerations(d *appsv1.DaemonSet, list []corev1.Toleration) Action {
 		a.Purpose = inChart + "spec.tolerations of NVIDIADriver default"
 	case owner.Kind != "":
 		a = Action{Purpose: "Add this to " + owner.Kind + " " + owner.Name, Values: "spec:\n  tolerations:\n"}
+	case isDRAPlugin(d):
+		a = Action{Purpose: "Add this to the Helm values of NVIDIA's DRA driver", Values: "kubeletPlugin:\n  tolerations:\n"}
 	default:
 		a = Action{Purpose: "Add this to the Helm values or the pod template of DaemonSet " + qualifiedName(d), Values: "tolerations:\n"}
 	}

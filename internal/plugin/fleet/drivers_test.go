@@ -22,6 +22,8 @@ func driverSpec(fields string) string {
 var gpuDriver = driverOf("nvidia.com", "ClusterPolicy", "cp", "app: nvidia-driver-daemonset")
 
 const (
+	draPlugin    = `otherDaemonSets: [{metadata: {namespace: ns, name: dra-driver-nvidia-gpu-kubelet-plugin}, spec: {template: {spec: {containers: [{name: gpus}]}}}}]`
+	stoppedDRA   = `hosts: [{status: {stoppedDRADriver: gpu.nvidia.com}}]`
 	misscheduled = `otherDaemonSets: [{status: {numberMisscheduled: 1}}]`
 	upgrading    = `nodes: [{metadata: {labels: {nvidia.com/gpu-driver-upgrade-state: pod-restart-required}}}]`
 	otherTainted = `otherNodes: [{metadata: {name: b, labels: {pool: gpu}}, spec: {taints: [{key: example.com/net, effect: NoSchedule}]}}]`
@@ -108,6 +110,9 @@ func TestWhyExplainsWhatATaintStops(t *testing.T) {
 		"upgrade that makes progress":   {texts{gpuDriver, upgrading, otherTainted}, texts{"!" + reasonUpgradesStalled}},
 		"no permission":                 {texts{upgrading, `otherDaemonSetsForbidden: true`}, texts{"permission to list DaemonSets"}},
 		"absent device plugin":          {texts{plugin, noPlugin, tainted}, texts{"device plugin can start", "example.com/net", "pod template"}},
+		"absent DRA driver":             {texts{draPlugin, stoppedDRA, tainted}, texts{"ns/dra-driver-nvidia-gpu-kubelet-plugin", "DRA driver can start", "Helm values"}},
+		"crashed DRA driver":            {texts{draPlugin, stoppedDRA}, texts{"gpu.nvidia.com is missing", "stays Running"}},
+		"device plugin after DRA":       {texts{stoppedDRA, `nodes: [{status: {allocatable: {nvidia.com/gpu: 8}}}]`}, texts{"!gpu.nvidia.com"}},
 		"device plugin that runs":       {texts{plugin, tainted}, texts{"!" + reasonTaintNotTolerated}},
 		"absent without a taint":        {texts{plugin, noPlugin}, texts{"!" + reasonTaintNotTolerated}},
 	} {
@@ -115,5 +120,24 @@ func TestWhyExplainsWhatATaintStops(t *testing.T) {
 			why, _ := cluster(t, test.changes...).WhyNode("a", hints)
 			inOrder(t, why.flat(), test.want...)
 		})
+	}
+}
+
+func TestDRADriverThatLacksTolerations(t *testing.T) {
+	for _, container := range []string{"gpus", "compute-domains"} {
+		o := cluster(t, draPlugin, driverSpec("containers: [{name: "+container+"}]"))
+		warnings := o.Status(hints).Warnings
+		if len(warnings) != 1 {
+			t.Fatalf("with the container %s: got %v", container, warnings)
+		}
+		inOrder(t, warnings[0].Message, "cannot end", "example.com/net")
+		var values struct{ KubeletPlugin corev1.PodSpec }
+		if err := yaml.UnmarshalStrict([]byte(warnings[0].Fix.Values), &values); err != nil {
+			t.Fatal(err)
+		}
+		o.OtherDaemonSets[0].Spec.Template.Spec.Tolerations = values.KubeletPlugin.Tolerations
+		if left := o.Status(hints).Warnings; len(left) > 0 {
+			t.Errorf("the values leave %v", left)
+		}
 	}
 }

@@ -14,9 +14,9 @@ import (
 // lastingShortage is when status lists a shortage of GPUs. An open repair does not hide it, because a busy node may never become idle.
 const lastingShortage = 15 * time.Minute
 
-// shortageOf returns the check which shows that the device plugin has stopped offering working GPUs, or nil.
+// shortageOf returns the check which shows that the device plugin or the DRA driver has stopped offering working GPUs, or nil.
 func shortageOf(h maintenance.Health) *fettlev1alpha1.HostCheck {
-	withdrawn := planner.HasWithdrawnGPUs(h.Node) && !planner.OffersGPUs(h.Node, h.Host)
+	withdrawn := planner.HasWithdrawnGPUs(h.Node, h.Host)
 	if !h.Reporting || !withdrawn && !planner.HasUnhealthyGPUs(h.Node) {
 		return nil
 	}
@@ -43,7 +43,7 @@ func (o *Objects) shortages(nodes []Node, hints Hints) (problems []Problem) {
 	for _, c := range GroupByReason(short) {
 		p := aboutNodes(c.Nodes, c.Reason, hints)
 		p.Since = c.Since
-		p.Message = "pods cannot get all GPUs until the device plugin starts again" + detail(c.Message)
+		p.Message = "pods cannot get all GPUs until the device plugin or DRA driver starts again" + detail(c.Message)
 		problems = append(problems, p)
 	}
 	return problems
@@ -53,7 +53,11 @@ func (o *Objects) shortages(nodes []Node, hints Hints) (problems []Problem) {
 func (e *nodeExplainer) explainShortage() {
 	health := view.Health(e.node, e.host)
 	if shortageOf(health) != nil {
-		e.act("Find the device plugin's pod; deleting it restarts the plugin and stops no job", e.podsCommand())
+		e.act("Find the pod of the device plugin or DRA driver; deleting it restarts the plugin and stops no job", e.podsCommand())
+	}
+	if driver := stoppedDRADriver(health); driver != "" {
+		e.link("gpus", "", planner.NoGPUsOffered, "the plugin of the DRA driver %s is missing, or CDI is off in the runtime, so pods get no GPU\n"+
+			"without the plugin, a pod with a claim stays Running after its containers have ended", driver)
 	}
 	isShortage := func(c fettlev1alpha1.HostCheck) bool { return c.Reason == maintenance.GPUsNotAllocatable }
 	switch {
@@ -63,4 +67,12 @@ func (e *nodeExplainer) explainShortage() {
 	default:
 		e.link("gpus", "", "", "the device plugin has marked no GPU unhealthy, so its configuration probably leaves some out")
 	}
+}
+
+// stoppedDRADriver returns the driver whose absence leaves a node without GPUs to offer, or "".
+func stoppedDRADriver(h maintenance.Health) string {
+	if !h.Reporting || !planner.HasWithdrawnGPUs(h.Node, h.Host) {
+		return ""
+	}
+	return h.Host.Status.StoppedDRADriver
 }

@@ -18,6 +18,7 @@ import (
 	"google.golang.org/grpc/status"
 	podresourcesv1 "k8s.io/kubelet/pkg/apis/podresources/v1"
 
+	"github.com/fettle-dev/fettle/internal/gpunames"
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
 	"github.com/fettle-dev/fettle/internal/host/hostlayout"
@@ -29,26 +30,29 @@ import (
 
 // Reasons reported by the gpu-device-plugin check.
 const (
-	DevicePluginMissing  = "DevicePluginMissing"
-	DevicePluginDown     = "DevicePluginDown"
-	GPUsNotAllocatable   = "GPUsNotAllocatable"
-	DevicePluginNotAsked = "DevicePluginNotAsked"
+	DevicePluginMissing     = "DevicePluginMissing"
+	DevicePluginDown        = "DevicePluginDown"
+	GPUsNotAllocatable      = "GPUsNotAllocatable"
+	DevicePluginNotAsked    = "DevicePluginNotAsked"
+	CDIDisabled             = "CDIDisabled"
+	ComputeDomainDriverDown = "ComputeDomainDriverDown"
 )
 
 // pluginReasons are part of the public API.
 var pluginReasons = reasons.Table{
-	{Name: DevicePluginMissing, Severity: reasons.Degraded, WithholdsGPUs: true, Description: "the node runs a kubelet but no GPU device plugin, so pods cannot get GPUs", Action: "check that the NVIDIA device plugin pod runs on this node, and read its log"},
-	{Name: DevicePluginDown, Severity: reasons.Degraded, WithholdsGPUs: true, Description: "nothing is listening on the GPU device plugin's socket", Action: "find out why the NVIDIA device plugin pod exited, and delete the pod if it does not restart"},
+	{Name: CDIDisabled, Severity: reasons.Fatal, Class: reasons.NotHardware, Driver: reasons.DriverStarting, Description: "a DRA driver offers the GPUs, but CDI is off in the container runtime, so containers start without their GPUs", Action: "set enable_cdi = true in the configuration of containerd, and restart it"},
+	{Name: DevicePluginMissing, Severity: reasons.Degraded, WithholdsGPUs: true, Description: "the node runs a kubelet but neither a device plugin nor a DRA driver for GPUs, so pods cannot get them", Action: "check that the pod of NVIDIA's device plugin or DRA driver runs on this node, and read its log"},
+	{Name: DevicePluginDown, Severity: reasons.Degraded, WithholdsGPUs: true, Description: "the device plugin or the DRA driver for GPUs has stopped; without its DRA driver, a pod with a claim cannot end", Action: "find out why its pod has exited or left the node, and delete the pod if it does not restart"},
 	{Name: GPUsNotAllocatable, Severity: reasons.Degraded, WithholdsGPUs: true, Description: "the kubelet has fewer allocatable GPUs than NVML lists", Action: "find the unhealthy GPU in the NVIDIA device plugin's log; the plugin never rechecks a GPU, so restart its pod after the GPU recovers"},
+	{Name: ComputeDomainDriverDown, Severity: reasons.Degraded, Description: "NVIDIA's DRA driver for ComputeDomains has stopped, so pods that use NVLink between nodes can neither start nor end", Action: "read the log of the container compute-domains in the driver's pod on this node; if you have uninstalled the driver, remove the directory that the message names"},
 	{Name: DevicePluginNotAsked, External: true, Severity: reasons.Degraded, Description: "the device plugin's socket or the kubelet could not be queried", Action: "see the message and the kubelet check; the agent needs root access to the host's /var/lib/kubelet"},
 	gpuNotSampled, pciUnreadable,
 }
 
-// Kubelet paths for device plugins, dynamic resource allocation drivers and the pod resources API.
+// Kubelet paths for device plugins and the pod resources API.
 const (
 	pluginDir        = hostlayout.DevicePluginDir
 	podResourcesFile = "pod-resources/kubelet.sock" // relative to the kubelet's root directory
-	resourcePrefix   = "nvidia.com/"
 )
 
 // PluginOptions configures the gpu-device-plugin check.
@@ -68,18 +72,18 @@ func (o PluginOptions) Validate(report func(what, allowed string, keys ...string
 // DevicePlugin is the "gpu-device-plugin" check. It verifies that the GPUs are available to pods.
 //
 // If /var/lib/kubelet/device-plugins exists, it connects to each of the plugin's sockets there. It then queries the
-// kubelet for the allocatable nvidia.com/… devices, through pod-resources/kubelet.sock in the kubelet's root
+// kubelet for the allocatable devices, through pod-resources/kubelet.sock in the kubelet's root
 // directory. There must be one for each GPU that NVML lists, or for each MIG device of a partitioned GPU. Replicas of a
-// shared GPU count once. A node that uses NVIDIA's dynamic resource allocation driver needs no plugin.
+// shared GPU count once. A node needs no plugin while its driver for dynamic resource allocation (DRA) accepts connections.
 //
 // A kubelet that is down is no fault of the GPUs, so it only degrades this check.
 var DevicePlugin = probes.Define(probes.Kind{
 	Name:           "gpu-device-plugin",
 	Condition:      condition,
-	Description:    "Checks that a device plugin offers the GPUs to the kubelet and that all of them are allocatable.",
-	Reads:          "the number of GPUs from NVML, and the device-plugins and pod-resources sockets under /var/lib/kubelet",
+	Description:    "Checks that a device plugin or a DRA driver offers the GPUs to the kubelet, and that all those of a device plugin are allocatable.",
+	Reads:          "the number of GPUs from NVML, and the sockets in device-plugins, plugins and pod-resources under /var/lib/kubelet; with DRA, the settings of the container runtime",
 	Needs:          "the same as gpu-nvml",
-	Costs:          "one connection per plugin and one call to the kubelet; it shares the sample of gpu-nvml",
+	Costs:          "one connection per plugin and one call to the kubelet or the runtime; it shares the sample of gpu-nvml",
 	Reasons:        pluginReasons,
 	Interval:       60 * time.Second,
 	Timeout:        sampleTimeout,
@@ -87,13 +91,14 @@ var DevicePlugin = probes.Define(probes.Kind{
 	FailureSpacing: 60 * time.Second,
 	DependsOn:      []string{checkNVML},
 }, func() PluginOptions { return PluginOptions{Sockets: []string{"nvidia*"}} }, func(env probes.Env, o PluginOptions) probes.Probe {
-	return devicePluginProbe{sampler: &sampler{machine: env.NVIDIA}, host: env.Host, sockets: env.Sockets, PluginOptions: o}
+	return devicePluginProbe{sampler: &sampler{machine: env.NVIDIA}, host: env.Host, sockets: env.Sockets, dra: NewDRA(env), PluginOptions: o}
 })
 
 type devicePluginProbe struct {
 	*sampler
 	host    *hostfs.Root
 	sockets *unixgrpc.Connections
+	dra     *DRA
 	PluginOptions
 }
 
@@ -101,14 +106,28 @@ func (p devicePluginProbe) Run(ctx context.Context) health.Result {
 	if _, earlyResult := findRecentGPUs(p.machine, maxSampleAge); earlyResult != nil {
 		return *earlyResult
 	}
-	found, earlyResult := p.findSockets()
-	if earlyResult != nil {
-		return *earlyResult
+	return health.Worst(p.checkOffer(ctx), p.dra.find(ctx, gpunames.ComputeDomainDriver).fault(ComputeDomainDriverDown))
+}
+
+// checkOffer needs a device plugin or a DRA driver. What the other one has left behind does not count.
+func (p devicePluginProbe) checkOffer(ctx context.Context) health.Result {
+	driver := p.dra.find(ctx, gpunames.NVIDIADriver)
+	if driver.runs && p.dra.lacksCDI(ctx) {
+		return probes.ResultFor(pluginReasons, CDIDisabled, "the DRA driver %s runs, but the container runtime reports enableCDI: false", driver.name)
 	}
-	down, err := p.deadSockets(ctx, found)
+	found, down, err := p.findSockets(ctx)
+	pluginRuns := len(found) > len(down)
 	switch {
+	case !pluginRuns && driver.runs:
+		return probes.OK("the DRA driver %s is listening", driver.name)
+	case len(found) == 0 && driver.name != "":
+		return driver.fault(DevicePluginDown)
+	case errors.Is(err, fs.ErrNotExist):
+		return probes.NotApplicable("no kubelet accepts device plugins on this host: %s does not exist", pluginDir)
 	case err != nil:
 		return probes.ResultFor(pluginReasons, DevicePluginNotAsked, "%v", err)
+	case len(found) == 0:
+		return probes.ResultFor(pluginReasons, DevicePluginMissing, "no device plugin socket in %s, and no DRA driver is listening", pluginDir)
 	case len(down) > 0:
 		return probes.ResultFor(pluginReasons, DevicePluginDown, "nothing is listening on %s", joinSorted(down))
 	}
@@ -119,34 +138,20 @@ func (p devicePluginProbe) Run(ctx context.Context) health.Result {
 	return p.checkAllocatable(ctx, sample.Devices)
 }
 
-// findSockets returns the plugin's sockets. If there are none, it returns the check's result instead.
-func (p devicePluginProbe) findSockets() ([]string, *health.Result) {
+// findSockets returns the device plugin's sockets, and those of them that have no listener.
+func (p devicePluginProbe) findSockets(ctx context.Context) (found, down []string, err error) {
 	entries, err := p.host.ReadDir(pluginDir)
-	var r health.Result
-	switch {
-	case errors.Is(err, fs.ErrNotExist):
-		r = probes.NotApplicable("no kubelet accepts device plugins on this host: %s does not exist", pluginDir)
-		return nil, &r
-	case err != nil:
-		r = probes.ResultFor(pluginReasons, DevicePluginNotAsked, "%v", err)
-		return nil, &r
+	if err != nil {
+		return nil, nil, err
 	}
-	var found []string
 	for _, e := range entries {
 		matches := func(pattern string) bool { ok, err := path.Match(pattern, e.Name()); return err == nil && ok }
 		if e.Type()&fs.ModeSocket != 0 && slices.ContainsFunc(p.Sockets, matches) {
 			found = append(found, path.Join(pluginDir, e.Name()))
 		}
 	}
-	if len(found) > 0 {
-		return found, nil
-	}
-	if _, err := p.host.Stat(hostlayout.NVIDIADRADir); err == nil {
-		r = probes.NotApplicable("the GPUs are managed by dynamic resource allocation")
-	} else {
-		r = probes.ResultFor(pluginReasons, DevicePluginMissing, "no device plugin socket in %s", pluginDir)
-	}
-	return nil, &r
+	down, err = p.deadSockets(ctx, found)
+	return found, down, err
 }
 
 // deadSockets returns the sockets that have no listener.
@@ -194,21 +199,17 @@ func (p devicePluginProbe) checkAllocatable(ctx context.Context, devices []proto
 	}
 }
 
-// countAllocatable counts distinct NVIDIA devices. A shared GPU has one ID per replica, with the suffix ::0, ::1 and so
-// on. The plugin withholds only one of them, so a GPU with fewer replicas than the others of its resource does not count.
-// Network cards and passed-through GPUs can have the same resource prefix, but their IDs are PCI addresses.
+// countAllocatable counts distinct NVIDIA devices. A shared GPU has one ID per replica. The plugin may withhold
+// only one of them, so a GPU with fewer replicas than the others of its resource does not count.
 func countAllocatable(response *podresourcesv1.AllocatableResourcesResponse) int {
 	type device struct{ resource, id string }
 	replicas := map[device]int{}
 	most := map[string]int{}
 	seen := map[string]bool{} // the kubelet lists a device once for each of its NUMA nodes
 	for _, d := range response.GetDevices() {
-		if !strings.HasPrefix(d.GetResourceName(), resourcePrefix) {
-			continue
-		}
 		for _, replica := range d.GetDeviceIds() {
-			id, _, _ := strings.Cut(replica, "::")
-			if key := (device{d.GetResourceName(), id}); !pciAddress.MatchString(id) && !seen[replica] {
+			parsed := gpunames.OfPlugin(replica)
+			if key := (device{d.GetResourceName(), parsed.ID}); parsed.IsNVIDIA && !seen[replica] {
 				seen[replica] = true
 				replicas[key]++
 				most[key.resource] = max(most[key.resource], replicas[key])

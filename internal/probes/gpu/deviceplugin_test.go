@@ -64,9 +64,6 @@ func TestDevicePlugin(t *testing.T) {
 	a.Write("/var/lib/kubelet/device-plugins/kubelet_internal_checkpoint", "{}")
 	a.Write("/var/lib/kubelet/device-plugins/nvidia-notes", "not a socket")
 	c.expect("no plugin", gpu.DevicePluginMissing, "no device plugin socket")
-	a.Write("/var/lib/kubelet/plugins/gpu.nvidia.com/dra.sock", "")
-	c.expect("dynamic resource allocation", "NotApplicable", "dynamic resource allocation")
-	a.Remove("/var/lib/kubelet/plugins")
 
 	plugin := listen(t, filepath.Join(a.Dir, "var/lib/kubelet/device-plugins/nvidia-gpu.sock"))
 	c.expect("no pod resources socket", "OK", "does not report")
@@ -88,6 +85,12 @@ func TestDevicePlugin(t *testing.T) {
 	c.expect("one replica is marked unhealthy", gpu.GPUsNotAllocatable, "has 7 of 8")
 	k.setGPUs(7, 4)
 	c.expect("seven GPUs with replicas", gpu.GPUsNotAllocatable, "has 7 of 8")
+	onGKE := &podresourcesv1.ContainerDevices{ResourceName: "nvidia.com/gpu"}
+	for i := range 7 * 4 {
+		onGKE.DeviceIds = append(onGKE.DeviceIds, "nvidia"+strconv.Itoa(i/4)+"/vgpu"+strconv.Itoa(i%4))
+	}
+	k.set(&podresourcesv1.AllocatableResourcesResponse{Devices: []*podresourcesv1.ContainerDevices{onGKE}}, nil)
+	c.expect("seven GPUs with GKE's replicas", gpu.GPUsNotAllocatable, "has 7 of 8")
 	a.setScenario("0.mig 1", "0.part.0 1g.10gb", "0.part.1 1g.10gb")
 	k.setGPUs(9, 1)
 	c.expect("partitioned", "OK", "has 9")

@@ -7,14 +7,13 @@ import (
 	"fmt"
 	"io/fs"
 	"slices"
-	"strconv"
-	"strings"
 
 	"google.golang.org/grpc"
 	podresourcesv1 "k8s.io/kubelet/pkg/apis/podresources/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/parts"
+	"github.com/fettle-dev/fettle/internal/gpunames"
 	"github.com/fettle-dev/fettle/internal/host/hostlayout"
 	"github.com/fettle-dev/fettle/internal/probes"
 )
@@ -23,7 +22,7 @@ import (
 const maxPodList = 1 << 20
 
 // ListPods returns the pods, as NAMESPACE/NAME, to which the kubelet has assigned the GPU that each subject names. The empty subject
-// names all GPUs. MIG devices and claims of dynamic resource allocation do not count. It returns nil on a host without a kubelet.
+// names all GPUs. A MIG device counts for its GPU only if its ID names that. It returns nil on a host without a kubelet.
 func ListPods(ctx context.Context, env probes.Env, hardware *fettlev1alpha1.HostHardware, subjects []string) (map[string][]string, error) {
 	var response *podresourcesv1.ListPodResourcesResponse
 	socket := hostlayout.KubeletPath(env.Host, podResourcesFile)
@@ -37,58 +36,53 @@ func ListPods(ctx context.Context, env probes.Env, hardware *fettlev1alpha1.Host
 	case err != nil:
 		return nil, fmt.Errorf("query the kubelet on %s: %w", socket, cmp.Or(dialErr, err))
 	}
-	ids := deviceIDs{addressOfMinor: env.NVIDIA.AddressOfMinor}
-	ids.gpus = slices.DeleteFunc(parts.Of(hardware), func(p fettlev1alpha1.Part) bool { return p.Kind != fettlev1alpha1.PartGPU })
+	gpus := slices.DeleteFunc(parts.Of(hardware), func(p fettlev1alpha1.Part) bool { return p.Kind != fettlev1alpha1.PartGPU })
 	bySubject := map[string][]string{}
 	for _, subject := range subjects {
 		named := parts.Named(hardware, []string{subject})
-		bySubject[subject] = podsWith(response, func(id string) bool {
-			gpu, isGPU := ids.resolve(id)
-			return isGPU && (subject == "" || slices.Contains(named, gpu))
+		bySubject[subject] = podsWith(response, func(d gpunames.Device) bool {
+			if d.Minor >= 0 {
+				d.ID = env.NVIDIA.AddressOfMinor(d.Minor)
+			}
+			gpu, known := gpuNamed(gpus, d.ID)
+			return subject == "" && (known || d.IsNVIDIA) || slices.Contains(named, gpu)
 		})
 	}
 	return bySubject, nil
 }
 
-// podsWith returns the pods in which a container has a selected device. It ignores the names of resources, which are configurable.
-func podsWith(response *podresourcesv1.ListPodResourcesResponse, selected func(id string) bool) (pods []string) {
+// podsWith returns the pods in which a container has a selected device, from a device plugin or through a claim.
+func podsWith(response *podresourcesv1.ListPodResourcesResponse, selected func(gpunames.Device) bool) (pods []string) {
 	for _, pod := range response.GetPodResources() {
-		var ids []string
-		for _, container := range pod.GetContainers() {
-			for _, devices := range container.GetDevices() {
-				ids = append(ids, devices.GetDeviceIds()...)
-			}
-		}
-		if slices.ContainsFunc(ids, selected) {
+		if slices.ContainsFunc(pod.GetContainers(), func(c *podresourcesv1.ContainerResources) bool { return slices.ContainsFunc(devicesOf(c), selected) }) {
 			pods = append(pods, pod.GetNamespace()+"/"+pod.GetName())
 		}
 	}
 	return pods
 }
 
-// deviceIDs interprets the IDs of device plugins: a UUID with ::N for a replica, GKE's nvidiaMINOR with /vgpuN for a replica, or a
-// PCI address.
-type deviceIDs struct {
-	gpus           []fettlev1alpha1.Part
-	addressOfMinor func(int) string
-}
-
-// resolve reports whether an ID is that of a whole or shared GPU. The part is zero if it is not known which.
-func (d deviceIDs) resolve(id string) (gpu fettlev1alpha1.Part, isGPU bool) {
-	id, _, _ = strings.Cut(id, "::")
-	id, _, _ = strings.Cut(id, "/vgpu")
-	isGPU = strings.HasPrefix(id, "GPU-")
-	number, isDeviceNode := strings.CutPrefix(id, "nvidia")
-	if minor, err := strconv.Atoi(number); isDeviceNode && err == nil {
-		id = d.addressOfMinor(minor)
-		isGPU = true
-	}
-	for _, p := range d.gpus {
-		// If another GPU has taken the address of a missing one, a pod can only have that other one.
-		if parts.IsNamed(p.HostDevice, id) && (gpu.Address == "" || p.State != fettlev1alpha1.DeviceMissing) {
-			gpu = p
-			isGPU = true
+func devicesOf(container *podresourcesv1.ContainerResources) (all []gpunames.Device) {
+	for _, devices := range container.GetDevices() {
+		for _, id := range devices.GetDeviceIds() {
+			all = append(all, gpunames.OfPlugin(id))
 		}
 	}
-	return gpu, isGPU
+	for _, claim := range container.GetDynamicResources() {
+		for _, device := range claim.GetClaimResources() {
+			all = append(all, gpunames.OfDriver(device.GetDriverName(), device.GetDeviceName()))
+		}
+	}
+	return all
+}
+
+// gpuNamed returns the GPU with a UUID or a PCI address. If another GPU has taken the address of a missing one, a pod can only have
+// that other one.
+func gpuNamed(gpus []fettlev1alpha1.Part, id string) (gpu fettlev1alpha1.Part, known bool) {
+	for _, p := range gpus {
+		if parts.IsNamed(p.HostDevice, id) && (!known || p.State != fettlev1alpha1.DeviceMissing) {
+			gpu = p
+			known = true
+		}
+	}
+	return gpu, known
 }

@@ -15,7 +15,8 @@ import (
 	"github.com/fettle-dev/fettle/test/fakenvml"
 )
 
-// podKubelet lists pods that are written as "NAME RESOURCE ID...", with one container for each ID.
+// podKubelet lists pods that are written as "NAME RESOURCE ID...", with one container for each ID. A resource without a slash is
+// a DRA driver.
 type podKubelet struct {
 	podresourcesv1.UnimplementedPodResourcesListerServer
 	pods []string
@@ -27,7 +28,13 @@ func (k podKubelet) List(context.Context, *podresourcesv1.ListPodResourcesReques
 		words := strings.Fields(line)
 		pod := &podresourcesv1.PodResources{Namespace: "n", Name: words[0]}
 		for _, id := range words[2:] {
-			pod.Containers = append(pod.Containers, &podresourcesv1.ContainerResources{Devices: []*podresourcesv1.ContainerDevices{{ResourceName: words[1], DeviceIds: []string{id}}}})
+			container := &podresourcesv1.ContainerResources{}
+			if strings.Contains(words[1], "/") {
+				container.Devices = []*podresourcesv1.ContainerDevices{{ResourceName: words[1], DeviceIds: []string{id}}}
+			} else {
+				container.DynamicResources = []*podresourcesv1.DynamicResource{{ClaimResources: []*podresourcesv1.ClaimResource{{DriverName: words[1], DeviceName: id}}}}
+			}
+			pod.Containers = append(pod.Containers, container)
 		}
 		response.PodResources = append(response.PodResources, pod)
 	}
@@ -65,16 +72,21 @@ func TestListPods(t *testing.T) {
 		"address amd.com/gpu " + at[3],
 		"moved nvidia.com/gpu GPU-renumbered nvidia4",
 		"unknown nvidia.com/gpu nvidia20",
-		"mig nvidia.com/mig-1g.10gb MIG-5 MIG-GPU-5/1/0 nvidia5/gi0 nvidia5/gi0/vgpu1",
+		"mig nvidia.com/mig-1g.10gb MIG-5 MIG-GPU-0/1/0",
+		"gke-mig nvidia.com/gpu nvidia5/gi0/vgpu1",
+		"claim gpu.nvidia.com gpu-0 gpu-2",
+		"mig-claim gpu.nvidia.com gpu-5-mig-1g10gb-19-0",
+		"channel compute-domain.nvidia.com channel-0",
+		"other-driver gpu.example.com gpu-1",
 		"nic nvidia.com/hostdev 5 0000:ff:00.0",
 		"cpu none",
 	}})
 	go server.Serve(listen(t, filepath.Join(a.Dir, "var/lib/kubelet/pod-resources/kubelet.sock")))
 	t.Cleanup(server.Stop)
 	for subject, want := range map[string]string{
-		at[0]: "n/whole", "GPU-0": "n/whole", at[1]: "n/shared n/containers", at[2]: "n/lost n/gke n/gke-shared", at[3]: "n/address",
-		at[4]: "", at[5]: "", at[6]: "",
-		"": "n/whole n/shared n/containers n/lost n/gke n/gke-shared n/address n/moved n/unknown",
+		at[0]: "n/whole n/claim", "GPU-0": "n/whole n/claim", at[1]: "n/shared n/containers", at[2]: "n/lost n/gke n/gke-shared n/claim", at[3]: "n/address",
+		at[4]: "", at[5]: "n/gke-mig n/mig-claim", at[6]: "",
+		"": "n/whole n/shared n/containers n/lost n/gke n/gke-shared n/address n/moved n/unknown n/mig n/gke-mig n/claim n/mig-claim",
 	} {
 		pods, err := gpu.ListPods(t.Context(), a.env, hardware, []string{subject})
 		if got := strings.Join(pods[subject], " "); got != want || err != nil {

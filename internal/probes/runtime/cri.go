@@ -2,6 +2,7 @@ package runtime
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"sync/atomic"
 
@@ -85,6 +86,21 @@ func (c *CRI) status(ctx context.Context) (*runtimev1.RuntimeStatus, error) {
 		return err
 	})
 	return got.GetStatus(), err
+}
+
+// CDIDisabled reports whether the runtime ignores the devices that DRA drivers prepare. Only some versions of containerd have the
+// switch. Its errors are the same as those of Reachable.
+func (c *CRI) CDIDisabled(ctx context.Context) (bool, error) {
+	var got *runtimev1.StatusResponse
+	err := c.call(ctx, func(client criClient) (err error) {
+		got, err = client.Status(ctx, &runtimev1.StatusRequest{Verbose: true})
+		return err
+	})
+	settings := struct {
+		EnableCDI bool `json:"enableCDI"`
+	}{EnableCDI: true}
+	_ = json.Unmarshal([]byte(got.GetInfo()["config"]), &settings) // each runtime has its own format, or none
+	return !settings.EnableCDI, err
 }
 
 // version returns the runtime's name and version. Its errors are the same as those of status.

@@ -163,6 +163,8 @@ func (p *csiProbe) querySocket(ctx context.Context, socket string) socketResult 
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return socketResult{} // removed since the listing
+	case err != nil && hostlayout.IsDRADriver(p.host, file):
+		return socketResult{}
 	case err != nil:
 		return socketResult{driver: file, err: err}
 	case !r.csi:

@@ -176,3 +176,20 @@ func TestCSIDriversBelowAnotherKubeletRoot(t *testing.T) {
 		t.Errorf("got %+v, want %s", got, CSIDriverUnready)
 	}
 }
+
+func TestDRASocketIsNoCSIDriver(t *testing.T) {
+	s := newSysfs(t)
+	sockets := unixgrpc.New()
+	defer sockets.Close()
+	p := CSI.Build(probes.Env{Host: s.host, Sockets: sockets}, CSI.NewOptions())
+	s.set("var/lib/kubelet/plugins/dra.net", "dra-71c2.sock", "")
+	for _, left := range []string{"gpu.nvidia.com", "compute-domain.nvidia.com", "dra.net-71c2"} {
+		s.set("var/lib/kubelet/plugins_registry", left+"-reg.sock", "")
+	}
+	s.expectRun(p, health.NotApplicable, health.ReasonNotApplicable, "no CSI driver has registered with a kubelet")
+	s.set("var/lib/kubelet/plugins/dra.network", "csi.sock", "")
+	s.set("var/lib/kubelet/plugins_registry", "dra.network-reg.sock", "")
+	if got := p.Run(t.Context()); got.Reason != CSIDriverUnready || got.Subjects != "dra.network" {
+		t.Errorf("for a CSI driver: got %+v", got)
+	}
+}

@@ -846,6 +846,12 @@ spec:
                 - since
                 - status
                 type: object
+              stoppedDRADriver:
+                description: |-
+                  stoppedDRADriver is the driver that has offered the node's GPUs through dynamic resource allocation, and offers none now. It
+                  does not run, or CDI is off in the container runtime. Agents before 0.6.0 omit it.
+                maxLength: 63
+                type: string
               workloads:
                 description: |-
                   workloads lists the latest workloads that were on a GPU when one of the faults started, oldest first. The controller writes it,
