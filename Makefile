@@ -97,7 +97,7 @@ generate: bin/tools/apiref bin/tools/controller-gen bin/tools/decodable bin/tool
 	tools/generate-pages deploy docs/reference
 	tools/generate-config-keys deploy
 	go test -count=1 -vet=off ./internal/controller/readiness ./internal/decide/status ./internal/decide/repair ./internal/controller/metrics \
-		./internal/agent/reporter ./internal/decide/breaker ./test/manual -run PageIs -update
+		./internal/agent/reporter ./internal/decide/breaker ./internal/probes/xid ./test/manual -run PageIs -update
 
 .PHONY: generate-check
 generate-check: bin/nodeagent bin/controller bin/kubectl-fettle bin/tools/apiref bin/tools/controller-gen bin/tools/decodable bin/tools/helm ## Fail if generated files are out of date.

@@ -207,7 +207,7 @@ repairPolicy:
         when:
           - {reasons: [FanFailed, PowerSupplyFailed, GPUOverheating, GPUPowerBrake], for: 5m}
           - {reasons: [InfiniBandFlapping, InfiniBandPortErrors, NVLinkRecovering, NVLinkErrors], for: 5m}
-          - reasons: [NVMeCriticalWarning, TooManyRowsRemapped, ECCErrorsOverLife]
+          - reasons: [NVMeCriticalWarning, TooManyRowsRemapped, ECCErrorsOverLife, XidReplaceAdvised]
         finishJobs: true
         steps: [{quarantine: {}}]
       - name: gpu-row-remap

@@ -90,6 +90,7 @@ spec:
       - NVMeCriticalWarning
       - TooManyRowsRemapped
       - ECCErrorsOverLife
+      - XidReplaceAdvised
   - finishJobs: true
     name: gpu-row-remap
     steps:

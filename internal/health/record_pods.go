@@ -44,10 +44,11 @@ func (r *Record) isGPU(part string) bool {
 // takesPods is false after a reboot until the check finds the fault again, because the GPU may be cured.
 func (f *Fault) takesPods() bool { return f.isKnown() && f.Class.StopsJobs() }
 
-// stopsAllGPUs reports whether a fault is one of the running GPU driver as a whole. Any other fault without a part is on an unknown GPU.
+// stopsAllGPUs reports whether a fault is one of the host, or of the running GPU driver as a whole. Any other fault without a part is
+// on an unknown GPU.
 func (c *Check) stopsAllGPUs(reason reasons.Reason, part string) bool {
 	driverIsBroken := reason.Class == reasons.Broken && reason.Driver == reasons.DriverFaulty
-	return driverIsBroken && part == "" && c.DefaultCondition == fettlev1alpha1.ConditionGPUReady
+	return (driverIsBroken || reason.AllGPUs) && part == "" && c.DefaultCondition == fettlev1alpha1.ConditionGPUReady
 }
 
 // NotePods adds the pods that have a GPU now, as NAMESPACE/NAME, to the open faults of that part that stop jobs. The empty part stands

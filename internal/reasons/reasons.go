@@ -44,6 +44,8 @@ type Reason struct {
 	Driver Driver `json:"driver,omitempty"`
 	// OutlivesReboot is true if a reboot hides the fault but cannot cure it. The agent then remembers it.
 	OutlivesReboot bool `json:"outlivesReboot,omitempty"`
+	// AllGPUs is true if a fault that names no GPU stops all of them.
+	AllGPUs bool `json:"-"`
 	// Shortage is true for a degraded result about missing devices.
 	Shortage bool `json:"shortage,omitempty"`
 	// WithholdsGPUs is true if working GPUs may not be offered to pods.

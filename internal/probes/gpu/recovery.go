@@ -8,6 +8,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/host/nvidia/protocol"
 	"github.com/fettle-dev/fettle/internal/probes"
+	"github.com/fettle-dev/fettle/internal/probes/inventory"
 	"github.com/fettle-dev/fettle/internal/reasons"
 )
 
@@ -22,7 +23,7 @@ const (
 
 // recoveryReasons are part of the public API. They are ordered by priority, worst first.
 var recoveryReasons = reasons.Table{
-	{Name: GPUNeedsReboot, Severity: reasons.Fatal, Class: reasons.Broken, Description: "a GPU reports that it needs a node reboot", Remedy: reasons.Reboot("drain the node and reboot it"), Action: "test or replace the GPU"},
+	{Name: GPUNeedsReboot, Severity: reasons.Fatal, Class: reasons.Broken, AllGPUs: true, Description: "the driver requests a reboot of the node; the fault names a GPU only if no other makes the request", Remedy: reasons.Reboot("drain the node and reboot it"), Action: "test or replace the GPU; if no fault names one, search dmesg for the first Xid"},
 	gpuNeedsReset,
 	{Name: GPUNeedsDrainAndReset, Severity: reasons.Fatal, Class: reasons.NeedsService, Description: "a GPU reports that it should get no new work, and needs a reset when its present work has finished", Remedy: reasons.Reset("let the jobs on this node finish, then reboot it or reset the GPU: nvidia-smi --gpu-reset -i ADDRESS"), Action: "test or replace the GPU"},
 	{Name: IMEXNeedsRecovery, Severity: reasons.Fatal, Class: reasons.NotHardware, StaysOpen: reasons.PodMayFix, Description: "a GPU reports that its IMEX domain needs recovery", Action: "restart nvidia-imex on all nodes in the domain: systemctl restart nvidia-imex"},
@@ -46,16 +47,23 @@ var Recovery = probes.Define(probes.Kind{
 	Timeout:     sampleTimeout,
 	Thresholds:  health.Thresholds{Failure: 1, Success: 2},
 	DependsOn:   []string{checkNVML},
-}, func() NoOptions { return NoOptions{} }, func(env probes.Env, _ NoOptions) probes.Probe { return recoveryProbe{&sampler{machine: env.NVIDIA}} })
+}, func() NoOptions { return NoOptions{} }, func(env probes.Env, _ NoOptions) probes.Probe {
+	return recoveryProbe{&sampler{machine: env.NVIDIA}, env.Inventory}
+})
 
-type recoveryProbe struct{ *sampler }
+type recoveryProbe struct {
+	*sampler
+	inventory *inventory.Store
+}
 
 func (p recoveryProbe) Run(ctx context.Context) health.Result {
 	sample, earlyResult := p.sample(ctx)
 	if earlyResult != nil {
 		return *earlyResult
 	}
-	return unknownIfCallsFailed(recoveryReasons, evaluateRecovery(sample.Devices), sample.Devices, callFields)
+	onBus, _ := findRecentGPUs(p.machine, maxSampleAge) // the sample needed the same scan
+	ofHost := HostRequestsReboot(sample, max(len(onBus.GPUs), len(p.inventory.Names(gpusKind))))
+	return unknownIfCallsFailed(recoveryReasons, evaluateRecovery(sample.Devices, ofHost), sample.Devices, callFields)
 }
 
 var recoveryActions = map[protocol.Recovery]string{
@@ -74,7 +82,25 @@ func ReasonOfRecovery(action protocol.Recovery) string {
 	return cmp.Or(recoveryActions[action], GPUNeedsSomething)
 }
 
-func evaluateRecovery(devices []protocol.Device) health.Result {
+// HostRequestsReboot reports whether a request for a reboot belongs to the host. After a fatal error of one GPU, all that still
+// respond make the request. So it belongs to a GPU only if the others show that it is alone, or if there are no others. installed
+// is the number of GPUs that the host is known to have.
+func HostRequestsReboot(sample protocol.Sample, installed int) bool {
+	var requesting, others int
+	for _, d := range sample.Devices {
+		switch {
+		case d.RecoveryAction == nil:
+		case ReasonOfRecovery(*d.RecoveryAction) == GPUNeedsReboot:
+			requesting++
+		default:
+			others++
+		}
+	}
+	installed = max(installed, len(sample.Devices)+len(sample.Unreached))
+	return requesting > 1 || requesting == 1 && others == 0 && installed > 1
+}
+
+func evaluateRecovery(devices []protocol.Device, rebootIsOfHost bool) health.Result {
 	byReason, reported := map[string][]string{}, false
 	for _, d := range devices {
 		if d.RecoveryAction == nil {
@@ -87,5 +113,10 @@ func evaluateRecovery(devices []protocol.Device) health.Result {
 	if !reported {
 		return probes.NotApplicable("the GPUs or their driver do not report recovery actions")
 	}
-	return health.First(gpuFaults(recoveryReasons, byReason), probes.OK("no GPU needs a recovery action"))
+	var ofHost health.Result
+	if rebootIsOfHost {
+		ofHost = probes.ResultFor(recoveryReasons, GPUNeedsReboot, "the driver requests a reboot of the host, through %d of its GPUs", len(byReason[GPUNeedsReboot]))
+		delete(byReason, GPUNeedsReboot)
+	}
+	return health.First(ofHost, gpuFaults(recoveryReasons, byReason), probes.OK("no GPU needs a recovery action"))
 }

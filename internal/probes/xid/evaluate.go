@@ -12,9 +12,14 @@ import (
 )
 
 // interpret returns what faults mean according to the log alone. The policy starts with the given number of configured
-// rules, which no recovery action overrules. The indexes of driverRules follow those of the policy.
+// rules, which no recovery action overrules. The indexes of driverRules follow those of the policy, and then come
+// those of repeatRules.
 func (p policy) interpret(faults []tally.Fault, configured int) (findings []finding) {
 	for _, fault := range faults {
+		if fault.Rule >= len(p)+len(driverRules) {
+			findings = append(findings, repeatFinding(fault))
+			continue
+		}
 		if fault.Rule >= len(p) {
 			findings = append(findings, finding{Fault: fault, reason: driverRules[fault.Rule-len(p)].Reason, description: fmt.Sprintf("the driver logged %q", fault.Text)})
 			continue
@@ -51,6 +56,7 @@ func (r Rule) interpret(fault tally.Fault, builtin bool) finding {
 
 // evaluate returns the most severe reason, with every device and code that causes it.
 func evaluate(findings []finding) health.Result {
+	findings = withoutBystanders(findings)
 	var all health.Result
 	for _, reason := range xidReasons {
 		if message, faults := withReason(findings, reason.Name); len(faults) > 0 {

@@ -20,7 +20,7 @@ type Rule struct {
 	Codes    []int         `key:"codes" doc:"codes to which the rule applies; empty: all codes that no other rule lists"`
 	Text     string        `key:"text" doc:"substring that the message must contain; empty: any message, except those that a rule with a text and action application matches"`
 	Severity string        `key:"severity" doc:"effect on the node's health" oneof:"fatal,degraded,info"`
-	Action   string        `key:"action" doc:"recommended recovery action" oneof:"application,reset,reboot,contact"`
+	Action   string        `key:"action" doc:"recommended recovery action" oneof:"application,reset,reboot,contact,replace"`
 	Count    int           `key:"count" doc:"number of messages from one device that count as a fault; 0: one message; with severity degraded and action application, messages within 5 seconds are one crash and count once" min:"0" max:"1000"`
 	Within   time.Duration `key:"within" doc:"time window for count; 0s: until the host reboots or the driver is reloaded" min:"0s"`
 	Says     string        `key:"says" doc:"description of the error, shown in the check's message"`
@@ -36,6 +36,7 @@ const (
 	reset       = "reset"
 	reboot      = "reboot"
 	contact     = "contact"
+	replace     = "replace"
 )
 
 // Validate reports missing fields and codes that are out of range.
@@ -44,7 +45,7 @@ func (r *Rule) Validate(report func(what, allowed string, keys ...string)) {
 		report("is required", "fatal, degraded or info", "severity")
 	}
 	if r.Action == "" && r.Severity != info {
-		report("is required", "application, reset, reboot or contact", "action")
+		report("is required", "application, reset, reboot, contact or replace", "action")
 	}
 	for i, code := range r.Codes {
 		if code < 0 || code > maxCode {

@@ -4,7 +4,8 @@
 # A rule reports a fault when one device logs `count` messages in the `within` window. Without `within`, the fault lasts
 # until the host reboots, the driver is reloaded, or Xid 154 reports that no recovery action is needed.
 #
-# For a GPU, `action: reset` is an estimate. If the driver reports a recovery action, that decides; see recovery.go.
+# For a GPU, `action: reset` is an estimate. If the driver reports a recovery action, that decides; see recovery.go
+# and repeats.go.
 #
 # Editing any field of a rule, including `says`, resets the message counts that agents have stored for that rule.
 rules:
@@ -69,6 +70,6 @@ rules:
 # Unlike a row, a bank that waits for remapping is not reported by gpu-memory.
 - {codes: [177], severity: degraded, action: reset, says: a memory bank will be remapped at the next reset}
 - {codes: [156], severity: degraded, action: reset, says: a spare will replace a processing unit at the next reset}
-- {codes: [157], severity: fatal, action: contact, says: there is no spare for a faulty processing unit}
+- {codes: [157], severity: degraded, action: replace, says: there is no spare for a faulty processing unit}
 - {codes: [160], severity: degraded, action: reset, says: a spare will replace a memory channel or cache slice at the next reset}
-- {codes: [161], severity: fatal, action: contact, says: there is no spare for a faulty memory channel or cache slice}
+- {codes: [161], severity: degraded, action: replace, says: there is no spare for a faulty memory channel or cache slice}

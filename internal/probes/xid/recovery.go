@@ -68,6 +68,26 @@ func followLoggedActions(findings []finding) {
 	}
 }
 
+// withoutBystanders removes the GPU from each request for a reboot that does not show a fault of that GPU. After a fatal error of
+// one, the driver makes the request for all.
+func withoutBystanders(findings []finding) []finding {
+	requests := func(f finding) bool { return f.requested != nil && f.reason == RebootRequired }
+	isOwnError := func(f finding) bool {
+		return f.requested == nil && f.reason != health.ReasonOK && xidReasons.Find(f.reason).Class.OfHardware()
+	}
+	revised := slices.Clone(findings)
+	for i, f := range findings {
+		if !requests(f) || slices.ContainsFunc(findings, func(other finding) bool { return other.Object == f.Object && isOwnError(other) }) {
+			continue
+		}
+		if slices.ContainsFunc(findings, func(other finding) bool { return other.Object != f.Object && other.reason == RebootRequired }) {
+			revised[i].Object = ""
+			revised[i].description = "the driver requests a reboot of the host (Xid 154)"
+		}
+	}
+	return revised
+}
+
 // sampledAction is the recovery action that NVML last reported for a GPU. It is stored, so that an error does not
 // return while NVML is unavailable.
 type sampledAction struct {
@@ -79,8 +99,12 @@ type sampledAction struct {
 // sampledActions is keyed by PCI address.
 type sampledActions map[string]sampledAction
 
-// record stores the actions in a sample that started after the given time.
+// record stores the actions in a sample that started after the given time. One that belongs to the host would make a fault of
+// every error that the GPUs had recovered from.
 func (s sampledActions) record(sample protocol.Sample, after time.Duration) {
+	if gpu.HostRequestsReboot(sample, 0) {
+		return
+	}
 	for _, d := range sample.Devices {
 		if d.RecoveryAction != nil && !slices.ContainsFunc(d.Failures, isUnreachable) {
 			s[d.PCI] = sampledAction{Action: *d.RecoveryAction, After: after}

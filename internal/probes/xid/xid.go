@@ -22,6 +22,7 @@ const (
 	ResetRequired       = "XidResetRequired"
 	Fatal               = "XidFatal"
 	ResetAdvised        = "XidResetAdvised"
+	ReplaceAdvised      = "XidReplaceAdvised"
 	ContactSupport      = "XidContactSupport"
 	ApplicationFault    = "XidApplicationFault"
 	NotJudged           = "XidNotJudged"
@@ -33,15 +34,16 @@ const (
 // for another reason would erase its message.
 var xidReasons = reasons.Table{
 	{Name: Fatal, Severity: reasons.Fatal, Class: reasons.Broken, OutlivesReboot: true, Description: "the driver logged a GPU or NVSwitch error that a reset or reboot does not fix", Diagnosis: "look up the code in NVIDIA's Xid catalog", Action: "test or replace the device"},
-	{Name: RebootRequired, Severity: reasons.Fatal, Class: reasons.Broken, Description: "the driver logged a GPU or NVSwitch error that requires a reboot", Remedy: reasons.Reboot("drain the node and power-cycle it"), Action: "reseat or replace the device, and inspect its slot and power cables"},
+	{Name: RebootRequired, Severity: reasons.Fatal, Class: reasons.Broken, AllGPUs: true, Description: "the driver logged a GPU or NVSwitch error that requires a reboot", Remedy: reasons.Reboot("drain the node and power-cycle it"), Action: "reseat or replace the device, and inspect its slot and power cables"},
 	{Name: ResetRequired, Severity: reasons.Fatal, Class: reasons.Broken, Description: "the driver logged a GPU or NVSwitch error that requires a reset", Remedy: reasons.Reset("drain the node, then reboot or reset the GPU (nvidia-smi --gpu-reset -i ADDRESS; for an NVSwitch, reset all GPUs together); " + recordResetAdvice), Action: "test or replace the device"},
 	gpu.Recovery.Reasons.Find(gpu.GPUNeedsDrainAndReset),
-	{Name: ResetAdvised, Severity: reasons.Degraded, Class: reasons.NeedsService, Description: "a GPU or NVSwitch still works but should be reset", Remedy: reasons.Reset("schedule a drain of the node, then reboot or reset the GPU; " + recordResetAdvice), Action: "test or replace the device"},
+	{Name: ReplaceAdvised, Severity: reasons.Degraded, Class: reasons.NeedsService, OutlivesReboot: true, Description: "a GPU still works, but has a faulty unit that no reset repairs", Diagnosis: "look up the code in NVIDIA's Xid catalog", Action: "test or replace the GPU"},
+	{Name: ResetAdvised, Severity: reasons.Degraded, Class: reasons.NeedsService, Description: "a GPU or NVSwitch still works but should be reset, or a GPU has had repeated errors", Remedy: reasons.Reset("schedule a drain of the node, then reboot or reset the GPU; " + recordResetAdvice), Action: "test or replace the device"},
 	{Name: LinkDetectionFailed, Severity: reasons.Degraded, Class: reasons.NeedsService, Driver: reasons.DriverStarting, Description: "the driver repeatedly failed to detect the peers of a GPU's NVLinks, so multi-GPU workloads may hang", Diagnosis: "check the fabric manager's log", Remedy: reasons.Reboot("drain the node and reset all GPUs or reboot"), Action: "inspect the GPU's NVLinks and the NVSwitches"},
 	gpu.Recovery.Reasons.Find(gpu.IMEXNeedsRecovery),
 	{Name: InitFailed, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "the driver could not start a GPU or NVSwitch, or repeatedly failed to initialise a GPU", Remedy: reasons.Reboot("drain the node and power-cycle it"), Action: "check the driver's firmware files, and test or replace the GPU"},
 	gpu.Recovery.Reasons.Find(gpu.GPUNeedsSomething),
-	{Name: ContactSupport, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "a GPU or NVSwitch reported an internal error", Action: "see the message; if this happens again, report it to NVIDIA with the output of nvidia-bug-report.sh"},
+	{Name: ContactSupport, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "a GPU or NVSwitch reported an internal error, or one after which the driver requests no recovery", Action: "see the message; if this happens again, report it to NVIDIA with the output of nvidia-bug-report.sh"},
 	{Name: ApplicationFault, Severity: reasons.Degraded, Class: reasons.NotHardware, Description: "applications hit GPU errors, caused by their own bugs or by a contained memory error", Action: "check the pods that use the GPU; if other workloads fail too, test the GPU with dcgmi diag -r 3"},
 	{Name: NotJudged, Severity: reasons.Unknown, Description: "the agent could not determine whether the host has GPUs", Action: "see the message; the agent needs the host's /sys"},
 	kernellog.UnreadableReason,
@@ -61,6 +63,7 @@ type Options struct {
 // no recovery action is needed. A fault that requires a reset also clears when the reset is recorded; see resetRecord.
 //
 // Where the built-in policy calls for a reset, the recovery action that the driver reports after the error decides instead.
+// It does not excuse repeats; see repeatRules.
 var Xid = probes.Define(probes.Kind{
 	Name:        checkName,
 	Condition:   "fettle.dev/GPUReady",
@@ -107,7 +110,7 @@ func (p *xidProbe) follow() {
 		p.policy = p.policy.withOverrides(p.Rules).split()
 		rules := p.policy.rules()
 		if p.Shipped {
-			rules = append(rules, driverRules...)
+			rules = slices.Concat(rules, driverRules, p.policy.repeatRules(p.configured()))
 		}
 		p.log = kernellog.NewLog(p.env.KernelLog, checkName, rules, p.FromProcesses)
 		close(p.present)
@@ -143,9 +146,10 @@ func (p *xidProbe) Run(ctx context.Context) health.Result {
 	if !p.env.KernelLog.IsReplay() {
 		faults = p.dropHarmlessLoadFailures(faults, found, now)
 	}
-	findings := p.policy.interpret(faults, len(policy(p.Rules).split()))
+	findings := p.policy.interpret(faults, p.configured())
 	if !p.env.KernelLog.IsReplay() {
 		findings = p.nvml.revise(ctx, findings)
+		reportExcused(findings, now)
 		p.env.NVIDIA.ExpectReset(checkName, slices.ContainsFunc(findings, finding.needsReset))
 	}
 	result := evaluate(findings)
@@ -154,6 +158,9 @@ func (p *xidProbe) Run(ctx context.Context) health.Result {
 	}
 	return result
 }
+
+// configured returns the number of rules at the start of the policy that come from the configuration.
+func (p *xidProbe) configured() int { return len(policy(p.Rules).split()) }
 
 // isFollowing reports whether a device was seen earlier. A device that fell off the bus may no longer be listed.
 func (p *xidProbe) isFollowing() bool {
@@ -198,7 +205,7 @@ func (p policy) endsWithAction(rule int, e event) bool {
 	if slices.Contains(p[rule].Codes, codeRecoveryAction) {
 		return e.needsNoRecovery() || !p.matches(rule, e)
 	}
-	return e.needsNoRecovery() && p[rule].reason() != Fatal
+	return e.needsNoRecovery() && !xidReasons.Find(p[rule].reason()).OutlivesReboot
 }
 
 // crashBurst is how long the driver takes to log one application crash, which has a message for each processing unit.
@@ -236,6 +243,8 @@ func (r Rule) reason() string {
 		return ResetRequired
 	case r.Severity == fatal:
 		return Fatal
+	case r.Action == replace:
+		return ReplaceAdvised
 	case r.Action == application:
 		return ApplicationFault
 	case r.Action == contact:

@@ -18,7 +18,7 @@ does, and any other keeps its state. helm template cannot distinguish the two, s
 {{- define "fettle.applyHardwareService" }}
   {{- $spec := last . }}
   {{- /* Templates cannot read values.yaml, so a hash identifies its rules. --reuse-values keeps those of 0.4.0, the first. */}}
-  {{- $defaultRules := has (toJson $spec.rules | sha256sum | trunc 16) (list "5017ded97424ef04" "8ea7635e976e7e93" "ff83df0449f8f717" "96901a356815dfac") }}
+  {{- $defaultRules := has (toJson $spec.rules | sha256sum | trunc 16) (list "5017ded97424ef04" "8ea7635e976e7e93" "ff83df0449f8f717" "857e2b2899872994") }}
   {{- if include "fettle.hardwareService" (first .) }}
     {{- $_ := set $spec "quarantine" (mergeOverwrite (dict "drain" true "autoRelease" true) ($spec.quarantine | default dict)) }}
   {{- else if $defaultRules }}
