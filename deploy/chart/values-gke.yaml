@@ -21,3 +21,6 @@ repairPolicy:
       steps: [{reboot: {}}, *report]
     service-host:
       steps: [*report]
+    # GKE's device plugin keeps withholding a GPU after a restart of the kubelet.
+    gpu-device-plugin:
+      steps: [{reboot: {}}]

@@ -37,6 +37,14 @@ func TestProviderOnGKE(t *testing.T) {
 			c.service(remembered, 0)
 			c.within(repairTime, c.is(providerWorked), c.closed().none(), c.asked("XID"))
 		},
+		"a withheld GPU gets a reboot after the jobs": func(c *cloud) {
+			c.startJobs(0)
+			(&shortFleet{gpuFleet: c.gpuFleet}).register(0, wholeGPU, 2, 1)
+			c.failUntilReboot(notAllocatable, 0)
+			c.after(shortageTime, c.rebooted().none(), c.closed().none())
+			c.endJobs(0)
+			c.within(repairTime, c.rebooted().are(0), c.closed().none(), c.asked())
+		},
 		"the wait delays no repair and no rollout": func(c *cloud) {
 			c.report(failedRemap, 0)
 			c.powerOff(0)
