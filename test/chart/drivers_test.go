@@ -1,6 +1,7 @@
 package chart
 
 import (
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -58,5 +59,18 @@ func TestValuesForTheGPUOperatorTolerateEveryShippedTaint(t *testing.T) {
 	}
 	if diff := cmp.Diff(guide, decode[values](t, warnings[0].Fix.Values)); diff != "" {
 		t.Errorf("status prints other values than the guide:\n%s", diff)
+	}
+}
+
+func TestGuideHasTheSameTolerationsForTheDRADriver(t *testing.T) {
+	page, err := os.ReadFile(fleetGuide)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, block, _ := strings.Cut(string(page), "```yaml\nkubeletPlugin:")
+	block, _, _ = strings.Cut(block, "```")
+	operator := decode[struct{ DaemonSets corev1.PodSpec }](t, manual.YAML(t, "docs/guides/gpu-fleet.md", "3. Let the driver tolerate the taints"))
+	if diff := cmp.Diff(operator.DaemonSets, decode[corev1.PodSpec](t, block)); diff != "" {
+		t.Error(diff)
 	}
 }

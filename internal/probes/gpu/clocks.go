@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/fettle-dev/fettle/internal/health"
+	"github.com/fettle-dev/fettle/internal/host/hostfs"
 	"github.com/fettle-dev/fettle/internal/host/nvidia/protocol"
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/probes/baselines"
@@ -18,12 +19,14 @@ import (
 const (
 	GPUPowerBrake = "GPUPowerBrake"
 	GPUSlowedDown = "GPUSlowedDown"
+	GPUUnlicensed = "GPUUnlicensed"
 )
 
 // clocksReasons are part of the public API.
 var clocksReasons = reasons.Table{
 	gpuOverheating,
 	{Name: GPUPowerBrake, Severity: reasons.Degraded, Class: reasons.NeedsService, Description: "the host's power brake throttles a GPU almost all the time", Diagnosis: "read the BMC's event log", Action: "check the power supplies and their cables"},
+	{Name: GPUUnlicensed, Severity: reasons.Degraded, Class: reasons.NotHardware, External: true, Description: "a virtual GPU has no licence, so the driver slows it down or rejects CUDA calls", Diagnosis: "see License Status in the output of nvidia-smi -q, and the log of nvidia-gridd", Action: "give nvidia-gridd a valid token and access to the licence server, and restart it"},
 	{Name: GPUSlowedDown, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "a GPU was throttled because of temperature or power in too many runs within the window", Action: "for a thermal slowdown, check the fans, airflow and coolant; for a power brake, check the power supplies and their limits"},
 	gpuNotSampled, pciUnreadable,
 }
@@ -43,8 +46,8 @@ type ClocksOptions struct {
 var Clocks = probes.Define(probes.Kind{
 	Name:        "gpu-clocks",
 	Condition:   condition,
-	Description: "Checks whether GPUs are throttled because of temperature or power.",
-	Reads:       "clock event reasons from NVML",
+	Description: "Checks whether GPUs are throttled because of temperature, power or a missing vGPU licence.",
+	Reads:       "clock event reasons and the state of the licence from NVML",
 	Needs:       "the same as gpu-nvml",
 	Costs:       "no extra sample; it shares that of gpu-nvml",
 	Reasons:     clocksReasons,
@@ -53,7 +56,7 @@ var Clocks = probes.Define(probes.Kind{
 	Thresholds:  health.Thresholds{Failure: 1, Success: 1},
 	DependsOn:   []string{checkNVML},
 }, func() ClocksOptions { return ClocksOptions{Window: 10 * time.Minute, Percent: 30} }, func(env probes.Env, o ClocksOptions) probes.Probe {
-	p := &clocksProbe{sampler: &sampler{machine: env.NVIDIA}, baselines: env.Baselines, clocksEvaluator: clocksEvaluator{ClocksOptions: o, history: map[string][]clockObservation{}}}
+	p := &clocksProbe{sampler: &sampler{machine: env.NVIDIA}, host: env.Host, baselines: env.Baselines, clocksEvaluator: clocksEvaluator{ClocksOptions: o, history: map[string][]clockObservation{}}}
 	p.baselines.Load(clocksBaseline, &p.constant)
 	return p
 })
@@ -72,6 +75,7 @@ type constantThrottling struct {
 
 type clocksProbe struct {
 	*sampler
+	host      *hostfs.Root
 	baselines *baselines.Store
 	clocksEvaluator
 }
@@ -83,7 +87,24 @@ func (p *clocksProbe) Run(ctx context.Context) health.Result {
 	}
 	result := p.evaluate(sample.Devices, time.Now())
 	p.baselines.Save(clocksBaseline, p.constant)
-	return unknownIfCallsFailed(clocksReasons, result, sample.Devices, "nvmlDeviceGetCurrentClocks")
+	return health.Worst(unknownIfCallsFailed(clocksReasons, result, sample.Devices, "nvmlDeviceGetCurrentClocks"), p.checkLicences(sample.Devices))
+}
+
+// licenceTime is how long after a boot a virtual GPU runs at full speed while it gets its licence.
+const licenceTime = 20 * time.Minute
+
+// checkLicences returns the zero Result if no licence is missing. The fault names no GPU, because another one would not cure it.
+func (p *clocksProbe) checkLicences(devices []protocol.Device) health.Result {
+	var unlicensed []string
+	for _, d := range devices {
+		if d.Unlicensed {
+			unlicensed = append(unlicensed, d.PCI)
+		}
+	}
+	if len(unlicensed) == 0 || bootedWithin(p.host, licenceTime) {
+		return health.Result{}
+	}
+	return probes.ResultFor(clocksReasons, GPUUnlicensed, "no vGPU licence: GPU %s", joinSorted(unlicensed))
 }
 
 // clocksEvaluator keeps each GPU's observations within the window, keyed by PCI address.

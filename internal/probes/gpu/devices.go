@@ -22,6 +22,7 @@ const (
 var devicesReasons = reasons.Table{
 	gpuLost, gpuNeedsReset, gpuMissing,
 	{Name: GPUUnknownError, Severity: reasons.Fatal, Class: reasons.Broken, Description: "several NVML calls keep returning Unknown Error for a GPU, although the driver works", Remedy: reasons.Reboot("drain the node and reboot it"), Action: "test the GPU, and replace it if it fails"},
+	gpuNotDriven,
 	{Name: InfoROMCorrupted, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "a GPU's infoROM, which stores its configuration and error counters, is corrupted", Action: "plan to replace the GPU; its error counters are unreliable"},
 	{Name: GPUCallFailing, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "an NVML call for a GPU returns an error", Action: "see the message for the call, and search dmesg for NVRM and the PCI address"},
 	gpuNotSampled, pciUnreadable,
@@ -31,12 +32,12 @@ var devicesReasons = reasons.Table{
 //
 // It compares NVML's device list with the PCI bus, and reports calls that fail because a GPU is lost, needs a reset or
 // has another error. GPUs that the driver is configured to exclude, or that are passed through to virtual machines, are
-// not expected.
+// not expected. A GPU is not missing if the kernel log shows that the driver is unsuitable for it.
 var Devices = probes.Define(probes.Kind{
-	Name:        "gpu-devices",
+	Name:        checkDevices,
 	Condition:   condition,
 	Description: "Checks that NVML can reach every GPU on the PCI bus, and reports the address of any GPU that is lost, needs a reset or keeps returning Unknown Error.",
-	Reads:       "the list of GPUs and the failed calls from NVML",
+	Reads:       "the list of GPUs and the failed calls from NVML; the kernel log, if NVML does not list a GPU",
 	Needs:       "the same as gpu-nvml",
 	Costs:       "no extra sample; it shares that of gpu-nvml",
 	Reasons:     devicesReasons,
@@ -45,7 +46,7 @@ var Devices = probes.Define(probes.Kind{
 	Thresholds:  health.Thresholds{Failure: 2, Success: 3},
 	DependsOn:   []string{checkNVML},
 }, func() NoOptions { return NoOptions{} }, func(env probes.Env, _ NoOptions) probes.Probe {
-	return &devicesProbe{sampler: &sampler{machine: env.NVIDIA}}
+	return &devicesProbe{sampler: &sampler{machine: env.NVIDIA}, driverLog: newDriverLog(env)}
 })
 
 // NoOptions is the options type of checks that have no options.
@@ -53,6 +54,7 @@ type NoOptions struct{}
 
 type devicesProbe struct {
 	*sampler
+	driverLog
 	unknownErrors unknownErrorTracker
 }
 
@@ -73,7 +75,13 @@ func (p *devicesProbe) Run(ctx context.Context) health.Result {
 		}
 		expected = append(expected, d.Address)
 	}
-	return evaluateDevices(expected, sample, p.unknownErrors.observe(expected, sample, time.Now()))
+	var undriven health.Result
+	if reason, _ := unreachedReason(sample.Unreached); reason == GPUMissing {
+		var explained []string
+		explained, undriven = p.explain(ctx, unlistedGPUs(expected, sample))
+		expected = slices.DeleteFunc(expected, func(address string) bool { return slices.Contains(explained, address) })
+	}
+	return health.Worst(evaluateDevices(expected, sample, p.unknownErrors.observe(expected, sample, time.Now())), undriven)
 }
 
 // evaluateDevices compares the expected GPUs with an NVML sample and reports the worst problem. lasting lists the GPUs

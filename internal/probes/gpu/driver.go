@@ -1,9 +1,11 @@
 package gpu
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"path"
+	"slices"
 	"time"
 
 	"github.com/fettle-dev/fettle/internal/health"
@@ -23,7 +25,7 @@ const (
 // driverReasons are part of the public API.
 var driverReasons = reasons.Table{
 	driverNotLoaded,
-	{Name: GPUNotDriven, Severity: reasons.Fatal, Driver: reasons.DriverStarting, Description: "the driver is loaded but does not manage a GPU that is on the PCI bus", Action: "search dmesg for NVRM and the PCI address in the message; the driver may be too old for the GPU, another driver such as nouveau may be bound to it, or the GPU may be broken"},
+	gpuNotDriven,
 	{Name: DeviceNodeMissing, Severity: reasons.Fatal, Class: reasons.NotHardware, Driver: reasons.DriverAbsent, Description: "one of the driver's device nodes is missing, so applications cannot use the GPU", Action: "create the device nodes by running nvidia-modprobe -c0 -u or nvidia-smi as root, and make sure that nvidia-persistenced is enabled"},
 	{Name: DriverModuleMissing, Severity: reasons.Degraded, Description: "a kernel module that the configuration requires is not loaded", Action: "load the module named in the message, and configure it to load at boot"},
 	{Name: DriverUnreadable, Severity: reasons.Unknown, Description: "the driver's state could not be read", Action: "see the message; the agent needs the host's /sys, /proc and /dev"},
@@ -54,8 +56,8 @@ func (o DriverOptions) Validate(report func(what, allowed string, keys ...string
 var Driver = probes.Define(probes.Kind{
 	Name:        "gpu-driver",
 	Condition:   condition,
-	Description: "Checks that the NVIDIA kernel driver is loaded, manages every GPU on the PCI bus and has its device nodes.",
-	Reads:       "/sys/module/nvidia, /proc/driver/nvidia and the driver's device nodes",
+	Description: "Checks that the NVIDIA kernel driver is loaded, manages every GPU on the PCI bus and has its device nodes, and that AMD Instinct GPUs have a driver.",
+	Reads:       "/sys/module, /proc/driver/nvidia and the driver's device nodes",
 	Needs:       "the host's /sys, /proc and /dev",
 	Costs:       "a few small file reads per GPU",
 	Reasons:     driverReasons,
@@ -73,9 +75,34 @@ type driverProbe struct {
 
 func (p driverProbe) Run(context.Context) health.Result {
 	found, earlyResult := findGPUs(p.machine)
-	if earlyResult != nil {
-		return *earlyResult
+	switch {
+	case earlyResult == nil:
+		return health.Worst(p.checkNVIDIA(found), p.checkAMD(found))
+	case earlyResult.Verdict == health.NotApplicable:
+		return health.First(p.checkAMD(found), *earlyResult)
 	}
+	return *earlyResult
+}
+
+// checkAMD verifies that a driver is bound to each AMD Instinct GPU. It returns the zero Result if there are none.
+func (p driverProbe) checkAMD(found nvidia.Inventory) health.Result {
+	if len(found.AMD) == 0 {
+		return health.Result{}
+	}
+	unbound := addresses(slices.DeleteFunc(slices.Clone(found.AMD), func(d nvidia.PCIDevice) bool { return d.Driver != "" }))
+	if len(unbound) == 0 {
+		return probes.OK("a driver manages %s", joinSorted(addresses(found.AMD)))
+	}
+	switch state, err := p.machine.Module("amdgpu"); {
+	case err != nil:
+		return *driverResult(DriverUnreadable, "%v", err)
+	case state != nvidia.ModuleLive:
+		return *driverResult(DriverNotLoaded, "the kernel module amdgpu is %s", cmp.Or(state, "not loaded"))
+	}
+	return *driverResult(GPUNotDriven, "the driver amdgpu does not manage GPU %s", joinSorted(unbound))
+}
+
+func (p driverProbe) checkNVIDIA(found nvidia.Inventory) health.Result {
 	var faults health.Result
 	for _, check := range []func(nvidia.Inventory) (*health.Result, error){p.checkModule, p.checkBinding, p.checkDeviceNodes, p.checkRequiredModules} {
 		r, err := check(found)

@@ -1,6 +1,7 @@
 package gpu_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/fettle-dev/fettle/internal/health"
@@ -28,11 +29,11 @@ func TestAMDGPUCount(t *testing.T) {
 		for _, count := range tc.counts {
 			w := newFixture(t, fakenvml.NewHost(t))
 			for i := range count {
-				w.AddPCI(gpuAt(i), "0x1002", tc.class, "")
+				w.AddPCI(gpuAt(i), "0x1002", tc.class, "amdgpu")
 				w.Write(pciDevices+gpuAt(i)+"/device", tc.device+"\n")
 			}
 			build[gpu.PCIOptions](w, gpu.PCI, nil).expect(tc.name, tc.want, "")
-			build[gpu.DriverOptions](w, gpu.Driver, nil).expect(tc.name, health.ReasonNotApplicable, "")
+			build[gpu.DriverOptions](w, gpu.Driver, nil).expect(tc.name, strings.Replace(tc.want, gpu.GPUCountLow, health.ReasonOK, 1), "")
 		}
 	}
 }

@@ -30,7 +30,8 @@ const (
 
 var (
 	pciUnreadable   = reasons.Reason{Name: PCIUnreadable, Severity: reasons.Unknown, Description: "the host's PCI bus could not be read", Action: "see the message; the agent needs the host's /sys"}
-	driverNotLoaded = reasons.Reason{Name: DriverNotLoaded, Severity: reasons.Fatal, Class: reasons.NotHardware, Driver: reasons.DriverAbsent, Description: "there is an NVIDIA GPU on the PCI bus, but the kernel module nvidia is not loaded or failed to initialise", Diagnosis: "search dmesg for NVRM", Action: "run modprobe nvidia or reinstall the driver; after a kernel update the module may need to be rebuilt"}
+	driverNotLoaded = reasons.Reason{Name: DriverNotLoaded, Severity: reasons.Fatal, Class: reasons.NotHardware, Driver: reasons.DriverAbsent, Description: "there is a GPU on the PCI bus, but its kernel module, nvidia or amdgpu, is not loaded or failed to initialise", Diagnosis: "search dmesg for NVRM or amdgpu", Action: "load the module with modprobe, or reinstall the driver; after a kernel update the module may need to be rebuilt"}
+	gpuNotDriven    = reasons.Reason{Name: GPUNotDriven, Severity: reasons.Fatal, Driver: reasons.DriverStarting, Description: "the driver is loaded but does not manage a GPU that is on the PCI bus", Action: "search dmesg for NVRM and the PCI address in the message; the kernel module may be too old or of the wrong type for the GPU, its firmware file may be missing, another driver such as nouveau may be bound to it, or the GPU may be broken"}
 	gpuMissing      = reasons.Reason{Name: GPUMissing, Severity: reasons.Fatal, Class: reasons.Broken, Description: "an expected GPU is missing", Diagnosis: "search dmesg for the GPU's PCI address", Remedy: reasons.Reboot("power-cycle the host"), Action: "reseat or replace the GPU, and inspect its slot"}
 	gpuLost         = reasons.Reason{Name: GPULost, Severity: reasons.Fatal, Class: reasons.Broken, Description: "the driver has lost a GPU: it fell off the bus or is not responding", Diagnosis: "search dmesg for Xid 79 and earlier errors", Remedy: reasons.Reboot("drain the node and reboot or power-cycle it"), Action: "reseat or replace the GPU, and inspect its slot and power cables"}
 	gpuNeedsReset   = reasons.Reason{Name: GPUNeedsReset, Severity: reasons.Fatal, Class: reasons.Broken, Description: "a GPU reports that it needs a reset", Remedy: reasons.Reboot("stop the workloads on the GPU and reset it with nvidia-smi --gpu-reset -i ADDRESS, or reboot the node"), Action: "test or replace the GPU"}
@@ -60,6 +61,8 @@ func findRecentGPUs(machine *nvidia.System, maxAge time.Duration) (found nvidia.
 		return found, &r
 	}
 }
+
+const checkDevices = "gpu-devices"
 
 // checkNVML is the name of the check on which the per-GPU checks depend.
 const checkNVML = "gpu-nvml"

@@ -581,3 +581,21 @@ int nvmlEventSetFree(FILE *set) {
 	fclose(set);
 	return SUCCESS;
 }
+
+typedef struct {
+	int supported;
+	unsigned count;
+	struct {
+		unsigned code, licensed;
+		char info[128], product[128];
+		unsigned enabled, expiry[4];
+	} features[3];
+} licences;
+
+/* The property license is "licensed" or "unlicensed" for a virtual GPU. */
+int nvmlDeviceGetGridLicensableFeatures_v4(device *d, licences *into) {
+	ENTER(d);
+	const char *state = of(d, "license");
+	*into = (licences){state != NULL, state != NULL, {{.code = 1, .licensed = state && !strcmp(state, "licensed"), .enabled = state != NULL}}};
+	return SUCCESS;
+}

@@ -87,8 +87,10 @@ type Device struct {
 
 	// ClockReasons is a bit mask of the reasons for the current clock speeds. See ClockReason.
 	ClockReasons *ClockReason `json:"clockReasons,omitempty"`
-	Temperature  *Temperature `json:"temperature,omitempty"`
-	MIG          *MIG         `json:"mig,omitempty"`
+	// Unlicensed is true if the GPU uses a feature of NVIDIA's vGPU software without a licence.
+	Unlicensed  bool         `json:"unlicensed,omitempty"`
+	Temperature *Temperature `json:"temperature,omitempty"`
+	MIG         *MIG         `json:"mig,omitempty"`
 	// Processes are the PIDs of the compute processes on the GPU, in the host's PID namespace.
 	Processes []int `json:"processes,omitempty"`
 }

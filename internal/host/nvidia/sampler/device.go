@@ -22,6 +22,7 @@ func (r *deviceReader) readAll() {
 	r.readFields()
 	r.readFabric()
 	r.readClocks()
+	r.readLicence()
 	r.readTemperatures()
 	r.readMIG()
 	r.readProcesses()
@@ -179,6 +180,20 @@ func (r *deviceReader) readClocks() {
 	if queried {
 		r.ClockReasons = new(wire.ClockReason(reasons))
 	}
+}
+
+// readLicence reads the state of the vGPU software. A failure is not a fault of the GPU.
+func (r *deviceReader) readLicence() {
+	var all nvml.GridLicensableFeatures
+	if !r.tryOptional(func() (ret nvml.Return) { all, ret = r.handle.GetGridLicensableFeatures(); return ret }, "nvmlDeviceGetGridLicensableFeatures_v4") {
+		return
+	}
+	var enabled, licensed bool
+	for _, f := range all.GridLicensableFeatures[:min(int(all.LicensableFeaturesCount), len(all.GridLicensableFeatures))] {
+		enabled = enabled || f.FeatureEnabled != 0
+		licensed = licensed || f.FeatureState != 0
+	}
+	r.Unlicensed = all.IsGridLicenseSupported != 0 && enabled && !licensed
 }
 
 func (r *deviceReader) readTemperatures() {
