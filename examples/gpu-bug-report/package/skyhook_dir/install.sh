@@ -1,0 +1,47 @@
+#!/bin/sh
+# Installs or removes the service gpu-bug-report, or checks that this has worked.
+set -eu
+name=gpu-bug-report.service
+unit=/etc/systemd/system/$name
+script=/etc/gpu-bug-report.sh
+limit=${GPU_BUG_REPORT_SECONDS:-300}
+keep=${GPU_BUG_REPORT_KEEP:-5}
+
+case $1 in
+install)
+	for number in "$limit" "$keep"; do
+		case $number in
+		0* | *[!0-9]*)
+			echo "GPU_BUG_REPORT_SECONDS and GPU_BUG_REPORT_KEEP must be whole numbers from 1, not $number" >&2
+			exit 1
+			;;
+		esac
+	done
+	install -m 644 "$STEP_ROOT/watch.sh" $script
+	# After= makes it stop before the driver's services. KillMode= lets a report continue until TimeoutStopSec=.
+	cat > $unit <<EOF
+[Unit]
+Description=Save nvidia-bug-report.sh at a fault
+After=nvidia-persistenced.service nvidia-fabricmanager.service
+
+[Service]
+ExecStart=/bin/sh $script $limit $keep
+KillMode=mixed
+TimeoutStopSec=$((limit + 10))
+Restart=on-failure
+
+[Install]
+WantedBy=multi-user.target
+EOF
+	systemctl daemon-reload
+	systemctl enable $name
+	systemctl restart $name
+	;;
+installed) systemctl is-active $name ;;
+remove)
+	[ ! -e $unit ] || systemctl disable --now $name
+	rm -f $unit $script
+	systemctl daemon-reload
+	;;
+removed) [ ! -e $unit ] ;;
+esac
