@@ -10,6 +10,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/yaml"
@@ -49,6 +50,7 @@ func (tc lateFaultCase) build(rebooted int) *rebootedFleet {
 	for i := range rebooted + tc.untouched {
 		name := fmt.Sprintf("gpu-%04d", i)
 		node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, UID: types.UID(name), Labels: map[string]string{corev1.LabelOSStable: "linux"}}}
+		node.Status.Allocatable = corev1.ResourceList{"nvidia.com/gpu": resource.MustParse("8")} // under DRA, the Host is read instead
 		node.Status.Conditions = []corev1.NodeCondition{
 			{Type: fettlev1alpha1.ConditionGPUHardwareHealthy, Status: corev1.ConditionTrue},
 			{Type: corev1.NodeReady, Status: corev1.ConditionTrue},

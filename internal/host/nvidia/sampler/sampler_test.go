@@ -44,6 +44,7 @@ func completeMock(s *server.Server) *server.Server {
 		d.GetUnrepairableMemoryFlag_v1Func = func() (nvml.UnrepairableMemoryStatus_v1, nvml.Return) { return nvml.UnrepairableMemoryStatus_v1{}, no }
 		d.GetSerialFunc = func() (string, nvml.Return) { return "", no }
 		d.GetPlatformInfoFunc = func() (nvml.PlatformInfo, nvml.Return) { return nvml.PlatformInfo{}, no }
+		d.GetGridLicensableFeaturesFunc = func() (nvml.GridLicensableFeatures, nvml.Return) { return nvml.GridLicensableFeatures{}, no }
 		d.GetModuleIdFunc = func() (int, nvml.Return) { return 0, no }
 		d.GetVbiosVersionFunc = func() (string, nvml.Return) { return "", no }
 		d.GetNvLinkStateFunc = func(int) (nvml.EnableState, nvml.Return) { return 0, no }
