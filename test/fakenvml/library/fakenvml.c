@@ -489,7 +489,46 @@ int nvmlDeviceGetMarginTemperature(device *d, margin_temperature *m) {
 }
 #endif
 
-/* Only NVIDIA's device plugin calls the remaining functions. */
+/* Only NVIDIA's DRA driver calls the functions of this section. */
+
+int nvmlInitWithFlags(unsigned flags) { return nvmlInit_v2(); }
+
+int nvmlSystemGetCudaDriverVersion(int *version) {
+	ENTER(NULL);
+	*version = 12040;
+	return SUCCESS;
+}
+
+int nvmlDeviceGetIndex(device *d, unsigned *index) {
+	ENTER(d);
+	*index = d->index;
+	return SUCCESS;
+}
+
+int nvmlDeviceGetArchitecture(device *d, unsigned *architecture) {
+	ENTER(d);
+	*architecture = 9; /* NVML_DEVICE_ARCH_HOPPER */
+	return SUCCESS;
+}
+
+int nvmlDeviceGetBrand(device *d, unsigned *brand) {
+	ENTER(d);
+	*brand = 14; /* NVML_BRAND_NVIDIA */
+	return SUCCESS;
+}
+
+int nvmlDeviceIsMigDeviceHandle(device *d, unsigned *is_part) {
+	ENTER(d);
+	*is_part = d->part >= 0;
+	return SUCCESS;
+}
+
+int nvmlDeviceGetGpuInstanceProfileInfo(device *d, unsigned profile, void *info) {
+	ENTER(d);
+	return NOT_SUPPORTED;
+}
+
+/* NVIDIA's device plugin calls the remaining functions, and its DRA driver some of them. */
 
 int nvmlInit(void) { return nvmlInit_v2(); }
 
