@@ -33,6 +33,8 @@ const (
 type Cluster struct {
 	*stack.Stack
 	Nodes []*Node
+	// DRA is Options.DRA.
+	DRA bool
 
 	dir      *scratch.Dir
 	registry *stack.Registry
@@ -44,12 +46,17 @@ type Options struct {
 	GPUNodes int
 	// CPUNodes is the number of other nodes.
 	CPUNodes int
+	// DRA gives the GPU nodes containerd 2, and NVIDIA's DRA driver instead of its device plugin. It needs the full tier.
+	DRA bool
 }
 
 // ForTest starts a cluster and removes it at the end of the test. If the test failed, it logs the state of the cluster. The
 // package's TestMain must call Main.
 func ForTest(t testing.TB, opts Options) *Cluster {
 	t.Helper()
+	if opts.DRA {
+		tier.Full(t)
+	}
 	tier.Root(t)
 	if os.Getenv(isolatedVariable) == "" {
 		t.Fatal("the cluster needs its own network namespace: call realnodes.Main in TestMain")
@@ -58,7 +65,7 @@ func ForTest(t testing.TB, opts Options) *Cluster {
 		t.Fatalf("a kubelet needs more cgroup controllers; enable them with: echo +%s > %s", strings.Join(missing, " +"), subtreeControl)
 	}
 	before := hostSysctls(t)
-	c := &Cluster{}
+	c := &Cluster{DRA: opts.DRA}
 	for i := range opts.GPUNodes + opts.CPUNodes {
 		c.Nodes = append(c.Nodes, newNode(i+1))
 	}
@@ -83,7 +90,7 @@ func ForTest(t testing.TB, opts Options) *Cluster {
 		t.Fatal(err)
 	}
 	if opts.GPUNodes > 0 {
-		if err := c.startDevicePlugin(t.Context()); err != nil {
+		if err := c.offerGPUs(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 	}

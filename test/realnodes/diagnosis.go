@@ -12,12 +12,17 @@ func (c *Cluster) diagnose(ctx context.Context) string {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
 	defer cancel()
 	var text strings.Builder
-	for _, command := range []string{
+	commands := []string{
 		"get nodes,hosts,hostworks,maintenances,nodewrights --output=wide",
 		"get pods --all-namespaces --output=wide",
 		"get events --all-namespaces --field-selector=type=Warning --sort-by=.metadata.creationTimestamp",
 		"logs --namespace=fettle-system --selector=app.kubernetes.io/name --tail=30 --prefix --ignore-errors",
-	} {
+	}
+	if c.DRA {
+		commands = append(commands, "get resourceslices,resourceclaims",
+			"logs --namespace="+DRARelease+" --selector=app.kubernetes.io/name --all-containers --tail=30 --prefix --ignore-errors")
+	}
+	for _, command := range commands {
 		out, err := c.ControlPlane.Kubectl(ctx, strings.Fields(command)...)
 		fmt.Fprintf(&text, "kubectl %s (error %v):\n%s\n", command, err, out)
 	}

@@ -8,7 +8,7 @@
 // setting of the host changes: a node can write only those of its network namespace.
 //
 // A GPU node has the files and the library of test/fakenvml, and a simulated kernel log. NVIDIA's real device plugin offers its
-// GPUs to the kubelet.
+// GPUs to the kubelet. With Options.DRA, NVIDIA's real DRA driver does that, and the node runs containerd 2.
 //
 // The package needs what test/machines needs, iproute2 and a C compiler. The host may have hybrid or unified cgroups.
 package realnodes

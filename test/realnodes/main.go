@@ -14,6 +14,7 @@ import (
 	"github.com/fettle-dev/fettle/test/controlplane"
 	"github.com/fettle-dev/fettle/test/machines"
 	"github.com/fettle-dev/fettle/test/programs"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // isolatedVariable is set in a test binary that Main has moved into its own network namespace.
@@ -40,6 +41,14 @@ func Download(ctx context.Context) error {
 	}
 	if _, _, err := devicePluginFiles(ctx); err != nil {
 		return err
+	}
+	if tier.FullSelected() {
+		if _, _, err := draDriverFiles(ctx); err != nil {
+			return err
+		}
+		if _, err := containerd2Binds(ctx); err != nil {
+			return err
+		}
 	}
 	for _, target := range []string{"build", "bin/tools/image", "bin/tools/helm"} {
 		if err := programs.Make(target); err != nil {

@@ -51,9 +51,12 @@ type templateData struct {
 	Peers                        []*Node
 	Gateway, PodNetwork, Sandbox string
 	KubeletSysctls               map[string]int
+	// DRA is true for a node with containerd 2 and NVIDIA's DRA driver.
+	DRA bool
 }
 
 func (c *Cluster) boot(ctx context.Context, n *Node) error {
+	dra := c.DRA && n.GPUs != nil
 	files, err := render(templateData{
 		Node:           n,
 		Peers:          slices.DeleteFunc(slices.Clone(c.Nodes), func(peer *Node) bool { return peer == n }),
@@ -61,6 +64,7 @@ func (c *Cluster) boot(ctx context.Context, n *Node) error {
 		PodNetwork:     podNetwork,
 		Sandbox:        sandboxImage,
 		KubeletSysctls: kubeletSysctls,
+		DRA:            dra,
 	})
 	if err != nil {
 		return fmt.Errorf("render the files of %s: %w", n.Name, err)
@@ -80,6 +84,13 @@ func (c *Cluster) boot(ctx context.Context, n *Node) error {
 	}
 	if n.GPUs != nil {
 		binds = append(binds, n.GPUs.binds()...)
+	}
+	if dra {
+		runtime, err := containerd2Binds(ctx)
+		if err != nil {
+			return err
+		}
+		binds = append(binds, runtime...)
 	}
 	n.Machine, err = machines.Boot(ctx, machines.Options{
 		Name: n.Name, Packages: packages, Files: append(files, credentials...), Binds: binds,

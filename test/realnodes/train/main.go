@@ -1,24 +1,56 @@
 // Command train is the GPU workload of the tests on real nodes. It fails when the scenario of the simulated driver marks its
-// GPU, and succeeds after an HTTP request on port 8080. It first prints the UUID of the GPU that the device plugin has given it.
+// GPU, and succeeds after an HTTP request on port 8080. It first prints the UUID of its GPU.
 package main
 
 import (
 	"fmt"
 	"net/http"
 	"os"
+	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"time"
 )
 
+const scenarioPath = "/driver/scenario"
+
 func main() {
-	if err := train(os.Getenv("NVIDIA_VISIBLE_DEVICES")); err != nil {
+	if err := train(); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
 }
 
-func train(gpu string) error {
+// findGPU returns the UUID of the pod's GPU. The device plugin passes it in a variable. The DRA driver adds only the device node.
+func findGPU() (string, error) {
+	if uuid := os.Getenv("NVIDIA_VISIBLE_DEVICES"); strings.HasPrefix(uuid, "GPU-") {
+		return uuid, nil
+	}
+	devices, err := filepath.Glob("/dev/nvidia[0-9]*")
+	if err != nil {
+		return "", err
+	}
+	if len(devices) != 1 {
+		return "", fmt.Errorf("found the GPUs %q, want one", devices)
+	}
+	scenario, err := os.ReadFile(scenarioPath)
+	if err != nil {
+		return "", err
+	}
+	index := strings.TrimPrefix(devices[0], "/dev/nvidia") // the simulated driver uses the index as the minor number
+	for line := range strings.Lines(string(scenario)) {
+		if uuid, found := strings.CutPrefix(line, index+".uuid "); found {
+			return strings.TrimSpace(uuid), nil
+		}
+	}
+	return "", fmt.Errorf("%s has no UUID for %s", scenarioPath, devices[0])
+}
+
+func train() error {
+	gpu, err := findGPU()
+	if err != nil {
+		return err
+	}
 	fmt.Println(gpu)
 	var finished atomic.Bool
 	handler := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -28,7 +60,7 @@ func train(gpu string) error {
 	stopped := make(chan error, 1)
 	go func() { stopped <- server.ListenAndServe() }()
 	for !finished.Load() {
-		scenario, err := os.ReadFile("/driver/scenario")
+		scenario, err := os.ReadFile(scenarioPath)
 		if err != nil {
 			return err
 		}
