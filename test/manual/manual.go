@@ -22,6 +22,17 @@ func YAML(t testing.TB, page, heading string) string {
 	return block
 }
 
+// YAMLWithKey returns the YAML block of a section that starts with a key.
+func YAMLWithKey(t testing.TB, page, heading, key string) string {
+	t.Helper()
+	_, block, _ := strings.Cut(section(t, page, heading), "```yaml\n"+key+":")
+	block, _, found := strings.Cut(block, "```")
+	if !found {
+		t.Fatalf("%s has no YAML that starts with %s under the heading %q", page, key, heading)
+	}
+	return key + ":" + block
+}
+
 // Commands returns the indented command lines of a section, with continued lines joined.
 func Commands(t testing.TB, page, heading string) []string {
 	t.Helper()

@@ -22,7 +22,7 @@ const (
 func TestGPUFleet(t *testing.T) {
 	tier.Full(t)
 	c := newCluster(t, realnodes.Options{GPUNodes: 5})
-	c.follow(fleetGuide, "1. Install", "make push", c.makePush(), "registry.example.com", realnodes.Registry, "TAG", "$(packaging/version)")
+	installFromGuide(c)
 	reviewAndTurnOn(c)
 
 	// t.Parallel would run only as many at once as the host has CPUs.
@@ -53,6 +53,10 @@ func faultyGPUs(c cluster) {
 	c = c.only(c.Nodes[1], c.Nodes[0])
 	c.part("only the pod on a GPU that needs a reset leaves", onlyCrashingPodLeaves)
 	c.part("a technician replaces a GPU that no reboot cures", technicianReplacesGPU)
+}
+
+func installFromGuide(c cluster) {
+	c.follow(fleetGuide, "1. Install", "make push", c.makePush(), "registry.example.com", realnodes.Registry, "TAG", "$(packaging/version)")
 }
 
 func reviewAndTurnOn(c cluster) {

@@ -13,8 +13,22 @@ import (
 	"github.com/fettle-dev/fettle/test/realnodes"
 )
 
+// claimTemplate is what the pods of gpuTemplate need in a cluster with DRA.
+const claimTemplate = `apiVersion: resource.k8s.io/v1
+kind: ResourceClaimTemplate
+metadata: {name: one-gpu}
+spec:
+  spec:
+    devices:
+      requests: [{name: gpu, exactly: {deviceClassName: gpu.nvidia.com}}]
+`
+
 // gpuTemplate returns the template of a pod with one GPU. It prefers the first node, and stays on the nodes of this view.
 func (c cluster) gpuTemplate(app string, restart corev1.RestartPolicy) string {
+	claims, resources := "[]", "{limits: {nvidia.com/gpu: 1}}"
+	if c.DRA {
+		claims, resources = "[{name: gpu, resourceClaimTemplateName: one-gpu}]", "{claims: [{name: gpu}]}"
+	}
 	return fmt.Sprintf(`
   template:
     metadata: {labels: {app: %s}}
@@ -24,13 +38,14 @@ func (c cluster) gpuTemplate(app string, restart corev1.RestartPolicy) string {
         nodeAffinity:
           requiredDuringSchedulingIgnoredDuringExecution: {nodeSelectorTerms: [%s]}
           preferredDuringSchedulingIgnoredDuringExecution: [{weight: 100, preference: %s}]
+      resourceClaims: %s
       containers:
       - name: train
         image: %s
-        resources: {limits: {nvidia.com/gpu: 1}}
+        resources: %s
         volumeMounts: [{name: driver, mountPath: /driver, readOnly: true}]
       volumes: [{name: driver, hostPath: {path: %s}}]
-`, app, restart, selectorOf(c.Nodes...), selectorOf(c.Nodes[0]), realnodes.TrainImage, realnodes.DriverDir)
+`, app, restart, selectorOf(c.Nodes...), selectorOf(c.Nodes[0]), claims, realnodes.TrainImage, resources, realnodes.DriverDir)
 }
 
 func selectorOf(nodes ...*realnodes.Node) string {
@@ -84,7 +99,7 @@ func (c cluster) finishJobs(pods []corev1.Pod) {
 	c.run(wait)
 }
 
-// gpuOf returns the GPU that the device plugin has given to a pod.
+// gpuOf returns the GPU that a pod has found.
 func (c cluster) gpuOf(pod corev1.Pod) realnodes.GPU {
 	c.t.Helper()
 	c.logAndAwait("the log of "+pod.Name, c.prints("kubectl logs "+pod.Name, "GPU-"))
