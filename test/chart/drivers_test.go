@@ -1,7 +1,6 @@
 package chart
 
 import (
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -63,14 +62,10 @@ func TestValuesForTheGPUOperatorTolerateEveryShippedTaint(t *testing.T) {
 }
 
 func TestGuideHasTheSameTolerationsForTheDRADriver(t *testing.T) {
-	page, err := os.ReadFile(fleetGuide)
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, block, _ := strings.Cut(string(page), "```yaml\nkubeletPlugin:")
-	block, _, _ = strings.Cut(block, "```")
-	operator := decode[struct{ DaemonSets corev1.PodSpec }](t, manual.YAML(t, "docs/guides/gpu-fleet.md", "3. Let the driver tolerate the taints"))
-	if diff := cmp.Diff(operator.DaemonSets, decode[corev1.PodSpec](t, block)); diff != "" {
+	const page, heading = "docs/guides/gpu-fleet.md", "3. Let the driver tolerate the taints"
+	operator := decode[struct{ DaemonSets corev1.PodSpec }](t, manual.YAML(t, page, heading))
+	driver := decode[struct{ KubeletPlugin corev1.PodSpec }](t, manual.YAMLWithKey(t, page, heading, "kubeletPlugin"))
+	if diff := cmp.Diff(operator.DaemonSets, driver.KubeletPlugin); diff != "" {
 		t.Error(diff)
 	}
 }
