@@ -2,6 +2,7 @@
 package bugreport_test
 
 import (
+	"context"
 	"encoding/json"
 	"path/filepath"
 	"strings"
@@ -9,6 +10,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/agent/api"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/machines"
 	"github.com/fettle-dev/fettle/test/manual"
 	"github.com/fettle-dev/fettle/test/must"
@@ -49,14 +51,18 @@ func TestReportIsSavedBeforeTheReboot(t *testing.T) {
 		must.NoError(t, err)
 		return out
 	}
-	rebootWith := func(fault, status, want string) {
+	report := func(fault, status string) {
 		t.Helper()
-		conditions := []api.Condition{{Type: fettlev1alpha1.ConditionGPUHardwareHealthy, Status: status}}
+		conditions := []api.Condition{{Type: fettlev1alpha1.ConditionGPUHardwareHealthy, Status: status, Reason: fault}}
 		content, err := json.MarshalIndent(api.Status{Health: api.Health{Conditions: conditions}}, "", "  ")
 		must.NoError(t, err)
 		must.NoError(t, m.WriteFile(t.Context(), "/fault", fault, 0o644))
 		run("mkdir -p /run/fettle; echo '" + string(content) + "' > /run/fettle/status.json")
-		_, err = m.Reboot(t.Context())
+	}
+	rebootWith := func(fault, status, want string) {
+		t.Helper()
+		report(fault, status)
+		_, err := m.Reboot(t.Context())
 		must.NoError(t, err)
 		if got := run("cat /var/log/gpu-bug-report/* 2>/dev/null || true"); got != want {
 			t.Errorf("after the fault %q, the reports are %q, want %q", fault, got, want)
@@ -64,7 +70,11 @@ func TestReportIsSavedBeforeTheReboot(t *testing.T) {
 	}
 	run("nodeagent apply --wait -f /srv/nodewright.yaml --image gpu-bug-report=/srv/package")
 	rebootWith("none", "True", "")
-	rebootWith("first", "False", "first complete\n")
+	report("first", "False")
+	await.For(t, "the first report", func(ctx context.Context) error {
+		_, err := m.Exec(ctx, "grep", "first", "/run/gpu-bug-report.faults")
+		return err
+	})
 	rebootWith("second", "False", "first complete\nsecond complete\n")
 	rebootWith("hang", "False", "second complete\nhang")
 	run("nodeagent uninstall gpu-bug-report --wait; test $(systemctl is-active gpu-bug-report) = inactive; test ! -e /etc/gpu-bug-report.sh")

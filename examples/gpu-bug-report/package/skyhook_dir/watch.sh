@@ -5,13 +5,14 @@ set -u
 limit=$1
 keep=$2
 reports=/var/log/gpu-bug-report
-# It exists from the start of a report until the fault ends or the host reboots.
-reported=/run/gpu-bug-report.started
+# It lists the faults that have a report, until none is left or the host reboots.
+reported=/run/gpu-bug-report.faults
 # On GKE, the driver is not in the usual places.
 export PATH="$PATH:/home/kubernetes/bin/nvidia/bin" LD_LIBRARY_PATH=/home/kubernetes/bin/nvidia/lib64
 
-has_fault() {
-	tr -d ' \t\n' < /run/fettle/status.json | grep -Eq '"type":"fettle.dev/(GPUHardwareHealthy|NoServiceNeeded)","status":"False"'
+# faults prints each condition that closes the node, with its reason.
+faults() {
+	tr -d ' \t\n' < /run/fettle/status.json | grep -Eo '"type":"fettle.dev/(GPUHardwareHealthy|NoServiceNeeded)","status":"False","reason":"[A-Za-z0-9]*"'
 } 2> /dev/null
 
 save() {
@@ -29,14 +30,17 @@ save() {
 
 # The shell runs a trap only after its command has ended, so a shutdown waits for a report.
 stopping=false
+: >> $reported
 trap stopping=true TERM
 while :; do
 	last=$stopping
-	if ! has_fault; then
-		rm -f $reported
-	elif [ ! -e $reported ]; then
+	now=$(faults)
+	if [ -z "$now" ]; then
 		: > $reported
+	elif echo "$now" | grep -qvxFf $reported; then
 		save
+		# Several checks report one fault, within seconds.
+		{ echo "$now"; faults; } >> $reported
 	fi
 	! $last || exit 0
 	$stopping || sleep 3
