@@ -12,9 +12,9 @@ import (
 
 var driverReloaded = &tally.Rule{Texts: []string{"NVRM: loading NVIDIA UNIX"}}
 
-// unsuitableDriverRules match the messages with which a loaded driver fails to open a sound GPU. Reason is the cause. A rule
+// UnsuitableDriverRules match the messages with which a loaded driver fails to open a sound GPU. Reason is the cause. A rule
 // without an object applies to all GPUs. The messages alone are no fault, because the closed module can work without its firmware.
-var unsuitableDriverRules = []tally.Rule{
+var UnsuitableDriverRules = []tally.Rule{
 	{
 		Reason: "it needs NVIDIA's open kernel module", Texts: []string{"NVIDIA open kernel modules"}, Ends: driverReloaded,
 		// The first line has the address. Saved logs and syslog(2) can separate it from the second.
@@ -34,7 +34,7 @@ type driverLog struct {
 }
 
 func newDriverLog(env probes.Env) driverLog {
-	return driverLog{log: kernellog.NewLog(env.KernelLog, checkDevices, unsuitableDriverRules, false), needed: make(chan struct{}, 1)}
+	return driverLog{log: kernellog.NewLog(env.KernelLog, checkDevices, UnsuitableDriverRules, false), needed: make(chan struct{}, 1)}
 }
 
 // Watch ends the subscriptions to the log with ctx. It triggers no run, because each sample makes the driver repeat its messages.
@@ -67,7 +67,7 @@ func (l driverLog) explain(ctx context.Context, unlisted []string) (explained []
 		for _, address := range unlisted {
 			if f.Object == "" || f.Object == address {
 				explained = append(explained, address)
-				causes = append(causes, unsuitableDriverRules[f.Rule].Reason)
+				causes = append(causes, UnsuitableDriverRules[f.Rule].Reason)
 				evidence = append(evidence, health.LogLine{At: f.TextAt, Text: f.Text})
 			}
 		}

@@ -29,7 +29,7 @@ func FuzzSamples(f *testing.F) {
 		clocks := clocksEvaluator{ClocksOptions: ClocksOptions{Window: time.Minute, Percent: 1}, history: map[string][]clockObservation{}}
 		hot := temperatureEvaluator{TemperatureOptions: TemperatureOptions{Clear: 3}, hot: map[string]bool{}}
 		for kind, got := range map[*probes.Kind]health.Result{
-			&Devices: evaluateDevices([]string{gpuAddress}, *m.Sample, new(unknownErrorTracker).observe([]string{gpuAddress}, *m.Sample, start)), &Recovery: evaluateRecovery(devices, HostRequestsReboot(*m.Sample, 0)), &Memory: memory.evaluate(devices, start),
+			&Devices: evaluateDevices([]string{gpuAddress}, *m.Sample, new(unknownErrorTracker).observe([]string{gpuAddress}, *m.Sample, start)), &Recovery: evaluateRecovery(devices, len(devices) > 1), &Memory: memory.evaluate(devices, start),
 			&NVLink: newNVLinkEvaluator(NVLinkOptions{Errors: 1, Recoveries: 1, Window: time.Hour}).evaluate(devices, true, start),
 			&Fabric: evaluateFabric(devices, true, false, nil), &Clocks: clocks.evaluate(devices, start), &Temperature: hot.evaluate(devices, start),
 			&MIG: MIGOptions{Mode: "enabled", Profiles: []MIGProfile{"1x1g.10gb"}}.evaluate(devices), &DevicePlugin: evaluateAllocatable(1, devices),

@@ -8,7 +8,6 @@ import (
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/host/nvidia/protocol"
 	"github.com/fettle-dev/fettle/internal/probes"
-	"github.com/fettle-dev/fettle/internal/probes/inventory"
 	"github.com/fettle-dev/fettle/internal/reasons"
 )
 
@@ -23,7 +22,7 @@ const (
 
 // recoveryReasons are part of the public API. They are ordered by priority, worst first.
 var recoveryReasons = reasons.Table{
-	{Name: GPUNeedsReboot, Severity: reasons.Fatal, Class: reasons.Broken, AllGPUs: true, Description: "the driver requests a reboot of the node; the fault names a GPU only if no other makes the request", Remedy: reasons.Reboot("drain the node and reboot it"), Action: "test or replace the GPU; if no fault names one, search dmesg for the first Xid"},
+	{Name: GPUNeedsReboot, Severity: reasons.Fatal, Class: reasons.Broken, AllGPUs: true, Description: "the driver requests a reboot of the node; the fault names a GPU only if no other makes the request", Remedy: reasons.Reboot("drain the node and reboot it"), Action: "if a fault names a GPU, test or replace only that one; otherwise search dmesg for the first Xid"},
 	gpuNeedsReset,
 	{Name: GPUNeedsDrainAndReset, Severity: reasons.Fatal, Class: reasons.NeedsService, Description: "a GPU reports that it should get no new work, and needs a reset when its present work has finished", Remedy: reasons.Reset("let the jobs on this node finish, then reboot it or reset the GPU: nvidia-smi --gpu-reset -i ADDRESS"), Action: "test or replace the GPU"},
 	{Name: IMEXNeedsRecovery, Severity: reasons.Fatal, Class: reasons.NotHardware, StaysOpen: reasons.PodMayFix, Description: "a GPU reports that its IMEX domain needs recovery", Action: "restart nvidia-imex on all nodes in the domain: systemctl restart nvidia-imex"},
@@ -48,12 +47,12 @@ var Recovery = probes.Define(probes.Kind{
 	Thresholds:  health.Thresholds{Failure: 1, Success: 2},
 	DependsOn:   []string{checkNVML},
 }, func() NoOptions { return NoOptions{} }, func(env probes.Env, _ NoOptions) probes.Probe {
-	return recoveryProbe{&sampler{machine: env.NVIDIA}, env.Inventory}
+	return recoveryProbe{&sampler{machine: env.NVIDIA}, env}
 })
 
 type recoveryProbe struct {
 	*sampler
-	inventory *inventory.Store
+	env probes.Env
 }
 
 func (p recoveryProbe) Run(ctx context.Context) health.Result {
@@ -61,8 +60,7 @@ func (p recoveryProbe) Run(ctx context.Context) health.Result {
 	if earlyResult != nil {
 		return *earlyResult
 	}
-	onBus, _ := findRecentGPUs(p.machine, maxSampleAge) // the sample needed the same scan
-	ofHost := HostRequestsReboot(sample, max(len(onBus.GPUs), len(p.inventory.Names(gpusKind))))
+	ofHost := HostRequestsReboot(sample, p.env)
 	return unknownIfCallsFailed(recoveryReasons, evaluateRecovery(sample.Devices, ofHost), sample.Devices, callFields)
 }
 
@@ -83,9 +81,8 @@ func ReasonOfRecovery(action protocol.Recovery) string {
 }
 
 // HostRequestsReboot reports whether a request for a reboot belongs to the host. After a fatal error of one GPU, all that still
-// respond make the request. So it belongs to a GPU only if the others show that it is alone, or if there are no others. installed
-// is the number of GPUs that the host is known to have.
-func HostRequestsReboot(sample protocol.Sample, installed int) bool {
+// respond make the request. So it belongs to a GPU only if the others show that it is alone, or if there are no others.
+func HostRequestsReboot(sample protocol.Sample, env probes.Env) bool {
 	var requesting, others int
 	for _, d := range sample.Devices {
 		switch {
@@ -96,8 +93,11 @@ func HostRequestsReboot(sample protocol.Sample, installed int) bool {
 			others++
 		}
 	}
-	installed = max(installed, len(sample.Devices)+len(sample.Unreached))
-	return requesting > 1 || requesting == 1 && others == 0 && installed > 1
+	if requesting != 1 || others > 0 {
+		return requesting > 1
+	}
+	onBus, _ := env.NVIDIA.RecentInventory(maxSampleAge) // gpu-pci reports an unreadable bus
+	return max(len(sample.Devices)+len(sample.Unreached), len(onBus.GPUs), len(env.Inventory.Names(gpusKind))) > 1
 }
 
 func evaluateRecovery(devices []protocol.Device, rebootIsOfHost bool) health.Result {

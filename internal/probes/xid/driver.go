@@ -5,14 +5,16 @@ import (
 	"strings"
 	"time"
 
+	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/host/kmsg/tally"
 	"github.com/fettle-dev/fettle/internal/host/nvidia"
+	"github.com/fettle-dev/fettle/internal/probes/gpu"
 	"github.com/fettle-dev/fettle/internal/probes/kernellog"
 )
 
 // driverRules match failures that the driver logs without an Xid. The first two also occur once while a healthy host starts, for
 // example before the fabric manager runs. The driver repeats them each time that a process opens the GPU.
-var driverRules = []tally.Rule{
+var driverRules = append([]tally.Rule{
 	{
 		Reason: InitFailed, Texts: []string{"RmInitAdapter failed"},
 		Pattern: tally.NewPattern(`^NVRM: (?:GPU (?P<object>[0-9a-f:.]+[0-9a-f]): )?RmInitAdapter failed`),
@@ -24,6 +26,23 @@ var driverRules = []tally.Rule{
 		Count:   5, Within: 10 * time.Minute, Ends: reinitialised,
 	},
 	{Reason: InitFailed, Texts: kernellog.FailedProbeTexts, Pattern: failedProbe, Except: kernellog.DeferredProbe, Ends: reinitialised, Startup: driverLoad},
+}, gpu.UnsuitableDriverRules...)
+
+// blameDriver removes the GPU from each failure to initialise that an unsuitable driver explains. The messages about that driver are no
+// findings of their own.
+func blameDriver(findings []finding) (revised []finding) {
+	isCause := func(f finding) bool { return f.reason != health.ReasonOK && !xidReasons.Has(f.reason) }
+	for _, f := range findings {
+		at := slices.IndexFunc(findings, func(cause finding) bool { return isCause(cause) && (cause.Object == "" || cause.Object == f.Object) })
+		if f.reason == InitFailed && at >= 0 {
+			f.Object = ""
+			f.description = "the driver cannot use a GPU: " + findings[at].reason
+		}
+		if !isCause(f) {
+			revised = append(revised, f)
+		}
+	}
+	return revised
 }
 
 var reinitialised = &tally.Rule{Texts: endTexts, Match: parseReinit}

@@ -33,7 +33,7 @@ func (p policy) interpret(faults []tally.Fault, configured int) (findings []find
 		findings = append(findings, f)
 	}
 	followLoggedActions(findings)
-	return findings
+	return blameDriver(findings)
 }
 
 func (r Rule) interpret(fault tally.Fault, builtin bool) finding {

@@ -9,6 +9,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/host/kmsg/tally"
 	"github.com/fettle-dev/fettle/internal/host/nvidia/protocol"
 	"github.com/fettle-dev/fettle/internal/probes/gpu"
+	"github.com/fettle-dev/fettle/internal/reasons"
 )
 
 // finding is a fault in the log, together with its meaning.
@@ -21,7 +22,12 @@ type finding struct {
 	followsDriver bool
 	// requested is the action in an Xid 154, or nil.
 	requested *protocol.Recovery
+	// hostRequests is true if NVML shows that a request for a reboot belongs to the host.
+	hostRequests bool
 }
+
+// class is empty if the GPU needs no recovery.
+func (f finding) class() reasons.Class { return xidReasons.Find(f.reason).Class }
 
 func (f finding) needsReset() bool {
 	return slices.Contains([]string{ResetRequired, gpu.GPUNeedsDrainAndReset, ResetAdvised}, f.reason)
@@ -69,20 +75,25 @@ func followLoggedActions(findings []finding) {
 }
 
 // withoutBystanders removes the GPU from each request for a reboot that does not show a fault of that GPU. After a fatal error of
-// one, the driver makes the request for all.
+// one, the driver makes the request for all. The GPUs that need a reset take their place.
 func withoutBystanders(findings []finding) []finding {
 	requests := func(f finding) bool { return f.requested != nil && f.reason == RebootRequired }
-	isOwnError := func(f finding) bool {
-		return f.requested == nil && f.reason != health.ReasonOK && xidReasons.Find(f.reason).Class.OfHardware()
-	}
+	isOwnError := func(f finding) bool { return f.requested == nil && f.class().OfHardware() }
 	revised := slices.Clone(findings)
+	var ofHost bool
 	for i, f := range findings {
 		if !requests(f) || slices.ContainsFunc(findings, func(other finding) bool { return other.Object == f.Object && isOwnError(other) }) {
 			continue
 		}
-		if slices.ContainsFunc(findings, func(other finding) bool { return other.Object != f.Object && other.reason == RebootRequired }) {
+		if f.hostRequests || slices.ContainsFunc(findings, func(other finding) bool { return other.Object != f.Object && other.class() == reasons.Broken }) {
 			revised[i].Object = ""
 			revised[i].description = "the driver requests a reboot of the host (Xid 154)"
+			ofHost = true
+		}
+	}
+	for i := range revised {
+		if ofHost && revised[i].reason == ResetRequired {
+			revised[i].reason = RebootRequired
 		}
 	}
 	return revised
@@ -99,12 +110,8 @@ type sampledAction struct {
 // sampledActions is keyed by PCI address.
 type sampledActions map[string]sampledAction
 
-// record stores the actions in a sample that started after the given time. One that belongs to the host would make a fault of
-// every error that the GPUs had recovered from.
+// record stores the actions in a sample that started after the given time.
 func (s sampledActions) record(sample protocol.Sample, after time.Duration) {
-	if gpu.HostRequestsReboot(sample, 0) {
-		return
-	}
 	for _, d := range sample.Devices {
 		if d.RecoveryAction != nil && !slices.ContainsFunc(d.Failures, isUnreachable) {
 			s[d.PCI] = sampledAction{Action: *d.RecoveryAction, After: after}

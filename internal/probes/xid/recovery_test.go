@@ -208,6 +208,7 @@ func TestRequestForARebootBlamesNoBystander(t *testing.T) {
 		"all, after one fell off":       {[]string{xid(79, "x"), reboot, onSecondGPU(reboot)}, first},
 		"the other, after one fell off": {[]string{xid(79, "x"), onSecondGPU(reboot)}, first},
 		"all, after a memory error":     {[]string{xid(48, "x"), reboot, onSecondGPU(reboot)}, first},
+		"the other, after one has hung": {[]string{xid(120, "x"), onSecondGPU(reboot)}, first},
 		"all, after a page fault":       {[]string{xid(31, "x"), reboot, onSecondGPU(reboot)}, ""},
 		"both fell off":                 {[]string{xid(79, "x"), onSecondGPU(xid(79, "x")), reboot}, health.NewSubjects(first, second)},
 	} {
@@ -229,5 +230,23 @@ func TestRebootOfTheHostRevivesNoExcusedError(t *testing.T) {
 	reboot := request("2 (Node Reboot Required)")
 	if got := h.expect(t.Context(), RebootRequired, xid(109, "x"), reboot, onSecondGPU(reboot)); got.Subjects != "" {
 		t.Errorf("got %+v, want no subjects", got)
+	}
+}
+
+func TestLastGPUThatRespondsIsNotAlone(t *testing.T) {
+	h := newNVMLHost(t)
+	h.Add("0.field.230 2", "1.* 15")
+	if got := h.expect(t.Context(), RebootRequired, request("2 (Node Reboot Required)")); got.Subjects != "" {
+		t.Errorf("got %+v, want no subjects", got)
+	}
+}
+
+func TestUnsuitableDriverNamesNoGPU(t *testing.T) {
+	h := newNVMLHost(t)
+	const noFirmware = "nvidia 0000:05:00.0: Direct firmware load for nvidia/550.76/gsp_ga10x.bin failed with error -2"
+	h.expect(t.Context(), health.ReasonOK, noFirmware)
+	failures := slices.Repeat([]string{"NVRM: GPU 0000:05:00.0: RmInitAdapter failed! (0x61:0x56:1770)"}, 3)
+	if got := h.expect(t.Context(), InitFailed, append(failures, noFirmware)...); got.Subjects != "" || !strings.Contains(got.Message, "firmware file") {
+		t.Errorf("got %+v, want the cause and no subjects", got)
 	}
 }

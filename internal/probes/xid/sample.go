@@ -4,9 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/fettle-dev/fettle/internal/host/nvidia"
 	"github.com/fettle-dev/fettle/internal/probes"
-	"github.com/fettle-dev/fettle/internal/probes/baselines"
+	"github.com/fettle-dev/fettle/internal/probes/gpu"
 )
 
 const (
@@ -18,17 +17,18 @@ const (
 
 // actionSampler reads the recovery actions of GPUs from NVML.
 type actionSampler struct {
-	machine   *nvidia.System
-	baselines *baselines.Store
-	actions   sampledActions
+	env     probes.Env
+	actions sampledActions
 	// latest is the time of the latest error on the kernel's clock, and noticedAt is when a run first saw that error.
 	latest    time.Duration
 	noticedAt time.Time
+	// hostRequests is the result of gpu.HostRequestsReboot for the last sample.
+	hostRequests bool
 }
 
 func newActionSampler(env probes.Env) *actionSampler {
-	s := &actionSampler{machine: env.NVIDIA, baselines: env.Baselines, actions: sampledActions{}}
-	s.baselines.Load(actionsBaseline, &s.actions)
+	s := &actionSampler{env: env, actions: sampledActions{}}
+	s.env.Baselines.Load(actionsBaseline, &s.actions)
 	return s
 }
 
@@ -43,11 +43,15 @@ func (s *actionSampler) revise(ctx context.Context, findings []finding) []findin
 	if needsSample(s.actions.apply(findings)) {
 		s.sample(ctx)
 	}
-	return s.actions.apply(findings)
+	findings = s.actions.apply(findings)
+	for i := range findings {
+		findings[i].hostRequests = s.hostRequests
+	}
+	return findings
 }
 
 func (s *actionSampler) sample(ctx context.Context) {
-	if loaded, _ := s.machine.DriverInitialized(); !loaded {
+	if loaded, _ := s.env.NVIDIA.DriverInitialized(); !loaded {
 		return // NVML would try to load it
 	}
 	if deadline, limited := ctx.Deadline(); limited { // the check must report the log's errors even if NVML hangs
@@ -55,8 +59,11 @@ func (s *actionSampler) sample(ctx context.Context) {
 		ctx, cancel = context.WithTimeout(ctx, time.Until(deadline)*3/4)
 		defer cancel()
 	}
-	s.machine.ExpectReset(checkName, true) // this sample must not keep the GPUs open
-	reading := s.machine.SampleAfter(ctx, s.noticedAt, maxSampleAge)
+	s.env.NVIDIA.ExpectReset(checkName, true) // this sample must not keep the GPUs open
+	reading := s.env.NVIDIA.SampleAfter(ctx, s.noticedAt, maxSampleAge)
+	if s.hostRequests = gpu.HostRequestsReboot(reading.Sample, s.env); s.hostRequests {
+		return // it would make a fault of every error that the GPUs had recovered from
+	}
 	s.actions.record(reading.Sample, s.latest)
-	s.baselines.Save(actionsBaseline, s.actions)
+	s.env.Baselines.Save(actionsBaseline, s.actions)
 }
