@@ -45,7 +45,7 @@ linters:
         pure:
           list-mode: lax
           files:
-            - "**/internal/{health,interrupts,nodewright,nodewright/manifest,reasons}/*.go"
+            - "**/internal/{gpunames,health,interrupts,nodewright,nodewright/manifest,reasons}/*.go"
             - "**/internal/agent/work/plan/*.go"
             - "**/internal/controller/liveness/*.go"
             - "**/internal/decide/**/*.go"

@@ -159,7 +159,7 @@ func (e *nodeExplainer) explainDrivers() {
 // explainDevicePlugin explains a device plugin or DRA driver that is absent from a tainted node.
 func (e *nodeExplainer) explainDevicePlugin() {
 	isAbsent := func(c fettlev1alpha1.HostCheck) bool {
-		return slices.Contains([]string{"DevicePluginMissing", "DevicePluginDown", "ComputeDomainDriverDown"}, c.Reason)
+		return slices.Contains([]string{"DevicePluginMissing", "DevicePluginDown", computeDomainDown}, c.Reason)
 	}
 	if health := e.healthOf(e.node.Name); !health.Reporting || !slices.ContainsFunc(health.Checks, isAbsent) && stoppedDRADriver(health) == "" {
 		return

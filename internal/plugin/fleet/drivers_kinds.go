@@ -51,18 +51,21 @@ func (op *driverOperator) isAwaitedBy(node *corev1.Node) bool {
 	return state != "" && state != nodemeta.UpgradeDone
 }
 
+func hasContainer(d *appsv1.DaemonSet, names ...string) bool {
+	return slices.ContainsFunc(d.Spec.Template.Spec.Containers, func(c corev1.Container) bool { return slices.Contains(names, c.Name) })
+}
+
 // isDevicePlugin recognizes NVIDIA's device plugin by its container, because its static manifest has no labels.
 func isDevicePlugin(d *appsv1.DaemonSet) bool {
-	return slices.ContainsFunc(d.Spec.Template.Spec.Containers, func(c corev1.Container) bool {
-		return c.Name == "nvidia-device-plugin" || c.Name == "nvidia-device-plugin-ctr"
-	})
+	return hasContainer(d, "nvidia-device-plugin", "nvidia-device-plugin-ctr")
 }
+
+// computeDomainContainer runs NVIDIA's DRA driver for ComputeDomains. The agent reports its absence as computeDomainDown.
+const computeDomainContainer, computeDomainDown = "compute-domains", "ComputeDomainDriverDown"
 
 // isDRAPlugin recognizes the DaemonSet of NVIDIA's DRA driver. Its chart can change the start of the name, and leave out either container.
 func isDRAPlugin(d *appsv1.DaemonSet) bool {
-	return strings.Contains(d.Name, "kubelet-plugin") && slices.ContainsFunc(d.Spec.Template.Spec.Containers, func(c corev1.Container) bool {
-		return c.Name == "gpus" || c.Name == "compute-domains"
-	})
+	return strings.Contains(d.Name, "kubelet-plugin") && hasContainer(d, "gpus", computeDomainContainer)
 }
 
 // controllerOf returns the zero value for an object without a controller.

@@ -141,3 +141,16 @@ func TestDRADriverThatLacksTolerations(t *testing.T) {
 		}
 	}
 }
+
+func TestStatusListsComputeDomainsWhileTheirDriverIsInstalled(t *testing.T) {
+	for container, want := range map[string]bool{computeDomainContainer: true, "gpus": false} {
+		o := cluster(t, draPlugin, driverSpec("containers: [{name: "+container+"}]"), failingCheck("gpu-device-plugin", computeDomainDown))
+		check := &o.Hosts[0].Status.Health.Checks[0]
+		check.Status = "degraded"
+		check.Since.Time = o.Now.Add(-lastingShortage)
+		problems := o.Status(hints).Problems
+		if slices.ContainsFunc(problems, func(p Problem) bool { return p.Reason == computeDomainDown }) != want {
+			t.Errorf("with the container %s: got %v", container, problems)
+		}
+	}
+}

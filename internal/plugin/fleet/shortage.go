@@ -1,8 +1,11 @@
 package fleet
 
 import (
+	"cmp"
 	"slices"
 	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
@@ -28,6 +31,16 @@ func shortageOf(h maintenance.Health) *fettlev1alpha1.HostCheck {
 	return nil
 }
 
+// stoppedComputeDomains returns the check that misses the driver for ComputeDomains, or nil. The agent cannot see that it was uninstalled.
+func (o *Objects) stoppedComputeDomains(h maintenance.Health) *fettlev1alpha1.HostCheck {
+	at := slices.IndexFunc(h.Checks, func(c fettlev1alpha1.HostCheck) bool { return c.Reason == computeDomainDown })
+	runsIt := func(d appsv1.DaemonSet) bool { return hasContainer(&d, computeDomainContainer) }
+	if at < 0 || !h.Reporting || !o.OtherDaemonSetsForbidden && !slices.ContainsFunc(o.OtherDaemonSets, runsIt) {
+		return nil
+	}
+	return &h.Checks[at]
+}
+
 // shortages returns one problem for each reason for which nodes in service have long offered too few GPUs.
 func (o *Objects) shortages(nodes []Node, hints Hints) (problems []Problem) {
 	byName := index(o.Nodes)
@@ -35,7 +48,8 @@ func (o *Objects) shortages(nodes []Node, hints Hints) (problems []Problem) {
 	var short []Node
 	for i := range nodes {
 		name := nodes[i].Name
-		c := shortageOf(view.Health(byName[name], hosts[name]))
+		health := view.Health(byName[name], hosts[name])
+		c := cmp.Or(shortageOf(health), o.stoppedComputeDomains(health))
 		if c != nil && nodes[i].InService() && o.Now.Sub(c.Since.Time) >= lastingShortage {
 			short = append(short, Node{Name: name, Verdict: Degraded, Source: c.Check, Reason: c.Reason, Message: c.Message, Since: c.Since.Time})
 		}
@@ -44,6 +58,9 @@ func (o *Objects) shortages(nodes []Node, hints Hints) (problems []Problem) {
 		p := aboutNodes(c.Nodes, c.Reason, hints)
 		p.Since = c.Since
 		p.Message = "pods cannot get all GPUs until the device plugin or DRA driver starts again" + detail(c.Message)
+		if c.Reason == computeDomainDown {
+			p.Message = "pods with a ComputeDomain can neither start nor end" + detail(c.Message)
+		}
 		problems = append(problems, p)
 	}
 	return problems

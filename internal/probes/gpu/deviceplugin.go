@@ -120,8 +120,10 @@ func (p devicePluginProbe) checkOffer(ctx context.Context) health.Result {
 	switch {
 	case !pluginRuns && driver.runs:
 		return probes.OK("the DRA driver %s is listening", driver.name)
-	case len(found) == 0 && driver.name != "":
-		return driver.fault(DevicePluginDown)
+	case !pluginRuns && driver.name != "": // either may have been the last to run
+		r := driver.fault(DevicePluginDown)
+		r.Message += "; no device plugin runs either"
+		return r
 	case errors.Is(err, fs.ErrNotExist):
 		return probes.NotApplicable("no kubelet accepts device plugins on this host: %s does not exist", pluginDir)
 	case err != nil:
