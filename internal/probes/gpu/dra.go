@@ -42,7 +42,7 @@ func (d *DRA) find(ctx context.Context, names ...string) (found draDriver) {
 			continue
 		}
 		sockets := hostlayout.Sockets(host, driver.dir)
-		hasRun := d.env.Inventory.Expect("DRA driver "+name, min(len(sockets), 1), 0) > 0
+		hasRun := d.env.Inventory.HasRun(name, len(sockets) > 0)
 		driver.runs = slices.ContainsFunc(sockets, func(socket string) bool { return trySocket(ctx, host, socket) == nil })
 		if driver.runs {
 			return driver

@@ -2,7 +2,7 @@
 //
 // The agent stores the highest count that each check has seen. An operator accepts a lower count by writing a second
 // file, so that neither file has two writers. Both are ignored on another host; see identity.Host.Continues.
-// It also stores which disks hold the node's own filesystems. The package does not depend on any check.
+// It also stores which disks hold the node's own filesystems, and which DRA drivers have run. The package does not depend on any check.
 package inventory
 
 import (
@@ -70,7 +70,8 @@ type record struct {
 	Accepted map[string]bool `json:"accepted,omitempty"`
 	// Names holds the devices of each kind, from when the host last had the highest count.
 	Names map[string][]string `json:"names,omitempty"`
-	// Filesystems is only in the agent's file.
+	// Drivers and Filesystems are only in the agent's file.
+	Drivers     []string     `json:"drivers,omitempty"`
 	Filesystems []Filesystem `json:"filesystems,omitempty"`
 }
 
@@ -134,6 +135,7 @@ func (s *Store) Expect(kind string, have, byDesign int) int {
 	changed := false
 	if have < max(s.seen.Counts[kind], byDesign) {
 		if accepted, ok := s.read(acceptedFile); ok && accepted.Acceptance != s.seen.Acceptance {
+			accepted.Drivers = s.seen.Drivers
 			accepted.Filesystems = s.seen.Filesystems
 			s.seen = accepted
 			changed = true

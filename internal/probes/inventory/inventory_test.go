@@ -67,3 +67,20 @@ func TestRecordWithoutHostStillApplies(t *testing.T) {
 		}
 	}
 }
+
+func TestDriversOutlastABootAndAnAcceptance(t *testing.T) {
+	dir, host := t.TempDir(), machine(t, "large")
+	boot := func() *inventory.Store { return inventory.Open(dir, host, slog.New(slog.DiscardHandler)) }
+	agent := boot()
+	agent.Expect("GPUs", 8, 0)
+	agent.HasRun("gpu.nvidia.com", true)
+	command := inventory.Read(dir, host)
+	command.Expect("GPUs", 7, 0)
+	if _, err := command.Accept(); err != nil {
+		t.Fatal(err)
+	}
+	agent.Expect("GPUs", 7, 0)
+	if later := boot(); !later.HasRun("gpu.nvidia.com", false) || later.HasRun("gpu.amd.com", false) {
+		t.Error("want only the driver that has run")
+	}
+}
