@@ -68,7 +68,9 @@ func TestCrashedPodLeavesWithTheSettingsOfTheGuide(t *testing.T) {
 	c.create(t, "apiVersion: batch/v1\nkind: Job\nmetadata: {name: train}\n"+manual.YAML(t, guide, "For the owners of jobs")+`
       nodeName: `+nodes.Name(0)+`
       securityContext: {runAsNonRoot: true, seccompProfile: {type: RuntimeDefault}}
-      containers: [{name: main, image: example.com/main, securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}}]
+      containers:
+      - {name: main, image: example.com/main, securityContext: &limits {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}}
+      - {name: logs, image: example.com/logs, securityContext: *limits}
   backoffLimit: 0`)
 	c.kubectl(t, "create", "poddisruptionbudget", "train", "--selector=job-name=train", "--min-available=1")
 	pods := func() string { return c.kubectl(t, "get", "pods", "--output=jsonpath={.items[*].metadata.name}") }
@@ -81,7 +83,7 @@ func TestCrashedPodLeavesWithTheSettingsOfTheGuide(t *testing.T) {
 		return func() bool { return strings.Contains(c.kubectl(t, "describe", "job/train"), text) }
 	}
 
-	setStatus(`{phase: Running, containerStatuses: [{name: main, state: {terminated: {exitCode: 1, finishedAt: "` + time.Now().Format(time.RFC3339) + `"}}}]}`)
+	setStatus(`{phase: Running, containerStatuses: [{name: logs, state: {running: {}}}, {name: main, state: {terminated: {exitCode: 1, finishedAt: "` + time.Now().Format(time.RFC3339) + `"}}}]}`)
 	must.NoError(t, nodes.AssignGPU(t.Context(), 0, fleet.GPUAddress(1), "default/"+pod))
 	must.NoError(t, nodes.SetCheck(t.Context(), 0, fleet.Failure("gpu-memory", "RowRemapPending", fleet.GPUAddress(1))))
 	await.That(t, "the Job names the budget", shows("cannot evict this one: PodDisruptionBudget train"))
