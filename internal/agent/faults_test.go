@@ -3,6 +3,7 @@ package agent
 import (
 	"fmt"
 	"net"
+	"net/http"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -19,6 +20,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/agent/reporter"
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/test/await"
+	"github.com/fettle-dev/fettle/test/controlplane"
 	"github.com/fettle-dev/fettle/test/relay"
 )
 
@@ -239,7 +241,8 @@ func TestAPIServerDown(t *testing.T) {
 	r.awaitConditions(t, node, networkBroken)
 	await.That(t, "the Host is Unhealthy", func() bool { return r.hostHealth(t, node) == "Unhealthy" })
 	time.Sleep(3 * time.Second)
-	if writes := r.requests(t, beforeOutage, p.version).Writes().Counts(); writes["patch nodes/status"] != 1 || writes["patch hosts/status"] != 1 {
+	succeeded := func(q controlplane.Request) bool { return q.Code < http.StatusBadRequest } // a starting server rejects some
+	if writes := r.requests(t, beforeOutage, p.version).Writes().Where(succeeded).Counts(); writes["patch nodes/status"] != 1 || writes["patch hosts/status"] != 1 {
 		t.Errorf("writes after the API server was back: %v", writes)
 	}
 }
