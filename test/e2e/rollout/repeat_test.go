@@ -7,11 +7,13 @@ import (
 	"strings"
 	"testing"
 
+	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/view"
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
 	"github.com/fettle-dev/fettle/test/must"
@@ -49,6 +51,15 @@ func TestWhatIsRepeated(t *testing.T) {
 	retry("new", true)
 	await.For(t, "the corrected script to succeed", f.complete("typo"))
 	f.assertRanOnce(t, "one")
+	// A NodeWright is complete before the record of its halt is cleared, and a successor would inherit that halt.
+	await.For(t, "the halt to be forgotten", func(ctx context.Context) error {
+		var all corev1.ConfigMapList
+		err := f.Client.List(ctx, &all)
+		if slices.ContainsFunc(all.Items, func(c corev1.ConfigMap) bool { return c.Name == view.FailuresName("typo") && len(c.Data) > 0 }) {
+			return errors.New("the failures are still recorded")
+		}
+		return err
+	})
 
 	must.NoError(t, f.Client.Delete(ctx, &nodewrightv1alpha1.NodeWright{ObjectMeta: metav1.ObjectMeta{Name: "typo"}}))
 	await.For(t, "the deletion", func(ctx context.Context) error {
