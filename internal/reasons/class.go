@@ -31,6 +31,16 @@ const (
 	DriverAbsent Driver = "absent"
 )
 
+// Lifetime states how long a fault stays after its cause has ended.
+type Lifetime string
+
+const (
+	// UntilReboot means that only a reboot or a reset of the device ends the fault.
+	UntilReboot Lifetime = "untilReboot"
+	// ForLife means that the part records the fault as wear, so that only a new part ends it.
+	ForLife Lifetime = "forLife"
+)
+
 // Values of Reason.StaysOpen that several checks share.
 const (
 	PodMayFix  = "a pod may bring the fix, and a taint would keep it off the node"

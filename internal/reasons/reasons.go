@@ -44,6 +44,8 @@ type Reason struct {
 	Driver Driver `json:"driver,omitempty"`
 	// OutlivesReboot is true if a reboot hides the fault but cannot cure it. The agent then remembers it.
 	OutlivesReboot bool `json:"outlivesReboot,omitempty"`
+	// Lasts is empty if the fault can end with its cause, which may be outside the node.
+	Lasts Lifetime `json:"lasts,omitempty"`
 	// AllGPUs is true if a fault that names no GPU stops all of them.
 	AllGPUs bool `json:"-"`
 	// Shortage is true for a degraded result about missing devices.

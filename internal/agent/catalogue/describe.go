@@ -133,6 +133,8 @@ func (p *printer) reasonsOnce(k probes.Kind) {
 	}
 }
 
+var lifetimeNames = map[reasons.Lifetime]string{reasons.UntilReboot: ", until a reboot", reasons.ForLife: ", wear"}
+
 func reasonRow(k probes.Kind, r reasons.Reason) string {
 	class := classNames[r.ClassAt(r.Severity, r.Grace)]
 	if r.Grace > 0 {
@@ -141,6 +143,7 @@ func reasonRow(k probes.Kind, r reasons.Reason) string {
 	if r.OutlivesReboot {
 		class += ", remembered"
 	}
+	class += lifetimeNames[r.Lasts]
 	if why := WhyOpen(k, r); why != "" {
 		class += "; closes no node: " + why
 	}

@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"fmt"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -34,7 +35,7 @@ func (n *Reconciler) hostOf(node *corev1.Node) *fettlev1alpha1.Host {
 
 // HealthOf returns what rules with limitPerFault need to know about a node.
 func (n *Reconciler) HealthOf(node *corev1.Node) taints.Health {
-	return view.HealthForRules(node, n.hostOf(node))
+	return view.HealthForRules(node, n.hostOf(node), time.Now())
 }
 
 // IsAgentSilent reports whether the agent of a node is past its grace period.

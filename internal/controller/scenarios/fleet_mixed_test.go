@@ -149,13 +149,13 @@ func TestFleetIncidentEndsBesideARolloutThatSkipsItsNodes(t *testing.T) {
 	t.Parallel()
 	fleetSetup{gpuNodes: 8}.run(t, func(g *gpuFleet) {
 		g.startJobs(g.all()...)
-		g.fail(failedRemap, 5, 6, 7)
+		g.fail(fatalXid, 5, 6, 7)
 		g.after(10*time.Minute, g.tickets().are(5, 6, 7))
 		for _, version := range []string{"1.0.0", "1.0.1", "1.0.2"} {
 			g.rollOutDriver(version)
 			g.after(2*time.Minute, g.evicted().none())
 		}
-		g.endFault(failedRemap, 5, 6, 7)
+		g.endFault(fatalXid, 5, 6, 7)
 		g.within(15*time.Minute, g.tickets().none())
 	})
 }

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
-	"github.com/fettle-dev/fettle/internal/decide/harm"
+	"github.com/fettle-dev/fettle/internal/decide/spread"
 	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/tier"
 )
@@ -62,7 +62,7 @@ func TestReturnOfAFatalFaultIsNotNew(t *testing.T) {
 				for i := range harmedFleet {
 					must.NoError(p.t, p.SetCheck(p.t.Context(), i, fault))
 				}
-				time.Sleep(harm.SameTime)
+				time.Sleep(spread.SameTime)
 				work := allPlannedWork[kind]
 				work.start(p)
 				p.awaitState("the fourth reboot", reboots.has(4))

@@ -10,6 +10,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+	"github.com/fettle-dev/fettle/internal/decide/spread"
 )
 
 // faultyNode is a node that has one fault, or has had a repair for it.
@@ -55,7 +56,7 @@ func (f *Fleet) indexFaults() map[Fault][]faultyNode {
 // time of the fault, or the harmed nodes would excuse each other after RecentTime. A single such node may have a recurring fault of
 // its own, so it excuses only a few.
 func (f *Fleet) hasOtherCause(o Onset, c Cause) bool {
-	isSameTime := func(began time.Time) bool { return began.Sub(o.Since).Abs() <= SameTime }
+	isSameTime := func(began time.Time) bool { return began.Sub(o.Since).Abs() <= spread.SameTime }
 	witnesses := 0
 	for _, n := range f.nodesWith(o.Fault) {
 		if slices.ContainsFunc(n.began, isSameTime) && !n.followsPlannedWork(o.Since) && !c.Touched(n.name, o.Since.Add(-RecentTime)) {
@@ -71,7 +72,7 @@ func (f *Fleet) hasOtherCause(o Onset, c Cause) bool {
 // often get one change from different NodeWrights, which must not excuse each other.
 func (n faultyNode) followsPlannedWork(began time.Time) bool {
 	precedes := func(started time.Time, ended *metav1.Time) bool {
-		return started.Before(began.Add(SameTime)) && (ended == nil || began.Sub(ended.Time) <= LateTime+SameTime)
+		return started.Before(began.Add(spread.SameTime)) && (ended == nil || began.Sub(ended.Time) <= LateTime+spread.SameTime)
 	}
 	afterRollout := slices.ContainsFunc(n.plans(), func(w fettlev1alpha1.PlannedWork) bool {
 		a := w.Admission

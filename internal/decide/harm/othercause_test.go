@@ -6,6 +6,7 @@ import (
 	"time"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/spread"
 )
 
 func TestSameFaultOnUntouchedNodesExcusesTheWork(t *testing.T) {
@@ -20,7 +21,7 @@ func TestSameFaultOnUntouchedNodesExcusesTheWork(t *testing.T) {
 	}
 	repaired := testNode{history: rebooted(fettlev1alpha1.UrgencyUrgent, began+5*time.Minute)}
 	repaired.history[0].Status.Trigger = &fettlev1alpha1.Trigger{Check: "gpu-devices", Reason: "GPULost", Since: *at(began)}
-	const longBefore = began - LateTime - SameTime - time.Second
+	const longBefore = began - LateTime - spread.SameTime - time.Second
 	for name, tc := range map[string]struct {
 		others []testNode
 		// excusedBefore is the number of nodes that already have this excuse.
@@ -32,8 +33,8 @@ func TestSameFaultOnUntouchedNodesExcusesTheWork(t *testing.T) {
 		"one node excuses a third":           {others: []testNode{witness}, excusedBefore: Limit - 1, want: true},
 		"one node excuses no fourth":         {others: []testNode{witness}, excusedBefore: Limit},
 		"two nodes excuse any number":        {others: []testNode{witness, witness}, excusedBefore: 100, want: true},
-		"it began there ten minutes earlier": {others: []testNode{with(lostGPU(began - SameTime))}, want: true},
-		"it began there even earlier":        {others: []testNode{with(lostGPU(began - SameTime - time.Second))}},
+		"it began there ten minutes earlier": {others: []testNode{with(lostGPU(began - spread.SameTime))}, want: true},
+		"it began there even earlier":        {others: []testNode{with(lostGPU(began - spread.SameTime - time.Second))}},
 		"a repair has ended it there":        {others: []testNode{repaired}, want: true},
 		"it follows another rollout there":   {others: []testNode{afterRollout(0), afterRollout(0)}},
 		"that rollout was long before":       {others: []testNode{afterRollout(longBefore)}, want: true},
@@ -57,7 +58,7 @@ func TestSameFaultOnUntouchedNodesExcusesTheWork(t *testing.T) {
 func TestExcuseIsSoughtOnlyForAWhileAndThenStays(t *testing.T) {
 	alone := map[string]testNode{"n": with(lostGPU(0))}
 	shared := map[string]testNode{"n": with(lostGPU(0)), "other": with(lostGPU(0))}
-	for reported, want := range map[time.Duration]bool{2 * SameTime: true, 2*SameTime + time.Second: false} {
+	for reported, want := range map[time.Duration]bool{2 * spread.SameTime: true, 2*spread.SameTime + time.Second: false} {
 		first := fleetAt(0, alone)
 		r, _ := first.Update("n", findLate(first), touching(0))
 		r, _ = fleetAt(reported, shared).Update("n", r, touching(0))

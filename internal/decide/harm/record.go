@@ -10,14 +10,13 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
+	"github.com/fettle-dev/fettle/internal/decide/spread"
 	"github.com/fettle-dev/fettle/internal/reasons/builtin"
 )
 
 const (
 	// LateTime is how long after its return a new fault of a node counts against the work.
 	LateTime = time.Hour
-	// SameTime is how far apart the beginnings of a fault on several nodes may be if they have one cause.
-	SameTime = 10 * time.Minute
 	// RecentTime is how long a node counts as touched by work. A late fault that began while no controller ran is found for as long.
 	RecentTime = 24 * time.Hour
 )
@@ -166,7 +165,7 @@ func (f *Fleet) onsets(node *corev1.Node) (all []Onset) {
 
 // mayBeHarmed is also true for a node with GPUs that shows no offer of them, because only its Host shows that of a DRA driver.
 func mayBeHarmed(node *corev1.Node) bool {
-	return MayBeFaulty(node) || !planner.OffersGPUs(node, nil) && planner.InGPUPool(node, nil)
+	return MayBeFaulty(node) || !planner.OffersGPUs(node, nil) && spread.InGPUPool(node, nil)
 }
 
 // MayBeFaulty spares a healthy node the read of its Host.
@@ -195,7 +194,7 @@ func (f *Fleet) Update(name string, r Record, c Cause) (_ Record, keep bool) {
 		r.Recovered = false
 		r.Final = true
 	}
-	mayFindCause := r.isNew || f.Now.Sub(r.Since) <= 2*SameTime // agents report with a delay
+	mayFindCause := r.isNew || f.Now.Sub(r.Since) <= 2*spread.SameTime // agents report with a delay
 	if r.Late && !r.Excused && mayFindCause {
 		r.Excused = f.hasOtherCause(r.Onset, c)
 	}

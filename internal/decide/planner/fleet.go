@@ -73,7 +73,7 @@ type Node struct {
 	Fatal bool
 	// AwaitsRepair is true if a repair that waits for its admission has cordoned the node. It still runs its pods.
 	AwaitsRepair bool
-	// Faulty is true if the node is out for a fault of its own, and GPUPool is the result of InGPUPool. Both are set only with
+	// Faulty is true if the node is out for a fault of its own, and GPUPool is the result of spread.InGPUPool. Both are set only with
 	// Budget.SoundOnly.
 	Faulty, GPUPool bool
 	// InStorm is true if a fault of the node is a storm. It is probably sound, so other work than its repair needs budget.

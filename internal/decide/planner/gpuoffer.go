@@ -21,17 +21,6 @@ func OffersGPUs(node *corev1.Node, host *fettlev1alpha1.Host) bool {
 	return available || host != nil && host.Status.DRADriver != ""
 }
 
-// InGPUPool reports whether a node has or had GPUs. host may be nil.
-func InGPUPool(node *corev1.Node, host *fettlev1alpha1.Host) bool {
-	_, checksGPUs := conditionOf(node, fettlev1alpha1.ConditionGPUHardwareHealthy) // it outlasts the loss of the Host
-	if checksGPUs || hoststatus.HasGPUs(host) {
-		return true
-	}
-	listed, _ := findGPUs(node.Status.Capacity)
-	offered, _ := findGPUs(node.Status.Allocatable) // the controller's cache has the capacity only while a GPU is unhealthy
-	return listed || offered
-}
-
 // HasGPUCapacity reports whether a device plugin has registered GPUs, even if all are unhealthy.
 func HasGPUCapacity(node *corev1.Node) bool {
 	_, available := findGPUs(node.Status.Capacity)

@@ -53,7 +53,7 @@ type Node struct {
 	InRollout bool
 	// Stalled is true if no rollout can proceed on the node.
 	Stalled bool
-	// GPUPool is the result of planner.InGPUPool. Frozen is true if the node has a Maintenance and a freeze covers it.
+	// GPUPool is the result of spread.InGPUPool. Frozen is true if the node has a Maintenance and a freeze covers it.
 	GPUPool, Frozen bool
 }
 
@@ -140,7 +140,7 @@ type evaluation struct {
 	// occurrences indexes the faults of urgent rules.
 	occurrences map[harm.Fault][]*occurrence
 	incidents   []*incident
-	// rackOf has the racks of the selected nodes by node name, and rackSizes counts those nodes.
+	// rackOf has the racks by node name, and rackSizes counts their nodes.
 	rackOf    map[string]string
 	rackSizes map[string]int
 	// earlier is the state of the halt before this evaluation.
@@ -185,7 +185,7 @@ func (e *evaluation) detectSharedFaults() {
 	for _, fault := range slices.Compact(faults) {
 		e.detectStorm(fault, true)
 		e.detectStorm(fault, false)
-		if e.limits.SharedCause > 0 {
+		if e.limits.SharedCause > 0 && spread.CanBeIncident(fault.Reason) {
 			e.detectIncidents(fault)
 		}
 	}

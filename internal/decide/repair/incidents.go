@@ -14,6 +14,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/record"
+	"github.com/fettle-dev/fettle/internal/decide/spread"
 )
 
 // incident is a fault that has begun on several nodes at once. One node is tried, and the others follow only if that has cured it.
@@ -66,14 +67,14 @@ func (e *evaluation) detectIncidents(fault harm.Fault) {
 	for i, o := range all {
 		began[i] = cmp.Or(e.knownIncident(o), o.fabricFault)
 	}
-	for _, b := range bursts(all, e.limits.SharedCause) {
-		first := all[b.first].Since
-		for _, known := range began[b.first:b.end] {
+	for _, b := range spread.Bursts(all, e.limits.SharedCause, (*occurrence).onset) {
+		first := all[b.First].Since
+		for _, known := range began[b.First:b.End] {
 			if !known.IsZero() && known.Before(first) {
 				first = known
 			}
 		}
-		copy(began[b.first:], slices.Repeat([]time.Time{first}, b.end-b.first))
+		copy(began[b.First:], slices.Repeat([]time.Time{first}, b.End-b.First))
 	}
 	members := map[time.Time][]*occurrence{}
 	for i, o := range all {
@@ -95,31 +96,6 @@ func (e *evaluation) detectIncidents(fault harm.Fault) {
 func IncidentOf(m *fettlev1alpha1.Maintenance) harm.Onset {
 	mark, _ := decode[harm.Onset](m, fettlev1alpha1.SharedCauseAnnotation)
 	return mark
-}
-
-// burst is a range of occurrences.
-type burst struct{ first, end int }
-
-// bursts returns the ranges of sorted occurrences in which a fault began on at least limit nodes within harm.SameTime.
-func bursts(all []*occurrence, limit int) (found []burst) {
-	inWindow := map[string]int{}
-	first := 0
-	for i, o := range all {
-		inWindow[o.name]++
-		for ; o.Since.Sub(all[first].Since) > harm.SameTime; first++ {
-			if inWindow[all[first].name]--; inWindow[all[first].name] == 0 {
-				delete(inWindow, all[first].name)
-			}
-		}
-		switch last := len(found) - 1; {
-		case len(inWindow) < limit:
-		case last >= 0 && first < found[last].end:
-			found[last].end = i + 1
-		default:
-			found = append(found, burst{first, i + 1})
-		}
-	}
-	return found
 }
 
 // knownIncident returns the beginning of the incident that an occurrence is marked with, or to which it returns within probation.

@@ -17,11 +17,15 @@ func (e *evaluation) match() (faulty []faultyNode) {
 	})
 	for i := range e.Nodes {
 		n := &e.Nodes[i]
-		if !e.selects(n.Node) || n.Node.DeletionTimestamp != nil {
+		if n.Node.DeletionTimestamp != nil {
+			continue
+		}
+		e.countInPool(n)
+		if !e.selects(n.Node) {
+			e.addBystander(n)
 			continue
 		}
 		e.Status.Nodes++
-		e.countInPool(n)
 		mayMatch := readsConditions || len(n.Checks) > 0 || slices.ContainsFunc(e.History[n.Node.Name], isOpen)
 		if !mayMatch {
 			continue

@@ -19,6 +19,8 @@ type occurrence struct {
 	// repair is nil if the fault has none yet.
 	repair *fettlev1alpha1.Maintenance
 	rule   int
+	// bystander is true if the policy does not select the node. Its fault only counts towards storms and incidents.
+	bystander bool
 
 	storm *storm
 	// spared is true if the storm has closed as many other nodes as it may.
@@ -29,6 +31,8 @@ type occurrence struct {
 }
 
 func (o *occurrence) hasEnded() bool { return o.node == nil }
+
+func (o *occurrence) onset() (node string, began time.Time) { return o.name, o.Since }
 
 func (o *occurrence) isShared() bool { return o.storm != nil || o.incident != nil }
 
@@ -51,18 +55,34 @@ func (e *evaluation) addOccurrences(n *Node, rule int, faults []maintenance.Faul
 		faults = maintenance.FaultsFound(repair)
 	}
 	for i := range faults {
-		onset := onsetOf(&faults[i].Trigger)
-		known := e.occurrences[onset.Fault]
-		if len(known) == 0 || known[len(known)-1].node != n { // several rules can match one fault
-			known = append(known, &occurrence{Onset: onset, name: n.Node.Name, node: n, rule: rule})
-			e.occurrences[onset.Fault] = known
-		}
-		o := known[len(known)-1]
+		o := e.addOccurrence(n, rule, &faults[i])
 		o.repair = cmp.Or(repair, o.repair)
 		if key := (ruleOnNode{rule, o.name}); i == 0 || !faults[i].Due.After(e.Now) {
 			e.matched[key] = append(e.matched[key], o)
 		}
 		e.dueAt(faults[i].Due)
+	}
+}
+
+// addOccurrence indexes a fault of a node once, although several rules can match it.
+func (e *evaluation) addOccurrence(n *Node, rule int, fault *maintenance.Fault) *occurrence {
+	onset := onsetOf(&fault.Trigger)
+	known := e.occurrences[onset.Fault]
+	if len(known) == 0 || known[len(known)-1].node != n {
+		known = append(known, &occurrence{Onset: onset, name: n.Node.Name, node: n, rule: rule})
+		e.occurrences[onset.Fault] = known
+	}
+	return known[len(known)-1]
+}
+
+// addBystander indexes the faults that urgent rules would match if the policy selected the node.
+func (e *evaluation) addBystander(n *Node) {
+	for i := range e.policy.Spec.Rules {
+		if rule := &e.policy.Spec.Rules[i]; !isPlanned(rule) && !n.InRollout {
+			for _, fault := range n.Matches(rule.When) {
+				e.addOccurrence(n, i, &fault).bystander = true
+			}
+		}
 	}
 }
 

@@ -26,16 +26,19 @@ func FirstDue(spec *fettlev1alpha1.RepairPolicySpec, health maintenance.Health) 
 // Incidents returns the groups of faults that are incidents by the default limits. faults must be sorted by their beginning, and
 // so is the result.
 func Incidents[T any](faults []T, describe func(T) (node string, _ harm.Onset)) (incidents [][]T) {
-	occurrences := map[harm.Fault][]*occurrence{}
+	onset := func(f T) (string, time.Time) {
+		node, o := describe(f)
+		return node, o.Since
+	}
 	members := map[harm.Fault][]T{}
 	for _, f := range faults {
-		node, onset := describe(f)
-		occurrences[onset.Fault] = append(occurrences[onset.Fault], &occurrence{Onset: onset, name: node})
-		members[onset.Fault] = append(members[onset.Fault], f)
+		if _, o := describe(f); spread.CanBeIncident(o.Reason) {
+			members[o.Fault] = append(members[o.Fault], f)
+		}
 	}
-	for _, fault := range slices.SortedFunc(maps.Keys(occurrences), compareFaults) {
-		for _, b := range bursts(occurrences[fault], spread.Few) {
-			incidents = append(incidents, members[fault][b.first:b.end])
+	for _, fault := range slices.SortedFunc(maps.Keys(members), compareFaults) {
+		for _, b := range spread.Bursts(members[fault], spread.Few, onset) {
+			incidents = append(incidents, members[fault][b.First:b.End])
 		}
 	}
 	slices.SortStableFunc(incidents, func(a, b []T) int {

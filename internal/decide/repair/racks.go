@@ -24,9 +24,9 @@ func (e *evaluation) detectFabricFaults() {
 	}
 	for _, all := range byRack {
 		slices.SortFunc(all, func(a, b *occurrence) int { return a.Since.Compare(b.Since) })
-		for _, b := range bursts(all, e.limits.SharedCause) {
-			for _, o := range all[b.first:b.end] {
-				o.fabricFault = all[b.first].Since
+		for _, b := range spread.Bursts(all, e.limits.SharedCause, (*occurrence).onset) {
+			for _, o := range all[b.First:b.End] {
+				o.fabricFault = all[b.First].Since
 			}
 		}
 	}

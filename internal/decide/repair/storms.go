@@ -50,7 +50,9 @@ func (e *evaluation) detectStorm(fault harm.Fault, gpuPool bool) {
 	lost := e.countLost(fault)
 	tally := spread.Tally{"": lost}
 	for _, o := range present {
-		tally[e.rackOf[o.name]]++
+		if e.counts(o) {
+			tally[e.rackOf[o.name]]++
+		}
 	}
 	size := e.pools[gpuPool].nodes
 	limit := max(tally.Limit(size), e.limits.Storm-1)
@@ -60,8 +62,9 @@ func (e *evaluation) detectStorm(fault harm.Fault, gpuPool bool) {
 	if known >= 0 {
 		s.Storm = e.policy.Status.Storms[known]
 	}
+	concernsPolicy := slices.ContainsFunc(present, func(o *occurrence) bool { return !o.bystander })
 	switch {
-	case len(present) > 0 && tally.IsStorm(size) && tally.Total() >= e.limits.Storm:
+	case concernsPolicy && tally.IsStorm(size) && tally.Total() >= e.limits.Storm:
 		s.Ends = nil
 		s.members = present
 	case known < 0:
@@ -69,7 +72,7 @@ func (e *evaluation) detectStorm(fault harm.Fault, gpuPool bool) {
 	default:
 		s.Ends = cmp.Or(s.Ends, new(metav1.NewTime(now.Add(e.limits.Cooldown).Truncate(time.Second))))
 		s.members = slices.DeleteFunc(present, func(o *occurrence) bool {
-			return o.Since.After(s.Ends.Time) || o.repair != nil && maintenance.IsHandedOver(o.repair)
+			return o.bystander || o.Since.After(s.Ends.Time) || o.repair != nil && maintenance.IsHandedOver(o.repair)
 		})
 		e.dueAt(s.Ends.Time)
 		if len(s.members) == 0 && !e.Now.Before(s.Ends.Time) {
@@ -85,6 +88,11 @@ func (e *evaluation) detectStorm(fault harm.Fault, gpuPool bool) {
 	}
 }
 
+// counts reports whether a fault that has not ended counts towards a storm. The storm keeps the jobs of the other nodes too.
+func (e *evaluation) counts(o *occurrence) bool {
+	return spread.Counts(o.Since, maintenance.TakenOutSince(o.node.Node, e.Now))
+}
+
 func faultOfStorm(s fettlev1alpha1.Storm) harm.Fault {
 	return harm.Fault{Check: s.Check, Reason: s.Reason}
 }
@@ -97,9 +105,18 @@ func (e *evaluation) chooseNodes(s *storm, places int) {
 	}
 	slices.SortFunc(s.members, func(a, b *occurrence) int { return spread.Compare(claims[a], claims[b]) })
 	s.spare = planner.Quota{Free: min(places, 1), Wait: s.wait()}
-	for i, o := range s.members {
+	used := 0
+	for _, o := range s.members {
 		o.storm = s
-		o.spared = i >= places && claims[o].State != spread.Held || places <= 0
+		usesPlace := e.counts(o) && (!o.bystander || claims[o].State != spread.Open)
+		if usesPlace {
+			used++
+		}
+		if o.bystander {
+			continue
+		}
+		hasPlace := usesPlace && used <= places || claims[o].State == spread.Held
+		o.spared = !hasPlace || places <= 0
 		if e.limits.Storm == 0 {
 			e.Status.Rules[o.rule].Storm = true
 		}
@@ -155,6 +172,8 @@ func (e *evaluation) claimOf(o *occurrence) spread.Claim {
 	case m != nil && e.isActive(m):
 		claim.State = spread.InRepair
 		claim.Since = cmp.Or(m.Status.StartTime, &metav1.Time{Time: e.Now}).Time
+	case o.bystander && slices.ContainsFunc(e.History[o.name], maintenance.Cordons):
+		claim.State = spread.Held
 	case planner.Tainted(o.node.Node) && !taints.TaintedOnlyForOthers(o.node.Node, o.Check, o.Reason):
 		claim.State = spread.InRepair
 	}
@@ -183,7 +202,7 @@ func (e *evaluation) countLost(fault harm.Fault) (lost int) {
 	return lost
 }
 
-// pool counts the selected nodes that have or had GPUs, or the others.
+// pool counts the nodes that have or had GPUs, or the others.
 type pool struct {
 	nodes int
 	// closed counts those that faults have closed.
@@ -195,7 +214,7 @@ func (p pool) isMostlyClosed() bool {
 	return p.closed.Total() > max(p.nodes/2, spread.Few) && p.closed.IsStorm(p.nodes)
 }
 
-// countInPool adds a selected node to its pool and rack. One whose repair is about to close it counts as closed, because faults can arrive together.
+// countInPool adds a node to its pool and rack. One whose repair is about to close it counts as closed, because faults can arrive together.
 func (e *evaluation) countInPool(n *Node) {
 	p := e.pools[n.GPUPool]
 	p.nodes++

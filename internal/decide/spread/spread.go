@@ -1,5 +1,6 @@
 // Package spread limits how many nodes of a pool one fault closes, because a fault that is everywhere is probably a wrong check.
-// Readiness rules and repairs both use it, so that they close the same nodes. It is pure.
+// It defines the pools, which nodes count towards a storm, and which faults began at the same time. Taints, repairs, rollouts and
+// tickets all use it, so that they agree. It is pure.
 package spread
 
 import (

@@ -6,11 +6,12 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"github.com/fettle-dev/fettle/internal/decide/spread"
 )
 
-// faultCounter is the part of the Limiter for one rule with limitPerFault.
+// faultCounter is the part of the Limiter for one limit of one rule.
 type faultCounter struct {
 	nodes map[string]*faultyNode
 	// pools is indexed by Health.GPUPool.
@@ -19,6 +20,8 @@ type faultCounter struct {
 
 type faultPool struct {
 	size int
+	// maxTainted replaces the limit of each fault, unless it is nil.
+	maxTainted *intstr.IntOrString
 	// queues has the claims of each fault, sorted with compareClaims.
 	queues map[Fault][]*faultClaim
 	// tallies counts the claims of each queue.
@@ -27,7 +30,7 @@ type faultPool struct {
 	changed bool
 }
 
-// faultyNode is a selected node. A sound one has no claims.
+// faultyNode is a node of a pool. A sound one has no claims.
 type faultyNode struct {
 	pool   *faultPool
 	rack   string
@@ -75,13 +78,14 @@ func findClaim(claims []*faultClaim, f Fault) *faultClaim {
 	return nil
 }
 
-// claims returns the faults for which a node fails the rule or is closed. A repair counts even while a reboot hides its fault.
+// claims returns the faults for which a node fails the rule or is closed. A repair counts even while a reboot hides its fault. A
+// node that the rule does not select counts if something else closes it.
 func (r *Rule) claims(node *corev1.Node, observed Observed) (claims []*faultClaim) {
 	recorded := readTaintedFor(node)
 	add := func(f Fault, since time.Time, by holder, fails bool) {
 		claims = addClaim(claims, faultClaim{Claim: spreadClaim(node, observed.Health, since), fault: f, holder: by, fails: fails})
 	}
-	if !r.Completed(node) && !r.Fulfilled(node, observed) {
+	if r.Selects(node) && !r.Completed(node) && !r.Fulfilled(node, observed) {
 		by := noRule
 		if r.holds(node) && len(recorded[r.Name]) == 0 {
 			by = thisRule
@@ -97,7 +101,7 @@ func (r *Rule) claims(node *corev1.Node, observed Observed) (claims []*faultClai
 		add(f, time.Time{}, otherRule, false)
 	}
 	for _, m := range observed.Health.Repairs {
-		if trigger := m.Status.Trigger; trigger != nil {
+		if trigger := m.Status.Trigger; trigger != nil && spread.Counts(trigger.Since.Time, observed.Health.TakenOut) {
 			add(faultOf(trigger), trigger.Since.Time, noRule, false)
 		}
 	}
@@ -122,9 +126,9 @@ func spreadClaim(node *corev1.Node, health Health, since time.Time) spread.Claim
 	return c
 }
 
-func newFaultCounter() *faultCounter {
+func newFaultCounter(maxTainted *intstr.IntOrString) *faultCounter {
 	newPool := func() *faultPool {
-		return &faultPool{queues: map[Fault][]*faultClaim{}, tallies: map[Fault]spread.Tally{}}
+		return &faultPool{maxTainted: maxTainted, queues: map[Fault][]*faultClaim{}, tallies: map[Fault]spread.Tally{}}
 	}
 	return &faultCounter{nodes: map[string]*faultyNode{}, pools: map[bool]*faultPool{false: newPool(), true: newPool()}}
 }
@@ -165,6 +169,19 @@ func (t *faultCounter) remove(node string) {
 	}
 }
 
+// takeSlot reports whether a node's claim for a fault is within the limit, and reserves the slot if so. It accepts a nil counter.
+func (t *faultCounter) takeSlot(node string, f Fault) bool {
+	c := findClaim(t.claimsOf(node), f)
+	if c == nil { // the rules have changed, and the node will be reconciled again
+		return false
+	}
+	c.denied = !t.nodes[node].pool.hasSlot(c)
+	if !c.denied {
+		t.reserve(node, f, thisRule)
+	}
+	return !c.denied
+}
+
 // reserve records that a rule is about to taint a node for a fault.
 func (t *faultCounter) reserve(node string, f Fault, by holder) {
 	if n := t.nodes[node]; n != nil {
@@ -199,6 +216,16 @@ func (p *faultPool) dequeue(n *faultyNode) {
 
 // limit returns how many nodes a fault may close.
 func (p *faultPool) limit(f Fault) int {
+	if f == uncounted {
+		return p.size
+	}
+	if p.maxTainted != nil {
+		limit, err := intstr.GetScaledValueFromIntOrPercent(p.maxTainted, p.size, true)
+		if err != nil { // the API server rejects invalid values; a rule stored before that validation has no limit
+			return p.size
+		}
+		return max(limit, 0)
+	}
 	all := spread.Tally{}
 	for fault, tally := range p.tallies {
 		if fault.matches(f) {

@@ -10,6 +10,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/spread"
 	"github.com/fettle-dev/fettle/internal/reasons/builtin"
 	"github.com/fettle-dev/fettle/internal/text"
 )
@@ -21,6 +22,8 @@ const maxFaults, maxFaultName = 16, 128
 type Health struct {
 	// GPUPool is true if the node has or had GPUs.
 	GPUPool bool
+	// TakenOut is as for spread.Counts.
+	TakenOut time.Time
 	// Checks has the failing checks of the agent's last report, and its open faults without a status.
 	Checks []fettlev1alpha1.HostCheck
 	// Repairs has the repairs and quarantines that cordon the node. Only their status is set.
@@ -38,6 +41,9 @@ type Fault struct {
 
 // silence is the fault of a node whose agent does not report, for example because the node is switched off.
 var silence = Fault{Reason: fettlev1alpha1.ReasonAgentSilent}
+
+// uncounted stands for the faults that do not count towards a storm. It has no limit, and the faults need slots when the node returns.
+var uncounted = Fault{Requirement: "taken out"}
 
 func newFault(check, reason string) Fault {
 	return Fault{Check: text.Truncate(check, maxFaultName), Reason: text.Truncate(reason, maxFaultName)}
@@ -72,6 +78,9 @@ type datedFault struct {
 // faults returns why a node fails the rule. A node keeps the faults for which it is tainted until a report shows others.
 func (r *Rule) faults(node *corev1.Node, observed Observed, recorded taintedFor) (faults []datedFault) {
 	add := func(f Fault, since time.Time) {
+		if !spread.Counts(since, observed.Health.TakenOut) {
+			f = uncounted
+		}
 		if len(faults) < maxFaults && !slices.ContainsFunc(faults, func(known datedFault) bool { return known.matches(f) }) {
 			faults = append(faults, datedFault{f, since})
 		}

@@ -29,6 +29,8 @@ type member struct {
 	began  time.Time
 }
 
+func (m member) onset() (node string, began time.Time) { return m.ticket.Node, m.began }
+
 // joinRacks sets Rack and OnlyInRack.
 func (f Fleet) joinRacks(all []Ticket) {
 	byRack := map[string][]member{}
@@ -43,15 +45,8 @@ func (f Fleet) joinRacks(all []Ticket) {
 	}
 	for rack, members := range byRack {
 		slices.SortFunc(members, func(a, b member) int { return a.began.Compare(b.began) })
-		for len(members) > 0 {
-			end := 1
-			for end < len(members) && members[end].began.Sub(members[end-1].began) <= harm.SameTime {
-				end++
-			}
-			if end >= spread.Few {
-				f.join(rack, members[:end])
-			}
-			members = members[end:]
+		for _, b := range spread.Bursts(members, spread.Few, member.onset) {
+			f.join(rack, members[b.First:b.End])
 		}
 	}
 }

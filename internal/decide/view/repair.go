@@ -11,6 +11,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/repair"
+	"github.com/fettle-dev/fettle/internal/decide/spread"
 )
 
 // takeoverGrace is how long rollouts may be off before their open admissions count as stalled. They are also off while a new leader
@@ -71,7 +72,7 @@ func (c *Cluster) RepairFleet(with *planner.Fleet, in Maintenances) repair.Fleet
 		}
 		n.Health = Health(node, in.Host(node.Name))
 		n.Unobserved = c.Unobserved
-		n.GPUPool = planner.InGPUPool(node, n.Host)
+		n.GPUPool = spread.InGPUPool(node, n.Host)
 		if in.History[node.Name] != nil {
 			var changes time.Time
 			n.Frozen, changes = c.Snapshot.Calendar.Frozen(node.Labels, c.Now)

@@ -12,7 +12,6 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/harm"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
-	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/racks"
 	"github.com/fettle-dev/fettle/internal/decide/spread"
@@ -77,13 +76,12 @@ func (c *Cluster) stormSince(began map[int]time.Time, pool int) (since time.Time
 
 // inGPUPool reads the Host only if the Node does not show the pool.
 func inGPUPool(node *corev1.Node, host func(node string) *fettlev1alpha1.Host) bool {
-	return planner.InGPUPool(node, nil) || planner.InGPUPool(node, Health(node, host(node.Name)).Host)
+	return spread.InGPUPool(node, nil) || spread.InGPUPool(node, Health(node, host(node.Name)).Host)
 }
 
-// openFaults returns the faults that a node reports, and those for which a repair has it. A new node, and one that a person works on,
-// report faults that say nothing about the others.
+// openFaults returns the faults that a node reports, and those for which a repair has it, as far as they count towards a storm.
 func (c *Cluster) openFaults(node *corev1.Node, host func(node string) *fettlev1alpha1.Host, history []*fettlev1alpha1.Maintenance) (all []harm.Onset) {
-	if harm.MayBeFaulty(node) && !nodemeta.HasForeignCordon(node) && !nodemeta.NeverServed(node) {
+	if harm.MayBeFaulty(node) {
 		for _, check := range Health(node, host(node.Name)).Checks {
 			if planner.StopsJobs(c.Snapshot.Gate, check) {
 				all = append(all, harm.Onset{Fault: harm.Fault{Check: check.Check, Reason: check.Reason}, Since: check.Since.Time})
@@ -97,7 +95,7 @@ func (c *Cluster) openFaults(node *corev1.Node, host func(node string) *fettlev1
 			}
 		}
 	}
-	return all
+	return slices.DeleteFunc(all, func(o harm.Onset) bool { return !spread.Counts(o.Since, maintenance.TakenOutSince(node, c.Now)) })
 }
 
 // StormAfter returns the wait of a rollout if most of a storm's first nodes got the fault after their update, or the zero Wait. Updates
@@ -108,7 +106,7 @@ func StormAfter(storms func() []Storm, rows []Row, resumed time.Time) planner.Wa
 	}
 	for _, s := range storms() {
 		first := maps.Clone(s.began)
-		maps.DeleteFunc(first, func(_ int, began time.Time) bool { return began.Sub(s.since) > harm.SameTime })
+		maps.DeleteFunc(first, func(_ int, began time.Time) bool { return began.Sub(s.since) > spread.SameTime })
 		updated := 0
 		for _, row := range rows {
 			u := row.Summary

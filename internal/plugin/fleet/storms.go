@@ -10,8 +10,8 @@ import (
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/harm"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
-	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/repair"
+	"github.com/fettle-dev/fettle/internal/decide/spread"
 	"github.com/fettle-dev/fettle/internal/decide/view"
 )
 
@@ -34,7 +34,7 @@ func stormOn(policy *fettlev1alpha1.RepairPolicy, rule *fettlev1alpha1.RepairRul
 			beganLater := s.Ends != nil && f.Trigger.Since.After(s.Ends.Time)
 			return harm.FaultOf(&f.Trigger) == harm.Fault{Check: s.Check, Reason: s.Reason} && !beganLater
 		}
-		if s.GPUPool == planner.InGPUPool(health.Node, health.Host) && slices.ContainsFunc(health.Matches(rule.When), includes) {
+		if s.GPUPool == spread.InGPUPool(health.Node, health.Host) && slices.ContainsFunc(health.Matches(rule.When), includes) {
 			return s
 		}
 	}

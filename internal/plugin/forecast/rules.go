@@ -82,7 +82,7 @@ func Rules(c *Cluster, change Change, objects ObjectVerdict, now time.Time) []Ru
 	}
 	hosts := byName(c.Hosts)
 	observe := func(node *corev1.Node) taints.Observed {
-		return taints.Observed{Now: now, Object: objects, Health: view.HealthForRules(node, hosts[node.Name])}
+		return taints.Observed{Now: now, Object: objects, Health: view.HealthForRules(node, hosts[node.Name], now)}
 	}
 	var limiter taints.Limiter
 	limiter.Rebuild(set, nodes, observe)

@@ -28,7 +28,7 @@ var pcieLinkNarrow = reasons.Reason{Name: PCIeLinkNarrow, Severity: reasons.Degr
 // pciReasons are part of the public API.
 var pciReasons = reasons.Table{
 	gpuMissing,
-	{Name: GPUFellOffTheBus, Severity: reasons.Fatal, Class: reasons.Broken, Description: "a GPU or NVSwitch has stopped responding on the PCI bus: its configuration space reads all ones", Remedy: reasons.Reboot("drain the node and power-cycle it, because a reboot may not recover the device"), Action: "reseat or replace the device, and inspect its slot and power cables"},
+	{Name: GPUFellOffTheBus, Severity: reasons.Fatal, Class: reasons.Broken, Lasts: reasons.UntilReboot, Description: "a GPU or NVSwitch has stopped responding on the PCI bus: its configuration space reads all ones", Remedy: reasons.Reboot("drain the node and power-cycle it, because a reboot may not recover the device"), Action: "reseat or replace the device, and inspect its slot and power cables"},
 	gpuCountLow,
 	{Name: NVSwitchCountLow, Severity: reasons.Degraded, Class: reasons.NeedsService, Shortage: true, Description: "the host has fewer NVSwitches than its board is built for, or than it had in an earlier boot", Remedy: reasons.Reboot("power-cycle the host"), Action: "inspect the board of the missing NVSwitch", Command: inventory.AcceptCommand},
 	pcieLinkNarrow,

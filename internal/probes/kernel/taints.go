@@ -20,7 +20,7 @@ const (
 
 // taintsReasons is part of the public API.
 var taintsReasons = reasons.Table{
-	{Name: KernelUnreliable, Severity: reasons.Fatal, Closes: true, Description: "the kernel has a taint flag that makes it unreliable; the flag stays set until a reboot", Diagnosis: "find the cause in the kernel log", Remedy: reasons.Reboot("reboot the host")},
+	{Name: KernelUnreliable, Severity: reasons.Fatal, Closes: true, Lasts: reasons.UntilReboot, Description: "the kernel has a taint flag that makes it unreliable; the flag stays set until a reboot", Diagnosis: "find the cause in the kernel log", Remedy: reasons.Reboot("reboot the host")},
 	{Name: KernelTainted, Severity: reasons.Degraded, Description: "the kernel has a taint flag that indicates a fault; the flag stays set until a reboot", Diagnosis: "find the cause in the kernel log", Remedy: reasons.Reboot("reboot when convenient")},
 	{Name: KernelTaintsUnreadable, Severity: reasons.Unknown, Description: "the kernel's taint flags could not be read", Action: "see the message; the agent needs the host's /proc"},
 }

@@ -24,8 +24,8 @@ const (
 
 // acceleratorReasons is part of the public API.
 var acceleratorReasons = reasons.Table{
-	{Name: AMDGPULost, Severity: reasons.Fatal, Class: reasons.Broken, Description: "an AMD compute GPU fell off the bus, or did not recover from a reset", Remedy: reasons.Reboot("drain the node and power-cycle it"), Action: "reseat or replace the GPU"},
-	{Name: NeuronError, Severity: reasons.Fatal, Class: reasons.Broken, Description: "an AWS Inferentia or Trainium device had an uncorrectable error or a DMA error", Diagnosis: "read the action that the kernel log advises", Remedy: reasons.Reboot("drain the node and reboot it"), Action: "replace the instance"},
+	{Name: AMDGPULost, Severity: reasons.Fatal, Class: reasons.Broken, Lasts: reasons.UntilReboot, Description: "an AMD compute GPU fell off the bus, or did not recover from a reset", Remedy: reasons.Reboot("drain the node and power-cycle it"), Action: "reseat or replace the GPU"},
+	{Name: NeuronError, Severity: reasons.Fatal, Class: reasons.Broken, Lasts: reasons.UntilReboot, Description: "an AWS Inferentia or Trainium device had an uncorrectable error or a DMA error", Diagnosis: "read the action that the kernel log advises", Remedy: reasons.Reboot("drain the node and reboot it"), Action: "replace the instance"},
 	{Name: AMDGPUNotStarted, Severity: reasons.Fatal, Class: reasons.NotHardware, StaysOpen: reasons.PodMayFix, Description: "an AMD compute GPU is unusable because the driver could not start it", Diagnosis: amdInitDiagnosis, Remedy: reasons.Reboot("otherwise power-cycle the host"), Action: "test or replace the GPU"},
 	UnreadableReason,
 }

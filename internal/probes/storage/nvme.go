@@ -26,7 +26,7 @@ const (
 
 // nvmeReasons is part of the public API. Earlier reasons take precedence.
 var nvmeReasons = reasons.Table{
-	{Name: NVMeFailing, Severity: reasons.Fatal, Class: reasons.NeedsService, Description: "an NVMe disk reports that it is at risk of losing data, or has become read-only", Diagnosis: "run nvme smart-log", Action: "back up the disk and replace it"},
+	{Name: NVMeFailing, Severity: reasons.Fatal, Class: reasons.NeedsService, Lasts: reasons.ForLife, Description: "an NVMe disk reports that it is at risk of losing data, or has become read-only", Diagnosis: "run nvme smart-log", Action: "back up the disk and replace it"},
 	{Name: NVMeUnreadable, Severity: reasons.Unknown, Description: "the health log of an NVMe disk could not be read", Action: "see the message; the agent needs CAP_SYS_ADMIN and access to /dev/nvmeN"},
 	{Name: NVMeTemperature, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "the temperature of an NVMe disk is outside its limits", Action: "check the host's fans and airflow"},
 	{Name: NVMeMediaErrors, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "an NVMe disk has had unrecoverable data errors", Diagnosis: "run nvme error-log", Action: "replace the disk, or set mediaErrors above its current count"},
