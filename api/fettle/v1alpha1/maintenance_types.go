@@ -645,7 +645,7 @@ const (
 )
 
 // ResumedAnnotation with the value "true" on a planned request ends the halt of the requests with its reason. The harm of that
-// request, and of those that started before it, no longer counts.
+// request, and of those that started before it, no longer counts. On a repair, it ends the incident for that node.
 const ResumedAnnotation = "fettle.dev/resumed"
 
 // RepairSettingsAnnotation on a repair has a hash of the settings that its RepairPolicy had. The repair ends when they change.

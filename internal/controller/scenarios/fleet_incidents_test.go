@@ -34,19 +34,23 @@ func TestFleetRebootsAnIncidentInDoublingGroups(t *testing.T) {
 	})
 }
 
-func TestFleetTriesAnIdleNodeFirstAndTheOthersAfterTheirJobs(t *testing.T) {
+func TestFleetTriesAnIdleNodeFirstAndThenTheOthers(t *testing.T) {
 	t.Parallel()
-	for _, fault := range []fettlev1alpha1.HostCheck{rebootXid, eccErrors} {
-		fleetSetup{gpuNodes: 16}.runAs(t, fault.Reason, func(g *gpuFleet) {
-			g.startJobs(0, 2)
-			g.failUntilReboot(fault, 0, 1, 2)
-			g.after(time.Hour, g.rebooted().are(1), g.closed().are(0, 2), g.evicted().none())
-			g.endJobs(2)
-			g.within(repairTime, g.rebooted().are(1, 2), g.closed().are(0))
-			g.endJobs(0)
-			g.within(repairTime, g.rebooted().are(0, 1, 2), g.closed().none(), g.evicted().none())
-		})
-	}
+	fleetSetup{gpuNodes: 16}.runAs(t, "broken nodes lose their jobs", func(g *gpuFleet) {
+		g.startJobs(0, 2)
+		g.failUntilReboot(rebootXid, 0, 1, 2)
+		g.after(bootTime, g.evicted().none())
+		g.within(2*repairTime, g.rebooted().are(0, 1, 2), g.firstGroupsAre(1, 2), g.closed().none(), g.evicted().are(0, 2))
+	})
+	fleetSetup{gpuNodes: 16}.runAs(t, "nodes that need service wait for them", func(g *gpuFleet) {
+		g.startJobs(0, 2)
+		g.failUntilReboot(eccErrors, 0, 1, 2)
+		g.after(time.Hour, g.rebooted().are(1), g.closed().are(0, 2), g.tickets().none())
+		g.endJobs(2)
+		g.within(repairTime, g.rebooted().are(1, 2), g.closed().are(0))
+		g.endJobs(0)
+		g.within(repairTime, g.rebooted().are(0, 1, 2), g.closed().none(), g.evicted().none())
+	})
 }
 
 func TestFleetStopsAnIncidentsRebootsWhenTheFaultReturns(t *testing.T) {
@@ -54,9 +58,9 @@ func TestFleetStopsAnIncidentsRebootsWhenTheFaultReturns(t *testing.T) {
 	tier.Integration(t)
 	fleetSetup{gpuNodes: 16}.run(t, func(g *gpuFleet) {
 		g.startJobs(1, 2)
-		g.failUntilReboot(eccErrors, 0, 1, 2)
+		g.failUntilReboot(lostPort, 0, 1, 2)
 		g.after(time.Hour, g.rebooted().are(0), g.open().include(0))
-		g.failUntilReboot(eccErrors, 0)
+		g.failUntilReboot(lostPort, 0)
 		g.after(5 * time.Minute)
 		g.endJobs(1, 2)
 		g.after(2*time.Hour, g.rebooted().are(0), g.hasBooted(0, 1), g.closed().are(0, 1, 2), g.tickets().are(0, 1, 2))
@@ -101,7 +105,8 @@ func TestFleetListsAllGPUsThatFailedBeforeTheInstall(t *testing.T) {
 	nodes := span(0, 5)
 	for _, fault := range []fettlev1alpha1.HostCheck{lostGPU, failedRemap} {
 		fleetSetup{gpuNodes: 40, beforeInstall: func(g *gpuFleet) { g.fail(fault, nodes...) }}.runAs(t, fault.Reason, func(g *gpuFleet) {
-			g.after(time.Hour, g.tickets().are(nodes...), g.closed().are(nodes...))
+			g.after(40*time.Minute, g.tickets().are(nodes...), g.closed().are(nodes...))
+			g.within(2*time.Hour, g.safeToSwitchOff().are(nodes...))
 			for _, i := range slices.Backward(nodes) {
 				g.service(fault, i)
 				g.after(20*time.Minute, g.tickets().are(nodes[:i]...), g.closed().are(nodes[:i]...))

@@ -23,7 +23,7 @@ var shortScenarios = map[string]string{
 	"A known fault gets no new job":            "TestFailedDiskOrFabricClosesItsNode",
 	"Closing is free":                          "TestFleetClosesANodeWhoseRepairWaitsForASlot",
 	"One fault cannot take the pool":           "TestFleetKeepsHalfOfASmallGPUPoolOpen",
-	"One fault on three nodes within ten minutes is an incident": "TestFleetTriesAnIdleNodeFirstAndTheOthersAfterTheirJobs",
+	"One fault on three nodes within ten minutes is an incident": "TestFleetTriesAnIdleNodeFirstAndThenTheOthers",
 	"Limits protect running work":                                "TestFleetRepairsABrokenNodeWhileOthersWaitForJobs",
 	"A quarantined node is the technician's":                     "TestFleetLeavesANodeAloneThatTheTechnicianBoots",
 }

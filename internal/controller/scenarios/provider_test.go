@@ -250,8 +250,8 @@ func TestProviderGetsNoHostOfAnIncident(t *testing.T) {
 			c.after(15*time.Minute, c.ticketCountIs(1), c.rackTicket(0).are(c.rack(0)...), c.asked())
 		},
 		"the others do not wait for a host that was reported before": func(c *cloud) {
-			c.report(failedRemap, 0)
-			c.fail(failedRemap, 1, 6)
+			c.report(fatalXid, 0)
+			c.fail(fatalXid, 1, 6)
 			c.after(5*time.Minute, c.is(withProvider), c.tickets().are(1, 6), c.asked("XID"))
 		},
 	})

@@ -152,8 +152,8 @@ func TestRacksOfOneIncidentHaveTheirOwnTrials(t *testing.T) {
 	t.Parallel()
 	tier.Integration(t)
 	fleetSetup{gpuNodes: 30, nodesPerRack: 3}.run(t, func(g *gpuFleet) {
-		g.failUntilReboot(lostGPU, g.rack(0)...)
-		g.fail(lostGPU, g.rack(1)...)
+		g.failUntilReboot(nvLinkDown, g.rack(0)...)
+		g.fail(nvLinkDown, g.rack(1)...)
 		g.after(90*time.Minute, g.closed().are(g.rack(1)...), g.rebooted().number(4)) // the first rack can use up maxPerHour
 	})
 }

@@ -200,7 +200,8 @@ func (f *Fleet) Update(name string, r Record, c Cause) (_ Record, keep bool) {
 	}
 	r.isNew = false
 	r.Final = r.Final || gone || f.wasRepaired(name, r.Since)
-	r.Recovered = r.Late && !r.Final && f.hasEnded(node, r)
+	isQuarantined := slices.ContainsFunc(f.History(name), (*fettlev1alpha1.Maintenance).Quarantines)
+	r.Recovered = r.Late && !r.Final && !isQuarantined && f.hasEnded(node, r)
 	return r, !r.Recovered || !r.Excused
 }
 
@@ -226,11 +227,8 @@ func (f *Fleet) hasRelapsed(node *corev1.Node, r Record) bool {
 	})
 }
 
-// wasRepaired reports whether a Maintenance has acted on a node, or quarantined it, since a time.
+// wasRepaired reports whether a Maintenance has acted on a node since a time.
 func (f *Fleet) wasRepaired(node string, since time.Time) bool {
 	acted := func(a fettlev1alpha1.Attempt) bool { return a.ActionTime != nil && !a.ActionTime.Time.Before(since) }
-	return slices.ContainsFunc(f.History(node), func(m *fettlev1alpha1.Maintenance) bool {
-		quarantined := m.Status.Phase == fettlev1alpha1.MaintenanceQuarantined && !m.Status.EndTime.Time.Before(since)
-		return quarantined || slices.ContainsFunc(m.Status.Attempts, acted)
-	})
+	return slices.ContainsFunc(f.History(node), func(m *fettlev1alpha1.Maintenance) bool { return slices.ContainsFunc(m.Status.Attempts, acted) })
 }

@@ -113,6 +113,9 @@ func (v *view) drain(a *fettlev1alpha1.Attempt, needed bool) (waits, again bool)
 	case v.m.Spec.Repair != nil && planner.StaysSchedulable(v.Health.Node):
 		s.Reason = string(planner.Ignored)
 		s.Message = planner.Wait{Reason: planner.Ignored}.Message()
+	case s.Reason == planner.NonInterruptPodsRunning && s.Phase == planner.PhaseProtecting && v.Permit.KeepsJobs != planner.Wait{}:
+		s.Reason = string(v.Permit.KeepsJobs.Reason)
+		s.Message = v.Permit.KeepsJobs.Message() + "; waiting for " + s.Message
 	case s.Reason == planner.Draining && v.Now.Sub(a.StartTime.Time) < quietDrain:
 		s.Message = "pods are terminating"
 	case s.Reason == "" && next.Action != planner.RecordDrained && v.Maintenance.Status.Phase == fettlev1alpha1.MaintenanceDraining:

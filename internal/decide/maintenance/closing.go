@@ -18,6 +18,8 @@ type Permit struct {
 	Spared bool
 	// SkipsSteps is true if it quarantines the node at once, because its steps have not cured the same fault on another.
 	SkipsSteps bool
+	// EndsWithReboot is true if no further step follows a reboot, for the same reason.
+	EndsWithReboot bool
 	// HourlySlot is true if the pass has counted a late replacement against limits.maxPerHour. Planned repairs need it too.
 	HourlySlot bool
 	// KeepsJobs is why it evicts no job, and KeepsPods why its quarantine evicts nothing. Both may be zero.

@@ -96,3 +96,8 @@ func SeenDuringWork(m *fettlev1alpha1.Maintenance) bool {
 func HasSharedCause(m *fettlev1alpha1.Maintenance) bool {
 	return m.Spec.Repair != nil && m.Annotations[fettlev1alpha1.SharedCauseAnnotation] != "" && !SeenDuringWork(m)
 }
+
+// IsResumed reports whether a user has ended the halt of a request, or has taken a repair out of its incident.
+func IsResumed(m *fettlev1alpha1.Maintenance) bool {
+	return m.Annotations[fettlev1alpha1.ResumedAnnotation] == "true"
+}

@@ -83,7 +83,7 @@ func (v *view) failTo(step int, result, message string) bool {
 		return v.endEarly() || v.waitForResume()
 	}
 	v.endAttempt(result, message)
-	if IsCancelled(v.m) || v.Stop.Reason == planner.PolicyChanged {
+	if IsCancelled(v.m) || v.Stop.Reason == planner.PolicyChanged || v.Permit.EndsWithReboot && v.rebooted() {
 		step = len(v.m.Spec.Steps)
 	}
 	return v.endEarly() || v.beginStep(step)

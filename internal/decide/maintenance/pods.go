@@ -144,6 +144,12 @@ func nextReboot(m *fettlev1alpha1.Maintenance) (step int, found bool) {
 	return rebootFrom(m, int(a.Step)+1)
 }
 
+// LeadsToReboot reports whether the steps of a Maintenance reach a reboot by its agent without a user or another system.
+func LeadsToReboot(m *fettlev1alpha1.Maintenance) bool {
+	step, _ := rebootFrom(m, firstStep(m))
+	return actionAt(m, step) == fettlev1alpha1.StepReboot
+}
+
 // rebootFrom returns the first step from an index on that ends all pods, if the steps reach it without a user.
 func rebootFrom(m *fettlev1alpha1.Maintenance, first int) (step int, found bool) {
 	step = first
@@ -191,7 +197,10 @@ func PassesStuckPodsAt(m *fettlev1alpha1.Maintenance, h Health, graceEnds time.T
 // PodDisruptionBudget that makes it wait for them, and no selector changes that.
 func AwaitsProtectedPods(m *fettlev1alpha1.Maintenance) bool {
 	w := m.Status.WaitingFor
-	return w != nil && w.Reason == planner.NonInterruptPodsRunning && !apimeta.IsStatusConditionTrue(m.Status.Conditions, DrainStarted)
+	if w == nil || apimeta.IsStatusConditionTrue(m.Status.Conditions, DrainStarted) {
+		return false
+	}
+	return w.Reason == planner.NonInterruptPodsRunning || m.Active() && planner.Reason(w.Reason).KeepsJobs()
 }
 
 // AwaitsJobsUnadmitted reports whether a Maintenance is not admitted until the jobs of its node have ended.

@@ -81,7 +81,7 @@ func (v *view) continueQuarantine(nodeGone bool) bool {
 		v.endQuarantine(fettlev1alpha1.ReleasedNodeDeleted)
 	case v.Superseded:
 		v.endQuarantine(fettlev1alpha1.ReleasedSuperseded)
-	case v.wasFalseAlarm() && v.isUntouched():
+	case v.isOverruled() && (v.isUntouched() || v.isTaintedForOtherFault()):
 		v.endQuarantine(fettlev1alpha1.ReleasedSilenced)
 	case v.needsNoRepair():
 		v.endQuarantine(fettlev1alpha1.ReleasedRecovered)

@@ -7,7 +7,9 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/parts"
+	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/silences"
+	"github.com/fettle-dev/fettle/internal/reasons/builtin"
 )
 
 // IsSilenced reports whether silences cover all faults for which a Maintenance keeps its node. After a step, those that remained
@@ -72,13 +74,27 @@ func (v *view) isSilenced() bool {
 	return v.Health.Host != nil && IsSilenced(v.m, v.Health.Host.Spec.Silences)
 }
 
+// isOverruled reports whether silences have ended the faults for which a node is quarantined. It may have others.
+func (v *view) isOverruled() bool {
+	if !v.isSilenced() || v.m.Status.Admission == nil {
+		return false
+	}
+	return !v.Health.away() && !v.activeTestFailed() && v.ownFault() == nil
+}
+
 // wasFalseAlarm reports whether a quarantined node has no fault besides silenced ones.
 func (v *view) wasFalseAlarm() bool {
-	if !v.isSilenced() || v.m.Status.Admission == nil || v.Health.away() || v.activeTestFailed() {
+	if !v.isOverruled() {
 		return false
 	}
 	in := v.verifyInput()
 	return v.looksHealthy() && in.Unfit() == ""
+}
+
+// isTaintedForOtherFault reports whether the node takes no job without its quarantine, and so needs no verification now.
+func (v *view) isTaintedForOtherFault() bool {
+	closes := func(c fettlev1alpha1.HostCheck) bool { return builtin.ClosingCondition(c) != "" }
+	return slices.ContainsFunc(v.Health.Checks, closes) && planner.Tainted(v.Health.Node)
 }
 
 // isUntouched reports whether nothing has happened to a quarantined node that needs a verification.

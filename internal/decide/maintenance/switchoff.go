@@ -26,6 +26,8 @@ const (
 type Pods struct {
 	// Remaining has those that a drain would wait for, and Left those that it would leave.
 	Remaining, Left []eviction.Remaining
+	// Kept is the wait of the Permit for which pods remain, or zero.
+	Kept planner.Wait
 }
 
 // isEmpty reports whether a quarantined node is known to have no pod left to drain.
@@ -55,12 +57,15 @@ func (v *view) switchOff() (_ metav1.ConditionStatus, reason, message string) {
 	return metav1.ConditionTrue, NoPodsRemain, safe + "no pods remain besides those of DaemonSets, the kubelet and Fettle"
 }
 
-// setSafeToSwitchOff sets the condition during a quarantine, and removes it afterwards.
+// setSafeToSwitchOff sets the condition during a quarantine, with the rule that keeps its pods, and removes it afterwards.
 func (v *view) setSafeToSwitchOff() {
 	conditions := &v.m.Status.Conditions
 	if !v.m.Quarantines() {
 		apimeta.RemoveStatusCondition(conditions, fettlev1alpha1.MaintenanceSafeToSwitchOff)
 		return
+	}
+	if v.Pods != nil && v.m.Status.WaitingFor == nil {
+		v.waitFor(fettlev1alpha1.MaintenanceQuarantined, string(v.Pods.Kept.Reason), v.Pods.Kept.Message())
 	}
 	status, reason, message := v.switchOff()
 	if status == metav1.ConditionTrue {

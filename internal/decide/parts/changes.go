@@ -68,15 +68,15 @@ func successors(before []fettlev1alpha1.Part, hardware *fettlev1alpha1.HostHardw
 	return ids
 }
 
-// Replaced reports whether changes include every faulty part. If the fault names none, a new system counts, and so does any new GPU
-// after a fault of the GPUs.
+// Replaced reports whether changes include a faulty part. One is enough, because a fault such as that of a link names sound parts
+// too. If the fault names none, a new system counts, and so does any new GPU after a fault of the GPUs.
 func Replaced(e *fettlev1alpha1.Evidence, changes []fettlev1alpha1.PartChange) bool {
 	if e == nil {
 		return false
 	}
 	if len(e.FaultyParts) > 0 {
-		return !slices.ContainsFunc(e.FaultyParts, func(p fettlev1alpha1.Part) bool {
-			return !slices.ContainsFunc(changes, func(c fettlev1alpha1.PartChange) bool { return c.Faulty && c.Old == ID(p) })
+		return slices.ContainsFunc(changes, func(c fettlev1alpha1.PartChange) bool {
+			return c.Faulty && slices.ContainsFunc(e.FaultyParts, func(p fettlev1alpha1.Part) bool { return c.Old == ID(p) })
 		})
 	}
 	ofGPUs := slices.ContainsFunc(e.Faults, func(c fettlev1alpha1.HostCheck) bool { return c.Condition == fettlev1alpha1.ConditionGPUReady })

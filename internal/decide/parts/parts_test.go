@@ -32,7 +32,7 @@ func TestChanges(t *testing.T) {
 		"a swap within the host":        {"1,A", "2,B", "1,B 2,A", "", false},
 		"only a removal":                {"1,A", "2,B", "1,A,,Missing 1,B", "", false},
 		"new addresses":                 {"1,A", "2,B", "1,A,,Missing 5,C 6,B", "A>C ", true},
-		"one of two faulty parts":       {"1,A 2,B", "", "1,C 2,B", "A>C ", false},
+		"one of two faulty parts":       {"1,A 2,B", "", "1,C 2,B", "A>C ", true},
 		"no driver yet":                 {"1,A", "", "1,A,,Unreadable", "", false},
 		"a serial becomes readable":     {"1,,u", "", "1,A,u", "", false},
 		"the identity becomes readable": {"1", "", "1,A", "", false},

@@ -344,6 +344,9 @@ func (r Reason) YieldsToRollouts() bool {
 	return r == Halted || r == PolicyHalted || r == Storm || r == SharedCause || r == CordonedByOthers
 }
 
+// KeepsJobs reports whether the reason is a rule of repair that lets jobs stay on a broken node.
+func (r Reason) KeepsJobs() bool { return r == Storm || r == SharedCause || r == TooManyOutOfService }
+
 // PutsOnHold reports whether the reason also pauses a node that is already admitted.
 func (r Reason) PutsOnHold() bool {
 	return r == Disabled || r == Paused || r == Ignored || r == Halted || r == PlaceTaken

@@ -186,7 +186,7 @@ func (f Fleet) requestHalts() map[string]harm.Halt {
 	for reason, started := range byReason {
 		var resumed time.Time
 		for _, m := range started {
-			if next := m.Status.StartTime.Add(time.Second); m.Annotations[fettlev1alpha1.ResumedAnnotation] == "true" && next.After(resumed) {
+			if next := m.Status.StartTime.Add(time.Second); maintenance.IsResumed(m) && next.After(resumed) {
 				resumed = next
 			}
 		}

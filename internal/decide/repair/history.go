@@ -64,6 +64,10 @@ func (e *evaluation) newRepair(n *Node, rule *fettlev1alpha1.RepairRule, fault *
 	}
 	first, reason := 0, maintenance.Describe(&fault.Trigger)
 	var returned *metav1.Time // when the node returned to service with the fault hidden
+	// What the nodes of an incident share, such as a job, brings a fault back to a sound node. limits.perNode still applies.
+	if o := e.occurrenceOf(ruleIndex(e.policy, rule.Name), n.Node.Name); o.incident != nil && o.needsReboot() {
+		cured = nil
+	}
 	if cured != nil && len(cured.Status.Attempts) > 0 && e.Now.Sub(probationStart(cured, n).Time) < probation {
 		first, reason = lastStep(cured)+1, reason+" again within "+probation.String()+" of its repair"
 		first = max(first, stepAfterReboots(rule.Steps, cured))

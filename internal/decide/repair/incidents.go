@@ -42,21 +42,30 @@ const (
 	notCured
 )
 
-func (in *incident) isCuredRack() bool { return in.rack != "" && in.result == cured }
+// has reports whether there is an incident, and its repairs have achieved this result.
+func (in *incident) has(result outcome) bool { return in != nil && in.result == result }
+
+// keepsJobsOn reports whether the repair of a node must evict no job. Only the trial may, until it has shown a cure.
+func (in *incident) keepsJobsOn(node string) bool {
+	if in == nil || in.result == cured {
+		return false
+	}
+	return in.result == notCured || in.hasDrained && in.trial != node
+}
 
 func (in *incident) wait() planner.Wait {
-	then := "one of them is tried first"
+	reason, then := planner.SharedCause, "one of them is tried first"
 	switch in.result {
 	case cured:
-		then = "a repair has cured it, and the others follow as their jobs end"
+		reason, then = planner.MaxActive, "a repair has cured it, and the others follow in doubling groups"
 	case notCured:
-		then = "no repair cures it, so they keep their pods and return when it ends"
+		then = "no repair has cured it, so they keep their jobs"
 	}
 	where := "several nodes"
 	if in.rack != "" {
 		where += " of the rack " + in.rack
 	}
-	return planner.Wait{Reason: planner.SharedCause, Detail: fmt.Sprintf("%s began on %s from %s; %s", in.Reason, where, in.Since.Format(time.RFC3339), then)}
+	return planner.Wait{Reason: reason, Detail: fmt.Sprintf("%s began on %s from %s; %s", in.Reason, where, in.Since.Format(time.RFC3339), then)}
 }
 
 // detectIncidents finds the incidents of a fault since the last resume. Their repairs are marked with the incident's beginning, because
@@ -135,7 +144,9 @@ func (e *evaluation) evaluateTrial(in *incident) {
 	present := map[string]*occurrence{}
 	hasStep := false
 	for _, o := range in.members {
-		o.incident = in
+		if o.repair == nil || !maintenance.IsResumed(o.repair) {
+			o.incident = in
+		}
 		if !o.hasEnded() {
 			present[o.name] = o
 			hasStep = hasStep || canBeTried(&e.policy.Spec.Rules[o.rule])
@@ -160,8 +171,12 @@ func (e *evaluation) evaluateTrial(in *incident) {
 		count[result]++
 	}
 	in.hasDrained = len(started) > 0
-	in.result = byNode[in.trial]
-	if !hasStep || in.result == cured && count[notCured] > count[cured] {
+	switch {
+	case hasStep && count[cured] >= max(count[notCured], 1):
+		in.result = cured
+	case hasStep && byNode[in.trial] != cured:
+		in.result = byNode[in.trial]
+	default:
 		in.result = notCured
 	}
 	in.quota.Free += 1 + count[cured]
@@ -184,7 +199,7 @@ func (in *incident) outcomeOf(m *fettlev1alpha1.Maintenance, now *occurrence) ou
 		return beingTried
 	case worked && now == nil:
 		return cured
-	case worked && lastStep(m)+1 < len(m.Spec.Steps) && (now.repair == nil || !now.repair.Finished()): // the relapse tries the next step
+	case worked && !now.needsReboot() && lastStep(m)+1 < len(m.Spec.Steps) && (now.repair == nil || !now.repair.Finished()): // the relapse tries the next step
 		return beingTried
 	case worked, s.Reason == string(planner.Storm), s.Phase == fettlev1alpha1.MaintenanceQuarantined && maintenance.Acted(m):
 		return notCured
@@ -209,7 +224,7 @@ func (e *evaluation) reportIncidents() (descriptions []string) {
 	for _, in := range e.incidents {
 		nodes := 0
 		for _, o := range in.members {
-			if o.hasEnded() || e.occurrenceOf(o.rule, o.name) != o {
+			if o.hasEnded() || o.incident == nil || e.occurrenceOf(o.rule, o.name) != o {
 				continue
 			}
 			if m := o.repair; m != nil && m.Annotations[fettlev1alpha1.SharedCauseAnnotation] == "" {

@@ -8,6 +8,8 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/harm"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+	"github.com/fettle-dev/fettle/internal/reasons"
+	"github.com/fettle-dev/fettle/internal/reasons/builtin"
 )
 
 // occurrence is one fault on one node. Storms and incidents consist of them.
@@ -35,6 +37,9 @@ func (o *occurrence) hasEnded() bool { return o.node == nil }
 func (o *occurrence) onset() (node string, began time.Time) { return o.name, o.Since }
 
 func (o *occurrence) isShared() bool { return o.storm != nil || o.incident != nil }
+
+// needsReboot reports whether the fault stays until a reboot, even if its common cause ends.
+func (o *occurrence) needsReboot() bool { return builtin.Reason(o.Reason).Lasts == reasons.UntilReboot }
 
 // ruleOnNode is the index of a rule and the name of a node.
 type ruleOnNode struct {
@@ -118,6 +123,28 @@ func (r *Result) occurrenceOf(rule int, node string) *occurrence {
 
 func (r *Result) occurrenceFor(m *fettlev1alpha1.Maintenance) *occurrence {
 	return r.occurrenceOf(ruleIndex(r.policy, m.Spec.Repair.Rule), m.Spec.NodeName)
+}
+
+// rebootNeed is what a reboot can do for the faults of a repair whose incident has no known cure.
+type rebootNeed uint8
+
+const (
+	// noReboot means that the faults may end with their cause, or that the repair has no such step.
+	noReboot rebootNeed = iota
+	// rebootLater means that some faults need a reboot, and the others should end first.
+	rebootLater
+	rebootNow
+)
+
+func (r *Result) rebootNeedOf(m *fettlev1alpha1.Maintenance) rebootNeed {
+	all := r.matched[ruleOnNode{ruleIndex(r.policy, m.Spec.Repair.Rule), m.Spec.NodeName}]
+	switch {
+	case !maintenance.LeadsToReboot(m), !slices.ContainsFunc(all, (*occurrence).needsReboot):
+		return noReboot
+	case slices.ContainsFunc(all, func(o *occurrence) bool { return !o.needsReboot() }):
+		return rebootLater
+	}
+	return rebootNow
 }
 
 func isOpen(m *fettlev1alpha1.Maintenance) bool { return !m.Finished() || m.Quarantines() }

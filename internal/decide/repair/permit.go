@@ -45,7 +45,7 @@ func (r *Result) delayFor(m *fettlev1alpha1.Maintenance, n *Node, permit mainten
 		return o.storm.wait()
 	case runsNoStep, maintenance.Acted(m):
 		return planner.Wait{}
-	case in != nil && (in.result == notCured || in.result == beingTried && in.trial != o.name):
+	case in.has(notCured) && r.rebootNeedOf(m) != rebootNow, in.has(beingTried) && in.trial != o.name:
 		return in.wait()
 	case n.Frozen && r.policy.Spec.UrgencyByClass && maintenance.RankOf(m) == planner.RankAfterJobs:
 		return planner.Wait{Reason: planner.WindowClosed, Detail: "a freeze is active"}
@@ -63,11 +63,12 @@ func (r *Result) permitFor(m *fettlev1alpha1.Maintenance, n *Node) (p maintenanc
 	in := o.incident
 	p.Closes = !o.spared && !r.needsApproval(m) && (!m.Spec.WhenIdle || m.Active() && maintenance.FinishesJobs(m))
 	p.Spared = o.spared
-	p.SkipsSteps = in != nil && in.result == notCured
+	p.EndsWithReboot = in.has(notCured)
+	p.SkipsSteps = in.has(notCured) && r.rebootNeedOf(m) == noReboot
 	switch rule := ruleIndex(r.policy, m.Spec.Repair.Rule); {
 	case rule >= 0 && r.isPaused(rule):
 		p.KeepsPods = r.pauseOf(rule)
-	case in != nil && len(m.Status.Attempts) == 0:
+	case in != nil && in.result != cured && len(m.Status.Attempts) == 0:
 		p.KeepsPods = in.wait()
 	}
 	switch {
@@ -75,7 +76,7 @@ func (r *Result) permitFor(m *fettlev1alpha1.Maintenance, n *Node) (p maintenanc
 		p.KeepsJobs = o.storm.wait()
 	case r.pools[n.GPUPool].isMostlyClosed():
 		p.KeepsJobs = planner.Wait{Reason: planner.TooManyOutOfService, Detail: "no repair evicts a job"}
-	case in != nil && in.hasDrained && in.trial != o.name && !in.isCuredRack():
+	case in.keepsJobsOn(o.name):
 		p.KeepsJobs = in.wait()
 	}
 	return p

@@ -93,7 +93,7 @@ func (r *Result) quotasFor(m *fettlev1alpha1.Maintenance) (all []*planner.Quota)
 	}
 	inGroups := false
 	if o.incident != nil {
-		if !o.incident.isCuredRack() {
+		if isCuredRack := o.incident.rack != "" && o.incident.has(cured); !isCuredRack {
 			all = append(all, &o.incident.quota)
 		}
 		inGroups = o.incident.result == cured && !slices.ContainsFunc(m.Spec.Steps, func(s fettlev1alpha1.MaintenanceStep) bool {

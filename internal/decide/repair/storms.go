@@ -144,7 +144,7 @@ func (e *evaluation) staysOpen(o *occurrence) bool {
 	if !o.spared {
 		return false
 	}
-	hopeless := onlyQuarantines(&e.policy.Spec.Rules[o.rule]) || o.incident != nil && o.incident.result == notCured || e.couldNotBeDrained(o)
+	hopeless := onlyQuarantines(&e.policy.Spec.Rules[o.rule]) || o.incident.has(notCured) && !o.needsReboot() || e.couldNotBeDrained(o)
 	return hopeless || o.storm.spare.Free <= 0 || o.storm.spareRequested || !e.isFree(o)
 }
 

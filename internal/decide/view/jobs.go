@@ -16,6 +16,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/repair"
+	"github.com/fettle-dev/fettle/internal/reasons"
 )
 
 // ActivePods is the field selector for pods that are bound to a node and have not terminated.
@@ -175,7 +176,7 @@ func (c *Cluster) OrderRequests(f *planner.Fleet, state repair.Fleet, requests [
 		unordered := jobs.Unknown && !jobs.Overdue || r.Busy && c.before(r.Created.Add(minAge))
 		switch keeps := requests[i].Permit.KeepsJobs; {
 		case r.Busy && keeps != planner.Wait{}:
-			keeps.Detail += "; waiting for " + jobs.Wait(m.Spec.NodeName).Detail + "; if a job hangs, run: kubectl drain --ignore-daemonsets --delete-emptydir-data " + m.Spec.NodeName
+			keeps.Detail += "; waiting for " + jobs.Wait(m.Spec.NodeName).Detail + hangHint(m, keeps.Reason)
 			r.Wait = cmp.Or(r.Wait, keeps)
 		case mustEnd || unordered:
 			r.Wait = cmp.Or(r.Wait, jobs.Wait(m.Spec.NodeName))
@@ -184,6 +185,14 @@ func (c *Cluster) OrderRequests(f *planner.Fleet, state repair.Fleet, requests [
 	if c.hasRacks() {
 		c.groupRequests(f, state, requests, minAge, jobsOf)
 	}
+}
+
+// hangHint returns the command that evicts the jobs which a repair keeps, as the end of a message.
+func hangHint(m *fettlev1alpha1.Maintenance, keeps planner.Reason) string {
+	if keeps == planner.SharedCause {
+		return reasons.Plugin.Run("if a job hangs", "repairs resume "+m.Spec.Repair.Policy).Clause()
+	}
+	return "; if a job hangs, run: kubectl drain --ignore-daemonsets --delete-emptydir-data " + m.Spec.NodeName
 }
 
 // cachedJobs returns a JobsOf that reads each selector once.

@@ -22,6 +22,8 @@ type QuarantineDrain struct {
 	Stop string
 	// Changes is when the rules may change without an event. It can be in the past.
 	Changes time.Time
+	// permit is zero if the quarantine never evicts pods.
+	permit maintenance.Permit
 }
 
 // QuarantineDrain returns the drain of a quarantined node. policy may be nil, and guard is the wait of the guards. The node needs no
@@ -30,11 +32,13 @@ func (s *Snapshot) QuarantineDrain(in *maintenance.Input, policy *fettlev1alpha1
 	m := in.Maintenance
 	drains := repair.QuarantineOf(policy, in.Health.Node).Drain
 	rules := NewDrainRules(m.Spec.DrainConfig, ProtectedFor(m, s.Protected))
+	var permit maintenance.Permit
 	if drains {
+		permit = in.Permit
 		rules = s.quarantineRules(in, &policy.Spec)
 		guard = cmp.Or(in.FleetWait(), guard, repair.DrainStop(policy), in.Permit.KeepsPods)
 	}
-	d := QuarantineDrain{DrainRules: rules.On(in.Health.Node, namespace)}
+	d := QuarantineDrain{DrainRules: rules.On(in.Health.Node, namespace), permit: permit}
 	d.Eviction.Maintenance = maintenance.Eviction(m, in.Health, in.Now)
 	d.Eviction.DisableEviction = false
 	if end := m.Status.EndTime; end != nil {
@@ -63,12 +67,9 @@ func (s *Snapshot) quarantineRules(in *maintenance.Input, spec *fettlev1alpha1.R
 		return builtin.ClassOf(c) == fettlev1alpha1.ClassBroken && slices.ContainsFunc(in.Health.Matches(m.Spec.Repair.When), func(f maintenance.Fault) bool { return f.Trigger.Check == c.Check })
 	}
 	urgent := spec.UrgencyByClass && maintenance.RankOf(m) == planner.RankNow && slices.ContainsFunc(in.Health.Checks, isBroken)
-	switch {
-	case in.Permit.KeepsJobs != planner.Wait{}:
-	case own != nil, urgent && in.Now.Sub(m.Status.EndTime.Time) >= incidentDelay:
+	evictsJobs := urgent && in.Now.Sub(m.Status.EndTime.Time) >= incidentDelay
+	if in.Permit.KeepsJobs == (planner.Wait{}) && (own != nil || evictsJobs) {
 		return NewDrainRules(spec.DrainConfig, own)
-	case s.Protected != nil:
-		return NewDrainRules(spec.DrainConfig, s.Protected)
 	}
 	return s.keepingJobs(spec.DrainConfig, spec.PodNonInterruptLabels)
 }
@@ -89,10 +90,17 @@ func (d QuarantineDrain) Classify(pods []corev1.Pod, plan eviction.Plan, last []
 		others = append(others, remaining)
 	}
 	isProtected := func(r eviction.Remaining) bool { return indexOfPod(protected, r) >= 0 }
-	return &maintenance.Pods{
+	all := &maintenance.Pods{
 		Remaining: append(slices.DeleteFunc(others, isProtected), protected...),
 		Left:      slices.DeleteFunc(slices.Clone(plan.Left), isProtected),
-	}, d.Stop == "" && len(plan.Evict)+len(plan.Move) > 0
+	}
+	if len(protected) > 0 {
+		all.Kept = d.permit.KeepsJobs
+	}
+	if len(all.Remaining) > 0 {
+		all.Kept = cmp.Or(all.Kept, d.permit.KeepsPods)
+	}
+	return all, d.Stop == "" && len(plan.Evict)+len(plan.Move) > 0
 }
 
 func indexOfPod(list []eviction.Remaining, pod eviction.Remaining) int {
