@@ -45,7 +45,7 @@ var ticketTable = []*metric{
 	{
 		name: ticketMetric, kind: gauge, labels: []string{"node", "reason", "part", "ticket_group", "rack"}, read: readTickets,
 		help: fmt.Sprintf("1 for each node that `kubectl fettle ticket` lists, up to the oldest %d, with the fault that opened the ticket. "+
-			"The nodes of an incident share a ticket_group, and so do those that died in one clock hour. Otherwise it is the name of the node. "+
+			"The nodes of a storm or an incident share a ticket_group, and so do those that died in one clock hour. Otherwise it is the name of the node. "+
 			"The nodes in the ticket of a rack have the label rack, and a group of their own.", maxTicketSeries),
 	},
 	{
@@ -66,7 +66,7 @@ var ticketTable = []*metric{
 	},
 	{
 		name: "fettle_repair_shared_cause_tickets", kind: gauge, labels: []string{repairPolicyLabel, repairRuleLabel}, read: readIncidentTickets,
-		help: "Number of nodes in " + ticketMetric + " that were quarantined in incidents of the rule. Absent if there is none.",
+		help: "Number of nodes in " + ticketMetric + " that are in incidents of the rule. Absent if there is none.",
 	},
 }
 
@@ -135,8 +135,8 @@ func readRuleTickets(v clusterState, put emit) {
 func readIncidentTickets(v clusterState, put emit) {
 	counts := map[[2]string]int{}
 	for _, t := range v.tickets {
-		if t.InIncident() && t.Quarantine.Spec.Repair != nil {
-			r := t.Quarantine.Spec.Repair
+		if t.InIncident() && t.Repair.Spec.Repair != nil {
+			r := t.Repair.Spec.Repair
 			counts[[2]string{r.Policy, r.Rule}]++
 		}
 	}

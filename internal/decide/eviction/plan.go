@@ -231,17 +231,18 @@ var reasonMessages = map[Reason]string{
 	Unconfirmed:      "may still run: neither the kubelet nor the agent reports",
 }
 
-// Protected returns the pods that match any of the selectors and must finish on their own before the node is drained.
+// Protected returns the pods that match any of the selectors and must finish on their own before the node is drained. PossibleJobs
+// must be the last.
 func Protected(pods []corev1.Pod, selectors ...labels.Selector) []Remaining {
 	var protected []Remaining
 	for i := range pods {
 		pod := &pods[i]
 		matches := func(s labels.Selector) bool { return IsJob(pod, s) }
-		switch {
-		case !slices.ContainsFunc(selectors, matches):
+		switch first := slices.IndexFunc(selectors, matches); {
+		case first < 0:
 		case RunsSlurmJobs(pod):
 			protected = append(protected, RemainingPod(pod, NonInterruptPodsRunning, slurmJobsMessage))
-		case IsGuess(selectors[0]):
+		case IsGuess(selectors[first]):
 			protected = append(protected, RemainingPod(pod, NonInterruptPodsRunning, NoSelectorMessage))
 		default:
 			protected = append(protected, RemainingPod(pod, NonInterruptPodsRunning, "protected by podNonInterruptLabels or protectedPods: waiting for it to finish"))
@@ -251,7 +252,7 @@ func Protected(pods []corev1.Pod, selectors ...labels.Selector) []Remaining {
 }
 
 // NoSelectorMessage explains why a pod that may be a job stays.
-const NoSelectorMessage = "may be a job; to let Fettle evict the other pods, select the jobs with protectedPods or podNonInterruptLabels in the FleetPolicy"
+const NoSelectorMessage = "may be a job, although no selector names it"
 
 // NotEvicted means that the pod is on a quarantined node whose drain does not run.
 const NotEvicted Reason = "NotEvicted"

@@ -1,6 +1,9 @@
 package eviction
 
 import (
+	"cmp"
+	"strings"
+
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
@@ -68,7 +71,7 @@ func isEmpty(s *metav1.LabelSelector) bool {
 	return s == nil || len(s.MatchLabels)+len(s.MatchExpressions) == 0
 }
 
-// PossibleJobs stands for the selector of jobs where the user has written none. Its labels leave out the pods of Deployments and
+// PossibleJobs selects the pods that may be jobs although no selector names them. Its labels leave out the pods of Deployments and
 // DaemonSets, so that the API server need not send them. Use it with IsJob.
 var PossibleJobs = func() labels.Selector {
 	selector, _ := labels.Parse("!pod-template-hash,!pod-template-generation") // it is valid
@@ -85,11 +88,22 @@ func IsGuess(s labels.Selector) bool {
 
 // IsJob reports whether a selector protects a pod. One that has ended is no job.
 func IsJob(pod *corev1.Pod, selector labels.Selector) bool {
-	if IsGuess(selector) {
-		_, mirror := pod.Annotations[corev1.MirrorPodAnnotationKey]
-		if owner := metav1.GetControllerOf(pod); mirror || owner != nil && (owner.Kind == "DaemonSet" || owner.Kind == "ReplicaSet") {
-			return false
-		}
+	if IsGuess(selector) && isServer(pod) {
+		return false
 	}
 	return selector.Matches(labels.Set(pod.Labels)) && !podstate.HasEnded(pod)
+}
+
+// isServer reports whether a pod never ends by itself, and loses no work if it is evicted.
+func isServer(pod *corev1.Pod) bool {
+	if _, mirror := pod.Annotations[corev1.MirrorPodAnnotationKey]; mirror {
+		return true
+	}
+	switch owner := cmp.Or(metav1.GetControllerOf(pod), &metav1.OwnerReference{}); owner.Kind {
+	case "DaemonSet", "ReplicaSet":
+		return true
+	case slinkyWorkerKind:
+		return strings.HasPrefix(owner.APIVersion, slinkyGroup+"/") && !RunsSlurmJobs(pod)
+	}
+	return false
 }

@@ -1,6 +1,7 @@
 package ticket
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -39,7 +40,7 @@ func (f Fleet) joinRacks(all []Ticket) {
 		if t.Health.Node == nil {
 			continue
 		}
-		if rack, m := racks.Of(t.Health.Node), f.asMember(t); rack != "" && m.ticket != nil {
+		if rack, m := racks.Of(t.Health.Node), f.asMember(t); rack != "" && m.ticket != nil && spread.CanBeIncident(m.reason) {
 			byRack[rack] = append(byRack[rack], m)
 		}
 	}
@@ -51,10 +52,10 @@ func (f Fleet) joinRacks(all []Ticket) {
 	}
 }
 
-// asMember returns the zero value for a node that is neither dead nor quarantined in an incident.
+// asMember returns the zero value for a quarantined node that is in no incident.
 func (f Fleet) asMember(t *Ticket) member {
 	if t.Quarantine == nil {
-		return member{t, ReasonDead, t.Since}
+		return member{t, t.Reason, cmp.Or(t.Incident.Since, t.Since)}
 	}
 	for _, m := range f.History[t.Node] {
 		if incident := repair.IncidentOf(m); m.Quarantines() && !incident.Since.IsZero() {

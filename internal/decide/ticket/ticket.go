@@ -19,25 +19,32 @@ import (
 // ReasonDead is the reason of a node whose kubelet and agent are silent.
 const ReasonDead = "NotReady"
 
-// Ticket is a node that is quarantined or dead.
+// Ticket is a node that is quarantined, is dead, or has a Lasting fault.
 type Ticket struct {
 	Node string
-	// Since is when the node was quarantined or died.
+	// Since is when the node was quarantined or died, or when its fault began.
 	Since time.Time
 	// Reason and Parts are those of the fault that opened the ticket, whatever the node reports now. A requested quarantine
 	// without a fault has the reason of the request.
 	Reason string
 	Parts  []string
-	// Incident is zero unless the node was quarantined for a fault that began on several nodes at once.
+	// Incident is zero unless the repair of the fault is marked as one of an incident.
 	Incident harm.Onset
-	// Quarantine is the oldest one of the node, or nil if the ticket is that of a dead node.
+	// Quarantine is the oldest one of the node, or nil.
 	Quarantine *fettlev1alpha1.Maintenance
+	// Repair is that quarantine, or the repair that waits although the fault lasts, or nil.
+	Repair *fettlev1alpha1.Maintenance
+	Dead   bool
 	// Health is zero if the Node was deleted.
 	Health maintenance.Health
 	// Rack is the ticket of the node's rack if that includes the node, or nil.
 	Rack *Rack
 	// OnlyInRack is true if Rack replaces this ticket. A node with an unrelated fault keeps its own too.
 	OnlyInRack bool
+
+	// fault is zero for a dead node, and shared unless the fault is a storm or an incident.
+	fault  harm.Onset
+	shared time.Time
 }
 
 // Fleet is the input of List and OpenFaults.
@@ -72,10 +79,13 @@ func List(f Fleet, now time.Time) (all []Ticket) {
 	}
 	for node, h := range health {
 		if since := DeadSince(h, f.History[node], now); !since.IsZero() {
-			all = append(all, Ticket{Node: node, Since: since, Reason: ReasonDead, Health: h})
+			all = append(all, Ticket{Node: node, Since: since, Reason: ReasonDead, Health: h, Dead: true})
+		} else if faults := Lasting(h, f.History[node], now); len(faults) > 0 {
+			all = append(all, ofFault(faults[0], h, f.History[node]))
 		}
 	}
 	slices.SortFunc(all, func(a, b Ticket) int { return cmp.Or(a.Since.Compare(b.Since), cmp.Compare(a.Node, b.Node)) })
+	f.joinShared(all, health, now)
 	f.joinRacks(all)
 	return all
 }
@@ -83,11 +93,24 @@ func List(f Fleet, now time.Time) (all []Ticket) {
 func ofQuarantine(m *fettlev1alpha1.Maintenance, h maintenance.Health) Ticket {
 	t := Ticket{
 		Node: m.Spec.NodeName, Since: cmp.Or(m.Status.EndTime, &m.CreationTimestamp).Time, Reason: m.Spec.Reason,
-		Incident: repair.IncidentOf(m), Quarantine: m, Health: h,
+		Incident: repair.IncidentOf(m), Quarantine: m, Repair: m, Health: h,
 	}
 	if fault := maintenance.FaultOf(maintenance.WithoutSilenced(m, h)); fault != nil {
 		t.Reason = maintenance.FaultName(fault)
 		t.Parts = fault.Subjects
+		t.fault = harm.Onset{Fault: harm.FaultOf(fault), Since: fault.Since.Time}
+	}
+	return t
+}
+
+func ofFault(c fettlev1alpha1.HostCheck, h maintenance.Health, history []*fettlev1alpha1.Maintenance) Ticket {
+	t := Ticket{Node: h.Node.Name, Since: c.Since.Time, Reason: c.Reason, Parts: c.Subjects, Health: h}
+	t.fault = harm.Onset{Fault: harm.Fault{Check: c.Check, Reason: c.Reason}, Since: c.Since.Time}
+	for _, m := range history {
+		if isAbout(m, h, c) && !t.InIncident() {
+			t.Repair = m
+			t.Incident = repair.IncidentOf(m)
+		}
 	}
 	return t
 }
@@ -100,21 +123,6 @@ func DeadSince(h maintenance.Health, history []*fettlev1alpha1.Maintenance, now 
 	}
 	since, _ := h.SilentSince()
 	return since
-}
-
-// Group names the tickets that belong in one notification: those of a Rack, of an incident, or of the nodes that died in one clock
-// hour. Any other ticket has the name of its node.
-func (t Ticket) Group() string {
-	at := func(name string, since time.Time) string { return name + "@" + since.UTC().Format(time.RFC3339) }
-	switch {
-	case t.OnlyInRack:
-		return at(t.Rack.Name, t.Rack.Since)
-	case t.Quarantine == nil:
-		return at(ReasonDead, t.Since.Truncate(time.Hour))
-	case t.InIncident():
-		return at(t.Incident.Reason, t.Incident.Since)
-	}
-	return t.Node
 }
 
 // InIncident reports whether Incident is set.

@@ -44,22 +44,27 @@ func (s *Snapshot) MaintenanceDrainRules(m *fettlev1alpha1.Maintenance, in *main
 
 // RulesFor returns the part of MaintenanceDrainRules that does not depend on the node. keepsJobs is true if the permit demands that.
 func (s *Snapshot) RulesFor(m *fettlev1alpha1.Maintenance, keepsJobs bool) DrainRules {
-	selector := ProtectedFor(m, s.Protected)
-	if keepsJobs || selector == nil && maintenance.FinishesJobs(m) {
+	if keepsJobs || WaitsForPossibleJobs(m) {
 		return s.keepingJobs(m.Spec.DrainConfig, m.Spec.PodNonInterruptLabels)
 	}
-	return NewDrainRules(m.Spec.DrainConfig, selector)
+	return NewDrainRules(m.Spec.DrainConfig, ProtectedFor(m, s.Protected))
+}
+
+// WaitsForPossibleJobs reports whether a Maintenance lets all pods finish that may be jobs. The selectors of the FleetPolicy only add
+// to those, because they cannot name every kind of job.
+func WaitsForPossibleJobs(m *fettlev1alpha1.Maintenance) bool {
+	return maintenance.FinishesJobs(m) && m.Spec.PodNonInterruptLabels == nil
 }
 
 // keepingJobs returns the rules of a drain that evicts no job: no pod that the work's own selector or the FleetPolicy protects, and
-// without either none that may be one.
+// without the first none that may be one.
 func (s *Snapshot) keepingJobs(d *nodewrightv1alpha1.DrainConfig, own *metav1.LabelSelector) DrainRules {
 	rules := NewDrainRules(d, eviction.OwnJobs(own))
 	fleet := NewDrainRules(d, s.Protected)
 	rules.ProtectedPods = append(rules.ProtectedPods, fleet.ProtectedPods...)
 	rules.invalid = cmp.Or(rules.invalid, fleet.invalid)
-	if len(rules.ProtectedPods) == 0 {
-		rules.ProtectedPods = []labels.Selector{eviction.PossibleJobs}
+	if !eviction.OwnJobs(own).Protects() {
+		rules.ProtectedPods = append(rules.ProtectedPods, eviction.PossibleJobs)
 	}
 	return rules
 }

@@ -30,8 +30,6 @@ type Jobs struct {
 	GraceEnds map[string]time.Time
 	// problem describes an invalid selector.
 	problem string
-	// guessed is true if no selector names the jobs.
-	guessed bool
 	// Unknown is true if the pods have not been listed. Overdue is true if that has lasted too long to delay work for its order.
 	Unknown, Overdue bool
 }
@@ -50,9 +48,6 @@ func (j Jobs) Wait(node string) planner.Wait {
 		return planner.Wait{}
 	case len(names) > shown:
 		detail += fmt.Sprintf(", %d more", len(names)-shown)
-	}
-	if j.guessed && !j.Unknown {
-		detail += " (" + eviction.NoSelectorMessage + ")"
 	}
 	return planner.Wait{Reason: planner.NonInterruptPodsRunning, Detail: detail}
 }
@@ -85,9 +80,7 @@ func (c *Cluster) JobsOf(rules DrainRules) Jobs {
 	for _, selector := range rules.ProtectedPods {
 		each = append(each, c.Jobs(selector))
 	}
-	jobs := MergeJobs(each)
-	jobs.guessed = eviction.IsGuess(rules.ProtectedPods[0])
-	return jobs
+	return MergeJobs(each)
 }
 
 // MergeJobs returns the pods that any of several selectors protects. It does not change its input.

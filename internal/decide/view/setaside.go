@@ -47,23 +47,28 @@ func setsAside(m *fettlev1alpha1.Maintenance, node *corev1.Node) bool {
 	})
 }
 
-// deadTicketAfter is how long a node must be dead to get a ticket. A slow boot takes less.
-const deadTicketAfter = 30 * time.Minute
+// TicketAfter is how long a node must be dead or faulty to get a ticket. A slow boot and a repair take less.
+const TicketAfter = 30 * time.Minute
 
-// DeadTicketAt returns when a node whose kubelet and agent are both silent gets a ticket. found is false if it is not silent, is
-// being removed, or was taken out on purpose. The ticket is not stored, so it needs no policy and ends when the node returns.
+// DeadTicketAt returns when a node whose kubelet and agent are both silent gets a ticket. found is false if it is not silent, or
+// WasTakenOut. The ticket is not stored, so it needs no policy and ends when the node returns.
 func DeadTicketAt(h maintenance.Health, history []*fettlev1alpha1.Maintenance, now time.Time) (at time.Time, found bool) {
 	since, silent := h.SilentSince()
-	if !silent || ForeignSign(h.Node) != "" {
+	if !silent {
 		return time.Time{}, false
 	}
-	at = h.Unobserved.Deadline(since, deadTicketAfter)
-	if !IsSetAside(h.Node, history) {
-		return at, true
+	at = h.Unobserved.Deadline(since, TicketAfter)
+	return at, !WasTakenOut(h.Node, history, at, now)
+}
+
+// WasTakenOut reports whether a node gets no ticket at a time, because another controller, its provider or a quarantine has it, or
+// a person had taken it by then. A cordon or a hold that follows the ticket is the answer to it.
+func WasTakenOut(node *corev1.Node, history []*fettlev1alpha1.Maintenance, at, now time.Time) bool {
+	if ForeignSign(node) != "" {
+		return true
 	}
-	// A cordon or a hold that follows the ticket is the answer to it.
 	tookItOut := func(m *fettlev1alpha1.Maintenance) bool {
-		return m.Quarantines() || maintenance.IsWithProvider(m) || setsAside(m, h.Node) && !m.CreationTimestamp.After(at)
+		return m.Quarantines() || maintenance.IsWithProvider(m) || setsAside(m, node) && !m.CreationTimestamp.After(at)
 	}
-	return at, !nodemeta.HadForeignCordon(h.Node, at, now) && !slices.ContainsFunc(history, tookItOut)
+	return IsSetAside(node, history) && (nodemeta.HadForeignCordon(node, at, now) || slices.ContainsFunc(history, tookItOut))
 }

@@ -20,13 +20,19 @@ import (
 // Storm is a fault that stops jobs, and is on more nodes of a pool than it may close. It needs no repair rule.
 type Storm struct {
 	harm.Fault
+	GPUPool bool
 	// began has the beginning of the fault by index into Cluster.Nodes.
 	began map[int]time.Time
 	// since is when it passed its limit.
 	since time.Time
 }
 
-// Storms returns the storms of the whole fleet, for planned work.
+// First returns when the fault began on its first node.
+func (s Storm) First() time.Time {
+	return slices.MinFunc(slices.Collect(maps.Values(s.began)), time.Time.Compare)
+}
+
+// Storms returns the storms of the whole fleet, for planned work and for tickets.
 func (c *Cluster) Storms(host func(node string) *fettlev1alpha1.Host, history func(node string) []*fettlev1alpha1.Maintenance) (storms []Storm) {
 	type faultInPool struct {
 		harm.Fault
@@ -54,7 +60,7 @@ func (c *Cluster) Storms(host func(node string) *fettlev1alpha1.Host, history fu
 			continue
 		}
 		if since, isStorm := c.stormSince(began, pools()[key.gpus]); isStorm {
-			storms = append(storms, Storm{key.Fault, began, since})
+			storms = append(storms, Storm{key.Fault, key.gpus, began, since})
 		}
 	}
 	slices.SortFunc(storms, func(a, b Storm) int { return cmp.Compare(a.Reason, b.Reason) })

@@ -15,6 +15,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/repair"
 	"github.com/fettle-dev/fettle/internal/decide/view"
+	"github.com/fettle-dev/fettle/internal/reasons"
 	"github.com/fettle-dev/fettle/internal/reasons/builtin"
 )
 
@@ -24,43 +25,46 @@ const reasonJobsKept = "JobsNotEvicted"
 // quarantineDrainTime is how long pods may remain in the quarantine of a broken node before that is a problem.
 const quarantineDrainTime = 3 * time.Minute
 
-var keptJobsByWait = map[planner.Reason]string{
-	planner.Storm:               "the fault is a storm, so the repair evicts no job",
-	planner.SharedCause:         "the fault is an incident, so the repair evicts no job",
-	planner.TooManyOutOfService: "faults have closed more than half of the pool, so the repair evicts no job",
+// keptBy is what keeps pods on a broken node. Its zero value means that nothing does.
+type keptBy struct {
+	// reason is that of the Maintenance's wait, or of its condition SafeToSwitchOff.
+	reason  planner.Reason
+	policy  string
+	message string
 }
 
-// whyJobsStay returns why jobs stay on a broken node although its rule would evict them, or "".
-func (o *Objects) whyJobsStay(health maintenance.Health, history []*fettlev1alpha1.Maintenance) (why string) {
+// whyJobsStay returns why jobs stay on a broken node although its rule would evict them.
+func (o *Objects) whyJobsStay(health maintenance.Health, history []*fettlev1alpha1.Maintenance) (why keptBy) {
 	broken := slices.ContainsFunc(health.Checks, func(c fettlev1alpha1.HostCheck) bool { return builtin.ClassOf(c) == fettlev1alpha1.ClassBroken })
 	if !broken {
-		return ""
+		return why
 	}
 	open := Where(history, IsOpen)
 	for _, m := range open {
 		if m.Spec.Repair != nil && maintenance.RankOf(m) == planner.RankNow {
-			why = cmp.Or(why, o.whyRepairKeepsJobs(m, health.Node))
+			why = cmp.Or(why, o.recordedBy(m, health.Node))
 		}
 	}
 	if len(open) == 0 && !health.Node.Spec.Unschedulable && o.isInStorm(health) {
-		return "the fault is a storm, so the node stays open, gets no ticket until others return, and keeps any job; uncordon a node that you drain"
+		return keptBy{message: "the fault is a storm, so the node stays open and keeps any job; uncordon a node that you drain"}
 	}
 	return why
 }
 
-func (o *Objects) whyRepairKeepsJobs(m *fettlev1alpha1.Maintenance, node *corev1.Node) string {
-	switch {
-	case m.Quarantines():
-		drains := repair.QuarantineOf(find(o.RepairPolicies, m.Spec.Repair.Policy), node).Drain
-		if drains && hasPodsLeft(m) && o.Now.Sub(timeOf(m.Status.EndTime)) >= quarantineDrainTime {
-			return "pods remain in the quarantine, which evicts no job during a storm or an incident, or while faults have closed more than half of the pool"
-		}
-	case maintenance.AwaitsProtectedPods(m) && m.Active() && m.Spec.PodNonInterruptLabels == nil:
-		return "other nodes have failed since the repair started, so it evicts no job"
-	case m.Status.WaitingFor != nil && nodemeta.IsPlanned(node): // only a node with jobs gets that condition
-		return keptJobsByWait[planner.Reason(m.Status.WaitingFor.Reason)]
+// recordedBy returns what a repair has recorded about the pods that it leaves on its node.
+func (o *Objects) recordedBy(m *fettlev1alpha1.Maintenance, node *corev1.Node) keptBy {
+	policy := m.Spec.Repair.Policy
+	wait := cmp.Or(m.Status.WaitingFor, &fettlev1alpha1.WaitingFor{})
+	recorded := keptBy{planner.Reason(wait.Reason), policy, reasons.WithoutCommands(wait.Message)}
+	hasJobs := m.Quarantines() || m.Active() || nodemeta.IsPlanned(node) // an idle node can wait for the same reasons
+	if recorded.reason.KeepsJobs() && hasJobs {
+		return recorded
 	}
-	return ""
+	drains := m.Quarantines() && repair.QuarantineOf(find(o.RepairPolicies, policy), node).Drain
+	if drains && hasPodsLeft(m) && o.Now.Sub(timeOf(m.Status.EndTime)) >= quarantineDrainTime {
+		return keptBy{maintenance.PodsRemain, policy, maintenance.SwitchOffCause(safetyOf(m).Message)}
+	}
+	return keptBy{}
 }
 
 func hasPodsLeft(m *fettlev1alpha1.Maintenance) bool {
@@ -68,31 +72,55 @@ func hasPodsLeft(m *fettlev1alpha1.Maintenance) bool {
 	return c != nil && c.Reason == maintenance.PodsRemain
 }
 
-// keptJobs returns one problem for each cause for which jobs stay on broken nodes.
+// advice returns the next step for a node. A drain would obey the same PodDisruptionBudget as the quarantine.
+func (k keptBy) advice(node string, hints Hints) Action {
+	switch k.reason {
+	case planner.SharedCause:
+		return Action{Purpose: "if a job hangs on a broken node, end the incident, so that its repairs evict jobs", Command: hints.Plugin("repairs", "resume", k.policy)}
+	case maintenance.PodsRemain:
+		return Action{Purpose: "pods remain on a broken node", Command: hints.Plugin("ticket", node)}
+	}
+	return Action{Purpose: "drain a broken node if its job hangs", Command: hints.drain(node)}
+}
+
+// keptJobs returns one problem for each cause for which jobs stay on broken nodes. Its message is that of the first node.
 func (o *Objects) keptJobs(hints Hints) (problems []Problem) {
 	hosts := index(o.Hosts)
 	history := History(o.Maintenances)
-	byCause := map[string][]string{}
+	causes := map[string]keptBy{}
 	for i := range o.Nodes {
 		node := &o.Nodes[i]
-		if why := o.whyJobsStay(view.Health(node, hosts[node.Name]), history[node.Name]); why != "" {
-			byCause[why] = append(byCause[why], node.Name)
+		if why := o.whyJobsStay(view.Health(node, hosts[node.Name]), history[node.Name]); why != (keptBy{}) {
+			causes[node.Name] = why
 		}
 	}
-	for _, why := range slices.Sorted(maps.Keys(byCause)) {
-		p := aboutNodes(slices.Sorted(slices.Values(byCause[why])), reasonJobsKept, hints)
-		p.Message = "drain a broken node if its job hangs: " + why
-		p.Command = hints.drain(p.Nodes[0])
+	problemOf := map[keptBy]int{}
+	for _, node := range slices.Sorted(maps.Keys(causes)) {
+		why := causes[node]
+		kind := keptBy{reason: why.reason, policy: why.policy}
+		if at, known := problemOf[kind]; known {
+			p := &problems[at]
+			p.Nodes = append(p.Nodes, node)
+			p.Subject = Count(len(p.Nodes), "node")
+			continue
+		}
+		problemOf[kind] = len(problems)
+		advice := why.advice(node, hints)
+		p := aboutNodes([]string{node}, reasonJobsKept, hints)
+		p.Message = advice.Purpose + ": " + why.message
+		p.Command = advice.Command
 		problems = append(problems, p)
 	}
 	return problems
 }
 
 func (e *nodeExplainer) explainKeptJobs() {
-	if why := e.whyJobsStay(view.Health(e.node, e.host), e.history); why != "" {
-		e.link("jobs", "", reasonJobsKept, "%s", why)
-		e.offer(rankUrgent, "If a job hangs on the broken node, evict it", e.hints.drain(e.node.Name))
+	why := e.whyJobsStay(view.Health(e.node, e.host), e.history)
+	if why == (keptBy{}) || why.reason == maintenance.PodsRemain { // explainSafety shows those pods
+		return
 	}
+	e.link("jobs", "", reasonJobsKept, "%s", why.message)
+	e.offer(rankUrgent, "If a job hangs on the broken node, evict it", why.advice(e.node.Name, e.hints).Command)
 }
 
 func (h Hints) drain(node string) string {

@@ -68,8 +68,10 @@ const (
 	Watchdog
 	// ActiveWork is HostWorks, but only if one of the NodeWrights may work on one of the Nodes.
 	ActiveWork
+	// AwaitedPods are the pods of the nodes whose Repairs have long waited for jobs.
+	AwaitedPods
 
-	All = ActiveWork<<1 - 1
+	All = AwaitedPods<<1 - 1
 )
 
 // Loader reads Objects. It needs no discovery, and sends all requests at once, so it takes as long as the slowest list.
@@ -127,17 +129,11 @@ func (l *Loader) LoadDrains(ctx context.Context, o *Objects, nodeWright string) 
 	if len(nodes) == 0 {
 		return
 	}
-	pods := make([][]corev1.Pod, min(len(nodes), maxDrains))
 	var group errgroup.Group
-	for i := range pods {
-		group.Go(func() error {
-			found, err := l.Kube.CoreV1().Pods("").List(ctx, metav1.ListOptions{FieldSelector: fields.OneTermEqualSelector("spec.nodeName", nodes[i]).String()})
-			if err == nil {
-				pods[i] = found.Items
-			}
-			return err
-		})
-	}
+	group.Go(func() (err error) {
+		o.DrainPods, err = l.podsOn(ctx, nodes[:min(len(nodes), maxDrains)])
+		return err
+	})
 	group.Go(func() error {
 		found, err := l.Kube.PolicyV1().PodDisruptionBudgets("").List(ctx, metav1.ListOptions{})
 		if err == nil {
@@ -148,7 +144,24 @@ func (l *Loader) LoadDrains(ctx context.Context, o *Objects, nodeWright string) 
 	if err := group.Wait(); err != nil {
 		o.Unread = append(o.Unread, err)
 	}
-	o.DrainPods = slices.Concat(pods...)
+}
+
+// podsOn lists the pods of each node in parallel. With an error, it returns those that it could read.
+func (l *Loader) podsOn(ctx context.Context, nodes []string) ([]corev1.Pod, error) {
+	pods := make([][]corev1.Pod, len(nodes))
+	var group errgroup.Group
+	group.SetLimit(maxDrains)
+	for i := range pods {
+		group.Go(func() error {
+			found, err := l.Kube.CoreV1().Pods("").List(ctx, metav1.ListOptions{FieldSelector: fields.OneTermEqualSelector("spec.nodeName", nodes[i]).String()})
+			if err == nil {
+				pods[i] = found.Items
+			}
+			return err
+		})
+	}
+	err := group.Wait()
+	return slices.Concat(pods...), err
 }
 
 func (l *Loader) load(ctx context.Context, parts Parts, node, selector string) (*Objects, error) {
@@ -203,6 +216,9 @@ func (l *Loader) load(ctx context.Context, parts Parts, node, selector string) (
 		l.loadAgentAccount(ctx, o, only)
 	}
 	o.Policy, o.Now = find(policies, fettlev1alpha1.FleetPolicyName), time.Now()
+	if parts&AwaitedPods != 0 {
+		l.loadAwaitedPods(ctx, o)
+	}
 	return o, nil
 }
 

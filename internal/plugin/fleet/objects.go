@@ -57,6 +57,8 @@ type Objects struct {
 	// reads them.
 	DrainPods []corev1.Pod
 	Budgets   []policyv1.PodDisruptionBudget
+	// AwaitedPods are those of the part of the same name.
+	AwaitedPods []corev1.Pod
 	// OtherDaemonSets are those of other programs. OtherDaemonSetsForbidden is true if the user may not list them.
 	OtherDaemonSets          []appsv1.DaemonSet
 	OtherDaemonSetsForbidden bool

@@ -17,7 +17,7 @@ import (
 )
 
 // StatusParts are the parts that Status uses.
-const StatusParts = Nodes | Hosts | ActiveWork | Rules | NodeWrights | Policy | Components | Repairs | Silences
+const StatusParts = Nodes | Hosts | ActiveWork | Rules | NodeWrights | Policy | Components | Repairs | Silences | AwaitedPods
 
 // Status is the state of the whole installation.
 type Status struct {
@@ -166,7 +166,7 @@ func (o *outage) addRepairs(s *Status, hints Hints) {
 	}
 	s.Expected = append(s.Expected, o.maintenanceProblems(draining, hints)...)
 	s.Expected = append(s.Expected, o.finishingJobs(open, hints)...)
-	s.Problems = append(s.Problems, slices.Concat(o.keptJobs(hints), o.maintenanceProblems(others, hints), o.windowProblems(hints))...)
+	s.Problems = append(s.Problems, slices.Concat(o.keptJobs(hints), o.unnamedJobs(hints), o.maintenanceProblems(others, hints), o.windowProblems(hints))...)
 }
 
 func (o *Objects) verdictProblem(hints Hints) *Problem {
@@ -187,9 +187,8 @@ func (o *Objects) addNodes(s *Status, nodes []Node, hints Hints) {
 	maintenances := index(o.Maintenances)
 	var starting []string
 	safety := map[string]Safety{}
-	dead := map[string]bool{}
+	tickets := o.listTickets()
 	for i := range nodes {
-		dead[nodes[i].Name] = nodes[i].dead
 		switch n := &nodes[i]; {
 		case n.dead && n.Verdict != NotReady: // work has the node
 			down := kubeletFinding(byName[n.Name])
@@ -207,7 +206,7 @@ func (o *Objects) addNodes(s *Status, nodes []Node, hints Hints) {
 			safety[n.Name] = n.SafeToSwitchOff
 		}
 	}
-	faulty = o.addRacks(s, faulty, safety, hints)
+	faulty = addRacks(s, tickets, faulty, safety, hints)
 	for _, c := range GroupByReason(faulty) {
 		p := aboutNodes(c.Nodes, c.Reason, hints)
 		p.Since = c.Since
@@ -216,7 +215,7 @@ func (o *Objects) addNodes(s *Status, nodes []Node, hints Hints) {
 			p.SwitchOff = describeSafety(c.Nodes, safety)
 			p.Command = ticketCommand(c.Nodes, hints)
 		}
-		p.pointToTickets(dead, hints)
+		p.pointToTickets(tickets, hints)
 		if c.Reason == reasonAccountRecreated {
 			p.Command = hints.rejoin(c.Nodes[0])
 		}

@@ -38,12 +38,16 @@ type Ticket struct {
 	// Time is when the cluster was read.
 	Time  time.Time `json:"time"`
 	State Verdict   `json:"state"`
-	// QuarantinedSince and WaitsFor are set during a quarantine. WaitsFor is technician, pods or verification.
+	// Open is true if neither a cordon nor a taint of Fettle keeps new jobs off the node.
+	Open bool `json:"open"`
+	// QuarantinedSince is set during a quarantine. WaitsFor is set for every listed node: technician, pods or verification.
 	QuarantinedSince time.Time `json:"quarantinedSince,omitzero"`
 	WaitsFor         string    `json:"waitsFor,omitempty"`
 	SafeToSwitchOff  Safety    `json:"safeToSwitchOff"`
 	// DeadSince replaces QuarantinedSince for a node that is listed because its kubelet and its agent are silent.
 	DeadSince time.Time `json:"deadSince,omitzero"`
+	// FaultySince replaces both for a node that is listed because a fault has lasted without a repair.
+	FaultySince time.Time `json:"faultySince,omitzero"`
 
 	// These identify the host as it was at the latest fault.
 	ProviderID    string                    `json:"providerID,omitempty"`
@@ -77,8 +81,10 @@ type Ticket struct {
 	AutoRelease bool `json:"autoRelease,omitempty"`
 }
 
-// WaitsSince returns when the node was quarantined or died, or zero.
-func (t *Ticket) WaitsSince() time.Time { return cmp.Or(t.QuarantinedSince, t.DeadSince) }
+// WaitsSince returns when the node was quarantined, died or became faulty, or zero if it is not listed.
+func (t *Ticket) WaitsSince() time.Time {
+	return cmp.Or(t.QuarantinedSince, t.DeadSince, t.FaultySince)
+}
 
 // Incident is one fault of a node, and what was done about it.
 type Incident struct {
@@ -119,10 +125,26 @@ type Report struct {
 
 // TicketList is the work for technicians.
 type TicketList struct {
-	// Tickets are those of the quarantined and the dead nodes, the longest wait first. The nodes of a RackTicket share one.
+	// Tickets has the longest wait first. The nodes of a RackTicket share one.
 	Tickets []Ticket `json:"tickets"`
-	// NotQuarantined names the other nodes that report a hardware fault.
+	// NotQuarantined names the other nodes that report a hardware fault, which is young or in repair. Only the JSON has them.
 	NotQuarantined []string `json:"notQuarantined"`
+}
+
+// OpenNodes returns the listed nodes that still take new jobs.
+func (l TicketList) OpenNodes() (names []string) {
+	for i := range l.Tickets {
+		nodes := l.Tickets[i : i+1]
+		if rack := nodes[0].Rack; rack != nil {
+			nodes = rack.Nodes
+		}
+		for j := range nodes {
+			if nodes[j].Open {
+				names = append(names, nodes[j].Node)
+			}
+		}
+	}
+	return names
 }
 
 // Tickets returns the work for technicians.
@@ -205,6 +227,8 @@ func (o *Objects) Ticket(node, only string, hints Hints) Ticket {
 		o.addCurrent(&t, health, history)
 		if since := o.deadSince(health, history); !since.IsZero() && only == "" {
 			t.addDeath(since)
+		} else if faults := o.lastingFaults(health, history); len(faults) > 0 && only == "" {
+			t.addLasting(faults, health)
 		}
 		o.addHandover(&t, health.Node, history, hints)
 		t.addFaultCommands(health, history, hints)
@@ -305,6 +329,7 @@ func (t *Ticket) identify(e *fettlev1alpha1.Evidence) {
 func (o *Objects) addCurrent(t *Ticket, health maintenance.Health, history []*fettlev1alpha1.Maintenance) {
 	summary := o.summarizeNode(health.Node, health.Host, nil, history)
 	t.State = summary.Verdict
+	t.Open = summary.TakesPods
 	live := maintenance.Collect(health, nil, o.Now)
 	t.identify(live)
 	t.Location = cmp.Or(live.Location, t.Location)

@@ -32,11 +32,20 @@ func (t *Ticket) addDeath(since time.Time) {
 	}
 }
 
-// pointToTickets changes a problem of nodes if some of them have a ticket because they are dead.
-func (p *Problem) pointToTickets(dead map[string]bool, hints Hints) {
-	listed := slices.DeleteFunc(slices.Clone(p.Nodes), func(name string) bool { return !dead[name] })
+// pointToTickets changes a problem of nodes if some of them have a ticket without a quarantine.
+func (p *Problem) pointToTickets(tickets []ticket.Ticket, hints Hints) {
+	var listed []string
+	noun := "dead node"
+	for _, t := range tickets {
+		if t.Quarantine == nil && slices.Contains(p.Nodes, t.Node) {
+			listed = append(listed, t.Node)
+			if !t.Dead {
+				noun = "node"
+			}
+		}
+	}
 	if len(listed) > 0 {
-		p.Message += fmt.Sprintf(" (in the ticket list: %s)", Count(len(listed), "dead node"))
+		p.Message += fmt.Sprintf(" (in the ticket list: %s)", Count(len(listed), noun))
 		p.Command = ticketCommand(listed, hints)
 	}
 }

@@ -88,9 +88,8 @@ func (o *Objects) rackTicket(rack *ticket.Rack, hints Hints) *RackTicket {
 }
 
 // addRacks adds a problem for each ticket of a rack. It returns the faulty nodes that need an entry of their own.
-func (o *Objects) addRacks(s *Status, faulty []Node, safety map[string]Safety, hints Hints) []Node {
+func addRacks(s *Status, all []ticket.Ticket, faulty []Node, safety map[string]Safety, hints Hints) []Node {
 	covered := map[string]bool{}
-	all := o.listTickets()
 	for _, t := range all {
 		covered[t.Node] = t.OnlyInRack
 	}

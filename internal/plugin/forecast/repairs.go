@@ -49,7 +49,7 @@ type Request struct {
 	Message    string `json:"message,omitempty"`
 	// Jobs has the protected pods that it would wait for, as NAMESPACE/NAME.
 	Jobs []string `json:"jobs,omitempty"`
-	// WaitsForAllPods is true if it lets jobs finish, and no selector shows which pods they are. A Deployment's pod is no job.
+	// WaitsForAllPods is true if it lets all pods finish that may be jobs. A Deployment's pod is no job.
 	WaitsForAllPods bool `json:"waitsForAllPods,omitempty"`
 }
 
@@ -102,9 +102,8 @@ type shownRequest struct {
 func (r *repairRun) request(m *fettlev1alpha1.Maintenance, forecast *Request) {
 	*forecast = Request{Node: m.Spec.NodeName, Reason: m.Spec.Reason, Steps: fleet.Steps(&m.Spec)}
 	if forecast.Steps[0] != fettlev1alpha1.StepQuarantine || m.Spec.WhenIdle { // a quarantine starts without a drain
-		selector := view.ProtectedFor(m, r.view.Snapshot.Protected)
 		forecast.Jobs = r.view.JobsOf(r.view.Snapshot.RulesFor(m, false)).ByNode[m.Spec.NodeName]
-		forecast.WaitsForAllPods = selector == nil && maintenance.FinishesJobs(m)
+		forecast.WaitsForAllPods = view.WaitsForPossibleJobs(m)
 	}
 	if m.Spec.Repair != nil {
 		forecast.Rule = m.Spec.Repair.Rule
@@ -169,7 +168,7 @@ func (r *repairRun) addPolicy(out *RepairPolicy, file *fettlev1alpha1.RepairPoli
 	result := repair.Evaluate(running, r.state)
 	limits := repair.LimitsOf(&policy.Spec, int(result.Status.Nodes))
 	out.Name, out.Action, out.Notes = file.Name, actionOf(existing != nil, out.Changes), policyNotes(policy, &result.Status, len(result.Repairs))
-	out.Notes = append(out.Notes, r.drainNotes(policy, result.Status.Quarantined)...)
+	out.Notes = append(out.Notes, drainNotes(policy, result.Status.Quarantined)...)
 	if ended > 0 {
 		out.Notes = append(out.Notes, "the change cancels "+fleet.Count(ended, "requested repair")+"; those that it requests again are listed")
 	}
@@ -181,10 +180,10 @@ func (r *repairRun) addPolicy(out *RepairPolicy, file *fettlev1alpha1.RepairPoli
 	}
 }
 
-// drainNotes describes what finishJobs and quarantine.drain do to pods, which depends on the FleetPolicy too.
-func (r *repairRun) drainNotes(policy *fettlev1alpha1.RepairPolicy, quarantined int32) (notes []string) {
-	const unset = "neither this policy nor the FleetPolicy sets podNonInterruptLabels, so "
-	selector := cmp.Or(eviction.OwnJobs(policy.Spec.PodNonInterruptLabels), r.view.Snapshot.Protected)
+// drainNotes describes what finishJobs and quarantine.drain do to pods, which depends on the policy's selector.
+func drainNotes(policy *fettlev1alpha1.RepairPolicy, quarantined int32) (notes []string) {
+	const unset = "this policy sets no podNonInterruptLabels, so "
+	selector := eviction.OwnJobs(policy.Spec.PodNonInterruptLabels)
 	switch {
 	case !slices.ContainsFunc(policy.Spec.Rules, func(rule fettlev1alpha1.RepairRule) bool { return rule.FinishJobs }):
 	case selector == nil:

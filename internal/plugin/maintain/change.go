@@ -18,6 +18,8 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+	"github.com/fettle-dev/fettle/internal/decide/planner"
+	"github.com/fettle-dev/fettle/internal/decide/repair"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/operate"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
@@ -34,6 +36,8 @@ type changeVerb struct {
 	// pick returns those Maintenances of one node that the command applies to.
 	pick func(history []*fettlev1alpha1.Maintenance) []*fettlev1alpha1.Maintenance
 	edit func(*fettlev1alpha1.Maintenance) edit
+	// byName replaces pick and edit if the user has named each node or Maintenance. It may be nil.
+	byName *namedVerb
 	// review returns what the user must know about the nodes before confirming. It may be nil.
 	review func(ctx context.Context, s *session.Session, nodes []string, force bool) []string
 	// endsFaults is true if the command also applies to remembered faults.
@@ -41,6 +45,12 @@ type changeVerb struct {
 	// forceFlag is the name of the flag that skips the verification, if there is one.
 	forceFlag string
 	goal      goal
+}
+
+// namedVerb is the part of a changeVerb that differs for named objects.
+type namedVerb struct {
+	pick func(history []*fettlev1alpha1.Maintenance) []*fettlev1alpha1.Maintenance
+	edit func(*fettlev1alpha1.Maintenance) edit
 }
 
 var (
@@ -77,11 +87,14 @@ fault has ended and returned.`,
 		long: `Let repairs start that wait for approval. The approval covers all steps of the repair. Limits and windows still apply.
 
 A repair needs approval if its RepairPolicy has the mode Approve. In any mode, it does if a rollout has failed on the
-node, or if someone else cordoned the node before its fault began. That cordon stays after the repair.`,
+node, or if someone else cordoned the node before its fault began. That cordon stays after the repair.
+
+If you name a node or a Maintenance of an incident, its repair or quarantine no longer waits for the others, and may
+evict its jobs. --all, a selector and a pattern do not end an incident. A storm keeps its jobs in any case.`,
 		example: `  kubectl fettle repairs approve gpu-17 --wait
   kubectl fettle repairs approve --all --dry-run`,
 		object: "waiting repair", pick: approvable, goal: succeeded,
-		edit: func(*fettlev1alpha1.Maintenance) edit { return edit{map[string]any{"approved": true}, "approved"} },
+		edit: approveEdit, byName: &namedVerb{approvableByName, approveByNameEdit},
 	}
 )
 
@@ -102,6 +115,31 @@ func approvable(history []*fettlev1alpha1.Maintenance) []*fettlev1alpha1.Mainten
 	return fleet.Where(history, func(m *fettlev1alpha1.Maintenance) bool {
 		return m.Spec.Repair != nil && !m.Finished() && (!m.Active() || m.Spec.Approved)
 	})
+}
+
+func approveEdit(*fettlev1alpha1.Maintenance) edit {
+	return edit{spec: map[string]any{"approved": true}, result: "approved"}
+}
+
+// approvableByName adds the repairs and quarantines whose incident keeps their pods.
+func approvableByName(history []*fettlev1alpha1.Maintenance) []*fettlev1alpha1.Maintenance {
+	others := approvable(history)
+	return fleet.Where(history, func(m *fettlev1alpha1.Maintenance) bool { return awaitsIncident(m) || slices.Contains(others, m) })
+}
+
+// approveByNameEdit also ends the incident for a repair, even if that waits for the approval first.
+func approveByNameEdit(m *fettlev1alpha1.Maintenance) edit {
+	e := approveEdit(m)
+	if !repair.IncidentOf(m).Since.IsZero() {
+		e.annotations = map[string]string{fettlev1alpha1.ResumedAnnotation: "true"}
+		e.result += "; its incident no longer keeps the jobs of this node"
+	}
+	return e
+}
+
+func awaitsIncident(m *fettlev1alpha1.Maintenance) bool {
+	w := m.Status.WaitingFor
+	return fleet.IsOpen(m) && w != nil && w.Reason == string(planner.SharedCause)
 }
 
 // change is one run of a changeVerb.
@@ -139,6 +177,11 @@ func (ch *change) run(ctx context.Context, s *session.Session) error {
 	nodes, err := ch.nodes(ctx, c)
 	if err != nil {
 		return err
+	}
+	isNamed := func(node string) bool { return slices.Contains(ch.patterns, node) }
+	if ch.byName != nil && !ch.all && !slices.ContainsFunc(nodes, func(node string) bool { return !isNamed(node) }) {
+		ch.pick = ch.byName.pick
+		ch.edit = ch.byName.edit
 	}
 	picked, others, err := ch.find(ctx, c, nodes)
 	if err != nil {

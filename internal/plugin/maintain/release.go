@@ -16,17 +16,18 @@ import (
 
 // edit is a change of a Maintenance.
 type edit struct {
-	spec map[string]any
+	spec        map[string]any
+	annotations map[string]string
 	// result is printed after the name of the Maintenance.
 	result string
 }
 
 func forcedEdit(result string) edit {
-	return edit{map[string]any{"released": true, "cancelled": true}, result + " without verification"}
+	return edit{spec: map[string]any{"released": true, "cancelled": true}, result: result + " without verification"}
 }
 
 func releaseEdit(m *fettlev1alpha1.Maintenance) edit {
-	e := edit{map[string]any{}, "released"}
+	e := edit{spec: map[string]any{}, result: "released"}
 	if !m.Spec.Cancelled {
 		e.spec["released"] = true
 	}
@@ -39,9 +40,9 @@ func releaseEdit(m *fettlev1alpha1.Maintenance) edit {
 
 func cancelEdit(m *fettlev1alpha1.Maintenance) edit {
 	if m.Spec.Released && !m.Spec.Cancelled && m.Active() {
-		return edit{map[string]any{}, "is already released, and continues; to end it without verification, add --no-verify"}
+		return edit{spec: map[string]any{}, result: "is already released, and continues; to end it without verification, add --no-verify"}
 	}
-	return edit{map[string]any{"cancelled": true}, "cancelled"}
+	return edit{spec: map[string]any{"cancelled": true}, result: "cancelled"}
 }
 
 // reviewRelease warns of parts that have failed elsewhere, and returns a sentence for each node that still has a fault. The

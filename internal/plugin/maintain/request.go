@@ -192,7 +192,7 @@ func (r *request) submit(ctx context.Context, t *tracker, m *fettlev1alpha1.Main
 			continue
 		}
 		if spec, result := r.changesTo(earlier); len(spec) > 0 {
-			return t.patch(ctx, earlier, "", edit{spec, result}, "")
+			return t.patch(ctx, earlier, "", edit{spec: spec, result: result}, "")
 		}
 		t.add(earlier, "exists already")
 		return nil

@@ -26,8 +26,9 @@ switch off, the host, the fault with its kernel log, what was tried, earlier fau
 The evidence is saved in the Maintenance before the first step, so the node can be dead or deleted. Without saved
 evidence, the ticket has the agent's last report. For the ticket of an earlier fault, name its Maintenance.
 
-Without an argument, it lists the quarantined nodes and those that have been dead for 30 minutes, the longest wait
-first. -o json then has all their tickets.
+Without an argument, it lists the quarantined nodes, those that have been dead for 30 minutes, and those with a fault
+that has lasted 30 minutes, unless its repair runs or waits only for a slot or for jobs. The longest wait comes first.
+-o json then has all their tickets.
 
 With disruption.wholeRacks in the FleetPolicy, the nodes of a rack that have failed together share one ticket. Name any
 of them to print it. In JSON, it has the key "rack", and rack.nodes has the details of each node.`,

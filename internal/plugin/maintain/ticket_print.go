@@ -20,11 +20,13 @@ import (
 const maxListedParts = 2
 
 func printTickets(s *session.Session, list fleet.TicketList) {
+	if len(list.Tickets) == 0 {
+		fmt.Fprintln(s.Out, "No node has a ticket.")
+		return
+	}
 	table := session.NewColumns(wide(s, []string{"NODE", "AGE", "WAITS FOR", "SAFE TO SWITCH OFF", "FAULT", "PART"}, "SYSTEM SERIAL", "PROVIDER ID")...)
-	var nodes []string
 	for i := range list.Tickets {
 		t := &list.Tickets[i]
-		nodes = append(nodes, t.Node)
 		if r := t.Rack; r != nil {
 			table.Add(fmt.Sprintf("%s and %d more", t.Node, len(r.Nodes)-1), fleet.Age(t.WaitsSince(), t.Time), t.WaitsFor, r.CountSafe(),
 				commaList(r.Reasons...), "rack "+r.Name, "", "")
@@ -34,17 +36,11 @@ func printTickets(s *session.Session, list fleet.TicketList) {
 		table.Add(t.Node, fleet.Age(t.WaitsSince(), t.Time), t.WaitsFor, t.SafeToSwitchOff.Word(), commaList(faults...),
 			session.Some(faulty, maxListedParts), t.System.Serial, t.ProviderID)
 	}
-	if len(nodes) == 0 {
-		fmt.Fprintln(s.Out, "No node is quarantined or dead.")
-	} else {
-		s.PrintColumns(table)
+	s.PrintColumns(table)
+	if open := list.OpenNodes(); len(open) > 0 {
+		fmt.Fprintf(s.Out, "\nStill open to new jobs: %s.\n", session.Some(open, maxNames))
 	}
-	if len(list.NotQuarantined) > 0 {
-		fmt.Fprintf(s.Out, "\nNot quarantined, but with a hardware fault: %s.\n", session.Some(list.NotQuarantined, maxNames))
-	}
-	if nodes = append(nodes, list.NotQuarantined...); len(nodes) > 0 {
-		fmt.Fprintf(s.Out, "\nTo print a ticket, run: %s\n", s.Hints().Plugin("ticket", nodes[0]))
-	}
+	fmt.Fprintf(s.Out, "\nTo print a ticket, run: %s\n", s.Hints().Plugin("ticket", list.Tickets[0].Node))
 }
 
 // openWork names the faults and the parts that a listed node waits for.
@@ -171,6 +167,9 @@ func (p ticketPrinter) printTasks() {
 		if len(p.Tasks) > 1 {
 			fmt.Fprintln(p.s.Out)
 		}
+	}
+	if p.Open && len(p.Tasks) > 0 {
+		p.field("Open", "yes; the node still takes new jobs")
 	}
 	p.field("Safe to switch off", p.SafeToSwitchOff.Word())
 	p.field("  Detail", maintenance.SwitchOffCause(p.SafeToSwitchOff.Message))
@@ -408,6 +407,9 @@ func (p ticketPrinter) printNextStep() {
 	p.command("If it is a false alarm, the person on call can run:", p.SilenceCommands...)
 	if !p.DeadSince.IsZero() {
 		p.heading("The ticket ends when the node reports again.")
+	}
+	if !p.FaultySince.IsZero() {
+		p.heading("The ticket ends when the fault does, or when a repair starts.")
 	}
 }
 

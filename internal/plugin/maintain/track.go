@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -123,8 +124,12 @@ func (t *tracker) patch(ctx context.Context, m *fettlev1alpha1.Maintenance, vers
 	if version != "" {
 		metadata["resourceVersion"] = version
 	}
+	annotations := maps.Collect(maps.All(e.annotations))
 	if note != "" {
-		metadata["annotations"] = map[string]string{fleet.NoteAnnotation: note}
+		annotations[fleet.NoteAnnotation] = note
+	}
+	if len(annotations) > 0 {
+		metadata["annotations"] = annotations
 	}
 	patch, err := json.Marshal(map[string]any{"metadata": metadata, "spec": e.spec})
 	if err != nil {
@@ -134,7 +139,7 @@ func (t *tracker) patch(ctx context.Context, m *fettlev1alpha1.Maintenance, vers
 	if err := t.writer().Patch(ctx, patched, client.RawPatch(types.MergePatchType, patch), operate.FieldOwner, client.FieldValidation(metav1.FieldValidationStrict)); err != nil {
 		return err
 	}
-	if patched.Generation == m.Generation {
+	if patched.Generation == m.Generation && maintenance.IsResumed(patched) == maintenance.IsResumed(m) {
 		e.result += " (no change)"
 	}
 	t.add(patched, e.result)

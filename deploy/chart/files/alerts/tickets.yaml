@@ -16,7 +16,7 @@ groups:
         annotations:
           summary: A node waits for a technician
           description: >-
-            Node {{ $labels.node }} is out of service{{ with .Labels.rack }} with others of rack {{ . }}{{ end }}: {{ $labels.reason }}{{ with .Labels.part }} on {{ . }}{{ end }}.
+            Node {{ $labels.node }} needs a person{{ with .Labels.rack }} with others of rack {{ . }}{{ end }}: {{ $labels.reason }}{{ with .Labels.part }} on {{ . }}{{ end }}.
             Run: kubectl fettle ticket {{ $labels.node }}
           runbook_url: https://github.com/fettle-dev/fettle/blob/main/docs/operations/runbooks.md#fettleticket
       - alert: FettleTicketsOmitted

@@ -1,0 +1,86 @@
+package ticket
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+	"github.com/fettle-dev/fettle/internal/decide/planner"
+	"github.com/fettle-dev/fettle/internal/decide/repair"
+	"github.com/fettle-dev/fettle/internal/decide/view"
+	"github.com/fettle-dev/fettle/internal/reasons"
+	"github.com/fettle-dev/fettle/internal/reasons/builtin"
+)
+
+// LongWait is how long a repair may wait for jobs that may never end before a person is asked.
+const LongWait = 24 * time.Hour
+
+// Lasting returns the faults of a node that have lasted view.TicketAfter, and that no repair attends to. The oldest comes first. The
+// result does not depend on a rule, a policy or its mode, and is not stored.
+func Lasting(h maintenance.Health, history []*fettlev1alpha1.Maintenance, now time.Time) (faults []fettlev1alpha1.HostCheck) {
+	if slices.ContainsFunc(history, (*fettlev1alpha1.Maintenance).Quarantines) { // its ticket has all faults
+		return nil
+	}
+	for _, c := range h.Checks {
+		due := c.Since.Add(view.TicketAfter)
+		if now.Before(due) || !needsPerson(h, c) || view.WasTakenOut(h.Node, history, due, now) {
+			continue
+		}
+		if !slices.ContainsFunc(history, func(m *fettlev1alpha1.Maintenance) bool { return isAbout(m, h, c) && proceeds(m, now) }) {
+			faults = append(faults, c)
+		}
+	}
+	slices.SortStableFunc(faults, func(a, b fettlev1alpha1.HostCheck) int { return a.Since.Compare(b.Since.Time) })
+	return faults
+}
+
+// needsPerson reports whether a fault is one of the hardware, or keeps the node or its GPUs from jobs. A node that has never offered
+// GPUs may only be waiting for its driver.
+func needsPerson(h maintenance.Health, c fettlev1alpha1.HostCheck) bool {
+	reason := builtin.Reason(c.Reason)
+	awaitsDriver := reason.Driver == reasons.DriverStarting || reason.Driver == reasons.DriverAbsent
+	closes := builtin.ClassOf(c).OfHardware() || builtin.ClosingCondition(c) != ""
+	if closes && !awaitsDriver {
+		return true
+	}
+	stopsGPUs := closes || reason.WithholdsGPUs || c.Condition == fettlev1alpha1.ConditionGPUReady && builtin.StopsJobs(c)
+	return stopsGPUs && (planner.OffersGPUs(h.Node, h.Host) || planner.HasWithdrawnGPUs(h.Node, h.Host))
+}
+
+// isAbout reports whether an unfinished repair is for a fault, or ends soon enough to delay it. Several checks report one broken part.
+func isAbout(m *fettlev1alpha1.Maintenance, h maintenance.Health, c fettlev1alpha1.HostCheck) bool {
+	if m.Spec.Repair == nil || m.Finished() {
+		return false
+	}
+	h.Checks = []fettlev1alpha1.HostCheck{c}
+	allowed := planner.RankOf(true, builtin.ClassOf(c) == reasons.NeedsService)
+	return m.Active() || maintenance.RankOf(m) <= allowed || h.Match(m.Spec.Repair.When) != nil
+}
+
+var (
+	// slotWaits end with other work.
+	slotWaits = []planner.Reason{
+		planner.MaxActive, planner.MaxPerHour, planner.BudgetSpent, planner.OtherDomain, planner.WaitingForRack, planner.Restoring,
+		planner.ControlPlaneBusy, planner.RolloutInProgress, planner.MaintenanceOpen,
+	}
+	// stops interrupt a repair that has started.
+	stops = []planner.Reason{planner.PolicyPaused, planner.PolicyHalted, planner.Halted, planner.FleetPaused, planner.FleetStopped}
+)
+
+// proceeds reports whether an unfinished repair runs, or waits only for a slot or for jobs.
+func proceeds(m *fettlev1alpha1.Maintenance, now time.Time) bool {
+	reason := planner.Reason(cmp.Or(m.Status.WaitingFor, &fettlev1alpha1.WaitingFor{}).Reason)
+	switch {
+	case reason.KeepsJobs(): // the job of a broken node may hang
+		return false
+	case m.Active():
+		return !slices.Contains(stops, reason)
+	case reason == planner.NonInterruptPodsRunning: // a node that stays open may never become idle
+		return !m.Spec.WhenIdle || now.Sub(m.CreationTimestamp.Time) < LongWait
+	case reason == planner.MaxPerHour: // the repairs of an incident have that limit only without a cure
+		return repair.IncidentOf(m).Since.IsZero()
+	}
+	return reason == "" || slices.Contains(slotWaits, reason)
+}
