@@ -31,11 +31,11 @@ func admitIdleFirst(f Fleet) Decision {
 
 func admit(f Fleet, requests idleFirst) Decision {
 	nodes := len(f.Nodes)
-	a := admitter{fleet: &f, barred: make([]Wait, nodes), all: newUsage(&f), drained: newUsage(&f), budgeted: make([]bool, nodes), kept: make([]bool, nodes), repairing: map[int]bool{}}
+	a := admitter{fleet: &f, barred: make([]Wait, nodes), all: newUsage(&f), drained: newUsage(&f), budgeted: make([]bool, nodes), kept: make([]bool, nodes), repairing: map[int]bool{}, repairs: map[int]string{}}
 	d := Decision{Outcomes: make([]Outcome, len(f.Rollouts)), Parked: map[int]Wait{}, RackCordons: map[int]racks.Cordon{}}
 	a.surveyRacks(&d)
 	a.countUnavailable()
-	releaseForStorms(&f, &d)
+	a.releaseParked(&d)
 	a.admitRequests(&d, requests)
 	for _, i := range a.rolloutOrder() {
 		d.Outcomes[i] = a.planRollout(&f.Rollouts[i])
@@ -53,6 +53,8 @@ type admitter struct {
 	// that blocks later ones on all nodes.
 	barred           []Wait
 	barredEverywhere Wait
+	// repairs holds, by node, the urgent repair that waits for its admission.
+	repairs map[int]string
 	// all counts against planned work. drained leaves out parked nodes.
 	all, drained usage
 	// budgeted flags the nodes that a disruptive rollout is known to have admitted. They have already passed the budget
@@ -142,7 +144,17 @@ func (a *admitter) waitReason(r *Rollout, p *compartmentState, m *Member) Wait {
 	case a.barred[m.Node] != Wait{}:
 		return a.barred[m.Node]
 	}
-	return a.checkGuards(beforeQueue, a.candidateOf(r, p, m))
+	return cmp.Or(a.repairWait(m), a.checkGuards(beforeQueue, a.candidateOf(r, p, m)))
+}
+
+// repairWait returns the wait of a member whose node belongs to a repair that has not started. The rollout's reboot would otherwise
+// bypass its approval.
+func (a *admitter) repairWait(m *Member) Wait {
+	n := &a.fleet.Nodes[m.Node]
+	if m.MayFix || n.New {
+		return Wait{}
+	}
+	return cmp.Or(waitFor(MaintenanceOpen, a.repairs[m.Node]), waitFor(NeedsRepair, n.NeedsRepair))
 }
 
 // candidateOf returns a member as the guards see it. The gate does not interrupt a batch that has started.

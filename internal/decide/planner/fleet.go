@@ -73,6 +73,8 @@ type Node struct {
 	Fatal bool
 	// AwaitsRepair is true if a repair that waits for its admission has cordoned the node. It still runs its pods.
 	AwaitsRepair bool
+	// NeedsRepair names the rule that matches a fault of the node's hardware, or is empty. It does not wait for a Maintenance.
+	NeedsRepair string
 	// Faulty is true if the node is out for a fault of its own, and GPUPool is the result of spread.InGPUPool. Both are set only with
 	// Budget.SoundOnly.
 	Faulty, GPUPool bool
@@ -173,6 +175,8 @@ type Member struct {
 	Unverified bool
 	// Touched is true if a stage may have changed the node, and it has not passed the health gate or is harmed.
 	Touched bool
+	// MayFix is true if the work can undo or correct what the same NodeWright has done to the node.
+	MayFix bool
 	// Drained is true if the node's admission permits an interrupt.
 	Drained bool
 	// Busy is true if the node or its rack runs pods that the rollout protects. In a rack, HasJobs is true if the node itself may.
@@ -309,6 +313,8 @@ const (
 	OtherController Reason = "OtherController"
 	// MaintenanceOpen means that a Maintenance has the node or waits for it.
 	MaintenanceOpen Reason = "MaintenanceOpen"
+	// NeedsRepair means that a rule of a RepairPolicy matches a fault of the node's hardware.
+	NeedsRepair Reason = "NeedsRepair"
 	// RolloutInProgress means that a rollout works on the node.
 	RolloutInProgress Reason = "RolloutInProgress"
 	// RolloutFailed means that a rollout has failed on the node, so a repair needs approval.

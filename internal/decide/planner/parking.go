@@ -76,13 +76,16 @@ func (q *requestQueue) overtakes(r *Request) bool {
 	return p.Waits() && p.Yields && !decided && r.rank() < parked
 }
 
-// releaseForStorms returns the parked nodes of the rollouts that wait for a storm.
-func releaseForStorms(f *Fleet, d *Decision) {
-	for i := range f.Rollouts {
-		r := &f.Rollouts[i]
-		for j := 0; r.Storm != (Wait{}) && j < len(r.Members); j++ {
+// releaseParked returns the parked nodes of the rollouts that wait for a storm, and those that have come to need a repair.
+func (a *admitter) releaseParked(d *Decision) {
+	for i := range a.fleet.Rollouts {
+		r := &a.fleet.Rollouts[i]
+		for j := range r.Members {
 			m := &r.Members[j]
-			if n := &f.Nodes[m.Node]; m.State == Working && n.Parking.Yields && n.Parking.Kind == DisruptiveRollout && !n.New {
+			n := &a.fleet.Nodes[m.Node]
+			canRelease := m.State == Working && n.Parking.Yields && n.Parking.Kind == DisruptiveRollout
+			mustWait := r.Storm != Wait{} || n.NeedsRepair != "" && !m.MayFix
+			if canRelease && mustWait && !n.New {
 				d.Parked[m.Node] = Wait{Reason: PlaceTaken}
 			}
 		}

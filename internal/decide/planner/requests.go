@@ -120,7 +120,11 @@ func (a *admitter) admitRequests(d *Decision, order idleFirst) {
 	var waiting []int
 	for i := range requests {
 		r := &requests[i]
-		if r.Active || !r.WhenIdle && !r.Wait.Reason.YieldsToRollouts() {
+		switch yields := r.WhenIdle || r.Wait.Reason.YieldsToRollouts(); {
+		case !r.Active && yields:
+		case !r.Active && r.Kind == UrgentRepair:
+			a.repairs[r.Node] = r.Name
+		default:
 			a.barred[r.Node] = Wait{MaintenanceOpen, r.Name}
 		}
 		if r.Active {
@@ -213,6 +217,7 @@ func (q *requestQueue) admitQuarantine(r *Request, c candidate) Wait {
 	}
 	if wait == (Wait{}) {
 		q.active[r.Node] = cmp.Or(q.active[r.Node], r)
+		q.barred[r.Node] = Wait{MaintenanceOpen, r.Name}
 		q.take(r.Node, disrupted)
 		q.useQuotas(r)
 	}

@@ -152,6 +152,7 @@ var waitMessages = map[Reason]string{
 	WindowClosed:            "planned work may not start now:",
 	OtherController:         "another controller works on the node:",
 	MaintenanceOpen:         "the node has an open Maintenance:",
+	NeedsRepair:             "the node has a hardware fault, and is left to the repair rule",
 	RolloutInProgress:       "a rollout works on the node:",
 	RolloutFailed:           "the repair needs approval, because it could hide that a rollout has failed on the node:",
 	Approval:                "the repair needs approval" + reasons.Plugin.Run("to give it", "repairs approve").Clause(),

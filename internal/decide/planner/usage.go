@@ -40,9 +40,13 @@ const (
 	rollingOut
 )
 
-// isExempt reports whether a node neither needs nor spends the budget. Only the budget limits a rollout that multiplies nodes.
+// isExempt reports whether a node neither needs nor spends the budget. A fault must not let a rollout reach more nodes, and only the
+// budget limits one that multiplies nodes.
 func (n *Node) isExempt(inRollout bool) bool {
-	return n.Faulty && !n.InStorm || n.NeverServed && (!inRollout || !n.Multiplies)
+	if inRollout {
+		return n.NeverServed && !n.Multiplies
+	}
+	return n.NeverServed || n.Faulty && !n.InStorm
 }
 
 func (u *usage) add(index int, n *Node, as impact) {

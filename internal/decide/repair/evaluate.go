@@ -88,6 +88,8 @@ type Result struct {
 	storms []*storm
 	// matched has the faults of each urgent rule on each node.
 	matched map[ruleOnNode][]*occurrence
+	// claimed has, by node name, a rule that matches a fault of its hardware.
+	claimed map[string]int
 }
 
 // IsDryRun reports whether a policy creates no repairs.
@@ -103,7 +105,7 @@ func ruleIndex(p *fettlev1alpha1.RepairPolicy, name string) int {
 func Evaluate(policy *fettlev1alpha1.RepairPolicy, f Fleet) *Result {
 	e := &evaluation{Fleet: f, occurrences: map[harm.Fault][]*occurrence{}, rackOf: map[string]string{}, rackSizes: map[string]int{}, Result: &Result{
 		Deferred: map[string]time.Time{}, policy: policy, selects: Selector(&policy.Spec),
-		rates: map[rate]*planner.Quota{}, matched: map[ruleOnNode][]*occurrence{},
+		rates: map[rate]*planner.Quota{}, matched: map[ruleOnNode][]*occurrence{}, claimed: map[string]int{},
 		pools: map[bool]pool{false: {closed: spread.Tally{}}, true: {closed: spread.Tally{}}},
 	}}
 	e.Status = fettlev1alpha1.RepairPolicyStatus{ObservedGeneration: policy.Generation}

@@ -8,6 +8,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/record"
+	"github.com/fettle-dev/fettle/internal/reasons/builtin"
 )
 
 // match counts the selected nodes and those that each rule matches. It returns the nodes that need a repair, sorted by name.
@@ -62,6 +63,9 @@ func (e *evaluation) matchNode(n *Node) faultyNode {
 		if len(found) == 0 {
 			continue
 		}
+		if _, claimed := e.claimed[n.Node.Name]; !claimed && !rules[r].WhenIdle && isOfHardware(n, found) {
+			e.claimed[n.Node.Name] = r
+		}
 		if *into == nil {
 			*into = make([]*maintenance.Fault, len(rules))
 		}
@@ -79,6 +83,14 @@ func (e *evaluation) matchNode(n *Node) faultyNode {
 		return faultyNode{n, faults, false}
 	}
 	return faultyNode{}
+}
+
+// isOfHardware reports whether any of a node's faults is one of its hardware. A condition stands for all checks.
+func isOfHardware(n *Node, faults []maintenance.Fault) bool {
+	return slices.ContainsFunc(n.Checks, func(c fettlev1alpha1.HostCheck) bool {
+		matches := func(f maintenance.Fault) bool { return f.Trigger.Check == c.Check || f.Trigger.Condition != "" }
+		return builtin.ClassOf(c).OfHardware() && slices.ContainsFunc(faults, matches)
+	})
 }
 
 // matchBesideService returns the faults of a rule, apart from one whose jobs the repair of another rule lets finish.

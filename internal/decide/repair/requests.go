@@ -42,6 +42,9 @@ func (f Fleet) AddRequests(to *planner.Fleet, results map[string]*Result) (all [
 		node := &to.Nodes[at]
 		history := f.History[n.Node.Name]
 		node.Fatal = slices.ContainsFunc(n.Checks, func(c fettlev1alpha1.HostCheck) bool { return c.Status == planner.CheckFatal })
+		for _, result := range results {
+			node.NeedsRepair = max(node.NeedsRepair, result.ruleFor(n.Node.Name))
+		}
 		for _, m := range history {
 			node.Quarantined = node.Quarantined || m.Quarantines() || maintenance.IsWithProvider(m)
 			node.AwaitsRepair = node.AwaitsRepair || maintenance.WaitsClosed(m)
@@ -65,6 +68,15 @@ func (f Fleet) AddRequests(to *planner.Fleet, results map[string]*Result) (all [
 		}
 	}
 	return all
+}
+
+// ruleFor returns planner.Node.NeedsRepair. The node of a storm is probably sound, and a rollout may be the fix.
+func (r *Result) ruleFor(node string) string {
+	rule, claimed := r.claimed[node]
+	if !claimed || IsDryRun(r.policy) || r.isPaused(rule) || r.occurrenceOf(rule, node).storm != nil {
+		return ""
+	}
+	return r.policy.Name + "/" + r.policy.Spec.Rules[rule].Name
 }
 
 // requestBuilder is one call to AddRequests.

@@ -2,7 +2,6 @@ package view
 
 import (
 	"slices"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
@@ -42,7 +41,6 @@ func (c *Cluster) NarrowBudget(f *planner.Fleet, host func(node string) *fettlev
 		return
 	}
 	served := map[bool]int{}
-	faultSince := map[int]time.Time{}
 	for i, node := range c.Nodes {
 		n := &f.Nodes[i]
 		n.GPUPool = inGPUPool(node, host)
@@ -54,16 +52,12 @@ func (c *Cluster) NarrowBudget(f *planner.Fleet, host func(node string) *fettlev
 		}
 		h := Health(node, host(node.Name))
 		h.Unobserved = c.Unobserved
-		if since, faulty := c.ownFault(h, history(node.Name)); faulty && !n.StillAdmitted {
-			n.Faulty = true
-			faultSince[i] = since
-		}
+		n.Faulty = !n.StillAdmitted && c.hasOwnFault(h, history(node.Name))
 	}
 	for i := range f.Rollouts {
 		for j := range f.Rollouts[i].Members {
-			m := &f.Rollouts[i].Members[j]
-			if n := &f.Nodes[m.Node]; n.Faulty {
-				n.Faulty = m.State != planner.Failed && !m.Unverified && (m.State != planner.Working || m.Picked.After(faultSince[m.Node]))
+			if m := &f.Rollouts[i].Members[j]; m.State == planner.Failed || m.Unverified {
+				f.Nodes[m.Node].Faulty = false // the rollout may be the cause
 			}
 		}
 	}
@@ -75,17 +69,17 @@ func (c *Cluster) NarrowBudget(f *planner.Fleet, host func(node string) *fettlev
 	f.Budget.MaxInPool = map[bool]int{true: budget(c.Snapshot.Disruption, served[true]).Max, false: budget(c.Snapshot.Disruption, served[false]).Max}
 }
 
-// ownFault reports whether a node is closed by a fault or is dead with a ticket, and since when. That is not its own fault if a person
+// hasOwnFault reports whether a node is closed by a fault or is dead with a ticket. That is not its own fault if a person
 // or requested work had taken the node before, or if such work has failed it.
-func (c *Cluster) ownFault(h maintenance.Health, history []*fettlev1alpha1.Maintenance) (since time.Time, found bool) {
-	since, found = h.ClosedByFault(history)
+func (c *Cluster) hasOwnFault(h maintenance.Health, history []*fettlev1alpha1.Maintenance) bool {
+	since, found := h.ClosedByFault(history)
 	if at, dead := DeadTicketAt(h, history, c.Now); dead && !found && !c.before(at) {
 		since, found = h.SilentSince()
 	}
 	if !found || nodemeta.HadForeignCordon(h.Node, since, c.Now) {
-		return since, false
+		return false
 	}
-	return since, !slices.ContainsFunc(history, func(m *fettlev1alpha1.Maintenance) bool {
+	return !slices.ContainsFunc(history, func(m *fettlev1alpha1.Maintenance) bool {
 		start := m.Status.StartTime
 		return !maintenance.IsUrgentRepair(m) && maintenance.Cordons(m) && (m.Status.Harmed || start != nil && !start.After(since))
 	})

@@ -19,6 +19,16 @@ func (w *NodeWright) IsRolledBack() bool {
 	return w.Object.Annotations[RestoredAnnotation] == strconv.FormatInt(w.Object.Generation, 10)
 }
 
+// changesOwnWork reports whether a node has packages of this NodeWright that it now rolls back, removes or replaces with another version.
+func (w *NodeWright) changesOwnWork(s *planner.NodeSummary) bool {
+	for _, p := range s.Packages {
+		if p.Version != w.Object.Spec.Packages[p.Name].Version {
+			return true
+		}
+	}
+	return len(s.Packages) > 0 && (w.Deleting || w.IsRolledBack())
+}
+
 // rollsBackPossibleCause reports whether the wanted work undoes what a quarantined node got before its fault. history has the
 // node's Maintenances.
 func (w *NodeWright) rollsBackPossibleCause(in *planner.Input, history []*fettlev1alpha1.Maintenance) bool {
