@@ -3,6 +3,7 @@ package planner
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/fettle-dev/fettle/internal/decide/racks"
 )
@@ -13,25 +14,25 @@ import (
 // Requests choose first unless their node is busy, and then rollouts in priority order. Within a rollout, previously admitted nodes come first.
 // The others follow by their precedence, and then from oldest to newest.
 func Admit(f Fleet) Decision {
-	d := admitIdleFirst(f)
-	for _, node := range nextHandover(f, d) {
+	d := admitInTurn(f)
+	for _, node := range nextHandover(f, &d) {
 		d.Parked[node] = Wait{Reason: PlaceTaken}
 	}
 	return d
 }
 
-func admitIdleFirst(f Fleet) Decision {
+func admitIdleFirst(f Fleet, triedBy *time.Time) Decision {
 	if slices.ContainsFunc(f.Requests, func(r Request) bool { return r.Busy && !r.WhenIdle && !r.Kind.Urgent() }) {
-		if d := admit(f, idleFirst{idleWaits: true}); d.admitsIdleMember(&f) { // the busy requests get what is left in the next pass
+		if d := admit(f, idleFirst{idleWaits: true}, triedBy); d.admitsIdleMember(&f) { // the busy requests get what is left in the next pass
 			return d
 		}
 	}
-	return admit(f, idleFirst{})
+	return admit(f, idleFirst{}, triedBy)
 }
 
-func admit(f Fleet, requests idleFirst) Decision {
+func admit(f Fleet, requests idleFirst, triedBy *time.Time) Decision {
 	nodes := len(f.Nodes)
-	a := admitter{fleet: &f, barred: make([]Wait, nodes), all: newUsage(&f), drained: newUsage(&f), budgeted: make([]bool, nodes), kept: make([]bool, nodes), repairing: map[int]bool{}, repairs: map[int]string{}}
+	a := admitter{fleet: &f, triedBy: triedBy, barred: make([]Wait, nodes), all: newUsage(&f), drained: newUsage(&f), budgeted: make([]bool, nodes), kept: make([]bool, nodes), repairing: map[int]bool{}, repairs: map[int]string{}}
 	d := Decision{Outcomes: make([]Outcome, len(f.Rollouts)), Parked: map[int]Wait{}, RackCordons: map[int]racks.Cordon{}}
 	a.surveyRacks(&d)
 	a.countUnavailable()
@@ -49,6 +50,8 @@ func admit(f Fleet, requests idleFirst) Decision {
 // admitter holds the intermediate state of one call to Admit.
 type admitter struct {
 	fleet *Fleet
+	// triedBy, unless it is nil, makes the members wait whose Member.queuedAt is later.
+	triedBy *time.Time
 	// barred holds, for each node, the Maintenance or earlier rollout that blocks later ones on it. barredEverywhere is the rollout
 	// that blocks later ones on all nodes.
 	barred           []Wait
@@ -139,6 +142,8 @@ func (a *admitter) waitReason(r *Rollout, p *compartmentState, m *Member) Wait {
 	case m.Taint != "": // it may be that of an autoscaler
 		c := a.candidateOf(r, p, m)
 		return cmp.Or(otherController(a, c), foreignNotice(a, c), Wait{TaintNotTolerable, m.Taint})
+	case a.triedBy != nil && m.queuedAt().After(*a.triedBy):
+		return Wait{Reason: Turn}
 	case a.barredEverywhere != Wait{}:
 		return a.barredEverywhere
 	case a.barred[m.Node] != Wait{}:

@@ -9,6 +9,7 @@ import (
 
 // Fleet is the input of Admit.
 type Fleet struct {
+	Now   time.Time
 	Nodes []Node
 	// Rollouts may be in any order.
 	Rollouts []Rollout
@@ -187,8 +188,10 @@ type Member struct {
 	HasVersions bool
 	// JustReturned is true for FirstRackTime after the work on a node of a rack.
 	JustReturned bool
-	// Handover is whether a Busy member may leave its slot to an idle node.
+	// Handover is whether a Busy member may leave its slot to another node.
 	Handover Handover
+	// LastTry is as in NodeSummary.
+	LastTry Try
 	// Taint is an untolerated taint that blocks admission, or empty.
 	Taint string
 	// Unable is the reason that the node cannot start any work, or zero.
@@ -226,6 +229,8 @@ type Decision struct {
 	Unavailable, UnavailableRacks int
 	// RackCordons has what their racks require of nodes, by node index.
 	RackCordons map[int]racks.Cordon
+	// Due is when the decision may change without any event, or zero.
+	Due time.Time
 }
 
 // BlockedByBudget returns the indexes of the rollouts that wait for the cluster-wide budget.

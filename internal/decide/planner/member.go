@@ -20,6 +20,7 @@ func MemberOf(s NodeSummary, node, compartment int, name, taint string) Member {
 	m := Member{Node: node, Compartment: compartment, State: s.State, Released: s.Released, Picked: s.Picked, Taint: taint, Unable: s.Unable}
 	m.Drained = s.Drained
 	m.Touched = s.Touched
+	m.LastTry = s.LastTry
 	m.Preparing = s.Phase == PhaseAdmitted || s.State == Idle
 	m.Unverified = s.State == Idle && len(s.Baseline) > 0 && !s.Skipped()
 	if s.Compartment == name {

@@ -37,12 +37,14 @@ type precedence struct {
 	available bool
 	// busy is true if the work would wait for protected pods.
 	busy bool
+	// queuedAt is the result of Member.queuedAt.
+	queuedAt time.Time
 	// domainStarted is when the same work last started in the node's domain, or zero.
 	domainStarted time.Time
 }
 
 func (p precedence) compare(other precedence) int {
-	return cmp.Or(falseFirst(p.available, other.available), falseFirst(p.busy, other.busy), other.domainStarted.Compare(p.domainStarted))
+	return cmp.Or(falseFirst(p.available, other.available), falseFirst(p.busy, other.busy), p.queuedAt.Compare(other.queuedAt), other.domainStarted.Compare(p.domainStarted))
 }
 
 func falseFirst(a, b bool) int { return cmp.Compare(rank(a), rank(b)) }
@@ -78,6 +80,11 @@ func (a *admitter) sortMembers(r *Rollout, members []int) {
 			}
 		}
 	}
+	precedenceOf := func(m *Member) precedence {
+		p := a.precedenceOf(m.Node, m.Busy, started[a.fleet.Nodes[m.Node].Domain])
+		p.queuedAt = m.queuedAt()
+		return p
+	}
 	slices.SortFunc(members, func(x, y int) int {
 		one := &r.Members[x]
 		other := &r.Members[y]
@@ -87,7 +94,7 @@ func (a *admitter) sortMembers(r *Rollout, members []int) {
 		n := &a.fleet.Nodes[one.Node]
 		m := &a.fleet.Nodes[other.Node]
 		return cmp.Or(
-			a.precedenceOf(one.Node, one.Busy, started[n.Domain]).compare(a.precedenceOf(other.Node, other.Busy, started[m.Domain])),
+			precedenceOf(one).compare(precedenceOf(other)),
 			cmp.Compare(one.Compartment, other.Compartment), n.Created.Compare(m.Created), cmp.Compare(n.Name, m.Name),
 		)
 	})
@@ -126,9 +133,14 @@ func (f *idleFirst) apply(c candidate, busy bool, guards Wait) Wait {
 
 // admitsIdleMember reports whether a disruptive rollout starts on a node without protected pods.
 func (d Decision) admitsIdleMember(f *Fleet) bool {
+	return d.admits(f, func(m *Member) bool { return !m.Busy })
+}
+
+// admits reports whether a disruptive rollout starts on a member that matches.
+func (d Decision) admits(f *Fleet, matches func(*Member) bool) bool {
 	for i := range d.Outcomes {
 		r := &f.Rollouts[i]
-		if r.Disrupts && slices.ContainsFunc(d.Outcomes[i].Admitted, func(a Admitted) bool { return !r.Members[a.Member].Busy }) {
+		if r.Disrupts && slices.ContainsFunc(d.Outcomes[i].Admitted, func(a Admitted) bool { return matches(&r.Members[a.Member]) }) {
 			return true
 		}
 	}

@@ -120,6 +120,8 @@ type NodeSummary struct {
 	Compartment string
 	Batch       int
 	Picked      time.Time
+	// LastTry is the admission for the wanted work if that is open or was withdrawn, and otherwise zero.
+	LastTry Try
 	// Returned is when the node passed the health gate, or zero. KnownFaults are then those of its admission.
 	Returned    time.Time
 	KnownFaults []fettlev1alpha1.KnownFault

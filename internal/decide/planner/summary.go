@@ -66,6 +66,7 @@ func (n *nodeView) summarize(m nextAction) NodeSummary {
 	}
 	s.Abandoned = n.Wanted == nil && m.phase == PhaseFailed
 	s.Packages, s.Unable, s.Silent = n.packages(), n.unable(), n.AgentSilent
+	s.LastTry = n.lastTry()
 	if a := n.admission; a != nil && s.State != Idle && n.belongsToBatch() {
 		s.Compartment, s.Batch, s.Picked = a.Compartment, int(a.Batch), a.Picked.Time
 		s.UnreadyBefore = unreadyBefore(a)
@@ -75,6 +76,16 @@ func (n *nodeView) summarize(m nextAction) NodeSummary {
 		}
 	}
 	return s
+}
+
+func (n *nodeView) lastTry() Try {
+	if n.admission == nil || n.obsolete() || n.Planned.Revision != n.Wanted.Revision {
+		return Try{}
+	}
+	if !n.open && n.admission.Outcome != fettlev1alpha1.AdmissionWithdrawn {
+		return Try{}
+	}
+	return Try{Began: n.admission.Picked.Time, Expires: n.admission.NotAfter.Time}
 }
 
 // status returns the user-visible status of the node.

@@ -58,7 +58,7 @@ func (c *Cluster) DueAt(t time.Time) {
 func (c *Cluster) Fleet(stillAdmitted func(*corev1.Node) bool) planner.Fleet {
 	policy := c.Snapshot.Disruption
 	windows := c.Snapshot.Calendar.At(c.Now)
-	f := planner.Fleet{Stop: c.Stop, Pause: c.Snapshot.Pause, Budget: budget(policy, countServed(c.Nodes)), Nodes: make([]planner.Node, len(c.Nodes))}
+	f := planner.Fleet{Now: c.Now, Stop: c.Stop, Pause: c.Snapshot.Pause, Budget: budget(policy, countServed(c.Nodes)), Nodes: make([]planner.Node, len(c.Nodes))}
 	for i, n := range c.Nodes {
 		lease, expires := c.ForeignLease(n.Name, c.Now)
 		c.DueAt(expires)

@@ -167,7 +167,7 @@ func sameState(a, b planner.NodeSummary) bool {
 	return a.State == b.State && a.Phase == b.Phase && a.Status == b.Status && a.Reason == b.Reason && a.Message == b.Message &&
 		a.Unable == b.Unable && a.Silent == b.Silent && a.Touched == b.Touched && a.Worse == b.Worse && a.Abandoned == b.Abandoned && reflect.DeepEqual(a.Baseline, b.Baseline) &&
 		a.BaselineVersions == b.BaselineVersions && a.Cordoned == b.Cordoned && a.Drained == b.Drained && a.Released == b.Released && a.Compartment == b.Compartment && a.Batch == b.Batch &&
-		a.Picked.Equal(b.Picked) && slices.Equal(a.Blocked, b.Blocked) && slices.Equal(a.UnreadyBefore, b.UnreadyBefore) && maps.Equal(a.Packages, b.Packages)
+		a.Picked.Equal(b.Picked) && a.LastTry.Expires.Equal(b.LastTry.Expires) && slices.Equal(a.Blocked, b.Blocked) && slices.Equal(a.UnreadyBefore, b.UnreadyBefore) && maps.Equal(a.Packages, b.Packages)
 }
 
 // execute starts the action that the planner has chosen for a NodeWright.

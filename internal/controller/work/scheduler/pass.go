@@ -77,6 +77,7 @@ func (s *Scheduler) admitNodes(ctx context.Context, previous *view.Snapshot) err
 	err = errors.Join(err, p.addMaintenances(ctx, policies))
 	p.reviewGrants()
 	decision := planner.Admit(p.fleet)
+	p.cluster.DueAt(decision.Due)
 	p.recordDisruption(decision)
 	p.updateGateTimers(decision)
 	p.keepRackCordons(decision)
