@@ -67,7 +67,7 @@ func TestTainted(t *testing.T) {
 
 func TestMemberOf(t *testing.T) {
 	s := planner.Next(drained()).Summary
-	if m := planner.MemberOf(s, 3, 1, "gpus", "taint"); m != (planner.Member{Node: 3, Compartment: 1, State: planner.Working, Picked: epoch, Batch: 2, Touched: true, Drained: true, Taint: "taint"}) {
+	if m := planner.MemberOf(s, 3, 1, "gpus", "taint"); m != (planner.Member{LastTry: s.LastTry, Node: 3, Compartment: 1, State: planner.Working, Picked: epoch, Batch: 2, Touched: true, Drained: true, Taint: "taint"}) {
 		t.Errorf("got member %+v", m)
 	}
 	if m := planner.MemberOf(s, 3, 0, "others", ""); m.Batch != 0 || m.State != planner.Working {

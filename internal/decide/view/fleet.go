@@ -64,6 +64,9 @@ func (c *Cluster) Fleet(stillAdmitted func(*corev1.Node) bool) planner.Fleet {
 		c.DueAt(expires)
 		f.Nodes[i] = c.Node(n, lease, c.Unready, c.Now)
 		c.DueAt(f.Nodes[i].ForeignCordon.Until)
+		if !c.Snapshot.Rollouts {
+			f.Nodes[i].Foreign = cmp.Or(f.Nodes[i].Foreign, unmanagedCordon(n))
+		}
 		f.Nodes[i].StillAdmitted = stillAdmitted(n)
 		f.Nodes[i].Parking = c.Parked[n.Name]
 		if !c.Snapshot.Calendar.Empty() {
@@ -77,6 +80,14 @@ func (c *Cluster) Fleet(stillAdmitted func(*corev1.Node) bool) planner.Fleet {
 	}
 	c.addRacks(&f)
 	return f
+}
+
+// unmanagedCordon describes the cordon of a NodeWright that another controller runs, or returns "".
+func unmanagedCordon(n *corev1.Node) string {
+	if nodeWrights, own := nodemeta.OwnCordon(n); len(nodeWrights) > 0 && n.Spec.Unschedulable && !own {
+		return "the node is cordoned for the NodeWright " + nodeWrights[0]
+	}
+	return ""
 }
 
 // Node returns what the guards read from a Node. lease is the result of ForeignLease.

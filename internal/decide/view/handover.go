@@ -5,9 +5,9 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 )
 
-// AddHandovers sets Member.Handover in the result of Rollout. A wait with a timeout keeps its slot, because another admission
+// addHandovers sets Member.Handover in the result of Rollout. A wait with a timeout keeps its slot, because another admission
 // would start that timeout again.
-func (c *Cluster) AddHandovers(w *NodeWright, r *planner.Rollout) {
+func (c *Cluster) addHandovers(w *NodeWright, r *planner.Rollout) {
 	policy := c.Snapshot.Disruption
 	if policy == nil || !policy.SoundNodesOnly || barrier(w.Object.Spec.PodNonInterruptConfig).Timeout > 0 {
 		return

@@ -136,12 +136,12 @@ func (f *rebootedFleet) decide(policy *fettlev1alpha1.RepairPolicy) {
 	host := func(node string) *fettlev1alpha1.Host { return f.hosts[node] }
 	fleet := c.Fleet(func(*corev1.Node) bool { return false })
 	c.NarrowBudget(&fleet, host, func(node string) []*fettlev1alpha1.Maintenance { return slices.Clone(f.history[node]) })
-	state := c.RepairFleet(&fleet, Maintenances{History: f.history, Host: host})
+	state := c.repairFleet(&fleet, Maintenances{History: f.history, Host: host})
 	f.observe()
 	result := repair.Evaluate(policy, state)
 	results := map[string]*repair.Result{policy.Name: result}
 	requests := state.AddRequests(&fleet, results)
-	c.OrderRequests(&fleet, state, requests, 0)
+	c.orderRequests(&fleet, state, requests, 0)
 	state.Quarantines(results)
 	state.Outdated(requests, results)
 	planner.Admit(fleet)

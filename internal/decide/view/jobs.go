@@ -141,9 +141,9 @@ func (c *Cluster) addJobs(w *NodeWright, r *planner.Rollout) {
 	}
 }
 
-// OrderRequests adds what decides the order of the waiting requests, which state.AddRequests has added to the fleet. A request for
+// orderRequests adds what decides the order of the waiting requests, which state.AddRequests has added to the fleet. A request for
 // a busy node waits until it is minAge old, so that those for idle nodes that were made with it can go first.
-func (c *Cluster) OrderRequests(f *planner.Fleet, state repair.Fleet, requests []repair.Request, minAge time.Duration) {
+func (c *Cluster) orderRequests(f *planner.Fleet, state repair.Fleet, requests []repair.Request, minAge time.Duration) {
 	started := lastStarts(f, state)
 	jobsOf := c.cachedJobs()
 	for i := range requests {

@@ -31,7 +31,7 @@ func Health(node *corev1.Node, host *fettlev1alpha1.Host) maintenance.Health {
 	return maintenance.Health{Node: node, Host: host, Checks: hoststatus.Checks(host), Agent: host.Status.Agent, Reporting: hoststatus.IsReporting(host)}
 }
 
-// Maintenances is the input of RepairFleet.
+// Maintenances is the part of Sources that repairs need.
 type Maintenances struct {
 	// History has all Maintenances by node name, from oldest to newest.
 	History map[string][]*fettlev1alpha1.Maintenance
@@ -49,8 +49,8 @@ type Maintenances struct {
 	HarmDeleted time.Time
 }
 
-// RepairFleet returns the input of the package repair. with is the result of Fleet, with the rollouts added.
-func (c *Cluster) RepairFleet(with *planner.Fleet, in Maintenances) repair.Fleet {
+// repairFleet returns the input of the package repair. with is the result of Fleet, with the rollouts added.
+func (c *Cluster) repairFleet(with *planner.Fleet, in Maintenances) repair.Fleet {
 	f := repair.Fleet{Now: c.Now, Unready: c.Unready, Nodes: make([]repair.Node, len(c.Nodes)), History: in.History, Occupying: map[string]bool{}}
 	jobs := map[*metav1.LabelSelector]Jobs{}
 	f.HasJobs = func(own *metav1.LabelSelector, node string) bool {

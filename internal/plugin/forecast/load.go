@@ -23,7 +23,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 )
 
-// newSimulation returns the cluster as it is right after the change, without its Maintenances.
+// newSimulation returns the cluster as it is right after the change. The caller must call build.
 func newSimulation(c *Cluster, change Change, now time.Time) *simulation {
 	s := &simulation{cluster: c, now: now, hosts: byName(c.Hosts), hostWorks: byName(c.HostWorks), maintained: map[string]bool{}}
 	s.history = fleet.History(c.Maintenances)
@@ -47,23 +47,62 @@ func newSimulation(c *Cluster, change Change, now time.Time) *simulation {
 		s.view.Stop = fmt.Sprintf("%s: %s", state.Verdict, state.Reason)
 	}
 	s.windows = snapshot.Calendar.At(now)
-	s.fleet = s.view.Fleet(s.stillAdmitted)
+	s.view.Parked = map[string]planner.Parking{}
 	before := byName(c.NodeWrights)
 	for _, w := range snapshot.NodeWrights {
 		s.add(before[w.Object.Name], w, affected[w.Object.Name] || change.FleetPolicy != nil)
-		added := &s.fleet.Rollouts[len(s.fleet.Rollouts)-1]
+		r := s.runs[len(s.runs)-1]
 		if was := before[w.Object.Name]; was != nil && w.HasPackagesOf(was) {
-			added.Halt = status.HarmIn(was)
+			r.halt = status.HarmIn(was)
 		}
-		if w.Object.Name == change.ResetBatches {
-			added.Halt = ""
-			compartments := added.Compartments
-			for i := range compartments {
-				compartments[i].Batches = compartments[i].Batches.Restart(now)
-			}
+		r.resets = w.Object.Name == change.ResetBatches
+		if r.resets && r.halt != "" {
+			r.halt = ""
+			r.state.Failures.Harm.Resumed = now
 		}
 	}
 	return s
+}
+
+// build sets the input of the planner. policies returns the RepairPolicies by name, and may add Maintenances to the history.
+func (s *simulation) build(policies func(repair.Fleet) map[string]*fettlev1alpha1.RepairPolicy) {
+	sources := view.Sources{StillAdmitted: s.stillAdmitted}
+	sources.History = fleet.History(s.cluster.Maintenances)
+	sources.Host = func(node string) *fettlev1alpha1.Host { return s.hosts[node] }
+	for _, r := range s.runs {
+		sources.Rollouts = append(sources.Rollouts, r.state)
+	}
+	sources.Evaluate = func(state repair.Fleet) map[string]*repair.Result {
+		results := map[string]*repair.Result{}
+		for name, policy := range policies(state) {
+			results[name] = repair.Evaluate(policy, state)
+		}
+		return results
+	}
+	built := s.view.Build(sources)
+	s.fleet = built.Fleet
+	s.requests = built.Requests
+	for i, r := range s.runs {
+		r.regressed = view.Describe(built.Regressed[i])
+		r.assume(&s.fleet.Rollouts[i], s.now)
+	}
+	for i, r := range s.fleet.Requests {
+		if m := s.requests[i].Maintenance; r.Active && maintenance.AwaitsProtectedPods(m) {
+			s.fleet.Nodes[r.Node].Parking = planner.Parking{State: planner.ParkedForPods, Kind: r.Kind, Yields: !maintenance.Acted(m)}
+		}
+	}
+}
+
+// assume applies what the status and the change say about the switches and the halts of a rollout.
+func (r *run) assume(planned *planner.Rollout, now time.Time) {
+	planned.Halt = r.halt
+	if r.shown {
+		planned.Paused = false
+		planned.Disabled = false
+	}
+	for i := 0; r.resets && i < len(planned.Compartments); i++ {
+		planned.Compartments[i].Batches = planned.Compartments[i].Batches.Restart(now)
+	}
 }
 
 // compile returns all NodeWrights as they are after the change, and the names of those that it affects.
@@ -139,7 +178,7 @@ func (s *simulation) add(before *nodewrightv1alpha1.NodeWright, w *view.NodeWrig
 			continue
 		}
 		if summary.Phase == planner.PhaseProtecting && s.view.JobsOf(w.DrainRules).Wait(node.Name) != (planner.Wait{}) {
-			s.fleet.Nodes[i].Parking = planner.Parking{State: planner.ParkedForPods, Kind: planner.DisruptiveRollout, Yields: !row.OnHold}
+			s.view.Parked[node.Name] = planner.Parking{State: planner.ParkedForPods, Kind: planner.DisruptiveRollout, Yields: !row.OnHold}
 		}
 		rows = append(rows, row)
 		r.inputs = append(r.inputs, in)
@@ -148,14 +187,8 @@ func (s *simulation) add(before *nodewrightv1alpha1.NodeWright, w *view.NodeWrig
 			r.result.UpToDate++
 		}
 	}
-	planned, regressed := s.view.Rollout(w, rows, view.BatchesIn(w.Object), view.Failures{})
-	if shown {
-		planned.Paused = false
-		planned.Disabled = false
-	}
+	r.state = view.RolloutState{Rows: rows, Batches: view.BatchesIn(w.Object)}
 	r.result.Selected = len(rows)
-	r.regressed = view.Describe(regressed)
-	s.fleet.Rollouts = append(s.fleet.Rollouts, planned)
 	s.runs = append(s.runs, r)
 }
 
@@ -176,27 +209,4 @@ func (s *simulation) stillAdmitted(node *corev1.Node) bool {
 		orphaned := w.Maintenance == nil && s.view.Snapshot.Selecting(w.NodeWright, node) == nil
 		return orphaned && planner.Next(s.view.Snapshot.Input(w.NodeWright, state, s.now)).Summary.State == planner.Working
 	})
-}
-
-func (s *simulation) repairFleet() repair.Fleet {
-	return s.view.RepairFleet(&s.fleet, view.Maintenances{
-		History: fleet.History(s.cluster.Maintenances), Host: func(node string) *fettlev1alpha1.Host { return s.hosts[node] },
-	})
-}
-
-// addRequests adds the open Maintenances, within the limits of the policies.
-func (s *simulation) addRequests(state repair.Fleet, policies map[string]*fettlev1alpha1.RepairPolicy) {
-	s.view.NarrowBudget(&s.fleet, func(node string) *fettlev1alpha1.Host { return s.hosts[node] }, func(node string) []*fettlev1alpha1.Maintenance { return state.History[node] })
-	results := map[string]*repair.Result{}
-	for name, policy := range policies {
-		results[name] = repair.Evaluate(policy, state)
-	}
-	s.requests = state.AddRequests(&s.fleet, results)
-	s.view.OrderRequests(&s.fleet, state, s.requests, 0)
-	for i, r := range s.fleet.Requests {
-		m := s.requests[i].Maintenance
-		if r.Active && maintenance.AwaitsProtectedPods(m) {
-			s.fleet.Nodes[r.Node].Parking = planner.Parking{State: planner.ParkedForPods, Kind: r.Kind, Yields: !maintenance.Acted(m)}
-		}
-	}
 }

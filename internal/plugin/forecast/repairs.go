@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -70,16 +71,19 @@ type Maintenance struct {
 // Repairs returns the forecasts for the RepairPolicies and the Maintenances of a change. It evaluates the policies and runs one
 // round of the planner, in which the open Maintenances and the rollouts of the cluster take part.
 func Repairs(c *Cluster, change Change, now time.Time) ([]RepairPolicy, []Maintenance) {
-	s := newSimulation(c, change, now)
-	r := &repairRun{simulation: s, state: s.repairFleet(), policies: byName(c.RepairPolicies)}
+	r := &repairRun{simulation: newSimulation(c, change, now), policies: byName(c.RepairPolicies)}
 	maintenances := make([]Maintenance, len(change.Maintenances))
-	for i, m := range change.Maintenances {
-		r.addMaintenance(&maintenances[i], m, i)
-	}
 	policies := make([]RepairPolicy, len(change.RepairPolicies))
-	for i, p := range change.RepairPolicies {
-		r.addPolicy(&policies[i], p)
-	}
+	r.build(func(state repair.Fleet) map[string]*fettlev1alpha1.RepairPolicy {
+		r.state = state
+		for i, m := range change.Maintenances {
+			r.addMaintenance(&maintenances[i], m, i)
+		}
+		for i, p := range change.RepairPolicies {
+			r.addPolicy(&policies[i], p)
+		}
+		return r.policies
+	})
 	r.admit()
 	return policies, maintenances
 }
@@ -136,7 +140,7 @@ func (r *repairRun) addMaintenance(out *Maintenance, file *fettlev1alpha1.Mainte
 	case existing != nil && undoesEnd(&existing.Spec, &m.Spec):
 		out.Rejected = "a cancellation or a release cannot be undone; give the Maintenance a new name"
 	case m.Finished() || m.Active():
-	case !slices.ContainsFunc(r.fleet.Nodes, func(n planner.Node) bool { return n.Name == m.Spec.NodeName }):
+	case !slices.ContainsFunc(r.nodes, func(n *corev1.Node) bool { return n.Name == m.Spec.NodeName }):
 		out.Rejected = "node " + m.Spec.NodeName + " does not exist"
 	case m.Spec.Expires != nil && !m.Spec.Expires.After(r.now):
 		out.Rejected = "it has already expired"
@@ -251,7 +255,6 @@ func policyNotes(policy *fettlev1alpha1.RepairPolicy, status *fettlev1alpha1.Rep
 // admit asks the planner which Maintenances start, and records why the others wait.
 func (r *repairRun) admit() {
 	r.fleet.Pause = view.DescribePause(r.pause)
-	r.addRequests(r.state, r.policies)
 	waits := map[*fettlev1alpha1.Maintenance]planner.Wait{}
 	for i, wait := range planner.Admit(r.fleet).Requests {
 		m := r.requests[i].Maintenance

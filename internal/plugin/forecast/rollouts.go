@@ -83,7 +83,7 @@ const ReasonFailed = "Failed"
 // they share the nodes and the budget. The only error is that of the context.
 func Rollouts(ctx context.Context, c *Cluster, change Change, now time.Time) ([]Rollout, error) {
 	s := newSimulation(c, change, now)
-	s.addRequests(s.repairFleet(), byName(c.RepairPolicies))
+	s.build(func(repair.Fleet) map[string]*fettlev1alpha1.RepairPolicy { return byName(c.RepairPolicies) })
 	for s.advance() || s.ageCordons() || s.openWindows() {
 		if err := ctx.Err(); err != nil {
 			return nil, err
@@ -131,6 +131,10 @@ type run struct {
 	result Rollout
 	// shown is true if the result is wanted.
 	shown bool
+	state view.RolloutState
+	// halt is planner.Rollout.Halt, from the status. resets is true if the change restarts the batches.
+	halt   string
+	resets bool
 	// inputs and summaries describe each member before the first round.
 	inputs    []planner.Input
 	summaries []planner.NodeSummary

@@ -1,7 +1,6 @@
 package scheduler
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -9,10 +8,8 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller/work/ledger"
-	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/repair"
-	"github.com/fettle-dev/fettle/internal/decide/view"
 )
 
 // busyRequestDelay is how long a request for a busy node leaves its slot to those that are created with it.
@@ -25,59 +22,42 @@ func (p *pass) listPolicies(ctx context.Context) ([]*fettlev1alpha1.RepairPolicy
 	return p.o.Policies.List(ctx)
 }
 
-// addMaintenances evaluates the RepairPolicies, and adds the open Maintenances to the fleet.
-func (p *pass) addMaintenances(ctx context.Context, policies []*fettlev1alpha1.RepairPolicy) error {
-	if !p.snapshot.Maintenance {
+// repairPass is the part of a pass that evaluates the RepairPolicies.
+type repairPass struct {
+	*pass
+	policies []*fettlev1alpha1.RepairPolicy
+	// faults and results are zero if there is neither a policy nor a Maintenance.
+	faults  repair.Fleet
+	results map[string]*repair.Result
+	err     error
+}
+
+// evaluate writes the status of each policy and creates its repairs.
+func (r *repairPass) evaluate(ctx context.Context, faults repair.Fleet) map[string]*repair.Result {
+	r.faults = faults
+	lateErr := r.o.Policies.Annotate(ctx, faults.ObserveLateFaults(r.harm))
+	r.results, r.err = r.o.Policies.Evaluate(ctx, &r.cluster, r.policies, faults)
+	r.err = errors.Join(lateErr, r.err)
+	return r.results
+}
+
+// finish stores the permits that need no admission, and deletes old Maintenances.
+func (r *repairPass) finish(ctx context.Context) error {
+	if !r.snapshot.Maintenance {
 		return nil
 	}
-	if len(policies) == 0 && p.o.Ledger.HasNoMaintenances() {
-		p.o.Ledger.SetCrashPermits(nil)
-		_, err := p.o.Policies.Evaluate(ctx, &p.cluster, nil, repair.Fleet{}) // clears the report
+	if r.results == nil {
+		r.o.Ledger.SetCrashPermits(nil)
+		_, err := r.o.Policies.Evaluate(ctx, &r.cluster, nil, repair.Fleet{}) // clears the report
 		return err
 	}
-	if !p.snapshot.Rollouts {
-		if err := p.addUnmanagedRollouts(ctx); err != nil {
-			return err
+	for _, q := range r.faults.Quarantines(r.results) {
+		if r.o.Ledger.SetVerdict(ledger.KeyOf(q.Maintenance), ledger.Verdict{Evaluated: true, Permit: q.Permit}) {
+			r.o.Triggers.Enqueue(q.Maintenance.Spec.NodeName)
 		}
 	}
-	fleet := p.repairFleet(len(policies) > 0)
-	lateErr := p.o.Policies.Annotate(ctx, fleet.ObserveLateFaults(p.harm))
-	results, err := p.o.Policies.Evaluate(ctx, &p.cluster, policies, fleet)
-	p.requests = fleet.AddRequests(&p.fleet, results)
-	p.cluster.OrderRequests(&p.fleet, fleet, p.requests, busyRequestDelay)
-	for _, q := range fleet.Quarantines(results) {
-		if p.o.Ledger.SetVerdict(ledger.KeyOf(q.Maintenance), ledger.Verdict{Evaluated: true, Permit: q.Permit}) {
-			p.o.Triggers.Enqueue(q.Maintenance.Spec.NodeName)
-		}
-	}
-	p.o.Ledger.SetCrashPermits(fleet.CrashPermits(results))
-	return errors.Join(lateErr, err, p.o.Policies.Delete(ctx, fleet.Outdated(p.requests, results)))
-}
-
-// repairFleet assembles the input of the package repair. Without policies, it reads only the health of nodes with a Maintenance.
-func (p *pass) repairFleet(everyNode bool) repair.Fleet {
-	in := p.o.Ledger.MaintenancesForPass()
-	in.WithoutPolicies = !everyNode
-	in.RebootsUntil = p.o.Ledger.Downtimes()
-	in.HarmDeleted = p.o.Ledger.HarmDeleted()
-	in.Host = p.o.Host
-	return p.cluster.RepairFleet(&p.fleet, in)
-}
-
-// addUnmanagedRollouts marks the nodes that rollouts have, while this controller does not run them.
-func (p *pass) addUnmanagedRollouts(ctx context.Context) error {
-	for i, n := range p.cluster.Nodes {
-		node := &p.fleet.Nodes[i]
-		if nodeWrights, own := nodemeta.OwnCordon(n); len(nodeWrights) > 0 && n.Spec.Unschedulable && !own {
-			node.Foreign = cmp.Or(node.Foreign, "the node is cordoned for the NodeWright "+nodeWrights[0])
-		}
-		work, err := p.o.HostWorks.Latest(ctx, n.Name)
-		if err != nil {
-			return err
-		}
-		node.StillAdmitted = work != nil && slices.ContainsFunc(work.Spec.Work, func(w fettlev1alpha1.PlannedWork) bool { return w.Maintenance == nil && view.HasOpenAdmission(&w) })
-	}
-	return nil
+	r.o.Ledger.SetCrashPermits(r.faults.CrashPermits(r.results))
+	return errors.Join(r.err, r.o.Policies.Delete(ctx, r.faults.Outdated(r.requests, r.results)))
 }
 
 // grantRequests stores the decision on each open Maintenance, and reconciles the nodes for which it has changed.

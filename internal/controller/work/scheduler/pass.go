@@ -4,13 +4,14 @@ import (
 	"context"
 	"errors"
 	"maps"
-	"sync"
+	"slices"
 	"time"
 
 	"github.com/go-logr/logr"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller/nodestore"
 	"github.com/fettle-dev/fettle/internal/controller/work/ledger"
 	"github.com/fettle-dev/fettle/internal/decide/harm"
@@ -29,7 +30,6 @@ type pass struct {
 	snapshot  *view.Snapshot
 	fleet     planner.Fleet
 	harm      *harm.Fleet
-	storms    func() []view.Storm
 	// previous is the snapshot of the last pass, or nil.
 	previous *view.Snapshot
 	// rows holds the selected nodes of each NodeWright, in the same order as fleet.
@@ -71,10 +71,11 @@ func (s *Scheduler) admitNodes(ctx context.Context, previous *view.Snapshot) err
 	if waits { // poll until the requests are delivered
 		p.cluster.DueAt(p.now.Add(operationPollInterval))
 	}
-	if buildErr := p.buildFleet(ctx); buildErr != nil {
-		return errors.Join(err, buildErr)
+	sources, readErr := p.readSources(ctx)
+	if readErr != nil {
+		return errors.Join(err, readErr)
 	}
-	err = errors.Join(err, p.addMaintenances(ctx, policies))
+	err = errors.Join(err, p.buildFleet(ctx, sources, policies))
 	p.reviewGrants()
 	decision := planner.Admit(p.fleet)
 	p.cluster.DueAt(decision.Due)
@@ -94,25 +95,51 @@ func (s *Scheduler) admitNodes(ctx context.Context, previous *view.Snapshot) err
 	return err
 }
 
-// buildFleet assembles the input for planner.Admit.
-func (p *pass) buildFleet(ctx context.Context) error {
+// readSources completes the cluster, and reads the state of the rollouts and the Maintenances.
+func (p *pass) readSources(ctx context.Context) (view.Sources, error) {
 	p.checkGateObjects()
 	p.cluster.Stop = p.o.Agents.FleetStopReason()
 	p.cluster.Unobserved = p.o.Agents.Unobserved()
 	p.cluster.Unready = p.o.Ledger.Unready()
 	p.cluster.Parked = p.o.Ledger.Parked()
 	p.harm = p.harmFleet(ctx)
-	p.storms = sync.OnceValue(func() []view.Storm { return p.cluster.Storms(p.o.Host, p.o.Ledger.HistoryOf) })
-	p.fleet = p.cluster.Fleet(func(n *corev1.Node) bool {
-		return p.o.Ledger.HasOrphanedWork(n.Name, func(name string) bool { return p.snapshot.Selecting(name, n) != nil })
-	})
+	s := view.Sources{StillAdmitted: p.isStillAdmitted, BusyDelay: busyRequestDelay}
 	for _, w := range p.snapshot.NodeWrights {
-		if err := p.addRollout(ctx, w); err != nil {
-			return err
+		state, err := p.readRollout(ctx, w)
+		if err != nil {
+			return s, err
 		}
+		s.Rollouts = append(s.Rollouts, state)
 	}
-	p.cluster.NarrowBudget(&p.fleet, p.o.Host, p.o.Ledger.HistoryOf)
-	return nil
+	s.Maintenances = p.o.Ledger.MaintenancesForPass()
+	s.RebootsUntil = p.o.Ledger.Downtimes()
+	s.HarmDeleted = p.o.Ledger.HarmDeleted()
+	s.Host = p.o.Host
+	return s, nil
+}
+
+// isStillAdmitted also covers the nodes that rollouts have while this controller does not run them.
+func (p *pass) isStillAdmitted(n *corev1.Node) bool {
+	if p.snapshot.Rollouts {
+		return p.o.Ledger.HasOrphanedWork(n.Name, func(name string) bool { return p.snapshot.Selecting(name, n) != nil })
+	}
+	return slices.ContainsFunc(p.harm.Plans(n.Name), func(w fettlev1alpha1.PlannedWork) bool { return w.Maintenance == nil && view.HasOpenAdmission(&w) })
+}
+
+// buildFleet evaluates the RepairPolicies, and assembles the input for planner.Admit. An error does not keep work from being admitted.
+func (p *pass) buildFleet(ctx context.Context, s view.Sources, policies []*fettlev1alpha1.RepairPolicy) error {
+	repairs := repairPass{pass: p, policies: policies}
+	s.WithoutPolicies = len(policies) == 0
+	if p.snapshot.Maintenance && (len(policies) > 0 || len(s.History) > 0) {
+		s.Evaluate = func(f repair.Fleet) map[string]*repair.Result { return repairs.evaluate(ctx, f) }
+	}
+	built := p.cluster.Build(s)
+	p.fleet = built.Fleet
+	p.requests = built.Requests
+	for i := range s.Rollouts {
+		p.completeRollout(i, s.Rollouts[i], built.Regressed[i])
+	}
+	return repairs.finish(ctx)
 }
 
 // grantTurns stores the decisions on parked work.

@@ -80,7 +80,8 @@ func TestBuildFleetWithDeletingNode(t *testing.T) {
 			p := newPass(t, nil, &worktest.Env{}, w)
 			p.cluster.Nodes = []*corev1.Node{n}
 			p.o.Ledger.Observe("n0", "loud", ledger.Observation{Compiled: w, Observed: planner.NodeSummary{State: tc.state}}, nil)
-			if err := p.buildFleet(t.Context()); err != nil {
+			sources, err := p.readSources(t.Context())
+			if err := errors.Join(err, p.buildFleet(t.Context(), sources, nil)); err != nil {
 				t.Fatal(err)
 			}
 			if got := p.fleet.Nodes[0].Unavailable; got != tc.unavailable {

@@ -12,8 +12,8 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/view"
 )
 
-// addRollout adds a NodeWright and its selected nodes to the fleet.
-func (p *pass) addRollout(ctx context.Context, w *view.NodeWright) error {
+// readRollout reads the state of a NodeWright on its selected nodes, and adds these to p.rows.
+func (p *pass) readRollout(ctx context.Context, w *view.NodeWright) (view.RolloutState, error) {
 	var selected []int
 	for i, n := range p.cluster.Nodes {
 		if w.Selects(n) {
@@ -27,27 +27,24 @@ func (p *pass) addRollout(ctx context.Context, w *view.NodeWright) error {
 			members = append(members, row)
 		}
 	}
-	rows = rows[:len(members)]
+	p.rows = append(p.rows, rows[:len(members)])
 	failures, halt, err := p.readFailures(ctx, w, members)
-	if err != nil {
-		return err
+	return view.RolloutState{Rows: members, Batches: p.o.NodeWrights.BatchesOf(w.Object), Failures: failures, Halt: halt}, err
+}
+
+// completeRollout adds what only a running controller has to a rollout: the nodes that it has not read yet, and its timers.
+func (p *pass) completeRollout(index int, state view.RolloutState, regressed planner.Unready) {
+	w := p.snapshot.NodeWrights[index]
+	r := &p.fleet.Rollouts[index]
+	for i := range p.rows[index] {
+		p.rows[index][i].Compartment = r.Compartments[r.Members[i].Compartment].Name
 	}
-	r, regressed := p.cluster.Rollout(w, members, p.o.NodeWrights.BatchesOf(w.Object), failures)
-	for i := range rows {
-		rows[i].Compartment = r.Compartments[r.Members[i].Compartment].Name
-	}
-	p.cluster.AddHandovers(w, &r)
-	p.cluster.ApplyHalt(&r, failures.Harm, halt)
-	r.Storm = view.StormAfter(p.storms, members, failures.Harm.Resumed)
-	r.HaltUnknown = p.cluster.IsHaltUnknown(p.harm, w, members, failures.Harm)
+	r.HaltUnknown = p.cluster.IsHaltUnknown(p.harm, w, state.Rows, state.Failures.Harm)
 	isNew := p.previous != nil && p.previous.ByName[w.Object.Name] != w
-	r.OrderUnknown = isNew && slices.ContainsFunc(members, func(row view.Row) bool { return row.Unknown })
-	p.applyGate(w, &r, view.Describe(regressed))
-	p.fleet.Rollouts = append(p.fleet.Rollouts, r)
-	p.rows = append(p.rows, rows)
-	failures.Gate = p.cluster.NextGate(failures, w, members, &r, regressed)
-	p.failures = append(p.failures, failures)
-	return nil
+	r.OrderUnknown = isNew && slices.ContainsFunc(state.Rows, func(row view.Row) bool { return row.Unknown })
+	p.applyGate(w, r, view.Describe(regressed))
+	state.Failures.Gate = p.cluster.NextGate(state.Failures, w, state.Rows, r, regressed)
+	p.failures = append(p.failures, state.Failures)
 }
 
 // readRow reads the current state of a NodeWright on a node into r. known is false if the node has none.
