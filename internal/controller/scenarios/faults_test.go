@@ -76,14 +76,16 @@ func TestRolloutDoesNotEraseARememberedFault(t *testing.T) {
 			onServer(t, func(s *server) {
 				s.enforceHardwareRules()
 				s.patch("repairpolicy/default", "{mode: "+mode+"}")
-				s.eraseFatalXid()
-				s.after(5*time.Minute, s.Tainted(s.node, hardwareTaint, true))
+				s.reportFatalXidDuringDrain(s.rollOut)
+				s.after(15*time.Minute, s.Tainted(s.node, hardwareTaint, true), s.hasBooted(0, map[string]int{"DryRun": 1}[mode]))
 				if mode == "Automatic" { // the quarantine has kept the rollout off the node
 					q := s.quarantine(needsPart)
 					s.request(s.node, reboot)
 					s.after(10*time.Minute, s.hasBooted(0, 1), s.Tainted(s.node, hardwareTaint, true))
 					s.patch(q, "{released: true}")
 				} else {
+					must.NoError(s.t, s.Reboot(s.t.Context(), 0, time.Minute, gpuCheck))
+					s.after(5 * time.Minute)
 					s.releaseFaults()
 				}
 				s.awaitState("the return", s.rolloutIs(nodewrightv1alpha1.StatusComplete), s.Tainted(s.node, hardwareTaint, false), s.inService(s.node))

@@ -147,7 +147,7 @@ func TestFleetDrainsANodeThatBreaksWhileItWaitsForService(t *testing.T) {
 // After each change of a NodeWright, all of its nodes count as working until they are reconciled.
 func TestFleetIncidentEndsBesideARolloutThatSkipsItsNodes(t *testing.T) {
 	t.Parallel()
-	fleetSetup{gpuNodes: 8}.run(t, func(g *gpuFleet) {
+	fleetSetup{gpuNodes: 8, oldAgents: true}.run(t, func(g *gpuFleet) { // they do not remember the fault
 		g.startJobs(g.all()...)
 		g.fail(fatalXid, 5, 6, 7)
 		g.after(10*time.Minute, g.tickets().are(5, 6, 7))

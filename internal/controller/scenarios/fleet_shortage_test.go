@@ -122,6 +122,12 @@ func TestShortageOfGPUsDisruptsNoNode(t *testing.T) {
 			g.endJobs(0)
 			g.cureNext()
 		},
+		"the node is never idle": func(g *shortFleet) {
+			g.startJobs(0)
+			g.markUnhealthy(0)
+			g.after(23*time.Hour, g.tickets().none())
+			g.after(2*time.Hour, g.tickets().are(0), g.safeToSwitchOff().none())
+		},
 		"a MIG device is unhealthy": func(g *shortFleet) {
 			g.fail(notAllocatable, 0)
 			g.after(time.Second) // the kubelet reports after the agent
@@ -140,7 +146,7 @@ func TestShortageOfGPUsDisruptsNoNode(t *testing.T) {
 		"the restart does not cure it": func(g *shortFleet) {
 			g.markUnhealthy(0, 1)
 			g.register(1, wholeGPU, 2, 0)
-			g.after(3*time.Hour, g.repairsEnded(2, "FaultPersists"), g.problems().are(0, 1))
+			g.after(3*time.Hour, g.repairsEnded(2, "FaultPersists"), g.problems().are(0, 1), g.tickets().are(0, 1))
 		},
 		"the kubelet has another unit": func(g *shortFleet) {
 			g.restartFails.Store(true)
@@ -150,7 +156,7 @@ func TestShortageOfGPUsDisruptsNoNode(t *testing.T) {
 		"the plugin leaves a GPU out until another is unhealthy": func(g *shortFleet) {
 			g.register(0, wholeGPU, 1, 1)
 			g.fail(notAllocatable, 0)
-			g.after(time.Hour, g.repairsEnded(0, ""), g.problems().none(), g.whyHas(0, "its configuration"))
+			g.after(time.Hour, g.repairsEnded(0, ""), g.problems().none(), g.tickets().none(), g.whyHas(0, "its configuration"))
 			g.register(0, wholeGPU, 1, 0)
 			g.within(shortageTime, g.restarting().are(0))
 			g.register(0, wholeGPU, 1, 1)
@@ -178,7 +184,7 @@ func TestShortageOfGPUsDisruptsNoNode(t *testing.T) {
 	} {
 		onShortFleet(t, name, 2, func(g *shortFleet) {
 			scenario(g)
-			g.after(0, g.closed().none(), g.evicted().none(), g.rebooted().none(), g.tickets().none())
+			g.after(0, g.closed().none(), g.evicted().none(), g.rebooted().none())
 		})
 	}
 }

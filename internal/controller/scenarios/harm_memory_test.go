@@ -70,18 +70,23 @@ func TestErasedFaultSurvivesAnEditOfThePolicy(t *testing.T) {
 	}))
 }
 
-// eraseFatalXid lets a rollout reboot the first node, which reports XidFatal during its drain, unless it is quarantined first.
+// eraseFatalXid lets a request reboot the first node, which reports XidFatal during its drain.
 func (p *pool) eraseFatalXid() {
+	p.t.Helper()
+	p.reportFatalXidDuringDrain(func(node string) { p.request(node, reboot) })
+	p.awaitState("the reboot", p.hasBooted(0, 1))
+	time.Sleep(10 * time.Minute)
+}
+
+func (p *pool) reportFatalXidDuringDrain(start func(node string)) {
 	p.t.Helper()
 	node := p.Name(0)
 	unblock := p.blockDrain(node)
-	p.rollOut(node)
+	start(node)
 	p.awaitState("the drain", p.evicting(node))
 	p.reportGPU(0, "XidFatal")
 	time.Sleep(5 * time.Second)
 	unblock()
-	p.awaitState("the reboot", p.unlessSkipped(0, p.hasBooted(0, 1)))
-	time.Sleep(10 * time.Minute)
 }
 
 func TestErasedFaultCountsDuringAHalt(t *testing.T) {

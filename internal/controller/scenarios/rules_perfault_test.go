@@ -122,7 +122,8 @@ func TestLimitPerFault(t *testing.T) {
 			p.policy("rules: [{name: fan, when: [{reasons: [FanFailed]}], steps: [{quarantine: {}}]}]")
 			p.fail("bmc", "FanFailed", 7)
 			p.expectTainted(service, 7)
-			for i := range 7 { // otherwise the policy sees a storm, and releases the node
+			time.Sleep(incidentGap) // the end of an incident would release the node
+			for i := range 7 {
 				p.label(p.Name(i), "pool", "unrepaired")
 			}
 			must.NoError(p.t, p.ClearCheck(p.t.Context(), 7, "bmc"))

@@ -125,7 +125,7 @@ func TestQuarantineIsDrainedAfterItsJobs(t *testing.T) {
 		s.begin(failedFan)
 		q := s.quarantine(needsPart)
 		all := s.runs("exporter", "job", "web")
-		s.after(2*time.Minute, all, s.switchOff(q, "False", "FanFailed", "default/job (may be a job", "default/web", "podNonInterruptLabels"))
+		s.after(2*time.Minute, all, s.switchOff(q, "False", "FanFailed", "default/job (may be a job", "default/web"))
 		s.selectJobs()
 		s.after(2*time.Minute, all, s.switchOff(q, "False", "default/job (protected", "default/web"))
 

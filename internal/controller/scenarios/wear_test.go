@@ -86,7 +86,7 @@ func TestSharedFaultIsTriedOnOneNode(t *testing.T) {
 	t.Parallel()
 	tier.Integration(t)
 	const nodes, faulty = 30, 6
-	for _, reason := range []string{"GPULost", "RowRemapFailed"} {
+	for _, reason := range []string{"NVLinkDown", "DiskMissing"} {
 		t.Run(reason, func(t *testing.T) {
 			rebootCures(nodes, func(int) bool { return false }).run(t, func(g *gpuFleet) {
 				for i := range faulty {

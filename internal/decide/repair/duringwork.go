@@ -8,6 +8,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
+	"github.com/fettle-dev/fettle/internal/decide/parts"
 )
 
 // matchDuringWork returns the faults of a rule on a node that other work has. Work causes many faults, so only a rule that
@@ -28,7 +29,7 @@ func (e *evaluation) matchDuringWork(n *Node, rule int) []maintenance.Fault {
 		claimed = append(claimed, rules[i].When...)
 	}
 	for _, m := range history {
-		if m.Spec.Repair != nil && e.hasNode(m) {
+		if m.Spec.Repair != nil && e.hasNode(m) && !hasSpread(n, m) {
 			claimed = append(claimed, m.Spec.Repair.When...)
 		}
 	}
@@ -38,6 +39,16 @@ func (e *evaluation) matchDuringWork(n *Node, rule int) []maintenance.Fault {
 		return followsFromReboot || slices.ContainsFunc(claimed, sameCondition)
 	})
 	return n.Without(claimed).Matches(when)
+}
+
+// hasSpread reports whether the fault of a quarantine now names a further part. Replacing the first one must not return the node.
+func hasSpread(n *Node, m *fettlev1alpha1.Maintenance) bool {
+	fault := n.Match(m.Spec.Repair.When)
+	if !m.Quarantines() || fault == nil || m.Status.Trigger == nil {
+		return false
+	}
+	added := slices.DeleteFunc(fault.Trigger.Subjects, func(s string) bool { return slices.Contains(m.Status.Trigger.Subjects, s) })
+	return len(parts.Named(n.Hardware(), added)) > 0
 }
 
 // mayEraseFault reports whether other work has cordoned a node, and so may reboot it. A hold runs nothing, but its user may.

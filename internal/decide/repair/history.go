@@ -56,6 +56,7 @@ func (e *evaluation) newRepair(n *Node, rule *fettlev1alpha1.RepairRule, fault *
 		}
 	}
 	if last != nil && e.suppresses(last, fault, probation) || isPlanned(rule) && n.Agent != nil && !n.RunsSteps() {
+		delete(e.claimed, n.Node.Name) // a rollout must not wait for a repair that does not come
 		return nil, false
 	}
 	wasReleased := last != nil && maintenance.ReleaseReasonOf(last) == fettlev1alpha1.ReleasedByUser

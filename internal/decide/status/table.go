@@ -144,6 +144,7 @@ var Conditions = []Condition{
 		{Name: string(planner.WaitingForRack), Severity: reasons.Info, Description: "nodes wait for others of their [rack](../guides/racks.md)", Action: "wait, or see why the node in the message does not start"},
 		{Name: string(planner.ControlPlaneBusy), Severity: reasons.Degraded, Description: "control plane nodes are interrupted one at a time, and one is in progress, has failed or is not Ready", Action: "wait, or fix the node that the message names"},
 		{Name: string(planner.WindowClosed), Severity: reasons.Info, Description: "no window of the FleetPolicy is open, or a freeze is active; the message has the next opening", Action: "wait, or change the [windows](../guides/maintenance.md#windows-and-freezes)"},
+		{Name: string(planner.NeedsRepair), Severity: reasons.Info, Description: "a repair rule matches a fault of the node's hardware", Action: "wait for the repair, approve it, or silence the fault"},
 		{Name: string(planner.MaintenanceOpen), Severity: reasons.Info, Description: "a Maintenance has the node or waits for it", Action: "wait, or cancel the Maintenance"},
 		{Name: string(planner.OtherController), Severity: reasons.Info, Description: "medik8s, the GPU Operator or another controller works on the node, or it was cordoned by others less than an hour ago", Action: "wait; if that controller is stuck, run the command in the message"},
 		{Name: planner.MultipleCauses, Severity: reasons.Degraded, Description: "several of these reasons apply, on different nodes", Action: "see the message"},

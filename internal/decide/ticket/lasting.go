@@ -45,7 +45,7 @@ func needsPerson(h maintenance.Health, c fettlev1alpha1.HostCheck) bool {
 	if closes && !awaitsDriver {
 		return true
 	}
-	stopsGPUs := closes || reason.WithholdsGPUs || c.Condition == fettlev1alpha1.ConditionGPUReady && builtin.StopsJobs(c)
+	stopsGPUs := closes || reason.WithholdsGPUs && !h.IsExplainedShortage(&c) || c.Condition == fettlev1alpha1.ConditionGPUReady && builtin.StopsJobs(c)
 	return stopsGPUs && (planner.OffersGPUs(h.Node, h.Host) || planner.HasWithdrawnGPUs(h.Node, h.Host))
 }
 

@@ -30,6 +30,8 @@ type Jobs struct {
 	GraceEnds map[string]time.Time
 	// problem describes an invalid selector.
 	problem string
+	// named has the results of the user's selectors if ByNode also has the pods that may be jobs, and is otherwise nil.
+	named []Jobs
 	// Unknown is true if the pods have not been listed. Overdue is true if that has lasted too long to delay work for its order.
 	Unknown, Overdue bool
 }
@@ -48,6 +50,10 @@ func (j Jobs) Wait(node string) planner.Wait {
 		return planner.Wait{}
 	case len(names) > shown:
 		detail += fmt.Sprintf(", %d more", len(names)-shown)
+	}
+	isNamed := slices.ContainsFunc(j.named, func(named Jobs) bool { return len(named.ByNode[node]) > 0 })
+	if j.named != nil && !isNamed && !j.Unknown {
+		detail += " (" + eviction.NoSelectorMessage + ")"
 	}
 	return planner.Wait{Reason: planner.NonInterruptPodsRunning, Detail: detail}
 }
@@ -80,7 +86,11 @@ func (c *Cluster) JobsOf(rules DrainRules) Jobs {
 	for _, selector := range rules.ProtectedPods {
 		each = append(each, c.Jobs(selector))
 	}
-	return MergeJobs(each)
+	jobs := MergeJobs(each)
+	if last := len(each) - 1; eviction.IsGuess(rules.ProtectedPods[last]) {
+		jobs.named = each[:last]
+	}
+	return jobs
 }
 
 // MergeJobs returns the pods that any of several selectors protects. It does not change its input.

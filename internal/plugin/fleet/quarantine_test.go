@@ -55,7 +55,7 @@ func TestTicket(t *testing.T) {
 		"quarantine": {inQuarantine(withEvidence, emptied),
 			slices.Concat(texts{"waitsFor:technician,safeToSwitchOff:{status:True"}, saved("current:", "live line", "release a --wait", "!autoRelease"))},
 		"dead node":               {inQuarantine(withEvidence, silent, kubeletSilent), saved("ready:false,reporting:false", "release a")},
-		"deleted node":            {inQuarantine(withEvidence, emptied, lostItsNode, noNode), slices.Concat(texts{"state:Deleted,safeToSwitchOff:{status:Unknown"}, saved("!Command"))},
+		"deleted node":            {inQuarantine(withEvidence, emptied, lostItsNode, noNode), slices.Concat(texts{"state:Deleted,open:false,safeToSwitchOff:{status:Unknown"}, saved("!Command"))},
 		"replaced by a step":      {inQuarantine(withEvidence, noNode, `maintenances: [{status: {phase: Succeeded, reason: NodeReplaced}}]`), saved("earlierFaults:[]")},
 		"healthy successor":       {inQuarantine(withEvidence, lostItsNode, newNode, passes), saved("another Node now has this name", "!-NOW")},
 		"faulty successor":        {inQuarantine(withEvidence, lostItsNode, newNode), texts{"HOST-NOW", "GPU-NOW", "earlierFaults:", "GPU-THEN"}},
@@ -212,7 +212,7 @@ func TestOpenFaults(t *testing.T) {
 		"replaced, with another fault": {texts{replaced, power}, texts{"PowerSupplyFailed", "PSU2", "!GPU"}},
 		"reseated, with another fault": {texts{`maintenances: [{status: {failedReleases: 1}}]`, power}, texts{"PSU2", "!GPU"}},
 		"the new part is faulty":       {texts{replaced}, texts{"GPULost", "GPU-NOW", "!GPU-THEN", "!},{"}},
-		"one of two is replaced":       {texts{replaced, passes, `maintenances: [{status: {evidence: {faultyParts: [{}, {kind: GPU, serial: SECOND}]}}}]`}, texts{"SECOND", "!GPU-THEN"}},
+		"one of two is replaced":       {texts{replaced, passes, `maintenances: [{status: {evidence: {faultyParts: [{}, {kind: GPU, serial: SECOND}]}}}]`}, texts{"null"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			list := cluster(t, slices.Concat(inQuarantine(withEvidence), test.changes)...).Tickets(hints)

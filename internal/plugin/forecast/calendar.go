@@ -95,6 +95,7 @@ func (s *simulation) finishOtherWork() (progress bool) {
 func (s *simulation) finishMaintenance(r planner.Request) {
 	node := s.nodes[r.Node]
 	s.maintained[node.Name] = true
+	s.fleet.Nodes[r.Node].NeedsRepair = ""
 	if _, own := nodemeta.OwnCordon(node); own && node.Annotations[fettlev1alpha1.MaintenanceAnnotation] == r.Name {
 		s.fleet.Nodes[r.Node].Unavailable = false
 		s.fleet.Nodes[r.Node].NotReady = false

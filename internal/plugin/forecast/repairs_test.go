@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
@@ -74,7 +75,7 @@ func TestRepairPolicies(t *testing.T) {
 		{"a paused fleet", ladder, 2, setFleetPolicy("pause: {reason: incident}"), strings.Replace(both, ";", "FleetPaused;", 1) + "FleetPaused;", ""},
 		{"the cluster's budget", ladder + ", limits: {maxActive: 2}", 2, setFleetPolicy("disruption: {maxUnavailable: 1}"), both + "BudgetSpent;", ""},
 		{"jobs without a selector", strings.Replace(ladder, "when:", "finishJobs: true, when:", 1), 1, nil, first, "wait for all pods"},
-		{"jobs with an empty selector", strings.Replace(ladder, "when:", "finishJobs: true, when:", 1), 1, setFleetPolicy("podNonInterruptLabels: {}"), first, "evict jobs"},
+		{"jobs with an empty selector", strings.Replace(ladder, "when:", "finishJobs: true, when:", 1) + ", podNonInterruptLabels: {}", 1, nil, first, "evict jobs"},
 		{"a drain without a selector", ladder + ", quarantine: {drain: true}", 1, nil, first, "but those of Deployments"},
 		{"a drain by class", ladder + ", quarantine: {drain: true}, urgencyByClass: true", 1, nil, first, "evicts its jobs"},
 		{"a budget for sound nodes", ladder + ", limits: {maxActive: 2}", 2, setFleetPolicy("disruption: {maxUnavailable: 1, soundNodesOnly: true}"), both + ";", ""},
@@ -174,5 +175,19 @@ func TestFleetPolicyNotesLimitsWithoutEffect(t *testing.T) {
 		`windows: [{name: all, start: "23:00", duration: 2h}, {name: typo, start: "23:00", duration: 2h, nodeSelector: {matchLabels: {pool: none}}}]`))
 	if got.Action != Update || len(got.Notes) != 2 || !strings.Contains(got.Notes[0], "remove the cluster-wide limit") || !strings.Contains(got.Notes[1], "window typo matches no node") {
 		t.Errorf("got %+v", got)
+	}
+}
+
+func TestRolloutWaitsForAStormOnItsUpdatedNodes(t *testing.T) {
+	c := faultyCluster(4)
+	change := changeTo(rebooting)
+	install(c, change.NodeWrights[0])
+	c.HostWorks = c.HostWorks[:4]
+	for i := range c.HostWorks {
+		c.HostWorks[i].Spec.Work[0].Admission.Picked = metav1.NewTime(now.Add(-3 * time.Hour))
+		c.Nodes[i].Status.Conditions = append(c.Nodes[i].Status.Conditions, corev1.NodeCondition{Type: fettlev1alpha1.ConditionHealthy, Status: corev1.ConditionFalse})
+	}
+	if r := forecastOf(t, c, change); len(r.Batches) > 0 || len(r.Blocked) != 1 || r.Blocked[0].Reason != "Storm" {
+		t.Errorf("got the batches %v, and blocked %v", r.Batches, r.Blocked)
 	}
 }

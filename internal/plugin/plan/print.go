@@ -179,7 +179,7 @@ func (p printer) nextStep(r forecast.Rollout, b forecast.Blocked) string {
 		return "; run: " + p.Hints().Plugin("retry", r.Name)
 	case planner.Ignored:
 		return "; run: " + p.Hints().Plugin("node", "unignore", b.Nodes[0])
-	case planner.NoAgent, planner.HostWorkUnavailable, planner.MaintenanceOpen:
+	case planner.NoAgent, planner.HostWorkUnavailable, planner.MaintenanceOpen, planner.NeedsRepair:
 		return "; run: " + p.Hints().Plugin("why", b.Nodes[0])
 	case planner.TaintNotTolerable:
 		return "; add it to additionalTolerations"

@@ -135,7 +135,8 @@ func TestNoAdmissionBeforeTheHarmToOtherNodesIsKnown(t *testing.T) {
 			p := newPass(t, cache.Build(), &worktest.Env{}, w)
 			p.cluster.Nodes = nodes
 			p.o.Ledger.Observe("untouched", "calm", ledger.Observation{Compiled: w}, nil)
-			if err := p.buildFleet(t.Context()); err != nil {
+			sources, err := p.readSources(t.Context())
+			if err := errors.Join(err, p.buildFleet(t.Context(), sources, nil)); err != nil {
 				t.Fatal(err)
 			}
 			if got := planner.Admit(p.fleet).Outcomes[0]; len(got.Admitted) != tc.admitted {
