@@ -82,24 +82,40 @@ func TestFleetRepairsAllNodesAfterACureAlthoughTheirJobsHang(t *testing.T) {
 func TestFleetReturnsTheNodesOnWhichAJobHasLeftAnXid(t *testing.T) {
 	t.Parallel()
 	tier.Integration(t)
-	for name, schedule := range map[string]func(r *rand.Rand, open []int) int{
-		"on the first open node": func(_ *rand.Rand, open []int) int { return open[0] },
-		"on any open node":       func(r *rand.Rand, open []int) int { return open[r.IntN(len(open))] },
-	} {
-		fleetSetup{gpuNodes: 32}.runAs(t, name, func(g *gpuFleet) {
-			r := rand.New(rand.NewPCG(1, 2)) //nolint:gosec // the seed must be fixed
-			for end := time.Now().Add(4 * time.Hour); time.Now().Before(end); {
-				i := schedule(r, g.open().list())
-				g.startJobs(i)
-				g.after(2 * time.Minute)
-				g.failUntilReboot(rebootXid, i)
-				g.after(10 * time.Second)
-				g.endJobs(i)
-				g.after(10 * time.Second)
-			}
-			g.after(3*time.Hour, g.closed().atMost(2))
-		})
+	spreadXids := func(g *gpuFleet, d time.Duration, schedule func(open []int) int) {
+		for end := time.Now().Add(d); time.Now().Before(end); {
+			i := schedule(g.open().list())
+			g.startJobs(i)
+			g.after(2 * time.Minute)
+			g.failUntilReboot(rebootXid, i)
+			g.after(10 * time.Second)
+			g.endJobs(i)
+			g.after(10 * time.Second)
+		}
+		g.after(3*time.Hour, g.closed().atMost(2))
 	}
+	fleetSetup{gpuNodes: 32}.runAs(t, "on the first open node", func(g *gpuFleet) {
+		spreadXids(g, 90*time.Minute, func(open []int) int { return open[0] })
+	})
+	t.Run("on any open node for four hours", func(t *testing.T) {
+		tier.Full(t)
+		fleetSetup{gpuNodes: 32}.run(t, func(g *gpuFleet) {
+			r := rand.New(rand.NewPCG(1, 2))
+			spreadXids(g, 4*time.Hour, func(open []int) int { return open[r.IntN(len(open))] })
+		})
+	})
+}
+
+func TestFleetQuarantinesThreeNodesWhoseXidKeepsReturning(t *testing.T) {
+	t.Parallel()
+	tier.Integration(t)
+	fleetSetup{gpuNodes: 32}.run(t, func(g *gpuFleet) {
+		for range 6 {
+			g.failUntilReboot(rebootXid, slices.DeleteFunc(g.open().list(), func(i int) bool { return i > 2 })...)
+			g.after(20 * time.Minute)
+		}
+		g.after(0, g.safeToSwitchOff().are(0, 1, 2), g.hasBooted(0, 1), g.hasBooted(1, 1), g.hasBooted(2, 1))
+	})
 }
 
 func TestFleetRebootsForTheXidsOfAFailedSwitchOnlyAfterItsRepair(t *testing.T) {

@@ -65,8 +65,7 @@ func (e *evaluation) newRepair(n *Node, rule *fettlev1alpha1.RepairRule, fault *
 	}
 	first, reason := 0, maintenance.Describe(&fault.Trigger)
 	var returned *metav1.Time // when the node returned to service with the fault hidden
-	// What the nodes of an incident share, such as a job, brings a fault back to a sound node. limits.perNode still applies.
-	if o := e.occurrenceOf(ruleIndex(e.policy, rule.Name), n.Node.Name); o.incident != nil && o.needsReboot() {
+	if o := e.occurrenceOf(ruleIndex(e.policy, rule.Name), n.Node.Name); o.needsReboot() && o.incident.explainsRelapse(e.Now, probation) {
 		cured = nil
 	}
 	if cured != nil && len(cured.Status.Attempts) > 0 && e.Now.Sub(probationStart(cured, n).Time) < probation {
@@ -142,7 +141,7 @@ func countsForNode(m *fettlev1alpha1.Maintenance) bool {
 	if m.Status.ReleaseReason == fettlev1alpha1.ReleasedSilenced {
 		return false
 	}
-	if maintenance.HasSharedCause(m) && m.Status.Phase != fettlev1alpha1.MaintenanceSucceeded { // the fault was not the node's own
+	if maintenance.HasSharedCause(m) { // the fault was not the node's own
 		return false
 	}
 	return maintenance.IsUrgent(m) && (m.Status.Phase != fettlev1alpha1.MaintenanceCancelled || maintenance.Acted(m))

@@ -53,6 +53,19 @@ func (in *incident) keepsJobsOn(node string) bool {
 	return in.result == notCured || in.hasDrained && in.trial != node
 }
 
+// explainsRelapse reports whether a fault that returns says nothing about its node. A job that causes it moves on to further nodes, and
+// returns to the repaired ones. The time is limited, because the nodes may still be faulty.
+func (in *incident) explainsRelapse(now time.Time, probation time.Duration) bool {
+	if in == nil || now.Sub(in.Since) >= probation {
+		return false
+	}
+	nodes := map[string]bool{}
+	for _, o := range in.members {
+		nodes[o.name] = true
+	}
+	return len(nodes) > spread.Few
+}
+
 func (in *incident) wait() planner.Wait {
 	reason, then := planner.SharedCause, "one of them is tried first"
 	switch in.result {

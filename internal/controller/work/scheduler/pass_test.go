@@ -45,6 +45,7 @@ func newPass(t *testing.T, cached client.Reader, fake *worktest.Env, all ...*vie
 		Leadership: leadership, Agents: fake, Gate: openGate{}, Jobs: &jobs.Watcher{}, NodeWrights: nodewrights.NewManager(nodewrights.Options{API: env.API{Cache: fakeclient.NewFakeClient()}, Leadership: leadership}),
 	})
 	snapshot := view.NewSnapshot(&fettlev1alpha1.FleetPolicySpec{}, all)
+	snapshot.Maintenance = false
 	return &pass{o: &s.o, scheduler: s, snapshot: snapshot, cluster: view.Cluster{Snapshot: snapshot, ForeignLease: s.o.Leases.Foreign}}
 }
 
