@@ -343,13 +343,13 @@ spec:
                   has quarantined. An edit also applies to those that already are.
                 properties:
                   autoRelease:
-                    description: autoRelease verifies a node when its faulty part
-                      has been replaced, and releases it if it passes.
+                    description: autoRelease verifies a node when a faulty part has
+                      been replaced, and releases it if it passes.
                     type: boolean
                   drain:
                     description: |-
-                      drain evicts the other pods of a node once its protected pods have ended, within their PodDisruptionBudgets. If no policy
-                      selects protected pods, all but those of Deployments are.
+                      drain evicts the other pods of a node once its protected pods have ended, within their PodDisruptionBudgets. Unless this
+                      policy sets podNonInterruptLabels, it also waits for all that may be jobs.
                     type: boolean
                 type: object
               rules:
@@ -362,7 +362,8 @@ spec:
                     finishJobs:
                       description: |-
                         finishJobs is for faults with which running jobs can finish. The node is cordoned, and its drain waits for the protected pods
-                        without a time limit. If no policy selects them, it waits for all pods but those of Deployments. If the fault ends without a
+                        without a time limit. Unless this policy sets podNonInterruptLabels, it also waits for all pods that may be jobs: all but those
+                        of Deployments and DaemonSets, and idle workers of Slinky. If the fault ends without a
                         reboot, the node returns, even from quarantine. With whenIdle, it waits for the same pods without a cordon.
                       type: boolean
                     name:

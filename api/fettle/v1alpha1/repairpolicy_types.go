@@ -82,11 +82,11 @@ type RepairPolicySpec struct {
 
 // QuarantineSettings prepares quarantined nodes for a technician, and returns them afterwards.
 type QuarantineSettings struct {
-	// drain evicts the other pods of a node once its protected pods have ended, within their PodDisruptionBudgets. If no policy
-	// selects protected pods, all but those of Deployments are.
+	// drain evicts the other pods of a node once its protected pods have ended, within their PodDisruptionBudgets. Unless this
+	// policy sets podNonInterruptLabels, it also waits for all that may be jobs.
 	// +optional
 	Drain bool `json:"drain,omitempty"`
-	// autoRelease verifies a node when its faulty part has been replaced, and releases it if it passes.
+	// autoRelease verifies a node when a faulty part has been replaced, and releases it if it passes.
 	// +optional
 	AutoRelease bool `json:"autoRelease,omitempty"`
 }
@@ -133,7 +133,8 @@ type RepairRule struct {
 	WhenIdle bool `json:"whenIdle,omitempty"`
 
 	// finishJobs is for faults with which running jobs can finish. The node is cordoned, and its drain waits for the protected pods
-	// without a time limit. If no policy selects them, it waits for all pods but those of Deployments. If the fault ends without a
+	// without a time limit. Unless this policy sets podNonInterruptLabels, it also waits for all pods that may be jobs: all but those
+	// of Deployments and DaemonSets, and idle workers of Slinky. If the fault ends without a
 	// reboot, the node returns, even from quarantine. With whenIdle, it waits for the same pods without a cordon.
 	// +optional
 	FinishJobs bool `json:"finishJobs,omitempty"`

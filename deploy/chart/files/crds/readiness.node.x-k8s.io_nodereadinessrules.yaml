@@ -182,8 +182,9 @@ spec:
                 description: |-
                   limitPerFault lets one fault close at most 20% of a pool, or three nodes if that is more, but never more than half, rounded up.
                   With disruption.wholeRacks in the FleetPolicy, the fault of one rack may close all of it.
-                  A fault is a check and its reason, or else the failing condition or object. A pool is the selected nodes that have or had GPUs,
-                  or the others. Nodes that repairs have cordoned for the fault count. A node is spared only if all its faults are at their
+                  A fault is a check and its reason, or else the failing condition or object. A pool is all nodes that have or had GPUs, or all
+                  others, whatever the rule selects. Nodes that repairs have cordoned for the fault count, and those that a person had taken out
+                  before it began do not. A node is spared only if all its faults are at their
                   limit. The nodes that are exempt from maxTainted are exempt here too. If both are set, both apply.
                 type: boolean
               maxTainted:
