@@ -118,7 +118,7 @@ func TestTicketsReachTheReceiver(t *testing.T) {
 		"scrape_configs": []object{{"job_name": "fettle-controller", "static_configs": []object{{"targets": targets}}}},
 		"alerting":       object{"alertmanagers": []object{{"static_configs": []object{{"targets": []string{startAlertmanager(t, r)}}}}}},
 	}, write(t, c.get(t, "configmap/fettle-prometheus", `{.data.alerts\.yaml}`)))
-	r.expect(t, "Node dead is out of service: NotReady. Run: kubectl fettle ticket dead", "firing dead", firing(0)+", "+firing(1)+", "+firing(2))
+	r.expect(t, "Node dead needs a person: NotReady. Run: kubectl fettle ticket dead", "firing dead", firing(0)+", "+firing(1)+", "+firing(2))
 
 	for _, i := range []int{3, 4} { // two nodes with one fault are no incident
 		must.NoError(t, nodes.SetCheck(t.Context(), i, fleet.Failure("gpu-memory", "RowRemapFailed", fleet.GPUAddress(1))))

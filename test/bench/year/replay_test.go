@@ -94,6 +94,17 @@ func TestOutcomes(t *testing.T) {
 	cordon := func(r *replay) {
 		r.at(hour, func() { r.mergePatch(&corev1.Node{}, r.machines[0].name, `{"spec":{"unschedulable":true}}`) })
 	}
+	hideTicket := func(r *replay) { // a node that another controller works on gets none
+		r.mergePatch(&corev1.Node{}, r.machines[0].name, `{"metadata":{"labels":{"nvidia.com/mig.config.state":"pending"}}}`)
+	}
+	unnoticed := func(r *replay) {
+		hideTicket(r)
+		withoutRules(r)
+	}
+	underJob := func(r *replay) {
+		hideTicket(r)
+		oneJob(month)(r)
+	}
 	rollout := func(fleetPolicy string) func(*replay) {
 		return func(r *replay) {
 			r.mergePatch(&fettlev1alpha1.FleetPolicy{}, "default", fleetPolicy)
@@ -106,12 +117,12 @@ func TestOutcomes(t *testing.T) {
 		want outcome
 	}{
 		"a ticket brings the part":       {scenario{faults: []fault{lost}}, outcome{parts: 1}},
-		"no ticket, no part":             {scenario{faults: []fault{lost}, mode: dryRun}, outcome{lateTickets: 1}},
-		"a hung job excuses no ticket":   {scenario{faults: []fault{hanging}, mode: dryRun}, outcome{lateTickets: 1}},
-		"a sound job excuses the ticket": {scenario{faults: fans[:1], mode: dryRun, operate: oneJob(month)}, outcome{}},
-		"nothing closes the node":        {scenario{faults: fans[:1], mode: dryRun, operate: withoutRules}, outcome{openFaults: 1, lateTickets: 1}},
-		"a storm is left out":            {scenario{faults: fans, mode: dryRun, operate: withoutRules}, outcome{storm: true}},
-		"each fleet has its own storms":  {scenario{faults: fans, fleetSize: 3, mode: dryRun, operate: withoutRules}, outcome{openFaults: 1, lateTickets: 1, storm: true}},
+		"no ticket, no part":             {scenario{faults: []fault{lost}, mode: dryRun, operate: hideTicket}, outcome{lateTickets: 1}},
+		"a hung job excuses no ticket":   {scenario{faults: []fault{hanging}, mode: dryRun, operate: hideTicket}, outcome{lateTickets: 1}},
+		"a sound job excuses the ticket": {scenario{faults: fans[:1], mode: dryRun, operate: underJob}, outcome{}},
+		"nothing closes the node":        {scenario{faults: fans[:1], mode: dryRun, operate: unnoticed}, outcome{openFaults: 1, lateTickets: 1}},
+		"a storm is left out":            {scenario{faults: fans, mode: dryRun, operate: withoutRules}, outcome{parts: 4, storm: true}},
+		"each fleet has its own storms":  {scenario{faults: fans, fleetSize: 3, mode: dryRun, operate: unnoticed}, outcome{openFaults: 2, lateTickets: 2, parts: 2, storm: true}},
 		"a fault for information":        {scenario{faults: []fault{on(0, hardware("Fan", "Redundancy Lost"), hour, never)}}, outcome{}},
 		"a cordon outlasts the fault":    {scenario{faults: []fault{on(0, outage, hour, 2*hour)}, operate: cordon}, outcome{lateReturns: 1}},
 		"a reboot cures a short fault":   {scenario{faults: []fault{on(0, lostGPU, hour, 2*hour)}}, outcome{}},

@@ -3,6 +3,7 @@ package plugin
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"strings"
 	"sync/atomic"
@@ -13,6 +14,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
+	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/must"
 )
@@ -198,4 +200,34 @@ func TestOnCallRepair(t *testing.T) {
 	c.follow(t, why, "kubectl fettle release")
 	c.outputOf(t, "wait", node)
 	contains(t, c.outputOf(t, "history", node), "Quarantined (released)", pool+"/runtime", "restartUnits: NotVerified, reboot: NotVerified")
+}
+
+func TestOnlyAnApprovalByNameEndsAnIncident(t *testing.T) {
+	t.Parallel()
+	c := shared(t)
+	const pool = "incident"
+	f := c.addNodes(t, pool, fleet.Options{Nodes: 6})
+	t.Cleanup(func() { _, _ = c.Kubectl(context.Background(), "delete", "repairpolicy", pool) })
+	for i := range 3 {
+		must.NoError(t, f.SetCheck(t.Context(), i, fleet.Failure("gpu-xid", "XidFatal")))
+	}
+	c.awaitOutput(t, []string{"hosts", "-l", "pool=" + pool, "--by", "reason"}, "XidFatal", "3")
+	c.apply(t, `{apiVersion: fettle.dev/v1alpha1, kind: RepairPolicy, metadata: {name: incident}, spec: {mode: Approve,
+  nodeSelector: {matchLabels: {pool: incident}}, rules: [{name: broken, when: [{reasons: [XidFatal]}], steps: [{quarantine: {}}]}]}}`)
+	await.For(t, "the incident", func(context.Context) error {
+		for i := range 3 {
+			if all := c.maintenancesOf(t, f.Name(i)); len(all) == 0 || all[0].Annotations[fettlev1alpha1.SharedCauseAnnotation] == "" {
+				return errors.New("no marked repair on " + f.Name(i))
+			}
+		}
+		return nil
+	})
+
+	contains(t, c.outputOf(t, "repairs", "approve", f.Name(0), "-y"), "its incident no longer keeps the jobs")
+	c.outputOf(t, "repairs", "approve", "-l", "pool="+pool, "-y")
+	for i, want := range []string{"true", "", ""} {
+		if m := c.maintenancesOf(t, f.Name(i))[0]; !m.Spec.Approved || m.Annotations[fettlev1alpha1.ResumedAnnotation] != want {
+			t.Errorf("node %d: approved %t with the annotations %v", i, m.Spec.Approved, m.Annotations)
+		}
+	}
 }
