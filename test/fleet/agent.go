@@ -54,6 +54,7 @@ type agent struct {
 	checks       []fettlev1alpha1.HostCheck // the failing checks as published, sorted by name
 	found        []fettlev1alpha1.HostCheck // those that the test has set, sorted by name
 	engineChecks map[string]*health.Check   // of every check that has failed
+	silenced     map[string]bool            // true for a check whose faults are all silenced
 	faults       health.Record
 	gpuPods      map[string][]string // by the GPU's address
 	dra          health.DRA
@@ -77,6 +78,7 @@ type timedCondition struct {
 func newAgent(f *Fleet, i int) *agent {
 	a := &agent{fleet: f, index: i, name: fmt.Sprintf("%s%05d", f.opts.Prefix, i), started: time.Now(), wake: make(chan struct{}, 1)}
 	a.flipped = map[string]metav1.Time{}
+	a.silenced = map[string]bool{}
 	a.gpuPods = map[string][]string{}
 	a.engineChecks = map[string]*health.Check{}
 	a.name = a.node().Name

@@ -36,12 +36,16 @@ func (a *agent) recordFaults() (published []fettlev1alpha1.HostCheck) {
 	for _, engine := range a.engineChecks {
 		c := fettlev1alpha1.HostCheck{Check: engine.Name, Condition: engine.Condition}
 		if i := slices.IndexFunc(a.found, func(c fettlev1alpha1.HostCheck) bool { return c.Check == engine.Name }); i >= 0 {
+			if a.silenced[engine.Name] { // the real check passes until its silence ends
+				a.found[i].Since = seconds(now)
+			}
 			c = a.found[i]
 		}
 		found := stateOf(c)
 		state := found
 		a.faults.EndSilenced(engine, now)
 		state.Result = a.faults.Filter(engine, found.Result, now)
+		a.silenced[engine.Name] = found.Verdict != health.OK && state.Verdict == health.OK
 		if !a.down {
 			a.faults.Observe(engine, health.Observation{Result: state.Result}, now)
 		}
