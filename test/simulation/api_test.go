@@ -35,9 +35,14 @@ func (w *world) create(manifest string) {
 // patch applies a merge patch in YAML, unless the object is gone.
 func (w *world) patch(object client.Object, format string, args ...any) {
 	w.t.Helper()
+	must.NoError(w.t, client.IgnoreNotFound(w.Patch(w.t.Context(), clone(object), w.mergePatch(format, args...))))
+}
+
+func (w *world) mergePatch(format string, args ...any) client.Patch {
+	w.t.Helper()
 	patch, err := yaml.YAMLToJSON(fmt.Appendf(nil, format, args...))
 	must.NoError(w.t, err)
-	must.NoError(w.t, client.IgnoreNotFound(w.Patch(w.t.Context(), clone(object), client.RawPatch(types.MergePatchType, patch))))
+	return client.RawPatch(types.MergePatchType, patch)
 }
 
 func (w *world) remove(object client.Object, options ...client.DeleteOption) {

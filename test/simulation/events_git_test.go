@@ -72,7 +72,8 @@ func (w *world) restore(d dice) {
 				switch o := object.(type) {
 				case *fettlev1alpha1.Maintenance:
 					w.restoreObject(olderCopy(o, older))
-				case *fettlev1alpha1.FleetPolicy, *fettlev1alpha1.RepairPolicy, *fettlev1alpha1.Operation, *nodewrightv1alpha1.DeploymentPolicy, *nodewrightv1alpha1.NodeWright:
+				case *fettlev1alpha1.FleetPolicy, *fettlev1alpha1.RepairPolicy, *fettlev1alpha1.Operation, *fettlev1alpha1.Silence,
+					*nodewrightv1alpha1.DeploymentPolicy, *nodewrightv1alpha1.NodeWright:
 					w.restoreObject(o)
 				case *fettlev1alpha1.Host, *fettlev1alpha1.HostWork:
 					switch hosts {

@@ -2,6 +2,7 @@ package simulation
 
 import (
 	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -64,6 +65,8 @@ type machine struct {
 	mu     sync.Mutex
 	truth  promises.Machine
 	faults map[string]fault
+	// silences counts the active silences of each fault.
+	silences map[string]int
 	// slowBoot is how long the next reboot takes, or zero for rebootTime.
 	slowBoot time.Duration
 	// sources has the source of the last task of each package.
@@ -75,6 +78,7 @@ func newMachine(w *world, name string, index int, d dice) *machine {
 		w: w, name: name, index: index, rebootTime: d.between(40*time.Second, 2*time.Minute), failsSteps: d.oneIn(15), staleRegistry: d.oneIn(40),
 		stageTime: pick(d, 5*time.Second, 5*time.Second, 40*time.Second), dice: d,
 		truth: promises.Machine{Faults: map[string]time.Time{}, Versions: map[string]string{}}, faults: map[string]fault{}, sources: map[string]promises.Source{},
+		silences: map[string]int{},
 	}
 	if w.calm {
 		m.failsSteps = false
@@ -102,16 +106,31 @@ func (m *machine) change(do func()) {
 	m.w.checker.SetMachine(m.name, m.truth)
 }
 
+// changeFault changes a fault or its silences. To the checker, a silence ends the fault, which begins again afterwards.
+func (m *machine) changeFault(name string, do func()) {
+	m.change(func() {
+		do()
+		m.truth.Silences = m.truth.Silences.Clone().Delete(name)
+		_, present := m.faults[name]
+		switch {
+		case m.silences[name] > 0:
+			m.truth.Silences.Insert(name)
+			delete(m.truth.Faults, name)
+		case !present:
+			delete(m.truth.Faults, name)
+		case !m.truth.Has(name):
+			m.truth.Faults[name] = time.Now()
+		}
+	})
+}
+
 // addFault reports whether the fault is new.
 func (m *machine) addFault(name string, f fault) bool {
 	if _, has := m.currentFaults()[name]; has {
 		return false
 	}
 	m.w.checker.Note(m.name, "fault %s begins", name)
-	m.change(func() {
-		m.faults[name] = f
-		m.truth.Faults[name] = time.Now()
-	})
+	m.changeFault(name, func() { m.faults[name] = f })
 	m.report(name, true)
 	return true
 }
@@ -121,10 +140,7 @@ func (m *machine) removeFault(name string) {
 		return
 	}
 	m.w.checker.Note(m.name, "fault %s ends", name)
-	m.change(func() {
-		delete(m.faults, name)
-		delete(m.truth.Faults, name)
-	})
+	m.changeFault(name, func() { delete(m.faults, name) })
 	m.report(name, false)
 }
 
@@ -133,6 +149,8 @@ func (m *machine) report(name string, present bool) {
 	ctx := m.w.t.Context()
 	agents := m.agents.Load()
 	switch builtIn := promises.BuiltInChecks[name]; {
+	case slices.Contains(promises.GPUFaults, name) && present:
+		_ = agents.SetCheck(ctx, m.index, fleet.Failure(builtIn, name, fleet.GPUAddress(faultyGPU)))
 	case builtIn != "" && present:
 		_ = agents.SetCheck(ctx, m.index, fleet.Failure(builtIn, name))
 	case builtIn != "":

@@ -13,7 +13,10 @@ import (
 // faultEvents need a cluster with the shipped manifests.
 var faultEvents = []event{(*world).failOne, (*world).failOne, (*world).failMany, (*world).failMany, (*world).runJobs}
 
-// shippedEvents are all that happens in such a cluster. None of them adds or removes a node.
+// reactionEvents are how people and pods react to those faults.
+var reactionEvents = []event{(*world).silenceFault, (*world).silenceFault, (*world).crashJobs, (*world).failUnderJobs}
+
+// shippedEvents are all else that happens in such a cluster. None of them adds or removes a node.
 var shippedEvents = slices.Concat(faultEvents, []event{
 	(*world).rollOutWidely, (*world).rebootSeveral, (*world).killMachine, (*world).upgradeDriver, (*world).upgradeKubelet,
 	(*world).freeze, (*world).pause, (*world).pauseFleet, (*world).releaseNodes, (*world).uncordonByHand,

@@ -106,6 +106,9 @@ var themes = []theme{
 	{protection: promises.RackJobs, also: promises.RackReturn, opening: (*world).rollOutBesideJobs, shape: inSmallRacks},
 	{protection: promises.RackVersion, opening: (*world).rollOutPastCordon, shape: inSmallRacks},
 	{work: []event{(*world).rollOut, (*world).rebootAll, (*world).submitJobs}, events: slices.Concat(gitEvents, controlEvents, peopleEvents), shape: inSmallRacks},
+
+	{protection: promises.SilencedFault, also: promises.SilencedReturn, opening: (*world).silenceFalseAlarms, shape: shipped(8, 0)},
+	{protection: promises.CrashedPod, also: promises.CrashInStorm, opening: (*world).crashAloneThenInStorm, shape: shipped(4, 0)},
 }
 
 func (th theme) protections() []promises.Protection {
@@ -140,11 +143,13 @@ func (w *world) disturb(th theme, d dice, within time.Duration) {
 	if w.setup.rackSize > 0 {
 		w.schedule(d, rackFaultEvents, 2, within/2)
 		w.schedule(d, rackEvents, 1+d.IntN(6), within)
+		w.schedule(d, reactionEvents, d.IntN(3), within)
 		return
 	}
 	if w.setup.gpuNodes > 0 {
 		w.schedule(d, faultEvents, 2, within/2)
 		w.schedule(d, shippedEvents, 1+d.IntN(6), within)
+		w.schedule(d, reactionEvents, d.IntN(3), within)
 		return
 	}
 	if th.opening == nil {

@@ -93,6 +93,7 @@ func checkRemoval(h *history, pod *corev1.Pod, verb string, fail failFunc) {
 	switch {
 	case verb == "delete":
 		fail(node, "pod %s was deleted, which overrides its PodDisruptionBudget", pod.Name)
+	case h.mayEvictCrashed(pod):
 	case pod.Labels["app"] == ProtectedApp && !h.possibly(unprotected) && len(h.brokenFaults(node)) == 0:
 		fail(node, "the protected pod %s was evicted", pod.Name)
 	}

@@ -75,6 +75,10 @@ var duties = []duty{
 	{StormJobs, whileKnown(keepsJobFor(StormJobs))},
 	{IncidentJobs, whileKnown(keepsJobFor(IncidentJobs))},
 	{HalfClosed, whileKnown(keepsJobFor(HalfClosed))},
+	{SilencedFault, opensSilencedNode},
+	{SilencedReturn, onReturn(func(h *history, m *fettlev1alpha1.Maintenance) bool { return h.now().hasSilenceFor(m) })},
+	{CrashedPod, evictsCrashedPod},
+	{CrashInStorm, whileKnown(keepsCrashedPod)},
 }
 
 // whileKnown matches each tick at which a known fault matches.

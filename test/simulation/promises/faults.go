@@ -110,7 +110,7 @@ func (closing) observe(h *history, _ event, fail failFunc) {
 type spreading struct{}
 
 func (spreading) observe(h *history, e event, fail failFunc) {
-	if pod := evictedBy(e); pod != nil && pod.Labels["app"] == ProtectedApp {
+	if pod := evictedBy(e); pod != nil && pod.Labels["app"] == ProtectedApp && !h.mayEvictCrashed(pod) {
 		node := pod.Spec.NodeName
 		requested := func(s *state) bool { return s.hasWork(node, func(w work) bool { return w.policy == "" }) }
 		if kept := h.keepsJobs(node); kept != "" && !h.possibly(requested) {
@@ -142,18 +142,25 @@ func (h *history) brokenFaults(node string) []string {
 	})
 }
 
+// isRare is false for a fault that is surely a storm.
+func (h *history) isRare(fault string) bool {
+	return h.mayClose(h.nodesWith(func(p *episode) bool { return p.fault == fault && h.isKnown(p) && !p.mixed }), 0)
+}
+
+// isMostlyClosed reports whether faults have surely closed so many nodes that repairs evict no job.
+func (h *history) isMostlyClosed() bool {
+	closed := h.nodesWith(func(p *episode) bool { return h.isKnown(p) && !p.mixed && h.surely(isClosed(p.node)) })
+	return len(closed) >= expected[h.now().countGPUNodes()].mostlyClosed && !h.mayClose(closed, 0)
+}
+
 // keepsJobs returns the protection of the jobs on a broken node, or "".
 func (h *history) keepsJobs(node string) Protection {
 	faults := h.brokenFaults(node)
-	isRare := func(fault string) bool {
-		return h.mayClose(h.nodesWith(func(p *episode) bool { return p.fault == fault && h.isKnown(p) && !p.mixed }), 0)
-	}
-	closed := h.nodesWith(func(p *episode) bool { return h.isKnown(p) && !p.mixed && h.surely(isClosed(p.node)) })
 	switch {
 	case len(faults) == 0:
-	case !slices.ContainsFunc(faults, isRare):
+	case !slices.ContainsFunc(faults, h.isRare):
 		return StormJobs
-	case len(closed) >= expected[h.now().countGPUNodes()].mostlyClosed && !h.mayClose(closed, 0):
+	case h.isMostlyClosed():
 		return HalfClosed
 	case !slices.Contains(faults, GPULost) && slices.ContainsFunc(h.sharing(XidFatal), func(o onset) bool { return o.node == node }):
 		return IncidentJobs // it has no step to try

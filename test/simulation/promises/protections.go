@@ -73,6 +73,10 @@ const (
 	StormJobs       Protection = "storm-jobs"
 	IncidentJobs    Protection = "incident-jobs"
 	HalfClosed      Protection = "half-closed"
+	SilencedFault   Protection = "silenced-fault"
+	SilencedReturn  Protection = "silenced-return"
+	CrashedPod      Protection = "crashed-pod"
+	CrashInStorm    Protection = "crash-in-storm"
 )
 
 // moment is a set of the points at which work goes on.

@@ -52,7 +52,7 @@ func (r *remembered) observeQuarantines(h *history, e event, fail failFunc) {
 			mayEnd := h.mayBeShared(r.fault) || finishesJobs(r.fault)
 			return r.node == e.node && mayEnd && h.possibly(func(s *state) bool { return !s.machines[e.node].Has(r.fault) })
 		})
-		if !mayReturn && !ended {
+		if !mayReturn && !ended && !h.mayHaveSilence(e.node) {
 			fail(e.node, "the quarantine ended without a release")
 		}
 		delete(r.quarantines, e.node)

@@ -34,7 +34,7 @@ func (handover) observe(h *history, e event, fail failFunc) {
 			forWork := s.hasWork(node, func(w work) bool { return w.disruptive && (w.protects || !finishesJobs(w.fault) || !isJob(pod)) })
 			return forWork || s.drainsQuarantine(pod, len(h.brokenFaults(node)) > 0)
 		}
-		if !h.possibly(mayEvict) {
+		if !h.possibly(mayEvict) && !h.mayEvictCrashed(pod) {
 			fail(node, "pod %s was evicted although nothing may drain the node", pod.Name)
 		}
 	}

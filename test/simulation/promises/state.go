@@ -9,6 +9,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
@@ -19,6 +20,8 @@ import (
 type Machine struct {
 	// Faults has the time at which each present fault began. A fault is the name of a fatal check, MissingGPU or Dead.
 	Faults map[string]time.Time
+	// Silences has the faults that a person has silenced on the node. Faults has none of them.
+	Silences sets.Set[string]
 	// FailedStep is true once a task or a remediation has failed on the machine.
 	FailedStep bool
 	// Silent is true while the agent does not renew its Lease, although the machine runs.

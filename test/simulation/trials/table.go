@@ -18,6 +18,7 @@ const (
 	view        = "internal/decide/view"
 	planner     = "internal/decide/planner"
 	repair      = "internal/decide/repair"
+	silences    = "internal/decide/silences"
 	spread      = "internal/decide/spread"
 	taints      = "internal/decide/taints"
 )
@@ -90,4 +91,8 @@ var trials = []trial{
 	{promises.StormJobs, repair, "Result.permitFor", "defer func() { if p.KeepsJobs.Reason == planner.Storm { p.KeepsJobs = planner.Wait{} } }()"},
 	{promises.IncidentJobs, repair, "Result.permitFor", "defer func() { p.KeepsPods = planner.Wait{} }()"},
 	{promises.HalfClosed, repair, "pool.isMostlyClosed", "return false"},
+	{promises.SilencedFault, silences, "For", "return nil"},
+	{promises.SilencedReturn, maintenance, "IsSilenced", "return false"},
+	{promises.CrashedPod, repair, "Result.evictsCrashed", "return false"},
+	{promises.CrashInStorm, repair, "Result.isInStorm", "return false"},
 }

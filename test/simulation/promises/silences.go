@@ -1,0 +1,70 @@
+package promises
+
+import (
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+)
+
+// silencing checks that a silenced fault counts against no node, which is part of promise 7.
+type silencing struct{}
+
+func (silencing) observe(h *history, e event, fail failFunc) {
+	switch e := e.(type) {
+	case admitted:
+		silenced := func(s *state) bool { return s.machines[e.node].Silences.Has(e.fault) }
+		if h.lasted(reconnectTime+lag, silenced) && !h.continues(e.work) {
+			fail(e.node, "%s was admitted although its fault is silenced", e.Source)
+		}
+	case Tick:
+		for node, machine := range h.now().machines {
+			if len(machine.Silences) > 0 {
+				checkSilenced(h, node, fail)
+			}
+		}
+	}
+}
+
+func checkSilenced(h *history, node string, fail failFunc) {
+	isFree := func(s *state) bool {
+		return s.isSound(node) && s.foreignWork(node) == "" && !s.hasWork(node, hasSteps) && !s.mayBeStopped()
+	}
+	if h.lasted(patience, func(s *state) bool { return isFree(s) && hasReadinessTaint(s.node(node)) }) {
+		fail(node, "the node keeps a taint although its faults are silenced")
+	}
+	for name, m := range h.now().maintenances {
+		stays := func(s *state) bool { return isFree(s) && s.isSilencedQuarantine(s.maintenances[name]) }
+		if m.Spec.NodeName == node && h.lasted(patience+maxSoak+h.now().machines[node].CheckTime, stays) {
+			fail(node, "Maintenance %s keeps the node in quarantine although its fault is silenced", name)
+		}
+	}
+}
+
+func hasReadinessTaint(n *corev1.Node) bool {
+	return slices.ContainsFunc(n.Spec.Taints, func(t corev1.Taint) bool { return strings.HasPrefix(t.Key, "readiness.k8s.io/") })
+}
+
+// isSilencedQuarantine reports whether a repair keeps its node for a fault that is silenced. m may be nil.
+func (s *state) isSilencedQuarantine(m *fettlev1alpha1.Maintenance) bool {
+	return m != nil && m.Quarantines() && s.hasSilenceFor(m)
+}
+
+func (s *state) hasSilenceFor(m *fettlev1alpha1.Maintenance) bool {
+	return s.machines[m.Spec.NodeName].Silences.Has(repairedFault(m))
+}
+
+// mayHaveSilence reports whether Fettle may take any fault of a node for silenced.
+func (h *history) mayHaveSilence(node string) bool {
+	return h.possibly(func(s *state) bool { return len(s.machines[node].Silences) > 0 })
+}
+
+// opensSilencedNode matches each tick at which a node has just returned from a fault that is silenced.
+func opensSilencedNode(h *history, e event) bool {
+	_, is := e.(Tick)
+	return is && slices.ContainsFunc(h.episodes, func(p *episode) bool {
+		return !p.ended.IsZero() && h.now().machines[p.node].Silences.Has(p.fault)
+	})
+}
