@@ -14,7 +14,7 @@ import (
 var faultEvents = []event{(*world).failOne, (*world).failOne, (*world).failMany, (*world).failMany, (*world).runJobs}
 
 // reactionEvents are how people and pods react to those faults.
-var reactionEvents = []event{(*world).silenceFault, (*world).silenceFault, (*world).crashJobs, (*world).failUnderJobs}
+var reactionEvents = []event{(*world).silenceFault, (*world).silenceFault, (*world).crashJobs, (*world).failUnderJobs, (*world).restrictPolicy}
 
 // shippedEvents are all else that happens in such a cluster. None of them adds or removes a node.
 var shippedEvents = slices.Concat(faultEvents, []event{

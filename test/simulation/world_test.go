@@ -172,6 +172,9 @@ func (w *world) pass(d time.Duration) {
 		w.runRemediator()
 		w.runProvider()
 		w.checker.Observe(promises.Tick{})
+		if w.setup.gpuNodes > 0 {
+			w.listTickets()
+		}
 	}
 }
 

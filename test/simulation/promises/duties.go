@@ -79,6 +79,7 @@ var duties = []duty{
 	{SilencedReturn, onReturn(func(h *history, m *fettlev1alpha1.Maintenance) bool { return h.now().hasSilenceFor(m) })},
 	{CrashedPod, evictsCrashedPod},
 	{CrashInStorm, whileKnown(keepsCrashedPod)},
+	{LastingTicket, listsLastingFault},
 }
 
 // whileKnown matches each tick at which a known fault matches.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
@@ -48,6 +49,9 @@ type Harmed struct {
 
 // Tick lets the promises check what must not last.
 type Tick struct{}
+
+// TicketList has the nodes that Fettle lists for a technician.
+type TicketList struct{ Nodes sets.Set[string] }
 
 // End means that all faults were repaired and all obstacles removed long ago.
 type End struct{}

@@ -45,8 +45,8 @@ func (s *state) countGPUNodes() (count int) {
 // episode lasts from the beginning of a built-in fault until its node takes pods without it.
 type episode struct {
 	onset
-	// known is true once the controller has been able to see the fault for closeTime.
-	known bool
+	// knownSince is when the controller had been able to see the fault for closeTime, or zero.
+	knownSince time.Time
 	// mixed is true once the node has had another reason to be closed.
 	mixed bool
 	ended time.Time
@@ -59,7 +59,9 @@ func (h *history) recordEpisodes(e event) {
 	}
 	now := h.now()
 	for _, p := range h.episodes {
-		p.known = p.known || h.lasted(closeTime, func(s *state) bool { return s.stillHas(p.onset) && IsReady(s.node(p.node)) })
+		if p.knownSince.IsZero() && h.lasted(closeTime, func(s *state) bool { return s.stillHas(p.onset) && IsReady(s.node(p.node)) }) {
+			p.knownSince = time.Now()
+		}
 		otherFault := slices.ContainsFunc(h.episodes, func(other *episode) bool { return other != p && other.node == p.node })
 		otherWork := anyOf(now.work, func(w work) bool { return w.node == p.node && w.policy == "" && (w.open || now.inQuarantine(p.node)) })
 		p.mixed = p.mixed || otherFault || otherWork || h.cordonedByOthers.Has(p.node) || now.machines[p.node].Has(Dead)
@@ -81,7 +83,9 @@ func (h *history) nodesWith(matches func(*episode) bool) (nodes []string) {
 	return slices.Compact(nodes)
 }
 
-func (h *history) isKnown(p *episode) bool { return p.known && h.now().stillHas(p.onset) }
+func (h *history) isKnown(p *episode) bool {
+	return !p.knownSince.IsZero() && h.now().stillHas(p.onset)
+}
 
 func (h *history) perFault() int { return expected[h.now().countGPUNodes()].perFault }
 

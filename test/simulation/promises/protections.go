@@ -77,6 +77,7 @@ const (
 	SilencedReturn  Protection = "silenced-return"
 	CrashedPod      Protection = "crashed-pod"
 	CrashInStorm    Protection = "crash-in-storm"
+	LastingTicket   Protection = "lasting-ticket"
 )
 
 // moment is a set of the points at which work goes on.

@@ -1,6 +1,9 @@
 package promises
 
 import (
+	"slices"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
@@ -8,7 +11,12 @@ import (
 
 // selected reports whether the RepairPolicy selects a node.
 func (s *state) selected(node string) bool {
-	return s.nodes[node] != nil && !s.inControlPlane(node) && !s.ignored(node) && s.node(node).DeletionTimestamp == nil
+	leavesOut := func(p *fettlev1alpha1.RepairPolicy) bool {
+		return slices.ContainsFunc(p.Spec.NodeSelector.MatchExpressions, func(r metav1.LabelSelectorRequirement) bool {
+			return r.Operator == metav1.LabelSelectorOpNotIn && slices.Contains(r.Values, s.node(node).Labels[r.Key])
+		})
+	}
+	return s.nodes[node] != nil && !anyOf(s.repairPolicies, leavesOut) && !s.inControlPlane(node) && !s.ignored(node) && s.node(node).DeletionTimestamp == nil
 }
 
 func (s *state) countSelected() (count int) {
