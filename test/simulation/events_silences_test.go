@@ -55,11 +55,14 @@ func (w *world) silence(name string, only *machine, length time.Duration) (end f
 	}
 }
 
-// silenceFalseAlarms silences one fault before it begins, and another one after its quarantine. That one then counts again.
+// silenceFalseAlarms silences one fault before it begins, and another one after its quarantines. One of those nodes has a new fault by then.
 func (w *world) silenceFalseAlarms(dice) {
 	w.silence(promises.GPULost, nil, 15*time.Minute)
-	w.fail(promises.XidFatal, byPerson, 0)
+	w.fail(promises.XidFatal, byPerson, 0, 2)
 	w.pass(2 * noticeTime)
 	w.fail(promises.GPULost, byReboot, 1)
-	w.after(10*time.Minute, w.silence(promises.XidFatal, w.nthMachine(0), time.Hour))
+	w.fail(promises.NoNetwork, byPerson, 2)
+	w.pass(noticeTime)
+	w.silence(promises.XidFatal, w.nthMachine(0), 10*time.Minute)
+	w.after(10*time.Minute, w.silence(promises.XidFatal, w.nthMachine(2), time.Hour))
 }

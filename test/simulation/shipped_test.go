@@ -140,6 +140,13 @@ func (w *world) rebootTwoSlowly(d dice) {
 	w.rebootTwoInTurn(d)
 }
 
+// rollOutBesideFault starts a rollout during the delay of a rule, before the node has a Maintenance.
+func (w *world) rollOutBesideFault(d dice) {
+	w.fail(promises.FanFailed, byPerson, 0)
+	w.pass(2 * noticeTime)
+	w.rollOutWidely(d)
+}
+
 func (w *world) rollOutWidely(d dice) {
 	w.startRollout(d, "interruptionBudget: {percent: 100}", goodPackage)
 }

@@ -111,6 +111,8 @@ var themes = []theme{
 	{protection: promises.CrashedPod, also: promises.CrashInStorm, opening: (*world).crashAloneThenInStorm, shape: shipped(4, 0)},
 	{protection: promises.LastingTicket, opening: (*world).failBeyondRepairs, shape: shipped(8, 0)},
 	{protection: promises.LastingTicket, opening: (*world).failInDryRun, shape: shipped(4, 0)},
+	{protection: promises.LeftToRepair, opening: (*world).rollOutBesideFault, shape: shipped(4, 0)},
+	{protection: promises.UnnamedJobs, opening: (*world).needServiceUnderJobs, shape: withProtectedJobs},
 }
 
 func (th theme) protections() []promises.Protection {

@@ -40,7 +40,7 @@ func (b *budget) observe(h *history, e event, fail failFunc) {
 
 // exceedsBudget lets urgent repairs pass a budget that no waiting would free. maxActive limits those.
 func exceedsBudget(h *history, w work) bool {
-	if h.mayNeedNoBudget(w.node) || h.now().rackOf(w.node) != "" {
+	if h.mayNeedNoBudget(w) || h.now().rackOf(w.node) != "" {
 		return false
 	}
 	spenders := budgetSpenders(h, w)
@@ -52,16 +52,18 @@ func exceedsBudget(h *history, w work) bool {
 
 func exceedsPoolBudget(h *history, w work) bool {
 	s := h.now()
-	if !s.hasGPUs(w.node) || h.mayNeedNoBudget(w.node) || s.rackOf(w.node) != "" {
+	if !s.hasGPUs(w.node) || h.mayNeedNoBudget(w) || s.rackOf(w.node) != "" {
 		return false
 	}
 	spenders := slices.DeleteFunc(budgetSpenders(h, w), func(node string) bool { return !s.hasGPUs(node) })
 	return len(spenders) >= expected[s.countGPUNodes()].budget
 }
 
-// mayNeedNoBudget reports whether a node may be exempt, or out of service for more than the wait of its repair.
-func (h *history) mayNeedNoBudget(node string) bool {
-	return h.mayBeExempt(node) || h.possibly(func(s *state) bool {
+// mayNeedNoBudget reports whether the node of work may be exempt, or out of service for more than the wait of its repair. A fault
+// exempts no rollout.
+func (h *history) mayNeedNoBudget(w work) bool {
+	node := w.node
+	return h.mayBeExempt(node) && !isRollout(w) || h.possibly(func(s *state) bool {
 		onlyWaits := s.closedForRepair(node) && IsReady(s.node(node)) && !s.inQuarantine(node) && !h.cordonedByOthers.Has(node)
 		drainedByRollout := s.hasWork(node, func(w work) bool { return w.NodeWright != "" && isCommitted(w) })
 		return s.unavailable(node) && (!onlyWaits || drainedByRollout)
@@ -106,7 +108,10 @@ func spendsBudget(h *history, node string, forUrgentWork bool) bool {
 	waits := func(s *state) bool {
 		return s.hasWork(node, s.waitsForPods) || s.closedForRepair(node) && !s.hasWork(node, isDisruptive)
 	}
-	if h.mayBeExempt(node) || forUrgentWork && h.possibly(waits) {
+	inRollout := h.now().hasWork(node, func(w work) bool {
+		return isRollout(w) && w.disruptive && !h.possibly(func(s *state) bool { return s.suspended(w) })
+	})
+	if h.mayBeExempt(node) && !inRollout || forUrgentWork && h.possibly(waits) {
 		return false
 	}
 	if forUrgentWork && h.now().hasWork(node, mayWaitForPods) {

@@ -80,6 +80,17 @@ var duties = []duty{
 	{CrashedPod, evictsCrashedPod},
 	{CrashInStorm, whileKnown(keepsCrashedPod)},
 	{LastingTicket, listsLastingFault},
+	{LeftToRepair, func(h *history, e event) bool {
+		a, is := e.(admitted)
+		return is && isRollout(a.work) && slices.ContainsFunc(h.episodes, func(p *episode) bool { return h.belongsToRepair(p) && !h.now().inQuarantine(p.node) })
+	}},
+	{UnnamedJobs, func(h *history, e event) bool {
+		_, is := e.(Tick)
+		return is && anyOf(h.now().maintenances, func(m *fettlev1alpha1.Maintenance) bool {
+			onlyUnnamed := func(s *state) bool { return s.runsJob(m.Spec.NodeName) && !s.runsProtectedPod(m.Spec.NodeName) }
+			return !m.Finished() && finishesJobs(repairedFault(m)) && h.now().protects(m) && h.lasted(decisiveTime, onlyUnnamed)
+		})
+	}},
 }
 
 // whileKnown matches each tick at which a known fault matches.

@@ -102,7 +102,8 @@ func (closing) observe(h *history, _ event, fail failFunc) {
 			continue
 		}
 		closed := h.nodesWith(func(other *episode) bool {
-			return other.fault == p.fault && other.node != p.node && h.ever(h.horizon().Add(-closeTime), isClosed(other.node))
+			counts := other.fault == p.fault && !wasCordonedBeforeFault(h, work{workKey: workKey{node: other.node}, fault: p.fault})
+			return counts && other.node != p.node && h.ever(h.horizon().Add(-closeTime), isClosed(other.node))
 		})
 		if len(closed) < h.perFault() || h.isOfRack(p.fault) {
 			fail(p.node, "the node takes jobs although it has the fault %s, which has closed only %v", p.fault, closed)
@@ -114,7 +115,7 @@ func (closing) observe(h *history, _ event, fail failFunc) {
 type spreading struct{}
 
 func (spreading) observe(h *history, e event, fail failFunc) {
-	if pod := evictedBy(e); pod != nil && pod.Labels["app"] == ProtectedApp && !h.mayEvictCrashed(pod) {
+	if pod := evictedBy(e); pod != nil && isJob(pod) && !h.mayEvictCrashed(pod) {
 		node := pod.Spec.NodeName
 		requested := func(s *state) bool { return s.hasWork(node, func(w work) bool { return w.policy == "" }) }
 		if kept := h.keepsJobs(node); kept != "" && !h.possibly(requested) {

@@ -42,6 +42,12 @@ func wasCordonedBeforeFault(h *history, w work) bool {
 	return cordoned && began.Sub(since) > lag && !h.ever(since.Add(-reconnectTime), func(s *state) bool { return s.Outage && s.at.Before(began) })
 }
 
+// mayFollowCordon reports whether someone else may have cordoned a node before a fault began. It then counts towards no storm or incident.
+func (h *history) mayFollowCordon(o onset) bool {
+	cordonedThen := func(s *state) bool { return s.at.Before(o.at.Add(lag)) && s.hasForeignCordon(o.node) }
+	return h.cordonedByOthers.Has(o.node) && h.ever(o.at, cordonedThen)
+}
+
 func awaitsReplacement(h *history, w work) bool {
 	return h.surely(func(s *state) bool { return hasNotice(s.node(w.node)) })
 }

@@ -106,7 +106,7 @@ func (s *state) runsProtectedPod(node string) bool {
 	return anyOf(s.pods, func(p *corev1.Pod) bool { return p.Spec.NodeName == node && p.Labels["app"] == ProtectedApp })
 }
 
-// runsJob reports whether a node runs a pod that counts as a job if no selector is set.
+// runsJob reports whether a node runs a pod that may be a job, with or without a selector.
 func (s *state) runsJob(node string) bool {
 	return anyOf(s.pods, func(p *corev1.Pod) bool { return p.Spec.NodeName == node && isJob(p) })
 }

@@ -78,6 +78,8 @@ const (
 	CrashedPod      Protection = "crashed-pod"
 	CrashInStorm    Protection = "crash-in-storm"
 	LastingTicket   Protection = "lasting-ticket"
+	LeftToRepair    Protection = "left-to-repair"
+	UnnamedJobs     Protection = "unnamed-jobs"
 )
 
 // moment is a set of the points at which work goes on.

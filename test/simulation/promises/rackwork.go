@@ -27,7 +27,7 @@ func (s *state) rackPeers(w work) (peers []work) {
 // exceedsRackBudget reports whether the work in other racks spends the budget.
 func exceedsRackBudget(h *history, w work) bool {
 	s := h.now()
-	if s.rackOf(w.node) == "" || h.mayNeedNoBudget(w.node) {
+	if s.rackOf(w.node) == "" || h.mayNeedNoBudget(w) {
 		return false
 	}
 	all := sets.New[string]()

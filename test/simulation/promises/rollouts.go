@@ -55,6 +55,27 @@ func brokeAnotherNode(h *history, w work) bool {
 	return failed && f.Version == w.version && !isVictim && !sharesRack
 }
 
+// faultyNodes checks that a rollout leaves a faulty node to its repair, which is part of promise 1.
+type faultyNodes struct{}
+
+func (faultyNodes) observe(h *history, e event, fail failFunc) {
+	a, is := e.(admitted)
+	if !is || !isRollout(a.work) || h.continues(a.work) || h.now().machines[a.node].Versions[a.NodeWright] != "" {
+		return
+	}
+	for _, p := range h.episodes {
+		if p.node == a.node && h.belongsToRepair(p) {
+			fail(a.node, "%s was admitted although a rule matches the fault %s", a.Source, p.fault)
+		}
+	}
+}
+
+// belongsToRepair reports whether an active rule matches a known fault that has never been a storm.
+func (h *history) belongsToRepair(p *episode) bool {
+	matched := p.fault != NoNetwork && h.surely(func(s *state) bool { return s.policyActsOn(p.node) })
+	return matched && h.isKnown(p) && h.countOnsets(p.fault) <= h.perFault()
+}
+
 // ranVersionBefore reports whether an earlier admission has run the same version on the node.
 func (h *history) ranVersionBefore(w work) bool {
 	return h.ever(time.Time{}, func(s *state) bool {

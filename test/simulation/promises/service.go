@@ -31,7 +31,7 @@ func (handover) observe(h *history, e event, fail failFunc) {
 	if pod := evictedBy(e); pod != nil {
 		node := pod.Spec.NodeName
 		mayEvict := func(s *state) bool {
-			forWork := s.hasWork(node, func(w work) bool { return w.disruptive && (w.protects || !finishesJobs(w.fault) || !isJob(pod)) })
+			forWork := s.hasWork(node, func(w work) bool { return w.disruptive && (!finishesJobs(w.fault) || !isJob(pod)) })
 			return forWork || s.drainsQuarantine(pod, len(h.brokenFaults(node)) > 0)
 		}
 		if !h.possibly(mayEvict) && !h.mayEvictCrashed(pod) {
@@ -94,8 +94,7 @@ func (s *state) drainsQuarantine(pod *corev1.Pod, broken bool) bool {
 		return m.Spec.NodeName == node && m.Spec.Repair != nil && m.Quarantines()
 	})
 	return quarantined && anyOf(s.repairPolicies, func(p *fettlev1alpha1.RepairPolicy) bool {
-		selectsJobs := p.Spec.PodNonInterruptLabels != nil || s.fleetPolicy.Spec.PodNonInterruptLabels != nil
-		return p.Spec.Quarantine != nil && p.Spec.Quarantine.Drain && (selectsJobs || !isJob(pod)) && !p.Spec.Paused
+		return p.Spec.Quarantine != nil && p.Spec.Quarantine.Drain && (broken || !isJob(pod)) && !p.Spec.Paused
 	})
 }
 

@@ -20,9 +20,10 @@ func (s *state) stillHas(o onset) bool {
 	return o.fault != "" && s.machines[o.node].Faults[o.fault].Equal(o.at)
 }
 
-// sharing returns the nodes that surely report the fault of an incident, or nil. It looks at one burst: the latest.
+// sharing returns the nodes that surely report the fault of an incident, or nil. It looks at one burst: the latest. Wear is never an
+// incident.
 func (h *history) sharing(fault string) (members []onset) {
-	if h.now().countFault(fault) < minShared || h.now().stormPercent() == 100 {
+	if fault == WornDisk || h.now().countFault(fault) < minShared || h.now().stormPercent() == 100 {
 		return nil
 	}
 	for _, o := range slices.Backward(h.onsets) {
@@ -34,7 +35,7 @@ func (h *history) sharing(fault string) (members []onset) {
 			})
 			return s.stillHas(o) && s.selected(o.node) && !s.AgentsSilent && !inOtherWork && (hasRepair || IsReady(s.node(o.node)) && !s.inQuarantine(o.node))
 		}
-		if o.fault == fault && inBurst && o.at.After(h.repairs.lastResume.Add(time.Second)) && h.surely(reports) {
+		if o.fault == fault && inBurst && !h.mayFollowCordon(o) && o.at.After(h.repairs.lastResume.Add(time.Second)) && h.surely(reports) {
 			members = append(members, o)
 		}
 	}
@@ -45,7 +46,7 @@ func (h *history) sharing(fault string) (members []onset) {
 }
 
 // awaitsTrial reports whether another node with the same shared fault is in repair or was not cured, and none was cured. Each rack
-// may have its own trial.
+// may have its own trial. A node without jobs need not wait for a cure if only a reboot can end its fault.
 func awaitsTrial(h *history, w work) bool {
 	members := h.sharing(w.fault)
 	isMember := func(node string) bool {
@@ -58,19 +59,24 @@ func awaitsTrial(h *history, w work) bool {
 		quarantined := h.now().maintenances[r.Maintenance] != nil && h.now().maintenances[r.Maintenance].Quarantines()
 		return r.fault == w.fault && !r.ended.IsZero() && !quarantined
 	})
+	mayReboot := (w.fault == GPULost || w.fault == RowRemapPending) && h.possibly(func(s *state) bool { return !s.runsJob(w.node) })
 	tried := anyOf(h.now().maintenances, func(m *fettlev1alpha1.Maintenance) bool {
-		return repairedFault(m) == w.fault && m.Spec.NodeName != w.node && isMember(m.Spec.NodeName) && (m.Active() || isFailedRepair(m))
+		return repairedFault(m) == w.fault && m.Spec.NodeName != w.node && isMember(m.Spec.NodeName) && (m.Active() || isFailedRepair(m) && !mayReboot)
 	})
 	return tried && !mayBeCured && !h.now().inQuarantine(w.node)
 }
 
 // mayBeShared reports whether a fault has begun often enough for an incident, or for a storm in a tiny cluster.
 func (h *history) mayBeShared(fault string) bool {
-	count := 0
+	count := h.countOnsets(fault)
+	return count >= minShared || count > 1 && h.ever(h.onsets[0].at, func(s *state) bool { return s.countSelected() < minShared })
+}
+
+func (h *history) countOnsets(fault string) (count int) {
 	for _, o := range h.onsets {
 		if o.fault == fault {
 			count++
 		}
 	}
-	return count >= minShared || count > 1 && h.ever(h.onsets[0].at, func(s *state) bool { return s.countSelected() < minShared })
+	return count
 }

@@ -3,6 +3,7 @@ package promises
 import (
 	"slices"
 	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -30,13 +31,15 @@ func (silencing) observe(h *history, e event, fail failFunc) {
 
 func checkSilenced(h *history, node string, fail failFunc) {
 	isFree := func(s *state) bool {
-		return s.isSound(node) && s.foreignWork(node) == "" && !s.hasWork(node, hasSteps) && !s.mayBeStopped()
+		return IsReady(s.node(node)) && s.foreignWork(node) == "" && !s.hasWork(node, hasSteps) && !s.mayBeStopped()
 	}
-	if h.lasted(patience, func(s *state) bool { return isFree(s) && hasReadinessTaint(s.node(node)) }) {
+	if h.lasted(patience, func(s *state) bool { return isFree(s) && s.isSound(node) && hasReadinessTaint(s.node(node)) }) {
 		fail(node, "the node keeps a taint although its faults are silenced")
 	}
 	for name, m := range h.now().maintenances {
-		stays := func(s *state) bool { return isFree(s) && s.isSilencedQuarantine(s.maintenances[name]) }
+		stays := func(s *state) bool {
+			return isFree(s) && s.isSilencedQuarantine(s.maintenances[name]) && (s.isSound(node) || s.isTaintedSince(s.maintenances[name]))
+		}
 		if m.Spec.NodeName == node && h.lasted(patience+maxSoak+h.now().machines[node].CheckTime, stays) {
 			fail(node, "Maintenance %s keeps the node in quarantine although its fault is silenced", name)
 		}
@@ -50,6 +53,13 @@ func hasReadinessTaint(n *corev1.Node) bool {
 // isSilencedQuarantine reports whether a repair keeps its node for a fault that is silenced. m may be nil.
 func (s *state) isSilencedQuarantine(m *fettlev1alpha1.Maintenance) bool {
 	return m != nil && m.Quarantines() && s.hasSilenceFor(m)
+}
+
+// isTaintedSince reports whether a quarantined node has only faults that began later, and a taint for them.
+func (s *state) isTaintedSince(m *fettlev1alpha1.Maintenance) bool {
+	machine := s.machines[m.Spec.NodeName]
+	hasOwn := anyOf(machine.Faults, func(began time.Time) bool { return began.Before(m.Status.EndTime.Add(lag)) })
+	return !hasOwn && hasReadinessTaint(s.node(m.Spec.NodeName))
 }
 
 func (s *state) hasSilenceFor(m *fettlev1alpha1.Maintenance) bool {

@@ -11,7 +11,9 @@ import (
 const TicketTime = 30 * time.Minute
 
 // turnWaits are the reasons of a repair that waits only for a slot or for jobs.
-var turnWaits = []string{"MaxActive", "MaxPerHour", "BudgetSpent", "Turn", "NonInterruptPodsRunning"}
+var turnWaits = []string{
+	"MaxActive", "MaxPerHour", "BudgetSpent", "OtherDomain", "WaitingForRack", "RolloutInProgress", "MaintenanceOpen", "Restoring", "NonInterruptPodsRunning",
+}
 
 // tickets checks that a lasting fault gets a repair or a ticket, which is part of promise 6.
 type tickets struct{}

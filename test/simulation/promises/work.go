@@ -180,9 +180,9 @@ func isCommitted(w work) bool { return w.disruptive && w.committed }
 
 func mayWaitForPods(w work) bool { return (w.protects || finishesJobs(w.fault)) && !w.committed }
 
-// waitsForPods reports whether work only waits for its protected pods.
+// waitsForPods reports whether work only waits for its protected pods, or for all jobs if it lets them finish.
 func (s *state) waitsForPods(w work) bool {
-	if finishesJobs(w.fault) && !w.protects {
+	if finishesJobs(w.fault) {
 		return !w.committed && s.runsJob(w.node)
 	}
 	return w.protects && !w.committed && s.runsProtectedPod(w.node)

@@ -21,6 +21,7 @@ const (
 	silences    = "internal/decide/silences"
 	spread      = "internal/decide/spread"
 	taints      = "internal/decide/taints"
+	ticket      = "internal/decide/ticket"
 )
 
 // trials has adjacent rows for a protection that the product enforces in several places.
@@ -95,4 +96,7 @@ var trials = []trial{
 	{promises.SilencedReturn, maintenance, "IsSilenced", "return false"},
 	{promises.CrashedPod, repair, "Result.evictsCrashed", "return false"},
 	{promises.CrashInStorm, repair, "Result.isInStorm", "return false"},
+	{promises.LastingTicket, ticket, "Lasting", "return nil"},
+	{promises.LeftToRepair, planner, "admitter.repairWait", "return Wait{}"},
+	{promises.UnnamedJobs, view, "WaitsForPossibleJobs", "return false"},
 }
