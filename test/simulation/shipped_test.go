@@ -73,9 +73,18 @@ func (w *world) failChosen(d dice, choose func() []int) {
 	for _, n := range choose() {
 		w.after(d.between(0, spread), func() { w.fail(name, cure, n) })
 		if ends {
-			w.after(spread+d.between(5*time.Minute, 10*time.Minute), func() { w.nthMachine(n).removeFault(name) })
+			w.after(spread+d.between(5*time.Minute, 10*time.Minute), func() { w.endFault(w.nthMachine(n), name) })
 		}
 	}
+}
+
+// endFault lets XidFatal last while its node is down, because only a running agent can forget it.
+func (w *world) endFault(m *machine, name string) {
+	if name == promises.XidFatal && !promises.IsReady(w.node(m)) {
+		w.after(0, func() { w.endFault(m, name) })
+		return
+	}
+	m.removeFault(name)
 }
 
 func (w *world) runJobs(d dice) { w.occupyNodes(d.between(5*time.Minute, 30*time.Minute)) }
