@@ -90,7 +90,7 @@ var trials = []trial{
 	{promises.RackReturn, planner, "admitter.returnTogether", "return"},
 	{promises.RackVersion, planner, "admitter.keepOneVersion", "return"},
 	{promises.StormJobs, repair, "Result.permitFor", "defer func() { if p.KeepsJobs.Reason == planner.Storm { p.KeepsJobs = planner.Wait{} } }()"},
-	{promises.IncidentJobs, repair, "Result.permitFor", "defer func() { p.KeepsPods = planner.Wait{} }()"},
+	{promises.IncidentJobs, repair, "Result.permitFor", "defer func() { p.KeepsPods = planner.Wait{}; if p.KeepsJobs.Reason == planner.SharedCause { p.KeepsJobs = planner.Wait{} } }()"},
 	{promises.HalfClosed, repair, "pool.isMostlyClosed", "return false"},
 	{promises.SilencedFault, silences, "For", "return nil"},
 	{promises.SilencedReturn, maintenance, "IsSilenced", "return false"},
