@@ -49,15 +49,6 @@ func Eviction(m *fettlev1alpha1.Maintenance, h Health, now time.Time) *eviction.
 	return e
 }
 
-// drainsForReboot reports whether the current step reboots the node, or a repair that reboots it starts again once it is empty.
-func drainsForReboot(m *fettlev1alpha1.Maintenance) bool {
-	if a := Current(m); a != nil {
-		return endsPods(a.Action)
-	}
-	reboots := func(s fettlev1alpha1.MaintenanceStep) bool { return endsPods(s.Action()) }
-	return AwaitsEmptyNode(m) && slices.ContainsFunc(m.Spec.Steps, reboots)
-}
-
 // drainClock returns the part of the planner's input that decides when a drain times out.
 func drainClock(m *fettlev1alpha1.Maintenance, h Health, now time.Time) planner.DrainInput {
 	in := planner.DrainInput{Now: now, Unobserved: h.Unobserved, Admission: m.Status.Admission}
@@ -127,70 +118,6 @@ func hasLeft(m *fettlev1alpha1.Maintenance, reason eviction.Reason) bool {
 // returnedUndrained reports whether a node reports again that counts as drained only because it was dead.
 func (v *view) returnedUndrained() bool {
 	return v.m.Status.Admission.Drained && hasLeft(v.m, eviction.Unconfirmed) && !v.Health.silent()
-}
-
-// nextReboot returns the step of an active repair that reboots the node: the current one, or one that follows without a user.
-func nextReboot(m *fettlev1alpha1.Maintenance) (step int, found bool) {
-	a := Current(m)
-	if a == nil || m.Spec.Repair == nil {
-		return 0, false
-	}
-	if endsPods(a.Action) {
-		return int(a.Step), true
-	}
-	if a.Action == fettlev1alpha1.StepHold || a.ActionTime != nil {
-		return 0, false
-	}
-	return rebootFrom(m, int(a.Step)+1)
-}
-
-// LeadsToReboot reports whether the steps of a Maintenance reach a reboot by its agent without a user or another system.
-func LeadsToReboot(m *fettlev1alpha1.Maintenance) bool {
-	step, _ := rebootFrom(m, firstStep(m))
-	return actionAt(m, step) == fettlev1alpha1.StepReboot
-}
-
-// rebootFrom returns the first step from an index on that ends all pods, if the steps reach it without a user.
-func rebootFrom(m *fettlev1alpha1.Maintenance, first int) (step int, found bool) {
-	step = first
-	for stepKinds[actionAt(m, step)].agent && !endsPods(actionAt(m, step)) {
-		step++
-	}
-	return step, endsPods(actionAt(m, step))
-}
-
-// onlyStuckPodsRemain reports whether the last drain step found nothing but pods that have outlasted their grace period.
-func (v *view) onlyStuckPodsRemain() bool {
-	return v.Drain != nil && slices.Contains(v.Drain.Blocked, string(eviction.StuckTerminating))
-}
-
-// blockedByStuckPods reports whether the node counts as drained only for a reboot, which has not happened and is not this attempt.
-func (v *view) blockedByStuckPods(a *fettlev1alpha1.Attempt) bool {
-	left := apimeta.FindStatusCondition(v.m.Status.Conditions, PodsLeft)
-	if left == nil || left.Reason != string(eviction.StuckTerminating) {
-		return false
-	}
-	rebooted := slices.ContainsFunc(v.m.Status.Attempts, func(earlier fettlev1alpha1.Attempt) bool {
-		return earlier.ActionTime != nil && !earlier.ActionTime.Before(&left.LastTransitionTime) && earlier.BootIDBefore != v.Health.bootID()
-	})
-	return stepKinds[a.Action].cordons && !endsPods(a.Action) && !rebooted
-}
-
-// skipToReboot continues with the step that ends the stuck pods. Without one, the drain waits for them again.
-func (v *view) skipToReboot() bool {
-	if step, found := nextReboot(v.m); found {
-		return v.failTo(step, fettlev1alpha1.AttemptTimedOut, DescribePodsLeft(v.m))
-	}
-	v.waitFor(fettlev1alpha1.MaintenanceDraining, "", "")
-	v.step.Drain = planner.Step{Action: planner.RecordUndrained}
-	return false
-}
-
-// PassesStuckPodsAt returns when a waiting Maintenance stops waiting for pods whose grace period ends at the given time, and
-// whether it ever does. graceEnds is zero for pods that are not terminating.
-func PassesStuckPodsAt(m *fettlev1alpha1.Maintenance, h Health, graceEnds time.Time) (_ time.Time, passes bool) {
-	_, reboots := rebootFrom(m, firstStep(m))
-	return h.Unobserved.Deadline(graceEnds, stuckAfter+time.Second), !graceEnds.IsZero() && m.Spec.Repair != nil && reboots
 }
 
 // AwaitsProtectedPods reports whether a Maintenance waits for jobs before its drain. During the drain, it is a scheduler's

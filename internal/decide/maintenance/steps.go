@@ -6,7 +6,6 @@ import (
 	"time"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
-	"github.com/fettle-dev/fettle/internal/decide/planner"
 )
 
 // stepKind describes an action.
@@ -102,46 +101,8 @@ func StepCordons(action fettlev1alpha1.StepAction) bool {
 	return stepKinds[action].cordons || action == fettlev1alpha1.StepQuarantine
 }
 
-// IsUrgent reports whether a Maintenance ignores windows and freezes.
-func IsUrgent(m *fettlev1alpha1.Maintenance) bool {
-	return m.Spec.Urgency == fettlev1alpha1.UrgencyUrgent
-}
-
-// FinishesJobs reports whether a Maintenance is the repair of a fault with which running jobs can finish.
-func FinishesJobs(m *fettlev1alpha1.Maintenance) bool {
-	return m.Spec.Repair != nil && m.Spec.Repair.FinishJobs
-}
-
-// RankOf returns the rank of a Maintenance.
-func RankOf(m *fettlev1alpha1.Maintenance) planner.Rank {
-	return planner.RankOf(IsUrgent(m), FinishesJobs(m) || m.Spec.WhenIdle)
-}
-
 // StartsWithDrain reports whether the first step that a Maintenance runs needs an empty node.
 func StartsWithDrain(m *fettlev1alpha1.Maintenance) bool { return stepKinds[firstAction(m)].cordons }
-
-// KindOf returns the kind of work that a Maintenance is for the planner's guards.
-func KindOf(m *fettlev1alpha1.Maintenance) planner.Kind {
-	switch {
-	case IsUrgentRepair(m):
-		return planner.UrgentRepair
-	case IsUrgent(m):
-		return planner.UrgentRequest
-	case m.Spec.Repair != nil:
-		return planner.PlannedRepair
-	}
-	return planner.PlannedRequest
-}
-
-// IsUrgentRepair reports whether a Maintenance repairs a fault, and is not planned work.
-func IsUrgentRepair(m *fettlev1alpha1.Maintenance) bool { return m.Spec.Repair != nil && IsUrgent(m) }
-
-// keepsNodeInService reports whether a Maintenance is a Planned repair that only restarts units. Its node works, so it is
-// quarantined only if it has become worse.
-func keepsNodeInService(m *fettlev1alpha1.Maintenance) bool {
-	cordons := func(s fettlev1alpha1.MaintenanceStep) bool { return StepCordons(s.Action()) }
-	return KindOf(m) == planner.PlannedRepair && !slices.ContainsFunc(m.Spec.Steps, cordons) && !Cordons(m)
-}
 
 func firstStep(m *fettlev1alpha1.Maintenance) int {
 	if m.Spec.Repair == nil {
@@ -160,30 +121,4 @@ func actionAt(m *fettlev1alpha1.Maintenance, step int) fettlev1alpha1.StepAction
 		return fettlev1alpha1.StepQuarantine
 	}
 	return m.Spec.Steps[step].Action()
-}
-
-// isReleased reports whether a user has ended the hold or the quarantine.
-func isReleased(m *fettlev1alpha1.Maintenance) bool {
-	return m.Spec.Released || m.DeletionTimestamp != nil
-}
-
-// IsCancelled reports whether a user has stopped the Maintenance. Deleting a hold only releases it.
-func IsCancelled(m *fettlev1alpha1.Maintenance) bool {
-	return m.Spec.Cancelled || m.DeletionTimestamp != nil && !Holds(m)
-}
-
-// isStopping reports whether a cancellation applies. A quarantined node needs the full verification regardless.
-func isStopping(m *fettlev1alpha1.Maintenance) bool { return IsCancelled(m) && !m.Finished() }
-
-// Precondition returns why a Maintenance cannot start on a node in this state, or the zero Wait. Only the repair of a broken
-// node starts without the agent that all its steps need, because it ends in quarantine.
-func Precondition(m *fettlev1alpha1.Maintenance, h Health) planner.Wait {
-	if r := m.Spec.Repair; r != nil && h.faultState(r.When, m.Status.Trigger) == faultUnclear {
-		return planner.Wait{Reason: planner.FaultUnclear, Detail: m.Status.Trigger.Check}
-	}
-	withoutAgent := slices.ContainsFunc(m.Spec.Steps, func(s fettlev1alpha1.MaintenanceStep) bool { return !stepKinds[s.Action()].agent })
-	if !h.Reporting && !withoutAgent && !OnlyQuarantines(m) && (!IsUrgentRepair(m) || FinishesJobs(m)) {
-		return planner.Wait{Reason: planner.NoAgent}
-	}
-	return planner.Wait{}
 }

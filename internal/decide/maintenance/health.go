@@ -1,0 +1,61 @@
+package maintenance
+
+import (
+	corev1 "k8s.io/api/core/v1"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/observed"
+	"github.com/fettle-dev/fettle/internal/text"
+)
+
+// Health is what is known about the faults of a node.
+type Health struct {
+	Node *corev1.Node
+	// Host is the last report of the node's agent, or nil.
+	Host *fettlev1alpha1.Host
+	// Checks lists the checks that do not pass. It is valid only if Reporting is true.
+	Checks []fettlev1alpha1.HostCheck
+	// Reporting is true if the node's agent reports.
+	Reporting bool
+	// Agent is the agent that reported last, or nil if none has.
+	Agent *fettlev1alpha1.HostAgent
+	// Unobserved has the times that no timeout counts.
+	Unobserved observed.Gaps
+}
+
+func (h Health) condition(conditionType string) *corev1.NodeCondition {
+	for i := range h.Node.Status.Conditions {
+		if c := &h.Node.Status.Conditions[i]; string(c.Type) == conditionType {
+			return c
+		}
+	}
+	return nil
+}
+
+// ready reports whether the node's kubelet is Ready.
+func (h Health) ready() bool {
+	c := h.condition(string(corev1.NodeReady))
+	return c != nil && c.Status == corev1.ConditionTrue
+}
+
+// bootID returns the kubelet's boot ID, or else the agent's.
+func (h Health) bootID() string {
+	if id := h.Node.Status.NodeInfo.BootID; id != "" || h.Agent == nil {
+		return id
+	}
+	return h.Agent.BootID
+}
+
+// reportedBoot returns the boot that Checks are from, within the limit of the CRD.
+func (h Health) reportedBoot() string {
+	const limit = 64
+	if h.Agent == nil {
+		return text.Truncate(h.bootID(), limit)
+	}
+	return text.Truncate(h.Agent.BootID, limit)
+}
+
+// RunsSteps reports whether the node has an agent that is new enough to run the steps of a Maintenance.
+func (h Health) RunsSteps() bool {
+	return h.Agent != nil && h.Agent.PlanFormat >= fettlev1alpha1.MaintenanceFormat
+}
