@@ -13,7 +13,7 @@ import (
 // DescribeCordon returns why a Maintenance cordons its node. The faults come first, because Slurm's tools cut the text short.
 func DescribeCordon(m *fettlev1alpha1.Maintenance) string {
 	var parts []string
-	if e := m.Status.Evidence; e != nil && m.Spec.Repair != nil {
+	if e := m.Status.Evidence; e != nil && isRepair(m) {
 		for i := range e.Faults {
 			parts = append(parts, e.Faults[i].Reason)
 		}

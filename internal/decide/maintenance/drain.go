@@ -15,44 +15,62 @@ import (
 func (v *view) drain(a *fettlev1alpha1.Attempt, needed bool) (waits, again bool) {
 	var next planner.Step
 	switch admission := v.m.Status.Admission; {
-	case planner.Uncordoned(admission, v.Health.Node), needed && v.returnedUndrained():
+	case planner.Uncordoned(admission, v.Health.Node):
 		next.Action = planner.RecordUndrained
-	case needed && !admission.Drained:
+	case !needed:
+		return false, false
+	case !admission.Drained:
 		next = planner.Drain(v.drainInput())
+	case v.returnedUndrained():
+		next.Action = planner.RecordUndrained
 	default:
 		return false, false
 	}
-	s := next.Summary
-	switch {
-	case s.Phase == planner.PhaseFailed && a.ActionTime == nil:
+	if next.Summary.Phase == planner.PhaseFailed && !hasActed(a) {
 		return true, v.failDrain(a)
-	case v.FleetWait() != planner.Wait{}:
+	}
+	v.waitForDrain(a, next)
+	if next.Action != planner.Close {
+		v.step.Drain = next
+	}
+	return true, false
+}
+
+// waitForDrain reports what delays a drain.
+func (v *view) waitForDrain(a *fettlev1alpha1.Attempt, next planner.Step) {
+	s := next.Summary
+	awaitsJobs := s.Reason == planner.NonInterruptPodsRunning && s.Phase == planner.PhaseProtecting
+	awaitsPodList := s.Reason == "" && next.Action != planner.RecordDrained
+	switch {
+	case v.fleetWaits():
 		s.Reason = string(v.FleetWait().Reason)
 		s.Message = v.FleetWait().Message()
-	case v.m.Spec.Repair != nil && planner.StaysSchedulable(v.Health.Node):
+	case isRepair(v.m) && planner.StaysSchedulable(v.Health.Node):
 		s.Reason = string(planner.Ignored)
 		s.Message = planner.Wait{Reason: planner.Ignored}.Message()
-	case s.Reason == planner.NonInterruptPodsRunning && s.Phase == planner.PhaseProtecting && v.Permit.KeepsJobs != planner.Wait{}:
+	case awaitsJobs && v.Permit.KeepsJobs != planner.Wait{}:
 		s.Reason = string(v.Permit.KeepsJobs.Reason)
 		s.Message = v.Permit.KeepsJobs.Message() + "; waiting for " + s.Message
 	case s.Reason == planner.Draining && v.Now.Sub(a.StartTime.Time) < quietDrain:
 		s.Message = "pods are terminating"
-	case s.Reason == "" && next.Action != planner.RecordDrained && v.Maintenance.Status.Phase == fettlev1alpha1.MaintenanceDraining:
-		v.m.Status.WaitingFor = v.Maintenance.Status.WaitingFor // until the pods are listed
+	case awaitsPodList && v.Maintenance.Status.Phase == fettlev1alpha1.MaintenanceDraining:
+		v.m.Status.WaitingFor = v.Maintenance.Status.WaitingFor
 	}
-	if v.waitFor(fettlev1alpha1.MaintenanceDraining, s.Reason, s.Message); next.Action != planner.Close {
-		v.step.Drain = next
-	}
-	return true, false
+	v.waitFor(fettlev1alpha1.MaintenanceDraining, s.Reason, s.Message)
+}
+
+// awaitsDrain reports whether an attempt needs a drain that has not finished.
+func (v *view) awaitsDrain(a *fettlev1alpha1.Attempt) bool {
+	return drains(a.Action, v.Health) && !v.m.Status.Admission.Drained
 }
 
 func (v *view) drainInput() planner.DrainInput {
 	in := drainClock(v.m, v.Health, v.Now)
 	in.Drain = v.Drain
 	in.Protected = v.Protected
-	in.Paused = v.FleetWait() != planner.Wait{}
+	in.Paused = v.fleetWaits()
 	in.Wait = v.DrainWait
-	if _, reboots := nextReboot(v.m); reboots && in.Expired() && v.onlyStuckPodsRemain() {
+	if rebootsAfterTimeout(v.m, in) && v.onlyStuckPodsRemain() {
 		in.Timeout = 0 // the next drain step counts them as gone
 	}
 	return in

@@ -45,5 +45,5 @@ func SeenDuringWork(m *fettlev1alpha1.Maintenance) bool {
 
 // HasSharedCause reports whether the fault of a repair began on many nodes at once, so that its end returns the node.
 func HasSharedCause(m *fettlev1alpha1.Maintenance) bool {
-	return m.Spec.Repair != nil && m.Annotations[fettlev1alpha1.SharedCauseAnnotation] != "" && !SeenDuringWork(m)
+	return isRepair(m) && m.Annotations[fettlev1alpha1.SharedCauseAnnotation] != "" && !SeenDuringWork(m)
 }

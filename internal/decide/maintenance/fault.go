@@ -24,6 +24,9 @@ type Fault struct {
 	Due time.Time
 }
 
+// isDue reports whether a fault, which may be nil, has lasted long enough for a repair.
+func (f *Fault) isDue(now time.Time) bool { return f != nil && !f.Due.After(now) }
+
 // Match returns the fault that is due first among those that when describes, or nil. Checks of a silent agent never match.
 func (h Health) Match(when []fettlev1alpha1.FaultMatch) *Fault {
 	if all := h.Matches(when); len(all) > 0 {

@@ -17,7 +17,7 @@ import (
 func (v *view) verifyInput() planner.VerifyInput {
 	in := planner.VerifyInput{
 		Now: v.Now, Node: v.Health.Node, Host: v.Health.Host, Admission: v.m.Status.Admission, Gate: v.Gate, Report: v.reported(),
-		Unobserved: v.Health.Unobserved, AgentSilent: v.Health.Agent != nil && !v.Health.Reporting, Unreported: v.Unreported,
+		Unobserved: v.Health.Unobserved, AgentSilent: v.Health.agentIsSilent(), Unreported: v.Unreported,
 	}
 	if !isStopping(v.m) && v.fault() == faultGone {
 		in.Problem = v.remainingFault(in)
@@ -27,6 +27,9 @@ func (v *view) verifyInput() planner.VerifyInput {
 	}
 	return in
 }
+
+// isWorse reports whether the health gate finds a problem, compared with the node at its admission.
+func (v *view) isWorse() bool { return planner.HealthProblems(v.verifyInput()) != "" }
 
 // gateInput returns the input of the whole verification of an attempt.
 func (v *view) gateInput(a *fettlev1alpha1.Attempt, soaks bool) planner.VerifyInput {
@@ -54,7 +57,7 @@ func (v *view) gate(a *fettlev1alpha1.Attempt, soaks bool) *fettlev1alpha1.Healt
 	if !soaks {
 		gate.Soak = nil
 	}
-	if a.Action == fettlev1alpha1.StepExternal && a.ActionTime != nil { // a remediator reports success before the node has booted
+	if hasRequested(a, fettlev1alpha1.StepExternal) { // a remediator reports success before the node has booted
 		left := timeoutOf(v.m, a) - v.Health.Unobserved.Between(a.ActionTime.Time, a.VerifyTime.Time)
 		gate.Timeout = &metav1.Duration{Duration: max(planner.GateTime(&gate), left)}
 	}
@@ -96,7 +99,7 @@ func (v *view) remainingFault(in planner.VerifyInput) string {
 	}
 	for _, c := range before.Failing {
 		check := c.HostCheck()
-		if !slices.ContainsFunc(v.m.Spec.Repair.When, func(m fettlev1alpha1.FaultMatch) bool { return matchesCheck(&m, &check) }) {
+		if !matchesAny(v.m.Spec.Repair.When, &check) {
 			continue
 		}
 		if fatal := in.FatalIn(c.Condition); fatal != "" {

@@ -2,6 +2,8 @@ package maintenance
 
 import (
 	corev1 "k8s.io/api/core/v1"
+	apimeta "k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/observed"
@@ -32,6 +34,17 @@ func (h Health) condition(conditionType string) *corev1.NodeCondition {
 	return nil
 }
 
+// agentCondition returns the condition of the Host that shows whether its agent reports, or nil.
+func (h Health) agentCondition() *metav1.Condition {
+	if h.Agent == nil || h.Host == nil {
+		return nil
+	}
+	return apimeta.FindStatusCondition(h.Host.Status.Conditions, fettlev1alpha1.HostReady)
+}
+
+// agentIsSilent reports whether the node has an agent that does not report.
+func (h Health) agentIsSilent() bool { return h.Agent != nil && !h.Reporting }
+
 // ready reports whether the node's kubelet is Ready.
 func (h Health) ready() bool {
 	c := h.condition(string(corev1.NodeReady))
@@ -44,6 +57,17 @@ func (h Health) bootID() string {
 		return id
 	}
 	return h.Agent.BootID
+}
+
+// isOtherBoot reports whether two boot IDs are known and differ.
+func isOtherBoot(was, is string) bool {
+	known := was != "" && is != ""
+	return known && was != is
+}
+
+// rebootedAfter reports whether the node has rebooted since the action of an attempt.
+func (h Health) rebootedAfter(a *fettlev1alpha1.Attempt) bool {
+	return hasActed(a) && a.BootIDBefore != h.bootID()
 }
 
 // reportedBoot returns the boot that Checks are from, within the limit of the CRD.
@@ -59,3 +83,6 @@ func (h Health) reportedBoot() string {
 func (h Health) RunsSteps() bool {
 	return h.Agent != nil && h.Agent.PlanFormat >= fettlev1alpha1.MaintenanceFormat
 }
+
+// agentIsTooOld reports whether the node has an agent that cannot run steps.
+func (h Health) agentIsTooOld() bool { return h.Agent != nil && !h.RunsSteps() }

@@ -1,6 +1,7 @@
 package maintenance
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -13,7 +14,19 @@ import (
 
 // IsOnHold reports whether a Maintenance has drained its node and waits for its release.
 func IsOnHold(m *fettlev1alpha1.Maintenance) bool {
-	return m.Status.Phase == fettlev1alpha1.MaintenanceOnHold && !isReleased(m) && !IsCancelled(m)
+	return m.Status.Phase == fettlev1alpha1.MaintenanceOnHold && !isHoldOver(m)
+}
+
+// isHoldOver reports whether a user has ended a hold in any way.
+func isHoldOver(m *fettlev1alpha1.Maintenance) bool { return isReleased(m) || IsCancelled(m) }
+
+// keepOnHold reports that a hold waits for its release, or drains its node again.
+func (v *view) keepOnHold(a *fettlev1alpha1.Attempt) {
+	if draining, _ := v.drain(a, true); draining {
+		return
+	}
+	message := cmp.Or(DescribePodsLeft(v.m), "the node is drained and on hold") + reasons.Plugin.Run("when the work is done", "release "+v.m.Spec.NodeName).Clause()
+	v.waitFor(fettlev1alpha1.MaintenanceOnHold, AwaitsRelease, message)
 }
 
 func isRequestedReboot(m *fettlev1alpha1.Maintenance) bool {
@@ -36,9 +49,8 @@ func EnclosingHold(m *fettlev1alpha1.Maintenance, history []*fettlev1alpha1.Main
 // AwaitsReboot reports whether m is an active hold whose node another Maintenance reboots. The hold does not proceed, even if it
 // is released, until that one has ended.
 func AwaitsReboot(m *fettlev1alpha1.Maintenance, history []*fettlev1alpha1.Maintenance) bool {
-	return Current(m) != nil && Holds(m) && slices.ContainsFunc(history, func(other *fettlev1alpha1.Maintenance) bool {
-		return other.Active() && isRequestedReboot(other)
-	})
+	reboots := func(other *fettlev1alpha1.Maintenance) bool { return other.Active() && isRequestedReboot(other) }
+	return isAttemptOf(Current(m), fettlev1alpha1.StepHold) && slices.ContainsFunc(history, reboots)
 }
 
 // IsDrained reports whether a Maintenance is active and has drained its node.
@@ -64,10 +76,10 @@ func AwaitsNewNode(m *fettlev1alpha1.Maintenance) bool {
 // outlivesNode reports whether an attempt is a hold that belongs to the node's name, because reimaging replaces the Node. A repair
 // has no such claim until a person has the node. a may be nil.
 func (v *view) outlivesNode(a *fettlev1alpha1.Attempt) bool {
-	if a == nil || a.Action != fettlev1alpha1.StepHold {
-		return false
+	if isRepair(v.m) {
+		return hasRequested(a, fettlev1alpha1.StepHold)
 	}
-	return v.m.Spec.Repair == nil || a.ActionTime != nil
+	return isAttemptOf(a, fettlev1alpha1.StepHold)
 }
 
 // followName moves a hold to the Node that has its name now, or waits for one. The new Node is drained again, and is compared with
@@ -75,7 +87,7 @@ func (v *view) outlivesNode(a *fettlev1alpha1.Attempt) bool {
 func (v *view) followName(a *fettlev1alpha1.Attempt) bool {
 	s := &v.m.Status
 	node := v.Health.Node
-	if node == nil && (isReleased(v.m) || IsCancelled(v.m)) {
+	if node == nil && isHoldOver(v.m) {
 		return v.finish(fettlev1alpha1.MaintenanceCancelled, NodeGone, "the Node was deleted, and the hold ended before it returned")
 	}
 	planner.Undrain(s.Admission)

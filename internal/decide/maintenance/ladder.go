@@ -21,15 +21,11 @@ func (v *view) beginStep(step int) bool {
 		release = "; other nodes share the fault, and the node is verified when it ends" + release
 	}
 	switch {
-	case len(s.Attempts) == 0 && step > 0:
-		return v.finish(fettlev1alpha1.MaintenanceQuarantined, Relapse, v.m.Spec.Reason+release)
-	case len(s.Attempts) == 0 && v.m.Spec.Repair != nil:
-		return v.finish(fettlev1alpha1.MaintenanceQuarantined, NeedsTechnician, v.m.Spec.Reason+release)
 	case len(s.Attempts) == 0:
-		return v.finish(fettlev1alpha1.MaintenanceQuarantined, Requested, v.m.Spec.Reason+release)
-	case !Acted(v.m) && (!IsUrgentRepair(v.m) || v.Permit.Spared) && !v.harmedByReboot(): // nothing shows that the node is broken
+		return v.finish(fettlev1alpha1.MaintenanceQuarantined, reasonWithoutAttempts(v.m, step), v.m.Spec.Reason+release)
+	case v.mayReturnUnchanged():
 		return v.finish(fettlev1alpha1.MaintenanceCancelled, NotStarted, v.lastFailure())
-	case keepsNodeInService(v.m) && planner.HealthProblems(v.verifyInput()) == "":
+	case keepsNodeInService(v.m) && !v.isWorse():
 		return v.finish(fettlev1alpha1.MaintenanceCancelled, FaultPersists, v.lastFailure())
 	case v.onlyDrainFailed():
 		return v.finish(fettlev1alpha1.MaintenanceQuarantined, DrainTimedOut, v.lastFailure()+"; the node is repaired when it is empty"+release)
@@ -38,6 +34,26 @@ func (v *view) beginStep(step int) bool {
 	}
 	s.Harmed = v.hasHarmed()
 	return v.finish(fettlev1alpha1.MaintenanceQuarantined, StepsFailed, v.lastFailure()+release)
+}
+
+// reasonWithoutAttempts returns why a node is quarantined at a step before any has run.
+func reasonWithoutAttempts(m *fettlev1alpha1.Maintenance, step int) string {
+	switch {
+	case step > 0:
+		return Relapse
+	case isRepair(m):
+		return NeedsTechnician
+	}
+	return Requested
+}
+
+// mayReturnUnchanged reports whether no step has acted, and nothing shows that the node must stay out of service.
+func (v *view) mayReturnUnchanged() bool {
+	staysClosed := IsUrgentRepair(v.m) && !v.Permit.Spared
+	if Acted(v.m) || staysClosed {
+		return false
+	}
+	return !v.harmedByReboot()
 }
 
 func (v *view) lastFailure() string {
@@ -60,7 +76,7 @@ func (v *view) beginAttempt(step int, action fettlev1alpha1.StepAction) bool {
 
 // unable returns why an attempt can never work, so that the node is not drained for it, or "".
 func (v *view) unable(a *fettlev1alpha1.Attempt) string {
-	if stepKinds[a.Action].agent && v.Health.Agent != nil && !v.Health.RunsSteps() {
+	if stepKinds[a.Action].agent && v.Health.agentIsTooOld() {
 		return fmt.Sprintf("the node's agent (version %s) is too old for this step; upgrade it", v.Health.Agent.Version)
 	}
 	if stepKinds[a.Action].replaces {
@@ -83,39 +99,50 @@ func (v *view) failTo(step int, result, message string) bool {
 		return v.endEarly() || v.waitForResume()
 	}
 	v.endAttempt(result, message)
-	if IsCancelled(v.m) || v.Stop.Reason == planner.PolicyChanged || v.Permit.EndsWithReboot && v.rebooted() {
+	rebootWasLastStep := v.Permit.EndsWithReboot && v.rebooted()
+	if v.isCalledOff() || rebootWasLastStep {
 		step = len(v.m.Spec.Steps)
 	}
 	return v.endEarly() || v.beginStep(step)
 }
 
-// endEarly returns the node to service between two steps if there is no reason for the next one. After an action, the node must be
-// no worse than before. A failed active test is a reason by itself.
+// endEarly returns the node to service between two steps if there is no reason for the next one.
 func (v *view) endEarly() bool {
-	tested := slices.ContainsFunc(v.m.Status.Attempts, func(a fettlev1alpha1.Attempt) bool { return a.Action == fettlev1alpha1.StepVerifyPackage })
-	acted := Acted(v.m)
 	switch {
-	case acted && (tested || planner.HealthProblems(v.verifyInput()) != ""), v.harmedByReboot():
+	case v.harmedByAction(), v.harmedByReboot():
 		return false
 	case IsCancelled(v.m):
 		return v.finish(fettlev1alpha1.MaintenanceCancelled, Requested, "cancelled")
-	case v.m.Spec.Repair != nil && v.fault() == faultGone:
+	case v.hasHealed():
 		return v.finish(fettlev1alpha1.MaintenanceSelfHealed, FaultGone, "the fault ended before the next step")
-	case v.Stop.Reason == planner.PolicyChanged, acted && v.Stop.Reason == planner.Storm:
+	case v.stoppedBy(planner.PolicyChanged), v.stoppedBy(planner.Storm) && Acted(v.m):
 		return v.finish(fettlev1alpha1.MaintenanceCancelled, string(v.Stop.Reason), v.Stop.Message())
 	}
 	return false
 }
 
+// harmedByAction reports whether the node is worse after an action. One that has begun the active test counts as worse, because only
+// the result of the test can return it.
+func (v *view) harmedByAction() bool {
+	if !Acted(v.m) {
+		return false
+	}
+	tested := slices.ContainsFunc(v.m.Status.Attempts, func(a fettlev1alpha1.Attempt) bool { return isTest(&a) })
+	return tested || v.isWorse()
+}
+
 // harmedByReboot reports whether the node is worse after a reboot, which may have been a crash or a power cycle during the drain.
 func (v *view) harmedByReboot() bool {
-	return v.rebooted() && planner.HealthProblems(v.verifyInput()) != ""
+	return v.rebooted() && v.isWorse()
 }
 
 // returnToWaiting returns the slot of a node on which nothing was done. The Maintenance waits for another admission.
 func (v *view) returnToWaiting() bool {
 	s := &v.m.Status
-	s.Phase, s.StartTime, s.Admission, s.Attempts = fettlev1alpha1.MaintenanceWaiting, nil, nil, nil
+	s.Phase = fettlev1alpha1.MaintenanceWaiting
+	s.StartTime = nil
+	s.Admission = nil
+	s.Attempts = nil
 	v.Granted = false
 	return true
 }

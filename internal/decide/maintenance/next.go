@@ -1,6 +1,7 @@
 package maintenance
 
 import (
+	"cmp"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -114,7 +115,8 @@ func Next(in Input) Step {
 	v.restartTimeoutAfterPause()
 	v.restartGateAfterOtherController()
 	for again := true; again; { // every round that asks for another one moves forward on the ladder
-		v.step, v.m.Status.WaitingFor = Step{Drain: planner.Step{Action: planner.NoAction}}, nil
+		v.step = Step{Drain: planner.Step{Action: planner.NoAction}}
+		v.m.Status.WaitingFor = nil
 		v.catchUp()
 		again = v.decide()
 	}
@@ -138,25 +140,24 @@ type view struct {
 }
 
 func (v *view) decide() bool {
-	s, node := &v.m.Status, v.Health.Node
-	nodeGone := node == nil || s.NodeUID != "" && s.NodeUID != node.UID
+	nodeGone := v.Health.Node == nil || isOtherNode(&v.m.Status, v.Health.Node)
 	a := Current(v.m)
 	switch {
 	case v.m.Finished():
-		return v.m.Quarantines() && v.continueQuarantine(nodeGone)
-	case (nodeGone || AwaitsNewNode(v.m)) && v.outlivesNode(a):
+		return v.continueQuarantine(nodeGone)
+	case v.outlivesNode(a) && (nodeGone || AwaitsNewNode(v.m)):
 		return v.followName(a)
 	case nodeGone:
 		return v.finishWithoutNode(a)
 	case a == nil:
 		return v.awaitAdmission()
-	case v.m.Spec.Cancelled && v.m.Spec.Released:
+	case skipsVerification(v.m):
 		return v.finish(fettlev1alpha1.MaintenanceCancelled, Requested, "cancelled and released without verification")
 	case a.VerifyTime != nil:
 		return v.verify(a)
 	case v.recordLabel(a), IsWithProvider(v.m):
 		return v.awaitProvider(a)
-	case IsReplacing(v.m), IsLabeling(v.m):
+	case awaitsNodeWrite(v.m):
 		return v.awaitNodeWrite(a)
 	case a.ActionTime != nil:
 		return v.awaitAction(a)
@@ -166,34 +167,58 @@ func (v *view) decide() bool {
 
 // FleetWait returns why no node may be disrupted, or the zero Wait.
 func (in *Input) FleetWait() planner.Wait {
-	if in.Pause != (planner.Wait{}) || in.FleetStop == "" {
+	switch {
+	case in.paused():
 		return in.Pause
+	case in.fleetStopped():
+		return planner.Wait{Reason: planner.FleetStopped, Detail: in.FleetStop}
 	}
-	return planner.Wait{Reason: planner.FleetStopped, Detail: in.FleetStop}
+	return planner.Wait{}
 }
 
-// rebootedSinceRequest reports whether a requested reboot is no longer needed. For a repair, only the fault decides that.
-func (v *view) rebootedSinceRequest() bool {
-	return v.m.Spec.Repair == nil && v.rebooted()
+func (in *Input) fleetStopped() bool { return in.FleetStop != "" }
+
+// fleetWaits reports whether no node may be disrupted.
+func (in *Input) fleetWaits() bool { return in.FleetWait() != planner.Wait{} }
+
+// agentIsCurrent reports whether the node's agent reports, and has reported its health in the present boot.
+func (in *Input) agentIsCurrent() bool { return in.Health.Reporting && !in.Unreported }
+
+// rebootedSinceRequest reports whether an action is a requested reboot that is no longer needed. For a repair, only the fault
+// decides that.
+func (v *view) rebootedSinceRequest(action fettlev1alpha1.StepAction) bool {
+	if action != fettlev1alpha1.StepReboot {
+		return false
+	}
+	return !isRepair(v.m) && v.rebooted()
 }
 
 // rebooted reports whether the node has rebooted since a user's request, or since the admission of a repair.
 func (v *view) rebooted() bool {
-	was := v.m.Status.BootID
-	is := v.Health.bootID()
-	return was != "" && is != "" && was != is
+	return isOtherBoot(v.m.Status.BootID, v.Health.bootID())
 }
 
 // reported returns the agent's report on the current attempt, or nil.
 func (v *view) reported() *fettlev1alpha1.WorkProgress {
-	if p, a := v.Progress, v.m.Status.Admission; p != nil && a != nil && string(p.UID) == a.ID && p.AdmissionID == a.ID {
-		return p
+	p := v.Progress
+	admission := v.m.Status.Admission
+	if p == nil || admission == nil {
+		return nil
 	}
-	return nil
+	if string(p.UID) != admission.ID || p.AdmissionID != admission.ID {
+		return nil
+	}
+	return p
 }
 
 func (v *view) requeueAt(at time.Time) {
-	if after := at.Sub(v.Now); after > 0 && (v.step.RequeueAfter == 0 || after < v.step.RequeueAfter) {
-		v.step.RequeueAfter = after
+	if after := at.Sub(v.Now); after > 0 {
+		v.step.RequeueAfter = min(after, cmp.Or(v.step.RequeueAfter, after))
 	}
 }
+
+// poll requests another call soon, for a state whose change triggers no event.
+func (v *view) poll() { v.requeueAt(v.Now.Add(pollInterval)) }
+
+// hasReached reports whether a time has come. The zero time never does.
+func (v *view) hasReached(at time.Time) bool { return !at.IsZero() && !v.Now.Before(at) }

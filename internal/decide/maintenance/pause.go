@@ -5,7 +5,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 )
 
-func (v *view) paused() bool { return v.Pause != planner.Wait{} }
+func (in *Input) paused() bool { return in.Pause != planner.Wait{} }
 
 // defersNextStep reports whether the current attempt stays open although it has a result. The next step or the quarantine
 // would cordon the node during a fleet-wide pause.
@@ -18,22 +18,25 @@ func (v *view) waitForResume() bool {
 
 // restartTimeoutAfterPause gives an attempt its full time again if a pause has kept its action from running.
 func (v *view) restartTimeoutAfterPause() {
+	if v.paused() || !v.waitedFor(planner.FleetPaused) {
+		return
+	}
 	a := Current(v.m)
-	resumed := !v.paused() && v.waitedFor(planner.FleetPaused)
-	switch {
-	case !resumed || a == nil || a.VerifyTime != nil:
-	case a.ActionTime == nil:
+	switch attemptStateOf(a) {
+	case preparing:
 		a.StartTime = v.now
-	case IsReplacing(v.m), IsLabeling(v.m), v.m.Status.Phase == fettlev1alpha1.MaintenanceDraining:
-		a.ActionTime = &v.now
+	case acting:
+		if awaitsNodeWrite(v.m) || v.m.Status.Phase == fettlev1alpha1.MaintenanceDraining {
+			a.ActionTime = &v.now
+		}
 	}
 }
 
 // restartGateAfterOtherController gives a verification its full time again once another controller has left the node.
 func (v *view) restartGateAfterOtherController() {
 	a := running(v.m)
-	resumed := v.Stop.Reason != planner.OtherController && v.waitedFor(planner.OtherController)
-	if resumed && a != nil && a.VerifyTime != nil {
+	resumed := !v.stoppedBy(planner.OtherController) && v.waitedFor(planner.OtherController)
+	if resumed && attemptStateOf(a) == verifying {
 		a.VerifyTime = &v.now
 	}
 }

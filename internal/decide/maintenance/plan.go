@@ -1,7 +1,6 @@
 package maintenance
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -39,13 +38,14 @@ func Plan(m *fettlev1alpha1.Maintenance, h Health, written bool) *fettlev1alpha1
 	if a == nil || lacksTest(m) {
 		return nil
 	}
-	acts := stepKinds[a.Action].agent && a.ActionTime != nil
-	if !acts && (a.VerifyTime == nil || !h.RunsSteps() || isStopping(m)) {
+	acts := hasRequestedAgent(a)
+	if !acts && !asksForChecks(m, a, h) {
 		return nil
 	}
+	needsDrain := acts && stepKinds[a.Action].cordons
 	work := Admitted(m)
 	work.Maintenance = &fettlev1alpha1.PlannedMaintenance{Name: m.Name}
-	work.Admission = &fettlev1alpha1.Admission{ID: work.Revision, Drained: m.Status.Admission.Drained || !acts || !stepKinds[a.Action].cordons, Picked: a.StartTime}
+	work.Admission = &fettlev1alpha1.Admission{ID: work.Revision, Drained: m.Status.Admission.Drained || !needsDrain, Picked: a.StartTime}
 	if !acts {
 		work.Admission.NotAfter = metav1.NewTime(a.VerifyTime.Add(planner.AdmissionTime))
 		return work
@@ -54,7 +54,7 @@ func Plan(m *fettlev1alpha1.Maintenance, h Health, written bool) *fettlev1alpha1
 	if isStopping(m) {
 		work.Admission.Outcome = fettlev1alpha1.AdmissionWithdrawn
 	}
-	if done := a.VerifyTime != nil || a.Action == fettlev1alpha1.StepReboot && a.BootIDBefore != h.bootID(); done && !written {
+	if !written && hasRun(a, h) {
 		return work
 	}
 	switch a.Action {
@@ -73,6 +73,19 @@ func Plan(m *fettlev1alpha1.Maintenance, h Health, written bool) *fettlev1alpha1
 	return work
 }
 
+// asksForChecks reports whether the agent must run its checks again for an attempt whose action it has not performed.
+func asksForChecks(m *fettlev1alpha1.Maintenance, a *fettlev1alpha1.Attempt, h Health) bool {
+	return attemptStateOf(a) == verifying && h.RunsSteps() && !isStopping(m)
+}
+
+// hasRun reports whether the action of an attempt is known to have run.
+func hasRun(a *fettlev1alpha1.Attempt, h Health) bool {
+	if attemptStateOf(a) == verifying {
+		return true
+	}
+	return a.Action == fettlev1alpha1.StepReboot && h.rebootedAfter(a)
+}
+
 // NeedsAmendment reports whether the admission in the HostWork, which may be nil, must be replaced by the one from Plan. An outage
 // moves notAfter, which is worth a write only before the step's time could outlast the admission.
 func NeedsAmendment(written, wanted *fettlev1alpha1.Admission) bool {
@@ -83,10 +96,13 @@ func NeedsAmendment(written, wanted *fettlev1alpha1.Admission) bool {
 	return expiresEarly || written.Drained != wanted.Drained || written.Outcome != wanted.Outcome
 }
 
-// packageOf returns the package of an attempt, or nil.
+// packageOf returns the package of an attempt, or nil. a may be nil.
 func packageOf(m *fettlev1alpha1.Maintenance, a *fettlev1alpha1.Attempt) *fettlev1alpha1.MaintenancePackage {
-	if a.Action == fettlev1alpha1.StepVerifyPackage {
-		return cmp.Or(m.Spec.Verify, &fettlev1alpha1.Verification{}).Package
+	switch {
+	case a == nil:
+		return nil
+	case isTest(a):
+		return testPackage(m)
 	}
 	return m.Spec.Steps[a.Step].RunPackage
 }

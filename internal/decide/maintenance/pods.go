@@ -31,22 +31,34 @@ const (
 
 // Eviction returns which pods the drain of a Maintenance removes now.
 func Eviction(m *fettlev1alpha1.Maintenance, h Health, now time.Time) *eviction.Maintenance {
-	e := &eviction.Maintenance{Now: now, NodeDead: h.dead(now)}
-	a := Current(m)
-	started := apimeta.FindStatusCondition(m.Status.Conditions, DrainStarted)
-	if started != nil && (a == nil || !started.LastTransitionTime.Add(time.Second).Before(a.StartTime.Time)) { // not of an earlier attempt
-		e.Started = started.LastTransitionTime.Time
-	}
+	e := &eviction.Maintenance{Now: now, NodeDead: h.dead(now), Started: drainStart(m)}
 	_, repairReboots := nextReboot(m)
-	clock := drainClock(m, h, now)
 	stuckBefore := h.Unobserved.Ago(now, stuckAfter)
 	switch {
-	case repairReboots && clock.Expired():
+	case rebootsAfterTimeout(m, drainClock(m, h, now)):
 		e.StuckBefore = now
-	case repairReboots, drainsForReboot(m) && h.notReadyBefore(stuckBefore): // nothing but the reboot can end the pods
+	case repairReboots:
+		e.StuckBefore = stuckBefore
+	case drainsForReboot(m) && h.notReadyBefore(stuckBefore): // nothing but the reboot can end the pods
 		e.StuckBefore = stuckBefore
 	}
 	return e
+}
+
+// drainStart returns the time of DrainStarted, or zero if that is absent or from an earlier attempt.
+func drainStart(m *fettlev1alpha1.Maintenance) time.Time {
+	started := apimeta.FindStatusCondition(m.Status.Conditions, DrainStarted)
+	if started == nil {
+		return time.Time{}
+	}
+	if a := Current(m); a != nil && started.LastTransitionTime.Add(time.Second).Before(a.StartTime.Time) {
+		return time.Time{}
+	}
+	return started.LastTransitionTime.Time
+}
+
+func hasStartedDrain(m *fettlev1alpha1.Maintenance) bool {
+	return apimeta.IsStatusConditionTrue(m.Status.Conditions, DrainStarted)
 }
 
 // drainClock returns the part of the planner's input that decides when a drain times out.
@@ -103,31 +115,34 @@ func DescribePodsLeft(m *fettlev1alpha1.Maintenance) string {
 
 // describeUnendedPods names the pods whose end the drain did not see, as the end of a message. It returns "" if there were none.
 func describeUnendedPods(m *fettlev1alpha1.Maintenance) string {
-	if !hasLeft(m, eviction.StuckTerminating) && !hasLeft(m, eviction.Unconfirmed) {
+	if !hasLeft(m, eviction.StuckTerminating, eviction.Unconfirmed) {
 		return ""
 	}
 	return "; the drain had left pods: " + apimeta.FindStatusCondition(m.Status.Conditions, PodsLeft).Message
 }
 
-// hasLeft reports whether PodsLeft is present with a reason.
-func hasLeft(m *fettlev1alpha1.Maintenance, reason eviction.Reason) bool {
+// hasLeft reports whether PodsLeft is present with one of the reasons.
+func hasLeft(m *fettlev1alpha1.Maintenance, reasons ...eviction.Reason) bool {
 	c := apimeta.FindStatusCondition(m.Status.Conditions, PodsLeft)
-	return c != nil && c.Reason == string(reason)
+	return c != nil && slices.Contains(reasons, eviction.Reason(c.Reason))
 }
 
-// returnedUndrained reports whether a node reports again that counts as drained only because it was dead.
+// returnedUndrained reports whether a drained node reports again that counts as drained only because it was dead.
 func (v *view) returnedUndrained() bool {
-	return v.m.Status.Admission.Drained && hasLeft(v.m, eviction.Unconfirmed) && !v.Health.silent()
+	return hasLeft(v.m, eviction.Unconfirmed) && !v.Health.silent()
 }
 
 // AwaitsProtectedPods reports whether a Maintenance waits for jobs before its drain. During the drain, it is a scheduler's
 // PodDisruptionBudget that makes it wait for them, and no selector changes that.
 func AwaitsProtectedPods(m *fettlev1alpha1.Maintenance) bool {
 	w := m.Status.WaitingFor
-	if w == nil || apimeta.IsStatusConditionTrue(m.Status.Conditions, DrainStarted) {
+	switch {
+	case w == nil, hasStartedDrain(m):
 		return false
+	case w.Reason == planner.NonInterruptPodsRunning:
+		return true
 	}
-	return w.Reason == planner.NonInterruptPodsRunning || m.Active() && planner.Reason(w.Reason).KeepsJobs()
+	return m.Active() && planner.Reason(w.Reason).KeepsJobs()
 }
 
 // AwaitsJobsUnadmitted reports whether a Maintenance is not admitted until the jobs of its node have ended.
@@ -136,6 +151,9 @@ func AwaitsJobsUnadmitted(m *fettlev1alpha1.Maintenance, p Permit) bool {
 	if w == nil || m.Status.Phase != fettlev1alpha1.MaintenanceWaiting {
 		return false
 	}
-	forJobs := w.Reason == planner.NonInterruptPodsRunning || w.Reason == string(p.KeepsJobs.Reason)
-	return forJobs && (m.Spec.WhenIdle || IsUrgentRepair(m)) // for other work, jobs only decide the order
+	switch w.Reason {
+	case planner.NonInterruptPodsRunning, string(p.KeepsJobs.Reason):
+		return m.Spec.WhenIdle || IsUrgentRepair(m) // for other work, jobs only decide the order
+	}
+	return false
 }

@@ -20,26 +20,33 @@ const providerGrace = time.Hour
 
 // asksProvider reports whether an attempt, which may be nil, may have set the label of a provider step.
 func asksProvider(a *fettlev1alpha1.Attempt) bool {
-	return a != nil && a.Action == fettlev1alpha1.StepProvider && a.ActionTime != nil
+	return hasRequested(a, fettlev1alpha1.StepProvider)
+}
+
+// providerAttempt returns the current attempt if it has asked the provider and is not being verified yet, or nil.
+func providerAttempt(m *fettlev1alpha1.Maintenance) *fettlev1alpha1.Attempt {
+	if a := Current(m); asksProvider(a) && attemptStateOf(a) == acting {
+		return a
+	}
+	return nil
 }
 
 // IsLabeling reports whether a provider step has decided to set its label, and the status does not show the label yet.
 func IsLabeling(m *fettlev1alpha1.Maintenance) bool {
-	a := Current(m)
-	return asksProvider(a) && a.LabelTime == nil && a.VerifyTime == nil
+	a := providerAttempt(m)
+	return a != nil && a.LabelTime == nil
 }
 
 // IsWithProvider reports whether a Maintenance waits for the provider. That can take weeks, so other work treats the node like a
 // quarantined one.
 func IsWithProvider(m *fettlev1alpha1.Maintenance) bool {
-	a := Current(m)
-	return asksProvider(a) && a.LabelTime != nil && a.VerifyTime == nil
+	a := providerAttempt(m)
+	return a != nil && a.LabelTime != nil
 }
 
 // ReplacedByProvider reports whether a provider step has ended with the deletion of the Node.
 func ReplacedByProvider(m *fettlev1alpha1.Maintenance) bool {
-	all := m.Status.Attempts
-	return m.Status.Reason == NodeReplaced && len(all) > 0 && asksProvider(&all[len(all)-1])
+	return m.Status.Reason == NodeReplaced && asksProvider(lastAttempt(&m.Status))
 }
 
 // ReportsHost reports whether a step, which may be nil, asks the provider for more than a reboot. No node of an incident takes such a
@@ -102,40 +109,52 @@ func (v *view) recordLabel(a *fettlev1alpha1.Attempt) bool {
 		return false
 	}
 	r := nodemeta.ProviderRequestOf(v.Health.Node)
-	made := r.Step >= a.Step
-	if r.Maintenance != firstUID(v.m) {
-		made = v.repeatsRequest(a, r) || IsRestored(v.m) && r.Time.After(v.m.CreationTimestamp.Time)
+	if !v.hasMadeRequest(a, r) {
+		return false
 	}
-	if made {
-		a.ActionTime = cmp.Or(a.ActionTime, &v.now)
-		a.LabelTime = &r.Time
-		a.BootIDBefore = r.BootID
+	a.ActionTime = cmp.Or(a.ActionTime, &v.now)
+	a.LabelTime = &r.Time
+	a.BootIDBefore = r.BootID
+	return true
+}
+
+// hasMadeRequest reports whether the last request on the Node shows that the one of an attempt was made.
+func (v *view) hasMadeRequest(a *fettlev1alpha1.Attempt, r nodemeta.ProviderRequest) bool {
+	switch {
+	case r.Maintenance == firstUID(v.m):
+		return r.Step >= a.Step
+	case v.repeatsRequest(a, r):
+		return true
 	}
-	return made
+	return IsRestored(v.m) && r.Time.After(v.m.CreationTimestamp.Time)
 }
 
 // repeatsRequest reports whether an earlier repair has made the same request for this fault. A policy creates a lost repair again.
 func (v *view) repeatsRequest(a *fettlev1alpha1.Attempt, r nodemeta.ProviderRequest) bool {
 	fault := v.m.Status.Trigger
-	same := r.ProviderStep == *v.m.Spec.Steps[a.Step].Provider && r.BootID == v.Health.bootID()
-	return same && fault != nil && !r.Time.Before(&fault.Since)
+	if fault == nil || r.Time.Before(&fault.Since) {
+		return false
+	}
+	return r.ProviderStep == *v.m.Spec.Steps[a.Step].Provider && r.BootID == v.Health.bootID()
 }
 
 // awaitProvider waits until the node is back from a reboot, or the provider has ended the request without one.
 func (v *view) awaitProvider(a *fettlev1alpha1.Attempt) bool {
 	step := v.m.Spec.Steps[a.Step].Provider
 	pending := nodemeta.HasOwnRequest(v.Health.Node, step.Label)
-	back := v.Health.ready() && v.Health.bootID() != a.BootIDBefore
+	back := v.Health.ready() && v.Health.rebootedAfter(a)
 	state, working := v.providerState(a, pending, back)
 	state = fmt.Sprintf("asked the provider with %s=%s; %s", step.Label, step.Value, state)
 	a.ProviderIdleTime = cmp.Or(a.ProviderIdleTime, &v.now)
 	graceEnds := v.Health.Unobserved.Deadline(a.ProviderIdleTime.Time, providerGrace)
 	graceOver := !v.Now.Before(graceEnds) && v.Evaluated
+	// A provider that has rebooted the node may never remove the label.
+	isOver := func() bool { return !pending || graceOver || v.isOverdue(a, a.ActionTime.Time) }
 	message := state
 	switch {
 	case working:
 		a.ProviderIdleTime = nil
-	case back && (!pending || graceOver || v.isOverdue(a, a.ActionTime.Time)):
+	case back && isOver():
 		a.VerifyTime = &v.now
 		return true
 	case graceOver && IsCancelled(v.m):
@@ -178,10 +197,17 @@ func Withdrawal(node *corev1.Node, history []*fettlev1alpha1.Maintenance, now ti
 	}
 	waits := func(m *fettlev1alpha1.Maintenance) bool {
 		a := Current(m)
-		return a != nil && firstUID(m) == r.Maintenance && a.Step <= r.Step && a.VerifyTime == nil && !IsCancelled(m)
+		if a == nil || firstUID(m) != r.Maintenance {
+			return false
+		}
+		hasPassedRequest := a.Step > r.Step || attemptStateOf(a) == verifying
+		return !hasPassedRequest && !IsCancelled(m)
+	}
+	if !nodemeta.HasOwnRequest(node, r.Label) {
+		return r.Withdraw(node)
 	}
 	mayBeRestored := RecordsFor(node, history, now).Cordon != ""
-	if nodemeta.HasOwnRequest(node, r.Label) && (mayBeRestored || slices.ContainsFunc(history, waits)) {
+	if mayBeRestored || slices.ContainsFunc(history, waits) {
 		return nodemeta.Decision{}
 	}
 	return r.Withdraw(node)

@@ -64,6 +64,9 @@ func NeedsDrain(m *fettlev1alpha1.Maintenance) bool {
 
 // continueQuarantine ends a quarantine, or verifies its node.
 func (v *view) continueQuarantine(nodeGone bool) bool {
+	if !v.m.Quarantines() {
+		return false
+	}
 	s := &v.m.Status
 	if v.isEmpty() && (awaitsEmptyTest(v.m) || AwaitsEmptyNode(v.m)) {
 		left := eviction.Progress{Left: v.Pods.Left}

@@ -150,7 +150,7 @@ func (v *view) verifyRecheck(a *fettlev1alpha1.Attempt) bool {
 		v.endQuarantine(v.releaseReason())
 		return false
 	case next.Summary.Phase != planner.PhaseFailed && !v.cannotPass(a, in):
-	case v.FleetStop != "":
+	case v.fleetStopped():
 		next.RequeueAfter = pollInterval
 	case v.isServiced() && v.faultRemains(in):
 		return v.failRecheck(fettlev1alpha1.AttemptFailed, describeGateFailure(in))
@@ -159,7 +159,7 @@ func (v *view) verifyRecheck(a *fettlev1alpha1.Attempt) bool {
 	}
 	v.awaitHealth(fettlev1alpha1.MaintenanceQuarantined, in, next)
 	if planner.HealthProblems(in) != "" || !v.hasFirstResults(a) {
-		v.requeueAt(v.Now.Add(pollInterval)) // cannotPass has several deadlines
+		v.poll() // cannotPass has several deadlines
 	}
 	return false
 }

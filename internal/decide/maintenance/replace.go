@@ -35,22 +35,26 @@ func ReplacementTime(m *fettlev1alpha1.Maintenance) time.Time {
 // ago to count against limits.maxPerHour.
 func IsLateReplacement(m *fettlev1alpha1.Maintenance, now time.Time) bool {
 	a := Current(m)
-	prepares := a != nil && stepKinds[a.Action].replaces && a.ActionTime == nil
-	return prepares && m.Spec.Repair != nil && now.Sub(m.Status.StartTime.Time) >= time.Hour
+	if a == nil || !isRepair(m) {
+		return false
+	}
+	prepares := stepKinds[a.Action].replaces && !hasActed(a)
+	return prepares && now.Sub(m.Status.StartTime.Time) >= time.Hour
 }
 
 // DeletionTime returns when the last attempt of a Maintenance decided to delete the Node, or zero if it has not.
 func DeletionTime(m *fettlev1alpha1.Maintenance) time.Time {
-	if all := m.Status.Attempts; len(all) > 0 {
-		if a := &all[len(all)-1]; a.Action == fettlev1alpha1.StepReplace && a.ActionTime != nil {
-			return a.ActionTime.Time
-		}
+	if a := lastAttempt(&m.Status); hasRequested(a, fettlev1alpha1.StepReplace) {
+		return a.ActionTime.Time
 	}
 	return time.Time{}
 }
 
 // IsReplacing reports whether an active Maintenance may have deleted its Node.
 func IsReplacing(m *fettlev1alpha1.Maintenance) bool { return m.Active() && !DeletionTime(m).IsZero() }
+
+// awaitsNodeWrite reports whether the action of the current attempt is the controller's deletion or label of the Node.
+func awaitsNodeWrite(m *fettlev1alpha1.Maintenance) bool { return IsReplacing(m) || IsLabeling(m) }
 
 // cannotReplace returns why the Node must not or cannot be deleted or labeled, or "".
 func (v *view) cannotReplace(a *fettlev1alpha1.Attempt) string {
@@ -88,7 +92,7 @@ func (v *view) awaitNodeWrite(a *fettlev1alpha1.Attempt) bool {
 	switch problem := v.cannotReplace(a); {
 	case v.Health.Node.DeletionTimestamp != nil && !labels:
 		return v.awaitTermination(a)
-	case IsCancelled(v.m), v.Stop.Reason == planner.PolicyChanged:
+	case v.isCalledOff():
 		return v.fail(fettlev1alpha1.AttemptStopped, "stopped before the Node was "+written)
 	case problem != "":
 		return v.fail(fettlev1alpha1.AttemptFailed, problem)
@@ -107,7 +111,7 @@ func (v *view) awaitNodeWrite(a *fettlev1alpha1.Attempt) bool {
 		v.waitFor(fettlev1alpha1.MaintenanceWorking, DeletingNode, "deleting the Node")
 		v.step.DeletesNode = true
 	}
-	v.requeueAt(v.Now.Add(pollInterval))
+	v.poll()
 	return v.timeOut(a, a.ActionTime.Time, "the Node could not be "+written+"; see the controller's log")
 }
 
@@ -122,12 +126,12 @@ func (v *view) awaitTermination(a *fettlev1alpha1.Attempt) bool {
 	return v.finish(fettlev1alpha1.MaintenanceCancelled, StillTerminating, fmt.Sprintf("the Node still exists %s after its deletion; check its finalizers and Karpenter's log", limit))
 }
 
-// isSuccessor reports whether the Node may be the replacement that a restored Maintenance has caused since its backup. A Node
-// from the same backup has the record of the Maintenance.
+// isSuccessor reports whether the Node exists, and may be the replacement that a restored Maintenance has caused since its backup.
+// A Node from the same backup has the record of the Maintenance.
 func (v *view) isSuccessor() bool {
-	node := v.Health.Node
-	pinned := v.m.Status.NodeUID
-	recorded := slices.ContainsFunc(entriesOf(node), func(e nodeEntry) bool { return e.Key == keyOf(v.m) })
-	otherNode := pinned != "" && pinned != node.UID && !recorded
-	return otherNode && !v.m.Finished() && MayReplace(v.m.Spec.Steps)
+	mayHaveReplaced := !v.m.Finished() && MayReplace(v.m.Spec.Steps)
+	if !mayHaveReplaced || !isOtherNode(&v.m.Status, v.Health.Node) {
+		return false
+	}
+	return !slices.ContainsFunc(entriesOf(v.Health.Node), func(e nodeEntry) bool { return e.Key == keyOf(v.m) })
 }

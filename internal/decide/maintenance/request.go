@@ -7,17 +7,20 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 )
 
+// isRepair reports whether a Maintenance is for a fault that a rule has matched.
+func isRepair(m *fettlev1alpha1.Maintenance) bool { return m.Spec.Repair != nil }
+
 // IsUrgent reports whether a Maintenance ignores windows and freezes.
 func IsUrgent(m *fettlev1alpha1.Maintenance) bool {
 	return m.Spec.Urgency == fettlev1alpha1.UrgencyUrgent
 }
 
 // IsUrgentRepair reports whether a Maintenance repairs a fault, and is not planned work.
-func IsUrgentRepair(m *fettlev1alpha1.Maintenance) bool { return m.Spec.Repair != nil && IsUrgent(m) }
+func IsUrgentRepair(m *fettlev1alpha1.Maintenance) bool { return isRepair(m) && IsUrgent(m) }
 
 // FinishesJobs reports whether a Maintenance is the repair of a fault with which running jobs can finish.
 func FinishesJobs(m *fettlev1alpha1.Maintenance) bool {
-	return m.Spec.Repair != nil && m.Spec.Repair.FinishJobs
+	return isRepair(m) && m.Spec.Repair.FinishJobs
 }
 
 // RankOf returns the rank of a Maintenance.
@@ -32,7 +35,7 @@ func KindOf(m *fettlev1alpha1.Maintenance) planner.Kind {
 		return planner.UrgentRepair
 	case IsUrgent(m):
 		return planner.UrgentRequest
-	case m.Spec.Repair != nil:
+	case isRepair(m):
 		return planner.PlannedRepair
 	}
 	return planner.PlannedRequest
@@ -41,18 +44,29 @@ func KindOf(m *fettlev1alpha1.Maintenance) planner.Kind {
 // keepsNodeInService reports whether a Maintenance is a Planned repair that only restarts units. Its node works, so it is
 // quarantined only if it has become worse.
 func keepsNodeInService(m *fettlev1alpha1.Maintenance) bool {
+	if KindOf(m) != planner.PlannedRepair {
+		return false
+	}
 	cordons := func(s fettlev1alpha1.MaintenanceStep) bool { return StepCordons(s.Action()) }
-	return KindOf(m) == planner.PlannedRepair && !slices.ContainsFunc(m.Spec.Steps, cordons) && !Cordons(m)
+	return !slices.ContainsFunc(m.Spec.Steps, cordons) && !Cordons(m)
 }
 
 // isReleased reports whether a user has ended the hold or the quarantine.
-func isReleased(m *fettlev1alpha1.Maintenance) bool {
-	return m.Spec.Released || m.DeletionTimestamp != nil
+func isReleased(m *fettlev1alpha1.Maintenance) bool { return m.Spec.Released || isDeleted(m) }
+
+// skipsVerification reports whether a user has both cancelled and released a Maintenance, which returns its node as it is.
+func skipsVerification(m *fettlev1alpha1.Maintenance) bool {
+	return m.Spec.Released && m.Spec.Cancelled
 }
+
+func isDeleted(m *fettlev1alpha1.Maintenance) bool { return m.DeletionTimestamp != nil }
 
 // IsCancelled reports whether a user has stopped the Maintenance. Deleting a hold only releases it.
 func IsCancelled(m *fettlev1alpha1.Maintenance) bool {
-	return m.Spec.Cancelled || m.DeletionTimestamp != nil && !Holds(m)
+	if m.Spec.Cancelled {
+		return true
+	}
+	return isDeleted(m) && !Holds(m)
 }
 
 // isStopping reports whether a cancellation applies. A quarantined node needs the full verification regardless.
@@ -62,3 +76,11 @@ func isStopping(m *fettlev1alpha1.Maintenance) bool { return IsCancelled(m) && !
 func IsResumed(m *fettlev1alpha1.Maintenance) bool {
 	return m.Annotations[fettlev1alpha1.ResumedAnnotation] == "true"
 }
+
+// stoppedBy reports whether Stop has one of the reasons.
+func (v *view) stoppedBy(reasons ...planner.Reason) bool {
+	return slices.Contains(reasons, v.Stop.Reason)
+}
+
+// isCalledOff reports whether a user or a change of the policy has withdrawn the Maintenance.
+func (v *view) isCalledOff() bool { return IsCancelled(v.m) || v.stoppedBy(planner.PolicyChanged) }

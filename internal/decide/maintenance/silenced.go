@@ -50,7 +50,7 @@ func WithoutSilenced(m *fettlev1alpha1.Maintenance, h Health) *fettlev1alpha1.Ma
 	if len(e.Faults) == 0 {
 		shown.Status.Evidence = Collect(h, nil, time.Time{})
 	}
-	if len(shown.Status.Evidence.Faults) == 0 && m.Spec.Repair != nil { // the node is about to return
+	if len(shown.Status.Evidence.Faults) == 0 && isRepair(m) { // the node is about to return
 		return m
 	}
 	return shown

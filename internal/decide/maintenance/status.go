@@ -13,7 +13,8 @@ import (
 
 // waitFor sets the phase, and the reason to wait unless it is empty.
 func (v *view) waitFor(phase fettlev1alpha1.MaintenancePhase, reason, message string) {
-	if v.m.Status.Phase = phase; reason != "" {
+	v.m.Status.Phase = phase
+	if reason != "" {
 		v.m.Status.WaitingFor = &fettlev1alpha1.WaitingFor{Reason: text.Truncate(reason, maxReason), Message: text.Truncate(message, maxMessage)}
 	}
 }
@@ -45,7 +46,7 @@ func (v *view) finish(phase fettlev1alpha1.MaintenancePhase, reason, message str
 
 // endAttempt records the result of the current attempt, unless it has one.
 func (v *view) endAttempt(result, message string) {
-	if a := Current(v.m); a != nil && a.EndTime == nil {
+	if a := Current(v.m); isOpen(a) {
 		v.recordResult(a, result, message)
 	}
 }
@@ -72,7 +73,7 @@ func (v *view) recordResult(a *fettlev1alpha1.Attempt, result, message string) {
 func (v *view) recordDigest() {
 	a := running(v.m)
 	p := v.reported()
-	if a == nil || p == nil || packageOf(v.m, a) == nil {
+	if p == nil || packageOf(v.m, a) == nil {
 		return
 	}
 	for i := range p.Packages {
@@ -89,15 +90,14 @@ func (v *view) setConditions() {
 		return
 	}
 	drained := s.Admission != nil && s.Admission.Drained
-	for _, c := range []struct {
-		name  string
-		holds bool
-	}{{fettlev1alpha1.MaintenanceDrained, drained || v.isEmptied()}, {fettlev1alpha1.MaintenanceFinished, v.m.Finished()}} {
+	set := func(conditionType string, isTrue bool) {
 		status := metav1.ConditionFalse
-		if c.holds {
+		if isTrue {
 			status = metav1.ConditionTrue
 		}
-		apimeta.SetStatusCondition(&s.Conditions, metav1.Condition{Type: c.name, Status: status, Reason: string(s.Phase), LastTransitionTime: v.now})
+		apimeta.SetStatusCondition(&s.Conditions, metav1.Condition{Type: conditionType, Status: status, Reason: string(s.Phase), LastTransitionTime: v.now})
 	}
+	set(fettlev1alpha1.MaintenanceDrained, drained || v.isEmptied())
+	set(fettlev1alpha1.MaintenanceFinished, v.m.Finished())
 	v.setSafeToSwitchOff()
 }

@@ -45,7 +45,10 @@ func endsPods(action fettlev1alpha1.StepAction) bool {
 // power cycle or its replacement.
 func drains(action fettlev1alpha1.StepAction, h Health) bool {
 	worksOnDeadNode := action == fettlev1alpha1.StepExternal || stepKinds[action].replaces
-	return stepKinds[action].cordons && (!worksOnDeadNode || !h.silent())
+	if worksOnDeadNode && h.silent() {
+		return false
+	}
+	return stepKinds[action].cordons
 }
 
 // timeoutOf returns the limit for the action of an attempt.
@@ -53,7 +56,7 @@ func timeoutOf(m *fettlev1alpha1.Maintenance, a *fettlev1alpha1.Attempt) time.Du
 	if IsLabeling(m) { // a write that keeps failing must not use a slot for weeks
 		return stepKinds[fettlev1alpha1.StepReplace].timeout
 	}
-	if limit := m.Spec.Steps[a.Step].Timeout; limit != nil && a.Action != fettlev1alpha1.StepVerifyPackage {
+	if limit := m.Spec.Steps[a.Step].Timeout; limit != nil && !isTest(a) {
 		return limit.Duration
 	}
 	return stepKinds[a.Action].timeout
@@ -61,10 +64,10 @@ func timeoutOf(m *fettlev1alpha1.Maintenance, a *fettlev1alpha1.Attempt) time.Du
 
 // Current returns the attempt that is in progress, or nil if the Maintenance is not active.
 func Current(m *fettlev1alpha1.Maintenance) *fettlev1alpha1.Attempt {
-	if !m.Active() || len(m.Status.Attempts) == 0 || m.Status.Admission == nil {
+	if !m.Active() || m.Status.Admission == nil {
 		return nil
 	}
-	return &m.Status.Attempts[len(m.Status.Attempts)-1]
+	return lastAttempt(&m.Status)
 }
 
 // running returns the attempt of an active Maintenance or of a recheck, or nil.
@@ -74,8 +77,16 @@ func running(m *fettlev1alpha1.Maintenance) *fettlev1alpha1.Attempt {
 
 // Cordons reports whether a Maintenance needs its node cordoned.
 func Cordons(m *fettlev1alpha1.Maintenance) bool {
+	switch {
+	case m.Quarantines():
+		return true
+	case m.Finished():
+		return false
+	case m.Status.CloseTime != nil:
+		return true
+	}
 	stepCordons := func(a fettlev1alpha1.Attempt) bool { return stepKinds[a.Action].cordons }
-	return m.Quarantines() || !m.Finished() && m.Status.CloseTime != nil || m.Active() && slices.ContainsFunc(m.Status.Attempts, stepCordons)
+	return m.Active() && slices.ContainsFunc(m.Status.Attempts, stepCordons)
 }
 
 // Acted reports whether a Maintenance has requested any action.
@@ -121,4 +132,9 @@ func actionAt(m *fettlev1alpha1.Maintenance, step int) fettlev1alpha1.StepAction
 		return fettlev1alpha1.StepQuarantine
 	}
 	return m.Spec.Steps[step].Action()
+}
+
+// testPackage returns the package of the active test, or nil.
+func testPackage(m *fettlev1alpha1.Maintenance) *fettlev1alpha1.MaintenancePackage {
+	return cmp.Or(m.Spec.Verify, &fettlev1alpha1.Verification{}).Package
 }

@@ -14,16 +14,21 @@ import (
 // nextReboot returns the step of an active repair that reboots the node: the current one, or one that follows without a user.
 func nextReboot(m *fettlev1alpha1.Maintenance) (step int, found bool) {
 	a := Current(m)
-	if a == nil || m.Spec.Repair == nil {
+	switch {
+	case a == nil, !isRepair(m):
 		return 0, false
-	}
-	if endsPods(a.Action) {
+	case endsPods(a.Action):
 		return int(a.Step), true
-	}
-	if a.Action == fettlev1alpha1.StepHold || a.ActionTime != nil {
+	case a.Action == fettlev1alpha1.StepHold, hasActed(a):
 		return 0, false
 	}
 	return rebootFrom(m, int(a.Step)+1)
+}
+
+// rebootsAfterTimeout reports whether the drain of a repair has timed out, and a reboot follows that can end stuck pods.
+func rebootsAfterTimeout(m *fettlev1alpha1.Maintenance, clock planner.DrainInput) bool {
+	_, reboots := nextReboot(m)
+	return reboots && clock.Expired()
 }
 
 // LeadsToReboot reports whether the steps of a Maintenance reach a reboot by its agent without a user or another system.
@@ -57,14 +62,15 @@ func (v *view) onlyStuckPodsRemain() bool {
 
 // blockedByStuckPods reports whether the node counts as drained only for a reboot, which has not happened and is not this attempt.
 func (v *view) blockedByStuckPods(a *fettlev1alpha1.Attempt) bool {
-	left := apimeta.FindStatusCondition(v.m.Status.Conditions, PodsLeft)
-	if left == nil || left.Reason != string(eviction.StuckTerminating) {
+	needsEmptyNode := stepKinds[a.Action].cordons && !endsPods(a.Action)
+	if !needsEmptyNode || !hasLeft(v.m, eviction.StuckTerminating) {
 		return false
 	}
-	rebooted := slices.ContainsFunc(v.m.Status.Attempts, func(earlier fettlev1alpha1.Attempt) bool {
-		return earlier.ActionTime != nil && !earlier.ActionTime.Before(&left.LastTransitionTime) && earlier.BootIDBefore != v.Health.bootID()
-	})
-	return stepKinds[a.Action].cordons && !endsPods(a.Action) && !rebooted
+	left := apimeta.FindStatusCondition(v.m.Status.Conditions, PodsLeft)
+	hasEndedPods := func(earlier fettlev1alpha1.Attempt) bool {
+		return v.Health.rebootedAfter(&earlier) && !earlier.ActionTime.Before(&left.LastTransitionTime)
+	}
+	return !slices.ContainsFunc(v.m.Status.Attempts, hasEndedPods)
 }
 
 // skipToReboot continues with the step that ends the stuck pods. Without one, the drain waits for them again.
@@ -81,5 +87,6 @@ func (v *view) skipToReboot() bool {
 // whether it ever does. graceEnds is zero for pods that are not terminating.
 func PassesStuckPodsAt(m *fettlev1alpha1.Maintenance, h Health, graceEnds time.Time) (_ time.Time, passes bool) {
 	_, reboots := rebootFrom(m, firstStep(m))
-	return h.Unobserved.Deadline(graceEnds, stuckAfter+time.Second), !graceEnds.IsZero() && m.Spec.Repair != nil && reboots
+	repairReboots := isRepair(m) && reboots
+	return h.Unobserved.Deadline(graceEnds, stuckAfter+time.Second), repairReboots && !graceEnds.IsZero()
 }

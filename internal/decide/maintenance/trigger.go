@@ -1,6 +1,9 @@
 package maintenance
 
 import (
+	"cmp"
+	"slices"
+
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 )
 
@@ -12,13 +15,16 @@ func (v *view) fault() faultState {
 	}
 	h := v.Health
 	if p := v.reported(); p != nil && len(p.Failing) > 0 {
-		h.Checks = append([]fettlev1alpha1.HostCheck(nil), h.Checks...)
+		h.Checks = slices.Clone(h.Checks)
 		for _, c := range p.Failing {
 			h.Checks = append(h.Checks, c.HostCheck())
 		}
 	}
 	return h.faultState(r.When, v.m.Status.Trigger)
 }
+
+// hasHealed reports whether the Maintenance is a repair whose fault is gone.
+func (v *view) hasHealed() bool { return isRepair(v.m) && v.fault() == faultGone }
 
 // recordTrigger stores the present form of the fault, if it matches.
 func (v *view) recordTrigger() {
@@ -31,4 +37,14 @@ func (v *view) recordTrigger() {
 		v.m.Status.Trigger = &f.Trigger
 		v.recordFaultBoot()
 	}
+}
+
+// triggerOf returns the fault as last seen, or the zero Trigger.
+func triggerOf(m *fettlev1alpha1.Maintenance) fettlev1alpha1.Trigger {
+	return *cmp.Or(m.Status.Trigger, &fettlev1alpha1.Trigger{})
+}
+
+// isTriggeredBy reports whether the fault as last seen is from a check.
+func isTriggeredBy(m *fettlev1alpha1.Maintenance, check string) bool {
+	return m.Status.Trigger != nil && m.Status.Trigger.Check == check
 }

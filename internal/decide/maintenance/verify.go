@@ -11,25 +11,46 @@ import (
 	"github.com/fettle-dev/fettle/internal/reasons/builtin"
 )
 
+// verification is what follows if the node passes the health gate. The values are in the order of how much is required of the node.
+type verification uint8
+
+const (
+	// verifiesStop returns the node of a Maintenance that was called off, with or without its fault.
+	verifiesStop verification = iota
+	// verifiesBeforeTest starts the active test.
+	verifiesBeforeTest
+	// verifiesResult ends the Maintenance, and so includes the soak.
+	verifiesResult
+)
+
+func (v *view) verificationOf(a *fettlev1alpha1.Attempt) verification {
+	switch {
+	case IsCancelled(v.m), v.stoppedBy(planner.PolicyChanged) && !hasActed(a):
+		return verifiesStop
+	case testFollows(v.m, a):
+		return verifiesBeforeTest
+	}
+	return verifiesResult
+}
+
 // verify runs the health gate after the action of an attempt.
 func (v *view) verify(a *fettlev1alpha1.Attempt) bool {
-	stopped := IsCancelled(v.m) || a.ActionTime == nil && v.Stop.Reason == planner.PolicyChanged
-	tests := !stopped && testFollows(v.m, a)
-	in := v.gateInput(a, !stopped && !tests)
-	if stopped {
+	kind := v.verificationOf(a)
+	in := v.gateInput(a, kind == verifiesResult)
+	if kind == verifiesStop {
 		in.Problem = ""
 	}
 	next := planner.Verify(in)
 	switch {
 	case next.Action == planner.RecordUndrained:
 		v.step.Drain = next
-	case v.Stop.Reason == planner.OtherController && !stopped: // its work says nothing about ours
+	case v.stoppedBy(planner.OtherController) && kind != verifiesStop: // its work says nothing about ours
 		v.waitFor(fettlev1alpha1.MaintenanceVerifying, string(v.Stop.Reason), v.Stop.Message())
 		return false
 	case next.Action == planner.Close:
-		return v.conclude(a, stopped, tests)
-	case next.Summary.Phase != planner.PhaseFailed && (stopped || !v.rebootHasFailed(a, in)), a.Action == fettlev1alpha1.StepHold && !stopped: // a hold never ends by itself
-	case v.FleetStop != "" || v.defersNextStep() || !v.Evaluated:
+		return v.conclude(a, kind)
+	case v.mayStillPass(a, kind, in, next):
+	case v.fleetStopped(), v.defersNextStep(), !v.Evaluated:
 		next.RequeueAfter = pollInterval
 	default:
 		return v.fail(fettlev1alpha1.AttemptNotVerified, describeGateFailure(in))
@@ -38,17 +59,35 @@ func (v *view) verify(a *fettlev1alpha1.Attempt) bool {
 	return false
 }
 
+// mayStillPass reports whether a node that has not passed the health gate gets more time.
+func (v *view) mayStillPass(a *fettlev1alpha1.Attempt, kind verification, in planner.VerifyInput, next planner.Step) bool {
+	timedOut := next.Summary.Phase == planner.PhaseFailed
+	if kind == verifiesStop {
+		return !timedOut
+	}
+	failed := timedOut || v.rebootHasFailed(a, in)
+	return !failed || a.Action == fettlev1alpha1.StepHold // a hold never ends by itself
+}
+
 // rebootHasFailed reports whether more time would not cure a repair's node: after its reboot it lacks GPUs, or its hardware has had
 // the fault again for as long as the rule waits. Drivers and services may need the whole timeout.
 func (v *view) rebootHasFailed(a *fettlev1alpha1.Attempt, in planner.VerifyInput) bool {
-	rebooted := a.ActionTime != nil && a.BootIDBefore != v.Health.bootID()
-	if !IsUrgentRepair(v.m) || !rebooted || v.Unreported || planner.HealthProblems(in) == "" {
+	repairHasRebooted := IsUrgentRepair(v.m) && v.Health.rebootedAfter(a)
+	if !repairHasRebooted || v.Unreported {
 		return false
 	}
-	v.requeueAt(v.Now.Add(pollInterval))
+	if planner.HealthProblems(in) == "" {
+		return false
+	}
+	v.poll()
 	if !v.hasFirstResults(a) {
 		return false
 	}
+	return in.LostGPUs() || v.hardwareFaultIsBack(a, in)
+}
+
+// hardwareFaultIsBack reports whether a check of the hardware has matched the rule for long enough since the verification began.
+func (v *view) hardwareFaultIsBack(a *fettlev1alpha1.Attempt, in planner.VerifyInput) bool {
 	hardware := v.Health
 	hardware.Checks = nil
 	for _, c := range v.Health.Checks {
@@ -58,7 +97,13 @@ func (v *view) rebootHasFailed(a *fettlev1alpha1.Attempt, in planner.VerifyInput
 		}
 	}
 	fault := hardware.Match(v.m.Spec.Repair.When)
-	return in.LostGPUs() || fault != nil && fault.Trigger.Check != "" && (!fault.Due.After(v.Now) || builtin.Reason(fault.Trigger.Reason).Shortage && in.LacksGPUs())
+	switch {
+	case fault == nil, fault.Trigger.Check == "":
+		return false
+	case fault.isDue(v.Now):
+		return true
+	}
+	return builtin.Reason(fault.Trigger.Reason).Shortage && in.LacksGPUs()
 }
 
 // hasFirstResults reports whether the node has been back for long enough to report the results of its checks after an attempt.
@@ -69,7 +114,7 @@ func (v *view) hasFirstResults(a *fettlev1alpha1.Attempt) bool {
 
 // testFollows reports whether the active test must run after an attempt.
 func testFollows(m *fettlev1alpha1.Maintenance, a *fettlev1alpha1.Attempt) bool {
-	return a.Action != fettlev1alpha1.StepVerifyPackage && m.Spec.Verify != nil && m.Spec.Verify.Package != nil
+	return !isTest(a) && testPackage(m) != nil
 }
 
 // awaitHealth reports a verification that has no result yet.
@@ -84,43 +129,56 @@ func (v *view) awaitHealth(phase fettlev1alpha1.MaintenancePhase, in planner.Ver
 }
 
 // conclude ends an attempt whose node has passed the health gate.
-func (v *view) conclude(a *fettlev1alpha1.Attempt, stopped, tests bool) bool {
+func (v *view) conclude(a *fettlev1alpha1.Attempt, kind verification) bool {
 	switch {
-	case stopped && IsCancelled(v.m):
+	case IsCancelled(v.m):
 		return v.finish(fettlev1alpha1.MaintenanceCancelled, Requested, "cancelled; the node is as healthy as before")
-	case stopped:
+	case kind == verifiesStop:
 		return v.finish(fettlev1alpha1.MaintenanceCancelled, string(planner.PolicyChanged), v.Stop.Message())
-	case v.fault() != faultGone && v.hostLags():
+	case v.fault() != faultGone:
+		return v.concludeWithFault(a)
+	case kind == verifiesBeforeTest:
+		return v.beginTest(a)
+	}
+	v.endAttempt(fettlev1alpha1.AttemptSucceeded, "")
+	switch {
+	case hasActed(a):
+	case v.mayBeCuredByReboot():
+		return v.finish(fettlev1alpha1.MaintenanceSelfHealed, FaultGone, "the fault ended with a reboot before the first step")
+	case a.Action == fettlev1alpha1.StepReboot:
+		return v.finish(fettlev1alpha1.MaintenanceSucceeded, AlreadyRebooted, "the node has rebooted since the request")
+	}
+	result := "the node is no less healthy than before"
+	if isRepair(v.m) {
+		result = "the fault is gone"
+	}
+	return v.finish(fettlev1alpha1.MaintenanceSucceeded, Verified, fmt.Sprintf("%s worked and %s", actionAt(v.m, int(a.Step)), result))
+}
+
+// concludeWithFault ends an attempt whose node has passed the health gate, although its fault remains.
+func (v *view) concludeWithFault(a *fettlev1alpha1.Attempt) bool {
+	v.step.Recovered = true // a pause must not restart the soak
+	if v.hostLags() {
 		v.waitFor(fettlev1alpha1.MaintenanceVerifying, planner.AwaitsHealth, "waiting for the agent to update the Host")
-		v.step.Recovered = true
 		v.step.RequeueAfter = time.Second
 		return false
-	case v.fault() != faultGone:
-		v.step.Recovered = true // a pause must not restart the soak
-		message := v.describeRemaining()
-		if int(a.Step)+1 < len(v.m.Spec.Steps) {
-			return v.fail(fettlev1alpha1.AttemptNotVerified, message)
-		}
-		v.endAttempt(fettlev1alpha1.AttemptNotVerified, message)
-		return v.finish(fettlev1alpha1.MaintenanceCancelled, FaultPersists, message)
-	case tests && v.defersNextStep():
+	}
+	message := v.describeRemaining()
+	if int(a.Step)+1 < len(v.m.Spec.Steps) {
+		return v.fail(fettlev1alpha1.AttemptNotVerified, message)
+	}
+	v.endAttempt(fettlev1alpha1.AttemptNotVerified, message)
+	return v.finish(fettlev1alpha1.MaintenanceCancelled, FaultPersists, message)
+}
+
+// beginTest continues with the active test after an attempt that has worked.
+func (v *view) beginTest(a *fettlev1alpha1.Attempt) bool {
+	if v.defersNextStep() {
 		v.step.Recovered = true
 		return v.waitForResume()
 	}
 	v.endAttempt(fettlev1alpha1.AttemptSucceeded, "")
-	switch {
-	case tests:
-		return v.beginAttempt(int(a.Step), fettlev1alpha1.StepVerifyPackage)
-	case a.ActionTime == nil && v.mayBeCuredByReboot():
-		return v.finish(fettlev1alpha1.MaintenanceSelfHealed, FaultGone, "the fault ended with a reboot before the first step")
-	case a.ActionTime == nil && a.Action == fettlev1alpha1.StepReboot:
-		return v.finish(fettlev1alpha1.MaintenanceSucceeded, AlreadyRebooted, "the node has rebooted since the request")
-	}
-	result := "the node is no less healthy than before"
-	if v.m.Spec.Repair != nil {
-		result = "the fault is gone"
-	}
-	return v.finish(fettlev1alpha1.MaintenanceSucceeded, Verified, fmt.Sprintf("%s worked and %s", actionAt(v.m, int(a.Step)), result))
+	return v.beginAttempt(int(a.Step), fettlev1alpha1.StepVerifyPackage)
 }
 
 // maxHostLag is how long the Host may show a fault that the agent's report on the attempt no longer has.
@@ -129,7 +187,11 @@ const maxHostLag = time.Minute
 // hostLags reports whether only the Host still shows the fault, and its update is probably on the way.
 func (v *view) hostLags() bool {
 	p := v.reported()
-	t := v.m.Status.Trigger
-	return p != nil && t != nil && t.Check != "" && v.Now.Sub(cmp.Or(v.Recovered, v.Now)) < maxHostLag &&
-		!slices.ContainsFunc(p.Failing, func(c fettlev1alpha1.FailingCheck) bool { return c.Check == t.Check })
+	check := triggerOf(v.m).Check
+	if p == nil || check == "" {
+		return false
+	}
+	stillFails := slices.ContainsFunc(p.Failing, func(c fettlev1alpha1.FailingCheck) bool { return c.Check == check })
+	lag := v.Now.Sub(cmp.Or(v.Recovered, v.Now))
+	return !stillFails && lag < maxHostLag
 }
