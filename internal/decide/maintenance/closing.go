@@ -28,8 +28,10 @@ type Permit struct {
 
 // closeNode cordons the node of a repair that has to wait. It stays closed until the repair ends.
 func (v *view) closeNode() {
-	guarded := v.FleetWait() != planner.Wait{} || v.Stop.Reason == planner.OtherController
-	if v.Permit.Closes && !guarded && v.fault() == faultPresent {
+	if v.fleetWaits() || v.stoppedBy(planner.OtherController) {
+		return
+	}
+	if v.Permit.Closes && v.fault() == faultPresent {
 		v.m.Status.CloseTime = cmp.Or(v.m.Status.CloseTime, &v.now)
 	}
 }
@@ -53,16 +55,24 @@ func (h Health) ClosedByFault(history []*fettlev1alpha1.Maintenance) (since time
 		}
 	}
 	for _, m := range history {
-		if IsUrgentRepair(m) && (m.Active() || Cordons(m)) {
+		if !IsUrgentRepair(m) {
+			continue
+		}
+		if m.Active() || Cordons(m) {
 			add(cmp.Or(FaultOf(m), &fettlev1alpha1.Trigger{Since: m.CreationTimestamp}).Since.Time)
 		}
 	}
 	for _, c := range h.Checks {
-		if builtin.StopsJobs(c) && !nodemeta.NeverServed(h.Node) && planner.Tainted(h.Node) {
+		if builtin.StopsJobs(c) && h.isTaintedAfterService() {
 			add(c.Since.Time)
 		}
 	}
 	return since, closed
+}
+
+// isTaintedAfterService reports whether a rule's taint has taken the node out of service, and not kept it from entering it.
+func (h Health) isTaintedAfterService() bool {
+	return !nodemeta.NeverServed(h.Node) && planner.Tainted(h.Node)
 }
 
 // GivesWay reports whether a Maintenance that has its node lets a repair of some rank start there. Jobs cannot finish on a node that
@@ -71,16 +81,20 @@ func GivesWay(m *fettlev1alpha1.Maintenance, to planner.Rank) bool {
 	switch {
 	case IsHandedOver(m), to == planner.RankPlanned:
 		return false
+	case AwaitsRepair(m):
+		return true
 	case m.Quarantines():
-		return AwaitsRepair(m) || FinishesJobs(m) && to == planner.RankNow && hasPods(m)
+		awaitsJobs := FinishesJobs(m) && hasPods(m)
+		return awaitsJobs && to == planner.RankNow
 	}
-	return to < RankOf(m) && m.Status.Phase == fettlev1alpha1.MaintenanceDraining && !Acted(m)
+	onlyDrains := m.Status.Phase == fettlev1alpha1.MaintenanceDraining && !Acted(m)
+	return onlyDrains && to < RankOf(m)
 }
 
 // QuarantineWait returns the wait of a repair for a quarantine in its node's history, or the zero Wait. A person may still request
 // work on a quarantined node.
 func QuarantineWait(m *fettlev1alpha1.Maintenance, history []*fettlev1alpha1.Maintenance) planner.Wait {
-	if m.Spec.Repair == nil || OnlyQuarantines(m) && !FinishesJobs(m) {
+	if !isRepair(m) || quarantinesAtOnce(m) {
 		return planner.Wait{}
 	}
 	for _, other := range history {

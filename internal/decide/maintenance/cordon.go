@@ -1,8 +1,6 @@
 package maintenance
 
 import (
-	"slices"
-
 	corev1 "k8s.io/api/core/v1"
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
 
@@ -13,9 +11,9 @@ import (
 // DescribeCordon returns why a Maintenance cordons its node. The faults come first, because Slurm's tools cut the text short.
 func DescribeCordon(m *fettlev1alpha1.Maintenance) string {
 	var parts []string
-	if e := m.Status.Evidence; e != nil && isRepair(m) {
-		for i := range e.Faults {
-			parts = append(parts, e.Faults[i].Reason)
+	if isRepair(m) {
+		for _, c := range savedFaults(m) {
+			parts = append(parts, c.Reason)
 		}
 	}
 	parts = append(parts, m.Spec.Reason, "Maintenance "+m.Name)
@@ -31,13 +29,10 @@ func MayNeedDriver(m *fettlev1alpha1.Maintenance) bool {
 	if m.Quarantines() {
 		return apimeta.IsStatusConditionTrue(m.Status.Conditions, fettlev1alpha1.MaintenanceSafeToSwitchOff)
 	}
-	if m.Spec.Repair == nil || m.Status.Phase != fettlev1alpha1.MaintenanceVerifying || !IsDrained(m) {
+	verifiesRepair := isRepair(m) && m.Status.Phase == fettlev1alpha1.MaintenanceVerifying
+	if !verifiesRepair || !IsDrained(m) {
 		return false
 	}
-	wasFalse := func(conditionType string) bool {
-		return slices.ContainsFunc(m.Status.Admission.Before, func(c fettlev1alpha1.ConditionBefore) bool {
-			return c.Type == conditionType && c.Status == string(corev1.ConditionFalse)
-		})
-	}
-	return wasFalse(fettlev1alpha1.ConditionGPUReady) && !wasFalse(fettlev1alpha1.ConditionGPUHardwareHealthy)
+	return hadCondition(m, fettlev1alpha1.ConditionGPUReady, corev1.ConditionFalse) &&
+		!hadCondition(m, fettlev1alpha1.ConditionGPUHardwareHealthy, corev1.ConditionFalse)
 }

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
@@ -27,16 +26,16 @@ func (h Health) DeadAt() (at time.Time, silent bool) {
 
 // SilentSince returns since when neither the node's kubelet nor its agent reports. Ready=False is a report of the kubelet.
 func (h Health) SilentSince() (_ time.Time, silent bool) {
-	kubelet := h.condition(string(corev1.NodeReady))
-	if h.Reporting || kubelet == nil || kubelet.Status != corev1.ConditionUnknown {
+	status, since := h.kubeletStatus()
+	if h.Reporting || status != corev1.ConditionUnknown {
 		return time.Time{}, false
 	}
-	since := kubelet.LastTransitionTime.Time
-	if h.Agent != nil && h.Host != nil {
-		agent := apimeta.FindStatusCondition(h.Host.Status.Conditions, fettlev1alpha1.HostReady)
-		if agent != nil && agent.Status == metav1.ConditionUnknown && agent.LastTransitionTime.After(since) {
-			since = agent.LastTransitionTime.Time
-		}
+	agent := h.agentCondition()
+	if agent == nil || agent.Status != metav1.ConditionUnknown {
+		return since, true
+	}
+	if agent.LastTransitionTime.After(since) {
+		since = agent.LastTransitionTime.Time
 	}
 	return since, true
 }
@@ -52,31 +51,28 @@ func (h Health) dead(now time.Time) bool {
 }
 
 // away reports whether the node is not Ready, or has an agent that does not report.
-func (h Health) away() bool { return !h.ready() || h.Agent != nil && !h.Reporting }
+func (h Health) away() bool { return !h.ready() || h.agentIsSilent() }
 
 // agentPrecedesBoot reports whether the node has rebooted during an attempt, and its agent has not reported since. Such an agent
 // can still count as reporting, because its silence is expected.
 func (h Health) agentPrecedesBoot(a *fettlev1alpha1.Attempt) bool {
 	if h.Agent == nil { // a restored Host has no status
-		return stepKinds[a.Action].agent && a.ActionTime != nil
+		return hasRequestedAgent(a)
 	}
-	return h.Agent.BootID == a.BootIDBefore && h.bootID() != a.BootIDBefore && a.BootIDBefore != ""
+	return h.Agent.BootID == a.BootIDBefore && isOtherBoot(a.BootIDBefore, h.bootID())
 }
 
 // awaySince reports whether the node is away, or has returned after a time.
 func (h Health) awaySince(t time.Time) bool {
-	if h.away() || h.condition(string(corev1.NodeReady)).LastTransitionTime.After(t) {
+	if _, since := h.kubeletStatus(); h.away() || since.After(t) {
 		return true
 	}
-	if h.Agent == nil || h.Host == nil {
-		return false
-	}
-	agent := apimeta.FindStatusCondition(h.Host.Status.Conditions, fettlev1alpha1.HostReady)
+	agent := h.agentCondition()
 	return agent != nil && agent.LastTransitionTime.After(t)
 }
 
 // notReadyBefore reports whether the node has not been Ready since before a time.
 func (h Health) notReadyBefore(t time.Time) bool {
 	c := h.condition(string(corev1.NodeReady))
-	return c != nil && c.Status != corev1.ConditionTrue && c.LastTransitionTime.Time.Before(t)
+	return c != nil && !h.ready() && c.LastTransitionTime.Time.Before(t)
 }

@@ -13,29 +13,47 @@ func OnlyQuarantines(m *fettlev1alpha1.Maintenance) bool {
 	return IsUrgentRepair(m) && firstAction(m) == fettlev1alpha1.StepQuarantine
 }
 
+// quarantinesAtOnce reports whether a Maintenance only quarantines, and does not let jobs finish.
+func quarantinesAtOnce(m *fettlev1alpha1.Maintenance) bool {
+	return OnlyQuarantines(m) && !FinishesJobs(m)
+}
+
 // faultWasErased reports whether a fault that calls for a quarantine is gone only because of other work or a reboot. A person
 // may reboot nodes to end a fault that they share.
 func (v *view) faultWasErased() bool {
-	if !OnlyQuarantines(v.m) || FinishesJobs(v.m) || v.Stop.Reason == planner.Storm || isRemembered(v.m) || v.isSilenced() {
+	switch {
+	case !quarantinesAtOnce(v.m):
 		return false
+	case v.stoppedBy(planner.Storm), isRemembered(v.m), v.isSilenced(): // the end of such a fault is accepted
+		return false
+	case SeenDuringWork(v.m):
+		return true
 	}
-	return SeenDuringWork(v.m) || v.rebooted() && !v.endsWithIncident()
+	return v.rebooted() && !v.endsWithIncident()
 }
 
 // endsWithIncident reports whether the end of a shared fault returns the node. It does not if an agent has only forgotten the fault.
 func (v *view) endsWithIncident() bool {
+	return HasSharedCause(v.m) && !v.faultWasForgotten()
+}
+
+// faultWasForgotten reports whether a reboot has hidden a fault that it cannot cure, because the agent does not keep it.
+func (v *view) faultWasForgotten() bool {
 	fault := FaultOf(v.m)
-	forgotten := fault != nil && builtin.Reason(fault.Reason).OutlivesReboot && !isRemembered(v.m) && v.rebooted()
-	return HasSharedCause(v.m) && !forgotten
+	if fault == nil || !builtin.Reason(fault.Reason).OutlivesReboot {
+		return false
+	}
+	return v.rebooted() && !isRemembered(v.m)
 }
 
 // isRemembered reports whether the agent keeps the fault of a repair across reboots, so that its end is real. Agents that publish
 // no class keep none.
 func isRemembered(m *fettlev1alpha1.Maintenance) bool {
-	e := m.Status.Evidence
-	return e != nil && len(e.Faults) > 0 && !slices.ContainsFunc(e.Faults, func(c fettlev1alpha1.HostCheck) bool {
+	faults := savedFaults(m)
+	endsWithReboot := func(c fettlev1alpha1.HostCheck) bool {
 		return c.Class == "" || !builtin.Reason(c.Reason).OutlivesReboot
-	})
+	}
+	return len(faults) > 0 && !slices.ContainsFunc(faults, endsWithReboot)
 }
 
 // SeenDuringWork reports whether other work may have erased the fault of a repair that only quarantines.

@@ -53,7 +53,7 @@ func Events(was, is *fettlev1alpha1.Maintenance) []Event {
 		all = append(all, Event{corev1.EventTypeNormal, EventReleased, "the quarantine has ended, because the node has recovered"})
 	case was.Quarantines() && !is.Quarantines():
 		all = append(all, Event{corev1.EventTypeNormal, EventReleased, "the quarantine has ended"})
-	case Rechecking(was) != nil && s.Recheck != nil && s.Recheck.EndTime != nil:
+	case Rechecking(was) != nil && hasEnded(s.Recheck):
 		all = append(all, Event{corev1.EventTypeWarning, EventStepFailed, s.Message})
 	case was.Finished() || !is.Finished():
 	case s.Phase == fettlev1alpha1.MaintenanceQuarantined:
@@ -70,7 +70,8 @@ func Events(was, is *fettlev1alpha1.Maintenance) []Event {
 func EndedAttempts(was, is *fettlev1alpha1.Maintenance) []fettlev1alpha1.Attempt {
 	var ended []fettlev1alpha1.Attempt
 	for i, a := range is.Status.Attempts {
-		if a.EndTime != nil && (i >= len(was.Status.Attempts) || was.Status.Attempts[i].EndTime == nil) {
+		hadEnded := i < len(was.Status.Attempts) && hasEnded(&was.Status.Attempts[i])
+		if hasEnded(&a) && !hadEnded {
 			ended = append(ended, a)
 		}
 	}

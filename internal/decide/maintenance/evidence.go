@@ -31,12 +31,28 @@ func RepairOfFault(m *fettlev1alpha1.Maintenance) *fettlev1alpha1.Repair {
 	return nil
 }
 
+// savedFaults returns the faults in the evidence, if there is any.
+func savedFaults(m *fettlev1alpha1.Maintenance) []fettlev1alpha1.HostCheck {
+	if m.Status.Evidence == nil {
+		return nil
+	}
+	return m.Status.Evidence.Faults
+}
+
+// savedCheckFaults is like savedFaults, but returns none if the rule has matched a condition instead of a check.
+func savedCheckFaults(m *fettlev1alpha1.Maintenance) []fettlev1alpha1.HostCheck {
+	if triggerOf(m).Condition != "" {
+		return nil
+	}
+	return savedFaults(m)
+}
+
 // SavesEvidence reports whether the next status of a Maintenance needs new evidence. A repair saves it when it first sees its fault,
 // and again with its first action or its quarantine, because it may have waited for days. Other work saves it with a quarantine.
 func SavesEvidence(m *fettlev1alpha1.Maintenance, status *fettlev1alpha1.MaintenanceStatus, h Health) bool {
 	next := &fettlev1alpha1.Maintenance{Status: *status}
 	switch {
-	case h.Node == nil || h.Node.UID != status.NodeUID:
+	case !isOwnNode(status, h.Node):
 		return false
 	case status.Evidence == nil && next.Quarantines():
 		return true
@@ -122,12 +138,12 @@ func jsonSize(value any) int {
 // FaultOf returns the fault for which a Maintenance has taken its node, as it was before any step, or nil if it knows none.
 func FaultOf(m *fettlev1alpha1.Maintenance) *fettlev1alpha1.Trigger {
 	trigger := m.Status.Trigger
-	e := m.Status.Evidence
-	if e == nil || len(e.Faults) == 0 || trigger != nil && trigger.Condition != "" {
+	faults := savedCheckFaults(m)
+	if len(faults) == 0 {
 		return trigger
 	}
-	fault := *cmp.Or(trigger, &fettlev1alpha1.Trigger{})
-	c := e.Faults[max(slices.IndexFunc(e.Faults, func(c fettlev1alpha1.HostCheck) bool { return c.Check == fault.Check }), 0)]
+	fault := triggerOf(m)
+	c := faults[max(slices.IndexFunc(faults, func(c fettlev1alpha1.HostCheck) bool { return c.Check == fault.Check }), 0)]
 	fault.Check = c.Check
 	fault.Reason = c.Reason
 	fault.Message = c.Message
@@ -150,10 +166,8 @@ func FaultName(f *fettlev1alpha1.Trigger) string {
 // FaultsFound is like FaultOf, but returns every fault that the rule has matched, without its details.
 func FaultsFound(m *fettlev1alpha1.Maintenance) (all []Fault) {
 	trigger := m.Status.Trigger
-	if e := m.Status.Evidence; e != nil && (trigger == nil || trigger.Condition == "") {
-		for _, c := range e.Faults {
-			all = append(all, Fault{Trigger: fettlev1alpha1.Trigger{Check: c.Check, Reason: c.Reason, Since: c.Since}})
-		}
+	for _, c := range savedCheckFaults(m) {
+		all = append(all, Fault{Trigger: fettlev1alpha1.Trigger{Check: c.Check, Reason: c.Reason, Since: c.Since}})
 	}
 	if len(all) == 0 && trigger != nil {
 		return []Fault{{Trigger: *trigger}}

@@ -1,6 +1,7 @@
 package maintenance
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -16,8 +17,11 @@ var expiryPauses = []planner.Reason{planner.FleetPaused, planner.FleetStopped, p
 
 // pausesExpiry reports whether a freeze, a pause or a halt applies, even if the Maintenance reports another wait.
 func (v *view) pausesExpiry() bool {
+	if v.Frozen && !IsUrgent(v.m) {
+		return true
+	}
 	pauses := func(w planner.Wait) bool { return slices.Contains(expiryPauses, w.Reason) }
-	return v.Frozen && !IsUrgent(v.m) || pauses(v.FleetWait()) || pauses(v.Stop) || pauses(v.Wait)
+	return pauses(v.FleetWait()) || pauses(v.Stop) || pauses(v.Wait)
 }
 
 // updateExpiry pauses or resumes the default expiry. A new leader keeps its state until a pass has evaluated the Maintenance.
@@ -25,9 +29,9 @@ func (v *view) updateExpiry() {
 	s := &v.m.Status
 	switch paused := v.m.Spec.Expires == nil && v.pausesExpiry(); {
 	case !v.Evaluated:
-	case paused && s.ExpiryPauseTime == nil:
-		s.ExpiryPauseTime = &v.now
-	case !paused && s.ExpiryPauseTime != nil:
+	case paused:
+		s.ExpiryPauseTime = cmp.Or(s.ExpiryPauseTime, &v.now)
+	case s.ExpiryPauseTime != nil:
 		s.ExpiryDelaySeconds += int64(max(v.now.Sub(s.ExpiryPauseTime.Time), 0) / time.Second)
 		s.ExpiryPauseTime = nil
 	}
@@ -40,7 +44,8 @@ func expiry(m *fettlev1alpha1.Maintenance) time.Time {
 	}
 	s := &m.Status
 	at := m.CreationTimestamp.Add(defaultExpiry + time.Duration(s.ExpiryDelaySeconds)*time.Second)
-	if s.CloseTime != nil || s.ExpiryPauseTime != nil && s.ExpiryPauseTime.Time.Before(at) {
+	pausedInTime := s.ExpiryPauseTime != nil && s.ExpiryPauseTime.Time.Before(at)
+	if s.CloseTime != nil || pausedInTime {
 		return time.Time{}
 	}
 	return at

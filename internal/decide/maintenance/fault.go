@@ -81,15 +81,23 @@ func matchesAny(when []fettlev1alpha1.FaultMatch, c *fettlev1alpha1.HostCheck) b
 }
 
 func matchesCheck(m *fettlev1alpha1.FaultMatch, c *fettlev1alpha1.HostCheck) bool {
+	namesCheck := m.Check != ""
+	namesReasons := len(m.Reasons) > 0
 	switch {
-	case m.Condition != "", m.Check != "" && m.Check != c.Check, len(m.Reasons) > 0 && !slices.Contains(m.Reasons, c.Reason):
+	case m.Condition != "":
+		return false
+	case namesCheck && m.Check != c.Check:
+		return false
+	case namesReasons && !slices.Contains(m.Reasons, c.Reason):
 		return false
 	case m.Status == string(corev1.ConditionUnknown):
 		return c.Status == planner.CheckUnknown
-	case m.Check == "" && builtin.IsLowered(*c):
+	case !namesCheck && builtin.IsLowered(*c):
 		return false
+	case c.Status == planner.CheckDegraded:
+		return namesReasons
 	}
-	return c.Status == planner.CheckFatal || c.Status == planner.CheckDegraded && len(m.Reasons) > 0
+	return c.Status == planner.CheckFatal
 }
 
 // faultState is the present state of the fault of a repair.

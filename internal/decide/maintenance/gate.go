@@ -94,7 +94,7 @@ func (v *view) awaitsChecks() bool {
 // remainingFault describes what is still fatal in the conditions of the checks that a repair is for, or returns "".
 func (v *view) remainingFault(in planner.VerifyInput) string {
 	before := planner.HostBefore(in.Admission)
-	if v.m.Spec.Repair == nil || before == nil {
+	if !isRepair(v.m) || before == nil {
 		return ""
 	}
 	for _, c := range before.Failing {

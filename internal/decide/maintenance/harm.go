@@ -25,33 +25,48 @@ func (v *view) hasHarmed() bool {
 
 // wentDown reports whether the kubelet or the agent has stopped reporting since the admission.
 func (v *view) wentDown() bool {
-	was := func(conditionType string) bool {
-		return slices.ContainsFunc(v.m.Status.Admission.Before, func(b fettlev1alpha1.ConditionBefore) bool {
-			return b.Type == conditionType && b.Status == string(corev1.ConditionTrue)
-		})
-	}
-	return was(string(corev1.NodeReady)) && !v.Health.ready() || was(fettlev1alpha1.ConditionAgentReady) && !v.Health.Reporting
+	lostKubelet := hadCondition(v.m, string(corev1.NodeReady), corev1.ConditionTrue) && !v.Health.ready()
+	lostAgent := hadCondition(v.m, fettlev1alpha1.ConditionAgentReady, corev1.ConditionTrue) && !v.Health.Reporting
+	return lostKubelet || lostAgent
 }
 
-// isUnrelatedFault reports whether a check newly stops jobs, and is not another form of the fault. A GPU that has fallen off the bus
-// is often missing after the reboot.
+// hadCondition reports whether a condition of the node had a status at the admission.
+func hadCondition(m *fettlev1alpha1.Maintenance, conditionType string, status corev1.ConditionStatus) bool {
+	return slices.ContainsFunc(m.Status.Admission.Before, func(b fettlev1alpha1.ConditionBefore) bool {
+		return b.Type == conditionType && b.Status == string(status)
+	})
+}
+
+// isUnrelatedFault reports whether a check newly stops jobs, and is not another form of the fault.
 func (v *view) isUnrelatedFault(c fettlev1alpha1.HostCheck) bool {
 	before := planner.HostBefore(v.m.Status.Admission)
-	if before == nil || !v.Health.Reporting || !planner.StopsJobs(v.Gate, c) || matchesAny(v.m.Spec.Repair.When, &c) {
+	if before == nil || !v.Health.Reporting {
 		return false
 	}
-	return !slices.ContainsFunc(before.Failing, func(b fettlev1alpha1.FailingCheck) bool {
-		isTrigger := v.m.Status.Trigger != nil && v.m.Status.Trigger.Check == b.Check
-		sameSubject := b.Check == c.Check || b.Condition != "" && b.Condition == c.Condition
-		return b.Check == c.Check && b.Reason == c.Reason || sameSubject && (b.Status == planner.CheckFatal || isTrigger)
-	})
+	if !planner.StopsJobs(v.Gate, c) || matchesAny(v.m.Spec.Repair.When, &c) {
+		return false
+	}
+	return !slices.ContainsFunc(before.Failing, func(earlier fettlev1alpha1.FailingCheck) bool { return v.isFormOf(c, earlier) })
+}
+
+// isFormOf reports whether a check shows an earlier fault, possibly in another form. A GPU that has fallen off the bus is often
+// missing after the reboot.
+func (v *view) isFormOf(c fettlev1alpha1.HostCheck, earlier fettlev1alpha1.FailingCheck) bool {
+	sameCheck := earlier.Check == c.Check
+	sameCondition := earlier.Condition != "" && earlier.Condition == c.Condition
+	if earlier.Status == planner.CheckFatal || isTriggeredBy(v.m, earlier.Check) {
+		return sameCheck || sameCondition
+	}
+	return sameCheck && earlier.Reason == c.Reason
 }
 
 // recordKnownFaults stores which later faults do not count against planned work.
 func (v *view) recordKnownFaults() {
 	a := v.m.Status.Admission
-	isWatched := Acted(v.m) && !IsUrgent(v.m)
-	if isWatched && a != nil && v.Health.Node != nil {
+	if a == nil || v.Health.Node == nil {
+		return
+	}
+	if Acted(v.m) && !IsUrgent(v.m) {
 		a.KnownFaults = planner.KnownFaults(a, v.Health.Node, v.Health.Host)
 	}
 }

@@ -1,6 +1,8 @@
 package maintenance
 
 import (
+	"time"
+
 	corev1 "k8s.io/api/core/v1"
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -45,10 +47,18 @@ func (h Health) agentCondition() *metav1.Condition {
 // agentIsSilent reports whether the node has an agent that does not report.
 func (h Health) agentIsSilent() bool { return h.Agent != nil && !h.Reporting }
 
+// kubeletStatus returns the status of the node's Ready condition and when it was set. Both are zero if the node has none.
+func (h Health) kubeletStatus() (_ corev1.ConditionStatus, since time.Time) {
+	if c := h.condition(string(corev1.NodeReady)); c != nil {
+		return c.Status, c.LastTransitionTime.Time
+	}
+	return "", time.Time{}
+}
+
 // ready reports whether the node's kubelet is Ready.
 func (h Health) ready() bool {
-	c := h.condition(string(corev1.NodeReady))
-	return c != nil && c.Status == corev1.ConditionTrue
+	status, _ := h.kubeletStatus()
+	return status == corev1.ConditionTrue
 }
 
 // bootID returns the kubelet's boot ID, or else the agent's.

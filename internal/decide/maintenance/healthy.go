@@ -14,18 +14,23 @@ import (
 func (h Health) IsHealthyMatch(m *fettlev1alpha1.FaultMatch) bool {
 	switch corev1.ConditionStatus(m.Status) {
 	case corev1.ConditionTrue:
-		return planner.Unhealthy(m.Condition, corev1.ConditionFalse) || h.Host != nil && slices.Contains(h.Host.Status.ConditionTypes, m.Condition)
+		return planner.Unhealthy(m.Condition, corev1.ConditionFalse) || h.publishes(m.Condition)
 	case corev1.ConditionFalse:
 		return planner.Unhealthy(m.Condition, corev1.ConditionTrue)
 	}
 	return false
 }
 
+// publishes reports whether the node's agent sets a condition.
+func (h Health) publishes(conditionType string) bool {
+	return h.Host != nil && slices.Contains(h.Host.Status.ConditionTypes, conditionType)
+}
+
 // healthBefore returns Admission.Before. The gate rejects every change of a condition whose healthy status it does not know, so
 // one that a repair must change is recorded as Unknown.
 func (v *view) healthBefore() []fettlev1alpha1.ConditionBefore {
 	all := planner.Before(v.Health.Node, v.Health.Host, v.Gate)
-	if v.m.Spec.Repair == nil {
+	if !isRepair(v.m) {
 		return all
 	}
 	for i, b := range all {

@@ -20,8 +20,7 @@ func Outdated(history []*fettlev1alpha1.Maintenance, now time.Time) []*fettlev1a
 	var outdated, kept []*fettlev1alpha1.Maintenance
 	for i, m := range history {
 		switch {
-		case !m.Finished() || m.Quarantines() || m.DeletionTimestamp != nil:
-		case IsNamedByUser(m):
+		case !isOver(m), isDeleted(m), IsNamedByUser(m):
 		case now.Sub(cmp.Or(m.Status.ReleaseTime, m.Status.EndTime).Time) > MaxAge:
 			outdated = append(outdated, m)
 		case i < len(history)-1: // the newest one can suppress another repair

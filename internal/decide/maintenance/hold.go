@@ -30,7 +30,7 @@ func (v *view) keepOnHold(a *fettlev1alpha1.Attempt) {
 }
 
 func isRequestedReboot(m *fettlev1alpha1.Maintenance) bool {
-	return m.Spec.Repair == nil && len(m.Spec.Steps) == 1 && firstAction(m) == fettlev1alpha1.StepReboot
+	return !isRepair(m) && len(m.Spec.Steps) == 1 && firstAction(m) == fettlev1alpha1.StepReboot
 }
 
 // EnclosingHold returns the name of the hold in a node's history during which m may run, or "". That is only a reboot that was

@@ -64,6 +64,14 @@ func (e *nodeEntry) keepsNode() bool {
 	return Cordons(e.object())
 }
 
+// isOf reports whether the entry is about a Maintenance, or about an earlier object with the same request.
+func (e *nodeEntry) isOf(m *fettlev1alpha1.Maintenance) bool {
+	if e.Name != m.Name {
+		return false
+	}
+	return e.Object == m.UID || e.Key == keyOf(m)
+}
+
 // NodeRecords is what a Node must have so that its Maintenances survive the loss of their objects.
 type NodeRecords struct {
 	// Annotation is the value of MaintenanceRecordsAnnotation.
@@ -125,7 +133,7 @@ type recordsBuilder struct {
 
 // claim removes the stored entry of a Maintenance from unclaimed, and returns it or the zero value.
 func (b *recordsBuilder) claim(m *fettlev1alpha1.Maintenance) (stored nodeEntry) {
-	at := slices.IndexFunc(b.unclaimed, func(e nodeEntry) bool { return e.Name == m.Name && (e.Object == m.UID || e.Key == keyOf(m)) })
+	at := slices.IndexFunc(b.unclaimed, func(e nodeEntry) bool { return e.isOf(m) })
 	if at >= 0 {
 		stored = b.unclaimed[at]
 		b.unclaimed = slices.Delete(b.unclaimed, at, at+1)
@@ -144,30 +152,53 @@ func (b *recordsBuilder) add(m *fettlev1alpha1.Maintenance) {
 		}
 		return
 	}
-	released := m.Spec.Released && (m.Spec.Cancelled || releaseRequests(m) > m.Status.FailedReleases)
-	onlyDeleted := m.DeletionTimestamp != nil && !released && stored.keepsNode()
-	wasHeld := onlyDeleted && Holds(stored.object()) && !m.Spec.Cancelled
-	switch {
-	case onlyDeleted && m.Status.ReleaseTime != nil:
-		stored.Status = lasting(&m.Status)
-		stored.Status.ReleaseTime = nil
-		stored.Status.ReleaseReason = ""
-		fallthrough
-	case wasHeld && m.Finished():
-		stored.Object = m.UID
-		stored.Released = true
-		b.addMissing(stored)
-	case wasHeld:
-		b.entries = append(b.entries, stored)
-	case Cordons(m) && m.Status.NodeUID == b.node.UID, IsNamedByUser(m) && changedHost(m):
+	if isOnlyDeleted(m) && stored.keepsNode() {
+		wasHeld := Holds(stored.object()) && !m.Spec.Cancelled
+		switch {
+		case m.Status.ReleaseTime != nil:
+			stored.Status = lasting(&m.Status)
+			stored.Status.ReleaseTime = nil
+			stored.Status.ReleaseReason = ""
+			b.addDeleted(stored, m)
+			return
+		case wasHeld && m.Finished():
+			b.addDeleted(stored, m)
+			return
+		case wasHeld:
+			b.entries = append(b.entries, stored)
+			return
+		}
+	}
+	if b.needsEntry(m) {
 		b.entries = append(b.entries, updatedEntry(stored, m))
 	}
 }
 
+// isOnlyDeleted reports whether a Maintenance is deleted without a release, so that a tool may be about to create it again.
+func isOnlyDeleted(m *fettlev1alpha1.Maintenance) bool {
+	releasePending := m.Spec.Released && releaseRequests(m) > m.Status.FailedReleases
+	return isDeleted(m) && !releasePending && !skipsVerification(m)
+}
+
+// addDeleted keeps the entry of a hold or a quarantine that its deletion has ended.
+func (b *recordsBuilder) addDeleted(stored nodeEntry, m *fettlev1alpha1.Maintenance) {
+	stored.Object = m.UID
+	stored.Released = true
+	b.addMissing(stored)
+}
+
+// needsEntry reports whether a Maintenance cordons the node, or must not run again if Git creates it again.
+func (b *recordsBuilder) needsEntry(m *fettlev1alpha1.Maintenance) bool {
+	if Cordons(m) && isOwnNode(&m.Status, b.node) {
+		return true
+	}
+	return IsNamedByUser(m) && changedHost(m)
+}
+
 // changedHost reports whether a Maintenance has done something that must not be repeated.
 func changedHost(m *fettlev1alpha1.Maintenance) bool {
-	return m.Status.Reason == AlreadyRebooted ||
-		slices.ContainsFunc(m.Status.Attempts, func(a fettlev1alpha1.Attempt) bool { return a.ActionTime != nil && a.Action != fettlev1alpha1.StepHold })
+	changes := func(a fettlev1alpha1.Attempt) bool { return hasActed(&a) && a.Action != fettlev1alpha1.StepHold }
+	return m.Status.Reason == AlreadyRebooted || slices.ContainsFunc(m.Status.Attempts, changes)
 }
 
 func updatedEntry(stored nodeEntry, m *fettlev1alpha1.Maintenance) nodeEntry {
@@ -182,8 +213,10 @@ func updatedEntry(stored nodeEntry, m *fettlev1alpha1.Maintenance) nodeEntry {
 // addMissing keeps the entry of an object that is gone, for as long as the object may return.
 func (b *recordsBuilder) addMissing(entry nodeEntry) {
 	entry.Gone = cmp.Or(entry.Gone, &b.now)
-	entry.Released = entry.Released || entry.keepsNode() && !nodemeta.IsClosed(b.node)
 	cordoned := entry.keepsNode() && nodemeta.IsClosed(b.node)
+	if entry.keepsNode() && !cordoned { // a user has uncordoned the node
+		entry.Released = true
+	}
 	switch {
 	case cordoned && !entry.Released:
 		b.keepCordon(&entry)

@@ -149,12 +149,12 @@ func (v *view) awaitProvider(a *fettlev1alpha1.Attempt) bool {
 	graceEnds := v.Health.Unobserved.Deadline(a.ProviderIdleTime.Time, providerGrace)
 	graceOver := !v.Now.Before(graceEnds) && v.Evaluated
 	// A provider that has rebooted the node may never remove the label.
-	isOver := func() bool { return !pending || graceOver || v.isOverdue(a, a.ActionTime.Time) }
+	stopsWaiting := func() bool { return !pending || graceOver || v.isOverdue(a, a.ActionTime.Time) }
 	message := state
 	switch {
 	case working:
 		a.ProviderIdleTime = nil
-	case back && isOver():
+	case back && stopsWaiting():
 		a.VerifyTime = &v.now
 		return true
 	case graceOver && IsCancelled(v.m):

@@ -9,19 +9,21 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/eviction"
 	"github.com/fettle-dev/fettle/internal/decide/parts"
-	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/reasons"
 )
 
 // onlyDrainFailed reports whether a repair has run out of steps because pods did not leave, and has done no harm.
 func (v *view) onlyDrainFailed() bool {
 	a := Current(v.m)
-	timedOut := a.Result == fettlev1alpha1.AttemptTimedOut && a.ActionTime == nil
-	draining := drains(a.Action, v.Health) && !v.m.Status.Admission.Drained
-	if !IsUrgentRepair(v.m) || !timedOut || !draining {
+	timedOutBeforeAction := a.Result == fettlev1alpha1.AttemptTimedOut && !hasActed(a)
+	drainFailed := timedOutBeforeAction && v.awaitsDrain(a)
+	switch {
+	case !drainFailed, !IsUrgentRepair(v.m), v.activeTestFailed():
 		return false
+	case Acted(v.m):
+		return !v.isWorse()
 	}
-	return !v.activeTestFailed() && (!Acted(v.m) || planner.HealthProblems(v.verifyInput()) == "")
+	return true
 }
 
 func quarantinesUndrained(m *fettlev1alpha1.Maintenance) bool {
@@ -41,25 +43,49 @@ func AwaitsRepair(m *fettlev1alpha1.Maintenance) bool {
 // IsSuperseded reports whether a later repair in the node's history has taken a node whose drain had timed out.
 func IsSuperseded(m *fettlev1alpha1.Maintenance, history []*fettlev1alpha1.Maintenance) bool {
 	return quarantinesUndrained(m) && slices.ContainsFunc(history, func(other *fettlev1alpha1.Maintenance) bool {
-		start := other.Status.StartTime
-		later := other.UID != m.UID && start != nil && !start.Before(m.Status.EndTime)
-		keepsNode := other.Quarantines() || Acted(other) && Cordons(other)
-		return later && IsUrgentRepair(other) && keepsNode
+		return IsUrgentRepair(other) && startedAfter(other, m) && hasTakenNode(other)
 	})
 }
 
-func (v *view) isEmptied() bool { return AwaitsRepair(v.m) || quarantinesUndrained(v.m) && v.isEmpty() }
+// startedAfter reports whether a Maintenance was admitted after another one had ended.
+func startedAfter(m, ended *fettlev1alpha1.Maintenance) bool {
+	if m.UID == ended.UID || m.Status.StartTime == nil {
+		return false
+	}
+	return !m.Status.StartTime.Before(ended.Status.EndTime)
+}
+
+// hasTakenNode reports whether a Maintenance keeps its node closed until the node has passed a verification.
+func hasTakenNode(m *fettlev1alpha1.Maintenance) bool {
+	if m.Quarantines() {
+		return true
+	}
+	return Acted(m) && Cordons(m)
+}
+
+// isEmptied reports whether the node of a quarantine whose drain timed out has become empty, now or earlier.
+func (v *view) isEmptied() bool {
+	if !quarantinesUndrained(v.m) {
+		return false
+	}
+	return AwaitsRepair(v.m) || v.isEmpty()
+}
 
 // awaitsEmptyTest reports whether the active test of a recheck has yet to start.
 func awaitsEmptyTest(m *fettlev1alpha1.Maintenance) bool {
 	a := Rechecking(m)
-	return a != nil && a.Action == fettlev1alpha1.StepVerifyPackage && a.ActionTime == nil
+	return isTest(a) && !hasActed(a)
 }
 
 // NeedsDrain reports whether a quarantine has any use for a drain. It has none if its node may be about to return.
 func NeedsDrain(m *fettlev1alpha1.Maintenance) bool {
-	staysOut := Rechecking(m) == nil && !ReleasePending(m) || awaitsEmptyTest(m)
-	return m.Quarantines() && !isForced(m) && staysOut
+	switch {
+	case !m.Quarantines(), isForced(m):
+		return false
+	case Rechecking(m) != nil:
+		return awaitsEmptyTest(m)
+	}
+	return !ReleasePending(m)
 }
 
 // continueQuarantine ends a quarantine, or verifies its node.
@@ -68,7 +94,8 @@ func (v *view) continueQuarantine(nodeGone bool) bool {
 		return false
 	}
 	s := &v.m.Status
-	if v.isEmpty() && (awaitsEmptyTest(v.m) || AwaitsEmptyNode(v.m)) {
+	needsEmptyNode := awaitsEmptyTest(v.m) || AwaitsEmptyNode(v.m)
+	if needsEmptyNode && v.isEmpty() {
 		left := eviction.Progress{Left: v.Pods.Left}
 		left.Sort()
 		RecordPodsLeft(v.m, left.Left, v.Now)
@@ -84,7 +111,7 @@ func (v *view) continueQuarantine(nodeGone bool) bool {
 		v.endQuarantine(fettlev1alpha1.ReleasedNodeDeleted)
 	case v.Superseded:
 		v.endQuarantine(fettlev1alpha1.ReleasedSuperseded)
-	case v.isOverruled() && (v.isUntouched() || v.isTaintedForOtherFault()):
+	case v.endsBySilence():
 		v.endQuarantine(fettlev1alpha1.ReleasedSilenced)
 	case v.needsNoRepair():
 		v.endQuarantine(fettlev1alpha1.ReleasedRecovered)
@@ -96,10 +123,11 @@ func (v *view) continueQuarantine(nodeGone bool) bool {
 
 // needsNoRepair reports whether the fault of a node whose drain timed out has ended with its pods.
 func (v *view) needsNoRepair() bool {
-	if !v.isEmptied() || v.fault() != faultGone || v.isServiced() {
+	faultHasEnded := v.isEmptied() && v.fault() == faultGone
+	if !faultHasEnded || v.isServiced() {
 		return false
 	}
-	return v.m.Status.Admission == nil || planner.HealthProblems(v.verifyInput()) == ""
+	return v.m.Status.Admission == nil || !v.isWorse()
 }
 
 func (v *view) endQuarantine(reason fettlev1alpha1.ReleaseReason) {
@@ -107,7 +135,7 @@ func (v *view) endQuarantine(reason fettlev1alpha1.ReleaseReason) {
 	v.m.Status.ReleaseTime = &v.now
 	v.m.Status.ReleaseReason = reason
 	v.recordKnownFaults()
-	if v.m.DeletionTimestamp == nil { // a deleted quarantine may be created again
+	if !isDeleted(v.m) { // a deleted quarantine may be created again
 		v.dropOtherParts()
 		v.m.Status.Message = strings.TrimSuffix(v.m.Status.Message, releaseHint(v.m))
 	}

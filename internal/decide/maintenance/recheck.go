@@ -26,30 +26,42 @@ func (v *view) startsRecheck() bool {
 	}
 	last := v.m.Status.Recheck
 	if last == nil && FailedWhileAway(v.m) {
-		return !v.Health.agentPrecedesBoot(&v.m.Status.Attempts[len(v.m.Status.Attempts)-1])
+		return !v.Health.agentPrecedesBoot(lastAttempt(&v.m.Status))
 	}
-	failedTest := last != nil && last.Action == fettlev1alpha1.StepVerifyPackage
-	return !failedTest && (v.faultHasEnded() || v.wasFalseAlarm())
+	if isTest(last) { // it has failed, which no check shows
+		return false
+	}
+	return v.faultHasEnded() || v.wasFalseAlarm()
 }
 
 // FailedWhileAway reports whether the steps of a quarantined Maintenance failed while its node was away.
 func FailedWhileAway(m *fettlev1alpha1.Maintenance) bool {
-	s := &m.Status
-	return s.Reason == StepsFailed && len(s.Attempts) > 0 && s.Attempts[len(s.Attempts)-1].NodeAway
+	last := lastAttempt(&m.Status)
+	return m.Status.Reason == StepsFailed && last != nil && last.NodeAway
 }
 
 // faultHasEnded reports whether the node was quarantined for a fault that can end by itself, and now looks healthy. That is one which
-// many nodes had, or one that let jobs finish. A reboot only erases some of the latter, and one that keeps returning needs a person.
+// many nodes had, or one that let jobs finish.
 func (v *view) faultHasEnded() bool {
+	if v.m.Status.Reason == DrainTimedOut || v.activeTestFailed() { // the quarantine has another cause
+		return false
+	}
+	mayEnd := v.endsWithIncident() || v.mildFaultMayEnd()
+	return mayEnd && v.looksHealthy()
+}
+
+// mildFaultMayEnd reports whether the fault lets jobs finish, and its end would be real. A reboot only erases some such faults, and
+// one that keeps returning needs a person.
+func (v *view) mildFaultMayEnd() bool {
 	s := &v.m.Status
-	sameBoot := s.Trigger != nil && s.Trigger.BootID == v.Health.reportedBoot()
-	mayEnd := v.endsWithIncident() || FinishesJobs(v.m) && sameBoot && s.Reason != Relapse
-	otherCause := s.Reason == DrainTimedOut || v.activeTestFailed()
-	return mayEnd && !otherCause && v.looksHealthy()
+	if !FinishesJobs(v.m) || s.Reason == Relapse {
+		return false
+	}
+	return s.Trigger != nil && s.Trigger.BootID == v.Health.reportedBoot()
 }
 
 func (v *view) looksHealthy() bool {
-	return v.fault() == faultGone && planner.HealthProblems(v.verifyInput()) == ""
+	return v.fault() == faultGone && !v.isWorse()
 }
 
 // recordFaultBoot stores the boot in which the node shows a fault that lets jobs finish.
@@ -61,8 +73,10 @@ func (v *view) recordFaultBoot() {
 
 // Rechecking returns the attempt that verifies a quarantined node now, or nil.
 func Rechecking(m *fettlev1alpha1.Maintenance) *fettlev1alpha1.Attempt {
-	a := m.Status.Recheck
-	if open := a != nil && a.EndTime == nil; open && m.Quarantines() && m.Status.Admission != nil {
+	if !m.Quarantines() || m.Status.Admission == nil {
+		return nil
+	}
+	if a := m.Status.Recheck; isOpen(a) {
 		return a
 	}
 	return nil
@@ -70,8 +84,7 @@ func Rechecking(m *fettlev1alpha1.Maintenance) *fettlev1alpha1.Attempt {
 
 // lacksTest reports whether an edit of the policy has removed the package that a recheck runs.
 func lacksTest(m *fettlev1alpha1.Maintenance) bool {
-	a := Rechecking(m)
-	return a != nil && a.Action == fettlev1alpha1.StepVerifyPackage && packageOf(m, a) == nil
+	return isTest(Rechecking(m)) && testPackage(m) == nil
 }
 
 // HasOtherWork reports whether another Maintenance in a node's history needs the node's agent.
@@ -81,7 +94,6 @@ func HasOtherWork(m *fettlev1alpha1.Maintenance, history []*fettlev1alpha1.Maint
 
 // recheck starts or continues the verification of a quarantined node.
 func (v *view) recheck() bool {
-	a := Rechecking(v.m)
 	switch admission := v.m.Status.Admission; {
 	case admission == nil && ReleasePending(v.m): // an earlier release has dropped the baseline
 		v.m.Status.Admission = v.newAdmission()
@@ -96,22 +108,27 @@ func (v *view) recheck() bool {
 	case v.OtherWork, lacksTest(v.m), planner.Uncordoned(admission, v.Health.Node):
 		v.abandonRecheck()
 		return false
-	case a == nil:
-		return v.startsRecheck() && v.beginRecheck(fettlev1alpha1.StepVerify)
-	case a.VerifyTime != nil:
-		return v.verifyRecheck(a)
-	case a.ActionTime != nil:
-		return v.awaitTest(a)
 	}
-	return v.startTest(a)
+	switch a := Rechecking(v.m); attemptStateOf(a) {
+	case preparing:
+		return v.startTest(a)
+	case acting:
+		return v.awaitTest(a)
+	case verifying:
+		return v.verifyRecheck(a)
+	}
+	if v.startsRecheck() {
+		return v.beginRecheck(fettlev1alpha1.StepVerify)
+	}
+	return false
 }
 
 // beginRecheck starts an attempt under a new admission ID, for which the agent runs its checks again.
 func (v *view) beginRecheck(action fettlev1alpha1.StepAction) bool {
 	s := &v.m.Status
 	s.Recheck = &fettlev1alpha1.Attempt{Action: action, StartTime: v.now}
-	if len(s.Attempts) > 0 {
-		s.Recheck.Step = s.Attempts[len(s.Attempts)-1].Step
+	if last := lastAttempt(s); last != nil {
+		s.Recheck.Step = last.Step
 	}
 	if action == fettlev1alpha1.StepVerify {
 		s.Recheck.VerifyTime = &v.now
@@ -131,7 +148,7 @@ func (v *view) abandonRecheck() {
 
 // verifyRecheck runs the health gate. As after a step, the soak follows the active test if there is one.
 func (v *view) verifyRecheck(a *fettlev1alpha1.Attempt) bool {
-	if v.Stop.Reason == planner.OtherController { // its work says nothing about ours
+	if v.stoppedBy(planner.OtherController) { // its work says nothing about ours
 		return v.recheckWaitsFor(v.Stop)
 	}
 	tests := testFollows(v.m, a)
@@ -172,7 +189,7 @@ func (v *view) startTest(a *fettlev1alpha1.Attempt) bool {
 	switch stop := cmp.Or(v.FleetWait(), v.Stop); {
 	case stop != planner.Wait{}:
 		return v.recheckWaitsFor(stop)
-	case !v.Health.Reporting || v.Unreported:
+	case !v.agentIsCurrent():
 		v.waitFor(fettlev1alpha1.MaintenanceQuarantined, planner.AgentSilent, agentSilentMessage)
 		return false
 	case !v.isEmpty() || !v.Cordoned:

@@ -97,17 +97,17 @@ func lasting(status *fettlev1alpha1.MaintenanceStatus) fettlev1alpha1.Maintenanc
 // milestone grows with the cordon, each attempt, each action, the end, the result of a recheck and the release.
 func milestone(s *fettlev1alpha1.MaintenanceStatus) int {
 	const finished = 1000
-	last := len(s.Attempts) - 1
+	last := lastAttempt(s)
 	switch {
 	case s.ReleaseTime != nil:
 		return math.MaxInt32
-	case s.Recheck != nil && s.Recheck.EndTime != nil:
+	case hasEnded(s.Recheck):
 		return finished + 2*int(s.FailedReleases) + 1
 	case s.EndTime != nil:
 		return finished + 2*int(s.FailedReleases)
-	case last >= 0 && s.Attempts[last].ActionTime != nil:
+	case hasActed(last):
 		return 2*len(s.Attempts) + 1
-	case last < 0 && s.CloseTime != nil:
+	case last == nil && s.CloseTime != nil:
 		return 1
 	}
 	return 2 * len(s.Attempts)
@@ -116,11 +116,7 @@ func milestone(s *fettlev1alpha1.MaintenanceStatus) int {
 // fits reports whether a recorded status is one that Next can continue. Users can edit annotations.
 func fits(m *fettlev1alpha1.Maintenance, s *fettlev1alpha1.MaintenanceStatus) bool {
 	for _, a := range s.Attempts {
-		tests := a.Action == fettlev1alpha1.StepVerifyPackage && m.Spec.Verify != nil && m.Spec.Verify.Package != nil
-		if a.Step < 0 || int(a.Step) >= len(m.Spec.Steps) {
-			return false
-		}
-		if _, runs := stepKinds[a.Action]; !runs || !tests && a.Action != actionAt(m, int(a.Step)) {
+		if !fitsSteps(m, &a) {
 			return false
 		}
 	}
@@ -133,4 +129,16 @@ func fits(m *fettlev1alpha1.Maintenance, s *fettlev1alpha1.MaintenanceStatus) bo
 		return s.EndTime != nil
 	}
 	return false
+}
+
+// fitsSteps reports whether a recorded attempt is one that the spec of a Maintenance can cause.
+func fitsSteps(m *fettlev1alpha1.Maintenance, a *fettlev1alpha1.Attempt) bool {
+	if a.Step < 0 || int(a.Step) >= len(m.Spec.Steps) {
+		return false
+	}
+	if isTest(a) {
+		return testPackage(m) != nil
+	}
+	_, runs := stepKinds[a.Action]
+	return runs && a.Action == actionAt(m, int(a.Step))
 }

@@ -17,7 +17,9 @@ func RecordedRepairs(node *corev1.Node) (repairs []*fettlev1alpha1.Maintenance) 
 		return nil
 	}
 	for _, e := range entriesOf(node) {
-		if m := e.object(); e.keepsNode() && (m.Status.Trigger != nil || m.Quarantines()) {
+		m := e.object()
+		isForFault := m.Status.Trigger != nil || m.Quarantines()
+		if isForFault && e.keepsNode() {
 			repairs = append(repairs, m)
 		}
 	}

@@ -26,17 +26,17 @@ func ReleasePending(m *fettlev1alpha1.Maintenance) bool {
 
 // isForced reports whether a user has ended a quarantine without its verification.
 func isForced(m *fettlev1alpha1.Maintenance) bool {
-	return m.Spec.Released && m.Spec.Cancelled || m.DeletionTimestamp != nil
+	return skipsVerification(m) || isDeleted(m)
 }
 
 // ReleasesFaults reports whether the remembered faults of a node must end, because a user has released all of its quarantines. A
 // fault from the active test stays. So does that of a deleted quarantine, which may be created again.
 func ReleasesFaults(history []*fettlev1alpha1.Maintenance) bool {
 	keepsFaults := func(m *fettlev1alpha1.Maintenance) bool {
-		a := Rechecking(m)
-		testing := a != nil && a.Action == fettlev1alpha1.StepVerifyPackage
-		released := ReleasePending(m) && !testing || m.Spec.Released && m.Spec.Cancelled
-		return m.Quarantines() && !released
+		if !m.Quarantines() || skipsVerification(m) {
+			return false
+		}
+		return !ReleasePending(m) || isTest(Rechecking(m))
 	}
 	return slices.ContainsFunc(history, (*fettlev1alpha1.Maintenance).Quarantines) && !slices.ContainsFunc(history, keepsFaults)
 }
@@ -47,10 +47,18 @@ func (v *view) isPartReplaced() bool {
 
 // isServiced reports whether a person has worked on a quarantined node. It must then be fit, and not only as healthy as before.
 func (v *view) isServiced() bool {
+	switch {
+	case ReleasePending(v.m):
+		return true
+	case !v.m.Quarantines(), !v.AutoRelease:
+		return false
+	}
 	wasReleased := v.m.Status.FailedReleases > 0 && v.m.Status.Recheck != nil
-	returnsByItself := v.AutoRelease && (wasReleased || v.isPartReplaced())
-	return ReleasePending(v.m) || v.m.Quarantines() && returnsByItself
+	return wasReleased || v.isPartReplaced()
 }
+
+// returnsByItself reports whether a serviced node is verified although no release is pending.
+func (v *view) returnsByItself() bool { return !ReleasePending(v.m) && v.isServiced() }
 
 // startsAutoRelease reports whether a serviced node is verified without a command: after each new part, and when the end of another
 // problem lets it pass. If its own fault has remained, or the active test has failed, a reboot must not count as a cure.
@@ -70,7 +78,7 @@ func (v *view) startsAutoRelease() bool {
 // extraSoak returns how much longer a new part must stay healthy. Its installation took a reboot, which has hidden this fault before.
 func (v *view) extraSoak() time.Duration {
 	const limit = 6 * time.Hour
-	if v.m.Spec.Repair == nil || ReleasePending(v.m) || !v.isServiced() {
+	if !isRepair(v.m) || !v.returnsByItself() {
 		return 0
 	}
 	return min(2*time.Duration(v.m.Spec.Repair.RelapseSeconds)*time.Second, limit)
@@ -81,13 +89,16 @@ func (v *view) extraSoak() time.Duration {
 func (v *view) warningSoak() time.Duration {
 	const escalationTime = 10 * time.Minute
 	fault := FaultOf(v.m)
+	if fault == nil || !v.isServiced() {
+		return 0
+	}
 	warns := func(c fettlev1alpha1.HostCheck) bool {
 		return c.Check == fault.Check && c.Status == planner.CheckDegraded
 	}
-	if fault == nil || !v.isServiced() || !slices.ContainsFunc(v.Health.Checks, warns) {
-		return 0
+	if slices.ContainsFunc(v.Health.Checks, warns) {
+		return escalationTime
 	}
-	return escalationTime
+	return 0
 }
 
 // ownFault returns the present form of the fault for which the node was quarantined, or nil.
@@ -95,8 +106,8 @@ func (v *view) ownFault() *Fault {
 	if r := RepairOfFault(v.m); r != nil {
 		return v.Health.Match(r.When)
 	}
-	if e := v.m.Status.Evidence; e != nil && len(e.Faults) > 0 {
-		t := &e.Faults[0]
+	if faults := savedFaults(v.m); len(faults) > 0 {
+		t := &faults[0]
 		return v.Health.Match([]fettlev1alpha1.FaultMatch{{Check: t.Check, Reasons: []string{t.Reason}}})
 	}
 	return nil
@@ -104,6 +115,12 @@ func (v *view) ownFault() *Fault {
 
 // faultRemains reports whether the node shows its own fault in any form. After a reboot, a lost GPU is only missing.
 func (v *view) faultRemains(in planner.VerifyInput) bool {
+	switch {
+	case v.ownFault() != nil:
+		return true
+	case !v.Health.Reporting:
+		return false
+	}
 	faulty := cmp.Or(v.m.Status.Evidence, &fettlev1alpha1.Evidence{}).FaultyParts
 	isFaulty := func(subject string) bool {
 		return slices.ContainsFunc(faulty, func(p fettlev1alpha1.Part) bool { return parts.IsNamed(p.HostDevice, subject) })
@@ -111,8 +128,7 @@ func (v *view) faultRemains(in planner.VerifyInput) bool {
 	namesPart := func(c fettlev1alpha1.HostCheck) bool {
 		return c.Status != planner.CheckUnknown && slices.ContainsFunc(c.Subjects, isFaulty)
 	}
-	otherForm := in.LacksGPUs() || slices.ContainsFunc(v.Health.Checks, namesPart)
-	return v.ownFault() != nil || v.Health.Reporting && otherForm
+	return in.LacksGPUs() || slices.ContainsFunc(v.Health.Checks, namesPart)
 }
 
 // cannotPass reports whether a serviced node need not use up its timeout, because more time would change nothing. After a boot, a
@@ -121,10 +137,10 @@ func (v *view) cannotPass(a *fettlev1alpha1.Attempt, in planner.VerifyInput) boo
 	if !v.isServiced() || !v.hasFirstResults(a) {
 		return false
 	}
-	if f := v.ownFault(); f != nil && !f.Due.After(v.Now) {
+	if v.ownFault().isDue(v.Now) || in.LacksGPUs() {
 		return true
 	}
-	return in.LacksGPUs() || in.Unfit() != "" && !v.Health.awaySince(v.Now.Add(-planner.GateTime(in.Gate)))
+	return in.Unfit() != "" && !v.Health.awaySince(v.Now.Add(-planner.GateTime(in.Gate)))
 }
 
 // releaseReason returns why a quarantine ends whose node has passed its verification.

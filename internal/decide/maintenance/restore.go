@@ -30,16 +30,16 @@ func Restore(m *fettlev1alpha1.Maintenance, node *corev1.Node, restoredAt, now t
 	v := &view{Input: Input{Health: Health{Node: node}}, m: restored, now: metav1.NewTime(now.Truncate(time.Second))}
 	wait = restoredAt.Add(nodeRestoreTime).Sub(now)
 	switch {
-	case restored.Finished() && !restored.Quarantines():
-	case IsReplacing(restored) && (node == nil || v.isSuccessor()), asksProvider(Current(restored)) && node != nil && v.isSuccessor():
+	case isOver(restored):
+	case v.wasReplacedByStep():
 		v.Health.Node = nil
 		v.finishWithoutNode(Current(restored))
-	case node != nil && v.isSuccessor():
+	case v.isSuccessor():
 		v.Health.Node = nil
 		v.finish(fettlev1alpha1.MaintenanceCancelled, NodeGone, "the Node was replaced after the backup")
 	case node != nil:
 		v.resume()
-	case wait > 0 && m.DeletionTimestamp == nil:
+	case wait > 0 && !isDeleted(m):
 		restored.Status = fettlev1alpha1.MaintenanceStatus{}
 		v.waitFor("", AwaitsNode, "the Maintenance was restored, and node "+m.Spec.NodeName+" does not exist yet")
 		restored.Status = WithProgress(m, restored.Status, now)
@@ -50,6 +50,14 @@ func Restore(m *fettlev1alpha1.Maintenance, node *corev1.Node, restoredAt, now t
 	return restored, 0
 }
 
+// wasReplacedByStep reports whether the current step of a restored Maintenance explains why its Node is gone.
+func (v *view) wasReplacedByStep() bool {
+	if IsReplacing(v.m) {
+		return v.Health.Node == nil || v.isSuccessor()
+	}
+	return asksProvider(Current(v.m)) && v.isSuccessor()
+}
+
 // NeedsRestore reports whether Restore would return a Maintenance.
 func NeedsRestore(m *fettlev1alpha1.Maintenance, node *corev1.Node) bool {
 	_, found := earlierRecord(m, node)
@@ -58,30 +66,78 @@ func NeedsRestore(m *fettlev1alpha1.Maintenance, node *corev1.Node) bool {
 
 // earlierRecord returns the record from which a Maintenance must be restored. The one on the Node can be newer than the backup.
 func earlierRecord(m *fettlev1alpha1.Maintenance, node *corev1.Node) (_ Record, found bool) {
-	isNew := m.Status.Phase == "" || m.Status.Reason == NodeGone && m.Status.NodeUID == ""
-	endedWithNode := m.Status.Reason == NodeGone || DeletedInQuarantine(m)
-	otherNode := node != nil && m.Status.NodeUID != "" && m.Status.NodeUID != node.UID
-	moved := otherNode && (Cordons(m) || endedWithNode) // only the Node was restored
-	if !isNew && !moved {
-		return Record{}, false
+	switch {
+	case hasMoved(m, node):
+		return recordAfterMove(m, node)
+	case isNew(m):
+		return recordOfNew(m, node)
 	}
+	return Record{}, false
+}
+
+// isNew reports whether an object has no progress of its own.
+func isNew(m *fettlev1alpha1.Maintenance) bool {
+	neverHadNode := m.Status.Reason == NodeGone && m.Status.NodeUID == ""
+	return m.Status.Phase == "" || neverHadNode
+}
+
+// endedWithNode reports whether a Maintenance or its quarantine has ended because its Node was deleted.
+func endedWithNode(m *fettlev1alpha1.Maintenance) bool {
+	return m.Status.Reason == NodeGone || DeletedInQuarantine(m)
+}
+
+// hasMoved reports whether only the Node of a Maintenance may have been restored.
+func hasMoved(m *fettlev1alpha1.Maintenance, node *corev1.Node) bool {
+	if !isOtherNode(&m.Status, node) {
+		return false
+	}
+	return Cordons(m) || endedWithNode(m)
+}
+
+// ownRecord returns the record in the annotation of a Maintenance, and whether that must continue an earlier object.
+func ownRecord(m *fettlev1alpha1.Maintenance) (_ Record, continues bool) {
 	own, stored := recordOf(m)
 	inherited := stored && own.UID != m.UID
-	found = inherited && m.Status.Phase == "" && fits(m, &own.Status)
+	return own, inherited && m.Status.Phase == "" && fits(m, &own.Status)
+}
+
+// usableEntries returns the records on a node that can continue a Maintenance. They get the evidence of its own record.
+func usableEntries(m *fettlev1alpha1.Maintenance, own *Record, node *corev1.Node) (usable []nodeEntry) {
 	for _, entry := range entriesOf(node) {
-		entry.Status.Evidence = own.Status.Evidence
+		if entry.Key == own.Key && fits(m, &entry.Status) {
+			entry.Status.Evidence = own.Status.Evidence
+			usable = append(usable, entry)
+		}
+	}
+	return usable
+}
+
+// recordAfterMove is earlierRecord for a Maintenance that hasMoved.
+func recordAfterMove(m *fettlev1alpha1.Maintenance, node *corev1.Node) (_ Record, found bool) {
+	own, found := ownRecord(m)
+	entries := usableEntries(m, &own, node)
+	switch {
+	case len(entries) == 0:
+		return own, found
+	case endedWithNode(m):
+		return entries[0].Record, entries[0].keepsNode()
+	}
+	own.Status = m.Status
+	return own, true
+}
+
+// recordOfNew is earlierRecord for a Maintenance that isNew.
+func recordOfNew(m *fettlev1alpha1.Maintenance, node *corev1.Node) (_ Record, found bool) {
+	own, found := ownRecord(m)
+	for _, entry := range usableEntries(m, &own, node) {
 		switch {
-		case entry.Key != own.Key || !fits(m, &entry.Status):
-		case moved && endedWithNode:
-			return entry.Record, entry.keepsNode()
-		case moved:
-			own.Status = m.Status
-			return own, true
 		case entry.Object == m.UID:
-		case !found && entry.Status.EndTime != nil:
-			entry.Status.Message = record.NotRepeated(entry.Status.Message)
+		case !found:
+			if entry.Status.EndTime != nil {
+				entry.Status.Message = record.NotRepeated(entry.Status.Message)
+			}
 			return entry.Record, true
-		case !found || milestone(&entry.Status) > milestone(&own.Status):
+		case milestone(&entry.Status) > milestone(&own.Status):
 			return entry.Record, true
 		}
 	}
@@ -98,23 +154,26 @@ func (v *view) resume() {
 		return
 	}
 	cordoned := nodemeta.CordonedFor(v.Health.Node, v.m.Name)
-	if !cordoned && !Acted(v.m) && s.BootID == v.Health.bootID() { // the guards decide again
+	unchanged := !Acted(v.m) && s.BootID == v.Health.bootID()
+	if unchanged && !cordoned { // the guards decide again
 		v.returnToWaiting()
 		return
 	}
 	planner.Undrain(s.Admission) // pods may have arrived since the record was written, even if the node is cordoned again
-	if !cordoned || a.ActionTime == nil || Holds(v.m) {
+	if !hasActed(a) {
 		s.Phase = fettlev1alpha1.MaintenanceDraining
-	}
-	if a.ActionTime == nil {
 		a.StartTime = v.now
 		return
+	}
+	if !cordoned || Holds(v.m) {
+		s.Phase = fettlev1alpha1.MaintenanceDraining
 	}
 	if asksProvider(a) { // the Node can be from a backup that precedes the label
 		a.LabelTime = cmp.Or(a.LabelTime, a.ActionTime)
 		a.ProviderIdleTime = nil
 	}
-	a.ActionTime = &v.now                                               // the age of the backup must not use up the step's timeout
+	// The age of the backup must not use up the step's timeout.
+	a.ActionTime = &v.now
 	if a.VerifyTime != nil || a.Action == fettlev1alpha1.StepExternal { // a new request would power cycle the node again
 		a.VerifyTime = &v.now
 	}
@@ -127,7 +186,7 @@ func (v *view) catchUp() {
 	}
 	until := v.Restored.Add(policyRestoreTime)
 	v.requeueAt(until)
-	if v.Stop.Reason == planner.PolicyChanged && v.Now.Before(until) {
+	if v.stoppedBy(planner.PolicyChanged) && v.Now.Before(until) {
 		v.Stop.Reason = planner.PolicyPaused
 	}
 	a := Current(v.m)
@@ -140,7 +199,7 @@ func (v *view) catchUp() {
 			before = cmp.Or(earlier.BootIDAfter, before)
 		}
 	}
-	if before != "" && before != cmp.Or(v.Health.bootID(), before) {
+	if isOtherBoot(before, v.Health.bootID()) {
 		a.BootIDBefore = before
 		a.ActionTime = &v.now
 		a.VerifyTime = &v.now

@@ -24,8 +24,16 @@ func (h Health) IsExplainedShortage(c *fettlev1alpha1.HostCheck) bool {
 // offeredGPUsUntil reports whether a node may have offered GPUs until a fault, which can make all of them unhealthy or stop the DRA
 // driver. fault may be nil.
 func (h Health) offeredGPUsUntil(fault *fettlev1alpha1.Trigger) bool {
-	stoppedEarlier := func(c fettlev1alpha1.HostCheck) bool {
-		return builtin.Reason(c.Reason).WithholdsGPUs && fault != nil && c.Since.Before(&fault.Since)
+	switch {
+	case planner.HasGPUCapacity(h.Node):
+		return true
+	case !hoststatus.UsesDRA(h.Host):
+		return false
+	case fault == nil:
+		return true
 	}
-	return planner.HasGPUCapacity(h.Node) || hoststatus.UsesDRA(h.Host) && !slices.ContainsFunc(h.Checks, stoppedEarlier)
+	stoppedEarlier := func(c fettlev1alpha1.HostCheck) bool {
+		return builtin.Reason(c.Reason).WithholdsGPUs && c.Since.Before(&fault.Since)
+	}
+	return !slices.ContainsFunc(h.Checks, stoppedEarlier)
 }

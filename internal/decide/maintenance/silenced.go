@@ -15,23 +15,40 @@ import (
 // IsSilenced reports whether silences cover all faults for which a Maintenance keeps its node. After a step, those that remained
 // are enough.
 func IsSilenced(m *fettlev1alpha1.Maintenance, active []fettlev1alpha1.SilencedFault) bool {
-	e := m.Status.Evidence
-	if len(active) == 0 || e == nil || len(e.Faults) == 0 || !isKeptForChecks(m) {
+	faults := savedFaults(m)
+	switch {
+	case len(active) == 0, len(faults) == 0, !isKeptForChecks(m):
+		return false
+	case coversRemainingFault(m, active):
+		return true
+	}
+	return !slices.ContainsFunc(faults, func(c fettlev1alpha1.HostCheck) bool { return !silences.Cover(active, c) })
+}
+
+// coversRemainingFault reports whether silences cover the fault that has remained after a step of a repair.
+func coversRemainingFault(m *fettlev1alpha1.Maintenance, active []fettlev1alpha1.SilencedFault) bool {
+	t := m.Status.Trigger
+	hasTriedRepair := RepairOfFault(m) != nil && Acted(m)
+	if !hasTriedRepair || t == nil {
 		return false
 	}
-	if t := m.Status.Trigger; t != nil && RepairOfFault(m) != nil && Acted(m) {
-		if silences.Cover(active, fettlev1alpha1.HostCheck{Check: t.Check, Reason: t.Reason, Subjects: t.Subjects}) {
-			return true
-		}
+	return silences.Cover(active, fettlev1alpha1.HostCheck{Check: t.Check, Reason: t.Reason, Subjects: t.Subjects})
+}
+
+// silences returns the silences of the node.
+func (h Health) silences() []fettlev1alpha1.SilencedFault {
+	if h.Host == nil {
+		return nil
 	}
-	return !slices.ContainsFunc(e.Faults, func(c fettlev1alpha1.HostCheck) bool { return !silences.Cover(active, c) })
+	return h.Host.Spec.Silences
 }
 
 // WithoutSilenced returns a quarantine as a ticket shows it, without the faults that are silenced. If that leaves none, it has those
 // that now keep its node closed. h may be zero. The result must not be stored.
 func WithoutSilenced(m *fettlev1alpha1.Maintenance, h Health) *fettlev1alpha1.Maintenance {
-	hasSilences := h.Host != nil && len(h.Host.Spec.Silences) > 0 && !silences.IgnoredBy(h.Host)
-	if !hasSilences || !m.Quarantines() || m.Status.Evidence == nil || len(m.Status.Evidence.Faults) == 0 {
+	obeysSilences := len(h.silences()) > 0 && !silences.IgnoredBy(h.Host)
+	hasTicket := m.Quarantines() && len(savedFaults(m)) > 0
+	if !obeysSilences || !hasTicket {
 		return m
 	}
 	shown := m.DeepCopy()
@@ -39,7 +56,7 @@ func WithoutSilenced(m *fettlev1alpha1.Maintenance, h Health) *fettlev1alpha1.Ma
 	e.Faults = nil
 	var subjects []string
 	for _, saved := range m.Status.Evidence.Faults {
-		if c, covered := silences.Remove(h.Host.Spec.Silences, saved); !covered {
+		if c, covered := silences.Remove(h.silences(), saved); !covered {
 			e.Faults = append(e.Faults, c)
 			subjects = append(subjects, c.Subjects...)
 		}
@@ -59,19 +76,26 @@ func WithoutSilenced(m *fettlev1alpha1.Maintenance, h Health) *fettlev1alpha1.Ma
 // isKeptForChecks reports whether the faults in the evidence are why a Maintenance keeps its node. They are not after a user's request
 // for a quarantine, a failed step of other work, or another detector's condition.
 func isKeptForChecks(m *fettlev1alpha1.Maintenance) bool {
-	s := &m.Status
 	if RepairOfFault(m) == nil {
-		return len(s.Attempts) > 0 && s.Attempts[len(s.Attempts)-1].Result == fettlev1alpha1.AttemptNotVerified
+		last := lastAttempt(&m.Status)
+		return last != nil && last.Result == fettlev1alpha1.AttemptNotVerified
 	}
-	if s.Trigger == nil || s.Trigger.Condition == "" {
+	condition := triggerOf(m).Condition
+	if condition == "" {
 		return true
 	}
-	feedsTrigger := func(c fettlev1alpha1.HostCheck) bool { return c.Condition == s.Trigger.Condition }
-	return strings.HasPrefix(s.Trigger.Condition, fettlev1alpha1.ConditionPrefix) || slices.ContainsFunc(s.Evidence.Faults, feedsTrigger)
+	feedsTrigger := func(c fettlev1alpha1.HostCheck) bool { return c.Condition == condition }
+	return strings.HasPrefix(condition, fettlev1alpha1.ConditionPrefix) || slices.ContainsFunc(savedFaults(m), feedsTrigger)
 }
 
-func (v *view) isSilenced() bool {
-	return v.Health.Host != nil && IsSilenced(v.m, v.Health.Host.Spec.Silences)
+func (v *view) isSilenced() bool { return IsSilenced(v.m, v.Health.silences()) }
+
+// endsBySilence reports whether silences end a quarantine without a verification.
+func (v *view) endsBySilence() bool {
+	if !v.isOverruled() {
+		return false
+	}
+	return v.isUntouched() || v.isTaintedForOtherFault()
 }
 
 // isOverruled reports whether silences have ended the faults for which a node is quarantined. It may have others.
@@ -99,7 +123,5 @@ func (v *view) isTaintedForOtherFault() bool {
 
 // isUntouched reports whether nothing has happened to a quarantined node that needs a verification.
 func (v *view) isUntouched() bool {
-	last := v.m.Status.Recheck
-	tested := last != nil && last.Action == fettlev1alpha1.StepVerifyPackage
-	return !Acted(v.m) && !v.rebooted() && !tested
+	return !Acted(v.m) && !v.rebooted() && !isTest(v.m.Status.Recheck)
 }

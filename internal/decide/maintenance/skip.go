@@ -29,8 +29,11 @@ func FaultStart(m *fettlev1alpha1.Maintenance) time.Time {
 
 // SkipReason returns why a bulk request must end before it runs anything on its node, or the zero Wait.
 func SkipReason(m *fettlev1alpha1.Maintenance, node *corev1.Node, history []*fettlev1alpha1.Maintenance, now time.Time) planner.Wait {
-	runs := slices.ContainsFunc(m.Spec.Steps, func(s fettlev1alpha1.MaintenanceStep) bool { return s.Hold == nil && s.Quarantine == nil })
-	if m.Spec.Bulk && runs && !Acted(m) && IsNodeQuarantined(node, history, now) {
+	if !m.Spec.Bulk || Acted(m) {
+		return planner.Wait{}
+	}
+	changesHost := func(s fettlev1alpha1.MaintenanceStep) bool { return s.Hold == nil && s.Quarantine == nil }
+	if slices.ContainsFunc(m.Spec.Steps, changesHost) && IsNodeQuarantined(node, history, now) {
 		return planner.Wait{Reason: planner.NodeQuarantined}
 	}
 	return planner.Wait{}

@@ -89,6 +89,9 @@ func Cordons(m *fettlev1alpha1.Maintenance) bool {
 	return m.Active() && slices.ContainsFunc(m.Status.Attempts, stepCordons)
 }
 
+// isOver reports whether a Maintenance has ended, and has no quarantine that keeps its node.
+func isOver(m *fettlev1alpha1.Maintenance) bool { return m.Finished() && !m.Quarantines() }
+
 // Acted reports whether a Maintenance has requested any action.
 func Acted(m *fettlev1alpha1.Maintenance) bool {
 	return slices.ContainsFunc(m.Status.Attempts, func(a fettlev1alpha1.Attempt) bool { return a.ActionTime != nil })
@@ -116,7 +119,7 @@ func StepCordons(action fettlev1alpha1.StepAction) bool {
 func StartsWithDrain(m *fettlev1alpha1.Maintenance) bool { return stepKinds[firstAction(m)].cordons }
 
 func firstStep(m *fettlev1alpha1.Maintenance) int {
-	if m.Spec.Repair == nil {
+	if !isRepair(m) {
 		return 0
 	}
 	return int(m.Spec.Repair.FirstStep)

@@ -51,7 +51,7 @@ func (v *view) switchOff() (_ metav1.ConditionStatus, reason, message string) {
 		return metav1.ConditionFalse, WorkInProgress, unsafe + "its repair continues on the empty node, unless you put it on hold"
 	case Rechecking(v.m) != nil:
 		return metav1.ConditionFalse, WorkInProgress, unsafe + "the node is being verified, and takes pods if it passes"
-	case v.Stop.Reason == planner.OtherController, v.Stop.Reason == planner.ControlPlaneBusy:
+	case v.stoppedBy(planner.OtherController, planner.ControlPlaneBusy):
 		return metav1.ConditionFalse, string(v.Stop.Reason), unsafe + v.Stop.Message()
 	}
 	return metav1.ConditionTrue, NoPodsRemain, safe + "no pods remain besides those of DaemonSets, the kubelet and Fettle"

@@ -20,7 +20,7 @@ func (v *view) finishWithoutNode(a *fettlev1alpha1.Attempt) bool {
 	switch {
 	case s.NodeUID == "":
 		return v.finish(fettlev1alpha1.MaintenanceCancelled, NodeGone, fmt.Sprintf("node %s not found", v.m.Spec.NodeName))
-	case a != nil && a.Action == fettlev1alpha1.StepExternal && a.ActionTime != nil:
+	case hasRequested(a, fettlev1alpha1.StepExternal):
 		v.endAttempt(fettlev1alpha1.AttemptSucceeded, "")
 		return v.finish(fettlev1alpha1.MaintenanceSucceeded, NodeReplaced, "the Node was deleted during the external step")
 	case asksProvider(a):
@@ -40,11 +40,21 @@ func (v *view) finishWithoutNode(a *fettlev1alpha1.Attempt) bool {
 // AnswersForNode reports whether the deletion of the Node would count as harm by an active Maintenance.
 func AnswersForNode(m *fettlev1alpha1.Maintenance) bool {
 	a := Current(m)
-	if a == nil || !Acted(m) || removalOf(m) == nodemeta.UnrelatedRemoval {
+	if a == nil || !Acted(m) {
 		return false
 	}
-	mayReplace := a.Action == fettlev1alpha1.StepReplace || asksProvider(a) || a.Action == fettlev1alpha1.StepExternal && a.ActionTime != nil
-	return !mayReplace && !Holds(m)
+	return removalOf(m) != nodemeta.UnrelatedRemoval && !explainsDeletion(a)
+}
+
+// explainsDeletion reports whether the Node may be deleted as a part of an attempt.
+func explainsDeletion(a *fettlev1alpha1.Attempt) bool {
+	switch a.Action {
+	case fettlev1alpha1.StepReplace, fettlev1alpha1.StepHold:
+		return true
+	case fettlev1alpha1.StepProvider, fettlev1alpha1.StepExternal:
+		return hasActed(a)
+	}
+	return false
 }
 
 func removalOf(m *fettlev1alpha1.Maintenance) nodemeta.Removal {
@@ -61,7 +71,8 @@ func removalOf(m *fettlev1alpha1.Maintenance) nodemeta.Removal {
 func (v *view) recordRemovalNotice() (due time.Time) {
 	s := &v.m.Status
 	node := v.Health.Node
-	if !v.m.Active() || node == nil || node.UID != s.NodeUID || IsReplacing(v.m) {
+	worksOnNode := v.m.Active() && isOwnNode(s, node)
+	if !worksOnNode || IsReplacing(v.m) {
 		return due
 	}
 	faulty := slices.ContainsFunc(v.Health.Checks, v.isOtherFault) || v.hasRegressed()
@@ -81,8 +92,7 @@ func (v *view) recordRemovalNotice() (due time.Time) {
 
 // isOtherFault reports whether a check is fatal and is not the one that the current step has yet to repair.
 func (v *view) isOtherFault(c fettlev1alpha1.HostCheck) bool {
-	t := v.m.Status.Trigger
-	expected := t != nil && t.Check == c.Check && v.m.Status.Phase != fettlev1alpha1.MaintenanceVerifying
+	expected := isTriggeredBy(v.m, c.Check) && v.m.Status.Phase != fettlev1alpha1.MaintenanceVerifying
 	return c.Status == planner.CheckFatal && !expected
 }
 
