@@ -96,14 +96,20 @@ func (v *view) fail(result, message string) bool {
 // failTo ends the current attempt and continues with a later step, unless the Maintenance is no longer needed.
 func (v *view) failTo(step int, result, message string) bool {
 	if v.defersNextStep() {
-		return v.endEarly() || v.waitForResume()
+		if v.endEarly() {
+			return true
+		}
+		return v.waitForResume()
 	}
 	v.endAttempt(result, message)
 	rebootWasLastStep := v.Permit.EndsWithReboot && v.rebooted()
 	if v.isCalledOff() || rebootWasLastStep {
 		step = len(v.m.Spec.Steps)
 	}
-	return v.endEarly() || v.beginStep(step)
+	if v.endEarly() {
+		return true
+	}
+	return v.beginStep(step)
 }
 
 // endEarly returns the node to service between two steps if there is no reason for the next one.

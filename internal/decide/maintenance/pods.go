@@ -37,9 +37,7 @@ func Eviction(m *fettlev1alpha1.Maintenance, h Health, now time.Time) *eviction.
 	switch {
 	case rebootsAfterTimeout(m, drainClock(m, h, now)):
 		e.StuckBefore = now
-	case repairReboots:
-		e.StuckBefore = stuckBefore
-	case drainsForReboot(m) && h.notReadyBefore(stuckBefore): // nothing but the reboot can end the pods
+	case repairReboots, drainsForReboot(m) && h.notReadyBefore(stuckBefore): // nothing but the reboot can end the pods
 		e.StuckBefore = stuckBefore
 	}
 	return e
@@ -127,7 +125,7 @@ func hasLeft(m *fettlev1alpha1.Maintenance, reasons ...eviction.Reason) bool {
 	return c != nil && slices.Contains(reasons, eviction.Reason(c.Reason))
 }
 
-// returnedUndrained reports whether a drained node reports again that counts as drained only because it was dead.
+// returnedUndrained reports whether a node reports again after its drain has left pods on it because it was dead.
 func (v *view) returnedUndrained() bool {
 	return hasLeft(v.m, eviction.Unconfirmed) && !v.Health.silent()
 }

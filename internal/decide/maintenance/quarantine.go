@@ -123,8 +123,8 @@ func (v *view) continueQuarantine(nodeGone bool) bool {
 
 // needsNoRepair reports whether the fault of a node whose drain timed out has ended with its pods.
 func (v *view) needsNoRepair() bool {
-	faultHasEnded := v.isEmptied() && v.fault() == faultGone
-	if !faultHasEnded || v.isServiced() {
+	endedWithPods := v.isEmptied() && v.fault() == faultGone
+	if !endedWithPods || v.isServiced() {
 		return false
 	}
 	return v.m.Status.Admission == nil || !v.isWorse()

@@ -69,14 +69,14 @@ func earlierRecord(m *fettlev1alpha1.Maintenance, node *corev1.Node) (_ Record, 
 	switch {
 	case hasMoved(m, node):
 		return recordAfterMove(m, node)
-	case isNew(m):
+	case hasNoProgress(m):
 		return recordOfNew(m, node)
 	}
 	return Record{}, false
 }
 
-// isNew reports whether an object has no progress of its own.
-func isNew(m *fettlev1alpha1.Maintenance) bool {
+// hasNoProgress reports whether an object has no progress of its own.
+func hasNoProgress(m *fettlev1alpha1.Maintenance) bool {
 	neverHadNode := m.Status.Reason == NodeGone && m.Status.NodeUID == ""
 	return m.Status.Phase == "" || neverHadNode
 }
@@ -126,7 +126,7 @@ func recordAfterMove(m *fettlev1alpha1.Maintenance, node *corev1.Node) (_ Record
 	return own, true
 }
 
-// recordOfNew is earlierRecord for a Maintenance that isNew.
+// recordOfNew is earlierRecord for a Maintenance that hasNoProgress.
 func recordOfNew(m *fettlev1alpha1.Maintenance, node *corev1.Node) (_ Record, found bool) {
 	own, found := ownRecord(m)
 	for _, entry := range usableEntries(m, &own, node) {

@@ -33,7 +33,8 @@ func (v *view) recordTrigger() {
 		return
 	}
 	if f := v.Health.Match(r.When); f != nil {
-		f.Trigger.Policy, f.Trigger.Rule = r.Policy, r.Rule
+		f.Trigger.Policy = r.Policy
+		f.Trigger.Rule = r.Rule
 		v.m.Status.Trigger = &f.Trigger
 		v.recordFaultBoot()
 	}
