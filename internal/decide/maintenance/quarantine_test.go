@@ -30,3 +30,27 @@ func TestWhyAQuarantineHasEnded(t *testing.T) {
 		}
 	}
 }
+
+func TestWhatAQuarantineNeeds(t *testing.T) {
+	rechecks := func(action fettlev1alpha1.StepAction) change {
+		return func(in *Input) { in.Maintenance.Status.Recheck = &fettlev1alpha1.Attempt{Action: action} }
+	}
+	failedRelease := func(in *Input) { in.Maintenance.Status.FailedReleases = 1 }
+	for name, tc := range map[string]struct {
+		changes               []change
+		drain, releasesFaults bool
+	}{
+		"no release":                  {drain: true},
+		"a release":                   {changes: []change{released}, releasesFaults: true},
+		"a release that has failed":   {changes: []change{released, failedRelease}, drain: true},
+		"a release before its test":   {changes: []change{released, rechecks(fettlev1alpha1.StepVerifyPackage)}, drain: true},
+		"a forced release":            {changes: []change{released, cancelled}, releasesFaults: true},
+		"a recheck without a release": {changes: []change{rechecks(fettlev1alpha1.StepVerify)}},
+		"a deletion":                  {changes: []change{deleted}},
+	} {
+		m := with(quarantined(), tc.changes...).Maintenance
+		if releases := ReleasesFaults([]*fettlev1alpha1.Maintenance{m}); NeedsDrain(m) != tc.drain || releases != tc.releasesFaults {
+			t.Errorf("%s: needs a drain: %t, releases its faults: %t", name, NeedsDrain(m), releases)
+		}
+	}
+}

@@ -1,0 +1,48 @@
+package maintenance
+
+import (
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+)
+
+func TestSilenceEndsAQuarantine(t *testing.T) {
+	silenced := func(in *Input) {
+		in.Health.Host.Spec.Silences = []fettlev1alpha1.SilencedFault{{Reason: fanFault.Reason}}
+	}
+	otherFault := func(in *Input) {
+		in.Health.Checks = []fettlev1alpha1.HostCheck{gpuFault}
+		in.Health.Host.Status.Health = &fettlev1alpha1.HostHealth{Checks: in.Health.Checks}
+	}
+	otherSavedFault := func(in *Input) {
+		e := in.Maintenance.Status.Evidence
+		e.Faults = append(e.Faults, gpuFault)
+	}
+	tainted := func(in *Input) {
+		in.Health.Node.Spec.Taints = []corev1.Taint{{Key: "example.com/gpu", Effect: corev1.TaintEffectNoSchedule}}
+		in.Health.Node.Annotations = map[string]string{"fettle.dev/taints": `[{"key":"example.com/gpu","effect":"NoSchedule","rules":["rule"]}]`}
+	}
+	silentAgent := func(in *Input) { in.Health.Reporting = false }
+	for name, tc := range map[string]struct {
+		changes        []change
+		ends, verifies bool
+	}{
+		"the fault is gone without a silence":        {changes: []change{withoutFault}},
+		"the agent still reports the silenced fault": {changes: []change{silenced}},
+		"the only fault is silenced":                 {changes: []change{silenced, withoutFault}, ends: true},
+		"the node has another fault":                 {changes: []change{silenced, otherFault}, ends: true},
+		"the quarantine is also for another fault":   {changes: []change{silenced, otherFault, otherSavedFault}},
+		"the agent is silent":                        {changes: []change{silenced, withoutFault, silentAgent}},
+		"a user has requested the quarantine":        {changes: []change{silenced, withoutFault, asRequest}},
+		"a rebooted node is verified first":          {changes: []change{silenced, withoutFault, afterReboot}, verifies: true},
+		"a rebooted node has another fault":          {changes: []change{silenced, otherFault, afterReboot}},
+		"a taint keeps jobs off that node":           {changes: []change{silenced, otherFault, afterReboot, tainted}, ends: true},
+	} {
+		s := Next(with(quarantined(), tc.changes...)).Status
+		if ends := s.ReleaseReason == fettlev1alpha1.ReleasedSilenced; ends != tc.ends || isOpen(s.Recheck) != tc.verifies {
+			t.Errorf("%s: got release reason %q and recheck %+v", name, s.ReleaseReason, s.Recheck)
+		}
+	}
+}
