@@ -14,7 +14,6 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/eviction"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/progress"
-	"github.com/fettle-dev/fettle/internal/reasons"
 	"github.com/fettle-dev/fettle/internal/text"
 )
 
@@ -92,12 +91,7 @@ func (e *evaluation) setRuleConditions() {
 	if incidents := e.reportIncidents(); len(incidents) > 0 {
 		e.set(fettlev1alpha1.RepairPolicySharedCause, metav1.ConditionTrue, SimultaneousFaults, strings.Join(incidents, ". "))
 	}
-	var storms []string
-	for i := range e.Status.Rules {
-		if e.isPaused(i) {
-			storms = append(storms, "rule "+e.Status.Rules[i].Name+" is paused, because it matched more nodes than limits.storm allows"+reasons.SilenceAll("").Clause())
-		}
-	}
+	storms := e.describePauses()
 	for _, s := range e.storms {
 		storms = append(storms, fmt.Sprintf("%s is a storm: it closes at most %d of %d nodes, and only those without jobs are repaired", s.Reason, s.Limit, e.pools[s.GPUPool].nodes)+s.silenceHint())
 	}

@@ -120,6 +120,7 @@ func Evaluate(policy *fettlev1alpha1.RepairPolicy, f Fleet) *Result {
 	e.haltRules()
 	e.detectSharedFaults()
 	e.useRates()
+	e.useQuarantineQuota()
 	e.limitLateReplacements()
 	e.setConditions()
 	e.planRecords()

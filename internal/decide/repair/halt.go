@@ -1,7 +1,6 @@
 package repair
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -10,12 +9,10 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
-	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+	"github.com/fettle-dev/fettle/internal/decide/harm"
+	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/reasons"
 )
-
-// deletedNodesCount is how long a quarantined node counts as out of service after its deletion.
-const deletedNodesCount = 24 * time.Hour
 
 // Resume returns the status of a policy without its halt. Failures until now no longer count.
 func Resume(status fettlev1alpha1.RepairPolicyStatus, now time.Time) fettlev1alpha1.RepairPolicyStatus {
@@ -32,50 +29,36 @@ func Resumable(status *fettlev1alpha1.RepairPolicyStatus) bool {
 	})
 }
 
-// halt returns why the policy has reached a limit that its spec sets, or empty strings. Such a halt lasts until the policy is resumed.
-func (e *evaluation) halt() (reason, message string) {
-	if was := e.earlier.Halt; was.Reason != "" {
-		return was.Reason, was.Message
-	}
-	since := &e.earlier.Resumed
-	ended := slices.DeleteFunc(slices.Clone(e.ended), func(m *fettlev1alpha1.Maintenance) bool { return !since.Before(m.Status.EndTime) })
-	slices.SortFunc(ended, byEndTime)
-	// Repairs from before the policy's creation count, but cannot cause the halt: a restore returns them in any order.
-	isNew := func(m *fettlev1alpha1.Maintenance) bool { return !m.Status.EndTime.Before(&e.policy.CreationTimestamp) }
-	resume := reasons.Plugin.Run("after you check the quarantined nodes", "repairs resume "+e.policy.Name).Clause()
-	failures := 0
-	for _, m := range ended {
-		switch {
-		case m.Status.Reason == maintenance.DrainTimedOut:
-		case m.Status.Phase == fettlev1alpha1.MaintenanceSucceeded:
-			failures = 0
-		case m.Status.Phase == fettlev1alpha1.MaintenanceQuarantined && len(m.Status.Attempts) > 0:
-			failures++
-			if e.limits.HaltAfterFailures > 0 && failures >= e.limits.HaltAfterFailures && isNew(m) {
-				return TooManyFailures, fmt.Sprintf("failed repairs in a row: %d", failures) + resume
-			}
+// haltRules halts the rules that have harmed nodes. Nothing is stored: such a halt ends when its nodes return.
+func (e *evaluation) haltRules() {
+	e.halts = make([]string, len(e.policy.Spec.Rules))
+	for i := range e.policy.Spec.Rules {
+		rule := &e.policy.Spec.Rules[i]
+		if harmed := e.harmedBy(rule); len(harmed) > 0 {
+			e.Status.Rules[i].Halted = NodesHarmed
+			e.halts[i] = fmt.Sprintf("rule %s has %s", rule.Name, harmed) + reasons.Plugin.Run("after you fix the cause", "repairs resume "+e.policy.Name).Clause()
 		}
 	}
-	quarantined := slices.DeleteFunc(slices.Clone(e.ended), func(m *fettlev1alpha1.Maintenance) bool { return !e.countsAsQuarantined(m, since) })
-	grown := slices.ContainsFunc(quarantined, func(m *fettlev1alpha1.Maintenance) bool { return isNew(m) && since.Before(m.Status.EndTime) })
-	if e.limits.MaxQuarantined > 0 && len(quarantined) > e.limits.MaxQuarantined && grown {
-		return TooManyQuarantined, fmt.Sprintf("%d nodes were quarantined, and the limit is %d", len(quarantined), e.limits.MaxQuarantined) + resume
-	}
-	return "", ""
 }
 
-// countsAsQuarantined reports whether a repair counts against limits.maxQuarantined. A resume ends that for deleted nodes, because
-// a user cannot release them.
-func (e *evaluation) countsAsQuarantined(m *fettlev1alpha1.Maintenance, resumed *metav1.Time) bool {
-	if maintenance.DeletedInQuarantine(m) {
-		return e.Now.Sub(m.Status.ReleaseTime.Time) < deletedNodesCount && resumed.Before(m.Status.ReleaseTime)
+// harmedBy returns the halt of a rule. A broken node often does not survive its repair, so an urgent rule halts only after harm
+// to several nodes in a row.
+func (e *evaluation) harmedBy(rule *fettlev1alpha1.RepairRule) harm.Halt {
+	window := harm.Limit
+	switch {
+	case isPlanned(rule):
+		window = harm.Window
+	case e.limits.haltsAfterFailures():
+		return nil
 	}
-	failed := func(m *fettlev1alpha1.Maintenance) bool {
-		return e.owns(m) && m.Status.Reason != maintenance.DrainTimedOut
-	}
-	return m.Quarantines() && failed(m) && !e.repeatsQuarantine(m, failed)
+	own := slices.DeleteFunc(slices.Clone(e.owned), func(m *fettlev1alpha1.Maintenance) bool { return m.Spec.Repair.Rule != rule.Name })
+	return e.findHalt(own, e.earlier.Resumed.Time, window)
 }
 
-func byEndTime(a, b *fettlev1alpha1.Maintenance) int {
-	return cmp.Or(a.Status.EndTime.Compare(b.Status.EndTime.Time), cmp.Compare(a.Name, b.Name))
+// haltOn returns the wait of a halted rule, or the zero Wait.
+func (r *Result) haltOn(rule int) planner.Wait {
+	if r.halts[rule] == "" {
+		return planner.Wait{}
+	}
+	return planner.Wait{Reason: planner.Halted, Detail: r.halts[rule]}
 }

@@ -59,11 +59,7 @@ func (r *Result) sharedFaultOf(m *fettlev1alpha1.Maintenance) harm.Fault {
 
 // useRates counts the repairs that drain their node or run a step, and those that have begun to within an hour.
 func (e *evaluation) useRates() {
-	e.quarantines = planner.Quota{Free: 1, Wait: planner.Wait{Reason: planner.MaxActive, Detail: "with limits.maxQuarantined, nodes are quarantined one after the other"}}
 	for _, m := range e.owned {
-		if e.isActive(m) && m.Status.StartTime == nil { // it has just been admitted
-			e.quarantines.Free--
-		}
 		if maintenance.OnlyQuarantines(m) || m.Finished() && maintenance.IsUrgent(m) && len(m.Status.Attempts) == 0 {
 			continue
 		}

@@ -131,8 +131,8 @@ func (b *requestBuilder) limit(r *planner.Request, m *fettlev1alpha1.Maintenance
 		for _, quota := range result.quotasFor(m) {
 			b.needs(r, quota)
 		}
-	} else if result.limits.MaxQuarantined > 0 {
-		b.needs(r, &result.quarantines)
+	} else if quota := result.quarantineQuota(); quota != nil {
+		b.needs(r, quota)
 		limited.Permit.Closes = false
 	}
 	if result.needsApproval(m) {

@@ -109,3 +109,7 @@ func (e *evaluation) awaitsRestore(n *Node) bool {
 	}
 	return missing
 }
+
+func byEndTime(a, b *fettlev1alpha1.Maintenance) int {
+	return cmp.Or(a.Status.EndTime.Compare(b.Status.EndTime.Time), cmp.Compare(a.Name, b.Name))
+}

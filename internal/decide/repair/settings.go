@@ -37,19 +37,13 @@ func LimitsOf(spec *fettlev1alpha1.RepairPolicySpec, nodes int) Limits {
 	storm := cmp.Or(set.Storm, &fettlev1alpha1.StormLimit{})
 	perNode := cmp.Or(set.PerNode, &fettlev1alpha1.PerNodeLimit{})
 	l := Limits{
-		MaxActive:         scale(set.MaxActive, "2%", nodes, 1),
-		MaxPerHour:        scale(set.MaxPerHour, "2%", nodes, 3),
-		HaltAfterFailures: number(set.HaltAfterFailures, 0),
-		Cooldown:          duration(storm.Cooldown, 10*time.Minute),
-		PerNode:           number(perNode.Count, 3),
-		Within:            duration(perNode.Within, 30*24*time.Hour),
+		MaxActive:  scale(set.MaxActive, "2%", nodes, 1),
+		MaxPerHour: scale(set.MaxPerHour, "2%", nodes, 3),
+		Cooldown:   duration(storm.Cooldown, 10*time.Minute),
+		PerNode:    number(perNode.Count, 3),
+		Within:     duration(perNode.Within, 30*24*time.Hour),
 	}
-	if set.MaxQuarantined != nil {
-		l.MaxQuarantined = scale(set.MaxQuarantined, "", nodes, 1)
-	}
-	if storm.Percent != nil || storm.AtLeast != nil {
-		l.Storm = max(number(storm.AtLeast, spread.Few), nodes*number(storm.Percent, 20)/100+1)
-	}
+	l.setSpecLimits(set, nodes)
 	if number(storm.Percent, 0) < 100 {
 		l.SharedCause = max(spread.Few, number(storm.AtLeast, 0))
 	}

@@ -21,6 +21,9 @@ import (
 // maxStorms is the limit of RepairPolicyStatus.Storms in the CRD.
 const maxStorms = 32
 
+// deletedNodesCount is how long a quarantined node counts as out of service after its deletion.
+const deletedNodesCount = 24 * time.Hour
+
 // storm is a fault that has been on more nodes of a pool than it may close.
 type storm struct {
 	fettlev1alpha1.Storm
@@ -55,7 +58,7 @@ func (e *evaluation) detectStorm(fault harm.Fault, gpuPool bool) {
 		}
 	}
 	size := e.pools[gpuPool].nodes
-	limit := max(tally.Limit(size), e.limits.Storm-1)
+	limit := max(tally.Limit(size), e.limits.toleratedNodes())
 	now := metav1.NewTime(e.Now.Truncate(time.Second))
 	s := &storm{Storm: fettlev1alpha1.Storm{Check: fault.Check, Reason: fault.Reason, GPUPool: gpuPool, Since: now}}
 	known := slices.IndexFunc(e.policy.Status.Storms, func(was fettlev1alpha1.Storm) bool { return faultOfStorm(was) == fault && was.GPUPool == gpuPool })
@@ -64,7 +67,7 @@ func (e *evaluation) detectStorm(fault harm.Fault, gpuPool bool) {
 	}
 	concernsPolicy := slices.ContainsFunc(present, func(o *occurrence) bool { return !o.bystander })
 	switch {
-	case concernsPolicy && tally.IsStorm(size) && tally.Total() >= e.limits.Storm:
+	case concernsPolicy && tally.IsStorm(size) && tally.Total() > e.limits.toleratedNodes():
 		s.Ends = nil
 		s.members = present
 	case known < 0:
@@ -117,9 +120,7 @@ func (e *evaluation) chooseNodes(s *storm, places int) {
 		}
 		hasPlace := usesPlace && used <= places || claims[o].State == spread.Held
 		o.spared = !hasPlace || places <= 0
-		if e.limits.Storm == 0 {
-			e.Status.Rules[o.rule].Storm = true
-		}
+		e.reportStormOn(o.rule)
 		switch m := o.repair; {
 		case m != nil && !o.spared && awaitsProviderAsFallback(m):
 		case m != nil && e.isActive(m):
