@@ -11,7 +11,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
-	"github.com/fettle-dev/fettle/internal/decide/eviction"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/progress"
 	"github.com/fettle-dev/fettle/internal/text"
@@ -98,54 +97,6 @@ func (e *evaluation) setRuleConditions() {
 	if len(storms) > 0 {
 		e.set(fettlev1alpha1.RepairPolicyStorm, metav1.ConditionTrue, TooManyMatches, strings.Join(storms, "; "))
 	}
-}
-
-// setSpecWarning reports the parts of the spec that have no effect. findings has the messages of Review by reason.
-func (e *evaluation) setSpecWarning(findings map[string][]string) {
-	warnings := slices.Concat(findings[MatchesHealthy], findings[NeverMatches], findings[UnknownName])
-	reason := UnknownName
-	if len(findings[NeverMatches]) > 0 {
-		reason = NeverMatches
-	}
-	if problems := e.idleWarnings(); len(problems) > 0 {
-		reason = NoProtectedPods
-		warnings = append(warnings, problems...)
-	}
-	for _, template := range Templates(&e.policy.Spec) {
-		if problem := e.Unusable[template]; problem != "" {
-			reason, warnings = TemplateUnusable, append(warnings, problem)
-		}
-	}
-	if problems := e.replaceWarnings(); len(problems) > 0 {
-		reason = CannotReplace
-		warnings = append(warnings, problems...)
-	}
-	if problems := e.providerWarnings(); len(problems) > 0 {
-		reason = KeyNotAllowed
-		warnings = append(warnings, problems...)
-	}
-	if len(findings[MatchesHealthy]) > 0 {
-		reason = MatchesHealthy
-	}
-	if len(warnings) > 0 {
-		e.set(fettlev1alpha1.RepairPolicySpecWarning, metav1.ConditionTrue, reason, strings.Join(warnings, "; "))
-	}
-}
-
-// idleWarnings names the rules whose whenIdle has no effect.
-func (e *evaluation) idleWarnings() (warnings []string) {
-	selector := cmp.Or(eviction.OwnJobs(e.policy.Spec.PodNonInterruptLabels), e.Protected)
-	if selector.Protects() {
-		return nil
-	}
-	for i := range e.policy.Spec.Rules {
-		rule := &e.policy.Spec.Rules[i]
-		waitsForPossibleJobs := rule.FinishJobs && e.policy.Spec.PodNonInterruptLabels == nil
-		if rule.WhenIdle && !waitsForPossibleJobs {
-			warnings = append(warnings, "rule "+rule.Name+": whenIdle has no effect, because no pod is protected; set podNonInterruptLabels here or in the FleetPolicy")
-		}
-	}
-	return warnings
 }
 
 var modeMessages = map[fettlev1alpha1.RepairMode]string{

@@ -16,9 +16,6 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/spread"
 )
 
-// maxListedNodes is the limit of RepairRuleStatus.WouldRepairNodes in the CRD.
-const maxListedNodes = 10
-
 // Fleet is the state that policies are evaluated against.
 type Fleet struct {
 	Now   time.Time
@@ -97,10 +94,6 @@ func IsDryRun(p *fettlev1alpha1.RepairPolicy) bool {
 	return p.Spec.Mode != fettlev1alpha1.RepairAutomatic && p.Spec.Mode != fettlev1alpha1.RepairApprove
 }
 
-func ruleIndex(p *fettlev1alpha1.RepairPolicy, name string) int {
-	return slices.IndexFunc(p.Spec.Rules, func(r fettlev1alpha1.RepairRule) bool { return r.Name == name })
-}
-
 // Evaluate evaluates a policy. It reads the halt, the time of the last resume and the cooldowns from its status and its records.
 func Evaluate(policy *fettlev1alpha1.RepairPolicy, f Fleet) *Result {
 	e := &evaluation{Fleet: f, occurrences: map[harm.Fault][]*occurrence{}, rackOf: map[string]string{}, rackSizes: map[string]int{}, Result: &Result{
@@ -158,23 +151,11 @@ type faultyNode struct {
 	erasable bool
 }
 
-func (e *evaluation) owns(m *fettlev1alpha1.Maintenance) bool {
-	return m.Spec.Repair != nil && m.Spec.Repair.Policy == e.policy.Name
-}
-
 func (e *evaluation) dueAt(t time.Time) {
 	if t.After(e.Now) && (e.Due.IsZero() || t.Before(e.Due)) {
 		e.Due = t
 	}
 }
-
-// isActive reports whether a Maintenance has a slot.
-func (f Fleet) isActive(m *fettlev1alpha1.Maintenance) bool {
-	return m.Active() || f.Occupying[m.Name] && !m.Quarantines()
-}
-
-// hasNode reports whether a Maintenance works on its node or keeps it in quarantine.
-func (f Fleet) hasNode(m *fettlev1alpha1.Maintenance) bool { return f.isActive(m) || m.Quarantines() }
 
 // detectSharedFaults finds the storms and the incidents.
 func (e *evaluation) detectSharedFaults() {

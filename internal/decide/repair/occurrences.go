@@ -147,8 +147,6 @@ func (r *Result) rebootNeedOf(m *fettlev1alpha1.Maintenance) rebootNeed {
 	return rebootNow
 }
 
-func isOpen(m *fettlev1alpha1.Maintenance) bool { return !m.Finished() || m.Quarantines() }
-
 func onsetOf(t *fettlev1alpha1.Trigger) harm.Onset {
 	return harm.Onset{Fault: harm.FaultOf(t), Since: t.Since.UTC()}
 }

@@ -1,13 +1,11 @@
 package repair
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
-	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 )
 
@@ -42,38 +40,4 @@ func (e *evaluation) limitLateReplacements() {
 			e.withinHourly = append(e.withinHourly, m)
 		}
 	}
-}
-
-// replaceWarnings returns why the replace steps of the policy would fail.
-func (e *evaluation) replaceWarnings() (warnings []string) {
-	if !Replaces(e.policy) {
-		return nil
-	}
-	if e.CannotDelete != "" {
-		warnings = append(warnings, "the step replace would fail: "+e.CannotDelete)
-	}
-	var unmanaged []string
-	for i := range e.Nodes {
-		if node := e.Nodes[i].Node; e.selects(node) && node.DeletionTimestamp == nil && !nodemeta.IsReplaceable(node) {
-			unmanaged = append(unmanaged, node.Name)
-		}
-	}
-	if len(unmanaged) > 0 {
-		warnings = append(warnings, fmt.Sprintf("the step replace would fail on nodes without the finalizer %s, such as %s; select only Karpenter's nodes",
-			nodemeta.KarpenterFinalizer, slices.Min(unmanaged)))
-	}
-	return warnings
-}
-
-// providerWarnings returns why the provider steps of the policy would fail.
-func (e *evaluation) providerWarnings() (warnings []string) {
-	for i := range e.policy.Spec.Rules {
-		for _, step := range e.policy.Spec.Rules[i].Steps {
-			if problem := maintenance.ForbiddenKeys(step.Provider, e.ProviderKeys); problem != "" {
-				warnings = append(warnings, "the step provider would fail: "+problem)
-			}
-		}
-	}
-	slices.Sort(warnings)
-	return slices.Compact(warnings)
 }

@@ -2,9 +2,6 @@ package repair
 
 import (
 	"cmp"
-	"crypto/sha256"
-	"encoding/hex"
-	"encoding/json"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -12,7 +9,6 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
-	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/spread"
 )
 
@@ -90,18 +86,6 @@ func drainConfigOf(spec *fettlev1alpha1.RepairPolicySpec) *nodewrightv1alpha1.Dr
 	return &config
 }
 
-func isPlanned(rule *fettlev1alpha1.RepairRule) bool {
-	return rule.Urgency == fettlev1alpha1.UrgencyPlanned
-}
-
-func rankOf(rule *fettlev1alpha1.RepairRule) planner.Rank {
-	return planner.RankOf(!isPlanned(rule), rule.FinishJobs || rule.WhenIdle)
-}
-
-func onlyQuarantines(rule *fettlev1alpha1.RepairRule) bool {
-	return !isPlanned(rule) && len(rule.Steps) > 0 && rule.Steps[0].Quarantine != nil
-}
-
 // specOf returns what all repairs of a rule have in common. It shares memory with the policy.
 func specOf(policy *fettlev1alpha1.RepairPolicy, rule *fettlev1alpha1.RepairRule) *fettlev1alpha1.MaintenanceSpec {
 	verify, _ := verificationOf(&policy.Spec, rule)
@@ -110,17 +94,4 @@ func specOf(policy *fettlev1alpha1.RepairPolicy, rule *fettlev1alpha1.RepairRule
 		Verify: verify, DrainConfig: drainConfigOf(&policy.Spec), PodNonInterruptLabels: policy.Spec.PodNonInterruptLabels,
 		Repair: &fettlev1alpha1.Repair{Policy: policy.Name, Rule: rule.Name, When: rule.When, FinishJobs: rule.FinishJobs},
 	}
-}
-
-func hashOf(spec *fettlev1alpha1.MaintenanceSpec) string {
-	encoded, _ := json.Marshal(spec) // API types always encode
-	sum := sha256.Sum256(encoded)
-	return hex.EncodeToString(sum[:8])
-}
-
-// Outdated reports whether a repair was requested with a rule or with settings that its policy no longer has. It compares hashes,
-// because the API server adds defaults to the spec of a Maintenance, and users may edit it.
-func Outdated(policy *fettlev1alpha1.RepairPolicy, m *fettlev1alpha1.Maintenance) bool {
-	rule, hash := ruleIndex(policy, m.Spec.Repair.Rule), m.Annotations[fettlev1alpha1.RepairSettingsAnnotation]
-	return rule < 0 || hash != "" && hash != hashOf(specOf(policy, &policy.Spec.Rules[rule]))
 }
