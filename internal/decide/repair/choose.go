@@ -5,7 +5,6 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
-	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/record"
 )
 
@@ -26,10 +25,10 @@ func (e *evaluation) request(n faultyNode) {
 		e.request(sooner)
 		return
 	}
-	if mustRecord := n.erasable && !e.invalid; m != nil && (e.stop == planner.Wait{} || mustRecord) {
+	if mustRecord := n.erasable && !e.invalid; m != nil && (!e.isStopped() || mustRecord) {
 		e.addRepair(m, rule, o, n.erasable)
 	}
-	if o.isShared() || e.halts[rule] != "" {
+	if o.isShared() || e.isHalted(rule) {
 		sooner = e.otherFaults(n, rule, func(other int) bool { return other > rule })
 	}
 	e.request(sooner)
@@ -64,9 +63,9 @@ func (e *evaluation) addRepair(m *fettlev1alpha1.Maintenance, rule int, o *occur
 // leaves the node open. A paused rule does not hide a later one, nor does a halted Planned one.
 func (e *evaluation) firstRule(n faultyNode) (int, *fettlev1alpha1.Maintenance) {
 	for i, fault := range n.faults {
-		rule := &e.policy.Spec.Rules[i]
+		rule := e.rule(i)
 		switch {
-		case fault == nil, e.isPaused(i), isPlanned(rule) && e.halts[i] != "":
+		case fault == nil, e.isPaused(i), isPlanned(rule) && e.isHalted(i):
 		case fault.Due.After(e.Now):
 			e.dueAt(fault.Due)
 		case e.staysOpen(e.occurrenceOf(i, n.Node.Node.Name)):
@@ -85,7 +84,7 @@ func (e *evaluation) otherFaults(n faultyNode, than int, includes func(rule int)
 	taken := &n.faults[than].Trigger
 	health := n.Health
 	health.Checks = slices.DeleteFunc(slices.Clone(n.Checks), func(c fettlev1alpha1.HostCheck) bool { return c.Check == taken.Check })
-	isSameCondition := func(m fettlev1alpha1.FaultMatch) bool { return m.Condition != "" && m.Condition == taken.Condition }
+	isSameCondition := func(m fettlev1alpha1.FaultMatch) bool { return readsCondition(&m, taken.Condition) }
 	others := faultyNode{n.Node, make([]*maintenance.Fault, len(n.faults)), n.erasable}
 	for i, fault := range n.faults {
 		if fault != nil && includes(i) {

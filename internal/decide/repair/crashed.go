@@ -7,7 +7,6 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/gpupods"
 	"github.com/fettle-dev/fettle/internal/decide/harm"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
-	"github.com/fettle-dev/fettle/internal/decide/planner"
 )
 
 // CrashPermits has, for the faults of one node, the policy that lets the pods leave which have crashed on their GPU.
@@ -44,10 +43,10 @@ func (f Fleet) CrashPermits(results map[string]*Result) map[string]CrashPermits 
 // evictsCrashed reports whether the policy would drain the node for a fault, once the repair had its turn.
 func (r *Result) evictsCrashed(n *Node, fault harm.Fault, history []*fettlev1alpha1.Maintenance) bool {
 	isApproved := func(m *fettlev1alpha1.Maintenance) bool {
-		return isOpen(m) && m.Spec.Repair != nil && m.Spec.Repair.Policy == r.policy.Name && m.Spec.Approved
+		return isOpen(m) && r.owns(m) && m.Spec.Approved
 	}
 	switch {
-	case IsDryRun(r.policy), r.stop != planner.Wait{}, !r.selects(n.Node), !n.Reporting:
+	case IsDryRun(r.policy), r.isStopped(), !r.selects(n.Node), !n.Reporting:
 		return false
 	case r.policy.Spec.Mode == fettlev1alpha1.RepairApprove && !slices.ContainsFunc(history, isApproved):
 		return false
@@ -55,10 +54,10 @@ func (r *Result) evictsCrashed(n *Node, fault harm.Fault, history []*fettlev1alp
 		return false
 	}
 	covers := func(m maintenance.Fault) bool {
-		return (m.Trigger.Check == fault.Check || m.Trigger.Condition != "") && !r.isInStorm(n, harm.FaultOf(&m.Trigger))
+		return standsFor(&m, fault.Check) && !r.isInStorm(n, harm.FaultOf(&m.Trigger))
 	}
 	for i := range r.policy.Spec.Rules {
-		rule := &r.policy.Spec.Rules[i]
+		rule := r.rule(i)
 		if !isPlanned(rule) && !r.isPaused(i) && slices.ContainsFunc(n.Matches(rule.When), covers) {
 			return !onlyQuarantines(rule) || QuarantineOf(r.policy, n.Node).Drain
 		}
@@ -70,7 +69,7 @@ func (r *Result) evictsCrashed(n *Node, fault harm.Fault, history []*fettlev1alp
 func (r *Result) isInStorm(n *Node, fault harm.Fault) bool {
 	isNode := func(o *occurrence) bool { return o.name == n.Node.Name }
 	return slices.ContainsFunc(r.storms, func(s *storm) bool {
-		same := faultOfStorm(s.Storm) == fault && s.GPUPool == n.GPUPool
+		same := isStormOf(s.Storm, fault, n.GPUPool)
 		return same && (s.Ends == nil || slices.ContainsFunc(s.members, isNode))
 	})
 }

@@ -34,7 +34,7 @@ func (e *evaluation) matchDuringWork(n *Node, rule int) []maintenance.Fault {
 		}
 	}
 	when := slices.DeleteFunc(slices.Clone(rules[rule].When), func(entry fettlev1alpha1.FaultMatch) bool {
-		sameCondition := func(c fettlev1alpha1.FaultMatch) bool { return c.Condition != "" && c.Condition == entry.Condition }
+		sameCondition := func(c fettlev1alpha1.FaultMatch) bool { return readsCondition(&c, entry.Condition) }
 		followsFromReboot := entry.Condition == string(corev1.NodeReady) || entry.Status == string(corev1.ConditionUnknown)
 		return followsFromReboot || slices.ContainsFunc(claimed, sameCondition)
 	})

@@ -20,9 +20,9 @@ func (e *evaluation) firstUntried(n *Node, rule *fettlev1alpha1.RepairRule, faul
 		case resetsHistory(m):
 			first = 0
 		case !m.Finished(), !wasFor(m, n, rule), s.NodeUID != n.Node.UID && !maintenance.IsRestored(m):
-		case s.Phase == fettlev1alpha1.MaintenanceSucceeded:
+		case succeeded(m):
 			first = 0
-		case wasInterrupted(m) && (s.Trigger.Since.Equal(&fault.Trigger.Since) || e.Now.Sub(s.EndTime.Time) < probation):
+		case wasInterrupted(m) && (hasSameOnset(m, fault) || e.isWithin(s.EndTime, probation)):
 			first = max(first, stepAfterReboots(rule.Steps, m))
 		}
 	}

@@ -187,7 +187,7 @@ func (e *evaluation) countRepairs() {
 				e.count(m, &e.Status.RepairCounts)
 			}
 			sameRule := func(other *fettlev1alpha1.Maintenance) bool { return SameCause(m, other) }
-			if rule := ruleIndex(e.policy, m.Spec.Repair.Rule); rule >= 0 && !e.repeatsQuarantine(m, sameRule) {
+			if rule := e.ruleIndexOf(m); rule >= 0 && !e.repeatsQuarantine(m, sameRule) {
 				e.count(m, &e.Status.Rules[rule].RepairCounts)
 			}
 			if m.Finished() && m.Status.StartTime != nil {
@@ -199,7 +199,7 @@ func (e *evaluation) countRepairs() {
 
 func (e *evaluation) count(m *fettlev1alpha1.Maintenance, counts *fettlev1alpha1.RepairCounts) {
 	switch {
-	case maintenance.AwaitsNewNode(m), maintenance.IsWithProvider(m):
+	case awaitsOthers(m):
 		counts.Waiting++
 	case m.Quarantines():
 		counts.Quarantined++

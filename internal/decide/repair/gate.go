@@ -39,7 +39,7 @@ func (f Fleet) objectGate() objectGate {
 // sameWorkUntil returns the latest creation time of the Maintenances that continue the work of m, or zero if m has not
 // started a step.
 func sameWorkUntil(m *fettlev1alpha1.Maintenance) time.Time {
-	if m.Status.StartTime == nil || len(m.Status.Attempts) == 0 {
+	if m.Status.StartTime == nil || !hasStartedStep(m) {
 		return time.Time{}
 	}
 	limit := m.Status.StartTime.Add(CreationSpread)

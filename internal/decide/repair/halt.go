@@ -33,7 +33,7 @@ func Resumable(status *fettlev1alpha1.RepairPolicyStatus) bool {
 func (e *evaluation) haltRules() {
 	e.halts = make([]string, len(e.policy.Spec.Rules))
 	for i := range e.policy.Spec.Rules {
-		rule := &e.policy.Spec.Rules[i]
+		rule := e.rule(i)
 		if harmed := e.harmedBy(rule); len(harmed) > 0 {
 			e.Status.Rules[i].Halted = NodesHarmed
 			e.halts[i] = fmt.Sprintf("rule %s has %s", rule.Name, harmed) + reasons.Plugin.Run("after you fix the cause", "repairs resume "+e.policy.Name).Clause()
@@ -51,13 +51,15 @@ func (e *evaluation) harmedBy(rule *fettlev1alpha1.RepairRule) harm.Halt {
 	case e.limits.haltsAfterFailures():
 		return nil
 	}
-	own := slices.DeleteFunc(slices.Clone(e.owned), func(m *fettlev1alpha1.Maintenance) bool { return m.Spec.Repair.Rule != rule.Name })
+	own := slices.DeleteFunc(slices.Clone(e.owned), func(m *fettlev1alpha1.Maintenance) bool { return !e.isRepairOf(m, rule) })
 	return e.findHalt(own, e.earlier.Resumed.Time, window)
 }
 
+func (r *Result) isHalted(rule int) bool { return r.halts[rule] != "" }
+
 // haltOn returns the wait of a halted rule, or the zero Wait.
 func (r *Result) haltOn(rule int) planner.Wait {
-	if r.halts[rule] == "" {
+	if !r.isHalted(rule) {
 		return planner.Wait{}
 	}
 	return planner.Wait{Reason: planner.Halted, Detail: r.halts[rule]}

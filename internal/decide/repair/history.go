@@ -51,7 +51,7 @@ func (e *evaluation) defers(node string, until time.Time) bool {
 // suppresses reports whether the end of the last repair rules out another one for a fault.
 func (e *evaluation) suppresses(last *fettlev1alpha1.Maintenance, fault *maintenance.Fault, probation time.Duration) bool {
 	s := &last.Status
-	same := s.Trigger != nil && s.Trigger.Since.Equal(&fault.Trigger.Since)
+	same := hasSameOnset(last, fault)
 	within := func(d time.Duration) bool { return e.defers(last.Spec.NodeName, s.EndTime.Add(d)) }
 	if s.Phase != fettlev1alpha1.MaintenanceCancelled {
 		return false

@@ -72,7 +72,7 @@ func (in *incident) wait() planner.Wait {
 // detectIncidents finds the incidents of a fault since the last resume. Their repairs are marked with the incident's beginning, because
 // a reboot gives the fault a new one.
 func (e *evaluation) detectIncidents(fault harm.Fault) {
-	all := slices.DeleteFunc(slices.Clone(e.occurrences[fault]), func(o *occurrence) bool { return !o.Since.After(e.earlier.Resumed.Time) })
+	all := slices.DeleteFunc(slices.Clone(e.occurrences[fault]), func(o *occurrence) bool { return !e.isAfterResume(o.Since) })
 	began := make([]time.Time, len(all))
 	for i, o := range all {
 		began[i] = cmp.Or(e.knownIncident(o), o.fabricFault)
@@ -113,15 +113,15 @@ func (e *evaluation) knownIncident(o *occurrence) (began time.Time) {
 	for _, m := range e.History[o.name] {
 		mark, found := decode[harm.Onset](m, fettlev1alpha1.SharedCauseAnnotation)
 		switch {
-		case !found || !e.owns(m) || mark.Fault != o.Fault || !mark.Since.After(e.earlier.Resumed.Time):
+		case !found || !e.owns(m) || mark.Fault != o.Fault || !e.isAfterResume(mark.Since):
 		case m == o.repair:
 			return mark.Since.UTC()
 		case resetsHistory(m):
 			began = time.Time{}
 		case !o.hasEnded() && !isOpen(m):
 			began = time.Time{}
-			_, probation := verificationOf(&e.policy.Spec, &e.policy.Spec.Rules[o.rule])
-			if o.Since.Sub(cmp.Or(m.Status.ReleaseTime, m.Status.EndTime).Time) < probation && e.othersHadFault(o, m.CreationTimestamp.Time) {
+			probation := e.probationOf(e.rule(o.rule))
+			if o.Since.Sub(openUntil(m)) < probation && e.othersHadFault(o, m.CreationTimestamp.Time) {
 				began = mark.Since.UTC()
 			}
 		}
@@ -135,7 +135,7 @@ func (e *evaluation) othersHadFault(o *occurrence, since time.Time) bool {
 	return slices.ContainsFunc(e.occurrences[o.Fault], func(other *occurrence) bool {
 		m := other.repair
 		shared := other.name != o.name && m != nil && maintenance.HasSharedCause(m)
-		return shared && (isOpen(m) || cmp.Or(m.Status.ReleaseTime, m.Status.EndTime).After(since))
+		return shared && (isOpen(m) || openUntil(m).After(since))
 	})
 }
 

@@ -96,7 +96,7 @@ func returnTime(m *fettlev1alpha1.Maintenance) time.Time {
 	case !m.Finished() || m.Status.StartTime == nil || !maintenance.Acted(m):
 	case maintenance.Recovered(m):
 		return m.Status.ReleaseTime.Time
-	case m.Status.Phase != fettlev1alpha1.MaintenanceQuarantined:
+	case !endedInQuarantine(m):
 		return m.Status.EndTime.Time
 	}
 	return time.Time{}

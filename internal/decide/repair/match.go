@@ -45,7 +45,7 @@ func (e *evaluation) matchNode(n *Node) faultyNode {
 	free := false
 	for r := range rules {
 		busy := e.busyWith(n, &rules[r])
-		inRepair := busy != nil && e.owns(busy) && !busy.Quarantines() && busy.Spec.Repair.Rule == rules[r].Name
+		inRepair := busy != nil && e.isRepairOf(busy, &rules[r]) && !busy.Quarantines()
 		inOtherWork := n.InRollout || busy != nil && !inRepair
 		var found []maintenance.Fault
 		into := &faults
@@ -83,10 +83,10 @@ func (e *evaluation) matchNode(n *Node) faultyNode {
 	return faultyNode{}
 }
 
-// isOfHardware reports whether any of a node's faults is one of its hardware. A condition stands for all checks.
+// isOfHardware reports whether any of a node's faults is one of its hardware.
 func isOfHardware(n *Node, faults []maintenance.Fault) bool {
 	return slices.ContainsFunc(n.Checks, func(c fettlev1alpha1.HostCheck) bool {
-		matches := func(f maintenance.Fault) bool { return f.Trigger.Check == c.Check || f.Trigger.Condition != "" }
+		matches := func(f maintenance.Fault) bool { return standsFor(&f, c.Check) }
 		return builtin.ClassOf(c).OfHardware() && slices.ContainsFunc(faults, matches)
 	})
 }

@@ -26,19 +26,19 @@ const (
 // newRepair returns the Maintenance for a fault, or nil if the node's history rules it out. open is true if the rule already has
 // one on the node.
 func (e *evaluation) newRepair(n *Node, rule *fettlev1alpha1.RepairRule, fault *maintenance.Fault) (_ *fettlev1alpha1.Maintenance, open bool) {
-	_, probation := verificationOf(&e.policy.Spec, rule)
+	probation := e.probationOf(rule)
 	// last is the newest repair of the rule, and cured the newest that has worked. A released quarantine resets the history, and
 	// a new part does not have that of the old one.
 	var last, cured *fettlev1alpha1.Maintenance
 	repairs := 0
 	faulty := faultyParts(n, fault)
 	for _, m := range e.History[n.Node.Name] {
-		if e.owns(m) && m.Spec.Repair.Rule == rule.Name {
+		if e.isRepairOf(m, rule) {
 			if last = m; !m.Finished() {
 				return nil, true
 			}
 			worked := m.Status.Reason == maintenance.Verified || maintenance.ReplacedByProvider(m)
-			if m.Status.Phase == fettlev1alpha1.MaintenanceSucceeded && worked && !wasForOldPart(m, faulty) {
+			if succeeded(m) && worked && !wasForOldPart(m, faulty) {
 				cured = m
 			}
 		}
@@ -46,7 +46,7 @@ func (e *evaluation) newRepair(n *Node, rule *fettlev1alpha1.RepairRule, fault *
 		case resetsHistory(m):
 			repairs, cured = 0, nil
 		case wasForOldPart(m, faulty):
-		case e.owns(m) && countsForNode(m) && start != nil && e.Now.Sub(start.Time) < e.limits.Within:
+		case e.owns(m) && countsForNode(m) && e.isWithin(start, e.limits.Within):
 			repairs++
 		}
 	}
@@ -63,7 +63,7 @@ func (e *evaluation) newRepair(n *Node, rule *fettlev1alpha1.RepairRule, fault *
 	if o := e.occurrenceOf(ruleIndex(e.policy, rule.Name), n.Node.Name); o.needsReboot() && o.incident.explainsRelapse(e.Now, probation) {
 		cured = nil
 	}
-	if cured != nil && len(cured.Status.Attempts) > 0 && e.Now.Sub(probationStart(cured, n).Time) < probation {
+	if cured != nil && hasStartedStep(cured) && e.isWithin(probationStart(cured, n), probation) {
 		first, reason = lastStep(cured)+1, reason+" again within "+probation.String()+" of its repair"
 		first = max(first, stepAfterReboots(rule.Steps, cured))
 		returned = probationStart(cured, n)

@@ -52,7 +52,7 @@ type ruleOnNode struct {
 func (e *evaluation) addOccurrences(n *Node, rule int, faults []maintenance.Fault) {
 	var repair *fettlev1alpha1.Maintenance
 	for _, m := range e.History[n.Node.Name] {
-		if isOpen(m) && e.owns(m) && m.Spec.Repair.Rule == e.policy.Spec.Rules[rule].Name {
+		if isOpen(m) && e.isRepairOf(m, e.rule(rule)) {
 			repair = m
 		}
 	}
@@ -83,7 +83,7 @@ func (e *evaluation) addOccurrence(n *Node, rule int, fault *maintenance.Fault) 
 // addBystander indexes the faults that urgent rules would match if the policy selected the node.
 func (e *evaluation) addBystander(n *Node) {
 	for i := range e.policy.Spec.Rules {
-		if rule := &e.policy.Spec.Rules[i]; !isPlanned(rule) && !n.InRollout {
+		if rule := e.rule(i); !isPlanned(rule) && !n.InRollout {
 			for _, fault := range n.Matches(rule.When) {
 				e.addOccurrence(n, i, &fault).bystander = true
 			}
@@ -122,7 +122,7 @@ func (r *Result) occurrenceOf(rule int, node string) *occurrence {
 }
 
 func (r *Result) occurrenceFor(m *fettlev1alpha1.Maintenance) *occurrence {
-	return r.occurrenceOf(ruleIndex(r.policy, m.Spec.Repair.Rule), m.Spec.NodeName)
+	return r.occurrenceOf(r.ruleIndexOf(m), m.Spec.NodeName)
 }
 
 // rebootNeed is what a reboot can do for the faults of a repair whose incident has no known cure.
@@ -137,7 +137,7 @@ const (
 )
 
 func (r *Result) rebootNeedOf(m *fettlev1alpha1.Maintenance) rebootNeed {
-	all := r.matched[ruleOnNode{ruleIndex(r.policy, m.Spec.Repair.Rule), m.Spec.NodeName}]
+	all := r.matched[ruleOnNode{r.ruleIndexOf(m), m.Spec.NodeName}]
 	switch {
 	case !maintenance.LeadsToReboot(m), !slices.ContainsFunc(all, (*occurrence).needsReboot):
 		return noReboot

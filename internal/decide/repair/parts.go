@@ -40,7 +40,7 @@ func (e *evaluation) unchangedPart(n *Node, rule *fettlev1alpha1.RepairRule, fau
 	for _, m := range slices.Backward(e.History[n.Node.Name]) {
 		s := &m.Status
 		tried := s.Reason == maintenance.StepsFailed && maintenance.Acted(m) || s.Reason == maintenance.Relapse
-		released := resetsHistory(m) && e.Now.Sub(s.ReleaseTime.Time) < e.limits.Within
+		released := resetsHistory(m) && e.isWithin(s.ReleaseTime, e.limits.Within)
 		known := m.Spec.Repair != nil && s.Evidence != nil
 		if !tried || !released || !known {
 			continue

@@ -11,7 +11,7 @@ import (
 
 // stopFor returns why the state or the settings of the policy let a repair do nothing, or the zero Wait.
 func (r *Result) stopFor(m *fettlev1alpha1.Maintenance, n *Node) planner.Wait {
-	rule := ruleIndex(r.policy, m.Spec.Repair.Rule)
+	rule := r.ruleIndexOf(m)
 	changed := func(how string) planner.Wait {
 		return planner.Wait{Reason: planner.PolicyChanged, Detail: r.policy.Name + " " + how}
 	}
@@ -23,7 +23,7 @@ func (r *Result) stopFor(m *fettlev1alpha1.Maintenance, n *Node) planner.Wait {
 		return changed("no longer has the rule")
 	case EndsWithEdit(r.policy, m):
 		return changed("has other settings for the rule now")
-	case r.stop != planner.Wait{} && (r.stop.Reason != planner.PolicyHalted || !passesHalt):
+	case r.isStopped() && (r.stop.Reason != planner.PolicyHalted || !passesHalt):
 		return r.stop
 	case !r.selects(n.Node):
 		return changed("no longer selects the node")
@@ -37,20 +37,20 @@ func (r *Result) stopFor(m *fettlev1alpha1.Maintenance, n *Node) planner.Wait {
 func (r *Result) delayFor(m *fettlev1alpha1.Maintenance, n *Node, permit maintenance.Permit) planner.Wait {
 	o := r.occurrenceFor(m)
 	in := o.incident
-	runsNoStep := maintenance.OnlyQuarantines(m) || permit.SkipsSteps && !m.Active()
+	noStep := runsNoStep(m, permit)
 	switch {
 	case slices.Contains(r.beyondHourly, m):
 		return r.rateFor(m, true).Wait
-	case o.spared && (runsNoStep || maintenance.Acted(m)): // it must not end in a quarantine
+	case o.spared && (noStep || maintenance.Acted(m)): // it must not end in a quarantine
 		return o.storm.wait()
-	case runsNoStep, maintenance.Acted(m):
+	case noStep, maintenance.Acted(m):
 		return planner.Wait{}
 	case in.has(notCured) && r.rebootNeedOf(m) != rebootNow, in.has(beingTried) && in.trial != o.name:
 		return in.wait()
 	case n.Frozen && r.policy.Spec.UrgencyByClass && maintenance.RankOf(m) == planner.RankAfterJobs:
 		return planner.Wait{Reason: planner.WindowClosed, Detail: "a freeze is active"}
 	}
-	return r.haltOn(ruleIndex(r.policy, m.Spec.Repair.Rule))
+	return r.haltOn(r.ruleIndexOf(m))
 }
 
 // permitFor returns what an open repair of the policy may do to its node and its pods.
@@ -65,10 +65,10 @@ func (r *Result) permitFor(m *fettlev1alpha1.Maintenance, n *Node) (p maintenanc
 	p.Spared = o.spared
 	p.EndsWithReboot = in.has(notCured)
 	p.SkipsSteps = in.has(notCured) && r.rebootNeedOf(m) == noReboot
-	switch rule := ruleIndex(r.policy, m.Spec.Repair.Rule); {
+	switch rule := r.ruleIndexOf(m); {
 	case rule >= 0 && r.isPaused(rule):
 		p.KeepsPods = r.pauseOf(rule)
-	case in != nil && in.result != cured && len(m.Status.Attempts) == 0:
+	case in != nil && in.result != cured && !hasStartedStep(m):
 		p.KeepsPods = in.wait()
 	}
 	switch {

@@ -85,7 +85,7 @@ func (e *evaluation) countLost(fault harm.Fault) (lost int) {
 		if maintenance.DeletedInQuarantine(o.repair) {
 			deleted = o.repair.Status.ReleaseTime.Time
 		}
-		if ends := deleted.Add(deletedNodesCount); ends.After(e.Now) && deleted.After(e.earlier.Resumed.Time) {
+		if ends := deleted.Add(deletedNodesCount); ends.After(e.Now) && e.isAfterResume(deleted) {
 			e.dueAt(ends)
 			lost++
 		}
@@ -104,7 +104,7 @@ func (e *evaluation) staysOpen(o *occurrence) bool {
 	if !o.spared {
 		return false
 	}
-	hopeless := onlyQuarantines(&e.policy.Spec.Rules[o.rule]) || o.incident.has(notCured) && !o.needsReboot() || e.couldNotBeDrained(o)
+	hopeless := onlyQuarantines(e.rule(o.rule)) || o.incident.has(notCured) && !o.needsReboot() || e.couldNotBeDrained(o)
 	return hopeless || o.storm.spare.Free <= 0 || o.storm.spareRequested || !e.isFree(o)
 }
 

@@ -17,7 +17,7 @@ func (e *evaluation) detectFabricFaults() {
 			continue
 		}
 		for _, o := range all {
-			if rack := e.rackOf[o.name]; rack != "" && o.Since.After(e.earlier.Resumed.Time) {
+			if rack := e.rackOf[o.name]; rack != "" && e.isAfterResume(o.Since) {
 				byRack[rack] = append(byRack[rack], o)
 			}
 		}

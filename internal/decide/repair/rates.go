@@ -60,10 +60,10 @@ func (r *Result) sharedFaultOf(m *fettlev1alpha1.Maintenance) harm.Fault {
 // useRates counts the repairs that drain their node or run a step, and those that have begun to within an hour.
 func (e *evaluation) useRates() {
 	for _, m := range e.owned {
-		if maintenance.OnlyQuarantines(m) || m.Finished() && maintenance.IsUrgent(m) && len(m.Status.Attempts) == 0 {
+		if maintenance.OnlyQuarantines(m) || m.Finished() && maintenance.IsUrgent(m) && !hasStartedStep(m) {
 			continue
 		}
-		if e.isActive(m) && !maintenance.AwaitsNewNode(m) && !maintenance.IsWithProvider(m) {
+		if e.isActive(m) && !awaitsOthers(m) {
 			e.rateFor(m, false).Free--
 		}
 		start := m.Status.StartTime
@@ -74,7 +74,7 @@ func (e *evaluation) useRates() {
 		case !countsPerHour(m):
 		case start == nil && e.Occupying[m.Name]:
 			e.rateFor(m, true).Free--
-		case start != nil && e.Now.Sub(start.Time) < time.Hour:
+		case e.isWithin(start, time.Hour):
 			e.rateFor(m, true).Free--
 			e.dueAt(start.Add(time.Hour))
 		}

@@ -126,7 +126,7 @@ func (b *requestBuilder) limit(r *planner.Request, m *fettlev1alpha1.Maintenance
 	} else {
 		limited.Permit.Closes = false
 	}
-	r.OnlyQuarantines = r.OnlyQuarantines || limited.Permit.SkipsSteps && !m.Active()
+	r.OnlyQuarantines = runsNoStep(m, limited.Permit)
 	if !r.OnlyQuarantines {
 		for _, quota := range result.quotasFor(m) {
 			b.needs(r, quota)

@@ -79,6 +79,12 @@ func verificationOf(spec *fettlev1alpha1.RepairPolicySpec, rule *fettlev1alpha1.
 	}, duration(cmp.Or(own.Probation, shared.Probation), 24*time.Hour)
 }
 
+// probationOf returns for how long after a repair of a rule the same fault is a relapse.
+func (r *Result) probationOf(rule *fettlev1alpha1.RepairRule) time.Duration {
+	_, probation := verificationOf(&r.policy.Spec, rule)
+	return probation
+}
+
 // drainConfigOf returns the drain settings of a policy with the default timeout.
 func drainConfigOf(spec *fettlev1alpha1.RepairPolicySpec) *nodewrightv1alpha1.DrainConfig {
 	config := *cmp.Or(spec.DrainConfig, &nodewrightv1alpha1.DrainConfig{})

@@ -50,7 +50,7 @@ func (e *evaluation) pauseRules() {
 	for i := range e.Status.Rules {
 		status := &e.Status.Rules[i]
 		switch {
-		case isPlanned(&e.policy.Spec.Rules[i]):
+		case isPlanned(e.rule(i)):
 		case int(status.Matching) >= e.limits.Storm:
 			status.Storm = true
 		default:
@@ -126,9 +126,9 @@ func (e *evaluation) tooManyFailures() (failures int, halts bool) {
 	for _, m := range ended {
 		switch {
 		case m.Status.Reason == maintenance.DrainTimedOut:
-		case m.Status.Phase == fettlev1alpha1.MaintenanceSucceeded:
+		case succeeded(m):
 			failures = 0
-		case m.Status.Phase == fettlev1alpha1.MaintenanceQuarantined && len(m.Status.Attempts) > 0:
+		case endedInQuarantine(m) && hasStartedStep(m):
 			failures++
 			if failures >= e.limits.HaltAfterFailures && e.canCauseHalt(m) {
 				return failures, true
@@ -157,7 +157,7 @@ func (e *evaluation) canCauseHalt(m *fettlev1alpha1.Maintenance) bool {
 // a user cannot release them.
 func (e *evaluation) countsAsQuarantined(m *fettlev1alpha1.Maintenance) bool {
 	if maintenance.DeletedInQuarantine(m) {
-		return e.Now.Sub(m.Status.ReleaseTime.Time) < deletedNodesCount && e.earlier.Resumed.Before(m.Status.ReleaseTime)
+		return e.isWithin(m.Status.ReleaseTime, deletedNodesCount) && e.earlier.Resumed.Before(m.Status.ReleaseTime)
 	}
 	failed := func(m *fettlev1alpha1.Maintenance) bool {
 		return e.owns(m) && m.Status.Reason != maintenance.DrainTimedOut

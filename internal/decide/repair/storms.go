@@ -55,7 +55,7 @@ func (e *evaluation) detectStorm(fault harm.Fault, gpuPool bool) {
 	limit := max(tally.Limit(size), e.limits.toleratedNodes())
 	now := metav1.NewTime(e.Now.Truncate(time.Second))
 	s := &storm{Storm: fettlev1alpha1.Storm{Check: fault.Check, Reason: fault.Reason, GPUPool: gpuPool, Since: now}}
-	known := slices.IndexFunc(e.policy.Status.Storms, func(was fettlev1alpha1.Storm) bool { return faultOfStorm(was) == fault && was.GPUPool == gpuPool })
+	known := slices.IndexFunc(e.policy.Status.Storms, func(was fettlev1alpha1.Storm) bool { return isStormOf(was, fault, gpuPool) })
 	if known >= 0 {
 		s.Storm = e.policy.Status.Storms[known]
 	}
@@ -92,4 +92,8 @@ func (e *evaluation) counts(o *occurrence) bool {
 
 func faultOfStorm(s fettlev1alpha1.Storm) harm.Fault {
 	return harm.Fault{Check: s.Check, Reason: s.Reason}
+}
+
+func isStormOf(s fettlev1alpha1.Storm, fault harm.Fault, gpuPool bool) bool {
+	return faultOfStorm(s) == fault && s.GPUPool == gpuPool
 }

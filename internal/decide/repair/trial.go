@@ -33,9 +33,9 @@ func (e *evaluation) evaluateTrial(in *incident) {
 		}
 		if !o.hasEnded() {
 			present[o.name] = o
-			hasStep = hasStep || canBeTried(&e.policy.Spec.Rules[o.rule])
+			hasStep = hasStep || canBeTried(e.rule(o.rule))
 		}
-		if m := o.repair; m != nil && (len(m.Status.Attempts) > 0 || e.isActive(m) && !m.Finished() && !maintenance.OnlyQuarantines(m)) {
+		if m := o.repair; m != nil && (hasStartedStep(m) || e.isActive(m) && !m.Finished() && !maintenance.OnlyQuarantines(m)) {
 			started = append(started, m)
 		}
 	}
@@ -75,7 +75,7 @@ func canBeTried(rule *fettlev1alpha1.RepairRule) bool {
 // outcomeOf returns what a repair that has started shows. now is the fault that its node has now, or nil.
 func (in *incident) outcomeOf(m *fettlev1alpha1.Maintenance, now *occurrence) outcome {
 	s := &m.Status
-	worked := s.Phase == fettlev1alpha1.MaintenanceSucceeded || maintenance.Recovered(m) && maintenance.FailedWhileAway(m)
+	worked := succeeded(m) || maintenance.Recovered(m) && maintenance.FailedWhileAway(m)
 	switch {
 	case maintenance.HasReportedHost(m), in.rack != "" && !maintenance.DeletionTime(m).IsZero(): // another host shows nothing about what they share
 		return notCured
@@ -85,7 +85,7 @@ func (in *incident) outcomeOf(m *fettlev1alpha1.Maintenance, now *occurrence) ou
 		return cured
 	case worked && !now.needsReboot() && lastStep(m)+1 < len(m.Spec.Steps) && (now.repair == nil || !now.repair.Finished()): // the relapse tries the next step
 		return beingTried
-	case worked, s.Reason == string(planner.Storm), s.Phase == fettlev1alpha1.MaintenanceQuarantined && maintenance.Acted(m):
+	case worked, s.Reason == string(planner.Storm), endedInQuarantine(m) && maintenance.Acted(m):
 		return notCured
 	}
 	return untried

@@ -53,7 +53,7 @@ func (e *evaluation) idleWarnings() (warnings []string) {
 		return nil
 	}
 	for i := range e.policy.Spec.Rules {
-		rule := &e.policy.Spec.Rules[i]
+		rule := e.rule(i)
 		waitsForPossibleJobs := rule.FinishJobs && e.policy.Spec.PodNonInterruptLabels == nil
 		if rule.WhenIdle && !waitsForPossibleJobs {
 			warnings = append(warnings, "rule "+rule.Name+": whenIdle has no effect, because no pod is protected; set podNonInterruptLabels here or in the FleetPolicy")
