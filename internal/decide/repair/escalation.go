@@ -1,32 +1,113 @@
 package repair
 
 import (
+	"fmt"
 	"slices"
-	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	humanize "k8s.io/apimachinery/pkg/util/duration"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+	"github.com/fettle-dev/fettle/internal/decide/parts"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 )
 
+// start is where a new repair begins.
+type start struct {
+	// step is an index in the steps of the rule. Beyond the last one, the node is quarantined at once.
+	step int
+	// why follows the description of the fault in the repair's reason.
+	why string
+	// returned is when the node returned to service with the fault hidden, or nil.
+	returned *metav1.Time
+	// approved is true if the repair continues one that was approved.
+	approved bool
+}
+
+// chooseStart returns where the repair of a candidate begins. A Planned rule without a step left needs none, because its node is not
+// broken, and must not reboot in a loop.
+func (e *evaluation) chooseStart(c *candidate) (from start, needed bool) {
+	if e.isRelapse(c) {
+		from.step = max(lastStep(c.cure)+1, stepAfterReboots(c.rule.Steps, c.cure))
+		from.why = " again within " + c.probation.String() + " of its repair"
+		from.returned = probationStart(c.cure, c.node)
+	}
+	firstUntried := e.firstUntried(c)
+	if firstUntried > from.step {
+		from.step = firstUntried
+		from.why = " after an earlier repair has rebooted the node"
+	}
+	if e.continuesLast(c) {
+		from.step = max(from.step, lastStep(c.last))
+		from.approved = c.last.Spec.Approved
+	}
+	switch steps := len(c.rule.Steps); {
+	case !isPlanned(c.rule):
+		return e.skipHopelessSteps(c, from), true
+	case firstUntried >= steps:
+		return start{}, false
+	case from.step >= steps && c.cure != nil:
+		e.defers(c.node.Node.Name, probationStart(c.cure, c.node).Add(c.probation))
+		return start{}, false
+	}
+	return from, true
+}
+
+// isRelapse reports whether a fault has returned within the probation of the step that cured it.
+func (e *evaluation) isRelapse(c *candidate) bool {
+	return c.cure != nil && hasStartedStep(c.cure) && e.isWithin(probationStart(c.cure, c.node), c.probation)
+}
+
+// isExplainedByIncident reports whether the return of a fault says nothing about the node's last cure.
+func (e *evaluation) isExplainedByIncident(c *candidate) bool {
+	o := e.occurrenceOf(ruleIndex(e.policy, c.rule.Name), c.node.Node.Name)
+	return o.needsReboot() && o.incident.explainsRelapse(e.Now, c.probation)
+}
+
+// continuesLast reports whether the last repair was quarantined because its drain timed out, and the node is drained now.
+func (e *evaluation) continuesLast(c *candidate) bool {
+	return c.last != nil && maintenance.AwaitsRepair(c.last) && !Outdated(e.policy, c.last)
+}
+
+// skipHopelessSteps starts an urgent repair with its quarantine if the steps have failed on the same part, or the node has reached
+// limits.perNode.
+func (e *evaluation) skipHopelessSteps(c *candidate, from start) start {
+	switch part, released := e.unchangedPart(c); {
+	case released != nil:
+		from.step = len(c.rule.Steps)
+		from.why = fmt.Sprintf(" again after a release, and %s %s has not been replaced", parts.Noun(part.Kind), parts.ID(part))
+		from.returned = released.Status.ReleaseTime
+	case c.repairs >= e.limits.PerNode:
+		from.step = len(c.rule.Steps)
+		from.why = fmt.Sprintf(" after %d repairs within %s", c.repairs, humanize.HumanDuration(e.limits.Within))
+	}
+	return from
+}
+
 // firstUntried returns the first step of a rule that repeats no reboot which has failed to end a fault. It reads the repairs of all
 // policies and rules, because an edit can rename both.
-func (e *evaluation) firstUntried(n *Node, rule *fettlev1alpha1.RepairRule, fault *maintenance.Fault, probation time.Duration) (first int) {
-	for _, m := range e.History[n.Node.Name] {
-		s := &m.Status
+func (e *evaluation) firstUntried(c *candidate) (first int) {
+	for _, m := range e.History[c.node.Node.Name] {
 		switch {
 		case resetsHistory(m):
 			first = 0
-		case !m.Finished(), !wasFor(m, n, rule), s.NodeUID != n.Node.UID && !maintenance.IsRestored(m):
+		case !c.follows(m):
 		case succeeded(m):
 			first = 0
-		case wasInterrupted(m) && (hasSameOnset(m, fault) || e.isWithin(s.EndTime, probation)):
-			first = max(first, stepAfterReboots(rule.Steps, m))
+		case wasInterrupted(m) && (hasSameOnset(m, c.fault) || e.isWithin(m.Status.EndTime, c.probation)):
+			first = max(first, stepAfterReboots(c.rule.Steps, m))
 		}
 	}
 	return first
+}
+
+// follows reports whether a Maintenance is a finished repair of the candidate's fault on the same Node.
+func (c *candidate) follows(m *fettlev1alpha1.Maintenance) bool {
+	if !m.Finished() || !wasFor(m, c.node, c.rule) {
+		return false
+	}
+	return m.Status.NodeUID == c.node.Node.UID || maintenance.IsRestored(m)
 }
 
 // wasFor reports whether a Maintenance was the repair of a fault that a rule matches now.

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 )
 
@@ -16,6 +17,36 @@ const (
 	// the node would miss all later updates.
 	postponement = 24 * time.Hour
 )
+
+// readHistory sets the earlier repairs of a candidate. A released quarantine resets the history, and a new part does not have that
+// of the old one.
+func (e *evaluation) readHistory(c *candidate) {
+	for _, m := range e.History[c.node.Node.Name] {
+		ofRule := e.isRepairOf(m, c.rule)
+		if ofRule {
+			c.last = m
+		}
+		if resetsHistory(m) {
+			c.repairs = 0
+			c.cure = nil
+			continue
+		}
+		if !e.owns(m) || wasForOldPart(m, c.parts) {
+			continue
+		}
+		if ofRule && hasWorked(m) {
+			c.cure = m
+		}
+		if countsForNode(m) && e.isWithin(m.Status.StartTime, e.limits.Within) {
+			c.repairs++
+		}
+	}
+}
+
+// hasWorked reports whether a repair has ended its fault, which did not just end by itself.
+func hasWorked(m *fettlev1alpha1.Maintenance) bool {
+	return succeeded(m) && (m.Status.Reason == maintenance.Verified || maintenance.ReplacedByProvider(m))
+}
 
 // resetsHistory reports whether a Maintenance shows that a person has fixed or replaced the node.
 func resetsHistory(m *fettlev1alpha1.Maintenance) bool {
@@ -48,21 +79,30 @@ func (e *evaluation) defers(node string, until time.Time) bool {
 	return true
 }
 
-// suppresses reports whether the end of the last repair rules out another one for a fault.
-func (e *evaluation) suppresses(last *fettlev1alpha1.Maintenance, fault *maintenance.Fault, probation time.Duration) bool {
-	s := &last.Status
-	same := hasSameOnset(last, fault)
-	within := func(d time.Duration) bool { return e.defers(last.Spec.NodeName, s.EndTime.Add(d)) }
-	if s.Phase != fettlev1alpha1.MaintenanceCancelled {
+// suppresses reports whether the cancellation of the last repair rules out another one. If that is temporary, it defers the node.
+func (e *evaluation) suppresses(c *candidate) bool {
+	last := c.last
+	if last == nil || last.Status.Phase != fettlev1alpha1.MaintenanceCancelled {
 		return false
 	}
-	switch s.Reason {
+	defersFor := func(d time.Duration) bool { return e.defers(last.Spec.NodeName, last.Status.EndTime.Add(d)) }
+	switch last.Status.Reason {
 	case maintenance.Requested:
-		return same && (maintenance.IsUrgent(last) || within(postponement))
+		return hasSameOnset(last, c.fault) && (maintenance.IsUrgent(last) || defersFor(postponement))
 	case maintenance.FaultPersists:
-		return same || within(probation)
+		return hasSameOnset(last, c.fault) || defersFor(c.probation)
 	case maintenance.NotStarted:
-		return within(retryDelay)
+		return defersFor(retryDelay)
 	}
 	return false
+}
+
+// awaitsReleaseByAgent reports whether a user has just released the node, and its agent may yet end the remembered fault. If so, it
+// defers the node.
+func (e *evaluation) awaitsReleaseByAgent(c *candidate) bool {
+	if c.last == nil || maintenance.ReleaseReasonOf(c.last) != fettlev1alpha1.ReleasedByUser {
+		return false
+	}
+	remembersFault := len(hoststatus.Releasable(c.node.Host)) > 0
+	return remembersFault && e.defers(c.node.Node.Name, c.last.Status.ReleaseTime.Add(releaseDelay))
 }

@@ -36,7 +36,33 @@ func (o *occurrence) hasEnded() bool { return o.node == nil }
 
 func (o *occurrence) onset() (node string, began time.Time) { return o.name, o.Since }
 
-func (o *occurrence) isShared() bool { return o.storm != nil || o.incident != nil }
+// restriction is how far the same fault on other nodes limits a repair. A greater value limits it more.
+type restriction uint8
+
+const (
+	// alone means that the fault is neither an incident nor a storm.
+	alone restriction = iota
+	inIncident
+	// inStorm means that the storm may close the node. The fault can be an incident too.
+	inStorm
+	// spared means that the storm has closed as many other nodes as it may.
+	spared
+)
+
+func (o *occurrence) restriction() restriction {
+	switch {
+	case o.spared:
+		return spared
+	case o.storm != nil:
+		return inStorm
+	case o.incident != nil:
+		return inIncident
+	}
+	return alone
+}
+
+// isShared reports whether the fault is a storm or an incident.
+func (o *occurrence) isShared() bool { return o.restriction() > alone }
 
 // needsReboot reports whether the fault stays until a reboot, even if its common cause ends.
 func (o *occurrence) needsReboot() bool { return builtin.Reason(o.Reason).Lasts == reasons.UntilReboot }
@@ -115,10 +141,9 @@ func (r *Result) occurrenceOf(rule int, node string) *occurrence {
 	if len(all) == 0 {
 		return &occurrence{}
 	}
-	limits := func(o *occurrence) int {
-		return slices.Index([]bool{!o.isShared(), o.storm == nil, !o.spared, true}, true)
-	}
-	return slices.MinFunc(all, func(a, b *occurrence) int { return cmp.Or(limits(a)-limits(b), compareFaults(a.Fault, b.Fault)) })
+	return slices.MinFunc(all, func(a, b *occurrence) int {
+		return cmp.Or(cmp.Compare(a.restriction(), b.restriction()), compareFaults(a.Fault, b.Fault))
+	})
 }
 
 func (r *Result) occurrenceFor(m *fettlev1alpha1.Maintenance) *occurrence {

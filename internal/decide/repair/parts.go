@@ -36,21 +36,29 @@ func wasForOldPart(m *fettlev1alpha1.Maintenance, faulty []fettlev1alpha1.Part) 
 
 // unchangedPart returns a faulty part that the steps of a rule have already failed to cure, and the released quarantine that shows
 // it, or nil. A part that is missing is the same fault under any rule.
-func (e *evaluation) unchangedPart(n *Node, rule *fettlev1alpha1.RepairRule, faulty []fettlev1alpha1.Part) (fettlev1alpha1.Part, *fettlev1alpha1.Maintenance) {
-	for _, m := range slices.Backward(e.History[n.Node.Name]) {
-		s := &m.Status
-		tried := s.Reason == maintenance.StepsFailed && maintenance.Acted(m) || s.Reason == maintenance.Relapse
-		released := resetsHistory(m) && e.isWithin(s.ReleaseTime, e.limits.Within)
-		known := m.Spec.Repair != nil && s.Evidence != nil
-		if !tried || !released || !known {
+func (e *evaluation) unchangedPart(c *candidate) (fettlev1alpha1.Part, *fettlev1alpha1.Maintenance) {
+	for _, m := range slices.Backward(e.History[c.node.Node.Name]) {
+		recentlyReleased := resetsHistory(m) && e.isWithin(m.Status.ReleaseTime, e.limits.Within)
+		if !recentlyReleased || !showsIncurableParts(m) {
 			continue
 		}
-		for _, p := range faulty {
-			sameFault := wasFor(m, n, rule) || p.State == fettlev1alpha1.DeviceMissing
-			if sameFault && parts.Contains(s.Evidence.FaultyParts, p) {
+		for _, p := range c.parts {
+			sameFault := wasFor(m, c.node, c.rule) || p.State == fettlev1alpha1.DeviceMissing
+			if sameFault && parts.Contains(m.Status.Evidence.FaultyParts, p) {
 				return p, m
 			}
 		}
 	}
 	return fettlev1alpha1.Part{}, nil
+}
+
+// showsIncurableParts reports whether a repair has evidence, and its steps have not cured the fault.
+func showsIncurableParts(m *fettlev1alpha1.Maintenance) bool {
+	if m.Spec.Repair == nil || m.Status.Evidence == nil {
+		return false
+	}
+	if m.Status.Reason == maintenance.StepsFailed {
+		return maintenance.Acted(m)
+	}
+	return m.Status.Reason == maintenance.Relapse
 }

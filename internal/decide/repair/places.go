@@ -21,35 +21,58 @@ const deletedNodesCount = 24 * time.Hour
 
 // chooseNodes spares the members of a storm beyond its places. Without any place, its deleted nodes have used them up.
 func (e *evaluation) chooseNodes(s *storm, places int) {
-	claims := make(map[*occurrence]spread.Claim, len(s.members))
-	for _, o := range s.members {
-		claims[o] = e.claimOf(o)
-	}
-	slices.SortFunc(s.members, func(a, b *occurrence) int { return spread.Compare(claims[a], claims[b]) })
+	claims := e.sortByClaim(s.members)
 	s.spare = planner.Quota{Free: min(places, 1), Wait: s.wait()}
 	used := 0
 	for _, o := range s.members {
 		o.storm = s
-		usesPlace := e.counts(o) && (!o.bystander || claims[o].State != spread.Open)
-		if usesPlace {
+		state := claims[o].State
+		isOpenBystander := o.bystander && state == spread.Open
+		hasPlace := false
+		if e.counts(o) && !isOpenBystander {
 			used++
+			hasPlace = used <= places
 		}
 		if o.bystander {
 			continue
 		}
-		hasPlace := usesPlace && used <= places || claims[o].State == spread.Held
-		o.spared = !hasPlace || places <= 0
+		mayClose := hasPlace || state == spread.Held
+		o.spared = !mayClose || places <= 0
 		e.reportStormOn(o.rule)
-		switch m := o.repair; {
-		case m != nil && !o.spared && awaitsProviderAsFallback(m):
-		case m != nil && e.isActive(m):
+		e.useSpare(s, o)
+	}
+}
+
+// sortByClaim sorts the members of a storm in the order in which they get its places.
+func (e *evaluation) sortByClaim(members []*occurrence) map[*occurrence]spread.Claim {
+	claims := make(map[*occurrence]spread.Claim, len(members))
+	for _, o := range members {
+		claims[o] = e.claimOf(o)
+	}
+	slices.SortFunc(members, func(a, b *occurrence) int { return spread.Compare(claims[a], claims[b]) })
+	return claims
+}
+
+// useSpare takes the storm's spare repair away if a member is in repair, or is closed and could be. It also records whether a spared
+// member has requested it.
+func (e *evaluation) useSpare(s *storm, o *occurrence) {
+	m := o.repair
+	if m == nil {
+		if e.isFree(o) && !o.spared {
 			s.spare.Free = 0
-		case m != nil && (m.Finished() || maintenance.OnlyQuarantines(m)), !e.isFree(o):
-		case !o.spared:
-			s.spare.Free = 0
-		case m != nil:
-			s.spareRequested = true
 		}
+		return
+	}
+	switch {
+	case !o.spared && awaitsProviderAsFallback(m):
+	case e.isActive(m):
+		s.spare.Free = 0
+	case m.Finished() || maintenance.OnlyQuarantines(m): // it has no step to run
+	case !e.isFree(o):
+	case o.spared:
+		s.spareRequested = true
+	default:
+		s.spare.Free = 0
 	}
 }
 
@@ -58,7 +81,7 @@ func (e *evaluation) chooseNodes(s *storm, places int) {
 func (e *evaluation) claimOf(o *occurrence) spread.Claim {
 	claim := spread.Claim{Node: o.name, State: spread.Open, Since: o.Since}
 	switch m := o.repair; {
-	case m != nil && (m.Quarantines() || m.Status.CloseTime != nil):
+	case m != nil && hasClosedNode(m):
 		claim.State = spread.Held
 	case m != nil && e.isActive(m):
 		claim.State = spread.InRepair
@@ -69,6 +92,11 @@ func (e *evaluation) claimOf(o *occurrence) spread.Claim {
 		claim.State = spread.InRepair
 	}
 	return claim
+}
+
+// hasClosedNode reports whether an open repair has quarantined its node, or has cordoned it while it waited.
+func hasClosedNode(m *fettlev1alpha1.Maintenance) bool {
+	return m.Quarantines() || m.Status.CloseTime != nil
 }
 
 // countLost counts the nodes that were deleted for a fault within a day and since the last resume. They keep their places, or a wrong
@@ -104,9 +132,20 @@ func (e *evaluation) staysOpen(o *occurrence) bool {
 	if !o.spared {
 		return false
 	}
-	hopeless := onlyQuarantines(e.rule(o.rule)) || o.incident.has(notCured) && !o.needsReboot() || e.couldNotBeDrained(o)
-	return hopeless || o.storm.spare.Free <= 0 || o.storm.spareRequested || !e.isFree(o)
+	getsSpare := e.mayBeCured(o) && o.storm.offersSpare() && e.isFree(o)
+	return !getsSpare
 }
+
+// mayBeCured reports whether a repair has a chance to end a fault.
+func (e *evaluation) mayBeCured(o *occurrence) bool {
+	if onlyQuarantines(e.rule(o.rule)) || e.couldNotBeDrained(o) {
+		return false
+	}
+	return o.needsReboot() || !o.incident.has(notCured)
+}
+
+// offersSpare reports whether a spared node may get a repair now.
+func (s *storm) offersSpare() bool { return s.spare.Free > 0 && !s.spareRequested }
 
 // couldNotBeDrained reports whether a repair has returned the node with its fault, because its pods did not leave.
 func (e *evaluation) couldNotBeDrained(o *occurrence) bool {
@@ -117,7 +156,15 @@ func (e *evaluation) couldNotBeDrained(o *occurrence) bool {
 
 // isFree reports whether a repair could start on a node without a wait for its jobs, its agent or other work.
 func (e *evaluation) isFree(o *occurrence) bool {
+	return o.node.Reporting && !e.isTaken(o) && !e.hasJobs(o.node)
+}
+
+// isTaken reports whether a rollout or a Maintenance has a node, or someone else had cordoned it before its fault.
+func (e *evaluation) isTaken(o *occurrence) bool {
 	n := o.node
-	taken := n.InRollout || nodemeta.HadForeignCordon(n.Node, o.Since, e.Now) || slices.ContainsFunc(e.History[n.Node.Name], e.hasNode)
-	return n.Reporting && !taken && (e.HasJobs == nil || !e.HasJobs(e.policy.Spec.PodNonInterruptLabels, n.Node.Name))
+	return n.InRollout || nodemeta.HadForeignCordon(n.Node, o.Since, e.Now) || slices.ContainsFunc(e.History[n.Node.Name], e.hasNode)
+}
+
+func (e *evaluation) hasJobs(n *Node) bool {
+	return e.HasJobs != nil && e.HasJobs(e.policy.Spec.PodNonInterruptLabels, n.Node.Name)
 }

@@ -36,20 +36,22 @@ func (e *evaluation) detectFabricFaults() {
 // shows nothing about its switches. The other members have the key "", as have all in a storm that spans racks.
 func (e *evaluation) splitByRack(members []*occurrence) map[string][]*occurrence {
 	names := map[string]bool{}
-	inStorm := false
 	for _, o := range members {
 		names[o.name] = true
-		inStorm = inStorm || o.storm != nil
 	}
 	faulty := spread.Tally{}
 	for name := range names {
 		faulty[e.rackOf[name]]++
 	}
+	isStorm := slices.ContainsFunc(members, func(o *occurrence) bool { return o.storm != nil })
+	if isStorm && len(faulty) > 1 {
+		return map[string][]*occurrence{"": members}
+	}
 	byRack := map[string][]*occurrence{}
 	for _, o := range members {
 		rack := e.rackOf[o.name]
-		isHit := !o.fabricFault.IsZero() || faulty[rack] >= spread.Few && 2*faulty[rack] >= min(e.rackSizes[rack], len(names))
-		if !isHit || inStorm && len(faulty) > 1 {
+		isConcentrated := faulty[rack] >= spread.Few && 2*faulty[rack] >= min(e.rackSizes[rack], len(names))
+		if o.fabricFault.IsZero() && !isConcentrated {
 			rack = ""
 		}
 		byRack[rack] = append(byRack[rack], o)

@@ -1,7 +1,6 @@
 package repair
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -40,42 +39,26 @@ func (s *storm) silenceHint() string {
 	return reasons.SilenceAll(s.Reason).Clause()
 }
 
-// detectStorm decides whether a fault is a storm in a pool, and which nodes it closes. A node stays in the storm until its fault
-// ends, or the last few would lose their jobs to a wrong check.
+// detectStorm decides whether a fault is a storm in a pool, and which nodes it closes.
 func (e *evaluation) detectStorm(fault harm.Fault, gpuPool bool) {
 	present := slices.DeleteFunc(slices.Clone(e.occurrences[fault]), func(o *occurrence) bool { return o.hasEnded() || o.node.GPUPool != gpuPool })
 	lost := e.countLost(fault)
-	tally := spread.Tally{"": lost}
-	for _, o := range present {
-		if e.counts(o) {
-			tally[e.rackOf[o.name]]++
-		}
-	}
-	size := e.pools[gpuPool].nodes
-	limit := max(tally.Limit(size), e.limits.toleratedNodes())
-	now := metav1.NewTime(e.Now.Truncate(time.Second))
-	s := &storm{Storm: fettlev1alpha1.Storm{Check: fault.Check, Reason: fault.Reason, GPUPool: gpuPool, Since: now}}
-	known := slices.IndexFunc(e.policy.Status.Storms, func(was fettlev1alpha1.Storm) bool { return isStormOf(was, fault, gpuPool) })
-	if known >= 0 {
-		s.Storm = e.policy.Status.Storms[known]
-	}
-	concernsPolicy := slices.ContainsFunc(present, func(o *occurrence) bool { return !o.bystander })
+	tally := e.tallyByRack(present, lost)
+	poolSize := e.pools[gpuPool].nodes
+	s, known := e.loadStorm(fault, gpuPool)
 	switch {
-	case concernsPolicy && tally.IsStorm(size) && tally.Total() > e.limits.toleratedNodes():
+	case e.isStorm(present, tally, poolSize):
 		s.Ends = nil
 		s.members = present
-	case known < 0:
+	case !known:
 		return
 	default:
-		s.Ends = cmp.Or(s.Ends, new(metav1.NewTime(now.Add(e.limits.Cooldown).Truncate(time.Second))))
-		s.members = slices.DeleteFunc(present, func(o *occurrence) bool {
-			return o.bystander || o.Since.After(s.Ends.Time) || o.repair != nil && maintenance.IsHandedOver(o.repair)
-		})
-		e.dueAt(s.Ends.Time)
-		if len(s.members) == 0 && !e.Now.Before(s.Ends.Time) {
+		e.coolDownStorm(s, present)
+		if s.isOver(e.Now) {
 			return
 		}
 	}
+	limit := max(tally.Limit(poolSize), e.limits.toleratedNodes())
 	s.Nodes = int32(len(s.members))
 	s.Limit = int32(limit)
 	e.chooseNodes(s, limit-lost)
@@ -84,6 +67,51 @@ func (e *evaluation) detectStorm(fault harm.Fault, gpuPool bool) {
 		e.Status.Storms = append(e.Status.Storms, s.Storm)
 	}
 }
+
+// tallyByRack counts the nodes that count towards a storm. The lost ones have no rack.
+func (e *evaluation) tallyByRack(present []*occurrence, lost int) spread.Tally {
+	tally := spread.Tally{"": lost}
+	for _, o := range present {
+		if e.counts(o) {
+			tally[e.rackOf[o.name]]++
+		}
+	}
+	return tally
+}
+
+// loadStorm returns the storm that the policy's status has, or else one that begins now.
+func (e *evaluation) loadStorm(fault harm.Fault, gpuPool bool) (_ *storm, known bool) {
+	for _, was := range e.policy.Status.Storms {
+		if isStormOf(was, fault, gpuPool) {
+			return &storm{Storm: was}, true
+		}
+	}
+	now := metav1.NewTime(e.Now.Truncate(time.Second))
+	return &storm{Storm: fettlev1alpha1.Storm{Check: fault.Check, Reason: fault.Reason, GPUPool: gpuPool, Since: now}}, false
+}
+
+// isStorm reports whether a fault is on too many nodes of a pool now, and the policy selects any of them.
+func (e *evaluation) isStorm(present []*occurrence, tally spread.Tally, poolSize int) bool {
+	concernsPolicy := slices.ContainsFunc(present, func(o *occurrence) bool { return !o.bystander })
+	return concernsPolicy && tally.IsStorm(poolSize) && tally.Total() > e.limits.toleratedNodes()
+}
+
+// coolDownStorm sets the end and the members of a storm whose fault is no longer on too many nodes. A node stays in the storm until
+// its fault ends, or the last few would lose their jobs to a wrong check.
+func (e *evaluation) coolDownStorm(s *storm, present []*occurrence) {
+	if s.Ends == nil {
+		ends := e.Now.Truncate(time.Second).Add(e.limits.Cooldown)
+		s.Ends = new(metav1.NewTime(ends.Truncate(time.Second)))
+	}
+	s.members = slices.DeleteFunc(present, func(o *occurrence) bool {
+		handedOver := o.repair != nil && maintenance.IsHandedOver(o.repair)
+		return o.bystander || o.Since.After(s.Ends.Time) || handedOver
+	})
+	e.dueAt(s.Ends.Time)
+}
+
+// isOver reports whether a storm that cools down has reached its end, and has no member left.
+func (s *storm) isOver(now time.Time) bool { return len(s.members) == 0 && !now.Before(s.Ends.Time) }
 
 // counts reports whether a fault that has not ended counts towards a storm. The storm keeps the jobs of the other nodes too.
 func (e *evaluation) counts(o *occurrence) bool {
