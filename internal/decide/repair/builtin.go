@@ -47,6 +47,16 @@ func (v *vocabulary) checksWith(reason string) []string {
 	return slices.DeleteFunc(slices.Clone(v.checks), func(name string) bool { return !v.kinds[name].Reasons.Has(reason) })
 }
 
+// isOfTemplate reports whether a user's own check of a built-in kind can report a reason.
+func (v *vocabulary) isOfTemplate(reason string) bool {
+	for _, kind := range v.kinds {
+		if !isBuiltIn(kind) && kind.Reasons.Has(reason) {
+			return true
+		}
+	}
+	return false
+}
+
 // reasonNames returns the names of the reasons that have one of the severities, or of all if none is given.
 func reasonNames(table reasons.Table, severities ...reasons.Severity) (names []string) {
 	for _, r := range table {
@@ -55,6 +65,16 @@ func reasonNames(table reasons.Table, severities ...reasons.Severity) (names []s
 		}
 	}
 	return names
+}
+
+// hasSeverity reports whether a table declares a reason with one of the severities.
+func hasSeverity(table reasons.Table, name string, severities ...reasons.Severity) bool {
+	for i := range table {
+		if table[i].Name == name && slices.Contains(severities, table[i].Severity) {
+			return true
+		}
+	}
+	return false
 }
 
 // isBuiltIn reports whether a kind, which may be zero, runs as a check of the same name.

@@ -25,13 +25,20 @@ func (e *evaluation) request(n faultyNode) {
 		e.request(sooner)
 		return
 	}
-	if mustRecord := n.erasable && !e.invalid; m != nil && (!e.isStopped() || mustRecord) {
+	if m != nil && e.createsRepairFor(n) {
 		e.addRepair(m, rule, o, n.erasable)
 	}
 	if o.isShared() || e.isHalted(rule) {
 		sooner = e.otherFaults(n, rule, func(other int) bool { return other > rule })
 	}
 	e.request(sooner)
+}
+
+// createsRepairFor reports whether the state of the policy allows a new repair. A halt or a pause must not lose a fault that other
+// work may erase.
+func (e *evaluation) createsRepairFor(n faultyNode) bool {
+	mustRecord := n.erasable && !e.invalid
+	return !e.isStopped() || mustRecord
 }
 
 func (e *evaluation) addRepair(m *fettlev1alpha1.Maintenance, rule int, o *occurrence, erasable bool) {
@@ -65,7 +72,8 @@ func (e *evaluation) firstRule(n faultyNode) (int, *fettlev1alpha1.Maintenance) 
 	for i, fault := range n.faults {
 		rule := e.rule(i)
 		switch {
-		case fault == nil, e.isPaused(i), isPlanned(rule) && e.isHalted(i):
+		case fault == nil, e.isPaused(i):
+		case isPlanned(rule) && e.isHalted(i):
 		case fault.Due.After(e.Now):
 			e.dueAt(fault.Due)
 		case e.staysOpen(e.occurrenceOf(i, n.Node.Node.Name)):

@@ -27,7 +27,8 @@ func (f Fleet) CrashPermits(results map[string]*Result) map[string]CrashPermits 
 			fault := harm.Fault{Check: open.Check, Reason: open.Reason}
 			for name, r := range results {
 				earlier := all[n.Node.Name][fault]
-				if earlier != nil && earlier.Name < name || !r.evictsCrashed(n, fault, f.History[n.Node.Name]) {
+				yields := earlier != nil && earlier.Name < name
+				if yields || !r.evictsCrashed(n, fault, f.History[n.Node.Name]) {
 					continue
 				}
 				if all[n.Node.Name] == nil {
@@ -42,15 +43,10 @@ func (f Fleet) CrashPermits(results map[string]*Result) map[string]CrashPermits 
 
 // evictsCrashed reports whether the policy would drain the node for a fault, once the repair had its turn.
 func (r *Result) evictsCrashed(n *Node, fault harm.Fault, history []*fettlev1alpha1.Maintenance) bool {
-	isApproved := func(m *fettlev1alpha1.Maintenance) bool {
-		return isOpen(m) && r.owns(m) && m.Spec.Approved
+	if !r.actsOn(n) || !r.hasApproval(history) {
+		return false
 	}
-	switch {
-	case IsDryRun(r.policy), r.isStopped(), !r.selects(n.Node), !n.Reporting:
-		return false
-	case r.policy.Spec.Mode == fettlev1alpha1.RepairApprove && !slices.ContainsFunc(history, isApproved):
-		return false
-	case r.isInStorm(n, fault), r.pools[n.GPUPool].isMostlyClosed():
+	if r.isInStorm(n, fault) || r.pools[n.GPUPool].isMostlyClosed() {
 		return false
 	}
 	covers := func(m maintenance.Fault) bool {
@@ -58,18 +54,36 @@ func (r *Result) evictsCrashed(n *Node, fault harm.Fault, history []*fettlev1alp
 	}
 	for i := range r.policy.Spec.Rules {
 		rule := r.rule(i)
-		if !isPlanned(rule) && !r.isPaused(i) && slices.ContainsFunc(n.Matches(rule.When), covers) {
+		if isPlanned(rule) || r.isPaused(i) {
+			continue
+		}
+		if slices.ContainsFunc(n.Matches(rule.When), covers) {
 			return !onlyQuarantines(rule) || QuarantineOf(r.policy, n.Node).Drain
 		}
 	}
 	return false
 }
 
+// actsOn reports whether the policy repairs a node now, and the node's agent reports.
+func (r *Result) actsOn(n *Node) bool {
+	if IsDryRun(r.policy) || r.isStopped() {
+		return false
+	}
+	return r.selects(n.Node) && n.Reporting
+}
+
+// hasApproval reports whether the policy needs no approval, or an open repair in a node's history has one.
+func (r *Result) hasApproval(history []*fettlev1alpha1.Maintenance) bool {
+	if r.policy.Spec.Mode != fettlev1alpha1.RepairApprove {
+		return true
+	}
+	return slices.ContainsFunc(history, func(m *fettlev1alpha1.Maintenance) bool { return isOpen(m) && r.owns(m) && m.Spec.Approved })
+}
+
 // isInStorm also covers a node that is no member of a running storm, because other work has it.
 func (r *Result) isInStorm(n *Node, fault harm.Fault) bool {
 	isNode := func(o *occurrence) bool { return o.name == n.Node.Name }
 	return slices.ContainsFunc(r.storms, func(s *storm) bool {
-		same := isStormOf(s.Storm, fault, n.GPUPool)
-		return same && (s.Ends == nil || slices.ContainsFunc(s.members, isNode))
+		return isStormOf(s.Storm, fault, n.GPUPool) && (s.Ends == nil || slices.ContainsFunc(s.members, isNode))
 	})
 }

@@ -16,19 +16,14 @@ import (
 // links flap, and a fault that outlasts the work is found then.
 func (e *evaluation) matchDuringWork(n *Node, rule int) []maintenance.Fault {
 	rules := e.policy.Spec.Rules
-	history := e.History[n.Node.Name]
-	needsRelease := func(m *fettlev1alpha1.Maintenance) bool {
-		autoReleased := e.owns(m) && QuarantineOf(e.policy, n.Node).AutoRelease
-		return m.Quarantines() && !maintenance.FinishesJobs(m) && !autoReleased
-	}
-	if !onlyQuarantines(&rules[rule]) || rules[rule].FinishJobs || slices.ContainsFunc(history, needsRelease) {
+	if !onlyQuarantines(&rules[rule]) || rules[rule].FinishJobs || e.needsRelease(n) {
 		return nil
 	}
 	claimed := make([]fettlev1alpha1.FaultMatch, 0, 32) // on the stack, because each pass gets here for each quarantine
 	for i := range rules[:rule] {
 		claimed = append(claimed, rules[i].When...)
 	}
-	for _, m := range history {
+	for _, m := range e.History[n.Node.Name] {
 		if m.Spec.Repair != nil && e.hasNode(m) && !hasSpread(n, m) {
 			claimed = append(claimed, m.Spec.Repair.When...)
 		}
@@ -41,10 +36,24 @@ func (e *evaluation) matchDuringWork(n *Node, rule int) []maintenance.Fault {
 	return n.Without(claimed).Matches(when)
 }
 
+// needsRelease reports whether a node has a quarantine that only a person ends.
+func (e *evaluation) needsRelease(n *Node) bool {
+	return slices.ContainsFunc(e.History[n.Node.Name], func(m *fettlev1alpha1.Maintenance) bool {
+		if !m.Quarantines() || maintenance.FinishesJobs(m) {
+			return false
+		}
+		autoReleased := e.owns(m) && QuarantineOf(e.policy, n.Node).AutoRelease
+		return !autoReleased
+	})
+}
+
 // hasSpread reports whether the fault of a quarantine now names a further part. Replacing the first one must not return the node.
 func hasSpread(n *Node, m *fettlev1alpha1.Maintenance) bool {
+	if !m.Quarantines() || m.Status.Trigger == nil {
+		return false
+	}
 	fault := n.Match(m.Spec.Repair.When)
-	if !m.Quarantines() || fault == nil || m.Status.Trigger == nil {
+	if fault == nil {
 		return false
 	}
 	added := slices.DeleteFunc(fault.Trigger.Subjects, func(s string) bool { return slices.Contains(m.Status.Trigger.Subjects, s) })
@@ -60,11 +69,22 @@ func (e *evaluation) mayEraseFault(n *Node) bool {
 // markFaultsDuringWork marks the repairs of a node that would otherwise end when other work erases their fault.
 func (e *evaluation) markFaultsDuringWork(n *Node) {
 	for _, m := range e.History[n.Node.Name] {
-		endsWithFault := !m.Finished() || m.Quarantines() && maintenance.HasSharedCause(m)
-		unmarked := e.owns(m) && maintenance.OnlyQuarantines(m) && !maintenance.SeenDuringWork(m)
-		needsMark := endsWithFault && unmarked && !maintenance.FinishesJobs(m)
-		if needsMark && e.mayEraseFault(n) && n.Match(m.Spec.Repair.When) != nil {
+		if !e.owns(m) || !needsMarkDuringWork(m) {
+			continue
+		}
+		if e.mayEraseFault(n) && n.Match(m.Spec.Repair.When) != nil {
 			e.Annotations = append(e.Annotations, Annotation{m, fettlev1alpha1.DuringWorkAnnotation, "true"})
 		}
 	}
+}
+
+// needsMarkDuringWork reports whether a repair calls for a quarantine at once, but would end with its fault.
+func needsMarkDuringWork(m *fettlev1alpha1.Maintenance) bool {
+	if !maintenance.OnlyQuarantines(m) || maintenance.FinishesJobs(m) || maintenance.SeenDuringWork(m) {
+		return false
+	}
+	if m.Finished() {
+		return m.Quarantines() && maintenance.HasSharedCause(m)
+	}
+	return true
 }

@@ -132,9 +132,7 @@ func wasInterrupted(m *fettlev1alpha1.Maintenance) bool {
 func stepAfterReboots(steps []fettlev1alpha1.MaintenanceStep, m *fettlev1alpha1.Maintenance) (next int) {
 	var used []fettlev1alpha1.MaintenanceStep
 	for i, step := range m.Spec.Steps {
-		ran := slices.ContainsFunc(m.Status.Attempts, func(a fettlev1alpha1.Attempt) bool { return int(a.Step) == i && a.ActionTime != nil })
-		ranEarlier := i < int(m.Spec.Repair.FirstStep) && maintenance.Acted(m)
-		if maintenance.Reboots(step.Action()) && (ran || ranEarlier) {
+		if maintenance.Reboots(step.Action()) && hasUsedUp(m, i) {
 			used = append(used, step)
 		}
 	}
@@ -145,6 +143,14 @@ func stepAfterReboots(steps []fettlev1alpha1.MaintenanceStep, m *fettlev1alpha1.
 		}
 	}
 	return next
+}
+
+// hasUsedUp reports whether a repair has run a step, or has acted after an earlier repair had run it.
+func hasUsedUp(m *fettlev1alpha1.Maintenance, step int) bool {
+	if step < int(m.Spec.Repair.FirstStep) {
+		return maintenance.Acted(m)
+	}
+	return slices.ContainsFunc(m.Status.Attempts, func(a fettlev1alpha1.Attempt) bool { return int(a.Step) == step && a.ActionTime != nil })
 }
 
 // probationStart returns when a node came back from a repair that has worked. A provider can delete the Node, and return the

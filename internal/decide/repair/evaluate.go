@@ -152,7 +152,10 @@ type faultyNode struct {
 }
 
 func (e *evaluation) dueAt(t time.Time) {
-	if t.After(e.Now) && (e.Due.IsZero() || t.Before(e.Due)) {
+	if !t.After(e.Now) {
+		return
+	}
+	if e.Due.IsZero() || t.Before(e.Due) {
 		e.Due = t
 	}
 }

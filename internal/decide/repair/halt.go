@@ -24,9 +24,8 @@ func Resume(status fettlev1alpha1.RepairPolicyStatus, now time.Time) fettlev1alp
 
 // Resumable reports whether a resume would change anything for a policy.
 func Resumable(status *fettlev1alpha1.RepairPolicyStatus) bool {
-	return len(status.Storms) > 0 || slices.ContainsFunc(status.Conditions, func(c metav1.Condition) bool {
-		return c.Type == fettlev1alpha1.RepairPolicyHalted || c.Type == fettlev1alpha1.RepairPolicyRuleHalted || c.Type == fettlev1alpha1.RepairPolicySharedCause
-	})
+	endedByResume := []string{fettlev1alpha1.RepairPolicyHalted, fettlev1alpha1.RepairPolicyRuleHalted, fettlev1alpha1.RepairPolicySharedCause}
+	return len(status.Storms) > 0 || slices.ContainsFunc(status.Conditions, func(c metav1.Condition) bool { return slices.Contains(endedByResume, c.Type) })
 }
 
 // haltRules halts the rules that have harmed nodes. Nothing is stored: such a halt ends when its nodes return.

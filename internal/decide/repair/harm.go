@@ -15,6 +15,9 @@ import (
 // have the zero cause.
 type cause struct{ policy, rule, reason string }
 
+// canHalt reports whether a halt can stop the Maintenances that have a cause.
+func (c cause) canHalt() bool { return c != cause{} }
+
 func causeOf(m *fettlev1alpha1.Maintenance) cause {
 	switch r := m.Spec.Repair; {
 	case r != nil:
@@ -27,8 +30,11 @@ func causeOf(m *fettlev1alpha1.Maintenance) cause {
 
 // SameCause reports whether one halt would stop two Maintenances.
 func SameCause(a, b *fettlev1alpha1.Maintenance) bool {
-	return causeOf(a) != cause{} && causeOf(a) == causeOf(b)
+	return causeOf(a).canHalt() && causeOf(a) == causeOf(b)
 }
+
+// mayMissHarm reports whether a Maintenance that has harmed its node may be missing from History for now.
+func (f Fleet) mayMissHarm() bool { return f.Restoring || f.HarmMissing }
 
 // RecordsHarm reports whether a halt may depend on a finished Maintenance.
 func RecordsHarm(m *fettlev1alpha1.Maintenance) bool {
@@ -54,7 +60,7 @@ func (f Fleet) harmOf(m *fettlev1alpha1.Maintenance) string {
 func (f Fleet) findHalt(all []*fettlev1alpha1.Maintenance, resumed time.Time, window int) harm.Halt {
 	var work []harm.Work
 	for _, m := range all {
-		if maintenance.Acted(m) && m.Status.StartTime != nil && !m.Status.StartTime.Time.Before(resumed) {
+		if hasRun(m) && !m.Status.StartTime.Time.Before(resumed) {
 			work = append(work, harm.Work{Node: m.Spec.NodeName, NodeID: string(m.Status.NodeUID), Started: m.Status.StartTime.Time, Harm: f.harmOf(m)})
 		}
 	}

@@ -50,8 +50,11 @@ func hasWorked(m *fettlev1alpha1.Maintenance) bool {
 
 // resetsHistory reports whether a Maintenance shows that a person has fixed or replaced the node.
 func resetsHistory(m *fettlev1alpha1.Maintenance) bool {
-	reason := maintenance.ReleaseReasonOf(m)
-	return reason == fettlev1alpha1.ReleasedByUser || reason == fettlev1alpha1.ReleasedPartReplaced || reason == fettlev1alpha1.ReleasedNodeDeleted
+	switch maintenance.ReleaseReasonOf(m) {
+	case fettlev1alpha1.ReleasedByUser, fettlev1alpha1.ReleasedPartReplaced, fettlev1alpha1.ReleasedNodeDeleted:
+		return true
+	}
+	return false
 }
 
 // countsForNode reports whether a repair that has started counts against limits.perNode. One whose fault ended by itself does,
@@ -66,7 +69,8 @@ func countsForNode(m *fettlev1alpha1.Maintenance) bool {
 	if maintenance.HasSharedCause(m) { // the fault was not the node's own
 		return false
 	}
-	return maintenance.IsUrgent(m) && (m.Status.Phase != fettlev1alpha1.MaintenanceCancelled || maintenance.Acted(m))
+	calledOff := m.Status.Phase == fettlev1alpha1.MaintenanceCancelled && !maintenance.Acted(m)
+	return maintenance.IsUrgent(m) && !calledOff
 }
 
 // defers reports whether a time is in the future, and records it as the earliest for the node's next repair.

@@ -33,12 +33,18 @@ type incident struct {
 // has reports whether there is an incident, and its repairs have achieved this result.
 func (in *incident) has(result outcome) bool { return in != nil && in.result == result }
 
+// lacksCure reports whether there is an incident, and no repair has cured it so far.
+func (in *incident) lacksCure() bool { return in != nil && in.result != cured }
+
+func (in *incident) isCuredRack() bool { return in.has(cured) && in.rack != "" }
+
 // keepsJobsOn reports whether the repair of a node must evict no job. Only the trial may, until it has shown a cure.
 func (in *incident) keepsJobsOn(node string) bool {
-	if in == nil || in.result == cured {
+	if !in.lacksCure() {
 		return false
 	}
-	return in.result == notCured || in.hasDrained && in.trial != node
+	anotherIsTried := in.hasDrained && in.trial != node
+	return in.result == notCured || anotherIsTried
 }
 
 // explainsRelapse reports whether a fault that returns says nothing about its node. A job that causes it moves on to further nodes, and
@@ -55,10 +61,12 @@ func (in *incident) explainsRelapse(now time.Time, probation time.Duration) bool
 }
 
 func (in *incident) wait() planner.Wait {
-	reason, then := planner.SharedCause, "one of them is tried first"
+	reason := planner.SharedCause
+	then := "one of them is tried first"
 	switch in.result {
 	case cured:
-		reason, then = planner.MaxActive, "a repair has cured it, and the others follow in doubling groups"
+		reason = planner.MaxActive
+		then = "a repair has cured it, and the others follow in doubling groups"
 	case notCured:
 		then = "no repair has cured it, so they keep their jobs"
 	}
@@ -111,22 +119,36 @@ func IncidentOf(m *fettlev1alpha1.Maintenance) harm.Onset {
 // knownIncident returns the beginning of the incident that an occurrence is marked with, or to which it returns within probation.
 func (e *evaluation) knownIncident(o *occurrence) (began time.Time) {
 	for _, m := range e.History[o.name] {
-		mark, found := decode[harm.Onset](m, fettlev1alpha1.SharedCauseAnnotation)
+		marked, found := e.markedIncident(m, o.Fault)
 		switch {
-		case !found || !e.owns(m) || mark.Fault != o.Fault || !e.isAfterResume(mark.Since):
+		case !found:
 		case m == o.repair:
-			return mark.Since.UTC()
+			return marked
 		case resetsHistory(m):
 			began = time.Time{}
-		case !o.hasEnded() && !isOpen(m):
+		case o.hasEnded() || isOpen(m):
+		case e.returnsToIncident(o, m):
+			began = marked
+		default:
 			began = time.Time{}
-			probation := e.probationOf(e.rule(o.rule))
-			if o.Since.Sub(openUntil(m)) < probation && e.othersHadFault(o, m.CreationTimestamp.Time) {
-				began = mark.Since.UTC()
-			}
 		}
 	}
 	return began
+}
+
+// markedIncident returns the beginning of the incident of a fault that a repair of the policy is marked with. A resume ends the mark.
+func (e *evaluation) markedIncident(m *fettlev1alpha1.Maintenance, fault harm.Fault) (began time.Time, found bool) {
+	if !e.owns(m) {
+		return time.Time{}, false
+	}
+	mark, found := decode[harm.Onset](m, fettlev1alpha1.SharedCauseAnnotation)
+	return mark.Since.UTC(), found && mark.Fault == fault && e.isAfterResume(mark.Since)
+}
+
+// returnsToIncident reports whether a fault is back within the probation of an earlier repair, whose incident has continued elsewhere.
+func (e *evaluation) returnsToIncident(o *occurrence, earlier *fettlev1alpha1.Maintenance) bool {
+	inProbation := o.Since.Sub(openUntil(earlier)) < e.probationOf(e.rule(o.rule))
+	return inProbation && e.othersHadFault(o, earlier.CreationTimestamp.Time)
 }
 
 // othersHadFault reports whether another node has had the fault of an occurrence in an incident since a time. A node that goes on
@@ -134,8 +156,10 @@ func (e *evaluation) knownIncident(o *occurrence) (began time.Time) {
 func (e *evaluation) othersHadFault(o *occurrence, since time.Time) bool {
 	return slices.ContainsFunc(e.occurrences[o.Fault], func(other *occurrence) bool {
 		m := other.repair
-		shared := other.name != o.name && m != nil && maintenance.HasSharedCause(m)
-		return shared && (isOpen(m) || openUntil(m).After(since))
+		if other.name == o.name || m == nil {
+			return false
+		}
+		return maintenance.HasSharedCause(m) && (isOpen(m) || openUntil(m).After(since))
 	})
 }
 
@@ -144,14 +168,14 @@ func (e *evaluation) reportIncidents() (descriptions []string) {
 	for _, in := range e.incidents {
 		nodes := 0
 		for _, o := range in.members {
-			if o.hasEnded() || o.incident == nil || e.occurrenceOf(o.rule, o.name) != o {
+			if !e.isLimitedByIncident(o) {
 				continue
 			}
 			if m := o.repair; m != nil && m.Annotations[fettlev1alpha1.SharedCauseAnnotation] == "" {
 				e.Annotations = append(e.Annotations, Annotation{m, fettlev1alpha1.SharedCauseAnnotation, record.Encode(in.Onset)})
 			}
-			if status := &e.Status.Rules[o.rule]; in.result != cured && o.storm == nil && !e.isPaused(o.rule) {
-				status.SharedCause++
+			if in.lacksCure() && !e.isStormOrPaused(o.rule, o) {
+				e.Status.Rules[o.rule].SharedCause++
 				nodes++
 			}
 		}
@@ -160,4 +184,9 @@ func (e *evaluation) reportIncidents() (descriptions []string) {
 		}
 	}
 	return descriptions
+}
+
+// isLimitedByIncident reports whether a fault is present, is in an incident, and is the one that limits its rule on its node.
+func (e *evaluation) isLimitedByIncident(o *occurrence) bool {
+	return !o.hasEnded() && o.incident != nil && e.occurrenceOf(o.rule, o.name) == o
 }

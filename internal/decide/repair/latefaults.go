@@ -16,7 +16,7 @@ import (
 // ObserveLateFaults finds the faults that have followed planned Maintenances. It returns the annotations that must be written, and
 // puts copies that have them into History.
 func (f Fleet) ObserveLateFaults(nodes *harm.Fleet) (changes []Annotation) {
-	if f.Restoring || f.HarmMissing { // a node whose Maintenance is still missing would count as untouched
+	if f.mayMissHarm() { // a node whose Maintenance is still missing would count as untouched
 		return nil
 	}
 	excused := excuses{}
@@ -51,7 +51,7 @@ type excuse struct {
 
 // add changes the count for the late fault of a Maintenance, if that is excused.
 func (e excuses) add(m *fettlev1alpha1.Maintenance, delta int) {
-	if late, _ := decode[harm.Record](m, fettlev1alpha1.LateFaultAnnotation); late.Excused && causeOf(m) != (cause{}) {
+	if late, _ := decode[harm.Record](m, fettlev1alpha1.LateFaultAnnotation); late.Excused && causeOf(m).canHalt() {
 		e[excuse{causeOf(m), late.Fault}] += delta
 	}
 }
@@ -62,29 +62,37 @@ func (f Fleet) lateFaultAfter(m *fettlev1alpha1.Maintenance, nodes *harm.Fleet, 
 	if returned.IsZero() || maintenance.IsUrgent(m) {
 		return "", false
 	}
-	name := m.Spec.NodeName
 	late, found := decode[harm.Record](m, fettlev1alpha1.LateFaultAnnotation)
 	if !found && nodes.Watches(returned) {
-		if node := nodes.Nodes()[name]; node != nil && node.UID == m.Status.NodeUID {
-			late, found = nodes.FindLate(node, m.Status.StartTime.Time, returned, cmp.Or(m.Status.Admission, &fettlev1alpha1.Admission{}).KnownFaults)
-			found = found && late.Since.After(m.Status.StartTime.Time) // times have whole seconds
-		}
+		late, found = findLateFault(m, nodes, returned)
 	}
 	if !found {
 		return "", true
 	}
-	late, keep := nodes.Update(name, late, f.causeLike(m, excused))
+	late, keep := nodes.Update(m.Spec.NodeName, late, f.causeLike(m, excused))
 	if !keep {
 		return "", true
 	}
 	return record.Encode(late), true
 }
 
+// findLateFault returns a fault that the node of a Maintenance has got since that started.
+func findLateFault(m *fettlev1alpha1.Maintenance, nodes *harm.Fleet, returned time.Time) (_ harm.Record, found bool) {
+	node := nodes.Nodes()[m.Spec.NodeName]
+	if node == nil || node.UID != m.Status.NodeUID {
+		return harm.Record{}, false
+	}
+	started := m.Status.StartTime.Time
+	late, found := nodes.FindLate(node, started, returned, cmp.Or(m.Status.Admission, &fettlev1alpha1.Admission{}).KnownFaults)
+	return late, found && late.Since.After(started) // times have whole seconds
+}
+
 // causeLike describes the Maintenances that have the cause of one.
 func (f Fleet) causeLike(m *fettlev1alpha1.Maintenance, excused excuses) harm.Cause {
 	touched := func(node string, since time.Time) bool {
 		return slices.ContainsFunc(f.History[node], func(other *fettlev1alpha1.Maintenance) bool {
-			return SameCause(m, other) && maintenance.Acted(other) && (!other.Finished() || other.Status.EndTime.After(since))
+			endedBefore := other.Finished() && !other.Status.EndTime.After(since)
+			return !endedBefore && SameCause(m, other) && maintenance.Acted(other)
 		})
 	}
 	return harm.Cause{Touched: touched, Excused: func(fault harm.Fault) int { return excused[excuse{causeOf(m), fault}] }}
@@ -93,7 +101,7 @@ func (f Fleet) causeLike(m *fettlev1alpha1.Maintenance, excused excuses) harm.Ca
 // returnTime returns when a node returned to service after the actions of a Maintenance, or zero.
 func returnTime(m *fettlev1alpha1.Maintenance) time.Time {
 	switch {
-	case !m.Finished() || m.Status.StartTime == nil || !maintenance.Acted(m):
+	case !m.Finished() || !hasRun(m):
 	case maintenance.Recovered(m):
 		return m.Status.ReleaseTime.Time
 	case !endedInQuarantine(m):

@@ -45,11 +45,9 @@ func (e *evaluation) matchNode(n *Node) faultyNode {
 	free := false
 	for r := range rules {
 		busy := e.busyWith(n, &rules[r])
-		inRepair := busy != nil && e.isRepairOf(busy, &rules[r]) && !busy.Quarantines()
-		inOtherWork := n.InRollout || busy != nil && !inRepair
 		var found []maintenance.Fault
 		into := &faults
-		if inOtherWork {
+		if n.InRollout || e.isOtherWork(busy, &rules[r]) {
 			found = e.matchDuringWork(n, r)
 			into = &duringWork
 		} else {
@@ -61,9 +59,7 @@ func (e *evaluation) matchNode(n *Node) faultyNode {
 		if len(found) == 0 {
 			continue
 		}
-		if _, claimed := e.claimed[n.Node.Name]; !claimed && !rules[r].WhenIdle && isOfHardware(n, found) {
-			e.claimed[n.Node.Name] = r
-		}
+		e.claim(n, r, found)
 		if *into == nil {
 			*into = make([]*maintenance.Fault, len(rules))
 		}
@@ -83,6 +79,24 @@ func (e *evaluation) matchNode(n *Node) faultyNode {
 	return faultyNode{}
 }
 
+// isOtherWork reports whether the result of busyWith is anything but the rule's own running repair.
+func (e *evaluation) isOtherWork(busy *fettlev1alpha1.Maintenance, rule *fettlev1alpha1.RepairRule) bool {
+	if busy == nil {
+		return false
+	}
+	return busy.Quarantines() || !e.isRepairOf(busy, rule)
+}
+
+// claim records the first rule that matches a fault of a node's hardware, so that rollouts leave the node to it.
+func (e *evaluation) claim(n *Node, rule int, faults []maintenance.Fault) {
+	if _, claimed := e.claimed[n.Node.Name]; claimed {
+		return
+	}
+	if !e.rule(rule).WhenIdle && isOfHardware(n, faults) {
+		e.claimed[n.Node.Name] = rule
+	}
+}
+
 // isOfHardware reports whether any of a node's faults is one of its hardware.
 func isOfHardware(n *Node, faults []maintenance.Fault) bool {
 	return slices.ContainsFunc(n.Checks, func(c fettlev1alpha1.HostCheck) bool {
@@ -93,9 +107,12 @@ func isOfHardware(n *Node, faults []maintenance.Fault) bool {
 
 // matchBesideService returns the faults of a rule, apart from one whose jobs the repair of another rule lets finish.
 func (e *evaluation) matchBesideService(n *Node, rule *fettlev1alpha1.RepairRule) []maintenance.Fault {
+	if rule.FinishJobs {
+		return n.Matches(rule.When)
+	}
 	health := n.Health
 	for _, m := range e.History[n.Node.Name] {
-		if !rule.FinishJobs && maintenance.FinishesJobs(m) && (e.hasNode(m) || maintenance.WaitsClosed(m)) {
+		if maintenance.FinishesJobs(m) && (e.hasNode(m) || maintenance.WaitsClosed(m)) {
 			health = health.Without(m.Spec.Repair.When)
 		}
 	}

@@ -108,8 +108,11 @@ func (e *evaluation) addOccurrence(n *Node, rule int, fault *maintenance.Fault) 
 
 // addBystander indexes the faults that urgent rules would match if the policy selected the node.
 func (e *evaluation) addBystander(n *Node) {
+	if n.InRollout {
+		return
+	}
 	for i := range e.policy.Spec.Rules {
-		if rule := e.rule(i); !isPlanned(rule) && !n.InRollout {
+		if rule := e.rule(i); !isPlanned(rule) {
 			for _, fault := range n.Matches(rule.When) {
 				e.addOccurrence(n, i, &fault).bystander = true
 			}

@@ -29,7 +29,9 @@ func wasForOldPart(m *fettlev1alpha1.Maintenance, faulty []fettlev1alpha1.Part) 
 		if parts.Contains(faulty, old) {
 			return false
 		}
-		replaced = replaced || slices.ContainsFunc(faulty, func(p fettlev1alpha1.Part) bool { return p.Address == old.Address && parts.Differ(p, old) })
+		if slices.ContainsFunc(faulty, func(p fettlev1alpha1.Part) bool { return p.Address == old.Address && parts.Differ(p, old) }) {
+			replaced = true
+		}
 	}
 	return replaced
 }

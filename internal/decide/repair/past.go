@@ -15,7 +15,11 @@ import (
 // policy's selector, mode and limits.
 func FirstDue(spec *fettlev1alpha1.RepairPolicySpec, health maintenance.Health) (rule *fettlev1alpha1.RepairRule, due time.Time) {
 	for i := range spec.Rules {
-		if found := health.Match(spec.Rules[i].When); found != nil && (rule == nil || found.Due.Before(due)) {
+		found := health.Match(spec.Rules[i].When)
+		if found == nil {
+			continue
+		}
+		if rule == nil || found.Due.Before(due) {
 			rule = &spec.Rules[i]
 			due = found.Due
 		}

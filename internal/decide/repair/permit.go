@@ -15,7 +15,6 @@ func (r *Result) stopFor(m *fettlev1alpha1.Maintenance, n *Node) planner.Wait {
 	changed := func(how string) planner.Wait {
 		return planner.Wait{Reason: planner.PolicyChanged, Detail: r.policy.Name + " " + how}
 	}
-	passesHalt := maintenance.SeenDuringWork(m) && !r.policy.Spec.Paused // the node is out of service already
 	switch {
 	case IsDryRun(r.policy):
 		return changed("is in dry run")
@@ -23,7 +22,7 @@ func (r *Result) stopFor(m *fettlev1alpha1.Maintenance, n *Node) planner.Wait {
 		return changed("no longer has the rule")
 	case EndsWithEdit(r.policy, m):
 		return changed("has other settings for the rule now")
-	case r.isStopped() && (r.stop.Reason != planner.PolicyHalted || !passesHalt):
+	case r.isStopped() && !r.passesHalt(m):
 		return r.stop
 	case !r.selects(n.Node):
 		return changed("no longer selects the node")
@@ -33,24 +32,42 @@ func (r *Result) stopFor(m *fettlev1alpha1.Maintenance, n *Node) planner.Wait {
 	return planner.Wait{}
 }
 
+// passesHalt reports whether only a halt stops the policy, and a repair records a fault of a node that is out of service already.
+func (r *Result) passesHalt(m *fettlev1alpha1.Maintenance) bool {
+	onlyHalted := r.stop.Reason == planner.PolicyHalted && !r.policy.Spec.Paused
+	return onlyHalted && maintenance.SeenDuringWork(m)
+}
+
 // delayFor returns why a repair that is not stopped must begin no step, or the zero Wait. It may still close its node.
 func (r *Result) delayFor(m *fettlev1alpha1.Maintenance, n *Node, permit maintenance.Permit) planner.Wait {
 	o := r.occurrenceFor(m)
-	in := o.incident
-	noStep := runsNoStep(m, permit)
+	actedOrHasNoStep := runsNoStep(m, permit) || maintenance.Acted(m)
 	switch {
 	case slices.Contains(r.beyondHourly, m):
 		return r.rateFor(m, true).Wait
-	case o.spared && (noStep || maintenance.Acted(m)): // it must not end in a quarantine
+	case actedOrHasNoStep && o.spared: // it must not end in a quarantine
 		return o.storm.wait()
-	case noStep, maintenance.Acted(m):
+	case actedOrHasNoStep:
 		return planner.Wait{}
-	case in.has(notCured) && r.rebootNeedOf(m) != rebootNow, in.has(beingTried) && in.trial != o.name:
-		return in.wait()
-	case n.Frozen && r.policy.Spec.UrgencyByClass && maintenance.RankOf(m) == planner.RankAfterJobs:
+	case r.waitsForIncident(m, o):
+		return o.incident.wait()
+	case n.Frozen && r.obeysFreeze(m):
 		return planner.Wait{Reason: planner.WindowClosed, Detail: "a freeze is active"}
 	}
 	return r.haltOn(r.ruleIndexOf(m))
+}
+
+// waitsForIncident reports whether another node is being tried, or the trial has failed and no reboot is due for this one.
+func (r *Result) waitsForIncident(m *fettlev1alpha1.Maintenance, o *occurrence) bool {
+	if o.incident.has(notCured) {
+		return r.rebootNeedOf(m) != rebootNow
+	}
+	return o.incident.has(beingTried) && o.incident.trial != o.name
+}
+
+// obeysFreeze reports whether a repair is one for service, which waits during a freeze although it is urgent.
+func (r *Result) obeysFreeze(m *fettlev1alpha1.Maintenance) bool {
+	return r.policy.Spec.UrgencyByClass && maintenance.RankOf(m) == planner.RankAfterJobs
 }
 
 // permitFor returns what an open repair of the policy may do to its node and its pods.
@@ -61,14 +78,14 @@ func (r *Result) permitFor(m *fettlev1alpha1.Maintenance, n *Node) (p maintenanc
 	}
 	o := r.occurrenceFor(m)
 	in := o.incident
-	p.Closes = !o.spared && !r.needsApproval(m) && (!m.Spec.WhenIdle || m.Active() && maintenance.FinishesJobs(m))
+	p.Closes = !o.spared && !r.needsApproval(m) && closesWhileWaiting(m)
 	p.Spared = o.spared
 	p.EndsWithReboot = in.has(notCured)
 	p.SkipsSteps = in.has(notCured) && r.rebootNeedOf(m) == noReboot
 	switch rule := r.ruleIndexOf(m); {
 	case rule >= 0 && r.isPaused(rule):
 		p.KeepsPods = r.pauseOf(rule)
-	case in != nil && in.result != cured && !hasStartedStep(m):
+	case in.lacksCure() && !hasStartedStep(m):
 		p.KeepsPods = in.wait()
 	}
 	switch {
@@ -82,6 +99,15 @@ func (r *Result) permitFor(m *fettlev1alpha1.Maintenance, n *Node) (p maintenanc
 	return p
 }
 
+// closesWhileWaiting reports whether the rule of a repair lets it cordon its node before a step does. With whenIdle the node takes
+// further jobs, unless the repair has started and lets them finish.
+func closesWhileWaiting(m *fettlev1alpha1.Maintenance) bool {
+	if m.Spec.WhenIdle {
+		return m.Active() && maintenance.FinishesJobs(m)
+	}
+	return true
+}
+
 // needsApproval reports whether a repair of the policy waits for a person.
 func (r *Result) needsApproval(m *fettlev1alpha1.Maintenance) bool {
 	return r.policy.Spec.Mode == fettlev1alpha1.RepairApprove && !m.Spec.Approved
@@ -91,8 +117,11 @@ func (r *Result) needsApproval(m *fettlev1alpha1.Maintenance) bool {
 func (f Fleet) Quarantines(results map[string]*Result) (all []Request) {
 	for i := range f.Nodes {
 		for _, m := range f.History[f.Nodes[i].Node.Name] {
-			if m.Quarantines() && m.Spec.Repair != nil && results[m.Spec.Repair.Policy] != nil {
-				all = append(all, Request{Maintenance: m, Permit: results[m.Spec.Repair.Policy].permitFor(m, &f.Nodes[i])})
+			if !m.Quarantines() || m.Spec.Repair == nil {
+				continue
+			}
+			if result := results[m.Spec.Repair.Policy]; result != nil {
+				all = append(all, Request{Maintenance: m, Permit: result.permitFor(m, &f.Nodes[i])})
 			}
 		}
 	}
@@ -102,12 +131,17 @@ func (f Fleet) Quarantines(results map[string]*Result) (all []Request) {
 // isLeftToOthers reports whether a person or another tool cordoned the node of a repair before its fault began. Their work is the
 // likely cause, and a reboot would surprise them.
 func (f Fleet) isLeftToOthers(m *fettlev1alpha1.Maintenance, n *Node) bool {
-	if !nodemeta.HasForeignCordon(n.Node) || m.Spec.Approved || m.Active() || maintenance.OnlyQuarantines(m) {
+	if !nodemeta.HasForeignCordon(n.Node) || passesForeignCordon(m) {
 		return false
 	}
-	fault := m.Status.Trigger
-	if found := n.Match(m.Spec.Repair.When); fault == nil && found != nil {
-		fault = &found.Trigger
+	if t := m.Status.Trigger; t != nil {
+		return nodemeta.HadForeignCordon(n.Node, t.Since.Time, f.Now)
 	}
-	return fault != nil && nodemeta.HadForeignCordon(n.Node, fault.Since.Time, f.Now)
+	fault := n.Match(m.Spec.Repair.When)
+	return fault != nil && nodemeta.HadForeignCordon(n.Node, fault.Trigger.Since.Time, f.Now)
+}
+
+// passesForeignCordon reports whether a person has approved a repair, it has started, or it runs no step.
+func passesForeignCordon(m *fettlev1alpha1.Maintenance) bool {
+	return m.Spec.Approved || m.Active() || maintenance.OnlyQuarantines(m)
 }

@@ -34,6 +34,11 @@ func endedInQuarantine(m *fettlev1alpha1.Maintenance) bool {
 // hasStartedStep reports whether a Maintenance has an attempt. Its drain may still run, in contrast to maintenance.Acted.
 func hasStartedStep(m *fettlev1alpha1.Maintenance) bool { return len(m.Status.Attempts) > 0 }
 
+// hasRun reports whether a Maintenance has a start time, and has acted on its node since.
+func hasRun(m *fettlev1alpha1.Maintenance) bool {
+	return m.Status.StartTime != nil && maintenance.Acted(m)
+}
+
 // lastStep returns the index of the last step that a Maintenance has started, or 0.
 func lastStep(m *fettlev1alpha1.Maintenance) int {
 	if all := m.Status.Attempts; len(all) > 0 {
@@ -50,6 +55,14 @@ func runsNoStep(m *fettlev1alpha1.Maintenance, permit maintenance.Permit) bool {
 // awaitsOthers reports whether a Maintenance has started, but only waits for a new Node or for the provider.
 func awaitsOthers(m *fettlev1alpha1.Maintenance) bool {
 	return maintenance.AwaitsNewNode(m) || maintenance.IsWithProvider(m)
+}
+
+// waitReasonOf returns what a Maintenance waits for according to its status, or "".
+func waitReasonOf(m *fettlev1alpha1.Maintenance) planner.Reason {
+	if m.Status.WaitingFor == nil {
+		return ""
+	}
+	return planner.Reason(m.Status.WaitingFor.Reason)
 }
 
 // hasSameOnset reports whether a fault began when that of a repair did, and so has not ended in between.

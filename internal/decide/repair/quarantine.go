@@ -14,11 +14,14 @@ import (
 
 // QuarantineOf returns what a policy does with a node that it has quarantined. policy may be nil.
 func QuarantineOf(policy *fettlev1alpha1.RepairPolicy, node *corev1.Node) fettlev1alpha1.QuarantineSettings {
-	if policy == nil || IsDryRun(policy) || !Selector(&policy.Spec)(node) {
+	if !isInEffect(policy) || !Selector(&policy.Spec)(node) {
 		return fettlev1alpha1.QuarantineSettings{}
 	}
 	return *cmp.Or(policy.Spec.Quarantine, &fettlev1alpha1.QuarantineSettings{})
 }
+
+// isInEffect reports whether a policy exists and is not in dry run.
+func isInEffect(policy *fettlev1alpha1.RepairPolicy) bool { return policy != nil && !IsDryRun(policy) }
 
 // DrainStop returns why a policy evicts no pods from quarantined nodes now, or the zero Wait.
 func DrainStop(policy *fettlev1alpha1.RepairPolicy) planner.Wait {
@@ -31,7 +34,7 @@ func DrainStop(policy *fettlev1alpha1.RepairPolicy) planner.Wait {
 // WithCurrentVerification returns a quarantine with the verification that its rule has now, because it may have waited for weeks.
 // policy may be nil. The result shares memory with both, and must not be written.
 func WithCurrentVerification(policy *fettlev1alpha1.RepairPolicy, m *fettlev1alpha1.Maintenance) *fettlev1alpha1.Maintenance {
-	if policy == nil || !m.Quarantines() || IsDryRun(policy) {
+	if !isInEffect(policy) || !m.Quarantines() {
 		return m
 	}
 	current := *m

@@ -39,7 +39,10 @@ func (r *Result) rateFor(m *fettlev1alpha1.Maintenance, hourly bool) *planner.Qu
 // setsRate reports whether the spec has maxActive or maxPerHour. Such a limit holds for all repairs together.
 func (r *Result) setsRate(hourly bool) bool {
 	set := cmp.Or(r.policy.Spec.Limits, &fettlev1alpha1.RepairLimits{})
-	return hourly && set.MaxPerHour != nil || !hourly && set.MaxActive != nil
+	if hourly {
+		return set.MaxPerHour != nil
+	}
+	return set.MaxActive != nil
 }
 
 // sharedFaultOf returns the fault of a repair if that is a storm or an incident, and otherwise the zero value.
@@ -60,7 +63,7 @@ func (r *Result) sharedFaultOf(m *fettlev1alpha1.Maintenance) harm.Fault {
 // useRates counts the repairs that drain their node or run a step, and those that have begun to within an hour.
 func (e *evaluation) useRates() {
 	for _, m := range e.owned {
-		if maintenance.OnlyQuarantines(m) || m.Finished() && maintenance.IsUrgent(m) && !hasStartedStep(m) {
+		if !usesRates(m) {
 			continue
 		}
 		if e.isActive(m) && !awaitsOthers(m) {
@@ -81,26 +84,41 @@ func (e *evaluation) useRates() {
 	}
 }
 
-// quotasFor returns the quotas that the steps of a repair need.
+// usesRates reports whether a repair counts against maxActive and maxPerHour. An urgent one that ends without a step does not.
+func usesRates(m *fettlev1alpha1.Maintenance) bool {
+	if maintenance.OnlyQuarantines(m) {
+		return false
+	}
+	endedWithoutStep := m.Finished() && !hasStartedStep(m)
+	return !endedWithoutStep || !maintenance.IsUrgent(m)
+}
+
+// quotasFor returns the quotas that the steps of a repair need. The doubling groups of a cured incident replace the default rates.
 func (r *Result) quotasFor(m *fettlev1alpha1.Maintenance) (all []*planner.Quota) {
 	o := r.occurrenceFor(m)
 	if o.spared {
 		all = append(all, &o.storm.spare)
 	}
-	inGroups := false
-	if o.incident != nil {
-		if isCuredRack := o.incident.rack != "" && o.incident.has(cured); !isCuredRack {
-			all = append(all, &o.incident.quota)
-		}
-		inGroups = o.incident.result == cured && !slices.ContainsFunc(m.Spec.Steps, func(s fettlev1alpha1.MaintenanceStep) bool {
-			return s.Reboot == nil && s.RestartUnits == nil && s.Quarantine == nil && s.Provider == nil // see maintenance.ReportsHost
-		})
+	if o.incident != nil && !o.incident.isCuredRack() {
+		all = append(all, &o.incident.quota)
 	}
-	if !inGroups || r.setsRate(false) {
+	inGroups := o.incident.has(cured) && !slices.ContainsFunc(m.Spec.Steps, keepsDefaultRates)
+	needsRate := func(hourly bool) bool { return !inGroups || r.setsRate(hourly) }
+	if needsRate(false) {
 		all = append(all, r.rateFor(m, false))
 	}
-	if countsPerHour(m) && (!inGroups || r.setsRate(true)) {
+	if countsPerHour(m) && needsRate(true) {
 		all = append(all, r.rateFor(m, true))
 	}
 	return all
+}
+
+// keepsDefaultRates reports whether the default rates apply to a step even in a cured incident. For a provider step, see
+// maintenance.ReportsHost.
+func keepsDefaultRates(s fettlev1alpha1.MaintenanceStep) bool {
+	switch s.Action() {
+	case fettlev1alpha1.StepReboot, fettlev1alpha1.StepRestartUnits, fettlev1alpha1.StepQuarantine, fettlev1alpha1.StepProvider:
+		return false
+	}
+	return true
 }

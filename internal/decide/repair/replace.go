@@ -32,10 +32,10 @@ func (e *evaluation) limitLateReplacements() {
 	}
 	slices.SortFunc(late, func(a, b *fettlev1alpha1.Maintenance) int { return strings.Compare(a.Name, b.Name) })
 	for _, m := range late {
-		switch quota, wait := e.rateFor(m, true), m.Status.WaitingFor; {
+		switch quota := e.rateFor(m, true); {
 		case quota.Free <= 0:
 			e.beyondHourly = append(e.beyondHourly, m)
-		case wait != nil && wait.Reason == string(planner.MaxPerHour):
+		case waitReasonOf(m) == planner.MaxPerHour:
 			quota.Free--
 			e.withinHourly = append(e.withinHourly, m)
 		}

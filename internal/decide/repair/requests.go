@@ -41,13 +41,8 @@ func (f Fleet) AddRequests(to *planner.Fleet, results map[string]*Result) (all [
 		n := &f.Nodes[at]
 		node := &to.Nodes[at]
 		history := f.History[n.Node.Name]
-		node.Fatal = slices.ContainsFunc(n.Checks, func(c fettlev1alpha1.HostCheck) bool { return c.Status == planner.CheckFatal })
-		for _, result := range results {
-			node.NeedsRepair = max(node.NeedsRepair, result.ruleFor(n.Node.Name))
-		}
+		describeNode(node, n, history, results)
 		for _, m := range history {
-			node.Quarantined = node.Quarantined || m.Quarantines() || maintenance.IsWithProvider(m)
-			node.AwaitsRepair = node.AwaitsRepair || maintenance.WaitsClosed(m)
 			active := m.Active() || f.Occupying[m.Name]
 			if m.Finished() && !active {
 				continue
@@ -57,7 +52,9 @@ func (f Fleet) AddRequests(to *planner.Fleet, results map[string]*Result) (all [
 				Holds: maintenance.Holds(m), Approved: m.Spec.Approved || m.Spec.Repair == nil, Stalled: n.Stalled, Bulk: m.Spec.Bulk,
 				DuringHold: maintenance.EnclosingHold(m, history), OnlyQuarantines: maintenance.OnlyQuarantines(m), FinishesJobs: maintenance.RankOf(m) == planner.RankAfterJobs,
 			}
-			node.StaysOnHold = node.StaysOnHold || r.DuringHold != ""
+			if r.DuringHold != "" {
+				node.StaysOnHold = true
+			}
 			limited := b.limit(&r, m, n)
 			if !r.Active {
 				r.Wait = cmp.Or(limited.Stop, r.Wait, f.restoreWait(m), f.nodeWait(m, n))
@@ -70,10 +67,26 @@ func (f Fleet) AddRequests(to *planner.Fleet, results map[string]*Result) (all [
 	return all
 }
 
+// describeNode adds the faults and the repairs of a node to the planner's view of it.
+func describeNode(node *planner.Node, n *Node, history []*fettlev1alpha1.Maintenance, results map[string]*Result) {
+	node.Fatal = slices.ContainsFunc(n.Checks, func(c fettlev1alpha1.HostCheck) bool { return c.Status == planner.CheckFatal })
+	for _, result := range results {
+		node.NeedsRepair = max(node.NeedsRepair, result.ruleFor(n.Node.Name))
+	}
+	for _, m := range history {
+		if m.Quarantines() || maintenance.IsWithProvider(m) {
+			node.Quarantined = true
+		}
+		if maintenance.WaitsClosed(m) {
+			node.AwaitsRepair = true
+		}
+	}
+}
+
 // ruleFor returns planner.Node.NeedsRepair. The node of a storm is probably sound, and a rollout may be the fix.
 func (r *Result) ruleFor(node string) string {
 	rule, claimed := r.claimed[node]
-	if !claimed || IsDryRun(r.policy) || r.isPaused(rule) || r.occurrenceOf(rule, node).storm != nil {
+	if !claimed || IsDryRun(r.policy) || r.isStormOrPaused(rule, r.occurrenceOf(rule, node)) {
 		return ""
 	}
 	return r.policy.Name + "/" + r.policy.Spec.Rules[rule].Name
@@ -143,13 +156,23 @@ func (b *requestBuilder) limit(r *planner.Request, m *fettlev1alpha1.Maintenance
 
 // restoreWait delays a Maintenance until those that may halt it have returned. Urgent work waits only if it was restored or halted.
 func (f Fleet) restoreWait(m *fettlev1alpha1.Maintenance) planner.Wait {
-	waitedFor := planner.Reason(cmp.Or(m.Status.WaitingFor, &fettlev1alpha1.WaitingFor{}).Reason)
-	mayBeHalted := waitedFor == planner.Halted || waitedFor == planner.Restoring || !maintenance.IsUrgent(m) && !maintenance.OnlyTakesOut(m)
-	isRestored := f.Restoring && causeOf(m) != cause{} && maintenance.IsRestored(m)
-	if isRestored || mayBeHalted && (f.Restoring || f.HarmMissing) {
-		return planner.Wait{Reason: planner.Restoring}
+	restoring := planner.Wait{Reason: planner.Restoring}
+	switch {
+	case f.Restoring && causeOf(m).canHalt() && maintenance.IsRestored(m):
+		return restoring
+	case f.mayMissHarm() && mayBeHalted(m):
+		return restoring
 	}
 	return planner.Wait{}
+}
+
+// mayBeHalted reports whether a Maintenance has waited for a halt or a restore, or is planned work that can harm its node.
+func mayBeHalted(m *fettlev1alpha1.Maintenance) bool {
+	switch waitReasonOf(m) {
+	case planner.Halted, planner.Restoring:
+		return true
+	}
+	return !maintenance.IsUrgent(m) && !maintenance.OnlyTakesOut(m)
 }
 
 // nodeWait returns why a Maintenance cannot start because of the history or the health of its node.

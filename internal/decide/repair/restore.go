@@ -86,28 +86,29 @@ func (e *evaluation) planRecords() {
 		return
 	}
 	e.Record = record.Encode(r)
+	if !hasHalted || len(e.ended) == 0 {
+		return
+	}
 	carried := slices.ContainsFunc(e.owned, func(m *fettlev1alpha1.Maintenance) bool {
 		return m.Annotations[fettlev1alpha1.HaltRecordAnnotation] == e.Record
 	})
-	if hasHalted && !carried && len(e.ended) > 0 {
+	if !carried {
 		e.Annotations = append(e.Annotations, Annotation{slices.MaxFunc(e.ended, byEndTime), fettlev1alpha1.HaltRecordAnnotation, e.Record})
 	}
 }
 
 // awaitsRestore reports whether the history of a node may be incomplete.
 func (e *evaluation) awaitsRestore(n *Node) bool {
-	if e.earlier.UID != e.policy.UID && e.defers(n.Node.Name, e.policy.CreationTimestamp.Add(RestoreTime)) {
+	policyIsRestored := e.earlier.UID != e.policy.UID
+	if policyIsRestored && e.defers(n.Node.Name, e.policy.CreationTimestamp.Add(RestoreTime)) {
+		return true
+	}
+	history := e.History[n.Node.Name]
+	if slices.ContainsFunc(history, func(m *fettlev1alpha1.Maintenance) bool { return maintenance.NeedsRestore(m, n.Node) }) {
 		return true
 	}
 	cordonedFor := n.Node.Annotations[fettlev1alpha1.MaintenanceAnnotation]
-	missing := cordonedFor != ""
-	for _, m := range e.History[n.Node.Name] {
-		if maintenance.NeedsRestore(m, n.Node) {
-			return true
-		}
-		missing = missing && m.Name != cordonedFor
-	}
-	return missing
+	return cordonedFor != "" && !slices.ContainsFunc(history, func(m *fettlev1alpha1.Maintenance) bool { return m.Name == cordonedFor })
 }
 
 func byEndTime(a, b *fettlev1alpha1.Maintenance) int {

@@ -136,11 +136,7 @@ func (r reviewer) reviewCheck(name string) {
 func (r reviewer) guessCheck(name string) string {
 	guess := similar(name, r.checks)
 	for _, reason := range r.entry.Reasons {
-		inTemplate := false
-		for _, kind := range r.kinds {
-			inTemplate = inTemplate || !isBuiltIn(kind) && kind.Reasons.Has(reason)
-		}
-		if !inTemplate {
+		if !r.isOfTemplate(reason) {
 			guess = cmp.Or(guess, strings.Join(r.checksWith(reason), " or "))
 		}
 	}
@@ -183,16 +179,15 @@ func (r reviewer) reviewReason(name string) {
 
 // reviewSeverity reports a reason that never comes with the verdict that the entry matches.
 func (r reviewer) reviewSeverity(name string, possible reasons.Table) {
-	var fails, isUnknown bool
-	for i := range possible {
-		if declared := &possible[i]; declared.Name == name {
-			fails = fails || declared.Severity == reasons.Fatal || declared.Severity == reasons.Degraded
-			isUnknown = isUnknown || declared.Severity == reasons.Unknown
-		}
+	fails := hasSeverity(possible, name, reasons.Fatal, reasons.Degraded)
+	isUnknown := hasSeverity(possible, name, reasons.Unknown)
+	canMatch := fails
+	if r.entry.Status == string(corev1.ConditionUnknown) {
+		canMatch = isUnknown
 	}
-	switch wantsUnknown := r.entry.Status == string(corev1.ConditionUnknown); {
+	switch {
 	case name == fettlev1alpha1.ReasonFlapping: // a flapping check keeps any verdict
-	case wantsUnknown && isUnknown, !wantsUnknown && fails, r.matchesNow([]string{name}):
+	case canMatch || r.matchesNow([]string{name}):
 	case isUnknown:
 		r.report(NeverMatches, "a check that reports %s has no result; match it in an entry with status: Unknown", name)
 	case fails:

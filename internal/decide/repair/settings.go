@@ -71,7 +71,8 @@ func duration(value *metav1.Duration, fallback time.Duration) time.Duration {
 
 // verificationOf merges the verification of a rule with that of its policy and the defaults.
 func verificationOf(spec *fettlev1alpha1.RepairPolicySpec, rule *fettlev1alpha1.RepairRule) (_ *fettlev1alpha1.Verification, probation time.Duration) {
-	own, shared := cmp.Or(rule.Verify, &fettlev1alpha1.RepairVerification{}), cmp.Or(spec.Verify, &fettlev1alpha1.RepairVerification{})
+	own := cmp.Or(rule.Verify, &fettlev1alpha1.RepairVerification{})
+	shared := cmp.Or(spec.Verify, &fettlev1alpha1.RepairVerification{})
 	return &fettlev1alpha1.Verification{
 		Soak:    cmp.Or(own.Soak, shared.Soak, &metav1.Duration{Duration: 2 * time.Minute}),
 		Timeout: cmp.Or(own.Timeout, shared.Timeout, &metav1.Duration{Duration: 15 * time.Minute}),

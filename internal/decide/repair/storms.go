@@ -113,6 +113,11 @@ func (e *evaluation) coolDownStorm(s *storm, present []*occurrence) {
 // isOver reports whether a storm that cools down has reached its end, and has no member left.
 func (s *storm) isOver(now time.Time) bool { return len(s.members) == 0 && !now.Before(s.Ends.Time) }
 
+// isStormOrPaused reports whether a fault is a storm, or limits.storm has paused the rule that matches it.
+func (r *Result) isStormOrPaused(rule int, o *occurrence) bool {
+	return o.storm != nil || r.isPaused(rule)
+}
+
 // counts reports whether a fault that has not ended counts towards a storm. The storm keeps the jobs of the other nodes too.
 func (e *evaluation) counts(o *occurrence) bool {
 	return spread.Counts(o.Since, maintenance.TakenOutSince(o.node.Node, e.Now))

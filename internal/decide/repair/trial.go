@@ -35,8 +35,8 @@ func (e *evaluation) evaluateTrial(in *incident) {
 			present[o.name] = o
 			hasStep = hasStep || canBeTried(e.rule(o.rule))
 		}
-		if m := o.repair; m != nil && (hasStartedStep(m) || e.isActive(m) && !m.Finished() && !maintenance.OnlyQuarantines(m)) {
-			started = append(started, m)
+		if o.repair != nil && e.hasBegunSteps(o.repair) {
+			started = append(started, o.repair)
 		}
 	}
 	slices.SortFunc(started, e.furthestFirst)
@@ -56,15 +56,25 @@ func (e *evaluation) evaluateTrial(in *incident) {
 	}
 	in.hasDrained = len(started) > 0
 	switch {
-	case hasStep && count[cured] >= max(count[notCured], 1):
+	case !hasStep:
+		in.result = notCured
+	case count[cured] >= max(count[notCured], 1):
 		in.result = cured
-	case hasStep && byNode[in.trial] != cured:
+	case byNode[in.trial] != cured:
 		in.result = byNode[in.trial]
 	default:
 		in.result = notCured
 	}
 	in.quota.Free += 1 + count[cured]
 	in.quota.Wait = in.wait()
+}
+
+// hasBegunSteps reports whether a repair has started a step, or is admitted and about to.
+func (e *evaluation) hasBegunSteps(m *fettlev1alpha1.Maintenance) bool {
+	if hasStartedStep(m) {
+		return true
+	}
+	return e.isActive(m) && !m.Finished() && !maintenance.OnlyQuarantines(m)
 }
 
 // canBeTried reports whether the first step of a rule runs in an incident.
@@ -74,21 +84,45 @@ func canBeTried(rule *fettlev1alpha1.RepairRule) bool {
 
 // outcomeOf returns what a repair that has started shows. now is the fault that its node has now, or nil.
 func (in *incident) outcomeOf(m *fettlev1alpha1.Maintenance, now *occurrence) outcome {
-	s := &m.Status
-	worked := succeeded(m) || maintenance.Recovered(m) && maintenance.FailedWhileAway(m)
 	switch {
-	case maintenance.HasReportedHost(m), in.rack != "" && !maintenance.DeletionTime(m).IsZero(): // another host shows nothing about what they share
+	case in.leavesHost(m):
 		return notCured
 	case !m.Finished():
 		return beingTried
-	case worked && now == nil:
-		return cured
-	case worked && !now.needsReboot() && lastStep(m)+1 < len(m.Spec.Steps) && (now.repair == nil || !now.repair.Finished()): // the relapse tries the next step
-		return beingTried
-	case worked, s.Reason == string(planner.Storm), endedInQuarantine(m) && maintenance.Acted(m):
+	case hasReturnedHealthy(m):
+		return outcomeAfterReturn(m, now)
+	case m.Status.Reason == string(planner.Storm):
+		return notCured
+	case endedInQuarantine(m) && maintenance.Acted(m):
 		return notCured
 	}
 	return untried
+}
+
+// leavesHost reports whether a repair has reported its host to the provider, or has deleted a node of the incident's rack. Another
+// host shows nothing about what the nodes share.
+func (in *incident) leavesHost(m *fettlev1alpha1.Maintenance) bool {
+	deletedFromRack := in.rack != "" && !maintenance.DeletionTime(m).IsZero()
+	return deletedFromRack || maintenance.HasReportedHost(m)
+}
+
+// hasReturnedHealthy reports whether a repair has succeeded, or its node was only late and has recovered.
+func hasReturnedHealthy(m *fettlev1alpha1.Maintenance) bool {
+	cameBackLate := maintenance.Recovered(m) && maintenance.FailedWhileAway(m)
+	return succeeded(m) || cameBackLate
+}
+
+// outcomeAfterReturn is outcomeOf for a repair whose node has returned healthy. A relapse continues the trial with the next step.
+func outcomeAfterReturn(m *fettlev1alpha1.Maintenance, now *occurrence) outcome {
+	if now == nil {
+		return cured
+	}
+	hasNextStep := !now.needsReboot() && lastStep(m)+1 < len(m.Spec.Steps)
+	nextHasFailed := now.repair != nil && now.repair.Finished()
+	if hasNextStep && !nextHasFailed {
+		return beingTried
+	}
+	return notCured
 }
 
 // furthestFirst orders repairs by their first action, and those without one by their admission.

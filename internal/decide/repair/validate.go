@@ -32,7 +32,8 @@ func Validate(spec *fettlev1alpha1.RepairPolicySpec) field.ErrorList {
 	selector("podNonInterruptLabels", spec.PodNonInterruptLabels)
 	verify(at, spec.Verify)
 	for i := range spec.Rules {
-		rule, at := &spec.Rules[i], at.Child("rules").Index(i)
+		rule := &spec.Rules[i]
+		at := at.Child("rules").Index(i)
 		verify(at, rule.Verify)
 		for j := range rule.Steps {
 			errs = append(errs, maintenance.ValidatePackage(at.Child("steps").Index(j).Child("runPackage"), rule.Steps[j].RunPackage)...)

@@ -27,7 +27,8 @@ func (e *evaluation) setSpecWarning(findings map[string][]string) {
 	}
 	for _, template := range Templates(&e.policy.Spec) {
 		if problem := e.Unusable[template]; problem != "" {
-			reason, warnings = TemplateUnusable, append(warnings, problem)
+			reason = TemplateUnusable
+			warnings = append(warnings, problem)
 		}
 	}
 	if problems := e.replaceWarnings(); len(problems) > 0 {
