@@ -148,8 +148,8 @@ func (w *world) memoryOf(m *fettlev1alpha1.Maintenance) *memory {
 	return w.memory[m.Name]
 }
 
-// pass is a planning pass.
-func (w *world) pass() {
+// fleets returns the input of a planning pass.
+func (w *world) fleets() (Fleet, planner.Fleet) {
 	f := Fleet{Now: w.now, Unready: w.unready, History: map[string][]*fettlev1alpha1.Maintenance{}, Occupying: map[string]bool{}}
 	rollout := planner.Rollout{Name: "rollout", Disrupts: true, Compartments: []planner.Compartment{{}}}
 	fleet := planner.Fleet{Budget: w.budget, Stop: w.fleetStop}
@@ -165,6 +165,12 @@ func (w *world) pass() {
 		}
 	}
 	fleet.Rollouts = []planner.Rollout{rollout}
+	return f, fleet
+}
+
+// pass is a planning pass.
+func (w *world) pass() {
+	f, fleet := w.fleets()
 	results := map[string]*Result{}
 	if len(w.policy.Spec.Rules) > 0 {
 		result := Evaluate(w.policy, f)

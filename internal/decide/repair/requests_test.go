@@ -1,0 +1,43 @@
+package repair
+
+import (
+	"testing"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+)
+
+func TestRolloutsLeaveANodeToItsRule(t *testing.T) {
+	const claimed = "policy/rule"
+	cancel := func(w *world) {
+		w.createRepairs()
+		w.finish(0, fettlev1alpha1.MaintenanceCancelled, maintenance.Requested)
+	}
+	for name, tc := range map[string]struct {
+		faulty  int
+		reason  string
+		prepare func(*world)
+		want    string
+	}{
+		"a fault of the hardware": {1, untilReboot, func(*world) {}, claimed},
+		"an incident":             {3, untilReboot, func(*world) {}, claimed},
+		"a paused policy":         {1, untilReboot, func(w *world) { w.policy.Spec.Paused = true }, claimed},
+		"a healthy node":          {0, untilReboot, func(*world) {}, ""},
+		"a fault of the software": {1, "KernelOops", func(w *world) { w.policy.Spec.Rules[0].When[0].Reasons = []string{"KernelOops"} }, ""},
+		"a storm":                 {5, untilReboot, func(*world) {}, ""},
+		"dry run":                 {1, untilReboot, func(w *world) { w.policy.Spec.Mode = fettlev1alpha1.RepairDryRun }, ""},
+		"a rule with whenIdle":    {1, untilReboot, func(w *world) { w.policy.Spec.Rules[0].WhenIdle = true }, ""},
+		"a cancelled repair":      {1, untilReboot, cancel, ""},
+		"a new fault after a cancellation": {1, untilReboot, func(w *world) {
+			cancel(w)
+			w.hosts[0].checks[0].Since.Time = w.now
+		}, claimed},
+	} {
+		w := newSnapshot(t, 20, reboot)
+		w.breakHosts(tc.faulty, tc.reason)
+		tc.prepare(w)
+		if got := w.evaluate().ruleFor("n00"); got != tc.want {
+			t.Errorf("%s: got %q, want %q", name, got, tc.want)
+		}
+	}
+}
