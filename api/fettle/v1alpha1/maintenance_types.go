@@ -63,6 +63,7 @@ type MaintenanceSpec struct {
 
 	// expires is when the Maintenance is cancelled if it has not started. An example is "2036-12-23T00:00:00Z".
 	// Without it, a Maintenance may wait for 7 days, not counting freezes, pauses, halts, and a fleet that is Suspended or Blind.
+	// That limit ends once it has had a turn on a busy node.
 	// +optional
 	Expires *metav1.Time `json:"expires,omitempty"`
 
@@ -437,7 +438,8 @@ type MaintenanceStatus struct {
 	// +optional
 	Recheck *Attempt `json:"recheck,omitempty"`
 	// admission has the state of the drain and the node's earlier conditions. After any result but Quarantined, it
-	// only lists the objects of the health gate that were not ready at the start.
+	// only lists the objects of the health gate that were not ready at the start. While the Maintenance waits, it is the
+	// withdrawn admission of its last turn, or unset.
 	// +optional
 	Admission *Admission `json:"admission,omitempty"`
 

@@ -37,6 +37,9 @@ func (v *view) prepare(a *fettlev1alpha1.Attempt) bool {
 		return false
 	case v.losesAdmission(stop):
 		ForgetDrain(v.m)
+		if stop.Reason == planner.PlaceTaken {
+			return v.endTurn()
+		}
 		return v.returnToWaiting()
 	case stop != planner.Wait{}:
 		phase := fettlev1alpha1.MaintenanceWorking

@@ -37,7 +37,8 @@ func (v *view) updateExpiry() {
 	}
 }
 
-// expiry returns when a waiting Maintenance expires. It is zero while that time is paused, and for a repair that has closed its node.
+// expiry returns when a waiting Maintenance expires. It is zero while that time is paused, for a repair that has closed its node, and
+// for work that takes turns and has had one.
 func expiry(m *fettlev1alpha1.Maintenance) time.Time {
 	if m.Spec.Expires != nil {
 		return m.Spec.Expires.Time
@@ -45,7 +46,7 @@ func expiry(m *fettlev1alpha1.Maintenance) time.Time {
 	s := &m.Status
 	at := m.CreationTimestamp.Add(defaultExpiry + time.Duration(s.ExpiryDelaySeconds)*time.Second)
 	pausedInTime := s.ExpiryPauseTime != nil && s.ExpiryPauseTime.Time.Before(at)
-	if s.CloseTime != nil || pausedInTime {
+	if s.CloseTime != nil || hasHadTurn(m) || pausedInTime {
 		return time.Time{}
 	}
 	return at

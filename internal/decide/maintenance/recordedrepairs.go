@@ -39,7 +39,7 @@ func TakenOutSince(node *corev1.Node, now time.Time) (since time.Time) {
 		switch m := e.object(); {
 		case m.Status.Trigger != nil:
 		case m.Quarantines():
-			return m.Status.EndTime.Time
+			return cmp.Or(m.Status.EndTime, &m.CreationTimestamp).Time
 		case m.Active() && len(m.Status.Attempts) > 0 && m.Status.Attempts[0].Action == fettlev1alpha1.StepHold:
 			return m.Status.Attempts[0].StartTime.Time
 		}

@@ -50,7 +50,7 @@ func admit(f Fleet, requests idleFirst, triedBy *time.Time) Decision {
 // admitter holds the intermediate state of one call to Admit.
 type admitter struct {
 	fleet *Fleet
-	// triedBy, unless it is nil, makes the members wait whose Member.queuedAt is later.
+	// triedBy, unless it is nil, makes the work wait whose taker.queuedAt is later.
 	triedBy *time.Time
 	// barred holds, for each node, the Maintenance or earlier rollout that blocks later ones on it. barredEverywhere is the rollout
 	// that blocks later ones on all nodes.
@@ -142,12 +142,9 @@ func (a *admitter) waitReason(r *Rollout, p *compartmentState, m *Member) Wait {
 	case m.Taint != "": // it may be that of an autoscaler
 		c := a.candidateOf(r, p, m)
 		return cmp.Or(otherController(a, c), foreignNotice(a, c), Wait{TaintNotTolerable, m.Taint})
-	case a.triedBy != nil && m.queuedAt().After(*a.triedBy):
-		return Wait{Reason: Turn}
-	case a.barredEverywhere != Wait{}:
-		return a.barredEverywhere
-	case a.barred[m.Node] != Wait{}:
-		return a.barred[m.Node]
+	}
+	if wait := cmp.Or(a.turnWait(m.taker(), Turn), a.barredEverywhere, a.barred[m.Node]); wait != (Wait{}) {
+		return wait
 	}
 	return cmp.Or(a.repairWait(m), a.checkGuards(beforeQueue, a.candidateOf(r, p, m)))
 }

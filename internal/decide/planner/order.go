@@ -37,7 +37,7 @@ type precedence struct {
 	available bool
 	// busy is true if the work would wait for protected pods.
 	busy bool
-	// queuedAt is the result of Member.queuedAt.
+	// queuedAt is the result of taker.queuedAt.
 	queuedAt time.Time
 	// domainStarted is when the same work last started in the node's domain, or zero.
 	domainStarted time.Time
@@ -58,9 +58,10 @@ func rank(later bool) int {
 
 func (a *admitter) oneDomain() bool { return a.fleet.Budget != nil && a.fleet.Budget.OneDomain }
 
-func (a *admitter) precedenceOf(node int, busy bool, domainStarted time.Time) precedence {
-	p := precedence{available: !a.all.unavailable[node] && !a.fleet.Nodes[node].New, busy: busy}
-	if n := &a.fleet.Nodes[node]; n.movesWithRack() { // one unavailable node must not put a busy rack first
+func (a *admitter) precedenceOf(t taker, domainStarted time.Time) precedence {
+	n := &a.fleet.Nodes[t.node]
+	p := precedence{available: !a.all.unavailable[t.node] && !n.New, busy: t.busy, queuedAt: t.queuedAt()}
+	if n.movesWithRack() { // one unavailable node must not put a busy rack first
 		p.available = n.RackCordon == ""
 	}
 	if a.oneDomain() {
@@ -81,9 +82,7 @@ func (a *admitter) sortMembers(r *Rollout, members []int) {
 		}
 	}
 	precedenceOf := func(m *Member) precedence {
-		p := a.precedenceOf(m.Node, m.Busy, started[a.fleet.Nodes[m.Node].Domain])
-		p.queuedAt = m.queuedAt()
-		return p
+		return a.precedenceOf(m.taker(), started[a.fleet.Nodes[m.Node].Domain])
 	}
 	slices.SortFunc(members, func(x, y int) int {
 		one := &r.Members[x]
@@ -106,7 +105,7 @@ func (a *admitter) sortRequests(requests []int) {
 		if r.Kind.Urgent() {
 			return precedence{busy: r.Busy}
 		}
-		return a.precedenceOf(r.Node, r.Busy, r.DomainStarted)
+		return a.precedenceOf(r.taker(), r.DomainStarted)
 	}
 	slices.SortFunc(requests, func(x, y int) int {
 		one := &a.fleet.Requests[x]

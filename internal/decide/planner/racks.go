@@ -204,6 +204,9 @@ func (a *admitter) memberRackWait(r *Rollout, w *rackWork, ready []int) Wait {
 // requestRackWait returns why a request must wait for its rack. Even a node that needs no budget waits until the others have it.
 func (q *requestQueue) requestRackWait(r *Request) Wait {
 	w := q.rackOfRequest(r)
+	if w != nil && slices.ContainsFunc(w.members, func(i int) bool { return q.fleet.Requests[i].Handover == HandingOver }) {
+		return Wait{Reason: BudgetSpent}
+	}
 	if w == nil || w.admitted {
 		return Wait{}
 	}

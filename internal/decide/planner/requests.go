@@ -31,6 +31,10 @@ type Request struct {
 	Stalled bool
 	// Busy and HasJobs are as in Member.
 	Busy, HasJobs bool
+	// TakesTurns is true if the request leaves its slot to other nodes while it waits for jobs. Handover and LastTry are then as in Member.
+	TakesTurns bool
+	Handover   Handover
+	LastTry    Try
 	// RackCause is the same for the requests that take a rack together, and empty for others. Tried is true once they have finished one.
 	RackCause string
 	Tried     bool
@@ -181,7 +185,7 @@ func (q *requestQueue) admit(r *Request) Wait {
 	if r.Kind.Urgent() {
 		quotas = q.drainedQuotas
 	}
-	if wait := cmp.Or(r.Wait, q.checkGuards(beforeQueue, c), quotaWait(r.Quotas, quotas)); wait != (Wait{}) {
+	if wait := cmp.Or(r.Wait, q.checkGuards(beforeQueue, c), q.turnWait(r.taker(), BudgetSpent), quotaWait(r.Quotas, quotas)); wait != (Wait{}) {
 		return wait
 	}
 	if wait := q.order.apply(c, r.Busy, q.checkGuards(withSlot, c)); wait != (Wait{}) {

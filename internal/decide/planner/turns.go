@@ -1,11 +1,12 @@
 package planner
 
 import (
+	"iter"
 	"slices"
 	"time"
 )
 
-// FirstTurn is how long a member that waits for jobs keeps its slot from busy nodes that were not tried yet. Each handover wastes the
+// FirstTurn is how long work that waits for jobs keeps its slot from busy nodes that were not tried yet. Each handover wastes the
 // capacity that the cordon has freed, so it is longer than HandoverTime.
 const FirstTurn = 4 * time.Hour
 
@@ -15,60 +16,121 @@ type Try struct {
 	Began, Expires time.Time
 }
 
-// queuedAt orders the busy members. It is zero for one that was not tried, and for an idle one.
-func (m *Member) queuedAt() time.Time {
-	if !m.Busy {
-		return time.Time{}
-	}
-	return m.LastTry.Expires
-}
+// length is never too short, because an admission is renewed when a third of its time is left. It is negative for the zero Try.
+func (t Try) length() time.Duration { return t.Expires.Sub(t.Began) - AdmissionTime/3 }
 
-// queue describes the members of disruptive rollouts that have a slot, and those that wait only for one.
-type queue struct {
-	working, waiting int
-	// next is the waiting member whose turn comes first, and wait its reason. It is nil if none waits.
-	next *Member
+// place is a position in Fleet.Rollouts and in its Members, or one in Fleet.Requests.
+type place struct{ rollout, index int }
+
+// ofRequests is place.rollout for a request.
+const ofRequests = -1
+
+// taker is work that takes turns with a slot: a member of a disruptive rollout, or a request with TakesTurns.
+type taker struct {
+	place
+	node     int
+	working  bool
+	busy     bool
+	handover Handover
+	lastTry  Try
+	// wait is why it is not admitted in a Decision.
 	wait Reason
 }
 
-func queueOf(f *Fleet, d Decision) (q queue) {
-	for i := range f.Rollouts {
-		r := &f.Rollouts[i]
-		for j := 0; r.Disrupts && j < len(r.Members); j++ {
-			switch m, wait := &r.Members[j], d.Outcomes[i].Waits[j].Reason; {
-			case m.State == Working:
-				q.working++
-			case m.State == Idle && slices.Contains([]Reason{Turn, BudgetSpent, OtherDomain}, wait):
-				q.waiting++
-				if q.next == nil || m.queuedAt().Before(q.next.queuedAt()) {
-					q.next, q.wait = m, wait
+func (m *Member) taker() taker {
+	return taker{node: m.Node, working: m.State == Working, busy: m.Busy, handover: m.Handover, lastTry: m.LastTry}
+}
+
+func (r *Request) taker() taker {
+	return taker{node: r.Node, working: r.Active, busy: r.Busy, handover: r.Handover, lastTry: r.LastTry}
+}
+
+// queuedAt orders the work on busy nodes. It is zero for work that was not tried, and on an idle node.
+func (t taker) queuedAt() time.Time {
+	if !t.busy {
+		return time.Time{}
+	}
+	return t.lastTry.Expires
+}
+
+// takers yields the work that has a slot or waits for one.
+func (d Decision) takers(f *Fleet) iter.Seq[taker] {
+	return func(yield func(taker) bool) {
+		for i := range f.Requests {
+			t := f.Requests[i].taker()
+			t.place = place{ofRequests, i}
+			t.wait = d.Requests[i].Reason
+			if f.Requests[i].TakesTurns && !yield(t) {
+				return
+			}
+		}
+		for i := range f.Rollouts {
+			r := &f.Rollouts[i]
+			for j := 0; r.Disrupts && j < len(r.Members); j++ {
+				if state := r.Members[j].State; state != Idle && state != Working {
+					continue
+				}
+				t := r.Members[j].taker()
+				t.place = place{i, j}
+				t.wait = d.Outcomes[i].Waits[j].Reason
+				if !yield(t) {
+					return
 				}
 			}
+		}
+	}
+}
+
+// admitsTaker reports whether planned work that matches is admitted.
+func (d Decision) admitsTaker(f *Fleet, matches func(taker) bool) bool {
+	for i, wait := range d.Requests {
+		r := &f.Requests[i]
+		isAdmitted := !r.Active && wait == Wait{}
+		if isAdmitted && !r.Kind.Urgent() && matches(r.taker()) {
+			return true
+		}
+	}
+	return d.admits(f, func(m *Member) bool { return matches(m.taker()) })
+}
+
+func anyTaker(taker) bool { return true }
+
+// slotWaits are the reasons of work that waits only for a slot.
+var slotWaits = []Reason{Turn, BudgetSpent, OtherDomain, MaxActive}
+
+// queue describes the work that waits only for a slot.
+type queue struct {
+	// next is the work whose turn comes first. It is nil if none waits.
+	next *taker
+	// shortestTry is the shortest of the last tries. A pause can prolong the others.
+	shortestTry time.Duration
+}
+
+func queueOf(f *Fleet, d Decision) (q queue) {
+	for t := range d.takers(f) {
+		if t.working || !slices.Contains(slotWaits, t.wait) {
+			continue
+		}
+		if q.next == nil || t.lastTry.length() < q.shortestTry {
+			q.shortestTry = t.lastTry.length()
+		}
+		if q.next == nil || t.queuedAt().Before(q.next.queuedAt()) {
+			q.next = new(t)
 		}
 	}
 	return q
 }
 
-// turnEnds returns when a member that waits for jobs leaves its slot to the next. Once all were tried, a turn lasts twice as long as
-// the average one of the last round, so that jobs of any length can end. Nothing stores the number of the round.
-func (q queue) turnEnds(m *Member) time.Time {
-	turn := FirstTurn
-	if !q.next.queuedAt().IsZero() {
-		round := m.Picked.Sub(q.next.LastTry.Began)
-		turn = max(turn, 2*round/time.Duration(q.waiting)*time.Duration(q.working))
-	}
-	return m.Picked.Add(turn)
-}
-
-// turnsOver returns those of the members whose turn has ended, and sets d.Due for the others.
-func (q queue) turnsOver(f *Fleet, members []memberIndex, d *Decision) (over []memberIndex) {
+// turnsOver returns the work whose turn has ended, and sets d.Due for the rest. Once all were tried, a turn lasts twice as long as
+// those of the last round, so that jobs of any length can end. Nothing stores the number of the round.
+func (q queue) turnsOver(f *Fleet, work []taker, d *Decision) (over []taker) {
 	if q.next == nil {
 		return nil
 	}
-	for _, at := range members {
-		switch ends := q.turnEnds(&f.Rollouts[at.rollout].Members[at.member]); {
+	for _, t := range work {
+		switch ends := t.lastTry.Began.Add(max(FirstTurn, 2*q.shortestTry)); {
 		case !f.Now.Before(ends):
-			over = append(over, at)
+			over = append(over, t)
 		case d.Due.IsZero() || ends.Before(d.Due):
 			d.Due = ends
 		}
@@ -76,18 +138,26 @@ func (q queue) turnsOver(f *Fleet, members []memberIndex, d *Decision) (over []m
 	return over
 }
 
-// admitInTurn keeps a busy member from taking a slot again before the members of another rollout or domain have had their turn.
+// admitInTurn keeps work on a busy node from taking a slot again before that of another rollout, request or domain has had its turn.
 func admitInTurn(f Fleet) Decision {
 	d := admitIdleFirst(f, nil)
-	if !d.admits(&f, func(m *Member) bool { return !m.queuedAt().IsZero() }) {
+	if !d.admitsTaker(&f, func(t taker) bool { return !t.queuedAt().IsZero() }) {
 		return d
 	}
-	q := queueOf(&f, d)
-	if q.next == nil || !d.admits(&f, func(m *Member) bool { return m.queuedAt().After(q.next.queuedAt()) }) {
+	next := queueOf(&f, d).next
+	if next == nil || !d.admitsTaker(&f, func(t taker) bool { return t.queuedAt().After(next.queuedAt()) }) {
 		return d
 	}
-	if fair := admitIdleFirst(f, new(q.next.queuedAt())); q.wait == OtherDomain || fair.admits(&f, anyMember) {
+	if fair := admitIdleFirst(f, new(next.queuedAt())); next.wait == OtherDomain || fair.admitsTaker(&f, anyTaker) {
 		return fair
 	}
 	return d
+}
+
+// turnWait returns a wait for work that was tried later than admitInTurn allows, and otherwise the zero Wait.
+func (a *admitter) turnWait(t taker, reason Reason) Wait {
+	if a.triedBy != nil && t.queuedAt().After(*a.triedBy) {
+		return Wait{Reason: reason}
+	}
+	return Wait{}
 }

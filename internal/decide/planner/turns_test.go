@@ -25,7 +25,7 @@ func TestBusyNodesTakeTurns(t *testing.T) {
 			f := newFleet(4, newRollout("r", 1, 4, 1))
 			members := f.Rollouts[0].Members
 			tryAt := func(began, ended time.Duration) planner.Try {
-				return planner.Try{Began: epoch.Add(began * time.Hour), Expires: epoch.Add((ended + 1) * time.Hour)}
+				return planner.Try{Began: epoch.Add(began * time.Hour), Expires: epoch.Add(ended*time.Hour + planner.AdmissionTime/3)}
 			}
 			for i, began := range c.tried {
 				members[i].Busy = true

@@ -1,15 +1,22 @@
 package view
 
 import (
+	"time"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 )
 
+func (c *Cluster) allowsHandovers() bool {
+	return c.Snapshot.Disruption != nil && c.Snapshot.Disruption.SoundNodesOnly
+}
+
 // addHandovers sets Member.Handover in the result of Rollout. A wait with a timeout keeps its slot, because another admission
 // would start that timeout again.
 func (c *Cluster) addHandovers(w *NodeWright, r *planner.Rollout) {
-	policy := c.Snapshot.Disruption
-	if policy == nil || !policy.SoundNodesOnly || barrier(w.Object.Spec.PodNonInterruptConfig).Timeout > 0 {
+	if !c.allowsHandovers() || barrier(w.Object.Spec.PodNonInterruptConfig).Timeout > 0 {
 		return
 	}
 	for i := range r.Members {
@@ -21,13 +28,38 @@ func (c *Cluster) addHandovers(w *NodeWright, r *planner.Rollout) {
 
 func (c *Cluster) handoverOf(nodeWright string, m *planner.Member) planner.Handover {
 	node := c.Nodes[m.Node]
-	parking := c.Parked[node.Name]
-	waitsForJobs := m.State == planner.Working && parking.State == planner.ParkedForPods && parking.Yields
+	isWithdrawn := m.State == planner.Idle && !m.Unverified
+	hasCordon := nodemeta.Cordoned(node, nodeWright) && nodemeta.CordonedForWork(node)
 	switch {
-	case waitsForJobs && !c.before(m.Picked.Add(planner.HandoverTime)):
+	case m.State == planner.Working && c.isHandoverDue(node.Name, m.Picked):
 		return planner.HandoverDue
-	case m.State == planner.Idle && !m.Unverified && nodemeta.Cordoned(node, nodeWright) && nodemeta.CordonedForWork(node):
+	case isWithdrawn && hasCordon:
 		return planner.HandingOver
 	}
 	return planner.NoHandover
+}
+
+// addTurns lets a request take turns with other nodes, if it is one of many.
+func (c *Cluster) addTurns(r *planner.Request, m *fettlev1alpha1.Maintenance) {
+	r.TakesTurns = c.allowsHandovers() && maintenance.TakesTurns(m)
+	if !r.TakesTurns || m.Status.Admission == nil {
+		return
+	}
+	r.LastTry = planner.Try{Began: m.Status.Admission.Picked.Time, Expires: m.Status.Admission.NotAfter.Time}
+	switch {
+	case m.Active():
+		r.LastTry.Expires = c.Now.Add(planner.AdmissionTime) // the status does not renew it
+		if c.isHandoverDue(m.Spec.NodeName, r.LastTry.Began) {
+			r.Handover = planner.HandoverDue
+		}
+	case r.Active && nodemeta.CordonedFor(c.Nodes[r.Node], m.Name):
+		r.Handover = planner.HandingOver
+	}
+}
+
+// isHandoverDue reports whether the work on a node has done nothing but wait for jobs for planner.HandoverTime.
+func (c *Cluster) isHandoverDue(node string, admitted time.Time) bool {
+	parking := c.Parked[node]
+	waitsForJobs := parking.State == planner.ParkedForPods && parking.Yields
+	return waitsForJobs && !c.before(admitted.Add(planner.HandoverTime))
 }

@@ -162,6 +162,7 @@ func (c *Cluster) orderRequests(f *planner.Fleet, state repair.Fleet, requests [
 		if at := started[f.Nodes[r.Node].Domain]; at.After(r.Created.Add(-repair.CreationSpread)) {
 			r.DomainStarted = at
 		}
+		c.addTurns(r, m)
 		if r.Active {
 			continue
 		}
