@@ -82,11 +82,11 @@ func TestFleetRepairsAllNodesAfterACureAlthoughTheirJobsHang(t *testing.T) {
 func TestFleetReturnsTheNodesOnWhichAJobHasLeftAnXid(t *testing.T) {
 	t.Parallel()
 	tier.Integration(t)
-	spreadXids := func(g *gpuFleet, d time.Duration, schedule func(open []int) int) {
+	spreadXids := func(g *gpuFleet, d, runs time.Duration, schedule func(open []int) int) {
 		for end := time.Now().Add(d); time.Now().Before(end); {
 			i := schedule(g.open().list())
 			g.startJobs(i)
-			g.after(2 * time.Minute)
+			g.after(runs)
 			g.failUntilReboot(rebootXid, i)
 			g.after(10 * time.Second)
 			g.endJobs(i)
@@ -94,14 +94,16 @@ func TestFleetReturnsTheNodesOnWhichAJobHasLeftAnXid(t *testing.T) {
 		}
 		g.after(3*time.Hour, g.closed().atMost(2))
 	}
-	fleetSetup{gpuNodes: 32}.runAs(t, "on the first open node", func(g *gpuFleet) {
-		spreadXids(g, 90*time.Minute, func(open []int) int { return open[0] })
-	})
+	for _, runs := range []time.Duration{2 * time.Minute, 10 * time.Minute} {
+		fleetSetup{gpuNodes: 32}.runAs(t, "on the first open node after "+runs.String(), func(g *gpuFleet) {
+			spreadXids(g, 70*time.Minute+10*runs, runs, func(open []int) int { return open[0] })
+		})
+	}
 	t.Run("on any open node for four hours", func(t *testing.T) {
 		tier.Full(t)
 		fleetSetup{gpuNodes: 32}.run(t, func(g *gpuFleet) {
 			r := rand.New(rand.NewPCG(1, 2))
-			spreadXids(g, 4*time.Hour, func(open []int) int { return open[r.IntN(len(open))] })
+			spreadXids(g, 4*time.Hour, 2*time.Minute, func(open []int) int { return open[r.IntN(len(open))] })
 		})
 	})
 }
@@ -109,7 +111,14 @@ func TestFleetReturnsTheNodesOnWhichAJobHasLeftAnXid(t *testing.T) {
 func TestFleetQuarantinesThreeNodesWhoseXidKeepsReturning(t *testing.T) {
 	t.Parallel()
 	tier.Integration(t)
-	fleetSetup{gpuNodes: 32}.run(t, func(g *gpuFleet) {
+	fleetSetup{gpuNodes: 16}.runAs(t, "after each probation", func(g *gpuFleet) {
+		for range 4 {
+			g.failUntilReboot(rebootXid, 0, 1, 2)
+			time.Sleep(26 * time.Hour)
+		}
+		g.after(0, g.safeToSwitchOff().are(0, 1, 2), g.hasBooted(2, 3))
+	})
+	fleetSetup{gpuNodes: 32}.runAs(t, "at once", func(g *gpuFleet) {
 		for range 6 {
 			g.failUntilReboot(rebootXid, slices.DeleteFunc(g.open().list(), func(i int) bool { return i > 2 })...)
 			g.after(20 * time.Minute)
@@ -204,6 +213,18 @@ func TestRolloutLeavesAFaultyNodeToItsRepair(t *testing.T) {
 		g.rollOutDriver("1.0.1")
 		g.within(time.Hour, g.updatedTo("1.0.1").number(4), g.closed().none())
 	})
+	fleetSetup{gpuNodes: 4}.runAs(t, "it also has the fault of a storm", func(g *gpuFleet) {
+		g.patch("repairpolicy/default", "{mode: Approve}")
+		g.liftBudget()
+		wornDisk := fleet.Failure("nvme-health", "NVMeCriticalWarning")
+		g.fail(wornDisk, 1, 2)
+		g.after(time.Hour)
+		g.fail(wornDisk, 0)
+		g.fail(failedFan, 0)
+		g.after(time.Minute)
+		g.rollOutDriver("1.0.0")
+		g.after(time.Hour, g.updatedTo("1.0.0").are(3))
+	})
 	fleetSetup{gpuNodes: 4}.runAs(t, "the repair was cancelled", func(g *gpuFleet) {
 		g.patch("repairpolicy/default", "{mode: Approve}")
 		g.failUntilReboot(pendingRemap, 0)
@@ -255,6 +276,14 @@ func TestRolloutEndsInAFleetThatIsNeverIdle(t *testing.T) {
 		g.rollOutDriver("1.0.0")
 		g.stayBusy([]int{0}, 2*time.Hour, 24*time.Hour, g.rebooted().are(2, 3, 4, 5))
 	})
+	fleetSetup{gpuNodes: 4}.runAs(t, "a freeze between two rounds", func(g *gpuFleet) {
+		g.startJobs(g.all()...)
+		g.rollOutDriver("1.0.0")
+		g.after(14 * time.Hour)
+		g.freeze(72 * time.Hour)
+		time.Sleep(72 * time.Hour)
+		g.stayBusy([]int{0, 1}, 6*time.Hour, 60*time.Hour, g.rebooted().are(2, 3))
+	})
 	fleetSetup{gpuNodes: 4}.runAs(t, "a second NodeWright", func(g *gpuFleet) {
 		g.startJobs(g.all()...)
 		g.rollOutDriver("1.0.0")
@@ -272,5 +301,43 @@ func TestRolloutEndsInAFleetThatIsNeverIdle(t *testing.T) {
 		g.startJobs(g.all()...)
 		g.rollOutDriverWith("deploymentPolicy: pairs")
 		g.stayBusy([]int{0, 1}, 2*time.Hour, 12*time.Hour, g.rebooted().are(2, 3))
+	})
+}
+
+func TestRequestsEndInAFleetThatIsNeverIdle(t *testing.T) {
+	t.Parallel()
+	tier.Integration(t)
+	fleetSetup{gpuNodes: 4}.runAs(t, "one job of weeks", func(g *gpuFleet) {
+		g.startJobs(g.all()...)
+		g.requestBulkReboot()
+		g.stayBusy([]int{0}, 6*time.Hour, 60*time.Hour, g.rebooted().are(1, 2, 3))
+		time.Sleep(7 * 24 * time.Hour)
+		g.endJobs(0)
+		g.within(time.Hour, g.rebooted().number(4), g.mostDownAtOnce(1))
+	})
+	fleetSetup{gpuNodes: 4}.runAs(t, "a node becomes idle", func(g *gpuFleet) {
+		g.startJobs(g.all()...)
+		g.requestBulkReboot()
+		g.after(30*time.Minute, g.cordons().are(0))
+		g.endJobs(3)
+		g.within(time.Hour, g.rebooted().are(3), g.evicted().none())
+	})
+	fleetSetup{gpuNodes: 6, nodesPerRack: 2}.runAs(t, "racks", func(g *gpuFleet) {
+		g.startJobs(g.all()...)
+		g.requestBulkReboot()
+		g.stayBusy([]int{0}, 2*time.Hour, 24*time.Hour, g.rebooted().are(2, 3, 4, 5))
+	})
+	fleetSetup{gpuNodes: 4}.runAs(t, "beside a rollout", func(g *gpuFleet) {
+		g.startJobs(g.all()...)
+		g.requestBulkReboot()
+		g.rollOutDriver("1.0.0")
+		g.stayBusy([]int{0}, 2*time.Hour, 48*time.Hour, g.updatedTo("1.0.0").are(1, 2, 3))
+	})
+	fleetSetup{gpuNodes: 4}.runAs(t, "a request for one node keeps its slot", func(g *gpuFleet) {
+		g.startJobs(g.all()...)
+		g.request(g.Name(0), "[{reboot: {}}]")
+		g.after(time.Minute)
+		g.rollOutDriver("1.0.0")
+		g.after(5*time.Hour, g.cordons().are(0))
 	})
 }

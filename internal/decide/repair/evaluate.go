@@ -7,6 +7,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/eviction"
@@ -85,8 +86,8 @@ type Result struct {
 	storms []*storm
 	// matched has the faults of each urgent rule on each node.
 	matched map[ruleOnNode][]*occurrence
-	// claimed has, by node name, a rule that matches a fault of its hardware.
-	claimed map[string]int
+	// claims is indexed by node name.
+	claims map[string][]claim
 }
 
 // IsDryRun reports whether a policy creates no repairs.
@@ -98,7 +99,7 @@ func IsDryRun(p *fettlev1alpha1.RepairPolicy) bool {
 func Evaluate(policy *fettlev1alpha1.RepairPolicy, f Fleet) *Result {
 	e := &evaluation{Fleet: f, occurrences: map[harm.Fault][]*occurrence{}, rackOf: map[string]string{}, rackSizes: map[string]int{}, Result: &Result{
 		Deferred: map[string]time.Time{}, policy: policy, selects: Selector(&policy.Spec),
-		rates: map[rate]*planner.Quota{}, matched: map[ruleOnNode][]*occurrence{}, claimed: map[string]int{},
+		rates: map[rate]*planner.Quota{}, matched: map[ruleOnNode][]*occurrence{}, claims: map[string][]claim{},
 		pools: map[bool]pool{false: {closed: spread.Tally{}}, true: {closed: spread.Tally{}}},
 	}}
 	e.Status = fettlev1alpha1.RepairPolicyStatus{ObservedGeneration: policy.Generation}
@@ -127,6 +128,8 @@ func Evaluate(policy *fettlev1alpha1.RepairPolicy, f Fleet) *Result {
 
 // evaluation is one call to Evaluate.
 type evaluation struct {
+	// nodesOfIncident is the cache of hasMovedOn.
+	nodesOfIncident map[harm.Onset]sets.Set[string]
 	Fleet
 	*Result
 	// invalid is true if the spec has errors.

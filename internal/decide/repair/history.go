@@ -37,7 +37,7 @@ func (e *evaluation) readHistory(c *candidate) {
 		if ofRule && hasWorked(m) {
 			c.cure = m
 		}
-		if countsForNode(m) && e.isWithin(m.Status.StartTime, e.limits.Within) {
+		if e.countsForNode(m) && e.isWithin(m.Status.StartTime, e.limits.Within) {
 			c.repairs++
 		}
 	}
@@ -59,14 +59,14 @@ func resetsHistory(m *fettlev1alpha1.Maintenance) bool {
 
 // countsForNode reports whether a repair that has started counts against limits.perNode. One whose fault ended by itself does,
 // because a fault that keeps returning drains the node each time.
-func countsForNode(m *fettlev1alpha1.Maintenance) bool {
+func (e *evaluation) countsForNode(m *fettlev1alpha1.Maintenance) bool {
 	if m.Status.Reason == maintenance.DrainTimedOut { // the repair that continues it counts
 		return false
 	}
 	if m.Status.ReleaseReason == fettlev1alpha1.ReleasedSilenced {
 		return false
 	}
-	if maintenance.HasSharedCause(m) { // the fault was not the node's own
+	if maintenance.HasSharedCause(m) && (!succeeded(m) || e.hasMovedOn(IncidentOf(m))) { // the fault was not the node's own
 		return false
 	}
 	calledOff := m.Status.Phase == fettlev1alpha1.MaintenanceCancelled && !maintenance.Acted(m)

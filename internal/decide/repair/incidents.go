@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"k8s.io/apimachinery/pkg/util/sets"
+
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/harm"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
@@ -60,6 +62,21 @@ func (in *incident) explainsRelapse(now time.Time, probation time.Duration) bool
 	return len(nodes) > spread.Few
 }
 
+// hasMovedOn reports whether an incident has had repairs on more than its first few nodes.
+func (e *evaluation) hasMovedOn(in harm.Onset) bool {
+	if e.nodesOfIncident == nil {
+		e.nodesOfIncident = map[harm.Onset]sets.Set[string]{}
+		for _, m := range e.owned {
+			mark := IncidentOf(m)
+			if e.nodesOfIncident[mark] == nil {
+				e.nodesOfIncident[mark] = sets.New[string]()
+			}
+			e.nodesOfIncident[mark].Insert(m.Spec.NodeName)
+		}
+	}
+	return e.nodesOfIncident[in].Len() > spread.Few
+}
+
 func (in *incident) wait() planner.Wait {
 	reason := planner.SharedCause
 	then := "one of them is tried first"
@@ -80,12 +97,15 @@ func (in *incident) wait() planner.Wait {
 // detectIncidents finds the incidents of a fault since the last resume. Their repairs are marked with the incident's beginning, because
 // a reboot gives the fault a new one.
 func (e *evaluation) detectIncidents(fault harm.Fault) {
-	all := slices.DeleteFunc(slices.Clone(e.occurrences[fault]), func(o *occurrence) bool { return !e.isAfterResume(o.Since) })
+	all := slices.DeleteFunc(slices.Clone(e.occurrences[fault]), func(o *occurrence) bool {
+		wasTakenOut := !o.hasEnded() && !e.counts(o)
+		return wasTakenOut || !e.isAfterResume(o.Since)
+	})
 	began := make([]time.Time, len(all))
 	for i, o := range all {
 		began[i] = cmp.Or(e.knownIncident(o), o.fabricFault)
 	}
-	for _, b := range spread.Bursts(all, e.limits.SharedCause, (*occurrence).onset) {
+	for _, b := range spread.Incidents(fault.Reason, all, e.limits.SharedCause, (*occurrence).onset) {
 		first := all[b.First].Since
 		for _, known := range began[b.First:b.End] {
 			if !known.IsZero() && known.Before(first) {

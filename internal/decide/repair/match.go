@@ -6,7 +6,6 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
-	"github.com/fettle-dev/fettle/internal/reasons/builtin"
 )
 
 // match counts the selected nodes and those that each rule matches. It returns the nodes that need a repair, sorted by name.
@@ -59,7 +58,7 @@ func (e *evaluation) matchNode(n *Node) faultyNode {
 		if len(found) == 0 {
 			continue
 		}
-		e.claim(n, r, found)
+		e.addClaims(n, r, found)
 		if *into == nil {
 			*into = make([]*maintenance.Fault, len(rules))
 		}
@@ -85,24 +84,6 @@ func (e *evaluation) isOtherWork(busy *fettlev1alpha1.Maintenance, rule *fettlev
 		return false
 	}
 	return busy.Quarantines() || !e.isRepairOf(busy, rule)
-}
-
-// claim records the first rule that matches a fault of a node's hardware, so that rollouts leave the node to it.
-func (e *evaluation) claim(n *Node, rule int, faults []maintenance.Fault) {
-	if _, claimed := e.claimed[n.Node.Name]; claimed {
-		return
-	}
-	if !e.rule(rule).WhenIdle && isOfHardware(n, faults) {
-		e.claimed[n.Node.Name] = rule
-	}
-}
-
-// isOfHardware reports whether any of a node's faults is one of its hardware.
-func isOfHardware(n *Node, faults []maintenance.Fault) bool {
-	return slices.ContainsFunc(n.Checks, func(c fettlev1alpha1.HostCheck) bool {
-		matches := func(f maintenance.Fault) bool { return standsFor(&f, c.Check) }
-		return builtin.ClassOf(c).OfHardware() && slices.ContainsFunc(faults, matches)
-	})
 }
 
 // matchBesideService returns the faults of a rule, apart from one whose jobs the repair of another rule lets finish.

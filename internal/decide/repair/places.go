@@ -19,6 +19,9 @@ import (
 // deletedNodesCount is how long a quarantined node counts as out of service after its deletion.
 const deletedNodesCount = 24 * time.Hour
 
+// taintTime is how long the taint of a new fault may take to show on its Node.
+const taintTime = 5 * time.Second
+
 // chooseNodes spares the members of a storm beyond its places. Without any place, its deleted nodes have used them up.
 func (e *evaluation) chooseNodes(s *storm, places int) {
 	claims := e.sortByClaim(s.members)
@@ -40,7 +43,18 @@ func (e *evaluation) chooseNodes(s *storm, places int) {
 		o.spared = !mayClose || places <= 0
 		e.reportStormOn(o.rule)
 		e.useSpare(s, o)
+		o.awaitsTaints = state == spread.Open && e.awaitsTaints(o)
 	}
+}
+
+// awaitsTaints reports whether a fault is so new that the taints may have given its place to another node. A cordon would then close
+// one node too many.
+func (e *evaluation) awaitsTaints(o *occurrence) bool {
+	if e.Now.Sub(o.Since).Abs() >= taintTime {
+		return false
+	}
+	e.dueAt(o.Since.Add(taintTime))
+	return true
 }
 
 // sortByClaim sorts the members of a storm in the order in which they get its places.

@@ -83,15 +83,6 @@ func describeNode(node *planner.Node, n *Node, history []*fettlev1alpha1.Mainten
 	}
 }
 
-// ruleFor returns planner.Node.NeedsRepair. The node of a storm is probably sound, and a rollout may be the fix.
-func (r *Result) ruleFor(node string) string {
-	rule, claimed := r.claimed[node]
-	if !claimed || IsDryRun(r.policy) || r.isStormOrPaused(rule, r.occurrenceOf(rule, node)) {
-		return ""
-	}
-	return r.policy.Name + "/" + r.policy.Spec.Rules[rule].Name
-}
-
 // requestBuilder is one call to AddRequests.
 type requestBuilder struct {
 	Fleet

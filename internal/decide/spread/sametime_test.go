@@ -38,3 +38,26 @@ func TestWearIsNoIncident(t *testing.T) {
 		}
 	}
 }
+
+func TestTrailOfAJobIsAnIncident(t *testing.T) {
+	for name, c := range map[string]struct {
+		// nodes has a letter for each fault. They are 15 minutes apart.
+		reason, nodes string
+		want          bool
+	}{
+		"two returns and four nodes":     {"XidResetRequired", "ababcd", true},
+		"one return":                     {"XidResetRequired", "abacde", false},
+		"three nodes":                    {"XidResetRequired", "abcabc", false},
+		"a fault that no reboot ends":    {"FanFailed", "ababcd", false},
+		"the fourth node comes too late": {"XidResetRequired", "abcaaaaaaaaad", false},
+	} {
+		var faults []int
+		for i := range c.nodes {
+			faults = append(faults, i)
+		}
+		found := Incidents(c.reason, faults, Few, func(i int) (string, time.Time) { return c.nodes[i : i+1], time.Unix(int64(i)*900, 0) })
+		if got := len(found) > 0; got != c.want {
+			t.Errorf("%s: got %t, want %t", name, got, c.want)
+		}
+	}
+}
