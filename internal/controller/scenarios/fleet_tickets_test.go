@@ -192,3 +192,42 @@ func TestFleetStatusNamesTheBudgetThatKeepsAPod(t *testing.T) {
 		g.after(10*time.Minute, g.statusHas("JobsNotEvicted", "PodDisruptionBudget", "!storm", "!incident", "!kubectl drain"))
 	})
 }
+
+func TestFleetKeepsTheTicketOfANodeThatIsHeldForTheTechnician(t *testing.T) {
+	t.Parallel()
+	tier.Integration(t)
+	fleetSetup{gpuNodes: 8}.run(t, func(g *gpuFleet) {
+		g.patch("repairpolicy/default", "{mode: Approve}")
+		g.fail(lostGPU, 0)
+		g.after(time.Hour, g.tickets().are(0))
+		g.request(g.Name(0), "[{hold: {}}]")
+		g.within(10*time.Minute, g.safeToSwitchOff().are(0))
+		g.patch("repairpolicy/default", "{mode: Automatic}")
+		g.after(time.Hour, g.safeToSwitchOff().are(0), g.rebooted().none())
+	})
+}
+
+func TestFleetStatusNamesALastingFaultBesideARepairThatWaits(t *testing.T) {
+	t.Parallel()
+	tier.Integration(t)
+	fleetSetup{gpuNodes: 8}.run(t, func(g *gpuFleet) {
+		g.startJobs(0)
+		g.failUntilReboot(pendingRemap, 0)
+		g.after(time.Hour)
+		g.fail(fleet.Failure("gpu-fabric", "FabricManagerDown"), 0)
+		g.after(time.Hour, g.tickets().are(0), g.statusHas("FabricManagerDown", "kubectl fettle ticket "+g.Name(0)))
+	})
+}
+
+func TestFleetFindsNoIncidentOnTheNodesThatAPersonHasTakenOut(t *testing.T) {
+	t.Parallel()
+	tier.Integration(t)
+	fleetSetup{gpuNodes: 16}.run(t, func(g *gpuFleet) {
+		g.setCordon(0, true)
+		g.setCordon(1, true)
+		g.after(10 * time.Minute)
+		g.startJobs(2)
+		g.fail(fatalXid, 0, 1, 2)
+		g.within(15*time.Minute, g.evicted().are(2))
+	})
+}

@@ -10,6 +10,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/spread"
 	"github.com/fettle-dev/fettle/internal/decide/view"
+	"github.com/fettle-dev/fettle/internal/reasons/builtin"
 )
 
 // Group names the tickets that belong in one notification: those of a Rack, of a storm, of an incident, or of the nodes that died in
@@ -41,7 +42,11 @@ func (f Fleet) joinShared(all []Ticket, health map[string]maintenance.Health, no
 		return
 	}
 	for fault, tickets := range byFault {
-		joinIncidents(tickets, onsetsOf(fault, health))
+		onsets := onsetsOf(fault, health)
+		joinIncidents(tickets, onsets)
+		if builtin.Reason(fault.Reason).WithholdsGPUs && isStormOfGPUs(len(onsets), health) { // it closes no node, so Storms omits it
+			share(tickets, onsets[0].began)
+		}
 	}
 	cluster := view.Cluster{Now: now, Snapshot: &view.Snapshot{}}
 	for i := range f.Nodes {
@@ -51,6 +56,16 @@ func (f Fleet) joinShared(all []Ticket, health map[string]maintenance.Health, no
 	for _, storm := range cluster.Storms(host, func(node string) []*fettlev1alpha1.Maintenance { return f.History[node] }) {
 		share(slices.DeleteFunc(slices.Clone(byFault[storm.Fault]), func(t *Ticket) bool { return !t.isInPool(storm.GPUPool) }), storm.First())
 	}
+}
+
+func isStormOfGPUs(nodes int, health map[string]maintenance.Health) bool {
+	pool := 0
+	for _, h := range health {
+		if spread.InGPUPool(h.Node, h.Host) {
+			pool++
+		}
+	}
+	return spread.Tally{"": nodes}.IsStorm(pool)
 }
 
 func (t *Ticket) isInPool(gpus bool) bool {

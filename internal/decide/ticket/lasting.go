@@ -8,7 +8,6 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
-	"github.com/fettle-dev/fettle/internal/decide/repair"
 	"github.com/fettle-dev/fettle/internal/decide/view"
 	"github.com/fettle-dev/fettle/internal/reasons"
 	"github.com/fettle-dev/fettle/internal/reasons/builtin"
@@ -28,7 +27,7 @@ func Lasting(h maintenance.Health, history []*fettlev1alpha1.Maintenance, now ti
 		if now.Before(due) || !needsPerson(h, c) || view.WasTakenOut(h.Node, history, due, now) {
 			continue
 		}
-		if !slices.ContainsFunc(history, func(m *fettlev1alpha1.Maintenance) bool { return isAbout(m, h, c) && proceeds(m, now) }) {
+		if !slices.ContainsFunc(history, func(m *fettlev1alpha1.Maintenance) bool { return isAbout(m, h, c) && proceeds(m, history, now) }) {
 			faults = append(faults, c)
 		}
 	}
@@ -70,17 +69,32 @@ var (
 )
 
 // proceeds reports whether an unfinished repair runs, or waits only for a slot or for jobs.
-func proceeds(m *fettlev1alpha1.Maintenance, now time.Time) bool {
-	reason := planner.Reason(cmp.Or(m.Status.WaitingFor, &fettlev1alpha1.WaitingFor{}).Reason)
-	switch {
+func proceeds(m *fettlev1alpha1.Maintenance, history []*fettlev1alpha1.Maintenance, now time.Time) bool {
+	switch reason := waitOf(m); {
+	case reason == planner.SharedCause && maintenance.FinishesJobs(m): // its trial waits for jobs too
+		return now.Sub(m.CreationTimestamp.Time) < LongWait
 	case reason.KeepsJobs(): // the job of a broken node may hang
 		return false
 	case m.Active():
 		return !slices.Contains(stops, reason)
-	case reason == planner.NonInterruptPodsRunning: // a node that stays open may never become idle
-		return !m.Spec.WhenIdle || now.Sub(m.CreationTimestamp.Time) < LongWait
-	case reason == planner.MaxPerHour: // the repairs of an incident have that limit only without a cure
-		return repair.IncidentOf(m).Since.IsZero()
+	case slices.ContainsFunc(history, isActiveHold):
+		return false
+	case reason == planner.MaxPerHour && maintenance.HasSharedCause(m): // an incident has that limit only without a cure
+		return false
+	case m.Spec.WhenIdle && now.Sub(m.CreationTimestamp.Time) >= LongWait: // an open node may never be idle while a slot is free
+		return false
 	}
-	return reason == "" || slices.Contains(slotWaits, reason)
+	return AwaitsSlotOrJobs(m)
 }
+
+// AwaitsSlotOrJobs reports whether a waiting repair starts without a person.
+func AwaitsSlotOrJobs(m *fettlev1alpha1.Maintenance) bool {
+	reason := waitOf(m)
+	return reason == "" || reason == planner.NonInterruptPodsRunning || slices.Contains(slotWaits, reason)
+}
+
+func waitOf(m *fettlev1alpha1.Maintenance) planner.Reason {
+	return planner.Reason(cmp.Or(m.Status.WaitingFor, &fettlev1alpha1.WaitingFor{}).Reason)
+}
+
+func isActiveHold(m *fettlev1alpha1.Maintenance) bool { return m.Active() && maintenance.Holds(m) }

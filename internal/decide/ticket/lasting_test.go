@@ -22,7 +22,7 @@ const (
 	wornGPU    = "{check: gpu-memory, reason: RowRemapFailed, status: fatal, class: Broken}"
 	notDriven  = "{check: gpu-driver, reason: GPUNotDriven, status: fatal, class: NotHardware, condition: fettle.dev/GPUReady}"
 	noFabric   = "{check: gpu-fabric, reason: FabricManagerDown, status: fatal, class: Broken}"
-	noPlugin   = "{check: gpu-device-plugin, reason: DevicePluginDown, status: degraded, class: NotHardware}"
+	noPlugin   = "{check: gpu-device-plugin, reason: DevicePluginDown, status: degraded, class: ForInformation}"
 	noSandbox  = "{check: pod-sandboxes, reason: PodsCannotStart, status: fatal, class: NotHardware}"
 	invalidCNI = "{check: cni-config, reason: CNIConfigInvalid, status: fatal, class: NotHardware, condition: fettle.dev/NetworkReady}"
 	hotGPU     = "{check: gpu-temperature, reason: GPUTooHot, status: degraded, class: ForInformation}"
@@ -36,10 +36,11 @@ const (
 
 // Parts of a Maintenance.
 const (
-	repairsGPU   = `{metadata: {creationTimestamp: "2026-01-01T11:30:00Z"}, spec: {urgency: Urgent, repair: {when: [{reasons: [GPULost]}]}, steps: [{reboot: {}}]}}`
-	finishesJobs = "spec: {repair: {finishJobs: true, when: [{reasons: [ECCErrors]}]}}"
-	started      = `status: {phase: Working, startTime: "2026-01-01T11:40:00Z", admission: {}}`
-	inIncident   = `metadata: {annotations: {fettle.dev/shared-cause: '{"reason":"GPULost","since":"2026-01-01T11:30:00Z"}'}}`
+	repairsGPU             = `{metadata: {creationTimestamp: "2026-01-01T11:30:00Z"}, spec: {urgency: Urgent, repair: {when: [{reasons: [GPULost]}]}, steps: [{reboot: {}}]}}`
+	finishesJobs           = "spec: {repair: {finishJobs: true, when: [{reasons: [ECCErrors]}]}}"
+	started                = `status: {phase: Working, startTime: "2026-01-01T11:40:00Z", admission: {}}`
+	whenIdleSinceYesterday = `{metadata: {creationTimestamp: "2025-12-31T12:00:00Z"}, spec: {whenIdle: true}}`
+	inIncident             = `metadata: {annotations: {fettle.dev/shared-cause: '{"reason":"GPULost","since":"2026-01-01T11:30:00Z"}'}}`
 )
 
 func waitsFor(reason string) string { return "status: {waitingFor: {reason: " + reason + "}}" }
@@ -81,29 +82,32 @@ func TestLastingFault(t *testing.T) {
 		node, repair parts
 		want         bool
 	}{
-		"broken hardware":                   {check: lostGPU, want: true},
-		"a fault of 29 minutes":             {check: lostGPU, young: true},
-		"hardware that needs service":       {check: failedFan, want: true},
-		"a node that cannot run pods":       {check: noSandbox, want: true},
-		"information":                       {check: hotGPU, node: parts{offersGPUs}},
-		"a network plugin":                  {check: invalidCNI, node: parts{offersGPUs}},
-		"the driver of a GPU node":          {check: notDriven, node: parts{withdrewGPUs}, want: true},
-		"the driver of a new node":          {check: notDriven},
-		"the fabric of a GPU node":          {check: noFabric, node: parts{offersGPUs}, want: true},
-		"the fabric of a new node":          {check: noFabric},
-		"a device plugin that has stopped":  {check: noPlugin, node: parts{withdrewGPUs}, want: true},
-		"cordoned before the ticket":        {check: lostGPU, node: parts{cordonedAt("11:00")}},
-		"cordoned after the ticket":         {check: lostGPU, node: parts{cordonedAt("11:59")}, want: true},
-		"its repair runs":                   {check: lostGPU, repair: parts{repairsGPU, started}},
-		"its repair is paused after a step": {check: lostGPU, repair: parts{repairsGPU, started, waitsFor("PolicyPaused")}, want: true},
-		"its repair waits for a slot":       {check: lostGPU, repair: parts{repairsGPU, waitsFor("MaxPerHour")}},
-		"its repair waits for jobs":         {check: lostGPU, repair: parts{repairsGPU, waitsFor("NonInterruptPodsRunning")}},
-		"its repair waits for approval":     {check: lostGPU, repair: parts{repairsGPU, waitsFor("Approval")}, want: true},
-		"a storm keeps its jobs":            {check: lostGPU, repair: parts{repairsGPU, waitsFor("Storm")}, want: true},
-		"an incident has no cure":           {check: lostGPU, repair: parts{repairsGPU, inIncident, waitsFor("MaxPerHour")}, want: true},
-		"an incident has a cure":            {check: lostGPU, repair: parts{repairsGPU, inIncident, waitsFor("MaxActive")}},
-		"another form of the fault":         {check: notDriven, node: parts{offersGPUs}, repair: parts{repairsGPU, waitsFor("MaxActive")}},
-		"a service repair waits for weeks":  {check: lostGPU, repair: parts{repairsGPU, finishesJobs, waitsFor("NonInterruptPodsRunning")}, want: true},
+		"broken hardware":                     {check: lostGPU, want: true},
+		"a fault of 29 minutes":               {check: lostGPU, young: true},
+		"hardware that needs service":         {check: failedFan, want: true},
+		"a node that cannot run pods":         {check: noSandbox, want: true},
+		"information":                         {check: hotGPU, node: parts{offersGPUs}},
+		"a network plugin":                    {check: invalidCNI, node: parts{offersGPUs}},
+		"the driver of a GPU node":            {check: notDriven, node: parts{withdrewGPUs}, want: true},
+		"the driver of a new node":            {check: notDriven},
+		"the fabric of a GPU node":            {check: noFabric, node: parts{offersGPUs}, want: true},
+		"the fabric of a new node":            {check: noFabric},
+		"a device plugin that has stopped":    {check: noPlugin, node: parts{withdrewGPUs}, want: true},
+		"cordoned before the ticket":          {check: lostGPU, node: parts{cordonedAt("11:00")}},
+		"cordoned after the ticket":           {check: lostGPU, node: parts{cordonedAt("11:59")}, want: true},
+		"its repair runs":                     {check: lostGPU, repair: parts{repairsGPU, started}},
+		"its repair is paused after a step":   {check: lostGPU, repair: parts{repairsGPU, started, waitsFor("PolicyPaused")}, want: true},
+		"its repair waits for a slot":         {check: lostGPU, repair: parts{repairsGPU, waitsFor("MaxPerHour")}},
+		"its repair waits for jobs":           {check: lostGPU, repair: parts{repairsGPU, waitsFor("NonInterruptPodsRunning")}},
+		"its repair waits for approval":       {check: lostGPU, repair: parts{repairsGPU, waitsFor("Approval")}, want: true},
+		"a storm keeps its jobs":              {check: lostGPU, repair: parts{repairsGPU, waitsFor("Storm")}, want: true},
+		"an incident has no cure":             {check: lostGPU, repair: parts{repairsGPU, inIncident, waitsFor("SharedCause")}, want: true},
+		"an incident keeps returning":         {check: lostGPU, repair: parts{repairsGPU, inIncident, waitsFor("MaxPerHour")}, want: true},
+		"a trial that lets jobs finish":       {check: failedFan, repair: parts{repairsGPU, finishesJobs, inIncident, waitsFor("SharedCause")}},
+		"an open node lacks a slot for a day": {check: failedFan, repair: parts{repairsGPU, whenIdleSinceYesterday, waitsFor("BudgetSpent")}, want: true},
+		"an incident has a cure":              {check: lostGPU, repair: parts{repairsGPU, inIncident, waitsFor("MaxActive")}},
+		"another form of the fault":           {check: notDriven, node: parts{offersGPUs}, repair: parts{repairsGPU, waitsFor("MaxActive")}},
+		"a service repair waits for weeks":    {check: lostGPU, repair: parts{repairsGPU, finishesJobs, waitsFor("NonInterruptPodsRunning")}, want: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			age := 40 * time.Minute
@@ -134,15 +138,16 @@ func TestGroups(t *testing.T) {
 		"an incident":                 {lostGPU, []time.Duration{65, 60, 55}, 3, 1},
 		"an incident and a late node": {lostGPU, []time.Duration{100, 100, 100, 40}, 4, 2},
 		"wear at once":                {wornGPU, []time.Duration{40, 40, 40}, 3, 3},
+		"a slow storm of plugins":     {noPlugin, []time.Duration{280, 220, 160, 100, 5}, 4, 1},
 		"a slow storm":                {wornGPU, []time.Duration{280, 220, 160, 100, 5}, 4, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var f Fleet
 			for _, minutes := range c.minutes {
-				f.add(t, c.check, minutes*time.Minute)
+				f.add(t, c.check, minutes*time.Minute, offersGPUs)
 			}
 			for len(f.Nodes) < 20 {
-				f.add(t, "", 0)
+				f.add(t, "", 0, offersGPUs)
 			}
 			all := List(f, noon)
 			groups := map[string]bool{}

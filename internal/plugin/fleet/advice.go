@@ -7,6 +7,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+	"github.com/fettle-dev/fettle/internal/decide/ticket"
 	"github.com/fettle-dev/fettle/internal/reasons"
 	"github.com/fettle-dev/fettle/internal/reasons/builtin"
 	"github.com/fettle-dev/fettle/internal/text"
@@ -53,7 +54,7 @@ func treatmentOf(history []*fettlev1alpha1.Maintenance) (t treatment) {
 		if IsOpen(m) || persists {
 			t.failed = append(t.failed, failedSteps(m)...)
 		}
-		if m.Active() || maintenance.WaitsClosed(m) {
+		if m.Active() || maintenance.WaitsClosed(m) && ticket.AwaitsSlotOrJobs(m) {
 			t.pending = append(t.pending, Steps(&m.Spec)...)
 		}
 	}

@@ -76,7 +76,7 @@ func hasPodsLeft(m *fettlev1alpha1.Maintenance) bool {
 func (k keptBy) advice(node string, hints Hints) Action {
 	switch k.reason {
 	case planner.SharedCause:
-		return Action{Purpose: "if a job hangs on a broken node, end the incident, so that its repairs evict jobs", Command: hints.Plugin("repairs", "resume", k.policy)}
+		return Action{Purpose: "if a job hangs, end all incidents of the policy, so that their repairs evict jobs", Command: hints.Plugin("repairs", "resume", k.policy)}
 	case maintenance.PodsRemain:
 		return Action{Purpose: "pods remain on a broken node", Command: hints.Plugin("ticket", node)}
 	}
@@ -120,7 +120,11 @@ func (e *nodeExplainer) explainKeptJobs() {
 		return
 	}
 	e.link("jobs", "", reasonJobsKept, "%s", why.message)
-	e.offer(rankUrgent, "If a job hangs on the broken node, evict it", why.advice(e.node.Name, e.hints).Command)
+	command := why.advice(e.node.Name, e.hints).Command
+	if why.reason == planner.SharedCause { // a resume would evict the jobs of the other nodes too
+		command = e.hints.Plugin("repairs", "approve", e.node.Name)
+	}
+	e.offer(rankUrgent, "If a job hangs on the broken node, evict it", command)
 }
 
 func (h Hints) drain(node string) string {

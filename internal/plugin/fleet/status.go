@@ -188,16 +188,25 @@ func (o *Objects) addNodes(s *Status, nodes []Node, hints Hints) {
 	var starting []string
 	safety := map[string]Safety{}
 	tickets := o.listTickets()
+	hasTicket := map[string]bool{}
+	for _, t := range tickets {
+		hasTicket[t.Node] = true
+	}
+	hosts := index(o.Hosts)
 	for i := range nodes {
 		switch n := &nodes[i]; {
 		case n.dead && n.Verdict != NotReady: // work has the node
 			down := kubeletFinding(byName[n.Name])
 			down.Name = n.Name
 			faulty = append(faulty, down)
+		case hasTicket[n.Name] && n.Verdict == InMaintenance: // the work is for another fault, or waits for the technician
+			fault := healthFinding(hostOf(byName[n.Name], hosts[n.Name]))
+			fault.Name = n.Name
+			faulty = append(faulty, fault)
 		case n.Verdict.compare(Unknown) > 0 && n.Reason != reasonIgnoredCordoned:
 		case n.Downtime != nil: // checks can fail while the node recovers, and the health gate reports those that last
 		case n.Reason == reasonNeverReported && !o.expectsAgent(byName[n.Name]):
-		case awaitsTurn(n, maintenances[n.Maintenance]):
+		case awaitsTurn(n, maintenances[n.Maintenance]) && !hasTicket[n.Name]:
 			queued = append(queued, *n)
 		case o.isAgentStarting(byName[n.Name], n):
 			starting = append(starting, n.Name)

@@ -27,6 +27,7 @@ func TestRepairsThatCannotStart(t *testing.T) {
 	const (
 		drain    = "kubectl drain --ignore-daemonsets --delete-emptydir-data a"
 		resume   = "kubectl fettle repairs resume p"
+		approve  = "kubectl fettle repairs approve a"
 		finishes = `maintenances: [{spec: {repair: {finishJobs: true}}}]`
 	)
 	for name, test := range map[string]struct{ changes, why, problems texts }{
@@ -34,10 +35,10 @@ func TestRepairsThatCannotStart(t *testing.T) {
 		"down behind its jobs":  {closedFor("NonInterruptPodsRunning", finishes, kubeletSilent), texts{"NotReady (DownDuringWork"}, texts{"before repair m"}},
 		"no slot":               {closedFor("MaxActive", busy), texts{"Unhealthy", "set for Maintenance m"}, texts{"[]"}},
 		"job in a storm":        {closedFor("Storm", poolStorm, busy), texts{drain, "!paused"}, texts{"GPULost is a storm", "nodes:[a]", drain}},
-		"job in an incident":    {closedFor("SharedCause", busy), texts{resume, "!" + drain}, texts{"end the incident", resume}},
+		"job in an incident":    {closedFor("SharedCause", busy), texts{approve, "!" + drain}, texts{"end all incidents", resume}},
 		"idle in an incident":   {closedFor("SharedCause"), texts{"hosts --by reason", "!" + drain}, texts{"!" + drain}},
 		"job in a closed pool":  {closedFor("TooManyOutOfService", busy), texts{drain}, texts{"ns/job", drain}},
-		"job in a quarantine":   {inQuarantine(inIncident, keepsPods, waitsWith("Quarantined", "SharedCause", "recorded")), texts{"several nodes at once", resume, "ticket a"}, texts{"recorded", resume}},
+		"job in a quarantine":   {inQuarantine(inIncident, keepsPods, waitsWith("Quarantined", "SharedCause", "recorded")), texts{"several nodes at once", approve, "ticket a"}, texts{"recorded", resume}},
 		"a budget keeps a pod":  {inQuarantine(keepsPods), texts{"ns/job remains", "!" + drain, "!storm"}, texts{"JobsNotEvicted", "ns/job remains", "!" + drain, "!storm", "!incident"}},
 		"empty quarantine":      {inQuarantine(inIncident, emptied), texts{"ticket a", "!repairs resume"}, texts{"!" + drain}},
 		"left open by a storm":  {texts{gpuLost, repairPolicy, poolStorm}, texts{"takes pods", "repair p Storm", "at most 3", drain, "!paused"}, texts{drain}},

@@ -396,7 +396,7 @@ func (o *Objects) addHandover(t *Ticket, node *corev1.Node, history []*fettlev1a
 	if len(quarantines) == 0 || inIncident && t.SafeToSwitchOff.Status != metav1.ConditionTrue {
 		t.DrainCommand = hints.Plugin("hold", node.Name, reason, "--wait")
 	}
-	if inIncident {
+	if inIncident && slices.ContainsFunc(quarantines, maintenance.LeadsToReboot) {
 		t.RebootCommand = hints.Plugin("reboot", node.Name, reason, "--wait")
 	}
 }

@@ -132,7 +132,7 @@ func approveByNameEdit(m *fettlev1alpha1.Maintenance) edit {
 	e := approveEdit(m)
 	if !repair.IncidentOf(m).Since.IsZero() {
 		e.annotations = map[string]string{fettlev1alpha1.ResumedAnnotation: "true"}
-		e.result += "; its incident no longer keeps the jobs of this node"
+		e.result += ", and taken out of its incident; only a storm still keeps its jobs"
 	}
 	return e
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/validation"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -68,6 +69,9 @@ func resume(ctx context.Context, s *session.Session, name string) error {
 		if policy.Spec.Paused {
 			s.Warnf("RepairPolicy %s is paused too; this ends only its halt; to end the pause, run the command again", policy.Name)
 		}
+		if apimeta.FindStatusCondition(policy.Status.Conditions, fettlev1alpha1.RepairPolicySharedCause) != nil {
+			what += ", and end all its incidents, which evicts the jobs on their broken nodes"
+		}
 		submitter := operate.Submitter{Session: s}
 		return submitter.Submit(ctx, c, what, fettlev1alpha1.OperationSpec{Action: fettlev1alpha1.ActionResume, RepairPolicy: policy.Name})
 	}
@@ -85,13 +89,15 @@ func resume(ctx context.Context, s *session.Session, name string) error {
 	return s.Print(none, func() { fmt.Fprintln(s.Out, result) })
 }
 
-// needsResumeOperation reports whether a resume goes to the controller. A storm outlasts that, so a pause ends first.
+// needsResumeOperation reports whether a resume goes to the controller. A pause ends first, unless there is a halt: a storm outlasts
+// the resume, and the end of an incident evicts jobs.
 func needsResumeOperation(policy *fettlev1alpha1.RepairPolicy) bool {
-	status := policy.Status
+	status := policy.Status.DeepCopy()
 	if policy.Spec.Paused {
 		status.Storms = nil
+		apimeta.RemoveStatusCondition(&status.Conditions, fettlev1alpha1.RepairPolicySharedCause)
 	}
-	return repair.Resumable(&status)
+	return repair.Resumable(status)
 }
 
 // getRepairPolicy reads a RepairPolicy. The name may have kubectl's form KIND/NAME.
