@@ -15,26 +15,35 @@ type rolloutFailures map[string]rolloutFailure
 
 type rolloutFailure struct {
 	Harmed
-	victim types.UID
+	victim, nodeWright types.UID
 }
 
 func (r rolloutFailures) record(h *history, e event) {
 	now := h.now()
 	maps.DeleteFunc(r, func(_ string, f rolloutFailure) bool {
-		return now.node(f.Node).UID == f.victim && (!now.machines[f.Node].Has(f.Fault) || now.ignored(f.Node))
+		return now.node(f.Node).UID == f.victim && (!now.machines[f.Node].Has(f.Fault) || now.ignored(f.Node)) || h.leftNoRecord(f)
 	})
 	switch e := e.(type) {
 	case Harmed:
 		announced := mayBeRemoved(now.node(e.Node)) || !h.foreignCordons[e.Node].IsZero() // a surge upgrade may show only as a cordon
 		excused := announced || h.hasOldDamage(e)
 		if nw := now.nodeWrights[e.NodeWright]; nw != nil && nw.Spec.DeploymentPolicy != "" && !excused {
-			r[nw.Name] = rolloutFailure{e, now.node(e.Node).UID}
+			r[nw.Name] = rolloutFailure{e, now.node(e.Node).UID, nw.UID}
 		}
 	case requested:
 		if e.Spec.Action == fettlev1alpha1.ActionResetBatches {
 			delete(r, e.Spec.NodeWright)
 		}
 	}
+}
+
+// leftNoRecord reports whether the harmed Node and the NodeWright are both gone, and the controller may not have seen either go.
+func (h *history) leftNoRecord(f rolloutFailure) bool {
+	hasVictim := func(s *state) bool { return s.node(f.Node).UID == f.victim }
+	hasNodeWright := func(s *state) bool {
+		return s.nodeWrights[f.NodeWright] != nil && s.nodeWrights[f.NodeWright].UID == f.nodeWright
+	}
+	return !hasVictim(h.now()) && !hasNodeWright(h.now()) && h.possibly(hasVictim) && h.possibly(hasNodeWright)
 }
 
 // hasOldDamage reports whether an earlier version may have left the harmed node with another fault.

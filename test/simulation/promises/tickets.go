@@ -41,12 +41,14 @@ func (h *history) needsTicket(p *episode) bool {
 	})
 }
 
-// repairGoesOn reports whether a Maintenance is a repair that runs, or waits only for a slot or for jobs.
+// repairGoesOn reports whether a Maintenance is a repair that runs, or waits only for a slot or for jobs. For one that lets
+// jobs finish, the trial of an incident has the slot.
 func (s *state) repairGoesOn(m *fettlev1alpha1.Maintenance) bool {
 	if m.Spec.Repair == nil || m.Finished() {
 		return false
 	}
-	awaitsTurn := m.Status.WaitingFor == nil || slices.Contains(turnWaits, m.Status.WaitingFor.Reason)
+	wait := m.Status.WaitingFor
+	awaitsTurn := wait == nil || slices.Contains(turnWaits, wait.Reason) || wait.Reason == "SharedCause" && m.Spec.Repair.FinishJobs
 	return m.Active() || awaitsTurn && s.policyActsOn(m.Spec.NodeName) && !s.fleetPaused()
 }
 
