@@ -3,7 +3,9 @@ package nodewriter
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"sync/atomic"
 	"time"
@@ -11,6 +13,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/types"
+	utilnet "k8s.io/apimachinery/pkg/util/net"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/fettle-dev/fettle/internal/backoff"
@@ -71,6 +74,11 @@ func (w *Writer) Write(ctx context.Context, node *corev1.Node, decide func(*core
 			return written, nil
 		case apierrors.IsNotFound(err):
 			return node, nil
+		case lostResponse(err):
+			if live, readErr := w.ReadLive(ctx, node.Name); readErr == nil {
+				node = live
+			}
+			return node, fmt.Errorf("write node %s: %w", node.Name, err)
 		case !isStale(err), attempt == maxAttempts, bytes.Equal(patch, rejected):
 			// If the same patch is rejected again after a live read, it is invalid rather than stale.
 			return node, fmt.Errorf("write node %s: %w", node.Name, err)
@@ -155,6 +163,12 @@ func trimmed(node *corev1.Node) *corev1.Node {
 // isStale reports whether a patch may have been rejected because the node changed since it was read. The API server
 // returns 422 for a failed test, as it does for an invalid object.
 func isStale(err error) bool { return apierrors.IsInvalid(err) || apierrors.IsConflict(err) }
+
+// lostResponse reports whether a patch may have been applied although it has failed. The caller must not give away the slot of a taint
+// that the node has.
+func lostResponse(err error) bool {
+	return errors.Is(err, io.ErrUnexpectedEOF) || utilnet.IsProbableEOF(err)
+}
 
 func waitBackoff(ctx context.Context, attempt int) error {
 	wait := initialBackoff << (attempt - 1)

@@ -1,7 +1,9 @@
 package nodewriter
 
 import (
+	"cmp"
 	"context"
+	"io"
 	"strings"
 	"testing"
 	"time"
@@ -26,6 +28,12 @@ func taint(calls *int) func(*corev1.Node) Change {
 		}
 		return Change{Taints: append(n.DeepCopy().Spec.Taints, ours), TaintsChanged: true, Annotations: map[string]*string{"fettle.dev/taints": value("x")}}
 	}
+}
+
+type losesResponses struct{ client.Client }
+
+func (c losesResponses) Patch(ctx context.Context, o client.Object, p client.Patch, options ...client.PatchOption) error {
+	return cmp.Or(c.Client.Patch(ctx, o, p, options...), io.ErrUnexpectedEOF)
 }
 
 // TestWriter runs against a real API server. Each case reads a node, changes it concurrently, and then writes a
@@ -145,6 +153,17 @@ func TestWriter(t *testing.T) {
 		})
 		if !apierrors.IsInvalid(err) || calls != 2 || !strings.Contains(err.Error(), "a b") {
 			t.Errorf("got %d attempts and error %v, want 2 and Invalid", calls, err)
+		}
+	})
+	t.Run("a lost response does not hide the write", func(t *testing.T) {
+		read := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "lossy"}}
+		if err := api.Create(t.Context(), read); err != nil {
+			t.Fatal(err)
+		}
+		calls := 0
+		written, err := New(losesResponses{api}, api).Write(t.Context(), read, taint(&calls))
+		if err == nil || written.Annotations["fettle.dev/taints"] == "" {
+			t.Errorf("got the annotations %v and error %v, want the written node and an error", written.Annotations, err)
 		}
 	})
 	t.Run("a deleted node is not an error", func(t *testing.T) {

@@ -71,12 +71,14 @@ func (e *evaluation) addRepair(m *fettlev1alpha1.Maintenance, rule int, o *occur
 func (e *evaluation) firstRule(n faultyNode) (int, *fettlev1alpha1.Maintenance) {
 	for i, fault := range n.faults {
 		rule := e.rule(i)
-		switch {
-		case fault == nil, e.isPaused(i):
+		if fault == nil || e.isPaused(i) {
+			continue
+		}
+		switch o := e.occurrenceOf(i, n.Node.Node.Name); {
 		case isPlanned(rule) && e.isHalted(i):
 		case fault.Due.After(e.Now):
 			e.dueAt(fault.Due)
-		case e.staysOpen(e.occurrenceOf(i, n.Node.Node.Name)):
+		case e.staysOpen(o), e.awaitsTaints(o):
 			return i, nil
 		default:
 			if m, open := e.newRepair(n.Node, rule, fault); open || m != nil {

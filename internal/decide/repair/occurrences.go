@@ -26,10 +26,8 @@ type occurrence struct {
 
 	storm *storm
 	// spared is true if the storm has closed as many other nodes as it may.
-	spared bool
-	// awaitsTaints is true if its place in the storm is not certain yet.
-	awaitsTaints bool
-	incident     *incident
+	spared   bool
+	incident *incident
 	// fabricFault is when the fabric of the rack failed, if this is one of its symptoms on several nodes.
 	fabricFault time.Time
 }

@@ -78,8 +78,7 @@ func (r *Result) permitFor(m *fettlev1alpha1.Maintenance, n *Node) (p maintenanc
 	}
 	o := r.occurrenceFor(m)
 	in := o.incident
-	hasPlace := !o.spared && !o.awaitsTaints
-	p.Closes = hasPlace && !r.needsApproval(m) && closesWhileWaiting(m)
+	p.Closes = !o.spared && !r.needsApproval(m) && closesWhileWaiting(m)
 	p.Spared = o.spared
 	p.EndsWithReboot = in.has(notCured)
 	p.SkipsSteps = in.has(notCured) && r.rebootNeedOf(m) == noReboot

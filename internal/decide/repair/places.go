@@ -43,14 +43,15 @@ func (e *evaluation) chooseNodes(s *storm, places int) {
 		o.spared = !mayClose || places <= 0
 		e.reportStormOn(o.rule)
 		e.useSpare(s, o)
-		o.awaitsTaints = state == spread.Open && e.awaitsTaints(o)
 	}
 }
 
-// awaitsTaints reports whether a fault is so new that the taints may have given its place to another node. A cordon would then close
-// one node too many.
+// awaitsTaints reports whether a fault is so new that the taints may have given its last place to another node. A repair would then
+// close one node too many.
 func (e *evaluation) awaitsTaints(o *occurrence) bool {
-	if e.Now.Sub(o.Since).Abs() >= taintTime {
+	isTainted := func(o *occurrence) bool { return !o.hasEnded() && planner.Tainted(o.node.Node) }
+	isNew := o.repair == nil && e.Now.Sub(o.Since).Abs() < taintTime
+	if !isNew || isTainted(o) || !slices.ContainsFunc(e.occurrences[o.Fault], isTainted) {
 		return false
 	}
 	e.dueAt(o.Since.Add(taintTime))

@@ -5,9 +5,11 @@ import (
 	"testing"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/taints"
 )
 
 // One fault may close four of the 20 nodes.
@@ -109,5 +111,20 @@ func TestOneIdleSparedNodeIsRepairedWhileTheClosedOnesHaveJobs(t *testing.T) {
 		if want := slices.Concat(closed, tc.want); !slices.Equal(got, want) {
 			t.Errorf("%s: %v get a repair, want %v", name, got, want)
 		}
+	}
+}
+
+func TestRepairLetsTheTaintsChooseFirst(t *testing.T) {
+	w := newSnapshot(t, 20, reboot)
+	w.breakHosts(2, transient)
+	tainted := w.hosts[1].node
+	tainted.Spec.Taints = []corev1.Taint{{Key: "example.com/broken", Effect: corev1.TaintEffectNoSchedule}}
+	tainted.Annotations = map[string]string{taints.RecordAnnotation: `[{"key":"example.com/broken","effect":"NoSchedule","rules":["uid"]}]`}
+	if got := w.evaluate().Repairs; len(got) != 1 || got[0].Spec.NodeName != tainted.Name {
+		t.Errorf("got %d repairs at once, want only that of the tainted node", len(got))
+	}
+	w.now = w.now.Add(taintTime)
+	if got := w.evaluate().Repairs; len(got) != 2 {
+		t.Errorf("got %d repairs later, want 2", len(got))
 	}
 }
