@@ -44,7 +44,8 @@ func brokeDuring(h *history, w work) bool {
 	if nw := h.now().nodeWrights[w.NodeWright]; nw != nil {
 		isOther := func(other work) bool {
 			sawOpenGate := !other.started.After(h.openGates[w.Source].Add(time.Second))
-			return other.Source == w.Source && other.node != w.node && sawOpenGate
+			deletedWhileOpen := h.ever(other.started, func(s *state) bool { return s.node(other.node).UID == "" && !s.gateBroken() })
+			return other.Source == w.Source && other.node != w.node && sawOpenGate && !deletedWhileOpen
 		}
 		stillWorks := anyOf(h.now().work, func(other work) bool { return isOther(other) && other.open })
 		changedNode := h.ever(time.Time{}, func(s *state) bool {

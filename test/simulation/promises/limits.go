@@ -1,6 +1,7 @@
 package promises
 
 import (
+	"slices"
 	"time"
 
 	"k8s.io/apimachinery/pkg/types"
@@ -38,7 +39,8 @@ func (s *state) reaches(count int, limit *intstr.IntOrString) bool {
 // up its slot.
 func (h *history) countRunning(except string, matches func(work) bool) (count int) {
 	for _, w := range h.now().work {
-		runs := w.open && !mayWaitForPods(w) && matches(w)
+		keepsJobs := w.awaitsStep && h.possibly(func(s *state) bool { return s.recordsKeptJobs(w) })
+		runs := w.open && !mayWaitForPods(w) && !keepsJobs && matches(w)
 		if runs && w.node != except && !h.mayBeStuck(w.node) {
 			count++
 		}
@@ -145,4 +147,11 @@ func inCooldown(h *history, w work) bool {
 	last := h.storms[w.fault]
 	policy := h.now().repairPolicies[w.policy]
 	return time.Since(last.seen) < stormCooldown-lag && policy != nil && policy.UID == last.policy && !inStorm(h, w)
+}
+
+// recordsKeptJobs reports whether a repair waits for jobs before a later step. It then has no slot.
+func (s *state) recordsKeptJobs(w work) bool {
+	m := s.maintenances[w.Maintenance]
+	return m != nil && m.Status.WaitingFor != nil && s.runsJob(w.node) &&
+		slices.Contains([]string{"Storm", "SharedCause", "TooManyOutOfService"}, m.Status.WaitingFor.Reason)
 }

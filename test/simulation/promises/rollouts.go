@@ -15,7 +15,7 @@ type rolloutFailures map[string]rolloutFailure
 
 type rolloutFailure struct {
 	Harmed
-	victim, nodeWright types.UID
+	victim types.UID
 }
 
 func (r rolloutFailures) record(h *history, e event) {
@@ -28,7 +28,7 @@ func (r rolloutFailures) record(h *history, e event) {
 		announced := mayBeRemoved(now.node(e.Node)) || !h.foreignCordons[e.Node].IsZero() // a surge upgrade may show only as a cordon
 		excused := announced || h.hasOldDamage(e)
 		if nw := now.nodeWrights[e.NodeWright]; nw != nil && nw.Spec.DeploymentPolicy != "" && !excused {
-			r[nw.Name] = rolloutFailure{e, now.node(e.Node).UID, nw.UID}
+			r[nw.Name] = rolloutFailure{e, now.node(e.Node).UID}
 		}
 	case requested:
 		if e.Spec.Action == fettlev1alpha1.ActionResetBatches {
@@ -37,13 +37,26 @@ func (r rolloutFailures) record(h *history, e event) {
 	}
 }
 
-// leftNoRecord reports whether the harmed Node and the NodeWright are both gone, and the controller may not have seen either go.
+// leftNoRecord reports whether the harmed Node and the NodeWright were both deleted, and the controller may not have seen either go.
 func (h *history) leftNoRecord(f rolloutFailure) bool {
 	hasVictim := func(s *state) bool { return s.node(f.Node).UID == f.victim }
-	hasNodeWright := func(s *state) bool {
-		return s.nodeWrights[f.NodeWright] != nil && s.nodeWrights[f.NodeWright].UID == f.nodeWright
+	return !hasVictim(h.now()) && h.possibly(hasVictim) && h.possibly(func(s *state) bool { return s.nodeWrights[f.NodeWright] == nil })
+}
+
+// lostAdmission reports whether a restore has lost an admission of a rollout that matches. Fettle then does not know what has run on
+// the node, and verifies it again.
+func (h *history) lostAdmission(node string, matches func(work) bool) bool {
+	for i := 1; i < len(h.states); i++ {
+		before, after := h.states[i-1], h.states[i]
+		isLost := func(w work) bool {
+			_, kept := after.work[w.workKey]
+			return w.node == node && isRollout(w) && !kept && matches(w)
+		}
+		if after.Outage && anyOf(before.work, isLost) {
+			return true
+		}
 	}
-	return !hasVictim(h.now()) && !hasNodeWright(h.now()) && h.possibly(hasVictim) && h.possibly(hasNodeWright)
+	return false
 }
 
 // hasOldDamage reports whether an earlier version may have left the harmed node with another fault.
@@ -61,7 +74,8 @@ func brokeAnotherNode(h *history, w work) bool {
 	f, failed := h.rolloutFailures[w.NodeWright]
 	isVictim := h.now().node(w.node).UID == f.victim || h.now().machines[w.node].Has(f.Fault) && h.ranVersionBefore(w)
 	sharesRack := h.now().rackOf(w.node) != "" && len(h.now().rackPeers(w)) > 0
-	return failed && f.Version == w.version && !isVictim && !sharesRack
+	mayHaveRun := func(earlier work) bool { return earlier.open && earlier.version == w.version }
+	return failed && f.Version == w.version && !isVictim && !sharesRack && !h.lostAdmission(w.node, mayHaveRun)
 }
 
 // faultyNodes checks that a rollout leaves a faulty node to its repair, which is part of promise 1.
