@@ -5,6 +5,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 )
@@ -27,6 +28,19 @@ func TestUnreconciledNodeIsInARolloutOnlyWithEvidence(t *testing.T) {
 		f := &planner.Fleet{Nodes: make([]planner.Node, 1), Rollouts: []planner.Rollout{{Members: []planner.Member{c.Member(w, test.row, 0)}}}}
 		if got := planner.InRollout(f)[0]; got != test.want {
 			t.Errorf("%s: in a rollout is %t, want %t", name, got, test.want)
+		}
+	}
+}
+
+// Otherwise a faulty node is admitted and released in a loop.
+func TestUnverifiedWorkMayFixBeforeAndAfterItsAdmission(t *testing.T) {
+	c := &Cluster{Snapshot: &Snapshot{}, Nodes: []*corev1.Node{{}}}
+	w := &NodeWright{Object: &nodewrightv1alpha1.NodeWright{}}
+	w.Layout.Compartments = []planner.Compartment{{}}
+	for _, state := range []planner.State{planner.Idle, planner.Working} {
+		summary := &planner.NodeSummary{State: state, Baseline: make([]fettlev1alpha1.ConditionBefore, 1)}
+		if !c.Member(w, Row{Summary: summary}, 0).MayFix {
+			t.Errorf("in the state %v, the node is left to its repair", state)
 		}
 	}
 }

@@ -97,7 +97,7 @@ func (c *Cluster) Member(w *NodeWright, r Row, compartment int) planner.Member {
 		}
 	}
 	m.OnHold = r.OnHold && !r.Unknown
-	m.MayFix = m.Unverified || w.changesOwnWork(r.Summary)
+	m.MayFix = len(r.Summary.Baseline) > 0 || w.changesOwnWork(r.Summary) // both outlast the admission, which would otherwise be withdrawn
 	m.HasVersions = c.hasRacks() && !w.Deleting && w.hasVersions(r.Summary)
 	m.JustReturned = c.hasRacks() && c.before(r.Summary.Returned.Add(planner.FirstRackTime))
 	if r.Unknown {
