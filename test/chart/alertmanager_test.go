@@ -130,7 +130,7 @@ func TestTicketsReachTheReceiver(t *testing.T) {
 	c.runController(t, targets[1])
 	c.create(t, fmt.Sprintf(`{"apiVersion": "fettle.dev/v1alpha1", "kind": "Maintenance", "metadata": {"name": "request"},
   "spec": {"nodeName": %q, "reason": "<!channel>", "urgency": "Urgent", "steps": [{"quarantine": {}}]}}`, nodes.Name(5)))
-	r.expect(t, "out of service: &lt;!channel>", firing(5))
+	r.expect(t, "needs a person: &lt;!channel>", firing(5))
 
 	c.kubectl(t, "patch", "maintenance/request", "--type=merge", `--patch={"spec":{"released":true,"cancelled":true}}`)
 	r.expect(t, "[resolved] Node "+nodes.Name(5), "resolved "+nodes.Name(5))

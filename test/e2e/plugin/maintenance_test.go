@@ -223,7 +223,7 @@ func TestOnlyAnApprovalByNameEndsAnIncident(t *testing.T) {
 		return nil
 	})
 
-	contains(t, c.outputOf(t, "repairs", "approve", f.Name(0), "-y"), "its incident no longer keeps the jobs")
+	contains(t, c.outputOf(t, "repairs", "approve", f.Name(0), "-y"), "taken out of its incident")
 	c.outputOf(t, "repairs", "approve", "-l", "pool="+pool, "-y")
 	for i, want := range []string{"true", "", ""} {
 		if m := c.maintenancesOf(t, f.Name(i))[0]; !m.Spec.Approved || m.Annotations[fettlev1alpha1.ResumedAnnotation] != want {
