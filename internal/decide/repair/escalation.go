@@ -59,7 +59,7 @@ func (e *evaluation) isRelapse(c *candidate) bool {
 	return c.cure != nil && hasStartedStep(c.cure) && e.isWithin(probationStart(c.cure, c.node), c.probation)
 }
 
-// isExplainedByIncident reports whether the return of a fault says nothing about the node's last cure.
+// isExplainedByIncident reports whether the return of a fault shows nothing about the node's last cure.
 func (e *evaluation) isExplainedByIncident(c *candidate) bool {
 	o := e.occurrenceOf(ruleIndex(e.policy, c.rule.Name), c.node.Node.Name)
 	return o.needsReboot() && o.incident.explainsRelapse(e.Now, c.probation)
