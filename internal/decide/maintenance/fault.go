@@ -124,6 +124,8 @@ func (h Health) faultState(when []fettlev1alpha1.FaultMatch, trigger *fettlev1al
 			return faultPresent
 		}
 		return faultGone
+	case !h.Reporting && h.wouldSilence(trigger):
+		return faultGone
 	case !h.Reporting:
 		return faultPresent
 	case slices.ContainsFunc(h.Checks, func(c fettlev1alpha1.HostCheck) bool {

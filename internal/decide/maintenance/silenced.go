@@ -32,7 +32,16 @@ func coversRemainingFault(m *fettlev1alpha1.Maintenance, active []fettlev1alpha1
 	if !hasTriedRepair || t == nil {
 		return false
 	}
-	return silences.Cover(active, fettlev1alpha1.HostCheck{Check: t.Check, Reason: t.Reason, Subjects: t.Subjects})
+	return silences.Cover(active, checkOf(t))
+}
+
+func checkOf(t *fettlev1alpha1.Trigger) fettlev1alpha1.HostCheck {
+	return fettlev1alpha1.HostCheck{Check: t.Check, Reason: t.Reason, Subjects: t.Subjects}
+}
+
+// wouldSilence reports whether the agent would drop a fault if it reported.
+func (h Health) wouldSilence(t *fettlev1alpha1.Trigger) bool {
+	return !silences.IgnoredBy(h.Host) && silences.Cover(h.silences(), checkOf(t))
 }
 
 // silences returns the silences of the node.
@@ -103,7 +112,17 @@ func (v *view) isOverruled() bool {
 	if !v.isSilenced() || v.m.Status.Admission == nil {
 		return false
 	}
-	return !v.Health.away() && !v.activeTestFailed() && v.ownFault() == nil
+	return !v.Health.away() && !v.activeTestFailed() && !v.showsSavedFault()
+}
+
+// showsSavedFault reports whether a node still has a fault for which it was quarantined. Its rule may match others too.
+func (v *view) showsSavedFault() bool {
+	saved := savedFaults(v.m)
+	only := *v
+	only.Health.Checks = slices.DeleteFunc(slices.Clone(v.Health.Checks), func(c fettlev1alpha1.HostCheck) bool {
+		return !slices.ContainsFunc(saved, func(s fettlev1alpha1.HostCheck) bool { return s.Check == c.Check && s.Reason == c.Reason })
+	})
+	return only.ownFault() != nil
 }
 
 // wasFalseAlarm reports whether a quarantined node has no fault besides silenced ones.

@@ -24,6 +24,11 @@ func TestSilenceEndsAQuarantine(t *testing.T) {
 		in.Health.Node.Spec.Taints = []corev1.Taint{{Key: "example.com/gpu", Effect: corev1.TaintEffectNoSchedule}}
 		in.Health.Node.Annotations = map[string]string{"fettle.dev/taints": `[{"key":"example.com/gpu","effect":"NoSchedule","rules":["rule"]}]`}
 	}
+	otherFaultOfRule := func(in *Input) {
+		r := in.Maintenance.Spec.Repair
+		r.When = append(r.When, fettlev1alpha1.FaultMatch{Reasons: []string{gpuFault.Reason}})
+		otherFault(in)
+	}
 	silentAgent := func(in *Input) { in.Health.Reporting = false }
 	for name, tc := range map[string]struct {
 		changes        []change
@@ -33,6 +38,7 @@ func TestSilenceEndsAQuarantine(t *testing.T) {
 		"the agent still reports the silenced fault": {changes: []change{silenced}},
 		"the only fault is silenced":                 {changes: []change{silenced, withoutFault}, ends: true},
 		"the node has another fault":                 {changes: []change{silenced, otherFault}, ends: true},
+		"its rule matches that fault too":            {changes: []change{silenced, otherFaultOfRule}, ends: true},
 		"the quarantine is also for another fault":   {changes: []change{silenced, otherFault, otherSavedFault}},
 		"the agent is silent":                        {changes: []change{silenced, withoutFault, silentAgent}},
 		"a user has requested the quarantine":        {changes: []change{silenced, withoutFault, asRequest}},
@@ -43,6 +49,16 @@ func TestSilenceEndsAQuarantine(t *testing.T) {
 		s := Next(with(quarantined(), tc.changes...)).Status
 		if ends := s.ReleaseReason == fettlev1alpha1.ReleasedSilenced; ends != tc.ends || isOpen(s.Recheck) != tc.verifies {
 			t.Errorf("%s: got release reason %q and recheck %+v", name, s.ReleaseReason, s.Recheck)
+		}
+	}
+}
+
+func TestSilenceEndsTheFaultOfANodeThatCannotReport(t *testing.T) {
+	trigger := &fettlev1alpha1.Trigger{Check: gpuFault.Check, Reason: gpuFault.Reason}
+	for reason, want := range map[string]faultState{gpuFault.Reason: faultGone, fanFault.Reason: faultPresent} {
+		host := &fettlev1alpha1.Host{Spec: fettlev1alpha1.HostSpec{Silences: []fettlev1alpha1.SilencedFault{{Reason: reason}}}}
+		if got := (Health{Node: &corev1.Node{}, Host: host}).faultState(nil, trigger); got != want {
+			t.Errorf("with a silence for %s: got state %d, want %d", reason, got, want)
 		}
 	}
 }
