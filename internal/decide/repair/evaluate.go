@@ -139,6 +139,8 @@ type evaluation struct {
 	// occurrences indexes the faults of urgent rules.
 	occurrences map[harm.Fault][]*occurrence
 	incidents   []*incident
+	// tainted has the nodes that are tainted for any fault.
+	tainted []*Node
 	// rackOf has the racks by node name, and rackSizes counts their nodes.
 	rackOf    map[string]string
 	rackSizes map[string]int

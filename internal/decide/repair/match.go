@@ -6,6 +6,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+	"github.com/fettle-dev/fettle/internal/decide/taints"
 )
 
 // match counts the selected nodes and those that each rule matches. It returns the nodes that need a repair, sorted by name.
@@ -19,6 +20,9 @@ func (e *evaluation) match() (faulty []faultyNode) {
 			continue
 		}
 		e.countInPool(n)
+		if n.Node.Annotations[taints.TaintedForAnnotation] != "" {
+			e.tainted = append(e.tainted, n)
+		}
 		if !e.selects(n.Node) {
 			e.addBystander(n)
 			continue

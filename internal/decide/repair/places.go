@@ -19,8 +19,8 @@ import (
 // deletedNodesCount is how long a quarantined node counts as out of service after its deletion.
 const deletedNodesCount = 24 * time.Hour
 
-// taintTime is how long the taint of a new fault may take to show on its Node.
-const taintTime = 5 * time.Second
+// taintTime is how long the taint of a new fault may take to show on its Node. That takes two watch events, each of which can be late.
+const taintTime = 15 * time.Second
 
 // chooseNodes spares the members of a storm beyond its places. Without any place, its deleted nodes have used them up.
 func (e *evaluation) chooseNodes(s *storm, places int) {

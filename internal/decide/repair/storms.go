@@ -11,6 +11,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/spread"
+	"github.com/fettle-dev/fettle/internal/decide/taints"
 	"github.com/fettle-dev/fettle/internal/reasons"
 )
 
@@ -42,6 +43,7 @@ func (s *storm) silenceHint() string {
 // detectStorm decides whether a fault is a storm in a pool, and which nodes it closes.
 func (e *evaluation) detectStorm(fault harm.Fault, gpuPool bool) {
 	present := slices.DeleteFunc(slices.Clone(e.occurrences[fault]), func(o *occurrence) bool { return o.hasEnded() || o.node.GPUPool != gpuPool })
+	present = append(present, e.knownByTaint(fault, gpuPool)...)
 	lost := e.countLost(fault)
 	tally := e.tallyByRack(present, lost)
 	poolSize := e.pools[gpuPool].nodes
@@ -66,6 +68,17 @@ func (e *evaluation) detectStorm(fault harm.Fault, gpuPool bool) {
 	if len(e.Status.Storms) < maxStorms {
 		e.Status.Storms = append(e.Status.Storms, s.Storm)
 	}
+}
+
+// knownByTaint returns the nodes that are tainted for a fault which their Hosts do not show, for example because they report late.
+func (e *evaluation) knownByTaint(fault harm.Fault, gpuPool bool) (found []*occurrence) {
+	for _, n := range e.tainted {
+		isKnown := func(o *occurrence) bool { return o.node == n }
+		if n.GPUPool == gpuPool && taints.IsTaintedFor(n.Node, fault.Check, fault.Reason) && !slices.ContainsFunc(e.occurrences[fault], isKnown) {
+			found = append(found, &occurrence{Onset: harm.Onset{Fault: fault}, name: n.Node.Name, node: n, bystander: true})
+		}
+	}
+	return found
 }
 
 // tallyByRack counts the nodes that count towards a storm. The lost ones have no rack.

@@ -35,6 +35,13 @@ func TestWhichNodesAStormCloses(t *testing.T) {
 			w.deselect(0, 3)
 			w.breakSlowly(3, 6)
 		}, storm: true, spared: []int{4, 5}},
+		"a tainted node uses its place although its Host reports late": {prepare: func(w *world) {
+			node := w.hosts[9].node
+			node.Spec.Taints = []corev1.Taint{{Key: "example.com/gpu", Effect: corev1.TaintEffectNoSchedule}}
+			metav1.SetMetaDataAnnotation(&node.ObjectMeta, taints.RecordAnnotation, `[{"key":"example.com/gpu","effect":"NoSchedule","rules":["rule"]}]`)
+			w.breakSlowly(0, 4)
+			metav1.SetMetaDataAnnotation(&node.ObjectMeta, taints.TaintedForAnnotation, `{"rule":[{"reason":"`+w.evaluate().occurrenceOf(0, w.hosts[0].node.Name).Reason+`"}]}`)
+		}, storm: true, spared: []int{3}},
 		"no faulty node is selected": {prepare: func(w *world) {
 			w.deselect(0, 6)
 			w.breakSlowly(0, 6)

@@ -94,7 +94,10 @@ func (r *Rule) faults(node *corev1.Node, observed Observed, recorded taintedFor)
 			add(earlier, f.since)
 		}
 	}
-	if len(faults) == 0 { // for.removing delays the release
+	isDelayed := len(faults) == 0 // by for.removing
+	// A condition shows only one of the agent's faults.
+	awaitsHost := len(observed.Health.Checks) == 0 && slices.ContainsFunc(faults, func(f datedFault) bool { return f.Reason != "" })
+	if isDelayed || awaitsHost {
 		for _, earlier := range recorded[r.Name] {
 			add(earlier, time.Time{})
 		}

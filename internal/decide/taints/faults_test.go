@@ -122,6 +122,7 @@ var stormCases = map[string]struct {
 	"so has another check with that reason":      {func(f *faultFixture) { f.report("a", "bond/Down") }, "a h i j"},
 	"a second fault taints a spared node":        {func(f *faultFixture) { f.report("f", linkDown, routeLost) }, "f h i j"},
 	"the taint ends with the second fault":       {func(f *faultFixture) { f.report("f", linkDown, routeLost); f.restart(); f.report("f", linkDown) }, "h i j"},
+	"but not with the loss of the Host":          {func(f *faultFixture) { f.report("f", linkDown, routeLost); f.onHost("f") }, "f h i j"},
 	"a free slot goes to the oldest fault":       {func(f *faultFixture) { f.report("j") }, "g h i"},
 	"a deleted node frees its slot":              {func(f *faultFixture) { f.deleteNode("j") }, "g h i"},
 	"a node in repair goes first":                {func(f *faultFixture) { f.repair("f"); f.report("j") }, "f h i"},

@@ -69,6 +69,11 @@ func (s evaluation) encodeTaintedFor(node *corev1.Node, owners Record, rules *Ru
 	return record.Encode(next)
 }
 
+// IsTaintedFor reports whether a node uses a slot of the fault of a check.
+func IsTaintedFor(node *corev1.Node, check, reason string) bool {
+	return check != "" && slices.ContainsFunc(readTaintedFor(node).all(), func(f Fault) bool { return f.Reason != "" && f.matches(newFault(check, reason)) })
+}
+
 // TaintedOnlyForOthers reports whether a node's taints are known to be for other faults than this one, and so will end without it.
 func TaintedOnlyForOthers(node *corev1.Node, check, reason string) bool {
 	faults := readTaintedFor(node).all()
