@@ -31,12 +31,13 @@ func Baselines(node *corev1.Node) (all map[string]Baseline) {
 	return all
 }
 
-func hasUnverifiedWork(node *corev1.Node) bool {
+// keepsFailedCordon reports whether a NodeWright that has cordoned the node has unverified work on it.
+func keepsFailedCordon(node *corev1.Node) bool {
 	if !strings.Contains(node.Annotations[BaselineAnnotation], `"unverified"`) { // every planning pass asks, and parsing is slow
 		return false
 	}
-	for _, b := range Baselines(node) {
-		if len(b.Unverified) > 0 {
+	for nodeWright, b := range Baselines(node) {
+		if len(b.Unverified) > 0 && Cordoned(node, nodeWright) {
 			return true
 		}
 	}

@@ -55,9 +55,9 @@ func OwnCordon(node *corev1.Node) (nodeWrights []string, own bool) {
 	return nodeWrights, node.Spec.Unschedulable && (record == ours || record == inherited)
 }
 
-// CordonedForWork reports whether Fettle has cordoned the node, and no health gate has failed on it.
+// CordonedForWork reports whether Fettle has cordoned the node, and the cordon would end with the work that waits or runs.
 func CordonedForWork(node *corev1.Node) bool {
-	return node.Spec.Unschedulable && node.Annotations[CordonRecord] == ours && !hasUnverifiedWork(node)
+	return node.Spec.Unschedulable && node.Annotations[CordonRecord] == ours && !keepsFailedCordon(node)
 }
 
 // cordon keeps the node cordoned while any NodeWright or Maintenance needs that, and removes only Fettle's own cordon. If after is

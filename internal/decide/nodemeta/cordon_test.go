@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
+
+	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 )
 
 // The mirror is disabled, so each case checks only the cordon and its annotations.
@@ -191,5 +193,18 @@ func TestCordoned(t *testing.T) {
 	n.Spec.Unschedulable = false
 	if Cordoned(n, "a") {
 		t.Error("Cordoned() = true for a schedulable node")
+	}
+}
+
+func TestOnlyTheCordonOfFailedWorkOutlastsOtherWork(t *testing.T) {
+	for cordonedBy, want := range map[string]bool{"failed": false, "other": true} {
+		node := &corev1.Node{Spec: corev1.NodeSpec{Unschedulable: true}}
+		node.Annotations = map[string]string{
+			CordonRecord: "true", nodewrightv1alpha1.CordonAnnotation(cordonedBy): "true",
+			BaselineAnnotation: `{"failed":{"unverified":[{"type":"Ready","status":"True"}]}}`,
+		}
+		if got := CordonedForWork(node); got != want {
+			t.Errorf("with the cordon of %s: got %t", cordonedBy, got)
+		}
 	}
 }

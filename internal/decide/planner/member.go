@@ -26,7 +26,18 @@ func MemberOf(s NodeSummary, node, compartment int, name, taint string) Member {
 	if s.Compartment == name {
 		m.Batch = s.Batch
 	}
+	if s.wasQuarantinedUnverified() { // its batch is lost, so the first one inherits the failure
+		m.State = Failed
+		m.Released = true
+		m.Batch = 1
+	}
 	return m
+}
+
+// wasQuarantinedUnverified reports whether the wanted versions have left a node worse under an admission that is lost, and the node
+// cannot be admitted again for its verification.
+func (s NodeSummary) wasQuarantinedUnverified() bool {
+	return s.State == Idle && s.Skipped() && s.Worse
 }
 
 // Started reports whether a stage of the node's work has started and is not complete. Such a node may be admitted again

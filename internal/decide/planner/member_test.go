@@ -105,3 +105,16 @@ func TestGateOf(t *testing.T) {
 		}
 	}
 }
+
+func TestFirstBatchInheritsAQuarantinedNodeThatItsVersionLeftWorse(t *testing.T) {
+	for _, worse := range []bool{true, false} {
+		s := planner.NodeSummary{State: planner.Idle, Worse: worse, Unable: planner.Wait{Reason: planner.NodeQuarantined}}
+		m := planner.MemberOf(s, 0, 0, "gpus", "")
+		if fails := m.State == planner.Failed && (planner.Batches{}).InCurrentBatch(&m); fails != worse {
+			t.Errorf("worse is %t: got %+v", worse, m)
+		}
+		if (planner.Batches{}).Restart(epoch).InCurrentBatch(&m) {
+			t.Errorf("worse is %t: the node still counts after a retry", worse)
+		}
+	}
+}

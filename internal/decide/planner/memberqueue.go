@@ -55,9 +55,11 @@ func (q *memberQueue) waitOf(unit []int) Wait {
 	r := q.rollout
 	rack := q.rackOf(unit[0])
 	joinsRack := rack != nil && rack.admitted
+	// No new batch starts before the rack has finished the last one.
+	continues := slices.ContainsFunc(unit, func(i int) bool { return q.compartments[r.Members[i].Compartment].continuesBatch(&r.Members[i]) })
 	for _, i := range unit {
 		m := &r.Members[i]
-		if wait := q.slotWait(m, len(unit)); wait != (Wait{}) && !joinsRack {
+		if wait := q.slotWait(m, len(unit), continues); wait != (Wait{}) && !joinsRack {
 			return wait
 		}
 		if r.PodsUnknown || r.HaltUnknown || r.OrderUnknown {
@@ -72,14 +74,14 @@ func (q *memberQueue) waitOf(unit []int) Wait {
 }
 
 // slotWait returns why the compartment of a member has no room for some nodes. One slot is enough for a rack that would be alone.
-func (q *memberQueue) slotWait(m *Member, nodes int) Wait {
+func (q *memberQueue) slotWait(m *Member, nodes int, continuesBatch bool) Wait {
 	p := &q.compartments[m.Compartment]
 	free := &q.left[m.Compartment]
 	if !free.inUse {
 		nodes = 1
 	}
 	switch {
-	case !p.continuesBatch(m) && free.batch < nodes:
+	case !continuesBatch && free.batch < nodes:
 		return free.closed
 	case free.slots < nodes:
 		return p.slotWait()

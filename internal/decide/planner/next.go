@@ -147,7 +147,7 @@ func (n *nodeView) firstAction() nextAction {
 		return nextAction{phase: PhaseSettling, action: NoAction, reason: AwaitsHealth, message: "waiting for new check results", requeueAfter: n.untilChecksTimeOut()}
 	case n.open && (n.obsolete() || n.becameDisruptive() || n.unclaimed() || n.yields() || n.leavesQuarantined()):
 		return nextAction{phase: n.phase(), action: Close, outcome: fettlev1alpha1.AdmissionWithdrawn}
-	case n.withdrawing():
+	case n.withdrawing(), n.finishesLiveStep():
 		return n.failUnlessAgentReturns(noAction(PhaseWorking, Withdrawn, "waiting for running work to finish"))
 	case n.Wanted == nil && n.damage() != "":
 		return noAction(PhaseFailed, HealthNotRestored, n.damage())

@@ -464,3 +464,20 @@ func BenchmarkNext(b *testing.B) {
 		planner.Next(c)
 	}
 }
+
+func TestBaselineOutlastsTheLastStepOfADeletedNodeWright(t *testing.T) {
+	c := with(admittedCase(), func(c *planner.Input) { c.Wanted = nil })
+	c.Baseline = planner.Next(c).Summary.Baseline
+	c.Planned.Admission.Outcome = fettlev1alpha1.AdmissionWithdrawn
+	if s := planner.Next(c).Summary; len(s.Baseline) == 0 || s.State != planner.Working || s.Cordoned {
+		t.Errorf("while the step runs: got %+v", s)
+	}
+	c.Progress.Ended = true
+	if s := planner.Next(c).Summary; len(s.Baseline) > 0 || s.State != planner.Complete {
+		t.Errorf("after a harmless step: got %+v", s)
+	}
+	c.Node.Status.Conditions[1].Status = corev1.ConditionFalse
+	if s := planner.Next(c).Summary; s.State != planner.Failed {
+		t.Errorf("after a harmful step: got %+v", s)
+	}
+}

@@ -27,6 +27,8 @@ type rackWork struct {
 	members []int
 	// admitted is true if any node has an admission, and running if one of these does not only wait.
 	admitted, running bool
+	// presumed is true if a node may have one. That keeps other racks back, but lets no node join this one.
+	presumed bool
 	// awaited is why no drain may start yet, or zero.
 	awaited Wait
 }
@@ -89,7 +91,7 @@ func (a *admitter) surveyRacks(d *Decision) {
 		}
 		w.members = append(w.members, i)
 		if r.Active {
-			a.addAdmitted(w, r.Node)
+			a.addAdmitted(w, r.Node, false)
 			a.awaitJobs(w, r.Node, r.HasJobs)
 		}
 	}
@@ -104,7 +106,7 @@ func (a *admitter) surveyMember(r *Rollout, index int) {
 	}
 	w.members = append(w.members, index)
 	if m.State == Working {
-		a.addAdmitted(w, m.Node)
+		a.addAdmitted(w, m.Node, m.Presumed)
 	}
 	if m.State == Working || m.State == Failed && n.Parking.State != NotParked { // one whose wait has timed out resumes after its jobs
 		a.awaitJobs(w, m.Node, m.HasJobs && !m.Drained)
@@ -114,9 +116,10 @@ func (a *admitter) surveyMember(r *Rollout, index int) {
 	}
 }
 
-func (a *admitter) addAdmitted(w *rackWork, node int) {
+func (a *admitter) addAdmitted(w *rackWork, node int, presumed bool) {
 	a.racks.onNode[node] = w
-	w.admitted = true
+	w.admitted = w.admitted || !presumed
+	w.presumed = w.presumed || presumed
 	w.running = w.running || !a.fleet.Nodes[node].Parking.Waits()
 }
 
@@ -161,7 +164,7 @@ func (p *rackPlan) firstRackWait(w *rackWork, tried bool, justReturned string) W
 	}
 	first := justReturned
 	for _, other := range p.siblings(w) {
-		if other.admitted {
+		if other.admitted || other.presumed {
 			first = other.rack
 		}
 	}

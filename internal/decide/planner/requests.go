@@ -178,7 +178,7 @@ func (q *requestQueue) admit(r *Request) Wait {
 		return q.admitQuarantine(r, c)
 	}
 	taken := nodeTaken(r, q.active[r.Node], q.rollouts[r.Node])
-	if taken != (Wait{}) && !q.overtakes(r) {
+	if taken != (Wait{}) && (!q.overtakes(r) || q.waitsBehindRequest(r)) {
 		return cmp.Or(r.Wait, taken)
 	}
 	quotas := q.quotas
@@ -203,6 +203,11 @@ func (q *requestQueue) admit(r *Request) Wait {
 	q.start(c, q.impactOf(r))
 	q.useQuotas(r)
 	return taken
+}
+
+// waitsBehindRequest reports whether a rollout would still keep a request from its node if the active one gave it back.
+func (q *requestQueue) waitsBehindRequest(r *Request) bool {
+	return q.active[r.Node] != nil && nodeTaken(r, nil, q.rollouts[r.Node]) != Wait{}
 }
 
 func (q *requestQueue) useQuotas(r *Request) {

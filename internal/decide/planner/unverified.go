@@ -36,6 +36,19 @@ func (n *nodeView) touched() bool {
 	return n.admission.Drained || running || ended
 }
 
+// runsLive reports whether stages may run without a drain. The agent batches their progress, so its report can be behind.
+func (n *nodeView) runsLive() bool { return n.open && !interrupts(n.Planned) }
+
+// finishesLiveStep reports whether a step may still run under the withdrawn admission of a deleted NodeWright. The baseline must
+// outlast it. The node has no cordon, so nothing waits for a silent agent.
+func (n *nodeView) finishesLiveStep() bool {
+	isWithdrawn := n.admission != nil && n.admission.Outcome == fettlev1alpha1.AdmissionWithdrawn
+	if !isWithdrawn || !n.obsolete() || len(n.Baseline) == 0 {
+		return false
+	}
+	return n.reported != nil && !n.reported.Ended && !n.AgentSilent
+}
+
 // belongsToBatch reports whether the admission counts for the NodeWright. Withdrawn work does until it ends, also for a successor
 // with the same packages, because it may have killed the node.
 func (n *nodeView) belongsToBatch() bool {
@@ -71,7 +84,7 @@ func (n *nodeView) ranUnverified() bool {
 // baseline returns what the Node must record, or nil.
 func (n *nodeView) baseline(m nextAction) []fettlev1alpha1.ConditionBefore {
 	switch {
-	case n.touched() && (n.obsolete() || n.skipsRevision() || m.phase == PhaseFailed):
+	case n.touched() && (n.obsolete() || n.skipsRevision() || m.phase == PhaseFailed), n.runsLive() && n.obsolete():
 		return n.healthAtAdmission()
 	case m.phase == PhaseComplete:
 		return nil
