@@ -24,7 +24,6 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
 	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
-	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/klog/v2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	ctrllog "sigs.k8s.io/controller-runtime/pkg/log"
@@ -51,8 +50,8 @@ type API struct {
 	mu          sync.Mutex
 	scheme      *runtime.Scheme
 	collections map[schema.GroupVersionResource]*collection
-	version     int                 // the last resource version
-	owners      sets.Set[types.UID] // all that any object has named
+	version     int                // the last resource version
+	owners      map[types.UID]bool // all that any object has named, and whether their dependents were collected
 	random      *rand.Rand
 	hooks       []func(Write)
 	down        bool
@@ -79,7 +78,7 @@ func Run(t *testing.T, seed uint64, test func(*testing.T, *API)) {
 		t.Fatal(err)
 	}
 	a := &API{scheme: NewScheme(), collections: map[schema.GroupVersionResource]*collection{}, random: rand.New(rand.NewPCG(seed, 0))}
-	a.owners = sets.New[types.UID]()
+	a.owners = map[types.UID]bool{}
 	for _, k := range builtInKinds {
 		a.serveKind(k)
 	}

@@ -67,5 +67,13 @@ func TestPodOutlivesItsOwnerAndItsGracePeriod(t *testing.T) {
 				t.Errorf("got the change %q, want %q", got, want)
 			}
 		}
+		if _, err := core.Pods("default").Create(t.Context(), pod, metav1.CreateOptions{}); err != nil {
+			t.Fatal(err)
+		}
+		for _, want := range []string{"test 1m0s", "garbage-collector 1m30s", "kubelet 2m0s"} {
+			if got := <-changes; got != want {
+				t.Errorf("for a pod whose owner is gone, got the change %q, want %q", got, want)
+			}
+		}
 	})
 }

@@ -11,6 +11,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/uuid"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
@@ -108,10 +109,14 @@ func (a *API) commit(c *collection, before, after *stored) {
 		write.New = after.object
 		c.objects[client.ObjectKeyFromObject(after.object)] = after
 		for _, owner := range after.object.GetOwnerReferences() {
-			a.owners.Insert(owner.UID)
+			collected := a.owners[owner.UID]
+			a.owners[owner.UID] = collected
+			if collected && before == nil { // its writer has not seen the deletion
+				a.collectLater(owner.UID)
+			}
 		}
 	} else {
-		a.later(collectionDelay, "garbage-collector", func() { a.deleteDependents(before.object) })
+		a.collectLater(before.object.GetUID())
 	}
 	for _, hook := range a.hooks {
 		hook(write)
@@ -131,13 +136,18 @@ func (a *API) commit(c *collection, before, after *stored) {
 	}
 }
 
-func (a *API) deleteDependents(owner client.Object) {
-	if !a.owners.Has(owner.GetUID()) {
+func (a *API) collectLater(owner types.UID) {
+	a.later(collectionDelay, "garbage-collector", func() { a.deleteDependents(owner) })
+}
+
+func (a *API) deleteDependents(owner types.UID) {
+	if _, named := a.owners[owner]; !named {
 		return
 	}
+	a.owners[owner] = true
 	for _, c := range a.collections {
 		for _, s := range c.objects {
-			if owners := s.object.GetOwnerReferences(); len(owners) == 1 && owners[0].UID == owner.GetUID() {
+			if owners := s.object.GetOwnerReferences(); len(owners) == 1 && owners[0].UID == owner {
 				_ = a.delete(c, s, metav1.DeleteOptions{}) // it exists, and there are no preconditions
 			}
 		}
