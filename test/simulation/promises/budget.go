@@ -21,15 +21,15 @@ func newBudget() *budget { return &budget{extra: sets.New[workKey]()} }
 func (b *budget) observe(h *history, e event, fail failFunc) {
 	switch e := e.(type) {
 	case admitted:
+		if e.urgentRepair() && mayBeSpentForGood(h, e.work) { // it may drain only for a later step
+			b.extra.Insert(e.workKey)
+		}
 		if !e.disruptive || h.restores(e.work) {
 			return
 		}
 		spenders := budgetSpenders(h, e.work)
 		if exceedsBudget(h, e.work) {
 			fail(e.node, "%s was admitted although %v spend the budget", e.Source, spenders)
-		}
-		if e.urgentRepair() && mayBeSpentForGood(h, e.work) {
-			b.extra.Insert(e.workKey)
 		}
 	case committed:
 		if nodes := b.drainedOnBudget(h); slices.Contains(nodes, e.node) && h.always(e.started.Add(-lag), spentBy(len(nodes)-1)) {
@@ -64,9 +64,9 @@ func exceedsPoolBudget(h *history, w work) bool {
 func (h *history) mayNeedNoBudget(w work) bool {
 	node := w.node
 	return h.mayBeExempt(node) && !isRollout(w) || h.possibly(func(s *state) bool {
-		onlyWaits := s.closedForRepair(node) && IsReady(s.node(node)) && !s.inQuarantine(node) && !h.cordonedByOthers.Has(node)
+		onlyWaits := s.closedForRepair(node) && IsReady(s.node(node)) && !h.cordonedByOthers.Has(node)
 		drainedByRollout := s.hasWork(node, func(w work) bool { return w.NodeWright != "" && isCommitted(w) })
-		return s.unavailable(node) && (!onlyWaits || drainedByRollout)
+		return s.inQuarantine(node) || s.unavailable(node) && (!onlyWaits || drainedByRollout)
 	})
 }
 
@@ -136,8 +136,9 @@ func surelyReturns(h *history, node string) bool {
 }
 
 func (s *state) returnsByItself(node string) bool {
-	return !s.inQuarantine(node) && s.hasWork(node, func(w work) bool {
-		needsPerson := w.holds || w.parked || s.suspended(w)
+	onHold := s.hasWork(node, func(w work) bool { return w.holds })
+	return !s.inQuarantine(node) && !onHold && s.hasWork(node, func(w work) bool {
+		needsPerson := w.parked || s.suspended(w)
 		return w.disruptive && !needsPerson
 	})
 }

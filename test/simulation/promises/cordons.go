@@ -21,7 +21,7 @@ func (cordons) observe(h *history, e event, fail failFunc) {
 			fail(e.node, "the ignored node was cordoned again")
 		}
 	case admitted:
-		if e.whenIdle && h.surely(func(s *state) bool { return s.waitsForPods(e.work) }) && !h.continues(e.work) {
+		if e.whenIdle && h.surely(func(s *state) bool { return !s.machines[e.node].Has(Dead) && s.waitsForPods(e.work) }) && !h.continues(e.work) {
 			fail(e.node, "%s was admitted although the node is not idle", e.Source)
 		}
 	case Tick:
@@ -58,7 +58,9 @@ func checkOptOut(h *history, node string, fail failFunc) {
 			fail(node, "the drained node lacks the annotation %s", key)
 		}
 		kept := func(s *state) bool {
-			inUse := anyOf(s.work, func(w work) bool { return w.node == node && (w.open && w.disruptive || w.ending && !w.parked) })
+			inUse := anyOf(s.work, func(w work) bool {
+				return w.node == node && (w.open && (w.disruptive || isRepair(w)) || w.ending && !w.parked)
+			})
 			return s.inQuarantine(node) && !inUse && s.node(node).Annotations[key] != ""
 		}
 		if h.lasted(lag+reconnectTime, kept) {

@@ -45,7 +45,8 @@ func wasCordonedBeforeFault(h *history, w work) bool {
 // mayFollowCordon reports whether someone else may have cordoned a node before a fault began. It then counts towards no storm or incident.
 func (h *history) mayFollowCordon(o onset) bool {
 	cordonedThen := func(s *state) bool { return s.at.Before(o.at.Add(lag)) && s.hasForeignCordon(o.node) }
-	return h.cordonedByOthers.Has(o.node) && h.ever(o.at, cordonedThen)
+	since, stands := h.foreignCordons[o.node] // also under a later quarantine
+	return stands && since.Before(o.at) || h.cordonedByOthers.Has(o.node) && h.ever(o.at, cordonedThen)
 }
 
 func awaitsReplacement(h *history, w work) bool {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 )
@@ -253,17 +254,18 @@ func (l *harmLog) beganElsewhere(h *history, v *visit) bool {
 // haltedForHarm returns whether planned work has harmed too many nodes. late says whether it takes late faults to reach the limit.
 func haltedForHarm(late bool) func(*history, work) bool {
 	return func(h *history, w work) bool {
-		var early, all int
+		early := sets.New[types.UID]()
+		all := sets.New[types.UID]()
 		for _, v := range h.harm.visits {
 			if v.cause() != w.cause() || !h.harm.counts(h, v) {
 				continue
 			}
-			all++
+			all.Insert(v.uid)
 			if !v.late {
-				early++
+				early.Insert(v.uid)
 			}
 		}
-		return all >= harmLimit && late == (early < harmLimit) && !h.mayRetry(w)
+		return all.Len() >= harmLimit && late == (early.Len() < harmLimit) && !h.mayRetry(w)
 	}
 }
 

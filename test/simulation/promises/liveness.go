@@ -66,7 +66,8 @@ func mustBeBlind(h *history, _ work) bool {
 func (s *state) mayBeStopped() bool {
 	down := 0
 	for node := range s.nodes {
-		if m := s.machines[node]; (m.Has(Dead) || m.SlowBoot) && !s.isSetAside(node) {
+		counts := !s.isSetAside(node) || s.closedForRepair(node)
+		if m := s.machines[node]; (m.Has(Dead) || m.SlowBoot) && counts {
 			down++
 		}
 	}

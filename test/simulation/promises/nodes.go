@@ -116,3 +116,10 @@ func isJob(p *corev1.Pod) bool { return p.OwnerReferences[0].Kind == "Job" }
 func (s *state) inQuarantine(node string) bool {
 	return anyOf(s.maintenances, func(m *fettlev1alpha1.Maintenance) bool { return m.Spec.NodeName == node && m.Quarantines() })
 }
+
+// keepsCordonOfRequest reports whether a request has lost its admission, and has not returned its node.
+func (s *state) keepsCordonOfRequest(node string) bool {
+	return s.node(node).Spec.Unschedulable && anyOf(s.maintenances, func(m *fettlev1alpha1.Maintenance) bool {
+		return m.Spec.NodeName == node && m.Spec.Repair == nil && !m.Finished() && s.foreignWork(node) != ""
+	})
+}

@@ -30,6 +30,9 @@ type progress struct {
 	// limitedUntil has the last time at which a limit of the RepairPolicy may have stopped the repair of each node. openUntil has
 	// that for the limits which also leave the node open.
 	limitedUntil, openUntil map[string]time.Time
+	// suspended has the rollouts that a person has stopped, and resumed is when one last continued.
+	suspended []work
+	resumed   time.Time
 }
 
 func newProgress() *progress {
@@ -54,6 +57,14 @@ func (p *progress) noteLimits(h *history) {
 	}
 }
 
+// noteResumes records when a stopped rollout continues. It may get further this time, so its wait starts again.
+func (p *progress) noteResumes(now *state) {
+	if slices.ContainsFunc(p.suspended, func(w work) bool { return now.work[w.workKey].open && !now.suspended(w) }) {
+		p.resumed = time.Now()
+	}
+	p.suspended = slices.DeleteFunc(slices.Collect(maps.Values(now.work)), func(w work) bool { return !w.open || !now.suspended(w) })
+}
+
 // lastedUnlimited is like history.lasted, and also needs that no limit has stopped the repair of a node meanwhile.
 func (p *progress) lastedUnlimited(h *history, node string, d time.Duration, holds func(*state) bool) bool {
 	return time.Since(p.limitedUntil[node]) > d && h.lasted(d, holds)
@@ -63,6 +74,7 @@ func (p *progress) observe(h *history, e event, fail failFunc) {
 	switch e.(type) {
 	case Tick:
 		p.noteLimits(h)
+		p.noteResumes(h.now())
 		for name, m := range h.now().maintenances {
 			if h.lasted(patience, func(s *state) bool { return waitsSilently(s.maintenances[name]) }) {
 				fail(m.Spec.NodeName, "Maintenance %s does not name what it waits for", name)
@@ -81,7 +93,8 @@ func (p *progress) observe(h *history, e event, fail failFunc) {
 			if p.lastedUnlimited(h, node, patience, func(s *state) bool { return s.starves(node, s.goesFirstInWornFleet) }) {
 				fail(node, "the node needs an urgent repair, and none starts%s", h.now().describeWaits(node))
 			}
-			if p.lastedUnlimited(h, node, stuckTime+patience, func(s *state) bool { return s.starves(node, s.staysFirst) }) {
+			starves := func(s *state) bool { return s.starves(node, s.staysFirst) }
+			if time.Since(p.resumed) > stuckTime+patience && p.lastedUnlimited(h, node, stuckTime+patience, starves) {
 				fail(node, "blocked work starves the urgent repair of the node%s", h.now().describeWaits(node))
 			}
 		}

@@ -74,7 +74,8 @@ func rackIsAtWork(h *history, w work) bool {
 	return slices.ContainsFunc(h.now().rackPeers(w), func(peer work) bool {
 		return h.surely(func(s *state) bool {
 			then := s.work[peer.workKey]
-			return then.open && then.committed && !then.parked && !s.blocked(then) && !s.ignored(peer.node) && len(s.machines[peer.node].Faults) == 0 && !s.machines[peer.node].FailedStep
+			runs := then.open && then.committed && !then.parked && !s.blocked(then) && !s.ignored(peer.node)
+			return runs && len(s.machines[peer.node].Faults) == 0 && !s.machines[peer.node].FailedStep && !s.reportsFailure(peer.node)
 		})
 	})
 }

@@ -1,6 +1,7 @@
 package promises
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -42,9 +43,13 @@ func (r *remembered) observeQuarantines(h *history, e event, fail failFunc) {
 		delete(r.quarantines, e.Spec.NodeName)
 	case nodeDeleted:
 		delete(r.quarantines, e.Name)
+	case Tick: // other work may keep the cordon until the silence has ended
+		maps.DeleteFunc(r.quarantines, func(node string, _ bool) bool {
+			return h.mayHaveSilence(node) && !h.now().Outage && !h.now().inQuarantine(node)
+		})
 	case cordonChanged:
 		away, isQuarantined := r.quarantines[e.node]
-		if !e.Controller || e.cordoned || !isQuarantined {
+		if !e.Controller || e.cordoned || !isQuarantined || h.now().quarantineAwaitsCordon(e.node) {
 			return
 		}
 		mayReturn := away && h.possibly(func(s *state) bool { return !s.machines[e.node].Has(Dead) })
@@ -57,6 +62,15 @@ func (r *remembered) observeQuarantines(h *history, e event, fail failFunc) {
 		}
 		delete(r.quarantines, e.node)
 	}
+}
+
+// quarantineAwaitsCordon reports whether a quarantine has just begun, and has not had the node before. Earlier work may still be
+// lifting its own cordon.
+func (s *state) quarantineAwaitsCordon(node string) bool {
+	return anyOf(s.maintenances, func(m *fettlev1alpha1.Maintenance) bool {
+		hadNode := len(m.Status.Attempts) > 0 || m.Status.CloseTime != nil
+		return m.Spec.NodeName == node && m.Quarantines() && !hadNode && time.Since(m.Status.EndTime.Time) < lag
+	})
 }
 
 // wasAway reports whether a node has had no time to report since it was down or silent.

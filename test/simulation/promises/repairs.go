@@ -126,18 +126,23 @@ func (l *repairLog) noteFailure(now *state, r repair) {
 	if limits.HaltAfterFailures != nil && r.acted && l.failures >= int(*limits.HaltAfterFailures) {
 		l.suspected[HaltAfterFailures] = suspicion{at, r.policy, func(*state) bool { return l.succeeded.Before(at) }}
 	}
+	if now.countFailedRepairs()[r.node] > 1 { // the limit counts nodes
+		return
+	}
 	l.suspected[MaxQuarantined] = suspicion{at, r.policy, func(s *state) bool {
-		return s.reaches(s.countFailedRepairs()-1, limits.MaxQuarantined)
+		return s.reaches(len(s.countFailedRepairs())-1, limits.MaxQuarantined)
 	}}
 }
 
-func (s *state) countFailedRepairs() (count int) {
+// countFailedRepairs counts them by node.
+func (s *state) countFailedRepairs() map[string]int {
+	counts := map[string]int{}
 	for _, m := range s.maintenances {
 		if isFailedRepair(m) {
-			count++
+			counts[m.Spec.NodeName]++
 		}
 	}
-	return count
+	return counts
 }
 
 func (l *repairLog) confirm(h *history) {

@@ -16,7 +16,11 @@ type silencing struct{}
 func (silencing) observe(h *history, e event, fail failFunc) {
 	switch e := e.(type) {
 	case admitted:
-		silenced := func(s *state) bool { return s.machines[e.node].Silences.Has(e.fault) }
+		silenced := func(s *state) bool {
+			machine := s.machines[e.node]
+			mayHaveOldReport := machine.Has(Dead) && s.at.Sub(machine.Faults[Dead]) < patience
+			return machine.Silences.Has(e.fault) && !mayHaveOldReport
+		}
 		if h.lasted(reconnectTime+lag, silenced) && !h.continues(e.work) {
 			fail(e.node, "%s was admitted although its fault is silenced", e.Source)
 		}

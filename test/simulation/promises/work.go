@@ -216,3 +216,8 @@ func (h *history) restores(w work) bool {
 	}
 	return false
 }
+
+// reportsFailure reports whether the agent of a node has reported a failed stage or pull. The NodeWright shows that later.
+func (s *state) reportsFailure(node string) bool {
+	return s.hostWorks[node] != nil && s.hostWorks[node].Status.Summary == string(nodewrightv1alpha1.StatusErroring)
+}
