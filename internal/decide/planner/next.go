@@ -167,6 +167,8 @@ func (n *nodeView) firstAction() nextAction {
 		return noAction(n.phase(), "", "").waitingFor(Wait{OtherController, n.Foreign})
 	case n.complete():
 		return n.settleUnlessStopped()
+	case n.AgentSilent && n.Stop == PlaceTaken: // its failure can be the cause of that hold
+		return n.waitForAgent()
 	case n.stopped() && n.Stop == n.Guard.Reason:
 		return noAction(n.phase(), "", "").waitingFor(n.Guard)
 	case n.stopped():

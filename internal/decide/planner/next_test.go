@@ -481,3 +481,15 @@ func TestBaselineOutlastsTheLastStepOfADeletedNodeWright(t *testing.T) {
 		t.Errorf("after a harmful step: got %+v", s)
 	}
 }
+
+func TestNodeThatDidNotReturnStaysFailedWhileOthersUseItsSlot(t *testing.T) {
+	for _, hold := range []planner.Reason{"", planner.PlaceTaken} {
+		c := drained()
+		c.Now, c.AgentSilent, c.Stop, c.Planned.Hold = now.Add(time.Hour), true, hold, string(hold)
+		c.Host = &fettlev1alpha1.Host{}
+		c.Host.Status.Conditions = []metav1.Condition{{Type: fettlev1alpha1.HostReady, Status: metav1.ConditionUnknown, LastTransitionTime: metav1.NewTime(now)}}
+		if s := planner.Next(c).Summary; s.State != planner.Failed {
+			t.Errorf("with the hold %q: got %+v", hold, s)
+		}
+	}
+}

@@ -1,0 +1,28 @@
+package promises
+
+import (
+	"time"
+
+	"k8s.io/apimachinery/pkg/types"
+)
+
+// maxWritesPerMinute is far more than any work needs on one object.
+const maxWritesPerMinute = 200
+
+// writeLoops checks that no two decisions keep undoing each other. It has the times of the controller's recent writes by object.
+type writeLoops map[types.UID][]time.Time
+
+func (l writeLoops) observe(_ *history, e event, fail failFunc) {
+	w, isWrite := e.(written)
+	if !isWrite || !w.Controller || w.object == nil {
+		return
+	}
+	times := append(l[w.object.GetUID()], time.Now())
+	for time.Since(times[0]) > time.Minute {
+		times = times[1:]
+	}
+	l[w.object.GetUID()] = times
+	if len(times) > maxWritesPerMinute {
+		fail("", "the controller wrote the %T %s %d times in a minute", w.object, w.object.GetName(), len(times))
+	}
+}
