@@ -2,9 +2,11 @@ package fleet
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"net/url"
 	"slices"
 	"strings"
 	"sync"
@@ -287,7 +289,15 @@ func (a *agent) publish(ctx context.Context) error {
 	if err == nil && a.host != nil {
 		err = a.applyHost(ctx)
 	}
+	return a.notePublished(err)
+}
+
+// notePublished records the result of a write, and returns it. Like the real agent, it soon tries again after a network error.
+func (a *agent) notePublished(err error) error {
 	a.unpublished = err != nil
+	if _, isNetworkError := errors.AsType[*url.Error](err); isNetworkError {
+		time.AfterFunc(retryInterval, a.renewSoon)
+	}
 	return err
 }
 

@@ -99,9 +99,7 @@ func (a *agent) changeLocked(ctx context.Context, change func()) error {
 	case a.unpublished || !slices.Equal(conditions, a.currentConditions()):
 		return a.publish(ctx)
 	case a.host != nil:
-		err := a.applyHost(ctx)
-		a.unpublished = err != nil
-		return err
+		return a.notePublished(a.applyHost(ctx))
 	}
 	return nil
 }

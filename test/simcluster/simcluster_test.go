@@ -9,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
 	"github.com/fettle-dev/fettle/test/fleet"
@@ -50,6 +51,24 @@ func TestRolloutRebootsEachNodeOnceDespiteFaults(t *testing.T) {
 			if boots := nodes.Boots(i); boots != 1 {
 				t.Errorf("node %s rebooted %d times, want once", nodes.Name(i), boots)
 			}
+		}
+	})
+}
+
+func TestAgentReportsItsFaultSoonAfterALostResponse(t *testing.T) {
+	simcluster.Run(t, 1, func(t *testing.T, c *simcluster.Cluster) {
+		nodes := c.StartFleet(fleet.Options{Nodes: 1, LeaseInterval: time.Hour})
+		c.StartController()
+		time.Sleep(time.Minute)
+		c.AgentConn.SetFaults(memapi.Faults{LostResponses: 1})
+		if err := nodes.SetCheck(t.Context(), 0, fleet.Failure("gpu-devices", "GPULost")); err == nil {
+			t.Fatal("the response was not lost")
+		}
+		c.AgentConn.SetFaults(memapi.Faults{})
+		time.Sleep(5 * time.Second)
+
+		if checks := memapi.Stored[*fettlev1alpha1.Host](c.API)[0].Status.Health.Checks; len(checks) != 1 {
+			t.Errorf("got the checks %+v, want the lost GPU", checks)
 		}
 	})
 }
