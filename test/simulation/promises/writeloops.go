@@ -17,7 +17,8 @@ func (l writeLoops) observe(_ *history, e event, fail failFunc) {
 	if !isWrite || !w.Controller || w.object == nil {
 		return
 	}
-	times := append(l[w.object.GetUID()], time.Now())
+	times := l[w.object.GetUID()]
+	times = append(times, time.Now())
 	for time.Since(times[0]) > time.Minute {
 		times = times[1:]
 	}
