@@ -121,11 +121,21 @@ func (f Fleet) Quarantines(results map[string]*Result) (all []Request) {
 				continue
 			}
 			if result := results[m.Spec.Repair.Policy]; result != nil {
-				all = append(all, Request{Maintenance: m, Permit: result.permitFor(m, &f.Nodes[i])})
+				all = append(all, Request{Maintenance: m, Permit: result.quarantinePermit(m, &f.Nodes[i])})
 			}
 		}
 	}
 	return all
+}
+
+// quarantinePermit keeps the jobs on a node that the policy does not select, because no storm or incident is known for it. The
+// executor can see a wider selector before the next pass does.
+func (r *Result) quarantinePermit(m *fettlev1alpha1.Maintenance, n *Node) maintenance.Permit {
+	p := r.permitFor(m, n)
+	if !r.selects(n.Node) {
+		p.KeepsJobs = planner.Wait{Reason: planner.PolicyChanged, Detail: r.policy.Name + " does not select the node"}
+	}
+	return p
 }
 
 // isLeftToOthers reports whether a person or another tool cordoned the node of a repair before its fault began. Their work is the

@@ -135,3 +135,20 @@ func TestRepairLetsTheTaintsChooseFirst(t *testing.T) {
 		t.Errorf("got %d repairs later, want 2", len(got))
 	}
 }
+
+func TestQuarantineKeepsJobsWhileItsNodeIsNotSelected(t *testing.T) {
+	for _, selected := range []bool{true, false} {
+		w := newSnapshot(t, 20, reboot)
+		w.breakSlowly(0, 1)
+		w.createRepairs()
+		w.failToCure(0)
+		if !selected {
+			w.deselect(0, 1)
+		}
+		f, _ := w.fleets()
+		quarantines := f.Quarantines(map[string]*Result{w.policy.Name: w.evaluate()})
+		if len(quarantines) != 1 || (quarantines[0].Permit.KeepsJobs.Reason == "") != selected {
+			t.Errorf("selected is %t: got %+v", selected, quarantines)
+		}
+	}
+}
