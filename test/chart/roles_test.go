@@ -26,7 +26,7 @@ const (
 // createSilence creates fanSilence.
 func (c *cluster) createSilence(t *testing.T) {
 	t.Helper()
-	c.kubectl(t, "wait", "--for=condition=Established", "crd/silences.fettle.dev")
+	must.NoError(t, c.AwaitCRD(t.Context(), "silences.fettle.dev"))
 	must.NoError(t, c.as(t, silences, "ann").create("fan", silenceSpec, nil))
 }
 

@@ -8,6 +8,9 @@ import (
 	"strings"
 	"time"
 
+	"k8s.io/apiextensions-apiserver/pkg/apihelpers"
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+	apiextensions "k8s.io/apiextensions-apiserver/pkg/client/clientset/clientset/typed/apiextensions/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/wait"
@@ -38,17 +41,30 @@ func (c *ControlPlane) Apply(ctx context.Context, paths ...string) error {
 	if err != nil {
 		return err
 	}
-	var definitions []string
-	for _, name := range strings.Fields(out) {
-		if strings.HasPrefix(name, "customresourcedefinition.apiextensions.k8s.io/") {
-			definitions = append(definitions, name)
+	for _, object := range strings.Fields(out) {
+		if name, isCRD := strings.CutPrefix(object, "customresourcedefinition.apiextensions.k8s.io/"); isCRD {
+			if err := c.AwaitCRD(ctx, name); err != nil {
+				return err
+			}
 		}
 	}
-	if len(definitions) == 0 {
-		return nil
+	return nil
+}
+
+// AwaitCRD waits until a CRD is Established. `kubectl wait` fails instead of waiting while the CRD's conditions are still null.
+func (c *ControlPlane) AwaitCRD(ctx context.Context, name string) error {
+	clients, err := apiextensions.NewForConfig(c.config)
+	if err != nil {
+		return fmt.Errorf("wait for the CRD %s: %w", name, err)
 	}
-	_, err = c.Kubectl(ctx, append([]string{"wait", "--for=condition=Established", "--timeout=60s"}, definitions...)...)
-	return err
+	err = wait.PollUntilContextTimeout(ctx, 100*time.Millisecond, startLimit, true, func(ctx context.Context) (bool, error) {
+		crd, err := clients.CustomResourceDefinitions().Get(ctx, name, metav1.GetOptions{})
+		return err == nil && apihelpers.IsCRDConditionTrue(crd, apiextensionsv1.Established), err
+	})
+	if err != nil {
+		return fmt.Errorf("wait for the CRD %s: %w", name, err)
+	}
+	return nil
 }
 
 // awaitDefaultServiceAccount waits until the controller manager has created the default ServiceAccount, which pods
