@@ -177,6 +177,7 @@ func (p *pool) apply(format string, args ...any) {
 		}
 		must.NoError(p.t, err)
 	}
+	p.f.deliverWrites()
 }
 
 var kinds = map[string]schema.GroupVersionKind{
@@ -215,6 +216,7 @@ func (p *pool) patch(name, spec string) {
 	patch, err := yaml.YAMLToJSON([]byte("spec: " + spec))
 	must.NoError(p.t, err)
 	must.NoError(p.t, p.Client.Patch(p.t.Context(), named(name), client.RawPatch(types.MergePatchType, patch)))
+	p.f.deliverWrites()
 }
 
 func (p *pool) label(node, key, value string) {
