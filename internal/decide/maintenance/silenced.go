@@ -136,8 +136,13 @@ func (v *view) wasFalseAlarm() bool {
 
 // isTaintedForOtherFault reports whether the node takes no job without its quarantine, and so needs no verification now.
 func (v *view) isTaintedForOtherFault() bool {
-	closes := func(c fettlev1alpha1.HostCheck) bool { return builtin.ClosingCondition(c) != "" }
-	return slices.ContainsFunc(v.Health.Checks, closes) && planner.Tainted(v.Health.Node)
+	return slices.ContainsFunc(v.Health.Checks, failsShippedRule) && planner.Tainted(v.Health.Node)
+}
+
+// failsShippedRule reports whether the shipped readiness rules taint a node in service for a check. A taint alone proves nothing,
+// because it may be that of the silenced fault.
+func failsShippedRule(c fettlev1alpha1.HostCheck) bool {
+	return builtin.ClosingCondition(c) != "" || slices.Contains(builtin.FalseConditions(c), fettlev1alpha1.ConditionNetworkReady)
 }
 
 // isUntouched reports whether nothing has happened to a quarantined node that needs a verification.

@@ -12,10 +12,15 @@ func TestSilenceEndsAQuarantine(t *testing.T) {
 	silenced := func(in *Input) {
 		in.Health.Host.Spec.Silences = []fettlev1alpha1.SilencedFault{{Reason: fanFault.Reason}}
 	}
-	otherFault := func(in *Input) {
-		in.Health.Checks = []fettlev1alpha1.HostCheck{gpuFault}
-		in.Health.Host.Status.Health = &fettlev1alpha1.HostHealth{Checks: in.Health.Checks}
+	reports := func(c fettlev1alpha1.HostCheck) change {
+		return func(in *Input) {
+			in.Health.Checks = []fettlev1alpha1.HostCheck{c}
+			in.Health.Host.Status.Health = &fettlev1alpha1.HostHealth{Checks: in.Health.Checks}
+		}
 	}
+	otherFault := reports(gpuFault)
+	noNetwork := reports(fettlev1alpha1.HostCheck{Check: "cni-config", Status: "fatal", Reason: "CNIConfigInvalid", Condition: fettlev1alpha1.ConditionNetworkReady})
+	withoutRule := reports(fettlev1alpha1.HostCheck{Check: "custom", Status: "fatal", Reason: "Custom", Condition: "example.com/Ready"})
 	otherSavedFault := func(in *Input) {
 		e := in.Maintenance.Status.Evidence
 		e.Faults = append(e.Faults, gpuFault)
@@ -45,6 +50,8 @@ func TestSilenceEndsAQuarantine(t *testing.T) {
 		"a rebooted node is verified first":          {changes: []change{silenced, withoutFault, afterReboot}, verifies: true},
 		"a rebooted node has another fault":          {changes: []change{silenced, otherFault, afterReboot}},
 		"a taint keeps jobs off that node":           {changes: []change{silenced, otherFault, afterReboot, tainted}, ends: true},
+		"the taint is for its network":               {changes: []change{silenced, noNetwork, afterReboot, tainted}, ends: true},
+		"the taint may be for the silenced fault":    {changes: []change{silenced, withoutRule, afterReboot, tainted}},
 	} {
 		s := Next(with(quarantined(), tc.changes...)).Status
 		if ends := s.ReleaseReason == fettlev1alpha1.ReleasedSilenced; ends != tc.ends || isOpen(s.Recheck) != tc.verifies {
