@@ -22,8 +22,8 @@ const (
 	replaceTime = 30 * time.Second
 	// missingTime is how long an active Maintenance may be missing before its node is reported as quarantined.
 	missingTime = 10 * time.Minute
-	// maxFinishedEntries limits the records on a Node that only keep a request from running again.
-	maxFinishedEntries = 4
+	// maxFinishedEntries limits the records on a Node that only keep a request from running again. Each takes less than 1 KiB.
+	maxFinishedEntries = 32
 )
 
 // nodeEntry is an item of MaintenanceRecordsAnnotation. Later releases must be able to read it.
