@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
@@ -58,14 +59,19 @@ func IsDrained(m *fettlev1alpha1.Maintenance) bool {
 	return Current(m) != nil && m.Status.Admission.Drained
 }
 
-// Undrained returns the status of a hold whose node was uncordoned while it AwaitsReboot.
-func Undrained(hold *fettlev1alpha1.Maintenance, now time.Time) fettlev1alpha1.MaintenanceStatus {
+// Undrained returns the status of a hold that AwaitsReboot, and whose drain an uncordon or a restore has undone. changed is false for
+// any other hold, and for one that has that status.
+func Undrained(hold *fettlev1alpha1.Maintenance, node *corev1.Node, now time.Time) (_ fettlev1alpha1.MaintenanceStatus, changed bool) {
+	drainsSilently := hold.Status.Phase == fettlev1alpha1.MaintenanceDraining && hold.Status.WaitingFor == nil
+	if !drainsSilently && !planner.Uncordoned(hold.Status.Admission, node) {
+		return hold.Status, false
+	}
 	v := &view{m: hold.DeepCopy(), now: metav1.NewTime(now.Truncate(time.Second))}
 	planner.Undrain(v.m.Status.Admission)
 	ForgetDrain(v.m)
-	v.waitFor(fettlev1alpha1.MaintenanceDraining, string(planner.MaintenanceOpen), "the node was uncordoned; the hold drains it again after its reboot")
+	v.waitFor(fettlev1alpha1.MaintenanceDraining, string(planner.MaintenanceOpen), "the hold drains the node again after its reboot")
 	v.setConditions()
-	return WithProgress(hold, v.m.Status, now)
+	return WithProgress(hold, v.m.Status, now), true
 }
 
 // AwaitsNewNode reports whether a hold has lost its Node, and waits for another one with the same name.

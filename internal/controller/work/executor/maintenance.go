@@ -70,7 +70,7 @@ func (r *nodeReconciler) reconcileMaintenances(ctx context.Context, node string)
 		}
 		if r.node != nil && m.Active() && maintenance.AwaitsReboot(m, r.o.Ledger.HistoryOf(node)) {
 			hold = m
-			errs = append(errs, r.recordUncordon(ctx, m))
+			errs = append(errs, r.recordUndrained(ctx, m))
 			continue
 		}
 		taken := active != nil && !maintenance.IsOnHold(active) && !maintenance.OnlyQuarantines(m) && !record.Permit.SkipsSteps
@@ -98,12 +98,12 @@ func (r *nodeReconciler) reconcileMaintenances(ctx context.Context, node string)
 	return cmp.Or(active, hold, rechecked), errors.Join(errs...)
 }
 
-// recordUncordon ends the drained state of a hold if its node was uncordoned during a reboot.
-func (r *nodeReconciler) recordUncordon(ctx context.Context, hold *fettlev1alpha1.Maintenance) error {
-	if !r.o.Leadership.IsLeader() || !planner.Uncordoned(hold.Status.Admission, r.node) {
+// recordUndrained reports that a hold must drain its node again after a reboot.
+func (r *nodeReconciler) recordUndrained(ctx context.Context, hold *fettlev1alpha1.Maintenance) error {
+	undrained, changed := maintenance.Undrained(hold, r.node, r.now)
+	if !changed || !r.o.Leadership.IsLeader() {
 		return nil
 	}
-	undrained := maintenance.Undrained(hold, r.now)
 	_, err := r.writeMaintenance(ctx, hold, undrained, maintenance.Annotation(hold, &undrained))
 	return err
 }
