@@ -35,6 +35,7 @@ func (f Fleet) AddRequests(to *planner.Fleet, results map[string]*Result) (all [
 	b.unbudgeted = planner.Quota{Free: limit, Concurrent: true, Wait: planner.Wait{
 		Reason: planner.MaxActive, Detail: fmt.Sprintf("the limit is %d unless the FleetPolicy sets disruption.maxUnavailable", limit),
 	}}
+	b.dueRepairs = dueRepairWaits(results)
 	to.Quotas = nil
 	gate := f.objectGate()
 	for at := range f.Nodes {
@@ -57,7 +58,7 @@ func (f Fleet) AddRequests(to *planner.Fleet, results map[string]*Result) (all [
 			}
 			limited := b.limit(&r, m, n)
 			if !r.Active {
-				r.Wait = cmp.Or(limited.Stop, r.Wait, f.restoreWait(m), f.nodeWait(m, n))
+				r.Wait = cmp.Or(limited.Stop, r.Wait, f.restoreWait(m), f.nodeWait(m, n), b.dueRepairWait(m))
 				r.Gate = gate.closedFor(m)
 			}
 			to.Requests = append(to.Requests, r)
@@ -92,6 +93,8 @@ type requestBuilder struct {
 	quotas     map[*planner.Quota]int
 	unbudgeted planner.Quota
 	halts      func() map[string]harm.Halt
+	// dueRepairs is the result of dueRepairWaits.
+	dueRepairs map[string]planner.Wait
 }
 
 // needs adds a quota to a request, and returns the planner's copy of it.
@@ -143,6 +146,28 @@ func (b *requestBuilder) limit(r *planner.Request, m *fettlev1alpha1.Maintenance
 		r.Wait = planner.Wait{Reason: planner.Approval, Detail: n.Node.Name}
 	}
 	return limited
+}
+
+// dueRepairWait keeps planned work from taking a node whose urgent repair this pass creates. The planner orders the two from the
+// next pass on.
+func (b *requestBuilder) dueRepairWait(m *fettlev1alpha1.Maintenance) planner.Wait {
+	if maintenance.IsUrgent(m) {
+		return planner.Wait{}
+	}
+	return b.dueRepairs[m.Spec.NodeName]
+}
+
+// dueRepairWaits has a wait for each node whose urgent repair is about to be created.
+func dueRepairWaits(results map[string]*Result) map[string]planner.Wait {
+	waits := map[string]planner.Wait{}
+	for _, result := range results {
+		for _, m := range result.Repairs {
+			if node := m.Spec.NodeName; !IsDryRun(result.policy) && maintenance.IsUrgent(m) {
+				waits[node] = planner.Wait{Reason: planner.MaintenanceOpen, Detail: max(m.Name, waits[node].Detail)}
+			}
+		}
+	}
+	return waits
 }
 
 // restoreWait delays a Maintenance until those that may halt it have returned. Urgent work waits only if it was restored or halted.

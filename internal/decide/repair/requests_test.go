@@ -5,6 +5,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+	"github.com/fettle-dev/fettle/internal/decide/planner"
 )
 
 func TestRolloutsLeaveANodeToItsRule(t *testing.T) {
@@ -38,6 +39,27 @@ func TestRolloutsLeaveANodeToItsRule(t *testing.T) {
 		tc.prepare(w)
 		if got := w.evaluate().ruleFor("n00"); got != tc.want {
 			t.Errorf("%s: got %q, want %q", name, got, tc.want)
+		}
+	}
+}
+
+func TestPlannedRequestWaitsForARepairThatIsBeingCreated(t *testing.T) {
+	for name, tc := range map[string]struct {
+		prepare func(*world, *fettlev1alpha1.Maintenance)
+		waits   bool
+	}{
+		"the repair is due":     {func(*world, *fettlev1alpha1.Maintenance) {}, true},
+		"the repair exists":     {func(w *world, _ *fettlev1alpha1.Maintenance) { w.createRepairs() }, false},
+		"the request is urgent": {func(_ *world, m *fettlev1alpha1.Maintenance) { m.Spec.Urgency = fettlev1alpha1.UrgencyUrgent }, false},
+		"dry run":               {func(w *world, _ *fettlev1alpha1.Maintenance) { w.policy.Spec.Mode = fettlev1alpha1.RepairDryRun }, false},
+	} {
+		w := newSnapshot(t, 20, reboot)
+		w.breakHosts(1, untilReboot)
+		tc.prepare(w, w.request(0, reboot))
+		f, fleet := w.fleets()
+		f.AddRequests(&fleet, map[string]*Result{w.policy.Name: w.evaluate()})
+		if got := fleet.Requests[0].Wait; (got.Reason == planner.MaintenanceOpen) != tc.waits {
+			t.Errorf("%s: the request waits for %+v", name, got)
 		}
 	}
 }
