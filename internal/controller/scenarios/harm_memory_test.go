@@ -6,6 +6,7 @@ import (
 	"time"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/tier"
@@ -113,4 +114,27 @@ func TestPausedPolicyRemembersAnErasedFault(t *testing.T) {
 		g.patch("repairpolicy/default", "{paused: false}")
 		g.assertAfter(time.Minute, g.hasQuarantined("1"))
 	})
+}
+
+func TestHaltForNodesThatDidNotReturnSurvivesAPause(t *testing.T) {
+	t.Parallel()
+	simulate(t, onPool(func(p *pool) {
+		reboots := p.startHarmful(2*harmedFleet, func(node, _ int) {
+			if p.lasts(time.Minute) {
+				_ = p.KillNode(p.t.Context(), node) // the assertions notice a failure
+			}
+		})
+		p.patch("fleetpolicy/default", "{disruption: {maxUnavailable: 6}}")
+		for i := range harmedFleet {
+			p.rollOutWith(p.Name(i), "interruptionBudget: {count: 3}")
+		}
+		p.assertAfter(time.Hour, p.rolloutIsHalted(true), reboots.has(3))
+		pause := func(value string) {
+			p.apply(`{apiVersion: nodewright.nvidia.com/v1alpha1, kind: NodeWright, metadata: {name: %s, annotations: {%s: %q}}}`, p.name, nodewrightv1alpha1.PauseAnnotation, value)
+		}
+		pause("true")
+		p.assertAfter(10*time.Minute, p.rolloutIsHalted(true))
+		pause("false")
+		p.assertAfter(10*time.Minute, p.rolloutIsHalted(true), reboots.has(3))
+	}))
 }
