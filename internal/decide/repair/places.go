@@ -115,10 +115,12 @@ func hasClosedNode(m *fettlev1alpha1.Maintenance) bool {
 }
 
 // countLost counts the nodes that were deleted for a fault within a day and since the last resume. They keep their places, or a wrong
-// check would replace nodes without end.
-func (e *evaluation) countLost(fault harm.Fault) (lost int) {
+// check would replace nodes without end. A Node among the present faults counts there, because its repair can end before the cache
+// drops it.
+func (e *evaluation) countLost(fault harm.Fault, present []*occurrence) (lost int) {
 	for _, o := range e.occurrences[fault] {
-		if !o.hasEnded() {
+		isSameNode := func(p *occurrence) bool { return p.node.Node.UID == o.repair.Status.NodeUID }
+		if !o.hasEnded() || slices.ContainsFunc(present, isSameNode) {
 			continue
 		}
 		deleted := maintenance.DeletionTime(o.repair)

@@ -44,7 +44,7 @@ func (s *storm) silenceHint() string {
 func (e *evaluation) detectStorm(fault harm.Fault, gpuPool bool) {
 	present := slices.DeleteFunc(slices.Clone(e.occurrences[fault]), func(o *occurrence) bool { return o.hasEnded() || o.node.GPUPool != gpuPool })
 	present = append(present, e.knownByTaint(fault, gpuPool)...)
-	lost := e.countLost(fault)
+	lost := e.countLost(fault, present)
 	tally := e.tallyByRack(present, lost)
 	poolSize := e.pools[gpuPool].nodes
 	s, known := e.loadStorm(fault, gpuPool)

@@ -58,6 +58,15 @@ func TestWhichNodesAStormCloses(t *testing.T) {
 			w.breakSlowly(0, 5)
 			w.cordonByHand(0)
 		}, storm: true, spared: []int{4}},
+		"a deleted node counts once while its Node is still listed": {prepare: func(w *world) {
+			w.breakSlowly(0, 4)
+			w.deleteInQuarantine(0)
+		}},
+		"it keeps its place beside its successor": {prepare: func(w *world) {
+			w.breakSlowly(0, 4)
+			w.deleteInQuarantine(0)
+			w.hosts[0].node.UID = "successor"
+		}, storm: true, spared: []int{3}},
 		"the last node stays in the storm after the cooldown": {prepare: func(w *world) {
 			w.breakSlowly(0, 5)
 			w.endStorm(4)
@@ -82,6 +91,15 @@ func TestWhichNodesAStormCloses(t *testing.T) {
 			}
 		})
 	}
+}
+
+// deleteInQuarantine records in the repair of a host that its Node was deleted.
+func (w *world) deleteInQuarantine(i int) {
+	w.createRepairs()
+	w.failToCure(i)
+	s := &w.repairOf(i).Status
+	s.ReleaseTime = s.EndTime
+	s.ReleaseReason = fettlev1alpha1.ReleasedNodeDeleted
 }
 
 // endStorm ends the faults of the first hosts of a storm, and lets its cooldown pass.
