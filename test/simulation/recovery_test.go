@@ -9,13 +9,15 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/simcluster/memapi"
 	"github.com/fettle-dev/fettle/test/simulation/promises"
 )
 
 // recoveryTime, and as much again per four nodes, is how long the remaining work may take once nothing is in its way.
-const recoveryTime = time.Hour
+// Each open request adds requestTime, because those of one node run in turn, and a provider can use all of its timeout.
+const recoveryTime, requestTime = time.Hour, 30 * time.Minute
 
 // recoverCluster removes every obstacle with the documented commands. All work must then end, and all nodes return to service.
 func (w *world) recoverCluster() {
@@ -30,6 +32,11 @@ func (w *world) recoverCluster() {
 		w.remove(budget)
 	}
 	limit := recoveryTime + recoveryTime*time.Duration(len(w.machines))/4
+	for _, m := range memapi.Stored[*fettlev1alpha1.Maintenance](w.API) {
+		if m.Spec.Repair == nil && !m.Finished() {
+			limit += requestTime
+		}
+	}
 	for passed := time.Duration(0); passed < limit; passed += time.Minute {
 		for _, m := range w.machines {
 			m.treat(byPerson, promises.Source{}, "")

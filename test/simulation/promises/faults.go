@@ -64,7 +64,7 @@ func (h *history) recordEpisodes(e event) {
 		}
 		otherFault := slices.ContainsFunc(h.episodes, func(other *episode) bool { return other != p && other.node == p.node })
 		otherWork := anyOf(now.work, func(w work) bool { return w.node == p.node && w.policy == "" && (w.open || now.inQuarantine(p.node)) })
-		p.mixed = p.mixed || otherFault || otherWork || now.keepsCordonOfRequest(p.node) || h.cordonedByOthers.Has(p.node) || now.machines[p.node].Has(Dead)
+		p.mixed = p.mixed || otherFault || otherWork || now.keepsCordonOfPlannedWork(p.node) || h.cordonedByOthers.Has(p.node) || now.machines[p.node].Has(Dead)
 		inRepair := now.hasWork(p.node, func(w work) bool { return w.fault == p.fault }) // it undoes a person's uncordon
 		if p.ended.IsZero() && !now.stillHas(p.onset) && TakesPods(now.node(p.node)) && !inRepair {
 			p.ended = time.Now()

@@ -117,9 +117,14 @@ func (s *state) inQuarantine(node string) bool {
 	return anyOf(s.maintenances, func(m *fettlev1alpha1.Maintenance) bool { return m.Spec.NodeName == node && m.Quarantines() })
 }
 
-// keepsCordonOfRequest reports whether a request has lost its admission, and has not returned its node.
-func (s *state) keepsCordonOfRequest(node string) bool {
-	return s.node(node).Spec.Unschedulable && anyOf(s.maintenances, func(m *fettlev1alpha1.Maintenance) bool {
-		return m.Spec.NodeName == node && m.Spec.Repair == nil && !m.Finished() && s.foreignWork(node) != ""
+// keepsCordonOfPlannedWork reports whether a request or a rollout has lost its admission to another controller, and has not returned
+// its node.
+func (s *state) keepsCordonOfPlannedWork(node string) bool {
+	if !s.node(node).Spec.Unschedulable || s.foreignWork(node) == "" {
+		return false
+	}
+	hasRequest := anyOf(s.maintenances, func(m *fettlev1alpha1.Maintenance) bool {
+		return m.Spec.NodeName == node && m.Spec.Repair == nil && !m.Finished()
 	})
+	return hasRequest || anyOf(s.work, func(w work) bool { return w.node == node && w.NodeWright != "" })
 }

@@ -116,6 +116,9 @@ func (s *state) waitsForStuckPods(m *fettlev1alpha1.Maintenance) bool {
 	if repairedFault(m) == "" || m.Status.Phase != fettlev1alpha1.MaintenanceDraining || !s.mayRepair(m.Spec.NodeName, s.repairPolicies[m.Spec.Repair.Policy]) {
 		return false
 	}
+	if wait := m.Status.WaitingFor; wait != nil && wait.Reason == "OtherDomain" { // its later step needs a slot like any other
+		return false
+	}
 	var running, terminating bool
 	for _, pod := range s.pods {
 		if pod.Spec.NodeName == m.Spec.NodeName && metav1.GetControllerOf(pod).Kind != "DaemonSet" {
