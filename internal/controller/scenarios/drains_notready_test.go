@@ -169,6 +169,22 @@ func TestHoldOfADeadNodeNamesItsPods(t *testing.T) {
 	}
 }
 
+func TestHoldTakesANodeThatDiedInTheDrainOfARollout(t *testing.T) {
+	t.Parallel()
+	simulate(t, onPool(func(p *pool) {
+		p.start(fleet.Options{Nodes: 4, Work: &fleet.Work{}})
+		node := p.Name(0)
+		p.forbidEviction(p.runOnFirstNode("vital", endsAfter(time.Second)))
+		p.rollOutWith(node, protectsJobs)
+		p.assertAfter(time.Minute, p.hasCordon(node))
+		must.NoError(p.t, p.KillNode(p.t.Context(), 0))
+		p.apply(`{apiVersion: nodewright.nvidia.com/v1alpha1, kind: NodeWright, metadata: {name: %s, annotations: {nodewright.nvidia.com/pause: "true"}}}`, p.name)
+		time.Sleep(10 * time.Minute)
+		p.request(node, holdStep+", "+protectsJobs)
+		p.assertAfter(10*time.Minute, p.history(node, "OnHold/*"))
+	}))
+}
+
 // An agent that restarts does not make a node with a stopped kubelet dead.
 func TestNodeIsDeadOnlyAfterItsAgentIsSilentForFiveMinutes(t *testing.T) {
 	t.Parallel()

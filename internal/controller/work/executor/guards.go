@@ -63,7 +63,8 @@ func (r *nodeReconciler) otherMembers(ctx context.Context) ([]planner.Node, erro
 // admission is nil if there is no open one.
 func (r *nodeReconciler) drainGuards(name string, kind planner.Kind, admission *fettlev1alpha1.Admission, protects bool) (wait, yield planner.Wait) {
 	pending := admission != nil && !admission.Drained
-	needsTurn := protects && !r.isDrainedForRollout()
+	followsRollout := name == fettlev1alpha1.MaintenanceWork && r.o.Ledger.RolloutDrains(r.node.Name)
+	needsTurn := protects && !followsRollout && !r.isDrainedForRollout()
 	id := ""
 	if pending && needsTurn {
 		id = admission.ID

@@ -74,8 +74,24 @@ func (l *Ledger) Parked() map[string]planner.Parking {
 // drains reports whether any work on a node has the permit to drain it, or needs none.
 func drains(entries map[string]*Entry) bool {
 	for _, s := range entries {
-		started := s.Observed.Drained || s.Observed.Phase == planner.PhaseDraining || s.Name == fettlev1alpha1.MaintenanceWork
-		if started && s.Observed.State != planner.Failed && s.turn.parking.State == planner.NotParked {
+		if s.drains() {
+			return true
+		}
+	}
+	return false
+}
+
+func (e *Entry) drains() bool {
+	started := e.Observed.Drained || e.Observed.Phase == planner.PhaseDraining || e.Name == fettlev1alpha1.MaintenanceWork
+	return started && e.Observed.State != planner.Failed && e.turn.parking.State == planner.NotParked
+}
+
+// RolloutDrains reports whether a rollout has the permit to drain a node. No pass then gives a Maintenance on that node a turn.
+func (l *Ledger) RolloutDrains(node string) bool {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	for _, s := range l.nodes[node] {
+		if s.Name != fettlev1alpha1.MaintenanceWork && s.drains() {
 			return true
 		}
 	}
