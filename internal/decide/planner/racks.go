@@ -29,6 +29,8 @@ type rackWork struct {
 	admitted, running bool
 	// presumed is true if a node may have one. That keeps other racks back, but lets no node join this one.
 	presumed bool
+	// releasing is true if parked nodes must be released, because most of the rack cannot start. No node joins them meanwhile.
+	releasing bool
 	// awaited is why no drain may start yet, or zero.
 	awaited Wait
 }
@@ -184,6 +186,9 @@ func (a *admitter) memberRackWait(r *Rollout, w *rackWork, ready []int) Wait {
 	}
 	if blocked := a.blockedMajority(r, w, ready); blocked != "" {
 		return Wait{WaitingForRack, "most of its nodes cannot start, such as " + blocked}
+	}
+	if w.releasing {
+		return Wait{WaitingForRack, "its nodes start together when all have been released"}
 	}
 	tried := a.racks.stragglers[r.Members[ready[0]].Node]
 	justReturned := ""

@@ -30,3 +30,24 @@ func TestRacksInBatches(t *testing.T) {
 		}
 	}
 }
+
+// The two nodes would otherwise take each other's place without end.
+func TestNoNodeJoinsARackThatIsBeingReleased(t *testing.T) {
+	f := newFleet(3, newRollout("a", 100, 3, 3))
+	f.Budget = &planner.Budget{Max: 3, MaxRacks: 1, RackSizes: map[string]int{"rack": 3}}
+	for i := range f.Nodes {
+		f.Nodes[i].Rack = "rack"
+	}
+	f.Rollouts[0].Members[0].State = planner.Working
+	f.Nodes[0].Parking = planner.Parking{State: planner.ParkedForPods, Kind: planner.DisruptiveRollout, Yields: true}
+	f.Rollouts[0].Members[2].Unable = planner.Wait{Reason: planner.NoAgent}
+	d := planner.Admit(f)
+	if got := admitted(d.Outcomes[0]); d.Parked[0].Reason != planner.PlaceTaken || len(got) > 0 {
+		t.Errorf("node 0 waits for %+v, and %v are admitted", d.Parked[0], got)
+	}
+	f.Rollouts[0].Members[0].State = f.Rollouts[0].Members[1].State
+	f.Nodes[0].Parking = planner.Parking{}
+	if got := admitted(planner.Admit(f).Outcomes[0]); !slices.Equal(got, []int{0, 1}) {
+		t.Errorf("after the release, %v are admitted", got)
+	}
+}

@@ -106,6 +106,7 @@ func (a *admitter) keepOneVersion(r *Rollout, d *Decision) {
 		}
 		if v.blocked && m.State == Working && n.Parking.Yields && n.movesWithRack() && a.couldTakeJobs(m) {
 			d.Parked[m.Node] = Wait{Reason: PlaceTaken}
+			a.rackOfMember(r, m).releasing = true
 		}
 		wasOdd := n.RackCordon == reason
 		if !v.isOdd(m, wasOdd) {
