@@ -103,8 +103,9 @@ func rolloutsOn(f *Fleet) []Wait {
 type requestQueue struct {
 	*admitter
 	decision *Decision
-	// active has the request that is active on each node, and rollouts the result of rolloutsOn.
-	active   map[int]*Request
+	// active has the request that is active on each node. That is a hold only if no other runs during it; holds has them all.
+	active, holds map[int]*Request
+	// rollouts is the result of rolloutsOn.
 	rollouts []Wait
 	// drainedQuotas are like quotas, but do not count parked requests.
 	quotas, drainedQuotas []Quota
@@ -115,7 +116,7 @@ type requestQueue struct {
 // Within each urgency, parked work goes before new requests.
 func (a *admitter) admitRequests(d *Decision, order idleFirst) {
 	requests := a.fleet.Requests
-	q := requestQueue{admitter: a, decision: d, order: order, active: map[int]*Request{}, quotas: slices.Clone(a.fleet.Quotas), drainedQuotas: slices.Clone(a.fleet.Quotas)}
+	q := requestQueue{admitter: a, decision: d, order: order, active: map[int]*Request{}, holds: map[int]*Request{}, quotas: slices.Clone(a.fleet.Quotas), drainedQuotas: slices.Clone(a.fleet.Quotas)}
 	if len(requests) > 0 {
 		d.Requests = make([]Wait, len(requests))
 		d.MayClose = make([]bool, len(requests))
@@ -159,6 +160,9 @@ func (q *requestQueue) candidateFor(r *Request) candidate {
 func (q *requestQueue) countActive(r *Request) {
 	if q.active[r.Node] == nil || !r.Holds {
 		q.active[r.Node] = r
+	}
+	if r.Holds {
+		q.holds[r.Node] = r
 	}
 	q.count(r.Node, q.impactOf(r))
 	q.repairing[r.Node] = r.Kind == UrgentRepair
@@ -205,9 +209,14 @@ func (q *requestQueue) admit(r *Request) Wait {
 	return taken
 }
 
-// waitsBehindRequest reports whether a rollout would still keep a request from its node if the active one gave it back.
+// waitsBehindRequest reports whether a rollout or a hold would still keep a request from its node if the active one gave it back.
 func (q *requestQueue) waitsBehindRequest(r *Request) bool {
-	return q.active[r.Node] != nil && nodeTaken(r, nil, q.rollouts[r.Node]) != Wait{}
+	active := q.active[r.Node]
+	hold := q.holds[r.Node]
+	if hold == active {
+		hold = nil
+	}
+	return active != nil && nodeTaken(r, hold, q.rollouts[r.Node]) != Wait{}
 }
 
 func (q *requestQueue) useQuotas(r *Request) {

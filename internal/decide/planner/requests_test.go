@@ -27,3 +27,24 @@ func TestRepairOvertakesARequestOnlyIfItCanStart(t *testing.T) {
 		}
 	}
 }
+
+func TestUrgentRequestLeavesARebootOnHoldAlone(t *testing.T) {
+	for name, tc := range map[string]struct {
+		duringHold string
+		overtakes  bool
+	}{
+		"the hold would keep it from the node": {},
+		"it may run during the hold too":       {duringHold: "hold", overtakes: true},
+	} {
+		f := newFleet(1)
+		f.Nodes[0].Parking = planner.Parking{State: planner.ParkedForPods, Kind: planner.PlannedRequest, Yields: true}
+		f.Requests = []planner.Request{
+			{Name: "hold", Kind: planner.PlannedRequest, Active: true, Holds: true},
+			{Name: "reboot", Kind: planner.PlannedRequest, Active: true, DuringHold: "hold"},
+			{Name: "urgent", Kind: planner.UrgentRequest, DuringHold: tc.duringHold},
+		}
+		if got := planner.Admit(f).Parked[0]; (got.Reason == planner.MaintenanceOpen) != tc.overtakes {
+			t.Errorf("%s: the reboot waits for %+v", name, got)
+		}
+	}
+}
