@@ -63,7 +63,8 @@ func exceedsPoolBudget(h *history, w work) bool {
 // exempts no rollout.
 func (h *history) mayNeedNoBudget(w work) bool {
 	node := w.node
-	return h.mayBeExempt(node) && !isRollout(w) || h.possibly(func(s *state) bool {
+	keptCordon := isRollout(w) && h.lostAdmission(node, isDisruptive) && h.surely(isClosed(node))
+	return keptCordon || h.mayBeExempt(node) && !isRollout(w) || h.possibly(func(s *state) bool {
 		onlyWaits := s.closedForRepair(node) && IsReady(s.node(node)) && !h.cordonedByOthers.Has(node)
 		drainedByRollout := s.hasWork(node, func(w work) bool { return w.NodeWright != "" && isCommitted(w) })
 		return s.inQuarantine(node) || s.unavailable(node) && (!onlyWaits || drainedByRollout)

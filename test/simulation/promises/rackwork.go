@@ -45,7 +45,10 @@ func exceedsRackBudget(h *history, w work) bool {
 // mayStraggle reports whether the rack may have finished a rollout without the node of some work. That work then takes no rack.
 func (h *history) mayStraggle(w work) bool {
 	return h.lostAdmission(w.node, isRollout) || h.ever(w.started.Add(-lag), func(s *state) bool {
-		for name := range s.nodeWrights {
+		for name, nw := range s.nodeWrights {
+			if now := h.now().nodeWrights[name]; now != nil && now.UID != nw.UID { // it does not know the version of a node that is down
+				return true
+			}
 			differs := func(peer *corev1.Node) bool {
 				return s.rackOf(peer.Name) == s.rackOf(w.node) && TakesPods(peer) && s.machines[peer.Name].Versions[name] != s.machines[w.node].Versions[name]
 			}
