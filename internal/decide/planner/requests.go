@@ -77,22 +77,28 @@ func InRollout(f *Fleet) []bool {
 	return in
 }
 
-// rolloutsOn returns, for each node, the rollout that works on it or has failed on it, or the zero Wait.
-func rolloutsOn(f *Fleet) []Wait {
-	on := make([]Wait, len(f.Nodes))
+// nodeRollouts has the rollout that works on a node, and one that has failed on it. Each can be the zero Wait.
+type nodeRollouts struct{ working, failed Wait }
+
+// first returns the one that keeps a request from the node now.
+func (n nodeRollouts) first() Wait { return cmp.Or(n.working, n.failed) }
+
+// rolloutsOn returns the rollouts of each node.
+func rolloutsOn(f *Fleet) []nodeRollouts {
+	on := make([]nodeRollouts, len(f.Nodes))
 	for i := range f.Nodes {
 		if f.Nodes[i].StillAdmitted {
-			on[i] = Wait{RolloutInProgress, "an earlier rollout"}
+			on[i].working = Wait{RolloutInProgress, "an earlier rollout"}
 		}
 	}
 	for i := range f.Rollouts {
 		r := &f.Rollouts[i]
 		for _, m := range r.Members {
-			switch {
+			switch n := &on[m.Node]; {
 			case m.State == Working:
-				on[m.Node] = Wait{RolloutInProgress, r.Name}
-			case m.State == Failed && !m.Released && on[m.Node] == Wait{}:
-				on[m.Node] = Wait{RolloutFailed, r.Name}
+				n.working = Wait{RolloutInProgress, r.Name}
+			case m.State == Failed && !m.Released:
+				n.failed = cmp.Or(n.failed, Wait{RolloutFailed, r.Name})
 			}
 		}
 	}
@@ -106,7 +112,7 @@ type requestQueue struct {
 	// active has the request that is active on each node. That is a hold only if no other runs during it; holds has them all.
 	active, holds map[int]*Request
 	// rollouts is the result of rolloutsOn.
-	rollouts []Wait
+	rollouts []nodeRollouts
 	// drainedQuotas are like quotas, but do not count parked requests.
 	quotas, drainedQuotas []Quota
 	order                 idleFirst
@@ -181,8 +187,8 @@ func (q *requestQueue) admit(r *Request) Wait {
 	if r.OnlyQuarantines {
 		return q.admitQuarantine(r, c)
 	}
-	taken := nodeTaken(r, q.active[r.Node], q.rollouts[r.Node])
-	if taken != (Wait{}) && (!q.overtakes(r) || q.waitsBehindRequest(r)) {
+	taken := nodeTaken(r, q.active[r.Node], q.rollouts[r.Node].first())
+	if taken != (Wait{}) && (!q.overtakes(r) || q.waitsBehindParked(r)) {
 		return cmp.Or(r.Wait, taken)
 	}
 	quotas := q.quotas
@@ -209,14 +215,21 @@ func (q *requestQueue) admit(r *Request) Wait {
 	return taken
 }
 
-// waitsBehindRequest reports whether a rollout or a hold would still keep a request from its node if the active one gave it back.
-func (q *requestQueue) waitsBehindRequest(r *Request) bool {
-	active := q.active[r.Node]
-	hold := q.holds[r.Node]
-	if hold == active {
-		hold = nil
+// waitsBehindParked reports whether other work would still keep a request from its node if the parked work gave it back. The parked
+// work would then be admitted again at once.
+func (q *requestQueue) waitsBehindParked(r *Request) bool {
+	var hold *Request
+	var rollout Wait
+	switch active, on := q.active[r.Node], q.rollouts[r.Node]; {
+	case active != nil:
+		rollout = on.first()
+		if q.holds[r.Node] != active {
+			hold = q.holds[r.Node]
+		}
+	case on.working != Wait{}:
+		rollout = on.failed
 	}
-	return active != nil && nodeTaken(r, hold, q.rollouts[r.Node]) != Wait{}
+	return nodeTaken(r, hold, rollout) != Wait{}
 }
 
 func (q *requestQueue) useQuotas(r *Request) {
@@ -231,7 +244,7 @@ func (q *requestQueue) admitQuarantine(r *Request, c candidate) Wait {
 	wait := cmp.Or(r.Wait, q.checkGuards(beforeClosing, c), quotaWait(r.Quotas, q.quotas))
 	if wait == (Wait{}) && q.overtakes(r) { // that work would reboot the node once its jobs have ended
 		q.decision.Parked[r.Node] = Wait{MaintenanceOpen, r.Name}
-		return nodeTaken(r, q.active[r.Node], q.rollouts[r.Node])
+		return nodeTaken(r, q.active[r.Node], q.rollouts[r.Node].first())
 	}
 	if wait == (Wait{}) {
 		q.active[r.Node] = cmp.Or(q.active[r.Node], r)

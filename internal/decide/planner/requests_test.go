@@ -48,3 +48,23 @@ func TestUrgentRequestLeavesARebootOnHoldAlone(t *testing.T) {
 		}
 	}
 }
+
+func TestRepairOvertakesARolloutOnlyIfItCanStart(t *testing.T) {
+	for name, tc := range map[string]struct {
+		other               planner.State
+		approved, overtakes bool
+	}{
+		"the other rollout is complete":    {other: planner.Complete, overtakes: true},
+		"the other rollout has failed":     {other: planner.Failed},
+		"a person has approved the repair": {other: planner.Failed, approved: true, overtakes: true},
+	} {
+		f := newFleet(1, newRollout("a", 100, 1, 1), newRollout("b", 200, 1, 1))
+		f.Rollouts[0].Members[0].State = planner.Working
+		f.Rollouts[1].Members[0].State = tc.other
+		f.Nodes[0].Parking = planner.Parking{State: planner.ParkedForPods, Kind: planner.DisruptiveRollout, Yields: true}
+		f.Requests = []planner.Request{{Name: "repair", Kind: planner.UrgentRepair, Approved: tc.approved}}
+		if got := planner.Admit(f).Parked[0]; (got.Reason == planner.MaintenanceOpen) != tc.overtakes {
+			t.Errorf("%s: the rollout waits for %+v", name, got)
+		}
+	}
+}
