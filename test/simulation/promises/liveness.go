@@ -23,7 +23,7 @@ func mustBeSuspended(h *history, _ work) bool {
 	if !h.always(time.Now().Add(-leaseDuration-LeaseInterval-lag), func(s *state) bool { return s.AgentsSilent && !s.Outage }) {
 		return false
 	}
-	if h.ever(time.Now().Add(-leaseDuration-fleetCooldown-lag), func(s *state) bool { return s.LeasesForbidden }) {
+	if h.ever(time.Now().Add(-leaseDuration-fleetCooldown-reconnectTime-lag), func(s *state) bool { return s.LeasesForbidden || s.Outage }) {
 		return false // every agent gets a whole Lease when Blind ends
 	}
 	start := h.lastBefore(func(s *state) bool { return s.AgentsSilent })
