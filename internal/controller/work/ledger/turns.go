@@ -81,9 +81,9 @@ func drains(entries map[string]*Entry) bool {
 	return false
 }
 
-func (e *Entry) drains() bool {
-	started := e.Observed.Drained || e.Observed.Phase == planner.PhaseDraining || e.Name == fettlev1alpha1.MaintenanceWork
-	return started && e.Observed.State != planner.Failed && e.turn.parking.State == planner.NotParked
+func (s *Entry) drains() bool {
+	started := s.Observed.Drained || s.Observed.Phase == planner.PhaseDraining || s.Name == fettlev1alpha1.MaintenanceWork
+	return started && s.Observed.State != planner.Failed && s.turn.parking.State == planner.NotParked
 }
 
 // RolloutDrains reports whether a rollout has the permit to drain a node. No pass then gives a Maintenance on that node a turn.
