@@ -7,6 +7,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/apimachinery/pkg/util/sets"
 
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 )
 
@@ -82,13 +83,21 @@ func mayBeSpentForGood(h *history, w work) bool {
 	lasting := 0
 	for node := range h.now().nodes {
 		spends := func(s *state) bool {
-			return s.unavailable(node) || s.inQuarantine(node) || s.hasWork(node, isDisruptive)
+			return s.unavailable(node) || s.inQuarantine(node) || s.hasWork(node, isDisruptive) || s.isAboutToQuarantine(node)
 		}
 		if node != w.node && h.possibly(spends) && !surelyReturns(h, node) {
 			lasting++
 		}
 	}
 	return h.possibly(spentBy(lasting))
+}
+
+// isAboutToQuarantine reports whether a node has a new request for a quarantine. One pass can admit that and a repair, and write them in
+// either order.
+func (s *state) isAboutToQuarantine(node string) bool {
+	return anyOf(s.maintenances, func(m *fettlev1alpha1.Maintenance) bool {
+		return m.Spec.NodeName == node && m.Status.Phase == "" && m.Spec.Steps[0].Quarantine != nil
+	})
 }
 
 // budgetSpenders returns the other nodes that count against work.
@@ -137,7 +146,7 @@ func surelyReturns(h *history, node string) bool {
 }
 
 func (s *state) returnsByItself(node string) bool {
-	onHold := s.hasWork(node, func(w work) bool { return w.holds })
+	onHold := s.hasWork(node, func(w work) bool { return w.wasHold }) // after its release, it can fail its verification
 	return !s.inQuarantine(node) && !onHold && s.hasWork(node, func(w work) bool {
 		needsPerson := w.parked || s.suspended(w)
 		return w.disruptive && !needsPerson

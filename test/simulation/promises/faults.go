@@ -64,7 +64,9 @@ func (h *history) recordEpisodes(e event) {
 		}
 		otherFault := slices.ContainsFunc(h.episodes, func(other *episode) bool { return other != p && other.node == p.node })
 		otherWork := anyOf(now.work, func(w work) bool { return w.node == p.node && w.policy == "" && (w.open || now.inQuarantine(p.node)) })
-		p.mixed = p.mixed || otherFault || otherWork || now.keepsCordonOfPlannedWork(p.node) || h.cordonedByOthers.Has(p.node) || now.machines[p.node].Has(Dead)
+		rack := now.rackOf(p.node)
+		rackWork := rack != "" && anyOf(now.work, func(w work) bool { return w.open && takesRack(w) && now.rackOf(w.node) == rack })
+		p.mixed = p.mixed || otherFault || otherWork || rackWork || now.keepsCordonOfPlannedWork(p.node) || h.cordonedByOthers.Has(p.node) || now.machines[p.node].Has(Dead)
 		inRepair := now.hasWork(p.node, func(w work) bool { return w.fault == p.fault }) // it undoes a person's uncordon
 		if p.ended.IsZero() && !now.stillHas(p.onset) && TakesPods(now.node(p.node)) && !inRepair {
 			p.ended = time.Now()
