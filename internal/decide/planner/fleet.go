@@ -66,6 +66,8 @@ type Node struct {
 	Notice string
 	// ForeignCordon is the zero value unless a person or another tool has cordoned the node within CordonTime.
 	ForeignCordon Cordon
+	// CordonedByOthers is true for such a cordon of any age. It outlasts the work on the node.
+	CordonedByOthers bool
 	// OnlyCordoned is true if the node is Unavailable only because Fettle has cordoned it.
 	OnlyCordoned bool
 	// Parking describes the admitted work that waits for the node's protected pods.

@@ -67,7 +67,7 @@ func (u *usage) add(index int, n *Node, as impact) {
 	u.unavailable[index] = true
 	if as >= inProgress && !n.Quarantined && !n.StaysOnHold { // both outlast the work
 		u.domains[n.Domain]++
-		u.returning[index] = true
+		u.returning[index] = !n.CordonedByOthers
 		if n.Rack != "" {
 			u.racks.add(n.Rack, 1)
 		}
