@@ -85,7 +85,8 @@ func mayBeSpentForGood(h *history, w work) bool {
 		spends := func(s *state) bool {
 			return s.unavailable(node) || s.inQuarantine(node) || s.hasWork(node, isDisruptive) || s.isAboutToQuarantine(node)
 		}
-		if node != w.node && h.possibly(spends) && !surelyReturns(h, node) {
+		mayStay := !surelyReturns(h, node) || h.cordonedByOthers.Has(node)
+		if node != w.node && h.possibly(spends) && mayStay {
 			lasting++
 		}
 	}

@@ -21,7 +21,10 @@ type rolloutFailure struct {
 func (r rolloutFailures) record(h *history, e event) {
 	now := h.now()
 	maps.DeleteFunc(r, func(_ string, f rolloutFailure) bool {
-		return now.node(f.Node).UID == f.victim && (!now.machines[f.Node].Has(f.Fault) || now.ignored(f.Node)) || h.leftNoRecord(f)
+		machine := now.machines[f.Node]
+		announcedEarly := f.Fault == Dead && mayBeRemoved(now.node(f.Node)) && time.Since(machine.Faults[Dead]) < patience // it may still be booting
+		excused := !machine.Has(f.Fault) || now.ignored(f.Node) || announcedEarly
+		return now.node(f.Node).UID == f.victim && excused || h.leftNoRecord(f)
 	})
 	switch e := e.(type) {
 	case Harmed:

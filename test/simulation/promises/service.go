@@ -120,7 +120,8 @@ func (takeBack) observe(h *history, e event, fail failFunc) {
 
 // isVerifiedReturn reports whether a quarantine has ended with its verification, after a person's work on the node.
 func isVerifiedReturn(m *fettlev1alpha1.Maintenance) bool {
-	serviced := m.Status.ReleaseReason == fettlev1alpha1.ReleasedByUser || m.Status.ReleaseReason == fettlev1alpha1.ReleasedPartReplaced
+	autoReleased := m.Status.ReleaseReason == fettlev1alpha1.ReleasedPartReplaced && m.Spec.Repair != nil // only a policy has autoRelease
+	serviced := m.Status.ReleaseReason == fettlev1alpha1.ReleasedByUser || autoReleased
 	return serviced && !m.Spec.Released && m.DeletionTimestamp == nil
 }
 
