@@ -49,6 +49,19 @@ type Maintenances struct {
 	HarmDeleted time.Time
 }
 
+// awaitRestore reports whether a restored Maintenance has yet to get its status back. It may halt others, and a new leader can find it
+// long after the restore.
+func (in *Maintenances) awaitRestore() bool {
+	for _, history := range in.History {
+		for _, m := range history {
+			if m.Status.Phase == "" && m.Status.WaitingFor == nil && maintenance.NeedsRestore(m, nil) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // repairFleet returns the input of the package repair. with is the result of Fleet, with the rollouts added.
 func (c *Cluster) repairFleet(with *planner.Fleet, in Maintenances) repair.Fleet {
 	f := repair.Fleet{Now: c.Now, Unready: c.Unready, Nodes: make([]repair.Node, len(c.Nodes)), History: in.History, Occupying: map[string]bool{}}
@@ -61,7 +74,7 @@ func (c *Cluster) repairFleet(with *planner.Fleet, in Maintenances) repair.Fleet
 	}
 	f.ProviderKeys = c.ProviderKeys
 	f.HarmMissing = c.before(in.HarmDeleted.Add(repair.RestoreTime))
-	f.Restoring = c.before(in.LastRestore.Add(repair.RestoreTime))
+	f.Restoring = c.before(in.LastRestore.Add(repair.RestoreTime)) || in.awaitRestore()
 	abandoned := !c.Snapshot.Rollouts && !c.AwaitsRollouts()
 	for i, inRollout := range planner.InRollout(with) {
 		node := c.Nodes[i]
