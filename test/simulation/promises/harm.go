@@ -142,7 +142,7 @@ func (l *harmLog) visit(h *history, key workKey) *visit {
 		return v
 	}
 	before := h.before(w)
-	troubled := before.unavailable(w.node) || h.ranOtherVersion(w)
+	troubled := before.unavailable(w.node) || h.ranOtherVersion(w) || !h.foreignCordons[w.node].IsZero()
 	for fault := range before.machines[w.node].Faults {
 		troubled = troubled || fault != w.fault
 	}

@@ -104,11 +104,27 @@ func (wholeRacks) observe(h *history, e event, fail failFunc) {
 		}
 	case Tick:
 		for _, w := range s.work {
-			if behind := h.leftBehind(w); behind != "" && h.lasted(lag+reconnectTime, func(s *state) bool { return TakesPods(s.node(behind)) && TakesPods(s.node(w.node)) }) {
+			behind := h.leftBehind(w)
+			bothTakePods := func(s *state) bool { return TakesPods(s.node(behind)) && TakesPods(s.node(w.node)) }
+			if behind != "" && h.lasted(lag+reconnectTime, bothTakePods) && !h.mayStayOpen(behind, w) {
 				fail(behind, "the node takes jobs beside %s, which has another version of %s", w.node, w.Source)
 			}
 		}
 	}
+}
+
+// mayStayOpen reports whether a node has returned from a quarantine while another rack had two versions too. Cordons for versions are
+// set again only within half of the budget.
+func (h *history) mayStayOpen(node string, w work) bool {
+	otherRackIsSplit := func(s *state) bool {
+		return anyOf(s.nodes, func(one *corev1.Node) bool {
+			rack := s.rackOf(one.Name)
+			return rack != "" && rack != s.rackOf(node) && anyOf(s.nodes, func(other *corev1.Node) bool {
+				return s.rackOf(other.Name) == rack && s.machines[one.Name].Versions[w.NodeWright] != s.machines[other.Name].Versions[w.NodeWright]
+			})
+		})
+	}
+	return h.ever(w.started, func(s *state) bool { return s.inQuarantine(node) }) && h.ever(time.Now().Add(-lag-reconnectTime), otherRackIsSplit)
 }
 
 // leftBehind returns a node that lacks the version which a rollout has installed on another node of its rack, or "". Fettle must have
