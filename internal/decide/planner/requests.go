@@ -109,8 +109,10 @@ func rolloutsOn(f *Fleet) []nodeRollouts {
 type requestQueue struct {
 	*admitter
 	decision *Decision
-	// active has the request that is active on each node. That is a hold only if no other runs during it; holds has them all.
-	active, holds map[int]*Request
+	// active has the request that is active on each node. During a hold, that is its reboot if there is one.
+	active map[int]*Request
+	// holds has the active hold of each node.
+	holds map[int]*Request
 	// rollouts is the result of rolloutsOn.
 	rollouts []nodeRollouts
 	// drainedQuotas are like quotas, but do not count parked requests.

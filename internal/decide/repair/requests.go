@@ -157,7 +157,8 @@ func (b *requestBuilder) dueRepairWait(m *fettlev1alpha1.Maintenance) planner.Wa
 	return b.dueRepairs[m.Spec.NodeName]
 }
 
-// dueRepairWaits has a wait for each node whose urgent repair is about to be created.
+// dueRepairWaits has a wait for each node whose urgent repair is about to be created. Of several repairs it names the same one in
+// every pass.
 func dueRepairWaits(results map[string]*Result) map[string]planner.Wait {
 	waits := map[string]planner.Wait{}
 	for _, result := range results {
