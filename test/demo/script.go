@@ -8,7 +8,6 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
-	"github.com/fettle-dev/fettle/internal/decide/planner"
 )
 
 var introduction = fmt.Sprintf(`
@@ -43,7 +42,7 @@ func (c *cluster) script() []step {
 		c.waitStep("the taint", c.nodeIs("gpu-b5", isTainted)),
 		c.show("kubectl fettle hosts --by reason"),
 		say("The repair starts when the link has stayed down for a while."),
-		c.waitStep("the repair to wait for the job", c.repairIs("gpu-b5", waitsForJob)),
+		c.waitStep("the repair to wait for the job", c.repairIs("gpu-b5", waitsForJobOn("gpu-b5"))),
 		c.show("kubectl fettle why gpu-b5"),
 		say("The job finishes. A reboot does not bring the link back, so Fettle", "quarantines the node and writes the ticket."),
 		do(func() { c.jobs.mayFinish.Store(true) }),
@@ -97,8 +96,11 @@ func isQuarantined(s fettlev1alpha1.MaintenanceStatus) bool {
 
 func isReleased(s fettlev1alpha1.MaintenanceStatus) bool { return s.ReleaseTime != nil }
 
-func waitsForJob(s fettlev1alpha1.MaintenanceStatus) bool {
-	return s.WaitingFor != nil && s.WaitingFor.Reason == planner.NonInterruptPodsRunning
+// waitsForJobOn looks for the pod's name, because a repair also waits while the controller first lists the pods.
+func waitsForJobOn(node string) func(fettlev1alpha1.MaintenanceStatus) bool {
+	return func(s fettlev1alpha1.MaintenanceStatus) bool {
+		return s.WaitingFor != nil && strings.Contains(s.WaitingFor.Message, jobPod(node).Name)
+	}
 }
 
 func isSafeToSwitchOff(s fettlev1alpha1.MaintenanceStatus) bool {
