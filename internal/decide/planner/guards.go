@@ -118,8 +118,13 @@ func Recheck(node Node, work Work, members ...Node) Wait {
 // RecheckGate returns why admitted work must not evict its first pod, or the zero Wait.
 func RecheckGate(node Node, kind Kind, unready Unready, admission *fettlev1alpha1.Admission) Wait {
 	closing := unready.Closing(func(name string) bool { return WasReady(admission, name) })
+	return gateWithoutWork(node, kind, GateOf(&Compartment{}, nil, closing))
+}
+
+// gateWithoutWork checks the health gate for a node as if its present work had not cordoned it.
+func gateWithoutWork(node Node, kind Kind, gate string) Wait {
 	node.Unavailable = node.OutOfService()
-	return new(admitter).checkGuards(beforeEviction, candidate{Node: &node, kind: kind, gate: GateOf(&Compartment{}, nil, closing)})
+	return new(admitter).checkGuards(beforeEviction, candidate{Node: &node, kind: kind, gate: gate})
 }
 
 // waitFor returns the zero Wait if detail is empty.

@@ -217,8 +217,8 @@ func (q *requestQueue) admit(r *Request) Wait {
 	return taken
 }
 
-// waitsBehindParked reports whether other work would still keep a request from its node if the parked work gave it back. The parked
-// work would then be admitted again at once.
+// waitsBehindParked reports whether other work or the health gate would still keep a request from its node if the parked work gave it
+// back. The parked work would then be admitted again at once.
 func (q *requestQueue) waitsBehindParked(r *Request) bool {
 	var hold *Request
 	var rollout Wait
@@ -231,7 +231,7 @@ func (q *requestQueue) waitsBehindParked(r *Request) bool {
 	case on.working != Wait{}:
 		rollout = on.failed
 	}
-	return nodeTaken(r, hold, rollout) != Wait{}
+	return cmp.Or(nodeTaken(r, hold, rollout), gateWithoutWork(q.fleet.Nodes[r.Node], r.Kind, r.Gate)) != Wait{}
 }
 
 func (q *requestQueue) useQuotas(r *Request) {

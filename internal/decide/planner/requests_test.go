@@ -82,3 +82,27 @@ func TestRepairWaitsOnlyForWorkThatFreesTheBudget(t *testing.T) {
 		}
 	}
 }
+
+func TestUrgentRequestOvertakesOnlyIfTheGateStaysOpen(t *testing.T) {
+	for name, tc := range map[string]struct {
+		gate         string
+		onlyCordoned bool
+		overtakes    bool
+	}{
+		"the gate is open": {onlyCordoned: true, overtakes: true},
+		"only the parked work's cordon would open it": {gate: "the router is broken", onlyCordoned: true},
+		"the node is unavailable anyway":              {gate: "the router is broken", overtakes: true},
+	} {
+		f := newFleet(1)
+		f.Nodes[0].Unavailable = true
+		f.Nodes[0].OnlyCordoned = tc.onlyCordoned
+		f.Nodes[0].Parking = planner.Parking{State: planner.ParkedForPods, Kind: planner.PlannedRequest, Yields: true}
+		f.Requests = []planner.Request{
+			{Name: "reboot", Kind: planner.PlannedRequest, Active: true},
+			{Name: "urgent", Kind: planner.UrgentRequest, Gate: tc.gate},
+		}
+		if got := planner.Admit(f).Parked[0]; (got.Reason == planner.MaintenanceOpen) != tc.overtakes {
+			t.Errorf("%s: the reboot waits for %+v", name, got)
+		}
+	}
+}
