@@ -51,7 +51,10 @@ func (e *evaluation) chooseNodes(s *storm, places int) {
 func (e *evaluation) awaitsTaints(o *occurrence) bool {
 	isTainted := func(o *occurrence) bool { return !o.hasEnded() && planner.Tainted(o.node.Node) }
 	isNew := o.repair == nil && e.Now.Sub(o.Since).Abs() < taintTime
-	if !isNew || isTainted(o) || !slices.ContainsFunc(e.occurrences[o.Fault], isTainted) {
+	if !isNew || isTainted(o) {
+		return false
+	}
+	if isContested := o.storm != nil || slices.ContainsFunc(e.occurrences[o.Fault], isTainted); !isContested {
 		return false
 	}
 	e.dueAt(o.Since.Add(taintTime))

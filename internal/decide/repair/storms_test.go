@@ -170,3 +170,15 @@ func TestQuarantineKeepsJobsWhileItsNodeIsNotSelected(t *testing.T) {
 		}
 	}
 }
+
+func TestRepairInANewStormWaitsForTaintsThatItCannotSeeYet(t *testing.T) {
+	w := newSnapshot(t, 20, reboot)
+	w.breakHosts(5, transient)
+	if got := w.evaluate().Repairs; len(got) != 0 {
+		t.Errorf("got %d repairs at once, want none", len(got))
+	}
+	w.now = w.now.Add(taintTime)
+	if got := w.evaluate().Repairs; len(got) != 4 {
+		t.Errorf("got %d repairs later, want 4", len(got))
+	}
+}
