@@ -56,6 +56,20 @@ func TestLateNodeReturnsToService(t *testing.T) {
 	}))
 }
 
+func TestLateNodeReturnsAfterAReleaseThatCameTooEarly(t *testing.T) {
+	t.Parallel()
+	simulate(t, onPool(func(p *pool) {
+		p.start(fleet.Options{Nodes: 1, LeaseInterval: time.Minute, Work: &fleet.Work{Takes: bootsIn(40 * time.Minute)}})
+		node := p.Name(0)
+		p.request(node, "[{reboot: {}, timeout: 10m}]")
+		p.awaitState("the quarantine", p.history(node, timedOut))
+		request := p.only(node)
+		p.patch(request, "{releaseRequests: 1}")
+		p.awaitState("the release to fail", p.shows(request, "{.status.failedReleases}", "1"), p.TakesPods(node, false))
+		p.awaitState("the return", p.recovered(node))
+	}))
+}
+
 // The kubelet is Ready after 28 minutes, and the agent after 35. The step times out between them.
 func TestNodeWhoseAgentReturnsLateReturnsToService(t *testing.T) {
 	t.Parallel()

@@ -25,13 +25,18 @@ func (v *view) startsRecheck() bool {
 		return true
 	}
 	last := v.m.Status.Recheck
-	if last == nil && FailedWhileAway(v.m) {
-		return !v.Health.agentPrecedesBoot(lastAttempt(&v.m.Status))
-	}
 	if isTest(last) { // it has failed, which no check shows
 		return false
 	}
+	if FailedWhileAway(v.m) && v.missedReturn(last) {
+		return !v.Health.agentPrecedesBoot(lastAttempt(&v.m.Status))
+	}
 	return v.faultHasEnded() || v.wasFalseAlarm()
+}
+
+// missedReturn reports whether no recheck has seen the node since it was away. A release can come too early for that.
+func (v *view) missedReturn(last *fettlev1alpha1.Attempt) bool {
+	return last == nil || last.NodeAway && v.Health.awaySince(last.EndTime.Time)
 }
 
 // FailedWhileAway reports whether the steps of a quarantined Maintenance failed while its node was away.
