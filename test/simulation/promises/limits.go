@@ -6,6 +6,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/intstr"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 )
@@ -68,7 +69,7 @@ func exceedsMaxPerHour(h *history, w work) bool {
 // exceedsPerNode counts the repairs that had succeeded when the fault began.
 func exceedsPerNode(h *history, w work) bool {
 	limit := h.now().limitsOf(w.policy).PerNode
-	if limit == nil || limit.Count == nil || limit.Within == nil {
+	if limit == nil || limit.Count == nil || limit.Within == nil || h.mayBeTrail(w.fault) {
 		return false
 	}
 	began := h.now().machines[w.node].Faults[w.fault]
@@ -78,6 +79,19 @@ func exceedsPerNode(h *history, w work) bool {
 		return r.node == w.node && remembered && cured && r.ended.Before(began)
 	})
 	return earlier >= int(*limit.Count)
+}
+
+// mayBeTrail reports whether an incident of a fault has reached more than its first nodes. Its repairs then count against no node.
+func (h *history) mayBeTrail(fault string) bool {
+	nodes := sets.New[string]()
+	isShared := false
+	for name, r := range h.repairs.byName {
+		if r.fault == fault {
+			nodes.Insert(r.node)
+			isShared = isShared || h.repairs.shared.Has(name)
+		}
+	}
+	return isShared && len(nodes) > minShared
 }
 
 // stormPercent returns limits.storm.percent of the only policy, or 0.

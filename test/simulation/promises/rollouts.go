@@ -89,6 +89,9 @@ func (faultyNodes) observe(h *history, e event, fail failFunc) {
 	if !is || !isRollout(a.work) || h.continues(a.work) || h.now().machines[a.node].Versions[a.NodeWright] != "" {
 		return
 	}
+	if h.lostAdmission(a.node, func(w work) bool { return w.NodeWright == a.NodeWright }) {
+		return
+	}
 	for _, p := range h.episodes {
 		if p.node == a.node && h.belongsToRepair(p) {
 			fail(a.node, "%s was admitted although a rule matches the fault %s", a.Source, p.fault)

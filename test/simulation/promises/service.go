@@ -30,9 +30,10 @@ type handover struct{}
 func (handover) observe(h *history, e event, fail failFunc) {
 	if pod := evictedBy(e); pod != nil {
 		node := pod.Spec.NodeName
+		mayRun := !h.surely((*state).fleetPaused) // the watches of the FleetPolicy and of pods have no order
 		mayEvict := func(s *state) bool {
 			forWork := s.hasWork(node, func(w work) bool { return w.disruptive && (!finishesJobs(w.fault) || !isJob(pod)) })
-			return forWork || s.drainsQuarantine(pod, len(h.brokenFaults(node)) > 0)
+			return forWork || mayRun && s.drainsQuarantine(pod, len(h.brokenFaults(node)) > 0)
 		}
 		if !h.possibly(mayEvict) && !h.mayEvictCrashed(pod) {
 			fail(node, "pod %s was evicted although nothing may drain the node", pod.Name)
@@ -87,7 +88,7 @@ func (s *state) runsPods(node string) bool {
 // drainsQuarantine reports whether a policy may evict a pod from a node that it has quarantined.
 func (s *state) drainsQuarantine(pod *corev1.Pod, broken bool) bool {
 	node := pod.Spec.NodeName
-	if s.fleetPaused() || s.foreignWork(node) != "" || s.ignored(node) || s.runsProtectedPod(node) && !broken {
+	if s.foreignWork(node) != "" || s.ignored(node) || s.runsProtectedPod(node) && !broken {
 		return false
 	}
 	quarantined := anyOf(s.maintenances, func(m *fettlev1alpha1.Maintenance) bool {
