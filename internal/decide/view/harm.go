@@ -239,7 +239,7 @@ func (h *Harm) sequence(w *NodeWright, members map[string]Row) []harm.Work {
 	all := make([]harm.Work, 0, len(members)+len(h.Left))
 	for _, n := range h.Nodes {
 		work := harm.Work{Node: n.Name, Started: n.Picked}
-		if n.Reason != deletedReason { // its successor can have its name
+		if !n.Final { // the successor of a deleted node can have its name
 			work.NodeID = n.Name
 		}
 		overridden := slices.ContainsFunc(w.Layout.Compartments, func(c planner.Compartment) bool {

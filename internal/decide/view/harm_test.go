@@ -174,3 +174,15 @@ func BenchmarkLateFaultsOn5000Nodes(b *testing.B) {
 		})
 	}
 }
+
+func TestNodesThatFailUnderOneNameHaltARollout(t *testing.T) {
+	var h Harm
+	for i := range harm.Limit {
+		picked := time.Date(2026, time.March, 2, i, 0, 0, 0, time.UTC)
+		failure := harm.Onset{Fault: harm.Fault{Reason: planner.HealthNotRestored}, Since: picked.Add(time.Minute)}
+		h.add(Place{Name: "gpu-1", Picked: picked}, harm.Record{Onset: failure, Final: true}) // as after the deletion of its Node
+	}
+	if halt := harm.Find(h.sequence(&NodeWright{}, nil), harm.Window); len(halt) != harm.Limit {
+		t.Errorf("got a halt for %d nodes, want %d", len(halt), harm.Limit)
+	}
+}
