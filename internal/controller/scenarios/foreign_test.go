@@ -96,6 +96,23 @@ func TestAnotherControllerStartsDuringTheDrain(t *testing.T) {
 	}
 }
 
+// An agent whose Lease runs out may still read its plan.
+func TestRebootStaysOnHoldWhenTheAgentFallsSilent(t *testing.T) {
+	t.Parallel()
+	simulate(t, onPool(func(p *pool) {
+		p.start(fleet.Options{Nodes: 1, Work: &fleet.Work{Takes: bootsIn(time.Minute)}})
+		node := p.Name(0)
+		p.rollOut(node)
+		p.awaitState("the drain", p.shows("hostwork/"+node, "{.spec.work[0].admission.drained}", "true"))
+		p.f.patch(p.t, p.f.node(p.t, node), foreignWork["MIG change"].starts)
+		onHold := p.shows("hostwork/"+node, "{.spec.work[0].hold}", "OtherController")
+		p.awaitState("the hold", onHold)
+		p.Silence(0)
+		p.awaitState("the silence", p.shows("host/"+node, `{.status.conditions[?(@.type=="Ready")].status}`, "Unknown"))
+		p.stays(onHold)
+	}))
+}
+
 func TestVerificationWaitsForAnotherController(t *testing.T) {
 	t.Parallel()
 	forEachRebootingWork(t, func(p *pool, work rebootingWork) {

@@ -150,7 +150,8 @@ func (r *nodeReconciler) stageGuard(planned *fettlev1alpha1.PlannedWork) planner
 	if wait := planner.RecheckPause(r.snapshot.Pause); wait.Reason != "" {
 		return wait
 	}
-	if !planner.AwaitsInterrupt(planned, view.ProgressOf(r.work, planned.NodeWright)) || r.o.Agents.IsAgentSilent(r.node) {
+	mayBeRebooting := r.o.Agents.IsAgentSilent(r.node) && planned.Hold == ""
+	if !planner.AwaitsInterrupt(planned, view.ProgressOf(r.work, planned.NodeWright)) || mayBeRebooting {
 		return planner.Wait{}
 	}
 	return r.yieldReason(planner.Work{Kind: planner.UrgentRequest}) // started work ignores windows
