@@ -157,7 +157,7 @@ func (l *harmLog) visit(h *history, key workKey) *visit {
 func (h *history) ranOtherVersion(w work) bool {
 	return h.ever(w.started, func(s *state) bool {
 		earlier := s.work[w.workKey]
-		return earlier.open && earlier.committed && earlier.version != w.version
+		return earlier.open && (earlier.committed || earlier.parked) && earlier.version != w.version
 	})
 }
 

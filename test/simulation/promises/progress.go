@@ -30,7 +30,7 @@ type progress struct {
 	// limitedUntil has the last time at which a limit of the RepairPolicy may have stopped the repair of each node. openUntil has
 	// that for the limits which also leave the node open.
 	limitedUntil, openUntil map[string]time.Time
-	// suspended has the rollouts that a person has stopped, and resumed is when one last continued.
+	// suspended has the rollouts that a person has stopped, and resumed is when one last continued, or an urgent request went first.
 	suspended []work
 	resumed   time.Time
 }
@@ -71,6 +71,9 @@ func (p *progress) lastedUnlimited(h *history, node string, d time.Duration, hol
 }
 
 func (p *progress) observe(h *history, e event, fail failFunc) {
+	if pod := evictedBy(e); pod != nil && h.now().hasWork(pod.Spec.NodeName, func(w work) bool { return w.urgent && w.policy == "" }) {
+		p.resumed = time.Now()
+	}
 	switch e.(type) {
 	case Tick:
 		p.noteLimits(h)
@@ -94,7 +97,7 @@ func (p *progress) observe(h *history, e event, fail failFunc) {
 				fail(node, "the node needs an urgent repair, and none starts%s", h.now().describeWaits(node))
 			}
 			starves := func(s *state) bool { return s.starves(node, s.staysFirst) }
-			if time.Since(p.resumed) > stuckTime+patience && p.lastedUnlimited(h, node, stuckTime+patience, starves) {
+			if wait := stuckTime + patience; time.Since(p.resumed) > wait && p.lastedUnlimited(h, node, wait, starves) && !h.mayAwaitBoot(wait) {
 				fail(node, "blocked work starves the urgent repair of the node%s", h.now().describeWaits(node))
 			}
 		}
@@ -103,6 +106,13 @@ func (p *progress) observe(h *history, e event, fail failFunc) {
 			fail(node, "nothing is in the way any more, but %s", what)
 		}
 	}
+}
+
+// mayAwaitBoot reports whether a new leader may have waited for the boot of a dead node until less than a duration ago.
+func (h *history) mayAwaitBoot(d time.Duration) bool {
+	now := h.now()
+	worksOnDeadNode := anyOf(now.work, func(w work) bool { return w.open && now.machines[w.node].Has(Dead) })
+	return worksOnDeadNode && h.ever(time.Now().Add(-d-bootTime), func(s *state) bool { return s.Outage })
 }
 
 func waitsSilently(m *fettlev1alpha1.Maintenance) bool {
