@@ -12,15 +12,17 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/plugin/operate"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
 )
 
 func newFaults(s *session.Session) *cobra.Command {
 	period := &since{text: "7d", ago: 7 * 24 * time.Hour}
 	var all bool
+	var sel selection
 	cmd := &cobra.Command{
-		Use: "faults [NODE]", Short: "List open and past faults, and what Fettle did or would have done", GroupID: session.GroupInspect,
-		Long: `List the open and past faults of the fleet or of one node, oldest first. Agents keep them for about a month. The
+		Use: "faults [NODE... | -l SELECTOR]", Short: "List open and past faults, and what Fettle did or would have done", GroupID: session.GroupInspect,
+		Long: `List the open and past faults of the fleet or of some nodes, oldest first. Agents keep them for about a month. The
 output states how far back the records go.
 
 ACTION is what Fettle did, or what the rules in dry run would have done. That uses the present rules and node labels,
@@ -28,30 +30,32 @@ and leaves out limits, guards and the node's other faults and work.
 
 One fault that began on three nodes within ten minutes is an incident, and has one row. -o wide lists each of its nodes,
 and adds times and serial numbers. "(x3)" marks the third occurrence of a fault. Earlier ones have their own row only
-if they have caused a repair or an outage.`,
+if they have caused a repair or an outage.
+
+` + operate.NodeHelp,
 		Example: `  kubectl fettle faults
   kubectl fettle faults gpu-17 --all -o wide
-  kubectl fettle faults --since 30d -o json`,
-		Args: cobra.MaximumNArgs(1), ValidArgsFunction: session.Positional(s.CompleteNodes),
+  kubectl fettle faults -l pool=a100 --since 30d -o json`,
+		ValidArgsFunction: s.CompleteNodes,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			node, err := optionalNode(args)
-			if err != nil {
+			if err := sel.parse(args); err != nil {
 				return err
 			}
-			return showFaults(cmd.Context(), s, node, period, all)
+			return showFaults(cmd.Context(), s, &sel, period, all)
 		},
 	}
 	period.addFlag(cmd)
+	sel.addFlag(cmd)
 	cmd.Flags().BoolVar(&all, "all", false, "Also list the faults that are silenced or only for information")
 	return cmd
 }
 
-// showFaults lists the faults of a node, or of all if the name is empty.
-func showFaults(ctx context.Context, s *session.Session, node string, period *since, all bool) error {
+func showFaults(ctx context.Context, s *session.Session, sel *selection, period *since, all bool) error {
 	loader, err := s.Loader()
 	if err != nil {
 		return err
 	}
+	node := sel.onlyName()
 	o, err := loader.LoadNamed(ctx, fleet.FaultParts, node)
 	switch {
 	case err != nil:
@@ -60,6 +64,12 @@ func showFaults(ctx context.Context, s *session.Session, node string, period *si
 		return o.RepairsUnread
 	case node != "" && len(o.Nodes)+len(o.Maintenances) == 0:
 		return apierrors.NewNotFound(corev1.Resource("nodes"), node)
+	case !sel.isEmpty():
+		names, err := sel.match(o)
+		if err != nil {
+			return err
+		}
+		o = o.OnNodes(names)
 	}
 	list := o.ListFaults(period.from(o.Now), all)
 	return s.Print(list, func() { printFaultList(s, &list) })

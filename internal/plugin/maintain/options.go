@@ -83,14 +83,20 @@ func (o *options) nodes(ctx context.Context, c client.Client) ([]string, error) 
 		return nil, nil
 	}
 	nodes, err := operate.ListNodes(ctx, c)
-	if err == nil {
-		nodes, err = operate.MatchNodes(nodes, o.patterns)
-	}
 	if err != nil {
 		return nil, err
 	}
-	if nodes = slices.DeleteFunc(nodes, func(n operate.Node) bool { return !o.selector.Matches(labels.Set(n.Labels)) }); len(nodes) == 0 {
-		return nil, fmt.Errorf("no node has the labels %s; compare them with: kubectl get nodes --show-labels", o.labels)
+	return matchNodes(nodes, o.patterns, o.selector)
+}
+
+// matchNodes returns the names of the nodes that match the patterns and the selector, of which there must be one.
+func matchNodes(nodes []operate.Node, patterns []string, selector labels.Selector) ([]string, error) {
+	nodes, err := operate.MatchNodes(nodes, patterns)
+	if err != nil {
+		return nil, err
+	}
+	if nodes = slices.DeleteFunc(nodes, func(n operate.Node) bool { return !selector.Matches(labels.Set(n.Labels)) }); len(nodes) == 0 {
+		return nil, fmt.Errorf("no node has the labels %s; compare them with: kubectl get nodes --show-labels", selector)
 	}
 	return operate.Names(nodes), nil
 }

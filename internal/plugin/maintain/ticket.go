@@ -3,7 +3,6 @@ package maintain
 import (
 	"context"
 	"fmt"
-	"strings"
 
 	"github.com/spf13/cobra"
 	corev1 "k8s.io/api/core/v1"
@@ -14,12 +13,14 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/racks"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/plugin/operate"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
 )
 
 func newTicket(s *session.Session) *cobra.Command {
-	return &cobra.Command{
-		Use: "ticket [NODE | maintenance/NAME]", Short: "Print what a technician needs to repair a node, or list the nodes that wait", GroupID: session.GroupInspect,
+	var sel selection
+	cmd := &cobra.Command{
+		Use: "ticket [NODE... | maintenance/NAME | -l SELECTOR | --all]", Short: "Print what a technician needs to repair a node, or list the nodes that wait", GroupID: session.GroupInspect,
 		Long: `Print what a technician or a cloud provider needs to repair a node: the action and the part, whether the node is safe to
 switch off, the host, the fault with its kernel log, what was tried, earlier faults, and how to return the node.
 
@@ -28,48 +29,55 @@ evidence, the ticket has the agent's last report. For the ticket of an earlier f
 
 Without an argument, it lists the quarantined nodes, those that have been dead for 30 minutes, and those with a fault
 that has lasted 30 minutes, unless its repair runs or waits only for a slot or for jobs. The longest wait comes first.
--o json then has all their tickets.
+-o json then has all their tickets. -l narrows the list. Several names, a range or a pattern narrow it too, and also
+print each ticket.
 
 With disruption.wholeRacks in the FleetPolicy, the nodes of a rack that have failed together share one ticket. Name any
-of them to print it. In JSON, it has the key "rack", and rack.nodes has the details of each node.`,
+of them to print it. In JSON, it has the key "rack", and rack.nodes has the details of each node.
+
+` + operate.NodeHelp,
 		Example: `  kubectl fettle ticket
   kubectl fettle ticket gpu-17
-  kubectl fettle ticket gpu-17 -o json`,
-		Args: cobra.MaximumNArgs(1), ValidArgsFunction: session.Positional(s.CompleteNodes),
+  kubectl fettle ticket gpu-17 -o json
+  kubectl fettle ticket 'range:gpu-[08-12]'
+  kubectl fettle ticket -l example.com/rack=r12`,
+		ValidArgsFunction: s.CompleteNodes,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if len(args) == 0 {
-				return listTickets(cmd.Context(), s)
-			}
-			node, only, err := resolveTicket(cmd.Context(), s, args[0])
-			if err != nil {
+			if err := sel.parse(args); err != nil {
 				return err
 			}
-			return showTicket(cmd.Context(), s, node, only)
+			for _, arg := range args {
+				switch name, isMaintenance := maintenanceName(arg); {
+				case isMaintenance && len(args) > 1:
+					return session.Usagef("%s must be the only argument", arg)
+				case isMaintenance:
+					return showTicketOfMaintenance(cmd.Context(), s, name)
+				}
+			}
+			if node := sel.onlyName(); node != "" {
+				return showTicket(cmd.Context(), s, node, "")
+			}
+			return listTickets(cmd.Context(), s, &sel)
 		},
 	}
+	sel.addFlag(cmd)
+	cmd.Flags().BoolVar(&sel.all, "all", false, "Select all nodes, which is the default")
+	return cmd
 }
 
-// resolveTicket returns the node that an argument stands for, and the Maintenance if it names one.
-func resolveTicket(ctx context.Context, s *session.Session, arg string) (node, only string, _ error) {
-	name, isMaintenance := maintenanceName(arg)
-	if !isMaintenance {
-		name = strings.TrimPrefix(arg, "node/")
-	}
+func showTicketOfMaintenance(ctx context.Context, s *session.Session, name string) error {
 	if len(validation.IsDNS1123Subdomain(name)) > 0 {
-		return "", "", session.Usagef("%q is neither the name of a node nor maintenance/NAME", arg)
-	}
-	if !isMaintenance {
-		return name, "", nil
+		return session.Usagef("%q is not the name of a Maintenance", name)
 	}
 	c, err := s.Client()
 	if err != nil {
-		return "", "", err
+		return err
 	}
 	var m fettlev1alpha1.Maintenance
 	if err := c.Get(ctx, client.ObjectKey{Name: name}, &m); err != nil {
-		return "", "", fmt.Errorf("get Maintenance %s: %w", name, err)
+		return fmt.Errorf("get Maintenance %s: %w", name, err)
 	}
-	return m.Spec.NodeName, name, nil
+	return showTicket(ctx, s, m.Spec.NodeName, name)
 }
 
 // loadFaults reads the faults and the parts of nodes, and possibly of others. Without nodes, it reads all.
@@ -113,11 +121,38 @@ func showTicket(ctx context.Context, s *session.Session, node, only string) erro
 	return s.Print(ticket, func() { printTicket(s, &ticket) })
 }
 
-func listTickets(ctx context.Context, s *session.Session) error {
+func listTickets(ctx context.Context, s *session.Session, sel *selection) error {
 	o, err := loadFaults(ctx, s)
 	if err != nil {
 		return err
 	}
 	list := o.Tickets(s.Hints())
-	return s.Print(list, func() { printTickets(s, list) })
+	if sel.isEmpty() {
+		return s.Print(list, func() { printTickets(s, list) })
+	}
+	names, err := sel.match(o)
+	if err != nil {
+		return err
+	}
+	list = list.OnNodes(names)
+	return s.Print(list, func() { printSelectedTickets(s, list, len(sel.patterns) > 0) })
+}
+
+// printSelectedTickets prints the list of some nodes, and with inFull each ticket.
+func printSelectedTickets(s *session.Session, list fleet.TicketList, inFull bool) {
+	switch {
+	case len(list.Tickets) == 0:
+		fmt.Fprintln(s.Out, "No selected node has a ticket.")
+	case inFull:
+		printTicketTable(s, list)
+		for i := range list.Tickets {
+			fmt.Fprintln(s.Out)
+			printTicket(s, &list.Tickets[i])
+		}
+	default:
+		printTickets(s, list)
+	}
+	if young := list.NotQuarantined; inFull && len(young) > 0 {
+		fmt.Fprintf(s.Out, "\nThe fault of %s is new or in repair. For its details, run: %s\n", operate.DescribeNodes(young), s.Hints().Plugin("ticket", young[0]))
+	}
 }

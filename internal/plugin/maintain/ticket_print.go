@@ -24,6 +24,11 @@ func printTickets(s *session.Session, list fleet.TicketList) {
 		fmt.Fprintln(s.Out, "No node has a ticket.")
 		return
 	}
+	printTicketTable(s, list)
+	fmt.Fprintf(s.Out, "\nTo print a ticket, run: %s\n", s.Hints().Plugin("ticket", list.Tickets[0].Node))
+}
+
+func printTicketTable(s *session.Session, list fleet.TicketList) {
 	table := session.NewColumns(wide(s, []string{"NODE", "AGE", "WAITS FOR", "SAFE TO SWITCH OFF", "FAULT", "PART"}, "SYSTEM SERIAL", "PROVIDER ID")...)
 	for i := range list.Tickets {
 		t := &list.Tickets[i]
@@ -40,7 +45,6 @@ func printTickets(s *session.Session, list fleet.TicketList) {
 	if open := list.OpenNodes(); len(open) > 0 {
 		fmt.Fprintf(s.Out, "\nStill open to new jobs: %s.\n", session.Some(open, maxNames))
 	}
-	fmt.Fprintf(s.Out, "\nTo print a ticket, run: %s\n", s.Hints().Plugin("ticket", list.Tickets[0].Node))
 }
 
 // openWork names the faults and the parts that a listed node waits for.

@@ -3,6 +3,7 @@ package plugin
 import (
 	"context"
 	"encoding/json"
+	"slices"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
@@ -68,4 +69,50 @@ func TestTicketAndVerifiedRelease(t *testing.T) {
 	for _, arg := range []string{node, "maintenance/" + c.maintenancesOf(t, node)[0].Name} {
 		inOrder(t, c.outputOf(t, "ticket", arg), broken.Serial, "Deleted", ticket.System.Serial, "Xid 79", "reboot at")
 	}
+}
+
+func TestTicketAndFaultsSelectNodes(t *testing.T) {
+	t.Parallel()
+	c := shared(t)
+	const pool = "selection"
+	f := c.addNodes(t, pool, fleet.Options{Nodes: 4, GPUs: 1})
+	a, b, deleted, healthy := f.Name(0), f.Name(1), f.Name(2), f.Name(3)
+	for i := range 3 {
+		must.NoError(t, f.SetCheck(t.Context(), i, fleet.Failure("bmc", "FanFailed", "FAN3")))
+		c.apply(t, `{apiVersion: fettle.dev/v1alpha1, kind: Maintenance, metadata: {name: `+f.Name(i)+`}, spec: {nodeName: `+f.Name(i)+`, reason: fan, steps: [{quarantine: {}}]}}`)
+		c.awaitOutput(t, []string{"ticket", f.Name(i)}, "Quarantined")
+	}
+	selected := func(command string, args ...string) (nodes []string) {
+		var list struct{ Tickets, Faults []struct{ Node string } }
+		must.NoError(t, json.Unmarshal([]byte(c.outputOf(t, append([]string{command, "-o", "json"}, args...)...)), &list))
+		for _, entry := range append(list.Tickets, list.Faults...) {
+			nodes = append(nodes, entry.Node)
+		}
+		slices.Sort(nodes)
+		return nodes
+	}
+	prefix := a[:len(a)-1]
+	for _, command := range []string{"ticket", "faults"} {
+		for _, tc := range []struct{ args, want []string }{
+			{[]string{a, "node/" + b, healthy}, []string{a, b}},
+			{[]string{a + "," + deleted}, []string{a, deleted}},
+			{[]string{"range:" + prefix + "[" + a[len(prefix):] + "-" + b[len(prefix):] + "]"}, []string{a, b}},
+			{[]string{pool + ".*"}, []string{a, b, deleted}},
+			{[]string{"-l", "pool=" + pool}, []string{a, b, deleted}},
+			{[]string{"(" + healthy + ")"}, nil},
+		} {
+			if got := selected(command, tc.args...); !slices.Equal(got, tc.want) {
+				t.Errorf("%s %v: got %v, want %v", command, tc.args, got, tc.want)
+			}
+		}
+		failsInOneLine(t, c.Kubeconfig(), []string{command, a, "nope"}, `node "nope" does not exist`)
+		expectCode(t, c.run(t, command, "gpu-[10-12]"), 64, "range:gpu-[10-12]")
+		failsInOneLine(t, c.Kubeconfig(), []string{command, "-l", "pool=nope"}, "no node has the labels pool=nope")
+		expectCode(t, c.run(t, command, a, "-l", "pool="+pool), 64, "only one way")
+	}
+	contains(t, c.outputOf(t, "ticket", a, b), "WAITS FOR", "Node "+a, "Node "+b)
+	contains(t, c.outputOf(t, "ticket", "--all"), a, b)
+
+	must.NoError(t, c.Client.Delete(t.Context(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: deleted}}))
+	contains(t, c.outputOf(t, "faults", a, deleted), a)
 }
